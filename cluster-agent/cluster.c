@@ -37,7 +37,7 @@ struct cluster {
 	struct cluster_node node;
 	struct tls *tls;
 	struct coordinator *coordinator;
-	struct beat_watch progress;
+	struct watchdog_probe progress;
 };
 
 enum err
@@ -141,7 +141,7 @@ cluster_command(struct cluster *c, struct cluster_call *call)
 enum err
 cluster_leave(const char *dir, struct env *env)
 {
-	enum err e = joining_go_alone(dir, env);
+	enum err e = join_run_alone(dir, env);
 
 	if (e != ERR_OK)
 		log_error("cluster", "leaving the cluster: %s", err_text(e));
@@ -149,13 +149,14 @@ cluster_leave(const char *dir, struct env *env)
 }
 
 static struct cluster_purge
-purge_of_member(
-    const struct cluster *c, const struct survey *s, const Pb__ClusterMember *m)
+purge_of_member(const struct cluster *c, const struct cluster_view *s,
+    const Pb__ClusterMember *m)
 {
 	const struct conf_node *listed =
 	    conf_cluster_find(c->node.conf->cluster, m->listen);
 	const char *url = listed == NULL ? m->listen : listed->url;
-	struct cluster_purge p = {.is_heard = survey_find(s, m->id) != NULL};
+	struct cluster_purge p = {
+	    .is_heard = cluster_view_find(s, m->id) != NULL};
 	size_t i;
 
 	for (i = s->n; i-- > 0;)
@@ -172,16 +173,16 @@ size_t
 cluster_list_purges(
     struct cluster *c, struct cluster_purge nodes[CLUSTER_MAX_MEMBERS])
 {
-	struct survey s = {0};
+	struct cluster_view s = {0};
 	const Pb__Cluster *cluster;
 	size_t n = 0;
 
-	static_assert(CLUSTER_MAX_MEMBERS == SURVEY_MAX_MEMBERS, "");
+	static_assert(CLUSTER_MAX_MEMBERS == CLUSTER_MAX_MEMBERS, "");
 	peers_survey(c->node.peers, &s);
-	cluster = survey_self(&s)->cluster;
+	cluster = cluster_view_self(&s)->cluster;
 	for (; cluster != NULL && n < cluster->n_members; n++)
 		nodes[n] = purge_of_member(c, &s, cluster->members[n]);
-	survey_fini(&s);
+	cluster_view_fini(&s);
 	return n;
 }
 
@@ -210,7 +211,7 @@ cluster_drop_log(struct cluster *c, uint64_t index)
 bool
 cluster_is_asked_for_entry(struct cluster *c)
 {
-	struct survey s = {0};
+	struct cluster_view s = {0};
 	bool is_asked;
 	size_t i;
 
@@ -221,7 +222,7 @@ cluster_is_asked_for_entry(struct cluster *c)
 	peers_survey(c->node.peers, &s);
 	for (i = 1; i < s.nheard; i++)
 		is_asked = is_asked || s.nodes[i].status->drops_log;
-	survey_fini(&s);
+	cluster_view_fini(&s);
 	return is_asked;
 }
 
@@ -232,7 +233,7 @@ cluster_has_failed(struct cluster *c)
 
 	if (c == NULL)
 		return false;
-	if (beat_still_ms(&c->progress, c->node.looks, clock_mono_ms()) >=
+	if (watchdog_stall_ms(&c->progress, c->node.polls, clock_mono_ms()) >=
 	    HANGS_MS) {
 		log_warn("cluster", "the store is hung, restarting");
 		return true;

@@ -28,7 +28,7 @@ struct cluster_node {
 	_Atomic int64_t drop_ms; /* in clock_mono_ms() */
 	_Atomic int64_t purged;  /* see cluster_note_purged() */
 	/* Surveys that the coordinator has begun.  A hung disk stops it. */
-	atomic_ullong looks;
+	atomic_ullong polls;
 	atomic_bool wants_rebuild;
 	atomic_bool has_failed; /* the agent has to restart */
 };

@@ -64,7 +64,7 @@ struct custodian {
 	struct scavenge_timer *scavenge_timer;
 	struct scavenger *scavenger;
 	struct archivist *archivist;
-	struct chronicler *chronicler; /* NULL: there is no history */
+	struct stats_history *chronicler; /* NULL: there is no history */
 	struct group_timer *group_timer;
 	struct group_history *group_history;
 	struct control *control;
@@ -87,7 +87,7 @@ leave_cluster(struct custodian *c)
 
 	if (has_log || repmgr_store_exists(dir))
 		log_info("cluster", "this node now runs without a cluster");
-	if ((e = moved_store_finish(c->conf)) != ERR_OK ||
+	if ((e = migrated_store_finish(c->conf)) != ERR_OK ||
 	    (has_log && (e = cluster_leave(dir, c->env)) != ERR_OK) ||
 	    (e = txn_run_once(c->env, TXN_WRITE, tbl_cluster_delete, NULL)) !=
 		ERR_OK)
@@ -106,11 +106,12 @@ recover_store(struct custodian *c)
 	int64_t start = clock_mono_ms();
 	enum err e;
 
-	e = moved_store_install(c->conf, &c->was_copied);
+	e = migrated_store_install(c->conf, &c->was_copied);
 	o.from_backup = c->was_copied;
 	if (e == ERR_OK && (e = env_open(&c->env, &o)) != ERR_OK)
 		return e;
-	if (e != ERR_OK || (e = moved_store_check(c->conf, c->env)) != ERR_OK) {
+	if (e != ERR_OK ||
+	    (e = migrated_store_check(c->conf, c->env)) != ERR_OK) {
 		c->is_refused = e == ERR_INVALID;
 		return e;
 	}
@@ -190,7 +191,7 @@ start_services(struct custodian *c)
 		    scavenge_timer_start(c->scavenger, c->env, store);
 	c->archivist = archivist_start(c->conf, c->env,
 	    c->cluster == NULL ? NULL : cluster_store(c->cluster), c->keeper);
-	c->chronicler = chronicler_start(c->conf->data, c->tally, c->role);
+	c->chronicler = stats_history_start(c->conf->data, c->tally, c->role);
 	c->group_timer = group_timer_start(store, c->conf->data, c->cluster);
 	c->group_history = group_history_start(store, GROUP_HISTORY_STEP_MS);
 	c->commands = (struct commands){.scavenger = c->scavenger,
@@ -310,7 +311,7 @@ retire(struct custodian *c)
 	group_timer_stop(&c->group_timer);
 	store_close(&c->lone_store);
 	archivist_stop(&c->archivist);
-	chronicler_stop(&c->chronicler);
+	stats_history_stop(&c->chronicler);
 	cluster_stop(c->cluster);
 	keeper_stop(&c->keeper);
 	/* Who is inside closes the environment, as this agent does. */

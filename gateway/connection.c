@@ -42,13 +42,13 @@ connection_ends_of(const uv_tcp_t *tcp, const struct port *port)
 }
 
 enum proxy_found
-connection_take_header(struct connection_ends *ends, struct slice *rest)
+connection_parse_header(struct connection_ends *ends, struct slice *rest)
 {
 	enum proxy_found found = PROXY_ABSENT;
 	struct proxy_header h;
 
 	if (ends->rule != PROXY_NEVER)
-		found = proxy_header_take(&h, rest);
+		found = proxy_header_parse(&h, rest);
 	if (found == PROXY_ABSENT && ends->rule == PROXY_REQUIRED)
 		return PROXY_MALFORMED;
 	if (found != PROXY_WHOLE)

@@ -71,7 +71,7 @@ struct connection_ends connection_ends_of(
  * Take a header off a connection's first bytes, as its rule says.  Without one
  * the result is PROXY_MALFORMED if it is required, and otherwise PROXY_ABSENT.
  */
-enum proxy_found connection_take_header(
+enum proxy_found connection_parse_header(
     struct connection_ends *, struct slice *rest);
 
 /* Add the CGI parameters that all calls of a connection share. */

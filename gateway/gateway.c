@@ -23,7 +23,7 @@ count_usable_files(const struct gateway *g)
  * its next call.
  */
 static uint64_t
-count_taken_files(const struct gateway *g)
+count_used_files(const struct gateway *g)
 {
 	return 2 * (g->metrics.connections + g->metrics.proxies) +
 	       worker_pool_count_busy(&g->workers, false) +
@@ -33,28 +33,28 @@ count_taken_files(const struct gateway *g)
 bool
 gateway_has_files(const struct gateway *g)
 {
-	return count_taken_files(g) < count_usable_files(g);
+	return count_used_files(g) < count_usable_files(g);
 }
 
 /* The last quarter is for a kind that has little, and for short calls. */
 void
-gateway_add_file_limit(const struct gateway *g, struct asker *a)
+gateway_add_file_limit(const struct gateway *g, struct upstream_request *a)
 {
 	uint64_t usable = count_usable_files(g);
 	char text[BUF_INT_SIZE];
 	struct buf pair = {0};
 
-	if (a->channel == NULL || count_taken_files(g) <= usable - usable / 4 ||
-	    worker_pool_count_busy(&g->workers, a->is_two_way) <= usable / 16)
+	if (a->channel == NULL || count_used_files(g) <= usable - usable / 4 ||
+	    worker_pool_count_busy(&g->workers, a->is_duplex) <= usable / 16)
 		return;
 	fastcgi_add_pair(&pair, slice_str("RILL_FILE_LIMIT"),
 	    slice(text, buf_print_int(text, (int64_t)g->max_files)));
-	fastcgi_add_content(asker_out(a), FASTCGI_PARAMS, buf_slice(&pair));
-	buf_fini_part(&pair, asker_out(a));
+	fastcgi_add_content(upstream_out(a), FASTCGI_PARAMS, buf_slice(&pair));
+	buf_fini_part(&pair, upstream_out(a));
 }
 
 void
-gateway_note_limit(struct gateway *g, enum limit limit)
+gateway_record_limit(struct gateway *g, enum limit limit)
 {
 	g->metrics.refused[limit]++;
 	if (log_burst_admit(&g->limits, clock_mono_ms()))
@@ -62,13 +62,13 @@ gateway_note_limit(struct gateway *g, enum limit limit)
 }
 
 bool
-gateway_has_room(struct gateway *g, size_t held, size_t more)
+gateway_has_space(struct gateway *g, size_t held, size_t more)
 {
 	bool is_modest = held <= g->max_unread / MODEST_SHARE;
-	size_t most = is_modest ? g->max_unread : g->max_unread / 2;
+	size_t max = is_modest ? g->max_unread : g->max_unread / 2;
 
-	if (g->metrics.request_bytes + more <= most)
+	if (g->metrics.request_bytes + more <= max)
 		return true;
-	gateway_note_limit(g, LIMIT_BYTES);
+	gateway_record_limit(g, LIMIT_BYTES);
 	return false;
 }

@@ -48,18 +48,18 @@ struct gateway {
 	struct log_burst limits;   /* that were reached */
 	struct log_burst tls_failures;
 	uint32_t first_id, last_id; /* of requests that came without one */
-	uint64_t last_ticket;       /* see protocol/relay.h */
+	uint64_t last_tcp_id;       /* see protocol/relay.h */
 	struct buf message;         /* room to put one together */
 };
 
 /* Count and log that it was reached. */
-void gateway_note_limit(struct gateway *, enum limit);
+void gateway_record_limit(struct gateway *, enum limit);
 
 /*
  * Whether a connection that holds so many bytes of requests may have more.  If
  * not, that is counted and logged.  Answers never take this room.
  */
-bool gateway_has_room(struct gateway *, size_t held, size_t more);
+bool gateway_has_space(struct gateway *, size_t held, size_t more);
 
 /* Whether there are descriptors for one more client connection. */
 bool gateway_has_files(const struct gateway *);
@@ -70,6 +70,6 @@ bool gateway_has_files(const struct gateway *);
  * the limit as the value.  Only the worker can tell whether the call would stay
  * open, and it then refuses such a one.
  */
-void gateway_add_file_limit(const struct gateway *, struct asker *);
+void gateway_add_file_limit(const struct gateway *, struct upstream_request *);
 
 #endif

@@ -28,9 +28,9 @@ struct proxy_side {
 	struct output_buffer output; /* what the other has said */
 	struct http1_proxy *proxy;
 	struct proxy_side *other;
-	bool has_ended; /* it says nothing more */
-	bool is_told;   /* that the other says nothing more */
-	bool is_deaf;   /* it takes nothing more */
+	bool has_ended;    /* it says nothing more */
+	bool is_shut;      /* that the other says nothing more */
+	bool write_failed; /* it takes nothing more */
 	uv_shutdown_t end;
 };
 
@@ -41,8 +41,8 @@ struct http1_proxy {
 	uv_pipe_t pipe; /* to the web server */
 	unsigned int nopen;
 	unsigned int nquiet; /* checks since a side took something */
-	bool has_answer;     /* the web server was the last to say something */
-	int64_t told_ms;     /* when a side was told of the other's end */
+	bool has_response;   /* the web server was the last to say something */
+	int64_t shut_ms;     /* when a side was told of the other's end */
 };
 
 static void
@@ -70,11 +70,11 @@ close_proxy(struct http1_proxy *p)
 }
 
 static void
-on_end_told(uv_shutdown_t *end, int status)
+on_shutdown(uv_shutdown_t *end, int status)
 {
 	struct proxy_side *side = end->data;
 
-	if (status != 0 || (side->has_ended && side->other->is_told))
+	if (status != 0 || (side->has_ended && side->other->is_shut))
 		close_proxy(side->proxy);
 }
 
@@ -86,10 +86,10 @@ on_end_told(uv_shutdown_t *end, int status)
  * ends.
  */
 static bool
-may_hear_of_end(const struct proxy_side *side)
+may_forward_end(const struct proxy_side *side)
 {
 	const struct http1_proxy *p = side->proxy;
-	unsigned int checks = p->has_answer ? QUIET_CHECKS : SILENT_CHECKS;
+	unsigned int checks = p->has_response ? QUIET_CHECKS : SILENT_CHECKS;
 
 	return side == &p->client || p->server.has_ended ||
 	       (output_buffer_left(&p->client.output) == 0 &&
@@ -98,15 +98,15 @@ may_hear_of_end(const struct proxy_side *side)
 
 /* Once a side has all that the other has said, and it has ended, it is told. */
 static void
-pass_on_end(struct proxy_side *side)
+forward_end(struct proxy_side *side)
 {
-	if (!side->other->has_ended || side->is_told ||
-	    output_buffer_left(&side->output) > 0 || !may_hear_of_end(side))
+	if (!side->other->has_ended || side->is_shut ||
+	    output_buffer_left(&side->output) > 0 || !may_forward_end(side))
 		return;
-	side->is_told = true;
-	side->proxy->told_ms = (int64_t)uv_now(side->stream->loop);
+	side->is_shut = true;
+	side->proxy->shut_ms = (int64_t)uv_now(side->stream->loop);
 	side->end.data = side;
-	if (transport_shutdown(&side->end, side->stream, on_end_told) != 0)
+	if (transport_shutdown(&side->end, side->stream, on_shutdown) != 0)
 		close_proxy(side->proxy);
 }
 
@@ -122,12 +122,12 @@ on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 	if (n == UV_EOF || (n < 0 && side == &side->proxy->server)) {
 		side->has_ended = true;
 		uv_read_stop(stream);
-		pass_on_end(other);
-		pass_on_end(side);
+		forward_end(other);
+		forward_end(side);
 	} else if (n < 0) {
 		close_proxy(side->proxy);
-	} else if (n > 0 && !other->is_deaf) {
-		side->proxy->has_answer = side == &side->proxy->server;
+	} else if (n > 0 && !other->write_failed) {
+		side->proxy->has_response = side == &side->proxy->server;
 		buf_add(&other->output.out, b->base, (size_t)n);
 		output_buffer_flush(&other->output);
 		if (output_buffer_is_full(&other->output))
@@ -142,7 +142,7 @@ on_written(void *owner)
 
 	side->proxy->nquiet = 0;
 	if (side->other->has_ended)
-		pass_on_end(side);
+		forward_end(side);
 	else
 		transport_read_start(side->other->stream, on_read);
 }
@@ -157,7 +157,7 @@ on_broken(void *owner)
 		return;
 	}
 	/* The web server may have answered before it closed the connection. */
-	side->is_deaf = true;
+	side->write_failed = true;
 	buf_reset(&side->output.out);
 	transport_read_start(side->other->stream, on_read);
 }
@@ -174,10 +174,10 @@ on_check(void *owner, int64_t now)
 	int64_t linger_ms = is_stopping ? STOP_LINGER_MS : LINGER_MS;
 
 	p->nquiet++;
-	if (p->client.is_told && now - p->told_ms >= linger_ms)
+	if (p->client.is_shut && now - p->shut_ms >= linger_ms)
 		close_proxy(p);
 	else
-		pass_on_end(&p->server);
+		forward_end(&p->server);
 }
 
 static void

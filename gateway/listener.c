@@ -21,10 +21,10 @@
 #define KEEPALIVE_S 60
 
 /* Tickets are ids of transactions, too, which JavaScript must hold exactly. */
-#define FIRST_TICKET_BITS 52
+#define FIRST_TCP_ID_BITS 52
 
-#define STOP_MS      3000 /* for calls under way when the gateway stops */
-#define LAST_WORD_MS 1000 /* for clients to be told that they were ended */
+#define STOP_MS  3000 /* for calls under way when the gateway stops */
+#define DRAIN_MS 1000 /* for clients to be told that they were ended */
 
 static void
 free_handle(uv_handle_t *h)
@@ -33,7 +33,7 @@ free_handle(uv_handle_t *h)
 }
 
 static bool
-has_room(const struct gateway *g)
+has_space(const struct gateway *g)
 {
 	uint64_t n = g->metrics.connections + g->metrics.proxies;
 
@@ -46,7 +46,7 @@ reached_limit(const struct gateway *g)
 {
 	if (!gateway_has_files(g))
 		return LIMIT_FILES;
-	return has_room(g) ? LIMIT_HANDSHAKES : LIMIT_CONNECTIONS;
+	return has_space(g) ? LIMIT_HANDSHAKES : LIMIT_CONNECTIONS;
 }
 
 static bool
@@ -58,7 +58,7 @@ uses_tls(const struct gateway *g, const struct port *port)
 static bool
 may_accept(const struct gateway *g, const uv_tcp_t *listener)
 {
-	return has_room(g) &&
+	return has_space(g) &&
 	       (!uses_tls(g, &g->options->ports[listener - g->listeners]) ||
 		   g->metrics.tls.handshakes < g->options->max_handshakes);
 }
@@ -76,7 +76,7 @@ begin_plain(struct gateway *g, uv_tcp_t *tcp, const struct port *port)
 
 /* The next that waits at a listener, if one does; the listener then goes on. */
 static void
-take_connection(struct gateway *g, uv_tcp_t *listener)
+accept_connection(struct gateway *g, uv_tcp_t *listener)
 {
 	const struct port *port = &g->options->ports[listener - g->listeners];
 	uv_tcp_t *tcp = transport_new(&g->loop);
@@ -94,7 +94,7 @@ take_connection(struct gateway *g, uv_tcp_t *listener)
 }
 
 static void
-go_on_if_there_is_room(uv_prepare_t *full)
+resume_accepting(uv_prepare_t *full)
 {
 	struct gateway *g = full->loop->data;
 	bool is_full = false;
@@ -102,7 +102,7 @@ go_on_if_there_is_room(uv_prepare_t *full)
 
 	for (i = 0; i < g->options->nports; i++) {
 		if (may_accept(g, &g->listeners[i]))
-			take_connection(g, &g->listeners[i]);
+			accept_connection(g, &g->listeners[i]);
 		is_full = is_full || !may_accept(g, &g->listeners[i]);
 	}
 	if (!is_full)
@@ -121,10 +121,10 @@ on_connection(uv_stream_t *listener, int status)
 	if (status != 0)
 		return;
 	if (may_accept(g, (uv_tcp_t *)listener)) {
-		take_connection(g, (uv_tcp_t *)listener);
+		accept_connection(g, (uv_tcp_t *)listener);
 	} else if (!uv_is_active((uv_handle_t *)&g->full)) {
-		gateway_note_limit(g, reached_limit(g));
-		uv_prepare_start(&g->full, go_on_if_there_is_room);
+		gateway_record_limit(g, reached_limit(g));
+		uv_prepare_start(&g->full, resume_accepting);
 	}
 }
 
@@ -163,7 +163,7 @@ on_signal(uv_signal_t *signal, int number)
 		uv_close((uv_handle_t *)&g->listeners[i], NULL);
 	stop_connections(g, 0);
 	g->stopping_ms = (int64_t)uv_now(signal->loop);
-	uv_timer_start(&g->stop, on_stop_timer, STOP_MS, LAST_WORD_MS);
+	uv_timer_start(&g->stop, on_stop_timer, STOP_MS, DRAIN_MS);
 }
 
 static void
@@ -210,13 +210,13 @@ static void
 set_process_limits(struct gateway *g)
 {
 	const struct rlimit none = {0, 0};
-	struct rlimit most;
+	struct rlimit max;
 
 	setrlimit(RLIMIT_CORE, &none);
-	if (getrlimit(RLIMIT_NOFILE, &most) == 0) {
-		most.rlim_cur = most.rlim_max;
-		setrlimit(RLIMIT_NOFILE, &most);
-		g->max_files = most.rlim_max;
+	if (getrlimit(RLIMIT_NOFILE, &max) == 0) {
+		max.rlim_cur = max.rlim_max;
+		setrlimit(RLIMIT_NOFILE, &max);
+		g->max_files = max.rlim_max;
 	}
 }
 
@@ -268,8 +268,8 @@ make_gateway(const struct options *o)
 	TAILQ_INIT(&g->connections);
 	TAILQ_INIT(&g->reservations.queue);
 	getrandom(&g->first_id, sizeof(g->first_id), 0);
-	getrandom(&g->last_ticket, sizeof(g->last_ticket), 0);
-	g->last_ticket >>= 64 - FIRST_TICKET_BITS;
+	getrandom(&g->last_tcp_id, sizeof(g->last_tcp_id), 0);
+	g->last_tcp_id >>= 64 - FIRST_TCP_ID_BITS;
 	g->listeners = xcalloc(o->nports, sizeof(*g->listeners));
 	uv_loop_init(&g->loop);
 	g->loop.data = g;

@@ -9,9 +9,9 @@
 #include "lib/log.h"
 
 static int
-carry_out(enum options_wish wish, const struct options *o)
+run_action(enum options_action action, const struct options *o)
 {
-	switch (wish) {
+	switch (action) {
 	case OPTIONS_HELP:
 		fputs(options_usage, stdout);
 		return EX_OK;
@@ -34,7 +34,7 @@ main(int argc, char **argv)
 
 	alloc_prepare();
 	log_init("rill-gateway", LOG_LEVEL_INFO);
-	status = carry_out(options_read(&o, argc, argv), &o);
+	status = run_action(options_read(&o, argc, argv), &o);
 	options_fini(&o);
 	return status;
 }

@@ -69,13 +69,13 @@ metrics_print(struct buf *b, const struct metrics *c)
 	print_gauge(p, "calls", "Calls in progress.", c->calls);
 	print_gauge(p, "unread_bytes",
 	    "Bytes that workers and clients have not read yet.",
-	    c->request_bytes + c->answer_bytes);
+	    c->request_bytes + c->response_bytes);
 	prometheus_counter(p, "calls_ended", "Finished calls, by outcome.");
 	for (i = 0; i < OUTCOMES; i++)
 		print_count(p, "outcome", outcomes[i], c->ended[i]);
 	prometheus_counter(p, "tcp_answers",
 	    "Responses and events from workers for TCP clients.");
-	prometheus_int(p, "", c->tcp_answers);
+	prometheus_int(p, "", c->tcp_responses);
 	prometheus_counter(
 	    p, "limited", "Refusals, by the limit that was reached.");
 	for (i = 0; i < LIMITS; i++)

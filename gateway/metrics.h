@@ -40,11 +40,11 @@ struct tls_metrics {
 struct metrics {
 	uint64_t connections;     /* but for the proxied ones */
 	uint64_t tcp_connections; /* of them, with the TCP protocol */
-	uint64_t tcp_answers;     /* packages that workers have sent to these */
+	uint64_t tcp_responses;   /* packages that workers have sent to these */
 	uint64_t proxies;         /* handed on to the web server */
 	uint64_t calls;           /* under way */
 	uint64_t request_bytes;   /* that workers have not read */
-	uint64_t answer_bytes;    /* that clients have not read */
+	uint64_t response_bytes;  /* that clients have not read */
 	uint64_t ended[OUTCOMES];
 	uint64_t refused[LIMITS];
 	struct tls_metrics tls;

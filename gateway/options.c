@@ -104,7 +104,7 @@ static const struct option known_options[] = {
 };
 
 static bool
-complain(const char *what, const char *value)
+usage_error(const char *what, const char *value)
 {
 	fprintf(stderr, "rill-gateway: %s: %s\n", value, what);
 	return false;
@@ -112,7 +112,7 @@ complain(const char *what, const char *value)
 
 /* False: it is no number from 1 to most. */
 static bool
-read_number(const char *text, uint32_t most, uint32_t *number)
+read_number(const char *text, uint32_t max, uint32_t *number)
 {
 	uint32_t n = 0;
 	size_t i;
@@ -120,12 +120,12 @@ read_number(const char *text, uint32_t most, uint32_t *number)
 	for (i = 0; text[i] >= '0' && text[i] <= '9' && i < NUMBER_DIGITS; i++)
 		n = n * 10 + (uint32_t)(text[i] - '0');
 	*number = n;
-	return text[i] == '\0' && n > 0 && n <= most;
+	return text[i] == '\0' && n > 0 && n <= max;
 }
 
 /* What follows a comma in --listen or --tcp. */
 static bool
-take_port_setting(struct port *port, struct slice setting)
+parse_port_setting(struct port *port, struct slice setting)
 {
 	struct network net;
 
@@ -153,13 +153,13 @@ add_port(struct options *o, const char *text, struct port kind)
 
 	snprintf(at, sizeof(at), "%.*s", (int)first.n, first.p);
 	if (first.n >= sizeof(at) || !endpoint_read(&kind.at, at))
-		return complain("expected ADDRESS:PORT", text);
+		return usage_error("expected ADDRESS:PORT", text);
 	o->ports = xrealloc(o->ports, (o->nports + 1) * sizeof(*o->ports));
 	port = &o->ports[o->nports++];
 	*port = kind;
 	while (rest.n > 0)
-		if (!take_port_setting(port, slice_take(&rest, ',')))
-			return complain(
+		if (!parse_port_setting(port, slice_take(&rest, ',')))
+			return usage_error(
 			    "expected proxy=ADDRESS[/BITS], "
 			    "proxy=none or tls=off after each comma",
 			    text);
@@ -176,7 +176,7 @@ add_worker(struct options *o, char *path)
 }
 
 static bool
-take_http(struct options *o, const char *where)
+parse_http(struct options *o, const char *where)
 {
 	bool is_url = slice_starts(slice_str(where), "http://") ||
 		      slice_starts(slice_str(where), "https://");
@@ -186,32 +186,32 @@ take_http(struct options *o, const char *where)
 }
 
 static bool
-take_limit(uint32_t *limit, uint32_t unit, const char *text)
+parse_limit(uint32_t *limit, uint32_t unit, const char *text)
 {
 	uint32_t n;
 
 	if (!read_number(text, UINT32_MAX / unit, &n))
-		return complain("not a number, or out of range", text);
+		return usage_error("not a number, or out of range", text);
 	*limit = n * unit;
 	return true;
 }
 
 /* Seconds, which may have a fraction. */
 static bool
-take_duration(uint32_t *ms, const char *text)
+parse_duration(uint32_t *ms, const char *text)
 {
 	char *end;
 	double rounded = strtod(text, &end) * 1000 + 0.5;
 
 	if (text[strspn(text, "0123456789.")] != '\0' || *end != '\0' ||
 	    rounded < 1 || rounded > UINT32_MAX)
-		return complain("not a number, or out of range", text);
+		return usage_error("not a number, or out of range", text);
 	*ms = (uint32_t)rounded;
 	return true;
 }
 
 static bool
-take_option(struct options *o, int code, char *value)
+parse_option(struct options *o, int code, char *value)
 {
 	switch ((enum option_code)code) {
 	case OPTION_WORKERS:
@@ -224,36 +224,36 @@ take_option(struct options *o, int code, char *value)
 		return strcmp(value, "off") == 0 ||
 		       add_port(o, value, (struct port){.is_tcp = true});
 	case OPTION_HTTP:
-		return take_http(o, value);
+		return parse_http(o, value);
 	case OPTION_INSECURE:
 		return o->is_insecure = true;
 	case OPTION_CONNECTIONS:
-		return take_limit(&o->max_connections, 1, value);
+		return parse_limit(&o->max_connections, 1, value);
 	case OPTION_CALLS:
-		return take_limit(&o->max_calls, 1, value);
+		return parse_limit(&o->max_calls, 1, value);
 	case OPTION_UNREAD:
-		return take_limit(&o->max_unread_mib, 1, value);
+		return parse_limit(&o->max_unread_mib, 1, value);
 	case OPTION_SILENCE:
-		return take_limit(&o->silence_ms, 1000, value);
+		return parse_limit(&o->silence_ms, 1000, value);
 	case OPTION_PING:
-		return take_duration(&o->ping.timeout_ms, value);
+		return parse_duration(&o->ping.timeout_ms, value);
 	case OPTION_PING_INTERVAL:
-		return take_duration(&o->ping.interval_ms, value);
+		return parse_duration(&o->ping.interval_ms, value);
 	case OPTION_HEARTBEAT:
-		return take_duration(&o->heartbeat.timeout_ms, value);
+		return parse_duration(&o->heartbeat.timeout_ms, value);
 	case OPTION_HEARTBEAT_INTERVAL:
-		return take_duration(&o->heartbeat.interval_ms, value);
+		return parse_duration(&o->heartbeat.interval_ms, value);
 	case OPTION_REQUEST:
-		return take_limit(&o->request_ms, 1000, value);
+		return parse_limit(&o->request_ms, 1000, value);
 	case OPTION_STALL:
-		return take_limit(&o->stall_ms, 1000, value);
+		return parse_limit(&o->stall_ms, 1000, value);
 	case OPTION_CONFIG:
 		option_set(&o->config, "config", value);
 		return true;
 	case OPTION_HANDSHAKES:
-		return take_limit(&o->max_handshakes, 1, value);
+		return parse_limit(&o->max_handshakes, 1, value);
 	case OPTION_HANDSHAKE:
-		return take_limit(&o->handshake_ms, 1000, value);
+		return parse_limit(&o->handshake_ms, 1000, value);
 	case OPTION_OTHER_WORD:
 	case OPTION_HELP:
 	case OPTION_VERSION:
@@ -270,7 +270,7 @@ check_options(struct options *o)
 	size_t i;
 
 	if (o->nworkers == 0)
-		return complain(
+		return usage_error(
 		    "at least one socket is required; see --help", "--workers");
 	if (!o->names_http)
 		add_port(o, "127.0.0.1:2113", (struct port){0});
@@ -279,9 +279,10 @@ check_options(struct options *o)
 		    (struct port){.is_tcp = true, .is_optional = true});
 	for (i = 0; i < o->nports && o->is_insecure; i++)
 		if (!endpoint_is_loopback(&o->ports[i].at))
-			return complain("this would give other machines full "
-					"access; --listen and --tcp must be on "
-					"a loopback address, such as 127.0.0.1",
+			return usage_error(
+			    "this would give other machines full "
+			    "access; --listen and --tcp must be on "
+			    "a loopback address, such as 127.0.0.1",
 			    "--insecure");
 	return true;
 }
@@ -308,7 +309,7 @@ complete_keep_alive(struct options *o)
 		o->heartbeat.timeout_ms = o->silence_ms / 2;
 }
 
-enum options_wish
+enum options_action
 options_read(struct options *o, int argc, char **argv)
 {
 	const char *given[ARRAY_SIZE(known_options)] = {0};
@@ -336,7 +337,7 @@ options_read(struct options *o, int argc, char **argv)
 		if (is_limit(code))
 			option_set(
 			    &given[row], known_options[row].name, optarg);
-		if (!take_option(o, code, optarg))
+		if (!parse_option(o, code, optarg))
 			return OPTIONS_WRONG;
 		last = code;
 	}

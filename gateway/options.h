@@ -44,7 +44,7 @@ struct options {
 	uint32_t handshake_ms;
 };
 
-enum options_wish {
+enum options_action {
 	OPTIONS_RUN,
 	OPTIONS_HELP,
 	OPTIONS_VERSION,
@@ -52,7 +52,7 @@ enum options_wish {
 };
 
 /* Pair with options_fini(), whatever it returns. */
-enum options_wish options_read(struct options *, int argc, char **argv);
+enum options_action options_read(struct options *, int argc, char **argv);
 
 void options_fini(struct options *);
 

@@ -19,7 +19,7 @@ output_buffer_flush(struct output_buffer *o)
 }
 
 static void
-take_off_due(struct output_buffer *o)
+remove_due(struct output_buffer *o)
 {
 	if (o->is_due)
 		TAILQ_REMOVE(&o->all->due, o, link);
@@ -47,7 +47,7 @@ on_written(uv_write_t *request, int status)
 {
 	struct output_buffer *o = request->data;
 
-	forget_bytes(&o->going);
+	forget_bytes(&o->sending);
 	if (uv_is_closing((uv_handle_t *)o->to))
 		return;
 	if (status < 0) {
@@ -61,13 +61,13 @@ on_written(uv_write_t *request, int status)
 
 /* The system has taken n of the bytes, and takes the others when it can. */
 static int
-leave_rest(struct output_buffer *o, struct buf *bytes, size_t n)
+queue_rest(struct output_buffer *o, struct buf *bytes, size_t n)
 {
 	struct buf out = *bytes;
 	uv_buf_t rest;
 
-	*bytes = o->going;
-	o->going = out;
+	*bytes = o->sending;
+	o->sending = out;
 	rest = uv_buf_init(out.p + n, (unsigned int)(out.n - n));
 	o->request.data = o;
 	return uv_write(&o->request, o->to, &rest, 1, on_written);
@@ -85,7 +85,7 @@ write_bytes(struct output_buffer *o, struct buf *bytes)
 		n = 0;
 	if (n < 0)
 		return n;
-	return (size_t)n < bytes->n ? leave_rest(o, bytes, (size_t)n) : 0;
+	return (size_t)n < bytes->n ? queue_rest(o, bytes, (size_t)n) : 0;
 }
 
 static int
@@ -106,7 +106,7 @@ write_out(struct output_buffer *o)
 {
 	int error;
 
-	if (o->going.n > 0 || uv_is_closing((uv_handle_t *)o->to))
+	if (o->sending.n > 0 || uv_is_closing((uv_handle_t *)o->to))
 		return;
 	call_back(o, o->events->fill);
 	if (o->out.n == 0 || uv_is_closing((uv_handle_t *)o->to))
@@ -116,7 +116,7 @@ write_out(struct output_buffer *o)
 		    : write_bytes(o, &o->out);
 	if (error != 0) {
 		call_back(o, o->events->broken);
-	} else if (o->going.n == 0) {
+	} else if (o->sending.n == 0) {
 		forget_bytes(&o->out);
 		output_buffer_flush(o); /* there may be more to fill in */
 		call_back(o, o->events->written);
@@ -130,7 +130,7 @@ output_queue_write(struct output_queue *all)
 	struct output_buffer *o;
 
 	while ((o = TAILQ_FIRST(&all->due)) != NULL) {
-		take_off_due(o);
+		remove_due(o);
 		write_out(o);
 	}
 	return had_any;
@@ -168,9 +168,9 @@ output_buffer_init(struct output_buffer *o, struct output_queue *all,
 void
 output_buffer_fini(struct output_buffer *o)
 {
-	take_off_due(o);
+	remove_due(o);
 	buf_fini(&o->out);
-	buf_fini(&o->going);
+	buf_fini(&o->sending);
 }
 
 void
@@ -178,14 +178,14 @@ output_buffer_write_last(struct output_buffer *o)
 {
 	uv_buf_t all = uv_buf_init(o->out.p, (unsigned int)o->out.n);
 
-	if (o->going.n == 0 && all.len > 0 && !buf_failed(&o->out))
+	if (o->sending.n == 0 && all.len > 0 && !buf_failed(&o->out))
 		uv_try_write(o->to, &all, 1);
 }
 
 size_t
 output_buffer_left(const struct output_buffer *o)
 {
-	return o->out.n + o->going.n;
+	return o->out.n + o->sending.n;
 }
 
 bool
@@ -210,9 +210,9 @@ bool
 output_buffer_is_draining(struct output_buffer *o)
 {
 	size_t unsent = o->sent == o->total ? 0 : count_unsent(o);
-	bool is_draining = o->was_held_up && o->sent + unsent < o->total;
+	bool is_draining = o->was_blocked && o->sent + unsent < o->total;
 
 	o->sent = o->total - unsent;
-	o->was_held_up = unsent > 0;
+	o->was_blocked = unsent > 0;
 	return is_draining;
 }

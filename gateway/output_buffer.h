@@ -40,14 +40,14 @@ struct output_buffer {
 	struct buf out; /* add to it, then call output_buffer_flush() */
 	const struct output_events *events;
 	uv_stream_t *to;
-	struct buf going; /* the system takes it when it has room */
+	struct buf sending; /* the system takes it when it has room */
 	uv_write_t request;
 	struct output_queue *all;
 	uint64_t total; /* bytes that have ever left out */
 	/* At the last output_buffer_is_draining(): how many of those had been
 	 * sent, and whether others were waiting. */
 	uint64_t sent;
-	bool was_held_up;
+	bool was_blocked;
 	bool is_due;
 	TAILQ_ENTRY(output_buffer) link;
 };

@@ -18,18 +18,19 @@ struct detector {
 	uv_tcp_t *tcp;
 	struct connection_ends ends;
 	int64_t since_ms;
-	struct buf said; /* the client's first bytes */
+	struct buf received; /* the client's first bytes */
 	struct output_buffer output;
-	bool is_answered; /* the client is expected to close the connection */
-	bool is_waiting;  /* for room in the web server's listen backlog */
+	bool has_response; /* the client is expected to close the connection */
+	bool is_waiting;   /* for room in the web server's listen backlog */
 	uv_shutdown_t end;
 };
 
 /* Whether more bytes must come to tell if the client begins with the text. */
 static bool
-is_undecided(struct slice said, const char *text)
+is_undecided(struct slice received, const char *text)
 {
-	return said.n < strlen(text) && slice_begins(slice_str(text), said);
+	return received.n < strlen(text) &&
+	       slice_begins(slice_str(text), received);
 }
 
 /* Somebody else has the connection now, or nobody. */
@@ -39,7 +40,7 @@ free_detector(struct detector *d)
 	TAILQ_REMOVE(&d->gateway->connections, &d->connection, link);
 	d->gateway->metrics.connections--;
 	output_buffer_fini(&d->output);
-	buf_fini(&d->said);
+	buf_fini(&d->received);
 	free(d);
 }
 
@@ -81,7 +82,7 @@ static const struct output_events output_events = {
 
 /* The only response on this connection: the metrics, or where to go instead. */
 static void
-answer_http1(struct detector *d, bool wants_metrics)
+reply_http1(struct detector *d, bool wants_metrics)
 {
 	const char *url = d->gateway->options->http_url;
 	struct buf *out = &d->output.out, text = {0};
@@ -103,7 +104,7 @@ answer_http1(struct detector *d, bool wants_metrics)
 	    wants_metrics ? METRICS_TYPE : "text/plain", text.n);
 	buf_add_slice(out, buf_slice(&text));
 	buf_fini_part(&text, out);
-	d->is_answered = true;
+	d->has_response = true;
 	output_buffer_flush(&d->output);
 	uv_read_stop((uv_stream_t *)d->tcp);
 	transport_read_start((uv_stream_t *)d->tcp, on_rest);
@@ -113,17 +114,18 @@ static void
 begin_session(struct detector *d)
 {
 	uv_read_stop((uv_stream_t *)d->tcp);
-	http2_session_begin(d->gateway, d->tcp, &d->ends, buf_slice(&d->said));
+	http2_session_begin(
+	    d->gateway, d->tcp, &d->ends, buf_slice(&d->received));
 	free_detector(d);
 }
 
 /* Nothing more is read until the web server has room. */
 static void
-hand_on(struct detector *d)
+hand_over(struct detector *d)
 {
 	uv_read_stop((uv_stream_t *)d->tcp);
 	d->is_waiting = !http1_proxy_begin(
-	    d->gateway, d->tcp, &d->ends, buf_slice(&d->said));
+	    d->gateway, d->tcp, &d->ends, buf_slice(&d->received));
 	if (!d->is_waiting)
 		free_detector(d);
 }
@@ -132,13 +134,13 @@ hand_on(struct detector *d)
 static bool
 pass_header(struct detector *d)
 {
-	struct slice rest = buf_slice(&d->said);
-	enum proxy_found found = connection_take_header(&d->ends, &rest);
+	struct slice rest = buf_slice(&d->received);
+	enum proxy_found found = connection_parse_header(&d->ends, &rest);
 	char where[ENDPOINT_TEXT_SIZE];
 
 	if (found == PROXY_WHOLE) {
-		memmove(d->said.p, rest.p, rest.n);
-		d->said.n = rest.n;
+		memmove(d->received.p, rest.p, rest.n);
+		d->received.n = rest.n;
 	} else if (found == PROXY_MALFORMED) {
 		endpoint_print(where, &d->ends.client);
 		if (log_burst_admit(&d->gateway->failures, clock_mono_ms()))
@@ -152,27 +154,27 @@ pass_header(struct detector *d)
 }
 
 static void
-take_bytes(struct detector *d, struct slice bytes)
+handle_bytes(struct detector *d, struct slice bytes)
 {
-	struct slice said;
+	struct slice received;
 
-	buf_add_slice(&d->said, bytes);
-	if (buf_failed(&d->said)) {
+	buf_add_slice(&d->received, bytes);
+	if (buf_failed(&d->received)) {
 		close_detector(d);
 		return;
 	}
 	if (!pass_header(d))
 		return;
-	said = buf_slice(&d->said);
-	if (is_undecided(said, PREFACE) || is_undecided(said, METRICS))
+	received = buf_slice(&d->received);
+	if (is_undecided(received, PREFACE) || is_undecided(received, METRICS))
 		return;
-	if (slice_starts(said, PREFACE))
+	if (slice_starts(received, PREFACE))
 		begin_session(d);
-	else if (slice_starts(said, METRICS) ||
+	else if (slice_starts(received, METRICS) ||
 		 d->gateway->options->http_socket == NULL)
-		answer_http1(d, slice_starts(said, METRICS));
+		reply_http1(d, slice_starts(received, METRICS));
 	else
-		hand_on(d);
+		hand_over(d);
 }
 
 static void
@@ -182,7 +184,7 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 		transport_notify_close(tcp);
 		close_detector(tcp->data);
 	} else {
-		take_bytes(tcp->data, slice(b->base, (size_t)n));
+		handle_bytes(tcp->data, slice(b->base, (size_t)n));
 	}
 }
 
@@ -192,13 +194,13 @@ on_check(void *owner, int64_t now)
 	struct detector *d = owner;
 
 	if (d->is_waiting) {
-		hand_on(d);
+		hand_over(d);
 		return;
 	}
 	if (now - d->since_ms < d->gateway->options->silence_ms)
 		return;
-	if (!d->is_answered)
-		gateway_note_limit(d->gateway, LIMIT_SILENCE);
+	if (!d->has_response)
+		gateway_record_limit(d->gateway, LIMIT_SILENCE);
 	close_detector(d);
 }
 
@@ -228,5 +230,5 @@ protocol_detection_begin(struct gateway *g, uv_tcp_t *tcp,
 	g->metrics.connections++;
 	transport_read_start((uv_stream_t *)tcp, on_read);
 	if (first.n > 0)
-		take_bytes(d, first);
+		handle_bytes(d, first);
 }

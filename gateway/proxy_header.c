@@ -4,7 +4,7 @@
 #include "protocol/relay.h"
 
 #define V1_SIGNATURE "PROXY "
-#define V1_MOST      107 /* bytes of the line */
+#define V1_MAX       107 /* bytes of the line */
 
 /* Behind the signature: version and command, family, and a length of two. */
 #define V2_SIGNATURE "\r\n\r\n\0\r\nQUIT\n"
@@ -33,12 +33,12 @@ read_port(uint16_t *port, struct slice text)
 
 /* "PROXY TCP4 client server port port", or "PROXY UNKNOWN" and anything. */
 static enum proxy_found
-take_v1(struct proxy_header *h, struct slice *rest)
+parse_v1(struct proxy_header *h, struct slice *rest)
 {
 	size_t end = slice_find(*rest, '\n');
 	struct slice line, family;
 
-	if (end >= V1_MOST)
+	if (end >= V1_MAX)
 		return PROXY_MALFORMED;
 	if (end == rest->n)
 		return PROXY_PART;
@@ -75,7 +75,7 @@ get_address(const unsigned char *p, size_t size)
 
 /* Two addresses and two ports.  What follows them is passed over. */
 static enum proxy_found
-take_v2(struct proxy_header *h, struct slice *rest)
+parse_v2(struct proxy_header *h, struct slice *rest)
 {
 	const unsigned char *p = (const unsigned char *)rest->p;
 	size_t n, size;
@@ -103,16 +103,16 @@ take_v2(struct proxy_header *h, struct slice *rest)
 }
 
 enum proxy_found
-proxy_header_take(struct proxy_header *h, struct slice *rest)
+proxy_header_parse(struct proxy_header *h, struct slice *rest)
 {
 	struct slice v1 = slice_str(V1_SIGNATURE);
 	struct slice v2 = slice(V2_SIGNATURE, sizeof(V2_SIGNATURE) - 1);
 
 	*h = (struct proxy_header){0};
 	if (slice_begins(*rest, v1))
-		return take_v1(h, rest);
+		return parse_v1(h, rest);
 	if (slice_begins(*rest, v2))
-		return take_v2(h, rest);
+		return parse_v2(h, rest);
 	return rest->n == 0 || slice_begins(v1, *rest) ||
 		       slice_begins(v2, *rest)
 		   ? PROXY_PART

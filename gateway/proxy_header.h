@@ -25,7 +25,7 @@ enum proxy_found {
 };
 
 /* Read a header of either version from a connection's first bytes. */
-enum proxy_found proxy_header_take(struct proxy_header *, struct slice *rest);
+enum proxy_found proxy_header_parse(struct proxy_header *, struct slice *rest);
 
 /*
  * Add a header of version 2 for a client that uses TLS.  login is that of its

@@ -16,7 +16,7 @@
 #define RAW_READ_SIZE (CONNECTION_READ_SIZE - RECORD_SIZE)
 
 /* Writes of TLS's own messages that may wait for a client to read. */
-#define MOST_CONTROL_WRITES 8
+#define MAX_CONTROL_WRITES 8
 
 struct transport {
 	uv_tcp_t tcp; /* first, so that libuv's pointer is ours */
@@ -115,12 +115,12 @@ make_bio(void)
 
 /* Errors left in OpenSSL's queue would be taken for another connection's. */
 static void
-note_failure(struct transport *t)
+record_failure(struct transport *t)
 {
-	long verdict = SSL_get_verify_result(t->ssl);
+	long result = SSL_get_verify_result(t->ssl);
 
-	t->failure = verdict != X509_V_OK
-			 ? X509_verify_cert_error_string(verdict)
+	t->failure = result != X509_V_OK
+			 ? X509_verify_cert_error_string(result)
 			 : ERR_reason_error_string(ERR_peek_error());
 	if (t->failure == NULL)
 		t->failure = "TLS error";
@@ -154,7 +154,7 @@ send_control(struct transport *t)
 	w = xcalloc(1, sizeof(*w));
 	w->bytes = t->output;
 	t->output = (struct buf){0};
-	if (t->control_writes < MOST_CONTROL_WRITES &&
+	if (t->control_writes < MAX_CONTROL_WRITES &&
 	    uv_write(&w->request, (uv_stream_t *)&t->tcp, &all, 1,
 		on_control_written) == 0) {
 		t->control_writes++;
@@ -194,7 +194,7 @@ decrypt(struct transport *t, struct slice raw, const uv_buf_t *plain)
 	if (error == SSL_ERROR_ZERO_RETURN)
 		end_input(t);
 	else if (error != SSL_ERROR_WANT_READ)
-		note_failure(t);
+		record_failure(t);
 	return n;
 }
 
@@ -261,7 +261,7 @@ transport_encrypt(
 	buf_fail_with(records, plain);
 	t->output = *records;
 	if (t->failure == NULL && !SSL_write_ex(t->ssl, plain->p, plain->n, &n))
-		note_failure(t);
+		record_failure(t);
 	*records = t->output;
 	t->output = (struct buf){0};
 	if (t->failure != NULL)
@@ -278,7 +278,7 @@ transport_notify_close(uv_stream_t *stream)
 	    (SSL_get_shutdown(t->ssl) & SSL_SENT_SHUTDOWN) != 0)
 		return;
 	if (SSL_shutdown(t->ssl) < 0)
-		note_failure(t);
+		record_failure(t);
 	send_control(t);
 }
 
@@ -298,7 +298,7 @@ transport_begin_tls(uv_stream_t *stream, SSL *ssl, struct slice first)
 
 	t->ssl = ssl;
 	if (bio == NULL) {
-		note_failure(t);
+		record_failure(t);
 	} else {
 		BIO_set_data(bio, t);
 		SSL_set_bio(ssl, bio, bio);

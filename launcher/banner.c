@@ -25,16 +25,16 @@ shell_quoted(const char *text)
 
 /* The name to connect to, and the authority to trust. */
 static struct own_certificate
-find_way_in(const struct plan *p)
+choose_target(const struct plan *p)
 {
-	struct own_certificate way = {.host = p->local};
+	struct own_certificate target = {.host = p->local};
 
 	if (p->is_dev)
-		way.authority =
+		target.authority =
 		    arena_printf("%s/" DATA_CERTIFICATES "/ca.crt", p->data);
 	else if (plan_has_tls(p))
-		way = own_certificate_inspect(p);
-	return way;
+		target = own_certificate_inspect(p);
+	return target;
 }
 
 static bool
@@ -57,14 +57,14 @@ static bool
 needs_password_in_clear(const struct plan *p)
 {
 	return !plan_has_tls(p) && !p->is_insecure &&
-	       plan_says(p, "sign_in", "required") &&
-	       !plan_says(p, "anonymous_access", "streams") &&
-	       !plan_says(p, "anonymous_access", "both");
+	       plan_sets(p, "sign_in", "required") &&
+	       !plan_sets(p, "anonymous_access", "streams") &&
+	       !plan_sets(p, "anonymous_access", "both");
 }
 
 /* Node.js does not verify an IP address in place of a name. */
 static void
-greet_grpc(const struct plan *p, struct own_certificate way)
+print_grpc(const struct plan *p, struct own_certificate target)
 {
 	const char *login = "", *query = "tls=false";
 
@@ -79,73 +79,73 @@ greet_grpc(const struct plan *p, struct own_certificate way)
 		login = arena_printf("%s@", admin_login(p));
 		query = "tls=true";
 	}
-	if (way.authority != NULL)
-		query = arena_printf("tls=true&tlsCaFile=%s", way.authority);
-	if (p->is_dev && strcmp(way.host, "127.0.0.1") == 0)
-		way.host = "localhost";
-	console_say("gRPC clients of Event Store and KurrentDB connect to "
-		    "esdb://%s%s?%s (newer ones: kurrentdb://...)",
-	    login, network_join(way.host, p->port), query);
-	if (way.authority != NULL &&
-	    strcmp(way.authority, OWN_CERTIFICATE_UNKNOWN) == 0)
-		console_say("replace " OWN_CERTIFICATE_UNKNOWN " with the "
-			    "certificate of the authority that signed this "
-			    "node's");
+	if (target.authority != NULL)
+		query = arena_printf("tls=true&tlsCaFile=%s", target.authority);
+	if (p->is_dev && strcmp(target.host, "127.0.0.1") == 0)
+		target.host = "localhost";
+	console_print("gRPC clients of Event Store and KurrentDB connect to "
+		      "esdb://%s%s?%s (newer ones: kurrentdb://...)",
+	    login, network_join(target.host, p->port), query);
+	if (target.authority != NULL &&
+	    strcmp(target.authority, OWN_CERTIFICATE_UNKNOWN) == 0)
+		console_print("replace " OWN_CERTIFICATE_UNKNOWN " with the "
+			      "certificate of the authority that signed this "
+			      "node's");
 }
 
 /* The port may be mapped, so a difference is no error. */
 static void
-greet_url(const struct plan *p, const char *shown)
+print_url(const struct plan *p, const char *shown)
 {
 	const char *url =
 	    json_string_value(json_object_get(p->settings, "url"));
 
 	if (url != NULL && strcmp(url, shown) != 0 &&
 	    strcmp(url, plan_url(p, p->local, p->port)) != 0)
-		console_say("gossip and redirects send clients to %s (the "
-			    "setting url); the node itself listens on %s",
+		console_print("gossip and redirects send clients to %s (the "
+			      "setting url); the node itself listens on %s",
 		    url, network_join(p->listen, p->port));
 }
 
 static void
-greet_tcp(const struct plan *p)
+print_tcp(const struct plan *p)
 {
 	const struct plan_tcp *tcp = &p->tcp;
 	bool is_default = *tcp->option == '\0';
 
 	if (tcp->address == NULL) {
 		if (is_default)
-			console_say("port 1113 is in use; to accept TCP "
-				    "clients, start with: %s",
+			console_print("port 1113 is in use; to accept TCP "
+				      "clients, start with: %s",
 			    plan_hint(p, "tcp", "1114"));
 		return;
 	}
-	console_say("TCP clients connect to tcp://%s, %s TLS",
+	console_print("TCP clients connect to tcp://%s, %s TLS",
 	    network_join(
 		network_is_wildcard(tcp->address) ? "127.0.0.1" : tcp->address,
 		tcp->port),
 	    plan_has_tls(p) && !tcp->is_plain ? "with" : "without");
 	if (is_default && !network_is_loopback(p->listen))
-		console_say(
+		console_print(
 		    "to accept TCP clients from other machines, start with: %s",
 		    plan_hint(p, "tcp", "1113"));
 }
 
 static void
-greet_access(const struct plan *p)
+print_access(const struct plan *p)
 {
-	if (plan_says(p, "sign_in", "off"))
+	if (plan_sets(p, "sign_in", "off"))
 		console_warn("*** INSECURE *** whoever can reach %s can read, "
 			     "write and delete everything, over every "
 			     "protocol, without a password",
 		    network_join(p->listen, p->port));
 	else if (p->is_insecure)
-		console_say(
+		console_print(
 		    "INSECURE: over gRPC and TCP, any program on this machine "
 		    "can read and write everything, without a password");
 	else if (network_is_loopback(p->listen) && !plan_has_tls(p) &&
 		 !needs_password_in_clear(p))
-		console_say(
+		console_print(
 		    "most gRPC clients send no password without TLS; to let "
 		    "them read $all and other system streams, start with: %s",
 		    plan_hint(p, "insecure", "1"));
@@ -156,18 +156,18 @@ greet_access(const struct plan *p)
 
 /* The certificate's name may not lead to this machine, or not yet. */
 static const char *
-curl_command(const struct plan *p, struct own_certificate way)
+curl_command(const struct plan *p, struct own_certificate target)
 {
 	const char *curl = "curl -i";
 
-	if (way.authority != NULL)
+	if (target.authority != NULL)
 		curl = arena_printf(
-		    "%s --cacert %s", curl, shell_quoted(way.authority));
-	if (strcmp(way.host, p->local) != 0)
+		    "%s --cacert %s", curl, shell_quoted(target.authority));
+	if (strcmp(target.host, p->local) != 0)
 		curl = arena_printf("%s --connect-to %s", curl,
 		    shell_quoted(
 			arena_printf("::%s", network_join(p->local, p->port))));
-	if (plan_says(p, "sign_in", "required"))
+	if (plan_sets(p, "sign_in", "required"))
 		curl = arena_printf("%s -u %s", curl, admin_login(p));
 	return curl;
 }
@@ -181,7 +181,7 @@ print_first_steps(const struct plan *p, const char *url, const char *curl)
 	guid_random(&random);
 	guid_print(id, &random);
 	printf("The web UI is at %s/web/.", url);
-	if (!plan_says(p, "sign_in", "off") && !has_own_password(p))
+	if (!plan_sets(p, "sign_in", "off") && !has_own_password(p))
 		printf(" Sign in as admin; a new store's password is changeit. "
 		       "Change it there, or with\n"
 		       "  %s --data %s user passwd admin",
@@ -196,32 +196,32 @@ print_first_steps(const struct plan *p, const char *url, const char *curl)
 }
 
 void
-greeting_print(const struct plan *p)
+banner_print(const struct plan *p)
 {
-	const struct own_certificate way = find_way_in(p);
-	const char *url = plan_url(p, way.host, p->port);
+	const struct own_certificate target = choose_target(p);
+	const char *url = plan_url(p, target.host, p->port);
 	char machine[HOST_NAME_MAX + 1] = "";
 
-	console_say("serving %s, data in %s; Ctrl-C stops it",
+	console_print("serving %s, data in %s; Ctrl-C stops it",
 	    plan_url(p, p->local, p->port), p->data);
 	if (network_is_wildcard(p->listen) &&
 	    gethostname(machine, sizeof(machine) - 1) == 0)
-		console_say("other machines can reach it at %s",
-		    strcmp(way.host, p->local) == 0 ||
-			    strcmp(way.host, "localhost") == 0
+		console_print("other machines can reach it at %s",
+		    strcmp(target.host, p->local) == 0 ||
+			    strcmp(target.host, "localhost") == 0
 			? plan_url(p, machine, p->port)
 			: url);
-	greet_url(p, url);
-	greet_grpc(p, way);
-	greet_tcp(p);
-	greet_access(p);
+	print_url(p, url);
+	print_grpc(p, target);
+	print_tcp(p);
+	print_access(p);
 	if (!plan_disables(p, "/web") && !plan_disables(p, "/streams"))
-		print_first_steps(p, url, curl_command(p, way));
+		print_first_steps(p, url, curl_command(p, target));
 }
 
 /* Before the node is live, the file may still have the role of its last run. */
 void
-greeting_announce_role(struct announcer *a, const struct plan *p)
+banner_announce_role(struct announcer *a, const struct plan *p)
 {
 	struct role_view view;
 
@@ -236,10 +236,10 @@ greeting_announce_role(struct announcer *a, const struct plan *p)
 		return;
 	a->announced = view.kind;
 	if (view.kind == ROLE_MASTER)
-		console_say("[%s] IS %s... SPARTA!", a->endpoint,
-		    plan_says(p, "state_names", "leader") ? "LEADER"
+		console_print("[%s] IS %s... SPARTA!", a->endpoint,
+		    plan_sets(p, "state_names", "leader") ? "LEADER"
 							  : "MASTER");
 	else
-		console_say("[%s] IS FOLLOWER... LEADER IS [%s]", a->endpoint,
+		console_print("[%s] IS FOLLOWER... LEADER IS [%s]", a->endpoint,
 		    view.url);
 }

@@ -9,7 +9,7 @@
 struct plan;
 
 /* How to connect, and how open the node is. */
-void greeting_print(const struct plan *);
+void banner_print(const struct plan *);
 
 /* Zeroed at first; it keeps the role file mapped until the process exits. */
 struct announcer {
@@ -22,6 +22,6 @@ struct announcer {
  * Call this regularly.  From when the node is live, it logs each new role in
  * the words that test set-ups for KurrentDB wait for.
  */
-void greeting_announce_role(struct announcer *, const struct plan *);
+void banner_announce_role(struct announcer *, const struct plan *);
 
 #endif

@@ -63,7 +63,7 @@ struct parser {
 
 /* The last value counts, so that a user can override what an image passes. */
 static void
-note_option(struct parser *p, const char *option, const char *value)
+record_option(struct parser *p, const char *option, const char *value)
 {
 	const char *before =
 	    json_string_value(json_object_get(p->given, option));
@@ -85,7 +85,7 @@ last_value(const struct parser *p, const char *option, const char *otherwise)
 
 /* Text needs no quotes, since the shell would take them away. */
 static void
-take_setting(struct parser *p, const char *text)
+parse_setting(struct parser *p, const char *text)
 {
 	size_t n = strcspn(text, "=");
 	const char *key = arena_printf("%.*s", (int)n, text), *value;
@@ -105,11 +105,11 @@ take_setting(struct parser *p, const char *text)
 	if (json_object_set_new(p->plan->settings, key,
 		json != NULL ? json : json_string(value)) != 0)
 		console_die("--set %s: the text is not UTF-8", key);
-	note_option(p, arena_printf("--set %s", key), value);
+	record_option(p, arena_printf("--set %s", key), value);
 }
 
 static void
-take_proxy(const char **list, const char *option, const char *value)
+parse_proxy(const char **list, const char *option, const char *value)
 {
 	if (strcmp(value, "none") != 0 &&
 	    (*value == '\0' ||
@@ -121,18 +121,18 @@ take_proxy(const char **list, const char *option, const char *value)
 }
 
 static void
-take_valued(struct parser *p, const char *option, const char *value)
+parse_valued(struct parser *p, const char *option, const char *value)
 {
 	if (value == NULL)
 		console_die("%s needs a value", option);
 	if (strcmp(option, "--set") == 0)
-		take_setting(p, value);
+		parse_setting(p, value);
 	else if (strcmp(option, "--proxy") == 0)
-		take_proxy(&p->plan->proxies, option, value);
+		parse_proxy(&p->plan->proxies, option, value);
 	else if (strcmp(option, "--tcp-proxy") == 0)
-		take_proxy(&p->plan->tcp.proxies, option, value);
+		parse_proxy(&p->plan->tcp.proxies, option, value);
 	else
-		note_option(p, option, value);
+		record_option(p, option, value);
 }
 
 static void
@@ -160,14 +160,14 @@ is_dashless_flag(const char *word)
 
 /* Returns how many words it has used. */
 static int
-take_argument(struct parser *p, const char *word, const char *next)
+parse_argument(struct parser *p, const char *word, const char *next)
 {
 	size_t i, n = strcspn(word, "=");
 
 	exit_if_asked(word);
 	for (i = 0; with_value[i] != NULL; i++)
 		if (slice_is(slice(word, n), with_value[i])) {
-			take_valued(p, with_value[i],
+			parse_valued(p, with_value[i],
 			    word[n] == '=' ? word + n + 1 : next);
 			return word[n] == '=' ? 1 : 2;
 		}
@@ -184,21 +184,21 @@ take_argument(struct parser *p, const char *word, const char *next)
 }
 
 static int
-require_number(const char *name, const char *text, int most)
+require_number(const char *name, const char *text, int max)
 {
 	long n = strtol(text, NULL, 10);
 
-	if (text[strspn(text, DIGITS)] != '\0' || n < 1 || n > most)
+	if (text[strspn(text, DIGITS)] != '\0' || n < 1 || n > max)
 		console_die("%s must be a number from 1 to %d, not '%s'", name,
-		    most, text);
+		    max, text);
 	return (int)n;
 }
 
 /* KurrentDB has the same option, for its YAML file. */
 static void
-take_config(struct parser *p, const char *path)
+parse_config(struct parser *p, const char *path)
 {
-	const char *text = encoding_without_mark(arena_read_file(path)).p;
+	const char *text = encoding_skip_bom(arena_read_file(path)).p;
 	const char *dot = strrchr(path, '.');
 
 	if ((dot != NULL && strcmp(dot, ".json") == 0) ||
@@ -222,7 +222,7 @@ command_line_read(struct plan *plan, struct overrides *o, char **arguments)
 	    .wants_projector = true,
 	    .settings = json_object()};
 	while (*arguments != NULL)
-		arguments += take_argument(&p, arguments[0], arguments[1]);
+		arguments += parse_argument(&p, arguments[0], arguments[1]);
 	listen = last_value(&p, "--listen", "127.0.0.1");
 	if ((plan->listen = network_resolve(listen)) == NULL)
 		console_die(
@@ -236,6 +236,6 @@ command_line_read(struct plan *plan, struct overrides *o, char **arguments)
 	plan->tcp.option = last_value(&p, "--tcp", "");
 	plan->default_data = last_value(&p, "--default-data", NULL);
 	if ((config = last_value(&p, "--config", NULL)) != NULL)
-		take_config(&p, config);
+		parse_config(&p, config);
 	json_decref(p.given);
 }

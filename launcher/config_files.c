@@ -109,8 +109,7 @@ config_files_read(struct plan *p)
 		    p->given_config, p->named_data);
 	conf = read_or_die(p->given_config);
 	given = json_loads(
-	    encoding_without_mark(arena_read_file(p->given_config)).p, 0,
-	    &error);
+	    encoding_skip_bom(arena_read_file(p->given_config)).p, 0, &error);
 	if (given == NULL)
 		console_die(
 		    "%s:%d: %s", p->given_config, error.line, error.text);
@@ -232,7 +231,7 @@ config_files_write(struct plan *p)
 	generate(p, "url", plan_url(p, p->local, p->port));
 	if (strcmp(conf_path(NULL), CONFIG_LINK) == 0 &&
 	    !replace_link(p->config, CONFIG_LINK))
-		console_say("rillctl needs --config %s here", p->config);
+		console_print("rillctl needs --config %s here", p->config);
 	p->web_socket = arena_printf("%s/http.socket", p->sockets);
 	p->worker_socket = arena_printf("%s/worker.socket", p->sockets);
 	write_lighttpd_config(p);

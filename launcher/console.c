@@ -21,7 +21,7 @@ print_message(FILE *to, const char *fmt, va_list ap)
 }
 
 void
-console_say(const char *fmt, ...)
+console_print(const char *fmt, ...)
 {
 	va_list ap;
 

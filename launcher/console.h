@@ -7,7 +7,7 @@
 #define LAUNCHER_CONSOLE_H
 
 /* To standard output, and to standard error. */
-void console_say(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+void console_print(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 void console_warn(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
 /* Say why the node cannot start, and exit with status 1. */

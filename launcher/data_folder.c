@@ -157,7 +157,7 @@ choose_folder(const struct plan *p)
 
 /* Whether a folder that is no node's has KurrentDB's log, or had it. */
 static bool
-is_moved_from(const char *folder)
+is_migration_source(const char *folder)
 {
 	if (log_fingerprint_has_chunks(folder) ||
 	    files_have(folder, MOVE_DATA_FOLDER "/" DATA_MOVE_RECORD))
@@ -175,25 +175,25 @@ void
 data_folder_choose(struct plan *p)
 {
 	const char *folder;
-	bool is_kurrentdbs, is_moved;
+	bool is_kurrentdbs, is_migrated;
 
 	if (p->is_temporary)
 		return;
 	p->data = folder = choose_folder(p);
 	is_kurrentdbs = folder != p->named_data && folder != p->default_data;
-	is_moved = files_have(folder, DATA_MOVE_RECORD) ||
-		   (is_subfolder(folder) &&
-		       log_fingerprint_has_chunks(parent_folder(folder)));
-	if (!is_moved && !node_folder_is_used(folder)) {
-		is_moved = is_moved_from(folder);
-		if (is_moved || is_kurrentdbs ||
+	is_migrated = files_have(folder, DATA_MOVE_RECORD) ||
+		      (is_subfolder(folder) &&
+			  log_fingerprint_has_chunks(parent_folder(folder)));
+	if (!is_migrated && !node_folder_is_used(folder)) {
+		is_migrated = is_migration_source(folder);
+		if (is_migrated || is_kurrentdbs ||
 		    (p->given_config == NULL &&
 			node_folder_is_used(below(folder, MOVE_DATA_FOLDER))))
 			p->data = below(folder, MOVE_DATA_FOLDER);
 	}
-	p->move.has_kurrentdbs_data = is_moved;
+	p->move.has_kurrentdbs_data = is_migrated;
 	p->store =
-	    p->given_config != NULL || is_moved ? p->data : choose_store(p);
+	    p->given_config != NULL || is_migrated ? p->data : choose_store(p);
 }
 
 static bool

@@ -27,16 +27,16 @@ abstract_name(char name[NAME_SIZE], int which)
 /* Closes fd.  The answer is a string, cut off at size.  False: there was none.
  */
 static bool
-converse(int fd, const char *request, char *answer, size_t size)
+round_trip(int fd, const char *request, char *reply, size_t size)
 {
 	ssize_t n = 0;
 
 	if (fd < 0)
 		return false;
 	if (unix_socket_send(fd, slice_str(request)))
-		n = recv(fd, answer, size - 1, 0);
+		n = recv(fd, reply, size - 1, 0);
 	close(fd);
-	answer[n > 0 ? n : 0] = '\0';
+	reply[n > 0 ? n : 0] = '\0';
 	return n > 0;
 }
 
@@ -44,14 +44,14 @@ bool
 health_probe(const char *web_socket, const char *path)
 {
 	const int fd = unix_socket_connect(NULL, web_socket, TIMEOUT_S);
-	char request[128], answer[4096];
+	char request[128], reply[4096];
 
 	snprintf(request, sizeof(request),
 	    "PROXY TCP4 127.0.0.1 127.0.0.1 1 1\r\n"
 	    "GET %s HTTP/1.0\r\n\r\n",
 	    path);
-	return converse(fd, request, answer, sizeof(answer)) &&
-	       strncmp(answer, "HTTP/1.0 2", 10) == 0;
+	return round_trip(fd, request, reply, sizeof(reply)) &&
+	       strncmp(reply, "HTTP/1.0 2", 10) == 0;
 }
 
 void
@@ -66,7 +66,7 @@ health_listen(int listeners[HEALTH_LISTENERS])
 }
 
 void
-health_answer(int listener, const char *web_socket)
+health_reply(int listener, const char *web_socket)
 {
 	int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
@@ -85,7 +85,7 @@ health_check(void)
 	for (i = 0; i < HEALTH_LISTENERS; i++) {
 		fd = unix_socket_connect(
 		    unix_socket_abstract, abstract_name(name, i), TIMEOUT_S);
-		if (!converse(fd, "", web_socket, sizeof(web_socket)))
+		if (!round_trip(fd, "", web_socket, sizeof(web_socket)))
 			continue;
 		if (health_probe(web_socket, "/health/live"))
 			return true;

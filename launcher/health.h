@@ -21,7 +21,7 @@ bool health_probe(const char *web_socket, const char *path);
 void health_listen(int listeners[HEALTH_LISTENERS]);
 
 /* Call this when one of them is readable. */
-void health_answer(int listener, const char *web_socket);
+void health_reply(int listener, const char *web_socket);
 
 /* rill --health-check.  False: it has said why. */
 bool health_check(void);

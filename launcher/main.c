@@ -30,8 +30,8 @@ abort_start(int signal)
 static int
 print_what_if(const struct plan *p)
 {
-	console_say("the node would listen on %s, with its data in %s and "
-		    "these settings:",
+	console_print("the node would listen on %s, with its data in %s and "
+		      "these settings:",
 	    network_join(p->listen, p->port),
 	    p->is_temporary ? "a temporary folder" : p->data);
 	json_dumpf(p->settings, stdout, JSON_INDENT(2));
@@ -73,5 +73,5 @@ main(int argc, char **argv)
 		dev_certificate_provide(&plan);
 	config_files_write(&plan);
 	move_plan_prepare(&plan);
-	return supervision_run(&plan);
+	return supervisor_run_node(&plan);
 }

@@ -114,16 +114,16 @@ find_dns_name(const X509 *c)
 static const char *
 find_host(X509 *c, const struct plan *p)
 {
-	const char *const usual[] = {
+	const char *const defaults[] = {
 	    plan_public_host(p), p->local, "localhost"};
 	const char *name;
 	size_t i;
 
-	for (i = 0; i < ARRAY_SIZE(usual); i++)
-		if (X509_check_ip_asc(c, usual[i], 0) == 1 ||
-		    X509_check_host(c, usual[i], 0, 0, NULL) == 1)
-			return usual[i];
-	return (name = find_dns_name(c)) != NULL ? name : usual[0];
+	for (i = 0; i < ARRAY_SIZE(defaults); i++)
+		if (X509_check_ip_asc(c, defaults[i], 0) == 1 ||
+		    X509_check_host(c, defaults[i], 0, 0, NULL) == 1)
+			return defaults[i];
+	return (name = find_dns_name(c)) != NULL ? name : defaults[0];
 }
 
 struct own_certificate

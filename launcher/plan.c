@@ -39,7 +39,7 @@ plan_apply_profile(struct plan *p)
 	json_object_del(defaults, "kurrentdb_limits");
 	if (p->as_kurrentdb && json_object_get(p->settings, "profile") != NULL)
 		plan_require(p, "profile", json_string("kurrentdb"));
-	if (p->as_kurrentdb || plan_says(p, "profile", "kurrentdb"))
+	if (p->as_kurrentdb || plan_sets(p, "profile", "kurrentdb"))
 		json_object_update_missing(p->settings, defaults);
 	json_decref(defaults);
 }
@@ -57,7 +57,7 @@ plan_has_cluster(const struct plan *p)
 }
 
 bool
-plan_says(const struct plan *p, const char *key, const char *value)
+plan_sets(const struct plan *p, const char *key, const char *value)
 {
 	const char *set = json_string_value(json_object_get(p->settings, key));
 

@@ -85,7 +85,7 @@ bool plan_has_tls(const struct plan *);
 bool plan_has_cluster(const struct plan *);
 
 /* Whether a key of rill.json is set to this string. */
-bool plan_says(const struct plan *, const char *key, const char *value);
+bool plan_sets(const struct plan *, const char *key, const char *value);
 
 /* Whether disabled_routes lists exactly this one. */
 bool plan_disables(const struct plan *, const char *route);

@@ -36,10 +36,10 @@
 
 enum { GATEWAY, LIGHTTPD, AGENT, PROJECTOR, RILLCTL, STAGING_AGENT, CHILDREN };
 
-struct supervision {
+struct supervisor {
 	const struct plan *plan;
 	struct child children[CHILDREN];
-	struct mover *mover; /* NULL unless its programs are being stopped */
+	struct move_copy *copy; /* NULL unless its programs are being stopped */
 	int signals, health[HEALTH_LISTENERS];
 	bool is_serving, is_stopping, has_failed;
 	bool had_workers;
@@ -97,8 +97,9 @@ describe_projector(struct child *c, const struct plan *p)
 	if (!p->wants_projector || p->programs.projector == NULL)
 		return;
 	if (p->programs.nodejs == NULL) {
-		console_say("JavaScript projections need Node.js; to run them, "
-			    "install nodejs and restart");
+		console_print(
+		    "JavaScript projections need Node.js; to run them, "
+		    "install nodejs and restart");
 		return;
 	}
 	/* Not the setting url: a public address may not be reachable from here.
@@ -113,19 +114,20 @@ describe_projector(struct child *c, const struct plan *p)
 }
 
 static void
-take_over_signals(struct supervision *s)
+take_over_signals(struct supervisor *s)
 {
-	static const int taken[] = {SIGTERM, SIGINT, SIGHUP, SIGCHLD};
+	static const int handled[] = {SIGTERM, SIGINT, SIGHUP, SIGCHLD};
 	sigset_t set;
 	size_t i;
 
 	sigemptyset(&set);
-	for (i = 0; i < ARRAY_SIZE(taken); i++)
-		sigaddset(&set, taken[i]);
+	for (i = 0; i < ARRAY_SIZE(handled); i++)
+		sigaddset(&set, handled[i]);
 	sigprocmask(SIG_BLOCK, &set, NULL);
 	/* Under nohup(1), SIGHUP stays ignored. */
-	for (i = 0; i < ARRAY_SIZE(taken); i++)
-		if (signal(taken[i], SIG_DFL) == SIG_IGN && taken[i] == SIGHUP)
+	for (i = 0; i < ARRAY_SIZE(handled); i++)
+		if (signal(handled[i], SIG_DFL) == SIG_IGN &&
+		    handled[i] == SIGHUP)
 			sigdelset(&set, SIGHUP);
 	if ((s->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK)) < 0)
 		console_die("cannot receive signals: %m");
@@ -133,7 +135,7 @@ take_over_signals(struct supervision *s)
 }
 
 static void
-reap_children(struct supervision *s)
+reap_children(struct supervisor *s)
 {
 	struct child *c;
 	pid_t pid;
@@ -157,7 +159,7 @@ reloads_on_hangup(const struct plan *p)
 
 /* Sleep for at most ms, and handle what has happened. */
 static void
-await_events(struct supervision *s, int ms)
+await_events(struct supervisor *s, int ms)
 {
 	struct pollfd fds[1 + HEALTH_LISTENERS] = {
 	    {.fd = s->signals, .events = POLLIN}};
@@ -170,7 +172,7 @@ await_events(struct supervision *s, int ms)
 	poll(fds, 1 + HEALTH_LISTENERS, ms);
 	for (i = 0; i < HEALTH_LISTENERS; i++)
 		if (fds[1 + i].revents != 0)
-			health_answer(s->health[i], s->plan->web_socket);
+			health_reply(s->health[i], s->plan->web_socket);
 	while (read(s->signals, &info, sizeof(info)) == sizeof(info))
 		if (info.ssi_signo == SIGCHLD)
 			reap_children(s);
@@ -183,7 +185,7 @@ await_events(struct supervision *s, int ms)
 
 /* One that the node cannot do without and that has exited, or NULL. */
 static const struct child *
-find_dead(const struct supervision *s)
+find_dead(const struct supervisor *s)
 {
 	const struct child *c;
 
@@ -194,7 +196,7 @@ find_dead(const struct supervision *s)
 }
 
 static bool
-keeps_running(const struct supervision *s)
+keeps_running(const struct supervisor *s)
 {
 	return !s->is_stopping && !s->has_failed && find_dead(s) == NULL;
 }
@@ -217,7 +219,7 @@ has_orphaned_worker(pid_t lighttpd)
  * would kill a lighttpd that has only just started.
  */
 static void
-restore_workers(struct supervision *s)
+restore_workers(struct supervisor *s)
 {
 	const struct child *lighttpd = &s->children[LIGHTTPD];
 	pid_t pids[CHILD_LIST_MAX];
@@ -253,7 +255,7 @@ restore_projector(struct child *c)
 
 /* A cluster's agents choose the source of a move; a lone one waits for it. */
 static void
-start_agent_when_due(struct supervision *s)
+start_agent_when_due(struct supervisor *s)
 {
 	const struct plan *p = s->plan;
 
@@ -265,7 +267,7 @@ start_agent_when_due(struct supervision *s)
 
 /* Only the agent can read the store, so it gives the advice, and exits. */
 static int
-refuse_outdated_store(struct supervision *s)
+refuse_outdated_store(struct supervisor *s)
 {
 	child_start(&s->children[AGENT]);
 	while (keeps_running(s))
@@ -276,7 +278,7 @@ refuse_outdated_store(struct supervision *s)
 
 /* The gateway comes last: a client that finds the port open must be served. */
 static void
-start_programs(struct supervision *s)
+start_programs(struct supervisor *s)
 {
 	const struct plan *p = s->plan;
 	int i;
@@ -293,7 +295,7 @@ start_programs(struct supervision *s)
 }
 
 static void
-await_first_answer(struct supervision *s)
+await_first_response(struct supervisor *s)
 {
 	const struct plan *p = s->plan;
 	int64_t slow = clock_mono_ms() + SLOW_START_MS;
@@ -302,7 +304,7 @@ await_first_answer(struct supervision *s)
 		s->is_serving = network_is_open(p->listen, p->port) &&
 				health_probe(p->web_socket, "/ping");
 		if (!s->is_serving && slow != 0 && clock_mono_ms() > slow) {
-			console_say("still starting");
+			console_print("still starting");
 			slow = 0;
 		}
 		restore_workers(s);
@@ -311,28 +313,28 @@ await_first_answer(struct supervision *s)
 }
 
 static void
-watch_programs(struct supervision *s)
+watch_programs(struct supervisor *s)
 {
 	struct announcer announcer = {0};
 
 	health_listen(s->health);
-	greeting_print(s->plan);
+	banner_print(s->plan);
 	sd_notify(0, "READY=1");
 	while (keeps_running(s)) {
 		restore_workers(s);
 		restore_projector(&s->children[PROJECTOR]);
 		if (s->plan->as_kurrentdb)
-			greeting_announce_role(&announcer, s->plan);
+			banner_announce_role(&announcer, s->plan);
 		await_events(s, TICK_MS);
 	}
 }
 
 static void
-report_exit(struct supervision *s, const struct child *c)
+report_exit(struct supervisor *s, const struct child *c)
 {
 	if (c == &s->children[AGENT] &&
 	    c->status == W_EXITCODE(AGENT_SHUT_DOWN, 0)) {
-		console_say("an operator has shut the node down");
+		console_print("an operator has shut the node down");
 		return;
 	}
 	if (WIFSIGNALED(c->status))
@@ -347,14 +349,14 @@ report_exit(struct supervision *s, const struct child *c)
 }
 
 static void
-await_exit(struct supervision *s, const struct child *c)
+await_exit(struct supervisor *s, const struct child *c)
 {
 	int64_t deadline = clock_mono_ms() + CHILD_STOP_MS;
 
 	while (child_has_processes(c) && clock_mono_ms() < deadline) {
 		await_events(s, QUICK_TICK_MS);
-		if (s->mover != NULL)
-			mover_relay(s->mover);
+		if (s->copy != NULL)
+			move_copy_relay(s->copy);
 	}
 	if (child_has_processes(c)) {
 		console_warn("%s did not stop within %d s; killing it", c->name,
@@ -370,7 +372,7 @@ await_exit(struct supervision *s, const struct child *c)
  * A long poll can last for minutes; its worker answers it on SIGTERM.
  */
 static void
-stop_lighttpd(struct supervision *s)
+stop_lighttpd(struct supervisor *s)
 {
 	const struct child *c = &s->children[LIGHTTPD];
 	int64_t deadline = clock_mono_ms() + DRAIN_MS;
@@ -390,7 +392,7 @@ stop_lighttpd(struct supervision *s)
 
 /* Each is stopped before those that it needs to finish its work. */
 static void
-stop_programs(struct supervision *s)
+stop_programs(struct supervisor *s)
 {
 	sd_notify(0, "STOPPING=1");
 	child_signal(&s->children[PROJECTOR], SIGTERM);
@@ -404,7 +406,7 @@ stop_programs(struct supervision *s)
 }
 
 static void
-stop_if_running(struct supervision *s, const struct child *c)
+stop_if_running(struct supervisor *s, const struct child *c)
 {
 	if (c->is_running) {
 		child_signal(c, SIGTERM);
@@ -415,32 +417,32 @@ stop_if_running(struct supervision *s, const struct child *c)
 
 /* The ports are open meanwhile, for probes, but the workers have no store. */
 static void
-await_move(struct supervision *s)
+await_move(struct supervisor *s)
 {
-	struct mover mover = {.plan = s->plan,
+	struct move_copy copy = {.plan = s->plan,
 	    .agent = &s->children[STAGING_AGENT],
 	    .rillctl = &s->children[RILLCTL]};
 
-	mover_init(&mover);
-	while (keeps_running(s) && !mover_is_done(&mover)) {
-		s->has_failed = !mover_advance(&mover);
+	move_copy_init(&copy);
+	while (keeps_running(s) && !move_copy_is_done(&copy)) {
+		s->has_failed = !move_copy_advance(&copy);
 		start_agent_when_due(s);
 		restore_workers(s);
 		sd_notify(0, "EXTEND_TIMEOUT_USEC=60000000");
 		await_events(s, TICK_MS);
 	}
-	if (s->is_stopping && mover.step != MOVER_IDLE)
-		console_say("the next start resumes the move");
-	s->mover = &mover;
-	stop_if_running(s, mover.rillctl);
-	s->mover = NULL;
-	stop_if_running(s, mover.agent);
+	if (s->is_stopping && copy.step != COPY_IDLE)
+		console_print("the next start resumes the move");
+	s->copy = &copy;
+	stop_if_running(s, copy.rillctl);
+	s->copy = NULL;
+	stop_if_running(s, copy.agent);
 }
 
 int
-supervision_run(const struct plan *p)
+supervisor_run_node(const struct plan *p)
 {
-	struct supervision s = {.plan = p,
+	struct supervisor s = {.plan = p,
 	    .health = {-1, -1},
 	    .children = {[GATEWAY].name = "rill-gateway",
 		[LIGHTTPD].name = "lighttpd",
@@ -464,13 +466,13 @@ supervision_run(const struct plan *p)
 	start_programs(&s);
 	if (p->move.has_kurrentdbs_data)
 		await_move(&s);
-	await_first_answer(&s);
+	await_first_response(&s);
 	if (keeps_running(&s))
 		watch_programs(&s);
 	if (!s.is_stopping && (dead = find_dead(&s)) != NULL)
 		report_exit(&s, dead);
 	stop_programs(&s);
 	if (!s.has_failed)
-		console_say("stopped");
+		console_print("stopped");
 	return s.has_failed ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -13,6 +13,6 @@
 struct plan;
 
 /* Run until SIGTERM or SIGINT.  Returns rill's exit status. */
-int supervision_run(const struct plan *);
+int supervisor_run_node(const struct plan *);
 
 #endif

@@ -71,7 +71,7 @@ remove_abandoned(const char *parent)
 }
 
 const char *
-temporary_folder_make(size_t longest)
+temporary_folder_make(size_t max_length)
 {
 	const char *const parents[] = {getenv("TMPDIR"), "/tmp", "/dev/shm"};
 	char *folder;
@@ -79,7 +79,7 @@ temporary_folder_make(size_t longest)
 
 	for (i = 0; i < ARRAY_SIZE(parents); i++) {
 		if (parents[i] == NULL || *parents[i] != '/' ||
-		    strlen(parents[i]) + strlen(PREFIX "XXXXXX") > longest)
+		    strlen(parents[i]) + strlen(PREFIX "XXXXXX") > max_length)
 			continue;
 		remove_abandoned(parents[i]);
 		folder =

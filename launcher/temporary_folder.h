@@ -11,7 +11,7 @@
  * stores that this user's killed nodes have left there.  Dies if it cannot.
  * A place is passed over if the path would have more than longest bytes there.
  */
-const char *temporary_folder_make(size_t longest);
+const char *temporary_folder_make(size_t max_length);
 
 /*
  * Remove a folder of working files now, if it exists.  It is renamed first, so

@@ -125,7 +125,7 @@ encoding_why_not_utf8(struct slice text, size_t at)
 }
 
 const char *
-encoding_fault(struct slice text, size_t *at)
+encoding_error(struct slice text, size_t *at)
 {
 	const char *why = encoding_why(encoding_of(text));
 

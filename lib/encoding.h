@@ -45,7 +45,7 @@ const char *encoding_why_not_utf8(struct slice text, size_t at);
 /*
  * Why text is no UTF-8, and where; NULL: it is, as far as can be told.
  */
-const char *encoding_fault(struct slice text, size_t *at);
+const char *encoding_error(struct slice text, size_t *at);
 
 /* Write a code point below 0x110000 in UTF-8; returns how many bytes it has. */
 size_t encoding_put_utf8(char out[4], uint32_t c);
@@ -60,7 +60,7 @@ size_t encoding_add_utf16(struct buf *, struct slice text, enum encoding);
 
 /* The text without the byte order mark that may stand before UTF-8. */
 static inline struct slice
-encoding_without_mark(struct slice text)
+encoding_skip_bom(struct slice text)
 {
 	return slice_starts(text, "\xef\xbb\xbf") ? slice_from(text, 3) : text;
 }

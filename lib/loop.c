@@ -36,21 +36,21 @@ loop_start(struct loop *l, loop_f *run, void *arg, const char *topic)
 }
 
 bool
-loop_rest(struct loop *l, int64_t ms)
+loop_sleep(struct loop *l, int64_t ms)
 {
 	int64_t until_ms = clock_mono_ms() + ms;
-	bool go_on;
+	bool proceed;
 
 	mutex_lock(&l->mutex);
 	if (!l->stopping)
 		mutex_wait_until(&l->mutex, &l->changed, until_ms);
-	go_on = !l->stopping;
+	proceed = !l->stopping;
 	mutex_unlock(&l->mutex);
-	return go_on;
+	return proceed;
 }
 
 static void
-tell_to_stop(struct loop *l)
+request_stop(struct loop *l)
 {
 	mutex_lock(&l->mutex);
 	l->stopping = true;
@@ -61,7 +61,7 @@ tell_to_stop(struct loop *l)
 void
 loop_stop(struct loop *l)
 {
-	tell_to_stop(l);
+	request_stop(l);
 	pthread_join(l->thread, NULL);
 	free_locks(l);
 }
@@ -71,7 +71,7 @@ loop_stop_within(struct loop *l, int64_t ms)
 {
 	struct timespec until = clock_mono_time(clock_mono_ms() + ms);
 
-	tell_to_stop(l);
+	request_stop(l);
 	if (pthread_clockjoin_np(l->thread, NULL, CLOCK_MONOTONIC, &until) != 0)
 		return false;
 	free_locks(l);

@@ -1,7 +1,7 @@
 /*
  * loop - a thread that does something again and again until it is stopped.
  *
- * Its function ends when loop_rest() says so.  The mutex also guards what the
+ * Its function ends when loop_sleep() says so.  The mutex also guards what the
  * thread shares with others, who signal `changed` when it has something to look
  * at.
  */
@@ -30,7 +30,7 @@ int loop_begin(struct loop *, loop_f *, void *arg);
 void loop_start(struct loop *, loop_f *, void *arg, const char *topic);
 
 /* Sleep until something changes, or for ms.  False: it is time to stop. */
-bool loop_rest(struct loop *, int64_t ms);
+bool loop_sleep(struct loop *, int64_t ms);
 
 /* Have it stop, and wait until it has. */
 void loop_stop(struct loop *);

@@ -19,7 +19,7 @@ extern _Thread_local const char mutex_thread;
 
 struct mutex {
 	pthread_mutex_t lock;
-	const char *_Atomic holder; /* NULL: nobody */
+	const char *_Atomic owner; /* NULL: nobody */
 };
 
 void mutex_init(struct mutex *);
@@ -32,7 +32,7 @@ void mutex_fini(struct mutex *);
 static inline bool
 mutex_is_held(const struct mutex *m)
 {
-	return atomic_load_explicit(&m->holder, memory_order_relaxed) ==
+	return atomic_load_explicit(&m->owner, memory_order_relaxed) ==
 	       &mutex_thread;
 }
 
@@ -41,14 +41,14 @@ mutex_lock(struct mutex *m)
 {
 	assert(!mutex_is_held(m));
 	pthread_mutex_lock(&m->lock);
-	atomic_store_explicit(&m->holder, &mutex_thread, memory_order_relaxed);
+	atomic_store_explicit(&m->owner, &mutex_thread, memory_order_relaxed);
 }
 
 static inline void
 mutex_unlock(struct mutex *m)
 {
 	assert(mutex_is_held(m));
-	atomic_store_explicit(&m->holder, NULL, memory_order_relaxed);
+	atomic_store_explicit(&m->owner, NULL, memory_order_relaxed);
 	pthread_mutex_unlock(&m->lock);
 }
 

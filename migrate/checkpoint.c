@@ -21,22 +21,22 @@
 #include "store/maintenance/export/import_batch.h"
 #include "store/process/transaction.h"
 
-#define MARK_METADATA "{\"$maxCount\":1}" /* scavenging removes older ones */
+#define METADATA "{\"$maxCount\":1}" /* scavenging removes older ones */
 
 static enum err
-read_place(struct ctl_mark *m, struct store *st)
+read_cursor(struct migrate_checkpoint *m, struct store *st)
 {
 	struct buf data = {0};
 	enum err e = own_event_read(st, slice_str(m->stream), &data, NULL);
-	struct json_value all, place;
+	struct json_value all, cursor;
 
-	m->is_there = e == ERR_OK;
+	m->exists = e == ERR_OK;
 	if (e == ERR_OK && json_parse(&all, buf_slice(&data), NULL)) {
-		place = json_member(all, "place");
-		if (place.kind == JSON_KIND_STRING &&
-		    place.text.n - 2 < sizeof(m->place))
-			snprintf(m->place, sizeof(m->place), "%.*s",
-			    (int)(place.text.n - 2), place.text.p + 1);
+		cursor = json_member(all, "place");
+		if (cursor.kind == JSON_KIND_STRING &&
+		    cursor.text.n - 2 < sizeof(m->cursor))
+			snprintf(m->cursor, sizeof(m->cursor), "%.*s",
+			    (int)(cursor.text.n - 2), cursor.text.p + 1);
 	}
 	buf_fini(&data);
 	return e == ERR_NO_STREAM ? ERR_OK : e;
@@ -69,7 +69,7 @@ name_stream(const char *url, const struct ctl_args *args)
 	const char *since = args->since, *why;
 	char id[GUID_TEXT_LEN + 1], *streams = describe_streams(args);
 	struct guid guid;
-	char *name = xasprintf(CTL_CHOICE_MARKS "%s%s%s%s", url, streams,
+	char *name = xasprintf(SELECTION_CHECKPOINTS "%s%s%s%s", url, streams,
 	    since == NULL ? "" : " since ", since == NULL ? "" : since);
 
 	free(streams);
@@ -78,36 +78,36 @@ name_stream(const char *url, const struct ctl_args *args)
 	guid_from_name(&guid, slice_str(name));
 	guid_print(id, &guid);
 	free(name);
-	return xasprintf(CTL_CHOICE_MARKS "%s", id);
+	return xasprintf(SELECTION_CHECKPOINTS "%s", id);
 }
 
-/* A body for run_read(). */
+/* A body for transaction_read(). */
 static enum err
-read_from_move(struct txn *tx, void *mark)
+read_from_move(struct txn *tx, void *checkpoint)
 {
-	struct ctl_mark *m = mark;
+	struct migrate_checkpoint *m = checkpoint;
 	struct move move;
 	enum err e = tbl_move_get(tx, &move);
 
 	if (e == ERR_OK && strcmp(move.source, m->stream) == 0) {
-		m->is_there = m->is_in_move = true;
-		memcpy(m->place, move.place, sizeof(m->place));
+		m->exists = m->is_in_move = true;
+		memcpy(m->cursor, move.checkpoint, sizeof(m->cursor));
 	}
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 /* Take the mark of this URL if it is the first, or has come farther. */
 static enum err
-take_better(struct ctl_mark *m, struct store *st, const char *url,
+keep_furthest(struct migrate_checkpoint *m, struct store *st, const char *url,
     const struct ctl_args *args)
 {
-	struct ctl_mark found = {.stream = name_stream(url, args)};
-	enum err e = read_place(&found, st);
+	struct migrate_checkpoint found = {.stream = name_stream(url, args)};
+	enum err e = read_cursor(&found, st);
 
-	if (e == ERR_OK && !found.is_there)
-		e = run_read(st, read_from_move, &found);
-	if (m->stream != NULL &&
-	    ctl_source_way(found.place) <= ctl_source_way(m->place)) {
+	if (e == ERR_OK && !found.exists)
+		e = transaction_read(st, read_from_move, &found);
+	if (m->stream != NULL && migrate_source_offset(found.cursor) <=
+				     migrate_source_offset(m->cursor)) {
 		free(found.stream);
 		return e;
 	}
@@ -118,22 +118,22 @@ take_better(struct ctl_mark *m, struct store *st, const char *url,
 
 /* By HTTP the URL counts as it was typed, so each way to type it is tried. */
 static enum err
-read_by_address(struct ctl_mark *m, struct store *st,
+read_by_address(struct migrate_checkpoint *m, struct store *st,
     const struct ctl_address *a, const struct ctl_args *args)
 {
 	const char *const schemes[] = {a->has_tls ? "https://" : "http://",
 	    a->has_tls ? "http://" : "https://", ""};
-	const size_t ways = 2 * ARRAY_SIZE(schemes);
+	const size_t variants = 2 * ARRAY_SIZE(schemes);
 	enum err e = ERR_OK;
 	char *url;
 	size_t i;
 
 	if (a->url != NULL)
-		return take_better(m, st, a->url, args);
-	for (i = 0; i < a->n * ways && e == ERR_OK; i++) {
-		url = xasprintf("%s%s%s", schemes[i % ways / 2],
-		    a->nodes[i / ways], i % 2 == 0 ? "" : "/");
-		e = take_better(m, st, url, args);
+		return keep_furthest(m, st, a->url, args);
+	for (i = 0; i < a->n * variants && e == ERR_OK; i++) {
+		url = xasprintf("%s%s%s", schemes[i % variants / 2],
+		    a->nodes[i / variants], i % 2 == 0 ? "" : "/");
+		e = keep_furthest(m, st, url, args);
 		free(url);
 	}
 	return e;
@@ -141,21 +141,23 @@ read_by_address(struct ctl_mark *m, struct store *st,
 
 /* A tbl_streams_each_f that looks at one stream alone. */
 static enum err
-quote_if_mark(void *quoted, struct slice name, const struct stream_record *r)
+quote_if_checkpoint(
+    void *quoted, struct slice name, const struct stream_record *r)
 {
 	(void)r;
-	if (!slice_starts(name, CTL_CHOICE_MARKS))
+	if (!slice_starts(name, SELECTION_CHECKPOINTS))
 		return ERR_NO_STREAM;
-	log_quote(quoted, slice_from(name, strlen(CTL_CHOICE_MARKS)));
+	log_quote(quoted, slice_from(name, strlen(SELECTION_CHECKPOINTS)));
 	return ERR_TAKEN;
 }
 
 static enum err
-find_earlier(struct txn *tx, void *mark)
+find_earlier(struct txn *tx, void *checkpoint)
 {
-	struct ctl_mark *m = mark;
-	struct tbl_streams_walk walk = {.after = slice_str(CTL_CHOICE_MARKS),
-	    .each = quote_if_mark,
+	struct migrate_checkpoint *m = checkpoint;
+	struct tbl_streams_walk walk = {
+	    .after = slice_str(SELECTION_CHECKPOINTS),
+	    .each = quote_if_checkpoint,
 	    .arg = m->earlier};
 	struct move move;
 	enum err e = tbl_streams_each(tx, &walk);
@@ -164,39 +166,41 @@ find_earlier(struct txn *tx, void *mark)
 	if ((e == ERR_OK || e == ERR_NO_STREAM) &&
 	    (e = tbl_move_get(tx, &move)) == ERR_OK) {
 		m->has_same_numbers = move.renumbered == 0;
-		quote_if_mark(m->earlier, slice_str(move.source), NULL);
+		quote_if_checkpoint(m->earlier, slice_str(move.source), NULL);
 	}
 	return e == ERR_TAKEN || e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 enum err
-ctl_mark_read(struct ctl_mark *m, const struct ctl_context *c,
-    const struct ctl_address *a, const struct ctl_args *args)
+migrate_checkpoint_read(struct migrate_checkpoint *m,
+    const struct migrate_context *c, const struct ctl_address *a,
+    const struct ctl_args *args)
 {
 	char *selection = name_stream("", args);
 	enum err e;
 
-	*m = (struct ctl_mark){0};
-	e = c->folder != NULL ? take_better(m, c->store, c->folder, args)
+	*m = (struct migrate_checkpoint){0};
+	e = c->folder != NULL ? keep_furthest(m, c->store, c->folder, args)
 			      : read_by_address(m, c->store, a, args);
 	guid_from_name(&m->selection, slice_str(selection));
 	free(selection);
-	return e == ERR_OK ? run_read(c->store, find_earlier, m) : e;
+	return e == ERR_OK ? transaction_read(c->store, find_earlier, m) : e;
 }
 
 void
-ctl_mark_describe(const struct ctl_mark *m, struct move *move)
+migrate_checkpoint_describe(
+    const struct migrate_checkpoint *m, struct move *move)
 {
 	move->end = m->end;
 	move->selection = m->selection;
-	snprintf(move->place, sizeof(move->place), "%s", m->place);
+	snprintf(move->checkpoint, sizeof(move->checkpoint), "%s", m->cursor);
 	snprintf(move->source, sizeof(move->source), "%s", m->stream);
 }
 
 void
-ctl_mark_tell(const struct ctl_mark *m)
+migrate_checkpoint_warn(const struct migrate_checkpoint *m)
 {
-	if (!m->is_there && m->earlier[0] != '\0')
+	if (!m->exists && m->earlier[0] != '\0')
 		printf("an earlier run read %s; this run has a different host, "
 		       "port or selection of events,\n"
 		       "so it reads from the start and skips events that are "
@@ -221,15 +225,15 @@ add_event(struct import_batch *b, const char *stream, const char *type,
 }
 
 enum err
-ctl_mark_add(struct ctl_mark *m, struct import_batch *b)
+migrate_checkpoint_add(struct migrate_checkpoint *m, struct import_batch *b)
 {
 	char *meta = xasprintf("$$%s", m->stream);
-	char *data = xasprintf("{\"place\":\"%s\"}", m->place);
+	char *data = xasprintf("{\"place\":\"%s\"}", m->cursor);
 	enum err e = ERR_OK;
 
-	if (!m->is_there || !m->was_renumbered)
-		e = add_event(b, meta, "$metadata", MARK_METADATA);
-	m->is_there = m->was_renumbered = true;
+	if (!m->exists || !m->was_renumbered)
+		e = add_event(b, meta, "$metadata", METADATA);
+	m->exists = m->was_renumbered = true;
 	if (e == ERR_OK)
 		e = add_event(b, m->stream, "$moved", data);
 	free(data);

@@ -23,15 +23,15 @@
 
 struct ctl_address;
 struct ctl_args;
-struct ctl_context;
+struct migrate_context;
 struct import_batch;
 struct move;
 
-struct ctl_mark {
-	char *stream;               /* where it stands; the caller frees it */
-	char place[CTL_PART_PLACE]; /* "": nothing has been read */
-	bool is_there;              /* there is one in the store */
-	bool is_in_move;            /* it is kept in the move's row */
+struct migrate_checkpoint {
+	char *stream; /* where it stands; the caller frees it */
+	char cursor[EVENT_PAGE_CURSOR]; /* "": nothing has been read */
+	bool exists;                    /* there is one in the store */
+	bool is_in_move;                /* it is kept in the move's row */
 	uint64_t end; /* the commit position of the last event read */
 	struct guid selection;
 
@@ -43,18 +43,21 @@ struct ctl_mark {
 
 /*
  * Read it; of the nodes of a cluster, that which has come farthest.  Returns
- * what run_read() does.
+ * what transaction_read() does.
  */
-enum err ctl_mark_read(struct ctl_mark *, const struct ctl_context *,
-    const struct ctl_address *, const struct ctl_args *);
+enum err migrate_checkpoint_read(struct migrate_checkpoint *,
+    const struct migrate_context *, const struct ctl_address *,
+    const struct ctl_args *);
 
 /* If it is not there, and others are, print why they do not count. */
-void ctl_mark_tell(const struct ctl_mark *);
+void migrate_checkpoint_warn(const struct migrate_checkpoint *);
 
 /* Put it into the row of a move. */
-void ctl_mark_describe(const struct ctl_mark *, struct move *);
+void migrate_checkpoint_describe(
+    const struct migrate_checkpoint *, struct move *);
 
 /* Have a batch write it as an event.  ERR_NO_MEMORY. */
-enum err ctl_mark_add(struct ctl_mark *, struct import_batch *);
+enum err migrate_checkpoint_add(
+    struct migrate_checkpoint *, struct import_batch *);
 
 #endif

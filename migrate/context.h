@@ -10,7 +10,7 @@
 
 struct store;
 
-struct ctl_context {
+struct migrate_context {
 	struct ctl_http *http; /* NULL: the source is a data folder */
 	const char *folder;    /* NULL: it is a server */
 	struct store *store;   /* NULL: a dry run */
@@ -19,13 +19,13 @@ struct ctl_context {
 };
 
 /* Read the source from a place on; see source.h. */
-static inline struct ctl_source *
-ctl_context_open(const struct ctl_context *c, const char *place, bool waits,
-    bool checks_sums)
+static inline struct migrate_source *
+migrate_context_open(const struct migrate_context *c, const char *cursor,
+    bool waits, bool verifies)
 {
 	return c->folder != NULL
-		   ? ctl_source_open_folder(c->folder, place, checks_sums)
-		   : ctl_source_open(c->http, place, waits);
+		   ? migrate_source_open_folder(c->folder, cursor, verifies)
+		   : migrate_source_open(c->http, cursor, waits);
 }
 
 #endif

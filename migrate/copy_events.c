@@ -29,7 +29,7 @@
 #include "store/process/transaction.h"
 #include "store/write/erasure.h"
 
-#define TOLD_MOST 100 /* events that are named one by one */
+#define MAX_REPORTED 100 /* events that are named one by one */
 
 /*
  * KurrentDB's log goes on after its last visible event, and a reader may hold a
@@ -39,9 +39,9 @@
 
 /* Whether to name one more event that does not come as it was. */
 static bool
-may_tell(struct migration *m)
+may_report(struct migration *m)
 {
-	if (++m->told > TOLD_MOST)
+	if (++m->reported > MAX_REPORTED)
 		return false;
 	ctl_progress_end(&m->progress);
 	return true;
@@ -55,21 +55,21 @@ refuse_event(struct migration *m, const struct event_line *l, const char *why)
 	m->refused++;
 	/* A folder does not change, so the preflight's list is enough. */
 	if (m->context.folder != NULL &&
-	    ctl_ledger_has(&m->preflight.misfits, why, l->stream))
+	    event_counts_has(&m->preflight.rejects, why, l->stream))
 		return;
-	ctl_ledger_add(&m->misfits, why, l->stream);
-	if (may_tell(m))
+	event_counts_add(&m->rejects, why, l->stream);
+	if (may_report(m))
 		ctl_text_fail(0, "event %" PRId64 " of %s %s copied: %s",
 		    l->event.number, log_quote(quoted, l->stream),
 		    m->context.store == NULL ? "would not be" : "was not", why);
 }
 
 static void
-print_note(struct migration *m, const struct ctl_part_event *ev)
+print_note(struct migration *m, const struct migrate_event *ev)
 {
 	char quoted[LOG_QUOTE_SIZE];
 
-	if (ev->note != NULL && may_tell(m))
+	if (ev->note != NULL && may_report(m))
 		ctl_text_fail(0, "event %" PRId64 " of %s %s",
 		    ev->line.event.number, log_quote(quoted, ev->line.stream),
 		    ev->note);
@@ -83,34 +83,35 @@ show_progress(struct migration *m)
 	snprintf(m->rate, sizeof(m->rate), "events, %" PRIu64 "/s",
 	    ms > 0 ? m->read * 1000 / (uint64_t)ms : 0);
 	m->progress.what = m->rate;
-	ctl_progress_show(&m->progress, ctl_source_way(m->mark.place),
-	    ctl_source_all(m->source), m->read);
+	ctl_progress_show(&m->progress,
+	    migrate_source_offset(m->checkpoint.cursor),
+	    migrate_source_end(m->source), m->read);
 }
 
 /* The line gets a list that closes, instead of one that cannot be used. */
 static bool
-close_if_unclear(struct migration *m, struct event_line *l)
+close_if_invalid(struct migration *m, struct event_line *l)
 {
 	char quoted[LOG_QUOTE_SIZE];
 	struct buf why = {0};
-	bool fits = ctl_closing_fits(l, &why);
+	bool fits = default_acl_fits(l, &why);
 
 	buf_add_char(&why, '\0');
-	if (!fits && may_tell(m))
+	if (!fits && may_report(m))
 		ctl_text_fail(0,
 		    "event %" PRId64
 		    " of %s gets an access list that allows only $admins: %s",
 		    l->event.number, log_quote(quoted, l->stream),
 		    buf_failed(&why) ? "" : why.p);
 	if (!fits)
-		ctl_closing_replace(l);
+		default_acl_replace(l);
 	buf_fini(&why);
 	return !fits;
 }
 
 /* Tell which events of the batch contradict the store. */
 static void
-tell_of_refusals(struct migration *m)
+report_refusals(struct migration *m)
 {
 	const char *why;
 	size_t i;
@@ -118,7 +119,7 @@ tell_of_refusals(struct migration *m)
 	for (i = 0; i < import_batch_count(m->flight.batch); i++)
 		if ((why = import_batch_refusal(m->flight.batch, i)) != NULL) {
 			m->refused++;
-			if (may_tell(m))
+			if (may_report(m))
 				ctl_text_fail(0, "not copied: %s", why);
 		}
 }
@@ -135,17 +136,17 @@ begin_batch(struct migration *m)
 static void
 describe_move(struct migration *m)
 {
-	struct import_move move = {.floor = m->mark.end};
+	struct import_move move = {.floor = m->checkpoint.end};
 
 	if (m->context.folder != NULL &&
-	    ctl_source_all(m->source) > move.floor + END_MARGIN)
-		move.floor = ctl_source_all(m->source);
+	    migrate_source_end(m->source) > move.floor + END_MARGIN)
+		move.floor = migrate_source_end(m->source);
 	if (!m->context.is_rill)
 		move.floor += END_MARGIN;
 	move.move.has_offsets = !m->context.is_rill;
 	if (m->context.is_rill)
 		numbering_describe(&m->indexes.header, &move);
-	ctl_mark_describe(&m->mark, &move.move);
+	migrate_checkpoint_describe(&m->checkpoint, &move.move);
 	import_batch_preserve(m->batch, &move);
 }
 
@@ -171,7 +172,7 @@ await_batch(struct migration *m, struct import_batch **done)
 	if (f->has_thread)
 		pthread_join(f->thread, NULL);
 	if (f->outcome == ERR_OK) {
-		tell_of_refusals(m);
+		report_refusals(m);
 	} else {
 		/* It ends the migration, so it is told however much was. */
 		ctl_progress_end(&m->progress);
@@ -192,7 +193,7 @@ send_batch(struct migration *m)
 	if (e == ERR_OK &&
 	    (import_batch_count(m->batch) > 0 || m->has_unwritten)) {
 		m->has_unwritten = false;
-		if (m->mark.is_in_move)
+		if (m->checkpoint.is_in_move)
 			describe_move(m);
 		f->batch = m->batch;
 		begin_batch(m);
@@ -225,14 +226,14 @@ write_batch(struct migration *m)
 static bool
 is_changed(struct migration *m, struct event_line *l, char **text)
 {
-	if (close_if_unclear(m, l))
+	if (close_if_invalid(m, l))
 		return true;
 	if (m->args->closed && slice_is(l->stream, "$settings"))
-		*text = ctl_closing_add(l->event.data);
-	else if (m->closes_lists && name_is_meta(l->stream))
-		*text = ctl_choice_close_list(l);
+		*text = default_acl_add(l->event.data);
+	else if (m->closes_acls && name_is_meta(l->stream))
+		*text = selection_close_acl(l);
 	else
-		*text = ctl_moved_definitions_disable(l);
+		*text = definitions_disable(l);
 	if (*text != NULL)
 		l->event.data = slice_str(*text);
 	return *text != NULL;
@@ -243,16 +244,16 @@ static enum err
 stop_at_oversized(
     struct migration *m, const struct event_line *l, const char *why)
 {
-	m->told = 0;
+	m->reported = 0;
 	m->preflight.largest = l->event.data.n + l->event.metadata.n;
 	refuse_event(m, l, why);
-	ctl_preflight_advise(m->preflight.largest);
+	preflight_advise(m->preflight.largest);
 	return ERR_INVALID;
 }
 
 /* A run that resumes may read events again that are already written. */
 static enum err
-follow_rule_change(struct migration *m, const struct ctl_part_event *ev)
+follow_rule_change(struct migration *m, const struct migrate_event *ev)
 {
 	enum err e;
 
@@ -264,17 +265,17 @@ follow_rule_change(struct migration *m, const struct ctl_part_event *ev)
 	m->has_unwritten = m->has_unwritten || m->links.move.end > 0;
 	if ((e = write_batch(m)) != ERR_OK)
 		return e;
-	return ctl_rule_history_apply(&m->rules, &m->context, ev);
+	return rule_history_apply(&m->rules, &m->context, ev);
 }
 
 /* The definition that Rill makes of the event does not count as copied. */
 static enum err
-take_definition(struct migration *m, const struct event_line *l)
+copy_definition(struct migration *m, const struct event_line *l)
 {
 	enum err e = write_batch(m);
 
 	if (e == ERR_OK)
-		e = ctl_moved_definitions_add(&m->context, l, m->batch);
+		e = definitions_add(&m->context, l, m->batch);
 	if (e == ERR_OK && import_batch_count(m->batch) > 1 &&
 	    (e = write_batch(m)) == ERR_OK)
 		m->counts.written--;
@@ -282,7 +283,7 @@ take_definition(struct migration *m, const struct event_line *l)
 }
 
 static enum err
-take_event(struct migration *m, struct ctl_part_event *ev)
+copy_event(struct migration *m, struct migrate_event *ev)
 {
 	struct event_line l = ev->line;
 	const size_t size = l.event.data.n + l.event.metadata.n;
@@ -291,24 +292,24 @@ take_event(struct migration *m, struct ctl_part_event *ev)
 	bool yields;
 	enum err e;
 
-	if (!ctl_choice_fits(&m->choice, l.stream, &l.event, &why)) {
-		if (size > m->choice.max_event_bytes &&
+	if (!selection_fits(&m->selection, l.stream, &l.event, &why)) {
+		if (size > m->selection.max_event_bytes &&
 		    m->context.store != NULL && !m->args->skip_oversized)
 			return stop_at_oversized(m, &l, why);
 		refuse_event(m, &l, why);
-		ctl_part_take_out(ev);
+		event_page_omit(ev);
 		return ERR_OK;
 	}
-	if (ctl_choice_looks_internal(l.stream))
-		ctl_ledger_add(
+	if (selection_looks_internal(l.stream))
+		event_counts_add(
 		    &m->lookalikes, "written by an application", l.stream);
 	l.has_position = ev->at.commit > 0 && !l.is_next;
 	l.event.position = ev->at.commit - l.has_position;
 	m->hidden += ev->lacks_data;
 	if (m->context.store != NULL &&
-	    ctl_moved_definitions_include(l.stream, &l.event)) {
+	    definitions_include(l.stream, &l.event)) {
 		e = follow_rule_change(m, ev);
-		return e == ERR_OK ? take_definition(m, &l) : e;
+		return e == ERR_OK ? copy_definition(m, &l) : e;
 	}
 	print_note(m, ev);
 	ev->is_changed = !l.is_next && is_changed(m, &l, &text);
@@ -322,10 +323,10 @@ take_event(struct migration *m, struct ctl_part_event *ev)
 		l.event.number = EVENT_NUMBER_NONE;
 	/* An account that was made here first is another; --closed came first.
 	 */
-	yields = ctl_choice_yields(l.stream) &&
+	yields = selection_yields(l.stream) &&
 		 (l.event.number > 0 || text != NULL ||
 		     (m->args->closed && !name_is_account(l.stream)));
-	yields = yields || ctl_moved_groups_wants(l.stream) ||
+	yields = yields || migrate_groups_wants(l.stream) ||
 		 slice_is(l.stream, ERASURE_STREAM);
 	e = import_batch_add(m->batch, &l, 0, yields);
 	free(text);
@@ -334,22 +335,22 @@ take_event(struct migration *m, struct ctl_part_event *ev)
 
 /* The place goes into the store with the last events before it. */
 static enum err
-move_mark(struct migration *m, const char *place)
+advance_checkpoint(struct migration *m, const char *cursor)
 {
 	size_t before;
 	enum err e;
 
-	memcpy(m->mark.place, place, sizeof(m->mark.place));
+	memcpy(m->checkpoint.cursor, cursor, sizeof(m->checkpoint.cursor));
 	if (m->context.store == NULL)
 		return ERR_OK;
 	m->has_unwritten = true;
 	/* A folder's next page comes at once, and large batches are faster. */
-	if (m->mark.is_in_move && m->context.folder != NULL)
+	if (m->checkpoint.is_in_move && m->context.folder != NULL)
 		return ERR_OK;
-	if (m->mark.is_in_move)
+	if (m->checkpoint.is_in_move)
 		return m->defers_ids ? send_batch(m) : write_batch(m);
 	before = import_batch_count(m->batch);
-	if ((e = ctl_mark_add(&m->mark, m->batch)) != ERR_OK)
+	if ((e = migrate_checkpoint_add(&m->checkpoint, m->batch)) != ERR_OK)
 		return e;
 	m->counts.written -= import_batch_count(m->batch) - before;
 	return write_batch(m);
@@ -358,7 +359,8 @@ move_mark(struct migration *m, const char *place)
 static enum err
 refresh_links(struct migration *m)
 {
-	enum err e = run_read(m->context.store, ctl_links_refresh, &m->links);
+	enum err e = transaction_read(
+	    m->context.store, migrate_links_refresh, &m->links);
 
 	if (e != ERR_OK)
 		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
@@ -367,18 +369,18 @@ refresh_links(struct migration *m)
 
 /* Later links follow a rule that the event sets, so that is written first. */
 static enum err
-pass_event(struct migration *m, const struct ctl_part_event *ev)
+process_event(struct migration *m, const struct migrate_event *ev)
 {
 	bool sets_rule = slice_is(ev->line.event.type, INDEX_SETTINGS_TYPE) &&
-			 index_settings_are_in(ctl_part_stream(ev));
+			 index_settings_are_in(event_page_stream(ev));
 	enum err e = ERR_OK;
 
-	ctl_rule_history_note(&m->rules, ev);
+	rule_history_record(&m->rules, ev);
 	if (m->context.is_preserving && ev->omitted.n > 0)
-		e = ctl_links_add(&m->links, ev, m->batch);
-	if (ev->at.commit > m->mark.end &&
+		e = migrate_links_add(&m->links, ev, m->batch);
+	if (ev->at.commit > m->checkpoint.end &&
 	    ev->at.commit < EVENT_POSITION_END / 2)
-		m->mark.end = ev->at.commit;
+		m->checkpoint.end = ev->at.commit;
 	m->has_unwritten = true;
 	if (e == ERR_OK && (sets_rule || import_batch_is_full(m->batch)))
 		e = sets_rule ? write_batch(m) : send_batch(m);
@@ -386,16 +388,16 @@ pass_event(struct migration *m, const struct ctl_part_event *ev)
 }
 
 static enum err
-take_events(struct migration *m, struct ctl_part *part)
+copy_events(struct migration *m, struct event_page *page)
 {
 	size_t i;
 	enum err e = ERR_OK;
 
-	for (i = 0; i < part->n && e == ERR_OK; i++) {
-		if (part->events[i].line.stream.n > 0)
-			e = take_event(m, &part->events[i]);
+	for (i = 0; i < page->n && e == ERR_OK; i++) {
+		if (page->events[i].line.stream.n > 0)
+			e = copy_event(m, &page->events[i]);
 		if (e == ERR_OK && m->context.store != NULL)
-			e = pass_event(m, &part->events[i]);
+			e = process_event(m, &page->events[i]);
 	}
 	return e;
 }
@@ -408,7 +410,7 @@ copies_indexes(const struct migration *m)
 }
 
 static enum err
-take_link(void *migration, const struct index_link *link)
+add_link(void *migration, const struct index_link *link)
 {
 	struct migration *m = migration;
 	enum err e = import_batch_add_link(m->batch, link);
@@ -422,17 +424,17 @@ take_link(void *migration, const struct index_link *link)
 static enum err
 fetch_indexes(struct migration *m)
 {
-	const uint64_t way = ctl_source_way(m->mark.place);
+	const uint64_t offset = migrate_source_offset(m->checkpoint.cursor);
 
-	m->indexes = (struct ctl_rill_indexes){.folder = m->args->conf->data,
-	    .from = way,
+	m->indexes = (struct rill_indexes){.folder = m->args->conf->data,
+	    .from = offset,
 	    .sink = {.context = &m->context,
-		.choice = &m->choice,
-		.patience_ms = m->args->follow ? -1 : CTL_ASKING_PATIENCE_MS,
-		.end = way,
-		.take = take_link,
+		.selection = &m->selection,
+		.timeout_ms = m->args->follow ? -1 : REMOTE_TIMEOUT_MS,
+		.end = offset,
+		.on_link = add_link,
 		.arg = m}};
-	return ctl_rill_indexes_fetch(&m->indexes);
+	return rill_indexes_fetch(&m->indexes);
 }
 
 static enum err
@@ -440,58 +442,59 @@ catch_up_indexes(struct migration *m)
 {
 	enum err e = write_batch(m);
 
-	if (e != ERR_OK ||
-	    (e = ctl_rill_indexes_catch_up(&m->indexes)) != ERR_OK)
+	if (e != ERR_OK || (e = rill_indexes_catch_up(&m->indexes)) != ERR_OK)
 		return e;
-	if (m->mark.end < m->indexes.sink.end) {
-		m->mark.end = m->indexes.sink.end;
+	if (m->checkpoint.end < m->indexes.sink.end) {
+		m->checkpoint.end = m->indexes.sink.end;
 		m->has_unwritten = true;
 	}
 	return write_batch(m);
 }
 
 static enum err
-take_indexes(struct migration *m, const struct ctl_part *page)
+copy_indexes(struct migration *m, const struct event_page *page)
 {
-	enum err e = ctl_rill_indexes_advance(&m->indexes, page);
+	enum err e = rill_indexes_advance(&m->indexes, page);
 
 	if (e == ERR_OK && m->args->follow &&
-	    ctl_rill_indexes_is_due(&m->indexes) &&
-	    (page->n == 0 || m->mark.end >= ctl_source_all(m->source)))
+	    rill_indexes_is_due(&m->indexes) &&
+	    (page->n == 0 ||
+		m->checkpoint.end >= migrate_source_end(m->source)))
 		return catch_up_indexes(m);
 	return e;
 }
 
 static enum err
-sift_groups(struct migration *m, struct ctl_part *page)
+filter_groups(struct migration *m, struct event_page *page)
 {
 	uint64_t n = 0;
-	enum err e = ctl_moved_groups_sift(&m->context, page, &n);
+	enum err e = migrate_groups_filter(&m->context, page, &n);
 
 	for (m->left += n; n > 0; n--)
-		ctl_ledger_add(&m->omitted,
+		event_counts_add(&m->omitted,
 		    "messages of groups that are in use here", slice_str(""));
 	return e;
 }
 
 static enum err
-take_page(struct migration *m, struct ctl_part *page)
+copy_page(struct migration *m, struct event_page *page)
 {
 	enum err e;
 
-	m->left += ctl_choice_take_out(&m->choice, page, &m->omitted);
+	m->left += selection_filter(&m->selection, page, &m->omitted);
 	if (m->context.store == NULL)
-		ctl_preflight_note(&m->preflight, &m->choice, page);
-	if ((e = ctl_source_fill(m->source)) == ERR_OK)
-		e = sift_groups(m, page);
+		preflight_record(&m->preflight, &m->selection, page);
+	if ((e = migrate_source_fill(m->source)) == ERR_OK)
+		e = filter_groups(m, page);
 	if (e == ERR_OK)
-		e = take_events(m, page);
+		e = copy_events(m, page);
 	if (e == ERR_OK && copies_indexes(m))
-		e = take_indexes(m, page);
+		e = copy_indexes(m, page);
 	if (e == ERR_OK && page->n > 0 && page->next[0] != '\0')
-		e = move_mark(m, page->next);
-	if (e == ERR_OK && m->moved != NULL && (e = write_batch(m)) == ERR_OK)
-		e = ctl_moved_compare(m->moved, page);
+		e = advance_checkpoint(m, page->next);
+	if (e == ERR_OK && m->verifier != NULL &&
+	    (e = write_batch(m)) == ERR_OK)
+		e = verifier_compare(m->verifier, page);
 	m->read += page->n;
 	show_progress(m);
 	return e;
@@ -499,46 +502,46 @@ take_page(struct migration *m, struct ctl_part *page)
 
 /* Have streams without events go on with their numbers. */
 static enum err
-take_emptied(struct migration *m)
+copy_emptied(struct migration *m)
 {
-	struct ctl_part *part;
+	struct event_page *page;
 	enum err e;
 
 	do {
-		if ((e = ctl_source_emptied(m->source, &part)) != ERR_OK)
+		if ((e = migrate_source_emptied(m->source, &page)) != ERR_OK)
 			return e;
-		m->left += ctl_choice_take_out(&m->choice, part, &m->omitted);
-		e = take_events(m, part);
-	} while (e == ERR_OK && part->n > 0);
+		m->left += selection_filter(&m->selection, page, &m->omitted);
+		e = copy_events(m, page);
+	} while (e == ERR_OK && page->n > 0);
 	return e == ERR_OK ? write_batch(m) : e;
 }
 
 /* Compare more of what earlier runs have copied, while others go on there. */
 static enum err
-look_back(struct migration *m)
+verify_earlier(struct migration *m)
 {
 	enum err e = ERR_OK;
 
-	if (m->moved != NULL) {
-		e = ctl_moved_look_back(m->moved);
-		ctl_source_poll(
-		    m->source, ctl_moved_is_whole(m->moved) && !m->is_stopping);
+	if (m->verifier != NULL) {
+		e = verifier_compare_past(m->verifier);
+		migrate_source_poll(m->source,
+		    verifier_is_done(m->verifier) && !m->is_stopping);
 	}
 	return e;
 }
 
 /* Once all is here, $settings too. */
 static void
-tell_if_open(struct migration *m)
+warn_if_open(struct migration *m)
 {
 	const bool would_close = m->args->closed && m->context.store == NULL;
 
-	if (!m->is_open_told && !would_close &&
+	if (!m->has_warned_open && !would_close &&
 	    m->args->conf->sign_in != CONF_SIGN_IN_REQUIRED)
-		ctl_closing_tell(m->context.http, m->context.store);
-	if (!m->is_open_told && m->context.store != NULL)
-		ctl_closing_tell_policies(m->context.store);
-	m->is_open_told = true;
+		default_acl_warn(m->context.http, m->context.store);
+	if (!m->has_warned_open && m->context.store != NULL)
+		default_acl_warn_policies(m->context.store);
+	m->has_warned_open = true;
 }
 
 /*
@@ -546,20 +549,20 @@ tell_if_open(struct migration *m)
  * and the next may be older than the last write before that, even if empty.
  */
 static bool
-catches_up(struct migration *m, const struct ctl_part *page)
+catches_up(struct migration *m, const struct event_page *page)
 {
 	bool is_old = !m->is_stopping || m->has_old_page;
 
 	m->has_old_page = !m->is_stopping && page->n > 0;
 	if (!m->is_stopping) {
-		ctl_source_poll(m->source, false);
-		m->end = ctl_source_find_end(m->source, m->context.http);
+		migrate_source_poll(m->source, false);
+		m->end = migrate_source_find_end(m->source, m->context.http);
 		m->is_stopping = true;
 	}
 	if (m->end == 0)
 		return page->n > 0;
 	return (page->n > 0 || is_old) &&
-	       ctl_source_way(m->mark.place) < m->end;
+	       migrate_source_offset(m->checkpoint.cursor) < m->end;
 }
 
 /*
@@ -568,34 +571,35 @@ catches_up(struct migration *m, const struct ctl_part *page)
  * it had caught up, or was told to stop.
  */
 static bool
-goes_on(struct migration *m, const struct ctl_part *page, bool follows)
+should_continue(
+    struct migration *m, const struct event_page *page, bool follows)
 {
-	uint64_t way = ctl_source_way(m->mark.place), end,
-		 all = ctl_source_all(m->source);
+	uint64_t offset = migrate_source_offset(m->checkpoint.cursor), end,
+		 all = migrate_source_end(m->source);
 
 	if (ctl_progress_is_to_stop())
 		return follows && catches_up(m, page);
 	if (follows || page->n == 0 || m->context.folder != NULL)
 		return follows || page->n > 0;
-	if (m->end == 0 && all > 0 && way >= all &&
-	    (end = ctl_source_find_end(m->source, m->context.http)) > all)
+	if (m->end == 0 && all > 0 && offset >= all &&
+	    (end = migrate_source_find_end(m->source, m->context.http)) > all)
 		m->end = end;
-	return m->end == 0 || way < m->end;
+	return m->end == 0 || offset < m->end;
 }
 
-/* An id_backfill_go_on_f. */
+/* An id_backfill_progress_f. */
 static bool
 may_backfill(void *arg, uint64_t ids)
 {
 	struct migration *m = arg;
 
 	ctl_progress_show(&m->progress, ids, m->counts.written, ids);
-	m->is_cut = ctl_progress_is_to_stop() && !m->args->follow;
-	return !m->is_cut;
+	m->is_interrupted = ctl_progress_is_to_stop() && !m->args->follow;
+	return !m->is_interrupted;
 }
 
 enum err
-ctl_migration_backfill(struct migration *m)
+migration_backfill(struct migration *m)
 {
 	enum err e;
 
@@ -609,55 +613,56 @@ ctl_migration_backfill(struct migration *m)
 }
 
 enum err
-ctl_migration_copy(struct migration *m)
+migration_copy(struct migration *m)
 {
 	bool follows = m->args->follow && m->context.store != NULL;
-	struct ctl_part *page;
+	struct event_page *page;
 	enum err e;
 
-	m->rules.is_partial = m->mark.place[0] != '\0';
-	m->links.choice = &m->choice;
+	m->rules.is_partial = m->checkpoint.cursor[0] != '\0';
+	m->links.selection = &m->selection;
 	if (m->context.store != NULL && (e = refresh_links(m)) != ERR_OK)
 		return e;
 	if (copies_indexes(m) && (e = fetch_indexes(m)) != ERR_OK)
 		return e;
 	if (m->args->verify && m->context.store != NULL)
-		m->moved =
-		    ctl_moved_new(&m->context, &m->choice, m->mark.place);
-	m->source = ctl_context_open(
-	    &m->context, m->mark.place, follows, m->context.store == NULL);
-	m->context.is_rill = ctl_source_is_rill(m->source);
+		m->verifier = verifier_new(
+		    &m->context, &m->selection, m->checkpoint.cursor);
+	m->source = migrate_context_open(&m->context, m->checkpoint.cursor,
+	    follows, m->context.store == NULL);
+	m->context.is_rill = migrate_source_is_rill(m->source);
 	begin_batch(m);
 	m->begun_ms = clock_mono_ms();
 	do {
-		e = ctl_source_next(m->source, &page);
+		e = migrate_source_next(m->source, &page);
 		if (e == ERR_OK)
-			e = take_page(m, page);
+			e = copy_page(m, page);
 		if (e == ERR_OK && follows)
-			e = look_back(m);
+			e = verify_earlier(m);
 		if (e == ERR_OK && page->n == 0 &&
 		    (e = write_batch(m)) == ERR_OK)
-			tell_if_open(m);
-	} while (e == ERR_OK && goes_on(m, page, follows));
+			warn_if_open(m);
+	} while (e == ERR_OK && should_continue(m, page, follows));
 	if (e == ERR_OK)
 		e = write_batch(m);
-	m->is_cut = ctl_progress_is_to_stop() && (!follows || e != ERR_OK);
-	if (m->is_cut)
+	m->is_interrupted =
+	    ctl_progress_is_to_stop() && (!follows || e != ERR_OK);
+	if (m->is_interrupted)
 		e = ERR_OK;
 	else if (e == ERR_OK)
-		tell_if_open(m);
-	if (e == ERR_OK && m->context.store != NULL && !m->is_cut)
-		e = take_emptied(m);
-	if (e == ERR_OK && copies_indexes(m) && !m->is_cut)
+		warn_if_open(m);
+	if (e == ERR_OK && m->context.store != NULL && !m->is_interrupted)
+		e = copy_emptied(m);
+	if (e == ERR_OK && copies_indexes(m) && !m->is_interrupted)
 		e = catch_up_indexes(m);
 	if (m->indexes.is_old && m->counts.written > 0)
 		puts("A Rill before 0.4 does not list the $et- and $bc- "
 		     "indexes whose events were all\nscavenged.  If it has "
 		     "any, they start again at 0 here.");
-	ctl_rule_history_fini(&m->rules);
-	ctl_rill_indexes_fini(&m->indexes);
+	rule_history_fini(&m->rules);
+	rill_indexes_fini(&m->indexes);
 	ctl_progress_end(&m->progress);
-	ctl_source_close(&m->source);
+	migrate_source_close(&m->source);
 	import_batch_free(&m->batch);
 	await_batch(m, &m->batch); /* a failure may have left one in flight */
 	import_batch_free(&m->batch);

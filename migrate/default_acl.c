@@ -30,7 +30,7 @@
 	"{\"$userStreamAcl\":" CLOSED ",\"$systemStreamAcl\":" CLOSED "}"
 
 bool
-ctl_closing_fits(const struct event_line *l, struct buf *why)
+default_acl_fits(const struct event_line *l, struct buf *why)
 {
 	struct new_event ne;
 	bool fits;
@@ -40,15 +40,15 @@ ctl_closing_fits(const struct event_line *l, struct buf *why)
 		return true;
 	if (new_event_init(&ne, &l->event) != ERR_OK)
 		return false;
-	fits = document_is_usable(l->stream, &ne);
+	fits = metadata_is_usable(l->stream, &ne);
 	if (!fits && why != NULL)
-		document_explain(why, l->stream, &ne);
+		metadata_explain(why, l->stream, &ne);
 	new_event_fini(&ne);
 	return fits;
 }
 
 void
-ctl_closing_replace(struct event_line *l)
+default_acl_replace(struct event_line *l)
 {
 	l->event.data =
 	    slice_str(name_is_meta(l->stream) ? CLOSED_STREAM : CLOSED_ALL);
@@ -64,8 +64,8 @@ name_accounts(json_t *value)
 	size_t i;
 
 	if (json_is_string(value) &&
-	    strcasecmp(json_string_value(value), CTL_EVERYBODY) == 0)
-		json_string_set(value, CTL_ACCOUNTS);
+	    strcasecmp(json_string_value(value), ROLE_EVERYBODY) == 0)
+		json_string_set(value, ROLE_ACCOUNTS);
 	json_array_foreach(value, i, v) {
 		name_accounts(v);
 	}
@@ -75,7 +75,7 @@ name_accounts(json_t *value)
 }
 
 char *
-ctl_closing_add(struct slice settings)
+default_acl_add(struct slice settings)
 {
 	static const char *const rights[] = {"$r", "$w", "$d", "$mr", "$mw"};
 	json_t *all = json_loadb(settings.p, settings.n, JSON_ALLOW_NUL, NULL),
@@ -96,7 +96,7 @@ ctl_closing_add(struct slice settings)
 	for (i = 0; i < ARRAY_SIZE(rights); i++)
 		if (json_object_get(acl, rights[i]) == NULL)
 			json_object_set_new(
-			    acl, rights[i], json_string(CTL_ACCOUNTS));
+			    acl, rights[i], json_string(ROLE_ACCOUNTS));
 	if (!json_equal(all, before))
 		text = json_dumps(all, JSON_COMPACT);
 	json_decref(before);
@@ -105,7 +105,7 @@ ctl_closing_add(struct slice settings)
 }
 
 enum err
-ctl_closing_write(struct store *st)
+default_acl_write(struct store *st)
 {
 	struct own_event own = {
 	    .stream = slice_str(SETTINGS), .type = "settings", .is_json = true};
@@ -118,7 +118,7 @@ ctl_closing_write(struct store *st)
 		e = ERR_OK;
 	}
 	if (e == ERR_OK)
-		text = ctl_closing_add(buf_slice(&now));
+		text = default_acl_add(buf_slice(&now));
 	if (text != NULL) {
 		own.data = slice_str(text);
 		e = own_event_write(st, &own);
@@ -130,12 +130,12 @@ ctl_closing_write(struct store *st)
 	return e;
 }
 
-/* A run_body_f.  ERR_NO_STREAM: it was never turned on, nor off. */
+/* A transaction_f.  ERR_NO_STREAM: it was never turned on, nor off. */
 static enum err
 find_case_setting(struct txn *tx, void *unused)
 {
 	struct stream s;
-	enum err e = stream_lookup(tx, slice_str(EXACT_NAMES_STREAM), &s);
+	enum err e = stream_lookup(tx, slice_str(CASE_SENSITIVITY_STREAM), &s);
 
 	(void)unused;
 	return e == ERR_DELETED ||
@@ -145,33 +145,35 @@ find_case_setting(struct txn *tx, void *unused)
 }
 
 enum err
-ctl_closing_keep_case(struct ctl_http *http, struct store *st)
+default_acl_keep_case(struct ctl_http *http, struct store *st)
 {
-	const struct own_event own = {.stream = slice_str(EXACT_NAMES_STREAM),
+	const struct own_event own = {
+	    .stream = slice_str(CASE_SENSITIVITY_STREAM),
 	    .expected = EXPECT_ANY,
 	    .type = "on",
 	    .data = slice_str("{}"),
 	    .is_json = true};
-	enum err e = run_read(st, find_case_setting, NULL);
+	enum err e = transaction_read(st, find_case_setting, NULL);
 
 	if (e == ERR_NO_STREAM) {
-		if (http != NULL && !ctl_asking_is_kurrentdb(http))
+		if (http != NULL && !remote_is_kurrentdb(http))
 			return ERR_OK;
 		if ((e = own_event_write(st, &own)) == ERR_OK)
 			puts("logins and names in ACLs are now case-sensitive, "
 			     "as on the source server");
 	}
 	if (e != ERR_OK)
-		ctl_text_fail(0, EXACT_NAMES_STREAM ": %s", err_text(e));
+		ctl_text_fail(0, CASE_SENSITIVITY_STREAM ": %s", err_text(e));
 	return e;
 }
 
 /* Find out whether anybody may read a stream that has no list. */
 static enum err
-look_whether_open(struct txn *tx, void *is_open)
+check_open(struct txn *tx, void *is_open)
 {
 	struct stream s;
-	enum err e = access_lookup(tx, NULL, slice_str(CTL_ASKING_PROBE), &s);
+	enum err e =
+	    access_lookup(tx, NULL, slice_str(REMOTE_PROBE_STREAM), &s);
 
 	*(bool *)is_open = e == ERR_NO_STREAM;
 	return e == ERR_NO_STREAM || e == ERR_DENIED ? ERR_OK : e;
@@ -189,22 +191,22 @@ find_policies(struct txn *tx, void *are_on)
 }
 
 void
-ctl_closing_tell_policies(struct store *st)
+default_acl_warn_policies(struct store *st)
 {
 	bool are_on;
 
-	if (run_read(st, find_policies, &are_on) == ERR_OK && are_on)
+	if (transaction_read(st, find_policies, &are_on) == ERR_OK && are_on)
 		puts("WARNING: " POLICIES_NOTICE);
 }
 
 void
-ctl_closing_tell(const struct ctl_http *http, struct store *st)
+default_acl_warn(const struct ctl_http *http, struct store *st)
 {
 	bool is_open = true;
 
-	if ((http == NULL || ctl_asking_is_shut(http)) &&
+	if ((http == NULL || remote_requires_login(http)) &&
 	    (st == NULL ||
-		run_read(st, look_whether_open, &is_open) == ERR_OK) &&
+		transaction_read(st, check_open, &is_open) == ERR_OK) &&
 	    is_open)
 		printf("the source server %s an account, but here anyone can "
 		       "read and write\n"

@@ -19,10 +19,10 @@ struct store;
  * an event can be used; if not, the reason is added to why, unless that is
  * NULL.
  */
-bool ctl_closing_fits(const struct event_line *, struct buf *why);
+bool default_acl_fits(const struct event_line *, struct buf *why);
 
 /* Give it data that closes its stream, or all streams, to all but $admins. */
-void ctl_closing_replace(struct event_line *);
+void default_acl_replace(struct event_line *);
 
 /*
  * From version 5 on Event Store lets nobody in without an account.  Have
@@ -31,28 +31,28 @@ void ctl_closing_replace(struct event_line *);
  * The text of such settings, made of others; the caller frees it.  NULL: these
  * say so already.
  */
-char *ctl_closing_add(struct slice settings);
+char *default_acl_add(struct slice settings);
 
 /*
  * Write them if those that are here do not say so.  Returns what
  * own_event_write() does; the user has been told why.
  */
-enum err ctl_closing_write(struct store *);
+enum err default_acl_write(struct store *);
 
 /*
  * KurrentDB compares names exactly: have this store do so if that is the other
  * server or http is NULL, unless the setting was made here before.  Returns as
  * above.
  */
-enum err ctl_closing_keep_case(struct ctl_http *, struct store *);
+enum err default_acl_keep_case(struct ctl_http *, struct store *);
 
 /*
  * Say so if the other server lets nobody in without an account, and this node
  * does; st NULL: if it would.
  */
-void ctl_closing_tell(const struct ctl_http *, struct store *st);
+void default_acl_warn(const struct ctl_http *, struct store *st);
 
 /* Say so if stream policies close streams in this store. */
-void ctl_closing_tell_policies(struct store *);
+void default_acl_warn_policies(struct store *);
 
 #endif

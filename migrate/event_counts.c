@@ -10,37 +10,37 @@
 #include "lib/log.h"
 #include "migrate/event_counts.h"
 
-#define NAME_MOST 2048 /* bytes that are kept */
+#define MAX_NAME 2048 /* bytes that are kept */
 
-struct ledger_line {
+struct count_line {
 	const char *reason;
 	struct slice stream; /* stored after the struct */
 	uint64_t events;
 };
 
 void
-ctl_ledger_fini(struct ctl_ledger *l)
+event_counts_fini(struct event_counts *l)
 {
 	tdestroy(l->lines, free);
-	*l = (struct ctl_ledger){0};
+	*l = (struct event_counts){0};
 }
 
 static int
 compare_lines(const void *first, const void *second)
 {
-	const struct ledger_line *a = first, *b = second;
+	const struct count_line *a = first, *b = second;
 	int order = strcmp(a->reason, b->reason);
 
 	return order != 0 ? order : slice_order(a->stream, b->stream);
 }
 
-static struct ledger_line *
-find_line(struct ctl_ledger *l, struct ledger_line key)
+static struct count_line *
+find_line(struct event_counts *l, struct count_line key)
 {
-	struct ledger_line **found = tfind(&key, &l->lines, compare_lines),
-			   *line;
+	struct count_line **found = tfind(&key, &l->lines, compare_lines),
+			  *line;
 
-	if (found == NULL && l->nlines >= CTL_LEDGER_LINES) {
+	if (found == NULL && l->nlines >= EVENT_COUNTS_LINES) {
 		key.stream.n = 0;
 		found = tfind(&key, &l->lines, compare_lines);
 	}
@@ -56,32 +56,33 @@ find_line(struct ctl_ledger *l, struct ledger_line key)
 }
 
 void
-ctl_ledger_add(struct ctl_ledger *l, const char *reason, struct slice stream)
+event_counts_add(
+    struct event_counts *l, const char *reason, struct slice stream)
 {
-	struct ledger_line key = {.reason = reason, .stream = stream};
+	struct count_line key = {.reason = reason, .stream = stream};
 
-	if (stream.n > NAME_MOST)
-		key.stream.n = NAME_MOST;
+	if (stream.n > MAX_NAME)
+		key.stream.n = MAX_NAME;
 	if (l->newest == NULL || compare_lines(l->newest, &key) != 0)
 		l->newest = find_line(l, key);
 	l->newest->events++;
 }
 
 bool
-ctl_ledger_has(
-    const struct ctl_ledger *l, const char *reason, struct slice stream)
+event_counts_has(
+    const struct event_counts *l, const char *reason, struct slice stream)
 {
-	struct ledger_line key = {.reason = reason, .stream = stream};
+	struct count_line key = {.reason = reason, .stream = stream};
 
-	if (stream.n > NAME_MOST)
-		key.stream.n = NAME_MOST;
+	if (stream.n > MAX_NAME)
+		key.stream.n = MAX_NAME;
 	return tfind(&key, &l->lines, compare_lines) != NULL;
 }
 
 static void
 print_node(const void *node, VISIT visit, int depth)
 {
-	const struct ledger_line *line = *(struct ledger_line *const *)node;
+	const struct count_line *line = *(struct count_line *const *)node;
 	char name[LOG_QUOTE_SIZE];
 
 	(void)depth;
@@ -95,7 +96,7 @@ print_node(const void *node, VISIT visit, int depth)
 }
 
 void
-ctl_ledger_print(const struct ctl_ledger *l, const char *heading)
+event_counts_print(const struct event_counts *l, const char *heading)
 {
 	if (l->nlines == 0)
 		return;

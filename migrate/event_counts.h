@@ -11,25 +11,25 @@
 #include "lib/slice.h"
 
 /* Further streams are counted together, so that memory is bounded. */
-#define CTL_LEDGER_LINES 10000
+#define EVENT_COUNTS_LINES 10000
 
 /* All zero at first. */
-struct ctl_ledger {
+struct event_counts {
 	void *lines;
 	uint64_t nlines;
-	struct ledger_line *newest;
+	struct count_line *newest;
 };
-void ctl_ledger_fini(struct ctl_ledger *);
+void event_counts_fini(struct event_counts *);
 
 /* Count an event.  reason must outlive the ledger; stream may be empty. */
-void ctl_ledger_add(
-    struct ctl_ledger *, const char *reason, struct slice stream);
+void event_counts_add(
+    struct event_counts *, const char *reason, struct slice stream);
 
 /* Whether a line names this stream with this reason. */
-bool ctl_ledger_has(
-    const struct ctl_ledger *, const char *reason, struct slice stream);
+bool event_counts_has(
+    const struct event_counts *, const char *reason, struct slice stream);
 
 /* Print the heading and the counts, unless there are none. */
-void ctl_ledger_print(const struct ctl_ledger *, const char *heading);
+void event_counts_print(const struct event_counts *, const char *heading);
 
 #endif

@@ -13,12 +13,12 @@
 
 /* A part ends with a stream if it can, since a second pass over a stream's ids
  * is slower. */
-#define USUAL_PART     ((size_t)1 << 16)
+#define PART_SIZE      ((size_t)1 << 16)
 #define SORTED_AT_ONCE ((size_t)1 << 20) /* 32 MiB */
 
 /* The limits of one transaction. */
-#define MOST_IDS     16384
-#define MOST_STREAMS 2048
+#define MAX_IDS     16384
+#define MAX_STREAMS 2048
 
 /* One part is written while another thread reads and sorts the next. */
 struct backfill {
@@ -40,7 +40,7 @@ collect_id(void *arg, const struct events_row *row)
 	struct event ev;
 	enum err e;
 
-	if (b->n >= USUAL_PART && row->stream_id != b->reached.stream_id)
+	if (b->n >= PART_SIZE && row->stream_id != b->reached.stream_id)
 		return ERR_TOO_LARGE;
 	if (tbl_events_is_gap(row, &gap))
 		return ERR_OK;
@@ -123,13 +123,13 @@ write_ids(struct txn *tx, void *arg)
 {
 	struct backfill *b = arg;
 	size_t i,
-	    end = b->n - b->written > MOST_IDS ? b->written + MOST_IDS : b->n;
+	    end = b->n - b->written > MAX_IDS ? b->written + MAX_IDS : b->n;
 	struct rows rows = {.indexing = NULL};
 	struct move move;
 	enum err e = rows_begin(&rows, tx);
 
 	b->next = b->written;
-	for (i = 0; i < MOST_STREAMS && b->next < end && e == ERR_OK; i++)
+	for (i = 0; i < MAX_STREAMS && b->next < end && e == ERR_OK; i++)
 		e = write_stream_ids(b, &rows, end);
 	if (b->next < b->n || b->reached.is_due)
 		tx->kind = TXN_WRITE_HELD; /* the last one flushes the log */
@@ -146,7 +146,7 @@ prepare_part(void *arg)
 	struct backfill *b = arg;
 
 	if (b->from.is_due &&
-	    (b->outcome = run_read(b->store, collect_ids, b)) == ERR_OK)
+	    (b->outcome = transaction_read(b->store, collect_ids, b)) == ERR_OK)
 		sort_ids(b);
 	return NULL;
 }
@@ -161,7 +161,7 @@ write_part(struct backfill *b, struct backfill *next)
 	if (pthread_create(&thread, NULL, prepare_part, next) != 0)
 		return ERR_NO_MEMORY;
 	do {
-		e = run_write(b->store, write_ids, b);
+		e = transaction_write(b->store, write_ids, b);
 		b->written = b->next;
 	} while (e == ERR_OK && b->written < b->n);
 	pthread_join(thread, NULL);
@@ -179,10 +179,10 @@ read_due(struct txn *tx, void *backfill)
 }
 
 enum err
-id_backfill_run(struct store *st, id_backfill_go_on_f *go_on, void *arg)
+id_backfill_run(struct store *st, id_backfill_progress_f *progress, void *arg)
 {
 	struct backfill parts[2] = {{.store = st}, {.store = st}};
-	enum err e = run_read(st, read_due, &parts[0].from);
+	enum err e = transaction_read(st, read_due, &parts[0].from);
 	uint64_t done = 0;
 	size_t i;
 
@@ -194,7 +194,7 @@ id_backfill_run(struct store *st, id_backfill_go_on_f *go_on, void *arg)
 	parts[1].ids = parts[0].ids + SORTED_AT_ONCE;
 	prepare_part(&parts[0]);
 	e = parts[0].outcome;
-	for (i = 0; e == ERR_OK && parts[i].from.is_due && go_on(arg, done);
+	for (i = 0; e == ERR_OK && parts[i].from.is_due && progress(arg, done);
 	     i = 1 - i) {
 		e = write_part(&parts[i], &parts[1 - i]);
 		done += parts[i].n;

@@ -18,12 +18,12 @@
 struct store;
 
 /* Called between parts, with the number of ids so far.  False: stop. */
-typedef bool id_backfill_go_on_f(void *arg, uint64_t ids);
+typedef bool id_backfill_progress_f(void *arg, uint64_t ids);
 
 /*
  * Write the ids that are due, if any.  The move's row records the progress, so
- * the next call resumes.  Returns what run_write() does.
+ * the next call resumes.  Returns what transaction_write() does.
  */
-enum err id_backfill_run(struct store *, id_backfill_go_on_f *, void *arg);
+enum err id_backfill_run(struct store *, id_backfill_progress_f *, void *arg);
 
 #endif

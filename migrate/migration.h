@@ -36,15 +36,15 @@ struct migration {
 	const struct ctl_args *args;
 	struct ctl_address address;
 	char folder[PATH_MAX];
-	struct ctl_choice choice;
-	struct ctl_context context;
-	struct ctl_source *source;
-	struct ctl_moved *moved; /* NULL: nothing is compared */
-	struct ctl_mark mark;
-	struct ctl_preflight preflight;
-	struct ctl_links links;
-	struct ctl_rule_history rules;
-	struct ctl_rill_indexes indexes;
+	struct selection selection;
+	struct migrate_context context;
+	struct migrate_source *source;
+	struct verifier *verifier; /* NULL: nothing is compared */
+	struct migrate_checkpoint checkpoint;
+	struct preflight preflight;
+	struct migrate_links links;
+	struct rule_history rules;
+	struct rill_indexes indexes;
 	struct import_batch *batch; /* waits to be written */
 	struct batch_in_flight flight;
 
@@ -58,33 +58,34 @@ struct migration {
 	uint64_t refused; /* did not come */
 	uint64_t differ;  /* streams, found by --verify */
 	int64_t number;   /* found by --reader */
-	struct ctl_ledger omitted, misfits, lookalikes;
-	uint64_t told;
-	bool is_open_told;
-	bool closes_lists; /* that name everybody: there they had accounts */
+	struct event_counts omitted, rejects, lookalikes;
+	uint64_t reported;
+	bool has_warned_open;
+	bool closes_acls;  /* that name everybody: there they had accounts */
 	uint64_t end;      /* of its way; 0: where events end */
 	bool is_stopping;  /* it has followed, and goes to that end */
 	bool has_old_page; /* the next was fetched before it was told to stop */
 	bool defers_ids;
 	bool is_complete;
-	bool has_unwritten; /* the batch, or the mark */
-	bool is_cut;        /* it was interrupted before the end */
+	bool has_unwritten;  /* the batch, or the mark */
+	bool is_interrupted; /* it was interrupted before the end */
 };
 
 /*
  * After the preflight: decide whether this run preserves numbers, and tell the
- * user what it will renumber.  Returns what run_read() does.
+ * user what it will renumber.  Returns what transaction_read() does.
  */
-enum err ctl_migration_plan(struct migration *);
+enum err migration_plan(struct migration *);
 
 /*
  * Copy the events after the mark, or count them in a dry run.  ERR_INVALID: one
- * is too large.  Else as ctl_source_next() and import_write().
+ * is too large.  Else as migrate_source_next() and import_write().
  */
-enum err ctl_migration_copy(struct migration *);
+enum err migration_copy(struct migration *);
 
-/* Write the ids that this run or an earlier one has deferred.  As run_write().
+/* Write the ids that this run or an earlier one has deferred.  As
+ * transaction_write().
  */
-enum err ctl_migration_backfill(struct migration *);
+enum err migration_backfill(struct migration *);
 
 #endif

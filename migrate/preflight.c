@@ -10,16 +10,16 @@
 #include "rillctl/terminal/text.h"
 
 void
-ctl_preflight_fini(struct ctl_preflight *p)
+preflight_fini(struct preflight *p)
 {
-	ctl_ledger_fini(&p->misfits);
-	ctl_unsupported_fini(&p->unsupported);
-	ctl_rule_history_fini(&p->rules);
+	event_counts_fini(&p->rejects);
+	unsupported_fini(&p->unsupported);
+	rule_history_fini(&p->rules);
 }
 
 static void
-note_event(struct ctl_preflight *p, const struct ctl_choice *choice,
-    const struct ctl_part_event *ev)
+record_event(struct preflight *p, const struct selection *selection,
+    const struct migrate_event *ev)
 {
 	const struct event_line *l = &ev->line;
 	const size_t size = l->event.data.n + l->event.metadata.n;
@@ -28,9 +28,9 @@ note_event(struct ctl_preflight *p, const struct ctl_choice *choice,
 	if (size > p->largest)
 		p->largest = size;
 	p->bytes += size + l->event.type.n;
-	if (!ctl_choice_fits(choice, l->stream, &l->event, &why)) {
-		ctl_ledger_add(&p->misfits, why, l->stream);
-		p->oversized += size > choice->max_event_bytes;
+	if (!selection_fits(selection, l->stream, &l->event, &why)) {
+		event_counts_add(&p->rejects, why, l->stream);
+		p->oversized += size > selection->max_event_bytes;
 		return;
 	}
 	if (p->first_commit == 0)
@@ -44,45 +44,46 @@ note_event(struct ctl_preflight *p, const struct ctl_choice *choice,
 }
 
 void
-ctl_preflight_note(struct ctl_preflight *p, const struct ctl_choice *choice,
-    const struct ctl_part *page)
+preflight_record(struct preflight *p, const struct selection *selection,
+    const struct event_page *page)
 {
 	size_t i;
 
 	p->is_before_20 = page->is_before_20;
 	for (i = 0; i < page->n; i++) {
-		ctl_unsupported_note(&p->unsupported, &page->events[i]);
-		ctl_rule_history_note(&p->rules, &page->events[i]);
+		unsupported_record(&p->unsupported, &page->events[i]);
+		rule_history_record(&p->rules, &page->events[i]);
 		if (page->events[i].line.stream.n > 0)
-			note_event(p, choice, &page->events[i]);
+			record_event(p, selection, &page->events[i]);
 	}
 }
 
 enum err
-ctl_preflight_run(struct ctl_preflight *p, const struct ctl_choice *choice,
-    struct ctl_source *source, struct ctl_progress *progress)
+preflight_run(struct preflight *p, const struct selection *selection,
+    struct migrate_source *source, struct ctl_progress *progress)
 {
-	const uint64_t all = ctl_source_all(source);
-	uint64_t way = 0, n = 0;
-	struct ctl_part *page;
+	const uint64_t all = migrate_source_end(source);
+	uint64_t offset = 0, n = 0;
+	struct event_page *page;
 	enum err e = ERR_OK;
 
 	progress->what = "events checked";
-	ctl_source_poll(source, false);
-	while ((all == 0 || way < all) && !ctl_progress_is_to_stop() &&
-	       (e = ctl_source_next(source, &page)) == ERR_OK && page->n > 0) {
-		ctl_choice_take_out(choice, page, NULL);
-		ctl_preflight_note(p, choice, page);
-		way = ctl_source_way(page->next);
+	migrate_source_poll(source, false);
+	while ((all == 0 || offset < all) && !ctl_progress_is_to_stop() &&
+	       (e = migrate_source_next(source, &page)) == ERR_OK &&
+	       page->n > 0) {
+		selection_filter(selection, page, NULL);
+		preflight_record(p, selection, page);
+		offset = migrate_source_offset(page->next);
 		n += page->n;
-		ctl_progress_show(progress, way, all, n);
+		ctl_progress_show(progress, offset, all, n);
 	}
 	ctl_progress_end(progress);
 	return e;
 }
 
 void
-ctl_preflight_advise(uint64_t bytes)
+preflight_advise(uint64_t bytes)
 {
 	ctl_text_fail(0,
 	    "stopped, because an event that is left out cannot be added later. "

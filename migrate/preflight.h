@@ -16,15 +16,15 @@
 #include "migrate/unsupported.h"
 #include "store/events/name.h"
 
-struct ctl_choice;
+struct selection;
 struct ctl_progress;
-struct ctl_source;
+struct migrate_source;
 
 /* All zero at first.  It describes the events that are yet to be copied. */
-struct ctl_preflight {
-	struct ctl_ledger misfits;
-	struct ctl_unsupported unsupported;
-	struct ctl_rule_history rules;
+struct preflight {
+	struct event_counts rejects;
+	struct unsupported unsupported;
+	struct rule_history rules;
 	uint64_t oversized; /* misfits that a higher limit would admit */
 	uint64_t bytes, largest;
 	uint64_t first_commit; /* 0: unknown */
@@ -38,20 +38,20 @@ struct ctl_preflight {
 		uint64_t commit;
 	} sample;
 };
-void ctl_preflight_fini(struct ctl_preflight *);
+void preflight_fini(struct preflight *);
 
-/* Count a page, after ctl_choice_take_out(). */
-void ctl_preflight_note(
-    struct ctl_preflight *, const struct ctl_choice *, const struct ctl_part *);
+/* Count a page, after selection_filter(). */
+void preflight_record(
+    struct preflight *, const struct selection *, const struct event_page *);
 
 /*
  * Count all pages up to where the source ended when it was opened, or until the
- * user interrupts.  Fails as ctl_source_next().
+ * user interrupts.  Fails as migrate_source_next().
  */
-enum err ctl_preflight_run(struct ctl_preflight *, const struct ctl_choice *,
-    struct ctl_source *, struct ctl_progress *);
+enum err preflight_run(struct preflight *, const struct selection *,
+    struct migrate_source *, struct ctl_progress *);
 
 /* Tell the user what to do about an event of this many bytes. */
-void ctl_preflight_advise(uint64_t bytes);
+void preflight_advise(uint64_t bytes);
 
 #endif

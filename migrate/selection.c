@@ -24,7 +24,7 @@
 static const struct {
 	const char *pattern, *reason;
 } internal[] = {
-    {CTL_CHOICE_MARKS "*", "the source's own migrations ($migration-)"},
+    {SELECTION_CHECKPOINTS "*", "the source's own migrations ($migration-)"},
     {"$projections-*", "bookkeeping of projections ($projections-)"},
     {"$persistentsubscription*",
 	"bookkeeping of groups ($persistentsubscription)"},
@@ -54,7 +54,7 @@ add_name(struct buf *names, struct slice name)
  * have meant either, so both are copied: the name, and its trimmed parts.
  */
 static void
-add_readings(struct buf *names, struct slice name)
+add_variants(struct buf *names, struct slice name)
 {
 	struct slice rest = name, part;
 
@@ -78,7 +78,7 @@ read_streams(struct filter_list *list, const struct ctl_args *args)
 		is_read = filter_list_set(list, slice_str(args->streams[i]));
 		rest = slice(list->text, list->n);
 		while (rest.n > 0)
-			add_readings(&names, slice_take(&rest, FILTER_COMMA));
+			add_variants(&names, slice_take(&rest, FILTER_COMMA));
 	}
 	is_read = is_read && !buf_failed(&names) &&
 		  filter_list_set(list, buf_slice(&names));
@@ -87,7 +87,7 @@ read_streams(struct filter_list *list, const struct ctl_args *args)
 }
 
 bool
-ctl_choice_read(struct ctl_choice *c, const struct ctl_args *args)
+selection_read(struct selection *c, const struct ctl_args *args)
 {
 	const char *since = args->since;
 
@@ -95,7 +95,7 @@ ctl_choice_read(struct ctl_choice *c, const struct ctl_args *args)
 		return ctl_text_fail(false,
 		    "--stream takes a comma-separated list of names, such as "
 		    "order-*, of up to %d bytes in all",
-		    FILTER_MOST);
+		    FILTER_MAX);
 	if (since != NULL &&
 	    !filter_since_parse(&c->filter.since, slice_str(since)))
 		return ctl_text_fail(false,
@@ -122,7 +122,7 @@ internal_use(struct slice base)
 }
 
 bool
-ctl_choice_looks_internal(struct slice stream)
+selection_looks_internal(struct slice stream)
 {
 	return slice_starts(stream, "$stats-") ||
 	       slice_starts(stream, "$scavenges");
@@ -130,17 +130,18 @@ ctl_choice_looks_internal(struct slice stream)
 
 /* What Event Store gives to each index: everybody may read it, as here. */
 static bool
-says_nothing_new(const struct event *ev)
+is_default_metadata(const struct event *ev)
 {
-	static const char usual[] =
+	static const char standard[] =
 	    "{\"$acl\":{\"$r\":\"$all\",\"$mr\":\"$all\"}}";
 	size_t i, at = 0;
 
 	for (i = 0; i < ev->data.n; i++)
 		if (!slice_is_blank_at(ev->data, i) &&
-		    (at == sizeof(usual) - 1 || ev->data.p[i] != usual[at++]))
+		    (at == sizeof(standard) - 1 ||
+			ev->data.p[i] != standard[at++]))
 			return false;
-	return ev->number == 0 && at == sizeof(usual) - 1;
+	return ev->number == 0 && at == sizeof(standard) - 1;
 }
 
 /*
@@ -155,7 +156,7 @@ is_indexed(struct slice stream, const struct event *ev)
 
 	if (!index_name_parse(base_of(stream), &name) || name.kind == INDEX_TAG)
 		return false;
-	return name_is_meta(stream) ? says_nothing_new(ev)
+	return name_is_meta(stream) ? is_default_metadata(ev)
 				    : slice_starts(ev->type, "$");
 }
 
@@ -169,27 +170,27 @@ is_rule(struct slice stream)
 }
 
 bool
-ctl_choice_selects(const struct ctl_choice *c, struct slice stream)
+selection_selects(const struct selection *c, struct slice stream)
 {
 	return c->filter.streams.n == 0 ||
-	       filter_takes(&c->filter.streams, base_of(stream));
+	       filter_accepts(&c->filter.streams, base_of(stream));
 }
 
 /* NULL: the event is copied. */
 static const char *
 why_omitted(
-    const struct ctl_choice *c, struct slice stream, const struct event *ev)
+    const struct selection *c, struct slice stream, const struct event *ev)
 {
 	const char *use;
 
 	if (is_indexed(stream, ev))
 		return "links in $ce-, $et- and the like, which indexes "
 		       "replace";
-	if (!ctl_choice_selects(c, stream))
+	if (!selection_selects(c, stream))
 		return "not selected by --stream";
-	if (ctl_moved_groups_wants(stream))
+	if (migrate_groups_wants(stream))
 		return NULL;
-	if (c->filter.streams.n == 0 && ctl_moved_projections_wants(stream, ev))
+	if (c->filter.streams.n == 0 && migrate_projections_wants(stream, ev))
 		return NULL;
 	if ((use = internal_use(base_of(stream))) != NULL)
 		return use;
@@ -200,7 +201,7 @@ why_omitted(
 
 /* A user may have written to an internal stream: such a stream is named. */
 static struct slice
-name_for_ledger(const struct event_line *l)
+name_for_counts(const struct event_line *l)
 {
 	return slice_starts(l->event.type, "$") ||
 		       internal_use(l->stream) == NULL
@@ -209,10 +210,10 @@ name_for_ledger(const struct event_line *l)
 }
 
 uint64_t
-ctl_choice_take_out(const struct ctl_choice *c, struct ctl_part *page,
-    struct ctl_ledger *ledger)
+selection_filter(const struct selection *c, struct event_page *page,
+    struct event_counts *counts)
 {
-	struct ctl_part_event *ev;
+	struct migrate_event *ev;
 	const char *why;
 	uint64_t out = 0;
 	size_t i;
@@ -222,32 +223,33 @@ ctl_choice_take_out(const struct ctl_choice *c, struct ctl_part *page,
 		why = why_omitted(c, ev->line.stream, &ev->line.event);
 		if (why == NULL)
 			continue;
-		if (ledger != NULL)
-			ctl_ledger_add(ledger, why, name_for_ledger(&ev->line));
+		if (counts != NULL)
+			event_counts_add(
+			    counts, why, name_for_counts(&ev->line));
 		ev->omitted = ev->line.stream;
-		ctl_part_take_out(ev);
+		event_page_omit(ev);
 		out++;
 	}
 	return out;
 }
 
 bool
-ctl_choice_yields(struct slice stream)
+selection_yields(struct slice stream)
 {
 	return name_is_account(stream) || slice_is(stream, "$settings");
 }
 
 bool
-ctl_choice_shares(struct slice stream)
+selection_shares(struct slice stream)
 {
-	return ctl_choice_yields(stream) || ctl_moved_groups_wants(stream) ||
+	return selection_yields(stream) || migrate_groups_wants(stream) ||
 	       slice_is(stream, ERASURE_STREAM) ||
 	       slice_starts(stream, "$projection-") ||
 	       slice_starts(stream, "$projected-");
 }
 
 bool
-ctl_choice_fits(const struct ctl_choice *c, struct slice stream,
+selection_fits(const struct selection *c, struct slice stream,
     const struct event *ev, const char **why)
 {
 	if (!name_check(stream, why))
@@ -266,13 +268,13 @@ ctl_choice_fits(const struct ctl_choice *c, struct slice stream,
 static bool
 add_list(struct buf *b, struct slice list)
 {
-	static const char everybody[] = "\"" CTL_EVERYBODY "\"";
+	static const char everybody[] = "\"" ROLE_EVERYBODY "\"";
 	const size_t n = sizeof(everybody) - 1;
 	bool is_found = false;
 
 	while (list.n > 0)
 		if (list.n >= n && strncasecmp(list.p, everybody, n) == 0) {
-			buf_add_str(b, "\"" CTL_ACCOUNTS "\"");
+			buf_add_str(b, "\"" ROLE_ACCOUNTS "\"");
 			list = slice_from(list, n);
 			is_found = true;
 		} else {
@@ -283,7 +285,7 @@ add_list(struct buf *b, struct slice list)
 }
 
 char *
-ctl_choice_close_list(const struct event_line *l)
+selection_close_acl(const struct event_line *l)
 {
 	struct slice rest = l->event.data;
 	struct json_value all, v;

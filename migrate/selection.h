@@ -16,14 +16,14 @@
 #include "store/events/filter.h"
 
 struct ctl_args;
-struct ctl_ledger;
-struct ctl_part;
+struct event_counts;
+struct event_page;
 struct event_line;
 
 /* Where the places stand up to which other servers have been read. */
-#define CTL_CHOICE_MARKS "$migration-"
+#define SELECTION_CHECKPOINTS "$migration-"
 
-struct ctl_choice {
+struct selection {
 	struct filter filter; /* by streams and time */
 	size_t max_event_bytes;
 };
@@ -32,48 +32,48 @@ struct ctl_choice {
  * Read --stream and --since.  False: one cannot be used, and standard error
  * says why.
  */
-bool ctl_choice_read(struct ctl_choice *, const struct ctl_args *);
+bool selection_read(struct selection *, const struct ctl_args *);
 
 /*
  * Take the events out of a page that are not to come over; returns how many.
  * Access rights, accounts and other metadata are, however old they are.  The
  * ledger, unless NULL, gets the reasons.
  */
-uint64_t ctl_choice_take_out(
-    const struct ctl_choice *, struct ctl_part *, struct ctl_ledger *);
+uint64_t selection_filter(
+    const struct selection *, struct event_page *, struct event_counts *);
 
 /* Whether --stream admits this stream, or the one that it describes. */
-bool ctl_choice_selects(const struct ctl_choice *, struct slice stream);
+bool selection_selects(const struct selection *, struct slice stream);
 
 /* Whether a stream that is copied is named like those that never are. */
-bool ctl_choice_looks_internal(struct slice stream);
+bool selection_looks_internal(struct slice stream);
 
 /*
  * Whether this node may write to the stream by itself while events from
  * elsewhere come: an account when somebody signs in, $settings.  Those then go
  * behind what it wrote.
  */
-bool ctl_choice_yields(struct slice stream);
+bool selection_yields(struct slice stream);
 
 /*
  * Whether this node writes to the stream, or what comes is changed on the way:
  * these, $erasures, and a Rill's projections.  Then an event is the same if it
  * has the id.
  */
-bool ctl_choice_shares(struct slice stream);
+bool selection_shares(struct slice stream);
 
 /* Whether Rill can hold the event.  False: *why is a sentence. */
-bool ctl_choice_fits(const struct ctl_choice *, struct slice stream,
+bool selection_fits(const struct selection *, struct slice stream,
     const struct event *, const char **why);
 
-#define CTL_EVERYBODY "$all"
-#define CTL_ACCOUNTS  "$accounts" /* everybody who has signed in */
+#define ROLE_EVERYBODY "$all"
+#define ROLE_ACCOUNTS  "$accounts" /* everybody who has signed in */
 
 /*
  * From a server that lets nobody in without an account: of metadata whose
  * access list names everybody, the text with everybody who has signed in in
  * place of them; the caller frees it.  NULL: it is another event.
  */
-char *ctl_choice_close_list(const struct event_line *);
+char *selection_close_acl(const struct event_line *);
 
 #endif

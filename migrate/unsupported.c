@@ -35,14 +35,14 @@ struct finding {
 };
 
 void
-ctl_unsupported_fini(struct ctl_unsupported *u)
+unsupported_fini(struct unsupported *u)
 {
 	json_decref(u->lines);
 	u->lines = NULL;
 }
 
 static void
-set_line(struct ctl_unsupported *u, struct slice stream, struct finding f)
+set_line(struct unsupported *u, struct slice stream, struct finding f)
 {
 	char name[LOG_QUOTE_SIZE];
 
@@ -58,10 +58,10 @@ set_line(struct ctl_unsupported *u, struct slice stream, struct finding f)
 }
 
 static void
-note_feature(struct ctl_unsupported *u, const struct feature *f,
-    const struct ctl_part_event *ev)
+record_feature(struct unsupported *u, const struct feature *f,
+    const struct migrate_event *ev)
 {
-	const struct slice stream = ctl_part_stream(ev),
+	const struct slice stream = event_page_stream(ev),
 			   id = slice_from(stream, strlen(f->prefix));
 	const bool is_deleted =
 	    slice_is(ev->line.event.type, f->deleted_type) ||
@@ -73,9 +73,9 @@ note_feature(struct ctl_unsupported *u, const struct feature *f,
 }
 
 static void
-note_policies(struct ctl_unsupported *u, const struct ctl_part_event *ev)
+record_policies(struct unsupported *u, const struct migrate_event *ev)
 {
-	const struct slice stream = ctl_part_stream(ev);
+	const struct slice stream = event_page_stream(ev);
 	const struct event *event = &ev->line.event;
 
 	if (slice_is(stream, POLICIES_MODE_STREAM)) {
@@ -128,9 +128,9 @@ check_projection(struct slice name, struct slice data, bool is_copied)
 }
 
 static void
-note_document(struct ctl_unsupported *u, const struct ctl_part_event *ev)
+record_document(struct unsupported *u, const struct migrate_event *ev)
 {
-	const struct slice stream = ctl_part_stream(ev);
+	const struct slice stream = event_page_stream(ev);
 	struct finding f = {"the document in", stream, NULL};
 
 	if (slice_starts(stream, INDEX_SETTINGS_STREAM) &&
@@ -139,16 +139,16 @@ note_document(struct ctl_unsupported *u, const struct ctl_part_event *ev)
 		f.name = slice_from(stream, strlen(INDEX_SETTINGS_STREAM));
 		f.why = check_projection(
 		    f.name, ev->line.event.data, ev->omitted.n == 0);
-	} else if (!ctl_closing_fits(&ev->line, NULL)) {
+	} else if (!default_acl_fits(&ev->line, NULL)) {
 		f.why = "Rill cannot use it, and allows only $admins instead";
 	}
 	set_line(u, stream, f);
 }
 
 void
-ctl_unsupported_note(struct ctl_unsupported *u, const struct ctl_part_event *ev)
+unsupported_record(struct unsupported *u, const struct migrate_event *ev)
 {
-	const struct slice stream = ctl_part_stream(ev);
+	const struct slice stream = event_page_stream(ev);
 	size_t i;
 
 	if (!name_is_system(stream) || stream.n > STREAM_MAX_META_NAME ||
@@ -156,17 +156,17 @@ ctl_unsupported_note(struct ctl_unsupported *u, const struct ctl_part_event *ev)
 		return;
 	for (i = 0; i < ARRAY_SIZE(features); i++)
 		if (slice_starts(stream, features[i].prefix)) {
-			note_feature(u, &features[i], ev);
+			record_feature(u, &features[i], ev);
 			return;
 		}
 	if (policies_are_in(stream))
-		note_policies(u, ev);
+		record_policies(u, ev);
 	if (!ev->lacks_data && !ev->line.is_next)
-		note_document(u, ev);
+		record_document(u, ev);
 }
 
 static void
-print_policies(const struct ctl_unsupported *u)
+print_policies(const struct unsupported *u)
 {
 	printf("  stream policies%s: %s\n",
 	    u->mode == POLICIES_UNSET ? ", which a setting may have turned on"
@@ -181,7 +181,7 @@ print_policies(const struct ctl_unsupported *u)
 }
 
 void
-ctl_unsupported_print(const struct ctl_unsupported *u)
+unsupported_print(const struct unsupported *u)
 {
 	const bool has_policies =
 	    u->mode == POLICIES_UNSET ? u->has_policy : u->mode != POLICIES_OFF;

@@ -11,10 +11,10 @@
 
 #include "store/access/policies.h"
 
-struct ctl_part_event;
+struct migrate_event;
 
 /* All zero at first. */
-struct ctl_unsupported {
+struct unsupported {
 	struct json_t
 	    *lines; /* of the report, by the stream that they are about */
 	bool is_truncated;
@@ -22,13 +22,12 @@ struct ctl_unsupported {
 	bool has_policy;
 	bool omits_policies;
 };
-void ctl_unsupported_fini(struct ctl_unsupported *);
+void unsupported_fini(struct unsupported *);
 
 /* Call it for each event of the source, in order, even if that is omitted. */
-void ctl_unsupported_note(
-    struct ctl_unsupported *, const struct ctl_part_event *);
+void unsupported_record(struct unsupported *, const struct migrate_event *);
 
 /* Print the report, unless it is empty. */
-void ctl_unsupported_print(const struct ctl_unsupported *);
+void unsupported_print(const struct unsupported *);
 
 #endif

@@ -13,38 +13,38 @@
 
 #include "lib/err.h"
 
-struct ctl_choice;
-struct ctl_context;
-struct ctl_moved;
-struct ctl_part;
+struct selection;
+struct migrate_context;
+struct verifier;
+struct event_page;
 
 /*
  * until is where this run began in the source, "": at
  * the beginning.  All of it stays the caller's.
  */
-struct ctl_moved *ctl_moved_new(
-    const struct ctl_context *, const struct ctl_choice *, const char *until);
-void ctl_moved_free(struct ctl_moved **);
+struct verifier *verifier_new(const struct migrate_context *,
+    const struct selection *, const char *until);
+void verifier_free(struct verifier **);
 
 /*
  * Compare a page that has its data with what is here; events of streams without
  * a name are passed over.  If the move preserves them, positions and the
- * numbers of links are compared too.  Returns what run_read() does; the user
- * has been told why.
+ * numbers of links are compared too.  Returns what transaction_read() does; the
+ * user has been told why.
  */
-enum err ctl_moved_compare(struct ctl_moved *, struct ctl_part *);
+enum err verifier_compare(struct verifier *, struct event_page *);
 
 /*
  * Compare one more page of what earlier runs have copied, until all is compared
- * and it is whole.  Likewise, and as ctl_source_next().
+ * and it is whole.  Likewise, and as migrate_source_next().
  */
-enum err ctl_moved_look_back(struct ctl_moved *);
-bool ctl_moved_is_whole(const struct ctl_moved *);
+enum err verifier_compare_past(struct verifier *);
+bool verifier_is_done(const struct verifier *);
 
 /*
  * Print which streams are not the same, and what to do; *differ gets how many
- * there are.  Returns what run_read() does.
+ * there are.  Returns what transaction_read() does.
  */
-enum err ctl_moved_print(struct ctl_moved *, uint64_t *differ);
+enum err verifier_print(struct verifier *, uint64_t *differ);
 
 #endif

@@ -25,15 +25,15 @@ struct stream {
 };
 
 /* The lines that are printed. */
-struct printing {
+struct report {
 	struct store *store;
 	bool lacks_past;
 	enum err error;
-	uint64_t streams, differ, with_more, with_faults, with_damage;
+	uint64_t streams, differ, with_more, with_errors, with_damage;
 };
 
 void
-ctl_compare_fini(struct ctl_compare *c)
+event_diff_fini(struct event_diff *c)
 {
 	tdestroy(c->streams, free);
 }
@@ -46,7 +46,7 @@ compare_names(const void *a, const void *b)
 }
 
 static struct stream *
-find_stream(struct ctl_compare *c, struct slice name)
+find_stream(struct event_diff *c, struct slice name)
 {
 	struct stream key = {.name = name}, *s;
 	struct stream **found = tfind(&key, &c->streams, compare_names);
@@ -63,8 +63,8 @@ find_stream(struct ctl_compare *c, struct slice name)
 }
 
 void
-ctl_compare_note(
-    struct ctl_compare *c, const struct ctl_part_event *ev, bool is_past)
+event_diff_record(
+    struct event_diff *c, const struct migrate_event *ev, bool is_past)
 {
 	int64_t number = ev->line.event.number;
 	struct stream *s = find_stream(c, ev->line.stream);
@@ -77,11 +77,11 @@ ctl_compare_note(
 	s->n++;
 	if (number > s->last)
 		s->last = number;
-	if (ev->verdict == CTL_MISSING && s->missing++ == 0)
+	if (ev->match == MATCH_MISSING && s->missing++ == 0)
 		s->first_missing = number;
-	if (ev->verdict == CTL_ANOTHER && s->first_other < 0)
+	if (ev->match == MATCH_DIFFERENT && s->first_other < 0)
 		s->first_other = number;
-	if (ev->verdict == CTL_DAMAGED && s->first_damaged < 0)
+	if (ev->match == MATCH_DAMAGED && s->first_damaged < 0)
 		s->first_damaged = number;
 }
 
@@ -95,18 +95,18 @@ count_more(struct txn *tx, void *arg)
 
 	s->more = 0;
 	if (e == ERR_OK && s->n > 0 && r.last > s->last &&
-	    !ctl_choice_shares(s->name))
+	    !selection_shares(s->name))
 		s->more = (uint64_t)(r.last - s->last);
 	return e == ERR_NO_STREAM ? ERR_OK : e;
 }
 
 static void
-print_stream(struct printing *p, const struct stream *s)
+print_stream(struct report *p, const struct stream *s)
 {
 	char name[LOG_QUOTE_SIZE];
 
 	log_quote(name, s->name);
-	p->with_faults += s->missing > 0 || s->first_other >= 0;
+	p->with_errors += s->missing > 0 || s->first_other >= 0;
 	p->with_more += s->more > 0;
 	p->with_damage += s->first_damaged >= 0;
 	if (s->missing > 0 || s->more > 0)
@@ -132,22 +132,22 @@ static void
 print_each(const void *node, VISIT visit, void *arg)
 {
 	struct stream *s = *(struct stream *const *)node;
-	struct printing *p = arg;
+	struct report *p = arg;
 
 	if ((visit != postorder && visit != leaf) || p->error != ERR_OK)
 		return;
 	/* How far it goes there is not known before all of the past is. */
 	if (!p->lacks_past || s->since != INT64_MAX)
-		p->error = run_read(p->store, count_more, s);
+		p->error = transaction_read(p->store, count_more, s);
 	p->streams++;
 	print_stream(p, s);
 }
 
 enum err
-ctl_compare_print(const struct ctl_compare *c, struct store *st,
-    bool lacks_past, uint64_t *differ)
+event_diff_print(const struct event_diff *c, struct store *st, bool lacks_past,
+    uint64_t *differ)
 {
-	struct printing p = {.store = st, .lacks_past = lacks_past};
+	struct report p = {.store = st, .lacks_past = lacks_past};
 
 	twalk_r(c->streams, print_each, &p);
 	if (p.error != ERR_OK)
@@ -165,7 +165,7 @@ ctl_compare_print(const struct ctl_compare *c, struct store *st,
 		     "neither hidden data nor\n"
 		     "binary metadata.  To get every byte, migrate over gRPC "
 		     "into an empty data folder.");
-	if (p.with_faults > 0)
+	if (p.with_errors > 0)
 		puts("To copy the missing events, make rillctl read the source "
 		     "from the start: give it\n"
 		     "a different URL for the server, such as its IP address.  "

@@ -9,24 +9,24 @@
 
 #include "lib/err.h"
 
-struct ctl_part_event;
+struct migrate_event;
 struct store;
 
-struct ctl_compare {
+struct event_diff {
 	void *streams; /* NULL at first */
 };
-void ctl_compare_fini(struct ctl_compare *);
+void event_diff_fini(struct event_diff *);
 
 /* Note an event, of which the verdict says what stands here. */
-void ctl_compare_note(
-    struct ctl_compare *, const struct ctl_part_event *, bool is_past);
+void event_diff_record(
+    struct event_diff *, const struct migrate_event *, bool is_past);
 
 /*
  * Print a line for each stream that is not the same here, how many there are,
  * and what to do; *differ gets their number.  lacks_past says that not all of
- * earlier runs was noted.  Returns what run_read() does.
+ * earlier runs was noted.  Returns what transaction_read() does.
  */
-enum err ctl_compare_print(const struct ctl_compare *, struct store *,
+enum err event_diff_print(const struct event_diff *, struct store *,
     bool lacks_past, uint64_t *differ);
 
 #endif

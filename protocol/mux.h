@@ -6,7 +6,7 @@
  * management record of the type MUX_HELLO, and the worker sends one back.  An
  * older worker that has taken its place answers FCGI_UNKNOWN_TYPE instead.
  *
- * Requests have ids from 1 to MUX_MOST_CALLS.  Each is sent whole, without
+ * Requests have ids from 1 to MUX_MAX_CALLS.  Each is sent whole, without
  * records of others in between, and so is each answer.  Nobody stops reading
  * such a connection, so an answer that must be streamed or waited for has no
  * place on it.  The worker sends such a request back with FCGI_CANT_MPX_CONN,
@@ -24,7 +24,7 @@
 #define MUX_HELLO   64
 #define MUX_GOODBYE 65
 
-#define MUX_MOST_CALLS    512
+#define MUX_MAX_CALLS     512
 #define MUX_REQUEST_BYTES 8192 /* at most, with the headers of its records */
 
 #endif

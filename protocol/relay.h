@@ -41,7 +41,7 @@ enum tcp_command {
 	TCP_NOTHING =
 	    0x00, /* between gateway and worker: only the head counts */
 	TCP_HEARTBEAT = 0x01,
-	TCP_HEARTBEAT_ANSWER = 0x02,
+	TCP_HEARTBEAT_REPLY = 0x02,
 	TCP_PING = 0x03,
 	TCP_PONG = 0x04,
 	/* From here to TCP_SCAVENGE most are answered by the next number. */
@@ -57,7 +57,7 @@ enum tcp_command {
 	TCP_READ_ALL_BACK = 0xb8,
 	TCP_READ_FILTERED = 0xba,
 	TCP_READ_FILTERED_BACK = 0xbc,
-	TCP_READ_FILTERED_BACK_ANSWER = 0xbe,
+	TCP_READ_FILTERED_BACK_REPLY = 0xbe,
 	TCP_SUBSCRIBE = 0xc0,
 	TCP_SUBSCRIBED = 0xc1,
 	TCP_EVENT = 0xc2,
@@ -87,8 +87,8 @@ enum tcp_command {
  * Flags of a request: its client has event numbers of 32 bits; a worker has had
  * this write, and did not answer.
  */
-#define RELAY_NARROW   1u
-#define RELAY_REPEATED 8u
+#define RELAY_NARROW  1u
+#define RELAY_RETRIED 8u
 /* Flags of an answer: more answers follow; the transaction stays open. */
 #define RELAY_MORE 2u
 #define RELAY_OPEN 4u
@@ -98,7 +98,7 @@ enum tcp_command {
 
 struct relay {
 	unsigned int command, flags;
-	uint64_t note;
+	uint64_t token;
 	struct slice payload;
 };
 
@@ -111,7 +111,7 @@ relay_add_head(struct buf *b, const struct relay *m)
 	be_put32(head + 1, (uint32_t)(RELAY_HEAD + m->payload.n));
 	head[RELAY_PREFIX] = (unsigned char)m->command;
 	head[RELAY_PREFIX + 1] = (unsigned char)m->flags;
-	be_put64(head + RELAY_PREFIX + 2, m->note);
+	be_put64(head + RELAY_PREFIX + 2, m->token);
 	buf_add(b, head, sizeof(head));
 }
 

@@ -123,7 +123,7 @@ handle_reply(const unsigned char *p, size_t n)
 		return;
 	memcpy(&sent, p + 6, sizeof(sent));
 	self.in_flight--;
-	if (p[4] == TCP_HEARTBEAT_ANSWER) {
+	if (p[4] == TCP_HEARTBEAT_REPLY) {
 		times_record(&self.heartbeats, times_now_us() - sent);
 		return;
 	}

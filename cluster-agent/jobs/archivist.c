@@ -83,7 +83,7 @@ enter_store(void *arg, struct env **env)
 
 	mutex_lock(&a->inside);
 	*env = a->env;
-	if (!loop_rest(&a->loop, 0))
+	if (!loop_sleep(&a->loop, 0))
 		e = ERR_UNAVAILABLE;
 	else if (st != NULL)
 		e = store_enter(st, store_deadline(st), env);
@@ -108,7 +108,7 @@ static void
 release_logs(struct archivist *a)
 {
 	mutex_lock(&a->inside);
-	if (loop_rest(&a->loop, 0))
+	if (loop_sleep(&a->loop, 0))
 		keeper_release_logs(a->keeper);
 	mutex_unlock(&a->inside);
 }

@@ -83,7 +83,7 @@ sample_group(void *arg, const struct status *s)
 		g->was_seen = true;
 		g->seen = (struct group_sample){.at_ms = h->round_ms,
 		    .delivered = s->delivered,
-		    .backlog = status_backlog(s) + s->out};
+		    .backlog = status_backlog(s) + s->in_flight};
 	}
 	return ++h->walked < GROUP_HISTORY_GROUPS ? ERR_OK : ERR_TOO_LARGE;
 }
@@ -110,7 +110,7 @@ end_round(struct group_history *h)
 }
 
 static void *
-keep_sampling(void *arg)
+sample_loop(void *arg)
 {
 	struct group_history *h = arg;
 	struct status_query all = {.who = identity_server(),
@@ -119,9 +119,9 @@ keep_sampling(void *arg)
 	    .arg = h};
 	enum err e;
 
-	while (loop_rest(&h->loop, h->step_ms)) {
+	while (loop_sleep(&h->loop, h->step_ms)) {
 		h->round_ms = clock_now_ticks() / (CLOCK_TICKS_PER_S / 1000);
-		e = run_read(h->store, status_read, &all);
+		e = transaction_read(h->store, status_read, &all);
 		if (e == ERR_OK || e == ERR_TOO_LARGE)
 			end_round(h);
 	}
@@ -135,7 +135,7 @@ group_history_start(struct store *st, int64_t step_ms)
 
 	h->store = st;
 	h->step_ms = step_ms;
-	loop_start(&h->loop, keep_sampling, h, "history");
+	loop_start(&h->loop, sample_loop, h, "history");
 	return h;
 }
 
@@ -157,15 +157,15 @@ size_t
 group_history_read(struct group_history *h, struct slice stream,
     struct slice name, struct group_sample samples[GROUP_HISTORY_SAMPLES])
 {
-	const size_t most = GROUP_HISTORY_SAMPLES;
+	const size_t max = GROUP_HISTORY_SAMPLES;
 	const struct ring *g;
 	size_t i, n = 0;
 
 	mutex_lock(&h->loop.mutex);
 	if ((g = find_ring(h, stream, name)) != NULL)
-		n = MIN(g->added, most);
+		n = MIN(g->added, max);
 	for (i = 0; i < n; i++)
-		samples[i] = g->samples[(g->added - n + i) % most];
+		samples[i] = g->samples[(g->added - n + i) % max];
 	mutex_unlock(&h->loop.mutex);
 	return n;
 }

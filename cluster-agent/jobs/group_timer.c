@@ -35,7 +35,7 @@ is_lost(void *timer, uint64_t node)
 }
 
 static void *
-sweep_on(void *timer)
+sweep_loop(void *timer)
 {
 	struct group_timer *t = timer;
 	struct role_view role;
@@ -46,7 +46,7 @@ sweep_on(void *timer)
 			t->joined_ms = clock_mono_ms();
 		else
 			group_sweep_run(&t->sweep); /* or else the next time */
-	} while (loop_rest(
+	} while (loop_sleep(
 	    &t->loop, role.kind == ROLE_NONE ? NO_MASTER_MS : STEP_MS));
 	return NULL;
 }
@@ -59,7 +59,7 @@ group_timer_start(struct store *st, const char *dir, struct cluster *cluster)
 	t->sweep = (struct group_sweep){st, dir, slice("", 0), is_lost, t};
 	t->cluster = cluster;
 	t->joined_ms = clock_mono_ms();
-	loop_start(&t->loop, sweep_on, t, "groups");
+	loop_start(&t->loop, sweep_loop, t, "groups");
 	return t;
 }
 

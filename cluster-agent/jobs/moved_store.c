@@ -15,7 +15,7 @@
 #include "store/process/log_fingerprint.h"
 
 enum err
-moved_store_flag(const char *dir, enum move_flag flag, bool is_set)
+migrated_store_flag(const char *dir, enum move_flag flag, bool is_set)
 {
 	const int error = move_state_set(dir, flag, is_set);
 
@@ -26,7 +26,7 @@ moved_store_flag(const char *dir, enum move_flag flag, bool is_set)
 }
 
 Pb__NodeStatus__Move
-moved_store_stage(const char *dir)
+migrated_store_stage(const char *dir)
 {
 	if (!move_state_has(dir, MOVE_UNREADY))
 		return PB__NODE_STATUS__MOVE__NONE;
@@ -38,7 +38,7 @@ moved_store_stage(const char *dir)
 }
 
 enum err
-moved_store_adopt(const char *dir)
+migrated_store_adopt(const char *dir)
 {
 	return files_have(dir, MOVE_STAGING)
 		   ? store_copy_adopt(dir, MOVE_STAGING)
@@ -46,7 +46,7 @@ moved_store_adopt(const char *dir)
 }
 
 enum err
-moved_store_install(const struct conf *conf, bool *is_copy)
+migrated_store_install(const struct conf *conf, bool *is_copy)
 {
 	const char *dir = conf->data;
 	const bool needs_own =
@@ -55,10 +55,10 @@ moved_store_install(const struct conf *conf, bool *is_copy)
 
 	if (e == ERR_OK && !*is_copy && needs_own &&
 	    move_state_has(dir, MOVE_STAGED) &&
-	    (e = moved_store_adopt(dir)) == ERR_OK)
+	    (e = migrated_store_adopt(dir)) == ERR_OK)
 		e = store_copy_install(dir, is_copy);
 	if (e == ERR_OK && *is_copy)
-		return moved_store_flag(dir, MOVE_PENDING, false);
+		return migrated_store_flag(dir, MOVE_PENDING, false);
 	if (e != ERR_OK || !needs_own)
 		return e;
 	log_error("move",
@@ -133,7 +133,7 @@ advise_on_change(const struct conf *conf, const struct since_move *s)
 }
 
 enum err
-moved_store_check(const struct conf *conf, struct env *env)
+migrated_store_check(const struct conf *conf, struct env *env)
 {
 	char *source = move_state_source(conf->data), *changed = NULL;
 	struct move_record r = {0};
@@ -161,13 +161,13 @@ moved_store_check(const struct conf *conf, struct env *env)
 }
 
 enum err
-moved_store_describe(const char *dir, bool is_untouched, Pb__StoreVersion *v)
+migrated_store_describe(const char *dir, bool is_pristine, Pb__StoreVersion *v)
 {
 	struct move_record r;
 	enum err e;
 
 	if (!move_state_has(dir, MOVE_UNREADY) ||
-	    (is_untouched && !move_state_has(dir, MOVE_PENDING) &&
+	    (is_pristine && !move_state_has(dir, MOVE_PENDING) &&
 		!move_state_has(dir, MOVE_STAGED)))
 		return ERR_OK;
 	if ((e = read_move_record(dir, &r)) == ERR_OK && r.end > 0) {
@@ -181,7 +181,7 @@ moved_store_describe(const char *dir, bool is_untouched, Pb__StoreVersion *v)
 }
 
 enum err
-moved_store_finish(const struct conf *conf)
+migrated_store_finish(const struct conf *conf)
 {
 	if (conf->sign_in == CONF_SIGN_IN_OPTIONAL &&
 	    move_state_has(conf->data, MOVE_UNREADY))
@@ -189,5 +189,5 @@ moved_store_finish(const struct conf *conf)
 		    "anonymous clients of this node can read and write all of "
 		    "KurrentDB's streams that no ACL closes; to keep them out, "
 		    "set \"sign_in\" to \"required\"");
-	return moved_store_flag(conf->data, MOVE_UNREADY, false);
+	return migrated_store_flag(conf->data, MOVE_UNREADY, false);
 }

@@ -15,33 +15,33 @@ struct conf;
 struct env;
 
 /* move_state_set().  ERR_IO. */
-enum err moved_store_flag(const char *dir, enum move_flag, bool is_set);
+enum err migrated_store_flag(const char *dir, enum move_flag, bool is_set);
 
-Pb__NodeStatus__Move moved_store_stage(const char *dir);
+Pb__NodeStatus__Move migrated_store_stage(const char *dir);
 
 /* Hand the staging store, which is complete, to store_copy_install(). */
-enum err moved_store_adopt(const char *dir);
+enum err migrated_store_adopt(const char *dir);
 
 /*
  * store_copy_install(), which ends a pending move.  A lone node adopts its
  * staging store first.  ERR_INVALID: that is not complete.
  */
-enum err moved_store_install(const struct conf *, bool *is_copy);
+enum err migrated_store_install(const struct conf *, bool *is_copy);
 
 /*
  * ERR_INVALID: KurrentDB's log is no longer the one that was moved in, so the
  * store must not be served.  The log says what to do.
  */
-enum err moved_store_check(const struct conf *, struct env *);
+enum err migrated_store_check(const struct conf *, struct env *);
 
 /*
  * If the store stands for KurrentDB's log and nothing else, describe that log.
  * The id needs room for a GUID.
  */
-enum err moved_store_describe(
-    const char *dir, bool is_untouched, Pb__StoreVersion *);
+enum err migrated_store_describe(
+    const char *dir, bool is_pristine, Pb__StoreVersion *);
 
 /* Call this before the node serves. */
-enum err moved_store_finish(const struct conf *);
+enum err migrated_store_finish(const struct conf *);
 
 #endif

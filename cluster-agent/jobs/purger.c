@@ -27,8 +27,8 @@
 
 /* While others append, each step is followed by a pause so many times longer.
  */
-#define REST_FACTOR     2
-#define LONGEST_REST_MS 500
+#define PAUSE_FACTOR 2
+#define MAX_PAUSE_MS 500
 
 #define TICKS_PER_HOUR ((int64_t)3600 * 10000000)
 
@@ -51,7 +51,7 @@ struct purger {
 
 struct pace {
 	struct env *env;
-	purger_go_on_f *go_on;
+	purger_proceed_f *proceed;
 	void *arg;
 	uint64_t position; /* at the last pause */
 	int64_t resumed_ms;
@@ -181,20 +181,20 @@ purger_is_due(struct purger *p)
 	       clock_now_ticks() - row.requested >= hours * TICKS_PER_HOUR;
 }
 
-/* A scrub_go_on_f: pause if others have appended, then ask the caller. */
+/* A scrub_proceed_f: pause if others have appended, then ask the caller. */
 static bool
 keep_pace(void *arg)
 {
 	struct pace *pace = arg;
 	struct counters now = {.position = pace->position};
-	int64_t ms = REST_FACTOR * (clock_mono_ms() - pace->resumed_ms) + 1;
+	int64_t ms = PAUSE_FACTOR * (clock_mono_ms() - pace->resumed_ms) + 1;
 
 	txn_run_once(pace->env, TXN_READ, tbl_counters_read, &now);
 	if (now.position != pace->position)
-		clock_sleep_ms(MIN(ms, LONGEST_REST_MS));
+		clock_sleep_ms(MIN(ms, MAX_PAUSE_MS));
 	pace->position = now.position;
 	pace->resumed_ms = clock_mono_ms();
-	return pace->go_on(pace->arg);
+	return pace->proceed(pace->arg);
 }
 
 /* A txn_body_f.  With 0 it writes the row as it is. */
@@ -214,12 +214,12 @@ put_ready(struct txn *tx, void *arg)
 
 enum err
 purger_prepare(
-    struct purger *p, int64_t request, purger_go_on_f *go_on, void *arg)
+    struct purger *p, int64_t request, purger_proceed_f *proceed, void *arg)
 {
-	enum err e = index_sweep_run(p->env, go_on, arg);
+	enum err e = index_sweep_run(p->env, proceed, arg);
 
 	if (e == ERR_OK)
-		e = partition_sweep_run(p->env, go_on, arg);
+		e = partition_sweep_run(p->env, proceed, arg);
 	return e == ERR_OK
 		   ? txn_run_once(p->env, TXN_WRITE, put_ready, &request)
 		   : e;
@@ -258,27 +258,27 @@ begin_part(struct txn *tx, void *arg)
 }
 
 static enum err
-purge_tables(struct purger *p, purger_go_on_f *go_on, void *arg)
+purge_tables(struct purger *p, purger_proceed_f *proceed, void *arg)
 {
-	struct pace pace = {.env = p->env, .go_on = go_on, .arg = arg};
-	enum err e = separators_renew(p->env, go_on, arg);
+	struct pace pace = {.env = p->env, .proceed = proceed, .arg = arg};
+	enum err e = separators_renew(p->env, proceed, arg);
 
 	pace.resumed_ms = clock_mono_ms();
 	return e == ERR_OK ? scrub_tables(p->env, keep_pace, &pace) : e;
 }
 
 static enum err
-purge_log(struct purger *p, purger_go_on_f *go_on, void *arg)
+purge_log(struct purger *p, purger_proceed_f *proceed, void *arg)
 {
-	bool has_said = false;
+	bool has_logged = false;
 	enum err e;
 
 	while ((e = keeper_renew_log(p->keeper)) == ERR_TAKEN) {
-		if (!has_said)
+		if (!has_logged)
 			log_info("purge", "waiting for a backup or a copy of "
 					  "the store to end");
-		has_said = true;
-		if (!go_on(arg))
+		has_logged = true;
+		if (!proceed(arg))
 			return ERR_UNAVAILABLE;
 		supply_entry(p);
 		clock_sleep_ms(WAIT_MS);
@@ -287,10 +287,10 @@ purge_log(struct purger *p, purger_go_on_f *go_on, void *arg)
 }
 
 static enum err
-purge_raft_log(struct purger *p, purger_go_on_f *go_on, void *arg)
+purge_raft_log(struct purger *p, purger_proceed_f *proceed, void *arg)
 {
 	while (!cluster_drop_log(p->cluster, p->applied)) {
-		if (!go_on(arg))
+		if (!proceed(arg))
 			return ERR_UNAVAILABLE;
 		supply_entry(p);
 		clock_sleep_ms(WAIT_MS);
@@ -313,9 +313,9 @@ end_part(struct purger *p)
 }
 
 enum err
-purger_run(struct purger *p, purger_go_on_f *go_on, void *arg)
+purger_run(struct purger *p, purger_proceed_f *proceed, void *arg)
 {
-	static enum err (*const steps[])(struct purger *, purger_go_on_f *,
+	static enum err (*const steps[])(struct purger *, purger_proceed_f *,
 	    void *) = {[PURGE_TABLES] = purge_tables,
 	    [PURGE_LOG] = purge_log,
 	    [PURGE_RAFT_LOG] = purge_raft_log};
@@ -333,7 +333,7 @@ purger_run(struct purger *p, purger_go_on_f *go_on, void *arg)
 	/* Asked for now, the Raft log is usually gone when its turn comes. */
 	cluster_drop_log(p->cluster, p->applied);
 	for (; p->step <= PURGE_RAFT_LOG; p->step++)
-		if ((e = steps[p->step](p, go_on, arg)) != ERR_OK)
+		if ((e = steps[p->step](p, proceed, arg)) != ERR_OK)
 			return e;
 	end_part(p);
 	return ERR_OK;

@@ -35,7 +35,7 @@ struct purger *purger_new(
 void purger_free(struct purger **);
 
 /* Asked between two steps; false: stop. */
-typedef bool purger_go_on_f(void *arg);
+typedef bool purger_proceed_f(void *arg);
 
 /* For the master. */
 
@@ -56,7 +56,7 @@ bool purger_is_due(struct purger *);
  * the nodes begin.
  */
 enum err purger_prepare(
-    struct purger *, int64_t request, purger_go_on_f *, void *arg);
+    struct purger *, int64_t request, purger_proceed_f *, void *arg);
 
 /* For every node. */
 
@@ -65,7 +65,7 @@ enum err purger_prepare(
  * and in a cluster for the master.  To be called every second or so: the
  * master also helps the others to drop their logs.
  */
-enum err purger_run(struct purger *, purger_go_on_f *, void *arg);
+enum err purger_run(struct purger *, purger_proceed_f *, void *arg);
 
 /*
  * How far the last request has come: see "purge" in commands.h.  The caller

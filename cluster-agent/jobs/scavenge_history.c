@@ -105,7 +105,7 @@ static json_t *
 describe_end(struct slice started, const struct scavenger_pass *pass)
 {
 	static const struct scavenge nothing;
-	const struct scavenge *did = pass == NULL ? &nothing : &pass->did;
+	const struct scavenge *done = pass == NULL ? &nothing : &pass->did;
 	const char *result = "Success", *error = NULL;
 	json_t *data;
 
@@ -119,8 +119,8 @@ describe_end(struct slice started, const struct scavenger_pass *pass)
 		error = err_text(pass->outcome);
 	}
 	data = json_pack("{s:s, s:s?, s:o, s:I, s:i}", "result", result,
-	    "error", error, "timeTaken", describe_duration(did->ms),
-	    "spaceSaved", (json_int_t)did->bytes, "maxChunkScavenged", 0);
+	    "error", error, "timeTaken", describe_duration(done->ms),
+	    "spaceSaved", (json_int_t)done->bytes, "maxChunkScavenged", 0);
 	json_object_update_missing_new(
 	    data, json_loadb(started.p, started.n, 0, NULL));
 	return data;

@@ -39,48 +39,48 @@ start_pass(struct scavenge_timer *t)
 }
 
 static enum err
-follow_pass(struct scavenge_timer *t, const struct auto_scavenge *a)
+follow_pass(struct scavenge_timer *t, const struct scavenge_schedule *a)
 {
 	struct scavenger_pass now = t->pass;
 	enum err e = ERR_OK;
 
-	if (a->step == AUTO_SCAVENGE_PAUSING && t->owns_pass)
+	if (a->step == SCHEDULE_PAUSING && t->owns_pass)
 		scavenger_cancel(t->scavenger, t->pass.id, &now);
 	scavenger_look(t->scavenger, &now, 0);
 	if (now.number == t->pass.number && !now.is_over)
 		return ERR_OK;
-	if (a->step == AUTO_SCAVENGE_PAUSING)
-		e = auto_scavenge_record(t->store, a, AUTO_SCAVENGE_PAUSED);
-	else if (a->is_in_cycle && a->step != AUTO_SCAVENGE_PAUSED &&
+	if (a->step == SCHEDULE_PAUSING)
+		e = scavenge_schedule_record(t->store, a, SCHEDULE_PAUSED);
+	else if (a->is_in_cycle && a->step != SCHEDULE_PAUSED &&
 		 !now.was_interrupted)
-		e = auto_scavenge_record(t->store, a, AUTO_SCAVENGE_COMPLETED);
+		e = scavenge_schedule_record(t->store, a, SCHEDULE_COMPLETED);
 	if (e == ERR_OK)
 		t->pass.number = 0;
 	return e;
 }
 
 static enum err
-take_step(struct scavenge_timer *t)
+advance_cycle(struct scavenge_timer *t)
 {
-	struct auto_scavenge a;
+	struct scavenge_schedule a;
 	enum err e;
 
 	if (!scavenger_may_schedule(t->scavenger)) {
 		t->pass.number = 0;
 		return ERR_OK;
 	}
-	if ((e = txn_run_once(t->env, TXN_READ, auto_scavenge_read, &a)) !=
+	if ((e = txn_run_once(t->env, TXN_READ, scavenge_schedule_read, &a)) !=
 	    ERR_OK)
 		return e;
 	if (t->pass.number != 0)
 		return follow_pass(t, &a);
-	if (a.step == AUTO_SCAVENGE_PAUSING)
-		return auto_scavenge_record(t->store, &a, AUTO_SCAVENGE_PAUSED);
-	if (a.step == AUTO_SCAVENGE_PAUSED ||
-	    auto_scavenge_delay(&a, clock_now_ticks()) != 0)
+	if (a.step == SCHEDULE_PAUSING)
+		return scavenge_schedule_record(t->store, &a, SCHEDULE_PAUSED);
+	if (a.step == SCHEDULE_PAUSED ||
+	    scavenge_schedule_delay(&a, clock_now_ticks()) != 0)
 		return ERR_OK;
 	if (!a.is_in_cycle)
-		e = auto_scavenge_record(t->store, &a, AUTO_SCAVENGE_STARTED);
+		e = scavenge_schedule_record(t->store, &a, SCHEDULE_STARTED);
 	return e == ERR_OK ? start_pass(t) : e;
 }
 
@@ -90,8 +90,8 @@ run_timer(void *arg)
 	struct scavenge_timer *t = arg;
 	enum err e;
 
-	while (loop_rest(&t->loop, INTERVAL_MS)) {
-		e = take_step(t);
+	while (loop_sleep(&t->loop, INTERVAL_MS)) {
+		e = advance_cycle(t);
 		if (e != t->outcome && e != ERR_OK && e != ERR_WRONG_VERSION &&
 		    e != ERR_UNAVAILABLE && e != ERR_RECOVERY)
 			log_warn("scavenge", "the schedule is held up: %s",

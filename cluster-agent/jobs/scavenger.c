@@ -125,12 +125,12 @@ scavenger_may_schedule(const struct scavenger *sc)
 static bool
 goes_by_hours(const struct scavenger *sc)
 {
-	struct auto_scavenge a;
+	struct scavenge_schedule a;
 
 	return !sc->yields_to_schedule ||
-	       (txn_run_once(sc->env, TXN_READ, auto_scavenge_read, &a) ==
+	       (txn_run_once(sc->env, TXN_READ, scavenge_schedule_read, &a) ==
 		       ERR_OK &&
-		   !a.has_schedule && a.step != AUTO_SCAVENGE_PAUSED);
+		   !a.has_schedule && a.step != SCHEDULE_PAUSED);
 }
 
 static bool
@@ -174,7 +174,7 @@ may_tidy(void *arg)
 	return may;
 }
 
-/* An upgrade_go_on_f. */
+/* An upgrade_proceed_f. */
 static bool
 may_upgrade(void *arg, const struct upgrade *so_far)
 {
@@ -186,7 +186,7 @@ may_upgrade(void *arg, const struct upgrade *so_far)
 static void
 upgrade(struct scavenger *sc)
 {
-	struct upgrade u = {.go_on = may_upgrade, .arg = sc};
+	struct upgrade u = {.proceed = may_upgrade, .arg = sc};
 	enum err e = upgrade_run(sc->env, &u);
 
 	if (e != sc->upgraded && e != ERR_OK && e != ERR_UNAVAILABLE &&
@@ -381,7 +381,7 @@ was_interrupted(enum err e, bool is_cancelled)
 				    e == ERR_NOT_ACKED);
 }
 
-/* A purger_go_on_f, whose arg is the pass's struct scavenge. */
+/* A purger_proceed_f, whose arg is the pass's struct scavenge. */
 static bool
 show_purging(void *arg)
 {

@@ -15,7 +15,7 @@
 #include "store/process/stats/tally.h"
 #include "store/process/stats/usage.h"
 
-struct chronicler {
+struct stats_history {
 	const char *dir;
 	struct tally *tally;
 	int history; /* its file */
@@ -47,7 +47,7 @@ count_timed(const struct tally_sums *sums, enum tally_timed t)
 }
 
 static void
-take_sample(struct chronicler *c, struct history_sample *s)
+take_sample(struct stats_history *c, struct history_sample *s)
 {
 	struct tally_sums sums;
 	struct role_view role;
@@ -82,9 +82,9 @@ rest_of_step(void)
 }
 
 static void *
-note_on(void *arg)
+record_loop(void *arg)
 {
-	struct chronicler *c = arg;
+	struct stats_history *c = arg;
 	bool has_failed = false, had_failed;
 	struct history_sample s;
 
@@ -95,14 +95,14 @@ note_on(void *arg)
 		if (has_failed && !had_failed)
 			log_warn("history", "cannot write the history: %s",
 			    strerror(errno));
-	} while (loop_rest(&c->loop, rest_of_step()));
+	} while (loop_sleep(&c->loop, rest_of_step()));
 	return NULL;
 }
 
-struct chronicler *
-chronicler_start(const char *dir, struct tally *tally, struct role *role)
+struct stats_history *
+stats_history_start(const char *dir, struct tally *tally, struct role *role)
 {
-	struct chronicler *c = xcalloc(1, sizeof(*c));
+	struct stats_history *c = xcalloc(1, sizeof(*c));
 
 	c->dir = dir;
 	c->tally = tally;
@@ -112,14 +112,14 @@ chronicler_start(const char *dir, struct tally *tally, struct role *role)
 		free(c);
 		return NULL;
 	}
-	loop_start(&c->loop, note_on, c, "history");
+	loop_start(&c->loop, record_loop, c, "history");
 	return c;
 }
 
 void
-chronicler_stop(struct chronicler **cp)
+stats_history_stop(struct stats_history **cp)
 {
-	struct chronicler *c = *cp;
+	struct stats_history *c = *cp;
 
 	if (c == NULL)
 		return;

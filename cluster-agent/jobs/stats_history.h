@@ -7,15 +7,15 @@
 #ifndef CLUSTER_AGENT_JOBS_STATS_HISTORY_H
 #define CLUSTER_AGENT_JOBS_STATS_HISTORY_H
 
-struct chronicler;
+struct stats_history;
 struct role;
 struct tally;
 
 /* All must stay.  NULL: it cannot open its file, as the log tells. */
-struct chronicler *chronicler_start(
+struct stats_history *stats_history_start(
     const char *dir, struct tally *, struct role *);
 
 /* Accepts NULL inside. */
-void chronicler_stop(struct chronicler **);
+void stats_history_stop(struct stats_history **);
 
 #endif

@@ -15,9 +15,9 @@
 #define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
 
 void
-founding_print_id(char out[FOUNDING_ID_SIZE], uint64_t cluster)
+bootstrap_print_id(char out[BOOTSTRAP_ID_SIZE], uint64_t cluster)
 {
-	snprintf(out, FOUNDING_ID_SIZE, "%016" PRIx64, cluster);
+	snprintf(out, BOOTSTRAP_ID_SIZE, "%016" PRIx64, cluster);
 }
 
 /* An untouched store has no id: see struct cluster_row. */
@@ -30,14 +30,14 @@ is_blank(const Pb__StoreVersion *v)
 static bool
 is_of_cluster(const Pb__StoreVersion *v, const Pb__Cluster *c)
 {
-	char id[FOUNDING_ID_SIZE];
+	char id[BOOTSTRAP_ID_SIZE];
 
-	founding_print_id(id, c->id);
+	bootstrap_print_id(id, c->id);
 	return v->kind == RAFT && strcmp(v->id, id) == 0;
 }
 
 int
-founding_compare(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
+bootstrap_compare(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
 {
 	/* A lone store may be a log that was moved in, and written to since. */
 	static const int rank[] = {
@@ -57,7 +57,7 @@ founding_compare(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
 static bool
 is_better_node(const Pb__NodeStatus *a, const Pb__NodeStatus *b)
 {
-	const int by_store = founding_compare(a->store, b->store);
+	const int by_store = bootstrap_compare(a->store, b->store);
 
 	if (by_store != 0)
 		return by_store > 0;
@@ -71,9 +71,9 @@ is_better_node(const Pb__NodeStatus *a, const Pb__NodeStatus *b)
 }
 
 const Pb__NodeStatus *
-founding_best(const struct survey *s)
+bootstrap_best(const struct cluster_view *s)
 {
-	const Pb__NodeStatus *best = survey_self(s);
+	const Pb__NodeStatus *best = cluster_view_self(s);
 	size_t i;
 
 	for (i = 1; i < s->nheard; i++)
@@ -89,7 +89,7 @@ has_same_lineage(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
 }
 
 bool
-founding_is_equal(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
+bootstrap_is_equal(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
 {
 	if (is_blank(a) || is_blank(b))
 		return is_blank(a) && is_blank(b) && a->position == 0 &&
@@ -100,16 +100,16 @@ founding_is_equal(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
 }
 
 bool
-founding_may_replace(const Pb__StoreVersion *v, const Pb__Cluster *c)
+bootstrap_may_replace(const Pb__StoreVersion *v, const Pb__Cluster *c)
 {
 	if (is_blank(v) || is_of_cluster(v, c) ||
-	    founding_is_equal(v, c->origin))
+	    bootstrap_is_equal(v, c->origin))
 		return true;
 	if (v->kind == LONE || !has_same_lineage(v, c->origin))
 		return false;
 	/* The best store of a majority has all that was acknowledged. */
 	return (v->kind == REPMGR && !c->is_rebuilt) || c->origin->has_quorum ||
-	       founding_compare(v, c->origin) <= 0;
+	       bootstrap_compare(v, c->origin) <= 0;
 }
 
 /* With seeds, every node that is heard counts. */
@@ -128,7 +128,7 @@ struct census {
 };
 
 static struct census
-take_census(const struct survey *s, const struct conf_cluster *conf)
+take_census(const struct cluster_view *s, const struct conf_cluster *conf)
 {
 	struct census c = {0};
 	const Pb__NodeStatus *node;
@@ -147,8 +147,9 @@ take_census(const struct survey *s, const struct conf_cluster *conf)
 		    node->store->kind == REPMGR && node->store->term > 0;
 		c.has_move |= node->store->kind == KURRENTDB ||
 			      node->move != PB__NODE_STATUS__MOVE__NONE;
-		c.logs += node->store->kind == KURRENTDB && node->votes &&
-			  has_same_lineage(node->store, survey_self(s)->store);
+		c.logs +=
+		    node->store->kind == KURRENTDB && node->votes &&
+		    has_same_lineage(node->store, cluster_view_self(s)->store);
 	}
 	return c;
 }
@@ -163,13 +164,15 @@ count_witnesses(const struct census *c)
 }
 
 bool
-founding_has_log_quorum(const struct survey *s, const struct conf_cluster *conf)
+bootstrap_has_log_quorum(
+    const struct cluster_view *s, const struct conf_cluster *conf)
 {
 	return take_census(s, conf).logs > conf->size / 2;
 }
 
 bool
-founding_hears_of_move(const struct survey *s, const struct conf_cluster *conf)
+bootstrap_hears_of_move(
+    const struct cluster_view *s, const struct conf_cluster *conf)
 {
 	const Pb__NodeStatus *node;
 	const Pb__StoreVersion *v;
@@ -186,46 +189,47 @@ founding_hears_of_move(const struct survey *s, const struct conf_cluster *conf)
 
 /* The leader that has admitted this node, or else any. */
 static const Pb__NodeStatus *
-choose_leader(const struct survey *s)
+choose_leader(const struct cluster_view *s)
 {
 	const Pb__NodeStatus *node;
 	size_t i;
 
 	for (i = 1; i < s->nheard; i++) {
 		node = s->nodes[i].status;
-		if (node->is_leader &&
-		    survey_member(node->cluster, survey_self(s)->id) != NULL)
+		if (node->is_leader && cluster_view_member(node->cluster,
+					   cluster_view_self(s)->id) != NULL)
 			return node;
 	}
-	return survey_leader(s, 0);
+	return cluster_view_leader(s, 0);
 }
 
-enum founding_step
-founding_decide(const struct survey *s, const struct conf_cluster *conf,
+enum bootstrap_step
+bootstrap_decide(const struct cluster_view *s, const struct conf_cluster *conf,
     const Pb__NodeStatus **leader)
 {
-	const Pb__NodeStatus *self = survey_self(s);
+	const Pb__NodeStatus *self = cluster_view_self(s);
 	const struct census c = take_census(s, conf);
 	const bool has_all = c.nodes >= conf->size;
 
 	if ((*leader = choose_leader(s)) != NULL) {
-		if (!founding_may_replace(self->store, (*leader)->cluster))
-			return FOUNDING_OWN_EVENTS;
-		return survey_member((*leader)->cluster, self->id) != NULL
-			   ? FOUNDING_JOIN
-			   : FOUNDING_NOT_ADMITTED;
+		if (!bootstrap_may_replace(self->store, (*leader)->cluster))
+			return BOOTSTRAP_OWN_EVENTS;
+		return cluster_view_member((*leader)->cluster, self->id) != NULL
+			   ? BOOTSTRAP_JOIN
+			   : BOOTSTRAP_NOT_ADMITTED;
 	}
 	if (c.has_cluster)
-		return FOUNDING_NO_LEADER;
+		return BOOTSTRAP_NO_LEADER;
 	if (!has_all && count_witnesses(&c) <= conf->size / 2)
-		return FOUNDING_TOO_FEW;
-	if (founding_best(s) != self)
-		return FOUNDING_NOT_BEST;
-	return has_all ? FOUNDING_FOUND : FOUNDING_FOUND_SOON;
+		return BOOTSTRAP_TOO_FEW;
+	if (bootstrap_best(s) != self)
+		return BOOTSTRAP_NOT_BEST;
+	return has_all ? BOOTSTRAP_NOW : BOOTSTRAP_SOON;
 }
 
 unsigned int
-founding_voters_needed(const struct survey *s, const struct conf_cluster *conf)
+bootstrap_voters_needed(
+    const struct cluster_view *s, const struct conf_cluster *conf)
 {
 	const struct census c = take_census(s, conf);
 	const size_t voters = c.nodes >= conf->size && c.voters < conf->size
@@ -240,9 +244,9 @@ static bool
 prevails(const Pb__NodeStatus *leader, const Pb__Cluster *ours)
 {
 	const Pb__Cluster *theirs = leader->cluster;
-	const int by_store = founding_compare(theirs->origin, ours->origin);
+	const int by_store = bootstrap_compare(theirs->origin, ours->origin);
 
-	if (!founding_may_replace(ours->origin, theirs))
+	if (!bootstrap_may_replace(ours->origin, theirs))
 		return false;
 	if (is_blank(ours->origin) && !leader->is_untouched)
 		return true;
@@ -252,9 +256,10 @@ prevails(const Pb__NodeStatus *leader, const Pb__Cluster *ours)
 }
 
 const Pb__NodeStatus *
-founding_find_rival(const struct survey *s, const struct conf_cluster *conf)
+bootstrap_find_rival(
+    const struct cluster_view *s, const struct conf_cluster *conf)
 {
-	const Pb__NodeStatus *self = survey_self(s), *node;
+	const Pb__NodeStatus *self = cluster_view_self(s), *node;
 	const bool is_unused =
 	    is_blank(self->cluster->origin) && self->is_untouched;
 	size_t i;
@@ -270,14 +275,14 @@ founding_find_rival(const struct survey *s, const struct conf_cluster *conf)
 			return node;
 		/* A node with events has come after the untouched ones. */
 		if (node->cluster == NULL && !node->was_member && is_unused &&
-		    !founding_may_replace(node->store, self->cluster))
+		    !bootstrap_may_replace(node->store, self->cluster))
 			return node;
 	}
 	return NULL;
 }
 
 const Pb__NodeStatus *
-founding_find_successor(const struct survey *s)
+bootstrap_find_successor(const struct cluster_view *s)
 {
 	const Pb__NodeStatus *node;
 	size_t i;
@@ -287,7 +292,7 @@ founding_find_successor(const struct survey *s)
 		if (node->cluster != NULL &&
 		    node->cluster->voters_needed == 0 &&
 		    is_of_cluster(
-			node->cluster->origin, survey_self(s)->cluster))
+			node->cluster->origin, cluster_view_self(s)->cluster))
 			return node;
 	}
 	return NULL;

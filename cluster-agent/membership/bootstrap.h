@@ -21,63 +21,64 @@
 
 #include "cluster-agent/membership/cluster_view.h"
 
-#define FOUNDING_ID_SIZE 17 /* a cluster's id as text, with the NUL */
+#define BOOTSTRAP_ID_SIZE 17 /* a cluster's id as text, with the NUL */
 
 struct conf_cluster;
 
-void founding_print_id(char out[FOUNDING_ID_SIZE], uint64_t cluster);
+void bootstrap_print_id(char out[BOOTSTRAP_ID_SIZE], uint64_t cluster);
 
 /* Above 0: the first store is the better one.  0: neither is. */
-int founding_compare(const Pb__StoreVersion *, const Pb__StoreVersion *);
+int bootstrap_compare(const Pb__StoreVersion *, const Pb__StoreVersion *);
 
 /* The node with the best store; if that is a tie, the first in "nodes". */
-const Pb__NodeStatus *founding_best(const struct survey *);
+const Pb__NodeStatus *bootstrap_best(const struct cluster_view *);
 
 /*
  * Whether two stores have the same rows.  Two lone stores may have the same id
  * and as many events, and differ.  So one counts as equal only to copies made
  * since it became a cluster's origin, when commit is set to that cluster's id.
  */
-bool founding_is_equal(const Pb__StoreVersion *, const Pb__StoreVersion *);
+bool bootstrap_is_equal(const Pb__StoreVersion *, const Pb__StoreVersion *);
 
 /* Whether nothing that was acknowledged is lost if the cluster's store wins. */
-bool founding_may_replace(const Pb__StoreVersion *, const Pb__Cluster *);
+bool bootstrap_may_replace(const Pb__StoreVersion *, const Pb__Cluster *);
 
-enum founding_step {
-	FOUNDING_JOIN,       /* the leader has admitted this node */
-	FOUNDING_FOUND,      /* all nodes are there, and this one is the best */
-	FOUNDING_FOUND_SOON, /* likewise a majority: the rest may come yet */
+enum bootstrap_step {
+	BOOTSTRAP_JOIN, /* the leader has admitted this node */
+	BOOTSTRAP_NOW,  /* all nodes are there, and this one is the best */
+	BOOTSTRAP_SOON, /* likewise a majority: the rest may come yet */
 	/* Reasons to wait. */
-	FOUNDING_TOO_FEW,
-	FOUNDING_NOT_BEST,
-	FOUNDING_NO_LEADER,
-	FOUNDING_NOT_ADMITTED,
-	FOUNDING_OWN_EVENTS
+	BOOTSTRAP_TOO_FEW,
+	BOOTSTRAP_NOT_BEST,
+	BOOTSTRAP_NO_LEADER,
+	BOOTSTRAP_NOT_ADMITTED,
+	BOOTSTRAP_OWN_EVENTS
 };
 
 /* For a node without a cluster.  *leader is set if it has to do with one. */
-enum founding_step founding_decide(const struct survey *,
+enum bootstrap_step bootstrap_decide(const struct cluster_view *,
     const struct conf_cluster *, const Pb__NodeStatus **leader);
 
 /* Whether this node's KurrentDB log is heard from a majority of the voters. */
-bool founding_has_log_quorum(
-    const struct survey *, const struct conf_cluster *);
+bool bootstrap_has_log_quorum(
+    const struct cluster_view *, const struct conf_cluster *);
 
 /* Whether a node has KurrentDB's log, or a cluster that began with one. */
-bool founding_hears_of_move(const struct survey *, const struct conf_cluster *);
+bool bootstrap_hears_of_move(
+    const struct cluster_view *, const struct conf_cluster *);
 
 /* How many voters a cluster that is founded now needs for its first write. */
-unsigned int founding_voters_needed(
-    const struct survey *, const struct conf_cluster *);
+unsigned int bootstrap_voters_needed(
+    const struct cluster_view *, const struct conf_cluster *);
 
 /*
  * For a member: a node for which to give up this cluster, or NULL.  That may
  * only be done while the log has no write set that the tables lack.
  */
-const Pb__NodeStatus *founding_find_rival(
-    const struct survey *, const struct conf_cluster *);
+const Pb__NodeStatus *bootstrap_find_rival(
+    const struct cluster_view *, const struct conf_cluster *);
 
 /* For a member: a node of a cluster that was rebuilt from this one, or NULL. */
-const Pb__NodeStatus *founding_find_successor(const struct survey *);
+const Pb__NodeStatus *bootstrap_find_successor(const struct cluster_view *);
 
 #endif

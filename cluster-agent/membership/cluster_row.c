@@ -20,15 +20,15 @@ cluster_row_fini(struct cluster_row *row)
 
 /* A tbl_streams_each_f.  ERR_TAKEN: somebody has written to the stream. */
 static enum err
-check_untouched(void *arg, struct slice name, const struct stream_record *r)
+check_pristine(void *arg, struct slice name, const struct stream_record *r)
 {
 	const struct slice base = name_is_meta(name) ? name_base(name) : name;
 	const struct cluster_row *row = arg;
 	bool has_ops = row->position == FIRST_KURRENTDB_EVENTS;
-	bool is_first = slice_is(base, "$users") ||
-			slice_is(base, "$user-admin") ||
-			(has_ops && (slice_is(base, "$user-ops") ||
-					slice_is(name, EXACT_NAMES_STREAM)));
+	bool is_first =
+	    slice_is(base, "$users") || slice_is(base, "$user-admin") ||
+	    (has_ops && (slice_is(base, "$user-ops") ||
+			    slice_is(name, CASE_SENSITIVITY_STREAM)));
 	int64_t last = has_ops && slice_is(name, "$users") ? 1 : 0;
 
 	return is_first && r->last <= last ? ERR_OK : ERR_TAKEN;
@@ -38,9 +38,9 @@ static enum err
 read_contents(struct txn *tx, struct cluster_row *row)
 {
 	const struct tbl_streams_walk walk = {
-	    .after = slice_str(""), .each = check_untouched, .arg = row};
-	struct subscription_key key = {.n = 0};
-	struct subscription group;
+	    .after = slice_str(""), .each = check_pristine, .arg = row};
+	struct group_key key = {.n = 0};
+	struct group_record group;
 	struct counters counters;
 	enum err e;
 
@@ -49,8 +49,8 @@ read_contents(struct txn *tx, struct cluster_row *row)
 	    (row->position = counters.position) > FIRST_KURRENTDB_EVENTS)
 		return e;
 	if ((e = tbl_streams_each(tx, &walk)) == ERR_OK)
-		e = tbl_subscriptions_next(tx, slice_str(""), &key, &group);
-	row->is_untouched = e == ERR_NO_EVENT;
+		e = tbl_groups_next(tx, slice_str(""), &key, &group);
+	row->is_pristine = e == ERR_NO_EVENT;
 	return e == ERR_NO_EVENT || e == ERR_TAKEN ? ERR_OK : e;
 }
 
@@ -70,7 +70,8 @@ cluster_row_read(struct txn *tx, void *arg)
 		row->was_changed_alone = position != row->position;
 		row->cluster =
 		    pb__cluster__unpack(NULL, packed.n, (uint8_t *)packed.p);
-		if (row->cluster == NULL || !survey_is_cluster(row->cluster))
+		if (row->cluster == NULL ||
+		    !cluster_view_is_cluster(row->cluster))
 			e = ERR_CORRUPT;
 	}
 	buf_fini(&packed);
@@ -84,7 +85,7 @@ cluster_row_write(struct txn *tx, void *arg)
 	struct buf packed = {0};
 	enum err e;
 
-	survey_pack(&packed, &row->cluster->base);
+	cluster_view_pack(&packed, &row->cluster->base);
 	if ((e = buf_error(&packed)) == ERR_OK &&
 	    (e = tbl_cluster_put_applied(tx, &row->applied)) == ERR_OK)
 		e = tbl_cluster_put(tx, buf_slice(&packed));

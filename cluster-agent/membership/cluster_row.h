@@ -16,7 +16,7 @@ struct cluster_row {
 	uint64_t position; /* the next event's */
 	uint64_t skipped;  /* see store/bdb/tables/counters.h */
 	/* It has only what the first start writes: the account admin. */
-	bool is_untouched;
+	bool is_pristine;
 	bool was_changed_alone; /* an older version has added events since */
 };
 

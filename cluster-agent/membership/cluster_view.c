@@ -33,7 +33,7 @@ is_store(const Pb__StoreVersion *v)
 }
 
 bool
-survey_is_cluster(const Pb__Cluster *c)
+cluster_view_is_cluster(const Pb__Cluster *c)
 {
 	size_t i;
 
@@ -41,7 +41,7 @@ survey_is_cluster(const Pb__Cluster *c)
 		if (c->members[i]->id == 0 || !is_listen(c->members[i]->listen))
 			return false;
 	return c->id != 0 && is_store(c->origin) &&
-	       c->n_members <= SURVEY_MAX_MEMBERS;
+	       c->n_members <= CLUSTER_MAX_MEMBERS;
 }
 
 static bool
@@ -55,12 +55,12 @@ is_status(const Pb__NodeStatus *s)
 	return s->id != 0 && is_listen(s->listen) && is_plain_text(s->url) &&
 	       conf_is_url(s->url) && is_plain_text(s->tcp_host) &&
 	       s->role <= ROLE_MASTER && is_store(s->store) &&
-	       (s->cluster != NULL ? survey_is_cluster(s->cluster)
+	       (s->cluster != NULL ? cluster_view_is_cluster(s->cluster)
 				   : !s->is_leader);
 }
 
 Pb__NodeStatus *
-survey_read_status(struct slice bytes)
+cluster_view_read_status(struct slice bytes)
 {
 	Pb__NodeStatus *s;
 
@@ -69,39 +69,39 @@ survey_read_status(struct slice bytes)
 	s = pb__node_status__unpack(NULL, bytes.n, (const uint8_t *)bytes.p);
 	if (s == NULL || is_status(s))
 		return s;
-	survey_free_status(s);
+	cluster_view_free_status(s);
 	return NULL;
 }
 
 void
-survey_free_status(Pb__NodeStatus *s)
+cluster_view_free_status(Pb__NodeStatus *s)
 {
 	pb__node_status__free_unpacked(s, NULL);
 }
 
 void
-survey_add(struct survey *s, Pb__NodeStatus *status, int64_t age_ms)
+cluster_view_add(struct cluster_view *s, Pb__NodeStatus *status, int64_t age_ms)
 {
 	size_t at = s->n++;
 
-	assert(status != NULL && at <= SURVEY_MAX_NODES);
-	if (age_ms < SURVEY_SILENT_MS) {
+	assert(status != NULL && at <= CLUSTER_MAX_NODES);
+	if (age_ms < CLUSTER_SILENT_MS) {
 		s->nodes[at] = s->nodes[s->nheard];
 		at = s->nheard++;
 	}
-	s->nodes[at] = (struct surveyed_node){status, age_ms};
+	s->nodes[at] = (struct known_node){status, age_ms};
 }
 
 void
-survey_fini(struct survey *s)
+cluster_view_fini(struct cluster_view *s)
 {
 	while (s->n > 0)
-		survey_free_status(s->nodes[--s->n].status);
+		cluster_view_free_status(s->nodes[--s->n].status);
 	s->nheard = 0;
 }
 
 const Pb__NodeStatus *
-survey_find(const struct survey *s, uint64_t id)
+cluster_view_find(const struct cluster_view *s, uint64_t id)
 {
 	size_t i;
 
@@ -112,7 +112,7 @@ survey_find(const struct survey *s, uint64_t id)
 }
 
 const Pb__NodeStatus *
-survey_find_at(const struct survey *s, const char *listen)
+cluster_view_find_at(const struct cluster_view *s, const char *listen)
 {
 	size_t i;
 
@@ -123,7 +123,7 @@ survey_find_at(const struct survey *s, const char *listen)
 }
 
 const Pb__NodeStatus *
-survey_leader(const struct survey *s, uint64_t cluster)
+cluster_view_leader(const struct cluster_view *s, uint64_t cluster)
 {
 	const Pb__NodeStatus *best = NULL, *node;
 	size_t i;
@@ -139,7 +139,7 @@ survey_leader(const struct survey *s, uint64_t cluster)
 }
 
 const Pb__ClusterMember *
-survey_member(const Pb__Cluster *c, uint64_t id)
+cluster_view_member(const Pb__Cluster *c, uint64_t id)
 {
 	size_t i;
 
@@ -150,7 +150,7 @@ survey_member(const Pb__Cluster *c, uint64_t id)
 }
 
 const Pb__ClusterMember *
-survey_member_at(const Pb__Cluster *c, const char *listen)
+cluster_view_member_at(const Pb__Cluster *c, const char *listen)
 {
 	size_t i;
 
@@ -161,8 +161,8 @@ survey_member_at(const Pb__Cluster *c, const char *listen)
 }
 
 bool
-survey_has_majority(
-    const struct survey *s, const Pb__Cluster *c, uint64_t without)
+cluster_view_has_majority(
+    const struct cluster_view *s, const Pb__Cluster *c, uint64_t without)
 {
 	size_t i, voters = 0, heard = 0;
 
@@ -170,13 +170,13 @@ survey_has_majority(
 		if (!c->members[i]->is_voter || c->members[i]->id == without)
 			continue;
 		voters++;
-		heard += survey_find(s, c->members[i]->id) != NULL;
+		heard += cluster_view_find(s, c->members[i]->id) != NULL;
 	}
 	return heard > voters / 2;
 }
 
 int64_t
-survey_silence_ms(const struct survey *s, uint64_t id)
+cluster_view_silence_ms(const struct cluster_view *s, uint64_t id)
 {
 	size_t i;
 
@@ -187,7 +187,7 @@ survey_silence_ms(const struct survey *s, uint64_t id)
 }
 
 void
-survey_pack(struct buf *b, const ProtobufCMessage *m)
+cluster_view_pack(struct buf *b, const ProtobufCMessage *m)
 {
 	const size_t n = protobuf_c_message_get_packed_size(m);
 	char *to = n == 0 ? NULL : buf_room(b, n);

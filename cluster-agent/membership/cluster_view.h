@@ -15,63 +15,67 @@
 #include "lib/slice.h"
 #include "protocol/cluster.pb-c.h"
 
-#define SURVEY_MAX_NODES   64
-#define SURVEY_MAX_MEMBERS 16   /* voters, and replicas that do not vote */
-#define SURVEY_SILENT_MS   1000 /* an older status says nothing about now */
+#define CLUSTER_MAX_NODES   64
+#define CLUSTER_MAX_MEMBERS 16   /* voters, and replicas that do not vote */
+#define CLUSTER_SILENT_MS   1000 /* an older status says nothing about now */
 
-struct surveyed_node {
+struct known_node {
 	Pb__NodeStatus *status;
 	int64_t age_ms;
 };
 
-struct survey {
+struct cluster_view {
 	/* This node first, then those that are heard, then the rest. */
-	struct surveyed_node nodes[SURVEY_MAX_NODES + 1];
+	struct known_node nodes[CLUSTER_MAX_NODES + 1];
 	size_t n, nheard;
 	int64_t uptime_ms; /* for so long this node has been listening */
 };
 
 /*
- * Read a status and check it; the caller frees it with survey_free_status().
- * NULL: it is malformed.
+ * Read a status and check it; the caller frees it with
+ * cluster_view_free_status(). NULL: it is malformed.
  */
-Pb__NodeStatus *survey_read_status(struct slice);
-void survey_free_status(Pb__NodeStatus *);
+Pb__NodeStatus *cluster_view_read_status(struct slice);
+void cluster_view_free_status(Pb__NodeStatus *);
 
 /* Whether a cluster is well-formed. */
-bool survey_is_cluster(const Pb__Cluster *);
+bool cluster_view_is_cluster(const Pb__Cluster *);
 
 /* Add a node, which the survey takes over; this node first. */
-void survey_add(struct survey *, Pb__NodeStatus *, int64_t age_ms);
-void survey_fini(struct survey *);
+void cluster_view_add(struct cluster_view *, Pb__NodeStatus *, int64_t age_ms);
+void cluster_view_fini(struct cluster_view *);
 
 /* All that follow return what is borrowed from the survey, or NULL. */
 
 static inline const Pb__NodeStatus *
-survey_self(const struct survey *s)
+cluster_view_self(const struct cluster_view *s)
 {
 	return s->nodes[0].status;
 }
 
 /* The node with this id, or at this address, if it is heard. */
-const Pb__NodeStatus *survey_find(const struct survey *, uint64_t id);
-const Pb__NodeStatus *survey_find_at(const struct survey *, const char *listen);
+const Pb__NodeStatus *cluster_view_find(
+    const struct cluster_view *, uint64_t id);
+const Pb__NodeStatus *cluster_view_find_at(
+    const struct cluster_view *, const char *listen);
 
 /* The leader with the highest term, of a cluster or with 0 of any. */
-const Pb__NodeStatus *survey_leader(const struct survey *, uint64_t cluster);
+const Pb__NodeStatus *cluster_view_leader(
+    const struct cluster_view *, uint64_t cluster);
 
 /* A cluster's member with this id, or at this address. */
-const Pb__ClusterMember *survey_member(const Pb__Cluster *, uint64_t id);
-const Pb__ClusterMember *survey_member_at(const Pb__Cluster *, const char *);
+const Pb__ClusterMember *cluster_view_member(const Pb__Cluster *, uint64_t id);
+const Pb__ClusterMember *cluster_view_member_at(
+    const Pb__Cluster *, const char *);
 
 /* Whether a majority of the voters is heard, if one member is left out. */
-bool survey_has_majority(
-    const struct survey *, const Pb__Cluster *, uint64_t without);
+bool cluster_view_has_majority(
+    const struct cluster_view *, const Pb__Cluster *, uint64_t without);
 
 /* How long a node has not been heard, as far as this one knows. */
-int64_t survey_silence_ms(const struct survey *, uint64_t id);
+int64_t cluster_view_silence_ms(const struct cluster_view *, uint64_t id);
 
 /* Add a message to a buf, which remembers if memory runs out. */
-void survey_pack(struct buf *, const ProtobufCMessage *);
+void cluster_view_pack(struct buf *, const ProtobufCMessage *);
 
 #endif

@@ -20,7 +20,7 @@
 #include "store/process/ipc/control.h"
 #include "store/process/role.h"
 
-#define LOOK_MS      20
+#define POLL_MS      20
 #define HEAR_MS      4000  /* for a node that is to be added */
 #define CHANGE_MS    8000  /* for the leader to carry out a command */
 #define COMMAND_MS   10000 /* for that, with changes of the leader */
@@ -31,7 +31,7 @@
 	(snprintf((call)->why, sizeof((call)->why), __VA_ARGS__), (e))
 
 /* A change of members.  ERR_BUSY means throughout: look again in a moment. */
-struct order {
+struct member_command {
 	struct cluster_call *call;
 	const char *added, *removed; /* addresses, or NULL */
 	bool may_vote;
@@ -41,10 +41,11 @@ struct order {
 };
 
 static enum err
-step_add(struct cluster_node *node, const struct survey *s, struct order *o)
+step_add(struct cluster_node *node, const struct cluster_view *s,
+    struct member_command *o)
 {
-	const Pb__Cluster *c = survey_self(s)->cluster;
-	const Pb__NodeStatus *added = survey_find_at(s, o->added);
+	const Pb__Cluster *c = cluster_view_self(s)->cluster;
+	const Pb__NodeStatus *added = cluster_view_find_at(s, o->added);
 	const Pb__ClusterMember *m;
 	struct member_change change;
 
@@ -57,35 +58,36 @@ step_add(struct cluster_node *node, const struct survey *s, struct order *o)
 		    "as its \"listen\".",
 		    o->added);
 	}
-	m = survey_member(c, added->id);
+	m = cluster_view_member(c, added->id);
 	if (m != NULL && !m->may_vote == !o->may_vote)
 		return ERR_OK;
 	if (added->cluster != NULL ? added->cluster->id != c->id
-				   : !founding_may_replace(added->store, c))
+				   : !bootstrap_may_replace(added->store, c))
 		return REFUSE(o->call, ERR_INVALID,
 		    "%s has events of its own or is in another cluster; empty "
 		    "its data folder first.",
 		    o->added);
-	if (m == NULL && c->n_members == SURVEY_MAX_MEMBERS)
+	if (m == NULL && c->n_members == CLUSTER_MAX_MEMBERS)
 		return REFUSE(o->call, ERR_INVALID,
 		    "A cluster can have at most %d members.",
-		    SURVEY_MAX_MEMBERS);
-	if (m != NULL && !o->may_vote && !survey_has_majority(s, c, m->id))
+		    CLUSTER_MAX_MEMBERS);
+	if (m != NULL && !o->may_vote &&
+	    !cluster_view_has_majority(s, c, m->id))
 		return REFUSE(o->call, ERR_INVALID,
 		    "Without the vote of %s, no majority would be up.",
 		    o->added);
-	change = membership_add(added, o->may_vote);
+	change = reconfiguration_add(added, o->may_vote);
 	change.member.is_voter = m != NULL && m->is_voter && o->may_vote;
-	membership_change(node, s, &change);
+	reconfiguration_begin(node, s, &change);
 	return ERR_BUSY;
 }
 
 static enum err
-check_removal(
-    const struct cluster_node *node, const struct survey *s, struct order *o)
+check_removal(const struct cluster_node *node, const struct cluster_view *s,
+    struct member_command *o)
 {
-	const Pb__Cluster *c = survey_self(s)->cluster;
-	const Pb__ClusterMember *m = survey_member_at(c, o->removed);
+	const Pb__Cluster *c = cluster_view_self(s)->cluster;
+	const Pb__ClusterMember *m = cluster_view_member_at(c, o->removed);
 
 	if (m == NULL && !o->has_found_member)
 		return REFUSE(o->call, ERR_INVALID,
@@ -96,7 +98,7 @@ check_removal(
 		    "\"forget\" removes only a node that \"cluster\" shows as "
 		    "unlisted; use \"remove-node\" for others.");
 	o->has_found_member = true;
-	if (m != NULL && !survey_has_majority(s, c, m->id))
+	if (m != NULL && !cluster_view_has_majority(s, c, m->id))
 		return REFUSE(o->call, ERR_INVALID,
 		    "Without %s, no majority would be up.", o->removed);
 	return ERR_OK;
@@ -104,25 +106,26 @@ check_removal(
 
 /* A replacement is added first, and votes as the old member did. */
 static enum err
-step_order(struct cluster_node *node, const struct survey *s, struct order *o)
+step_command(struct cluster_node *node, const struct cluster_view *s,
+    struct member_command *o)
 {
 	const Pb__ClusterMember *m = NULL;
 	enum err e;
 
-	if (!survey_self(s)->is_leader)
+	if (!cluster_view_self(s)->is_leader)
 		return ERR_NOT_MASTER;
 	if (o->removed != NULL) {
 		if ((e = check_removal(node, s, o)) != ERR_OK)
 			return e;
-		if ((m = survey_member_at(
-			 survey_self(s)->cluster, o->removed)) != NULL)
+		if ((m = cluster_view_member_at(
+			 cluster_view_self(s)->cluster, o->removed)) != NULL)
 			o->may_vote = m->may_vote;
 	}
 	if (o->added != NULL && (e = step_add(node, s, o)) != ERR_OK)
 		return e;
 	if (m == NULL)
 		return ERR_OK;
-	membership_change(
+	reconfiguration_begin(
 	    node, s, &(struct member_change){.member = *m, .is_removed = true});
 	return ERR_BUSY;
 }
@@ -135,7 +138,7 @@ is_address(const char *text)
 }
 
 static enum err
-read_order(struct order *o, struct cluster_call *call)
+parse_member_command(struct member_command *o, struct cluster_call *call)
 {
 	const json_t *votes = json_object_get(call->request, "votes");
 	const char *name =
@@ -147,7 +150,7 @@ read_order(struct order *o, struct cluster_call *call)
 	const bool adds = strcmp(name, "add") == 0;
 	const bool replaces = strcmp(name, "replace") == 0;
 
-	*o = (struct order){.call = call,
+	*o = (struct member_command){.call = call,
 	    .added = adds       ? address
 		     : replaces ? with
 				: NULL,
@@ -170,17 +173,17 @@ read_order(struct order *o, struct cluster_call *call)
 }
 
 static enum err
-carry_out_order(struct cluster_node *node, struct order *o)
+execute_command(struct cluster_node *node, struct member_command *o)
 {
-	struct survey s;
+	struct cluster_view s;
 	enum err e;
 
 	do {
 		peers_survey(node->peers, &s);
-		e = step_order(node, &s, o);
-		survey_fini(&s);
+		e = step_command(node, &s, o);
+		cluster_view_fini(&s);
 		if (e == ERR_BUSY)
-			clock_sleep_ms(LOOK_MS);
+			clock_sleep_ms(POLL_MS);
 	} while (e == ERR_BUSY && clock_mono_ms() - o->began_ms < CHANGE_MS);
 	return e;
 }
@@ -198,7 +201,8 @@ is_ascii(struct slice text)
 
 /* ERR_NOT_MASTER: ask again. */
 static enum err
-ask_node(struct cluster_node *node, uint64_t id, struct cluster_call *call)
+forward_command(
+    struct cluster_node *node, uint64_t id, struct cluster_call *call)
 {
 	const int64_t deadline = clock_mono_ms() + CHANGE_MS + HEAR_MS / 4;
 	char *text = json_dumps(call->request, JSON_COMPACT);
@@ -209,7 +213,7 @@ ask_node(struct cluster_node *node, uint64_t id, struct cluster_call *call)
 	if (peers_dial(node->peers, id, &c, deadline) == ERR_OK &&
 	    channel_send(&c, f, deadline) == ERR_OK &&
 	    channel_receive(&c, &f, deadline) == ERR_OK) {
-		if (f.kind == FRAME_ANSWER)
+		if (f.kind == FRAME_REPLY)
 			e = ERR_OK;
 		else if (f.kind == FRAME_REFUSED &&
 			 f.bytes.n < sizeof(call->why) && is_ascii(f.bytes))
@@ -226,9 +230,9 @@ change_members(struct cluster_node *node, struct cluster_call *call)
 {
 	struct consensus *consensus = node->consensus;
 	const int64_t deadline = clock_mono_ms() + COMMAND_MS;
-	struct consensus_view v;
-	struct order o;
-	enum err e = read_order(&o, call);
+	struct consensus_status v;
+	struct member_command o;
+	enum err e = parse_member_command(&o, call);
 
 	if (e != ERR_OK)
 		return e;
@@ -237,12 +241,12 @@ change_members(struct cluster_node *node, struct cluster_call *call)
 		    "This node is not a member of a cluster yet; run the "
 		    "command on one that is.");
 	do {
-		v = consensus_look(consensus);
-		e = v.is_leader ? carry_out_order(node, &o)
-				: ask_node(node, v.leader, call);
+		v = consensus_status(consensus);
+		e = v.is_leader ? execute_command(node, &o)
+				: forward_command(node, v.leader, call);
 		if (e != ERR_NOT_MASTER && e != ERR_BUSY)
 			return e;
-		clock_sleep_ms(LOOK_MS);
+		clock_sleep_ms(POLL_MS);
 	} while (clock_mono_ms() < deadline);
 	return REFUSE(call, ERR_NO_MASTER,
 	    "The cluster has no master that can change its members; try again "
@@ -250,9 +254,9 @@ change_members(struct cluster_node *node, struct cluster_call *call)
 }
 
 static enum err
-check_rebuild(const struct survey *s, struct cluster_call *call)
+check_rebuild(const struct cluster_view *s, struct cluster_call *call)
 {
-	const Pb__NodeStatus *leader = survey_leader(s, 0), *node;
+	const Pb__NodeStatus *leader = cluster_view_leader(s, 0), *node;
 	size_t i;
 
 	/* A leader without a majority loses its role before it steps down. */
@@ -265,12 +269,13 @@ check_rebuild(const struct survey *s, struct cluster_call *call)
 		node = s->nodes[i].status;
 		if (node->cluster != NULL &&
 		    node->cluster->voters_needed == 0 &&
-		    survey_has_majority(s, node->cluster, 0))
+		    cluster_view_has_majority(s, node->cluster, 0))
 			return REFUSE(call, ERR_INVALID,
 			    "A majority of the nodes is up, and will elect a "
 			    "master.");
 	}
-	if (founding_best(s)->store->kind == PB__STORE_VERSION__KIND__KURRENTDB)
+	if (bootstrap_best(s)->store->kind ==
+	    PB__STORE_VERSION__KIND__KURRENTDB)
 		return REFUSE(call, ERR_INVALID,
 		    "The nodes are still moving in from KurrentDB. Start the "
 		    "missing ones, on empty volumes if theirs are lost.");
@@ -278,7 +283,7 @@ check_rebuild(const struct survey *s, struct cluster_call *call)
 }
 
 static json_t *
-explain_choice(const struct survey *s, const Pb__NodeStatus *best)
+explain_choice(const struct cluster_view *s, const Pb__NodeStatus *best)
 {
 	char why[CONTROL_WHY_SIZE];
 
@@ -303,22 +308,22 @@ rebuild_cluster(
     struct cluster_node *node, struct cluster_call *call, bool is_chosen)
 {
 	const Pb__NodeStatus *best;
-	struct survey s;
+	struct cluster_view s;
 	enum err e;
 
 	peers_survey(node->peers, &s);
-	best = is_chosen ? survey_self(&s) : founding_best(&s);
+	best = is_chosen ? cluster_view_self(&s) : bootstrap_best(&s);
 	if ((e = check_rebuild(&s, call)) == ERR_OK &&
-	    best != survey_self(&s) &&
-	    (e = ask_node(node, best->id, call)) == ERR_NOT_MASTER)
+	    best != cluster_view_self(&s) &&
+	    (e = forward_command(node, best->id, call)) == ERR_NOT_MASTER)
 		e = REFUSE(call, ERR_UNAVAILABLE,
 		    "%.100s has the best store, but did not answer; try again.",
 		    best->listen);
-	if (e == ERR_OK && best == survey_self(&s))
+	if (e == ERR_OK && best == cluster_view_self(&s))
 		atomic_store(&node->wants_rebuild, true);
 	if (e == ERR_OK)
 		call->result = explain_choice(&s, best);
-	survey_fini(&s);
+	cluster_view_fini(&s);
 	return e;
 }
 
@@ -326,7 +331,7 @@ static enum err
 hand_over(struct cluster_node *node, struct cluster_call *call)
 {
 	const int64_t deadline = clock_mono_ms() + HAND_OVER_MS;
-	const unsigned long long looks = node->looks;
+	const unsigned long long polls = node->polls;
 	struct consensus *consensus = node->consensus;
 
 	if (consensus == NULL || !consensus_leads(consensus))
@@ -337,9 +342,9 @@ hand_over(struct cluster_node *node, struct cluster_call *call)
 			return REFUSE(call, ERR_BUSY,
 			    "No other node is ready to take over.");
 		/* Choose by a survey that knows of priorities just set. */
-		if (node->looks >= looks + 2)
+		if (node->polls >= polls + 2)
 			consensus_resign(consensus);
-		clock_sleep_ms(LOOK_MS);
+		clock_sleep_ms(POLL_MS);
 	}
 	return ERR_OK;
 }
@@ -387,26 +392,26 @@ cluster_commands_run(struct cluster_node *node, struct cluster_call *call)
 
 enum frame_kind
 cluster_commands_serve(
-    struct cluster_node *node, struct slice request, struct buf *answer)
+    struct cluster_node *node, struct slice request, struct buf *reply)
 {
 	json_t *json = request.n > CONTROL_MAX_LINE
 			   ? NULL
 			   : json_loadb(request.p, request.n, 0, NULL);
 	struct cluster_call call = {.request = json};
 	enum err e = ERR_NOT_MASTER;
-	struct order o;
+	struct member_command o;
 
 	if (is_command(&call, "rebuild"))
 		e = rebuild_cluster(node, &call, true);
 	else if ((is_command(&call, "add") || is_command(&call, "remove") ||
 		     is_command(&call, "replace") ||
 		     is_command(&call, "forget")) &&
-		 (e = read_order(&o, &call)) == ERR_OK)
-		e = carry_out_order(node, &o);
+		 (e = parse_member_command(&o, &call)) == ERR_OK)
+		e = execute_command(node, &o);
 	json_decref(call.result);
 	json_decref(json);
 	if (e != ERR_INVALID)
-		return e == ERR_OK ? FRAME_ANSWER : FRAME_UNKNOWN;
-	buf_add_str(answer, call.why);
+		return e == ERR_OK ? FRAME_REPLY : FRAME_UNKNOWN;
+	buf_add_str(reply, call.why);
 	return FRAME_REFUSED;
 }

@@ -29,58 +29,58 @@
 #include "store/process/role.h"
 #include "store/process/store.h"
 
-#define LOOK_MS       25
-#define TEND_MS       100   /* between two looks at the Raft log */
+#define POLL_MS       25
+#define TRIM_MS       100   /* between two looks at the Raft log */
 #define MAJORITY_MS   2000  /* for the rest to come, before a majority founds */
 #define ALL_LOGS_MS   10000 /* the same, before a majority begins a move */
 #define LEADERLESS_MS 2000  /* then a node that lags serves reads anyway */
 #define COMPLAIN_MS   1000  /* a reason to wait that lasts so long is logged */
-#define COPY_AGAIN_MS 1000
-#define TWIN_MS       2000
+#define COPY_RETRY_MS 1000
+#define DUPLICATE_MS  2000
 #define UNFORMED_MS   10000       /* without a leader, before the first write */
-#define ROOM_BYTES    (256 << 20) /* free, to keep the log for a copy */
+#define SPARE_BYTES   (256 << 20) /* free, to keep the log for a copy */
 #define DIAL_MS       4000
-#define FILE_AGAIN_MS 1000
+#define FILE_RETRY_MS 1000
 #define AWAY_MS       10000 /* of silence, then a purge keeps no entry for it */
 #define LAGGING_MS    60000 /* that a purge waits for members that are heard */
-#define ANSWER_MS     100   /* for the command that asked for a rebuild */
+#define REPLY_MS      100   /* for the command that asked for a rebuild */
 
 struct coordinator {
 	struct cluster_node *node;
 	const struct conf_cluster *conf;
 	struct custody *custody;
-	struct loop loop, tending;
+	struct loop loop, trimmer;
 	_Atomic uint64_t needed; /* the first entry that a member may lack */
 	_Atomic uint64_t
 	    needed_nearby; /* the same for those that are not away */
 
-	struct joining joining;
-	struct survey survey;
-	int64_t looked_ms;
-	enum founding_step step;
+	struct join join;
+	struct cluster_view view;
+	int64_t polled_ms;
+	enum bootstrap_step step;
 	int64_t step_ms; /* since when it is the same */
 	bool has_complained, has_admitted, is_removed;
 	int64_t started_ms, member_ms, led_ms, copy_due_ms;
 	uint64_t applied_before_copy;
-	struct role_view told; /* in the master file */
-	int64_t file_due_ms;   /* 0: that is written */
+	struct role_view written; /* in the master file */
+	int64_t file_due_ms;      /* 0: that is written */
 };
 
 static enum err
-take_survey(struct coordinator *c)
+refresh_view(struct coordinator *c)
 {
-	struct joining *j = &c->joining;
+	struct join *j = &c->join;
 	enum err e = ERR_OK;
 
-	atomic_fetch_add(&c->node->looks, 1);
-	c->looked_ms = clock_mono_ms();
+	atomic_fetch_add(&c->node->polls, 1);
+	c->polled_ms = clock_mono_ms();
 	if (c->node->consensus != NULL)
 		e = txn_run_once(j->env, TXN_READ, cluster_row_read, &j->row);
 	if (e != ERR_OK)
 		return e;
-	own_status_announce(c->node, j, &c->survey, env_disk_is_full(j->env));
-	survey_fini(&c->survey);
-	peers_survey(c->node->peers, &c->survey);
+	own_status_announce(c->node, j, &c->view, disk_space_is_low(j->env));
+	cluster_view_fini(&c->view);
+	peers_survey(c->node->peers, &c->view);
 	return ERR_OK;
 }
 
@@ -91,32 +91,33 @@ write_master_file(struct coordinator *c)
 	struct role_view role;
 
 	role_look(store_role(c->node->store), &role);
-	if (role.kind != c->told.kind || strcmp(role.url, c->told.url) != 0) {
+	if (role.kind != c->written.kind ||
+	    strcmp(role.url, c->written.url) != 0) {
 		log_info("cluster", "%s, master: %s", role_text(role.kind),
 		    role.url[0] == '\0' ? "unknown" : role.url);
-		c->told = role;
+		c->written = role;
 		c->file_due_ms = now;
 	}
 	if (c->file_due_ms != 0 && now >= c->file_due_ms)
-		c->file_due_ms = master_file_write(c->joining.dir, role.kind,
-				     role.url) == ERR_OK
+		c->file_due_ms = master_file_write(
+				     c->join.dir, role.kind, role.url) == ERR_OK
 				     ? 0
-				     : now + FILE_AGAIN_MS;
+				     : now + FILE_RETRY_MS;
 }
 
-/* A store_copy_go_on_f.  A member may get its entries from a new leader. */
+/* A store_copy_proceed_f.  A member may get its entries from a new leader. */
 static bool
-may_copy_on(void *arg)
+keep_copying(void *arg)
 {
 	struct coordinator *c = arg;
 	struct consensus *consensus = c->node->consensus;
 
-	if (clock_mono_ms() - c->looked_ms < LOOK_MS)
+	if (clock_mono_ms() - c->polled_ms < POLL_MS)
 		return true;
 	write_master_file(c);
-	return loop_rest(&c->loop, 0) && take_survey(c) == ERR_OK &&
-	       (consensus == NULL ||
-		   consensus_look(consensus).applied == c->applied_before_copy);
+	return loop_sleep(&c->loop, 0) && refresh_view(c) == ERR_OK &&
+	       (consensus == NULL || consensus_status(consensus).applied ==
+					 c->applied_before_copy);
 }
 
 /* ERR_RECOVERY: the copy is there, and the agent has to restart. */
@@ -132,19 +133,19 @@ fetch_store(struct coordinator *c, const Pb__NodeStatus *leader)
 		 clock_mono_ms() + DIAL_MS)) != ERR_OK)
 		return ERR_OK;
 	log_info("copy", "copying the store from %s", leader->listen);
-	e = store_copy_fetch(c->joining.dir, &channel, may_copy_on, c);
+	e = store_copy_fetch(c->join.dir, &channel, keep_copying, c);
 	channel_close(&channel);
-	c->copy_due_ms = clock_mono_ms() + COPY_AGAIN_MS;
+	c->copy_due_ms = clock_mono_ms() + COPY_RETRY_MS;
 	return e == ERR_OK ? ERR_RECOVERY : ERR_OK;
 }
 
 static void
 explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 {
-	const char *dir = c->joining.dir;
+	const char *dir = c->join.dir;
 
-	if (c->step == FOUNDING_OWN_EVENTS &&
-	    c->joining.store.kind == PB__STORE_VERSION__KIND__KURRENTDB)
+	if (c->step == BOOTSTRAP_OWN_EVENTS &&
+	    c->join.store.kind == PB__STORE_VERSION__KIND__KURRENTDB)
 		log_error("cluster",
 		    "KurrentDB's log beside %s holds events that the cluster "
 		    "at "
@@ -153,7 +154,7 @@ explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 		    "again, stop all nodes, rename that folder on each, and "
 		    "start them together",
 		    dir, leader->listen);
-	else if (c->step == FOUNDING_OWN_EVENTS)
+	else if (c->step == BOOTSTRAP_OWN_EVENTS)
 		log_error("cluster",
 		    "%s holds events that the cluster at %s may not have, so "
 		    "this node does not join, and changes nothing; to join, "
@@ -161,24 +162,24 @@ explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 		    "the events, run the old folder without a \"cluster\" "
 		    "section and use `rillctl export`",
 		    dir, leader->listen, dir, dir);
-	else if (c->step == FOUNDING_NOT_ADMITTED)
+	else if (c->step == BOOTSTRAP_NOT_ADMITTED)
 		log_info("cluster",
 		    "waiting to be admitted; on a member such as %s, run "
 		    "`rillctl add-node %s`, or `rillctl replace-node OLD %s` "
 		    "if this node replaces one",
-		    leader->listen, c->joining.listen, c->joining.listen);
-	else if (c->step == FOUNDING_NO_LEADER)
+		    leader->listen, c->join.listen, c->join.listen);
+	else if (c->step == BOOTSTRAP_NO_LEADER)
 		log_info("cluster",
 		    "waiting for the cluster to elect a master; if most of its "
 		    "nodes are lost for good, run `rillctl rebuild-cluster`");
-	else if (c->joining.store.kind == PB__STORE_VERSION__KIND__REPMGR)
+	else if (c->join.store.kind == PB__STORE_VERSION__KIND__REPMGR)
 		log_info("cluster", "waiting for the other nodes: a majority "
 				    "must be upgraded before this one serves");
 	else if (!move_state_has(dir, MOVE_UNREADY))
 		log_info("cluster", "waiting for the other nodes");
-	else if (c->step == FOUNDING_NOT_BEST)
+	else if (c->step == BOOTSTRAP_NOT_BEST)
 		log_info("cluster", "waiting for the node at %s to move in",
-		    founding_best(&c->survey)->listen);
+		    bootstrap_best(&c->view)->listen);
 	else
 		log_info("cluster",
 		    "waiting for the other nodes: a move needs a majority "
@@ -187,24 +188,25 @@ explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 
 /* ERR_RECOVERY: the move is done, and the agent has to restart. */
 static enum err
-found_cluster(struct coordinator *c)
+bootstrap_cluster(struct coordinator *c)
 {
-	struct joining *j = &c->joining;
+	struct join *j = &c->join;
 	enum err e;
 
 	if (!move_state_has(j->dir, MOVE_PENDING)) {
 		j->store.has_quorum =
-		    founding_has_log_quorum(&c->survey, c->conf);
-		return joining_found(
-		    j, founding_voters_needed(&c->survey, c->conf));
+		    bootstrap_has_log_quorum(&c->view, c->conf);
+		return join_bootstrap(
+		    j, bootstrap_voters_needed(&c->view, c->conf));
 	}
 	if (move_state_has(j->dir, MOVE_STAGED))
-		return (e = moved_store_adopt(j->dir)) == ERR_OK ? ERR_RECOVERY
-								 : e;
-	if (c->step == FOUNDING_FOUND_SOON &&
+		return (e = migrated_store_adopt(j->dir)) == ERR_OK
+			   ? ERR_RECOVERY
+			   : e;
+	if (c->step == BOOTSTRAP_SOON &&
 	    clock_mono_ms() - c->step_ms < ALL_LOGS_MS)
 		return ERR_OK;
-	return moved_store_flag(j->dir, MOVE_CHOSEN, true);
+	return migrated_store_flag(j->dir, MOVE_CHOSEN, true);
 }
 
 /*
@@ -214,13 +216,13 @@ found_cluster(struct coordinator *c)
 static enum err
 follow_move(struct coordinator *c)
 {
-	const struct joining *j = &c->joining;
+	const struct join *j = &c->join;
 
 	if (j->store.kind == PB__STORE_VERSION__KIND__UNTOUCHED &&
-	    founding_hears_of_move(&c->survey, c->conf))
-		return moved_store_flag(j->dir, MOVE_UNREADY, true);
-	if (c->step == FOUNDING_NOT_BEST || c->step == FOUNDING_JOIN)
-		return moved_store_flag(j->dir, MOVE_CHOSEN, false);
+	    bootstrap_hears_of_move(&c->view, c->conf))
+		return migrated_store_flag(j->dir, MOVE_UNREADY, true);
+	if (c->step == BOOTSTRAP_NOT_BEST || c->step == BOOTSTRAP_JOIN)
+		return migrated_store_flag(j->dir, MOVE_CHOSEN, false);
 	return ERR_OK;
 }
 
@@ -239,38 +241,38 @@ warn_of_tail(const Pb__StoreVersion *own, const Pb__StoreVersion *origin)
 
 /* One look of a node that is no member. */
 static enum err
-seek_cluster(struct coordinator *c)
+poll_as_nonmember(struct coordinator *c)
 {
-	struct joining *j = &c->joining;
+	struct join *j = &c->join;
 	const Pb__NodeStatus *leader;
-	const enum founding_step step =
-	    founding_decide(&c->survey, c->conf, &leader);
+	const enum bootstrap_step step =
+	    bootstrap_decide(&c->view, c->conf, &leader);
 	const int64_t now = clock_mono_ms();
 	enum err e;
 
 	if (atomic_exchange(&c->node->wants_rebuild, false) &&
 	    !move_state_has(j->dir, MOVE_PENDING))
-		return joining_found(j, 0);
+		return join_bootstrap(j, 0);
 	if (step != c->step) {
 		c->step = step;
 		c->step_ms = now;
 		c->has_complained = false;
-		if (step == FOUNDING_JOIN)
+		if (step == BOOTSTRAP_JOIN)
 			warn_of_tail(&j->store, leader->cluster->origin);
 	}
 	if ((e = follow_move(c)) != ERR_OK)
 		return e;
-	if (step == FOUNDING_FOUND ||
-	    (step == FOUNDING_FOUND_SOON && now - c->step_ms >= MAJORITY_MS))
-		return found_cluster(c);
-	if (step == FOUNDING_JOIN && !joining_needs_copy(j, leader->cluster))
-		return joining_join(j, leader->cluster);
+	if (step == BOOTSTRAP_NOW ||
+	    (step == BOOTSTRAP_SOON && now - c->step_ms >= MAJORITY_MS))
+		return bootstrap_cluster(c);
+	if (step == BOOTSTRAP_JOIN && !join_needs_copy(j, leader->cluster))
+		return join_cluster(j, leader->cluster);
 	/* An untouched cluster may yet be given up for another node's store. */
-	if ((step == FOUNDING_JOIN || step == FOUNDING_NOT_ADMITTED) &&
+	if ((step == BOOTSTRAP_JOIN || step == BOOTSTRAP_NOT_ADMITTED) &&
 	    !leader->is_untouched &&
-	    (e = joining_expect(j, leader->cluster)) != ERR_OK)
+	    (e = join_expect(j, leader->cluster)) != ERR_OK)
 		return e;
-	if (step == FOUNDING_JOIN)
+	if (step == BOOTSTRAP_JOIN)
 		return fetch_store(c, leader);
 	if (!c->has_complained && now - c->step_ms >= COMPLAIN_MS) {
 		explain_wait(c, leader);
@@ -295,7 +297,7 @@ index_behind_copy(struct coordinator *c)
 	if (c->needed > node->copied_index)
 		node->copy_kept_ms = 0;
 	return clock_mono_ms() < node->copy_kept_ms &&
-		       env_has_room(c->joining.env, ROOM_BYTES)
+		       disk_space_has(c->join.env, SPARE_BYTES)
 		   ? node->copied_index
 		   : UINT64_MAX;
 }
@@ -318,17 +320,17 @@ first_needed(const struct coordinator *c, uint64_t pinned)
 }
 
 static void *
-tend_on(void *arg)
+trim_loop(void *arg)
 {
 	struct coordinator *c = arg;
 	struct cluster_node *node = c->node;
 	uint64_t pinned;
 
-	while (loop_rest(&c->tending, TEND_MS)) {
+	while (loop_sleep(&c->trimmer, TRIM_MS)) {
 		pinned = index_behind_copy(c);
 		consensus_pin(node->consensus, pinned);
-		node->log_first = consensus_tend_log(node->consensus,
-		    first_needed(c, pinned), flush_tables, c->joining.env);
+		node->log_first = consensus_trim_log(node->consensus,
+		    first_needed(c, pinned), flush_tables, c->join.env);
 	}
 	return NULL;
 }
@@ -337,7 +339,7 @@ static enum err
 start_consensus(struct coordinator *c)
 {
 	struct cluster_node *node = c->node;
-	struct joining *j = &c->joining;
+	struct join *j = &c->join;
 	struct consensus *consensus;
 	enum err e = consensus_start(
 	    &consensus, &(struct consensus_options){.conf = node->conf,
@@ -353,7 +355,7 @@ start_consensus(struct coordinator *c)
 	role_raise_acked(store_role(node->store), j->row.position);
 	node->consensus = consensus;
 	c->member_ms = c->led_ms = clock_mono_ms();
-	loop_start(&c->tending, tend_on, c, "cluster");
+	loop_start(&c->trimmer, trim_loop, c, "cluster");
 	return transport_spawn(applier_run, node) ? ERR_OK : ERR_IO;
 }
 
@@ -364,12 +366,12 @@ start_consensus(struct coordinator *c)
 static enum err
 start_if_member(struct coordinator *c)
 {
-	struct joining *j = &c->joining;
+	struct join *j = &c->join;
 	const Pb__ClusterMember *m;
 
 	if (j->log == NULL || c->node->consensus != NULL)
 		return ERR_OK;
-	m = survey_member(j->row.cluster, j->state.id);
+	m = cluster_view_member(j->row.cluster, j->state.id);
 	if (m == NULL || strcmp(m->listen, j->listen) == 0)
 		return start_consensus(c);
 	if (peers_twin(c->node->peers) != PEERS_NO_TWIN) {
@@ -377,31 +379,32 @@ start_if_member(struct coordinator *c)
 		    "the data folder is a copy of that of the member at %s; "
 		    "joining as a new member",
 		    m->listen);
-		return joining_start_over(j);
+		return join_start_over(j);
 	}
 	peers_want(c->node->peers, m->listen);
-	return clock_mono_ms() - c->started_ms < TWIN_MS ? ERR_OK
-							 : start_consensus(c);
+	return clock_mono_ms() - c->started_ms < DUPLICATE_MS
+		   ? ERR_OK
+		   : start_consensus(c);
 }
 
 /* Keep in touch with all members, and keep the entries that they lack. */
 static void
-note_members(struct coordinator *c)
+track_members(struct coordinator *c)
 {
-	const Pb__Cluster *cluster = survey_self(&c->survey)->cluster;
+	const Pb__Cluster *cluster = cluster_view_self(&c->view)->cluster;
 	const Pb__NodeStatus *node;
 	uint64_t needed = UINT64_MAX, nearby = UINT64_MAX, last;
 	size_t i, k;
 
 	for (i = 0; i < cluster->n_members; i++) {
 		peers_want(c->node->peers, cluster->members[i]->listen);
-		for (k = 0, last = 0; k < c->survey.n; k++)
-			if ((node = c->survey.nodes[k].status)->id ==
+		for (k = 0, last = 0; k < c->view.n; k++)
+			if ((node = c->view.nodes[k].status)->id ==
 				cluster->members[i]->id &&
 			    node->cluster != NULL)
 				last = node->applied;
 		needed = MIN(last, needed);
-		if (last < nearby && survey_silence_ms(&c->survey,
+		if (last < nearby && cluster_view_silence_ms(&c->view,
 					 cluster->members[i]->id) < AWAY_MS)
 			nearby = last;
 	}
@@ -419,34 +422,33 @@ consider_leaving(struct coordinator *c)
 
 	if (atomic_load(&c->node->wants_rebuild)) {
 		consensus_halt(consensus);
-		e = joining_depart(
-		    &c->joining, PB__CLUSTER__DEPARTURE__REBUILDING);
-		clock_sleep_ms(ANSWER_MS);
-	} else if ((other = founding_find_successor(&c->survey)) != NULL) {
+		e = join_depart(&c->join, PB__CLUSTER__DEPARTURE__REBUILDING);
+		clock_sleep_ms(REPLY_MS);
+	} else if ((other = bootstrap_find_successor(&c->view)) != NULL) {
 		log_warn("cluster",
 		    "the cluster was rebuilt, as %s says; leaving "
 		    "the old one",
 		    other->listen);
 		consensus_halt(consensus);
-		e = joining_depart(&c->joining, PB__CLUSTER__DEPARTURE__LEFT);
-	} else if ((other = founding_find_rival(&c->survey, c->conf)) != NULL &&
-		   consensus_halt_at(consensus, c->joining.row.applied.index)) {
+		e = join_depart(&c->join, PB__CLUSTER__DEPARTURE__LEFT);
+	} else if ((other = bootstrap_find_rival(&c->view, c->conf)) != NULL &&
+		   consensus_halt_at(consensus, c->join.row.applied.index)) {
 		log_info("cluster",
 		    "giving up this unused cluster for that of %s",
 		    other->listen);
-		e = joining_give_up(&c->joining);
+		e = join_give_up(&c->join);
 	} else if (peers_twin(c->node->peers) == PEERS_TWIN_IS_MEMBER) {
 		log_error("cluster",
 		    "another node runs on a copy of this data folder; "
 		    "rejoining as a new member");
 		consensus_halt(consensus);
-		e = node_state_renew(&c->joining.state);
-	} else if (c->joining.row.cluster->voters_needed > 0 &&
+		e = term_and_vote_renew(&c->join.state);
+	} else if (c->join.row.cluster->voters_needed > 0 &&
 		   clock_mono_ms() - c->led_ms >= UNFORMED_MS &&
-		   consensus_halt_at(consensus, c->joining.row.applied.index)) {
+		   consensus_halt_at(consensus, c->join.row.applied.index)) {
 		log_info("cluster",
 		    "the founder is gone; giving up its unused cluster");
-		e = joining_give_up(&c->joining);
+		e = join_give_up(&c->join);
 	} else {
 		return ERR_OK;
 	}
@@ -455,15 +457,15 @@ consider_leaving(struct coordinator *c)
 
 /* A leader sends nothing to a node that it has removed. */
 static void
-note_removal(struct coordinator *c, const Pb__NodeStatus *leader)
+detect_removal(struct coordinator *c, const Pb__NodeStatus *leader)
 {
-	const Pb__NodeStatus *self = survey_self(&c->survey);
+	const Pb__NodeStatus *self = cluster_view_self(&c->view);
 	const bool was_removed = c->is_removed;
 
 	if (leader == NULL ||
 	    leader->cluster->members_index < self->cluster->members_index)
 		return;
-	c->is_removed = survey_member(leader->cluster, self->id) == NULL;
+	c->is_removed = cluster_view_member(leader->cluster, self->id) == NULL;
 	if (c->is_removed && !was_removed)
 		log_warn("cluster",
 		    "this node was removed from the cluster; `rillctl add-node "
@@ -476,11 +478,12 @@ note_removal(struct coordinator *c, const Pb__NodeStatus *leader)
  * The node is listed as a replica only when it also has its vote.
  */
 static enum err
-serve_clients(struct coordinator *c, const struct consensus_view *v)
+serve_clients(struct coordinator *c, const struct consensus_status *v)
 {
-	const Pb__NodeStatus *self = survey_self(&c->survey);
-	const Pb__ClusterMember *m = survey_member(self->cluster, self->id);
-	struct consensus_advice advice = own_status_advice(&c->survey);
+	const Pb__NodeStatus *self = cluster_view_self(&c->view);
+	const Pb__ClusterMember *m =
+	    cluster_view_member(self->cluster, self->id);
+	struct consensus_advice advice = own_status_advice(&c->view);
 	const bool has_store =
 	    m != NULL && self->cluster->voters_needed == 0 && !c->is_removed;
 	enum err e = ERR_OK;
@@ -491,13 +494,13 @@ serve_clients(struct coordinator *c, const struct consensus_view *v)
 	    (v->is_caught_up ||
 		(!v->needs_copy &&
 		    clock_mono_ms() - c->member_ms >= LEADERLESS_MS))) {
-		if ((e = moved_store_finish(c->node->conf)) == ERR_OK)
+		if ((e = migrated_store_finish(c->node->conf)) == ERR_OK)
 			e = custody_admit(c->custody);
 		c->has_admitted = true;
 	}
 	advice.serves = c->has_admitted && has_store &&
 			(m->is_voter || !m->may_vote || !self->votes ||
-			    membership_is_full(self->cluster));
+			    reconfiguration_is_full(self->cluster));
 	consensus_advise(c->node->consensus, &advice);
 	return e;
 }
@@ -514,43 +517,43 @@ count_lag(const Pb__NodeStatus *self, const Pb__NodeStatus *leader)
 
 /* One look of a member. */
 static enum err
-attend_cluster(struct coordinator *c)
+poll_as_member(struct coordinator *c)
 {
-	const Pb__NodeStatus *self = survey_self(&c->survey);
+	const Pb__NodeStatus *self = cluster_view_self(&c->view);
 	const Pb__NodeStatus *leader =
-	    survey_leader(&c->survey, self->cluster->id);
-	const struct consensus_view v = consensus_look(c->node->consensus);
+	    cluster_view_leader(&c->view, self->cluster->id);
+	const struct consensus_status v = consensus_status(c->node->consensus);
 	struct member_change change;
 	enum err e;
 
 	if (v.leader != 0)
 		c->led_ms = clock_mono_ms();
-	note_members(c);
-	note_removal(c, leader);
+	track_members(c);
+	detect_removal(c, leader);
 	if (leader != NULL)
 		role_set_master_position(store_role(c->node->store),
 		    leader->position, count_lag(self, leader));
 	if ((e = consider_leaving(c)) != ERR_OK ||
 	    (e = serve_clients(c, &v)) != ERR_OK)
 		return e;
-	if (v.is_leader && membership_plan(&c->survey, c->conf, &change))
-		membership_change(c->node, &c->survey, &change);
+	if (v.is_leader && reconfiguration_plan(&c->view, c->conf, &change))
+		reconfiguration_begin(c->node, &c->view, &change);
 	c->applied_before_copy = v.applied;
 	return v.needs_copy ? fetch_store(c, leader) : ERR_OK;
 }
 
 static enum err
-look_once(struct coordinator *c)
+poll_cluster(struct coordinator *c)
 {
 	enum err e;
 
 	if ((e = start_if_member(c)) != ERR_OK ||
-	    (e = take_survey(c)) != ERR_OK)
+	    (e = refresh_view(c)) != ERR_OK)
 		return e;
 	if (c->node->consensus != NULL)
-		e = attend_cluster(c);
-	else if (c->joining.log == NULL)
-		e = seek_cluster(c);
+		e = poll_as_member(c);
+	else if (c->join.log == NULL)
+		e = poll_as_nonmember(c);
 	write_master_file(c);
 	return e;
 }
@@ -562,8 +565,8 @@ coordinate(void *arg)
 	enum err e;
 
 	do
-		e = look_once(c);
-	while (e == ERR_OK && loop_rest(&c->loop, LOOK_MS));
+		e = poll_cluster(c);
+	while (e == ERR_OK && loop_sleep(&c->loop, POLL_MS));
 	if (e != ERR_OK && e != ERR_RECOVERY)
 		log_error("cluster", "cannot go on: %s", err_text(e));
 	if (e != ERR_OK)
@@ -582,17 +585,17 @@ coordinator_new(struct coordinator **out, struct cluster_node *node,
 	c->node = node;
 	c->conf = node->conf->cluster;
 	c->custody = o->custody;
-	c->joining = (struct joining){.dir = node->conf->data,
+	c->join = (struct join){.dir = node->conf->data,
 	    .listen = c->conf->nodes[c->conf->self].listen,
 	    .env = o->env,
 	    .skips_flushes = node->conf->durability != CONF_DISK};
 	c->started_ms = clock_mono_ms();
 	/* Until the log fits the copy, the next agent must know of it too. */
-	if ((e = joining_open(&c->joining, o->was_copied)) == ERR_OK &&
+	if ((e = join_open(&c->join, o->was_copied)) == ERR_OK &&
 	    (!o->was_copied ||
 		(e = store_copy_finish(node->conf->data)) == ERR_OK) &&
 	    (e = start_if_member(c)) == ERR_OK)
-		e = take_survey(c);
+		e = refresh_view(c);
 	if (e != ERR_OK)
 		log_error("cluster", "cannot take part: %s", err_text(e));
 	return e;
@@ -609,5 +612,5 @@ coordinator_stop(struct coordinator *c)
 {
 	loop_stop(&c->loop);
 	if (c->node->consensus != NULL)
-		loop_stop(&c->tending);
+		loop_stop(&c->trimmer);
 }

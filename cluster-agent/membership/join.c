@@ -22,7 +22,7 @@
 
 /* After a downgrade the rows are still there, but no longer true. */
 static enum err
-read_row(struct joining *j)
+read_row(struct join *j)
 {
 	enum err e = txn_run_once(j->env, TXN_READ, cluster_row_read, &j->row);
 
@@ -34,7 +34,7 @@ read_row(struct joining *j)
 }
 
 static enum err
-write_cluster(struct joining *j, Pb__Cluster *cluster, struct log_point applied)
+write_cluster(struct join *j, Pb__Cluster *cluster, struct log_point applied)
 {
 	struct cluster_row row = {.cluster = cluster, .applied = applied};
 	enum err e =
@@ -44,20 +44,20 @@ write_cluster(struct joining *j, Pb__Cluster *cluster, struct log_point applied)
 }
 
 static enum err
-describe_own_store(struct joining *j)
+describe_own_store(struct join *j)
 {
 	struct repmgr_progress old = {0};
 	Pb__StoreVersion *v = &j->store;
 	enum err e =
-	    j->row.is_untouched ? ERR_OK : env_copy_id(j->env, j->store_id);
+	    j->row.is_pristine ? ERR_OK : env_copy_id(j->env, j->store_id);
 
 	v->position = j->row.position;
-	if (!j->row.is_untouched)
+	if (!j->row.is_pristine)
 		v->kind = PB__STORE_VERSION__KIND__LONE;
 	if (e != ERR_OK)
 		return e;
 	if (!repmgr_store_exists(j->dir))
-		return moved_store_describe(j->dir, j->row.is_untouched, v);
+		return migrated_store_describe(j->dir, j->row.is_pristine, v);
 	e = repmgr_store_progress(j->env, j->dir, &old);
 	v->kind = PB__STORE_VERSION__KIND__REPMGR;
 	v->term = old.generation;
@@ -66,7 +66,7 @@ describe_own_store(struct joining *j)
 }
 
 static enum err
-describe_store(struct joining *j)
+describe_store(struct join *j)
 {
 	const Pb__Cluster *c = j->row.cluster;
 	Pb__StoreVersion *v = &j->store;
@@ -74,7 +74,7 @@ describe_store(struct joining *j)
 	pb__store_version__init(v);
 	j->store_id[0] = '\0';
 	v->id = j->store_id;
-	if (c == NULL || (j->row.is_untouched && c->departure == STAYS))
+	if (c == NULL || (j->row.is_pristine && c->departure == STAYS))
 		return describe_own_store(j);
 	if (c->voters_needed > 0) { /* it has never taken a write */
 		snprintf(j->store_id, sizeof(j->store_id), "%s", c->origin->id);
@@ -84,7 +84,7 @@ describe_store(struct joining *j)
 		v->commit = c->origin->commit;
 		return ERR_OK;
 	}
-	founding_print_id(j->store_id, c->id);
+	bootstrap_print_id(j->store_id, c->id);
 	v->kind = PB__STORE_VERSION__KIND__RAFT;
 	v->term = j->row.applied.term;
 	v->commit = j->row.applied.index;
@@ -93,7 +93,7 @@ describe_store(struct joining *j)
 
 /* Whether the log goes on where the tables end. */
 static bool
-log_fits(const struct joining *j)
+log_fits(const struct join *j)
 {
 	const struct log_point applied = j->row.applied;
 
@@ -103,9 +103,9 @@ log_fits(const struct joining *j)
 
 /* Open the log, if the node is a member of the tables' cluster and has it. */
 static enum err
-open_log(struct joining *j, bool was_copied)
+open_log(struct join *j, bool was_copied)
 {
-	bool may_go_on;
+	bool may_proceed;
 	enum err e;
 
 	if (!j->state.is_member || j->row.cluster == NULL ||
@@ -117,51 +117,51 @@ open_log(struct joining *j, bool was_copied)
 	if (e == ERR_OK && log_fits(j))
 		return ERR_OK;
 	/* Tables that are ahead of the log hold all its committed entries. */
-	may_go_on = e == ERR_CORRUPT
-			? was_copied
-			: (was_copied || j->skips_flushes) &&
-			      raft_log_first(j->log) <= j->row.applied.index;
+	may_proceed = e == ERR_CORRUPT
+			  ? was_copied
+			  : (was_copied || j->skips_flushes) &&
+				raft_log_first(j->log) <= j->row.applied.index;
 	raft_log_close(&j->log);
-	return may_go_on ? raft_log_create(
-			       &j->log, j->folder, j->row.applied.index + 1)
-			 : ERR_OK;
+	return may_proceed ? raft_log_create(
+				 &j->log, j->folder, j->row.applied.index + 1)
+			   : ERR_OK;
 }
 
 static enum err
-finish_departure(struct joining *j)
+finish_departure(struct join *j)
 {
 	enum err e = j->log == NULL ? ERR_OK : applier_replay(j->env, j->log);
 
 	raft_log_close(&j->log);
-	if (e != ERR_OK || (e = node_state_renew(&j->state)) != ERR_OK)
+	if (e != ERR_OK || (e = term_and_vote_renew(&j->state)) != ERR_OK)
 		return e;
 	return read_row(j);
 }
 
 static enum err
-open_files(struct joining *j, bool was_copied)
+open_files(struct join *j, bool was_copied)
 {
 	enum err e;
 
 	j->folder = xasprintf("%s/" DATA_RAFT_FOLDER, j->dir);
 	if ((e = read_row(j)) != ERR_OK)
 		return e;
-	if ((e = node_state_open(&j->state, j->folder)) == ERR_CORRUPT) {
+	if ((e = term_and_vote_open(&j->state, j->folder)) == ERR_CORRUPT) {
 		log_warn("cluster", "%s/state was damaged", j->folder);
 		j->state.cluster =
 		    j->row.cluster == NULL ? 0 : j->row.cluster->id;
-		e = node_state_write(&j->state);
+		e = term_and_vote_write(&j->state);
 	}
 	if (e == ERR_OK && repmgr_store_exists(j->dir) &&
 	    j->state.cluster != 0) {
 		j->state.cluster = 0;
-		e = node_state_renew(&j->state);
+		e = term_and_vote_renew(&j->state);
 	}
 	return e == ERR_OK ? open_log(j, was_copied) : e;
 }
 
 enum err
-joining_open(struct joining *j, bool was_copied)
+join_open(struct join *j, bool was_copied)
 {
 	enum err e = open_files(j, was_copied);
 	const Pb__Cluster__Departure departure =
@@ -173,12 +173,12 @@ joining_open(struct joining *j, bool was_copied)
 		log_warn("cluster",
 		    "the Raft log is damaged or does not fit the "
 		    "store; rejoining as a new member");
-		e = node_state_renew(&j->state);
+		e = term_and_vote_renew(&j->state);
 	}
 	if (e != ERR_OK || (e = describe_store(j)) != ERR_OK)
 		return e;
 	if (departure == PB__CLUSTER__DEPARTURE__REBUILDING)
-		return joining_found(j, 0);
+		return join_bootstrap(j, 0);
 	if (j->log != NULL && j->state.term < j->row.applied.term) {
 		j->state.term = j->row.applied.term;
 		j->state.vote = 0;
@@ -188,7 +188,7 @@ joining_open(struct joining *j, bool was_copied)
 
 /* The tables have their rows, and the log is open. */
 static enum err
-become_member(struct joining *j)
+become_member(struct join *j)
 {
 	enum err e;
 
@@ -201,7 +201,7 @@ become_member(struct joining *j)
 	j->state.is_member = true;
 	j->state.term = j->row.applied.term;
 	j->state.vote = 0;
-	return node_state_write(&j->state);
+	return term_and_vote_write(&j->state);
 }
 
 /*
@@ -210,7 +210,7 @@ become_member(struct joining *j)
  * on from the origin's, so that its stores rank below this cluster's.
  */
 static enum err
-begin_at_origin(struct joining *j, Pb__Cluster *cluster)
+begin_at_origin(struct join *j, Pb__Cluster *cluster)
 {
 	const struct log_entry origin = {
 	    .term = cluster->origin->term + 1, .type = RAFT_BARRIER};
@@ -229,7 +229,7 @@ begin_at_origin(struct joining *j, Pb__Cluster *cluster)
 }
 
 enum err
-joining_found(struct joining *j, unsigned int voters_needed)
+join_bootstrap(struct join *j, unsigned int voters_needed)
 {
 	Pb__ClusterMember self = PB__CLUSTER_MEMBER__INIT, *members = &self;
 	Pb__Cluster cluster = PB__CLUSTER__INIT;
@@ -237,7 +237,7 @@ joining_found(struct joining *j, unsigned int voters_needed)
 	self.id = j->state.id;
 	self.listen = (char *)(uintptr_t)j->listen;
 	self.is_voter = self.may_vote = true;
-	cluster.id = node_state_new_id();
+	cluster.id = term_and_vote_new_id();
 	cluster.origin = &j->store;
 	cluster.is_rebuilt = voters_needed == 0;
 	cluster.voters_needed = voters_needed > 1 ? voters_needed : 0;
@@ -254,36 +254,36 @@ joining_found(struct joining *j, unsigned int voters_needed)
 
 /* Whether the tables hold some of that cluster's log, and nothing else. */
 static bool
-has_prefix(const struct joining *j, const Pb__Cluster *c)
+has_prefix(const struct join *j, const Pb__Cluster *c)
 {
 	return j->row.cluster != NULL && j->row.cluster->id == c->id &&
 	       j->row.cluster->departure == STAYS;
 }
 
 bool
-joining_needs_copy(const struct joining *j, const Pb__Cluster *c)
+join_needs_copy(const struct join *j, const Pb__Cluster *c)
 {
-	return !has_prefix(j, c) && !founding_is_equal(&j->store, c->origin);
+	return !has_prefix(j, c) && !bootstrap_is_equal(&j->store, c->origin);
 }
 
 enum err
-joining_expect(struct joining *j, const Pb__Cluster *c)
+join_expect(struct join *j, const Pb__Cluster *c)
 {
 	/* Until its copy is in place, an old store says this itself. */
 	if (c->voters_needed > 0 || j->state.cluster == c->id ||
 	    repmgr_store_exists(j->dir))
 		return ERR_OK;
 	j->state.cluster = c->id;
-	return node_state_write(&j->state);
+	return term_and_vote_write(&j->state);
 }
 
 enum err
-joining_join(struct joining *j, const Pb__Cluster *c)
+join_cluster(struct join *j, const Pb__Cluster *c)
 {
 	Pb__Cluster at_origin = *c;
 	enum err e;
 
-	assert(!joining_needs_copy(j, c));
+	assert(!join_needs_copy(j, c));
 	if (has_prefix(j, c)) {
 		e = raft_log_create(
 		    &j->log, j->folder, j->row.applied.index + 1);
@@ -296,17 +296,17 @@ joining_join(struct joining *j, const Pb__Cluster *c)
 }
 
 enum err
-joining_start_over(struct joining *j)
+join_start_over(struct join *j)
 {
 	raft_log_close(&j->log);
-	return node_state_renew(&j->state);
+	return term_and_vote_renew(&j->state);
 }
 
 enum err
-joining_give_up(struct joining *j)
+join_give_up(struct join *j)
 {
 	j->state.cluster = 0;
-	return node_state_renew(&j->state);
+	return term_and_vote_renew(&j->state);
 }
 
 struct departing {
@@ -315,7 +315,7 @@ struct departing {
 };
 
 static enum err
-note_departure(struct txn *tx, void *arg)
+record_departure(struct txn *tx, void *arg)
 {
 	struct departing *d = arg;
 	enum err e = cluster_row_read(tx, &d->row);
@@ -327,10 +327,11 @@ note_departure(struct txn *tx, void *arg)
 }
 
 enum err
-joining_depart(struct joining *j, Pb__Cluster__Departure departure)
+join_depart(struct join *j, Pb__Cluster__Departure departure)
 {
 	struct departing d = {.departure = departure};
-	enum err e = txn_run_once(j->env, TXN_WRITE_LOCAL, note_departure, &d);
+	enum err e =
+	    txn_run_once(j->env, TXN_WRITE_LOCAL, record_departure, &d);
 
 	cluster_row_fini(&d.row);
 	return e == ERR_OK ? env_flush(j->env) : e;
@@ -344,18 +345,18 @@ is_any_file(const char *name)
 }
 
 enum err
-joining_go_alone(const char *dir, struct env *env)
+join_run_alone(const char *dir, struct env *env)
 {
-	struct joining j = {.dir = dir, .env = env};
+	struct join j = {.dir = dir, .env = env};
 	enum err e = open_files(&j, false);
 
 	if (e == ERR_OK && j.log != NULL &&
-	    (e = joining_depart(&j, PB__CLUSTER__DEPARTURE__LEFT)) == ERR_OK)
+	    (e = join_depart(&j, PB__CLUSTER__DEPARTURE__LEFT)) == ERR_OK)
 		e = finish_departure(&j);
 	if (e == ERR_OK && (files_remove_dir(j.folder, is_any_file) != 0 ||
 			       files_flush_names(dir) != 0))
 		e = ERR_IO;
-	node_state_close(&j.state);
+	term_and_vote_close(&j.state);
 	cluster_row_fini(&j.row);
 	free(j.folder);
 	return e;

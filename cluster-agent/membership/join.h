@@ -20,14 +20,14 @@
 
 struct raft_log;
 
-struct joining {
+struct join {
 	const char *dir; /* the data folder */
 	const char *listen;
 	struct env *env;
 	bool skips_flushes; /* so a power cut may take the end of the log */
 
 	char *folder; /* Raft's */
-	struct node_state state;
+	struct term_and_vote state;
 	struct raft_log *log; /* NULL unless the node is a member */
 	struct cluster_row row;
 	Pb__StoreVersion store; /* while it is no member */
@@ -38,32 +38,32 @@ struct joining {
  * Fill in the rest from the files; was_copied: the tables are a new copy.  A
  * node that was leaving its cluster finishes that.
  */
-enum err joining_open(struct joining *, bool was_copied);
+enum err join_open(struct join *, bool was_copied);
 
 /* Become the only member of a new cluster; voters_needed 0: it is rebuilt. */
-enum err joining_found(struct joining *, unsigned int voters_needed);
+enum err join_bootstrap(struct join *, unsigned int voters_needed);
 
 /* Whether to fetch a copy of the cluster's store before joining it. */
-bool joining_needs_copy(const struct joining *, const Pb__Cluster *);
+bool join_needs_copy(const struct join *, const Pb__Cluster *);
 
 /* Note that the node belongs to a cluster, so that it founds none. */
-enum err joining_expect(struct joining *, const Pb__Cluster *);
+enum err join_expect(struct join *, const Pb__Cluster *);
 
 /* Become a member of a cluster whose store the node has. */
-enum err joining_join(struct joining *, const Pb__Cluster *);
+enum err join_cluster(struct join *, const Pb__Cluster *);
 
 /* Be a new node that waits for the same cluster; no consensus has run yet. */
-enum err joining_start_over(struct joining *);
+enum err join_start_over(struct join *);
 
 /* These two take effect when the agent has restarted. */
 
 /* Give up a cluster that has never taken a write. */
-enum err joining_give_up(struct joining *);
+enum err join_give_up(struct join *);
 
 /* Leave the cluster with all that the log has. */
-enum err joining_depart(struct joining *, Pb__Cluster__Departure);
+enum err join_depart(struct join *, Pb__Cluster__Departure);
 
 /* The same at once, for a node that is to run alone; its Raft folder goes. */
-enum err joining_go_alone(const char *dir, struct env *);
+enum err join_run_alone(const char *dir, struct env *);
 
 #endif

@@ -10,15 +10,15 @@
 #include "lib/config/conf.h"
 #include "store/process/role.h"
 
-struct reporting {
+struct member_report {
 	const struct conf_cluster *conf;
-	struct survey survey;
+	struct cluster_view view;
 	const Pb__Cluster *cluster; /* NULL: none is known */
 	json_t *lines;
 };
 
-static const struct surveyed_node *
-last_heard_at(const struct survey *s, const char *listen)
+static const struct known_node *
+last_heard_at(const struct cluster_view *s, const char *listen)
 {
 	size_t i;
 
@@ -30,20 +30,20 @@ last_heard_at(const struct survey *s, const char *listen)
 
 /* A master that was cut off may not have been able to say that it is none. */
 static const char *
-role_of_node(const struct survey *s, const struct surveyed_node *node)
+role_of_node(const struct cluster_view *s, const struct known_node *node)
 {
 	const Pb__NodeStatus *status = node->status;
 
-	if (node->age_ms >= SURVEY_SILENT_MS)
+	if (node->age_ms >= CLUSTER_SILENT_MS)
 		return NULL;
 	if (status->role == ROLE_MASTER && status->cluster != NULL &&
-	    survey_leader(s, status->cluster->id) != status)
+	    cluster_view_leader(s, status->cluster->id) != status)
 		return role_text(ROLE_NONE);
 	return role_text((enum role_kind)status->role);
 }
 
 static json_t *
-describe_heard(const struct survey *s, const struct surveyed_node *node)
+describe_heard(const struct cluster_view *s, const struct known_node *node)
 {
 	const Pb__NodeStatus *status = node->status;
 
@@ -59,7 +59,7 @@ describe_heard(const struct survey *s, const struct surveyed_node *node)
 }
 
 static bool
-has_line(const struct reporting *r, const char *listen)
+has_line(const struct member_report *r, const char *listen)
 {
 	json_t *line;
 	size_t i;
@@ -72,9 +72,9 @@ has_line(const struct reporting *r, const char *listen)
 }
 
 static void
-report_address(struct reporting *r, const char *listen)
+report_address(struct member_report *r, const char *listen)
 {
-	const struct surveyed_node *node = last_heard_at(&r->survey, listen);
+	const struct known_node *node = last_heard_at(&r->view, listen);
 	const struct conf_node *listed = conf_cluster_find(r->conf, listen);
 	const Pb__ClusterMember *m = NULL;
 	json_t *line;
@@ -82,15 +82,15 @@ report_address(struct reporting *r, const char *listen)
 	if (has_line(r, listen))
 		return;
 	if (r->cluster != NULL)
-		m = node != NULL && node->age_ms < SURVEY_SILENT_MS
-			? survey_member(r->cluster, node->status->id)
-			: survey_member_at(r->cluster, listen);
+		m = node != NULL && node->age_ms < CLUSTER_SILENT_MS
+			? cluster_view_member(r->cluster, node->status->id)
+			: cluster_view_member_at(r->cluster, listen);
 	line = json_pack("{s:s*, s:s, s:b, s:b, s:b}", "url",
 	    listed == NULL ? NULL : listed->url, "listen", listen, "isSelf",
-	    node == &r->survey.nodes[0], "isMember", m != NULL, "isVoter",
+	    node == &r->view.nodes[0], "isMember", m != NULL, "isVoter",
 	    m != NULL && m->is_voter);
 	if (node != NULL)
-		json_object_update_new(line, describe_heard(&r->survey, node));
+		json_object_update_new(line, describe_heard(&r->view, node));
 	if (listed == NULL && r->conf->nseeds == 0 &&
 	    json_object_get(line, "role") == NULL)
 		json_object_set_new(line, "role", json_string("unlisted"));
@@ -100,15 +100,15 @@ report_address(struct reporting *r, const char *listen)
 json_t *
 member_report(struct cluster_node *node)
 {
-	struct reporting r = {
+	struct member_report r = {
 	    .conf = node->conf->cluster, .lines = json_array()};
 	const Pb__NodeStatus *leader;
 	size_t i;
 
-	peers_survey(node->peers, &r.survey);
-	r.cluster = survey_self(&r.survey)->cluster;
+	peers_survey(node->peers, &r.view);
+	r.cluster = cluster_view_self(&r.view)->cluster;
 	leader =
-	    survey_leader(&r.survey, r.cluster == NULL ? 0 : r.cluster->id);
+	    cluster_view_leader(&r.view, r.cluster == NULL ? 0 : r.cluster->id);
 	if (leader != NULL &&
 	    (r.cluster == NULL ||
 		leader->cluster->members_index > r.cluster->members_index))
@@ -117,10 +117,10 @@ member_report(struct cluster_node *node)
 		report_address(&r, r.conf->nodes[i].listen);
 	for (i = 0; r.cluster != NULL && i < r.cluster->n_members; i++)
 		report_address(&r, r.cluster->members[i]->listen);
-	for (i = 0; i < r.survey.nheard &&
-		    json_array_size(r.lines) < SURVEY_MAX_MEMBERS;
+	for (i = 0; i < r.view.nheard &&
+		    json_array_size(r.lines) < CLUSTER_MAX_MEMBERS;
 	     i++)
-		report_address(&r, r.survey.nodes[i].status->listen);
-	survey_fini(&r.survey);
+		report_address(&r, r.view.nodes[i].status->listen);
+	cluster_view_fini(&r.view);
 	return json_pack("{s:o}", "members", r.lines);
 }

@@ -34,13 +34,13 @@ describe_settings(Pb__NodeStatus *s, const struct conf *conf)
 static void
 describe_member(Pb__NodeStatus *s, struct consensus *consensus, char *id)
 {
-	const struct consensus_view v = consensus_look(consensus);
+	const struct consensus_status v = consensus_status(consensus);
 
 	s->is_leader = v.is_leader;
 	s->term = v.term;
 	s->applied = v.applied;
 	s->is_caught_up = v.is_caught_up;
-	founding_print_id(id, s->cluster->id);
+	bootstrap_print_id(id, s->cluster->id);
 	pb__store_version__init(s->store);
 	s->store->kind = PB__STORE_VERSION__KIND__RAFT;
 	s->store->id = id;
@@ -49,12 +49,12 @@ describe_member(Pb__NodeStatus *s, struct consensus *consensus, char *id)
 }
 
 void
-own_status_announce(const struct cluster_node *node, const struct joining *j,
-    const struct survey *survey, bool is_disk_full)
+own_status_announce(const struct cluster_node *node, const struct join *j,
+    const struct cluster_view *view, bool is_disk_full)
 {
 	Pb__NodeStatus s = PB__NODE_STATUS__INIT;
 	Pb__StoreVersion store = j->store;
-	char *known[SURVEY_MAX_NODES], id[FOUNDING_ID_SIZE];
+	char *known[CLUSTER_MAX_NODES], id[BOOTSTRAP_ID_SIZE];
 	struct role_view role;
 
 	role_look(store_role(node->store), &role);
@@ -62,19 +62,19 @@ own_status_announce(const struct cluster_node *node, const struct joining *j,
 	s.id = j->state.id;
 	s.priority = node->priority;
 	s.known = known;
-	for (; s.n_known + 1 < survey->nheard; s.n_known++)
-		known[s.n_known] = survey->nodes[s.n_known + 1].status->listen;
+	for (; s.n_known + 1 < view->nheard; s.n_known++)
+		known[s.n_known] = view->nodes[s.n_known + 1].status->listen;
 	s.store = &store;
 	s.is_disk_full = is_disk_full;
 	s.role = role.kind;
-	s.is_untouched = j->row.is_untouched;
+	s.is_untouched = j->row.is_pristine;
 	s.position = j->row.position;
 	s.skipped = (int64_t)j->row.skipped;
 	s.purged = node->purged;
 	s.drops_log = cluster_node_drops_log(node);
 	if (node->consensus == NULL) {
 		s.was_member = j->state.cluster != 0;
-		s.move = moved_store_stage(j->dir);
+		s.move = migrated_store_stage(j->dir);
 	} else {
 		s.cluster = j->row.cluster;
 		describe_member(&s, node->consensus, id);
@@ -86,16 +86,16 @@ own_status_announce(const struct cluster_node *node, const struct joining *j,
 static bool
 could_lead(const Pb__NodeStatus *node, const Pb__Cluster *c)
 {
-	const Pb__ClusterMember *m = survey_member(c, node->id);
+	const Pb__ClusterMember *m = cluster_view_member(c, node->id);
 
 	return m != NULL && m->is_voter && node->cluster != NULL &&
 	       node->is_caught_up && !node->is_disk_full && node->votes;
 }
 
 struct consensus_advice
-own_status_advice(const struct survey *s)
+own_status_advice(const struct cluster_view *s)
 {
-	const Pb__NodeStatus *self = survey_self(s), *node;
+	const Pb__NodeStatus *self = cluster_view_self(s), *node;
 	struct consensus_advice a = {.is_disk_full = self->is_disk_full};
 	size_t i, at;
 
@@ -106,8 +106,9 @@ own_status_advice(const struct survey *s)
 		if (node->priority > self->priority && !node->is_leader)
 			a.is_outranked = true;
 		for (at = a.nsuccessors++;
-		     at > 0 && survey_find(s, a.successors[at - 1])->priority <
-				   node->priority;
+		     at > 0 &&
+		     cluster_view_find(s, a.successors[at - 1])->priority <
+			 node->priority;
 		     at--)
 			a.successors[at] = a.successors[at - 1];
 		a.successors[at] = node->id;

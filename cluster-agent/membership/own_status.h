@@ -10,13 +10,13 @@
 #include "cluster-agent/raft/consensus.h"
 
 struct cluster_node;
-struct joining;
+struct join;
 
 /* Send this node's status; the survey is the one taken before. */
-void own_status_announce(const struct cluster_node *, const struct joining *,
-    const struct survey *, bool is_disk_full);
+void own_status_announce(const struct cluster_node *, const struct join *,
+    const struct cluster_view *, bool is_disk_full);
 
 /* For a member: all of the advice but whether it serves. */
-struct consensus_advice own_status_advice(const struct survey *);
+struct consensus_advice own_status_advice(const struct cluster_view *);
 
 #endif

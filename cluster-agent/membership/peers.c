@@ -53,7 +53,7 @@ struct peers {
 	int64_t started_ms;
 	struct mutex mutex; /* of all below, and of each peer */
 	pthread_cond_t has_new_name;
-	struct peer *all[SURVEY_MAX_NODES]; /* NULL: a free place */
+	struct peer *all[CLUSTER_MAX_NODES]; /* NULL: a free place */
 	struct buf status;
 	uint64_t id;
 	int64_t announced_ms;
@@ -151,7 +151,7 @@ find_place(struct peers *ps, const char *listen)
 {
 	struct peer **place, **free_place = NULL;
 
-	for (place = ps->all; place < ps->all + SURVEY_MAX_NODES; place++)
+	for (place = ps->all; place < ps->all + CLUSTER_MAX_NODES; place++)
 		if (*place != NULL && strcmp((*place)->listen, listen) == 0)
 			return place;
 		else if (*place == NULL && free_place == NULL)
@@ -282,7 +282,7 @@ resolve_on(void *arg)
 
 	for (;;) {
 		mutex_lock(&ps->mutex);
-		for (i = 0; i < SURVEY_MAX_NODES; i++)
+		for (i = 0; i < CLUSTER_MAX_NODES; i++)
 			if ((p = ps->all[i]) != NULL && is_lookup_due(p))
 				resolve_peer(ps, i);
 		mutex_wait_until(&ps->mutex, &ps->has_new_name,
@@ -317,7 +317,7 @@ peers_announce(struct peers *ps, const Pb__NodeStatus *status)
 	struct buf packed = {0}, old;
 	size_t i;
 
-	survey_pack(&packed, &status->base);
+	cluster_view_pack(&packed, &status->base);
 	mutex_lock(&ps->mutex);
 	if (!buf_failed(&packed) &&
 	    (now - ps->announced_ms >= ANNOUNCE_MS ||
@@ -329,7 +329,7 @@ peers_announce(struct peers *ps, const Pb__NodeStatus *status)
 			ps->twin = PEERS_NO_TWIN;
 		ps->id = status->id;
 		ps->announced_ms = now;
-		for (i = 0; i < SURVEY_MAX_NODES; i++)
+		for (i = 0; i < CLUSTER_MAX_NODES; i++)
 			if (ps->all[i] != NULL)
 				queue_status(ps->all[i]);
 	}
@@ -344,7 +344,7 @@ find_peer(struct peers *ps, uint64_t id)
 	size_t i;
 
 	assert(mutex_is_held(&ps->mutex));
-	for (i = 0; i < SURVEY_MAX_NODES; i++)
+	for (i = 0; i < CLUSTER_MAX_NODES; i++)
 		if (ps->all[i] != NULL && ps->all[i]->id == id && id != 0)
 			return ps->all[i];
 	return NULL;
@@ -357,7 +357,7 @@ keep_status(struct peer *p, const Pb__NodeStatus *status, struct slice bytes)
 
 	/* A node that is not yet sure to have moved may be a twin. */
 	if (former != NULL && former != p && status->cluster == NULL &&
-	    clock_mono_ms() - former->heard_ms < SURVEY_SILENT_MS)
+	    clock_mono_ms() - former->heard_ms < CLUSTER_SILENT_MS)
 		return;
 	if (former != NULL) {
 		former->id = 0;
@@ -377,7 +377,7 @@ keep_status(struct peer *p, const Pb__NodeStatus *status, struct slice bytes)
 bool
 peers_note(struct peers *ps, struct slice bytes)
 {
-	Pb__NodeStatus *status = survey_read_status(bytes);
+	Pb__NodeStatus *status = cluster_view_read_status(bytes);
 	struct peer *p;
 	size_t i;
 
@@ -393,7 +393,7 @@ peers_note(struct peers *ps, struct slice bytes)
 	for (i = 0; i < status->n_known; i++)
 		want_peer(ps, status->known[i]);
 	mutex_unlock(&ps->mutex);
-	survey_free_status(status);
+	cluster_view_free_status(status);
 	return true;
 }
 
@@ -409,7 +409,7 @@ peers_twin(struct peers *ps)
 }
 
 void
-peers_survey(struct peers *ps, struct survey *s)
+peers_survey(struct peers *ps, struct cluster_view *s)
 {
 	const struct peer *p;
 	Pb__NodeStatus *status;
@@ -418,12 +418,14 @@ peers_survey(struct peers *ps, struct survey *s)
 	s->n = s->nheard = 0;
 	s->uptime_ms = clock_mono_ms() - ps->started_ms;
 	mutex_lock(&ps->mutex);
-	survey_add(s, survey_read_status(buf_slice(&ps->status)), 0);
-	for (i = 0; i < SURVEY_MAX_NODES; i++)
+	cluster_view_add(
+	    s, cluster_view_read_status(buf_slice(&ps->status)), 0);
+	for (i = 0; i < CLUSTER_MAX_NODES; i++)
 		if ((p = ps->all[i]) != NULL && p->id != 0 &&
-		    (status = survey_read_status(buf_slice(&p->status))) !=
-			NULL)
-			survey_add(s, status, clock_mono_ms() - p->heard_ms);
+		    (status = cluster_view_read_status(
+			 buf_slice(&p->status))) != NULL)
+			cluster_view_add(
+			    s, status, clock_mono_ms() - p->heard_ms);
 	mutex_unlock(&ps->mutex);
 }
 
@@ -447,9 +449,9 @@ peers_count_voters(struct peers *ps)
 	const struct peer *p;
 
 	mutex_lock(&ps->mutex);
-	for (i = 0; i < SURVEY_MAX_NODES; i++)
+	for (i = 0; i < CLUSTER_MAX_NODES; i++)
 		if ((p = ps->all[i]) != NULL && p->id != 0 && p->votes)
-			n += clock_mono_ms() - p->heard_ms < SURVEY_SILENT_MS;
+			n += clock_mono_ms() - p->heard_ms < CLUSTER_SILENT_MS;
 	mutex_unlock(&ps->mutex);
 	return n;
 }
@@ -495,7 +497,7 @@ peers_send(struct peers *ps, uint64_t id, const Pb__RaftMessage *m)
 	if ((p = find_ready_peer(ps, id)) != NULL) {
 		channel_add_head(&p->queue, FRAME_RAFT,
 		    protobuf_c_message_get_packed_size(&m->base));
-		survey_pack(&p->queue, &m->base);
+		cluster_view_pack(&p->queue, &m->base);
 		pthread_cond_signal(&p->changed);
 	}
 	mutex_unlock(&ps->mutex);

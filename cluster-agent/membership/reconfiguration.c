@@ -22,13 +22,13 @@ count_voters(const Pb__Cluster *c, bool counts_future)
 }
 
 bool
-membership_is_full(const Pb__Cluster *c)
+reconfiguration_is_full(const Pb__Cluster *c)
 {
 	return count_voters(c, false) >= CONF_MAX_NODES;
 }
 
 struct member_change
-membership_add(const Pb__NodeStatus *node, bool may_vote)
+reconfiguration_add(const Pb__NodeStatus *node, bool may_vote)
 {
 	struct member_change change = {.member = PB__CLUSTER_MEMBER__INIT};
 
@@ -39,58 +39,59 @@ membership_add(const Pb__NodeStatus *node, bool may_vote)
 }
 
 static bool
-plan_removal(const struct survey *s, const struct conf_cluster *conf,
+plan_removal(const struct cluster_view *s, const struct conf_cluster *conf,
     struct member_change *change)
 {
-	const Pb__Cluster *c = survey_self(s)->cluster;
-	const Pb__NodeStatus *there = survey_find_at(s, change->member.listen);
+	const Pb__Cluster *c = cluster_view_self(s)->cluster;
+	const Pb__NodeStatus *there =
+	    cluster_view_find_at(s, change->member.listen);
 	const Pb__ClusterMember *heir =
-	    there == NULL ? NULL : survey_member(c, there->id);
+	    there == NULL ? NULL : cluster_view_member(c, there->id);
 
 	change->is_removed = true;
 	if (heir == NULL || (conf->seeds_are_http &&
 				!heir->may_vote != !change->member.may_vote))
 		return false;
 	return strcmp(heir->listen, there->listen) == 0 &&
-	       survey_has_majority(s, c, change->member.id);
+	       cluster_view_has_majority(s, c, change->member.id);
 }
 
 static bool
-plan_member(const struct survey *s, const struct conf_cluster *conf,
+plan_member(const struct cluster_view *s, const struct conf_cluster *conf,
     const Pb__ClusterMember *m, struct member_change *change)
 {
-	const Pb__Cluster *c = survey_self(s)->cluster;
-	const Pb__NodeStatus *node = survey_find(s, m->id);
+	const Pb__Cluster *c = cluster_view_self(s)->cluster;
+	const Pb__NodeStatus *node = cluster_view_find(s, m->id);
 	const Pb__ClusterMember *former;
 
 	*change = (struct member_change){.member = *m};
 	if (node == NULL)
 		return plan_removal(s, conf, change);
-	former = survey_member_at(c, node->listen);
+	former = cluster_view_member_at(c, node->listen);
 	/* A silent member at the same address may be on the move as well. */
 	if (node->cluster != NULL && strcmp(node->listen, m->listen) != 0 &&
-	    (former == NULL || survey_find(s, former->id) != NULL)) {
+	    (former == NULL || cluster_view_find(s, former->id) != NULL)) {
 		change->member.listen = node->listen;
 		return true;
 	}
 	change->member.is_voter = m->may_vote && node->votes;
 	if (m->is_voter)
 		return !change->member.is_voter &&
-		       survey_has_majority(s, c, m->id);
+		       cluster_view_has_majority(s, c, m->id);
 	return change->member.is_voter && node->is_caught_up &&
-	       !node->is_disk_full && !membership_is_full(c);
+	       !node->is_disk_full && !reconfiguration_is_full(c);
 }
 
 static bool
-is_gone(const struct survey *s, const Pb__ClusterMember *m)
+is_gone(const struct cluster_view *s, const Pb__ClusterMember *m)
 {
-	return survey_silence_ms(s, m->id) >= MEMBERSHIP_GONE_MS;
+	return cluster_view_silence_ms(s, m->id) >= RECONFIGURATION_GONE_MS;
 }
 
 static size_t
-count_gone(const struct survey *s, bool may_vote)
+count_gone(const struct cluster_view *s, bool may_vote)
 {
-	const Pb__Cluster *c = survey_self(s)->cluster;
+	const Pb__Cluster *c = cluster_view_self(s)->cluster;
 	size_t i, n = 0;
 
 	for (i = 0; i < c->n_members; i++)
@@ -101,10 +102,10 @@ count_gone(const struct survey *s, bool may_vote)
 
 /* Whether a member of the node's kind is gone, and not yet being replaced. */
 static bool
-can_replace_gone(const struct survey *s, const struct conf_cluster *conf,
+can_replace_gone(const struct cluster_view *s, const struct conf_cluster *conf,
     const Pb__NodeStatus *node)
 {
-	const size_t voters = count_voters(survey_self(s)->cluster, true);
+	const size_t voters = count_voters(cluster_view_self(s)->cluster, true);
 	const size_t gone = count_gone(s, node->votes);
 
 	return conf->seeds_are_http && gone > 0 &&
@@ -113,44 +114,45 @@ can_replace_gone(const struct survey *s, const struct conf_cluster *conf,
 
 /* The member that a new node replaces because it has its address, or NULL. */
 static const Pb__ClusterMember *
-find_predecessor(const struct survey *s, const struct conf_cluster *conf,
+find_predecessor(const struct cluster_view *s, const struct conf_cluster *conf,
     const Pb__NodeStatus *node)
 {
 	const Pb__ClusterMember *m =
-	    survey_member_at(survey_self(s)->cluster, node->listen);
+	    cluster_view_member_at(cluster_view_self(s)->cluster, node->listen);
 
 	if (m == NULL || !conf->seeds_are_http)
 		return m;
-	return !m->may_vote == !node->votes && survey_find(s, m->id) == NULL
+	return !m->may_vote == !node->votes &&
+		       cluster_view_find(s, m->id) == NULL
 		   ? m
 		   : NULL;
 }
 
 static bool
-hears_all_voters(const struct survey *s)
+hears_all_voters(const struct cluster_view *s)
 {
-	const Pb__Cluster *c = survey_self(s)->cluster;
+	const Pb__Cluster *c = cluster_view_self(s)->cluster;
 	size_t i;
 
 	for (i = 0; i < c->n_members; i++)
 		if (c->members[i]->may_vote &&
-		    survey_find(s, c->members[i]->id) == NULL)
+		    cluster_view_find(s, c->members[i]->id) == NULL)
 			return false;
 	return true;
 }
 
 static bool
-plan_admission(const struct survey *s, const struct conf_cluster *conf,
+plan_admission(const struct cluster_view *s, const struct conf_cluster *conf,
     const Pb__NodeStatus *node, struct member_change *change)
 {
-	const Pb__Cluster *c = survey_self(s)->cluster;
+	const Pb__Cluster *c = cluster_view_self(s)->cluster;
 	const Pb__ClusterMember *former = find_predecessor(s, conf, node);
 
-	if (survey_member(c, node->id) != NULL ||
-	    c->n_members == SURVEY_MAX_MEMBERS ||
-	    !founding_may_replace(node->store, c))
+	if (cluster_view_member(c, node->id) != NULL ||
+	    c->n_members == CLUSTER_MAX_MEMBERS ||
+	    !bootstrap_may_replace(node->store, c))
 		return false;
-	*change = membership_add(node, conf->nseeds == 0 || node->votes);
+	*change = reconfiguration_add(node, conf->nseeds == 0 || node->votes);
 	/* It may have been replaced because it was late, in another's stead. */
 	if (node->cluster != NULL)
 		return node->cluster->id == c->id &&
@@ -170,7 +172,7 @@ plan_admission(const struct survey *s, const struct conf_cluster *conf,
 }
 
 static bool
-has_voter_to_be(const struct survey *s)
+has_voter_to_be(const struct cluster_view *s)
 {
 	const Pb__ClusterMember *m;
 	const Pb__NodeStatus *node;
@@ -178,7 +180,8 @@ has_voter_to_be(const struct survey *s)
 
 	for (i = 1; i < s->nheard; i++) {
 		node = s->nodes[i].status;
-		m = survey_member(survey_self(s)->cluster, node->id);
+		m = cluster_view_member(
+		    cluster_view_self(s)->cluster, node->id);
 		if (m != NULL && m->may_vote && !m->is_voter && node->votes &&
 		    node->is_caught_up && !node->is_disk_full)
 			return true;
@@ -188,26 +191,26 @@ has_voter_to_be(const struct survey *s)
 
 /* A member that is gone makes way for its replacement, or frees a full list. */
 static bool
-plan_eviction(const struct survey *s, const struct conf_cluster *conf,
+plan_eviction(const struct cluster_view *s, const struct conf_cluster *conf,
     const Pb__ClusterMember *m, struct member_change *change)
 {
-	const Pb__Cluster *c = survey_self(s)->cluster;
+	const Pb__Cluster *c = cluster_view_self(s)->cluster;
 
 	if (!conf->seeds_are_http || !is_gone(s, m) ||
-	    !survey_has_majority(s, c, m->id))
+	    !cluster_view_has_majority(s, c, m->id))
 		return false;
 	*change = (struct member_change){.member = *m, .is_removed = true};
-	if (!m->is_voter && c->n_members == SURVEY_MAX_MEMBERS)
+	if (!m->is_voter && c->n_members == CLUSTER_MAX_MEMBERS)
 		return true;
 	return m->may_vote && count_voters(c, true) > conf->size &&
 	       has_voter_to_be(s);
 }
 
 bool
-membership_plan(const struct survey *s, const struct conf_cluster *conf,
-    struct member_change *change)
+reconfiguration_plan(const struct cluster_view *s,
+    const struct conf_cluster *conf, struct member_change *change)
 {
-	const Pb__Cluster *c = survey_self(s)->cluster;
+	const Pb__Cluster *c = cluster_view_self(s)->cluster;
 	size_t i;
 
 	for (i = 1; i < s->nheard; i++)
@@ -225,7 +228,8 @@ membership_plan(const struct survey *s, const struct conf_cluster *conf,
 static const char *
 describe_change(const Pb__Cluster *c, const struct member_change *change)
 {
-	const Pb__ClusterMember *now = survey_member(c, change->member.id);
+	const Pb__ClusterMember *now =
+	    cluster_view_member(c, change->member.id);
 
 	if (change->is_removed)
 		return "removing";
@@ -237,10 +241,10 @@ describe_change(const Pb__Cluster *c, const struct member_change *change)
 }
 
 bool
-membership_change(struct cluster_node *node, const struct survey *s,
+reconfiguration_begin(struct cluster_node *node, const struct cluster_view *s,
     const struct member_change *change)
 {
-	const Pb__NodeStatus *self = survey_self(s);
+	const Pb__NodeStatus *self = cluster_view_self(s);
 	const Pb__ClusterMember *m = &change->member;
 
 	if (m->id == self->id && (change->is_removed || !m->is_voter)) {

@@ -17,7 +17,7 @@
 
 #include "cluster-agent/membership/cluster_view.h"
 
-#define MEMBERSHIP_GONE_MS 5000 /* of silence */
+#define RECONFIGURATION_GONE_MS 5000 /* of silence */
 
 struct cluster_node;
 struct conf_cluster;
@@ -28,21 +28,21 @@ struct member_change {
 };
 
 /* The next change that the survey of a leader calls for.  False: none. */
-bool membership_plan(
-    const struct survey *, const struct conf_cluster *, struct member_change *);
+bool reconfiguration_plan(const struct cluster_view *,
+    const struct conf_cluster *, struct member_change *);
 
 /* Whether it has the most voters allowed: further members do not vote. */
-bool membership_is_full(const Pb__Cluster *);
+bool reconfiguration_is_full(const Pb__Cluster *);
 
 /* The change that adds a node. */
-struct member_change membership_add(const Pb__NodeStatus *, bool may_vote);
+struct member_change reconfiguration_add(const Pb__NodeStatus *, bool may_vote);
 
 /*
  * Begin a change that was decided by the survey.  A leader does not take its
  * own vote away: it resigns, and leaves that to the next.  Returns whether it
  * began.
  */
-bool membership_change(
-    struct cluster_node *, const struct survey *, const struct member_change *);
+bool reconfiguration_begin(struct cluster_node *, const struct cluster_view *,
+    const struct member_change *);
 
 #endif

@@ -33,10 +33,10 @@
 #define FLUSH_BYTES     ((uint64_t)16 << 20) /* so that no flush takes long */
 #define SILENT_MS       30000
 #define CATCH_UP_FACTOR 20 /* times as long as the tables took */
-#define LOOK_MS         100
+#define POLL_MS         100
 #define NAME_SIZE       32
 
-struct sending {
+struct copy_sender {
 	struct cluster_node *node;
 	int64_t began_ms;
 	struct channel *channel;
@@ -48,7 +48,7 @@ struct sending {
 };
 
 static enum err
-send_piece(struct sending *s, const void *bytes, size_t n)
+send_piece(struct copy_sender *s, const void *bytes, size_t n)
 {
 	buf_reset(&s->frame);
 	buf_add(&s->frame, s->name, strlen(s->name) + 1);
@@ -65,9 +65,9 @@ send_piece(struct sending *s, const void *bytes, size_t n)
  * follow once it has recovered, however many they are by then.
  */
 static enum err
-note_copied(struct txn *tx, void *arg)
+record_copied(struct txn *tx, void *arg)
 {
-	struct sending *s = arg;
+	struct copy_sender *s = arg;
 	const int64_t now = clock_mono_ms();
 	struct log_point applied;
 	enum err e = tbl_cluster_get_applied(tx, &applied);
@@ -83,7 +83,7 @@ note_copied(struct txn *tx, void *arg)
 enum copy_step { FIND_FIRST_LOG, READ_PAGES, FIND_LOG_END };
 
 static enum err
-visit_for_copy(struct sending *s, enum copy_step step)
+visit_for_copy(struct copy_sender *s, enum copy_step step)
 {
 	struct env *env;
 	enum err e = store_enter(s->node->store, 0, &env);
@@ -94,14 +94,14 @@ visit_for_copy(struct sending *s, enum copy_step step)
 		e = env_copy_first_log(env, &s->first_log);
 	else if (step == READ_PAGES)
 		e = env_copy_pages(env, &s->pages);
-	else if ((e = txn_run_once(env, TXN_READ, note_copied, s)) == ERR_OK)
+	else if ((e = txn_run_once(env, TXN_READ, record_copied, s)) == ERR_OK)
 		e = env_copy_log_end(env, &s->last_log, &s->last_bytes);
 	store_exit(s->node->store, e);
 	return e;
 }
 
 static enum err
-send_table(struct sending *s, enum table t)
+send_table(struct copy_sender *s, enum table t)
 {
 	struct env_pages *p = &s->pages;
 	enum err e;
@@ -118,7 +118,7 @@ send_table(struct sending *s, enum table t)
 }
 
 static enum err
-send_log(struct sending *s, uint32_t file)
+send_log(struct copy_sender *s, uint32_t file)
 {
 	uint64_t at = 0, end = file == s->last_log ? s->last_bytes : UINT64_MAX;
 	char name[ENV_LOG_NAME_SIZE], *path;
@@ -144,7 +144,7 @@ send_log(struct sending *s, uint32_t file)
 
 /* The log comes last, so that it has all that changed the tables meanwhile. */
 static enum err
-send_files(struct sending *s)
+send_files(struct copy_sender *s)
 {
 	enum err e = visit_for_copy(s, FIND_FIRST_LOG);
 	uint32_t file;
@@ -162,7 +162,7 @@ send_files(struct sending *s)
 enum err
 store_copy_send(struct cluster_node *node, struct channel *c)
 {
-	struct sending s = {.node = node,
+	struct copy_sender s = {.node = node,
 	    .began_ms = clock_mono_ms(),
 	    .channel = c,
 	    .pages = {.bytes = xmalloc(PIECE_BYTES), .size = PIECE_BYTES}};
@@ -182,7 +182,7 @@ store_copy_send(struct cluster_node *node, struct channel *c)
 	free(s.pages.bytes);
 	buf_fini(&s.frame);
 	if (e == ERR_OK)
-		return channel_send(c, (struct frame){.kind = FRAME_ANSWER},
+		return channel_send(c, (struct frame){.kind = FRAME_REPLY},
 		    clock_mono_ms() + SILENT_MS);
 	log_warn("copy", "sending the store: %s", err_text(e));
 	return e;
@@ -211,7 +211,7 @@ is_staged_file(const char *name)
 	       strcmp(name, MOVING) == 0;
 }
 
-struct fetching {
+struct copy_receiver {
 	char *folder;
 	char name[NAME_SIZE];
 	char *path; /* NULL: no file is open */
@@ -220,7 +220,7 @@ struct fetching {
 };
 
 static int
-end_staged_file(struct fetching *f, bool is_whole)
+end_staged_file(struct copy_receiver *f, bool is_whole)
 {
 	int error = f->path == NULL ? 0 : files_end(&f->file, is_whole);
 
@@ -230,7 +230,7 @@ end_staged_file(struct fetching *f, bool is_whole)
 }
 
 static int
-begin_staged_file(struct fetching *f, const char *name)
+begin_staged_file(struct copy_receiver *f, const char *name)
 {
 	int error = end_staged_file(f, true);
 
@@ -247,7 +247,7 @@ begin_staged_file(struct fetching *f, const char *name)
 }
 
 static int
-stage_piece(struct fetching *f, struct slice frame)
+stage_piece(struct copy_receiver *f, struct slice frame)
 {
 	const size_t name_len = strnlen(frame.p, frame.n);
 	const uint64_t before = f->bytes;
@@ -270,8 +270,8 @@ stage_piece(struct fetching *f, struct slice frame)
 
 /* Returns 0 or an errno. */
 static int
-stage_files(
-    struct fetching *f, struct channel *c, store_copy_go_on_f *go_on, void *arg)
+stage_files(struct copy_receiver *f, struct channel *c,
+    store_copy_proceed_f *proceed, void *arg)
 {
 	int64_t deadline = clock_mono_ms() + SILENT_MS;
 	struct frame frame = {.kind = FRAME_COPY};
@@ -280,14 +280,14 @@ stage_files(
 
 	c->max_bytes = 2 * PIECE_BYTES;
 	while (error == 0 && (e == ERR_OK || e == ERR_BUSY)) {
-		if (!go_on(arg))
+		if (!proceed(arg))
 			return ECANCELED;
-		e = channel_receive(c, &frame, clock_mono_ms() + LOOK_MS);
+		e = channel_receive(c, &frame, clock_mono_ms() + POLL_MS);
 		if (e == ERR_BUSY && clock_mono_ms() >= deadline)
 			return ETIMEDOUT;
 		if (e != ERR_OK)
 			continue;
-		if (frame.kind == FRAME_ANSWER && f->path != NULL)
+		if (frame.kind == FRAME_REPLY && f->path != NULL)
 			return end_staged_file(f, true);
 		if (frame.kind != FRAME_FILE)
 			return EPROTO;
@@ -298,14 +298,15 @@ stage_files(
 }
 
 enum err
-store_copy_fetch(
-    const char *dir, struct channel *c, store_copy_go_on_f *go_on, void *arg)
+store_copy_fetch(const char *dir, struct channel *c,
+    store_copy_proceed_f *proceed, void *arg)
 {
-	struct fetching f = {.folder = xasprintf("%s/" DATA_COPY_FOLDER, dir)};
+	struct copy_receiver f = {
+	    .folder = xasprintf("%s/" DATA_COPY_FOLDER, dir)};
 	int error;
 
 	if ((error = files_make_dir(f.folder)) == 0 &&
-	    (error = stage_files(&f, c, go_on, arg)) == 0 &&
+	    (error = stage_files(&f, c, proceed, arg)) == 0 &&
 	    (error = files_flush_names(dir)) == 0 &&
 	    (error = files_flush_names(f.folder)) == 0)
 		error = files_write(f.folder, COMPLETE, "");

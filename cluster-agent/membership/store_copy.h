@@ -21,14 +21,14 @@ struct cluster_node;
 enum err store_copy_send(struct cluster_node *, struct channel *);
 
 /* Asked several times a second while a copy is fetched.  False: give it up. */
-typedef bool store_copy_go_on_f(void *arg);
+typedef bool store_copy_proceed_f(void *arg);
 
 /*
  * Ask for the store, and stage it in the data folder.  After an error, which is
  * logged, nothing of it is left.
  */
 enum err store_copy_fetch(
-    const char *dir, struct channel *, store_copy_go_on_f *, void *arg);
+    const char *dir, struct channel *, store_copy_proceed_f *, void *arg);
 
 /*
  * Stage the closed store in a subfolder of the data folder as a complete copy.

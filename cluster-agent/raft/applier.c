@@ -23,7 +23,7 @@
 #define WOKEN_MAX   256 /* streams at a time */
 
 /* One transaction. */
-struct applying {
+struct applier {
 	enum err (*read)(void *, uint64_t, struct log_entry *, struct buf *);
 	void *source;
 	uint64_t last;         /* the entry up to which it may go */
@@ -62,7 +62,7 @@ apply_members(struct txn *tx, struct slice data, struct log_point at)
 
 /* Parts that no last one follows are of a leader that was replaced. */
 static enum err
-take_entry(struct applying *a, struct txn *tx, uint64_t index)
+apply_entry(struct applier *a, struct txn *tx, uint64_t index)
 {
 	struct log_entry entry;
 	enum err e = a->read(a->source, index, &entry, &a->data);
@@ -105,7 +105,7 @@ next_stream(struct slice *rows, struct slice *name)
 static enum err
 apply_batch(struct txn *tx, void *arg)
 {
-	struct applying *a = arg;
+	struct applier *a = arg;
 	struct counters counters;
 	struct slice rows, name;
 	uint64_t index, before;
@@ -115,7 +115,7 @@ apply_batch(struct txn *tx, void *arg)
 	a->whole = 0;
 	index = before = a->applied.index;
 	while (e == ERR_OK && index < a->last && a->whole < BATCH_BYTES)
-		e = take_entry(a, tx, ++index);
+		e = apply_entry(a, tx, ++index);
 	a->has_more = index < a->last;
 	rows = slice(a->rows.p, a->whole);
 	if (e != ERR_OK || (e = write_set_apply(tx, rows)) != ERR_OK ||
@@ -130,7 +130,7 @@ apply_batch(struct txn *tx, void *arg)
 }
 
 static void
-wake_streams(const struct applying *a)
+wake_streams(const struct applier *a)
 {
 	struct slice rows = slice(a->rows.p, a->whole), names[WOKEN_MAX];
 	size_t n;
@@ -144,7 +144,7 @@ wake_streams(const struct applying *a)
 }
 
 static enum err
-apply_in_store(struct applying *a, struct cluster_node *node)
+apply_in_store(struct applier *a, struct cluster_node *node)
 {
 	struct env *env;
 	enum err e;
@@ -152,7 +152,7 @@ apply_in_store(struct applying *a, struct cluster_node *node)
 	if ((e = store_enter(node->store, 0, &env)) != ERR_OK)
 		return e;
 	/* Within the library a write to a full disk fails halfway. */
-	e = env_disk_is_full(env)
+	e = disk_space_is_low(env)
 		? ERR_DISK_FULL
 		: txn_run_once(env, TXN_WRITE_LOCAL, apply_batch, a);
 	store_exit(node->store, e);
@@ -160,7 +160,7 @@ apply_in_store(struct applying *a, struct cluster_node *node)
 		return e;
 	role_raise_acked(store_role(node->store), a->end);
 	wake_streams(a);
-	consensus_note_applied(node->consensus, a->applied.index);
+	consensus_set_applied(node->consensus, a->applied.index);
 	if (a->rows.size > 4 * BATCH_BYTES)
 		buf_fini(&a->rows);
 	return ERR_OK;
@@ -170,7 +170,7 @@ void *
 applier_run(void *arg)
 {
 	struct cluster_node *node = arg;
-	struct applying a = {.read = consensus_read,
+	struct applier a = {.read = consensus_read,
 	    .source = node->consensus,
 	    .wakeup = store_wakeup(node->store)};
 	uint64_t seen = 0;
@@ -205,7 +205,7 @@ read_from_log(void *log, uint64_t index, struct log_entry *entry, struct buf *b)
 enum err
 applier_replay(struct env *env, struct raft_log *log)
 {
-	struct applying a = {
+	struct applier a = {
 	    .read = read_from_log, .source = log, .last = raft_log_last(log)};
 	enum err e;
 

@@ -17,9 +17,9 @@
 #include "lib/files/data_folder.h"
 #include "lib/log.h"
 
-#define BEATS_PER_HEARTBEAT 4
+#define SENDS_PER_HEARTBEAT 4
 #define MAX_TICK_MS         25
-#define STAND_BACK_MS       1000 /* after it has resigned */
+#define BACKOFF_MS          1000 /* after it has resigned */
 #define BEHIND_MS           5000 /* a replica that lags more does not serve */
 #define STAGGER_STEPS       8 /* in a timeout: the followers of nine voters */
 #define FULL_DISK_TIMEOUTS  4 /* by which it campaigns later */
@@ -73,7 +73,7 @@ write_entries(struct consensus *c, const struct raft_update *u)
 static enum err
 write_vote(struct consensus *c)
 {
-	struct node_state *s = c->state;
+	struct term_and_vote *s = c->state;
 
 	if (s->term == raft_current_term(&c->raft) &&
 	    s->vote == raft_voted_for(&c->raft))
@@ -82,18 +82,18 @@ write_vote(struct consensus *c)
 		c->following = (struct following){0};
 	s->term = raft_current_term(&c->raft);
 	s->vote = raft_voted_for(&c->raft);
-	return node_state_write(s);
+	return term_and_vote_write(s);
 }
 
 static void
-tell_role(struct consensus *c, enum role_kind kind, uint64_t master)
+set_role(struct consensus *c, enum role_kind kind, uint64_t master)
 {
 	char url[CONF_TEXT_MAX + 1] = "";
 	const uint64_t term = raft_current_term(&c->raft);
 
 	role_set_node(c->role, c->raft.id);
-	if (kind == c->told_role && master == c->told_master &&
-	    (term == c->told_term || kind == ROLE_NONE))
+	if (kind == c->last_role && master == c->last_master &&
+	    (term == c->last_term || kind == ROLE_NONE))
 		return;
 	if (kind == ROLE_REPLICA && !peers_url(c->peers, master, url))
 		return;
@@ -101,22 +101,22 @@ tell_role(struct consensus *c, enum role_kind kind, uint64_t master)
 	    kind == ROLE_MASTER
 		? c->conf->cluster->nodes[c->conf->cluster->self].url
 		: url);
-	c->told_role = kind;
-	c->told_master = master;
-	c->told_term = term;
+	c->last_role = kind;
+	c->last_master = master;
+	c->last_term = term;
 }
 
 /* The lease goes before anything is sent or written: the next may be a vote. */
 static void
-note_state(struct consensus *c)
+track_leadership(struct consensus *c)
 {
 	const bool leads = raft_state(&c->raft) == RAFT_LEADER;
 
 	if (leads == atomic_load(&c->is_leader))
 		return;
-	tell_role(c, ROLE_NONE, 0);
+	set_role(c, ROLE_NONE, 0);
 	if (c->leading.resigned_ms != 0)
-		c->stand_back_ms = clock_boot_ms() + STAND_BACK_MS;
+		c->backoff_ms = clock_boot_ms() + BACKOFF_MS;
 	c->leading = (struct leadership){.since_ms = clock_boot_ms()};
 	atomic_store(&c->is_leader, leads);
 	pthread_cond_broadcast(&c->committed);
@@ -140,7 +140,7 @@ raft_node_step(struct consensus *c, struct raft_event *event)
 		raft_node_fail(c);
 		return r;
 	}
-	note_state(c);
+	track_leadership(c);
 	if (write_vote(c) != ERR_OK || ((u.flags & RAFT_UPDATE_ENTRIES) &&
 					   write_entries(c, &u) != ERR_OK)) {
 		raft_node_fail(c);
@@ -203,12 +203,12 @@ publish_role(struct consensus *c)
 	const int64_t now = clock_boot_ms();
 
 	if (!is_caught_up(c, now) || !c->advice.serves) {
-		tell_role(c, ROLE_NONE, 0);
+		set_role(c, ROLE_NONE, 0);
 	} else if (leadership_is_held(c)) {
-		tell_role(c, ROLE_MASTER, c->state->id);
+		set_role(c, ROLE_MASTER, c->state->id);
 		role_set_lease(c->role, leadership_lease_end(c));
 	} else {
-		tell_role(c, ROLE_REPLICA, c->following.leader);
+		set_role(c, ROLE_REPLICA, c->following.leader);
 	}
 }
 
@@ -266,7 +266,7 @@ timeout_due_ms(struct consensus *c)
 		due += c->timeout.ms;
 	if (due < c->promised_ms)
 		due = c->promised_ms;
-	return MAX(due, c->stand_back_ms);
+	return MAX(due, c->backoff_ms);
 }
 
 static void
@@ -283,7 +283,7 @@ time_out(struct consensus *c)
 }
 
 static void *
-keep_time(void *arg)
+tick_loop(void *arg)
 {
 	struct consensus *c = arg;
 	int64_t ms;
@@ -341,7 +341,7 @@ flush_entries(struct consensus *c)
 }
 
 static void *
-flush_on(void *arg)
+flush_loop(void *arg)
 {
 	struct consensus *c = arg;
 
@@ -405,11 +405,11 @@ start_raft(struct consensus *c, const Pb__Cluster *cluster)
 
 	if (raft_init(&c->raft, NULL, NULL, c->state->id, "") != 0)
 		abort();
-	raft_seed(&c->raft, (unsigned int)node_state_new_id());
+	raft_seed(&c->raft, (unsigned int)term_and_vote_new_id());
 	raft_set_pre_vote(&c->raft, true);
 	raft_set_election_timeout(&c->raft, (unsigned int)c->timeout.ms);
 	raft_set_heartbeat_timeout(
-	    &c->raft, c->conf->cluster->heartbeat_ms / BEATS_PER_HEARTBEAT);
+	    &c->raft, c->conf->cluster->heartbeat_ms / SENDS_PER_HEARTBEAT);
 	raft_configuration_init(&snapshot.configuration);
 	for (i = 0; i < cluster->n_members; i++)
 		raft_members_add(&snapshot.configuration, cluster->members[i]);
@@ -438,10 +438,10 @@ start_in_safe_term(struct consensus *c, const Pb__Cluster *cluster)
 	raft_close(&c->raft, NULL);
 	c->state->term++;
 	c->state->vote = c->state->id;
-	if ((e = node_state_write(c->state)) != ERR_OK ||
+	if ((e = term_and_vote_write(c->state)) != ERR_OK ||
 	    (e = start_raft(c, cluster)) != ERR_OK)
 		return e;
-	note_state(c);
+	track_leadership(c);
 	return ERR_OK;
 }
 
@@ -474,7 +474,7 @@ consensus_start(struct consensus **out, const struct consensus_options *o)
 	clock_cond_init(&c->applicable);
 	*out = c;
 	if (start_in_safe_term(c, o->cluster) == ERR_OK &&
-	    transport_spawn(flush_on, c) && transport_spawn(keep_time, c))
+	    transport_spawn(flush_loop, c) && transport_spawn(tick_loop, c))
 		return ERR_OK;
 	log_error("raft", "cannot start");
 	return ERR_IO;
@@ -510,14 +510,14 @@ consensus_has_failed(struct consensus *c)
 	return atomic_load(&c->has_failed);
 }
 
-struct consensus_view
-consensus_look(struct consensus *c)
+struct consensus_status
+consensus_status(struct consensus *c)
 {
 	const int64_t now = clock_boot_ms();
-	struct consensus_view v;
+	struct consensus_status v;
 
 	mutex_lock(&c->mutex);
-	v = (struct consensus_view){.term = raft_current_term(&c->raft),
+	v = (struct consensus_status){.term = raft_current_term(&c->raft),
 	    .leader = known_leader(c, now),
 	    .last.index = raft_log_last(c->log),
 	    .last.term = raft_node_term_of(c, raft_log_last(c->log)),
@@ -587,7 +587,7 @@ consensus_read(
 }
 
 void
-consensus_note_applied(struct consensus *c, uint64_t index)
+consensus_set_applied(struct consensus *c, uint64_t index)
 {
 	mutex_lock(&c->mutex);
 	if (c->applied < index)
@@ -649,7 +649,7 @@ consensus_seal_log(struct consensus *c, uint64_t index)
 }
 
 uint64_t
-consensus_tend_log(
+consensus_trim_log(
     struct consensus *c, uint64_t needed, consensus_flush_f *flush, void *arg)
 {
 	const uint64_t max_bytes = (uint64_t)c->conf->cluster->log_keep_mb
@@ -673,7 +673,7 @@ consensus_tend_log(
 		keep_from = first;
 	mutex_lock(&c->mutex);
 	if (has_spare)
-		raft_log_note_spare(c->log);
+		raft_log_add_spare(c->log);
 	keep_from = compact_log(c, keep_from, applied);
 	mutex_unlock(&c->mutex);
 	if (keep_from > first)

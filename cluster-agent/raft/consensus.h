@@ -20,7 +20,7 @@
 
 struct conf;
 struct consensus;
-struct node_state;
+struct term_and_vote;
 struct peers;
 struct role;
 
@@ -33,7 +33,7 @@ struct consensus_options {
 	const struct conf *conf;
 	struct peers *peers;
 	struct role *role;
-	struct node_state *state;
+	struct term_and_vote *state;
 	struct raft_log *log;
 	const Pb__Cluster *cluster; /* as the tables have it */
 	struct log_point applied;
@@ -54,7 +54,7 @@ bool consensus_has_failed(struct consensus *);
 /* Another node has sent a FRAME_RAFT.  False: it is malformed. */
 bool consensus_receive(struct consensus *, struct slice);
 
-struct consensus_view {
+struct consensus_status {
 	uint64_t term, leader; /* 0: none is known */
 	struct log_point last;
 	uint64_t applied;
@@ -64,7 +64,7 @@ struct consensus_view {
 	bool
 	    needs_copy; /* the leader no longer has the entries that it lacks */
 };
-struct consensus_view consensus_look(struct consensus *);
+struct consensus_status consensus_status(struct consensus *);
 
 /* What Raft does not know.  Until it is first told, the node has no role. */
 struct consensus_advice {
@@ -72,7 +72,7 @@ struct consensus_advice {
 	bool is_disk_full; /* so take no rows, and campaign last */
 	bool is_outranked; /* so let a higher priority campaign first */
 	/* The voters that could take over, the preferred one first. */
-	uint64_t successors[SURVEY_MAX_MEMBERS];
+	uint64_t successors[CLUSTER_MAX_MEMBERS];
 	size_t nsuccessors;
 };
 void consensus_advise(struct consensus *, const struct consensus_advice *);
@@ -109,7 +109,7 @@ uint64_t consensus_await_commit(struct consensus *, uint64_t seen);
 enum err consensus_read(
     void *, uint64_t index, struct log_entry *, struct buf *);
 
-void consensus_note_applied(struct consensus *, uint64_t index);
+void consensus_set_applied(struct consensus *, uint64_t index);
 
 /* A writer has committed its entry: let the replicas know without delay. */
 void consensus_hurry(struct consensus *);
@@ -127,7 +127,7 @@ void consensus_seal_log(struct consensus *, uint64_t index);
  * left.
  */
 typedef bool consensus_flush_f(void *arg);
-uint64_t consensus_tend_log(
+uint64_t consensus_trim_log(
     struct consensus *, uint64_t needed, consensus_flush_f *flush, void *arg);
 
 #endif

@@ -72,13 +72,13 @@ leadership_follower(struct consensus *c, uint64_t id)
 {
 	struct follower *all = c->leading.followers, *f;
 
-	for (f = all; f < all + SURVEY_MAX_MEMBERS; f++)
+	for (f = all; f < all + CLUSTER_MAX_MEMBERS; f++)
 		if (f->id == id)
 			return f;
 	if (find_server(c, id) == NULL)
 		return NULL;
 	for (f = all; find_server(c, f->id) != NULL; f++)
-		assert(f + 1 < all + SURVEY_MAX_MEMBERS);
+		assert(f + 1 < all + CLUSTER_MAX_MEMBERS);
 	*f = (struct follower){.id = id};
 	return f;
 }
@@ -97,7 +97,7 @@ static int64_t
 majority_time(struct consensus *c, bool of_ends)
 {
 	const struct raft_configuration *all = &c->raft.configuration;
-	int64_t times[SURVEY_MAX_MEMBERS];
+	int64_t times[CLUSTER_MAX_MEMBERS];
 	struct promise p;
 	size_t i, n = 0;
 
@@ -175,7 +175,7 @@ count_voting(const struct consensus *c)
  * of its log, as "durability": "os" allows, only a new term helps.
  */
 static void
-note_rejection(struct consensus *c, struct follower *f, uint64_t its_last)
+record_rejection(struct consensus *c, struct follower *f, uint64_t its_last)
 {
 	const int64_t now = clock_boot_ms();
 
@@ -198,14 +198,14 @@ leadership_note_result(struct consensus *c, const Pb__RaftMessage *m)
 	if (f == NULL || m->term != raft_current_term(&c->raft))
 		return;
 	if (m->rejected != 0)
-		note_rejection(c, f, m->log_index);
+		record_rejection(c, f, m->log_index);
 	else
 		f->forgetful_ms = 0;
 	if (p.sent_ms <= f->promise.sent_ms || p.sent_ms > now)
 		return;
 	f->promise = p;
 	if (majority_time(c, false) > before)
-		lease_note_delay(&c->timeout,
+		lease_record_delay(&c->timeout,
 		    now - (before > 0 ? before : c->leading.since_ms), now);
 }
 
@@ -221,11 +221,11 @@ find_trouble(struct consensus *c, int64_t now)
 		l->watched_ms = now;
 	}
 	if (!c->advice.is_disk_full)
-		l->had_room_ms = now;
+		l->had_space_ms = now;
 	/* Those that could take over must be a majority without this node. */
 	if (c->advice.nsuccessors <= count_voting(c) / 2)
 		return NULL;
-	if (now - l->had_room_ms >= FULL_DISK_MS)
+	if (now - l->had_space_ms >= FULL_DISK_MS)
 		return "the disk is full";
 	if (c->flush_began_ms != 0 && now - c->flush_began_ms >= HUNG_DISK_MS &&
 	    c->commit >= raft_log_last(c->log))
@@ -239,13 +239,13 @@ find_trouble(struct consensus *c, int64_t now)
 static void
 transfer_leadership(struct consensus *c, int64_t now)
 {
-	const bool takes_any =
+	const bool allows_any =
 	    now - c->leading.resigned_ms >= hand_over_ms(c) / 2;
 	struct raft_event event = {.type = RAFT_TRANSFER};
 	uint64_t id;
 	size_t i;
 
-	for (i = 0; i < c->advice.nsuccessors && (i == 0 || takes_any); i++) {
+	for (i = 0; i < c->advice.nsuccessors && (i == 0 || allows_any); i++) {
 		id = event.transfer.server_id = c->advice.successors[i];
 		if (is_other_voter(c, find_server(c, id)) &&
 		    match_of(c, id) == raft_log_last(c->log)) {
@@ -415,8 +415,7 @@ consensus_propose(void *arg, struct txn_proposal *proposal)
 	const uint64_t base = proposal->entry.index;
 	struct consensus *c = arg;
 	struct proposer p = {.c = c,
-	    .deadline =
-		clock_mono_ms() + agent_link_patience(proposal->rows.n)};
+	    .deadline = clock_mono_ms() + agent_link_timeout(proposal->rows.n)};
 	enum err e;
 
 	mutex_lock(&c->mutex);

@@ -55,15 +55,15 @@ lease_max_timeout(const struct election_timeout *t)
 void
 lease_adopt_timeout(struct election_timeout *t, int64_t ms, int64_t now)
 {
-	const int64_t least = CALM_HEARTBEATS * t->heartbeat_ms;
-	const int64_t most = lease_max_timeout(t);
+	const int64_t min = CALM_HEARTBEATS * t->heartbeat_ms;
+	const int64_t max = lease_max_timeout(t);
 
-	t->ms = ms < least ? least : ms > most ? most : ms;
+	t->ms = ms < min ? min : ms > max ? max : ms;
 	t->shrink_ms = now + CALM_MS;
 }
 
 void
-lease_note_delay(struct election_timeout *t, int64_t delay_ms, int64_t now)
+lease_record_delay(struct election_timeout *t, int64_t delay_ms, int64_t now)
 {
 	const int64_t slow = SLOW_HEARTBEATS * t->heartbeat_ms;
 	const int64_t needed = DELAY_FACTOR * delay_ms;

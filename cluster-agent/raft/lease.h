@@ -51,7 +51,8 @@ int64_t lease_max_timeout(const struct election_timeout *);
  * A majority took delay_ms to confirm the leader.  One long delay may have been
  * a pause, so the timeout grows in steps, each of which has to prove too short.
  */
-void lease_note_delay(struct election_timeout *, int64_t delay_ms, int64_t now);
+void lease_record_delay(
+    struct election_timeout *, int64_t delay_ms, int64_t now);
 
 /* Take over the leader's timeout, as far as it is within this node's bounds. */
 void lease_adopt_timeout(struct election_timeout *, int64_t ms, int64_t now);

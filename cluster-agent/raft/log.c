@@ -32,7 +32,7 @@
 #define OVERSIZE    4 /* segments, then a busy log waits for the next one */
 #define MAX_ENTRIES 1000000 /* libraft wants an array of all at the start */
 
-struct entry_place {
+struct entry_slot {
 	uint64_t term;
 	uint32_t at, n; /* in its segment; n is of the data */
 	unsigned char type;
@@ -49,8 +49,8 @@ struct raft_log {
 	size_t nsegments;
 	uint32_t segment_bytes;
 	uint64_t sealed; /* a segment with this entry takes no more */
-	struct entry_place *places;
-	size_t nplaces, places_size;
+	struct entry_slot *slots;
+	size_t nslots, slots_size;
 	int fd;            /* of the last segment */
 	bool is_allocated; /* that has all its blocks */
 	bool has_spare;
@@ -119,7 +119,7 @@ raft_log_first(const struct raft_log *l)
 uint64_t
 raft_log_last(const struct raft_log *l)
 {
-	return raft_log_first(l) + l->nplaces - 1;
+	return raft_log_first(l) + l->nslots - 1;
 }
 
 uint64_t
@@ -128,11 +128,11 @@ raft_log_flushed(const struct raft_log *l)
 	return l->flushed;
 }
 
-static const struct entry_place *
-entry_place(const struct raft_log *l, uint64_t index)
+static const struct entry_slot *
+entry_slot(const struct raft_log *l, uint64_t index)
 {
 	assert(index >= raft_log_first(l) && index <= raft_log_last(l));
-	return &l->places[index - raft_log_first(l)];
+	return &l->slots[index - raft_log_first(l)];
 }
 
 static struct segment *
@@ -148,25 +148,25 @@ segment_of(const struct raft_log *l, uint64_t index)
 struct log_entry
 raft_log_head(const struct raft_log *l, uint64_t index)
 {
-	const struct entry_place *p;
+	const struct entry_slot *p;
 
 	if (index < raft_log_first(l) || index > raft_log_last(l))
 		return (struct log_entry){0};
-	p = entry_place(l, index);
+	p = entry_slot(l, index);
 	return (struct log_entry){.term = p->term, .type = p->type};
 }
 
 /* Note the record that follows the segment's others. */
 static void
-add_place(struct raft_log *l, struct segment *s, const unsigned char *head)
+add_slot(struct raft_log *l, struct segment *s, const unsigned char *head)
 {
-	if (l->nplaces == l->places_size) {
-		l->places_size = 2 * l->places_size + 1024;
-		l->places =
-		    xrealloc(l->places, l->places_size * sizeof(*l->places));
+	if (l->nslots == l->slots_size) {
+		l->slots_size = 2 * l->slots_size + 1024;
+		l->slots =
+		    xrealloc(l->slots, l->slots_size * sizeof(*l->slots));
 	}
-	l->places[l->nplaces++] =
-	    (struct entry_place){.term = be_get64(head + AT_TERM),
+	l->slots[l->nslots++] =
+	    (struct entry_slot){.term = be_get64(head + AT_TERM),
 		.at = s->bytes,
 		.n = be_get32(head + AT_LENGTH),
 		.type = head[AT_TYPE]};
@@ -205,7 +205,7 @@ scan_segment(struct raft_log *l, struct segment *s, int fd, bool *is_clean)
 	if ((p = mmap(NULL, size, PROT_READ, MAP_SHARED, fd, 0)) == MAP_FAILED)
 		return errno;
 	while (is_record(p + s->bytes, size - s->bytes, raft_log_last(l) + 1))
-		add_place(l, s, p + s->bytes);
+		add_slot(l, s, p + s->bytes);
 	at = s->bytes;
 	*is_clean = at == size || (p[at] == 0 && memcmp(p + at, p + at + 1,
 						     size - at - 1) == 0);
@@ -245,7 +245,7 @@ scan_segments(struct raft_log *l)
 
 /* A files_each_f. */
 static bool
-note_segment(void *arg, const char *name)
+collect_segment(void *arg, const char *name)
 {
 	if (strspn(name, "0123456789") == NAME_DIGITS &&
 	    strcmp(name + NAME_DIGITS, ".log") == 0)
@@ -270,7 +270,7 @@ list_segments(const char *folder)
 	l->folder = folder;
 	l->segment_bytes = RAFT_LOG_SEGMENT_BYTES;
 	l->fd = l->flush_fd = -1;
-	files_each(folder, note_segment, l);
+	files_each(folder, collect_segment, l);
 	if (l->nsegments > 0)
 		qsort(l->segments, l->nsegments, sizeof(*l->segments),
 		    compare_segments);
@@ -288,7 +288,7 @@ raft_log_close(struct raft_log **lp)
 		close(l->fd);
 	buf_fini(&l->record);
 	free(l->segments);
-	free(l->places);
+	free(l->slots);
 	free(l);
 	*lp = NULL;
 }
@@ -352,7 +352,7 @@ raft_log_create(struct raft_log **out, const char *folder, uint64_t first)
 static enum err
 read_record(struct raft_log *l, uint64_t index, struct buf *b)
 {
-	const struct entry_place *p = entry_place(l, index);
+	const struct entry_slot *p = entry_slot(l, index);
 	const struct segment *s = segment_of(l, index);
 	const size_t n = HEAD_SIZE + p->n;
 	int fd =
@@ -381,7 +381,7 @@ raft_log_read(
 
 	*entry = raft_log_head(l, index);
 	if (e == ERR_OK)
-		entry->data = slice(b->p + HEAD_SIZE, entry_place(l, index)->n);
+		entry->data = slice(b->p + HEAD_SIZE, entry_slot(l, index)->n);
 	if (e == ERR_CORRUPT) {
 		log_error("raft", "entry %" PRIu64 " in %s is damaged", index,
 		    l->folder);
@@ -466,7 +466,7 @@ raft_log_append(struct raft_log *l, const struct log_entry *entry)
 	if ((n = pwrite(l->fd, record, b->n, last_segment(l)->bytes)) !=
 	    (ssize_t)b->n)
 		return fail_log(l, n < 0 ? errno : ENOSPC);
-	add_place(l, last_segment(l), record);
+	add_slot(l, last_segment(l), record);
 	return ERR_OK;
 }
 
@@ -485,8 +485,8 @@ raft_log_truncate(struct raft_log *l, uint64_t index)
 	if ((fd = open_segment(l, s->first, O_RDWR)) < 0)
 		return fail_log(l, errno);
 	switch_fd(l, fd);
-	s->bytes = entry_place(l, index)->at;
-	l->nplaces = index - raft_log_first(l);
+	s->bytes = entry_slot(l, index)->at;
+	l->nslots = index - raft_log_first(l);
 	l->is_allocated = false;
 	if (l->flushed >= index)
 		l->flushed = index - 1;
@@ -563,9 +563,8 @@ raft_log_forget(struct raft_log *l, uint64_t index)
 	const struct segment *kept = segment_of(l, index);
 	const size_t entries = kept->first - raft_log_first(l);
 
-	l->nplaces -= entries;
-	memmove(
-	    l->places, l->places + entries, l->nplaces * sizeof(*l->places));
+	l->nslots -= entries;
+	memmove(l->slots, l->slots + entries, l->nslots * sizeof(*l->slots));
 	l->nsegments -= (size_t)(kept - l->segments);
 	memmove(l->segments, kept, l->nsegments * sizeof(*l->segments));
 }
@@ -585,7 +584,7 @@ raft_log_make_spare(const char *folder)
 }
 
 void
-raft_log_note_spare(struct raft_log *l)
+raft_log_add_spare(struct raft_log *l)
 {
 	l->has_spare = true;
 }

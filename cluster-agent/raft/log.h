@@ -96,6 +96,6 @@ void raft_log_remove_files(const char *folder, uint64_t first);
  */
 bool raft_log_wants_spare(const struct raft_log *);
 bool raft_log_make_spare(const char *folder);
-void raft_log_note_spare(struct raft_log *);
+void raft_log_add_spare(struct raft_log *);
 
 #endif

@@ -36,7 +36,7 @@ is_within_bounds(struct slice entry)
 	if (entry.n < HEAD_SIZE || memcmp(entry.p + 2, "\0\0\0\0\0\0", 7) != 0)
 		return false;
 	count = (unsigned char)entry.p[1];
-	if (count == 0 || count > SURVEY_MAX_MEMBERS)
+	if (count == 0 || count > CLUSTER_MAX_MEMBERS)
 		return false;
 	for (entry = slice_from(entry, HEAD_SIZE); count > 0; count--) {
 		if (entry.n < ID_SIZE + 2 ||

@@ -19,8 +19,8 @@ void raft_members_add(struct raft_configuration *, const Pb__ClusterMember *);
 /* The members of a RAFT_CHANGE entry. */
 struct member_list {
 	struct raft_configuration configuration; /* holds their text */
-	Pb__ClusterMember members[SURVEY_MAX_MEMBERS];
-	Pb__ClusterMember *pointers[SURVEY_MAX_MEMBERS];
+	Pb__ClusterMember members[CLUSTER_MAX_MEMBERS];
+	Pb__ClusterMember *pointers[CLUSTER_MAX_MEMBERS];
 	size_t n, nvoters;
 };
 

@@ -119,10 +119,10 @@ raft_messages_send_commit(struct consensus *c)
 	raft_index match;
 	unsigned int i;
 
-	if (c->leading.told_commit >= c->applied || c->leading.is_proposing ||
+	if (c->leading.sent_commit >= c->applied || c->leading.is_proposing ||
 	    leadership_is_mute(c))
 		return;
-	c->leading.told_commit = c->applied;
+	c->leading.sent_commit = c->applied;
 	for (i = 0; i < all->n; i++) {
 		if (all->servers[i].id == c->state->id ||
 		    raft_match_index(&c->raft, all->servers[i].id, &match) != 0)
@@ -309,7 +309,7 @@ receive_entries(struct consensus *c, const Pb__RaftMessage *m)
 	struct raft_message out = {.type = RAFT_APPEND_ENTRIES};
 	struct raft_append_entries *a = &out.append_entries;
 	const bool is_current = m->term >= raft_current_term(&c->raft);
-	const size_t ntaken = count_acceptable(c, m);
+	const size_t naccepted = count_acceptable(c, m);
 	bool has_previous;
 	unsigned int i;
 	void *batch;
@@ -319,7 +319,7 @@ receive_entries(struct consensus *c, const Pb__RaftMessage *m)
 	    .prev_log_term = m->log_term,
 	    .leader_commit = m->commit,
 	    .entries = entries};
-	for (; a->n_entries < ntaken; a->n_entries++)
+	for (; a->n_entries < naccepted; a->n_entries++)
 		entries[a->n_entries] =
 		    (struct raft_entry){.term = m->entries[a->n_entries]->term,
 			.type = m->entries[a->n_entries]->type,

@@ -31,8 +31,8 @@ struct follower {
 struct leadership {
 	uint64_t first_index; /* of its own term */
 	int64_t since_ms;
-	struct follower followers[SURVEY_MAX_MEMBERS];
-	uint64_t told_commit;
+	struct follower followers[CLUSTER_MAX_MEMBERS];
+	uint64_t sent_commit;
 	bool is_proposing;   /* a writer waits for its entry */
 	bool is_splitting;   /* nothing may come between its parts */
 	int64_t proposed_ms; /* when the last one stopped waiting */
@@ -40,7 +40,7 @@ struct leadership {
 	bool has_transferred;
 	uint64_t watched; /* an index that is not applied since watched_ms */
 	int64_t watched_ms;
-	int64_t had_room_ms; /* on its disk, for the last time */
+	int64_t had_space_ms; /* on its disk, for the last time */
 };
 
 /* All zero at the start of each term. */
@@ -57,7 +57,7 @@ struct consensus {
 	const struct conf *conf;
 	struct peers *peers;
 	struct role *role;
-	struct node_state *state;
+	struct term_and_vote *state;
 	struct raft_log *log;
 	atomic_bool has_failed, wants_to_resign, is_leader;
 
@@ -71,13 +71,13 @@ struct consensus {
 	bool is_hurried, applier_sleeps;
 	int64_t flush_began_ms; /* 0: no flush is under way */
 	struct election_timeout timeout;
-	int64_t promised_ms;   /* it does not vote before then */
-	int64_t stand_back_ms; /* nor campaign before then */
+	int64_t promised_ms; /* it does not vote before then */
+	int64_t backoff_ms;  /* nor campaign before then */
 	struct consensus_advice advice;
 	struct leadership leading;
 	struct following following;
-	enum role_kind told_role;
-	uint64_t told_master, told_term;
+	enum role_kind last_role;
+	uint64_t last_master, last_term;
 };
 
 /* consensus.c */

@@ -33,7 +33,7 @@ sum_slot(const unsigned char *raw)
 
 /* Take the slot if it is whole, and newer than the state. */
 static void
-read_slot(struct node_state *s, off_t slot)
+read_slot(struct term_and_vote *s, off_t slot)
 {
 	unsigned char raw[STATE_SIZE];
 
@@ -50,7 +50,7 @@ read_slot(struct node_state *s, off_t slot)
 }
 
 enum err
-node_state_write(struct node_state *s)
+term_and_vote_write(struct term_and_vote *s)
 {
 	unsigned char raw[STATE_SIZE];
 	off_t at = (off_t)(++s->writes % 2) * SLOT_SIZE;
@@ -70,7 +70,7 @@ node_state_write(struct node_state *s)
 }
 
 uint64_t
-node_state_new_id(void)
+term_and_vote_new_id(void)
 {
 	struct guid g;
 
@@ -79,23 +79,23 @@ node_state_new_id(void)
 }
 
 enum err
-node_state_renew(struct node_state *s)
+term_and_vote_renew(struct term_and_vote *s)
 {
-	s->id = node_state_new_id();
+	s->id = term_and_vote_new_id();
 	s->is_member = false;
 	s->term = s->vote = 0;
-	return node_state_write(s);
+	return term_and_vote_write(s);
 }
 
 /* Both slots get their blocks, and the file and its folder their names. */
 static enum err
-begin_state(struct node_state *s, const char *folder)
+begin_state(struct term_and_vote *s, const char *folder)
 {
 	char *parent = xasprintf("%s/..", folder);
 	enum err e;
 
-	if ((e = node_state_renew(s)) == ERR_OK &&
-	    (e = node_state_write(s)) == ERR_OK &&
+	if ((e = term_and_vote_renew(s)) == ERR_OK &&
+	    (e = term_and_vote_write(s)) == ERR_OK &&
 	    (files_flush_names(folder) != 0 || files_flush_names(parent) != 0))
 		e = ERR_IO;
 	free(parent);
@@ -103,13 +103,13 @@ begin_state(struct node_state *s, const char *folder)
 }
 
 enum err
-node_state_open(struct node_state *s, const char *folder)
+term_and_vote_open(struct term_and_vote *s, const char *folder)
 {
 	const bool was_there = files_have(folder, DATA_RAFT_STATE);
 	int error = files_make_dir(folder);
 	enum err e;
 
-	*s = (struct node_state){.fd = files_open(folder, DATA_RAFT_STATE)};
+	*s = (struct term_and_vote){.fd = files_open(folder, DATA_RAFT_STATE)};
 	/* The last agent may have died between a write and its flush. */
 	if (s->fd < 0 || fdatasync(s->fd) != 0) {
 		log_error("raft", "%s: %s", folder,
@@ -125,9 +125,9 @@ node_state_open(struct node_state *s, const char *folder)
 }
 
 void
-node_state_close(struct node_state *s)
+term_and_vote_close(struct term_and_vote *s)
 {
 	if (s->fd > 0)
 		close(s->fd);
-	*s = (struct node_state){0};
+	*s = (struct term_and_vote){0};
 }

@@ -13,7 +13,7 @@
 
 #include "lib/err.h"
 
-struct node_state {
+struct term_and_vote {
 	uint64_t id;      /* random, never 0 */
 	uint64_t cluster; /* that it is or was a member of; 0: none */
 	bool is_member;   /* it has a log, and may have voted */
@@ -27,19 +27,19 @@ struct node_state {
  * Read the state from the Raft folder, or make both.  ERR_CORRUPT: it was
  * damaged, and is a new one now.  ERR_IO: logged.
  */
-enum err node_state_open(struct node_state *, const char *folder);
-void node_state_close(struct node_state *);
+enum err term_and_vote_open(struct term_and_vote *, const char *folder);
+void term_and_vote_close(struct term_and_vote *);
 
 /* Returns when it is on the disk.  ERR_IO: logged. */
-enum err node_state_write(struct node_state *);
+enum err term_and_vote_write(struct term_and_vote *);
 
 /*
  * Become another node, which is no member.  Raft relies on a member never
  * forgetting a vote or an entry, so one that has must not come back.
  */
-enum err node_state_renew(struct node_state *);
+enum err term_and_vote_renew(struct term_and_vote *);
 
 /* A random number for an id; never 0. */
-uint64_t node_state_new_id(void);
+uint64_t term_and_vote_new_id(void);
 
 #endif

@@ -43,11 +43,11 @@ names_a_host(const X509 *c)
 {
 	GENERAL_NAMES *names =
 	    X509_get_ext_d2i(c, NID_subject_alt_name, NULL, NULL);
-	const bool does = find_alt_name(names, GEN_DNS) != NULL ||
-			  find_alt_name(names, GEN_IPADD) != NULL;
+	const bool found = find_alt_name(names, GEN_DNS) != NULL ||
+			   find_alt_name(names, GEN_IPADD) != NULL;
 
 	GENERAL_NAMES_free(names);
-	return does;
+	return found;
 }
 
 /* NULL: it is empty, or has a NUL that would hide its end. */

@@ -13,8 +13,8 @@
 #include "store/process/ipc/agent_link.h"
 #include "store/process/writer/submit.h"
 
-#define ANSWER_MS 30000
-#define LOOK_MS   10 /* whether the master that was asked still is one */
+#define REPLY_MS 30000
+#define POLL_MS  10 /* whether the master that was asked still is one */
 
 /*
  * Large requests take turns, so that many at once do not fill the memory.  A
@@ -33,7 +33,7 @@ static struct {
 struct conversation {
 	struct cluster_node *node;
 	struct channel *channel;
-	struct buf answer;
+	struct buf reply;
 	struct channel upstream; /* to the leader, for a worker's requests */
 	uint64_t upstream_id;
 };
@@ -64,15 +64,15 @@ release_budget(size_t n)
 }
 
 static enum err
-send_answer(struct conversation *c, enum frame_kind kind)
+send_reply(struct conversation *c, enum frame_kind kind)
 {
-	struct frame f = {kind, buf_slice(&c->answer)};
+	struct frame f = {kind, buf_slice(&c->reply)};
 	enum err e;
 
-	if (buf_failed(&c->answer))
+	if (buf_failed(&c->reply))
 		f = (struct frame){.kind = FRAME_UNKNOWN};
-	e = channel_send(c->channel, f, clock_mono_ms() + ANSWER_MS);
-	buf_fini(&c->answer);
+	e = channel_send(c->channel, f, clock_mono_ms() + REPLY_MS);
+	buf_fini(&c->reply);
 	return e;
 }
 
@@ -83,14 +83,14 @@ serve_forwarded(struct conversation *c, struct slice request)
 
 	if (consensus == NULL)
 		return FRAME_REFUSED;
-	submit_serve(c->node->store, request, &c->answer);
+	submit_serve(c->node->store, request, &c->reply);
 	/* The replica that asked waits to see what was written. */
 	consensus_hurry(consensus);
-	return FRAME_ANSWER;
+	return FRAME_REPLY;
 }
 
 static enum err
-answer_peer(struct conversation *c, struct frame f)
+handle_peer(struct conversation *c, struct frame f)
 {
 	struct consensus *consensus = c->node->consensus;
 
@@ -103,18 +103,18 @@ answer_peer(struct conversation *c, struct frame f)
 		return peers_note(c->node->peers, f.bytes) ? ERR_OK
 							   : ERR_INVALID;
 	if (f.kind == FRAME_FORWARD)
-		return send_answer(c, serve_forwarded(c, f.bytes));
+		return send_reply(c, serve_forwarded(c, f.bytes));
 	if (f.kind == FRAME_COMMAND)
-		return send_answer(
-		    c, cluster_commands_serve(c->node, f.bytes, &c->answer));
+		return send_reply(
+		    c, cluster_commands_serve(c->node, f.bytes, &c->reply));
 	if (f.kind == FRAME_COPY && consensus != NULL &&
 	    consensus_leads(consensus))
 		return store_copy_send(c->node, c->channel);
-	return send_answer(c, FRAME_REFUSED); /* also a later version's */
+	return send_reply(c, FRAME_REFUSED); /* also a later version's */
 }
 
 static bool
-send_upstream(struct conversation *c, struct frame f, struct consensus_view v)
+send_upstream(struct conversation *c, struct frame f, struct consensus_status v)
 {
 	const int64_t now = clock_mono_ms();
 
@@ -125,8 +125,8 @@ send_upstream(struct conversation *c, struct frame f, struct consensus_view v)
 			now + v.timeout_ms) != ERR_OK)
 			return false;
 	}
-	if (channel_send(&c->upstream, f,
-		now + agent_link_patience(f.bytes.n)) == ERR_OK)
+	if (channel_send(
+		&c->upstream, f, now + agent_link_timeout(f.bytes.n)) == ERR_OK)
 		return true;
 	channel_close(&c->upstream);
 	return false;
@@ -137,9 +137,9 @@ static enum frame_kind
 forward_to_leader(struct conversation *c, struct frame request)
 {
 	const int64_t deadline =
-	    clock_mono_ms() + agent_link_patience(request.bytes.n);
+	    clock_mono_ms() + agent_link_timeout(request.bytes.n);
 	struct consensus *consensus = c->node->consensus;
-	const struct consensus_view v = consensus_look(consensus);
+	const struct consensus_status v = consensus_status(consensus);
 	struct frame f;
 	enum err e;
 
@@ -149,38 +149,39 @@ forward_to_leader(struct conversation *c, struct frame request)
 		return FRAME_REFUSED;
 	do
 		e = channel_receive(
-		    &c->upstream, &f, clock_mono_ms() + LOOK_MS);
+		    &c->upstream, &f, clock_mono_ms() + POLL_MS);
 	while (e == ERR_BUSY && clock_mono_ms() < deadline &&
-	       consensus_look(consensus).leader == v.leader);
+	       consensus_status(consensus).leader == v.leader);
 	if (e != ERR_OK) {
 		channel_close(&c->upstream);
 		return FRAME_UNKNOWN;
 	}
-	buf_add_slice(&c->answer, f.bytes);
+	buf_add_slice(&c->reply, f.bytes);
 	channel_release(&c->upstream);
 	return f.kind;
 }
 
 static enum err
-answer_worker(struct conversation *c, struct frame f)
+handle_worker(struct conversation *c, struct frame f)
 {
 	struct txn_proposal p;
 
 	if (c->node->consensus == NULL)
-		return send_answer(c, FRAME_REFUSED);
+		return send_reply(c, FRAME_REFUSED);
 	if (f.kind == FRAME_FORWARD)
-		return send_answer(c, forward_to_leader(c, f));
+		return send_reply(c, forward_to_leader(c, f));
 	if (f.kind != FRAME_PROPOSE || !agent_link_read_proposal(&p, f.bytes))
 		return ERR_INVALID;
 	agent_link_add_outcome(
-	    &c->answer, &p, consensus_propose(c->node->consensus, &p));
-	return send_answer(c, FRAME_ANSWER);
+	    &c->reply, &p, consensus_propose(c->node->consensus, &p));
+	return send_reply(c, FRAME_REPLY);
 }
 
-typedef enum err answer_f(struct conversation *, struct frame);
+typedef enum err handler_f(struct conversation *, struct frame);
 
 static void
-converse(struct cluster_node *node, struct channel *channel, answer_f *answer)
+serve_channel(
+    struct cluster_node *node, struct channel *channel, handler_f *handle)
 {
 	struct conversation c = {
 	    .node = node, .channel = channel, .upstream.fd = -1};
@@ -191,10 +192,9 @@ converse(struct cluster_node *node, struct channel *channel, answer_f *answer)
 	while ((e = channel_peek(channel, &f, CHANNEL_NO_DEADLINE)) == ERR_OK) {
 		claimed = claim_budget(f);
 		e = channel_receive(channel, &f,
-		    clock_mono_ms() + ANSWER_MS +
-			agent_link_patience(f.bytes.n));
+		    clock_mono_ms() + REPLY_MS + agent_link_timeout(f.bytes.n));
 		if (e == ERR_OK)
-			e = answer(&c, f);
+			e = handle(&c, f);
 		if (claimed > 0)
 			channel_release(channel);
 		release_budget(claimed);
@@ -210,11 +210,11 @@ converse(struct cluster_node *node, struct channel *channel, answer_f *answer)
 void
 requests_serve_peer(void *node, struct channel *channel)
 {
-	converse(node, channel, answer_peer);
+	serve_channel(node, channel, handle_peer);
 }
 
 void
 requests_serve_worker(void *node, struct channel *channel)
 {
-	converse(node, channel, answer_worker);
+	serve_channel(node, channel, handle_worker);
 }

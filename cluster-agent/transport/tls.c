@@ -74,7 +74,7 @@ offer_key(SSL *ssl, const char *hint, char *identity, unsigned int max_identity,
 static struct slice
 trim_secret(struct slice s)
 {
-	s = encoding_without_mark(s);
+	s = encoding_skip_bom(s);
 	while (s.n > 0 && isspace((unsigned char)s.p[s.n - 1]))
 		s.n--;
 	return s;

@@ -30,7 +30,7 @@
 #define MAX_CONNECTIONS 2048
 #define SILENT_MS       2000 /* then unacknowledged bytes end a connection */
 #define KEEPALIVE_S     2
-#define ACCEPT_REST_MS  100 /* when descriptors or memory are out */
+#define ACCEPT_PAUSE_MS 100 /* when descriptors or memory are out */
 #define MAX_OWN         8   /* addresses of this node's name */
 
 struct acceptor {
@@ -245,7 +245,7 @@ admit_connection(struct acceptor *a, struct accepted *c)
 }
 
 static void *
-accept_on(void *arg)
+accept_loop(void *arg)
 {
 	struct acceptor *a = arg;
 	struct accepted *c;
@@ -260,7 +260,7 @@ accept_on(void *arg)
 			admit_connection(a, c);
 		} else {
 			free(c);
-			clock_sleep_ms(ACCEPT_REST_MS);
+			clock_sleep_ms(ACCEPT_PAUSE_MS);
 		}
 	}
 	return NULL;
@@ -281,7 +281,7 @@ start_acceptor(struct listener l, int fd, bool is_local, const char *where)
 	a->listener = l;
 	a->fd = fd;
 	a->is_local = is_local;
-	if (transport_spawn(accept_on, a))
+	if (transport_spawn(accept_loop, a))
 		return ERR_OK;
 	log_error("cluster", "cannot start a thread");
 	free(a);

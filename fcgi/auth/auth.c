@@ -340,7 +340,7 @@ refuse_login(struct request *r, enum err e)
 		    "The login or password is wrong, or the account is "
 		    "disabled.");
 	else if (e == ERR_NO_STREAM) /* of whom rill-projector acts for */
-		fail_because(r, ERR_NO_OWNER, PROGRAM_NOBODY);
+		fail_because(r, ERR_NO_OWNER, PROJECTOR_NO_OWNER);
 	else
 		fail_with(r, e);
 }
@@ -417,7 +417,7 @@ check_credentials(struct sign_in *l)
 {
 	if (!take_credentials(l))
 		return ERR_DENIED;
-	if (!slice_is(l->basic.login, PROGRAM_LOGIN))
+	if (!slice_is(l->basic.login, PROJECTOR_LOGIN))
 		return check_login(l);
 	return request_has(l->request, HEADER_ES_TRUSTED_AUTH) ? ERR_UNAVAILABLE
 							       : ERR_DENIED;
@@ -486,7 +486,7 @@ check_certificate(struct request *r)
 
 /* Conclude with what a function of projector.h has returned. */
 static bool
-admit_program(struct request *r, enum err e)
+admit_projector(struct request *r, enum err e)
 {
 	if (e != ERR_OK)
 		refuse_login(r, e);
@@ -510,8 +510,9 @@ check_again(struct request *r)
 	    trusted_certificate_login(r).n > 0)
 		return check_certificate(r);
 	if (e == ERR_WRONG_VERSION)
-		return program_is(r) ? admit_program(r, program_find_owner(r))
-				     : check_basic(r);
+		return projector_is_caller(r)
+			   ? admit_projector(r, projector_find_owner(r))
+			   : check_basic(r);
 	return e == ERR_OK || fail_with(r, e);
 }
 
@@ -643,8 +644,9 @@ auth_check(struct request *r)
 	    slice_is(request_header(r, HEADER_INSECURE), "1"))
 		return let_anybody(r);
 	/* A foreign page stays anonymous, even if it knows "changeit". */
-	if (r->server->conf->sign_in == CONF_SIGN_IN_OFF && !program_is(r))
-		return origin_is_foreign(r) || let_anybody(r);
+	if (r->server->conf->sign_in == CONF_SIGN_IN_OFF &&
+	    !projector_is_caller(r))
+		return cross_site_detected(r) || let_anybody(r);
 	if (!request_has(r, HEADER_AUTHORIZATION) && trusted_has_header(r))
 		return trusted_sign_in(r);
 	if (!request_has(r, HEADER_AUTHORIZATION))
@@ -654,8 +656,8 @@ auth_check(struct request *r)
 		    "A page on another site sent this request with "
 		    "credentials. If that is intended, have it send "
 		    "Content-Type: application/json.");
-	return program_is(r) ? admit_program(r, program_sign_in(r))
-			     : check_basic(r);
+	return projector_is_caller(r) ? admit_projector(r, projector_sign_in(r))
+				      : check_basic(r);
 }
 
 bool

@@ -32,7 +32,7 @@ is_from_browser(const struct request *r)
 
 /* Browsers send Sec-Fetch-Site only to localhost and over https. */
 bool
-origin_is_foreign(const struct request *r)
+cross_site_detected(const struct request *r)
 {
 	struct slice site = header_trim(request_header(r, HEADER_FETCH_SITE));
 

@@ -12,6 +12,6 @@
 struct request;
 
 /* Also true if the host name could be that page's own: see host.h. */
-bool origin_is_foreign(const struct request *);
+bool cross_site_detected(const struct request *);
 
 #endif

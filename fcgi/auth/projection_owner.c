@@ -25,7 +25,7 @@ add_part(struct buf *b, struct slice part)
 }
 
 void
-maker_print(struct buf *b, const struct request *r)
+projection_owner_print(struct buf *b, const struct request *r)
 {
 	struct slice role;
 	size_t i;
@@ -49,12 +49,12 @@ struct parts {
 	int64_t since; /* a number or a position */
 	struct slice roles[MAX_PARTS];
 	size_t n;
-	struct buf room;
+	struct buf buffer;
 };
 
 /* Take what stands before the next semicolon.  False: nothing is left. */
 static bool
-take_part(struct slice *rest, struct slice *part)
+next_part(struct slice *rest, struct slice *part)
 {
 	if (rest->p == NULL)
 		return false;
@@ -69,20 +69,20 @@ read_parts(struct parts *p, struct slice text)
 	struct slice part;
 	bool has_number;
 
-	if (!take_part(&text, &p->kind))
+	if (!next_part(&text, &p->kind))
 		return ERR_INVALID;
 	has_number = !slice_is(p->kind, TRUSTED);
 	if (slice_is(p->kind, ANYBODY))
 		return text.p == NULL ? ERR_OK : ERR_INVALID;
 	if (has_number &&
-	    (!take_part(&text, &part) || !header_number(part, &p->since)))
+	    (!next_part(&text, &part) || !header_number(part, &p->since)))
 		return ERR_INVALID;
-	if (!buf_reserve(&p->room, text.n + 1))
+	if (!buf_reserve(&p->buffer, text.n + 1))
 		return ERR_NO_MEMORY;
-	while (take_part(&text, &part)) {
+	while (next_part(&text, &part)) {
 		if (p->n == MAX_PARTS)
 			return ERR_TOO_LARGE;
-		if (!uri_unescape(&p->room, part, &p->roles[p->n++]))
+		if (!uri_unescape(&p->buffer, part, &p->roles[p->n++]))
 			return ERR_INVALID;
 	}
 	/* Other names that begin with $ are the system's groups. */
@@ -96,7 +96,7 @@ read_parts(struct parts *p, struct slice text)
 struct search {
 	const struct parts *parts;
 	struct account *account; /* NULL: there is none */
-	bool was_never;          /* and there has never been one */
+	bool never_existed;      /* and there has never been one */
 };
 
 static bool
@@ -153,19 +153,20 @@ search_account(struct txn *tx, void *arg)
 	enum err e;
 
 	account_free(&s->account);
-	s->was_never = false;
+	s->never_existed = false;
 	e = account_lookup(tx, login, &s->account);
 	if (e == ERR_OK)
 		e = find_successor(tx, s, &has_successor);
 	else if (e == ERR_NO_STREAM && login.n <= NAME_MAX_LOGIN)
-		s->was_never = stream_lookup(tx, account_stream(name, login),
-				   &st) == ERR_NO_STREAM &&
-			       st.last == EVENT_NUMBER_NONE;
+		s->never_existed =
+		    stream_lookup(tx, account_stream(name, login), &st) ==
+			ERR_NO_STREAM &&
+		    st.last == EVENT_NUMBER_NONE;
 	return has_successor ? ERR_NO_STREAM : e;
 }
 
 static enum err
-take_roles(struct maker *m, const struct parts *p)
+read_roles(struct projection_owner *m, const struct parts *p)
 {
 	const struct identity_parts parts = {
 	    .login = p->roles[0], .groups = p->roles + 1, .ngroups = p->n - 1};
@@ -174,56 +175,58 @@ take_roles(struct maker *m, const struct parts *p)
 }
 
 static enum err
-find_account(
-    struct maker *m, const struct server *server, const struct parts *p)
+find_account(struct projection_owner *m, const struct server *server,
+    const struct parts *p)
 {
 	struct search s = {.parts = p};
-	enum err e = run_read(server->store, search_account, &s);
+	enum err e = transaction_read(server->store, search_account, &s);
 
 	if (e == ERR_OK && s.account->is_disabled)
 		e = ERR_NO_STREAM;
 	if (e == ERR_OK) {
 		m->mark = s.account->mark;
 		e = account_identity(s.account, &m->who);
-	} else if (e == ERR_NO_STREAM && s.was_never &&
+	} else if (e == ERR_NO_STREAM && s.never_existed &&
 		   slice_is(p->kind, BEFORE) &&
 		   server->conf->trusted_auth.n > 0) {
-		e = take_roles(m, p);
+		e = read_roles(m, p);
 	}
 	account_free(&s.account);
 	return e == ERR_CORRUPT ? ERR_NO_STREAM : e;
 }
 
 static enum err
-find_maker(struct maker *m, const struct server *server, const struct parts *p)
+find_owner(struct projection_owner *m, const struct server *server,
+    const struct parts *p)
 {
 	if (slice_is(p->kind, ANYBODY))
 		return ERR_OK;
 	if (slice_is(p->kind, TRUSTED))
-		return take_roles(m, p);
+		return read_roles(m, p);
 	if (slice_is(p->kind, ACCOUNT) || slice_is(p->kind, BEFORE))
 		return find_account(m, server, p);
 	return ERR_INVALID;
 }
 
 enum err
-maker_find(struct maker *m, const struct server *server, struct slice text)
+projection_owner_find(
+    struct projection_owner *m, const struct server *server, struct slice text)
 {
 	struct parts p = {.n = 0};
 	enum err e = read_parts(&p, text);
 
-	*m = (struct maker){.mark.number = EVENT_NUMBER_NONE};
+	*m = (struct projection_owner){.mark.number = EVENT_NUMBER_NONE};
 	if (e == ERR_OK)
-		e = find_maker(m, server, &p);
-	buf_fini(&p.room);
+		e = find_owner(m, server, &p);
+	buf_fini(&p.buffer);
 	return e;
 }
 
 enum err
-maker_is_asking(const struct request *r, struct slice text, bool *is)
+projection_owner_is_caller(const struct request *r, struct slice text, bool *is)
 {
-	struct maker m;
-	enum err e = maker_find(&m, r->server, text);
+	struct projection_owner m;
+	enum err e = projection_owner_find(&m, r->server, text);
 
 	*is = e == ERR_OK && m.who != NULL && r->who != NULL &&
 	      slice_eq(identity_login(m.who), identity_login(r->who)) &&

@@ -29,22 +29,24 @@ struct identity;
 struct request;
 struct server;
 
-struct maker {
+struct projection_owner {
 	struct identity *who;     /* with the rights of now; NULL: anybody */
 	struct account_mark mark; /* number EVENT_NUMBER_NONE: no account */
 };
 
 /* Print who asks. */
-void maker_print(struct buf *, const struct request *);
+void projection_owner_print(struct buf *, const struct request *);
 
 /*
  * Find out who it is now; the caller frees maker->who.  ERR_INVALID: it is no
  * such text.  ERR_NO_STREAM: the account is not there any more, is disabled, or
- * is another one of the same login.  Else what run_read() returns.
+ * is another one of the same login.  Else what transaction_read() returns.
  */
-enum err maker_find(struct maker *, const struct server *, struct slice text);
+enum err projection_owner_find(
+    struct projection_owner *, const struct server *, struct slice text);
 
-/* Whether that is who asks.  Else as maker_find(). */
-enum err maker_is_asking(const struct request *, struct slice text, bool *is);
+/* Whether that is who asks.  Else as projection_owner_find(). */
+enum err projection_owner_is_caller(
+    const struct request *, struct slice text, bool *is);
 
 #endif

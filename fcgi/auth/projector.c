@@ -14,19 +14,19 @@
 #include "lib/identity.h"
 
 /* Where the parts of the header begin. */
-#define KEY_AT   (sizeof(PROGRAM_SCHEME) - 1)
-#define OWNER_AT (KEY_AT + PROGRAM_KEY_LEN + 1)
+#define KEY_AT   (sizeof(PROJECTOR_SCHEME) - 1)
+#define OWNER_AT (KEY_AT + PROJECTOR_KEY_LEN + 1)
 
 bool
-program_is(const struct request *r)
+projector_is_caller(const struct request *r)
 {
 	return slice_starts(
-	    request_header(r, HEADER_AUTHORIZATION), PROGRAM_SCHEME);
+	    request_header(r, HEADER_AUTHORIZATION), PROJECTOR_SCHEME);
 }
 
 /* False: there is no whole key. */
 static bool
-read_key(const char *folder, char key[PROGRAM_KEY_LEN])
+read_key(const char *folder, char key[PROJECTOR_KEY_LEN])
 {
 	int dir = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC), fd;
 	ssize_t n = -1;
@@ -37,17 +37,17 @@ read_key(const char *folder, char key[PROGRAM_KEY_LEN])
 	close(dir);
 	if (fd < 0)
 		return false;
-	n = read(fd, key, PROGRAM_KEY_LEN);
+	n = read(fd, key, PROJECTOR_KEY_LEN);
 	close(fd);
-	return n == PROGRAM_KEY_LEN;
+	return n == PROJECTOR_KEY_LEN;
 }
 
 static bool
 is_key(const char *given, const char *folder)
 {
-	char key[PROGRAM_KEY_LEN];
+	char key[PROJECTOR_KEY_LEN];
 	bool is = read_key(folder, key) &&
-		  memeql_sec(key, given, PROGRAM_KEY_LEN) != 0;
+		  memeql_sec(key, given, PROJECTOR_KEY_LEN) != 0;
 
 	explicit_bzero(key, sizeof(key));
 	return is;
@@ -56,10 +56,10 @@ is_key(const char *given, const char *folder)
 static enum err
 sign_in_for(struct request *r, struct slice owner)
 {
-	struct maker m;
+	struct projection_owner m;
 	enum err e;
 
-	if ((e = maker_find(&m, r->server, owner)) != ERR_OK)
+	if ((e = projection_owner_find(&m, r->server, owner)) != ERR_OK)
 		return e;
 	identity_free(&r->who);
 	r->who = identity_of_projection(m.who);
@@ -69,7 +69,7 @@ sign_in_for(struct request *r, struct slice owner)
 }
 
 enum err
-program_find_owner(struct request *r)
+projector_find_owner(struct request *r)
 {
 	const struct slice admins = slice_str(IDENTITY_ADMINS),
 			   owner = slice_from(
@@ -78,14 +78,14 @@ program_find_owner(struct request *r)
 	const struct identity_parts parts = {
 	    .login = owner, .groups = &admins, .ngroups = 1};
 
-	if (!slice_is(owner, PROGRAM_LOGIN))
+	if (!slice_is(owner, PROJECTOR_LOGIN))
 		return sign_in_for(r, owner);
 	identity_free(&r->who);
 	return identity_new(&r->who, &parts);
 }
 
 enum err
-program_sign_in(struct request *r)
+projector_sign_in(struct request *r)
 {
 	struct slice header = request_header(r, HEADER_AUTHORIZATION);
 
@@ -95,7 +95,7 @@ program_sign_in(struct request *r)
 		return ERR_DENIED;
 	}
 	/* libfcgi's own copy, which is ours to write to. */
-	memset((char *)(uintptr_t)header.p + KEY_AT, '-', PROGRAM_KEY_LEN);
-	intake_wipe(r);
-	return program_find_owner(r);
+	memset((char *)(uintptr_t)header.p + KEY_AT, '-', PROJECTOR_KEY_LEN);
+	request_body_wipe(r);
+	return projector_find_owner(r);
 }

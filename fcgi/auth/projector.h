@@ -5,7 +5,7 @@
  *
  * KEY is the text of a file in the data folder that only the node's user can
  * read, and that the program makes itself.  OWNER is the maker of a projection
- * (projection_owner.h), whose current rights apply, or PROGRAM_LOGIN for the
+ * (projection_owner.h), whose current rights apply, or PROJECTOR_LOGIN for the
  * program's own work.  Both are in one header, so that no proxy passes on one
  * without the other.
  */
@@ -18,27 +18,28 @@
 
 struct request;
 
-#define PROGRAM_SCHEME  "Rill-Projector "
-#define PROGRAM_LOGIN   "$projector"
-#define PROGRAM_KEY_LEN 64 /* bytes; a line end may stand behind them */
+#define PROJECTOR_SCHEME  "Rill-Projector "
+#define PROJECTOR_LOGIN   "$projector"
+#define PROJECTOR_KEY_LEN 64 /* bytes; a line end may stand behind them */
 
 /* Whether the request's credentials can only be the program's. */
-bool program_is(const struct request *);
+bool projector_is_caller(const struct request *);
 
 /* What is said when it acts for somebody who cannot act any more. */
-#define PROGRAM_NOBODY                                                       \
+#define PROJECTOR_NO_OWNER                                                   \
 	"The account that created the projection is disabled or deleted. A " \
 	"member of $admins can take the projection over by enabling it."
 
 /*
  * Check the key against that in the store's folder, overwrite it in the header,
  * and fill in request->who and its account.  ERR_DENIED: the key is wrong, or
- * no owner is named.  ERR_NO_STREAM: the owner cannot act, see PROGRAM_NOBODY.
- * Else as maker_find().
+ * no owner is named.  ERR_NO_STREAM: the owner cannot act, see
+ * PROJECTOR_NO_OWNER. Else as projection_owner_find().
  */
-enum err program_sign_in(struct request *);
+enum err projector_sign_in(struct request *);
 
-/* The same without the key, for a request that program_sign_in() has passed. */
-enum err program_find_owner(struct request *);
+/* The same without the key, for a request that projector_sign_in() has passed.
+ */
+enum err projector_find_owner(struct request *);
 
 #endif

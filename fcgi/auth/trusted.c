@@ -68,7 +68,7 @@ trusted_certificate_login(const struct request *r)
 	if (tls == NULL || !tls->client_certificates ||
 	    !slice_is(
 		request_header(r, HEADER_SSL_CIPHER), FRONT_USER_VERIFIED) ||
-	    origin_is_foreign(r))
+	    cross_site_detected(r))
 		return slice("", 0);
 	return request_header(r, HEADER_SSL_COMMON_NAME);
 }

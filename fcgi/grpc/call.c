@@ -27,7 +27,7 @@
 
 #define HEAD "Status: 200 OK\r\nContent-Type: application/grpc\r\n"
 
-#define WITHOUT_MEMORY                                                \
+#define OUT_OF_MEMORY                                                 \
 	HEAD "grpc-status: 14\r\ngrpc-message: The server is out of " \
 	     "memory.\r\n\r\n"
 
@@ -66,7 +66,7 @@ fail_incomplete(struct request *r)
 {
 	if (buf_failed(&r->body))
 		return fail_with(r, ERR_NO_MEMORY);
-	if (intake_is_cut(r))
+	if (request_body_is_cut(r))
 		return fail_because(r, ERR_UNAVAILABLE,
 		    "The server in front of Rill did not deliver the whole "
 		    "call. Nothing was written; it is safe to retry.");
@@ -110,9 +110,9 @@ inflate_message(
 static bool
 inflate_body(struct request *r, size_t max, enum err too_large)
 {
-	struct charge charge = {r, 0};
+	struct input_cost cost = {r, 0};
 	size_t n = r->body.n;
-	char *copy = input_budget_charge(&charge, n) ? malloc(n + 1) : NULL;
+	char *copy = input_budget_charge(&cost, n) ? malloc(n + 1) : NULL;
 	bool is_inflated = copy != NULL || fail_with(r, ERR_NO_MEMORY);
 
 	if (copy != NULL) {
@@ -123,7 +123,7 @@ inflate_body(struct request *r, size_t max, enum err too_large)
 		explicit_bzero(copy, n);
 	}
 	free(copy);
-	input_budget_charge(&charge, 0);
+	input_budget_charge(&cost, 0);
 	return is_inflated;
 }
 
@@ -140,7 +140,7 @@ read_message(struct request *r, size_t *used, size_t max, enum err too_large)
 	if (*used > COLLECTED && !input_budget_hold_thread(r))
 		return false;
 	buf_reset(&r->body);
-	if (length > 0 && intake_read_part(r, length) < length)
+	if (length > 0 && request_body_read_part(r, length) < length)
 		return fail_incomplete(r);
 	return !is_compressed || inflate_body(r, max, too_large);
 }
@@ -152,8 +152,8 @@ read_next(struct request *r, size_t *used, size_t max, enum err too_large)
 	bool is_read;
 
 	buf_reset(&r->body);
-	got = intake_read_part(r, PREFIX);
-	if (got == 0 && !buf_failed(&r->body) && !intake_is_cut(r)) {
+	got = request_body_read_part(r, PREFIX);
+	if (got == 0 && !buf_failed(&r->body) && !request_body_is_cut(r)) {
 		r->is_whole = true;
 		return RECEIVED_END;
 	}
@@ -194,10 +194,10 @@ call_read_only(struct request *r, size_t max)
 	if (got != RECEIVED_MESSAGE)
 		return got == RECEIVED_END &&
 		       fail_because(r, ERR_INVALID, "The call has no message.");
-	if (intake_read_part(r, 1) > 0)
+	if (request_body_read_part(r, 1) > 0)
 		return fail_because(
 		    r, ERR_INVALID, "The call has more than one message.");
-	r->is_whole = !intake_is_cut(r);
+	r->is_whole = !request_body_is_cut(r);
 	return r->is_whole || fail_incomplete(r);
 }
 
@@ -209,30 +209,30 @@ call_message(
 
 	if (!call_read_only(r, max))
 		return NULL;
-	if ((m = message_read(kind, buf_slice(&r->body), r->page)) == NULL)
+	if ((m = protobuf_read(kind, buf_slice(&r->body), r->page)) == NULL)
 		fail_because(
 		    r, ERR_INVALID, "The request message is malformed.");
 	return m;
 }
 
 /* The next message of a duplex call, as far as it has arrived. */
-struct arrival {
+struct frame {
 	struct slice bytes;
 	size_t length; /* of all of it */
 	bool is_compressed;
 	bool has_head, is_complete;
 };
 
-static struct arrival
-next_arrival(const struct duplex *d)
+static struct frame
+next_frame(const struct duplex *d)
 {
-	size_t n = d->input.n - d->taken;
-	struct arrival a = {.length = 0};
+	size_t n = d->input.n - d->consumed;
+	struct frame a = {.length = 0};
 	const char *p;
 
 	if (n < PREFIX)
 		return a;
-	p = d->input.p + d->taken;
+	p = d->input.p + d->consumed;
 	a.length = be_get32((const unsigned char *)p + 1);
 	a.is_compressed = p[0] != 0;
 	a.is_complete = n - PREFIX >= a.length;
@@ -242,14 +242,14 @@ next_arrival(const struct duplex *d)
 }
 
 static enum received
-take_arrival(struct request *r, size_t max, struct slice *message)
+consume_frame(struct request *r, size_t max, struct slice *message)
 {
-	struct arrival a = next_arrival(&r->duplex);
+	struct frame a = next_frame(&r->duplex);
 
 	if (a.is_compressed && !inflate_message(r, a.bytes, max, ERR_INVALID))
 		return RECEIVED_FAILURE;
 	*message = a.is_compressed ? buf_slice(&r->body) : a.bytes;
-	r->duplex.taken += PREFIX + a.length;
+	r->duplex.consumed += PREFIX + a.length;
 	return RECEIVED_MESSAGE;
 }
 
@@ -257,20 +257,20 @@ static enum received
 receive_message(struct request *r, size_t max, struct slice *message)
 {
 	struct duplex *d = &r->duplex;
-	bool has_room = next_arrival(d).is_complete || duplex_fill(r);
-	struct arrival a = next_arrival(d);
+	bool has_space = next_frame(d).is_complete || duplex_fill(r);
+	struct frame a = next_frame(d);
 
 	if (a.is_complete && a.length <= max)
-		return take_arrival(r, max, message);
+		return consume_frame(r, max, message);
 	if (buf_failed(&d->input))
 		fail_with(r, ERR_NO_MEMORY);
 	else if (a.length > max && (a.has_head || d->body.has_ended))
 		refuse_length(r, ERR_INVALID, a.length, max);
-	else if (!has_room)
+	else if (!has_space)
 		fail_because(r, ERR_OVER_LIMIT, INPUT_BUDGET_IS_FULL);
 	else if (!d->body.has_ended)
 		return RECEIVED_NOTHING;
-	else if (d->input.n == d->taken)
+	else if (d->input.n == d->consumed)
 		return RECEIVED_END;
 	else
 		fail_because(r, ERR_INVALID, TRUNCATED);
@@ -281,7 +281,7 @@ static size_t
 peek_message(struct request *r, struct slice *head)
 {
 	const struct duplex *d = &r->duplex;
-	struct arrival a = next_arrival(d);
+	struct frame a = next_frame(d);
 
 	if (!a.has_head || buf_failed(&d->input) ||
 	    (d->body.has_ended && !a.is_complete))
@@ -298,7 +298,7 @@ peek_message(struct request *r, struct slice *head)
 static void
 skip_message(struct request *r)
 {
-	duplex_skip(r, PREFIX + next_arrival(&r->duplex).length);
+	duplex_skip(r, PREFIX + next_frame(&r->duplex).length);
 }
 
 /* The status and what follows it, to the empty line. */
@@ -339,7 +339,7 @@ count_call(const struct request *r)
 		     r->uri.segments[0], "event_store.client.streams.Streams"))
 		timed = slice_is(r->uri.segments[1], "Read") ? TALLY_READ
 							     : TALLY_APPEND;
-	callers_note(r);
+	callers_record(r);
 	meter_note(r, class, timed);
 }
 
@@ -352,10 +352,10 @@ print_reply(struct request *r)
 
 	count_call(r);
 	if (!r->reply.is_streamed)
-		response_gzip_compress(r);
+		compression_deflate(r);
 	body = buf_slice(&r->reply.body);
 	buf_add_str(out, HEAD);
-	if (response_gzip_is_wanted(r))
+	if (compression_is_wanted(r))
 		buf_add_str(out, "grpc-encoding: gzip\r\n");
 	if (body.n == 0 && !r->reply.is_streamed)
 		print_status(&r->reply, out);
@@ -371,7 +371,7 @@ print_reply(struct request *r)
 		print_trailers(r, out);
 	}
 	if (buf_failed(out) || reply_is_cut(&r->reply))
-		return (struct answer){slice_str(WITHOUT_MEMORY), none, none};
+		return (struct answer){slice_str(OUT_OF_MEMORY), none, none};
 	return (struct answer){
 	    slice(out->p, head), body, slice_from(buf_slice(out), head)};
 }
@@ -388,7 +388,7 @@ const struct protocol grpc_protocol = {.finish = grpc_report,
     .print = print_reply,
     .may_wait = may_wait,
     .is_rpc = true,
-    .compress = response_gzip_compress,
+    .compress = compression_deflate,
     .print_trailers = print_trailers,
     .receive = receive_message,
     .peek = peek_message,

@@ -36,7 +36,7 @@ enum received call_read_append(struct request *, size_t *used);
 bool call_read_only(struct request *, size_t max);
 
 /*
- * The same, and decode it as message_read() does.  NULL: the request has
+ * The same, and decode it as protobuf_read() does.  NULL: the request has
  * failed.
  */
 void *call_message(

@@ -64,7 +64,7 @@ check_fields(const struct request *r, size_t *next, size_t max)
 
 	for (; *next < r->body.n; *next += (size_t)size) {
 		rest = slice_from(buf_slice(&r->body), *next);
-		if ((size = message_field_size(rest)) == 0)
+		if ((size = protobuf_field_size(rest)) == 0)
 			return rest.n > max_field ? ERR_EVENT_TOO_LARGE
 						  : ERR_OK;
 		if (*next + size > max)
@@ -85,7 +85,7 @@ inflate_all(struct request *r, z_stream *z, size_t max)
 	while (result == Z_OK && e == ERR_OK && r->body.n <= max) {
 		n = max + 1 - r->body.n;
 		z->avail_out = (uInt)(MIN(n, STEP_BYTES));
-		z->next_out = (Bytef *)intake_room(r, z->avail_out);
+		z->next_out = (Bytef *)request_body_reserve(r, z->avail_out);
 		if (z->next_out == NULL)
 			return ERR_NO_MEMORY;
 		result = inflate(z, Z_NO_FLUSH);

@@ -273,7 +273,7 @@ grpc_report(struct request *r)
 
 	if (r->failure.err == ERR_OK || r->failure.is_reported)
 		return;
-	is_v2 = status_details_are_due(r) && e->code != UNAUTHENTICATED;
+	is_v2 = status_details_required(r) && e->code != UNAUTHENTICATED;
 	if (r->failure.err == ERR_GROUP_SETTINGS)
 		print_group_failure(&message, r);
 	else

@@ -36,7 +36,7 @@ lists_gzip(struct slice list)
 }
 
 bool
-response_gzip_is_wanted(const struct request *r)
+compression_is_wanted(const struct request *r)
 {
 	enum conf_compression how = r->server->conf->grpc_compression;
 	struct slice sent = request_header(r, HEADER_RPC_ENCODING);
@@ -50,35 +50,35 @@ response_gzip_is_wanted(const struct request *r)
 
 /* Returns the shorter form, which is in room, or else the message. */
 static struct slice
-deflate_message(z_stream *z, struct slice message, struct buf *room)
+deflate_message(z_stream *z, struct slice message, struct buf *scratch)
 {
 	if (message.n < MIN_BYTES || deflateReset(z) != Z_OK ||
-	    (z->next_out = (Bytef *)buf_room(room, message.n)) == NULL)
+	    (z->next_out = (Bytef *)buf_room(scratch, message.n)) == NULL)
 		return message;
 	z->next_in = (const Bytef *)message.p;
 	z->avail_in = (uInt)message.n;
 	z->avail_out = (uInt)message.n - 1;
 	return deflate(z, Z_FINISH) == Z_STREAM_END
-		   ? slice(room->p, z->total_out)
+		   ? slice(scratch->p, z->total_out)
 		   : message;
 }
 
 void
-response_gzip_compress(struct request *r)
+compression_deflate(struct request *r)
 {
-	struct buf *body = &r->reply.body, room = {0};
+	struct buf *body = &r->reply.body, scratch = {0};
 	struct slice rest = buf_slice(body), message, sent;
 	char *to = body->p;
 	z_stream z = {0};
 
 	if (rest.n < MIN_BYTES || buf_failed(body) ||
-	    !response_gzip_is_wanted(r) ||
+	    !compression_is_wanted(r) ||
 	    deflateInit2(&z, levels[r->server->conf->grpc_compression],
 		Z_DEFLATED, MAX_WBITS + GZIP_HEADER, MEMORY_LEVEL,
 		Z_DEFAULT_STRATEGY) != Z_OK)
 		return;
-	while (message_take(&rest, &message)) {
-		sent = deflate_message(&z, message, &room);
+	while (protobuf_next(&rest, &message)) {
+		sent = deflate_message(&z, message, &scratch);
 		to[0] = (char)(sent.n < message.n);
 		be_put32((unsigned char *)to + 1, (uint32_t)sent.n);
 		memmove(to + PREFIX, sent.p, sent.n);
@@ -87,5 +87,5 @@ response_gzip_compress(struct request *r)
 	assert(rest.n == 0);
 	body->n = (size_t)(to - body->p);
 	deflateEnd(&z);
-	buf_fini(&room);
+	buf_fini(&scratch);
 }

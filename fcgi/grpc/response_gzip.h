@@ -13,12 +13,12 @@
 struct request;
 
 /* Whether the reply's headers must name gzip; the same in each run. */
-bool response_gzip_is_wanted(const struct request *);
+bool compression_is_wanted(const struct request *);
 
 /*
  * If so, compress the reply's body, which has whole messages, in place.  One
  * that is short, would not shrink, or finds no memory stays as it is.
  */
-void response_gzip_compress(struct request *);
+void compression_deflate(struct request *);
 
 #endif

@@ -22,20 +22,20 @@ struct named_error {
 };
 
 bool
-status_details_are_due(const struct request *r)
+status_details_required(const struct request *r)
 {
 	return slice_starts(request_header(r, HEADER_URI),
 	    "/" STREAMS_PACKAGE ".StreamsService/Append");
 }
 
 static Pb__Any
-pack_any(char *url, const ProtobufCMessage *m, struct buf *room)
+pack_any(char *url, const ProtobufCMessage *m, struct buf *scratch)
 {
 	Pb__Any any = PB__ANY__INIT;
 
-	message_add_bare(room, m);
+	protobuf_add_bare(scratch, m);
 	any.type_url = url;
-	any.value = message_bytes(buf_slice(room));
+	any.value = protobuf_bytes(buf_slice(scratch));
 	return any;
 }
 
@@ -58,9 +58,9 @@ pack_status(
 		all[status.n_details++] = pack_any(url, e->facts, &last);
 	}
 	status.code = (int32_t)s.code;
-	status.message = message_bytes(s.message);
+	status.message = protobuf_bytes(s.message);
 	status.details = list;
-	message_add_bare(to, &status.base);
+	protobuf_add_bare(to, &status.base);
 	buf_fini_part(&first, to);
 	buf_fini_part(&last, to);
 }
@@ -101,7 +101,7 @@ add_bad_request(struct buf *b, struct status_details s)
 	Pb__FieldViolation violation = PB__FIELD_VIOLATION__INIT,
 			   *list = &violation;
 
-	violation.description = message_bytes(s.message);
+	violation.description = protobuf_bytes(s.message);
 	m.violations = &list;
 	m.n_violations = 1;
 	add_trailer(b, s,
@@ -114,7 +114,7 @@ add_access_denied(struct buf *b, struct status_details s)
 {
 	Pb__AccessDeniedDetails m = PB__ACCESS_DENIED_DETAILS__INIT;
 
-	m.operation = message_bytes(slice_str("append"));
+	m.operation = protobuf_bytes(slice_str("append"));
 	add_trailer(b, s,
 	    (struct named_error){"server", "ACCESS_DENIED",
 		"kurrent.rpc.AccessDeniedErrorDetails", &m.base});
@@ -128,7 +128,7 @@ add_not_leader(struct buf *b, struct status_details s, const struct request *r)
 	struct host_port at =
 	    members_endpoint(r, slice_str(r->failure.master_url));
 
-	leader.host = message_bytes(at.host);
+	leader.host = protobuf_bytes(at.host);
 	leader.port = (int32_t)at.port;
 	m.leader = &leader;
 	add_trailer(b, s,

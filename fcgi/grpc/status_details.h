@@ -25,7 +25,7 @@ struct status_details {
 };
 
 /* Whether the request is a call of protocol v2's streams service. */
-bool status_details_are_due(const struct request *);
+bool status_details_required(const struct request *);
 
 /* How that service names one of its own errors. */
 struct status_reason {

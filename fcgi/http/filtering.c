@@ -14,7 +14,7 @@
 #include "store/events/filter_expression.h"
 #include "store/events/query.h"
 
-#define LONGEST_TIME 64
+#define MAX_TIME 64
 
 static bool
 read_list(struct request *r, const char *name, struct filter_list *list)
@@ -35,24 +35,23 @@ read_list(struct request *r, const char *name, struct filter_list *list)
  * its end.
  */
 static struct slice
-repair_zone(char *room, struct slice text)
+repair_zone(char *scratch, struct slice text)
 {
 	size_t zone = strlen("+00:00");
 
-	if (text.n <= zone || text.n > LONGEST_TIME ||
-	    text.p[text.n - zone] != ' ')
+	if (text.n <= zone || text.n > MAX_TIME || text.p[text.n - zone] != ' ')
 		return text;
-	memcpy(room, text.p, text.n);
-	room[text.n - zone] = '+';
-	return slice(room, text.n);
+	memcpy(scratch, text.p, text.n);
+	scratch[text.n - zone] = '+';
+	return slice(scratch, text.n);
 }
 
 bool
 filtering_parse_time(struct slice text, int64_t *ticks)
 {
-	char room[LONGEST_TIME];
+	char scratch[MAX_TIME];
 
-	return filter_since_parse(ticks, repair_zone(room, text));
+	return filter_since_parse(ticks, repair_zone(scratch, text));
 }
 
 static bool
@@ -140,7 +139,7 @@ read_hidden_since(struct request *r, struct filter *f)
 	int64_t position = 0;
 
 	f->shows_hidden =
-	    program_is(r) &&
+	    projector_is_caller(r) &&
 	    header_number(request_query(r, "hiddenSince"), &position) &&
 	    position >= 0;
 	f->hidden_since = (uint64_t)position;
@@ -189,18 +188,20 @@ read_names(
 }
 
 static bool
-read_regex(struct request *r, struct filter *f, const struct expression *x)
+read_regex(
+    struct request *r, struct filter *f, const struct filter_expression *x)
 {
 	char why[PATTERN_WHY_SIZE];
 
-	return expression_to_filter(x, f, why) ||
+	return filter_expression_parse(x, f, why) ||
 	       fail_because(r, ERR_INVALID, why);
 }
 
 bool
 filtering_read_expression(struct request *r, struct filter *f)
 {
-	struct expression x = {.is_of_type = true, .regex = slice_str("^[^$]")};
+	struct filter_expression x = {
+	    .by_type = true, .regex = slice_str("^[^$]")};
 	struct slice text;
 
 	if (uri_query(&r->uri, "exclude-system-events", &text))
@@ -209,14 +210,13 @@ filtering_read_expression(struct request *r, struct filter *f)
 			   : fail_because(r, ERR_INVALID,
 				 "exclude-system-events can only be true.");
 	text = request_query(r, "context");
-	x.is_of_type = slice_is(text, "eventtype");
-	if (!x.is_of_type && !slice_is(text, "streamid"))
+	x.by_type = slice_is(text, "eventtype");
+	if (!x.by_type && !slice_is(text, "streamid"))
 		return fail_because(
 		    r, ERR_INVALID, "context must be streamid or eventtype.");
 	text = request_query(r, "type");
-	if (slice_is(text, "prefix") ||
-	    (slice_is(text, "set") && !x.is_of_type))
-		return read_names(r, f, x.is_of_type, slice_is(text, "prefix"));
+	if (slice_is(text, "prefix") || (slice_is(text, "set") && !x.by_type))
+		return read_names(r, f, x.by_type, slice_is(text, "prefix"));
 	if (!slice_is(text, "regex"))
 		return fail_because(r, ERR_INVALID,
 		    "type must be regex or prefix, or set if context is "
@@ -231,29 +231,29 @@ filtering_print_expression(struct buf *b, struct request *r)
 	static const char *const names[] = {
 	    "context", "type", "data", "exclude-system-events"};
 	struct slice value;
-	char mark = '?';
+	char separator = '?';
 	size_t i;
 
 	for (i = 0; i < ARRAY_SIZE(names); i++) {
 		if (!uri_query(&r->uri, names[i], &value))
 			continue;
-		buf_printf(b, "%c%s=", mark, names[i]);
+		buf_printf(b, "%c%s=", separator, names[i]);
 		uri_escape(b, value);
-		mark = '&';
+		separator = '&';
 	}
 }
 
 static char
-print_list(
-    struct buf *b, const char *name, const struct filter_list *l, char mark)
+print_list(struct buf *b, const char *name, const struct filter_list *l,
+    char separator)
 {
 	struct slice rest = filter_list_text(l);
 	struct filter_name wanted;
 	char between = '=';
 
 	if (l->n == 0)
-		return mark;
-	buf_add_char(b, mark);
+		return separator;
+	buf_add_char(b, separator);
 	buf_add_str(b, name);
 	if (l->whole > 0) {
 		buf_add_char(b, between);
@@ -271,49 +271,49 @@ print_list(
 }
 
 static char
-print_value(struct buf *b, const char *name, struct slice value, char mark)
+print_value(struct buf *b, const char *name, struct slice value, char separator)
 {
 	if (value.n == 0)
-		return mark;
-	buf_printf(b, "%c%s=", mark, name);
+		return separator;
+	buf_printf(b, "%c%s=", separator, name);
 	uri_escape(b, value);
 	return '&';
 }
 
 static char
-print_time(struct buf *b, const char *name, int64_t ticks, char mark)
+print_time(struct buf *b, const char *name, int64_t ticks, char separator)
 {
 	char text[CLOCK_TEXT_SIZE];
 
 	if (ticks == 0)
-		return mark;
+		return separator;
 	clock_print(text, ticks);
-	buf_printf(b, "%c%s=%s", mark, name, text);
+	buf_printf(b, "%c%s=%s", separator, name, text);
 	return '&';
 }
 
 void
-filtering_print(struct buf *b, const struct filter *f, char mark)
+filtering_print(struct buf *b, const struct filter *f, char separator)
 {
-	mark = print_list(b, "type", &f->types, mark);
-	mark = print_list(b, "stream", &f->streams, mark);
+	separator = print_list(b, "type", &f->types, separator);
+	separator = print_list(b, "stream", &f->streams, separator);
 	if (f->keeps_links) {
-		buf_printf(b, "%crules=" OPTIONS_KURRENTDB_RULES, mark);
-		mark = '&';
+		buf_printf(b, "%crules=" OPTIONS_KURRENTDB_RULES, separator);
+		separator = '&';
 	}
 	if (f->shows_hidden) {
-		buf_printf(b, "%chiddenSince=", mark);
+		buf_printf(b, "%chiddenSince=", separator);
 		buf_add_int(b, (int64_t)f->hidden_since);
-		mark = '&';
+		separator = '&';
 	}
-	mark = print_time(b, "since", f->since, mark);
-	mark = print_time(b, "until", f->until, mark);
-	mark = print_value(b, "contains", f->contains, mark);
-	mark = print_value(b, "where", f->where, mark);
+	separator = print_time(b, "since", f->since, separator);
+	separator = print_time(b, "until", f->until, separator);
+	separator = print_value(b, "contains", f->contains, separator);
+	separator = print_value(b, "where", f->where, separator);
 	if (f->query != NULL)
-		print_value(b, "query", f->query->json, mark);
+		print_value(b, "query", f->query->json, separator);
 	else if (f->shows_tags)
-		print_value(b, "withTags", slice_str("true"), mark);
+		print_value(b, "withTags", slice_str("true"), separator);
 }
 
 static void
@@ -333,7 +333,7 @@ filtering_mix(struct etag *tag, const struct filter *f, struct page *pg)
 
 	for (i = 0; f->shows_tags && i < page_count(pg); i++)
 		mix_text(tag, page_entry(pg, i)->tags);
-	if (filter_chooses(f)) {
+	if (filter_is_selective(f)) {
 		mix_text(tag, filter_list_text(&f->types));
 		mix_text(tag, filter_list_text(&f->streams));
 	}

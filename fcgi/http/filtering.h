@@ -38,7 +38,7 @@ void filtering_print_expression(struct buf *, struct request *);
  * Print the filter of filtering_read() as a query, for links to go on with;
  * mark stands before it, ? or &.  Nothing if there is no filter.
  */
-void filtering_print(struct buf *, const struct filter *, char mark);
+void filtering_print(struct buf *, const struct filter *, char separator);
 
 /*
  * Have the ETag of a page tell which filter it went through, if any, and which

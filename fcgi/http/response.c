@@ -31,7 +31,7 @@ static const char cors_others[] =
     "ETag, Link, Retry-After, X-Request-Id\r\n";
 
 /* Sent when there is no memory to print an answer. */
-static const char without_memory[] =
+static const char out_of_memory[] =
     "Status: 503 Server Is Too Busy\r\n"
     "Access-Control-Allow-Origin: *\r\n"
     "Cache-Control: no-store\r\n"
@@ -65,11 +65,11 @@ http_set_status(struct request *r, int status, const char *reason)
 static bool
 read_exactly(struct request *r, size_t n)
 {
-	if (intake_read_part(r, n) == n)
+	if (request_body_read_part(r, n) == n)
 		return true;
 	if (buf_failed(&r->body))
 		return fail_with(r, ERR_NO_MEMORY);
-	if (intake_is_cut(r))
+	if (request_body_is_cut(r))
 		return fail_because(r, ERR_UNAVAILABLE,
 		    "The web server did not deliver the whole body. Nothing "
 		    "was written; it is safe to retry.");
@@ -145,12 +145,12 @@ is_attribute(struct slice name)
  * browser's preflight request asks about.
  */
 static void
-allow_attributes(struct buf *out, struct slice asked)
+allow_attributes(struct buf *out, struct slice requested)
 {
 	struct slice name;
 
-	while (asked.n > 0) {
-		name = header_trim(slice_take(&asked, ','));
+	while (requested.n > 0) {
+		name = header_trim(slice_take(&requested, ','));
 		if (is_attribute(name)) {
 			buf_add_str(out, ", ");
 			buf_add_slice(out, name);
@@ -227,7 +227,7 @@ print_response(struct request *r)
 	a.head = buf_slice(&r->out);
 	if (buf_failed(&r->out) || reply_is_cut(&r->reply)) {
 		r->http->status = 503;
-		a.head = slice_str(without_memory);
+		a.head = slice_str(out_of_memory);
 	} else if (has_body && !http_is_head(r)) {
 		a.body = buf_slice(&r->reply.body);
 	}

@@ -21,7 +21,7 @@ struct caller {
 
 /* A proxy's port says nothing of the client behind it. */
 static void
-look_behind_proxy(const struct request *r, struct caller *c)
+find_behind_proxy(const struct request *r, struct caller *c)
 {
 	struct address client, peer;
 
@@ -51,16 +51,16 @@ find_caller(const struct request *r, struct caller *c)
 		c->is.port = (uint32_t)port;
 	if (r->server->conf->trusted_proxies.n > 0 &&
 	    request_has(r, HEADER_FORWARDED_FOR))
-		look_behind_proxy(r, c);
+		find_behind_proxy(r, c);
 }
 
 void
-callers_note(const struct request *r)
+callers_record(const struct request *r)
 {
 	struct caller c;
 
 	find_caller(r, &c);
-	clients_note(r->server->clients, &c.is);
+	clients_record(r->server->clients, &c.is);
 	buf_fini(&c.name);
 }
 
@@ -88,7 +88,7 @@ callers_end(struct request *r)
 void
 callers_move(const struct request *r, uint64_t sent, int64_t held)
 {
-	clients_move(r->server->clients, r->caller, sent, held);
+	clients_progress(r->server->clients, r->caller, sent, held);
 }
 
 /* Into an array of zeros. */

@@ -12,7 +12,7 @@ struct consumer_profile;
 struct request;
 
 /* Each call is noted once, when its answer is complete or begins. */
-void callers_note(const struct request *);
+void callers_record(const struct request *);
 
 /*
  * Say what a call is about that goes on for long.  It may be said again each
@@ -21,7 +21,7 @@ void callers_note(const struct request *);
 void callers_begin(struct request *, const struct clients_about *);
 void callers_end(struct request *);
 
-/* For such a call: as clients_move(). */
+/* For such a call: as clients_progress(). */
 void callers_move(const struct request *, uint64_t sent, int64_t held);
 
 /*

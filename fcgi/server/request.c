@@ -39,9 +39,9 @@ static const unsigned int steps[] = {
     [REQUEST_READING] = TO(RUNNING) | TO(QUEUED) | TO(EMPTY),
     [REQUEST_QUEUED] = TO(RUNNING),
     [REQUEST_RUNNING] = TO(SENDING) | TO(WRITING) | TO(WAITING),
-    [REQUEST_WRITING] = TO(SENDING) | TO(PARKED),
-    [REQUEST_WAITING] = TO(PARKED),
-    [REQUEST_PARKED] = TO(DUE),
+    [REQUEST_WRITING] = TO(SENDING) | TO(SUSPENDED),
+    [REQUEST_WAITING] = TO(SUSPENDED),
+    [REQUEST_SUSPENDED] = TO(DUE),
     [REQUEST_DUE] = TO(RUNNING) | TO(WAITING) | TO(SENDING),
     [REQUEST_SENDING] = TO(EMPTY) | TO(WAITING), /* there is no room */
 };
@@ -145,10 +145,10 @@ request_free(struct request **rp)
 
 	if (r == NULL)
 		return;
-	assert(r->state != REQUEST_PARKED && r->mux_call == NULL);
+	assert(r->state != REQUEST_SUSPENDED && r->mux_call == NULL);
 	duplex_fini(r);
 	FCGX_Free(&r->fcgx, 1);
-	parking_leave_place(r);
+	suspension_free_slot(r);
 	streaming_fini(r);
 	release_handler(r);
 	request_rest(r);
@@ -257,7 +257,7 @@ request_begin(struct request *r)
 	static char *nothing[] = {NULL};
 	char **envp = r->fcgx.envp != NULL ? r->fcgx.envp : nothing;
 
-	headers_take(r->headers, &r->notes, envp);
+	params_parse(r->headers, &r->notes, envp);
 	memset(r->args, 0, sizeof(r->args));
 	buf_reset(&r->body);
 	buf_reset(&r->base);
@@ -330,7 +330,7 @@ send_answer(struct request *r, struct answer answer)
 	bool is_sound;
 
 	empty_page(r); /* it is printed; sending may take long */
-	intake_drop(r);
+	request_body_drop(r);
 	input_budget_release(r);
 	/*
 	 * An RPC client may say more for as long as it hears nothing.  Others
@@ -338,13 +338,13 @@ send_answer(struct request *r, struct answer answer)
 	 * that comes while they send it.
 	 */
 	if (r->protocol->is_rpc && !r->is_whole && is_from_gateway(r))
-		intake_end(r);
+		request_body_end(r);
 	if (r->fcgx.keepConnection)
-		intake_skip(r);
+		request_body_skip(r);
 	is_sound =
 	    (answer.tail.n == 0 || streaming_send_ahead(r, &answer.head)) &&
 	    records_send(&r->fcgx, answer, r->answering_ms);
-	is_sound = intake_skip_rest(r) && is_sound;
+	is_sound = request_body_skip_rest(r) && is_sound;
 	give_connection_back(r, is_sound);
 }
 
@@ -357,7 +357,7 @@ end_mux_call(struct request *r)
 		r->meter.timed = TALLY_TIMED;
 		mux_send_back(r->mux_call);
 	} else {
-		mux_answer(
+		mux_reply(
 		    r->mux_call, r->protocol->print(r), r->wait.is_followed);
 	}
 	r->mux_call = NULL;
@@ -400,7 +400,7 @@ request_end(struct request *r)
 	input_budget_release(r);
 	give_back_large(r, &r->out);
 	give_back_large(r, &r->reply.body);
-	parking_leave_place(r);
+	suspension_free_slot(r);
 	request_step(r, REQUEST_EMPTY);
 	log_about(NULL);
 }
@@ -431,7 +431,7 @@ request_wipe_header(struct request *r, enum request_header h)
 	/* This is libfcgi's own copy, which may be written to. */
 	explicit_bzero((char *)(uintptr_t)value->p, value->n);
 	value->n = 0;
-	intake_wipe(r);
+	request_body_wipe(r);
 }
 
 struct slice

@@ -39,16 +39,16 @@ struct pending;
 
 /* Where it is on its way, and so who has it: nobody else touches it. */
 enum request_state {
-	REQUEST_EMPTY,   /* there is none, only its memory */
-	REQUEST_READING, /* a thread hears the web server say it */
-	REQUEST_QUEUED,  /* it waits for a thread: see queue.h */
-	REQUEST_RUNNING, /* a thread serves it: its reply is being made */
-	REQUEST_WRITING, /* the same, and left is an append to carry out */
-	REQUEST_WAITING, /* the same, and it is to be parked now */
-	REQUEST_PARKED,  /* it waits without a thread: see
-			    fcgi/server/waiting/suspension.h */
-	REQUEST_DUE,     /* what it waited for has come: a thread takes it */
-	REQUEST_SENDING  /* its reply is complete, and goes out */
+	REQUEST_EMPTY,     /* there is none, only its memory */
+	REQUEST_READING,   /* a thread hears the web server say it */
+	REQUEST_QUEUED,    /* it waits for a thread: see queue.h */
+	REQUEST_RUNNING,   /* a thread serves it: its reply is being made */
+	REQUEST_WRITING,   /* the same, and left is an append to carry out */
+	REQUEST_WAITING,   /* the same, and it is to be parked now */
+	REQUEST_SUSPENDED, /* it waits without a thread: see
+			   fcgi/server/waiting/suspension.h */
+	REQUEST_DUE,       /* what it waited for has come: a thread takes it */
+	REQUEST_SENDING    /* its reply is complete, and goes out */
 };
 
 struct request {
@@ -62,7 +62,7 @@ struct request {
 	struct mux_call *mux_call; /* NULL: it has a connection of its own */
 	bool is_whole;             /* all of it has come */
 	struct slice headers[HEADERS]; /* p NULL: was not sent */
-	struct headers_notes notes;    /* on them */
+	struct params_info notes;      /* on them */
 	enum front_level front_level;
 	struct account_mark account; /* of who asks; number -1: none */
 	struct identity *who;        /* asks; NULL: anybody */
@@ -72,7 +72,7 @@ struct request {
 	struct slice args[REQUEST_MAX_ARGS];  /* the route's placeholders */
 	char meta_name[STREAM_MAX_META_NAME]; /* room for a name */
 	struct buf body;
-	struct input_share input;
+	struct input_reservation input;
 	struct buf base; /* what links begin with */
 	struct failure failure;
 	struct reply reply;

@@ -327,7 +327,7 @@ settings_age(struct response_cache *a, struct store *st)
 	if (lasting_holds(st, &age.lasting))
 		return age.max_age;
 	age.lasting = lasting_begin(st, slice_str(SETTINGS));
-	if (run_read(st, find_settings_age, &age.max_age) != ERR_OK)
+	if (transaction_read(st, find_settings_age, &age.max_age) != ERR_OK)
 		return -1;
 	lasting_end(&age.lasting, 0); /* metadata has no age */
 	mutex_lock(&a->mutex);

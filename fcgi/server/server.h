@@ -17,7 +17,7 @@ struct conf;
 struct connections;
 struct front_trust;
 struct output_budget;
-struct parking;
+struct suspension;
 struct pending_writes;
 struct refusals;
 struct store;
@@ -33,14 +33,14 @@ struct server {
 	atomic_bool stopping;          /* finish what is in hand */
 	atomic_bool has_accounts;      /* users_begin() is through */
 	_Atomic uint64_t next_id;      /* of a request that has none */
-	struct parking *parking;       /* requests that wait */
+	struct suspension *suspension; /* requests that wait */
 	struct pending_writes *writes; /* those that the writer has */
 	struct output_budget *output_budget;
 	_Atomic size_t input_bytes; /* these two: see input_budget.h */
 	atomic_uint held_threads;
 	struct response_cache *responses;
 	struct connections *connections;
-	struct file_shares files;
+	struct open_files files;
 	struct refusals *refusals;
 	struct front_trust *front_trust; /* NULL: nobody is trusted */
 };

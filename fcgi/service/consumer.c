@@ -26,21 +26,21 @@
 #include "store/read/source.h"
 
 /* Acks and nacks are committed when this many have been received. */
-#define MOST_ANSWERS 500
+#define MAX_ACKS 500
 
 /* Beyond so many bytes of them, their reasons are dropped. */
-#define MOST_ANSWER_BYTES ((size_t)1 << 20)
+#define MAX_ACK_BYTES ((size_t)1 << 20)
 
 /*
  * How long a thread searches at a time when a group's filter skips many events.
  */
-#define SEEK_MS 50
+#define POLL_MS 50
 
 /* How often new timings go to the group, at most. */
 #define TIMINGS_MS 200
 
 /* The pause after the store has failed. */
-#define TRY_AGAIN_MS 200
+#define RETRY_MS 200
 
 /* How long it is served before other calls have their turn. */
 #define TURN_MS 50
@@ -56,13 +56,13 @@ struct consumer {
 	struct slice stream, group;
 	const struct consumer_codec *codec;
 	unsigned int form;
-	bool is_index, needs_master, is_confirmed, has_answered;
+	bool is_index, needs_master, is_confirmed, has_acked;
 	bool is_cut_off;             /* by the server, so leaving is no try */
 	struct task_consumer member; /* as the group last told it */
 	struct deliveries sent;
 	int64_t highest; /* the place behind all that were sent */
-	struct buf answers;
-	size_t nanswers;
+	struct buf acks;
+	size_t nacks;
 	struct timings *timings; /* NULL: the group wants none */
 	int64_t timings_ms; /* when to report them; INT64_MAX: none is new */
 	int64_t reported_ms;
@@ -90,8 +90,9 @@ consumer_join(struct consumer *c, const struct consumer_options *w)
 	c->form = w->form;
 	c->needs_master = w->needs_master;
 	c->is_confirmed = w->is_confirmed;
-	c->member.buffer = w->buffer > SEAT_MOST_BUFFER ? SEAT_MOST_BUFFER
-							: (uint32_t)w->buffer;
+	c->member.buffer = w->buffer > CONSUMER_MAX_BUFFER
+			       ? CONSUMER_MAX_BUFFER
+			       : (uint32_t)w->buffer;
 	deliveries_init(&c->sent, c->member.buffer);
 	return NULL;
 }
@@ -105,31 +106,31 @@ consumer_is_confirmed(const struct request *r)
 }
 
 const char *
-consumer_answer(struct consumer *c, enum task_answer what, struct guid id,
+consumer_ack(struct consumer *c, enum ack_action what, struct guid id,
     struct slice reason)
 {
 	struct delivery d = {.place = -1}; /* a late answer may still count */
 
-	if (c->nanswers == TASK_MOST_ANSWERS)
+	if (c->nacks == TASK_MAX_ACKS)
 		return "An ack or nack lists too many ids at once.";
 	if (deliveries_take(&c->sent, id, &d) && c->timings != NULL) {
 		timings_add(c->timings, clock_mono_us() - d.sent_us);
 		c->timings_ms = c->reported_ms + TIMINGS_MS;
 	}
-	if (c->answers.n > MOST_ANSWER_BYTES)
+	if (c->acks.n > MAX_ACK_BYTES)
 		reason.n = 0;
-	verdict_add(&c->answers, &(struct verdict){what, id, d.place, reason});
-	c->nanswers++;
-	c->has_answered = true;
-	return buf_failed(&c->answers) ? "The server is out of memory." : NULL;
+	ack_add(&c->acks, &(struct ack){what, id, d.place, reason});
+	c->nacks++;
+	c->has_acked = true;
+	return buf_failed(&c->acks) ? "The server is out of memory." : NULL;
 }
 
-enum task_answer
+enum ack_action
 consumer_nack_action(int action)
 {
 	if (action == NACK_PARK)
-		return TASK_PARK;
-	return action == NACK_SKIP ? TASK_DONE : TASK_RETRY;
+		return ACK_PARK;
+	return action == NACK_SKIP ? ACK_DONE : ACK_RETRY;
 }
 
 static const char *
@@ -150,7 +151,7 @@ static struct task
 make_task(struct consumer *c, enum task_kind kind)
 {
 	c->member.sequence++;
-	c->member.answers = buf_slice(&c->answers);
+	c->member.acks = buf_slice(&c->acks);
 	return (struct task){.kind = kind,
 	    .stream = c->stream,
 	    .name = c->group,
@@ -159,10 +160,10 @@ make_task(struct consumer *c, enum task_kind kind)
 }
 
 static void
-forget_answers(struct consumer *c)
+forget_acks(struct consumer *c)
 {
-	buf_fini(&c->answers);
-	c->nanswers = 0;
+	buf_fini(&c->acks);
+	c->nacks = 0;
 }
 
 /*
@@ -177,13 +178,13 @@ leave_group(struct consumer *c)
 	struct role_view role;
 
 	role_look(store_role(c->server->store), &role);
-	if (c->nanswers == 0 &&
+	if (c->nacks == 0 &&
 	    (role.kind == ROLE_NONE || !store_is_open(c->server->store)))
 		return;
 	if (submit_change(c->server->store, &change) != ERR_DENIED)
 		return;
 	t.who = identity_server();
-	t.consumer.answers.n = 0;
+	t.consumer.acks.n = 0;
 	submit_change(c->server->store, &change);
 }
 
@@ -191,12 +192,12 @@ leave_group(struct consumer *c)
 static void
 free_consumer(struct consumer *c)
 {
-	if (c->member.seat != 0)
+	if (c->member.slot != 0)
 		leave_group(c);
 	if (c->member.profile.token != 0)
 		consumer_locks_release(
 		    c->server->consumer_locks, c->member.profile.token);
-	forget_answers(c);
+	forget_acks(c);
 	identity_free(&c->who);
 	buf_fini(&c->names);
 	deliveries_fini(&c->sent);
@@ -208,7 +209,7 @@ free_consumer(struct consumer *c)
  * A client that reconnects after its worker died may find its own seat taken.
  */
 static enum err
-take_seat(struct consumer *c)
+claim_slot(struct consumer *c)
 {
 	struct task t = make_task(c, TASK_JOIN);
 	const struct change change = {.tasks = &t};
@@ -224,7 +225,7 @@ take_seat(struct consumer *c)
 	}
 	if (e == ERR_OK) {
 		c->member = t.consumer;
-		c->member.state = CONSUMER_SEATED;
+		c->member.state = CONSUMER_JOINED;
 	}
 	return e;
 }
@@ -240,9 +241,9 @@ join_group(struct consumer *c, struct request *r)
 		return master_redirect(r);
 	p->protocol = c->codec->protocol;
 	callers_describe(r, p);
-	if ((p->token = consumer_locks_take(c->server->consumer_locks)) == 0)
+	if ((p->token = consumer_locks_acquire(c->server->consumer_locks)) == 0)
 		return fail_with(r, ERR_IO);
-	if ((e = take_seat(c)) != ERR_OK)
+	if ((e = claim_slot(c)) != ERR_OK)
 		return groups_fail(r, c->stream, c->group, e);
 	callers_begin(r, &(struct clients_about){.kind = CLIENTS_CONSUMER,
 			     .stream = c->stream,
@@ -253,7 +254,7 @@ join_group(struct consumer *c, struct request *r)
 static void
 confirm(struct consumer *c, struct request *r)
 {
-	char id[SUBSCRIPTION_KEY_MOST + 1];
+	char id[GROUP_KEY_MAX + 1];
 
 	snprintf(id, sizeof(id), "%.*s::%.*s", (int)c->stream.n, c->stream.p,
 	    (int)c->group.n, c->group.p);
@@ -262,13 +263,13 @@ confirm(struct consumer *c, struct request *r)
 }
 
 static size_t
-count_rejections(struct slice answers)
+count_nacks(struct slice acks)
 {
-	struct verdict v;
+	struct ack v;
 	size_t n = 0;
 
-	while (verdict_next(&answers, &v))
-		n += v.what == TASK_RETRY;
+	while (ack_next(&acks, &v))
+		n += v.action == ACK_RETRY;
 	return n;
 }
 
@@ -277,19 +278,19 @@ count_rejections(struct slice answers)
  * the order that it would have had if each answer had been committed by itself.
  */
 static void
-order_as_answered(struct page *pg, struct slice answers)
+order_as_acked(struct page *pg, struct slice acks)
 {
 	size_t at, i, retries = 0, n = page_count(pg);
 	struct entry fresh;
-	struct verdict v;
+	struct ack v;
 
 	while (retries < n && page_entry(pg, retries)->retries > 0)
 		retries++;
 	if (retries == 0 || page_entry(pg, 0)->order_key != 0 ||
-	    retries != count_rejections(answers))
+	    retries != count_nacks(acks))
 		return;
-	for (at = 0; at + retries < n && verdict_next(&answers, &v); at++) {
-		if (v.what == TASK_RETRY) {
+	for (at = 0; at + retries < n && ack_next(&acks, &v); at++) {
+		if (v.action == ACK_RETRY) {
 			retries--;
 			continue;
 		}
@@ -325,16 +326,17 @@ print_messages(struct consumer *c, struct request *r)
 	}
 }
 
-/* Note what came of a TASK_TAKE, and what to wait for. */
+/* Note what came of a TASK_FETCH, and what to wait for. */
 static void
-note_result(struct consumer *c, struct request *r, const struct task *t)
+record_result(struct consumer *c, struct request *r, const struct task *t)
 {
 	size_t n = page_count(t->page);
 	int64_t now = clock_mono_ms();
 
-	forget_answers(c);
-	callers_move(r, n, (int64_t)t->consumer.out - c->member.out);
-	c->member.out = t->consumer.out;
+	forget_acks(c);
+	callers_move(
+	    r, n, (int64_t)t->consumer.in_flight - c->member.in_flight);
+	c->member.in_flight = t->consumer.in_flight;
 	c->member.state = t->consumer.state;
 	if (n > 0) {
 		c->member.received = c->member.sequence;
@@ -344,11 +346,11 @@ note_result(struct consumer *c, struct request *r, const struct task *t)
 	}
 	r->wait.rests_until = poll_rest(c->idle_reads);
 	if (t->n > 0)
-		c->next_ms = t->wait_ms > TASK_MOST_MS ? INT64_MAX
-						       : now + t->wait_ms + 1;
-	if (c->member.out >= c->member.buffer)
+		c->next_ms =
+		    t->wait_ms > TASK_MAX_MS ? INT64_MAX : now + t->wait_ms + 1;
+	if (c->member.in_flight >= c->member.buffer)
 		r->wait.nmarks = 1; /* only its channel */
-	else if (n > 0 && t->goes_on)
+	else if (n > 0 && t->has_more)
 		c->next_ms = 0;
 	if (t->consumer.wants_timings && c->timings == NULL)
 		c->timings = xcalloc(1, sizeof(*c->timings));
@@ -365,28 +367,28 @@ report_timings(struct consumer *c, struct consumer_profile *p)
 
 /* Commit its answers, and append its next messages to the reply. */
 static enum err
-take_messages(struct consumer *c, struct request *r)
+fetch_messages(struct consumer *c, struct request *r)
 {
-	struct task t = make_task(c, TASK_TAKE);
+	struct task t = make_task(c, TASK_FETCH);
 	enum err e;
 
 	if (!output_budget_is_overdrawn(c->server->output_budget))
-		t.n = TASK_MOST_MESSAGES;
+		t.n = TASK_MAX_MESSAGES;
 	t.page = r->page;
 	t.keeps_order = true;
-	t.named = (unsigned int)r->as_kurrentdb << SUBSCRIPTION_AS_KURRENTDB;
+	t.named = (unsigned int)r->as_kurrentdb << GROUP_AS_KURRENTDB;
 	if (c->timings_ms <= clock_mono_ms())
 		report_timings(c, &t.consumer.profile);
-	poll_look(r, task_channel(&t, c->member.seat));
+	poll_look(r, task_channel(&t, c->member.slot));
 	r->wait.has_urgent_mark = true;
 	poll_look_also(r, task_parked_stream(&t));
 	poll_look_also(r, source_wakes(c->stream));
-	e = consume_take(c->server->store, &t, SEEK_MS);
+	e = consume_fetch(c->server->store, &t, POLL_MS);
 	c->member.sequence = t.consumer.sequence;
 	if (e != ERR_OK)
 		return e;
-	order_as_answered(t.page, buf_slice(&c->answers));
-	note_result(c, r, &t);
+	order_as_acked(t.page, buf_slice(&c->acks));
+	record_result(c, r, &t);
 	print_messages(c, r);
 	return c->member.state == CONSUMER_DROPPED ? ERR_GROUP_CHANGED : ERR_OK;
 }
@@ -412,15 +414,15 @@ deliver(struct consumer *c, struct request *r)
 	c->who = identity_keep(r->who);
 	if (c->stream.n == 0)
 		return true;
-	if (c->member.seat == 0 && !join_group(c, r))
+	if (c->member.slot == 0 && !join_group(c, r))
 		return false;
 	if (!c->is_confirmed)
 		confirm(c, r);
-	c->next_ms = clock_mono_ms() + TRY_AGAIN_MS;
+	c->next_ms = clock_mono_ms() + RETRY_MS;
 	if (c->member.state == CONSUMER_EVICTED)
-		e = take_seat(c);
+		e = claim_slot(c);
 	if (e == ERR_OK)
-		e = take_messages(c, r);
+		e = fetch_messages(c, r);
 	if (e != ERR_OK)
 		r->wait.nmarks = 0;
 	else if (c->timings_ms < c->next_ms)
@@ -448,11 +450,11 @@ end_call(struct request *r)
 		continue;
 	page_free(&pg);
 	if (is_revoked)
-		forget_answers(c);
+		forget_acks(c);
 	if (atomic_load(&c->server->stopping))
 		c->is_cut_off = true;
 	if (!has_store) /* the next agent's sweep finds its lock free */
-		c->member.seat = 0;
+		c->member.slot = 0;
 	callers_end(r);
 	free_consumer(c);
 }
@@ -461,13 +463,13 @@ end_call(struct request *r)
  * RECEIVED_MESSAGE: more may be waiting, but these answers are committed first.
  */
 static enum received
-receive_answers(struct consumer *c, struct request *r)
+receive_acks(struct consumer *c, struct request *r)
 {
 	enum received got = RECEIVED_NOTHING;
 	struct slice message;
 	const char *why = NULL;
 
-	while (why == NULL && c->nanswers < MOST_ANSWERS &&
+	while (why == NULL && c->nacks < MAX_ACKS &&
 	       (got = r->protocol->receive(r, MAX_MESSAGE, &message)) ==
 		   RECEIVED_MESSAGE)
 		why = decode_message(c, message, r->page);
@@ -486,29 +488,29 @@ static bool
 only_listens(const struct consumer *c, const struct request *r)
 {
 	return c->codec->allows_half_close && c->stream.n > 0 &&
-	       !c->has_answered && !r->streaming.is_broken &&
+	       !c->has_acked && !r->streaming.is_broken &&
 	       !r->duplex.body.is_aborted;
 }
 
 /* False: the worker is stopping. */
 static bool
-take_turn(struct consumer *c, struct request *r)
+run_turn(struct consumer *c, struct request *r)
 {
 	int64_t end = clock_mono_ms() + TURN_MS;
 	enum received got;
-	bool has_room;
+	bool has_space;
 
 	do {
-		got = receive_answers(c, r);
+		got = receive_acks(c, r);
 		if (got == RECEIVED_FAILURE ||
 		    (got == RECEIVED_END && !only_listens(c, r)) ||
 		    !deliver(c, r))
 			return true;
 		if (got == RECEIVED_MESSAGE)
 			c->next_ms = 0; /* buffered answers end no wait */
-		has_room = r->reply.body.n == 0 || streaming_send(r);
-	} while (has_room && clock_mono_ms() < end && c->next_ms == 0);
-	r->wait.gives_way = has_room && c->next_ms == 0;
+		has_space = r->reply.body.n == 0 || streaming_send(r);
+	} while (has_space && clock_mono_ms() < end && c->next_ms == 0);
+	r->wait.gives_way = has_space && c->next_ms == 0;
 	return duplex_wait(r, c->next_ms);
 }
 
@@ -528,8 +530,8 @@ consumer_serve(struct request *r, const struct consumer_codec *codec)
 			return;
 		}
 	}
-	if (!parking_may_wait(r) || duplex_must_report_stop(r) ||
-	    !take_turn(c, r))
+	if (!suspension_may_wait(r) || duplex_must_report_stop(r) ||
+	    !run_turn(c, r))
 		fail_because(r, ERR_UNAVAILABLE,
 		    "The node is restarting: subscribe again.");
 	r->duplex.reports_stop = codec->is_dropped_at_stop && c->is_confirmed;

@@ -23,7 +23,7 @@ struct request;
 /* How a protocol decodes and encodes a consumer's messages. */
 struct consumer_codec {
 	/*
-	 * Pass a message on to consumer_join() or consumer_answer(); the page
+	 * Pass a message on to consumer_join() or consumer_ack(); the page
 	 * is scratch memory.  Returns what is wrong with it, or NULL.
 	 */
 	const char *(*decode)(
@@ -58,10 +58,10 @@ bool consumer_is_confirmed(const struct request *);
 
 /* For codecs.  Both return a sentence on what is wrong, or NULL. */
 const char *consumer_join(struct consumer *, const struct consumer_options *);
-const char *consumer_answer(
-    struct consumer *, enum task_answer, struct guid id, struct slice reason);
+const char *consumer_ack(
+    struct consumer *, enum ack_action, struct guid id, struct slice reason);
 
 /* What the action of a nack means; all protocols number them alike. */
-enum task_answer consumer_nack_action(int action);
+enum ack_action consumer_nack_action(int action);
 
 #endif

@@ -27,12 +27,12 @@ export_read_cursor(
 enum err
 export_all_groups(struct txn *tx, void *lines)
 {
-	struct subscription_key last = {.n = 0};
+	struct group_key last = {.n = 0};
 	enum err e;
 
 	buf_reset(lines);
 	do
-		e = moving_print(tx, slice("", 0), &last, lines);
+		e = group_export_next(tx, slice("", 0), &last, lines);
 	while (e == ERR_OK);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }

@@ -24,7 +24,8 @@ bool export_check_admin(struct request *);
 bool export_read_cursor(
     struct request *, struct numbering_cursor *, struct slice after);
 
-/* A body of run_read(): print all groups to a struct buf, which is reset. */
+/* A body of transaction_read(): print all groups to a struct buf, which is
+ * reset. */
 enum err export_all_groups(struct txn *, void *lines);
 
 #endif

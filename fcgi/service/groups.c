@@ -24,7 +24,7 @@ groups_run(struct request *r, struct task *t)
 	do
 		e = submit_change(
 		    r->server->store, &(struct change){.tasks = t});
-	while (e == ERR_OK && t->goes_on);
+	while (e == ERR_OK && t->has_more);
 	return e;
 }
 
@@ -41,7 +41,7 @@ static bool
 fail_named(struct request *r, enum err e, const char *before, const char *after)
 {
 	size_t n = r->failure.stream.n + r->failure.group.n,
-	       shown = n <= SUBSCRIPTION_KEY_MOST ? n : NAME_SHOWN;
+	       shown = n <= GROUP_KEY_MAX ? n : NAME_SHOWN;
 	struct slice stream = json_utf8_prefix(r->failure.stream, shown),
 		     group = json_utf8_prefix(r->failure.group, shown);
 
@@ -101,20 +101,20 @@ forget_keys(void *keys)
 static enum err
 add_key_if_active(void *keys, const struct status *s)
 {
-	struct subscription_key key;
+	struct group_key key;
 
-	if (s->nconsumers + s->out + s->waiting > 0 &&
-	    subscription_key_make(&key, s->stream, s->name))
+	if (s->nconsumers + s->in_flight + s->waiting > 0 &&
+	    group_key_make(&key, s->stream, s->name))
 		buf_add(keys, &key, sizeof(key));
 	return ERR_OK;
 }
 
 static enum err
-restart_group(struct request *r, const struct subscription_key *key)
+restart_group(struct request *r, const struct group_key *key)
 {
 	struct task t = {.kind = TASK_RESTART,
-	    .stream = subscription_key_stream(key),
-	    .name = subscription_key_name(key)};
+	    .stream = group_key_stream(key),
+	    .name = group_key_name(key)};
 	enum err e = groups_run(r, &t);
 
 	return e == ERR_NO_EVENT ? ERR_OK : e; /* it has just been deleted */
@@ -135,8 +135,7 @@ groups_restart(struct request *r)
 		return false;
 	if ((e = submit_query(r->server->store, &all)) == ERR_OK)
 		e = buf_error(&keys);
-	for (at = 0; e == ERR_OK && at < keys.n;
-	     at += sizeof(struct subscription_key))
+	for (at = 0; e == ERR_OK && at < keys.n; at += sizeof(struct group_key))
 		e = restart_group(r, (const void *)(keys.p + at));
 	buf_fini(&keys);
 	if (e == ERR_CORRUPT &&
@@ -148,8 +147,7 @@ groups_restart(struct request *r)
 }
 
 static bool
-check_strategy(
-    struct request *r, struct subscription_settings *s, struct slice name)
+check_strategy(struct request *r, struct group_settings *s, struct slice name)
 {
 	struct slice shown = slice_str("with that number");
 
@@ -157,12 +155,11 @@ check_strategy(
 		shown = json_utf8_prefix(name, NAME_SHOWN);
 		s->strategy = 0;
 	}
-	while (name.n > 0 && s->strategy < SUBSCRIPTION_STRATEGIES &&
-	       !slice_is(name, subscription_strategy_name(s->strategy)))
+	while (name.n > 0 && s->strategy < GROUP_STRATEGIES &&
+	       !slice_is(name, group_strategy_name(s->strategy)))
 		s->strategy++;
-	s->numbers[SUBSCRIPTION_ROUND_ROBIN] =
-	    s->strategy == SUBSCRIPTION_BY_TURNS;
-	return s->strategy < SUBSCRIPTION_STRATEGIES ||
+	s->numbers[GROUP_PREFER_ROUND_ROBIN] = s->strategy == GROUP_ROUND_ROBIN;
+	return s->strategy < GROUP_STRATEGIES ||
 	       fail_format(r, ERR_GROUP_SETTINGS,
 		   "Consumer strategy %.*s does not exist. Use RoundRobin, "
 		   "DispatchToSingle, Pinned or PinnedByCorrelation.",
@@ -172,30 +169,29 @@ check_strategy(
 static bool
 check_numbers(struct request *r, const int64_t *n)
 {
-	const struct subscription_member *m;
+	const struct group_setting_info *m;
 	unsigned int i;
 
-	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++) {
-		m = subscription_member(i);
-		if (i != SUBSCRIPTION_START &&
-		    (n[i] < m->least || n[i] > INT32_MAX))
+	for (i = 0; i < GROUP_SETTINGS; i++) {
+		m = group_setting_info(i);
+		if (i != GROUP_START && (n[i] < m->min || n[i] > INT32_MAX))
 			return fail_format(r, ERR_GROUP_SETTINGS,
 			    "%s is %" PRId64 ", but must be from %" PRId64
 			    " to %d.",
-			    m->name, n[i], m->least, INT32_MAX);
+			    m->name, n[i], m->min, INT32_MAX);
 	}
-	return n[SUBSCRIPTION_BUFFER] > n[SUBSCRIPTION_BATCH] ||
+	return n[GROUP_BUFFER] > n[GROUP_BATCH] ||
 	       fail_format(r, ERR_GROUP_SETTINGS,
 		   "BufferSize is %" PRId64 ", but must be greater than "
 		   "ReadBatchSize, which is %" PRId64 ".",
-		   n[SUBSCRIPTION_BUFFER], n[SUBSCRIPTION_BATCH]);
+		   n[GROUP_BUFFER], n[GROUP_BATCH]);
 }
 
 bool
 groups_check_settings(struct request *r, struct task *t, struct slice strategy)
 {
-	t->named = 1u << SUBSCRIPTION_START;
-	t->settings.numbers[SUBSCRIPTION_AS_KURRENTDB] = r->as_kurrentdb;
+	t->named = 1u << GROUP_START;
+	t->settings.numbers[GROUP_AS_KURRENTDB] = r->as_kurrentdb;
 	if (check_strategy(r, &t->settings, strategy) &&
 	    check_numbers(r, t->settings.numbers))
 		return true;
@@ -204,9 +200,9 @@ groups_check_settings(struct request *r, struct task *t, struct slice strategy)
 }
 
 void
-groups_settle_parked(struct request *r, struct slice stream)
+groups_park_expired(struct request *r, struct slice stream)
 {
-	struct task t = {.kind = TASK_SETTLE, .stream = stream};
+	struct task t = {.kind = TASK_EXPIRE, .stream = stream};
 	struct role_view view;
 
 	if (!task_is_parked_stream(t.stream))
@@ -218,5 +214,5 @@ groups_settle_parked(struct request *r, struct slice stream)
 	submit_change(r->server->store, &(struct change){.tasks = &t});
 	/* The read must show what was just parked, replayed or discarded. */
 	if (view.kind == ROLE_REPLICA)
-		run_await_end(r->server->store, t.acked);
+		transaction_await_end(r->server->store, t.acked);
 }

@@ -31,7 +31,7 @@ bool groups_fail(
 bool groups_refuse(struct request *, const struct task *, const char *sentence);
 
 /*
- * Restart all groups, each in its own transaction: see managing_restart().
+ * Restart all groups, each in its own transaction: see lifecycle_restart().
  * Fails with ERR_DENIED unless the client is in $admins or $ops, or as
  * submit_change(); some may have been restarted then.
  */
@@ -49,6 +49,6 @@ bool groups_check_settings(
  * Call this before reading a stream.  If it holds a group's parked messages,
  * those that have just used up their retries are parked first.
  */
-void groups_settle_parked(struct request *, struct slice stream);
+void groups_park_expired(struct request *, struct slice stream);
 
 #endif

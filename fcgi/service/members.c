@@ -14,7 +14,7 @@
 #include "store/process/store.h"
 #include "store/process/transaction.h"
 
-#define PATIENCE_MS  1000
+#define TIMEOUT_MS   1000
 #define SILENT_MS    2000 /* who says nothing for so long is not alive */
 #define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
 
@@ -100,13 +100,14 @@ tcp_as_configured(const struct request *r, struct slice url)
 
 /* ERR_NO_MEMORY. */
 static enum err
-see_alone(struct member *m, const struct request *r)
+describe_alone(struct member *m, const struct request *r)
 {
 	const struct server *server = r->server;
 	struct slice url = slice_str(server->conf->url);
 	bool is_open = store_is_open(server->store);
 	uint64_t end = 0;
-	enum err e = is_open ? run_read_end(server->store, &end) : ERR_OK;
+	enum err e =
+	    is_open ? transaction_read_end(server->store, &end) : ERR_OK;
 
 	*m = (struct member){.listen = slice_str(""),
 	    .url = url,
@@ -120,7 +121,7 @@ see_alone(struct member *m, const struct request *r)
 
 /* Without the agent nothing is known but that this node is there. */
 static size_t
-see_configured(struct member *members, const struct request *r)
+describe_configured(struct member *members, const struct request *r)
 {
 	const struct conf_cluster *c = r->server->conf->cluster;
 	size_t i;
@@ -138,26 +139,26 @@ see_configured(struct member *members, const struct request *r)
 
 /* Borrowed; empty: the agent has not told it. */
 static struct slice
-text_of(const json_t *told, const char *name)
+text_of(const json_t *reported, const char *name)
 {
-	const char *text = json_string_value(json_object_get(told, name));
+	const char *text = json_string_value(json_object_get(reported, name));
 
 	return slice_str(text == NULL ? "" : text);
 }
 
 static int64_t
-number_of(const json_t *told, const char *name, int64_t otherwise)
+number_of(const json_t *reported, const char *name, int64_t otherwise)
 {
-	const json_t *number = json_object_get(told, name);
+	const json_t *number = json_object_get(reported, name);
 
 	return json_is_integer(number) ? json_integer_value(number) : otherwise;
 }
 
 /* The host is borrowed.  rill.json has the last word on the nodes it names. */
 static struct member_tcp
-tcp_as_told(const struct request *r, const json_t *told)
+tcp_as_reported(const struct request *r, const json_t *reported)
 {
-	struct slice url = text_of(told, "url");
+	struct slice url = text_of(reported, "url");
 	struct member_tcp tcp = {.host = slice_str("")};
 
 	if (url.n == 0)
@@ -165,52 +166,53 @@ tcp_as_told(const struct request *r, const json_t *told)
 	tcp = tcp_as_configured(r, url);
 	if (find_configured(r->server->conf, url) != NULL)
 		return tcp;
-	if (text_of(told, "tcpHost").n > 0)
-		tcp.host = text_of(told, "tcpHost");
-	tcp.port = number_of(told, "tcpPort", tcp.port);
-	tcp.secure_port = number_of(told, "secureTcpPort", tcp.secure_port);
+	if (text_of(reported, "tcpHost").n > 0)
+		tcp.host = text_of(reported, "tcpHost");
+	tcp.port = number_of(reported, "tcpPort", tcp.port);
+	tcp.secure_port = number_of(reported, "secureTcpPort", tcp.secure_port);
 	return tcp;
 }
 
 /* Clients must not be sent to a node that is no member. */
 static enum member_state
-state_of(const json_t *told)
+state_of(const json_t *reported)
 {
-	struct slice role = text_of(told, "role");
+	struct slice role = text_of(reported, "role");
 
-	if (json_is_false(json_object_get(told, "isMember")))
+	if (json_is_false(json_object_get(reported, "isMember")))
 		return MEMBER_UNKNOWN;
 	if (slice_is(role, role_text(ROLE_MASTER)))
 		return MEMBER_MASTER;
 	if (!slice_is(role, role_text(ROLE_REPLICA)))
 		return MEMBER_UNKNOWN;
-	return json_is_false(json_object_get(told, "isVoter"))
+	return json_is_false(json_object_get(reported, "isVoter"))
 		   ? MEMBER_READ_ONLY
 		   : MEMBER_REPLICA;
 }
 
 /* What a node is now is not known when it is silent.  Fails as page_copy(). */
 static enum err
-see_member(struct member *m, const struct request *r, const json_t *told)
+describe_member(
+    struct member *m, const struct request *r, const json_t *reported)
 {
-	struct slice role = text_of(told, "role");
-	int64_t age = number_of(told, "ageMs", 0);
+	struct slice role = text_of(reported, "role");
+	int64_t age = number_of(reported, "ageMs", 0);
 	bool is_alive =
 	    role.n > 0 && !slice_is(role, "unlisted") && age <= SILENT_MS;
 	enum err e;
 
-	*m = (struct member){.tcp = tcp_as_told(r, told),
-	    .state = is_alive ? state_of(told) : MEMBER_UNKNOWN,
+	*m = (struct member){.tcp = tcp_as_reported(r, reported),
+	    .state = is_alive ? state_of(reported) : MEMBER_UNKNOWN,
 	    .is_alive = is_alive,
-	    .silent_ms = number_of(told, "ageMs",
+	    .silent_ms = number_of(reported, "ageMs",
 		(clock_now_ticks() - r->server->started) / TICKS_PER_MS),
 	    .seen = clock_now_ticks() - age * TICKS_PER_MS,
-	    .position = number_of(told, "position", 0) - 1,
-	    .skipped = number_of(told, "skippedPositions", 0),
-	    .priority = number_of(told, "priority", 0)};
-	e = page_copy(r->page, text_of(told, "listen"), &m->listen);
+	    .position = number_of(reported, "position", 0) - 1,
+	    .skipped = number_of(reported, "skippedPositions", 0),
+	    .priority = number_of(reported, "priority", 0)};
+	e = page_copy(r->page, text_of(reported, "listen"), &m->listen);
 	if (e == ERR_OK)
-		e = page_copy(r->page, text_of(told, "url"), &m->url);
+		e = page_copy(r->page, text_of(reported, "url"), &m->url);
 	if (e == ERR_OK)
 		e = page_copy(r->page, m->tcp.host, &m->tcp.host);
 	return e;
@@ -220,7 +222,7 @@ see_member(struct member *m, const struct request *r, const json_t *told)
 static json_t *
 ask_for_nodes(const struct request *r)
 {
-	struct control_call call = {.patience_ms = PATIENCE_MS};
+	struct control_call call = {.patience_ms = TIMEOUT_MS};
 	json_t *nodes;
 
 	members_ask(r, &call, json_pack("{s:s}", "command", "cluster"));
@@ -234,38 +236,38 @@ ask_for_nodes(const struct request *r)
  * hears.  Fails as page_copy().
  */
 static enum err
-see_cluster(struct member *members, const struct request *r, size_t *n)
+describe_cluster(struct member *members, const struct request *r, size_t *n)
 {
 	size_t i, configured = r->server->conf->cluster->nnodes;
-	json_t *nodes = ask_for_nodes(r), *told;
+	json_t *nodes = ask_for_nodes(r), *reported;
 	enum err e = ERR_OK;
 
 	*n = 0;
-	json_array_foreach(nodes, i, told) {
-		if (e == ERR_OK && *n < MEMBERS_MOST &&
+	json_array_foreach(nodes, i, reported) {
+		if (e == ERR_OK && *n < MEMBERS_MAX &&
 		    (i < configured ||
-			json_is_true(json_object_get(told, "isMember"))))
-			e = see_member(&members[(*n)++], r, told);
+			json_is_true(json_object_get(reported, "isMember"))))
+			e = describe_member(&members[(*n)++], r, reported);
 	}
 	json_decref(nodes);
 	if (*n == 0)
-		*n = see_configured(members, r);
+		*n = describe_configured(members, r);
 	return e;
 }
 
 enum err
 members_find(
-    const struct request *r, struct member members[MEMBERS_MOST], size_t *n)
+    const struct request *r, struct member members[MEMBERS_MAX], size_t *n)
 {
 	if (r->server->conf->cluster != NULL)
-		return see_cluster(members, r, n);
+		return describe_cluster(members, r, n);
 	*n = 1;
-	return see_alone(members, r);
+	return describe_alone(members, r);
 }
 
 enum err
 members_in_gossip(
-    const struct request *r, struct member members[MEMBERS_MOST], size_t *n)
+    const struct request *r, struct member members[MEMBERS_MAX], size_t *n)
 {
 	const struct conf_cluster *c = r->server->conf->cluster;
 	enum err e = members_find(r, members, n);
@@ -290,14 +292,14 @@ members_tcp(
 {
 	const struct conf *conf = r->server->conf;
 	struct member_tcp tcp = tcp_as_configured(r, url);
-	json_t *nodes = NULL, *told;
+	json_t *nodes = NULL, *reported;
 	size_t i;
 
 	if (conf->cluster != NULL && find_configured(conf, url) == NULL)
 		nodes = ask_for_nodes(r);
-	json_array_foreach(nodes, i, told) {
-		if (slice_eq(text_of(told, "url"), url))
-			tcp = tcp_as_told(r, told);
+	json_array_foreach(nodes, i, reported) {
+		if (slice_eq(text_of(reported, "url"), url))
+			tcp = tcp_as_reported(r, reported);
 	}
 	snprintf(host, CONF_TEXT_MAX + 1, "%.*s", (int)tcp.host.n, tcp.host.p);
 	tcp.host = slice_str(host);
@@ -309,16 +311,16 @@ struct host_port
 members_endpoint(const struct request *r, struct slice url)
 {
 	const struct conf *conf = r->server->conf;
-	struct host_port node = host_port_of_url(url), own, asked;
+	struct host_port node = host_port_of_url(url), own, requested;
 
 	/* Without a base, neither Host nor url can be used. */
 	if (conf->strict_url || r->base.n == 0)
 		return node;
 	own = host_port_of_url(slice_str(conf->url));
-	asked = host_port_of_url(buf_slice(&r->base));
+	requested = host_port_of_url(buf_slice(&r->base));
 	if (conf->cluster == NULL)
-		return asked;
+		return requested;
 	if (node.port == own.port)
-		node.port = asked.port;
+		node.port = requested.port;
 	return node;
 }

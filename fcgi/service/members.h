@@ -56,7 +56,7 @@ struct host_port host_port_of_url(struct slice url);
 struct host_port host_port_of_member(const struct member *);
 
 /* Those that rill.json names, the cluster's members, and this node. */
-#define MEMBERS_MOST (3 * CONF_MAX_NODES)
+#define MEMBERS_MAX (3 * CONF_MAX_NODES)
 
 /*
  * The nodes of the configuration in its order, then the other members; a node
@@ -64,14 +64,14 @@ struct host_port host_port_of_member(const struct member *);
  * in the request's page.  ERR_NO_MEMORY.
  */
 enum err members_find(
-    const struct request *, struct member members[MEMBERS_MOST], size_t *n);
+    const struct request *, struct member members[MEMBERS_MAX], size_t *n);
 
 /*
  * The same without those that have been dead for "gossip_expiry_seconds".
  * While there is no master all stay, since this node may be the one cut off.
  */
 enum err members_in_gossip(
-    const struct request *, struct member members[MEMBERS_MOST], size_t *n);
+    const struct request *, struct member members[MEMBERS_MAX], size_t *n);
 
 /*
  * Where a gRPC client reaches the node of this url: at the port by which it

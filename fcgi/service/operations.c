@@ -16,7 +16,7 @@
 #include "store/process/store.h"
 
 /* The agent needs up to 15 s for a command that involves other nodes. */
-#define CLUSTER_PATIENCE_MS 20000
+#define CLUSTER_TIMEOUT_MS 20000
 
 bool
 operations_check_right(struct request *r)
@@ -52,7 +52,7 @@ bool
 operations_scavenge_with(
     struct request *r, struct scavenge_options o, struct operations_pass *pass)
 {
-	struct control_call call = {.patience_ms = OPERATIONS_PATIENCE_MS};
+	struct control_call call = {.patience_ms = OPERATIONS_TIMEOUT_MS};
 	enum err e;
 
 	if (!operations_check_right(r))
@@ -73,7 +73,7 @@ bool
 operations_stop_scavenge(
     struct request *r, struct slice id, struct operations_pass *pass)
 {
-	struct control_call call = {.patience_ms = OPERATIONS_PATIENCE_MS};
+	struct control_call call = {.patience_ms = OPERATIONS_TIMEOUT_MS};
 	bool is_current = slice_is(id, "current");
 	struct guid named = {0};
 	enum err e;
@@ -108,9 +108,9 @@ result_of(const json_t *pass)
 
 enum err
 operations_latest_scavenge(
-    const struct request *r, int patience_ms, struct operations_latest *latest)
+    const struct request *r, int timeout_ms, struct operations_latest *latest)
 {
-	struct control_call call = {.patience_ms = patience_ms};
+	struct control_call call = {.patience_ms = timeout_ms};
 	enum err e =
 	    members_ask(r, &call, json_pack("{s:s}", "command", "scavenging"));
 	const json_t *pass = json_object_get(call.result, "running");
@@ -130,7 +130,7 @@ operations_latest_scavenge(
 static bool
 ask_agent(struct request *r, json_t *request)
 {
-	struct control_call call = {.patience_ms = CLUSTER_PATIENCE_MS};
+	struct control_call call = {.patience_ms = CLUSTER_TIMEOUT_MS};
 	enum err e = members_ask(r, &call, request);
 
 	json_decref(call.result);

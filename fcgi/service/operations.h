@@ -17,7 +17,7 @@
 struct request;
 
 /* How long the agent may take to answer. */
-#define OPERATIONS_PATIENCE_MS 5000
+#define OPERATIONS_TIMEOUT_MS 5000
 
 bool operations_check_right(struct request *);
 
@@ -59,7 +59,7 @@ struct operations_latest {
 
 /* Checks no right, and does not fail the request.  Returns as control_ask(). */
 enum err operations_latest_scavenge(
-    const struct request *, int patience_ms, struct operations_latest *);
+    const struct request *, int timeout_ms, struct operations_latest *);
 
 /* Stop the agent, and with it all that rill(1) has started. */
 bool operations_shut_down(struct request *);

@@ -21,11 +21,11 @@
  * How long sending a reply may block, since other writes wait for this thread.
  * Such a reply fits into the socket's buffer.
  */
-#define ANSWERING_MS 100
+#define REPLY_MS 100
 
 struct pending_writes {
 	struct mutex mutex;
-	LIST_HEAD(pending_list, pending) parked; /* and not yet due */
+	LIST_HEAD(pending_list, pending) suspended; /* and not yet due */
 };
 
 struct pending *
@@ -38,28 +38,28 @@ pending_begin(struct request *r)
 }
 
 void
-pending_leave(struct request *r, pending_answer_f *answer)
+pending_defer(struct request *r, pending_reply_f *reply)
 {
-	r->pending->answer = answer;
+	r->pending->reply = reply;
 	request_step(r, REQUEST_WRITING);
 }
 
 void
-pending_leave_append(
-    struct request *r, const struct append *a, pending_answer_f *answer)
+pending_defer_append(
+    struct request *r, const struct append *a, pending_reply_f *reply)
 {
 	r->pending->append = *a;
 	r->pending->change = (struct change){.appends = &r->pending->append};
-	pending_leave(r, answer);
+	pending_defer(r, reply);
 }
 
 void
-pending_leave_task(
-    struct request *r, const struct task *t, pending_answer_f *answer)
+pending_defer_task(
+    struct request *r, const struct task *t, pending_reply_f *reply)
 {
 	r->pending->task = *t;
 	r->pending->change = (struct change){.tasks = &r->pending->task};
-	pending_leave(r, answer);
+	pending_defer(r, reply);
 }
 
 static void
@@ -90,14 +90,14 @@ pending_forget(struct request *r)
 	p->ids = NULL;
 	free_list(&p->list);
 	new_events_fini(&p->events);
-	p->answers_slowly = false;
+	p->replies_slowly = false;
 }
 
 bool
-pending_may_park(struct server *server)
+pending_may_suspend(struct server *server)
 {
-	return submit_may_leave(server->store) &&
-	       parking_has_place(server->parking, PARKING_APPEND);
+	return submit_may_defer(server->store) &&
+	       suspension_has_slot(server->suspension, WAIT_APPEND);
 }
 
 static bool
@@ -108,7 +108,7 @@ needs_next_master(enum err e)
 
 /* Take a write off the list.  NULL: that has been done already. */
 static struct request *
-take_parked(struct pending *p)
+remove_suspended(struct pending *p)
 {
 	struct request *r = p->request;
 
@@ -133,26 +133,26 @@ collect_finished(struct request *r)
 	}
 	if (first == NULL || writer_tells_more())
 		return;
-	parking_call(first, PARKING_APPEND);
+	suspension_wake(first, WAIT_APPEND);
 	first = NULL;
 }
 
 /* Called by the writer when it has finished the change. */
 static void
-note_result(void *arg, enum err e)
+record_result(void *arg, enum err e)
 {
 	struct request *r = arg;
 	struct pending_writes *all = r->server->writes;
 
 	mutex_lock(&all->mutex);
-	r = take_parked(r->pending);
+	r = remove_suspended(r->pending);
 	mutex_unlock(&all->mutex);
 	if (r != NULL) {
 		r->pending->result = e;
 		r->next = NULL;
 	}
 	if (r != NULL && needs_next_master(e))
-		parking_call(r, PARKING_RETRY);
+		suspension_wake(r, WAIT_RETRY);
 	collect_finished(needs_next_master(e) ? NULL : r);
 }
 
@@ -165,41 +165,41 @@ hand_over(struct request *r)
 	struct pending *p = r->pending;
 	enum err e;
 
-	request_step(r, REQUEST_PARKED);
+	request_step(r, REQUEST_SUSPENDED);
 	log_about(NULL);
 	p->start = submit_start_now(st);
 	mutex_lock(&all->mutex);
 	p->request = r;
-	LIST_INSERT_HEAD(&all->parked, p, link);
+	LIST_INSERT_HEAD(&all->suspended, p, link);
 	mutex_unlock(&all->mutex);
 	if (store_is_lost(st))
 		pending_writes_give_up(all);
-	else if ((e = submit_change_later(st, &p->change, note_result, r)) !=
+	else if ((e = submit_change_later(st, &p->change, record_result, r)) !=
 		 ERR_OK)
-		note_result(r, e);
+		record_result(r, e);
 }
 
 /* The first of many calls leaves an idle writer alone, to share its commit. */
 static bool
-is_worth_parking(const struct request *r)
+should_suspend(const struct request *r)
 {
 	struct store *st = r->server->store;
 
 	if (role_has_peers(store_role(st)))
-		return submit_may_leave(st);
-	return (r->mux_call != NULL && r->mux_call->has_company) ||
+		return submit_may_defer(st);
+	return (r->mux_call != NULL && r->mux_call->has_more) ||
 	       submit_would_wait(st);
 }
 
 /* Returns another request to go on with; NULL: this one is not parked. */
 static struct request *
-park_request(struct request *r)
+suspend_request(struct request *r)
 {
 	struct request *other;
 
-	if (!is_worth_parking(r) || r->pending->answers_slowly ||
-	    !intake_skip(r) ||
-	    (other = parking_swap(r, PARKING_APPEND)) == NULL)
+	if (!should_suspend(r) || r->pending->replies_slowly ||
+	    !request_body_skip(r) ||
+	    (other = suspension_swap(r, WAIT_APPEND)) == NULL)
 		return NULL;
 	request_pass_on(r, other);
 	hand_over(r);
@@ -207,7 +207,7 @@ park_request(struct request *r)
 }
 
 struct request *
-pending_carry_out(struct request *r)
+pending_execute(struct request *r)
 {
 	struct request *other;
 
@@ -215,20 +215,20 @@ pending_carry_out(struct request *r)
 		pending_forget(r);
 		return NULL;
 	}
-	if ((other = park_request(r)) != NULL)
+	if ((other = suspend_request(r)) != NULL)
 		return other;
-	r->pending->answer(
+	r->pending->reply(
 	    r, submit_change(r->server->store, &r->pending->change));
 	pending_forget(r);
 	return NULL;
 }
 
 void
-pending_answer(struct request *r)
+pending_reply(struct request *r)
 {
 	struct pending *p = r->pending;
 
-	r->answering_ms = ANSWERING_MS;
+	r->answering_ms = REPLY_MS;
 	if (r->wait.due == DUE_LOST) {
 		fail_with(r, ERR_UNAVAILABLE);
 		return;
@@ -236,7 +236,7 @@ pending_answer(struct request *r)
 	if (needs_next_master(p->result))
 		p->result = submit_change_again(
 		    r->server->store, &p->change, &p->start, p->result);
-	p->answer(r, p->result);
+	p->reply(r, p->result);
 	pending_forget(r);
 }
 
@@ -263,7 +263,8 @@ pending_writes_give_up(void *writes)
 	struct pending_writes *all = writes;
 
 	mutex_lock(&all->mutex);
-	while (!LIST_EMPTY(&all->parked))
-		parking_abandon(take_parked(LIST_FIRST(&all->parked)));
+	while (!LIST_EMPTY(&all->suspended))
+		suspension_abandon(
+		    remove_suspended(LIST_FIRST(&all->suspended)));
 	mutex_unlock(&all->mutex);
 }

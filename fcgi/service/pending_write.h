@@ -2,7 +2,7 @@
  * pending_write - a request's write, from when it is parsed until it is
  * answered.
  *
- * A handler fills in the change, hands it over with pending_leave() and
+ * A handler fills in the change, hands it over with pending_defer() and
  * returns. If the store's writer is idle, the same thread carries the change
  * out and answers it.  Otherwise the request is parked and the thread moves on.
  * A single thread then answers all finished writes in a row, which saves waking
@@ -27,7 +27,7 @@ struct request;
 struct server;
 
 /* Builds the reply from the change's result; it may write again. */
-typedef void pending_answer_f(struct request *, enum err result);
+typedef void pending_reply_f(struct request *, enum err result);
 
 /* The parts of a multi-stream append.  All of them are owned. */
 struct append_list {
@@ -39,8 +39,8 @@ struct append_list {
 
 struct pending {
 	struct change change;
-	pending_answer_f *answer;
-	bool answers_slowly; /* so it must not hold up other writes' answers */
+	pending_reply_f *reply;
+	bool replies_slowly; /* so it must not hold up other writes' answers */
 	enum err result;
 
 	/* While it is parked. */
@@ -60,29 +60,29 @@ struct pending {
 struct pending *pending_begin(struct request *);
 
 /* Have the change carried out when the handler has returned, then answered. */
-void pending_leave(struct request *, pending_answer_f *);
+void pending_defer(struct request *, pending_reply_f *);
 
 /* The same for one append or one task, which is copied. */
-void pending_leave_append(
-    struct request *, const struct append *, pending_answer_f *);
-void pending_leave_task(
-    struct request *, const struct task *, pending_answer_f *);
+void pending_defer_append(
+    struct request *, const struct append *, pending_reply_f *);
+void pending_defer_task(
+    struct request *, const struct task *, pending_reply_f *);
 
 /* Free the parts of a change that will not be left after all. */
 void pending_forget(struct request *);
 
 /* Whether a write may be parked: not on a replica, nor without a place. */
-bool pending_may_park(struct server *);
+bool pending_may_suspend(struct server *);
 
 /*
  * Carry out the change that was left.  If the request is parked for it, returns
  * an empty request for the thread to go on with.  NULL: it has been answered,
  * or has failed as auth_holds().
  */
-struct request *pending_carry_out(struct request *);
+struct request *pending_execute(struct request *);
 
-/* Answer a parked request that is due.  One of PARKING_RETRY may take long. */
-void pending_answer(struct request *);
+/* Answer a parked request that is due.  One of WAIT_RETRY may take long. */
+void pending_reply(struct request *);
 
 /* The list of a worker's parked writes. */
 struct pending_writes *pending_writes_new(void);

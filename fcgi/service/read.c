@@ -46,7 +46,7 @@ has_reached_position(struct request *r, const struct read_options *o)
 	enum err e;
 
 	poll_look(r, slice_str("$all"));
-	if ((e = run_read_end(r->server->store, &end)) != ERR_OK)
+	if ((e = transaction_read_end(r->server->store, &end)) != ERR_OK)
 		return fail_with(r, e);
 	if (end > (uint64_t)o->min_position)
 		return true;
@@ -56,7 +56,7 @@ has_reached_position(struct request *r, const struct read_options *o)
 }
 
 static void
-count_read(const struct request *r, const struct reading *rd)
+count_read(const struct request *r, const struct feed_read *rd)
 {
 	if (page_count(rd->page) > 0)
 		tally_read(store_tally(r->server->store), page_count(rd->page),
@@ -72,11 +72,12 @@ read_consistently(struct request *r, struct consistent_read *read)
 		return false;
 	if (read->stream.n > 0)
 		poll_look(r, read->stream);
-	read->outcome = (o->require_master ? run_as_master : run_read)(
-	    r->server->store, read->body, read->arg);
+	read->outcome =
+	    (o->require_master ? transaction_as_master : transaction_read)(
+		r->server->store, read->body, read->arg);
 	if (read->outcome == ERR_NOT_MASTER || read->outcome == ERR_NO_MASTER)
 		return master_redirect(r);
-	if (read->outcome == ERR_OK && read->body == reading_run)
+	if (read->outcome == ERR_OK && read->body == feed_read_run)
 		count_read(r, read->arg);
 	return auth_holds(r);
 }
@@ -92,10 +93,10 @@ bool
 read_page_within(
     struct request *r, struct consistent_read *read, size_t max_bytes)
 {
-	struct reading *rd = read->arg;
+	struct feed_read *rd = read->arg;
 	bool is_read;
 
-	read->body = reading_run;
+	read->body = feed_read_run;
 	page_limit(r->page, rd->n > 1 ? max_bytes : PAGE_MAX_BYTES);
 	while ((is_read = read_consistently(r, read)) &&
 	       read->outcome == ERR_TOO_LARGE && rd->n > 1) {
@@ -108,12 +109,12 @@ read_page_within(
 	return is_read;
 }
 
-/* A run_body_f.  The other indexes wait until the default ones are built. */
+/* A transaction_f.  The other indexes wait until the default ones are built. */
 static enum err
 find_build_progress(struct txn *tx, void *arg)
 {
-	struct index_reach *reach = arg;
-	enum err e = source_reach(tx, reach);
+	struct indexed_position *reach = arg;
+	enum err e = source_indexed(tx, reach);
 
 	if (e != ERR_OK || reach->position < reach->end)
 		return e;
@@ -123,10 +124,11 @@ find_build_progress(struct txn *tx, void *arg)
 bool
 read_fail(struct request *r, enum err e)
 {
-	struct index_reach reach;
+	struct indexed_position reach;
 
 	if (e == ERR_BEHIND)
-		e = run_read(r->server->store, find_build_progress, &reach);
+		e = transaction_read(
+		    r->server->store, find_build_progress, &reach);
 	if (e != ERR_OK)
 		return fail_with(r, e);
 	return fail_format(r, ERR_BEHIND,
@@ -156,5 +158,5 @@ open_source(struct txn *tx, void *source)
 enum err
 read_source(struct request *r, struct source *s)
 {
-	return run_read(r->server->store, open_source, s);
+	return transaction_read(r->server->store, open_source, s);
 }

@@ -24,9 +24,9 @@ struct read_options {
 struct consistent_read {
 	const struct read_options *options;
 	struct slice stream; /* for a later poll_wait(); empty: none */
-	run_body_f *body;    /* see run_read() */
+	transaction_f *body; /* see transaction_read() */
 	void *arg;
-	enum err outcome; /* out: what run_read() returned */
+	enum err outcome; /* out: what transaction_read() returned */
 };
 
 /* Whether a stream can have this name.  Fails with ERR_INVALID. */
@@ -48,8 +48,8 @@ bool read_consistently(struct request *, struct consistent_read *);
 bool read_or_fail(struct request *, struct consistent_read *);
 
 /*
- * As read_consistently(), for a page of events: read->arg is a struct reading.
- * It reads fewer events if they exceed max_bytes, but at least one.
+ * As read_consistently(), for a page of events: read->arg is a struct
+ * feed_read. It reads fewer events if they exceed max_bytes, but at least one.
  */
 bool read_page_within(
     struct request *, struct consistent_read *, size_t max_bytes);

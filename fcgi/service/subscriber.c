@@ -53,19 +53,19 @@ subscriber_distance(
 	return seen > 0 ? seen : to > from;
 }
 
-static struct reading
-reading_of(struct request *r, const struct subscriber *s)
+static struct feed_read
+feed_read_of(struct request *r, const struct subscriber *s)
 {
-	return (struct reading){.source = {.name = s->stream,
-				    .who = r->who,
-				    .filter = s->filter,
-				    .follows_links = s->options.resolve_links,
-				    .follows_any_link = s->as_kurrentdb,
-				    .is_live = s->is_live},
+	return (struct feed_read){.source = {.name = s->stream,
+				      .who = r->who,
+				      .filter = s->filter,
+				      .follows_links = s->options.resolve_links,
+				      .follows_any_link = s->as_kurrentdb,
+				      .is_live = s->is_live},
 	    .from = s->after < INT64_MAX ? s->after + 1 : s->after,
 	    .at_end = s->after == SUBSCRIBER_END,
 	    .n = s->max_events,
-	    .goes_on = true,
+	    .resumes = true,
 	    .page = r->page};
 }
 
@@ -87,7 +87,7 @@ subscriber_is_past_end(struct request *r, const struct subscriber *s)
 }
 
 static bool
-read_page(struct request *r, struct subscriber *s, struct reading *rd)
+read_page(struct request *r, struct subscriber *s, struct feed_read *rd)
 {
 	struct consistent_read read = {.options = &s->options, .arg = rd};
 
@@ -111,7 +111,7 @@ read_page(struct request *r, struct subscriber *s, struct reading *rd)
 static bool
 step_back(struct request *r, struct subscriber *s)
 {
-	struct reading rd = reading_of(r, s);
+	struct feed_read rd = feed_read_of(r, s);
 	size_t i;
 
 	rd.is_back = true;
@@ -151,7 +151,7 @@ watch_changes(struct request *r, const struct subscriber *s)
 
 /* Deal with a place beyond the last event. */
 static bool
-settle_past_end(struct request *r, struct subscriber *s, struct reading *rd)
+handle_past_end(struct request *r, struct subscriber *s, struct feed_read *rd)
 {
 	bool is_new = !s->may_start_over && !s->is_confirmed &&
 		      rd->source.is_all && rd->source.beyond > 0;
@@ -179,11 +179,11 @@ settle_past_end(struct request *r, struct subscriber *s, struct reading *rd)
 static bool
 read_forward(struct request *r, struct subscriber *s)
 {
-	struct reading rd = reading_of(r, s);
+	struct feed_read rd = feed_read_of(r, s);
 
 	watch_changes(r, s);
 	if (!read_page(r, s, &rd) ||
-	    (is_past_end(s, &rd.source) && !settle_past_end(r, s, &rd)))
+	    (is_past_end(s, &rd.source) && !handle_past_end(r, s, &rd)))
 		return false;
 	s->by_position = rd.source.is_all;
 	s->offsets_end = rd.source.offsets_end;
@@ -238,7 +238,7 @@ subscriber_read_tombstone(struct request *r, const struct subscriber *s)
 {
 	struct tombstone t = {s->stream, r->page};
 
-	return run_read(r->server->store, find_tombstone, &t);
+	return transaction_read(r->server->store, find_tombstone, &t);
 }
 
 static int64_t
@@ -279,15 +279,15 @@ void
 subscriber_send(struct request *r, struct subscriber *s)
 {
 	unsigned int pages = r->streaming.has_begun ? TURN_PAGES : 1;
-	bool has_room;
+	bool has_space;
 
 	do {
-		has_room = reserve_page(r, s);
+		has_space = reserve_page(r, s);
 		s->print(r, s);
 		if (r->reply.body.n > 0 && !streaming_send(r))
-			has_room = false;
+			has_space = false;
 		r->wait.gives_way = --pages == 0 && !s->is_caught_up;
-		if (!has_room || pages == 0 || s->is_caught_up) {
+		if (!has_space || pages == 0 || s->is_caught_up) {
 			await_events(r, s);
 			return;
 		}

@@ -28,7 +28,7 @@ struct filter;
 #define SUBSCRIBER_PAGE 256
 
 /* How long a poll from beyond the last event waits for it, at least. */
-#define SUBSCRIBER_PATIENCE_S 3
+#define SUBSCRIBER_TIMEOUT_S 3
 
 struct subscriber {
 	/* The protocol fills these in. */

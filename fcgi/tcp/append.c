@@ -16,7 +16,7 @@
 #include "store/events/protobuf.h"
 
 /* The id of the incomplete append; there is never more than one. */
-static const struct guid the_open_one;
+static const struct guid open_id;
 
 /* An append of the call, with what its response needs. */
 struct tcp_write {
@@ -30,7 +30,7 @@ begin_write(struct batch_call *b, struct request *r, ProtobufCBinaryData stream,
     int64_t expected)
 {
 	struct batch_append *a =
-	    batch_append_begin(b, r->who, &the_open_one, message_text(stream));
+	    batch_append_begin(b, r->who, &open_id, protobuf_text(stream));
 
 	a->append.expected = expected;
 	if (expected < EXPECT_ANY && expected != EXPECT_STREAM)
@@ -47,7 +47,7 @@ static struct batch_append *
 begin_malformed(struct batch_call *b, struct request *r)
 {
 	struct batch_append *a =
-	    batch_append_begin(b, r->who, &the_open_one, slice_str("?"));
+	    batch_append_begin(b, r->who, &open_id, slice_str("?"));
 
 	batch_append_refuse(a, RELAY_MALFORMED);
 	return a;
@@ -68,9 +68,9 @@ decode_event(struct batch_append *a, const Pb__TcpNewEvent *m)
 	id = tcp_message_guid(m->id.data);
 	guid_print(text, &id);
 	ev = (struct sent_event){.id = slice(text, GUID_TEXT_LEN),
-	    .type = message_text(m->type),
-	    .data = message_text(m->data),
-	    .metadata = message_text(m->metadata)};
+	    .type = protobuf_text(m->type),
+	    .data = protobuf_text(m->data),
+	    .metadata = protobuf_text(m->metadata)};
 	a->result =
 	    new_events_add_bytes(&a->events, &ev, (m->is_json & 1) != 0);
 }
@@ -82,12 +82,12 @@ decode_events(struct batch_append *a, const ProtobufCBinaryData *events,
 	size_t i;
 
 	for (i = 0; i < n && a->result == ERR_OK; i++)
-		decode_event(a, message_read(&pb__tcp_new_event__descriptor,
-				    message_text(events[i]), pg));
+		decode_event(a, protobuf_read(&pb__tcp_new_event__descriptor,
+				    protobuf_text(events[i]), pg));
 }
 
 static void
-insist_on_master(struct batch_append *a, struct request *r, bool needs_master)
+require_master(struct batch_append *a, struct request *r, bool needs_master)
 {
 	if (a->result == ERR_OK && needs_master && master_is_elsewhere(r, NULL))
 		a->result = ERR_NOT_MASTER;
@@ -97,13 +97,13 @@ static struct batch_append *
 decode_append(struct batch_call *b, struct request *r, const struct relay *m)
 {
 	const Pb__TcpAppend *p =
-	    message_read(&pb__tcp_append__descriptor, m->payload, r->page);
+	    protobuf_read(&pb__tcp_append__descriptor, m->payload, r->page);
 	struct batch_append *a;
 
 	if (p == NULL)
 		return begin_malformed(b, r);
 	a = begin_write(b, r, p->stream, p->expected);
-	insist_on_master(a, r, p->needs_master);
+	require_master(a, r, p->needs_master);
 	decode_events(a, p->events, p->n_events, r->page);
 	return a;
 }
@@ -115,20 +115,21 @@ decode_append(struct batch_call *b, struct request *r, const struct relay *m)
 static struct batch_append *
 decode_change(struct batch_call *b, struct request *r, const struct relay *m)
 {
-	const Pb__TcpStreamChange *p = message_read(
+	const Pb__TcpStreamChange *p = protobuf_read(
 	    &pb__tcp_stream_change__descriptor, m->payload, r->page);
 	struct batch_append *a;
-	unsigned char ticket[8];
+	unsigned char request_id[8];
 
 	if (p == NULL)
 		return begin_malformed(b, r);
 	a = begin_write(b, r, p->stream, p->expected);
 	if (m->command == TCP_TRANSACTION_START)
 		return a;
-	insist_on_master(a, r, p->needs_master);
+	require_master(a, r, p->needs_master);
 	a->append.kind = p->is_hard ? APPEND_HARD_DELETE : APPEND_SOFT_DELETE;
-	be_put64(ticket, m->note);
-	guid_from_name(&a->append.deletion, slice(ticket, sizeof(ticket)));
+	be_put64(request_id, m->token);
+	guid_from_name(
+	    &a->append.deletion, slice(request_id, sizeof(request_id)));
 	a->append.has_deletion = true;
 	return a;
 }
@@ -136,7 +137,7 @@ decode_change(struct batch_call *b, struct request *r, const struct relay *m)
 static void
 decode_part(struct request *r, struct batch_append *a, const struct relay *m)
 {
-	const Pb__TcpTransactionWrite *p = message_read(
+	const Pb__TcpTransactionWrite *p = protobuf_read(
 	    &pb__tcp_transaction_write__descriptor, m->payload, r->page);
 
 	if (p == NULL)
@@ -149,20 +150,20 @@ static void
 decode_commit(struct request *r, struct batch_append *a, const struct relay *m)
 {
 	const Pb__TcpCommit *p =
-	    message_read(&pb__tcp_commit__descriptor, m->payload, r->page);
+	    protobuf_read(&pb__tcp_commit__descriptor, m->payload, r->page);
 
 	if (p == NULL) {
 		batch_append_refuse(a, RELAY_MALFORMED);
 		return;
 	}
 	((struct tcp_write *)a)->transaction = p->transaction;
-	insist_on_master(a, r, p->needs_master);
+	require_master(a, r, p->needs_master);
 }
 
 static bool
 decode_write(struct batch_call *b, struct request *r, struct slice message)
 {
-	struct batch_append *a = batch_append_find(b, &the_open_one);
+	struct batch_append *a = batch_append_find(b, &open_id);
 	struct relay m = {.command = TCP_NOTHING};
 
 	relay_read(&m, message);
@@ -177,9 +178,9 @@ decode_write(struct batch_call *b, struct request *r, struct slice message)
 		decode_commit(r, a, &m);
 	else
 		return fail_because(r, ERR_INVALID, RELAY_MALFORMED);
-	a->append.is_in_doubt = (m.flags & RELAY_REPEATED) != 0;
+	a->append.is_in_doubt = (m.flags & RELAY_RETRIED) != 0;
 	((struct tcp_write *)a)->request =
-	    (struct relay){m.command, m.flags, m.note, slice("", 0)};
+	    (struct relay){m.command, m.flags, m.token, slice("", 0)};
 	if (m.command != TCP_TRANSACTION_START &&
 	    m.command != TCP_TRANSACTION_WRITE)
 		batch_append_complete(a);
@@ -192,7 +193,7 @@ print_refusal(struct request *r, const struct tcp_write *w)
 	struct buf why = {0};
 
 	batch_append_explain(&why, &w->base);
-	tcp_message_refusal(&r->reply.body, w->request.note, buf_slice(&why));
+	tcp_message_refusal(&r->reply.body, w->request.token, buf_slice(&why));
 	buf_fini_part(&why, &r->reply.body);
 }
 
@@ -207,7 +208,7 @@ set_appended(Pb__TcpAppended *m, const struct append *a)
 		m->last = a->last;
 	}
 	m->has_commit = m->has_prepare = is_done && a->has_position;
-	m->commit = m->prepare = (int64_t)MESSAGE_POSITION(a->position);
+	m->commit = m->prepare = (int64_t)WIRE_POSITION(a->position);
 	m->has_current = m->result == PB__TCP_RESULT__TCP_WRONG_VERSION;
 	m->current = a->current;
 }
@@ -253,7 +254,7 @@ print_outcome(struct request *r, const struct batch_append *base)
 	struct buf *b = &r->reply.body;
 
 	if (e == ERR_NOT_MASTER) {
-		relay_redirect(r, a->request.note);
+		relay_redirect(r, a->request.token);
 		return;
 	}
 	m.result = tcp_results_of(e)->write;

@@ -23,21 +23,21 @@
 static void
 sign_in(struct request *r, const struct relay *m)
 {
-	struct relay answer = tcp_response_head(m);
+	struct relay response = tcp_response_head(m);
 
-	relay_add(&r->reply.body, &answer);
+	relay_add(&r->reply.body, &response);
 }
 
-struct writer_of {
+struct access_check {
 	struct slice stream;
 	const struct identity *who;
 };
 
-/* A run_body_f. */
+/* A transaction_f. */
 static enum err
 may_write(struct txn *tx, void *arg)
 {
-	const struct writer_of *w = arg;
+	const struct access_check *w = arg;
 	struct access_subject subject = {.name = w->stream};
 	struct stream st;
 	enum err e = stream_lookup(tx, w->stream, &st);
@@ -58,20 +58,21 @@ start_transaction(struct request *r, const struct relay *m)
 	struct relay head = tcp_response_head(m);
 	enum err e;
 
-	if (start == NULL || !append_check_name(r, message_text(start->stream)))
+	if (start == NULL ||
+	    !append_check_name(r, protobuf_text(start->stream)))
 		return;
 	if (start->needs_master && master_is_elsewhere(r, NULL)) {
-		relay_redirect(r, m->note);
+		relay_redirect(r, m->token);
 		return;
 	}
-	e = run_read(r->server->store, may_write,
-	    &(struct writer_of){message_text(start->stream), r->who});
+	e = transaction_read(r->server->store, may_write,
+	    &(struct access_check){protobuf_text(start->stream), r->who});
 	if (e != ERR_OK && e != ERR_DENIED) {
 		fail_with(r, e);
 		return;
 	}
 	head.flags = e == ERR_OK ? RELAY_OPEN : 0;
-	started.transaction = e == ERR_OK ? (int64_t)m->note : -1;
+	started.transaction = e == ERR_OK ? (int64_t)m->token : -1;
 	started.result = tcp_results_of(e)->write;
 	tcp_message_add(&r->reply.body, head, &started.base);
 }
@@ -82,23 +83,23 @@ read_settings(struct request *r, const Pb__TcpGroup *g, struct task *t)
 {
 	int64_t *n = t->settings.numbers;
 
-	subscription_settings_read(
-	    &t->settings, &(struct subscription_text){.json = slice("", 0)});
-	n[SUBSCRIPTION_START] = g->start < 0 ? -1 : g->start;
-	n[SUBSCRIPTION_RESOLVES_LINKS] = g->resolve_links != 0;
-	n[SUBSCRIPTION_STATISTICS] = g->extra_statistics != 0;
-	n[SUBSCRIPTION_TIMEOUT] = g->timeout_ms;
-	n[SUBSCRIPTION_RETRIES] = g->retries;
-	n[SUBSCRIPTION_STORED_AFTER] = g->stored_after_ms;
-	n[SUBSCRIPTION_STORED_LEAST] = g->stored_least;
-	n[SUBSCRIPTION_STORED_MOST] = g->stored_most;
-	n[SUBSCRIPTION_CONSUMERS] = g->consumers;
-	n[SUBSCRIPTION_LIVE_BUFFER] = g->live_buffer;
-	n[SUBSCRIPTION_BATCH] = g->batch;
-	n[SUBSCRIPTION_BUFFER] = g->buffer;
+	group_settings_parse(
+	    &t->settings, &(struct group_json){.json = slice("", 0)});
+	n[GROUP_START] = g->start < 0 ? -1 : g->start;
+	n[GROUP_RESOLVES_LINKS] = g->resolve_links != 0;
+	n[GROUP_STATISTICS] = g->extra_statistics != 0;
+	n[GROUP_TIMEOUT] = g->timeout_ms;
+	n[GROUP_RETRIES] = g->retries;
+	n[GROUP_CHECKPOINT_AFTER] = g->stored_after_ms;
+	n[GROUP_CHECKPOINT_MIN] = g->stored_least;
+	n[GROUP_CHECKPOINT_MAX] = g->stored_most;
+	n[GROUP_CONSUMERS] = g->consumers;
+	n[GROUP_LIVE_BUFFER] = g->live_buffer;
+	n[GROUP_BATCH] = g->batch;
+	n[GROUP_BUFFER] = g->buffer;
 	t->settings.strategy =
-	    g->by_turns ? SUBSCRIPTION_BY_TURNS : SUBSCRIPTION_TO_SINGLE;
-	return groups_check_settings(r, t, message_text(g->strategy)) &&
+	    g->by_turns ? GROUP_ROUND_ROBIN : GROUP_TO_SINGLE;
+	return groups_check_settings(r, t, protobuf_text(g->strategy)) &&
 	       (!slice_is(t->stream, "$all") ||
 		   fail_because(r, ERR_GROUP_SETTINGS,
 		       "Use HTTP or gRPC to create or update a group on "
@@ -119,7 +120,7 @@ print_group_result(struct request *r, const struct relay *m)
 			done.result = PB__TCP_GROUP_DONE__RESULT__FAILED;
 		grpc_print_message(&why, r);
 		done.has_why = r->failure.is_reported = true;
-		done.why = message_bytes(buf_slice(&why));
+		done.why = protobuf_bytes(buf_slice(&why));
 	}
 	tcp_message_add(&r->reply.body, tcp_response_head(m), &done.base);
 	buf_fini_part(&why, &r->reply.body);
@@ -135,11 +136,11 @@ manage_group(struct request *r, const struct relay *m, enum task_kind kind)
 	if (g == NULL)
 		return;
 	if (master_is_elsewhere(r, NULL)) {
-		relay_redirect(r, m->note);
+		relay_redirect(r, m->token);
 		return;
 	}
-	t.stream = message_text(g->stream);
-	t.name = message_text(g->group);
+	t.stream = protobuf_text(g->stream);
+	t.name = protobuf_text(g->group);
 	if ((kind == TASK_DELETE || read_settings(r, g, &t)) &&
 	    (e = groups_run(r, &t)) != ERR_OK)
 		groups_fail(r, t.stream, t.name, e);
@@ -151,18 +152,18 @@ manage_group(struct request *r, const struct relay *m, enum task_kind kind)
 static void
 start_scavenge(struct request *r, const struct relay *m)
 {
-	Pb__TcpScavenged answer = PB__TCP_SCAVENGED__INIT;
+	Pb__TcpScavenged response = PB__TCP_SCAVENGED__INIT;
 	struct operations_pass pass = {0};
 
 	if (!identity_is_operator(r->who))
-		answer.result = PB__TCP_SCAVENGED__RESULT__DENIED;
+		response.result = PB__TCP_SCAVENGED__RESULT__DENIED;
 	else if (!operations_scavenge(r, &pass))
 		return;
 	else if (!pass.is_new)
-		answer.result = PB__TCP_SCAVENGED__RESULT__UNDER_WAY;
-	answer.has_text = pass.id[0] != '\0';
-	answer.text = message_bytes(slice_str(pass.id));
-	tcp_message_add(&r->reply.body, tcp_response_head(m), &answer.base);
+		response.result = PB__TCP_SCAVENGED__RESULT__UNDER_WAY;
+	response.has_text = pass.id[0] != '\0';
+	response.text = protobuf_bytes(slice_str(pass.id));
+	tcp_message_add(&r->reply.body, tcp_response_head(m), &response.base);
 }
 
 static void
@@ -180,7 +181,7 @@ serve_command(struct request *r)
 		start_transaction(r, &m);
 		break;
 	case TCP_GROUP_CREATE:
-		manage_group(r, &m, TASK_MAKE);
+		manage_group(r, &m, TASK_CREATE);
 		break;
 	case TCP_GROUP_UPDATE:
 		manage_group(r, &m, TASK_CHANGE);
@@ -194,7 +195,7 @@ serve_command(struct request *r)
 	default:
 		tcp_serve_read(r, &m);
 	}
-	tcp_report_redirect(r, m.note);
+	tcp_report_redirect(r, m.token);
 }
 
 const struct grpc_method tcp_methods[] = {

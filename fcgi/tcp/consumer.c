@@ -17,44 +17,44 @@
 #include "store/read/source.h"
 
 /* The group knows its own position, so the bookmark only says "confirmed". */
-#define BOOKMARK 1
+#define RESUME_POINT 1
 
 static const char *
 decode_options(struct consumer *c, const struct relay *m, struct page *pg)
 {
 	const Pb__TcpConsume *options =
-	    message_read(&pb__tcp_consume__descriptor, m->payload, pg);
+	    protobuf_read(&pb__tcp_consume__descriptor, m->payload, pg);
 
 	if (options == NULL)
 		return RELAY_MALFORMED;
 	return consumer_join(c,
-	    &(struct consumer_options){.stream = message_text(options->stream),
-		.group = message_text(options->group),
+	    &(struct consumer_options){.stream = protobuf_text(options->stream),
+		.group = protobuf_text(options->group),
 		.buffer = options->buffer,
 		.form = m->flags,
-		.needs_master = m->note == 0,
-		.is_confirmed = m->note != 0});
+		.needs_master = m->token == 0,
+		.is_confirmed = m->token != 0});
 }
 
 static const char *
-decode_answers(struct consumer *c, const struct relay *m, struct page *pg)
+decode_acks(struct consumer *c, const struct relay *m, struct page *pg)
 {
 	const Pb__TcpAnswers *a =
-	    message_read(&pb__tcp_answers__descriptor, m->payload, pg);
-	enum task_answer answer = TASK_DONE;
+	    protobuf_read(&pb__tcp_answers__descriptor, m->payload, pg);
+	enum ack_action action = ACK_DONE;
 	const char *why = NULL;
 	size_t i;
 
 	if (a == NULL)
 		return RELAY_MALFORMED;
 	if (m->command == TCP_NAK)
-		answer = consumer_nack_action(a->action);
+		action = consumer_nack_action(a->action);
 	for (i = 0; i < a->n_ids && why == NULL; i++)
 		why = a->ids[i].len != sizeof(struct guid)
 			  ? "An event id must be 16 bytes long."
-			  : consumer_answer(c, answer,
+			  : consumer_ack(c, action,
 				tcp_message_guid(a->ids[i].data),
-				message_text(a->reason));
+				protobuf_text(a->reason));
 	return why;
 }
 
@@ -65,7 +65,7 @@ decode_message(struct consumer *c, struct slice message, struct page *pg)
 
 	if (!relay_read(&m, message))
 		return RELAY_MALFORMED;
-	return (m.command == TCP_CONSUME ? decode_options : decode_answers)(
+	return (m.command == TCP_CONSUME ? decode_options : decode_acks)(
 	    c, &m, pg);
 }
 
@@ -77,16 +77,16 @@ confirm_consumer(struct request *r, struct slice stream, const char *id)
 	Pb__TcpConsuming m = PB__TCP_CONSUMING__INIT;
 	uint64_t end = 0;
 
-	run_read_end(r->server->store, &end);
+	transaction_read_end(r->server->store, &end);
 	m.last_position = (int64_t)end;
-	m.id = message_bytes(slice_str(id));
+	m.id = protobuf_bytes(slice_str(id));
 	m.has_last = true;
 	m.last =
 	    read_source(r, &s) == ERR_OK ? s.stream.last : EVENT_NUMBER_NONE;
 	tcp_message_add(&r->reply.body,
 	    (struct relay){.command = TCP_CONSUMING,
 		.flags = RELAY_MORE,
-		.note = BOOKMARK},
+		.token = RESUME_POINT},
 	    &m.base);
 }
 
@@ -101,8 +101,9 @@ print_message(struct buf *b, unsigned int flags, const struct entry *e)
 	m.has_retries = true;
 	m.retries = e->retries > INT32_MAX ? INT32_MAX : (int32_t)e->retries;
 	tcp_message_add(b,
-	    (struct relay){
-		.command = TCP_MESSAGE, .flags = RELAY_MORE, .note = BOOKMARK},
+	    (struct relay){.command = TCP_MESSAGE,
+		.flags = RELAY_MORE,
+		.token = RESUME_POINT},
 	    &m.base);
 	tcp_event_fini(&event, b);
 }

@@ -25,9 +25,9 @@ tcp_response_head(const struct relay *request)
 {
 	return (struct relay){
 	    .command = request->command == TCP_READ_FILTERED_BACK
-			   ? TCP_READ_FILTERED_BACK_ANSWER
+			   ? TCP_READ_FILTERED_BACK_REPLY
 			   : request->command + 1,
-	    .note = request->note};
+	    .token = request->token};
 }
 
 void
@@ -60,13 +60,13 @@ set_record(struct tcp_record *r, const struct event *ev, struct slice stream)
 
 	r->id = tcp_message_guid(ev->id.b);
 	*m = (Pb__TcpRecord)PB__TCP_RECORD__INIT;
-	m->stream = message_bytes(stream);
+	m->stream = protobuf_bytes(stream);
 	m->number = ev->number;
-	m->id = message_bytes(slice(r->id.b, sizeof(r->id.b)));
-	m->type = message_bytes(event_type_as_utf8(ev, &r->type));
+	m->id = protobuf_bytes(slice(r->id.b, sizeof(r->id.b)));
+	m->type = protobuf_bytes(event_type_as_utf8(ev, &r->type));
 	m->is_json = m->metadata_is_json = event_content_type_is_json(ev);
-	m->data = message_bytes(ev->data);
-	m->metadata = message_bytes(ev->metadata);
+	m->data = protobuf_bytes(ev->data);
+	m->metadata = protobuf_bytes(ev->metadata);
 	m->created = (int64_t)((uint64_t)DOTNET_1970 + (uint64_t)ev->created);
 	m->created_ms = ev->created / (CLOCK_TICKS_PER_S / 1000);
 	return m;
@@ -101,5 +101,5 @@ tcp_message_set_position(struct tcp_event *t, const struct entry *e)
 {
 	t->message.has_commit = t->message.has_prepare = true;
 	t->message.commit = t->message.prepare =
-	    (int64_t)MESSAGE_POSITION(e->event.position);
+	    (int64_t)WIRE_POSITION(e->event.position);
 }

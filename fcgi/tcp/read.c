@@ -39,27 +39,27 @@ bool
 tcp_read_filter(const Pb__TcpFilter *m, struct filter *f, struct page *pg,
     char why[PATTERN_WHY_SIZE])
 {
-	static const struct expression everything = {.regex = {"^", 1}};
-	struct expression x = {.is_of_type = m != NULL && m->is_of_type};
+	static const struct filter_expression everything = {.regex = {"^", 1}};
+	struct filter_expression x = {.by_type = m != NULL && m->is_of_type};
 	const char *sentence;
 	struct slice *texts;
-	void *room;
+	void *scratch;
 	size_t i;
 
 	if (m == NULL || m->n_texts == 0)
-		return expression_to_filter(&everything, f, why);
-	if (page_alloc(pg, m->n_texts * sizeof(*texts), &room) != ERR_OK) {
+		return filter_expression_parse(&everything, f, why);
+	if (page_alloc(pg, m->n_texts * sizeof(*texts), &scratch) != ERR_OK) {
 		snprintf(why, PATTERN_WHY_SIZE, "The filter is too large.");
 		return false;
 	}
-	texts = room;
+	texts = scratch;
 	for (i = 0; i < m->n_texts; i++)
-		texts[i] = message_text(m->texts[i]);
+		texts[i] = protobuf_text(m->texts[i]);
 	x.prefixes = texts;
 	x.nprefixes = m->has_prefixes ? m->n_texts : 1;
 	if (!m->has_prefixes)
 		x.regex = texts[0];
-	if (!expression_to_filter(&x, f, why))
+	if (!filter_expression_parse(&x, f, why))
 		return false;
 	if (filter_check_indexes(f, &sentence) == ERR_OK)
 		return true;
@@ -69,20 +69,20 @@ tcp_read_filter(const Pb__TcpFilter *m, struct filter *f, struct page *pg,
 }
 
 static void
-take_count(struct tcp_read *t, int32_t count)
+set_count(struct tcp_read *t, int32_t count)
 {
 	if (count < 1 || count > PAGE_MAX_EVENTS)
 		refuse_read(t, "A read must request 1 to 4096 events.");
 	else
-		t->reading.n = (size_t)count;
+		t->read.n = (size_t)count;
 }
 
 static void
-take_stream(struct tcp_read *t, ProtobufCBinaryData name, int64_t from)
+set_stream(struct tcp_read *t, ProtobufCBinaryData name, int64_t from)
 {
-	struct reading *rd = &t->reading;
+	struct feed_read *rd = &t->read;
 
-	buf_add_slice(&t->name, message_text(name));
+	buf_add_slice(&t->name, protobuf_text(name));
 	rd->source.name = buf_slice(&t->name);
 	rd->from = from;
 	rd->at_end = from == NEWEST && rd->is_back;
@@ -92,18 +92,19 @@ take_stream(struct tcp_read *t, ProtobufCBinaryData name, int64_t from)
 }
 
 static void
-take_position(struct tcp_read *t, int64_t commit, int64_t prepare)
+set_start(struct tcp_read *t, int64_t commit, int64_t prepare)
 {
-	struct reading *rd = &t->reading;
+	struct feed_read *rd = &t->read;
 
-	t->is_all = rd->goes_on = true;
+	t->is_all = rd->resumes = true;
 	t->commit = commit;
 	t->prepare = prepare;
 	rd->source.name = slice_str("$all");
 	rd->at_end = commit == NEWEST && prepare == NEWEST;
 	if (commit >= 0 && prepare >= 0)
-		rd->from = message_place((uint64_t)commit, (uint64_t)prepare) -
-			   rd->is_back;
+		rd->from =
+		    protobuf_to_position((uint64_t)commit, (uint64_t)prepare) -
+		    rd->is_back;
 	else if (!rd->at_end)
 		refuse_read(t, "A position must not be negative, except for "
 			       "(-1, -1), which means the end.");
@@ -114,11 +115,11 @@ read_event(struct tcp_read *t, const Pb__TcpReadEvent *m)
 {
 	if (m == NULL)
 		return false;
-	t->reading.is_back = true;
-	t->reading.n = 1;
-	t->reading.source.follows_links = m->resolve_links;
+	t->read.is_back = true;
+	t->read.n = 1;
+	t->read.source.follows_links = m->resolve_links;
 	t->needs_master = m->needs_master;
-	take_stream(t, m->stream, m->number);
+	set_stream(t, m->stream, m->number);
 	return true;
 }
 
@@ -127,10 +128,10 @@ read_stream(struct tcp_read *t, const Pb__TcpReadStream *m)
 {
 	if (m == NULL)
 		return false;
-	t->reading.source.follows_links = m->resolve_links;
+	t->read.source.follows_links = m->resolve_links;
 	t->needs_master = m->needs_master;
-	take_stream(t, m->stream, m->from);
-	take_count(t, m->count);
+	set_stream(t, m->stream, m->from);
+	set_count(t, m->count);
 	return true;
 }
 
@@ -139,10 +140,10 @@ read_all(struct tcp_read *t, const Pb__TcpReadAll *m)
 {
 	if (m == NULL)
 		return false;
-	t->reading.source.follows_links = m->resolve_links;
+	t->read.source.follows_links = m->resolve_links;
 	t->needs_master = m->needs_master;
-	take_position(t, m->commit, m->prepare);
-	take_count(t, m->count);
+	set_start(t, m->commit, m->prepare);
+	set_count(t, m->count);
 	return true;
 }
 
@@ -151,12 +152,12 @@ read_filtered(struct tcp_read *t, const Pb__TcpReadFiltered *m)
 {
 	if (m == NULL)
 		return false;
-	t->reading.source.follows_links = m->resolve_links;
+	t->read.source.follows_links = m->resolve_links;
 	t->needs_master = m->needs_master;
-	if (!tcp_read_filter(m->filter, &t->filter, t->reading.page, t->why))
+	if (!tcp_read_filter(m->filter, &t->filter, t->read.page, t->why))
 		t->outcome = ERR_INVALID;
-	take_position(t, m->commit, m->prepare);
-	take_count(t, m->count);
+	set_start(t, m->commit, m->prepare);
+	set_count(t, m->count);
 	return true;
 }
 
@@ -166,19 +167,19 @@ read_request(struct tcp_read *t, struct slice s, struct page *pg)
 	switch (t->request.command) {
 	case TCP_READ_EVENT:
 		return read_event(
-		    t, message_read(&pb__tcp_read_event__descriptor, s, pg));
+		    t, protobuf_read(&pb__tcp_read_event__descriptor, s, pg));
 	case TCP_READ_STREAM:
 	case TCP_READ_STREAM_BACK:
 		return read_stream(
-		    t, message_read(&pb__tcp_read_stream__descriptor, s, pg));
+		    t, protobuf_read(&pb__tcp_read_stream__descriptor, s, pg));
 	case TCP_READ_ALL:
 	case TCP_READ_ALL_BACK:
 		return read_all(
-		    t, message_read(&pb__tcp_read_all__descriptor, s, pg));
+		    t, protobuf_read(&pb__tcp_read_all__descriptor, s, pg));
 	case TCP_READ_FILTERED:
 	case TCP_READ_FILTERED_BACK:
-		return read_filtered(
-		    t, message_read(&pb__tcp_read_filtered__descriptor, s, pg));
+		return read_filtered(t,
+		    protobuf_read(&pb__tcp_read_filtered__descriptor, s, pg));
 	default:
 		return false;
 	}
@@ -190,8 +191,7 @@ tcp_read_decode(struct tcp_read *t, const struct relay *m, struct page *pg)
 	bool is_read;
 
 	*t = (struct tcp_read){.request = *m,
-	    .reading = {
-		.source = {.filter = &t->filter, .follows_any_link = true},
+	    .read = {.source = {.filter = &t->filter, .follows_any_link = true},
 		.is_back = m->command == TCP_READ_STREAM_BACK ||
 			   m->command == TCP_READ_ALL_BACK ||
 			   m->command == TCP_READ_FILTERED_BACK,
@@ -209,24 +209,24 @@ tcp_read_fini(struct tcp_read *t)
 }
 
 /* The events of the page, in the order of the read; free both arrays. */
-struct told_events {
+struct event_list {
 	struct tcp_event *all;
 	Pb__TcpEvent **list;
 	size_t n;
 };
 
-static struct told_events
+static struct event_list
 list_events(const struct tcp_read *t)
 {
-	struct page *pg = t->reading.page;
-	struct told_events e = {.n = t->outcome == ERR_OK ? page_count(pg) : 0};
+	struct page *pg = t->read.page;
+	struct event_list e = {.n = t->outcome == ERR_OK ? page_count(pg) : 0};
 	const struct entry *entry;
 	size_t i;
 
 	e.all = xmalloc((e.n + 1) * sizeof(*e.all));
 	e.list = xmalloc((e.n + 1) * sizeof(*e.list));
 	for (i = 0; i < e.n; i++) {
-		entry = page_entry(pg, t->reading.is_back ? e.n - 1 - i : i);
+		entry = page_entry(pg, t->read.is_back ? e.n - 1 - i : i);
 		tcp_message_set_event(&e.all[i], t->request.flags, entry);
 		if (t->is_all)
 			tcp_message_set_position(&e.all[i], entry);
@@ -236,8 +236,7 @@ list_events(const struct tcp_read *t)
 }
 
 static void
-answer_event(
-    struct buf *b, const struct tcp_read *t, const struct told_events *e)
+reply_event(struct buf *b, const struct tcp_read *t, const struct event_list *e)
 {
 	Pb__TcpEventRead m = PB__TCP_EVENT_READ__INIT;
 	Pb__TcpEvent none = PB__TCP_EVENT__INIT;
@@ -245,13 +244,13 @@ answer_event(
 	m.event = e->n > 0 ? e->list[0] : &none;
 	m.result = tcp_results_of(t->outcome)->event;
 	m.has_why = t->outcome == ERR_INVALID;
-	m.why = message_bytes(slice_str(t->why));
+	m.why = protobuf_bytes(slice_str(t->why));
 	tcp_message_add(b, tcp_response_head(&t->request), &m.base);
 }
 
 /* The next number to read: neither a hidden one nor beyond the last. */
 static void
-set_next(Pb__TcpStreamRead *m, const struct reading *rd)
+set_next(Pb__TcpStreamRead *m, const struct feed_read *rd)
 {
 	int64_t next = rd->walk.next;
 
@@ -268,8 +267,8 @@ set_next(Pb__TcpStreamRead *m, const struct reading *rd)
 }
 
 static void
-answer_stream(
-    struct buf *b, const struct tcp_read *t, const struct told_events *e)
+reply_stream(
+    struct buf *b, const struct tcp_read *t, const struct event_list *e)
 {
 	Pb__TcpStreamRead m = PB__TCP_STREAM_READ__INIT;
 
@@ -280,21 +279,21 @@ answer_stream(
 	m.last_position = (int64_t)t->end;
 	m.result = tcp_results_of(t->outcome)->stream;
 	if (t->outcome == ERR_OK)
-		set_next(&m, &t->reading);
+		set_next(&m, &t->read);
 	else if (t->outcome == ERR_NO_STREAM) /* it may be soft-deleted */
-		m.last = t->reading.source.stream.last;
+		m.last = t->read.source.stream.last;
 	else if (t->outcome == ERR_DELETED)
 		m.last =
 		    tcp_message_number(t->request.flags, EVENT_NUMBER_TOMB);
 	m.has_why = t->outcome == ERR_INVALID;
-	m.why = message_bytes(slice_str(t->why));
+	m.why = protobuf_bytes(slice_str(t->why));
 	tcp_message_add(b, tcp_response_head(&t->request), &m.base);
 }
 
 static void
 set_positions(Pb__TcpAllRead *m, const struct tcp_read *t, bool is_empty)
 {
-	const struct reading *rd = &t->reading;
+	const struct feed_read *rd = &t->read;
 	int64_t next = rd->walk.next;
 
 	if (rd->at_end) {
@@ -313,11 +312,11 @@ set_positions(Pb__TcpAllRead *m, const struct tcp_read *t, bool is_empty)
 /* With a filter a page may be empty before the end, so it says where that is.
  */
 static void
-answer_filtered(
+reply_filtered(
     struct buf *b, const struct tcp_read *t, const Pb__TcpAllRead *all)
 {
 	Pb__TcpFilteredRead m = PB__TCP_FILTERED_READ__INIT;
-	const struct reading *rd = &t->reading;
+	const struct feed_read *rd = &t->read;
 
 	m.commit = all->commit;
 	m.prepare = all->prepare;
@@ -335,7 +334,7 @@ answer_filtered(
 }
 
 static void
-answer_all(struct buf *b, const struct tcp_read *t, const struct told_events *e)
+reply_all(struct buf *b, const struct tcp_read *t, const struct event_list *e)
 {
 	Pb__TcpAllRead m = PB__TCP_ALL_READ__INIT;
 
@@ -348,9 +347,9 @@ answer_all(struct buf *b, const struct tcp_read *t, const struct told_events *e)
 		set_positions(&m, t, e->n == 0);
 	m.result = tcp_results_of(t->outcome)->all;
 	m.has_why = t->outcome == ERR_INVALID;
-	m.why = message_bytes(slice_str(t->why));
+	m.why = protobuf_bytes(slice_str(t->why));
 	if (t->request.command >= TCP_READ_FILTERED)
-		answer_filtered(b, t, &m);
+		reply_filtered(b, t, &m);
 	else
 		tcp_message_add(b, tcp_response_head(&t->request), &m.base);
 }
@@ -358,26 +357,26 @@ answer_all(struct buf *b, const struct tcp_read *t, const struct told_events *e)
 void
 tcp_read_print(struct buf *b, const struct tcp_read *t)
 {
-	struct told_events e = list_events(t);
+	struct event_list e = list_events(t);
 	size_t i;
 
 	if (t->is_all)
-		answer_all(b, t, &e);
+		reply_all(b, t, &e);
 	else if (t->request.command == TCP_READ_EVENT)
-		answer_event(b, t, &e);
+		reply_event(b, t, &e);
 	else
-		answer_stream(b, t, &e);
+		reply_stream(b, t, &e);
 	for (i = 0; i < e.n; i++)
 		tcp_event_fini(&e.all[i], b);
 	free(e.all);
 	free(e.list);
 }
 
-/* A run_body_f, with a struct reading: its one event. */
+/* A transaction_f, with a struct feed_read: its one event. */
 static enum err
 find_event(struct txn *tx, void *reading)
 {
-	struct reading *rd = reading;
+	struct feed_read *rd = reading;
 	struct source *s = &rd->source;
 	enum err e;
 
@@ -392,12 +391,12 @@ find_event(struct txn *tx, void *reading)
 
 /* False: the request has failed, with an error that no result stands for. */
 static bool
-run_reading(struct request *r, struct tcp_read *t)
+run_feed_read(struct request *r, struct tcp_read *t)
 {
 	struct read_options o = {
 	    .require_master = t->needs_master, .min_position = -1};
 	struct consistent_read read = {
-	    .options = &o, .body = find_event, .arg = &t->reading};
+	    .options = &o, .body = find_event, .arg = &t->read};
 	enum err e;
 
 	if (!(t->request.command == TCP_READ_EVENT
@@ -413,7 +412,7 @@ run_reading(struct request *r, struct tcp_read *t)
 static bool
 is_beyond(const struct tcp_read *t)
 {
-	const struct reading *rd = &t->reading;
+	const struct feed_read *rd = &t->read;
 
 	return t->outcome == ERR_OK && t->is_all && !rd->is_back &&
 	       rd->from > rd->source.beyond;
@@ -431,7 +430,7 @@ check_position(struct request *r, struct tcp_read *t)
 	enum err e = ERR_OK;
 
 	if (is_beyond(t) && role_has_peers(store_role(st)) &&
-	    (e = submit_catch_up(st)) == ERR_OK && !run_reading(r, t))
+	    (e = submit_catch_up(st)) == ERR_OK && !run_feed_read(r, t))
 		return false;
 	if (e != ERR_OK)
 		return fail_with(r, e);
@@ -446,24 +445,25 @@ check_position(struct request *r, struct tcp_read *t)
 }
 
 static bool
-carry_out_read(struct request *r, struct tcp_read *t)
+execute_read(struct request *r, struct tcp_read *t)
 {
-	struct source *s = &t->reading.source;
+	struct source *s = &t->read.source;
 
 	s->who = r->who;
 	if (t->outcome != ERR_OK)
 		return true;
 	if (t->is_all)
-		return run_reading(r, t) && check_position(r, t);
+		return run_feed_read(r, t) && check_position(r, t);
 	if (slice_is(s->name, "$all")) { /* it has no event numbers */
 		s->stream.last = EVENT_NUMBER_NONE;
 		t->outcome = ERR_NO_STREAM;
 		return true;
 	}
-	if (!read_check_name(r, s->name) || !run_reading(r, t))
+	if (!read_check_name(r, s->name) || !run_feed_read(r, t))
 		return false;
 	if (t->request.command != TCP_READ_EVENT)
-		run_read_end(r->server->store, &t->end); /* 0 on failure */
+		transaction_read_end(
+		    r->server->store, &t->end); /* 0 on failure */
 	return true;
 }
 
@@ -474,7 +474,7 @@ tcp_serve_read(struct request *r, const struct relay *m)
 
 	if (!tcp_read_decode(&t, m, r->page))
 		fail_because(r, ERR_INVALID, RELAY_MALFORMED);
-	else if (carry_out_read(r, &t))
+	else if (execute_read(r, &t))
 		tcp_read_print(&r->reply.body, &t);
 	tcp_read_fini(&t);
 }

@@ -26,7 +26,7 @@ void tcp_serve_read(struct request *, const struct relay *);
 
 struct tcp_read {
 	struct relay request;
-	struct reading reading; /* all but who asks is filled in */
+	struct feed_read read; /* all but who asks is filled in */
 	struct filter filter;
 	bool needs_master;
 	bool is_all;
@@ -51,7 +51,7 @@ void tcp_read_print(struct buf *, const struct tcp_read *);
 void tcp_read_fini(struct tcp_read *);
 
 /*
- * Fill a whole filter, as expression_to_filter() does; the page is room for
+ * Fill a whole filter, as filter_expression_parse() does; the page is room for
  * that.  One without any text takes every event.
  */
 bool tcp_read_filter(const Pb__TcpFilter *, struct filter *, struct page *,

@@ -9,12 +9,12 @@
 #include "store/events/protobuf.h"
 #include "store/process/role.h"
 
-#define MOST_BYTES 65536 /* of a call */
+#define MAX_BYTES 65536 /* of a call */
 
 bool
 relay_receive(struct request *r, struct relay *m)
 {
-	return call_read_only(r, MOST_BYTES) &&
+	return call_read_only(r, MAX_BYTES) &&
 	       (relay_read(m, buf_slice(&r->body)) ||
 		   fail_because(r, ERR_INVALID, RELAY_MALFORMED));
 }
@@ -23,7 +23,7 @@ void *
 relay_decode(struct request *r, const struct relay *m,
     const ProtobufCMessageDescriptor *kind)
 {
-	void *message = message_read(kind, m->payload, r->page);
+	void *message = protobuf_read(kind, m->payload, r->page);
 
 	if (message == NULL)
 		fail_because(r, ERR_INVALID, RELAY_MALFORMED);
@@ -38,11 +38,11 @@ set_master(Pb__TcpMaster *m, const struct request *r, struct slice url,
 	struct host_port http = host_port_of_url(url);
 	struct member_tcp tcp = members_tcp(r, url, host);
 
-	m->host = m->secure_host = message_bytes(tcp.host);
+	m->host = m->secure_host = protobuf_bytes(tcp.host);
 	m->port = (int32_t)tcp.port;
 	m->has_secure_host = m->has_secure_port = tcp.secure_port != 0;
 	m->secure_port = (int32_t)tcp.secure_port;
-	m->http_host = message_bytes(http.host);
+	m->http_host = protobuf_bytes(http.host);
 	m->http_port = (int32_t)http.port;
 	return tcp.port != 0 || tcp.secure_port != 0;
 }
@@ -61,7 +61,7 @@ relay_redirect(struct request *r, uint64_t note)
 	}
 	if (m.master == NULL || set_master(&master, r, slice_str(v.url), host))
 		tcp_message_add(&r->reply.body,
-		    (struct relay){.command = TCP_NOT_HANDLED, .note = note},
+		    (struct relay){.command = TCP_NOT_HANDLED, .token = note},
 		    &m.base);
 	else
 		tcp_message_refusal(&r->reply.body, note,

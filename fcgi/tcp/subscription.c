@@ -41,7 +41,7 @@ head_at(unsigned int command, int64_t place)
 {
 	return (struct relay){.command = command,
 	    .flags = RELAY_MORE,
-	    .note = (uint64_t)place + 2};
+	    .token = (uint64_t)place + 2};
 }
 
 /*
@@ -57,7 +57,8 @@ print_confirmation(struct request *r, struct relay head, int64_t last)
 
 	m.has_last = !slice_is(t->subscriber.stream, "$all");
 	m.last = tcp_message_number(t->flags, last);
-	if (m.has_last && run_read_end(r->server->store, &end) != ERR_OK)
+	if (m.has_last &&
+	    transaction_read_end(r->server->store, &end) != ERR_OK)
 		end = 0;
 	m.last_position = (int64_t)end;
 	tcp_message_add(&r->reply.body, head, &m.base);
@@ -89,7 +90,7 @@ print_checkpoint(struct buf *b, struct tcp_subscription *t, size_t seen)
 	if (t->window == 0 || t->unreported < (uint64_t)t->window)
 		return;
 	t->unreported = 0;
-	m.commit = m.prepare = (int64_t)MESSAGE_POSITION(place);
+	m.commit = m.prepare = (int64_t)WIRE_POSITION(place);
 	tcp_message_add(b, head_at(TCP_CHECKPOINT, place), &m.base);
 }
 
@@ -97,7 +98,7 @@ static void
 print_page(struct request *r, struct subscriber *s)
 {
 	struct tcp_subscription *t = r->context;
-	struct relay bookmark = head_at(TCP_NOTHING, s->after);
+	struct relay resume_point = head_at(TCP_NOTHING, s->after);
 	const struct entry *e;
 	size_t i;
 
@@ -115,7 +116,7 @@ print_page(struct request *r, struct subscriber *s)
 	print_checkpoint(&r->reply.body, t, page_count(r->page) + s->passed);
 	/* The gateway must learn that a resumed subscription has a worker. */
 	if (!r->streaming.has_begun && r->reply.body.n == 0)
-		relay_add(&r->reply.body, &bookmark);
+		relay_add(&r->reply.body, &resume_point);
 }
 
 static void
@@ -138,14 +139,14 @@ begin_subscription(struct request *r)
 	    (m = relay_decode(r, &request, &pb__tcp_subscribe__descriptor)) ==
 		NULL)
 		return false;
-	name = m->stream.len > 0 ? message_text(m->stream) : slice_str("$all");
+	name = m->stream.len > 0 ? protobuf_text(m->stream) : slice_str("$all");
 	if (!read_check_name(r, name))
 		return false;
 	t = r->context = xcalloc(1, sizeof(*t));
 	r->free_context = free_subscription;
 	assert(name.n <= sizeof(t->stream));
 	t->flags = request.flags;
-	t->counted = (int64_t)((request.note - 1) & INT64_MAX) - 1;
+	t->counted = (int64_t)((request.token - 1) & INT64_MAX) - 1;
 	t->subscriber = (struct subscriber){
 	    .stream = slice(memcpy(t->stream, name.p, name.n), name.n),
 	    .filter = &t->filter,
@@ -153,8 +154,8 @@ begin_subscription(struct request *r)
 	    .max_events = SUBSCRIBER_PAGE,
 	    .max_bytes = PAGE_BYTES,
 	    .as_kurrentdb = r->as_kurrentdb,
-	    .after = request.note != 0 ? t->counted : SUBSCRIBER_END,
-	    .is_confirmed = request.note != 0,
+	    .after = request.token != 0 ? t->counted : SUBSCRIBER_END,
+	    .is_confirmed = request.token != 0,
 	    .print = print_page};
 	if (request.command != TCP_SUBSCRIBE_FILTERED)
 		return true;
@@ -195,7 +196,7 @@ tcp_serve_subscription(struct request *r)
 	if (r->context == NULL && !begin_subscription(r))
 		return;
 	s = r->context;
-	if (subscriber_read(r, s) && streaming_take_place(r, PARKING_LIVE)) {
+	if (subscriber_read(r, s) && streaming_take_slot(r, WAIT_LIVE)) {
 		callers_begin(r, &(struct clients_about){.stream = s->stream});
 		subscriber_send(r, s);
 	}

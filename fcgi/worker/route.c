@@ -115,7 +115,7 @@ check_enabled(struct request *r, const struct route *to)
 {
 	return to->call != NULL ||
 	       !conf_disables_route(r->server->conf, path_of(to)) ||
-	       program_is(r) ||
+	       projector_is_caller(r) ||
 	       fail_format(r, ERR_NO_ROUTE,
 		   CONF_ROUTE_IS_OFF
 		   ": %s. If the node has KurrentDB's settings, set %s; "
@@ -155,7 +155,7 @@ route_request(struct request *r, const struct route *to)
 		return;
 	r->has_default_limits =
 	    r->server->conf->kurrentdb_limits &&
-	    (program_is(r) ||
+	    (projector_is_caller(r) ||
 		slice_starts(slice_str(path_of(to)), RELAY_SERVICE));
 	if (to->call == NULL && is_rpc)
 		routes_refuse_path(r);

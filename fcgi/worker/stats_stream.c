@@ -74,7 +74,7 @@ write_unless_moving(struct server *server, bool *has_metadata)
 	    host_port_of_url(slice_str(server->conf->url));
 	char name[sizeof("$stats-:") + MAX_HOST + BUF_INT_SIZE];
 	struct counters now;
-	enum err e = run_read(server->store, tbl_counters_read, &now);
+	enum err e = transaction_read(server->store, tbl_counters_read, &now);
 
 	if (e != ERR_OK || now.floor != 0)
 		return e;

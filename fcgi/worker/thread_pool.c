@@ -26,17 +26,17 @@
 #include "lib/log.h"
 #include "store/process/store.h"
 
-#define LONGEST_IN_LINE_US (CREW_PATIENCE_MS * INT64_C(1000))
+#define MAX_QUEUED_US (THREAD_POOL_TIMEOUT_MS * INT64_C(1000))
 
 /*
  * How long a web server may be silent within a request.  None waits longer for
  * its client (Apache: 300 s); but the door has others to look after.
  */
-#define SILENCE_MS         330000
-#define SILENCE_AT_DOOR_MS CREW_PATIENCE_MS
+#define SILENCE_MS          330000
+#define ACCEPTOR_SILENCE_MS THREAD_POOL_TIMEOUT_MS
 
 /* When the worker stops: how long it waits for connections that say nothing. */
-#define LAST_MS CREW_PATIENCE_MS
+#define DRAIN_MS THREAD_POOL_TIMEOUT_MS
 
 /*
  * When the worker stops: how long requests may take to come in.  Then a signal
@@ -51,19 +51,19 @@
  * one waits for the disk, another can go on.  With more, each connection wakes
  * a thread, where one that is awake would soon have taken it.
  */
-#define LEAST_TURNS 2
+#define MIN_TURNS 2
 
 /* How often the door looks whether a thread is free to accept. */
-#define LOOK_MS      5 /* while none is */
-#define LOOK_IDLY_MS 20
+#define POLL_MS      5 /* while none is */
+#define IDLE_POLL_MS 20
 
 struct thread {
-	struct crew *crew;
+	struct thread_pool *pool;
 	pthread_t id;
 	struct turn turn;
 };
 
-struct crew {
+struct thread_pool {
 	struct server *server;
 	struct queue *queue;
 	struct turns *turns;
@@ -71,7 +71,7 @@ struct crew {
 	unsigned int nthreads;
 };
 
-/* The request that this thread serves, see crew_say_last_word(). */
+/* The request that this thread serves, see thread_pool_fail_and_exit(). */
 static _Thread_local struct request *served;
 
 /* Whether serving the request will wait, for what it needs or a recovery. */
@@ -81,8 +81,8 @@ will_wait(struct server *server, const struct resource_method *m)
 	if (!store_is_open(server->store))
 		return true;
 	return m != NULL &&
-	       (m->need == HANDLER_WAITS ||
-		   (m->need == HANDLER_APPENDS && !pending_may_park(server)));
+	       (m->need == HANDLER_WAITS || (m->need == HANDLER_APPENDS &&
+						!pending_may_suspend(server)));
 }
 
 /* Serve a request; returns the one to go on with. */
@@ -93,36 +93,35 @@ receive(struct thread *t, struct request *r)
 	struct route to = route_begin(r);
 
 	if (will_wait(r->server, to.method))
-		turns_give(t->crew->turns, &t->turn);
+		turns_give(t->pool->turns, &t->turn);
 	served = r;
 	route_request(r, &to);
-	if (r->state == REQUEST_WRITING &&
-	    (other = pending_carry_out(r)) != NULL)
+	if (r->state == REQUEST_WRITING && (other = pending_execute(r)) != NULL)
 		return other;
 	if (r->state != REQUEST_WAITING)
 		route_end(r);
 	if (r->state != REQUEST_WAITING)
 		return r;
-	parking_park(r);
-	return request_make(t->crew->server);
+	suspension_add(r);
+	return request_make(t->pool->server);
 }
 
 /* Refuse a request because too many others are queued. */
 static void
-turn_away(struct request *r)
+reject_request(struct request *r)
 {
-	const struct file_shares *files = &r->server->files;
+	const struct open_files *files = &r->server->files;
 
 	route_begin(r);
 	fail_because(r, ERR_BUSY,
 	    "Too many requests are queued. Nothing was done; it is safe to "
 	    "retry in a moment.");
-	if (file_share_is_reduced(files->queued))
+	if (file_quota_is_reduced(files->queued))
 		buf_printf(&r->failure.sentence,
 		    " The worker's limit of %" PRIu64
 		    " open files allows a queue of %u.",
 		    files->max_files, files->queued.granted);
-	intake_skip_here(r);
+	request_body_skip_ready(r);
 	route_end(r);
 }
 
@@ -131,17 +130,17 @@ static struct request *
 receive_waiting(struct thread *t, struct request *r)
 {
 	request_limit_silence(r, SILENCE_MS);
-	if (clock_mono_us() - r->came_us <= LONGEST_IN_LINE_US)
+	if (clock_mono_us() - r->came_us <= MAX_QUEUED_US)
 		return receive(t, r);
-	turn_away(r);
+	reject_request(r);
 	return r;
 }
 
 static void *
-serve_on(void *arg)
+run_thread(void *arg)
 {
 	struct thread *t = arg;
-	struct crew *c = t->crew;
+	struct thread_pool *c = t->pool;
 	struct request *first, *r = request_make(c->server);
 	struct connection next;
 
@@ -167,21 +166,22 @@ serve_on(void *arg)
 
 /* Let a request into the queue, or refuse it; returns the one to go on with. */
 static struct request *
-let_in(struct thread *door, struct request *r)
+admit_request(struct thread *acceptor, struct request *r)
 {
-	struct queue *queue = door->crew->queue;
+	struct queue *queue = acceptor->pool->queue;
 	struct request *spare;
 
 	switch (queue_enter(queue, r)) {
 	case QUEUE_SERVE: /* another thread became free */
 		request_limit_silence(r, SILENCE_MS);
-		r = receive(door, r);
+		r = receive(acceptor, r);
 		break;
 	case QUEUE_WAIT:
 		spare = queue_spare(queue);
-		return spare != NULL ? spare : request_make(door->crew->server);
+		return spare != NULL ? spare
+				     : request_make(acceptor->pool->server);
 	case QUEUE_FULL:
-		turn_away(r);
+		reject_request(r);
 		break;
 	}
 	return r;
@@ -192,36 +192,36 @@ let_in(struct thread *door, struct request *r)
  * to them.
  */
 static void
-turn_away_late(struct queue *queue, int64_t since_us)
+reject_late(struct queue *queue, int64_t since_us)
 {
 	struct request *r;
 
 	while ((r = queue_late(queue, since_us)) != NULL) {
-		turn_away(r);
+		reject_request(r);
 		request_free(&r);
 	}
 }
 
 /* The thread at the door never takes a turn. */
 static void *
-stand_at_door(void *arg)
+run_acceptor(void *arg)
 {
-	struct thread *door = arg;
-	struct crew *c = door->crew;
+	struct thread *acceptor = arg;
+	struct thread_pool *c = acceptor->pool;
 	struct request *r = request_make(c->server);
 	struct connection next;
 
 	while (!atomic_load(&c->server->stopping)) {
-		turn_away_late(c->queue, clock_mono_us() - LONGEST_IN_LINE_US);
+		reject_late(c->queue, clock_mono_us() - MAX_QUEUED_US);
 		if (queue_has_free(c->queue)) {
-			clock_sleep_ms(LOOK_IDLY_MS);
+			clock_sleep_ms(IDLE_POLL_MS);
 			continue;
 		}
 		next = connections_take(c->server->connections, 0);
 		if (!connection_has_request(next))
-			clock_sleep_ms(LOOK_MS);
-		else if (request_receive(r, next, SILENCE_AT_DOOR_MS))
-			r = let_in(door, r);
+			clock_sleep_ms(POLL_MS);
+		else if (request_receive(r, next, ACCEPTOR_SILENCE_MS))
+			r = admit_request(acceptor, r);
 	}
 	request_free(&r);
 	return NULL;
@@ -248,12 +248,12 @@ prepare_signals(void)
 }
 
 static int
-start_thread(struct crew *c, void *(*run)(void *))
+start_thread(struct thread_pool *c, void *(*run)(void *))
 {
 	struct thread *t = &c->threads[c->nthreads];
 	int r;
 
-	t->crew = c;
+	t->pool = c;
 	if ((r = pthread_create(&t->id, NULL, run, t)) == 0)
 		c->nthreads++;
 	return r;
@@ -264,26 +264,27 @@ count_turns(void)
 {
 	long n = sysconf(_SC_NPROCESSORS_ONLN);
 
-	return n > LEAST_TURNS ? (unsigned int)n : LEAST_TURNS;
+	return n > MIN_TURNS ? (unsigned int)n : MIN_TURNS;
 }
 
 enum err
-crew_new(struct crew **out, struct server *server, struct queue *queue)
+thread_pool_new(
+    struct thread_pool **out, struct server *server, struct queue *queue)
 {
-	struct crew *c = xcalloc(1, sizeof(*c));
+	struct thread_pool *c = xcalloc(1, sizeof(*c));
 	unsigned int i, n = server->conf->threads;
 	int r = 0;
 
-	*c = (struct crew){.server = server,
+	*c = (struct thread_pool){.server = server,
 	    .queue = queue,
 	    .turns = turns_new(count_turns(), n),
 	    .threads = xcalloc(n + 1, sizeof(*c->threads))};
 	*out = c;
 	prepare_signals();
 	for (i = 0; r == 0 && i < n; i++)
-		r = start_thread(c, serve_on);
+		r = start_thread(c, run_thread);
 	if (r == 0)
-		r = start_thread(c, stand_at_door);
+		r = start_thread(c, run_acceptor);
 	if (r == 0)
 		return ERR_OK;
 	log_error("worker", "starting thread %u: %s", c->nthreads, strerror(r));
@@ -291,13 +292,13 @@ crew_new(struct crew **out, struct server *server, struct queue *queue)
 }
 
 void
-crew_note_served(struct request *r)
+thread_pool_set_request(struct request *r)
 {
 	served = r;
 }
 
 void
-crew_say_last_word(void)
+thread_pool_fail_and_exit(void)
 {
 	struct request *r = served;
 
@@ -309,7 +310,7 @@ crew_say_last_word(void)
 }
 
 bool
-crew_look(struct crew *c)
+thread_pool_check(struct thread_pool *c)
 {
 	bool busy = connections_wait(c->server->connections) ||
 		    queue_has_waiting(c->queue);
@@ -338,10 +339,10 @@ join_thread(pthread_t t, int64_t until_ms)
  * is left.
  */
 static void
-serve_last(struct crew *c)
+serve_last(struct thread_pool *c)
 {
-	int64_t until_ms = clock_mono_ms() + LAST_MS;
-	struct thread t = {.crew = c};
+	int64_t until_ms = clock_mono_ms() + DRAIN_MS;
+	struct thread t = {.pool = c};
 	struct request *first, *r = request_make(c->server);
 	struct connection last;
 
@@ -355,16 +356,16 @@ serve_last(struct crew *c)
 		queue_leave(c->queue);
 		if (!connection_has_request(last))
 			break;
-		if (request_receive(r, last, SILENCE_AT_DOOR_MS))
+		if (request_receive(r, last, ACCEPTOR_SILENCE_MS))
 			r = receive(&t, r);
 	}
 	request_free(&r);
 }
 
 void
-crew_free(struct crew **cp)
+thread_pool_free(struct thread_pool **cp)
 {
-	struct crew *c = *cp;
+	struct thread_pool *c = *cp;
 	int64_t until_ms = clock_mono_ms() + FINISH_MS;
 	unsigned int i;
 

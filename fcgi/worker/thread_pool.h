@@ -12,20 +12,21 @@
 
 #include "lib/err.h"
 
-struct crew;
+struct thread_pool;
 struct queue;
 struct request;
 struct server;
 
 /* How long a request may wait for a thread, or for the store. */
-#define CREW_PATIENCE_MS 3000
+#define THREAD_POOL_TIMEOUT_MS 3000
 
 /*
  * Start as many as the settings want.  The signals that end them are blocked
  * in the caller from now on.  ERR_IO: not all could be started, the log says
  * why.
  */
-enum err crew_new(struct crew **, struct server *, struct queue *);
+enum err thread_pool_new(
+    struct thread_pool **, struct server *, struct queue *);
 
 /*
  * For a thread that waits for what its request has written, when the worker is
@@ -33,22 +34,22 @@ enum err crew_new(struct crew **, struct server *, struct queue *);
  * using what the request holds.  The client is told 503, unless it has been
  * answered in part, and the thread ends.
  */
-void crew_say_last_word(void);
+void thread_pool_fail_and_exit(void);
 
 /* For other threads that may come to say it: the request that they serve. */
-void crew_note_served(struct request *);
+void thread_pool_set_request(struct request *);
 
 /*
  * To be called now and then: take turns from threads that keep them.  Returns
  * whether requests wait; if so, call it again soon.
  */
-bool crew_look(struct crew *);
+bool thread_pool_check(struct thread_pool *);
 
 /*
  * To be called when server->stopping is set: serve all requests that have come,
  * wait for the threads and free them.  A web server that says nothing more is
  * cut off.
  */
-void crew_free(struct crew **);
+void thread_pool_free(struct thread_pool **);
 
 #endif

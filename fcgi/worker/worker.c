@@ -58,7 +58,7 @@
 struct worker {
 	struct server server;
 	struct queue *queue;
-	struct crew *crew;
+	struct thread_pool *pool;
 	int64_t gave_back_ms;
 };
 
@@ -144,7 +144,8 @@ await_signal(struct worker *w)
 	sigaddset(&stop, SIGINT);
 	while (sigtimedwait(&stop, NULL, &nap) < 0) {
 		nap.tv_nsec =
-		    (crew_look(w->crew) ? LOOK_MS : LOOK_IDLY_MS) * 1000000L;
+		    (thread_pool_check(w->pool) ? LOOK_MS : LOOK_IDLY_MS) *
+		    1000000L;
 		refusals_settle(w->server.refusals);
 		give_back_memory(w);
 	}
@@ -199,43 +200,43 @@ static void
 answer_write(struct request *r)
 {
 	request_resume(r);
-	crew_note_served(r);
-	pending_answer(r);
+	thread_pool_set_request(r);
+	pending_reply(r);
 	route_end(r);
 }
 
 static enum err
-make_parking(struct server *server)
+make_suspension(struct server *server)
 {
-	const struct file_shares *files = &server->files;
-	struct parking_rules rules[PARKING_KINDS] = {
-	    [PARKING_POLL] = {.run = run_again,
+	const struct open_files *files = &server->files;
+	struct suspension_rules rules[WAIT_KINDS] = {
+	    [WAIT_POLL] = {.run = run_again,
 		.threads = count_runners(server->conf->threads),
 		.gauge = TALLY_WAITING},
-	    [PARKING_LIVE] = {.run = run_again,
+	    [WAIT_LIVE] = {.run = run_again,
 		.threads = count_runners(server->conf->threads),
 		.gauge = TALLY_GAUGES},
-	    [PARKING_READ] = {.run = run_again,
+	    [WAIT_READ] = {.run = run_again,
 		.threads = count_runners(server->conf->threads),
 		.gauge = TALLY_GAUGES},
-	    [PARKING_DUPLEX] = {.run = run_again,
+	    [WAIT_DUPLEX] = {.run = run_again,
 		.threads = 1 + server->conf->threads / SERVING_PER_TALKER,
 		.gauge = TALLY_GAUGES},
-	    [PARKING_APPEND] = {.run = answer_write,
+	    [WAIT_APPEND] = {.run = answer_write,
 		.threads = 1,
-		.spares = files->places[PARKING_APPEND].granted,
+		.spares = files->slots[WAIT_APPEND].granted,
 		.gauge = TALLY_GAUGES},
-	    [PARKING_RETRY] = {.run = answer_write,
+	    [WAIT_RETRY] = {.run = answer_write,
 		.threads = count_runners(server->conf->threads),
 		.gauge = TALLY_GAUGES},
 	};
-	enum parking_kind k;
+	enum wait_kind k;
 
-	for (k = 0; k < PARKING_KINDS; k++) {
-		rules[k].places = files->places[k].granted;
+	for (k = 0; k < WAIT_KINDS; k++) {
+		rules[k].slots = files->slots[k].granted;
 		rules[k].reserve = files->reserves[k].granted;
 	}
-	return parking_new(&server->parking, server, rules);
+	return suspension_new(&server->suspension, server, rules);
 }
 
 /*
@@ -246,21 +247,21 @@ make_parking(struct server *server)
 static enum err
 make_places(struct server *server, struct queue **queue, int listen_fd)
 {
-	struct file_shares *files = &server->files;
+	struct open_files *files = &server->files;
 	enum err e;
 
-	file_shares_init(files, server->conf, raise_file_limit());
+	open_files_init(files, server->conf, raise_file_limit());
 	*queue = queue_new(files->queued.granted);
 	e = connections_new(
 	    &server->connections, listen_fd, files->idle.granted);
-	return e == ERR_OK ? make_parking(server) : e;
+	return e == ERR_OK ? make_suspension(server) : e;
 }
 
 /* When the last request has been accepted: have all that wait answered. */
 static void
 free_places(struct server *server, struct queue **queue)
 {
-	parking_free(&server->parking);
+	suspension_free(&server->suspension);
 	connections_free(&server->connections);
 	queue_free(queue);
 }
@@ -272,7 +273,7 @@ serve_until_signal(struct worker *w, int listen_fd)
 	enum err e = make_places(&w->server, &w->queue, listen_fd);
 
 	if (e == ERR_OK)
-		e = crew_new(&w->crew, &w->server, w->queue);
+		e = thread_pool_new(&w->pool, &w->server, w->queue);
 	if (e == ERR_OK) {
 		log_info("worker", "serving with %u threads",
 		    w->server.conf->threads);
@@ -280,7 +281,7 @@ serve_until_signal(struct worker *w, int listen_fd)
 		await_signal(w);
 	}
 	atomic_store(&w->server.stopping, true);
-	crew_free(&w->crew);
+	thread_pool_free(&w->pool);
 	free_places(&w->server, &w->queue);
 	return e;
 }
@@ -322,10 +323,10 @@ worker_run(const struct conf *conf, int listen_fd)
 			       .writes = pending_writes_new()}};
 	struct store_options o = {.program = "rill.fcgi",
 	    .conf = conf,
-	    .patience_ms = CREW_PATIENCE_MS,
+	    .patience_ms = THREAD_POOL_TIMEOUT_MS,
 	    .write_timeout_ms =
 		conf->cluster != NULL ? conf->cluster->write_timeout_ms : 0,
-	    .last_word = crew_say_last_word,
+	    .last_word = thread_pool_fail_and_exit,
 	    .give_up = pending_writes_give_up,
 	    .arg = w.server.writes};
 	enum err e;

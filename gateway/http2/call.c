@@ -15,7 +15,7 @@
 #include "lib/net/fastcgi.h"
 #include "protocol/mux.h"
 
-#define MOST_REPEATS 5 /* of a request that workers close their ears to */
+#define MAX_RETRIES 5 /* of a request that workers close their ears to */
 
 /*
  * Bytes of a request that are waited for, so that no thread of a worker waits
@@ -32,22 +32,22 @@
 
 #define RECORD_HEADS 64 /* bytes that FastCGI adds to a short request */
 
-#define SHORT_ANSWER 32768 /* bytes; a worker would not have sent it back */
+#define SHORT_RESPONSE 32768 /* bytes; a worker would not have sent it back */
 
 _Static_assert(WORKER_READS_AT_ONCE <= MUX_REQUEST_BYTES, "short ones fit");
 
-static const struct asker_events asker_events;
+static const struct upstream_events upstream_events;
 
 /* Why the gateway ends a call. */
 enum cause {
 	NO_WORKER,
 	NO_FILES,
 	LOST_WORKER,
-	BAD_ANSWER,
+	BAD_RESPONSE,
 	TOO_LATE,
 	LARGE_HEAD,
 	NO_PATH,
-	NO_ROOM,
+	NO_SPACE,
 	SLOW_REQUEST,
 	STALLED,
 	STOPPING
@@ -63,14 +63,14 @@ static const struct failure {
     [NO_FILES] = {8, 503, OUTCOME_REFUSED, GATEWAY_NO_FILES},
     [LOST_WORKER] = {14, 502, OUTCOME_FAILED,
 	"The worker exited before it completed the response."},
-    [BAD_ANSWER] = {13, 502, OUTCOME_FAILED,
+    [BAD_RESPONSE] = {13, 502, OUTCOME_FAILED,
 	"The worker's response is malformed."},
     [TOO_LATE] = {4, 504, OUTCOME_FAILED,
 	"The client's deadline was exceeded."},
     [LARGE_HEAD] = {8, 431, OUTCOME_REFUSED,
 	"The request headers are too large."},
     [NO_PATH] = {12, 501, OUTCOME_REFUSED, "This method is not supported."},
-    [NO_ROOM] = {8, 503, OUTCOME_REFUSED,
+    [NO_SPACE] = {8, 503, OUTCOME_REFUSED,
 	"The gateway is buffering too much unread data."},
     [SLOW_REQUEST] = {4, 408, OUTCOME_REFUSED,
 	"Timed out waiting for the rest of the request."},
@@ -82,7 +82,7 @@ static const struct failure {
 
 /* Count bytes of the request that a worker has yet to read. */
 static void
-hold(struct call *c, size_t n)
+hold_bytes(struct call *c, size_t n)
 {
 	c->held += n;
 	c->session->held += n;
@@ -90,7 +90,7 @@ hold(struct call *c, size_t n)
 }
 
 static void
-let_go(struct call *c, size_t n)
+release_bytes(struct call *c, size_t n)
 {
 	c->held -= n;
 	c->session->held -= n;
@@ -114,7 +114,8 @@ call_new(struct session *s, int32_t id)
 	c->id = id;
 	c->since_ms = (int64_t)uv_now(&s->gateway->loop);
 	c->request = request_empty;
-	c->asker = (struct asker){.events = &asker_events, .owner = c};
+	c->upstream =
+	    (struct upstream_request){.events = &upstream_events, .owner = c};
 	c->outcome = OUTCOME_CANCELLED;
 	LIST_INSERT_HEAD(&s->calls, c, link);
 	s->gateway->metrics.calls++;
@@ -126,9 +127,9 @@ call_free(struct call *c)
 {
 	struct metrics *metrics = &c->session->gateway->metrics;
 
-	worker_pool_leave(workers_of(c), &c->asker);
+	worker_pool_cancel(workers_of(c), &c->upstream);
 	call_timer_stop(c);
-	let_go(c, c->held);
+	release_bytes(c, c->held);
 	metrics->calls--;
 	metrics->ended[c->outcome]++;
 	LIST_REMOVE(c, link);
@@ -169,7 +170,7 @@ static void
 forget_request(struct call *c)
 {
 	if (c->has_head)
-		let_go(c, c->request.parameters.n);
+		release_bytes(c, c->request.parameters.n);
 	buf_fini(&c->request.parameters);
 	buf_fini(&c->body);
 }
@@ -187,7 +188,7 @@ add_grpc_status(
 
 /* As if a worker had answered so. */
 static void
-answer_with_failure(struct call *c, const struct failure *f)
+reply_with_failure(struct call *c, const struct failure *f)
 {
 	struct buf *head = &c->response.head;
 
@@ -221,20 +222,20 @@ end_call(struct call *c, enum cause cause)
 {
 	const struct failure *f = &failures[cause];
 
-	if (c->is_answered)
+	if (c->has_response)
 		return;
 	log_failure(c, f->sentence);
-	worker_pool_leave(workers_of(c), &c->asker);
+	worker_pool_cancel(workers_of(c), &c->upstream);
 	call_timer_stop(c);
 	forget_request(c);
 	c->outcome = f->outcome;
-	c->is_answered = true;
+	c->has_response = true;
 	if (c->request.is_grpc && response_drop_part(c) &&
-	    (c->has_begun || c->out.come > 0)) {
+	    (c->has_begun || c->out.received > 0)) {
 		buf_reset(&c->response.trailers);
 		add_grpc_status(c, &c->response.trailers, f);
 	} else if (!c->has_begun) {
-		answer_with_failure(c, f);
+		reply_with_failure(c, f);
 		if (cause != TOO_LATE && cause != SLOW_REQUEST)
 			early_end_hold(c);
 	} else {
@@ -268,12 +269,12 @@ add_last_parameters(struct call *c)
 	if (length >= 0)
 		fastcgi_add_pair(b, slice_str("CONTENT_LENGTH"),
 		    slice(text, buf_print_int(text, length)));
-	if (c->request.is_two_way)
+	if (c->request.is_duplex)
 		fastcgi_add_string(b, "RILL_TWO_WAY", "1");
-	if (g->options->is_insecure && !c->request.may_be_others &&
+	if (g->options->is_insecure && !c->request.may_be_foreign &&
 	    !c->session->ends.is_proxied)
 		fastcgi_add_string(b, "RILL_INSECURE", "1");
-	hold(c, b->n - before);
+	hold_bytes(c, b->n - before);
 }
 
 /* Whether a request is longer than what is collected, or will be. */
@@ -312,16 +313,16 @@ may_share(const struct call *c)
 	if (!c->request.is_grpc || c->is_for_web || !is_short(c))
 		return false;
 	return c->request.is_append ||
-	       (c->request.is_read && !c->session->reads_at_length &&
-		   g->metrics.answer_bytes <= g->max_unread / 4);
+	       (c->request.is_read && !c->session->has_long_reads &&
+		   g->metrics.response_bytes <= g->max_unread / 4);
 }
 
 /* Whether the client waits for room to send more of a call that is collected.
  */
 static bool
-is_held_up(const struct call *c)
+is_blocked(const struct call *c)
 {
-	return !c->is_passed_on && !c->is_answered && c->unconsumed > c->ahead;
+	return !c->is_forwarded && !c->has_response && c->unconsumed > c->ahead;
 }
 
 /* Let the client go on, unless it is another call's turn. */
@@ -330,7 +331,7 @@ collect_more(struct call *c)
 {
 	struct session *s = c->session;
 
-	if (!is_held_up(c))
+	if (!is_blocked(c))
 		return;
 	if (s->held > s->gateway->max_unread / SHARE) {
 		if (s->favoured != NULL && s->favoured != c)
@@ -353,26 +354,26 @@ end_turn(struct session *s)
 }
 
 static void
-pass_on_request(struct call *c)
+forward_request(struct call *c)
 {
-	if (c->is_passed_on || c->is_answered ||
-	    (!c->is_whole && !c->request.is_two_way && !is_long(c)))
+	if (c->is_forwarded || c->has_response ||
+	    (!c->is_whole && !c->request.is_duplex && !is_long(c)))
 		return;
-	c->is_passed_on = true;
+	c->is_forwarded = true;
 	c->is_for_web = web_ui_has(c);
 	add_last_parameters(c);
-	c->asker.wants_new = !is_short(c);
-	c->asker.may_share = may_share(c);
-	c->asker.is_two_way = c->request.is_two_way;
-	c->asker.talks = c->holds_back = c->request.is_two_way;
+	c->upstream.wants_new = !is_short(c);
+	c->upstream.may_share = may_share(c);
+	c->upstream.is_duplex = c->request.is_duplex;
+	c->upstream.must_flush = c->holds_back = c->request.is_duplex;
 	if (buf_failed(&c->request.parameters) || buf_failed(&c->body))
-		end_call(c, NO_ROOM);
+		end_call(c, NO_SPACE);
 	else
-		worker_pool_ask(workers_of(c), &c->asker);
+		worker_pool_submit(workers_of(c), &c->upstream);
 }
 
 static void
-tell_metrics(struct call *c)
+send_metrics(struct call *c)
 {
 	struct buf text = {0};
 
@@ -380,93 +381,94 @@ tell_metrics(struct call *c)
 	buf_add_str(&c->response.head, "content-type: " METRICS_TYPE "\n");
 	metrics_print(&text, &c->session->gateway->metrics);
 	if (buf_failed(&text) || !response_add(c, buf_slice(&text)))
-		end_call(c, NO_ROOM);
+		end_call(c, NO_SPACE);
 	buf_fini(&text);
-	c->is_answered = true;
+	c->has_response = true;
 	response_schedule(c);
 }
 
 /* Whether so many bytes more may be here; else the call has been ended. */
 static bool
-has_room_for(struct call *c, size_t n)
+has_space_for(struct call *c, size_t n)
 {
-	if (gateway_has_room(c->session->gateway, c->session->held, n))
+	if (gateway_has_space(c->session->gateway, c->session->held, n))
 		return true;
-	end_call(c, NO_ROOM);
+	end_call(c, NO_SPACE);
 	return false;
 }
 
 void
-call_take_head(struct call *c)
+call_on_head(struct call *c)
 {
 	struct gateway *g = c->session->gateway;
 
-	if (c->is_answered) { /* it was too slow */
+	if (c->has_response) { /* it was too slow */
 		forget_request(c);
 		return;
 	}
 	c->has_head = true;
-	hold(c, c->request.parameters.n);
+	hold_bytes(c, c->request.parameters.n);
 	if (c->request.id[0] == '\0')
 		snprintf(c->request.id, sizeof(c->request.id), "%08x%08x",
 		    g->first_id, ++g->last_id);
 	if (c->request.is_too_large) {
-		gateway_note_limit(g, LIMIT_HEAD);
+		gateway_record_limit(g, LIMIT_HEAD);
 		end_call(c, LARGE_HEAD);
 	} else if (!c->request.has_path) {
 		end_call(c, NO_PATH);
 	} else if (c->request.is_for_gateway) {
-		tell_metrics(c);
-	} else if (has_room_for(c, 0)) {
+		send_metrics(c);
+	} else if (has_space_for(c, 0)) {
 		if (c->request.timeout_ms >= 0)
 			call_timer_start(
 			    c, (uint64_t)c->request.timeout_ms, on_deadline);
 		if (c->request.expects_continue && !c->is_whole)
 			response_send_continue(c);
-		pass_on_request(c);
+		forward_request(c);
 	}
 }
 
 void
-call_take_body(struct call *c, struct slice s)
+call_on_body(struct call *c, struct slice s)
 {
-	early_end_note_body(c, s);
-	if (c->is_answered || c->is_aborted || !has_room_for(c, s.n))
+	early_end_on_body(c, s);
+	if (c->has_response || c->is_aborted || !has_space_for(c, s.n))
 		return;
-	hold(c, s.n);
+	hold_bytes(c, s.n);
 	c->unconsumed += s.n;
 	if (c->request.is_grpc && s.n > 0)
 		c->since_ms = (int64_t)uv_now(&c->session->gateway->loop);
-	if (c->asker.channel == NULL || c->holds_back) {
+	if (c->upstream.channel == NULL || c->holds_back) {
 		buf_add_slice(&c->body, s);
-		pass_on_request(c);
+		forward_request(c);
 		collect_more(c);
 	} else {
-		fastcgi_add_content(asker_out(&c->asker), FASTCGI_STDIN, s);
+		fastcgi_add_content(
+		    upstream_out(&c->upstream), FASTCGI_STDIN, s);
 	}
 }
 
 void
-call_take_end(struct call *c)
+call_on_end(struct call *c)
 {
 	early_end_release(c);
-	if (c->asker.channel == NULL) {
-		pass_on_request(c);
+	if (c->upstream.channel == NULL) {
+		forward_request(c);
 	} else if (!c->holds_back && !c->is_aborted) {
-		fastcgi_add_end(asker_out(&c->asker), FASTCGI_STDIN);
-		c->asker.has_said_all = true;
+		fastcgi_add_end(upstream_out(&c->upstream), FASTCGI_STDIN);
+		c->upstream.is_sent = true;
 	}
 }
 
 static void
-tell_body(struct call *c)
+send_body(struct call *c)
 {
-	struct buf *out = asker_out(&c->asker);
+	struct buf *out = upstream_out(&c->upstream);
 
 	fastcgi_add_content(out, FASTCGI_STDIN, buf_slice(&c->body));
 	if (c->is_whole)
 		fastcgi_add_end(out, FASTCGI_STDIN);
-	c->asker.has_said_all = c->is_whole;
+	c->upstream.is_sent = c->is_whole;
 	/* A short request may have to be told again. */
 	if (!c->is_whole || c->body.n > WORKER_READS_AT_ONCE)
 		buf_fini(&c->body);
@@ -476,10 +478,10 @@ static void
 on_ready(void *owner)
 {
 	struct call *c = owner;
-	struct buf *out = asker_out(&c->asker);
+	struct buf *out = upstream_out(&c->upstream);
 
 	if (c->is_for_web) {
-		web_ui_ask(c);
+		web_ui_request(c);
 		return;
 	}
 	fastcgi_add_begin(out);
@@ -487,10 +489,10 @@ on_ready(void *owner)
 	    out, FASTCGI_PARAMS, buf_slice(&c->session->parameters));
 	fastcgi_add_content(
 	    out, FASTCGI_PARAMS, buf_slice(&c->request.parameters));
-	gateway_add_file_limit(c->session->gateway, &c->asker);
+	gateway_add_file_limit(c->session->gateway, &c->upstream);
 	fastcgi_add_end(out, FASTCGI_PARAMS);
 	if (!c->holds_back)
-		tell_body(c);
+		send_body(c);
 }
 
 /* The client may send as much again as the worker has taken. */
@@ -503,7 +505,7 @@ on_written(void *owner)
 	if (n == 0 || c->holds_back)
 		return;
 	c->unconsumed = c->ahead = 0;
-	let_go(c, n);
+	release_bytes(c, n);
 	if (c->session->favoured == c)
 		end_turn(c->session);
 	if (!c->is_whole) {
@@ -525,14 +527,14 @@ on_output(void *owner, struct slice rest)
 	error = cgi_response_read(&c->response, rest, response_add, c);
 	if (error != NULL) {
 		log_failure(c, error);
-		end_call(c, BAD_ANSWER);
+		end_call(c, BAD_RESPONSE);
 		return;
 	}
-	if (c->asker.channel != NULL && !response_may_read_on(c))
-		asker_pause(&c->asker);
+	if (c->upstream.channel != NULL && !response_wants_more(c))
+		upstream_pause(&c->upstream);
 	if (c->holds_back && c->response.is_chunked) {
 		c->holds_back = false;
-		tell_body(c);
+		send_body(c);
 	}
 	response_schedule(c);
 }
@@ -547,9 +549,9 @@ on_ended(void *owner)
 		return;
 	}
 	if (c->request.is_read)
-		c->session->reads_at_length &= c->out.come > SHORT_ANSWER;
+		c->session->has_long_reads &= c->out.received > SHORT_RESPONSE;
 	call_timer_stop(c);
-	c->is_answered = true;
+	c->has_response = true;
 	early_end_hold(c);
 	response_schedule(c);
 }
@@ -561,24 +563,24 @@ on_failed(void *owner, enum worker_failure why)
 
 	switch (why) {
 	case WORKER_UNREAD:
-		if (++c->repeats > MOST_REPEATS)
+		if (++c->retries > MAX_RETRIES)
 			end_call(c, LOST_WORKER);
 		else
-			worker_pool_ask(workers_of(c), &c->asker);
+			worker_pool_submit(workers_of(c), &c->upstream);
 		break;
 	case WORKER_SENT_BACK:
-		c->session->reads_at_length |= c->request.is_read;
-		worker_pool_ask(workers_of(c), &c->asker);
+		c->session->has_long_reads |= c->request.is_read;
+		worker_pool_submit(workers_of(c), &c->upstream);
 		break;
 	case WORKER_ABSENT:
 		end_call(c, NO_WORKER);
 		break;
 	case WORKER_NO_FILES:
-		gateway_note_limit(c->session->gateway, LIMIT_FILES);
+		gateway_record_limit(c->session->gateway, LIMIT_FILES);
 		end_call(c, NO_FILES);
 		break;
 	case WORKER_STALLED:
-		gateway_note_limit(c->session->gateway, LIMIT_STALL);
+		gateway_record_limit(c->session->gateway, LIMIT_STALL);
 		end_call(c, STALLED);
 		break;
 	case WORKER_LOST:
@@ -590,7 +592,7 @@ on_failed(void *owner, enum worker_failure why)
 	}
 }
 
-static const struct asker_events asker_events = {.ready = on_ready,
+static const struct upstream_events upstream_events = {.ready = on_ready,
     .output = on_output,
     .written = on_written,
     .ended = on_ended,
@@ -611,7 +613,7 @@ call_sent(struct call *c)
 		return;
 	c->since_ms = (int64_t)uv_now(&c->session->gateway->loop);
 	c->lingers =
-	    (c->request.may_be_others || c->session->ends.is_proxied) &&
+	    (c->request.may_be_foreign || c->session->ends.is_proxied) &&
 	    !c->request.may_be_apache;
 	if (!c->lingers)
 		reset_stream(c, NGHTTP2_NO_ERROR);
@@ -629,24 +631,24 @@ call_check(struct call *c, int64_t now)
 	}
 	if (c->session->favoured == c && now - c->since_ms >= TURN_MS)
 		end_turn(c->session);
-	if (is_held_up(c))
+	if (is_blocked(c))
 		c->since_ms = now;
 	collect_more(c);
-	if (c->is_whole || c->is_answered || c->request.is_two_way ||
+	if (c->is_whole || c->has_response || c->request.is_duplex ||
 	    now - c->since_ms < g->options->request_ms)
 		return;
-	gateway_note_limit(g, LIMIT_REQUEST_TIME);
+	gateway_record_limit(g, LIMIT_REQUEST_TIME);
 	end_call(c, SLOW_REQUEST);
 }
 
 void
 call_drain(struct call *c)
 {
-	if (!c->request.is_consumer || c->asker.channel == NULL ||
+	if (!c->request.is_consumer || c->upstream.channel == NULL ||
 	    c->holds_back || c->is_whole)
 		return;
 	c->is_aborted = true;
-	fastcgi_add_abort(asker_out(&c->asker));
+	fastcgi_add_abort(upstream_out(&c->upstream));
 }
 
 void

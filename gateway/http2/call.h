@@ -46,23 +46,23 @@ struct call {
 	size_t ahead;      /* of these, for which the client got new room */
 	bool has_head;     /* all of its headers have come */
 	bool is_whole;     /* all of the request has come */
-	bool is_passed_on; /* a worker has it, or will */
+	bool is_forwarded; /* a worker has it, or will */
 	bool is_for_web;   /* the web server takes its place: see web_ui.h */
 	bool holds_back;   /* the body, until the answer begins */
 	bool is_aborted;   /* its worker is told no more: see call_drain() */
-	struct asker asker;
-	unsigned int repeats;     /* since a worker ended before it had read */
+	struct upstream_request upstream;
+	unsigned int retries;     /* since a worker ended before it had read */
 	struct call_timer *timer; /* NULL: none */
 
 	struct cgi_response response;
 	size_t unwanted; /* bytes that the web server sends before it */
 	struct response_body out;
 	struct early_end early_end;
-	bool is_answered; /* nothing more will come from a worker */
-	bool has_begun;   /* the client was sent the head */
-	bool is_reset;    /* it is sent nothing more */
-	bool lingers;     /* answered at since_ms, and yet to be reset */
-	bool is_due;      /* there is news for the client */
+	bool has_response; /* nothing more will come from a worker */
+	bool has_begun;    /* the client was sent the head */
+	bool is_reset;     /* it is sent nothing more */
+	bool lingers;      /* answered at since_ms, and yet to be reset */
+	bool is_due;       /* there is news for the client */
 	TAILQ_ENTRY(call) due;
 
 	size_t held; /* bytes of the request that are counted as unread */
@@ -75,12 +75,12 @@ struct call *call_new(struct session *, int32_t id);
 void call_free(struct call *);
 
 /* The head has come, and stands in request; is_whole if there is no body. */
-void call_take_head(struct call *);
+void call_on_head(struct call *);
 
-void call_take_body(struct call *, struct slice);
+void call_on_body(struct call *, struct slice);
 
 /* The request has ended behind its body, and is_whole. */
-void call_take_end(struct call *);
+void call_on_end(struct call *);
 
 /* The answer has been sent to its end. */
 void call_sent(struct call *);

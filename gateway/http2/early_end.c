@@ -16,7 +16,7 @@ has_first_message(const struct early_end *e)
 }
 
 void
-early_end_note_body(struct call *c, struct slice s)
+early_end_on_body(struct call *c, struct slice s)
 {
 	struct early_end *e = &c->early_end;
 	size_t i;
@@ -40,7 +40,7 @@ early_end_hold(struct call *c)
 
 	/* Other calls are refused for what they have sent, if anything. */
 	if (!c->request.is_grpc || c->is_whole || c->has_begun ||
-	    (!c->request.is_two_way && e->received > 0))
+	    (!c->request.is_duplex && e->received > 0))
 		return;
 	e->is_held = true;
 	response_open_window(c, c->unconsumed - c->ahead);

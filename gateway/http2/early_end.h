@@ -24,7 +24,7 @@ struct early_end {
 };
 
 /* For each piece of the body, also after the call has been answered. */
-void early_end_note_body(struct call *, struct slice);
+void early_end_on_body(struct call *, struct slice);
 
 /* The call has just been answered: hold that answer if it is too early. */
 void early_end_hold(struct call *);

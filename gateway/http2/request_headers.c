@@ -6,7 +6,7 @@
 #include "lib/array_size.h"
 #include "lib/net/fastcgi.h"
 
-#define LONGEST_NAME   256
+#define MAX_NAME       256
 #define LENGTH_DIGITS  18
 #define TIMEOUT_DIGITS 8 /* gRPC allows no more */
 
@@ -42,7 +42,7 @@ static const char consumer_path[] =
  * Those in which both sides talk as they like, and some whose clients wait for
  * an answer before they say more.
  */
-static const char *const two_way[] = {
+static const char *const duplex[] = {
     "/event_store.client.streams.Streams/BatchAppend",
     consumer_path,
     "/kurrent.client.redaction.Redaction/GetEventPositions",
@@ -55,7 +55,7 @@ static const char *const two_way[] = {
 };
 
 static void
-take_path(struct request *r, struct slice path)
+parse_path(struct request *r, struct slice path)
 {
 	size_t i;
 
@@ -68,14 +68,14 @@ take_path(struct request *r, struct slice path)
 	r->is_append =
 	    r->wants_details ||
 	    slice_is(path, "/event_store.client.streams.Streams/Append");
-	for (i = 0; i < ARRAY_SIZE(two_way); i++)
-		if (slice_is(path, two_way[i]))
-			r->is_two_way = true;
+	for (i = 0; i < ARRAY_SIZE(duplex); i++)
+		if (slice_is(path, duplex[i]))
+			r->is_duplex = true;
 }
 
 /* Some say it twice, as :authority and as Host. */
 static void
-take_host(struct request *r, struct slice host)
+parse_host(struct request *r, struct slice host)
 {
 	if (!r->has_host)
 		fastcgi_add_pair(&r->parameters, slice_str("HTTP_HOST"), host);
@@ -83,19 +83,19 @@ take_host(struct request *r, struct slice host)
 }
 
 static void
-take_type(struct request *r, struct slice type)
+parse_type(struct request *r, struct slice type)
 {
 	r->is_grpc = slice_starts(type, "application/grpc");
 }
 
 static void
-take_length(struct request *r, struct slice length)
+parse_length(struct request *r, struct slice length)
 {
 	r->length = read_number(length, LENGTH_DIGITS);
 }
 
 static void
-take_expectation(struct request *r, struct slice value)
+parse_expectation(struct request *r, struct slice value)
 {
 	static const char wanted[] = "100-continue";
 
@@ -104,21 +104,21 @@ take_expectation(struct request *r, struct slice value)
 }
 
 static void
-take_others(struct request *r, struct slice value)
+flag_foreign(struct request *r, struct slice value)
 {
 	(void)value;
-	r->may_be_others = true;
+	r->may_be_foreign = true;
 }
 
 static void
-take_proxy_name(struct request *r, struct slice value)
+parse_proxy_name(struct request *r, struct slice value)
 {
 	(void)value;
 	r->may_be_apache = true;
 }
 
 static void
-take_timeout(struct request *r, struct slice timeout)
+parse_timeout(struct request *r, struct slice timeout)
 {
 	static const struct {
 		char unit;
@@ -137,7 +137,7 @@ take_timeout(struct request *r, struct slice timeout)
 }
 
 static void
-take_id(struct request *r, struct slice id)
+parse_id(struct request *r, struct slice id)
 {
 	size_t i;
 
@@ -156,32 +156,32 @@ take_id(struct request *r, struct slice id)
 static const struct known_field {
 	const char *name;
 	const char *parameter; /* NULL: it is told later, or not at all */
-	void (*take)(struct request *, struct slice value);
+	void (*parse)(struct request *, struct slice value);
 } known_fields[] = {
     {":method", "REQUEST_METHOD", NULL},
-    {":path", "REQUEST_URI", take_path},
+    {":path", "REQUEST_URI", parse_path},
     {":scheme", "REQUEST_SCHEME", NULL},
-    {":authority", NULL, take_host},
-    {"host", NULL, take_host},
-    {"content-type", "CONTENT_TYPE", take_type},
-    {"content-length", NULL, take_length},
-    {"expect", NULL, take_expectation},
-    {"grpc-timeout", "HTTP_GRPC_TIMEOUT", take_timeout},
-    {"origin", "HTTP_ORIGIN", take_others},
-    {"sec-fetch-site", "HTTP_SEC_FETCH_SITE", take_others},
-    {"x-forwarded-for", "HTTP_X_FORWARDED_FOR", take_others},
-    {"x-forwarded-server", "HTTP_X_FORWARDED_SERVER", take_proxy_name},
-    {"x-request-id", NULL, take_id},
+    {":authority", NULL, parse_host},
+    {"host", NULL, parse_host},
+    {"content-type", "CONTENT_TYPE", parse_type},
+    {"content-length", NULL, parse_length},
+    {"expect", NULL, parse_expectation},
+    {"grpc-timeout", "HTTP_GRPC_TIMEOUT", parse_timeout},
+    {"origin", "HTTP_ORIGIN", flag_foreign},
+    {"sec-fetch-site", "HTTP_SEC_FETCH_SITE", flag_foreign},
+    {"x-forwarded-for", "HTTP_X_FORWARDED_FOR", flag_foreign},
+    {"x-forwarded-server", "HTTP_X_FORWARDED_SERVER", parse_proxy_name},
+    {"x-request-id", NULL, parse_id},
 };
 
 /* Write HTTP_NAME; returns its length.  0: a name that is not passed on. */
 static size_t
-print_parameter(char out[LONGEST_NAME], struct slice name)
+print_parameter(char out[MAX_NAME], struct slice name)
 {
 	size_t i, n = sizeof("HTTP_") - 1;
 	char c;
 
-	if (name.n == 0 || name.n > LONGEST_NAME - n)
+	if (name.n == 0 || name.n > MAX_NAME - n)
 		return 0;
 	memcpy(out, "HTTP_", n);
 	for (i = 0; i < name.n; i++) {
@@ -198,9 +198,9 @@ print_parameter(char out[LONGEST_NAME], struct slice name)
 }
 
 static void
-tell_worker(struct request *r, struct slice name, struct slice value)
+add_parameter(struct request *r, struct slice name, struct slice value)
 {
-	char parameter[LONGEST_NAME];
+	char parameter[MAX_NAME];
 	size_t n = print_parameter(parameter, name);
 
 	if (n > 0)
@@ -222,12 +222,12 @@ request_add(struct request *r, struct slice name, struct slice value)
 		if (slice_is(name, known_fields[i].name))
 			known = &known_fields[i];
 	if (known == NULL) {
-		tell_worker(r, name, value);
+		add_parameter(r, name, value);
 		return;
 	}
 	if (known->parameter != NULL)
 		fastcgi_add_pair(
 		    &r->parameters, slice_str(known->parameter), value);
-	if (known->take != NULL)
-		known->take(r, value);
+	if (known->parse != NULL)
+		known->parse(r, value);
 }

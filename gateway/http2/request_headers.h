@@ -22,11 +22,11 @@ struct request {
 	unsigned int nfields;
 	bool is_too_large; /* it broke a limit, and fields are missing */
 	bool is_grpc;
-	bool is_two_way; /* answered while it goes on: see call.h */
+	bool is_duplex; /* answered while it goes on: see call.h */
 	bool is_append, is_read, is_consumer; /* by gRPC */
-	bool may_be_others; /* a web page or another machine may ask */
-	bool may_be_apache; /* it has mod_proxy's X-Forwarded-Server */
-	bool wants_details; /* errors need grpc-status-details-bin */
+	bool may_be_foreign; /* a web page or another machine may ask */
+	bool may_be_apache;  /* it has mod_proxy's X-Forwarded-Server */
+	bool wants_details;  /* errors need grpc-status-details-bin */
 	bool expects_continue;
 	bool is_for_gateway;
 	bool has_path, has_host;

@@ -17,7 +17,7 @@
 static const char *
 byte_at(const struct response_body *b, uint64_t offset)
 {
-	return b->kept.p + b->kept.n - (b->come - offset);
+	return b->kept.p + b->kept.n - (b->received - offset);
 }
 
 static void
@@ -25,9 +25,9 @@ find_messages(struct response_body *b)
 {
 	const unsigned char *head;
 
-	while (b->last_ends <= b->come) {
+	while (b->last_ends <= b->received) {
 		b->whole = b->last_ends;
-		if (b->come - b->whole < CALL_MESSAGE_HEAD)
+		if (b->received - b->whole < CALL_MESSAGE_HEAD)
 			return;
 		head = (const unsigned char *)byte_at(b, b->whole);
 		b->last_ends +=
@@ -40,10 +40,10 @@ static size_t
 count_ready(const struct call *c)
 {
 	const struct response_body *b = &c->out;
-	bool holds_back = c->request.is_grpc && !c->is_answered &&
+	bool holds_back = c->request.is_grpc && !c->has_response &&
 			  b->last_ends - b->whole <= SHORT_MESSAGE;
 
-	return (size_t)((holds_back ? b->whole : b->come) - b->sent);
+	return (size_t)((holds_back ? b->whole : b->received) - b->sent);
 }
 
 bool
@@ -51,7 +51,7 @@ response_add(void *call, struct slice piece)
 {
 	struct call *c = call;
 	struct response_body *b = &c->out;
-	size_t unsent = (size_t)(b->come - b->sent);
+	size_t unsent = (size_t)(b->received - b->sent);
 
 	if (b->kept.n > 2 * unsent) {
 		memmove(b->kept.p, byte_at(b, b->sent), unsent);
@@ -60,8 +60,8 @@ response_add(void *call, struct slice piece)
 	buf_add_slice(&b->kept, piece);
 	if (buf_failed(&b->kept))
 		return false;
-	b->come += piece.n;
-	c->session->gateway->metrics.answer_bytes += piece.n;
+	b->received += piece.n;
+	c->session->gateway->metrics.response_bytes += piece.n;
 	if (c->request.is_grpc)
 		find_messages(b);
 	return true;
@@ -70,7 +70,8 @@ response_add(void *call, struct slice piece)
 void
 response_discard(struct call *c)
 {
-	c->session->gateway->metrics.answer_bytes -= c->out.come - c->out.sent;
+	c->session->gateway->metrics.response_bytes -=
+	    c->out.received - c->out.sent;
 	buf_fini(&c->out.kept);
 	c->out = (struct response_body){0};
 }
@@ -79,13 +80,13 @@ bool
 response_drop_part(struct call *c)
 {
 	struct response_body *b = &c->out;
-	size_t part = (size_t)(b->come - b->whole);
+	size_t part = (size_t)(b->received - b->whole);
 
 	if (b->sent > b->whole)
 		return false;
-	c->session->gateway->metrics.answer_bytes -= part;
+	c->session->gateway->metrics.response_bytes -= part;
 	b->kept.n -= part;
-	b->come = b->last_ends = b->whole;
+	b->received = b->last_ends = b->whole;
 	return true;
 }
 
@@ -94,10 +95,10 @@ response_drop_part(struct call *c)
  * to be rid of it.
  */
 bool
-response_may_read_on(const struct call *c)
+response_wants_more(const struct call *c)
 {
 	const struct gateway *g = c->session->gateway;
-	uint64_t all = g->metrics.answer_bytes;
+	uint64_t all = g->metrics.response_bytes;
 	size_t ready = count_ready(c);
 
 	if (ready == 0)
@@ -149,17 +150,17 @@ read_out(nghttp2_session *h2, int32_t id, uint8_t *p, size_t n, uint32_t *flags,
 	(void)h2;
 	(void)id;
 	(void)data;
-	if (c->is_reset || (left == 0 && !c->is_answered))
+	if (c->is_reset || (left == 0 && !c->has_response))
 		return NGHTTP2_ERR_DEFERRED;
 	if (n > left)
 		n = left;
 	if (n > 0)
 		memcpy(p, byte_at(&c->out, c->out.sent), n);
 	c->out.sent += n;
-	c->session->gateway->metrics.answer_bytes -= n;
-	if (left - n <= OUT_LOW && c->asker.channel != NULL)
-		asker_go_on(&c->asker);
-	if (n == left && c->is_answered) {
+	c->session->gateway->metrics.response_bytes -= n;
+	if (left - n <= OUT_LOW && c->upstream.channel != NULL)
+		upstream_resume(&c->upstream);
+	if (n == left && c->has_response) {
 		*flags |= NGHTTP2_DATA_FLAG_EOF;
 		if (c->response.trailers.n > 0) {
 			*flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
@@ -215,11 +216,11 @@ date_field(void)
 }
 
 static void
-begin_answer(struct call *c)
+begin_response(struct call *c)
 {
 	nghttp2_data_provider body = {{.ptr = c}, read_out};
 	bool has_body =
-	    !c->is_answered || c->out.come + c->response.trailers.n > 0;
+	    !c->has_response || c->out.received + c->response.trailers.n > 0;
 	nghttp2_nv list[CGI_FIELDS_MAX + 2];
 	char status[BUF_INT_SIZE];
 	size_t n;
@@ -254,12 +255,12 @@ response_send(struct call *c)
 	 * one must be seen to its end before it begins.
 	 */
 	bool may_be_one_block = c->request.is_grpc && !c->response.is_chunked &&
-				c->out.come == 0 && !c->is_answered;
+				c->out.received == 0 && !c->has_response;
 
 	if (c->early_end.is_held)
 		return;
 	if (c->has_begun)
 		resume_body(c);
 	else if (c->response.part != CGI_HEAD && !may_be_one_block)
-		begin_answer(c);
+		begin_response(c);
 }

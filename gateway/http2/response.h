@@ -18,7 +18,7 @@ struct call;
 /* All zero: nothing has come.  The offsets count from the body's start. */
 struct response_body {
 	struct buf kept;    /* the last bytes that have come */
-	uint64_t come;      /* how many have */
+	uint64_t received;  /* how many have */
 	uint64_t sent;      /* how many nghttp2 has taken */
 	uint64_t whole;     /* where the last whole message ends */
 	uint64_t last_ends; /* where the last one ends whose length is known */
@@ -37,7 +37,7 @@ void response_discard(struct call *);
 bool response_drop_part(struct call *);
 
 /* Whether to read more from the worker now. */
-bool response_may_read_on(const struct call *);
+bool response_wants_more(const struct call *);
 
 /* Tell the client what has come since the last time. */
 void response_send(struct call *);

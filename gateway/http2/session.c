@@ -14,15 +14,15 @@
  * Frames that may wait while a client says more than it reads.  Beyond that
  * nothing is read; then what one more read may bring has room: 3,855 PINGs.
  */
-#define MOST_WAITING 4096
-#define MOST_ACKS    8192
+#define MAX_WAITING 4096
+#define MAX_ACKS    8192
 
 /*
  * Calls a second that a client may cancel before their answer begins.  Those
  * cost it nothing, so it is then not read for the rest of the second.  Later
  * ones are free: a reader that has found what it looked for cancels each time.
  */
-#define MOST_EARLY_RESETS 1000
+#define MAX_EARLY_RESETS 1000
 
 /*
  * How long a connection stays open after a call that the client had not ended.
@@ -83,9 +83,9 @@ on_frame(nghttp2_session *h2, const nghttp2_frame *frame, void *data)
 	if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
 		c->is_whole = true;
 	if (is_headers && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
-		call_take_head(c);
+		call_on_head(c);
 	else if (c->is_whole)
-		call_take_end(c);
+		call_on_end(c);
 	return 0;
 }
 
@@ -101,7 +101,7 @@ on_data(nghttp2_session *h2, uint8_t flags, int32_t id, const uint8_t *p,
 		"updating the connection's window"))
 		return NGHTTP2_ERR_CALLBACK_FAILURE;
 	if (c != NULL)
-		call_take_body(c, slice(p, n));
+		call_on_body(c, slice(p, n));
 	return 0;
 }
 
@@ -125,7 +125,7 @@ on_stream_closed(nghttp2_session *h2, int32_t id, uint32_t error, void *data)
 	struct session *s = data;
 
 	(void)error;
-	if (c != NULL && c->is_answered && !c->is_whole)
+	if (c != NULL && c->has_response && !c->is_whole)
 		s->lingers_until_ms = (int64_t)uv_now(s->tcp->loop) + LINGER_MS;
 	if (c != NULL)
 		call_free(c);
@@ -150,7 +150,7 @@ configure(nghttp2_session_callbacks *callbacks, nghttp2_option *option)
 	/* Else what a client sent before it heard, or knew, that a call had
 	 * ended would end the whole connection. */
 	nghttp2_option_set_no_closed_streams(option, 1);
-	nghttp2_option_set_max_outbound_ack(option, MOST_ACKS);
+	nghttp2_option_set_max_outbound_ack(option, MAX_ACKS);
 	/* Its own limit would end the connection, with all other calls. */
 	nghttp2_option_set_stream_reset_rate_limit(
 	    option, UINT32_MAX, UINT32_MAX);
@@ -222,7 +222,7 @@ close_session(void *owner)
 }
 
 static void
-take_bytes(struct session *s, struct slice bytes)
+handle_bytes(struct session *s, struct slice bytes)
 {
 	const uint8_t *p = (const uint8_t *)bytes.p;
 
@@ -237,8 +237,8 @@ take_bytes(struct session *s, struct slice bytes)
 static bool
 may_read(const struct session *s)
 {
-	return nghttp2_session_get_outbound_queue_size(s->h2) < MOST_WAITING &&
-	       s->early_resets < MOST_EARLY_RESETS;
+	return nghttp2_session_get_outbound_queue_size(s->h2) < MAX_WAITING &&
+	       s->early_resets < MAX_EARLY_RESETS;
 }
 
 static void
@@ -251,7 +251,7 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 		close_session(s);
 	} else if (n > 0) {
 		keep_alive_reset(&s->keep_alive, (int64_t)uv_now(tcp->loop));
-		take_bytes(s, slice(b->base, (size_t)n));
+		handle_bytes(s, slice(b->base, (size_t)n));
 		if (!may_read(s))
 			uv_read_stop(tcp);
 	}
@@ -305,7 +305,7 @@ static const struct output_events output_events = {
 
 /* A slow reader cannot answer a PING before it has read what precedes it. */
 static void
-ask_if_alive(struct session *s, int64_t now)
+send_ping(struct session *s, int64_t now)
 {
 	enum keep_alive_action action;
 
@@ -316,7 +316,7 @@ ask_if_alive(struct session *s, int64_t now)
 	if (s->has_failed) {
 		close_session(s);
 	} else if (action == KEEP_ALIVE_CLOSE) {
-		gateway_note_limit(s->gateway, LIMIT_SILENCE);
+		gateway_record_limit(s->gateway, LIMIT_SILENCE);
 		close_session(s);
 	} else if (action == KEEP_ALIVE_PING) {
 		http2_succeeded(s, 0,
@@ -334,14 +334,14 @@ on_check(void *owner, int64_t now)
 
 	for (c = LIST_FIRST(&s->calls); c != NULL; c = LIST_NEXT(c, link))
 		call_check(c, now);
-	if (s->early_resets >= MOST_EARLY_RESETS)
+	if (s->early_resets >= MAX_EARLY_RESETS)
 		output_buffer_flush(&s->output); /* which reads on */
 	s->early_resets = 0;
 	if (s->lingers_until_ms != 0 && now >= s->lingers_until_ms) {
 		s->lingers_until_ms = 0;
 		output_buffer_flush(&s->output); /* which may end it */
 	}
-	ask_if_alive(s, now);
+	send_ping(s, now);
 }
 
 /*
@@ -399,5 +399,5 @@ http2_session_begin(struct gateway *g, uv_tcp_t *tcp,
 	if (http2_succeeded(s, 0, make_h2(s), "creating a session"))
 		http2_succeeded(s, 0, send_settings(s), "sending SETTINGS");
 	transport_read_start((uv_stream_t *)tcp, on_read);
-	take_bytes(s, first);
+	handle_bytes(s, first);
 }

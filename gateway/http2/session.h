@@ -25,7 +25,7 @@ struct session {
 	struct keep_alive keep_alive;
 	unsigned int early_resets; /* of unanswered calls, in this second */
 	bool has_ended;            /* nothing more is said to the client */
-	bool reads_at_length;      /* its last read did not suit a mux */
+	bool has_long_reads;       /* its last read did not suit a mux */
 	bool has_failed; /* nghttp2 is unusable: close at the next chance */
 	bool has_ended_calls;     /* because the gateway stops */
 	int64_t lingers_until_ms; /* see LINGER_MS; by uv_now() */

@@ -38,14 +38,14 @@ web_ui_has(const struct call *c)
 
 /* nghttp2 has refused any value with a line break. */
 void
-web_ui_ask(struct call *c)
+web_ui_request(struct call *c)
 {
 	static const char *const headers[][2] = {{"HTTP_HOST", "Host"},
 	    {"HTTP_ACCEPT_ENCODING", "Accept-Encoding"},
 	    {"HTTP_IF_MODIFIED_SINCE", "If-Modified-Since"},
 	    {"HTTP_IF_NONE_MATCH", "If-None-Match"}};
 	const struct connection_ends *ends = &c->session->ends;
-	struct buf *out = asker_out(&c->asker);
+	struct buf *out = upstream_out(&c->upstream);
 	struct slice value;
 	size_t i;
 

@@ -18,7 +18,7 @@ struct call;
 bool web_ui_has(const struct call *);
 
 /* Write the request, when the call's asker is ready. */
-void web_ui_ask(struct call *);
+void web_ui_request(struct call *);
 
 /* What the call's cgi_response is to read of the next bytes of the answer. */
 struct slice web_ui_adapt(struct call *, struct slice);

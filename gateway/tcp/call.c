@@ -11,14 +11,14 @@
 #include "protocol/relay.h"
 
 /* After so many workers in vain, it is the client's turn to try again. */
-#define MOST_REPEATS 5
+#define MAX_RETRIES 5
 
 /*
  * While no worker can serve them, requests are asked again after a pause: a
  * subscription for good, others for less than the 7 s that clients wait.
  */
-#define AGAIN_MS    200
-#define PATIENCE_MS 3000
+#define RETRY_MS   200
+#define TIMEOUT_MS 3000
 
 /* Statuses of gRPC by which a worker ends a call. */
 #define STATUS_INVALID         "3"
@@ -26,7 +26,7 @@
 #define STATUS_UNAVAILABLE     "14"
 #define STATUS_UNAUTHENTICATED "16"
 
-static const struct asker_events asker_events;
+static const struct upstream_events upstream_events;
 
 static struct gateway *
 gateway_of(const struct tcp_call *c)
@@ -35,7 +35,7 @@ gateway_of(const struct tcp_call *c)
 }
 
 static bool
-is_two_way(const struct tcp_call *c)
+is_duplex(const struct tcp_call *c)
 {
 	return c->kind == TCP_CALL_WRITE || c->kind == TCP_CALL_CONSUME;
 }
@@ -86,32 +86,32 @@ tcp_request_list_free(struct tcp_session *s, struct tcp_request_list *list)
 }
 
 static void
-ask_worker(struct tcp_call *c)
+submit_call(struct tcp_call *c)
 {
-	c->is_asking = true;
-	c->asker.has_said_all = false;
-	worker_pool_ask(&gateway_of(c)->workers, &c->asker);
+	c->is_submitted = true;
+	c->upstream.is_sent = false;
+	worker_pool_submit(&gateway_of(c)->workers, &c->upstream);
 }
 
 static void
-forget_untaken(struct tcp_call *c)
+forget_unread(struct tcp_call *c)
 {
-	c->session->kept -= c->untaken;
-	c->session->requests.backlog -= c->untaken;
-	c->untaken = 0;
+	c->session->kept -= c->unread;
+	c->session->requests.backlog -= c->unread;
+	c->unread = 0;
 }
 
 static void
-leave_worker(struct tcp_call *c)
+cancel_upstream(struct tcp_call *c)
 {
-	worker_pool_leave(&gateway_of(c)->workers, &c->asker);
-	forget_untaken(c);
+	worker_pool_cancel(&gateway_of(c)->workers, &c->upstream);
+	forget_unread(c);
 	reservation_cancel(c);
-	gateway_of(c)->metrics.answer_bytes -= c->heard.n;
-	buf_fini(&c->heard);
+	gateway_of(c)->metrics.response_bytes -= c->input.n;
+	buf_fini(&c->input);
 	cgi_response_fini(&c->response);
 	c->response = (struct cgi_response){0};
-	c->is_asking = c->is_heard = c->is_paused = false;
+	c->is_submitted = c->may_send = c->is_paused = false;
 }
 
 void
@@ -123,9 +123,10 @@ tcp_call_new(
 	c->session = s;
 	c->kind = kind;
 	c->since_ms = (int64_t)uv_now(&s->gateway->loop);
-	c->asker = (struct asker){.events = &asker_events, .owner = c};
-	c->asker.is_two_way = is_two_way(c);
-	c->asker.talks = kind == TCP_CALL_CONSUME;
+	c->upstream =
+	    (struct upstream_request){.events = &upstream_events, .owner = c};
+	c->upstream.is_duplex = is_duplex(c);
+	c->upstream.must_flush = kind == TCP_CALL_CONSUME;
 	buf_add_slice(&c->who, q->who);
 	TAILQ_INIT(&c->requests);
 	TAILQ_INSERT_TAIL(&c->requests, q, link);
@@ -133,9 +134,9 @@ tcp_call_new(
 	LIST_INSERT_HEAD(&s->requests.calls, c, link);
 	if (kind == TCP_CALL_WRITE)
 		s->requests.writing = c;
-	s->requests.nasking += kind == TCP_CALL_ASK;
+	s->requests.nunary += kind == TCP_CALL_UNARY;
 	s->requests.nsubscriptions += subscribes(c);
-	ask_worker(c);
+	submit_call(c);
 }
 
 void
@@ -146,10 +147,10 @@ tcp_call_free(struct tcp_call *c)
 	LIST_REMOVE(c, link);
 	if (c->kind == TCP_CALL_WRITE)
 		all->writing = NULL;
-	all->nasking -= c->kind == TCP_CALL_ASK;
+	all->nunary -= c->kind == TCP_CALL_UNARY;
 	all->nsubscriptions -= subscribes(c);
 	tcp_request_list_free(c->session, &c->requests);
-	leave_worker(c);
+	cancel_upstream(c);
 	gateway_of(c)->metrics.calls--;
 	if (c->who.n > 0)
 		explicit_bzero(c->who.p, c->who.n);
@@ -166,36 +167,39 @@ end_call(struct tcp_call *c)
 }
 
 static void
-say_message(struct tcp_call *c, const struct relay *m)
+send_message(struct tcp_call *c, const struct relay *m)
 {
-	struct buf *out = asker_out(&c->asker), *room = &gateway_of(c)->message;
+	struct buf *out = upstream_out(&c->upstream),
+		   *scratch = &gateway_of(c)->message;
 
-	buf_reset(room);
-	relay_add_head(room, m);
-	buf_fail_with(out, room);
-	fastcgi_add_content(out, FASTCGI_STDIN, buf_slice(room));
+	buf_reset(scratch);
+	relay_add_head(scratch, m);
+	buf_fail_with(out, scratch);
+	fastcgi_add_content(out, FASTCGI_STDIN, buf_slice(scratch));
 	fastcgi_add_content(out, FASTCGI_STDIN, m->payload);
 }
 
 static void
-say_request(struct tcp_call *c, const struct tcp_request *q)
+send_request(struct tcp_call *c, const struct tcp_request *q)
 {
 	unsigned int flags = c->session->is_narrow ? RELAY_NARROW : 0;
 
-	if (c->kind == TCP_CALL_WRITE && c->repeats > 0)
-		flags |= RELAY_REPEATED;
-	fastcgi_add_content(asker_out(&c->asker), FASTCGI_STDIN, q->parts);
-	say_message(c, &(struct relay){q->command, flags, q->note, q->payload});
+	if (c->kind == TCP_CALL_WRITE && c->retries > 0)
+		flags |= RELAY_RETRIED;
+	fastcgi_add_content(
+	    upstream_out(&c->upstream), FASTCGI_STDIN, q->parts);
+	send_message(
+	    c, &(struct relay){q->command, flags, q->note, q->payload});
 }
 
 static void
-say_all(struct tcp_call *c)
+send_all(struct tcp_call *c)
 {
 	const struct tcp_request *q;
 
-	c->is_heard = true;
+	c->may_send = true;
 	for (q = TAILQ_FIRST(&c->requests); q != NULL; q = TAILQ_NEXT(q, link))
-		say_request(c, q);
+		send_request(c, q);
 }
 
 void
@@ -205,20 +209,20 @@ tcp_call_add(struct tcp_call *c, struct tcp_request *q)
 	if (TAILQ_EMPTY(&c->requests))
 		c->since_ms = (int64_t)uv_now(&gateway_of(c)->loop);
 	TAILQ_INSERT_TAIL(&c->requests, q, link);
-	if (c->is_heard)
-		say_request(c, q);
+	if (c->may_send)
+		send_request(c, q);
 }
 
 void
-tcp_call_tell(struct tcp_call *c, const struct package *p)
+tcp_call_send_ack(struct tcp_call *c, const struct package *p)
 {
 	size_t n = RELAY_PREFIX + RELAY_HEAD + p->payload.n;
 
-	if (!c->is_heard)
+	if (!c->may_send)
 		return;
-	say_message(
+	send_message(
 	    c, &(struct relay){.command = p->command, .payload = p->payload});
-	c->untaken += n;
+	c->unread += n;
 	c->session->kept += n;
 	c->session->requests.backlog += n;
 }
@@ -226,10 +230,10 @@ tcp_call_tell(struct tcp_call *c, const struct package *p)
 static void
 add_credentials(struct buf *b, struct slice who)
 {
-	char value[sizeof("Basic ") + BASE64_ENCODE_RAW_LENGTH(TCP_WHO_MOST)] =
+	char value[sizeof("Basic ") + BASE64_ENCODE_RAW_LENGTH(TCP_WHO_MAX)] =
 	    "Basic ";
 
-	assert(who.n <= TCP_WHO_MOST);
+	assert(who.n <= TCP_WHO_MAX);
 	base64_encode_raw(value + strlen(value), who.n, (const uint8_t *)who.p);
 	fastcgi_add_string(b, "HTTP_AUTHORIZATION", value);
 	explicit_bzero(value, sizeof(value));
@@ -238,7 +242,7 @@ add_credentials(struct buf *b, struct slice who)
 static void
 add_parameters(struct buf *b, const struct tcp_call *c)
 {
-	static const char *const paths[] = {[TCP_CALL_ASK] = RELAY_ASK,
+	static const char *const paths[] = {[TCP_CALL_UNARY] = RELAY_ASK,
 	    [TCP_CALL_WRITE] = RELAY_WRITE,
 	    [TCP_CALL_FOLLOW] = RELAY_FOLLOW,
 	    [TCP_CALL_CONSUME] = RELAY_CONSUME};
@@ -252,7 +256,7 @@ add_parameters(struct buf *b, const struct tcp_call *c)
 	fastcgi_add_string(
 	    b, "REQUEST_SCHEME", s->ends.has_tls ? "https" : "http");
 	fastcgi_add_string(b, "CONTENT_TYPE", "application/grpc");
-	if (is_two_way(c))
+	if (is_duplex(c))
 		fastcgi_add_string(b, "RILL_TWO_WAY", "1");
 	if (s->gateway->options->is_insecure && !s->ends.is_proxied)
 		fastcgi_add_string(b, "RILL_INSECURE", "1");
@@ -268,20 +272,20 @@ static void
 on_ready(void *owner)
 {
 	struct tcp_call *c = owner;
-	struct buf *out = asker_out(&c->asker), parameters = {0};
+	struct buf *out = upstream_out(&c->upstream), parameters = {0};
 
 	add_parameters(&parameters, c);
 	fastcgi_add_begin(out);
 	fastcgi_add_content(out, FASTCGI_PARAMS, buf_slice(&parameters));
 	if (c->kind != TCP_CALL_WRITE) /* that one ends when it is idle */
-		gateway_add_file_limit(gateway_of(c), &c->asker);
+		gateway_add_file_limit(gateway_of(c), &c->upstream);
 	fastcgi_add_end(out, FASTCGI_PARAMS);
 	buf_fini_part(&parameters, out);
-	if (is_two_way(c))
+	if (is_duplex(c))
 		return;
-	say_all(c);
+	send_all(c);
 	fastcgi_add_end(out, FASTCGI_STDIN);
-	c->asker.has_said_all = true;
+	c->upstream.is_sent = true;
 }
 
 static void
@@ -289,9 +293,9 @@ on_written(void *owner)
 {
 	struct tcp_call *c = owner;
 
-	if (c->untaken > 0)
+	if (c->unread > 0)
 		output_buffer_flush(&c->session->output); /* it may read on */
-	forget_untaken(c);
+	forget_unread(c);
 }
 
 /* NULL: it is an answer to nothing. */
@@ -300,13 +304,14 @@ find_request(const struct tcp_call *c, const struct relay *m)
 {
 	struct tcp_request *q = TAILQ_FIRST(&c->requests);
 
-	while (c->kind == TCP_CALL_WRITE && q != NULL && q->note != m->note)
+	while (c->kind == TCP_CALL_WRITE && q != NULL && q->note != m->token)
 		q = TAILQ_NEXT(q, link);
 	return q;
 }
 
 static void
-answer_request(struct tcp_call *c, struct tcp_request *q, const struct relay *m)
+complete_request(
+    struct tcp_call *c, struct tcp_request *q, const struct relay *m)
 {
 	struct tcp_transactions *open = &c->session->requests.transactions;
 	bool stays_open = (m->flags & RELAY_OPEN) != 0;
@@ -316,7 +321,7 @@ answer_request(struct tcp_call *c, struct tcp_request *q, const struct relay *m)
 	else if (m->command != TCP_NOTHING)
 		tcp_send(c->session, m->command, &q->id, m->payload);
 	if ((m->flags & RELAY_MORE) != 0) {
-		q->note = m->note;
+		q->note = m->token;
 		return;
 	}
 	TAILQ_REMOVE(&c->requests, q, link);
@@ -329,7 +334,7 @@ answer_request(struct tcp_call *c, struct tcp_request *q, const struct relay *m)
 
 /* Pass on the messages that are whole.  False: one makes no sense. */
 static bool
-take_messages(struct tcp_call *c, struct slice *rest)
+forward_messages(struct tcp_call *c, struct slice *rest)
 {
 	struct tcp_request *q;
 	struct relay m;
@@ -342,33 +347,34 @@ take_messages(struct tcp_call *c, struct slice *rest)
 		    (q = find_request(c, &m)) == NULL)
 			return false;
 		*rest = slice_from(*rest, RELAY_PREFIX + n);
-		c->repeats = 0;
+		c->retries = 0;
 		c->since_ms = (int64_t)uv_now(&gateway_of(c)->loop);
-		gateway_of(c)->metrics.tcp_answers += m.command != TCP_NOTHING;
-		c->session->answered += n;
+		gateway_of(c)->metrics.tcp_responses +=
+		    m.command != TCP_NOTHING;
+		c->session->forwarded += n;
 		reservation_hand_over(c);
-		answer_request(c, q, &m);
+		complete_request(c, q, &m);
 	}
 	return true;
 }
 
 /* False: it makes no sense, or memory has run out. */
 static bool
-take_piece(void *owner, struct slice rest)
+handle_piece(void *owner, struct slice rest)
 {
 	struct tcp_call *c = owner;
-	size_t before = c->heard.n;
-	bool is_sound;
+	size_t before = c->input.n;
+	bool is_valid;
 
 	if (before > 0) {
-		buf_add_slice(&c->heard, rest);
-		rest = buf_slice(&c->heard);
+		buf_add_slice(&c->input, rest);
+		rest = buf_slice(&c->input);
 	}
-	is_sound = take_messages(c, &rest);
-	package_keep_rest(&c->heard, rest);
-	gateway_of(c)->metrics.answer_bytes +=
-	    c->heard.n - before; /* or less */
-	return is_sound && !buf_failed(&c->heard);
+	is_valid = forward_messages(c, &rest);
+	package_keep_rest(&c->input, rest);
+	gateway_of(c)->metrics.response_bytes +=
+	    c->input.n - before; /* or less */
+	return is_valid && !buf_failed(&c->input);
 }
 
 static void
@@ -381,27 +387,27 @@ log_failure(struct tcp_call *c, const char *what)
 /* Answer the oldest requests in a worker's place; those left are asked again.
  */
 static void
-refuse_requests(struct tcp_call *c, struct relay m, size_t most)
+refuse_requests(struct tcp_call *c, struct relay m, size_t max)
 {
 	struct tcp_request *q;
 
-	while (most-- > 0 && (q = TAILQ_FIRST(&c->requests)) != NULL) {
+	while (max-- > 0 && (q = TAILQ_FIRST(&c->requests)) != NULL) {
 		/* A commit may be tried again; what was to start has not. */
 		m.flags = q->command == TCP_TRANSACTION_COMMIT ? RELAY_OPEN : 0;
-		answer_request(c, q, &m);
+		complete_request(c, q, &m);
 	}
-	leave_worker(c);
+	cancel_upstream(c);
 	if (TAILQ_EMPTY(&c->requests))
 		end_call(c);
 	else
-		ask_worker(c);
+		submit_call(c);
 }
 
 static void
-ask_later(struct tcp_call *c)
+retry_later(struct tcp_call *c)
 {
-	leave_worker(c);
-	c->again_ms = (int64_t)uv_now(&gateway_of(c)->loop) + AGAIN_MS;
+	cancel_upstream(c);
+	c->retry_ms = (int64_t)uv_now(&gateway_of(c)->loop) + RETRY_MS;
 }
 
 /* It is the client's turn to try again, if it does that. */
@@ -416,39 +422,38 @@ give_up(struct tcp_call *c)
 	m.payload =
 	    slice(packed, pb__tcp_not_handled__pack(&not_ready, packed));
 	if (is_confirmed(c))
-		ask_later(c);
+		retry_later(c);
 	else
 		refuse_requests(c, m, SIZE_MAX);
 }
 
 static bool
-has_patience(const struct tcp_call *c)
+has_time(const struct tcp_call *c)
 {
-	return (int64_t)uv_now(&gateway_of(c)->loop) - c->since_ms <
-	       PATIENCE_MS;
+	return (int64_t)uv_now(&gateway_of(c)->loop) - c->since_ms < TIMEOUT_MS;
 }
 
 static void
-be_patient(struct tcp_call *c)
+retry_or_give_up(struct tcp_call *c)
 {
-	if (has_patience(c))
-		ask_later(c);
+	if (has_time(c))
+		retry_later(c);
 	else
 		give_up(c);
 }
 
 static void
-ask_again(struct tcp_call *c)
+retry_call(struct tcp_call *c)
 {
 	if (TAILQ_EMPTY(&c->requests)) {
 		end_call(c);
-	} else if (++c->repeats > MOST_REPEATS) {
+	} else if (++c->retries > MAX_RETRIES) {
 		log_failure(
 		    c, "Workers keep ending a request without a response.");
 		give_up(c);
 	} else {
-		leave_worker(c);
-		ask_worker(c);
+		cancel_upstream(c);
+		submit_call(c);
 	}
 }
 
@@ -459,18 +464,18 @@ ask_again(struct tcp_call *c)
 static void
 reserve_message(struct tcp_call *c)
 {
-	size_t n = c->heard.n < RELAY_PREFIX
+	size_t n = c->input.n < RELAY_PREFIX
 		       ? 0
-		       : be_get32((const unsigned char *)c->heard.p + 1);
+		       : be_get32((const unsigned char *)c->input.p + 1);
 	bool is_behind = subscribes(c) && c->reservation.bytes == 0 &&
 			 output_buffer_is_full(&c->session->output);
 
-	if (n <= RESERVATION_SMALL || (!is_behind && reservation_take(c, n)))
+	if (n <= RESERVATION_SMALL || (!is_behind && reservation_try(c, n)))
 		return;
-	if (c->kind == TCP_CALL_ASK)
-		leave_worker(c);
+	if (c->kind == TCP_CALL_UNARY)
+		cancel_upstream(c);
 	else
-		asker_pause(&c->asker);
+		upstream_pause(&c->upstream);
 	reservation_await(c, n);
 }
 
@@ -479,27 +484,27 @@ on_output(void *owner, struct slice rest)
 {
 	struct tcp_call *c = owner;
 
-	if (cgi_response_read(&c->response, rest, take_piece, c) != NULL) {
+	if (cgi_response_read(&c->response, rest, handle_piece, c) != NULL) {
 		log_failure(c, "A worker's response cannot be forwarded.");
 		give_up(c);
 		return;
 	}
-	if (!c->is_heard && c->response.is_chunked)
-		say_all(c);
+	if (!c->may_send && c->response.is_chunked)
+		send_all(c);
 	reserve_message(c);
 	if (subscribes(c) && c->reservation.bytes == 0 &&
 	    output_buffer_is_full(&c->session->output)) {
 		c->is_paused = c->session->requests.has_paused = true;
-		asker_pause(&c->asker);
+		upstream_pause(&c->upstream);
 	}
 }
 
 void
-tcp_call_go_on(struct tcp_call *c)
+tcp_call_resume(struct tcp_call *c)
 {
-	if (c->is_paused && c->asker.channel != NULL &&
+	if (c->is_paused && c->upstream.channel != NULL &&
 	    !c->reservation.is_queued)
-		asker_go_on(&c->asker);
+		upstream_resume(&c->upstream);
 	c->is_paused = false;
 }
 
@@ -509,10 +514,10 @@ tcp_calls_admit(struct gateway *g)
 	struct tcp_call *c;
 
 	while ((c = reservations_grant(&g->reservations)) != NULL)
-		if (c->is_asking)
-			asker_go_on(&c->asker);
+		if (c->is_submitted)
+			upstream_resume(&c->upstream);
 		else
-			ask_worker(c);
+			submit_call(c);
 }
 
 /* Of the trailers, or of an answer that has only headers. */
@@ -533,7 +538,7 @@ find_field(const struct cgi_response *a, const char *name)
  * told that the worker has no place for it.
  */
 static bool
-is_put_off(const struct tcp_call *c, struct slice status)
+is_retryable(const struct tcp_call *c, struct slice status)
 {
 	return !c->response.is_chunked &&
 	       (slice_is(status, STATUS_UNAVAILABLE) ||
@@ -555,13 +560,13 @@ on_ended(void *owner)
 
 	if (slice_is(status, STATUS_UNAUTHENTICATED))
 		m.command = TCP_NOT_AUTHENTICATED;
-	if (is_put_off(c, status))
-		be_patient(c);
+	if (is_retryable(c, status))
+		retry_or_give_up(c);
 	else if (slice_is(status, STATUS_UNAVAILABLE) && !subscribes(c) &&
-		 !has_patience(c))
+		 !has_time(c))
 		give_up(c); /* the worker has waited for its store in vain */
 	else if (slice_is(status, STATUS_UNAVAILABLE) || m.payload.n == 0)
-		ask_again(c);
+		retry_call(c);
 	else
 		refuse_requests(
 		    c, m, slice_is(status, STATUS_INVALID) ? 1 : SIZE_MAX);
@@ -581,11 +586,11 @@ on_failed(void *owner, enum worker_failure why)
 	} else if (c->response.part == CGI_DONE) {
 		on_ended(c);
 	} else {
-		ask_again(c);
+		retry_call(c);
 	}
 }
 
-static const struct asker_events asker_events = {.ready = on_ready,
+static const struct upstream_events upstream_events = {.ready = on_ready,
     .output = on_output,
     .written = on_written,
     .ended = on_ended,
@@ -594,12 +599,12 @@ static const struct asker_events asker_events = {.ready = on_ready,
 bool
 tcp_call_check(struct tcp_call *c, int64_t now)
 {
-	if (c->is_asking && c->response.is_chunked && subscribes(c)) {
+	if (c->is_submitted && c->response.is_chunked && subscribes(c)) {
 		c->since_ms = now; /* it has a worker, if no news */
-		c->repeats = 0;
+		c->retries = 0;
 	}
-	if (!c->is_asking && !c->reservation.is_queued && now >= c->again_ms)
-		ask_worker(c);
+	if (!c->is_submitted && !c->reservation.is_queued && now >= c->retry_ms)
+		submit_call(c);
 	return !is_confirmed(c) ||
 	       now - c->since_ms < gateway_of(c)->options->silence_ms;
 }

@@ -34,7 +34,7 @@ struct tcp_request {
 TAILQ_HEAD(tcp_request_list, tcp_request);
 
 enum tcp_call_kind {
-	TCP_CALL_ASK,
+	TCP_CALL_UNARY,
 	TCP_CALL_WRITE,
 	TCP_CALL_FOLLOW,
 	TCP_CALL_CONSUME
@@ -47,17 +47,17 @@ struct tcp_call {
 	struct tcp_request_list requests; /* not answered yet, oldest first */
 	LIST_ENTRY(tcp_call) link;
 
-	struct asker asker;
+	struct upstream_request upstream;
 	struct cgi_response response;
 	struct reservation reservation; /* for the message in heard */
-	struct buf heard;               /* a message that has not come whole */
-	size_t untaken;       /* bytes of acks that the worker has not taken */
-	bool is_asking;       /* a worker has it, or will */
-	bool is_heard;        /* by the worker: more may be said */
+	struct buf input;               /* a message that has not come whole */
+	size_t unread;        /* bytes of acks that the worker has not taken */
+	bool is_submitted;    /* a worker has it, or will */
+	bool may_send;        /* by the worker: more may be said */
 	bool is_paused;       /* until the client has room */
-	unsigned int repeats; /* since a worker last answered something */
+	unsigned int retries; /* since a worker last answered something */
 	int64_t since_ms;     /* when that was, by uv_now() */
-	int64_t again_ms;     /* while nobody is asked: when to do so */
+	int64_t retry_ms;     /* while nobody is asked: when to do so */
 };
 
 /* Free requests of the session that no call has taken over. */
@@ -81,10 +81,10 @@ const struct tcp_request *tcp_call_subscription(const struct tcp_call *);
 void tcp_call_add(struct tcp_call *, struct tcp_request *);
 
 /* Pass on a consumer's ack or nak; it is lost while no worker listens. */
-void tcp_call_tell(struct tcp_call *, const struct package *);
+void tcp_call_send_ack(struct tcp_call *, const struct package *);
 
 /* The client has room again. */
-void tcp_call_go_on(struct tcp_call *);
+void tcp_call_resume(struct tcp_call *);
 
 /* Let the calls of all sessions go on whose reservations can be granted. */
 void tcp_calls_admit(struct gateway *);

@@ -18,7 +18,7 @@
 #define UNPACK_OVERHEAD_MAX ((size_t)4 << 20)
 
 static enum package_found
-break_with(struct package *p, const char *sentence)
+fail_package(struct package *p, const char *sentence)
 {
 	p->payload = slice_str(sentence);
 	return PACKAGE_BROKEN;
@@ -26,7 +26,7 @@ break_with(struct package *p, const char *sentence)
 
 /* A text behind a byte with its length.  False: it is cut off. */
 static bool
-take_text(struct slice *rest, struct slice *text)
+parse_text(struct slice *rest, struct slice *text)
 {
 	if (rest->n == 0 || (unsigned char)rest->p[0] >= rest->n)
 		return false;
@@ -40,17 +40,17 @@ take_text(struct slice *rest, struct slice *text)
  * login which begins with a letter beyond ASCII, so a login is tried first.
  */
 static enum package_found
-take_credentials(struct package *p)
+parse_credentials(struct package *p)
 {
 	struct slice rest = p->payload;
 
 	p->has_credentials = true;
-	if (take_text(&rest, &p->login) && take_text(&rest, &p->password)) {
+	if (parse_text(&rest, &p->login) && parse_text(&rest, &p->password)) {
 		p->payload = rest;
 		return PACKAGE_WHOLE;
 	}
 	if (p->payload.n < 2 || (unsigned char)p->payload.p[1] < 0x80)
-		return break_with(
+		return fail_package(
 		    p, "The package ends in the middle of its credentials.");
 	p->has_token = true;
 	p->login = p->password = p->payload = slice("", 0);
@@ -58,7 +58,7 @@ take_credentials(struct package *p)
 }
 
 enum package_found
-package_take(struct package *p, struct slice *rest)
+package_parse(struct package *p, struct slice *rest)
 {
 	const char *head;
 	uint32_t n;
@@ -68,8 +68,8 @@ package_take(struct package *p, struct slice *rest)
 		return PACKAGE_PART;
 	memcpy(&n, rest->p, sizeof(n));
 	n = le32toh(n);
-	if (n < HEAD || n > PACKAGE_MOST)
-		return break_with(p,
+	if (n < HEAD || n > PACKAGE_MAX)
+		return fail_package(p,
 		    "This is not a package of Event Store's TCP protocol: "
 		    "its length must be from 18 to 67108864 bytes.");
 	if (rest->n - LENGTH < n)
@@ -79,11 +79,11 @@ package_take(struct package *p, struct slice *rest)
 	p->payload = slice(head + HEAD, n - HEAD);
 	*rest = slice_from(*rest, LENGTH + n);
 	if (((unsigned char)head[1] & FLAG_CREDENTIALS) != 0 &&
-	    take_credentials(p) == PACKAGE_BROKEN)
+	    parse_credentials(p) == PACKAGE_BROKEN)
 		return PACKAGE_BROKEN;
 	memcpy(p->id.b, head + 2, sizeof(p->id.b));
 	if (((unsigned char)head[1] & FLAG_TRUSTED) != 0)
-		return break_with(
+		return fail_package(
 		    p, "A client cannot mark its writes as trusted.");
 	return PACKAGE_WHOLE;
 }

@@ -15,7 +15,7 @@
 #include "lib/buf.h"
 #include "protocol/tcp.pb-c.h"
 
-#define PACKAGE_MOST     ((size_t)64 << 20) /* bytes behind the length */
+#define PACKAGE_MAX      ((size_t)64 << 20) /* bytes behind the length */
 #define NUMBER_FIELD_MAX 11                 /* bytes of a key and a varint */
 
 struct correlation {
@@ -41,7 +41,7 @@ enum package_found {
  * Take the first package off *rest, in which it stays.  Of one that is broken
  * the payload is a sentence that says why, and the id is the one to answer to.
  */
-enum package_found package_take(struct package *, struct slice *rest);
+enum package_found package_parse(struct package *, struct slice *rest);
 
 /*
  * Keep what is left of bytes that came, until more come.  If kept is not empty,

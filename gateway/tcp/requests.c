@@ -9,20 +9,20 @@
 #include "protocol/relay.h"
 
 /* Questions that workers have at a time: each answer may have megabytes. */
-#define MOST_ASKING 8
+#define MAX_UNARY 8
 
 /* A call that writes takes a place in its worker; it is ended after so long. */
 #define IDLE_MS 2000
 
 /* Bytes of the payload of a request that brings no events. */
-#define MOST_QUESTION 65000
-#define MOST_ANSWERS  250000
+#define MAX_REQUEST 65000
+#define MAX_ACKS    250000
 
 void
 tcp_requests_init(struct tcp_requests *all, struct tcp_session *s)
 {
 	*all = (struct tcp_requests){.session = s};
-	TAILQ_INIT(&all->questions);
+	TAILQ_INIT(&all->unary);
 	TAILQ_INIT(&all->writes);
 	LIST_INIT(&all->calls);
 	tcp_transactions_init(&all->transactions);
@@ -95,7 +95,7 @@ tcp_requests_fini(struct tcp_requests *all)
 		next = LIST_NEXT(c, link);
 		tcp_call_free(c);
 	}
-	tcp_request_list_free(all->session, &all->questions);
+	tcp_request_list_free(all->session, &all->unary);
 	tcp_request_list_free(all->session, &all->writes);
 	tcp_transactions_fini(&all->transactions);
 	wipe_who(&all->who);
@@ -103,7 +103,7 @@ tcp_requests_fini(struct tcp_requests *all)
 
 /* A call is one account's: another's writes wait until it is through. */
 static void
-pass_on_writes(struct tcp_requests *all)
+forward_writes(struct tcp_requests *all)
 {
 	struct tcp_request *q;
 	struct tcp_call *c;
@@ -124,22 +124,22 @@ pass_on_writes(struct tcp_requests *all)
 }
 
 void
-tcp_requests_go_on(struct tcp_requests *all)
+tcp_requests_resume(struct tcp_requests *all)
 {
 	struct tcp_request *q;
 	struct tcp_call *c;
 
-	pass_on_writes(all);
+	forward_writes(all);
 	if (output_buffer_is_full(&all->session->output))
 		return;
-	while (all->nasking < MOST_ASKING &&
-	       (q = TAILQ_FIRST(&all->questions)) != NULL) {
-		TAILQ_REMOVE(&all->questions, q, link);
-		tcp_call_new(all->session, TCP_CALL_ASK, q);
+	while (
+	    all->nunary < MAX_UNARY && (q = TAILQ_FIRST(&all->unary)) != NULL) {
+		TAILQ_REMOVE(&all->unary, q, link);
+		tcp_call_new(all->session, TCP_CALL_UNARY, q);
 	}
 	for (c = LIST_FIRST(&all->calls); all->has_paused && c != NULL;
 	     c = LIST_NEXT(c, link))
-		tcp_call_go_on(c);
+		tcp_call_resume(c);
 	all->has_paused = false;
 }
 
@@ -151,27 +151,27 @@ queue_request(struct tcp_requests *all, struct tcp_request_list *list,
 
 	if (q == NULL)
 		return NULL;
-	q->note = ++all->session->gateway->last_ticket;
+	q->note = ++all->session->gateway->last_tcp_id;
 	all->backlog += q->cost;
 	TAILQ_INSERT_TAIL(list, q, link);
 	return q;
 }
 
 static void
-take_question(struct tcp_requests *all, const struct package *p)
+handle_unary(struct tcp_requests *all, const struct package *p)
 {
-	queue_request(all, &all->questions, p, slice("", 0));
+	queue_request(all, &all->unary, p, slice("", 0));
 }
 
 static void
-take_write(struct tcp_requests *all, const struct package *p)
+handle_write(struct tcp_requests *all, const struct package *p)
 {
 	queue_request(all, &all->writes, p, slice("", 0));
 }
 
 /* Wrong credentials count, too: each request that has no others is refused. */
 static void
-take_sign_in(struct tcp_requests *all, const struct package *p)
+handle_sign_in(struct tcp_requests *all, const struct package *p)
 {
 	if (!p->has_credentials) {
 		tcp_send(all->session, TCP_NOT_AUTHENTICATED, &p->id,
@@ -182,7 +182,7 @@ take_sign_in(struct tcp_requests *all, const struct package *p)
 	buf_add_slice(&all->who, p->login);
 	buf_add_char(&all->who, ':');
 	buf_add_slice(&all->who, p->password);
-	take_question(all, p);
+	handle_unary(all, p);
 }
 
 /* 0, which no transaction has, if the package names none. */
@@ -198,7 +198,7 @@ transaction_id(const struct package *p)
 }
 
 static void
-take_part(struct tcp_requests *all, const struct package *p)
+handle_part(struct tcp_requests *all, const struct package *p)
 {
 	Pb__TcpStarted m = PB__TCP_STARTED__INIT;
 	uint64_t id = transaction_id(p);
@@ -212,7 +212,7 @@ take_part(struct tcp_requests *all, const struct package *p)
 }
 
 static void
-take_commit(struct tcp_requests *all, const struct package *p)
+handle_commit(struct tcp_requests *all, const struct package *p)
 {
 	Pb__TcpCommitted m = PB__TCP_COMMITTED__INIT;
 	uint64_t id = transaction_id(p);
@@ -244,7 +244,7 @@ find_subscription(const struct tcp_requests *all, const struct correlation *id)
 }
 
 static void
-take_subscription(struct tcp_requests *all, const struct package *p)
+handle_subscription(struct tcp_requests *all, const struct package *p)
 {
 	struct tcp_call *before = find_subscription(all, &p->id);
 	struct tcp_request *q;
@@ -273,7 +273,7 @@ send_unsubscribed(struct tcp_requests *all, const struct correlation *id)
 }
 
 static void
-take_unsubscription(struct tcp_requests *all, const struct package *p)
+handle_unsubscription(struct tcp_requests *all, const struct package *p)
 {
 	struct tcp_call *c = find_subscription(all, &p->id);
 
@@ -284,46 +284,46 @@ take_unsubscription(struct tcp_requests *all, const struct package *p)
 
 /* Those for a subscription that is over come late, and have no answer. */
 static void
-take_answers(struct tcp_requests *all, const struct package *p)
+handle_acks(struct tcp_requests *all, const struct package *p)
 {
 	struct tcp_call *c = find_subscription(all, &p->id);
 
 	if (c != NULL && c->kind == TCP_CALL_CONSUME)
-		tcp_call_tell(c, p);
+		tcp_call_send_ack(c, p);
 }
 
 static const struct known_command {
 	unsigned int command;
-	void (*take)(struct tcp_requests *, const struct package *);
-	size_t most; /* bytes of its payload */
+	void (*handle)(struct tcp_requests *, const struct package *);
+	size_t max; /* bytes of its payload */
 } known_commands[] = {
-    {TCP_APPEND, take_write, PACKAGE_MOST},
-    {TCP_DELETE, take_write, MOST_QUESTION},
-    {TCP_ACK, take_answers, MOST_ANSWERS},
-    {TCP_NAK, take_answers, MOST_ANSWERS},
-    {TCP_READ_EVENT, take_question, MOST_QUESTION},
-    {TCP_READ_STREAM, take_question, MOST_QUESTION},
-    {TCP_READ_STREAM_BACK, take_question, MOST_QUESTION},
-    {TCP_READ_ALL, take_question, MOST_QUESTION},
-    {TCP_READ_ALL_BACK, take_question, MOST_QUESTION},
-    {TCP_READ_FILTERED, take_question, MOST_QUESTION},
-    {TCP_READ_FILTERED_BACK, take_question, MOST_QUESTION},
-    {TCP_TRANSACTION_START, take_question, MOST_QUESTION},
-    {TCP_TRANSACTION_WRITE, take_part, PACKAGE_MOST},
-    {TCP_TRANSACTION_COMMIT, take_commit, MOST_QUESTION},
-    {TCP_SUBSCRIBE, take_subscription, MOST_QUESTION},
-    {TCP_SUBSCRIBE_FILTERED, take_subscription, MOST_QUESTION},
-    {TCP_CONSUME, take_subscription, MOST_QUESTION},
-    {TCP_UNSUBSCRIBE, take_unsubscription, MOST_QUESTION},
-    {TCP_GROUP_CREATE, take_question, MOST_QUESTION},
-    {TCP_GROUP_UPDATE, take_question, MOST_QUESTION},
-    {TCP_GROUP_DELETE, take_question, MOST_QUESTION},
-    {TCP_SCAVENGE, take_question, MOST_QUESTION},
-    {TCP_AUTHENTICATE, take_sign_in, MOST_QUESTION},
+    {TCP_APPEND, handle_write, PACKAGE_MAX},
+    {TCP_DELETE, handle_write, MAX_REQUEST},
+    {TCP_ACK, handle_acks, MAX_ACKS},
+    {TCP_NAK, handle_acks, MAX_ACKS},
+    {TCP_READ_EVENT, handle_unary, MAX_REQUEST},
+    {TCP_READ_STREAM, handle_unary, MAX_REQUEST},
+    {TCP_READ_STREAM_BACK, handle_unary, MAX_REQUEST},
+    {TCP_READ_ALL, handle_unary, MAX_REQUEST},
+    {TCP_READ_ALL_BACK, handle_unary, MAX_REQUEST},
+    {TCP_READ_FILTERED, handle_unary, MAX_REQUEST},
+    {TCP_READ_FILTERED_BACK, handle_unary, MAX_REQUEST},
+    {TCP_TRANSACTION_START, handle_unary, MAX_REQUEST},
+    {TCP_TRANSACTION_WRITE, handle_part, PACKAGE_MAX},
+    {TCP_TRANSACTION_COMMIT, handle_commit, MAX_REQUEST},
+    {TCP_SUBSCRIBE, handle_subscription, MAX_REQUEST},
+    {TCP_SUBSCRIBE_FILTERED, handle_subscription, MAX_REQUEST},
+    {TCP_CONSUME, handle_subscription, MAX_REQUEST},
+    {TCP_UNSUBSCRIBE, handle_unsubscription, MAX_REQUEST},
+    {TCP_GROUP_CREATE, handle_unary, MAX_REQUEST},
+    {TCP_GROUP_UPDATE, handle_unary, MAX_REQUEST},
+    {TCP_GROUP_DELETE, handle_unary, MAX_REQUEST},
+    {TCP_SCAVENGE, handle_unary, MAX_REQUEST},
+    {TCP_AUTHENTICATE, handle_sign_in, MAX_REQUEST},
 };
 
 void
-tcp_requests_take(struct tcp_requests *all, const struct package *p)
+tcp_requests_handle(struct tcp_requests *all, const struct package *p)
 {
 	const size_t n = ARRAY_SIZE(known_commands);
 	const struct known_command *known = known_commands;
@@ -335,17 +335,17 @@ tcp_requests_take(struct tcp_requests *all, const struct package *p)
 		snprintf(
 		    why, sizeof(why), "Unknown command 0x%02X.", p->command);
 		tcp_send_bad_request(all->session, &p->id, slice_str(why));
-	} else if (p->payload.n > known->most) {
+	} else if (p->payload.n > known->max) {
 		snprintf(why, sizeof(why),
 		    "The message has %zu bytes; the limit is %zu.",
-		    p->payload.n, known->most);
+		    p->payload.n, known->max);
 		tcp_send_bad_request(all->session, &p->id, slice_str(why));
 	} else if (p->has_token || slice_find(p->login, ':') < p->login.n) {
 		tcp_send(all->session, TCP_NOT_AUTHENTICATED, &p->id,
 		    slice_str("Sign in with a login (without a colon) and a "
 			      "password; tokens are not supported."));
 	} else {
-		known->take(all, p);
+		known->handle(all, p);
 	}
 }
 

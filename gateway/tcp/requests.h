@@ -15,15 +15,15 @@
 #include "gateway/tcp/frame.h"
 #include "gateway/tcp/transactions.h"
 
-#define TCP_WHO_MOST 511 /* bytes of "login:password" */
+#define TCP_WHO_MAX 511 /* bytes of "login:password" */
 
 struct tcp_requests {
 	struct tcp_session *session;
 	struct buf who; /* of the connection: see struct tcp_request */
-	struct tcp_request_list questions, writes; /* that have no call yet */
+	struct tcp_request_list unary, writes; /* that have no call yet */
 	LIST_HEAD(tcp_call_list, tcp_call) calls;
 	struct tcp_call *writing; /* one of them; NULL: none */
-	unsigned int nasking, nsubscriptions;
+	unsigned int nunary, nsubscriptions;
 	struct tcp_transactions transactions;
 	size_t backlog;  /* bytes that workers are yet to take, or to answer */
 	bool has_paused; /* a call waits until the client has room */
@@ -36,10 +36,10 @@ void tcp_requests_init(struct tcp_requests *, struct tcp_session *);
 void tcp_requests_fini(struct tcp_requests *);
 
 /* Take any package that the session does not answer itself. */
-void tcp_requests_take(struct tcp_requests *, const struct package *);
+void tcp_requests_handle(struct tcp_requests *, const struct package *);
 
 /* Make the calls that there is room for now, and let subscriptions go on. */
-void tcp_requests_go_on(struct tcp_requests *);
+void tcp_requests_resume(struct tcp_requests *);
 
 /* End all subscriptions, and tell the client. */
 void tcp_requests_unsubscribe_all(struct tcp_requests *);

@@ -23,7 +23,7 @@ fits(const struct tcp_call *c, size_t bytes)
 
 /* A client that has not read what it was sent keeps nobody waiting. */
 static struct tcp_call *
-first_in_line(const struct reservations *all)
+first_queued(const struct reservations *all)
 {
 	struct tcp_call *c = TAILQ_FIRST(&all->queue);
 
@@ -42,13 +42,13 @@ grant(struct tcp_call *c, size_t bytes)
 }
 
 bool
-reservation_take(struct tcp_call *c, size_t bytes)
+reservation_try(struct tcp_call *c, size_t bytes)
 {
 	const struct reservation *r = &c->reservation;
 
 	if (r->is_queued ||
 	    (r->bytes == 0 &&
-		(!fits(c, bytes) || first_in_line(all_of(c)) != NULL)))
+		(!fits(c, bytes) || first_queued(all_of(c)) != NULL)))
 		return false;
 	if (r->bytes < bytes)
 		grant(c, bytes);
@@ -94,7 +94,7 @@ reservations_release(struct tcp_session *s)
 struct tcp_call *
 reservations_grant(struct reservations *all)
 {
-	struct tcp_call *c = first_in_line(all);
+	struct tcp_call *c = first_queued(all);
 
 	if (c == NULL || !fits(c, c->reservation.bytes))
 		return NULL;
@@ -103,8 +103,8 @@ reservations_grant(struct reservations *all)
 }
 
 bool
-reservations_stand_still(const struct reservations *all, int64_t now)
+reservations_are_stalled(const struct reservations *all, int64_t now)
 {
-	return first_in_line(all) != NULL &&
+	return first_queued(all) != NULL &&
 	       now - all->moved_ms >= STANDSTILL_MS;
 }

@@ -33,7 +33,7 @@ struct reservation {
  * Reserve for an answer of this size, if that is possible at once.  A call that
  * has a reservation already may always enlarge it.
  */
-bool reservation_take(struct tcp_call *, size_t bytes);
+bool reservation_try(struct tcp_call *, size_t bytes);
 
 /* Wait for it instead: reservations_grant() will return the call. */
 void reservation_await(struct tcp_call *, size_t bytes);
@@ -51,6 +51,6 @@ void reservations_release(struct tcp_session *);
 struct tcp_call *reservations_grant(struct reservations *);
 
 /* Whether calls wait, and none has got memory for a moment; by uv_now(). */
-bool reservations_stand_still(const struct reservations *, int64_t now);
+bool reservations_are_stalled(const struct reservations *, int64_t now);
 
 #endif

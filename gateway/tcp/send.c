@@ -7,7 +7,7 @@
 #include "protocol/relay.h"
 
 /* Bytes that a connection may hold though others have taken all room. */
-#define ALWAYS_ROOM 16384
+#define MIN_SPACE 16384
 
 void
 tcp_send(struct tcp_session *s, unsigned int command,
@@ -15,7 +15,7 @@ tcp_send(struct tcp_session *s, unsigned int command,
 {
 	package_add(&s->output.out, command, id, payload);
 	s->sent_ms = (int64_t)uv_now(&s->gateway->loop);
-	s->untaken++;
+	s->unread++;
 	output_buffer_flush(&s->output);
 }
 
@@ -48,22 +48,22 @@ tcp_count_unread(struct tcp_session *s)
 {
 	struct metrics *m = &s->gateway->metrics;
 	size_t left = output_buffer_left(&s->output);
-	size_t answers = MIN(s->answered, left);
+	size_t responses = MIN(s->forwarded, left);
 	/* What the gateway answers itself, such as a ping, counts as a request.
 	 */
-	size_t requests =
-	    s->in.n + s->kept + s->requests.transactions.bytes + left - answers;
+	size_t requests = s->in.n + s->kept + s->requests.transactions.bytes +
+			  left - responses;
 
 	m->request_bytes += requests - s->request_bytes; /* or less */
-	m->answer_bytes += answers - s->answer_bytes;
+	m->response_bytes += responses - s->response_bytes;
 	s->request_bytes = requests;
-	s->answer_bytes = answers;
+	s->response_bytes = responses;
 }
 
 bool
-tcp_has_room(struct tcp_session *s)
+tcp_has_space(struct tcp_session *s)
 {
 	tcp_count_unread(s);
-	return s->request_bytes <= ALWAYS_ROOM ||
-	       gateway_has_room(s->gateway, s->request_bytes, 0);
+	return s->request_bytes <= MIN_SPACE ||
+	       gateway_has_space(s->gateway, s->request_bytes, 0);
 }

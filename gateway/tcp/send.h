@@ -21,6 +21,6 @@ void tcp_send_bad_request(
 void tcp_count_unread(struct tcp_session *);
 
 /* Likewise.  False: it holds too many bytes of requests; that is logged. */
-bool tcp_has_room(struct tcp_session *);
+bool tcp_has_space(struct tcp_session *);
 
 #endif

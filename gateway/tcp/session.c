@@ -10,9 +10,9 @@
 #include "protocol/relay.h"
 
 /* Beyond these nothing is read: bytes of requests, and packages not taken. */
-#define MOST_BACKLOG ((size_t)4 << 20)
-#define MOST_UNTAKEN 50000
-#define MOST_UNREAD  PACKAGE_MOST
+#define MAX_BACKLOG         ((size_t)4 << 20)
+#define MAX_UNREAD_PACKAGES 50000
+#define MAX_UNREAD          PACKAGE_MAX
 
 /*
  * Clients give up when they have heard nothing for 1.5 s after a heartbeat.
@@ -22,7 +22,7 @@
 
 #define ENDING_MS 2000 /* for a client to read the last words, and close */
 
-#define NAME_MOST 200 /* bytes of a connection's name that are kept */
+#define MAX_NAME 200 /* bytes of a connection's name that are kept */
 
 static const struct correlation nobody;
 
@@ -57,7 +57,7 @@ close_session(void *owner)
 	reservations_release(s);
 	tcp_calls_admit(s->gateway);
 	s->gateway->metrics.request_bytes -= s->request_bytes;
-	s->gateway->metrics.answer_bytes -= s->answer_bytes;
+	s->gateway->metrics.response_bytes -= s->response_bytes;
 	TAILQ_REMOVE(&s->gateway->connections, &s->connection, link);
 	s->gateway->metrics.connections--;
 	s->gateway->metrics.tcp_connections--;
@@ -104,8 +104,8 @@ identify_client(struct tcp_session *s, const struct package *p)
 	    m == NULL ? slice("", 0) : slice(m->name.data, m->name.len);
 
 	s->is_narrow = v == NULL || v->version == 0;
-	if (name.n > NAME_MOST)
-		name.n = NAME_MOST;
+	if (name.n > MAX_NAME)
+		name.n = MAX_NAME;
 	buf_reset(&s->name);
 	buf_add_slice(&s->name, slice_take(&name, '\0'));
 	pb__tcp_client_version__free_unpacked(v, NULL);
@@ -114,13 +114,13 @@ identify_client(struct tcp_session *s, const struct package *p)
 }
 
 static void
-take_package(struct tcp_session *s, const struct package *p)
+handle_package(struct tcp_session *s, const struct package *p)
 {
 	switch (p->command) {
 	case TCP_HEARTBEAT:
-		tcp_send(s, TCP_HEARTBEAT_ANSWER, &p->id, slice("", 0));
+		tcp_send(s, TCP_HEARTBEAT_REPLY, &p->id, slice("", 0));
 		break;
-	case TCP_HEARTBEAT_ANSWER:
+	case TCP_HEARTBEAT_REPLY:
 		break;
 	case TCP_PING:
 		tcp_send(s, TCP_PONG, &p->id, p->payload);
@@ -131,15 +131,15 @@ take_package(struct tcp_session *s, const struct package *p)
 	default:
 		/* A client repeats on its next connection what is left here. */
 		if (s->state == TCP_SESSION_OPEN)
-			tcp_requests_take(&s->requests, p);
+			tcp_requests_handle(&s->requests, p);
 	}
 }
 
 /* TLS would pass for the beginning of a long package, and both would wait. */
 static void
-look_at_beginning(struct tcp_session *s, struct slice *rest)
+check_first_bytes(struct tcp_session *s, struct slice *rest)
 {
-	enum proxy_found found = connection_take_header(&s->ends, rest);
+	enum proxy_found found = connection_parse_header(&s->ends, rest);
 
 	if (found == PROXY_MALFORMED)
 		end_with(s, &nobody,
@@ -163,16 +163,16 @@ look_at_beginning(struct tcp_session *s, struct slice *rest)
 
 /* Returns what is left of the bytes: a part of a package. */
 static struct slice
-take_packages(struct tcp_session *s, struct slice rest)
+handle_packages(struct tcp_session *s, struct slice rest)
 {
 	enum package_found found = PACKAGE_WHOLE;
 	struct package p;
 
 	if (s->state == TCP_SESSION_NEW)
-		look_at_beginning(s, &rest);
+		check_first_bytes(s, &rest);
 	while (s->state != TCP_SESSION_NEW && s->state != TCP_SESSION_ENDING &&
-	       (found = package_take(&p, &rest)) == PACKAGE_WHOLE)
-		take_package(s, &p);
+	       (found = package_parse(&p, &rest)) == PACKAGE_WHOLE)
+		handle_package(s, &p);
 	if (found == PACKAGE_BROKEN)
 		end_with(s, &p.id, p.payload);
 	return s->state == TCP_SESSION_ENDING ? slice("", 0) : rest;
@@ -180,7 +180,7 @@ take_packages(struct tcp_session *s, struct slice rest)
 
 /* Most packages come whole, and are read where they are. */
 static void
-take_bytes(struct tcp_session *s, struct slice bytes)
+handle_bytes(struct tcp_session *s, struct slice bytes)
 {
 	struct slice rest;
 
@@ -188,16 +188,16 @@ take_bytes(struct tcp_session *s, struct slice bytes)
 		buf_add_slice(&s->in, bytes);
 		bytes = buf_slice(&s->in);
 	}
-	rest = take_packages(s, bytes);
+	rest = handle_packages(s, bytes);
 	s->part_ms = now_ms(s);
 	package_keep_rest(&s->in, rest);
 }
 
 /* The client says nothing more, but may still read. */
 static void
-take_end(struct tcp_session *s)
+handle_end(struct tcp_session *s)
 {
-	s->has_heard_all = true;
+	s->has_eof = true;
 	s->is_reading = false;
 	if (s->in.n > 0 && s->state != TCP_SESSION_ENDING)
 		end_with(s, &nobody,
@@ -211,14 +211,14 @@ take_end(struct tcp_session *s)
 static void on_read(uv_stream_t *, ssize_t, const uv_buf_t *);
 
 static void
-read_if_there_is_room(struct tcp_session *s)
+update_reading(struct tcp_session *s)
 {
-	bool reads =
-	    s->state == TCP_SESSION_ENDING ||
-	    (s->requests.backlog <= MOST_BACKLOG && s->untaken < MOST_UNTAKEN &&
-		output_buffer_left(&s->output) < MOST_UNREAD);
+	bool reads = s->state == TCP_SESSION_ENDING ||
+		     (s->requests.backlog <= MAX_BACKLOG &&
+			 s->unread < MAX_UNREAD_PACKAGES &&
+			 output_buffer_left(&s->output) < MAX_UNREAD);
 
-	if (s->has_heard_all || reads == s->is_reading)
+	if (s->has_eof || reads == s->is_reading)
 		return;
 	s->is_reading = reads;
 	s->part_ms = now_ms(s);
@@ -229,16 +229,16 @@ read_if_there_is_room(struct tcp_session *s)
 }
 
 static void
-take_input(struct tcp_session *s, struct slice bytes)
+handle_input(struct tcp_session *s, struct slice bytes)
 {
 	keep_alive_reset(&s->keep_alive, now_ms(s));
-	take_bytes(s, bytes);
-	tcp_requests_go_on(&s->requests);
+	handle_bytes(s, bytes);
+	tcp_requests_resume(&s->requests);
 	/* Not with BadRequest, after which a client never comes back. */
-	if (buf_failed(&s->in) || s->requests.is_broken || !tcp_has_room(s))
+	if (buf_failed(&s->in) || s->requests.is_broken || !tcp_has_space(s))
 		close_session(s);
 	else
-		read_if_there_is_room(s);
+		update_reading(s);
 }
 
 static void
@@ -247,11 +247,11 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 	struct tcp_session *s = tcp->data;
 
 	if (n == UV_EOF)
-		take_end(s);
+		handle_end(s);
 	else if (n < 0)
 		close_session(s);
 	else if (n > 0)
-		take_input(s, slice(b->base, (size_t)n));
+		handle_input(s, slice(b->base, (size_t)n));
 }
 
 /*
@@ -263,21 +263,21 @@ shut_connection(struct tcp_session *s)
 {
 	s->is_shut = true;
 	if (transport_shutdown(&s->end, (uv_stream_t *)s->tcp, NULL) != 0 ||
-	    s->has_heard_all)
+	    s->has_eof)
 		close_session(s);
 }
 
 /* Before anything is written, and again when all has been. */
 static void
-go_on(void *owner)
+resume_session(void *owner)
 {
 	struct tcp_session *s = owner;
 
-	tcp_requests_go_on(&s->requests);
+	tcp_requests_resume(&s->requests);
 	tcp_calls_admit(s->gateway);
 	if (s->state == TCP_SESSION_LEAVING && s->requests.backlog == 0)
 		begin_ending(s);
-	read_if_there_is_room(s);
+	update_reading(s);
 	tcp_count_unread(s);
 	if (s->state == TCP_SESSION_ENDING && s->output.out.n == 0 &&
 	    !s->is_shut)
@@ -290,18 +290,18 @@ on_written(void *owner)
 {
 	struct tcp_session *s = owner;
 
-	s->untaken = s->answered = 0;
+	s->unread = s->forwarded = 0;
 	reservations_release(s);
 	if (!s->is_reading)
 		s->keep_alive.alive_ms = now_ms(s);
 }
 
 static const struct output_events output_events = {
-    .fill = go_on, .written = on_written, .broken = close_session};
+    .fill = resume_session, .written = on_written, .broken = close_session};
 
 /* False: the client has been silent for too long. */
 static bool
-ask_if_alive(struct tcp_session *s, int64_t now)
+send_ping(struct tcp_session *s, int64_t now)
 {
 	const struct keep_alive_limits *limits =
 	    &s->gateway->options->heartbeat;
@@ -310,7 +310,7 @@ ask_if_alive(struct tcp_session *s, int64_t now)
 	bool is_unheard = !s->is_reading || s->in.n > 0;
 
 	if (action == KEEP_ALIVE_CLOSE) {
-		gateway_note_limit(s->gateway, LIMIT_SILENCE);
+		gateway_record_limit(s->gateway, LIMIT_SILENCE);
 		return false;
 	}
 	/* Proxies close idle connections, even while a reply is awaited. */
@@ -333,7 +333,7 @@ keeps_others_waiting(struct tcp_session *s, int64_t now)
 		s->stalled_ms = now;
 	s->unwritten = unwritten;
 	if (s->reserved == 0 || now - s->stalled_ms < g->options->stall_ms ||
-	    !reservations_stand_still(&g->reservations, now))
+	    !reservations_are_stalled(&g->reservations, now))
 		return false;
 	g->metrics.refused[LIMIT_STALL]++;
 	endpoint_print(where, &s->ends.client);
@@ -362,10 +362,10 @@ on_check(void *owner, int64_t now)
 	} else if (has_part &&
 		   (now - s->part_ms >= o->request_ms ||
 		       now - s->keep_alive.alive_ms >= max_silence_ms)) {
-		gateway_note_limit(s->gateway, LIMIT_REQUEST_TIME);
+		gateway_record_limit(s->gateway, LIMIT_REQUEST_TIME);
 		end_with(s, &nobody,
 		    slice_str("Timed out waiting for the rest of a package."));
-	} else if (!ask_if_alive(s, now) || keeps_others_waiting(s, now) ||
+	} else if (!send_ping(s, now) || keeps_others_waiting(s, now) ||
 		   !tcp_requests_check(&s->requests, now)) {
 		close_session(s);
 	}
@@ -406,7 +406,7 @@ tcp_session_begin(struct gateway *g, uv_tcp_t *tcp,
 	tcp_requests_init(&s->requests, s);
 	endpoint_print(host, &s->ends.server);
 	fastcgi_add_string(&s->parameters, "HTTP_HOST", host);
-	read_if_there_is_room(s);
+	update_reading(s);
 	if (first.n > 0)
-		take_input(s, first);
+		handle_input(s, first);
 }

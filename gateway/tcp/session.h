@@ -37,12 +37,12 @@ struct tcp_session {
 	struct buf name;       /* of the connection, as the client says */
 	bool is_narrow;        /* the client has event numbers of 32 bits */
 
-	size_t kept;     /* bytes of its requests */
-	size_t answered; /* bytes from workers since the client had all */
-	size_t reserved; /* of these, for large answers: see reservation.h */
-	size_t request_bytes, answer_bytes; /* its shares of the metrics' */
-	size_t untaken; /* packages that were said since the client had all */
-	bool is_reading, has_heard_all, is_shut;
+	size_t kept;      /* bytes of its requests */
+	size_t forwarded; /* bytes from workers since the client had all */
+	size_t reserved;  /* of these, for large answers: see reservation.h */
+	size_t request_bytes, response_bytes; /* its shares of the metrics' */
+	size_t unread; /* packages that were said since the client had all */
+	bool is_reading, has_eof, is_shut;
 
 	/* By uv_now(): when it last took or said something, was last sent a
 	 * package, when the part in "in" began, and when it began to end. */

@@ -70,7 +70,7 @@ add_part(struct tcp_transactions *all, struct tcp_transaction *t,
 	all->bytes += t->parts.n - before;
 	if (buf_failed(&t->parts))
 		free_transaction(all, t);
-	keep_within(all, TCP_TRANSACTIONS_MOST, TCP_TRANSACTIONS_MOST_BYTES);
+	keep_within(all, TCP_TRANSACTIONS_MAX, TCP_TRANSACTIONS_MAX_BYTES);
 }
 
 void
@@ -80,7 +80,7 @@ tcp_transactions_start(
 	struct tcp_transaction *t = xcalloc(1, sizeof(*t));
 
 	t->id = id;
-	t->parts.limit = TCP_TRANSACTIONS_MOST_BYTES;
+	t->parts.limit = TCP_TRANSACTIONS_MAX_BYTES;
 	TAILQ_INSERT_TAIL(&all->open, t, link);
 	all->n++;
 	add_part(all, t,

@@ -14,8 +14,8 @@
 #include "lib/slice.h"
 
 /* Of one connection. */
-#define TCP_TRANSACTIONS_MOST       1000
-#define TCP_TRANSACTIONS_MOST_BYTES ((size_t)32 << 20)
+#define TCP_TRANSACTIONS_MAX       1000
+#define TCP_TRANSACTIONS_MAX_BYTES ((size_t)32 << 20)
 
 struct tcp_transaction;
 

@@ -17,7 +17,7 @@
 /* The timeout while other clients wait to be accepted. */
 #define CROWDED_MS 2000
 
-#define TELLING_BYTES 4 /* show which protocol a client speaks */
+#define DETECT_BYTES 4 /* show which protocol a client speaks */
 
 struct handshake {
 	struct connection connection;
@@ -25,9 +25,9 @@ struct handshake {
 	const struct port *port;
 	uv_stream_t *stream;
 	struct connection_ends ends;
-	struct buf said; /* before TLS has begun */
-	SSL *ssl;        /* from then on; the transport owns it */
-	uint64_t age_ms; /* in ticks, so a busy gateway blames no client */
+	struct buf received; /* before TLS has begun */
+	SSL *ssl;            /* from then on; the transport owns it */
+	uint64_t age_ms;     /* in ticks, so a busy gateway blames no client */
 	bool is_refused; /* the client is expected to close the connection */
 	uv_shutdown_t end;
 };
@@ -38,7 +38,7 @@ free_handshake(struct handshake *h)
 	TAILQ_REMOVE(&h->gateway->connections, &h->connection, link);
 	h->gateway->metrics.connections--;
 	h->gateway->metrics.tls.handshakes--;
-	buf_fini(&h->said);
+	buf_fini(&h->received);
 	free(h);
 }
 
@@ -102,7 +102,7 @@ add_http1_refusal(struct buf *b, const char *text)
 
 /* A new socket always has room for these few bytes. */
 static void
-refuse_plain(struct handshake *h, struct slice said)
+refuse_plain(struct handshake *h, struct slice received)
 {
 	struct buf b = {0};
 	uv_buf_t all;
@@ -111,7 +111,7 @@ refuse_plain(struct handshake *h, struct slice said)
 		package_add(&b, TCP_BAD_REQUEST, &(struct correlation){0},
 		    slice_str("This port requires TLS: connect with "
 			      "UseSslConnection=true."));
-	else if (slice_starts(said, "PRI "))
+	else if (slice_starts(received, "PRI "))
 		add_http2_refusal(
 		    &b, "This port requires TLS: connect with tls=true.");
 	else
@@ -150,24 +150,24 @@ begin_tls(struct handshake *h, struct slice first)
 }
 
 static void
-take_first_bytes(struct handshake *h, struct slice bytes)
+handle_first_bytes(struct handshake *h, struct slice bytes)
 {
 	struct connection_ends ends = h->ends;
 	enum proxy_found found;
 	struct slice rest;
 
-	buf_add_slice(&h->said, bytes);
-	if (buf_failed(&h->said)) {
+	buf_add_slice(&h->received, bytes);
+	if (buf_failed(&h->received)) {
 		fail_handshake(h, "out of memory");
 		return;
 	}
-	rest = buf_slice(&h->said);
-	found = connection_take_header(&ends, &rest);
+	rest = buf_slice(&h->received);
+	found = connection_parse_header(&ends, &rest);
 	if (found == PROXY_MALFORMED) {
 		fail_handshake(h, "it sent no valid PROXY header");
 		return;
 	}
-	if (found == PROXY_PART || rest.n < TELLING_BYTES)
+	if (found == PROXY_PART || rest.n < DETECT_BYTES)
 		return;
 	h->ends = ends;
 	if (slice_starts(rest, "\x16\x03"))
@@ -195,7 +195,7 @@ identify_user(struct handshake *h)
 }
 
 static void
-hand_on(struct handshake *h, struct slice first)
+hand_over(struct handshake *h, struct slice first)
 {
 	uv_tcp_t *tcp = (uv_tcp_t *)h->stream;
 
@@ -225,9 +225,9 @@ on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 	} else if (n < 0) {
 		fail_handshake(h, transport_failure(stream));
 	} else if (h->ssl == NULL) {
-		take_first_bytes(h, slice(b->base, (size_t)n));
+		handle_first_bytes(h, slice(b->base, (size_t)n));
 	} else if (n > 0 || SSL_is_init_finished(h->ssl)) {
-		hand_on(h, slice(b->base, (size_t)n));
+		hand_over(h, slice(b->base, (size_t)n));
 	}
 }
 
@@ -244,7 +244,7 @@ on_check(void *owner, int64_t now)
 	    (!is_crowded || h->age_ms <= CROWDED_MS))
 		return;
 	if (!h->is_refused)
-		gateway_note_limit(g, LIMIT_HANDSHAKE_TIME);
+		gateway_record_limit(g, LIMIT_HANDSHAKE_TIME);
 	close_handshake(h);
 }
 

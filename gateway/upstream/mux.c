@@ -13,8 +13,8 @@
 /* A request id.  It stays in use until the worker has ended the request. */
 struct slot {
 	bool is_used;
-	struct asker *asker; /* NULL: it has left */
-	uint64_t ends_at;    /* its request, among all bytes that were added */
+	struct upstream_request *request; /* NULL: it has left */
+	uint64_t ends_at; /* its request, among all bytes that were added */
 };
 
 struct mux {
@@ -24,9 +24,9 @@ struct mux {
 	struct fastcgi_reader reader;
 	bool is_greeted;
 	uint64_t added; /* bytes of all requests so far */
-	size_t naskers;
-	struct slot slots[MUX_MOST_CALLS + 1]; /* by id */
-	unsigned int free_ids[MUX_MOST_CALLS];
+	size_t nrequests;
+	struct slot slots[MUX_MAX_CALLS + 1]; /* by id */
+	unsigned int free_ids[MUX_MAX_CALLS];
 	size_t nfree;
 };
 
@@ -58,13 +58,13 @@ mux_close(struct mux *m)
 
 /* Only askers keep the loop going. */
 void
-mux_leave(struct asker *a)
+mux_cancel(struct upstream_request *a)
 {
 	struct mux *m = a->mux;
 
-	m->slots[a->mux_id].asker = NULL;
+	m->slots[a->mux_id].request = NULL;
 	a->mux = NULL;
-	if (--m->naskers > 0)
+	if (--m->nrequests > 0)
 		return;
 	uv_unref((uv_handle_t *)&m->pipe);
 	if (m->home == NULL)
@@ -72,9 +72,9 @@ mux_leave(struct asker *a)
 }
 
 static void
-fail_asker(struct asker *a, enum worker_failure why)
+fail_request(struct upstream_request *a, enum worker_failure why)
 {
-	mux_leave(a);
+	mux_cancel(a);
 	a->may_share = false;
 	a->wants_new = why == WORKER_UNREAD;
 	a->events->failed(a->owner, why);
@@ -86,14 +86,14 @@ fail_beyond(struct mux *m, uint64_t bytes, enum worker_failure why)
 {
 	struct slot *s;
 
-	for (s = m->slots + 1; s <= m->slots + MUX_MOST_CALLS; s++)
-		if (s->asker != NULL && s->ends_at > bytes)
-			fail_asker(s->asker, why);
+	for (s = m->slots + 1; s <= m->slots + MUX_MAX_CALLS; s++)
+		if (s->request != NULL && s->ends_at > bytes)
+			fail_request(s->request, why);
 }
 
 /* What is still in the buffer has never been offered to the system. */
 static void
-repeat_unsent(struct mux *m)
+retry_unsent(struct mux *m)
 {
 	retire(m);
 	if (buf_failed(&m->output.out))
@@ -104,54 +104,54 @@ repeat_unsent(struct mux *m)
 }
 
 static void
-break_off(struct mux *m, enum worker_failure why)
+abort_mux(struct mux *m, enum worker_failure why)
 {
 	mux_close(m);
-	repeat_unsent(m);
+	retry_unsent(m);
 	fail_beyond(m, 0, why);
 }
 
 static void
 end_request(struct mux *m, struct slot *s, enum fastcgi_event how)
 {
-	struct asker *a = s->asker;
+	struct upstream_request *a = s->request;
 
 	s->is_used = false;
 	m->free_ids[m->nfree++] = (unsigned int)(s - m->slots);
 	if (a == NULL)
 		return;
 	if (how == FASTCGI_END) {
-		mux_leave(a);
+		mux_cancel(a);
 		a->events->ended(a->owner);
 	} else {
-		fail_asker(a,
+		fail_request(a,
 		    how == FASTCGI_SENT_BACK ? WORKER_SENT_BACK : WORKER_LOST);
 	}
 }
 
 static void
-take_management(struct mux *m, int type)
+handle_management(struct mux *m, int type)
 {
 	if (type == MUX_HELLO)
 		m->is_greeted = true;
 	else
-		break_off(m, type == MUX_GOODBYE ? WORKER_UNREAD : WORKER_LOST);
+		abort_mux(m, type == MUX_GOODBYE ? WORKER_UNREAD : WORKER_LOST);
 }
 
 static void
-take_event(struct mux *m, enum fastcgi_event event, struct slice content)
+handle_event(struct mux *m, enum fastcgi_event event, struct slice content)
 {
 	int id = m->reader.header.id;
-	struct slot *s = &m->slots[id <= MUX_MOST_CALLS ? id : 0];
+	struct slot *s = &m->slots[id <= MUX_MAX_CALLS ? id : 0];
 
 	if (event == FASTCGI_MANAGEMENT)
-		take_management(m, m->reader.header.type);
+		handle_management(m, m->reader.header.type);
 	else if (event == FASTCGI_BROKEN || !s->is_used)
-		break_off(m, WORKER_LOST);
+		abort_mux(m, WORKER_LOST);
 	else if (event != FASTCGI_OUTPUT)
 		end_request(m, s, event);
-	else if (s->asker != NULL)
-		s->asker->events->output(s->asker->owner, content);
+	else if (s->request != NULL)
+		s->request->events->output(s->request->owner, content);
 }
 
 static void
@@ -163,30 +163,30 @@ on_read(uv_stream_t *pipe, ssize_t n, const uv_buf_t *b)
 
 	/* The worker has left bytes unread, so at least the last request. */
 	if (n == UV_ECONNRESET && !buf_failed(&m->output.out)) {
-		repeat_unsent(m);
+		retry_unsent(m);
 		fail_beyond(m, m->added - 1, WORKER_UNREAD);
 	}
 	if (n < 0)
-		break_off(m, WORKER_LOST);
+		abort_mux(m, WORKER_LOST);
 	while (
 	    !uv_is_closing((uv_handle_t *)pipe) &&
 	    (event = fastcgi_read(&m->reader, &rest, &content)) != FASTCGI_MORE)
-		take_event(m, event, content);
+		handle_event(m, event, content);
 }
 
 /* The worker may still answer what it has. */
 static void
-on_deaf(void *owner)
+on_write_error(void *owner)
 {
 	struct mux *m = owner;
 
-	if (buf_failed(&m->output.out) || m->naskers == 0)
-		break_off(m, WORKER_LOST);
+	if (buf_failed(&m->output.out) || m->nrequests == 0)
+		abort_mux(m, WORKER_LOST);
 	else
-		repeat_unsent(m);
+		retry_unsent(m);
 }
 
-static const struct output_events output_events = {.broken = on_deaf};
+static const struct output_events output_events = {.broken = on_write_error};
 
 void
 mux_open(struct mux **home, struct output_queue *outputs, int fd)
@@ -196,8 +196,8 @@ mux_open(struct mux **home, struct output_queue *outputs, int fd)
 	*home = m;
 	m->home = home;
 	m->reader.is_multiplexed = true;
-	for (; m->nfree < MUX_MOST_CALLS; m->nfree++)
-		m->free_ids[m->nfree] = MUX_MOST_CALLS - (unsigned int)m->nfree;
+	for (; m->nfree < MUX_MAX_CALLS; m->nfree++)
+		m->free_ids[m->nfree] = MUX_MAX_CALLS - (unsigned int)m->nfree;
 	uv_pipe_init(outputs->before_waiting.loop, &m->pipe, 0);
 	uv_unref((uv_handle_t *)&m->pipe);
 	m->pipe.data = m;
@@ -214,26 +214,26 @@ mux_open(struct mux **home, struct output_queue *outputs, int fd)
 }
 
 bool
-mux_has_room(const struct mux *m)
+mux_has_space(const struct mux *m)
 {
 	return m != NULL && m->is_greeted && m->nfree > 0;
 }
 
 size_t
-mux_count_askers(const struct mux *m)
+mux_count_requests(const struct mux *m)
 {
-	return m != NULL ? m->naskers : 0;
+	return m != NULL ? m->nrequests : 0;
 }
 
 void
-mux_ask(struct mux *m, struct asker *a)
+mux_submit(struct mux *m, struct upstream_request *a)
 {
 	struct buf *out = &m->output.out;
 	size_t before = out->n;
 
 	a->mux = m;
 	a->mux_id = m->free_ids[--m->nfree];
-	if (m->naskers++ == 0)
+	if (m->nrequests++ == 0)
 		uv_ref((uv_handle_t *)&m->pipe);
 	a->events->ready(a->owner);
 	if (!buf_failed(out))

@@ -12,7 +12,7 @@
 
 #include "gateway/output_buffer.h"
 
-struct asker;
+struct upstream_request;
 struct mux;
 
 /*
@@ -25,18 +25,18 @@ void mux_open(struct mux **home, struct output_queue *, int fd);
 void mux_close(struct mux *);
 
 /* Whether it can take another call now.  Accepts NULL. */
-bool mux_has_room(const struct mux *);
+bool mux_has_space(const struct mux *);
 
 /* How many askers wait for their answers.  Accepts NULL. */
-size_t mux_count_askers(const struct mux *);
+size_t mux_count_requests(const struct mux *);
 
 /* The asker must write all of its request when it is told ready. */
-void mux_ask(struct mux *, struct asker *);
+void mux_submit(struct mux *, struct upstream_request *);
 
-/* As asker_out(). */
+/* As upstream_out(). */
 struct buf *mux_out(struct mux *);
 
 /* The worker is not told, since the answer is short and soon there. */
-void mux_leave(struct asker *);
+void mux_cancel(struct upstream_request *);
 
 #endif

@@ -27,9 +27,9 @@ enum worker_failure {
 };
 
 /* Called back for who asks; ready and written also from within
- * worker_pool_ask(). */
-struct asker_events {
-	/* A worker listens: write the request to asker_out(). */
+ * worker_pool_submit(). */
+struct upstream_events {
+	/* A worker listens: write the request to upstream_out(). */
 	void (*ready)(void *owner);
 	/* A part of the answer has come. */
 	void (*output)(void *owner, struct slice);
@@ -40,8 +40,8 @@ struct asker_events {
 	void (*failed)(void *owner, enum worker_failure);
 };
 
-struct asker {
-	const struct asker_events *events;
+struct upstream_request {
+	const struct upstream_events *events;
 	void *owner;
 	/*
 	 * A connection that was used before will not do: the worker may just be
@@ -49,15 +49,16 @@ struct asker {
 	 */
 	bool wants_new;
 	bool may_share;  /* its request is short, and its answer probably too */
-	bool is_two_way; /* must not change while it asks */
-	bool has_said_all; /* its request is written to the end */
-	bool talks; /* what it said counts, though it leaves without an end */
+	bool is_duplex;  /* must not change while it asks */
+	bool is_sent;    /* its request is written to the end */
+	bool must_flush; /* what it said counts, though it leaves without an end
+			  */
 	struct channel *channel; /* NULL: it waits for one, or asks nobody */
 	struct mux *mux;         /* instead of a channel */
 	unsigned int mux_id;
 	bool is_waiting;
 	int64_t until_ms; /* it waits so long */
-	TAILQ_ENTRY(asker) link;
+	TAILQ_ENTRY(upstream_request) link;
 };
 
 #endif

@@ -13,16 +13,16 @@
 #include "lib/net/unix_socket.h"
 #include "protocol/mux.h"
 
-#define AGAIN_MS    20   /* between attempts to reach a worker */
-#define PATIENCE_MS 5000 /* for which a request waits for one */
-#define OFFER_MS    1000 /* between attempts to open a multiplexed connection */
+#define RETRY_MS   20   /* between attempts to reach a worker */
+#define TIMEOUT_MS 5000 /* for which a request waits for one */
+#define OFFER_MS   1000 /* between attempts to open a multiplexed connection */
 
 /*
  * Connections without a request take places in a worker, which has 4096, and
  * those of a web server need some, too.  Many are idle for a moment only while
  * there is much to do; closing these at once would halve the speed.
  */
-#define IDLE_MOST   1024
+#define IDLE_MAX    1024
 #define IDLE_FEW    48   /* may stay for longer */
 #define IDLE_MS     1000 /* without use */
 #define IDLE_FEW_MS 5000
@@ -30,8 +30,8 @@
 struct worker {
 	const char *path;
 	size_t busy;      /* channels with a request */
-	size_t two_way;   /* of these */
-	int64_t again_ms; /* no new connection before; by uv_now() */
+	size_t duplex;    /* of these */
+	int64_t retry_ms; /* no new connection before; by uv_now() */
 	/* Without a request; that which was used last comes first. */
 	TAILQ_HEAD(channels_idle, channel) idle;
 	size_t nidle;
@@ -43,15 +43,16 @@ struct worker {
 struct channel {
 	uv_pipe_t pipe;
 	struct worker *worker;
-	struct asker *asker; /* NULL: it is idle, or being closed */
+	struct upstream_request
+	    *request; /* NULL: it is idle, or being closed */
 	TAILQ_ENTRY(channel) link;
 	int64_t idle_since_ms;
 	struct output_buffer output;
 	struct fastcgi_reader reader;
 	bool speaks_http;  /* as its pool */
-	bool may_repeat;   /* its request is whole, and short */
-	bool has_answered; /* something has come for this request */
-	bool is_deaf;      /* what was written, the worker has not taken */
+	bool may_retry;    /* its request is whole, and short */
+	bool has_response; /* something has come for this request */
+	bool write_failed; /* what was written, the worker has not taken */
 };
 
 void
@@ -67,8 +68,8 @@ worker_pool_init(struct worker_pool *w, struct output_queue *outputs,
 		w->all[i].path = paths[i];
 		TAILQ_INIT(&w->all[i].idle);
 	}
-	uv_timer_init(outputs->before_waiting.loop, &w->again);
-	w->again.data = w;
+	uv_timer_init(outputs->before_waiting.loop, &w->retry);
+	w->retry.data = w;
 }
 
 static void
@@ -88,7 +89,7 @@ close_channel(struct channel *c)
 }
 
 static void
-take_off_idle(struct channel *c)
+remove_idle(struct channel *c)
 {
 	TAILQ_REMOVE(&c->worker->idle, c, link);
 	c->worker->nidle--;
@@ -96,13 +97,13 @@ take_off_idle(struct channel *c)
 
 /* Close the oldest until there are no more than that. */
 static void
-close_idle(struct worker *worker, size_t most)
+close_idle(struct worker *worker, size_t max)
 {
 	struct channel *c;
 
-	while (worker->nidle > most) {
+	while (worker->nidle > max) {
 		c = TAILQ_LAST(&worker->idle, channels_idle);
-		take_off_idle(c);
+		remove_idle(c);
 		close_channel(c);
 	}
 }
@@ -114,33 +115,33 @@ keep_idle(struct channel *c)
 	TAILQ_INSERT_HEAD(&c->worker->idle, c, link);
 	c->worker->nidle++;
 	uv_unref((uv_handle_t *)&c->pipe);
-	close_idle(c->worker, IDLE_MOST);
+	close_idle(c->worker, IDLE_MAX);
 }
 
 /* Part the channel from its asker, which may be freed then. */
-static struct asker *
-part_from_asker(struct channel *c)
+static struct upstream_request *
+detach_request(struct channel *c)
 {
-	struct asker *a = c->asker;
+	struct upstream_request *a = c->request;
 
-	c->asker = NULL;
+	c->request = NULL;
 	a->channel = NULL;
 	c->worker->busy--;
-	c->worker->two_way -= a->is_two_way;
+	c->worker->duplex -= a->is_duplex;
 	return a;
 }
 
 static void
-break_off(struct channel *c, enum worker_failure why)
+abort_channel(struct channel *c, enum worker_failure why)
 {
-	struct asker *a;
+	struct upstream_request *a;
 
-	if (c->asker == NULL) {
-		take_off_idle(c);
+	if (c->request == NULL) {
+		remove_idle(c);
 		close_channel(c);
 		return;
 	}
-	a = part_from_asker(c);
+	a = detach_request(c);
 	close_channel(c);
 	if (why == WORKER_UNREAD) {
 		/* Its other connections may have ended at the same time. */
@@ -167,13 +168,13 @@ accept_offer(struct worker *worker, struct output_queue *outputs)
 static void
 end_request(struct channel *c)
 {
-	bool is_done = !c->speaks_http && c->asker->has_said_all &&
+	bool is_done = !c->speaks_http && c->request->is_sent &&
 		       output_buffer_left(&c->output) == 0;
-	struct asker *a;
+	struct upstream_request *a;
 
-	asker_go_on(
-	    c->asker); /* it may have paused, and another may ask at once */
-	a = part_from_asker(c);
+	upstream_resume(
+	    c->request); /* it may have paused, and another may ask at once */
+	a = detach_request(c);
 	if (fastcgi_app_status(&c->reader) == MUX_OFFER)
 		accept_offer(c->worker, c->output.all);
 	if (is_done)
@@ -186,7 +187,7 @@ end_request(struct channel *c)
 static void
 read_records(struct channel *c, struct slice rest)
 {
-	struct asker *a = c->asker;
+	struct upstream_request *a = c->request;
 	enum fastcgi_event event;
 	struct slice content;
 
@@ -197,10 +198,10 @@ read_records(struct channel *c, struct slice rest)
 		else if (event == FASTCGI_END && a != NULL && rest.n == 0)
 			end_request(c);
 		else if (event == FASTCGI_REFUSED)
-			break_off(c, WORKER_STALLED);
+			abort_channel(c, WORKER_STALLED);
 		else if (event != FASTCGI_MORE)
-			break_off(c, WORKER_LOST);
-	} while (event != FASTCGI_MORE && a != NULL && c->asker == a);
+			abort_channel(c, WORKER_LOST);
+	} while (event != FASTCGI_MORE && a != NULL && c->request == a);
 }
 
 /*
@@ -211,8 +212,8 @@ read_records(struct channel *c, struct slice rest)
 static bool
 is_surely_unread(const struct channel *c, ssize_t error)
 {
-	return c->may_repeat && !c->has_answered &&
-	       (c->is_deaf || output_buffer_left(&c->output) > 0 ||
+	return c->may_retry && !c->has_response &&
+	       (c->write_failed || output_buffer_left(&c->output) > 0 ||
 		   error == UV_ECONNRESET);
 }
 
@@ -224,13 +225,13 @@ on_read(uv_stream_t *pipe, ssize_t n, const uv_buf_t *b)
 	if (c->speaks_http && n == UV_EOF) {
 		end_request(c);
 	} else if (c->speaks_http && n > 0) {
-		c->asker->events->output(
-		    c->asker->owner, slice(b->base, (size_t)n));
+		c->request->events->output(
+		    c->request->owner, slice(b->base, (size_t)n));
 	} else if (n < 0) {
-		break_off(
+		abort_channel(
 		    c, is_surely_unread(c, n) ? WORKER_UNREAD : WORKER_LOST);
 	} else if (n > 0) {
-		c->has_answered = true;
+		c->has_response = true;
 		read_records(c, slice(b->base, (size_t)n));
 	}
 }
@@ -240,8 +241,8 @@ on_written(void *owner)
 {
 	struct channel *c = owner;
 
-	if (c->asker != NULL)
-		c->asker->events->written(c->asker->owner);
+	if (c->request != NULL)
+		c->request->events->written(c->request->owner);
 }
 
 /*
@@ -249,17 +250,17 @@ on_written(void *owner)
  * read behind it.
  */
 static void
-on_deaf(void *owner)
+on_write_error(void *owner)
 {
 	struct channel *c = owner;
 
-	c->is_deaf = true;
+	c->write_failed = true;
 	if (buf_failed(&c->output.out))
-		break_off(c, WORKER_LOST);
+		abort_channel(c, WORKER_LOST);
 }
 
 static const struct output_events output_events = {
-    .written = on_written, .broken = on_deaf};
+    .written = on_written, .broken = on_write_error};
 
 static struct channel *
 open_channel(struct worker_pool *w, struct worker *worker)
@@ -277,7 +278,7 @@ open_channel(struct worker_pool *w, struct worker *worker)
 	c = xcalloc(1, sizeof(*c));
 	c->worker = worker;
 	c->speaks_http = w->speaks_http;
-	uv_pipe_init(w->again.loop, &c->pipe, 0);
+	uv_pipe_init(w->retry.loop, &c->pipe, 0);
 	c->pipe.data = c;
 	output_buffer_init(
 	    &c->output, w->outputs, (uv_stream_t *)&c->pipe, &output_events);
@@ -293,21 +294,21 @@ open_channel(struct worker_pool *w, struct worker *worker)
 static size_t
 count_requests(const struct worker *worker)
 {
-	return worker->busy + mux_count_askers(worker->mux);
+	return worker->busy + mux_count_requests(worker->mux);
 }
 
 /* NULL: no worker can be reached now. */
 static struct worker *
 choose_worker(struct worker_pool *w, bool wants_new)
 {
-	int64_t now = (int64_t)uv_now(w->again.loop);
+	int64_t now = (int64_t)uv_now(w->retry.loop);
 	struct worker *best = NULL, *next;
 	size_t i;
 
 	for (i = 0; i < w->n; i++) {
 		next = &w->all[(w->first + i) % w->n];
 		if (((next->nidle > 0 && !wants_new) ||
-			now >= next->again_ms) &&
+			now >= next->retry_ms) &&
 		    (best == NULL ||
 			count_requests(next) < count_requests(best)))
 			best = next;
@@ -317,7 +318,7 @@ choose_worker(struct worker_pool *w, bool wants_new)
 }
 
 static struct channel *
-take_channel(struct worker_pool *w, bool wants_new)
+acquire_channel(struct worker_pool *w, bool wants_new)
 {
 	struct channel *c = NULL;
 	struct worker *worker;
@@ -325,52 +326,51 @@ take_channel(struct worker_pool *w, bool wants_new)
 	while (c == NULL && (worker = choose_worker(w, wants_new)) != NULL) {
 		if (worker->nidle > 0 && !wants_new) {
 			c = TAILQ_FIRST(&worker->idle);
-			take_off_idle(c);
+			remove_idle(c);
 		} else if ((c = open_channel(w, worker)) == NULL) {
-			worker->again_ms =
-			    (int64_t)uv_now(w->again.loop) + AGAIN_MS;
+			worker->retry_ms =
+			    (int64_t)uv_now(w->retry.loop) + RETRY_MS;
 		}
 	}
 	return c;
 }
 
 static void
-begin_request(struct channel *c, struct asker *a)
+begin_request(struct channel *c, struct upstream_request *a)
 {
 	uv_ref((uv_handle_t *)&c->pipe);
 	c->worker->busy++;
-	c->worker->two_way += a->is_two_way;
-	c->asker = a;
+	c->worker->duplex += a->is_duplex;
+	c->request = a;
 	a->channel = c;
-	c->has_answered = false;
+	c->has_response = false;
 	a->events->ready(a->owner);
-	c->may_repeat =
-	    a->has_said_all && c->output.out.n <= WORKER_READS_AT_ONCE;
+	c->may_retry = a->is_sent && c->output.out.n <= WORKER_READS_AT_ONCE;
 }
 
 static void
-take_off_waiting(struct worker_pool *w, struct asker *a)
+remove_waiting(struct worker_pool *w, struct upstream_request *a)
 {
 	a->is_waiting = false;
 	TAILQ_REMOVE(&w->waiting, a, link);
 	if (TAILQ_EMPTY(&w->waiting))
-		uv_timer_stop(&w->again);
+		uv_timer_stop(&w->retry);
 }
 
 static void
-try_again(uv_timer_t *again)
+try_again(uv_timer_t *retry)
 {
-	struct worker_pool *w = again->data;
-	int64_t now = (int64_t)uv_now(again->loop);
-	struct asker *a, *next;
+	struct worker_pool *w = retry->data;
+	int64_t now = (int64_t)uv_now(retry->loop);
+	struct upstream_request *a, *next;
 	struct channel *c;
 
 	for (a = TAILQ_FIRST(&w->waiting); a != NULL; a = next) {
 		next = TAILQ_NEXT(a, link);
-		c = take_channel(w, a->wants_new);
+		c = acquire_channel(w, a->wants_new);
 		if (c == NULL && now < a->until_ms)
 			continue;
-		take_off_waiting(w, a);
+		remove_waiting(w, a);
 		if (c != NULL)
 			begin_request(c, a);
 		else
@@ -382,50 +382,50 @@ try_again(uv_timer_t *again)
 /* False: the worker whose turn it is has no room on a mux, and keeps its turn.
  */
 static bool
-share_connection(struct worker_pool *w, struct asker *a)
+share_connection(struct worker_pool *w, struct upstream_request *a)
 {
 	size_t first = w->first;
 	struct worker *worker = choose_worker(w, false);
 
-	if (worker == NULL || !mux_has_room(worker->mux)) {
+	if (worker == NULL || !mux_has_space(worker->mux)) {
 		w->first = first;
 		return false;
 	}
-	mux_ask(worker->mux, a);
+	mux_submit(worker->mux, a);
 	return true;
 }
 
 void
-worker_pool_ask(struct worker_pool *w, struct asker *a)
+worker_pool_submit(struct worker_pool *w, struct upstream_request *a)
 {
 	struct channel *c;
 
 	if (a->may_share && !a->wants_new && share_connection(w, a))
 		return;
-	if ((c = take_channel(w, a->wants_new)) != NULL) {
+	if ((c = acquire_channel(w, a->wants_new)) != NULL) {
 		begin_request(c, a);
 		return;
 	}
 	if (TAILQ_EMPTY(&w->waiting))
-		uv_timer_start(&w->again, try_again, AGAIN_MS, AGAIN_MS);
+		uv_timer_start(&w->retry, try_again, RETRY_MS, RETRY_MS);
 	a->is_waiting = true;
-	a->until_ms = (int64_t)uv_now(w->again.loop) + PATIENCE_MS;
+	a->until_ms = (int64_t)uv_now(w->retry.loop) + TIMEOUT_MS;
 	TAILQ_INSERT_TAIL(&w->waiting, a, link);
 }
 
 void
-worker_pool_leave(struct worker_pool *w, struct asker *a)
+worker_pool_cancel(struct worker_pool *w, struct upstream_request *a)
 {
 	struct channel *c = a->channel;
 
 	if (a->is_waiting)
-		take_off_waiting(w, a);
+		remove_waiting(w, a);
 	if (a->mux != NULL)
-		mux_leave(a);
+		mux_cancel(a);
 	if (c != NULL) {
-		if (a->talks)
+		if (a->must_flush)
 			output_buffer_write_last(&c->output);
-		part_from_asker(c);
+		detach_request(c);
 		close_channel(c);
 	}
 }
@@ -450,13 +450,13 @@ worker_pool_check(struct worker_pool *w, int64_t now)
 }
 
 size_t
-worker_pool_count_busy(const struct worker_pool *w, bool is_two_way)
+worker_pool_count_busy(const struct worker_pool *w, bool is_duplex)
 {
 	const struct worker *each;
 	size_t n = 0;
 
 	for (each = w->all; each < w->all + w->n; each++)
-		n += is_two_way ? each->two_way : each->busy - each->two_way;
+		n += is_duplex ? each->duplex : each->busy - each->duplex;
 	return n;
 }
 
@@ -478,7 +478,7 @@ worker_pool_fini(struct worker_pool *w)
 }
 
 struct buf *
-asker_out(struct asker *a)
+upstream_out(struct upstream_request *a)
 {
 	if (a->mux != NULL)
 		return mux_out(a->mux);
@@ -487,13 +487,13 @@ asker_out(struct asker *a)
 }
 
 void
-asker_pause(struct asker *a)
+upstream_pause(struct upstream_request *a)
 {
 	uv_read_stop((uv_stream_t *)&a->channel->pipe);
 }
 
 void
-asker_go_on(struct asker *a)
+upstream_resume(struct upstream_request *a)
 {
 	uv_read_start(
 	    (uv_stream_t *)&a->channel->pipe, connection_read_buffer, on_read);

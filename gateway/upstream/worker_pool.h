@@ -29,8 +29,8 @@ struct worker_pool {
 	struct worker *all;
 	size_t n;
 	size_t first; /* that is looked at: so all have their turn */
-	TAILQ_HEAD(askers_waiting, asker) waiting;
-	uv_timer_t again;
+	TAILQ_HEAD(upstream_queue, upstream_request) waiting;
+	uv_timer_t retry;
 	bool lacks_files; /* that is why the last attempt to connect failed */
 	bool
 	    speaks_http; /* an answer has no records, and ends its connection */
@@ -41,7 +41,7 @@ void worker_pool_init(
     struct worker_pool *, struct output_queue *, char *const *paths, size_t n);
 
 /* The connections that are in use by calls of two ways, or by the others. */
-size_t worker_pool_count_busy(const struct worker_pool *, bool is_two_way);
+size_t worker_pool_count_busy(const struct worker_pool *, bool is_duplex);
 
 /* Close connections that were not used for some seconds; now by uv_now(). */
 void worker_pool_check(struct worker_pool *, int64_t now);
@@ -56,23 +56,23 @@ void worker_pool_close(struct worker_pool *);
 void worker_pool_fini(struct worker_pool *);
 
 /* Have a worker answer: ready is called when one can be told the request. */
-void worker_pool_ask(struct worker_pool *, struct asker *);
+void worker_pool_submit(struct worker_pool *, struct upstream_request *);
 
 /*
  * Want no answer any more.  The worker learns it by the end of the connection,
  * behind what an asker that talks has said.
  * Does nothing for who asks nobody.
  */
-void worker_pool_leave(struct worker_pool *, struct asker *);
+void worker_pool_cancel(struct worker_pool *, struct upstream_request *);
 
 /* Add to it what the worker is to be told, before the loop waits again. */
-struct buf *asker_out(struct asker *);
+struct buf *upstream_out(struct upstream_request *);
 
 /*
  * Read no more of the answer until it is wanted again.  Only an asker that has
  * a channel can.
  */
-void asker_pause(struct asker *);
-void asker_go_on(struct asker *);
+void upstream_pause(struct upstream_request *);
+void upstream_resume(struct upstream_request *);
 
 #endif

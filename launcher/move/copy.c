@@ -47,7 +47,7 @@ open_pipe(int *write_end)
 }
 
 void
-mover_init(struct mover *m)
+move_copy_init(struct move_copy *m)
 {
 	const struct plan *p = m->plan;
 
@@ -73,7 +73,7 @@ check_written(const char *path, int error)
  * sign_in, rillctl does not advise an option that rill's user cannot give.
  */
 static bool
-write_staging_config(const struct mover *m)
+write_staging_config(const struct move_copy *m)
 {
 	json_t *settings = json_pack("{ss si si si sO* ss ss}", "data",
 	    m->staging, "max_event_bytes", MAX_EVENT_BYTES, "max_body_bytes",
@@ -100,7 +100,7 @@ is_progress(struct slice line)
 }
 
 static bool
-append_to_report(const struct mover *m, struct slice lines)
+append_to_report(const struct move_copy *m, struct slice lines)
 {
 	FILE *file = fopen(m->report, "ae");
 	struct slice line;
@@ -119,21 +119,21 @@ append_to_report(const struct mover *m, struct slice lines)
 
 /* The copy repeats what the dry run says, so that goes only into the report. */
 static void
-log_lines(struct mover *m, struct slice lines)
+log_lines(struct move_copy *m, struct slice lines)
 {
 	struct slice line;
 
 	while (lines.n > 0) {
 		line = slice_take(&lines, '\n');
-		if (m->step != MOVER_MEASURING || is_progress(line))
+		if (m->step != COPY_MEASURING || is_progress(line))
 			fprintf(stderr, "%.*s\n", (int)line.n, line.p);
-		if (slice_starts(line, CTL_MOVED_PROJECTIONS_ENABLED))
+		if (slice_starts(line, MIGRATE_PROJECTIONS_ENABLED))
 			m->has_enabled_projections = true;
 	}
 }
 
 bool
-mover_relay(struct mover *m)
+move_copy_relay(struct move_copy *m)
 {
 	const char *last;
 	ssize_t got;
@@ -156,7 +156,7 @@ mover_relay(struct mover *m)
 }
 
 static void
-start_rillctl(struct mover *m, enum mover_step step)
+start_rillctl(struct move_copy *m, enum move_copy_step step)
 {
 	struct child *c = m->rillctl;
 
@@ -164,14 +164,14 @@ start_rillctl(struct mover *m, enum mover_step step)
 	c->narguments = 0;
 	child_add(c, m->plan->programs.rillctl, "--config", m->config,
 	    "migrate", m->plan->move.source, "--json",
-	    step == MOVER_MEASURING ? "--dry-run" : END, END);
+	    step == COPY_MEASURING ? "--dry-run" : END, END);
 	child_start(c);
 	m->step = step;
 }
 
 /* What rillctl has printed, or NULL.  The caller releases it. */
 static json_t *
-take_result(const struct mover *m)
+read_result(const struct move_copy *m)
 {
 	return json_loadfd(m->results, 0, NULL);
 }
@@ -184,7 +184,7 @@ result_number(const json_t *result, const char *key)
 
 /* rillctl also fails if it has only left out streams that Rill cannot hold. */
 static bool
-check_complete(const struct mover *m, const json_t *result)
+check_complete(const struct move_copy *m, const json_t *result)
 {
 	const int status = m->rillctl->status;
 
@@ -214,7 +214,7 @@ estimate_store_bytes(const json_t *result)
 }
 
 static bool
-check_room(const struct mover *m, const json_t *result)
+check_space(const struct move_copy *m, const json_t *result)
 {
 	const double needed = estimate_store_bytes(result) / MIB + SPARE_MIB;
 	struct statvfs disk;
@@ -224,7 +224,7 @@ check_room(const struct mover *m, const json_t *result)
 	if (statvfs(m->folder, &disk) != 0 || disk.f_blocks == 0)
 		return true;
 	available = (double)disk.f_bavail * (double)disk.f_frsize / MIB;
-	console_say("the store needs about %.0f MiB, and %.0f MiB are free",
+	console_print("the store needs about %.0f MiB, and %.0f MiB are free",
 	    needed, available);
 	if (available < needed)
 		console_warn("there is not enough room; enlarge the volume, or "
@@ -234,23 +234,23 @@ check_room(const struct mover *m, const json_t *result)
 }
 
 static bool
-open_staging(struct mover *m)
+open_staging(struct move_copy *m)
 {
 	if (!check_written(m->staging, files_make_dir(m->staging)))
 		return false;
 	child_start(m->agent);
-	m->step = MOVER_OPENING;
+	m->step = COPY_OPENING;
 	return true;
 }
 
 /* A staging store exists only once the log has been measured. */
 static bool
-begin_steps(struct mover *m)
+begin_steps(struct move_copy *m)
 {
 	const bool is_begun = access(m->staging, F_OK) == 0;
 
-	console_say("%s KurrentDB's data from %s into %s; the node is not "
-		    "ready until that is done",
+	console_print("%s KurrentDB's data from %s into %s; the node is not "
+		      "ready until that is done",
 	    is_begun ? "resuming the move of" : "moving", m->plan->move.source,
 	    m->plan->store);
 	if (!write_staging_config(m))
@@ -258,12 +258,12 @@ begin_steps(struct mover *m)
 	if (is_begun)
 		return open_staging(m);
 	unlink(m->report);
-	start_rillctl(m, MOVER_MEASURING);
+	start_rillctl(m, COPY_MEASURING);
 	return true;
 }
 
 static bool
-is_staging_open(const struct mover *m)
+is_staging_open(const struct move_copy *m)
 {
 	struct custody *custody;
 	bool is_open;
@@ -276,35 +276,35 @@ is_staging_open(const struct mover *m)
 }
 
 static bool
-end_rillctl(struct mover *m)
+end_rillctl(struct move_copy *m)
 {
-	json_t *result = take_result(m);
-	bool is_well = check_complete(m, result);
+	json_t *result = read_result(m);
+	bool is_ok = check_complete(m, result);
 
-	if (is_well && m->step == MOVER_MEASURING) {
+	if (is_ok && m->step == COPY_MEASURING) {
 		unlink(m->report);
-		is_well = check_room(m, result) && open_staging(m);
-	} else if (m->step == MOVER_MEASURING) {
+		is_ok = check_space(m, result) && open_staging(m);
+	} else if (m->step == COPY_MEASURING) {
 		if (access(m->report, R_OK) == 0)
 			fputs(arena_read_file(m->report).p, stderr);
-	} else if (is_well) {
+	} else if (is_ok) {
 		child_signal(m->agent, SIGTERM);
-		m->step = MOVER_CLOSING;
+		m->step = COPY_CLOSING;
 	}
 	json_decref(result);
-	return is_well;
+	return is_ok;
 }
 
 static bool
-end_steps(struct mover *m)
+end_steps(struct move_copy *m)
 {
-	m->step = MOVER_IDLE;
+	m->step = COPY_IDLE;
 	if (!move_plan_is_current(m->plan)) {
 		console_warn("KurrentDB's log has changed during the move; "
 			     "stop the server that writes to it");
 		return false;
 	}
-	console_say(
+	console_print(
 	    "the events are copied; %s lists what was left out", m->report);
 	if (m->has_enabled_projections && !m->plan->wants_projector)
 		console_warn("WARNING: the enabled projections will not run "
@@ -324,60 +324,60 @@ is_copy_wanted(const struct plan *p)
 }
 
 static bool
-cancel_steps(struct mover *m)
+cancel_steps(struct move_copy *m)
 {
-	if (m->step != MOVER_CANCELING) {
-		console_say("another node is the source now; this one drops "
-			    "its own move");
-		m->step = MOVER_CANCELING;
+	if (m->step != COPY_CANCELING) {
+		console_print("another node is the source now; this one drops "
+			      "its own move");
+		m->step = COPY_CANCELING;
 	}
 	if (m->rillctl->is_running || m->agent->is_running) {
 		child_signal(
 		    m->rillctl->is_running ? m->rillctl : m->agent, SIGTERM);
 		return true;
 	}
-	json_decref(take_result(m));
+	json_decref(read_result(m));
 	unlink(m->report);
-	m->step = MOVER_IDLE;
+	m->step = COPY_IDLE;
 	return check_written(m->staging, temporary_folder_remove(m->staging));
 }
 
 static bool
-take_step(struct mover *m)
+run_step(struct move_copy *m)
 {
-	if (m->step == MOVER_CANCELING || !is_copy_wanted(m->plan))
-		return m->step == MOVER_IDLE || cancel_steps(m);
-	if (m->step == MOVER_IDLE)
+	if (m->step == COPY_CANCELING || !is_copy_wanted(m->plan))
+		return m->step == COPY_IDLE || cancel_steps(m);
+	if (m->step == COPY_IDLE)
 		return begin_steps(m);
-	if (m->step != MOVER_MEASURING && !m->agent->is_running) {
-		if (m->step == MOVER_CLOSING && m->agent->status == 0)
+	if (m->step != COPY_MEASURING && !m->agent->is_running) {
+		if (m->step == COPY_CLOSING && m->agent->status == 0)
 			return end_steps(m);
 		console_warn("%s exited unexpectedly", m->agent->name);
 		return false;
 	}
-	if (m->step == MOVER_OPENING && is_staging_open(m))
-		start_rillctl(m, MOVER_COPYING);
-	else if (m->step == MOVER_MEASURING || m->step == MOVER_COPYING)
+	if (m->step == COPY_OPENING && is_staging_open(m))
+		start_rillctl(m, COPY_RUNNING);
+	else if (m->step == COPY_MEASURING || m->step == COPY_RUNNING)
 		return m->rillctl->is_running || end_rillctl(m);
 	return true;
 }
 
 bool
-mover_advance(struct mover *m)
+move_copy_advance(struct move_copy *m)
 {
-	if (!mover_relay(m) || !take_step(m)) {
+	if (!move_copy_relay(m) || !run_step(m)) {
 		console_warn("the move has failed. KurrentDB's files are "
 			     "unchanged, and the next start tries again");
 		return false;
 	}
-	if (m->step != MOVER_IDLE ||
+	if (m->step != COPY_IDLE ||
 	    move_state_has(m->plan->store, MOVE_UNREADY))
 		return true;
 	return check_written(m->folder, temporary_folder_remove(m->folder));
 }
 
 bool
-mover_is_done(const struct mover *m)
+move_copy_is_done(const struct move_copy *m)
 {
-	return m->step == MOVER_IDLE && access(m->folder, F_OK) != 0;
+	return m->step == COPY_IDLE && access(m->folder, F_OK) != 0;
 }

@@ -15,21 +15,21 @@
 struct child;
 struct plan;
 
-enum mover_step {
-	MOVER_IDLE,
-	MOVER_MEASURING,
-	MOVER_OPENING,
-	MOVER_COPYING,
-	MOVER_CLOSING,
-	MOVER_CANCELING
+enum move_copy_step {
+	COPY_IDLE,
+	COPY_MEASURING,
+	COPY_OPENING,
+	COPY_RUNNING,
+	COPY_CLOSING,
+	COPY_CANCELING
 };
 
-struct mover {
+struct move_copy {
 	/* From the caller, who reaps the children and stops them at the end. */
 	const struct plan *plan;
 	struct child *agent, *rillctl;
 
-	enum mover_step step;
+	enum move_copy_step step;
 	const char *folder, *staging, *config, *report;
 	int results, messages; /* pipes from rillctl */
 	char unsent[16384];    /* messages, up to an unfinished line */
@@ -38,18 +38,18 @@ struct mover {
 };
 
 /* Fill in the rest.  Dies if it cannot. */
-void mover_init(struct mover *);
+void move_copy_init(struct move_copy *);
 
 /*
  * Call this regularly until the node is ready; it does not wait.  False: the
  * move has failed, and the log says why.
  */
-bool mover_advance(struct mover *);
+bool move_copy_advance(struct move_copy *);
 
 /* Only pass on what rillctl has said, so that it can exit.  False: as above. */
-bool mover_relay(struct mover *);
+bool move_copy_relay(struct move_copy *);
 
 /* Whether it has no programs running, and has cleared away its files. */
-bool mover_is_done(const struct mover *);
+bool move_copy_is_done(const struct move_copy *);
 
 #endif

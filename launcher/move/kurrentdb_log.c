@@ -19,9 +19,9 @@
 #define EPOCH_MAX  4096
 
 struct epoch_search {
-	struct ctl_folder folder;
-	struct ctl_cursor cursor;
-	struct ctl_fault fault;
+	struct folder folder;
+	struct chunk_cursor cursor;
+	struct folder_error error;
 	uint64_t epochs; /* the last number that was read, plus 1 */
 	struct guid id;  /* of that epoch */
 };
@@ -30,14 +30,14 @@ static void
 require_readable(const struct epoch_search *s, bool is_read)
 {
 	if (!is_read)
-		console_die("cannot move in: %s", s->fault.why);
+		console_die("cannot move in: %s", s->error.why);
 }
 
 /* The server leaves out a number that is 0. */
 static bool
 read_epoch(struct epoch_search *s)
 {
-	const struct ctl_cursor *c = &s->cursor;
+	const struct chunk_cursor *c = &s->cursor;
 	const uint64_t n = c->next_offset - c->offset - EPOCH_HEAD - EPOCH_TAIL;
 	char bytes[EPOCH_MAX];
 	json_int_t number = 0;
@@ -47,9 +47,10 @@ read_epoch(struct epoch_search *s)
 	bool is_valid;
 
 	if (n <= sizeof(bytes)) {
-		if (!ctl_file_read(&c->file, c->offset + EPOCH_HEAD, bytes, n))
+		if (!folder_file_read(
+			&c->file, c->offset + EPOCH_HEAD, bytes, n))
 			return false;
-		text = encoding_without_mark(slice(bytes, n));
+		text = encoding_skip_bom(slice(bytes, n));
 		epoch = json_loadb(text.p, text.n, 0, NULL);
 	}
 	is_valid = json_unpack(epoch, "{s?I s?s}", "epochNumber", &number,
@@ -59,18 +60,18 @@ read_epoch(struct epoch_search *s)
 	json_decref(epoch);
 	s->epochs = (uint64_t)number + 1;
 	return is_valid ||
-	       ctl_file_refuse(&c->file, c->offset, "the epoch is damaged");
+	       folder_file_refuse(&c->file, c->offset, "the epoch is damaged");
 }
 
 static bool
 scan_chunk(struct epoch_search *s, uint64_t to)
 {
-	struct ctl_cursor *c = &s->cursor;
+	struct chunk_cursor *c = &s->cursor;
 	bool is_found = false;
 
-	while (ctl_cursor_has_next(c) && c->least_position < to) {
-		require_readable(s, ctl_cursor_next(c));
-		if (c->record.type == CTL_LOG_SYSTEM &&
+	while (chunk_cursor_has_next(c) && c->min_position < to) {
+		require_readable(s, chunk_cursor_next(c));
+		if (c->record.type == LOG_RECORD_SYSTEM &&
 		    c->record.position < to) {
 			require_readable(s, read_epoch(s));
 			is_found = true;
@@ -83,13 +84,13 @@ scan_chunk(struct epoch_search *s, uint64_t to)
 static bool
 find_last_epoch(struct epoch_search *s, uint64_t from, uint64_t to)
 {
-	const struct ctl_chunk *chunk;
+	const struct chunk *chunk;
 
 	for (to = MIN(to, s->folder.end); from < to; to = chunk->start) {
-		chunk = &s->folder.chunks[ctl_folder_find(&s->folder, to - 1)];
+		chunk = &s->folder.chunks[folder_find(&s->folder, to - 1)];
 		require_readable(s,
-		    ctl_cursor_open(&s->cursor, chunk, &s->fault) &&
-			ctl_cursor_seek(&s->cursor, MAX(from, chunk->start)));
+		    chunk_cursor_open(&s->cursor, chunk, &s->error) &&
+			chunk_cursor_seek(&s->cursor, MAX(from, chunk->start)));
 		if (scan_chunk(s, to))
 			return true;
 	}
@@ -102,28 +103,28 @@ read_position(struct epoch_search *s, const char *name)
 {
 	const char *path = arena_printf("%s/%s", s->folder.path, name);
 	char bytes[sizeof(int64_t)];
-	struct ctl_file file;
+	struct folder_file file;
 	bool is_read;
 
-	is_read = ctl_file_open(&file, path, &s->fault) &&
-		  ctl_file_read(&file, 0, bytes, sizeof(bytes));
-	ctl_file_close(&file);
-	return is_read ? ctl_log_int64(bytes) : -1;
+	is_read = folder_file_open(&file, path, &s->error) &&
+		  folder_file_read(&file, 0, bytes, sizeof(bytes));
+	folder_file_close(&file);
+	return is_read ? log_record_int64(bytes) : -1;
 }
 
 /* epoch.chk knows only the epochs that the chaser has passed. */
 static void
 find_epochs(struct epoch_search *s, struct move_record *r)
 {
-	const int64_t noted = read_position(s, "epoch.chk");
+	const int64_t recorded = read_position(s, "epoch.chk");
 	const int64_t chaser = read_position(s, "chaser.chk");
 	const uint64_t chased = (uint64_t)MAX(chaser, 0);
 
 	find_last_epoch(s, 0, 1);
 	r->lineage = s->id;
 	if (!find_last_epoch(s, chased, r->end) &&
-	    (noted < 0 ||
-		!find_last_epoch(s, (uint64_t)noted, (uint64_t)noted + 1)))
+	    (recorded < 0 || !find_last_epoch(s, (uint64_t)recorded,
+				 (uint64_t)recorded + 1)))
 		find_last_epoch(s, 0, chased);
 	r->epochs = MAX(s->epochs, 1);
 }
@@ -134,11 +135,11 @@ kurrentdb_log_describe(
 {
 	struct epoch_search *s = xcalloc(1, sizeof(*s));
 
-	require_readable(s, ctl_folder_open(&s->folder, folder, &s->fault));
+	require_readable(s, folder_open(&s->folder, folder, &s->error));
 	*r = (struct move_record){.end = s->folder.end};
 	if (needs_epochs)
 		find_epochs(s, r);
-	ctl_cursor_close(&s->cursor);
-	ctl_folder_close(&s->folder);
+	chunk_cursor_close(&s->cursor);
+	folder_close(&s->folder);
 	free(s);
 }

@@ -19,9 +19,10 @@ move_plan_set_defaults(struct plan *p)
 	if (!p->move.has_kurrentdbs_data || p->as_kurrentdb)
 		return;
 	if (json_object_get(p->settings, "sign_in") == NULL)
-		console_say("this data comes from KurrentDB, so sign-in is "
-			    "required; to let anonymous clients in, add --set "
-			    "sign_in=optional");
+		console_print(
+		    "this data comes from KurrentDB, so sign-in is "
+		    "required; to let anonymous clients in, add --set "
+		    "sign_in=optional");
 	plan_default(p, "sign_in", json_string("required"));
 	plan_default(p, "permissions", json_string("kurrentdb"));
 	plan_default(p, "kurrentdb_accounts", json_true());
@@ -76,9 +77,9 @@ check_begun_move(struct plan *p)
 		p->move.is_outdated = changed != NULL;
 		free(changed);
 	} else if (!move_plan_is_current(p)) {
-		console_say("KurrentDB's log has grown or changed since the "
-			    "move began. Rill has served nothing yet, so the "
-			    "move starts over");
+		console_print("KurrentDB's log has grown or changed since the "
+			      "move began. Rill has served nothing yet, so the "
+			      "move starts over");
 		begin_move(p);
 	} else if (plan_has_cluster(p) && r->epochs == 0) {
 		begin_move(p); /* it was begun by a lone node */

@@ -29,7 +29,7 @@ struct json_file {
 static size_t
 line_at(const struct json_file *f, const char *at)
 {
-	return place_of(f->text, (size_t)(at - f->text.p)).line;
+	return line_column_of(f->text, (size_t)(at - f->text.p)).line;
 }
 
 /* Returns what follows the string that begins at p, or else the byte. */
@@ -199,18 +199,18 @@ add_json_file(struct overrides *all, const char *path, bool is_in_config)
 {
 	struct json_file f = {all, path, .is_in_config = is_in_config};
 	char *text = read_as_utf8(&f);
-	struct json_fault fault;
+	struct json_fault error;
 	struct json_value root;
 
-	f.text = encoding_without_mark(slice_str(text));
+	f.text = encoding_skip_bom(slice_str(text));
 	blank_comments(&f, text);
 	blank_trailing_commas(text);
 	if (strspn(f.text.p, BLANKS) == f.text.n)
 		return;
-	if (!json_parse(&root, f.text, &fault))
+	if (!json_parse(&root, f.text, &error))
 		console_die("%s:%zu: invalid JSON: %s", path,
-		    line_at(&f, f.text.p + fault.at),
-		    json_cause(f.text, &fault));
+		    line_at(&f, f.text.p + error.at),
+		    json_syntax_error(f.text, &error));
 	if (root.kind != JSON_KIND_OBJECT)
 		console_die(
 		    "%s: expected an object, as in {\"KurrentDB\": {}}", path);

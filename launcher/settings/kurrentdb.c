@@ -347,10 +347,10 @@ static void
 apply_projections(struct plan *p, const struct overrides *o)
 {
 	static const char *const names[] = {"None", "System", "All", NULL};
-	bool is_usual = p->named_data != NULL || p->given_config != NULL ||
+	bool runs_all = p->named_data != NULL || p->given_config != NULL ||
 			overrides_are_v5(o);
 	int which = find_enum(
-	    overrides_text(o, "RunProjections", is_usual ? "All" : "None"),
+	    overrides_text(o, "RunProjections", runs_all ? "All" : "None"),
 	    names);
 
 	if (which < 0)
@@ -362,7 +362,7 @@ apply_projections(struct plan *p, const struct overrides *o)
 		return;
 	}
 	p->wants_projector = false;
-	console_say(
+	console_print(
 	    "JavaScript projections are off; --run-projections=All runs them");
 }
 

@@ -105,7 +105,7 @@ secure_cluster(struct plan *p, const struct overrides *o, json_t *cluster)
 		return;
 	}
 	p->cluster_secret = overrides_text(o, "ClusterSecret", NULL);
-	if (p->cluster_secret == NULL && plan_says(p, "sign_in", "required"))
+	if (p->cluster_secret == NULL && plan_sets(p, "sign_in", "required"))
 		overrides_refuse(o, "ClusterSize",
 		    "the nodes of a secure cluster need CertificateFile or "
 		    "ClusterSecret");
@@ -125,7 +125,7 @@ apply_replication_heartbeat(const struct overrides *o, json_t *cluster)
 		return;
 	ms = MAX(MIN_HEARTBEAT_MS, MIN(ms, MAX_HEARTBEAT_MS));
 	json_object_set_new(cluster, "heartbeat_ms", json_integer(ms));
-	console_say("a leader that is silent for %d ms is replaced", 2 * ms);
+	console_print("a leader that is silent for %d ms is replaced", 2 * ms);
 }
 
 /* A write has no separate phases here, so the longest of the three counts. */

@@ -192,7 +192,7 @@ overrides_finish(struct overrides *all)
 			unsetenv(o->variable);
 		removed[i] = is_removed(all, o);
 		if (removed[i] && *o->value != '\0')
-			console_say("%s is overridden by an empty value or 0",
+			console_print("%s is overridden by an empty value or 0",
 			    o->label);
 	}
 	for (i = 0; i < all->n; i++)
@@ -316,7 +316,7 @@ is_harmless(const struct override *o)
 
 /* NULL: nothing is wrong with its value. */
 static const char *
-find_objection(const struct override *o)
+check_value(const struct override *o)
 {
 	const struct setting *row = o->match.row;
 	char *end;
@@ -340,25 +340,26 @@ static bool
 report_known(const struct overrides *all, const struct override *o)
 {
 	const struct override *winner = overrides_get(all, o->name);
-	const char *objection;
+	const char *problem;
 
 	if (winner != NULL && winner->match.item > 0)
 		winner = find_winner(all, o->match);
 	assert(winner != NULL);
-	objection = winner == o ? find_objection(o) : NULL;
-	if (objection != NULL)
-		console_warn("%s=%s: %s", o->label, shown_value(o), objection);
+	problem = winner == o ? check_value(o) : NULL;
+	if (problem != NULL)
+		console_warn("%s=%s: %s", o->label, shown_value(o), problem);
 	else if (winner != o)
-		console_say("%s is overridden by %s", o->label, winner->label);
+		console_print(
+		    "%s is overridden by %s", o->label, winner->label);
 	else if (o->match.row->warns && !is_harmless(o))
 		console_warn("WARNING: %s has no meaning in Rill: %s", o->label,
 		    o->match.row->note);
 	else if (is_kind(o, SETTING_IGNORED))
-		console_say("%s has no meaning in Rill: %s", o->label,
+		console_print("%s has no meaning in Rill: %s", o->label,
 		    o->match.row->note);
 	else
-		console_say("using %s=%s", o->label, shown_value(o));
-	return objection == NULL;
+		console_print("using %s=%s", o->label, shown_value(o));
+	return problem == NULL;
 }
 
 /* Its value is not shown, since it might be a password. */

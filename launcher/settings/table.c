@@ -257,13 +257,13 @@ cut_item_number(char *key)
 struct setting_match
 setting_table_find(const char *name)
 {
-	char room[KEY_SIZE] = "";
-	const char *key = normalize(room, slice_str(name));
-	struct setting_match m = {.is_nested = strchr(room, ':') != NULL};
+	char buffer[KEY_SIZE] = "";
+	const char *key = normalize(buffer, slice_str(name));
+	struct setting_match m = {.is_nested = strchr(buffer, ':') != NULL};
 	struct slice found;
 	size_t i;
 
-	m.item = cut_item_number(room);
+	m.item = cut_item_number(buffer);
 	for (i = 0; i < ROWS && m.row == NULL; i++)
 		if ((m.item == 0 || table[i].kind == SETTING_LIST) &&
 		    (m.index = search_row(&table[i], key, false, &found)) >=
@@ -286,12 +286,12 @@ setting_table_strip_root(const char *name)
 const char *
 setting_table_suggest(const char *name)
 {
-	char room[KEY_SIZE];
-	const char *key = normalize(room, slice_str(name));
+	char buffer[KEY_SIZE];
+	const char *key = normalize(buffer, slice_str(name));
 	struct slice found;
 	size_t i;
 
-	cut_item_number(room);
+	cut_item_number(buffer);
 	for (i = 0; i < ROWS; i++)
 		if (search_row(&table[i], key, true, &found) >= 0)
 			return arena_printf(

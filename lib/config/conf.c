@@ -355,11 +355,11 @@ read_document(struct file *f)
 	struct json_fault fault;
 	enum err e;
 
-	f->text = encoding_without_mark(f->text);
+	f->text = encoding_skip_bom(f->text);
 	if (!json_parse(&document, f->text, &fault))
 		return conf_refuse(&f->fault, f->text.p + fault.at,
-		    "column %zu: %s", place_of(f->text, fault.at).column,
-		    json_cause(f->text, &fault));
+		    "column %zu: %s", line_column_of(f->text, fault.at).column,
+		    json_syntax_error(f->text, &fault));
 	if (document.kind != JSON_KIND_OBJECT)
 		return conf_refuse(&f->fault, document.text.p,
 		    "the file must contain one JSON object");
@@ -515,7 +515,8 @@ conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
 	}
 	if (e == ERR_INVALID)
 		snprintf(why, CONF_WHY_SIZE, "%s:%zu: %s", path,
-		    place_of(f.text, (size_t)(f.fault.at - f.text.p)).line,
+		    line_column_of(f.text, (size_t)(f.fault.at - f.text.p))
+			.line,
 		    f.fault.why);
 	free(bytes);
 	return e;

@@ -308,7 +308,7 @@ refuse_repeated(struct conf_fault *fault, const struct conf_object *o,
 		    fault, at, "\"%s\" appears twice; keep only one", m->name);
 	return conf_refuse(fault, at,
 	    "\"%s\" already appears on line %zu; keep only one", m->name,
-	    place_of(o->file, (size_t)(first - o->file.p)).line);
+	    line_column_of(o->file, (size_t)(first - o->file.p)).line);
 }
 
 static enum err

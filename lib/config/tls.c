@@ -22,7 +22,7 @@ static const struct conf_member tls_members[] = {
 #define MEMBERS ARRAY_SIZE(tls_members)
 
 static enum err
-fill_section(struct conf_tls *t, struct json_value v, struct conf_fault *fault)
+fill_section(struct conf_tls *t, struct json_value v, struct conf_fault *error)
 {
 	const char *seen[MEMBERS] = {NULL};
 	const struct conf_object section = {.name = "\"tls\"",
@@ -34,14 +34,14 @@ fill_section(struct conf_tls *t, struct json_value v, struct conf_fault *fault)
 
 	if (v.kind != JSON_KIND_OBJECT)
 		return conf_refuse(
-		    fault, v.text.p, "\"tls\" must be an object");
-	if ((e = conf_read_members(&section, v, fault)) != ERR_OK)
+		    error, v.text.p, "\"tls\" must be an object");
+	if ((e = conf_read_members(&section, v, error)) != ERR_OK)
 		return e;
 	if (t->certificate_file == NULL)
 		return conf_refuse(
-		    fault, v.text.p, "\"tls\" needs \"certificate_file\"");
+		    error, v.text.p, "\"tls\" needs \"certificate_file\"");
 	if (t->client_certificates && t->ca_file == NULL)
-		return conf_refuse(fault, v.text.p,
+		return conf_refuse(error, v.text.p,
 		    "\"client_certificates\" needs \"ca_file\", the authority "
 		    "that signs them");
 	return ERR_OK;
@@ -49,10 +49,10 @@ fill_section(struct conf_tls *t, struct json_value v, struct conf_fault *fault)
 
 enum err
 conf_tls_read(
-    struct conf_tls **out, struct json_value v, struct conf_fault *fault)
+    struct conf_tls **out, struct json_value v, struct conf_fault *error)
 {
 	struct conf_tls *t = xcalloc(1, sizeof(*t));
-	enum err e = fill_section(t, v, fault);
+	enum err e = fill_section(t, v, error);
 
 	if (e == ERR_OK)
 		*out = t;

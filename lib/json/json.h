@@ -46,7 +46,8 @@ enum json_want {
 struct json_fault {
 	size_t at; /* offset of the first byte that cannot stand there */
 	enum json_want want;
-	const char *why; /* a static English phrase; json_cause() knows more */
+	const char
+	    *why; /* a static English phrase; json_syntax_error() knows more */
 };
 
 struct json_iter {

@@ -39,12 +39,12 @@ reject_byte(struct lenient_json *r)
 }
 
 static struct slice
-take_bytes(struct lenient_json *r, size_t n)
+read_bytes(struct lenient_json *r, size_t n)
 {
-	struct slice taken = slice(r->rest.p, n);
+	struct slice bytes = slice(r->rest.p, n);
 
 	r->rest = slice_from(r->rest, n);
-	return taken;
+	return bytes;
 }
 
 static bool
@@ -52,7 +52,7 @@ skip_text(struct lenient_json *r, const char *text)
 {
 	if (!slice_starts(r->rest, text))
 		return false;
-	take_bytes(r, strlen(text));
+	read_bytes(r, strlen(text));
 	return true;
 }
 
@@ -66,7 +66,7 @@ skip_comment(struct lenient_json *r)
 	while (r->rest.n > 0 &&
 	       !(is_block ? skip_text(r, "*/")
 			  : skip_text(r, "\n") || skip_text(r, "\r")))
-		take_bytes(r, 1);
+		read_bytes(r, 1);
 	r->has_comment = true;
 	return true;
 }
@@ -77,7 +77,7 @@ skip_blanks(struct lenient_json *r)
 	do {
 		while (r->rest.n > 0 &&
 		       (isspace(peek_byte(r)) || peek_byte(r) == 0))
-			take_bytes(r, 1);
+			read_bytes(r, 1);
 	} while (r->depth > 1 && skip_comment(r));
 }
 
@@ -91,25 +91,25 @@ read_escape(struct lenient_json *r, struct buf *out)
 		return reject_byte(r);
 	if (c != '\'')
 		buf_add_char(out, '\\');
-	buf_add_slice(out, take_bytes(r, 1));
+	buf_add_slice(out, read_bytes(r, 1));
 	for (; digits > 0 && isxdigit(peek_byte(r)); digits--)
-		buf_add_slice(out, take_bytes(r, 1));
+		buf_add_slice(out, read_bytes(r, 1));
 	return digits == 0 || reject_byte(r);
 }
 
 static bool
 read_string(struct lenient_json *r, struct buf *out)
 {
-	const char quote[] = {take_bytes(r, 1).p[0], '\0'};
+	const char quote[] = {read_bytes(r, 1).p[0], '\0'};
 
 	buf_add_char(out, '"');
 	while (!skip_text(r, quote)) {
 		if (r->rest.n == 0)
 			return reject_byte(r);
 		if (peek_byte(r) < ' ' || peek_byte(r) == '"')
-			json_escape(out, take_bytes(r, 1));
+			json_escape(out, read_bytes(r, 1));
 		else if (!skip_text(r, "\\"))
-			buf_add_slice(out, take_bytes(r, 1));
+			buf_add_slice(out, read_bytes(r, 1));
 		else if (!read_escape(r, out))
 			return false;
 	}
@@ -125,14 +125,14 @@ is_at_quote(const struct lenient_json *r)
 
 /* Letters, digits and these other characters. */
 static struct slice
-take_word(struct lenient_json *r, const char *others)
+read_word(struct lenient_json *r, const char *others)
 {
 	struct slice word = slice(r->rest.p, 0);
 	int c;
 
 	while ((c = peek_byte(r)) != 0 && isascii(c) &&
 	       (isalnum(c) || strchr(others, c) != NULL))
-		word.n += take_bytes(r, 1).n;
+		word.n += read_bytes(r, 1).n;
 	return word;
 }
 
@@ -140,7 +140,7 @@ take_word(struct lenient_json *r, const char *others)
 static bool
 read_name(struct lenient_json *r, struct buf *out)
 {
-	struct slice word = take_word(r, "_$");
+	struct slice word = read_word(r, "_$");
 
 	if (word.n > 0)
 		json_quote(out, word);
@@ -181,7 +181,7 @@ convert_number(struct lenient_json *r, struct slice word)
 static bool
 read_scalar(struct lenient_json *r)
 {
-	struct slice word = take_word(r, "+-.");
+	struct slice word = read_word(r, "+-.");
 	struct json_value unused;
 
 	if (slice_is(word, "new"))
@@ -217,7 +217,7 @@ read_container(struct lenient_json *r)
 
 	if (++r->depth > JSON_DEPTH_MAX)
 		return give_up(r);
-	buf_add_slice(&r->value, take_bytes(r, 1));
+	buf_add_slice(&r->value, read_bytes(r, 1));
 	for (i = 0; has_item(r, bracket, i == 0); i++) {
 		buf_add_str(&r->value, i == 0 ? "" : ",");
 		if (is_object && !read_name(r, &r->value))
@@ -253,7 +253,7 @@ lenient_json_init(struct lenient_json *r, struct slice bytes)
 		encoding_add_utf16(&converted, bytes, encoding);
 		bytes = buf_slice(&converted);
 	}
-	json_utf8_repair(&r->text, encoding_without_mark(bytes));
+	json_utf8_repair(&r->text, encoding_skip_bom(bytes));
 	buf_fini_part(&converted, &r->text);
 	r->rest = buf_slice(&r->text);
 	skip_blanks(r);

@@ -9,11 +9,11 @@
 #include "lib/slice.h"
 
 /* Both count from 1; columns are characters of UTF-8. */
-struct place {
+struct line_column {
 	size_t line, column;
 };
 
 /* Of the byte at this offset, or of the text's end. */
-struct place place_of(struct slice text, size_t at);
+struct line_column line_column_of(struct slice text, size_t at);
 
 #endif

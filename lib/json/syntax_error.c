@@ -9,7 +9,7 @@
 #include "lib/json/syntax_error.h"
 
 /* What stands where a name, value, colon, comma or bracket should. */
-struct habit {
+struct mistake {
 	const char *begin;
 	const char *why;
 };
@@ -22,7 +22,7 @@ struct habit {
 #define INVISIBLE \
 	"there is an invisible character here that is not an ordinary space"
 
-static const struct habit marks[] = {
+static const struct mistake symbols[] = {
     {"'", SINGLE_QUOTES},
     {"```", "a Markdown fence (```) is not JSON; remove it"},
     {"`", SINGLE_QUOTES},
@@ -39,7 +39,7 @@ static const struct habit marks[] = {
     {"\xef\xbb\xbf", INVISIBLE},
 };
 
-static const struct habit words[] = {
+static const struct mistake words[] = {
     {"true", "true, false and null must be lowercase"},
     {"false", "true, false and null must be lowercase"},
     {"null", "true, false and null must be lowercase"},
@@ -92,13 +92,13 @@ why_end(struct slice text)
 }
 
 static const char *
-find_mark(struct slice rest)
+find_symbol(struct slice rest)
 {
 	size_t i;
 
-	for (i = 0; i < ARRAY_SIZE(marks); i++)
-		if (slice_starts(rest, marks[i].begin))
-			return marks[i].why;
+	for (i = 0; i < ARRAY_SIZE(symbols); i++)
+		if (slice_starts(rest, symbols[i].begin))
+			return symbols[i].why;
 	return NULL;
 }
 
@@ -125,7 +125,7 @@ is_digit(char c)
 
 /* It stands there, or before the bracket that does. */
 static const char *
-comma_too_many(char c)
+extra_comma(char c)
 {
 	return c == ',' ? "there is an extra comma here"
 			: "there is an extra comma before this";
@@ -140,7 +140,7 @@ why_no_value(struct slice text, const struct json_fault *f, char c)
 	if (before == ':' && (c == '}' || c == ','))
 		return "a value is missing before this";
 	if (c == ',' || (c == ']' && before == ','))
-		return comma_too_many(c);
+		return extra_comma(c);
 	if (c == '<' && before == '\0')
 		return "this is XML or HTML, not JSON";
 	if (c == '+' || c == '.')
@@ -155,7 +155,7 @@ static const char *
 why_no_name(struct slice text, const struct json_fault *f, char c)
 {
 	if (c == ',' || (c == '}' && byte_before(text, f->at) == ','))
-		return comma_too_many(c);
+		return extra_comma(c);
 	if (is_digit(c) && f->at > 1 && is_digit(text.p[f->at - 2]))
 		return "a number must use a decimal point, not a comma";
 	if (is_letter(c) || is_digit(c))
@@ -196,7 +196,7 @@ why_no_end(const struct json_fault *f, char c)
 
 /* Four bytes have a whole character, if one is there. */
 static bool
-is_no_utf8(struct slice rest)
+is_bad_utf8(struct slice rest)
 {
 	return rest.n > 0 &&
 	       json_utf8_length(slice(rest.p, MIN(rest.n, 4))) == 0;
@@ -204,7 +204,7 @@ is_no_utf8(struct slice rest)
 
 /* c: the byte that stands there; 0 at the text's end. */
 static const char *
-why_by_want(struct slice text, const struct json_fault *f, char c)
+why_expected(struct slice text, const struct json_fault *f, char c)
 {
 	switch (f->want) {
 	case JSON_WANT_VALUE:
@@ -236,19 +236,19 @@ why_anywhere(struct slice text, const struct json_fault *f)
 		return why_end(text);
 	if (f->want == JSON_WANT_VALUE || f->want == JSON_WANT_NUMBER)
 		why = find_word(rest);
-	return why == NULL ? find_mark(rest) : why;
+	return why == NULL ? find_symbol(rest) : why;
 }
 
 const char *
-json_cause(struct slice text, const struct json_fault *f)
+json_syntax_error(struct slice text, const struct json_fault *f)
 {
 	const char *why = encoding_why(encoding_of(text));
 
-	if (why == NULL && is_no_utf8(slice_from(text, f->at)))
+	if (why == NULL && is_bad_utf8(slice_from(text, f->at)))
 		why = encoding_why_not_utf8(text, f->at);
 	if (why == NULL && f->want != JSON_WANT_STRING)
 		why = why_anywhere(text, f);
 	if (why == NULL)
-		why = why_by_want(text, f, f->at < text.n ? text.p[f->at] : 0);
+		why = why_expected(text, f, f->at < text.n ? text.p[f->at] : 0);
 	return why;
 }

@@ -15,6 +15,7 @@
  * What is wrong at fault->at and would be right, as a static English phrase of
  * printable ASCII.  The fault is what json_parse() made of this text.
  */
-const char *json_cause(struct slice text, const struct json_fault *fault);
+const char *json_syntax_error(
+    struct slice text, const struct json_fault *error);
 
 #endif

@@ -7,8 +7,8 @@
 #include "lib/array_size.h"
 #include "lib/regex/unicode_blocks.h"
 
-#define MOST_DEPTH 100 /* of groups, and of subtractions */
-#define MOST_CLASS                                                \
+#define MAX_DEPTH 100 /* of groups, and of subtractions */
+#define MAX_CLASS                                                 \
 	2048 /* bytes: all of a class is tried for each character \
 	      */
 
@@ -52,7 +52,7 @@ refuse_regex(struct reader *r, const char *why)
 }
 
 static bool
-goes_on(const struct reader *r)
+has_more(const struct reader *r)
 {
 	return r->rest.n > 0 && r->t->why == NULL &&
 	       (r->t->stops_at == 0 || r->t->text.n < r->t->stops_at);
@@ -76,7 +76,7 @@ span(struct slice s, const char *set)
 }
 
 static bool
-pass_if(struct reader *r, const char *text)
+skip_if(struct reader *r, const char *text)
 {
 	if (!slice_starts(r->rest, text))
 		return false;
@@ -97,7 +97,7 @@ copy(struct reader *r, size_t n)
 static bool
 copy_if(struct reader *r, const char *text)
 {
-	if (!pass_if(r, text))
+	if (!skip_if(r, text))
 		return false;
 	buf_add_str(r->out, text);
 	return true;
@@ -173,31 +173,31 @@ begins_set(struct slice s)
 static void
 read_set(struct reader *r)
 {
-	if (pass_if(r, "\\w"))
+	if (skip_if(r, "\\w"))
 		buf_add_str(r->out, WORD);
-	else if (pass_if(r, "\\W"))
+	else if (skip_if(r, "\\W"))
 		buf_add_str(r->out, NOT_WORD);
-	else if (pass_if(r, "\\p"))
+	else if (skip_if(r, "\\p"))
 		read_property(r, false);
-	else if (pass_if(r, "\\P"))
+	else if (skip_if(r, "\\P"))
 		read_property(r, true);
 	else
 		copy(r, 2);
 }
 
 static void
-copy_digits(struct reader *r, const char *digits, size_t most)
+copy_digits(struct reader *r, const char *digits, size_t max)
 {
 	size_t n = span(r->rest, digits);
 
-	copy(r, MIN(n, most));
+	copy(r, MIN(n, max));
 }
 
 /* An escape that means the same within a class and outside. */
 static void
 read_escape(struct reader *r)
 {
-	if (pass_if(r, "\\v")) /* for PCRE2, any end of a line */
+	if (skip_if(r, "\\v")) /* for PCRE2, any end of a line */
 		buf_add_str(r->out, "\\x0b");
 	else if (copy_if(r, "\\x"))
 		copy_digits(r, HEX_DIGITS, 2);
@@ -205,7 +205,7 @@ read_escape(struct reader *r)
 		copy_digits(r, HEX_DIGITS, 4);
 	else if (copy_if(r, "\\c"))
 		copy(r, 1);
-	else if (pass_if(r, "\\Q") || pass_if(r, "\\E") || pass_if(r, "\\g"))
+	else if (skip_if(r, "\\Q") || skip_if(r, "\\E") || skip_if(r, "\\g"))
 		refuse_regex(r, "unknown escape");
 	else
 		copy(r, 2);
@@ -263,19 +263,19 @@ read_class(struct reader *r)
 
 	r->out = &members;
 	copy_if(r, "^");
-	if (goes_on(r))
+	if (has_more(r))
 		read_member(r);
-	while (goes_on(r) && *r->rest.p != ']' && !slice_starts(r->rest, "-["))
+	while (has_more(r) && *r->rest.p != ']' && !slice_starts(r->rest, "-["))
 		read_member(r);
 	r->out = out;
-	if (members.n > MOST_CLASS)
+	if (members.n > MAX_CLASS)
 		refuse_regex(r, "a class is too long");
-	subtracts = pass_if(r, "-[");
+	subtracts = skip_if(r, "-[");
 	buf_add_str(out, subtracts ? "(?:[" : "[");
 	buf_add_slice(out, buf_slice(&members));
 	buf_add_char(out, ']');
 	buf_fini_part(&members, out);
-	if (subtracts && ++r->depth > MOST_DEPTH) {
+	if (subtracts && ++r->depth > MAX_DEPTH) {
 		refuse_regex(r, "classes are nested too deeply");
 	} else if (subtracts) {
 		buf_add_str(out, "(?<!");
@@ -283,7 +283,7 @@ read_class(struct reader *r)
 		buf_add_str(out, "))");
 		r->depth--;
 	}
-	if (!pass_if(r, "]"))
+	if (!skip_if(r, "]"))
 		refuse_regex(r, "a class lacks its closing ]");
 }
 
@@ -335,9 +335,9 @@ split_lookbehind(struct reader *r, bool is_negated)
 	add_options(&own, r->options);
 	buf_add_char(&own, ':');
 	read_contents(r);
-	buf_printf(&own, "(?C%d)", DIALECT_END_CALLOUT);
+	buf_printf(&own, "(?C%d)", DOTNET_END_CALLOUT);
 	r->out = out;
-	if (t->nlookbehinds == DIALECT_MOST_LOOKBEHINDS) {
+	if (t->nlookbehinds == DOTNET_MAX_LOOKBEHINDS) {
 		refuse_regex(r, "there are too many lookbehinds");
 		buf_fini(&own);
 		return;
@@ -392,9 +392,9 @@ read_condition(struct reader *r)
 static bool
 read_by_head(struct reader *r)
 {
-	if (r->t->splits && pass_if(r, "(?<=")) {
+	if (r->t->splits && skip_if(r, "(?<=")) {
 		split_lookbehind(r, false);
-	} else if (r->t->splits && pass_if(r, "(?<!")) {
+	} else if (r->t->splits && skip_if(r, "(?<!")) {
 		split_lookbehind(r, true);
 	} else if (copy_plain_head(r)) {
 		read_contents(r);
@@ -405,7 +405,7 @@ read_by_head(struct reader *r)
 		read_condition(r);
 		read_contents(r);
 	} else {
-		pass_if(r, "(?");
+		skip_if(r, "(?");
 		read_options(r);
 		if (copy_if(r, ")"))
 			return false;
@@ -421,7 +421,7 @@ read_group(struct reader *r)
 {
 	unsigned int options = r->options;
 
-	if (++r->depth > MOST_DEPTH)
+	if (++r->depth > MAX_DEPTH)
 		refuse_regex(r, "groups are nested too deeply");
 	else if (read_by_head(r))
 		r->options = options;
@@ -430,7 +430,7 @@ read_group(struct reader *r)
 
 /* Pass comments, and blanks if they are to be ignored. */
 static void
-pass_comments(struct reader *r)
+skip_comments(struct reader *r)
 {
 	bool ignores = (r->options & IGNORES_BLANKS) != 0;
 
@@ -471,7 +471,7 @@ quantifier_length(struct slice s)
 static void
 read_quoted(struct reader *r)
 {
-	while (goes_on(r) && !pass_if(r, "\\E"))
+	while (has_more(r) && !skip_if(r, "\\E"))
 		copy_literal(r);
 }
 
@@ -479,7 +479,7 @@ read_quoted(struct reader *r)
 static bool
 read_choice(struct reader *r)
 {
-	if (pass_if(r, "[")) {
+	if (skip_if(r, "[")) {
 		read_class(r);
 	} else if (begins_set(r->rest)) {
 		buf_add_char(r->out, '[');
@@ -499,11 +499,11 @@ read_item(struct reader *r)
 		buf_add_str(r->out, STEP);
 	} else if (*r->rest.p == '(') {
 		read_group(r);
-	} else if (pass_if(r, "\\b")) {
+	} else if (skip_if(r, "\\b")) {
 		buf_add_str(r->out, BOUNDARY);
-	} else if (pass_if(r, "\\B")) {
+	} else if (skip_if(r, "\\B")) {
 		buf_add_str(r->out, NOT_BOUNDARY);
-	} else if (pass_if(r, "\\Q")) {
+	} else if (skip_if(r, "\\Q")) {
 		read_quoted(r);
 	} else if (!copy_if(r, "^") && !copy_if(r, "$") && !read_choice(r)) {
 		read_character(r);
@@ -519,7 +519,7 @@ shorten_first_run(struct reader *r)
 {
 	size_t before = r->out->n, n;
 
-	pass_comments(r);
+	skip_comments(r);
 	if (!read_choice(r))
 		return;
 	n = quantifier_length(r->rest);
@@ -540,20 +540,20 @@ read_alternatives(struct reader *r)
 		buf_add_str(r->out, STEP);
 		if (r->depth == 0)
 			shorten_first_run(r);
-		for (pass_comments(r);
-		     goes_on(r) && !is_among(*r->rest.p, "|)");
-		     pass_comments(r))
+		for (skip_comments(r);
+		     has_more(r) && !is_among(*r->rest.p, "|)");
+		     skip_comments(r))
 			read_item(r);
-	} while (goes_on(r) && copy_if(r, "|"));
+	} while (has_more(r) && copy_if(r, "|"));
 }
 
 bool
-dialect_translate(struct translation *t, struct slice regex)
+dotnet_syntax_translate(struct translation *t, struct slice regex)
 {
 	struct reader r = {.t = t, .rest = regex, .out = &t->text};
 
 	read_alternatives(&r);
-	if (goes_on(&r))
+	if (has_more(&r))
 		refuse_regex(&r, "a ) closes nothing");
 	if (buf_failed(&t->text))
 		refuse_regex(&r, "the server is out of memory");

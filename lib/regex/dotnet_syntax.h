@@ -16,10 +16,10 @@
 
 #include "lib/buf.h"
 
-#define DIALECT_MOST_LOOKBEHINDS 16
+#define DOTNET_MAX_LOOKBEHINDS 16
 
 /* The callout that follows a lookbehind's own expression. */
-#define DIALECT_END_CALLOUT 100
+#define DOTNET_END_CALLOUT 100
 
 struct translation {
 	/*
@@ -32,14 +32,14 @@ struct translation {
 	size_t stops_at; /* not 0: give up when the text is this long */
 
 	struct buf text;
-	struct buf lookbehinds[DIALECT_MOST_LOOKBEHINDS]; /* inner ones first */
+	struct buf lookbehinds[DOTNET_MAX_LOOKBEHINDS]; /* inner ones first */
 	size_t nlookbehinds;
 	const char *why; /* a static phrase; NULL: it has been translated */
 	size_t at;       /* bytes of the original that were read */
 };
 
 /* Fill a translation that has only its first two members.  False: see why. */
-bool dialect_translate(struct translation *, struct slice regex);
+bool dotnet_syntax_translate(struct translation *, struct slice regex);
 
 void translation_fini(struct translation *);
 

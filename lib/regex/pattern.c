@@ -15,16 +15,16 @@
 #include "lib/regex/pattern.h"
 
 /* Bytes of all its parts; as much as Debian's library has room for in one. */
-#define MOST_COMPILED ((size_t)64 << 10)
+#define MAX_COMPILED ((size_t)64 << 10)
 
 /*
  * What a match may take.  A step may look at all of the text, so the time that
  * the thread has spent is checked as well, every so many steps.
  */
-#define MOST_STEPS  4000000
-#define MOST_US     100000
+#define MAX_STEPS   4000000
+#define MAX_US      100000
 #define TIMED_STEPS 256
-#define MOST_KIB    1024
+#define MAX_KIB     1024
 
 /*
  * Timing takes system calls, so it begins after so many steps, unless the sizes
@@ -52,7 +52,7 @@
  */
 struct pattern {
 	/* The lookbehinds of dotnet_syntax.h, then the expression itself. */
-	pcre2_code *parts[DIALECT_MOST_LOOKBEHINDS + 1];
+	pcre2_code *parts[DOTNET_MAX_LOOKBEHINDS + 1];
 	size_t nparts;
 	size_t size; /* bytes of all parts */
 	pcre2_match_data *found;
@@ -67,7 +67,7 @@ struct attempt {
 	int64_t began_us; /* of the thread's time; -1: it is not timed yet */
 };
 
-static_assert(DIALECT_MOST_LOOKBEHINDS <= 16, "each has a bit of ends");
+static_assert(DOTNET_MAX_LOOKBEHINDS <= 16, "each has a bit of ends");
 
 /* Why PCRE2 does not take a translation. */
 struct mistake {
@@ -111,7 +111,7 @@ check_parts(const struct pattern *p)
 			return "it has both a backreference and a lookbehind "
 			       "of varying length";
 	}
-	return p->size > MOST_COMPILED ? "it is too large" : NULL;
+	return p->size > MAX_COMPILED ? "it is too large" : NULL;
 }
 
 /* PCRE2 would not give back characters for the sake of a callout. */
@@ -139,7 +139,7 @@ explain_mistake(struct mistake m, struct slice text, char why[PATTERN_WHY_SIZE])
 		snprintf(why, PATTERN_WHY_SIZE, UNUSABLE "%s.", what);
 		return;
 	}
-	dialect_translate(&t, text);
+	dotnet_syntax_translate(&t, text);
 	snprintf(
 	    why, PATTERN_WHY_SIZE, UNUSABLE "%s, at byte %zu.", what, t.at);
 	translation_fini(&t);
@@ -147,7 +147,7 @@ explain_mistake(struct mistake m, struct slice text, char why[PATTERN_WHY_SIZE])
 
 /* From 10.43 on, PCRE2 has lookbehinds that vary by up to 255 characters. */
 static bool
-is_of_lookbehind(struct mistake m)
+is_lookbehind_error(struct mistake m)
 {
 #ifdef PCRE2_ERROR_MAX_VAR_LOOKBEHIND_EXCEEDED
 	if (m.code == PCRE2_ERROR_MAX_VAR_LOOKBEHIND_EXCEEDED)
@@ -163,13 +163,14 @@ compile(struct pattern *p, struct slice text, char why[PATTERN_WHY_SIZE])
 	struct mistake m = {0, 0};
 	const char *phrase;
 
-	if (dialect_translate(&t, text))
+	if (dotnet_syntax_translate(&t, text))
 		m = add_parts(p, &t);
-	if (is_of_lookbehind(m)) {
+	if (is_lookbehind_error(m)) {
 		translation_fini(&t);
 		t = (struct translation){.splits = true};
-		m.code =
-		    dialect_translate(&t, text) ? add_parts(p, &t).code : 0;
+		m.code = dotnet_syntax_translate(&t, text)
+			     ? add_parts(p, &t).code
+			     : 0;
 		m.at = 0;
 	}
 	translation_fini(&t);
@@ -187,7 +188,7 @@ compile(struct pattern *p, struct slice text, char why[PATTERN_WHY_SIZE])
 
 /* Whether it may have a verb, a recursion, or another group that .NET lacks. */
 static bool
-is_of_pcre(struct slice text)
+is_pcre_syntax(struct slice text)
 {
 	size_t i;
 
@@ -223,9 +224,9 @@ pattern_new(struct pattern **pp, struct slice text, char why[PATTERN_WHY_SIZE])
 	if (p->found == NULL || p->limits == NULL) {
 		snprintf(why, PATTERN_WHY_SIZE, "The server is out of memory.");
 	} else if (compile(p, text, why) ||
-		   (is_of_pcre(text) && compile_untranslated(p, text))) {
-		pcre2_set_heap_limit(p->limits, MOST_KIB);
-		pcre2_set_match_limit(p->limits, 4 * MOST_STEPS);
+		   (is_pcre_syntax(text) && compile_untranslated(p, text))) {
+		pcre2_set_heap_limit(p->limits, MAX_KIB);
+		pcre2_set_match_limit(p->limits, 4 * MAX_STEPS);
 		return true;
 	}
 	pattern_free(pp);
@@ -261,13 +262,13 @@ thread_time_us(void)
  * character of the text, so that all together could take minutes.
  */
 static bool
-take_step(struct attempt *a)
+count_step(struct attempt *a)
 {
 	if (++a->steps == QUICK_STEPS && a->began_us < 0)
 		a->began_us = thread_time_us();
 	return a->steps % TIMED_STEPS != 0 ||
-	       (a->steps < MOST_STEPS &&
-		   thread_time_us() - a->began_us < MOST_US);
+	       (a->steps < MAX_STEPS &&
+		   thread_time_us() - a->began_us < MAX_US);
 }
 
 /* 0: go on.  1: go back, and try something else. */
@@ -278,11 +279,11 @@ on_callout(pcre2_callout_block *block, void *attempt)
 	struct attempt *a = attempt;
 	bool has_end;
 
-	if (!take_step(a))
+	if (!count_step(a))
 		return PCRE2_ERROR_MATCHLIMIT;
 	if (number == 0 || a->ends == NULL)
 		return 0;
-	if (number == DIALECT_END_CALLOUT) {
+	if (number == DOTNET_END_CALLOUT) {
 		a->ends[block->current_position] |= (uint16_t)(1u << a->part);
 		return 1;
 	}

@@ -23,18 +23,18 @@
 
 /* One pass over the source's groups, to write them or to compare them. */
 struct pass {
-	const struct ctl_context *context;
+	const struct migrate_context *context;
 	bool is_comparing, expects_all;
-	uint64_t compared, faults;
+	uint64_t compared, failures;
 
-	struct ctl_group group; /* the current one */
+	struct migrate_group group; /* the current one */
 	/* From a Rill: its line of an export, and that of its copy. */
 	struct buf line, line_here;
 	bool has_same_place;
 };
 
 static bool
-parse_stream(struct slice stream, struct subscription_key *k)
+parse_stream(struct slice stream, struct group_key *k)
 {
 	if (name_is_meta(stream))
 		stream = name_base(stream);
@@ -43,21 +43,21 @@ parse_stream(struct slice stream, struct subscription_key *k)
 }
 
 bool
-ctl_moved_groups_wants(struct slice stream)
+migrate_groups_wants(struct slice stream)
 {
-	struct subscription_key unused;
+	struct group_key unused;
 
-	return slice_is(stream, CTL_GROUP_CONFIG) ||
-	       slice_is(stream, "$$" CTL_GROUP_CONFIG) ||
+	return slice_is(stream, GROUP_CONFIG_STREAM) ||
+	       slice_is(stream, "$$" GROUP_CONFIG_STREAM) ||
 	       parse_stream(stream, &unused);
 }
 
 enum err
-ctl_moved_groups_sift(
-    const struct ctl_context *c, struct ctl_part *page, uint64_t *skipped)
+migrate_groups_filter(
+    const struct migrate_context *c, struct event_page *page, uint64_t *skipped)
 {
-	struct ctl_group g = {.context = c};
-	struct ctl_part_event *ev;
+	struct migrate_group g = {.context = c};
+	struct migrate_event *ev;
 	enum err e = ERR_OK;
 	size_t i;
 
@@ -65,13 +65,13 @@ ctl_moved_groups_sift(
 		ev = &page->events[i];
 		if (!parse_stream(ev->line.stream, &g.wanted.key))
 			continue;
-		if ((e = ctl_group_look_up(&g)) != ERR_OK)
+		if ((e = migrate_group_look_up(&g)) != ERR_OK)
 			return ctl_text_fail(
 			    e, "the store cannot be read: %s", err_text(e));
 		if (g.is_in_use)
-			ctl_part_take_out(ev);
+			event_page_omit(ev);
 		else
-			e = ctl_group_parked_relink(
+			e = migrate_parked_relink(
 			    c, &ev->line.event, &ev->fetched);
 		*skipped += g.is_in_use;
 	}
@@ -93,15 +93,14 @@ write_group(struct txn *tx, void *arg)
 {
 	const struct pass *p = arg;
 
-	return p->line.n > 0 ? moving_migrate_line(tx, buf_slice(&p->line))
-			     : moving_migrate(tx, &p->group.wanted);
+	return p->line.n > 0 ? group_migrate_line(tx, buf_slice(&p->line))
+			     : group_migrate(tx, &p->group.wanted);
 }
 
 static void
-print_group(const struct ctl_group *g, uint64_t parked)
+print_group(const struct migrate_group *g, uint64_t parked)
 {
-	const char *here =
-	    subscription_strategy_name(g->wanted.settings.strategy);
+	const char *here = group_strategy_name(g->wanted.settings.strategy);
 	const char *there = ctl_text_of(
 	    json_object_get(g->info, "config"), "namedConsumerStrategy");
 	char quoted[LOG_QUOTE_SIZE];
@@ -119,20 +118,20 @@ print_group(const struct ctl_group *g, uint64_t parked)
 
 /* A Rill hides no parked messages, and leaves no room between its events. */
 static const char *
-make_group(struct pass *p)
+copy_group(struct pass *p)
 {
-	struct ctl_group *g = &p->group;
+	struct migrate_group *g = &p->group;
 	enum err e = p->line.n > 0 && p->context->is_preserving
 			 ? ERR_OK
-			 : ctl_group_parked_fetch(g);
+			 : migrate_parked_fetch(g);
 	uint64_t parked = 0;
 
 	if (e == ERR_OK)
 		e = g->exists && g->has_same_settings && p->has_same_place
 			? ERR_TAKEN
-			: ctl_group_write(g, write_group, p);
-	if (e == ERR_OK && (e = ctl_group_look_up(g)) == ERR_OK)
-		e = ctl_group_parked_count(g, &parked);
+			: migrate_group_write(g, write_group, p);
+	if (e == ERR_OK && (e = migrate_group_look_up(g)) == ERR_OK)
+		e = migrate_parked_count(g, &parked);
 	if (e == ERR_OK)
 		print_group(g, parked);
 	else if (e == ERR_TAKEN)
@@ -147,7 +146,7 @@ make_group(struct pass *p)
 static const char *
 compare_group(struct pass *p)
 {
-	struct ctl_group *g = &p->group;
+	struct migrate_group *g = &p->group;
 	bool differ;
 	enum err e;
 
@@ -166,7 +165,7 @@ compare_group(struct pass *p)
 	}
 	if (!g->has_same_settings)
 		return "it has other settings here";
-	if ((e = ctl_group_parked_compare(g, &differ)) != ERR_OK)
+	if ((e = migrate_parked_compare(g, &differ)) != ERR_OK)
 		return reason_for(e);
 	return differ ? "other messages are parked here" : NULL;
 }
@@ -176,9 +175,9 @@ static void
 finish_group(struct pass *p, const char *why)
 {
 	if (why == NULL)
-		why = p->is_comparing ? compare_group(p) : make_group(p);
+		why = p->is_comparing ? compare_group(p) : copy_group(p);
 	p->compared++;
-	p->faults += why != NULL;
+	p->failures += why != NULL;
 	if (why != NULL && p->is_comparing)
 		printf("%s differs: %s\n", p->group.title, why);
 	else if (why != NULL)
@@ -189,12 +188,12 @@ finish_group(struct pass *p, const char *why)
 static bool
 begin_group(struct pass *p, const char *stream, const char *name)
 {
-	struct ctl_group *g = &p->group;
+	struct migrate_group *g = &p->group;
 	const char *why = BAD_NAME;
 
-	*g = (struct ctl_group){.context = p->context};
-	if (ctl_group_name(g, stream, name))
-		why = reason_for(ctl_group_look_up(g));
+	*g = (struct migrate_group){.context = p->context};
+	if (migrate_group_name(g, stream, name))
+		why = reason_for(migrate_group_look_up(g));
 	if (p->is_comparing && !p->expects_all && !g->exists)
 		return false;
 	if (why != NULL)
@@ -209,34 +208,34 @@ begin_group(struct pass *p, const char *stream, const char *name)
 }
 
 static void
-take_listed(struct pass *p, const struct ctl_group_list *list, json_t *listed)
+process_listed(struct pass *p, const struct listed_groups *list, json_t *listed)
 {
-	struct ctl_group *g = &p->group;
+	struct migrate_group *g = &p->group;
 	const char *why;
 
 	if (!begin_group(p, ctl_text_of(listed, "eventStreamId"),
 		ctl_text_of(listed, "groupName")))
 		return;
-	why = ctl_group_list_describe(list, listed, g);
-	if (why == NULL && ctl_group_place_find(g) != ERR_OK)
+	why = listed_groups_describe(list, listed, g);
+	if (why == NULL && resume_find_place(g) != ERR_OK)
 		why = "its position cannot be found in this store";
 	if (why == NULL)
-		why = reason_for(ctl_group_look_up(g));
+		why = reason_for(migrate_group_look_up(g));
 	p->has_same_place = g->place == g->wanted.next;
 	finish_group(p, why);
 	json_decref(g->info);
 }
 
 static enum err
-take_list(struct pass *p)
+process_list(struct pass *p)
 {
-	struct ctl_group_list list;
-	enum err e = ctl_group_list_read(p->context, &list);
+	struct listed_groups list;
+	enum err e = listed_groups_read(p->context, &list);
 	size_t i;
 
 	for (i = 0; e == ERR_OK && i < json_array_size(list.groups); i++)
-		take_listed(p, &list, json_array_get(list.groups, i));
-	ctl_group_list_fini(&list);
+		process_listed(p, &list, json_array_get(list.groups, i));
+	listed_groups_fini(&list);
 	return e;
 }
 
@@ -246,7 +245,7 @@ print_line_here(struct txn *tx, void *arg)
 	struct pass *p = arg;
 
 	buf_reset(&p->line_here);
-	return moving_print_one(tx, &p->group.wanted.key, &p->line_here);
+	return group_export_one(tx, &p->group.wanted.key, &p->line_here);
 }
 
 static bool
@@ -260,7 +259,7 @@ agree_on(const json_t *a, const json_t *b, const char *member)
 static enum err
 compare_lines(struct pass *p, const json_t *there)
 {
-	enum err e = ctl_group_read(&p->group, print_line_here, p);
+	enum err e = migrate_group_read(&p->group, print_line_here, p);
 	json_t *here;
 
 	if (e != ERR_OK)
@@ -276,12 +275,12 @@ compare_lines(struct pass *p, const json_t *there)
 
 /* A ctl_http_line_f, for a line of an export. */
 static bool
-take_line(void *arg, struct slice line)
+process_line(void *arg, struct slice line)
 {
 	struct pass *p = arg;
 	json_t *there;
 
-	if (line.n == 0 || !moving_add_line(&p->line, line))
+	if (line.n == 0 || !group_export_add_line(&p->line, line))
 		return true;
 	there = json_loadb(p->line.p, p->line.n, JSON_ALLOW_NUL, NULL);
 	if (begin_group(
@@ -298,60 +297,60 @@ run_pass(struct pass *p)
 	enum err e = ERR_NO_STREAM;
 
 	if (p->context->http != NULL)
-		e = ctl_asking_exported_groups(p->context->http, take_line, p);
+		e = remote_exported_groups(p->context->http, process_line, p);
 	buf_reset(&p->line);
 	if (e == ERR_NO_STREAM)
-		e = take_list(p);
+		e = process_list(p);
 	buf_fini(&p->line);
 	buf_fini(&p->line_here);
 	return e;
 }
 
 enum err
-ctl_moved_groups_make(const struct ctl_context *c, uint64_t *left)
+migrate_groups_copy(const struct migrate_context *c, uint64_t *left)
 {
 	struct pass p = {.context = c};
 	enum err e = run_pass(&p);
 
-	*left += p.faults;
+	*left += p.failures;
 	return e;
 }
 
 static enum err
 find_any_group(struct txn *tx, void *arg)
 {
-	struct subscription_key key = {.n = 0};
-	struct subscription unused;
+	struct group_key key = {.n = 0};
+	struct group_record unused;
 
 	(void)arg;
-	return tbl_subscriptions_next(tx, slice("", 0), &key, &unused);
+	return tbl_groups_next(tx, slice("", 0), &key, &unused);
 }
 
 /* Only the leader lists groups, and without --groups it need not be the source.
  */
 enum err
-ctl_moved_groups_compare(
-    const struct ctl_context *c, bool expects_all, uint64_t *differ)
+migrate_groups_compare(
+    const struct migrate_context *c, bool expects_all, uint64_t *differ)
 {
 	struct pass p = {
 	    .context = c, .is_comparing = true, .expects_all = expects_all};
 	enum err e;
 
 	if (!expects_all &&
-	    run_read(c->store, find_any_group, NULL) == ERR_NO_EVENT)
+	    transaction_read(c->store, find_any_group, NULL) == ERR_NO_EVENT)
 		return ERR_OK;
 	e = run_pass(&p);
 	if (p.compared > 0)
 		printf("%" PRIu64 " groups compared, %" PRIu64 " differ\n",
-		    p.compared, p.faults);
-	*differ += p.faults;
+		    p.compared, p.failures);
+	*differ += p.failures;
 	return expects_all ? e : ERR_OK;
 }
 
 void
-ctl_moved_groups_count(const struct ctl_context *c)
+migrate_groups_count(const struct migrate_context *c)
 {
-	size_t n = ctl_group_list_count(c);
+	size_t n = listed_groups_count(c);
 
 	if (n > 0)
 		printf("the source has %zu consumer groups: use --groups to "

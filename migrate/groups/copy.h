@@ -15,33 +15,33 @@
 #include "lib/err.h"
 #include "lib/slice.h"
 
-struct ctl_context;
-struct ctl_part;
+struct migrate_context;
+struct event_page;
 
 /* Whether it is one of those streams, or the metadata of one. */
-bool ctl_moved_groups_wants(struct slice stream);
+bool migrate_groups_wants(struct slice stream);
 
 /*
  * Prepare a filled page for writing.  Events of groups that are in use here are
  * taken out, and counted in *skipped: a $tb could hide what was parked here.
  */
-enum err ctl_moved_groups_sift(
-    const struct ctl_context *, struct ctl_part *, uint64_t *skipped);
+enum err migrate_groups_filter(
+    const struct migrate_context *, struct event_page *, uint64_t *skipped);
 
 /*
  * Write the groups, and print where each resumes.  *left goes up for each that
  * could not be written.
  */
-enum err ctl_moved_groups_make(const struct ctl_context *, uint64_t *left);
+enum err migrate_groups_copy(const struct migrate_context *, uint64_t *left);
 
 /*
  * Print the groups whose place, settings or parked messages differ, and add
  * them to *differ.  A missing group counts only if all are expected.
  */
-enum err ctl_moved_groups_compare(
-    const struct ctl_context *, bool expects_all, uint64_t *differ);
+enum err migrate_groups_compare(
+    const struct migrate_context *, bool expects_all, uint64_t *differ);
 
 /* Only print how many there are, if any, and the source tells. */
-void ctl_moved_groups_count(const struct ctl_context *);
+void migrate_groups_count(const struct migrate_context *);
 
 #endif

@@ -14,7 +14,8 @@
 #define INDEX_MS 300000 /* to wait for an index that is being built */
 
 bool
-ctl_group_name(struct ctl_group *g, const char *stream, const char *name)
+migrate_group_name(
+    struct migrate_group *g, const char *stream, const char *name)
 {
 	char quoted[2][LOG_QUOTE_SIZE];
 	const char *unused;
@@ -27,62 +28,61 @@ ctl_group_name(struct ctl_group *g, const char *stream, const char *name)
 	    log_quote(quoted[1], slice_str(stream)));
 	return name_check(slice_str(stream), &unused) &&
 	       name_check(slice_str(name), &unused) &&
-	       subscription_key_make(
+	       group_key_make(
 		   &g->wanted.key, slice_str(stream), slice_str(name));
 }
 
 static bool
-are_equal(const struct subscription_settings *a,
-    const struct subscription_settings *b)
+are_equal(const struct group_settings *a, const struct group_settings *b)
 {
 	return memcmp(a->numbers, b->numbers, sizeof(a->numbers)) == 0 &&
 	       a->strategy == b->strategy &&
-	       slice_eq(subscription_settings_filter(a),
-		   subscription_settings_filter(b));
+	       slice_eq(group_settings_filter(a), group_settings_filter(b));
 }
 
 static enum err
 read_group(struct txn *tx, void *arg)
 {
-	struct ctl_group *g = arg;
-	struct handling h = {.tx = tx, .key = g->wanted.key};
-	enum err e = tbl_subscriptions_get(tx, &h.key, &h.sub);
+	struct migrate_group *g = arg;
+	struct open_group h = {.tx = tx, .key = g->wanted.key};
+	enum err e = tbl_groups_get(tx, &h.key, &h.rec);
 
 	g->exists = e == ERR_OK;
-	g->is_in_use = g->exists && !h.sub.is_replaceable;
+	g->is_in_use = g->exists && !h.rec.is_replaceable;
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	g->has_same_settings = are_equal(&h.sub.settings, &g->wanted.settings);
+	g->has_same_settings = are_equal(&h.rec.settings, &g->wanted.settings);
 	return checkpoint_find(&h, &g->place);
 }
 
 enum err
-ctl_group_look_up(struct ctl_group *g)
+migrate_group_look_up(struct migrate_group *g)
 {
-	return run_read(g->context->store, read_group, g);
+	return transaction_read(g->context->store, read_group, g);
 }
 
 static bool
-await_index(const struct ctl_group *g)
+await_index(const struct migrate_group *g)
 {
 	struct index_name index;
 
 	return index_name_parse(slice_str(g->stream), &index) &&
-	       ctl_index_wait(g->context->store, &index, INDEX_MS) == ERR_OK;
+	       index_wait(g->context->store, &index, INDEX_MS) == ERR_OK;
 }
 
 enum err
-ctl_group_read(const struct ctl_group *g, run_body_f *body, void *arg)
+migrate_group_read(
+    const struct migrate_group *g, transaction_f *body, void *arg)
 {
-	enum err e = run_read(g->context->store, body, arg);
+	enum err e = transaction_read(g->context->store, body, arg);
 
 	if (e == ERR_BEHIND && await_index(g))
-		e = run_read(g->context->store, body, arg);
+		e = transaction_read(g->context->store, body, arg);
 	return e;
 }
 
 struct locked {
-	run_body_f *body;
+	transaction_f *body;
 	void *arg;
 };
 
@@ -97,12 +97,13 @@ run_locked(struct txn *tx, void *arg)
 }
 
 enum err
-ctl_group_write(const struct ctl_group *g, run_body_f *body, void *arg)
+migrate_group_write(
+    const struct migrate_group *g, transaction_f *body, void *arg)
 {
 	struct locked l = {body, arg};
-	enum err e = run_write(g->context->store, run_locked, &l);
+	enum err e = transaction_write(g->context->store, run_locked, &l);
 
 	if (e == ERR_BEHIND && await_index(g))
-		e = run_write(g->context->store, run_locked, &l);
+		e = transaction_write(g->context->store, run_locked, &l);
 	return e;
 }

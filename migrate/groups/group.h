@@ -11,18 +11,18 @@
 #include "store/groups/export.h"
 #include "store/process/transaction.h"
 
-struct ctl_context;
+struct migrate_context;
 struct json_t;
 
-struct ctl_group {
-	const struct ctl_context *context;
+struct migrate_group {
+	const struct migrate_context *context;
 	const char *stream, *name;
 	char title[2 * LOG_QUOTE_SIZE + 20]; /* "group NAME of STREAM" */
 	bool is_on_all;
 
-	struct json_t *info;        /* see list.h */
-	struct moving_group wanted; /* what it is to be here */
-	char note[400];             /* why messages may come again; or empty */
+	struct json_t *info;          /* see list.h */
+	struct migrated_group wanted; /* what it is to be here */
+	char note[400]; /* why messages may come again; or empty */
 
 	/* The group of that name in this store. */
 	bool exists;
@@ -32,13 +32,17 @@ struct ctl_group {
 };
 
 /* Give it its names, which it borrows.  False: no group here can have them. */
-bool ctl_group_name(struct ctl_group *, const char *stream, const char *name);
+bool migrate_group_name(
+    struct migrate_group *, const char *stream, const char *name);
 
 /* Fill in what this store has. */
-enum err ctl_group_look_up(struct ctl_group *);
+enum err migrate_group_look_up(struct migrate_group *);
 
-/* run_read(), or run_write(), that waits for the index which a group reads. */
-enum err ctl_group_read(const struct ctl_group *, run_body_f *, void *arg);
-enum err ctl_group_write(const struct ctl_group *, run_body_f *, void *arg);
+/* transaction_read(), or transaction_write(), that waits for the index which a
+ * group reads. */
+enum err migrate_group_read(
+    const struct migrate_group *, transaction_f *, void *arg);
+enum err migrate_group_write(
+    const struct migrate_group *, transaction_f *, void *arg);
 
 #endif

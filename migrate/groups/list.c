@@ -14,20 +14,20 @@
 #include "store/events/filter_expression.h"
 
 /* Members of an entry.  It leaves out those that are 0 or false. */
-static const char *const stored_names[SUBSCRIPTION_FIRST_OWN] = {
-    [SUBSCRIPTION_RESOLVES_LINKS] = "resolveLinkTos",
-    [SUBSCRIPTION_START] = "startFrom",
-    [SUBSCRIPTION_TIMEOUT] = "messageTimeout",
-    [SUBSCRIPTION_STATISTICS] = "extraStatistics",
-    [SUBSCRIPTION_RETRIES] = "maxRetryCount",
-    [SUBSCRIPTION_LIVE_BUFFER] = "liveBufferSize",
-    [SUBSCRIPTION_BUFFER] = "historyBufferSize",
-    [SUBSCRIPTION_BATCH] = "readBatchSize",
-    [SUBSCRIPTION_ROUND_ROBIN] = "preferRoundRobin",
-    [SUBSCRIPTION_STORED_AFTER] = "checkPointAfter",
-    [SUBSCRIPTION_STORED_LEAST] = "minCheckPointCount",
-    [SUBSCRIPTION_STORED_MOST] = "maxCheckPointCount",
-    [SUBSCRIPTION_CONSUMERS] = "maxSubscriberCount",
+static const char *const stored_names[GROUP_FIRST_OWN] = {
+    [GROUP_RESOLVES_LINKS] = "resolveLinkTos",
+    [GROUP_START] = "startFrom",
+    [GROUP_TIMEOUT] = "messageTimeout",
+    [GROUP_STATISTICS] = "extraStatistics",
+    [GROUP_RETRIES] = "maxRetryCount",
+    [GROUP_LIVE_BUFFER] = "liveBufferSize",
+    [GROUP_BUFFER] = "historyBufferSize",
+    [GROUP_BATCH] = "readBatchSize",
+    [GROUP_PREFER_ROUND_ROBIN] = "preferRoundRobin",
+    [GROUP_CHECKPOINT_AFTER] = "checkPointAfter",
+    [GROUP_CHECKPOINT_MIN] = "minCheckPointCount",
+    [GROUP_CHECKPOINT_MAX] = "maxCheckPointCount",
+    [GROUP_CONSUMERS] = "maxSubscriberCount",
 };
 
 /* Before version 21 there is only "startFrom".  Below 0: the end. */
@@ -46,12 +46,12 @@ convert_entry(const json_t *entry)
 {
 	json_t *config = json_pack("{s:s}", "namedConsumerStrategy",
 	    ctl_text_of(entry, "namedConsumerStrategy"));
-	const struct subscription_member *m;
-	enum subscription_setting i;
+	const struct group_setting_info *m;
+	enum group_setting i;
 	const json_t *v;
 
-	for (i = 0; i < SUBSCRIPTION_FIRST_OWN; i++) {
-		m = subscription_member(i);
+	for (i = 0; i < GROUP_FIRST_OWN; i++) {
+		m = group_setting_info(i);
 		v = json_object_get(entry, stored_names[i]);
 		json_object_set_new(config, m->name,
 		    m->is_flag ? json_boolean(json_is_true(v))
@@ -65,7 +65,7 @@ convert_entry(const json_t *entry)
 }
 
 static const json_t *
-find_entry(const json_t *config, const struct ctl_group *g)
+find_entry(const json_t *config, const struct migrate_group *g)
 {
 	const json_t *entry;
 	size_t i;
@@ -79,7 +79,7 @@ find_entry(const json_t *config, const struct ctl_group *g)
 }
 
 bool
-ctl_group_list_starts_at_end(const json_t *config, const struct ctl_group *g)
+listed_groups_starts_at_end(const json_t *config, const struct migrate_group *g)
 {
 	return read_start(find_entry(config, g)) < 0;
 }
@@ -90,27 +90,27 @@ keep_newest(void *arg, const struct event *ev)
 {
 	json_t **config = arg;
 
-	if ((*config = ctl_group_streams_parse(ev)) == NULL)
+	if ((*config = migrate_walk_parse(ev)) == NULL)
 		*config = json_null();
 	return ERR_TAKEN;
 }
 
 static enum err
-read_config(const struct ctl_context *c, json_t **config)
+read_config(const struct migrate_context *c, json_t **config)
 {
-	struct ctl_group_walk w = {.stream = slice_str(CTL_GROUP_CONFIG),
+	struct migrate_walk w = {.stream = slice_str(GROUP_CONFIG_STREAM),
 	    .each = keep_newest,
 	    .arg = config};
 
 	if (c->http != NULL)
-		*config = ctl_asking_newest(c->http, CTL_GROUP_CONFIG);
+		*config = remote_newest(c->http, GROUP_CONFIG_STREAM);
 	if (*config != NULL || c->store == NULL)
 		return ERR_OK;
-	return ctl_group_streams_walk_copy(c, &w);
+	return migrate_walk_copy(c, &w);
 }
 
 static enum err
-list_entries(struct ctl_group_list *list)
+list_entries(struct listed_groups *list)
 {
 	const json_t *entries = json_object_get(list->config, "entries"),
 		     *entry;
@@ -119,7 +119,7 @@ list_entries(struct ctl_group_list *list)
 	if (list->config != NULL && !json_is_array(entries))
 		return ctl_text_fail(ERR_INVALID,
 		    "the consumer groups cannot be read: the last event "
-		    "of " CTL_GROUP_CONFIG " has no list of entries");
+		    "of " GROUP_CONFIG_STREAM " has no list of entries");
 	json_decref(list->groups);
 	list->groups = json_array();
 	json_array_foreach(entries, i, entry) {
@@ -129,19 +129,18 @@ list_entries(struct ctl_group_list *list)
 }
 
 enum err
-ctl_group_list_read(const struct ctl_context *c, struct ctl_group_list *list)
+listed_groups_read(const struct migrate_context *c, struct listed_groups *list)
 {
 	struct ctl_call call;
 	enum err e;
 
-	*list = (struct ctl_group_list){0};
+	*list = (struct listed_groups){0};
 	if ((e = read_config(c, &list->config)) != ERR_OK)
 		return ctl_text_fail(
 		    e, "the store cannot be read: %s", err_text(e));
 	if (c->http == NULL)
 		return list_entries(list);
-	e = ctl_asking_groups(
-	    c->http, &call, &list->groups, CTL_ASKING_PATIENCE_MS);
+	e = remote_groups(c->http, &call, &list->groups, REMOTE_TIMEOUT_MS);
 	if (e == ERR_NO_STREAM)
 		return list_entries(list);
 	if (e == ERR_OK)
@@ -153,25 +152,25 @@ ctl_group_list_read(const struct ctl_context *c, struct ctl_group_list *list)
 }
 
 void
-ctl_group_list_fini(struct ctl_group_list *list)
+listed_groups_fini(struct listed_groups *list)
 {
 	json_decref(list->groups);
 	json_decref(list->config);
 }
 
 size_t
-ctl_group_list_count(const struct ctl_context *c)
+listed_groups_count(const struct migrate_context *c)
 {
-	struct ctl_group_list list = {0};
+	struct listed_groups list = {0};
 	struct ctl_call call;
 	size_t n = 0;
 
 	if (c->http != NULL &&
-	    ctl_asking_groups(c->http, &call, &list.groups, 0) == ERR_OK)
+	    remote_groups(c->http, &call, &list.groups, 0) == ERR_OK)
 		n = json_array_size(list.groups);
 	else if (read_config(c, &list.config) == ERR_OK)
 		n = json_array_size(json_object_get(list.config, "entries"));
-	ctl_group_list_fini(&list);
+	listed_groups_fini(&list);
 	return n;
 }
 
@@ -187,7 +186,7 @@ make_filter(const json_t *there)
 		buf_add_slice(&regex, slice_take(&rest, '\0'));
 	while (rest.p != NULL) {
 		buf_add_str(&regex, regex.n == 0 ? "^(" : "|");
-		expression_quote(&regex, slice_take(&rest, ','));
+		filter_expression_quote(&regex, slice_take(&rest, ','));
 		buf_add_str(&regex, rest.p == NULL ? ")" : "");
 	}
 	filter = json_pack("{s:s%}",
@@ -201,7 +200,7 @@ make_filter(const json_t *there)
 
 /* What only the entry of a group on $all has.  Returns why not, or NULL. */
 static const char *
-add_entry(struct ctl_group *g, const json_t *entry)
+add_entry(struct migrate_group *g, const json_t *entry)
 {
 	const json_t *filter = json_object_get(entry, "filter");
 	json_t *config = json_object_get(g->info, "config");
@@ -220,35 +219,35 @@ add_entry(struct ctl_group *g, const json_t *entry)
 }
 
 static const char *
-read_settings(struct ctl_group *g)
+read_settings(struct migrate_group *g)
 {
-	struct subscription_settings *s = &g->wanted.settings;
-	struct subscription_text t = {.is_foreign = true};
+	struct group_settings *s = &g->wanted.settings;
+	struct group_json t = {.is_foreign = true};
 	char *text = json_dumps(json_object_get(g->info, "config"), 0);
 	enum err e;
 
 	t.json = slice_str(text == NULL ? "" : text);
-	e = subscription_settings_read(s, &t);
+	e = group_settings_parse(s, &t);
 	free(text);
 	if (e != ERR_OK) {
 		snprintf(g->note, sizeof(g->note), "%s", t.why);
 		return g->note;
 	}
-	s->numbers[SUBSCRIPTION_AS_KURRENTDB] = 1;
-	if (s->numbers[SUBSCRIPTION_RESOLVES_LINKS] == SUBSCRIPTION_AS_STREAM)
-		s->numbers[SUBSCRIPTION_RESOLVES_LINKS] = 0;
+	s->numbers[GROUP_AS_KURRENTDB] = 1;
+	if (s->numbers[GROUP_RESOLVES_LINKS] == GROUP_AS_STREAM)
+		s->numbers[GROUP_RESOLVES_LINKS] = 0;
 	return s->filter_len > 0 && !g->is_on_all
 		   ? "only a group on $all can have a filter"
 		   : NULL;
 }
 
 const char *
-ctl_group_list_describe(
-    const struct ctl_group_list *list, json_t *listed, struct ctl_group *g)
+listed_groups_describe(
+    const struct listed_groups *list, json_t *listed, struct migrate_group *g)
 {
 	const char *why = NULL;
 
-	if ((g->info = ctl_asking_group(g->context->http, listed)) == NULL)
+	if ((g->info = remote_group(g->context->http, listed)) == NULL)
 		return "the server returned no details for it";
 	if (g->is_on_all)
 		why = add_entry(g, find_entry(list->config, g));

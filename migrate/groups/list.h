@@ -13,32 +13,32 @@
 
 #include "lib/err.h"
 
-struct ctl_context;
-struct ctl_group;
+struct migrate_context;
+struct migrate_group;
 struct json_t;
 
-struct ctl_group_list {
-	struct json_t *groups; /* as ctl_asking_groups() has them */
+struct listed_groups {
+	struct json_t *groups; /* as remote_groups() has them */
 	struct json_t *config; /* that event's data; NULL: there is none */
 };
 
 /* The user has been told why it failed.  Free the list either way. */
-enum err ctl_group_list_read(
-    const struct ctl_context *, struct ctl_group_list *);
-void ctl_group_list_fini(struct ctl_group_list *);
+enum err listed_groups_read(
+    const struct migrate_context *, struct listed_groups *);
+void listed_groups_fini(struct listed_groups *);
 
 /* How many there are, if that can be found out without waiting. */
-size_t ctl_group_list_count(const struct ctl_context *);
+size_t listed_groups_count(const struct migrate_context *);
 
 /*
  * Give a listed group its wanted settings, and its info, which is as that of
- * ctl_asking_group() and which the caller drops.  Returns why not, or NULL.
+ * remote_group() and which the caller drops.  Returns why not, or NULL.
  */
-const char *ctl_group_list_describe(
-    const struct ctl_group_list *, struct json_t *listed, struct ctl_group *);
+const char *listed_groups_describe(const struct listed_groups *,
+    struct json_t *listed, struct migrate_group *);
 
 /* Whether such an event's data has the group, set to start at the end. */
-bool ctl_group_list_starts_at_end(
-    const struct json_t *config, const struct ctl_group *);
+bool listed_groups_starts_at_end(
+    const struct json_t *config, const struct migrate_group *);
 
 #endif

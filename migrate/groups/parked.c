@@ -14,10 +14,10 @@
 #include "store/maintenance/export/import_positions.h"
 #include "store/read/link.h"
 
-#define MOST_BYTES ((size_t)4 << 20) /* of a link with its reason */
+#define MAX_BYTES ((size_t)4 << 20) /* of a link with its reason */
 
 struct parked {
-	const struct ctl_context *context;
+	const struct migrate_context *context;
 	char raw[STREAM_MAX_NAME];
 	struct slice name;
 	struct import_batch *batch;
@@ -27,8 +27,8 @@ struct parked {
 
 /* If the entry's event is gone, the link is left without a target. */
 enum err
-ctl_group_parked_relink(
-    const struct ctl_context *c, struct event *link, struct buf *memory)
+migrate_parked_relink(
+    const struct migrate_context *c, struct event *link, struct buf *memory)
 {
 	struct index_name unused;
 	struct buf target = {0};
@@ -40,7 +40,7 @@ ctl_group_parked_relink(
 	    !index_name_parse(stream, &unused))
 		return ERR_OK;
 	if (c->http != NULL)
-		e = ctl_asking_link(c->http, stream, number, &target);
+		e = remote_link(c->http, stream, number, &target);
 	buf_fini(memory);
 	*memory = target;
 	link->data = e == ERR_OK ? buf_slice(memory) : slice("", 0);
@@ -48,7 +48,7 @@ ctl_group_parked_relink(
 }
 
 static void
-open_parked(struct parked *p, const struct ctl_group *g)
+open_parked(struct parked *p, const struct migrate_group *g)
 {
 	*p = (struct parked){.context = g->context};
 	p->name = parked_stream(p->raw, &g->wanted.key);
@@ -79,11 +79,11 @@ add_link(void *arg, const struct event *ev)
 	enum err e;
 
 	if (ev->type.n > EVENT_MAX_TYPE ||
-	    ev->data.n + ev->metadata.n > MOST_BYTES)
+	    ev->data.n + ev->metadata.n > MAX_BYTES)
 		return ERR_TOO_LARGE;
 	if (p->batch == NULL)
 		p->batch = import_batch_new(false);
-	if ((e = ctl_group_parked_relink(p->context, &l.event, &memory)) ==
+	if ((e = migrate_parked_relink(p->context, &l.event, &memory)) ==
 	    ERR_OK)
 		e = import_batch_add(p->batch, &l, 0, true);
 	buf_fini(&memory);
@@ -93,16 +93,16 @@ add_link(void *arg, const struct event *ev)
 }
 
 enum err
-ctl_group_parked_fetch(const struct ctl_group *g)
+migrate_parked_fetch(const struct migrate_group *g)
 {
 	struct parked p;
-	struct ctl_group_walk w = {
+	struct migrate_walk w = {
 	    .is_forward = true, .each = add_link, .arg = &p};
 	enum err e;
 
 	open_parked(&p, g);
 	w.stream = p.name;
-	e = ctl_group_streams_walk_server(g->context, &w);
+	e = migrate_walk_server(g->context, &w);
 	if (e == ERR_OK && p.batch != NULL)
 		e = write_links(&p);
 	import_batch_free(&p.batch);
@@ -127,13 +127,13 @@ count_links(struct txn *tx, void *arg)
 }
 
 enum err
-ctl_group_parked_count(const struct ctl_group *g, uint64_t *n)
+migrate_parked_count(const struct migrate_group *g, uint64_t *n)
 {
 	struct parked p;
 	enum err e;
 
 	open_parked(&p, g);
-	e = run_read(g->context->store, count_links, &p);
+	e = transaction_read(g->context->store, count_links, &p);
 	*n = p.remaining;
 	return e;
 }
@@ -160,21 +160,22 @@ check_link(void *arg, const struct event *ev)
 	struct parked *p = arg;
 
 	p->sought = ev->id;
-	return run_read(p->context->store, find_link, p);
+	return transaction_read(p->context->store, find_link, p);
 }
 
 /* A Rill's stream also shows the messages that were removed one by one. */
 enum err
-ctl_group_parked_compare(const struct ctl_group *g, bool *differ)
+migrate_parked_compare(const struct migrate_group *g, bool *differ)
 {
 	struct parked p;
-	struct ctl_group_walk w = {.each = check_link, .arg = &p};
+	struct migrate_walk w = {.each = check_link, .arg = &p};
 	enum err e;
 
 	open_parked(&p, g);
 	w.stream = p.name;
-	if ((e = run_read(g->context->store, count_links, &p)) == ERR_OK)
-		e = ctl_group_streams_walk_server(g->context, &w);
+	if ((e = transaction_read(g->context->store, count_links, &p)) ==
+	    ERR_OK)
+		e = migrate_walk_server(g->context, &w);
 	*differ =
 	    e == ERR_NO_EVENT ||
 	    (e == ERR_OK &&

@@ -13,24 +13,24 @@
 #include "lib/err.h"
 
 struct buf;
-struct ctl_context;
-struct ctl_group;
+struct migrate_context;
+struct migrate_group;
 struct event;
 
 /*
  * If a parked link names an entry of an index that is renumbered, have it name
  * the entry's event instead.  Its data is then in memory.
  */
-enum err ctl_group_parked_relink(
-    const struct ctl_context *, struct event *, struct buf *memory);
+enum err migrate_parked_relink(
+    const struct migrate_context *, struct event *, struct buf *memory);
 
 /* Read them from the server by name, and write those that are not here. */
-enum err ctl_group_parked_fetch(const struct ctl_group *);
+enum err migrate_parked_fetch(const struct migrate_group *);
 
 /* How many are parked here. */
-enum err ctl_group_parked_count(const struct ctl_group *, uint64_t *n);
+enum err migrate_parked_count(const struct migrate_group *, uint64_t *n);
 
 /* A source that cannot be read by name has none that differ. */
-enum err ctl_group_parked_compare(const struct ctl_group *, bool *differ);
+enum err migrate_parked_compare(const struct migrate_group *, bool *differ);
 
 #endif

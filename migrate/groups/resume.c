@@ -24,14 +24,14 @@
 #include "store/groups/reposition.h"
 
 struct search {
-	struct ctl_group *group;
-	struct ctl_readers readers;
+	struct migrate_group *group;
+	struct reader_positions readers;
 	struct filter filter;
 	bool is_filtered;
 
 	/* The checkpoint that counts, if the group has progress. */
 	int64_t number;
-	struct ctl_position position;
+	struct log_position position;
 	uint64_t ignored; /* the commit of the newest that does not; or 0 */
 
 	/* Of a group that began at the end: when it was created. */
@@ -41,7 +41,7 @@ struct search {
 };
 
 static void
-set_note(struct ctl_group *g, const char *text)
+set_note(struct migrate_group *g, const char *text)
 {
 	snprintf(g->note, sizeof(g->note), "%s", text);
 }
@@ -68,9 +68,9 @@ apply_filter(
     const struct search *s, struct slice stream, const struct event *ev)
 {
 	size_t cost = 0;
-	enum err e = filter_takes_stream(&s->filter, stream, &cost);
+	enum err e = filter_accepts_stream(&s->filter, stream, &cost);
 
-	return e == ERR_OK ? filter_takes_event(&s->filter, ev, &cost) : e;
+	return e == ERR_OK ? filter_accepts_event(&s->filter, ev, &cost) : e;
 }
 
 static enum err
@@ -94,21 +94,21 @@ check_event_here(struct txn *tx, void *arg)
 static enum err
 check_event_there(const struct search *s)
 {
-	const struct ctl_reading r = {.position = s->position,
+	const struct rpc_read r = {.position = s->position,
 	    .count = 1,
-	    .patience_ms = CTL_ASKING_PATIENCE_MS};
+	    .timeout_ms = REMOTE_TIMEOUT_MS};
 	struct ctl_call call = {0};
-	struct ctl_part part;
-	enum err e = ctl_reading_get(s->readers.http, &r, &call, &part);
+	struct event_page page;
+	enum err e = rpc_read_get(s->readers.http, &r, &call, &page);
 
 	if (e != ERR_OK)
 		ctl_http_complain(&call);
-	else if (part.n == 0 || part.events->at.commit != s->position.commit)
+	else if (page.n == 0 || page.events->at.commit != s->position.commit)
 		e = ERR_NO_EVENT;
 	else
 		e = apply_filter(
-		    s, part.events->line.stream, &part.events->line.event);
-	ctl_part_fini(&part);
+		    s, page.events->line.stream, &page.events->line.event);
+	event_page_fini(&page);
 	return e;
 }
 
@@ -120,7 +120,7 @@ check_position(struct search *s)
 	    s->position.prepare != s->position.commit)
 		return ERR_NO_EVENT;
 	return s->group->context->is_preserving
-		   ? run_read(s->readers.store, check_event_here, s)
+		   ? transaction_read(s->readers.store, check_event_here, s)
 		   : check_event_there(s);
 }
 
@@ -130,7 +130,7 @@ try_position(struct search *s, const char *text, bool is_trusted)
 {
 	enum err e;
 
-	if (text == NULL || !ctl_positions_read(&s->position, text))
+	if (text == NULL || !positions_parse(&s->position, text))
 		return ERR_OK;
 	e = is_trusted ? ERR_OK : check_position(s);
 	if (e == ERR_OK) {
@@ -145,7 +145,7 @@ try_position(struct search *s, const char *text, bool is_trusted)
 static enum err
 try_checkpoint(void *arg, const struct event *ev)
 {
-	json_t *value = ctl_group_streams_parse(ev);
+	json_t *value = migrate_walk_parse(ev);
 	struct search *s = arg;
 	enum err e = ERR_OK;
 
@@ -161,9 +161,9 @@ try_checkpoint(void *arg, const struct event *ev)
 static enum err
 read_checkpoints(struct search *s)
 {
-	const struct ctl_group *g = s->group;
+	const struct migrate_group *g = s->group;
 	char name[STREAM_MAX_NAME];
-	struct ctl_group_walk w = {
+	struct migrate_walk w = {
 	    .stream = checkpoint_stream(name, &g->wanted.key),
 	    .each = try_checkpoint,
 	    .arg = s};
@@ -172,14 +172,14 @@ read_checkpoints(struct search *s)
 
 	if (w.stream.n == 0)
 		return ERR_OK;
-	e = ctl_group_streams_walk_server(g->context, &w);
+	e = migrate_walk_server(g->context, &w);
 	if (e != ERR_OK && e != ERR_NO_STREAM)
 		return e;
 	if (s->readers.http == NULL || ctl_http_is_grpc(s->readers.http))
 		return g->is_in_use || w.visited > 0
 			   ? ERR_OK
-			   : ctl_group_streams_walk_copy(g->context, &w);
-	newest = ctl_asking_newest(s->readers.http, name);
+			   : migrate_walk_copy(g->context, &w);
+	newest = remote_newest(s->readers.http, name);
 	s->number = number_of(newest);
 	json_decref(newest);
 	return ERR_OK;
@@ -190,8 +190,8 @@ static enum err
 try_config(void *arg, const struct event *ev)
 {
 	struct search *s = arg;
-	json_t *config = ctl_group_streams_parse(ev);
-	bool is_listed = ctl_group_list_starts_at_end(config, s->group);
+	json_t *config = migrate_walk_parse(ev);
+	bool is_listed = listed_groups_starts_at_end(config, s->group);
 
 	json_decref(config);
 	if (is_listed) {
@@ -206,7 +206,7 @@ try_config(void *arg, const struct event *ev)
 
 /* The stream got its first metadata just before the server's first group. */
 static enum err
-note_first_group(void *arg, const struct event *ev)
+record_first_group(void *arg, const struct event *ev)
 {
 	struct search *s = arg;
 
@@ -219,14 +219,14 @@ find_old_end(struct txn *tx, void *arg)
 {
 	const struct search *s = arg;
 	const struct reposition to = {REPOSITION_POSITION, s->created + 1};
-	struct origin o = {
+	struct group_feed o = {
 	    .name = slice_str(s->group->stream), .who = identity_server()};
 	int64_t *next = &s->group->wanted.next;
-	enum err e = origin_open(&o, tx, true);
+	enum err e = group_feed_open(&o, tx, true);
 
 	if (e != ERR_OK)
 		return e;
-	*next = origin_end(&o);
+	*next = group_feed_end(&o);
 	return s->created < 0 || o.last < 0 ? ERR_OK
 					    : reposition_find(&o, &to, next);
 }
@@ -235,29 +235,29 @@ find_old_end(struct txn *tx, void *arg)
 static enum err
 start_at_old_end(struct search *s)
 {
-	struct ctl_group *g = s->group;
-	struct ctl_group_walk w = {.stream = slice_str(CTL_GROUP_CONFIG),
+	struct migrate_group *g = s->group;
+	struct migrate_walk w = {.stream = slice_str(GROUP_CONFIG_STREAM),
 	    .each = try_config,
 	    .arg = s};
-	enum err e = ctl_group_streams_walk_copy(g->context, &w);
+	enum err e = migrate_walk_copy(g->context, &w);
 
 	if (e == ERR_OK && s->created >= 0 && !s->is_exact) {
 		set_note(g, "it began at the end, but the source has scavenged "
 			    "the record of when, so it may get events from "
 			    "before it was created");
 		s->created = 0;
-		w.stream = slice_str("$$" CTL_GROUP_CONFIG);
-		w.each = note_first_group;
-		e = ctl_group_streams_walk_copy(g->context, &w);
+		w.stream = slice_str("$$" GROUP_CONFIG_STREAM);
+		w.each = record_first_group;
+		e = migrate_walk_copy(g->context, &w);
 	}
 	if (s->created < 0)
 		set_note(g, "it began at the end, and no record of when was "
 			    "copied, so it gets only new events");
-	return e == ERR_OK ? ctl_group_read(g, find_old_end, s) : e;
+	return e == ERR_OK ? migrate_group_read(g, find_old_end, s) : e;
 }
 
 static bool
-is_renumbered(const struct ctl_group *g)
+is_renumbered(const struct migrate_group *g)
 {
 	struct index_name unused;
 
@@ -270,7 +270,7 @@ is_renumbered(const struct ctl_group *g)
 static enum err
 resume_after(struct search *s, int64_t last)
 {
-	struct ctl_group *g = s->group;
+	struct migrate_group *g = s->group;
 	char *place;
 	enum err e;
 
@@ -278,7 +278,7 @@ resume_after(struct search *s, int64_t last)
 	if (last < 0 || !is_renumbered(g))
 		return ERR_OK;
 	place = xasprintf("%s/%" PRId64, g->stream, last);
-	e = ctl_readers_find(&s->readers, place, &last);
+	e = reader_positions_find(&s->readers, place, &last);
 	free(place);
 	g->wanted.next = e == ERR_OK ? last + 1 : 0;
 	return e == ERR_NO_STREAM ? ERR_OK : e;
@@ -287,8 +287,8 @@ resume_after(struct search *s, int64_t last)
 static enum err
 place_in_stream(struct search *s)
 {
-	struct ctl_group *g = s->group;
-	int64_t start = g->wanted.settings.numbers[SUBSCRIPTION_START];
+	struct migrate_group *g = s->group;
+	int64_t start = g->wanted.settings.numbers[GROUP_START];
 	int64_t last =
 	    number_of(json_object_get(g->info, "lastProcessedEventNumber"));
 	enum err e = read_checkpoints(s);
@@ -311,7 +311,7 @@ place_in_stream(struct search *s)
  * commit, so a position among them repeats them all.
  */
 static int64_t
-preserved_place(struct ctl_position p, bool is_seen)
+preserved_place(struct log_position p, bool is_seen)
 {
 	if (p.commit == 0 || (is_seen && p.prepare >= p.commit))
 		return (int64_t)p.commit;
@@ -320,16 +320,16 @@ preserved_place(struct ctl_position p, bool is_seen)
 
 /* A running server may be ahead of what was copied. */
 static enum err
-resume_at(struct search *s, struct ctl_position p, bool is_seen)
+resume_at(struct search *s, struct log_position p, bool is_seen)
 {
 	int64_t *next = &s->group->wanted.next;
 	uint64_t end;
 	enum err e;
 
 	if (is_renumbered(s->group))
-		return ctl_positions_find(&s->readers, p, is_seen, next);
+		return positions_find(&s->readers, p, is_seen, next);
 	*next = preserved_place(p, is_seen);
-	e = run_read_end(s->readers.store, &end);
+	e = transaction_read_end(s->readers.store, &end);
 	if (e == ERR_OK && (uint64_t)*next > end)
 		*next = (int64_t)end;
 	return e;
@@ -338,7 +338,7 @@ resume_at(struct search *s, struct ctl_position p, bool is_seen)
 static enum err
 choose_position(struct search *s)
 {
-	const struct ctl_group *g = s->group;
+	const struct migrate_group *g = s->group;
 	const char *listed =
 	    ctl_text_of(g->info, "lastCheckpointedEventPosition");
 	enum err e = ERR_OK;
@@ -356,15 +356,15 @@ choose_position(struct search *s)
 static enum err
 place_in_all(struct search *s)
 {
-	struct ctl_group *g = s->group;
-	struct ctl_position start;
+	struct migrate_group *g = s->group;
+	struct log_position start;
 	bool has_start =
-	    ctl_positions_read(&start, ctl_text_of(g->info, "startPosition"));
+	    positions_parse(&start, ctl_text_of(g->info, "startPosition"));
 	enum err e = choose_position(s);
 
 	if (e != ERR_OK)
 		return e;
-	g->wanted.settings.numbers[SUBSCRIPTION_START] =
+	g->wanted.settings.numbers[GROUP_START] =
 	    has_start ? preserved_place(start, false) : -1;
 	if (s->ignored > 0)
 		snprintf(g->note, sizeof(g->note),
@@ -383,7 +383,7 @@ place_in_all(struct search *s)
 
 /* It stays where an earlier run put it, or else begins with the first event. */
 static void
-stay_behind(struct ctl_group *g)
+stay_behind(struct migrate_group *g)
 {
 	g->wanted.next = g->exists ? g->place : 0;
 	set_note(g,
@@ -392,9 +392,9 @@ stay_behind(struct ctl_group *g)
 }
 
 enum err
-ctl_group_place_find(struct ctl_group *g)
+resume_find_place(struct migrate_group *g)
 {
-	struct subscription_settings *settings = &g->wanted.settings;
+	struct group_settings *settings = &g->wanted.settings;
 	struct search s = {.group = g,
 	    .readers = {.http = g->context->http, .store = g->context->store},
 	    .is_filtered = settings->filter_len > 0,
@@ -404,16 +404,15 @@ ctl_group_place_find(struct ctl_group *g)
 	char unused[PATTERN_WHY_SIZE];
 	enum err e = ERR_OK;
 
-	if (s.is_filtered &&
-	    !filter_json_read(
-		&s.filter, subscription_settings_filter(settings), unused))
+	if (s.is_filtered && !filter_json_read(&s.filter,
+				 group_settings_filter(settings), unused))
 		return ERR_INVALID;
 	if (is_renumbered(g) && g->context->http == NULL)
 		stay_behind(g);
 	else
 		e = g->is_on_all ? place_in_all(&s) : place_in_stream(&s);
-	if (is_renumbered(g) && settings->numbers[SUBSCRIPTION_START] > 0)
-		settings->numbers[SUBSCRIPTION_START] = g->wanted.next;
+	if (is_renumbered(g) && settings->numbers[GROUP_START] > 0)
+		settings->numbers[GROUP_START] = g->wanted.next;
 	filter_fini(&s.filter);
 	return e;
 }

@@ -13,12 +13,12 @@
 
 #include "lib/err.h"
 
-struct ctl_group;
+struct migrate_group;
 
 /*
  * For a group that has been described and looked up: set the wanted place, the
  * start in its settings, and the note.
  */
-enum err ctl_group_place_find(struct ctl_group *);
+enum err resume_find_place(struct migrate_group *);
 
 #endif

@@ -47,21 +47,21 @@ read_previous(struct txn *tx, void *arg)
 }
 
 static enum err
-visit_event(struct ctl_group_walk *w, const struct event *ev)
+visit_event(struct migrate_walk *w, const struct event *ev)
 {
 	w->visited++;
 	return w->each(w->arg, ev);
 }
 
 enum err
-ctl_group_streams_walk_copy(
-    const struct ctl_context *context, struct ctl_group_walk *w)
+migrate_walk_copy(const struct migrate_context *context, struct migrate_walk *w)
 {
 	struct cursor c = {
 	    .stream = w->stream, .below = INT64_MAX, .page = page_new()};
 	enum err e;
 
-	while ((e = run_read(context->store, read_previous, &c)) == ERR_OK &&
+	while ((e = transaction_read(context->store, read_previous, &c)) ==
+		   ERR_OK &&
 	       (e = visit_event(w, &c.event)) == ERR_OK)
 		c.below = c.event.number;
 	page_free(&c.page);
@@ -72,15 +72,15 @@ ctl_group_streams_walk_copy(
 
 /* ERR_TAKEN: the walk is over, also if the server repeats itself. */
 static enum err
-visit_part(struct ctl_group_walk *w, struct ctl_reading *r,
-    const struct ctl_part *part)
+visit_page(
+    struct migrate_walk *w, struct rpc_read *r, const struct event_page *page)
 {
-	enum err e = part->n > 0 ? ERR_OK : ERR_TAKEN;
+	enum err e = page->n > 0 ? ERR_OK : ERR_TAKEN;
 	const struct event *ev;
 	size_t i;
 
-	for (i = 0; i < part->n && e == ERR_OK; i++) {
-		ev = &part->events[i].line.event;
+	for (i = 0; i < page->n && e == ERR_OK; i++) {
+		ev = &page->events[i].line.event;
 		if (ev->number < 0 || ev->number == EVENT_NUMBER_TOMB ||
 		    (r->is_back ? ev->number > r->number
 				: ev->number < r->number))
@@ -94,29 +94,28 @@ visit_part(struct ctl_group_walk *w, struct ctl_reading *r,
 }
 
 enum err
-ctl_group_streams_walk_server(
-    const struct ctl_context *context, struct ctl_group_walk *w)
+migrate_walk_server(
+    const struct migrate_context *context, struct migrate_walk *w)
 {
-	struct ctl_reading r = {.stream = w->stream,
+	struct rpc_read r = {.stream = w->stream,
 	    .is_back = !w->is_forward,
 	    .at_end = !w->is_forward,
 	    .number = w->is_forward ? 0 : INT64_MAX,
 	    .count = 1,
-	    .patience_ms = CTL_ASKING_PATIENCE_MS};
+	    .timeout_ms = REMOTE_TIMEOUT_MS};
 	struct ctl_call call = {0};
-	struct ctl_part part;
+	struct event_page page;
 	enum err e;
 
 	if (context->http == NULL || !ctl_http_is_grpc(context->http))
 		return ERR_NO_STREAM;
-	while (
-	    (e = ctl_reading_get(context->http, &r, &call, &part)) == ERR_OK) {
-		e = visit_part(w, &r, &part);
-		ctl_part_fini(&part);
+	while ((e = rpc_read_get(context->http, &r, &call, &page)) == ERR_OK) {
+		e = visit_page(w, &r, &page);
+		event_page_fini(&page);
 		if (e != ERR_OK || r.number < 0)
 			return e == ERR_TAKEN ? ERR_OK : e;
 	}
-	if (call.grpc_status == CTL_GRPC_UNIMPLEMENTED)
+	if (call.grpc_status == RPC_UNIMPLEMENTED)
 		return ERR_NO_STREAM;
 	if (e == ERR_NO_STREAM || e == ERR_DELETED)
 		return ERR_OK;
@@ -125,7 +124,7 @@ ctl_group_streams_walk_server(
 }
 
 json_t *
-ctl_group_streams_parse(const struct event *ev)
+migrate_walk_parse(const struct event *ev)
 {
 	struct slice text = ev->data;
 

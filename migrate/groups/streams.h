@@ -11,14 +11,14 @@
 #include "lib/slice.h"
 
 /* Each of its events lists all groups that existed when it was written. */
-#define CTL_GROUP_CONFIG "$persistentSubscriptionConfig"
+#define GROUP_CONFIG_STREAM "$persistentSubscriptionConfig"
 
-struct ctl_context;
+struct migrate_context;
 struct event;
 struct json_t;
 
 /* each runs outside of transactions.  It ends the walk by ERR_TAKEN. */
-struct ctl_group_walk {
+struct migrate_walk {
 	struct slice stream;
 	bool is_forward; /* only on a server; else the newest comes first */
 	enum err (*each)(void *arg, const struct event *);
@@ -27,17 +27,17 @@ struct ctl_group_walk {
 };
 
 /* Walk its copy here, down to $tb, including what $maxCount hides. */
-enum err ctl_group_streams_walk_copy(
-    const struct ctl_context *, struct ctl_group_walk *);
+enum err migrate_walk_copy(
+    const struct migrate_context *, struct migrate_walk *);
 
 /*
  * Walk it on the server.  ERR_NO_STREAM: this source cannot be read by name.
  * The user has been told of the server's other failures.
  */
-enum err ctl_group_streams_walk_server(
-    const struct ctl_context *, struct ctl_group_walk *);
+enum err migrate_walk_server(
+    const struct migrate_context *, struct migrate_walk *);
 
 /* An event's data, which the caller drops; NULL: it is not JSON. */
-struct json_t *ctl_group_streams_parse(const struct event *);
+struct json_t *migrate_walk_parse(const struct event *);
 
 #endif

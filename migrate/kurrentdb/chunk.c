@@ -38,42 +38,43 @@
 #define USE_SERVER "; migrate from the running server instead"
 
 bool
-ctl_fault_set(struct ctl_fault *fault, enum err e, const char *fmt, ...)
+folder_error_set(struct folder_error *error, enum err e, const char *fmt, ...)
 {
 	va_list ap;
 
-	fault->error = e;
+	error->code = e;
 	va_start(ap, fmt);
-	vsnprintf(fault->why, sizeof(fault->why), fmt, ap);
+	vsnprintf(error->why, sizeof(error->why), fmt, ap);
 	va_end(ap);
 	return false;
 }
 
 bool
-ctl_file_open(struct ctl_file *f, const char *path, struct ctl_fault *fault)
+folder_file_open(
+    struct folder_file *f, const char *path, struct folder_error *error)
 {
 	struct stat st;
 
 	/* Without O_NONBLOCK, opening a FIFO would hang. */
-	*f = (struct ctl_file){.path = path,
-	    .fault = fault,
+	*f = (struct folder_file){.path = path,
+	    .error = error,
 	    .fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY)};
 	if (f->fd < 0 || fstat(f->fd, &st) != 0) {
-		ctl_fault_set(
-		    fault, ERR_IO, "cannot open %s: %s", path, strerror(errno));
+		folder_error_set(
+		    error, ERR_IO, "cannot open %s: %s", path, strerror(errno));
 	} else if (!S_ISREG(st.st_mode)) {
-		ctl_fault_set(
-		    fault, ERR_INVALID, "%s is not a regular file", path);
+		folder_error_set(
+		    error, ERR_INVALID, "%s is not a regular file", path);
 	} else {
 		f->size = (uint64_t)st.st_size;
 		return true;
 	}
-	ctl_file_close(f);
+	folder_file_close(f);
 	return false;
 }
 
 void
-ctl_file_close(struct ctl_file *f)
+folder_file_close(struct folder_file *f)
 {
 	if (f->fd >= 0)
 		close(f->fd);
@@ -81,14 +82,16 @@ ctl_file_close(struct ctl_file *f)
 }
 
 bool
-ctl_file_refuse(const struct ctl_file *f, uint64_t offset, const char *why)
+folder_file_refuse(
+    const struct folder_file *f, uint64_t offset, const char *why)
 {
-	return ctl_fault_set(f->fault, ERR_INVALID,
+	return folder_error_set(f->error, ERR_INVALID,
 	    "%s, offset %" PRIu64 ": %s", f->path, offset, why);
 }
 
 bool
-ctl_file_read(const struct ctl_file *f, uint64_t offset, void *out, size_t n)
+folder_file_read(
+    const struct folder_file *f, uint64_t offset, void *out, size_t n)
 {
 	size_t done = 0;
 	ssize_t got;
@@ -97,10 +100,10 @@ ctl_file_read(const struct ctl_file *f, uint64_t offset, void *out, size_t n)
 		got = pread(f->fd, (char *)out + done, n - done,
 		    (off_t)(offset + done));
 		if (got == 0)
-			return ctl_file_refuse(
+			return folder_file_refuse(
 			    f, offset + done, "the file is cut short");
 		if (got < 0 && errno != EINTR)
-			return ctl_fault_set(f->fault, ERR_IO,
+			return folder_error_set(f->error, ERR_IO,
 			    "cannot read %s, offset %" PRIu64 ": %s", f->path,
 			    offset + done, strerror(errno));
 		if (got > 0)
@@ -110,22 +113,22 @@ ctl_file_read(const struct ctl_file *f, uint64_t offset, void *out, size_t n)
 }
 
 static bool
-check_format(const struct ctl_file *f, const unsigned char *header)
+check_format(const struct folder_file *f, const unsigned char *header)
 {
 	int version = header[AT_READ_VERSION];
 
 	if (header[AT_FILE_TYPE] != CHUNK_FILE)
-		return ctl_file_refuse(f, AT_FILE_TYPE,
+		return folder_file_refuse(f, AT_FILE_TYPE,
 		    "the file does not start with a chunk header");
 	if (version < OLDEST_VERSION || version > NEWEST_VERSION)
-		return ctl_fault_set(f->fault, ERR_INVALID,
+		return folder_error_set(f->error, ERR_INVALID,
 		    "%s has chunk format %d, and Rill reads formats %d to "
 		    "%d" USE_SERVER,
 		    f->path, version, OLDEST_VERSION, NEWEST_VERSION);
 	if (header[AT_VERSION] != 0)
 		version = header[AT_VERSION];
 	if (version >= TRANSFORM_VERSION && header[AT_TRANSFORM] != 0)
-		return ctl_fault_set(f->fault, ERR_INVALID,
+		return folder_error_set(f->error, ERR_INVALID,
 		    "%s is %s" USE_SERVER, f->path,
 		    header[AT_TRANSFORM] == ENCRYPTED
 			? "encrypted"
@@ -134,24 +137,25 @@ check_format(const struct ctl_file *f, const unsigned char *header)
 }
 
 static bool
-load_header(struct ctl_chunk *c, const struct ctl_file *f)
+load_header(struct chunk *c, const struct folder_file *f)
 {
-	unsigned char header[CTL_CHUNK_HEADER];
+	unsigned char header[CHUNK_HEADER];
 	int64_t size, first, last;
 
-	if (!ctl_file_read(f, 0, header, sizeof(header)) ||
+	if (!folder_file_read(f, 0, header, sizeof(header)) ||
 	    !check_format(f, header))
 		return false;
-	size = ctl_log_int32(header + AT_CHUNK_SIZE);
-	first = ctl_log_int32(header + AT_FIRST);
-	last = ctl_log_int32(header + AT_LAST);
-	c->is_scavenged = ctl_log_int32(header + AT_SCAVENGED) > 0;
+	size = log_record_int32(header + AT_CHUNK_SIZE);
+	first = log_record_int32(header + AT_FIRST);
+	last = log_record_int32(header + AT_LAST);
+	c->is_scavenged = log_record_int32(header + AT_SCAVENGED) > 0;
 	if ((uint64_t)first != c->first)
-		return ctl_file_refuse(f, AT_FIRST,
+		return folder_file_refuse(f, AT_FIRST,
 		    "the header's chunk number is not the one in the file's "
 		    "name");
 	if (size <= 0 || last < first || (last > first && !c->is_scavenged))
-		return ctl_file_refuse(f, size <= 0 ? AT_CHUNK_SIZE : AT_LAST,
+		return folder_file_refuse(f,
+		    size <= 0 ? AT_CHUNK_SIZE : AT_LAST,
 		    "the header is damaged");
 	c->last = (uint64_t)last;
 	c->start = (uint64_t)(first * size);
@@ -161,16 +165,16 @@ load_header(struct ctl_chunk *c, const struct ctl_file *f)
 
 /* False: its sizes do not fit the file. */
 static bool
-decode_footer(struct ctl_chunk *c, const unsigned char *footer, uint64_t at)
+decode_footer(struct chunk *c, const unsigned char *footer, uint64_t at)
 {
 	size_t width = (footer[0] & WIDE) != 0 ? 8 : 4;
-	int64_t records = ctl_log_int32(footer + 1);
-	int64_t map = ctl_log_int32(footer + 1 + sizeof(int32_t) + width);
+	int64_t records = log_record_int32(footer + 1);
+	int64_t map = log_record_int32(footer + 1 + sizeof(int32_t) + width);
 
 	if (records < 0 || map < 0)
 		return false;
 	c->has_checksum = true;
-	c->records_end = CTL_CHUNK_HEADER + (uint64_t)records;
+	c->records_end = CHUNK_HEADER + (uint64_t)records;
 	c->map_entry_size = sizeof(int32_t) + width;
 	c->map_count = (uint64_t)map / c->map_entry_size;
 	return (uint64_t)map % c->map_entry_size == 0 &&
@@ -179,9 +183,9 @@ decode_footer(struct ctl_chunk *c, const unsigned char *footer, uint64_t at)
 }
 
 void
-ctl_chunk_set_end(struct ctl_chunk *c, uint64_t log_end)
+chunk_set_end(struct chunk *c, uint64_t log_end)
 {
-	c->records_end = CTL_CHUNK_HEADER;
+	c->records_end = CHUNK_HEADER;
 	if (log_end > c->start)
 		c->records_end += log_end - c->start;
 }
@@ -191,72 +195,72 @@ ctl_chunk_set_end(struct ctl_chunk *c, uint64_t log_end)
  * truncation, which does not count.  One that is exactly full may lack it.
  */
 static bool
-load_footer(struct ctl_chunk *c, const struct ctl_file *f, uint64_t log_end)
+load_footer(struct chunk *c, const struct folder_file *f, uint64_t log_end)
 {
 	unsigned char footer[FOOTER_SIZE];
 	uint64_t at = f->size - FOOTER_SIZE;
 
-	ctl_chunk_set_end(c, log_end);
+	chunk_set_end(c, log_end);
 	if (!c->is_scavenged && log_end < c->end)
 		return true;
-	if (!ctl_file_read(f, at, footer, sizeof(footer)))
+	if (!folder_file_read(f, at, footer, sizeof(footer)))
 		return false;
 	if (!c->is_scavenged && log_end == c->end && footer[0] == 0)
 		return true;
 	return ((footer[0] & COMPLETED) != 0 && decode_footer(c, footer, at)) ||
-	       ctl_file_refuse(
+	       folder_file_refuse(
 		   f, at, "the footer is damaged, or the file is cut short");
 }
 
 bool
-ctl_chunk_load(struct ctl_chunk *c, uint64_t log_end, struct ctl_fault *fault)
+chunk_load(struct chunk *c, uint64_t log_end, struct folder_error *error)
 {
-	struct ctl_file f;
-	bool ok = ctl_file_open(&f, c->path, fault) && load_header(c, &f) &&
+	struct folder_file f;
+	bool ok = folder_file_open(&f, c->path, error) && load_header(c, &f) &&
 		  load_footer(c, &f, log_end);
 
-	ctl_file_close(&f);
+	folder_file_close(&f);
 	return ok;
 }
 
 /* The file ends with the MD5 of all that precedes it. */
 static bool
-verify_file(const struct ctl_file *f, const atomic_bool *cancel)
+verify_file(const struct folder_file *f, const atomic_bool *cancel)
 {
 	uint8_t block[BLOCK_SIZE], stored[MD5_DIGEST_SIZE];
 	uint64_t at, end = f->size - sizeof(stored);
 	struct md5_ctx md5;
 	size_t n;
 
-	if (!ctl_file_read(f, end, stored, sizeof(stored)))
+	if (!folder_file_read(f, end, stored, sizeof(stored)))
 		return false;
 	md5_init(&md5);
 	for (at = 0; at < end; at += n) {
 		n = end - at < BLOCK_SIZE ? (size_t)(end - at) : BLOCK_SIZE;
 		if (atomic_load(cancel))
-			return ctl_fault_set(
-			    f->fault, ERR_UNAVAILABLE, "interrupted");
-		if (!ctl_file_read(f, at, block, n))
+			return folder_error_set(
+			    f->error, ERR_UNAVAILABLE, "interrupted");
+		if (!folder_file_read(f, at, block, n))
 			return false;
 		md5_update(&md5, n, block);
 	}
 	md5_digest(&md5, sizeof(stored), block);
 	return memcmp(block, stored, sizeof(stored)) == 0 ||
-	       ctl_file_refuse(f, end,
+	       folder_file_refuse(f, end,
 		   "the checksum does not match, so the file is damaged at or "
 		   "before this offset");
 }
 
 bool
-ctl_chunk_verify(const struct ctl_chunk *c, const atomic_bool *cancel,
-    struct ctl_fault *fault)
+chunk_verify(const struct chunk *c, const atomic_bool *cancel,
+    struct folder_error *error)
 {
-	struct ctl_file f;
+	struct folder_file f;
 	bool ok;
 
 	if (!c->has_checksum)
 		return true;
-	ok = ctl_file_open(&f, c->path, fault) && verify_file(&f, cancel);
-	ctl_file_close(&f);
+	ok = folder_file_open(&f, c->path, error) && verify_file(&f, cancel);
+	folder_file_close(&f);
 	return ok;
 }

@@ -18,37 +18,40 @@
 
 #include "lib/err.h"
 
-#define CTL_CHUNK_HEADER 128 /* bytes */
+#define CHUNK_HEADER 128 /* bytes */
 
 /* Why a data folder cannot be read.  Whatever returns false has set it. */
-struct ctl_fault {
-	enum err error;
+struct folder_error {
+	enum err code;
 	char why[2048]; /* a sentence for the user */
 };
 
 /* Returns false. */
-bool ctl_fault_set(struct ctl_fault *, enum err, const char *fmt, ...)
+bool folder_error_set(struct folder_error *, enum err, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* A file of the folder, open for reading. */
-struct ctl_file {
+struct folder_file {
 	const char *path; /* borrowed */
-	struct ctl_fault *fault;
+	struct folder_error *error;
 	int fd; /* -1: closed */
 	uint64_t size;
 };
 
 /* Only regular files are opened.  Closing is harmless after a failure. */
-bool ctl_file_open(struct ctl_file *, const char *path, struct ctl_fault *);
-void ctl_file_close(struct ctl_file *);
+bool folder_file_open(
+    struct folder_file *, const char *path, struct folder_error *);
+void folder_file_close(struct folder_file *);
 
 /* Read exactly n bytes. */
-bool ctl_file_read(const struct ctl_file *, uint64_t offset, void *, size_t n);
+bool folder_file_read(
+    const struct folder_file *, uint64_t offset, void *, size_t n);
 
 /* Set ERR_INVALID, naming the file and the offset.  Returns false. */
-bool ctl_file_refuse(const struct ctl_file *, uint64_t offset, const char *why);
+bool folder_file_refuse(
+    const struct folder_file *, uint64_t offset, const char *why);
 
-struct ctl_chunk {
+struct chunk {
 	char *path;
 	uint64_t first, last; /* the chunk numbers that it covers */
 	uint64_t start, end;  /* their range of positions */
@@ -63,13 +66,13 @@ struct ctl_chunk {
  * Fill in all but path and first from the header and the footer, in a log that
  * ends at this position.
  */
-bool ctl_chunk_load(struct ctl_chunk *, uint64_t log_end, struct ctl_fault *);
+bool chunk_load(struct chunk *, uint64_t log_end, struct folder_error *);
 
 /* End a chunk without a footer at this position.  Its file may be shorter. */
-void ctl_chunk_set_end(struct ctl_chunk *, uint64_t log_end);
+void chunk_set_end(struct chunk *, uint64_t log_end);
 
 /* Check the checksum, if it has one.  Fails early once *cancel is set. */
-bool ctl_chunk_verify(
-    const struct ctl_chunk *, const atomic_bool *cancel, struct ctl_fault *);
+bool chunk_verify(
+    const struct chunk *, const atomic_bool *cancel, struct folder_error *);
 
 #endif

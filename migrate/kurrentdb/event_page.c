@@ -24,7 +24,7 @@
 #define DIGITS      16 /* of each half of a place */
 
 void
-ctl_part_fini(struct ctl_part *p)
+event_page_fini(struct event_page *p)
 {
 	size_t i;
 
@@ -35,7 +35,7 @@ ctl_part_fini(struct ctl_part *p)
 	}
 	free(p->events);
 	buf_fini(&p->memory);
-	*p = (struct ctl_part){0};
+	*p = (struct event_page){0};
 }
 
 /*
@@ -43,11 +43,11 @@ ctl_part_fini(struct ctl_part *p)
  * and its next byte.  AtomPub takes such a place as well.
  */
 void
-ctl_part_set_next(struct ctl_part *page)
+event_page_set_next(struct event_page *page)
 {
-	const struct ctl_position *last = &page->events[page->n - 1].at;
+	const struct log_position *last = &page->events[page->n - 1].at;
 
-	if (page->is_rills)
+	if (page->is_from_rill)
 		snprintf(
 		    page->next, sizeof(page->next), "%" PRIu64, last->commit);
 	else
@@ -56,16 +56,16 @@ ctl_part_set_next(struct ctl_part *page)
 		    last->prepare + 1);
 }
 
-struct ctl_position
-ctl_part_position(const char *place)
+struct log_position
+event_page_position(const char *cursor)
 {
 	char commit[DIGITS + 1] = "";
 
-	if (strlen(place) != (size_t)2 * DIGITS)
-		return (struct ctl_position){0};
-	memcpy(commit, place, DIGITS);
-	return (struct ctl_position){
-	    strtoull(commit, NULL, 16), strtoull(place + DIGITS, NULL, 16)};
+	if (strlen(cursor) != (size_t)2 * DIGITS)
+		return (struct log_position){0};
+	memcpy(commit, cursor, DIGITS);
+	return (struct log_position){
+	    strtoull(commit, NULL, 16), strtoull(cursor + DIGITS, NULL, 16)};
 }
 
 static size_t
@@ -79,14 +79,14 @@ count_lines(struct slice text)
 }
 
 bool
-ctl_part_read_lines(struct ctl_part *p, struct buf *text)
+event_page_read_lines(struct event_page *p, struct buf *text)
 {
-	struct event_line_fault fault;
-	struct ctl_part_event *ev;
+	struct event_line_fault error;
+	struct migrate_event *ev;
 	struct slice rest, line;
 	bool ok = true;
 
-	*p = (struct ctl_part){.memory = *text, .is_rills = true};
+	*p = (struct event_page){.memory = *text, .is_from_rill = true};
 	*text = (struct buf){.limit = text->limit};
 	rest = buf_slice(&p->memory);
 	p->events = xcalloc(count_lines(rest) + 1, sizeof(*p->events));
@@ -95,17 +95,17 @@ ctl_part_read_lines(struct ctl_part *p, struct buf *text)
 		ev = &p->events[p->n++];
 		/* One without an end was cut off. */
 		ok = rest.p != NULL &&
-		     event_line_parse(&ev->line, line, &ev->memory, &fault);
-		ev->at.commit = MESSAGE_POSITION(ev->line.event.position);
+		     event_line_parse(&ev->line, line, &ev->memory, &error);
+		ev->at.commit = WIRE_POSITION(ev->line.event.position);
 	}
 	if (!ok)
-		ctl_part_fini(p);
+		event_page_fini(p);
 	return ok;
 }
 
 /* What a string says; memory has room for all of the page's text. */
 static struct slice
-keep_text(struct ctl_part *a, struct json_value v)
+keep_text(struct event_page *a, struct json_value v)
 {
 	return v.kind == JSON_KIND_STRING ? json_keep(&a->memory, v.text)
 					  : slice("", 0);
@@ -122,13 +122,13 @@ number_of(struct json_value v)
 
 /* An entry while it is read. */
 struct atom_entry {
-	struct ctl_part_event *event;
+	struct migrate_event *event;
 	bool is_json, has_id, has_time;
-	struct slice place; /* the stream that it stands in */
+	struct slice stream; /* the stream that it stands in */
 };
 
 static void
-read_member(struct ctl_part *a, struct atom_entry *e, struct slice name,
+read_member(struct event_page *a, struct atom_entry *e, struct slice name,
     struct json_value v)
 {
 	struct event_line *l = &e->event->line;
@@ -142,7 +142,7 @@ read_member(struct ctl_part *a, struct atom_entry *e, struct slice name,
 	else if (json_name_is(name, "streamId"))
 		l->stream = keep_text(a, v);
 	else if (json_name_is(name, "positionStreamId"))
-		e->place = keep_text(a, v);
+		e->stream = keep_text(a, v);
 	else if (json_name_is(name, "data"))
 		l->event.data = keep_text(a, v);
 	else if (json_name_is(name, "metaData"))
@@ -154,7 +154,7 @@ read_member(struct ctl_part *a, struct atom_entry *e, struct slice name,
 }
 
 bool
-ctl_part_is_damaged(struct slice text)
+event_page_is_damaged(struct slice text)
 {
 	return memmem(text.p, text.n, REPLACED, sizeof(REPLACED) - 1) != NULL;
 }
@@ -164,7 +164,7 @@ ctl_part_is_damaged(struct slice text)
  * whether it has changed $tb.
  */
 static bool
-modernize(struct ctl_part_event *event)
+modernize(struct migrate_event *event)
 {
 	struct event_line *l = &event->line;
 	struct json_value all, tb;
@@ -188,14 +188,14 @@ modernize(struct ctl_part_event *event)
 
 /* One flag stands for both parts, and what was said to be JSON may be none. */
 void
-ctl_part_adapt(struct ctl_part_event *event, bool is_called_json)
+event_page_adapt(struct migrate_event *event, bool claims_json)
 {
 	const bool is_changed =
-	    event->number_width != CTL_WIDTH_64 && modernize(event);
+	    event->number_width != WIDTH_64 && modernize(event);
 
-	event_set_flags(&event->line.event, is_called_json);
-	event->note = odd_metadata_adapt(&event->line, &event->rewritten);
-	if (is_changed && event->number_width == CTL_WIDTH_UNKNOWN &&
+	event_set_flags(&event->line.event, claims_json);
+	event->note = lenient_metadata_adapt(&event->line, &event->rewritten);
+	if (is_changed && event->number_width == WIDTH_UNKNOWN &&
 	    event->note == NULL)
 		event->note =
 		    "has $tb 2147483647, which is copied as a soft delete by "
@@ -204,23 +204,24 @@ ctl_part_adapt(struct ctl_part_event *event, bool is_called_json)
 
 static const char *
 read_entry(
-    struct ctl_part *a, struct ctl_part_event *event, struct json_value v)
+    struct event_page *a, struct migrate_event *event, struct json_value v)
 {
 	struct atom_entry e = {.event = event};
 	struct json_value value;
 	struct json_iter it;
 	struct slice name;
 
-	*event = (struct ctl_part_event){.line.event.number = -1};
+	*event = (struct migrate_event){.line.event.number = -1};
 	event->line.event.data = event->line.event.metadata = slice("", 0);
 	json_iter_init(&it, v);
 	while (json_iter_member(&it, &name, &value))
 		read_member(a, &e, name, value);
-	ctl_part_adapt(event, e.is_json);
+	event_page_adapt(event, e.is_json);
 	event->lacks_data =
 	    event->line.event.number != EVENT_NUMBER_TOMB &&
-	    (!e.is_json || ctl_part_is_damaged(event->line.event.data));
-	if (e.has_time && (!e.has_id || !slice_eq(e.place, event->line.stream)))
+	    (!e.is_json || event_page_is_damaged(event->line.event.data));
+	if (e.has_time &&
+	    (!e.has_id || !slice_eq(e.stream, event->line.stream)))
 		return "it returns the targets of links instead of the links, "
 		       "as older versions of Rill do: run rillctl export there "
 		       "and rillctl import here";
@@ -231,7 +232,7 @@ read_entry(
 }
 
 static const char *
-read_entries(struct ctl_part *a, struct json_value entries)
+read_entries(struct event_page *a, struct json_value entries)
 {
 	const char *why = NULL;
 	struct json_value v;
@@ -255,10 +256,10 @@ read_entries(struct ctl_part *a, struct json_value entries)
  * know itself by another address.
  */
 static void
-keep_place(struct ctl_part *a, struct slice uri)
+keep_cursor(struct event_page *a, struct slice uri)
 {
-	static const char mark[] = "/forward/";
-	const char *end = memmem(uri.p, uri.n, mark, sizeof(mark) - 1);
+	static const char forward[] = "/forward/";
+	const char *end = memmem(uri.p, uri.n, forward, sizeof(forward) - 1);
 	const char *slash =
 	    end == NULL ? NULL : memrchr(uri.p, '/', (size_t)(end - uri.p));
 	size_t n = slash == NULL ? 0 : (size_t)(end - slash) - 1;
@@ -269,7 +270,7 @@ keep_place(struct ctl_part *a, struct slice uri)
 }
 
 static void
-read_links(struct ctl_part *a, struct json_value links)
+read_links(struct event_page *a, struct json_value links)
 {
 	struct json_value link;
 	struct json_iter it;
@@ -278,18 +279,18 @@ read_links(struct ctl_part *a, struct json_value links)
 	while (json_iter_next(&it, &link))
 		if (slice_is(
 			json_member(link, "relation").text, "\"previous\""))
-			keep_place(a, keep_text(a, json_member(link, "uri")));
+			keep_cursor(a, keep_text(a, json_member(link, "uri")));
 }
 
 const char *
-ctl_part_read_page(struct ctl_part *a, struct slice text)
+event_page_read_atom(struct event_page *a, struct slice text)
 {
 	struct json_value all, v;
 	struct json_iter it;
 	struct slice name;
 	const char *why = NO_PAGE;
 
-	*a = (struct ctl_part){0};
+	*a = (struct event_page){0};
 	/* Slices will point into it, so it must not move. */
 	if (!json_parse(&all, text, NULL) || !buf_reserve(&a->memory, text.n))
 		return why;
@@ -300,6 +301,6 @@ ctl_part_read_page(struct ctl_part *a, struct slice text)
 		else if (json_name_is(name, "entries"))
 			why = read_entries(a, v);
 	if (why != NULL)
-		ctl_part_fini(a);
+		event_page_fini(a);
 	return why;
 }

@@ -22,41 +22,41 @@
 #include "lib/slice.h"
 #include "store/maintenance/export/event_line.h"
 
-#define CTL_PART_PLACE 64 /* with a NUL; places have up to 32 digits */
+#define EVENT_PAGE_CURSOR 64 /* with a NUL; places have up to 32 digits */
 
 /* What stands here in place of an event from there. */
-enum ctl_verdict {
-	CTL_SAME,
-	CTL_MISSING,
-	CTL_ANOTHER,
-	CTL_RENUMBERED, /* it has another position; a link, another number */
-	CTL_DAMAGED     /* the same, without bytes that AtomPub does not have */
+enum event_match {
+	MATCH_SAME,
+	MATCH_MISSING,
+	MATCH_DIFFERENT,
+	MATCH_RENUMBERED, /* it has another position; a link, another number */
+	MATCH_DAMAGED /* the same, without bytes that AtomPub does not have */
 };
 
 /* In $all, as gRPC has it.  The events of a transaction share their commit. */
-struct ctl_position {
+struct log_position {
 	uint64_t commit, prepare;
 };
 
 static inline bool
-ctl_position_is_before(struct ctl_position a, struct ctl_position b)
+log_position_is_before(struct log_position a, struct log_position b)
 {
 	return a.commit < b.commit ||
 	       (a.commit == b.commit && a.prepare < b.prepare);
 }
 
 /* The bits that event numbers had when a record was written. */
-enum ctl_number_width { CTL_WIDTH_UNKNOWN, CTL_WIDTH_32, CTL_WIDTH_64 };
+enum number_width { WIDTH_UNKNOWN, WIDTH_32, WIDTH_64 };
 
-struct ctl_part_event {
+struct migrate_event {
 	struct event_line line;
-	struct ctl_position at; /* zero: AtomPub does not tell */
+	struct log_position at; /* zero: AtomPub does not tell */
 	struct slice
 	    omitted; /* its stream, if migrate/selection.h has taken it out */
-	enum ctl_number_width number_width;
+	enum number_width number_width;
 	bool lacks_data; /* not all of it came along: it must be asked for */
 	bool is_changed; /* it has other data here, on purpose */
-	enum ctl_verdict verdict;   /* of ctl_moved_compare() */
+	enum event_match match;     /* of verifier_compare() */
 	struct buf memory, fetched; /* what the line may point to */
 	struct buf rewritten;       /* likewise */
 	const char
@@ -64,19 +64,20 @@ struct ctl_part_event {
 		      store/maintenance/export/lenient_metadata.h; or NULL */
 };
 
-struct ctl_part {
-	struct ctl_part_event *events; /* the oldest first */
+struct event_page {
+	struct migrate_event *events; /* the oldest first */
 	size_t n;
-	bool is_rills;             /* with all that a Rill knows of them */
-	bool is_before_20;         /* a folder's server, at this point */
-	char from[CTL_PART_PLACE]; /* its place in $all */
-	char next[CTL_PART_PLACE]; /* where $all goes on; "": it does not say */
-	struct buf memory;         /* what the events may point to */
+	bool is_from_rill;            /* with all that a Rill knows of them */
+	bool is_before_20;            /* a folder's server, at this point */
+	char from[EVENT_PAGE_CURSOR]; /* its place in $all */
+	char next[EVENT_PAGE_CURSOR]; /* where $all goes on; "": it does not say
+				       */
+	struct buf memory;            /* what the events may point to */
 };
 
 /* An event that is not to come: it has no stream's name, and lacks nothing. */
 static inline void
-ctl_part_take_out(struct ctl_part_event *ev)
+event_page_omit(struct migrate_event *ev)
 {
 	ev->line.stream.n = 0;
 	ev->lacks_data = false;
@@ -84,31 +85,31 @@ ctl_part_take_out(struct ctl_part_event *ev)
 
 /* Its stream, even if migrate/selection.h has taken it out. */
 static inline struct slice
-ctl_part_stream(const struct ctl_part_event *ev)
+event_page_stream(const struct migrate_event *ev)
 {
 	return ev->omitted.n > 0 ? ev->omitted : ev->line.stream;
 }
 
 /* Set next to the place after the last event, of which there must be one. */
-void ctl_part_set_next(struct ctl_part *);
+void event_page_set_next(struct event_page *);
 
 /* The position for a place of 32 digits; zero for any other. */
-struct ctl_position ctl_part_position(const char *place);
+struct log_position event_page_position(const char *cursor);
 
 /* Read lines of an export, and take over their text.  False: they are none. */
-bool ctl_part_read_lines(struct ctl_part *, struct buf *text);
-void ctl_part_fini(struct ctl_part *);
+bool event_page_read_lines(struct event_page *, struct buf *text);
+void event_page_fini(struct event_page *);
 
 /* Read a page, whose text may go then.  Returns why it is none, or NULL. */
-const char *ctl_part_read_page(struct ctl_part *, struct slice text);
+const char *event_page_read_atom(struct event_page *, struct slice text);
 
 /*
  * Give an event of Event Store, which calls it JSON or not, the flags and the
  * marks of deletion that it has in a Rill.
  */
-void ctl_part_adapt(struct ctl_part_event *, bool is_called_json);
+void event_page_adapt(struct migrate_event *, bool claims_json);
 
 /* Whether text has characters in place of bytes that are no UTF-8. */
-bool ctl_part_is_damaged(struct slice text);
+bool event_page_is_damaged(struct slice text);
 
 #endif

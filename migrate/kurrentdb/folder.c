@@ -66,20 +66,20 @@ compare_chunk_names(const void *left, const void *right)
 }
 
 static bool
-refuse_folder(const char *path, struct ctl_fault *fault)
+refuse_folder(const char *path, struct folder_error *error)
 {
-	static const char *const usual[] = {"db", "data"};
+	static const char *const subfolders[] = {"db", "data"};
 	char *inner;
 	size_t i;
 
-	ctl_fault_set(fault, ERR_INVALID,
+	folder_error_set(error, ERR_INVALID,
 	    "%s is not a KurrentDB data folder: it has no " WRITER
 	    " and no chunk files",
 	    path);
-	for (i = 0; i < ARRAY_SIZE(usual); i++) {
-		inner = xasprintf("%s/%s", path, usual[i]);
+	for (i = 0; i < ARRAY_SIZE(subfolders); i++) {
+		inner = xasprintf("%s/%s", path, subfolders[i]);
 		if (files_have(inner, WRITER))
-			ctl_fault_set(fault, ERR_INVALID,
+			folder_error_set(error, ERR_INVALID,
 			    "%s is not a KurrentDB data folder; try %s", path,
 			    inner);
 		free(inner);
@@ -88,15 +88,15 @@ refuse_folder(const char *path, struct ctl_fault *fault)
 }
 
 static bool
-list_chunks(const char *path, struct buf *names, struct ctl_fault *fault)
+list_chunks(const char *path, struct buf *names, struct folder_error *error)
 {
-	int error = files_each(path, add_chunk_name, names);
+	int errnum = files_each(path, add_chunk_name, names);
 
-	if (error != 0)
-		return ctl_fault_set(fault, ERR_IO,
-		    "cannot read the folder %s: %s", path, strerror(error));
+	if (errnum != 0)
+		return folder_error_set(error, ERR_IO,
+		    "cannot read the folder %s: %s", path, strerror(errnum));
 	if (names->n == 0)
-		return files_have(path, WRITER) || refuse_folder(path, fault);
+		return files_have(path, WRITER) || refuse_folder(path, error);
 	qsort(names->p, names->n / sizeof(struct chunk_name),
 	    sizeof(struct chunk_name), compare_chunk_names);
 	return true;
@@ -104,7 +104,7 @@ list_chunks(const char *path, struct buf *names, struct ctl_fault *fault)
 
 /* .NET holds a shared flock on each file that it has open; Mono does not. */
 static bool
-check_unlocked(const struct ctl_file *file)
+check_unlocked(const struct folder_file *file)
 {
 	int i;
 
@@ -114,7 +114,7 @@ check_unlocked(const struct ctl_file *file)
 			return true;
 		clock_sleep_ms(LOCK_WAIT_MS);
 	}
-	return ctl_fault_set(file->fault, ERR_UNAVAILABLE,
+	return folder_error_set(file->error, ERR_UNAVAILABLE,
 	    "%s is locked, so its server is still running; stop it, or migrate "
 	    "from its address",
 	    file->path);
@@ -125,44 +125,44 @@ check_unlocked(const struct ctl_file *file)
  * server also starts with an empty chaser.chk.
  */
 static bool
-read_checkpoint(const struct ctl_folder *f, const char *name, int64_t *position,
-    struct ctl_fault *fault)
+read_checkpoint(const struct folder *f, const char *name, int64_t *position,
+    struct folder_error *error)
 {
 	bool ok, is_writer = strcmp(name, WRITER) == 0;
 	char *path, bytes[sizeof(int64_t)];
-	struct ctl_file file;
+	struct folder_file file;
 
 	*position = -1;
 	if (!is_writer && !files_have(f->path, name))
 		return true;
 	path = xasprintf("%s/%s", f->path, name);
-	ok = ctl_file_open(&file, path, fault);
+	ok = folder_file_open(&file, path, error);
 	if (ok && (file.size > 0 || strcmp(name, CHASER) != 0)) {
-		ok = ctl_file_read(&file, 0, bytes, sizeof(bytes)) &&
+		ok = folder_file_read(&file, 0, bytes, sizeof(bytes)) &&
 		     (!is_writer || check_unlocked(&file));
 		if (ok)
-			*position = ctl_log_int64(bytes);
+			*position = log_record_int64(bytes);
 	}
 	if (ok && *position < (is_writer ? 0 : -1))
-		ok = ctl_file_refuse(&file, 0, "the checkpoint is negative");
-	ctl_file_close(&file);
+		ok = folder_file_refuse(&file, 0, "the checkpoint is negative");
+	folder_file_close(&file);
 	free(path);
 	return ok;
 }
 
 static bool
-find_log_end(struct ctl_folder *f, struct ctl_fault *fault)
+find_log_end(struct folder *f, struct folder_error *error)
 {
 	int64_t cut;
 
-	if (!read_checkpoint(f, CHASER, &f->chaser, fault) ||
-	    !read_checkpoint(f, WRITER, &f->writer, fault) ||
-	    !read_checkpoint(f, TRUNCATE, &cut, fault))
+	if (!read_checkpoint(f, CHASER, &f->chaser, error) ||
+	    !read_checkpoint(f, WRITER, &f->writer, error) ||
+	    !read_checkpoint(f, TRUNCATE, &cut, error))
 		return false;
 	f->is_truncated = cut >= 0 && cut <= f->writer;
 	f->end = (uint64_t)(f->is_truncated ? cut : f->writer);
 	if (f->chaser > f->writer && !f->is_truncated)
-		return ctl_fault_set(fault, ERR_INVALID,
+		return folder_error_set(error, ERR_INVALID,
 		    "%s/" WRITER " is damaged or out of date: it ends the log "
 		    "at %" PRId64 ", but " CHASER " has reached %" PRId64,
 		    f->path, f->writer, f->chaser);
@@ -170,21 +170,21 @@ find_log_end(struct ctl_folder *f, struct ctl_fault *fault)
 }
 
 static uint64_t
-next_chunk_number(const struct ctl_folder *f)
+next_chunk_number(const struct folder *f)
 {
 	return f->n == 0 ? 0 : f->chunks[f->n - 1].last + 1;
 }
 
 static uint64_t
-covered_end(const struct ctl_folder *f)
+covered_end(const struct folder *f)
 {
 	return f->n == 0 ? 0 : f->chunks[f->n - 1].end;
 }
 
 static bool
-refuse_missing(const struct ctl_folder *f, struct ctl_fault *fault)
+refuse_missing(const struct folder *f, struct folder_error *error)
 {
-	return ctl_fault_set(fault, ERR_INVALID,
+	return folder_error_set(error, ERR_INVALID,
 	    "%s/" PREFIX "%06" PRIu64 ".* is missing; restore it, or, if it "
 	    "was archived, migrate from the running server instead",
 	    f->path, next_chunk_number(f));
@@ -192,36 +192,36 @@ refuse_missing(const struct ctl_folder *f, struct ctl_fault *fault)
 
 static bool
 refuse_excess(
-    const struct ctl_folder *f, struct chunk_name name, struct ctl_fault *fault)
+    const struct folder *f, struct chunk_name name, struct folder_error *error)
 {
-	return ctl_fault_set(fault, ERR_INVALID,
+	return folder_error_set(error, ERR_INVALID,
 	    "%s/" WRITER " is damaged or out of date: it ends the log at "
 	    "%" PRId64 ", but " PREFIX "%06u.%06u goes further",
 	    f->path, f->writer, name.number, name.version);
 }
 
 static bool
-add_chunk(struct ctl_folder *f, struct chunk_name name, struct ctl_fault *fault)
+add_chunk(struct folder *f, struct chunk_name name, struct folder_error *error)
 {
 	uint64_t start = covered_end(f);
-	struct ctl_chunk *c;
+	struct chunk *c;
 
 	if (name.number != next_chunk_number(f))
-		return refuse_missing(f, fault);
+		return refuse_missing(f, error);
 	c = &f->chunks[f->n++];
 	c->first = name.number;
 	c->path = xasprintf(
 	    "%s/" PREFIX "%06u.%06u", f->path, name.number, name.version);
-	if (!ctl_chunk_load(c, f->end, fault))
+	if (!chunk_load(c, f->end, error))
 		return false;
 	if (c->start != start)
-		return ctl_fault_set(fault, ERR_INVALID,
+		return folder_error_set(error, ERR_INVALID,
 		    "%s has a different chunk size than the chunks before it",
 		    c->path);
 	if (!c->is_scavenged || c->end <= f->end || f->is_truncated)
 		return true;
 	if (c->start != f->end)
-		return refuse_excess(f, name, fault);
+		return refuse_excess(f, name, error);
 	/* A follower gets such a chunk whole, and then moves its checkpoint. */
 	f->end = c->end;
 	return true;
@@ -229,26 +229,26 @@ add_chunk(struct ctl_folder *f, struct chunk_name name, struct ctl_fault *fault)
 
 /* A server creates the next chunk before it moves its checkpoint there. */
 static bool
-is_spare(const struct ctl_folder *f, struct chunk_name name)
+is_spare(const struct folder *f, struct chunk_name name)
 {
 	return name.number == next_chunk_number(f) && name.version == 0;
 }
 
 static bool
-fail_listing(const struct ctl_folder *f, struct ctl_fault *fault)
+fail_listing(const struct folder *f, struct folder_error *error)
 {
-	return ctl_fault_set(fault, ERR_NO_MEMORY,
+	return folder_error_set(error, ERR_NO_MEMORY,
 	    "not enough memory to list the chunks of %s", f->path);
 }
 
 static bool
-load_chunks(struct ctl_folder *f, struct slice names, struct ctl_fault *fault)
+load_chunks(struct folder *f, struct slice names, struct folder_error *error)
 {
 	struct chunk_name name;
 
 	f->chunks = calloc(names.n / sizeof(name) + 1, sizeof(*f->chunks));
 	if (f->chunks == NULL)
-		return fail_listing(f, fault);
+		return fail_listing(f, error);
 	for (; names.n > 0; names = slice_from(names, sizeof(name))) {
 		memcpy(&name, names.p, sizeof(name));
 		if (name.number < next_chunk_number(f))
@@ -256,18 +256,18 @@ load_chunks(struct ctl_folder *f, struct slice names, struct ctl_fault *fault)
 		if (f->is_truncated && covered_end(f) >= f->end)
 			break;
 		if (covered_end(f) > f->end && !is_spare(f, name))
-			return refuse_excess(f, name, fault);
-		if (covered_end(f) <= f->end && !add_chunk(f, name, fault))
+			return refuse_excess(f, name, error);
+		if (covered_end(f) <= f->end && !add_chunk(f, name, error))
 			return false;
 	}
-	return covered_end(f) >= f->end || refuse_missing(f, fault);
+	return covered_end(f) >= f->end || refuse_missing(f, error);
 }
 
 static bool
-drop_torn_end(struct ctl_folder *f, struct ctl_fault *fault)
+drop_torn_end(struct folder *f, struct folder_error *error)
 {
-	struct ctl_chunk *last;
-	struct ctl_cursor *c;
+	struct chunk *last;
+	struct chunk_cursor *c;
 	bool ok;
 
 	if (f->chaser < 0 || (uint64_t)f->chaser >= f->end)
@@ -276,21 +276,21 @@ drop_torn_end(struct ctl_folder *f, struct ctl_fault *fault)
 	if (last->has_checksum)
 		return true;
 	c = xcalloc(1, sizeof(*c));
-	ok = ctl_cursor_open(c, last, fault) &&
-	     ctl_cursor_seek(c, MAX((uint64_t)f->chaser, last->start)) &&
-	     ctl_cursor_seek_written_end(c);
+	ok = chunk_cursor_open(c, last, error) &&
+	     chunk_cursor_seek(c, MAX((uint64_t)f->chaser, last->start)) &&
+	     chunk_cursor_seek_written_end(c);
 	if (ok) {
-		f->torn_bytes = f->end - ctl_cursor_position(c);
+		f->torn_bytes = f->end - chunk_cursor_position(c);
 		f->end -= f->torn_bytes;
-		ctl_chunk_set_end(last, f->end);
+		chunk_set_end(last, f->end);
 	}
-	ctl_cursor_close(c);
+	chunk_cursor_close(c);
 	free(c);
 	return ok;
 }
 
 bool
-ctl_folder_open(struct ctl_folder *f, const char *path, struct ctl_fault *fault)
+folder_open(struct folder *f, const char *path, struct folder_error *error)
 {
 	size_t n = strlen(path);
 	struct buf names = {0};
@@ -298,28 +298,28 @@ ctl_folder_open(struct ctl_folder *f, const char *path, struct ctl_fault *fault)
 
 	while (n > 1 && path[n - 1] == '/')
 		n--;
-	*f = (struct ctl_folder){.path = xstrndup(path, n)};
-	ok = list_chunks(f->path, &names, fault) &&
-	     (!buf_failed(&names) || fail_listing(f, fault)) &&
-	     find_log_end(f, fault) &&
-	     load_chunks(f, buf_slice(&names), fault) &&
-	     drop_torn_end(f, fault);
+	*f = (struct folder){.path = xstrndup(path, n)};
+	ok = list_chunks(f->path, &names, error) &&
+	     (!buf_failed(&names) || fail_listing(f, error)) &&
+	     find_log_end(f, error) &&
+	     load_chunks(f, buf_slice(&names), error) &&
+	     drop_torn_end(f, error);
 	buf_fini(&names);
 	return ok;
 }
 
 void
-ctl_folder_close(struct ctl_folder *f)
+folder_close(struct folder *f)
 {
 	while (f->n > 0)
 		free(f->chunks[--f->n].path);
 	free(f->chunks);
 	free(f->path);
-	*f = (struct ctl_folder){0};
+	*f = (struct folder){0};
 }
 
 size_t
-ctl_folder_find(const struct ctl_folder *f, uint64_t position)
+folder_find(const struct folder *f, uint64_t position)
 {
 	size_t low = 0, high = f->n, i;
 
@@ -334,14 +334,14 @@ ctl_folder_find(const struct ctl_folder *f, uint64_t position)
 }
 
 bool
-ctl_folder_check_unchanged(const struct ctl_folder *f, struct ctl_fault *fault)
+folder_check_unchanged(const struct folder *f, struct folder_error *error)
 {
 	int64_t writer;
 
-	if (!read_checkpoint(f, WRITER, &writer, fault))
+	if (!read_checkpoint(f, WRITER, &writer, error))
 		return false;
 	return writer == f->writer ||
-	       ctl_fault_set(fault, ERR_UNAVAILABLE,
+	       folder_error_set(error, ERR_UNAVAILABLE,
 		   "%s/" WRITER " has changed, so its server is still running; "
 		   "stop it, or migrate from its address",
 		   f->path);

@@ -20,14 +20,14 @@
 
 #include "migrate/kurrentdb/chunk.h"
 
-struct ctl_folder {
+struct folder {
 	char *path;
 	int64_t writer;      /* what writer.chk says */
 	int64_t chaser;      /* what chaser.chk says; -1: nothing */
 	uint64_t end;        /* of the log */
 	uint64_t torn_bytes; /* after the end, which hold no whole record */
 	bool is_truncated;
-	struct ctl_chunk *chunks; /* cover all positions below end, in order */
+	struct chunk *chunks; /* cover all positions below end, in order */
 	size_t n;
 };
 
@@ -36,13 +36,13 @@ struct ctl_folder {
  * its server is running.  ERR_INVALID: it is no such folder, or is incomplete,
  * damaged or in an unknown format.  ERR_IO.  Close it after a failure too.
  */
-bool ctl_folder_open(struct ctl_folder *, const char *path, struct ctl_fault *);
-void ctl_folder_close(struct ctl_folder *);
+bool folder_open(struct folder *, const char *path, struct folder_error *);
+void folder_close(struct folder *);
 
 /* The index of the chunk that covers a position; n if there is none. */
-size_t ctl_folder_find(const struct ctl_folder *, uint64_t position);
+size_t folder_find(const struct folder *, uint64_t position);
 
 /* ERR_UNAVAILABLE: a server has written to it since it was opened. */
-bool ctl_folder_check_unchanged(const struct ctl_folder *, struct ctl_fault *);
+bool folder_check_unchanged(const struct folder *, struct folder_error *);
 
 #endif

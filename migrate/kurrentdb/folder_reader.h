@@ -15,27 +15,27 @@
 #include "migrate/kurrentdb/event_page.h"
 #include "migrate/kurrentdb/folder.h"
 
-struct ctl_folder_reader;
+struct folder_reader;
 
 /*
  * Start with the first event that is not before a position.  With checks_sums,
  * reading enters a chunk only once its checksum has matched.  The folder and
  * the fault must outlive the reader.
  */
-struct ctl_folder_reader *ctl_folder_reader_new(const struct ctl_folder *,
-    struct ctl_position from, bool checks_sums, struct ctl_fault *);
-void ctl_folder_reader_free(struct ctl_folder_reader **);
+struct folder_reader *folder_reader_new(const struct folder *,
+    struct log_position from, bool verifies, struct folder_error *);
+void folder_reader_free(struct folder_reader **);
 
 /*
  * The next page, which the caller frees; an empty one is the end.  After a
  * failure the page is empty, and the reader can only be freed.
  */
-bool ctl_folder_reader_next(struct ctl_folder_reader *, struct ctl_part *);
+bool folder_reader_next(struct folder_reader *, struct event_page *);
 
 /* Make that call fail soon.  Any thread may call this. */
-void ctl_folder_reader_cancel(struct ctl_folder_reader *);
+void folder_reader_cancel(struct folder_reader *);
 
 /* How many events were left out because the log ends within their append. */
-uint64_t ctl_folder_reader_incomplete(const struct ctl_folder_reader *);
+uint64_t folder_reader_incomplete(const struct folder_reader *);
 
 #endif

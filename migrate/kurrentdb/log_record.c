@@ -28,7 +28,7 @@ struct fields {
 };
 
 int64_t
-ctl_log_int32(const void *p)
+log_record_int32(const void *p)
 {
 	uint32_t n;
 
@@ -37,7 +37,7 @@ ctl_log_int32(const void *p)
 }
 
 int64_t
-ctl_log_int64(const void *p)
+log_record_int64(const void *p)
 {
 	uint64_t n;
 
@@ -47,7 +47,7 @@ ctl_log_int64(const void *p)
 
 /* Past the end, the result is empty but points to enough zeros for any id. */
 static struct slice
-take_bytes(struct fields *f, uint64_t n)
+read_bytes(struct fields *f, uint64_t n)
 {
 	static const struct guid zeros;
 	struct slice bytes = slice(f->rest.p, (size_t)n);
@@ -61,51 +61,51 @@ take_bytes(struct fields *f, uint64_t n)
 }
 
 static unsigned char
-take_byte(struct fields *f)
+read_byte(struct fields *f)
 {
-	return (unsigned char)take_bytes(f, 1).p[0];
+	return (unsigned char)read_bytes(f, 1).p[0];
 }
 
 static int64_t
-take_int32(struct fields *f)
+read_int32(struct fields *f)
 {
-	return ctl_log_int32(take_bytes(f, sizeof(int32_t)).p);
+	return log_record_int32(read_bytes(f, sizeof(int32_t)).p);
 }
 
 static int64_t
-take_int64(struct fields *f)
+read_int64(struct fields *f)
 {
-	return ctl_log_int64(take_bytes(f, sizeof(int64_t)).p);
+	return log_record_int64(read_bytes(f, sizeof(int64_t)).p);
 }
 
 static int64_t
-take_number(struct fields *f)
+read_number(struct fields *f)
 {
-	return f->version == 0 ? take_int32(f) : take_int64(f);
+	return f->version == 0 ? read_int32(f) : read_int64(f);
 }
 
 static struct slice
-take_string(struct fields *f)
+read_string(struct fields *f)
 {
 	unsigned int shift, byte;
 	uint64_t n = 0;
 
 	for (shift = 0; shift < 32; shift += 7) {
-		byte = take_byte(f);
+		byte = read_byte(f);
 		n |= (uint64_t)(byte & 0x7f) << shift;
 		if (byte < 0x80)
-			return take_bytes(f, n);
+			return read_bytes(f, n);
 	}
-	return take_bytes(f, UINT64_MAX);
+	return read_bytes(f, UINT64_MAX);
 }
 
 /* .NET stores the first three groups of a GUID as little-endian integers. */
 static void
-take_guid(struct fields *f, struct guid *id)
+read_guid(struct fields *f, struct guid *id)
 {
 	static const unsigned char order[sizeof(id->b)] = {
 	    3, 2, 1, 0, 5, 4, 7, 6, 8, 9, 10, 11, 12, 13, 14, 15};
-	const char *p = take_bytes(f, sizeof(id->b)).p;
+	const char *p = read_bytes(f, sizeof(id->b)).p;
 	size_t i;
 
 	for (i = 0; i < sizeof(id->b); i++)
@@ -113,7 +113,7 @@ take_guid(struct fields *f, struct guid *id)
 }
 
 static const char *
-check_fields(const struct ctl_log_record *r, const struct fields *f)
+check_fields(const struct log_record *r, const struct fields *f)
 {
 	if (f->is_short || f->rest.n > 0)
 		return MALFORMED;
@@ -123,40 +123,40 @@ check_fields(const struct ctl_log_record *r, const struct fields *f)
 }
 
 static const char *
-decode_prepare(struct ctl_log_record *r, struct fields *f)
+decode_prepare(struct log_record *r, struct fields *f)
 {
 	int64_t ticks;
 
-	r->flags = take_byte(f);
-	r->flags |= (unsigned int)take_byte(f) << 8;
+	r->flags = read_byte(f);
+	r->flags |= (unsigned int)read_byte(f) << 8;
 	if ((r->flags & ~KNOWN_FLAGS) != 0)
 		return NEWER;
-	r->transaction = (uint64_t)take_int64(f);
-	r->index = take_int32(f);
-	r->number = take_number(f);
-	r->stream = take_string(f);
+	r->transaction = (uint64_t)read_int64(f);
+	r->index = read_int32(f);
+	r->number = read_number(f);
+	r->stream = read_string(f);
 	if (r->stream.n == 0)
 		return "the record is damaged: it names no stream";
-	take_guid(f, &r->event.id);
-	take_bytes(f, sizeof(struct guid));
-	ticks = take_int64(f);
+	read_guid(f, &r->event.id);
+	read_bytes(f, sizeof(struct guid));
+	ticks = read_int64(f);
 	if (ticks < 0 || ticks > LAST_TICK)
 		return "the record is damaged: its timestamp is out of range";
 	r->event.created = ticks - TICKS_TO_1970;
-	r->event.type = take_string(f);
-	r->event.data = take_bytes(f, (uint64_t)take_int32(f));
-	r->event.metadata = take_bytes(f, (uint64_t)take_int32(f));
-	if ((r->flags & CTL_LOG_REDACTED) != 0)
+	r->event.type = read_string(f);
+	r->event.data = read_bytes(f, (uint64_t)read_int32(f));
+	r->event.metadata = read_bytes(f, (uint64_t)read_int32(f));
+	if ((r->flags & PREPARE_REDACTED) != 0)
 		r->event.data.n = 0;
 	return check_fields(r, f);
 }
 
 static const char *
-decode_commit(struct ctl_log_record *r, struct fields *f)
+decode_commit(struct log_record *r, struct fields *f)
 {
-	r->transaction = (uint64_t)take_int64(f);
-	r->number = take_number(f);
-	take_bytes(f, COMMIT_REST);
+	r->transaction = (uint64_t)read_int64(f);
+	r->number = read_number(f);
+	read_bytes(f, COMMIT_REST);
 	return check_fields(r, f);
 }
 
@@ -170,24 +170,24 @@ lacks_leader(struct slice epoch)
 }
 
 const char *
-ctl_log_record_decode(struct ctl_log_record *r, struct slice bytes)
+log_record_decode(struct log_record *r, struct slice bytes)
 {
 	struct fields f = {.rest = bytes};
-	int type = take_byte(&f);
+	int type = read_byte(&f);
 
-	f.version = take_byte(&f);
-	*r = (struct ctl_log_record){
-	    .version = f.version, .position = (uint64_t)take_int64(&f)};
+	f.version = read_byte(&f);
+	*r = (struct log_record){
+	    .version = f.version, .position = (uint64_t)read_int64(&f)};
 	if (f.is_short)
 		return MALFORMED;
-	if (type > CTL_LOG_SYSTEM)
+	if (type > LOG_RECORD_SYSTEM)
 		return type <= LAST_V3_TYPE ? LOG_V3 : NEWER;
-	r->type = (enum ctl_log_type)type;
-	r->is_old_epoch = type == CTL_LOG_SYSTEM && lacks_leader(bytes);
-	if (type == CTL_LOG_SYSTEM)
+	r->type = (enum log_record_type)type;
+	r->is_old_epoch = type == LOG_RECORD_SYSTEM && lacks_leader(bytes);
+	if (type == LOG_RECORD_SYSTEM)
 		return f.version == 0 ? NULL : LOG_V3;
 	if (f.version > NEWEST_RECORD)
 		return NEWER;
-	return type == CTL_LOG_PREPARE ? decode_prepare(r, &f)
-				       : decode_commit(r, &f);
+	return type == LOG_RECORD_PREPARE ? decode_prepare(r, &f)
+					  : decode_commit(r, &f);
 }

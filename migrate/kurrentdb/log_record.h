@@ -21,19 +21,23 @@
 #include "lib/slice.h"
 #include "store/events/event.h"
 
-enum ctl_log_type { CTL_LOG_PREPARE, CTL_LOG_COMMIT, CTL_LOG_SYSTEM };
+enum log_record_type {
+	LOG_RECORD_PREPARE,
+	LOG_RECORD_COMMIT,
+	LOG_RECORD_SYSTEM
+};
 
 /* Flags of a prepare. */
-#define CTL_LOG_DATA       0x001u /* it is an event */
-#define CTL_LOG_LAST       0x004u /* of its transaction */
-#define CTL_LOG_TOMBSTONE  0x008u
-#define CTL_LOG_COMMITTED  0x020u /* it needs no commit record */
-#define CTL_LOG_JSON       0x100u
-#define CTL_LOG_REDACTED   0x200u
-#define CTL_LOG_PROPERTIES 0x400u /* its metadata: see properties.h */
+#define PREPARE_DATA       0x001u /* it is an event */
+#define PREPARE_LAST       0x004u /* of its transaction */
+#define PREPARE_TOMBSTONE  0x008u
+#define PREPARE_COMMITTED  0x020u /* it needs no commit record */
+#define PREPARE_JSON       0x100u
+#define PREPARE_REDACTED   0x200u
+#define PREPARE_PROPERTIES 0x400u /* its metadata: see properties.h */
 
-struct ctl_log_record {
-	enum ctl_log_type type;
+struct log_record {
+	enum log_record_type type;
 	int version;
 	uint64_t position;
 	uint64_t transaction; /* the position of its first record */
@@ -51,10 +55,10 @@ struct ctl_log_record {
  * The record points into the bytes.  A redacted event has no data.  Returns
  * NULL, or a phrase that says why the bytes cannot be read.
  */
-const char *ctl_log_record_decode(struct ctl_log_record *, struct slice bytes);
+const char *log_record_decode(struct log_record *, struct slice bytes);
 
 /* The signed integer of 4 or 8 bytes that is stored here. */
-int64_t ctl_log_int32(const void *);
-int64_t ctl_log_int64(const void *);
+int64_t log_record_int32(const void *);
+int64_t log_record_int64(const void *);
 
 #endif

@@ -16,8 +16,8 @@
 #define NUMBER_SIZE 32
 
 /* .NET prints numbers with these exponents in full. */
-#define LEAST_PLAIN (-4)
-#define MOST_PLAIN  16
+#define MIN_PLAIN (-4)
+#define MAX_PLAIN 16
 
 struct printer {
 	struct buf *json;
@@ -126,7 +126,7 @@ print_double(struct buf *b, double number)
 		snprintf(text, sizeof(text), "%.*E", ++decimals, number);
 	while (decimals < DBL_DECIMAL_DIG - 1 && strtod(text, NULL) != number);
 	exponent = (int)strtol(text + strcspn(text, "E") + 1, NULL, 10);
-	if (exponent < LEAST_PLAIN || exponent > MOST_PLAIN)
+	if (exponent < MIN_PLAIN || exponent > MAX_PLAIN)
 		buf_add_str(b, text);
 	else if (exponent >= decimals)
 		print_padded(b, text, exponent - decimals);
@@ -149,25 +149,26 @@ print_field(
     struct printer *p, const Pb__Property *m, struct added_member *added)
 {
 	for (; added->name != NULL; added++)
-		if (slice_is(message_text(m->name), added->name)) {
+		if (slice_is(protobuf_text(m->name), added->name)) {
 			added->is_printed = true;
 			return print_quoted(p->json, added->text);
 		}
-	return print_property(p, message_text(m->value));
+	return print_property(p, protobuf_text(m->value));
 }
 
 static bool
 print_struct(struct printer *p, struct slice bytes, struct added_member *added)
 {
 	const Pb__ValueObject *o =
-	    message_read(&pb__value_object__descriptor, bytes, p->page);
+	    protobuf_read(&pb__value_object__descriptor, bytes, p->page);
 	bool ok = o != NULL;
 	size_t i;
 
 	buf_add_char(p->json, '{');
 	for (i = 0; ok && i < o->n_members; i++)
-		ok = print_key(p->json, message_text(o->members[i]->name), i) &&
-		     print_field(p, o->members[i], added);
+		ok =
+		    print_key(p->json, protobuf_text(o->members[i]->name), i) &&
+		    print_field(p, o->members[i], added);
 	for (; ok && added->name != NULL; added++)
 		if (!added->is_printed)
 			ok = print_key(p->json, slice_str(added->name), i++) &&
@@ -180,14 +181,14 @@ static bool
 print_array(struct printer *p, struct slice bytes)
 {
 	const Pb__ValueList *l =
-	    message_read(&pb__value_list__descriptor, bytes, p->page);
+	    protobuf_read(&pb__value_list__descriptor, bytes, p->page);
 	bool ok = l != NULL;
 	size_t i;
 
 	buf_add_char(p->json, '[');
 	for (i = 0; ok && i < l->n_values; i++) {
 		buf_add_str(p->json, i == 0 ? " " : ", ");
-		ok = print_property(p, message_text(l->values[i]));
+		ok = print_property(p, protobuf_text(l->values[i]));
 	}
 	buf_add_str(p->json, " ]");
 	return ok;
@@ -199,11 +200,11 @@ print_decoded(struct printer *p, const Pb__Value *v)
 	struct added_member none = {0};
 
 	if (v->kind_case == PB__VALUE__KIND_OBJECT)
-		return print_struct(p, message_text(v->object), &none);
+		return print_struct(p, protobuf_text(v->object), &none);
 	if (v->kind_case == PB__VALUE__KIND_LIST)
-		return print_array(p, message_text(v->list));
+		return print_array(p, protobuf_text(v->list));
 	if (v->kind_case == PB__VALUE__KIND_TEXT)
-		return print_quoted(p->json, message_text(v->text));
+		return print_quoted(p->json, protobuf_text(v->text));
 	if (v->kind_case == PB__VALUE__KIND_NUMBER)
 		print_double(p->json, v->number);
 	else if (v->kind_case == PB__VALUE__KIND_TRUTH)
@@ -218,7 +219,7 @@ print_property(struct printer *p, struct slice value)
 {
 	size_t used = page_bytes(p->page);
 	const Pb__Value *v =
-	    message_read(&pb__value__descriptor, value, p->page);
+	    protobuf_read(&pb__value__descriptor, value, p->page);
 	bool ok;
 
 	p->depth++;
@@ -228,7 +229,7 @@ print_property(struct printer *p, struct slice value)
 	return ok;
 }
 
-/* A list of small values needs more than message_read() allows by default. */
+/* A list of small values needs more than protobuf_read() allows by default. */
 static bool
 fits_page(void *arg, size_t bytes)
 {
@@ -237,7 +238,7 @@ fits_page(void *arg, size_t bytes)
 }
 
 bool
-ctl_properties_print(struct buf *json, const struct event *ev, bool is_json)
+properties_to_json(struct buf *json, const struct event *ev, bool is_json)
 {
 	struct added_member added[] = {{"$schema.name", ev->type, false},
 	    {is_json ? "$schema.format" : NULL, slice_str("Json"), false}, {0}};

@@ -18,6 +18,6 @@ struct event;
  * Add the JSON for an event whose metadata is such a Struct.  False: it is
  * malformed or nested too deeply.  The caller checks whether the buf failed.
  */
-bool ctl_properties_print(struct buf *, const struct event *, bool is_json);
+bool properties_to_json(struct buf *, const struct event *, bool is_json);
 
 #endif

@@ -24,7 +24,7 @@
 
 /* One index of the source. */
 struct feed {
-	struct ctl_index_sink *sink;
+	struct index_sink *sink;
 	uint64_t end; /* the sink's, before holes raised it */
 	enum index_kind kind;
 	struct buf name, lines, text;
@@ -46,16 +46,17 @@ struct finder {
 };
 
 enum err
-ctl_index_feeds_pass(const struct ctl_index_sink *sink, struct index_link link)
+index_feeds_pass(const struct index_sink *sink, struct index_link link)
 {
-	if (link.stream.n > 0 && !ctl_choice_selects(sink->choice, link.stream))
+	if (link.stream.n > 0 &&
+	    !selection_selects(sink->selection, link.stream))
 		link.stream = slice("", 0);
 	link.is_indirect = link.is_indirect && link.stream.n > 0;
-	return sink->take(sink->arg, &link);
+	return sink->on_link(sink->arg, &link);
 }
 
 enum err
-ctl_index_feeds_report(enum err e)
+index_feeds_report(enum err e)
 {
 	if (e != ERR_OK)
 		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
@@ -96,7 +97,7 @@ fetch_entries(struct feed *f)
 	} while (e != ERR_OK &&
 		 (e == ERR_TOO_LARGE
 			 ? (count /= 2) > 0
-			 : ctl_http_again(http, &call, f->sink->patience_ms)));
+			 : ctl_http_retry(http, &call, f->sink->timeout_ms)));
 	if (e == ERR_NO_STREAM || e == ERR_DELETED)
 		return ERR_NO_STREAM;
 	if (e != ERR_OK) {
@@ -175,7 +176,7 @@ locate_first_event(struct txn *tx, void *feed)
 static bool
 is_needed(const struct feed *f)
 {
-	const struct filter *selection = &f->sink->choice->filter;
+	const struct filter *selection = &f->sink->selection->filter;
 
 	return f->link.number > f->next_number || f->link.number == f->last ||
 	       index_lists_streams(f->kind) || f->sink->wants_all ||
@@ -183,7 +184,7 @@ is_needed(const struct feed *f)
 }
 
 static enum err
-take_entries(struct feed *f)
+pass_entries(struct feed *f)
 {
 	struct slice rest = buf_slice(&f->lines);
 	enum err e = ERR_OK;
@@ -196,7 +197,7 @@ take_entries(struct feed *f)
 			return ERR_UNAVAILABLE;
 		}
 		if (index_lists_streams(f->kind))
-			e = ctl_index_feeds_report(run_read(
+			e = index_feeds_report(transaction_read(
 			    f->sink->context->store, locate_first_event, f));
 		if (f->link.position >= f->end) {
 			f->last = f->link.number - 1;
@@ -204,7 +205,7 @@ take_entries(struct feed *f)
 			break;
 		}
 		if (e == ERR_OK && is_needed(f))
-			e = ctl_index_feeds_pass(f->sink, f->link);
+			e = index_feeds_pass(f->sink, f->link);
 		f->next_number = f->link.number + 1;
 		f->next_position = f->link.position + 1;
 	}
@@ -224,7 +225,7 @@ pass_last_number(struct feed *f)
 	    f->next_position < f->end ? f->end - 1 : f->next_position;
 	if (f->sink->end <= f->link.position)
 		f->sink->end = f->link.position + 1;
-	return ctl_index_feeds_pass(f->sink, f->link);
+	return index_feeds_pass(f->sink, f->link);
 }
 
 /*
@@ -259,10 +260,10 @@ static enum err
 fetch_first_page(struct feed *f)
 {
 	struct slice lines;
-	enum err e = run_read(f->sink->context->store, find_start, f);
+	enum err e = transaction_read(f->sink->context->store, find_start, f);
 
 	if (e != ERR_OK)
-		return e == ERR_NO_STREAM ? e : ctl_index_feeds_report(e);
+		return e == ERR_NO_STREAM ? e : index_feeds_report(e);
 	if ((f->from = f->next_number) > 0) {
 		if ((e = fetch_entries(f)) != ERR_OK)
 			return e;
@@ -293,7 +294,7 @@ read_feed(struct feed *f, enum index_kind kind, struct slice of)
 	f->kind = kind;
 	f->last = EVENT_NUMBER_NONE;
 	e = fetch_first_page(f);
-	while (e == ERR_OK && (e = take_entries(f)) == ERR_OK && f->from >= 0)
+	while (e == ERR_OK && (e = pass_entries(f)) == ERR_OK && f->from >= 0)
 		e = fetch_entries(f);
 	if (e == ERR_OK)
 		e = pass_last_number(f);
@@ -336,8 +337,8 @@ read_categories(struct feed *f, struct finder *n)
 {
 	enum err e;
 
-	while ((e = run_read(f->sink->context->store, find_category, n)) ==
-	       ERR_OK) {
+	while ((e = transaction_read(
+		    f->sink->context->store, find_category, n)) == ERR_OK) {
 		if ((e = read_feed(f, INDEX_CATEGORY, buf_slice(&n->of))) !=
 			ERR_OK ||
 		    (e = read_feed(f, INDEX_CATEGORY_STREAMS,
@@ -347,7 +348,7 @@ read_categories(struct feed *f, struct finder *n)
 		buf_add_slice(&n->after_stream, buf_slice(&n->of));
 		buf_add_char(&n->after_stream, '-' + 1);
 	}
-	return e == ERR_NO_EVENT ? ERR_OK : ctl_index_feeds_report(e);
+	return e == ERR_NO_EVENT ? ERR_OK : index_feeds_report(e);
 }
 
 /* The key has only a hash of a long name, so ask the index's events. */
@@ -401,18 +402,18 @@ read_kind(struct feed *f, struct finder *n, enum index_kind kind)
 
 	n->rule.kind = kind;
 	n->after.n = 0;
-	while (
-	    (e = run_read(f->sink->context->store, find_index, n)) == ERR_OK) {
+	while ((e = transaction_read(f->sink->context->store, find_index, n)) ==
+	       ERR_OK) {
 		if (n->of.n > 0 &&
 		    (e = read_feed(f, kind, buf_slice(&n->of))) != ERR_OK)
 			return e;
 		n->after = n->key;
 	}
-	return e == ERR_NO_EVENT ? ERR_OK : ctl_index_feeds_report(e);
+	return e == ERR_NO_EVENT ? ERR_OK : index_feeds_report(e);
 }
 
 enum err
-ctl_index_feeds_read(struct ctl_index_sink *sink)
+index_feeds_read(struct index_sink *sink)
 {
 	struct feed f = {
 	    .sink = sink, .end = sink->end, .lines.limit = MAX_PAGE_BYTES};

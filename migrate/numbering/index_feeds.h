@@ -13,31 +13,31 @@
 
 #include "lib/err.h"
 
-struct ctl_choice;
-struct ctl_context;
+struct selection;
+struct migrate_context;
 struct index_link;
 
 /* Where a source's index entries go. */
-struct ctl_index_sink {
-	const struct ctl_context *context;
-	const struct ctl_choice *choice;
-	int64_t patience_ms; /* see ctl_http_again() */
-	uint64_t end;        /* of the events that have been copied */
-	bool wants_all;      /* also entries that counting gets right */
-	enum err (*take)(void *arg, const struct index_link *);
+struct index_sink {
+	const struct migrate_context *context;
+	const struct selection *selection;
+	int64_t timeout_ms; /* see ctl_http_retry() */
+	uint64_t end;       /* of the events that have been copied */
+	bool wants_all;     /* also entries that counting gets right */
+	enum err (*on_link)(void *arg, const struct index_link *);
 	void *arg;
 };
 
 /* Pass one on; as a hole if its stream is not selected. */
-enum err ctl_index_feeds_pass(const struct ctl_index_sink *, struct index_link);
+enum err index_feeds_pass(const struct index_sink *, struct index_link);
 
 /* Tell the user if a read of this store has failed; returns e. */
-enum err ctl_index_feeds_report(enum err e);
+enum err index_feeds_report(enum err e);
 
 /*
  * Pass on the entries of all indexes, below the end.  Returns the error of
- * take(), ctl_http_call() or run_read(); the user has been told why.
+ * take(), ctl_http_call() or transaction_read(); the user has been told why.
  */
-enum err ctl_index_feeds_read(struct ctl_index_sink *);
+enum err index_feeds_read(struct index_sink *);
 
 #endif

@@ -36,7 +36,7 @@ struct transfer {
 
 /* Filters and verify can no longer derive these indexes from the events. */
 static enum err
-note_in_move(struct transfer *t)
+record_in_move(struct transfer *t)
 {
 	const struct index_rule *to = &t->wanted->to;
 	const uint64_t end = MIN(t->wanted->end, t->counters.position);
@@ -158,17 +158,17 @@ clear_restarted(struct transfer *t)
 
 /* This comes last, because the agent starts to fill as soon as it sees it. */
 static enum err
-set_mark(struct transfer *t)
+set_backfill_position(struct transfer *t)
 {
 	const struct index_transfer *w = t->wanted;
 
 	t->cursor.is_done = true;
-	return tbl_indexes_put_mark(
+	return tbl_indexes_put_backfill(
 	    t->tx, &w->to, w->is_reset ? 0 : MIN(w->end, t->counters.position));
 }
 
 static enum err
-take_steps(struct txn *tx, void *arg)
+run_steps(struct txn *tx, void *arg)
 {
 	struct transfer *t = arg;
 	enum err e = tbl_counters_get_for_update(tx, &t->counters);
@@ -192,7 +192,7 @@ run_phase(
 	t->step = step;
 	t->committed = (struct phase_cursor){.is_done = false};
 	while (!t->committed.is_done &&
-	       (e = run_write(st, take_steps, t)) == ERR_OK)
+	       (e = transaction_write(st, run_steps, t)) == ERR_OK)
 		t->committed = t->cursor;
 	return e;
 }
@@ -206,14 +206,14 @@ index_transfer_run(struct store *st, const struct index_transfer *wanted)
 
 	assert(wanted->from.kind == wanted->to.kind);
 	assert(is_new_rule || wanted->is_reset);
-	e = run_phase(st, &t, note_in_move);
+	e = run_phase(st, &t, record_in_move);
 	if (e == ERR_OK && is_new_rule &&
 	    (e = run_phase(st, &t, clear_new_rule)) == ERR_OK)
 		e = run_phase(st, &t, copy_old_rule);
 	if (e == ERR_OK && wanted->is_reset)
 		e = run_phase(st, &t, clear_restarted);
 	if (e == ERR_OK)
-		e = run_phase(st, &t, set_mark);
+		e = run_phase(st, &t, set_backfill_position);
 	page_free(&t.page);
 	buf_fini(&t.text);
 	return e;

@@ -28,7 +28,7 @@ struct index_transfer {
  * Call it while the indexes are complete, before the event that sets the rule
  * is written.  It takes many transactions, and must be repeated if interrupted.
  * ERR_TAKEN: an application's append has ended the move, and nothing was
- * changed.  Else as run_write().
+ * changed.  Else as transaction_write().
  */
 enum err index_transfer_run(struct store *, const struct index_transfer *);
 

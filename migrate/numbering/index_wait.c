@@ -5,7 +5,7 @@
 #include "store/index/settings.h"
 #include "store/process/transaction.h"
 
-#define LOOK_MS 20
+#define POLL_MS 20
 
 static enum err
 require_index(struct txn *tx, void *index)
@@ -14,13 +14,13 @@ require_index(struct txn *tx, void *index)
 }
 
 enum err
-ctl_index_wait(struct store *st, struct index_name *index, int64_t ms)
+index_wait(struct store *st, struct index_name *index, int64_t ms)
 {
 	int64_t until = clock_mono_ms() + ms;
 	enum err e;
 
-	while ((e = run_read(st, require_index, index)) == ERR_BEHIND &&
+	while ((e = transaction_read(st, require_index, index)) == ERR_BEHIND &&
 	       clock_mono_ms() < until)
-		clock_sleep_ms(LOOK_MS);
+		clock_sleep_ms(POLL_MS);
 	return e;
 }

@@ -14,8 +14,9 @@ struct store;
 
 /*
  * Wait until the index has every event, and give the name the id of its rule.
- * ERR_BEHIND: it has not after so many milliseconds.  Else as run_read().
+ * ERR_BEHIND: it has not after so many milliseconds.  Else as
+ * transaction_read().
  */
-enum err ctl_index_wait(struct store *, struct index_name *, int64_t ms);
+enum err index_wait(struct store *, struct index_name *, int64_t ms);
 
 #endif

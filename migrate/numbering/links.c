@@ -18,9 +18,9 @@ struct parsed_link {
 };
 
 enum err
-ctl_links_refresh(struct txn *tx, void *links)
+migrate_links_refresh(struct txn *tx, void *links)
 {
-	struct ctl_links *l = links;
+	struct migrate_links *l = links;
 	enum index_kind kind;
 	enum err e = tbl_move_get(tx, &l->move);
 
@@ -37,9 +37,9 @@ ctl_links_refresh(struct txn *tx, void *links)
  * $o, in a category, the stream.
  */
 static void
-read_cause(const struct ctl_part_event *ev, struct index_link *link)
+read_cause(const struct migrate_event *ev, struct index_link *link)
 {
-	struct json_value metadata, origin;
+	struct json_value metadata, stream;
 	int64_t commit;
 
 	if (!json_parse(&metadata, ev->line.event.metadata, NULL))
@@ -47,12 +47,12 @@ read_cause(const struct ctl_part_event *ev, struct index_link *link)
 	if (json_int(json_member(metadata, "$c").text, &commit) && commit > 0 &&
 	    (uint64_t)commit < ev->at.commit)
 		link->position = (uint64_t)commit - 1;
-	origin = json_member(metadata, "$o");
+	stream = json_member(metadata, "$o");
 	link->is_indirect =
-	    origin.kind == JSON_KIND_STRING && link->stream.n > 0 &&
+	    stream.kind == JSON_KIND_STRING && link->stream.n > 0 &&
 	    !name_is_meta(link->stream) &&
 	    !json_says(
-		slice(origin.text.p + 1, origin.text.n - 2), link->stream);
+		slice(stream.text.p + 1, stream.text.n - 2), link->stream);
 }
 
 /* In $et-, a link to metadata names the stream that it describes. */
@@ -66,7 +66,7 @@ means_metastream(const struct parsed_link *p)
 }
 
 static bool
-parse_link(const struct ctl_links *l, const struct ctl_part_event *ev,
+parse_link(const struct migrate_links *l, const struct migrate_event *ev,
     struct parsed_link *p)
 {
 	const struct event *event = &ev->line.event;
@@ -83,7 +83,7 @@ parse_link(const struct ctl_links *l, const struct ctl_part_event *ev,
 	    !link_parse_leniently(event, &link->event, &link->stream))
 		return false;
 	if (link->event < 0 || !name_check(link->stream, &why) ||
-	    !ctl_choice_selects(l->choice, link->stream))
+	    !selection_selects(l->selection, link->stream))
 		link->stream = slice("", 0);
 	else if (means_metastream(p))
 		link->stream = name_meta(p->metastream, link->stream);
@@ -94,7 +94,7 @@ parse_link(const struct ctl_links *l, const struct ctl_part_event *ev,
 }
 
 enum err
-ctl_links_add(const struct ctl_links *l, const struct ctl_part_event *ev,
+migrate_links_add(const struct migrate_links *l, const struct migrate_event *ev,
     struct import_batch *batch)
 {
 	struct parsed_link p;
@@ -105,8 +105,8 @@ ctl_links_add(const struct ctl_links *l, const struct ctl_part_event *ev,
 }
 
 enum err
-ctl_links_check(
-    struct txn *tx, const struct ctl_links *l, const struct ctl_part_event *ev)
+migrate_links_check(struct txn *tx, const struct migrate_links *l,
+    const struct migrate_event *ev)
 {
 	struct stream_record r;
 	struct parsed_link p;

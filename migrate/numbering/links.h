@@ -11,31 +11,31 @@
 #include "store/bdb/tables/move.h"
 #include "store/events/index_rule.h"
 
-struct ctl_choice;
-struct ctl_part_event;
+struct selection;
+struct migrate_event;
 struct import_batch;
 
-struct ctl_links {
-	const struct ctl_choice *choice;
+struct migrate_links {
+	const struct selection *selection;
 	struct index_rule rules[INDEX_KINDS];
 	struct move move;
 };
 
-/* A body for run_read(): read the store's rules and its move. */
-enum err ctl_links_refresh(struct txn *, void *links);
+/* A body for transaction_read(): read the store's rules and its move. */
+enum err migrate_links_refresh(struct txn *, void *links);
 
 /*
  * Add an omitted event to a batch, if it is a link that no earlier run has
  * applied.  ERR_NO_MEMORY.
  */
-enum err ctl_links_add(const struct ctl_links *, const struct ctl_part_event *,
-    struct import_batch *);
+enum err migrate_links_add(const struct migrate_links *,
+    const struct migrate_event *, struct import_batch *);
 
 /*
  * ERR_NO_EVENT: the omitted event is a link that readers can see, and its
  * number has another entry here.  Else the errors of txn.h.
  */
-enum err ctl_links_check(
-    struct txn *, const struct ctl_links *, const struct ctl_part_event *);
+enum err migrate_links_check(
+    struct txn *, const struct migrate_links *, const struct migrate_event *);
 
 #endif

@@ -38,7 +38,7 @@ struct target_state {
 static enum err
 find_sample(struct txn *tx, struct target_state *t)
 {
-	const struct ctl_preflight *p = &t->migration->preflight;
+	const struct preflight *p = &t->migration->preflight;
 	struct event ev = {.number = p->sample.number};
 	struct page *pg = page_new();
 	struct stream_record r;
@@ -49,7 +49,7 @@ find_sample(struct txn *tx, struct target_state *t)
 		e = tbl_event_ids_get(tx, r.id, &p->sample.id, &number);
 	else if (e == ERR_OK &&
 		 (e = tbl_events_get(tx, pg, r.id, &ev)) == ERR_OK &&
-		 (MESSAGE_POSITION(ev.position) != p->sample.commit ||
+		 (WIRE_POSITION(ev.position) != p->sample.commit ||
 		     guid_cmp(&ev.id, &p->sample.id) != 0))
 		e = ERR_NO_EVENT;
 	t->has_sample = e == ERR_OK;
@@ -63,7 +63,7 @@ inspect_target(struct txn *tx, void *arg)
 	struct target_state *t = arg;
 	enum err e;
 
-	if ((e = preserving_check_empty(tx)) != ERR_OK && e != ERR_TAKEN)
+	if ((e = import_positions_check_empty(tx)) != ERR_OK && e != ERR_TAKEN)
 		return e;
 	t->is_empty = e == ERR_OK;
 	if ((e = first_events_are_alone(tx)) != ERR_OK && e != ERR_TAKEN)
@@ -81,11 +81,11 @@ inspect_target(struct txn *tx, void *arg)
 static bool
 continues_move(const struct target_state *t)
 {
-	const struct ctl_mark *mark = &t->migration->mark;
+	const struct migrate_checkpoint *checkpoint = &t->migration->checkpoint;
 
-	return mark->is_in_move ||
+	return checkpoint->is_in_move ||
 	       (t->has_sample &&
-		   guid_cmp(&mark->selection, &t->move.selection) == 0);
+		   guid_cmp(&checkpoint->selection, &t->move.selection) == 0);
 }
 
 /* Another Rill leaves no room for the events that this node writes itself. */
@@ -94,10 +94,10 @@ warn_of_shift(const struct migration *m, const struct target_state *t)
 {
 	uint64_t next =
 	    t->counters.position + (m->args->closed && t->move.end == 0);
-	bool makes_room =
+	bool leaves_space =
 	    t->is_new && !m->args->closed && m->args->nstreams == 0;
 
-	if (!makes_room && m->preflight.first_commit > t->move.end &&
+	if (!leaves_space && m->preflight.first_commit > t->move.end &&
 	    m->preflight.first_commit <= next)
 		printf(
 		    "This node's own events take up positions of the source, "
@@ -110,7 +110,7 @@ warn_of_shift(const struct migration *m, const struct target_state *t)
 static void
 warn_of_losses(const struct migration *m)
 {
-	const struct ctl_context *c = &m->context;
+	const struct migrate_context *c = &m->context;
 
 	if (c->folder != NULL)
 		puts("Any projection or group that reads $all or an index will "
@@ -121,32 +121,33 @@ warn_of_losses(const struct migration *m)
 	else
 		puts("Any projection that reads $all, $streams or $category- "
 		     "will start over, and a\ngroup on $all cannot be copied.");
-	ctl_rule_history_warn(&m->preflight.rules);
+	rule_history_warn(&m->preflight.rules);
 }
 
 enum err
-ctl_migration_plan(struct migration *m)
+migration_plan(struct migration *m)
 {
-	struct ctl_context *c = &m->context;
+	struct migrate_context *c = &m->context;
 	struct target_state t = {.migration = m};
 	bool has_more =
 	    m->preflight.sample.stream[0] != '\0' || m->args->follow;
 	bool has_positions =
 	    c->folder != NULL || c->is_rill || ctl_http_is_grpc(c->http);
-	enum err e = run_read(c->store, inspect_target, &t);
+	enum err e = transaction_read(c->store, inspect_target, &t);
 
 	if (e != ERR_OK) {
 		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
 		return e;
 	}
-	m->mark.is_in_move = has_positions && !m->mark.was_renumbered &&
-			     (t.is_empty || continues_move(&t));
-	c->is_preserving = m->mark.is_in_move && t.move.renumbered == 0 &&
+	m->checkpoint.is_in_move = has_positions &&
+				   !m->checkpoint.was_renumbered &&
+				   (t.is_empty || continues_move(&t));
+	c->is_preserving = m->checkpoint.is_in_move && t.move.renumbered == 0 &&
 			   (t.is_empty || t.counters.floor != 0 || !has_more);
 	m->defers_ids = !m->args->follow && c->is_preserving &&
 			(t.is_empty || t.move.backfill.is_due);
 	/* A run that continues a renumbering has nothing new to say. */
-	if (!has_more || (m->mark.is_there && m->mark.was_renumbered))
+	if (!has_more || (m->checkpoint.exists && m->checkpoint.was_renumbered))
 		return ERR_OK;
 	if (c->is_preserving)
 		warn_of_shift(m, &t);
@@ -155,9 +156,10 @@ ctl_migration_plan(struct migration *m)
 		       ", or migrate from the data folder or over gRPC.\n");
 	else
 		printf("%s\n" RENUMBERED ", or migrate into an empty store.\n",
-		    m->mark.is_in_move ? "This store has taken appends since "
-					 "the last run.  For new events:"
-				       : "This store is not empty.");
+		    m->checkpoint.is_in_move
+			? "This store has taken appends since "
+			  "the last run.  For new events:"
+			: "This store is not empty.");
 	if (!c->is_preserving && !c->is_rill && m->args->nstreams == 0)
 		warn_of_losses(m);
 	return ERR_OK;

@@ -16,9 +16,9 @@
 
 #define EVENTS 500 /* at once */
 
-struct looking {
-	struct ctl_part part;    /* the newest first */
-	struct ctl_position end; /* only events before it count */
+struct search {
+	struct event_page page;  /* the newest first */
+	struct log_position end; /* only events before it count */
 	int64_t next;            /* 0: not found yet */
 };
 
@@ -35,7 +35,7 @@ read_half(uint64_t *out, struct slice text, const char *before)
 }
 
 bool
-ctl_positions_read(struct ctl_position *p, const char *text)
+positions_parse(struct log_position *p, const char *text)
 {
 	struct slice rest = slice_str(text), first = slice_take(&rest, '/');
 
@@ -49,16 +49,16 @@ ctl_positions_read(struct ctl_position *p, const char *text)
 static enum err
 find_newest(struct txn *tx, void *arg)
 {
-	struct looking *l = arg;
-	const struct ctl_part_event *ev;
+	struct search *l = arg;
+	const struct migrate_event *ev;
 	struct stream_record r;
 	uint64_t position;
 	size_t i;
 	enum err e;
 
-	for (i = 0; i < l->part.n; i++) {
-		ev = &l->part.events[i];
-		if (!ctl_position_is_before(ev->at, l->end) ||
+	for (i = 0; i < l->page.n; i++) {
+		ev = &l->page.events[i];
+		if (!log_position_is_before(ev->at, l->end) ||
 		    name_is_system(ev->line.stream) ||
 		    ev->line.event.number < 0)
 			continue;
@@ -74,16 +74,16 @@ find_newest(struct txn *tx, void *arg)
 }
 
 static enum err
-look_through(struct looking *l, const struct ctl_readers *r,
-    const struct ctl_reading *what)
+search_page(struct search *l, const struct reader_positions *r,
+    const struct rpc_read *what)
 {
 	struct ctl_call call = {0};
 	enum err e;
 
-	ctl_part_fini(&l->part);
-	if ((e = ctl_reading_get(r->http, what, &call, &l->part)) != ERR_OK)
+	event_page_fini(&l->page);
+	if ((e = rpc_read_get(r->http, what, &call, &l->page)) != ERR_OK)
 		ctl_http_complain(&call);
-	else if ((e = run_read(r->store, find_newest, l)) != ERR_OK)
+	else if ((e = transaction_read(r->store, find_newest, l)) != ERR_OK)
 		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
 	return e;
 }
@@ -91,27 +91,26 @@ look_through(struct looking *l, const struct ctl_readers *r,
 /* Going back from a position leaves out the event at it, so that comes first.
  */
 enum err
-ctl_positions_find(const struct ctl_readers *r, struct ctl_position there,
+positions_find(const struct reader_positions *r, struct log_position there,
     bool is_seen, int64_t *next)
 {
-	struct looking l = {.end = {there.commit, there.prepare + is_seen}};
-	struct ctl_reading what = {.position = there,
-	    .count = 1,
-	    .patience_ms = CTL_ASKING_PATIENCE_MS};
-	enum err e = look_through(&l, r, &what);
+	struct search l = {.end = {there.commit, there.prepare + is_seen}};
+	struct rpc_read what = {
+	    .position = there, .count = 1, .timeout_ms = REMOTE_TIMEOUT_MS};
+	enum err e = search_page(&l, r, &what);
 
 	what.is_back = true;
 	what.count = EVENTS;
 	while (e == ERR_OK && l.next == 0 && what.position.commit > 0) {
 		e = ctl_progress_is_to_stop() ? ERR_UNAVAILABLE
-					      : look_through(&l, r, &what);
-		if (e != ERR_OK || l.part.n == 0 ||
-		    !ctl_position_is_before(
-			l.part.events[l.part.n - 1].at, what.position))
+					      : search_page(&l, r, &what);
+		if (e != ERR_OK || l.page.n == 0 ||
+		    !log_position_is_before(
+			l.page.events[l.page.n - 1].at, what.position))
 			break;
-		what.position = l.part.events[l.part.n - 1].at;
+		what.position = l.page.events[l.page.n - 1].at;
 	}
-	ctl_part_fini(&l.part);
+	event_page_fini(&l.page);
 	*next = l.next;
 	return e;
 }

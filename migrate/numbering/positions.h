@@ -11,18 +11,18 @@
 #include "lib/err.h"
 #include "migrate/kurrentdb/event_page.h"
 
-struct ctl_readers;
+struct reader_positions;
 
 /* Read C:123/P:120, or a commit alone.  False: it is neither. */
-bool ctl_positions_read(struct ctl_position *, const char *text);
+bool positions_parse(struct log_position *, const char *text);
 
 /*
  * Find the position here behind the newest event that stands before a position
  * there, or at it if that is seen; 0: none of them is here.  Events of system
- * streams do not count.  Returns what ctl_reading_get() and run_read() do; the
- * user has been told why.
+ * streams do not count.  Returns what rpc_read_get() and transaction_read() do;
+ * the user has been told why.
  */
-enum err ctl_positions_find(const struct ctl_readers *, struct ctl_position,
+enum err positions_find(const struct reader_positions *, struct log_position,
     bool is_seen, int64_t *next);
 
 #endif

@@ -16,13 +16,13 @@
 #include "store/read/link.h"
 #include "store/read/stream.h"
 
-#define MOST_ASKED 1000  /* places, one after the other */
-#define INDEX_MS   60000 /* to wait for an index that is being built */
-#define ALL        "$all/"
+#define MAX_LOOKUPS 1000  /* places, one after the other */
+#define INDEX_MS    60000 /* to wait for an index that is being built */
+#define ALL         "$all/"
 
 struct search {
 	struct index_name index;
-	struct slice place;  /* the stream of links */
+	struct slice links;  /* the stream of links */
 	int64_t at;          /* the link's number there */
 	struct buf target;   /* what it leads to */
 	struct slice stream; /* of that */
@@ -40,8 +40,8 @@ read_place(struct search *s, const char *place)
 	if (slash == NULL || slash[1] < '0' || slash[1] > '9')
 		return false;
 	s->at = strtoll(slash + 1, &end, 10);
-	s->place = slice(place, (size_t)(slash - place));
-	return *end == '\0' && index_name_parse(s->place, &s->index);
+	s->links = slice(place, (size_t)(slash - place));
+	return *end == '\0' && index_name_parse(s->links, &s->index);
 }
 
 /*
@@ -49,14 +49,14 @@ read_place(struct search *s, const char *place)
  * any more.
  */
 static enum err
-ask_for_entry(struct search *s, struct ctl_http *http)
+fetch_entry(struct search *s, struct ctl_http *http)
 {
 	struct event link = {.type = slice_str(LINK_TYPE)};
-	enum err e = ctl_asking_link(http, s->place, s->at, &s->target);
+	enum err e = remote_link(http, s->links, s->at, &s->target);
 
 	link.data = buf_slice(&s->target);
 	if (e == ERR_OK && (!link_parse(&link, &s->event, &s->stream) ||
-			       slice_eq(s->stream, s->place)))
+			       slice_eq(s->stream, s->links)))
 		e = ERR_NO_EVENT;
 	return e;
 }
@@ -91,14 +91,14 @@ find_event_here(struct txn *tx, void *arg)
  * before it is as good, since nothing stands between them.
  */
 static enum err
-go_back(struct search *s, const struct ctl_readers *r)
+go_back(struct search *s, const struct reader_positions *r)
 {
-	int64_t last = s->at > MOST_ASKED ? s->at - MOST_ASKED : 0;
+	int64_t last = s->at > MAX_LOOKUPS ? s->at - MAX_LOOKUPS : 0;
 	enum err e;
 
 	do {
-		if ((e = ask_for_entry(s, r->http)) == ERR_OK)
-			e = run_read(r->store, find_event_here, s);
+		if ((e = fetch_entry(s, r->http)) == ERR_OK)
+			e = transaction_read(r->store, find_event_here, s);
 	} while (e == ERR_NO_EVENT && s->at-- > last);
 	if (e == ERR_NO_EVENT && s->at < 0)
 		e = ERR_NO_STREAM;
@@ -106,32 +106,33 @@ go_back(struct search *s, const struct ctl_readers *r)
 		ctl_text_fail(0,
 		    "none of the events in %.*s up to that number is in this "
 		    "store",
-		    (int)s->place.n, s->place.p);
+		    (int)s->links.n, s->links.p);
 	return e;
 }
 
 /* Clients of gRPC count from 1, so theirs is that of the next event here. */
 static enum err
-find_in_all(const struct ctl_readers *r, const char *text, int64_t *position)
+find_in_all(
+    const struct reader_positions *r, const char *text, int64_t *position)
 {
-	struct ctl_position there;
+	struct log_position there;
 
 	if (!ctl_http_is_grpc(r->http))
 		ctl_text_fail(0,
 		    "a position in $all can only be looked up over gRPC: "
 		    "give the server as esdb://HOST:PORT");
-	else if (!ctl_positions_read(&there, text))
+	else if (!positions_parse(&there, text))
 		ctl_text_fail(0,
 		    "--reader takes a position in $all as '$all/1234' or "
 		    "'$all/C:1234/P:1200'");
 	else
-		return ctl_positions_find(r, there, true, position);
+		return positions_find(r, there, true, position);
 	return ERR_INVALID;
 }
 
 enum err
-ctl_readers_find(
-    const struct ctl_readers *r, const char *place, int64_t *number)
+reader_positions_find(
+    const struct reader_positions *r, const char *place, int64_t *number)
 {
 	struct search s = {.number = -1};
 	enum err e;
@@ -149,7 +150,7 @@ ctl_readers_find(
 				 "number, such as '$ce-order/1234'");
 		return ERR_INVALID;
 	}
-	e = ctl_index_wait(r->store, &s.index, INDEX_MS);
+	e = index_wait(r->store, &s.index, INDEX_MS);
 	if (e != ERR_OK) {
 		ctl_text_fail(0, "the index cannot be read: %s", err_text(e));
 		return e;
@@ -161,18 +162,18 @@ ctl_readers_find(
 }
 
 enum err
-ctl_readers_keep(
-    const struct ctl_readers *r, const char *place, int64_t *number)
+reader_positions_keep(
+    const struct reader_positions *r, const char *place, int64_t *number)
 {
-	struct ctl_position position;
+	struct log_position position;
 	struct search s;
 
 	if (slice_starts(slice_str(place), ALL) &&
-	    ctl_positions_read(&position, place + strlen(ALL))) {
+	    positions_parse(&position, place + strlen(ALL))) {
 		if (position.prepare < position.commit &&
 		    position.prepare > 0 && r->http != NULL &&
 		    ctl_http_is_grpc(r->http))
-			return ctl_positions_find(r, position, true, number);
+			return positions_find(r, position, true, number);
 		/* Without the server, repeat the whole transaction. */
 		*number = (int64_t)position.commit -
 			  (position.prepare < position.commit);

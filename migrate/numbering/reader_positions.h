@@ -11,7 +11,7 @@
 struct ctl_http;
 struct store;
 
-struct ctl_readers {
+struct reader_positions {
 	struct ctl_http *http;
 	struct store *store;
 };
@@ -23,14 +23,14 @@ struct ctl_readers {
  * are gone.  Of $all/POSITION it is the position here, as clients of gRPC have
  * it.  The user has been told why it failed.
  */
-enum err ctl_readers_find(
-    const struct ctl_readers *, const char *place, int64_t *number);
+enum err reader_positions_find(
+    const struct reader_positions *, const char *place, int64_t *number);
 
 /*
  * The same where numbers were preserved: the place's own number, unless it lies
  * within an explicit transaction.
  */
-enum err ctl_readers_keep(
-    const struct ctl_readers *, const char *place, int64_t *number);
+enum err reader_positions_keep(
+    const struct reader_positions *, const char *place, int64_t *number);
 
 #endif

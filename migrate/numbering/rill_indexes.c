@@ -29,14 +29,14 @@
 
 /* One pass over the source's indexes. */
 struct download {
-	struct ctl_rill_indexes *indexes;
+	struct rill_indexes *indexes;
 	struct buf lines, cursor;
 	struct numbering_block block;
 	bool has_header;
 };
 
 static enum err
-fail_spool(const struct ctl_rill_indexes *x)
+fail_spool(const struct rill_indexes *x)
 {
 	ctl_text_fail(0, "cannot keep the source's indexes in %s: %s",
 	    x->folder, strerror(errno));
@@ -52,13 +52,13 @@ fail_format(void)
 }
 
 void
-ctl_rill_indexes_fini(struct ctl_rill_indexes *x)
+rill_indexes_fini(struct rill_indexes *x)
 {
 	if (x->spool != NULL)
 		fclose(x->spool);
 	x->spool = NULL;
 	buf_fini(&x->queue.slots);
-	x->queue = (struct numbering_queue){.taken = 0};
+	x->queue = (struct numbering_queue){.popped = 0};
 }
 
 static void
@@ -67,35 +67,35 @@ keep_page(void *download, const void *message)
 	const Pb__ExportLines *m = message;
 	struct download *d = download;
 
-	buf_add_slice(&d->lines, message_text(m->lines));
+	buf_add_slice(&d->lines, protobuf_text(m->lines));
 	buf_reset(&d->cursor);
-	buf_add_slice(&d->cursor, message_text(m->last));
+	buf_add_slice(&d->cursor, protobuf_text(m->last));
 }
 
 static enum err
-ask_by_grpc(struct download *d, struct ctl_call *call)
+fetch_by_grpc(struct download *d, struct ctl_call *call)
 {
-	const struct ctl_index_sink *sink = &d->indexes->sink;
+	const struct index_sink *sink = &d->indexes->sink;
 	Pb__ExportRequest m = PB__EXPORT_REQUEST__INIT;
-	struct ctl_grpc_question q = {.call.path = "/rill.Export/Indexes",
+	struct rpc_request q = {.call.path = "/rill.Export/Indexes",
 	    .request = &m.base,
 	    .kind = &pb__export_lines__descriptor,
 	    .each = keep_page,
 	    .arg = d};
 	enum err e;
 
-	m.after = message_bytes(buf_slice(&d->cursor));
+	m.after = protobuf_bytes(buf_slice(&d->cursor));
 	m.from = d->indexes->from;
 	buf_reset(&d->lines);
-	e = ctl_grpc_ask(sink->context->http, &q, sink->patience_ms);
+	e = rpc_send(sink->context->http, &q, sink->timeout_ms);
 	*call = q.call;
 	return e;
 }
 
 static enum err
-ask_by_http(struct download *d, struct ctl_call *call)
+fetch_by_http(struct download *d, struct ctl_call *call)
 {
-	const struct ctl_index_sink *sink = &d->indexes->sink;
+	const struct index_sink *sink = &d->indexes->sink;
 	struct ctl_http *http = sink->context->http;
 	char *after = ctl_http_escape(buf_slice(&d->cursor));
 	char *path =
@@ -108,7 +108,7 @@ ask_by_http(struct download *d, struct ctl_call *call)
 	    .path = path, .type = CTL_HTTP_LINES, .text = &d->lines};
 	do
 		e = ctl_http_call(http, call);
-	while (e != ERR_OK && ctl_http_again(http, call, sink->patience_ms));
+	while (e != ERR_OK && ctl_http_retry(http, call, sink->timeout_ms));
 	free(path);
 	free(after);
 	buf_reset(&d->cursor);
@@ -121,20 +121,20 @@ ask_by_http(struct download *d, struct ctl_call *call)
 }
 
 static enum err
-pass_block(const struct ctl_index_sink *sink, const struct numbering_block *b)
+pass_block(const struct index_sink *sink, const struct numbering_block *b)
 {
 	enum err e = ERR_OK;
 	size_t i;
 
 	for (i = 0; i < b->n && e == ERR_OK && b->links[i].position < sink->end;
 	     i++)
-		e = ctl_index_feeds_pass(sink, b->links[i]);
+		e = index_feeds_pass(sink, b->links[i]);
 	return e;
 }
 
 static enum err
-spool_block(struct ctl_rill_indexes *x, const struct numbering_block *b,
-    struct slice line)
+spool_block(
+    struct rill_indexes *x, const struct numbering_block *b, struct slice line)
 {
 	const struct numbering_slot slot = {
 	    b->links[b->n - 1].position, (uint64_t)ftello(x->spool)};
@@ -148,9 +148,9 @@ spool_block(struct ctl_rill_indexes *x, const struct numbering_block *b,
 
 /* Only the first page's header holds for all pages. */
 static enum err
-take_lines(struct download *d)
+parse_lines(struct download *d)
 {
-	struct ctl_rill_indexes *x = d->indexes;
+	struct rill_indexes *x = d->indexes;
 	struct slice rest = buf_slice(&d->lines),
 		     line = slice_take(&rest, '\n');
 	enum err e = ERR_OK;
@@ -174,7 +174,7 @@ take_lines(struct download *d)
 
 /* Into the spool if there is one, else straight into the sink. */
 static enum err
-download_blocks(struct ctl_rill_indexes *x)
+download_blocks(struct rill_indexes *x)
 {
 	const bool is_grpc = ctl_http_is_grpc(x->sink.context->http);
 	struct download d = {.indexes = x, .lines.limit = MAX_PAGE_BYTES};
@@ -182,12 +182,13 @@ download_blocks(struct ctl_rill_indexes *x)
 	enum err e;
 
 	do {
-		e = is_grpc ? ask_by_grpc(&d, &call) : ask_by_http(&d, &call);
+		e = is_grpc ? fetch_by_grpc(&d, &call)
+			    : fetch_by_http(&d, &call);
 		x->is_old = !d.has_header &&
 			    (call.status == 400 || call.status == 404 ||
-				call.grpc_status == CTL_GRPC_UNIMPLEMENTED);
+				call.grpc_status == RPC_UNIMPLEMENTED);
 		if (e == ERR_OK)
-			e = take_lines(&d);
+			e = parse_lines(&d);
 		else if (!x->is_old)
 			ctl_http_complain(&call);
 	} while (e == ERR_OK && d.cursor.n > 0);
@@ -198,7 +199,7 @@ download_blocks(struct ctl_rill_indexes *x)
 }
 
 enum err
-ctl_rill_indexes_fetch(struct ctl_rill_indexes *x)
+rill_indexes_fetch(struct rill_indexes *x)
 {
 	char *path = xasprintf("%s/indexes-XXXXXX", x->folder);
 	int fd = mkostemp(path, O_CLOEXEC);
@@ -211,7 +212,7 @@ ctl_rill_indexes_fetch(struct ctl_rill_indexes *x)
 	if (x->spool == NULL)
 		return fail_spool(x);
 	if ((e = download_blocks(x)) != ERR_OK)
-		ctl_rill_indexes_fini(x);
+		rill_indexes_fini(x);
 	x->from = x->header.end;
 	x->is_stale = true;
 	return e;
@@ -219,7 +220,7 @@ ctl_rill_indexes_fetch(struct ctl_rill_indexes *x)
 
 /* Pass on the spooled blocks that end below a position. */
 static enum err
-drain_spool(struct ctl_rill_indexes *x, uint64_t end)
+drain_spool(struct rill_indexes *x, uint64_t end)
 {
 	struct numbering_block block = {.n = 0};
 	const struct numbering_slot *slot;
@@ -227,7 +228,7 @@ drain_spool(struct ctl_rill_indexes *x, uint64_t end)
 	size_t size = 0;
 	enum err e = ERR_OK;
 
-	while (e == ERR_OK && (slot = numbering_take(&x->queue, end)) != NULL)
+	while (e == ERR_OK && (slot = numbering_pop(&x->queue, end)) != NULL)
 		if (fseeko(x->spool, (off_t)slot->offset, SEEK_SET) == 0 &&
 		    getline(&line, &size, x->spool) > 0 &&
 		    numbering_parse_block(&block, slice_str(line)))
@@ -240,8 +241,7 @@ drain_spool(struct ctl_rill_indexes *x, uint64_t end)
 }
 
 enum err
-ctl_rill_indexes_advance(
-    struct ctl_rill_indexes *x, const struct ctl_part *page)
+rill_indexes_advance(struct rill_indexes *x, const struct event_page *page)
 {
 	uint64_t end;
 	size_t i;
@@ -257,13 +257,13 @@ ctl_rill_indexes_advance(
 }
 
 bool
-ctl_rill_indexes_is_due(const struct ctl_rill_indexes *x)
+rill_indexes_is_due(const struct rill_indexes *x)
 {
 	return x->is_stale && clock_mono_ms() >= x->next_ms;
 }
 
 enum err
-ctl_rill_indexes_catch_up(struct ctl_rill_indexes *x)
+rill_indexes_catch_up(struct rill_indexes *x)
 {
 	const int64_t began = clock_mono_ms();
 	enum err e = ERR_OK;
@@ -271,11 +271,11 @@ ctl_rill_indexes_catch_up(struct ctl_rill_indexes *x)
 	/* That covers the blocks that are still waiting. */
 	if (x->from > x->sink.end)
 		x->from = x->sink.end;
-	ctl_rill_indexes_fini(x);
+	rill_indexes_fini(x);
 	if (!x->is_old)
 		e = download_blocks(x);
 	if (e == ERR_OK && x->is_old)
-		e = ctl_index_feeds_read(&x->sink);
+		e = index_feeds_read(&x->sink);
 	x->from = x->sink.end;
 	x->is_stale = false;
 	x->next_ms = began + (clock_mono_ms() - began) * REST_FACTOR;
@@ -288,7 +288,7 @@ struct comparison {
 	const struct index_link *link;
 	struct index_key key; /* of the index that is being compared */
 	int64_t deadline_ms;  /* counts once the user has interrupted */
-	bool does_differ, is_cut;
+	bool does_differ, is_interrupted;
 	uint64_t indexes, differ;
 };
 
@@ -315,9 +315,9 @@ compare_link(void *comparison, const struct index_link *link)
 	struct buf name = {0};
 	enum err e;
 
-	c->is_cut =
+	c->is_interrupted =
 	    ctl_progress_is_to_stop() && clock_mono_ms() > c->deadline_ms;
-	if (c->is_cut)
+	if (c->is_interrupted)
 		return ERR_UNAVAILABLE;
 	if (index_key_order(&c->key, &link->key) != 0) {
 		c->key = link->key;
@@ -325,9 +325,9 @@ compare_link(void *comparison, const struct index_link *link)
 		c->indexes++;
 	}
 	c->link = link;
-	e = c->does_differ ? ERR_OK : run_read(c->store, check_link, c);
+	e = c->does_differ ? ERR_OK : transaction_read(c->store, check_link, c);
 	if (e != ERR_NO_EVENT)
-		return ctl_index_feeds_report(e);
+		return index_feeds_report(e);
 	c->does_differ = true;
 	c->differ++;
 	numbering_print_index(&name, &link->key);
@@ -339,26 +339,26 @@ compare_link(void *comparison, const struct index_link *link)
 }
 
 enum err
-ctl_rill_indexes_compare(const struct ctl_context *context,
-    const struct ctl_choice *choice, uint64_t *differ)
+rill_indexes_compare(const struct migrate_context *context,
+    const struct selection *selection, uint64_t *differ)
 {
 	struct comparison c = {.store = context->store,
 	    .deadline_ms = clock_mono_ms() + COMPARE_AFTER_STOP_MS};
-	struct ctl_rill_indexes x = {.sink = {.context = context,
-					 .choice = choice,
-					 .patience_ms = CTL_ASKING_PATIENCE_MS,
-					 .wants_all = true,
-					 .take = compare_link,
-					 .arg = &c}};
+	struct rill_indexes x = {.sink = {.context = context,
+				     .selection = selection,
+				     .timeout_ms = REMOTE_TIMEOUT_MS,
+				     .wants_all = true,
+				     .on_link = compare_link,
+				     .arg = &c}};
 	enum err e;
 
 	if (!context->is_rill || !context->is_preserving)
 		return ERR_OK;
-	e = ctl_index_feeds_report(run_read(c.store, read_move, &c.move));
+	e = index_feeds_report(transaction_read(c.store, read_move, &c.move));
 	x.sink.end = c.move.end;
 	if (e == ERR_OK)
-		e = ctl_rill_indexes_catch_up(&x);
-	if (c.is_cut)
+		e = rill_indexes_catch_up(&x);
+	if (c.is_interrupted)
 		puts("Some indexes were not compared; to compare them all, run "
 		     "--verify without --follow.");
 	else if (e != ERR_OK)

@@ -17,11 +17,11 @@
 #include "migrate/numbering/index_feeds.h"
 #include "store/maintenance/export/numbering.h"
 
-struct ctl_part;
+struct event_page;
 
-struct ctl_rill_indexes {
+struct rill_indexes {
 	/* The caller sets these; the rest is zero. */
-	struct ctl_index_sink sink;
+	struct index_sink sink;
 	const char *folder;
 	uint64_t from; /* entries below this position are known to be right */
 
@@ -32,27 +32,26 @@ struct ctl_rill_indexes {
 	FILE *spool;
 	struct numbering_queue queue;
 };
-void ctl_rill_indexes_fini(struct ctl_rill_indexes *);
+void rill_indexes_fini(struct rill_indexes *);
 
 /* Fetch the blocks that reach "from". */
-enum err ctl_rill_indexes_fetch(struct ctl_rill_indexes *);
+enum err rill_indexes_fetch(struct rill_indexes *);
 
 /* Move the sink's end past a page, and pass on the blocks below that. */
-enum err ctl_rill_indexes_advance(
-    struct ctl_rill_indexes *, const struct ctl_part *);
+enum err rill_indexes_advance(struct rill_indexes *, const struct event_page *);
 
 /* Whether to catch up now, given that the events have caught up. */
-bool ctl_rill_indexes_is_due(const struct ctl_rill_indexes *);
+bool rill_indexes_is_due(const struct rill_indexes *);
 
 /*
  * Fetch again, and pass on every entry below the sink's end; those events must
  * have been written.  If the source has no later event, the end becomes the
  * source's.
  */
-enum err ctl_rill_indexes_catch_up(struct ctl_rill_indexes *);
+enum err rill_indexes_catch_up(struct rill_indexes *);
 
 /* For --verify: name the indexes that differ, and add to their count. */
-enum err ctl_rill_indexes_compare(
-    const struct ctl_context *, const struct ctl_choice *, uint64_t *differ);
+enum err rill_indexes_compare(
+    const struct migrate_context *, const struct selection *, uint64_t *differ);
 
 #endif

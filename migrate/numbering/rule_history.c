@@ -20,7 +20,7 @@ struct definition {
 };
 
 void
-ctl_rule_history_fini(struct ctl_rule_history *h)
+rule_history_fini(struct rule_history *h)
 {
 	size_t i;
 
@@ -28,7 +28,7 @@ ctl_rule_history_fini(struct ctl_rule_history *h)
 		buf_fini(&h->projections[i].link);
 		buf_fini(&h->projections[i].checkpoint);
 	}
-	*h = (struct ctl_rule_history){.is_partial = false};
+	*h = (struct rule_history){.is_partial = false};
 }
 
 static bool
@@ -75,11 +75,11 @@ parse_definition(struct slice data, struct definition *d)
 }
 
 static bool
-read_definition(const struct ctl_part_event *ev, struct definition *d)
+read_definition(const struct migrate_event *ev, struct definition *d)
 {
 	*d = (struct definition){.epoch = 0};
 	return slice_is(ev->line.event.type, INDEX_SETTINGS_TYPE) &&
-	       parse_stream(ctl_part_stream(ev), "", &d->rule.kind) &&
+	       parse_stream(event_page_stream(ev), "", &d->rule.kind) &&
 	       parse_definition(ev->line.event.data, d);
 }
 
@@ -103,7 +103,7 @@ end_of(const struct buf *metadata)
 }
 
 static uint64_t
-handled_end(const struct ctl_system_projection *p)
+handled_end(const struct system_projection *p)
 {
 	const uint64_t linked = end_of(&p->link),
 		       saved = end_of(&p->checkpoint);
@@ -112,7 +112,7 @@ handled_end(const struct ctl_system_projection *p)
 }
 
 static void
-note_definition(struct ctl_system_projection *p, const struct definition *d)
+record_definition(struct system_projection *p, const struct definition *d)
 {
 	if (p->has_run && d->rule.id != p->rule)
 		p->has_mixed_links = true;
@@ -127,8 +127,8 @@ note_definition(struct ctl_system_projection *p, const struct definition *d)
 
 /* Most of a log is links, so their metadata is parsed only when needed. */
 static void
-note_progress(
-    struct ctl_system_projection *p, struct buf *newest, struct slice metadata)
+record_progress(
+    struct system_projection *p, struct buf *newest, struct slice metadata)
 {
 	p->has_run = true;
 	if (metadata.n <= MAX_METADATA) {
@@ -138,12 +138,11 @@ note_progress(
 }
 
 void
-ctl_rule_history_note(
-    struct ctl_rule_history *h, const struct ctl_part_event *ev)
+rule_history_record(struct rule_history *h, const struct migrate_event *ev)
 {
-	const struct slice stream = ctl_part_stream(ev);
+	const struct slice stream = event_page_stream(ev);
 	const struct event *event = &ev->line.event;
-	struct ctl_system_projection *p;
+	struct system_projection *p;
 	struct index_name index;
 	struct definition d;
 
@@ -151,34 +150,36 @@ ctl_rule_history_note(
 		return;
 	if (index_name_parse(stream, &index)) {
 		p = &h->projections[index.kind];
-		note_progress(p, &p->link, event->metadata);
+		record_progress(p, &p->link, event->metadata);
 	} else if (parse_stream(stream, "-checkpoint", &index.kind)) {
 		p = &h->projections[index.kind];
-		note_progress(p, &p->checkpoint, event->metadata);
+		record_progress(p, &p->checkpoint, event->metadata);
 	} else if (read_definition(ev, &d)) {
-		note_definition(&h->projections[d.rule.kind], &d);
+		record_definition(&h->projections[d.rule.kind], &d);
 	}
 }
 
 static enum err
-read_from_start(struct ctl_rule_history *h, const struct ctl_context *c,
-    struct ctl_position end)
+read_from_start(struct rule_history *h, const struct migrate_context *c,
+    struct log_position end)
 {
-	struct ctl_source *source = ctl_context_open(c, "", false, false);
-	struct ctl_part *page;
+	struct migrate_source *source =
+	    migrate_context_open(c, "", false, false);
+	struct event_page *page;
 	size_t i;
 	enum err e;
 
-	ctl_rule_history_fini(h);
-	while ((e = ctl_source_next(source, &page)) == ERR_OK && page->n > 0) {
+	rule_history_fini(h);
+	while (
+	    (e = migrate_source_next(source, &page)) == ERR_OK && page->n > 0) {
 		for (i = 0; i < page->n &&
-			    ctl_position_is_before(page->events[i].at, end);
+			    log_position_is_before(page->events[i].at, end);
 		     i++)
-			ctl_rule_history_note(h, &page->events[i]);
+			rule_history_record(h, &page->events[i]);
 		if (i < page->n)
 			break;
 	}
-	ctl_source_close(&source);
+	migrate_source_close(&source);
 	return e;
 }
 
@@ -204,7 +205,7 @@ read_stored(struct store *st, struct definition *d)
 
 /* If all links follow one rule, the indexes are built from the events alone. */
 static enum err
-transfer_indexes(struct store *st, const struct ctl_system_projection *p,
+transfer_indexes(struct store *st, const struct system_projection *p,
     const struct definition *before, const struct definition *after)
 {
 	struct index_transfer t = {
@@ -219,8 +220,8 @@ transfer_indexes(struct store *st, const struct ctl_system_projection *p,
 }
 
 enum err
-ctl_rule_history_apply(struct ctl_rule_history *h, const struct ctl_context *c,
-    const struct ctl_part_event *ev)
+rule_history_apply(struct rule_history *h, const struct migrate_context *c,
+    const struct migrate_event *ev)
 {
 	struct definition before, after;
 	enum err e;
@@ -247,7 +248,7 @@ ctl_rule_history_apply(struct ctl_rule_history *h, const struct ctl_context *c,
 }
 
 void
-ctl_rule_history_warn(const struct ctl_rule_history *h)
+rule_history_warn(const struct rule_history *h)
 {
 	enum index_kind kind;
 

@@ -12,10 +12,10 @@
 #include "lib/err.h"
 #include "store/events/index_rule.h"
 
-struct ctl_context;
-struct ctl_part_event;
+struct migrate_context;
+struct migrate_event;
 
-struct ctl_system_projection {
+struct system_projection {
 	uint64_t rule; /* its id */
 	int64_t epoch; /* changes with each reset; 0 before the first */
 	bool has_run;
@@ -27,26 +27,25 @@ struct ctl_system_projection {
 };
 
 /* All zero at first. */
-struct ctl_rule_history {
-	struct ctl_system_projection projections[INDEX_KINDS];
+struct rule_history {
+	struct system_projection projections[INDEX_KINDS];
 	bool is_partial; /* the caller has skipped the start of the log */
 };
-void ctl_rule_history_fini(struct ctl_rule_history *);
+void rule_history_fini(struct rule_history *);
 
 /* Call it for each event of the source, in order, even if that is omitted. */
-void ctl_rule_history_note(
-    struct ctl_rule_history *, const struct ctl_part_event *);
+void rule_history_record(struct rule_history *, const struct migrate_event *);
 
 /*
  * If the event changes or resets a system projection, do to the indexes what it
  * did to the links.  All earlier events must be noted and written, and this one
  * not.  A partial history is then read again from the source.  Fails as
- * ctl_source_next() and run_write(), and tells the user why.
+ * migrate_source_next() and transaction_write(), and tells the user why.
  */
-enum err ctl_rule_history_apply(struct ctl_rule_history *,
-    const struct ctl_context *, const struct ctl_part_event *);
+enum err rule_history_apply(struct rule_history *,
+    const struct migrate_context *, const struct migrate_event *);
 
 /* Tell the user which links a move that renumbers will not keep. */
-void ctl_rule_history_warn(const struct ctl_rule_history *);
+void rule_history_warn(const struct rule_history *);
 
 #endif

@@ -19,45 +19,53 @@
 #include "store/projections/migrated.h"
 #include "store/projections/projection.h"
 
-enum list { ON_SOURCE, NOT_COPIED, ENABLED, WAITING, STOPPED, ANEW, LISTS };
+enum list {
+	ON_SOURCE,
+	NOT_COPIED,
+	ENABLED,
+	WAITING,
+	STOPPED,
+	RESTARTING,
+	LISTS
+};
 
 static const struct {
 	const char *title, *advice;
 } lists[LISTS] = {
     [ON_SOURCE] = {"projections on the source", ""},
     [NOT_COPIED] = {"projections not copied", ""},
-    [ENABLED] = {CTL_MOVED_PROJECTIONS_ENABLED, ""},
+    [ENABLED] = {MIGRATE_PROJECTIONS_ENABLED, ""},
     [WAITING] = {"projections copied, but disabled",
 	"Stop them on the source server and migrate once more, then enable "
 	"them here:\nin the web UI, or with POST "
 	"/projection/NAME/command/enable.  Events that they\nemitted on the "
 	"source are not emitted again.\n"},
     [STOPPED] = {"projections that were stopped on the source", ""},
-    [ANEW] = {"projections that cannot resume where they were",
+    [RESTARTING] = {"projections that cannot resume where they were",
 	"Once enabled, these start over, from the events that are left: their "
 	"states may\ndiffer, and a query that was changed may emit events for "
 	"old input.  To keep\ntheir places, migrate into an empty store, over "
 	"gRPC or from the data folder.\n"},
 };
 
-struct ending {
-	const struct ctl_context *context;
+struct summary {
+	const struct migrate_context *context;
 	struct buf names[LISTS];
 	enum err outcome;
 };
 
 /* The built-in ones have indexes here, and need no checkpoints. */
 bool
-ctl_moved_projections_wants(struct slice stream, const struct event *ev)
+migrate_projections_wants(struct slice stream, const struct event *ev)
 {
 	if (index_settings_are_in(stream))
-		return ctl_moved_definitions_include(stream, ev);
+		return definitions_include(stream, ev);
 	return slice_starts(name_is_meta(stream) ? name_base(stream) : stream,
 	    PROJECTION_OUTPUT);
 }
 
 static void
-list_name(struct ending *end, enum list list, struct slice name)
+list_name(struct summary *end, enum list list, struct slice name)
 {
 	char quoted[LOG_QUOTE_SIZE];
 	struct buf *names = &end->names[list];
@@ -78,10 +86,10 @@ is_here(struct store *st, const char *name)
 
 /* Find the server's projections that are not here. */
 static void
-take_rest(struct ending *end)
+fetch_missing(struct summary *end)
 {
-	const struct ctl_context *c = end->context;
-	json_t *all = ctl_asking_projections(c->http), *projection;
+	const struct migrate_context *c = end->context;
+	json_t *all = remote_projections(c->http), *projection;
 	const char *name;
 	size_t i;
 
@@ -91,7 +99,7 @@ take_rest(struct ending *end)
 			continue;
 		if (c->store != NULL && !c->is_preserving &&
 		    !is_here(c->store, name))
-			ctl_moved_definitions_fetch(c, name);
+			definitions_fetch(c, name);
 		if (c->store == NULL)
 			list_name(end, ON_SOURCE, slice_str(name));
 		else if (!is_here(c->store, name))
@@ -101,7 +109,8 @@ take_rest(struct ending *end)
 }
 
 static enum err
-translate_number(const struct ctl_readers *r, const char *stream, json_t *value)
+translate_number(
+    const struct reader_positions *r, const char *stream, json_t *value)
 {
 	int64_t number = json_integer_value(value);
 	struct index_name index;
@@ -113,14 +122,14 @@ translate_number(const struct ctl_readers *r, const char *stream, json_t *value)
 	if (r->http == NULL || index_lists_streams(index.kind))
 		return ERR_NO_EVENT;
 	place = xasprintf("%s/%" PRId64, stream, number);
-	e = ctl_readers_find(r, place, &number);
+	e = reader_positions_find(r, place, &number);
 	free(place);
 	json_integer_set(value, number);
 	return e == ERR_NO_STREAM ? ERR_NO_EVENT : e;
 }
 
 static enum err
-translate_position(const struct ctl_readers *r, json_t *tag)
+translate_position(const struct reader_positions *r, json_t *tag)
 {
 	int64_t commit = json_integer_value(json_object_get(tag, "$c")),
 		prepare = json_integer_value(json_object_get(tag, "$p")),
@@ -131,8 +140,8 @@ translate_position(const struct ctl_readers *r, json_t *tag)
 		return ERR_OK;
 	if (r->http == NULL || !ctl_http_is_grpc(r->http))
 		return ERR_NO_EVENT;
-	e = ctl_positions_find(r,
-	    (struct ctl_position){(uint64_t)commit, (uint64_t)prepare}, true,
+	e = positions_find(r,
+	    (struct log_position){(uint64_t)commit, (uint64_t)prepare}, true,
 	    &here);
 	json_object_set_new(tag, "$c", json_integer(here));
 	json_object_set_new(tag, "$p", json_integer(here));
@@ -141,13 +150,13 @@ translate_position(const struct ctl_readers *r, json_t *tag)
 
 /* Note in the origin where its checkpoint is here, or that nobody knows. */
 static enum err
-translate(const struct ctl_context *c, json_t *origin)
+translate(const struct migrate_context *c, json_t *source)
 {
-	const struct ctl_readers r = {.http = c->http, .store = c->store};
-	struct moved_checkpoint checkpoint;
+	const struct reader_positions r = {.http = c->http, .store = c->store};
+	struct migrated_checkpoint checkpoint;
 	const char *stream;
 	json_t *number;
-	enum err e = moved_checkpoint(c->store, origin, &checkpoint);
+	enum err e = migrated_checkpoint(c->store, source, &checkpoint);
 
 	if (e == ERR_OK)
 		e = translate_position(&r, checkpoint.tag);
@@ -155,12 +164,12 @@ translate(const struct ctl_context *c, json_t *origin)
 	    json_object_get(checkpoint.tag, "$s"), stream, number)
 		if (e == ERR_OK)
 			e = translate_number(&r, stream, number);
-	json_object_del(origin, "recomputes");
-	json_object_set_new(origin, "renumbered", json_true());
+	json_object_del(source, "recomputes");
+	json_object_set_new(source, "renumbered", json_true());
 	if (e == ERR_NO_EVENT)
-		json_object_set_new(origin, "recomputes", json_true());
+		json_object_set_new(source, "recomputes", json_true());
 	else if (checkpoint.tag != NULL)
-		json_object_set_new(origin, "translated",
+		json_object_set_new(source, "translated",
 		    json_pack("{s:I, s:O}", "number",
 			(json_int_t)checkpoint.number, "tag", checkpoint.tag));
 	json_decref(checkpoint.tag);
@@ -171,33 +180,33 @@ translate(const struct ctl_context *c, json_t *origin)
  */
 static enum err
 translate_if_needed(
-    const struct ctl_context *c, const struct projection *p, json_t *origin)
+    const struct migrate_context *c, const struct projection *p, json_t *source)
 {
 	json_t *progress;
 	enum err e;
 
-	if (origin == NULL || c->is_rill ||
-	    (!projection_flag(origin, "renumbered") &&
+	if (source == NULL || c->is_rill ||
+	    (!projection_flag(source, "renumbered") &&
 		(c->is_preserving || c->http == NULL)))
 		return ERR_OK;
 	e = projection_progress(c->store, p, &progress);
 	if (e == ERR_OK && json_object_get(progress, "moved") == NULL &&
 	    json_integer_value(json_object_get(progress, "handled")) == 0)
-		e = translate(c, origin);
+		e = translate(c, source);
 	json_decref(progress);
 	return e;
 }
 
 /* Where a projection is listed that waits to be enabled. */
 static enum list
-choose_list(const struct ctl_context *c, const json_t *definition)
+choose_list(const struct migrate_context *c, const json_t *definition)
 {
-	const json_t *origin = moved_origin(definition);
+	const json_t *source = migrated_source(definition);
 
 	if (c->is_rill)
 		return WAITING;
-	if (origin == NULL || projection_flag(origin, "recomputes"))
-		return ANEW;
+	if (source == NULL || projection_flag(source, "recomputes"))
+		return RESTARTING;
 	if (projection_flag(definition, "wasStopped"))
 		return STOPPED;
 	return c->folder != NULL ? ENABLED : WAITING;
@@ -207,14 +216,14 @@ choose_list(const struct ctl_context *c, const json_t *definition)
 static void
 finish_one(void *arg, struct slice name, const struct projection *p)
 {
-	struct ending *end = arg;
-	const struct ctl_context *c = end->context;
+	struct summary *end = arg;
+	const struct migrate_context *c = end->context;
 	struct projection next = {json_deep_copy(p->definition), p->number};
 	json_t *d = next.definition;
-	enum err e = translate_if_needed(c, p, moved_origin(d));
+	enum err e = translate_if_needed(c, p, migrated_source(d));
 	enum list list = choose_list(c, d);
 
-	if (ctl_moved_definitions_is_waiting(p)) {
+	if (definitions_is_waiting(p)) {
 		list_name(end, list, name);
 		if (c->http != NULL && list != WAITING)
 			list_name(end, WAITING, name);
@@ -240,15 +249,15 @@ print_list(enum list list, const struct buf *names)
 }
 
 enum err
-ctl_moved_projections_end(const struct ctl_context *c)
+migrate_projections_end(const struct migrate_context *c)
 {
-	struct ending end = {.context = c};
+	struct summary end = {.context = c};
 	enum list list;
 	enum err e = ERR_OK;
 	bool loses_places;
 
 	if (c->http != NULL)
-		take_rest(&end);
+		fetch_missing(&end);
 	if (c->store != NULL &&
 	    (e = projection_list(c->store, finish_one, &end)) == ERR_OK)
 		e = end.outcome;

@@ -14,26 +14,27 @@
 #include "lib/slice.h"
 
 /* The line that lists them begins so; rill looks for it. */
-#define CTL_MOVED_PROJECTIONS_ENABLED "projections that resume where they were"
+#define MIGRATE_PROJECTIONS_ENABLED "projections that resume where they were"
 
-struct ctl_context;
+struct migrate_context;
 struct event;
 
 /* Whether this internal event of the source is copied. */
-bool ctl_moved_projections_wants(struct slice stream, const struct event *);
+bool migrate_projections_wants(struct slice stream, const struct event *);
 
 /*
  * Translate checkpoints if the move renumbers, enable the projections that ran
  * in a folder, and print what there is to do.  It can be repeated.  Returns
  * what projection_change() does; the user has been told why.
  */
-enum err ctl_moved_projections_end(const struct ctl_context *);
+enum err migrate_projections_end(const struct migrate_context *);
 
 /*
  * Print the projections that do not resume with the source's state and place,
- * and add their number to *differ.  Returns what run_read() does, likewise.
+ * and add their number to *differ.  Returns what transaction_read() does,
+ * likewise.
  */
-enum err ctl_moved_projections_compare(
-    const struct ctl_context *, uint64_t *differ);
+enum err migrate_projections_compare(
+    const struct migrate_context *, uint64_t *differ);
 
 #endif

@@ -36,7 +36,7 @@ static const char *const settings[] = {"emitEnabled", "trackEmittedStreams",
 
 /* What one event of the source does to one definition. */
 struct conversion {
-	const struct ctl_context *context;
+	const struct migrate_context *context;
 	struct slice name;
 	json_t *there;          /* the source's definition, or NULL */
 	struct event_line line; /* for the definition here */
@@ -53,7 +53,7 @@ parse(struct slice text)
 }
 
 bool
-ctl_moved_definitions_include(struct slice stream, const struct event *ev)
+definitions_include(struct slice stream, const struct event *ev)
 {
 	if (slice_is(stream, REGISTRY))
 		return slice_starts(ev->type, "$Projection");
@@ -62,7 +62,7 @@ ctl_moved_definitions_include(struct slice stream, const struct event *ev)
 }
 
 bool
-ctl_moved_definitions_is_waiting(const struct projection *p)
+definitions_is_waiting(const struct projection *p)
 {
 	const json_t *brought = json_object_get(p->definition, "brought");
 
@@ -91,7 +91,7 @@ find_account(struct txn *tx, struct conversion *c)
 }
 
 static enum err
-look_here(struct txn *tx, void *arg)
+read_local(struct txn *tx, void *arg)
 {
 	struct conversion *c = arg;
 	struct page *pg = page_new();
@@ -113,36 +113,36 @@ look_here(struct txn *tx, void *arg)
 }
 
 static void
-add_role(struct buf *maker, const char *role)
+add_role(struct buf *owner, const char *role)
 {
 	char *escaped = ctl_http_escape(slice_str(role));
 
-	buf_printf(maker, ";%s", escaped);
+	buf_printf(owner, ";%s", escaped);
 	free(escaped);
 }
 
 /* As fcgi/auth/projection_owner.h has it.  Users of LDAP or OAuth have no
  * account. */
 static void
-print_maker(struct buf *maker, const struct conversion *c)
+print_owner(struct buf *owner, const struct conversion *c)
 {
 	const json_t *as = json_object_get(c->there, "runAs"), *role;
 	const char *text, *end;
 	size_t i;
 
 	if (c->account != EVENT_NUMBER_NONE) {
-		buf_add_str(maker, "$account;");
-		buf_add_int(maker, c->account);
-		add_role(maker, login_of(c->there));
+		buf_add_str(owner, "$account;");
+		buf_add_int(owner, c->account);
+		add_role(owner, login_of(c->there));
 		return;
 	}
-	buf_add_str(maker, "$trusted");
-	add_role(maker, login_of(c->there));
+	buf_add_str(owner, "$trusted");
+	add_role(owner, login_of(c->there));
 	json_array_foreach(json_object_get(as, "roles"), i, role) {
 		if ((text = json_string_value(role)) == NULL)
 			continue;
 		end = strstr(text, CLAIM_END);
-		add_role(maker, end != NULL ? end + strlen(CLAIM_END) : text);
+		add_role(owner, end != NULL ? end + strlen(CLAIM_END) : text);
 	}
 }
 
@@ -151,17 +151,17 @@ set_owner(json_t *d, const struct conversion *c)
 {
 	const char *login = login_of(c->there);
 	const bool is_system = login[0] == '\0' || login[0] == '$';
-	struct buf maker = {0};
+	struct buf owner = {0};
 
 	if (is_system)
-		buf_add_str(&maker, "$trusted;admin;%24admins");
+		buf_add_str(&owner, "$trusted;admin;%24admins");
 	else
-		print_maker(&maker, c);
-	if (!buf_failed(&maker))
-		json_object_set_new(d, "maker", json_stringn(maker.p, maker.n));
+		print_owner(&owner, c);
+	if (!buf_failed(&owner))
+		json_object_set_new(d, "maker", json_stringn(owner.p, owner.n));
 	json_object_set_new(
 	    d, "login", json_string(is_system ? "admin" : login));
-	buf_fini(&maker);
+	buf_fini(&owner);
 }
 
 static void
@@ -203,30 +203,30 @@ is_result_state(const json_t *there)
 }
 
 static enum err
-set_origin(json_t *d, const struct conversion *c)
+set_source(json_t *d, const struct conversion *c)
 {
-	json_t *origin = json_object_get(d, "moved"),
+	json_t *source = json_object_get(d, "moved"),
 	       *epoch = json_object_get(c->there, "epoch");
 	json_int_t version =
 	    json_integer_value(json_object_get(c->there, "version"));
-	struct moved_checkpoint checkpoint;
+	struct migrated_checkpoint checkpoint;
 	enum err e;
 
-	if (origin == NULL)
+	if (source == NULL)
 		return ERR_OK;
 	json_object_update_new(
 	    d, json_pack("{s:I, s:I, s:O*}", "version", version, "changes",
 		   version, "epoch", epoch));
-	json_object_update_new(origin,
+	json_object_update_new(source,
 	    json_pack("{s:I, s:I, s:O*, s:O*, s:O*, s:b}", "number",
 		(json_int_t)c->before.number + 1, "changes", version, "epoch",
 		epoch, "engine", json_object_get(c->there, "engineVersion"),
 		"sources", json_object_get(c->there, "sourceDefinition"),
 		"resultIsState", is_result_state(c->there)));
 	if (!c->context->is_preserving)
-		json_object_set_new(origin, "renumbered", json_true());
+		json_object_set_new(source, "renumbered", json_true());
 	/* An upgraded server runs its old projections by its own rules. */
-	e = moved_checkpoint(c->context->store, origin, &checkpoint);
+	e = migrated_checkpoint(c->context->store, source, &checkpoint);
 	if (checkpoint.format >= JINT_FORMAT)
 		json_object_set_new(d, "dialect", json_string("kurrentdb"));
 	json_decref(checkpoint.tag);
@@ -235,7 +235,7 @@ set_origin(json_t *d, const struct conversion *c)
 
 /* Whether it is one that runs here: the server's own are indexes. */
 static bool
-is_of_use(const json_t *there)
+is_runnable(const json_t *there)
 {
 	const char *mode = ctl_text_of(there, "mode");
 
@@ -255,14 +255,14 @@ begin_definition(const struct conversion *c, const struct event *ev)
 {
 	char run[GUID_TEXT_LEN + 1];
 	const bool is_created = slice_is(ev->type, CREATED);
-	json_t *origin = NULL;
+	json_t *source = NULL;
 
 	guid_print(run, &c->line.event.id);
 	if (is_created || ev->number == 0 || c->context->is_preserving)
-		origin = json_pack(
+		source = json_pack(
 		    "{s:s%, s:i}", "name", c->name.p, c->name.n, "epoch", -1);
 	return json_pack("{s:s, s:s, s:b, s:o*}", "run", run, "first", run,
-	    "deleted", 1, "moved", origin);
+	    "deleted", 1, "moved", source);
 }
 
 /* A folder's projection that the migration has enabled can still be deleted. */
@@ -273,9 +273,9 @@ may_change(const struct conversion *c, bool deletes)
 
 	if (c->before.number == EVENT_NUMBER_NONE)
 		return !deletes;
-	return ctl_moved_definitions_is_waiting(&c->before) ||
+	return definitions_is_waiting(&c->before) ||
 	       (deletes && json_equal(json_object_get(d, "changes"),
-			       json_object_get(moved_origin(d), "changes")));
+			       json_object_get(migrated_source(d), "changes")));
 }
 
 static enum err
@@ -294,9 +294,9 @@ add_document(struct import_batch *batch, struct event_line l, const json_t *d)
 
 /* KurrentDB may register a projection twice; it then goes by the later id. */
 static bool
-has_origin(const json_t *definition)
+has_source(const json_t *definition)
 {
-	return moved_origin(definition) != NULL &&
+	return migrated_source(definition) != NULL &&
 	       !projection_flag(definition, "deleted");
 }
 
@@ -305,14 +305,14 @@ convert(
     struct conversion *c, const struct event *ev, struct import_batch *batch)
 {
 	const bool creates = slice_is(ev->type, CREATED),
-		   deletes = !creates && !is_of_use(c->there);
+		   deletes = !creates && !is_runnable(c->there);
 	json_t *d;
-	enum err e = run_read(c->context->store, look_here, c);
+	enum err e = transaction_read(c->context->store, read_local, c);
 
 	if (e != ERR_OK || c->is_written || !may_change(c, deletes))
 		return e;
 	d = c->before.definition == NULL ||
-		    (creates && !has_origin(c->before.definition))
+		    (creates && !has_source(c->before.definition))
 		? begin_definition(c, ev)
 		: json_incref(c->before.definition);
 	if (deletes) {
@@ -320,11 +320,11 @@ convert(
 		json_object_set_new(d, "enabled", json_false());
 	} else if (creates) {
 		json_object_set_new(
-		    moved_origin(d), "id", json_integer(ev->number));
+		    migrated_source(d), "id", json_integer(ev->number));
 	} else {
 		set_members(d, c);
 		json_object_set_new(d, "properties", parse(ev->metadata));
-		e = set_origin(d, c);
+		e = set_source(d, c);
 	}
 	json_object_set_new(d, "brought", json_integer(c->before.number + 1));
 	if (e == ERR_OK)
@@ -380,7 +380,7 @@ add_query(const struct conversion *c, enum index_kind kind,
 }
 
 enum err
-ctl_moved_definitions_add(const struct ctl_context *context,
+definitions_add(const struct migrate_context *context,
     const struct event_line *l, struct import_batch *batch)
 {
 	const bool is_update = !slice_is(l->stream, REGISTRY);
@@ -404,7 +404,7 @@ ctl_moved_definitions_add(const struct ctl_context *context,
 	if (projection_name_check(c.name, &why)) {
 		if (e == ERR_OK && !context->is_rill)
 			e = add_definition(&c, &l->event, batch);
-	} else if (is_of_use(c.there) && l->event.number == 0) {
+	} else if (is_runnable(c.there) && l->event.number == 0) {
 		ctl_text_fail(
 		    0, "projection %s is not copied: %s", quoted, why);
 	}
@@ -415,23 +415,23 @@ ctl_moved_definitions_add(const struct ctl_context *context,
 }
 
 void
-ctl_moved_definitions_fetch(const struct ctl_context *context, const char *name)
+definitions_fetch(const struct migrate_context *context, const char *name)
 {
 	char *there = xasprintf(PROJECTION_OUTPUT "%s", name),
 	     *here = xasprintf(PROJECTION_STREAM "%s", name);
 	struct conversion c = {.context = context,
 	    .name = slice_str(name),
-	    .there = ctl_asking_newest(context->http, there),
+	    .there = remote_newest(context->http, there),
 	    .line.stream = slice_str(here)};
 	json_t *d = json_pack("{s:i}", "brought", 0);
 	const char *why;
 
-	if (projection_name_check(c.name, &why) && is_of_use(c.there) &&
-	    run_read(context->store, look_here, &c) == ERR_OK &&
+	if (projection_name_check(c.name, &why) && is_runnable(c.there) &&
+	    transaction_read(context->store, read_local, &c) == ERR_OK &&
 	    c.before.number == EVENT_NUMBER_NONE) {
 		set_members(d, &c);
-		projection_renew(d);
-		projection_make(context->store, c.name, d);
+		projection_new_run(d);
+		projection_create(context->store, c.name, d);
 	}
 	projection_fini(&c.before);
 	json_decref(d);
@@ -441,7 +441,7 @@ ctl_moved_definitions_fetch(const struct ctl_context *context, const char *name)
 }
 
 char *
-ctl_moved_definitions_disable(const struct event_line *l)
+definitions_disable(const struct event_line *l)
 {
 	json_t *d;
 	char *text = NULL;

@@ -15,37 +15,37 @@
 #include "lib/err.h"
 #include "lib/slice.h"
 
-struct ctl_context;
+struct migrate_context;
 struct event;
 struct event_line;
 struct import_batch;
 struct projection;
 
 /* Whether the event creates, changes or deletes a projection. */
-bool ctl_moved_definitions_include(struct slice stream, const struct event *);
+bool definitions_include(struct slice stream, const struct event *);
 
 /*
  * Add such an event to the batch, and then the definition that results, if any.
  * All earlier events must be in the store.  The event goes to the end of its
- * stream, since Rill writes there too.  Returns what run_read() does, or
- * ERR_NO_MEMORY; the user has been told why.
+ * stream, since Rill writes there too.  Returns what transaction_read() does,
+ * or ERR_NO_MEMORY; the user has been told why.
  */
-enum err ctl_moved_definitions_add(const struct ctl_context *,
+enum err definitions_add(const struct migrate_context *,
     const struct event_line *, struct import_batch *);
 
 /*
  * Ask the server for a definition that an earlier version of rillctl has read
  * past, and write it, unless the name has been used here.
  */
-void ctl_moved_definitions_fetch(const struct ctl_context *, const char *name);
+void definitions_fetch(const struct migrate_context *, const char *name);
 
 /*
  * The text of a definition that a Rill has, such that rill-projector leaves it
  * alone; the caller frees it.  NULL: the event is none, or needs no change.
  */
-char *ctl_moved_definitions_disable(const struct event_line *);
+char *definitions_disable(const struct event_line *);
 
 /* Whether it has been neither enabled nor changed since it was copied. */
-bool ctl_moved_definitions_is_waiting(const struct projection *);
+bool definitions_is_waiting(const struct projection *);
 
 #endif

@@ -25,10 +25,10 @@
 #include "store/projections/projection.h"
 #include "store/read/source.h"
 
-#define ASKING_SECONDS 10
+#define TIMEOUT_SECONDS 10
 
 struct comparison {
-	const struct ctl_context *context;
+	const struct migrate_context *context;
 	uint64_t compared, differ;
 	enum err outcome;
 };
@@ -51,7 +51,7 @@ check_place(struct txn *tx, const char *stream, int64_t number)
 	return e == ERR_DELETED || e == ERR_BEHIND ? ERR_OK : e;
 }
 
-/* A run_body_f. */
+/* A transaction_f. */
 static enum err
 check_places(struct txn *tx, void *tag)
 {
@@ -82,22 +82,22 @@ parse_state(struct buf *text)
 
 /* ERR_INVALID: the server answers with another state than Rill does. */
 static enum err
-check_state(
-    const struct ctl_context *c, struct slice name, const json_t *definition)
+check_state(const struct migrate_context *c, struct slice name,
+    const json_t *definition)
 {
-	const struct projected_query query = {
+	const struct progress_query query = {
 	    .run = projection_text(definition, "run"),
-	    .origin = moved_origin(definition)};
+	    .source = migrated_source(definition)};
 	char *escaped = ctl_http_escape(name),
 	     *path = xasprintf("/projection/%s/state", escaped);
 	struct buf ours = {0}, theirs = {0};
 	struct ctl_call call = {
-	    .path = path, .text = &theirs, .seconds = ASKING_SECONDS};
-	const bool is_told = ctl_http_call(c->http, &call) == ERR_OK;
-	enum err e = projected_state(c->store, &query, &ours);
+	    .path = path, .text = &theirs, .seconds = TIMEOUT_SECONDS};
+	const bool has_response = ctl_http_call(c->http, &call) == ERR_OK;
+	enum err e = progress_read_state(c->store, &query, &ours);
 	json_t *here = parse_state(&ours), *there = parse_state(&theirs);
 
-	if (e == ERR_OK && is_told && there != NULL &&
+	if (e == ERR_OK && has_response && there != NULL &&
 	    !json_equal(here, there) &&
 	    (here != NULL || json_object_size(there) > 0))
 		e = ERR_INVALID;
@@ -109,26 +109,26 @@ check_state(
 }
 
 static enum err
-find_difference(const struct ctl_context *c, struct slice name,
+find_difference(const struct migrate_context *c, struct slice name,
     const struct projection *p, const char **difference)
 {
-	const json_t *origin = moved_origin(p->definition);
+	const json_t *source = migrated_source(p->definition);
 	json_t *translated =
-	    json_object_get(json_object_get(origin, "translated"), "tag");
-	struct moved_checkpoint checkpoint;
+	    json_object_get(json_object_get(source, "translated"), "tag");
+	struct migrated_checkpoint checkpoint;
 	enum err e;
 
-	if (json_is_true(json_object_get(origin, "recomputes"))) {
+	if (json_is_true(json_object_get(source, "recomputes"))) {
 		*difference = "it starts over instead of at its checkpoint";
 		return ERR_OK;
 	}
-	if ((e = moved_checkpoint(c->store, origin, &checkpoint)) == ERR_OK)
-		e = run_read(c->store, check_places,
+	if ((e = migrated_checkpoint(c->store, source, &checkpoint)) == ERR_OK)
+		e = transaction_read(c->store, check_places,
 		    translated != NULL ? translated : checkpoint.tag);
 	json_decref(checkpoint.tag);
 	/* The state of one that runs, here or there, changes at any time. */
 	if (e == ERR_OK && c->http != NULL && !c->is_rill &&
-	    ctl_moved_definitions_is_waiting(p) &&
+	    definitions_is_waiting(p) &&
 	    json_is_true(json_object_get(p->definition, "wasStopped")))
 		e = check_state(c, name, p->definition);
 	if (e == ERR_NO_EVENT)
@@ -146,7 +146,7 @@ compare_one(void *arg, struct slice name, const struct projection *p)
 	char quoted[LOG_QUOTE_SIZE];
 	const char *difference = NULL;
 
-	if (all->outcome != ERR_OK || moved_origin(p->definition) == NULL)
+	if (all->outcome != ERR_OK || migrated_source(p->definition) == NULL)
 		return;
 	all->compared++;
 	all->outcome = find_difference(all->context, name, p, &difference);
@@ -158,7 +158,7 @@ compare_one(void *arg, struct slice name, const struct projection *p)
 }
 
 enum err
-ctl_moved_projections_compare(const struct ctl_context *c, uint64_t *differ)
+migrate_projections_compare(const struct migrate_context *c, uint64_t *differ)
 {
 	struct comparison all = {.context = c};
 	enum err e = projection_list(c->store, compare_one, &all);

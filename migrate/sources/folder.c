@@ -15,36 +15,36 @@
 /* Two pages with such an event at once would double the memory in use. */
 #define LARGE_EVENT ((size_t)4 << 20)
 
-struct ctl_source_folder {
-	struct ctl_folder folder;
-	struct ctl_folder_reader *reader;
-	struct ctl_fault fault;
+struct folder_source {
+	struct folder folder;
+	struct folder_reader *reader;
+	struct folder_error error;
 	bool reports_tail;
 };
 
 static enum err
 fetch_from_folder(
-    struct ctl_source *s, struct ctl_call *call, struct ctl_part *page)
+    struct migrate_source *s, struct ctl_call *call, struct event_page *page)
 {
 	(void)call;
-	if (!ctl_folder_reader_next(s->folder->reader, page))
-		return s->folder->fault.error;
+	if (!folder_reader_next(s->folder->reader, page))
+		return s->folder->error.code;
 	s->is_large =
 	    page->n > 0 && page->events[page->n - 1].fetched.n > LARGE_EVENT;
 	return ERR_OK;
 }
 
 static uint64_t
-find_folder_end(const struct ctl_source *s, struct ctl_http *http)
+find_folder_end(const struct migrate_source *s, struct ctl_http *http)
 {
 	(void)http;
-	return s->all;
+	return s->end;
 }
 
 static void
-report_tail(const struct ctl_source_folder *f)
+report_tail(const struct folder_source *f)
 {
-	uint64_t incomplete = ctl_folder_reader_incomplete(f->reader);
+	uint64_t incomplete = folder_reader_incomplete(f->reader);
 	uint64_t writer = (uint64_t)f->folder.writer;
 	uint64_t cut = f->folder.end + f->folder.torn_bytes;
 
@@ -68,12 +68,12 @@ report_tail(const struct ctl_source_folder *f)
 }
 
 static void
-report_folder(struct ctl_source *s)
+report_folder(struct migrate_source *s)
 {
-	struct ctl_source_folder *f = s->folder;
+	struct folder_source *f = s->folder;
 
 	if (s->outcome != ERR_OK) {
-		ctl_text_fail(0, "%s", f->fault.why);
+		ctl_text_fail(0, "%s", f->error.why);
 	} else if (s->fetched.n == 0 && f->reports_tail) {
 		report_tail(f);
 		f->reports_tail = false;
@@ -81,34 +81,35 @@ report_folder(struct ctl_source *s)
 }
 
 static void
-close_folder(struct ctl_source *s)
+close_folder(struct migrate_source *s)
 {
 	if (s->folder->reader != NULL)
-		ctl_folder_reader_cancel(s->folder->reader);
-	ctl_errand_end(&s->next_page);
-	ctl_folder_reader_free(&s->folder->reader);
-	ctl_folder_close(&s->folder->folder);
+		folder_reader_cancel(s->folder->reader);
+	fetch_job_end(&s->next_page);
+	folder_reader_free(&s->folder->reader);
+	folder_close(&s->folder->folder);
 	free(s->folder);
 }
 
-struct ctl_source *
-ctl_source_open_folder(const char *path, const char *place, bool checks_sums)
+struct migrate_source *
+migrate_source_open_folder(const char *path, const char *cursor, bool verifies)
 {
-	static const struct ctl_source_kind kind = {.fetch = fetch_from_folder,
+	static const struct migrate_source_kind kind = {
+	    .fetch = fetch_from_folder,
 	    .find_end = find_folder_end,
 	    .report = report_folder,
 	    .close = close_folder};
-	struct ctl_source *s = xcalloc(1, sizeof(*s));
-	struct ctl_source_folder *f = xcalloc(1, sizeof(*f));
+	struct migrate_source *s = xcalloc(1, sizeof(*s));
+	struct folder_source *f = xcalloc(1, sizeof(*f));
 
 	s->kind = &kind;
 	s->folder = f;
-	f->reports_tail = checks_sums;
-	if (ctl_folder_open(&f->folder, path, &f->fault))
-		f->reader = ctl_folder_reader_new(&f->folder,
-		    ctl_part_position(place), checks_sums, &f->fault);
-	s->all = f->folder.end;
-	s->outcome = f->fault.error;
-	ctl_source_start(s, place);
+	f->reports_tail = verifies;
+	if (folder_open(&f->folder, path, &f->error))
+		f->reader = folder_reader_new(&f->folder,
+		    event_page_position(cursor), verifies, &f->error);
+	s->end = f->folder.end;
+	s->outcome = f->error.code;
+	migrate_source_start(s, cursor);
 	return s;
 }

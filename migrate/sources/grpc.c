@@ -24,79 +24,80 @@
 #define POLL_MS 200
 
 static void
-explain_status(const struct ctl_source *s, struct ctl_call *call)
+explain_status(const struct migrate_source *s, struct ctl_call *call)
 {
 	size_t n = strlen(call->why);
 
 	/* Versions before 24 have no status of its own for this. */
-	if (!s->has_begun && ctl_source_way(s->place) > 0 &&
-	    (call->grpc_status == CTL_GRPC_INVALID ||
-		call->grpc_status == CTL_GRPC_UNKNOWN))
+	if (!s->has_begun && migrate_source_offset(s->cursor) > 0 &&
+	    (call->grpc_status == RPC_INVALID ||
+		call->grpc_status == RPC_UNKNOWN))
 		snprintf(call->why + n, sizeof(call->why) - n,
 		    "  The last run stopped at %s in $all.  If the server has "
 		    "been replaced or restored since, use a different address "
 		    "for it, such as its IP address, to read it from the start",
-		    s->place);
+		    s->cursor);
 }
 
 /* A Rill's clients count positions from 1. */
-static struct ctl_position
-position_of(const struct ctl_source *s)
+static struct log_position
+position_of(const struct migrate_source *s)
 {
-	uint64_t way = ctl_source_way(s->place);
+	uint64_t offset = migrate_source_offset(s->cursor);
 
 	if (s->is_rill)
-		return (struct ctl_position){
-		    MESSAGE_POSITION(way), MESSAGE_POSITION(way)};
-	return ctl_part_position(s->place);
+		return (struct log_position){
+		    WIRE_POSITION(offset), WIRE_POSITION(offset)};
+	return event_page_position(s->cursor);
 }
 
 /* The way to its end; it passes all events of the last transaction. */
 static uint64_t
-way_behind(const struct ctl_part *last)
+offset_after(const struct event_page *last)
 {
-	return last->n == 0 ? 0 : last->events[0].at.commit + !last->is_rills;
+	return last->n == 0 ? 0
+			    : last->events[0].at.commit + !last->is_from_rill;
 }
 
 static uint64_t
-find_end(const struct ctl_source *s, struct ctl_http *http)
+find_end(const struct migrate_source *s, struct ctl_http *http)
 {
 	struct ctl_call call = {0};
-	struct ctl_part last;
+	struct event_page last;
 	uint64_t end;
 
 	(void)s;
-	ctl_reading_last(http, &call, &last, 0);
-	end = way_behind(&last);
-	ctl_part_fini(&last);
+	rpc_read_last(http, &call, &last, 0);
+	end = offset_after(&last);
+	event_page_fini(&last);
 	return end;
 }
 
 static enum err
-find_out(struct ctl_source *s, struct ctl_call *call)
+probe(struct migrate_source *s, struct ctl_call *call)
 {
-	struct ctl_part last;
-	enum err e = ctl_reading_last(s->http, call, &last, CTL_HTTP_ONCE);
+	struct event_page last;
+	enum err e = rpc_read_last(s->http, call, &last, CTL_HTTP_ONCE);
 
-	s->text.limit = CTL_READING_MOST;
-	s->is_rill = last.is_rills;
-	s->all = way_behind(&last);
-	ctl_part_fini(&last);
+	s->text.limit = RPC_READ_MAX_BYTES;
+	s->is_rill = last.is_from_rill;
+	s->end = offset_after(&last);
+	event_page_fini(&last);
 	return e;
 }
 
 static enum err
 fetch_by_grpc(
-    struct ctl_source *s, struct ctl_call *call, struct ctl_part *page)
+    struct migrate_source *s, struct ctl_call *call, struct event_page *page)
 {
-	struct ctl_reading r = {.position = position_of(s), .count = EVENTS};
+	struct rpc_read r = {.position = position_of(s), .count = EVENTS};
 	enum err e;
 
 	if (s->was_empty && s->waits && s->polls)
 		ctl_progress_sleep(POLL_MS);
-	if ((e = ctl_reading_try(s->http, &r, call, page)) == ERR_OK &&
+	if ((e = rpc_read_try(s->http, &r, call, page)) == ERR_OK &&
 	    page->n > 0)
-		ctl_part_set_next(page);
+		event_page_set_next(page);
 	return e;
 }
 
@@ -104,33 +105,33 @@ static void
 keep_emptied(void *arg, const void *message)
 {
 	const Pb__ExportLines *m = message;
-	struct ctl_source *s = arg;
-	struct slice last = message_text(m->last);
+	struct migrate_source *s = arg;
+	struct slice last = protobuf_text(m->last);
 
-	buf_add_slice(&s->text, message_text(m->lines));
+	buf_add_slice(&s->text, protobuf_text(m->lines));
 	free(s->emptied);
 	s->emptied = last.n == 0 ? NULL : xstrndup(last.p, last.n);
 }
 
 static enum err
-fetch_emptied(struct ctl_source *s, struct ctl_call *call)
+fetch_emptied(struct migrate_source *s, struct ctl_call *call)
 {
 	Pb__ExportRequest m = PB__EXPORT_REQUEST__INIT;
-	struct ctl_grpc_question q = {.call.path = "/rill.Export/EmptyStreams",
+	struct rpc_request q = {.call.path = "/rill.Export/EmptyStreams",
 	    .request = &m.base,
 	    .kind = &pb__export_lines__descriptor,
 	    .each = keep_emptied,
 	    .arg = s};
 	enum err e;
 
-	m.after = message_bytes(slice_str(s->emptied));
+	m.after = protobuf_bytes(slice_str(s->emptied));
 	buf_reset(&s->text);
-	e = ctl_grpc_ask(s->http, &q, CTL_HTTP_ONCE);
+	e = rpc_send(s->http, &q, CTL_HTTP_ONCE);
 	*call = q.call;
 	return e == ERR_OK ? buf_error(&s->text) : e;
 }
 
-const struct ctl_source_kind ctl_source_grpc = {.find_out = find_out,
+const struct migrate_source_kind migrate_source_grpc = {.probe = probe,
     .fetch = fetch_by_grpc,
     .fetch_emptied = fetch_emptied,
     .find_end = find_end,

@@ -9,20 +9,20 @@
 #include "migrate/sources/grpc_call.h"
 #include "store/events/page.h"
 
-#define MOST_BYTES ((size_t)64 << 20) /* of the answers to a question */
+#define MAX_BYTES ((size_t)64 << 20) /* of the answers to a question */
 
 /* Other statuses say that the server failed, or was not ready: that passes. */
 static const struct {
 	int status;
 	enum err e;
-} lasting[] = {
-    {CTL_GRPC_INVALID, ERR_INVALID},
+} permanent[] = {
+    {RPC_INVALID, ERR_INVALID},
     {5, ERR_NO_STREAM},
     {7, ERR_DENIED},
     {9, ERR_DELETED},
     {11, ERR_INVALID},
-    {CTL_GRPC_UNIMPLEMENTED, ERR_INVALID},
-    {CTL_GRPC_UNAUTHENTICATED, ERR_DENIED},
+    {RPC_UNIMPLEMENTED, ERR_INVALID},
+    {RPC_UNAUTHENTICATED, ERR_DENIED},
 };
 
 static const char *
@@ -52,11 +52,11 @@ explain_status(struct ctl_http *h, struct ctl_call *call)
 }
 
 static enum err
-judge_status(struct ctl_http *h, struct ctl_call *call)
+check_status(struct ctl_http *h, struct ctl_call *call)
 {
 	size_t i;
 
-	call->may_pass = true;
+	call->is_transient = true;
 	if (strcmp(header_or(h, "exception", ""), "not-leader") == 0) {
 		snprintf(call->why, sizeof(call->why),
 		    "%s is not the leader; the leader is %s:%s",
@@ -64,20 +64,20 @@ judge_status(struct ctl_http *h, struct ctl_call *call)
 		    header_or(h, "leader-endpoint-port", "?"));
 		return ERR_UNAVAILABLE;
 	}
-	for (i = 0; i < ARRAY_SIZE(lasting); i++)
-		if (lasting[i].status == call->grpc_status) {
-			call->may_pass = false;
-			return lasting[i].e;
+	for (i = 0; i < ARRAY_SIZE(permanent); i++)
+		if (permanent[i].status == call->grpc_status) {
+			call->is_transient = false;
+			return permanent[i].e;
 		}
 	return ERR_UNAVAILABLE;
 }
 
 /*
- * A ctl_http_judge_f.  Early versions refuse a password, and a service that
+ * A ctl_http_check_f.  Early versions refuse a password, and a service that
  * they do not have, with a status of HTTP alone.
  */
 static enum err
-judge_call(struct ctl_http *h, struct ctl_call *call, enum err e)
+check_call(struct ctl_http *h, struct ctl_call *call, enum err e)
 {
 	const char *status =
 	    call->status == 0 ? NULL : ctl_http_header(h, "grpc-status");
@@ -89,19 +89,18 @@ judge_call(struct ctl_http *h, struct ctl_call *call, enum err e)
 	if (status != NULL) {
 		call->grpc_status = (int)(strtoul(status, NULL, 10) % 1000);
 		explain_status(h, call);
-		return judge_status(h, call);
+		return check_status(h, call);
 	}
 	if (call->status == 401 || call->status == 404) {
-		call->grpc_status = call->status == 401
-					? CTL_GRPC_UNAUTHENTICATED
-					: CTL_GRPC_UNIMPLEMENTED;
-		return judge_status(h, call);
+		call->grpc_status = call->status == 401 ? RPC_UNAUTHENTICATED
+							: RPC_UNIMPLEMENTED;
+		return check_status(h, call);
 	}
 	if (e != ERR_OK)
 		return e;
 	snprintf(call->why, sizeof(call->why),
 	    "%s ended its response without a gRPC status", ctl_http_node(h));
-	call->may_pass = true;
+	call->is_transient = true;
 	return ERR_UNAVAILABLE;
 }
 
@@ -110,20 +109,20 @@ judge_call(struct ctl_http *h, struct ctl_call *call, enum err e)
  * and http.c notices silence.
  */
 enum err
-ctl_grpc_call(
+rpc_call(
     struct ctl_http *h, struct ctl_call *call, const ProtobufCMessage *request)
 {
 	struct buf body = {0};
 	enum err e = ERR_NO_MEMORY;
 
-	message_add(&body, request);
+	protobuf_add(&body, request);
 	call->body = buf_slice(&body);
 	call->headers[0] = "content-type: application/grpc";
 	call->headers[1] = "te: trailers";
 	call->headers[2] = "connection-name: rillctl migrate";
 	call->headers[3] =
 	    ctl_http_has_several(h) ? "requires-leader: true" : NULL;
-	call->judge = judge_call;
+	call->check = check_call;
 	call->grpc_status = -1;
 	if (!buf_failed(&body))
 		e = ctl_http_call(h, call);
@@ -134,43 +133,42 @@ ctl_grpc_call(
 
 /* While it starts, a server may answer 503 before it looks at the call. */
 bool
-ctl_grpc_is_answered(const struct ctl_call *call)
+rpc_has_response(const struct ctl_call *call)
 {
 	return call->status == 503 ||
 	       (call->grpc_status >= 0 &&
-		   call->grpc_status != CTL_GRPC_UNIMPLEMENTED);
+		   call->grpc_status != RPC_UNIMPLEMENTED);
 }
 
 /* False: one is malformed. */
 static bool
-pass_messages(struct ctl_grpc_question *q, struct slice rest)
+pass_messages(struct rpc_request *q, struct slice rest)
 {
-	struct page *room = page_new();
+	struct page *arena = page_new();
 	struct slice bytes;
 	const void *m;
 	bool ok = true;
 
-	while (ok && message_take(&rest, &bytes)) {
-		page_reset(room);
-		m = message_read(q->kind, bytes, room);
+	while (ok && protobuf_next(&rest, &bytes)) {
+		page_reset(arena);
+		m = protobuf_read(q->kind, bytes, arena);
 		if ((ok = m != NULL))
 			q->each(q->arg, m);
 	}
-	page_free(&room);
+	page_free(&arena);
 	return ok && rest.n == 0;
 }
 
 enum err
-ctl_grpc_ask(
-    struct ctl_http *h, struct ctl_grpc_question *q, int64_t patience_ms)
+rpc_send(struct ctl_http *h, struct rpc_request *q, int64_t timeout_ms)
 {
-	struct buf text = {.limit = MOST_BYTES};
+	struct buf text = {.limit = MAX_BYTES};
 	enum err e;
 
 	q->call.text = &text;
 	do
-		e = ctl_grpc_call(h, &q->call, q->request);
-	while (e != ERR_OK && ctl_http_again(h, &q->call, patience_ms));
+		e = rpc_call(h, &q->call, q->request);
+	while (e != ERR_OK && ctl_http_retry(h, &q->call, timeout_ms));
 	if (e == ERR_OK && !pass_messages(q, buf_slice(&text))) {
 		snprintf(q->call.why, sizeof(q->call.why),
 		    "%s sent a malformed message", ctl_http_node(h));

@@ -10,25 +10,25 @@
 #include "store/events/protobuf.h"
 
 /* Statuses that callers tell apart. */
-#define CTL_GRPC_UNKNOWN         2
-#define CTL_GRPC_INVALID         3
-#define CTL_GRPC_UNIMPLEMENTED   12
-#define CTL_GRPC_UNAUTHENTICATED 16
+#define RPC_UNKNOWN         2
+#define RPC_INVALID         3
+#define RPC_UNIMPLEMENTED   12
+#define RPC_UNAUTHENTICATED 16
 
 /*
  * Make a call of which path and text are set.  text gets the messages, see
- * message_take(); if the call fails, those that came before.  Of several nodes
+ * protobuf_next(); if the call fails, those that came before.  Of several nodes
  * the leader has to answer.  Returns what ctl_http_call() does for a status of
  * the same meaning; a call that the server does not have is ERR_INVALID.
  */
-enum err ctl_grpc_call(
+enum err rpc_call(
     struct ctl_http *, struct ctl_call *, const ProtobufCMessage *request);
 
 /* Whether a call has reached a server that has it, however it ended. */
-bool ctl_grpc_is_answered(const struct ctl_call *);
+bool rpc_has_response(const struct ctl_call *);
 
 /* A call of which the caller wants each message, taken apart. */
-struct ctl_grpc_question {
+struct rpc_request {
 	struct ctl_call call; /* its path is set */
 	const ProtobufCMessage *request;
 	const ProtobufCMessageDescriptor *kind;       /* of the answers */
@@ -37,11 +37,10 @@ struct ctl_grpc_question {
 };
 
 /*
- * Make it, again and again if that may help: see ctl_http_again().  Messages
- * are passed on only when the call has gone well.  As ctl_grpc_call(), and
+ * Make it, again and again if that may help: see ctl_http_retry().  Messages
+ * are passed on only when the call has gone well.  As rpc_call(), and
  * ERR_UNAVAILABLE for a malformed message.
  */
-enum err ctl_grpc_ask(
-    struct ctl_http *, struct ctl_grpc_question *, int64_t patience_ms);
+enum err rpc_send(struct ctl_http *, struct rpc_request *, int64_t timeout_ms);
 
 #endif

@@ -29,12 +29,12 @@ struct read_request {
 };
 
 static void
-set_stream(struct read_request *q, const struct ctl_reading *r)
+set_stream(struct read_request *q, const struct rpc_read *r)
 {
 	q->options.feed_case = PB__READ_OPTIONS__FEED_STREAM;
 	q->options.stream = &q->stream;
 	q->stream.stream = &q->name;
-	q->name.name = message_bytes(r->stream);
+	q->name.name = protobuf_bytes(r->stream);
 	if (r->at_end) {
 		q->stream.from_case = PB__STREAM_FROM__FROM_END;
 		q->stream.end = &q->nothing;
@@ -46,9 +46,9 @@ set_stream(struct read_request *q, const struct ctl_reading *r)
 
 /* Servers refuse a position whose prepare is greater than its commit. */
 static void
-set_all(struct read_request *q, const struct ctl_reading *r)
+set_all(struct read_request *q, const struct rpc_read *r)
 {
-	const struct ctl_position *p = &r->position;
+	const struct log_position *p = &r->position;
 
 	q->options.feed_case = PB__READ_OPTIONS__FEED_ALL;
 	q->options.all = &q->all;
@@ -66,7 +66,7 @@ set_all(struct read_request *q, const struct ctl_reading *r)
 }
 
 static void
-set_request(struct read_request *q, const struct ctl_reading *r)
+set_request(struct read_request *q, const struct rpc_read *r)
 {
 	*q = (struct read_request){PB__READ_REQUEST__INIT,
 	    PB__READ_OPTIONS__INIT, PB__STREAM_FROM__INIT,
@@ -87,27 +87,27 @@ set_request(struct read_request *q, const struct ctl_reading *r)
 
 /* A copy in the part's memory, which has room for all that came. */
 static struct slice
-keep_bytes(struct ctl_part *part, ProtobufCBinaryData bytes)
+keep_bytes(struct event_page *page, ProtobufCBinaryData bytes)
 {
-	buf_add(&part->memory, bytes.data, bytes.len);
-	return slice(part->memory.p + part->memory.n - bytes.len, bytes.len);
+	buf_add(&page->memory, bytes.data, bytes.len);
+	return slice(page->memory.p + page->memory.n - bytes.len, bytes.len);
 }
 
 /* False: it has no time. */
 static bool
-read_pairs(struct ctl_part *part, const Pb__RecordedEvent *m, struct event *ev,
-    bool *is_json)
+read_pairs(struct event_page *page, const Pb__RecordedEvent *m,
+    struct event *ev, bool *is_json)
 {
 	bool has_time = false;
 	struct slice key, value;
 	size_t i;
 
 	for (i = 0; i < m->n_system_metadata; i++) {
-		key = message_text(m->system_metadata[i]->key);
-		value = message_text(m->system_metadata[i]->value);
+		key = protobuf_text(m->system_metadata[i]->key);
+		value = protobuf_text(m->system_metadata[i]->value);
 		if (slice_is(key, "type"))
 			ev->type =
-			    keep_bytes(part, m->system_metadata[i]->value);
+			    keep_bytes(page, m->system_metadata[i]->value);
 		else if (slice_is(key, "content-type"))
 			*is_json = slice_is(value, "application/json");
 		else if (slice_is(key, "created"))
@@ -119,26 +119,26 @@ read_pairs(struct ctl_part *part, const Pb__RecordedEvent *m, struct event *ev,
 
 /* False: something is missing that every event has. */
 static bool
-read_event(struct ctl_part *part, const Pb__RecordedEvent *m,
-    struct ctl_part_event *out)
+read_event(struct event_page *page, const Pb__RecordedEvent *m,
+    struct migrate_event *out)
 {
 	struct event *ev = &out->line.event;
 	bool is_json = false;
 
 	ev->type = slice("", 0);
 	if (m->stream == NULL || m->stream->name.len == 0 ||
-	    !message_guid_read(&ev->id, m->id) ||
-	    !read_pairs(part, m, ev, &is_json))
+	    !protobuf_guid_read(&ev->id, m->id) ||
+	    !read_pairs(page, m, ev, &is_json))
 		return false;
-	out->at = (struct ctl_position){m->commit, m->prepare};
-	out->line.stream = keep_bytes(part, m->stream->name);
+	out->at = (struct log_position){m->commit, m->prepare};
+	out->line.stream = keep_bytes(page, m->stream->name);
 	ev->number = m->number > INT64_MAX ? -1 : (int64_t)m->number;
-	ev->data = keep_bytes(part, m->data);
-	ev->metadata = keep_bytes(part, m->metadata);
-	part->is_rills =
+	ev->data = keep_bytes(page, m->data);
+	ev->metadata = keep_bytes(page, m->metadata);
+	page->is_from_rill =
 	    m->has_flags_case == PB__RECORDED_EVENT__HAS_FLAGS_FLAGS;
-	if (!part->is_rills) {
-		ctl_part_adapt(out, is_json);
+	if (!page->is_from_rill) {
+		event_page_adapt(out, is_json);
 		return true;
 	}
 	ev->flags =
@@ -150,7 +150,7 @@ read_event(struct ctl_part *part, const Pb__RecordedEvent *m,
 
 /* Of messages of other kinds none matters here.  False: it makes no sense. */
 static bool
-read_response(struct ctl_part *part, const struct ctl_reading *r,
+read_response(struct event_page *page, const struct rpc_read *r,
     const Pb__ReadResponse *m)
 {
 	const Pb__RecordedEvent *e;
@@ -165,97 +165,98 @@ read_response(struct ctl_part *part, const struct ctl_reading *r,
 	    (e->commit > INT64_MAX || e->prepare > e->commit))
 		return false;
 	if (r->stream.n == 0 && !r->is_back &&
-	    ctl_position_is_before(
-		(struct ctl_position){e->commit, e->prepare}, r->position))
+	    log_position_is_before(
+		(struct log_position){e->commit, e->prepare}, r->position))
 		return true;
-	return read_event(part, e, &part->events[part->n++]);
+	return read_event(page, e, &page->events[page->n++]);
 }
 
 /* False: a message makes no sense.  *rest is what is no whole one. */
 static bool
 read_responses(
-    struct ctl_part *part, const struct ctl_reading *r, struct slice *rest)
+    struct event_page *page, const struct rpc_read *r, struct slice *rest)
 {
-	struct page *room = page_new();
+	struct page *arena = page_new();
 	struct slice bytes;
 	bool ok = true;
 
-	part->events = xcalloc(r->count, sizeof(*part->events));
-	while (ok && part->n < r->count && message_take(rest, &bytes)) {
-		page_reset(room);
-		ok = read_response(part, r,
-		    message_read(&pb__read_response__descriptor, bytes, room));
+	page->events = xcalloc(r->count, sizeof(*page->events));
+	while (ok && page->n < r->count && protobuf_next(rest, &bytes)) {
+		page_reset(arena);
+		ok = read_response(page, r,
+		    protobuf_read(
+			&pb__read_response__descriptor, bytes, arena));
 	}
-	page_free(&room);
+	page_free(&arena);
 	return ok;
 }
 
 static enum err
-fail_reading(struct ctl_http *h, struct ctl_call *call, enum err e)
+fail_read(struct ctl_http *h, struct ctl_call *call, enum err e)
 {
 	snprintf(call->why, sizeof(call->why), "%s sent %s", ctl_http_node(h),
 	    e == ERR_TOO_LARGE   ? "an event of more than 64 MiB"
 	    : e == ERR_NO_MEMORY ? "more than fits in memory"
 				 : "a message that is not an event");
-	call->may_pass = false;
+	call->is_transient = false;
 	return e;
 }
 
 enum err
-ctl_reading_try(struct ctl_http *h, const struct ctl_reading *r,
-    struct ctl_call *call, struct ctl_part *part)
+rpc_read_try(struct ctl_http *h, const struct rpc_read *r,
+    struct ctl_call *call, struct event_page *page)
 {
 	struct read_request request;
 	struct slice rest;
 	enum err e;
 
-	*part = (struct ctl_part){0};
+	*page = (struct event_page){0};
 	set_request(&request, r);
 	call->path = READ;
-	e = ctl_grpc_call(h, call, &request.message.base);
+	e = rpc_call(h, call, &request.message.base);
 	rest = buf_slice(call->text);
 	/* Slices will point into it, so it must not move. */
-	if (rest.n > 0 && !buf_reserve(&part->memory, rest.n))
-		return fail_reading(h, call, ERR_NO_MEMORY);
-	if (!read_responses(part, r, &rest) ||
-	    (e == ERR_OK && part->n == 0 && rest.n > 0)) {
-		ctl_part_fini(part);
-		return fail_reading(h, call, ERR_UNAVAILABLE);
+	if (rest.n > 0 && !buf_reserve(&page->memory, rest.n))
+		return fail_read(h, call, ERR_NO_MEMORY);
+	if (!read_responses(page, r, &rest) ||
+	    (e == ERR_OK && page->n == 0 && rest.n > 0)) {
+		event_page_fini(page);
+		return fail_read(h, call, ERR_UNAVAILABLE);
 	}
-	if (part->n > 0) {
-		ctl_http_note_success(h);
+	if (page->n > 0) {
+		ctl_http_record_success(h);
 		return ERR_OK;
 	}
-	ctl_part_fini(part);
+	event_page_fini(page);
 	return buf_failed(call->text)
-		   ? fail_reading(h, call, buf_error(call->text))
+		   ? fail_read(h, call, buf_error(call->text))
 		   : e;
 }
 
 enum err
-ctl_reading_get(struct ctl_http *h, const struct ctl_reading *r,
-    struct ctl_call *call, struct ctl_part *part)
+rpc_read_get(struct ctl_http *h, const struct rpc_read *r,
+    struct ctl_call *call, struct event_page *page)
 {
-	struct buf text = {.limit = CTL_READING_MOST};
+	struct buf text = {.limit = RPC_READ_MAX_BYTES};
 	enum err e;
 
 	call->text = &text;
 	do
-		e = ctl_reading_try(h, r, call, part);
-	while (e != ERR_OK && ctl_http_again(h, call, r->patience_ms));
+		e = rpc_read_try(h, r, call, page);
+	while (e != ERR_OK && ctl_http_retry(h, call, r->timeout_ms));
 	call->text = NULL;
 	buf_fini(&text);
 	return e;
 }
 
 enum err
-ctl_reading_last(struct ctl_http *h, struct ctl_call *call,
-    struct ctl_part *part, int64_t patience_ms)
+rpc_read_last(struct ctl_http *h, struct ctl_call *call,
+    struct event_page *page, int64_t timeout_ms)
 {
-	const struct ctl_reading r = {.is_back = true,
+	const struct rpc_read r = {.is_back = true,
 	    .at_end = true,
 	    .count = 1,
-	    .patience_ms = patience_ms};
+	    .timeout_ms = timeout_ms};
 
-	return ctl_reading_get(h, &r, call, part);
+	return rpc_read_get(h, &r, call, page);
 }

@@ -16,9 +16,9 @@ struct ctl_call;
 struct ctl_http;
 
 /* Of an answer: the longest event that a Rill takes, and some more. */
-#define CTL_READING_MOST ((size_t)65 << 20)
+#define RPC_READ_MAX_BYTES ((size_t)65 << 20)
 
-struct ctl_reading {
+struct rpc_read {
 	struct slice stream; /* empty: $all */
 	bool is_back;
 	bool at_end;    /* going back: from the newest on; else from here on: */
@@ -28,10 +28,10 @@ struct ctl_reading {
 	 * forward what stands before it is left out; going back, only that
 	 * comes.
 	 */
-	struct ctl_position position;
+	struct log_position position;
 	size_t count;
-	bool follows_links;  /* those that lead nowhere are left out */
-	int64_t patience_ms; /* see ctl_http_again() */
+	bool follows_links; /* those that lead nowhere are left out */
+	int64_t timeout_ms; /* see ctl_http_retry() */
 };
 
 /*
@@ -39,18 +39,18 @@ struct ctl_reading {
  * the order in which they were read, and the caller frees it.  If the answer
  * breaks off, or is longer than the room, those that came whole are all there
  * is; so only a part without events is the end.  A stream that is not there has
- * none.  Returns what ctl_grpc_call() does, and ERR_UNAVAILABLE if the answer
+ * none.  Returns what rpc_call() does, and ERR_UNAVAILABLE if the answer
  * makes no sense.
  */
-enum err ctl_reading_try(struct ctl_http *, const struct ctl_reading *,
-    struct ctl_call *, struct ctl_part *);
+enum err rpc_read_try(struct ctl_http *, const struct rpc_read *,
+    struct ctl_call *, struct event_page *);
 
 /* The same with room of its own, and again for as long as the reading says. */
-enum err ctl_reading_get(struct ctl_http *, const struct ctl_reading *,
-    struct ctl_call *, struct ctl_part *);
+enum err rpc_read_get(struct ctl_http *, const struct rpc_read *,
+    struct ctl_call *, struct event_page *);
 
 /* The same for the last event of $all. */
-enum err ctl_reading_last(struct ctl_http *, struct ctl_call *,
-    struct ctl_part *, int64_t patience_ms);
+enum err rpc_read_last(struct ctl_http *, struct ctl_call *,
+    struct event_page *, int64_t timeout_ms);
 
 #endif

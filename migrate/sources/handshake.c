@@ -36,12 +36,12 @@ static const struct protocol {
 };
 
 static enum err
-read_last(struct ctl_http *h, struct ctl_call *call, int64_t patience_ms)
+read_last(struct ctl_http *h, struct ctl_call *call, int64_t timeout_ms)
 {
-	struct ctl_part last;
-	enum err e = ctl_reading_last(h, call, &last, patience_ms);
+	struct event_page last;
+	enum err e = rpc_read_last(h, call, &last, timeout_ms);
 
-	ctl_part_fini(&last);
+	event_page_fini(&last);
 	return e;
 }
 
@@ -162,7 +162,7 @@ advise_login(const struct ctl_address *a, const struct ctl_call *call)
 		ctl_address_advise(&better,
 		    "only members of $admins can read all events.  Add such a "
 		    "login, and you will be prompted for its password:");
-	else if (call->grpc_status == CTL_GRPC_UNAUTHENTICATED)
+	else if (call->grpc_status == RPC_UNAUTHENTICATED)
 		ctl_address_advise(a,
 		    "the server rejected the login %s or its password.  Enter "
 		    "its password on that server at the prompt, or put it in "
@@ -208,7 +208,7 @@ give_advice(
 				 "be PEM files that this user can read");
 	else if (call->cause == CTL_HTTP_NO_HOST)
 		ctl_text_fail(0, "check the host name, or use the IP address");
-	else if (!ctl_grpc_is_answered(call) && !advise_port(a))
+	else if (!rpc_has_response(call) && !advise_port(a))
 		ctl_text_fail(0, "check that the server is running and "
 				 "listening on this address, and that the port "
 				 "matches its NodePort or HttpPort setting");
@@ -217,7 +217,7 @@ give_advice(
 static void
 add_member(struct ctl_address *a, const Pb__Member *m)
 {
-	struct slice host = message_text(m->address->host);
+	struct slice host = protobuf_text(m->address->host);
 	bool is_v6 = slice_find(host, ':') < host.n;
 	char *node =
 	    xasprintf("%s%.*s%s:%" PRIu32, is_v6 ? "[" : "", (int)host.n,
@@ -256,7 +256,7 @@ discover_nodes(struct ctl_http **h, const struct ctl_address *a)
 {
 	const Pb__Nothing nothing = PB__NOTHING__INIT;
 	struct ctl_address all = *a; /* borrows all but the nodes */
-	struct ctl_grpc_question q = {.call.path = GOSSIP,
+	struct rpc_request q = {.call.path = GOSSIP,
 	    .request = &nothing.base,
 	    .kind = &pb__cluster_info__descriptor,
 	    .each = add_members,
@@ -264,7 +264,7 @@ discover_nodes(struct ctl_http **h, const struct ctl_address *a)
 	size_t i;
 
 	all.n = 0;
-	ctl_grpc_ask(*h, &q, 0);
+	rpc_send(*h, &q, 0);
 	for (i = 0; i < a->n; i++)
 		ctl_address_add(&all, a->nodes[i]);
 	ctl_http_close(h);
@@ -285,7 +285,7 @@ is_down(const struct ctl_call *call)
  * goes there.  If it goes well, the cluster is electing a leader.
  */
 static char *
-find_living(const struct ctl_address *a, struct ctl_call *call)
+find_live_node(const struct ctl_address *a, struct ctl_call *call)
 {
 	struct ctl_address one = *a;
 	size_t i = 0;
@@ -294,15 +294,15 @@ find_living(const struct ctl_address *a, struct ctl_call *call)
 	do {
 		one.nodes[0] = a->nodes[i];
 		if (try_address(&one, call) == ERR_OK)
-			call->may_pass = true;
+			call->is_transient = true;
 	} while (is_down(call) && ++i < a->n);
 	return one.nodes[0];
 }
 
 /* It waits only when the address is known not to be the cause. */
 static enum err
-greet_by_grpc(
-    struct ctl_http *h, const struct ctl_address *a, int64_t patience_ms)
+connect_by_grpc(
+    struct ctl_http *h, const struct ctl_address *a, int64_t timeout_ms)
 {
 	struct ctl_call call = {0};
 	char *node = a->nodes[0];
@@ -310,14 +310,14 @@ greet_by_grpc(
 
 	if (e == ERR_OK || ctl_progress_is_to_stop())
 		return e;
-	if (a->n > 1 && !ctl_grpc_is_answered(&call))
-		node = find_living(a, &call);
-	if (ctl_grpc_is_answered(&call))
-		patience_ms = patience_ms == 0 ? STARTING_MS : patience_ms;
+	if (a->n > 1 && !rpc_has_response(&call))
+		node = find_live_node(a, &call);
+	if (rpc_has_response(&call))
+		timeout_ms = timeout_ms == 0 ? STARTING_MS : timeout_ms;
 	else if (call.cause == CTL_HTTP_OTHER && advise_protocol(a, node))
 		return ERR_UNAVAILABLE;
-	if (call.may_pass && patience_ms != 0)
-		e = read_last(h, &call, patience_ms);
+	if (call.is_transient && timeout_ms != 0)
+		e = read_last(h, &call, timeout_ms);
 	if (e == ERR_OK || ctl_progress_is_to_stop())
 		return e;
 	give_advice(a, &call, e);
@@ -329,7 +329,7 @@ greet_by_grpc(
  * page, which waits for a server that restarts.
  */
 static enum err
-greet_by_http(struct ctl_http *h, const struct ctl_address *a)
+connect_by_http(struct ctl_http *h, const struct ctl_address *a)
 {
 	struct ctl_call call = {.path = ATOM_PATH, .type = CTL_HTTP_ATOM};
 	enum err e = ctl_http_call(h, &call);
@@ -345,13 +345,13 @@ greet_by_http(struct ctl_http *h, const struct ctl_address *a)
 }
 
 enum err
-ctl_greeting_open(
-    struct ctl_http **h, const struct ctl_address *a, int64_t patience_ms)
+handshake_open(
+    struct ctl_http **h, const struct ctl_address *a, int64_t timeout_ms)
 {
 	*h = ctl_http_open(a);
 	if (!ctl_http_is_grpc(*h))
-		return greet_by_http(*h, a);
+		return connect_by_http(*h, a);
 	if (a->discovers || a->n > 1)
 		discover_nodes(h, a);
-	return greet_by_grpc(*h, a, patience_ms);
+	return connect_by_grpc(*h, a, timeout_ms);
 }

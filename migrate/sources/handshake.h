@@ -17,10 +17,10 @@ struct ctl_http;
 /*
  * Open a connection; to a cluster by gRPC one that knows all nodes, the leader
  * first.  If no node answers it is tried again for patience_ms, see
- * ctl_http_again().  Returns what ctl_http_call() does; the user has been told
+ * ctl_http_retry().  Returns what ctl_http_call() does; the user has been told
  * why.  The caller closes the connection either way.
  */
-enum err ctl_greeting_open(
-    struct ctl_http **, const struct ctl_address *, int64_t patience_ms);
+enum err handshake_open(
+    struct ctl_http **, const struct ctl_address *, int64_t timeout_ms);
 
 #endif

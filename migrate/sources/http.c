@@ -20,11 +20,11 @@
 
 #define EXPORT       "/admin/export/"
 #define END          "9223372036854775807"
-#define MOST_EVENTS  4096 /* more no server gives at once */
+#define MAX_EVENTS   4096 /* more no server gives at once */
 #define POLL_SECONDS "5"
 
 bool
-ctl_source_take_less(size_t *count, const struct ctl_call *call)
+migrate_source_shrink(size_t *count, const struct ctl_call *call)
 {
 	if (*count == 1 || (call->status != 408 && call->status != 413 &&
 			       buf_error(call->text) != ERR_TOO_LARGE))
@@ -34,7 +34,7 @@ ctl_source_take_less(size_t *count, const struct ctl_call *call)
 }
 
 static void
-explain_refusal(const struct ctl_source *s, struct ctl_call *call)
+explain_refusal(const struct migrate_source *s, struct ctl_call *call)
 {
 	size_t n = strlen(call->why);
 
@@ -50,7 +50,7 @@ explain_refusal(const struct ctl_source *s, struct ctl_call *call)
 		snprintf(call->why, sizeof(call->why),
 		    "The server does not recognize position %s in its $all: it "
 		    "has been replaced or restored since the last run",
-		    s->place);
+		    s->cursor);
 }
 
 /* Where a Rill's events end; 0: it does not say. */
@@ -73,31 +73,31 @@ find_link(struct ctl_http *http)
 
 /* Returns why it is none, or NULL. */
 static const char *
-read_page(struct ctl_source *s, struct ctl_part *page)
+read_page(struct migrate_source *s, struct event_page *page)
 {
 	const char *link = find_link(s->http);
 
 	if (!s->is_rill)
-		return ctl_part_read_page(page, buf_slice(&s->text));
-	if (!ctl_part_read_lines(page, &s->text))
+		return event_page_read_atom(page, buf_slice(&s->text));
+	if (!event_page_read_lines(page, &s->text))
 		return "its response is not in the export format";
 	if (link != NULL)
 		snprintf(page->next, sizeof(page->next), "%" PRIu64,
 		    (uint64_t)strtoull(link + strlen(EXPORT), NULL, 10));
-	s->all = read_end(s->http);
+	s->end = read_end(s->http);
 	return NULL;
 }
 
 static enum err
-ask_for_page(struct ctl_source *s, struct ctl_call *call)
+request_page(struct migrate_source *s, struct ctl_call *call)
 {
 	char *path =
 	    s->is_rill ? xasprintf(EXPORT
 			     "%s?links=marked&content=marked&ignored=marked"
 			     "&erased=marked",
-			     s->place)
+			     s->cursor)
 		       : xasprintf("/streams/%%24all/%s/forward/%zu?embed=body",
-			     s->place, s->count);
+			     s->cursor, s->count);
 	enum err e;
 
 	call->path = path;
@@ -112,17 +112,17 @@ ask_for_page(struct ctl_source *s, struct ctl_call *call)
 
 static enum err
 fetch_by_http(
-    struct ctl_source *s, struct ctl_call *call, struct ctl_part *page)
+    struct migrate_source *s, struct ctl_call *call, struct event_page *page)
 {
 	const char *why;
 	enum err e;
 
-	while ((e = ask_for_page(s, call)) != ERR_OK) {
+	while ((e = request_page(s, call)) != ERR_OK) {
 		if (ctl_progress_is_to_stop() ||
-		    !ctl_source_take_less(&s->count, call))
+		    !migrate_source_shrink(&s->count, call))
 			return e;
 		if (call->status == 408)
-			ctl_http_say(s->http, call);
+			ctl_http_report_retry(s->http, call);
 	}
 	if ((why = read_page(s, page)) == NULL)
 		return ERR_OK;
@@ -133,7 +133,7 @@ fetch_by_http(
 
 /* Go where the link leads, as the server writes it. */
 static enum err
-fetch_emptied(struct ctl_source *s, struct ctl_call *call)
+fetch_emptied(struct migrate_source *s, struct ctl_call *call)
 {
 	const char *link;
 	enum err e;
@@ -149,10 +149,10 @@ fetch_emptied(struct ctl_source *s, struct ctl_call *call)
 }
 
 static uint64_t
-find_end(const struct ctl_source *s, struct ctl_http *http)
+find_end(const struct migrate_source *s, struct ctl_http *http)
 {
-	struct buf text = {.limit = CTL_SOURCE_MOST};
-	struct ctl_part page;
+	struct buf text = {.limit = MIGRATE_MAX_BYTES};
+	struct event_page page;
 	struct ctl_call call = {
 	    .type = s->is_rill ? CTL_HTTP_LINES : CTL_HTTP_ATOM,
 	    .path = s->is_rill ? EXPORT END : "/streams/%24all/head/backward/1",
@@ -162,9 +162,10 @@ find_end(const struct ctl_source *s, struct ctl_http *http)
 
 	if (ok && s->is_rill) {
 		end = read_end(http);
-	} else if (ok && ctl_part_read_page(&page, buf_slice(&text)) == NULL) {
-		end = ctl_source_way(page.next);
-		ctl_part_fini(&page);
+	} else if (ok &&
+		   event_page_read_atom(&page, buf_slice(&text)) == NULL) {
+		end = migrate_source_offset(page.next);
+		event_page_fini(&page);
 	}
 	buf_fini(&text);
 	return end;
@@ -172,22 +173,22 @@ find_end(const struct ctl_source *s, struct ctl_http *http)
 
 /* Other servers refuse the request; if they refuse all, the first page says. */
 static enum err
-find_out(struct ctl_source *s, struct ctl_call *call)
+probe(struct migrate_source *s, struct ctl_call *call)
 {
 	enum err e;
 
-	s->count = MOST_EVENTS;
-	s->text.limit = CTL_SOURCE_MOST;
+	s->count = MAX_EVENTS;
+	s->text.limit = MIGRATE_MAX_BYTES;
 	*call = (struct ctl_call){.type = CTL_HTTP_LINES, .path = EXPORT END};
 	e = ctl_http_call(s->http, call);
-	if (call->status == 0 || (e != ERR_OK && call->may_pass))
+	if (call->status == 0 || (e != ERR_OK && call->is_transient))
 		return e;
 	s->is_rill = e == ERR_OK;
-	s->all = find_end(s, s->http);
+	s->end = find_end(s, s->http);
 	return ERR_OK;
 }
 
-const struct ctl_source_kind ctl_source_http = {.find_out = find_out,
+const struct migrate_source_kind migrate_source_http = {.probe = probe,
     .fetch = fetch_by_http,
     .fetch_emptied = fetch_emptied,
     .find_end = find_end,

@@ -27,16 +27,16 @@
  * other way to see a link itself: events that are asked for one by one are what
  * they lead to, whatever ES-ResolveLinkTos says.
  */
-struct reading {
-	struct ctl_source *source;
+struct reread {
+	struct migrate_source *source;
 	size_t at;   /* the event that comes next in its page */
 	size_t want; /* events at once */
-	char place[CTL_PART_PLACE];
+	char cursor[EVENT_PAGE_CURSOR];
 	struct buf text;
 };
 
 static enum err
-ask_for_texts(struct reading *r)
+request_texts(struct reread *r)
 {
 	struct ctl_http *http = r->source->data[0].http;
 	struct ctl_call call = {.type = CTL_HTTP_ATOM,
@@ -48,13 +48,13 @@ ask_for_texts(struct reading *r)
 	do {
 		path =
 		    xasprintf("/streams/%%24all/%s/forward/%zu?embed=tryharder",
-			r->place, r->want);
+			r->cursor, r->want);
 		call.path = path;
 		e = ctl_http_call(http, &call);
 		free(path);
 	} while (e != ERR_OK &&
-		 (ctl_source_take_less(&r->want, &call) ||
-		     ctl_http_again(http, &call, CTL_SOURCE_PATIENCE_MS)));
+		 (migrate_source_shrink(&r->want, &call) ||
+		     ctl_http_retry(http, &call, MIGRATE_TIMEOUT_MS)));
 	if (e != ERR_OK && e != ERR_INVALID)
 		ctl_http_complain(&call);
 	return e;
@@ -74,27 +74,27 @@ static bool
 is_exact(const struct event *ev)
 {
 	return ev->data.n > 0 && (ev->flags & EVENT_DATA_IS_JSON) == 0 &&
-	       !ctl_part_is_damaged(ev->data);
+	       !event_page_is_damaged(ev->data);
 }
 
 /* The event keeps its content type. */
 static void
-replace_data(struct ctl_part_event *event, const struct buf *data)
+replace_data(struct migrate_event *event, const struct buf *data)
 {
 	struct event *ev = &event->line.event;
 	bool is_json = event_content_type_is_json(ev);
 
 	ev->data = buf_slice(data);
 	event_set_flags(ev, is_json);
-	event->note = odd_metadata_adapt(&event->line, &event->rewritten);
+	event->note = lenient_metadata_adapt(&event->line, &event->rewritten);
 }
 
 /* Both pages have the events in the same order; scavenging may take some. */
 static void
-take_text(struct reading *r, const struct ctl_part_event *found)
+copy_text(struct reread *r, const struct migrate_event *found)
 {
-	const struct ctl_part *page = &r->source->page;
-	struct ctl_part_event *ev;
+	const struct event_page *page = &r->source->page;
+	struct migrate_event *ev;
 	size_t i = r->at;
 
 	while (i < page->n && !is_same(&page->events[i].line, &found->line))
@@ -112,40 +112,41 @@ take_text(struct reading *r, const struct ctl_part_event *found)
 }
 
 static enum err
-read_texts(struct reading *r)
+read_texts(struct reread *r)
 {
-	struct ctl_part page;
+	struct event_page page;
 	size_t i;
-	enum err e = ask_for_texts(r);
+	enum err e = request_texts(r);
 
 	if (e != ERR_OK && e != ERR_INVALID)
 		return e;
 	/* A server that does not understand this has no texts to give. */
 	if (e != ERR_OK ||
-	    ctl_part_read_page(&page, buf_slice(&r->text)) != NULL) {
+	    event_page_read_atom(&page, buf_slice(&r->text)) != NULL) {
 		r->at = r->source->page.n;
 		return ERR_OK;
 	}
 	for (i = 0; i < page.n; i++)
-		take_text(r, &page.events[i]);
+		copy_text(r, &page.events[i]);
 	if (page.n == 0 || page.next[0] == '\0')
 		r->at = r->source->page.n;
-	memcpy(r->place, page.next, sizeof(r->place));
-	ctl_part_fini(&page);
+	memcpy(r->cursor, page.next, sizeof(r->cursor));
+	event_page_fini(&page);
 	return ERR_OK;
 }
 
 /* Fill in what data there is this way; other events still lack theirs. */
 static enum err
-read_again(struct ctl_source *s)
+read_again(struct migrate_source *s)
 {
-	struct reading r = {
-	    .source = s, .want = s->page.n, .text.limit = CTL_SOURCE_MOST};
+	struct reread r = {
+	    .source = s, .want = s->page.n, .text.limit = MIGRATE_MAX_BYTES};
 	enum err e = ERR_OK;
 
-	memcpy(r.place, s->page.from, sizeof(r.place));
+	memcpy(r.cursor, s->page.from, sizeof(r.cursor));
 	while (e == ERR_OK && r.at < s->page.n &&
-	       ctl_source_way(r.place) < ctl_source_way(s->page.next))
+	       migrate_source_offset(r.cursor) <
+		   migrate_source_offset(s->page.next))
 		e = read_texts(&r);
 	buf_fini(&r.text);
 	return e;
@@ -171,39 +172,39 @@ is_gone(struct ctl_http *http, const char *path)
  * the text that came with the page will do.
  */
 static enum err
-ask_for_bytes(struct ctl_errand *h, struct ctl_call *call, bool has_text)
+request_bytes(struct fetch_job *h, struct ctl_call *call, bool has_text)
 {
-	atomic_bool *looks_first = &h->source->looks_first;
+	atomic_bool *checks_first = &h->source->checks_first;
 	int tries = 0;
 	enum err e;
 
 	do {
-		if (*looks_first && is_gone(h->http, call->path))
+		if (*checks_first && is_gone(h->http, call->path))
 			return ERR_NO_STREAM;
 		e = ctl_http_call(h->http, call);
 		if (call->status == 408 && is_gone(h->http, call->path)) {
-			*looks_first = true;
+			*checks_first = true;
 			return ERR_NO_STREAM;
 		}
 	} while (e != ERR_OK && (!has_text || ++tries < TRIES) &&
-		 ctl_http_again(h->http, call, CTL_SOURCE_PATIENCE_MS));
+		 ctl_http_retry(h->http, call, MIGRATE_TIMEOUT_MS));
 	return e;
 }
 
 /* What the server follows when it is asked for a link is not the link's. */
 static bool
-is_followed(const struct ctl_part_event *ev, struct slice data)
+is_followed(const struct migrate_event *ev, struct slice data)
 {
-	struct event answer = {.type = ev->line.event.type, .data = data};
+	struct event response = {.type = ev->line.event.type, .data = data};
 	struct slice stream;
 	int64_t number;
 
 	return slice_is(ev->line.event.type, LINK_TYPE) &&
-	       !link_parse(&answer, &number, &stream);
+	       !link_parse(&response, &number, &stream);
 }
 
 static enum err
-fetch_bytes(struct ctl_errand *h, struct ctl_part_event *ev)
+fetch_bytes(struct fetch_job *h, struct migrate_event *ev)
 {
 	bool has_text = ev->line.event.data.n > 0;
 	char *path = ctl_http_stream(
@@ -214,8 +215,8 @@ fetch_bytes(struct ctl_errand *h, struct ctl_part_event *ev)
 	    .text = &ev->fetched};
 	enum err e;
 
-	ev->fetched.limit = CTL_SOURCE_MOST;
-	e = ask_for_bytes(h, &call, has_text);
+	ev->fetched.limit = MIGRATE_MAX_BYTES;
+	e = request_bytes(h, &call, has_text);
 	free(path);
 	if (e == ERR_OK && is_followed(ev, buf_slice(&ev->fetched)))
 		return ERR_OK;
@@ -231,8 +232,8 @@ fetch_bytes(struct ctl_errand *h, struct ctl_part_event *ev)
 static void *
 fetch_events(void *arg)
 {
-	struct ctl_errand *h = arg;
-	struct ctl_source *s = h->source;
+	struct fetch_job *h = arg;
+	struct migrate_source *s = h->source;
 	size_t i;
 	enum err e = ERR_OK;
 
@@ -247,7 +248,7 @@ fetch_events(void *arg)
 
 /* Count the events that lack all of their data, and the links among them. */
 static size_t
-count_lacking(const struct ctl_part *page, size_t *links)
+count_lacking(const struct event_page *page, size_t *links)
 {
 	const struct event *ev;
 	size_t i, n = 0;
@@ -268,9 +269,9 @@ count_lacking(const struct ctl_part *page, size_t *links)
  * links; now and then it is tried.
  */
 static enum err
-fill_texts(struct ctl_source *s)
+fill_texts(struct migrate_source *s)
 {
-	const struct ctl_part *page = &s->page;
+	const struct event_page *page = &s->page;
 	size_t links, left_links, n = count_lacking(page, &links), left;
 	enum err e;
 
@@ -285,7 +286,7 @@ fill_texts(struct ctl_source *s)
 }
 
 enum err
-ctl_source_fill(struct ctl_source *s)
+migrate_source_fill(struct migrate_source *s)
 {
 	size_t i, n = 0;
 	enum err e = fill_texts(s);
@@ -294,11 +295,11 @@ ctl_source_fill(struct ctl_source *s)
 		return e;
 	atomic_store(&s->next_event, 0);
 	atomic_store(&s->error, ERR_OK);
-	for (i = 0; i < s->page.n && n < CTL_SOURCE_CONNECTIONS; i++)
+	for (i = 0; i < s->page.n && n < MIGRATE_CONNECTIONS; i++)
 		n += s->page.events[i].lacks_data;
 	for (i = 0; i < n; i++)
-		ctl_errand_begin(&s->data[i], fetch_events);
+		fetch_job_begin(&s->data[i], fetch_events);
 	for (i = 0; i < n; i++)
-		ctl_errand_end(&s->data[i]);
+		fetch_job_end(&s->data[i]);
 	return atomic_load(&s->error);
 }

@@ -14,56 +14,58 @@
 
 struct ctl_call;
 struct ctl_http;
-struct ctl_source;
-struct ctl_source_folder;
+struct migrate_source;
+struct folder_source;
 
 /* Bytes by HTTP; escaping can make an event of 16 MiB six times as long. */
-#define CTL_SOURCE_MOST              ((size_t)128 << 20)
-#define CTL_SOURCE_FIRST_PATIENCE_MS 10000
-#define CTL_SOURCE_PATIENCE_MS       (30 * 60 * 1000)
-#define CTL_SOURCE_CONNECTIONS       8 /* for data that did not come along */
+#define MIGRATE_MAX_BYTES        ((size_t)128 << 20)
+#define MIGRATE_FIRST_TIMEOUT_MS 10000
+#define MIGRATE_TIMEOUT_MS       (30 * 60 * 1000)
+#define MIGRATE_CONNECTIONS      8 /* for data that did not come along */
 
 /* Those that make one try return what ctl_http_call() does. */
-struct ctl_source_kind {
+struct migrate_source_kind {
 	/* One try to set is_rill, all, and the limit of text. */
-	enum err (*find_out)(struct ctl_source *, struct ctl_call *);
+	enum err (*probe)(struct migrate_source *, struct ctl_call *);
 
 	/* One try for the page at the source's place, with its next place. */
 	enum err (*fetch)(
-	    struct ctl_source *, struct ctl_call *, struct ctl_part *);
+	    struct migrate_source *, struct ctl_call *, struct event_page *);
 
-	/* Of a Rill, one try for lines of ctl_source_emptied(), into text. */
-	enum err (*fetch_emptied)(struct ctl_source *, struct ctl_call *);
+	/* Of a Rill, one try for lines of migrate_source_emptied(), into text.
+	 */
+	enum err (*fetch_emptied)(struct migrate_source *, struct ctl_call *);
 
-	uint64_t (*find_end)(const struct ctl_source *, struct ctl_http *);
+	uint64_t (*find_end)(const struct migrate_source *, struct ctl_http *);
 
 	/* Say in our words why a try was the last. */
-	void (*explain)(const struct ctl_source *, struct ctl_call *);
+	void (*explain)(const struct migrate_source *, struct ctl_call *);
 
 	/* Optional: tell the user about a fetch, once the caller gets to it. */
-	void (*report)(struct ctl_source *);
+	void (*report)(struct migrate_source *);
 
 	/* Optional: end the fetch that is running, and free the kind's data. */
-	void (*close)(struct ctl_source *);
+	void (*close)(struct migrate_source *);
 };
-extern const struct ctl_source_kind ctl_source_grpc, ctl_source_http;
+extern const struct migrate_source_kind migrate_source_grpc,
+    migrate_source_http;
 
 /* What is fetched in a thread of its own. */
-struct ctl_errand {
-	struct ctl_source *source;
+struct fetch_job {
+	struct migrate_source *source;
 	struct ctl_http *http;
 	pthread_t thread;
 	bool is_running;
 };
 
 /* run gets the errand. */
-void ctl_errand_begin(struct ctl_errand *, void *(*run)(void *));
-void ctl_errand_end(struct ctl_errand *);
+void fetch_job_begin(struct fetch_job *, void *(*run)(void *));
+void fetch_job_end(struct fetch_job *);
 
-struct ctl_source {
-	const struct ctl_source_kind *kind;
+struct migrate_source {
+	const struct migrate_source_kind *kind;
 	struct ctl_http *http; /* NULL: a folder, where nothing is retried */
-	struct ctl_source_folder *folder;
+	struct folder_source *folder;
 	bool is_rill;
 	bool waits;
 	atomic_bool polls; /* if it waits: a page without events comes late */
@@ -71,14 +73,14 @@ struct ctl_source {
 	bool has_begun;
 	bool was_empty;   /* the last page */
 	bool is_deferred; /* the next is fetched only when it is asked for */
-	_Atomic uint64_t all;
-	struct ctl_part page; /* the caller's */
+	_Atomic uint64_t end;
+	struct event_page page; /* the caller's */
 
 	/* The next page, while its errand runs. */
-	struct ctl_errand next_page;
-	char place[CTL_PART_PLACE];
+	struct fetch_job next_page;
+	char cursor[EVENT_PAGE_CURSOR];
 	struct buf text;
-	struct ctl_part fetched;
+	struct event_page fetched;
 	enum err outcome;
 	bool is_large; /* no other page is fetched while this one is held */
 
@@ -86,21 +88,21 @@ struct ctl_source {
 	char *emptied; /* "": at the first; NULL: there are no more */
 
 	/* Data that did not come along with the caller's page. */
-	struct ctl_errand data[CTL_SOURCE_CONNECTIONS];
+	struct fetch_job data[MIGRATE_CONNECTIONS];
 	atomic_size_t next_event; /* to be looked at */
 	_Atomic enum err error;   /* the first one */
-	atomic_bool looks_first;  /* see is_gone() */
+	atomic_bool checks_first; /* see is_gone() */
 	bool has_texts;           /* that were no links, in the last page */
 	unsigned int passed;      /* pages since, without looking for any */
 };
 
 /* Start to fetch the first page, unless the outcome is a failure already. */
-void ctl_source_start(struct ctl_source *, const char *place);
+void migrate_source_start(struct migrate_source *, const char *cursor);
 
 /*
  * Whether an answer by HTTP, or the wait for it, was too long; then the count
  * is halved.
  */
-bool ctl_source_take_less(size_t *count, const struct ctl_call *);
+bool migrate_source_shrink(size_t *count, const struct ctl_call *);
 
 #endif

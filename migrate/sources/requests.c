@@ -25,40 +25,40 @@
 
 /* NULL: there is none to be had. */
 static json_t *
-get_document(struct ctl_http *h, const char *path, int64_t patience_ms)
+get_document(struct ctl_http *h, const char *path, int64_t timeout_ms)
 {
 	struct ctl_call call = {.path = path,
 	    .type = "application/json",
 	    .headers = {"ES-ResolveLinkTos: False"}};
 	json_t *found;
 
-	ctl_http_document(h, &call, patience_ms, &found);
+	ctl_http_document(h, &call, timeout_ms, &found);
 	return found;
 }
 
 bool
-ctl_asking_is_shut(const struct ctl_http *h)
+remote_requires_login(const struct ctl_http *h)
 {
-	struct ctl_http *anybody = ctl_http_copy_as_anybody(h);
-	struct ctl_reading r = {.stream = slice_str(CTL_ASKING_PROBE),
+	struct ctl_http *anonymous = ctl_http_copy_anonymous(h);
+	struct rpc_read r = {.stream = slice_str(REMOTE_PROBE_STREAM),
 	    .count = 1,
-	    .patience_ms = CTL_ASKING_PATIENCE_MS};
+	    .timeout_ms = REMOTE_TIMEOUT_MS};
 	struct ctl_call call = {0};
-	struct ctl_part part = {0};
+	struct event_page page = {0};
 	enum err e;
 
 	if (ctl_http_is_grpc(h)) {
-		e = ctl_reading_get(anybody, &r, &call, &part);
+		e = rpc_read_get(anonymous, &r, &call, &page);
 	} else {
-		call.path = "/streams/" CTL_ASKING_PROBE;
+		call.path = "/streams/" REMOTE_PROBE_STREAM;
 		call.type = CTL_HTTP_ATOM;
 		do
-			e = ctl_http_call(anybody, &call);
+			e = ctl_http_call(anonymous, &call);
 		while (e != ERR_OK &&
-		       ctl_http_again(anybody, &call, r.patience_ms));
+		       ctl_http_retry(anonymous, &call, r.timeout_ms));
 	}
-	ctl_part_fini(&part);
-	ctl_http_close(&anybody);
+	event_page_fini(&page);
+	ctl_http_close(&anonymous);
 	return e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED;
 }
 
@@ -71,10 +71,10 @@ ignore_message(void *arg, const void *message)
 
 /* By gRPC it is, unless it has a service that only Rill has. */
 bool
-ctl_asking_is_kurrentdb(struct ctl_http *h)
+remote_is_kurrentdb(struct ctl_http *h)
 {
 	const Pb__Nothing nothing = PB__NOTHING__INIT;
-	struct ctl_grpc_question q = {.call.path = EXPORTED_GROUPS,
+	struct rpc_request q = {.call.path = EXPORTED_GROUPS,
 	    .request = &nothing.base,
 	    .kind = &pb__export_lines__descriptor,
 	    .each = ignore_message};
@@ -82,8 +82,8 @@ ctl_asking_is_kurrentdb(struct ctl_http *h)
 	bool is;
 
 	if (ctl_http_is_grpc(h))
-		return ctl_grpc_ask(h, &q, CTL_ASKING_PATIENCE_MS) != ERR_OK;
-	info = get_document(h, "/info", CTL_ASKING_PATIENCE_MS);
+		return rpc_send(h, &q, REMOTE_TIMEOUT_MS) != ERR_OK;
+	info = get_document(h, "/info", REMOTE_TIMEOUT_MS);
 	is =
 	    json_object_get(info, "rillVersion") == NULL &&
 	    strtol(ctl_text_of(info, "esVersion"), NULL, 10) >= FIRST_WITH_GRPC;
@@ -92,28 +92,27 @@ ctl_asking_is_kurrentdb(struct ctl_http *h)
 }
 
 json_t *
-ctl_asking_newest(struct ctl_http *h, const char *stream)
+remote_newest(struct ctl_http *h, const char *stream)
 {
-	struct ctl_reading r = {.stream = slice_str(stream),
+	struct rpc_read r = {.stream = slice_str(stream),
 	    .is_back = true,
 	    .at_end = true,
 	    .count = 1,
-	    .patience_ms = CTL_ASKING_PATIENCE_MS};
+	    .timeout_ms = REMOTE_TIMEOUT_MS};
 	struct ctl_call call = {0};
-	struct ctl_part part;
+	struct event_page page;
 	json_t *found = NULL;
 	char *path;
 
 	if (!ctl_http_is_grpc(h)) {
 		path = ctl_http_stream(r.stream, "/head");
-		found = get_document(h, path, r.patience_ms);
+		found = get_document(h, path, r.timeout_ms);
 		free(path);
-	} else if (ctl_reading_get(h, &r, &call, &part) == ERR_OK &&
-		   part.n > 0) {
-		found = json_loadb(part.events[0].line.event.data.p,
-		    part.events[0].line.event.data.n,
+	} else if (rpc_read_get(h, &r, &call, &page) == ERR_OK && page.n > 0) {
+		found = json_loadb(page.events[0].line.event.data.p,
+		    page.events[0].line.event.data.n,
 		    JSON_ALLOW_NUL | JSON_DECODE_ANY, NULL);
-		ctl_part_fini(&part);
+		event_page_fini(&page);
 	}
 	return found;
 }
@@ -123,7 +122,7 @@ ctl_asking_newest(struct ctl_http *h, const char *stream)
  * ones show the link itself.  An entry's title is NUMBER@STREAM.
  */
 static enum err
-follow_by_http(struct ctl_http *h, const struct ctl_reading *r,
+follow_by_http(struct ctl_http *h, const struct rpc_read *r,
     struct ctl_call *call, struct buf *target)
 {
 	char *path = ctl_http_stream(r->stream, "/%" PRId64, r->number);
@@ -133,7 +132,7 @@ follow_by_http(struct ctl_http *h, const struct ctl_reading *r,
 	call->path = path;
 	call->type = CTL_HTTP_ATOM;
 	call->headers[0] = "ES-ResolveLinkTos: True";
-	e = ctl_http_document(h, call, r->patience_ms, &entry);
+	e = ctl_http_document(h, call, r->timeout_ms, &entry);
 	buf_add_str(target, ctl_text_of(entry, "title"));
 	json_decref(entry);
 	free(path);
@@ -142,31 +141,31 @@ follow_by_http(struct ctl_http *h, const struct ctl_reading *r,
 
 /* Going back, the link before stands in for one that is gone. */
 static enum err
-follow_by_grpc(struct ctl_http *h, const struct ctl_reading *r,
+follow_by_grpc(struct ctl_http *h, const struct rpc_read *r,
     struct ctl_call *call, struct buf *target)
 {
-	struct ctl_part part;
-	enum err e = ctl_reading_get(h, r, call, &part);
+	struct event_page page;
+	enum err e = rpc_read_get(h, r, call, &page);
 
-	if (part.n > 0) {
+	if (page.n > 0) {
 		buf_printf(
-		    target, "%" PRId64 "@", part.events[0].line.event.number);
-		buf_add_slice(target, part.events[0].line.stream);
+		    target, "%" PRId64 "@", page.events[0].line.event.number);
+		buf_add_slice(target, page.events[0].line.stream);
 	}
-	ctl_part_fini(&part);
+	event_page_fini(&page);
 	return e;
 }
 
 enum err
-ctl_asking_link(
+remote_link(
     struct ctl_http *h, struct slice stream, int64_t number, struct buf *target)
 {
-	struct ctl_reading r = {.stream = stream,
+	struct rpc_read r = {.stream = stream,
 	    .is_back = true,
 	    .number = number,
 	    .count = 1,
 	    .follows_links = true,
-	    .patience_ms = CTL_ASKING_PATIENCE_MS};
+	    .timeout_ms = REMOTE_TIMEOUT_MS};
 	struct ctl_call call = {0};
 	enum err e;
 
@@ -194,18 +193,18 @@ add_projection(void *list, const void *message)
 	const Pb__Standing *p =
 	    ((const Pb__StandingResponse *)message)->standing;
 
-	if (p != NULL && !slice_is(message_text(p->mode), "Transient"))
+	if (p != NULL && !slice_is(protobuf_text(p->mode), "Transient"))
 		json_array_append_new(
 		    list, json_pack("{s:o}", "name", make_string(p->name)));
 }
 
 json_t *
-ctl_asking_projections(struct ctl_http *h)
+remote_projections(struct ctl_http *h)
 {
 	Pb__StandingRequest m = PB__STANDING_REQUEST__INIT;
 	Pb__StandingOptions options = PB__STANDING_OPTIONS__INIT;
 	Pb__Nothing nothing = PB__NOTHING__INIT;
-	struct ctl_grpc_question q = {.call.path = PROJECTIONS,
+	struct rpc_request q = {.call.path = PROJECTIONS,
 	    .request = &m.base,
 	    .kind = &pb__standing_response__descriptor,
 	    .each = add_projection};
@@ -221,7 +220,7 @@ ctl_asking_projections(struct ctl_http *h)
 	options.which_case = PB__STANDING_OPTIONS__WHICH_ALL;
 	options.all = &nothing;
 	q.arg = list = json_array();
-	ctl_grpc_ask(h, &q, 0);
+	rpc_send(h, &q, 0);
 	return list;
 }
 
@@ -230,26 +229,26 @@ ctl_asking_projections(struct ctl_http *h)
 static json_t *
 make_config(const Pb__GroupInfo *g)
 {
-	const int64_t numbers[SUBSCRIPTION_FIRST_OWN] = {
-	    [SUBSCRIPTION_RESOLVES_LINKS] = g->resolve_links,
-	    [SUBSCRIPTION_START] = strtoll(g->start, NULL, 10),
-	    [SUBSCRIPTION_TIMEOUT] = g->timeout_ms,
-	    [SUBSCRIPTION_STATISTICS] = g->extra_statistics,
-	    [SUBSCRIPTION_RETRIES] = g->retries,
-	    [SUBSCRIPTION_LIVE_BUFFER] = g->live_buffer,
-	    [SUBSCRIPTION_BUFFER] = g->buffer,
-	    [SUBSCRIPTION_BATCH] = g->batch,
-	    [SUBSCRIPTION_ROUND_ROBIN] = strcmp(g->strategy, "RoundRobin") == 0,
-	    [SUBSCRIPTION_STORED_AFTER] = g->stored_after_ms,
-	    [SUBSCRIPTION_STORED_LEAST] = g->stored_least,
-	    [SUBSCRIPTION_STORED_MOST] = g->stored_most,
-	    [SUBSCRIPTION_CONSUMERS] = g->most_consumers};
+	const int64_t numbers[GROUP_FIRST_OWN] = {
+	    [GROUP_RESOLVES_LINKS] = g->resolve_links,
+	    [GROUP_START] = strtoll(g->start, NULL, 10),
+	    [GROUP_TIMEOUT] = g->timeout_ms,
+	    [GROUP_STATISTICS] = g->extra_statistics,
+	    [GROUP_RETRIES] = g->retries,
+	    [GROUP_LIVE_BUFFER] = g->live_buffer,
+	    [GROUP_BUFFER] = g->buffer,
+	    [GROUP_BATCH] = g->batch,
+	    [GROUP_PREFER_ROUND_ROBIN] = strcmp(g->strategy, "RoundRobin") == 0,
+	    [GROUP_CHECKPOINT_AFTER] = g->stored_after_ms,
+	    [GROUP_CHECKPOINT_MIN] = g->stored_least,
+	    [GROUP_CHECKPOINT_MAX] = g->stored_most,
+	    [GROUP_CONSUMERS] = g->most_consumers};
 	json_t *config = json_object();
-	const struct subscription_member *m;
-	enum subscription_setting i;
+	const struct group_setting_info *m;
+	enum group_setting i;
 
-	for (i = 0; i < SUBSCRIPTION_FIRST_OWN; i++) {
-		m = subscription_member(i);
+	for (i = 0; i < GROUP_FIRST_OWN; i++) {
+		m = group_setting_info(i);
 		json_object_set_new(config, m->name,
 		    m->is_flag ? json_boolean(numbers[i] != 0)
 			       : json_integer(numbers[i]));
@@ -289,12 +288,12 @@ add_groups(void *list, const void *message)
 
 static enum err
 list_by_grpc(struct ctl_http *h, struct ctl_call *call, json_t **list,
-    int64_t patience_ms)
+    int64_t timeout_ms)
 {
 	Pb__GroupList m = PB__GROUP_LIST__INIT;
 	Pb__GroupListOptions options = PB__GROUP_LIST_OPTIONS__INIT;
 	Pb__Nothing nothing = PB__NOTHING__INIT;
-	struct ctl_grpc_question q = {.call.path = GROUPS,
+	struct rpc_request q = {.call.path = GROUPS,
 	    .request = &m.base,
 	    .kind = &pb__groups_answer__descriptor,
 	    .each = add_groups,
@@ -304,34 +303,34 @@ list_by_grpc(struct ctl_http *h, struct ctl_call *call, json_t **list,
 	m.options = &options;
 	options.extent_case = PB__GROUP_LIST_OPTIONS__EXTENT_EVERYTHING;
 	options.everything = &nothing;
-	e = ctl_grpc_ask(h, &q, patience_ms);
+	e = rpc_send(h, &q, timeout_ms);
 	*call = q.call;
 	return e;
 }
 
 /* Before 21.10.1 gRPC has no list; HTTP has, with or without AtomPub. */
 enum err
-ctl_asking_groups(struct ctl_http *h, struct ctl_call *call, json_t **list,
-    int64_t patience_ms)
+remote_groups(struct ctl_http *h, struct ctl_call *call, json_t **list,
+    int64_t timeout_ms)
 {
 	enum err e;
 
 	if (ctl_http_is_grpc(h)) {
-		e = list_by_grpc(h, call, list, patience_ms);
-		if (call->grpc_status != CTL_GRPC_UNIMPLEMENTED)
+		e = list_by_grpc(h, call, list, timeout_ms);
+		if (call->grpc_status != RPC_UNIMPLEMENTED)
 			return e;
 		json_decref(*list);
 	}
 	*call = (struct ctl_call){
 	    .path = "/subscriptions", .type = "application/json"};
 	if (!ctl_http_is_grpc(h))
-		return ctl_http_document(h, call, patience_ms, list);
+		return ctl_http_document(h, call, timeout_ms, list);
 	return ctl_http_document(h, call, 0, list) == ERR_OK ? ERR_OK
 							     : ERR_NO_STREAM;
 }
 
 json_t *
-ctl_asking_group(struct ctl_http *h, json_t *listed)
+remote_group(struct ctl_http *h, json_t *listed)
 {
 	char *stream, *name, *path;
 	json_t *info;
@@ -342,14 +341,14 @@ ctl_asking_group(struct ctl_http *h, json_t *listed)
 	    ctl_http_escape(slice_str(ctl_text_of(listed, "eventStreamId")));
 	name = ctl_http_escape(slice_str(ctl_text_of(listed, "groupName")));
 	path = xasprintf("/subscriptions/%s/%s/info", stream, name);
-	info = get_document(h, path, CTL_ASKING_PATIENCE_MS);
+	info = get_document(h, path, REMOTE_TIMEOUT_MS);
 	free(path);
 	free(name);
 	free(stream);
 	return info;
 }
 
-struct passing {
+struct line_sink {
 	ctl_http_line_f *on_line;
 	void *arg;
 	bool is_stopped;
@@ -359,20 +358,19 @@ static void
 pass_lines(void *arg, const void *message)
 {
 	struct slice rest =
-	    message_text(((const Pb__ExportLines *)message)->lines);
-	struct passing *p = arg;
+	    protobuf_text(((const Pb__ExportLines *)message)->lines);
+	struct line_sink *p = arg;
 
 	while (rest.n > 0 && !p->is_stopped)
 		p->is_stopped = !p->on_line(p->arg, slice_take(&rest, '\n'));
 }
 
 enum err
-ctl_asking_exported_groups(
-    struct ctl_http *h, ctl_http_line_f *on_line, void *arg)
+remote_exported_groups(struct ctl_http *h, ctl_http_line_f *on_line, void *arg)
 {
 	const Pb__Nothing nothing = PB__NOTHING__INIT;
-	struct passing p = {.on_line = on_line, .arg = arg};
-	struct ctl_grpc_question q = {.call.path = EXPORTED_GROUPS,
+	struct line_sink p = {.on_line = on_line, .arg = arg};
+	struct rpc_request q = {.call.path = EXPORTED_GROUPS,
 	    .request = &nothing.base,
 	    .kind = &pb__export_lines__descriptor,
 	    .each = pass_lines,
@@ -387,8 +385,8 @@ ctl_asking_exported_groups(
 		e = ctl_http_call(h, &call);
 		return e == ERR_OK || e == ERR_IO ? e : ERR_NO_STREAM;
 	}
-	e = ctl_grpc_ask(h, &q, CTL_ASKING_PATIENCE_MS);
-	if (q.call.grpc_status == CTL_GRPC_UNIMPLEMENTED)
+	e = rpc_send(h, &q, REMOTE_TIMEOUT_MS);
+	if (q.call.grpc_status == RPC_UNIMPLEMENTED)
 		return ERR_NO_STREAM;
 	ctl_http_complain(&q.call);
 	return p.is_stopped ? ERR_IO : e;

@@ -16,32 +16,32 @@
 #include "rillctl/client/http.h"
 
 /* How long a server that fails is asked again. */
-#define CTL_ASKING_PATIENCE_MS 10000
+#define REMOTE_TIMEOUT_MS 10000
 
 /* A stream that nobody writes, to see who may read one without a list. */
-#define CTL_ASKING_PROBE "rillctl-looks-who-may-read"
+#define REMOTE_PROBE_STREAM "rillctl-looks-who-may-read"
 
 /*
  * Whether it serves nobody who has neither an account nor a certificate.  One
  * that does not answer such a client counts as shut.
  */
-bool ctl_asking_is_shut(const struct ctl_http *);
+bool remote_requires_login(const struct ctl_http *);
 
 /* Whether it is KurrentDB, or Event Store from version 20 on. */
-bool ctl_asking_is_kurrentdb(struct ctl_http *);
+bool remote_is_kurrentdb(struct ctl_http *);
 
 /* The data of a stream's newest event; NULL: there is none to be had. */
-struct json_t *ctl_asking_newest(struct ctl_http *, const char *stream);
+struct json_t *remote_newest(struct ctl_http *, const char *stream);
 
 /*
  * Which event a link leads to: target gets NUMBER@STREAM.  ERR_NO_EVENT: none,
  * or not any more.  Else as ctl_http_call(), and the user has been told why.
  */
-enum err ctl_asking_link(
+enum err remote_link(
     struct ctl_http *, struct slice stream, int64_t number, struct buf *target);
 
 /* An array of objects with a "name"; NULL: it runs none, or does not tell. */
-struct json_t *ctl_asking_projections(struct ctl_http *);
+struct json_t *remote_projections(struct ctl_http *);
 
 /*
  * The consumer groups, an array of objects with "eventStreamId" and
@@ -49,18 +49,18 @@ struct json_t *ctl_asking_projections(struct ctl_http *);
  * ERR_NO_STREAM: the server offers no list.  Else as ctl_http_call(); call says
  * why it failed.
  */
-enum err ctl_asking_groups(struct ctl_http *, struct ctl_call *,
-    struct json_t **, int64_t patience_ms);
+enum err remote_groups(
+    struct ctl_http *, struct ctl_call *, struct json_t **, int64_t timeout_ms);
 
 /* One of them with its "config" and where it stands; NULL: it does not tell. */
-struct json_t *ctl_asking_group(struct ctl_http *, struct json_t *listed);
+struct json_t *remote_group(struct ctl_http *, struct json_t *listed);
 
 /*
  * Have a Rill pass on its groups as lines of an export.  ERR_IO: on_line has
  * said to stop.  ERR_NO_STREAM: it is no Rill.  Else as ctl_http_call(), and
  * the user has been told why.
  */
-enum err ctl_asking_exported_groups(
+enum err remote_exported_groups(
     struct ctl_http *, ctl_http_line_f *on_line, void *arg);
 
 #endif

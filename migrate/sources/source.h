@@ -20,7 +20,7 @@
 #include "migrate/kurrentdb/event_page.h"
 
 struct ctl_http;
-struct ctl_source;
+struct migrate_source;
 
 /*
  * Begin at a place that an earlier page said; "": at the beginning.  With
@@ -28,56 +28,57 @@ struct ctl_source;
  * does not answer is waited for as long as it takes.  It makes a connection of
  * its own like this one.
  */
-struct ctl_source *ctl_source_open(
-    const struct ctl_http *, const char *place, bool waits);
+struct migrate_source *migrate_source_open(
+    const struct ctl_http *, const char *cursor, bool waits);
 
 /*
  * The same for the data folder of a stopped KurrentDB, which is only read.  It
  * gives the pages and places that gRPC would, and also the events that $all
- * hides.  ctl_source_all() is the end of its log.
+ * hides.  migrate_source_end() is the end of its log.
  *
- * Failures come from ctl_source_next(), as ctl_folder_open() describes them.
+ * Failures come from migrate_source_next(), as folder_open() describes them.
  * With checks_sums it checks each chunk from the place on, and tells the user
  * what it skips at the end of the log.
  */
-struct ctl_source *ctl_source_open_folder(
-    const char *path, const char *place, bool checks_sums);
-void ctl_source_close(struct ctl_source **);
+struct migrate_source *migrate_source_open_folder(
+    const char *path, const char *cursor, bool verifies);
+void migrate_source_close(struct migrate_source **);
 
 /*
  * The next page, borrowed until the next call.  One without events is the end,
  * for now: page->next may be "" there, and the next call looks again.
  * Otherwise as ctl_http_call(); the user has been told why.
  */
-enum err ctl_source_next(struct ctl_source *, struct ctl_part **page);
+enum err migrate_source_next(struct migrate_source *, struct event_page **page);
 
 /*
  * Fill in the data of this page's events that lack it; the page keeps it.  What
  * the server hides, or no longer has, stays without, and lacks_data.  Otherwise
  * likewise.
  */
-enum err ctl_source_fill(struct ctl_source *);
+enum err migrate_source_fill(struct migrate_source *);
 
-bool ctl_source_is_rill(const struct ctl_source *);
+bool migrate_source_is_rill(const struct migrate_source *);
 
 /* With waits: whether a page without events is to come late, as at first. */
-void ctl_source_poll(struct ctl_source *, bool polls);
+void migrate_source_poll(struct migrate_source *, bool polls);
 
 /*
  * To be called at the end: lines that say which number comes next in streams
  * whose events are all gone, which only a Rill knows to tell.  Without any:
  * that was all.
  */
-enum err ctl_source_emptied(struct ctl_source *, struct ctl_part **);
+enum err migrate_source_emptied(struct migrate_source *, struct event_page **);
 
 /*
  * How long the way to a place is, in bytes or events, and how long it was to
  * the end when the source was opened; 0: nobody knows.
  */
-uint64_t ctl_source_way(const char *place);
-uint64_t ctl_source_all(const struct ctl_source *);
+uint64_t migrate_source_offset(const char *cursor);
+uint64_t migrate_source_end(const struct migrate_source *);
 
 /* The same by now, asked for over a connection that is free. */
-uint64_t ctl_source_find_end(const struct ctl_source *, struct ctl_http *);
+uint64_t migrate_source_find_end(
+    const struct migrate_source *, struct ctl_http *);
 
 #endif

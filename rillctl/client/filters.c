@@ -131,7 +131,7 @@ parse_time(int64_t *ticks, const char *name, const char *text)
 
 /* The node ignores an empty filter, which an unset variable easily gives. */
 static int
-add_text(struct ctl_selection *s, const char *name, const char *value)
+add_text(struct ctl_filters *s, const char *name, const char *value)
 {
 	char *before = s->query, *escaped;
 
@@ -148,8 +148,8 @@ add_text(struct ctl_selection *s, const char *name, const char *value)
 }
 
 static int
-add_time(struct ctl_selection *s, const char *name, const char *value,
-    int64_t *ticks)
+add_time(
+    struct ctl_filters *s, const char *name, const char *value, int64_t *ticks)
 {
 	char text[CLOCK_TEXT_SIZE];
 
@@ -162,12 +162,12 @@ add_time(struct ctl_selection *s, const char *name, const char *value,
 }
 
 int
-ctl_selection_read(struct ctl_selection *s, const struct ctl_args *args)
+ctl_filters_read(struct ctl_filters *s, const struct ctl_args *args)
 {
 	int64_t since = -1;
 	int status;
 
-	*s = (struct ctl_selection){.until = -1};
+	*s = (struct ctl_filters){.until = -1};
 	if ((status = add_text(s, "type", args->type)) != EX_OK ||
 	    (status = add_time(s, "since", args->since, &since)) != EX_OK ||
 	    (status = add_time(s, "until", args->until, &s->until)) != EX_OK ||

@@ -8,7 +8,7 @@
 
 struct ctl_args;
 
-struct ctl_selection {
+struct ctl_filters {
 	char *query;   /* "?type=a&since=...", percent-encoded; or NULL */
 	int64_t until; /* in ticks; -1: not given */
 };
@@ -18,6 +18,6 @@ struct ctl_selection {
  * Returns an exit status, and has reported a failure.  The caller frees the
  * query either way.
  */
-int ctl_selection_read(struct ctl_selection *, const struct ctl_args *);
+int ctl_filters_read(struct ctl_filters *, const struct ctl_args *);
 
 #endif

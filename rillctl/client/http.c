@@ -27,15 +27,15 @@
 #define SILENCE_SECONDS 60L /* a live feed says something every 15 */
 #define REDIRECTS       5L
 #define FIRST_WAIT_MS   100
-#define LONGEST_WAIT_MS 5000
+#define MAX_WAIT_MS     5000
 #define LONG_SILENCE_MS 7000 /* longer than a poll takes */
 #define LAST_CHANCE_MS  8000 /* of silence, when it is to stop */
 
 #define NO_CURL "cannot initialize libcurl"
 
 /* Data and metadata have up to 64 MiB, and six times as much when escaped. */
-#define LONGEST_LINE     ((size_t)1 << 30)
-#define LONGEST_DOCUMENT ((size_t)64 << 20)
+#define MAX_LINE     ((size_t)1 << 30)
+#define MAX_DOCUMENT ((size_t)64 << 20)
 
 struct ctl_http {
 	CURL *easy;
@@ -47,19 +47,20 @@ struct ctl_http {
 	struct ctl_progress progress;
 	int64_t failing_since; /* clock_mono_ms(); 0: the last call went well */
 	int64_t wait_ms;       /* before the next try */
-	int64_t heard_ms;      /* when a byte of the answer last came */
+	int64_t last_byte_ms;  /* when a byte of the answer last came */
 	bool has_given_up; /* it was silent when told to stop: no more calls */
-	atomic_bool is_over; /* see ctl_http_end() */
+	atomic_bool is_cancelled; /* see ctl_http_cancel() */
 };
 
 /* A call while it is made. */
 struct exchange {
 	struct ctl_http *http;
 	struct ctl_call *call;
-	struct buf rest; /* the beginning of a line */
-	size_t nwhy;     /* bytes of a refusal in call->why */
-	bool is_alien;   /* the answer is of another type than was asked for */
-	char fault[CURL_ERROR_SIZE];
+	struct buf rest;     /* the beginning of a line */
+	size_t nwhy;         /* bytes of a refusal in call->why */
+	bool has_wrong_type; /* the answer is of another type than was asked for
+			      */
+	char error[CURL_ERROR_SIZE];
 };
 
 /*
@@ -75,9 +76,9 @@ on_progress(void *arg, curl_off_t all, curl_off_t now, curl_off_t up_all,
 	int64_t silent_ms;
 
 	(void)all, (void)now, (void)up_all, (void)up_now;
-	if (atomic_load(&h->is_over))
+	if (atomic_load(&h->is_cancelled))
 		return 1;
-	silent_ms = clock_mono_ms() - h->heard_ms;
+	silent_ms = clock_mono_ms() - h->last_byte_ms;
 	if (silent_ms > LONG_SILENCE_MS && ctl_progress_takes_long()) {
 		snprintf(sentence, sizeof(sentence),
 		    "%s has not responded for %d s", ctl_http_node(h),
@@ -143,7 +144,7 @@ ctl_http_open(const struct ctl_address *a)
 	curl_easy_setopt(
 	    h->easy, CURLOPT_USERAGENT, "rillctl/" PACKAGE_VERSION);
 	h->has_login = a->login != NULL;
-	ctl_trust_set(h->easy, a);
+	ctl_tls_configure(h->easy, a);
 	watch_progress(h);
 	return h;
 }
@@ -166,7 +167,7 @@ ctl_http_copy(const struct ctl_http *h)
 }
 
 struct ctl_http *
-ctl_http_copy_as_anybody(const struct ctl_http *h)
+ctl_http_copy_anonymous(const struct ctl_http *h)
 {
 	struct ctl_http *copy = ctl_http_copy(h);
 
@@ -179,9 +180,9 @@ ctl_http_copy_as_anybody(const struct ctl_http *h)
 }
 
 void
-ctl_http_end(struct ctl_http *h)
+ctl_http_cancel(struct ctl_http *h)
 {
-	atomic_store(&h->is_over, true);
+	atomic_store(&h->is_cancelled, true);
 }
 
 void
@@ -241,8 +242,8 @@ is_of_type(struct ctl_http *h, const char *wanted)
 static void
 keep_why(struct exchange *x, struct slice bytes)
 {
-	size_t room = sizeof(x->call->why) - 1 - x->nwhy;
-	size_t n = MIN(bytes.n, room);
+	size_t space = sizeof(x->call->why) - 1 - x->nwhy;
+	size_t n = MIN(bytes.n, space);
 
 	memcpy(x->call->why + x->nwhy, bytes.p, n);
 	x->nwhy += n;
@@ -256,7 +257,7 @@ add_lines(struct exchange *x, struct slice bytes)
 	const struct ctl_call *call = x->call;
 	struct slice rest;
 
-	x->rest.limit = LONGEST_LINE;
+	x->rest.limit = MAX_LINE;
 	buf_add_slice(&x->rest, bytes);
 	if (buf_failed(&x->rest))
 		return ctl_text_fail(
@@ -292,13 +293,13 @@ on_bytes(char *p, size_t size, size_t n, void *arg)
 	struct ctl_call *call = x->call;
 	struct slice bytes = slice(p, size * n);
 
-	x->http->heard_ms = clock_mono_ms();
+	x->http->last_byte_ms = clock_mono_ms();
 	if (status_of(x->http) / 100 != 2) {
 		keep_why(x, bytes);
 		return bytes.n;
 	}
 	if (call->type != NULL && !is_of_type(x->http, call->type)) {
-		x->is_alien = true;
+		x->has_wrong_type = true;
 		return 0;
 	}
 	ctl_progress_end(&x->http->progress);
@@ -331,7 +332,7 @@ make_headers(const struct ctl_call *call)
 static void
 choose_version(struct ctl_http *h, const struct ctl_call *call)
 {
-	long is_bare = call->judge != NULL && !h->has_tls;
+	long is_bare = call->check != NULL && !h->has_tls;
 
 	curl_easy_setopt(h->easy, CURLOPT_HTTP_VERSION,
 	    is_bare ? (long)CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE
@@ -363,8 +364,8 @@ perform(struct ctl_http *h, struct exchange *x)
 	curl_easy_setopt(h->easy, CURLOPT_HTTPHEADER, headers);
 	curl_easy_setopt(h->easy, CURLOPT_WRITEFUNCTION, on_bytes);
 	curl_easy_setopt(h->easy, CURLOPT_WRITEDATA, x);
-	curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, x->fault);
-	h->heard_ms = clock_mono_ms();
+	curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, x->error);
+	h->last_byte_ms = clock_mono_ms();
 	code = ctl_transfer_run(&h->connections, h->easy);
 	curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, NULL);
 	curl_easy_setopt(h->easy, CURLOPT_HTTPHEADER, NULL);
@@ -397,7 +398,7 @@ cause_of(struct ctl_http *h, CURLcode code)
  * certificates do not have: then those that the user has named are left.
  */
 static bool
-may_pass(const struct ctl_http *h, CURLcode code)
+is_transient(const struct ctl_http *h, CURLcode code)
 {
 	return code == CURLE_COULDNT_CONNECT || code == CURLE_GOT_NOTHING ||
 	       code == CURLE_PARTIAL_FILE || code == CURLE_RECV_ERROR ||
@@ -425,7 +426,7 @@ explain_failure(struct exchange *x, CURLcode code)
 {
 	struct ctl_call *call = x->call;
 
-	if (x->is_alien) {
+	if (x->has_wrong_type) {
 		snprintf(call->why, sizeof(call->why),
 		    "%s responds, but it is not a Rill node",
 		    ctl_http_node(x->http));
@@ -435,11 +436,11 @@ explain_failure(struct exchange *x, CURLcode code)
 		return ERR_IO;
 	if (code == CURLE_ABORTED_BY_CALLBACK)
 		return ERR_UNAVAILABLE; /* whoever ended it knows why */
-	call->may_pass = may_pass(x->http, code);
+	call->is_transient = is_transient(x->http, code);
 	call->cause = cause_of(x->http, code);
 	snprintf(call->why, sizeof(call->why), "%s: %s%s",
 	    ctl_http_node(x->http),
-	    x->fault[0] != '\0' ? x->fault : curl_easy_strerror(code),
+	    x->error[0] != '\0' ? x->error : curl_easy_strerror(code),
 	    advice_on(x->http, call->cause));
 	return ERR_UNAVAILABLE;
 }
@@ -462,7 +463,7 @@ err_of_status(struct ctl_http *h, long status)
 
 /* What is wrong with a consumer group stands in a document. */
 static bool
-take_reason(struct ctl_call *call)
+parse_reason(struct ctl_call *call)
 {
 	json_t *document = json_loads(call->why, 0, NULL);
 	const char *reason =
@@ -482,7 +483,7 @@ shorten_why(struct exchange *x)
 	struct ctl_call *call = x->call;
 	char *end;
 
-	if (is_of_type(x->http, "application/json") && take_reason(call))
+	if (is_of_type(x->http, "application/json") && parse_reason(call))
 		return;
 	while (x->nwhy > 0 && strchr("\r\n ", call->why[x->nwhy - 1]) != NULL)
 		call->why[--x->nwhy] = '\0';
@@ -513,7 +514,7 @@ explain_refusal(struct exchange *x)
 	const char *elsewhere;
 	size_t n;
 
-	call->may_pass = call->status / 100 == 5 || call->status == 408;
+	call->is_transient = call->status / 100 == 5 || call->status == 408;
 	shorten_why(x);
 	if (call->status == 404 &&
 	    strstr(call->why, CONF_ROUTE_IS_OFF ": /") != NULL)
@@ -539,7 +540,7 @@ ctl_http_call(struct ctl_http *h, struct ctl_call *call)
 	enum err e = ERR_OK;
 
 	call->cause = CTL_HTTP_OTHER;
-	call->may_pass = false;
+	call->is_transient = false;
 	call->why[0] = '\0';
 	call->status = 0;
 	if (call->text != NULL)
@@ -553,22 +554,22 @@ ctl_http_call(struct ctl_http *h, struct ctl_call *call)
 		e = explain_failure(&x, code);
 	else if (call->status / 100 != 2)
 		e = explain_refusal(&x);
-	if (call->judge != NULL)
-		e = call->judge(h, call, e);
+	if (call->check != NULL)
+		e = call->check(h, call, e);
 	if (e == ERR_OK)
-		ctl_http_note_success(h);
+		ctl_http_record_success(h);
 	return e;
 }
 
 void
-ctl_http_note_success(struct ctl_http *h)
+ctl_http_record_success(struct ctl_http *h)
 {
 	h->failing_since = 0;
 	ctl_progress_end(&h->progress);
 }
 
 void
-ctl_http_say(struct ctl_http *h, const struct ctl_call *call)
+ctl_http_report_retry(struct ctl_http *h, const struct ctl_call *call)
 {
 	char *sentence = xasprintf("%s; trying again", call->why);
 
@@ -577,51 +578,52 @@ ctl_http_say(struct ctl_http *h, const struct ctl_call *call)
 }
 
 bool
-ctl_http_again(
-    struct ctl_http *h, const struct ctl_call *call, int64_t patience_ms)
+ctl_http_retry(
+    struct ctl_http *h, const struct ctl_call *call, int64_t timeout_ms)
 {
 	int64_t now = clock_mono_ms();
 
-	if (patience_ms == CTL_HTTP_ONCE)
+	if (timeout_ms == CTL_HTTP_ONCE)
 		return false;
 	if (h->failing_since == 0) {
 		h->failing_since = now;
 		h->wait_ms = FIRST_WAIT_MS;
 		h->untried = h->n - 1;
 	}
-	if (call->may_pass && h->untried > 0 && !atomic_load(&h->is_over)) {
+	if (call->is_transient && h->untried > 0 &&
+	    !atomic_load(&h->is_cancelled)) {
 		h->at = (h->at + 1) % h->n;
 		h->untried--;
 		return true;
 	}
-	if (!call->may_pass || atomic_load(&h->is_over) ||
-	    (patience_ms >= 0 &&
-		now + h->wait_ms - h->failing_since > patience_ms)) {
+	if (!call->is_transient || atomic_load(&h->is_cancelled) ||
+	    (timeout_ms >= 0 &&
+		now + h->wait_ms - h->failing_since > timeout_ms)) {
 		ctl_progress_end(&h->progress);
 		h->untried = h->n - 1; /* for the next question */
 		return false;
 	}
-	ctl_http_say(h, call);
+	ctl_http_report_retry(h, call);
 	if (!ctl_progress_sleep(h->wait_ms))
 		return false;
-	if ((h->wait_ms *= 2) > LONGEST_WAIT_MS)
-		h->wait_ms = LONGEST_WAIT_MS;
+	if ((h->wait_ms *= 2) > MAX_WAIT_MS)
+		h->wait_ms = MAX_WAIT_MS;
 	h->at = (h->at + 1) % h->n;
 	h->untried = h->n - 1;
 	return true;
 }
 
 enum err
-ctl_http_document(struct ctl_http *h, struct ctl_call *call,
-    int64_t patience_ms, json_t **document)
+ctl_http_document(struct ctl_http *h, struct ctl_call *call, int64_t timeout_ms,
+    json_t **document)
 {
-	struct buf text = {.limit = LONGEST_DOCUMENT};
+	struct buf text = {.limit = MAX_DOCUMENT};
 	enum err e;
 
 	call->text = &text;
 	do
 		e = ctl_http_call(h, call);
-	while (e != ERR_OK && ctl_http_again(h, call, patience_ms));
+	while (e != ERR_OK && ctl_http_retry(h, call, timeout_ms));
 	*document =
 	    json_loadb(text.p, text.n, JSON_ALLOW_NUL | JSON_DECODE_ANY, NULL);
 	if (e == ERR_OK && *document == NULL &&

@@ -35,17 +35,17 @@ const char *ctl_http_node(const struct ctl_http *);
 struct ctl_http *ctl_http_copy(const struct ctl_http *);
 
 /* The same, as nobody in particular. */
-struct ctl_http *ctl_http_copy_as_anybody(const struct ctl_http *);
+struct ctl_http *ctl_http_copy_anonymous(const struct ctl_http *);
 
 /* End another thread's call within a second, and let no later one go well. */
-void ctl_http_end(struct ctl_http *);
+void ctl_http_cancel(struct ctl_http *);
 
 /* Told of each line, without its end.  False: stop, with ERR_IO. */
 typedef bool ctl_http_line_f(void *arg, struct slice line);
 
 /* Has the last word on how a call of gRPC has ended: see
  * migrate/sources/grpc_call.h. */
-typedef enum err ctl_http_judge_f(
+typedef enum err ctl_http_check_f(
     struct ctl_http *, struct ctl_call *, enum err);
 
 /* Causes of a failure that the user can do something about. */
@@ -72,14 +72,14 @@ struct ctl_call {
 	struct buf *text;         /* gets the body of a 2xx; or NULL */
 	ctl_http_line_f *on_line; /* in place of text, one by one; or NULL */
 	void *arg;
-	ctl_http_judge_f *judge; /* NULL: it is no call of gRPC */
+	ctl_http_check_f *check; /* NULL: it is no call of gRPC */
 	long seconds;            /* that it may take; 0: while bytes come */
 	/* Out: */
 	long status;     /* of HTTP; 0: there was no answer */
 	int grpc_status; /* -1: there was none */
 	/* When it failed: */
 	enum ctl_http_cause cause;
-	bool may_pass;               /* the same call may go well in a moment */
+	bool is_transient;           /* the same call may go well in a moment */
 	char why[CTL_HTTP_WHY_SIZE]; /* a sentence: the node's own, if any */
 };
 
@@ -99,22 +99,22 @@ enum err ctl_http_call(struct ctl_http *, struct ctl_call *);
  * told as ctl_progress_say() does.
  */
 #define CTL_HTTP_ONCE (-2) /* as patience: not even at another node */
-bool ctl_http_again(
-    struct ctl_http *, const struct ctl_call *, int64_t patience_ms);
+bool ctl_http_retry(
+    struct ctl_http *, const struct ctl_call *, int64_t timeout_ms);
 
 /* Let a call that has failed count as one that went well: it brought some. */
-void ctl_http_note_success(struct ctl_http *);
+void ctl_http_record_success(struct ctl_http *);
 
 /*
  * Make a call, again and again if that may help, for a document, which the
  * caller drops; NULL: there is none.  As ctl_http_call(), and ERR_IO: what came
  * is no JSON.
  */
-enum err ctl_http_document(struct ctl_http *, struct ctl_call *,
-    int64_t patience_ms, struct json_t **);
+enum err ctl_http_document(
+    struct ctl_http *, struct ctl_call *, int64_t timeout_ms, struct json_t **);
 
 /* Say why a call is made again, as ctl_progress_say() does. */
-void ctl_http_say(struct ctl_http *, const struct ctl_call *);
+void ctl_http_report_retry(struct ctl_http *, const struct ctl_call *);
 
 /* What a header or trailer of the last answer says, until the next call; or
  * NULL. */

@@ -2,8 +2,8 @@
 
 #include "rillctl/client/http_perform.h"
 
-#define FIRST_WAIT_MS   1
-#define LONGEST_WAIT_MS 1000
+#define FIRST_WAIT_MS 1
+#define MAX_WAIT_MS   1000
 
 static CURLcode
 await_end(CURLM *multi)
@@ -14,8 +14,8 @@ await_end(CURLM *multi)
 	while (curl_multi_perform(multi, &running) == CURLM_OK && running > 0 &&
 	       curl_multi_poll(multi, NULL, 0, ms, &ready) == CURLM_OK) {
 		ms = ready > 0 ? FIRST_WAIT_MS : 2 * ms;
-		if (ms > LONGEST_WAIT_MS)
-			ms = LONGEST_WAIT_MS;
+		if (ms > MAX_WAIT_MS)
+			ms = MAX_WAIT_MS;
 	}
 	end = curl_multi_info_read(multi, &left);
 	return end != NULL ? end->data.result : CURLE_OUT_OF_MEMORY;

@@ -24,7 +24,7 @@
 #include "rillctl/options/quoting.h"
 #include "rillctl/terminal/text.h"
 
-#define USUAL_PORT 2113
+#define DEFAULT_PORT 2113
 
 static bool
 is_named(const struct ctl_args *args)
@@ -98,10 +98,10 @@ find_config(const struct ctl_args *args)
 }
 
 static bool
-is_usual_port_open(void)
+is_default_port_open(void)
 {
 	const struct sockaddr_in a = {.sin_family = AF_INET,
-	    .sin_port = htons(USUAL_PORT),
+	    .sin_port = htons(DEFAULT_PORT),
 	    .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
 	const struct timeval timeout = {.tv_sec = 1};
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -117,7 +117,7 @@ is_usual_port_open(void)
 }
 
 static bool
-is_at_usual_port(const struct ctl_running_node *node)
+is_at_default_port(const struct ctl_running_node *node)
 {
 	const char *address = strchr(node->url, ':');
 
@@ -164,10 +164,10 @@ static char *
 choose_config(const struct ctl_running *r)
 {
 	if (r->nown == 1) {
-		if (!is_at_usual_port(&r->nodes[0]) && is_usual_port_open())
+		if (!is_at_default_port(&r->nodes[0]) && is_default_port_open())
 			ctl_text_fail(0,
 			    "using the node in %s, not the one at port %d",
-			    r->nodes[0].data, USUAL_PORT);
+			    r->nodes[0].data, DEFAULT_PORT);
 		return xstrdup(r->nodes[0].config);
 	}
 	if (r->n > 0)
@@ -311,7 +311,7 @@ keep_default(struct search *s, const char *url)
 	const struct ctl_running *r = &s->running;
 	const struct ctl_running_node *node = find_node_of(r, s->config);
 	bool is_clear = node != NULL && node->is_own &&
-			(is_https(url) || !is_usual_port_open());
+			(is_https(url) || !is_default_port_open());
 
 	s->node = is_clear ? node : NULL;
 	mention_others(r, s->node, s->node != NULL ? s->node->url : url);
@@ -328,14 +328,14 @@ find_unnamed(struct search *s, const struct conf *conf)
 	if (r->n == 0)
 		return EX_OK;
 	for (i = 0; i < r->nown; i++)
-		if (is_at_usual_port(&r->nodes[i]))
+		if (is_at_default_port(&r->nodes[i]))
 			s->node = &r->nodes[i];
 	if (is_default_in_use(r, s->config, s->args) &&
 	    (s->node == NULL || is_https(url)))
 		return keep_default(s, url);
 	if (s->node != NULL)
 		mention_others(r, s->node, s->node->url);
-	else if (is_usual_port_open())
+	else if (is_default_port_open())
 		mention_others(r, NULL, url);
 	else if (r->nown != 1)
 		return refuse_choice(r);

@@ -70,7 +70,7 @@ trim_line(char line[CTL_LOGIN_PASSWORD], int n, const char *name)
 	    encoding == ENCODING_UTF32)
 		return ctl_text_fail(
 		    false, "%s: %s", name, encoding_why(encoding));
-	text = encoding_without_mark(text);
+	text = encoding_skip_bom(text);
 	memmove(line, text.p, text.n + 1);
 	if (text.n > 0 && line[text.n - 1] == '\r')
 		line[text.n - 1] = '\0';
@@ -79,22 +79,22 @@ trim_line(char line[CTL_LOGIN_PASSWORD], int n, const char *name)
 
 /* Read without echo; the terminal is set back before a signal has its way. */
 static int
-read_unseen(int fd, char out[CTL_LOGIN_PASSWORD], const char *prompt)
+read_no_echo(int fd, char out[CTL_LOGIN_PASSWORD], const char *prompt)
 {
-	struct termios seen, unseen;
+	struct termios saved, no_echo;
 	int n;
 
-	if (tcgetattr(fd, &seen) != 0)
+	if (tcgetattr(fd, &saved) != 0)
 		return -1;
-	unseen = seen;
-	unseen.c_lflag &= ~(tcflag_t)ECHO;
-	unseen.c_lflag |= ECHONL;
-	if (tcsetattr(fd, TCSAFLUSH, &unseen) != 0)
+	no_echo = saved;
+	no_echo.c_lflag &= ~(tcflag_t)ECHO;
+	no_echo.c_lflag |= ECHONL;
+	if (tcsetattr(fd, TCSAFLUSH, &no_echo) != 0)
 		return -1;
 	/* Behind tcsetattr(), which drops what was typed before it. */
 	fprintf(stderr, "%s: ", prompt);
 	n = read_line(fd, out);
-	tcsetattr(fd, TCSAFLUSH, &seen);
+	tcsetattr(fd, TCSAFLUSH, &saved);
 	return n;
 }
 
@@ -102,11 +102,11 @@ static int
 read_twice(int fd, char out[CTL_LOGIN_PASSWORD])
 {
 	char again[CTL_LOGIN_PASSWORD];
-	int n = read_unseen(fd, out, "New password");
+	int n = read_no_echo(fd, out, "New password");
 
 	if (n <= 0)
 		return n;
-	if (read_unseen(fd, again, "Retype new password") < 0)
+	if (read_no_echo(fd, again, "Retype new password") < 0)
 		n = -1;
 	if (n > 0 && strcmp(out, again) != 0) {
 		n = ctl_text_fail(0, "the passwords do not match");
@@ -130,7 +130,7 @@ read_at_terminal(int fd, char out[CTL_LOGIN_PASSWORD], const char *login)
 		sigaction(signals[i], &catch, &before[i]);
 	snprintf(prompt, sizeof(prompt), "Password for %s",
 	    login == NULL ? "" : login);
-	n = login == NULL ? read_twice(fd, out) : read_unseen(fd, out, prompt);
+	n = login == NULL ? read_twice(fd, out) : read_no_echo(fd, out, prompt);
 	for (i = 0; i < SIGNALS; i++)
 		sigaction(signals[i], &before[i], NULL);
 	if (caught != 0)
@@ -180,14 +180,14 @@ is_bare(const char *url, const char *login)
 static bool
 find_password(char out[CTL_LOGIN_PASSWORD], const char *path, const char *login)
 {
-	const char *said = getenv("RILL_PASSWORD");
+	const char *value = getenv("RILL_PASSWORD");
 	int fd, n;
 
-	if (path == NULL && said != NULL) {
-		if (strlen(said) >= CTL_LOGIN_PASSWORD)
+	if (path == NULL && value != NULL) {
+		if (strlen(value) >= CTL_LOGIN_PASSWORD)
 			return ctl_text_fail(
 			    false, "RILL_PASSWORD is too long");
-		memcpy(out, said, strlen(said) + 1);
+		memcpy(out, value, strlen(value) + 1);
 		return true;
 	}
 	fd = path != NULL ? open(path, O_RDONLY | O_CLOEXEC)
@@ -217,11 +217,11 @@ find_password(char out[CTL_LOGIN_PASSWORD], const char *path, const char *login)
 
 /* False: there are two that differ, which is said. */
 static bool
-take_either(char **said, const char *option, const char *name)
+merge_option(char **value, const char *option, const char *name)
 {
-	if (*said == NULL && option != NULL)
-		*said = xstrdup(option);
-	return option == NULL || strcmp(*said, option) == 0 ||
+	if (*value == NULL && option != NULL)
+		*value = xstrdup(option);
+	return option == NULL || strcmp(*value, option) == 0 ||
 	       ctl_text_fail(false,
 		   "the address and --%s disagree; use only one of them", name);
 }
@@ -234,7 +234,7 @@ is_https_url(const char *url)
 
 /* False: standard error says why it cannot be used. */
 static bool
-take_certificate(struct ctl_address *a, const struct ctl_args *args)
+set_certificate(struct ctl_address *a, const struct ctl_args *args)
 {
 	if (args->key != NULL && args->cert == NULL)
 		return ctl_text_fail(false, "--key needs --cert");
@@ -242,8 +242,8 @@ take_certificate(struct ctl_address *a, const struct ctl_args *args)
 	    !(a->url != NULL ? is_https_url(a->url) : a->has_tls))
 		return ctl_text_fail(false, "--cert needs an address with TLS, "
 					    "such as https://host:2113");
-	return take_either(&a->certificate, args->cert, "cert") &&
-	       take_either(&a->key, args->key, "key");
+	return merge_option(&a->certificate, args->cert, "cert") &&
+	       merge_option(&a->key, args->key, "key");
 }
 
 bool
@@ -257,9 +257,10 @@ ctl_login_complete(struct ctl_address *a, const struct ctl_args *args)
 	if (args->is_completing && args->passfile == NULL &&
 	    getenv("RILL_PASSWORD") == NULL)
 		login = NULL;
-	if (!is_bare(a->url, login) || !take_either(&a->login, login, "user") ||
-	    !take_either(&a->authorities, args->cacert, "cacert") ||
-	    !take_certificate(a, args))
+	if (!is_bare(a->url, login) ||
+	    !merge_option(&a->login, login, "user") ||
+	    !merge_option(&a->authorities, args->cacert, "cacert") ||
+	    !set_certificate(a, args))
 		return false;
 	if (a->login == NULL || (a->password != NULL && args->passfile == NULL))
 		return true;

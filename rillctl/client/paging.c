@@ -10,8 +10,8 @@
 #include "rillctl/client/paging.h"
 #include "rillctl/terminal/event.h"
 
-#define PAGE        500
-#define PATIENCE_MS 10000
+#define PAGE       500
+#define TIMEOUT_MS 10000
 
 static void
 go_to(struct ctl_walk *w, int64_t number)
@@ -30,14 +30,14 @@ number_of_place(const struct ctl_walk *w)
 
 /* A ctl_http_line_f.  Should the rest of the page get lost, go on behind it. */
 static bool
-take_event(void *arg, struct slice line)
+handle_line(void *arg, struct slice line)
 {
 	struct ctl_walk *w = arg;
 	struct ctl_event e;
 
 	if (w->left == 0 || line.n == 0)
 		return true;
-	if (!ctl_event_parse(&e, line) || !w->take(w->arg, &e))
+	if (!ctl_event_parse(&e, line) || !w->on_event(w->arg, &e))
 		return false;
 	if (w->left > 0)
 		w->left--;
@@ -99,14 +99,14 @@ read_pages(struct ctl_walk *w)
 		e = read_page(w);
 		if (e == ERR_OK && !follow_link(w))
 			return ERR_OK;
-		if (e == ERR_OK && w->left != 0 && w->goes_on != NULL &&
-		    !w->goes_on(w->arg, number_of_place(w)))
+		if (e == ERR_OK && w->left != 0 && w->on_page != NULL &&
+		    !w->on_page(w->arg, number_of_place(w)))
 			return ERR_OK;
 		/* Large events: a page has a limit in bytes, too. */
 		if (e == ERR_TOO_LARGE && w->page > 1)
 			w->page /= 2;
 		else if (e != ERR_OK &&
-			 !ctl_http_again(w->http, &w->call, PATIENCE_MS))
+			 !ctl_http_retry(w->http, &w->call, TIMEOUT_MS))
 			return e;
 	}
 	return ERR_OK;
@@ -118,7 +118,7 @@ ctl_walk_read(struct ctl_walk *w)
 	enum err e;
 
 	w->call = (struct ctl_call){
-	    .type = CTL_HTTP_LINES, .on_line = take_event, .arg = w};
+	    .type = CTL_HTTP_LINES, .on_line = handle_line, .arg = w};
 	w->page = PAGE;
 	if (w->from < 0 && w->backwards)
 		w->place = xstrdup("head");

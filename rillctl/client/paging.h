@@ -13,18 +13,18 @@
 struct ctl_event;
 
 /* Told of each event.  False: stop, with ERR_IO. */
-typedef bool ctl_walk_take_f(void *arg, const struct ctl_event *);
+typedef bool ctl_walk_event_f(void *arg, const struct ctl_event *);
 
 /* Told between two pages where the next begins.  False: stop, with ERR_OK. */
-typedef bool ctl_walk_goes_on_f(void *arg, int64_t number);
+typedef bool ctl_walk_page_f(void *arg, int64_t number);
 
 struct ctl_walk {
 	struct ctl_http *http;
 	const char *stream;
 	const char *filter; /* "?type=a&since=...", percent-encoded; or NULL */
 	bool backwards;
-	ctl_walk_take_f *take;
-	ctl_walk_goes_on_f *goes_on; /* or NULL */
+	ctl_walk_event_f *on_event;
+	ctl_walk_page_f *on_page; /* or NULL */
 	void *arg;
 
 	/* Afterwards these say where to go on. */

@@ -12,8 +12,8 @@
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/text.h"
 
-#define LONGEST_RESPONSE ((size_t)64 << 20)
-#define JSON_TYPE        "application/json"
+#define MAX_RESPONSE ((size_t)64 << 20)
+#define JSON_TYPE    "application/json"
 
 void
 ctl_remote_fini(struct ctl_remote *r)
@@ -53,10 +53,10 @@ call_node(struct ctl_remote *r)
 	if (call->type[0] == '\0')
 		call->type = NULL;
 	call->text = &r->text;
-	r->text.limit = LONGEST_RESPONSE;
+	r->text.limit = MAX_RESPONSE;
 	do
 		e = ctl_http_call(r->http, call);
-	while (e != ERR_OK && ctl_http_again(r->http, call, r->patience_ms));
+	while (e != ERR_OK && ctl_http_retry(r->http, call, r->timeout_ms));
 	if (buf_failed(&r->text))
 		snprintf(call->why, sizeof(call->why),
 		    "the response from %s is too large",

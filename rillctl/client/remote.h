@@ -21,8 +21,8 @@ struct ctl_remote {
 	/* For the next request only; each may be left out. */
 	const char *headers[CTL_HTTP_HEADERS]; /* "Name: value", then NULL */
 	const char *accept;                    /* instead of JSON; "": any */
-	long tolerated[2];   /* statuses that the caller reports itself */
-	int64_t patience_ms; /* retry for so long; see ctl_http_again() */
+	long tolerated[2];  /* statuses that the caller reports itself */
+	int64_t timeout_ms; /* retry for so long; see ctl_http_retry() */
 
 	/* Of the last request, until the next. */
 	struct ctl_call call;

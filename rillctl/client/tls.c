@@ -157,7 +157,7 @@ trust_local_node(CURL *easy, const struct conf *conf)
 }
 
 void
-ctl_trust_set(CURL *easy, const struct ctl_address *a)
+ctl_tls_configure(CURL *easy, const struct ctl_address *a)
 {
 	if (a->login != NULL) {
 		curl_easy_setopt(easy, CURLOPT_HTTPAUTH, CURLAUTH_BASIC);

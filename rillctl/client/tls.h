@@ -15,6 +15,6 @@
 struct ctl_address;
 
 /* A process has one "local", which stays, and uses it in one thread. */
-void ctl_trust_set(CURL *, const struct ctl_address *);
+void ctl_tls_configure(CURL *, const struct ctl_address *);
 
 #endif

@@ -21,9 +21,9 @@
 #include "rillctl/terminal/text.h"
 #include "store/events/name.h"
 
-#define PATIENCE_MS 10000
-#define USUAL_TYPE  "event"
-#define ANY_VERSION (-2)
+#define TIMEOUT_MS   10000
+#define DEFAULT_TYPE "event"
+#define ANY_VERSION  (-2)
 
 /* What is to be written, one event after the other. */
 struct work {
@@ -45,7 +45,7 @@ warn_of_utf16(const char *name, struct slice data)
 	if (encoding == ENCODING_UTF16_LE || encoding == ENCODING_UTF16_BE)
 		encoding_add_utf16(&text, data, encoding);
 	if (text.n > 0 && !buf_failed(&text) &&
-	    json_is_container(encoding_without_mark(buf_slice(&text))))
+	    json_is_container(encoding_skip_bom(buf_slice(&text))))
 		ctl_text_fail(0,
 		    "%s is JSON in UTF-16, so it is stored as bytes; save it "
 		    "as UTF-8, or add --bytes if you mean it",
@@ -61,14 +61,14 @@ static bool
 find_media_type(const struct work *w, const char *name, struct slice *data,
     const char **type)
 {
-	struct slice text = encoding_without_mark(*data);
-	struct json_fault fault;
+	struct slice text = encoding_skip_bom(*data);
+	struct json_fault error;
 	struct json_value v;
 
 	*type = "Content-Type: application/octet-stream";
 	if (w->args->bytes)
 		return true;
-	if (json_parse(&v, text, &fault)) {
+	if (json_parse(&v, text, &error)) {
 		*type = "Content-Type: application/json";
 		*data = v.text;
 		return true;
@@ -80,9 +80,9 @@ find_media_type(const struct work *w, const char *name, struct slice *data,
 	return ctl_text_fail(false,
 	    "%s is not valid JSON: byte %zu: %s; use --bytes to append it "
 	    "anyway%s",
-	    name, fault.at + 1,
-	    json_cause(encoding_without_mark(*data), &fault),
-	    fault.want == JSON_WANT_END ? ", or --lines for an event per line"
+	    name, error.at + 1,
+	    json_syntax_error(encoding_skip_bom(*data), &error),
+	    error.want == JSON_WANT_END ? ", or --lines for an event per line"
 					: "");
 }
 
@@ -122,7 +122,7 @@ post_event(struct work *w, struct slice data, const char *media_type)
 {
 	char id[GUID_TEXT_LEN + 1], expected[60], id_header[60];
 	char *type = xasprintf("ES-EventType: %s",
-	    w->args->type == NULL ? USUAL_TYPE : w->args->type);
+	    w->args->type == NULL ? DEFAULT_TYPE : w->args->type);
 	struct ctl_call call = {.path = w->path,
 	    .body = data.n > 0 ? data : slice_str(""),
 	    .headers = {media_type, type, id_header, expected}};
@@ -135,11 +135,11 @@ post_event(struct work *w, struct slice data, const char *media_type)
 	    w->expected);
 	do
 		e = ctl_http_call(w->http, &call);
-	while (e != ERR_OK && ctl_http_again(w->http, &call, PATIENCE_MS));
+	while (e != ERR_OK && ctl_http_retry(w->http, &call, TIMEOUT_MS));
 	free(type);
 	if (e != ERR_OK) {
 		ctl_refusal_report(&call, w->args->subject);
-		if (call.may_pass)
+		if (call.is_transient)
 			ctl_text_fail(0,
 			    "the event may have been written; you can retry "
 			    "safely with --id %s",

@@ -10,13 +10,13 @@
 #include "rillctl/commands/append_batch.h"
 #include "rillctl/terminal/event.h"
 
-#define FULL_BYTES  ((size_t)1 << 20)
-#define PATIENCE_MS 10000
-#define NO_STREAM   (-1)
+#define FULL_BYTES ((size_t)1 << 20)
+#define TIMEOUT_MS 10000
+#define NO_STREAM  (-1)
 
 /* A ctl_http_line_f. */
 static bool
-note_version(void *arg, struct slice line)
+record_version(void *arg, struct slice line)
 {
 	struct ctl_batch *b = arg;
 	struct ctl_event e;
@@ -36,11 +36,11 @@ ctl_batch_init(struct ctl_batch *b)
 	char *path = ctl_http_stream(slice_str(b->stream), "/head/backward/1");
 	struct ctl_call call = {.path = path,
 	    .type = CTL_HTTP_LINES,
-	    .on_line = note_version,
+	    .on_line = record_version,
 	    .arg = b};
 
 	b->version = NO_STREAM;
-	b->most = CTL_BATCH_EVENTS;
+	b->max = CTL_BATCH_EVENTS;
 	ctl_http_call(b->http, &call);
 	free(path);
 }
@@ -106,7 +106,7 @@ post_events(struct ctl_batch *b, size_t first, size_t n)
 		e = ctl_http_call(b->http, call);
 		if (e == ERR_UNAVAILABLE && call->cause == CTL_HTTP_OTHER)
 			b->is_in_doubt = true;
-	} while (e != ERR_OK && ctl_http_again(b->http, call, PATIENCE_MS));
+	} while (e != ERR_OK && ctl_http_retry(b->http, call, TIMEOUT_MS));
 	call->path = call->headers[1] = NULL;
 	free(path);
 	return e == ERR_OK ? count_accepted(b, n) : e;
@@ -125,13 +125,13 @@ ctl_batch_send(struct ctl_batch *b)
 	size_t done = 0, n;
 
 	while (done < b->n) {
-		n = MIN(b->n - done, b->most);
+		n = MIN(b->n - done, b->max);
 		if ((e = post_events(b, done, n)) == ERR_OK) {
 			done += n;
-			if (b->most < CTL_BATCH_EVENTS)
-				b->most += b->most / 4 + 1;
+			if (b->max < CTL_BATCH_EVENTS)
+				b->max += b->max / 4 + 1;
 		} else if (n > 1 && may_be_about_one(e)) {
-			b->most = n / 2;
+			b->max = n / 2;
 		} else {
 			b->failed_line = b->events[done].line;
 			break;

@@ -36,7 +36,7 @@ struct ctl_batch {
 		size_t end; /* in body */
 		uint64_t line;
 	} events[CTL_BATCH_EVENTS];
-	size_t most; /* events in the next request */
+	size_t max; /* events in the next request */
 };
 
 /* Once the first three members are set.  Pair with ctl_batch_fini(). */

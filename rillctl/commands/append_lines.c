@@ -50,14 +50,14 @@ struct load {
 static void
 show_progress(struct load *l)
 {
-	ctl_progress_show(&l->progress, l->done + l->lines.taken,
+	ctl_progress_show(&l->progress, l->done + l->lines.consumed,
 	    l->has_pipe ? 0 : l->size,
 	    l->is_checking ? l->nevents : l->batch.written + l->batch.skipped);
 }
 
 /* The node counts lines and events from the start of the request. */
 static void
-drop_place(char *why)
+drop_location(char *why)
 {
 	char *line = strstr(why, "Line 1, column 1: ");
 	size_t n = strlen("Line 1, column 1: ");
@@ -79,7 +79,7 @@ send_batch(struct load *l)
 	ctl_progress_end(&l->progress);
 	l->failed_line = l->batch.failed_line;
 	subject = xasprintf("%s, line %" PRIu64, l->lines.name, l->failed_line);
-	drop_place(l->batch.call.why);
+	drop_location(l->batch.call.why);
 	ctl_refusal_report(&l->batch.call,
 	    e == ERR_INVALID || e == ERR_TOO_LARGE ? subject
 						   : l->args->subject);
@@ -111,7 +111,7 @@ add_event(struct load *l, const struct ctl_line_event *e)
 }
 
 static int
-take_line(struct load *l, struct slice line)
+load_line(struct load *l, struct slice line)
 {
 	struct ctl_line_event e;
 	char *why;
@@ -135,7 +135,7 @@ take_line(struct load *l, struct slice line)
 
 /* Returns at the end of the input or at a fault; some events may still wait. */
 static int
-take_lines(struct load *l)
+load_lines(struct load *l)
 {
 	enum ctl_lines_result result;
 	struct slice line;
@@ -147,7 +147,7 @@ take_lines(struct load *l)
 		    l->batch.n > 0 ? l->send_by_ms : clock_mono_ms() + IDLE_MS,
 		    &line);
 		if (result == CTL_LINES_LINE)
-			status = take_line(l, line);
+			status = load_line(l, line);
 		else if (result == CTL_LINES_END)
 			break;
 		else if (result != CTL_LINES_IDLE)
@@ -162,19 +162,19 @@ take_lines(struct load *l)
 }
 
 static int
-take_file(struct load *l, const char *path)
+load_file(struct load *l, const char *path)
 {
 	int status, sent = EX_OK;
 
 	l->failed_line = 1;
 	if (!ctl_lines_open(&l->lines, path))
 		return EX_NOINPUT;
-	status = take_lines(l);
+	status = load_lines(l);
 	if (l->batch.n > 0 && status != EX_OSERR)
 		sent = send_batch(l);
 	if (l->is_checking)
 		ctl_lines_rewind(&l->lines);
-	l->done += l->lines.taken;
+	l->done += l->lines.consumed;
 	ctl_lines_close(&l->lines);
 	return sent != EX_OK ? sent : status;
 }
@@ -197,7 +197,7 @@ stat_input(const char *path, struct stat *st)
 
 /* A pipe can be read only once, so it is checked as it is written. */
 static int
-take_files(struct load *l, bool is_checking)
+load_files(struct load *l, bool is_checking)
 {
 	int status = EX_OK;
 	const char *path;
@@ -212,7 +212,7 @@ take_files(struct load *l, bool is_checking)
 	     i++)
 		if (!is_checking || stat_input(path, &st) != 0 ||
 		    S_ISREG(st.st_mode) || S_ISDIR(st.st_mode))
-			status = take_file(l, path);
+			status = load_file(l, path);
 	ctl_progress_end(&l->progress);
 	return status;
 }
@@ -295,10 +295,10 @@ ctl_append_lines(const struct ctl_args *args)
 	if (status != EX_OK)
 		return status;
 	identify_input(&l);
-	if ((status = take_files(&l, true)) == EX_OK) {
+	if ((status = load_files(&l, true)) == EX_OK) {
 		ctl_batch_init(&l.batch);
 		ctl_progress_take_long();
-		status = take_files(&l, false);
+		status = load_files(&l, false);
 	}
 	if (status == EX_OK)
 		print_result(&l);

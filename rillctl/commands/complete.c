@@ -26,10 +26,10 @@
 #include "rillctl/terminal/text.h"
 #include "store/process/ipc/control.h"
 
-#define MOST_NAMES  "200"
-#define PATIENCE_MS 1000
-#define FILES       "\tfiles" /* no name with a control character is offered */
-#define FOLDERS     "\tfolders"
+#define MAX_NAMES  "200"
+#define TIMEOUT_MS 1000
+#define FILES      "\tfiles" /* no name with a control character is offered */
+#define FOLDERS    "\tfolders"
 
 struct completion {
 	struct ctl_quoting line;
@@ -119,7 +119,7 @@ offer_by_prefix(struct completion *c, const char *resource, const char *list,
 {
 	char *escaped = ctl_http_escape(slice_str(prefix));
 	char *path =
-	    xasprintf("%s?count=" MOST_NAMES "&prefix=%s", resource, escaped);
+	    xasprintf("%s?count=" MAX_NAMES "&prefix=%s", resource, escaped);
 
 	offer_listed(c, path, list, "streamId");
 	free(path);
@@ -194,7 +194,7 @@ static void
 offer_nodes(const struct completion *c, bool are_members)
 {
 	json_t *request, *m;
-	struct control_call call = {.patience_ms = PATIENCE_MS};
+	struct control_call call = {.patience_ms = TIMEOUT_MS};
 	struct conf *conf = NULL;
 	size_t i;
 
@@ -317,7 +317,7 @@ offer_types(struct completion *c, const char *before)
 	char *prefix =
 	    ctl_http_escape(slice_str(c->line.last + strlen(before)));
 	char *path =
-	    xasprintf("/indexes/types?count=" MOST_NAMES "&prefix=%s", prefix);
+	    xasprintf("/indexes/types?count=" MAX_NAMES "&prefix=%s", prefix);
 	const json_t *item;
 	const char *index;
 	size_t i;

@@ -24,17 +24,17 @@
 #include "rillctl/terminal/progress.h"
 #include "rillctl/terminal/text.h"
 
-#define GROUP         "/subscriptions/*/*"
-#define BATCH         20 /* all must be written within the message timeout */
-#define PATIENCE_MS   10000
-#define LEAST_POLL_MS 250 /* a busy node ends long polls early */
-#define PATH_SIZE     100
+#define GROUP       "/subscriptions/*/*"
+#define BATCH       20 /* all must be written within the message timeout */
+#define TIMEOUT_MS  10000
+#define MIN_POLL_MS 250 /* a busy node ends long polls early */
+#define PATH_SIZE   100
 
 struct consumer {
 	struct ctl_remote *remote;
-	int64_t left;        /* messages to print */
-	int64_t patience_ms; /* unlimited once the node has responded */
-	int output_error;    /* an errno, or 0 */
+	int64_t left;       /* messages to print */
+	int64_t timeout_ms; /* unlimited once the node has responded */
+	int output_error;   /* an errno, or 0 */
 	/* The ids of a batch, with commas between them. */
 	struct buf printed, unprinted;
 };
@@ -50,7 +50,7 @@ fetch_batch(struct consumer *c)
 	    c->left < BATCH ? (int)c->left : BATCH);
 	r->accept = CTL_HTTP_LINES;
 	r->headers[0] = "ES-LongPoll: 1";
-	r->patience_ms = c->patience_ms;
+	r->timeout_ms = c->timeout_ms;
 	return ctl_remote_get(r, path);
 }
 
@@ -110,7 +110,7 @@ send_ids(struct consumer *c, const char *action, struct buf *ids)
 		return EX_OK;
 	path = xasprintf(GROUP "/%sids=%.*s", action, (int)ids->n, ids->p);
 	c->remote->accept = "";
-	c->remote->patience_ms = c->patience_ms;
+	c->remote->timeout_ms = c->timeout_ms;
 	status = ctl_remote_post(c->remote, path);
 	free(path);
 	buf_reset(ids);
@@ -120,7 +120,7 @@ send_ids(struct consumer *c, const char *action, struct buf *ids)
 static int
 consume_batch(struct consumer *c)
 {
-	int64_t earliest = clock_mono_ms() + LEAST_POLL_MS;
+	int64_t earliest = clock_mono_ms() + MIN_POLL_MS;
 	int status = fetch_batch(c), sent;
 
 	if (status != EX_OK)
@@ -128,7 +128,7 @@ consume_batch(struct consumer *c)
 	if (c->remote->text.n == 0)
 		ctl_progress_sleep(earliest - clock_mono_ms());
 	status = print_batch(c, buf_slice(&c->remote->text));
-	c->patience_ms = status == EX_OK ? -1 : PATIENCE_MS;
+	c->timeout_ms = status == EX_OK ? -1 : TIMEOUT_MS;
 	sent = send_ids(c, "ack?", &c->printed);
 	/* With "after", it does not count as a retry. */
 	if (sent == EX_OK)
@@ -141,7 +141,7 @@ ctl_groups_consume(struct ctl_remote *r)
 {
 	struct consumer c = {.remote = r,
 	    .left = r->args->count < 0 ? INT64_MAX : r->args->count,
-	    .patience_ms = PATIENCE_MS};
+	    .timeout_ms = TIMEOUT_MS};
 	int status;
 
 	/* A socket would get its number, and take the messages. */

@@ -28,7 +28,7 @@
 #include "rillctl/terminal/text.h"
 #include "store/events/name.h"
 
-#define PATIENCE_MS 10000
+#define TIMEOUT_MS 10000
 
 struct search {
 	const struct ctl_args *args;
@@ -44,9 +44,9 @@ struct search {
 
 	int64_t found;
 	int64_t *positions; /* of the events found, unless is_only_feed */
-	size_t room;        /* for so many */
+	size_t capacity;    /* for so many */
 	size_t earlier;     /* so many are from earlier places, and sorted */
-	bool has_place;     /* one of the places exists */
+	bool has_feed;      /* one of the places exists */
 	enum err refusal;   /* of the first that was denied, or is deleted */
 	int status;         /* other than EX_OK: the search has ended */
 };
@@ -76,10 +76,10 @@ was_printed(const struct search *s, const struct ctl_event *e)
 static void
 remember(struct search *s, int64_t position)
 {
-	if ((size_t)s->found == s->room) {
-		s->room = s->room * 2 + 1;
+	if ((size_t)s->found == s->capacity) {
+		s->capacity = s->capacity * 2 + 1;
 		s->positions =
-		    xrealloc(s->positions, s->room * sizeof(*s->positions));
+		    xrealloc(s->positions, s->capacity * sizeof(*s->positions));
 	}
 	s->positions[s->found] = position;
 }
@@ -96,7 +96,7 @@ print_event(struct search *s, const struct ctl_event *e)
 
 /* A place that is missing, deleted or denied leaves the others to search. */
 static void
-note_outcome(
+record_outcome(
     struct search *s, enum err e, const struct ctl_call *call, const char *name)
 {
 	char *subject;
@@ -116,18 +116,18 @@ note_outcome(
 	free(subject);
 }
 
-/* A ctl_walk_take_f.  If the wanted event is left out, a later one comes. */
+/* A ctl_walk_event_f.  If the wanted event is left out, a later one comes. */
 static bool
-take_wanted(void *arg, const struct ctl_event *e)
+print_wanted(void *arg, const struct ctl_event *e)
 {
 	struct search *s = arg;
 
 	return e->number != s->wanted || print_event(s, e);
 }
 
-/* A ctl_walk_goes_on_f. */
+/* A ctl_walk_page_f. */
 static bool
-stay(void *arg, int64_t number)
+stop_paging(void *arg, int64_t number)
 {
 	(void)arg;
 	(void)number;
@@ -143,10 +143,10 @@ find_numbered(struct search *s, const char *stream, int64_t number)
 	    .filter = s->filter,
 	    .from = number,
 	    .left = 1,
-	    .take = take_wanted,
-	    .goes_on = stay,
+	    .on_event = print_wanted,
+	    .on_page = stop_paging,
 	    .arg = s};
-	note_outcome(s, ctl_walk_read(&s->walk), &s->walk.call, stream);
+	record_outcome(s, ctl_walk_read(&s->walk), &s->walk.call, stream);
 }
 
 /* As 7@order-17. */
@@ -163,12 +163,12 @@ find_by_number(struct search *s)
 
 /* The search by id has no filter, so the event is read again through it. */
 static void
-take_by_id(struct search *s, struct slice line)
+print_by_id(struct search *s, struct slice line)
 {
 	struct buf stream = {0};
 	struct ctl_event e;
 
-	s->has_place = true;
+	s->has_feed = true;
 	if (!ctl_event_parse(&e, line) ||
 	    (s->filter == NULL && !print_event(s, &e))) {
 		s->status = EX_IOERR;
@@ -195,7 +195,7 @@ int_member(struct json_value object, const char *name)
 
 /* Returns the "from" of the next request; 0: there is none. */
 static int64_t
-take_id_response(struct search *s, const struct buf *text)
+read_id_response(struct search *s, const struct buf *text)
 {
 	struct json_value response, event;
 	struct json_iter events;
@@ -207,7 +207,7 @@ take_id_response(struct search *s, const struct buf *text)
 	}
 	json_iter_init(&events, json_member(response, "events"));
 	while (!is_over(s) && json_iter_next(&events, &event))
-		take_by_id(s, event.text);
+		print_by_id(s, event.text);
 	fflush(stdout);
 	ctl_progress_show(&s->progress,
 	    (uint64_t)int_member(response, "searched"),
@@ -216,7 +216,7 @@ take_id_response(struct search *s, const struct buf *text)
 }
 
 static int64_t
-ask_for_id(struct search *s, const char *id, int64_t from)
+fetch_by_id(struct search *s, const char *id, int64_t from)
 {
 	char *path = from == 0
 			 ? xasprintf("/events/%s", id)
@@ -228,12 +228,12 @@ ask_for_id(struct search *s, const char *id, int64_t from)
 
 	do
 		e = ctl_http_call(s->http, &call);
-	while (e != ERR_OK && ctl_http_again(s->http, &call, PATIENCE_MS));
+	while (e != ERR_OK && ctl_http_retry(s->http, &call, TIMEOUT_MS));
 	if (buf_failed(&text))
 		s->status = ctl_text_fail(EX_OSERR, "out of memory");
-	from = e == ERR_OK && !is_over(s) ? take_id_response(s, &text) : 0;
+	from = e == ERR_OK && !is_over(s) ? read_id_response(s, &text) : 0;
 	if (from == 0)
-		note_outcome(s, e, &call, id);
+		record_outcome(s, e, &call, id);
 	buf_fini(&text);
 	free(path);
 	return from;
@@ -250,7 +250,7 @@ find_by_id(struct search *s)
 		return;
 	guid_print(text, &id);
 	do
-		from = ask_for_id(s, text, from);
+		from = fetch_by_id(s, text, from);
 	while (from > 0 && !is_over(s) && !ctl_progress_is_to_stop());
 	ctl_progress_end(&s->progress);
 	if (from > 0 && !is_over(s))
@@ -258,9 +258,9 @@ find_by_id(struct search *s)
 		    EX_TEMPFAIL, "stopped before all streams were searched");
 }
 
-/* A ctl_walk_take_f. */
+/* A ctl_walk_event_f. */
 static bool
-take_unless_printed(void *arg, const struct ctl_event *e)
+print_once(void *arg, const struct ctl_event *e)
 {
 	struct search *s = arg;
 
@@ -272,9 +272,9 @@ take_unless_printed(void *arg, const struct ctl_event *e)
 	return true;
 }
 
-/* A ctl_walk_take_f. */
+/* A ctl_walk_event_f. */
 static bool
-note_last(void *arg, const struct ctl_event *e)
+record_last(void *arg, const struct ctl_event *e)
 {
 	struct search *s = arg;
 
@@ -291,8 +291,8 @@ measure_feed(struct search *s)
 	    .from = -1,
 	    .left = 1,
 	    .backwards = true,
-	    .take = note_last,
-	    .goes_on = stay,
+	    .on_event = record_last,
+	    .on_page = stop_paging,
 	    .arg = s};
 
 	s->last = 0;
@@ -317,9 +317,9 @@ show_progress(struct search *s, int64_t number)
 	    all < 0 ? 0 : (uint64_t)all, (uint64_t)s->found);
 }
 
-/* A ctl_walk_goes_on_f. */
+/* A ctl_walk_page_f. */
 static bool
-go_on(void *arg, int64_t number)
+next_page(void *arg, int64_t number)
 {
 	struct search *s = arg;
 
@@ -335,7 +335,7 @@ go_on(void *arg, int64_t number)
 }
 
 static void
-say_how_to_go_on(const struct ctl_walk *walk)
+print_resume_hint(const struct ctl_walk *walk)
 {
 	char *name = ctl_quoting_always(walk->stream);
 
@@ -359,17 +359,17 @@ scan_feed(struct search *s, const char *name)
 	    .from = args->from,
 	    .left = args->count < 0 ? -1 : args->count - s->found,
 	    .backwards = args->backwards,
-	    .take = take_unless_printed,
-	    .goes_on = go_on,
+	    .on_event = print_once,
+	    .on_page = next_page,
 	    .arg = s};
 	s->start = args->from < 0 && !args->backwards ? 0 : args->from;
 	s->last = -1;
 	e = ctl_walk_read(&s->walk);
-	s->has_place = s->has_place || e == ERR_OK;
-	note_outcome(s, e, &s->walk.call, name);
+	s->has_feed = s->has_feed || e == ERR_OK;
+	record_outcome(s, e, &s->walk.call, name);
 	if (s->status == EX_TEMPFAIL ||
 	    (s->status == EX_UNAVAILABLE && s->walk.from != s->start))
-		say_how_to_go_on(&s->walk);
+		print_resume_hint(&s->walk);
 }
 
 /* prefix: that of an index, or none. */
@@ -394,7 +394,7 @@ report_nothing(const struct search *s)
 {
 	if (s->refusal != ERR_OK)
 		return ctl_http_exit(s->refusal);
-	if (s->has_place || s->filter != NULL)
+	if (s->has_feed || s->filter != NULL)
 		return ctl_text_fail(EX_NOINPUT, "no event of \"%s\" matches%s",
 		    s->what,
 		    s->args->contains == NULL || s->args->nwords > 0
@@ -427,11 +427,11 @@ static int
 read_search(struct search *s)
 {
 	const struct ctl_args *args = s->args;
-	struct ctl_selection selection;
-	int status = ctl_selection_read(&selection, args);
+	struct ctl_filters filters;
+	int status = ctl_filters_read(&filters, args);
 	const char *why;
 
-	s->filter = selection.query;
+	s->filter = filters.query;
 	if (status != EX_OK)
 		return status;
 	if (args->nwords == 0 && s->filter == NULL)
@@ -452,7 +452,7 @@ ctl_find(const struct ctl_args *args)
 	int status;
 
 	if (args->everywhere != NULL)
-		return ctl_residue_find(args);
+		return ctl_find_everywhere(args);
 	if ((status = read_search(&s)) == EX_OK)
 		status = ctl_login_open(&s.http, args);
 	if (status == EX_OK) {

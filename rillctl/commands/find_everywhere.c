@@ -105,7 +105,7 @@ holds_text(struct search *s, struct slice bytes)
 
 /* The number is below 0 if the place is no event. */
 static void
-print_place(
+print_location(
     struct search *s, const char *part, struct slice name, int64_t number)
 {
 	struct buf line = {0};
@@ -136,23 +136,24 @@ search_event(struct search *s, struct slice line)
 {
 	struct event_line l = {.is_next = false};
 	const struct event *ev = &l.event;
-	struct event_line_fault fault;
+	struct event_line_fault error;
 
-	if (!event_line_parse(&l, line, &s->memory, &fault)) {
+	if (!event_line_parse(&l, line, &s->memory, &error)) {
 		s->status = ctl_text_fail(EX_IOERR,
-		    "the node's export cannot be read: %s", fault.why);
+		    "the node's export cannot be read: %s", error.why);
 		return;
 	}
 	if (holds_text(s, l.stream))
-		print_place(s, "name", l.stream, l.is_next ? -1 : ev->number);
+		print_location(
+		    s, "name", l.stream, l.is_next ? -1 : ev->number);
 	if (l.is_next)
 		return;
 	if (holds_text(s, ev->type))
-		print_place(s, "type", l.stream, ev->number);
+		print_location(s, "type", l.stream, ev->number);
 	if (holds_text(s, ev->data))
-		print_place(s, "data", l.stream, ev->number);
+		print_location(s, "data", l.stream, ev->number);
 	if (holds_text(s, ev->metadata))
-		print_place(s, "metadata", l.stream, ev->number);
+		print_location(s, "metadata", l.stream, ev->number);
 	s->is_at_end = ev->position >= s->end;
 }
 
@@ -176,7 +177,7 @@ search_group(struct search *s, struct slice line)
 	add_member(&s->memory, group, "stream");
 	buf_add_str(&s->memory, "::");
 	add_member(&s->memory, group, "group");
-	print_place(s, "group", buf_slice(&s->memory), -1);
+	print_location(s, "group", buf_slice(&s->memory), -1);
 }
 
 /* Returns the path of the next page, for the caller to free; or NULL. */
@@ -191,7 +192,7 @@ fetch_page(struct search *s, const char *path)
 	do {
 		buf_reset(&s->page);
 		e = ctl_http_call(s->http, &call);
-	} while (e != ERR_OK && ctl_http_again(s->http, &call, TIMEOUT_MS));
+	} while (e != ERR_OK && ctl_http_retry(s->http, &call, TIMEOUT_MS));
 	if (e != ERR_OK) {
 		ctl_refusal_report(&call, NULL);
 		/* A 404 must not look as if nothing had been found. */
@@ -229,7 +230,7 @@ search_part(struct search *s, const char *part, search_line_f *search_line)
 }
 
 int
-ctl_residue_find(const struct ctl_args *args)
+ctl_find_everywhere(const struct ctl_args *args)
 {
 	struct search s = {.args = args,
 	    .text = slice_str(args->everywhere),

@@ -11,6 +11,6 @@
 struct ctl_args;
 
 /* Print each place.  Returns an exit status; EX_NOINPUT: there is none. */
-int ctl_residue_find(const struct ctl_args *);
+int ctl_find_everywhere(const struct ctl_args *);
 
 #endif

@@ -27,7 +27,7 @@
 
 /* An older node tells only up to where all messages are answered for. */
 static long long
-count_unanswered(const json_t *group)
+count_unacked(const json_t *group)
 {
 	const char *const name = "unansweredMessageCount";
 
@@ -45,7 +45,7 @@ print_for_script(const json_t *group)
 	putchar('\t');
 	ctl_text_print(stdout, slice_str(ctl_text_of(group, "groupName")));
 	printf("\t%lld behind\t%lld out\t%lld to retry\t%lld parked\n",
-	    count_unanswered(group),
+	    count_unacked(group),
 	    ctl_text_number(group, "totalInFlightMessages"),
 	    ctl_text_number(group, "retryBufferCount"),
 	    ctl_text_number(group, "parkedMessageCount"));
@@ -72,7 +72,7 @@ print_groups(json_t *groups, bool as_json)
 			print_for_script(group);
 		else if (!as_json)
 			json_object_set_new(group, "backlog",
-			    json_integer(count_unanswered(group)));
+			    json_integer(count_unacked(group)));
 	}
 	if (!is_for_script)
 		ctl_table_print(&table, groups);
@@ -319,7 +319,7 @@ ctl_groups_in_flight(struct ctl_remote *r)
 
 /* Reject a message in its consumer's place.  query: what becomes of it. */
 static int
-reject_message(struct ctl_remote *r, const char *number, const char *query)
+nack_message(struct ctl_remote *r, const char *number, const char *query)
 {
 	char page[PATH_SIZE], *id, *path;
 	const json_t *message;
@@ -344,7 +344,7 @@ reject_message(struct ctl_remote *r, const char *number, const char *query)
 
 /* It stops at the first one that fails. */
 static int
-reject_messages(struct ctl_remote *r, const char *query)
+nack_messages(struct ctl_remote *r, const char *query)
 {
 	const struct ctl_args *args = r->args;
 	int status = EX_OK;
@@ -356,7 +356,7 @@ reject_messages(struct ctl_remote *r, const char *query)
 			    "\"%s\" is not the number of a message in flight",
 			    args->words[i]);
 	for (i = 2; i < args->nwords && status == EX_OK; i++)
-		status = reject_message(r, args->words[i], query);
+		status = nack_message(r, args->words[i], query);
 	return status;
 }
 
@@ -364,13 +364,13 @@ reject_messages(struct ctl_remote *r, const char *query)
 int
 ctl_groups_release(struct ctl_remote *r)
 {
-	return reject_messages(r, "action=retry&after=0");
+	return nack_messages(r, "action=retry&after=0");
 }
 
 int
 ctl_groups_park(struct ctl_remote *r)
 {
-	return reject_messages(r, "action=park&reason=Parked+with+rillctl");
+	return nack_messages(r, "action=park&reason=Parked+with+rillctl");
 }
 
 /* A get_rows_f. */

@@ -10,7 +10,7 @@
 
 #define AS_DATA      "to append each line as an event's data, add --type TYPE"
 #define ONE_PER_LINE "to get one value per line, use jq -c . or jq -c '.[]'"
-#define MOST_QUOTED  60 /* bytes of a name in a message */
+#define MAX_QUOTED   60 /* bytes of a name in a message */
 
 /* What the node takes, and what it adds when the event is read. */
 static const char *const members[] = {"eventType", "data", "eventId",
@@ -22,7 +22,7 @@ static const char *const members[] = {"eventType", "data", "eventId",
 static struct slice
 content_of(struct slice line)
 {
-	return slice_trim(encoding_without_mark(line));
+	return slice_trim(encoding_skip_bom(line));
 }
 
 bool
@@ -32,24 +32,24 @@ ctl_line_event_is_blank(struct slice line)
 }
 
 static char *
-explain_syntax(struct slice line, const struct json_fault *fault)
+explain_syntax(struct slice line, const struct json_fault *error)
 {
 	const char *why = encoding_why(encoding_of(line));
 
 	if (why != NULL)
 		return xstrdup(why);
-	if (fault->at >= line.n && fault->want != JSON_WANT_STRING)
+	if (error->at >= line.n && error->want != JSON_WANT_STRING)
 		return xstrdup("the line ends in the middle of a JSON "
 			       "value; " ONE_PER_LINE);
-	if (fault->want == JSON_WANT_END && fault->at > 0 &&
-	    line.p[fault->at - 1] == '\r')
+	if (error->want == JSON_WANT_END && error->at > 0 &&
+	    line.p[error->at - 1] == '\r')
 		return xstrdup("lines must end with LF or CRLF, not CR alone; "
 			       "convert them with tr '\\r' '\\n'");
-	if (fault->want == JSON_WANT_END &&
-	    (line.p[fault->at] == '{' || line.p[fault->at] == '['))
+	if (error->want == JSON_WANT_END &&
+	    (line.p[error->at] == '{' || line.p[error->at] == '['))
 		return xstrdup("it has more than one value; " ONE_PER_LINE);
-	return xasprintf("not valid JSON at byte %zu: %s", fault->at + 1,
-	    json_cause(line, fault));
+	return xasprintf("not valid JSON at byte %zu: %s", error->at + 1,
+	    json_syntax_error(line, error));
 }
 
 static bool
@@ -103,7 +103,7 @@ check_object(struct ctl_line_event *e)
 		else if (json_name_is(name, "eventId"))
 			id = v;
 		else if (unknown.p == NULL && !is_known(name))
-			unknown = json_utf8_prefix(name, MOST_QUOTED);
+			unknown = json_utf8_prefix(name, MAX_QUOTED);
 	if (type.kind == JSON_KIND_NULL)
 		return explain_missing_type(e->value);
 	if (type.kind != JSON_KIND_STRING || slice_is(type.text, "\"\""))
@@ -122,12 +122,12 @@ char *
 ctl_line_event_parse(
     struct ctl_line_event *e, struct slice line, const char *type)
 {
-	struct json_fault fault;
+	struct json_fault error;
 
 	*e = (struct ctl_line_event){.type = type};
-	line = encoding_without_mark(line);
-	if (!json_parse(&e->value, line, &fault))
-		return explain_syntax(line, &fault);
+	line = encoding_skip_bom(line);
+	if (!json_parse(&e->value, line, &error))
+		return explain_syntax(line, &error);
 	if (type != NULL)
 		return NULL;
 	if (e->value.kind == JSON_KIND_OBJECT)

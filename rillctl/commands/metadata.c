@@ -29,20 +29,21 @@
 
 #define METADATA    "/streams/*/metadata"
 #define HEADER_SIZE 60
-#define PATIENCE_MS 10000
+#define TIMEOUT_MS  10000
 #define ANY_VERSION (-2)
 
 /* need_be false: a stream that does not exist yet has empty metadata. */
 static int
-fetch_metadata(struct ctl_remote *r, struct json_value *metadata, bool need_be)
+fetch_metadata(
+    struct ctl_remote *r, struct json_value *metadata, bool must_exist)
 {
 	struct slice text;
 	int status;
 
-	r->tolerated[0] = need_be ? 0 : 404;
+	r->tolerated[0] = must_exist ? 0 : 404;
 	status = ctl_remote_get(r, METADATA);
 	text = slice_trim(buf_slice(&r->text));
-	if (!need_be && r->call.status == 404 && status == EX_NOINPUT)
+	if (!must_exist && r->call.status == 404 && status == EX_NOINPUT)
 		status = EX_OK;
 	if (status != EX_OK ||
 	    json_parse(metadata, text.n == 0 ? slice_str("{}") : text, NULL))
@@ -114,7 +115,7 @@ post_metadata(struct ctl_remote *r, struct slice text, int64_t expected)
 	r->headers[1] = id_header;
 	r->headers[2] = version;
 	r->accept = "";
-	r->patience_ms = PATIENCE_MS;
+	r->timeout_ms = TIMEOUT_MS;
 	r->tolerated[0] = 400;
 	return ctl_remote_send(r, "POST", METADATA, text);
 }
@@ -269,13 +270,13 @@ static int
 replace_with(struct ctl_remote *r, struct slice text, const char *name)
 {
 	struct json_value metadata;
-	struct json_fault fault;
-	struct place at;
+	struct json_fault error;
+	struct line_column at;
 
-	if (!json_parse(&metadata, text, &fault)) {
-		at = place_of(text, fault.at);
+	if (!json_parse(&metadata, text, &error)) {
+		at = line_column_of(text, error.at);
 		return ctl_text_fail(EX_DATAERR, "%s, line %zu, column %zu: %s",
-		    name, at.line, at.column, json_cause(text, &fault));
+		    name, at.line, at.column, json_syntax_error(text, &error));
 	}
 	if (metadata.kind != JSON_KIND_OBJECT)
 		return ctl_text_fail(

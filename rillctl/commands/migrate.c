@@ -45,23 +45,23 @@ print_counts(const struct migration *m)
 	uint64_t end;
 
 	if (m->context.store == NULL && m->context.folder != NULL)
-		ctl_ledger_print(&m->preflight.misfits, "will not fit:");
+		event_counts_print(&m->preflight.rejects, "will not fit:");
 	if (m->context.store == NULL)
-		ctl_unsupported_print(&m->preflight.unsupported);
+		unsupported_print(&m->preflight.unsupported);
 	printf("%" PRIu64 " events %s, %" PRIu64 " already present\n",
 	    m->counts.written,
 	    m->context.store == NULL ? "would be written" : "written",
 	    m->counts.skipped);
 	print_count(m->left,
 	    "events skipped: internal to the source server, or not selected");
-	ctl_ledger_print(&m->omitted, "left out:");
+	event_counts_print(&m->omitted, "left out:");
 	print_count(m->counts.missing,
 	    "event numbers are missing here, as they are on the source");
 	print_count(m->hidden, "events were copied without their data, which "
 			       "is hidden or gone on the source");
 	print_count(m->refused, "events could not be copied: see above");
-	ctl_ledger_print(&m->misfits, "events that do not fit:");
-	ctl_ledger_print(
+	event_counts_print(&m->rejects, "events that do not fit:");
+	event_counts_print(
 	    &m->lookalikes, "copied, although these names look internal:");
 	if (m->context.is_preserving && m->counts.displaced == 0 &&
 	    m->counts.written > 0)
@@ -71,12 +71,12 @@ print_counts(const struct migration *m)
 	    "events have a later position than on the source: a reader "
 	    "that\nstopped among them may see some again");
 	if (m->context.store != NULL &&
-	    run_read_end(m->context.store, &end) == ERR_OK)
+	    transaction_read_end(m->context.store, &end) == ERR_OK)
 		printf("the next position here is %" PRIu64 "\n", end);
 }
 
 static bool
-takes_groups(const struct migration *m)
+copies_groups(const struct migration *m)
 {
 	return m->args->with_groups || m->context.folder != NULL;
 }
@@ -89,26 +89,26 @@ print_comparison(struct migration *m)
 	enum err e = ERR_OK;
 
 	m->progress.what = "pages of earlier events compared";
-	while (e == ERR_OK && !ctl_moved_is_whole(m->moved) &&
+	while (e == ERR_OK && !verifier_is_done(m->verifier) &&
 	       !ctl_progress_is_to_stop()) {
-		e = ctl_moved_look_back(m->moved);
+		e = verifier_compare_past(m->verifier);
 		ctl_progress_show(&m->progress, 0, 0, ++n);
 	}
 	ctl_progress_end(&m->progress);
-	m->is_cut =
-	    e == ERR_OK && !ctl_moved_is_whole(m->moved) && !m->args->follow;
-	if (e != ERR_OK || m->is_cut)
+	m->is_interrupted =
+	    e == ERR_OK && !verifier_is_done(m->verifier) && !m->args->follow;
+	if (e != ERR_OK || m->is_interrupted)
 		return e;
-	e = ctl_moved_print(m->moved, &m->differ);
+	e = verifier_print(m->verifier, &m->differ);
 	if (e == ERR_OK)
-		e = ctl_moved_groups_compare(
-		    &m->context, takes_groups(m), &m->differ);
+		e = migrate_groups_compare(
+		    &m->context, copies_groups(m), &m->differ);
 	if (e == ERR_OK && m->args->nstreams == 0)
-		e = ctl_moved_projections_compare(&m->context, &m->differ);
+		e = migrate_projections_compare(&m->context, &m->differ);
 	if (e == ERR_OK)
-		e = ctl_rill_indexes_compare(
-		    &m->context, &m->choice, &m->differ);
-	if (!ctl_moved_is_whole(m->moved))
+		e = rill_indexes_compare(
+		    &m->context, &m->selection, &m->differ);
+	if (!verifier_is_done(m->verifier))
 		puts("Some events copied by earlier runs were not compared; to "
 		     "compare them all, run --verify without --follow.");
 	return m->differ == 0 ? e : ERR_INVALID;
@@ -121,7 +121,8 @@ open_store(struct migration *m)
 	enum err e = ctl_store_open(&m->context.store, m->args->conf);
 
 	if (e == ERR_OK && (e = import_begin(m->context.store, why)) == ERR_OK)
-		e = ctl_mark_read(&m->mark, &m->context, &m->address, m->args);
+		e = migrate_checkpoint_read(
+		    &m->checkpoint, &m->context, &m->address, m->args);
 	if (e != ERR_OK)
 		ctl_text_fail(0, "%s", why[0] != '\0' ? why : err_text(e));
 	return e;
@@ -130,11 +131,12 @@ open_store(struct migration *m)
 static enum err
 print_reader(struct migration *m)
 {
-	struct ctl_readers r = {
+	struct reader_positions r = {
 	    .http = m->context.http, .store = m->context.store};
-	enum err e = m->mark.has_same_numbers
-			 ? ctl_readers_keep(&r, m->args->reader, &m->number)
-			 : ctl_readers_find(&r, m->args->reader, &m->number);
+	enum err e =
+	    m->checkpoint.has_same_numbers
+		? reader_positions_keep(&r, m->args->reader, &m->number)
+		: reader_positions_find(&r, m->args->reader, &m->number);
 
 	if (e == ERR_OK)
 		printf("%" PRId64 "\n", m->number);
@@ -143,40 +145,40 @@ print_reader(struct migration *m)
 
 /* What there is beside events. */
 static enum err
-move_rest(struct migration *m)
+migrate_rest(struct migration *m)
 {
-	if (!takes_groups(m)) {
-		ctl_moved_groups_count(&m->context);
+	if (!copies_groups(m)) {
+		migrate_groups_count(&m->context);
 		return ERR_OK;
 	}
 	if (m->context.store == NULL)
 		return ERR_OK;
-	return ctl_moved_groups_make(&m->context, &m->refused);
+	return migrate_groups_copy(&m->context, &m->refused);
 }
 
 /* Tell the user what will not fit, and what will be renumbered. */
 static enum err
 check_source(struct migration *m)
 {
-	struct ctl_source *source =
-	    ctl_context_open(&m->context, m->mark.place, m->args->follow, true);
+	struct migrate_source *source = migrate_context_open(
+	    &m->context, m->checkpoint.cursor, m->args->follow, true);
 	enum err e;
 
-	ctl_mark_tell(&m->mark);
-	m->context.is_rill = ctl_source_is_rill(source);
-	m->preflight.rules.is_partial = m->mark.place[0] != '\0';
-	e = ctl_preflight_run(&m->preflight, &m->choice, source, &m->progress);
-	ctl_source_close(&source);
+	migrate_checkpoint_warn(&m->checkpoint);
+	m->context.is_rill = migrate_source_is_rill(source);
+	m->preflight.rules.is_partial = m->checkpoint.cursor[0] != '\0';
+	e = preflight_run(&m->preflight, &m->selection, source, &m->progress);
+	migrate_source_close(&source);
 	if (e != ERR_OK)
 		return e;
 	/* With --follow, an interrupt means: copy the rest, then stop. */
 	if (ctl_progress_is_to_stop() && !m->args->follow)
 		return ERR_UNAVAILABLE;
-	ctl_ledger_print(&m->preflight.misfits, "will not fit:");
-	ctl_unsupported_print(&m->preflight.unsupported);
+	event_counts_print(&m->preflight.rejects, "will not fit:");
+	unsupported_print(&m->preflight.unsupported);
 	if (m->preflight.oversized == 0 || m->args->skip_oversized)
-		return ctl_migration_plan(m);
-	ctl_preflight_advise(m->preflight.largest);
+		return migration_plan(m);
+	preflight_advise(m->preflight.largest);
 	return ERR_INVALID;
 }
 
@@ -198,7 +200,7 @@ preview_plan(struct migration *m)
 	custody_close(&custody);
 	if (!has_agent)
 		return ERR_OK;
-	return (e = open_store(m)) == ERR_OK ? ctl_migration_plan(m) : e;
+	return (e = open_store(m)) == ERR_OK ? migration_plan(m) : e;
 }
 
 /*
@@ -210,7 +212,7 @@ may_set_case(const struct migration *m)
 {
 	return m->args->nstreams == 0 &&
 	       (m->context.folder == NULL ||
-		   (!m->mark.is_there && !m->preflight.is_before_20));
+		   (!m->checkpoint.exists && !m->preflight.is_before_20));
 }
 
 static enum err
@@ -222,28 +224,28 @@ migrate(struct migration *m)
 		return print_reader(m);
 	if (m->context.store != NULL && (e = check_source(m)) != ERR_OK)
 		return e;
-	m->closes_lists =
-	    m->args->closed &&
-	    (m->context.folder != NULL || ctl_asking_is_shut(m->context.http));
+	m->closes_acls =
+	    m->args->closed && (m->context.folder != NULL ||
+				   remote_requires_login(m->context.http));
 	if (m->args->closed && m->context.store != NULL)
-		e = ctl_closing_write(m->context.store);
+		e = default_acl_write(m->context.store);
 	if (e == ERR_OK && m->context.store != NULL && may_set_case(m))
-		e = ctl_closing_keep_case(m->context.http, m->context.store);
+		e = default_acl_keep_case(m->context.http, m->context.store);
 	/* What an interrupted run has left must not delay the switch-over. */
 	if (e == ERR_OK && m->context.store != NULL && m->args->follow)
-		e = ctl_migration_backfill(m);
+		e = migration_backfill(m);
 	if (e != ERR_OK)
 		return e;
-	e = ctl_migration_copy(m);
-	if (e == ERR_OK && !m->is_cut && m->context.store != NULL)
-		e = ctl_migration_backfill(m);
+	e = migration_copy(m);
+	if (e == ERR_OK && !m->is_interrupted && m->context.store != NULL)
+		e = migration_backfill(m);
 	print_counts(m);
-	if (e == ERR_OK && !m->is_cut)
-		e = move_rest(m);
-	if (e == ERR_OK && !m->is_cut && m->args->nstreams == 0)
-		e = ctl_moved_projections_end(&m->context);
-	m->is_complete = e == ERR_OK && !m->is_cut;
-	if (e == ERR_OK && !m->is_cut && m->moved != NULL)
+	if (e == ERR_OK && !m->is_interrupted)
+		e = migrate_rest(m);
+	if (e == ERR_OK && !m->is_interrupted && m->args->nstreams == 0)
+		e = migrate_projections_end(&m->context);
+	m->is_complete = e == ERR_OK && !m->is_interrupted;
+	if (e == ERR_OK && !m->is_interrupted && m->verifier != NULL)
 		e = print_comparison(m);
 	if (m->is_complete && m->args->dry_run)
 		e = preview_plan(m);
@@ -255,18 +257,18 @@ migrate(struct migration *m)
  * that does not answer is more likely mistyped.
  */
 static int64_t
-choose_patience(const struct migration *m)
+choose_timeout(const struct migration *m)
 {
-	if (!m->mark.is_there)
+	if (!m->checkpoint.exists)
 		return 0;
 	return m->args->follow ? -1 : RESTART_MS;
 }
 
 /* Why a run that has reached its end fails all the same. */
 static void
-print_verdict(const struct migration *m, enum err e)
+print_failure(const struct migration *m, enum err e)
 {
-	if (!m->is_complete || m->is_cut || m->args->json)
+	if (!m->is_complete || m->is_interrupted || m->args->json)
 		return;
 	if (m->differ > 0)
 		ctl_text_fail(0, "the copy differs from the source; see above");
@@ -288,16 +290,17 @@ run_migration(struct migration *m)
 	if (!m->args->dry_run)
 		e = open_store(m);
 	if (e == ERR_OK && m->context.folder == NULL)
-		e = ctl_greeting_open(
-		    &m->context.http, &m->address, choose_patience(m));
+		e = handshake_open(
+		    &m->context.http, &m->address, choose_timeout(m));
 	if (e == ERR_OK)
 		e = migrate(m);
 	ctl_http_close(&m->context.http);
-	ctl_moved_free(&m->moved);
+	verifier_free(&m->verifier);
 	if (m->context.store != NULL)
 		store_close(&m->context.store);
-	print_verdict(m, e);
-	if (m->is_cut || (e == ERR_UNAVAILABLE && ctl_progress_is_to_stop()))
+	print_failure(m, e);
+	if (m->is_interrupted ||
+	    (e == ERR_UNAVAILABLE && ctl_progress_is_to_stop()))
 		return ctl_text_fail(EX_TEMPFAIL,
 		    "interrupted; the next run will resume from here");
 	return e == ERR_OK && m->refused > 0 ? EX_DATAERR : ctl_http_exit(e);
@@ -333,7 +336,7 @@ read_arguments(struct migration *m)
 		return EX_DATAERR;
 	if (args->dry_run && args->reader != NULL)
 		return EX_USAGE;
-	if (!ctl_choice_read(&m->choice, args))
+	if (!selection_read(&m->selection, args))
 		return EX_DATAERR;
 	if (!args->dry_run && !ctl_store_has_agent(args->conf))
 		return EX_UNAVAILABLE;
@@ -384,7 +387,7 @@ int
 ctl_migrate(const struct ctl_args *args)
 {
 	struct migration m = {.args = args,
-	    .choice.max_event_bytes = args->conf->max_event_bytes};
+	    .selection.max_event_bytes = args->conf->max_event_bytes};
 	int status = read_arguments(&m);
 
 	if (status == EX_OK) {
@@ -393,11 +396,11 @@ ctl_migrate(const struct ctl_args *args)
 		import_heed(ctl_progress_is_to_stop);
 		status = args->json ? run_for_script(&m) : run_migration(&m);
 	}
-	ctl_preflight_fini(&m.preflight);
-	ctl_ledger_fini(&m.omitted);
-	ctl_ledger_fini(&m.misfits);
-	ctl_ledger_fini(&m.lookalikes);
-	free(m.mark.stream);
+	preflight_fini(&m.preflight);
+	event_counts_fini(&m.omitted);
+	event_counts_fini(&m.rejects);
+	event_counts_fini(&m.lookalikes);
+	free(m.checkpoint.stream);
 	ctl_address_fini(&m.address);
 	return status;
 }

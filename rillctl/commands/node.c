@@ -27,8 +27,8 @@
 #include "store/process/store.h"
 #include "store/process/transaction.h"
 
-#define OPEN_PATIENCE_MS     3000
-#define SCAVENGE_PATIENCE_MS 30000 /* a pass tells of itself more often */
+#define OPEN_TIMEOUT_MS     3000
+#define SCAVENGE_TIMEOUT_MS 30000 /* a pass tells of itself more often */
 
 /* A files_each_f: add the bytes that a file takes on the disk to its kind's. */
 static bool
@@ -55,16 +55,16 @@ static void
 add_master(json_t *all, const char *dir)
 {
 	char *path = xasprintf("%s/" DATA_MASTER, dir), *why;
-	json_error_t fault;
-	json_t *master = json_load_file(path, 0, &fault);
+	json_error_t error;
+	json_t *master = json_load_file(path, 0, &error);
 
 	json_object_set_new(
 	    all, "master", master != NULL ? master : json_null());
 	if (master == NULL) {
 		why = xasprintf("%s: %s", path,
-		    json_error_code(&fault) == json_error_cannot_open_file
+		    json_error_code(&error) == json_error_cannot_open_file
 			? strerror(errno)
-			: fault.text);
+			: error.text);
 		json_object_set_new(all, "masterFault", json_string(why));
 		free(why);
 	}
@@ -93,16 +93,15 @@ add_members(json_t *all, struct custody *c)
 static enum err
 add_positions(json_t *all, const struct conf *conf)
 {
-	struct store_options o = {.program = "rillctl",
-	    .conf = conf,
-	    .patience_ms = OPEN_PATIENCE_MS};
+	struct store_options o = {
+	    .program = "rillctl", .conf = conf, .patience_ms = OPEN_TIMEOUT_MS};
 	struct counters counters;
 	struct store *st;
 	enum err e;
 
 	if ((e = store_open(&st, &o)) != ERR_OK)
 		return e;
-	e = run_read(st, tbl_counters_read, &counters);
+	e = transaction_read(st, tbl_counters_read, &counters);
 	store_close(&st);
 	if (e != ERR_OK)
 		return e;
@@ -213,7 +212,7 @@ ctl_scavenge(const struct ctl_args *args)
 	    json_pack("{s:s, s:b}", "command", "scavenge", "wait", 1);
 	struct control_call call = {.dir = args->conf->data,
 	    .request = request,
-	    .patience_ms = SCAVENGE_PATIENCE_MS,
+	    .patience_ms = SCAVENGE_TIMEOUT_MS,
 	    .on_progress = terminal ? show_scavenging : NULL};
 	enum err e = control_ask(&call);
 

@@ -18,10 +18,10 @@
 #include "rillctl/terminal/text.h"
 #include "store/process/ipc/control.h"
 
-#define ROUTE       "/admin/purge"
-#define POLL_MS     200
-#define ANSWER_MS   10000
-#define PATIENCE_MS 30000 /* for a node that fails while we wait for it */
+#define ROUTE      "/admin/purge"
+#define POLL_MS    200
+#define REPLY_MS   10000
+#define TIMEOUT_MS 30000 /* for a node that fails while we wait for it */
 
 struct watch {
 	const struct ctl_args *args;
@@ -30,14 +30,14 @@ struct watch {
 };
 
 static int
-ask_local_agent(struct watch *w, bool begins, int64_t patience_ms)
+ask_local_agent(struct watch *w, bool begins, int64_t timeout_ms)
 {
-	const int64_t deadline = clock_mono_ms() + patience_ms;
+	const int64_t deadline = clock_mono_ms() + timeout_ms;
 	json_t *request =
 	    json_pack("{s:s, s:b}", "command", "purge", "begin", begins);
 	struct control_call call = {.dir = w->args->conf->data,
 	    .request = request,
-	    .patience_ms = ANSWER_MS};
+	    .patience_ms = REPLY_MS};
 	enum err e;
 
 	while ((e = control_ask(&call)) != ERR_OK && clock_mono_ms() < deadline)
@@ -51,7 +51,7 @@ ask_local_agent(struct watch *w, bool begins, int64_t patience_ms)
 }
 
 static int
-fetch_report(struct watch *w, bool begins, int64_t patience_ms)
+fetch_report(struct watch *w, bool begins, int64_t timeout_ms)
 {
 	struct ctl_remote *r = w->remote;
 	int status;
@@ -59,8 +59,8 @@ fetch_report(struct watch *w, bool begins, int64_t patience_ms)
 	json_decref(w->report);
 	w->report = NULL;
 	if (r == NULL)
-		return ask_local_agent(w, begins, patience_ms);
-	r->patience_ms = patience_ms;
+		return ask_local_agent(w, begins, timeout_ms);
+	r->timeout_ms = timeout_ms;
 	status = begins ? ctl_remote_post(r, ROUTE) : ctl_remote_get(r, ROUTE);
 	w->report = json_incref(r->document);
 	return status;
@@ -126,7 +126,7 @@ await_nodes(struct watch *w)
 			fprintf(stderr, "\rnodes still purging: %zu \033[K",
 			    purging);
 		clock_sleep_ms(POLL_MS);
-		status = fetch_report(w, false, PATIENCE_MS);
+		status = fetch_report(w, false, TIMEOUT_MS);
 	}
 	if (is_terminal)
 		fputs("\r\033[K", stderr);

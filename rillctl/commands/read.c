@@ -23,19 +23,19 @@
 #include "store/events/name.h"
 
 #define LAST_FEW         10
-#define PATIENCE_MS      10000
-#define USUAL_RETRY_MS   1500
-#define LONGEST_RETRY_MS 60000
-#define LONGEST_FEED_MS  600000
+#define TIMEOUT_MS       10000
+#define DEFAULT_RETRY_MS 1500
+#define MAX_RETRY_MS     60000
+#define MAX_FEED_MS      600000
 #define TICKS_PER_MS     (CLOCK_TICKS_PER_S / 1000)
 
 /* The user is told why it failed, but of a missing stream only if need be. */
 static enum err
-read_stream(struct ctl_walk *w, const char *subject, bool need_be)
+read_stream(struct ctl_walk *w, const char *subject, bool must_exist)
 {
 	enum err e = ctl_walk_read(w);
 
-	if (e != ERR_OK && (e != ERR_NO_STREAM || need_be))
+	if (e != ERR_OK && (e != ERR_NO_STREAM || must_exist))
 		ctl_refusal_report(&w->call, subject);
 	return e;
 }
@@ -44,13 +44,13 @@ read_stream(struct ctl_walk *w, const char *subject, bool need_be)
 struct feed {
 	struct ctl_http *http;
 	const char *stream, *subject;
-	struct ctl_selection selection;
+	struct ctl_filters filters;
 	int64_t left;  /* events at most; -1: all */
 	int64_t floor; /* the first event has at least this number */
 	int64_t after; /* begin behind this number; -1: with the first event */
 	bool from_end; /* begin with what is yet to come, whatever after says */
 	bool as_json;
-	bool is_word;     /* the message at hand is none of the events */
+	bool is_control;  /* the message at hand is none of the events */
 	int64_t id;       /* of the message at hand */
 	int64_t retry_ms; /* what the node wants us to wait after its end */
 	bool has_begun;
@@ -58,15 +58,15 @@ struct feed {
 };
 
 static void
-go_behind(struct feed *feed, int64_t number)
+resume_after(struct feed *feed, int64_t number)
 {
 	feed->after = number;
 	feed->from_end = false;
 }
 
-/* A ctl_walk_take_f.  A feed that begins beyond the end starts over. */
+/* A ctl_walk_event_f.  A feed that begins beyond the end starts over. */
 static bool
-take_event(void *arg, const struct ctl_event *e)
+handle_event(void *arg, const struct ctl_event *e)
 {
 	struct feed *feed = arg;
 
@@ -76,7 +76,7 @@ take_event(void *arg, const struct ctl_event *e)
 		feed->floor = 0;
 		feed->left -= feed->left > 0;
 	}
-	go_behind(feed, e->number);
+	resume_after(feed, e->number);
 	return true;
 }
 
@@ -86,15 +86,16 @@ show_event(struct feed *feed, struct slice data)
 {
 	struct ctl_event e;
 
-	if (feed->is_word)
+	if (feed->is_control)
 		return true;
-	feed->has_failed = !ctl_event_parse(&e, data) || !take_event(feed, &e);
+	feed->has_failed =
+	    !ctl_event_parse(&e, data) || !handle_event(feed, &e);
 	return !feed->has_failed && feed->left != 0;
 }
 
 /* A ctl_http_line_f; docs/live-feeds.md has the lines. */
 static bool
-take_line(void *arg, struct slice line)
+handle_line(void *arg, struct slice line)
 {
 	struct feed *feed = arg;
 
@@ -102,16 +103,16 @@ take_line(void *arg, struct slice line)
 	if (slice_starts(line, "data: "))
 		return show_event(feed, slice_from(line, 6));
 	if (slice_starts(line, "event: "))
-		feed->is_word = true;
+		feed->is_control = true;
 	else if (slice_starts(line, "id: "))
 		json_int(slice_from(line, 4), &feed->id);
 	else if (slice_starts(line, "retry: "))
 		json_int(slice_from(line, 7), &feed->retry_ms);
-	if (line.n > 0 || !feed->is_word)
+	if (line.n > 0 || !feed->is_control)
 		return true;
 	/* It says how far the feed has come without events for us. */
-	go_behind(feed, feed->id);
-	feed->is_word = false;
+	resume_after(feed, feed->id);
+	feed->is_control = false;
 	return true;
 }
 
@@ -119,18 +120,17 @@ take_line(void *arg, struct slice line)
 static int64_t
 time_left_ms(const struct feed *feed)
 {
-	int64_t ticks = feed->selection.until - clock_now_ticks();
+	int64_t ticks = feed->filters.until - clock_now_ticks();
 
-	if (feed->selection.until < 0 ||
-	    ticks / TICKS_PER_MS >= LONGEST_FEED_MS)
-		return LONGEST_FEED_MS;
+	if (feed->filters.until < 0 || ticks / TICKS_PER_MS >= MAX_FEED_MS)
+		return MAX_FEED_MS;
 	return ticks <= 0 ? 0 : ticks / TICKS_PER_MS + 1;
 }
 
 static enum err
 read_feed(struct feed *feed, struct ctl_call *call, int64_t ms)
 {
-	const char *query = feed->selection.query;
+	const char *query = feed->filters.query;
 	char *path = ctl_http_stream(slice_str(feed->stream),
 	    "%s%ctimeout=%" PRId64 "%s", query == NULL ? "" : query,
 	    query == NULL ? '?' : '&', ms, feed->from_end ? "&after=end" : "");
@@ -139,7 +139,7 @@ read_feed(struct feed *feed, struct ctl_call *call, int64_t ms)
 
 	call->path = path;
 	call->headers[0] = feed->from_end ? NULL : last;
-	feed->is_word = false;
+	feed->is_control = false;
 	e = ctl_http_call(feed->http, call);
 	free(last);
 	free(path);
@@ -152,10 +152,10 @@ read_rest(struct feed *feed)
 {
 	struct ctl_walk walk = {.http = feed->http,
 	    .stream = feed->stream,
-	    .filter = feed->selection.query,
+	    .filter = feed->filters.query,
 	    .from = feed->after < feed->floor ? feed->floor : feed->after + 1,
 	    .left = feed->left,
-	    .take = take_event,
+	    .on_event = handle_event,
 	    .arg = feed};
 	enum err e =
 	    feed->from_end ? ERR_OK : read_stream(&walk, feed->subject, false);
@@ -168,8 +168,8 @@ await_next_feed(struct feed *feed)
 {
 	int64_t ms = time_left_ms(feed);
 
-	if (feed->retry_ms < 0 || feed->retry_ms >= LONGEST_RETRY_MS)
-		feed->retry_ms = USUAL_RETRY_MS;
+	if (feed->retry_ms < 0 || feed->retry_ms >= MAX_RETRY_MS)
+		feed->retry_ms = DEFAULT_RETRY_MS;
 	clock_sleep_ms(MIN(ms, feed->retry_ms));
 }
 
@@ -182,11 +182,11 @@ static enum err
 follow_stream(struct feed *feed)
 {
 	struct ctl_call call = {
-	    .type = "text/event-stream", .on_line = take_line, .arg = feed};
+	    .type = "text/event-stream", .on_line = handle_line, .arg = feed};
 	int64_t ms;
 	enum err e;
 
-	feed->retry_ms = USUAL_RETRY_MS;
+	feed->retry_ms = DEFAULT_RETRY_MS;
 	fflush(stdout);
 	while (feed->left != 0 && (ms = time_left_ms(feed)) > 0) {
 		e = read_feed(feed, &call, ms);
@@ -198,8 +198,8 @@ follow_stream(struct feed *feed)
 			await_next_feed(feed);
 			continue;
 		}
-		if (!ctl_http_again(feed->http, &call,
-			feed->has_begun ? -1 : PATIENCE_MS)) {
+		if (!ctl_http_retry(
+			feed->http, &call, feed->has_begun ? -1 : TIMEOUT_MS)) {
 			ctl_refusal_report(&call, feed->subject);
 			return e;
 		}
@@ -207,7 +207,7 @@ follow_stream(struct feed *feed)
 	return read_rest(feed);
 }
 
-/* A ctl_walk_take_f. */
+/* A ctl_walk_event_f. */
 static bool
 print_each(void *arg, const struct ctl_event *e)
 {
@@ -226,7 +226,7 @@ show_stream(const struct ctl_args *args, show_f *show)
 	    .subject = args->subject,
 	    .left = -1,
 	    .as_json = args->json};
-	int status = ctl_selection_read(&feed.selection, args);
+	int status = ctl_filters_read(&feed.filters, args);
 	const char *why;
 
 	if (status == EX_OK && !name_check(slice_str(feed.stream), &why))
@@ -236,7 +236,7 @@ show_stream(const struct ctl_args *args, show_f *show)
 	if (status == EX_OK)
 		status = ctl_http_exit(show(&feed, args));
 	ctl_http_close(&feed.http);
-	free(feed.selection.query);
+	free(feed.filters.query);
 	return status;
 }
 
@@ -246,11 +246,11 @@ show_from_start(struct feed *feed, const struct ctl_args *args)
 {
 	struct ctl_walk walk = {.http = feed->http,
 	    .stream = feed->stream,
-	    .filter = feed->selection.query,
+	    .filter = feed->filters.query,
 	    .from = args->from,
 	    .left = args->count,
 	    .backwards = args->backwards,
-	    .take = print_each,
+	    .on_event = print_each,
 	    .arg = (void *)args};
 
 	if (!args->follow)
@@ -277,7 +277,7 @@ struct last {
 	int64_t newest; /* its number; -1: there is none */
 };
 
-/* A ctl_walk_take_f. */
+/* A ctl_walk_event_f. */
 static bool
 collect(void *arg, const struct ctl_event *e)
 {
@@ -314,11 +314,11 @@ show_last(struct feed *feed, const struct ctl_args *args)
 	struct last last = {.newest = -1};
 	struct ctl_walk walk = {.http = feed->http,
 	    .stream = feed->stream,
-	    .filter = feed->selection.query,
+	    .filter = feed->filters.query,
 	    .from = -1,
 	    .left = args->count < 0 ? LAST_FEW : args->count,
 	    .backwards = true,
-	    .take = collect,
+	    .on_event = collect,
 	    .arg = &last};
 	enum err e = read_stream(&walk, args->subject, !args->follow);
 

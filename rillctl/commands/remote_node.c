@@ -27,7 +27,7 @@
 #define SCAVENGE     "/admin/scavenge"
 #define READ_ONLY    "ReadOnlyReplica" /* the state of one that does not vote */
 #define POLL_MS      200
-#define PATIENCE_MS  30000 /* for a node that fails while we wait for it */
+#define TIMEOUT_MS   30000 /* for a node that fails while we wait for it */
 #define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
 
 /* From a state in /info or /gossip; NULL: it has none at the moment. */
@@ -98,7 +98,7 @@ print_status(const json_t *all)
 }
 
 static int
-refuse_stranger(const struct ctl_remote *r)
+refuse_non_rill(const struct ctl_remote *r)
 {
 	return ctl_text_fail(EX_UNAVAILABLE,
 	    "%s responds, but it is not a Rill node", ctl_http_node(r->http));
@@ -116,7 +116,7 @@ ctl_status_remote(struct ctl_remote *r)
 	if (status != EX_OK)
 		return status == EX_NOINPUT ? EX_UNAVAILABLE : status;
 	if (json_object_get(r->document, "rillVersion") == NULL)
-		return refuse_stranger(r);
+		return refuse_non_rill(r);
 	all = json_pack("{s:s, s:s, s:s, s:b}", "url", ctl_http_node(r->http),
 	    "version", ctl_text_of(r->document, "rillVersion"), "role",
 	    role == NULL ? "unknown" : role, "projector",
@@ -211,7 +211,7 @@ ctl_cluster_remote(struct ctl_remote *r)
 	if (status != EX_OK)
 		return status;
 	if (!json_is_array(listed))
-		return refuse_stranger(r);
+		return refuse_non_rill(r);
 	json_array_foreach(listed, i, m) {
 		if (last_seen(m) > now)
 			now = last_seen(m);
@@ -252,7 +252,7 @@ await_task(struct ctl_remote *r, const struct task *t)
 	       json_equal(key, json_object_get(running_task(r), t->key))) {
 		t->show(&progress, running_task(r));
 		clock_sleep_ms(POLL_MS);
-		r->patience_ms = PATIENCE_MS;
+		r->timeout_ms = TIMEOUT_MS;
 		status = ctl_remote_get(r, t->path);
 	}
 	ctl_progress_end(&progress);
@@ -262,7 +262,7 @@ await_task(struct ctl_remote *r, const struct task *t)
 
 /* before: what was the last one until ours started. */
 static int
-judge_task(
+check_task(
     const struct ctl_remote *r, const struct task *t, const json_t *before)
 {
 	const json_t *last = json_object_get(r->document, "last");
@@ -293,10 +293,10 @@ run_task(struct ctl_remote *r, const struct task *t, const char *start)
 	before = json_incref(json_object_get(r->document, "last"));
 	r->accept = "";
 	status = ctl_remote_post(r, start);
-	r->patience_ms = PATIENCE_MS;
+	r->timeout_ms = TIMEOUT_MS;
 	if (status == EX_OK && (status = ctl_remote_get(r, t->path)) == EX_OK &&
 	    (status = await_task(r, t)) == EX_OK)
-		status = judge_task(r, t, before);
+		status = check_task(r, t, before);
 	json_decref(before);
 	return status;
 }

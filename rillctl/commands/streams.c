@@ -19,7 +19,7 @@
 #include "rillctl/terminal/text.h"
 
 #define PAGE_OF_STREAMS "1000"
-#define PATIENCE_MS     10000
+#define TIMEOUT_MS      10000
 #define HEADER_SIZE     60
 #define MUST_EXIST      (-4)
 
@@ -73,7 +73,7 @@ ctl_streams(struct ctl_remote *r)
 		table.columns[1].title = NULL;
 	}
 	while (status == EX_OK && path != NULL && !ferror(stdout)) {
-		r->patience_ms = PATIENCE_MS;
+		r->timeout_ms = TIMEOUT_MS;
 		if ((status = ctl_remote_get(r, path)) == EX_OK)
 			print_streams(
 			    &table, json_object_get(r->document, "streams"));

@@ -181,21 +181,21 @@ accept_repeat(const struct ctl_option *r, const char *before, const char *value)
 }
 
 static bool
-take_option(struct ctl_args *args, size_t row, const char *value)
+parse_option(struct ctl_args *args, size_t row, const char *value)
 {
 	const struct ctl_option *r = &ctl_args_options[row];
-	void *place = (char *)args + r->place;
+	void *member = (char *)args + r->place;
 
 	args->given |= UINT64_C(1) << row;
 	switch (r->kind) {
 	case CTL_FLAG:
-		*(bool *)place = true;
+		*(bool *)member = true;
 		return true;
 	case CTL_TEXT:
-		*(const char **)place = value;
+		*(const char **)member = value;
 		return true;
 	case CTL_NUMBER:
-		return read_number(place, r, value);
+		return read_number(member, r, value);
 	case CTL_GROUP:
 		return add_group(args, value);
 	case CTL_STREAM:
@@ -291,7 +291,7 @@ ctl_args_read(struct ctl_args *args, int argc, char **argv)
 		    !accept_repeat(&ctl_args_options[i], values[i], optarg))
 			return false;
 		values[i] = optarg;
-		if (!take_option(args, i, optarg))
+		if (!parse_option(args, i, optarg))
 			return false;
 	}
 	args->words = argv + optind;
@@ -302,9 +302,9 @@ ctl_args_read(struct ctl_args *args, int argc, char **argv)
 const char *
 ctl_args_or_variable(const char *option, const char *variable)
 {
-	const char *said = option != NULL ? option : getenv(variable);
+	const char *value = option != NULL ? option : getenv(variable);
 
-	return said != NULL && said[0] != '\0' ? said : NULL;
+	return value != NULL && value[0] != '\0' ? value : NULL;
 }
 
 bool

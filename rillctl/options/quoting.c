@@ -20,7 +20,7 @@ struct scan {
 
 /* False: it ends a word. */
 static bool
-take_byte(struct scan *s, char c)
+scan_byte(struct scan *s, char c)
 {
 	if (s->is_escaped) {
 		if (s->quote == '"' && strchr(SPECIAL_IN_DOUBLE, c) == NULL)
@@ -52,7 +52,7 @@ ctl_quoting_read(struct ctl_quoting *q, const char *line, const char *replaced)
 	*q = (struct ctl_quoting){.memory = s.end, .last = s.end};
 	for (i = 0; i < n && q->nwords < CTL_QUOTING_WORDS; i++) {
 		was_in_word = s.is_in_word;
-		s.is_in_word = take_byte(&s, line[i]);
+		s.is_in_word = scan_byte(&s, line[i]);
 		if (was_in_word && !s.is_in_word) {
 			q->words[q->nwords++] = q->last;
 			q->last = ++s.end;

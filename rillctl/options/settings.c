@@ -18,9 +18,9 @@ ctl_settings_of_group(size_t i)
 	static const char *const others[] = {
 	    "namedConsumerStrategy", "acl", "filter", NULL};
 
-	return i < SUBSCRIPTION_SETTINGS
-		   ? subscription_member((enum subscription_setting)i)->name
-		   : others[i - SUBSCRIPTION_SETTINGS];
+	return i < GROUP_SETTINGS
+		   ? group_setting_info((enum group_setting)i)->name
+		   : others[i - GROUP_SETTINGS];
 }
 
 const char *

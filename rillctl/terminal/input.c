@@ -12,8 +12,8 @@
 #include "rillctl/terminal/input.h"
 #include "rillctl/terminal/text.h"
 
-#define MOST_BYTES ((size_t)64 << 20) /* no node can be set to take more */
-#define PIECE      65536
+#define MAX_BYTES ((size_t)64 << 20) /* no node can be set to take more */
+#define PIECE     65536
 
 const char *
 ctl_input_name(const char *path)
@@ -27,19 +27,19 @@ ctl_input_read(struct buf *out, const char *path)
 	bool is_input = strcmp(path, "-") == 0;
 	int fd = is_input ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
 	ssize_t n = fd < 0 ? -1 : 1;
-	char *room;
+	char *space;
 	int error;
 
 	if (is_input && isatty(fd) == 1)
 		fputs("Type the data, then press Ctrl-D:\n", stderr);
-	out->limit = MOST_BYTES + PIECE;
-	while (n > 0 && (room = buf_room(out, PIECE)) != NULL)
-		if ((n = read(fd, room, PIECE)) > 0)
-			buf_end(out, room + n);
+	out->limit = MAX_BYTES + PIECE;
+	while (n > 0 && (space = buf_room(out, PIECE)) != NULL)
+		if ((n = read(fd, space, PIECE)) > 0)
+			buf_end(out, space + n);
 	error = errno;
 	if (!is_input && fd >= 0)
 		close(fd);
-	if (n == 0 && out->n <= MOST_BYTES)
+	if (n == 0 && out->n <= MAX_BYTES)
 		return true;
 	return ctl_text_fail(false, "%s: %s", ctl_input_name(path),
 	    n < 0 ? strerror(error) : "larger than the limit of 64 MiB");
@@ -49,14 +49,14 @@ static int
 check_text(struct slice text, const char *name)
 {
 	size_t at = 0;
-	const char *why = encoding_fault(text, &at);
+	const char *why = encoding_error(text, &at);
 
 	if (why == NULL && slice_trim(text).n > 0)
 		return EX_OK;
 	if (why == NULL)
 		return ctl_text_fail(EX_DATAERR, "%s is empty", name);
-	return ctl_text_fail(
-	    EX_DATAERR, "%s, line %zu: %s", name, place_of(text, at).line, why);
+	return ctl_text_fail(EX_DATAERR, "%s, line %zu: %s", name,
+	    line_column_of(text, at).line, why);
 }
 
 int
@@ -74,7 +74,7 @@ ctl_input_read_text(struct buf *out, const char *path)
 			encoding == ENCODING_UTF16_BE) &&
 		    encoding_add_utf16(&converted, text, encoding) == text.n)
 			text = buf_slice(&converted);
-		buf_add_slice(out, encoding_without_mark(text));
+		buf_add_slice(out, encoding_skip_bom(text));
 		status = buf_failed(&converted) || buf_failed(out)
 			     ? ctl_text_fail(EX_OSERR, "out of memory")
 			     : check_text(buf_slice(out), ctl_input_name(path));

@@ -14,8 +14,8 @@
 #include "rillctl/terminal/progress.h"
 #include "rillctl/terminal/text.h"
 
-#define LONGEST_MIB 128 /* the largest event, in Base64 */
-#define PIECE       65536
+#define MAX_MIB 128 /* the largest event, in Base64 */
+#define PIECE   65536
 
 bool
 ctl_lines_open(struct ctl_lines *l, const char *path)
@@ -52,7 +52,7 @@ ctl_lines_rewind(struct ctl_lines *l)
 }
 
 static bool
-take_line(struct ctl_lines *l, struct slice *line)
+split_line(struct ctl_lines *l, struct slice *line)
 {
 	struct slice all = buf_slice(&l->bytes);
 	size_t end;
@@ -65,7 +65,7 @@ take_line(struct ctl_lines *l, struct slice *line)
 		return false;
 	*line = slice(all.p + l->at, end - l->at);
 	end += end < all.n;
-	l->taken += end - l->at;
+	l->consumed += end - l->at;
 	l->at = l->searched = end;
 	l->number++;
 	return true;
@@ -85,7 +85,7 @@ await_input(const struct ctl_lines *l, int64_t deadline_ms)
 static enum ctl_lines_result
 read_more(struct ctl_lines *l)
 {
-	char *room;
+	char *space;
 	ssize_t n;
 
 	if (l->at > 0)
@@ -93,18 +93,18 @@ read_more(struct ctl_lines *l)
 	l->bytes.n -= l->at;
 	l->searched -= l->at;
 	l->at = 0;
-	if (l->bytes.n > (size_t)LONGEST_MIB << 20)
+	if (l->bytes.n > (size_t)MAX_MIB << 20)
 		return ctl_text_fail(CTL_LINES_TOO_LONG,
 		    "%s, line %" PRIu64 ": longer than the limit of %d MiB",
-		    l->name, l->number + 1, LONGEST_MIB);
-	if ((room = buf_room(&l->bytes, PIECE)) == NULL)
+		    l->name, l->number + 1, MAX_MIB);
+	if ((space = buf_room(&l->bytes, PIECE)) == NULL)
 		return ctl_text_fail(CTL_LINES_UNREADABLE, "out of memory");
-	if ((n = read(l->fd, room, PIECE)) < 0)
+	if ((n = read(l->fd, space, PIECE)) < 0)
 		return errno == EAGAIN || errno == EINTR
 			   ? CTL_LINES_IDLE
 			   : ctl_text_fail(CTL_LINES_UNREADABLE, "%s: %s",
 				 l->name, strerror(errno));
-	buf_end(&l->bytes, room + n);
+	buf_end(&l->bytes, space + n);
 	l->is_at_end = n == 0;
 	return CTL_LINES_LINE;
 }
@@ -114,7 +114,7 @@ ctl_lines_next(struct ctl_lines *l, int64_t deadline_ms, struct slice *line)
 {
 	enum ctl_lines_result result = CTL_LINES_LINE;
 
-	while (result == CTL_LINES_LINE && !take_line(l, line)) {
+	while (result == CTL_LINES_LINE && !split_line(l, line)) {
 		if (l->is_at_end)
 			return CTL_LINES_END;
 		result =

@@ -14,8 +14,8 @@
 struct ctl_lines {
 	const char *name; /* for messages */
 	struct stat st;
-	uint64_t number; /* of the last line */
-	uint64_t taken;  /* bytes up to its end */
+	uint64_t number;   /* of the last line */
+	uint64_t consumed; /* bytes up to its end */
 
 	/* Private. */
 	int fd;

@@ -13,8 +13,8 @@
 #include "rillctl/terminal/table.h"
 #include "rillctl/terminal/text.h"
 
-#define GAP    2
-#define WIDEST 60 /* a longer cell shifts its own row only */
+#define GAP       2
+#define MAX_WIDTH 60 /* a longer cell shifts its own row only */
 
 bool
 ctl_table_is_aligned(void)
@@ -85,7 +85,7 @@ width_of(const char *text)
 	if (utf8 == (locale_t)0)
 		utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
 	before = uselocale(utf8);
-	for (; left > 0 && width <= WIDEST; text += n, left -= n) {
+	for (; left > 0 && width <= MAX_WIDTH; text += n, left -= n) {
 		if ((n = mbrtowc(&c, text, left, &state)) > left) {
 			state = (mbstate_t){0};
 			n = 1;
@@ -117,7 +117,7 @@ widen_columns(struct ctl_table *t, const json_t *row)
 	for (i = 0; i < count_columns(t); i++) {
 		cell = make_cell(&t->columns[i], row);
 		width = width_of(cell);
-		if (width > t->widths[i] && width <= WIDEST)
+		if (width > t->widths[i] && width <= MAX_WIDTH)
 			t->widths[i] = width;
 		free(cell);
 	}
@@ -127,7 +127,7 @@ static void
 print_cells(const struct ctl_table *t, const json_t *row, bool is_aligned)
 {
 	size_t i, n = count_columns(t);
-	int room, spaces = 0;
+	int padding, spaces = 0;
 	bool is_number;
 	char *cell;
 
@@ -135,11 +135,11 @@ print_cells(const struct ctl_table *t, const json_t *row, bool is_aligned)
 		cell = make_cell(&t->columns[i], row);
 		is_number = t->columns[i].kind == CTL_TABLE_NUMBER;
 		if (is_aligned) {
-			room = t->widths[i] - width_of(cell);
-			room = MAX(room, 0);
-			printf(
-			    "%*s%s", spaces + (is_number ? room : 0), "", cell);
-			spaces = GAP + (is_number ? 0 : room);
+			padding = t->widths[i] - width_of(cell);
+			padding = MAX(padding, 0);
+			printf("%*s%s", spaces + (is_number ? padding : 0), "",
+			    cell);
+			spaces = GAP + (is_number ? 0 : padding);
 		} else {
 			printf("%s%s", i == 0 ? "" : "\t", cell);
 		}

@@ -107,7 +107,8 @@ find_rule_of_index(struct rule *rule, struct txn *tx,
 static bool
 has_no_defaults(struct slice base)
 {
-	return name_is_trusted(base) || slice_is(base, EXACT_NAMES_STREAM) ||
+	return name_is_trusted(base) ||
+	       slice_is(base, CASE_SENSITIVITY_STREAM) ||
 	       (slice_is(base, EVERYTHING) && !follows_kurrentdb);
 }
 
@@ -256,7 +257,7 @@ rule_check(const struct rule *rule, struct txn *tx, const struct identity *who)
 	if (!any_role(
 		rule, is_of, &(struct comparison){who, json_says_in_any_case}))
 		return ERR_DENIED;
-	e = exact_names_get(tx, &are_exact);
+	e = case_sensitivity_get(tx, &are_exact);
 	return e == ERR_OK && are_exact ? ERR_DENIED : e;
 }
 

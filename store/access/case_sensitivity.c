@@ -4,11 +4,11 @@
 #include "store/read/stream.h"
 
 enum err
-exact_names_get(struct txn *tx, bool *are_exact)
+case_sensitivity_get(struct txn *tx, bool *is_on)
 {
 	struct stream s;
-	enum err e = stream_lookup(tx, slice_str(EXACT_NAMES_STREAM), &s);
+	enum err e = stream_lookup(tx, slice_str(CASE_SENSITIVITY_STREAM), &s);
 
-	*are_exact = e == ERR_OK;
+	*is_on = e == ERR_OK;
 	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 }

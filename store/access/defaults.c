@@ -189,7 +189,7 @@ read_document(struct lists *lists, struct slice data, struct json_fault *fault)
 
 	*lists = (struct lists){{"", 0}, {"", 0}, {"", 0}, {"", 0}};
 	if (!json_parse(&document, data, fault)) {
-		fault->why = json_cause(data, fault);
+		fault->why = json_syntax_error(data, fault);
 		return false;
 	}
 	if (document.kind != JSON_KIND_OBJECT) {
@@ -352,7 +352,7 @@ close_all(struct defaults *d)
 static void
 complain(const struct txn *tx, const struct event *ev, struct json_fault fault)
 {
-	struct place at = place_of(ev->data, fault.at);
+	struct line_column at = line_column_of(ev->data, fault.at);
 
 	if (tx->kind == TXN_READ)
 		log_error("defaults",

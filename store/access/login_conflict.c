@@ -31,13 +31,13 @@ struct search {
  * come later in the order of the table.
  */
 static unsigned char
-letter(const struct search *s, size_t i, bool is_small)
+letter(const struct search *s, size_t i, bool is_lower)
 {
 	unsigned char c = (unsigned char)s->own.p[i];
 
-	if (i >= PREFIX && is_small && c >= 'A' && c <= 'Z')
+	if (i >= PREFIX && is_lower && c >= 'A' && c <= 'Z')
 		return (unsigned char)(c - 'A' + 'a');
-	if (i >= PREFIX && !is_small && c >= 'a' && c <= 'z')
+	if (i >= PREFIX && !is_lower && c >= 'a' && c <= 'z')
 		return (unsigned char)(c - 'a' + 'A');
 	return c;
 }
@@ -49,28 +49,28 @@ letter(const struct search *s, size_t i, bool is_small)
 static bool
 find_from(struct search *s, size_t i)
 {
-	unsigned char capital, small, bound;
+	unsigned char upper, lower, bound;
 
 	if (i == s->own.n || i >= s->next_n) {
 		for (; i < s->own.n; i++)
 			s->name[i] = (char)letter(s, i, false);
 		return i >= s->next_n;
 	}
-	capital = letter(s, i, false);
-	small = letter(s, i, true);
+	upper = letter(s, i, false);
+	lower = letter(s, i, true);
 	bound = (unsigned char)s->next[i];
 	s->name[i] = (char)bound;
-	if ((bound == capital || bound == small) && find_from(s, i + 1))
+	if ((bound == upper || bound == lower) && find_from(s, i + 1))
 		return true;
-	if (bound >= small)
+	if (bound >= lower)
 		return false;
-	s->name[i] = (char)(bound < capital ? capital : small);
+	s->name[i] = (char)(bound < upper ? upper : lower);
 	s->next_n = i; /* from here on every character will do */
 	return find_from(s, i + 1);
 }
 
 static enum err
-take_next(void *arg, struct slice name, const struct stream_record *record)
+copy_next(void *arg, struct slice name, const struct stream_record *record)
 {
 	struct search *s = arg;
 
@@ -101,10 +101,10 @@ check_name(struct txn *tx, const struct search *s)
 }
 
 static enum err
-look_on(struct txn *tx, struct search *s)
+scan_names(struct txn *tx, struct search *s)
 {
 	struct tbl_streams_walk walk = {
-	    .after = slice(s->name, s->own.n), .each = take_next, .arg = s};
+	    .after = slice(s->name, s->own.n), .each = copy_next, .arg = s};
 	enum err e;
 
 	s->next_n = 0;
@@ -113,22 +113,24 @@ look_on(struct txn *tx, struct search *s)
 }
 
 enum err
-namesake_check(struct txn *tx, struct slice stream, char why[NAMESAKE_WHY_SIZE])
+login_conflict_check(
+    struct txn *tx, struct slice stream, char why[LOGIN_CONFLICT_WHY_SIZE])
 {
 	struct search s = {.own = stream};
 	char login[LOG_QUOTE_SIZE];
-	bool are_exact;
+	bool is_sensitive;
 	enum err e;
 
 	if (stream.n > NAME_MAX_ACCOUNT)
 		return ERR_OK; /* too long for an account */
-	if ((e = exact_names_get(tx, &are_exact)) != ERR_OK || are_exact)
+	if ((e = case_sensitivity_get(tx, &is_sensitive)) != ERR_OK ||
+	    is_sensitive)
 		return e;
 	while (find_from(&s, 0)) {
 		if ((e = check_name(tx, &s)) == ERR_OK)
-			e = look_on(tx, &s);
+			e = scan_names(tx, &s);
 		if (e == ERR_TAKEN)
-			snprintf(why, NAMESAKE_WHY_SIZE,
+			snprintf(why, LOGIN_CONFLICT_WHY_SIZE,
 			    "The account %s already exists: logins that differ "
 			    "only in case would have the same permissions.",
 			    log_quote(login,

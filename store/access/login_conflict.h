@@ -14,7 +14,7 @@
 #include "lib/err.h"
 #include "lib/slice.h"
 
-#define NAMESAKE_WHY_SIZE 400
+#define LOGIN_CONFLICT_WHY_SIZE 400
 
 struct txn;
 
@@ -23,7 +23,7 @@ struct txn;
  * $user-<login>.  ERR_TAKEN: it has a namesake, and why is a sentence with its
  * login.  Else the error that reading the tables ended with.
  */
-enum err namesake_check(
-    struct txn *, struct slice stream, char why[NAMESAKE_WHY_SIZE]);
+enum err login_conflict_check(
+    struct txn *, struct slice stream, char why[LOGIN_CONFLICT_WHY_SIZE]);
 
 #endif

@@ -70,12 +70,12 @@ check_sources(
 	/* A source that names none may have replaced one that read anything. */
 	if (is_true(sources, "allStreams") ||
 	    (!has_elements(streams) && !has_elements(categories)))
-		e = access_many_ordinary(tx, who);
-	else if ((e = check_each(tx, who, streams, access_many_feed)) == ERR_OK)
-		e = check_each(tx, who, categories, access_many_category);
+		e = access_set_ordinary(tx, who);
+	else if ((e = check_each(tx, who, streams, access_set_feed)) == ERR_OK)
+		e = check_each(tx, who, categories, access_set_category);
 	if ((e == ERR_DENIED || e == ERR_TOO_LARGE) && selects_by_type(sources))
 		e = check_each(
-		    tx, who, json_member(sources, "events"), access_many_type);
+		    tx, who, json_member(sources, "events"), access_set_type);
 	return e == ERR_TOO_LARGE ? ERR_DENIED : e;
 }
 

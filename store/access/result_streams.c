@@ -15,19 +15,19 @@
 #include "store/read/stream.h"
 #include "store/settings/acl.h"
 
-#define PARTITION    "{0}" /* in a pattern of names */
-#define MAX_VERDICTS 256
-#define MAX_DEPTH    8 /* of projections that read each other's results */
+#define PARTITION  "{0}" /* in a pattern of names */
+#define MAX_CACHED 256
+#define MAX_DEPTH  8 /* of projections that read each other's results */
 
 /*
  * Whose sources one reader may read.  A page can lead to thousands of streams
  * of one projection, and each check can look at thousands of sources.
  */
-struct result_verdicts {
+struct result_cache {
 	struct {
 		uint64_t version; /* the position of a definition */
-		enum err verdict;
-	} known[MAX_VERDICTS];
+		enum err outcome;
+	} known[MAX_CACHED];
 	size_t n, depth;
 	size_t reader_size;
 	char reader[IDENTITY_MAX_SIZE];
@@ -130,20 +130,19 @@ ends_with(struct slice text, struct slice end)
 
 /* The cache starts over for another reader, and when it is nearly full. */
 static enum err
-open_verdicts(struct txn *tx, const struct identity *who)
+open_cache(struct txn *tx, const struct identity *who)
 {
-	struct result_verdicts *v = tx->result_verdicts;
+	struct result_cache *v = tx->result_cache;
 	struct buf reader = {0};
 	enum err e = ERR_OK;
 
-	if (v == NULL &&
-	    (v = tx->result_verdicts = calloc(1, sizeof(*v))) == NULL)
+	if (v == NULL && (v = tx->result_cache = calloc(1, sizeof(*v))) == NULL)
 		return ERR_NO_MEMORY;
 	identity_encode(&reader, who);
 	if (buf_failed(&reader)) {
 		e = ERR_NO_MEMORY;
 	} else if (v->depth == 0 &&
-		   (v->n > MAX_VERDICTS / 2 ||
+		   (v->n > MAX_CACHED / 2 ||
 		       !slice_eq(buf_slice(&reader),
 			   slice(v->reader, v->reader_size)))) {
 		v->n = 0;
@@ -161,22 +160,22 @@ open_verdicts(struct txn *tx, const struct identity *who)
 static enum err
 check_sources(const struct check *c, uint64_t version, struct slice definition)
 {
-	enum err e = open_verdicts(c->tx, c->who);
-	struct result_verdicts *v = c->tx->result_verdicts;
+	enum err e = open_cache(c->tx, c->who);
+	struct result_cache *v = c->tx->result_cache;
 	size_t i;
 
 	if (e != ERR_OK)
 		return e;
 	for (i = 0; i < v->n; i++)
 		if (v->known[i].version == version)
-			return v->known[i].verdict;
-	if (v->n == MAX_VERDICTS || v->depth == MAX_DEPTH)
+			return v->known[i].outcome;
+	if (v->n == MAX_CACHED || v->depth == MAX_DEPTH)
 		return ERR_DENIED;
 	v->known[i].version = version;
-	v->known[i].verdict = ERR_OK;
+	v->known[i].outcome = ERR_OK;
 	v->n++;
 	v->depth++;
-	e = v->known[i].verdict =
+	e = v->known[i].outcome =
 	    projection_access_check(c->tx, c->who, definition);
 	v->depth--;
 	if (e != ERR_OK)
@@ -260,7 +259,8 @@ suffix_of(struct slice stream, struct slice name)
 
 /* $projections-a-b-result is that of "a-b", or of a partition of "a". */
 static bool
-gives_name(const struct check *c, struct slice name, struct json_value sources)
+names_stream(
+    const struct check *c, struct slice name, struct json_value sources)
 {
 	struct json_value options = json_member(sources, "options");
 	struct slice suffix = suffix_of(c->stream, name);
@@ -289,7 +289,8 @@ check_version(
 	version = page_entry(c->scratch, 0)->event.position;
 	definition = parse_or_null(page_entry(c->scratch, 0)->event.data);
 	sources = projection_access_sources(&definition);
-	if (sources.kind != JSON_KIND_OBJECT || !gives_name(c, name, sources) ||
+	if (sources.kind != JSON_KIND_OBJECT ||
+	    !names_stream(c, name, sources) ||
 	    is_text(json_member(definition, "mode"), slice_str("Transient")))
 		return ERR_OK;
 	c->is_result = true;
@@ -351,7 +352,7 @@ check_listed(void *arg, struct slice stream, const struct stream_record *r)
 	(void)r;
 	if (!slice_starts(stream, NAME_OF_PROJECTIONS))
 		return ERR_NO_EVENT;
-	if (++c->examined > ACCESS_MANY_MAX)
+	if (++c->examined > ACCESS_SET_MAX)
 		return ERR_DENIED;
 	return check_projection(
 	    c, slice_from(stream, strlen(NAME_OF_PROJECTIONS)));

@@ -71,7 +71,7 @@ check_metastream(void *arg, struct slice meta, const struct stream_record *rec)
 	if (name.n < s->category.n ||
 	    !slice_eq(slice(name.p, s->category.n), s->category))
 		return ERR_NO_EVENT;
-	if (++s->examined > ACCESS_MANY_MAX)
+	if (++s->examined > ACCESS_SET_MAX)
 		return ERR_TOO_LARGE;
 	if (!is_wanted(s, name))
 		return ERR_OK;
@@ -97,13 +97,13 @@ check_streams(struct txn *tx, const struct identity *who, struct slice category)
 }
 
 enum err
-access_many_ordinary(struct txn *tx, const struct identity *who)
+access_set_ordinary(struct txn *tx, const struct identity *who)
 {
 	return check_streams(tx, who, slice("", 0));
 }
 
 enum err
-access_many_category(
+access_set_category(
     struct txn *tx, const struct identity *who, struct slice category)
 {
 	return category.n > STREAM_MAX_NAME ? ERR_DENIED
@@ -111,7 +111,7 @@ access_many_category(
 }
 
 enum err
-access_many_feed(struct txn *tx, const struct identity *who, struct slice name)
+access_set_feed(struct txn *tx, const struct identity *who, struct slice name)
 {
 	struct index_name index;
 	enum err e =
@@ -121,8 +121,8 @@ access_many_feed(struct txn *tx, const struct identity *who, struct slice name)
 		return e;
 	return index.kind == INDEX_CATEGORY ||
 		       index.kind == INDEX_CATEGORY_STREAMS
-		   ? access_many_category(tx, who, index.of)
-		   : access_many_ordinary(tx, who);
+		   ? access_set_category(tx, who, index.of)
+		   : access_set_ordinary(tx, who);
 }
 
 static enum err
@@ -142,18 +142,18 @@ check_rows(struct txn *tx, const struct identity *who,
 }
 
 enum err
-access_many_type(struct txn *tx, const struct identity *who, struct slice type)
+access_set_type(struct txn *tx, const struct identity *who, struct slice type)
 {
 	struct all_row rows[ROWS];
 	struct index_merge_rows found = {.rows = rows, .n = ROWS};
 	struct index_merge index = {.n = 1};
-	struct index_reach reach;
+	struct indexed_position indexed;
 	size_t examined = 0;
-	enum err e = source_reach(tx, &reach);
+	enum err e = source_indexed(tx, &indexed);
 
 	if (e != ERR_OK)
 		return e;
-	if (reach.position < reach.end || type.n > STREAM_MAX_NAME ||
+	if (indexed.position < indexed.end || type.n > STREAM_MAX_NAME ||
 	    slice_starts(type, "$"))
 		return ERR_DENIED;
 	index_key_make(&index.keys[0],
@@ -162,7 +162,7 @@ access_many_type(struct txn *tx, const struct identity *who, struct slice type)
 		if ((e = index_merge_read(tx, &index, &found)) != ERR_OK ||
 		    found.n == 0)
 			break;
-		if ((examined += found.n) > ACCESS_MANY_MAX)
+		if ((examined += found.n) > ACCESS_SET_MAX)
 			return ERR_TOO_LARGE;
 		found.at = rows[found.n - 1].position + 1;
 		e = check_rows(tx, who, &found);

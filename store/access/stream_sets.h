@@ -9,7 +9,7 @@
 #include "lib/slice.h"
 
 /* How many streams with metadata are examined for one question. */
-#define ACCESS_MANY_MAX 50000
+#define ACCESS_SET_MAX 50000
 
 struct identity;
 struct txn;
@@ -17,24 +17,24 @@ struct txn;
 /*
  * All of these return ERR_OK, ERR_DENIED, or the error that reading the tables
  * ended with.  Whoever may read $all passes the first two.  For others they
- * return ERR_TOO_LARGE beyond ACCESS_MANY_MAX.
+ * return ERR_TOO_LARGE beyond ACCESS_SET_MAX.
  */
 
 /* Every stream whose name does not begin with $. */
-enum err access_many_ordinary(struct txn *, const struct identity *who);
+enum err access_set_ordinary(struct txn *, const struct identity *who);
 
-enum err access_many_category(
+enum err access_set_category(
     struct txn *, const struct identity *who, struct slice category);
 
 /* A stream; or an index, and every stream that it can have events of. */
-enum err access_many_feed(
+enum err access_set_feed(
     struct txn *, const struct identity *who, struct slice name);
 
 /*
  * Every ordinary stream that has, or had, an event of this type.  The limit is
  * one of events here.  ERR_DENIED also if the type's index cannot tell.
  */
-enum err access_many_type(
+enum err access_set_type(
     struct txn *, const struct identity *who, struct slice type);
 
 #endif

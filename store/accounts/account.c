@@ -197,7 +197,7 @@ account_lookup(struct txn *tx, struct slice login, struct account **out)
 
 	if (login.n == 0 || login.n > NAME_MAX_LOGIN)
 		return ERR_NO_STREAM;
-	if ((e = exact_names_get(tx, &are_exact)) == ERR_OK)
+	if ((e = case_sensitivity_get(tx, &are_exact)) == ERR_OK)
 		e = stream_lookup(tx, account_stream(name, login), &s);
 	if (e != ERR_OK)
 		return e == ERR_DELETED ? ERR_NO_STREAM : e;
@@ -230,7 +230,7 @@ enum err
 account_read(struct account **out, struct store *st, struct slice login)
 {
 	struct lookup l = {.login = login};
-	enum err e = run_read(st, look_up, &l);
+	enum err e = transaction_read(st, look_up, &l);
 
 	if (e == ERR_OK)
 		*out = l.account;
@@ -294,7 +294,7 @@ account_is_current(
 	if (lasting_holds(st, &mark->lasting))
 		return ERR_OK;
 	now = lasting_begin(st, account_stream(name, login));
-	e = run_read(st, compare_mark, &c);
+	e = transaction_read(st, compare_mark, &c);
 	lasting_end(&now, c.max_age);
 	if (e == ERR_OK)
 		mark->lasting = now;
@@ -567,7 +567,7 @@ read_logins(struct logins *l, struct store *st)
 	enum err e;
 
 	do {
-		e = run_read(st, read_logins_page, l);
+		e = transaction_read(st, read_logins_page, l);
 		if (e == ERR_OK)
 			e = add_page(l);
 	} while (e == ERR_OK && l->next <= l->last);

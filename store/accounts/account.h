@@ -62,7 +62,7 @@ struct slice account_stream(char out[NAME_MAX_ACCOUNT], struct slice login);
  * The account of a login, be it disabled or not; free it with
  * account_free(), which clears the pointer and accepts NULL inside.
  * ERR_NO_STREAM: there is none.  ERR_CORRUPT: its event is no account, or
- * another login's.  Else what run_read() returns.
+ * another login's.  Else what transaction_read() returns.
  */
 enum err account_read(struct account **, struct store *, struct slice login);
 void account_free(struct account **);
@@ -75,7 +75,7 @@ enum err account_lookup(struct txn *, struct slice login, struct account **);
  * whose account is deleted or damaged are left out.  Accounts are read one
  * after the other, not all on one snapshot.  ERR_TOO_LARGE: $users, which has
  * an event for each login that ever was, has more than ACCOUNT_MAX_LOGINS. Else
- * what run_read() returns.
+ * what transaction_read() returns.
  */
 #define ACCOUNT_MAX_LOGINS 100000
 typedef void account_each_f(void *arg, const struct account *);
@@ -84,7 +84,7 @@ enum err account_list(struct store *, account_each_f *each, void *arg);
 /*
  * Whether the mark still says what the account of a login is: its newest
  * event is the same, or there still is none.  ERR_WRONG_VERSION: it changed.
- * Else what run_read() returns.
+ * Else what transaction_read() returns.
  * The mark remembers that it was found current; as long as that lasts the store
  * is not asked again.
  */

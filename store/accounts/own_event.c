@@ -76,7 +76,7 @@ own_event_read(
     struct store *st, struct slice stream, struct buf *data, int64_t *number)
 {
 	struct reading r = {.stream = stream, .data = data};
-	enum err e = run_read(st, read_newest, &r);
+	enum err e = transaction_read(st, read_newest, &r);
 
 	if (number != NULL && e == ERR_OK)
 		*number = r.number;

@@ -34,7 +34,7 @@ enum err own_event_write_json(
 /*
  * Put the data of a stream's newest event into a buf, and its number, unless
  * NULL.  ERR_NO_STREAM: there is none, and the number stays.  Else what
- * run_read() returns, or ERR_NO_MEMORY.
+ * transaction_read() returns, or ERR_NO_MEMORY.
  */
 enum err own_event_read(
     struct store *, struct slice stream, struct buf *data, int64_t *number);

@@ -177,7 +177,7 @@ find_place(struct txn *tx, void *arg)
 	p->has_acl = s.settings.acl.n > 0;
 	if (e != ERR_OK && e != ERR_NO_STREAM)
 		return e;
-	return namesake_check(tx, s.name, p->why);
+	return login_conflict_check(tx, s.name, p->why);
 }
 
 static enum err
@@ -223,7 +223,7 @@ create_once(
 	    .type = "$User",
 	    .data = w->login};
 	struct place p = {.login = w->login, .why = why};
-	enum err e = run_read(u->store, find_place, &p);
+	enum err e = transaction_read(u->store, find_place, &p);
 
 	if (e == ERR_OK && p.account != NULL) {
 		if (!account_has_password(p.account, w->password, u->cost))
@@ -502,7 +502,7 @@ write_first_account(const struct users *u, const struct first_account *first,
 static enum err
 begin_store(const struct users *u)
 {
-	struct own_event exact = {.stream = slice_str(EXACT_NAMES_STREAM),
+	struct own_event exact = {.stream = slice_str(CASE_SENSITIVITY_STREAM),
 	    .type = "$Enabled",
 	    .data = slice_str("{}"),
 	    .is_json = true};
@@ -604,7 +604,7 @@ enum err
 users_begin(const struct users *u)
 {
 	struct beginnings b;
-	enum err e = run_read(u->store, find_beginnings, &b);
+	enum err e = transaction_read(u->store, find_beginnings, &b);
 
 	if (e != ERR_OK)
 		return e;

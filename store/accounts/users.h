@@ -20,7 +20,7 @@
 
 #define USERS_MAX_FULL_NAME 1000 /* bytes */
 #define USERS_MAX_GROUPS    256
-#define USERS_WHY_SIZE      NAMESAKE_WHY_SIZE
+#define USERS_WHY_SIZE      LOGIN_CONFLICT_WHY_SIZE
 
 struct account;
 struct store;
@@ -54,7 +54,7 @@ bool users_details_fit(const struct user_wish *, char why[USERS_WHY_SIZE]);
  * Write what a new store must have before anybody uses it: the account admin,
  * the list of all accounts, and the metadata by which only $admins may change
  * these.  Harmless to repeat, and when several processes do it at once. Returns
- * what submit_change() or run_read() returns.
+ * what submit_change() or transaction_read() returns.
  *
  * With as_kurrentdb, a new store also gets the account ops, and case-sensitive
  * names.  In an older store, a password that is given replaces "changeit", and
@@ -64,8 +64,8 @@ enum err users_begin(const struct users *);
 
 /*
  * Whether an account's password is still "changeit", and lets
- * somebody in.  Takes milliseconds.  Returns what run_read() returns, or
- * ERR_CORRUPT: the account cannot be read.
+ * somebody in.  Takes milliseconds.  Returns what transaction_read() returns,
+ * or ERR_CORRUPT: the account cannot be read.
  */
 enum err users_look_for_default(
     struct store *, const char *login, bool *is_there);
@@ -74,7 +74,7 @@ enum err users_look_for_default(
 void users_warn_of_default(struct store *);
 
 /*
- * All of these return what run_read() and submit_change() return, and
+ * All of these return what transaction_read() and submit_change() return, and
  * ERR_BUSY when others change the account all the time.  Those that change
  * one: ERR_NO_STREAM, there is none.
  */

@@ -124,7 +124,7 @@ run_piece(struct work *w, size_t i, uint32_t flags)
 bool
 compact_has_room(struct env *env)
 {
-	return env_has_room(env, (uint64_t)ROOM * ENV_LOG_FILE_BYTES);
+	return disk_space_has(env, (uint64_t)ROOM * ENV_LOG_FILE_BYTES);
 }
 
 static enum err

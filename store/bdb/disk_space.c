@@ -20,10 +20,10 @@
  * With less room than this the disk counts as full, since the log buffer may be
  * written at any moment.
  */
-#define LITTLE_ROOM ENV_LOG_BUFFER_BYTES
+#define MIN_FREE_BYTES ENV_LOG_BUFFER_BYTES
 
 bool
-env_has_room(struct env *env, uint64_t bytes)
+disk_space_has(struct env *env, uint64_t bytes)
 {
 	DB_ENV *h = env->handle;
 	struct statvfs disk;
@@ -35,7 +35,7 @@ env_has_room(struct env *env, uint64_t bytes)
 
 /* The limit on the size of a file (ulimit -f) that this process has. */
 static uint64_t
-most_bytes(void)
+max_file_size(void)
 {
 	struct rlimit limit;
 
@@ -46,38 +46,38 @@ most_bytes(void)
 }
 
 bool
-env_disk_is_full(struct env *env)
+disk_space_is_low(struct env *env)
 {
-	uint64_t most = most_bytes();
+	uint64_t max = max_file_size();
 	enum table t;
 
 	/*
 	 * Whether a table could soon reach that limit.  Pages count that are
 	 * not in its file yet: the next checkpoint writes them.
 	 */
-	for (t = 0; most != UINT64_MAX && t < TABLES; t++)
-		if (env_table_bytes(env, t) + ENV_LOG_FILE_BYTES > most)
+	for (t = 0; max != UINT64_MAX && t < TABLES; t++)
+		if (env_table_bytes(env, t) + ENV_LOG_FILE_BYTES > max)
 			return true;
-	return !env_has_room(env, LITTLE_ROOM);
+	return !disk_space_has(env, MIN_FREE_BYTES);
 }
 
 /* Whether files may be as large as the smallest store has them. */
 static bool
 allows_files(const char *dir)
 {
-	const uint64_t least = 2 * (uint64_t)ENV_LOG_FILE_BYTES;
-	uint64_t most = most_bytes();
+	const uint64_t min = 2 * (uint64_t)ENV_LOG_FILE_BYTES;
+	uint64_t max = max_file_size();
 
-	if (most == UINT64_MAX)
+	if (max == UINT64_MAX)
 		return true;
 	log_warn("store",
 	    "%s: files are limited to %llu MiB (ulimit -f), so the store will "
 	    "stop growing at that size",
-	    dir, (unsigned long long)(most >> 20));
-	if (most >= least)
+	    dir, (unsigned long long)(max >> 20));
+	if (max >= min)
 		return true;
 	log_error("store", "%s: at least %llu MiB are needed; raise the limit",
-	    dir, (unsigned long long)(least >> 20));
+	    dir, (unsigned long long)(min >> 20));
 	return false;
 }
 
@@ -109,23 +109,23 @@ hole_in_log(const char *dir)
 
 /* The library writes to new regions before we can reserve their room. */
 int
-env_room_to_recover(const char *dir, uint64_t region_bytes)
+disk_space_check_recovery(const char *dir, uint64_t region_bytes)
 {
 	uint64_t need = region_bytes + hole_in_log(dir);
-	uint64_t room = regions_held(dir);
+	uint64_t space = regions_held(dir);
 	struct statvfs disk;
 
 	if (!allows_files(dir))
 		return EFBIG;
 	if (statvfs(dir, &disk) != 0)
 		return errno;
-	room += (uint64_t)disk.f_bavail * disk.f_frsize;
-	if (room >= need)
+	space += (uint64_t)disk.f_bavail * disk.f_frsize;
+	if (space >= need)
 		return 0;
 	log_error("store",
 	    "%s: the disk is full: %llu MiB are free, %llu MiB needed; free "
 	    "some space, or lower cache_mb",
-	    dir, (unsigned long long)(room >> 20),
+	    dir, (unsigned long long)(space >> 20),
 	    (unsigned long long)(need >> 20));
 	return ENOSPC;
 }

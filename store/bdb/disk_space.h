@@ -10,14 +10,14 @@
 struct env;
 
 /* Whether the disk has room for so many bytes; true if nobody can say. */
-bool env_has_room(struct env *, uint64_t bytes);
+bool disk_space_has(struct env *, uint64_t bytes);
 
 /*
  * Whether the disk is as good as full, or a table as large as this process may
  * make it (ulimit -f).  The cache then fills with pages that cannot be written,
  * and the library fails with other errors than ENOSPC.
  */
-bool env_disk_is_full(struct env *);
+bool disk_space_is_low(struct env *);
 
 /*
  * Whether the disk has room to recover the environment in dir with regions of
@@ -27,6 +27,6 @@ bool env_disk_is_full(struct env *);
  * for the part of the last log file that has no blocks yet.  Returns 0, an
  * errno, or ENOSPC, and then the log says so.
  */
-int env_room_to_recover(const char *dir, uint64_t region_bytes);
+int disk_space_check_recovery(const char *dir, uint64_t region_bytes);
 
 #endif

@@ -143,13 +143,13 @@ open_environment(struct env *env, const struct env_options *o)
 	if (o->recover)
 		flags |= DB_CREATE |
 			 (o->from_backup ? DB_RECOVER_FATAL : DB_RECOVER);
-	if (o->recover && (r = env_io_insist(true)) != 0)
+	if (o->recover && (r = env_io_set_strict(true)) != 0)
 		return r;
 	env->is_recovering = o->recover;
 	r = env->handle->open(env->handle, o->dir, flags, 0600);
 	env->is_recovering = false;
 	if (o->recover)
-		env_io_insist(false);
+		env_io_set_strict(false);
 	return r;
 }
 
@@ -165,13 +165,13 @@ open_all(struct env *env, const struct env_options *o)
 		    "which is slower",
 		    o->dir);
 	/* Without memory, 5.3.28 crashes, freeing what it has not made yet. */
-	if ((r = env_io_insist(true)) == 0)
+	if ((r = env_io_set_strict(true)) == 0)
 		r = db_env_create(&env->handle, 0);
-	env_io_insist(false);
+	env_io_set_strict(false);
 	if (r != 0 || (r = configure_handle(env, o)) != 0)
 		return r;
 	if (o->recover &&
-	    ((r = env_room_to_recover(
+	    ((r = disk_space_check_recovery(
 		  o->dir, in_files ? regions_bytes(o->cache_bytes) : 0)) != 0 ||
 		(r = env_io_flush_logs(o->dir)) != 0))
 		return r;

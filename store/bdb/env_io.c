@@ -29,7 +29,7 @@
 #define SCAN_BYTES     ((size_t)64 << 10)
 
 /* No record of the log ends in so many zeros: none holds over a few pages. */
-#define RECORD_MOST ((off_t)MEGABYTE)
+#define RECORD_MAX ((off_t)MEGABYTE)
 
 static void
 path_of(int fd, char path[PATH_MAX])
@@ -50,7 +50,7 @@ report_failure(const char *doing, const char *path, int error)
 }
 
 bool
-env_io_names_log(const char *path)
+env_io_is_log(const char *path)
 {
 	const char *name = strrchr(path, '/');
 
@@ -68,7 +68,7 @@ is_log(int fd, const char *doing, int error)
 	char path[PATH_MAX];
 
 	path_of(fd, path);
-	if (!env_io_names_log(path))
+	if (!env_io_is_log(path))
 		return false;
 	report_failure(doing, path, error);
 	return true;
@@ -336,7 +336,7 @@ find_zeros(int fd, off_t size)
 	}
 	if (hole < size && errno != ENXIO) /* that is: only a hole follows */
 		return size;
-	return size - last > RECORD_MOST ? last + RECORD_MOST : size;
+	return size - last > RECORD_MAX ? last + RECORD_MAX : size;
 }
 
 /*
@@ -348,7 +348,7 @@ find_zeros(int fd, off_t size)
  * gets all its blocks, which a recovery on a full disk relies on.
  */
 static int
-tell_size(const char *path, int fd, uint32_t *mbytes, uint32_t *bytes,
+report_size(const char *path, int fd, uint32_t *mbytes, uint32_t *bytes,
     uint32_t *block)
 {
 	char found[PATH_MAX] = "";
@@ -358,7 +358,7 @@ tell_size(const char *path, int fd, uint32_t *mbytes, uint32_t *bytes,
 		return errno;
 	if (path == NULL && (fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDWR)
 		path_of(fd, found);
-	if (env_io_names_log(found) && fallocate(fd, 0, 0, st.st_size) == 0)
+	if (env_io_is_log(found) && fallocate(fd, 0, 0, st.st_size) == 0)
 		st.st_size = find_zeros(fd, st.st_size);
 	if (mbytes != NULL)
 		*mbytes = (uint32_t)(st.st_size / MEGABYTE);
@@ -370,7 +370,7 @@ tell_size(const char *path, int fd, uint32_t *mbytes, uint32_t *bytes,
 }
 
 int
-env_io_insist(bool on)
+env_io_set_strict(bool on)
 {
 	int r;
 
@@ -387,7 +387,7 @@ env_io_begin(struct env *env)
 
 	atomic_store(&present, env);
 	if ((r = db_env_set_func_fsync(flush_or_panic)) != 0 ||
-	    (r = db_env_set_func_ioinfo(tell_size)) != 0 ||
+	    (r = db_env_set_func_ioinfo(report_size)) != 0 ||
 	    (r = db_env_set_func_pwrite(write_at)) != 0)
 		return r;
 	return db_env_set_func_open(open_file);

@@ -32,7 +32,7 @@ void env_io_end(void);
  * It is on while the library makes a handle or recovers, since it then does not
  * notice such failures.  Returns 0, or the library's error.
  */
-int env_io_insist(bool on);
+int env_io_set_strict(bool on);
 
 /* How often the library has written a page, or to the log, in this thread. */
 uint64_t env_io_writes(void);
@@ -45,7 +45,7 @@ uint64_t env_io_writes(void);
 void env_io_pace(unsigned int pages);
 
 /* Whether the path is that of one of the library's log files. */
-bool env_io_names_log(const char *path);
+bool env_io_is_log(const char *path);
 
 /*
  * Flush the log files in dir.  Needed before recovery, which takes all that it

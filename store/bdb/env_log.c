@@ -85,7 +85,7 @@ env_take_spare_log(const char *path)
 	const char *end;
 	char *spare;
 
-	if (!env_io_names_log(path) || access(path, F_OK) == 0)
+	if (!env_io_is_log(path) || access(path, F_OK) == 0)
 		return false;
 	/* If there is no spare, the library makes the file itself. */
 	end = strrchr(path, '/');
@@ -143,7 +143,7 @@ env_remove_logs(
 	while (names != NULL && names[all] != NULL)
 		all++;
 	if (!need->is_held ||
-	    !env_has_room(env, (uint64_t)all * ENV_LOG_FILE_BYTES))
+	    !disk_space_has(env, (uint64_t)all * ENV_LOG_FILE_BYTES))
 		*n = remove_unneeded(names, all, need);
 	if (need->is_held && *n > 0)
 		log_warn("store",
@@ -227,7 +227,7 @@ env_prepare_log(struct env *env)
 
 	if (h->get_home(h, &dir) != 0 || files_have(dir, DATA_SPARE_LOG) ||
 	    !is_time(env) ||
-	    !env_has_room(env, (uint64_t)SPARE_ROOM * ENV_LOG_FILE_BYTES))
+	    !disk_space_has(env, (uint64_t)SPARE_ROOM * ENV_LOG_FILE_BYTES))
 		return ERR_OK;
 	if ((r = env_make_spare_log(dir, DATA_SPARE_LOG, ENV_LOG_FILE_BYTES)) ==
 	    0)

@@ -25,13 +25,13 @@
  * So it looks at hundreds of pages for each new one, and writes others to
  * files.  Appends fell to a third as soon as the data outgrew the cache.
  */
-#define LOOK_EVERY_MS 1000
+#define CHECK_EVERY_MS 1000
 
 struct env_tables {
-	DB *_Atomic db[TABLES_MOST]; /* NULL: not open */
+	DB *_Atomic db[TABLES_MAX]; /* NULL: not open */
 	struct mutex
 	    later; /* locked while a table of a later version is opened */
-	int64_t look_ms[TABLES_MOST]; /* when to look again for a missing one */
+	int64_t check_ms[TABLES_MAX]; /* when to look again for a missing one */
 	uint64_t opening;
 };
 
@@ -99,7 +99,7 @@ env_tables_close(struct env *env)
 	struct env_tables *ts = env->tables;
 	enum table t;
 
-	for (t = 0; t < TABLES_MOST; t++) {
+	for (t = 0; t < TABLES_MAX; t++) {
 		if (ts->db[t] != NULL)
 			ts->db[t]->close(ts->db[t], DB_NOSYNC);
 		ts->db[t] = NULL;
@@ -118,8 +118,8 @@ open_later(struct env *env, enum table t, bool create)
 	int r = 0;
 
 	mutex_lock(&ts->later);
-	if (ts->db[t] == NULL && (create || now >= ts->look_ms[t])) {
-		ts->look_ms[t] = now + LOOK_EVERY_MS;
+	if (ts->db[t] == NULL && (create || now >= ts->check_ms[t])) {
+		ts->check_ms[t] = now + CHECK_EVERY_MS;
 		r = open_table(env, t, create);
 	}
 	mutex_unlock(&ts->later);

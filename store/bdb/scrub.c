@@ -19,10 +19,10 @@
 
 struct scrub {
 	struct env *env;
-	scrub_go_on_f *go_on;
+	scrub_proceed_f *proceed;
 	void *arg;
-	db_pgno_t next[TABLES_MOST]; /* the pages before it are scrubbed */
-	uint64_t unsynced[TABLES_MOST];
+	db_pgno_t next[TABLES_MAX]; /* the pages before it are scrubbed */
+	uint64_t unsynced[TABLES_MAX];
 	uint64_t visited; /* pages in this round */
 
 	/* The current step. */
@@ -151,7 +151,7 @@ scrub_table(struct scrub *s, enum table t)
 
 	s->table = t;
 	for (s->end = s->next[t]; e == ERR_OK && s->end <= last;) {
-		if (!s->go_on(s->arg))
+		if (!s->proceed(s->arg))
 			return ERR_UNAVAILABLE;
 		s->end +=
 		    last - s->end < STEP_PAGES ? last - s->end + 1 : STEP_PAGES;
@@ -234,7 +234,7 @@ clear_cache(struct scrub *s)
 	pages = (((uint64_t)gbytes << 30) + bytes) / ENV_PAGE_BYTES;
 	for (done = 0; r == 0 && done < CACHE_FILLS * pages;
 	     done += STEP_PAGES) {
-		if (!s->go_on(s->arg))
+		if (!s->proceed(s->arg))
 			return ERR_UNAVAILABLE;
 		r = clear_buffers(h);
 	}
@@ -248,9 +248,9 @@ clear_cache(struct scrub *s)
  * first round and the cache, such pages are the only source that is left.
  */
 enum err
-scrub_tables(struct env *env, scrub_go_on_f *go_on, void *arg)
+scrub_tables(struct env *env, scrub_proceed_f *proceed, void *arg)
 {
-	struct scrub s = {.env = env, .go_on = go_on, .arg = arg};
+	struct scrub s = {.env = env, .proceed = proceed, .arg = arg};
 	unsigned int round;
 	enum table t;
 	enum err e;

@@ -20,7 +20,7 @@
 struct env;
 
 /* Asked between two steps, with no lock held; false: stop. */
-typedef bool scrub_go_on_f(void *arg);
+typedef bool scrub_proceed_f(void *arg);
 
 /*
  * Scrub all tables.  Afterwards their files have no trace of rows that were
@@ -30,6 +30,6 @@ typedef bool scrub_go_on_f(void *arg);
  * ERR_UNAVAILABLE: told to stop.  ERR_BUSY, ERR_RECOVERY, ERR_NO_MEMORY,
  * ERR_DISK_FULL, ERR_IO.
  */
-enum err scrub_tables(struct env *, scrub_go_on_f *, void *arg);
+enum err scrub_tables(struct env *, scrub_proceed_f *, void *arg);
 
 #endif

@@ -33,19 +33,19 @@ struct item_head {
 	uint32_t records;
 };
 
-#define MOST_LEVELS 16
-#define KEY_MOST    1004 /* bytes; no key overflows its page */
-_Static_assert(KEY_MOST >= STREAM_MAX_META_NAME && KEY_MOST % ALIGNMENT == 0,
+#define MAX_LEVELS 16
+#define KEY_MAX    1004 /* bytes; no key overflows its page */
+_Static_assert(KEY_MAX >= STREAM_MAX_META_NAME && KEY_MAX % ALIGNMENT == 0,
     "the longest key fits, with its padding");
 
 /* A transaction ends after so many leaves, or so many ms. */
 #define LEAVES_AT_ONCE 256
 #define MS_AT_ONCE     5
 
-#define REST_MS (4 * MS_AT_ONCE) /* after each, while others append */
+#define PAUSE_MS (4 * MS_AT_ONCE) /* after each, while others append */
 
 struct key {
-	unsigned char raw[KEY_MOST];
+	unsigned char raw[KEY_MAX];
 	size_t n;
 };
 
@@ -59,7 +59,7 @@ struct step {
 
 /* The way from the root to a leaf. */
 struct path {
-	struct step steps[MOST_LEVELS];
+	struct step steps[MAX_LEVELS];
 	size_t n;
 	struct key next; /* leads to the following leaf; empty: there is none */
 };
@@ -94,7 +94,7 @@ read_item(const struct tree_page *page, unsigned int slot, struct step *out)
 	out->page = page->number;
 	out->slot = slot;
 	out->key.n = out->head.length;
-	if (out->head.type != ITEM_IN_PAGE || out->key.n > KEY_MOST ||
+	if (out->head.type != ITEM_IN_PAGE || out->key.n > KEY_MAX ||
 	    at + head + out->key.n > ENV_PAGE_BYTES)
 		return ERR_CORRUPT;
 	memcpy(out->key.raw, raw + at + head, out->key.n);
@@ -109,7 +109,7 @@ add_step(struct path *path, const struct tree_page *page, struct slice key)
 	struct step item;
 	enum err e;
 
-	if (page->type != TYPE_INTERNAL || path->n == MOST_LEVELS)
+	if (page->type != TYPE_INTERNAL || path->n == MAX_LEVELS)
 		return ERR_CORRUPT;
 	while (high - low > 1) {
 		middle = low + (high - low) / 2;
@@ -184,7 +184,7 @@ replace_separator(
     const struct renewal *r, const struct step *old, const struct key *first)
 {
 	const size_t n = MIN(old->key.n, first->n);
-	unsigned char padded[KEY_MOST] = {0};
+	unsigned char padded[KEY_MAX] = {0};
 	struct item_head head = old->head;
 	DBT head_dbt = tbl_dbt(&head, sizeof(head));
 	DBT key_dbt =
@@ -276,14 +276,15 @@ renew_some(struct txn *tx, void *arg)
 }
 
 static enum err
-renew_table(struct env *env, enum table table, bool (*go_on)(void *), void *arg)
+renew_table(
+    struct env *env, enum table table, bool (*proceed)(void *), void *arg)
 {
 	struct renewal r = {.table = table};
 	uint64_t position;
 	enum err e;
 
 	for (;;) {
-		if (!go_on(arg))
+		if (!proceed(arg))
 			return ERR_UNAVAILABLE;
 		if (!compact_has_room(env))
 			return ERR_DISK_FULL;
@@ -293,14 +294,14 @@ renew_table(struct env *env, enum table table, bool (*go_on)(void *), void *arg)
 			return e;
 		r.from = r.next;
 		if (r.position != position)
-			clock_sleep_ms(REST_MS);
+			clock_sleep_ms(PAUSE_MS);
 	}
 }
 
 enum err
-separators_renew(struct env *env, bool (*go_on)(void *), void *arg)
+separators_renew(struct env *env, bool (*proceed)(void *), void *arg)
 {
-	enum err e = renew_table(env, TABLE_INDEXES, go_on, arg);
+	enum err e = renew_table(env, TABLE_INDEXES, proceed, arg);
 
-	return e == ERR_OK ? renew_table(env, TABLE_STREAMS, go_on, arg) : e;
+	return e == ERR_OK ? renew_table(env, TABLE_STREAMS, proceed, arg) : e;
 }

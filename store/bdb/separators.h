@@ -27,6 +27,6 @@ struct env;
  * ERR_CORRUPT: a page is not as expected.  ERR_DISK_FULL, and the errors of
  * txn_run_once().
  */
-enum err separators_renew(struct env *, bool (*go_on)(void *), void *arg);
+enum err separators_renew(struct env *, bool (*proceed)(void *), void *arg);
 
 #endif

@@ -177,8 +177,8 @@ txn_repeat(struct txn *tx, txn_body_f *body, void *arg)
 		e = try_body(tx, body, arg);
 		if (tx->forget != NULL)
 			tx->forget(tx);
-		free(tx->result_verdicts);
-		tx->result_verdicts = NULL;
+		free(tx->result_cache);
+		tx->result_cache = NULL;
 		if (e != ERR_DEADLOCK)
 			return e;
 	}

@@ -2,9 +2,9 @@
  * txn - the one place where transactions begin, commit, fail and repeat.
  *
  * Every operation on a table runs inside a body given to txn_run_once(),
- * run_read() or run_write(), and no other code knows what a deadlock is.  A
- * body must not begin another transaction: the two would wait for each other's
- * locks.
+ * transaction_read() or transaction_write(), and no other code knows what a
+ * deadlock is.  A body must not begin another transaction: the two would wait
+ * for each other's locks.
  *
  * A write gives up its locks before its commit is flushed, so that the next one
  * runs meanwhile.  That one may therefore read rows that are not on the disk
@@ -21,7 +21,7 @@ struct __db_txn; /* the library's DB_TXN */
 struct buf;
 struct defaults;
 struct policies;
-struct result_verdicts;
+struct result_cache;
 
 enum txn_kind {
 	TXN_READ, /* a snapshot, which never waits for a writer */
@@ -48,7 +48,7 @@ struct txn {
 	void (*forget)(struct txn *); /* called after each try; may be NULL */
 	/* A cache of store/access/result_streams.c, freed after each try; may
 	 * be NULL. */
-	struct result_verdicts *result_verdicts;
+	struct result_cache *result_cache;
 	/* Called with the body's argument between a commit and its flush. */
 	void (*committed)(void *arg);
 };

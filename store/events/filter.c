@@ -40,11 +40,11 @@ filter_add(struct filter_list *l, const struct filter_name *name)
 	size_t n = l->n + (l->n > 0) + text.n + name->is_prefix;
 	char *p;
 
-	if (n > FILTER_LONGEST || slice_find(text, FILTER_COMMA) < text.n ||
+	if (n > FILTER_MAX_LONG || slice_find(text, FILTER_COMMA) < text.n ||
 	    (!name->is_prefix && (text.n == 0 || text.p[text.n - 1] == '*')))
 		return false;
 	if (n > sizeof(l->text) && l->longer == NULL) {
-		l->longer = xmalloc(FILTER_LONGEST);
+		l->longer = xmalloc(FILTER_MAX_LONG);
 		memcpy(l->longer, l->text, l->n);
 	}
 	p = (l->longer != NULL ? l->longer : l->text) + l->n;
@@ -60,19 +60,19 @@ filter_add(struct filter_list *l, const struct filter_name *name)
 
 /* Put FILTER_COMMA for each comma that stands between names. */
 static void
-mark_commas(struct filter_list *l)
+set_separators(struct filter_list *l)
 {
 	char comma =
 	    memchr(l->text, FILTER_COMMA, l->n) != NULL ? FILTER_COMMA : ',';
-	bool goes_on;
+	bool is_in_name;
 	size_t i;
 
 	for (i = 0; i < l->n; i++) {
 		if (l->text[i] != comma)
 			continue;
-		goes_on = i + 1 < l->n &&
-			  (l->text[i + 1] == ' ' || l->text[i + 1] == '[');
-		l->text[i] = goes_on ? ',' : FILTER_COMMA;
+		is_in_name = i + 1 < l->n &&
+			     (l->text[i + 1] == ' ' || l->text[i + 1] == '[');
+		l->text[i] = is_in_name ? ',' : FILTER_COMMA;
 	}
 }
 
@@ -104,7 +104,7 @@ filter_list_set(struct filter_list *l, struct slice text)
 	if (text.n > 0)
 		memcpy(l->text, text.p, text.n);
 	l->n = text.n;
-	mark_commas(l);
+	set_separators(l);
 	rest = filter_list_text(l);
 	while (filter_next(&rest, &name))
 		if (name.text.n == 0 && !name.is_prefix)
@@ -128,7 +128,7 @@ filter_since_parse(int64_t *ticks, struct slice text)
 }
 
 bool
-filter_chooses(const struct filter *f)
+filter_is_selective(const struct filter *f)
 {
 	return f->types.n > 0 || f->streams.n > 0 || f->type_pattern != NULL ||
 	       f->stream_pattern != NULL || f->until != 0 || f->query != NULL ||
@@ -156,7 +156,7 @@ fits(const struct filter_name *wanted, struct slice name)
 }
 
 bool
-filter_takes(const struct filter_list *l, struct slice name)
+filter_accepts(const struct filter_list *l, struct slice name)
 {
 	struct slice rest = filter_list_text(l);
 	struct filter_name wanted;
@@ -168,10 +168,10 @@ filter_takes(const struct filter_list *l, struct slice name)
 }
 
 static enum err
-judge(const struct filter_list *l, struct pattern *p, struct slice name,
+match_name(const struct filter_list *l, struct pattern *p, struct slice name,
     size_t *cost)
 {
-	if (!filter_takes(l, name))
+	if (!filter_accepts(l, name))
 		return ERR_NO_EVENT;
 	return p == NULL ? ERR_OK : pattern_match(p, name, cost);
 }
@@ -209,24 +209,25 @@ filter_check_indexes(const struct filter *f, const char **why)
 }
 
 enum err
-filter_takes_event(const struct filter *f, const struct event *ev, size_t *cost)
+filter_accepts_event(
+    const struct filter *f, const struct event *ev, size_t *cost)
 {
 	struct slice index = filter_secondary_index(f);
 
-	if (index.n > 0 && !secondary_index_takes_type(index, ev->type))
+	if (index.n > 0 && !secondary_index_has_type(index, ev->type))
 		return ERR_NO_EVENT;
-	return judge(&f->types, f->type_pattern, ev->type, cost);
+	return match_name(&f->types, f->type_pattern, ev->type, cost);
 }
 
 enum err
-filter_takes_stream(const struct filter *f, struct slice name, size_t *cost)
+filter_accepts_stream(const struct filter *f, struct slice name, size_t *cost)
 {
 	struct slice index = filter_secondary_index(f);
 
 	if (index.n > 0)
-		return secondary_index_takes_stream(index, name) ? ERR_OK
-								 : ERR_NO_EVENT;
-	return judge(&f->streams, f->stream_pattern, name, cost);
+		return secondary_index_has_stream(index, name) ? ERR_OK
+							       : ERR_NO_EVENT;
+	return match_name(&f->streams, f->stream_pattern, name, cost);
 }
 
 static bool

@@ -15,8 +15,8 @@
 #include "lib/err.h"
 #include "lib/slice.h"
 
-#define FILTER_MOST    2000  /* bytes of a list */
-#define FILTER_LONGEST 65536 /* of one that filter_add() makes */
+#define FILTER_MAX      2000  /* bytes of a list */
+#define FILTER_MAX_LONG 65536 /* of one that filter_add() makes */
 
 /* In a list: a comma that is none of a name's.  No name has this byte. */
 #define FILTER_COMMA '\0'
@@ -26,8 +26,8 @@ struct pattern;
 struct query;
 
 struct filter_list {
-	char text[FILTER_MOST]; /* names with FILTER_COMMA between them */
-	size_t n;               /* 0: everything is wanted */
+	char text[FILTER_MAX]; /* names with FILTER_COMMA between them */
+	size_t n;              /* 0: everything is wanted */
 	size_t whole; /* where the last one begins, if it is all others, with
 			 commas; else 0 */
 	char *longer; /* the text, if that has no room for it; else NULL */
@@ -70,15 +70,15 @@ bool filter_list_set(struct filter_list *, struct slice text);
 bool filter_since_parse(int64_t *ticks, struct slice text);
 
 /* Whether it leaves out events for what they are, or for their streams. */
-bool filter_chooses(const struct filter *);
+bool filter_is_selective(const struct filter *);
 
 /*
  * Whether it takes an event for what that is, or for its stream.  ERR_NO_EVENT:
  * it does not.  What else, and the cost: see pattern_match().
  */
-enum err filter_takes_event(
+enum err filter_accepts_event(
     const struct filter *, const struct event *, size_t *cost);
-enum err filter_takes_stream(
+enum err filter_accepts_stream(
     const struct filter *, struct slice name, size_t *cost);
 
 /*
@@ -95,7 +95,7 @@ struct slice filter_secondary_index(const struct filter *);
 enum err filter_check_indexes(const struct filter *, const char **why);
 
 /* Whether a list takes a name. */
-bool filter_takes(const struct filter_list *, struct slice name);
+bool filter_accepts(const struct filter_list *, struct slice name);
 
 /*
  * Whether one of its names begins with $.  Then it takes system streams and

@@ -7,7 +7,7 @@
 #include "store/events/filter_expression.h"
 
 static bool
-pass(struct slice *rest, const char *text)
+skip_prefix(struct slice *rest, const char *text)
 {
 	if (!slice_starts(*rest, text))
 		return false;
@@ -27,22 +27,22 @@ is_letter_or_digit(char c)
  * that does not.  False: there are too many, or one of another kind.
  */
 static bool
-read_literal(struct slice *rest, char room[FILTER_MOST], struct slice *literal)
+read_literal(struct slice *rest, char buffer[FILTER_MAX], struct slice *literal)
 {
 	size_t n = 0;
 
 	for (; rest->n > 0; *rest = slice_from(*rest, 1)) {
 		if (memchr(".[]{}()*+?|^$", *rest->p, 13) != NULL)
 			break;
-		if (pass(rest, "\\") &&
+		if (skip_prefix(rest, "\\") &&
 		    (rest->n == 0 || is_letter_or_digit(*rest->p) ||
 			(unsigned char)*rest->p >= 0x80))
 			return false;
-		if (n == FILTER_MOST)
+		if (n == FILTER_MAX)
 			return false;
-		room[n++] = *rest->p;
+		buffer[n++] = *rest->p;
 	}
-	*literal = slice(room, n);
+	*literal = slice(buffer, n);
 	return true;
 }
 
@@ -53,22 +53,22 @@ read_literal(struct slice *rest, char room[FILTER_MOST], struct slice *literal)
 static bool
 read_names(struct filter_list *l, struct slice rest, bool are_whole)
 {
-	char room[FILTER_MOST];
+	char buffer[FILTER_MAX];
 	struct filter_name name;
 	bool is_group;
 
 	l->n = 0;
-	if (!pass(&rest, "^"))
+	if (!skip_prefix(&rest, "^"))
 		return false;
-	is_group = pass(&rest, "(?:") || pass(&rest, "(");
+	is_group = skip_prefix(&rest, "(?:") || skip_prefix(&rest, "(");
 	do {
-		if (!read_literal(&rest, room, &name.text))
+		if (!read_literal(&rest, buffer, &name.text))
 			return false;
-		name.is_prefix = pass(&rest, ".*") || !are_whole;
+		name.is_prefix = skip_prefix(&rest, ".*") || !are_whole;
 		if (!filter_add(l, &name))
 			return false;
-	} while (is_group && pass(&rest, "|"));
-	if (is_group && !pass(&rest, ")"))
+	} while (is_group && skip_prefix(&rest, "|"));
+	if (is_group && !skip_prefix(&rest, ")"))
 		return false;
 	if (are_whole)
 		return slice_is(rest, "$");
@@ -76,7 +76,7 @@ read_names(struct filter_list *l, struct slice rest, bool are_whole)
 }
 
 static bool
-add_prefixes(struct filter_list *l, const struct expression *x,
+add_prefixes(struct filter_list *l, const struct filter_expression *x,
     char why[PATTERN_WHY_SIZE])
 {
 	struct filter_name name = {.is_prefix = true};
@@ -89,7 +89,7 @@ add_prefixes(struct filter_list *l, const struct expression *x,
 		snprintf(why, PATTERN_WHY_SIZE,
 		    "A filter's prefixes can total at most %d bytes, counting "
 		    "2 extra for each, and must not contain NUL.",
-		    FILTER_LONGEST);
+		    FILTER_MAX_LONG);
 		return false;
 	}
 	if (x->nprefixes == 0)
@@ -102,11 +102,11 @@ static bool
 add_regex(struct filter_list *l, struct pattern **p, struct slice regex,
     char why[PATTERN_WHY_SIZE])
 {
-	if (regex.n > EXPRESSION_MOST_REGEX) {
+	if (regex.n > FILTER_MAX_REGEX) {
 		snprintf(why, PATTERN_WHY_SIZE,
 		    "A filter's regular expression can be at most %d bytes "
 		    "long.",
-		    EXPRESSION_MOST_REGEX);
+		    FILTER_MAX_REGEX);
 		return false;
 	}
 	if (read_names(l, regex, false) || read_names(l, regex, true))
@@ -116,12 +116,11 @@ add_regex(struct filter_list *l, struct pattern **p, struct slice regex,
 }
 
 bool
-expression_to_filter(
-    const struct expression *x, struct filter *f, char why[PATTERN_WHY_SIZE])
+filter_expression_parse(const struct filter_expression *x, struct filter *f,
+    char why[PATTERN_WHY_SIZE])
 {
-	struct filter_list *l = x->is_of_type ? &f->types : &f->streams;
-	struct pattern **p =
-	    x->is_of_type ? &f->type_pattern : &f->stream_pattern;
+	struct filter_list *l = x->by_type ? &f->types : &f->streams;
+	struct pattern **p = x->by_type ? &f->type_pattern : &f->stream_pattern;
 
 	*f = (struct filter){.with_system = true};
 	if (x->regex.n > 0 ? add_regex(l, p, x->regex, why)
@@ -132,7 +131,7 @@ expression_to_filter(
 }
 
 void
-expression_quote(struct buf *b, struct slice text)
+filter_expression_quote(struct buf *b, struct slice text)
 {
 	size_t i;
 

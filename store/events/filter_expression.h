@@ -22,10 +22,10 @@
 struct buf;
 struct filter;
 
-#define EXPRESSION_MOST_REGEX 65536 /* bytes */
+#define FILTER_MAX_REGEX 65536 /* bytes */
 
-struct expression {
-	bool is_of_type;    /* else of the stream's name */
+struct filter_expression {
+	bool by_type;       /* else of the stream's name */
 	struct slice regex; /* see pattern.h; empty: the prefixes count */
 	const struct slice *prefixes; /* as they are; an empty one takes all */
 	size_t nprefixes;
@@ -35,10 +35,10 @@ struct expression {
  * Fill the whole filter, which borrows nothing; free it with filter_fini().
  * False: it is empty, and why is a sentence for the user.
  */
-bool expression_to_filter(
-    const struct expression *, struct filter *, char why[PATTERN_WHY_SIZE]);
+bool filter_expression_parse(const struct filter_expression *, struct filter *,
+    char why[PATTERN_WHY_SIZE]);
 
 /* Add the regular expression that matches this very text. */
-void expression_quote(struct buf *, struct slice text);
+void filter_expression_quote(struct buf *, struct slice text);
 
 #endif

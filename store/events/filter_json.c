@@ -44,10 +44,10 @@ read_list(struct filter_list *l, struct json_value v)
 }
 
 static bool
-read_regex(struct filter *f, struct json_value v, bool is_of_type,
+read_regex(struct filter *f, struct json_value v, bool by_type,
     char why[PATTERN_WHY_SIZE])
 {
-	struct expression x = {.is_of_type = is_of_type};
+	struct filter_expression x = {.by_type = by_type};
 	struct buf text = {0};
 	bool is;
 
@@ -55,7 +55,7 @@ read_regex(struct filter *f, struct json_value v, bool is_of_type,
 		json_unescape(&text, v.text);
 	x.regex = buf_slice(&text);
 	is = !buf_failed(&text) && text.n > 0 &&
-	     expression_to_filter(&x, f, why);
+	     filter_expression_parse(&x, f, why);
 	buf_fini(&text);
 	return is;
 }
@@ -69,7 +69,7 @@ read_member(struct filter *f, struct slice name, struct json_value v,
 	if (json_name_is(name, "stream"))
 		return read_list(&f->streams, v);
 	/* That would take the place of what there is. */
-	if (filter_chooses(f))
+	if (filter_is_selective(f))
 		return false;
 	if (json_name_is(name, "typeRegex"))
 		return read_regex(f, v, true, why);
@@ -96,7 +96,7 @@ filter_json_read(
 		json_iter_init(&it, document);
 	while (is && json_iter_member(&it, &name, &v))
 		is = !f->with_system && read_member(f, name, v, why);
-	if (is && filter_chooses(f))
+	if (is && filter_is_selective(f))
 		return true;
 	filter_fini(f);
 	return false;
@@ -113,7 +113,7 @@ quote_again(struct buf *b, struct slice string)
 }
 
 static void
-tidy_value(struct buf *b, struct json_value v)
+normalize_value(struct buf *b, struct json_value v)
 {
 	struct json_value each;
 	struct json_iter it;
@@ -131,7 +131,7 @@ tidy_value(struct buf *b, struct json_value v)
 }
 
 void
-filter_json_tidy(struct buf *b, struct slice json)
+filter_json_normalize(struct buf *b, struct slice json)
 {
 	struct json_value document, v;
 	const char *before = "{\"";
@@ -144,7 +144,7 @@ filter_json_tidy(struct buf *b, struct slice json)
 		buf_add_str(b, before);
 		buf_add_slice(b, name);
 		buf_add_str(b, "\":");
-		tidy_value(b, v);
+		normalize_value(b, v);
 	}
 	buf_add_char(b, '}');
 }

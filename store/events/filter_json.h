@@ -29,6 +29,6 @@ bool filter_json_read(
  * Add one that can be read, on one line, and with the escapes that json_quote()
  * makes: however programs write it, it stays the same.
  */
-void filter_json_tidy(struct buf *, struct slice json);
+void filter_json_normalize(struct buf *, struct slice json);
 
 #endif

@@ -51,7 +51,7 @@ index_rule_kind(struct slice projection, enum index_kind *kind)
 static void
 set_text(struct index_rule *r, struct slice text)
 {
-	char all[1 + INDEX_RULE_MOST_TEXT] = {r->is_last ? 'l' : 'f'};
+	char all[1 + INDEX_RULE_MAX_TEXT] = {r->is_last ? 'l' : 'f'};
 	struct guid digest;
 	size_t i;
 
@@ -134,7 +134,7 @@ parse_member(struct index_rule *r, struct slice query)
 	if (value.kind == JSON_KIND_STRING)
 		json_unescape(&member, value.text);
 	is = !buf_failed(&member) && member.n > 0 &&
-	     member.n <= INDEX_RULE_MOST_TEXT;
+	     member.n <= INDEX_RULE_MAX_TEXT;
 	if (is && !slice_is(buf_slice(&member), CORRELATION))
 		set_text(r, buf_slice(&member));
 	buf_fini(&member);

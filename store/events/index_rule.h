@@ -17,14 +17,14 @@
 
 struct buf;
 
-#define INDEX_RULE_MOST_TEXT 200 /* bytes */
+#define INDEX_RULE_MAX_TEXT 200 /* bytes */
 
 /* With only its kind set, it is the default rule. */
 struct index_rule {
 	enum index_kind kind;
 	uint64_t id;  /* 0: the default; else the same for the same rule */
 	bool is_last; /* a category ends at the last separator, not the first */
-	char text[INDEX_RULE_MOST_TEXT]; /* the separator, member or tag key */
+	char text[INDEX_RULE_MAX_TEXT]; /* the separator, member or tag key */
 	size_t n;
 };
 

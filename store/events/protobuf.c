@@ -20,11 +20,11 @@ enum { WIRE_VARINT = 0, WIRE_BYTES = 2 };
  * event without data takes more than five times its bytes.  The rest is enough
  * for 256 KiB of the smallest parts, such as the ids of an ack.
  */
-#define MOST_TIMES 6
-#define MOST_PARTS ((size_t)16 << 20)
+#define MAX_GROWTH 6
+#define MAX_PARTS  ((size_t)16 << 20)
 
 void
-message_add(struct buf *b, const ProtobufCMessage *m)
+protobuf_add(struct buf *b, const ProtobufCMessage *m)
 {
 	size_t n = protobuf_c_message_get_packed_size(m);
 	uint8_t *to = (uint8_t *)buf_room(b, HEAD + n);
@@ -38,7 +38,7 @@ message_add(struct buf *b, const ProtobufCMessage *m)
 }
 
 void
-message_add_bare(struct buf *b, const ProtobufCMessage *m)
+protobuf_add_bare(struct buf *b, const ProtobufCMessage *m)
 {
 	size_t n = protobuf_c_message_get_packed_size(m);
 	uint8_t *to = (uint8_t *)buf_room(b, n);
@@ -50,11 +50,11 @@ message_add_bare(struct buf *b, const ProtobufCMessage *m)
 }
 
 void
-message_add_nothing(struct buf *b)
+protobuf_add_empty(struct buf *b)
 {
-	const Pb__Nothing nothing = PB__NOTHING__INIT;
+	const Pb__Nothing empty = PB__NOTHING__INIT;
 
-	message_add(b, &nothing.base);
+	protobuf_add(b, &empty.base);
 }
 
 static void *
@@ -71,18 +71,18 @@ allocate(void *page, size_t n)
 
 /* All of it goes at once, with the page. */
 static void
-leave(void *page, void *p)
+free_nothing(void *page, void *p)
 {
 	(void)page;
 	(void)p;
 }
 
 void *
-message_read(
+protobuf_read(
     const ProtobufCMessageDescriptor *kind, struct slice s, struct page *pg)
 {
-	ProtobufCAllocator allocator = {allocate, leave, pg};
-	size_t limit = page_bytes(pg) + MOST_TIMES * s.n + MOST_PARTS;
+	ProtobufCAllocator allocator = {allocate, free_nothing, pg};
+	size_t limit = page_bytes(pg) + MAX_GROWTH * s.n + MAX_PARTS;
 	void *m;
 
 	page_limit(pg, MIN(limit, PAGE_MAX_BYTES));
@@ -93,7 +93,7 @@ message_read(
 }
 
 uint64_t
-message_field_size(struct slice s)
+protobuf_field_size(struct slice s)
 {
 	const unsigned char *p = (const unsigned char *)s.p;
 	size_t i, max;
@@ -114,9 +114,9 @@ message_field_size(struct slice s)
 }
 
 bool
-message_skip_field(struct slice *rest)
+protobuf_skip_field(struct slice *rest)
 {
-	uint64_t n = message_field_size(*rest);
+	uint64_t n = protobuf_field_size(*rest);
 
 	if (n == 0 || n > rest->n)
 		return false;
@@ -125,7 +125,7 @@ message_skip_field(struct slice *rest)
 }
 
 bool
-message_take(struct slice *rest, struct slice *message)
+protobuf_next(struct slice *rest, struct slice *message)
 {
 	size_t n;
 
@@ -140,19 +140,19 @@ message_take(struct slice *rest, struct slice *message)
 }
 
 ProtobufCBinaryData
-message_bytes(struct slice s)
+protobuf_bytes(struct slice s)
 {
 	return (ProtobufCBinaryData){s.n, (uint8_t *)(uintptr_t)s.p};
 }
 
 struct slice
-message_text(ProtobufCBinaryData d)
+protobuf_text(ProtobufCBinaryData d)
 {
 	return slice(d.data, d.len);
 }
 
 void
-message_guid_set(struct message_guid *m, const struct guid *id, bool as_bits)
+protobuf_guid_set(struct protobuf_guid *m, const struct guid *id, bool as_bits)
 {
 	m->uuid = (Pb__Uuid)PB__UUID__INIT;
 	if (as_bits) {
@@ -165,14 +165,14 @@ message_guid_set(struct message_guid *m, const struct guid *id, bool as_bits)
 	}
 	guid_print(m->text, id);
 	m->uuid.value_case = PB__UUID__VALUE_TEXT;
-	m->uuid.text = message_bytes(slice(m->text, GUID_TEXT_LEN));
+	m->uuid.text = protobuf_bytes(slice(m->text, GUID_TEXT_LEN));
 }
 
 bool
-message_guid_read(struct guid *id, const Pb__Uuid *uuid)
+protobuf_guid_read(struct guid *id, const Pb__Uuid *uuid)
 {
 	if (uuid != NULL && uuid->value_case == PB__UUID__VALUE_TEXT)
-		return guid_parse(id, message_text(uuid->text));
+		return guid_parse(id, protobuf_text(uuid->text));
 	if (uuid == NULL || uuid->value_case != PB__UUID__VALUE_BITS)
 		return false;
 	be_put64(id->b, (uint64_t)uuid->bits->high);
@@ -181,20 +181,20 @@ message_guid_read(struct guid *id, const Pb__Uuid *uuid)
 }
 
 struct slice
-message_guid_text(const Pb__Uuid *uuid, char text[GUID_TEXT_LEN + 1])
+protobuf_guid_text(const Pb__Uuid *uuid, char text[GUID_TEXT_LEN + 1])
 {
 	struct guid id;
 
 	if (uuid != NULL && uuid->value_case == PB__UUID__VALUE_TEXT)
-		return message_text(uuid->text);
-	if (!message_guid_read(&id, uuid))
+		return protobuf_text(uuid->text);
+	if (!protobuf_guid_read(&id, uuid))
 		return slice("", 0);
 	guid_print(text, &id);
 	return slice(text, GUID_TEXT_LEN);
 }
 
 int64_t
-message_place(uint64_t commit, uint64_t prepare)
+protobuf_to_position(uint64_t commit, uint64_t prepare)
 {
 	if (commit > INT64_MAX)
 		commit = INT64_MAX;

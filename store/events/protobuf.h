@@ -16,18 +16,18 @@ struct buf;
 struct page;
 
 /* Add a message, with its length in front; or bare, as others contain it. */
-void message_add(struct buf *, const ProtobufCMessage *);
-void message_add_bare(struct buf *, const ProtobufCMessage *);
+void protobuf_add(struct buf *, const ProtobufCMessage *);
+void protobuf_add_bare(struct buf *, const ProtobufCMessage *);
 
 /* The answer to a call that has nothing to say. */
-void message_add_nothing(struct buf *);
+void protobuf_add_empty(struct buf *);
 
 /*
  * Take one apart that came.  It stands in the page's memory, until that is
  * reset.  NULL: it is malformed, or page_take_failure() says why there was no
  * memory.  Without a meter it may take 16 MiB and a few times its own size.
  */
-void *message_read(
+void *protobuf_read(
     const ProtobufCMessageDescriptor *, struct slice, struct page *);
 
 /*
@@ -35,50 +35,51 @@ void *message_read(
  * 0: the head is incomplete, or not that of a varint or of bytes with a number
  * from 1 to 15.
  */
-uint64_t message_field_size(struct slice);
+uint64_t protobuf_field_size(struct slice);
 
 /*
  * Go past a field that has a tag of one byte, and a length.  False: it is cut
  * off; *rest stays as it is.
  */
-bool message_skip_field(struct slice *rest);
+bool protobuf_skip_field(struct slice *rest);
 
 /*
  * Take the first message off bytes that came, without its length.  False: it
  * has not come whole, or is compressed; *rest stays as it is.
  */
-bool message_take(struct slice *rest, struct slice *message);
+bool protobuf_next(struct slice *rest, struct slice *message);
 
 /* Bytes of a message that is sent, borrowed, and of one that came. */
-ProtobufCBinaryData message_bytes(struct slice);
-struct slice message_text(ProtobufCBinaryData);
+ProtobufCBinaryData protobuf_bytes(struct slice);
+struct slice protobuf_text(ProtobufCBinaryData);
 
 /*
  * A GUID as a client wants to have it; uuid and bits are filled in, and text is
  * written to if it has to be.
  */
-struct message_guid {
+struct protobuf_guid {
 	Pb__Uuid uuid;
 	Pb__UuidBits bits;
 	char text[GUID_TEXT_LEN + 1];
 };
-void message_guid_set(struct message_guid *, const struct guid *, bool as_bits);
+void protobuf_guid_set(
+    struct protobuf_guid *, const struct guid *, bool as_bits);
 
 /* The same of one that came; text is room for it.  Empty: there is none. */
-struct slice message_guid_text(const Pb__Uuid *, char text[GUID_TEXT_LEN + 1]);
+struct slice protobuf_guid_text(const Pb__Uuid *, char text[GUID_TEXT_LEN + 1]);
 
 /* False: there is none, or its text is no GUID. */
-bool message_guid_read(struct guid *, const Pb__Uuid *);
+bool protobuf_guid_read(struct guid *, const Pb__Uuid *);
 
 /*
  * Clients take position 0 for "nothing yet", so theirs are one more than ours.
  */
-#define MESSAGE_POSITION(ours) ((uint64_t)(ours) + 1)
+#define WIRE_POSITION(ours) ((uint64_t)(ours) + 1)
 
 /*
  * Our position of the first event that is not before a client's pair, which may
  * lie between two events: see fcgi/tcp/read.h.
  */
-int64_t message_place(uint64_t commit, uint64_t prepare);
+int64_t protobuf_to_position(uint64_t commit, uint64_t prepare);
 
 #endif

@@ -10,14 +10,14 @@
 #include "store/events/query.h"
 #include "store/events/tag.h"
 
-#define ODD_TAG  "A tag must be a string of 1 to 255 bytes."
-#define ODD_TYPE "A type must be a string of 1 to 1000 bytes."
+#define BAD_TAG  "A tag must be a string of 1 to 255 bytes."
+#define BAD_TYPE "A type must be a string of 1 to 1000 bytes."
 #define FORM                                                                \
 	"A query must be JSON of the form {\"items\": [{\"types\": [...], " \
 	"\"tags\": [...]}, ...]}, with no other members."
 
 /* The fewest bytes of JSON that an item or a name takes: {}, or "", */
-#define LEAST_BYTES 3
+#define MIN_BYTES 3
 
 /* A query while it is read.  All of it lies in one allocation. */
 struct parser {
@@ -29,8 +29,8 @@ struct parser {
 static struct parser
 begin_query(struct slice json)
 {
-	size_t items = MIN(json.n / LEAST_BYTES + 1, QUERY_MAX_ITEMS);
-	size_t names = MIN(json.n / LEAST_BYTES, QUERY_MAX_NAMES);
+	size_t items = MIN(json.n / MIN_BYTES + 1, QUERY_MAX_ITEMS);
+	size_t names = MIN(json.n / MIN_BYTES, QUERY_MAX_NAMES);
 	struct query *q = xmalloc(sizeof(*q) + items * sizeof(*q->items) +
 				  names * sizeof(struct slice) + 2 * json.n);
 	struct parser p = {.query = q};
@@ -46,8 +46,8 @@ begin_query(struct slice json)
 static const char *
 read_names(struct parser *p, struct json_value list, bool are_tags)
 {
-	const char *odd = are_tags ? ODD_TAG : ODD_TYPE;
-	size_t longest = are_tags ? TAG_MAX_BYTES : EVENT_MAX_TYPE;
+	const char *invalid = are_tags ? BAD_TAG : BAD_TYPE;
+	size_t max_len = are_tags ? TAG_MAX_BYTES : EVENT_MAX_TYPE;
 	struct json_iter it;
 	struct json_value v;
 	struct slice name;
@@ -58,10 +58,10 @@ read_names(struct parser *p, struct json_value list, bool are_tags)
 		if (p->query->nnames == QUERY_MAX_NAMES)
 			return "A query can list at most 1000 types and tags.";
 		if (v.kind != JSON_KIND_STRING)
-			return odd;
+			return invalid;
 		name = json_keep(&p->text, v.text);
-		if (name.n == 0 || name.n > longest)
-			return odd;
+		if (name.n == 0 || name.n > max_len)
+			return invalid;
 		p->names[p->query->nnames++] = name;
 	}
 	return NULL;

@@ -24,7 +24,7 @@ secondary_index_tag(struct slice name)
 }
 
 bool
-secondary_index_takes_stream(struct slice name, struct slice stream)
+secondary_index_has_stream(struct slice name, struct slice stream)
 {
 	return !name_is_system(stream) &&
 	       (!slice_starts(name, OF_CATEGORY) ||
@@ -33,7 +33,7 @@ secondary_index_takes_stream(struct slice name, struct slice stream)
 }
 
 bool
-secondary_index_takes_type(struct slice name, struct slice type)
+secondary_index_has_type(struct slice name, struct slice type)
 {
 	return !slice_starts(type, "$") &&
 	       (!slice_starts(name, OF_TYPE) ||

@@ -24,8 +24,8 @@ bool secondary_index_exists(struct slice name);
 struct slice secondary_index_tag(struct slice name);
 
 /* Whether the one of this name takes events of a stream, or of a type. */
-bool secondary_index_takes_stream(struct slice name, struct slice stream);
-bool secondary_index_takes_type(struct slice name, struct slice type);
+bool secondary_index_has_stream(struct slice name, struct slice stream);
+bool secondary_index_has_type(struct slice name, struct slice type);
 
 /*
  * The index that has all its events, but for those of a stream that is named

@@ -8,10 +8,10 @@
 #define MEMBER "$tags"
 
 /* The tags of one event's metadata, while they are read. */
-struct given {
+struct explicit_tags {
 	struct buf *list; /* NULL: they are only measured */
 	bool is_one_string;
-	size_t n, longest;
+	size_t n, max_len;
 };
 
 struct slice
@@ -82,18 +82,18 @@ tag_list_sort(struct buf *list)
 }
 
 static void
-take_tag(struct given *g, struct slice tag)
+add_tag(struct explicit_tags *g, struct slice tag)
 {
 	g->n += tag.n > 0;
-	if (tag.n > g->longest)
-		g->longest = tag.n;
+	if (tag.n > g->max_len)
+		g->max_len = tag.n;
 	if (g->list != NULL)
 		tag_list_add(g->list, tag);
 }
 
 /* False: memory ran out. */
 static bool
-take_string(struct given *g, struct json_value v)
+add_tag_string(struct explicit_tags *g, struct json_value v)
 {
 	struct slice text = slice(v.text.p + 1, v.text.n - 2);
 	struct buf unescaped = {0};
@@ -105,9 +105,9 @@ take_string(struct given *g, struct json_value v)
 	}
 	is_read = !buf_failed(&unescaped);
 	if (is_read && !g->is_one_string)
-		take_tag(g, text);
+		add_tag(g, text);
 	while (is_read && g->is_one_string && text.n > 0)
-		take_tag(g, slice_trim(slice_take(&text, ',')));
+		add_tag(g, slice_trim(slice_take(&text, ',')));
 	buf_fini(&unescaped);
 	return is_read;
 }
@@ -121,7 +121,7 @@ mentions(struct slice metadata, const char *text)
 
 /* Most metadata has no tags, and need not be parsed to know that. */
 static bool
-read_given(struct given *g, struct slice metadata)
+read_explicit(struct explicit_tags *g, struct slice metadata)
 {
 	struct json_value all, v, tags = {.kind = JSON_KIND_NULL};
 	struct json_iter it;
@@ -134,29 +134,29 @@ read_given(struct given *g, struct slice metadata)
 			tags = v;
 	g->is_one_string = tags.kind == JSON_KIND_STRING;
 	if (tags.kind != JSON_KIND_ARRAY)
-		return !g->is_one_string || take_string(g, tags);
+		return !g->is_one_string || add_tag_string(g, tags);
 	for (json_iter_init(&it, tags); json_iter_next(&it, &v);)
-		if (v.kind == JSON_KIND_STRING && !take_string(g, v))
+		if (v.kind == JSON_KIND_STRING && !add_tag_string(g, v))
 			return false;
 	return true;
 }
 
 void
-tag_list_add_given(struct buf *list, struct slice metadata)
+tag_list_add_explicit(struct buf *list, struct slice metadata)
 {
-	if (!read_given(&(struct given){.list = list}, metadata))
+	if (!read_explicit(&(struct explicit_tags){.list = list}, metadata))
 		buf_fail(list);
 }
 
 /* Only a string far beyond the limit can make memory run out. */
 const char *
-tag_check_given(struct slice metadata)
+tag_check_explicit(struct slice metadata)
 {
-	struct given g = {.list = NULL};
+	struct explicit_tags g = {.list = NULL};
 
-	if (!read_given(&g, metadata) || g.longest > TAG_MAX_BYTES)
+	if (!read_explicit(&g, metadata) || g.max_len > TAG_MAX_BYTES)
 		return "has a tag of more than 255 bytes in \"" MEMBER "\"";
-	if (g.n > TAG_MAX_GIVEN)
+	if (g.n > TAG_MAX_EXPLICIT)
 		return "has more than 100 tags in \"" MEMBER "\"";
 	return NULL;
 }

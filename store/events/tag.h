@@ -12,9 +12,10 @@
 #include "lib/buf.h"
 #include "lib/slice.h"
 
-#define TAG_MAX_BYTES 255
-#define TAG_MAX_GIVEN 100  /* in the metadata of an event that is appended */
-#define TAG_MAX_TOTAL 1000 /* of such an event, with those by rule */
+#define TAG_MAX_BYTES    255
+#define TAG_MAX_EXPLICIT 100 /* in the metadata of an event that is appended \
+			      */
+#define TAG_MAX_TOTAL 1000   /* of such an event, with those by rule */
 
 /* What stands before its first colon; empty if it has none. */
 struct slice tag_key(struct slice tag);
@@ -34,12 +35,12 @@ void tag_list_sort(struct buf *list);
  * Add the strings of the metadata's $tags, which is an array, or one string
  * with commas between the tags.  Anything else there is ignored.
  */
-void tag_list_add_given(struct buf *list, struct slice metadata);
+void tag_list_add_explicit(struct buf *list, struct slice metadata);
 
 /*
  * What keeps an event with this metadata from being appended, as the end of a
  * sentence: "has ...".  NULL: its tags are within the limits.
  */
-const char *tag_check_given(struct slice metadata);
+const char *tag_check_explicit(struct slice metadata);
 
 #endif

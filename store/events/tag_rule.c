@@ -130,7 +130,7 @@ read_rule(struct tag_rules *all, struct json_value object, const char **at)
 
 bool
 tag_rules_read(struct tag_rules *all, const struct json_value *document,
-    struct json_fault *fault)
+    struct json_fault *error)
 {
 	struct json_value v, list = {.kind = JSON_KIND_NULL};
 	const char *why = NULL, *at;
@@ -152,7 +152,7 @@ tag_rules_read(struct tag_rules *all, const struct json_value *document,
 	if (why == NULL)
 		return true;
 	all->n = 0;
-	*fault = (struct json_fault){
+	*error = (struct json_fault){
 	    .at = (size_t)(at - document->text.p), .why = why};
 	return false;
 }
@@ -258,7 +258,7 @@ collect_tags(const struct tag_rules *all, const struct tagged_event *te,
 
 	if (name_is_system(te->stream) || slice_is(te->event->type, "$>"))
 		return;
-	tag_list_add_given(d->list, te->event->metadata);
+	tag_list_add_explicit(d->list, te->event->metadata);
 	if (te->key.n > 0 && !buf_failed(d->list))
 		keep_only_key(d->list, te->key);
 	for (i = 0; all != NULL && i < all->n && !d->is_over_limit; i++)
@@ -285,10 +285,11 @@ tag_rules_check_count(
 	struct derivation d = {.list = &list, .is_limited = true};
 	enum err e;
 
-	if (all == NULL || max_values * all->n + TAG_MAX_GIVEN <= TAG_MAX_TOTAL)
+	if (all == NULL ||
+	    max_values * all->n + TAG_MAX_EXPLICIT <= TAG_MAX_TOTAL)
 		return ERR_OK;
 	collect_tags(all, te, &d);
-	if (d.added + TAG_MAX_GIVEN > TAG_MAX_TOTAL)
+	if (d.added + TAG_MAX_EXPLICIT > TAG_MAX_TOTAL)
 		check_limit(&d);
 	e = d.is_over_limit ? ERR_TOO_LARGE : buf_error(&list);
 	buf_fini(&list);

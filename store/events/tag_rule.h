@@ -59,7 +59,7 @@ struct tag_rules {
  * says what is wrong at which offset of the document's text.
  */
 bool tag_rules_read(struct tag_rules *, const struct json_value *document,
-    struct json_fault *fault);
+    struct json_fault *error);
 
 /* A field of the ith rule, borrowed from the rules. */
 struct slice tag_rules_field(

@@ -82,42 +82,42 @@ estimate_rows(struct txn *tx, int64_t from, int64_t end, uint64_t *rows)
 
 /* Of *n places that may hold a message, keep the share that the first do. */
 static enum err
-sample_messages(struct origin *o, int64_t next, uint64_t *n)
+sample_messages(struct group_feed *f, int64_t next, uint64_t *n)
 {
-	struct origin_walk w = {
-	    .from = next, .n = COUNTED, .most_hidden = COUNTED};
+	struct group_feed_walk w = {
+	    .from = next, .n = COUNTED, .max_hidden = COUNTED};
 	struct page *pg = page_new();
-	enum err e = origin_read(o, &w, pg);
+	enum err e = group_feed_read(f, &w, pg);
 	uint64_t found = page_count(pg), passed;
 
 	page_free(&pg);
 	if (e != ERR_OK)
 		return e == ERR_TOO_LARGE || e == ERR_TOO_COMPLEX ? ERR_OK : e;
-	if (w.next > o->last) {
+	if (w.next > f->last) {
 		*n = found;
-	} else if (o->source.is_all) {
-		e = estimate_rows(o->tx, next, w.next, &passed);
+	} else if (f->source.is_all) {
+		e = estimate_rows(f->tx, next, w.next, &passed);
 		*n = 1 + *n * found / (passed > 0 ? passed : 1);
 	}
 	return e;
 }
 
 enum err
-backlog_count(struct origin *o, int64_t next, uint64_t *n)
+backlog_count(struct group_feed *f, int64_t next, uint64_t *n)
 {
 	enum err e;
 
-	if (next < o->source.stream.first)
-		next = o->source.stream.first;
-	if ((e = origin_skip_holes(o, &next)) != ERR_OK)
+	if (next < f->source.stream.first)
+		next = f->source.stream.first;
+	if ((e = group_feed_skip_gaps(f, &next)) != ERR_OK)
 		return e;
-	*n = o->last >= next ? (uint64_t)(o->last - next) + 1 : 0;
-	if (*n == 0 || o->source.is_own)
+	*n = f->last >= next ? (uint64_t)(f->last - next) + 1 : 0;
+	if (*n == 0 || f->source.is_own)
 		return ERR_OK;
-	if (o->source.is_all &&
-	    (e = estimate_rows(o->tx, next, o->last + 1, n)) != ERR_OK)
+	if (f->source.is_all &&
+	    (e = estimate_rows(f->tx, next, f->last + 1, n)) != ERR_OK)
 		return e;
-	if (o->filter == NULL && *n > COUNTED)
+	if (f->filter == NULL && *n > COUNTED)
 		return ERR_OK;
-	return sample_messages(o, next, n);
+	return sample_messages(f, next, n);
 }

@@ -11,12 +11,12 @@
 
 #include "lib/err.h"
 
-struct origin;
+struct group_feed;
 
 /*
  * Count them from a place on, with bounded work.  In $all and in an index, a
  * long backlog is estimated.  It is never 0 if there may be a message.
  */
-enum err backlog_count(struct origin *, int64_t next, uint64_t *n);
+enum err backlog_count(struct group_feed *, int64_t next, uint64_t *n);
 
 #endif

@@ -6,7 +6,7 @@
 
 /* What the tasks allow for the appends beside them. */
 static enum err
-judge_tasks(struct task *t, struct append_batch *batch, enum judgement *all)
+check_tasks(struct task *t, struct append_batch *batch, enum judgement *all)
 {
 	enum err e;
 
@@ -24,7 +24,7 @@ judge_tasks(struct task *t, struct append_batch *batch, enum judgement *all)
 
 /* A repeat succeeds whatever has matched since, its own events included. */
 static enum err
-judge_condition(
+check_condition(
     const struct change *c, struct append_batch *batch, enum judgement *all)
 {
 	enum err e;
@@ -34,7 +34,7 @@ judge_condition(
 	c->condition->outcome = ERR_OK;
 	if (*all == JUDGE_REPEAT || change_outcome(c) == ERR_DENIED)
 		return ERR_OK;
-	e = condition_judge(
+	e = condition_check(
 	    c->condition, batch->rows, c->appends->who, *all == JUDGE_REFUSE);
 	if (c->condition->outcome != ERR_OK)
 		*all = JUDGE_REFUSE;
@@ -49,9 +49,9 @@ apply_several(const struct change *c, struct append_batch *batch)
 	struct task *t;
 	enum err e;
 
-	if ((e = judge_tasks(c->tasks, batch, &all)) != ERR_OK ||
+	if ((e = check_tasks(c->tasks, batch, &all)) != ERR_OK ||
 	    (e = append_judge(c->appends, batch, &all)) != ERR_OK ||
-	    (e = judge_condition(c, batch, &all)) != ERR_OK)
+	    (e = check_condition(c, batch, &all)) != ERR_OK)
 		return e;
 	if (all == JUDGE_WRITE)
 		e = append_write(c->appends, batch);

@@ -18,7 +18,7 @@ struct erasure;
 
 struct change {
 	struct append *appends;      /* to streams that differ; NULL: none */
-	struct task *tasks;          /* beside appends each is a TASK_ANSWER */
+	struct task *tasks;          /* beside appends each is a TASK_ACK */
 	struct condition *condition; /* of the appends, by who asks; or NULL */
 	const struct erasure *erasure; /* beside one append alone; or NULL */
 	/*

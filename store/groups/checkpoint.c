@@ -10,7 +10,7 @@
 #include "store/groups/group.h"
 
 struct slice
-checkpoint_stream(char out[STREAM_MAX_NAME], const struct subscription_key *k)
+checkpoint_stream(char out[STREAM_MAX_NAME], const struct group_key *k)
 {
 	int n = snprintf(out, STREAM_MAX_NAME,
 	    "$persistentsubscription-%.*s-checkpoint", (int)k->n, k->raw);
@@ -33,49 +33,49 @@ checkpoint_print(
 uint64_t
 checkpoint_position(int64_t place)
 {
-	return MESSAGE_POSITION(place);
+	return WIRE_POSITION(place);
 }
 
 enum err
-checkpoint_find(struct handling *h, int64_t *place)
+checkpoint_find(struct open_group *g, int64_t *place)
 {
 	struct message_block b;
-	enum err e = tbl_messages_next(h->tx, &h->key, 0, &b);
+	enum err e = tbl_messages_next(g->tx, &g->key, 0, &b);
 
-	*place = e == ERR_OK ? b.messages[0].place : h->sub.next;
+	*place = e == ERR_OK ? b.messages[0].place : g->rec.next;
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 enum err
-checkpoint_is_due(struct handling *h, bool *is_due)
+checkpoint_is_due(struct open_group *g, bool *is_due)
 {
-	const struct subscription *s = &h->sub;
+	const struct group_record *s = &g->rec;
 	const int64_t *n = s->settings.numbers;
-	int64_t place, age = h->now - s->checkpoint_ms;
+	int64_t place, age = g->now - s->checkpoint_ms;
 	enum err e;
 
 	*is_due = false;
-	if (n[SUBSCRIPTION_AS_KURRENTDB] && n[SUBSCRIPTION_STORED_AFTER] == 0)
+	if (n[GROUP_AS_KURRENTDB] && n[GROUP_CHECKPOINT_AFTER] == 0)
 		return ERR_OK; /* there, 0 means never */
-	if (s->finished == 0 || s->finished < n[SUBSCRIPTION_STORED_LEAST] ||
-	    (age >= 0 && age < n[SUBSCRIPTION_STORED_AFTER]))
+	if (s->finished == 0 || s->finished < n[GROUP_CHECKPOINT_MIN] ||
+	    (age >= 0 && age < n[GROUP_CHECKPOINT_AFTER]))
 		return ERR_OK;
-	e = checkpoint_find(h, &place);
+	e = checkpoint_find(g, &place);
 	*is_due = e == ERR_OK && place > s->checkpoint;
 	return e;
 }
 
 int64_t
-checkpoint_remaining(const struct handling *h)
+checkpoint_remaining(const struct open_group *g)
 {
-	int64_t most = h->sub.settings.numbers[SUBSCRIPTION_STORED_MOST];
+	int64_t max = g->rec.settings.numbers[GROUP_CHECKPOINT_MAX];
 
-	return (most > 0 ? most : 1) - h->sub.finished;
+	return (max > 0 ? max : 1) - g->rec.finished;
 }
 
 /* If somebody has deleted the stream for good, the group goes on without it. */
 static enum err
-append_json(struct handling *h, struct slice stream, const char *type,
+append_json(struct open_group *g, struct slice stream, const char *type,
     struct slice json)
 {
 	struct event ev = {
@@ -83,62 +83,62 @@ append_json(struct handling *h, struct slice stream, const char *type,
 	enum err unused;
 
 	guid_random(&ev.id);
-	h->task->wrote_checkpoint = true;
-	return handling_append(h, stream, &ev, &unused);
+	g->task->wrote_checkpoint = true;
+	return group_append(g, stream, &ev, &unused);
 }
 
 enum err
-checkpoint_prepare(struct handling *h)
+checkpoint_prepare(struct open_group *g)
 {
 	char raw[STREAM_MAX_NAME], raw_meta[STREAM_MAX_META_NAME];
-	struct slice name = checkpoint_stream(raw, &h->key);
+	struct slice name = checkpoint_stream(raw, &g->key);
 	struct stream_record unused;
 	enum err e;
 
 	if (name.n == 0)
 		return ERR_OK;
 	name = name_meta(raw_meta, name);
-	if ((e = tbl_streams_get(h->tx, name, &unused)) != ERR_NO_STREAM)
+	if ((e = tbl_streams_get(g->tx, name, &unused)) != ERR_NO_STREAM)
 		return e;
 	return append_json(
-	    h, name, "$metadata", slice_str("{\"$maxCount\":2}"));
+	    g, name, "$metadata", slice_str("{\"$maxCount\":2}"));
 }
 
 enum err
-checkpoint_write(struct handling *h)
+checkpoint_write(struct open_group *g)
 {
 	char raw[STREAM_MAX_NAME], text[CHECKPOINT_TEXT_SIZE],
 	    json[CHECKPOINT_TEXT_SIZE + 2];
-	struct slice name = checkpoint_stream(raw, &h->key);
+	struct slice name = checkpoint_stream(raw, &g->key);
 	int64_t place;
-	enum err e = checkpoint_find(h, &place);
+	enum err e = checkpoint_find(g, &place);
 
-	if (e != ERR_OK || place <= h->sub.checkpoint)
+	if (e != ERR_OK || place <= g->rec.checkpoint)
 		return e;
-	if (h->sub.checkpoint_ms == 0)
-		e = checkpoint_prepare(h);
-	h->sub.checkpoint = place;
-	h->sub.checkpoint_ms = h->now;
-	h->sub.finished = 0;
-	h->is_changed = true;
+	if (g->rec.checkpoint_ms == 0)
+		e = checkpoint_prepare(g);
+	g->rec.checkpoint = place;
+	g->rec.checkpoint_ms = g->now;
+	g->rec.finished = 0;
+	g->is_changed = true;
 	if (e != ERR_OK || name.n == 0)
 		return e;
 	snprintf(json, sizeof(json), "\"%s\"",
-	    checkpoint_print(text, h->origin.name, place - 1));
-	return append_json(h, name, "$SubscriptionCheckpoint", slice_str(json));
+	    checkpoint_print(text, g->feed.name, place - 1));
+	return append_json(g, name, "$SubscriptionCheckpoint", slice_str(json));
 }
 
 enum err
-checkpoint_delete(struct handling *h)
+checkpoint_delete(struct open_group *g)
 {
 	char raw[STREAM_MAX_NAME];
-	struct slice name = checkpoint_stream(raw, &h->key);
+	struct slice name = checkpoint_stream(raw, &g->key);
 	struct stream unused;
 	enum err e =
-	    name.n == 0 ? ERR_NO_STREAM : stream_lookup(h->tx, name, &unused);
+	    name.n == 0 ? ERR_NO_STREAM : stream_lookup(g->tx, name, &unused);
 
 	if (e != ERR_OK)
 		return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
-	h->task->wrote_checkpoint = true;
-	return handling_delete_stream(h, name);
+	g->task->wrote_checkpoint = true;
+	return group_delete_stream(g, name);
 }

@@ -13,12 +13,12 @@
 #include "lib/buf.h"
 #include "store/events/name.h"
 
-struct handling;
-struct subscription_key;
+struct open_group;
+struct group_key;
 
 /* Its name, in out.  Empty: that would be too long, so the group has none. */
 struct slice checkpoint_stream(
-    char out[STREAM_MAX_NAME], const struct subscription_key *);
+    char out[STREAM_MAX_NAME], const struct group_key *);
 
 /* A place as KurrentDB's clients know it: "7", or in $all "C:8/P:8". */
 #define CHECKPOINT_TEXT_SIZE (2 * BUF_INT_SIZE + 6)
@@ -29,21 +29,21 @@ char *checkpoint_print(
 uint64_t checkpoint_position(int64_t place);
 
 /* The first place that is not done.  Needs no origin. */
-enum err checkpoint_find(struct handling *, int64_t *place);
+enum err checkpoint_find(struct open_group *, int64_t *place);
 
 /* Whether enough time has passed for one.  Needs no origin. */
-enum err checkpoint_is_due(struct handling *, bool *is_due);
+enum err checkpoint_is_due(struct open_group *, bool *is_due);
 
 /* How many more messages may be done before one is due at once. */
-int64_t checkpoint_remaining(const struct handling *);
+int64_t checkpoint_remaining(const struct open_group *);
 
 /* Write the stream's metadata, unless it has some. */
-enum err checkpoint_prepare(struct handling *);
+enum err checkpoint_prepare(struct open_group *);
 
 /* Write one, if the group has moved on since the last. */
-enum err checkpoint_write(struct handling *);
+enum err checkpoint_write(struct open_group *);
 
 /* Delete those that were written. */
-enum err checkpoint_delete(struct handling *);
+enum err checkpoint_delete(struct open_group *);
 
 #endif

@@ -20,7 +20,7 @@
 #define BEGINNING "{\"group\":"
 
 /* Bytes of a group up to the end of its acl, behind which no line breaks. */
-#define MOST_BROKEN 8192
+#define MAX_BROKEN 8192
 
 /*
  * Print a prefix and a place of a stream, or else the event at the entry's
@@ -28,7 +28,7 @@
  * nothing is printed.
  */
 static enum err
-print_place(struct buf *b, const char *prefix, const struct origin *o,
+print_place(struct buf *b, const char *prefix, const struct group_feed *f,
     const struct entry *entry)
 {
 	char stream[STREAM_MAX_META_NAME];
@@ -36,13 +36,13 @@ print_place(struct buf *b, const char *prefix, const struct origin *o,
 	size_t n;
 	enum err e;
 
-	if (!origin_gives_ids(o)) {
+	if (!group_feed_has_ack_ids(f)) {
 		buf_printf(
-		    b, "%s\"%" PRId64 "\"", prefix, origin_place(o, entry));
+		    b, "%s\"%" PRId64 "\"", prefix, group_feed_place(f, entry));
 		return ERR_OK;
 	}
-	if ((e = tbl_all_get(o->tx, entry->event.position, &row)) != ERR_OK ||
-	    (e = tbl_streams_name(o->tx, row.stream_id, stream, &n)) != ERR_OK)
+	if ((e = tbl_all_get(f->tx, entry->event.position, &row)) != ERR_OK ||
+	    (e = tbl_streams_name(f->tx, row.stream_id, stream, &n)) != ERR_OK)
 		return e;
 	buf_printf(b, "%s\"%" PRId64 "@", prefix, row.number);
 	json_escape(b, slice(stream, n));
@@ -51,29 +51,29 @@ print_place(struct buf *b, const char *prefix, const struct origin *o,
 }
 
 static enum err
-print_next(struct handling *h, struct buf *b, struct page *pg)
+print_next(struct open_group *g, struct buf *b, struct page *pg)
 {
-	struct origin_walk w = {.from = h->sub.next, .n = 1};
+	struct group_feed_walk w = {.from = g->rec.next, .n = 1};
 	enum err e;
 
-	for (; w.from <= h->origin.last; w.from = w.next) {
+	for (; w.from <= g->feed.last; w.from = w.next) {
 		page_reset(pg);
-		if ((e = origin_read(&h->origin, &w, pg)) != ERR_OK)
+		if ((e = group_feed_read(&g->feed, &w, pg)) != ERR_OK)
 			return e;
 		if (page_count(pg) == 0)
 			continue;
-		e = print_place(b, ",\"next\":", &h->origin, page_entry(pg, 0));
+		e = print_place(b, ",\"next\":", &g->feed, page_entry(pg, 0));
 		if (e != ERR_NO_EVENT)
 			return e;
 	}
-	if (!origin_gives_ids(&h->origin))
-		buf_printf(b, ",\"next\":\"%" PRId64 "\"", h->sub.next);
+	if (!group_feed_has_ack_ids(&g->feed))
+		buf_printf(b, ",\"next\":\"%" PRId64 "\"", g->rec.next);
 	return ERR_OK;
 }
 
 /* Those whose events have gone are left out. */
 static enum err
-print_unanswered(struct handling *h, struct buf *b, struct page *pg)
+print_unacked(struct open_group *g, struct buf *b, struct page *pg)
 {
 	const char *before = ",\"unanswered\":[";
 	struct message_block block;
@@ -82,14 +82,14 @@ print_unanswered(struct handling *h, struct buf *b, struct page *pg)
 	enum err e;
 
 	while (
-	    (e = tbl_messages_next(h->tx, &h->key, number, &block)) == ERR_OK) {
+	    (e = tbl_messages_next(g->tx, &g->key, number, &block)) == ERR_OK) {
 		for (i = 0; i < block.n; i++) {
 			page_reset(pg);
-			e = origin_read_one(
-			    &h->origin, block.messages[i].place, pg);
+			e = group_feed_read_one(
+			    &g->feed, block.messages[i].place, pg);
 			if (e == ERR_OK)
 				e = print_place(
-				    b, before, &h->origin, page_entry(pg, 0));
+				    b, before, &g->feed, page_entry(pg, 0));
 			if (e == ERR_NO_EVENT)
 				continue;
 			if (e != ERR_OK)
@@ -104,84 +104,83 @@ print_unanswered(struct handling *h, struct buf *b, struct page *pg)
 }
 
 static enum err
-print_group(struct handling *h, struct buf *b)
+print_group(struct open_group *g, struct buf *b)
 {
 	struct page *pg = page_new();
 	enum err e;
 
 	buf_add_str(b, BEGINNING);
-	json_quote(b, subscription_key_name(&h->key));
+	json_quote(b, group_key_name(&g->key));
 	buf_add_str(b, ",\"stream\":");
-	json_quote(b, h->origin.name);
+	json_quote(b, g->feed.name);
 	buf_add_str(b, ",\"settings\":");
-	subscription_settings_print(b, &h->sub.settings);
-	if (h->sub.is_paused)
+	group_settings_print(b, &g->rec.settings);
+	if (g->rec.is_paused)
 		buf_add_str(b, ",\"paused\":true");
-	if ((e = print_next(h, b, pg)) == ERR_OK)
-		e = print_unanswered(h, b, pg);
+	if ((e = print_next(g, b, pg)) == ERR_OK)
+		e = print_unacked(g, b, pg);
 	buf_add_str(b, "}\n");
 	page_free(&pg);
 	return e;
 }
 
 enum err
-moving_print(struct txn *tx, struct slice stream, struct subscription_key *k,
-    struct buf *b)
+group_export_next(
+    struct txn *tx, struct slice stream, struct group_key *k, struct buf *b)
 {
-	struct handling h = {.tx = tx, .key = *k, .keeps_links = true};
+	struct open_group g = {.tx = tx, .key = *k, .keeps_links = true};
 	enum err e;
 
 	do
-		e = tbl_subscriptions_next(tx, slice("", 0), &h.key, &h.sub);
+		e = tbl_groups_next(tx, slice("", 0), &g.key, &g.rec);
 	while (e == ERR_OK && stream.n > 0 &&
-	       !slice_eq(subscription_key_stream(&h.key), stream));
+	       !slice_eq(group_key_stream(&g.key), stream));
 	if (e != ERR_OK)
 		return e;
-	if ((e = handling_open(&h, subscription_key_stream(&h.key),
-		 identity_server(), true)) == ERR_OK)
-		e = print_group(&h, b);
-	handling_close(&h);
-	*k = h.key;
+	if ((e = group_open(&g, group_key_stream(&g.key), identity_server(),
+		 true)) == ERR_OK)
+		e = print_group(&g, b);
+	group_close(&g);
+	*k = g.key;
 	return e;
 }
 
 enum err
-moving_print_one(
-    struct txn *tx, const struct subscription_key *k, struct buf *b)
+group_export_one(struct txn *tx, const struct group_key *k, struct buf *b)
 {
-	struct handling h = {.tx = tx, .key = *k, .keeps_links = true};
-	enum err e = tbl_subscriptions_get(tx, &h.key, &h.sub);
+	struct open_group g = {.tx = tx, .key = *k, .keeps_links = true};
+	enum err e = tbl_groups_get(tx, &g.key, &g.rec);
 
 	if (e == ERR_OK)
-		e = handling_open(
-		    &h, subscription_key_stream(k), identity_server(), true);
+		e = group_open(
+		    &g, group_key_stream(k), identity_server(), true);
 	if (e == ERR_OK)
-		e = print_group(&h, b);
-	handling_close(&h);
+		e = print_group(&g, b);
+	group_close(&g);
 	return e == ERR_TAKEN ? ERR_NO_EVENT : e;
 }
 
 bool
-moving_is_group(struct slice line)
+group_export_is_line(struct slice line)
 {
 	return slice_starts(slice_trim(line), BEGINNING);
 }
 
 bool
-moving_add_line(struct buf *group, struct slice line)
+group_export_add_line(struct buf *group, struct slice line)
 {
 	struct json_value unused;
 
 	if (group->n > 0)
 		buf_add_char(group, ' ');
 	buf_add_slice(group, line);
-	return buf_failed(group) || group->n > MOST_BROKEN ||
+	return buf_failed(group) || group->n > MAX_BROKEN ||
 	       json_parse(&unused, buf_slice(group), NULL);
 }
 
 /* What a line says, with strings as they stand in it. */
 struct line {
-	struct json_value group, stream, settings, next, unanswered, paused;
+	struct json_value group, stream, settings, next, unacked, paused;
 };
 
 static bool
@@ -192,7 +191,7 @@ read_line(struct line *l, struct slice text)
 		struct json_value *value;
 	} members[] = {{"group", &l->group}, {"stream", &l->stream},
 	    {"settings", &l->settings}, {"next", &l->next},
-	    {"unanswered", &l->unanswered}, {"paused", &l->paused}};
+	    {"unanswered", &l->unacked}, {"paused", &l->paused}};
 	const size_t n = ARRAY_SIZE(members);
 	struct json_value document, v;
 	struct json_iter it;
@@ -218,26 +217,26 @@ read_line(struct line *l, struct slice text)
 /* The place of an event in an index, or in $all. */
 static enum err
 find_event(
-    struct handling *h, int64_t number, struct slice stream, int64_t *place)
+    struct open_group *g, int64_t number, struct slice stream, int64_t *place)
 {
 	struct stream_record r;
 	struct index_key key;
 	uint64_t position;
-	enum err e = tbl_streams_get(h->tx, stream, &r);
+	enum err e = tbl_streams_get(g->tx, stream, &r);
 
 	if (e == ERR_OK)
-		e = tbl_events_position(h->tx, r.id, number, &position);
+		e = tbl_events_position(g->tx, r.id, number, &position);
 	if (e != ERR_OK)
 		return e == ERR_NO_STREAM ? ERR_NO_EVENT : e;
 	*place = (int64_t)position;
-	if (h->origin.source.is_all)
+	if (g->feed.source.is_all)
 		return ERR_OK;
-	index_key_make(&key, &h->origin.source.index);
-	return index_merge_find(h->tx, &key, position, place);
+	index_key_make(&key, &g->feed.source.index);
+	return index_merge_find(g->tx, &key, position, place);
 }
 
 static enum err
-find_place(struct handling *h, struct json_value v, int64_t *place)
+find_place(struct open_group *g, struct json_value v, int64_t *place)
 {
 	struct buf text = {0};
 	int64_t number = 0;
@@ -255,18 +254,18 @@ find_place(struct handling *h, struct json_value v, int64_t *place)
 	if (buf_failed(&text))
 		e = ERR_NO_MEMORY;
 	else if (i > 0 && i == text.n && number < EVENT_NUMBER_TOMB &&
-		 !origin_gives_ids(&h->origin))
+		 !group_feed_has_ack_ids(&g->feed))
 		e = ERR_OK;
 	else if (i > 0 && i < text.n && text.p[i] == '@' &&
-		 origin_gives_ids(&h->origin))
+		 group_feed_has_ack_ids(&g->feed))
 		e = find_event(
-		    h, number, slice_from(buf_slice(&text), i + 1), place);
+		    g, number, slice_from(buf_slice(&text), i + 1), place);
 	buf_fini(&text);
 	return e;
 }
 
 static enum err
-restore_group(struct handling *h, const struct line *l)
+restore_group(struct open_group *g, const struct line *l)
 {
 	struct page *pg = page_new();
 	struct json_value v;
@@ -274,28 +273,28 @@ restore_group(struct handling *h, const struct line *l)
 	int64_t place;
 	enum err e = ERR_OK;
 
-	h->key.is_filtered = h->sub.settings.filter_len > 0;
-	h->sub.next = origin_end(&h->origin);
+	g->key.is_filtered = g->rec.settings.filter_len > 0;
+	g->rec.next = group_feed_end(&g->feed);
 	if (l->next.kind == JSON_KIND_STRING)
-		e = find_place(h, l->next, &h->sub.next);
-	h->sub.start = h->sub.next;
-	h->sub.has_progress =
-	    h->sub.next != h->sub.settings.numbers[SUBSCRIPTION_START];
-	h->sub.is_paused = slice_is(l->paused.text, "true");
-	json_iter_init(&it, l->unanswered);
+		e = find_place(g, l->next, &g->rec.next);
+	g->rec.start = g->rec.next;
+	g->rec.has_progress =
+	    g->rec.next != g->rec.settings.numbers[GROUP_START];
+	g->rec.is_paused = slice_is(l->paused.text, "true");
+	json_iter_init(&it, l->unacked);
 	while (e == ERR_OK && json_iter_next(&it, &v))
-		if ((e = find_place(h, v, &place)) == ERR_OK)
-			e = handling_bring_back(h, place, pg);
+		if ((e = find_place(g, v, &place)) == ERR_OK)
+			e = group_requeue(g, place, pg);
 		else if (e == ERR_NO_EVENT)
 			e = ERR_OK;
 	if (e == ERR_OK)
-		e = tbl_subscriptions_put(h->tx, &h->key, &h->sub);
+		e = tbl_groups_put(g->tx, &g->key, &g->rec);
 	page_free(&pg);
 	return e;
 }
 
 static enum err
-make_key(struct subscription_key *k, const struct line *l)
+make_key(struct group_key *k, const struct line *l)
 {
 	struct buf stream = {0}, name = {0};
 	enum err e = ERR_NO_MEMORY;
@@ -303,8 +302,7 @@ make_key(struct subscription_key *k, const struct line *l)
 	json_unescape(&stream, l->stream.text);
 	json_unescape(&name, l->group.text);
 	if (!buf_failed(&stream) && !buf_failed(&name))
-		e = subscription_key_make(
-			k, buf_slice(&stream), buf_slice(&name))
+		e = group_key_make(k, buf_slice(&stream), buf_slice(&name))
 			? ERR_OK
 			: ERR_INVALID;
 	buf_fini(&stream);
@@ -314,68 +312,68 @@ make_key(struct subscription_key *k, const struct line *l)
 
 /* Begin with an empty group.  Only a migration replaces one. */
 static enum err
-claim_key(struct handling *h, bool is_migration)
+claim_key(struct open_group *g, bool is_migration)
 {
 	struct task unused = {.kind = TASK_DELETE};
-	struct handling old = {.tx = h->tx, .key = h->key, .task = &unused};
-	enum err e = tbl_subscriptions_get(h->tx, &old.key, &old.sub);
+	struct open_group old = {.tx = g->tx, .key = g->key, .task = &unused};
+	enum err e = tbl_groups_get(g->tx, &old.key, &old.rec);
 
-	h->sub.made = clock_now_ticks() / (CLOCK_TICKS_PER_S / 1000);
-	h->sub.is_replaceable = is_migration;
+	g->rec.created = clock_now_ticks() / (CLOCK_TICKS_PER_S / 1000);
+	g->rec.is_replaceable = is_migration;
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	if (!is_migration || !old.sub.is_replaceable)
+	if (!is_migration || !old.rec.is_replaceable)
 		return ERR_TAKEN;
 	e = reposition_at(&old, 0);
-	return e == ERR_OK ? tbl_subscriptions_delete(h->tx, &old.key) : e;
+	return e == ERR_OK ? tbl_groups_delete(g->tx, &old.key) : e;
 }
 
 static enum err
 restore_line(struct txn *tx, struct slice text, bool is_migration)
 {
-	struct handling h = {.tx = tx, .keeps_links = true};
-	struct subscription_text settings = {0};
+	struct open_group g = {.tx = tx, .keeps_links = true};
+	struct group_json settings = {0};
 	struct line l;
 	enum err e;
 
 	if (!read_line(&l, text))
 		return ERR_INVALID;
-	if ((e = make_key(&h.key, &l)) != ERR_OK ||
-	    (e = claim_key(&h, is_migration)) != ERR_OK)
+	if ((e = make_key(&g.key, &l)) != ERR_OK ||
+	    (e = claim_key(&g, is_migration)) != ERR_OK)
 		return e;
 	settings.json = l.settings.text;
-	e = subscription_settings_read(&h.sub.settings, &settings);
+	e = group_settings_parse(&g.rec.settings, &settings);
 	if (e == ERR_OK)
-		e = handling_open(&h, subscription_key_stream(&h.key),
-		    identity_server(), true);
+		e = group_open(
+		    &g, group_key_stream(&g.key), identity_server(), true);
 	if (e == ERR_OK)
-		e = restore_group(&h, &l);
-	handling_close(&h);
+		e = restore_group(&g, &l);
+	group_close(&g);
 	return e;
 }
 
 enum err
-moving_restore(struct txn *tx, struct slice line)
+group_import(struct txn *tx, struct slice line)
 {
 	return restore_line(tx, line, false);
 }
 
 enum err
-moving_migrate_line(struct txn *tx, struct slice line)
+group_migrate_line(struct txn *tx, struct slice line)
 {
 	return restore_line(tx, line, true);
 }
 
 enum err
-moving_migrate(struct txn *tx, const struct moving_group *g)
+group_migrate(struct txn *tx, const struct migrated_group *m)
 {
-	struct handling h = {.tx = tx, .key = g->key};
-	enum err e = claim_key(&h, true);
+	struct open_group g = {.tx = tx, .key = m->key};
+	enum err e = claim_key(&g, true);
 
-	h.key.is_filtered = g->settings.filter_len > 0;
-	h.sub.settings = g->settings;
-	h.sub.next = h.sub.checkpoint = g->next;
-	h.sub.start = g->has_progress ? 0 : g->next;
-	h.sub.has_progress = g->has_progress;
-	return e == ERR_OK ? tbl_subscriptions_put(tx, &h.key, &h.sub) : e;
+	g.key.is_filtered = m->settings.filter_len > 0;
+	g.rec.settings = m->settings;
+	g.rec.next = g.rec.checkpoint = m->next;
+	g.rec.start = m->has_progress ? 0 : m->next;
+	g.rec.has_progress = m->has_progress;
+	return e == ERR_OK ? tbl_groups_put(tx, &g.key, &g.rec) : e;
 }

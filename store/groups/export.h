@@ -29,43 +29,42 @@ struct txn;
  * its end.  stream is empty, or the only one whose groups are wanted.
  * ERR_NO_EVENT: there is none.  ERR_BEHIND: an index is not complete.
  */
-enum err moving_print(
-    struct txn *, struct slice stream, struct subscription_key *, struct buf *);
+enum err group_export_next(
+    struct txn *, struct slice stream, struct group_key *, struct buf *);
 
 /* The same for the group of this key. */
-enum err moving_print_one(
-    struct txn *, const struct subscription_key *, struct buf *);
+enum err group_export_one(struct txn *, const struct group_key *, struct buf *);
 
 /* Whether a line is about a group. */
-bool moving_is_group(struct slice line);
+bool group_export_is_line(struct slice line);
 
 /*
  * Add a line to what there is of a group, which is nothing at first: exports of
  * older versions break lines within an acl.  False: the next line is a part of
  * it too.
  */
-bool moving_add_line(struct buf *group, struct slice line);
+bool group_export_add_line(struct buf *group, struct slice line);
 
 /*
  * Make the group of a line, in a transaction that has the counters' lock.
  * ERR_TAKEN: it is there already.  ERR_INVALID: the line cannot be understood.
  * ERR_NO_EVENT: an event that it names is not there.  ERR_BEHIND.
  */
-enum err moving_restore(struct txn *, struct slice line);
+enum err group_import(struct txn *, struct slice line);
 
 /*
  * The same for a migration, which replaces a group that an earlier one made, as
  * long as nobody has used or changed it.  No event is written.
  */
-enum err moving_migrate_line(struct txn *, struct slice line);
+enum err group_migrate_line(struct txn *, struct slice line);
 
 /* Likewise, for a group that is known by its settings and one place. */
-struct moving_group {
-	struct subscription_key key;
-	struct subscription_settings settings;
+struct migrated_group {
+	struct group_key key;
+	struct group_settings settings;
 	int64_t next;
 	bool has_progress; /* next follows a checkpoint, and is not its start */
 };
-enum err moving_migrate(struct txn *, const struct moving_group *);
+enum err group_migrate(struct txn *, const struct migrated_group *);
 
 #endif

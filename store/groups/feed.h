@@ -24,7 +24,7 @@ struct identity;
 struct page;
 struct txn;
 
-struct origin {
+struct group_feed {
 	struct txn *tx;
 	struct slice name;           /* as that of struct source */
 	const struct identity *who;  /* asks; what he may not read is not his */
@@ -32,7 +32,7 @@ struct origin {
 	bool resolves_links;
 	bool as_kurrentdb;
 	bool keeps_links;    /* it has bare links, or a tombstone, too */
-	bool by_correlation; /* see origin_order_key() */
+	bool by_correlation; /* see group_feed_order_key() */
 	struct index_rule correlation;
 	struct source source; /* open, as the server sees it */
 	int64_t last;         /* the last place; -1: there is none */
@@ -42,9 +42,9 @@ struct origin {
 	 * read.  It is a copy: the page that had the name may be another by
 	 * now.
 	 */
-	char asked[STREAM_MAX_META_NAME];
-	size_t asked_len; /* 0: none */
-	enum err lets;
+	char checked[STREAM_MAX_META_NAME];
+	size_t checked_len; /* 0: none */
+	enum err access;
 };
 
 /*
@@ -52,80 +52,82 @@ struct origin {
  * has no places.  ERR_DENIED: who may not read it, unless with_right says that
  * he may.  ERR_BEHIND: an index is not complete.
  */
-enum err origin_open(struct origin *, struct txn *, bool with_right);
+enum err group_feed_open(struct group_feed *, struct txn *, bool with_right);
 
 /* Whether its entries are links to events of other streams. */
-bool origin_is_index(const struct origin *);
+bool group_feed_is_index(const struct group_feed *);
 
 /*
  * Add at most n entries to the page, ascending, from a place on; next gets the
  * place to go on from.  They are read as the server sees them.  ERR_TOO_LARGE.
  */
-struct origin_walk {
+struct group_feed_walk {
 	int64_t from, next;
 	size_t n;
-	size_t most_hidden; /* events to pass over; 0: SOURCE_MOST_HIDDEN */
+	size_t max_hidden; /* events to pass over; 0: SOURCE_MAX_HIDDEN */
 };
-enum err origin_read(struct origin *, struct origin_walk *, struct page *);
+enum err group_feed_read(
+    struct group_feed *, struct group_feed_walk *, struct page *);
 
 /* Move a place past a run of index numbers without entries. */
-enum err origin_skip_holes(const struct origin *, int64_t *place);
+enum err group_feed_skip_gaps(const struct group_feed *, int64_t *place);
 
 /* The one at a place.  ERR_NO_EVENT: it is not there any more. */
-enum err origin_read_one(struct origin *, int64_t place, struct page *);
+enum err group_feed_read_one(struct group_feed *, int64_t place, struct page *);
 
 /* Whether entries may show events of streams other than the source itself. */
-bool origin_may_lead_on(const struct origin *);
+bool group_feed_may_link(const struct group_feed *);
 
 /*
  * Whether it is an entry that an index has only for KurrentDB's readers: that
  * of a deletion, of metadata, or of an event that is hidden or gone.
  */
-bool origin_is_bare_link(const struct origin *, const struct entry *);
+bool group_feed_is_bare_link(const struct group_feed *, const struct entry *);
 
 /*
  * ERR_DENIED: who asks may not read what this entry shows.  A bare link whose
  * target alone is closed becomes unresolved, as in a read.
  */
-enum err origin_lets(struct origin *, struct entry *);
+enum err group_feed_check_right(struct group_feed *, struct entry *);
 
-/* Whether that depends on the stream of origin_number() alone. */
-bool origin_needs_one_right(const struct origin *, const struct entry *);
+/* Whether that depends on the stream of group_feed_number() alone. */
+bool group_feed_needs_one_right(
+    const struct group_feed *, const struct entry *);
 
 /*
  * Resolve the page's links that only KurrentDB resolves, such as those into
  * indexes, with the rights of who asks.  They stay unresolved while such an
  * index is being built, or if the page has no room.
  */
-enum err origin_resolve_remaining(const struct origin *, struct page *);
+enum err group_feed_resolve_rest(const struct group_feed *, struct page *);
 
 /* The place of what comes next, also if nothing is there now. */
-int64_t origin_end(const struct origin *);
+int64_t group_feed_end(const struct group_feed *);
 
-int64_t origin_place(const struct origin *, const struct entry *);
+int64_t group_feed_place(const struct group_feed *, const struct entry *);
 
 /* The id that its message is known by, beside entry->answer. */
-struct guid origin_id(const struct origin *, const struct entry *);
+struct guid group_feed_id(const struct group_feed *, const struct entry *);
 
 /*
  * A number that stands for the stream that the entry's event is of, and for
- * hardly any other; SOURCE_OLD or higher.
+ * hardly any other; STREAM_SET_OLD or higher.
  */
-uint64_t origin_number(const struct entry *);
-uint64_t origin_hash(struct slice name); /* the same for any name */
+uint64_t group_feed_number(const struct entry *);
+uint64_t group_feed_hash(struct slice name); /* the same for any name */
 
 /*
  * Such a number for what a pinned group keeps in order: the event's correlation
  * id, or else its stream.  By KurrentDB's rules that of an unresolved link is
  * the stream that it points to.  A deletion has that of the deleted stream.
  */
-uint64_t origin_order_key(const struct origin *, const struct entry *);
+uint64_t group_feed_order_key(const struct group_feed *, const struct entry *);
 
 /*
  * Whether a message has an id of its own, beside its event's, and which: events
  * of several streams may have the same.
  */
-bool origin_gives_ids(const struct origin *);
-struct guid origin_given_id(const struct origin *, int64_t place);
+bool group_feed_has_ack_ids(const struct group_feed *);
+struct guid group_feed_ack_id(const struct group_feed *, int64_t place);
 
 #endif

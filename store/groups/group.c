@@ -12,166 +12,165 @@
 #include "store/write/append.h"
 
 enum err
-handling_open(struct handling *h, struct slice stream,
+group_open(struct open_group *g, struct slice stream,
     const struct identity *who, bool is_free)
 {
-	const struct subscription_settings *s = &h->sub.settings;
+	const struct group_settings *s = &g->rec.settings;
 	char why[PATTERN_WHY_SIZE];
 
-	filter_fini(&h->filter);
+	filter_fini(&g->filter);
 	if (s->filter_len > 0 &&
-	    !filter_json_read(&h->filter, subscription_settings_filter(s), why))
+	    !filter_json_read(&g->filter, group_settings_filter(s), why))
 		return ERR_CORRUPT;
-	h->origin = (struct origin){.name = stream,
+	g->feed = (struct group_feed){.name = stream,
 	    .who = who,
-	    .filter = s->filter_len > 0 ? &h->filter : NULL,
-	    .resolves_links = s->numbers[SUBSCRIPTION_RESOLVES_LINKS] != 0,
-	    .as_kurrentdb = s->numbers[SUBSCRIPTION_AS_KURRENTDB] != 0,
-	    .keeps_links = h->keeps_links,
-	    .by_correlation = s->strategy == SUBSCRIPTION_BY_CORRELATION};
-	return origin_open(&h->origin, h->tx, is_free);
+	    .filter = s->filter_len > 0 ? &g->filter : NULL,
+	    .resolves_links = s->numbers[GROUP_RESOLVES_LINKS] != 0,
+	    .as_kurrentdb = s->numbers[GROUP_AS_KURRENTDB] != 0,
+	    .keeps_links = g->keeps_links,
+	    .by_correlation = s->strategy == GROUP_BY_CORRELATION};
+	return group_feed_open(&g->feed, g->tx, is_free);
 }
 
 enum err
-handling_load(struct handling *h)
+group_load(struct open_group *g)
 {
 	enum err e;
 
-	if (!h->sub.has_roster)
+	if (!g->rec.has_consumers)
 		return ERR_OK;
-	e = tbl_roster_get(h->tx, &h->key, &h->roster);
-	if (e == ERR_OK && subscription_settings_pin(&h->sub.settings))
-		e = tbl_pins_get(h->tx, &h->key, &h->pins);
+	e = tbl_consumer_list_get(g->tx, &g->key, &g->list);
+	if (e == ERR_OK && group_settings_pin(&g->rec.settings))
+		e = tbl_pins_get(g->tx, &g->key, &g->pins);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 enum err
-handling_save(struct handling *h)
+group_save(struct open_group *g)
 {
 	enum err e = ERR_OK;
 
-	if (h->has_new_pins)
-		e = tbl_pins_put(h->tx, &h->key, &h->pins);
-	if (e != ERR_OK || !h->is_changed)
+	if (g->has_new_pins)
+		e = tbl_pins_put(g->tx, &g->key, &g->pins);
+	if (e != ERR_OK || !g->is_changed)
 		return e;
-	if (handling_count_held(h) == 0)
-		h->sub.expires = INT64_MAX;
-	h->sub.has_roster = h->roster.n > 0;
-	if (h->sub.has_roster)
-		e = tbl_roster_put(h->tx, &h->key, &h->roster);
-	return e == ERR_OK ? tbl_subscriptions_put(h->tx, &h->key, &h->sub) : e;
+	if (group_count_held(g) == 0)
+		g->rec.expires = INT64_MAX;
+	g->rec.has_consumers = g->list.n > 0;
+	if (g->rec.has_consumers)
+		e = tbl_consumer_list_put(g->tx, &g->key, &g->list);
+	return e == ERR_OK ? tbl_groups_put(g->tx, &g->key, &g->rec) : e;
 }
 
 void
-handling_close(struct handling *h)
+group_close(struct open_group *g)
 {
-	filter_fini(&h->filter);
-	free(h->roster.seats);
-	h->roster = (struct roster){.n = 0};
+	filter_fini(&g->filter);
+	free(g->list.slots);
+	g->list = (struct consumer_list){.n = 0};
 }
 
-struct seat *
-handling_seat(struct handling *h, uint32_t holder)
+struct consumer_slot *
+group_slot(struct open_group *g, uint32_t assignee)
 {
 	size_t i;
 
-	if (h->seat != NULL && h->seat->number == holder)
-		return h->seat;
-	for (i = 0; holder > 0 && i < h->roster.n; i++)
-		if (h->roster.seats[i].number == holder)
-			return &h->roster.seats[i];
+	if (g->slot != NULL && g->slot->number == assignee)
+		return g->slot;
+	for (i = 0; assignee > 0 && i < g->list.n; i++)
+		if (g->list.slots[i].number == assignee)
+			return &g->list.slots[i];
 	return NULL;
 }
 
 void
-handling_wake(struct handling *h, const struct seat *s)
+group_wake(struct open_group *g, const struct consumer_slot *s)
 {
-	if (s != h->seat)
-		h->task->woken |= UINT64_C(1) << s->number % TASK_CHANNELS;
+	if (s != g->slot)
+		g->task->woken |= UINT64_C(1) << s->number % TASK_CHANNELS;
 }
 
 void
-handling_expire_at(struct handling *h, int64_t ms)
+group_expire_at(struct open_group *g, int64_t ms)
 {
-	if (ms < h->sub.expires)
-		h->sub.expires = ms;
-	h->is_changed = true;
+	if (ms < g->rec.expires)
+		g->rec.expires = ms;
+	g->is_changed = true;
 }
 
 void
-handling_release(struct handling *h, struct message *m)
+group_release(struct open_group *g, struct message *m)
 {
-	struct seat *s = handling_seat(h, m->holder);
+	struct consumer_slot *s = group_slot(g, m->assignee);
 
-	h->is_changed = true;
-	m->holder = 0;
-	if (m->state == MESSAGE_OUT)
-		h->sub.out--;
+	g->is_changed = true;
+	m->assignee = 0;
+	if (m->state == MESSAGE_IN_FLIGHT)
+		g->rec.in_flight--;
 	else
-		h->sub.waiting--;
+		g->rec.waiting--;
 	if (s == NULL)
 		return;
-	if (m->state == MESSAGE_OUT)
-		s->out--;
+	if (m->state == MESSAGE_IN_FLIGHT)
+		s->in_flight--;
 	else if (--s->reserved == 0)
 		s->collect_by = 0;
-	handling_wake(h, s);
+	group_wake(g, s);
 }
 
 void
-handling_finish(struct handling *h, struct message *m)
+group_finish(struct open_group *g, struct message *m)
 {
-	handling_release(h, m);
-	h->sub.has_progress = true;
-	h->sub.finished++;
+	group_release(g, m);
+	g->rec.has_progress = true;
+	g->rec.finished++;
 }
 
 void
-handling_postpone(struct handling *h, struct message *m, int64_t due)
+group_postpone(struct open_group *g, struct message *m, int64_t due)
 {
-	handling_release(h, m);
-	h->sub.waiting++;
-	m->state = MESSAGE_WAITS;
+	group_release(g, m);
+	g->rec.waiting++;
+	m->state = MESSAGE_WAITING;
 	m->due = due;
-	if (due < h->sub.look)
-		h->sub.look = due;
-	h->task->wakes = true;
+	if (due < g->rec.scan_at)
+		g->rec.scan_at = due;
+	g->task->wakes = true;
 }
 
 /* In ms, for a message that has been retried so many times. */
 static int64_t
-back_off(const struct subscription_settings *s, uint32_t retries)
+back_off(const struct group_settings *s, uint32_t retries)
 {
-	int64_t first = s->numbers[SUBSCRIPTION_RETRY_DELAY],
-		most = s->numbers[SUBSCRIPTION_MAX_RETRY_DELAY],
+	int64_t first = s->numbers[GROUP_RETRY_DELAY],
+		max = s->numbers[GROUP_MAX_RETRY_DELAY],
 		delay = first << (MIN(retries, 31));
 
-	if (most < first)
+	if (max < first)
 		return first;
-	return MIN(delay, most);
+	return MIN(delay, max);
 }
 
 enum err
-handling_give_back(struct handling *h, struct message *m, bool *stays)
+group_retry(struct open_group *g, struct message *m, bool *stays)
 {
-	int64_t most = h->sub.settings.numbers[SUBSCRIPTION_RETRIES], delay;
+	int64_t max = g->rec.settings.numbers[GROUP_RETRIES], delay;
 	char reason[64];
 
-	*stays = m->retries < most;
+	*stays = m->retries < max;
 	if (*stays) {
-		delay = back_off(&h->sub.settings, m->retries++);
-		handling_postpone(h, m, delay > 0 ? h->now + delay : 0);
+		delay = back_off(&g->rec.settings, m->retries++);
+		group_postpone(g, m, delay > 0 ? g->now + delay : 0);
 		return ERR_OK;
 	}
-	handling_finish(h, m);
-	snprintf(
-	    reason, sizeof(reason), "Reached retry count of %d", (int)most);
-	return parked_add(h, m, slice_str(reason));
+	group_finish(g, m);
+	snprintf(reason, sizeof(reason), "Reached retry count of %d", (int)max);
+	return parked_add(g, m, slice_str(reason));
 }
 
 static enum err
-visit_block(struct handling *h, handling_visit_f *visit,
-    struct message_block *b, uint64_t *met)
+visit_block(struct open_group *g, group_visit_f *visit, struct message_block *b,
+    uint64_t *met)
 {
 	bool stays, is_changed = false;
 	unsigned int i, n = 0;
@@ -180,8 +179,8 @@ visit_block(struct handling *h, handling_visit_f *visit,
 
 	for (i = 0; i < b->n; i++) {
 		m = b->messages[i];
-		*met += m.state == MESSAGE_OUT || m.holder > 0;
-		if ((e = visit(h, &m, &stays)) != ERR_OK)
+		*met += m.state == MESSAGE_IN_FLIGHT || m.assignee > 0;
+		if ((e = visit(g, &m, &stays)) != ERR_OK)
 			return e;
 		if (!stays || message_differs(&m, &b->messages[i]))
 			is_changed = true;
@@ -189,39 +188,39 @@ visit_block(struct handling *h, handling_visit_f *visit,
 			b->messages[n++] = m;
 	}
 	b->n = n;
-	return is_changed ? tbl_messages_put(h->tx, &h->key, b) : ERR_OK;
+	return is_changed ? tbl_messages_put(g->tx, &g->key, b) : ERR_OK;
 }
 
 enum err
-handling_visit(struct handling *h, handling_visit_f *visit, uint64_t held)
+group_visit(struct open_group *g, group_visit_f *visit, uint64_t held)
 {
 	struct message_block b;
 	uint64_t number = 0, met = 0;
 	enum err e = ERR_OK;
 
 	while (e == ERR_OK && met < held) {
-		e = tbl_messages_next(h->tx, &h->key, number, &b);
+		e = tbl_messages_next(g->tx, &g->key, number, &b);
 		if (e != ERR_OK)
 			return e == ERR_NO_EVENT ? ERR_OK : e;
 		number = b.number + 1;
-		e = visit_block(h, visit, &b, &met);
+		e = visit_block(g, visit, &b, &met);
 	}
 	return e;
 }
 
 uint64_t
-handling_count_held(const struct handling *h)
+group_count_held(const struct open_group *g)
 {
-	uint64_t n = h->sub.out;
+	uint64_t n = g->rec.in_flight;
 	size_t i;
 
-	for (i = 0; i < h->roster.n; i++)
-		n += h->roster.seats[i].reserved;
+	for (i = 0; i < g->list.n; i++)
+		n += g->list.slots[i].reserved;
 	return n;
 }
 
 enum err
-handling_append(struct handling *h, struct slice stream, const struct event *ev,
+group_append(struct open_group *g, struct slice stream, const struct event *ev,
     enum err *outcome)
 {
 	struct new_event ne;
@@ -235,14 +234,14 @@ handling_append(struct handling *h, struct slice stream, const struct event *ev,
 
 	if ((e = new_event_init(&ne, ev)) != ERR_OK)
 		return e;
-	e = append_apply(&a, h->batch);
+	e = append_apply(&a, g->batch);
 	new_event_fini(&ne);
 	*outcome = a.outcome;
 	return e;
 }
 
 enum err
-handling_delete_stream(struct handling *h, struct slice stream)
+group_delete_stream(struct open_group *g, struct slice stream)
 {
 	struct append a = {.kind = APPEND_SOFT_DELETE,
 	    .stream = stream,
@@ -250,16 +249,16 @@ handling_delete_stream(struct handling *h, struct slice stream)
 	    .who = identity_server()};
 
 	guid_random(&a.deletion);
-	return append_apply(&a, h->batch); /* whether or not it was there */
+	return append_apply(&a, g->batch); /* whether or not it was there */
 }
 
 enum err
-handling_add(struct handling *h, const struct message *m)
+group_add(struct open_group *g, const struct message *m)
 {
 	uint64_t number = (uint64_t)m->place / MESSAGE_BLOCK;
 	struct message_block b;
 	unsigned int i;
-	enum err e = tbl_messages_next(h->tx, &h->key, number, &b);
+	enum err e = tbl_messages_next(g->tx, &g->key, number, &b);
 
 	if (e == ERR_NO_EVENT || (e == ERR_OK && b.number != number))
 		b.n = 0;
@@ -273,22 +272,22 @@ handling_add(struct handling *h, const struct message *m)
 		b.messages[i] = b.messages[i - 1];
 	b.messages[i] = *m;
 	b.n++;
-	return tbl_messages_put(h->tx, &h->key, &b);
+	return tbl_messages_put(g->tx, &g->key, &b);
 }
 
 enum err
-handling_bring_back(struct handling *h, int64_t place, struct page *pg)
+group_requeue(struct open_group *g, int64_t place, struct page *pg)
 {
 	struct message m = {
-	    .place = place, .state = MESSAGE_WAITS, .due = MESSAGE_AT_ONCE};
+	    .place = place, .state = MESSAGE_WAITING, .due = MESSAGE_AT_ONCE};
 	enum err e;
 
 	page_reset(pg);
-	if ((e = origin_read_one(&h->origin, place, pg)) != ERR_OK)
+	if ((e = group_feed_read_one(&g->feed, place, pg)) != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	m.id = origin_id(&h->origin, page_entry(pg, 0));
-	m.source = origin_order_key(&h->origin, page_entry(pg, 0));
-	if ((e = handling_add(h, &m)) == ERR_OK)
-		h->sub.waiting++;
+	m.id = group_feed_id(&g->feed, page_entry(pg, 0));
+	m.source = group_feed_order_key(&g->feed, page_entry(pg, 0));
+	if ((e = group_add(g, &m)) == ERR_OK)
+		g->rec.waiting++;
 	return e;
 }

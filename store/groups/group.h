@@ -16,23 +16,24 @@ struct append_batch;
 struct event;
 struct page;
 
-struct handling {
+struct open_group {
 	struct task *task;
 	struct append_batch *batch;
 	struct txn *tx;
 	int64_t now; /* ms since 1970 */
-	struct subscription_key key;
-	struct subscription sub;
-	struct origin origin; /* open, except to delete or restart */
-	struct filter filter; /* of the settings; the origin has it */
-	bool keeps_links;     /* for the origin, when it is opened */
-	bool is_only_judged;  /* nothing may be written */
-	bool is_changed;      /* sub and roster are to be written */
+	struct group_key key;
+	struct group_record rec;
+	struct group_feed feed; /* open, except to delete or restart */
+	struct filter filter;   /* of the settings; the origin has it */
+	bool keeps_links;       /* for the origin, when it is opened */
+	bool is_dry_run;        /* nothing may be written */
+	bool is_changed;        /* sub and roster are to be written */
 
-	struct roster roster;
+	struct consumer_list list;
 	struct pins pins;
 	bool has_new_pins;
-	struct seat *seat; /* of the task's consumer; NULL: it has none */
+	struct consumer_slot
+	    *slot; /* of the task's consumer; NULL: it has none */
 	struct consumer_record consumer; /* if it has one */
 };
 
@@ -40,67 +41,67 @@ struct handling {
  * Open the group's source, as its settings say, for who asks: see feed.h.
  * stream is its name, which entries get, and must stay as long as their page.
  */
-enum err handling_open(struct handling *, struct slice stream,
+enum err group_open(struct open_group *, struct slice stream,
     const struct identity *who, bool is_free);
 
 /* Read the roster and the pins; write whatever has changed. */
-enum err handling_load(struct handling *);
-enum err handling_save(struct handling *);
+enum err group_load(struct open_group *);
+enum err group_save(struct open_group *);
 
 /* To be called at the end, whatever came of opening and loading it. */
-void handling_close(struct handling *);
+void group_close(struct open_group *);
 
 /* NULL: the holder is no connected consumer. */
-struct seat *handling_seat(struct handling *, uint32_t holder);
+struct consumer_slot *group_slot(struct open_group *, uint32_t assignee);
 
 /*
  * Have a consumer look for messages after the commit, unless it is the task's.
  */
-void handling_wake(struct handling *, const struct seat *);
+void group_wake(struct open_group *, const struct consumer_slot *);
 
 /* Something times out then: see store/groups/delivery/timeouts.h. */
-void handling_expire_at(struct handling *, int64_t ms);
+void group_expire_at(struct open_group *, int64_t ms);
 
 /* The next four change a message, whose block the caller writes. */
 
 /* Take it from its holder, and off all counts. */
-void handling_release(struct handling *, struct message *);
+void group_release(struct open_group *, struct message *);
 
 /* The same for one that is done, or parked. */
-void handling_finish(struct handling *, struct message *);
+void group_finish(struct open_group *, struct message *);
 
 /* Have it wait until then.  That is no retry. */
-void handling_postpone(struct handling *, struct message *, int64_t due);
+void group_postpone(struct open_group *, struct message *, int64_t due);
 
 /*
  * A try has failed: it waits for the group's back-off, or is parked if that was
  * the last; *stays says which.
  */
-enum err handling_give_back(struct handling *, struct message *, bool *stays);
+enum err group_retry(struct open_group *, struct message *, bool *stays);
 
 /*
  * Visit the messages in order, and write those that change.  It may end once it
  * has met so many that are in flight or reserved.
  */
-typedef enum err handling_visit_f(
-    struct handling *, struct message *, bool *stays);
-enum err handling_visit(struct handling *, handling_visit_f *, uint64_t held);
-uint64_t handling_count_held(const struct handling *);
+typedef enum err group_visit_f(
+    struct open_group *, struct message *, bool *stays);
+enum err group_visit(struct open_group *, group_visit_f *, uint64_t held);
+uint64_t group_count_held(const struct open_group *);
 
 /*
  * Write to one of the group's streams, as the server.  *outcome: see append.h.
  */
-enum err handling_append(struct handling *, struct slice stream,
+enum err group_append(struct open_group *, struct slice stream,
     const struct event *, enum err *outcome);
-enum err handling_delete_stream(struct handling *, struct slice stream);
+enum err group_delete_stream(struct open_group *, struct slice stream);
 
 /* Add a message to its block.  ERR_TAKEN: there is one at its place. */
-enum err handling_add(struct handling *, const struct message *);
+enum err group_add(struct open_group *, const struct message *);
 
 /*
  * The same for the one at a place, which waits from now on, unless its event
  * has gone.  The page is for that.
  */
-enum err handling_bring_back(struct handling *, int64_t place, struct page *);
+enum err group_requeue(struct open_group *, int64_t place, struct page *);
 
 #endif

@@ -11,20 +11,21 @@
 #include "store/groups/in_flight.h"
 
 struct listing {
-	struct handling *h;
+	struct open_group *g;
 	const struct status_query *query;
 	struct status *status;
 	struct page *texts;
-	struct message chosen[STATUS_MOST_MESSAGES];
+	struct message chosen[STATUS_MAX_MESSAGES];
 	size_t n;
 	bool may_consume; /* else the caller learns nothing of events */
 };
 
 static enum err
-read_holder(const struct listing *l, uint32_t holder, struct consumer_record *c)
+read_assignee(
+    const struct listing *l, uint32_t assignee, struct consumer_record *c)
 {
 	struct consumer_profile *p = &c->profile;
-	enum err e = tbl_consumers_get(l->h->tx, &l->h->key, holder, c);
+	enum err e = tbl_consumers_get(l->g->tx, &l->g->key, assignee, c);
 
 	if (e == ERR_OK && p->login[0] != '\0' &&
 	    !identity_is_signed_in(l->query->who))
@@ -35,17 +36,17 @@ read_holder(const struct listing *l, uint32_t holder, struct consumer_record *c)
 static enum err
 list_consumers(struct listing *l)
 {
-	const struct roster *r = &l->h->roster;
+	const struct consumer_list *r = &l->g->list;
 	struct status *st = l->status;
 	struct consumer_record c;
-	const struct seat *s;
-	enum err e = handling_load(l->h);
+	const struct consumer_slot *s;
+	enum err e = group_load(l->g);
 
 	if (e != ERR_OK || r->n == 0)
 		return e;
 	st->consumers = xcalloc(r->n, sizeof(*st->consumers));
-	for (s = r->seats; s < r->seats + r->n; s++) {
-		if ((e = read_holder(l, s->number, &c)) == ERR_NO_EVENT)
+	for (s = r->slots; s < r->slots + r->n; s++) {
+		if ((e = read_assignee(l, s->number, &c)) == ERR_NO_EVENT)
 			continue; /* it has just left */
 		if (e != ERR_OK)
 			return e;
@@ -53,9 +54,9 @@ list_consumers(struct listing *l)
 		    (struct status_consumer){.profile = c.profile,
 			.since = c.since,
 			.delivered = c.delivered,
-			.out = s->out,
-			.free = s->buffer - s->out,
-			.recent = rate_read(c.rate, c.since, l->h->now)};
+			.in_flight = s->in_flight,
+			.free = s->buffer - s->in_flight,
+			.recent = rate_read(c.rate, c.since, l->g->now)};
 	}
 	return ERR_OK;
 }
@@ -85,12 +86,12 @@ choose_messages(struct listing *l)
 	uint32_t i, met = 0;
 	enum err e;
 
-	while (met < l->h->sub.out && l->status->next_message == 0) {
-		e = tbl_messages_next(l->h->tx, &l->h->key, number, &b);
+	while (met < l->g->rec.in_flight && l->status->next_message == 0) {
+		e = tbl_messages_next(l->g->tx, &l->g->key, number, &b);
 		if (e != ERR_OK)
 			return e == ERR_NO_EVENT ? ERR_OK : e;
 		for (i = 0; i < b.n; i++)
-			if (b.messages[i].state == MESSAGE_OUT) {
+			if (b.messages[i].state == MESSAGE_IN_FLIGHT) {
 				consider(l, &b.messages[i]);
 				met++;
 			}
@@ -103,17 +104,17 @@ choose_messages(struct listing *l)
 static enum err
 open_as_consumer(struct listing *l)
 {
-	const struct subscription_settings *s = &l->h->sub.settings;
+	const struct group_settings *s = &l->g->rec.settings;
 	struct access_subject subject = {
 	    .name = l->status->stream, .acl = slice(s->acl, s->acl_len)};
 	const struct identity *who = l->query->who;
 	enum err e = s->acl_len > 0
-			 ? access_check_alone(l->h->tx, &subject, who)
+			 ? access_check_alone(l->g->tx, &subject, who)
 			 : ERR_OK;
 
-	l->h->keeps_links = true;
+	l->g->keeps_links = true;
 	if (e == ERR_OK)
-		e = handling_open(l->h, subject.name, who, s->acl_len > 0);
+		e = group_open(l->g, subject.name, who, s->acl_len > 0);
 	l->may_consume = e == ERR_OK;
 	return e == ERR_DENIED || e == ERR_BEHIND ? ERR_OK : e;
 }
@@ -123,10 +124,10 @@ describe_event(struct listing *l, struct status_message *m)
 {
 	struct page *pg = page_new();
 	const struct entry *entry;
-	enum err e = origin_read_one(&l->h->origin, m->place, pg);
+	enum err e = group_feed_read_one(&l->g->feed, m->place, pg);
 
-	if (e == ERR_OK &&
-	    (e = origin_lets(&l->h->origin, page_entry(pg, 0))) == ERR_OK) {
+	if (e == ERR_OK && (e = group_feed_check_right(
+				&l->g->feed, page_entry(pg, 0))) == ERR_OK) {
 		entry = page_entry(pg, 0);
 		m->number = entry_subject(entry)->number;
 		e = page_copy(
@@ -144,31 +145,32 @@ add_message(struct listing *l, const struct message *m)
 {
 	struct status_message *out =
 	    &l->status->messages[l->status->nmessages++];
-	const struct origin *o = &l->h->origin;
+	const struct group_feed *f = &l->g->feed;
 	struct consumer_record c;
-	enum err e = read_holder(l, m->holder, &c);
+	enum err e = read_assignee(l, m->assignee, &c);
 
 	if (e != ERR_OK && e != ERR_NO_EVENT)
 		return e;
-	if ((out->has_holder = e == ERR_OK))
-		out->holder = c.profile;
+	if ((out->has_assignee = e == ERR_OK))
+		out->assignee = c.profile;
 	out->place = m->place;
 	out->retries = m->retries;
-	out->id = origin_gives_ids(o) ? origin_given_id(o, m->place) : m->id;
+	out->id =
+	    group_feed_has_ack_ids(f) ? group_feed_ack_id(f, m->place) : m->id;
 	if (m->due != INT64_MAX)
-		out->since = m->due - expiry_timeout(l->h);
+		out->since = m->due - timeouts_ms(l->g);
 	return l->may_consume ? describe_event(l, out) : ERR_OK;
 }
 
 enum err
-holders_read(struct handling *h, const struct status_query *q,
+in_flight_read(struct open_group *g, const struct status_query *q,
     struct status *st, struct page *pg)
 {
-	struct listing l = {.h = h, .query = q, .status = st, .texts = pg};
+	struct listing l = {.g = g, .query = q, .status = st, .texts = pg};
 	enum err e = list_consumers(&l);
 	size_t i;
 
-	assert(q->messages <= STATUS_MOST_MESSAGES);
+	assert(q->messages <= STATUS_MAX_MESSAGES);
 	if (e == ERR_OK && (q->messages > 0 || q->wants_oldest))
 		e = choose_messages(&l);
 	if (e != ERR_OK || l.n == 0)

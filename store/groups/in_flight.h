@@ -6,7 +6,7 @@
 
 #include "store/groups/status.h"
 
-struct handling;
+struct open_group;
 struct page;
 
 /*
@@ -14,7 +14,7 @@ struct page;
  * case.  Their texts are in the page.  The group's origin is opened again, with
  * the rights of whoever asks.
  */
-enum err holders_read(struct handling *, const struct status_query *,
+enum err in_flight_read(struct open_group *, const struct status_query *,
     struct status *, struct page *);
 
 #endif

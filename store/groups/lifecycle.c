@@ -15,13 +15,13 @@
  * enough to set one.  before: the acl that the group has, or empty.
  */
 static enum err
-check_new_acl(const struct handling *h, struct slice before)
+check_new_acl(const struct open_group *g, struct slice before)
 {
-	const struct subscription_settings *s = &h->task->settings;
+	const struct group_settings *s = &g->task->settings;
 
 	return s->acl_len == 0 || slice_eq(slice(s->acl, s->acl_len), before)
 		   ? ERR_OK
-		   : access_check_settings(h->tx, h->task->who);
+		   : access_check_settings(g->tx, g->task->who);
 }
 
 /*
@@ -29,89 +29,88 @@ check_new_acl(const struct handling *h, struct slice before)
  * but a position that $all has not reached is one of another store.
  */
 static enum err
-find_start(const struct handling *h, int64_t *start)
+find_start(const struct open_group *g, int64_t *start)
 {
-	int64_t end = origin_end(&h->origin);
+	int64_t end = group_feed_end(&g->feed);
 
-	*start = h->task->settings.numbers[SUBSCRIPTION_START];
+	*start = g->task->settings.numbers[GROUP_START];
 	if (*start < 0)
 		*start = end;
-	else if (*start > 0 && h->origin.source.is_all &&
-		 *start >
-		     h->origin.source.beyond -
-			 h->task->settings.numbers[SUBSCRIPTION_AS_KURRENTDB])
+	else if (*start > 0 && g->feed.source.is_all &&
+		 *start > g->feed.source.beyond -
+			      g->task->settings.numbers[GROUP_AS_KURRENTDB])
 		return ERR_GROUP_SETTINGS;
-	if (h->origin.source.is_all && *start > end)
+	if (g->feed.source.is_all && *start > end)
 		*start = end; /* it was a position of a move's source */
 	return ERR_OK;
 }
 
 static enum err
-start_group(struct handling *h)
+start_group(struct open_group *g)
 {
-	int64_t *numbers = h->sub.settings.numbers;
-	enum err e = find_start(h, &h->sub.start);
+	int64_t *numbers = g->rec.settings.numbers;
+	enum err e = find_start(g, &g->rec.start);
 
 	if (e != ERR_OK)
 		return e;
-	if (numbers[SUBSCRIPTION_RESOLVES_LINKS] == SUBSCRIPTION_AS_STREAM)
-		numbers[SUBSCRIPTION_RESOLVES_LINKS] =
-		    origin_is_index(&h->origin);
-	h->key.is_filtered = h->sub.settings.filter_len > 0;
-	if (h->origin.has_tombstone) /* only earlier groups get it */
-		h->sub.start = origin_end(&h->origin);
-	h->sub.next = h->sub.checkpoint = h->sub.start;
-	h->sub.made = h->now;
-	h->sub.has_progress = h->task->has_progress;
-	h->is_changed = true;
+	if (numbers[GROUP_RESOLVES_LINKS] == GROUP_AS_STREAM)
+		numbers[GROUP_RESOLVES_LINKS] = group_feed_is_index(&g->feed);
+	g->key.is_filtered = g->rec.settings.filter_len > 0;
+	if (g->feed.has_tombstone) /* only earlier groups get it */
+		g->rec.start = group_feed_end(&g->feed);
+	g->rec.next = g->rec.checkpoint = g->rec.start;
+	g->rec.created = g->now;
+	g->rec.has_progress = g->task->has_progress;
+	g->is_changed = true;
 	/* In KurrentDB too, a new group from the end begins with a system
 	 * event. */
-	return h->origin.as_kurrentdb && h->origin.source.is_all
-		   ? checkpoint_prepare(h)
+	return g->feed.as_kurrentdb && g->feed.source.is_all
+		   ? checkpoint_prepare(g)
 		   : ERR_OK;
 }
 
 enum err
-managing_make(struct handling *h)
+lifecycle_create(struct open_group *g)
 {
 	const char *why;
-	enum err e = tbl_subscriptions_get(h->tx, &h->key, &h->sub);
+	enum err e = tbl_groups_get(g->tx, &g->key, &g->rec);
 
 	if (e != ERR_NO_EVENT)
 		return e == ERR_OK ? ERR_TAKEN : e;
-	if (!name_check(h->task->stream, &why) ||
-	    !name_check(h->task->name, &why) ||
-	    (h->task->settings.filter_len > 0 &&
-		!slice_is(h->task->stream, "$all")))
+	if (!name_check(g->task->stream, &why) ||
+	    !name_check(g->task->name, &why) ||
+	    (g->task->settings.filter_len > 0 &&
+		!slice_is(g->task->stream, "$all")))
 		return ERR_INVALID;
-	h->sub = (struct subscription){.settings = h->task->settings};
-	if ((e = check_new_acl(h, slice("", 0))) == ERR_OK)
-		e = handling_open(h, h->task->stream, h->task->who, true);
-	return e == ERR_OK ? start_group(h) : e;
+	g->rec = (struct group_record){.settings = g->task->settings};
+	if ((e = check_new_acl(g, slice("", 0))) == ERR_OK)
+		e = group_open(g, g->task->stream, g->task->who, true);
+	return e == ERR_OK ? start_group(g) : e;
 }
 
-/* A handling_visit_f: it waits, as if it had never been delivered. */
+/* A group_visit_f: it waits, as if it had never been delivered. */
 static enum err
-begin_anew(struct handling *h, struct message *m, bool *stays)
+reset_message(struct open_group *g, struct message *m, bool *stays)
 {
-	handling_postpone(h, m, 0);
+	group_postpone(g, m, 0);
 	m->retries = 0;
 	m->is_restricted = false;
 	*stays = true;
 	return ERR_OK;
 }
 
-/* A handling_visit_f: the same where its order key may have changed. */
+/* A group_visit_f: the same where its order key may have changed. */
 static enum err
-read_anew(struct handling *h, struct message *m, bool *stays)
+reload_message(struct open_group *g, struct message *m, bool *stays)
 {
 	struct page *pg = page_new();
-	enum err e = origin_read_one(&h->origin, m->place, pg);
+	enum err e = group_feed_read_one(&g->feed, m->place, pg);
 
 	if (e == ERR_OK)
-		m->source = origin_order_key(&h->origin, page_entry(pg, 0));
+		m->source = group_feed_order_key(&g->feed, page_entry(pg, 0));
 	page_free(&pg);
-	return e == ERR_OK || e == ERR_NO_EVENT ? begin_anew(h, m, stays) : e;
+	return e == ERR_OK || e == ERR_NO_EVENT ? reset_message(g, m, stays)
+						: e;
 }
 
 /*
@@ -119,13 +118,13 @@ read_anew(struct handling *h, struct message *m, bool *stays)
  * store/groups/delivery/filter_skip.h.  False: the change has another.
  */
 static bool
-keep_filter(struct handling *h, const struct subscription_settings *before)
+keep_filter(struct open_group *g, const struct group_settings *before)
 {
-	struct subscription_settings *s = &h->sub.settings;
+	struct group_settings *s = &g->rec.settings;
 
 	if (s->filter_len > 0)
-		return slice_eq(subscription_settings_filter(s),
-		    subscription_settings_filter(before));
+		return slice_eq(
+		    group_settings_filter(s), group_settings_filter(before));
 	memcpy(s->filter, before->filter, before->filter_len);
 	s->filter_len = before->filter_len;
 	return true;
@@ -133,11 +132,11 @@ keep_filter(struct handling *h, const struct subscription_settings *before)
 
 /* The acl stays as it was, unless the change says otherwise. */
 static void
-keep_acl(struct handling *h, const struct subscription_settings *before)
+keep_acl(struct open_group *g, const struct group_settings *before)
 {
-	struct subscription_settings *s = &h->sub.settings;
+	struct group_settings *s = &g->rec.settings;
 
-	if (h->task->removes_acl) {
+	if (g->task->removes_acl) {
 		s->acl_len = 0;
 	} else if (s->acl_len == 0) {
 		memcpy(s->acl, before->acl, before->acl_len);
@@ -146,43 +145,42 @@ keep_acl(struct handling *h, const struct subscription_settings *before)
 }
 
 static bool
-is_named(const struct handling *h, enum subscription_setting i)
+is_named(const struct open_group *g, enum group_setting i)
 {
-	return (h->task->named >> i & 1) != 0;
+	return (g->task->named >> i & 1) != 0;
 }
 
 /* A start that is merely left out must not bring back the whole stream. */
 static void
-keep_numbers(struct handling *h, const int64_t *before)
+keep_numbers(struct open_group *g, const int64_t *before)
 {
-	int64_t *n = h->sub.settings.numbers;
+	int64_t *n = g->rec.settings.numbers;
 	unsigned int i;
 
-	for (i = SUBSCRIPTION_FIRST_OWN; i < SUBSCRIPTION_SETTINGS; i++)
-		if (!is_named(h, i) || i == SUBSCRIPTION_AS_KURRENTDB)
+	for (i = GROUP_FIRST_OWN; i < GROUP_SETTINGS; i++)
+		if (!is_named(g, i) || i == GROUP_AS_KURRENTDB)
 			n[i] = before[i];
-	if (h->sub.has_progress ||
-	    (!is_named(h, SUBSCRIPTION_START) && h->origin.last >= 0))
-		n[SUBSCRIPTION_START] = before[SUBSCRIPTION_START];
-	if (n[SUBSCRIPTION_RESOLVES_LINKS] == SUBSCRIPTION_AS_STREAM)
-		n[SUBSCRIPTION_RESOLVES_LINKS] =
-		    origin_gives_ids(&h->origin) &&
-		    before[SUBSCRIPTION_RESOLVES_LINKS] != 0;
+	if (g->rec.has_progress ||
+	    (!is_named(g, GROUP_START) && g->feed.last >= 0))
+		n[GROUP_START] = before[GROUP_START];
+	if (n[GROUP_RESOLVES_LINKS] == GROUP_AS_STREAM)
+		n[GROUP_RESOLVES_LINKS] = group_feed_has_ack_ids(&g->feed) &&
+					  before[GROUP_RESOLVES_LINKS] != 0;
 }
 
 static enum err
-redeliver_all(struct handling *h, const struct subscription_settings *before)
+redeliver_all(struct open_group *g, const struct group_settings *before)
 {
-	const struct subscription_settings *s = &h->sub.settings;
+	const struct group_settings *s = &g->rec.settings;
 	bool has_same_keys = s->strategy == before->strategy &&
-			     s->numbers[SUBSCRIPTION_RESOLVES_LINKS] ==
-				 before->numbers[SUBSCRIPTION_RESOLVES_LINKS];
-	enum err e = handling_open(h, h->task->stream, identity_server(), true);
+			     s->numbers[GROUP_RESOLVES_LINKS] ==
+				 before->numbers[GROUP_RESOLVES_LINKS];
+	enum err e = group_open(g, g->task->stream, identity_server(), true);
 
 	if (e != ERR_OK)
 		return e;
-	return handling_visit(
-	    h, has_same_keys ? begin_anew : read_anew, UINT64_MAX);
+	return group_visit(
+	    g, has_same_keys ? reset_message : reload_message, UINT64_MAX);
 }
 
 static bool
@@ -192,74 +190,74 @@ is_new_start(int64_t start, int64_t before)
 }
 
 enum err
-managing_change(struct handling *h)
+lifecycle_change(struct open_group *g)
 {
-	const struct subscription_settings before = h->sub.settings;
-	const int64_t old = before.numbers[SUBSCRIPTION_START],
-		      *n = h->sub.settings.numbers;
+	const struct group_settings before = g->rec.settings;
+	const int64_t old = before.numbers[GROUP_START],
+		      *n = g->rec.settings.numbers;
 	int64_t start = 0;
-	enum err e = check_new_acl(h, slice(before.acl, before.acl_len));
+	enum err e = check_new_acl(g, slice(before.acl, before.acl_len));
 
-	h->sub.settings = h->task->settings;
-	if (e == ERR_OK && is_new_start(n[SUBSCRIPTION_START], old))
-		e = find_start(h, &start);
+	g->rec.settings = g->task->settings;
+	if (e == ERR_OK && is_new_start(n[GROUP_START], old))
+		e = find_start(g, &start);
 	if (e != ERR_OK)
 		return e;
-	if (!keep_filter(h, &before))
+	if (!keep_filter(g, &before))
 		return ERR_INVALID;
-	keep_acl(h, &before);
-	keep_numbers(h, before.numbers);
-	h->sub.changes++;
-	if (is_new_start(n[SUBSCRIPTION_START], old)) {
-		h->sub.start = start;
-		e = reposition_at(h, start);
+	keep_acl(g, &before);
+	keep_numbers(g, before.numbers);
+	g->rec.changes++;
+	if (is_new_start(n[GROUP_START], old)) {
+		g->rec.start = start;
+		e = reposition_at(g, start);
 	} else {
-		e = redeliver_all(h, &before);
+		e = redeliver_all(g, &before);
 	}
-	return e == ERR_OK ? consumers_drop(h) : e;
+	return e == ERR_OK ? consumers_drop(g) : e;
 }
 
 enum err
-managing_delete(struct handling *h)
+lifecycle_delete(struct open_group *g)
 {
 	enum err e;
 
-	if ((e = reposition_at(h, 0)) != ERR_OK ||
-	    (e = consumers_drop(h)) != ERR_OK ||
-	    (e = checkpoint_delete(h)) != ERR_OK ||
-	    (e = tbl_subscriptions_delete(h->tx, &h->key)) != ERR_OK)
+	if ((e = reposition_at(g, 0)) != ERR_OK ||
+	    (e = consumers_drop(g)) != ERR_OK ||
+	    (e = checkpoint_delete(g)) != ERR_OK ||
+	    (e = tbl_groups_delete(g->tx, &g->key)) != ERR_OK)
 		return e;
-	h->is_changed = false;
-	return handling_delete_stream(h, task_parked_stream(h->task));
+	g->is_changed = false;
+	return group_delete_stream(g, task_parked_stream(g->task));
 }
 
-/* A handling_visit_f.  A consumer may use a delay as a timer. */
+/* A group_visit_f.  A consumer may use a delay as a timer. */
 static enum err
-restart_message(struct handling *h, struct message *m, bool *stays)
+restart_message(struct open_group *g, struct message *m, bool *stays)
 {
-	int64_t due = m->state == MESSAGE_WAITS ? m->due : 0;
-	enum err e = begin_anew(h, m, stays);
+	int64_t due = m->state == MESSAGE_WAITING ? m->due : 0;
+	enum err e = reset_message(g, m, stays);
 
 	m->due = due;
 	return e;
 }
 
 enum err
-managing_restart(struct handling *h)
+lifecycle_restart(struct open_group *g)
 {
-	enum err e = handling_visit(h, restart_message, UINT64_MAX);
+	enum err e = group_visit(g, restart_message, UINT64_MAX);
 
-	h->sub.changes++;
-	return e == ERR_OK ? consumers_drop(h) : e;
+	g->rec.changes++;
+	return e == ERR_OK ? consumers_drop(g) : e;
 }
 
-/* A handling_visit_f. */
+/* A group_visit_f. */
 static enum err
-cancel_reservation(struct handling *h, struct message *m, bool *stays)
+cancel_reservation(struct open_group *g, struct message *m, bool *stays)
 {
 	*stays = true;
-	if (m->state == MESSAGE_WAITS && m->holder != 0)
-		handling_postpone(h, m, 0);
+	if (m->state == MESSAGE_WAITING && m->assignee != 0)
+		group_postpone(g, m, 0);
 	return ERR_OK;
 }
 
@@ -267,9 +265,9 @@ cancel_reservation(struct handling *h, struct message *m, bool *stays)
  * Nobody can collect a reservation meanwhile, and would seem to have stalled.
  */
 enum err
-managing_pause(struct handling *h)
+lifecycle_pause(struct open_group *g)
 {
-	h->sub.is_paused = h->task->kind == TASK_PAUSE;
-	h->is_changed = h->task->wakes = true;
-	return handling_visit(h, cancel_reservation, handling_count_held(h));
+	g->rec.is_paused = g->task->kind == TASK_PAUSE;
+	g->is_changed = g->task->wakes = true;
+	return group_visit(g, cancel_reservation, group_count_held(g));
 }

@@ -8,25 +8,25 @@
 
 #include "lib/err.h"
 
-struct handling;
+struct open_group;
 
 /* Of the group, only the key is set. */
-enum err managing_make(struct handling *);
+enum err lifecycle_create(struct open_group *);
 
 /*
  * Both drop the consumers.  A new start counts only while the group has made no
  * progress; otherwise the settings keep the old one.
  */
-enum err managing_change(struct handling *);
-enum err managing_delete(struct handling *);
+enum err lifecycle_change(struct open_group *);
+enum err lifecycle_delete(struct open_group *);
 
 /*
  * Drop the consumers, take back all messages, and reset their retry counts.  A
  * pause and the delays of waiting messages stay.
  */
-enum err managing_restart(struct handling *);
+enum err lifecycle_restart(struct open_group *);
 
 /* TASK_PAUSE, TASK_RESUME. */
-enum err managing_pause(struct handling *);
+enum err lifecycle_pause(struct open_group *);
 
 #endif

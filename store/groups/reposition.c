@@ -9,18 +9,18 @@
 
 /* A binary search.  Events that the stream hides count as earlier. */
 static enum err
-search_stream(struct origin *o, const struct reposition *to, int64_t *low)
+search_stream(struct group_feed *f, const struct reposition *to, int64_t *low)
 {
-	int64_t high = origin_end(o);
+	int64_t high = group_feed_end(f);
 	struct page *pg = page_new();
-	struct origin_walk w;
+	struct group_feed_walk w;
 	enum err e = ERR_OK;
 
 	for (*low = 0; e == ERR_OK && *low < high;) {
-		w = (struct origin_walk){
+		w = (struct group_feed_walk){
 		    .from = *low + (high - *low) / 2, .n = 1};
 		page_reset(pg);
-		e = origin_read(o, &w, pg);
+		e = group_feed_read(f, &w, pg);
 		if (page_count(pg) == 0 ||
 		    (int64_t)page_entry(pg, 0)->event.position < to->value)
 			*low = w.from + 1;
@@ -32,86 +32,86 @@ search_stream(struct origin *o, const struct reposition *to, int64_t *low)
 }
 
 enum err
-reposition_find(struct origin *o, const struct reposition *to, int64_t *place)
+reposition_find(
+    struct group_feed *f, const struct reposition *to, int64_t *place)
 {
 	struct index_key key;
 
 	*place = 0;
-	if (to->kind == REPOSITION_TIME && origin_end(o) == 0)
+	if (to->kind == REPOSITION_TIME && group_feed_end(f) == 0)
 		return ERR_OK;
 	if (to->kind == REPOSITION_TIME)
-		return source_find_time(o->tx, &o->source, to->value, place);
-	if (o->source.is_own)
-		return search_stream(o, to, place);
+		return source_find_time(f->tx, &f->source, to->value, place);
+	if (f->source.is_own)
+		return search_stream(f, to, place);
 	*place = to->value;
-	if (o->source.is_all)
+	if (f->source.is_all)
 		return ERR_OK;
-	index_key_make(&key, &o->source.index);
-	return index_merge_find(o->tx, &key, (uint64_t)to->value, place);
+	index_key_make(&key, &f->source.index);
+	return index_merge_find(f->tx, &key, (uint64_t)to->value, place);
 }
 
 static enum err
-find_place(struct handling *h, int64_t *place)
+find_place(struct open_group *g, int64_t *place)
 {
-	const struct reposition *to = &h->task->to;
-	uint64_t end = (uint64_t)h->batch->now;
+	const struct reposition *to = &g->task->to;
+	uint64_t end = (uint64_t)g->batch->now;
 	enum err e;
 
 	*place =
-	    to->kind == REPOSITION_END ? origin_end(&h->origin) : to->value;
+	    to->kind == REPOSITION_END ? group_feed_end(&g->feed) : to->value;
 	/* After a move, the source's last positions lie beyond the last event.
 	 */
-	if (to->kind != REPOSITION_TIME && h->origin.source.is_all &&
-	    *place > origin_end(&h->origin) &&
-	    *place <= h->origin.source.beyond) {
-		*place = origin_end(&h->origin);
+	if (to->kind != REPOSITION_TIME && g->feed.source.is_all &&
+	    *place > group_feed_end(&g->feed) &&
+	    *place <= g->feed.source.beyond) {
+		*place = group_feed_end(&g->feed);
 		return ERR_OK;
 	}
 	if (to->kind == REPOSITION_END || to->kind == REPOSITION_PLACE)
-		return *place > origin_end(&h->origin) ? ERR_GROUP_SETTINGS
-						       : ERR_OK;
+		return *place > group_feed_end(&g->feed) ? ERR_GROUP_SETTINGS
+							 : ERR_OK;
 	if (to->kind == REPOSITION_POSITION &&
-	    (e = stream_end(h->tx, &end)) != ERR_OK)
+	    (e = stream_end(g->tx, &end)) != ERR_OK)
 		return e;
-	return (uint64_t)to->value > end
-		   ? ERR_GROUP_SETTINGS
-		   : reposition_find(&h->origin, to, place);
+	return (uint64_t)to->value > end ? ERR_GROUP_SETTINGS
+					 : reposition_find(&g->feed, to, place);
 }
 
-/* A handling_visit_f. */
+/* A group_visit_f. */
 static enum err
-forget(struct handling *h, struct message *m, bool *stays)
+forget(struct open_group *g, struct message *m, bool *stays)
 {
-	handling_release(h, m);
+	group_release(g, m);
 	*stays = false;
 	return ERR_OK;
 }
 
 enum err
-reposition_at(struct handling *h, int64_t place)
+reposition_at(struct open_group *g, int64_t place)
 {
-	struct subscription *s = &h->sub;
+	struct group_record *s = &g->rec;
 
 	if (s->next > s->rewound && s->delivered > 0)
 		s->rewound = s->next;
 	s->next = s->checkpoint = place;
-	s->look = s->finished = 0;
+	s->scan_at = s->finished = 0;
 	s->pin_epoch++;
-	h->is_changed = h->task->wakes = true;
-	return handling_visit(h, forget, UINT64_MAX);
+	g->is_changed = g->task->wakes = true;
+	return group_visit(g, forget, UINT64_MAX);
 }
 
 enum err
-reposition_run(struct handling *h)
+reposition_run(struct open_group *g)
 {
 	int64_t place;
-	enum err e = find_place(h, &place);
+	enum err e = find_place(g, &place);
 
-	if (e != ERR_OK || (e = reposition_at(h, place)) != ERR_OK)
+	if (e != ERR_OK || (e = reposition_at(g, place)) != ERR_OK)
 		return e;
-	if (place < h->sub.start)
-		h->sub.start = place;
-	h->sub.has_progress = true;
-	h->sub.checkpoint = 0;
-	return place > 0 ? checkpoint_write(h) : checkpoint_delete(h);
+	if (place < g->rec.start)
+		g->rec.start = place;
+	g->rec.has_progress = true;
+	g->rec.checkpoint = 0;
+	return place > 0 ? checkpoint_write(g) : checkpoint_delete(g);
 }

@@ -11,8 +11,8 @@
 
 #include "lib/err.h"
 
-struct handling;
-struct origin;
+struct open_group;
+struct group_feed;
 
 enum reposition_kind {
 	REPOSITION_PLACE,
@@ -29,12 +29,12 @@ struct reposition {
 
 /* The place of that event, for a position or a time. */
 enum err reposition_find(
-    struct origin *, const struct reposition *, int64_t *place);
+    struct group_feed *, const struct reposition *, int64_t *place);
 
 /* TASK_REPOSITION.  ERR_GROUP_SETTINGS: the value is beyond the end. */
-enum err reposition_run(struct handling *);
+enum err reposition_run(struct open_group *);
 
 /* Forget all messages, and go on from a place. */
-enum err reposition_at(struct handling *, int64_t place);
+enum err reposition_at(struct open_group *, int64_t place);
 
 #endif

@@ -17,44 +17,43 @@
 struct walk {
 	const struct status_query *query;
 	const struct identity *who; /* the server, if $ops asks */
-	struct handling h;          /* of the group in hand */
+	struct open_group g;        /* of the group in hand */
 	size_t found;
 };
 
 /* Those whom a group's acl names see the group, and so do its managers. */
 static enum err
-open_group(struct walk *w)
+load_group(struct walk *w)
 {
-	struct handling *h = &w->h;
-	const struct subscription_settings *s = &h->sub.settings;
-	struct access_subject subject = {
-	    .name = subscription_key_stream(&h->key),
+	struct open_group *g = &w->g;
+	const struct group_settings *s = &g->rec.settings;
+	struct access_subject subject = {.name = group_key_stream(&g->key),
 	    .acl = slice(s->acl, s->acl_len)};
 	enum err e = ERR_OK;
 
-	h->keeps_links =
-	    h->sub.has_roster || s->numbers[SUBSCRIPTION_AS_KURRENTDB] != 0;
+	g->keeps_links =
+	    g->rec.has_consumers || s->numbers[GROUP_AS_KURRENTDB] != 0;
 	if (s->acl_len > 0 &&
-	    (e = access_check_alone(h->tx, &subject, w->who)) == ERR_DENIED)
-		e = access_check_settings(h->tx, w->who);
-	return e == ERR_OK
-		   ? handling_open(h, subject.name, w->who, s->acl_len > 0)
-		   : e;
+	    (e = access_check_alone(g->tx, &subject, w->who)) == ERR_DENIED)
+		e = access_check_settings(g->tx, w->who);
+	return e == ERR_OK ? group_open(g, subject.name, w->who, s->acl_len > 0)
+			   : e;
 }
 
 /* Events that a group leaves out must not look like a lag. */
 static enum err
-find_processed(struct handling *h, struct status *st)
+find_processed(struct open_group *g, struct status *st)
 {
 	enum err e;
 
 	st->processed = -1;
-	if (h->sub.answered == 0 && h->sub.finished == 0 &&
-	    h->sub.checkpoint_ms == 0 && h->sub.checkpoint <= h->sub.start)
+	if (g->rec.acked == 0 && g->rec.finished == 0 &&
+	    g->rec.checkpoint_ms == 0 && g->rec.checkpoint <= g->rec.start)
 		return ERR_OK;
-	e = checkpoint_find(h, &st->processed);
+	e = checkpoint_find(g, &st->processed);
 	st->processed--;
-	if (status_backlog(st) + st->out == 0 && st->known > st->processed)
+	if (status_backlog(st) + st->in_flight == 0 &&
+	    st->known > st->processed)
 		st->processed = st->known;
 	return e;
 }
@@ -63,21 +62,20 @@ find_processed(struct handling *h, struct status *st)
 static enum err
 count_live(struct walk *w, struct status *st)
 {
-	const struct subscription *s = &w->h.sub;
+	const struct group_record *s = &w->g.rec;
 	const struct reposition creation = {
-	    REPOSITION_TIME, s->made * (CLOCK_TICKS_PER_S / 1000)};
+	    REPOSITION_TIME, s->created * (CLOCK_TICKS_PER_S / 1000)};
 	uint64_t n = 0,
-		 maximum =
-		     (uint64_t)s->settings.numbers[SUBSCRIPTION_LIVE_BUFFER];
+		 maximum = (uint64_t)s->settings.numbers[GROUP_LIVE_BUFFER];
 	int64_t first = 0;
 	enum err e = ERR_OK;
 
 	if (!w->query->wants_live || st->known < 0)
 		return ERR_OK;
-	if (s->settings.numbers[SUBSCRIPTION_START] >= 0)
-		e = reposition_find(&w->h.origin, &creation, &first);
+	if (s->settings.numbers[GROUP_START] >= 0)
+		e = reposition_find(&w->g.feed, &creation, &first);
 	if (e == ERR_OK)
-		e = backlog_count(&w->h.origin, MAX(first, s->start), &n);
+		e = backlog_count(&w->g.feed, MAX(first, s->start), &n);
 	st->live = (uint32_t)(MIN(n, maximum));
 	return e;
 }
@@ -114,45 +112,45 @@ read_parked_history(
 static enum err
 count_parked(struct walk *w, struct status *st)
 {
-	struct handling *h = &w->h;
+	struct open_group *g = &w->g;
 	char name[STREAM_MAX_NAME];
 	struct removed removed;
 	struct stream s;
-	enum err e = stream_lookup(h->tx, parked_stream(name, &h->key), &s);
+	enum err e = stream_lookup(g->tx, parked_stream(name, &g->key), &s);
 
 	if (e == ERR_OK &&
-	    (e = parked_load_removed(h->tx, &s, &removed)) == ERR_OK)
+	    (e = parked_load_removed(g->tx, &s, &removed)) == ERR_OK)
 		st->parked = removed_remaining(&removed);
 	if (e == ERR_OK && w->query->wants_parked_history)
 		e = read_parked_history(
-		    h->tx, &s, removed_skip(&removed, s.first), st);
+		    g->tx, &s, removed_skip(&removed, s.first), st);
 	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 }
 
 static enum err
-tell_of_group(struct walk *w)
+report_group(struct walk *w)
 {
-	struct handling *h = &w->h;
-	const struct subscription *s = &h->sub;
-	struct status st = {.stream = subscription_key_stream(&h->key),
-	    .name = subscription_key_name(&h->key),
+	struct open_group *g = &w->g;
+	const struct group_record *s = &g->rec;
+	struct status st = {.stream = group_key_stream(&g->key),
+	    .name = group_key_name(&g->key),
 	    .settings = &s->settings,
-	    .known = h->origin.last >= s->start ? h->origin.last : -1,
+	    .known = g->feed.last >= s->start ? g->feed.last : -1,
 	    .delivered = s->delivered,
-	    .answered = s->answered,
-	    .out = s->out,
+	    .acked = s->acked,
+	    .in_flight = s->in_flight,
 	    .waiting = s->waiting,
-	    .recent = rate_read(s->rate, s->made, h->now),
+	    .recent = rate_read(s->rate, s->created, g->now),
 	    .is_paused = s->is_paused};
 	struct page *pg = page_new();
 	enum err e;
 
 	w->found++;
-	if ((e = backlog_count(&h->origin, s->next, &st.behind)) == ERR_OK &&
-	    (e = find_processed(h, &st)) == ERR_OK &&
+	if ((e = backlog_count(&g->feed, s->next, &st.behind)) == ERR_OK &&
+	    (e = find_processed(g, &st)) == ERR_OK &&
 	    (e = count_live(w, &st)) == ERR_OK &&
 	    (e = count_parked(w, &st)) == ERR_OK &&
-	    (e = holders_read(h, w->query, &st, pg)) == ERR_OK)
+	    (e = in_flight_read(g, w->query, &st, pg)) == ERR_OK)
 		e = w->query->each(w->query->arg, &st);
 	free(st.consumers);
 	free(st.messages);
@@ -161,30 +159,29 @@ tell_of_group(struct walk *w)
 }
 
 static enum err
-look_at(struct walk *w)
+inspect_group(struct walk *w)
 {
 	const struct status_query *q = w->query;
-	const struct subscription_key *k = &w->h.key;
+	const struct group_key *k = &w->g.key;
 	enum err e;
 
-	if ((q->stream.n > 0 &&
-		!slice_eq(q->stream, subscription_key_stream(k))) ||
-	    (q->name.n > 0 && !slice_eq(q->name, subscription_key_name(k))))
+	if ((q->stream.n > 0 && !slice_eq(q->stream, group_key_stream(k))) ||
+	    (q->name.n > 0 && !slice_eq(q->name, group_key_name(k))))
 		return ERR_OK;
-	e = open_group(w);
+	e = load_group(w);
 	if (e == ERR_DENIED)
 		return q->stream.n > 0 && q->name.n > 0 ? e : ERR_OK;
 	if (e != ERR_OK && e != ERR_BEHIND)
 		return e;
-	return tell_of_group(w);
+	return report_group(w);
 }
 
 /* No group was told of: whether there are any is not for everybody either. */
 static enum err
-tell_none(struct walk *w)
+report_none(struct walk *w)
 {
-	struct origin o = {.name = w->query->stream, .who = w->who};
-	enum err e = origin_open(&o, w->h.tx, false);
+	struct group_feed f = {.name = w->query->stream, .who = w->who};
+	enum err e = group_feed_open(&f, w->g.tx, false);
 
 	return e == ERR_DENIED ? e : ERR_NO_EVENT;
 }
@@ -192,7 +189,7 @@ tell_none(struct walk *w)
 const char *
 status_start(char out[CHECKPOINT_TEXT_SIZE], const struct status *s)
 {
-	int64_t start = s->settings->numbers[SUBSCRIPTION_START];
+	int64_t start = s->settings->numbers[GROUP_START];
 
 	if (start <= 0 && slice_is(s->stream, "$all"))
 		return start < 0 ? "C:-1/P:-1" : "C:0/P:0";
@@ -205,26 +202,26 @@ status_read(struct txn *tx, void *query)
 	const struct status_query *q = query;
 	struct walk w = {.query = q,
 	    .who = identity_is_operator(q->who) ? identity_server() : q->who,
-	    .h = {.tx = tx,
+	    .g = {.tx = tx,
 		.now = clock_now_ticks() / (CLOCK_TICKS_PER_S / 1000)}};
-	struct subscription_key first = {.n = 0};
+	struct group_key first = {.n = 0};
 	struct slice prefix = slice("", 0);
 	enum err e = ERR_OK;
 
 	q->begin(q->arg);
 	if (q->stream.n > 0) {
-		if (!subscription_key_make(&first, q->stream,
+		if (!group_key_make(&first, q->stream,
 			q->name.n > 0 ? q->name : slice_str("?")))
 			return ERR_NO_EVENT;
 		prefix = slice(first.raw, first.n - (q->name.n == 0));
 	}
 	while (e == ERR_OK) {
-		e = tbl_subscriptions_next(tx, prefix, &w.h.key, &w.h.sub);
+		e = tbl_groups_next(tx, prefix, &w.g.key, &w.g.rec);
 		if (e == ERR_OK)
-			e = look_at(&w);
-		handling_close(&w.h);
+			e = inspect_group(&w);
+		group_close(&w.g);
 	}
 	if (e != ERR_NO_EVENT)
 		return e;
-	return w.found == 0 && q->stream.n > 0 ? tell_none(&w) : ERR_OK;
+	return w.found == 0 && q->stream.n > 0 ? report_none(&w) : ERR_OK;
 }

@@ -16,13 +16,13 @@
 struct identity;
 struct txn;
 
-#define STATUS_MOST_MESSAGES 100
+#define STATUS_MAX_MESSAGES 100
 
 /* An anonymous caller gets no texts of a consumer that is signed in. */
 struct status_consumer {
 	struct consumer_profile profile;
 	int64_t since; /* ms since 1970 */
-	int64_t delivered, out, free;
+	int64_t delivered, in_flight, free;
 	struct rate_sample recent;
 };
 
@@ -34,19 +34,19 @@ struct status_message {
 	/* Its event.  Empty if that is gone, or the caller may not read it. */
 	struct slice stream, type;
 	int64_t number;
-	bool has_holder;
-	struct consumer_profile holder;
+	bool has_assignee;
+	struct consumer_profile assignee;
 };
 
 struct status {
 	struct slice stream, name;
-	const struct subscription_settings *settings;
+	const struct group_settings *settings;
 	int64_t processed;  /* all up to this place is answered for; or -1 */
 	int64_t known;      /* the last place that there is; or -1 */
 	uint64_t behind;    /* never handed out: see backlog.h */
 	uint64_t delivered; /* messages, each time that they were */
-	uint64_t answered;
-	uint32_t out, waiting; /* messages now */
+	uint64_t acked;
+	uint32_t in_flight, waiting; /* messages now */
 	uint64_t parked;
 	/*
 	 * If the query wants it: the events since the group was created, done
@@ -82,7 +82,7 @@ status_backlog(const struct status *s)
 static inline const char *
 status_word(const struct status *s)
 {
-	int64_t buffer = s->settings->numbers[SUBSCRIPTION_BUFFER];
+	int64_t buffer = s->settings->numbers[GROUP_BUFFER];
 
 	if (s->is_paused)
 		return "Paused";

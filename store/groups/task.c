@@ -22,67 +22,66 @@
 bool
 task_is_management(enum task_kind kind)
 {
-	return kind < TASK_TAKE || kind == TASK_RESTART;
+	return kind < TASK_FETCH || kind == TASK_RESTART;
 }
 
 static enum err
-check_manager(const struct handling *h)
+check_manager(const struct open_group *g)
 {
-	return identity_is_operator(h->task->who)
+	return identity_is_operator(g->task->who)
 		   ? ERR_OK
-		   : access_check_settings(h->tx, h->task->who);
+		   : access_check_settings(g->tx, g->task->who);
 }
 
 /* Whether the subscription's own acl lets who asks have messages. */
 static enum err
-check_consumer(const struct handling *h)
+check_consumer(const struct open_group *g)
 {
-	const struct subscription_settings *s = &h->sub.settings;
+	const struct group_settings *s = &g->rec.settings;
 	struct access_subject subject = {
-	    .name = h->task->stream, .acl = slice(s->acl, s->acl_len)};
+	    .name = g->task->stream, .acl = slice(s->acl, s->acl_len)};
 
-	return access_check_alone(h->tx, &subject, h->task->who);
+	return access_check_alone(g->tx, &subject, g->task->who);
 }
 
 /* For messages, who may read the stream if there is no other rule. */
 static enum err
-open_origin(struct handling *h)
+open_feed(struct open_group *g)
 {
-	bool is_manager = task_is_management(h->task->kind),
-	     has_acl = h->sub.settings.acl_len > 0;
+	bool is_manager = task_is_management(g->task->kind),
+	     has_acl = g->rec.settings.acl_len > 0;
 	enum err e;
 
-	if (!is_manager && has_acl && (e = check_consumer(h)) != ERR_OK)
+	if (!is_manager && has_acl && (e = check_consumer(g)) != ERR_OK)
 		return e;
 	/* Who wants no bare links skips them, unless others are connected. */
-	if (h->task->kind == TASK_TAKE && !h->sub.has_roster)
-		h->keeps_links = consumers_want_links(h);
-	return handling_open(
-	    h, h->task->stream, h->task->who, is_manager || has_acl);
+	if (g->task->kind == TASK_FETCH && !g->rec.has_consumers)
+		g->keeps_links = consumers_want_links(g);
+	return group_open(
+	    g, g->task->stream, g->task->who, is_manager || has_acl);
 }
 
 /* False: no group can be called so. */
 static bool
-find_key(const struct task *t, struct subscription_key *k)
+find_key(const struct task *t, struct group_key *k)
 {
-	return t->kind == TASK_SETTLE
-		   ? parked_parse(t->stream, k)
-		   : subscription_key_make(k, t->stream, t->name);
+	return t->kind == TASK_EXPIRE ? parked_parse(t->stream, k)
+				      : group_key_make(k, t->stream, t->name);
 }
 
 static enum err
-settle_group(struct handling *h)
+expire_group(struct open_group *g)
 {
 	bool is_due;
 	enum err e;
 
-	if ((e = tbl_subscriptions_get(h->tx, &h->key, &h->sub)) != ERR_OK ||
-	    (e = handling_open(h, subscription_key_stream(&h->key),
-		 identity_server(), true)) != ERR_OK ||
-	    (e = handling_load(h)) != ERR_OK || (e = expiry_run(h)) != ERR_OK ||
-	    (e = checkpoint_is_due(h, &is_due)) != ERR_OK)
+	if ((e = tbl_groups_get(g->tx, &g->key, &g->rec)) != ERR_OK ||
+	    (e = group_open(g, group_key_stream(&g->key), identity_server(),
+		 true)) != ERR_OK ||
+	    (e = group_load(g)) != ERR_OK || (e = timeouts_run(g)) != ERR_OK ||
+	    (e = checkpoint_is_due(g, &is_due)) != ERR_OK)
 		return e;
-	return is_due ? checkpoint_write(h) : ERR_OK;
+	return is_due ? checkpoint_write(g) : ERR_OK;
 }
 
 /*
@@ -90,59 +89,59 @@ settle_group(struct handling *h)
  * told so.
  */
 static enum err
-tell_missing(struct handling *h)
+report_missing(struct open_group *g)
 {
 	enum err e;
 
-	h->sub = (struct subscription){.next = 0};
-	e = open_origin(h);
+	g->rec = (struct group_record){.next = 0};
+	e = open_feed(g);
 	return e == ERR_OK ? ERR_NO_EVENT : e;
 }
 
 static enum err
-carry_out(struct handling *h)
+execute_task(struct open_group *g)
 {
-	static enum err (*const functions[])(struct handling *) = {
-	    [TASK_CHANGE] = managing_change,
-	    [TASK_DELETE] = managing_delete,
+	static enum err (*const functions[])(struct open_group *) = {
+	    [TASK_CHANGE] = lifecycle_change,
+	    [TASK_DELETE] = lifecycle_delete,
 	    [TASK_REPLAY] = parked_replay,
 	    [TASK_DISCARD] = parked_discard,
 	    [TASK_REPLAY_ONE] = parked_remove,
 	    [TASK_DISCARD_ONE] = parked_remove,
-	    [TASK_PAUSE] = managing_pause,
-	    [TASK_RESUME] = managing_pause,
+	    [TASK_PAUSE] = lifecycle_pause,
+	    [TASK_RESUME] = lifecycle_pause,
 	    [TASK_REPOSITION] = reposition_run,
-	    [TASK_TAKE] = consumers_take,
-	    [TASK_ANSWER] = answering_run,
+	    [TASK_FETCH] = consumers_fetch,
+	    [TASK_ACK] = acknowledge_run,
 	    [TASK_JOIN] = consumers_join,
 	    [TASK_LEAVE] = consumers_leave,
 	    [TASK_EVICT] = consumers_leave,
-	    [TASK_RESTART] = managing_restart};
-	const struct task *t = h->task;
+	    [TASK_RESTART] = lifecycle_restart};
+	const struct task *t = g->task;
 	enum err e;
 
-	if (task_is_management(t->kind) && (e = check_manager(h)) != ERR_OK)
+	if (task_is_management(t->kind) && (e = check_manager(g)) != ERR_OK)
 		return e;
-	if (!find_key(t, &h->key))
-		return t->kind == TASK_MAKE ? ERR_INVALID : ERR_NO_EVENT;
-	if (t->kind == TASK_SETTLE)
-		return settle_group(h);
-	if (t->kind == TASK_MAKE)
-		return managing_make(h);
-	e = tbl_subscriptions_get(h->tx, &h->key, &h->sub);
+	if (!find_key(t, &g->key))
+		return t->kind == TASK_CREATE ? ERR_INVALID : ERR_NO_EVENT;
+	if (t->kind == TASK_EXPIRE)
+		return expire_group(g);
+	if (t->kind == TASK_CREATE)
+		return lifecycle_create(g);
+	e = tbl_groups_get(g->tx, &g->key, &g->rec);
 	if (e == ERR_TAKEN)
 		e = ERR_NO_EVENT;
 	if (e == ERR_NO_EVENT && !task_is_management(t->kind))
-		return tell_missing(h);
-	if (e != ERR_OK || (e = handling_load(h)) != ERR_OK ||
+		return report_missing(g);
+	if (e != ERR_OK || (e = group_load(g)) != ERR_OK ||
 	    (t->kind != TASK_DELETE && t->kind != TASK_RESTART &&
-		(e = open_origin(h)) != ERR_OK))
+		(e = open_feed(g)) != ERR_OK))
 		return e;
-	if (h->sub.is_replaceable && !h->is_only_judged) {
-		h->sub.is_replaceable = false;
-		h->is_changed = true;
+	if (g->rec.is_replaceable && !g->is_dry_run) {
+		g->rec.is_replaceable = false;
+		g->is_changed = true;
 	}
-	return functions[t->kind](h);
+	return functions[t->kind](g);
 }
 
 /* Whether it is an answer to the task, and nothing was written. */
@@ -158,7 +157,7 @@ is_outcome(enum err e)
 bool
 task_is_parked_stream(struct slice stream)
 {
-	struct subscription_key k;
+	struct group_key k;
 
 	return parked_parse(stream, &k);
 }
@@ -166,19 +165,19 @@ task_is_parked_stream(struct slice stream)
 struct slice
 task_parked_stream(struct task *t)
 {
-	struct subscription_key k;
+	struct group_key k;
 
 	return find_key(t, &k) ? parked_stream(t->parked_name, &k)
 			       : slice("", 0);
 }
 
 struct slice
-task_channel(struct task *t, uint32_t seat)
+task_channel(struct task *t, uint32_t slot)
 {
-	unsigned char *name = t->channels[seat % TASK_CHANNELS];
+	unsigned char *name = t->channels[slot % TASK_CHANNELS];
 
-	be_put64(
-	    name, origin_hash(task_parked_stream(t)) + seat % TASK_CHANNELS);
+	be_put64(name,
+	    group_feed_hash(task_parked_stream(t)) + slot % TASK_CHANNELS);
 	return slice(name, sizeof(t->channels[0]));
 }
 
@@ -186,7 +185,7 @@ void
 task_each_woken(
     struct task *t, void (*each)(void *arg, struct slice name), void *arg)
 {
-	struct subscription_key k;
+	struct group_key k;
 	uint32_t i;
 
 	if (t->wakes)
@@ -205,23 +204,23 @@ wake_on_replicas(void *tx, struct slice name)
 }
 
 enum err
-task_apply(struct task *t, struct append_batch *batch, bool is_only_judged)
+task_apply(struct task *t, struct append_batch *batch, bool is_dry_run)
 {
-	struct handling h = {.task = t,
+	struct open_group g = {.task = t,
 	    .batch = batch,
 	    .tx = batch->rows->tx,
 	    .now = batch->now / TICKS_PER_MS,
 	    .keeps_links = true,
-	    .is_only_judged = is_only_judged};
+	    .is_dry_run = is_dry_run};
 
-	assert(!is_only_judged || t->kind == TASK_ANSWER);
+	assert(!is_dry_run || t->kind == TASK_ACK);
 	t->known = 0;
-	t->goes_on = t->wakes = t->wrote_checkpoint = t->may_be_lost = false;
+	t->has_more = t->wakes = t->wrote_checkpoint = t->may_be_lost = false;
 	t->woken = 0;
-	if ((t->outcome = carry_out(&h)) == ERR_OK)
-		t->outcome = handling_save(&h);
+	if ((t->outcome = execute_task(&g)) == ERR_OK)
+		t->outcome = group_save(&g);
 	if (t->outcome == ERR_OK)
-		task_each_woken(t, wake_on_replicas, h.tx);
-	handling_close(&h);
+		task_each_woken(t, wake_on_replicas, g.tx);
+	group_close(&g);
 	return is_outcome(t->outcome) ? ERR_OK : t->outcome;
 }

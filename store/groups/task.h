@@ -24,7 +24,7 @@ struct page;
 /* Other nodes know them by their numbers. */
 enum task_kind {
 	/* For managers. */
-	TASK_MAKE,
+	TASK_CREATE,
 	TASK_CHANGE,
 	TASK_DELETE,
 	TASK_REPLAY,  /* redeliver parked messages */
@@ -36,8 +36,8 @@ enum task_kind {
 	TASK_REPOSITION,
 
 	/* For who may read the stream, or stands in the settings' acl. */
-	TASK_TAKE,
-	TASK_ANSWER,
+	TASK_FETCH,
+	TASK_ACK,
 	TASK_JOIN,
 	TASK_LEAVE, /* counts as a try for the consumer's messages */
 	TASK_EVICT, /* does not: the consumer is not to blame */
@@ -46,16 +46,16 @@ enum task_kind {
 	 * For everybody: carry out timeouts, and write a checkpoint that is
 	 * due.  It names only the stream of the group's parked messages.
 	 */
-	TASK_SETTLE,
+	TASK_EXPIRE,
 
 	TASK_RESTART /* for managers */
 };
 
-#define TASK_MOST_MESSAGES CONSUMER_BATCH      /* to take at a time */
-#define TASK_MOST_IDS      4096                /* to answer for at a time */
-#define TASK_MOST_ANSWERS  (3 * TASK_MOST_IDS) /* of a connected consumer */
-#define TASK_MOST_MS       INT32_MAX
-#define TASK_CHANNELS      64
+#define TASK_MAX_MESSAGES CONSUMER_BATCH     /* to take at a time */
+#define TASK_MAX_IDS      4096               /* to answer for at a time */
+#define TASK_MAX_ACKS     (3 * TASK_MAX_IDS) /* of a connected consumer */
+#define TASK_MAX_MS       INT32_MAX
+#define TASK_CHANNELS     64
 
 /* Whether it needs the right to manage groups, not that to consume. */
 bool task_is_management(enum task_kind);
@@ -65,22 +65,22 @@ struct task {
 	struct slice stream, name; /* of the subscription */
 	const struct identity *who;
 
-	/* TASK_MAKE, TASK_CHANGE */
-	struct subscription_settings settings;
-	unsigned int named; /* as in struct subscription_text */
+	/* TASK_CREATE, TASK_CHANGE */
+	struct group_settings settings;
+	unsigned int named; /* as in struct group_json */
 	bool removes_acl;   /* else the acl stays if the settings have none */
 	bool has_progress;  /* the start is where it stood in another store */
 
-	/* TASK_TAKE.  A consumer may have named SUBSCRIPTION_AS_KURRENTDB. */
+	/* TASK_FETCH.  A consumer may have named GROUP_AS_KURRENTDB. */
 	size_t n;          /* messages at most */
 	struct page *page; /* gets them, in the order of delivery */
 	bool keeps_order;  /* it may get several of one pinned stream */
-	int64_t passed_from,
-	    passed_to; /* see store/groups/delivery/filter_skip.h */
+	int64_t skip_from,
+	    skip_to; /* see store/groups/delivery/filter_skip.h */
 	struct task_consumer consumer; /* also to join and to leave */
 
-	/* TASK_ANSWER: the same answer for all ids. */
-	enum task_answer answer;
+	/* TASK_ACK: the same answer for all ids. */
+	enum ack_action action;
 	const struct guid *ids;
 	size_t nids;
 	int64_t after_ms;
@@ -104,7 +104,7 @@ struct task {
 	enum err outcome;
 	struct guid missing;
 	size_t known;    /* ids that messages were answered for by */
-	int64_t wait_ms; /* TASK_TAKE: until time alone may bring a message;
+	int64_t wait_ms; /* TASK_FETCH: until time alone may bring a message;
 			    INT64_MAX: for ever */
 	/*
 	 * TASK_REPLAY: the number behind the last event to replay, or 0 at
@@ -112,10 +112,10 @@ struct task {
 	 */
 	int64_t parked;
 	/*
-	 * TASK_REPLAY: there are more, so ask again.  TASK_TAKE: there may be;
+	 * TASK_REPLAY: there are more, so ask again.  TASK_FETCH: there may be;
 	 * if there was none, behind much that the group's filter leaves out.
 	 */
-	bool goes_on;
+	bool has_more;
 	uint64_t acked; /* by another node: its role_acked() afterwards */
 
 	/* For the writer. */
@@ -142,7 +142,7 @@ bool task_is_parked_stream(struct slice stream);
  * The name that a connected consumer watches (see wakeup.h) for what concerns
  * it alone.  Borrowed from the task.
  */
-struct slice task_channel(struct task *, uint32_t seat);
+struct slice task_channel(struct task *, uint32_t slot);
 
 /* After a task: visit the streams that it wrote to, and channels to wake. */
 void task_each_woken(
@@ -152,10 +152,10 @@ void task_each_woken(
  * Carry a task out in a transaction that has the counters' lock, see rows.h.
  * It may be repeated.  Returns as append_apply() does.
  *
- * A TASK_ANSWER can also be judged alone, and nothing be written: its outcome
+ * A TASK_ACK can also be judged alone, and nothing be written: its outcome
  * is ERR_TAKEN if a message has been answered for before, or never was handed
  * out; missing tells which.
  */
-enum err task_apply(struct task *, struct append_batch *, bool is_only_judged);
+enum err task_apply(struct task *, struct append_batch *, bool is_dry_run);
 
 #endif

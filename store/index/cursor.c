@@ -23,7 +23,7 @@ index_cursor_open(struct index_cursor *c)
 
 	c->reads = 1;
 	c->length = 0;
-	c->is_over = e != ERR_OK;
+	c->is_done = e != ERR_OK;
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	index_block_read(&c->block, c->entries);
@@ -71,7 +71,7 @@ index_cursor_locate(struct index_cursor *c, uint64_t position)
 
 /* Like those below, it returns ERR_NO_EVENT at the end of the index. */
 static enum err
-step_on(struct index_cursor *c)
+step_forward(struct index_cursor *c)
 {
 	if (++c->i < c->block.n)
 		return ERR_OK;
@@ -97,24 +97,24 @@ step_back(struct index_cursor *c)
 
 /* Holes share a position, and there may be millions in a row. */
 static enum err
-pass_holes(struct index_cursor *c)
+skip_gaps(struct index_cursor *c)
 {
 	enum err e =
 	    index_cursor_locate(c, c->entries[c->i].position + !c->is_back);
 
 	if (e != ERR_OK || c->i == c->block.n)
 		return e == ERR_OK ? ERR_NO_EVENT : e;
-	return c->is_back && index_entry_is_hole(&c->entries[c->i])
+	return c->is_back && index_entry_is_gap(&c->entries[c->i])
 		   ? step_back(c)
 		   : ERR_OK;
 }
 
 static enum err
-settle_on_entry(struct index_cursor *c, enum err e)
+stop_at_entry(struct index_cursor *c, enum err e)
 {
-	while (e == ERR_OK && index_entry_is_hole(&c->entries[c->i]))
-		e = pass_holes(c);
-	c->is_over = e != ERR_OK;
+	while (e == ERR_OK && index_entry_is_gap(&c->entries[c->i]))
+		e = skip_gaps(c);
+	c->is_done = e != ERR_OK;
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -123,18 +123,18 @@ index_cursor_seek(struct index_cursor *c, uint64_t position)
 {
 	enum err e;
 
-	if (c->is_over)
+	if (c->is_done)
 		return ERR_OK;
 	e = index_cursor_locate(c, position + c->is_back);
 	if (e == ERR_OK && c->is_back)
 		e = step_back(c);
 	else if (e == ERR_OK && c->i == c->block.n)
 		e = ERR_NO_EVENT;
-	return settle_on_entry(c, e);
+	return stop_at_entry(c, e);
 }
 
 enum err
 index_cursor_step(struct index_cursor *c)
 {
-	return settle_on_entry(c, (c->is_back ? step_back : step_on)(c));
+	return stop_at_entry(c, (c->is_back ? step_back : step_forward)(c));
 }

@@ -21,7 +21,7 @@ struct index_cursor {
 	bool is_back;
 
 	uint64_t length; /* entries and holes, when it was opened */
-	bool is_over;
+	bool is_done;
 	size_t reads; /* blocks, so far */
 
 	/* Private. */
@@ -46,7 +46,7 @@ enum err index_cursor_step(struct index_cursor *);
 static inline const struct index_entry *
 index_cursor_entry(const struct index_cursor *c)
 {
-	assert(!c->is_over);
+	assert(!c->is_done);
 	return &c->entries[c->i];
 }
 

@@ -45,12 +45,12 @@ index_entry_needs_flag(struct slice stream, const struct event *ev)
 static bool
 is_deletion(const struct indexing_event *ie)
 {
-	struct json_fault fault;
+	struct json_fault error;
 	struct settings s;
 
 	if (!name_is_meta(ie->stream))
 		return ie->event->number == EVENT_NUMBER_TOMB;
-	return settings_read(&s, ie->event, &fault) &&
+	return settings_read(&s, ie->event, &error) &&
 	       settings_soft_deleted(&s);
 }
 

@@ -21,7 +21,7 @@
 #define CHAINS 1024 /* a power of two */
 
 /* Indexes that are remembered after a transaction: 2 KiB each. */
-#define MOST_HEADS 2048
+#define MAX_HEADS 2048
 
 /* The newest block of an index. */
 struct head {
@@ -91,7 +91,7 @@ keep_complete_rules(struct indexing *ix)
 	size_t i, n = INDEX_DEFAULT_RULES;
 
 	for (i = n; i < all->n; i++)
-		if (all->marks[i] == ix->position)
+		if (all->filled[i] == ix->position)
 			all->rules[n++] = all->rules[i];
 	ix->is_stale = n < all->n;
 	all->n = n;
@@ -116,7 +116,7 @@ indexing_begin(struct indexing *ix, struct txn *tx, uint64_t position)
 	ix->position = position;
 	ix->revision = revision;
 	e = index_settings_read(tx, &ix->rules);
-	ix->is_on = e == ERR_OK && ix->rules.marks[0] == position;
+	ix->is_on = e == ERR_OK && ix->rules.filled[0] == position;
 	keep_complete_rules(ix);
 	return e == ERR_UNAVAILABLE || e == ERR_CORRUPT ? ERR_OK : e;
 }
@@ -174,7 +174,7 @@ find_head(struct indexing *ix, const struct index_key *k, struct head **hp)
 static enum err
 limit_heads(struct indexing *ix)
 {
-	return ix->nheads > 2 * MOST_HEADS ? indexing_flush(ix) : ERR_OK;
+	return ix->nheads > 2 * MAX_HEADS ? indexing_flush(ix) : ERR_OK;
 }
 
 /*
@@ -258,7 +258,7 @@ remove_entry(struct txn *tx, const struct index_placing *p)
 
 	if (e == ERR_OK)
 		e = index_cursor_seek(&c, p->entry.position);
-	if (c.is_over || index_cursor_entry(&c)->position != p->entry.position)
+	if (c.is_done || index_cursor_entry(&c)->position != p->entry.position)
 		return e;
 	number = index_cursor_number(&c);
 	e = tbl_indexes_get(tx, &p->key, (uint64_t)number / INDEX_BLOCK, &b);
@@ -353,15 +353,14 @@ find_named_head(struct indexing *ix, struct index_name name, struct head **hp)
 
 /* Move *number down past notices and holes, but not below the least one. */
 static enum err
-pass_unshown(
-    struct txn *tx, const struct head *h, int64_t least, int64_t *number)
+skip_hidden(struct txn *tx, const struct head *h, int64_t min, int64_t *number)
 {
 	struct index_entry entries[INDEX_BLOCK];
 	struct index_block b = h->block;
 	enum err e;
 
 	index_block_read(&b, entries);
-	for (; *number > least && *number >= 0; (*number)--) {
+	for (; *number > min && *number >= 0; (*number)--) {
 		if ((uint64_t)*number / INDEX_BLOCK != b.number) {
 			e = tbl_indexes_get(tx, &h->key, b.number - 1, &b);
 			if (e != ERR_OK || b.n < INDEX_BLOCK)
@@ -369,7 +368,7 @@ pass_unshown(
 			index_block_read(&b, entries);
 		}
 		if (!index_entry_is_notice(&entries[*number % INDEX_BLOCK]) &&
-		    !index_entry_is_hole(&entries[*number % INDEX_BLOCK]))
+		    !index_entry_is_gap(&entries[*number % INDEX_BLOCK]))
 			break;
 	}
 	return ERR_OK;
@@ -387,7 +386,7 @@ indexing_last(struct indexing *ix, const struct index_name *asked,
 		return e;
 	*last = (int64_t)(h->block.number * INDEX_BLOCK + h->block.n) - 1;
 	number = *last;
-	e = pass_unshown(ix->tx, h, expected, &number);
+	e = skip_hidden(ix->tx, h, expected, &number);
 	if (number == expected)
 		*last = expected;
 	return e;
@@ -449,7 +448,7 @@ indexing_end(struct indexing *ix, uint64_t position)
 	/* The default rules share one mark, and the supplement that of tags. */
 	for (i = INDEX_DEFAULT_RULES - 1; i < ix->rules.n && e == ERR_OK; i++)
 		if (!index_entry_is_supplement(&ix->rules.rules[i]))
-			e = tbl_indexes_put_mark(
+			e = tbl_indexes_put_backfill(
 			    ix->tx, &ix->rules.rules[i], position);
 	return e;
 }
@@ -457,7 +456,7 @@ indexing_end(struct indexing *ix, uint64_t position)
 void
 indexing_confirm(struct indexing *ix)
 {
-	if (ix->nheads > MOST_HEADS)
+	if (ix->nheads > MAX_HEADS)
 		forget(ix);
 	ix->is_confirmed = indexing_is_complete(ix);
 }
@@ -524,8 +523,8 @@ read_rules_below(struct txn *tx, uint64_t position, struct index_rules *all)
 	enum err e = index_settings_read(tx, all);
 
 	for (i = INDEX_DEFAULT_RULES; i < all->n; i++)
-		if (all->marks[i] < position) {
-			all->marks[n] = all->marks[i];
+		if (all->filled[i] < position) {
+			all->filled[n] = all->filled[i];
 			all->rules[n++] = all->rules[i];
 		}
 	all->n = n;
@@ -549,8 +548,8 @@ indexing_get_rebuilt(struct txn *tx, uint64_t *position)
 	enum err e = read_rules_below(tx, *position, &behind);
 
 	for (i = 0; i < behind.n && e == ERR_OK; i++)
-		if (behind.marks[i] < *position)
-			*position = behind.marks[i];
+		if (behind.filled[i] < *position)
+			*position = behind.filled[i];
 	return e;
 }
 
@@ -562,6 +561,6 @@ indexing_put_rebuilt(struct txn *tx, uint64_t position)
 	enum err e = read_rules_below(tx, position, &behind);
 
 	for (i = 0; i < behind.n && e == ERR_OK; i++)
-		e = tbl_indexes_put_mark(tx, &behind.rules[i], position);
+		e = tbl_indexes_put_backfill(tx, &behind.rules[i], position);
 	return e;
 }

@@ -20,7 +20,7 @@ next_of(const struct merge *m)
 	const struct index_cursor *c;
 
 	for (c = m->cursors; c < m->cursors + m->n; c++) {
-		if (c->is_over)
+		if (c->is_done)
 			continue;
 		entry = index_cursor_entry(c);
 		if (next == NULL ||
@@ -39,7 +39,7 @@ pass(const struct merge *m, uint64_t position)
 	enum err e = ERR_OK;
 
 	for (c = m->cursors; c < m->cursors + m->n && e == ERR_OK; c++)
-		if (!c->is_over && index_cursor_entry(c)->position == position)
+		if (!c->is_done && index_cursor_entry(c)->position == position)
 			e = index_cursor_step(c);
 	return e;
 }
@@ -68,12 +68,12 @@ index_merge_read(struct txn *tx, const struct index_merge *indexes,
     struct index_merge_rows *out)
 {
 	const struct index_entry *entry;
-	size_t most = out->n;
+	size_t max = out->n;
 	struct merge m;
 	enum err e = begin_merge(tx, &m, indexes, out);
 
 	out->n = 0;
-	while (e == ERR_OK && out->n < most && (entry = next_of(&m)) != NULL) {
+	while (e == ERR_OK && out->n < max && (entry = next_of(&m)) != NULL) {
 		out->rows[out->n++] = (struct all_row){
 		    entry->position, entry->stream_id, entry->number};
 		e = pass(&m, entry->position);
@@ -90,7 +90,7 @@ index_merge_find(struct txn *tx, const struct index_key *key, uint64_t position,
 	enum err e = index_cursor_open(&c);
 
 	*number = 0;
-	if (!c.is_over && (e = index_cursor_locate(&c, position)) == ERR_OK)
+	if (!c.is_done && (e = index_cursor_locate(&c, position)) == ERR_OK)
 		*number = index_cursor_number(&c);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
@@ -113,9 +113,9 @@ index_merge_find_event(struct txn *tx, const struct index_key *key,
 
 	if (e == ERR_OK)
 		e = index_cursor_seek(&c, event->position);
-	while (!c.is_over && !shows_event(&c, event))
+	while (!c.is_done && !shows_event(&c, event))
 		e = index_cursor_step(&c);
-	if (c.is_over)
+	if (c.is_done)
 		return e == ERR_OK ? ERR_NO_EVENT : e;
 	*number = index_cursor_number(&c);
 	return ERR_OK;

@@ -15,10 +15,10 @@ struct all_row;
 #define INDEX_MERGE_NAMES 16 /* of a filter; one that has more scans */
 
 /* For each name an index and its supplement, and the supplement of no name. */
-#define INDEX_MERGE_MOST (2 * INDEX_MERGE_NAMES + 1)
+#define INDEX_MERGE_MAX (2 * INDEX_MERGE_NAMES + 1)
 
 struct index_merge {
-	struct index_key keys[INDEX_MERGE_MOST]; /* some may be the same */
+	struct index_key keys[INDEX_MERGE_MAX]; /* some may be the same */
 	size_t n;
 };
 

@@ -111,7 +111,7 @@ match_link(
 	}
 	if (entry >= c->entries + c->block.n)
 		return ERR_NO_EVENT;
-	if (index_entry_is_hole(entry))
+	if (index_entry_is_gap(entry))
 		return link->stream.n == 0 ? ERR_OK : ERR_NO_EVENT;
 	if (entry->position != link->position)
 		return ERR_NO_EVENT;
@@ -130,7 +130,7 @@ serves_filters(const struct index_key *key)
 
 /* Note that an entry is added or dropped, if its event exists. */
 static enum err
-note_difference(
+record_difference(
     struct numbering *w, const struct index_entry *entry, bool is_dropped)
 {
 	const uint64_t end = entry->position + 1;
@@ -166,7 +166,7 @@ make_entry(struct numbering *w, struct index_entry *entry)
 	entry->number = link->event;
 	if (name_is_meta(link->stream))
 		entry->number |= INDEX_ENTRY_NOTICE;
-	return note_difference(w, entry, false);
+	return record_difference(w, entry, false);
 }
 
 /* Entries before the first link keep their numbers; later ones close up. */
@@ -181,7 +181,7 @@ merge_link(struct numbering *w, struct index_rewrite *r, bool is_first)
 		number = is_first ? r->old_number : r->next;
 		e = number < w->link.number
 			? index_rewrite_put(r, number, r->old)
-			: note_difference(w, r->old, true);
+			: record_difference(w, r->old, true);
 		if (e != ERR_OK)
 			return e;
 		index_rewrite_advance(r);
@@ -190,7 +190,7 @@ merge_link(struct numbering *w, struct index_rewrite *r, bool is_first)
 		entry = *r->old;
 		index_rewrite_advance(r);
 	}
-	if ((index_entry_is_hole(&entry) || w->link.is_indirect) &&
+	if ((index_entry_is_gap(&entry) || w->link.is_indirect) &&
 	    (e = make_entry(w, &entry)) != ERR_OK)
 		return e;
 	e = index_rewrite_put(r, w->link.number, &entry);

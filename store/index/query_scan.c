@@ -191,7 +191,7 @@ seek_term(struct query_scan *s, struct item_scan *it, const struct term *t,
 		e = index_cursor_seek(c, position);
 		s->moves += 1 + c->reads * MOVES_PER_READ;
 		c->reads = 0;
-		if (c->is_over)
+		if (c->is_done)
 			continue;
 		place = place_of_position(
 		    s, (int64_t)index_cursor_entry(c)->position);
@@ -219,20 +219,20 @@ leapfrog(struct query_scan *s, struct item_scan *it)
 }
 
 static struct item_scan *
-least_item(struct query_scan *s)
+min_item(struct query_scan *s)
 {
-	struct item_scan *it, *least = s->items;
+	struct item_scan *it, *min = s->items;
 
 	for (it = s->items; it < s->items + s->nitems; it++)
-		if (it->place < least->place ||
-		    (it->place == least->place && it->is_found))
-			least = it;
+		if (it->place < min->place ||
+		    (it->place == min->place && it->is_found))
+			min = it;
 	s->moves += s->nitems / 8;
-	return least;
+	return min;
 }
 
 static void
-take_candidate(
+read_candidate(
     struct query_scan *s, const struct item_scan *found, struct all_row *row)
 {
 	const int64_t place = found->place;
@@ -271,22 +271,22 @@ next_of_all(struct query_scan *s, struct all_row *row)
 
 enum err
 query_scan_next(
-    struct query_scan *s, struct all_row *row, size_t *cost, size_t most)
+    struct query_scan *s, struct all_row *row, size_t *cost, size_t max)
 {
 	struct item_scan *it;
 	enum err e;
 
 	if (s->nitems == 0)
 		return next_of_all(s, row);
-	while ((it = least_item(s))->place <= s->end) {
+	while ((it = min_item(s))->place <= s->end) {
 		*cost += s->moves / MOVES_PER_READ;
 		s->moves %= MOVES_PER_READ;
 		if (it->is_found) {
-			take_candidate(s, it, row);
+			read_candidate(s, it, row);
 			return ERR_OK;
 		}
 		row->position = (uint64_t)place_of_position(s, it->place);
-		if (*cost > most && it->place > s->begin)
+		if (*cost > max && it->place > s->begin)
 			return ERR_TOO_COMPLEX;
 		if ((e = leapfrog(s, it)) != ERR_OK)
 			return e;

@@ -41,6 +41,6 @@ void query_scan_free(struct query_scan **);
  * has exceeded most; the scan has advanced, up to but excluding row->position.
  */
 enum err query_scan_next(
-    struct query_scan *, struct all_row *row, size_t *cost, size_t most);
+    struct query_scan *, struct all_row *row, size_t *cost, size_t max);
 
 #endif

@@ -44,7 +44,7 @@ index_rewrite_advance(struct index_rewrite *r)
 		}
 		r->old_number = (int64_t)(r->in.number * INDEX_BLOCK + r->i);
 		r->old = &r->entries[r->i++];
-	} while (index_entry_is_hole(r->old));
+	} while (index_entry_is_gap(r->old));
 }
 
 enum err

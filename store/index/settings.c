@@ -95,15 +95,15 @@ index_settings_rule(
 static enum err
 check_complete(struct txn *tx, const struct index_rule *rule)
 {
-	uint64_t end, mark = 0;
+	uint64_t end, filled = 0;
 	enum err e;
 
 	if ((e = stream_end(tx, &end)) != ERR_OK)
 		return e;
-	e = tbl_indexes_get_mark(tx, rule, &mark);
+	e = tbl_indexes_get_backfill(tx, rule, &filled);
 	if (e != ERR_OK && e != ERR_UNAVAILABLE)
 		return e;
-	return mark < end ? ERR_BEHIND : ERR_OK;
+	return filled < end ? ERR_BEHIND : ERR_OK;
 }
 
 enum err
@@ -144,9 +144,9 @@ index_settings_require(struct txn *tx, struct index_name *name)
 }
 
 enum err
-index_settings_supplement_mark(struct txn *tx, uint64_t *position)
+index_settings_supplement_end(struct txn *tx, uint64_t *position)
 {
-	return tbl_indexes_get_mark(tx, &supplement, position);
+	return tbl_indexes_get_backfill(tx, &supplement, position);
 }
 
 void
@@ -156,7 +156,7 @@ index_settings_default(struct index_rules *all)
 
 	all->n = all->tag_rules.n = 0;
 	for (kind = INDEX_CATEGORY; kind <= INDEX_STREAMS; kind++) {
-		all->marks[all->n] = 0;
+		all->filled[all->n] = 0;
 		all->rules[all->n++] = (struct index_rule){.kind = kind};
 	}
 }
@@ -194,7 +194,7 @@ read_tag_keys(struct txn *tx, struct index_rules *all)
 		    .id = tag_rules_id(rules, key),
 		    .n = key.n};
 		memcpy(rule->text, key.p, key.n);
-		e = tbl_indexes_get_mark(tx, rule, &all->marks[all->n++]);
+		e = tbl_indexes_get_backfill(tx, rule, &all->filled[all->n++]);
 	}
 	return e;
 }
@@ -207,21 +207,21 @@ index_settings_read(struct txn *tx, struct index_rules *all)
 	enum err e;
 
 	index_settings_default(all);
-	e = tbl_indexes_get_mark(tx, &all->rules[0], &all->marks[0]);
+	e = tbl_indexes_get_backfill(tx, &all->rules[0], &all->filled[0]);
 	for (i = 0; i < INDEX_DEFAULT_RULES && e == ERR_OK; i++) {
-		all->marks[i] = all->marks[0];
+		all->filled[i] = all->filled[0];
 		rule = &all->rules[all->n];
 		e = index_settings_rule(tx, all->rules[i].kind, rule);
 		if (e == ERR_OK && rule->id != 0)
-			e = tbl_indexes_get_mark(
-			    tx, rule, &all->marks[all->n++]);
+			e = tbl_indexes_get_backfill(
+			    tx, rule, &all->filled[all->n++]);
 	}
 	if (e != ERR_OK)
 		return e;
 	all->rules[all->n] = supplement;
-	e = index_settings_supplement_mark(tx, &all->marks[all->n++]);
+	e = index_settings_supplement_end(tx, &all->filled[all->n++]);
 	all->rules[all->n] = (struct index_rule){.kind = INDEX_TAG};
-	all->marks[all->n] = all->marks[all->n - 1];
+	all->filled[all->n] = all->filled[all->n - 1];
 	all->n++;
 	return e == ERR_OK ? read_tag_keys(tx, all) : e;
 }

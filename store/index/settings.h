@@ -60,8 +60,8 @@ enum err index_settings_resolve(struct txn *, struct index_name *);
 /* The same, but ERR_BEHIND unless the index has every event. */
 enum err index_settings_require(struct txn *, struct index_name *);
 
-/* The mark of the supplement (entry.h).  Fails as tbl_mark_get(). */
-enum err index_settings_supplement_mark(struct txn *, uint64_t *position);
+/* The mark of the supplement (entry.h).  Fails as tbl_backfill_get(). */
+enum err index_settings_supplement_end(struct txn *, uint64_t *position);
 
 /*
  * All rules whose indexes are kept: the default ones, then those set, then the
@@ -69,10 +69,10 @@ enum err index_settings_supplement_mark(struct txn *, uint64_t *position);
  * those of tags.
  */
 #define INDEX_DEFAULT_RULES INDEX_STREAMS /* that share the table's mark */
-#define INDEX_MOST_RULES    (2 * INDEX_DEFAULT_RULES + 1 + TAG_RULES_MAX)
+#define INDEX_MAX_RULES     (2 * INDEX_DEFAULT_RULES + 1 + TAG_RULES_MAX)
 struct index_rules {
-	struct index_rule rules[INDEX_MOST_RULES];
-	uint64_t marks[INDEX_MOST_RULES]; /* how far each has been filled */
+	struct index_rule rules[INDEX_MAX_RULES];
+	uint64_t filled[INDEX_MAX_RULES]; /* how far each has been filled */
 	size_t n;
 	struct tag_rules tag_rules;
 };

@@ -34,12 +34,12 @@ static void
 merge_cheapest_pair(struct time_runs *t, uint64_t end)
 {
 	size_t i, best = t->n - 2;
-	double cost, least = added_skew(&t->runs[best], end);
+	double cost, min = added_skew(&t->runs[best], end);
 
 	for (i = 0; i + 2 < t->n; i++) {
 		cost = added_skew(&t->runs[i], t->runs[i + 2].position);
-		if (cost < least) {
-			least = cost;
+		if (cost < min) {
+			min = cost;
 			best = i;
 		}
 	}
@@ -179,7 +179,7 @@ time_runs_catch_up(struct txn *tx, const struct all_row *rows, size_t n)
 }
 
 enum err
-time_runs_get_mark(struct txn *tx, uint64_t *position)
+time_runs_get_backfill(struct txn *tx, uint64_t *position)
 {
 	struct time_runs t;
 	enum err e = tbl_time_runs_get(tx, &t);
@@ -189,7 +189,7 @@ time_runs_get_mark(struct txn *tx, uint64_t *position)
 }
 
 enum err
-time_runs_put_mark(struct txn *tx, uint64_t position)
+time_runs_put_backfill(struct txn *tx, uint64_t position)
 {
 	struct time_runs t;
 	enum err e = tbl_time_runs_get(tx, &t);

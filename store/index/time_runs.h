@@ -40,7 +40,7 @@ enum err time_runs_find(
 
 /* A struct upgrade_step, for the events that an older version wrote. */
 enum err time_runs_catch_up(struct txn *, const struct all_row *, size_t n);
-enum err time_runs_get_mark(struct txn *, uint64_t *position);
-enum err time_runs_put_mark(struct txn *, uint64_t position);
+enum err time_runs_get_backfill(struct txn *, uint64_t *position);
+enum err time_runs_put_backfill(struct txn *, uint64_t position);
 
 #endif

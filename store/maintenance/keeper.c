@@ -101,7 +101,7 @@ keep_on(void *arg)
 	enum err e = ERR_OK;
 	uint64_t writes;
 
-	while (loop_rest(&k->keeping, LOOK_EVERY_MS)) {
+	while (loop_sleep(&k->keeping, LOOK_EVERY_MS)) {
 		/* After a failure, each try would log it again. */
 		if (++looks % REMOVE_LOOKS != 0 && e != ERR_OK)
 			continue;
@@ -125,7 +125,7 @@ prepare_on(void *arg)
 	struct keeper *k = arg;
 	int64_t ms = PREPARE_EVERY_MS;
 
-	while (loop_rest(&k->preparing, ms))
+	while (loop_sleep(&k->preparing, ms))
 		ms = k->is_loading || env_prepare_log(k->env) == ERR_OK
 			 ? PREPARE_EVERY_MS
 			 : PREPARE_AGAIN_MS;

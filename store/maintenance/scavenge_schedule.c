@@ -16,12 +16,12 @@
 
 static const struct {
 	const char *type, *time_member;
-} steps[AUTO_SCAVENGE_STEPS] = {
-    [AUTO_SCAVENGE_STARTED] = {"$cluster-scavenge-started", "startedAt"},
-    [AUTO_SCAVENGE_COMPLETED] = {"$cluster-scavenge-completed", "completedAt"},
-    [AUTO_SCAVENGE_PAUSING] = {"$pause-requested", "requestedAt"},
-    [AUTO_SCAVENGE_PAUSED] = {"$paused", "pausedAt"},
-    [AUTO_SCAVENGE_RESUMED] = {"$resumed", "resumedAt"},
+} steps[SCHEDULE_STEPS] = {
+    [SCHEDULE_STARTED] = {"$cluster-scavenge-started", "startedAt"},
+    [SCHEDULE_COMPLETED] = {"$cluster-scavenge-completed", "completedAt"},
+    [SCHEDULE_PAUSING] = {"$pause-requested", "requestedAt"},
+    [SCHEDULE_PAUSED] = {"$paused", "pausedAt"},
+    [SCHEDULE_RESUMED] = {"$resumed", "resumedAt"},
 };
 
 static enum err
@@ -46,7 +46,7 @@ read_text(struct buf *b, const struct event *ev, const char *member)
 }
 
 static enum err
-read_schedule(struct txn *tx, struct auto_scavenge *a, struct page *pg)
+read_schedule(struct txn *tx, struct scavenge_schedule *a, struct page *pg)
 {
 	const struct event *ev;
 	struct buf text = {0};
@@ -61,28 +61,27 @@ read_schedule(struct txn *tx, struct auto_scavenge *a, struct page *pg)
 	if (!clock_parse(&a->changed, read_text(&text, ev, "updatedAt")))
 		a->changed = ev->created;
 	a->has_schedule =
-	    cron_parse(&a->schedule, read_text(&text, ev, "schedule"), &why);
+	    cron_parse(&a->cron, read_text(&text, ev, "schedule"), &why);
 	e = buf_error(&text);
 	buf_fini(&text);
 	return e;
 }
 
-/* AUTO_SCAVENGE_STEPS: another of KurrentDB's events. */
-static enum auto_scavenge_step
+/* SCHEDULE_STEPS: another of KurrentDB's events. */
+static enum schedule_step
 step_of(const struct event *ev)
 {
-	enum auto_scavenge_step step = 0;
+	enum schedule_step step = 0;
 
-	while (
-	    step < AUTO_SCAVENGE_STEPS && !slice_is(ev->type, steps[step].type))
+	while (step < SCHEDULE_STEPS && !slice_is(ev->type, steps[step].type))
 		step++;
 	return step;
 }
 
 static enum err
-read_steps(struct txn *tx, struct auto_scavenge *a, struct page *pg)
+read_steps(struct txn *tx, struct scavenge_schedule *a, struct page *pg)
 {
-	enum auto_scavenge_step step;
+	enum schedule_step step;
 	const struct event *ev;
 	struct stream s;
 	bool is_newest = true;
@@ -97,7 +96,7 @@ read_steps(struct txn *tx, struct auto_scavenge *a, struct page *pg)
 		if ((e = stream_event(tx, &s, n, pg)) != ERR_OK)
 			break;
 		ev = &page_entry(pg, 0)->event;
-		if ((step = step_of(ev)) == AUTO_SCAVENGE_STEPS)
+		if ((step = step_of(ev)) == SCHEDULE_STEPS)
 			continue;
 		if (is_newest) {
 			a->step = step;
@@ -105,22 +104,22 @@ read_steps(struct txn *tx, struct auto_scavenge *a, struct page *pg)
 				a->changed = ev->created;
 		}
 		is_newest = false;
-		a->is_in_cycle = step == AUTO_SCAVENGE_STARTED;
-		if (a->is_in_cycle || step == AUTO_SCAVENGE_COMPLETED)
+		a->is_in_cycle = step == SCHEDULE_STARTED;
+		if (a->is_in_cycle || step == SCHEDULE_COMPLETED)
 			break;
 	}
 	return allow_absence(e);
 }
 
 enum err
-auto_scavenge_read(struct txn *tx, void *state)
+scavenge_schedule_read(struct txn *tx, void *state)
 {
-	struct auto_scavenge *a = state;
+	struct scavenge_schedule *a = state;
 	struct page *pg = page_new();
 	enum err e;
 
-	*a = (struct auto_scavenge){
-	    .step = AUTO_SCAVENGE_COMPLETED, .version = EXPECT_NO_STREAM};
+	*a = (struct scavenge_schedule){
+	    .step = SCHEDULE_COMPLETED, .version = EXPECT_NO_STREAM};
 	if ((e = read_schedule(tx, a, pg)) == ERR_OK)
 		e = read_steps(tx, a, pg);
 	page_free(&pg);
@@ -128,24 +127,24 @@ auto_scavenge_read(struct txn *tx, void *state)
 }
 
 int64_t
-auto_scavenge_delay(const struct auto_scavenge *a, int64_t now)
+scavenge_schedule_delay(const struct scavenge_schedule *a, int64_t now)
 {
 	const int64_t now_s = now / CLOCK_TICKS_PER_S;
 	int64_t after = a->changed / CLOCK_TICKS_PER_S, next;
 
 	if (a->is_in_cycle)
 		return 0;
-	if (a->step == AUTO_SCAVENGE_PAUSED)
+	if (a->step == SCHEDULE_PAUSED)
 		after = now_s;
 	else if (after < now_s - MAX_LATE_S || after > now_s + MAX_LATE_S)
 		after = now_s - MAX_LATE_S; /* also if a clock was wrong */
-	if (!a->has_schedule || (next = cron_next(&a->schedule, after)) < 0)
+	if (!a->has_schedule || (next = cron_next(&a->cron, after)) < 0)
 		return -1;
 	return next <= now_s ? 0 : next * CLOCK_TICKS_PER_S - now;
 }
 
 enum err
-auto_scavenge_configure(struct store *st, const struct cron *schedule)
+scavenge_schedule_set(struct store *st, const struct cron *schedule)
 {
 	struct own_event ev = {.stream = slice_str(SCHEDULE_STREAM),
 	    .expected = EXPECT_ANY,
@@ -161,8 +160,8 @@ auto_scavenge_configure(struct store *st, const struct cron *schedule)
 }
 
 enum err
-auto_scavenge_record(struct store *st, const struct auto_scavenge *a,
-    enum auto_scavenge_step step)
+scavenge_schedule_record(struct store *st, const struct scavenge_schedule *a,
+    enum schedule_step step)
 {
 	struct own_event ev = {.stream = slice_str(STEPS_STREAM),
 	    .expected = a->version,

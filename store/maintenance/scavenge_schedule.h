@@ -18,39 +18,39 @@
 struct store;
 struct txn;
 
-enum auto_scavenge_step {
-	AUTO_SCAVENGE_STARTED,
-	AUTO_SCAVENGE_COMPLETED,
-	AUTO_SCAVENGE_PAUSING, /* the master has yet to stop the pass */
-	AUTO_SCAVENGE_PAUSED,
-	AUTO_SCAVENGE_RESUMED,
-	AUTO_SCAVENGE_STEPS
+enum schedule_step {
+	SCHEDULE_STARTED,
+	SCHEDULE_COMPLETED,
+	SCHEDULE_PAUSING, /* the master has yet to stop the pass */
+	SCHEDULE_PAUSED,
+	SCHEDULE_RESUMED,
+	SCHEDULE_STEPS
 };
 
-struct auto_scavenge {
+struct scavenge_schedule {
 	bool has_schedule;
-	struct cron schedule;
-	uint64_t position;            /* of the schedule's event */
-	enum auto_scavenge_step step; /* the last; COMPLETED if there is none */
+	struct cron cron;
+	uint64_t position;       /* of the schedule's event */
+	enum schedule_step step; /* the last; COMPLETED if there is none */
 	bool is_in_cycle;
 	int64_t changed; /* ticks: the last step, or change of the schedule */
 	int64_t version; /* that the next step expects */
 };
 
 /* A txn_body_f.  A schedule that is not valid counts as none. */
-enum err auto_scavenge_read(struct txn *, void *state);
+enum err scavenge_schedule_read(struct txn *, void *state);
 
 /*
  * Ticks from now until the next cycle; if paused, as if it were resumed now.
  * 0: one is due, or has begun.  -1: there is no schedule.
  */
-int64_t auto_scavenge_delay(const struct auto_scavenge *, int64_t now);
+int64_t scavenge_schedule_delay(const struct scavenge_schedule *, int64_t now);
 
 /* Returns as own_event_write(). */
-enum err auto_scavenge_configure(struct store *, const struct cron *);
+enum err scavenge_schedule_set(struct store *, const struct cron *);
 
 /* Likewise.  ERR_WRONG_VERSION: the state has changed since it was read. */
-enum err auto_scavenge_record(
-    struct store *, const struct auto_scavenge *, enum auto_scavenge_step);
+enum err scavenge_schedule_record(
+    struct store *, const struct scavenge_schedule *, enum schedule_step);
 
 #endif

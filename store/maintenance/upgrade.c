@@ -13,8 +13,8 @@
 #define EVENTS_AT_ONCE 500 /* takes some milliseconds */
 
 /* While others append: how much longer a pause is than the work before it. */
-#define REST_FACTOR  3
-#define LONGEST_REST 200 /* ms */
+#define PAUSE_FACTOR 3
+#define MAX_PAUSE    200 /* ms */
 
 struct work {
 	struct upgrade *u;
@@ -37,9 +37,9 @@ add_rows(struct work *w, struct txn *tx)
 		return e;
 	u->position =
 	    w->n < EVENTS_AT_ONCE ? u->end : w->rows[w->n - 1].position + 1;
-	if (w->step->put_mark != NULL)
-		return w->step->put_mark(tx, u->position);
-	return tbl_mark_put(tx, w->step->table, u->position);
+	if (w->step->put_backfill != NULL)
+		return w->step->put_backfill(tx, u->position);
+	return tbl_backfill_put(tx, w->step->table, u->position);
 }
 
 static enum err
@@ -55,9 +55,9 @@ advance(struct txn *tx, void *arg)
 		return e;
 	w->begun = clock_mono_ms();
 	u->position = u->end = rows.next.position;
-	e = w->step->get_mark != NULL
-		? w->step->get_mark(tx, &u->position)
-		: tbl_mark_get(tx, w->step->table, &u->position);
+	e = w->step->get_backfill != NULL
+		? w->step->get_backfill(tx, &u->position)
+		: tbl_backfill_get(tx, w->step->table, &u->position);
 	if (e != ERR_OK)
 		return e;
 	if (u->position > u->end)
@@ -67,12 +67,12 @@ advance(struct txn *tx, void *arg)
 
 /* Pause if others appended since the last time. */
 static void
-rest_if_others_append(const struct work *w, uint64_t last_end)
+yield_to_appends(const struct work *w, uint64_t last_end)
 {
-	int64_t ms = REST_FACTOR * (clock_mono_ms() - w->begun) + 1;
+	int64_t ms = PAUSE_FACTOR * (clock_mono_ms() - w->begun) + 1;
 
 	if (w->u->end != last_end)
-		clock_sleep_ms(MIN(ms, LONGEST_REST));
+		clock_sleep_ms(MIN(ms, MAX_PAUSE));
 }
 
 static enum err
@@ -93,9 +93,9 @@ run_step(struct env *env, struct work *w)
 		if (e != ERR_OK)
 			return e;
 		u->events += w->n;
-		if (!u->go_on(u->arg, u))
+		if (!u->proceed(u->arg, u))
 			return ERR_UNAVAILABLE;
-		rest_if_others_append(w, last_end);
+		yield_to_appends(w, last_end);
 	} while (u->position < u->end);
 	if (u->events > before)
 		log_info("upgrade", "table=%s events=%llu",

@@ -37,8 +37,8 @@ struct upgrade_step {
 	 * For rows that have another mark than their table; else NULL.
 	 * get_mark finds the end of $all in *position.
 	 */
-	enum err (*get_mark)(struct txn *, uint64_t *position);
-	enum err (*put_mark)(struct txn *, uint64_t position);
+	enum err (*get_backfill)(struct txn *, uint64_t *position);
+	enum err (*put_backfill)(struct txn *, uint64_t position);
 };
 
 /* Ends with a step that has no function. */
@@ -46,10 +46,10 @@ extern const struct upgrade_step upgrade_steps[];
 
 /* Called between transactions.  False: stop. */
 struct upgrade;
-typedef bool upgrade_go_on_f(void *arg, const struct upgrade *so_far);
+typedef bool upgrade_proceed_f(void *arg, const struct upgrade *so_far);
 
 struct upgrade {
-	upgrade_go_on_f *go_on;
+	upgrade_proceed_f *proceed;
 	void *arg;
 
 	/* How far it is. */

@@ -63,7 +63,7 @@ verify_fault(struct verify *v, const char *fmt, ...)
 enum err
 verify_run(struct verify *v, txn_body_f *body, void *arg)
 {
-	return v->store != NULL ? run_read(v->store, body, arg)
+	return v->store != NULL ? transaction_read(v->store, body, arg)
 				: txn_run_once(v->env, TXN_READ, body, arg);
 }
 
@@ -476,7 +476,7 @@ verify_tables_exist(const char *dir, struct verify *v)
 {
 	const bool has_later =
 	    files_have(dir, tables_kind(TABLE_INDEXES)->file) ||
-	    files_have(dir, tables_kind(TABLE_SUBSCRIPTIONS)->file);
+	    files_have(dir, tables_kind(TABLE_GROUPS)->file);
 	const struct table_kind *kind;
 	bool has_all = true;
 	enum table t;

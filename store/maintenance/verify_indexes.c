@@ -33,7 +33,7 @@ struct check {
 	uint64_t removed, revision;
 	bool is_scavenged, is_revised; /* since the start */
 	struct move move;
-	struct sum wanted[INDEX_MOST_RULES], found[INDEX_MOST_RULES];
+	struct sum expected[INDEX_MAX_RULES], found[INDEX_MAX_RULES];
 
 	/* Events. */
 	uint64_t from;
@@ -44,8 +44,8 @@ struct check {
 	struct index_key key;
 	uint64_t number;
 	unsigned int n; /* of the last block's entries */
-	bool ends_with_hole;
-	size_t looked_at;
+	bool ends_with_gap;
+	size_t scanned;
 };
 
 /* FNV-1a, and mixed so that sums of them are hard to meet by chance. */
@@ -84,8 +84,8 @@ find_end(struct txn *tx, void *arg)
 		e = ERR_OK; /* the agent has not made the table yet */
 	c->end = 0;
 	for (i = 0; i < c->rules.n && e == ERR_OK; i++)
-		if (c->rules.marks[i] > c->end)
-			c->end = c->rules.marks[i];
+		if (c->rules.filled[i] > c->end)
+			c->end = c->rules.filled[i];
 	if (e == ERR_OK && c->v->is_alone && c->end > counters.position)
 		verify_fault(c->v,
 		    "The indexes extend to position %" PRIu64
@@ -106,7 +106,7 @@ static bool
 is_checked(
     const struct check *c, const struct index_entry *entry, bool is_direct)
 {
-	if (index_entry_is_hole(entry) ||
+	if (index_entry_is_gap(entry) ||
 	    entry->position < c->move.irregular_end)
 		return false;
 	return (entry->position >= c->move.end &&
@@ -115,7 +115,7 @@ is_checked(
 }
 
 static enum err
-want_entries(struct check *c, const struct indexing_event *ie)
+expect_entries(struct check *c, const struct indexing_event *ie)
 {
 	struct index_placing p = {
 	    .text = &c->text, .tag_rules = &c->rules.tag_rules};
@@ -123,7 +123,7 @@ want_entries(struct check *c, const struct indexing_event *ie)
 	enum err e;
 
 	for (i = 0; i < c->rules.n; i++) {
-		if (ie->event->position >= c->rules.marks[i])
+		if (ie->event->position >= c->rules.filled[i])
 			continue;
 		e = index_entry_find(c->tx, &c->rules.rules[i], ie, &p);
 		if (e != ERR_OK && e != ERR_NO_EVENT)
@@ -133,7 +133,7 @@ want_entries(struct check *c, const struct indexing_event *ie)
 					   p.entry.number == ie->event->number))
 			continue;
 		do
-			add_to_sum(&c->wanted[i], &p.key, &p.entry);
+			add_to_sum(&c->expected[i], &p.key, &p.entry);
 		while (index_entry_next(&c->rules.rules[i], &p));
 	}
 	return ERR_OK;
@@ -141,7 +141,7 @@ want_entries(struct check *c, const struct indexing_event *ie)
 
 /* Damaged events are told of elsewhere. */
 static enum err
-want_event(struct check *c, const struct all_row *row)
+expect_event(struct check *c, const struct all_row *row)
 {
 	char name[STREAM_MAX_META_NAME];
 	struct event ev = {.number = row->number};
@@ -157,28 +157,28 @@ want_event(struct check *c, const struct all_row *row)
 		return e == ERR_NO_EVENT || e == ERR_CORRUPT ? ERR_OK : e;
 	ie.stream = slice(name, n);
 	ev.position = row->position;
-	return want_entries(c, &ie);
+	return expect_entries(c, &ie);
 }
 
 static enum err
-want_events(struct txn *tx, void *arg)
+expect_events(struct txn *tx, void *arg)
 {
 	struct check *c = arg;
 	struct all_row *rows = xmalloc(ROWS_AT_ONCE * sizeof(*rows));
-	struct sum before[INDEX_MOST_RULES];
+	struct sum before[INDEX_MAX_RULES];
 	size_t i, n = ROWS_AT_ONCE;
 	enum err e;
 
-	memcpy(before, c->wanted, sizeof(before));
+	memcpy(before, c->expected, sizeof(before));
 	c->tx = tx;
 	e = tbl_all_read(tx, c->from, rows, &n);
 	for (i = 0; i < n && e == ERR_OK && rows[i].position < c->end; i++)
-		e = want_event(c, &rows[i]);
+		e = expect_event(c, &rows[i]);
 	if (e == ERR_OK) {
 		c->from = i == ROWS_AT_ONCE ? rows[i - 1].position + 1 : c->end;
-		c->looked_at = i;
+		c->scanned = i;
 	} else {
-		memcpy(c->wanted, before, sizeof(before));
+		memcpy(c->expected, before, sizeof(before));
 	}
 	free(rows);
 	return e;
@@ -205,13 +205,13 @@ find_changes(struct txn *tx, void *arg)
 static enum err
 check_order(struct check *c, const struct index_key *k, uint64_t number)
 {
-	bool goes_on =
+	bool continues =
 	    slice_eq(slice(c->key.raw, c->key.n), slice(k->raw, k->n));
 	enum err e;
 
-	if (goes_on ? c->n == INDEX_BLOCK &&
-			  (number == c->number + 1 || c->ends_with_hole)
-		    : number == 0)
+	if (continues ? c->n == INDEX_BLOCK &&
+			    (number == c->number + 1 || c->ends_with_gap)
+		      : number == 0)
 		return ERR_OK;
 	if ((e = find_changes(c->tx, c)) == ERR_OK && !c->is_revised)
 		verify_fault(c->v,
@@ -252,7 +252,7 @@ count_entry(
 	while (
 	    i < c->rules.n && !tbl_indexes_key_has_rule(k, &c->rules.rules[i]))
 		i++;
-	if (i == c->rules.n || entry->position >= c->rules.marks[i] ||
+	if (i == c->rules.n || entry->position >= c->rules.filled[i] ||
 	    entry->position >= c->end)
 		return ERR_OK;
 	if ((e = check_not_erased(c, &c->rules.rules[i], entry)) == ERR_OK)
@@ -266,7 +266,7 @@ count_entry(
 
 /* A tbl_indexes_each_f.  ERR_TOO_LARGE ends the look. */
 static enum err
-look_at_block(void *arg, const struct index_key *k, const struct index_block *b)
+inspect_block(void *arg, const struct index_key *k, const struct index_block *b)
 {
 	struct index_entry entries[INDEX_BLOCK];
 	struct check *c = arg;
@@ -284,28 +284,28 @@ look_at_block(void *arg, const struct index_key *k, const struct index_block *b)
 	c->key = *k;
 	c->number = b->number;
 	c->n = b->n;
-	c->ends_with_hole = index_entry_is_hole(&entries[b->n - 1]);
-	return ++c->looked_at < BLOCKS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
+	c->ends_with_gap = index_entry_is_gap(&entries[b->n - 1]);
+	return ++c->scanned < BLOCKS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
 }
 
 static enum err
-look_at_blocks(struct txn *tx, void *arg)
+inspect_blocks(struct txn *tx, void *arg)
 {
 	struct check *c = arg, before = *c;
 	struct tbl_indexes_walk walk = {.key = c->key,
 	    .number = c->number,
-	    .each = look_at_block,
+	    .each = inspect_block,
 	    .arg = c};
-	uint64_t faults = c->v->faults;
+	uint64_t errors = c->v->faults;
 	enum err e;
 
 	c->tx = tx;
-	c->looked_at = 0;
+	c->scanned = 0;
 	e = tbl_indexes_each(tx, &walk);
 	if (e == ERR_OK || e == ERR_TOO_LARGE)
 		return ERR_OK;
 	*c = before;
-	c->v->faults = faults;
+	c->v->faults = errors;
 	return e;
 }
 
@@ -319,13 +319,13 @@ compare_sums(struct check *c)
 	    [INDEX_CATEGORY_STREAMS] = "$category-",
 	    [INDEX_STREAMS] = "$streams",
 	    [INDEX_TAG] = "$tag-"};
-	const struct sum *wanted, *found;
+	const struct sum *expected, *found;
 	size_t i;
 
 	for (i = 0; i < c->rules.n; i++) {
-		wanted = &c->wanted[i];
+		expected = &c->expected[i];
 		found = &c->found[i];
-		if (wanted->n == found->n && wanted->hash == found->hash)
+		if (expected->n == found->n && expected->hash == found->hash)
 			continue;
 		verify_fault(c->v,
 		    "The %s indexes have %" PRIu64
@@ -334,9 +334,9 @@ compare_sums(struct check *c)
 			? "supplementary"
 			: names[c->rules.rules[i].kind],
 		    found->n,
-		    wanted->n == found->n ? "they are not the expected"
-					  : "there should be",
-		    wanted->n);
+		    expected->n == found->n ? "they are not the expected"
+					    : "there should be",
+		    expected->n);
 	}
 }
 
@@ -346,14 +346,14 @@ count_both(struct check *c)
 	enum err e = ERR_OK;
 
 	while (e == ERR_OK && c->from < c->end) {
-		e = verify_run(c->v, want_events, c);
-		verify_add(c->v, c->looked_at);
+		e = verify_run(c->v, expect_events, c);
+		verify_add(c->v, c->scanned);
 	}
 	if (e != ERR_OK || c->end == 0)
 		return e;
 	do
-		e = verify_run(c->v, look_at_blocks, c);
-	while (e == ERR_OK && c->looked_at == BLOCKS_AT_ONCE);
+		e = verify_run(c->v, inspect_blocks, c);
+	while (e == ERR_OK && c->scanned == BLOCKS_AT_ONCE);
 	if (e == ERR_CORRUPT) {
 		verify_fault(c->v, "A row of the indexes is damaged.");
 		return ERR_OK;

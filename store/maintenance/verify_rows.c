@@ -501,7 +501,7 @@ struct sum {
 };
 
 static enum err
-add_up(struct txn *tx, const struct subscription_key *k, struct sum *sum)
+add_up(struct txn *tx, const struct group_key *k, struct sum *sum)
 {
 	struct message_block b;
 	uint64_t number = 0;
@@ -511,7 +511,7 @@ add_up(struct txn *tx, const struct subscription_key *k, struct sum *sum)
 	*sum = (struct sum){.last = -1};
 	while ((e = tbl_messages_next(tx, k, number, &b)) == ERR_OK) {
 		for (i = 0; i < b.n; i++)
-			if (b.messages[i].state == MESSAGE_OUT)
+			if (b.messages[i].state == MESSAGE_IN_FLIGHT)
 				sum->out++;
 			else
 				sum->waiting++;
@@ -523,19 +523,19 @@ add_up(struct txn *tx, const struct subscription_key *k, struct sum *sum)
 }
 
 static void
-compare_group(struct verify *v, const struct subscription_key *k,
-    const struct subscription *s, const struct sum *sum)
+compare_group(struct verify *v, const struct group_key *k,
+    const struct group_record *s, const struct sum *sum)
 {
 	char quoted[LOG_QUOTE_SIZE];
 
 	log_quote(quoted, slice(k->raw, k->n));
-	if (sum->out != s->out || sum->waiting != s->waiting)
+	if (sum->out != s->in_flight || sum->waiting != s->waiting)
 		verify_fault(v,
 		    "The group %s has %" PRIu64
 		    " messages in flight and %" PRIu64
 		    " waiting, but its counters say %" PRIu32 " and %" PRIu32
 		    ".",
-		    quoted, sum->out, sum->waiting, s->out, s->waiting);
+		    quoted, sum->out, sum->waiting, s->in_flight, s->waiting);
 	if (sum->last >= s->next)
 		verify_fault(v,
 		    "The group %s has a message at position %" PRId64
@@ -545,16 +545,16 @@ compare_group(struct verify *v, const struct subscription_key *k,
 
 /* ERR_CORRUPT: a row of the connected consumers is missing or malformed. */
 static enum err
-check_roster(struct txn *tx, const struct subscription_key *k)
+check_roster(struct txn *tx, const struct group_key *k)
 {
 	struct consumer_record unused;
-	struct roster r;
-	enum err e = tbl_roster_get(tx, k, &r);
+	struct consumer_list r;
+	enum err e = tbl_consumer_list_get(tx, k, &r);
 	size_t i;
 
 	for (i = 0; i < r.n && e == ERR_OK; i++)
-		e = tbl_consumers_get(tx, k, r.seats[i].number, &unused);
-	free(r.seats);
+		e = tbl_consumers_get(tx, k, r.slots[i].number, &unused);
+	free(r.slots);
 	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
 }
 
@@ -562,17 +562,16 @@ static enum err
 check_groups(struct txn *tx, void *arg)
 {
 	struct verify *v = arg;
-	struct subscription_key k = {.n = 0};
-	struct subscription s;
+	struct group_key k = {.n = 0};
+	struct group_record s;
 	struct sum sum;
 	uint64_t n, blocks = 0;
 	enum err e;
 
-	while (
-	    (e = tbl_subscriptions_next(tx, slice("", 0), &k, &s)) == ERR_OK) {
+	while ((e = tbl_groups_next(tx, slice("", 0), &k, &s)) == ERR_OK) {
 		verify_add(v, 1);
 		if ((e = add_up(tx, &k, &sum)) != ERR_OK ||
-		    (v->is_alone && s.has_roster &&
+		    (v->is_alone && s.has_consumers &&
 			(e = check_roster(tx, &k)) != ERR_OK))
 			return e;
 		blocks += sum.blocks;

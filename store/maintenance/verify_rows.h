@@ -12,7 +12,7 @@
 #include "store/bdb/txn.h"
 #include "store/maintenance/verify.h"
 
-/* Run a body, as run_read() does, in the store that is checked. */
+/* Run a body, as transaction_read() does, in the store that is checked. */
 enum err verify_run(struct verify *, txn_body_f *body, void *arg);
 
 /*

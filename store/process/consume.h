@@ -12,10 +12,10 @@ struct store;
 struct task;
 
 /*
- * Have a TASK_TAKE carried out; returns what came of it.  Where the group's
+ * Have a TASK_FETCH carried out; returns what came of it.  Where the group's
  * filter leaves much out, it is looked for so long at most; then the task
  * goes_on if it is not known whether there is a message.
  */
-enum err consume_take(struct store *, struct task *, int64_t ms);
+enum err consume_fetch(struct store *, struct task *, int64_t ms);
 
 #endif

@@ -15,7 +15,7 @@ consumer_locks_open(const char *dir)
 }
 
 int64_t
-consumer_locks_take(int fd)
+consumer_locks_acquire(int fd)
 {
 	struct flock lock;
 	struct guid id;

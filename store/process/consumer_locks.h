@@ -15,7 +15,7 @@
 int consumer_locks_open(const char *dir);
 
 /* Returns a new token.  0: errno says why there is none. */
-int64_t consumer_locks_take(int fd);
+int64_t consumer_locks_acquire(int fd);
 void consumer_locks_release(int fd, int64_t token);
 
 /* Whether a token is certainly free.  fd must not be one that takes tokens. */

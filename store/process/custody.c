@@ -48,7 +48,7 @@
 #define SEIZE_LOOK_MS 20
 
 /* After so long an agent's parent should have ended it. */
-#define FORSAKEN_MS (BEAT_STILL_MS * 3 / 2)
+#define FORSAKEN_MS (WATCHDOG_TIMEOUT_MS * 3 / 2)
 
 struct custody {
 	int agent_fd;
@@ -56,8 +56,8 @@ struct custody {
 	int workers_fd;
 	int slot;    /* ours, or -1 */
 	off_t ready; /* the byte that the agent locks */
-	struct beat *beat;
-	struct beat_watch agent, workers[CUSTODY_SLOTS];
+	struct watchdog *beat;
+	struct watchdog_probe agent, workers[CUSTODY_SLOTS];
 };
 
 static enum err
@@ -119,7 +119,7 @@ custody_close(struct custody **cp)
 		return;
 	if (c->slot >= 0)
 		custody_leave(c);
-	beat_stop(&c->beat);
+	watchdog_stop(&c->beat);
 	if (c->agent_fd >= 0)
 		close(c->agent_fd);
 	if (c->env_fd >= 0)
@@ -147,17 +147,17 @@ custody_take_office(struct custody *c)
 		clock_sleep_ms(SEIZE_STEP_MS);
 	if (e != ERR_OK)
 		return e;
-	return beat_start(&c->beat, c->agent_fd, BEATS_AT);
+	return watchdog_start(&c->beat, c->agent_fd, BEATS_AT);
 }
 
 bool
 custody_agent_stands_still(struct custody *c)
 {
-	uint64_t mark = beat_look(c->agent_fd, BEATS_AT);
-	int64_t ms = beat_still_ms(&c->agent, mark, clock_mono_ms());
+	uint64_t mark = watchdog_read(c->agent_fd, BEATS_AT);
+	int64_t ms = watchdog_stall_ms(&c->agent, mark, clock_mono_ms());
 
 	if (c->slot < 0)
-		return ms >= BEAT_STILL_MS;
+		return ms >= WATCHDOG_TIMEOUT_MS;
 	/* An agent of an older version does not beat. */
 	return mark != 0 && ms >= FORSAKEN_MS;
 }
@@ -251,17 +251,18 @@ slot_is_dead(struct custody *c, int slot)
 static off_t
 beats_of(int slot)
 {
-	return BEATS_AT + (off_t)slot * BEAT_BYTES;
+	return BEATS_AT + (off_t)slot * WATCHDOG_BYTES;
 }
 
 /* A worker of an older version does not beat. */
 static bool
 slot_stands_still(struct custody *c, int slot, const struct custody_member *m)
 {
-	uint64_t mark = beat_look(c->workers_fd, beats_of(slot));
-	int64_t ms = beat_still_ms(&c->workers[slot], mark, clock_mono_ms());
+	uint64_t mark = watchdog_read(c->workers_fd, beats_of(slot));
+	int64_t ms =
+	    watchdog_stall_ms(&c->workers[slot], mark, clock_mono_ms());
 
-	return mark != 0 && m->alive && ms >= BEAT_STILL_MS;
+	return mark != 0 && m->alive && ms >= WATCHDOG_TIMEOUT_MS;
 }
 
 unsigned int
@@ -440,7 +441,7 @@ custody_enter(struct custody *c, const char *program)
 		return ERR_UNAVAILABLE;
 	if ((c->slot = take_slot(c)) < 0)
 		return ERR_BUSY;
-	e = beat_start(&c->beat, c->workers_fd, beats_of(c->slot));
+	e = watchdog_start(&c->beat, c->workers_fd, beats_of(c->slot));
 	if (e == ERR_OK)
 		e = slot_mark(c, c->slot, program);
 	if (e == ERR_OK)
@@ -463,7 +464,7 @@ custody_leave(struct custody *c)
 	/* The mark goes before the lock: see slot_is_dead(). */
 	if (slot_mark(c, slot, NULL) != ERR_OK)
 		log_error("custody", "leaving: %s", strerror(errno));
-	beat_stop(&c->beat);
+	watchdog_stop(&c->beat);
 	c->slot = -1;
 	unlock(c->workers_fd, slot_at(slot), SLOT_SIZE);
 }

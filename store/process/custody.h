@@ -69,7 +69,7 @@ enum err custody_take_office(struct custody *);
 
 /*
  * For the agent's parent, and for whoever is inside: whether the agent makes no
- * progress.  To be asked every few milliseconds; see beat_still_ms().
+ * progress.  To be asked every few milliseconds; see watchdog_stall_ms().
  */
 bool custody_agent_stands_still(struct custody *);
 
@@ -77,7 +77,7 @@ bool custody_agent_stands_still(struct custody *);
  * For the agent: wait until nobody is inside and keep everybody out.
  * Whoever still works inside after grace_ms is killed by its registered pid,
  * who rests after twice that time.  A process in another container cannot be
- * killed, and is waited for.  The time counts as for beat_still_ms().
+ * killed, and is waited for.  The time counts as for watchdog_stall_ms().
  * Clears the slots of the dead.  ERR_IO: a lock failed.
  */
 enum err custody_seize(struct custody *, int64_t grace_ms);

@@ -17,8 +17,8 @@
 
 /* A consumer to evict, or with seat 0 a group to settle. */
 struct job {
-	struct subscription_key key;
-	uint32_t seat;
+	struct group_key key;
+	uint32_t slot;
 	int64_t token;
 };
 
@@ -43,17 +43,17 @@ is_gone(const struct search *s, const struct consumer_profile *c)
 }
 
 static enum err
-search_group(struct search *s, struct handling *h)
+search_group(struct search *s, struct open_group *h)
 {
 	struct job job = {.key = h->key};
 	struct consumer_record c;
 	bool is_due = false;
-	enum err e = handling_load(h);
+	enum err e = group_load(h);
 	size_t i;
 
-	for (i = 0; i < h->roster.n && e == ERR_OK; i++) {
-		job.seat = h->roster.seats[i].number;
-		e = tbl_consumers_get(h->tx, &h->key, job.seat, &c);
+	for (i = 0; i < h->list.n && e == ERR_OK; i++) {
+		job.slot = h->list.slots[i].number;
+		e = tbl_consumers_get(h->tx, &h->key, job.slot, &c);
 		if (e == ERR_NO_EVENT) {
 			e = ERR_OK; /* it has just left */
 		} else if (e == ERR_OK && is_gone(s, &c.profile)) {
@@ -63,29 +63,28 @@ search_group(struct search *s, struct handling *h)
 	}
 	if (e != ERR_OK || !s->is_master)
 		return e;
-	job.seat = 0;
-	if (expiry_is_due(h) ||
+	job.slot = 0;
+	if (timeouts_are_due(h) ||
 	    ((e = checkpoint_is_due(h, &is_due)) == ERR_OK && is_due))
 		buf_add(&s->jobs, &job, sizeof(job));
 	return e;
 }
 
-/* A run_body_f. */
+/* A transaction_f. */
 static enum err
 search_groups(struct txn *tx, void *search)
 {
 	struct search *s = search;
-	struct handling h = {
+	struct open_group h = {
 	    .tx = tx, .now = clock_now_ticks() / (CLOCK_TICKS_PER_S / 1000)};
 	enum err e;
 
 	buf_reset(&s->jobs);
 	do {
-		e = tbl_subscriptions_next(
-		    tx, s->sweep->prefix, &h.key, &h.sub);
+		e = tbl_groups_next(tx, s->sweep->prefix, &h.key, &h.rec);
 		if (e == ERR_OK)
 			e = search_group(s, &h);
-		handling_close(&h);
+		group_close(&h);
 	} while (e == ERR_OK);
 	return e == ERR_NO_EVENT ? buf_error(&s->jobs) : e;
 }
@@ -96,14 +95,14 @@ run_job(struct store *st, const struct job *job)
 {
 	char parked[STREAM_MAX_NAME];
 	struct task t = {.kind = TASK_EVICT,
-	    .stream = subscription_key_stream(&job->key),
-	    .name = subscription_key_name(&job->key),
+	    .stream = group_key_stream(&job->key),
+	    .name = group_key_name(&job->key),
 	    .who = identity_server(),
-	    .consumer = {.seat = job->seat, .profile.token = job->token}};
+	    .consumer = {.slot = job->slot, .profile.token = job->token}};
 	enum err e;
 
-	if (job->seat == 0) {
-		t.kind = TASK_SETTLE;
+	if (job->slot == 0) {
+		t.kind = TASK_EXPIRE;
 		t.stream = parked_stream(parked, &job->key);
 	}
 	e = submit_change(st, &(struct change){.tasks = &t});
@@ -122,7 +121,7 @@ group_sweep_run(const struct group_sweep *sweep)
 	if (s.locks < 0)
 		return ERR_IO;
 	s.is_master = role_is_master(s.role, NULL);
-	e = run_read(sweep->store, search_groups, &s);
+	e = transaction_read(sweep->store, search_groups, &s);
 	close(s.locks);
 	for (at = 0; at < s.jobs.n && e == ERR_OK; at += sizeof(struct job))
 		e = run_job(sweep->store, (const void *)(s.jobs.p + at));

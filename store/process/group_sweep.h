@@ -27,7 +27,8 @@ struct group_sweep {
 
 /*
  * It writes only if there is work.  ERR_IO, ERR_NO_MEMORY, and the errors of
- * run_read() and submit_change(); then the rest is left for the next time.
+ * transaction_read() and submit_change(); then the rest is left for the next
+ * time.
  */
 enum err group_sweep_run(const struct group_sweep *);
 

@@ -36,7 +36,7 @@ is_chunk_file(const char *name)
 
 /* A files_each_f. */
 static bool
-note_chunk_file(void *is_found, const char *name)
+detect_chunk_file(void *is_found, const char *name)
 {
 	*(bool *)is_found = is_chunk_file(name);
 	return !*(bool *)is_found;
@@ -47,7 +47,7 @@ log_fingerprint_has_chunks(const char *folder)
 {
 	bool is_found = false;
 
-	files_each(folder, note_chunk_file, &is_found);
+	files_each(folder, detect_chunk_file, &is_found);
 	return is_found;
 }
 

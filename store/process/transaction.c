@@ -8,8 +8,8 @@
 #include "store/process/transaction.h"
 #include "store/read/stream.h"
 
-#define DURABLE_LOOK_MS 1 /* whether what was read is on the disk */
-#define ARRIVAL_LOOK_MS 1 /* for what the master has sent */
+#define DURABLE_POLL_MS 1 /* whether what was read is on the disk */
+#define ARRIVAL_POLL_MS 1 /* for what the master has sent */
 
 /*
  * The library shows a commit to snapshots as soon as its record is in the log's
@@ -31,7 +31,7 @@ await_durable(struct store *st, const struct txn *tx, int64_t deadline)
 			return ERR_RECOVERY;
 		if (clock_mono_ms() >= deadline)
 			return ERR_UNAVAILABLE;
-		clock_sleep_ms(DURABLE_LOOK_MS);
+		clock_sleep_ms(DURABLE_POLL_MS);
 	}
 	return ERR_OK;
 }
@@ -61,7 +61,7 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 		 */
 		tx.end = kind == TXN_READ ? role_acked(role) : 0;
 		/* Within the library a write to a full disk fails halfway. */
-		if (kind != TXN_READ && env_disk_is_full(env))
+		if (kind != TXN_READ && disk_space_is_low(env))
 			e = ERR_DISK_FULL;
 		else
 			e = txn_repeat(&tx, body, arg);
@@ -70,7 +70,7 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 		if (e != ERR_OK && env_panicked(env))
 			e = ERR_RECOVERY;
 		if ((e == ERR_NO_MEMORY || e == ERR_IO) &&
-		    env_disk_is_full(env))
+		    disk_space_is_low(env))
 			e = ERR_DISK_FULL;
 		if (e == ERR_OK && kind != TXN_READ && !is_replicated &&
 		    !(env_is_sound(env) && store_vouched(st)))
@@ -86,13 +86,13 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 }
 
 enum err
-run_read(struct store *st, run_body_f *body, void *arg)
+transaction_read(struct store *st, transaction_f *body, void *arg)
 {
 	return run_txn(st, TXN_READ, body, arg);
 }
 
 enum err
-run_write(struct store *st, run_body_f *body, void *arg)
+transaction_write(struct store *st, transaction_f *body, void *arg)
 {
 	return run_txn(st, TXN_WRITE, body, arg);
 }
@@ -107,17 +107,17 @@ why_not_master(struct role *role)
 }
 
 enum err
-run_as_master(struct store *st, run_body_f *body, void *arg)
+transaction_as_master(struct store *st, transaction_f *body, void *arg)
 {
 	struct role *role = store_role(st);
 	uint64_t began, now;
 	enum err e;
 
 	if (!role_has_peers(role))
-		return run_read(st, body, arg);
+		return transaction_read(st, body, arg);
 	if (!role_is_master(role, &began))
 		return why_not_master(role);
-	e = run_read(st, body, arg);
+	e = transaction_read(st, body, arg);
 	if (!role_is_master(role, &now) || now != began)
 		return why_not_master(role);
 	return e;
@@ -130,22 +130,23 @@ read_end(struct txn *tx, void *arg)
 }
 
 enum err
-run_read_end(struct store *st, uint64_t *position)
+transaction_read_end(struct store *st, uint64_t *position)
 {
-	return run_read(st, read_end, position);
+	return transaction_read(st, read_end, position);
 }
 
 enum err
-run_await_end(struct store *st, uint64_t position)
+transaction_await_end(struct store *st, uint64_t position)
 {
 	int64_t deadline = store_deadline(st);
 	uint64_t end = 0;
 	enum err e;
 
-	while ((e = run_read_end(st, &end)) == ERR_OK && end < position) {
+	while (
+	    (e = transaction_read_end(st, &end)) == ERR_OK && end < position) {
 		if (clock_mono_ms() >= deadline)
 			return ERR_BEHIND;
-		clock_sleep_ms(ARRIVAL_LOOK_MS);
+		clock_sleep_ms(ARRIVAL_POLL_MS);
 	}
 	return e;
 }

@@ -14,7 +14,7 @@
 struct store;
 struct txn;
 
-typedef enum err run_body_f(struct txn *, void *arg);
+typedef enum err transaction_f(struct txn *, void *arg);
 
 /*
  * Run body on a snapshot, or in a transaction that is committed.  It may run
@@ -26,23 +26,23 @@ typedef enum err run_body_f(struct txn *, void *arg);
  * committed it.  ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO, ERR_CORRUPT: logged.
  * Else what body returned.
  */
-enum err run_read(struct store *, run_body_f *body, void *arg);
-enum err run_write(struct store *, run_body_f *body, void *arg);
+enum err transaction_read(struct store *, transaction_f *body, void *arg);
+enum err transaction_write(struct store *, transaction_f *body, void *arg);
 
 /*
  * The same for a read in the master's name: the node was master from its start
  * to its end, so it saw everything that was acknowledged.  ERR_NOT_MASTER,
  * ERR_NO_MASTER: it was not.
  */
-enum err run_as_master(struct store *, run_body_f *body, void *arg);
+enum err transaction_as_master(struct store *, transaction_f *body, void *arg);
 
 /* Behind the last event that is committed, see stream_end(). */
-enum err run_read_end(struct store *, uint64_t *position);
+enum err transaction_read_end(struct store *, uint64_t *position);
 
 /*
  * Wait until a replica has all events below a position.  ERR_BEHIND: it does
  * not within the store's patience.
  */
-enum err run_await_end(struct store *, uint64_t position);
+enum err transaction_await_end(struct store *, uint64_t position);
 
 #endif

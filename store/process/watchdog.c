@@ -18,19 +18,19 @@
  * At most so much of the time between two looks of a watcher counts, however
  * late the second one is.
  */
-#define LOOK_MS BEAT_MS
+#define CHECK_MS WATCHDOG_MS
 
 /* How far from each other the beats of a process begin. */
-#define APART 61
+#define STRIDE 61
 
-struct beat {
+struct watchdog {
 	int fd;
 	off_t from, at; /* at: within the range */
 	struct loop loop;
 };
 
 static int
-set_lock(const struct beat *b, short type, off_t at)
+set_lock(const struct watchdog *b, short type, off_t at)
 {
 	struct flock l = files_range(type, b->from + at, 1);
 
@@ -38,13 +38,13 @@ set_lock(const struct beat *b, short type, off_t at)
 }
 
 static void *
-beat_on(void *arg)
+move_lock(void *arg)
 {
-	struct beat *b = arg;
+	struct watchdog *b = arg;
 	off_t next;
 
-	while (loop_rest(&b->loop, BEAT_MS)) {
-		next = (b->at + 1) % BEAT_BYTES;
+	while (loop_sleep(&b->loop, WATCHDOG_MS)) {
+		next = (b->at + 1) % WATCHDOG_BYTES;
 		/* The next byte is locked before the last one is free. */
 		if (set_lock(b, F_WRLCK, next) != 0 ||
 		    set_lock(b, F_UNLCK, b->at) != 0)
@@ -64,14 +64,14 @@ choose_beginning(void)
 	static atomic_uint begun;
 
 	return (off_t)(((unsigned int)getpid() +
-			   APART * atomic_fetch_add(&begun, 1)) %
-		       BEAT_BYTES);
+			   STRIDE * atomic_fetch_add(&begun, 1)) %
+		       WATCHDOG_BYTES);
 }
 
 enum err
-beat_start(struct beat **out, int fd, off_t from)
+watchdog_start(struct watchdog **out, int fd, off_t from)
 {
-	struct beat *b = xcalloc(1, sizeof(*b));
+	struct watchdog *b = xcalloc(1, sizeof(*b));
 	int r;
 
 	b->fd = fd;
@@ -81,7 +81,7 @@ beat_start(struct beat **out, int fd, off_t from)
 		free(b);
 		return ERR_IO;
 	}
-	if ((r = loop_begin(&b->loop, beat_on, b)) == 0) {
+	if ((r = loop_begin(&b->loop, move_lock, b)) == 0) {
 		*out = b;
 		return ERR_OK;
 	}
@@ -92,9 +92,9 @@ beat_start(struct beat **out, int fd, off_t from)
 }
 
 void
-beat_stop(struct beat **bp)
+watchdog_stop(struct watchdog **bp)
 {
-	struct beat *b = *bp;
+	struct watchdog *b = *bp;
 
 	if (b == NULL)
 		return;
@@ -105,9 +105,9 @@ beat_stop(struct beat **bp)
 }
 
 uint64_t
-beat_look(int fd, off_t from)
+watchdog_read(int fd, off_t from)
 {
-	struct flock l = files_range(F_RDLCK, from, BEAT_BYTES);
+	struct flock l = files_range(F_RDLCK, from, WATCHDOG_BYTES);
 
 	if (fcntl(fd, F_OFD_GETLK, &l) != 0 || l.l_type == F_UNLCK)
 		return 0;
@@ -115,16 +115,16 @@ beat_look(int fd, off_t from)
 }
 
 int64_t
-beat_still_ms(struct beat_watch *w, uint64_t mark, int64_t now_ms)
+watchdog_stall_ms(struct watchdog_probe *w, uint64_t progress, int64_t now_ms)
 {
-	int64_t passed = now_ms - w->looked_ms;
+	int64_t passed = now_ms - w->checked_ms;
 
-	w->looked_ms = now_ms;
-	if (mark != w->mark) {
-		w->mark = mark;
-		w->still_ms = 0;
+	w->checked_ms = now_ms;
+	if (progress != w->progress) {
+		w->progress = progress;
+		w->stall_ms = 0;
 	} else {
-		w->still_ms += MIN(passed, LOOK_MS);
+		w->stall_ms += MIN(passed, CHECK_MS);
 	}
-	return w->still_ms;
+	return w->stall_ms;
 }

@@ -17,38 +17,39 @@
 
 #include "lib/err.h"
 
-#define BEAT_MS    100
-#define BEAT_BYTES 4096 /* of a range */
+#define WATCHDOG_MS    100
+#define WATCHDOG_BYTES 4096 /* of a range */
 
 /* A process that has made no progress for so long counts as dead. */
-#define BEAT_STILL_MS 5000
+#define WATCHDOG_TIMEOUT_MS 5000
 
-struct beat;
+struct watchdog;
 
 /*
  * Beat over the range from a byte of a file, which need not be so long, until
- * beat_stop().  fd stays the caller's, and open.  ERR_IO: errno says why.
+ * watchdog_stop().  fd stays the caller's, and open.  ERR_IO: errno says why.
  */
-enum err beat_start(struct beat **, int fd, off_t from);
+enum err watchdog_start(struct watchdog **, int fd, off_t from);
 
 /* Accepts NULL inside. */
-void beat_stop(struct beat **);
+void watchdog_stop(struct watchdog **);
 
 /* A number that changes with each beat there; 0: nobody beats. */
-uint64_t beat_look(int fd, off_t from);
+uint64_t watchdog_read(int fd, off_t from);
 
 /* Someone's progress, as somebody else sees it.  All zero at first. */
-struct beat_watch {
-	uint64_t mark;
-	int64_t looked_ms, still_ms;
+struct watchdog_probe {
+	uint64_t progress;
+	int64_t checked_ms, stall_ms;
 };
 
 /*
- * For how long somebody's progress, a number such as beat_look() returns, has
- * not changed; now_ms is of clock_mono_ms().  The time counts only while the
- * watcher itself gets on, which has to look every few milliseconds: where a
+ * For how long somebody's progress, a number such as watchdog_read() returns,
+ * has not changed; now_ms is of clock_mono_ms().  The time counts only while
+ * the watcher itself gets on, which has to look every few milliseconds: where a
  * whole machine is slow, or sleeps, nobody stands still.
  */
-int64_t beat_still_ms(struct beat_watch *, uint64_t mark, int64_t now_ms);
+int64_t watchdog_stall_ms(
+    struct watchdog_probe *, uint64_t progress, int64_t now_ms);
 
 #endif

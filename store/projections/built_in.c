@@ -9,7 +9,7 @@
 #include "store/projections/built_in.h"
 #include "store/write/append.h"
 
-#define LOOK_MS 20
+#define POLL_MS 20
 
 struct query {
 	enum index_kind kind;
@@ -27,7 +27,7 @@ read_query(struct txn *tx, void *arg)
 enum err
 built_in_query(struct store *st, enum index_kind kind, struct buf *text)
 {
-	return run_read(st, read_query, &(struct query){kind, text});
+	return transaction_read(st, read_query, &(struct query){kind, text});
 }
 
 static enum err
@@ -65,7 +65,7 @@ built_in_check_copy(struct store *st, struct built_in_change *c)
 	if (index_rule_parse(&wanted, c->query, &c->why))
 		e = check_copied(st, index_settings_stream(name, c->kind));
 	if (e == ERR_OK)
-		e = run_read(st, read_rule, &now);
+		e = transaction_read(st, read_rule, &now);
 	c->is_changed = e == ERR_OK && now.id != wanted.id;
 	return e;
 }
@@ -84,7 +84,7 @@ built_in_set_query(struct store *st, struct built_in_change *c)
 	c->is_changed = false;
 	if (!index_rule_parse(&wanted, c->query, &c->why))
 		return ERR_INVALID;
-	if ((e = run_read(st, read_rule, &now)) != ERR_OK ||
+	if ((e = transaction_read(st, read_rule, &now)) != ERR_OK ||
 	    now.id == wanted.id)
 		return e;
 	buf_add_str(&data, "{\"query\":");
@@ -111,8 +111,8 @@ built_in_await(
 	enum err e;
 
 	rule->kind = kind;
-	while ((e = run_read(st, read_complete, rule)) == ERR_BEHIND &&
+	while ((e = transaction_read(st, read_complete, rule)) == ERR_BEHIND &&
 	       clock_mono_ms() < until)
-		clock_sleep_ms(LOOK_MS);
+		clock_sleep_ms(POLL_MS);
 	return e;
 }

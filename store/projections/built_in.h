@@ -16,7 +16,7 @@
 struct buf;
 struct store;
 
-/* Put the query into a buf.  Returns what run_read() does. */
+/* Put the query into a buf.  Returns what transaction_read() does. */
 enum err built_in_query(struct store *, enum index_kind, struct buf *);
 
 struct built_in_change {
@@ -39,13 +39,14 @@ enum err built_in_set_query(struct store *, struct built_in_change *);
 
 /*
  * Check a query of another server, without setting it.  ERR_TAKEN: it yields to
- * one that was set here.  ERR_INVALID, or what run_read() returns.
+ * one that was set here.  ERR_INVALID, or what transaction_read() returns.
  */
 enum err built_in_check_copy(struct store *, struct built_in_change *);
 
 /*
  * Wait until the indexes of a kind are complete, and get their rule.
- * ERR_BEHIND: they are not after so many milliseconds.  Else as run_read().
+ * ERR_BEHIND: they are not after so many milliseconds.  Else as
+ * transaction_read().
  */
 enum err built_in_await(
     struct store *, enum index_kind, int64_t ms, struct index_rule *);

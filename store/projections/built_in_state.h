@@ -17,7 +17,7 @@ struct store;
 
 enum built_in_state { BUILT_IN_ENABLED, BUILT_IN_DISABLED, BUILT_IN_ABORTED };
 
-/* Returns what run_read() returns, or ERR_NO_MEMORY. */
+/* Returns what transaction_read() returns, or ERR_NO_MEMORY. */
 enum err built_in_read_state(
     struct store *, struct slice name, enum built_in_state *);
 

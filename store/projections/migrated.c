@@ -10,21 +10,21 @@
 #include "store/read/stream.h"
 #include "store/read/stream_list.h"
 
-#define MOST_NAMES   100
-#define MOST_STREAMS 1000 /* that are looked at to find them */
+#define MAX_NAMES   100
+#define MAX_STREAMS 1000 /* that are looked at to find them */
 
 enum version_field { V_ID, V_EPOCH, V_VERSION, V_FORMAT, V_FIELDS };
 
 /* A read of the newest events of one partition. */
 struct lookup {
-	const json_t *origin;
+	const json_t *source;
 	struct slice partition;
 	struct page *page;
 	struct event saved, result; /* without a type: there is none */
 };
 
 json_t *
-moved_origin(const json_t *definition)
+migrated_source(const json_t *definition)
 {
 	return slice_eq(projection_text(definition, "run"),
 		   projection_text(definition, "first"))
@@ -39,16 +39,16 @@ number_in(const json_t *object, const char *member)
 }
 
 static bool
-is_engine_2(const json_t *origin)
+is_engine_2(const json_t *source)
 {
-	return number_in(origin, "engine") == 2;
+	return number_in(source, "engine") == 2;
 }
 
 static bool
-resumes(const json_t *origin)
+resumes(const json_t *source)
 {
-	return origin != NULL &&
-	       !json_is_true(json_object_get(origin, "recomputes"));
+	return source != NULL &&
+	       !json_is_true(json_object_get(source, "recomputes"));
 }
 
 static json_t *
@@ -77,24 +77,24 @@ read_version(struct slice metadata, int64_t fields[V_FIELDS])
 }
 
 static bool
-is_from(const json_t *origin, const struct event *ev)
+is_from(const json_t *source, const struct event *ev)
 {
 	int64_t v[V_FIELDS];
 
-	if (is_engine_2(origin))
+	if (is_engine_2(source))
 		return slice_is(ev->type, "$ProjectionCheckpoint.V2") ||
 		       slice_is(ev->type, "$ProjectionState.V2");
 	return read_version(ev->metadata, v) &&
-	       v[V_VERSION] >= number_in(origin, "epoch") &&
-	       (json_object_get(origin, "id") == NULL ||
-		   v[V_ID] == number_in(origin, "id"));
+	       v[V_VERSION] >= number_in(source, "epoch") &&
+	       (json_object_get(source, "id") == NULL ||
+		   v[V_ID] == number_in(source, "id"));
 }
 
 static void
-add_prefix(struct buf *name, const json_t *origin, struct slice partition)
+add_prefix(struct buf *name, const json_t *source, struct slice partition)
 {
 	buf_add_str(name, PROJECTION_OUTPUT);
-	buf_add_slice(name, projection_text(origin, "name"));
+	buf_add_slice(name, projection_text(source, "name"));
 	buf_add_char(name, '-');
 	buf_add_slice(name, partition);
 }
@@ -109,7 +109,7 @@ read_newest(
 	enum err e = ERR_NO_STREAM;
 
 	*found = (struct event){0};
-	add_prefix(&name, l->origin, l->partition);
+	add_prefix(&name, l->source, l->partition);
 	buf_add_str(&name, suffix + (l->partition.n == 0));
 	if (buf_failed(&name))
 		e = ERR_NO_MEMORY;
@@ -117,7 +117,7 @@ read_newest(
 		e = stream_lookup(tx, buf_slice(&name), &s);
 	if (e == ERR_OK)
 		e = stream_event(tx, &s, s.last, l->page);
-	if (e == ERR_OK && is_from(l->origin, &page_entry(l->page, at)->event))
+	if (e == ERR_OK && is_from(l->source, &page_entry(l->page, at)->event))
 		*found = page_entry(l->page, at)->event;
 	buf_fini(&name);
 	return e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_NO_EVENT
@@ -135,9 +135,9 @@ read_checkpoint(struct txn *tx, void *arg)
 }
 
 static json_t *
-make_tag(const json_t *origin, const struct event *ev)
+make_tag(const json_t *source, const struct event *ev)
 {
-	const bool is_2 = is_engine_2(origin);
+	const bool is_2 = is_engine_2(source);
 	json_t *all = parse(is_2 ? ev->data : ev->metadata), *tag,
 	       *commit = json_object_get(all, is_2 ? "commitPosition" : "$c");
 
@@ -151,17 +151,17 @@ make_tag(const json_t *origin, const struct event *ev)
 }
 
 enum err
-moved_checkpoint(
-    struct store *st, const json_t *origin, struct moved_checkpoint *c)
+migrated_checkpoint(
+    struct store *st, const json_t *source, struct migrated_checkpoint *c)
 {
-	struct lookup l = {.origin = origin, .page = page_new()};
+	struct lookup l = {.source = source, .page = page_new()};
 	int64_t v[V_FIELDS];
 	enum err e =
-	    origin == NULL ? ERR_OK : run_read(st, read_checkpoint, &l);
+	    source == NULL ? ERR_OK : transaction_read(st, read_checkpoint, &l);
 
-	*c = (struct moved_checkpoint){.number = l.saved.number};
+	*c = (struct migrated_checkpoint){.number = l.saved.number};
 	if (e == ERR_OK && l.saved.type.n > 0) {
-		c->tag = make_tag(origin, &l.saved);
+		c->tag = make_tag(source, &l.saved);
 		c->format = read_version(l.saved.metadata, v) ? v[V_FORMAT] : 0;
 	}
 	page_free(&l.page);
@@ -187,11 +187,12 @@ print_tag(struct buf *text, const json_t *tag)
 }
 
 enum err
-moved_progress(struct store *st, const json_t *origin, json_t **progress)
+migrated_progress(struct store *st, const json_t *source, json_t **progress)
 {
-	struct moved_checkpoint c;
+	struct migrated_checkpoint c;
 	struct buf text = {0};
-	enum err e = moved_checkpoint(st, resumes(origin) ? origin : NULL, &c);
+	enum err e =
+	    migrated_checkpoint(st, resumes(source) ? source : NULL, &c);
 
 	print_tag(&text, c.tag);
 	*progress = text.n == 0 || buf_failed(&text)
@@ -204,9 +205,9 @@ moved_progress(struct store *st, const json_t *origin, json_t **progress)
 }
 
 static const char *
-state_suffix(const json_t *origin)
+state_suffix(const json_t *source)
 {
-	return is_engine_2(origin) ? "-state" : "-checkpoint";
+	return is_engine_2(source) ? "-state" : "-checkpoint";
 }
 
 static enum err
@@ -216,9 +217,9 @@ read_state(struct txn *tx, void *arg)
 	enum err e;
 
 	page_reset(l->page);
-	e = read_newest(tx, l, state_suffix(l->origin), &l->saved);
+	e = read_newest(tx, l, state_suffix(l->source), &l->saved);
 	if (e == ERR_OK &&
-	    json_is_true(json_object_get(l->origin, "resultIsState")))
+	    json_is_true(json_object_get(l->source, "resultIsState")))
 		e = read_newest(tx, l, "-result", &l->result);
 	if (slice_is(l->result.type, "Result") &&
 	    l->result.position >= l->saved.position)
@@ -248,16 +249,16 @@ add_checkpoint(struct buf *out, struct slice data)
 }
 
 enum err
-moved_state(struct store *st, const json_t *origin, struct slice partition,
+migrated_state(struct store *st, const json_t *source, struct slice partition,
     struct buf *out)
 {
 	struct lookup l = {
-	    .origin = origin, .partition = partition, .page = page_new()};
-	enum err e =
-	    resumes(origin) ? run_read(st, read_state, &l) : ERR_NO_STREAM;
+	    .source = source, .partition = partition, .page = page_new()};
+	enum err e = resumes(source) ? transaction_read(st, read_state, &l)
+				     : ERR_NO_STREAM;
 
 	if (e == ERR_OK &&
-	    (is_engine_2(origin) || slice_is(l.saved.type, "Result") ||
+	    (is_engine_2(source) || slice_is(l.saved.type, "Result") ||
 		!slice_starts(l.saved.data, "["))) {
 		buf_add_char(out, '[');
 		buf_add_slice(out, l.saved.data);
@@ -271,7 +272,7 @@ moved_state(struct store *st, const json_t *origin, struct slice partition,
 
 struct search {
 	struct lookup lookup;
-	struct listing listing;
+	struct stream_list listing;
 	struct page *streams;
 	size_t skipped; /* bytes of a stream's name before the partition's */
 	json_t *names;
@@ -298,9 +299,9 @@ find_partitions(struct txn *tx, void *arg)
 
 	page_reset(s->streams);
 	json_object_clear(s->names);
-	e = listing_read(tx, &s->listing, s->streams);
+	e = stream_list_read(tx, &s->listing, s->streams);
 	for (i = 0; e == ERR_OK && i < page_count(s->streams) &&
-		    json_object_size(s->names) < MOST_NAMES;
+		    json_object_size(s->names) < MAX_NAMES;
 	     i++) {
 		name = partition_of(s, page_entry(s->streams, i)->stream);
 		s->lookup.partition = name;
@@ -314,23 +315,23 @@ find_partitions(struct txn *tx, void *arg)
 }
 
 enum err
-moved_partitions(
-    struct store *st, const json_t *origin, struct slice prefix, json_t *names)
+migrated_partitions(
+    struct store *st, const json_t *source, struct slice prefix, json_t *names)
 {
-	struct search s = {.lookup = {.origin = origin, .page = page_new()},
-	    .listing = {.who = identity_server(), .n = MOST_STREAMS},
+	struct search s = {.lookup = {.source = source, .page = page_new()},
+	    .listing = {.who = identity_server(), .n = MAX_STREAMS},
 	    .streams = page_new(),
 	    .names = names};
 	struct buf text = {0};
 	enum err e = ERR_OK;
 
-	add_prefix(&text, origin, prefix);
+	add_prefix(&text, source, prefix);
 	s.listing.prefix = buf_slice(&text);
 	s.skipped = text.n - prefix.n;
 	if (buf_failed(&text))
 		e = ERR_NO_MEMORY;
-	else if (resumes(origin))
-		e = run_read(st, find_partitions, &s);
+	else if (resumes(source))
+		e = transaction_read(st, find_partitions, &s);
 	buf_fini(&text);
 	page_free(&s.streams);
 	page_free(&s.lookup.page);

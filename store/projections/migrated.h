@@ -37,9 +37,9 @@ struct json_t;
 struct store;
 
 /* Borrowed.  NULL: it was not moved, or has been reset here. */
-struct json_t *moved_origin(const struct json_t *definition);
+struct json_t *migrated_source(const struct json_t *definition);
 
-struct moved_checkpoint {
+struct migrated_checkpoint {
 	struct json_t *tag; /* with $c and $p, or $s; NULL: there is none */
 	int64_t number;     /* of its event */
 	int64_t format;     /* of $v */
@@ -47,21 +47,21 @@ struct moved_checkpoint {
 
 /*
  * The caller drops the tag.  This function and those below take an origin that
- * may be NULL, and return what run_read() does, or ERR_NO_MEMORY.
+ * may be NULL, and return what transaction_read() does, or ERR_NO_MEMORY.
  */
-enum err moved_checkpoint(
-    struct store *, const struct json_t *origin, struct moved_checkpoint *);
+enum err migrated_checkpoint(
+    struct store *, const struct json_t *source, struct migrated_checkpoint *);
 
 /* The checkpoint as a progress of progress.h, to be dropped; or NULL. */
-enum err moved_progress(
-    struct store *, const struct json_t *origin, struct json_t **progress);
+enum err migrated_progress(
+    struct store *, const struct json_t *source, struct json_t **progress);
 
 /* Add the newest [state, result] that is known.  ERR_NO_STREAM: none is. */
-enum err moved_state(struct store *, const struct json_t *origin,
+enum err migrated_state(struct store *, const struct json_t *source,
     struct slice partition, struct buf *);
 
 /* Fill an empty object with the first 100 partitions of a prefix, as keys. */
-enum err moved_partitions(struct store *, const struct json_t *origin,
+enum err migrated_partitions(struct store *, const struct json_t *source,
     struct slice prefix, struct json_t *names);
 
 #endif

@@ -21,7 +21,7 @@ struct progress {
 	char raw[STREAM_MAX_META_NAME];
 	struct slice after;
 	size_t reads;
-	bool is_over; /* with this reader */
+	bool is_done; /* with this reader */
 };
 
 static void
@@ -103,8 +103,8 @@ visit_state(void *arg, struct slice name, const struct stream_record *r)
 	match_partition(p, slice_from(name, strlen(p->reader->state_prefix)));
 	memcpy(p->raw, name.p, name.n);
 	p->after = slice(p->raw, name.n);
-	p->is_over = ++p->reads % READS_AT_ONCE != 0;
-	return p->is_over ? ERR_OK : ERR_TAKEN;
+	p->is_done = ++p->reads % READS_AT_ONCE != 0;
+	return p->is_done ? ERR_OK : ERR_TAKEN;
 }
 
 static enum err
@@ -115,7 +115,7 @@ scan_states(struct txn *tx, void *arg)
 	    .after = p->after, .each = visit_state, .arg = p};
 	enum err e;
 
-	p->is_over = true;
+	p->is_done = true;
 	e = tbl_streams_each(tx, &walk);
 	return e == ERR_TAKEN ? ERR_OK : e;
 }
@@ -134,9 +134,9 @@ partition_scan_run(struct partition_scan *s, struct store *st,
 	for (i = 0; i < readers->n && n > 0; i++) {
 		p.reader = &readers->all[i];
 		p.after = slice_str(p.reader->state_prefix);
-		p.is_over = !p.reader->has_read;
-		while (e == ERR_OK && !p.is_over)
-			e = run_read(st, scan_states, &p);
+		p.is_done = !p.reader->has_read;
+		while (e == ERR_OK && !p.is_done)
+			e = transaction_read(st, scan_states, &p);
 	}
 	s->has_more = s->has_more || e != ERR_OK;
 }

@@ -25,8 +25,8 @@ pick_state(struct buf *out, struct slice text, bool wants_result)
 }
 
 enum err
-projected_state(
-    struct store *st, const struct projected_query *q, struct buf *out)
+progress_read_state(
+    struct store *st, const struct progress_query *q, struct buf *out)
 {
 	struct buf stream = {0}, data = {0};
 	enum err e = ERR_NO_STREAM;
@@ -40,7 +40,7 @@ projected_state(
 	else if (stream.n <= STREAM_MAX_NAME)
 		e = own_event_read(st, buf_slice(&stream), &data, NULL);
 	if (e == ERR_NO_STREAM)
-		e = moved_state(st, q->origin, q->partition, &data);
+		e = migrated_state(st, q->source, q->partition, &data);
 	if (e == ERR_OK)
 		pick_state(out, buf_slice(&data), q->wants_result);
 	buf_fini_part(&data, out);

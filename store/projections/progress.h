@@ -42,14 +42,14 @@ struct store;
 
 /*
  * Add the state, or the result, of a partition as JSON: nothing if there is
- * none.  Returns what run_read() returns, or ERR_NO_MEMORY.
+ * none.  Returns what transaction_read() returns, or ERR_NO_MEMORY.
  */
-struct projected_query {
+struct progress_query {
 	struct slice run, partition;
-	const struct json_t *origin; /* see migrated.h; or NULL */
+	const struct json_t *source; /* see migrated.h; or NULL */
 	bool wants_result;
 };
-enum err projected_state(
-    struct store *, const struct projected_query *, struct buf *);
+enum err progress_read_state(
+    struct store *, const struct progress_query *, struct buf *);
 
 #endif

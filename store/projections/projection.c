@@ -17,7 +17,7 @@
 #define TRIES       100
 #define PAUSE_MS    10 /* a replica may not have the newest one yet */
 #define PAGE_NAMES  100
-#define MOST_FORMER 20
+#define MAX_FORMER  20
 #define MAX_EARLIER 20 /* sources */
 
 bool
@@ -119,7 +119,8 @@ projection_progress(
 		*progress = json_loadb(data.p, data.n, 0, NULL);
 	buf_fini(&data);
 	return e == ERR_NO_STREAM
-		   ? moved_progress(st, moved_origin(p->definition), progress)
+		   ? migrated_progress(
+			 st, migrated_source(p->definition), progress)
 		   : e;
 }
 
@@ -248,7 +249,7 @@ projection_replace(
 
 /* Note a run whose streams are to be removed, beside those before. */
 static void
-note_former(json_t *definition, const json_t *from)
+add_former_run(json_t *definition, const json_t *from)
 {
 	json_t *run = json_object_get(from, "run"),
 	       *former = json_copy(json_object_get(from, "former"));
@@ -258,13 +259,13 @@ note_former(json_t *definition, const json_t *from)
 	if (former == NULL)
 		former = json_array();
 	json_array_append(former, run);
-	if (json_array_size(former) > MOST_FORMER)
+	if (json_array_size(former) > MAX_FORMER)
 		json_array_remove(former, 0);
 	json_object_set_new(definition, "former", former);
 }
 
 enum err
-projection_make(struct store *st, struct slice name, json_t *definition)
+projection_create(struct store *st, struct slice name, json_t *definition)
 {
 	int64_t expected = EXPECT_NO_STREAM;
 	struct projection p;
@@ -276,7 +277,7 @@ projection_make(struct store *st, struct slice name, json_t *definition)
 		expected = p.number;
 		if (!json_is_true(json_object_get(p.definition, "deleted")))
 			e = ERR_TAKEN;
-		note_former(definition, p.definition);
+		add_former_run(definition, p.definition);
 		projection_fini(&p);
 	}
 	if (e != ERR_OK && e != ERR_NO_STREAM)
@@ -287,14 +288,14 @@ projection_make(struct store *st, struct slice name, json_t *definition)
 
 static enum err
 change_once(
-    struct store *st, struct slice name, projection_change_f *make, void *arg)
+    struct store *st, struct slice name, projection_change_f *change, void *arg)
 {
 	struct projection p;
 	enum err e;
 
 	if ((e = projection_read(st, name, &p)) != ERR_OK)
 		return e;
-	if ((e = make(p.definition, arg)) == ERR_OK)
+	if ((e = change(p.definition, arg)) == ERR_OK)
 		e = write_definition(st, name, p.definition, p.number);
 	projection_fini(&p);
 	return e;
@@ -302,13 +303,13 @@ change_once(
 
 enum err
 projection_change(
-    struct store *st, struct slice name, projection_change_f *make, void *arg)
+    struct store *st, struct slice name, projection_change_f *change, void *arg)
 {
 	enum err e;
 	int i;
 
 	for (i = 0; i < TRIES; i++) {
-		e = change_once(st, name, make, arg);
+		e = change_once(st, name, change, arg);
 		if (e != ERR_WRONG_VERSION)
 			return e;
 		clock_sleep_ms(PAUSE_MS);
@@ -318,7 +319,7 @@ projection_change(
 
 struct list {
 	struct page *page;
-	struct listing listing;
+	struct stream_list listing;
 };
 
 static enum err
@@ -327,11 +328,11 @@ read_names(struct txn *tx, void *arg)
 	struct list *l = arg;
 
 	page_reset(l->page);
-	return listing_read(tx, &l->listing, l->page);
+	return stream_list_read(tx, &l->listing, l->page);
 }
 
 static enum err
-pass_projection(
+visit_projection(
     struct store *st, struct slice stream, projection_each_f *each, void *arg)
 {
 	struct slice name = slice_from(stream, sizeof(PROJECTION_STREAM) - 1);
@@ -356,9 +357,9 @@ projection_list(struct store *st, projection_each_f *each, void *arg)
 	size_t i;
 
 	do {
-		e = run_read(st, read_names, &l);
+		e = transaction_read(st, read_names, &l);
 		for (i = 0; e == ERR_OK && i < page_count(l.page); i++)
-			e = pass_projection(
+			e = visit_projection(
 			    st, page_entry(l.page, i)->stream, each, arg);
 		if (e != ERR_OK || l.listing.next.n == 0)
 			break;
@@ -377,7 +378,7 @@ compare_names(const void *a, const void *b)
 
 /* Of the keys of an object, which are dropped. */
 static void
-pass_first_names(json_t *names, const struct projection_names *q)
+visit_first_names(json_t *names, const struct projection_names *q)
 {
 	const char *sorted[2 * PAGE_NAMES], *name;
 	json_t *value;
@@ -410,31 +411,32 @@ projection_partitions(struct store *st, const struct projection_names *q)
 	buf_add_slice(&prefix, q->prefix);
 	l.listing.prefix = buf_slice(&prefix);
 	if (!buf_failed(&prefix))
-		e = moved_partitions(
-		    st, moved_origin(q->definition), q->prefix, names);
+		e = migrated_partitions(
+		    st, migrated_source(q->definition), q->prefix, names);
 	if (e == ERR_OK)
-		e = run_read(st, read_names, &l);
+		e = transaction_read(st, read_names, &l);
 	for (i = 0; e == ERR_OK && i < page_count(l.page); i++) {
 		name = slice_from(page_entry(l.page, i)->stream, before);
 		if (name.n > 0)
 			json_object_setn_new(
 			    names, name.p, name.n, json_true());
 	}
-	pass_first_names(names, q);
+	visit_first_names(names, q);
 	page_free(&l.page);
 	buf_fini(&prefix);
 	return e;
 }
 
 void
-projection_note_sources(json_t *definition)
+projection_save_sources(json_t *definition)
 {
 	json_t *sources = json_object_get(definition, "definition"),
 	       *earlier = json_object_get(definition, "earlierSources");
 	size_t i;
 
 	if (!json_is_object(sources))
-		sources = json_object_get(moved_origin(definition), "sources");
+		sources =
+		    json_object_get(migrated_source(definition), "sources");
 	if (sources == NULL)
 		return;
 	for (i = 0; i < json_array_size(earlier); i++)
@@ -453,12 +455,12 @@ projection_note_sources(json_t *definition)
 }
 
 void
-projection_renew(json_t *definition)
+projection_new_run(json_t *definition)
 {
 	char text[GUID_TEXT_LEN + 1];
 	struct guid run;
 
-	note_former(definition, definition);
+	add_former_run(definition, definition);
 	json_object_del(definition, "earlierSources");
 	guid_random(&run);
 	guid_print(text, &run);

@@ -73,7 +73,7 @@ bool projection_name_check(struct slice name, const char **why);
 /*
  * Read a definition; free it with projection_fini(), which may be done twice.
  * ERR_NO_STREAM: there is none.  ERR_CORRUPT: it is no object.  Else what
- * run_read() returns.
+ * transaction_read() returns.
  */
 enum err projection_read(
     struct store *, struct slice name, struct projection *);
@@ -87,7 +87,8 @@ bool projection_flag(const struct json_t *object, const char *member);
 
 /*
  * How far it is, see progress.h; the caller drops it.  NULL: it has not begun
- * since it was made or reset.  Else what run_read() returns, or ERR_NO_MEMORY.
+ * since it was made or reset.  Else what transaction_read() returns, or
+ * ERR_NO_MEMORY.
  */
 enum err projection_progress(
     struct store *, const struct projection *, struct json_t **progress);
@@ -96,7 +97,7 @@ enum err projection_progress(
  * Write a new definition, where there is none; it stays the caller's.
  * ERR_TAKEN: there is one.  Else as submit_change().
  */
-enum err projection_make(
+enum err projection_create(
     struct store *, struct slice name, struct json_t *definition);
 
 /*
@@ -107,7 +108,7 @@ enum err projection_make(
  */
 typedef enum err projection_change_f(struct json_t *definition, void *arg);
 enum err projection_change(
-    struct store *, struct slice name, projection_change_f *make, void *arg);
+    struct store *, struct slice name, projection_change_f *change, void *arg);
 
 /*
  * Write a definition that was read and changed, without a copy.  As
@@ -116,14 +117,16 @@ enum err projection_change(
 enum err projection_replace(
     struct store *, struct slice name, const struct projection *);
 
-/* Call each with every projection, in the order of names.  As run_read(). */
+/* Call each with every projection, in the order of names.  As
+ * transaction_read(). */
 typedef void projection_each_f(
     void *arg, struct slice name, const struct projection *);
 enum err projection_list(struct store *, projection_each_f *each, void *arg);
 
 /*
  * Call each with the partitions that have a state and whose names begin so, the
- * first 100 in their order.  Else what run_read() returns, or ERR_NO_MEMORY.
+ * first 100 in their order.  Else what transaction_read() returns, or
+ * ERR_NO_MEMORY.
  */
 struct projection_names {
 	const struct json_t *definition;
@@ -134,9 +137,9 @@ struct projection_names {
 enum err projection_partitions(struct store *, const struct projection_names *);
 
 /* Call this before "definition" is replaced: the states keep what it read. */
-void projection_note_sources(struct json_t *definition);
+void projection_save_sources(struct json_t *definition);
 
 /* Begin anew: what was computed so far does not count any more. */
-void projection_renew(struct json_t *definition);
+void projection_new_run(struct json_t *definition);
 
 #endif

@@ -39,7 +39,7 @@ projection_readers_init(struct projection_readers *rs, struct store *st)
 	enum err e;
 
 	*rs = (struct projection_readers){.n = 0};
-	e = run_read(st, read_rule, &rs->categories);
+	e = transaction_read(st, read_rule, &rs->categories);
 	return e == ERR_OK ? projection_list(st, add_reader, rs) : e;
 }
 
@@ -115,7 +115,7 @@ may_read(const struct projection_readers *rs, const json_t *source,
 }
 
 void
-projection_readers_note(struct projection_readers *rs, const struct entry *e)
+projection_readers_match(struct projection_readers *rs, const struct entry *e)
 {
 	struct projection_reader *r;
 	size_t i;

@@ -31,13 +31,14 @@ struct projection_readers {
 
 /*
  * List all projections.  Call projection_readers_fini() whatever the result.
- * Returns what run_read() does.
+ * Returns what transaction_read() does.
  */
 enum err projection_readers_init(struct projection_readers *, struct store *);
 void projection_readers_fini(struct projection_readers *);
 
 /* Mark those that read this event or, if it is a link, its target through it.
  */
-void projection_readers_note(struct projection_readers *, const struct entry *);
+void projection_readers_match(
+    struct projection_readers *, const struct entry *);
 
 #endif

@@ -22,11 +22,11 @@
 
 /* Of the set of causes, which has two keys for each: a power of two. */
 #define SLOTS (1u << 19)
-_Static_assert(SLOTS >= 4 * TRACES_MOST_CAUSES, "the set is at most half full");
+_Static_assert(SLOTS >= 4 * TRACES_MAX_CAUSES, "the set is at most half full");
 
 /* A tbl_streams_each_f.  The record of a deleted projection's stream stays. */
 static enum err
-look_at_first(void *arg, struct slice name, const struct stream_record *r)
+inspect_first(void *arg, struct slice name, const struct stream_record *r)
 {
 	struct traces *t = arg;
 
@@ -40,7 +40,7 @@ static enum err
 find_projections(struct txn *tx, void *arg)
 {
 	struct tbl_streams_walk walk = {.after = slice_str(PROJECTION_STREAM),
-	    .each = look_at_first,
+	    .each = inspect_first,
 	    .arg = arg};
 	enum err e = tbl_streams_each(tx, &walk);
 
@@ -55,10 +55,10 @@ traces_init(struct traces *t, struct store *st)
 	*t = (struct traces){.store = st,
 	    .next = UINT64_MAX,
 	    .page = page_new(),
-	    .max_copies = TRACES_MOST_COPIES,
+	    .max_copies = TRACES_MAX_COPIES,
 	    .causes = xcalloc(SLOTS, sizeof(*t->causes))};
 	e = projection_readers_init(&t->readers, st);
-	return e == ERR_OK ? run_read(st, find_projections, t) : e;
+	return e == ERR_OK ? transaction_read(st, find_projections, t) : e;
 }
 
 void
@@ -118,8 +118,8 @@ traces_add(void *traces, const struct entry *e)
 {
 	struct traces *t = traces;
 
-	projection_readers_note(&t->readers, e);
-	if (t->ncauses == TRACES_MOST_CAUSES) {
+	projection_readers_match(&t->readers, e);
+	if (t->ncauses == TRACES_MAX_CAUSES) {
 		t->has_more = t->had_projections;
 		return;
 	}
@@ -149,11 +149,11 @@ names_cause(const struct traces *t, struct json_value metadata)
 
 /* Whether it says no more than where an event comes from. */
 static bool
-has_only_marks(struct json_value metadata)
+is_only_provenance(struct json_value metadata)
 {
-	static const char *const marks[] = {
+	static const char *const keys[] = {
 	    "$causedBy", "$s", "$c", "$p", "$v", "$projection"};
-	const size_t n = ARRAY_SIZE(marks);
+	const size_t n = ARRAY_SIZE(keys);
 	struct json_value v;
 	struct json_iter it;
 	struct slice name;
@@ -161,7 +161,7 @@ has_only_marks(struct json_value metadata)
 
 	json_iter_init(&it, metadata);
 	while (i < n && json_iter_member(&it, &name, &v))
-		for (i = 0; i < n && !slice_is(name, marks[i]); i++)
+		for (i = 0; i < n && !slice_is(name, keys[i]); i++)
 			continue;
 	return i < n;
 }
@@ -184,7 +184,7 @@ add_copy(struct traces *t, const struct entry *e, struct json_value metadata)
 }
 
 static enum err
-look_at_event(struct txn *tx, struct traces *t, const struct all_row *row)
+inspect_event(struct txn *tx, struct traces *t, const struct all_row *row)
 {
 	struct entry e = {.event = {.number = row->number}};
 	char name[STREAM_MAX_META_NAME];
@@ -200,7 +200,7 @@ look_at_event(struct txn *tx, struct traces *t, const struct all_row *row)
 	is_link = link_parse(&e.event, &number, &target);
 	is_copy = json_parse(&metadata, e.event.metadata, NULL) &&
 		  names_cause(t, metadata) &&
-		  !(is_link && has_only_marks(metadata)) &&
+		  !(is_link && is_only_provenance(metadata)) &&
 		  !is_cause(t, e.event.id);
 	if (!is_copy && !(is_link && is_cause(t, link_key(target, number))))
 		return ERR_OK;
@@ -208,7 +208,7 @@ look_at_event(struct txn *tx, struct traces *t, const struct all_row *row)
 	err = tbl_streams_name(tx, row->stream_id, name, &e.stream.n);
 	if (err != ERR_OK)
 		return err;
-	projection_readers_note(&t->readers, &e);
+	projection_readers_match(&t->readers, &e);
 	if (is_copy ||
 	    (derived_name_is_result(e.stream) && !is_cause(t, e.event.id))) {
 		add_copy(t, &e, metadata);
@@ -218,15 +218,15 @@ look_at_event(struct txn *tx, struct traces *t, const struct all_row *row)
 }
 
 static bool
-may_go_on(const struct traces *t)
+may_proceed(const struct traces *t)
 {
-	return t->next < t->end && t->read < TRACES_MOST_READ &&
-	       t->bytes < TRACES_MOST_BYTES && t->ncopies < t->max_copies;
+	return t->next < t->end && t->read < TRACES_MAX_READ &&
+	       t->bytes < TRACES_MAX_BYTES && t->ncopies < t->max_copies;
 }
 
-/* A run_body_f.  When it is repeated, it goes on where it had come to. */
+/* A transaction_f.  When it is repeated, it goes on where it had come to. */
 static enum err
-read_on(struct txn *tx, void *arg)
+scan_events(struct txn *tx, void *arg)
 {
 	struct traces *t = arg;
 	struct all_row rows[ROWS];
@@ -235,9 +235,9 @@ read_on(struct txn *tx, void *arg)
 
 	if (e == ERR_OK && n == 0)
 		t->next = t->end;
-	for (i = 0; e == ERR_OK && i < n && may_go_on(t); i++) {
+	for (i = 0; e == ERR_OK && i < n && may_proceed(t); i++) {
 		page_reset(t->page);
-		if ((e = look_at_event(tx, t, &rows[i])) == ERR_OK)
+		if ((e = inspect_event(tx, t, &rows[i])) == ERR_OK)
 			t->next = rows[i].position + 1;
 		t->read++;
 	}
@@ -247,9 +247,9 @@ read_on(struct txn *tx, void *arg)
 void
 traces_search(struct traces *t)
 {
-	enum err e = run_read_end(t->store, &t->end);
+	enum err e = transaction_read_end(t->store, &t->end);
 
-	while (e == ERR_OK && may_go_on(t))
-		e = run_read(t->store, read_on, t);
+	while (e == ERR_OK && may_proceed(t))
+		e = transaction_read(t->store, scan_events, t);
 	t->has_more = t->has_more || e != ERR_OK || t->next < t->end;
 }

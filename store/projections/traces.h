@@ -23,10 +23,10 @@ struct guid;
 struct page;
 struct store;
 
-#define TRACES_MOST_COPIES 1000    /* by default */
-#define TRACES_MOST_CAUSES 100000  /* events whose copies are looked for */
-#define TRACES_MOST_READ   1000000 /* events, from the first of those on */
-#define TRACES_MOST_BYTES  (512u << 20)
+#define TRACES_MAX_COPIES 1000    /* by default */
+#define TRACES_MAX_CAUSES 100000  /* events whose copies are looked for */
+#define TRACES_MAX_READ   1000000 /* events, from the first of those on */
+#define TRACES_MAX_BYTES  (512u << 20)
 
 struct traces_copy {
 	char *stream;
@@ -51,7 +51,8 @@ struct traces {
 	struct page *page;
 };
 
-/* Call traces_fini() whatever the result.  Returns what run_read() does. */
+/* Call traces_fini() whatever the result.  Returns what transaction_read()
+ * does. */
 enum err traces_init(struct traces *, struct store *);
 void traces_fini(struct traces *);
 

@@ -15,13 +15,13 @@
 #include "store/read/source.h"
 
 /* The newest entries of an index that are looked at for one to be shown. */
-#define MOST_ENTRIES 16
+#define MAX_ENTRIES 16
 
-#define SEALED 's'
+#define TOKEN 's'
 
 struct walk {
 	struct txn *tx;
-	struct catalog *asked;
+	struct catalog *request;
 	struct page *page;
 	struct page *scratch; /* for what is not part of the answer */
 	struct index_rule rule;
@@ -33,15 +33,15 @@ struct walk {
  * sealed behind an s.
  */
 static enum err
-print_place(struct walk *w, bool is_shown)
+print_cursor(struct walk *w, bool is_shown)
 {
 	const struct index_key *k = &w->key;
-	char *out = w->asked->next;
+	char *out = w->request->next;
 
 	if (!is_shown) {
-		*out++ = SEALED;
-		out[SEALED_TEXT(k->n)] = '\0';
-		return sealed_print(w->tx, slice(k->raw, k->n), out);
+		*out++ = TOKEN;
+		out[PAGE_TOKEN_TEXT(k->n)] = '\0';
+		return page_token_print(w->tx, slice(k->raw, k->n), out);
 	}
 	hex_print(out, k->raw, k->n);
 	out[2 * k->n] = '\0';
@@ -49,16 +49,16 @@ print_place(struct walk *w, bool is_shown)
 }
 
 static enum err
-read_sealed(struct txn *tx, struct slice text, struct index_key *k)
+read_token(struct txn *tx, struct slice text, struct index_key *k)
 {
-	char raw[SEALED_MOST];
-	struct slice place;
-	enum err e = sealed_read(tx, text, raw, &place);
+	char raw[PAGE_TOKEN_MAX];
+	struct slice cursor;
+	enum err e = page_token_read(tx, text, raw, &cursor);
 
-	if (e != ERR_OK || place.n > sizeof(k->raw))
+	if (e != ERR_OK || cursor.n > sizeof(k->raw))
 		return e != ERR_OK ? e : ERR_INVALID;
-	k->n = place.n;
-	memcpy(k->raw, place.p, place.n);
+	k->n = cursor.n;
+	memcpy(k->raw, cursor.p, cursor.n);
 	return ERR_OK;
 }
 
@@ -107,7 +107,7 @@ read_name(struct walk *w, const struct index_entry *entry, struct slice *name)
 	size_t n;
 	enum err e;
 
-	if (w->asked->kind == INDEX_TYPE)
+	if (w->request->kind == INDEX_TYPE)
 		return read_type(w, entry, name);
 	e = tbl_all_get(w->tx, entry->position, &row);
 	if (e == ERR_OK)
@@ -126,7 +126,7 @@ find_name(struct walk *w, struct slice *name)
 {
 	struct index_entry entries[INDEX_BLOCK];
 	struct index_block b;
-	unsigned int looks = 0;
+	unsigned int scanned = 0;
 	enum err e;
 
 	if (tbl_indexes_key_name(&w->key, name))
@@ -136,7 +136,7 @@ find_name(struct walk *w, struct slice *name)
 	index_block_read(&b, entries);
 	do
 		e = read_name(w, &entries[--b.n], name);
-	while (e == ERR_NO_EVENT && b.n > 0 && ++looks < MOST_ENTRIES);
+	while (e == ERR_NO_EVENT && b.n > 0 && ++scanned < MAX_ENTRIES);
 	return e;
 }
 
@@ -149,9 +149,9 @@ static enum err
 measure_index(struct walk *w, struct slice index, int64_t *n, int64_t *updated)
 {
 	struct source s = {
-	    .name = index, .who = w->asked->who, .follows_links = true};
+	    .name = index, .who = w->request->who, .follows_links = true};
 	struct source_walk newest = {
-	    .n = 1, .is_back = true, .most_hidden = MOST_ENTRIES};
+	    .n = 1, .is_back = true, .max_hidden = MAX_ENTRIES};
 	enum err e = source_open(w->tx, &s);
 
 	*n = 0;
@@ -177,21 +177,21 @@ static enum err
 join(struct page *pg, const char *begin, struct slice end, struct slice *joined)
 {
 	size_t n = strlen(begin);
-	void *room;
-	enum err e = page_alloc(pg, n + end.n, &room);
+	void *buffer;
+	enum err e = page_alloc(pg, n + end.n, &buffer);
 
 	if (e != ERR_OK)
 		return e;
-	memcpy(room, begin, n);
-	memcpy((char *)room + n, end.p, end.n);
-	*joined = slice(room, n + end.n);
+	memcpy(buffer, begin, n);
+	memcpy((char *)buffer + n, end.p, end.n);
+	*joined = slice(buffer, n + end.n);
 	return ERR_OK;
 }
 
 static enum err
 fill(struct walk *w, struct catalog_item *item)
 {
-	bool is_type = w->asked->kind == INDEX_TYPE;
+	bool is_type = w->request->kind == INDEX_TYPE;
 	struct slice streams;
 	int64_t unused;
 	enum err e;
@@ -199,7 +199,7 @@ fill(struct walk *w, struct catalog_item *item)
 	*item = (struct catalog_item){.name = slice("", 0)};
 	if ((e = find_name(w, &item->name)) != ERR_OK)
 		return e;
-	if (!slice_begins(item->name, w->asked->prefix))
+	if (!slice_begins(item->name, w->request->prefix))
 		return ERR_NO_EVENT;
 	e = join(w->page, is_type ? "$et-" : "$ce-", item->name, &item->index);
 	if (e == ERR_OK)
@@ -214,42 +214,43 @@ fill(struct walk *w, struct catalog_item *item)
 
 /* Most names stand in the key: what does not begin so need not be read. */
 static bool
-may_begin_so(const struct walk *w)
+may_have_prefix(const struct walk *w)
 {
 	struct slice name;
 
 	return !tbl_indexes_key_name(&w->key, &name) ||
-	       slice_begins(name, w->asked->prefix);
+	       slice_begins(name, w->request->prefix);
 }
 
 static enum err
-walk_on(struct walk *w)
+scan_indexes(struct walk *w)
 {
-	struct catalog *asked = w->asked;
-	size_t looks;
+	struct catalog *asked = w->request;
+	size_t scanned;
 	bool is_shown = true;
 	enum err e = ERR_OK;
 
-	for (looks = 0; looks < CATALOG_MOST_LOOKS && asked->nitems < asked->n;
-	     looks++) {
+	for (scanned = 0;
+	     scanned < CATALOG_MAX_SCANNED && asked->nitems < asked->n;
+	     scanned++) {
 		e = tbl_indexes_next(w->tx, &w->rule, &w->key);
 		if (e != ERR_OK)
 			return e == ERR_NO_EVENT ? ERR_OK : e;
-		e = may_begin_so(w) ? fill(w, &asked->items[asked->nitems])
-				    : ERR_NO_EVENT;
+		e = may_have_prefix(w) ? fill(w, &asked->items[asked->nitems])
+				       : ERR_NO_EVENT;
 		is_shown = e == ERR_OK;
 		if (is_shown)
 			asked->nitems++;
 		else if (!is_nothing(e))
 			return e;
 	}
-	return print_place(w, is_shown);
+	return print_cursor(w, is_shown);
 }
 
 static enum err
 read_all(struct walk *w)
 {
-	struct catalog *asked = w->asked;
+	struct catalog *asked = w->request;
 	void *items;
 	enum err e;
 
@@ -260,19 +261,19 @@ read_all(struct walk *w)
 	if (e != ERR_OK)
 		return e;
 	asked->items = items;
-	return walk_on(w);
+	return scan_indexes(w);
 }
 
 enum err
 catalog_read(struct txn *tx, struct catalog *asked, struct page *pg)
 {
-	struct walk w = {.tx = tx, .asked = asked, .page = pg};
+	struct walk w = {.tx = tx, .request = asked, .page = pg};
 	enum err e = ERR_OK;
 
 	asked->nitems = 0;
 	asked->next[0] = '\0';
-	if (asked->after.n > 0 && asked->after.p[0] == SEALED)
-		e = read_sealed(tx, slice_from(asked->after, 1), &w.key);
+	if (asked->after.n > 0 && asked->after.p[0] == TOKEN)
+		e = read_token(tx, slice_from(asked->after, 1), &w.key);
 	else if (!read_digits(asked->after, &w.key))
 		e = ERR_INVALID;
 	if (e != ERR_OK)

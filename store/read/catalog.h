@@ -19,10 +19,10 @@ struct page;
 struct txn;
 
 /* Indexes that one call looks at: many may be left out. */
-#define CATALOG_MOST_LOOKS 5000
+#define CATALOG_MAX_SCANNED 5000
 
 /* A place in the catalog, as text, with its NUL. */
-#define CATALOG_PLACE_SIZE 120
+#define CATALOG_CURSOR_SIZE 120
 
 struct catalog_item {
 	struct slice name;  /* the category or type */
@@ -41,7 +41,7 @@ struct catalog {
 	size_t n;                   /* items at most */
 	struct catalog_item *items; /* out: in the page's memory */
 	size_t nitems;
-	char next[CATALOG_PLACE_SIZE]; /* out: the place to go on behind;
+	char next[CATALOG_CURSOR_SIZE]; /* out: the place to go on behind;
 					  empty: no more */
 };
 

@@ -35,7 +35,7 @@ static enum err
 match_contains(struct slice data, struct slice text)
 {
 	struct json_value unused;
-	struct buf said = {0};
+	struct buf decoded = {0};
 	struct slice string;
 	enum err e = ERR_NO_EVENT;
 
@@ -48,14 +48,14 @@ match_contains(struct slice data, struct slice text)
 	       (data = slice_from(data, slice_find(data, '"'))).n > 0) {
 		string = slice(data.p, string_length(data));
 		data = slice_from(data, string.n);
-		buf_reset(&said);
-		json_unescape(&said, string);
-		if (buf_failed(&said))
+		buf_reset(&decoded);
+		json_unescape(&decoded, string);
+		if (buf_failed(&decoded))
 			e = ERR_NO_MEMORY;
-		else if (has_text(buf_slice(&said), text))
+		else if (has_text(buf_slice(&decoded), text))
 			e = ERR_OK;
 	}
-	buf_fini(&said);
+	buf_fini(&decoded);
 	return e;
 }
 
@@ -123,8 +123,8 @@ match_tags(struct txn *tx, const struct filter *f, struct slice stream,
 }
 
 enum err
-content_matches(struct txn *tx, const struct filter *f, struct slice stream,
-    const struct event *ev)
+content_filter_matches(struct txn *tx, const struct filter *f,
+    struct slice stream, const struct event *ev)
 {
 	enum err e = ERR_OK;
 
@@ -138,7 +138,7 @@ content_matches(struct txn *tx, const struct filter *f, struct slice stream,
 }
 
 enum err
-content_add_tags(struct txn *tx, struct page *pg, size_t first)
+content_filter_add_tags(struct txn *tx, struct page *pg, size_t first)
 {
 	struct buf list = {0};
 	struct entry *entry;

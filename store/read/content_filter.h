@@ -19,13 +19,13 @@ struct txn;
  * Whether a filter takes an event of a stream, as far as its content goes.
  * ERR_NO_EVENT: it does not.  Else the errors of txn.h, and ERR_NO_MEMORY.
  */
-enum err content_matches(struct txn *, const struct filter *,
+enum err content_filter_matches(struct txn *, const struct filter *,
     struct slice stream, const struct event *);
 
 /*
  * Give the entries from index first on the tags of the events that they show.
  * Fails as txn.h and page_alloc() say.
  */
-enum err content_add_tags(struct txn *, struct page *, size_t first);
+enum err content_filter_add_tags(struct txn *, struct page *, size_t first);
 
 #endif

@@ -5,7 +5,7 @@
 
 /* Past places that are hidden or empty, to the first that shows an event. */
 static enum err
-pass_hidden(struct txn *tx, struct reading *r)
+skip_hidden(struct txn *tx, struct feed_read *r)
 {
 	struct source *s = &r->source;
 	int64_t begin;
@@ -19,9 +19,9 @@ pass_hidden(struct txn *tx, struct reading *r)
 }
 
 enum err
-reading_run(struct txn *tx, void *reading)
+feed_read_run(struct txn *tx, void *arg)
 {
-	struct reading *r = reading;
+	struct feed_read *r = arg;
 	struct source *s = &r->source;
 	struct source_walk *w = &r->walk;
 	enum err e;
@@ -30,24 +30,24 @@ reading_run(struct txn *tx, void *reading)
 	*w = (struct source_walk){.from = r->from,
 	    .n = r->n,
 	    .is_back = r->is_back,
-	    .most_hidden = SOURCE_MOST_HIDDEN};
+	    .max_hidden = SOURCE_MAX_HIDDEN};
 	if ((e = source_open(tx, s)) != ERR_OK)
 		return e;
 	if (r->is_from_atom && s->offsets_end > 0)
 		w->from--;
 	if (r->at_end)
 		w->from = s->stream.last + !r->is_back;
-	if (r->goes_on && r->is_back && w->from > s->stream.last)
+	if (r->resumes && r->is_back && w->from > s->stream.last)
 		w->from = s->stream.last;
-	if (r->goes_on && !r->is_back && w->from < s->stream.first &&
+	if (r->resumes && !r->is_back && w->from < s->stream.first &&
 	    s->stream.first <= s->stream.last)
 		w->from = s->stream.first;
-	if (!r->goes_on || r->is_back)
+	if (!r->resumes || r->is_back)
 		e = source_begin(tx, s, r->page, &r->begin);
 	if (e == ERR_OK)
 		e = source_read(tx, s, w, r->page);
-	if (e == ERR_OK && r->goes_on && !r->is_back &&
+	if (e == ERR_OK && r->resumes && !r->is_back &&
 	    page_count(r->page) == 0 && w->next <= s->stream.last)
-		e = pass_hidden(tx, r);
+		e = skip_hidden(tx, r);
 	return e;
 }

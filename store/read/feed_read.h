@@ -13,7 +13,7 @@
 
 #include "store/read/source.h"
 
-struct reading {
+struct feed_read {
 	struct source source; /* its name, who asks, and how it is shown */
 	int64_t from;         /* the first place, see source.h ... */
 	bool at_end;          /* ... or the last that there is; going up: what
@@ -28,7 +28,7 @@ struct reading {
 	 * back it begins no higher than the last place.  Else, and going back,
 	 * begin is found, the first place that shows an event.
 	 */
-	bool goes_on;
+	bool resumes;
 	struct page *page; /* gets them, in ascending order */
 
 	/* What came, beside the source. */
@@ -37,9 +37,9 @@ struct reading {
 };
 
 /*
- * A run_body_f, with a struct reading.  ERR_NO_STREAM, ERR_DELETED, ERR_DENIED,
- * ERR_BEHIND, ERR_TOO_LARGE, ERR_TOO_COMPLEX: see source.h.
+ * A transaction_f, with a struct feed_read.  ERR_NO_STREAM, ERR_DELETED,
+ * ERR_DENIED, ERR_BEHIND, ERR_TOO_LARGE, ERR_TOO_COMPLEX: see source.h.
  */
-enum err reading_run(struct txn *, void *reading);
+enum err feed_read_run(struct txn *, void *arg);
 
 #endif

@@ -117,7 +117,7 @@ hides_events(const struct stream *s, enum err found)
 }
 
 enum err
-hidden_reveal(
+hidden_events_reveal(
     struct txn *tx, const struct filter *f, struct stream *s, enum err found)
 {
 	struct stream_record r;
@@ -141,8 +141,8 @@ hidden_reveal(
 }
 
 enum err
-hidden_reveal_index(struct txn *tx, const struct filter *f, struct stream *s,
-    const struct index_key *key)
+hidden_events_reveal_index(struct txn *tx, const struct filter *f,
+    struct stream *s, const struct index_key *key)
 {
 	int64_t next;
 	enum err e;

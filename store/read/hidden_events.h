@@ -22,11 +22,11 @@ struct txn;
  * nothing.  found is what stream_lookup() returned.  Returns what that would
  * have returned.
  */
-enum err hidden_reveal(
+enum err hidden_events_reveal(
     struct txn *, const struct filter *, struct stream *, enum err found);
 
 /* The same for the limits of an index.  Fails as txn.h says. */
-enum err hidden_reveal_index(struct txn *, const struct filter *,
+enum err hidden_events_reveal_index(struct txn *, const struct filter *,
     struct stream *, const struct index_key *);
 
 #endif

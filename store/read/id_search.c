@@ -8,7 +8,7 @@
 #include "store/read/stream.h"
 
 static enum err
-ask_stream(struct txn *tx, const struct id_search *s, uint64_t stream_id)
+search_stream(struct txn *tx, const struct id_search *s, uint64_t stream_id)
 {
 	char raw[STREAM_MAX_META_NAME];
 	struct stream stream;
@@ -36,7 +36,7 @@ id_search_run(struct txn *tx, void *search)
 {
 	struct id_search *s = search;
 	struct counters counters;
-	size_t asked = 0;
+	size_t searched = 0;
 	enum err e = tbl_counters_get(tx, &counters);
 
 	page_reset(s->page);
@@ -44,8 +44,8 @@ id_search_run(struct txn *tx, void *search)
 		return e;
 	s->streams = counters.stream_id - 1;
 	s->next = s->from == 0 || s->from > s->streams ? s->streams : s->from;
-	while (e == ERR_OK && s->next > 0 && asked++ < ID_SEARCH_STREAMS &&
+	while (e == ERR_OK && s->next > 0 && searched++ < ID_SEARCH_STREAMS &&
 	       page_count(s->page) < ID_SEARCH_EVENTS)
-		e = ask_stream(tx, s, s->next--);
+		e = search_stream(tx, s, s->next--);
 	return e;
 }

@@ -30,7 +30,8 @@ struct id_search {
 	uint64_t next;    /* out: the next step's from; 0: it is over */
 };
 
-/* One step: a run_body_f, with a struct id_search.  Fails as source_read(). */
+/* One step: a transaction_f, with a struct id_search.  Fails as source_read().
+ */
 enum err id_search_run(struct txn *, void *search);
 
 #endif

@@ -131,7 +131,7 @@ add_by_rule(struct index_links *l, const struct index_rule *rule,
 	buf_add_slice(&l->name, place.of);
 	if (buf_failed(&l->name))
 		return ERR_NO_MEMORY;
-	if (!filter_takes(&l->all->filter->streams, buf_slice(&l->name)) ||
+	if (!filter_accepts(&l->all->filter->streams, buf_slice(&l->name)) ||
 	    !name_check(buf_slice(&l->name), &why))
 		return ERR_NO_EVENT;
 	return read_link(l, &place, pg);

@@ -75,7 +75,7 @@ index_visibility_find(
 	index_key_make(&c.key, &source->index);
 	if ((e = index_cursor_open(&c)) == ERR_OK)
 		e = index_cursor_seek(&c, source->end - 1);
-	for (; e == ERR_OK && !c.is_over; e = index_cursor_step(&c))
+	for (; e == ERR_OK && !c.is_done; e = index_cursor_step(&c))
 		if ((e = check_index_entry(&s, index_cursor_entry(&c))) !=
 		    ERR_DENIED)
 			return e;

@@ -43,31 +43,32 @@ find_key(struct txn *tx, struct siv_cmac_aes128_ctx *ctx)
 }
 
 enum err
-sealed_print(struct txn *tx, struct slice place, char *out)
+page_token_print(struct txn *tx, struct slice name, char *out)
 {
-	uint8_t raw[SEALED_MOST + SEALED_MORE];
+	uint8_t raw[PAGE_TOKEN_MAX + PAGE_TOKEN_EXTRA];
 	struct siv_cmac_aes128_ctx ctx;
-	size_t n = place.n + SEALED_MORE;
+	size_t n = name.n + PAGE_TOKEN_EXTRA;
 	enum err e = find_key(tx, &ctx);
 
 	if (e != ERR_OK)
 		return e;
 	siv_cmac_aes128_encrypt_message(&ctx, sizeof(nonce), nonce, 0, NULL, n,
-	    raw, (const uint8_t *)place.p);
+	    raw, (const uint8_t *)name.p);
 	hex_print(out, raw, n);
 	return ERR_OK;
 }
 
 enum err
-sealed_read(struct txn *tx, struct slice text, char *out, struct slice *place)
+page_token_read(
+    struct txn *tx, struct slice text, char *out, struct slice *name)
 {
-	uint8_t raw[SEALED_MOST + SEALED_MORE];
+	uint8_t raw[PAGE_TOKEN_MAX + PAGE_TOKEN_EXTRA];
 	struct siv_cmac_aes128_ctx ctx;
 	size_t i, n = text.n / 2;
 	int byte;
 	enum err e;
 
-	if (text.n % 2 != 0 || n <= SEALED_MORE || n > sizeof(raw))
+	if (text.n % 2 != 0 || n <= PAGE_TOKEN_EXTRA || n > sizeof(raw))
 		return ERR_INVALID;
 	for (i = 0; i < n; i++) {
 		if ((byte = hex_byte(text.p + 2 * i)) < 0)
@@ -76,9 +77,9 @@ sealed_read(struct txn *tx, struct slice text, char *out, struct slice *place)
 	}
 	if ((e = find_key(tx, &ctx)) != ERR_OK)
 		return e;
-	*place = slice(out, n - SEALED_MORE);
+	*name = slice(out, n - PAGE_TOKEN_EXTRA);
 	return siv_cmac_aes128_decrypt_message(&ctx, sizeof(nonce), nonce, 0,
-		   NULL, place->n, (uint8_t *)out, raw) == 1
+		   NULL, name->n, (uint8_t *)out, raw) == 1
 		   ? ERR_OK
 		   : ERR_INVALID;
 }

@@ -16,19 +16,21 @@
 
 struct txn;
 
-#define SEALED_MORE      16 /* bytes that sealing adds */
-#define SEALED_MOST      STREAM_MAX_META_NAME
-#define SEALED_TEXT(n)   (2 * ((n) + SEALED_MORE)) /* digits, without a NUL */
-#define SEALED_MOST_TEXT SEALED_TEXT(SEALED_MOST)
+#define PAGE_TOKEN_EXTRA 16 /* bytes that sealing adds */
+#define PAGE_TOKEN_MAX   STREAM_MAX_META_NAME
+#define PAGE_TOKEN_TEXT(n) \
+	(2 * ((n) + PAGE_TOKEN_EXTRA)) /* digits, without a NUL */
+#define PAGE_TOKEN_MAX_TEXT PAGE_TOKEN_TEXT(PAGE_TOKEN_MAX)
 
-/* Write a place of at most SEALED_MOST bytes as SEALED_TEXT(place.n) digits. */
-enum err sealed_print(struct txn *, struct slice place, char *out);
+/* Write a place of at most PAGE_TOKEN_MAX bytes as PAGE_TOKEN_TEXT(place.n)
+ * digits. */
+enum err page_token_print(struct txn *, struct slice name, char *out);
 
 /*
- * Read one into out, which has SEALED_MOST bytes.  ERR_INVALID: this store
+ * Read one into out, which has PAGE_TOKEN_MAX bytes.  ERR_INVALID: this store
  * never printed it.
  */
-enum err sealed_read(
-    struct txn *, struct slice text, char *out, struct slice *place);
+enum err page_token_read(
+    struct txn *, struct slice text, char *out, struct slice *name);
 
 #endif

@@ -13,20 +13,20 @@
 #define SLOTS 1500
 
 /* Live readers have fewer places left, and would find little to copy. */
-#define LEAST_PLACES 256
+#define MIN_PLACES 256
 
 /* A walk that skips more of a stream's events would use few of the copies. */
-#define LONGEST_STEP 4
+#define MAX_STEP 4
 
 /* Of larger records, too few fit into a run. */
-#define LARGEST_RECORD 1000
+#define MAX_RECORD 1000
 
 /*
  * How often in a row a slot's copies may be of no use before they are dropped.
  * Streams that share a slot, and readers at different places, would otherwise
  * drop each other's.
  */
-#define MOST_MISSES 16
+#define MAX_MISSES 16
 
 static struct slot {
 	atomic_bool is_busy;
@@ -53,7 +53,7 @@ struct read_ahead
 read_ahead_begin(const struct txn *tx, int64_t places_left)
 {
 	return (struct read_ahead){
-	    .is_on = tx->kind == TXN_READ && places_left >= LEAST_PLACES};
+	    .is_on = tx->kind == TXN_READ && places_left >= MIN_PLACES};
 }
 
 /*
@@ -104,7 +104,7 @@ drop_copies(struct slot *s)
 
 /* The table has no versions: an append or an erasure may yet be undone. */
 static bool
-is_settled(const struct read_ahead *ra, struct slice record)
+is_committed(const struct read_ahead *ra, struct slice record)
 {
 	struct event ev;
 
@@ -114,100 +114,105 @@ is_settled(const struct read_ahead *ra, struct slice record)
 
 static enum err
 make_copies(
-    struct read_ahead *ra, struct slot *s, const struct read_ahead_wish *w)
+    struct read_ahead *ra, struct slot *s, const struct read_ahead_request *req)
 {
 	struct events_run *run = run_of(s);
 	enum err e;
 
 	drop_copies(s);
-	run->first = w->event->number;
-	if ((e = read_stamp(ra, w->tx)) != ERR_OK ||
-	    (e = tbl_events_read_run(w->tx, w->stream_id, run)) != ERR_OK)
+	run->first = req->event->number;
+	if ((e = read_stamp(ra, req->tx)) != ERR_OK ||
+	    (e = tbl_events_read_run(req->tx, req->stream_id, run)) != ERR_OK)
 		return e;
 	s->stamp = ra->stamp;
 	while (s->copies < run->n &&
-	       is_settled(ra, tbl_events_run_record(run, s->copies)))
+	       is_committed(ra, tbl_events_run_record(run, s->copies)))
 		s->copies++;
 	return ERR_OK;
 }
 
 static bool
-has_copy(const struct slot *s, const struct read_ahead_wish *w)
+has_copy(const struct slot *s, const struct read_ahead_request *req)
 {
-	return s->copies > 0 && s->stream_id == w->stream_id &&
-	       (uint64_t)(w->event->number - run_of(s)->first) < s->copies;
+	return s->copies > 0 && s->stream_id == req->stream_id &&
+	       (uint64_t)(req->event->number - run_of(s)->first) < s->copies;
 }
 
 static bool
-comes_back(const struct slot *s, const struct read_ahead_wish *w)
+comes_back(const struct slot *s, const struct read_ahead_request *req)
 {
-	return s->stream_id == w->stream_id && w->event->number > s->number &&
-	       w->event->number - s->number <= LONGEST_STEP;
+	return s->stream_id == req->stream_id &&
+	       req->event->number > s->number &&
+	       req->event->number - s->number <= MAX_STEP;
 }
 
 /* Drop copies that are out of date, and make one of the event if that pays. */
 static enum err
-prepare(struct read_ahead *ra, struct slot *s, const struct read_ahead_wish *w)
+prepare(
+    struct read_ahead *ra, struct slot *s, const struct read_ahead_request *req)
 {
 	enum err e;
 
-	if (s->copies > 0 && (e = read_stamp(ra, w->tx)) != ERR_OK)
+	if (s->copies > 0 && (e = read_stamp(ra, req->tx)) != ERR_OK)
 		return e;
 	if (s->copies > 0 && !is_current(s, ra))
 		drop_copies(s);
-	if (has_copy(s, w))
+	if (has_copy(s, req))
 		return ERR_OK;
-	if (comes_back(s, w))
-		return make_copies(ra, s, w);
-	if (s->copies > 0 && ++s->misses > MOST_MISSES)
+	if (comes_back(s, req))
+		return make_copies(ra, s, req);
+	if (s->copies > 0 && ++s->misses > MAX_MISSES)
 		drop_copies(s);
 	return ERR_OK;
 }
 
 static enum err
-take_copy(struct slot *s, const struct read_ahead_wish *w)
+read_copy(struct slot *s, const struct read_ahead_request *req)
 {
 	const struct events_run *run = run_of(s);
-	size_t i = (size_t)(w->event->number - run->first);
+	size_t i = (size_t)(req->event->number - run->first);
 	struct slice record;
-	enum err e = page_copy(w->page, tbl_events_run_record(run, i), &record);
+	enum err e =
+	    page_copy(req->page, tbl_events_run_record(run, i), &record);
 
 	if (e != ERR_OK)
 		return e;
-	s->number = w->event->number;
+	s->number = req->event->number;
 	s->misses = 0;
 	if (i + 1 == s->copies)
 		drop_copies(s);
-	return event_decode(w->event, record);
+	return event_decode(req->event, record);
 }
 
 /* Note the event, unless the slot is in use or its neighbours would not do. */
 static enum err
-read_alone(struct slot *s, const struct read_ahead_wish *w)
+read_alone(struct slot *s, const struct read_ahead_request *req)
 {
-	const struct event *ev = w->event;
-	enum err e = tbl_events_get(w->tx, w->page, w->stream_id, w->event);
+	const struct event *ev = req->event;
+	enum err e =
+	    tbl_events_get(req->tx, req->page, req->stream_id, req->event);
 	bool is_promising = e == ERR_OK && (ev->flags & EVENT_ERASED) == 0 &&
-			    event_record_size(ev) <= LARGEST_RECORD;
+			    event_record_size(ev) <= MAX_RECORD;
 
 	if (s->copies == 0) {
-		s->stream_id = is_promising ? w->stream_id : 0;
+		s->stream_id = is_promising ? req->stream_id : 0;
 		s->number = ev->number;
 	}
 	return e;
 }
 
 enum err
-read_ahead_get(struct read_ahead *ra, const struct read_ahead_wish *w)
+read_ahead_get(struct read_ahead *ra, const struct read_ahead_request *req)
 {
-	struct slot *s = &slots[w->stream_id % SLOTS];
+	struct slot *s = &slots[req->stream_id % SLOTS];
 	enum err e;
 
 	if (!ra->is_on ||
 	    atomic_exchange_explicit(&s->is_busy, true, memory_order_acquire))
-		return tbl_events_get(w->tx, w->page, w->stream_id, w->event);
-	if ((e = prepare(ra, s, w)) == ERR_OK)
-		e = has_copy(s, w) ? take_copy(s, w) : read_alone(s, w);
+		return tbl_events_get(
+		    req->tx, req->page, req->stream_id, req->event);
+	if ((e = prepare(ra, s, req)) == ERR_OK)
+		e = has_copy(s, req) ? read_copy(s, req) : read_alone(s, req);
 	atomic_store_explicit(&s->is_busy, false, memory_order_release);
 	return e;
 }

@@ -41,7 +41,7 @@ struct read_ahead {
 struct read_ahead read_ahead_begin(const struct txn *, int64_t places_left);
 
 /* Where to find an event, and where to put it. */
-struct read_ahead_wish {
+struct read_ahead_request {
 	struct txn *tx;
 	struct page *page;
 	uint64_t stream_id;
@@ -49,6 +49,6 @@ struct read_ahead_wish {
 };
 
 /* As tbl_events_get(). */
-enum err read_ahead_get(struct read_ahead *, const struct read_ahead_wish *);
+enum err read_ahead_get(struct read_ahead *, const struct read_ahead_request *);
 
 #endif

@@ -16,28 +16,28 @@
 #define ROWS 512 /* at a time */
 
 /* A power of 2, and more than the streams that are put there. */
-#define PLACES 4096
+#define SLOTS 4096
 
 struct walk {
 	struct txn *tx;
-	struct recent *asked;
+	struct recent_streams *request;
 	struct page *page;
 	bool is_later;            /* an earlier call has met newer events */
 	struct index_merge index; /* none: all rows are looked at */
 	bool of_category;
-	uint64_t seen[PLACES]; /* ids of streams that were looked at; 0: free */
+	uint64_t seen[SLOTS]; /* ids of streams that were looked at; 0: free */
 	size_t nseen;
 	struct all_row rows[ROWS];
 };
 
 /* False: the stream had been looked at before. */
 static bool
-is_first_look(struct walk *w, uint64_t stream_id)
+is_first_visit(struct walk *w, uint64_t stream_id)
 {
 	size_t i = stream_id * UINT64_C(0x9e3779b97f4a7c15) >> 52;
 
 	while (w->seen[i] != 0 && w->seen[i] != stream_id)
-		i = (i + 1) % PLACES;
+		i = (i + 1) % SLOTS;
 	if (w->seen[i] == stream_id)
 		return false;
 	w->seen[i] = stream_id;
@@ -46,7 +46,7 @@ is_first_look(struct walk *w, uint64_t stream_id)
 }
 
 static bool
-is_wanted(const struct recent *asked, struct slice name)
+is_wanted(const struct recent_streams *asked, struct slice name)
 {
 	if (name_is_meta(name) && !name_is_meta(asked->prefix))
 		return false;
@@ -62,10 +62,10 @@ show_stream(struct walk *w, const struct all_row *row)
 	size_t n, shown = page_count(w->page);
 	enum err e = tbl_streams_name(w->tx, row->stream_id, raw, &n);
 
-	if (e != ERR_OK || !is_wanted(w->asked, slice(raw, n)))
+	if (e != ERR_OK || !is_wanted(w->request, slice(raw, n)))
 		return e;
 	if ((e = page_copy(w->page, slice(raw, n), &name)) == ERR_OK)
-		e = listing_show(w->tx, w->asked->who, name, w->page);
+		e = stream_list_show(w->tx, w->request->who, name, w->page);
 	if (e == ERR_OK && w->is_later && w->index.n == 0 &&
 	    page_count(w->page) > shown &&
 	    page_entry(w->page, shown)->event.number > row->number)
@@ -86,10 +86,10 @@ choose(struct walk *w, enum index_kind kind, struct slice of)
 static enum err
 choose_index(struct walk *w)
 {
-	const struct recent *asked = w->asked;
+	const struct recent_streams *asked = w->request;
 	const char *dash = NULL;
-	struct index_reach reach;
-	enum err e = source_reach(w->tx, &reach);
+	struct indexed_position indexed;
+	enum err e = source_indexed(w->tx, &indexed);
 
 	if (asked->prefix.n > 0 && !name_is_system(asked->prefix))
 		dash = memchr(asked->prefix.p, '-', asked->prefix.n);
@@ -98,11 +98,11 @@ choose_index(struct walk *w)
 	if (asked->type.n > 0)
 		choose(w, INDEX_TYPE, asked->type);
 	else if (dash != NULL && dash > asked->prefix.p &&
-		 reach.position >= reach.end)
+		 indexed.position >= indexed.end)
 		choose(w, INDEX_CATEGORY,
 		    slice(asked->prefix.p, (size_t)(dash - asked->prefix.p)));
-	return asked->type.n > 0 && reach.position < reach.end ? ERR_BEHIND
-							       : ERR_OK;
+	return asked->type.n > 0 && indexed.position < indexed.end ? ERR_BEHIND
+								   : ERR_OK;
 }
 
 /*
@@ -129,8 +129,10 @@ find_written(struct walk *w, size_t n)
 static enum err
 read_rows(struct walk *w, size_t *n)
 {
-	struct index_merge_rows r = {
-	    .at = w->asked->next, .is_back = true, .rows = w->rows, .n = ROWS};
+	struct index_merge_rows r = {.at = w->request->next,
+	    .is_back = true,
+	    .rows = w->rows,
+	    .n = ROWS};
 	enum err e;
 
 	if (w->index.n > 0)
@@ -142,19 +144,19 @@ read_rows(struct walk *w, size_t *n)
 }
 
 static enum err
-walk_on(struct walk *w)
+scan_rows(struct walk *w)
 {
-	struct recent *asked = w->asked;
+	struct recent_streams *asked = w->request;
 	size_t i, n = ROWS, rows = 0;
 	enum err e = ERR_OK;
 
-	while (e == ERR_OK && n == ROWS && rows < RECENT_MOST_ROWS) {
+	while (e == ERR_OK && n == ROWS && rows < RECENT_MAX_ROWS) {
 		e = read_rows(w, &n);
 		for (i = 0; i < n && e == ERR_OK; i++) {
 			if (page_count(w->page) == asked->n ||
-			    w->nseen == RECENT_MOST_STREAMS)
+			    w->nseen == RECENT_MAX_STREAMS)
 				return ERR_OK;
-			if (is_first_look(w, w->rows[i].stream_id))
+			if (is_first_visit(w, w->rows[i].stream_id))
 				e = show_stream(w, &w->rows[i]);
 			asked->next = w->rows[i].position;
 		}
@@ -166,13 +168,14 @@ walk_on(struct walk *w)
 }
 
 enum err
-recent_read(struct txn *tx, struct recent *asked, struct page *pg)
+recent_streams_read(
+    struct txn *tx, struct recent_streams *asked, struct page *pg)
 {
 	struct walk *w = xcalloc(1, sizeof(*w));
 	enum err e;
 
 	w->tx = tx;
-	w->asked = asked;
+	w->request = asked;
 	w->page = pg;
 	e = stream_end(tx, &asked->next);
 	w->is_later = asked->before > 0 && asked->before < asked->next;
@@ -181,7 +184,7 @@ recent_read(struct txn *tx, struct recent *asked, struct page *pg)
 	if (e == ERR_OK)
 		e = choose_index(w);
 	if (e == ERR_OK)
-		e = walk_on(w);
+		e = scan_rows(w);
 	free(w);
 	return e;
 }

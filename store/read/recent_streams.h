@@ -20,10 +20,10 @@ struct page;
 struct txn;
 
 /* What one call looks at: rows of events, and streams. */
-#define RECENT_MOST_ROWS    20000
-#define RECENT_MOST_STREAMS 2000
+#define RECENT_MAX_ROWS    20000
+#define RECENT_MAX_STREAMS 2000
 
-struct recent {
+struct recent_streams {
 	const struct identity *who;
 	struct slice prefix; /* that names begin with */
 	struct slice type;   /* that one of its events has; empty: any */
@@ -34,10 +34,11 @@ struct recent {
 };
 
 /*
- * Add entries to the page, which is empty, as listing_read() does.  Through an
- * index, a stream comes again in a later call that meets an older event of it.
- * ERR_BEHIND: the index of the type is not complete.
+ * Add entries to the page, which is empty, as stream_list_read() does.  Through
+ * an index, a stream comes again in a later call that meets an older event of
+ * it. ERR_BEHIND: the index of the type is not complete.
  */
-enum err recent_read(struct txn *, struct recent *, struct page *);
+enum err recent_streams_read(
+    struct txn *, struct recent_streams *, struct page *);
 
 #endif

@@ -30,7 +30,7 @@ static bool
 is_never_public(const struct source *s)
 {
 	return s->filter->shows_hidden || s->filter->query != NULL ||
-	       (!s->is_own && filter_chooses(s->filter));
+	       (!s->is_own && filter_is_selective(s->filter));
 }
 
 static bool
@@ -71,7 +71,7 @@ source_open(struct txn *tx, struct source *s)
 		s->filter = &everything;
 	s->stream.first = s->stream.oldest = 0;
 	found = stream_lookup(tx, s->name, &s->stream);
-	found = hidden_reveal(tx, s->filter, &s->stream, found);
+	found = hidden_events_reveal(tx, s->filter, &s->stream, found);
 	if (found != ERR_OK && found != ERR_NO_STREAM && found != ERR_DELETED)
 		return found;
 	while (!kinds[i]->fits(s, found))
@@ -199,7 +199,7 @@ static bool
 skips_by_time(const struct source *s)
 {
 	return has_window(s->filter) &&
-	       (!s->is_own || filter_chooses(s->filter));
+	       (!s->is_own || filter_is_selective(s->filter));
 }
 
 enum err
@@ -213,7 +213,7 @@ source_read(
 	if (e == ERR_OK && s->follows_links)
 		e = source_follow(tx, s, pg);
 	if (e == ERR_OK && s->filter->shows_tags)
-		e = content_add_tags(tx, pg, before);
+		e = content_filter_add_tags(tx, pg, before);
 	return e;
 }
 
@@ -241,7 +241,7 @@ source_newest(struct txn *tx, struct source *s, struct page *pg)
 	struct source_walk w = {.from = s->stream.last,
 	    .n = 1,
 	    .is_back = true,
-	    .most_hidden = SOURCE_MOST_HIDDEN};
+	    .max_hidden = SOURCE_MAX_HIDDEN};
 	enum err e = source_read(tx, s, &w, pg);
 
 	return e == ERR_OK && page_count(pg) == 0 ? ERR_NO_EVENT : e;
@@ -252,7 +252,8 @@ source_newest(struct txn *tx, struct source *s, struct page *pg)
  * behind it, *at moves to that one.
  */
 static enum err
-look_at(struct txn *tx, const struct stream *s, struct page *pg, int64_t *at)
+probe_number(
+    struct txn *tx, const struct stream *s, struct page *pg, int64_t *at)
 {
 	int64_t number = *at;
 	enum err e = stream_event(tx, s, *at, pg);
@@ -284,7 +285,7 @@ source_begin(struct txn *tx, const struct source *source, struct page *pg,
 		high = low = first_in_time(source);
 	for (middle = low; low < high; middle = low + (high - low) / 2) {
 		at = middle;
-		e = look_at(tx, s, pg, &at);
+		e = probe_number(tx, s, pg, &at);
 		if (e != ERR_OK && e != ERR_NO_EVENT)
 			return e;
 		if (e == ERR_OK)

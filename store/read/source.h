@@ -30,8 +30,8 @@ struct txn;
  * What one walk may pass over: so many events, of which each counts once more
  * for each SOURCE_LARGE bytes that it has.
  */
-#define SOURCE_MOST_HIDDEN 5000
-#define SOURCE_LARGE       4096
+#define SOURCE_MAX_HIDDEN 5000
+#define SOURCE_LARGE      4096
 
 struct source {
 	/* What is asked; the rest is found. */
@@ -89,16 +89,16 @@ struct slice source_wakes(struct slice name);
 int64_t source_place(const struct source *, const struct entry *);
 
 struct source_walk {
-	int64_t from;       /* the first place; it moves past numbers that no
-			       event ever had, if nothing else is found */
-	size_t n;           /* events at most; of a stream without a filter:
-			       numbers, shown or not */
-	bool is_back;       /* down from there, not up */
-	size_t most_hidden; /* it ends when more than that is passed over */
-	int64_t next;       /* out: where to go on */
-	size_t passed;      /* out: events that a filter on $all passed over */
-	bool is_full;       /* out: n were there */
-	bool is_whole;      /* out: none was passed over */
+	int64_t from;      /* the first place; it moves past numbers that no
+			      event ever had, if nothing else is found */
+	size_t n;          /* events at most; of a stream without a filter:
+			      numbers, shown or not */
+	bool is_back;      /* down from there, not up */
+	size_t max_hidden; /* it ends when more than that is passed over */
+	int64_t next;      /* out: where to go on */
+	size_t passed;     /* out: events that a filter on $all passed over */
+	bool is_full;      /* out: n were there */
+	bool is_whole;     /* out: none was passed over */
 };
 
 /*
@@ -149,14 +149,14 @@ enum err source_find_time(
     struct txn *, struct source *, int64_t ticks, int64_t *place);
 
 /* Up to which position the indexes reach, and to which they should. */
-struct index_reach {
+struct indexed_position {
 	uint64_t position, end;
 };
-enum err source_reach(struct txn *, void *reach); /* a run_body_f */
+enum err source_indexed(struct txn *, void *indexed); /* a transaction_f */
 
 /* The same for those of the rules that are set, too: see
  * store/index/settings.h. */
-enum err source_progress(struct txn *, void *reach);
-enum err source_progress_without_tags(struct txn *, void *reach);
+enum err source_progress(struct txn *, void *indexed);
+enum err source_progress_without_tags(struct txn *, void *indexed);
 
 #endif

@@ -139,7 +139,7 @@ open_all(struct txn *tx, struct source *s, enum err found)
 	s->scope = names_tombstones(s->filter) ? VIEW_TOMBSTONES : VIEW_STREAMS;
 	if (s->is_live && s->filter->keeps_links)
 		s->scope = VIEW_HIDDEN;
-	if (!filter_chooses(s->filter))
+	if (!filter_is_selective(s->filter))
 		return access_read(tx, s->who, st);
 	e = access_read_chosen(tx, s->who, st);
 	return e == ERR_OK && s->filter->query != NULL
@@ -212,7 +212,7 @@ choose_for_expression(struct walk *w)
 {
 	struct index_merge *m = &w->indexes;
 	uint64_t mark;
-	enum err e = index_settings_supplement_mark(w->view.tx, &mark);
+	enum err e = index_settings_supplement_end(w->view.tx, &mark);
 
 	if (e != ERR_OK || mark < w->source->end)
 		return e == ERR_UNAVAILABLE ? ERR_OK : e;
@@ -250,11 +250,11 @@ static enum err
 choose_indexes(struct walk *w)
 {
 	const struct filter *filter = w->source->filter;
-	struct index_reach reach;
+	struct indexed_position indexed;
 	struct index_name index;
-	enum err e = source_reach(w->view.tx, &reach);
+	enum err e = source_indexed(w->view.tx, &indexed);
 
-	if (e != ERR_OK || reach.position < reach.end)
+	if (e != ERR_OK || indexed.position < indexed.end)
 		return e;
 	if (secondary_index_source(filter_secondary_index(filter), &index))
 		return choose_for_secondary(w, &index);
@@ -373,15 +373,15 @@ behind_all(const struct source *s, const struct source_walk *a)
 }
 
 static enum err
-walk_rows(struct walk *w, struct source_walk *a, size_t most)
+walk_rows(struct walk *w, struct source_walk *a, size_t max)
 {
 	const struct source *s = w->source;
 	size_t i, n;
 	enum err e = read_rows(w, a, &n);
 
-	for (i = 0; i < n && e == ERR_OK && is_within(s, w->rows[i].position) &&
-		    page_count(w->view.page) < most &&
-		    w->view.passed <= a->most_hidden;
+	for (i = 0;
+	     i < n && e == ERR_OK && is_within(s, w->rows[i].position) &&
+	     page_count(w->view.page) < max && w->view.passed <= a->max_hidden;
 	     i++) {
 		e = w->with_supplement ? show_position(w, w->rows[i].position)
 				       : show_row(w, &w->rows[i]);
@@ -391,7 +391,7 @@ walk_rows(struct walk *w, struct source_walk *a, size_t most)
 	}
 	/* The end of a full page must not tell whether closed events follow. */
 	if (w->indexes.n > 0 && s->scope != VIEW_ALL &&
-	    page_count(w->view.page) == most)
+	    page_count(w->view.page) == max)
 		return e;
 	if (e == ERR_OK &&
 	    (i < n ? !is_within(s, w->rows[i].position) : n < ROWS))
@@ -400,7 +400,7 @@ walk_rows(struct walk *w, struct source_walk *a, size_t most)
 }
 
 static enum err
-walk_filter(struct walk *w, struct source_walk *a, size_t most)
+walk_filter(struct walk *w, struct source_walk *a, size_t max)
 {
 	enum err e = choose_indexes(w);
 
@@ -412,23 +412,22 @@ walk_filter(struct walk *w, struct source_walk *a, size_t most)
 	if (e == ERR_OK)
 		e = index_links_new(w->view.tx, w->source, &w->links);
 	while (e == ERR_OK && source_walk_is_within(w->source, a) &&
-	       page_count(w->view.page) < most &&
-	       w->view.passed <= a->most_hidden)
-		e = walk_rows(w, a, most);
+	       page_count(w->view.page) < max &&
+	       w->view.passed <= a->max_hidden)
+		e = walk_rows(w, a, max);
 	index_links_free(&w->links);
 	return e;
 }
 
 static enum err
 walk_candidates(
-    struct walk *w, struct source_walk *a, struct query_scan *scan, size_t most)
+    struct walk *w, struct source_walk *a, struct query_scan *scan, size_t max)
 {
 	struct all_row row;
 	enum err e;
 
 	do {
-		e = query_scan_next(
-		    scan, &row, &w->view.passed, a->most_hidden);
+		e = query_scan_next(scan, &row, &w->view.passed, a->max_hidden);
 		if (e == ERR_NO_EVENT) {
 			a->next = behind_all(w->source, a);
 			return ERR_OK;
@@ -440,13 +439,13 @@ walk_candidates(
 		if (e != ERR_OK || (e = show_row(w, &row)) != ERR_OK)
 			return e;
 		a->next = (int64_t)row.position + (a->is_back ? -1 : 1);
-	} while (page_count(w->view.page) < most &&
-		 w->view.passed <= a->most_hidden);
+	} while (
+	    page_count(w->view.page) < max && w->view.passed <= a->max_hidden);
 	return ERR_OK;
 }
 
 static enum err
-walk_query(struct walk *w, struct source_walk *a, size_t most)
+walk_query(struct walk *w, struct source_walk *a, size_t max)
 {
 	const struct source *s = w->source;
 	struct query_range range = {.query = s->filter->query,
@@ -460,7 +459,7 @@ walk_query(struct walk *w, struct source_walk *a, size_t most)
 		return ERR_OK;
 	if ((e = defaults_get_tag_rules(w->view.tx, &range.rules)) == ERR_OK &&
 	    (e = query_scan_new(&scan, w->view.tx, &range)) == ERR_OK)
-		e = walk_candidates(w, a, scan, most);
+		e = walk_candidates(w, a, scan, max);
 	query_scan_free(&scan);
 	return e;
 }
@@ -477,10 +476,10 @@ read_chosen(
 		.page = pg},
 	    .with_system =
 		s->filter->with_system || filter_names_system(s->filter)};
-	size_t most = page_count(pg) + a->n;
+	size_t max = page_count(pg) + a->n;
 	int64_t begin = a->next;
 	enum err e =
-	    (s->filter->query != NULL ? walk_query : walk_filter)(&w, a, most);
+	    (s->filter->query != NULL ? walk_query : walk_filter)(&w, a, max);
 
 	/* The names of streams that were passed over may fill the page. */
 	if (e == ERR_TOO_LARGE && s->filter->with_system && a->next != begin)
@@ -546,7 +545,7 @@ read_all(
 	enum err e;
 
 	source_walk_begin(s, a);
-	e = (filter_chooses(s->filter) || s->is_ordinary
+	e = (filter_is_selective(s->filter) || s->is_ordinary
 		 ? read_chosen
 		 : read_everything)(tx, s, a, pg);
 	a->is_full = page_count(pg) - before == a->n;

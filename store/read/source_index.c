@@ -41,23 +41,23 @@ struct walk {
 
 /* The end is older than the mark, so what is written between is complete. */
 enum err
-source_reach(struct txn *tx, void *reach)
+source_indexed(struct txn *tx, void *indexed)
 {
-	struct index_reach *r = reach;
+	struct indexed_position *r = indexed;
 	enum err e = stream_end(tx, &r->end);
 
 	r->position = 0;
 	if (e == ERR_OK)
-		e = tbl_mark_get(tx, TABLE_INDEXES, &r->position);
+		e = tbl_backfill_get(tx, TABLE_INDEXES, &r->position);
 	return e == ERR_UNAVAILABLE ? ERR_OK : e;
 }
 
 static enum err
-find_progress(struct txn *tx, struct index_reach *r, bool with_tags)
+find_progress(struct txn *tx, struct indexed_position *r, bool with_tags)
 {
 	struct index_rules all;
 	size_t i;
-	enum err e = source_reach(tx, r);
+	enum err e = source_indexed(tx, r);
 
 	if (e != ERR_OK || r->position == 0 ||
 	    (e = index_settings_read(tx, &all)) != ERR_OK)
@@ -65,21 +65,21 @@ find_progress(struct txn *tx, struct index_reach *r, bool with_tags)
 	for (i = INDEX_DEFAULT_RULES; i < all.n; i++)
 		if (!index_entry_is_supplement(&all.rules[i]) &&
 		    (with_tags || all.rules[i].kind != INDEX_TAG) &&
-		    all.marks[i] < r->position)
-			r->position = all.marks[i];
+		    all.filled[i] < r->position)
+			r->position = all.filled[i];
 	return ERR_OK;
 }
 
 enum err
-source_progress(struct txn *tx, void *reach)
+source_progress(struct txn *tx, void *indexed)
 {
-	return find_progress(tx, reach, true);
+	return find_progress(tx, indexed, true);
 }
 
 enum err
-source_progress_without_tags(struct txn *tx, void *reach)
+source_progress_without_tags(struct txn *tx, void *indexed)
 {
-	return find_progress(tx, reach, false);
+	return find_progress(tx, indexed, false);
 }
 
 static bool
@@ -164,7 +164,7 @@ open_index(struct txn *tx, struct source *s, enum err found)
 		st->is_public = false;
 	find_limits(st);
 	index_key_make(&key, &s->index);
-	if ((e = hidden_reveal_index(tx, s->filter, st, &key)) != ERR_OK)
+	if ((e = hidden_events_reveal_index(tx, s->filter, st, &key)) != ERR_OK)
 		return e;
 	/* A projection keeps its place when its owner loses a right. */
 	if (!identity_is_projection(s->who))
@@ -203,7 +203,7 @@ written(const struct found *f)
 
 /* The stream that was written to, or deleted. */
 static struct slice
-origin_of(const struct found *f)
+stream_of(const struct found *f)
 {
 	if (f->via_stream.n > 0)
 		return f->via_stream;
@@ -242,7 +242,7 @@ describe(struct walk *w, const struct found *f, struct slice *metadata)
 	buf_add_char(b, '{');
 	if (kind == INDEX_CATEGORY) {
 		buf_add_str(b, "\"$o\":");
-		json_quote(b, origin_of(f));
+		json_quote(b, stream_of(f));
 		buf_add_char(b, ',');
 	}
 	if (f->is_deletion)
@@ -260,7 +260,7 @@ describe(struct walk *w, const struct found *f, struct slice *metadata)
 
 /* The same one for the same entry, always. */
 static void
-give_id(struct walk *w, struct event *ev)
+set_id(struct walk *w, struct event *ev)
 {
 	buf_reset(&w->text);
 	buf_add_slice(&w->text, w->source->name);
@@ -281,7 +281,7 @@ add_entry(struct walk *w, int64_t number, const struct found *f)
 	    .data = f->stream};
 	enum err e;
 
-	give_id(w, &ev);
+	set_id(w, &ev);
 	if ((e = describe(w, f, &ev.metadata)) != ERR_OK)
 		return e;
 	buf_reset(&w->text);
@@ -442,12 +442,13 @@ show_entry(struct walk *w, int64_t number, const struct index_entry *entry)
 	struct found f = {.via_stream = slice("", 0)};
 	enum err e = ERR_NO_EVENT;
 
-	if (index_entry_is_notice(entry) || index_entry_is_hole(entry))
+	if (index_entry_is_notice(entry) || index_entry_is_gap(entry))
 		w->view.passed++;
 	else
 		e = find_event(w, entry, &f);
 	if (e == ERR_NO_EVENT && w->source->keeps_links &&
-	    !index_entry_is_hole(entry) && !filter_chooses(w->source->filter))
+	    !index_entry_is_gap(entry) &&
+	    !filter_is_selective(w->source->filter))
 		e = find_unread(w, entry, &f);
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
@@ -501,8 +502,7 @@ read_index(
 	if (!a->is_back)
 		w.view.ahead = read_ahead_begin(tx, s->stream.last - a->next);
 	while (e == ERR_OK && source_walk_is_within(s, a) &&
-	       page_count(pg) - before < a->n &&
-	       w.view.passed <= a->most_hidden)
+	       page_count(pg) - before < a->n && w.view.passed <= a->max_hidden)
 		if ((e = show_number(&w, a->next)) == ERR_OK)
 			a->next += a->is_back ? -1 : 1;
 	a->is_full = page_count(pg) - before == a->n;

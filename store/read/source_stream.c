@@ -12,11 +12,11 @@
 
 /* What is read at once: more than is wanted, since some is passed over. */
 #define EVENTS_FOR_ONE 4
-#define MOST_EVENTS    64
-#define MOST_BYTES     ((size_t)64 << 10)
+#define MAX_EVENTS     64
+#define MAX_BYTES      ((size_t)64 << 10)
 
 /* A walk that looks at each event. */
-struct sifting {
+struct filtering {
 	struct txn *tx;
 	struct source *source;
 	struct page *page;
@@ -116,23 +116,24 @@ read_numbers(
 	return e;
 }
 
-/* See filter_takes_event(). */
+/* See filter_accepts_event(). */
 static enum err
-take(struct sifting *f, const struct entry *shown)
+apply_filter(struct filtering *f, const struct entry *shown)
 {
 	const struct filter *filter = f->source->filter;
 	const struct event *ev = entry_subject(shown);
 	struct slice stream = entry_subject_stream(shown);
-	enum err e = filter_takes_event(filter, ev, &f->passed);
+	enum err e = filter_accepts_event(filter, ev, &f->passed);
 
 	if (e == ERR_OK)
-		e = filter_takes_stream(filter, stream, &f->passed);
-	return e == ERR_OK ? content_matches(f->tx, filter, stream, ev) : e;
+		e = filter_accepts_stream(filter, stream, &f->passed);
+	return e == ERR_OK ? content_filter_matches(f->tx, filter, stream, ev)
+			   : e;
 }
 
 /* Drop those that are not taken, from this entry on. */
 static enum err
-sift(struct sifting *f, size_t first)
+filter_page(struct filtering *f, size_t first)
 {
 	size_t i, dropped = 0, n = page_count(f->page);
 	const struct entry *shown;
@@ -140,7 +141,7 @@ sift(struct sifting *f, size_t first)
 
 	for (i = first; i < n; i++) {
 		shown = page_entry(f->page, i);
-		if ((e = take(f, shown)) == ERR_OK) {
+		if ((e = apply_filter(f, shown)) == ERR_OK) {
 			*page_entry(f->page, i - dropped) = *shown;
 			continue;
 		}
@@ -158,15 +159,15 @@ sift(struct sifting *f, size_t first)
 
 /* Look at the next numbers, of which so many events are wanted. */
 static struct stream_range
-look_ahead(const struct stream *st, const struct source_walk *w, size_t wanted)
+scan_ahead(const struct stream *st, const struct source_walk *w, size_t wanted)
 {
 	size_t n = wanted * EVENTS_FOR_ONE;
 	struct stream_range r = {w->next, w->next};
 
-	if (n > MOST_EVENTS)
-		n = MOST_EVENTS;
-	if (n * st->mean_bytes > MOST_BYTES)
-		n = MOST_BYTES / st->mean_bytes + 1;
+	if (n > MAX_EVENTS)
+		n = MAX_EVENTS;
+	if (n * st->mean_bytes > MAX_BYTES)
+		n = MAX_BYTES / st->mean_bytes + 1;
 	if (w->is_back)
 		r.from = w->next > (int64_t)n ? w->next - (int64_t)n + 1 : 0;
 	else
@@ -181,24 +182,24 @@ look_ahead(const struct stream *st, const struct source_walk *w, size_t wanted)
  * begins with them.
  */
 static void
-drop_rest(struct sifting *f, struct source_walk *w)
+drop_rest(struct filtering *f, struct source_walk *w)
 {
-	size_t most = f->before + w->n;
+	size_t max = f->before + w->n;
 
-	if (page_count(f->page) <= most)
+	if (page_count(f->page) <= max)
 		return;
-	page_drop_last(f->page, page_count(f->page) - most);
+	page_drop_last(f->page, page_count(f->page) - max);
 	w->next =
-	    page_entry(f->page, most - 1)->event.number + (w->is_back ? -1 : 1);
+	    page_entry(f->page, max - 1)->event.number + (w->is_back ? -1 : 1);
 }
 
 static enum err
-sift_on(struct sifting *f, struct source_walk *w)
+filter_stream(struct filtering *f, struct source_walk *w)
 {
 	struct source *s = f->source;
 	size_t shown = page_count(f->page);
 	struct stream_range range =
-	    look_ahead(&s->stream, w, f->before + w->n - shown);
+	    scan_ahead(&s->stream, w, f->before + w->n - shown);
 	enum err e = stream_page(f->tx, &s->stream, &range, f->page);
 
 	if (e == ERR_OK && s->follows_links)
@@ -216,7 +217,7 @@ sift_on(struct sifting *f, struct source_walk *w)
 	if (page_count(f->page) == shown)
 		e = stream_pass_gap(f->tx, &s->stream, &w->next, w->is_back);
 	if (e == ERR_OK)
-		e = sift(f, shown);
+		e = filter_page(f, shown);
 	drop_rest(f, w);
 	return e;
 }
@@ -227,7 +228,7 @@ static enum err
 read_chosen(
     struct txn *tx, struct source *s, struct source_walk *w, struct page *pg)
 {
-	struct sifting f = {
+	struct filtering f = {
 	    .tx = tx, .source = s, .page = pg, .before = page_count(pg)};
 	int64_t begin;
 	enum err e = ERR_OK;
@@ -235,9 +236,9 @@ read_chosen(
 	source_walk_begin(s, w);
 	begin = w->next;
 	while (e == ERR_OK && source_walk_is_within(s, w) &&
-	       page_count(pg) - f.before < w->n && f.passed <= w->most_hidden &&
+	       page_count(pg) - f.before < w->n && f.passed <= w->max_hidden &&
 	       !f.is_full)
-		e = sift_on(&f, w);
+		e = filter_stream(&f, w);
 	w->is_full = page_count(pg) - f.before == w->n;
 	w->is_whole =
 	    llabs(w->next - begin) == (int64_t)(page_count(pg) - f.before);
@@ -250,7 +251,7 @@ static enum err
 read_stream(
     struct txn *tx, struct source *s, struct source_walk *w, struct page *pg)
 {
-	return (filter_chooses(s->filter) ? read_chosen : read_numbers)(
+	return (filter_is_selective(s->filter) ? read_chosen : read_numbers)(
 	    tx, s, w, pg);
 }
 

@@ -16,7 +16,7 @@
 struct walk {
 	struct txn *tx;
 	struct source *source;
-	struct source_walk *asked;
+	struct source_walk *request;
 	struct page *page; /* in the order of the walk, until it ends */
 	size_t full;       /* the page's count when it has all that is asked */
 	size_t dropped_bytes;
@@ -83,10 +83,10 @@ drop_older(struct walk *w, size_t first)
 		}
 		dropped++;
 		w->dropped_bytes += event_record_size(entry_subject(entry));
-		w->asked->is_whole = false;
+		w->request->is_whole = false;
 	}
 	page_drop_last(w->page, dropped);
-	w->asked->passed += dropped;
+	w->request->passed += dropped;
 }
 
 /* Read as if the feed had only this range. */
@@ -96,11 +96,11 @@ read_range(struct walk *w, const struct stream_range *r)
 	struct stream *st = &w->source->stream;
 	const struct stream_range whole = {st->first, st->last};
 	size_t before = page_count(w->page);
-	struct source_walk *a = w->asked;
+	struct source_walk *a = w->request;
 	struct source_walk part = {.from = a->next,
 	    .n = w->full - before,
 	    .is_back = a->is_back,
-	    .most_hidden = a->most_hidden - a->passed};
+	    .max_hidden = a->max_hidden - a->passed};
 	enum err e;
 
 	st->first = r->from;
@@ -127,7 +127,7 @@ source_read_in_time(
 	size_t before = page_count(pg);
 	struct walk w = {.tx = tx,
 	    .source = s,
-	    .asked = a,
+	    .request = a,
 	    .page = pg,
 	    .full = before + a->n};
 	const struct stream_range *r;
@@ -138,7 +138,7 @@ source_read_in_time(
 	a->is_whole = true;
 	while (e == ERR_OK && (r = enter_range(s, a)) != NULL &&
 	       page_count(pg) < w.full && !w.is_cut_short &&
-	       a->passed <= a->most_hidden &&
+	       a->passed <= a->max_hidden &&
 	       w.dropped_bytes <= MAX_DROPPED_BYTES)
 		e = read_range(&w, r);
 	a->is_full = page_count(pg) == w.full;

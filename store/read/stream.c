@@ -361,7 +361,7 @@ add_one_by_one(struct all_walk *w, const struct all_row *rows, size_t n)
 {
 	struct entry *entry;
 	struct event ev;
-	struct read_ahead_wish wish = {w->tx, w->page, rows->stream_id, &ev};
+	struct read_ahead_request wish = {w->tx, w->page, rows->stream_id, &ev};
 	enum err e = ERR_OK;
 	size_t i;
 

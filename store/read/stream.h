@@ -1,8 +1,8 @@
 /*
  * stream - reading streams: what the rest of Rill calls.
  *
- * All reads happen inside run_read(), on one snapshot, so the results of
- * several calls fit together.
+ * All reads happen inside transaction_read(), on one snapshot, so the results
+ * of several calls fit together.
  */
 #ifndef STORE_READ_STREAM_H
 #define STORE_READ_STREAM_H

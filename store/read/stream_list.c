@@ -8,18 +8,18 @@
 #include "store/read/stream.h"
 #include "store/read/stream_list.h"
 
-#define AT_ONCE 64
+#define BATCH 64
 
 /* Behind all metastreams, and all system streams: no name has such a byte. */
-#define BEHIND_META   "$$\xff"
-#define BEHIND_SYSTEM "$\xff"
+#define AFTER_META   "$$\xff"
+#define AFTER_SYSTEM "$\xff"
 
 /* Names that were found together. */
 struct batch {
 	struct page *page;
 	struct slice prefix;
 	bool without_system;
-	struct slice names[AT_ONCE]; /* in the page's memory */
+	struct slice names[BATCH]; /* in the page's memory */
 	size_t n;
 	struct slice at; /* the table is read from behind this name on */
 	bool with_at;    /* or from it on */
@@ -28,21 +28,21 @@ struct batch {
 
 /* A tbl_streams_each_f.  ERR_TOO_LARGE: these are enough. */
 static enum err
-take_name(void *arg, struct slice name, const struct stream_record *record)
+add_name(void *arg, struct slice name, const struct stream_record *record)
 {
 	struct batch *b = arg;
 	enum err e;
 
 	(void)record;
 	b->is_last = !slice_begins(name, b->prefix);
-	if (b->is_last || b->n == AT_ONCE)
+	if (b->is_last || b->n == BATCH)
 		return ERR_TOO_LARGE;
 	if (b->without_system && name_is_system(name)) {
-		b->at = slice_str(BEHIND_SYSTEM);
+		b->at = slice_str(AFTER_SYSTEM);
 		return ERR_TOO_LARGE;
 	}
 	if (name_is_meta(name) && !name_is_meta(b->prefix)) {
-		b->at = slice_str(BEHIND_META);
+		b->at = slice_str(AFTER_META);
 		return ERR_TOO_LARGE;
 	}
 	if ((e = page_copy(b->page, name, &b->at)) == ERR_OK)
@@ -55,7 +55,7 @@ read_batch(struct txn *tx, struct batch *b)
 {
 	struct tbl_streams_walk w = {.after = b->at,
 	    .with_after = b->with_at,
-	    .each = take_name,
+	    .each = add_name,
 	    .arg = b};
 	enum err e;
 
@@ -68,7 +68,7 @@ read_batch(struct txn *tx, struct batch *b)
 }
 
 enum err
-listing_show(struct txn *tx, const struct identity *who, struct slice name,
+stream_list_show(struct txn *tx, const struct identity *who, struct slice name,
     struct page *pg)
 {
 	struct entry *entry;
@@ -87,27 +87,29 @@ listing_show(struct txn *tx, const struct identity *who, struct slice name,
 
 /* Where the next call begins, behind the last name that was looked at. */
 static enum err
-find_next(struct txn *tx, struct listing *l, struct slice last, struct page *pg)
+find_next(
+    struct txn *tx, struct stream_list *l, struct slice last, struct page *pg)
 {
-	size_t n = page_count(pg), len = SEALED_TEXT(last.n);
-	void *room;
+	size_t n = page_count(pg), len = PAGE_TOKEN_TEXT(last.n);
+	void *buffer;
 	enum err e;
 
 	l->has_more = true;
 	l->next = n > 0 ? page_entry(pg, n - 1)->stream : l->after;
 	if (slice_eq(l->next, last))
 		return ERR_OK;
-	if ((e = page_alloc(pg, len, &room)) != ERR_OK)
+	if ((e = page_alloc(pg, len, &buffer)) != ERR_OK)
 		return e;
-	l->next_place = slice(room, len);
-	return sealed_print(tx, last, room);
+	l->next_token = slice(buffer, len);
+	return page_token_print(tx, last, buffer);
 }
 
 static enum err
-find_begin(struct txn *tx, const struct listing *l, char *room, struct batch *b)
+find_begin(
+    struct txn *tx, const struct stream_list *l, char *buffer, struct batch *b)
 {
-	if (l->place.n > 0)
-		return sealed_read(tx, l->place, room, &b->at);
+	if (l->token.n > 0)
+		return page_token_read(tx, l->token, buffer, &b->at);
 	b->with_at = slice_order(l->after, l->prefix) < 0;
 	b->at = b->with_at ? l->prefix : l->after;
 	return ERR_OK;
@@ -115,7 +117,7 @@ find_begin(struct txn *tx, const struct listing *l, char *room, struct batch *b)
 
 /* A next page must not give away a stream that the reader may not read. */
 static enum err
-look_ahead(struct txn *tx, struct listing *l, struct slice name)
+look_ahead(struct txn *tx, struct stream_list *l, struct slice name)
 {
 	struct stream s;
 	enum err e = access_lookup(tx, l->who, name, &s);
@@ -127,25 +129,25 @@ look_ahead(struct txn *tx, struct listing *l, struct slice name)
 }
 
 enum err
-listing_read(struct txn *tx, struct listing *l, struct page *pg)
+stream_list_read(struct txn *tx, struct stream_list *l, struct page *pg)
 {
 	struct batch b = {.page = pg,
 	    .prefix = l->prefix,
 	    .without_system = l->without_system};
-	char place[SEALED_MOST];
-	size_t i = 0, looks = 0;
-	enum err e = find_begin(tx, l, place, &b);
+	char token[PAGE_TOKEN_MAX];
+	size_t i = 0, scanned = 0;
+	enum err e = find_begin(tx, l, token, &b);
 
-	l->next = l->next_place = slice("", 0);
+	l->next = l->next_token = slice("", 0);
 	l->has_more = false;
 	while (e == ERR_OK && !b.is_last && !l->has_more &&
-	       looks < LISTING_MOST_LOOKS) {
+	       scanned < STREAM_LIST_MAX_SCANNED) {
 		e = read_batch(tx, &b);
 		for (i = 0; i < b.n && e == ERR_OK && !l->has_more; i++)
 			e = page_count(pg) < l->n
-				? listing_show(tx, l->who, b.names[i], pg)
+				? stream_list_show(tx, l->who, b.names[i], pg)
 				: look_ahead(tx, l, b.names[i]);
-		looks += i;
+		scanned += i;
 	}
 	if (l->has_more)
 		l->next = page_entry(pg, l->n - 1)->stream;

@@ -19,19 +19,19 @@ struct page;
 struct txn;
 
 /* Names that one call looks at, about: many may be left out. */
-#define LISTING_MOST_LOOKS 5000
+#define STREAM_LIST_MAX_SCANNED 5000
 
-struct listing {
+struct stream_list {
 	const struct identity *who;
 	struct slice prefix; /* that names begin with */
 	struct slice after;  /* only names behind this one; empty: all */
 	bool without_system; /* none whose names begin with $ */
-	struct slice place;  /* in place of after: sealed, see page_token.h */
+	struct slice token;  /* in place of after: sealed, see page_token.h */
 	size_t n;            /* streams at most */
 
 	/* Out, in the page's memory: */
 	struct slice next;       /* the name to go on behind */
-	struct slice next_place; /* or the place, if this reader may not know
+	struct slice next_token; /* or the place, if this reader may not know
 				    its name */
 	bool has_more;
 };
@@ -41,13 +41,13 @@ struct listing {
  * set, and number and time of its event: those of the stream's newest one.  The
  * time is 0 where that event was removed.  ERR_INVALID: that is no place.
  */
-enum err listing_read(struct txn *, struct listing *, struct page *);
+enum err stream_list_read(struct txn *, struct stream_list *, struct page *);
 
 /*
  * Add such an entry for one stream, unless it is not there or not for this
  * reader.  The name stands in the page's memory.
  */
-enum err listing_show(
+enum err stream_list_show(
     struct txn *, const struct identity *who, struct slice name, struct page *);
 
 #endif

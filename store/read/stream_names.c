@@ -8,8 +8,8 @@
 #include "store/bdb/txn.h"
 #include "store/read/stream_names.h"
 
-#define SLOTS     8192
-#define NAME_MOST 110 /* a slot has 128 bytes; longer names are not kept */
+#define SLOTS    8192
+#define NAME_MAX 110 /* a slot has 128 bytes; longer names are not kept */
 
 /* Ids are given out in order, so streams of about one age share no slot. */
 static struct slot {
@@ -17,7 +17,7 @@ static struct slot {
 	uint64_t id;
 	atomic_bool is_busy;
 	unsigned char n;
-	char name[NAME_MOST];
+	char name[NAME_MAX];
 } slots[SLOTS];
 
 static enum err
@@ -27,12 +27,12 @@ get_by_slot(struct slot *s, struct txn *tx, char *name, size_t *n)
 	enum err e;
 
 	if (s->opening == opening) {
-		memcpy(name, s->name, NAME_MOST);
+		memcpy(name, s->name, NAME_MAX);
 		*n = s->n;
 		return ERR_OK;
 	}
 	e = tbl_streams_name(tx, s->id, name, n);
-	if (e == ERR_OK && *n <= NAME_MOST) {
+	if (e == ERR_OK && *n <= NAME_MAX) {
 		memcpy(s->name, name, *n);
 		s->n = (unsigned char)*n;
 		s->opening = opening;

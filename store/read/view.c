@@ -27,7 +27,7 @@ find_limits(struct view *v, struct view_source *s)
 
 	found.first = found.oldest = 0;
 	e = access_lookup(v->tx, v->who, s->name, &found);
-	e = hidden_reveal(v->tx, v->filter, &found, e);
+	e = hidden_events_reveal(v->tx, v->filter, &found, e);
 	if (!found.is_public)
 		v->not_for_all = true;
 	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
@@ -57,7 +57,7 @@ match_stream(struct view *v, struct slice name)
 	enum err access, e = ERR_OK;
 
 	if (!was_slow) {
-		e = filter_takes_stream(v->filter, name, &cost);
+		e = filter_accepts_stream(v->filter, name, &cost);
 		if (cost == 0 && e != ERR_TOO_COMPLEX)
 			return e;
 		v->has_slow_pattern = true;
@@ -69,13 +69,13 @@ match_stream(struct view *v, struct slice name)
 			return access == ERR_DENIED ? ERR_NO_EVENT : access;
 	}
 	if (was_slow)
-		e = filter_takes_stream(v->filter, name, &cost);
+		e = filter_accepts_stream(v->filter, name, &cost);
 	v->passed += cost;
 	return e;
 }
 
 static enum err
-look_at(struct view *v, struct view_source *s)
+load_source(struct view *v, struct view_source *s)
 {
 	char raw[STREAM_MAX_META_NAME];
 	size_t n;
@@ -110,34 +110,36 @@ view_source(struct view *v, uint64_t id, struct view_source **sp)
 
 	if (s->id != id) {
 		s->id = id;
-		e = look_at(v, s);
+		e = load_source(v, s);
 	}
 	*sp = s;
 	return e;
 }
 
 static enum err
-judge(struct view *v, const struct view_source *s, const struct event *ev)
+check_event(struct view *v, const struct view_source *s, const struct event *ev)
 {
 	enum err e = ev->created < s->oldest
 			 ? ERR_NO_EVENT
-			 : filter_takes_event(v->filter, ev, &v->passed);
+			 : filter_accepts_event(v->filter, ev, &v->passed);
 
-	return e == ERR_OK ? content_matches(v->tx, v->filter, s->name, ev) : e;
+	return e == ERR_OK
+		   ? content_filter_matches(v->tx, v->filter, s->name, ev)
+		   : e;
 }
 
 enum err
 view_event(struct view *v, const struct view_source *s, int64_t number,
     struct event *ev)
 {
-	const struct read_ahead_wish wish = {v->tx, v->page, s->id, ev};
+	const struct read_ahead_request req = {v->tx, v->page, s->id, ev};
 	size_t size;
 	enum err e = ERR_NO_EVENT;
 
 	ev->number = number;
 	if (s->is_shown && number >= s->first && number <= s->last)
-		e = read_ahead_get(&v->ahead, &wish);
-	if (e == ERR_OK && (e = judge(v, s, ev)) == ERR_NO_EVENT) {
+		e = read_ahead_get(&v->ahead, &req);
+	if (e == ERR_OK && (e = check_event(v, s, ev)) == ERR_NO_EVENT) {
 		size = event_record_size(ev);
 		page_trim(v->page, size);
 		v->passed += size / SOURCE_LARGE;

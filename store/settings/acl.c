@@ -32,7 +32,7 @@ is_role_list(struct json_value v)
 
 /* What is wrong with a member; NULL: nothing. */
 static const char *
-find_flaw(struct slice name, struct json_value list)
+find_error(struct slice name, struct json_value list)
 {
 	const char *why;
 	size_t i;
@@ -49,28 +49,28 @@ find_flaw(struct slice name, struct json_value list)
 }
 
 bool
-acl_check(struct json_value acl, struct json_fault *fault)
+acl_check(struct json_value acl, struct json_fault *error)
 {
 	struct json_value list;
 	struct json_iter it;
 	struct slice name;
 
-	*fault = (struct json_fault){
+	*error = (struct json_fault){
 	    .why =
 		"an access list must be an object, such as {\"$r\": \"$all\", "
 		"\"$w\": [\"ann\", \"staff\"]}"};
 	if (acl.kind != JSON_KIND_OBJECT)
 		return false;
 	for (json_iter_init(&it, acl); json_iter_member(&it, &name, &list);) {
-		fault->at = (size_t)(name.p - acl.text.p) - 1;
-		if ((fault->why = find_flaw(name, list)) != NULL)
+		error->at = (size_t)(name.p - acl.text.p) - 1;
+		if ((error->why = find_error(name, list)) != NULL)
 			return false;
 	}
 	return true;
 }
 
 bool
-acl_is_meant(struct json_value v)
+acl_is_intended(struct json_value v)
 {
 	struct json_value list;
 	struct json_iter it;
@@ -79,7 +79,7 @@ acl_is_meant(struct json_value v)
 
 	for (json_iter_init(&it, v); json_iter_member(&it, &name, &list);) {
 		is = is_role_list(list) &&
-		     (find_flaw(name, list) == NULL ||
+		     (find_error(name, list) == NULL ||
 			 spelling_find(name, rights, RIGHTS) != NULL);
 		if (!is)
 			return false;

@@ -17,7 +17,7 @@
 bool acl_check(struct json_value, struct json_fault *);
 
 /* Whether a value is meant as one, be its members misspelt. */
-bool acl_is_meant(struct json_value);
+bool acl_is_intended(struct json_value);
 
 /*
  * The list of one right, such as "$r".  acl is the text of one that was

@@ -18,52 +18,50 @@
 #include "store/settings/acl.h"
 #include "store/settings/group.h"
 
-#define MOST     INT32_MAX /* of all but the place */
-#define STRATEGY "namedConsumerStrategy"
-#define FARTHEST 999999999999999999 /* place that can be said */
+#define MAX_VALUE INT32_MAX /* of all but the place */
+#define STRATEGY  "namedConsumerStrategy"
+#define MAX_PLACE 999999999999999999 /* place that can be said */
 
 /* In a record, added to the strategy: there is a filter. */
 #define IS_FILTERED 64
 
-static const struct subscription_member members[SUBSCRIPTION_SETTINGS] = {
-    [SUBSCRIPTION_RESOLVES_LINKS] = {"resolveLinktos", true,
-	SUBSCRIPTION_AS_STREAM, SUBSCRIPTION_AS_STREAM},
-    [SUBSCRIPTION_START] = {"startFrom", false, 0, INT64_MIN},
-    [SUBSCRIPTION_TIMEOUT] = {"messageTimeoutMilliseconds", false, 10000, 0},
-    [SUBSCRIPTION_STATISTICS] = {"extraStatistics", true, 0, 0},
-    [SUBSCRIPTION_RETRIES] = {"maxRetryCount", false, 10, 0},
-    [SUBSCRIPTION_LIVE_BUFFER] = {"liveBufferSize", false, 500, 1},
-    [SUBSCRIPTION_BUFFER] = {"bufferSize", false, 500, 1},
-    [SUBSCRIPTION_BATCH] = {"readBatchSize", false, 20, 1},
-    [SUBSCRIPTION_ROUND_ROBIN] = {"preferRoundRobin", true, 0, 0},
-    [SUBSCRIPTION_STORED_AFTER] = {"checkPointAfterMilliseconds", false, 1000,
-	0},
-    [SUBSCRIPTION_STORED_LEAST] = {"minCheckPointCount", false, 10, 0},
-    [SUBSCRIPTION_STORED_MOST] = {"maxCheckPointCount", false, 500, 0},
-    [SUBSCRIPTION_CONSUMERS] = {"maxSubscriberCount", false, 10, 0},
-    [SUBSCRIPTION_RETRY_DELAY] = {"retryDelayMilliseconds", false, 0, 0},
-    [SUBSCRIPTION_MAX_RETRY_DELAY] = {"maxRetryDelayMilliseconds", false, 60000,
-	0},
-    [SUBSCRIPTION_AS_KURRENTDB] = {"kurrentdbRules", true, 0, 0},
+static const struct group_setting_info members[GROUP_SETTINGS] = {
+    [GROUP_RESOLVES_LINKS] = {"resolveLinktos", true, GROUP_AS_STREAM,
+	GROUP_AS_STREAM},
+    [GROUP_START] = {"startFrom", false, 0, INT64_MIN},
+    [GROUP_TIMEOUT] = {"messageTimeoutMilliseconds", false, 10000, 0},
+    [GROUP_STATISTICS] = {"extraStatistics", true, 0, 0},
+    [GROUP_RETRIES] = {"maxRetryCount", false, 10, 0},
+    [GROUP_LIVE_BUFFER] = {"liveBufferSize", false, 500, 1},
+    [GROUP_BUFFER] = {"bufferSize", false, 500, 1},
+    [GROUP_BATCH] = {"readBatchSize", false, 20, 1},
+    [GROUP_PREFER_ROUND_ROBIN] = {"preferRoundRobin", true, 0, 0},
+    [GROUP_CHECKPOINT_AFTER] = {"checkPointAfterMilliseconds", false, 1000, 0},
+    [GROUP_CHECKPOINT_MIN] = {"minCheckPointCount", false, 10, 0},
+    [GROUP_CHECKPOINT_MAX] = {"maxCheckPointCount", false, 500, 0},
+    [GROUP_CONSUMERS] = {"maxSubscriberCount", false, 10, 0},
+    [GROUP_RETRY_DELAY] = {"retryDelayMilliseconds", false, 0, 0},
+    [GROUP_MAX_RETRY_DELAY] = {"maxRetryDelayMilliseconds", false, 60000, 0},
+    [GROUP_AS_KURRENTDB] = {"kurrentdbRules", true, 0, 0},
 };
 
-static const char *const strategies[SUBSCRIPTION_STRATEGIES] = {
+static const char *const strategies[GROUP_STRATEGIES] = {
     "RoundRobin", "DispatchToSingle", "Pinned", "PinnedByCorrelation"};
 
-const struct subscription_member *
-subscription_member(enum subscription_setting i)
+const struct group_setting_info *
+group_setting_info(enum group_setting i)
 {
 	return &members[i];
 }
 
 const char *
-subscription_strategy_name(enum subscription_strategy s)
+group_strategy_name(enum group_strategy s)
 {
 	return strategies[s];
 }
 
 static enum err __attribute__((format(printf, 2, 3)))
-refuse_setting(struct subscription_text *t, const char *fmt, ...)
+refuse_setting(struct group_json *t, const char *fmt, ...)
 {
 	va_list ap;
 
@@ -75,7 +73,7 @@ refuse_setting(struct subscription_text *t, const char *fmt, ...)
 
 /* What stands between the quotes of a string that was XML's text. */
 static struct slice
-bare(const struct subscription_text *t, struct json_value v)
+bare(const struct group_json *t, struct json_value v)
 {
 	if (v.kind == JSON_KIND_STRING && t->was_xml)
 		return slice(v.text.p + 1, v.text.n - 2);
@@ -95,24 +93,25 @@ read_flag(struct slice s, int64_t *value)
 static bool
 read_integer(struct slice s, int64_t *value)
 {
-	return json_int(s, value) && *value <= FARTHEST && *value >= -FARTHEST;
+	return json_int(s, value) && *value <= MAX_PLACE &&
+	       *value >= -MAX_PLACE;
 }
 
 static bool
-number_fits(enum subscription_setting i, int64_t n)
+number_fits(enum group_setting i, int64_t n)
 {
-	const struct subscription_member *m = &members[i];
+	const struct group_setting_info *m = &members[i];
 
 	if (m->is_flag)
-		return n >= m->least && n <= 1;
-	return i == SUBSCRIPTION_START || (n >= m->least && n <= MOST);
+		return n >= m->min && n <= 1;
+	return i == GROUP_START || (n >= m->min && n <= MAX_VALUE);
 }
 
 static enum err
-read_number(struct subscription_settings *s, struct subscription_text *t,
-    enum subscription_setting i, struct json_value v)
+read_number(struct group_settings *s, struct group_json *t,
+    enum group_setting i, struct json_value v)
 {
-	const struct subscription_member *m = &members[i];
+	const struct group_setting_info *m = &members[i];
 	struct slice text = bare(t, v);
 	int64_t value;
 
@@ -123,15 +122,15 @@ read_number(struct subscription_settings *s, struct subscription_text *t,
 		return refuse_setting(t, "\"%s\" must be an integer.", m->name);
 	if (!number_fits(i, value))
 		return refuse_setting(t, "\"%s\" must be from %d to %d.",
-		    m->name, (int)m->least, MOST);
+		    m->name, (int)m->min, MAX_VALUE);
 	s->numbers[i] = value;
 	t->named |= 1u << i;
 	return ERR_OK;
 }
 
 static enum err
-read_strategy(struct subscription_settings *s, struct subscription_text *t,
-    struct json_value v)
+read_strategy(
+    struct group_settings *s, struct group_json *t, struct json_value v)
 {
 	struct slice name = v.kind == JSON_KIND_STRING
 				? slice(v.text.p + 1, v.text.n - 2)
@@ -139,14 +138,14 @@ read_strategy(struct subscription_settings *s, struct subscription_text *t,
 	int i;
 
 	/* None is decided by preferRoundRobin, when all has been read. */
-	for (i = 0; i < SUBSCRIPTION_STRATEGIES; i++)
+	for (i = 0; i < GROUP_STRATEGIES; i++)
 		if (json_says(name, slice_str(strategies[i])))
 			break;
-	s->strategy = (enum subscription_strategy)i;
-	if (i < SUBSCRIPTION_STRATEGIES || name.n == 0)
+	s->strategy = (enum group_strategy)i;
+	if (i < GROUP_STRATEGIES || name.n == 0)
 		return ERR_OK;
 	if (t->is_foreign) {
-		s->strategy = SUBSCRIPTION_BY_TURNS;
+		s->strategy = GROUP_ROUND_ROBIN;
 		return ERR_OK;
 	}
 	return refuse_setting(t, "\"" STRATEGY "\" must be \"RoundRobin\", "
@@ -156,7 +155,7 @@ read_strategy(struct subscription_settings *s, struct subscription_text *t,
 
 /* XML has no null. */
 static bool
-is_nothing(const struct subscription_text *t, struct json_value v)
+is_null(const struct group_json *t, struct json_value v)
 {
 	return v.kind == JSON_KIND_NULL ||
 	       (t->was_xml && v.kind == JSON_KIND_STRING && v.text.n == 2);
@@ -164,8 +163,7 @@ is_nothing(const struct subscription_text *t, struct json_value v)
 
 /* It is kept as the "$r" of an access list, which it means. */
 static enum err
-read_acl(struct subscription_settings *s, struct subscription_text *t,
-    struct json_value v)
+read_acl(struct group_settings *s, struct group_json *t, struct json_value v)
 {
 	struct buf b = {0};
 	struct json_value list;
@@ -174,7 +172,7 @@ read_acl(struct subscription_settings *s, struct subscription_text *t,
 
 	t->has_acl = true;
 	s->acl_len = 0;
-	if (is_nothing(t, v))
+	if (is_null(t, v))
 		return ERR_OK;
 	buf_add_str(&b, "{\"$r\":");
 	buf_add_slice(&b, v.text);
@@ -188,7 +186,7 @@ read_acl(struct subscription_settings *s, struct subscription_text *t,
 		    "of these.");
 	else if (b.n > sizeof(s->acl))
 		e = refuse_setting(t, "\"acl\" can be at most %d bytes long.",
-		    SUBSCRIPTION_ACL_MAX - 7);
+		    GROUP_ACL_MAX - 7);
 	if (e == ERR_OK) {
 		memcpy(s->acl, b.p, b.n);
 		s->acl_len = b.n;
@@ -198,26 +196,25 @@ read_acl(struct subscription_settings *s, struct subscription_text *t,
 }
 
 static enum err
-read_filter(struct subscription_settings *s, struct subscription_text *t,
-    struct json_value v)
+read_filter(struct group_settings *s, struct group_json *t, struct json_value v)
 {
 	struct buf b = {0};
 	struct filter f;
 	enum err e = ERR_OK;
 
 	s->filter_len = 0;
-	if (is_nothing(t, v))
+	if (is_null(t, v))
 		return ERR_OK;
 	if (!filter_json_read(&f, v.text, t->why))
 		return ERR_INVALID;
 	filter_fini(&f);
-	filter_json_tidy(&b, v.text);
+	filter_json_normalize(&b, v.text);
 	if (buf_failed(&b))
 		e = ERR_NO_MEMORY;
 	else if (b.n > sizeof(s->filter))
 		e = refuse_setting(t,
 		    "\"filter\" can be at most %d bytes long.",
-		    SUBSCRIPTION_FILTER_MAX);
+		    GROUP_FILTER_MAX);
 	if (e == ERR_OK) {
 		memcpy(s->filter, b.p, b.n);
 		s->filter_len = b.n;
@@ -261,15 +258,14 @@ find_most_alike(const char *letters)
 {
 	static const char *const others[] = {"acl", "filter", STRATEGY};
 	const char *name, *found = NULL;
-	size_t most = ALIKE - 1, n;
+	size_t best = ALIKE - 1, n;
 	unsigned int i;
 
-	for (i = 0; i < SUBSCRIPTION_SETTINGS + 3; i++) {
-		name = i < SUBSCRIPTION_SETTINGS
-			   ? members[i].name
-			   : others[i - SUBSCRIPTION_SETTINGS];
-		if ((n = spelling_similarity(letters, name)) > most) {
-			most = n;
+	for (i = 0; i < GROUP_SETTINGS + 3; i++) {
+		name = i < GROUP_SETTINGS ? members[i].name
+					  : others[i - GROUP_SETTINGS];
+		if ((n = spelling_similarity(letters, name)) > best) {
+			best = n;
 			found = name;
 		}
 	}
@@ -298,7 +294,7 @@ find_meant(struct slice name)
 
 /* A name without the prefix that it may have in XML. */
 static struct slice
-local_name(const struct subscription_text *t, struct slice name)
+local_name(const struct group_json *t, struct slice name)
 {
 	const char *colon =
 	    t->was_xml && name.n > 0 ? memrchr(name.p, ':', name.n) : NULL;
@@ -309,7 +305,7 @@ local_name(const struct subscription_text *t, struct slice name)
 }
 
 static enum err
-pass_over(struct subscription_text *t, struct slice name)
+check_unknown(struct group_json *t, struct slice name)
 {
 	const char *meant = t->is_foreign ? NULL : find_meant(name);
 
@@ -320,8 +316,8 @@ pass_over(struct subscription_text *t, struct slice name)
 }
 
 static enum err
-read_member(struct subscription_settings *s, struct subscription_text *t,
-    struct slice name, struct json_value v)
+read_member(struct group_settings *s, struct group_json *t, struct slice name,
+    struct json_value v)
 {
 	enum err e = ERR_OK;
 	unsigned int i;
@@ -333,29 +329,29 @@ read_member(struct subscription_settings *s, struct subscription_text *t,
 	if (json_name_is(name, STRATEGY))
 		return v.kind == JSON_KIND_NULL ? ERR_OK
 						: read_strategy(s, t, v);
-	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++)
+	for (i = 0; i < GROUP_SETTINGS; i++)
 		if (json_name_is(name, members[i].name)) {
 			if (v.kind != JSON_KIND_NULL)
 				e = read_number(s, t, i, v);
 			return t->is_foreign ? ERR_OK : e;
 		}
-	return pass_over(t, name);
+	return check_unknown(t, name);
 }
 
 static enum err
-read_members(struct subscription_settings *s, struct subscription_text *t)
+read_members(struct group_settings *s, struct group_json *t)
 {
 	struct json_value document, v;
-	struct json_fault fault;
+	struct json_fault error;
 	struct json_iter it;
 	struct slice name;
-	struct place at;
+	struct line_column at;
 	enum err e = ERR_OK;
 
-	if (!json_parse(&document, t->json, &fault)) {
-		at = place_of(t->json, fault.at);
+	if (!json_parse(&document, t->json, &error)) {
+		at = line_column_of(t->json, error.at);
 		return refuse_setting(t, "Line %zu, column %zu: %s.", at.line,
-		    at.column, json_cause(t->json, &fault));
+		    at.column, json_syntax_error(t->json, &error));
 	}
 	if (document.kind != JSON_KIND_OBJECT && !t->was_xml)
 		return refuse_setting(t, "The settings must be an object.");
@@ -367,40 +363,38 @@ read_members(struct subscription_settings *s, struct subscription_text *t)
 }
 
 enum err
-subscription_settings_read(
-    struct subscription_settings *s, struct subscription_text *t)
+group_settings_parse(struct group_settings *s, struct group_json *t)
 {
 	int64_t *n = s->numbers;
 	unsigned int i;
 	enum err e = ERR_OK;
 
-	s->strategy = SUBSCRIPTION_BY_TURNS;
+	s->strategy = GROUP_ROUND_ROBIN;
 	s->acl_len = s->filter_len = 0;
 	t->has_acl = false;
 	t->named = 0;
-	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++)
-		n[i] = members[i].otherwise;
+	for (i = 0; i < GROUP_SETTINGS; i++)
+		n[i] = members[i].fallback;
 	if (slice_trim(t->json).n > 0)
 		e = read_members(s, t);
 	if (e != ERR_OK)
 		return e;
-	if (t->is_foreign && n[SUBSCRIPTION_BUFFER] <= n[SUBSCRIPTION_BATCH]) {
-		n[SUBSCRIPTION_BUFFER] = members[SUBSCRIPTION_BUFFER].otherwise;
-		n[SUBSCRIPTION_BATCH] = members[SUBSCRIPTION_BATCH].otherwise;
+	if (t->is_foreign && n[GROUP_BUFFER] <= n[GROUP_BATCH]) {
+		n[GROUP_BUFFER] = members[GROUP_BUFFER].fallback;
+		n[GROUP_BATCH] = members[GROUP_BATCH].fallback;
 	}
-	if (n[SUBSCRIPTION_BUFFER] <= n[SUBSCRIPTION_BATCH])
+	if (n[GROUP_BUFFER] <= n[GROUP_BATCH])
 		return refuse_setting(t, "\"bufferSize\" must be greater than "
 					 "\"readBatchSize\".");
-	if (s->strategy == SUBSCRIPTION_STRATEGIES)
-		s->strategy = n[SUBSCRIPTION_ROUND_ROBIN]
-				  ? SUBSCRIPTION_BY_TURNS
-				  : SUBSCRIPTION_TO_SINGLE;
-	n[SUBSCRIPTION_ROUND_ROBIN] = s->strategy == SUBSCRIPTION_BY_TURNS;
+	if (s->strategy == GROUP_STRATEGIES)
+		s->strategy = n[GROUP_PREFER_ROUND_ROBIN] ? GROUP_ROUND_ROBIN
+							  : GROUP_TO_SINGLE;
+	n[GROUP_PREFER_ROUND_ROBIN] = s->strategy == GROUP_ROUND_ROBIN;
 	return ERR_OK;
 }
 
 bool
-subscription_settings_fit(const struct subscription_settings *s)
+group_settings_valid(const struct group_settings *s)
 {
 	char why[PATTERN_WHY_SIZE];
 	struct json_fault unused;
@@ -408,11 +402,11 @@ subscription_settings_fit(const struct subscription_settings *s)
 	struct filter f;
 	unsigned int i;
 
-	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++)
+	for (i = 0; i < GROUP_SETTINGS; i++)
 		if (!number_fits(i, s->numbers[i]))
 			return false;
 	if (s->filter_len > 0 &&
-	    !filter_json_read(&f, subscription_settings_filter(s), why))
+	    !filter_json_read(&f, group_settings_filter(s), why))
 		return false;
 	if (s->filter_len > 0)
 		filter_fini(&f);
@@ -440,24 +434,22 @@ add_on_one_line(struct buf *b, struct slice json)
 }
 
 bool
-subscription_settings_show(
-    const struct subscription_settings *s, enum subscription_setting i)
+group_settings_show(const struct group_settings *s, enum group_setting i)
 {
-	bool is_own = i >= SUBSCRIPTION_FIRST_OWN;
+	bool is_own = i >= GROUP_FIRST_OWN;
 
-	return s->numbers[i] != members[i].otherwise || !is_own;
+	return s->numbers[i] != members[i].fallback || !is_own;
 }
 
 void
-subscription_settings_print(
-    struct buf *b, const struct subscription_settings *s)
+group_settings_print(struct buf *b, const struct group_settings *s)
 {
-	struct slice acl = subscription_settings_acl(s);
+	struct slice acl = group_settings_acl(s);
 	unsigned int i;
 
 	buf_add_char(b, '{');
-	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++) {
-		if (!subscription_settings_show(s, i))
+	for (i = 0; i < GROUP_SETTINGS; i++) {
+		if (!group_settings_show(s, i))
 			continue;
 		buf_printf(b, "\"%s\":", members[i].name);
 		if (members[i].is_flag)
@@ -474,13 +466,13 @@ subscription_settings_print(
 	}
 	if (s->filter_len > 0) {
 		buf_add_str(b, ",\"filter\":");
-		buf_add_slice(b, subscription_settings_filter(s));
+		buf_add_slice(b, group_settings_filter(s));
 	}
 	buf_add_char(b, '}');
 }
 
 struct slice
-subscription_settings_acl(const struct subscription_settings *s)
+group_settings_acl(const struct group_settings *s)
 {
 	struct json_value list;
 
@@ -491,28 +483,27 @@ subscription_settings_acl(const struct subscription_settings *s)
 
 /* Below 0 are the odd ones, so that small numbers are short. */
 static uint64_t
-fold(int64_t n)
+zigzag(int64_t n)
 {
 	return n < 0 ? 2 * (uint64_t) - (n + 1) + 1 : 2 * (uint64_t)n;
 }
 
 static int64_t
-unfold(uint64_t n)
+unzigzag(uint64_t n)
 {
 	return n % 2 == 1 ? -(int64_t)(n / 2) - 1 : (int64_t)(n / 2);
 }
 
 size_t
-subscription_settings_encode(
-    unsigned char *out, const struct subscription_settings *s)
+group_settings_encode(unsigned char *out, const struct group_settings *s)
 {
 	unsigned char *p = out;
 	unsigned int i, strategy = s->strategy;
 
-	if (subscription_settings_pin(s))
-		strategy = SUBSCRIPTION_PINNED;
-	for (i = 0; i < SUBSCRIPTION_FIRST_OWN; i++)
-		p = varint_put(p, fold(s->numbers[i]));
+	if (group_settings_pin(s))
+		strategy = GROUP_PINNED;
+	for (i = 0; i < GROUP_FIRST_OWN; i++)
+		p = varint_put(p, zigzag(s->numbers[i]));
 	p = varint_put(p, strategy + (s->filter_len > 0 ? IS_FILTERED : 0u));
 	if (s->filter_len > 0) {
 		p = varint_put(p, s->filter_len);
@@ -525,7 +516,7 @@ subscription_settings_encode(
 
 /* Of a record, that begins with it. */
 static bool
-take_filter(struct subscription_settings *s, struct slice *raw)
+decode_filter(struct group_settings *s, struct slice *raw)
 {
 	uint64_t n;
 
@@ -539,51 +530,48 @@ take_filter(struct subscription_settings *s, struct slice *raw)
 }
 
 enum err
-subscription_settings_decode(struct subscription_settings *s, struct slice raw)
+group_settings_decode(struct group_settings *s, struct slice raw)
 {
 	unsigned int i;
 	uint64_t n;
 
-	for (i = 0; i < SUBSCRIPTION_FIRST_OWN; i++) {
+	for (i = 0; i < GROUP_FIRST_OWN; i++) {
 		if (!varint_take(&raw, &n))
 			return ERR_CORRUPT;
-		s->numbers[i] = unfold(n);
+		s->numbers[i] = unzigzag(n);
 	}
-	for (; i < SUBSCRIPTION_SETTINGS; i++)
-		s->numbers[i] = members[i].otherwise;
+	for (; i < GROUP_SETTINGS; i++)
+		s->numbers[i] = members[i].fallback;
 	s->filter_len = 0;
 	if (!varint_take(&raw, &n) ||
-	    (n >= IS_FILTERED && !take_filter(s, &raw)) ||
-	    n % IS_FILTERED > SUBSCRIPTION_PINNED || n >= 2 * IS_FILTERED ||
+	    (n >= IS_FILTERED && !decode_filter(s, &raw)) ||
+	    n % IS_FILTERED > GROUP_PINNED || n >= 2 * IS_FILTERED ||
 	    raw.n > sizeof(s->acl))
 		return ERR_CORRUPT;
-	s->strategy = (enum subscription_strategy)(n % IS_FILTERED);
+	s->strategy = (enum group_strategy)(n % IS_FILTERED);
 	memcpy(s->acl, raw.p, raw.n);
 	s->acl_len = raw.n;
 	return ERR_OK;
 }
 
 size_t
-subscription_settings_encode_own(
-    unsigned char *out, const struct subscription_settings *s)
+group_settings_encode_own(unsigned char *out, const struct group_settings *s)
 {
-	unsigned char *p =
-	    varint_put_numbers(out, s->numbers + SUBSCRIPTION_FIRST_OWN,
-		SUBSCRIPTION_SETTINGS - SUBSCRIPTION_FIRST_OWN);
+	unsigned char *p = varint_put_numbers(out, s->numbers + GROUP_FIRST_OWN,
+	    GROUP_SETTINGS - GROUP_FIRST_OWN);
 
-	*p++ = s->strategy == SUBSCRIPTION_BY_CORRELATION;
+	*p++ = s->strategy == GROUP_BY_CORRELATION;
 	return (size_t)(p - out);
 }
 
 enum err
-subscription_settings_decode_own(
-    struct subscription_settings *s, struct slice raw)
+group_settings_decode_own(struct group_settings *s, struct slice raw)
 {
-	if (!varint_take_numbers(&raw, s->numbers + SUBSCRIPTION_FIRST_OWN,
-		SUBSCRIPTION_SETTINGS - SUBSCRIPTION_FIRST_OWN) ||
+	if (!varint_take_numbers(&raw, s->numbers + GROUP_FIRST_OWN,
+		GROUP_SETTINGS - GROUP_FIRST_OWN) ||
 	    raw.n != 1)
 		return ERR_CORRUPT;
-	if (raw.p[0] != 0 && s->strategy == SUBSCRIPTION_PINNED)
-		s->strategy = SUBSCRIPTION_BY_CORRELATION;
+	if (raw.p[0] != 0 && s->strategy == GROUP_PINNED)
+		s->strategy = GROUP_BY_CORRELATION;
 	return ERR_OK;
 }

@@ -46,27 +46,27 @@ read_limit(struct category *c, struct slice name, struct json_value v)
 /* fault->at counts from the beginning of the limits. */
 static bool
 read_limits(
-    struct category *c, struct json_value limits, struct json_fault *fault)
+    struct category *c, struct json_value limits, struct json_fault *error)
 {
 	struct json_value v;
 	struct json_iter it;
 	struct slice name;
 
 	*c = (struct category){.max_age = 0};
-	*fault = (struct json_fault){.why = NULL};
+	*error = (struct json_fault){.why = NULL};
 	if (limits.kind != JSON_KIND_OBJECT && limits.kind != JSON_KIND_NULL)
-		fault->why = "a category's retention must be an object, such "
+		error->why = "a category's retention must be an object, such "
 			     "as {\"$maxAge\": 604800}";
 	json_iter_init(&it, limits);
-	while (fault->why == NULL && json_iter_member(&it, &name, &v)) {
-		fault->why = read_limit(c, name, v);
-		fault->at = (size_t)(name.p - limits.text.p) - 1;
+	while (error->why == NULL && json_iter_member(&it, &name, &v)) {
+		error->why = read_limit(c, name, v);
+		error->at = (size_t)(name.p - limits.text.p) - 1;
 	}
-	return fault->why == NULL;
+	return error->why == NULL;
 }
 
 bool
-retention_check(struct json_value all, struct json_fault *fault)
+retention_check(struct json_value all, struct json_fault *error)
 {
 	struct category unused;
 	struct json_value v;
@@ -74,14 +74,14 @@ retention_check(struct json_value all, struct json_fault *fault)
 	struct slice name;
 
 	if (all.kind != JSON_KIND_OBJECT && all.kind != JSON_KIND_NULL) {
-		*fault = (struct json_fault){
+		*error = (struct json_fault){
 		    .why = "\"" RETENTION_MEMBER "\" must be an object, such "
 			   "as {\"order\": {\"$maxAge\": 604800}}"};
 		return false;
 	}
 	for (json_iter_init(&it, all); json_iter_member(&it, &name, &v);)
-		if (!read_limits(&unused, v, fault)) {
-			fault->at += (size_t)(v.text.p - all.text.p);
+		if (!read_limits(&unused, v, error)) {
+			error->at += (size_t)(v.text.p - all.text.p);
 			return false;
 		}
 	return true;

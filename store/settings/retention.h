@@ -23,7 +23,7 @@ struct settings;
  * Whether that member can have this value.  If not, *fault says why; its at
  * counts from the beginning of the value.
  */
-bool retention_check(struct json_value, struct json_fault *fault);
+bool retention_check(struct json_value, struct json_fault *error);
 
 /*
  * Read a value that retention_check() accepts; nothing of it is borrowed.

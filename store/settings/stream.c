@@ -124,7 +124,7 @@ settings_read(
 	if (e->data.n == 0 || (e->flags & EVENT_IGNORED) != 0)
 		return true;
 	if (!json_parse(&document, e->data, fault)) {
-		fault->why = json_cause(e->data, fault);
+		fault->why = json_syntax_error(e->data, fault);
 		return false;
 	}
 	if (!event_is_json(e))
@@ -183,7 +183,7 @@ find_meant(struct slice name, struct json_value v, size_t n)
 {
 	const struct slice trimmed = slice_trim(name);
 
-	if (json_name_is(trimmed, "acl") && acl_is_meant(v))
+	if (json_name_is(trimmed, "acl") && acl_is_intended(v))
 		return member_names[0].why;
 	return slice_starts(trimmed, "$") || slice_starts(trimmed, "\\u0024")
 		   ? spelling_find(name, member_names, n)

@@ -27,7 +27,7 @@ put_event(struct work *w, struct new_event *ne, int64_t number)
 	struct rows_event re = {.event = ne,
 	    .number = number,
 	    .created = w->batch->now++,
-	    .may_be_double = w->a->as_kurrentdb};
+	    .may_be_duplicate = w->a->as_kurrentdb};
 
 	w->a->position = rows_next_position(rs, w->stream.name);
 	return rows_add(rs, &w->stream, &re);
@@ -167,9 +167,9 @@ renew_stream(struct work *w)
 
 	if (w->base.name.n == 0)
 		return append_hide(
-		    w->batch, &w->stream, from, target_anew_id(from));
+		    w->batch, &w->stream, from, target_recreate_id(from));
 	t.from = w->base.record.last + 1;
-	t.id = target_anew_id(t.from);
+	t.id = target_recreate_id(t.from);
 	e = write_hiding(w->batch, &t);
 	w->a->current = w->stream.record.last;
 	return e;
@@ -298,7 +298,7 @@ find_position(struct work *w)
 
 	if (a->kind != APPEND_EVENTS)
 		return ERR_OK;
-	if (a->as_kurrentdb && !w->is_retry)
+	if (a->as_kurrentdb && !w->is_in_doubt)
 		e = check_shown(w, a->last);
 	if (e == ERR_OK)
 		e = tbl_events_position(
@@ -329,7 +329,8 @@ judge_work(struct work *w, enum judgement *j)
 {
 	enum err e;
 
-	if ((e = load_streams(w)) != ERR_OK || (e = judge(w, j)) != ERR_OK)
+	if ((e = load_streams(w)) != ERR_OK ||
+	    (e = expected_version_check(w, j)) != ERR_OK)
 		return e;
 	w->a->current = w->stream.record.last;
 	w->a->finds_soft_deleted = awaits_renewal(&w->stream);

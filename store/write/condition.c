@@ -106,7 +106,7 @@ inspect_item(
 }
 
 static enum err
-note_match(const struct trial *t, struct stream *s, const struct event *ev)
+record_match(const struct trial *t, struct stream *s, const struct event *ev)
 {
 	struct condition_match *m = &t->condition->match;
 	enum err e = access_read(t->rows->tx, t->who, s);
@@ -156,7 +156,7 @@ try_candidate(struct trial *t, const struct all_row *row)
 	if (ev->position != row->position || slice_is(ev->type, LINK_TYPE) ||
 	    !query_matches(t->condition->query, ev->type, buf_slice(&t->tags)))
 		return ERR_OK;
-	return note_match(t, &s, ev);
+	return record_match(t, &s, ev);
 }
 
 /* Go on with the current pass.  ERR_BUSY: this transaction has done enough. */
@@ -249,7 +249,7 @@ try_condition(struct trial *t)
 }
 
 enum err
-condition_judge(struct condition *c, struct rows *rows,
+condition_check(struct condition *c, struct rows *rows,
     const struct identity *who, bool is_refused)
 {
 	struct trial t = {.condition = c,

@@ -77,7 +77,7 @@ void condition_free(struct condition **);
  * an event that the caller may read.  Returns ERR_OK, or the error that fails
  * the transaction.
  */
-enum err condition_judge(struct condition *, struct rows *,
+enum err condition_check(struct condition *, struct rows *,
     const struct identity *who, bool is_refused);
 
 /* Keep the progress of a transaction that has committed, for the next one. */

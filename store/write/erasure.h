@@ -19,10 +19,10 @@ struct append;
 struct append_batch;
 struct event;
 
-#define ERASURE_STREAM      "$erasures"
-#define ERASURE_METADATA    "{\"$erased\":true}"
-#define ERASURE_REASON      "[erased]"
-#define ERASURE_MOST_EVENTS 256 /* in one transaction */
+#define ERASURE_STREAM     "$erasures"
+#define ERASURE_METADATA   "{\"$erased\":true}"
+#define ERASURE_REASON     "[erased]"
+#define ERASURE_MAX_EVENTS 256 /* in one transaction */
 
 struct erasure_item {
 	struct slice stream; /* borrowed */
@@ -30,7 +30,7 @@ struct erasure_item {
 };
 
 struct erasure {
-	struct erasure_item items[ERASURE_MOST_EVENTS];
+	struct erasure_item items[ERASURE_MAX_EVENTS];
 	size_t n;
 };
 

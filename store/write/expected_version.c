@@ -40,7 +40,7 @@ has_existed(struct work *w, bool *has)
 
 /* Refuse the request if it needs a stream, and there is none. */
 static enum err
-judge_existence(struct work *w)
+check_existence(struct work *w)
 {
 	bool is_expected = w->a->expected == EXPECT_STREAM, has = true;
 	enum err e = ERR_OK;
@@ -78,17 +78,17 @@ is_as_expected(const struct work *w)
  * must_live): without it nobody could sign in.
  */
 static enum err
-judge_beginning(struct work *w)
+check_beginning(struct work *w)
 {
 	const struct target *t = &w->stream;
-	char why[NAMESAKE_WHY_SIZE];
+	char why[LOGIN_CONFLICT_WHY_SIZE];
 	enum err e;
 
 	w->a->outcome = ERR_OK;
 	if (!name_is_account(t->name) || w->a->must_live ||
 	    (t->record.last != EVENT_NUMBER_NONE && !is_soft_deleted(t)))
 		return ERR_OK;
-	if ((e = namesake_check(w->tx, t->name, why)) == ERR_TAKEN)
+	if ((e = login_conflict_check(w->tx, t->name, why)) == ERR_TAKEN)
 		w->a->outcome = ERR_INVALID;
 	return e == ERR_TAKEN ? ERR_OK : e;
 }
@@ -115,17 +115,17 @@ check_tag_counts(const struct work *w, size_t *i)
 
 /* A retry succeeds even if a rule has since given its events too many tags. */
 static enum err
-judge_expected(struct work *w)
+check_expected(struct work *w)
 {
 	size_t i = 0;
 	enum err e =
 	    name_is_system(w->stream.name) ? ERR_OK : check_tag_counts(w, &i);
 
 	if (e != ERR_TOO_LARGE)
-		return e == ERR_OK ? repeat_judge_expected(w) : e;
+		return e == ERR_OK ? idempotency_check_expected(w) : e;
 	w->is_part = true; /* so that no id is written */
-	e = repeat_judge_expected(w);
-	if (w->a->outcome == ERR_OK && !w->is_repeat) {
+	e = idempotency_check_expected(w);
+	if (w->a->outcome == ERR_OK && !w->is_retry) {
 		w->a->outcome = ERR_INVALID;
 		w->a->first = (int64_t)i;
 	}
@@ -133,7 +133,7 @@ judge_expected(struct work *w)
 }
 
 static enum err
-judge_events(struct work *w)
+check_events(struct work *w)
 {
 	int64_t expected = w->a->expected;
 	enum err e;
@@ -142,14 +142,14 @@ judge_events(struct work *w)
 	if (w->a->must_live && is_soft_deleted(&w->stream))
 		return ERR_OK;
 	if (is_as_expected(w)) {
-		if ((e = judge_beginning(w)) != ERR_OK ||
+		if ((e = check_beginning(w)) != ERR_OK ||
 		    w->a->outcome != ERR_OK)
 			return e;
-		return judge_expected(w);
+		return check_expected(w);
 	}
 	if (expected == EXPECT_SOFT_DELETED ||
 	    (expected >= EXPECT_NO_STREAM && expected < w->stream.record.last))
-		return repeat_judge_behind(w);
+		return idempotency_check_behind(w);
 	w->a->outcome = ERR_WRONG_VERSION;
 	return ERR_OK;
 }
@@ -159,7 +159,7 @@ judge_events(struct work *w)
  * outcome of a transaction unknown, it is run again.
  */
 static enum err
-was_carried_out(struct work *w, bool *was)
+was_committed(struct work *w, bool *was)
 {
 	char raw[STREAM_MAX_META_NAME];
 	struct slice name = w->stream.name;
@@ -203,26 +203,26 @@ accepts_tombstone(const struct append *a)
 }
 
 static enum err
-judge_allowed(struct work *w)
+check_allowed(struct work *w)
 {
 	bool was;
 	enum err e;
 
-	if ((e = was_carried_out(w, &was)) != ERR_OK)
+	if ((e = was_committed(w, &was)) != ERR_OK)
 		return e;
 	if (was) {
 		w->a->outcome = ERR_OK;
-		w->is_repeat = true;
+		w->is_retry = true;
 		return ERR_OK;
 	}
 	if (is_tombstoned(w)) {
 		w->a->outcome = accepts_tombstone(w->a) ? ERR_OK : ERR_DELETED;
 		return ERR_OK;
 	}
-	if ((e = judge_existence(w)) != ERR_OK || w->a->outcome != ERR_OK)
+	if ((e = check_existence(w)) != ERR_OK || w->a->outcome != ERR_OK)
 		return e;
 	if (w->a->kind == APPEND_EVENTS)
-		return judge_events(w);
+		return check_events(w);
 	/* Others are judged like an event with a new id. */
 	w->a->outcome = is_as_expected(w) ? ERR_OK : ERR_WRONG_VERSION;
 	return ERR_OK;
@@ -230,12 +230,12 @@ judge_allowed(struct work *w)
 
 /* Whether metadata and settings among the events can be used. */
 static bool
-are_fit(const struct append *a)
+are_usable(const struct append *a)
 {
 	size_t i;
 
 	for (i = 0; i < a->n; i++)
-		if (!document_fits(a, i))
+		if (!metadata_fits(a, i))
 			return false;
 	return true;
 }
@@ -252,7 +252,7 @@ is_index(const struct target *t, struct index_name *name)
  * Nobody writes to an index.  A condition on one is judged by its newest entry.
  */
 static enum err
-ask_for_index(struct work *w, const struct access_subject *s,
+check_index_version(struct work *w, const struct access_subject *s,
     const struct index_name *name)
 {
 	struct indexing *indexing = w->batch->rows->indexing;
@@ -270,7 +270,7 @@ ask_for_index(struct work *w, const struct access_subject *s,
  *
  * If a recovery left the outcome unknown, the request is judged a second time.
  * It may itself have taken the right away meanwhile, as one that writes
- * metadata can: see judge_denied().
+ * metadata can: see check_denied().
  */
 static enum err
 check_right(struct work *w)
@@ -288,7 +288,7 @@ check_right(struct work *w)
 	struct index_name index;
 	enum err e =
 	    is_index(&w->stream, &index)
-		? ask_for_index(w, &s, &index)
+		? check_index_version(w, &s, &index)
 		: access_check(w->tx, &s, w->a->who, rights[w->a->kind]);
 
 	if (e == ERR_OK)
@@ -297,39 +297,39 @@ check_right(struct work *w)
 }
 
 static enum err
-judge_denied(struct work *w)
+check_denied(struct work *w)
 {
-	enum err e = w->a->was_allowed ? judge_allowed(w) : ERR_OK;
+	enum err e = w->a->was_allowed ? check_allowed(w) : ERR_OK;
 
-	if (!w->is_repeat)
+	if (!w->is_retry)
 		w->a->outcome = ERR_DENIED;
 	return e;
 }
 
 enum err
-judge(struct work *w, enum judgement *j)
+expected_version_check(struct work *w, enum judgement *j)
 {
 	struct append *a = w->a;
 	bool was_tried = a->was_allowed;
 	enum err e;
 
 	a->known = 0;
-	w->is_repeat = false;
-	w->is_retry = was_tried || a->is_in_doubt;
+	w->is_retry = false;
+	w->is_in_doubt = was_tried || a->is_in_doubt;
 	if ((e = check_right(w)) == ERR_DENIED) {
-		e = judge_denied(w);
+		e = check_denied(w);
 	} else if (e == ERR_BEHIND) {
 		a->outcome = e;
 		e = ERR_OK;
 	} else if (e == ERR_OK) {
 		a->outcome = ERR_INVALID;
-		if (are_fit(a))
-			e = judge_allowed(w);
+		if (are_usable(a))
+			e = check_allowed(w);
 	}
 	if (e != ERR_OK)
 		return e;
-	a->was_there = w->is_repeat && (!was_tried || a->was_there);
-	*j = w->is_repeat           ? JUDGE_REPEAT
+	a->was_there = w->is_retry && (!was_tried || a->was_there);
+	*j = w->is_retry            ? JUDGE_REPEAT
 	     : a->outcome == ERR_OK ? JUDGE_WRITE
 				    : JUDGE_REFUSE;
 	return ERR_OK;

@@ -21,8 +21,8 @@ struct work {
 	struct append_batch *batch;
 	struct target stream;
 	struct target base; /* of a metastream; name empty: there is none */
-	bool is_repeat;     /* judged so: it was carried out before */
-	bool is_retry;      /* the server may have carried it out already */
+	bool is_retry;      /* judged so: it was carried out before */
+	bool is_in_doubt;   /* the server may have carried it out already */
 	bool is_part;       /* others of its request may still be refused, so
 			       judging it writes nothing */
 };
@@ -31,6 +31,6 @@ struct work {
  * Both of the work's streams are loaded.  Returns the error if the tables
  * cannot be read.
  */
-enum err judge(struct work *, enum judgement *);
+enum err expected_version_check(struct work *, enum judgement *);
 
 #endif

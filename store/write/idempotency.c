@@ -21,19 +21,19 @@ find_id(struct work *w, size_t i, int64_t *number)
 
 /* The version would do, but the id of the ith event is known. */
 static void
-blame(struct work *w, size_t i)
+refuse_known_id(struct work *w, size_t i)
 {
 	w->a->known = i + 1;
 	w->a->outcome = ERR_WRONG_VERSION;
 }
 
 static void
-note_repeat(struct work *w, int64_t first, int64_t last)
+record_retry(struct work *w, int64_t first, int64_t last)
 {
 	w->a->outcome = ERR_OK;
 	w->a->first = first;
 	w->a->last = last;
-	w->is_repeat = true;
+	w->is_retry = true;
 }
 
 /* Refuse the request if an id from the ith on is known. */
@@ -44,7 +44,7 @@ expect_unknown(struct work *w, size_t i)
 
 	for (; i < w->a->n && e == ERR_NO_EVENT; i++)
 		if ((e = find_id(w, i, &w->a->first)) == ERR_OK)
-			blame(w, i);
+			refuse_known_id(w, i);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -66,15 +66,16 @@ compare_stored(struct work *w, int64_t number, const struct guid *id, bool *has)
  * one of the events that have it, so for the others the event itself is read.
  */
 static enum err
-stands_at(struct work *w, size_t i, int64_t number, bool *does)
+is_stored_at(struct work *w, size_t i, int64_t number, bool *is_stored)
 {
 	int64_t found = 0;
 	enum err e = find_id(w, i, &found);
 
-	*does = e == ERR_OK && found == number;
-	if (e == ERR_OK && !*does && w->a->as_kurrentdb &&
+	*is_stored = e == ERR_OK && found == number;
+	if (e == ERR_OK && !*is_stored && w->a->as_kurrentdb &&
 	    number <= w->stream.record.last)
-		return compare_stored(w, number, &w->a->events[i].id, does);
+		return compare_stored(
+		    w, number, &w->a->events[i].id, is_stored);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -85,13 +86,13 @@ stands_at(struct work *w, size_t i, int64_t number, bool *does)
 static enum err
 match_from(struct work *w, int64_t first, size_t *n)
 {
-	bool does = true;
+	bool is_stored = true;
 	enum err e = ERR_OK;
 
-	for (*n = 0; *n < w->a->n && does && e == ERR_OK; *n += does)
-		e = stands_at(w, *n, first + (int64_t)*n, &does);
+	for (*n = 0; *n < w->a->n && is_stored && e == ERR_OK; *n += is_stored)
+		e = is_stored_at(w, *n, first + (int64_t)*n, &is_stored);
 	if (e == ERR_OK && *n == w->a->n)
-		note_repeat(w, first, first + (int64_t)*n - 1);
+		record_retry(w, first, first + (int64_t)*n - 1);
 	return e;
 }
 
@@ -100,7 +101,7 @@ match_from(struct work *w, int64_t first, size_t *n)
  * be, in whatever order.
  */
 static enum err
-judge_any(struct work *w)
+check_any(struct work *w)
 {
 	int64_t number;
 	size_t i;
@@ -109,17 +110,17 @@ judge_any(struct work *w)
 	if ((e = find_id(w, 0, &w->a->first)) == ERR_NO_EVENT)
 		return w->a->as_kurrentdb ? ERR_OK : expect_unknown(w, 1);
 	/* The first try may have written ids that the stream had already. */
-	if (e == ERR_OK && w->is_retry)
+	if (e == ERR_OK && w->is_in_doubt)
 		e = match_from(w, w->a->first, &i);
-	if (e != ERR_OK || w->is_repeat)
+	if (e != ERR_OK || w->is_retry)
 		return e;
 	number = w->a->first;
 	for (i = 1; i < w->a->n && e == ERR_OK; i++)
 		e = find_id(w, i, &number);
 	if (e == ERR_OK)
-		note_repeat(w, w->a->first, number);
+		record_retry(w, w->a->first, number);
 	else
-		blame(w, 0);
+		refuse_known_id(w, 0);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -142,18 +143,18 @@ claim_ids(struct work *w)
  * soft-deleted one: it may be the request that began that stream.
  */
 static enum err
-judge_after_deletion(struct work *w)
+check_after_deletion(struct work *w)
 {
 	size_t n;
 	enum err e = match_from(w, 0, &n);
 
-	if (n > 0 && !w->is_repeat)
+	if (n > 0 && !w->is_retry)
 		w->a->outcome = ERR_WRONG_VERSION;
 	return e;
 }
 
 enum err
-repeat_judge_expected(struct work *w)
+idempotency_check_expected(struct work *w)
 {
 	int64_t expected = w->a->expected;
 	enum err e;
@@ -163,11 +164,11 @@ repeat_judge_expected(struct work *w)
 		return e;
 	if (expected == EXPECT_ANY || expected == EXPECT_STREAM ||
 	    expected == EXPECT_SOFT_DELETED)
-		return judge_any(w);
+		return check_any(w);
 	if (!w->a->as_kurrentdb)
 		return expect_unknown(w, 0);
 	return expected == w->stream.record.last ? ERR_OK
-						 : judge_after_deletion(w);
+						 : check_after_deletion(w);
 }
 
 /*
@@ -176,14 +177,14 @@ repeat_judge_expected(struct work *w)
  * events.
  */
 static enum err
-match_anew(struct work *w)
+match_recreated(struct work *w)
 {
 	int64_t number = 0, shown = w->stream.record.settings.truncate_before;
 	bool began = false;
 	size_t n;
 	enum err e = match_from(w, shown, &n);
 
-	if (e != ERR_OK || w->is_repeat)
+	if (e != ERR_OK || w->is_retry)
 		return e;
 	if ((e = find_id(w, 0, &number)) == ERR_OK)
 		e = target_began_at(w->tx, &w->stream, number, &began);
@@ -198,18 +199,17 @@ match_anew(struct work *w)
  * the server had to try.
  */
 enum err
-repeat_judge_behind(struct work *w)
+idempotency_check_behind(struct work *w)
 {
 	size_t n;
 	enum err e;
 
 	w->a->outcome = ERR_WRONG_VERSION;
 	if (w->a->expected == EXPECT_SOFT_DELETED)
-		return judge_any(w);
+		return check_any(w);
 	e = match_from(w, w->a->expected + 1, &n);
-	if (e == ERR_OK && !w->is_repeat &&
-	    w->a->expected == EXPECT_NO_STREAM &&
-	    (!w->a->as_kurrentdb || w->is_retry))
-		e = match_anew(w);
+	if (e == ERR_OK && !w->is_retry && w->a->expected == EXPECT_NO_STREAM &&
+	    (!w->a->as_kurrentdb || w->is_in_doubt))
+		e = match_recreated(w);
 	return e;
 }

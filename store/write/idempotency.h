@@ -18,12 +18,12 @@
 #include "store/write/expected_version.h"
 
 /* Judge events whose stream is as they expect. */
-enum err repeat_judge_expected(struct work *);
+enum err idempotency_check_expected(struct work *);
 
 /*
  * Judge events that expect a version before the stream's last one.  They are
  * never written.
  */
-enum err repeat_judge_behind(struct work *);
+enum err idempotency_check_behind(struct work *);
 
 #endif

@@ -11,7 +11,7 @@ static struct interleaved
 part_at(struct append *a, size_t from)
 {
 	struct interleaved p = {a, from, 1, a->events[from].rank, 0};
-	uint64_t highest = p.rank;
+	uint64_t highest = p.ordinal;
 
 	for (; from + p.n < a->n && a->events[from + p.n].rank <= highest + 1;
 	     p.n++)
@@ -43,8 +43,8 @@ compare_parts(const void *a, const void *b)
 	const struct interleaved *x = a, *y = b;
 	bool is_meta = name_is_meta(x->append->stream);
 
-	if (x->rank != y->rank)
-		return x->rank < y->rank ? -1 : 1;
+	if (x->ordinal != y->ordinal)
+		return x->ordinal < y->ordinal ? -1 : 1;
 	if (is_meta != name_is_meta(y->append->stream))
 		return is_meta ? -1 : 1;
 	return (x->index > y->index) - (x->index < y->index);

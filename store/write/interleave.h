@@ -19,8 +19,8 @@ struct append;
 struct interleaved {
 	struct append *append;
 	size_t from, n;
-	uint32_t rank; /* of the first */
-	size_t index;  /* its place before sorting */
+	uint32_t ordinal; /* of the first */
+	size_t index;     /* its place before sorting */
 };
 
 /* Divide a list into *n parts, in order.  Free *parts.  ERR_NO_MEMORY. */

@@ -31,104 +31,104 @@ holds_documents(struct slice stream)
 enum demand {
 	DEMAND_USABLE, /* nothing in it keeps an access list from being read */
 	DEMAND_SPELT_ACL, /* nor is one under a misspelt name */
-	DEMAND_FAULTLESS
+	DEMAND_VALID
 };
 
 static enum demand
 demand_of(const struct append *a)
 {
-	return a->as_kurrentdb ? DEMAND_SPELT_ACL : DEMAND_FAULTLESS;
+	return a->as_kurrentdb ? DEMAND_SPELT_ACL : DEMAND_VALID;
 }
 
 static bool
 can_be_used(struct slice stream, const struct event *ev, enum demand demand,
-    struct json_fault *fault)
+    struct json_fault *error)
 {
 	struct settings s;
 
 	if (!name_is_meta(stream))
-		return defaults_check(ev->data, fault);
-	if (demand == DEMAND_FAULTLESS)
-		return settings_read(&s, ev, fault);
-	return settings_read_leniently(&s, ev, fault);
+		return defaults_check(ev->data, error);
+	if (demand == DEMAND_VALID)
+		return settings_read(&s, ev, error);
+	return settings_read_leniently(&s, ev, error);
 }
 
 /* To be asked of what can be used. */
 static bool
 has_effect(struct slice stream, const struct event *ev, enum demand demand,
-    struct json_fault *fault)
+    struct json_fault *error)
 {
 	struct json_value document;
 	bool has;
 
 	if (demand == DEMAND_USABLE ||
-	    !json_parse(&document, ev->data, fault) ||
+	    !json_parse(&document, ev->data, error) ||
 	    document.kind != JSON_KIND_OBJECT)
 		return true;
 	if (!name_is_meta(stream))
-		has = defaults_have_effect(&document, fault);
-	else if (demand == DEMAND_FAULTLESS)
-		has = settings_are_spelt(&document, fault);
+		has = defaults_have_effect(&document, error);
+	else if (demand == DEMAND_VALID)
+		has = settings_are_spelt(&document, error);
 	else
-		has = settings_acl_is_spelt(&document, fault);
+		has = settings_acl_is_spelt(&document, error);
 	if (!has)
-		fault->at += (size_t)(document.text.p - ev->data.p);
+		error->at += (size_t)(document.text.p - ev->data.p);
 	return has;
 }
 
 static bool
 meets_demand(struct slice stream, const struct new_event *ne,
-    enum demand demand, struct json_fault *fault)
+    enum demand demand, struct json_fault *error)
 {
 	struct event ev;
 
 	if (!holds_documents(stream))
 		return true;
 	ev = event_of(ne);
-	return can_be_used(stream, &ev, demand, fault) &&
-	       has_effect(stream, &ev, demand, fault);
+	return can_be_used(stream, &ev, demand, error) &&
+	       has_effect(stream, &ev, demand, error);
 }
 
 bool
-document_fits(const struct append *a, size_t i)
+metadata_fits(const struct append *a, size_t i)
 {
-	struct json_fault fault;
+	struct json_fault error;
 
-	return meets_demand(a->stream, &a->events[i], demand_of(a), &fault);
+	return meets_demand(a->stream, &a->events[i], demand_of(a), &error);
 }
 
 bool
-document_is_usable(struct slice stream, const struct new_event *ne)
+metadata_is_usable(struct slice stream, const struct new_event *ne)
 {
-	struct json_fault fault;
+	struct json_fault error;
 
-	return meets_demand(stream, ne, DEMAND_USABLE, &fault);
+	return meets_demand(stream, ne, DEMAND_USABLE, &error);
 }
 
 static void
-explain_fault(struct buf *out, struct slice stream, const struct new_event *ne,
+explain_error(struct buf *out, struct slice stream, const struct new_event *ne,
     enum demand demand)
 {
-	struct json_fault fault;
-	struct place at;
+	struct json_fault error;
+	struct line_column at;
 
-	if (meets_demand(stream, ne, demand, &fault))
+	if (meets_demand(stream, ne, demand, &error))
 		return;
-	at = place_of(event_of(ne).data, fault.at);
+	at = line_column_of(event_of(ne).data, error.at);
 	buf_printf(out, "line %zu, column %zu of the %s: %s", at.line,
 	    at.column, name_is_meta(stream) ? "metadata" : "settings",
-	    fault.why);
+	    error.why);
 }
 
 void
-document_explain(
+metadata_explain(
     struct buf *out, struct slice stream, const struct new_event *ne)
 {
-	explain_fault(out, stream, ne, DEMAND_USABLE);
+	explain_error(out, stream, ne, DEMAND_USABLE);
 }
 
 void
-document_explain_unfit(struct buf *out, const struct append *a, size_t i)
+metadata_explain_unfit(struct buf *out, const struct append *a, size_t i)
 {
-	explain_fault(out, a->stream, &a->events[i], demand_of(a));
+	explain_error(out, a->stream, &a->events[i], demand_of(a));
 }

@@ -25,18 +25,18 @@ struct new_event;
  * Whether the ith event may be appended.  True for each stream that holds no
  * such events.
  */
-bool document_fits(const struct append *, size_t i);
+bool metadata_fits(const struct append *, size_t i);
 
 /* The same for one that comes from another store, as it was there. */
-bool document_is_usable(struct slice stream, const struct new_event *);
+bool metadata_is_usable(struct slice stream, const struct new_event *);
 
 /*
  * Add to the text what is wrong with an event that is not usable, or does not
  * fit, as the end of a sentence: "line 1, column 3 of the metadata: ...",
  * without a full stop.
  */
-void document_explain(
+void metadata_explain(
     struct buf *, struct slice stream, const struct new_event *);
-void document_explain_unfit(struct buf *, const struct append *, size_t i);
+void metadata_explain_unfit(struct buf *, const struct append *, size_t i);
 
 #endif

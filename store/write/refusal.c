@@ -11,7 +11,7 @@
 #include "store/write/refusal.h"
 
 /* Why an account is refused that has valid events: see expected_version.c. */
-#define NAMESAKE                                                             \
+#define LOGIN_CONFLICT                                                       \
 	"An account whose login differs from this one only in case already " \
 	"exists: the two would have the same permissions."
 
@@ -27,9 +27,9 @@ compare_ids(const void *a, const void *b)
  * there is none, or it does not matter.
  */
 static const struct guid *
-find_twins(const struct append *a)
+find_duplicates(const struct append *a)
 {
-	const struct guid **ids, *twins = NULL;
+	const struct guid **ids, *pair = NULL;
 	size_t i;
 
 	if (a->n < 2 || a->as_kurrentdb)
@@ -38,17 +38,17 @@ find_twins(const struct append *a)
 	for (i = 0; i < a->n; i++)
 		ids[i] = &a->events[i].id;
 	qsort(ids, a->n, sizeof(*ids), compare_ids);
-	for (i = 1; i < a->n && twins == NULL; i++)
+	for (i = 1; i < a->n && pair == NULL; i++)
 		if (guid_cmp(ids[i - 1], ids[i]) == 0)
-			twins = ids[i];
+			pair = ids[i];
 	free(ids);
-	return twins;
+	return pair;
 }
 
 bool
-refusal_has_twins(const struct append *a)
+refusal_has_duplicates(const struct append *a)
 {
-	return find_twins(a) != NULL;
+	return find_duplicates(a) != NULL;
 }
 
 /* A byte as two accounts' names are compared: capitals make no difference. */
@@ -79,7 +79,7 @@ compare_streams(const void *a, const void *b)
 }
 
 const struct append *
-refusal_find_again(const struct append *first)
+refusal_find_same_stream(const struct append *first)
 {
 	const struct append **all, *a, *again = NULL;
 	size_t i, n = 0;
@@ -100,9 +100,9 @@ refusal_find_again(const struct append *first)
 bool
 refusal_is_certain(const struct append *a)
 {
-	if (a != NULL && a->next != NULL && refusal_find_again(a) != NULL)
+	if (a != NULL && a->next != NULL && refusal_find_same_stream(a) != NULL)
 		return true;
-	while (a != NULL && !refusal_has_twins(a))
+	while (a != NULL && !refusal_has_duplicates(a))
 		a = a->next;
 	return a != NULL;
 }
@@ -113,11 +113,11 @@ explain_document(struct buf *out, const struct append *a)
 	size_t i;
 
 	for (i = 0; i < a->n; i++)
-		if (!document_fits(a, i))
+		if (!metadata_fits(a, i))
 			break;
 	if (i == a->n) {
 		if (name_is_account(a->stream))
-			buf_add_str(out, NAMESAKE);
+			buf_add_str(out, LOGIN_CONFLICT);
 		else if (a->outcome == ERR_INVALID &&
 			 !name_is_system(a->stream))
 			buf_printf(out,
@@ -131,21 +131,21 @@ explain_document(struct buf *out, const struct append *a)
 		buf_printf(out, "Event %zu, ", i);
 	else
 		buf_add_str(out, "In ");
-	document_explain_unfit(out, a, i);
+	metadata_explain_unfit(out, a, i);
 	buf_add_char(out, '.');
 }
 
 static void
 explain_events(struct buf *out, const struct append *a)
 {
-	const struct guid *twins = find_twins(a);
+	const struct guid *pair = find_duplicates(a);
 	char text[GUID_TEXT_LEN + 1];
 
-	if (twins == NULL) {
+	if (pair == NULL) {
 		explain_document(out, a);
 		return;
 	}
-	guid_print(text, twins);
+	guid_print(text, pair);
 	buf_printf(out,
 	    "Two events have the same id, %s: each event needs a unique id.",
 	    text);
@@ -181,7 +181,7 @@ refusal_explain(struct buf *out, const struct append *a, enum err e)
 void
 refusal_explain_list(struct buf *out, const struct append *a)
 {
-	const struct append *again = refusal_find_again(a);
+	const struct append *again = refusal_find_same_stream(a);
 
 	if (again != NULL) {
 		buf_add_str(out, "The request names a stream twice: ");
@@ -190,7 +190,7 @@ refusal_explain_list(struct buf *out, const struct append *a)
 		return;
 	}
 	while (a->next != NULL && a->outcome != ERR_INVALID &&
-	       !refusal_has_twins(a))
+	       !refusal_has_duplicates(a))
 		a = a->next;
 	buf_add_str(out, "Stream ");
 	buf_add_slice(out, a->stream);

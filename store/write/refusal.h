@@ -14,7 +14,7 @@
 #include "store/write/append.h"
 
 /* Whether two events have the same id, which Rill's own rules forbid. */
-bool refusal_has_twins(const struct append *);
+bool refusal_has_duplicates(const struct append *);
 
 /*
  * Whether a list of appends, or none, is refused whatever is in the store: one
@@ -27,7 +27,7 @@ bool refusal_is_certain(const struct append *);
  * An append of such a list to a stream that another one is to as well.  NULL:
  * there is none.
  */
-const struct append *refusal_find_again(const struct append *);
+const struct append *refusal_find_same_stream(const struct append *);
 
 /*
  * Add to the text what is wrong and what would be right, in whole sentences on

@@ -67,7 +67,7 @@ rows_end(struct rows *rs)
 }
 
 void
-rows_give_id(struct rows *rs, struct target *t)
+rows_assign_id(struct rows *rs, struct target *t)
 {
 	if (t->record.id == 0)
 		t->record.id = rs->next.stream_id++;
@@ -78,7 +78,7 @@ rows_save(struct rows *rs, struct target *t)
 {
 	enum err e;
 
-	rows_give_id(rs, t);
+	rows_assign_id(rs, t);
 	if (t->is_new) {
 		e = tbl_streams_put_name(rs->tx, t->record.id, t->name);
 		if (e != ERR_OK)
@@ -98,7 +98,7 @@ add_id(struct txn *tx, struct stream_record *r, const struct rows_event *re)
 	if (e != ERR_TAKEN)
 		return e;
 	r->forgotten++;
-	if (re->may_be_double)
+	if (re->may_be_duplicate)
 		return ERR_OK;
 	if ((e = tbl_event_ids_remove(tx, r->id, id)) != ERR_OK)
 		return e;
@@ -199,7 +199,7 @@ rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 	struct event ev;
 	enum err e = ERR_OK;
 
-	rows_give_id(rs, t);
+	rows_assign_id(rs, t);
 	row.stream_id = r->id;
 	new_event_place(re->event, row.position, re->created);
 	if (is_indexed)
@@ -265,7 +265,7 @@ rows_next_position(struct rows *rs, struct slice stream)
 }
 
 static enum err
-take_back_ids(struct rows *rs, const struct target *t,
+release_ids(struct rows *rs, const struct target *t,
     const struct new_event *events, size_t n)
 {
 	enum err e = ERR_OK;
@@ -288,7 +288,7 @@ rows_claim_ids(
 		e = tbl_event_ids_insert(
 		    rs->tx, r->id, &events[i].id, r->last + 1 + (int64_t)i);
 	if (e == ERR_TAKEN)
-		return take_back_ids(rs, t, events, i - 1);
+		return release_ids(rs, t, events, i - 1);
 	if (e == ERR_OK)
 		t->claimed = r->last + (int64_t)n;
 	return e;
@@ -337,7 +337,7 @@ rows_restore_ids(
  * removed: positions are counted by numbers.
  */
 static void
-pass_over(struct rows *rs, struct target *t, int64_t next)
+skip_numbers(struct rows *rs, struct target *t, int64_t next)
 {
 	uint64_t n = (uint64_t)(next - t->record.last - 1);
 
@@ -354,9 +354,9 @@ void
 rows_begin_at(struct rows *rs, struct target *t, int64_t first)
 {
 	assert(t->record.last < t->record.first);
-	rows_give_id(rs, t);
+	rows_assign_id(rs, t);
 	t->record.first = first;
-	pass_over(rs, t, first);
+	skip_numbers(rs, t, first);
 }
 
 enum err
@@ -365,7 +365,7 @@ rows_leave_gap(struct rows *rs, struct target *t, int64_t next)
 	struct events_gap gap = {t->record.last + 1, next - 1};
 
 	assert(t->record.last >= t->record.first);
-	pass_over(rs, t, next);
+	skip_numbers(rs, t, next);
 	return tbl_events_insert_gap(rs->tx, t->record.id, &gap);
 }
 

@@ -61,7 +61,7 @@ enum err rows_flush(struct rows *);
  * Give a new stream its id, unless it has one.  rows_add() and rows_save() do
  * so too.
  */
-void rows_give_id(struct rows *, struct target *);
+void rows_assign_id(struct rows *, struct target *);
 
 /*
  * Write the stream's record: to be called once, after all changes to its
@@ -77,9 +77,9 @@ enum err rows_save(struct rows *, struct target *);
 struct rows_event {
 	struct new_event *event;
 	int64_t number;
-	int64_t created;    /* ticks */
-	bool may_be_double; /* an id that is known keeps its older event */
-	bool is_apart;      /* a link that gets no entry in its category */
+	int64_t created;       /* ticks */
+	bool may_be_duplicate; /* an id that is known keeps its older event */
+	bool is_apart;         /* a link that gets no entry in its category */
 };
 enum err rows_add(struct rows *, struct target *, const struct rows_event *);
 

@@ -8,8 +8,8 @@
 #include "store/write/target.h"
 
 /*
- * How the ids of target_anew_id() look: these bytes, then the number with the
- * highest bit set.
+ * How the ids of target_recreate_id() look: these bytes, then the number with
+ * the highest bit set.
  */
 static const unsigned char anew_kind[8] = {
     0x72, 0x69, 0x6c, 0x6c, 0x61, 0x6e, 0x86, 0x77};
@@ -31,7 +31,7 @@ target_load(struct txn *tx, struct target *t, struct slice name)
 }
 
 struct guid
-target_anew_id(int64_t from)
+target_recreate_id(int64_t from)
 {
 	struct guid id;
 
@@ -60,10 +60,9 @@ find_metastream(struct txn *tx, const struct target *t, uint64_t *id)
  * behind this one.
  */
 static enum err
-began_behind(
-    struct txn *tx, const struct target *t, int64_t number, bool *began)
+began_after(struct txn *tx, const struct target *t, int64_t number, bool *began)
 {
-	struct id_row next, last = {.id = target_anew_id(number)};
+	struct id_row next, last = {.id = target_recreate_id(number)};
 	uint64_t meta;
 	size_t n = 1;
 	enum err e;
@@ -88,7 +87,7 @@ is_deleted(struct txn *tx, const struct target *t, int64_t number, bool *is)
 	*is = settings_soft_deleted(s);
 	if (*is || number >= s->truncate_before)
 		return ERR_OK;
-	return began_behind(tx, t, number, is);
+	return began_after(tx, t, number, is);
 }
 
 enum err
@@ -116,7 +115,7 @@ enum err
 target_began_at(
     struct txn *tx, const struct target *t, int64_t number, bool *began)
 {
-	struct guid id = target_anew_id(number);
+	struct guid id = target_recreate_id(number);
 	uint64_t meta;
 	int64_t unused;
 	enum err e = find_metastream(tx, t, &meta);

@@ -49,7 +49,7 @@ enum err target_find_any_id(
  * The id of the metadata event that makes a deleted stream anew, with numbers
  * from this one on.
  */
-struct guid target_anew_id(int64_t from);
+struct guid target_recreate_id(int64_t from);
 
 /* Whether the stream was made anew with the event of this number. */
 enum err target_began_at(

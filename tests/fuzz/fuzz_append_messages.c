@@ -20,8 +20,8 @@ check_event(const struct new_event *made, const Pb__ProposedEvent *p)
 
 	assert(
 	    event_decode(&ev, slice(made->record, made->record_len)) == ERR_OK);
-	assert(slice_eq(ev.data, message_text(p->data)));
-	assert(slice_eq(ev.metadata, message_text(p->metadata)));
+	assert(slice_eq(ev.data, protobuf_text(p->data)));
+	assert(slice_eq(ev.metadata, protobuf_text(p->metadata)));
 	assert((ev.flags & EVENT_DATA_IS_JSON) == 0 ||
 	       json_parse(&v, ev.data, NULL));
 }
@@ -46,7 +46,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
 	struct page *pg = page_new();
 	Pb__AppendRequest *m =
-	    message_read(&pb__append_request__descriptor, slice(data, n), pg);
+	    protobuf_read(&pb__append_request__descriptor, slice(data, n), pg);
 
 	if (m != NULL)
 		check_message(m);

@@ -19,14 +19,14 @@ check_event(const struct event_line *l)
 }
 
 static void
-check_part(struct ctl_part *p)
+check_part(struct event_page *p)
 {
 	size_t i;
 
 	for (i = 0; i < p->n; i++)
 		check_event(&p->events[i].line);
 	assert(strlen(p->next) < sizeof(p->next));
-	ctl_part_fini(p);
+	event_page_fini(p);
 }
 
 /* A page of AtomPub, or else lines of an export. */
@@ -34,12 +34,12 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
 	struct buf text = {0};
-	struct ctl_part p;
+	struct event_page p;
 
-	if (ctl_part_read_page(&p, slice(data, n)) == NULL)
+	if (event_page_read_atom(&p, slice(data, n)) == NULL)
 		check_part(&p);
 	buf_add(&text, data, n);
-	if (ctl_part_read_lines(&p, &text))
+	if (event_page_read_lines(&p, &text))
 		check_part(&p);
 	buf_fini(&text);
 	return 0;

@@ -59,7 +59,7 @@ check_single(struct slice text, bool json, bool xml)
 	struct new_events b = {.max_event_bytes = EVENTS_MAX_BYTES};
 	struct body_single single = {
 	    .type = slice_str("t"), .json = json, .xml = xml};
-	struct slice rest = json || xml ? encoding_without_mark(text) : text;
+	struct slice rest = json || xml ? encoding_skip_bom(text) : text;
 	enum err expected = ERR_OK, e = body_read_single(&b, &single, text);
 	struct json_value v;
 	size_t at;
@@ -67,7 +67,7 @@ check_single(struct slice text, bool json, bool xml)
 	if (rest.n > EVENTS_MAX_BYTES)
 		expected = ERR_TOO_LARGE;
 	else if ((json && !json_parse(&v, rest, NULL)) ||
-		 (xml && encoding_fault(rest, &at) != NULL))
+		 (xml && encoding_error(rest, &at) != NULL))
 		expected = ERR_INVALID;
 	assert(e == expected);
 	if (e == ERR_OK)

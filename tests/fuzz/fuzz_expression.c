@@ -6,7 +6,7 @@
 #include "store/events/filter.h"
 #include "store/events/filter_expression.h"
 
-#define MOST_PREFIXES 200
+#define MAX_PREFIXES 200
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
@@ -27,19 +27,19 @@ check_list(struct slice regex, struct slice name, enum err taken)
 }
 
 static void
-check(const struct expression *x, struct slice name)
+check(const struct filter_expression *x, struct slice name)
 {
 	struct filter f;
 	char why[PATTERN_WHY_SIZE] = "";
 	size_t cost = 0;
 	enum err e;
 
-	if (!expression_to_filter(x, &f, why)) {
-		assert(why[0] != '\0' && !filter_chooses(&f));
+	if (!filter_expression_parse(x, &f, why)) {
+		assert(why[0] != '\0' && !filter_is_selective(&f));
 		return;
 	}
-	assert(filter_chooses(&f));
-	e = filter_takes_stream(&f, name, &cost);
+	assert(filter_is_selective(&f));
+	e = filter_accepts_stream(&f, name, &cost);
 	assert(e == ERR_OK || e == ERR_NO_EVENT || e == ERR_TOO_COMPLEX);
 	assert(e != ERR_TOO_COMPLEX || f.stream_pattern != NULL);
 	if (f.stream_pattern == NULL && x->regex.n > 0)
@@ -52,12 +52,12 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
 	struct slice rest = slice(n == 0 ? "" : (const char *)data, n);
-	struct slice name = slice_take(&rest, '\n'), prefixes[MOST_PREFIXES];
-	struct expression x = {.regex = rest};
+	struct slice name = slice_take(&rest, '\n'), prefixes[MAX_PREFIXES];
+	struct filter_expression x = {.regex = rest};
 
 	check(&x, name);
-	x = (struct expression){.prefixes = prefixes};
-	while (rest.n > 0 && x.nprefixes < MOST_PREFIXES)
+	x = (struct filter_expression){.prefixes = prefixes};
+	while (rest.n > 0 && x.nprefixes < MAX_PREFIXES)
 		prefixes[x.nprefixes++] = slice_take(&rest, '\n');
 	check(&x, name);
 	return 0;

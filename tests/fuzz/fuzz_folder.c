@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/files/files.h"
 #include "migrate/kurrentdb/folder_reader.h"
@@ -76,55 +77,55 @@ write_files(const uint8_t *p, size_t n)
 
 /* Positions rise, and all of an event's bytes can be read. */
 static void
-check_event(const struct ctl_part_event *ev, struct ctl_position *least)
+check_event(const struct migrate_event *ev, struct log_position *min)
 {
 	struct buf printed = {0};
 
-	assert(!ctl_position_is_before(ev->at, *least));
+	assert(!log_position_is_before(ev->at, *min));
 	assert(ev->at.prepare <= ev->at.commit);
 	assert(ev->line.stream.n > 0 && ev->line.event.number >= 0);
-	*least = (struct ctl_position){ev->at.commit, ev->at.prepare + 1};
+	*min = (struct log_position){ev->at.commit, ev->at.prepare + 1};
 	event_line_print(&printed, &ev->line);
 	buf_fini(&printed);
 }
 
 static void
-read_from(const struct ctl_folder *f, uint64_t start, bool checks_sums)
+read_from(const struct folder *f, uint64_t start, bool checks_sums)
 {
-	struct ctl_position least = {start, 0};
-	struct ctl_fault fault = {0};
-	struct ctl_folder_reader *r =
-	    ctl_folder_reader_new(f, least, checks_sums, &fault);
-	struct ctl_part page;
+	struct log_position min = {start, 0};
+	struct folder_error error = {0};
+	struct folder_reader *r =
+	    folder_reader_new(f, min, checks_sums, &error);
+	struct event_page page;
 	size_t i;
 	bool ok;
 
-	while ((ok = ctl_folder_reader_next(r, &page)) && page.n > 0) {
+	while ((ok = folder_reader_next(r, &page)) && page.n > 0) {
 		for (i = 0; i < page.n; i++)
-			check_event(&page.events[i], &least);
-		assert(least.commit < f->end);
-		ctl_part_fini(&page);
+			check_event(&page.events[i], &min);
+		assert(min.commit < f->end);
+		event_page_fini(&page);
 	}
-	assert(ok == (fault.error == ERR_OK));
-	assert(ok || strstr(fault.why, scratch) != NULL);
-	ctl_part_fini(&page);
-	ctl_folder_reader_free(&r);
+	assert(ok == (error.code == ERR_OK));
+	assert(ok || strstr(error.why, scratch) != NULL);
+	event_page_fini(&page);
+	folder_reader_free(&r);
 }
 
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
-	struct ctl_fault fault = {0};
-	struct ctl_folder f;
+	struct folder_error error = {0};
+	struct folder f;
 
 	if (scratch == NULL)
 		make_scratch();
 	write_files(data, n);
 	/* Checksums would stop nearly every mutation, so they are rare. */
-	if (ctl_folder_open(&f, scratch, &fault))
+	if (folder_open(&f, scratch, &error))
 		read_from(&f, n % 4 == 1 ? f.end / 2 : 0, n % 16 == 2);
 	else
-		assert(strstr(fault.why, scratch) != NULL);
-	ctl_folder_close(&f);
+		assert(strstr(error.why, scratch) != NULL);
+	folder_close(&f);
 	return 0;
 }

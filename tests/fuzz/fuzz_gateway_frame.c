@@ -32,18 +32,18 @@ check_read(const struct package *p)
 {
 	struct relay m = {.command = p->command, .payload = p->payload};
 	struct page *pg = page_new();
-	struct buf answer = {0};
+	struct buf reply = {0};
 	struct tcp_read t;
 
 	if (tcp_read_decode(&t, &m, pg)) {
 		assert(t.outcome != ERR_OK ||
-		       (t.reading.n >= 1 && t.reading.n <= PAGE_MAX_EVENTS));
+		       (t.read.n >= 1 && t.read.n <= PAGE_MAX_EVENTS));
 		assert(t.outcome == ERR_OK || t.why[0] != '\0');
-		tcp_read_print(&answer, &t);
-		assert(answer.n > RELAY_PREFIX + RELAY_HEAD);
+		tcp_read_print(&reply, &t);
+		assert(reply.n > RELAY_PREFIX + RELAY_HEAD);
 	}
 	tcp_read_fini(&t);
-	buf_fini(&answer);
+	buf_fini(&reply);
 	page_free(&pg);
 }
 
@@ -53,7 +53,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	struct slice all = slice(data, n), rest = all;
 	struct package p;
 
-	while (package_take(&p, &rest) == PACKAGE_WHOLE) {
+	while (package_parse(&p, &rest) == PACKAGE_WHOLE) {
 		assert(lies_in(p.login, all) && lies_in(p.password, all));
 		assert(lies_in(p.payload, all) && lies_in(rest, all));
 		check_name(&p);

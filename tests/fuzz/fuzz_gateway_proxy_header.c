@@ -14,11 +14,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	struct slice rest = slice(n == 0 ? "" : (const char *)data, n), less;
 	struct proxy_header h;
 
-	if (proxy_header_take(&h, &rest) != PROXY_WHOLE) {
+	if (proxy_header_parse(&h, &rest) != PROXY_WHOLE) {
 		assert(rest.n == n);
 		return 0;
 	}
 	less = slice(data, n - rest.n - 1);
-	assert(proxy_header_take(&h, &less) == PROXY_PART);
+	assert(proxy_header_parse(&h, &less) == PROXY_PART);
 	return 0;
 }

@@ -120,7 +120,7 @@ check_cause(struct slice text, const struct json_fault *fault)
 	const char *p;
 
 	assert(fault->at <= text.n);
-	for (p = json_cause(text, fault); *p != '\0'; p++)
+	for (p = json_syntax_error(text, fault); *p != '\0'; p++)
 		assert(*p >= ' ' && *p <= '~');
 }
 

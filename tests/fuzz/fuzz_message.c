@@ -70,8 +70,8 @@ check_answer(struct slice message, const struct change *asked)
 static void
 check_answers(struct slice message)
 {
-	struct task take = {.kind = TASK_TAKE, .page = page_new()},
-		    done = {.kind = TASK_ANSWER};
+	struct task take = {.kind = TASK_FETCH, .page = page_new()},
+		    done = {.kind = TASK_ACK};
 	struct append a = {.kind = APPEND_EVENTS};
 
 	check_answer(message, &(struct change){.appends = &a});
@@ -102,7 +102,7 @@ begin_status(void *arg)
 static enum err
 print_status(void *arg, const struct status *s)
 {
-	subscription_settings_print(arg, s->settings);
+	group_settings_print(arg, s->settings);
 	return ERR_OK;
 }
 

@@ -112,8 +112,8 @@ check_adapted(const char *stream, struct slice document)
 	struct buf memory = {0};
 
 	event_set_flags(&l.event, true);
-	odd_metadata_adapt(&l, &memory);
-	assert(odd_metadata_adapt(&l, &memory) == NULL);
+	lenient_metadata_adapt(&l, &memory);
+	assert(lenient_metadata_adapt(&l, &memory) == NULL);
 	buf_fini(&memory);
 }
 

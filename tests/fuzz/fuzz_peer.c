@@ -93,7 +93,7 @@ peers_send(struct peers *p, uint64_t id, const Pb__RaftMessage *m)
 	struct buf b = {0};
 
 	(void)p, (void)id;
-	survey_pack(&b, &m->base);
+	cluster_view_pack(&b, &m->base);
 	buf_fini(&b);
 }
 
@@ -114,24 +114,24 @@ fdatasync(int fd)
 static void
 check_status(struct slice bytes)
 {
-	Pb__NodeStatus *self = survey_read_status(bytes), *other;
+	Pb__NodeStatus *self = cluster_view_read_status(bytes), *other;
 	const Pb__NodeStatus *leader;
 	struct member_change change;
-	struct survey s = {0};
+	struct cluster_view s = {0};
 
 	if (self == NULL)
 		return;
-	other = survey_read_status(bytes);
+	other = cluster_view_read_status(bytes);
 	other->id = self->id % MEMBERS + 1;
-	survey_add(&s, self, 0);
-	survey_add(&s, other, 0);
-	founding_decide(&s, &settings, &leader);
+	cluster_view_add(&s, self, 0);
+	cluster_view_add(&s, other, 0);
+	bootstrap_decide(&s, &settings, &leader);
 	if (self->cluster != NULL) {
-		founding_find_rival(&s, &settings);
-		founding_find_successor(&s);
-		membership_plan(&s, &settings, &change);
+		bootstrap_find_rival(&s, &settings);
+		bootstrap_find_successor(&s);
+		reconfiguration_plan(&s, &settings, &change);
 	}
-	survey_fini(&s);
+	cluster_view_fini(&s);
 }
 
 static void
@@ -140,7 +140,7 @@ check_members(struct slice entry)
 	struct member_list list;
 
 	if (raft_members_read(&list, entry))
-		assert(list.nvoters > 0 && list.n <= SURVEY_MAX_MEMBERS);
+		assert(list.nvoters > 0 && list.n <= CLUSTER_MAX_MEMBERS);
 	raft_members_fini(&list);
 }
 
@@ -161,7 +161,7 @@ remove_folder(void)
 static struct consensus *
 start_node(size_t voters)
 {
-	static struct node_state state;
+	static struct term_and_vote state;
 	static struct role *role;
 	Pb__ClusterMember members[MEMBERS], *list[MEMBERS];
 	Pb__Cluster cluster = PB__CLUSTER__INIT;
@@ -175,11 +175,11 @@ start_node(size_t voters)
 	if (role == NULL &&
 	    (mkdtemp(folder) == NULL || atexit(remove_folder) != 0 ||
 		role_open(&role, folder) != ERR_OK ||
-		node_state_open(&state, folder) != ERR_OK))
+		term_and_vote_open(&state, folder) != ERR_OK))
 		abort();
 	log_init("fuzz", LOG_LEVEL_ERROR);
 	role_set_promise(o.role = role, 0);
-	state = (struct node_state){
+	state = (struct term_and_vote){
 	    .id = 1, .cluster = CLUSTER, .term = 1, .fd = state.fd};
 	for (i = 0; i < MEMBERS; i++) {
 		pb__cluster_member__init(list[i] = &members[i]);

@@ -204,7 +204,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	to = route_begin(request);
 	route_request(request, &to);
 	if (request->state == REQUEST_WRITING)
-		pending_carry_out(request);
+		pending_execute(request);
 	request->protocol->finish(request);
 	request_step(request, REQUEST_SENDING);
 	check_answer(request);

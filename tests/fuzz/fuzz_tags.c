@@ -35,16 +35,16 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	    .stream = slice_str("a-1"), .event = &ev};
 	struct tag_rules rules = {.n = 0};
 	struct json_value document;
-	struct json_fault fault;
+	struct json_fault error;
 	struct buf list = {0};
 	const char *why;
 	struct query *q = query_parse(text, &why);
 
 	assert((q == NULL) == (why != NULL));
 	if (json_parse(&document, text, NULL) &&
-	    !tag_rules_read(&rules, &document, &fault))
-		assert(rules.n == 0 && fault.at < n);
-	tag_check_given(text);
+	    !tag_rules_read(&rules, &document, &error))
+		assert(rules.n == 0 && error.at < n);
+	tag_check_explicit(text);
 	tag_rules_apply(&rules, &te, &list);
 	check_sorted(buf_slice(&list));
 	if (q != NULL)

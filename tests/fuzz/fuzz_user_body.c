@@ -52,7 +52,7 @@ check(struct slice text, bool is_xml)
 		check_members(&b);
 	else
 		assert(b.why[0] != 0 && strchr(b.why, 10) == NULL);
-	if (!is_xml && !json_parse(&v, encoding_without_mark(text), NULL))
+	if (!is_xml && !json_parse(&v, encoding_skip_bom(text), NULL))
 		assert(e == ERR_INVALID);
 	user_body_fini(&b);
 }

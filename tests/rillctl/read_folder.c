@@ -27,7 +27,7 @@ print_hex(struct slice bytes)
 }
 
 static void
-print_event(const struct ctl_part_event *e)
+print_event(const struct migrate_event *e)
 {
 	const struct event *ev = &e->line.event;
 
@@ -43,50 +43,49 @@ print_event(const struct ctl_part_event *e)
 }
 
 static void
-print_pages(struct ctl_folder_reader *reader, bool is_quiet)
+print_pages(struct folder_reader *reader, bool is_quiet)
 {
-	char next[CTL_PART_PLACE] = "";
-	struct ctl_part page;
+	char next[EVENT_PAGE_CURSOR] = "";
+	struct event_page page;
 	size_t i, count = 0;
 
-	while (ctl_folder_reader_next(reader, &page) && page.n > 0) {
+	while (folder_reader_next(reader, &page) && page.n > 0) {
 		for (i = 0; i < page.n && !is_quiet; i++)
 			print_event(&page.events[i]);
 		count += page.n;
 		memcpy(next, page.next, sizeof(next));
-		ctl_part_fini(&page);
+		event_page_fini(&page);
 	}
-	ctl_part_fini(&page);
-	printf("%zu %" PRIu64 " %s\n", count,
-	    ctl_folder_reader_incomplete(reader), next);
+	event_page_fini(&page);
+	printf("%zu %" PRIu64 " %s\n", count, folder_reader_incomplete(reader),
+	    next);
 }
 
 int
 main(int argc, char **argv)
 {
-	bool checks_sums = true, is_quiet = false;
-	struct ctl_folder_reader *reader;
-	struct ctl_position from = {0};
-	struct ctl_fault fault = {0};
-	struct ctl_folder folder;
+	bool verifies = true, is_quiet = false;
+	struct folder_reader *reader;
+	struct log_position from = {0};
+	struct folder_error error = {0};
+	struct folder folder;
 	int option;
 
 	alloc_prepare();
 	while ((option = getopt(argc, argv, "nq")) != -1) {
-		checks_sums = checks_sums && option != 'n';
+		verifies = verifies && option != 'n';
 		is_quiet = is_quiet || option == 'q';
 	}
 	if (optind == argc)
 		return 2;
 	if (optind + 1 < argc)
-		from = ctl_part_position(argv[optind + 1]);
-	if (ctl_folder_open(&folder, argv[optind], &fault)) {
-		reader =
-		    ctl_folder_reader_new(&folder, from, checks_sums, &fault);
+		from = event_page_position(argv[optind + 1]);
+	if (folder_open(&folder, argv[optind], &error)) {
+		reader = folder_reader_new(&folder, from, verifies, &error);
 		print_pages(reader, is_quiet);
-		ctl_folder_reader_free(&reader);
+		folder_reader_free(&reader);
 	}
-	ctl_folder_close(&folder);
-	fputs(fault.why, stderr);
-	return fault.error != ERR_OK;
+	folder_close(&folder);
+	fputs(error.why, stderr);
+	return error.code != ERR_OK;
 }

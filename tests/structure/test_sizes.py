@@ -26,7 +26,7 @@ CALLED_BY_A_LIBRARY = {
     ("gateway/http2/session.c", "on_header"),
     ("gateway/tls/context.c", "on_alpn"),
     ("store/bdb/env_copy.c", "on_write"),
-    ("store/bdb/env_io.c", "tell_size"),
+    ("store/bdb/env_io.c", "report_size"),
     ("rillctl/client/http.c", "on_progress"),
 }
 

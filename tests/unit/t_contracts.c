@@ -41,7 +41,7 @@ skip_more_than_there_is(void *arg)
 }
 
 static void
-write_behind_the_room(void *arg)
+write_past_the_capacity(void *arg)
 {
 	struct buf b = {0};
 	char *p = buf_room(&b, 1);
@@ -95,7 +95,7 @@ name_the_metastream_of_too_long_a_name(void *arg)
 }
 
 static void
-look_behind_a_page(void *arg)
+read_past_a_page(void *arg)
 {
 	(void)arg;
 	page_entry(page_new(), 0);
@@ -179,7 +179,7 @@ name_a_master_where_there_is_none(void *arg)
 }
 
 static void
-tell_of_no_streams(void *arg)
+report_no_streams(void *arg)
 {
 	const struct fixture *f = arg;
 	struct wakeup *w;
@@ -285,7 +285,7 @@ close_what_is_not_open(void *arg)
 }
 
 static void
-answer_with_a_header_of_two_lines(void *arg)
+respond_with_a_header_of_two_lines(void *arg)
 {
 	struct reply r = {.is_streamed = false};
 
@@ -294,7 +294,7 @@ answer_with_a_header_of_two_lines(void *arg)
 }
 
 static void
-answer_with_the_error_that_is_none(void *arg)
+respond_with_the_error_that_is_none(void *arg)
 {
 	struct request r = {.state = REQUEST_RUNNING};
 
@@ -373,7 +373,7 @@ release_logs_that_nobody_holds(void *arg)
 		keeper_release_logs(keeper_start(f->env, 0));
 }
 
-#define DEED(function)              \
+#define VIOLATION(function)         \
 	{                           \
 #function, function \
 	}
@@ -381,57 +381,57 @@ release_logs_that_nobody_holds(void *arg)
 static const struct {
 	const char *name;
 	void (*body)(void *fixture);
-} deeds[] = {
-    DEED(skip_more_than_there_is),
-    DEED(write_behind_the_room),
-    DEED(number_an_event_below_zero),
-    DEED(encode_what_is_no_character),
-    DEED(take_utf8_for_utf16),
-    DEED(ask_for_the_stream_of_no_metastream),
-    DEED(name_the_metastream_of_too_long_a_name),
-    DEED(look_behind_a_page),
-    DEED(let_a_page_have_too_much),
-    DEED(give_back_more_than_was_had),
-    DEED(drop_more_than_a_page_has),
-    DEED(store_too_long_an_acl),
-    DEED(await_dismissal_outside),
-    DEED(go_inside_twice),
-    DEED(rule_without_an_address),
-    DEED(name_a_master_where_there_is_none),
-    DEED(tell_of_no_streams),
-    DEED(shut_a_store_that_was_not_adopted),
-    DEED(release_scavenging_that_nobody_holds),
-    DEED(resume_backups_that_go_on),
-    DEED(answer_no_command),
-    DEED(answer_a_command_twice),
-    DEED(leave_checks_without_having_entered),
-    DEED(close_what_is_not_open),
-    DEED(answer_with_a_header_of_two_lines),
-    DEED(answer_with_the_error_that_is_none),
-    DEED(begin_a_transaction_in_another),
-    DEED(write_where_one_reads),
-    DEED(search_with_a_page_that_has_events),
-    DEED(copy_half_a_page),
-    DEED(release_logs_that_nobody_holds),
+} violations[] = {
+    VIOLATION(skip_more_than_there_is),
+    VIOLATION(write_past_the_capacity),
+    VIOLATION(number_an_event_below_zero),
+    VIOLATION(encode_what_is_no_character),
+    VIOLATION(take_utf8_for_utf16),
+    VIOLATION(ask_for_the_stream_of_no_metastream),
+    VIOLATION(name_the_metastream_of_too_long_a_name),
+    VIOLATION(read_past_a_page),
+    VIOLATION(let_a_page_have_too_much),
+    VIOLATION(give_back_more_than_was_had),
+    VIOLATION(drop_more_than_a_page_has),
+    VIOLATION(store_too_long_an_acl),
+    VIOLATION(await_dismissal_outside),
+    VIOLATION(go_inside_twice),
+    VIOLATION(rule_without_an_address),
+    VIOLATION(name_a_master_where_there_is_none),
+    VIOLATION(report_no_streams),
+    VIOLATION(shut_a_store_that_was_not_adopted),
+    VIOLATION(release_scavenging_that_nobody_holds),
+    VIOLATION(resume_backups_that_go_on),
+    VIOLATION(answer_no_command),
+    VIOLATION(answer_a_command_twice),
+    VIOLATION(leave_checks_without_having_entered),
+    VIOLATION(close_what_is_not_open),
+    VIOLATION(respond_with_a_header_of_two_lines),
+    VIOLATION(respond_with_the_error_that_is_none),
+    VIOLATION(begin_a_transaction_in_another),
+    VIOLATION(write_where_one_reads),
+    VIOLATION(search_with_a_page_that_has_events),
+    VIOLATION(copy_half_a_page),
+    VIOLATION(release_logs_that_nobody_holds),
 };
 
 static void
 who_breaks_a_contract_ends(void **state)
 {
 	struct fixture f;
-	size_t i, went_on = 0;
+	size_t i, survived = 0;
 
 	(void)state;
-	for (i = 0; i < ARRAY_SIZE(deeds); i++) {
+	for (i = 0; i < ARRAY_SIZE(violations); i++) {
 		f = (struct fixture){.store = NULL};
 		fixture_make_dir(&f);
-		if (!child_fails_assertion(deeds[i].body, &f)) {
-			print_message("# %s\n", deeds[i].name);
-			went_on++;
+		if (!child_fails_assertion(violations[i].body, &f)) {
+			print_message("# %s\n", violations[i].name);
+			survived++;
 		}
 		fixture_remove_dir(&f);
 	}
-	assert_int_equal(went_on, 0);
+	assert_int_equal(survived, 0);
 }
 
 int

@@ -39,7 +39,8 @@ find_pair(const Pb__ProposedEvent *p, const char *key)
 	size_t i;
 
 	for (i = p->n_system_metadata; i > 0; i--)
-		if (slice_is(message_text(p->system_metadata[i - 1]->key), key))
+		if (slice_is(
+			protobuf_text(p->system_metadata[i - 1]->key), key))
 			return p->system_metadata[i - 1];
 	return NULL;
 }
@@ -70,7 +71,7 @@ append_event_size(const struct new_events *b, const Pb__ProposedEvent *p)
 	size_t size = p->data.len + p->metadata.len;
 
 	if (b->counts_types && type != NULL)
-		size += size_as_utf16(message_text(type->value));
+		size += size_as_utf16(protobuf_text(type->value));
 	return size;
 }
 
@@ -80,18 +81,18 @@ append_add_event(struct new_events *b, const Pb__ProposedEvent *p)
 	const Pb__Pair *type = find_pair(p, "type"),
 		       *content = find_pair(p, "content-type");
 	char id[GUID_TEXT_LEN + 1];
-	struct sent_event ev = {.id = message_guid_text(p->id, id),
-	    .data = message_text(p->data),
-	    .metadata = message_text(p->metadata)};
+	struct sent_event ev = {.id = protobuf_guid_text(p->id, id),
+	    .data = protobuf_text(p->data),
+	    .metadata = protobuf_text(p->metadata)};
 	const size_t size = append_event_size(b, p), before = b->bytes;
 	enum err e;
 
 	assert(type != NULL && content != NULL);
-	ev.type = message_text(type->value);
+	ev.type = protobuf_text(type->value);
 	if (b->counts_types && size > b->max_event_bytes)
 		return new_events_too_large(b);
-	e = new_events_add_bytes(
-	    b, &ev, slice_is(message_text(content->value), "application/json"));
+	e = new_events_add_bytes(b, &ev,
+	    slice_is(protobuf_text(content->value), "application/json"));
 	if (e == ERR_OK && b->counts_types)
 		b->bytes = before + size;
 	return e;
@@ -102,7 +103,7 @@ position_of(const struct append *a)
 {
 	Pb__Position p = PB__POSITION__INIT;
 
-	p.commit = p.prepare = MESSAGE_POSITION(a->position);
+	p.commit = p.prepare = WIRE_POSITION(a->position);
 	return p;
 }
 
@@ -137,7 +138,7 @@ append_print_success(struct buf *b, const struct append *a)
 	append_set_success(&done, a);
 	m.result_case = PB__APPEND_RESPONSE__RESULT_APPENDED;
 	m.appended = &done.message;
-	message_add(b, &m.base);
+	protobuf_add(b, &m.base);
 }
 
 /* Clients of 2020 read other fields, which know less. */
@@ -187,7 +188,7 @@ append_print_wrong_version(struct buf *b, const struct append *a)
 	set_expected(&w, a->expected, &nothing);
 	m.result_case = PB__APPEND_RESPONSE__RESULT_WRONG_VERSION;
 	m.wrong_version = &w;
-	message_add(b, &m.base);
+	protobuf_add(b, &m.base);
 }
 
 void
@@ -202,5 +203,5 @@ append_print_deleted(struct buf *b, const struct append *a)
 	m.no_position = &nothing;
 	if (a->has_position)
 		m.position = &position;
-	message_add(b, &m.base);
+	protobuf_add(b, &m.base);
 }

@@ -154,16 +154,16 @@ batch_error_print(
 	Pb__Any any = PB__ANY__INIT;
 
 	set_details(&d, a);
-	message_add_bare(&packed, &d.base);
+	protobuf_add_bare(&packed, &d.base);
 	any.type_url = (char *)(uintptr_t)k->type_url;
-	any.value = message_bytes(buf_slice(&packed));
+	any.value = protobuf_bytes(buf_slice(&packed));
 	error.code = k->code;
 	error.message =
 	    k->message != NULL ? (char *)(uintptr_t)k->message : d.why;
 	error.details = &any;
 	m.result_case = PB__BATCH_RESPONSE__RESULT_ERROR;
 	m.error = &error;
-	message_add(b, &m.base);
+	protobuf_add(b, &m.base);
 	buf_fini_part(&packed, b);
 	buf_fini_part(&why, b);
 }

@@ -14,10 +14,10 @@
  * Bytes of violations, before Base64.  Most clients fail a call whose trailers
  * exceed 8 KiB.  Some take more, but HAProxy passes no more than 16 KiB.
  */
-#define USUAL_ROOM 4500
-#define LARGE_ROOM 10000
+#define DEFAULT_LIMIT 4500
+#define LARGE_LIMIT   10000
 
-#define MESSAGE_ROOM   800
+#define MESSAGE_BYTES  800
 #define SENTENCE_BYTES 70 /* about a violation, without the stream's name */
 
 #define ITEM_HEAD 3 /* bytes in front of each violation: a tag and a length */
@@ -29,12 +29,12 @@ is_client(const struct request *r, const char *user_agent)
 }
 
 static size_t
-room_of_client(const struct request *r)
+trailer_limit(const struct request *r)
 {
 	return is_client(r, "grpc-dotnet") || is_client(r, "grpc-go") ||
 		       is_client(r, "grpc-node")
-		   ? LARGE_ROOM
-		   : USUAL_ROOM;
+		   ? LARGE_LIMIT
+		   : DEFAULT_LIMIT;
 }
 
 /* The stream's state, in the numbers by which one is expected. */
@@ -51,7 +51,7 @@ conflict_of(const struct append *a, int64_t actual)
 {
 	Pb__ConflictDetails d = PB__CONFLICT_DETAILS__INIT;
 
-	d.stream = message_bytes(a->stream);
+	d.stream = protobuf_bytes(a->stream);
 	d.expected = a->expected;
 	d.actual = actual;
 	return d;
@@ -193,9 +193,9 @@ is_brief(const struct violation *all, size_t n)
 {
 	size_t i, bytes = 0;
 
-	for (i = 0; i < n && bytes <= MESSAGE_ROOM; i++)
+	for (i = 0; i < n && bytes <= MESSAGE_BYTES; i++)
 		bytes += all[i].of->append.stream.n + SENTENCE_BYTES;
-	return bytes <= MESSAGE_ROOM;
+	return bytes <= MESSAGE_BYTES;
 }
 
 void
@@ -211,7 +211,7 @@ error_details_of_checks(struct request *r, const struct append *first)
 		explain_violation(why, &all[i].of->append);
 	used = 4 * why->n; /* it is sent twice, once of them escaped */
 	m.violations = xcalloc(n + 1, sizeof(*m.violations));
-	for (i = 0; i < n && (i == 0 || used < room_of_client(r)); i++) {
+	for (i = 0; i < n && (i == 0 || used < trailer_limit(r)); i++) {
 		m.violations[m.n_violations++] = set_violation(&all[i], r);
 		used +=
 		    protobuf_c_message_get_packed_size(&all[i].message.base) +
@@ -236,11 +236,11 @@ void
 error_details_of_record(struct request *r, const Pb__Record *m)
 {
 	Pb__LargeRecordDetails d = PB__LARGE_RECORD_DETAILS__INIT;
-	struct slice id = json_utf8_prefix(message_text(m->id), GUID_TEXT_LEN);
+	struct slice id = json_utf8_prefix(protobuf_text(m->id), GUID_TEXT_LEN);
 
 	buf_printf(&r->failure.sentence, " Record '%.*s' has %zu bytes.",
 	    (int)id.n, id.p, r->failure.size);
-	d.stream = message_bytes(r->failure.stream);
+	d.stream = protobuf_bytes(r->failure.stream);
 	d.id = m->id;
 	d.size = clamp_size(r->failure.size);
 	d.most = clamp_size(r->failure.limit);

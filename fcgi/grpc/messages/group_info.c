@@ -28,7 +28,7 @@ group_info_end(struct buf *b)
 }
 
 static int32_t
-fit(uint64_t n)
+clamp32(uint64_t n)
 {
 	return n > INT32_MAX ? INT32_MAX : (int32_t)n;
 }
@@ -36,27 +36,26 @@ fit(uint64_t n)
 static int32_t
 per_second(struct rate_sample s)
 {
-	return fit((uint64_t)(rate_per_second(s) + 0.5));
+	return clamp32((uint64_t)(rate_per_second(s) + 0.5));
 }
 
 static void
-set_settings(Pb__GroupInfo *m, const struct subscription_settings *s)
+set_settings(Pb__GroupInfo *m, const struct group_settings *s)
 {
 	const int64_t *n = s->numbers;
 
-	m->resolve_links = n[SUBSCRIPTION_RESOLVES_LINKS] != 0;
-	m->timeout_ms = (int32_t)n[SUBSCRIPTION_TIMEOUT];
-	m->extra_statistics = n[SUBSCRIPTION_STATISTICS] != 0;
-	m->retries = (int32_t)n[SUBSCRIPTION_RETRIES];
-	m->live_buffer = (int32_t)n[SUBSCRIPTION_LIVE_BUFFER];
-	m->buffer = (int32_t)n[SUBSCRIPTION_BUFFER];
-	m->batch = (int32_t)n[SUBSCRIPTION_BATCH];
-	m->stored_after_ms = (int32_t)n[SUBSCRIPTION_STORED_AFTER];
-	m->stored_least = (int32_t)n[SUBSCRIPTION_STORED_LEAST];
-	m->stored_most = (int32_t)n[SUBSCRIPTION_STORED_MOST];
-	m->most_consumers = (int32_t)n[SUBSCRIPTION_CONSUMERS];
-	m->strategy =
-	    (char *)(uintptr_t)subscription_strategy_name(s->strategy);
+	m->resolve_links = n[GROUP_RESOLVES_LINKS] != 0;
+	m->timeout_ms = (int32_t)n[GROUP_TIMEOUT];
+	m->extra_statistics = n[GROUP_STATISTICS] != 0;
+	m->retries = (int32_t)n[GROUP_RETRIES];
+	m->live_buffer = (int32_t)n[GROUP_LIVE_BUFFER];
+	m->buffer = (int32_t)n[GROUP_BUFFER];
+	m->batch = (int32_t)n[GROUP_BATCH];
+	m->stored_after_ms = (int32_t)n[GROUP_CHECKPOINT_AFTER];
+	m->stored_least = (int32_t)n[GROUP_CHECKPOINT_MIN];
+	m->stored_most = (int32_t)n[GROUP_CHECKPOINT_MAX];
+	m->most_consumers = (int32_t)n[GROUP_CONSUMERS];
+	m->strategy = (char *)(uintptr_t)group_strategy_name(s->strategy);
 }
 
 static void
@@ -66,10 +65,10 @@ set_counts(Pb__GroupInfo *m, const struct status *s)
 	m->per_second = per_second(s->recent);
 	m->delivered = (int64_t)s->delivered;
 	m->delivered_lately = s->recent.count;
-	m->behind = fit(s->behind);
+	m->behind = clamp32(s->behind);
 	m->behind_live = s->live;
-	m->waiting = fit(s->waiting);
-	m->out = fit(s->out);
+	m->waiting = clamp32(s->waiting);
+	m->out = clamp32(s->in_flight);
 	m->unanswered = m->out;
 	m->parked = (int64_t)s->parked;
 }
@@ -87,20 +86,20 @@ set_consumer(struct consumer *out, const struct status_consumer *c)
 	size_t i;
 
 	pb__group_consumer__init(m);
-	m->from = message_bytes(slice_str(c->profile.from));
-	m->login = message_bytes(slice_str(c->profile.login));
-	m->name = message_bytes(slice_str(c->profile.name));
+	m->from = protobuf_bytes(slice_str(c->profile.from));
+	m->login = protobuf_bytes(slice_str(c->profile.login));
+	m->name = protobuf_bytes(slice_str(c->profile.name));
 	m->delivered = c->delivered;
 	m->delivered_lately = c->recent.count;
 	m->per_second = per_second(c->recent);
-	m->out = (int32_t)c->out;
+	m->out = (int32_t)c->in_flight;
 	m->free = (int32_t)c->free;
 	m->timings = out->list;
 	m->n_timings = c->profile.has_timings ? CONSUMER_TIMINGS : 0;
 	for (i = 0; i < m->n_timings; i++) {
 		out->list[i] = &out->timings[i];
 		pb__group_timing__init(out->list[i]);
-		out->list[i]->name = message_bytes(slice_str(timings_name(i)));
+		out->list[i]->name = protobuf_bytes(slice_str(timings_name(i)));
 		out->list[i]->ms = c->profile.timings[i];
 	}
 	return m;
@@ -115,8 +114,8 @@ add_group(struct buf *b, const struct status *s, Pb__GroupConsumer **consumers)
 	Pb__GroupsAnswer list = PB__GROUPS_ANSWER__INIT;
 	Pb__GroupInfo m = PB__GROUP_INFO__INIT, *one = &m;
 
-	m.stream = message_bytes(s->stream);
-	m.group = message_bytes(s->name);
+	m.stream = protobuf_bytes(s->stream);
+	m.group = protobuf_bytes(s->name);
 	m.start = (char *)(uintptr_t)status_start(start, s);
 	if (s->processed >= 0)
 		m.processed =
@@ -129,23 +128,23 @@ add_group(struct buf *b, const struct status *s, Pb__GroupConsumer **consumers)
 	m.n_consumers = s->nconsumers;
 	list.n_groups = 1;
 	list.groups = &one;
-	message_add_bare(b, &list.base);
+	protobuf_add_bare(b, &list.base);
 }
 
 enum err
 group_info_add(void *b, const struct status *s)
 {
-	struct consumer *room = calloc(s->nconsumers + 1, sizeof(*room));
+	struct consumer *scratch = calloc(s->nconsumers + 1, sizeof(*scratch));
 	Pb__GroupConsumer **list;
 	size_t i;
 
-	if (room == NULL)
+	if (scratch == NULL)
 		return ERR_NO_MEMORY;
 	list = xcalloc(s->nconsumers + 1, sizeof(Pb__GroupConsumer *));
 	for (i = 0; i < s->nconsumers; i++)
-		list[i] = set_consumer(&room[i], &s->consumers[i]);
+		list[i] = set_consumer(&scratch[i], &s->consumers[i]);
 	add_group(b, s, list);
 	free(list);
-	free(room);
+	free(scratch);
 	return ERR_OK;
 }

@@ -19,9 +19,9 @@
 
 /* Always false, as a check that is not passed. */
 static bool
-reject(char why[SUBSCRIPTION_WHY_SIZE], const char *sentence)
+reject(char why[GROUP_WHY_SIZE], const char *sentence)
 {
-	snprintf(why, SUBSCRIPTION_WHY_SIZE, "%s", sentence);
+	snprintf(why, GROUP_WHY_SIZE, "%s", sentence);
 	return false;
 }
 
@@ -60,7 +60,7 @@ read_all(const Pb__GroupAllFrom *f, int64_t *start)
 	case PB__GROUP_ALL_FROM__FROM_POSITION:
 		*start = place_of(f->position->commit);
 		if (*start > 0)
-			*start = message_place(
+			*start = protobuf_to_position(
 			    f->position->commit, f->position->prepare);
 		return true;
 	case PB__GROUP_ALL_FROM__FROM_START:
@@ -97,30 +97,30 @@ static void
 read_times(const Pb__GroupSettings *s, int64_t *n)
 {
 	if (s->timeout_case == PB__GROUP_SETTINGS__TIMEOUT_TIMEOUT_MS)
-		n[SUBSCRIPTION_TIMEOUT] = s->timeout_ms;
+		n[GROUP_TIMEOUT] = s->timeout_ms;
 	else if (s->timeout_case == PB__GROUP_SETTINGS__TIMEOUT_TIMEOUT_TICKS)
-		n[SUBSCRIPTION_TIMEOUT] = s->timeout_ticks / TICKS_PER_MS;
+		n[GROUP_TIMEOUT] = s->timeout_ticks / TICKS_PER_MS;
 	if (s->stored_after_case ==
 	    PB__GROUP_SETTINGS__STORED_AFTER_STORED_AFTER_MS)
-		n[SUBSCRIPTION_STORED_AFTER] = s->stored_after_ms;
+		n[GROUP_CHECKPOINT_AFTER] = s->stored_after_ms;
 	else if (s->stored_after_case ==
 		 PB__GROUP_SETTINGS__STORED_AFTER_STORED_AFTER_TICKS)
-		n[SUBSCRIPTION_STORED_AFTER] =
+		n[GROUP_CHECKPOINT_AFTER] =
 		    s->stored_after_ticks / TICKS_PER_MS;
 }
 
 static void
 read_numbers(const Pb__GroupSettings *s, int64_t *n)
 {
-	n[SUBSCRIPTION_RESOLVES_LINKS] = s->resolve_links != 0;
-	n[SUBSCRIPTION_STATISTICS] = s->extra_statistics != 0;
-	n[SUBSCRIPTION_RETRIES] = s->retries;
-	n[SUBSCRIPTION_LIVE_BUFFER] = s->live_buffer;
-	n[SUBSCRIPTION_BUFFER] = s->buffer;
-	n[SUBSCRIPTION_BATCH] = s->batch;
-	n[SUBSCRIPTION_STORED_LEAST] = s->stored_least;
-	n[SUBSCRIPTION_STORED_MOST] = s->stored_most;
-	n[SUBSCRIPTION_CONSUMERS] = s->consumers;
+	n[GROUP_RESOLVES_LINKS] = s->resolve_links != 0;
+	n[GROUP_STATISTICS] = s->extra_statistics != 0;
+	n[GROUP_RETRIES] = s->retries;
+	n[GROUP_LIVE_BUFFER] = s->live_buffer;
+	n[GROUP_BUFFER] = s->buffer;
+	n[GROUP_BATCH] = s->batch;
+	n[GROUP_CHECKPOINT_MIN] = s->stored_least;
+	n[GROUP_CHECKPOINT_MAX] = s->stored_most;
+	n[GROUP_CONSUMERS] = s->consumers;
 }
 
 /* As a regular expression: beginnings, of which one must be there. */
@@ -133,7 +133,7 @@ print_prefixes(struct buf *b, const Pb__Expression *x)
 	for (i = 0; i < x->n_prefixes; i++) {
 		if (i > 0)
 			buf_add_char(b, '|');
-		expression_quote(b, message_text(x->prefixes[i]));
+		filter_expression_quote(b, protobuf_text(x->prefixes[i]));
 	}
 	buf_add_char(b, ')');
 }
@@ -148,7 +148,7 @@ print_filter(struct buf *b, const Pb__FilterOptions *f)
 
 	if (f->subject_case != PB__FILTER_OPTIONS__SUBJECT__NOT_SET &&
 	    x->regex.len > 0)
-		buf_add_slice(&regex, message_text(x->regex));
+		buf_add_slice(&regex, protobuf_text(x->regex));
 	else if (f->subject_case != PB__FILTER_OPTIONS__SUBJECT__NOT_SET &&
 		 x->n_prefixes > 0)
 		print_prefixes(&regex, x);
@@ -162,10 +162,10 @@ print_filter(struct buf *b, const Pb__FilterOptions *f)
 
 /* The defaults, and the filter if there is one. */
 static bool
-begin_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
-    char why[SUBSCRIPTION_WHY_SIZE])
+begin_settings(const Pb__GroupOptions *o, struct group_settings *s,
+    char why[GROUP_WHY_SIZE])
 {
-	struct subscription_text t = {.json = slice("", 0)};
+	struct group_json t = {.json = slice("", 0)};
 	struct buf json = {0};
 	enum err e = ERR_NO_MEMORY;
 
@@ -174,14 +174,14 @@ begin_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
 		print_filter(&json, o->all->filter);
 	t.json = buf_slice(&json);
 	if (!buf_failed(&json))
-		e = subscription_settings_read(s, &t);
+		e = group_settings_parse(s, &t);
 	buf_fini(&json);
 	return e == ERR_OK || reject(why, t.why);
 }
 
 static bool
-read_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
-    char why[SUBSCRIPTION_WHY_SIZE])
+read_settings(const Pb__GroupOptions *o, struct group_settings *s,
+    char why[GROUP_WHY_SIZE])
 {
 	if (o->settings == NULL)
 		return reject(
@@ -190,14 +190,14 @@ read_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
 		return false;
 	read_times(o->settings, s->numbers);
 	read_numbers(o->settings, s->numbers);
-	return read_start(o, &s->numbers[SUBSCRIPTION_START]) ||
+	return read_start(o, &s->numbers[GROUP_START]) ||
 	       reject(
 		   why, "The request does not specify where the group starts.");
 }
 
 /* A group would wait for ever for what $all cannot have. */
 static bool
-check_filter(struct request *r, const struct subscription_settings *s)
+check_filter(struct request *r, const struct group_settings *s)
 {
 	char unused[PATTERN_WHY_SIZE];
 	const char *why;
@@ -205,7 +205,7 @@ check_filter(struct request *r, const struct subscription_settings *s)
 	enum err e;
 
 	if (s->filter_len == 0 ||
-	    !filter_json_read(&f, subscription_settings_filter(s), unused))
+	    !filter_json_read(&f, group_settings_filter(s), unused))
 		return true;
 	e = filter_check_indexes(&f, &why);
 	filter_fini(&f);
@@ -216,18 +216,19 @@ bool
 group_settings_read(
     struct request *r, const Pb__GroupOptions *o, struct task *t)
 {
-	static const enum subscription_strategy by_number[] = {
-	    [PB__GROUP_STRATEGY__TO_SINGLE] = SUBSCRIPTION_TO_SINGLE,
-	    [PB__GROUP_STRATEGY__BY_TURNS] = SUBSCRIPTION_BY_TURNS,
-	    [PB__GROUP_STRATEGY__PINNED] = SUBSCRIPTION_PINNED};
-	char why[SUBSCRIPTION_WHY_SIZE];
+	static const enum group_strategy by_number[] = {
+	    [PB__GROUP_STRATEGY__TO_SINGLE] = GROUP_TO_SINGLE,
+	    [PB__GROUP_STRATEGY__BY_TURNS] = GROUP_ROUND_ROBIN,
+	    [PB__GROUP_STRATEGY__PINNED] = GROUP_PINNED};
+	char why[GROUP_WHY_SIZE];
 	unsigned int n;
 
 	if (!read_settings(o, &t->settings, why))
 		return fail_because(r, ERR_INVALID, why);
 	n = (unsigned int)o->settings->old_strategy;
 	t->settings.strategy =
-	    n < ARRAY_SIZE(by_number) ? by_number[n] : SUBSCRIPTION_STRATEGIES;
+	    n < ARRAY_SIZE(by_number) ? by_number[n] : GROUP_STRATEGIES;
 	return check_filter(r, &t->settings) &&
-	       groups_check_settings(r, t, message_text(o->settings->strategy));
+	       groups_check_settings(
+		   r, t, protobuf_text(o->settings->strategy));
 }

@@ -46,7 +46,7 @@ struct recorded {
 	size_t size, id_size, created_size;
 	uint8_t id[2 + GUID_TEXT_LEN + 1]; /* a Uuid */
 	char created[BUF_INT_SIZE];
-	struct buf room; /* see event_type_as_utf8() */
+	struct buf scratch; /* see event_type_as_utf8() */
 };
 
 /*
@@ -166,8 +166,8 @@ size_recorded(const struct recorded *r)
 	       size_part(
 		   RECORDED_STREAM, size_bytes(STREAM_NAME, r->stream.n)) +
 	       size_number(RECORDED_NUMBER, (uint64_t)ev->number) +
-	       size_number(RECORDED_PREPARE, MESSAGE_POSITION(ev->position)) +
-	       size_number(RECORDED_COMMIT, MESSAGE_POSITION(ev->position)) +
+	       size_number(RECORDED_PREPARE, WIRE_POSITION(ev->position)) +
+	       size_number(RECORDED_COMMIT, WIRE_POSITION(ev->position)) +
 	       size_pair("type", r->type.n) +
 	       size_pair("content-type", r->content_type.n) +
 	       size_pair("created", r->created_size) +
@@ -186,8 +186,8 @@ put_recorded(uint8_t *p, enum tag tag, const struct recorded *r)
 	p = put_field(p, RECORDED_STREAM, size_bytes(STREAM_NAME, r->stream.n));
 	p = put_bytes(p, STREAM_NAME, r->stream);
 	p = put_number(p, RECORDED_NUMBER, (uint64_t)ev->number);
-	p = put_number(p, RECORDED_PREPARE, MESSAGE_POSITION(ev->position));
-	p = put_number(p, RECORDED_COMMIT, MESSAGE_POSITION(ev->position));
+	p = put_number(p, RECORDED_PREPARE, WIRE_POSITION(ev->position));
+	p = put_number(p, RECORDED_COMMIT, WIRE_POSITION(ev->position));
 	p = put_pair(p, "type", r->type);
 	p = put_pair(p, "content-type", r->content_type);
 	p = put_pair(p, "created", slice(r->created, r->created_size));
@@ -203,7 +203,8 @@ set_recorded(struct recorded *r, struct slice stream, const struct event *ev,
 	r->event = ev;
 	r->stream = stream;
 	r->with_flags = form.with_flags;
-	r->type = form.with_flags ? ev->type : event_type_as_utf8(ev, &r->room);
+	r->type =
+	    form.with_flags ? ev->type : event_type_as_utf8(ev, &r->scratch);
 	r->content_type = event_content_type_is_json(ev)
 			      ? slice_str("application/json")
 			      : slice_str("application/octet-stream");
@@ -265,17 +266,17 @@ read_event_add(
 	struct parts m;
 
 	m.event.event = m.link.event = NULL;
-	m.event.room = m.link.room = (struct buf){0};
+	m.event.scratch = m.link.scratch = (struct buf){0};
 	form.with_flags = form.with_flags && e->link == LINK_NONE;
 	if (e->link != LINK_BROKEN)
 		set_recorded(
 		    &m.event, entry_subject_stream(e), entry_subject(e), form);
 	if (e->link != LINK_NONE)
 		set_recorded(&m.link, e->stream, &e->event, form);
-	m.position = MESSAGE_POSITION(e->event.position);
+	m.position = WIRE_POSITION(e->event.position);
 	m.with_retries = form.with_retries;
 	m.retries = MIN(e->retries, INT32_MAX);
 	add_message(b, &m);
-	buf_fini_part(&m.event.room, b);
-	buf_fini_part(&m.link.room, b);
+	buf_fini_part(&m.event.scratch, b);
+	buf_fini_part(&m.link.scratch, b);
 }

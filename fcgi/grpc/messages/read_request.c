@@ -10,7 +10,7 @@
 #include "store/events/protobuf.h"
 
 /* Events between two checkpoints, for who asks for the usual number. */
-#define USUAL_WINDOW 32
+#define DEFAULT_WINDOW 32
 
 #define MATCHES_NOTHING "^(?!)"
 
@@ -47,7 +47,7 @@ read_stream(
 
 	if (f->stream == NULL)
 		return reject(why, "The stream name is empty.");
-	c->stream = message_text(f->stream->name);
+	c->stream = protobuf_text(f->stream->name);
 	switch (f->from_case) {
 	case PB__STREAM_FROM__FROM_NUMBER:
 		number = place_of(f->number);
@@ -86,7 +86,8 @@ read_all(struct read_call *c, const Pb__AllFrom *f, char why[READ_CALL_WHY])
 	case PB__ALL_FROM__FROM_POSITION:
 		position = place_of(p->commit);
 		c->at_end = is_end(c, p->commit);
-		c->from = message_place(p->commit, p->prepare) - c->is_back;
+		c->from =
+		    protobuf_to_position(p->commit, p->prepare) - c->is_back;
 		if (c->subscribes && p->prepare >= p->commit)
 			c->from = position;
 		return true;
@@ -109,15 +110,15 @@ static struct slice *
 list_prefixes(const Pb__Expression *e, struct page *pg)
 {
 	struct slice *list;
-	void *room;
+	void *scratch;
 	size_t i;
 
-	if (page_alloc(pg, (e->n_prefixes + 1) * sizeof(*list), &room) !=
+	if (page_alloc(pg, (e->n_prefixes + 1) * sizeof(*list), &scratch) !=
 	    ERR_OK)
 		return NULL;
-	list = room;
+	list = scratch;
 	for (i = 0; i < e->n_prefixes; i++)
-		list[i] = message_text(e->prefixes[i]);
+		list[i] = protobuf_text(e->prefixes[i]);
 	return list;
 }
 
@@ -127,7 +128,7 @@ read_filter(struct read_call *c, const Pb__FilterOptions *f, struct page *pg,
 {
 	bool is_of_type = f->subject_case == PB__FILTER_OPTIONS__SUBJECT_TYPE;
 	const Pb__Expression *e = is_of_type ? f->type : f->stream;
-	struct expression x = {.is_of_type = is_of_type};
+	struct filter_expression x = {.by_type = is_of_type};
 
 	if (f->subject_case == PB__FILTER_OPTIONS__SUBJECT__NOT_SET)
 		return reject(why, "The filter must specify whether it "
@@ -135,7 +136,7 @@ read_filter(struct read_call *c, const Pb__FilterOptions *f, struct page *pg,
 	if (!c->is_all)
 		return reject(
 		    why, "A filter can only be used when reading $all.");
-	x.regex = message_text(e->regex);
+	x.regex = protobuf_text(e->regex);
 	x.prefixes = list_prefixes(e, pg);
 	x.nprefixes = e->n_prefixes;
 	if (x.prefixes == NULL)
@@ -145,10 +146,10 @@ read_filter(struct read_call *c, const Pb__FilterOptions *f, struct page *pg,
 	c->window =
 	    f->window_case == PB__FILTER_OPTIONS__WINDOW_MAX && f->max > 0
 		? f->max
-		: USUAL_WINDOW;
+		: DEFAULT_WINDOW;
 	if (f->checkpoint_windows > 0)
 		c->window *= f->checkpoint_windows;
-	return expression_to_filter(&x, &c->filter, why);
+	return filter_expression_parse(&x, &c->filter, why);
 }
 
 static bool
@@ -177,8 +178,8 @@ read_options(struct read_call *c, const Pb__ReadOptions *o, struct page *pg,
 		    why, "The request does not specify a UUID format.");
 	c->guid_as_bits = o->uuid_form->form_case != PB__UUID_FORM__FORM_TEXT;
 	c->resolve_links = o->resolve_links;
-	c->tells_last = o->control != NULL && o->control->compatibility > 0;
-	c->tells_flags = o->with_flags;
+	c->wants_last = o->control != NULL && o->control->compatibility > 0;
+	c->wants_flags = o->with_flags;
 	if (!read_extent(c, o, why))
 		return false;
 	if (o->feed_case == PB__READ_OPTIONS__FEED__NOT_SET)
@@ -195,7 +196,7 @@ struct read_call *
 read_call_new(struct slice message, struct page *pg, char why[READ_CALL_WHY])
 {
 	Pb__ReadRequest *m =
-	    message_read(&pb__read_request__descriptor, message, pg);
+	    protobuf_read(&pb__read_request__descriptor, message, pg);
 	struct read_call *c = xcalloc(1, sizeof(*c));
 	bool is;
 

@@ -17,8 +17,8 @@
 
 struct page;
 
-#define READ_CALL_MOST ((size_t)64 << 10) /* bytes of the request */
-#define READ_CALL_WHY  300
+#define READ_CALL_MAX ((size_t)64 << 10) /* bytes of the request */
+#define READ_CALL_WHY 300
 
 struct read_call {
 	struct slice stream; /* its name, or $all */
@@ -34,8 +34,8 @@ struct read_call {
 	uint64_t window; /* events from one checkpoint to the next; 0:
 			    there are none */
 	bool guid_as_bits;
-	bool tells_last;  /* the client takes a stream's newest number */
-	bool tells_flags; /* and those of each event: it is rillctl migrate */
+	bool wants_last;  /* the client takes a stream's newest number */
+	bool wants_flags; /* and those of each event: it is rillctl migrate */
 
 	/* How far the response is. */
 	struct subscriber subscriber; /* if it subscribes */

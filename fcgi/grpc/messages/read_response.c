@@ -17,7 +17,7 @@ add_response(struct buf *b, Pb__ReadResponse__ContentCase content, void *part)
 
 	m.content_case = content;
 	m.event = part;
-	message_add(b, &m.base);
+	protobuf_add(b, &m.base);
 }
 
 void
@@ -26,7 +26,7 @@ read_response_event(
 {
 	read_event_add(b, e,
 	    (struct read_event_form){
-		.id_as_bits = c->guid_as_bits, .with_flags = c->tells_flags});
+		.id_as_bits = c->guid_as_bits, .with_flags = c->wants_flags});
 }
 
 void
@@ -42,12 +42,12 @@ void
 read_response_consumer(struct buf *b, const char *id)
 {
 	Pb__ConsumerResponse m = PB__CONSUMER_RESPONSE__INIT;
-	Pb__Confirmation told = PB__CONFIRMATION__INIT;
+	Pb__Confirmation confirmation = PB__CONFIRMATION__INIT;
 
-	told.id = (char *)(uintptr_t)id;
+	confirmation.id = (char *)(uintptr_t)id;
 	m.content_case = PB__CONSUMER_RESPONSE__CONTENT_CONFIRMATION;
-	m.confirmation = &told;
-	message_add(b, &m.base);
+	m.confirmation = &confirmation;
+	protobuf_add(b, &m.base);
 }
 
 void
@@ -65,7 +65,7 @@ read_response_not_found(struct buf *b, const struct read_call *c)
 	Pb__StreamNotFound m = PB__STREAM_NOT_FOUND__INIT;
 	Pb__StreamName name = PB__STREAM_NAME__INIT;
 
-	name.name = message_bytes(c->stream);
+	name.name = protobuf_bytes(c->stream);
 	m.stream = &name;
 	add_response(b, PB__READ_RESPONSE__CONTENT_NOT_FOUND, &m);
 }
@@ -77,7 +77,7 @@ add_number(struct buf *b, Pb__ReadResponse__ContentCase content, int64_t n)
 
 	m.content_case = content;
 	m.first_number = (uint64_t)n;
-	message_add(b, &m.base);
+	protobuf_add(b, &m.base);
 }
 
 void
@@ -110,7 +110,7 @@ read_response_checkpoint(struct buf *b, int64_t place)
 	Pb__Checkpoint m = PB__CHECKPOINT__INIT;
 	Pb__Time now = time_now();
 
-	m.commit = m.prepare = MESSAGE_POSITION(place);
+	m.commit = m.prepare = WIRE_POSITION(place);
 	m.time = &now;
 	add_response(b, PB__READ_RESPONSE__CONTENT_CHECKPOINT, &m);
 }
@@ -125,7 +125,7 @@ add_progress(struct buf *b, Pb__ReadResponse__ContentCase kind,
 
 	m.time = &now;
 	if (c->is_all) {
-		position.commit = position.prepare = MESSAGE_POSITION(place);
+		position.commit = position.prepare = WIRE_POSITION(place);
 		m.position = &position;
 	} else if (place >= 0) {
 		m.has_number_case = PB__CAUGHT_UP__HAS_NUMBER_NUMBER;

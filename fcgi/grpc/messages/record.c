@@ -59,7 +59,7 @@ is_strict_name(struct slice name)
 
 /* What is wrong with a schema, as the end of a sentence.  NULL: nothing. */
 static const char *
-schema_fault(const Pb__RecordSchema *s, bool is_strict)
+schema_error(const Pb__RecordSchema *s, bool is_strict)
 {
 	struct guid id;
 
@@ -70,9 +70,9 @@ schema_fault(const Pb__RecordSchema *s, bool is_strict)
 		return "needs one of the formats JSON, Protobuf, Avro and "
 		       "bytes";
 	if (s->id.len > 0 &&
-	    (!guid_parse(&id, message_text(s->id)) || guid_is_zero(&id)))
+	    (!guid_parse(&id, protobuf_text(s->id)) || guid_is_zero(&id)))
 		return "has an id that is not a UUID, or is all zeros";
-	if (is_strict && !is_strict_name(message_text(s->type)))
+	if (is_strict && !is_strict_name(protobuf_text(s->type)))
 		return "has a name with other characters than letters, digits "
 		       "and " NAME_SIGNS;
 	return NULL;
@@ -82,7 +82,7 @@ schema_fault(const Pb__RecordSchema *s, bool is_strict)
 static bool
 is_replaced(const Pb__Property *p, const Pb__RecordSchema *s)
 {
-	struct slice name = message_text(p->name);
+	struct slice name = protobuf_text(p->name);
 
 	return slice_is(name, SCHEMA_NAME) || slice_is(name, SCHEMA_FORMAT) ||
 	       (s->id.len > 0 && slice_is(name, SCHEMA_ID));
@@ -104,12 +104,12 @@ print_metadata(struct buf *json, const Pb__Record *m, struct page *pg)
 		buf_add_char(json, ',');
 	}
 	buf_add_str(json, "\"" SCHEMA_NAME "\":");
-	json_quote(json, message_text(s->type));
+	json_quote(json, protobuf_text(s->type));
 	buf_add_str(json, ",\"" SCHEMA_FORMAT "\":");
 	json_quote(json, slice_str(format_names[s->format]));
 	if (s->id.len > 0) {
 		buf_add_str(json, ",\"" SCHEMA_ID "\":");
-		json_quote(json, message_text(s->id));
+		json_quote(json, protobuf_text(s->id));
 	}
 	buf_add_char(json, '}');
 	return e;
@@ -146,9 +146,9 @@ static bool
 add_event(struct request *r, const Pb__Record *m, struct slice metadata)
 {
 	struct new_events *events = &r->pending->events;
-	struct sent_event ev = {.id = message_text(m->id),
-	    .type = message_text(m->schema->type),
-	    .data = message_text(m->data),
+	struct sent_event ev = {.id = protobuf_text(m->id),
+	    .type = protobuf_text(m->schema->type),
+	    .data = protobuf_text(m->data),
 	    .metadata = metadata};
 	enum err e = new_events_add_bytes(
 	    events, &ev, m->schema->format == PB__RECORD_FORMAT__RECORD_JSON);
@@ -188,22 +188,22 @@ convert(struct request *r, const Pb__Record *m, struct slice stream)
 bool
 record_add(struct request *r, const Pb__Record *sent, struct slice stream)
 {
-	const char *fault =
-	    schema_fault(sent->schema, r->server->conf->strict_schemas);
+	const char *error =
+	    schema_error(sent->schema, r->server->conf->strict_schemas);
 	const size_t index = r->pending->events.n;
 	char text[GUID_TEXT_LEN + 1];
 	Pb__Record m = *sent;
 	struct guid id;
 
-	if (fault != NULL)
+	if (error != NULL)
 		return fail_format(r, ERR_INVALID,
-		    "The schema of record %zu %s.", index, fault);
+		    "The schema of record %zu %s.", index, error);
 	if (m.id.len == 0)
 		guid_random(&id);
-	else if (!guid_parse(&id, message_text(m.id)))
+	else if (!guid_parse(&id, protobuf_text(m.id)))
 		return fail_format(r, ERR_INVALID,
 		    "The id of record %zu is not a UUID.", index);
 	guid_print(text, &id);
-	m.id = message_bytes(slice_str(text));
+	m.id = protobuf_bytes(slice_str(text));
 	return convert(r, &m, stream);
 }

@@ -13,16 +13,16 @@
 #define NUMBER_SIZE 32 /* of a double's text */
 
 /* Up to here a double has every integer. */
-#define MOST_EXACT 9007199254740992.0
+#define MAX_EXACT 9007199254740992.0
 
 /* A text that is being made. */
-struct printing {
+struct printer {
 	struct buf *json;
 	struct page *page; /* for what is inside of what is printed */
 	size_t depth;      /* of the objects and lists that are open */
 };
 
-static enum err print_value(struct printing *, struct slice value);
+static enum err print_value(struct printer *, struct slice value);
 
 /* With 15 digits, if they say the same number. */
 static void
@@ -34,7 +34,7 @@ print_number(struct buf *b, double number)
 		buf_add_str(b, "null"); /* as JavaScript does */
 		return;
 	}
-	if (number >= -MOST_EXACT && number <= MOST_EXACT &&
+	if (number >= -MAX_EXACT && number <= MAX_EXACT &&
 	    (double)(int64_t)number == number) {
 		buf_add_int(b, (int64_t)number);
 		return;
@@ -46,15 +46,15 @@ print_number(struct buf *b, double number)
 }
 
 static enum err
-print_member(struct printing *p, const Pb__Property *member)
+print_member(struct printer *p, const Pb__Property *member)
 {
-	json_quote(p->json, message_text(member->name));
+	json_quote(p->json, protobuf_text(member->name));
 	buf_add_char(p->json, ':');
-	return print_value(p, message_text(member->value));
+	return print_value(p, protobuf_text(member->value));
 }
 
 static enum err
-print_members(struct printing *p, Pb__Property *const *members, size_t n)
+print_members(struct printer *p, Pb__Property *const *members, size_t n)
 {
 	enum err e = ERR_OK;
 	size_t i;
@@ -70,20 +70,20 @@ print_members(struct printing *p, Pb__Property *const *members, size_t n)
 }
 
 static enum err
-print_object(struct printing *p, struct slice object)
+print_object(struct printer *p, struct slice object)
 {
 	const Pb__ValueObject *o =
-	    message_read(&pb__value_object__descriptor, object, p->page);
+	    protobuf_read(&pb__value_object__descriptor, object, p->page);
 
 	return o == NULL ? ERR_INVALID
 			 : print_members(p, o->members, o->n_members);
 }
 
 static enum err
-print_list(struct printing *p, struct slice list)
+print_list(struct printer *p, struct slice list)
 {
 	const Pb__ValueList *l =
-	    message_read(&pb__value_list__descriptor, list, p->page);
+	    protobuf_read(&pb__value_list__descriptor, list, p->page);
 	enum err e = l == NULL ? ERR_INVALID : ERR_OK;
 	size_t i;
 
@@ -91,14 +91,14 @@ print_list(struct printing *p, struct slice list)
 	for (i = 0; e == ERR_OK && i < l->n_values; i++) {
 		if (i > 0)
 			buf_add_char(p->json, ',');
-		e = print_value(p, message_text(l->values[i]));
+		e = print_value(p, protobuf_text(l->values[i]));
 	}
 	buf_add_char(p->json, ']');
 	return e;
 }
 
 static enum err
-print_inside(struct printing *p, const Pb__Value *v)
+print_inside(struct printer *p, const Pb__Value *v)
 {
 	enum err e;
 
@@ -106,17 +106,17 @@ print_inside(struct printing *p, const Pb__Value *v)
 		return ERR_INVALID;
 	p->depth++;
 	e = v->kind_case == PB__VALUE__KIND_OBJECT
-		? print_object(p, message_text(v->object))
-		: print_list(p, message_text(v->list));
+		? print_object(p, protobuf_text(v->object))
+		: print_list(p, protobuf_text(v->list));
 	p->depth--;
 	return e;
 }
 
 static enum err
-print_value(struct printing *p, struct slice value)
+print_value(struct printer *p, struct slice value)
 {
 	const Pb__Value *v =
-	    message_read(&pb__value__descriptor, value, p->page);
+	    protobuf_read(&pb__value__descriptor, value, p->page);
 
 	if (v == NULL)
 		return ERR_INVALID;
@@ -128,7 +128,7 @@ print_value(struct printing *p, struct slice value)
 		print_number(p->json, v->number);
 		break;
 	case PB__VALUE__KIND_TEXT:
-		json_quote(p->json, message_text(v->text));
+		json_quote(p->json, protobuf_text(v->text));
 		break;
 	case PB__VALUE__KIND_TRUTH:
 		buf_add_str(p->json, v->truth ? "true" : "false");
@@ -145,7 +145,7 @@ enum err
 value_print_object(struct buf *json, Pb__Property *const *properties, size_t n,
     struct page *pg)
 {
-	struct printing p = {json, pg, 1};
+	struct printer p = {json, pg, 1};
 
 	return print_members(&p, properties, n);
 }
@@ -153,7 +153,7 @@ value_print_object(struct buf *json, Pb__Property *const *properties, size_t n,
 enum err
 value_print_member(struct buf *json, const Pb__Property *m, struct page *pg)
 {
-	struct printing p = {json, pg, 1};
+	struct printer p = {json, pg, 1};
 
 	return print_member(&p, m);
 }
@@ -167,10 +167,10 @@ add_item(struct buf *b, struct json_value v)
 	ProtobufCBinaryData bytes;
 
 	value_add(&item, v);
-	bytes = message_bytes(buf_slice(&item));
+	bytes = protobuf_bytes(buf_slice(&item));
 	list.values = &bytes;
 	list.n_values = 1;
-	message_add_bare(b, &list.base);
+	protobuf_add_bare(b, &list.base);
 	buf_fini_part(&item, b);
 }
 
@@ -183,11 +183,11 @@ add_member(struct buf *b, struct slice raw_name, struct json_value v)
 
 	json_unescape(&name, slice(raw_name.p - 1, raw_name.n + 2));
 	value_add(&item, v);
-	p.name = message_bytes(buf_slice(&name));
-	p.value = message_bytes(buf_slice(&item));
+	p.name = protobuf_bytes(buf_slice(&name));
+	p.value = protobuf_bytes(buf_slice(&item));
 	object.members = &list;
 	object.n_members = 1;
-	message_add_bare(b, &object.base);
+	protobuf_add_bare(b, &object.base);
 	buf_fini_part(&name, b);
 	buf_fini_part(&item, b);
 }
@@ -243,17 +243,17 @@ value_add(struct buf *b, struct json_value v)
 		break;
 	case JSON_KIND_STRING:
 		m.kind_case = PB__VALUE__KIND_TEXT;
-		m.text = message_bytes(buf_slice(&inside));
+		m.text = protobuf_bytes(buf_slice(&inside));
 		break;
 	case JSON_KIND_ARRAY:
 		m.kind_case = PB__VALUE__KIND_LIST;
-		m.list = message_bytes(buf_slice(&inside));
+		m.list = protobuf_bytes(buf_slice(&inside));
 		break;
 	case JSON_KIND_OBJECT:
 		m.kind_case = PB__VALUE__KIND_OBJECT;
-		m.object = message_bytes(buf_slice(&inside));
+		m.object = protobuf_bytes(buf_slice(&inside));
 		break;
 	}
-	message_add_bare(b, &m.base);
+	protobuf_add_bare(b, &m.base);
 	buf_fini_part(&inside, b);
 }

@@ -17,7 +17,7 @@
 #include "store/events/protobuf.h"
 
 /* The largest message of a deletion, in bytes. */
-#define MOST_OPTIONS 4096
+#define MAX_OPTIONS 4096
 
 /* The stream's name is copied to the request, since the message is not kept. */
 static bool
@@ -26,7 +26,7 @@ decode_options(struct request *r, const Pb__WriteOptions *o, struct append *a)
 	struct slice name = slice("", 0);
 
 	if (o != NULL && o->stream != NULL)
-		name = message_text(o->stream->name);
+		name = protobuf_text(o->stream->name);
 	if (!append_check_name(r, name))
 		return false;
 	memcpy(r->meta_name, name.p, name.n);
@@ -65,7 +65,7 @@ decode_event(struct request *r, const Pb__ProposedEvent *p)
 		return true;
 	if (e != ERR_TOO_LARGE)
 		return new_events_fail(r, events, e);
-	f->event_id = message_guid_text(p->id, id);
+	f->event_id = protobuf_guid_text(p->id, id);
 	fail_format(r, ERR_EVENT_TOO_LARGE,
 	    "Event with Id: %.*s, Size: %zu, exceeds Maximum Append Event Size "
 	    "of %zu. The limit is max_event_bytes in rill.json.",
@@ -82,21 +82,21 @@ static bool
 decode_message(struct request *r, struct append *a)
 {
 	Pb__AppendRequest *m;
-	bool is_taken;
+	bool is_accepted;
 
 	page_reset(r->page);
-	m = message_read(
+	m = protobuf_read(
 	    &pb__append_request__descriptor, buf_slice(&r->body), r->page);
 	if (m != NULL && a->stream.n == 0 &&
 	    m->content_case == PB__APPEND_REQUEST__CONTENT_OPTIONS)
-		is_taken = decode_options(r, m->options, a);
+		is_accepted = decode_options(r, m->options, a);
 	else if (m != NULL && a->stream.n > 0 &&
 		 m->content_case == PB__APPEND_REQUEST__CONTENT_EVENT)
-		is_taken = decode_event(r, m->event);
+		is_accepted = decode_event(r, m->event);
 	else
-		is_taken = refuse_message(r, m);
+		is_accepted = refuse_message(r, m);
 	page_reset(r->page);
-	return is_taken;
+	return is_accepted;
 }
 
 /* Check the caller's right once, as soon as the append has become large. */
@@ -128,7 +128,7 @@ read_messages(struct request *r, struct append *a)
 }
 
 static void
-answer_append(struct request *r, enum err e)
+reply_append(struct request *r, enum err e)
 {
 	const struct append *a = &r->pending->append;
 
@@ -156,7 +156,7 @@ append_events(struct request *r)
 		a.kind = APPEND_EMPTY;
 	a.events = b->events;
 	a.n = b->n;
-	pending_leave_append(r, &a, answer_append);
+	pending_defer_append(r, &a, reply_append);
 }
 
 /* Python's client parses this sentence, which must end with the number. */
@@ -175,7 +175,7 @@ refuse_version(struct request *r, const struct append *a)
 }
 
 static void
-answer_deletion(struct request *r, enum err e)
+reply_deletion(struct request *r, enum err e)
 {
 	const struct append *a = &r->pending->append;
 
@@ -195,9 +195,9 @@ delete_stream(struct request *r, enum append_kind kind)
 	struct append a = {.kind = kind};
 	Pb__DeleteRequest *m;
 
-	if (!call_read_only(r, MOST_OPTIONS))
+	if (!call_read_only(r, MAX_OPTIONS))
 		return;
-	m = message_read(
+	m = protobuf_read(
 	    &pb__delete_request__descriptor, buf_slice(&r->body), r->page);
 	if (m == NULL) {
 		refuse_message(r, m);
@@ -207,7 +207,7 @@ delete_stream(struct request *r, enum append_kind kind)
 		return;
 	a.must_have_existed = kind == APPEND_SOFT_DELETE;
 	pending_begin(r);
-	pending_leave_append(r, &a, answer_deletion);
+	pending_defer_append(r, &a, reply_deletion);
 }
 
 static void

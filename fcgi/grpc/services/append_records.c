@@ -25,10 +25,10 @@ written(const struct append *a, bool is_of_session)
 {
 	Pb__WrittenStream w = PB__WRITTEN_STREAM__INIT;
 
-	w.stream = message_bytes(a->stream);
+	w.stream = protobuf_bytes(a->stream);
 	w.last = a->last;
 	if (is_of_session && a->has_position)
-		w.position = (int64_t)MESSAGE_POSITION(a->position);
+		w.position = (int64_t)WIRE_POSITION(a->position);
 	return w;
 }
 
@@ -52,10 +52,10 @@ print_response(struct buf *b, const struct append *first, bool is_of_session)
 		m.streams[m.n_streams] = &all[m.n_streams];
 		m.n_streams++;
 		if (a->has_position &&
-		    (int64_t)MESSAGE_POSITION(a->position) > m.position)
-			m.position = (int64_t)MESSAGE_POSITION(a->position);
+		    (int64_t)WIRE_POSITION(a->position) > m.position)
+			m.position = (int64_t)WIRE_POSITION(a->position);
 	}
-	message_add(b, &m.base);
+	protobuf_add(b, &m.base);
 	free(m.streams);
 	free(all);
 }
@@ -135,11 +135,11 @@ set_expected(
  * budget when it is held twice.
  */
 static void *
-take_message(struct request *r, const ProtobufCMessageDescriptor *kind)
+decode_body(struct request *r, const ProtobufCMessageDescriptor *kind)
 {
-	void *m = message_read(kind, buf_slice(&r->body), r->page);
+	void *m = protobuf_read(kind, buf_slice(&r->body), r->page);
 
-	intake_drop(r);
+	request_body_drop(r);
 	return m;
 }
 
@@ -165,20 +165,20 @@ decode_session(struct decoder *t)
 {
 	struct request *r = t->r;
 	const Pb__SessionRequest *m =
-	    take_message(r, &pb__session_request__descriptor);
+	    decode_body(r, &pb__session_request__descriptor);
 	const Pb__Record *record;
 	struct recorded_append *a;
 	size_t i, kept = page_bytes(r->page);
 
 	if (m == NULL)
 		return refuse_malformed(r);
-	if ((a = add_append(t, message_text(m->stream))) == NULL ||
+	if ((a = add_append(t, protobuf_text(m->stream))) == NULL ||
 	    (m->is_expecting_case != 0 &&
 		!set_expected(r, &a->append, m->expected, false)))
 		return false;
 	for (i = 0; i < m->n_records; i++) {
-		record = message_read(&pb__record__descriptor,
-		    message_text(m->records[i]), r->page);
+		record = protobuf_read(&pb__record__descriptor,
+		    protobuf_text(m->records[i]), r->page);
 		if (record == NULL)
 			return refuse_malformed(r);
 		if (!record_add(r, record, a->append.stream))
@@ -207,7 +207,7 @@ compare_streams(const void *a, const void *b)
 }
 
 static int
-compare_places(const void *a, const void *b)
+compare_order(const void *a, const void *b)
 {
 	const struct mention *x = a, *y = b;
 
@@ -227,7 +227,7 @@ sort_mentions(struct mention *all, size_t n)
 		    i > 0 && slice_eq(all[i].stream, all[i - 1].stream)
 			? all[i - 1].first
 			: all[i].i;
-	qsort(all, n, sizeof(*all), compare_places);
+	qsort(all, n, sizeof(*all), compare_order);
 }
 
 /* Add a record's event.  Of what was decoded, only its stream's name is kept.
@@ -236,14 +236,14 @@ static bool
 read_record(struct request *r, ProtobufCBinaryData bytes, struct slice *stream)
 {
 	size_t kept = page_bytes(r->page);
-	const Pb__Record *record =
-	    message_read(&pb__record__descriptor, message_text(bytes), r->page);
+	const Pb__Record *record = protobuf_read(
+	    &pb__record__descriptor, protobuf_text(bytes), r->page);
 	struct slice name;
 	enum err e;
 
 	if (record == NULL)
 		return refuse_malformed(r);
-	name = message_text(record->stream);
+	name = protobuf_text(record->stream);
 	if (!append_check_list_name(r, name) || !record_add(r, record, name))
 		return false;
 	memcpy(r->meta_name, name.p, name.n);
@@ -265,14 +265,14 @@ read_mentions(
 			return false;
 	}
 	for (all += i, i = 0; i < m->n_checks; i++) {
-		check = message_read(&pb__records_check__descriptor,
-		    message_text(m->checks[i]), r->page);
+		check = protobuf_read(&pb__records_check__descriptor,
+		    protobuf_text(m->checks[i]), r->page);
 		if (check == NULL ||
 		    check->type_case != PB__RECORDS_CHECK__TYPE_STREAM)
 			return fail_because(r, ERR_INVALID,
 			    "Only checks of a stream's state are supported.");
 		all[i].i = m->n_records + i;
-		all[i].stream = message_text(check->stream->stream);
+		all[i].stream = protobuf_text(check->stream->stream);
 		all[i].expected = check->stream->expected;
 	}
 	return true;
@@ -345,7 +345,7 @@ decode_records(struct decoder *t)
 {
 	struct request *r = t->r;
 	const Pb__RecordsRequest *m =
-	    take_message(r, &pb__records_request__descriptor);
+	    decode_body(r, &pb__records_request__descriptor);
 	struct mention *all;
 	size_t n;
 
@@ -411,7 +411,7 @@ assign_events(struct request *r)
 }
 
 static void
-append_list(struct request *r, decode_f *decode, pending_answer_f *answer)
+append_list(struct request *r, decode_f *decode, pending_reply_f *response)
 {
 	bool is_decoded = read_messages(r, decode);
 
@@ -423,11 +423,11 @@ append_list(struct request *r, decode_f *decode, pending_answer_f *answer)
 	assign_events(r);
 	r->pending->change =
 	    (struct change){.appends = r->pending->list.appends};
-	pending_leave(r, answer);
+	pending_defer(r, response);
 }
 
 static void
-answer_list(struct request *r, enum err e, bool is_session)
+reply_list(struct request *r, enum err e, bool is_session)
 {
 	const struct append *a = r->pending->change.appends;
 
@@ -443,27 +443,27 @@ answer_list(struct request *r, enum err e, bool is_session)
 }
 
 static void
-answer_records(struct request *r, enum err e)
+reply_records(struct request *r, enum err e)
 {
-	answer_list(r, e, false);
+	reply_list(r, e, false);
 }
 
 static void
-answer_session(struct request *r, enum err e)
+reply_session(struct request *r, enum err e)
 {
-	answer_list(r, e, true);
+	reply_list(r, e, true);
 }
 
 static void
 append_records(struct request *r)
 {
-	append_list(r, decode_records, answer_records);
+	append_list(r, decode_records, reply_records);
 }
 
 static void
 append_session(struct request *r)
 {
-	append_list(r, decode_session, answer_session);
+	append_list(r, decode_session, reply_session);
 }
 
 #define STREAMS "/kurrentdb.protocol.v2.streams.StreamsService/"

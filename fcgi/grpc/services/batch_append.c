@@ -26,7 +26,7 @@ read_id(const Pb__Uuid *uuid, struct guid *id)
 {
 	char text[GUID_TEXT_LEN + 1];
 
-	return guid_parse(id, message_guid_text(uuid, text));
+	return guid_parse(id, protobuf_guid_text(uuid, text));
 }
 
 /* INT64_MAX: it is too far away to matter. */
@@ -60,7 +60,7 @@ begin_append(struct batch_call *b, struct request *r, const Pb__BatchRequest *m,
 {
 	const Pb__WriteOptions *o = m->options;
 	struct batch_append *a = batch_append_begin(b, r->who, id,
-	    o->stream != NULL ? message_text(o->stream->name) : slice("", 0));
+	    o->stream != NULL ? protobuf_text(o->stream->name) : slice("", 0));
 
 	((struct batched *)a)->id_as_bits =
 	    m->correlation->value_case == PB__UUID__VALUE_BITS;
@@ -120,9 +120,9 @@ read_head(struct request *r, struct slice head)
 
 	while (rest.n > 0 &&
 	       (rest.p[0] == TAG_CORRELATION || rest.p[0] == TAG_OPTIONS))
-		if (!message_skip_field(&rest))
+		if (!protobuf_skip_field(&rest))
 			return NULL;
-	return message_read(&pb__batch_request__descriptor,
+	return protobuf_read(&pb__batch_request__descriptor,
 	    slice(head.p, head.n - rest.n), r->page);
 }
 
@@ -151,7 +151,7 @@ static bool
 decode_message(struct batch_call *b, struct request *r, struct slice message)
 {
 	const Pb__BatchRequest *m =
-	    message_read(&pb__batch_request__descriptor, message, r->page);
+	    protobuf_read(&pb__batch_request__descriptor, message, r->page);
 	struct batch_append *a;
 	size_t i;
 
@@ -186,18 +186,18 @@ set_expected(Pb__BatchResponse *m, int64_t expected, Pb__Nothing *nothing)
 }
 
 static void
-print_answer(struct request *r, const struct batch_append *base)
+print_response(struct request *r, const struct batch_append *base)
 {
 	const struct batched *a = (const struct batched *)base;
 	Pb__BatchResponse m = PB__BATCH_RESPONSE__INIT;
 	Pb__StreamName stream = PB__STREAM_NAME__INIT;
 	Pb__Nothing nothing = PB__NOTHING__INIT;
 	struct append_success done;
-	struct message_guid id;
+	struct protobuf_guid id;
 
-	message_guid_set(&id, &base->id, a->id_as_bits);
+	protobuf_guid_set(&id, &base->id, a->id_as_bits);
 	m.correlation = &id.uuid;
-	stream.name = message_bytes(base->append.stream);
+	stream.name = protobuf_bytes(base->append.stream);
 	m.stream = &stream;
 	set_expected(&m, base->append.expected, &nothing);
 	if (base->result != ERR_OK) {
@@ -207,14 +207,14 @@ print_answer(struct request *r, const struct batch_append *base)
 	append_set_success(&done, &base->append);
 	m.result_case = PB__BATCH_RESPONSE__RESULT_APPENDED;
 	m.appended = &done.message;
-	message_add(&r->reply.body, &m.base);
+	protobuf_add(&r->reply.body, &m.base);
 }
 
 static void
 append_many(struct request *r)
 {
 	static const struct batch_codec codec = {sizeof(struct batched),
-	    decode_message, identify_append, print_answer};
+	    decode_message, identify_append, print_response};
 
 	batch_append_serve(r, &codec);
 }

@@ -24,24 +24,24 @@ read_options(struct consumer *c, const Pb__ConsumerOptions *o)
 	    &(struct consumer_options){
 		.stream = o->feed_case == PB__CONSUMER_OPTIONS__FEED_ALL
 			      ? slice_str("$all")
-			      : message_text(o->stream->name),
-		.group = message_text(o->group),
+			      : protobuf_text(o->stream->name),
+		.group = protobuf_text(o->group),
 		.buffer = o->buffer,
 		.form = o->uuid_form->form_case == PB__UUID_FORM__FORM_BITS});
 }
 
 static const char *
-note_answers(struct consumer *c, const Pb__Answers *a, enum task_answer answer)
+record_acks(struct consumer *c, const Pb__Answers *a, enum ack_action action)
 {
 	const char *why = NULL;
 	struct guid id;
 	size_t i;
 
 	for (i = 0; i < a->n_ids && why == NULL; i++)
-		why = message_guid_read(&id, a->ids[i])
-			  ? consumer_answer(
-				c, answer, id, message_text(a->reason))
-			  : "The ids in an ack or nack must be UUIDs.";
+		why =
+		    protobuf_guid_read(&id, a->ids[i])
+			? consumer_ack(c, action, id, protobuf_text(a->reason))
+			: "The ids in an ack or nack must be UUIDs.";
 	return why;
 }
 
@@ -49,15 +49,15 @@ static const char *
 decode_request(struct consumer *c, struct slice message, struct page *pg)
 {
 	const Pb__ConsumerRequest *m =
-	    message_read(&pb__consumer_request__descriptor, message, pg);
+	    protobuf_read(&pb__consumer_request__descriptor, message, pg);
 
 	if (m != NULL &&
 	    m->content_case == PB__CONSUMER_REQUEST__CONTENT_OPTIONS)
 		return read_options(c, m->options);
 	if (m != NULL && m->content_case == PB__CONSUMER_REQUEST__CONTENT_ACK)
-		return note_answers(c, m->ack, TASK_DONE);
+		return record_acks(c, m->ack, ACK_DONE);
 	if (m != NULL && m->content_case == PB__CONSUMER_REQUEST__CONTENT_NACK)
-		return note_answers(
+		return record_acks(
 		    c, m->nack, consumer_nack_action((int)m->nack->action));
 	return "A message in this call is malformed.";
 }

@@ -19,8 +19,8 @@
 	"/event_store.client.persistent_subscriptions." \
 	"persistentsubscriptions/"
 
-#define MOST_EMPTY 1024 /* bytes of a message that says nothing */
-#define MOST_CALLS 64   /* of all tables */
+#define MAX_EMPTY 1024 /* bytes of a message that says nothing */
+#define MAX_CALLS 64   /* of all tables */
 
 /* What some calls can do that they could not in the server's first versions. */
 static char all[] = "all", deadline[] = "deadline_duration",
@@ -84,32 +84,32 @@ static void
 supported_methods(struct request *r)
 {
 	Pb__SupportedMethods m = PB__SUPPORTED_METHODS__INIT;
-	Pb__SupportedMethod *list[MOST_CALLS];
-	struct method methods[MOST_CALLS];
+	Pb__SupportedMethod *list[MAX_CALLS];
+	struct method methods[MAX_CALLS];
 	const struct grpc_method *res;
 	size_t i;
 
-	if (!call_read_only(r, MOST_EMPTY))
+	if (!call_read_only(r, MAX_EMPTY))
 		return;
 	for (i = first_table(r); i < GRPC_SERVICES; i++)
 		for (res = grpc_services[i]; res->path != NULL; res++) {
 			if (strchr(res->path, '*') != NULL)
 				continue; /* those that are not there */
-			assert(m.n_methods < MOST_CALLS);
+			assert(m.n_methods < MAX_CALLS);
 			set_method(&methods[m.n_methods], res->path);
 			list[m.n_methods] = &methods[m.n_methods].message;
 			m.n_methods++;
 		}
 	m.methods = list;
 	m.server_version = (char *)(uintptr_t)NODE_KURRENTDB_VERSION;
-	message_add(&r->reply.body, &m.base);
+	protobuf_add(&r->reply.body, &m.base);
 }
 
 /* A member, with the parts of its message. */
-struct told {
+struct member_info {
 	Pb__Member member;
 	Pb__Address address;
-	struct message_guid id;
+	struct protobuf_guid id;
 };
 
 static const Pb__NodeState states[] = {
@@ -119,7 +119,8 @@ static const Pb__NodeState states[] = {
     [MEMBER_READ_ONLY] = PB__NODE_STATE__NODE_READ_ONLY_REPLICA};
 
 static void
-set_member(struct told *t, const struct request *r, const struct member *m)
+set_member(
+    struct member_info *t, const struct request *r, const struct member *m)
 {
 	struct host_port at = host_port_of_member(m);
 	struct guid id;
@@ -127,9 +128,9 @@ set_member(struct told *t, const struct request *r, const struct member *m)
 	if (m->url.n > 0)
 		at = members_endpoint(r, m->url);
 	guid_from_name(&id, m->listen.n > 0 ? m->listen : m->url);
-	message_guid_set(&t->id, &id, false);
+	protobuf_guid_set(&t->id, &id, false);
 	t->address = (Pb__Address)PB__ADDRESS__INIT;
-	t->address.host = message_bytes(at.host);
+	t->address.host = protobuf_bytes(at.host);
 	t->address.port = (uint32_t)at.port;
 	t->member = (Pb__Member)PB__MEMBER__INIT;
 	t->member.id = &t->id.uuid;
@@ -143,24 +144,24 @@ static void
 gossip(struct request *r)
 {
 	Pb__ClusterInfo m = PB__CLUSTER_INFO__INIT;
-	struct member members[MEMBERS_MOST];
-	Pb__Member *list[MEMBERS_MOST];
-	struct told told[MEMBERS_MOST];
+	struct member members[MEMBERS_MAX];
+	Pb__Member *list[MEMBERS_MAX];
+	struct member_info infos[MEMBERS_MAX];
 	enum err e;
 	size_t i;
 
-	if (!call_read_only(r, MOST_EMPTY))
+	if (!call_read_only(r, MAX_EMPTY))
 		return;
 	if ((e = members_in_gossip(r, members, &m.n_members)) != ERR_OK) {
 		fail_with(r, e);
 		return;
 	}
 	for (i = 0; i < m.n_members; i++) {
-		set_member(&told[i], r, &members[i]);
-		list[i] = &told[i].member;
+		set_member(&infos[i], r, &members[i]);
+		list[i] = &infos[i].member;
 	}
 	m.members = list;
-	message_add(&r->reply.body, &m.base);
+	protobuf_add(&r->reply.body, &m.base);
 }
 
 const struct grpc_method grpc_discovery_methods[] = {

@@ -14,11 +14,11 @@
 #include "store/maintenance/export/export.h"
 #include "store/maintenance/export/numbering.h"
 
-#define MOST_BYTES 2048 /* of a message, which has a stream's name */
+#define MAX_BYTES 2048 /* of a message, which has a stream's name */
 
 /* False: the request has failed. */
 static bool
-read_lines(struct request *r, run_body_f *body, void *arg)
+read_lines(struct request *r, transaction_f *body, void *arg)
 {
 	struct read_options options = {.min_position = -1};
 	struct consistent_read read = {
@@ -29,28 +29,28 @@ read_lines(struct request *r, run_body_f *body, void *arg)
 }
 
 static void
-answer_lines(struct request *r, const struct buf *lines, struct slice last)
+reply_lines(struct request *r, const struct buf *lines, struct slice last)
 {
 	Pb__ExportLines m = PB__EXPORT_LINES__INIT;
 
-	m.lines = message_bytes(buf_slice(lines));
-	m.last = message_bytes(last);
-	message_add(&r->reply.body, &m.base);
+	m.lines = protobuf_bytes(buf_slice(lines));
+	m.last = protobuf_bytes(last);
+	protobuf_add(&r->reply.body, &m.base);
 }
 
 static void
 empty_streams(struct request *r)
 {
 	Pb__ExportRequest *m =
-	    call_message(r, &pb__export_request__descriptor, MOST_BYTES);
+	    call_message(r, &pb__export_request__descriptor, MAX_BYTES);
 	struct buf lines = {0};
 	struct export_names names = {.lines = &lines};
 
 	if (m == NULL)
 		return;
-	names.after = message_text(m->after);
+	names.after = protobuf_text(m->after);
 	if (read_lines(r, export_empty_streams, &names))
-		answer_lines(r, &lines,
+		reply_lines(r, &lines,
 		    slice(names.last, names.is_over ? 0 : names.last_len));
 	buf_fini_part(&lines, &r->reply.body);
 }
@@ -60,9 +60,9 @@ groups(struct request *r)
 {
 	struct buf lines = {0};
 
-	if (call_read_only(r, MOST_BYTES) &&
+	if (call_read_only(r, MAX_BYTES) &&
 	    read_lines(r, export_all_groups, &lines))
-		answer_lines(r, &lines, slice("", 0));
+		reply_lines(r, &lines, slice("", 0));
 	buf_fini_part(&lines, &r->reply.body);
 }
 
@@ -70,17 +70,17 @@ static void
 indexes(struct request *r)
 {
 	const Pb__ExportRequest *m =
-	    call_message(r, &pb__export_request__descriptor, MOST_BYTES);
+	    call_message(r, &pb__export_request__descriptor, MAX_BYTES);
 	struct buf lines = {0}, next = {0};
 	struct numbering_page page = {.lines = &lines};
 
 	if (m == NULL ||
-	    !export_read_cursor(r, &page.after, message_text(m->after)))
+	    !export_read_cursor(r, &page.after, protobuf_text(m->after)))
 		return;
 	page.from = m->from;
 	if (read_lines(r, numbering_read_page, &page)) {
 		numbering_print_cursor(&next, &page.next);
-		answer_lines(r, &lines, buf_slice(&next));
+		reply_lines(r, &lines, buf_slice(&next));
 	}
 	buf_fini_part(&lines, &r->reply.body);
 	buf_fini_part(&next, &r->reply.body);

@@ -16,7 +16,7 @@
 #include "store/groups/status.h"
 #include "store/process/writer/submit.h"
 
-#define MOST_BYTES 65536 /* of a request */
+#define MAX_BYTES 65536 /* of a request */
 
 /* The names are borrowed from the call's message. */
 static void
@@ -24,15 +24,15 @@ name_group(
     struct task *t, const Pb__StreamName *stream, ProtobufCBinaryData group)
 {
 	t->stream =
-	    stream == NULL ? slice_str("$all") : message_text(stream->name);
-	t->name = message_text(group);
+	    stream == NULL ? slice_str("$all") : protobuf_text(stream->name);
+	t->name = protobuf_text(group);
 }
 
 /*
  * Name the group of a call's options.  Each kind of call has its own numbers
  * for the same fields, hence the macro.  Fails with ERR_INVALID.
  */
-#define TAKE_GROUP(r, t, o, of_a_stream)                                     \
+#define READ_GROUP(r, t, o, of_a_stream)                                     \
 	((o) != NULL && (o)->feed_case != 0                                  \
 		? (name_group(t,                                             \
 		       (o)->feed_case == (of_a_stream) ? (o)->stream : NULL, \
@@ -48,7 +48,7 @@ run_task(struct request *r, struct task *t)
 	enum err e = groups_run(r, t);
 
 	if (e == ERR_OK)
-		message_add_nothing(&r->reply.body);
+		protobuf_add_empty(&r->reply.body);
 	else
 		groups_fail(r, t->stream, t->name, e);
 }
@@ -57,7 +57,7 @@ static void
 configure_group(struct request *r, struct task *t)
 {
 	Pb__GroupRequest *m =
-	    call_message(r, &pb__group_request__descriptor, MOST_BYTES);
+	    call_message(r, &pb__group_request__descriptor, MAX_BYTES);
 
 	const Pb__GroupOptions *o;
 
@@ -81,7 +81,7 @@ configure_group(struct request *r, struct task *t)
 static void
 create_group(struct request *r)
 {
-	configure_group(r, &(struct task){.kind = TASK_MAKE});
+	configure_group(r, &(struct task){.kind = TASK_CREATE});
 }
 
 static void
@@ -94,10 +94,10 @@ static void
 delete_group(struct request *r)
 {
 	Pb__GroupDeletion *m =
-	    call_message(r, &pb__group_deletion__descriptor, MOST_BYTES);
+	    call_message(r, &pb__group_deletion__descriptor, MAX_BYTES);
 	struct task t = {.kind = TASK_DELETE};
 
-	if (m != NULL && TAKE_GROUP(r, &t, m->options,
+	if (m != NULL && READ_GROUP(r, &t, m->options,
 			     PB__GROUP_DELETION_OPTIONS__FEED_STREAM))
 		run_task(r, &t);
 }
@@ -107,11 +107,11 @@ static void
 empty_parked(struct request *r, enum task_kind kind)
 {
 	Pb__ParkedRequest *m =
-	    call_message(r, &pb__parked_request__descriptor, MOST_BYTES);
+	    call_message(r, &pb__parked_request__descriptor, MAX_BYTES);
 	struct task t = {.kind = kind};
 
 	if (m == NULL ||
-	    !TAKE_GROUP(r, &t, m->options, PB__PARKED_OPTIONS__FEED_STREAM))
+	    !READ_GROUP(r, &t, m->options, PB__PARKED_OPTIONS__FEED_STREAM))
 		return;
 	if (m->options->end_case == PB__PARKED_OPTIONS__END_STOP_AT) {
 		if (m->options->stop_at < 0) {
@@ -119,7 +119,7 @@ empty_parked(struct request *r, enum task_kind kind)
 			    "The number to stop at must not be negative.");
 			return;
 		}
-		if (m->options->stop_at < TASK_MOST_MS)
+		if (m->options->stop_at < TASK_MAX_MS)
 			t.stay = m->options->stop_at + 1;
 	}
 	run_task(r, &t);
@@ -160,10 +160,10 @@ static void
 get_info(struct request *r)
 {
 	Pb__GroupQuery *m =
-	    call_message(r, &pb__group_query__descriptor, MOST_BYTES);
+	    call_message(r, &pb__group_query__descriptor, MAX_BYTES);
 	struct task t = {.who = NULL};
 
-	if (m == NULL || !TAKE_GROUP(r, &t, m->options,
+	if (m == NULL || !READ_GROUP(r, &t, m->options,
 			     PB__GROUP_QUERY_OPTIONS__FEED_STREAM))
 		return;
 	if (t.stream.n == 0 || t.name.n == 0)
@@ -176,7 +176,7 @@ static void
 list_groups(struct request *r)
 {
 	Pb__GroupList *m =
-	    call_message(r, &pb__group_list__descriptor, MOST_BYTES);
+	    call_message(r, &pb__group_list__descriptor, MAX_BYTES);
 	struct task t = {.stream = slice("", 0), .name = slice("", 0)};
 	const Pb__GroupListOptions *o;
 
@@ -195,16 +195,16 @@ list_groups(struct request *r)
 		    o->feed->feed_case == PB__GROUP_FEED__FEED_STREAM
 			? o->feed->stream
 			: NULL,
-		    message_bytes(slice("", 0)));
+		    protobuf_bytes(slice("", 0)));
 	print_groups(r, &t);
 }
 
 static void
 restart_subsystem(struct request *r)
 {
-	if (call_message(r, &pb__nothing__descriptor, MOST_BYTES) != NULL &&
+	if (call_message(r, &pb__nothing__descriptor, MAX_BYTES) != NULL &&
 	    groups_restart(r))
-		message_add_nothing(&r->reply.body);
+		protobuf_add_empty(&r->reply.body);
 }
 
 const struct grpc_method grpc_groups_methods[] = {

@@ -19,7 +19,7 @@
 #define NODE_STATE "$mem-node-state"
 #define GOSSIP     "$mem-gossip"
 
-#define LOOK_MS 250 /* whether a subscriber's event is still current */
+#define POLL_MS 250 /* whether a subscriber's event is still current */
 
 static const char *const states[] = {[MEMBER_UNKNOWN] = "Unknown",
     [MEMBER_MASTER] = "Leader",
@@ -62,7 +62,7 @@ static char *
 describe_state(struct request *r, bool is_gossip)
 {
 	const struct conf_cluster *cluster = r->server->conf->cluster;
-	struct member members[MEMBERS_MOST];
+	struct member members[MEMBERS_MAX];
 	json_t *list, *document;
 	size_t i, n, self = 0;
 	char *text;
@@ -109,7 +109,7 @@ print_range(struct request *r, const struct read_call *c, const struct entry *e)
 	if (c->count > 0 && (c->is_back ? c->at_end || c->from >= number
 					: !c->at_end && c->from <= number))
 		read_response_event(&r->reply.body, c, e);
-	if (c->tells_last)
+	if (c->wants_last)
 		read_response_last(&r->reply.body, number);
 }
 
@@ -147,7 +147,7 @@ memory_streams_serve(struct request *r, struct read_call *c)
 
 	if (!identity_is_admin(r->who))
 		return fail_with(r, ERR_DENIED);
-	if (c->subscribes && !streaming_take_place(r, PARKING_LIVE))
+	if (c->subscribes && !streaming_take_slot(r, WAIT_LIVE))
 		return false;
 	if ((data = describe_state(r, is_gossip)) == NULL)
 		return fail_with(r, ERR_NO_MEMORY);
@@ -159,6 +159,6 @@ memory_streams_serve(struct request *r, struct read_call *c)
 		print_range(r, c, &e);
 	free(data);
 	if (c->subscribes)
-		streaming_wait(r, clock_mono_ms() + LOOK_MS);
+		streaming_wait(r, clock_mono_ms() + POLL_MS);
 	return !c->subscribes;
 }

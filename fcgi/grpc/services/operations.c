@@ -17,11 +17,11 @@
 #include "protocol/operations.pb-c.h"
 #include "store/events/protobuf.h"
 
-#define MOST_BYTES 1024 /* of a message */
+#define MAX_BYTES 1024 /* of a message */
 
 /* Between two answers with statistics, in milliseconds. */
-#define LEAST_PERIOD 100
-#define MOST_PERIOD  86400000
+#define MIN_PERIOD 100
+#define MAX_PERIOD 86400000
 
 static void
 add_scavenge(struct request *r, Pb__ScavengeState state, const char *id)
@@ -29,8 +29,8 @@ add_scavenge(struct request *r, Pb__ScavengeState state, const char *id)
 	Pb__ScavengeResponse m = PB__SCAVENGE_RESPONSE__INIT;
 
 	m.state = state;
-	m.id = message_bytes(slice_str(id));
-	message_add(&r->reply.body, &m.base);
+	m.id = protobuf_bytes(slice_str(id));
+	protobuf_add(&r->reply.body, &m.base);
 }
 
 /* The client's options for threads and chunks have no meaning here. */
@@ -39,7 +39,7 @@ start_scavenge(struct request *r)
 {
 	struct operations_pass pass;
 
-	if (call_read_only(r, MOST_BYTES) && operations_scavenge(r, &pass))
+	if (call_read_only(r, MAX_BYTES) && operations_scavenge(r, &pass))
 		add_scavenge(r,
 		    pass.is_new ? PB__SCAVENGE_STATE__SCAVENGE_BEGUN
 				: PB__SCAVENGE_STATE__SCAVENGE_UNDER_WAY,
@@ -50,14 +50,14 @@ static void
 stop_scavenge(struct request *r)
 {
 	const Pb__StopScavengeRequest *m =
-	    call_message(r, &pb__stop_scavenge_request__descriptor, MOST_BYTES);
+	    call_message(r, &pb__stop_scavenge_request__descriptor, MAX_BYTES);
 	struct slice id = slice_str("");
 	struct operations_pass pass;
 
 	if (m == NULL)
 		return;
 	if (m->options != NULL && m->options->id.len > 0)
-		id = message_text(m->options->id);
+		id = protobuf_text(m->options->id);
 	r->failure.scavenge_id = id;
 	if (operations_stop_scavenge(r, id, &pass))
 		add_scavenge(r, PB__SCAVENGE_STATE__SCAVENGE_STOPPED, pass.id);
@@ -66,40 +66,40 @@ stop_scavenge(struct request *r)
 static void
 restart_groups(struct request *r)
 {
-	if (call_read_only(r, MOST_BYTES) && groups_restart(r))
-		message_add_nothing(&r->reply.body);
+	if (call_read_only(r, MAX_BYTES) && groups_restart(r))
+		protobuf_add_empty(&r->reply.body);
 }
 
 /* Indexes have no parts to merge. */
 static void
 confirm(struct request *r)
 {
-	if (call_read_only(r, MOST_BYTES) && operations_check_right(r))
-		message_add_nothing(&r->reply.body);
+	if (call_read_only(r, MAX_BYTES) && operations_check_right(r))
+		protobuf_add_empty(&r->reply.body);
 }
 
 static void
 shut_down(struct request *r)
 {
-	if (call_read_only(r, MOST_BYTES) && operations_shut_down(r))
-		message_add_nothing(&r->reply.body);
+	if (call_read_only(r, MAX_BYTES) && operations_shut_down(r))
+		protobuf_add_empty(&r->reply.body);
 }
 
 static void
 resign(struct request *r)
 {
-	if (call_read_only(r, MOST_BYTES) && operations_resign(r))
-		message_add_nothing(&r->reply.body);
+	if (call_read_only(r, MAX_BYTES) && operations_resign(r))
+		protobuf_add_empty(&r->reply.body);
 }
 
 static void
 set_priority(struct request *r)
 {
 	const Pb__PriorityRequest *m =
-	    call_message(r, &pb__priority_request__descriptor, MOST_BYTES);
+	    call_message(r, &pb__priority_request__descriptor, MAX_BYTES);
 
 	if (m != NULL && operations_set_priority(r, m->priority))
-		message_add_nothing(&r->reply.body);
+		protobuf_add_empty(&r->reply.body);
 }
 
 static void
@@ -114,12 +114,12 @@ add_statistics(struct request *r)
 	for (i = 0; i < s.n; i++) {
 		list[i] = &pairs[i];
 		pairs[i] = (Pb__Pair)PB__PAIR__INIT;
-		pairs[i].key = message_bytes(slice_str(s.all[i].key));
-		pairs[i].value = message_bytes(slice_str(s.all[i].value));
+		pairs[i].key = protobuf_bytes(slice_str(s.all[i].key));
+		pairs[i].value = protobuf_bytes(slice_str(s.all[i].value));
 	}
 	m.stats = list;
 	m.n_stats = s.n;
-	message_add(&r->reply.body, &m.base);
+	protobuf_add(&r->reply.body, &m.base);
 }
 
 /* The request's context is the period at which the client wants them. */
@@ -127,7 +127,7 @@ static bool
 begin_statistics(struct request *r)
 {
 	const Pb__StatsRequest *m =
-	    call_message(r, &pb__stats_request__descriptor, MOST_BYTES);
+	    call_message(r, &pb__stats_request__descriptor, MAX_BYTES);
 	int64_t *period;
 
 	if (m == NULL)
@@ -135,9 +135,9 @@ begin_statistics(struct request *r)
 	r->context = period = xmalloc(sizeof(*period));
 	r->free_context = free;
 	*period =
-	    m->period_ms > MOST_PERIOD ? MOST_PERIOD : (int64_t)m->period_ms;
-	if (*period < LEAST_PERIOD)
-		*period = LEAST_PERIOD;
+	    m->period_ms > MAX_PERIOD ? MAX_PERIOD : (int64_t)m->period_ms;
+	if (*period < MIN_PERIOD)
+		*period = MIN_PERIOD;
 	return true;
 }
 
@@ -146,7 +146,7 @@ static void
 stream_statistics(struct request *r)
 {
 	if ((r->context == NULL && !begin_statistics(r)) ||
-	    !statistics_may_look(r) || !streaming_take_place(r, PARKING_LIVE))
+	    !statistics_may_read(r) || !streaming_take_slot(r, WAIT_LIVE))
 		return;
 	add_statistics(r);
 	streaming_send(r);

@@ -20,7 +20,7 @@
 #include "store/events/protobuf.h"
 #include "store/projections/progress.h"
 
-#define MOST_BYTES (PROJECTION_MAX_SOURCE + 4096) /* of a message */
+#define MAX_BYTES (PROJECTION_MAX_SOURCE + 4096) /* of a message */
 
 #define NEWEST_ENGINE 2
 
@@ -30,10 +30,10 @@
 #define TITLE_OF_OPTIONS "Exception was thrown by handler"
 
 static void
-answer_done(struct request *r, bool is_done)
+reply_done(struct request *r, bool is_done)
 {
 	if (is_done) {
-		message_add_nothing(&r->reply.body);
+		protobuf_add_empty(&r->reply.body);
 	} else if (r->failure.err == ERR_CONFLICT) {
 		r->failure.err = ERR_PROJECTION_REFUSED;
 		r->failure.title = TITLE_OF_CONFLICT;
@@ -56,7 +56,7 @@ check_options(struct request *r, const void *options)
 static struct projection_source
 source_of(ProtobufCBinaryData text)
 {
-	return (struct projection_source){.text = message_text(text),
+	return (struct projection_source){.text = protobuf_text(text),
 	    .dialect = PROJECTION_KURRENTDB,
 	    .is_implied = true,
 	    .may_be_faulty = true};
@@ -66,14 +66,14 @@ static bool
 print_properties(struct request *r, struct buf *json,
     Pb__Property *const *properties, size_t n)
 {
-	struct page *room;
+	struct page *scratch;
 	enum err e;
 
 	if (n == 0)
 		return true;
-	room = page_new();
-	e = value_print_object(json, properties, n, room);
-	page_free(&room);
+	scratch = page_new();
+	e = value_print_object(json, properties, n, scratch);
+	page_free(&scratch);
 	if (e != ERR_OK)
 		return fail_because(
 		    r, e, "The properties are malformed or nested too deeply.");
@@ -82,7 +82,7 @@ print_properties(struct request *r, struct buf *json,
 
 /* One engine does the work of both of KurrentDB's. */
 static bool
-check_engine(struct request *r, const struct projection_wanted *w, int engine)
+check_engine(struct request *r, const struct projection_spec *w, int engine)
 {
 	if (engine > NEWEST_ENGINE)
 		return fail_because(
@@ -94,19 +94,19 @@ check_engine(struct request *r, const struct projection_wanted *w, int engine)
 }
 
 /* A one-time projection comes without a name; it gets a generated one. */
-static struct projection_wanted
-wanted_by(const Pb__NewProjection *o)
+static struct projection_spec
+spec_of(const Pb__NewProjection *o)
 {
-	struct projection_wanted w = {.mode = PROJECTION_ONE_TIME,
+	struct projection_spec w = {.mode = PROJECTION_ONE_TIME,
 	    .source = source_of(o->source),
 	    .is_enabled = true};
 
 	if (o->mode_case == PB__NEW_PROJECTION__MODE_TRANSIENT) {
 		w.mode = PROJECTION_TRANSIENT;
-		w.name = message_text(o->transient->name);
+		w.name = protobuf_text(o->transient->name);
 	} else if (o->mode_case == PB__NEW_PROJECTION__MODE_CONTINUOUS) {
 		w.mode = PROJECTION_CONTINUOUS;
-		w.name = message_text(o->continuous->name);
+		w.name = protobuf_text(o->continuous->name);
 		w.emits = o->continuous->emits;
 		w.tracks_emitted = o->continuous->tracks_emitted;
 	}
@@ -116,23 +116,23 @@ wanted_by(const Pb__NewProjection *o)
 static void
 create_projection(struct request *r)
 {
-	const Pb__NewProjectionRequest *m = call_message(
-	    r, &pb__new_projection_request__descriptor, MOST_BYTES);
-	struct projection_wanted w;
+	const Pb__NewProjectionRequest *m =
+	    call_message(r, &pb__new_projection_request__descriptor, MAX_BYTES);
+	struct projection_spec w;
 	char text[GUID_TEXT_LEN + 1];
 	struct buf properties = {0};
-	bool is_fit;
+	bool is_valid;
 
 	if (m == NULL || check_options(r, m->options) == NULL)
 		return;
-	w = wanted_by(m->options);
-	is_fit = projections_may_make(r, w.mode) &&
-		 check_engine(r, &w, m->options->engine) &&
-		 (w.name = projections_name(r, w.mode, w.name, text)).n > 0 &&
-		 print_properties(r, &properties, m->options->properties,
-		     m->options->n_properties);
+	w = spec_of(m->options);
+	is_valid = projections_may_create(r, w.mode) &&
+		   check_engine(r, &w, m->options->engine) &&
+		   (w.name = projections_name(r, w.mode, w.name, text)).n > 0 &&
+		   print_properties(r, &properties, m->options->properties,
+		       m->options->n_properties);
 	w.source.properties = buf_slice(&properties);
-	answer_done(r, is_fit && projections_make(r, &w));
+	reply_done(r, is_valid && projections_create(r, &w));
 	buf_fini(&properties);
 }
 
@@ -140,25 +140,25 @@ static void
 update_projection(struct request *r)
 {
 	const Pb__ProjectionSourceRequest *m = call_message(
-	    r, &pb__projection_source_request__descriptor, MOST_BYTES);
+	    r, &pb__projection_source_request__descriptor, MAX_BYTES);
 	const Pb__ProjectionSource *o;
 	struct projection_source source;
 	struct buf properties = {0};
 	struct slice name;
-	bool says_emits, emits, is_fit;
+	bool has_emits, emits, is_valid;
 
 	if (m == NULL || (o = check_options(r, m->options)) == NULL)
 		return;
-	name = message_text(o->name);
+	name = protobuf_text(o->name);
 	source = source_of(o->source);
-	says_emits = o->emitting_case == PB__PROJECTION_SOURCE__EMITTING_EMITS;
-	emits = says_emits && o->emits != 0;
-	is_fit =
+	has_emits = o->emitting_case == PB__PROJECTION_SOURCE__EMITTING_EMITS;
+	emits = has_emits && o->emits != 0;
+	is_valid =
 	    projections_may_change(r, name) &&
 	    print_properties(r, &properties, o->properties, o->n_properties);
 	source.properties = buf_slice(&properties);
-	answer_done(r, is_fit && projections_set_source(r, name, &source,
-				     says_emits ? &emits : NULL));
+	reply_done(r, is_valid && projections_set_source(r, name, &source,
+				      has_emits ? &emits : NULL));
 	buf_fini(&properties);
 }
 
@@ -170,7 +170,7 @@ static const Pb__ProjectionOptions *
 read_options(struct request *r)
 {
 	const Pb__ProjectionRequest *m =
-	    call_message(r, &pb__projection_request__descriptor, MOST_BYTES);
+	    call_message(r, &pb__projection_request__descriptor, MAX_BYTES);
 
 	return m == NULL ? NULL : check_options(r, m->options);
 }
@@ -181,8 +181,8 @@ delete_projection(struct request *r)
 	const Pb__ProjectionOptions *o = read_options(r);
 
 	if (o != NULL)
-		answer_done(
-		    r, projections_delete(r, message_text(o->name), o->flag));
+		reply_done(
+		    r, projections_delete(r, protobuf_text(o->name), o->flag));
 }
 
 static void
@@ -191,8 +191,8 @@ command_projection(struct request *r, enum projection_command c)
 	const Pb__ProjectionOptions *o = read_options(r);
 
 	if (o != NULL)
-		answer_done(
-		    r, projections_command(r, message_text(o->name), c));
+		reply_done(
+		    r, projections_command(r, protobuf_text(o->name), c));
 }
 
 static void
@@ -201,8 +201,8 @@ disable_projection(struct request *r)
 	const Pb__ProjectionOptions *o = read_options(r);
 
 	if (o != NULL)
-		answer_done(
-		    r, projections_command(r, message_text(o->name),
+		reply_done(
+		    r, projections_command(r, protobuf_text(o->name),
 			   o->flag ? PROJECTION_DISABLE : PROJECTION_ABORT));
 }
 
@@ -220,7 +220,7 @@ reset_projection(struct request *r)
 
 /* A projection without a state yet has an empty object. */
 static void
-answer_computed(struct request *r, struct slice json)
+reply_computed(struct request *r, struct slice json)
 {
 	Pb__ComputedResponse m = PB__COMPUTED_RESPONSE__INIT;
 	struct buf value = {0};
@@ -229,8 +229,8 @@ answer_computed(struct request *r, struct slice json)
 	if (!json_parse(&v, json, NULL))
 		json_parse(&v, slice_str("{}"), NULL);
 	value_add(&value, v);
-	m.value = message_bytes(buf_slice(&value));
-	message_add(&r->reply.body, &m.base);
+	m.value = protobuf_bytes(buf_slice(&value));
+	protobuf_add(&r->reply.body, &m.base);
 	buf_fini_part(&value, &r->reply.body);
 }
 
@@ -238,20 +238,20 @@ static void
 get_computed(struct request *r, bool wants_result)
 {
 	const Pb__ComputedRequest *m =
-	    call_message(r, &pb__computed_request__descriptor, MOST_BYTES);
-	struct projected_query q = {.wants_result = wants_result};
+	    call_message(r, &pb__computed_request__descriptor, MAX_BYTES);
+	struct progress_query q = {.wants_result = wants_result};
 	const Pb__ComputedOptions *o;
 	struct buf json = {0};
 	enum err e;
 
 	if (m == NULL || (o = check_options(r, m->options)) == NULL)
 		return;
-	q.partition = message_text(o->partition);
-	e = projection_computed(r, message_text(o->name), &q, &json);
+	q.partition = protobuf_text(o->partition);
+	e = projection_computed(r, protobuf_text(o->name), &q, &json);
 	if (e == ERR_OK)
-		answer_computed(r, buf_slice(&json));
+		reply_computed(r, buf_slice(&json));
 	else
-		projection_fail(r, e, message_text(o->name));
+		projection_fail(r, e, protobuf_text(o->name));
 	buf_fini_part(&json, &r->reply.body);
 }
 
@@ -273,12 +273,12 @@ get_result(struct request *r)
  * more.  The places in streams may follow, after a semicolon.
  */
 static void
-print_position(struct buf *b, const struct projection_standing *s)
+print_position(struct buf *b, const struct projection_status *s)
 {
 	struct slice rest = s->position, commit = slice_take(&rest, '/');
 	int64_t n;
 
-	if (s->is_own || rest.p == NULL || !slice_starts(commit, "C:") ||
+	if (s->is_builtin || rest.p == NULL || !slice_starts(commit, "C:") ||
 	    !json_int(slice_from(commit, strlen("C:")), &n) || n == INT64_MAX) {
 		buf_add_slice(b, s->position);
 		return;
@@ -288,7 +288,7 @@ print_position(struct buf *b, const struct projection_standing *s)
 }
 
 static void
-add_standing(void *arg, const struct projection_standing *s)
+add_status(void *arg, const struct projection_status *s)
 {
 	Pb__StandingResponse m = PB__STANDING_RESPONSE__INIT;
 	Pb__Standing d = PB__STANDING__INIT;
@@ -300,16 +300,16 @@ add_standing(void *arg, const struct projection_standing *s)
 	d.version = s->version;
 	d.epoch = s->epoch;
 	d.cached = (int32_t)s->cached;
-	d.name = d.effective_name = message_bytes(s->name);
-	d.status = message_bytes(s->status);
-	d.reason = message_bytes(s->reason);
-	d.mode = message_bytes(s->mode);
-	d.position = d.checkpoint = message_bytes(buf_slice(&position));
+	d.name = d.effective_name = protobuf_bytes(s->name);
+	d.status = protobuf_bytes(s->status);
+	d.reason = protobuf_bytes(s->reason);
+	d.mode = protobuf_bytes(s->mode);
+	d.position = d.checkpoint = protobuf_bytes(buf_slice(&position));
 	d.progress = (float)s->progress;
 	d.handled = s->handled_since;
 	d.buffered = s->buffered;
 	m.standing = &d;
-	message_add(&r->reply.body, &m.base);
+	protobuf_add(&r->reply.body, &m.base);
 	buf_fini_part(&position, &r->reply.body);
 }
 
@@ -321,19 +321,19 @@ get_statistics(struct request *r)
 	    [PB__STANDING_OPTIONS__WHICH_TRANSIENT] = PROJECTIONS_TRANSIENT,
 	    [PB__STANDING_OPTIONS__WHICH_CONTINUOUS] = PROJECTIONS_CONTINUOUS,
 	    [PB__STANDING_OPTIONS__WHICH_ONE_TIME] = PROJECTIONS_ONE_TIME};
-	const struct projection_telling t = {add_standing, r};
+	const struct projection_visitor t = {add_status, r};
 	const Pb__StandingRequest *m =
-	    call_message(r, &pb__standing_request__descriptor, MOST_BYTES);
+	    call_message(r, &pb__standing_request__descriptor, MAX_BYTES);
 	const Pb__StandingOptions *o;
 	enum err e;
 
 	if (m == NULL || (o = check_options(r, m->options)) == NULL)
 		return;
 	e = o->which_case == PB__STANDING_OPTIONS__WHICH_NAME
-		? projection_tell(r, message_text(o->name), &t)
+		? projection_report(r, protobuf_text(o->name), &t)
 		: projections_each(r, kinds[o->which_case], &t);
 	if (e != ERR_OK && o->which_case == PB__STANDING_OPTIONS__WHICH_NAME)
-		projection_fail(r, e, message_text(o->name));
+		projection_fail(r, e, protobuf_text(o->name));
 	else if (e != ERR_OK)
 		fail_with(r, e);
 }
@@ -341,10 +341,10 @@ get_statistics(struct request *r)
 static void
 restart_subsystem(struct request *r)
 {
-	if (call_message(r, &pb__nothing__descriptor, MOST_BYTES) == NULL)
+	if (call_message(r, &pb__nothing__descriptor, MAX_BYTES) == NULL)
 		return;
 	if (identity_is_operator(r->who))
-		answer_done(r, projections_restart(r));
+		reply_done(r, projections_restart(r));
 	else
 		fail_with(r, ERR_DENIED);
 }

@@ -41,7 +41,7 @@
 
 /* A page of a range that has been read. */
 struct range_page {
-	struct reading reading;
+	struct feed_read read;
 	bool is_missing; /* the stream does not exist */
 	bool is_last;
 };
@@ -59,15 +59,15 @@ page_scale(const struct read_call *c)
 static void
 adapt_page_size(struct read_call *c, const struct page *pg)
 {
-	size_t n, most;
+	size_t n, max;
 
 	if (page_count(pg) == 0)
 		return;
 	c->pages += c->pages < PROVING_PAGES;
-	most = SUBSCRIBER_PAGE * page_scale(c);
+	max = SUBSCRIBER_PAGE * page_scale(c);
 	n = page_count(pg) * (PAGE_BYTES / 4 * 3) * page_scale(c) /
 	    (page_bytes(pg) + 1);
-	c->page_size = n > most ? most : n + (n == 0);
+	c->page_size = n > max ? max : n + (n == 0);
 }
 
 static void
@@ -80,12 +80,12 @@ count_events(struct read_call *c, int64_t place, size_t seen)
 
 /* Send a checkpoint if at least so many events have passed since the last. */
 static void
-print_checkpoint(struct request *r, int64_t place, uint64_t least)
+print_checkpoint(struct request *r, int64_t place, uint64_t min)
 {
 	struct read_call *c = r->context;
 
 	if (c->window == 0 || place < 0 || place < c->checkpoint ||
-	    (place == c->checkpoint && least > 0) || c->unreported < least)
+	    (place == c->checkpoint && min > 0) || c->unreported < min)
 		return;
 	read_response_checkpoint(&r->reply.body, place);
 	c->checkpoint = place;
@@ -153,7 +153,7 @@ serve_subscription(struct request *r, struct read_call *c)
 {
 	struct subscriber *s = &c->subscriber;
 
-	if (subscriber_read(r, s) && streaming_take_place(r, PARKING_LIVE)) {
+	if (subscriber_read(r, s) && streaming_take_slot(r, WAIT_LIVE)) {
 		callers_begin(r, &(struct clients_about){.stream = c->stream});
 		subscriber_send(r, s);
 	}
@@ -173,20 +173,20 @@ read_range(
     struct request *r, const struct read_options *o, struct range_page *p)
 {
 	struct read_call *c = r->context;
-	struct reading *rd = &p->reading;
+	struct feed_read *rd = &p->read;
 	size_t n = c->count < c->page_size ? (size_t)c->count : c->page_size;
 	struct consistent_read read = {.options = o, .arg = rd};
 
-	*rd = (struct reading){.source = {.name = c->stream,
-				   .who = r->who,
-				   .filter = &c->filter,
-				   .follows_links = c->resolve_links,
-				   .follows_any_link = true},
+	*rd = (struct feed_read){.source = {.name = c->stream,
+				     .who = r->who,
+				     .filter = &c->filter,
+				     .follows_links = c->resolve_links,
+				     .follows_any_link = true},
 	    .from = c->from,
 	    .at_end = c->at_end,
 	    .is_back = c->is_back,
 	    .n = n + (n == 0),
-	    .goes_on = true,
+	    .resumes = true,
 	    .page = r->page};
 	if (!read_page_within(r, &read, PAGE_BYTES * page_scale(c)))
 		return false;
@@ -211,7 +211,7 @@ read_range(
  * metadata allows, and from there at the first event, or behind the last.
  */
 static void
-print_first(struct request *r, const struct reading *rd)
+print_first(struct request *r, const struct feed_read *rd)
 {
 	const struct stream *st = &rd->source.stream;
 	const struct read_call *c = r->context;
@@ -239,10 +239,10 @@ print_range(struct request *r, const struct range_page *p)
 	struct read_call *c = r->context;
 	struct buf *b = &r->reply.body;
 	size_t i, n = page_count(r->page);
-	bool tells_numbers = c->tells_last && !c->is_all && !p->is_missing;
+	bool sends_numbers = c->wants_last && !c->is_all && !p->is_missing;
 
-	if (tells_numbers && !c->has_begun && !c->is_back && !p->reading.at_end)
-		print_first(r, &p->reading);
+	if (sends_numbers && !c->has_begun && !c->is_back && !p->read.at_end)
+		print_first(r, &p->read);
 	if (n > c->count)
 		n = (size_t)c->count;
 	for (i = 0; i < n; i++)
@@ -251,8 +251,8 @@ print_range(struct request *r, const struct range_page *p)
 	c->count -= n;
 	if (p->is_missing)
 		read_response_not_found(b, c);
-	else if (p->is_last && tells_numbers)
-		read_response_last(b, p->reading.source.stream.last);
+	else if (p->is_last && sends_numbers)
+		read_response_last(b, p->read.source.stream.last);
 	c->has_begun = true;
 }
 
@@ -262,15 +262,15 @@ stream_range(
     struct request *r, const struct read_options *o, struct range_page *p)
 {
 	unsigned int pages = r->streaming.has_begun ? TURN_PAGES : 1;
-	bool has_room;
+	bool has_space;
 
 	do {
 		print_range(r, p);
-		has_room = r->reply.body.n == 0 || streaming_send(r);
+		has_space = r->reply.body.n == 0 || streaming_send(r);
 		if (p->is_last)
 			return true;
 		r->wait.gives_way = --pages == 0;
-		if (!has_room || pages == 0) {
+		if (!has_space || pages == 0) {
 			streaming_wait(r, INT64_MAX);
 			break;
 		}
@@ -293,14 +293,13 @@ serve_range(struct request *r, const struct read_call *c)
 	if (!read_range(r, &o, &p))
 		return false;
 	if (r->streaming.has_begun || !p.is_last)
-		return streaming_take_place(r, PARKING_READ) &&
+		return streaming_take_slot(r, WAIT_READ) &&
 		       stream_range(r, &o, &p);
 	print_range(r, &p);
-	if (!p.is_missing && p.reading.source.is_own)
-		response_cache_store(r, &p.reading.source.stream, &key);
+	if (!p.is_missing && p.read.source.is_own)
+		response_cache_store(r, &p.read.source.stream, &key);
 	/* No thread waits for a client to read more than the socket holds. */
-	if (r->reply.body.n > SOCKET_BYTES &&
-	    streaming_take_place(r, PARKING_READ))
+	if (r->reply.body.n > SOCKET_BYTES && streaming_take_slot(r, WAIT_READ))
 		streaming_send(r);
 	return true;
 }
@@ -327,7 +326,7 @@ begin_call(struct request *r)
 	char why[READ_CALL_WHY];
 	struct read_call *c;
 
-	if (!call_read_only(r, READ_CALL_MOST))
+	if (!call_read_only(r, READ_CALL_MAX))
 		return false;
 	if ((c = read_call_new(buf_slice(&r->body), r->page, why)) == NULL)
 		return why[0] == '\0' ? fail_with(r, ERR_NO_MEMORY)
@@ -344,7 +343,7 @@ begin_call(struct request *r)
 	    .after = c->at_end ? SUBSCRIBER_END : c->from - 1,
 	    .print = print_subscription};
 	/* With flags, $all includes the accounts, which it otherwise hides. */
-	return (!c->tells_flags || export_check_admin(r)) &&
+	return (!c->wants_flags || export_check_admin(r)) &&
 	       read_check_name(r, c->stream) &&
 	       read_check_filter(r, &c->filter) && check_strict_leader(r, c);
 }

@@ -51,7 +51,7 @@ refuse_flight(struct request *r)
 	    "database.");
 }
 
-const struct grpc_method grpc_absent_methods[] = {
+const struct grpc_method grpc_unimplemented_methods[] = {
     {"/kurrentdb.protocol.v2.indexes.IndexesService/*", refuse_indexes,
 	HANDLER_READS, false},
     {"/kurrentdb.protocol.registry.v2.SchemaRegistryService/*", refuse_registry,

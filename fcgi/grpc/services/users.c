@@ -10,13 +10,13 @@
 #include "protocol/users.pb-c.h"
 #include "store/events/protobuf.h"
 
-#define MOST_BYTES 131072 /* of a message */
+#define MAX_BYTES 131072 /* of a message */
 
 static void
-answer_done(struct request *r, bool is_done)
+reply_done(struct request *r, bool is_done)
 {
 	if (is_done)
-		message_add_nothing(&r->reply.body);
+		protobuf_add_empty(&r->reply.body);
 }
 
 /*
@@ -28,8 +28,8 @@ static void *
 read_secret(struct request *r, const ProtobufCMessageDescriptor *kind)
 {
 	buf_reset(&r->body);
-	if (buf_reserve(&r->body, MOST_BYTES + 1))
-		return call_message(r, kind, MOST_BYTES);
+	if (buf_reserve(&r->body, MAX_BYTES + 1))
+		return call_message(r, kind, MAX_BYTES);
 	fail_with(r, ERR_NO_MEMORY);
 	return NULL;
 }
@@ -38,7 +38,7 @@ read_secret(struct request *r, const ProtobufCMessageDescriptor *kind)
 static struct slice
 text_or_empty(ProtobufCBinaryData d)
 {
-	return d.len == 0 ? slice("", 0) : message_text(d);
+	return d.len == 0 ? slice("", 0) : protobuf_text(d);
 }
 
 static bool
@@ -73,7 +73,7 @@ run_call(struct request *r, account_call_f *run)
 	    read_secret(r, &pb__account_request__descriptor);
 
 	if (m != NULL && check_options(r, m->options)) {
-		answer_done(r,
+		reply_done(r,
 		    accounts_check_admin(r, text_or_empty(m->options->login)) &&
 			run(r, m->options));
 		wipe_text(m->options->password);
@@ -84,7 +84,7 @@ run_call(struct request *r, account_call_f *run)
 /* The account's groups are written to room. */
 static bool
 read_account(struct request *r, const Pb__AccountOptions *o,
-    struct user_wish *w, struct slice room[USERS_MAX_GROUPS])
+    struct user_wish *w, struct slice scratch[USERS_MAX_GROUPS])
 {
 	size_t i;
 
@@ -92,10 +92,10 @@ read_account(struct request *r, const Pb__AccountOptions *o,
 		return fail_because(r, ERR_INVALID,
 		    "An account can belong to at most 256 groups.");
 	for (i = 0; i < o->n_groups; i++)
-		room[i] = message_text(o->groups[i]);
+		scratch[i] = protobuf_text(o->groups[i]);
 	*w = (struct user_wish){.login = text_or_empty(o->login),
 	    .full_name = text_or_empty(o->full_name),
-	    .groups = room,
+	    .groups = scratch,
 	    .ngroups = o->n_groups,
 	    .password = text_or_empty(o->password)};
 	return true;
@@ -148,13 +148,13 @@ static void
 run_command(struct request *r, accounts_command_f *f)
 {
 	const Pb__AccountRequest *m =
-	    call_message(r, &pb__account_request__descriptor, MOST_BYTES);
+	    call_message(r, &pb__account_request__descriptor, MAX_BYTES);
 	struct slice login;
 
 	if (m == NULL || !check_options(r, m->options))
 		return;
 	login = text_or_empty(m->options->login);
-	answer_done(r, accounts_command(r, login, f));
+	reply_done(r, accounts_command(r, login, f));
 }
 
 static void
@@ -187,7 +187,7 @@ change_password(struct request *r)
 		login = text_or_empty(m->options->login);
 		p = (struct users_passwords){text_or_empty(m->options->current),
 		    text_or_empty(m->options->wanted)};
-		answer_done(r, accounts_change_password(r, login, &p));
+		reply_done(r, accounts_change_password(r, login, &p));
 		wipe_text(m->options->current);
 		wipe_text(m->options->wanted);
 	}
@@ -204,10 +204,10 @@ add_account(void *arg, const struct account *a)
 	ProtobufCBinaryData groups[USERS_MAX_GROUPS];
 	struct buf *body = arg;
 
-	d.login = message_bytes(a->login);
-	d.full_name = message_bytes(a->full_name);
+	d.login = protobuf_bytes(a->login);
+	d.full_name = protobuf_bytes(a->full_name);
 	while (d.n_groups < a->ngroups && d.n_groups < USERS_MAX_GROUPS) {
-		groups[d.n_groups] = message_bytes(a->groups[d.n_groups]);
+		groups[d.n_groups] = protobuf_bytes(a->groups[d.n_groups]);
 		d.n_groups++;
 	}
 	d.groups = groups;
@@ -215,7 +215,7 @@ add_account(void *arg, const struct account *a)
 	d.updated = &time;
 	d.is_disabled = a->is_disabled;
 	m.account = &d;
-	message_add(body, &m.base);
+	protobuf_add(body, &m.base);
 }
 
 /* One account, or all if the call names none. */
@@ -223,7 +223,7 @@ static void
 get_details(struct request *r)
 {
 	const Pb__AccountRequest *m =
-	    call_message(r, &pb__account_request__descriptor, MOST_BYTES);
+	    call_message(r, &pb__account_request__descriptor, MAX_BYTES);
 	struct slice login = slice("", 0);
 	struct account *a = NULL;
 

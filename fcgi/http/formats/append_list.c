@@ -10,10 +10,10 @@
 #include "store/events/query.h"
 #include "store/write/condition.h"
 
-#define MOST_GROUPS 100 /* whose messages a request may answer for */
+#define MAX_GROUPS 100 /* whose messages a request may answer for */
 
 /* The document while it is read. */
-struct reading {
+struct parser {
 	struct append_list *list;
 	struct new_events *body;
 	struct slice text;
@@ -25,9 +25,10 @@ struct reading {
 
 /* Refuse the document for what stands at a place in it. */
 static enum err
-refuse_at(struct reading *rd, struct slice at, const char *why)
+refuse_at(struct parser *rd, struct slice at, const char *why)
 {
-	struct place p = place_of(rd->text, (size_t)(at.p - rd->text.p));
+	struct line_column p =
+	    line_column_of(rd->text, (size_t)(at.p - rd->text.p));
 	enum err e = new_events_refuse(rd->body, "%s", why);
 
 	body_refuse_at(rd->body, &p);
@@ -35,7 +36,7 @@ refuse_at(struct reading *rd, struct slice at, const char *why)
 }
 
 static enum err
-read_events(struct reading *rd, struct append *a, struct json_value v)
+read_events(struct parser *rd, struct append *a, struct json_value v)
 {
 	size_t before = rd->body->n;
 	enum err e;
@@ -51,8 +52,8 @@ read_events(struct reading *rd, struct append *a, struct json_value v)
 }
 
 static enum err
-read_member(struct reading *rd, struct append *a, struct slice name,
-    struct json_value v)
+read_member(
+    struct parser *rd, struct append *a, struct slice name, struct json_value v)
 {
 	if (json_name_is(name, "events"))
 		return read_events(rd, a, v);
@@ -75,7 +76,7 @@ read_member(struct reading *rd, struct append *a, struct slice name,
 }
 
 static enum err
-read_item(struct reading *rd, struct json_value item)
+read_item(struct parser *rd, struct json_value item)
 {
 	struct json_iter it;
 	struct json_value v;
@@ -108,7 +109,7 @@ read_item(struct reading *rd, struct json_value item)
 }
 
 static enum err
-read_items(struct reading *rd, struct json_value array)
+read_items(struct parser *rd, struct json_value array)
 {
 	struct json_iter it;
 	struct json_value item;
@@ -124,7 +125,7 @@ read_items(struct reading *rd, struct json_value array)
 }
 
 static enum err
-read_ids(struct reading *rd, struct task *t, struct json_value array)
+read_ids(struct parser *rd, struct task *t, struct json_value array)
 {
 	struct json_value v;
 	struct json_iter it;
@@ -134,11 +135,11 @@ read_ids(struct reading *rd, struct task *t, struct json_value array)
 		return refuse_at(rd, array.text,
 		    "\"events\" must be an array of ids and must appear only "
 		    "once.");
-	ids = xcalloc(TASK_MOST_IDS, sizeof(*ids));
+	ids = xcalloc(TASK_MAX_IDS, sizeof(*ids));
 	t->ids = ids;
 	json_iter_init(&it, array);
 	while (json_iter_next(&it, &v)) {
-		if (t->nids == TASK_MOST_IDS)
+		if (t->nids == TASK_MAX_IDS)
 			return refuse_at(rd, v.text,
 			    "There are too many ids: the limit is 4096 per "
 			    "item.");
@@ -156,7 +157,7 @@ read_ids(struct reading *rd, struct task *t, struct json_value array)
 
 /* The group's name stands behind the last slash. */
 static void
-read_group(struct reading *rd, struct task *t, struct slice text)
+read_group(struct parser *rd, struct task *t, struct slice text)
 {
 	struct slice both = json_keep(&rd->list->names, text);
 	const char *slash = memrchr(both.p, '/', both.n);
@@ -166,7 +167,7 @@ read_group(struct reading *rd, struct task *t, struct slice text)
 }
 
 static enum err
-read_answer(struct reading *rd, struct task *t, struct json_value item)
+read_ack(struct parser *rd, struct task *t, struct json_value item)
 {
 	struct json_iter it;
 	struct json_value v;
@@ -198,7 +199,7 @@ read_answer(struct reading *rd, struct task *t, struct json_value item)
 
 /* The messages of consumer groups that are done when all is written. */
 static enum err
-read_done(struct reading *rd, struct json_value array)
+read_done(struct parser *rd, struct json_value array)
 {
 	struct task **next = &rd->list->tasks;
 	struct json_value item;
@@ -211,20 +212,20 @@ read_done(struct reading *rd, struct json_value array)
 	rd->has_done = true;
 	json_iter_init(&it, array);
 	while (e == ERR_OK && json_iter_next(&it, &item)) {
-		if (rd->ngroups++ == MOST_GROUPS)
+		if (rd->ngroups++ == MAX_GROUPS)
 			return refuse_at(rd, item.text,
 			    "\"done\" names too many groups: the limit is "
 			    "100.");
 		*next = xcalloc(1, sizeof(struct task));
-		(*next)->kind = TASK_ANSWER;
-		e = read_answer(rd, *next, item);
+		(*next)->kind = TASK_ACK;
+		e = read_ack(rd, *next, item);
 		next = &(*next)->next;
 	}
 	return e;
 }
 
 static enum err
-read_condition(struct reading *rd, struct json_value v)
+read_condition(struct parser *rd, struct json_value v)
 {
 	const char *why = "\"failIfEventsMatch\" must appear only once.";
 	struct query *q;
@@ -236,7 +237,7 @@ read_condition(struct reading *rd, struct json_value v)
 }
 
 static enum err
-read_after(struct reading *rd)
+read_after(struct parser *rd)
 {
 	struct condition *c = rd->list->condition;
 
@@ -252,7 +253,7 @@ read_after(struct reading *rd)
 }
 
 static enum err
-read_document(struct reading *rd, struct json_value document)
+read_document(struct parser *rd, struct json_value document)
 {
 	struct json_iter it;
 	struct json_value v;
@@ -286,7 +287,7 @@ read_document(struct reading *rd, struct json_value document)
 enum err
 append_list_read(struct append_list *l, struct new_events *b, struct slice text)
 {
-	struct reading rd = {
+	struct parser rd = {
 	    .list = l, .body = b, .text = text, .next = &l->appends};
 	struct json_value document;
 	struct new_event *next;

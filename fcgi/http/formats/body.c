@@ -20,7 +20,7 @@ struct members {
 };
 
 void
-body_refuse_at(struct new_events *b, const struct place *p)
+body_refuse_at(struct new_events *b, const struct line_column *p)
 {
 	char at[64];
 	size_t n = (size_t)snprintf(
@@ -35,7 +35,7 @@ body_refuse_at(struct new_events *b, const struct place *p)
 static enum err
 refuse_text(struct new_events *b, struct slice text, size_t at, const char *why)
 {
-	struct place p = place_of(text, at);
+	struct line_column p = line_column_of(text, at);
 
 	return new_events_refuse(
 	    b, "Line %zu, column %zu: %s.", p.line, p.column, why);
@@ -45,7 +45,7 @@ static enum err
 refuse_json(
     struct new_events *b, struct slice text, const struct json_fault *fault)
 {
-	return refuse_text(b, text, fault->at, json_cause(text, fault));
+	return refuse_text(b, text, fault->at, json_syntax_error(text, fault));
 }
 
 static struct members
@@ -240,10 +240,10 @@ static enum err
 add_value(struct reading *rd, struct json_value v)
 {
 	enum err e = add_object(rd, v);
-	struct place at;
+	struct line_column at;
 
 	if (e == ERR_INVALID || e == ERR_TOO_LARGE) {
-		at = place_of(rd->text, (size_t)(v.text.p - rd->text.p));
+		at = line_column_of(rd->text, (size_t)(v.text.p - rd->text.p));
 		body_refuse_at(rd->body, &at);
 	}
 	return e;
@@ -254,7 +254,7 @@ body_parse(struct new_events *b, struct slice *text, struct json_value *v)
 {
 	struct json_fault fault;
 
-	*text = encoding_without_mark(*text);
+	*text = encoding_skip_bom(*text);
 	return json_parse(v, *text, &fault) ? ERR_OK
 					    : refuse_json(b, *text, &fault);
 }
@@ -310,7 +310,7 @@ line_cause(struct slice line, const struct json_fault *fault)
 	    strchr(",]}", line.p[fault->at]) == NULL)
 		return "unexpected text after the event; each event must be on "
 		       "its own line, ending with LF";
-	return json_cause(line, fault);
+	return json_syntax_error(line, fault);
 }
 
 static enum err
@@ -330,7 +330,7 @@ add_line(struct reading *rd, struct slice line)
 enum err
 body_read_lines(struct new_events *b, struct slice text)
 {
-	struct slice rest = encoding_without_mark(text);
+	struct slice rest = encoding_skip_bom(text);
 	struct reading rd = {.body = b, .text = rest, .are_lines = true};
 	enum err e = ERR_OK;
 
@@ -370,12 +370,12 @@ check_data(
 	size_t at;
 
 	if (single->json || single->xml)
-		ev->data = encoding_without_mark(ev->data);
+		ev->data = encoding_skip_bom(ev->data);
 	if (ev->data.n > b->max_event_bytes)
 		return new_events_too_large(b);
 	if (single->json && !json_parse(&v, ev->data, &fault))
 		return refuse_json(b, ev->data, &fault);
-	if (single->xml && (why = encoding_fault(ev->data, &at)) != NULL)
+	if (single->xml && (why = encoding_error(ev->data, &at)) != NULL)
 		return refuse_text(b, ev->data, at, why);
 	if (single->json)
 		ev->flags = EVENT_DATA_IS_JSON;

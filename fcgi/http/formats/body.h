@@ -14,7 +14,7 @@
 
 struct buf;
 struct json_value;
-struct place;
+struct line_column;
 
 /*
  * Read an array of {eventId, eventType, data, metadata}; names in any case,
@@ -65,6 +65,6 @@ enum err body_parse(
     struct new_events *, struct slice *text, struct json_value *);
 
 /* Put the place where the refused event begins in front of why. */
-void body_refuse_at(struct new_events *, const struct place *);
+void body_refuse_at(struct new_events *, const struct line_column *);
 
 #endif

@@ -126,7 +126,7 @@ struct printer {
 };
 
 static void
-note_attribute(struct printer *p, struct slice name)
+record_attribute(struct printer *p, struct slice name)
 {
 	p->has_id = p->has_id || slice_is(name, "id");
 	p->has_source = p->has_source || slice_is(name, "source");
@@ -172,7 +172,7 @@ print_kept(struct printer *p)
 			content_type = v.text;
 			continue;
 		}
-		note_attribute(p, name);
+		record_attribute(p, name);
 		add_member(p->buf, name, v.text);
 	}
 	print_content_type(p, content_type);
@@ -302,7 +302,7 @@ is_name(struct slice name)
 
 /* Where a text is needed, not only kept; NULL: it is not. */
 static struct buf *
-place_for(struct cloud_event *c, struct slice name)
+buffer_for(struct cloud_event *c, struct slice name)
 {
 	if (slice_is(name, "id"))
 		return &c->id;
@@ -316,7 +316,7 @@ place_for(struct cloud_event *c, struct slice name)
 static enum err
 check_attribute(struct new_events *b, struct slice name, struct json_value v)
 {
-	bool says_time = slice_is(name, "time");
+	bool has_time = slice_is(name, "time");
 	int n = name.n > 40 ? 40 : (int)name.n;
 
 	if (!is_name(name))
@@ -329,8 +329,8 @@ check_attribute(struct new_events *b, struct slice name, struct json_value v)
 		    "The attribute %.*s of event %zu must be a string, number "
 		    "or boolean.",
 		    n, name.p, b->n);
-	if (says_time && (v.kind != JSON_KIND_STRING ||
-			     !is_time(slice(v.text.p + 1, v.text.n - 2))))
+	if (has_time && (v.kind != JSON_KIND_STRING ||
+			    !is_time(slice(v.text.p + 1, v.text.n - 2))))
 		return new_events_refuse(b,
 		    "The \"time\" of event %zu must be an RFC 3339 timestamp, "
 		    "such as 2018-04-05T17:31:00Z.",
@@ -339,7 +339,7 @@ check_attribute(struct new_events *b, struct slice name, struct json_value v)
 }
 
 static enum err
-refuse_twice(struct new_events *b, struct slice name)
+refuse_duplicate(struct new_events *b, struct slice name)
 {
 	return new_events_refuse(b, "Event %zu has the attribute %.*s twice.",
 	    b->n, name.n > 40 ? 40 : (int)name.n, name.p);
@@ -347,31 +347,31 @@ refuse_twice(struct new_events *b, struct slice name)
 
 /* One that is needed here, not only kept. */
 static enum err
-take_needed(struct new_events *b, struct buf *place, struct slice name,
+read_needed(struct new_events *b, struct buf *buffer, struct slice name,
     struct json_value v)
 {
 	if (v.kind != JSON_KIND_STRING)
 		return new_events_refuse(b,
 		    "The attribute %.*s of event %zu must be a string.",
 		    (int)name.n, name.p, b->n);
-	if (place->n > 0)
-		return refuse_twice(b, name);
-	json_unescape(place, v.text);
+	if (buffer->n > 0)
+		return refuse_duplicate(b, name);
+	json_unescape(buffer, v.text);
 	return ERR_OK;
 }
 
 static enum err
-take_attribute(struct new_events *b, struct cloud_event *c, struct slice name,
+read_attribute(struct new_events *b, struct cloud_event *c, struct slice name,
     struct json_value v)
 {
-	struct buf *place = place_for(c, name);
+	struct buf *buffer = buffer_for(c, name);
 	enum err e = check_attribute(b, name, v);
 
-	if (e == ERR_OK && place != NULL)
-		e = take_needed(b, place, name, v);
+	if (e == ERR_OK && buffer != NULL)
+		e = read_needed(b, buffer, name, v);
 	if (e != ERR_OK)
 		return e;
-	if (place != &c->type)
+	if (buffer != &c->type)
 		add_member(&c->kept, name, v.text);
 	if (slice_is(name, "correlationid"))
 		add_member(&c->links, slice_str("$correlationId"), v.text);
@@ -381,7 +381,7 @@ take_attribute(struct new_events *b, struct cloud_event *c, struct slice name,
 }
 
 static enum err
-take_version(struct new_events *b, struct cloud_event *c, struct json_value v)
+read_version(struct new_events *b, struct cloud_event *c, struct json_value v)
 {
 	c->has_version = slice_is(v.text, "\"1.0\"");
 	return c->has_version
@@ -393,7 +393,7 @@ take_version(struct new_events *b, struct cloud_event *c, struct json_value v)
 
 /* A null beside the other way to have data is none. */
 static enum err
-take_data(struct new_events *b, struct cloud_event *c, struct slice name,
+read_data(struct new_events *b, struct cloud_event *c, struct slice name,
     struct json_value v)
 {
 	if (c->is_raw)
@@ -418,21 +418,21 @@ take_data(struct new_events *b, struct cloud_event *c, struct slice name,
 }
 
 enum err
-cloud_event_take(struct new_events *b, struct cloud_event *c, struct slice name,
+cloud_event_set(struct new_events *b, struct cloud_event *c, struct slice name,
     struct json_value v)
 {
 	if (slice_is(name, DATA) || slice_is(name, BINARY))
-		return take_data(b, c, name, v);
+		return read_data(b, c, name, v);
 	if (v.kind == JSON_KIND_NULL)
 		return ERR_OK;
 	if (slice_is(name, "specversion"))
-		return take_version(b, c, v);
-	return take_attribute(b, c, name, v);
+		return read_version(b, c, v);
+	return read_attribute(b, c, name, v);
 }
 
 /* Data of another type than JSON is what a string of JSON says. */
 static enum err
-settle_data(struct new_events *b, struct cloud_event *c)
+decode_data(struct new_events *b, struct cloud_event *c)
 {
 	struct json_value v;
 
@@ -508,7 +508,7 @@ compare_names(const void *a, const void *b)
 
 /* Whether two members of an object, with valid text, have the same name. */
 static bool
-has_twice(struct slice text, struct slice *name)
+has_duplicate(struct slice text, struct slice *name)
 {
 	struct json_value v = {JSON_KIND_OBJECT, text};
 	struct slice *names;
@@ -542,14 +542,14 @@ add_event(struct new_events *b, struct cloud_event *c)
 	    .data = c->payload,
 	    .flags =
 		EVENT_METADATA_IS_JSON | (c->is_json ? EVENT_DATA_IS_JSON : 0)};
-	struct slice twice;
+	struct slice duplicate;
 	enum err e = ERR_NO_MEMORY;
 
 	buf_add_char(&c->kept, '}');
 	if (any_failed(c))
 		return e;
-	if (has_twice(buf_slice(&c->kept), &twice))
-		return refuse_twice(b, twice);
+	if (has_duplicate(buf_slice(&c->kept), &duplicate))
+		return refuse_duplicate(b, duplicate);
 	if (cloud_name_ids(ids, buf_slice(&c->source), buf_slice(&c->id)))
 		guid_print(id, &ids[0]);
 	else
@@ -568,7 +568,7 @@ cloud_event_add(struct new_events *b, struct cloud_event *c, enum err e)
 	if (e == ERR_OK)
 		e = check_whole(b, c);
 	if (e == ERR_OK)
-		e = settle_data(b, c);
+		e = decode_data(b, c);
 	if (e == ERR_OK)
 		e = add_event(b, c);
 	buf_fini(&c->id);
@@ -589,17 +589,17 @@ read_object(struct new_events *b, struct slice text, struct json_value v)
 	struct json_value member;
 	struct json_iter it;
 	struct slice name;
-	struct place at;
+	struct line_column at;
 	enum err e = ERR_OK;
 
 	if (v.kind != JSON_KIND_OBJECT)
 		e = new_events_refuse(b, "Event %zu is not an object.", b->n);
 	json_iter_init(&it, v);
 	while (e == ERR_OK && json_iter_member(&it, &name, &member))
-		e = cloud_event_take(b, &c, name, member);
+		e = cloud_event_set(b, &c, name, member);
 	e = cloud_event_add(b, &c, e);
 	if (e == ERR_INVALID || e == ERR_TOO_LARGE) {
-		at = place_of(text, (size_t)(v.text.p - text.p));
+		at = line_column_of(text, (size_t)(v.text.p - text.p));
 		body_refuse_at(b, &at);
 	}
 	return e;

@@ -40,7 +40,7 @@ struct cloud_event {
 };
 
 /* ERR_INVALID: the body says why. */
-enum err cloud_event_take(struct new_events *, struct cloud_event *,
+enum err cloud_event_set(struct new_events *, struct cloud_event *,
     struct slice name, struct json_value);
 
 /*

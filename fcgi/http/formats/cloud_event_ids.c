@@ -20,9 +20,9 @@
  * That another of the events needs the same GUID may only show once the others
  * have theirs, so it is tried several times.
  */
-#define MOST_TIMES 3
+#define MAX_TRIES 3
 
-#define LOOK_MS 5 /* between two looks for what the master has */
+#define POLL_MS 5 /* between two looks for what the master has */
 
 enum owner {
 	NOBODY, /* in the stream */
@@ -123,7 +123,7 @@ compare_sent(const void *a, const void *b)
 }
 
 static enum err
-give_second(struct sent *s)
+assign_second(struct sent *s)
 {
 	struct new_event old = *s->event;
 	struct slice name = buf_slice(&s->name);
@@ -146,7 +146,7 @@ give_second(struct sent *s)
 
 /* Give each event a GUID of its own; *n gets how many needed another. */
 static enum err
-give_ids(struct sent *sent, size_t count, size_t *n)
+assign_ids(struct sent *sent, size_t count, size_t *n)
 {
 	const struct sent *keeper = NULL;
 	struct guid id = {{0}};
@@ -163,7 +163,7 @@ give_ids(struct sent *sent, size_t count, size_t *n)
 		    slice_eq(
 			buf_slice(&keeper->name), buf_slice(&sent[i].name)))
 			continue;
-		e = give_second(&sent[i]);
+		e = assign_second(&sent[i]);
 		(*n)++;
 	}
 	return e;
@@ -177,16 +177,17 @@ find_all_owners(struct request *r, struct search *s)
 	int64_t until = store_deadline(st);
 	enum err e;
 
-	while ((e = run_read(st, find_owners, s)) == ERR_OK && s->is_behind) {
+	while ((e = transaction_read(st, find_owners, s)) == ERR_OK &&
+	       s->is_behind) {
 		if (clock_mono_ms() >= until)
 			return ERR_UNAVAILABLE;
-		clock_sleep_ms(LOOK_MS);
+		clock_sleep_ms(POLL_MS);
 	}
 	return e;
 }
 
 static enum err
-separate_all(struct request *r, size_t *n)
+resolve_all(struct request *r, size_t *n)
 {
 	struct append *a = &r->pending->append;
 	struct search s = {.append = a,
@@ -203,7 +204,7 @@ separate_all(struct request *r, size_t *n)
 			e = ERR_NO_MEMORY;
 	}
 	if (e == ERR_OK && (e = find_all_owners(r, &s)) == ERR_OK)
-		e = give_ids(s.sent, a->n, n);
+		e = assign_ids(s.sent, a->n, n);
 	for (i = 0; i < a->n; i++)
 		buf_fini(&s.sent[i].name);
 	page_free(&s.page);
@@ -220,18 +221,18 @@ may_have_any(const struct append *a, enum err e)
 }
 
 enum err
-namesakes_separate(struct request *r, enum err e)
+cloud_event_ids_resolve(struct request *r, enum err e)
 {
 	struct append *a = &r->pending->append;
 	size_t n = 1;
 	enum err failure;
 	int i;
 
-	for (i = 0; i < MOST_TIMES && n > 0 && may_have_any(a, e); i++) {
+	for (i = 0; i < MAX_TRIES && n > 0 && may_have_any(a, e); i++) {
 		n = 0;
 		if (e == ERR_INVALID)
 			a->current = -1;
-		if ((failure = separate_all(r, &n)) != ERR_OK)
+		if ((failure = resolve_all(r, &n)) != ERR_OK)
 			return failure;
 		if (n > 0)
 			e = submit_change(

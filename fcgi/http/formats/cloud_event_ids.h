@@ -16,6 +16,6 @@ struct request;
  * some of them only seemed to be known, give these their second GUIDs and
  * append again.  Returns what came of it in the end.
  */
-enum err namesakes_separate(struct request *, enum err);
+enum err cloud_event_ids_resolve(struct request *, enum err);
 
 #endif

@@ -44,7 +44,7 @@ decode_value(struct buf *out, struct slice s)
 
 /* Read one attribute as if it had been a member of an object. */
 static enum err
-take_attribute(struct new_events *b, struct cloud_event *c, struct slice name,
+read_attribute(struct new_events *b, struct cloud_event *c, struct slice name,
     struct slice value)
 {
 	struct buf text = {0}, json = {0};
@@ -58,7 +58,7 @@ take_attribute(struct new_events *b, struct cloud_event *c, struct slice name,
 		e = new_events_refuse(b, "The header ce-%.*s is not UTF-8.",
 		    name.n > 40 ? 40 : (int)name.n, name.p);
 	else if (!buf_failed(&text) && !buf_failed(&json))
-		e = cloud_event_take(b, c, name, v);
+		e = cloud_event_set(b, c, name, v);
 	buf_fini(&text);
 	buf_fini(&json);
 	return e;
@@ -66,7 +66,7 @@ take_attribute(struct new_events *b, struct cloud_event *c, struct slice name,
 
 /* NAME=value, of a header that was sent as ce-name. */
 static enum err
-take_header(struct new_events *b, struct cloud_event *c, const char *text)
+read_header(struct new_events *b, struct cloud_event *c, const char *text)
 {
 	const char *equals = strchr(text, '=');
 	char name[64];
@@ -83,7 +83,7 @@ take_header(struct new_events *b, struct cloud_event *c, const char *text)
 		name[i] = (char)tolower((unsigned char)text[i]);
 	if (slice_is(slice(name, n), KIND) && c->content_type.n > 0)
 		return ERR_OK; /* Content-Type says so already */
-	return take_attribute(b, c, slice(name, n), slice_str(equals + 1));
+	return read_attribute(b, c, slice(name, n), slice_str(equals + 1));
 }
 
 static struct slice
@@ -103,9 +103,9 @@ cloud_headers_read(struct new_events *b, char *const *envp, struct slice data)
 	enum err e = ERR_OK;
 
 	if (type.n > 0)
-		e = take_attribute(b, &c, slice_str(KIND), type);
+		e = read_attribute(b, &c, slice_str(KIND), type);
 	for (; *envp != NULL && e == ERR_OK; envp++)
-		e = take_header(b, &c, *envp);
+		e = read_header(b, &c, *envp);
 	return cloud_event_add(b, &c, e);
 }
 

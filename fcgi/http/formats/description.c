@@ -52,7 +52,7 @@ print_group(void *arg, const struct status *s)
 
 	if (g->out.buf->n == 0)
 		json_out_open_member(&g->out, "streamSubscription", '[');
-	subscription_doc_url(&url, slice("", 0), s->stream, s->name);
+	group_doc_url(&url, slice("", 0), s->stream, s->name);
 	json_out_item(&g->out);
 	print_resource(&g->out, buf_slice(&url), group_types, 2);
 	buf_fini_part(&url, g->out.buf);

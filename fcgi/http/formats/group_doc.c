@@ -16,7 +16,7 @@
 
 /* The root of a document, or an item of a list. */
 static void
-open_object(struct subscription_doc *d, const char *root, char bracket)
+open_object(struct group_doc *d, const char *root, char bracket)
 {
 	if (d->is_xml)
 		xml_out_member_tag(d->out.buf, "<", root);
@@ -25,7 +25,7 @@ open_object(struct subscription_doc *d, const char *root, char bracket)
 }
 
 static void
-open_document(struct subscription_doc *d, const char *root, char bracket)
+open_document(struct group_doc *d, const char *root, char bracket)
 {
 	if (d->is_xml)
 		buf_add_str(d->out.buf, XML_OUT_DECLARATION);
@@ -33,7 +33,7 @@ open_document(struct subscription_doc *d, const char *root, char bracket)
 }
 
 static void
-open_member(struct subscription_doc *d, const char *name, char bracket)
+open_member(struct group_doc *d, const char *name, char bracket)
 {
 	if (!d->is_xml)
 		json_out_name(&d->out, name);
@@ -41,7 +41,7 @@ open_member(struct subscription_doc *d, const char *name, char bracket)
 }
 
 static void
-close_part(struct subscription_doc *d, const char *name, char bracket)
+close_part(struct group_doc *d, const char *name, char bracket)
 {
 	if (d->is_xml)
 		xml_out_member_tag(d->out.buf, "</", name);
@@ -50,7 +50,7 @@ close_part(struct subscription_doc *d, const char *name, char bracket)
 }
 
 static void
-add_text(struct subscription_doc *d, const char *name, struct slice text)
+add_text(struct group_doc *d, const char *name, struct slice text)
 {
 	if (d->is_xml)
 		xml_out_member(d->out.buf, name, text);
@@ -60,7 +60,7 @@ add_text(struct subscription_doc *d, const char *name, struct slice text)
 
 /* A number, true or false, as it stands. */
 static void
-add_bare(struct subscription_doc *d, const char *name, struct slice value)
+add_bare(struct group_doc *d, const char *name, struct slice value)
 {
 	if (d->is_xml) {
 		xml_out_member(d->out.buf, name, value);
@@ -71,7 +71,7 @@ add_bare(struct subscription_doc *d, const char *name, struct slice value)
 }
 
 static void
-add_number(struct subscription_doc *d, const char *name, int64_t n)
+add_number(struct group_doc *d, const char *name, int64_t n)
 {
 	char text[BUF_INT_SIZE];
 
@@ -79,7 +79,7 @@ add_number(struct subscription_doc *d, const char *name, int64_t n)
 }
 
 void
-subscription_doc_url(
+group_doc_url(
     struct buf *b, struct slice base, struct slice stream, struct slice name)
 {
 	buf_add_slice(b, base);
@@ -90,12 +90,12 @@ subscription_doc_url(
 }
 
 static void
-add_url(struct subscription_doc *d, const char *name, const struct status *s,
+add_url(struct group_doc *d, const char *name, const struct status *s,
     const char *path)
 {
 	struct buf url = {0};
 
-	subscription_doc_url(&url, d->base, s->stream, s->name);
+	group_doc_url(&url, d->base, s->stream, s->name);
 	buf_add_str(&url, path);
 	add_text(d, name, buf_slice(&url));
 	buf_fini_part(&url, d->out.buf);
@@ -103,7 +103,7 @@ add_url(struct subscription_doc *d, const char *name, const struct status *s,
 
 /* The reference does not escape the colons between the names. */
 static void
-add_parked_url(struct subscription_doc *d, const struct status *s)
+add_parked_url(struct group_doc *d, const struct status *s)
 {
 	struct buf url = {0};
 
@@ -118,7 +118,7 @@ add_parked_url(struct subscription_doc *d, const struct status *s)
 }
 
 static void
-add_relation(struct subscription_doc *d, struct slice url, const char *relation)
+add_relation(struct group_doc *d, struct slice url, const char *relation)
 {
 	struct buf *b = d->out.buf;
 
@@ -137,32 +137,32 @@ add_relation(struct subscription_doc *d, struct slice url, const char *relation)
 }
 
 static void
-add_link(struct subscription_doc *d, const struct status *s, const char *path,
+add_link(struct group_doc *d, const struct status *s, const char *path,
     const char *relation)
 {
 	struct buf url = {0};
 
-	subscription_doc_url(&url, d->base, s->stream, s->name);
+	group_doc_url(&url, d->base, s->stream, s->name);
 	buf_add_str(&url, path);
 	add_relation(d, buf_slice(&url), relation);
 	buf_fini_part(&url, d->out.buf);
 }
 
 static void
-add_settings(struct subscription_doc *d, const struct status *st)
+add_settings(struct group_doc *d, const struct status *st)
 {
-	const struct subscription_settings *s = st->settings;
+	const struct group_settings *s = st->settings;
 	char start[CHECKPOINT_TEXT_SIZE];
-	struct slice acl = subscription_settings_acl(s),
-		     filter = subscription_settings_filter(s);
-	const struct subscription_member *m;
+	struct slice acl = group_settings_acl(s),
+		     filter = group_settings_filter(s);
+	const struct group_setting_info *m;
 	unsigned int i;
 
 	open_member(d, "config", '{');
-	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++) {
-		if (!subscription_settings_show(s, i))
+	for (i = 0; i < GROUP_SETTINGS; i++) {
+		if (!group_settings_show(s, i))
 			continue;
-		m = subscription_member(i);
+		m = group_setting_info(i);
 		if (m->is_flag)
 			add_bare(d, m->name,
 			    slice_str(s->numbers[i] ? "true" : "false"));
@@ -170,7 +170,7 @@ add_settings(struct subscription_doc *d, const struct status *st)
 			add_number(d, m->name, s->numbers[i]);
 	}
 	add_text(d, "namedConsumerStrategy",
-	    slice_str(subscription_strategy_name(s->strategy)));
+	    slice_str(group_strategy_name(s->strategy)));
 	if (!d->is_xml)
 		add_text(
 		    d, "startPosition", slice_str(status_start(start, st)));
@@ -186,7 +186,7 @@ add_settings(struct subscription_doc *d, const struct status *st)
 }
 
 static void
-add_average(struct subscription_doc *d, struct rate_sample recent)
+add_average(struct group_doc *d, struct rate_sample recent)
 {
 	char text[64];
 
@@ -197,14 +197,14 @@ add_average(struct subscription_doc *d, struct rate_sample recent)
 }
 
 static void
-add_names(struct subscription_doc *d, const struct status *s)
+add_names(struct group_doc *d, const struct status *s)
 {
 	add_text(d, "eventStreamId", s->stream);
 	add_text(d, "groupName", s->name);
 }
 
 static void
-add_places(struct subscription_doc *d, const struct status *s)
+add_places(struct group_doc *d, const struct status *s)
 {
 	add_number(d, "lastProcessedEventNumber", s->processed);
 	add_number(d, "lastKnownEventNumber", s->known);
@@ -212,7 +212,7 @@ add_places(struct subscription_doc *d, const struct status *s)
 
 /* What the reference does not tell. */
 static void
-add_more(struct subscription_doc *d, const struct status *s)
+add_more(struct group_doc *d, const struct status *s)
 {
 	char text[CHECKPOINT_TEXT_SIZE];
 
@@ -224,14 +224,14 @@ add_more(struct subscription_doc *d, const struct status *s)
 	if (s->known >= 0)
 		add_text(d, "lastKnownEventPosition",
 		    slice_str(checkpoint_print(text, s->stream, s->known)));
-	add_number(d, "outstandingMessagesCount", s->out);
+	add_number(d, "outstandingMessagesCount", s->in_flight);
 	add_number(d, "parkedMessageCount", (int64_t)s->parked);
-	add_number(
-	    d, "unansweredMessageCount", (int64_t)(status_backlog(s) + s->out));
+	add_number(d, "unansweredMessageCount",
+	    (int64_t)(status_backlog(s) + s->in_flight));
 }
 
 static void
-open_item(struct subscription_doc *d, const char *name)
+open_item(struct group_doc *d, const char *name)
 {
 	if (!d->is_xml)
 		json_out_item(&d->out);
@@ -239,7 +239,7 @@ open_item(struct subscription_doc *d, const char *name)
 }
 
 static void
-add_since(struct subscription_doc *d, int64_t ms)
+add_since(struct group_doc *d, int64_t ms)
 {
 	char text[CLOCK_TEXT_SIZE];
 
@@ -248,7 +248,7 @@ add_since(struct subscription_doc *d, int64_t ms)
 }
 
 static void
-add_profile(struct subscription_doc *d, const struct consumer_profile *p)
+add_profile(struct group_doc *d, const struct consumer_profile *p)
 {
 	static const char *const protocols[] = {[CONSUMER_HTTP] = "http",
 	    [CONSUMER_GRPC] = "grpc",
@@ -261,7 +261,7 @@ add_profile(struct subscription_doc *d, const struct consumer_profile *p)
 }
 
 static void
-add_connection(struct subscription_doc *d, const struct status_consumer *c)
+add_connection(struct group_doc *d, const struct status_consumer *c)
 {
 	size_t i;
 
@@ -280,13 +280,13 @@ add_connection(struct subscription_doc *d, const struct status_consumer *c)
 	}
 	close_part(d, "extraStatistics", ']');
 	add_number(d, "availableSlots", c->free);
-	add_number(d, "inFlightMessages", c->out);
+	add_number(d, "inFlightMessages", c->in_flight);
 	close_part(d, "ConnectionInfo", '}');
 }
 
 /* As a JSON value. */
 static void
-add_message(struct subscription_doc *d, const struct status_message *m)
+add_message(struct group_doc *d, const struct status_message *m)
 {
 	char id[GUID_TEXT_LEN + 1];
 
@@ -302,16 +302,16 @@ add_message(struct subscription_doc *d, const struct status_message *m)
 	add_number(d, "retryCount", m->retries);
 	if (m->since > 0)
 		add_since(d, m->since);
-	if (m->has_holder) {
+	if (m->has_assignee) {
 		json_out_open_member(&d->out, "consumer", '{');
-		add_profile(d, &m->holder);
+		add_profile(d, &m->assignee);
 		json_out_close(&d->out, '}');
 	}
 	json_out_close(&d->out, '}');
 }
 
 void
-subscription_doc_in_flight(struct subscription_doc *d, const struct status *s)
+group_doc_in_flight(struct group_doc *d, const struct status *s)
 {
 	size_t i;
 
@@ -328,7 +328,7 @@ subscription_doc_in_flight(struct subscription_doc *d, const struct status *s)
 }
 
 static void
-add_holders(struct subscription_doc *d, const struct status *s)
+add_consumers(struct group_doc *d, const struct status *s)
 {
 	size_t i;
 
@@ -343,7 +343,7 @@ add_holders(struct subscription_doc *d, const struct status *s)
 }
 
 void
-subscription_doc_detail(struct subscription_doc *d, const struct status *s)
+group_doc_detail(struct group_doc *d, const struct status *s)
 {
 	open_document(d, "SubscriptionInfo", '{');
 	open_member(d, "links", '[');
@@ -362,20 +362,20 @@ subscription_doc_detail(struct subscription_doc *d, const struct status *s)
 	add_number(d, "readBufferCount", (int64_t)s->behind);
 	add_number(d, "liveBufferCount", s->live);
 	add_number(d, "retryBufferCount", s->waiting);
-	add_number(d, "totalInFlightMessages", s->out);
+	add_number(d, "totalInFlightMessages", s->in_flight);
 	add_more(d, s);
-	add_holders(d, s);
+	add_consumers(d, s);
 	close_part(d, "SubscriptionInfo", '}');
 }
 
 void
-subscription_doc_begin_list(struct subscription_doc *d)
+group_doc_begin_list(struct group_doc *d)
 {
 	open_document(d, "ArrayOfSubscriptionSummary", '[');
 }
 
 void
-subscription_doc_add(struct subscription_doc *d, const struct status *s)
+group_doc_add(struct group_doc *d, const struct status *s)
 {
 	open_item(d, "SubscriptionSummary");
 	open_member(d, "links", '[');
@@ -389,7 +389,7 @@ subscription_doc_add(struct subscription_doc *d, const struct status *s)
 	add_number(d, "totalItemsProcessed", (int64_t)s->delivered);
 	add_places(d, s);
 	add_number(d, "connectionCount", (int64_t)s->nconsumers);
-	add_number(d, "totalInFlightMessages", s->out);
+	add_number(d, "totalInFlightMessages", s->in_flight);
 	if (!d->is_xml)
 		add_number(d, "retryBufferCount", s->waiting);
 	add_more(d, s);
@@ -397,21 +397,21 @@ subscription_doc_add(struct subscription_doc *d, const struct status *s)
 }
 
 void
-subscription_doc_end_list(struct subscription_doc *d)
+group_doc_end_list(struct group_doc *d)
 {
 	close_part(d, "ArrayOfSubscriptionSummary", ']');
 }
 
 void
-subscription_doc_begin_page(struct subscription_doc *d)
+group_doc_begin_page(struct group_doc *d)
 {
 	open_document(d, "PagedSubscriptionInfo", '{');
 	open_member(d, "subscriptions", '[');
 }
 
 static void
-add_page_link(struct subscription_doc *d, int64_t offset, int64_t count,
-    const char *relation)
+add_page_link(
+    struct group_doc *d, int64_t offset, int64_t count, const char *relation)
 {
 	struct buf url = {0};
 
@@ -423,8 +423,7 @@ add_page_link(struct subscription_doc *d, int64_t offset, int64_t count,
 }
 
 void
-subscription_doc_end_page(
-    struct subscription_doc *d, const struct subscription_page *p)
+group_doc_end_page(struct group_doc *d, const struct group_doc_page *p)
 {
 	close_part(d, "subscriptions", ']');
 	open_member(d, "links", '[');
@@ -442,7 +441,7 @@ subscription_doc_end_page(
 }
 
 void
-subscription_doc_string(struct subscription_doc *d, const char *word)
+group_doc_string(struct group_doc *d, const char *word)
 {
 	buf_printf(d->out.buf,
 	    d->is_xml ? XML_OUT_DECLARATION "<string>%s</string>" : "\"%s\"",
@@ -450,8 +449,7 @@ subscription_doc_string(struct subscription_doc *d, const char *word)
 }
 
 void
-subscription_doc_result(
-    struct subscription_doc *d, const char *result, const char *reason)
+group_doc_result(struct group_doc *d, const char *result, const char *reason)
 {
 	char text[GUID_TEXT_LEN + 1];
 	struct guid id;

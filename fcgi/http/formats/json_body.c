@@ -10,12 +10,12 @@ json_body_check(struct request *r)
 {
 	const struct slice text = slice(r->body.p, r->body.n);
 	struct json_value unused;
-	struct json_fault fault;
-	struct place at;
+	struct json_fault error;
+	struct line_column at;
 
-	if (text.n == 0 || json_parse(&unused, text, &fault))
+	if (text.n == 0 || json_parse(&unused, text, &error))
 		return true;
-	at = place_of(text, fault.at);
+	at = line_column_of(text, error.at);
 	return fail_format(r, ERR_INVALID, "Line %zu, column %zu: %s.", at.line,
-	    at.column, json_cause(text, &fault));
+	    at.column, json_syntax_error(text, &error));
 }

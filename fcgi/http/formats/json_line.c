@@ -59,10 +59,10 @@ is_string_or_null(struct slice json)
  * for JSON.
  */
 static bool
-is_said_otherwise(struct slice s, bool is_json)
+is_lossy(struct slice s, bool is_json)
 {
 	if (!is_json)
-		return encoding_without_mark(s).n < s.n || json_is_container(s);
+		return encoding_skip_bom(s).n < s.n || json_is_container(s);
 	return is_string_or_null(s) || memchr(s.p, '\n', s.n) != NULL ||
 	       memchr(s.p, '\r', s.n) != NULL;
 }
@@ -92,8 +92,7 @@ print_part(struct buf *b, const struct part *p)
 	else
 		json_quote(b, p->text);
 	if (p->is_exact && p->text.n > 0)
-		with_bytes =
-		    with_bytes || is_said_otherwise(p->text, p->is_json);
+		with_bytes = with_bytes || is_lossy(p->text, p->is_json);
 	if (with_bytes)
 		print_bytes(b, p->name, p->text);
 	return with_bytes && !p->is_json;

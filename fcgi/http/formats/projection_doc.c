@@ -6,7 +6,7 @@
 #include "lib/spelling.h"
 
 bool
-projection_doc_has_misspelt(struct slice settings, struct buf *why)
+projection_doc_has_typo(struct slice settings, struct buf *why)
 {
 	static const struct spelling_name names[] = {
 	    SPELLING_NAME("emitEnabled"),

@@ -14,6 +14,6 @@ struct buf;
  * Whether settings, a JSON object, have a name that is misspelt; then *why gets
  * a sentence that says which was meant.
  */
-bool projection_doc_has_misspelt(struct slice settings, struct buf *why);
+bool projection_doc_has_typo(struct slice settings, struct buf *why);
 
 #endif

@@ -219,16 +219,16 @@ static enum err
 read_members(struct user_body *b, struct slice json)
 {
 	struct json_fault fault;
-	struct place at;
+	struct line_column at;
 	struct json_value v;
 	struct json_iter it;
 	struct slice name;
 	enum err e = ERR_OK;
 
 	if (!json_parse(&v, json, &fault)) {
-		at = place_of(json, fault.at);
+		at = line_column_of(json, fault.at);
 		return refuse_body(b, "Line %zu, column %zu: %s.", at.line,
-		    at.column, json_cause(json, &fault));
+		    at.column, json_syntax_error(json, &fault));
 	}
 	if (v.kind != JSON_KIND_OBJECT)
 		return refuse_body(
@@ -250,7 +250,7 @@ user_body_read(struct user_body *b, struct slice text, bool is_xml)
 
 	b->is_xml = is_xml;
 	if (!is_xml)
-		return read_members(b, encoding_without_mark(text));
+		return read_members(b, encoding_skip_bom(text));
 	e = xml_tree_read(&b->json, text, why);
 	if (e == ERR_INVALID)
 		return refuse_body(b, "%s", why);

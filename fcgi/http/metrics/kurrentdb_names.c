@@ -14,8 +14,8 @@
 #include "store/process/transaction.h"
 #include "store/read/source.h"
 
-#define AGENT_PATIENCE_MS 1000
-#define LABELS_SIZE       64
+#define AGENT_TIMEOUT_MS 1000
+#define LABELS_SIZE      64
 
 #define READ    "activity=\"read\""
 #define WRITTEN "activity=\"written\""
@@ -34,15 +34,17 @@ static void
 find_statuses(struct scrape *s, struct request *r)
 {
 	struct operations_latest pass;
-	struct index_reach reach;
+	struct indexed_position indexed;
 
 	s->node = node_info_state_name(
 	    node_info_state(r->server), CONF_STATES_LEADER);
 	if (!s->now->is_open)
 		return;
-	if (run_read(r->server->store, source_progress, &reach) == ERR_OK)
-		s->index = reach.position < reach.end ? "Rebuilding" : "Idle";
-	if (operations_latest_scavenge(r, AGENT_PATIENCE_MS, &pass) == ERR_OK)
+	if (transaction_read(r->server->store, source_progress, &indexed) ==
+	    ERR_OK)
+		s->index =
+		    indexed.position < indexed.end ? "Rebuilding" : "Idle";
+	if (operations_latest_scavenge(r, AGENT_TIMEOUT_MS, &pass) == ERR_OK)
 		s->scavenge = pass.is_running ? "Scavenging" : "Idle";
 }
 
@@ -258,7 +260,7 @@ print_all(struct buf *b, const struct scrape *s, const char *prefix,
 }
 
 void
-dashboard_metrics_print(struct request *r, const struct snapshot *now,
+kurrentdb_names_print(struct request *r, const struct snapshot *now,
     const struct inventory *inventory)
 {
 	enum conf_dashboard_metrics which = r->server->conf->dashboard_metrics;

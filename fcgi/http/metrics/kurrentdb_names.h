@@ -13,7 +13,7 @@ struct snapshot;
  * Add them to the reply, under the prefixes that "dashboard_metrics" selects.
  * The inventory may be NULL.
  */
-void dashboard_metrics_print(
+void kurrentdb_names_print(
     struct request *, const struct snapshot *, const struct inventory *);
 
 #endif

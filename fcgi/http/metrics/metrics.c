@@ -138,16 +138,16 @@ static void
 print_groups(struct prometheus *p, const struct inventory_group_sums *s)
 {
 	print_gauge(p, "groups", s->n, "Consumer groups.");
-	print_gauge(p, "group_most_behind", s->most_behind,
+	print_gauge(p, "group_most_behind", s->max_lag,
 	    "Largest backlog of any consumer group, in messages.");
-	print_gauge(p, "messages_out", s->out,
+	print_gauge(p, "messages_out", s->in_flight,
 	    "Messages in flight: delivered but not yet acknowledged.");
 	print_gauge(
 	    p, "messages_to_retry", s->waiting, "Messages awaiting retry.");
 	print_gauge(p, "messages_parked", s->parked, "Parked messages.");
 	print_gauge(p, "messages_delivered", s->delivered,
 	    "Messages delivered so far by the existing groups.");
-	print_gauge(p, "messages_answered", s->answered,
+	print_gauge(p, "messages_answered", s->acked,
 	    "Messages that consumers of the existing groups have acknowledged "
 	    "or rejected.");
 }
@@ -235,7 +235,7 @@ metrics(struct request *r)
 	struct inventory *inventory = NULL;
 	struct snapshot s;
 
-	if (!statistics_may_look(r))
+	if (!statistics_may_read(r))
 		return;
 	snapshot_take(&s, r->server);
 	print_requests(&p, &s.sums);
@@ -246,7 +246,7 @@ metrics(struct request *r)
 	if (s.is_open && inventory_read(&inventory, r) == ERR_OK)
 		print_inventory(&p, inventory);
 	print_machine(&p, &s);
-	dashboard_metrics_print(r, &s, inventory);
+	kurrentdb_names_print(r, &s, inventory);
 	free(inventory);
 	r->http->content_type = PROMETHEUS_TYPE;
 	caching_for_metrics(r);

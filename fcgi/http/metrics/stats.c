@@ -120,7 +120,7 @@ stats(struct request *r)
 	    .is_flat = header_is(request_query(r, "group"), "false"),
 	    .has_metadata = header_is(request_query(r, "metadata"), "true")};
 
-	if (!statistics_may_look(r))
+	if (!statistics_may_read(r))
 		return;
 	if (form.is_flat && form.depth > 0) {
 		fail_titled(r, ERR_INVALID,
@@ -210,10 +210,10 @@ past(struct request *r)
 	struct slice text = request_query(r, "seconds");
 	int64_t seconds = 3600;
 
-	if (!statistics_may_look(r))
+	if (!statistics_may_read(r))
 		return;
 	if (text.n > 0 && (!header_int64(text, &seconds) || seconds < 1 ||
-			      seconds > HISTORY_MOST_S)) {
+			      seconds > HISTORY_MAX_S)) {
 		fail_because(r, ERR_INVALID,
 		    "seconds must be a number from 1 to 86400 (one day).");
 		return;
@@ -233,7 +233,7 @@ past(struct request *r)
 static void
 no_connections(struct request *r)
 {
-	if (!statistics_may_look(r))
+	if (!statistics_may_read(r))
 		return;
 	buf_add_str(&r->reply.body, "[]");
 	caching_for_stats(r);

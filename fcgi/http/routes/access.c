@@ -14,7 +14,7 @@
 #include "store/events/name.h"
 #include "store/events/page.h"
 
-struct serving {
+struct context {
 	struct request *request;
 	struct read_options options;
 	struct rights rights;
@@ -32,7 +32,7 @@ static const char *const sources[] = {[ACCESS_BUILT_IN] = "default",
 static enum err
 read_rights(struct txn *tx, void *arg)
 {
-	struct serving *s = arg;
+	struct context *s = arg;
 	struct request *r = s->request;
 
 	page_reset(r->page);
@@ -54,7 +54,7 @@ print_right(
 }
 
 static void
-print_rights(const struct serving *s)
+print_rights(const struct context *s)
 {
 	struct request *r = s->request;
 	struct json_out o = {.buf = &r->reply.body};
@@ -82,7 +82,7 @@ check_name(struct request *r)
 static void
 serve_rights(struct request *r)
 {
-	struct serving s = {
+	struct context s = {
 	    .request = r, .rights = {.who = r->who, .stream = r->args[0]}};
 	struct consistent_read read = {
 	    .options = &s.options, .body = read_rights, .arg = &s};

@@ -105,7 +105,7 @@ show_pass(struct request *r)
 
 	if (!operations_check_right(r))
 		return;
-	if (operations_latest_scavenge(r, OPERATIONS_PATIENCE_MS, &pass) !=
+	if (operations_latest_scavenge(r, OPERATIONS_TIMEOUT_MS, &pass) !=
 	    ERR_OK) {
 		operations_refuse(r, "The node's agent does not answer.");
 		return;
@@ -154,7 +154,7 @@ shut_down(struct request *r)
 static void
 reply_report(struct request *r, json_t *request, int status)
 {
-	struct control_call call = {.patience_ms = OPERATIONS_PATIENCE_MS};
+	struct control_call call = {.patience_ms = OPERATIONS_TIMEOUT_MS};
 	enum err e = members_ask(r, &call, request);
 	char *text;
 

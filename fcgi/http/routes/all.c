@@ -112,9 +112,9 @@ position_at(const struct feed_page *p, size_t i)
 static bool
 is_cut(const struct feed_page *p)
 {
-	const struct reading *rd = &p->reading;
+	const struct feed_read *rd = &p->reading;
 
-	return filter_chooses(&p->filter) &&
+	return filter_is_selective(&p->filter) &&
 	       (p->query.forward ? rd->walk.next <= rd->source.stream.last
 				 : rd->walk.next >= rd->source.stream.first);
 }
@@ -162,7 +162,7 @@ count_removed(const struct feed_page *p)
 static struct etag
 make_tag(struct feed_page *p)
 {
-	bool is_chosen = filter_chooses(&p->filter);
+	bool is_chosen = filter_is_selective(&p->filter);
 	size_t i, n = page_count(p->reading.page);
 	uint64_t newest = p->reading.source.end - 1;
 	int64_t removed = is_chosen ? 0 : count_removed(p);
@@ -195,7 +195,7 @@ is_early(const struct feed_page *p)
 static bool
 is_final(const struct feed_page *p)
 {
-	if (filter_chooses(&p->filter))
+	if (filter_is_selective(&p->filter))
 		return false;
 	if (p->query.forward)
 		return p->reading.walk.is_full;

@@ -200,7 +200,7 @@ refuse_write(struct request *r, const struct append *a, enum err e)
 	}
 	if (sent_cloud_events(r) &&
 	    (e == ERR_WRONG_VERSION || r->failure.err == ERR_INVALID) &&
-	    (a->known > 0 || refusal_has_twins(a)))
+	    (a->known > 0 || refusal_has_duplicates(a)))
 		buf_add_str(why,
 		    " A CloudEvent's event id is its id if that is a GUID, and "
 		    "otherwise a GUID derived from its source and id.");
@@ -228,7 +228,7 @@ static void
 answer_append(struct request *r, enum err e)
 {
 	if (sent_cloud_events(r))
-		e = namesakes_separate(r, e);
+		e = cloud_event_ids_resolve(r, e);
 	if ((e = try_versions(r, e)) == ERR_OK)
 		reply_created(r, &r->pending->append);
 	else
@@ -259,9 +259,9 @@ post_events(struct request *r, const struct posted *w)
 	if ((e = read_events(r, w, b)) == ERR_OK && b->n > 0) {
 		/* Each event of a repeat is looked up, see
 		 * fcgi/http/formats/cloud_event_ids.h. */
-		r->pending->answers_slowly =
+		r->pending->replies_slowly =
 		    sent_cloud_events(r) && b->n > MOST_AT_ONCE;
-		pending_leave_append(r,
+		pending_defer_append(r,
 		    &(struct append){.kind = APPEND_EVENTS,
 			.stream = w->stream,
 			.expected = o.expected,
@@ -378,5 +378,5 @@ http_delete_stream(struct request *r)
 	a.as_kurrentdb = r->as_kurrentdb;
 	a.must_have_existed = r->as_kurrentdb && !o.hard_delete;
 	pending_begin(r);
-	pending_leave_append(r, &a, answer_deletion);
+	pending_defer_append(r, &a, answer_deletion);
 }

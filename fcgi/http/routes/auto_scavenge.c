@@ -37,12 +37,13 @@ check_enabled(struct request *r)
 }
 
 static bool
-read_state(struct request *r, struct auto_scavenge *a)
+read_state(struct request *r, struct scavenge_schedule *a)
 {
 	enum err e = submit_catch_up(r->server->store);
 
 	if (e == ERR_OK)
-		e = run_read(r->server->store, auto_scavenge_read, a);
+		e = transaction_read(
+		    r->server->store, scavenge_schedule_read, a);
 	if (e != ERR_OK)
 		fail_with(r, e);
 	return e == ERR_OK;
@@ -74,11 +75,11 @@ show_enabled(struct request *r)
 }
 
 static const char *
-state_name(const struct auto_scavenge *a)
+state_name(const struct scavenge_schedule *a)
 {
-	if (a->step == AUTO_SCAVENGE_PAUSING)
+	if (a->step == SCHEDULE_PAUSING)
 		return "Pausing";
-	if (a->step == AUTO_SCAVENGE_PAUSED)
+	if (a->step == SCHEDULE_PAUSED)
 		return "Paused";
 	if (a->is_in_cycle)
 		return "InProgress";
@@ -101,7 +102,7 @@ print_delay(struct buf *b, int64_t ticks)
 static void
 show_status(struct request *r)
 {
-	struct auto_scavenge a;
+	struct scavenge_schedule a;
 	struct buf *b;
 	int64_t delay;
 
@@ -111,13 +112,13 @@ show_status(struct request *r)
 	buf_printf(b, "{\"state\":\"%s\",\"schedule\":", state_name(&a));
 	if (a.has_schedule) {
 		buf_add_char(b, '"');
-		cron_print(b, &a.schedule);
+		cron_print(b, &a.cron);
 		buf_add_char(b, '"');
 	} else {
 		buf_add_str(b, "null");
 	}
 	buf_add_str(b, ",\"timeUntilNextCycle\":");
-	if ((delay = auto_scavenge_delay(&a, clock_now_ticks())) < 0)
+	if ((delay = scavenge_schedule_delay(&a, clock_now_ticks())) < 0)
 		buf_add_str(b, "null");
 	else
 		print_delay(b, delay);
@@ -147,7 +148,7 @@ configure(struct request *r)
 		fail_with(r, ERR_NO_MEMORY);
 	else if (cron_parse(&schedule, buf_slice(&text), &why))
 		confirm_change(
-		    r, auto_scavenge_configure(r->server->store, &schedule));
+		    r, scavenge_schedule_set(r->server->store, &schedule));
 	else
 		fail_format(
 		    r, ERR_INVALID, "Invalid CRON expression: %s.", why);
@@ -155,22 +156,22 @@ configure(struct request *r)
 }
 
 /* The step that is to be the last one after a request. */
-static enum auto_scavenge_step
-choose_step(const struct auto_scavenge *a, bool pauses)
+static enum schedule_step
+choose_step(const struct scavenge_schedule *a, bool pauses)
 {
-	if (a->step == AUTO_SCAVENGE_PAUSED)
-		return pauses ? a->step : AUTO_SCAVENGE_RESUMED;
-	if (a->step == AUTO_SCAVENGE_PAUSING || !pauses)
+	if (a->step == SCHEDULE_PAUSED)
+		return pauses ? a->step : SCHEDULE_RESUMED;
+	if (a->step == SCHEDULE_PAUSING || !pauses)
 		return a->step;
-	return a->is_in_cycle ? AUTO_SCAVENGE_PAUSING : AUTO_SCAVENGE_PAUSED;
+	return a->is_in_cycle ? SCHEDULE_PAUSING : SCHEDULE_PAUSED;
 }
 
 static void
 pause_or_resume(struct request *r)
 {
 	const bool pauses = strcmp(r->route, "/auto-scavenge/pause") == 0;
-	enum auto_scavenge_step step;
-	struct auto_scavenge a;
+	enum schedule_step step;
+	struct scavenge_schedule a;
 	int tries = 0;
 	enum err e;
 
@@ -182,9 +183,9 @@ pause_or_resume(struct request *r)
 		step = choose_step(&a, pauses);
 		e = step == a.step
 			? ERR_OK
-			: auto_scavenge_record(r->server->store, &a, step);
+			: scavenge_schedule_record(r->server->store, &a, step);
 	} while (e == ERR_WRONG_VERSION && ++tries < MAX_TRIES);
-	if (e != ERR_OK || step != AUTO_SCAVENGE_PAUSING)
+	if (e != ERR_OK || step != SCHEDULE_PAUSING)
 		confirm_change(r, e);
 	else if (pauses)
 		http_set_status(r, 202, "Accepted");

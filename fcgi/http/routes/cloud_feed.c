@@ -18,7 +18,7 @@
 #define BYTES  ((size_t)4 << 20) /* of them */
 
 /* For an id without its source, the sources of so many events are tried. */
-#define MOST_SEEN 4096
+#define MAX_SEEN 4096
 
 struct search {
 	struct request *request;
@@ -26,7 +26,7 @@ struct search {
 	struct slice id;
 	struct buf source; /* that was tried last */
 	struct stream_range range;
-	int64_t most;   /* events that it may have */
+	int64_t max;    /* events that it may have */
 	int64_t number; /* of the first event that has the id; -1: none */
 };
 
@@ -79,13 +79,13 @@ try_page(struct txn *tx, struct search *s, const struct stream *st)
 	size_t i;
 	enum err e;
 
-	range->from = range->to - s->most + 1;
+	range->from = range->to - s->max + 1;
 	if (range->from < st->first)
 		range->from = st->first;
 	page_reset(pg);
 	e = stream_page(tx, st, range, pg);
-	if (e == ERR_TOO_LARGE && s->most > 1) {
-		s->most /= 4;
+	if (e == ERR_TOO_LARGE && s->max > 1) {
+		s->max /= 4;
 		return ERR_OK;
 	}
 	for (i = page_count(pg); i > 0 && e == ERR_OK; i--)
@@ -101,9 +101,9 @@ try_sources(struct txn *tx, struct search *s, const struct stream *st)
 	enum err e = ERR_OK;
 
 	s->range.to = st->last;
-	s->most = EVENTS;
+	s->max = EVENTS;
 	while (e == ERR_OK && s->number < 0 && s->range.to >= st->first &&
-	       st->last - s->range.to < MOST_SEEN)
+	       st->last - s->range.to < MAX_SEEN)
 		e = try_page(tx, s, st);
 	page_reset(s->request->page);
 	return e;
@@ -137,7 +137,7 @@ refuse_id(struct request *r)
 static bool
 find_event(struct request *r, struct search *s, int64_t *after)
 {
-	enum err e = run_read(r->server->store, find_number, s);
+	enum err e = transaction_read(r->server->store, find_number, s);
 
 	buf_fini(&s->source);
 	if (e == ERR_NO_STREAM || (e == ERR_OK && s->number < 0))
@@ -193,7 +193,7 @@ read_shown(struct request *r, struct subscriber *f)
 		if (!subscriber_read(r, f))
 			return false;
 	} while (!shows_any(r->page) && !f->is_caught_up &&
-		 !filter_chooses(f->filter));
+		 !filter_is_selective(f->filter));
 	return true;
 }
 
@@ -238,8 +238,8 @@ serve_batch(struct request *r, struct subscriber *f)
 	if (!options_read_timeout(r, &ms, OPTIONS_MAX_POLL_S * 1000) ||
 	    !find_place(r, f->stream, &f->after) || !read_shown(r, f))
 		return;
-	if (f->may_be_lost && ms < SUBSCRIBER_PATIENCE_S * 1000)
-		ms = SUBSCRIBER_PATIENCE_S * 1000;
+	if (f->may_be_lost && ms < SUBSCRIBER_TIMEOUT_S * 1000)
+		ms = SUBSCRIBER_TIMEOUT_S * 1000;
 	if (f->is_caught_up && !shows_any(r->page) && poll_wait_ms(r, ms))
 		return;
 	print_batch(r, f);

@@ -246,7 +246,7 @@ print_result(
 
 /* An erase_each_f. */
 static void
-note_event(void *arg, const struct entry *e)
+record_event(void *arg, const struct entry *e)
 {
 	struct findings *f = arg;
 
@@ -292,7 +292,7 @@ follow_up(struct store *st, struct findings *f)
 	enum err e;
 
 	if (er->with_copies)
-		f->traces.max_copies = TRACES_MOST_CAUSES;
+		f->traces.max_copies = TRACES_MAX_CAUSES;
 	traces_search(&f->traces);
 	partition_scan_run(&f->partitions, st, &f->traces.readers);
 	if (er->with_copies && !er->is_dry_run &&
@@ -304,14 +304,14 @@ follow_up(struct store *st, struct findings *f)
 }
 
 static void
-carry_out(struct request *r, struct erase er)
+run_erasure(struct request *r, struct erase er)
 {
 	struct store *st = r->server->store;
 	struct findings f = {
 	    .erase = &er, .parked = {.is_chosen = is_chosen, .arg = &f}};
 	enum err e = traces_init(&f.traces, st);
 
-	er.each = note_event;
+	er.each = record_event;
 	er.arg = &f;
 	if (e == ERR_OK && (e = erase_run(st, &er)) == ERR_OK &&
 	    (e = follow_up(st, &f)) == ERR_OK)
@@ -339,7 +339,7 @@ serve_erasure(struct request *r)
 		return;
 	body = json_loadb(r->body.p, r->body.n, JSON_REJECT_DUPLICATES, NULL);
 	if (read_request(r, body, &er))
-		carry_out(r, er);
+		run_erasure(r, er);
 	json_decref(body);
 }
 

@@ -25,7 +25,7 @@
 #define EVENTS_AT_ONCE 2000
 #define BYTES_AT_ONCE  ((size_t)8 << 20) /* of lines, unless one has more */
 
-struct serving {
+struct context {
 	struct request *request;
 	struct read_options options;
 	int64_t from;
@@ -36,7 +36,7 @@ struct serving {
 static enum err
 read_events(struct txn *tx, void *arg)
 {
-	struct serving *s = arg;
+	struct context *s = arg;
 	struct page *pg = s->request->page;
 	enum err e;
 
@@ -82,7 +82,7 @@ known_flags(struct request *r)
 }
 
 static void
-print_events(struct serving *s)
+print_events(struct context *s)
 {
 	struct request *r = s->request;
 	struct event_line l = {.is_next = false};
@@ -109,7 +109,7 @@ print_events(struct serving *s)
 static void
 events(struct request *r)
 {
-	struct serving s = {.request = r};
+	struct context s = {.request = r};
 	struct consistent_read read = {
 	    &s.options, slice_str("$all"), read_events, &s, ERR_OK};
 

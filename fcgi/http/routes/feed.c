@@ -64,7 +64,7 @@ feed_query_count(struct request *r, size_t *count)
 
 /* Whether the feed shows an event with this number or a lower one. */
 static bool
-has_until(const struct reading *rd, int64_t number)
+has_until(const struct feed_read *rd, int64_t number)
 {
 	return rd->begin <= rd->source.stream.last && rd->begin <= number;
 }
@@ -75,7 +75,7 @@ tag_numbers(struct feed_page *p)
 {
 	const struct source *s = &p->reading.source;
 	struct page *pg = p->reading.page;
-	bool is_chosen = filter_chooses(&p->filter);
+	bool is_chosen = filter_is_selective(&p->filter);
 	struct etag tag;
 	size_t i;
 
@@ -100,7 +100,7 @@ is_behind_all(const struct feed_page *p)
 	int64_t last = p->reading.source.stream.last;
 
 	return w->from > last ||
-	       (filter_chooses(&p->filter) && w->next > last &&
+	       (filter_is_selective(&p->filter) && w->next > last &&
 		   page_count(p->reading.page) == 0);
 }
 
@@ -127,7 +127,7 @@ add_page(struct feed *f, const char *relation, int64_t from, bool forward)
 
 /* Where a page goes on that ends with this number. */
 static int64_t
-behind(const struct reading *rd, int64_t number)
+behind(const struct feed_read *rd, int64_t number)
 {
 	int64_t last = rd->source.stream.last,
 		next = (number < last ? number : last) + 1;
@@ -155,7 +155,7 @@ is_end(const struct feed_page *p)
 static void
 add_links(struct feed *f, const struct feed_page *p)
 {
-	const struct reading *rd = &p->reading;
+	const struct feed_read *rd = &p->reading;
 	const struct source_walk *w = &rd->walk;
 
 	feed_add_link(f, "self", "");
@@ -330,7 +330,8 @@ reply_page(struct feed_page *p, const struct feed_places *places, bool is_kept)
 	struct request *r = p->request;
 	const struct source *s = &p->reading.source;
 	bool may_stay = s->stream.is_public && s->is_own &&
-			!filter_chooses(&p->filter) && !p->filter.shows_tags;
+			!filter_is_selective(&p->filter) &&
+			!p->filter.shows_tags;
 
 	if (places->is_final(p) && !p->filter.shows_tags &&
 	    !page_has_broken_link(r->page))
@@ -379,8 +380,8 @@ is_given_up(struct request *r, int64_t seconds)
 {
 	if (r->wait.due == DUE_TIME && subscriber_is_lost(r))
 		return true;
-	if (seconds < SUBSCRIBER_PATIENCE_S)
-		seconds = SUBSCRIBER_PATIENCE_S;
+	if (seconds < SUBSCRIBER_TIMEOUT_S)
+		seconds = SUBSCRIBER_TIMEOUT_S;
 	return !poll_wait_or_look(r, seconds, REST_MS) && subscriber_is_lost(r);
 }
 
@@ -432,7 +433,7 @@ serve_filtered(struct feed_page *p, const struct feed_places *places)
 	struct request *r = p->request;
 	struct feed_query *q = &p->query;
 	struct consistent_read read = {&p->options, source_wakes(q->stream),
-	    reading_run, &p->reading, ERR_OK};
+	    feed_read_run, &p->reading, ERR_OK};
 	struct subscriber reader = {.stream = q->stream,
 	    .options = p->options,
 	    .filter = &p->filter,
@@ -446,10 +447,10 @@ serve_filtered(struct feed_page *p, const struct feed_places *places)
 	if (q->count == 0)
 		q->count = FEED_DEFAULT_COUNT;
 	p->reading =
-	    (struct reading){.source = {.name = q->stream,
-				 .who = r->who,
-				 .filter = &p->filter,
-				 .follows_links = p->options.resolve_links},
+	    (struct feed_read){.source = {.name = q->stream,
+				   .who = r->who,
+				   .filter = &p->filter,
+				   .follows_links = p->options.resolve_links},
 		.from = q->from,
 		.is_from_atom = q->is_from_atom,
 		.at_end = q->at_head,

@@ -37,7 +37,7 @@ struct feed_page {
 	struct feed_query query;
 	struct read_options options;
 	struct filter filter;
-	struct reading reading;
+	struct feed_read reading;
 	struct etag tag;
 };
 

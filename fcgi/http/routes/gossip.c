@@ -285,8 +285,8 @@ static void
 serve_gossip(struct request *r)
 {
 	const struct conf *conf = r->server->conf;
-	struct member members[MEMBERS_MOST];
-	struct host_port endpoints[MEMBERS_MOST];
+	struct member members[MEMBERS_MAX];
+	struct host_port endpoints[MEMBERS_MAX];
 	struct gossip g = {.members = members,
 	    .url = slice_str(conf->url),
 	    .names = conf->state_names,

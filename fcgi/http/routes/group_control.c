@@ -14,7 +14,7 @@
 #include "store/events/protobuf.h"
 #include "store/process/writer/submit.h"
 
-#define USUAL_COUNT 20
+#define DEFAULT_COUNT 20
 
 static void
 pause_group(struct request *r)
@@ -43,7 +43,7 @@ parse_position(struct slice text, int64_t *position)
 	    !header_number(slice_from(first, 2), &commit) ||
 	    !header_number(slice_from(rest, 2), &prepare))
 		return false;
-	*position = message_place((uint64_t)commit, (uint64_t)prepare);
+	*position = protobuf_to_position((uint64_t)commit, (uint64_t)prepare);
 	return true;
 }
 
@@ -107,9 +107,9 @@ begin_list(void *request)
 static enum err
 print_list(void *request, const struct status *s)
 {
-	struct subscription_doc d = group_reply_document(request);
+	struct group_doc d = group_reply_document(request);
 
-	subscription_doc_in_flight(&d, s);
+	group_doc_in_flight(&d, s);
 	return ERR_OK;
 }
 
@@ -121,7 +121,7 @@ list_in_flight(struct request *r)
 	struct status_query q = {.stream = r->args[0],
 	    .name = r->args[1],
 	    .who = r->who,
-	    .messages = USUAL_COUNT,
+	    .messages = DEFAULT_COUNT,
 	    .begin = begin_list,
 	    .each = print_list,
 	    .arg = r};
@@ -132,7 +132,7 @@ list_in_flight(struct request *r)
 		fail_because(r, ERR_INVALID,
 		    "\"from\" must be the number of a message.");
 	else if (count.n > 0 && !(header_positive(count, &q.messages) &&
-				    q.messages <= STATUS_MOST_MESSAGES))
+				    q.messages <= STATUS_MAX_MESSAGES))
 		fail_because(r, ERR_INVALID,
 		    "\"count\" must be a number from 1 to 100.");
 	else if ((e = submit_query(r->server->store, &q)) != ERR_OK)

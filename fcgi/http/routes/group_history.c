@@ -53,18 +53,18 @@ struct creation {
 	int64_t at_ms; /* INT64_MAX: this replica does not have the group yet */
 };
 
-/* A run_body_f. */
+/* A transaction_f. */
 static enum err
 read_creation(struct txn *tx, void *arg)
 {
 	struct creation *c = arg;
-	struct subscription_key k;
-	struct subscription s;
+	struct group_key k;
+	struct group_record s;
 	enum err e = ERR_NO_EVENT;
 
-	if (subscription_key_make(&k, c->stream, c->name))
-		e = tbl_subscriptions_get(tx, &k, &s);
-	c->at_ms = e == ERR_OK ? s.made : INT64_MAX;
+	if (group_key_make(&k, c->stream, c->name))
+		e = tbl_groups_get(tx, &k, &s);
+	c->at_ms = e == ERR_OK ? s.created : INT64_MAX;
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -91,7 +91,7 @@ static void
 print_history(struct request *r, int64_t since_ms)
 {
 	struct json_out o = {.buf = &r->reply.body};
-	struct control_call call = {.patience_ms = OPERATIONS_PATIENCE_MS,
+	struct control_call call = {.patience_ms = OPERATIONS_TIMEOUT_MS,
 	    .on_progress = print_samples,
 	    .arg = &o};
 	json_t *request = json_pack("{s:s, s:s%, s:s%, s:I}", "command",
@@ -122,14 +122,14 @@ show_history(struct request *r)
 	enum err e = check_group(r);
 
 	if (e == ERR_OK)
-		e = run_read(r->server->store, read_creation, &c);
+		e = transaction_read(r->server->store, read_creation, &c);
 	if (e == ERR_OK)
 		print_history(r, c.at_ms);
 	else
 		group_reply_error(r, e);
 }
 
-const struct resource http_group_samples_routes[] = {
+const struct resource http_group_history_routes[] = {
     {"/subscriptions/*/*/history", "GET, OPTIONS",
 	{ASK(&media_json, show_history)}},
     {.path = NULL},

@@ -19,7 +19,7 @@
 #include "store/groups/task.h"
 #include "store/process/transaction.h"
 
-/* A run_body_f. */
+/* A transaction_f. */
 static enum err
 check_settings(struct txn *tx, void *request)
 {
@@ -36,7 +36,7 @@ check_manager(struct request *r)
 	    r->server->conf->permissions == CONF_PERMISSIONS_KURRENTDB ||
 	    r->as_kurrentdb)
 		return ERR_OK;
-	return run_read(r->server->store, check_settings, r);
+	return transaction_read(r->server->store, check_settings, r);
 }
 
 enum err
@@ -49,11 +49,11 @@ group_reply_run(struct request *r, struct task *t)
 	return e == ERR_OK ? groups_run(r, t) : e;
 }
 
-struct subscription_doc
+struct group_doc
 group_reply_document(struct request *r)
 {
 	r->http->content_type = media_content_type(r->http->wanted);
-	return (struct subscription_doc){.out = {.buf = &r->reply.body},
+	return (struct group_doc){.out = {.buf = &r->reply.body},
 	    .base = buf_slice(&r->base),
 	    .is_xml = r->http->wanted.type == MEDIA_TEXT_XML};
 }
@@ -75,7 +75,7 @@ group_reply_result(struct request *r, enum err e)
 {
 	char why[LOG_QUOTE_SIZE + 80], quoted[LOG_QUOTE_SIZE] = "";
 	const size_t n = ARRAY_SIZE(outcomes);
-	struct subscription_doc d;
+	struct group_doc d;
 	size_t i = 0;
 
 	while (i < n && outcomes[i].from != e)
@@ -93,7 +93,7 @@ group_reply_result(struct request *r, enum err e)
 		log_quote(quoted, r->args[1]);
 	}
 	snprintf(why, sizeof(why), outcomes[i].why, quoted);
-	subscription_doc_result(&d, outcomes[i].result, why);
+	group_doc_result(&d, outcomes[i].result, why);
 }
 
 void

@@ -18,7 +18,7 @@ struct task;
 enum err group_reply_run(struct request *, struct task *);
 
 /* Start a document about groups in the body of an HTTP reply. */
-struct subscription_doc group_reply_document(struct request *);
+struct group_doc group_reply_document(struct request *);
 
 /* Reply to a command with what group_reply_run() returned. */
 void group_reply_result(struct request *, enum err);

@@ -28,15 +28,15 @@
 #include "store/process/writer/submit.h"
 #include "store/read/source.h"
 
-#define MOST_SETTINGS 65536 /* bytes */
+#define MAX_SETTINGS 65536 /* bytes */
 
 /*
  * How long a thread looks for a message where the group's filter leaves much
  * out: for who does not wait, and for who does.
  */
-#define SEEK_MS         1000
-#define SEEK_OFTEN_MS   100
-#define LONGEST_AFTER_S (TASK_MOST_MS / 1000)
+#define POLL_MS      1000
+#define FAST_POLL_MS 100
+#define MAX_AFTER_S  (TASK_MAX_MS / 1000)
 
 /* mod_fcgid makes a redirect of a 200 with Location, so it names another. */
 static void
@@ -49,13 +49,13 @@ add_location(struct request *r)
 		name = slice_str("Location");
 	buf_add_slice(h, name);
 	buf_add_str(h, ": ");
-	subscription_doc_url(h, buf_slice(&r->base), r->args[0], r->args[1]);
+	group_doc_url(h, buf_slice(&r->base), r->args[0], r->args[1]);
 	buf_add_str(h, "\r\n");
 }
 
 /* False: the reply says so. */
 static bool
-check_filter(struct request *r, const struct subscription_settings *s)
+check_filter(struct request *r, const struct group_settings *s)
 {
 	return s->filter_len == 0 || slice_is(r->args[0], "$all") ||
 	       fail_because(r, ERR_INVALID,
@@ -65,7 +65,7 @@ check_filter(struct request *r, const struct subscription_settings *s)
 
 /* False: it would open nothing, and the reply says so. */
 static bool
-check_acl(struct request *r, const struct subscription_settings *s)
+check_acl(struct request *r, const struct group_settings *s)
 {
 	return s->acl_len == 0 || !name_is_trusted(r->args[0]) ||
 	       fail_because(r, ERR_INVALID,
@@ -77,14 +77,13 @@ check_acl(struct request *r, const struct subscription_settings *s)
 static bool
 read_settings(struct request *r, struct task *task)
 {
-	struct subscription_settings *s = &task->settings;
-	struct subscription_text t = {
-	    .was_xml = r->http->sent == MEDIA_TEXT_XML};
+	struct group_settings *s = &task->settings;
+	struct group_json t = {.was_xml = r->http->sent == MEDIA_TEXT_XML};
 	char why[XML_WHY_SIZE];
 	struct buf json = {0};
 	enum err e = ERR_OK;
 
-	if (!http_read_body(r, MOST_SETTINGS))
+	if (!http_read_body(r, MAX_SETTINGS))
 		return false;
 	t.json = buf_slice(&r->body);
 	if (t.was_xml && slice_trim(t.json).n > 0) {
@@ -96,22 +95,22 @@ read_settings(struct request *r, struct task *task)
 	if (e == ERR_INVALID)
 		fail_because(r, ERR_INVALID, why);
 	else if (e == ERR_OK &&
-		 (e = subscription_settings_read(s, &t)) == ERR_INVALID)
+		 (e = group_settings_parse(s, &t)) == ERR_INVALID)
 		fail_because(r, ERR_INVALID, t.why);
 	else if (e != ERR_OK)
 		fail_with(r, e);
 	buf_fini(&json);
 	if (r->as_kurrentdb)
-		s->numbers[SUBSCRIPTION_AS_KURRENTDB] = 1;
+		s->numbers[GROUP_AS_KURRENTDB] = 1;
 	task->named = t.named;
 	task->removes_acl = t.has_acl && s->acl_len == 0;
 	return e == ERR_OK && check_acl(r, s) && check_filter(r, s);
 }
 
 static void
-make_group(struct request *r)
+create_group(struct request *r)
 {
-	struct task t = {.kind = TASK_MAKE};
+	struct task t = {.kind = TASK_CREATE};
 	enum err e;
 
 	if (!read_settings(r, &t))
@@ -154,46 +153,46 @@ delete_group(struct request *r)
 }
 
 /* A read whose result is printed; it may run more than once. */
-struct showing {
+struct printer {
 	struct request *request;
-	struct subscription_doc doc;
+	struct group_doc doc;
 	bool is_list;
 };
 
 static enum err
 add_status(void *arg, const struct status *s)
 {
-	struct showing *sh = arg;
+	struct printer *sh = arg;
 
 	if (sh->is_list)
-		subscription_doc_add(&sh->doc, s);
+		group_doc_add(&sh->doc, s);
 	else
-		subscription_doc_detail(&sh->doc, s);
+		group_doc_detail(&sh->doc, s);
 	return ERR_OK;
 }
 
 static void
-begin_reading(void *arg)
+begin_document(void *arg)
 {
-	struct showing *sh = arg;
+	struct printer *sh = arg;
 
 	buf_reset(&sh->request->reply.body);
 	sh->doc = group_reply_document(sh->request);
 	if (sh->is_list)
-		subscription_doc_begin_list(&sh->doc);
+		group_doc_begin_list(&sh->doc);
 }
 
 /* Of the groups that the path names: one, those of a stream, or all. */
 static void
 show_status(struct request *r)
 {
-	struct showing sh = {.request = r, .is_list = r->args[1].n == 0};
+	struct printer sh = {.request = r, .is_list = r->args[1].n == 0};
 	struct status_query q = {.stream = r->args[0],
 	    .name = r->args[1],
 	    .who = r->who,
 	    .wants_oldest = !sh.is_list,
 	    .wants_live = !sh.is_list,
-	    .begin = begin_reading,
+	    .begin = begin_document,
 	    .each = add_status,
 	    .arg = &sh};
 	enum err e;
@@ -201,7 +200,7 @@ show_status(struct request *r)
 	caching_never(r);
 	e = submit_query(r->server->store, &q);
 	if (sh.is_list && (e == ERR_OK || e == ERR_NO_EVENT))
-		subscription_doc_end_list(&sh.doc);
+		group_doc_end_list(&sh.doc);
 	/* A list without groups is the body of a 404. */
 	if (e == ERR_NO_EVENT && sh.is_list)
 		http_set_status(r, 404, "Not Found");
@@ -214,8 +213,8 @@ show_status(struct request *r)
 /* Groups come by stream, but those on $all with a filter come last. */
 struct paging {
 	struct request *request;
-	struct subscription_doc doc;
-	struct subscription_page page;
+	struct group_doc doc;
+	struct group_doc_page page;
 	struct buf stream; /* of the last group */
 	int64_t all_index; /* of $all among the streams; -1: none yet */
 };
@@ -230,7 +229,7 @@ begin_page(void *arg)
 	p->page.total = 0;
 	p->all_index = -1;
 	p->doc = group_reply_document(p->request);
-	subscription_doc_begin_page(&p->doc);
+	group_doc_begin_page(&p->doc);
 }
 
 static enum err
@@ -248,7 +247,7 @@ add_to_page(void *arg, const struct status *s)
 		index = p->page.total - 1;
 	}
 	if (index >= p->page.offset && index - p->page.offset < p->page.count)
-		subscription_doc_add(&p->doc, s);
+		group_doc_add(&p->doc, s);
 	buf_reset(&p->stream);
 	buf_add_slice(&p->stream, s->stream);
 	return buf_error(&p->stream);
@@ -276,20 +275,20 @@ list_groups(struct request *r)
 	else if ((e = submit_query(r->server->store, &q)) != ERR_OK)
 		fail_with(r, e);
 	else
-		subscription_doc_end_page(&p.doc, &p.page);
+		group_doc_end_page(&p.doc, &p.page);
 	buf_fini(&p.stream);
 }
 
 static void
 restart_groups(struct request *r)
 {
-	struct subscription_doc d;
+	struct group_doc d;
 
 	if (!groups_restart(r))
 		return;
 	caching_never(r);
 	d = group_reply_document(r);
-	subscription_doc_string(&d, "Restarting");
+	group_doc_string(&d, "Restarting");
 }
 
 /* A stream may have that name. */
@@ -353,7 +352,7 @@ print_messages(struct request *r, const struct task *t)
 	struct buf url = {0}, title = {0};
 	struct feed f = {.updated = FEED_NO_TIME, .page = t->page};
 
-	subscription_doc_url(&url, buf_slice(&r->base), t->stream, t->name);
+	group_doc_url(&url, buf_slice(&r->base), t->stream, t->name);
 	buf_add_str(&title, "Messages for '");
 	buf_add_slice(&title, t->stream);
 	buf_add_char(&title, '/');
@@ -384,9 +383,9 @@ print_lines(struct request *r, const struct task *t)
 }
 
 static void
-take_messages(struct request *r, int64_t count)
+fetch_messages(struct request *r, int64_t count)
 {
-	struct task t = {.kind = TASK_TAKE,
+	struct task t = {.kind = TASK_FETCH,
 	    .stream = r->args[0],
 	    .name = r->args[1],
 	    .who = r->who,
@@ -399,12 +398,12 @@ take_messages(struct request *r, int64_t count)
 	if (!options_for_poll(r, &o))
 		return;
 	if (r->as_kurrentdb)
-		t.named = 1u << SUBSCRIPTION_AS_KURRENTDB;
+		t.named = 1u << GROUP_AS_KURRENTDB;
 	callers_describe(r, &t.consumer.profile);
 	poll_look(r, source_wakes(t.stream));
 	poll_look_also(r, task_parked_stream(&t));
-	e = consume_take(
-	    r->server->store, &t, o.poll_s > 0 ? SEEK_OFTEN_MS : SEEK_MS);
+	e = consume_fetch(
+	    r->server->store, &t, o.poll_s > 0 ? FAST_POLL_MS : POLL_MS);
 	if (e == ERR_OK && page_count(t.page) == 0 && o.poll_s > 0 &&
 	    poll_wait_or_look(r, o.poll_s, t.wait_ms))
 		return;
@@ -427,21 +426,21 @@ check_method(struct request *r)
 }
 
 static void
-take_one(struct request *r)
+fetch_one(struct request *r)
 {
 	if (check_method(r))
-		take_messages(r, 1);
+		fetch_messages(r, 1);
 }
 
 static void
-take_some(struct request *r)
+fetch_some(struct request *r)
 {
 	int64_t n;
 
 	if (!check_method(r))
 		return;
-	if (header_positive(r->args[2], &n) && n <= TASK_MOST_MESSAGES)
-		take_messages(r, n);
+	if (header_positive(r->args[2], &n) && n <= TASK_MAX_MESSAGES)
+		fetch_messages(r, n);
 	else
 		fail_because(r, ERR_INVALID,
 		    "You can fetch 1 to 100 messages at a time.");
@@ -451,11 +450,10 @@ take_some(struct request *r)
 static bool
 read_ids(struct request *r, struct task *t, struct slice text)
 {
-	pending_begin(r)->ids =
-	    xcalloc(TASK_MOST_IDS, sizeof(*r->pending->ids));
+	pending_begin(r)->ids = xcalloc(TASK_MAX_IDS, sizeof(*r->pending->ids));
 	t->ids = r->pending->ids;
 	do {
-		if (t->nids == TASK_MOST_IDS)
+		if (t->nids == TASK_MAX_IDS)
 			return fail_because(r, ERR_INVALID,
 			    "There are too many ids. Send "
 			    "at most 4096 at a time.");
@@ -479,22 +477,22 @@ reply_accepted(struct request *r, enum err e)
 }
 
 static void
-leave_answer(struct request *r, enum task_answer what, int64_t after_ms)
+defer_ack(struct request *r, enum ack_action what, int64_t after_ms)
 {
-	struct task t = {.kind = TASK_ANSWER,
+	struct task t = {.kind = TASK_ACK,
 	    .stream = r->args[0],
 	    .name = r->args[1],
 	    .who = r->who,
-	    .answer = what,
+	    .action = what,
 	    .after_ms = after_ms,
-	    .reason = json_utf8_prefix(
-		request_query(r, "reason"), VERDICT_MOST_REASON)};
+	    .reason =
+		json_utf8_prefix(request_query(r, "reason"), ACK_MAX_REASON)};
 
 	if (t.reason.n == 0)
 		t.reason = slice_str("Nacked from HTTP");
 	if (read_ids(
 		r, &t, r->args[2].n > 0 ? r->args[2] : request_query(r, "ids")))
-		pending_leave_task(r, &t, reply_accepted);
+		pending_defer_task(r, &t, reply_accepted);
 	else
 		pending_forget(r);
 }
@@ -502,7 +500,7 @@ leave_answer(struct request *r, enum task_answer what, int64_t after_ms)
 static void
 ack_messages(struct request *r)
 {
-	leave_answer(r, TASK_DONE, 0);
+	defer_ack(r, ACK_DONE, 0);
 }
 
 /* An action that nobody knows is a retry. */
@@ -514,13 +512,13 @@ nack_messages(struct request *r)
 	int64_t s = 0;
 
 	if (header_is(action, "skip"))
-		leave_answer(r, TASK_DONE, 0);
+		defer_ack(r, ACK_DONE, 0);
 	else if (header_is(action, "park"))
-		leave_answer(r, TASK_PARK, 0);
+		defer_ack(r, ACK_PARK, 0);
 	else if (after.n == 0)
-		leave_answer(r, TASK_RETRY, 0);
-	else if (header_number(after, &s) && s <= LONGEST_AFTER_S)
-		leave_answer(r, TASK_LATER, s * 1000);
+		defer_ack(r, ACK_RETRY, 0);
+	else if (header_number(after, &s) && s <= MAX_AFTER_S)
+		defer_ack(r, ACK_LATER, s * 1000);
 	else
 		fail_because(
 		    r, ERR_INVALID, "\"after\" must be a number of seconds.");
@@ -541,7 +539,8 @@ const struct resource http_groups_routes[] = {
 	    POST(NULL, &media_jx, restart_groups)}},
     {"/subscriptions/*", "GET, OPTIONS", {ASK(&media_jx, show_status)}},
     {"/subscriptions/*/*", "GET, PUT, POST, DELETE, OPTIONS",
-	{ASK(&media_competing, take_one), PUT(&media_jx, &media_jx, make_group),
+	{ASK(&media_competing, fetch_one),
+	    PUT(&media_jx, &media_jx, create_group),
 	    POST(&media_jx, &media_jx, change_group),
 	    DELETE(&media_jx, delete_group)}},
     {"/subscriptions/*/*/info", "GET, OPTIONS", {ASK(&media_jx, show_status)}},
@@ -554,6 +553,6 @@ const struct resource http_groups_routes[] = {
     {"/subscriptions/*/*/nack/*", "POST, OPTIONS",
 	{POST(NULL, NULL, nack_messages)}},
     {"/subscriptions/*/*/*", "GET, OPTIONS",
-	{ASK(&media_competing, take_some)}},
+	{ASK(&media_competing, fetch_some)}},
     {.path = NULL},
 };

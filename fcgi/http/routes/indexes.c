@@ -16,7 +16,7 @@
 #include "store/events/page.h"
 #include "store/read/catalog.h"
 
-struct serving {
+struct context {
 	struct request *request;
 	struct read_options options;
 	struct catalog catalog;
@@ -36,14 +36,14 @@ read_query(struct request *r, struct catalog *c)
 static enum err
 read_catalog(struct txn *tx, void *arg)
 {
-	struct serving *s = arg;
+	struct context *s = arg;
 
 	page_reset(s->request->page);
 	return catalog_read(tx, &s->catalog, s->request->page);
 }
 
 static void
-add_uri(struct json_out *o, const struct serving *s, struct slice after)
+add_uri(struct json_out *o, const struct context *s, struct slice after)
 {
 	const struct catalog *c = &s->catalog;
 	struct buf *b = o->buf;
@@ -62,7 +62,7 @@ add_uri(struct json_out *o, const struct serving *s, struct slice after)
 }
 
 static void
-print_link(struct json_out *o, const struct serving *s, const char *relation,
+print_link(struct json_out *o, const struct context *s, const char *relation,
     struct slice after)
 {
 	json_out_open_item(o, '{');
@@ -72,7 +72,7 @@ print_link(struct json_out *o, const struct serving *s, const char *relation,
 }
 
 static void
-print_item(struct json_out *o, const struct serving *s,
+print_item(struct json_out *o, const struct context *s,
     const struct catalog_item *item)
 {
 	char updated[CLOCK_TEXT_SIZE];
@@ -89,7 +89,7 @@ print_item(struct json_out *o, const struct serving *s,
 }
 
 static void
-print_catalog(const struct serving *s)
+print_catalog(const struct context *s)
 {
 	const struct catalog *c = &s->catalog;
 	struct json_out o = {.buf = &s->request->reply.body};
@@ -111,7 +111,7 @@ print_catalog(const struct serving *s)
 static void
 serve_catalog(struct request *r, enum index_kind kind)
 {
-	struct serving s = {
+	struct context s = {
 	    .request = r, .catalog = {.who = r->who, .kind = kind}};
 	struct consistent_read read = {
 	    .options = &s.options, .body = read_catalog, .arg = &s};

@@ -112,7 +112,7 @@ info(struct request *r)
 	add_state(&o, r->server);
 	/* The reference's own projections write what are indexes here. */
 	json_out_string_member(&o, "projectionsMode",
-	    slice_str(projector_is_there(c->data) ? "All" : "System"));
+	    slice_str(projector_is_running(c->data) ? "All" : "System"));
 	if (r->http->wanted.type == MEDIA_JSON ||
 	    c->state_names == CONF_STATES_LEADER) {
 		add_own_members(&o, c->cluster);
@@ -291,7 +291,7 @@ add_names(struct buf *b, const struct conf_names *names)
 static void
 add_nodes(struct buf *b, const struct request *r)
 {
-	struct member members[MEMBERS_MOST];
+	struct member members[MEMBERS_MAX];
 	size_t i, n;
 
 	if (members_find(r, members, &n) != ERR_OK) {
@@ -412,7 +412,7 @@ show_options(struct request *r)
 static void
 subsystems(struct request *r)
 {
-	bool projects = projector_is_there(r->server->conf->data);
+	bool projects = projector_is_running(r->server->conf->data);
 
 	buf_add_str(&r->reply.body, projects ? "[\"Projections\"]" : "[]");
 }

@@ -24,15 +24,15 @@
 /*
  * A feed ends after 15 to 20 minutes, so that clients spread over the workers.
  */
-#define LONGEST_MS 900000
-#define SPREAD_MS  300000
+#define MAX_MS    900000
+#define SPREAD_MS 300000
 
 /* A client that reads nothing for this long is cut off. */
 #define UNREAD_MS 60000
 
 struct live_feed {
 	struct subscriber subscriber; /* first, so each leads to the other */
-	int64_t told;                 /* the place that the client knows */
+	int64_t reported;             /* the place that the client knows */
 	bool has_caught_up;           /* the client has been told so */
 };
 
@@ -41,7 +41,7 @@ struct live_feed {
  * query, since a header would need a preflight, even if it did so before.
  */
 static struct slice
-told_place(struct request *r)
+client_place(struct request *r)
 {
 	struct slice text =
 	    header_trim(request_header(r, HEADER_LAST_EVENT_ID));
@@ -63,7 +63,7 @@ print_id(struct buf *b, int64_t id)
 static bool
 read_place(struct request *r, struct subscriber *s)
 {
-	struct slice text = told_place(r);
+	struct slice text = client_place(r);
 	char quoted[LOG_QUOTE_SIZE];
 
 	s->after = slice_is(text, "end") ? SUBSCRIBER_END : SUBSCRIBER_START;
@@ -78,7 +78,7 @@ read_place(struct request *r, struct subscriber *s)
 static bool
 read_end(struct request *r, struct subscriber *s)
 {
-	int64_t now = clock_mono_ms(), ms = LONGEST_MS + now % SPREAD_MS;
+	int64_t now = clock_mono_ms(), ms = MAX_MS + now % SPREAD_MS;
 
 	if (!options_read_timeout(r, &ms, ms))
 		return false;
@@ -104,7 +104,7 @@ read_last(struct request *r, struct subscriber *s)
 	if (request_query(r, "after").n > 0)
 		return fail_because(r, ERR_INVALID,
 		    "Use either \"last\" or \"after\", not both.");
-	if (told_place(r).n == 0) {
+	if (client_place(r).n == 0) {
 		s->newest = n;
 		s->after = SUBSCRIBER_END;
 	}
@@ -122,10 +122,10 @@ print_events(struct buf *b, struct live_feed *f, struct page *pg)
 		e = page_entry(pg, i);
 		if (e->link == LINK_BROKEN)
 			continue;
-		f->told = subscriber_place(&f->subscriber, e);
-		print_id(b, f->told);
+		f->reported = subscriber_place(&f->subscriber, e);
+		print_id(b, f->reported);
 		buf_add_str(b, "data: ");
-		json_line_print(b, e, f->told, false);
+		json_line_print(b, e, f->reported, false);
 		buf_add_str(b, "\n\n");
 	}
 }
@@ -136,20 +136,20 @@ print_events(struct buf *b, struct live_feed *f, struct page *pg)
 static void
 print_start_over(struct buf *b, struct live_feed *f)
 {
-	f->told = SUBSCRIBER_START;
+	f->reported = SUBSCRIBER_START;
 	f->has_caught_up = false;
 	buf_add_str(b, "event: starts-over\n");
-	print_id(b, f->told);
+	print_id(b, f->reported);
 	buf_add_str(b, "data: {}\n\n");
 }
 
 static void
 print_place(struct buf *b, struct live_feed *f)
 {
-	f->told = f->subscriber.after;
+	f->reported = f->subscriber.after;
 	if (f->subscriber.is_caught_up)
 		buf_add_str(b, "event: caught-up\n");
-	print_id(b, f->told);
+	print_id(b, f->reported);
 	buf_add_str(b, f->subscriber.is_caught_up ? "data: {}\n\n" : "\n");
 }
 
@@ -171,7 +171,7 @@ print_page(struct request *r, struct subscriber *s)
 	print_events(b, f, r->page);
 	needs_heartbeat = b->n == 0 && now >= s->wake_ms;
 	if ((s->is_caught_up && !f->has_caught_up) ||
-	    (needs_heartbeat && s->newest == 0 && f->told != s->after))
+	    (needs_heartbeat && s->newest == 0 && f->reported != s->after))
 		print_place(b, f);
 	else if (needs_heartbeat)
 		buf_add_str(b, ":\n\n");
@@ -194,7 +194,7 @@ begin_response(struct request *r, struct subscriber *s)
 		return false;
 	}
 	buf_add_str(&r->reply.body, HTTP_RECONNECT);
-	if (parking_may_wait(r) && parking_take_place(r, PARKING_LIVE))
+	if (suspension_may_wait(r) && suspension_take_slot(r, WAIT_LIVE))
 		return true;
 	print_page(r, s);
 	return false;

@@ -13,7 +13,7 @@ struct request;
 
 /*
  * Serve a request for a stream, or $all, from its start or on: it is answered,
- * or waits in PARKING_LIVE.
+ * or waits in WAIT_LIVE.
  */
 void live_feed_serve(struct request *, struct slice stream);
 

@@ -79,7 +79,7 @@ print_written(struct json_out *o, const struct append *a)
 
 /* What all appends of the request have in common. */
 struct summary {
-	bool is_repeat;
+	bool is_retry;
 	bool has_position; /* false: one of its last events was removed */
 	uint64_t position; /* of the last event of all */
 };
@@ -92,7 +92,7 @@ sum_up(const struct append *a)
 	for (; a != NULL; a = a->next) {
 		if (a->kind != APPEND_EVENTS)
 			continue;
-		s.is_repeat = a->was_there;
+		s.is_retry = a->was_there;
 		s.has_position = s.has_position && a->has_position;
 		if (a->position > s.position)
 			s.position = a->position;
@@ -113,7 +113,7 @@ reply_written(struct request *r, const struct append *a)
 
 	if (s.has_position)
 		json_out_int_member(&o, "position", (int64_t)s.position);
-	json_out_bool_member(&o, "repeated", s.is_repeat);
+	json_out_bool_member(&o, "repeated", s.is_retry);
 	json_out_open_member(&o, "streams", '[');
 	for (; a != NULL; a = a->next)
 		if (a->kind == APPEND_EVENTS)
@@ -267,7 +267,7 @@ refuse_projection(struct request *r, enum err e, const struct append *first)
 }
 
 static void
-answer_list(struct request *r, enum err e)
+reply_list(struct request *r, enum err e)
 {
 	const struct append *a = r->pending->change.appends;
 	const struct condition *c = r->pending->change.condition;
@@ -338,10 +338,10 @@ put_first(struct append *first, struct append *a)
  * projection's, and the reply says so.
  */
 static bool
-share_out_rights(struct request *r)
+assign_rights(struct request *r)
 {
 	struct append *a, *first = r->pending->change.appends,
-			  *of_maker = first;
+			  *of_owner = first;
 	struct task *t;
 	bool may = true;
 
@@ -350,7 +350,7 @@ share_out_rights(struct request *r)
 			a->who = identity_server();
 			continue;
 		}
-		of_maker = a;
+		of_owner = a;
 		if (!may_be_of_projection(a)) {
 			a->outcome = ERR_DENIED;
 			may = false;
@@ -361,7 +361,7 @@ share_out_rights(struct request *r)
 		may = false;
 	}
 	if (may)
-		put_first(first, of_maker);
+		put_first(first, of_owner);
 	else
 		reply_failed(r);
 	return may;
@@ -372,11 +372,11 @@ share_out_rights(struct request *r)
  * rights, as that of version 0.2 does: it is about to be replaced.
  */
 static bool
-is_of_older_program(const struct request *r)
+is_of_older_projector(const struct request *r)
 {
 	const struct append *a = r->pending->change.appends;
 
-	if (!slice_is(identity_login(r->who), PROGRAM_LOGIN))
+	if (!slice_is(identity_login(r->who), PROJECTOR_LOGIN))
 		return false;
 	while (a != NULL &&
 	       (a->kind != APPEND_EVENTS || is_of_projections(a->stream)))
@@ -385,7 +385,7 @@ is_of_older_program(const struct request *r)
 }
 
 static void
-leave_list(struct request *r)
+defer_list(struct request *r)
 {
 	struct pending *p = r->pending;
 	struct append *a;
@@ -400,17 +400,17 @@ leave_list(struct request *r)
 	}
 	for (t = p->list.tasks; t != NULL; t = t->next)
 		t->who = r->who;
-	if (is_of_older_program(r)) {
+	if (is_of_older_projector(r)) {
 		fail_because(r, ERR_UNAVAILABLE,
 		    "This rill-projector is older than the node: restart it.");
 		pending_forget(r);
 		return;
 	}
-	if (identity_is_projection(r->who) && !share_out_rights(r)) {
+	if (identity_is_projection(r->who) && !assign_rights(r)) {
 		pending_forget(r);
 		return;
 	}
-	pending_leave(r, answer_list);
+	pending_defer(r, reply_list);
 }
 
 void
@@ -426,7 +426,7 @@ multi_append_serve(struct request *r)
 
 	e = append_list_read(&p->list, &p->events, buf_slice(&r->body));
 	if (e == ERR_OK && check_names(r, p->list.appends)) {
-		leave_list(r);
+		defer_list(r);
 		return;
 	}
 	if (e != ERR_OK)

@@ -23,9 +23,9 @@
 #include "store/groups/parked/parked.h"
 #include "store/groups/task.h"
 
-#define USUAL_COUNT 20
-#define MOST_COUNT  100
-#define MOST_REASON 4096 /* bytes; administrators can write any metadata */
+#define DEFAULT_COUNT 20
+#define MAX_COUNT     100
+#define MAX_REASON    4096 /* bytes; administrators can write any metadata */
 
 struct listing {
 	struct request *request;
@@ -55,7 +55,7 @@ reason_of(const struct event *link)
 		return slice_str("\"\"");
 	for (json_iter_init(&it, v); json_iter_member(&it, &name, &v);)
 		if (json_says(name, slice_str("reason")) &&
-		    v.kind == JSON_KIND_STRING && v.text.n <= MOST_REASON)
+		    v.kind == JSON_KIND_STRING && v.text.n <= MAX_REASON)
 			return v.text;
 	return slice_str("\"\"");
 }
@@ -100,12 +100,12 @@ read_page(struct request *r, struct parked_list *list)
 {
 	struct slice from = request_query(r, "from"),
 		     count = request_query(r, "count");
-	int64_t n = USUAL_COUNT;
+	int64_t n = DEFAULT_COUNT;
 
 	if (from.n > 0 && !header_number(from, &list->from))
 		return fail_because(r, ERR_INVALID,
 		    "\"from\" must be the number of a parked message.");
-	if (count.n > 0 && !(header_positive(count, &n) && n <= MOST_COUNT))
+	if (count.n > 0 && !(header_positive(count, &n) && n <= MAX_COUNT))
 		return fail_because(r, ERR_INVALID,
 		    "\"count\" must be a number from 1 to 100.");
 	list->n = (size_t)n;
@@ -130,7 +130,7 @@ list_parked(struct request *r)
 
 	if (!read_page(r, &list) || !options_for_read(r, &o))
 		return;
-	groups_settle_parked(r, task_parked_stream(&group));
+	groups_park_expired(r, task_parked_stream(&group));
 	if (!read_consistently(r, &read))
 		return;
 	if (read.outcome != ERR_OK) {
@@ -149,14 +149,14 @@ list_parked(struct request *r)
 static void
 view_page(struct request *r, struct feed_query q)
 {
-	struct subscription_key key;
+	struct group_key key;
 
-	if (!subscription_key_make(&key, r->args[0], r->args[1])) {
+	if (!group_key_make(&key, r->args[0], r->args[1])) {
 		group_reply_error(r, ERR_NO_EVENT);
 		return;
 	}
 	q.stream = parked_stream(r->meta_name, &key);
-	groups_settle_parked(r, q.stream);
+	groups_park_expired(r, q.stream);
 	if (feed_read_from(r, &q, r->args[2]) &&
 	    feed_read_count(r, &q.count, r->args[3]))
 		feed_serve(r, &q);
@@ -190,7 +190,7 @@ remove_all(struct request *r, enum task_kind kind)
 		    "\"stopAt\" must be the number of a parked message.");
 		return;
 	}
-	if (stop.n > 0 && n < TASK_MOST_MS)
+	if (stop.n > 0 && n < TASK_MAX_MS)
 		t.stay = n + 1;
 	group_reply_result(r, group_reply_run(r, &t));
 }

@@ -34,7 +34,7 @@ struct printer {
 };
 
 static void
-projection_begin_answer(struct request *r)
+begin_reply(struct request *r)
 {
 	caching_never(r);
 	r->http->content_type = "application/json; charset=utf-8";
@@ -77,7 +77,7 @@ print_urls(struct json_out *o, struct slice base, struct slice name)
  * writesRefused if there are some.
  */
 static void
-print_standing(void *arg, const struct projection_standing *s)
+print_status_object(void *arg, const struct projection_status *s)
 {
 	const struct printer *p = arg;
 	struct json_out *o = p->out;
@@ -114,8 +114,8 @@ print_status(
     struct request *r, const struct projection_view *s, struct json_out *o)
 {
 	return projection_status(r, s,
-	    &(struct projection_telling){
-		print_standing, &(struct printer){o, buf_slice(&r->base)}});
+	    &(struct projection_visitor){print_status_object,
+		&(struct printer){o, buf_slice(&r->base)}});
 }
 
 /* An object with nothing but an array. */
@@ -135,10 +135,10 @@ close_list(struct json_out *o)
 }
 
 static void
-print_item(void *arg, const struct projection_standing *s)
+print_item(void *arg, const struct projection_status *s)
 {
 	json_out_item(((struct printer *)arg)->out);
-	print_standing(arg, s);
+	print_status_object(arg, s);
 }
 
 static void
@@ -155,10 +155,10 @@ projections_list(struct request *r)
 
 	while (!slice_is(r->uri.segments[1], words[which]))
 		which++;
-	projection_begin_answer(r);
+	begin_reply(r);
 	open_list(&o, "projections");
 	e = projections_each(r, which,
-	    &(struct projection_telling){
+	    &(struct projection_visitor){
 		print_item, &(struct printer){&o, buf_slice(&r->base)}});
 	close_list(&o);
 	if (e != ERR_OK)
@@ -199,20 +199,20 @@ static enum err
 print_computed(
     struct request *r, const struct projection_view *s, struct json_out *o)
 {
-	struct projected_query q = {
+	struct progress_query q = {
 	    .run = projection_text(s->projection.definition, "run"),
-	    .origin = moved_origin(s->projection.definition),
+	    .source = migrated_source(s->projection.definition),
 	    .wants_result = slice_is(r->uri.segments[2], "result")};
 	enum err e;
 
-	if (s->is_own)
+	if (s->is_builtin)
 		return ERR_OK;
 	if ((e = projection_check_reader(r, s->projection.definition)) !=
 		ERR_OK ||
 	    (e = add_position(r, &s->projection)) != ERR_OK)
 		return e;
 	q.partition = request_query(r, "partition");
-	return projected_state(r->server->store, &q, o->buf);
+	return progress_read_state(r->server->store, &q, o->buf);
 }
 
 static void
@@ -233,7 +233,7 @@ print_partitions(
 	    .arg = o};
 	enum err e;
 
-	if (s->is_own) {
+	if (s->is_builtin) {
 		buf_add_str(o->buf, "{\"partitions\":[]}");
 		return ERR_OK;
 	}
@@ -302,7 +302,7 @@ print_query(
 		json_out_bool_member(o, "emitEnabled", true);
 	if (dialect.n == 0)
 		dialect = slice_str(PROJECTION_EVENTSTORE4);
-	if (!s->is_own)
+	if (!s->is_builtin)
 		json_out_string_member(o, "dialect", dialect);
 	print_member(
 	    o, "definition", json_object_get(definition, "definition"));
@@ -359,11 +359,11 @@ projection_show(struct request *r)
 	struct projection_view s;
 	enum err e;
 
-	projection_begin_answer(r);
+	begin_reply(r);
 	e = projection_find(r, r->args[0], &s);
 	if (e == ERR_OK && find_part(r) != print_status &&
 	    find_part(r) != print_statistics)
-		projection_note_use(r, &s);
+		projection_touch(r, &s);
 	if (e == ERR_OK)
 		e = find_part(r)(r, &s, &o);
 	projection_fini(&s.projection);
@@ -372,7 +372,7 @@ projection_show(struct request *r)
 }
 
 static bool
-query_says_yes(struct request *r, const char *parameter)
+query_is_true(struct request *r, const char *parameter)
 {
 	struct slice v = request_query(r, parameter);
 
@@ -384,13 +384,13 @@ read_dialect(struct request *r, const char **dialect)
 {
 	static const char *const known[] = {
 	    PROJECTION_KURRENTDB, PROJECTION_EVENTSTORE4, PROJECTION_AUTO};
-	struct slice asked = request_query(r, "dialect");
+	struct slice requested = request_query(r, "dialect");
 	size_t i;
 
 	for (i = 0; i < ARRAY_SIZE(known); i++)
-		if (header_is(asked, known[i]))
+		if (header_is(requested, known[i]))
 			*dialect = known[i];
-	return asked.n == 0 || *dialect != NULL ||
+	return requested.n == 0 || *dialect != NULL ||
 	       fail_because(r, ERR_INVALID,
 		   "dialect must be kurrentdb, eventstore4 or auto.");
 }
@@ -423,13 +423,13 @@ check_signed_in(struct request *r)
 
 /* Pass on what rill-projector says to a question, which is dropped. */
 static void
-answer_outcome(struct request *r, json_t *question)
+reply_outcome(struct request *r, json_t *request)
 {
-	json_t *outcome = projections_ask(r, question, "outcome");
+	json_t *outcome = projections_ask(r, request, "outcome");
 
 	if (outcome == NULL)
 		return;
-	projection_begin_answer(r);
+	begin_reply(r);
 	buf_add(&r->reply.body, json_string_value(outcome),
 	    json_string_length(outcome));
 	json_decref(outcome);
@@ -442,19 +442,19 @@ try_source(struct request *r)
 
 	if (!check_signed_in(r) || !read_source(r, &s))
 		return;
-	answer_outcome(r,
+	reply_outcome(r,
 	    json_pack("{s:s%, s:s, s:b, s:o}", "try", s.text.p, s.text.n,
 		"dialect", s.dialect != NULL ? s.dialect : PROJECTION_AUTO,
-		"emits", query_says_yes(r, "emit"), "as", projection_asker(r)));
+		"emits", query_is_true(r, "emit"), "as", projection_caller(r)));
 }
 
 static void
 read_events(struct request *r)
 {
 	if (check_signed_in(r) && http_read_body(r, MAX_CONFIG))
-		answer_outcome(r, json_pack("{s:s%, s:o}", "read",
-				      r->body.n > 0 ? r->body.p : "", r->body.n,
-				      "as", projection_asker(r)));
+		reply_outcome(r, json_pack("{s:s%, s:o}", "read",
+				     r->body.n > 0 ? r->body.p : "", r->body.n,
+				     "as", projection_caller(r)));
 }
 
 static void
@@ -464,17 +464,17 @@ restart_projections(struct request *r)
 		fail_titled(r, ERR_DENIED, "Not authorized",
 		    "Only members of $admins and $ops can do this.");
 	} else if (projections_restart(r)) {
-		projection_begin_answer(r);
+		begin_reply(r);
 		buf_add_str(&r->reply.body, "\"Restarting\"");
 	}
 }
 
 static void
-answer_name(struct request *r, struct slice name)
+reply_name(struct request *r, struct slice name)
 {
 	struct json_out o = {.buf = &r->reply.body};
 
-	projection_begin_answer(r);
+	begin_reply(r);
 	json_out_open(&o, '{');
 	json_out_string_member(&o, "name", name);
 	json_out_close(&o, '}');
@@ -488,14 +488,14 @@ check_query(struct request *r, enum projection_mode mode)
 	if (type.n > 0 && !header_is(type, "js"))
 		return fail_because(r, ERR_INVALID,
 		    "type must be JS: projections are written in JavaScript.");
-	return mode != PROJECTION_TRANSIENT || !query_says_yes(r, "emit") ||
+	return mode != PROJECTION_TRANSIENT || !query_is_true(r, "emit") ||
 	       fail_because(r, ERR_INVALID,
 		   "A transient projection cannot emit events: create a "
 		   "onetime projection instead.");
 }
 
 static bool
-query_says_no(struct request *r, const char *parameter)
+query_is_false(struct request *r, const char *parameter)
 {
 	struct slice v = request_query(r, parameter);
 
@@ -503,12 +503,12 @@ query_says_no(struct request *r, const char *parameter)
 }
 
 static void
-answer_made(struct request *r, struct slice name)
+reply_created(struct request *r, struct slice name)
 {
 	struct buf *h = &r->reply.headers;
 
 	http_set_status(r, 201, "Created");
-	answer_name(r, name);
+	reply_name(r, name);
 	buf_add_str(h, "Location: ");
 	buf_add_slice(h, buf_slice(&r->base));
 	buf_add_str(h, "/projection/");
@@ -518,37 +518,37 @@ answer_made(struct request *r, struct slice name)
 
 /* The path says of which kind, the query more, and the body is its source. */
 static void
-make_projection(struct request *r)
+create_projection(struct request *r)
 {
 	struct slice kind = r->uri.segments[1];
-	struct projection_wanted w = {
+	struct projection_spec w = {
 	    .mode = slice_is(kind, "transient")    ? PROJECTION_TRANSIENT
 		    : slice_is(kind, "continuous") ? PROJECTION_CONTINUOUS
 						   : PROJECTION_ONE_TIME,
-	    .is_enabled = !query_says_no(r, "enabled"),
-	    .emits = query_says_yes(r, "emit"),
-	    .tracks_emitted = query_says_yes(r, "trackemittedstreams")};
+	    .is_enabled = !query_is_false(r, "enabled"),
+	    .emits = query_is_true(r, "emit"),
+	    .tracks_emitted = query_is_true(r, "trackemittedstreams")};
 	char text[GUID_TEXT_LEN + 1];
 
-	if (!projections_may_make(r, w.mode) || !check_query(r, w.mode))
+	if (!projections_may_create(r, w.mode) || !check_query(r, w.mode))
 		return;
 	w.name = projections_name(r, w.mode, request_query(r, "name"), text);
 	if (w.name.n > 0 && read_source(r, &w.source) &&
-	    projections_make(r, &w))
-		answer_made(r, w.name);
+	    projections_create(r, &w))
+		reply_created(r, w.name);
 }
 
 static void
 change_query(struct request *r)
 {
 	struct slice name = r->args[0];
-	bool emits = query_says_yes(r, "emit");
+	bool emits = query_is_true(r, "emit");
 	struct projection_source s;
 
 	if (projections_may_change(r, name) && read_source(r, &s) &&
 	    projections_set_source(
 		r, name, &s, request_query(r, "emit").n > 0 ? &emits : NULL))
-		answer_name(r, name);
+		reply_name(r, name);
 }
 
 /* Whether all names are right, as far as can be told. */
@@ -556,7 +556,7 @@ static bool
 check_names(struct request *r)
 {
 	struct buf why = {0};
-	bool are = !projection_doc_has_misspelt(buf_slice(&r->body), &why);
+	bool are = !projection_doc_has_typo(buf_slice(&r->body), &why);
 
 	buf_add_char(&why, '\0');
 	if (!are)
@@ -610,7 +610,7 @@ change_config(struct request *r)
 	    (config = read_config(r)) == NULL)
 		return;
 	if (projections_configure(r, r->args[0], config))
-		answer_name(r, r->args[0]);
+		reply_name(r, r->args[0]);
 	json_decref(config);
 }
 
@@ -624,15 +624,15 @@ run_command(struct request *r)
 	while (c < PROJECTION_COMMANDS && !slice_is(r->args[1], words[c]))
 		c++;
 	if (projections_command(r, r->args[0], c))
-		answer_name(r, r->args[0]);
+		reply_name(r, r->args[0]);
 }
 
 static void
 delete_projection(struct request *r)
 {
 	if (projections_delete(
-		r, r->args[0], query_says_yes(r, "deleteEmittedStreams")))
-		answer_name(r, r->args[0]);
+		r, r->args[0], query_is_true(r, "deleteEmittedStreams")))
+		reply_name(r, r->args[0]);
 }
 
 const struct resource http_projections_routes[] = {
@@ -640,13 +640,13 @@ const struct resource http_projections_routes[] = {
     {"/projections/all-non-transient", "GET, OPTIONS",
 	{GET(&media_json, projections_list)}},
     {"/projections/continuous", "GET, POST, OPTIONS",
-	{POST(NULL, &media_json, make_projection),
+	{POST(NULL, &media_json, create_projection),
 	    GET(&media_json, projections_list)}},
     {"/projections/onetime", "GET, POST, OPTIONS",
-	{POST(NULL, &media_json, make_projection),
+	{POST(NULL, &media_json, create_projection),
 	    GET(&media_json, projections_list)}},
     {"/projections/transient", "GET, POST, OPTIONS",
-	{POST(NULL, &media_json, make_projection),
+	{POST(NULL, &media_json, create_projection),
 	    GET(&media_json, projections_list)}},
     {"/projections/dry-run", "POST, OPTIONS",
 	{POST(NULL, &media_json, try_source)}},

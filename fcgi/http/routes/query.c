@@ -34,9 +34,9 @@ struct query_request {
 };
 
 static bool
-read_integer(struct json_value v, int64_t *n, int64_t least, int64_t most)
+read_integer(struct json_value v, int64_t *n, int64_t min, int64_t max)
 {
-	return json_int(v.text, n) && *n >= least && *n <= most;
+	return json_int(v.text, n) && *n >= min && *n <= max;
 }
 
 /* Returns what is wrong with the member, or NULL. */
@@ -70,17 +70,17 @@ read_option(struct query_request *q, struct slice name, struct json_value v)
 static bool
 read_query_request(struct request *r, struct query_request *q)
 {
-	struct slice name, text = encoding_without_mark(buf_slice(&r->body));
+	struct slice name, text = encoding_skip_bom(buf_slice(&r->body));
 	const char *why = NULL;
-	struct json_fault fault;
+	struct json_fault error;
 	struct json_value v;
 	struct json_iter it;
-	struct place at;
+	struct line_column at;
 
-	if (!json_parse(&v, text, &fault)) {
-		at = place_of(text, fault.at);
+	if (!json_parse(&v, text, &error)) {
+		at = line_column_of(text, error.at);
 		return fail_format(r, ERR_INVALID, "Line %zu, column %zu: %s.",
-		    at.line, at.column, json_cause(text, &fault));
+		    at.line, at.column, json_syntax_error(text, &error));
 	}
 	if (v.kind != JSON_KIND_OBJECT)
 		why = "The body must be an object, such as {\"query\": "
@@ -100,7 +100,7 @@ read_query_request(struct request *r, struct query_request *q)
  * condition would overlook the events up to there.
  */
 static void
-print_result(struct request *r, const struct reading *rd)
+print_result(struct request *r, const struct feed_read *rd)
 {
 	const struct stream *all = &rd->source.stream;
 	struct json_out o = {.buf = &r->reply.body};
@@ -123,14 +123,14 @@ print_result(struct request *r, const struct reading *rd)
 }
 
 static void
-answer_query(struct request *r, const struct query_request *q,
+reply_query(struct request *r, const struct query_request *q,
     const struct read_options *options)
 {
-	struct reading rd = {.source = {.name = slice_str("$all"),
-				 .who = r->who,
-				 .filter = &q->filter,
-				 .has_range = true,
-				 .range = {q->after + 1, q->before - 1}},
+	struct feed_read rd = {.source = {.name = slice_str("$all"),
+				   .who = r->who,
+				   .filter = &q->filter,
+				   .has_range = true,
+				   .range = {q->after + 1, q->before - 1}},
 	    .from = q->is_back ? q->before - 1 : q->after + 1,
 	    .is_back = q->is_back,
 	    .n = (size_t)q->limit,
@@ -173,7 +173,7 @@ serve_query(struct request *r)
 		if (!http_read_body(r, BODY_BYTES) || !read_query_request(r, q))
 			return;
 	}
-	answer_query(r, q, &options);
+	reply_query(r, q, &options);
 }
 
 const struct resource http_query_routes[] = {

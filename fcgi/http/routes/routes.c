@@ -12,7 +12,7 @@ extern const struct resource http_info_routes[], http_indexes_routes[],
     http_admin_routes[], http_gossip_routes[], http_clients_routes[],
     http_export_routes[], http_access_routes[], http_all_routes[],
     http_stream_routes[], http_parked_routes[], http_group_control_routes[],
-    http_group_samples_routes[], http_groups_routes[], http_users_routes[],
+    http_group_history_routes[], http_groups_routes[], http_users_routes[],
     http_health_routes[], http_query_routes[], http_event_search_routes[],
     http_tag_rules_routes[], http_erase_routes[], http_auto_scavenge_routes[];
 
@@ -25,7 +25,7 @@ static const struct resource *const tables[] = {http_info_routes,
     http_metrics_routes, http_admin_routes, http_gossip_routes,
     http_clients_routes, http_export_routes, http_access_routes,
     http_all_routes, http_stream_routes, http_parked_routes,
-    http_group_control_routes, http_group_samples_routes, http_groups_routes,
+    http_group_control_routes, http_group_history_routes, http_groups_routes,
     http_users_routes, http_health_routes, http_query_routes,
     http_event_search_routes, http_tag_rules_routes, http_auto_scavenge_routes,
     http_erase_routes};
@@ -97,28 +97,28 @@ check_encoding(struct request *r)
  * A CloudEvent whose attributes are headers has data of any type, or of none.
  */
 static bool
-is_cloud_binary(const struct request *r, const struct media_list *takes)
+is_cloud_binary(const struct request *r, const struct media_list *consumes)
 {
 	return request_has(r, HEADER_CE_SPECVERSION) &&
 	       r->http->sent != MEDIA_CLOUD_EVENT &&
 	       r->http->sent != MEDIA_CLOUD_BATCH &&
-	       media_is_listed(takes, MEDIA_CLOUD_EVENT);
+	       media_is_listed(consumes, MEDIA_CLOUD_EVENT);
 }
 
 static bool
-check_sent(struct request *r, const struct media_list *takes)
+check_sent(struct request *r, const struct media_list *consumes)
 {
 	struct slice type = request_header(r, HEADER_CONTENT_TYPE);
 	const char *title = "Invalid or missing Content-Type",
-		   *fault = media_charset_fault(type);
+		   *error = media_charset_fault(type);
 
-	r->http->sent = media_of_request(takes, type);
-	if (is_cloud_binary(r, takes))
+	r->http->sent = media_of_request(consumes, type);
+	if (is_cloud_binary(r, consumes))
 		r->http->sent = MEDIA_CLOUD_BINARY;
 	if (r->http->sent != MEDIA_NONE)
 		return check_encoding(r);
-	return fault != NULL ? fail_titled(r, ERR_UNSUPPORTED, title, fault)
-			     : refuse_type(r, ERR_UNSUPPORTED, title, takes);
+	return error != NULL ? fail_titled(r, ERR_UNSUPPORTED, title, error)
+			     : refuse_type(r, ERR_UNSUPPORTED, title, consumes);
 }
 
 static bool
@@ -127,18 +127,18 @@ negotiate(struct request *r, const struct resource_method *m)
 	bool is_append = m->need == HANDLER_APPENDS;
 	struct http_state *h = r->http;
 
-	if (m->takes != NULL && !check_sent(r, m->takes))
+	if (m->consumes != NULL && !check_sent(r, m->consumes))
 		return false;
-	if (m->gives == NULL)
+	if (m->produces == NULL)
 		return true;
 	if (is_append)
-		h->wanted = (struct media_choice){m->gives->any, false};
-	if (!media_of_response(m->gives, request_header(r, HEADER_ACCEPT),
+		h->wanted = (struct media_choice){m->produces->any, false};
+	if (!media_of_response(m->produces, request_header(r, HEADER_ACCEPT),
 		request_query(r, "format"), &h->wanted) &&
 	    !is_append)
 		return refuse_type(r, ERR_NOT_ACCEPTABLE,
 		    "Requested URI is not available in requested format",
-		    m->gives);
+		    m->produces);
 	if (strcmp(m->name, "GET") == 0)
 		h->content_type = media_content_type(h->wanted);
 	return true;
@@ -157,7 +157,7 @@ routes_refuse_path(struct request *r)
 
 /* Add Allow.  A resource with GET has HEAD as well (RFC 9110, 10.2.1). */
 static void
-tell_methods(struct request *r, const struct resource *res)
+add_allow(struct request *r, const struct resource *res)
 {
 	const char *get = strstr(res->allow, "GET");
 	size_t n = get == NULL ? 0 : (size_t)(get - res->allow) + 3;
@@ -178,7 +178,7 @@ routes_admit(struct request *r, const struct resource *res,
 			r->http->allow = res->allow;
 		return r->failure.err == ERR_OK;
 	}
-	tell_methods(r, res);
+	add_allow(r, res);
 	if (slice_is(request_header(r, HEADER_METHOD), "OPTIONS"))
 		return false;
 	return fail_format(r, ERR_BAD_METHOD, "This resource allows %s.%s",

@@ -17,8 +17,8 @@ struct media_list;
 
 struct resource_method {
 	const char *name;
-	const struct media_list *takes; /* NULL: any body, or none */
-	const struct media_list *gives; /* NULL: whatever Accept says */
+	const struct media_list *consumes; /* NULL: any body, or none */
+	const struct media_list *produces; /* NULL: whatever Accept says */
 	void (*handle)(struct request *);
 	enum handler_need need;
 };

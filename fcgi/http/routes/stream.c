@@ -47,7 +47,7 @@ head_feed(struct request *r)
 {
 	struct feed_query q = {.stream = r->args[0], .at_head = true};
 
-	groups_settle_parked(r, r->args[0]);
+	groups_park_expired(r, r->args[0]);
 	if (r->http->wanted.type == MEDIA_EVENT_STREAM)
 		live_feed_serve(r, q.stream);
 	else if (r->http->wanted.type == MEDIA_CLOUD_BATCH)
@@ -258,7 +258,7 @@ reply_without_metadata(struct serving *s)
 }
 
 static void
-serve_event(struct request *r, const struct feed_query *q, run_body_f *body)
+serve_event(struct request *r, const struct feed_query *q, transaction_f *body)
 {
 	struct filter filter = {.keeps_links = r->as_kurrentdb};
 	struct serving s = {.request = r,
@@ -307,7 +307,7 @@ serve_page(struct request *r, struct feed_query q)
 	if (!find_stream(r, &q))
 		return;
 	if (!q.of_metadata)
-		groups_settle_parked(r, r->args[0]);
+		groups_park_expired(r, r->args[0]);
 	if (feed_read_from(r, &q, r->args[1]) &&
 	    feed_read_count(r, &q.count, r->args[2]))
 		feed_serve(r, &q);

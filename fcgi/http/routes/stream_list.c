@@ -18,12 +18,12 @@
 #include "store/read/recent_streams.h"
 #include "store/read/stream_list.h"
 
-struct serving {
+struct context {
 	struct request *request;
 	struct read_options options;
 	bool is_recent; /* the last written to first; else by name */
-	struct listing listing;
-	struct recent recent;
+	struct stream_list listing;
+	struct recent_streams recent;
 };
 
 /* False: the reply says what is wrong with the name. */
@@ -39,7 +39,7 @@ read_name(struct request *r, const char *parameter, struct slice *name)
 }
 
 static bool
-refuse_place(struct request *r)
+refuse_token(struct request *r)
 {
 	return fail_because(r, ERR_INVALID,
 	    "place must be taken from a next link returned by this store.");
@@ -60,7 +60,7 @@ read_choice(struct request *r, const char *const words[3], bool *is_second)
 
 /* What only a list in the order of time is asked for. */
 static bool
-read_recent(struct request *r, struct recent *recent)
+read_recent(struct request *r, struct recent_streams *recent)
 {
 	struct slice before = request_query(r, "before");
 	int64_t position = 0;
@@ -77,17 +77,17 @@ read_recent(struct request *r, struct recent *recent)
 }
 
 static bool
-read_query(struct serving *s)
+read_query(struct context *s)
 {
 	static const char *const order[] = {"order", "name", "recent"},
 				 *const system[] = {"system", "true", "false"};
 	struct request *r = s->request;
-	struct listing *l = &s->listing;
+	struct stream_list *l = &s->listing;
 
-	l->place = request_query(r, "place");
+	l->token = request_query(r, "place");
 	if (!read_name(r, "prefix", &l->prefix) ||
 	    !read_name(r, "after", &l->after) ||
-	    (l->place.n > SEALED_MOST_TEXT && !refuse_place(r)) ||
+	    (l->token.n > PAGE_TOKEN_MAX_TEXT && !refuse_token(r)) ||
 	    !feed_query_count(r, &l->n) ||
 	    !read_choice(r, order, &s->is_recent) ||
 	    !read_choice(r, system, &l->without_system) ||
@@ -103,28 +103,28 @@ read_query(struct serving *s)
 static enum err
 read_list(struct txn *tx, void *arg)
 {
-	struct serving *s = arg;
+	struct context *s = arg;
 	struct page *pg = s->request->page;
 
 	page_reset(pg);
-	return s->is_recent ? recent_read(tx, &s->recent, pg)
-			    : listing_read(tx, &s->listing, pg);
+	return s->is_recent ? recent_streams_read(tx, &s->recent, pg)
+			    : stream_list_read(tx, &s->listing, pg);
 }
 
 static void
-print_place(struct buf *b, const struct serving *s, bool is_next)
+print_token(struct buf *b, const struct context *s, bool is_next)
 {
-	const struct recent *recent = &s->recent;
-	const struct listing *l = &s->listing;
+	const struct recent_streams *recent = &s->recent;
+	const struct stream_list *l = &s->listing;
 	uint64_t before = is_next ? recent->next : recent->before;
-	struct slice place = is_next ? l->next_place : l->place;
+	struct slice token = is_next ? l->next_token : l->token;
 
 	if (!s->is_recent) {
 		buf_add_str(b, "&after=");
 		uri_escape(b, is_next ? l->next : l->after);
-		if (place.n > 0) {
+		if (token.n > 0) {
 			buf_add_str(b, "&place=");
-			uri_escape(b, place);
+			uri_escape(b, token);
 		}
 		return;
 	}
@@ -138,7 +138,7 @@ print_place(struct buf *b, const struct serving *s, bool is_next)
 }
 
 static void
-print_link(struct json_out *o, const struct serving *s, bool is_next)
+print_link(struct json_out *o, const struct context *s, bool is_next)
 {
 	json_out_open_item(o, '{');
 	json_out_name(o, "uri");
@@ -146,7 +146,7 @@ print_link(struct json_out *o, const struct serving *s, bool is_next)
 	buf_add_slice(o->buf, buf_slice(&s->request->base));
 	buf_add_str(o->buf, "/streams?prefix=");
 	uri_escape(o->buf, s->listing.prefix);
-	print_place(o->buf, s, is_next);
+	print_token(o->buf, s, is_next);
 	if (s->listing.without_system)
 		buf_add_str(o->buf, "&system=false");
 	buf_add_str(o->buf, "&count=");
@@ -158,7 +158,7 @@ print_link(struct json_out *o, const struct serving *s, bool is_next)
 }
 
 static void
-print_stream(struct json_out *o, const struct serving *s, const struct entry *e)
+print_stream(struct json_out *o, const struct context *s, const struct entry *e)
 {
 	char updated[CLOCK_TEXT_SIZE];
 
@@ -176,7 +176,7 @@ print_stream(struct json_out *o, const struct serving *s, const struct entry *e)
 }
 
 static void
-print_streams(const struct serving *s)
+print_streams(const struct context *s)
 {
 	struct request *r = s->request;
 	struct json_out o = {.buf = &r->reply.body};
@@ -198,7 +198,7 @@ print_streams(const struct serving *s)
 void
 stream_list_serve(struct request *r)
 {
-	struct serving s = {.request = r, .listing = {.who = r->who}};
+	struct context s = {.request = r, .listing = {.who = r->who}};
 	struct consistent_read read = {
 	    .options = &s.options, .body = read_list, .arg = &s};
 
@@ -206,7 +206,7 @@ stream_list_serve(struct request *r)
 	    !read_consistently(r, &read))
 		return;
 	if (read.outcome == ERR_INVALID) {
-		refuse_place(r);
+		refuse_token(r);
 		return;
 	}
 	if (read.outcome != ERR_OK) {

@@ -42,7 +42,7 @@ position_of_key(const struct rule_list *l, struct slice key)
 
 	while (l->all.rules[i].kind != INDEX_TAG || l->all.rules[i].id != id)
 		i++;
-	return MIN(l->all.marks[i], l->end);
+	return MIN(l->all.filled[i], l->end);
 }
 
 static void

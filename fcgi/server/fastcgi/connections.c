@@ -34,7 +34,7 @@
 static const struct connection none = {.fd = -1};
 
 struct kept {
-	struct watcher watcher; /* without a function */
+	struct epoll_handler watcher; /* without a function */
 	int fd;
 	bool is_new; /* nothing has been said there yet */
 	struct kept *previous, *next;
@@ -215,7 +215,7 @@ accept_one(struct connections *c)
  * none, but there may be calls now.
  */
 static int
-take_told(struct connections *c, struct watcher *w)
+take_told(struct connections *c, struct epoll_handler *w)
 {
 	struct kept *k = (struct kept *)w;
 	int fd;
@@ -263,7 +263,7 @@ leave_silent(struct connections *c, int fd)
 static struct connection
 take_call(struct connections *c)
 {
-	return (struct connection){-1, true, muxes_take(c->muxes)};
+	return (struct connection){-1, true, muxes_pop(c->muxes)};
 }
 
 static struct connection

@@ -165,16 +165,16 @@ own_level(struct front_trust *t, const struct front_peer *peer,
     enum front_level needed)
 {
 	const struct ucred *p = &peer->process;
-	enum front_level least =
+	enum front_level min =
 	    t->lighttpd != 0 ? FRONT_UNTRUSTED : FRONT_WEB_SERVER;
 
 	if (peer->kind != FRONT_UNIX || (p->uid != t->own_user && p->uid != 0))
 		return FRONT_UNTRUSTED;
-	if (needed <= least || p->pid == t->lighttpd ||
+	if (needed <= min || p->pid == t->lighttpd ||
 	    may_be_gateway(t, p->pid) ||
 	    (t->lighttpd != 0 && getpgid(p->pid) == t->lighttpd))
 		return needed;
-	return least;
+	return min;
 }
 
 static enum front_level

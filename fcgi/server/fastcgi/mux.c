@@ -19,7 +19,7 @@
 #include "lib/mutex.h"
 #include "protocol/mux.h"
 
-#define MOST_MUXES 8 /* one for each gateway */
+#define MAX_MUXES  8 /* one for each gateway */
 #define READ_BYTES 65536
 
 /* So much is written though more follows, for the gateway to get on with. */
@@ -29,20 +29,20 @@
 #define BACKLOG_BYTES ((size_t)1 << 20)
 
 /* A peer that leaves so much unread and still sends calls is no gateway. */
-#define MOST_UNREAD (256 * BACKLOG_BYTES)
+#define MAX_UNREAD (256 * BACKLOG_BYTES)
 
 #define KEPT_BYTES (4 * FLUSH_BYTES) /* by a buffer that is empty */
-#define LAST_MS    1000 /* for the gateway to read, when the worker stops */
+#define DRAIN_MS   1000 /* for the gateway to read, when the worker stops */
 
 STAILQ_HEAD(mux_calls, mux_call);
 
 struct mux {
-	struct watcher heard, room;
+	struct epoll_handler readable, writable;
 	struct muxes *all;
 	LIST_ENTRY(mux) link;
 	struct front_peer peer;
 	int fd;
-	int room_fd; /* a duplicate, which epoll can watch independently */
+	int write_fd; /* a duplicate, which epoll can watch independently */
 
 	/* These belong to the thread that was told of heard. */
 	char input[READ_BYTES];
@@ -50,7 +50,7 @@ struct mux {
 
 	/* These belong to the thread that set is_writing, or was told of room.
 	 */
-	struct buf going;
+	struct buf sending;
 	size_t sent;
 
 	struct buf out;
@@ -60,19 +60,19 @@ struct mux {
 };
 
 struct muxes {
-	struct watcher bell; /* wakes a thread for the inbox */
+	struct epoll_handler wakeup; /* wakes a thread for the inbox */
 	int epoll;
-	int bell_fd; /* always readable */
+	int wakeup_fd; /* always readable */
 	atomic_uint n;
 	struct mutex mutex; /* of what follows, and the last part of each mux */
 	LIST_HEAD(mux_list, mux) list;
-	struct mux_calls inbox;
-	bool is_ringing, is_closing;
+	struct mux_calls queue;
+	bool is_signalled, is_closing;
 };
 
 /* An event that epoll tells once; it must be watched again after that. */
 static struct epoll_event
-once(uint32_t events, struct watcher *w)
+once(uint32_t events, struct epoll_handler *w)
 {
 	return (struct epoll_event){events | EPOLLONESHOT, {.ptr = w}};
 }
@@ -86,10 +86,10 @@ watch_fd(struct muxes *all, int how, int fd, struct epoll_event e)
 static void
 free_mux(struct mux *m)
 {
-	if (m->room_fd >= 0)
-		close(m->room_fd);
+	if (m->write_fd >= 0)
+		close(m->write_fd);
 	close(m->fd);
-	buf_fini(&m->going);
+	buf_fini(&m->sending);
 	buf_fini(&m->out);
 	explicit_bzero(m->input, m->ninput);
 	free(m);
@@ -105,22 +105,22 @@ remove_mux(struct mux *m)
 
 /* False: the gateway has no room for the rest. */
 static bool
-send_going(struct mux *m)
+send_pending(struct mux *m)
 {
 	ssize_t n = 0;
 
-	while (!buf_failed(&m->going) && m->sent < m->going.n &&
-	       (n = send(m->fd, m->going.p + m->sent, m->going.n - m->sent,
+	while (!buf_failed(&m->sending) && m->sent < m->sending.n &&
+	       (n = send(m->fd, m->sending.p + m->sent, m->sending.n - m->sent,
 		    MSG_DONTWAIT | MSG_NOSIGNAL)) >= 0)
 		m->sent += (size_t)n;
 	if (n < 0 && errno == EAGAIN)
 		return false;
 	/* After a lost answer nothing may follow, least of all a goodbye. */
-	if (n < 0 || buf_failed(&m->going))
+	if (n < 0 || buf_failed(&m->sending))
 		shutdown(m->fd, SHUT_RDWR);
-	if (m->going.size > KEPT_BYTES || buf_failed(&m->going))
-		buf_fini(&m->going);
-	m->going.n = m->sent = 0;
+	if (m->sending.size > KEPT_BYTES || buf_failed(&m->sending))
+		buf_fini(&m->sending);
+	m->sending.n = m->sent = 0;
 	return true;
 }
 
@@ -143,27 +143,27 @@ write_out(struct mux *m)
 
 	m->is_writing = true;
 	do {
-		if (m->going.n == 0) {
-			empty = m->going;
-			m->going = m->out;
+		if (m->sending.n == 0) {
+			empty = m->sending;
+			m->sending = m->out;
 			m->out = empty;
 		}
 		mutex_unlock(&all->mutex);
-		is_sent = send_going(m);
+		is_sent = send_pending(m);
 		mutex_lock(&all->mutex);
 	} while (is_sent && has_output(m));
 	m->is_writing = !is_sent;
 	if (!is_sent)
-		watch_fd(
-		    all, EPOLL_CTL_MOD, m->room_fd, once(EPOLLOUT, &m->room));
+		watch_fd(all, EPOLL_CTL_MOD, m->write_fd,
+		    once(EPOLLOUT, &m->writable));
 	else if (m->has_ended && m->ncalls == 0)
 		remove_mux(m);
 }
 
 static void
-on_room(struct watcher *w)
+on_writable(struct epoll_handler *w)
 {
-	struct mux *m = (void *)((char *)w - offsetof(struct mux, room));
+	struct mux *m = (void *)((char *)w - offsetof(struct mux, writable));
 	struct muxes *all = m->all;
 
 	mutex_lock(&all->mutex);
@@ -187,7 +187,7 @@ flush_all(struct muxes *all)
 }
 
 static void
-say_goodbye_if_done(struct mux *m)
+goodbye_if_done(struct mux *m)
 {
 	if (m->has_ended && m->ncalls == 0)
 		fastcgi_add_management(&m->out, MUX_GOODBYE);
@@ -198,7 +198,7 @@ say_goodbye_if_done(struct mux *m)
  * is malformed.
  */
 static int
-take_calls(struct mux *m, struct mux_calls *calls)
+parse_calls(struct mux *m, struct mux_calls *calls)
 {
 	struct slice rest = slice(m->input, m->ninput);
 	struct mux_call *c;
@@ -243,37 +243,38 @@ drop_calls(struct mux_calls *calls)
 }
 
 static void
-on_heard(struct watcher *w)
+on_readable(struct epoll_handler *w)
 {
 	struct mux *m = (struct mux *)w;
 	struct muxes *all = m->all;
 	struct mux_calls calls = STAILQ_HEAD_INITIALIZER(calls);
-	int n = read_input(m) ? take_calls(m, &calls) : -1;
-	bool goes_on;
+	int n = read_input(m) ? parse_calls(m, &calls) : -1;
+	bool continues;
 
 	mutex_lock(&all->mutex);
-	goes_on = n >= 0 && m->ncalls + (unsigned int)n <= MUX_MOST_CALLS &&
-		  m->out.n <= MOST_UNREAD;
-	if (goes_on) {
+	continues = n >= 0 && m->ncalls + (unsigned int)n <= MUX_MAX_CALLS &&
+		    m->out.n <= MAX_UNREAD;
+	if (continues) {
 		m->ncalls += (unsigned int)n;
-		STAILQ_CONCAT(&all->inbox, &calls);
+		STAILQ_CONCAT(&all->queue, &calls);
 	} else {
 		m->has_ended = true;
-		say_goodbye_if_done(m);
+		goodbye_if_done(m);
 	}
 	mutex_unlock(&all->mutex);
-	if (goes_on)
-		watch_fd(all, EPOLL_CTL_MOD, m->fd, once(EPOLLIN, &m->heard));
+	if (continues)
+		watch_fd(
+		    all, EPOLL_CTL_MOD, m->fd, once(EPOLLIN, &m->readable));
 	drop_calls(&calls);
 }
 
 static void
-on_bell(struct watcher *w)
+on_wakeup(struct epoll_handler *w)
 {
 	struct muxes *all = (struct muxes *)w;
 
 	mutex_lock(&all->mutex);
-	all->is_ringing = false;
+	all->is_signalled = false;
 	mutex_unlock(&all->mutex);
 }
 
@@ -282,12 +283,13 @@ muxes_new(int epoll)
 {
 	struct muxes *all = xcalloc(1, sizeof(*all));
 
-	all->bell.is_ready = on_bell;
+	all->wakeup.is_ready = on_wakeup;
 	all->epoll = epoll;
-	all->bell_fd = eventfd(1, EFD_CLOEXEC);
+	all->wakeup_fd = eventfd(1, EFD_CLOEXEC);
 	mutex_init(&all->mutex);
-	STAILQ_INIT(&all->inbox);
-	if (!watch_fd(all, EPOLL_CTL_ADD, all->bell_fd, once(0, &all->bell)))
+	STAILQ_INIT(&all->queue);
+	if (!watch_fd(
+		all, EPOLL_CTL_ADD, all->wakeup_fd, once(0, &all->wakeup)))
 		muxes_free(&all);
 	return all;
 }
@@ -299,9 +301,9 @@ write_last(struct mux *m, int64_t until_ms)
 	struct pollfd p = {m->fd, POLLOUT, 0};
 	int64_t left;
 
-	buf_add_slice(&m->going, buf_slice(&m->out));
-	buf_fail_with(&m->going, &m->out);
-	while (!send_going(m) && (left = until_ms - clock_mono_ms()) > 0)
+	buf_add_slice(&m->sending, buf_slice(&m->out));
+	buf_fail_with(&m->sending, &m->out);
+	while (!send_pending(m) && (left = until_ms - clock_mono_ms()) > 0)
 		poll(&p, 1, (int)left);
 }
 
@@ -309,30 +311,30 @@ void
 muxes_free(struct muxes **allp)
 {
 	struct muxes *all = *allp;
-	int64_t until_ms = clock_mono_ms() + LAST_MS;
+	int64_t until_ms = clock_mono_ms() + DRAIN_MS;
 	struct mux *m, *next;
 
 	if (all == NULL)
 		return;
-	drop_calls(&all->inbox);
+	drop_calls(&all->queue);
 	for (m = LIST_FIRST(&all->list); m != NULL; m = next) {
 		next = LIST_NEXT(m, link);
 		write_last(m, until_ms);
 		free_mux(m);
 	}
-	if (all->bell_fd >= 0)
-		close(all->bell_fd);
+	if (all->wakeup_fd >= 0)
+		close(all->wakeup_fd);
 	mutex_fini(&all->mutex);
 	free(all);
 	*allp = NULL;
 }
 
 bool
-muxes_are_wanted(struct slice said)
+muxes_are_wanted(struct slice bytes)
 {
 	FCGI_Header hello = fastcgi_encode_header(MUX_HELLO, 0, 0);
 
-	return slice_eq(said, slice(&hello, sizeof(hello)));
+	return slice_eq(bytes, slice(&hello, sizeof(hello)));
 }
 
 /*
@@ -340,7 +342,7 @@ muxes_are_wanted(struct slice said)
  * first by one that ignores this.
  */
 static void
-ignore_event(struct watcher *w)
+ignore_event(struct epoll_handler *w)
 {
 	(void)w;
 }
@@ -348,15 +350,16 @@ ignore_event(struct watcher *w)
 static bool
 begin_mux(struct muxes *all, struct mux *m)
 {
-	static struct watcher nobody = {ignore_event};
-	FCGI_Header said;
+	static struct epoll_handler nobody = {ignore_event};
+	FCGI_Header bytes;
 
 	/* epoll may still know it from before it spoke. */
 	epoll_ctl(all->epoll, EPOLL_CTL_DEL, m->fd, NULL);
-	return !all->is_closing && atomic_load(&all->n) < MOST_MUXES &&
-	       recv(m->fd, &said, sizeof(said), MSG_DONTWAIT) == sizeof(said) &&
-	       watch_fd(all, EPOLL_CTL_ADD, m->room_fd, once(0, &nobody)) &&
-	       watch_fd(all, EPOLL_CTL_ADD, m->fd, once(EPOLLIN, &m->heard));
+	return !all->is_closing && atomic_load(&all->n) < MAX_MUXES &&
+	       recv(m->fd, &bytes, sizeof(bytes), MSG_DONTWAIT) ==
+		   sizeof(bytes) &&
+	       watch_fd(all, EPOLL_CTL_ADD, m->write_fd, once(0, &nobody)) &&
+	       watch_fd(all, EPOLL_CTL_ADD, m->fd, once(EPOLLIN, &m->readable));
 }
 
 void
@@ -364,12 +367,12 @@ muxes_add(struct muxes *all, int fd)
 {
 	struct mux *m = xcalloc(1, sizeof(*m));
 
-	m->heard.is_ready = on_heard;
-	m->room.is_ready = on_room;
+	m->readable.is_ready = on_readable;
+	m->writable.is_ready = on_writable;
 	m->all = all;
 	m->fd = fd;
 	m->peer = front_peer_of(fd);
-	m->room_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+	m->write_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
 	mutex_lock(&all->mutex);
 	if (begin_mux(all, m)) {
 		LIST_INSERT_HEAD(&all->list, m, link);
@@ -405,16 +408,16 @@ static void
 end_call(struct mux *m)
 {
 	m->ncalls--;
-	say_goodbye_if_done(m);
+	goodbye_if_done(m);
 }
 
 static struct mux_call *
-take_first(struct muxes *all)
+pop_call(struct muxes *all)
 {
 	struct mux_call *c;
 
-	while ((c = STAILQ_FIRST(&all->inbox)) != NULL) {
-		STAILQ_REMOVE_HEAD(&all->inbox, link);
+	while ((c = STAILQ_FIRST(&all->queue)) != NULL) {
+		STAILQ_REMOVE_HEAD(&all->queue, link);
 		if (c->mux->out.n < BACKLOG_BYTES)
 			break;
 		records_add_sent_back(&c->mux->out, c->id);
@@ -425,25 +428,25 @@ take_first(struct muxes *all)
 }
 
 struct mux_call *
-muxes_take(struct muxes *all)
+muxes_pop(struct muxes *all)
 {
 	struct mux_call *c;
-	bool rings;
+	bool wakeups;
 
 	if (!muxes_has_any(all))
 		return NULL;
 	mutex_lock(&all->mutex);
-	c = take_first(all);
-	rings = !all->is_ringing && !STAILQ_EMPTY(&all->inbox);
-	all->is_ringing |= rings;
+	c = pop_call(all);
+	wakeups = !all->is_signalled && !STAILQ_EMPTY(&all->queue);
+	all->is_signalled |= wakeups;
 	if (c == NULL)
 		flush_all(all);
 	else
-		c->has_company = !STAILQ_EMPTY(&all->inbox);
+		c->has_more = !STAILQ_EMPTY(&all->queue);
 	mutex_unlock(&all->mutex);
-	if (rings)
-		watch_fd(all, EPOLL_CTL_MOD, all->bell_fd,
-		    once(EPOLLIN, &all->bell));
+	if (wakeups)
+		watch_fd(all, EPOLL_CTL_MOD, all->wakeup_fd,
+		    once(EPOLLIN, &all->wakeup));
 	return c;
 }
 
@@ -459,7 +462,7 @@ muxes_flush(struct muxes *all)
 
 /* While the inbox has calls, whoever finds it empty will flush. */
 void
-mux_answer(struct mux_call *c, struct answer a, bool is_followed)
+mux_reply(struct mux_call *c, struct answer a, bool is_followed)
 {
 	struct mux *m = c->mux;
 	struct muxes *all = m->all;
@@ -468,7 +471,7 @@ mux_answer(struct mux_call *c, struct answer a, bool is_followed)
 	records_add_answer(&m->out, c->id, a);
 	end_call(m);
 	if (m->out.n >= FLUSH_BYTES ||
-	    (!is_followed && STAILQ_EMPTY(&all->inbox)))
+	    (!is_followed && STAILQ_EMPTY(&all->queue)))
 		flush_all(all);
 	mutex_unlock(&all->mutex);
 	mux_call_free(c);

@@ -17,8 +17,8 @@ struct mux_call;
 struct muxes;
 
 /* What an event of epoll points to.  Whoever gets the event calls is_ready. */
-struct watcher {
-	void (*is_ready)(struct watcher *);
+struct epoll_handler {
+	void (*is_ready)(struct epoll_handler *);
 };
 
 /* epoll is borrowed; it also tells when the inbox has calls.  NULL: errno. */
@@ -28,7 +28,7 @@ struct muxes *muxes_new(int epoll);
 void muxes_free(struct muxes **);
 
 /* Whether these first bytes of a connection ask for it to be multiplexed. */
-bool muxes_are_wanted(struct slice said);
+bool muxes_are_wanted(struct slice bytes);
 
 /* Take over such a connection.  It is closed if there is no room for it. */
 void muxes_add(struct muxes *, int fd);
@@ -39,7 +39,7 @@ bool muxes_has_any(struct muxes *);
 void muxes_close(struct muxes *);
 
 /* The oldest call in the inbox.  NULL: there is none, and all was flushed. */
-struct mux_call *muxes_take(struct muxes *);
+struct mux_call *muxes_pop(struct muxes *);
 
 /* Write the answers that have been collected. */
 void muxes_flush(struct muxes *);
@@ -48,7 +48,7 @@ void muxes_flush(struct muxes *);
  * Both end the call and free it.  is_followed: the caller has more to answer at
  * once, and calls muxes_flush() afterwards.
  */
-void mux_answer(struct mux_call *, struct answer, bool is_followed);
+void mux_reply(struct mux_call *, struct answer, bool is_followed);
 void mux_send_back(struct mux_call *);
 
 #endif

@@ -9,7 +9,7 @@
 #define OLDER "HTTP_ES_"
 #define NEWER "HTTP_KURRENT_"
 
-#define LONGEST_NAME 32
+#define MAX_NAME 32
 
 #define NAME(text)                     \
 	{                              \
@@ -90,7 +90,7 @@ static const char *const guarded[HEADERS] = {
 #define BIT(header) (UINT64_C(1) << (header))
 
 #define NAMES_WHO (BIT(HEADER_AUTHORIZATION) | BIT(HEADER_ES_TRUSTED_AUTH))
-#define NAMES_PLACE                                                \
+#define NAMES_ADDRESS                                              \
 	(BIT(HEADER_FORWARDED_HOST) | BIT(HEADER_FORWARDED_PORT) | \
 	    BIT(HEADER_FORWARDED_PREFIX) | BIT(HEADER_FORWARDED_PROTO))
 
@@ -132,7 +132,7 @@ find_header(struct slice name, enum request_header *h)
 static bool
 find_newer_header(struct slice name, enum request_header *h)
 {
-	char older[LONGEST_NAME] = OLDER;
+	char older[MAX_NAME] = OLDER;
 	size_t n = sizeof(OLDER) - 1;
 
 	name = slice_from(name, sizeof(NEWER) - 1);
@@ -148,7 +148,7 @@ find_newer_header(struct slice name, enum request_header *h)
  * counts as not sent.
  */
 static void
-leave_out_end(struct sent *s)
+trim_end(struct sent *s)
 {
 	char last;
 
@@ -177,14 +177,14 @@ read_parameter(struct sent *s, const char *text)
 	if (!(s->is_newer ? find_newer_header : find_header)(name, &s->header))
 		return false;
 	if (guarded[s->header] != NULL && s->header != HEADER_AUTHORIZATION)
-		leave_out_end(s);
+		trim_end(s);
 	return true;
 }
 
 static bool
-is_newer(const struct headers_notes *notes, enum request_header h)
+is_newer(const struct params_info *info, enum request_header h)
 {
-	return (notes->newer & BIT(h)) != 0;
+	return (info->newer & BIT(h)) != 0;
 }
 
 /*
@@ -192,16 +192,16 @@ is_newer(const struct headers_notes *notes, enum request_header h)
  * any.
  */
 static void
-join_values(struct slice *value, struct headers_notes *notes, char *const *envp,
+join_values(struct slice *value, struct params_info *info, char *const *envp,
     enum request_header h)
 {
-	struct buf *b = &notes->joined;
+	struct buf *b = &info->joined;
 	size_t begin = b->n;
 	struct sent s;
 
 	for (; *envp != NULL; envp++) {
 		if (!read_parameter(&s, *envp) || s.header != h ||
-		    s.is_newer != is_newer(notes, h))
+		    s.is_newer != is_newer(info, h))
 			continue;
 		if (b->n > begin)
 			buf_add_str(b, ", ");
@@ -228,7 +228,7 @@ wipe_passwords(char *const *envp)
 
 /* Join the values of those headers that may be sent twice. */
 static void
-join_all(struct slice *values, struct headers_notes *notes, char *const *envp,
+join_all(struct slice *values, struct params_info *info, char *const *envp,
     uint64_t twice)
 {
 	size_t n = 0, i;
@@ -237,10 +237,10 @@ join_all(struct slice *values, struct headers_notes *notes, char *const *envp,
 	/* The room is made at once, so that slices into it stay right. */
 	for (i = 0; envp[i] != NULL; i++)
 		n += strlen(envp[i]);
-	buf_reserve(&notes->joined, n);
+	buf_reserve(&info->joined, n);
 	for (h = 0; h < HEADERS; h++)
 		if ((twice & BIT(h)) != 0)
-			join_values(&values[h], notes, envp, h);
+			join_values(&values[h], info, envp, h);
 }
 
 /*
@@ -248,35 +248,35 @@ join_all(struct slice *values, struct headers_notes *notes, char *const *envp,
  * somebody else's, see params.h.
  */
 static uint64_t
-doubtful(const struct seen *seen)
+find_ambiguous(const struct seen *seen)
 {
 	return seen->twice &
-	       (NAMES_WHO | seen->ended | (seen->unlike & NAMES_PLACE));
+	       (NAMES_WHO | seen->ended | (seen->unlike & NAMES_ADDRESS));
 }
 
 static void
-note_sent(struct slice values[HEADERS], struct headers_notes *notes,
+record_sent(struct slice values[HEADERS], struct params_info *info,
     struct seen *seen, const struct sent *s)
 {
 	uint64_t bit = BIT(s->header);
 	struct slice *value = &values[s->header];
 
 	if ((seen->once & bit) == 0 ||
-	    (s->is_newer && !is_newer(notes, s->header))) {
+	    (s->is_newer && !is_newer(info, s->header))) {
 		*value = s->value;
-	} else if (s->is_newer == is_newer(notes, s->header)) {
+	} else if (s->is_newer == is_newer(info, s->header)) {
 		seen->twice |= bit;
 		if (!slice_eq(*value, s->value))
 			seen->unlike |= bit;
 	}
 	seen->once |= bit;
 	seen->ended |= s->has_end ? bit : 0;
-	notes->newer |= s->is_newer ? bit : 0;
+	info->newer |= s->is_newer ? bit : 0;
 }
 
 void
-headers_take(struct slice values[HEADERS], struct headers_notes *notes,
-    char *const *envp)
+params_parse(
+    struct slice values[HEADERS], struct params_info *info, char *const *envp)
 {
 	struct seen seen = {0};
 	struct sent s;
@@ -284,18 +284,18 @@ headers_take(struct slice values[HEADERS], struct headers_notes *notes,
 
 	_Static_assert(HEADERS <= 64, "a bit for each");
 	memset(values, 0, HEADERS * sizeof(*values));
-	notes->newer = 0;
-	notes->twice = NULL;
-	buf_reset(&notes->joined);
+	info->newer = 0;
+	info->twice = NULL;
+	buf_reset(&info->joined);
 	for (i = 0; envp[i] != NULL; i++)
 		if (read_parameter(&s, envp[i]))
-			note_sent(values, notes, &seen, &s);
+			record_sent(values, info, &seen, &s);
 	if (seen.twice == 0)
 		return;
 	for (i = 0; i < HEADERS; i++)
-		if ((doubtful(&seen) & BIT(i)) != 0)
-			notes->twice = guarded[i];
+		if ((find_ambiguous(&seen) & BIT(i)) != 0)
+			info->twice = guarded[i];
 	if ((seen.twice & BIT(HEADER_AUTHORIZATION)) != 0)
 		wipe_passwords(envp);
-	join_all(values, notes, envp, seen.twice & ~NAMES_WHO & ~NAMES_PLACE);
+	join_all(values, info, envp, seen.twice & ~NAMES_WHO & ~NAMES_ADDRESS);
 }

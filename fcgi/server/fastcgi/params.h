@@ -71,7 +71,7 @@ enum request_header {
 };
 
 /* What is known of the headers beside their values. */
-struct headers_notes {
+struct params_info {
 	uint64_t newer;    /* a bit for each that came as Kurrent-* */
 	const char *twice; /* the name of a header that must not come twice, and
 			      did; or NULL */
@@ -88,7 +88,7 @@ struct headers_notes {
  * element to its own list, which makes two of them.  So commas at the end of a
  * list are left out.
  */
-void headers_take(
-    struct slice values[HEADERS], struct headers_notes *, char *const *envp);
+void params_parse(
+    struct slice values[HEADERS], struct params_info *, char *const *envp);
 
 #endif

@@ -22,7 +22,7 @@
 #define STEP_BYTES ((size_t)1 << 20)
 
 void
-intake_wipe(struct request *r)
+request_body_wipe(struct request *r)
 {
 	FCGX_Stream *in = r->fcgx.in;
 
@@ -42,12 +42,12 @@ skip_some(struct request *r)
 		return 0;
 	n = 1 + (size_t)(in->stop - in->rdNext);
 	in->rdNext = in->stop;
-	intake_wipe(r);
+	request_body_wipe(r);
 	return n;
 }
 
 void
-intake_end(struct request *r)
+request_body_end(struct request *r)
 {
 	r->fcgx.keepConnection = false;
 	FCGX_FClose(r->fcgx.in);
@@ -61,7 +61,7 @@ skip_body(struct request *r, int64_t until_ms)
 
 	while ((n = skip_some(r)) > 0) {
 		if (n > left || clock_mono_ms() > until_ms) {
-			intake_end(r);
+			request_body_end(r);
 			return;
 		}
 		left -= n;
@@ -69,24 +69,24 @@ skip_body(struct request *r, int64_t until_ms)
 }
 
 bool
-intake_skip_rest(struct request *r)
+request_body_skip_rest(struct request *r)
 {
 	if (skip_some(r) > 0) {
 		request_limit_silence(r, SKIPPING_MS);
 		skip_body(r, clock_mono_ms() + SKIPPING_MS);
 	}
-	return !intake_is_cut(r);
+	return !request_body_is_cut(r);
 }
 
 bool
-intake_skip(struct request *r)
+request_body_skip(struct request *r)
 {
 	request_limit_silence(r, SKIPPING_MS);
-	return intake_skip_rest(r);
+	return request_body_skip_rest(r);
 }
 
 void
-intake_skip_here(struct request *r)
+request_body_skip_ready(struct request *r)
 {
 	int flags = fcntl(r->fcgx.ipcFd, F_GETFL);
 
@@ -100,28 +100,28 @@ intake_skip_here(struct request *r)
  * before more comes.
  */
 static int
-read_some(struct request *r, char *to, size_t most)
+read_some(struct request *r, char *to, size_t max)
 {
 	FCGX_Stream *in = r->fcgx.in;
 	size_t here = (size_t)(in->stop - in->rdNext);
 	int n;
 
 	if (here == 0)
-		most = 1; /* and libfcgi reads on */
-	else if (here < most)
-		most = here;
-	n = FCGX_GetStr(to, (int)most, in);
-	intake_wipe(r);
+		max = 1; /* and libfcgi reads on */
+	else if (here < max)
+		max = here;
+	n = FCGX_GetStr(to, (int)max, in);
+	request_body_wipe(r);
 	return n;
 }
 
 char *
-intake_room(struct request *r, size_t n)
+request_body_reserve(struct request *r, size_t n)
 {
 	size_t bytes = r->body.n + n;
 
 	/* The buffer keeps its memory when it is reset, and so its charge. */
-	if (bytes > INTAKE_UNCHARGED && bytes > r->input.body.bytes &&
+	if (bytes > REQUEST_BODY_SMALL && bytes > r->input.body.bytes &&
 	    !input_budget_charge(&r->input.body, bytes)) {
 		buf_fail(&r->body);
 		return NULL;
@@ -130,7 +130,7 @@ intake_room(struct request *r, size_t n)
 }
 
 void
-intake_drop(struct request *r)
+request_body_drop(struct request *r)
 {
 	if (r->body.size <= STEP_BYTES)
 		return;
@@ -141,7 +141,7 @@ intake_drop(struct request *r)
 static size_t
 read_step(struct request *r, size_t n)
 {
-	char *to = intake_room(r, n);
+	char *to = request_body_reserve(r, n);
 	size_t got = 0;
 	int k = 1;
 
@@ -155,7 +155,7 @@ read_step(struct request *r, size_t n)
 }
 
 size_t
-intake_read_part(struct request *r, size_t n)
+request_body_read_part(struct request *r, size_t n)
 {
 	size_t got = 0, k;
 
@@ -167,7 +167,7 @@ intake_read_part(struct request *r, size_t n)
 }
 
 bool
-intake_is_cut(const struct request *r)
+request_body_is_cut(const struct request *r)
 {
 	return FCGX_GetError(r->fcgx.in) != 0;
 }

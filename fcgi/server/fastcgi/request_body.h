@@ -12,44 +12,44 @@
 struct request;
 
 /* A body of this size costs nothing: every thread keeps that much anyway. */
-#define INTAKE_UNCHARGED 8192
+#define REQUEST_BODY_SMALL 8192
 
 /*
  * As buf_room() for the body, which is charged to the budget.  If that has no
  * room, the body fails as if memory had run out.
  */
-char *intake_room(struct request *, size_t n);
+char *request_body_reserve(struct request *, size_t n);
 
 /* The body is not needed any more; if it is large, free its memory. */
-void intake_drop(struct request *);
+void request_body_drop(struct request *);
 
 /*
  * Add to the body what comes next of it, at most n bytes; less only at its end,
- * or where the connection failed, which intake_is_cut() tells.  For bodies
- * whose length nobody knows before.
+ * or where the connection failed, which request_body_is_cut() tells.  For
+ * bodies whose length nobody knows before.
  */
-size_t intake_read_part(struct request *, size_t n);
-bool intake_is_cut(const struct request *);
+size_t request_body_read_part(struct request *, size_t n);
+bool request_body_is_cut(const struct request *);
 
 /*
  * Read the body to its end and forget it, within bounds of time and size.
  * False: it did not come in time, or the connection is broken.
  */
-bool intake_skip(struct request *);
+bool request_body_skip(struct request *);
 
 /* The same behind the answer: who has it may take some time to go on. */
-bool intake_skip_rest(struct request *);
+bool request_body_skip_rest(struct request *);
 
 /* Skip what has come, without waiting for more. */
-void intake_skip_here(struct request *);
+void request_body_skip_ready(struct request *);
 
 /* Leave the rest unread.  The connection is closed behind the answer. */
-void intake_end(struct request *);
+void request_body_end(struct request *);
 
 /*
  * Overwrite what was read last of libfcgi's buffer, which it frees as it is:
  * bytes that could be put back.
  */
-void intake_wipe(struct request *);
+void request_body_wipe(struct request *);
 
 #endif

@@ -22,7 +22,7 @@ ceiling_for(const struct request *r, size_t bytes)
 }
 
 static bool
-take_bytes(struct request *r, size_t n)
+reserve_bytes(struct request *r, size_t n)
 {
 	size_t ceiling = ceiling_for(r, r->input.bytes + n),
 	       held = atomic_load(&r->server->input_bytes);
@@ -37,7 +37,7 @@ take_bytes(struct request *r, size_t n)
 }
 
 static void
-return_bytes(struct request *r, size_t n)
+release_bytes(struct request *r, size_t n)
 {
 	r->input.bytes -= n;
 	atomic_fetch_sub(&r->server->input_bytes, n);
@@ -46,13 +46,14 @@ return_bytes(struct request *r, size_t n)
 }
 
 bool
-input_budget_charge(struct charge *c, size_t bytes)
+input_budget_charge(struct input_cost *c, size_t bytes)
 {
 	struct request *r = c->request;
 
 	if (r != NULL && bytes < c->bytes)
-		return_bytes(r, c->bytes - bytes);
-	if (r != NULL && bytes > c->bytes && !take_bytes(r, bytes - c->bytes)) {
+		release_bytes(r, c->bytes - bytes);
+	if (r != NULL && bytes > c->bytes &&
+	    !reserve_bytes(r, bytes - c->bytes)) {
 		r->input.was_refused = true;
 		return false;
 	}
@@ -62,9 +63,9 @@ input_budget_charge(struct charge *c, size_t bytes)
 
 /* A page_meter_f. */
 static bool
-charge_page(void *charge, size_t bytes)
+charge_page(void *cost, size_t bytes)
 {
-	return input_budget_charge(charge, bytes);
+	return input_budget_charge(cost, bytes);
 }
 
 void
@@ -76,17 +77,17 @@ input_budget_meter_page(struct request *r)
 bool
 input_budget_hold_thread(struct request *r)
 {
-	unsigned int most = (r->server->conf->threads + 1) / 2;
+	unsigned int max = (r->server->conf->threads + 1) / 2;
 
 	if (r->input.holds_thread)
 		return true;
 	r->input.holds_thread = true;
-	return atomic_fetch_add(&r->server->held_threads, 1) < most ||
+	return atomic_fetch_add(&r->server->held_threads, 1) < max ||
 	       fail_format(r, ERR_OVER_LIMIT,
 		   "The worker is already receiving %u large appends (half of "
 		   "threads in rill.json). Nothing was written; it is safe to "
 		   "retry.",
-		   most);
+		   max);
 }
 
 void

@@ -22,24 +22,24 @@ struct request;
 	"retry."
 
 /* What one buffer or list counts for.  Only its request's thread changes it. */
-struct charge {
+struct input_cost {
 	struct request *request; /* NULL: nothing is counted */
 	size_t bytes;
 };
 
 /* A request's part of the budget. */
-struct input_share {
-	size_t bytes;             /* of all its charges */
-	struct charge body, page; /* for request->body and request->page */
-	bool was_refused;         /* a charge, in this run of its handler */
-	bool holds_thread;        /* see input_budget_hold_thread() */
+struct input_reservation {
+	size_t bytes;                 /* of all its charges */
+	struct input_cost body, page; /* for request->body and request->page */
+	bool was_refused;             /* a charge, in this run of its handler */
+	bool holds_thread;            /* see input_budget_hold_thread() */
 };
 
 /*
  * Set a charge to so many bytes; 0 ends it.  False: the budget has no room for
  * the increase, and the charge is as it was.  Treat that as ERR_NO_MEMORY.
  */
-bool input_budget_charge(struct charge *, size_t bytes);
+bool input_budget_charge(struct input_cost *, size_t bytes);
 
 /* Charge what is decoded into the request's page from now on. */
 void input_budget_meter_page(struct request *);
@@ -56,7 +56,7 @@ void input_budget_release(struct request *);
 /*
  * A parser cannot tell lack of memory from bad input.  If the request has
  * failed after a refused charge, make that failure ERR_OVER_LIMIT; if after
- * message_read() got no memory, ERR_NO_MEMORY or ERR_TOO_LARGE.
+ * protobuf_read() got no memory, ERR_NO_MEMORY or ERR_TOO_LARGE.
  */
 void input_budget_explain(struct request *);
 

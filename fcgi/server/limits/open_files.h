@@ -18,24 +18,24 @@ struct conf;
 #define FILE_LIMIT_HINT "ulimit -Hn, or LimitNOFILE for systemd"
 
 /* Both count requests or connections. */
-struct file_share {
+struct file_quota {
 	unsigned int wanted, granted;
 };
 
-struct file_shares {
+struct open_files {
 	uint64_t max_files;
-	struct file_share idle;   /* see connections.h */
-	struct file_share queued; /* see queue.h */
-	/* See struct parking_rules. */
-	struct file_share places[PARKING_KINDS], reserves[PARKING_KINDS];
+	struct file_quota idle;   /* see connections.h */
+	struct file_quota queued; /* see queue.h */
+	/* See struct suspension_rules. */
+	struct file_quota slots[WAIT_KINDS], reserves[WAIT_KINDS];
 };
 
 /* Logs a warning for each limit of the manual that max_files lowers. */
-void file_shares_init(
-    struct file_shares *, const struct conf *, uint64_t max_files);
+void open_files_init(
+    struct open_files *, const struct conf *, uint64_t max_files);
 
 static inline bool
-file_share_is_reduced(struct file_share s)
+file_quota_is_reduced(struct file_quota s)
 {
 	return s.granted < s.wanted;
 }

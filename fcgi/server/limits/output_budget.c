@@ -17,7 +17,7 @@ struct output_budget {
 
 	struct mutex mutex;
 	_Atomic size_t used; /* may be read without the mutex */
-	TAILQ_HEAD(output_shares, output_share) queue;
+	TAILQ_HEAD(output_queue, output_reservation) queue;
 	int64_t moved_ms; /* when a share was last granted or reclaimed */
 };
 
@@ -45,7 +45,7 @@ output_budget_free(struct output_budget **bp)
 }
 
 static void
-give_back(struct output_budget *b, struct output_share *s)
+release_bytes(struct output_budget *b, struct output_reservation *s)
 {
 	if (s->is_queued)
 		TAILQ_REMOVE(&b->queue, s, link);
@@ -56,9 +56,9 @@ give_back(struct output_budget *b, struct output_share *s)
 
 /* Grant the shares at the head of the queue that fit; unlocks the mutex. */
 static void
-grant_and_unlock(struct output_budget *b, const struct output_share *own)
+grant_and_unlock(struct output_budget *b, const struct output_reservation *own)
 {
-	struct output_share *s;
+	struct output_reservation *s;
 	bool wakes = false;
 
 	while ((s = TAILQ_FIRST(&b->queue)) != NULL &&
@@ -76,11 +76,11 @@ grant_and_unlock(struct output_budget *b, const struct output_share *own)
 
 bool
 output_budget_reserve(
-    struct output_budget *b, struct output_share *s, size_t bytes)
+    struct output_budget *b, struct output_reservation *s, size_t bytes)
 {
 	mutex_lock(&b->mutex);
 	if (s->bytes < bytes) {
-		give_back(b, s);
+		release_bytes(b, s);
 		s->bytes = bytes;
 		s->is_queued = true;
 		TAILQ_INSERT_TAIL(&b->queue, s, link);
@@ -90,11 +90,11 @@ output_budget_reserve(
 }
 
 void
-output_budget_settle(
-    struct output_budget *b, struct output_share *s, size_t bytes)
+output_budget_set(
+    struct output_budget *b, struct output_reservation *s, size_t bytes)
 {
 	mutex_lock(&b->mutex);
-	give_back(b, s);
+	release_bytes(b, s);
 	s->bytes = bytes;
 	b->used += bytes;
 	grant_and_unlock(b, s);

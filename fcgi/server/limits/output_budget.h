@@ -25,10 +25,10 @@ struct output_budget;
 struct wakeup;
 
 /* What one request has of the budget, or waits for.  All zero: nothing. */
-struct output_share {
+struct output_reservation {
 	size_t bytes;
 	atomic_bool is_queued; /* the bytes are not its own yet */
-	TAILQ_ENTRY(output_share) link;
+	TAILQ_ENTRY(output_reservation) link;
 };
 
 /* The wakeup is borrowed, and woken when a share that was queued is granted. */
@@ -42,14 +42,14 @@ void output_budget_free(struct output_budget **);
  * exceeds the whole budget is granted when there is no other.
  */
 bool output_budget_reserve(
-    struct output_budget *, struct output_share *, size_t bytes);
+    struct output_budget *, struct output_reservation *, size_t bytes);
 
 /*
  * Set the share to what its request really holds, even beyond the budget, and
  * take it out of the queue.  0 gives it back.
  */
-void output_budget_settle(
-    struct output_budget *, struct output_share *, size_t bytes);
+void output_budget_set(
+    struct output_budget *, struct output_reservation *, size_t bytes);
 
 /*
  * Whether twice the budget is held.  Requests that cannot reserve, because they

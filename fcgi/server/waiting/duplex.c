@@ -19,25 +19,25 @@ duplex_begin(struct request *r, void *state, duplex_end_f *end)
 		return fail_titled(r, ERR_UNSUPPORTED, NULL,
 		    "This is a bidirectional streaming call, which only "
 		    "rill-gateway supports: connect to its port.");
-	if (!streaming_take_place(r, PARKING_DUPLEX))
+	if (!streaming_take_slot(r, WAIT_DUPLEX))
 		return false;
 	r->duplex = (struct duplex){
-	    .is_open = true, .state = state, .end = end, .charge.request = r};
+	    .is_open = true, .state = state, .end = end, .cost.request = r};
 	streaming_send(r);
 	return true;
 }
 
 /* A buffer that grew for a long message is not kept for the short ones. */
 static void
-drop_taken(struct duplex *d)
+drop_consumed(struct duplex *d)
 {
 	struct buf old = d->input;
 	struct slice rest;
 
-	if (d->taken == 0)
+	if (d->consumed == 0)
 		return;
-	rest = slice_from(buf_slice(&old), d->taken);
-	d->taken = 0;
+	rest = slice_from(buf_slice(&old), d->consumed);
+	d->consumed = 0;
 	if (old.size > STEP_BYTES || rest.n == 0) {
 		d->input = (struct buf){0};
 		if (rest.n > 0 && buf_reserve(&d->input, rest.n))
@@ -53,34 +53,34 @@ void
 duplex_skip(struct request *r, size_t n)
 {
 	struct duplex *d = &r->duplex;
-	size_t here = d->input.n - d->taken;
+	size_t here = d->input.n - d->consumed;
 
 	d->skipping = n > here ? n - here : 0;
-	d->taken += n - d->skipping;
+	d->consumed += n - d->skipping;
 }
 
 bool
 duplex_fill(struct request *r)
 {
 	struct duplex *d = &r->duplex;
-	size_t before, most = DUPLEX_HEAD_BYTES;
+	size_t before, max = DUPLEX_HEAD_BYTES;
 
-	drop_taken(d);
+	drop_consumed(d);
 	before = d->input.n;
-	if (input_budget_charge(&d->charge, before + STEP_BYTES))
-		most = before + STEP_BYTES;
-	if (!records_hear(&r->fcgx, &d->body, &d->input, most)) {
+	if (input_budget_charge(&d->cost, before + STEP_BYTES))
+		max = before + STEP_BYTES;
+	if (!records_hear(&r->fcgx, &d->body, &d->input, max)) {
 		r->streaming.is_broken = true;
 		d->body.has_ended = true;
 		d->input.n = 0;
 	}
 	if (d->input.n > before)
-		d->heard_ms = clock_mono_ms();
+		d->received_ms = clock_mono_ms();
 	duplex_skip(r, d->skipping);
-	drop_taken(d);
+	drop_consumed(d);
 	/* Only the last read can be beyond the budget; it is kept anyway. */
-	input_budget_charge(&d->charge, d->input.n);
-	return before < most;
+	input_budget_charge(&d->cost, d->input.n);
+	return before < max;
 }
 
 bool
@@ -112,6 +112,6 @@ duplex_fini(struct request *r)
 	if (!d->body.has_ended)
 		r->fcgx.keepConnection = false;
 	buf_fini(&d->input);
-	input_budget_charge(&d->charge, 0);
+	input_budget_charge(&d->cost, 0);
 	*d = (struct duplex){0};
 }

@@ -36,16 +36,16 @@ struct duplex {
 	void *state;       /* the handler's own, from one run to the next */
 	duplex_end_f *end;
 	struct records_body body;
-	struct buf input;     /* what has arrived */
-	size_t taken;         /* bytes of it that the protocol has consumed */
-	size_t skipping;      /* bytes that are dropped when they arrive */
-	int64_t heard_ms;     /* when the last ones did, in clock_mono_ms() */
-	struct charge charge; /* for the input */
+	struct buf input;       /* what has arrived */
+	size_t consumed;        /* bytes of it that the protocol has consumed */
+	size_t skipping;        /* bytes that are dropped when they arrive */
+	int64_t received_ms;    /* when the last ones did, in clock_mono_ms() */
+	struct input_cost cost; /* for the input */
 };
 
 /*
  * Start the reply; the request's body must be unread.  On success the call owns
- * the state.  Fails with ERR_UNSUPPORTED, or as streaming_take_place().
+ * the state.  Fails with ERR_UNSUPPORTED, or as streaming_take_slot().
  */
 bool duplex_begin(struct request *, void *state, duplex_end_f *);
 

@@ -50,11 +50,11 @@ may_wait(struct request *r, int64_t ms)
 {
 	struct waiting *w = &r->wait;
 
-	if (!parking_may_wait(r))
+	if (!suspension_may_wait(r))
 		return false;
-	if (w->has_place)
+	if (w->has_slot)
 		return clock_mono_ms() < w->deadline;
-	if (!parking_take_place(r, PARKING_POLL))
+	if (!suspension_take_slot(r, WAIT_POLL))
 		return false;
 	w->deadline = clock_mono_ms() + ms;
 	return true;

@@ -36,9 +36,9 @@ count_backlog(struct request *r)
 	struct streaming *p = &r->streaming;
 	size_t bytes = p->backlog.n > OUTPUT_SMALL ? p->backlog.n : 0;
 
-	if (bytes > 0 || p->share.bytes > 0)
-		output_budget_settle(
-		    r->server->output_budget, &p->share, bytes);
+	if (bytes > 0 || p->reservation.bytes > 0)
+		output_budget_set(
+		    r->server->output_budget, &p->reservation, bytes);
 }
 
 static void
@@ -74,7 +74,7 @@ send_backlog(struct request *r)
 	p->sent += n;
 	if (p->is_broken || n == rest.n)
 		drop_backlog(r);
-	if (!p->awaits_share)
+	if (!p->awaits_memory)
 		count_backlog(r);
 }
 
@@ -109,7 +109,7 @@ send_headers(struct request *r)
 	if (buf_failed(&r->out))
 		return false;
 	p->has_begun = true;
-	p->is_broken = !(r->duplex.is_open || intake_skip(r)) ||
+	p->is_broken = !(r->duplex.is_open || request_body_skip(r)) ||
 		       !streaming_send_ahead(r, &a.head);
 	/* libfcgi's streams take 17 KiB, and nothing more is read from them. */
 	FCGX_FreeStream(&r->fcgx.in);
@@ -172,16 +172,16 @@ streaming_reserve(struct request *r, size_t bytes)
 {
 	struct streaming *p = &r->streaming;
 
-	p->awaits_share =
-	    bytes > OUTPUT_SMALL &&
-	    !output_budget_reserve(r->server->output_budget, &p->share, bytes);
-	return !p->awaits_share;
+	p->awaits_memory = bytes > OUTPUT_SMALL &&
+			   !output_budget_reserve(r->server->output_budget,
+			       &p->reservation, bytes);
+	return !p->awaits_memory;
 }
 
 bool
 streaming_reserve_or_wait(struct request *r, size_t bytes)
 {
-	if (bytes > OUTPUT_SMALL && !streaming_take_place(r, PARKING_READ))
+	if (bytes > OUTPUT_SMALL && !streaming_take_slot(r, WAIT_READ))
 		return false;
 	if (streaming_reserve(r, bytes))
 		return true;
@@ -192,33 +192,33 @@ streaming_reserve_or_wait(struct request *r, size_t bytes)
 
 static const struct {
 	const char *name, *advice;
-} kinds[PARKING_KINDS] = {[PARKING_LIVE] = {"live feeds and subscriptions",
-			      " (max_feeds in rill.json)"},
-    [PARKING_READ] = {"long reads", ": too many clients are reading slowly"},
-    [PARKING_DUPLEX] = {"consumers and batch appends", ""}};
+} kinds[WAIT_KINDS] = {
+    [WAIT_LIVE] = {"live feeds and subscriptions", " (max_feeds in rill.json)"},
+    [WAIT_READ] = {"long reads", ": too many clients are reading slowly"},
+    [WAIT_DUPLEX] = {"consumers and batch appends", ""}};
 
 static bool
-refuse_place(struct request *r, enum parking_kind kind)
+refuse_slot(struct request *r, enum wait_kind kind)
 {
-	const struct file_shares *files = &r->server->files;
+	const struct open_files *files = &r->server->files;
 
-	if (!file_share_is_reduced(files->places[kind]))
+	if (!file_quota_is_reduced(files->slots[kind]))
 		return fail_format(r, ERR_OVER_LIMIT,
 		    "The worker has reached its limit of %s%s.",
 		    kinds[kind].name, kinds[kind].advice);
 	return fail_format(r, ERR_OVER_LIMIT,
 	    "The worker's limit of %" PRIu64
 	    " open files allows only %u %s (" FILE_LIMIT_HINT ").",
-	    files->max_files, files->places[kind].granted, kinds[kind].name);
+	    files->max_files, files->slots[kind].granted, kinds[kind].name);
 }
 
 /* The gateway keeps its last files for calls that end by themselves. */
 static bool
-check_gateway_files(struct request *r, enum parking_kind kind)
+check_gateway_files(struct request *r, enum wait_kind kind)
 {
 	int64_t max;
 
-	if (kind == PARKING_READ ||
+	if (kind == WAIT_READ ||
 	    !header_number(request_header(r, HEADER_FILE_LIMIT), &max))
 		return true;
 	return fail_format(r, ERR_OVER_LIMIT,
@@ -228,21 +228,21 @@ check_gateway_files(struct request *r, enum parking_kind kind)
 }
 
 static bool
-take_place(struct request *r, enum parking_kind kind)
+take_slot(struct request *r, enum wait_kind kind)
 {
 	if (!streaming_need_connection(r))
 		return false;
-	if (!parking_may_wait(r))
+	if (!suspension_may_wait(r))
 		return fail_because(
 		    r, ERR_UNAVAILABLE, "The node is restarting.");
 	return check_gateway_files(r, kind) &&
-	       (parking_take_place(r, kind) || refuse_place(r, kind));
+	       (suspension_take_slot(r, kind) || refuse_slot(r, kind));
 }
 
 bool
-streaming_take_place(struct request *r, enum parking_kind kind)
+streaming_take_slot(struct request *r, enum wait_kind kind)
 {
-	if (!r->wait.has_place && !take_place(r, kind))
+	if (!r->wait.has_slot && !take_slot(r, kind))
 		return false;
 	r->answering_ms = INT_MAX; /* the gateway knows whether it lives */
 	return true;
@@ -251,7 +251,7 @@ streaming_take_place(struct request *r, enum parking_kind kind)
 bool
 streaming_wait(struct request *r, int64_t deadline)
 {
-	if (!parking_may_wait(r))
+	if (!suspension_may_wait(r))
 		return false;
 	r->poll.waited++;
 	r->wait.deadline = deadline;
@@ -274,14 +274,14 @@ streaming_end(struct request *r)
 }
 
 void
-streaming_rest(struct request *r)
+streaming_unreserve(struct request *r)
 {
 	struct streaming *p = &r->streaming;
 
 	/* A client that reads nothing must not keep others waiting. */
 	if (streaming_has_backlog(r))
-		p->awaits_share = false;
-	if (p->awaits_share)
+		p->awaits_memory = false;
+	if (p->awaits_memory)
 		r->wait.gives_way = false;
 	else
 		count_backlog(r);
@@ -314,7 +314,7 @@ streaming_cut_off(struct request *r)
 bool
 streaming_resume(struct request *r)
 {
-	r->streaming.awaits_share = false;
+	r->streaming.awaits_memory = false;
 	if (!streaming_has_backlog(r))
 		return true;
 	send_backlog(r);

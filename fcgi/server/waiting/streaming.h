@@ -26,8 +26,8 @@ struct streaming {
 	bool is_broken;     /* nothing more can be sent */
 	struct buf backlog; /* FastCGI records that are yet to be sent */
 	size_t sent;        /* bytes of the backlog */
-	struct output_share share;
-	bool awaits_share; /* its handler has put off a large piece */
+	struct output_reservation reservation;
+	bool awaits_memory; /* its handler has put off a large piece */
 };
 
 /*
@@ -42,7 +42,7 @@ bool streaming_need_connection(struct request *);
  * Fails with ERR_OVER_LIMIT, or with ERR_UNAVAILABLE if the worker is stopping;
  * or as streaming_need_connection().
  */
-bool streaming_take_place(struct request *, enum parking_kind);
+bool streaming_take_slot(struct request *, enum wait_kind);
 
 /*
  * Reserve memory for a piece of about this size before printing it.  The
@@ -53,8 +53,8 @@ bool streaming_reserve(struct request *, size_t bytes);
 
 /*
  * The same for a handler that has nothing else to send, and may have no place:
- * a large piece takes one of PARKING_READ.  False: the handler must return; the
- * request waits, has failed as streaming_take_place(), or must end as after
+ * a large piece takes one of WAIT_READ.  False: the handler must return; the
+ * request waits, has failed as streaming_take_slot(), or must end as after
  * streaming_wait().
  */
 bool streaming_reserve_or_wait(struct request *, size_t bytes);
@@ -94,7 +94,7 @@ bool streaming_end(struct request *);
 bool streaming_resume(struct request *);
 
 /* For the parking: give back what a waiting request has reserved in vain. */
-void streaming_rest(struct request *);
+void streaming_unreserve(struct request *);
 
 /*
  * For the parking: take the memory of a stalled request, which must then be

@@ -20,11 +20,11 @@
 
 /*
  * The requests of one kind.  It has a list of those that are due; those that
- * wait are known to the lookout, or to whoever calls parking_call().
+ * wait are known to the lookout, or to whoever calls suspension_wake().
  */
-struct zone {
-	struct parking *parking;
-	struct parking_rules rules;
+struct wait_list {
+	struct suspension *suspension;
+	struct suspension_rules rules;
 	struct mutex mutex;
 	pthread_cond_t due;            /* or empty, and closing */
 	unsigned int taken;            /* places: parked, due, running */
@@ -38,111 +38,112 @@ struct zone {
 	atomic_uint idle; /* threads that wait for a due request */
 };
 
-struct parking {
+struct suspension {
 	struct server *server;
-	struct lookout *lookout;
-	struct zone zones[PARKING_KINDS];
+	struct watcher *watcher;
+	struct wait_list lists[WAIT_KINDS];
 };
 
 static void
-count_places(struct zone *zone, int64_t by)
+count_slots(struct wait_list *list, int64_t by)
 {
-	if (zone->rules.gauge != TALLY_GAUGES)
-		tally_move(store_tally(zone->parking->server->store),
-		    zone->rules.gauge, by);
+	if (list->rules.gauge != TALLY_GAUGES)
+		tally_move(store_tally(list->suspension->server->store),
+		    list->rules.gauge, by);
 }
 
-static struct zone *
-zone_of(const struct request *r)
+static struct wait_list *
+list_of(const struct request *r)
 {
-	return &r->server->parking->zones[r->wait.kind];
+	return &r->server->suspension->lists[r->wait.kind];
 }
 
 static bool
-take_place(struct zone *zone, struct request *r)
+take_slot(struct wait_list *list, struct request *r)
 {
-	assert(mutex_is_held(&zone->mutex));
+	assert(mutex_is_held(&list->mutex));
 	r->wait.is_signed_in = identity_is_signed_in(r->who);
-	r->wait.has_place =
+	r->wait.has_slot =
 	    r->wait.is_signed_in
-		? zone->signed_in < zone->rules.places &&
-		      zone->taken < zone->rules.places + zone->rules.reserve
-		: zone->taken < zone->rules.places;
-	zone->taken += r->wait.has_place;
-	zone->signed_in += r->wait.has_place && r->wait.is_signed_in;
-	return r->wait.has_place;
+		? list->signed_in < list->rules.slots &&
+		      list->taken < list->rules.slots + list->rules.reserve
+		: list->taken < list->rules.slots;
+	list->taken += r->wait.has_slot;
+	list->signed_in += r->wait.has_slot && r->wait.is_signed_in;
+	return r->wait.has_slot;
 }
 
 bool
-parking_take_place(struct request *r, enum parking_kind kind)
+suspension_take_slot(struct request *r, enum wait_kind kind)
 {
-	struct zone *zone;
+	struct wait_list *list;
 
-	assert(!r->wait.has_place);
+	assert(!r->wait.has_slot);
 	r->wait.kind = kind;
-	zone = zone_of(r);
-	mutex_lock(&zone->mutex);
-	take_place(zone, r);
-	mutex_unlock(&zone->mutex);
-	if (r->wait.has_place)
-		count_places(zone, 1);
-	return r->wait.has_place;
+	list = list_of(r);
+	mutex_lock(&list->mutex);
+	take_slot(list, r);
+	mutex_unlock(&list->mutex);
+	if (r->wait.has_slot)
+		count_slots(list, 1);
+	return r->wait.has_slot;
 }
 
 void
-parking_leave_place(struct request *r)
+suspension_free_slot(struct request *r)
 {
-	struct zone *zone;
+	struct wait_list *list;
 
-	if (!r->wait.has_place)
+	if (!r->wait.has_slot)
 		return;
-	r->wait.has_place = false;
-	zone = zone_of(r);
-	count_places(zone, -1);
-	mutex_lock(&zone->mutex);
-	zone->signed_in -= r->wait.is_signed_in;
-	if (--zone->taken == 0 && zone->closing)
-		pthread_cond_broadcast(&zone->due);
-	mutex_unlock(&zone->mutex);
+	r->wait.has_slot = false;
+	list = list_of(r);
+	count_slots(list, -1);
+	mutex_lock(&list->mutex);
+	list->signed_in -= r->wait.is_signed_in;
+	if (--list->taken == 0 && list->closing)
+		pthread_cond_broadcast(&list->due);
+	mutex_unlock(&list->mutex);
 }
 
 bool
-parking_has_place(struct parking *p, enum parking_kind kind)
+suspension_has_slot(struct suspension *p, enum wait_kind kind)
 {
-	struct zone *zone = &p->zones[kind];
+	struct wait_list *list = &p->lists[kind];
 	bool has;
 
-	mutex_lock(&zone->mutex);
-	has = zone->taken < zone->rules.places;
-	mutex_unlock(&zone->mutex);
+	mutex_lock(&list->mutex);
+	has = list->taken < list->rules.slots;
+	mutex_unlock(&list->mutex);
 	return has;
 }
 
 bool
-parking_is_crowded(const struct request *r)
+suspension_is_crowded(const struct request *r)
 {
-	return atomic_load(&zone_of(r)->idle) == 0;
+	return atomic_load(&list_of(r)->idle) == 0;
 }
 
 /*
- * Keep an empty request for the next parking_swap(), unless there are enough.
+ * Keep an empty request for the next suspension_swap(), unless there are
+ * enough.
  */
 static void
-put_by(struct zone *zone, struct request *r)
+keep_spare(struct wait_list *list, struct request *r)
 {
-	mutex_lock(&zone->mutex);
-	if (zone->nspares < zone->rules.spares) {
-		r->next = zone->spares;
-		zone->spares = r;
-		zone->nspares++;
+	mutex_lock(&list->mutex);
+	if (list->nspares < list->rules.spares) {
+		r->next = list->spares;
+		list->spares = r;
+		list->nspares++;
 		r = NULL;
 	}
-	mutex_unlock(&zone->mutex);
+	mutex_unlock(&list->mutex);
 	request_free(&r);
 }
 
 bool
-parking_may_wait(const struct request *r)
+suspension_may_wait(const struct request *r)
 {
 	return r->wait.due != DUE_SILENT && r->wait.due != DUE_STOP &&
 	       !atomic_load(&r->server->stopping);
@@ -150,7 +151,7 @@ parking_may_wait(const struct request *r)
 
 /* The requests are linked by next. */
 static void
-add_all_due(struct zone *zone, struct request *first, enum due why)
+add_all_due(struct wait_list *list, struct request *first, enum due why)
 {
 	struct request *r, **last = NULL;
 
@@ -159,23 +160,23 @@ add_all_due(struct zone *zone, struct request *first, enum due why)
 		request_step(r, REQUEST_DUE);
 		last = &r->next;
 	}
-	mutex_lock(&zone->mutex);
-	*zone->last = first;
-	zone->last = last;
-	pthread_cond_signal(&zone->due);
-	mutex_unlock(&zone->mutex);
+	mutex_lock(&list->mutex);
+	*list->last = first;
+	list->last = last;
+	pthread_cond_signal(&list->due);
+	mutex_unlock(&list->mutex);
 }
 
 static void
-add_due(struct zone *zone, struct request *r, enum due why)
+add_due(struct wait_list *list, struct request *r, enum due why)
 {
 	r->next = NULL;
-	add_all_due(zone, r, why);
+	add_all_due(list, r, why);
 }
 
 /* Whether the web server has closed the connection, and so nobody reads on. */
 static bool
-is_deserted(const struct request *r)
+is_disconnected(const struct request *r)
 {
 	struct pollfd p = {r->fcgx.ipcFd, 0, 0};
 
@@ -183,60 +184,60 @@ is_deserted(const struct request *r)
 }
 
 void
-parking_park(struct request *r)
+suspension_add(struct request *r)
 {
-	assert(r->wait.has_place);
+	assert(r->wait.has_slot);
 	log_about(NULL);
-	if (r->streaming.is_broken || is_deserted(r)) {
+	if (r->streaming.is_broken || is_disconnected(r)) {
 		request_free(&r);
 		return;
 	}
 	request_rest(r);
-	streaming_rest(r);
-	request_step(r, REQUEST_PARKED);
+	streaming_unreserve(r);
+	request_step(r, REQUEST_SUSPENDED);
 	if (r->wait.gives_way && !streaming_has_backlog(r))
-		add_due(zone_of(r), r, DUE_TURN);
+		add_due(list_of(r), r, DUE_TURN);
 	else
-		lookout_add(r->server->parking->lookout, r);
+		watcher_add(r->server->suspension->watcher, r);
 }
 
 struct request *
-parking_swap(struct request *r, enum parking_kind kind)
+suspension_swap(struct request *r, enum wait_kind kind)
 {
 	struct request *spare = NULL;
-	struct zone *zone;
+	struct wait_list *list;
 
 	r->wait.kind = kind;
-	zone = zone_of(r);
-	mutex_lock(&zone->mutex);
-	if (take_place(zone, r) && (spare = zone->spares) != NULL) {
-		zone->spares = spare->next;
-		zone->nspares--;
+	list = list_of(r);
+	mutex_lock(&list->mutex);
+	if (take_slot(list, r) && (spare = list->spares) != NULL) {
+		list->spares = spare->next;
+		list->nspares--;
 	}
-	mutex_unlock(&zone->mutex);
-	if (!r->wait.has_place)
+	mutex_unlock(&list->mutex);
+	if (!r->wait.has_slot)
 		return NULL;
-	count_places(zone, 1);
+	count_slots(list, 1);
 	return spare != NULL ? spare : request_make(r->server);
 }
 
 void
-parking_call(struct request *r, enum parking_kind kind)
+suspension_wake(struct request *r, enum wait_kind kind)
 {
-	add_all_due(&r->server->parking->zones[kind], r, DUE_CALLED);
+	add_all_due(&r->server->suspension->lists[kind], r, DUE_CALLED);
 }
 
 void
-parking_abandon(struct request *r)
+suspension_abandon(struct request *r)
 {
-	add_due(zone_of(r), r, DUE_LOST);
+	add_due(list_of(r), r, DUE_LOST);
 }
 
 static void
 on_found(struct request *r, enum due why)
 {
 	r->wait.patience = store_deadline(r->server->store);
-	add_due(zone_of(r), r, why);
+	add_due(list_of(r), r, why);
 }
 
 /*
@@ -244,48 +245,48 @@ on_found(struct request *r, enum due why)
  * NULL: there will be none any more.
  */
 static struct request *
-take_due(struct zone *zone)
+pop_due(struct wait_list *list)
 {
 	struct request *r;
 
-	mutex_lock(&zone->mutex);
-	atomic_fetch_add(&zone->idle, 1);
-	while (zone->first == NULL && !(zone->closing && zone->taken == 0))
-		mutex_wait(&zone->mutex, &zone->due);
-	atomic_fetch_sub(&zone->idle, 1);
-	if ((r = zone->first) != NULL) {
-		zone->first = zone->rules.threads == 1 ? NULL : r->next;
-		if (zone->first == NULL)
-			zone->last = &zone->first;
+	mutex_lock(&list->mutex);
+	atomic_fetch_add(&list->idle, 1);
+	while (list->first == NULL && !(list->closing && list->taken == 0))
+		mutex_wait(&list->mutex, &list->due);
+	atomic_fetch_sub(&list->idle, 1);
+	if ((r = list->first) != NULL) {
+		list->first = list->rules.threads == 1 ? NULL : r->next;
+		if (list->first == NULL)
+			list->last = &list->first;
 		else
 			r->next = NULL;
 	}
-	mutex_unlock(&zone->mutex);
+	mutex_unlock(&list->mutex);
 	return r;
 }
 
 static void
-serve_request(struct zone *zone, struct request *r)
+serve_request(struct wait_list *list, struct request *r)
 {
 	if (r->wait.due == DUE_STALL)
 		streaming_cut_off(r);
 	if (r->streaming.has_ended && r->wait.due != DUE_GONE)
 		request_end(r);
 	else if (r->wait.due != DUE_GONE && streaming_resume(r))
-		zone->rules.run(r);
+		list->rules.run(r);
 	if (r->wait.due == DUE_LOST)
 		return;
 	if (r->state == REQUEST_WAITING)
-		parking_park(r);
+		suspension_add(r);
 	else if (r->state == REQUEST_EMPTY)
-		put_by(zone, r);
+		keep_spare(list, r);
 	else
 		request_free(&r); /* nobody reads the answer */
 }
 
 /* Their answers on a multiplexed connection are written together. */
 static void
-serve_in_a_row(struct zone *zone, struct request *r)
+serve_batch(struct wait_list *list, struct request *r)
 {
 	bool has_calls = false;
 	struct request *next;
@@ -294,100 +295,100 @@ serve_in_a_row(struct zone *zone, struct request *r)
 		next = r->next;
 		has_calls = has_calls || r->mux_call != NULL;
 		r->wait.is_followed = next != NULL;
-		serve_request(zone, r);
+		serve_request(list, r);
 	}
 	if (has_calls)
 		muxes_flush(
-		    connections_muxes(zone->parking->server->connections));
+		    connections_muxes(list->suspension->server->connections));
 }
 
 static void *
 serve_due(void *arg)
 {
-	struct zone *zone = arg;
+	struct wait_list *list = arg;
 	struct request *r;
 
-	while ((r = take_due(zone)) != NULL)
-		serve_in_a_row(zone, r);
+	while ((r = pop_due(list)) != NULL)
+		serve_batch(list, r);
 	return NULL;
 }
 
 static void
-zone_init(struct parking *p, enum parking_kind kind,
-    const struct parking_rules *rules)
+list_init(struct suspension *p, enum wait_kind kind,
+    const struct suspension_rules *rules)
 {
-	struct zone *zone = &p->zones[kind];
+	struct wait_list *list = &p->lists[kind];
 
-	*zone = (struct zone){.parking = p, .rules = *rules};
-	zone->last = &zone->first;
-	zone->threads = xcalloc(rules->threads, sizeof(*zone->threads));
-	mutex_init(&zone->mutex);
-	pthread_cond_init(&zone->due, NULL);
+	*list = (struct wait_list){.suspension = p, .rules = *rules};
+	list->last = &list->first;
+	list->threads = xcalloc(rules->threads, sizeof(*list->threads));
+	mutex_init(&list->mutex);
+	pthread_cond_init(&list->due, NULL);
 }
 
 static void
-zone_fini(struct zone *zone)
+list_fini(struct wait_list *list)
 {
 	struct request *r;
 
-	while ((r = zone->spares) != NULL) {
-		zone->spares = r->next;
+	while ((r = list->spares) != NULL) {
+		list->spares = r->next;
 		request_free(&r);
 	}
-	pthread_cond_destroy(&zone->due);
-	mutex_fini(&zone->mutex);
-	free(zone->threads);
+	pthread_cond_destroy(&list->due);
+	mutex_fini(&list->mutex);
+	free(list->threads);
 }
 
 /* Returns 0, or an errno. */
 static int
-start_threads(struct zone *zone)
+start_threads(struct wait_list *list)
 {
 	int r = 0;
 
-	while (r == 0 && zone->nthreads < zone->rules.threads) {
+	while (r == 0 && list->nthreads < list->rules.threads) {
 		r = pthread_create(
-		    &zone->threads[zone->nthreads], NULL, serve_due, zone);
-		zone->nthreads += r == 0;
+		    &list->threads[list->nthreads], NULL, serve_due, list);
+		list->nthreads += r == 0;
 	}
 	return r;
 }
 
 /* End the threads of a kind, after its last request has been answered. */
 static void
-end_threads(struct zone *zone)
+end_threads(struct wait_list *list)
 {
-	mutex_lock(&zone->mutex);
-	zone->closing = true;
-	pthread_cond_broadcast(&zone->due);
-	mutex_unlock(&zone->mutex);
-	while (zone->nthreads > 0)
-		pthread_join(zone->threads[--zone->nthreads], NULL);
+	mutex_lock(&list->mutex);
+	list->closing = true;
+	pthread_cond_broadcast(&list->due);
+	mutex_unlock(&list->mutex);
+	while (list->nthreads > 0)
+		pthread_join(list->threads[--list->nthreads], NULL);
 }
 
 enum err
-parking_new(struct parking **out, struct server *server,
-    const struct parking_rules *rules)
+suspension_new(struct suspension **out, struct server *server,
+    const struct suspension_rules *rules)
 {
-	struct parking *p = xcalloc(1, sizeof(*p));
-	unsigned int places = 0;
-	enum parking_kind k;
+	struct suspension *p = xcalloc(1, sizeof(*p));
+	unsigned int slots = 0;
+	enum wait_kind k;
 	int r = 0;
 
 	p->server = server;
-	for (k = 0; k < PARKING_KINDS; k++) {
-		zone_init(p, k, &rules[k]);
-		places += rules[k].places + rules[k].reserve;
+	for (k = 0; k < WAIT_KINDS; k++) {
+		list_init(p, k, &rules[k]);
+		slots += rules[k].slots + rules[k].reserve;
 	}
-	if (lookout_new(&p->lookout, server, places, on_found) != ERR_OK) {
-		parking_free(&p);
+	if (watcher_new(&p->watcher, server, slots, on_found) != ERR_OK) {
+		suspension_free(&p);
 		return ERR_IO;
 	}
-	for (k = 0; r == 0 && k < PARKING_KINDS; k++)
-		r = start_threads(&p->zones[k]);
+	for (k = 0; r == 0 && k < WAIT_KINDS; k++)
+		r = start_threads(&p->lists[k]);
 	if (r != 0) {
 		log_error("parking", "starting a thread: %s", strerror(r));
-		parking_free(&p);
+		suspension_free(&p);
 		return ERR_IO;
 	}
 	*out = p;
@@ -395,18 +396,18 @@ parking_new(struct parking **out, struct server *server,
 }
 
 void
-parking_free(struct parking **pp)
+suspension_free(struct suspension **pp)
 {
-	struct parking *p = *pp;
-	enum parking_kind k;
+	struct suspension *p = *pp;
+	enum wait_kind k;
 
 	if (p == NULL)
 		return;
-	for (k = 0; k < PARKING_KINDS; k++)
-		end_threads(&p->zones[k]);
-	lookout_free(&p->lookout);
-	for (k = 0; k < PARKING_KINDS; k++)
-		zone_fini(&p->zones[k]);
+	for (k = 0; k < WAIT_KINDS; k++)
+		end_threads(&p->lists[k]);
+	watcher_free(&p->watcher);
+	for (k = 0; k < WAIT_KINDS; k++)
+		list_fini(&p->lists[k]);
 	free(p);
 	*pp = NULL;
 }

@@ -11,15 +11,15 @@
 
 #include "store/process/wakeup.h"
 
-enum parking_kind {
-	PARKING_POLL,   /* for events: see poll.h */
-	PARKING_APPEND, /* for the disk: see fcgi/service/pending_write.h */
-	PARKING_RETRY,  /* for the next master, in a place of the former kind */
-	PARKING_LIVE, /* for events to send on: see fcgi/http/routes/live_feed.h
-		       */
-	PARKING_READ, /* for a client to take what there is */
-	PARKING_DUPLEX, /* for a client to say more, and for events */
-	PARKING_KINDS
+enum wait_kind {
+	WAIT_POLL,   /* for events: see poll.h */
+	WAIT_APPEND, /* for the disk: see fcgi/service/pending_write.h */
+	WAIT_RETRY,  /* for the next master, in a place of the former kind */
+	WAIT_LIVE,   /* for events to send on: see fcgi/http/routes/live_feed.h
+		      */
+	WAIT_READ,   /* for a client to take what there is */
+	WAIT_DUPLEX, /* for a client to say more, and for events */
+	WAIT_KINDS
 };
 
 /* Why a request runs again. */
@@ -27,8 +27,8 @@ enum due {
 	DUE_NOT,    /* it has not waited yet */
 	DUE_MOVED,  /* the stream may look different */
 	DUE_HEARD,  /* the client has said more: see duplex.h */
-	DUE_CALLED, /* by parking_call() */
-	DUE_LOST,   /* by parking_abandon() */
+	DUE_CALLED, /* by suspension_wake() */
+	DUE_LOST,   /* by suspension_abandon() */
 	DUE_TIME,   /* it is over */
 	DUE_TURN,   /* it gave way to others */
 	DUE_ROOM,   /* it may send more: see streaming.h */
@@ -43,8 +43,8 @@ enum due {
 
 /* What a request waits for, and what came of it. */
 struct waiting {
-	enum parking_kind kind;
-	bool has_place;    /* of this kind */
+	enum wait_kind kind;
+	bool has_slot;     /* of this kind */
 	bool is_signed_in; /* when it took the place */
 	bool gives_way;    /* it only waits until others have had their turn */
 	bool hears;        /* it is also due when its client says more */

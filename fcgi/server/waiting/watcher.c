@@ -21,51 +21,51 @@
 #include "store/process/store.h"
 
 /* How late it may be noticed that time is up or the worker stops. */
-#define LONGEST_NAP_MS 250
+#define MAX_SLEEP_MS 250
 
 /* Connections that are told of at a time. */
-#define MOST_TOLD 64
-#define THE_END   0 /* a ticket that no request has */
+#define MAX_EVENTS 64
+#define END_ID     0 /* a ticket that no request has */
 
 /*
  * What is looked at for each request after each commit: all of it lies together
  * in memory.
  */
-struct place {
+struct slot {
 	struct request *request;
-	uint64_t ticket; /* a connection's number may soon be another's */
+	uint64_t id; /* a connection's number may soon be another's */
 	struct wakeup_mark marks[WAIT_MARKS];
 	unsigned int nmarks;
-	bool for_room, for_share, hears, has_urgent_mark;
+	bool for_space, for_memory, for_input, has_urgent_mark;
 	bool for_results;
 	int64_t deadline, rests_until;
 	int64_t stalls_ms; /* when its share may be reclaimed; 0: it has none */
 };
 
-struct lookout {
+struct watcher {
 	struct server *server;
 	struct wakeup *wakeup;
-	lookout_found_f *found;
+	watcher_found_f *found;
 
 	struct mutex mutex;
 	pthread_cond_t added; /* or closing */
-	struct place *places;
+	struct slot *slots;
 	size_t n, max;
-	uint64_t last_ticket;
+	uint64_t last_id;
 	int64_t awake_ms; /* when the guard looks next, in clock_mono_ms() */
 	bool closing;
 
 	int epoll, end; /* end: can be read when the lookout closes */
-	pthread_t guard, listener;
-	bool has_guard, has_listener;
+	pthread_t scanner, listener;
+	bool has_scanner, has_listener;
 };
 
 static int
-watch_fd(struct lookout *l, int fd, uint32_t events, uint64_t ticket)
+watch_fd(struct watcher *l, int fd, uint32_t events, uint64_t id)
 {
 	struct epoll_event e = {.events = events};
 
-	e.data.u64 = ticket;
+	e.data.u64 = id;
 	return epoll_ctl(l->epoll, EPOLL_CTL_ADD, fd, &e);
 }
 
@@ -74,7 +74,7 @@ watch_fd(struct lookout *l, int fd, uint32_t events, uint64_t ticket)
  * its own.
  */
 static void
-hand_over(struct lookout *l, struct place *p, enum due why)
+hand_over(struct watcher *l, struct slot *p, enum due why)
 {
 	struct request *r = p->request;
 	unsigned int i;
@@ -84,53 +84,53 @@ hand_over(struct lookout *l, struct place *p, enum due why)
 	epoll_ctl(l->epoll, EPOLL_CTL_DEL, r->fcgx.ipcFd, NULL);
 	if (p->for_results)
 		epoll_ctl(l->epoll, EPOLL_CTL_DEL, r->wait.results_fd, NULL);
-	*p = l->places[--l->n];
+	*p = l->slots[--l->n];
 	l->found(r, why);
 }
 
 /* A request that has a backlog waits only for room to send it. */
-static struct place
-place_for_room(struct request *r)
+static struct slot
+slot_for_backlog(struct request *r)
 {
 	int64_t now = clock_mono_ms();
-	struct place p = {
-	    .request = r, .for_room = true, .deadline = now + r->answering_ms};
+	struct slot p = {
+	    .request = r, .for_space = true, .deadline = now + r->answering_ms};
 
-	if (r->streaming.share.bytes > 0)
+	if (r->streaming.reservation.bytes > 0)
 		p.stalls_ms =
 		    now + (int64_t)r->server->conf->stall_seconds * 1000;
 	return p;
 }
 
-static struct place
-place_of(struct request *r)
+static struct slot
+slot_of(struct request *r)
 {
 	const struct waiting *w = &r->wait;
-	struct place p = {.request = r,
+	struct slot p = {.request = r,
 	    .nmarks = w->nmarks,
-	    .hears = w->hears,
+	    .for_input = w->hears,
 	    .for_results = w->owes_answers,
 	    .has_urgent_mark = w->has_urgent_mark && w->nmarks > 0,
 	    .deadline = w->deadline,
 	    .rests_until = w->rests_until};
 
 	if (streaming_has_backlog(r))
-		return place_for_room(r);
-	if (r->streaming.awaits_share)
-		return (struct place){
-		    .request = r, .for_share = true, .deadline = w->deadline};
+		return slot_for_backlog(r);
+	if (r->streaming.awaits_memory)
+		return (struct slot){
+		    .request = r, .for_memory = true, .deadline = w->deadline};
 	memcpy(p.marks, w->marks, sizeof(p.marks));
 	return p;
 }
 
 static bool
-has_got_share(const struct place *p)
+has_got_memory(const struct slot *p)
 {
-	return p->for_share && !p->request->streaming.share.is_queued;
+	return p->for_memory && !p->request->streaming.reservation.is_queued;
 }
 
 static bool
-has_moved(struct lookout *l, const struct place *p)
+has_moved(struct watcher *l, const struct slot *p)
 {
 	unsigned int i = 0;
 
@@ -140,10 +140,10 @@ has_moved(struct lookout *l, const struct place *p)
 }
 
 void
-lookout_add(struct lookout *l, struct request *r)
+watcher_add(struct watcher *l, struct request *r)
 {
-	struct place p = place_of(r);
-	uint32_t events = p.for_room ? EPOLLOUT : EPOLLRDHUP;
+	struct slot p = slot_of(r);
+	uint32_t events = p.for_space ? EPOLLOUT : EPOLLRDHUP;
 	bool is_early;
 	unsigned int i;
 
@@ -151,15 +151,15 @@ lookout_add(struct lookout *l, struct request *r)
 		wakeup_watch(l->wakeup, &p.marks[i]);
 	mutex_lock(&l->mutex);
 	assert(l->n < l->max);
-	p.ticket = ++l->last_ticket;
+	p.id = ++l->last_id;
 	if (p.for_results &&
-	    watch_fd(l, r->wait.results_fd, EPOLLIN, p.ticket) != 0)
-		p.deadline = clock_mono_ms() + LONGEST_NAP_MS;
-	is_early = p.deadline < l->awake_ms || has_got_share(&p);
-	l->places[l->n++] = p;
+	    watch_fd(l, r->wait.results_fd, EPOLLIN, p.id) != 0)
+		p.deadline = clock_mono_ms() + MAX_SLEEP_MS;
+	is_early = p.deadline < l->awake_ms || has_got_memory(&p);
+	l->slots[l->n++] = p;
 	/* If the kernel has no memory to watch it, its end is noticed later. */
 	watch_fd(
-	    l, r->fcgx.ipcFd, p.hears ? events | EPOLLIN : events, p.ticket);
+	    l, r->fcgx.ipcFd, p.for_input ? events | EPOLLIN : events, p.id);
 	pthread_cond_signal(&l->added);
 	mutex_unlock(&l->mutex);
 	/* A stream that moved before it was watched has woken nobody. */
@@ -172,15 +172,15 @@ lookout_add(struct lookout *l, struct request *r)
  * may be left alone.
  */
 static enum due
-look_at(struct lookout *l, const struct place *p, int64_t now, int64_t *left)
+check_slot(struct watcher *l, const struct slot *p, int64_t now, int64_t *left)
 {
 	*left = p->deadline - now;
 	if (atomic_load(&l->server->stopping) ||
 	    store_is_lost(l->server->store))
 		return DUE_STOP;
 	if (*left <= 0)
-		return p->for_room ? DUE_GONE : DUE_TIME;
-	if (has_got_share(p))
+		return p->for_space ? DUE_GONE : DUE_TIME;
+	if (has_got_memory(p))
 		return DUE_ROOM;
 	if (p->stalls_ms != 0 && p->stalls_ms <= now &&
 	    output_budget_reclaims(l->server->output_budget, now))
@@ -197,28 +197,28 @@ look_at(struct lookout *l, const struct place *p, int64_t now, int64_t *left)
 
 /* Hand over all requests that are due; returns how long the guard may sleep. */
 static int64_t
-go_over(struct lookout *l)
+scan_slots(struct watcher *l)
 {
-	int64_t now = clock_mono_ms(), nap = LONGEST_NAP_MS, left;
+	int64_t now = clock_mono_ms(), sleep_ms = MAX_SLEEP_MS, left;
 	enum due why;
 	size_t i = 0;
 
 	while (i < l->n) {
-		why = look_at(l, &l->places[i], now, &left);
+		why = check_slot(l, &l->slots[i], now, &left);
 		if (why != DUE_NOT)
-			hand_over(l, &l->places[i], why);
-		else if (i++, left < nap)
-			nap = left;
+			hand_over(l, &l->slots[i], why);
+		else if (i++, left < sleep_ms)
+			sleep_ms = left;
 	}
-	return nap;
+	return sleep_ms;
 }
 
 static void *
-guard(void *arg)
+scanner(void *arg)
 {
-	struct lookout *l = arg;
+	struct watcher *l = arg;
 	uint32_t seen;
-	int64_t nap;
+	int64_t sleep_ms;
 
 	mutex_lock(&l->mutex);
 	while (!l->closing) {
@@ -227,10 +227,10 @@ guard(void *arg)
 			continue;
 		}
 		seen = wakeup_now(l->wakeup);
-		nap = go_over(l);
-		l->awake_ms = clock_mono_ms() + nap;
+		sleep_ms = scan_slots(l);
+		l->awake_ms = clock_mono_ms() + sleep_ms;
 		mutex_unlock(&l->mutex);
-		wakeup_sleep(l->wakeup, seen, nap);
+		wakeup_sleep(l->wakeup, seen, sleep_ms);
 		mutex_lock(&l->mutex);
 	}
 	mutex_unlock(&l->mutex);
@@ -243,11 +243,11 @@ guard(void *arg)
  * client that is gone, gets what there is.
  */
 static enum due
-meaning_of(uint32_t events, bool hears)
+meaning_of(uint32_t events, bool for_input)
 {
 	if ((events & (EPOLLHUP | EPOLLERR)) != 0)
 		return DUE_GONE;
-	if (hears)
+	if (for_input)
 		return DUE_HEARD;
 	return (events & EPOLLRDHUP) != 0 ? DUE_SILENT : DUE_ROOM;
 }
@@ -257,29 +257,29 @@ meaning_of(uint32_t events, bool hears)
  * for another reason.
  */
 static void
-hand_over_told(struct lookout *l, const struct epoll_event *e)
+hand_over_ready(struct watcher *l, const struct epoll_event *e)
 {
 	size_t i = 0;
 
-	while (i < l->n && l->places[i].ticket != e->data.u64)
+	while (i < l->n && l->slots[i].id != e->data.u64)
 		i++;
 	if (i < l->n)
-		hand_over(l, &l->places[i],
-		    meaning_of(e->events, l->places[i].hears));
+		hand_over(l, &l->slots[i],
+		    meaning_of(e->events, l->slots[i].for_input));
 }
 
 static void *
 listen_to_connections(void *arg)
 {
-	struct lookout *l = arg;
-	struct epoll_event told[MOST_TOLD];
+	struct watcher *l = arg;
+	struct epoll_event events[MAX_EVENTS];
 	int i, n;
 
 	for (;;) {
-		n = epoll_wait(l->epoll, told, MOST_TOLD, -1);
+		n = epoll_wait(l->epoll, events, MAX_EVENTS, -1);
 		mutex_lock(&l->mutex);
 		for (i = 0; i < n; i++)
-			hand_over_told(l, &told[i]);
+			hand_over_ready(l, &events[i]);
 		if (l->closing)
 			break;
 		mutex_unlock(&l->mutex);
@@ -289,41 +289,41 @@ listen_to_connections(void *arg)
 }
 
 static int
-start_threads(struct lookout *l)
+start_threads(struct watcher *l)
 {
 	int r;
 
 	l->epoll = epoll_create1(EPOLL_CLOEXEC);
 	l->end = eventfd(0, EFD_CLOEXEC);
 	if (l->epoll < 0 || l->end < 0 ||
-	    watch_fd(l, l->end, EPOLLIN, THE_END) != 0)
+	    watch_fd(l, l->end, EPOLLIN, END_ID) != 0)
 		return errno;
-	r = pthread_create(&l->guard, NULL, guard, l);
-	l->has_guard = r == 0;
+	r = pthread_create(&l->scanner, NULL, scanner, l);
+	l->has_scanner = r == 0;
 	if (r == 0)
 		r = pthread_create(
 		    &l->listener, NULL, listen_to_connections, l);
-	l->has_listener = l->has_guard && r == 0;
+	l->has_listener = l->has_scanner && r == 0;
 	return r;
 }
 
 enum err
-lookout_new(struct lookout **out, struct server *server, unsigned int max,
-    lookout_found_f *found)
+watcher_new(struct watcher **out, struct server *server, unsigned int max,
+    watcher_found_f *found)
 {
-	struct lookout *l = xcalloc(1, sizeof(*l));
+	struct watcher *l = xcalloc(1, sizeof(*l));
 	int r;
 
-	*l = (struct lookout){.server = server,
+	*l = (struct watcher){.server = server,
 	    .wakeup = store_wakeup(server->store),
 	    .found = found,
 	    .max = max};
-	l->places = xcalloc(max, sizeof(*l->places));
+	l->slots = xcalloc(max, sizeof(*l->slots));
 	mutex_init(&l->mutex);
 	pthread_cond_init(&l->added, NULL);
 	if ((r = start_threads(l)) != 0) {
 		log_error("lookout", "starting the thread: %s", strerror(r));
-		lookout_free(&l);
+		watcher_free(&l);
 		return ERR_IO;
 	}
 	*out = l;
@@ -331,7 +331,7 @@ lookout_new(struct lookout **out, struct server *server, unsigned int max,
 }
 
 static void
-end_threads(struct lookout *l)
+end_threads(struct watcher *l)
 {
 	mutex_lock(&l->mutex);
 	assert(l->n == 0);
@@ -342,9 +342,9 @@ end_threads(struct lookout *l)
 		eventfd_write(l->end, 1);
 		pthread_join(l->listener, NULL);
 	}
-	if (l->has_guard) {
+	if (l->has_scanner) {
 		wakeup_wake(l->wakeup);
-		pthread_join(l->guard, NULL);
+		pthread_join(l->scanner, NULL);
 	}
 }
 
@@ -356,9 +356,9 @@ close_fd(int fd)
 }
 
 void
-lookout_free(struct lookout **lp)
+watcher_free(struct watcher **lp)
 {
-	struct lookout *l = *lp;
+	struct watcher *l = *lp;
 
 	if (l == NULL)
 		return;
@@ -367,7 +367,7 @@ lookout_free(struct lookout **lp)
 	close_fd(l->end);
 	pthread_cond_destroy(&l->added);
 	mutex_fini(&l->mutex);
-	free(l->places);
+	free(l->slots);
 	free(l);
 	*lp = NULL;
 }

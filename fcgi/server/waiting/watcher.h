@@ -10,25 +10,25 @@
 
 #include "fcgi/server/waiting/suspension.h"
 
-struct lookout;
+struct watcher;
 
 /*
  * Called once for each request.  The lookout has forgotten it then, and holds a
  * mutex.
  */
-typedef void lookout_found_f(struct request *, enum due);
+typedef void watcher_found_f(struct request *, enum due);
 
 /*
  * Make one for at most max requests at a time.  ERR_IO: the system refused a
  * thread or a file, as the log says.
  */
-enum err lookout_new(
-    struct lookout **, struct server *, unsigned int max, lookout_found_f *);
+enum err watcher_new(
+    struct watcher **, struct server *, unsigned int max, watcher_found_f *);
 
 /* To be called when all requests have been found.  Accepts NULL inside. */
-void lookout_free(struct lookout **);
+void watcher_free(struct watcher **);
 
 /* Look out for what request->wait names, and for its connection's end. */
-void lookout_add(struct lookout *, struct request *);
+void watcher_add(struct watcher *, struct request *);
 
 #endif

@@ -11,7 +11,7 @@
 #include "store/read/stream.h"
 
 /* KurrentDB decodes messages of 16 MiB, however low its limits are set. */
-#define LEAST_MESSAGE ((size_t)17 << 20)
+#define MIN_MESSAGE ((size_t)17 << 20)
 
 static size_t
 limit_for(const struct request *r, size_t setting, size_t by_default)
@@ -37,19 +37,19 @@ admission_max_message(const struct conf *c)
 {
 	size_t n = c->max_append_bytes + c->max_append_bytes / 2;
 
-	return MAX(n, LEAST_MESSAGE);
+	return MAX(n, MIN_MESSAGE);
 }
 
-struct question {
+struct access_check {
 	const struct identity *who;
 	struct slice stream;
 };
 
-/* A run_body_f. */
+/* A transaction_f. */
 static enum err
 check_right(struct txn *tx, void *arg)
 {
-	const struct question *q = arg;
+	const struct access_check *q = arg;
 	struct access_subject subject = {.name = q->stream};
 	struct stream s;
 	enum err e = stream_lookup(tx, q->stream, &s);
@@ -63,7 +63,8 @@ check_right(struct txn *tx, void *arg)
 bool
 admission_is_denied(struct request *r, struct slice stream)
 {
-	struct question q = {r->who, stream};
+	struct access_check q = {r->who, stream};
 
-	return run_read(r->server->store, check_right, &q) == ERR_DENIED;
+	return transaction_read(r->server->store, check_right, &q) ==
+	       ERR_DENIED;
 }

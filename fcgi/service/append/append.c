@@ -64,7 +64,7 @@ append_await_replica(struct request *r, const struct append *a)
 			end = a->position + 1;
 	/* If the wait times out, the append has succeeded all the same. */
 	if (role_has_peers(store_role(st)) && role_acked(store_role(st)) < end)
-		run_await_end(st, end);
+		transaction_await_end(st, end);
 }
 
 /* Indexes are the only streams that administrators cannot write to. */
@@ -127,7 +127,7 @@ append_fail_list(struct request *r, const struct append *a, enum err e)
 	const struct append *again;
 
 	if (e == ERR_INVALID) {
-		again = refusal_find_again(a);
+		again = refusal_find_same_stream(a);
 		fail_titled(r, again != NULL ? ERR_STREAM_TWICE : e,
 		    INVALID_BODY, NULL);
 		refusal_explain_list(why, a);

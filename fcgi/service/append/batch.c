@@ -34,7 +34,7 @@
 /* The largest append that the call's own thread writes. */
 #define LONE_BYTES ((size_t)1 << 20)
 
-#define LOOK_MS 10 /* whether there is a master again */
+#define POLL_MS 10 /* whether there is a master again */
 
 static struct store *
 store_of(const struct batch_call *b)
@@ -48,7 +48,7 @@ free_append(struct batch_append *a)
 	TAILQ_REMOVE(&a->call->all, a, link);
 	identity_free(&a->who);
 	new_events_fini(&a->events);
-	input_budget_charge(&a->charge, 0);
+	input_budget_charge(&a->cost, 0);
 	free(a);
 }
 
@@ -75,7 +75,7 @@ on_done(void *arg, enum err e)
 	struct batch_call *b = a->call;
 
 	a->written = e;
-	if (a->was_left && e == ERR_UNAVAILABLE)
+	if (a->is_async && e == ERR_UNAVAILABLE)
 		atomic_store(&b->has_outage, true);
 	before = atomic_load(&b->done);
 	do
@@ -87,14 +87,14 @@ on_done(void *arg, enum err e)
 
 /* Take the appends that the writer has finished, oldest first. */
 static struct batch_append *
-take_done(struct batch_call *b)
+collect_done(struct batch_call *b)
 {
 	struct batch_append *a, *next, *list = NULL;
-	eventfd_t told = 0;
+	eventfd_t signalled = 0;
 
-	eventfd_read(b->fd, &told);
+	eventfd_read(b->fd, &signalled);
 	a = atomic_exchange(&b->done, NULL);
-	b->unsignalled += (a != NULL) - told;
+	b->unsignalled += (a != NULL) - signalled;
 	for (; a != NULL; a = next) {
 		next = a->next;
 		a->result = a->written;
@@ -113,7 +113,7 @@ free_call(struct batch_call *b)
 
 	while (b->submitted > 0 || b->unsignalled > 0) {
 		poll(&p, 1, -1);
-		for (a = take_done(b); a != NULL; a = next) {
+		for (a = collect_done(b); a != NULL; a = next) {
 			next = a->next;
 			free_append(a);
 			b->submitted--;
@@ -143,13 +143,13 @@ begin_try(struct batch_append *a)
 }
 
 static void
-leave_append(struct batch_call *b, struct batch_append *a)
+submit_later(struct batch_call *b, struct batch_append *a)
 {
 	enum err e;
 
-	a->was_left = begin_try(a);
+	a->is_async = begin_try(a);
 	a->change.is_withdrawn = &b->has_outage;
-	if (!a->was_left)
+	if (!a->is_async)
 		on_done(a, a->result);
 	else if ((e = submit_change_later(
 		      store_of(b), &a->change, on_done, a)) != ERR_OK)
@@ -163,7 +163,7 @@ static void
 await_appends(struct batch_call *b, struct batch_append *first,
     bool (*is_due)(struct batch_append *), bool waits)
 {
-	struct append *due[BATCH_MOST_APPENDS] = {NULL};
+	struct append *due[BATCH_MAX_APPENDS] = {NULL};
 	struct batch_append *a;
 	size_t i = 0, n = 0;
 
@@ -220,24 +220,24 @@ static void
 submit_ready(struct batch_call *b)
 {
 	struct batch_append *a = b->ready.first;
-	bool may_leave;
+	bool may_defer;
 
 	if (a == NULL)
 		return;
 	if (b->submitted == 0)
 		atomic_store(&b->has_outage, false);
-	may_leave = !atomic_load(&b->has_outage) &&
-		    submit_may_leave(store_of(b)) && !is_lone(b);
+	may_defer = !atomic_load(&b->has_outage) &&
+		    submit_may_defer(store_of(b)) && !is_lone(b);
 	/* Earlier appends may need a retry, and must be written first. */
-	if (!may_leave && b->submitted > 0)
+	if (!may_defer && b->submitted > 0)
 		return;
-	if (!may_leave)
+	if (!may_defer)
 		await_appends(b, a, begin_try, false);
 	while ((a = b->ready.first) != NULL && !await_master(b)) {
 		batch_list_remove(&b->ready, a);
 		b->submitted++;
-		if (may_leave)
-			leave_append(b, a);
+		if (may_defer)
+			submit_later(b, a);
 		else
 			on_done(a, a->result);
 	}
@@ -252,7 +252,7 @@ submit_ready(struct batch_call *b)
 static bool
 begin_retry(struct batch_append *a)
 {
-	if (!a->was_left ||
+	if (!a->is_async ||
 	    (a->result != ERR_NOT_MASTER && a->result != ERR_NOT_ACKED))
 		return false;
 	a->append.is_in_doubt |= a->result == ERR_NOT_ACKED;
@@ -283,7 +283,7 @@ batch_append_explain(struct buf *why, const struct batch_append *a)
 }
 
 static void
-answer_append(struct batch_call *b, struct batch_append *a)
+reply_append(struct batch_call *b, struct batch_append *a)
 {
 	enum err e = a->result;
 
@@ -291,23 +291,23 @@ answer_append(struct batch_call *b, struct batch_append *a)
 		append_await_replica(b->request, &a->append);
 	else if (!a->is_late && (a->was_tried || e != ERR_NOT_MASTER))
 		log_failure(b, e);
-	b->codec->answer(b->request, a);
-	a->is_answered = true;
+	b->codec->reply(b->request, a);
+	a->has_reply = true;
 	callers_move(b->request, 1, 0);
-	meter_note_append(b->request, a->came_us, e != ERR_OK);
+	meter_note_append(b->request, a->arrived_us, e != ERR_OK);
 }
 
 /* Append the results that there are to the reply's body. */
 static void
-answer_done(struct batch_call *b)
+reply_done(struct batch_call *b)
 {
-	struct batch_append *a = take_done(b), *next;
+	struct batch_append *a = collect_done(b), *next;
 
 	await_appends(b, a, begin_retry, true);
 	for (; a != NULL; a = next) {
 		next = a->next;
-		if (!a->is_answered)
-			answer_append(b, a);
+		if (!a->has_reply)
+			reply_append(b, a);
 		b->submitted--;
 		b->ncomplete--;
 		b->complete_bytes -= a->bytes;
@@ -323,12 +323,12 @@ time_out(struct batch_call *b, struct batch_append *a)
 	a->result = ERR_UNAVAILABLE;
 	if (a->is_open)
 		batch_append_complete(a);
-	answer_append(b, a);
+	reply_append(b, a);
 }
 
 /* Answer the appends whose deadline has passed, wherever they are. */
 static void
-answer_late(struct batch_call *b)
+reply_late(struct batch_call *b)
 {
 	int64_t now = clock_mono_ms();
 	struct batch_append *a;
@@ -337,21 +337,21 @@ answer_late(struct batch_call *b)
 		return;
 	b->due_ms = INT64_MAX;
 	for (a = TAILQ_FIRST(&b->all); a != NULL; a = TAILQ_NEXT(a, link)) {
-		if (!a->is_answered && now >= a->until_ms)
+		if (!a->has_reply && now >= a->until_ms)
 			time_out(b, a);
-		else if (!a->is_answered && a->until_ms < b->due_ms)
+		else if (!a->has_reply && a->until_ms < b->due_ms)
 			b->due_ms = a->until_ms;
 	}
 }
 
 /* How long to wait for the writer or the client, as poll() takes it. */
 static int
-patience_ms(const struct batch_call *b)
+timeout_ms(const struct batch_call *b)
 {
 	int64_t ms = b->due_ms - clock_mono_ms();
 
-	if (b->masterless_ms != 0 && ms > LOOK_MS)
-		return LOOK_MS;
+	if (b->masterless_ms != 0 && ms > POLL_MS)
+		return POLL_MS;
 	return ms < 0 ? 0 : ms < INT_MAX ? (int)ms : -1;
 }
 
@@ -365,9 +365,9 @@ await_results(struct batch_call *b, struct request *r, bool listens)
 	struct pollfd p[] = {{b->fd, POLLIN, 0}, {r->fcgx.ipcFd, POLLIN, 0}};
 
 	if (b->ncomplete > 0 && !r->wait.owes_answers)
-		poll(p, listens && batch_has_room(b) ? 2 : 1, patience_ms(b));
-	answer_done(b);
-	answer_late(b);
+		poll(p, listens && batch_has_space(b) ? 2 : 1, timeout_ms(b));
+	reply_done(b);
+	reply_late(b);
 	return r->reply.body.n == 0 || streaming_send(r);
 }
 
@@ -393,12 +393,12 @@ renew_rights(struct batch_call *b, struct request *r)
 static bool
 receive_appends(struct batch_call *b)
 {
-	bool goes_on = batch_receive(b);
+	bool continues = batch_receive(b);
 
 	if (!renew_rights(b, b->request))
-		goes_on = false;
+		continues = false;
 	submit_ready(b);
-	return goes_on;
+	return continues;
 }
 
 /*
@@ -406,15 +406,15 @@ receive_appends(struct batch_call *b)
  * calls would share a commit as there are threads.
  */
 static bool
-parks_for_results(const struct batch_call *b, const struct request *r)
+should_suspend(const struct batch_call *b, const struct request *r)
 {
 	return b->submitted > 0 && b->ready.first == NULL &&
-	       batch_has_room(b) && parking_is_crowded(r);
+	       batch_has_space(b) && suspension_is_crowded(r);
 }
 
 /* True: the request waits for its next turn. */
 static bool
-take_turn(struct batch_call *b, struct request *r)
+run_turn(struct batch_call *b, struct request *r)
 {
 	int64_t end = clock_mono_ms() + TURN_MS;
 	bool can_send = true, has_more;
@@ -423,8 +423,8 @@ take_turn(struct batch_call *b, struct request *r)
 		if (!receive_appends(b))
 			return false;
 		/* Messages that did not fit may have been read already. */
-		has_more = !batch_has_room(b);
-		r->wait.owes_answers = parks_for_results(b, r);
+		has_more = !batch_has_space(b);
+		r->wait.owes_answers = should_suspend(b, r);
 		if (b->ncomplete > 0 || clock_mono_ms() >= b->due_ms)
 			can_send = await_results(b, r, true);
 		has_more |= b->ncomplete > 0 && !r->wait.owes_answers;
@@ -471,7 +471,7 @@ batch_append_serve(struct request *r, const struct batch_codec *codec)
 
 	if (b == NULL) {
 		begin_call(r, codec);
-	} else if (!take_turn(b, r)) {
+	} else if (!run_turn(b, r)) {
 		r->wait.owes_answers = false;
 		while (b->ncomplete > 0) {
 			submit_ready(b);

@@ -33,17 +33,17 @@ struct batch_append {
 	bool is_open;     /* more messages are to come */
 	bool is_admitted; /* the caller's right was checked in advance */
 	bool was_tried;
-	bool was_left;    /* to the writer, without a thread waiting for it */
+	bool is_async;    /* to the writer, without a thread waiting for it */
 	bool is_late;     /* it was not tried, or not again, for its deadline */
-	bool is_answered; /* at its deadline; the writer may still have it */
+	bool has_reply;   /* at its deadline; the writer may still have it */
 	enum err written; /* the writer's result, on its way to the call */
-	int64_t heard_ms; /* when its last message came */
-	int64_t came_us;  /* when its first did */
+	int64_t received_ms; /* when its last message came */
+	int64_t arrived_us;  /* when its first did */
 	struct batch_append *next;
 	TAILQ_ENTRY(batch_append) link; /* among all of the call */
 	struct batch_call *call;
-	struct charge charge; /* for this struct */
-	size_t bytes;         /* that its events take, once it is complete */
+	struct input_cost cost; /* for this struct */
+	size_t bytes;           /* that its events take, once it is complete */
 	struct identity *who;
 	struct change change;
 };
@@ -69,7 +69,7 @@ struct batch_codec {
 	 */
 	batch_decode_f *identify;
 	/* Append the result to the reply's body. */
-	void (*answer)(struct request *, const struct batch_append *);
+	void (*reply)(struct request *, const struct batch_append *);
 };
 
 /*

@@ -10,8 +10,8 @@
 #include "fcgi/service/append/batch.h"
 
 /* Limits of a call: complete appends that are not yet answered. */
-#define BATCH_MOST_APPENDS 2048
-#define BATCH_MOST_BYTES   ((size_t)32 << 20)
+#define BATCH_MAX_APPENDS 2048
+#define BATCH_MAX_BYTES   ((size_t)32 << 20)
 
 /* Appends in the order of their arrival. */
 struct batch_list {
@@ -49,7 +49,7 @@ struct batch_call {
 void batch_list_remove(struct batch_list *, struct batch_append *);
 
 /* Whether the call may take another message. */
-bool batch_has_room(const struct batch_call *);
+bool batch_has_space(const struct batch_call *);
 
 /*
  * Take the messages that have arrived, while there is room.  False: there will

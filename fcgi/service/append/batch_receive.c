@@ -13,7 +13,7 @@
 #include "lib/config/conf.h"
 #include "lib/identity.h"
 
-#define MOST_OPEN 4096 /* incomplete appends of a call */
+#define MAX_OPEN 4096 /* incomplete appends of a call */
 
 /* How long an incomplete append or message is kept while nothing is added. */
 #define STALL_S  120
@@ -39,10 +39,10 @@ batch_list_remove(struct batch_list *l, struct batch_append *a)
 }
 
 bool
-batch_has_room(const struct batch_call *b)
+batch_has_space(const struct batch_call *b)
 {
-	return b->ncomplete < BATCH_MOST_APPENDS &&
-	       b->complete_bytes < BATCH_MOST_BYTES;
+	return b->ncomplete < BATCH_MAX_APPENDS &&
+	       b->complete_bytes < BATCH_MAX_BYTES;
 }
 
 static void
@@ -82,7 +82,7 @@ batch_append_begin(struct batch_call *b, const struct identity *who,
 	a->until_ms = INT64_MAX;
 	a->who = identity_keep(who);
 	a->events = new_events_for(b->request);
-	a->charge.request = b->request;
+	a->cost.request = b->request;
 	a->append.who = a->who;
 	a->append.as_kurrentdb = b->request->as_kurrentdb;
 	a->change.appends = &a->append;
@@ -91,10 +91,10 @@ batch_append_begin(struct batch_call *b, const struct identity *who,
 		    slice(memcpy((char *)a + size, name.p, name.n), name.n);
 	else
 		batch_append_refuse(a, why);
-	if (!input_budget_charge(&a->charge, all))
+	if (!input_budget_charge(&a->cost, all))
 		a->result = ERR_NO_MEMORY;
 	a->is_open = true;
-	a->came_us = clock_mono_us();
+	a->arrived_us = clock_mono_us();
 	TAILQ_INSERT_TAIL(&b->all, a, link);
 	list_add(&b->open, a);
 	b->nopen++;
@@ -131,7 +131,7 @@ batch_append_complete(struct batch_append *a)
 	a->is_open = false;
 	if (a->result != ERR_OK)
 		new_events_fini(&a->events);
-	a->bytes = a->events.charge.bytes;
+	a->bytes = a->events.cost.bytes;
 	b->ncomplete++;
 	b->complete_bytes += a->bytes;
 	if (a->events.n == 0 && a->append.kind == APPEND_EVENTS)
@@ -145,7 +145,7 @@ batch_append_complete(struct batch_append *a)
 static void
 admit_append(struct batch_call *b, struct batch_append *a)
 {
-	if (b->nopen > MOST_OPEN)
+	if (b->nopen > MAX_OPEN)
 		set_refusal(a, ERR_OVER_LIMIT,
 		    slice_str("A call may have at most 4096 appends that were "
 			      "started but not finished."));
@@ -153,7 +153,7 @@ admit_append(struct batch_call *b, struct batch_append *a)
 		 admission_is_denied(b->request, a->append.stream))
 		a->result = ERR_DENIED;
 	a->is_admitted = true;
-	a->heard_ms = clock_mono_ms();
+	a->received_ms = clock_mono_ms();
 }
 
 /* Check the append that a message was for, once the codec is done with it. */
@@ -257,7 +257,7 @@ drop_message(struct batch_call *b)
 
 /* RECEIVED_MESSAGE also for one that was dropped. */
 static enum received
-take_message(struct batch_call *b)
+receive_message(struct batch_call *b)
 {
 	struct request *r = b->request;
 	struct slice message;
@@ -289,8 +289,8 @@ drop_stalled(struct batch_call *b)
 	int64_t now = clock_mono_ms();
 	struct batch_append *a;
 
-	if (d->input.n > d->taken) {
-		b->stalls_ms = d->heard_ms + STALL_MS;
+	if (d->input.n > d->consumed) {
+		b->stalls_ms = d->received_ms + STALL_MS;
 		return now < b->stalls_ms ||
 		       fail_format(b->request, ERR_INVALID,
 			   "The rest of a message did not arrive within %d "
@@ -299,10 +299,10 @@ drop_stalled(struct batch_call *b)
 	}
 	b->stalls_ms = INT64_MAX;
 	for (a = b->open.first; a != NULL; a = a->next) {
-		if (now >= a->heard_ms + STALL_MS)
+		if (now >= a->received_ms + STALL_MS)
 			b->due_ms = a->until_ms = now;
-		else if (a->heard_ms + STALL_MS < b->stalls_ms)
-			b->stalls_ms = a->heard_ms + STALL_MS;
+		else if (a->received_ms + STALL_MS < b->stalls_ms)
+			b->stalls_ms = a->received_ms + STALL_MS;
 	}
 	return true;
 }
@@ -312,8 +312,8 @@ batch_receive(struct batch_call *b)
 {
 	enum received got = RECEIVED_MESSAGE;
 
-	while (got == RECEIVED_MESSAGE && batch_has_room(b))
-		got = take_message(b);
+	while (got == RECEIVED_MESSAGE && batch_has_space(b))
+		got = receive_message(b);
 	return got == RECEIVED_MESSAGE ||
 	       (got == RECEIVED_NOTHING && drop_stalled(b));
 }

@@ -21,7 +21,7 @@
 struct new_events
 new_events_for(struct request *r)
 {
-	return (struct new_events){.charge.request = r,
+	return (struct new_events){.cost.request = r,
 	    .max_event_bytes = admission_max_event(r),
 	    .counts_types = r->server->conf->kurrentdb_limits};
 }
@@ -96,7 +96,7 @@ new_events_too_many(struct new_events *b, const char *things)
 }
 
 static bool
-make_room(struct new_events *b)
+grow_events(struct new_events *b)
 {
 	size_t size = b->size == 0 ? 8 : 2 * b->size;
 	struct new_event *events;
@@ -113,9 +113,9 @@ make_room(struct new_events *b)
 static enum err
 keep_event(struct new_events *b, const struct event *ev)
 {
-	size_t bytes = b->charge.bytes + event_record_size(ev) + EVENT_OVERHEAD;
+	size_t bytes = b->cost.bytes + event_record_size(ev) + EVENT_OVERHEAD;
 
-	if (!input_budget_charge(&b->charge, bytes) || !make_room(b) ||
+	if (!input_budget_charge(&b->cost, bytes) || !grow_events(b) ||
 	    new_event_init(&b->events[b->n], ev) != ERR_OK)
 		return ERR_NO_MEMORY;
 	b->n++;
@@ -128,9 +128,9 @@ keep_event(struct new_events *b, const struct event *ev)
  * is marked as JSON.
  */
 static void
-judge_text(struct event *ev, struct slice *part, unsigned int flag)
+detect_json(struct event *ev, struct slice *part, unsigned int flag)
 {
-	struct slice text = encoding_without_mark(*part);
+	struct slice text = encoding_skip_bom(*part);
 
 	if ((ev->flags & flag) != 0 || !json_is_container(text))
 		return;
@@ -185,7 +185,7 @@ new_events_add(struct new_events *b, const struct sent_event *v)
 	    .data = v->data,
 	    .metadata = v->metadata,
 	    .flags = v->flags};
-	const char *fault;
+	const char *error;
 	enum err e;
 
 	if ((e = check_id(b, v->id, &ev.id)) != ERR_OK ||
@@ -195,11 +195,11 @@ new_events_add(struct new_events *b, const struct sent_event *v)
 	    v->metadata.n > b->max_event_bytes - v->data.n)
 		return new_events_too_large(b);
 	if (!v->is_bytes) {
-		judge_text(&ev, &ev.data, EVENT_DATA_IS_JSON);
-		judge_text(&ev, &ev.metadata, EVENT_METADATA_IS_JSON);
+		detect_json(&ev, &ev.data, EVENT_DATA_IS_JSON);
+		detect_json(&ev, &ev.metadata, EVENT_METADATA_IS_JSON);
 	}
-	if ((fault = tag_check_given(ev.metadata)) != NULL)
-		return new_events_refuse(b, "Event %zu %s.", b->n, fault);
+	if ((error = tag_check_explicit(ev.metadata)) != NULL)
+		return new_events_refuse(b, "Event %zu %s.", b->n, error);
 	if (b->is_metadata && is_old_metadata(v->type, ev.data))
 		ev.type = slice_str("$metadata");
 	return keep_event(b, &ev);
@@ -226,7 +226,7 @@ new_events_fini(struct new_events *b)
 	free(b->events);
 	b->events = NULL;
 	b->n = b->size = b->bytes = 0;
-	input_budget_charge(&b->charge, 0);
+	input_budget_charge(&b->cost, 0);
 }
 
 bool

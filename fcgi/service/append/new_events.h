@@ -25,7 +25,7 @@ struct new_events {
 	size_t n;
 	size_t size;                   /* events there is room for */
 	size_t bytes;                  /* of their types, data and metadata */
-	struct charge charge;          /* for the memory that they take */
+	struct input_cost cost;        /* for the memory that they take */
 	size_t max_event_bytes;        /* in: data and metadata together */
 	bool counts_types;             /* in: as KurrentDB's gRPC does */
 	bool is_metadata;              /* in: they are a stream's metadata */

@@ -19,12 +19,13 @@ is_transient(const json_t *definition)
 }
 
 static bool
-is_askers(const struct request *r, const json_t *definition)
+is_callers(const struct request *r, const json_t *definition)
 {
-	struct slice maker = projection_text(definition, "maker");
+	struct slice owner = projection_text(definition, "maker");
 	bool is = false;
 
-	return r->who != NULL && maker_is_asking(r, maker, &is) == ERR_OK && is;
+	return r->who != NULL &&
+	       projection_owner_is_caller(r, owner, &is) == ERR_OK && is;
 }
 
 bool
@@ -32,7 +33,7 @@ projection_may_change(const struct request *r, const json_t *definition)
 {
 	if (!is_transient(definition))
 		return identity_is_operator(r->who);
-	return identity_is_admin(r->who) || is_askers(r, definition);
+	return identity_is_admin(r->who) || is_callers(r, definition);
 }
 
 bool
@@ -47,7 +48,7 @@ struct reader {
 	char *definition;
 };
 
-/* A run_body_f. */
+/* A transaction_f. */
 static enum err
 check_sources(struct txn *tx, void *arg)
 {
@@ -63,11 +64,11 @@ projection_check_reader(const struct request *r, const json_t *definition)
 	struct reader reader = {.who = r->who};
 	enum err e;
 
-	if (identity_is_admin(r->who) || is_askers(r, definition))
+	if (identity_is_admin(r->who) || is_callers(r, definition))
 		return ERR_OK;
 	if ((reader.definition = json_dumps(definition, JSON_COMPACT)) == NULL)
 		return ERR_NO_MEMORY;
-	e = run_read(r->server->store, check_sources, &reader);
+	e = transaction_read(r->server->store, check_sources, &reader);
 	free(reader.definition);
 	return e;
 }
@@ -77,10 +78,10 @@ projection_take_over(const struct request *r, json_t *definition)
 {
 	enum err e;
 
-	if (identity_is_admin(r->who) || is_askers(r, definition))
+	if (identity_is_admin(r->who) || is_callers(r, definition))
 		return ERR_OK;
 	if ((e = projection_check_reader(r, definition)) == ERR_OK)
-		projection_set_maker(r, definition);
+		projection_set_owner(r, definition);
 	return e;
 }
 
@@ -95,11 +96,11 @@ make_string(struct buf *text)
 }
 
 json_t *
-projection_asker(const struct request *r)
+projection_caller(const struct request *r)
 {
 	struct buf text = {0};
 
-	maker_print(&text, r);
+	projection_owner_print(&text, r);
 	return make_string(&text);
 }
 
@@ -141,11 +142,11 @@ print_for_older_nodes(const struct request *r)
 }
 
 void
-projection_set_maker(const struct request *r, json_t *definition)
+projection_set_owner(const struct request *r, json_t *definition)
 {
 	struct slice login = identity_login(r->who);
 
-	json_object_set_new(definition, "maker", projection_asker(r));
+	json_object_set_new(definition, "maker", projection_caller(r));
 	json_object_set_new(
 	    definition, "login", json_stringn(login.p, login.n));
 	json_object_set_new(definition, "runAs", print_for_older_nodes(r));
@@ -153,25 +154,25 @@ projection_set_maker(const struct request *r, json_t *definition)
 
 /* Whether it says of nobody, or of an account that cannot act any more. */
 static bool
-is_nobodys(const struct request *r, const json_t *definition)
+is_ownerless(const struct request *r, const json_t *definition)
 {
 	struct slice text = projection_text(definition, "maker");
-	struct maker m = {.who = NULL};
-	bool is =
-	    text.n == 0 || maker_find(&m, r->server, text) == ERR_NO_STREAM;
+	struct projection_owner m = {.who = NULL};
+	bool is = text.n == 0 ||
+		  projection_owner_find(&m, r->server, text) == ERR_NO_STREAM;
 
 	identity_free(&m.who);
 	return is;
 }
 
 void
-projection_renew_maker(
+projection_renew_owner(
     const struct request *r, json_t *definition, bool may_adopt)
 {
 	bool is_trusted = r->account.number == EVENT_NUMBER_NONE;
 
-	if ((is_trusted && is_askers(r, definition)) ||
+	if ((is_trusted && is_callers(r, definition)) ||
 	    (may_adopt && identity_is_admin(r->who) &&
-		is_nobodys(r, definition)))
-		projection_set_maker(r, definition);
+		is_ownerless(r, definition)))
+		projection_set_owner(r, definition);
 }

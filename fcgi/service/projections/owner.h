@@ -26,7 +26,7 @@ bool projection_may_see(const struct request *, const struct json_t *);
 
 /*
  * Whether somebody may read what it has computed: its owner may, and whoever
- * may read all of its sources.  ERR_DENIED, or as run_read().
+ * may read all of its sources.  ERR_DENIED, or as transaction_read().
  */
 enum err projection_check_reader(const struct request *, const struct json_t *);
 
@@ -39,17 +39,17 @@ enum err projection_check_reader(const struct request *, const struct json_t *);
 enum err projection_take_over(const struct request *, struct json_t *);
 
 /* Note whoever asks as the maker of a definition. */
-void projection_set_maker(const struct request *, struct json_t *definition);
+void projection_set_owner(const struct request *, struct json_t *definition);
 
 /*
  * The same if who made it asks, and came by ES-TrustedAuth: there is no account
  * that tells his groups of now.  Or if a member of $admins may adopt it, asks,
  * and it says of nobody, or of an account that cannot act any more.
  */
-void projection_renew_maker(
+void projection_renew_owner(
     const struct request *, struct json_t *definition, bool may_adopt);
 
 /* Who asks, for rill-projector; the caller drops it. */
-struct json_t *projection_asker(const struct request *);
+struct json_t *projection_caller(const struct request *);
 
 #endif

@@ -38,9 +38,10 @@ check_admin(struct request *r)
 
 /* Fail because rill-projector gave no definition. */
 static void
-refuse_source(struct request *r, enum err e, const json_t *answer)
+refuse_source(struct request *r, enum err e, const json_t *response)
 {
-	const char *fault = json_string_value(json_object_get(answer, "fault"));
+	const char *fault =
+	    json_string_value(json_object_get(response, "fault"));
 
 	if (e == ERR_NO_STREAM)
 		fail_because(r, ERR_NO_PROJECTOR, PROJECTOR_MISSING);
@@ -52,28 +53,28 @@ refuse_source(struct request *r, enum err e, const json_t *answer)
 		fail_because(r, ERR_UNAVAILABLE,
 		    "rill-projector is busy checking other sources; try again "
 		    "in a moment.");
-	else if (projection_flag(answer, "denied"))
+	else if (projection_flag(response, "denied"))
 		fail_because(r, ERR_DENIED, fault);
 	else
 		fail_because(r, ERR_INVALID, fault);
 }
 
 json_t *
-projections_ask(struct request *r, json_t *question, const char *wanted)
+projections_ask(struct request *r, json_t *request, const char *wanted)
 {
-	json_t *answer = NULL, *found;
-	enum err e = projector_ask(r->server->conf->data, question, &answer);
+	json_t *response = NULL, *found;
+	enum err e = projector_ask(r->server->conf->data, request, &response);
 
-	found = json_incref(json_object_get(answer, wanted));
+	found = json_incref(json_object_get(response, wanted));
 	if (found == NULL)
-		refuse_source(r, e, answer);
-	json_decref(answer);
+		refuse_source(r, e, response);
+	json_decref(response);
 	return found;
 }
 
 /* Whether a source could be run when it was last checked, if it ever was. */
 static bool
-is_fit(const json_t *definition)
+is_runnable(const json_t *definition)
 {
 	return json_is_object(json_object_get(definition, "definition")) &&
 	       projection_text(definition, "sourceFault").n == 0;
@@ -89,16 +90,16 @@ check_source(
     struct request *r, json_t *definition, json_t *author, bool may_be_faulty)
 {
 	struct slice source = projection_text(definition, "query");
-	json_t *answer = NULL, *found, *fault;
+	json_t *response = NULL, *found, *fault;
 	enum err e = projector_ask(r->server->conf->data,
 	    json_pack("{s:O, s:O?, s:O?}", "check",
 		json_object_get(definition, "query"), "dialect",
 		json_object_get(definition, "dialect"), "as", author),
-	    &answer);
+	    &response);
 	bool is_taken;
 
-	found = json_object_get(answer, "definition");
-	fault = json_object_get(answer, "fault");
+	found = json_object_get(response, "definition");
+	fault = json_object_get(response, "fault");
 	is_taken =
 	    found != NULL ||
 	    (fault != NULL && (may_be_faulty || slice_trim(source).n == 0));
@@ -107,15 +108,15 @@ check_source(
 		json_object_set(definition, "sourceFault",
 		    fault != NULL ? fault : json_null());
 	} else {
-		refuse_source(r, e, answer);
+		refuse_source(r, e, response);
 	}
-	json_decref(answer);
+	json_decref(response);
 	return is_taken;
 }
 
 /* Put a source into a definition, and check it. */
 static bool
-take_source(
+put_source(
     struct request *r, json_t *definition, const struct projection_source *s)
 {
 	json_t *properties =
@@ -132,14 +133,14 @@ take_source(
 	/* jansson refuses NULL, which an empty slice may have. */
 	json_object_set_new(definition, "query",
 	    json_stringn(s->text.n > 0 ? s->text.p : "", s->text.n));
-	author = projection_asker(r);
+	author = projection_caller(r);
 	is_taken = check_source(r, definition, author, s->may_be_faulty);
 	json_decref(author);
 	return is_taken;
 }
 
 bool
-projections_may_make(struct request *r, enum projection_mode mode)
+projections_may_create(struct request *r, enum projection_mode mode)
 {
 	if (mode == PROJECTION_TRANSIENT && identity_is_signed_in(r->who))
 		return true;
@@ -148,25 +149,25 @@ projections_may_make(struct request *r, enum projection_mode mode)
 
 struct slice
 projections_name(struct request *r, enum projection_mode mode,
-    struct slice asked, char room[GUID_TEXT_LEN + 1])
+    struct slice requested, char scratch[GUID_TEXT_LEN + 1])
 {
 	struct guid id;
 	const char *why;
 
-	if (asked.n == 0 && mode != PROJECTION_CONTINUOUS) {
+	if (requested.n == 0 && mode != PROJECTION_CONTINUOUS) {
 		guid_random(&id);
-		guid_print(room, &id);
-		asked = slice_str(room);
+		guid_print(scratch, &id);
+		requested = slice_str(scratch);
 	}
-	if (projection_name_check(asked, &why))
-		return asked;
+	if (projection_name_check(requested, &why))
+		return requested;
 	fail_because(r, ERR_INVALID, why);
 	return slice("", 0);
 }
 
 /* The settings are the reference's own defaults. */
 static json_t *
-make_definition(struct request *r, const struct projection_wanted *w)
+make_definition(struct request *r, const struct projection_spec *w)
 {
 	static const char *const modes[] = {
 	    [PROJECTION_CONTINUOUS] = "Continuous",
@@ -180,8 +181,8 @@ make_definition(struct request *r, const struct projection_wanted *w)
 	       *d = json_pack("{s:s, s:b, s:o}", "mode", modes[w->mode],
 		   "enabled", w->is_enabled, "config", config);
 
-	projection_set_maker(r, d);
-	projection_renew(d);
+	projection_set_owner(r, d);
+	projection_new_run(d);
 	json_object_set_new(d, "dialect",
 	    json_string(w->source.dialect != NULL ? w->source.dialect
 						  : PROJECTION_AUTO));
@@ -189,7 +190,7 @@ make_definition(struct request *r, const struct projection_wanted *w)
 }
 
 static bool
-check_made(struct request *r, struct slice name, enum err e)
+check_created(struct request *r, struct slice name, enum err e)
 {
 	if (e == ERR_TAKEN)
 		return fail_format(r, ERR_PROJECTION_EXISTS,
@@ -199,18 +200,18 @@ check_made(struct request *r, struct slice name, enum err e)
 }
 
 bool
-projections_make(struct request *r, const struct projection_wanted *w)
+projections_create(struct request *r, const struct projection_spec *w)
 {
 	json_t *d = make_definition(r, w);
-	bool is_made = false;
+	bool is_created = false;
 
 	if (d == NULL)
 		fail_with(r, ERR_NO_MEMORY);
-	else if (take_source(r, d, &w->source))
-		is_made = check_made(
-		    r, w->name, projection_make(r->server->store, w->name, d));
+	else if (put_source(r, d, &w->source))
+		is_created = check_created(r, w->name,
+		    projection_create(r->server->store, w->name, d));
 	json_decref(d);
-	return is_made;
+	return is_created;
 }
 
 /* A change to a definition; members that are NULL or false change nothing. */
@@ -220,10 +221,10 @@ struct edit {
 	json_t *members;  /* to set in the definition */
 	json_t *settings; /* to set in its "config" */
 	json_t *enabled;  /* to enable it: the definition that was checked */
-	bool resets;      /* see projection_renew() */
+	bool resets;      /* see projection_new_run() */
 	bool reloads;     /* the change becomes its version */
-	bool must_rest;   /* ERR_INVALID if it is enabled */
-	bool adopts;      /* see projection_renew_maker() */
+	bool must_be_stopped; /* ERR_INVALID if it is enabled */
+	bool adopts;          /* see projection_renew_owner() */
 };
 
 /* Add 1 to a member, which is 0 if it is missing.  Returns the member. */
@@ -276,15 +277,15 @@ make_change(json_t *definition, void *arg)
 	if (json_object_get(c->members, "query") != NULL &&
 	    (e = projection_take_over(c->request, definition)) != ERR_OK)
 		return e;
-	if (c->must_rest &&
+	if (c->must_be_stopped &&
 	    json_is_true(json_object_get(definition, "enabled")))
 		return ERR_INVALID;
 	if (c->enabled != NULL)
 		enable(definition, c->enabled);
 	if (json_object_get(c->members, "definition") != NULL)
-		projection_note_sources(definition);
+		projection_save_sources(definition);
 	if (c->resets)
-		projection_renew(definition);
+		projection_new_run(definition);
 	count_change(definition, c);
 	json_object_del(definition, "aborted");
 	json_object_update(definition, c->members);
@@ -292,7 +293,7 @@ make_change(json_t *definition, void *arg)
 		json_object_update(config, c->settings);
 	else
 		json_object_set(definition, "config", c->settings);
-	projection_renew_maker(c->request, definition, c->adopts);
+	projection_renew_owner(c->request, definition, c->adopts);
 	return ERR_OK;
 }
 
@@ -325,7 +326,7 @@ change_projection(struct edit *c)
 static bool
 check_others(struct request *r, struct slice name)
 {
-	return !projection_is_own(name) ||
+	return !projection_is_builtin(name) ||
 	       (check_admin(r) && fail_because(r, ERR_CONFLICT,
 				      "Built-in projections cannot be "
 				      "configured or deleted."));
@@ -350,7 +351,7 @@ projections_may_change(struct request *r, struct slice name)
 {
 	struct projection p;
 
-	if (projection_is_own(name))
+	if (projection_is_builtin(name))
 		return check_admin(r);
 	if (!read_for_change(r, name, &p))
 		return false;
@@ -382,12 +383,12 @@ replace_source(struct edit *c, const struct projection *p,
 	c->resets =
 	    end.is_completed && strcmp(dialect, PROJECTION_EVENTSTORE4) != 0;
 	json_object_set_new(c->members, "dialect", json_string(dialect));
-	return take_source(c->request, c->members, s) && change_projection(c);
+	return put_source(c->request, c->members, s) && change_projection(c);
 }
 
 /* A program that sets this as it starts reads the indexes right afterwards. */
 static bool
-set_own_source(struct request *r, enum index_kind kind, struct slice source)
+set_builtin_source(struct request *r, enum index_kind kind, struct slice source)
 {
 	struct built_in_change c = {.kind = kind, .query = source};
 	struct index_rule rule;
@@ -411,7 +412,7 @@ projections_set_source(struct request *r, struct slice name,
 	bool is_done;
 
 	if (index_rule_kind(name, &kind))
-		return check_admin(r) && set_own_source(r, kind, s->text);
+		return check_admin(r) && set_builtin_source(r, kind, s->text);
 	if (!read_for_change(r, name, &p))
 		return false;
 	c.members = json_object();
@@ -437,7 +438,7 @@ projections_configure(struct request *r, struct slice name, json_t *settings)
 	struct edit c = {.request = r,
 	    .name = name,
 	    .settings = settings,
-	    .must_rest = true};
+	    .must_be_stopped = true};
 
 	return change_projection(&c);
 }
@@ -454,8 +455,8 @@ start(struct edit *c, const struct projection *p)
 	if (json_is_true(json_object_get(d, "enabled")) && !end.is_faulted)
 		return true;
 	/* The source of an imported one is not yet checked. */
-	if (!is_fit(d) && !check_source(c->request, d,
-			      json_object_get(d, "maker"), end.is_faulted))
+	if (!is_runnable(d) && !check_source(c->request, d,
+				   json_object_get(d, "maker"), end.is_faulted))
 		return false;
 	c->enabled = d;
 	c->reloads = c->adopts = true;
@@ -479,7 +480,7 @@ stop(struct edit *c, const json_t *definition, bool aborts)
 }
 
 static bool
-carry_out(struct request *r, struct slice name, enum projection_command c,
+run_command(struct request *r, struct slice name, enum projection_command c,
     const struct projection *p)
 {
 	struct edit edit = {.request = r, .name = name};
@@ -494,7 +495,7 @@ carry_out(struct request *r, struct slice name, enum projection_command c,
 
 /* An index is what a reset would make of it. */
 static bool
-switch_own(struct request *r, struct slice name, enum projection_command c)
+switch_builtin(struct request *r, struct slice name, enum projection_command c)
 {
 	static const enum built_in_state states[] = {
 	    [PROJECTION_ENABLE] = BUILT_IN_ENABLED,
@@ -512,19 +513,19 @@ bool
 projections_command(
     struct request *r, struct slice name, enum projection_command c)
 {
-	bool is_own = projection_is_own(name), is_done;
+	bool is_builtin = projection_is_builtin(name), is_done;
 	struct projection p = {.definition = NULL};
 
-	if (is_own && !identity_is_operator(r->who))
+	if (is_builtin && !identity_is_operator(r->who))
 		return refuse_right(r);
-	if (!is_own && !read_for_change(r, name, &p))
+	if (!is_builtin && !read_for_change(r, name, &p))
 		return false;
 	if (c == PROJECTION_COMMANDS)
 		is_done = fail_because(r, ERR_NO_ROUTE,
 		    "The command must be enable, disable, reset or abort.");
 	else
-		is_done =
-		    is_own ? switch_own(r, name, c) : carry_out(r, name, c, &p);
+		is_done = is_builtin ? switch_builtin(r, name, c)
+				     : run_command(r, name, c, &p);
 	projection_fini(&p);
 	return is_done;
 }
@@ -582,9 +583,9 @@ projections_delete(struct request *r, struct slice name, bool with_emitted)
 	/* Other users' projections have emitted nothing. */
 	if (identity_is_operator(r->who) && with_emitted)
 		json_object_set_new(
-		    c.members, "deleteEmitted", projection_asker(r));
+		    c.members, "deleteEmitted", projection_caller(r));
 	is_done = projection_find_end(r, &p, &end);
-	c.must_rest = !end.is_faulted;
+	c.must_be_stopped = !end.is_faulted;
 	is_done = is_done && change_projection(&c);
 	json_decref(c.members);
 	projection_fini(&p);

@@ -42,7 +42,7 @@ struct projection_source {
 	struct slice properties; /* a JSON object, or empty */
 };
 
-struct projection_wanted {
+struct projection_spec {
 	enum projection_mode mode;
 	struct slice name;
 	struct projection_source source;
@@ -50,7 +50,7 @@ struct projection_wanted {
 	bool tracks_emitted; /* it records the streams that it creates */
 };
 
-bool projections_may_make(struct request *, enum projection_mode);
+bool projections_may_create(struct request *, enum projection_mode);
 
 /*
  * The name of a new projection: the one asked for, or if that is empty a new
@@ -58,9 +58,9 @@ bool projections_may_make(struct request *, enum projection_mode);
  * failed.
  */
 struct slice projections_name(struct request *, enum projection_mode,
-    struct slice asked, char room[GUID_TEXT_LEN + 1]);
+    struct slice requested, char scratch[GUID_TEXT_LEN + 1]);
 
-bool projections_make(struct request *, const struct projection_wanted *);
+bool projections_create(struct request *, const struct projection_spec *);
 
 /*
  * Check this before reading the source; the functions below check it
@@ -108,6 +108,6 @@ bool projections_delete(struct request *, struct slice name, bool with_emitted);
  * the answer, which the caller releases.
  */
 struct json_t *projections_ask(
-    struct request *, struct json_t *question, const char *wanted);
+    struct request *, struct json_t *request, const char *wanted);
 
 #endif

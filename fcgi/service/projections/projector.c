@@ -12,21 +12,21 @@
 #include "lib/files/data_folder.h"
 #include "lib/net/unix_socket.h"
 
-#define PATIENCE_S  15
-#define START_MS    10000 /* for one that has run here, or is announced */
-#define UNKNOWN_MS  2000  /* for one of which there is no sign */
-#define LOOK_MS     50
-#define MOST_ANSWER 1048576 /* bytes */
+#define TIMEOUT_S    15
+#define START_MS     10000 /* for one that has run here, or is announced */
+#define UNKNOWN_MS   2000  /* for one of which there is no sign */
+#define POLL_MS      50
+#define MAX_RESPONSE 1048576 /* bytes */
 
 /* A connected socket, or minus the errno. */
 static int
 open_connection(const char *folder)
 {
-	return unix_socket_connect(folder, DATA_PROJECTOR_SOCKET, PATIENCE_S);
+	return unix_socket_connect(folder, DATA_PROJECTOR_SOCKET, TIMEOUT_S);
 }
 
 bool
-projector_is_there(const char *folder)
+projector_is_running(const char *folder)
 {
 	int fd = open_connection(folder);
 
@@ -43,7 +43,7 @@ send_line(int fd, const char *text)
 }
 
 void
-projector_tell(const char *folder, json_t *notice)
+projector_notify(const char *folder, json_t *notice)
 {
 	char *text = json_dumps(notice, JSON_COMPACT);
 	int fd = text != NULL ? open_connection(folder) : -1;
@@ -57,34 +57,34 @@ projector_tell(const char *folder, json_t *notice)
 }
 
 static bool
-receive_all(int fd, struct buf *answer)
+receive_all(int fd, struct buf *response)
 {
 	char part[4096];
 	ssize_t n;
 
 	while ((n = recv(fd, part, sizeof(part), 0)) > 0)
-		buf_add(answer, part, (size_t)n);
+		buf_add(response, part, (size_t)n);
 	return n == 0;
 }
 
 static enum err
-exchange(int fd, json_t *question, json_t **answer)
+exchange(int fd, json_t *request, json_t **response)
 {
-	char *text = json_dumps(question, JSON_COMPACT);
-	struct buf came = {.limit = MOST_ANSWER};
+	char *text = json_dumps(request, JSON_COMPACT);
+	struct buf received = {.limit = MAX_RESPONSE};
 	enum err e = ERR_UNAVAILABLE;
 
-	*answer = NULL;
-	if (text != NULL && send_line(fd, text) && receive_all(fd, &came) &&
-	    !buf_failed(&came))
-		*answer = json_loadb(came.p, came.n, 0, NULL);
-	if (json_is_object(*answer)) {
+	*response = NULL;
+	if (text != NULL && send_line(fd, text) && receive_all(fd, &received) &&
+	    !buf_failed(&received))
+		*response = json_loadb(received.p, received.n, 0, NULL);
+	if (json_is_object(*response)) {
 		e = ERR_OK;
 	} else {
-		json_decref(*answer);
-		*answer = NULL;
+		json_decref(*response);
+		*response = NULL;
 	}
-	buf_fini(&came);
+	buf_fini(&received);
 	free(text);
 	return e;
 }
@@ -98,28 +98,28 @@ await_connection(const char *folder)
 
 	for (waited = 0; (fd == -ENOENT && waited < UNKNOWN_MS) ||
 			 (fd == -ECONNREFUSED && waited < START_MS);
-	     waited += LOOK_MS) {
-		poll(NULL, 0, LOOK_MS);
+	     waited += POLL_MS) {
+		poll(NULL, 0, POLL_MS);
 		fd = open_connection(folder);
 	}
 	return fd;
 }
 
 enum err
-projector_ask(const char *folder, json_t *question, json_t **answer)
+projector_ask(const char *folder, json_t *request, json_t **response)
 {
 	int fd;
 	enum err e;
 
-	if (question == NULL)
+	if (request == NULL)
 		return ERR_INVALID;
 	fd = await_connection(folder);
 	if (fd >= 0) {
-		e = exchange(fd, question, answer);
+		e = exchange(fd, request, response);
 		close(fd);
 	} else {
 		e = fd == -ENOENT ? ERR_NO_STREAM : ERR_UNAVAILABLE;
 	}
-	json_decref(question);
+	json_decref(request);
 	return e;
 }

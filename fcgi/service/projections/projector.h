@@ -38,10 +38,10 @@ struct json_t; /* jansson's */
 	"rill-projections."
 
 /* Whether it runs on this node: folder is the store's. */
-bool projector_is_there(const char *folder);
+bool projector_is_running(const char *folder);
 
 /* Send a notice if it listens, and wait for no answer.  Drops the notice. */
-void projector_tell(const char *folder, struct json_t *notice);
+void projector_notify(const char *folder, struct json_t *notice);
 
 /*
  * Ask it, once it listens: it is given some seconds to start.  The question
@@ -50,6 +50,6 @@ void projector_tell(const char *folder, struct json_t *notice);
  * question is NULL, since a text in it was not UTF-8.
  */
 enum err projector_ask(
-    const char *folder, struct json_t *question, struct json_t **answer);
+    const char *folder, struct json_t *request, struct json_t **response);
 
 #endif

@@ -23,12 +23,12 @@
 /* The built-in projections, in the order in which they are listed. */
 static const enum index_kind own[] = {INDEX_STREAMS, INDEX_CATEGORY_STREAMS,
     INDEX_CATEGORY, INDEX_TYPE, INDEX_CORRELATION};
-#define OWN ARRAY_SIZE(own)
+#define BUILTINS ARRAY_SIZE(own)
 
 /*
  * Their definition without the source, in the form in which others are stored.
  */
-static const char own_definition[] =
+static const char builtin_definition[] =
     "{\"mode\":\"Continuous\",\"enabled\":true,\"version\":1,"
     "\"config\":{\"emitEnabled\":true,\"checkpointHandledThreshold\":4000,"
     "\"checkpointUnhandledBytesThreshold\":10000000,"
@@ -38,7 +38,7 @@ static const char own_definition[] =
     "\"options\":{\"definesFold\":true,\"includeLinks\":true}}}";
 
 bool
-projection_is_own(struct slice name)
+projection_is_builtin(struct slice name)
 {
 	enum index_kind kind;
 
@@ -46,9 +46,9 @@ projection_is_own(struct slice name)
 }
 
 static enum err
-make_own(struct request *r, struct projection_view *s, enum index_kind kind)
+make_builtin(struct request *r, struct projection_view *s, enum index_kind kind)
 {
-	json_t *definition = json_loads(own_definition, 0, NULL);
+	json_t *definition = json_loads(builtin_definition, 0, NULL);
 	struct buf query = {0};
 	enum err e = built_in_query(r->server->store, kind, &query);
 
@@ -58,7 +58,7 @@ make_own(struct request *r, struct projection_view *s, enum index_kind kind)
 	buf_fini(&query);
 	*s = (struct projection_view){
 	    .name = slice_str(index_rule_projection(kind)),
-	    .is_own = true,
+	    .is_builtin = true,
 	    .projection.definition = definition};
 	return e;
 }
@@ -80,20 +80,22 @@ projection_fail(struct request *r, enum err e, struct slice name)
 
 /* The progress of a built-in projection, which is that of the indexes. */
 static enum err
-read_own_progress(struct store *st, json_t **progress)
+read_builtin_progress(struct store *st, json_t **progress)
 {
-	struct index_reach reach;
+	struct indexed_position indexed;
 	char position[64];
 	double percent = 100;
-	enum err e = run_read(st, source_progress_without_tags, &reach);
+	enum err e =
+	    transaction_read(st, source_progress_without_tags, &indexed);
 
 	*progress = NULL;
 	if (e != ERR_OK)
 		return e;
-	if (reach.position < reach.end)
-		percent = 100.0 * (double)reach.position / (double)reach.end;
+	if (indexed.position < indexed.end)
+		percent =
+		    100.0 * (double)indexed.position / (double)indexed.end;
 	snprintf(position, sizeof(position), "C:%" PRIu64 "/P:%" PRIu64,
-	    reach.position, reach.position);
+	    indexed.position, indexed.position);
 	*progress =
 	    json_pack("{s:s, s:f}", "position", position, "progress", percent);
 	return ERR_OK;
@@ -153,7 +155,7 @@ status_of(const struct projection *p, const json_t *progress, bool runs)
 
 /* Of a built-in one, whose definition learns here whether it is enabled. */
 static enum err
-read_own_status(
+read_builtin_status(
     struct store *st, const struct projection_view *s, json_t **progress)
 {
 	json_t *d = s->projection.definition;
@@ -164,11 +166,11 @@ read_own_status(
 	    d, "enabled", json_boolean(state == BUILT_IN_ENABLED));
 	json_object_set_new(
 	    d, "aborted", json_boolean(state == BUILT_IN_ABORTED));
-	return e == ERR_OK ? read_own_progress(st, progress) : e;
+	return e == ERR_OK ? read_builtin_progress(st, progress) : e;
 }
 
 static void
-fill_figures(struct projection_standing *now, const json_t *definition,
+fill_figures(struct projection_status *now, const json_t *definition,
     const json_t *progress)
 {
 	const json_t *epoch = json_object_get(definition, "epoch"),
@@ -191,7 +193,7 @@ fill_figures(struct projection_standing *now, const json_t *definition,
 
 /* A fault can quote events, so it is guarded like the state. */
 static struct slice
-tell_fault(
+report_fault(
     const struct request *r, const struct projection *p, const json_t *progress)
 {
 	struct slice fault = fault_of(p, progress);
@@ -204,16 +206,16 @@ tell_fault(
 }
 
 static enum err
-tell_status(struct request *r, const struct projection_view *s, bool runs,
-    const struct projection_telling *t)
+report_status(struct request *r, const struct projection_view *s, bool runs,
+    const struct projection_visitor *t)
 {
 	const struct projection *p = &s->projection;
-	struct projection_standing now = {.name = s->name,
-	    .is_own = s->is_own,
+	struct projection_status now = {.name = s->name,
+	    .is_builtin = s->is_builtin,
 	    .mode = projection_text(p->definition, "mode")};
 	json_t *progress;
-	enum err e = s->is_own
-			 ? read_own_status(r->server->store, s, &progress)
+	enum err e = s->is_builtin
+			 ? read_builtin_status(r->server->store, s, &progress)
 			 : projection_progress(r->server->store, p, &progress);
 
 	if (e != ERR_OK)
@@ -221,24 +223,24 @@ tell_status(struct request *r, const struct projection_view *s, bool runs,
 	now.status = slice_str(status_of(p, progress, runs));
 	now.reason = slice_is(now.status, "Stopped (Enabled)")
 			 ? slice_str(PROJECTOR_MISSING)
-			 : tell_fault(r, p, progress);
+			 : report_fault(r, p, progress);
 	now.position = projection_text(progress, "position");
 	fill_figures(&now, p->definition, progress);
-	t->tell(t->arg, &now);
+	t->visit(t->arg, &now);
 	json_decref(progress);
 	return ERR_OK;
 }
 
 enum err
 projection_status(struct request *r, const struct projection_view *s,
-    const struct projection_telling *t)
+    const struct projection_visitor *t)
 {
-	return tell_status(
-	    r, s, s->is_own || projector_is_there(r->server->conf->data), t);
+	return report_status(r, s,
+	    s->is_builtin || projector_is_running(r->server->conf->data), t);
 }
 
-struct adding {
-	const struct projection_telling *telling;
+struct list_context {
+	const struct projection_visitor *visitor;
 	struct request *request;
 	const char *mode;
 	bool has_projector;
@@ -249,25 +251,26 @@ struct adding {
 static void
 add_other(void *arg, struct slice name, const struct projection *p)
 {
-	struct adding *a = arg;
+	struct list_context *a = arg;
 	const struct projection_view s = {.name = name, .projection = *p};
 
 	if (a->outcome != ERR_OK ||
 	    !slice_is(projection_text(p->definition, "mode"), a->mode) ||
 	    !projection_may_see(a->request, p->definition))
 		return;
-	a->outcome = tell_status(a->request, &s, a->has_projector, a->telling);
+	a->outcome =
+	    report_status(a->request, &s, a->has_projector, a->visitor);
 }
 
 static enum err
-add_own(struct request *r, const struct projection_telling *t)
+add_builtin(struct request *r, const struct projection_visitor *t)
 {
 	struct projection_view s;
 	enum err e = ERR_OK;
 	size_t i;
 
-	for (i = 0; i < OWN && e == ERR_OK; i++) {
-		if ((e = make_own(r, &s, own[i])) == ERR_OK)
+	for (i = 0; i < BUILTINS && e == ERR_OK; i++) {
+		if ((e = make_builtin(r, &s, own[i])) == ERR_OK)
 			e = projection_status(r, &s, t);
 		projection_fini(&s.projection);
 	}
@@ -276,10 +279,10 @@ add_own(struct request *r, const struct projection_telling *t)
 
 enum err
 projections_each(struct request *r, enum projections_kind which,
-    const struct projection_telling *t)
+    const struct projection_visitor *t)
 {
 	static const struct {
-		bool has_own;
+		bool has_builtin;
 		const char *modes[3]; /* of the users' projections */
 	} lists[] = {
 	    [PROJECTIONS_ANY] = {true, {"Continuous", "OneTime", "Transient"}},
@@ -288,10 +291,10 @@ projections_each(struct request *r, enum projections_kind which,
 	    [PROJECTIONS_ONE_TIME] = {false, {"OneTime"}},
 	    [PROJECTIONS_TRANSIENT] = {false, {"Transient"}},
 	};
-	struct adding a = {.telling = t,
+	struct list_context a = {.visitor = t,
 	    .request = r,
-	    .has_projector = projector_is_there(r->server->conf->data)};
-	enum err e = lists[which].has_own ? add_own(r, t) : ERR_OK;
+	    .has_projector = projector_is_running(r->server->conf->data)};
+	enum err e = lists[which].has_builtin ? add_builtin(r, t) : ERR_OK;
 	size_t mode;
 
 	for (mode = 0; mode < 3 && e == ERR_OK; mode++) {
@@ -313,7 +316,7 @@ projection_find(struct request *r, struct slice name, struct projection_view *s)
 
 	*s = (struct projection_view){.name = name};
 	if (index_rule_kind(name, &kind))
-		e = make_own(r, s, kind);
+		e = make_builtin(r, s, kind);
 	else
 		e = projection_read(r->server->store, name, p);
 	/* A client that may not see it is not told that it exists. */
@@ -323,8 +326,8 @@ projection_find(struct request *r, struct slice name, struct projection_view *s)
 }
 
 enum err
-projection_tell(
-    struct request *r, struct slice name, const struct projection_telling *t)
+projection_report(
+    struct request *r, struct slice name, const struct projection_visitor *t)
 {
 	struct projection_view s;
 	enum err e = projection_find(r, name, &s);
@@ -336,11 +339,11 @@ projection_tell(
 }
 
 void
-projection_note_use(const struct request *r, const struct projection_view *s)
+projection_touch(const struct request *r, const struct projection_view *s)
 {
 	if (slice_is(
 		projection_text(s->projection.definition, "mode"), "Transient"))
-		projector_tell(r->server->conf->data,
+		projector_notify(r->server->conf->data,
 		    json_pack("{s:s%}", "used", s->name.p, s->name.n));
 }
 
@@ -353,21 +356,21 @@ has_never_run(const json_t *definition)
 
 enum err
 projection_computed(struct request *r, struct slice name,
-    struct projected_query *q, struct buf *json)
+    struct progress_query *q, struct buf *json)
 {
 	struct projection_view s;
 	enum err e = projection_find(r, name, &s);
 
 	if (e == ERR_OK)
-		projection_note_use(r, &s);
+		projection_touch(r, &s);
 	q->run = projection_text(s.projection.definition, "run");
-	q->origin = moved_origin(s.projection.definition);
-	if (e == ERR_OK && !s.is_own)
+	q->source = migrated_source(s.projection.definition);
+	if (e == ERR_OK && !s.is_builtin)
 		e = projection_check_reader(r, s.projection.definition);
 	if (e == ERR_OK && has_never_run(s.projection.definition))
 		e = ERR_NEVER_RAN;
-	if (e == ERR_OK && !s.is_own)
-		e = projected_state(r->server->store, q, json);
+	if (e == ERR_OK && !s.is_builtin)
+		e = progress_read_state(r->server->store, q, json);
 	projection_fini(&s.projection);
 	return e;
 }

@@ -16,16 +16,16 @@
 #include "store/projections/projection.h"
 
 struct buf;
-struct projected_query;
+struct progress_query;
 struct request;
 
 /* Whether a built-in projection has this name. */
-bool projection_is_own(struct slice name);
+bool projection_is_builtin(struct slice name);
 
 /* The status of a projection. */
-struct projection_standing {
+struct projection_status {
 	struct slice name;
-	bool is_own; /* built in */
+	bool is_builtin; /* built in */
 	int64_t version, epoch;
 	struct slice mode, status;
 	struct slice reason;   /* why it does not run */
@@ -42,15 +42,15 @@ struct projection_standing {
 	int64_t state_size; /* characters of the largest that it last wrote */
 };
 
-struct projection_telling {
-	void (*tell)(void *arg, const struct projection_standing *);
+struct projection_visitor {
+	void (*visit)(void *arg, const struct projection_status *);
 	void *arg;
 };
 
 /* A projection that the client may see. */
 struct projection_view {
 	struct slice name;
-	bool is_own; /* built in */
+	bool is_builtin; /* built in */
 	struct projection projection;
 };
 
@@ -63,7 +63,7 @@ enum err projection_find(
 
 /* Pass its status to the callback.  Returns the store's error. */
 enum err projection_status(struct request *, const struct projection_view *,
-    const struct projection_telling *);
+    const struct projection_visitor *);
 
 enum projections_kind {
 	PROJECTIONS_ANY,
@@ -79,17 +79,17 @@ enum projections_kind {
  * name.  Otherwise they return the store's error.
  */
 enum err projections_each(
-    struct request *, enum projections_kind, const struct projection_telling *);
-enum err projection_tell(
-    struct request *, struct slice name, const struct projection_telling *);
+    struct request *, enum projections_kind, const struct projection_visitor *);
+enum err projection_report(
+    struct request *, struct slice name, const struct projection_visitor *);
 
 /*
- * Append a projection's state or result, as projected_state() does; the query's
- * run is filled in here.  ERR_NEVER_RAN: no source of it could be run.  Else as
- * projection_tell().
+ * Append a projection's state or result, as progress_read_state() does; the
+ * query's run is filled in here.  ERR_NEVER_RAN: no source of it could be run.
+ * Else as projection_report().
  */
 enum err projection_computed(struct request *, struct slice name,
-    struct projected_query *, struct buf *json);
+    struct progress_query *, struct buf *json);
 
 /* Whether it has stopped by itself.  False: the request has failed. */
 struct projection_end {
@@ -102,7 +102,6 @@ bool projection_find_end(
 bool projection_fail(struct request *, enum err, struct slice name);
 
 /* A client has read more than its status: a transient one expires later. */
-void projection_note_use(
-    const struct request *, const struct projection_view *);
+void projection_touch(const struct request *, const struct projection_view *);
 
 #endif

@@ -40,7 +40,7 @@ add_item(struct walk *w, struct inventory_list *list, struct slice name,
 
 	if (!w->lists || w->outcome != ERR_OK)
 		return NULL;
-	if (list->n == INVENTORY_MOST) {
+	if (list->n == INVENTORY_MAX) {
 		list->omitted++;
 		return NULL;
 	}
@@ -66,13 +66,13 @@ static void
 add_to_sums(struct inventory_group_sums *sums, const struct status *s)
 {
 	sums->n++;
-	if (status_backlog(s) > sums->most_behind)
-		sums->most_behind = status_backlog(s);
-	sums->out += s->out;
+	if (status_backlog(s) > sums->max_lag)
+		sums->max_lag = status_backlog(s);
+	sums->in_flight += s->in_flight;
 	sums->waiting += s->waiting;
 	sums->parked += s->parked;
 	sums->delivered += s->delivered;
-	sums->answered += s->answered;
+	sums->acked += s->acked;
 }
 
 static void
@@ -103,7 +103,7 @@ add_group(void *arg, const struct status *s)
 	if (f == NULL)
 		return w->outcome;
 	f[INVENTORY_LAG] = (double)status_backlog(s);
-	f[INVENTORY_IN_FLIGHT] = s->out;
+	f[INVENTORY_IN_FLIGHT] = s->in_flight;
 	f[INVENTORY_PARKED] = (double)s->parked;
 	f[INVENTORY_PARKED_AGE] = s->parked_since > 0 && age > 0
 				      ? (double)age / CLOCK_TICKS_PER_S
@@ -125,7 +125,7 @@ walk_groups(struct walk *w, const struct identity *who)
 	    .each = add_group,
 	    .arg = w};
 
-	return run_read(w->request->server->store, status_read, &all);
+	return transaction_read(w->request->server->store, status_read, &all);
 }
 
 /* An operator sees every group, so one walk gives the sums and the list. */
@@ -144,7 +144,7 @@ read_groups(struct inventory *inventory, struct request *r)
 }
 
 static void
-add_projection(void *arg, const struct projection_standing *p)
+add_projection(void *arg, const struct projection_status *p)
 {
 	struct walk *w = arg;
 	double *f =
@@ -167,7 +167,7 @@ static enum err
 read_projections(struct inventory *inventory, struct request *r)
 {
 	struct walk w = {inventory, r, true, may_list(r), ERR_OK};
-	const struct projection_telling t = {add_projection, &w};
+	const struct projection_visitor t = {add_projection, &w};
 	enum err e = projections_each(r, PROJECTIONS_LASTING, &t);
 
 	return e == ERR_OK ? w.outcome : e;

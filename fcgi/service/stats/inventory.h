@@ -18,7 +18,7 @@
 
 struct request;
 
-#define INVENTORY_MOST 1000 /* in each list */
+#define INVENTORY_MAX 1000 /* in each list */
 
 enum inventory_group_figure {
 	INVENTORY_LAG, /* messages that consumers have yet to get */
@@ -53,16 +53,16 @@ struct inventory_item {
 };
 
 struct inventory_list {
-	struct inventory_item items[INVENTORY_MOST];
+	struct inventory_item items[INVENTORY_MAX];
 	size_t n;
 	uint64_t omitted; /* because of the limit */
 };
 
 struct inventory_group_sums {
 	uint64_t n;
-	uint64_t most_behind;
-	uint64_t out, waiting, parked;
-	uint64_t delivered, answered;
+	uint64_t max_lag;
+	uint64_t in_flight, waiting, parked;
+	uint64_t delivered, acked;
 };
 
 struct inventory {

@@ -15,7 +15,7 @@
 #define PATH_SIZE 64
 
 /* Of each address family; it bounds the time that counting takes. */
-#define MOST_SOCKETS 65536
+#define MAX_SOCKETS 65536
 
 /* Fields of proc(5), from 0: in /proc/PID/stat, the end of the name is 0. */
 enum { STAT_USER = 12, STAT_SYSTEM = 13, STAT_THREADS = 18, STAT_START = 20 };
@@ -170,7 +170,7 @@ count_listed(const char *path, struct procfs_port *ports, size_t n)
 
 	if (f == NULL)
 		return;
-	for (i = 0; i < MOST_SOCKETS && fgets(line, sizeof(line), f) != NULL;
+	for (i = 0; i < MAX_SOCKETS && fgets(line, sizeof(line), f) != NULL;
 	     i++)
 		count_socket(line, ports, n);
 	fclose(f);

@@ -117,7 +117,7 @@ snapshot_take(struct snapshot *s, struct server *server)
 	tally_look(store_tally(st), &s->living);
 	role_look(store_role(st), &s->role);
 	s->is_open = usage_read(st, server->conf->data, &s->usage) == ERR_OK &&
-		     run_read_end(st, &s->end) == ERR_OK;
+		     transaction_read_end(st, &s->end) == ERR_OK;
 	for (i = 0; i < s->living.npids; i++)
 		procfs_add_process(&s->processes, s->living.pids[i]);
 	procfs_read_machine(&s->machine);

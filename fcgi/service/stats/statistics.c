@@ -12,7 +12,7 @@
 #include "lib/identity.h"
 
 bool
-statistics_may_look(struct request *r)
+statistics_may_read(struct request *r)
 {
 	return r->server->conf->stats_public || identity_is_operator(r->who) ||
 	       fail_because(r, ERR_DENIED,

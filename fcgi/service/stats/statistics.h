@@ -30,7 +30,7 @@ struct statistics {
 };
 
 /* Whether the client may see them.  Fails with ERR_DENIED. */
-bool statistics_may_look(struct request *);
+bool statistics_may_read(struct request *);
 
 void statistics_read(struct statistics *, struct server *);
 

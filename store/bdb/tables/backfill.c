@@ -6,7 +6,7 @@
 #define KEY slice("", 1)
 
 enum err
-tbl_mark_get(struct txn *tx, enum table t, uint64_t *position)
+tbl_backfill_get(struct txn *tx, enum table t, uint64_t *position)
 {
 	unsigned char raw[VARINT_MOST];
 	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
@@ -19,7 +19,7 @@ tbl_mark_get(struct txn *tx, enum table t, uint64_t *position)
 }
 
 enum err
-tbl_mark_put(struct txn *tx, enum table t, uint64_t position)
+tbl_backfill_put(struct txn *tx, enum table t, uint64_t position)
 {
 	unsigned char raw[VARINT_MOST];
 

@@ -19,7 +19,7 @@
  * Read the mark; 0: the table has none yet.  ERR_UNAVAILABLE: the table is not
  * there.  ERR_CORRUPT.
  */
-enum err tbl_mark_get(struct txn *, enum table, uint64_t *position);
-enum err tbl_mark_put(struct txn *, enum table, uint64_t position);
+enum err tbl_backfill_get(struct txn *, enum table, uint64_t *position);
+enum err tbl_backfill_put(struct txn *, enum table, uint64_t position);
 
 #endif

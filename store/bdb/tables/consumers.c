@@ -9,13 +9,13 @@
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
 
-enum row_kind { KIND_ROSTER = 2, KIND_PINS, KIND_CONSUMER, KIND_WAKE };
+enum row_kind { KIND_LIST = 2, KIND_PINS, KIND_CONSUMER, KIND_WAKE };
 
-#define PREFIX       3 /* bytes of a key */
-#define FETCHER_ROWS 4096
+#define PREFIX    3 /* bytes of a key */
+#define HTTP_ROWS 4096
 
-#define SEAT_NUMBERS   6
-#define USUAL_ROSTER   1024 /* bytes */
+#define SLOT_NUMBERS   6
+#define TYPICAL_LIST   1024 /* bytes */
 #define RECORD_NUMBERS 9
 #define RECORD_SIZE                                        \
 	((RECORD_NUMBERS + CONSUMER_BATCH) * VARINT_MOST + \
@@ -32,103 +32,102 @@ make_key(unsigned char raw[TBL_KEY_MOST], enum row_kind kind, struct slice name)
 }
 
 static bool
-take_seat(struct slice *raw, struct seat *s)
+read_slot(struct slice *raw, struct consumer_slot *s)
 {
-	int64_t n[SEAT_NUMBERS];
+	int64_t n[SLOT_NUMBERS];
 
-	if (!varint_take_numbers(raw, n, SEAT_NUMBERS) || n[0] == 0 ||
-	    n[0] > ROSTER_MOST)
+	if (!varint_take_numbers(raw, n, SLOT_NUMBERS) || n[0] == 0 ||
+	    n[0] > CONSUMERS_MAX)
 		return false;
-	*s = (struct seat){(uint32_t)n[0], (uint32_t)n[1], (uint32_t)n[2],
-	    (uint32_t)n[3], n[4], n[5] != 0};
+	*s = (struct consumer_slot){(uint32_t)n[0], (uint32_t)n[1],
+	    (uint32_t)n[2], (uint32_t)n[3], n[4], n[5] != 0};
 	return true;
 }
 
 static unsigned char *
-put_seat(unsigned char *p, const struct seat *s)
+put_slot(unsigned char *p, const struct consumer_slot *s)
 {
-	const int64_t n[SEAT_NUMBERS] = {s->number, s->buffer, s->out,
+	const int64_t n[SLOT_NUMBERS] = {s->number, s->buffer, s->in_flight,
 	    s->reserved, s->collect_by, s->is_stalled};
 
-	return varint_put_numbers(p, n, SEAT_NUMBERS);
+	return varint_put_numbers(p, n, SLOT_NUMBERS);
 }
 
 static enum err
-decode_roster(struct roster *r, struct slice raw)
+decode_list(struct consumer_list *r, struct slice raw)
 {
 	uint64_t n, turn;
 
-	if (!varint_take(&raw, &n) || n > ROSTER_MOST ||
+	if (!varint_take(&raw, &n) || n > CONSUMERS_MAX ||
 	    !varint_take(&raw, &turn))
 		return ERR_CORRUPT;
 	r->turn = (size_t)turn;
-	r->seats = xcalloc((size_t)n + 1, sizeof(*r->seats));
+	r->slots = xcalloc((size_t)n + 1, sizeof(*r->slots));
 	for (; r->n < n; r->n++)
-		if (!take_seat(&raw, &r->seats[r->n]))
+		if (!read_slot(&raw, &r->slots[r->n]))
 			return ERR_CORRUPT;
 	return ERR_OK;
 }
 
 enum err
-tbl_roster_get(
-    struct txn *tx, const struct subscription_key *k, struct roster *r)
+tbl_consumer_list_get(
+    struct txn *tx, const struct group_key *k, struct consumer_list *r)
 {
 	unsigned char raw[TBL_KEY_MOST];
-	struct slice key = make_key(raw, KIND_ROSTER, slice(k->raw, k->n));
-	struct tbl_value v = {.n = USUAL_ROSTER};
+	struct slice key = make_key(raw, KIND_LIST, slice(k->raw, k->n));
+	struct tbl_value v = {.n = TYPICAL_LIST};
 	enum err e;
 
-	*r = (struct roster){.n = 0};
+	*r = (struct consumer_list){.n = 0};
 	do {
 		v.size = v.n;
 		v.value = xmalloc(v.size);
-		e = tbl_get_any(tx, TABLE_SUBSCRIPTIONS, key, &v);
+		e = tbl_get_any(tx, TABLE_GROUPS, key, &v);
 		if (e == ERR_OK)
-			e = decode_roster(r, slice(v.value, v.n));
+			e = decode_list(r, slice(v.value, v.n));
 		free(v.value);
 	} while (e == ERR_TOO_LARGE && v.n > v.size);
 	return e;
 }
 
 enum err
-tbl_roster_put(
-    struct txn *tx, const struct subscription_key *k, const struct roster *r)
+tbl_consumer_list_put(
+    struct txn *tx, const struct group_key *k, const struct consumer_list *r)
 {
 	unsigned char key[TBL_KEY_MOST], *p;
-	unsigned char *value = xmalloc((2 + r->n * SEAT_NUMBERS) * VARINT_MOST);
+	unsigned char *value = xmalloc((2 + r->n * SLOT_NUMBERS) * VARINT_MOST);
 	size_t i;
 	enum err e;
 
 	p = varint_put(varint_put(value, r->n), r->turn);
 	for (i = 0; i < r->n; i++)
-		p = put_seat(p, &r->seats[i]);
-	e = tbl_put(tx, TABLE_SUBSCRIPTIONS,
-	    make_key(key, KIND_ROSTER, slice(k->raw, k->n)),
+		p = put_slot(p, &r->slots[i]);
+	e = tbl_put(tx, TABLE_GROUPS,
+	    make_key(key, KIND_LIST, slice(k->raw, k->n)),
 	    slice(value, (size_t)(p - value)));
 	free(value);
 	return e;
 }
 
 enum err
-tbl_pins_get(struct txn *tx, const struct subscription_key *k, struct pins *p)
+tbl_pins_get(struct txn *tx, const struct group_key *k, struct pins *p)
 {
 	unsigned char key[TBL_KEY_MOST];
-	struct tbl_value v = {.value = p->seats, .size = sizeof(p->seats)};
-	enum err e = tbl_get(tx, TABLE_SUBSCRIPTIONS,
+	struct tbl_value v = {.value = p->slots, .size = sizeof(p->slots)};
+	enum err e = tbl_get(tx, TABLE_GROUPS,
 	    make_key(key, KIND_PINS, slice(k->raw, k->n)), &v);
 
 	return e == ERR_OK && v.n != v.size ? ERR_CORRUPT : e;
 }
 
 enum err
-tbl_pins_put(
-    struct txn *tx, const struct subscription_key *k, const struct pins *p)
+tbl_pins_put(struct txn *tx, const struct group_key *k, const struct pins *p)
 {
 	unsigned char key[TBL_KEY_MOST];
 
-	return tbl_put(tx, TABLE_SUBSCRIPTIONS,
+	return tbl_put(tx, TABLE_GROUPS,
 	    make_key(key, KIND_PINS, slice(k->raw, k->n)),
-	    slice(p->seats, sizeof(p->seats)));
+	    slice(p->slots, sizeof(p->slots)));
 }
 
 static unsigned char *
@@ -138,7 +137,7 @@ put_text(unsigned char *p, const char *text)
 }
 
 static bool
-take_text(struct slice *raw, char *text, size_t size)
+read_text(struct slice *raw, char *text, size_t size)
 {
 	size_t n = strnlen(raw->p, raw->n) + 1;
 
@@ -170,9 +169,9 @@ consumer_profile_decode(struct consumer_profile *c, struct slice raw)
 	if (!varint_take_number(&raw, &c->token) ||
 	    !varint_take(&raw, &c->node) || !varint_take(&raw, &protocol) ||
 	    protocol > CONSUMER_TCP ||
-	    !take_text(&raw, c->from, sizeof(c->from)) ||
-	    !take_text(&raw, c->login, sizeof(c->login)) ||
-	    !take_text(&raw, c->name, sizeof(c->name)))
+	    !read_text(&raw, c->from, sizeof(c->from)) ||
+	    !read_text(&raw, c->login, sizeof(c->login)) ||
+	    !read_text(&raw, c->name, sizeof(c->name)))
 		return false;
 	c->protocol = (enum consumer_protocol)protocol;
 	c->has_timings = raw.n > 0;
@@ -183,16 +182,16 @@ consumer_profile_decode(struct consumer_profile *c, struct slice raw)
 
 /* With holder 0, what the keys of all of the group's consumers begin with. */
 static struct slice
-make_consumer_key(unsigned char raw[TBL_KEY_MOST],
-    const struct subscription_key *k, uint32_t holder)
+make_consumer_key(unsigned char raw[TBL_KEY_MOST], const struct group_key *k,
+    uint32_t assignee)
 {
 	struct slice key = make_key(raw, KIND_CONSUMER, slice(k->raw, k->n));
 
 	raw[key.n++] = '\0';
-	if (holder > ROSTER_MOST)
-		holder = ROSTER_MOST + 1 + holder % FETCHER_ROWS;
-	if (holder > 0)
-		key.n += tbl_number(raw + key.n, holder).n;
+	if (assignee > CONSUMERS_MAX)
+		assignee = CONSUMERS_MAX + 1 + assignee % HTTP_ROWS;
+	if (assignee > 0)
+		key.n += tbl_number(raw + key.n, assignee).n;
 	return key;
 }
 
@@ -229,19 +228,19 @@ encode_consumer(unsigned char out[RECORD_SIZE], const struct consumer_record *c)
 }
 
 enum err
-tbl_consumers_get(struct txn *tx, const struct subscription_key *k,
-    uint32_t holder, struct consumer_record *c)
+tbl_consumers_get(struct txn *tx, const struct group_key *k, uint32_t assignee,
+    struct consumer_record *c)
 {
 	unsigned char key[TBL_KEY_MOST], value[RECORD_SIZE];
 	struct tbl_value v = {.value = value, .size = sizeof(value)};
-	enum err e = tbl_get(
-	    tx, TABLE_SUBSCRIPTIONS, make_consumer_key(key, k, holder), &v);
+	enum err e =
+	    tbl_get(tx, TABLE_GROUPS, make_consumer_key(key, k, assignee), &v);
 
 	if (e != ERR_OK)
 		return e;
 	if (!decode_consumer(c, slice(value, v.n)))
 		return ERR_CORRUPT;
-	return holder <= ROSTER_MOST || c->profile.token == holder
+	return assignee <= CONSUMERS_MAX || c->profile.token == assignee
 		   ? ERR_OK
 		   : ERR_NO_EVENT;
 }
@@ -249,21 +248,21 @@ tbl_consumers_get(struct txn *tx, const struct subscription_key *k,
 static enum err
 delete_if_there(struct txn *tx, struct slice key)
 {
-	enum err e = tbl_delete(tx, TABLE_SUBSCRIPTIONS, key);
+	enum err e = tbl_delete(tx, TABLE_GROUPS, key);
 
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 enum err
-tbl_consumers_put(struct txn *tx, const struct subscription_key *k,
-    uint32_t holder, const struct consumer_record *c)
+tbl_consumers_put(struct txn *tx, const struct group_key *k, uint32_t assignee,
+    const struct consumer_record *c)
 {
 	unsigned char raw[TBL_KEY_MOST], value[RECORD_SIZE];
-	struct slice key = make_consumer_key(raw, k, holder);
+	struct slice key = make_consumer_key(raw, k, assignee);
 
 	if (c == NULL)
 		return delete_if_there(tx, key);
-	return tbl_put(tx, TABLE_SUBSCRIPTIONS, key, encode_consumer(value, c));
+	return tbl_put(tx, TABLE_GROUPS, key, encode_consumer(value, c));
 }
 
 /* ERR_NO_EVENT: no key has the prefix. */
@@ -272,7 +271,7 @@ delete_first(struct txn *tx, struct slice prefix)
 {
 	struct tbl_cursor c = {
 	    .value.flags = DB_DBT_USERMEM | DB_DBT_PARTIAL}; /* keys only */
-	enum err e = tbl_cursor_begin(&c, tx, TABLE_SUBSCRIPTIONS, prefix);
+	enum err e = tbl_cursor_begin(&c, tx, TABLE_GROUPS, prefix);
 	struct slice key = tbl_cursor_key(&c);
 
 	tbl_cursor_close(&c);
@@ -280,15 +279,15 @@ delete_first(struct txn *tx, struct slice prefix)
 		return e;
 	if (key.n < prefix.n || !slice_eq(slice(key.p, prefix.n), prefix))
 		return ERR_NO_EVENT;
-	return tbl_delete(tx, TABLE_SUBSCRIPTIONS, key);
+	return tbl_delete(tx, TABLE_GROUPS, key);
 }
 
 enum err
-tbl_consumers_clear(struct txn *tx, const struct subscription_key *k)
+tbl_consumers_clear(struct txn *tx, const struct group_key *k)
 {
 	const struct slice name = slice(k->raw, k->n);
 	unsigned char raw[TBL_KEY_MOST];
-	enum err e = delete_if_there(tx, make_key(raw, KIND_ROSTER, name));
+	enum err e = delete_if_there(tx, make_key(raw, KIND_LIST, name));
 
 	if (e == ERR_OK)
 		e = delete_if_there(tx, make_key(raw, KIND_PINS, name));
@@ -303,8 +302,8 @@ tbl_consumers_wake(struct txn *tx, struct slice name)
 	unsigned char raw[TBL_KEY_MOST];
 
 	if (tx->writes != NULL)
-		write_set_delete(tx->writes, TABLE_SUBSCRIPTIONS,
-		    make_key(raw, KIND_WAKE, name));
+		write_set_delete(
+		    tx->writes, TABLE_GROUPS, make_key(raw, KIND_WAKE, name));
 }
 
 bool
@@ -312,7 +311,7 @@ tbl_consumers_woken(const struct written_row *row, struct slice *name)
 {
 	static const unsigned char prefix[PREFIX] = {0, 0, KIND_WAKE};
 
-	if (row->table != TABLE_SUBSCRIPTIONS || row->key.n <= PREFIX ||
+	if (row->table != TABLE_GROUPS || row->key.n <= PREFIX ||
 	    memcmp(row->key.p, prefix, PREFIX) != 0)
 		return false;
 	*name = slice_from(row->key, PREFIX);

@@ -4,12 +4,12 @@
  * These rows are in the table of groups.h.  Their keys begin with
  * two NULs, where versions before 0.4 do not look:
  *
- *   0 0 2 | stream :: name                     struct roster, as varints
+ *   0 0 2 | stream :: name                     struct consumer_list, as varints
  *   0 0 3 | stream :: name                     struct pins
  *   0 0 4 | stream :: name | NUL | holder v    struct consumer_record
  *
- * A holder is a number for whoever has a message.  From 1 to ROSTER_MOST it is
- * a seat: a consumer that is connected by gRPC or TCP.  Above that it is a
+ * A holder is a number for whoever has a message.  From 1 to CONSUMERS_MAX it
+ * is a seat: a consumer that is connected by gRPC or TCP.  Above that it is a
  * fetcher: an HTTP client.  Fetchers never leave, so they share a fixed number
  * of rows, and a later one may take the row of an earlier one.
  *
@@ -25,30 +25,30 @@
 
 struct written_row;
 
-#define ROSTER_MOST      10000
-#define SEAT_MOST_BUFFER 4000 /* messages in flight */
-#define PIN_BUCKETS      1024
-#define CONSUMER_TIMINGS 14
-#define CONSUMER_BATCH   100 /* messages in one delivery */
+#define CONSUMERS_MAX       10000
+#define CONSUMER_MAX_BUFFER 4000 /* messages in flight */
+#define PIN_BUCKETS         1024
+#define CONSUMER_TIMINGS    14
+#define CONSUMER_BATCH      100 /* messages in one delivery */
 
 /* What a strategy needs to know of a connected consumer. */
-struct seat {
+struct consumer_slot {
 	uint32_t number; /* as a holder; it is reused */
-	uint32_t buffer, out;
+	uint32_t buffer, in_flight;
 	uint32_t reserved;  /* messages that wait for this consumer alone */
 	int64_t collect_by; /* ms since 1970: until then; 0: there are none */
 	bool is_stalled;    /* it left them, so no more are reserved for it */
 };
 
-struct roster {
-	struct seat *seats; /* oldest first; the owner frees them */
+struct consumer_list {
+	struct consumer_slot *slots; /* oldest first; the owner frees them */
 	size_t n;
 	size_t turn; /* RoundRobin: the index that is next, modulo n */
 };
 
 /* For each bucket of streams its seat, in two bytes; 0: it has none yet. */
 struct pins {
-	unsigned char seats[PIN_BUCKETS][2];
+	unsigned char slots[PIN_BUCKETS][2];
 };
 
 enum consumer_protocol { CONSUMER_HTTP, CONSUMER_GRPC, CONSUMER_TCP };
@@ -83,24 +83,23 @@ struct consumer_record {
 /* All that read return ERR_NO_EVENT if there is no row, or ERR_CORRUPT. */
 
 /* The seats are the caller's to free in any case. */
-enum err tbl_roster_get(
-    struct txn *, const struct subscription_key *, struct roster *);
-enum err tbl_roster_put(
-    struct txn *, const struct subscription_key *, const struct roster *);
+enum err tbl_consumer_list_get(
+    struct txn *, const struct group_key *, struct consumer_list *);
+enum err tbl_consumer_list_put(
+    struct txn *, const struct group_key *, const struct consumer_list *);
 
-enum err tbl_pins_get(
-    struct txn *, const struct subscription_key *, struct pins *);
+enum err tbl_pins_get(struct txn *, const struct group_key *, struct pins *);
 enum err tbl_pins_put(
-    struct txn *, const struct subscription_key *, const struct pins *);
+    struct txn *, const struct group_key *, const struct pins *);
 
 /* To put NULL deletes the row. */
-enum err tbl_consumers_get(struct txn *, const struct subscription_key *,
-    uint32_t holder, struct consumer_record *);
-enum err tbl_consumers_put(struct txn *, const struct subscription_key *,
-    uint32_t holder, const struct consumer_record *);
+enum err tbl_consumers_get(struct txn *, const struct group_key *,
+    uint32_t assignee, struct consumer_record *);
+enum err tbl_consumers_put(struct txn *, const struct group_key *,
+    uint32_t assignee, const struct consumer_record *);
 
 /* Delete a group's rows of all three kinds. */
-enum err tbl_consumers_clear(struct txn *, const struct subscription_key *);
+enum err tbl_consumers_clear(struct txn *, const struct group_key *);
 
 /*
  * Have replicas wake whoever waits for a name (see wakeup.h) when they apply

@@ -7,34 +7,33 @@
 #include "store/bdb/tables/groups.h"
 #include "store/bdb/tables/tbl.h"
 
-#define KIND_SUBSCRIPTION 1
+#define KIND_GROUP 1
 
 #define AT_NEXT      0
-#define AT_LOOK      8
+#define AT_SCAN      8
 #define AT_DELIVERED 16
-#define AT_ANSWERED  24
-#define AT_OUT       32
+#define AT_ACKED     24
+#define AT_IN_FLIGHT 32
 #define AT_WAITING   36
 #define AT_START     40
-#define AT_MADE      48 /* with the changes above it */
-#define MADE_BITS    48
+#define AT_CREATED   48 /* with the changes above it */
+#define CREATED_BITS 48
 #define HEAD         56
 
-#define RECORD_SIZE SUBSCRIPTION_ROW_MOST
-#define KEY_MOST    (3 + SUBSCRIPTION_KEY_MOST)
+#define RECORD_SIZE GROUP_ROW_MAX
+#define KEY_MAX     (3 + GROUP_KEY_MAX)
 
 /* The second row. */
 #define REST_NUMBERS 14
-#define REST_SIZE    (REST_NUMBERS * VARINT_MOST + SUBSCRIPTION_OWN_SIZE)
+#define REST_SIZE    (REST_NUMBERS * VARINT_MOST + GROUP_OWN_SIZE)
 
 bool
-subscription_key_make(
-    struct subscription_key *k, struct slice stream, struct slice name)
+group_key_make(struct group_key *k, struct slice stream, struct slice name)
 {
 	k->is_filtered = false;
 	k->n = stream.n + 2 + name.n;
 	k->stream_len = stream.n;
-	if (stream.n == 0 || name.n == 0 || k->n > SUBSCRIPTION_KEY_MOST)
+	if (stream.n == 0 || name.n == 0 || k->n > GROUP_KEY_MAX)
 		return false;
 	memcpy(k->raw, stream.p, stream.n);
 	memcpy(k->raw + stream.n, "::", 2);
@@ -43,80 +42,79 @@ subscription_key_make(
 }
 
 struct slice
-subscription_key_stream(const struct subscription_key *k)
+group_key_stream(const struct group_key *k)
 {
 	return slice(k->raw, k->stream_len);
 }
 
 struct slice
-subscription_key_name(const struct subscription_key *k)
+group_key_name(const struct group_key *k)
 {
 	return slice_from(slice(k->raw, k->n), k->stream_len + 2);
 }
 
 static struct slice
-make_key(unsigned char raw[KEY_MOST], const struct subscription_key *k)
+make_key(unsigned char raw[KEY_MAX], const struct group_key *k)
 {
 	size_t n = 0;
 
 	if (k->is_filtered)
 		raw[n++] = 0;
-	raw[n++] = KIND_SUBSCRIPTION;
+	raw[n++] = KIND_GROUP;
 	memcpy(raw + n, k->raw, k->n);
 	return slice(raw, n + k->n);
 }
 
 static size_t
-encode_record(unsigned char out[RECORD_SIZE], const struct subscription_key *k,
-    const struct subscription *s)
+encode_record(unsigned char out[RECORD_SIZE], const struct group_key *k,
+    const struct group_record *s)
 {
 	unsigned char *p;
 
 	be_put64(out + AT_NEXT, (uint64_t)s->next);
-	be_put64(out + AT_LOOK, (uint64_t)s->look);
+	be_put64(out + AT_SCAN, (uint64_t)s->scan_at);
 	be_put64(out + AT_DELIVERED, s->delivered);
-	be_put64(out + AT_ANSWERED, s->answered);
-	be_put32(out + AT_OUT, s->out);
+	be_put64(out + AT_ACKED, s->acked);
+	be_put32(out + AT_IN_FLIGHT, s->in_flight);
 	be_put32(out + AT_WAITING, s->waiting);
 	be_put64(out + AT_START, (uint64_t)s->start);
-	be_put64(out + AT_MADE,
-	    (uint64_t)s->changes << MADE_BITS | (uint64_t)s->made);
+	be_put64(out + AT_CREATED,
+	    (uint64_t)s->changes << CREATED_BITS | (uint64_t)s->created);
 	p = varint_put(out + HEAD, k->stream_len);
-	return (size_t)(p - out) +
-	       subscription_settings_encode(p, &s->settings);
+	return (size_t)(p - out) + group_settings_encode(p, &s->settings);
 }
 
 /* *stream_len gets the length of the stream's name. */
 static enum err
-decode_record(struct subscription *s, struct slice raw, size_t *stream_len)
+decode_record(struct group_record *s, struct slice raw, size_t *stream_len)
 {
 	const unsigned char *p = (const unsigned char *)raw.p;
-	uint64_t n, made;
+	uint64_t n, created;
 
 	if (raw.n < HEAD)
 		return ERR_CORRUPT;
 	s->next = (int64_t)be_get64(p + AT_NEXT);
-	s->look = (int64_t)be_get64(p + AT_LOOK);
+	s->scan_at = (int64_t)be_get64(p + AT_SCAN);
 	s->delivered = be_get64(p + AT_DELIVERED);
-	s->answered = be_get64(p + AT_ANSWERED);
-	s->out = be_get32(p + AT_OUT);
+	s->acked = be_get64(p + AT_ACKED);
+	s->in_flight = be_get32(p + AT_IN_FLIGHT);
 	s->waiting = be_get32(p + AT_WAITING);
 	s->start = (int64_t)be_get64(p + AT_START);
-	made = be_get64(p + AT_MADE);
-	s->changes = (uint16_t)(made >> MADE_BITS);
-	s->made = (int64_t)(made & ((UINT64_C(1) << MADE_BITS) - 1));
+	created = be_get64(p + AT_CREATED);
+	s->changes = (uint16_t)(created >> CREATED_BITS);
+	s->created = (int64_t)(created & ((UINT64_C(1) << CREATED_BITS) - 1));
 	raw = slice_from(raw, HEAD);
 	if (!varint_take(&raw, &n) || n > STREAM_MAX_NAME)
 		return ERR_CORRUPT;
 	*stream_len = (size_t)n;
-	return subscription_settings_decode(&s->settings, raw);
+	return group_settings_decode(&s->settings, raw);
 }
 
 static struct slice
-make_rest_key(unsigned char raw[KEY_MOST], const struct subscription_key *k)
+make_rest_key(unsigned char raw[KEY_MAX], const struct group_key *k)
 {
 	raw[0] = raw[1] = 0;
-	raw[2] = KIND_SUBSCRIPTION;
+	raw[2] = KIND_GROUP;
 	memcpy(raw + 3, k->raw, k->n);
 	return slice(raw, 3 + k->n);
 }
@@ -125,38 +123,38 @@ enum { PAUSED = 1, REPLACEABLE = 2 };
 
 /* It grows with whatever can change who holds a message. */
 static int64_t
-activity_of(const struct subscription *s)
+activity_of(const struct group_record *s)
 {
-	return (int64_t)(s->delivered + s->answered + s->changes);
+	return (int64_t)(s->delivered + s->acked + s->changes);
 }
 
 static enum err
-put_rest(struct txn *tx, const struct subscription_key *k,
-    const struct subscription *s)
+put_rest(
+    struct txn *tx, const struct group_key *k, const struct group_record *s)
 {
-	const int64_t n[REST_NUMBERS] = {s->made, activity_of(s),
+	const int64_t n[REST_NUMBERS] = {s->created, activity_of(s),
 	    (s->is_paused ? PAUSED : 0) | (s->is_replaceable ? REPLACEABLE : 0),
-	    s->has_roster, s->has_progress, s->expires, s->rewound,
+	    s->has_consumers, s->has_progress, s->expires, s->rewound,
 	    s->pin_epoch, s->checkpoint, s->checkpoint_ms, s->finished,
 	    s->rate.window, s->rate.current, s->rate.previous};
-	unsigned char key[KEY_MOST], raw[REST_SIZE];
+	unsigned char key[KEY_MAX], raw[REST_SIZE];
 	unsigned char *p = varint_put_numbers(raw, n, REST_NUMBERS);
 
-	p += subscription_settings_encode_own(p, &s->settings);
-	return tbl_put(tx, TABLE_SUBSCRIPTIONS, make_rest_key(key, k),
+	p += group_settings_encode_own(p, &s->settings);
+	return tbl_put(tx, TABLE_GROUPS, make_rest_key(key, k),
 	    slice(raw, (size_t)(p - raw)));
 }
 
 /* If an older version has worked on the group, all is looked at again. */
 static void
-set_rest(struct subscription *s, const int64_t n[REST_NUMBERS])
+set_rest(struct group_record *s, const int64_t n[REST_NUMBERS])
 {
 	bool is_stale = n[1] != activity_of(s);
 
 	s->is_paused = (n[2] & PAUSED) != 0;
 	s->is_replaceable = (n[2] & REPLACEABLE) != 0 && !is_stale;
-	s->has_roster = n[3] != 0;
-	s->has_progress = n[4] != 0 || (is_stale && s->answered > 0);
+	s->has_consumers = n[3] != 0;
+	s->has_progress = n[4] != 0 || (is_stale && s->acked > 0);
 	s->expires = is_stale ? 0 : n[5];
 	s->rewound = n[6];
 	s->pin_epoch = n[7] + is_stale;
@@ -168,39 +166,37 @@ set_rest(struct subscription *s, const int64_t n[REST_NUMBERS])
 
 /* An older version leaves the row behind when it deletes the group. */
 static enum err
-get_rest(
-    struct txn *tx, const struct subscription_key *k, struct subscription *s)
+get_rest(struct txn *tx, const struct group_key *k, struct group_record *s)
 {
-	unsigned char key[KEY_MOST], raw[REST_SIZE];
+	unsigned char key[KEY_MAX], raw[REST_SIZE];
 	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
 	int64_t n[REST_NUMBERS] = {0};
-	enum err e =
-	    tbl_get(tx, TABLE_SUBSCRIPTIONS, make_rest_key(key, k), &v);
+	enum err e = tbl_get(tx, TABLE_GROUPS, make_rest_key(key, k), &v);
 	struct slice rest = slice(raw, v.n);
 
 	set_rest(s, n);
 	/* Its start may be where it stood in the store that it came from. */
-	if (s->start > 0 && s->settings.numbers[SUBSCRIPTION_START] >= 0)
+	if (s->start > 0 && s->settings.numbers[GROUP_START] >= 0)
 		s->has_progress = true;
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	if (!varint_take_numbers(&rest, n, REST_NUMBERS))
 		return ERR_CORRUPT;
-	if (n[0] != s->made)
+	if (n[0] != s->created)
 		return ERR_OK;
 	set_rest(s, n);
-	return subscription_settings_decode_own(&s->settings, rest);
+	return group_settings_decode_own(&s->settings, rest);
 }
 
 static enum err
-get_record(struct txn *tx, struct subscription_key *k, struct subscription *s)
+get_record(struct txn *tx, struct group_key *k, struct group_record *s)
 {
-	unsigned char key[KEY_MOST], raw[RECORD_SIZE];
+	unsigned char key[KEY_MAX], raw[RECORD_SIZE];
 	struct tbl_value v = {.value = raw,
 	    .size = sizeof(raw),
 	    .for_update = tx->kind != TXN_READ};
 	size_t stream_len = 0;
-	enum err e = tbl_get(tx, TABLE_SUBSCRIPTIONS, make_key(key, k), &v);
+	enum err e = tbl_get(tx, TABLE_GROUPS, make_key(key, k), &v);
 
 	if (e == ERR_OK)
 		e = decode_record(s, slice(raw, v.n), &stream_len);
@@ -212,8 +208,7 @@ get_record(struct txn *tx, struct subscription_key *k, struct subscription *s)
 }
 
 enum err
-tbl_subscriptions_get(
-    struct txn *tx, struct subscription_key *k, struct subscription *s)
+tbl_groups_get(struct txn *tx, struct group_key *k, struct group_record *s)
 {
 	enum err e;
 
@@ -227,37 +222,37 @@ tbl_subscriptions_get(
 }
 
 enum err
-tbl_subscriptions_put(struct txn *tx, const struct subscription_key *k,
-    const struct subscription *s)
+tbl_groups_put(
+    struct txn *tx, const struct group_key *k, const struct group_record *s)
 {
-	unsigned char key[KEY_MOST], raw[RECORD_SIZE];
+	unsigned char key[KEY_MAX], raw[RECORD_SIZE];
 	enum err e;
 
 	assert(k->is_filtered == (s->settings.filter_len > 0));
 	if ((e = put_rest(tx, k, s)) != ERR_OK)
 		return e;
-	return tbl_put(tx, TABLE_SUBSCRIPTIONS, make_key(key, k),
+	return tbl_put(tx, TABLE_GROUPS, make_key(key, k),
 	    slice(raw, encode_record(raw, k, s)));
 }
 
 enum err
-tbl_subscriptions_delete(struct txn *tx, const struct subscription_key *k)
+tbl_groups_delete(struct txn *tx, const struct group_key *k)
 {
-	unsigned char key[KEY_MOST];
-	enum err e = tbl_delete(tx, TABLE_SUBSCRIPTIONS, make_rest_key(key, k));
+	unsigned char key[KEY_MAX];
+	enum err e = tbl_delete(tx, TABLE_GROUPS, make_rest_key(key, k));
 
 	if (e != ERR_OK && e != ERR_NO_EVENT)
 		return e;
-	return tbl_delete(tx, TABLE_SUBSCRIPTIONS, make_key(key, k));
+	return tbl_delete(tx, TABLE_GROUPS, make_key(key, k));
 }
 
 /* ERR_NO_EVENT: it is a row of another kind, or has another prefix. */
 static enum err
-take_row(const struct tbl_cursor *c, struct slice prefix,
-    struct subscription_key *k, struct subscription *s)
+read_row(const struct tbl_cursor *c, struct slice prefix, struct group_key *k,
+    struct group_record *s)
 {
-	const struct subscription_key none = {.is_filtered = k->is_filtered};
-	unsigned char raw[KEY_MOST];
+	const struct group_key none = {.is_filtered = k->is_filtered};
+	unsigned char raw[KEY_MAX];
 	struct slice kind = make_key(raw, &none), found = tbl_cursor_key(c);
 
 	if (found.n < kind.n + prefix.n ||
@@ -274,10 +269,10 @@ take_row(const struct tbl_cursor *c, struct slice prefix,
 
 /* The next one that has a filter, or none, as that of the key. */
 static enum err
-find_next(struct txn *tx, struct slice prefix, struct subscription_key *k,
-    struct subscription *s)
+find_next(struct txn *tx, struct slice prefix, struct group_key *k,
+    struct group_record *s)
 {
-	unsigned char raw[KEY_MOST], value[RECORD_SIZE];
+	unsigned char raw[KEY_MAX], value[RECORD_SIZE];
 	struct slice from = make_key(raw, k);
 	struct tbl_cursor c;
 	enum err e;
@@ -289,18 +284,18 @@ find_next(struct txn *tx, struct slice prefix, struct subscription_key *k,
 		from.n += prefix.n;
 	}
 	c.value = tbl_dbt(value, sizeof(value));
-	e = tbl_cursor_begin(&c, tx, TABLE_SUBSCRIPTIONS, from);
+	e = tbl_cursor_begin(&c, tx, TABLE_GROUPS, from);
 	tbl_cursor_close(&c);
 	if (e == ERR_OK)
-		e = take_row(&c, prefix, k, s);
+		e = read_row(&c, prefix, k, s);
 	return e == ERR_OK ? get_rest(tx, k, s) : e;
 }
 
 enum err
-tbl_subscriptions_next(struct txn *tx, struct slice prefix,
-    struct subscription_key *k, struct subscription *s)
+tbl_groups_next(struct txn *tx, struct slice prefix, struct group_key *k,
+    struct group_record *s)
 {
-	struct subscription_key filtered = {.is_filtered = true};
+	struct group_key filtered = {.is_filtered = true};
 	enum err e = find_next(tx, prefix, k, s);
 
 	if (e != ERR_NO_EVENT || k->is_filtered)

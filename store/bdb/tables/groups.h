@@ -7,7 +7,7 @@
  *           settings
  *
  *   key     0 0 1 | stream :: name
- *   value   the other members of struct subscription v | Rill's own settings
+ *   value   the other members of struct group_record v | Rill's own settings
  *
  * with v as varint.h says.  Versions before 0.4 do not see the second row.  A
  * group that has a filter has a 0 in front of its first key, where versions
@@ -31,46 +31,45 @@
 #include "store/settings/group.h"
 
 /* The longest row that a walk along groups or messages can come to. */
-#define SUBSCRIPTION_ROW_MOST (56 + VARINT_MOST + SUBSCRIPTION_SETTINGS_SIZE)
+#define GROUP_ROW_MAX (56 + VARINT_MOST + GROUP_SETTINGS_SIZE)
 
 /*
  * Which subscription: the two names with :: between them.  The stream of its
  * parked messages has a longer name, see parked.h.
  */
-#define SUBSCRIPTION_KEY_MOST (STREAM_MAX_NAME - 32)
-struct subscription_key {
-	char raw[SUBSCRIPTION_KEY_MOST];
+#define GROUP_KEY_MAX (STREAM_MAX_NAME - 32)
+struct group_key {
+	char raw[GROUP_KEY_MAX];
 	size_t n;
 	size_t stream_len; /* 0: not known yet */
 	bool is_filtered;  /* its settings have a filter */
 };
 
 /* False: the names are too long together, or one of them is empty. */
-bool subscription_key_make(
-    struct subscription_key *, struct slice stream, struct slice name);
-struct slice subscription_key_stream(const struct subscription_key *);
-struct slice subscription_key_name(const struct subscription_key *);
+bool group_key_make(struct group_key *, struct slice stream, struct slice name);
+struct slice group_key_stream(const struct group_key *);
+struct slice group_key_name(const struct group_key *);
 
 /*
  * Below it, look is no time: messages can be had now, and those that were never
  * handed out are looked at from the block of this number on.
  */
-#define SUBSCRIPTION_LOOK_IS_TIME 1000000000000
+#define GROUP_SCAN_IS_TIME 1000000000000
 
-struct subscription {
+struct group_record {
 	int64_t next;       /* the place to read on from */
-	int64_t look;       /* ms since 1970: no message can be had sooner */
+	int64_t scan_at;    /* ms since 1970: no message can be had sooner */
 	uint64_t delivered; /* messages, each time */
-	uint64_t answered;
-	uint32_t out, waiting; /* messages in blocks */
-	int64_t start;         /* the first place that it wants */
-	int64_t made;          /* ms since 1970 */
-	uint16_t changes;      /* of its settings */
-	struct subscription_settings settings;
+	uint64_t acked;
+	uint32_t in_flight, waiting; /* messages in blocks */
+	int64_t start;               /* the first place that it wants */
+	int64_t created;             /* ms since 1970 */
+	uint16_t changes;            /* of its settings */
+	struct group_settings settings;
 
 	bool is_paused;
 	bool is_replaceable; /* migrated, and not used or changed since */
-	bool has_roster;     /* consumers are connected: see consumers.h */
+	bool has_consumers;  /* consumers are connected: see consumers.h */
 	bool has_progress;   /* a message is done, or it was repositioned */
 	int64_t expires;     /* ms since 1970: nothing times out sooner */
 	int64_t rewound;     /* the highest that next was before a rewind */
@@ -87,12 +86,11 @@ struct subscription {
  * ERR_NO_EVENT: there is none.  ERR_TAKEN: there is one whose names are divided
  * in another way.  ERR_UNAVAILABLE: the table is not there yet.  ERR_CORRUPT.
  */
-enum err tbl_subscriptions_get(
-    struct txn *, struct subscription_key *, struct subscription *);
-enum err tbl_subscriptions_put(
-    struct txn *, const struct subscription_key *, const struct subscription *);
-enum err tbl_subscriptions_delete(
-    struct txn *, const struct subscription_key *);
+enum err tbl_groups_get(
+    struct txn *, struct group_key *, struct group_record *);
+enum err tbl_groups_put(
+    struct txn *, const struct group_key *, const struct group_record *);
+enum err tbl_groups_delete(struct txn *, const struct group_key *);
 
 /*
  * The next one whose key stands behind *k and begins with prefix, in the order
@@ -103,7 +101,7 @@ enum err tbl_subscriptions_delete(
  * by itself, and who held one while he read another could wait for a writer who
  * waits for the first: the library does not see that as a deadlock.
  */
-enum err tbl_subscriptions_next(struct txn *, struct slice prefix,
-    struct subscription_key *k, struct subscription *);
+enum err tbl_groups_next(struct txn *, struct slice prefix, struct group_key *k,
+    struct group_record *);
 
 #endif

@@ -13,7 +13,7 @@
 #define HASHED      255 /* in place of the length */
 #define HAS_RULE    128 /* added to the kind */
 #define DIGEST_SIZE 16
-#define KEY_MOST    (sizeof(((struct index_key *)0)->raw) + VARINT_MOST)
+#define KEY_MAX     (sizeof(((struct index_key *)0)->raw) + VARINT_MOST)
 
 #define REVISION_KEY slice("\0\176", 2)
 
@@ -33,7 +33,7 @@ put_prefix(unsigned char *raw, enum index_kind kind, uint64_t rule)
 		return 1;
 	raw[0] += HAS_RULE;
 	be_put64(raw + 1, rule);
-	return INDEX_PREFIX_MOST;
+	return INDEX_PREFIX_MAX;
 }
 
 static size_t
@@ -41,7 +41,7 @@ prefix_size(unsigned char first)
 {
 	if (first == supplement[0])
 		return sizeof(supplement);
-	return first >= HAS_RULE ? INDEX_PREFIX_MOST : 1;
+	return first >= HAS_RULE ? INDEX_PREFIX_MAX : 1;
 }
 
 /* End a key that has its prefix with the digest of a name. */
@@ -63,7 +63,7 @@ index_key_make(struct index_key *k, const struct index_name *name)
 {
 	size_t at = put_prefix(k->raw, name->kind, name->rule);
 
-	if (name->of.n > INDEX_NAME_MOST) {
+	if (name->of.n > INDEX_NAME_MAX) {
 		put_digest(k, name->of);
 		return;
 	}
@@ -131,14 +131,14 @@ tbl_indexes_key_is_valid(const struct index_key *k)
 		return false;
 	if (k->raw[at] == HASHED)
 		return k->n == at + 1 + DIGEST_SIZE;
-	return k->raw[at] <= INDEX_NAME_MOST && k->n == at + 1 + k->raw[at];
+	return k->raw[at] <= INDEX_NAME_MAX && k->n == at + 1 + k->raw[at];
 }
 
 bool
 tbl_indexes_key_has_rule(
     const struct index_key *k, const struct index_rule *rule)
 {
-	unsigned char prefix[INDEX_PREFIX_MOST];
+	unsigned char prefix[INDEX_PREFIX_MAX];
 
 	return slice_begins(slice(k->raw, k->n),
 	    slice(prefix, put_prefix(prefix, rule->kind, rule->id)));
@@ -164,10 +164,10 @@ index_block_begin(struct index_block *b, uint64_t number)
 void
 index_block_pad(struct index_block *b, unsigned int n)
 {
-	const struct index_entry hole = {.position = b->last};
+	const struct index_entry gap = {.position = b->last};
 
 	while (b->n < n)
-		index_block_add(b, &hole);
+		index_block_add(b, &gap);
 }
 
 void
@@ -176,7 +176,7 @@ index_block_add(struct index_block *b, const struct index_entry *e)
 	unsigned char *p = b->raw + b->len;
 
 	assert(b->n < INDEX_BLOCK &&
-	       (b->n == 0 || e->position + index_entry_is_hole(e) > b->last));
+	       (b->n == 0 || e->position + index_entry_is_gap(e) > b->last));
 	p = varint_put(p, b->n == 0 ? e->position : e->position - b->last);
 	p = varint_put(p, e->stream_id);
 	p = varint_put(p, (uint64_t)e->number);
@@ -187,7 +187,7 @@ index_block_add(struct index_block *b, const struct index_entry *e)
 
 /* False: what comes is no entry behind the last one. */
 static bool
-take_entry(struct slice *rest, uint64_t last, struct index_entry *e)
+read_entry(struct slice *rest, uint64_t last, struct index_entry *e)
 {
 	uint64_t step;
 
@@ -206,7 +206,7 @@ index_block_read(
 	uint64_t last = 0;
 	unsigned int i;
 
-	for (i = 0; i < b->n && take_entry(&rest, last, &out[i]); i++)
+	for (i = 0; i < b->n && read_entry(&rest, last, &out[i]); i++)
 		last = out[i].position;
 	assert(i == b->n);
 }
@@ -220,9 +220,9 @@ check_block(struct index_block *b)
 
 	b->last = 0;
 	for (b->n = 0; b->n < INDEX_BLOCK && rest.n > 0; b->n++) {
-		if (!take_entry(&rest, b->last, &e) ||
+		if (!read_entry(&rest, b->last, &e) ||
 		    (b->n > 0 && e.position == b->last &&
-			!index_entry_is_hole(&e)))
+			!index_entry_is_gap(&e)))
 			return ERR_CORRUPT;
 		b->last = e.position;
 	}
@@ -230,8 +230,7 @@ check_block(struct index_block *b)
 }
 
 static struct slice
-make_key(
-    unsigned char raw[KEY_MOST], const struct index_key *k, uint64_t number)
+make_key(unsigned char raw[KEY_MAX], const struct index_key *k, uint64_t number)
 {
 	memcpy(raw, k->raw, k->n);
 	return slice(raw, k->n + tbl_number(raw + k->n, number).n);
@@ -259,7 +258,7 @@ read_key(struct slice raw, struct index_key *k, uint64_t *number)
 
 /* What the cursor stands on; its value is read to the block. */
 static enum err
-take_block(
+read_block(
     const struct tbl_cursor *c, struct index_key *k, struct index_block *b)
 {
 	enum err e = read_key(tbl_cursor_key(c), k, &b->number);
@@ -274,7 +273,7 @@ find_gap(struct txn *tx, const struct index_key *k, uint64_t number,
     struct index_block *b)
 {
 	struct index_entry entries[INDEX_BLOCK];
-	unsigned char key[KEY_MOST];
+	unsigned char key[KEY_MAX];
 	struct index_key before;
 	struct tbl_cursor c;
 	enum err e;
@@ -285,13 +284,13 @@ find_gap(struct txn *tx, const struct index_key *k, uint64_t number,
 	    !slice_begins(tbl_cursor_key(&c), slice(k->raw, k->n)))
 		e = ERR_NO_EVENT;
 	if (e == ERR_OK && (e = tbl_cursor_get(&c, DB_PREV)) == ERR_OK)
-		e = take_block(&c, &before, b);
+		e = read_block(&c, &before, b);
 	tbl_cursor_close(&c);
 	if (e != ERR_OK)
 		return e;
 	index_block_read(b, entries);
 	if (index_key_order(&before, k) != 0 ||
-	    !index_entry_is_hole(&entries[b->n - 1]))
+	    !index_entry_is_gap(&entries[b->n - 1]))
 		return ERR_NO_EVENT;
 	index_block_begin(b, number);
 	index_block_pad(b, INDEX_BLOCK);
@@ -303,7 +302,7 @@ tbl_indexes_get(struct txn *tx, const struct index_key *k, uint64_t number,
     struct index_block *b)
 {
 	struct tbl_value v = {.value = b->raw, .size = sizeof(b->raw)};
-	unsigned char key[KEY_MOST];
+	unsigned char key[KEY_MAX];
 	enum err e = tbl_get(tx, TABLE_INDEXES, make_key(key, k, number), &v);
 
 	if (e == ERR_NO_EVENT && number > 0)
@@ -319,7 +318,7 @@ enum err
 tbl_indexes_put(
     struct txn *tx, const struct index_key *k, const struct index_block *b)
 {
-	unsigned char key[KEY_MOST];
+	unsigned char key[KEY_MAX];
 
 	return tbl_put(tx, TABLE_INDEXES, make_key(key, k, b->number),
 	    slice(b->raw, b->len));
@@ -328,7 +327,7 @@ tbl_indexes_put(
 enum err
 tbl_indexes_delete(struct txn *tx, const struct index_key *k, uint64_t number)
 {
-	unsigned char key[KEY_MOST];
+	unsigned char key[KEY_MAX];
 
 	return tbl_delete(tx, TABLE_INDEXES, make_key(key, k, number));
 }
@@ -349,7 +348,7 @@ enum err
 tbl_indexes_rename(
     struct txn *tx, const struct index_key *from, const struct index_key *to)
 {
-	struct index_block last, holes = {.number = 0};
+	struct index_block last, gaps = {.number = 0};
 	enum err e;
 
 	/* An earlier version may have used the name while it was retired. */
@@ -357,18 +356,18 @@ tbl_indexes_rename(
 		return e;
 	if ((e = delete_ends(tx, from, &last)) != ERR_OK)
 		return e;
-	index_block_pad(&holes, INDEX_BLOCK);
-	if (last.number > 0 && (e = tbl_indexes_put(tx, to, &holes)) != ERR_OK)
+	index_block_pad(&gaps, INDEX_BLOCK);
+	if (last.number > 0 && (e = tbl_indexes_put(tx, to, &gaps)) != ERR_OK)
 		return e;
-	index_block_begin(&holes, last.number);
-	index_block_pad(&holes, last.n - 1);
-	index_block_add(&holes, &(struct index_entry){.position = last.last});
-	return tbl_indexes_put(tx, to, &holes);
+	index_block_begin(&gaps, last.number);
+	index_block_pad(&gaps, last.n - 1);
+	index_block_add(&gaps, &(struct index_entry){.position = last.last});
+	return tbl_indexes_put(tx, to, &gaps);
 }
 
 static struct slice
-make_mark_key(
-    unsigned char raw[1 + INDEX_PREFIX_MOST], const struct index_rule *rule)
+make_backfill_key(
+    unsigned char raw[1 + INDEX_PREFIX_MAX], const struct index_rule *rule)
 {
 	raw[0] = '\0';
 	if (rule->kind == INDEX_SUPPLEMENT_KIND &&
@@ -378,37 +377,37 @@ make_mark_key(
 }
 
 static bool
-has_table_mark(const struct index_rule *rule)
+shares_backfill(const struct index_rule *rule)
 {
 	return rule->id == 0 && rule->kind != INDEX_TAG;
 }
 
 enum err
-tbl_indexes_get_mark(
+tbl_indexes_get_backfill(
     struct txn *tx, const struct index_rule *rule, uint64_t *position)
 {
-	unsigned char key[1 + INDEX_PREFIX_MOST], raw[VARINT_MOST];
+	unsigned char key[1 + INDEX_PREFIX_MAX], raw[VARINT_MOST];
 	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
 	enum err e;
 
-	if (has_table_mark(rule))
-		return tbl_mark_get(tx, TABLE_INDEXES, position);
+	if (shares_backfill(rule))
+		return tbl_backfill_get(tx, TABLE_INDEXES, position);
 	*position = 0;
-	e = tbl_get(tx, TABLE_INDEXES, make_mark_key(key, rule), &v);
+	e = tbl_get(tx, TABLE_INDEXES, make_backfill_key(key, rule), &v);
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	return tbl_number_read(slice(raw, v.n), position);
 }
 
 enum err
-tbl_indexes_put_mark(
+tbl_indexes_put_backfill(
     struct txn *tx, const struct index_rule *rule, uint64_t position)
 {
-	unsigned char key[1 + INDEX_PREFIX_MOST], raw[VARINT_MOST];
+	unsigned char key[1 + INDEX_PREFIX_MAX], raw[VARINT_MOST];
 
-	if (has_table_mark(rule))
-		return tbl_mark_put(tx, TABLE_INDEXES, position);
-	return tbl_put(tx, TABLE_INDEXES, make_mark_key(key, rule),
+	if (shares_backfill(rule))
+		return tbl_backfill_put(tx, TABLE_INDEXES, position);
+	return tbl_put(tx, TABLE_INDEXES, make_backfill_key(key, rule),
 	    tbl_number(raw, position));
 }
 
@@ -442,7 +441,7 @@ tbl_indexes_revise(struct txn *tx)
 static enum err
 find_last(struct txn *tx, const struct index_key *k, struct index_block *b)
 {
-	unsigned char key[KEY_MOST];
+	unsigned char key[KEY_MAX];
 	struct index_key found;
 	struct tbl_cursor c;
 	enum err e;
@@ -451,7 +450,7 @@ find_last(struct txn *tx, const struct index_key *k, struct index_block *b)
 	e = tbl_cursor_begin_below(
 	    &c, tx, TABLE_INDEXES, make_key(key, k, UINT64_MAX));
 	if (e == ERR_OK)
-		e = take_block(&c, &found, b);
+		e = read_block(&c, &found, b);
 	tbl_cursor_close(&c);
 	if (e != ERR_OK)
 		return e;
@@ -480,7 +479,7 @@ enum err
 tbl_indexes_next(
     struct txn *tx, const struct index_rule *rule, struct index_key *k)
 {
-	unsigned char key[KEY_MOST];
+	unsigned char key[KEY_MAX];
 	struct index_block b;
 	struct tbl_cursor c;
 	enum err e;
@@ -490,7 +489,7 @@ tbl_indexes_next(
 	    k->n > 0 ? make_key(key, k, UINT64_MAX)
 		     : slice(key, put_prefix(key, rule->kind, rule->id)));
 	if (e == ERR_OK)
-		e = take_block(&c, k, &b);
+		e = read_block(&c, k, &b);
 	tbl_cursor_close(&c);
 	return e == ERR_OK && !tbl_indexes_key_has_rule(k, rule) ? ERR_NO_EVENT
 								 : e;
@@ -498,7 +497,7 @@ tbl_indexes_next(
 
 /* A key behind this index, and behind its like if it could not be retired. */
 static struct slice
-make_key_behind(unsigned char raw[KEY_MOST], const struct index_key *k)
+make_key_after(unsigned char raw[KEY_MAX], const struct index_key *k)
 {
 	struct index_key last = *k;
 	const size_t at = is_of_content(k->raw[0]) ? prefix_size(k->raw[0]) : 1;
@@ -513,7 +512,7 @@ make_key_behind(unsigned char raw[KEY_MOST], const struct index_key *k)
 enum err
 tbl_indexes_next_named(struct txn *tx, struct index_key *k)
 {
-	unsigned char key[KEY_MOST];
+	unsigned char key[KEY_MAX];
 	struct tbl_cursor c;
 	uint64_t number;
 	enum err e;
@@ -523,7 +522,7 @@ tbl_indexes_next_named(struct txn *tx, struct index_key *k)
 	do {
 		c.value = (DBT){.flags = DB_DBT_USERMEM | DB_DBT_PARTIAL};
 		e = tbl_cursor_begin(
-		    &c, tx, TABLE_INDEXES, make_key_behind(key, k));
+		    &c, tx, TABLE_INDEXES, make_key_after(key, k));
 		if (e == ERR_OK)
 			e = read_key(tbl_cursor_key(&c), k, &number);
 		tbl_cursor_close(&c);
@@ -537,7 +536,7 @@ tbl_indexes_next_named(struct txn *tx, struct index_key *k)
 enum err
 tbl_indexes_each(struct txn *tx, const struct tbl_indexes_walk *w)
 {
-	unsigned char key[KEY_MOST];
+	unsigned char key[KEY_MAX];
 	struct index_block b;
 	struct index_key k;
 	struct tbl_cursor c;
@@ -551,7 +550,7 @@ tbl_indexes_each(struct txn *tx, const struct tbl_indexes_walk *w)
 		    k.n > 0 ? make_key(key, &k, b.number + 1)
 			    : slice(supplement, sizeof(supplement)));
 		if (e == ERR_OK)
-			e = take_block(&c, &k, &b);
+			e = read_block(&c, &k, &b);
 		tbl_cursor_close(&c); /* the callback may read: see tbl.h */
 		if (e == ERR_OK && b.number == UINT64_MAX)
 			return ERR_CORRUPT;

@@ -4,7 +4,7 @@
  *   key     kind 1 | length 1 | name | block v
  *   value   for each entry: position v | stream id v | number v
  *
- * with v as varint.h says.  A name of more than INDEX_NAME_MOST bytes stands as
+ * with v as varint.h says.  A name of more than INDEX_NAME_MAX bytes stands as
  * the first 16 bytes of its SHA-256, with 255 for its length, so that an event
  * type or id may be as long as it likes.  Entry n stands in block n / 64; of an
  * entry's position only what it is more than the one before it is written.
@@ -40,15 +40,15 @@
 
 #define INDEX_BLOCK       64 /* entries */
 #define INDEX_BLOCK_BYTES (INDEX_BLOCK * 3 * VARINT_MOST)
-#define INDEX_NAME_MOST   31
-#define INDEX_PREFIX_MOST 9 /* bytes of a key before the length */
+#define INDEX_NAME_MAX    31
+#define INDEX_PREFIX_MAX  9 /* bytes of a key before the length */
 
 /* The supplement is kept as a rule of $et-, for which none can be set. */
 #define INDEX_SUPPLEMENT_KIND INDEX_TYPE
 #define INDEX_SUPPLEMENT_ID   1
 
 struct index_key {
-	unsigned char raw[INDEX_PREFIX_MOST + 1 + INDEX_NAME_MOST];
+	unsigned char raw[INDEX_PREFIX_MAX + 1 + INDEX_NAME_MAX];
 	size_t n;
 };
 
@@ -67,7 +67,7 @@ struct index_block {
 };
 
 static inline bool
-index_entry_is_hole(const struct index_entry *entry)
+index_entry_is_gap(const struct index_entry *entry)
 {
 	return entry->stream_id == 0;
 }
@@ -125,9 +125,9 @@ enum err tbl_indexes_delete(
     struct txn *, const struct index_key *, uint64_t number);
 
 /* The mark of a rule, as backfill.h says. */
-enum err tbl_indexes_get_mark(
+enum err tbl_indexes_get_backfill(
     struct txn *, const struct index_rule *, uint64_t *position);
-enum err tbl_indexes_put_mark(
+enum err tbl_indexes_put_backfill(
     struct txn *, const struct index_rule *, uint64_t position);
 
 /*

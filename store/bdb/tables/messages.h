@@ -21,12 +21,12 @@
 
 #define MESSAGE_BLOCK       32 /* places */
 #define MESSAGE_BLOCK_BYTES (MESSAGE_BLOCK * (1 + 3 * VARINT_MOST + 16))
-#define MESSAGE_HOLDERS     500000
+#define MESSAGE_ASSIGNEES   500000
 
 /* The due time of a redelivery that need not wait, whatever the clock does. */
-#define MESSAGE_AT_ONCE SUBSCRIPTION_LOOK_IS_TIME
+#define MESSAGE_AT_ONCE GROUP_SCAN_IS_TIME
 
-enum message_state { MESSAGE_OUT, MESSAGE_WAITS };
+enum message_state { MESSAGE_IN_FLIGHT, MESSAGE_WAITING };
 
 struct message {
 	int64_t place;
@@ -38,10 +38,10 @@ struct message {
 	 * then.
 	 */
 	int64_t due;
-	uint64_t source; /* see origin_order_key() */
+	uint64_t source; /* see group_feed_order_key() */
 	struct guid id;
 	/* Who has it, or whom it waits for: see consumers.h.  0: nobody. */
-	uint32_t holder;
+	uint32_t assignee;
 	bool is_restricted; /* the consumer that was chosen may not read it */
 };
 
@@ -55,7 +55,7 @@ struct message_block {
 bool message_differs(const struct message *, const struct message *before);
 
 /* The first block from this number on.  ERR_NO_EVENT: there is none. */
-enum err tbl_messages_next(struct txn *, const struct subscription_key *,
+enum err tbl_messages_next(struct txn *, const struct group_key *,
     uint64_t number, struct message_block *);
 
 /*
@@ -69,14 +69,14 @@ struct messages_search {
 	tbl_messages_picks_f *picks;
 	void *arg;
 };
-enum err tbl_messages_find(struct txn *, const struct subscription_key *,
+enum err tbl_messages_find(struct txn *, const struct group_key *,
     const struct messages_search *, struct message_block *);
 
 /* How many blocks there are, of all subscriptions. */
 enum err tbl_messages_count(struct txn *, uint64_t *n);
 
 /* Write a block; one without messages is deleted. */
-enum err tbl_messages_put(struct txn *, const struct subscription_key *,
-    const struct message_block *);
+enum err tbl_messages_put(
+    struct txn *, const struct group_key *, const struct message_block *);
 
 #endif

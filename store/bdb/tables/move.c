@@ -19,7 +19,7 @@
 #define AT_NUMBER     56
 #define AT_SELECTION  64
 #define AT_OFFSETS    80
-#define AT_PLACE      81
+#define AT_CHECKPOINT 81
 
 enum err
 tbl_move_get(struct txn *tx, struct move *m)
@@ -27,16 +27,16 @@ tbl_move_get(struct txn *tx, struct move *m)
 	unsigned char raw[sizeof(*m)];
 	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
 	enum err e = tbl_get(tx, TABLE_COUNTERS, slice_str(KEY), &v);
-	struct slice place, source;
+	struct slice checkpoint, source;
 
 	memset(m, 0, sizeof(*m));
 	if (e != ERR_OK)
 		return e;
-	if (v.n <= AT_PLACE)
+	if (v.n <= AT_CHECKPOINT)
 		return ERR_CORRUPT;
-	source = slice(raw + AT_PLACE, v.n - AT_PLACE);
-	place = slice_take(&source, '\0');
-	if (source.p == NULL || place.n >= sizeof(m->place) ||
+	source = slice(raw + AT_CHECKPOINT, v.n - AT_CHECKPOINT);
+	checkpoint = slice_take(&source, '\0');
+	if (source.p == NULL || checkpoint.n >= sizeof(m->checkpoint) ||
 	    source.n >= sizeof(m->source))
 		return ERR_CORRUPT;
 	m->end = be_get64(raw + AT_END);
@@ -49,7 +49,7 @@ tbl_move_get(struct txn *tx, struct move *m)
 	m->backfill.number = (int64_t)(be_get64(raw + AT_NUMBER) & INT64_MAX);
 	memcpy(m->selection.b, raw + AT_SELECTION, sizeof(m->selection.b));
 	m->has_offsets = raw[AT_OFFSETS] != 0;
-	memcpy(m->place, place.p, place.n);
+	memcpy(m->checkpoint, checkpoint.p, checkpoint.n);
 	memcpy(m->source, source.p, source.n);
 	return ERR_OK;
 }
@@ -57,7 +57,8 @@ tbl_move_get(struct txn *tx, struct move *m)
 enum err
 tbl_move_put(struct txn *tx, const struct move *m)
 {
-	size_t place_size = strlen(m->place) + 1, n = strlen(m->source);
+	size_t checkpoint_size = strlen(m->checkpoint) + 1,
+	       n = strlen(m->source);
 	unsigned char raw[sizeof(*m)];
 
 	be_put64(raw + AT_END, m->end);
@@ -70,10 +71,10 @@ tbl_move_put(struct txn *tx, const struct move *m)
 	be_put64(raw + AT_NUMBER, (uint64_t)m->backfill.number);
 	memcpy(raw + AT_SELECTION, m->selection.b, sizeof(m->selection.b));
 	raw[AT_OFFSETS] = m->has_offsets;
-	memcpy(raw + AT_PLACE, m->place, place_size);
-	memcpy(raw + AT_PLACE + place_size, m->source, n);
+	memcpy(raw + AT_CHECKPOINT, m->checkpoint, checkpoint_size);
+	memcpy(raw + AT_CHECKPOINT + checkpoint_size, m->source, n);
 	return tbl_put(tx, TABLE_COUNTERS, slice_str(KEY),
-	    slice(raw, AT_PLACE + place_size + n));
+	    slice(raw, AT_CHECKPOINT + checkpoint_size + n));
 }
 
 /* A txn_body_f.  ERR_NO_EVENT: it is not loading. */

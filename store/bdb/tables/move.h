@@ -19,7 +19,7 @@
 #include "store/bdb/txn.h"
 #include "store/events/name.h"
 
-#define MOVE_PLACE_SIZE 64
+#define MOVE_CHECKPOINT_SIZE 64
 
 /* Whether events after this one still lack their ids: see id_backfill.h. */
 struct move_backfill {
@@ -40,7 +40,7 @@ struct move {
 
 	/* Whoever moves needs these to resume; the store only keeps them. */
 	struct guid selection;
-	char place[MOVE_PLACE_SIZE];
+	char checkpoint[MOVE_CHECKPOINT_SIZE];
 	char source[STREAM_MAX_META_NAME + 1];
 };
 

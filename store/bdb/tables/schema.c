@@ -10,7 +10,7 @@ static const struct table_kind kinds[TABLES] = {
     [TABLE_EVENT_IDS] = {DATA_EVENT_IDS, .fill_percent = 80},
     [TABLE_COUNTERS] = {DATA_COUNTERS, .has_versions = true},
     [TABLE_INDEXES] = {DATA_INDEXES, .is_later = true},
-    [TABLE_SUBSCRIPTIONS] = {DATA_GROUPS, .is_later = true},
+    [TABLE_GROUPS] = {DATA_GROUPS, .is_later = true},
 };
 
 unsigned int

@@ -22,12 +22,12 @@ enum table {
 	TABLE_EVENT_IDS,
 	TABLE_COUNTERS,
 	TABLE_INDEXES,
-	TABLE_SUBSCRIPTIONS,
+	TABLE_GROUPS,
 	TABLES
 };
 
 /* Arrays have room for so many tables. */
-#define TABLES_MOST 16
+#define TABLES_MAX 16
 
 struct table_kind {
 	const char *file;

@@ -10,11 +10,11 @@
 #define NUMBERS 3
 
 void
-verdict_add(struct buf *list, const struct verdict *a)
+ack_add(struct buf *list, const struct ack *a)
 {
 	const struct slice reason = json_utf8_prefix(
-	    a->reason, a->what == TASK_PARK ? VERDICT_MOST_REASON : 0);
-	const int64_t n[NUMBERS] = {a->what, a->place + 1, (int64_t)reason.n};
+	    a->reason, a->action == ACK_PARK ? ACK_MAX_REASON : 0);
+	const int64_t n[NUMBERS] = {a->action, a->place + 1, (int64_t)reason.n};
 	unsigned char head[NUMBERS * VARINT_MOST];
 
 	buf_add(
@@ -24,16 +24,15 @@ verdict_add(struct buf *list, const struct verdict *a)
 }
 
 bool
-verdict_next(struct slice *list, struct verdict *a)
+ack_next(struct slice *list, struct ack *a)
 {
 	struct slice rest = *list;
 	int64_t n[NUMBERS];
 
-	if (!varint_take_numbers(&rest, n, NUMBERS) || n[0] > TASK_PARK ||
-	    n[2] > VERDICT_MOST_REASON ||
-	    rest.n < sizeof(a->id.b) + (size_t)n[2])
+	if (!varint_take_numbers(&rest, n, NUMBERS) || n[0] > ACK_PARK ||
+	    n[2] > ACK_MAX_REASON || rest.n < sizeof(a->id.b) + (size_t)n[2])
 		return false;
-	a->what = (enum task_answer)n[0];
+	a->action = (enum ack_action)n[0];
 	a->place = n[1] - 1;
 	memcpy(a->id.b, rest.p, sizeof(a->id.b));
 	a->reason = slice(rest.p + sizeof(a->id.b), (size_t)n[2]);

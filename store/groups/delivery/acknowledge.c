@@ -14,22 +14,22 @@
 
 #define REFUSED "Client explicitly NAK'ed message.\n"
 
-#define MOST_LOST 20000 /* messages that are out at a time */
-#define AT_ONCE   20
+#define MAX_LOST 20000 /* messages that are out at a time */
+#define BATCH    20
 
-struct answering {
-	struct handling *h;
-	struct verdict *sought; /* those whose places are not known */
+struct ack_batch {
+	struct open_group *g;
+	struct ack *sought; /* those whose places are not known */
 	size_t n;
-	bool has_given_ids;       /* some may be of origin_given_id() */
+	bool has_ack_ids;         /* some may be of group_feed_ack_id() */
 	enum message_state state; /* of messages that are looked at */
-	struct verdict *found;
+	struct ack *found;
 	size_t nfound;
 };
 
 /* False: no answer has this id. */
 static bool
-match_id(struct answering *a, struct guid id, int64_t place)
+match_id(struct ack_batch *a, struct guid id, int64_t place)
 {
 	size_t i = 0;
 
@@ -44,7 +44,7 @@ match_id(struct answering *a, struct guid id, int64_t place)
 }
 
 static enum err
-park(struct handling *h, const struct message *m, struct slice reason)
+park(struct open_group *g, const struct message *m, struct slice reason)
 {
 	struct buf text = {0};
 	enum err e = ERR_NO_MEMORY;
@@ -52,53 +52,53 @@ park(struct handling *h, const struct message *m, struct slice reason)
 	buf_add_str(&text, REFUSED);
 	buf_add_slice(&text, reason);
 	if (!buf_failed(&text))
-		e = parked_add(h, m, buf_slice(&text));
+		e = parked_add(g, m, buf_slice(&text));
 	buf_fini(&text);
 	return e;
 }
 
 /* A connected consumer's late rejection must not take it from its next one. */
 static bool
-may_reject(const struct handling *h, const struct message *m)
+may_nack(const struct open_group *g, const struct message *m)
 {
-	if (m->state != MESSAGE_OUT)
+	if (m->state != MESSAGE_IN_FLIGHT)
 		return false;
-	return h->task->kind == TASK_ANSWER ||
-	       (h->seat != NULL && m->holder == h->seat->number);
+	return g->task->kind == TASK_ACK ||
+	       (g->slot != NULL && m->assignee == g->slot->number);
 }
 
 static enum err
-answer_for(
-    struct handling *h, const struct verdict *a, struct message *m, bool *stays)
+apply_ack(
+    struct open_group *g, const struct ack *a, struct message *m, bool *stays)
 {
-	int64_t after = h->task->after_ms;
+	int64_t after = g->task->after_ms;
 
-	*stays = a->what == TASK_RETRY || a->what == TASK_LATER;
+	*stays = a->action == ACK_RETRY || a->action == ACK_LATER;
 	if (!*stays)
-		handling_finish(h, m);
-	if (a->what == TASK_PARK)
-		return park(h, m, a->reason);
-	if (a->what == TASK_LATER)
-		handling_postpone(
-		    h, m, after > 0 ? h->now + after : MESSAGE_AT_ONCE);
-	if (a->what == TASK_RETRY && may_reject(h, m))
-		return handling_give_back(h, m, stays);
+		group_finish(g, m);
+	if (a->action == ACK_PARK)
+		return park(g, m, a->reason);
+	if (a->action == ACK_LATER)
+		group_postpone(
+		    g, m, after > 0 ? g->now + after : MESSAGE_AT_ONCE);
+	if (a->action == ACK_RETRY && may_nack(g, m))
+		return group_retry(g, m, stays);
 	return ERR_OK;
 }
 
 /* A tbl_messages_picks_f: ends the search once all are found. */
 static bool
-look_at(void *arg, const struct message_block *b)
+match_message(void *arg, const struct message_block *b)
 {
-	struct answering *a = arg;
+	struct ack_batch *a = arg;
 	const struct message *m;
 
 	for (m = b->messages; m < b->messages + b->n && a->n > 0; m++) {
 		if (m->state != a->state)
 			continue;
-		if (!a->has_given_ids ||
+		if (!a->has_ack_ids ||
 		    !match_id(
-			a, origin_given_id(&a->h->origin, m->place), m->place))
+			a, group_feed_ack_id(&a->g->feed, m->place), m->place))
 			match_id(a, m->id, m->place);
 	}
 	return a->n == 0;
@@ -106,19 +106,20 @@ look_at(void *arg, const struct message_block *b)
 
 /* Find the messages, first among those that are out, which are few. */
 static enum err
-find_messages(struct answering *a)
+find_messages(struct ack_batch *a)
 {
-	const struct messages_search search = {.picks = look_at, .arg = a};
-	struct handling *h = a->h;
+	const struct messages_search search = {
+	    .picks = match_message, .arg = a};
+	struct open_group *g = a->g;
 	struct message_block last;
 	enum err e;
 
-	a->state = MESSAGE_OUT;
-	e = tbl_messages_find(h->tx, &h->key, &search, &last);
+	a->state = MESSAGE_IN_FLIGHT;
+	e = tbl_messages_find(g->tx, &g->key, &search, &last);
 	if (e != ERR_NO_EVENT)
 		return e;
-	a->state = MESSAGE_WAITS;
-	e = tbl_messages_find(h->tx, &h->key, &search, &last);
+	a->state = MESSAGE_WAITING;
+	e = tbl_messages_find(g->tx, &g->key, &search, &last);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -127,29 +128,29 @@ find_messages(struct answering *a)
  * gone is anybody's.
  */
 static enum err
-check_right(struct handling *h, int64_t place, struct page *pg)
+check_right(struct open_group *g, int64_t place, struct page *pg)
 {
 	enum err e;
 
 	page_reset(pg);
-	e = origin_read_one(&h->origin, place, pg);
+	e = group_feed_read_one(&g->feed, place, pg);
 	if (e == ERR_OK)
-		e = origin_lets(&h->origin, page_entry(pg, 0));
+		e = group_feed_check_right(&g->feed, page_entry(pg, 0));
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 /* From found[i] on: an unreadable message counts as if none had this id. */
 static enum err
-give_up_unreadable(struct answering *a, size_t i)
+drop_unreadable(struct ack_batch *a, size_t i)
 {
 	struct page *pg;
 	enum err e = ERR_OK;
 
-	if (a->nfound == i || !origin_may_lead_on(&a->h->origin))
+	if (a->nfound == i || !group_feed_may_link(&a->g->feed))
 		return ERR_OK;
 	pg = page_new();
 	while (e == ERR_OK && i < a->nfound) {
-		e = check_right(a->h, a->found[i].place, pg);
+		e = check_right(a->g, a->found[i].place, pg);
 		if (e == ERR_OK) {
 			i++;
 		} else if (e == ERR_DENIED) {
@@ -163,8 +164,8 @@ give_up_unreadable(struct answering *a, size_t i)
 }
 
 static enum err
-answer_in_block(
-    struct handling *h, const struct verdict *a, struct message_block *b)
+apply_in_block(
+    struct open_group *g, const struct ack *a, struct message_block *b)
 {
 	struct message *m = b->messages, *end = m + b->n;
 	bool stays;
@@ -174,8 +175,8 @@ answer_in_block(
 		m++;
 	if (m == end)
 		return ERR_OK;
-	h->task->known++;
-	if ((e = answer_for(h, a, m, &stays)) != ERR_OK || stays)
+	g->task->known++;
+	if ((e = apply_ack(g, a, m, &stays)) != ERR_OK || stays)
 		return e;
 	memmove(m, m + 1, (size_t)(end - m - 1) * sizeof(*m));
 	b->n--;
@@ -184,66 +185,65 @@ answer_in_block(
 
 /* Carry out the next answers that share a block, and move *a past them. */
 static enum err
-answer_block(
-    struct handling *h, const struct verdict **a, const struct verdict *end)
+apply_block(struct open_group *g, const struct ack **a, const struct ack *end)
 {
 	int64_t number = (*a)->place / MESSAGE_BLOCK;
-	size_t known = h->task->known;
+	size_t known = g->task->known;
 	struct message_block b;
-	enum err e = tbl_messages_next(h->tx, &h->key, (uint64_t)number, &b);
+	enum err e = tbl_messages_next(g->tx, &g->key, (uint64_t)number, &b);
 
 	if (e == ERR_NO_EVENT) {
 		*a = end;
 		return ERR_OK;
 	}
 	while (e == ERR_OK && *a < end && (*a)->place / MESSAGE_BLOCK == number)
-		e = answer_in_block(h, (*a)++, &b);
-	if (e != ERR_OK || h->task->known == known)
+		e = apply_in_block(g, (*a)++, &b);
+	if (e != ERR_OK || g->task->known == known)
 		return e;
-	return tbl_messages_put(h->tx, &h->key, &b);
+	return tbl_messages_put(g->tx, &g->key, &b);
 }
 
 static enum err
-answer_range(
-    struct handling *h, const struct verdict *a, const struct verdict *end)
+apply_range(struct open_group *g, const struct ack *a, const struct ack *end)
 {
 	enum err e = ERR_OK;
 
 	while (e == ERR_OK && a < end)
-		e = answer_block(h, &a, end);
-	if (e != ERR_OK || checkpoint_remaining(h) > 0)
+		e = apply_block(g, &a, end);
+	if (e != ERR_OK || checkpoint_remaining(g) > 0)
 		return e;
-	return checkpoint_write(h);
+	return checkpoint_write(g);
 }
 
 static int
 compare_places(const void *a, const void *b)
 {
-	const struct verdict *one = a, *other = b;
+	const struct ack *one = a, *other = b;
 
 	return (one->place > other->place) - (one->place < other->place);
 }
 
 /* A checkpoint comes at its count, even amid answers that share a commit. */
 static enum err
-answer_for_found(struct answering *a)
+apply_found(struct ack_batch *a)
 {
-	const struct verdict *rest = a->found;
-	int64_t first = checkpoint_remaining(a->h);
+	const struct ack *rest = a->found;
+	int64_t first = checkpoint_remaining(a->g);
 	enum err e = ERR_OK;
 
 	qsort(a->found, a->nfound, sizeof(*a->found), compare_places);
 	if (first > 0 && first < (int64_t)a->nfound) {
 		rest += first;
-		e = answer_range(a->h, a->found, rest);
+		e = apply_range(a->g, a->found, rest);
 	}
-	return e == ERR_OK ? answer_range(a->h, rest, a->found + a->nfound) : e;
+	return e == ERR_OK ? apply_range(a->g, rest, a->found + a->nfound) : e;
 }
 
 bool
-answering_finds_lost(const struct handling *h)
+acknowledge_finds_lost(const struct open_group *g)
 {
-	return !origin_gives_ids(&h->origin) && h->sub.next >= h->sub.rewound;
+	return !group_feed_has_ack_ids(&g->feed) &&
+	       g->rec.next >= g->rec.rewound;
 }
 
 /*
@@ -251,21 +251,21 @@ answering_finds_lost(const struct handling *h)
  * the machine may have lost that, see TXN_WRITE_HELD.  next: there are none.
  */
 static enum err
-find_lost(struct answering *a, int64_t *end)
+find_lost(struct ack_batch *a, int64_t *end)
 {
-	const struct origin *s = &a->h->origin;
-	int64_t number, next = a->h->sub.next;
+	const struct group_feed *s = &a->g->feed;
+	int64_t number, next = a->g->rec.next;
 	size_t i;
 	enum err e;
 
 	*end = next;
 	for (i = 0; i < a->n; i++) {
-		if (a->sought[i].what != TASK_DONE)
+		if (a->sought[i].action != ACK_DONE)
 			continue;
 		e = tbl_event_ids_get(
-		    a->h->tx, s->source.stream.id, &a->sought[i].id, &number);
+		    a->g->tx, s->source.stream.id, &a->sought[i].id, &number);
 		if (e == ERR_OK && number >= *end && number <= s->last &&
-		    number - next < MOST_LOST)
+		    number - next < MAX_LOST)
 			*end = number + 1;
 		if (e != ERR_OK && e != ERR_NO_EVENT)
 			return e;
@@ -275,49 +275,49 @@ find_lost(struct answering *a, int64_t *end)
 
 /* Have the messages up to there wait, and find the answers to them. */
 static enum err
-pass_over(struct answering *a, struct page *pg)
+enqueue_lost(struct ack_batch *a, struct page *pg)
 {
-	struct message m = {.state = MESSAGE_WAITS};
-	struct handling *h = a->h;
+	struct message m = {.state = MESSAGE_WAITING};
+	struct open_group *g = a->g;
 	const struct entry *entry;
 	size_t i;
 	enum err e = ERR_OK;
 
 	for (i = 0; i < page_count(pg) && e == ERR_OK; i++) {
 		entry = page_entry(pg, i);
-		m.id = origin_id(&h->origin, entry);
-		m.place = origin_place(&h->origin, entry);
-		m.source = origin_order_key(&h->origin, entry);
+		m.id = group_feed_id(&g->feed, entry);
+		m.place = group_feed_place(&g->feed, entry);
+		m.source = group_feed_order_key(&g->feed, entry);
 		match_id(a, m.id, m.place);
-		h->is_changed = true;
-		h->sub.waiting++;
-		h->sub.look = 0;
-		e = handling_add(h, &m);
+		g->is_changed = true;
+		g->rec.waiting++;
+		g->rec.scan_at = 0;
+		e = group_add(g, &m);
 	}
 	return e;
 }
 
 static enum err
-restore_lost(struct answering *a)
+restore_lost(struct ack_batch *a)
 {
-	struct handling *h = a->h;
+	struct open_group *g = a->g;
 	struct page *pg;
-	struct origin_walk w;
+	struct group_feed_walk w;
 	int64_t end;
 	enum err e = find_lost(a, &end);
 
-	if (e != ERR_OK || end == h->sub.next)
+	if (e != ERR_OK || end == g->rec.next)
 		return e;
 	pg = page_new();
-	while (e == ERR_OK && h->sub.next < end) {
+	while (e == ERR_OK && g->rec.next < end) {
 		page_reset(pg);
-		w = (struct origin_walk){
-		    .from = h->sub.next, .n = (size_t)(end - h->sub.next)};
-		if (w.n > AT_ONCE)
-			w.n = AT_ONCE;
-		if ((e = origin_read(&h->origin, &w, pg)) == ERR_OK)
-			e = pass_over(a, pg);
-		h->sub.next = w.next;
+		w = (struct group_feed_walk){
+		    .from = g->rec.next, .n = (size_t)(end - g->rec.next)};
+		if (w.n > BATCH)
+			w.n = BATCH;
+		if ((e = group_feed_read(&g->feed, &w, pg)) == ERR_OK)
+			e = enqueue_lost(a, pg);
+		g->rec.next = w.next;
 	}
 	page_free(&pg);
 	return e;
@@ -325,67 +325,66 @@ restore_lost(struct answering *a)
 
 /* Those have version 5, as few other ids do. */
 static bool
-may_be_given(const struct guid *id)
+may_be_ack_id(const struct guid *id)
 {
 	return id->b[6] >> 4 == 5;
 }
 
 static enum err
-carry_out(struct answering *a)
+apply_batch(struct ack_batch *a)
 {
-	struct handling *h = a->h;
+	struct open_group *g = a->g;
 	size_t delivered = a->nfound;
 	enum err e = a->n > 0 ? find_messages(a) : ERR_OK;
 
-	if (e == ERR_OK && !h->is_only_judged && answering_finds_lost(h) &&
-	    h->origin.last >= h->sub.next)
+	if (e == ERR_OK && !g->is_dry_run && acknowledge_finds_lost(g) &&
+	    g->feed.last >= g->rec.next)
 		e = restore_lost(a);
-	if (e != ERR_OK || (e = give_up_unreadable(a, delivered)) != ERR_OK)
+	if (e != ERR_OK || (e = drop_unreadable(a, delivered)) != ERR_OK)
 		return e;
-	if (!h->is_only_judged)
-		return answer_for_found(a);
+	if (!g->is_dry_run)
+		return apply_found(a);
 	if (a->n == 0)
 		return ERR_OK;
-	h->task->missing = a->sought[0].id;
+	g->task->missing = a->sought[0].id;
 	return ERR_TAKEN;
 }
 
 static void
-add_answer(struct answering *a, struct verdict answer)
+add_ack(struct ack_batch *a, struct ack ack)
 {
-	if (answer.place >= 0) {
-		a->found[a->nfound++] = answer;
+	if (ack.place >= 0) {
+		a->found[a->nfound++] = ack;
 		return;
 	}
-	a->sought[a->n++] = answer;
-	if (origin_gives_ids(&a->h->origin) && may_be_given(&answer.id))
-		a->has_given_ids = true;
+	a->sought[a->n++] = ack;
+	if (group_feed_has_ack_ids(&a->g->feed) && may_be_ack_id(&ack.id))
+		a->has_ack_ids = true;
 }
 
 enum err
-answering_run(struct handling *h)
+acknowledge_run(struct open_group *g)
 {
-	struct task *t = h->task;
-	struct slice list = t->consumer.answers;
-	size_t i, most = t->nids + list.n / sizeof(struct guid);
-	struct answering a = {.h = h};
-	struct verdict answer;
+	struct task *t = g->task;
+	struct slice list = t->consumer.acks;
+	size_t i, max = t->nids + list.n / sizeof(struct guid);
+	struct ack_batch a = {.g = g};
+	struct ack ack;
 	enum err e;
 
-	if (most == 0)
+	if (max == 0)
 		return ERR_OK;
-	if ((a.sought = calloc(2 * most, sizeof(answer))) == NULL)
+	if ((a.sought = calloc(2 * max, sizeof(ack))) == NULL)
 		return ERR_NO_MEMORY;
-	a.found = a.sought + most;
+	a.found = a.sought + max;
 	for (i = 0; i < t->nids; i++)
-		add_answer(
-		    &a, (struct verdict){t->answer, t->ids[i], -1, t->reason});
-	while (verdict_next(&list, &answer))
-		add_answer(&a, answer);
-	e = carry_out(&a);
+		add_ack(&a, (struct ack){t->action, t->ids[i], -1, t->reason});
+	while (ack_next(&list, &ack))
+		add_ack(&a, ack);
+	e = apply_batch(&a);
 	free(a.sought);
-	h->sub.answered += t->known;
-	if (t->known > 0 && subscription_settings_pin(&h->sub.settings))
+	g->rec.acked += t->known;
+	if (t->known > 0 && group_settings_pin(&g->rec.settings))
 		t->wakes = true;
 	return e;
 }

@@ -12,18 +12,18 @@
 
 #include "lib/err.h"
 
-struct handling;
+struct open_group;
 
 /*
  * Whether acknowledgements count even if the next delivery is forgotten.  After
  * a rewind they do not, because they may be those of the earlier delivery.
  */
-bool answering_finds_lost(const struct handling *);
+bool acknowledge_finds_lost(const struct open_group *);
 
 /*
- * Carry out a TASK_ANSWER, or the answers of the task's consumer.  Unknown ids
+ * Carry out a TASK_ACK, or the answers of the task's consumer.  Unknown ids
  * have no effect, nor have those of messages that the consumer may not read.
  */
-enum err answering_run(struct handling *);
+enum err acknowledge_run(struct open_group *);
 
 #endif

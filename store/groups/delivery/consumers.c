@@ -13,140 +13,143 @@
 #include "store/groups/group.h"
 
 /* A scan_from that has moved less than this is not worth a commit. */
-#define LITTLE 1024
+#define MAX_UNSAVED 1024
 
 static enum err
-remove_seat(struct handling *h, struct seat *seat, bool is_a_try)
+remove_slot(struct open_group *g, struct consumer_slot *slot, bool is_attempt)
 {
-	struct roster *r = &h->roster;
-	size_t i = (size_t)(seat - r->seats);
-	uint32_t number = seat->number;
-	enum err e = expiry_take_back(h, seat, is_a_try);
+	struct consumer_list *r = &g->list;
+	size_t i = (size_t)(slot - r->slots);
+	uint32_t number = slot->number;
+	enum err e = timeouts_reclaim(g, slot, is_attempt);
 
 	if (e != ERR_OK)
 		return e;
-	h->seat = NULL;
-	handling_wake(h, seat);
-	memmove(seat, seat + 1, (--r->n - i) * sizeof(*seat));
+	g->slot = NULL;
+	group_wake(g, slot);
+	memmove(slot, slot + 1, (--r->n - i) * sizeof(*slot));
 	r->turn -= r->turn > i;
-	strategy_unpin(h, number);
-	h->is_changed = true;
-	return tbl_consumers_put(h->tx, &h->key, number, NULL);
+	strategy_unpin(g, number);
+	g->is_changed = true;
+	return tbl_consumers_put(g->tx, &g->key, number, NULL);
 }
 
 static uint32_t
-find_free_number(const struct roster *r)
+find_free_number(const struct consumer_list *r)
 {
-	bool is_used[ROSTER_MOST + 1] = {true};
+	bool is_used[CONSUMERS_MAX + 1] = {true};
 	uint32_t number = 0;
 	size_t i;
 
 	for (i = 0; i < r->n; i++)
-		is_used[r->seats[i].number] = true;
+		is_used[r->slots[i].number] = true;
 	while (is_used[number])
 		number++;
 	return number;
 }
 
 static enum err
-add_seat(struct handling *h)
+add_slot(struct open_group *g)
 {
-	struct task_consumer *c = &h->task->consumer;
+	struct task_consumer *c = &g->task->consumer;
 	const struct consumer_record record = {
-	    .profile = c->profile, .since = h->now};
-	struct roster *r = &h->roster;
-	struct seat *seats = xcalloc(r->n + 1, sizeof(*seats));
+	    .profile = c->profile, .since = g->now};
+	struct consumer_list *r = &g->list;
+	struct consumer_slot *slots = xcalloc(r->n + 1, sizeof(*slots));
 
-	c->seat = find_free_number(r);
+	c->slot = find_free_number(r);
 	if (r->n > 0)
-		memcpy(seats, r->seats, r->n * sizeof(*seats));
-	free(r->seats);
-	r->seats = seats;
-	seats[r->n++] = (struct seat){.number = c->seat, .buffer = c->buffer};
-	strategy_share_pins(h, c->seat);
-	h->is_changed = true;
-	return tbl_consumers_put(h->tx, &h->key, c->seat, &record);
+		memcpy(slots, r->slots, r->n * sizeof(*slots));
+	free(r->slots);
+	r->slots = slots;
+	slots[r->n++] =
+	    (struct consumer_slot){.number = c->slot, .buffer = c->buffer};
+	strategy_share_pins(g, c->slot);
+	g->is_changed = true;
+	return tbl_consumers_put(g->tx, &g->key, c->slot, &record);
 }
 
 static enum err
-read_seated(struct handling *h, const struct seat *s, struct consumer_record *c)
+read_consumer(struct open_group *g, const struct consumer_slot *s,
+    struct consumer_record *c)
 {
-	enum err e = tbl_consumers_get(h->tx, &h->key, s->number, c);
+	enum err e = tbl_consumers_get(g->tx, &g->key, s->number, c);
 
 	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
 }
 
 /* Find the consumer's seat, if the task is a repeat, and the last anonymous. */
 static enum err
-search_roster(struct handling *h, struct seat **anonymous)
+search_list(struct open_group *g, struct consumer_slot **anonymous)
 {
 	struct consumer_record other;
 	size_t i;
 	enum err e;
 
-	for (i = 0; i < h->roster.n; i++) {
-		if ((e = read_seated(h, &h->roster.seats[i], &other)) != ERR_OK)
+	for (i = 0; i < g->list.n; i++) {
+		if ((e = read_consumer(g, &g->list.slots[i], &other)) != ERR_OK)
 			return e;
-		if (other.profile.token == h->task->consumer.profile.token)
-			h->seat = &h->roster.seats[i];
+		if (other.profile.token == g->task->consumer.profile.token)
+			g->slot = &g->list.slots[i];
 		else if (other.profile.login[0] == '\0')
-			*anonymous = &h->roster.seats[i];
+			*anonymous = &g->list.slots[i];
 	}
 	return ERR_OK;
 }
 
 enum err
-consumers_join(struct handling *h)
+consumers_join(struct open_group *g)
 {
-	struct task_consumer *c = &h->task->consumer;
-	size_t limit = (size_t)h->sub.settings.numbers[SUBSCRIPTION_CONSUMERS];
-	struct seat *anonymous = NULL;
-	enum err e = search_roster(h, &anonymous);
+	struct task_consumer *c = &g->task->consumer;
+	size_t limit = (size_t)g->rec.settings.numbers[GROUP_CONSUMERS];
+	struct consumer_slot *anonymous = NULL;
+	enum err e = search_list(g, &anonymous);
 
-	c->made = h->sub.made;
-	c->changes = h->sub.changes;
-	c->seat = h->seat == NULL ? 0 : h->seat->number;
-	if (e != ERR_OK || h->seat != NULL)
+	c->created = g->rec.created;
+	c->changes = g->rec.changes;
+	c->slot = g->slot == NULL ? 0 : g->slot->number;
+	if (e != ERR_OK || g->slot != NULL)
 		return e;
-	if (h->roster.n < ROSTER_MOST && (limit == 0 || h->roster.n < limit))
-		return add_seat(h);
+	if (g->list.n < CONSUMERS_MAX && (limit == 0 || g->list.n < limit))
+		return add_slot(g);
 	if (anonymous == NULL || c->profile.login[0] == '\0')
 		return ERR_GROUP_FULL;
-	e = remove_seat(h, anonymous, false);
-	return e == ERR_OK ? add_seat(h) : e;
+	e = remove_slot(g, anonymous, false);
+	return e == ERR_OK ? add_slot(g) : e;
 }
 
 /* Set the consumer's state, and its seat and record if it still has them. */
 static enum err
-identify(struct handling *h)
+identify(struct open_group *g)
 {
-	struct task_consumer *c = &h->task->consumer;
-	struct seat *seat = handling_seat(h, c->seat);
-	enum err e = seat == NULL ? ERR_OK : read_seated(h, seat, &h->consumer);
+	struct task_consumer *c = &g->task->consumer;
+	struct consumer_slot *slot = group_slot(g, c->slot);
+	enum err e =
+	    slot == NULL ? ERR_OK : read_consumer(g, slot, &g->consumer);
 
 	if (e != ERR_OK)
 		return e;
-	if (seat != NULL && h->consumer.profile.token == c->profile.token)
-		h->seat = seat;
-	if (c->made != h->sub.made || c->changes != h->sub.changes)
+	if (slot != NULL && g->consumer.profile.token == c->profile.token)
+		g->slot = slot;
+	if (c->created != g->rec.created || c->changes != g->rec.changes)
 		c->state = CONSUMER_DROPPED;
 	else
-		c->state = h->seat == NULL ? CONSUMER_EVICTED : CONSUMER_SEATED;
+		c->state = g->slot == NULL ? CONSUMER_EVICTED : CONSUMER_JOINED;
 	return ERR_OK;
 }
 
-/* A handling_visit_f, for the messages of a delivery that never arrived. */
+/* A group_visit_f, for the messages of a delivery that never arrived. */
 static enum err
-recall(struct handling *h, struct message *m, bool *stays)
+recall(struct open_group *g, struct message *m, bool *stays)
 {
 	int64_t i;
 
 	*stays = true;
-	if (m->state != MESSAGE_OUT || m->holder != h->seat->number)
+	if (m->state != MESSAGE_IN_FLIGHT || m->assignee != g->slot->number)
 		return ERR_OK;
-	for (i = 0; i < h->consumer.nplaces; i++)
-		if (h->consumer.places[i] == m->place)
-			handling_postpone(h, m, MESSAGE_AT_ONCE);
+	for (i = 0; i < g->consumer.nplaces; i++)
+		if (g->consumer.places[i] == m->place)
+			group_postpone(g, m, MESSAGE_AT_ONCE);
 	return ERR_OK;
 }
 
@@ -155,125 +158,127 @@ recall(struct handling *h, struct message *m, bool *stays)
  * order: a rejection that is sent again must not count against a redelivery.
  */
 static enum err
-catch_up(struct handling *h)
+catch_up(struct open_group *g)
 {
-	const struct task_consumer *c = &h->task->consumer;
+	const struct task_consumer *c = &g->task->consumer;
 	enum err e = ERR_OK;
 
-	if (h->seat != NULL && h->consumer.sequence != c->received &&
-	    h->consumer.nplaces > 0) {
-		e = handling_visit(h, recall, handling_count_held(h));
-		h->consumer.nplaces = 0;
+	if (g->slot != NULL && g->consumer.sequence != c->received &&
+	    g->consumer.nplaces > 0) {
+		e = group_visit(g, recall, group_count_held(g));
+		g->consumer.nplaces = 0;
 	}
-	return e == ERR_OK && c->made == h->sub.made ? answering_run(h) : e;
+	return e == ERR_OK && c->created == g->rec.created ? acknowledge_run(g)
+							   : e;
 }
 
 static void
-note_delivery(struct handling *h)
+record_delivery(struct open_group *g)
 {
-	struct consumer_record *record = &h->consumer;
-	struct page *pg = h->task->page;
+	struct consumer_record *record = &g->consumer;
+	struct page *pg = g->task->page;
 	size_t i;
 
-	record->sequence = h->task->consumer.sequence;
+	record->sequence = g->task->consumer.sequence;
 	record->nplaces = (int64_t)page_count(pg);
 	record->delivered += record->nplaces;
 	for (i = 0; i < page_count(pg); i++) {
-		record->places[i] = origin_place(&h->origin, page_entry(pg, i));
-		rate_add(&record->rate, h->now);
+		record->places[i] =
+		    group_feed_place(&g->feed, page_entry(pg, i));
+		rate_add(&record->rate, g->now);
 	}
 }
 
 static enum err
-take_seated(struct handling *h)
+fetch_connected(struct open_group *g)
 {
-	struct task_consumer *c = &h->task->consumer;
+	struct task_consumer *c = &g->task->consumer;
 	int64_t scan_from;
 	enum err e;
 
-	if (h->consumer.pin_epoch != h->sub.pin_epoch)
-		h->consumer.scan_from = 0;
-	h->consumer.pin_epoch = h->sub.pin_epoch;
-	scan_from = h->consumer.scan_from;
-	if ((e = taking_run(h, c->seat)) != ERR_OK)
+	if (g->consumer.pin_epoch != g->rec.pin_epoch)
+		g->consumer.scan_from = 0;
+	g->consumer.pin_epoch = g->rec.pin_epoch;
+	scan_from = g->consumer.scan_from;
+	if ((e = fetch_run(g, c->slot)) != ERR_OK)
 		return e;
-	if (page_count(h->task->page) > 0)
-		note_delivery(h);
-	c->out = h->seat->out;
-	c->wants_timings =
-	    h->sub.settings.numbers[SUBSCRIPTION_STATISTICS] != 0;
+	if (page_count(g->task->page) > 0)
+		record_delivery(g);
+	c->in_flight = g->slot->in_flight;
+	c->wants_timings = g->rec.settings.numbers[GROUP_STATISTICS] != 0;
 	if (c->profile.has_timings)
-		h->consumer.profile = c->profile;
-	else if (!h->is_changed && h->consumer.scan_from >= scan_from &&
-		 h->consumer.scan_from < scan_from + LITTLE)
+		g->consumer.profile = c->profile;
+	else if (!g->is_changed && g->consumer.scan_from >= scan_from &&
+		 g->consumer.scan_from < scan_from + MAX_UNSAVED)
 		return ERR_OK;
-	return tbl_consumers_put(h->tx, &h->key, c->seat, &h->consumer);
+	return tbl_consumers_put(g->tx, &g->key, c->slot, &g->consumer);
 }
 
 /* A fetcher gets a row only so that its messages can be listed with it. */
 static enum err
-fetch(struct handling *h)
+fetch_by_http(struct open_group *g)
 {
-	struct consumer_record record = {.profile = h->task->consumer.profile};
+	struct consumer_record record = {.profile = g->task->consumer.profile};
 	unsigned char raw[CONSUMER_PROFILE_SIZE];
 	size_t n = consumer_profile_encode(raw, &record.profile);
-	uint32_t holder = ROSTER_MOST + 1 +
-			  (uint32_t)(origin_hash(slice(raw, n)) %
-				     (MESSAGE_HOLDERS - ROSTER_MOST - 1));
-	enum err e = taking_run(h, holder);
+	uint32_t assignee = CONSUMERS_MAX + 1 +
+			    (uint32_t)(group_feed_hash(slice(raw, n)) %
+				       (MESSAGE_ASSIGNEES - CONSUMERS_MAX - 1));
+	enum err e = fetch_run(g, assignee);
 
-	if (e != ERR_OK || page_count(h->task->page) == 0)
+	if (e != ERR_OK || page_count(g->task->page) == 0)
 		return e;
-	record.profile.token = holder;
-	e = tbl_consumers_get(h->tx, &h->key, holder, &h->consumer);
+	record.profile.token = assignee;
+	e = tbl_consumers_get(g->tx, &g->key, assignee, &g->consumer);
 	return e == ERR_NO_EVENT
-		   ? tbl_consumers_put(h->tx, &h->key, holder, &record)
+		   ? tbl_consumers_put(g->tx, &g->key, assignee, &record)
 		   : e;
 }
 
 bool
-consumers_want_links(const struct handling *h)
+consumers_want_links(const struct open_group *g)
 {
-	if ((h->task->named & 1u << SUBSCRIPTION_AS_KURRENTDB) != 0)
+	if ((g->task->named & 1u << GROUP_AS_KURRENTDB) != 0)
 		return true;
 	/* An older worker's consumer could not acknowledge a tombstone. */
-	if (h->task->consumer.seat != 0)
-		return !h->origin.has_tombstone;
-	return h->sub.settings.numbers[SUBSCRIPTION_AS_KURRENTDB] != 0;
+	if (g->task->consumer.slot != 0)
+		return !g->feed.has_tombstone;
+	return g->rec.settings.numbers[GROUP_AS_KURRENTDB] != 0;
 }
 
 enum err
-consumers_take(struct handling *h)
+consumers_fetch(struct open_group *g)
 {
-	const struct task_consumer *c = &h->task->consumer;
+	const struct task_consumer *c = &g->task->consumer;
 	enum err e;
 
-	page_reset(h->task->page);
-	h->task->may_be_lost = c->answers.n == 0 && answering_finds_lost(h);
-	if (c->seat == 0)
-		return fetch(h);
-	if ((e = identify(h)) != ERR_OK ||
-	    (h->seat != NULL && c->sequence < h->consumer.sequence))
+	page_reset(g->task->page);
+	g->task->may_be_lost = c->acks.n == 0 && acknowledge_finds_lost(g);
+	if (c->slot == 0)
+		return fetch_by_http(g);
+	if ((e = identify(g)) != ERR_OK ||
+	    (g->slot != NULL && c->sequence < g->consumer.sequence))
 		return e;
-	e = catch_up(h);
-	return e == ERR_OK && c->state == CONSUMER_SEATED ? take_seated(h) : e;
+	e = catch_up(g);
+	return e == ERR_OK && c->state == CONSUMER_JOINED ? fetch_connected(g)
+							  : e;
 }
 
 enum err
-consumers_leave(struct handling *h)
+consumers_leave(struct open_group *g)
 {
-	enum err e = identify(h);
+	enum err e = identify(g);
 
-	if (e != ERR_OK || (e = catch_up(h)) != ERR_OK || h->seat == NULL)
+	if (e != ERR_OK || (e = catch_up(g)) != ERR_OK || g->slot == NULL)
 		return e;
-	return remove_seat(h, h->seat, h->task->kind == TASK_LEAVE);
+	return remove_slot(g, g->slot, g->task->kind == TASK_LEAVE);
 }
 
 enum err
-consumers_drop(struct handling *h)
+consumers_drop(struct open_group *g)
 {
-	while (h->roster.n > 0)
-		handling_wake(h, &h->roster.seats[--h->roster.n]);
-	h->is_changed = true;
-	return tbl_consumers_clear(h->tx, &h->key);
+	while (g->list.n > 0)
+		group_wake(g, &g->list.slots[--g->list.n]);
+	g->is_changed = true;
+	return tbl_consumers_clear(g->tx, &g->key);
 }

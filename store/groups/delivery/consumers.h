@@ -13,10 +13,10 @@
 
 #include "store/bdb/tables/consumers.h"
 
-struct handling;
+struct open_group;
 
 enum consumer_state {
-	CONSUMER_SEATED,
+	CONSUMER_JOINED,
 	CONSUMER_EVICTED, /* it may join again */
 	CONSUMER_DROPPED  /* the group was changed, or made anew */
 };
@@ -24,11 +24,11 @@ enum consumer_state {
 /* The consumer of a task.  A fetcher has only a profile, without a token. */
 struct task_consumer {
 	struct consumer_profile profile;
-	uint32_t buffer; /* 1 to SEAT_MOST_BUFFER */
+	uint32_t buffer; /* 1 to CONSUMER_MAX_BUFFER */
 
 	/* TASK_JOIN sets these three, and later tasks bring them along. */
-	uint32_t seat;
-	int64_t made, changes; /* as the group had them */
+	uint32_t slot;
+	int64_t created, changes; /* as the group had them */
 
 	/*
 	 * sequence grows with each task, and received is that of the last one
@@ -36,11 +36,11 @@ struct task_consumer {
 	 * lost, and ignores a task that was overtaken.
 	 */
 	int64_t sequence, received;
-	struct slice answers; /* see ack.h; they are carried out first */
+	struct slice acks; /* see ack.h; they are carried out first */
 
 	/* What came of it. */
 	enum consumer_state state;
-	uint32_t out;       /* its messages in flight */
+	uint32_t in_flight; /* its messages in flight */
 	bool wants_timings; /* the group has extra statistics */
 };
 
@@ -48,19 +48,19 @@ struct task_consumer {
  * TASK_JOIN.  ERR_GROUP_FULL, unless the consumer is signed in and can take the
  * seat of one that is not.
  */
-enum err consumers_join(struct handling *);
+enum err consumers_join(struct open_group *);
 
-/* TASK_TAKE. */
-enum err consumers_take(struct handling *);
+/* TASK_FETCH. */
+enum err consumers_fetch(struct open_group *);
 
 /* Whether the task's consumer gets bare links and tombstones: see
  * store/groups/feed.h. */
-bool consumers_want_links(const struct handling *);
+bool consumers_want_links(const struct open_group *);
 
 /* TASK_LEAVE, TASK_EVICT. */
-enum err consumers_leave(struct handling *);
+enum err consumers_leave(struct open_group *);
 
 /* Drop all of them.  The caller takes their messages back. */
-enum err consumers_drop(struct handling *);
+enum err consumers_drop(struct open_group *);
 
 #endif

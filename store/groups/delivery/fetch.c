@@ -13,19 +13,19 @@
 #define PAGE_BYTES ((size_t)4 << 20)
 
 /* Events that are read at once. */
-#define AT_ONCE 20
+#define BATCH 20
 
 /*
  * So many messages may be out, and so many wait beside them; then nothing new
  * is handed out before somebody answers.
  */
-#define MOST_OUT     20000
-#define MOST_PINNED  5000
-#define MOST_WAITING 100000
+#define MAX_IN_FLIGHT 20000
+#define MAX_PINNED    5000
+#define MAX_WAITING   100000
 
 /* What one request may leave to others, and how often it may read on. */
-#define MOST_LEFT  1000
-#define MOST_WALKS 64
+#define MAX_LEFT  1000
+#define MAX_WALKS 64
 
 /*
  * How often it may where a filter leaves out so many events that a walk ends:
@@ -35,13 +35,13 @@
 #define FILTERED_HIDDEN 256
 
 /* So few that a filter leaves out at the end are soon passed over again. */
-#define LITTLE 256
+#define MAX_UNSAVED 256
 
 /*
  * How many streams of waiting messages one request may find that the consumer
  * may not read.  The next request goes on behind them.
  */
-#define MOST_DENIED 250
+#define MAX_DENIED 250
 
 static bool
 is_full(const struct dispatch *d)
@@ -65,11 +65,11 @@ is_for_later(struct dispatch *d, const struct message *m)
 {
 	uint64_t block = (uint64_t)m->place / MESSAGE_BLOCK;
 
-	if (was_delivered(m) || m->holder > 0)
+	if (was_delivered(m) || m->assignee > 0)
 		return false;
 	/* Consumers that take turns must not always find the same half. */
-	if (d->denied + d->h->now % 64 >= MOST_DENIED && d->stopped == 0 &&
-	    block < SUBSCRIPTION_LOOK_IS_TIME) {
+	if (d->denied + d->g->now % 64 >= MAX_DENIED && d->stopped == 0 &&
+	    block < GROUP_SCAN_IS_TIME) {
 		d->stopped = block;
 		dispatch_expect_soon(d);
 	}
@@ -83,30 +83,30 @@ is_for_later(struct dispatch *d, const struct message *m)
 static enum err
 try_waiting(struct dispatch *d, struct message *m)
 {
-	struct handling *h = d->h;
+	struct open_group *g = d->g;
 	size_t n = page_count(d->page);
-	enum err e = origin_read_one(&h->origin, m->place, d->page);
+	enum err e = group_feed_read_one(&g->feed, m->place, d->page);
 
 	if (e != ERR_OK)
 		return e;
-	if (m->source < SOURCE_OLD)
-		m->source = origin_number(page_entry(d->page, n));
+	if (m->source < STREAM_SET_OLD)
+		m->source = group_feed_number(page_entry(d->page, n));
 	if ((e = dispatch_check_right(d, page_entry(d->page, n))) != ERR_OK) {
 		page_drop_last(d->page, 1);
 		return e;
 	}
-	dispatch_hand_out(d, m, page_entry(d->page, n));
+	dispatch_deliver(d, m, page_entry(d->page, n));
 	return ERR_OK;
 }
 
 static bool
 is_available(const struct dispatch *d, const struct message *m)
 {
-	if (m->state != MESSAGE_WAITS || m->due > d->h->now ||
-	    (m->holder != 0 && m->holder != d->holder))
+	if (m->state != MESSAGE_WAITING || m->due > d->g->now ||
+	    (m->assignee != 0 && m->assignee != d->assignee))
 		return false;
-	if ((d->h->seat == NULL || m->is_restricted) &&
-	    source_set_has(&d->closed, m->source))
+	if ((d->g->slot == NULL || m->is_restricted) &&
+	    stream_set_has(&d->closed, m->source))
 		return false;
 	return !is_full(d) && !dispatch_is_held(d, m->source);
 }
@@ -118,7 +118,7 @@ is_available(const struct dispatch *d, const struct message *m)
 static bool
 is_left(struct dispatch *d, const struct message *m)
 {
-	bool is_partial = d->h->consumer.scan_from > 0;
+	bool is_partial = d->g->consumer.scan_from > 0;
 
 	if (dispatch_other_owner(d, m) != 0) {
 		if (is_partial)
@@ -134,41 +134,41 @@ is_left(struct dispatch *d, const struct message *m)
 
 /* Note the streams that have messages out; a tbl_messages_picks_f. */
 static bool
-note_held(void *arg, const struct message_block *b)
+track_held(void *arg, const struct message_block *b)
 {
 	struct dispatch *d = arg;
 	unsigned int i;
 
 	for (i = 0; i < b->n; i++)
-		if (b->messages[i].state == MESSAGE_OUT)
-			dispatch_note_later(d, &b->messages[i]);
+		if (b->messages[i].state == MESSAGE_IN_FLIGHT)
+			dispatch_track_later(d, &b->messages[i]);
 	return false;
 }
 
 /* Only behind a redelivery can later messages of its stream be in flight. */
 static enum err
-look_behind(struct dispatch *d, const struct message *m)
+scan_later(struct dispatch *d, const struct message *m)
 {
 	const struct messages_search search = {
-	    (uint64_t)m->place / MESSAGE_BLOCK, note_held, d};
+	    (uint64_t)m->place / MESSAGE_BLOCK, track_held, d};
 	struct message_block unused;
 	enum err e;
 
-	if (!d->is_pinned || d->knows_out || !was_delivered(m))
+	if (!d->is_pinned || d->has_tracked || !was_delivered(m))
 		return ERR_OK;
-	d->knows_out = true;
-	e = tbl_messages_find(d->h->tx, &d->h->key, &search, &unused);
+	d->has_tracked = true;
+	e = tbl_messages_find(d->g->tx, &d->g->key, &search, &unused);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 /* Look at a message that has no answer; *stays becomes false if it is done. */
 static enum err
-look_at(struct dispatch *d, struct message *m, bool *stays)
+inspect_message(struct dispatch *d, struct message *m, bool *stays)
 {
 	enum err e = ERR_OK;
 
 	*stays = true;
-	if (is_left(d, m) || (e = look_behind(d, m)) != ERR_OK)
+	if (is_left(d, m) || (e = scan_later(d, m)) != ERR_OK)
 		return e;
 	if (dispatch_is_held(d, m->source) || !dispatch_claim(d, m)) {
 		dispatch_leave(d, m);
@@ -180,14 +180,14 @@ look_at(struct dispatch *d, struct message *m, bool *stays)
 		dispatch_leave_unreadable(d, m);
 	}
 	if (e == ERR_NO_EVENT) {
-		handling_release(d->h, m);
+		group_release(d->g, m);
 		*stays = false;
 	}
 	return e == ERR_DENIED || e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 static enum err
-look_at_block(struct dispatch *d, struct message_block *b)
+inspect_block(struct dispatch *d, struct message_block *b)
 {
 	struct message before;
 	bool stays, is_changed = false;
@@ -196,7 +196,7 @@ look_at_block(struct dispatch *d, struct message_block *b)
 
 	for (i = 0; i < b->n; i++) {
 		before = b->messages[i];
-		if ((e = look_at(d, &b->messages[i], &stays)) != ERR_OK)
+		if ((e = inspect_message(d, &b->messages[i], &stays)) != ERR_OK)
 			return e;
 		if (!stays || message_differs(&b->messages[i], &before))
 			is_changed = true;
@@ -204,7 +204,7 @@ look_at_block(struct dispatch *d, struct message_block *b)
 			b->messages[n++] = b->messages[i];
 	}
 	b->n = n;
-	return is_changed ? tbl_messages_put(d->h->tx, &d->h->key, b) : ERR_OK;
+	return is_changed ? tbl_messages_put(d->g->tx, &d->g->key, b) : ERR_OK;
 }
 
 /* A tbl_messages_picks_f: a block in which a message does not stay as it is. */
@@ -222,40 +222,40 @@ has_work(void *arg, const struct message_block *b)
 
 /* Whether a message that has no answer may be had, or holds others back. */
 static bool
-is_worth_a_look(const struct dispatch *d)
+is_relevant(const struct dispatch *d)
 {
-	const struct handling *h = d->h;
+	const struct open_group *g = d->g;
 
-	if (h->sub.out + h->sub.waiting == 0)
+	if (g->rec.in_flight + g->rec.waiting == 0)
 		return false;
-	return d->is_pinned || h->now >= h->sub.look ||
-	       (h->seat != NULL && h->seat->reserved > 0);
+	return d->is_pinned || g->now >= g->rec.scan_at ||
+	       (g->slot != NULL && g->slot->reserved > 0);
 }
 
 static enum err
-take_waiting(struct dispatch *d)
+fetch_waiting(struct dispatch *d)
 {
-	struct handling *h = d->h;
+	struct open_group *g = d->g;
 	struct messages_search search = {
-	    (uint64_t)h->consumer.scan_from / MESSAGE_BLOCK, has_work, d};
+	    (uint64_t)g->consumer.scan_from / MESSAGE_BLOCK, has_work, d};
 	struct message_block b;
 	enum err e = ERR_OK;
 
-	if (!is_worth_a_look(d)) {
-		if (h->sub.out + h->sub.waiting > 0)
-			dispatch_expect_at(d, h->sub.look);
+	if (!is_relevant(d)) {
+		if (g->rec.in_flight + g->rec.waiting > 0)
+			dispatch_expect_at(d, g->rec.scan_at);
 		return ERR_OK;
 	}
 	while (e == ERR_OK && !is_full(d)) {
-		e = tbl_messages_find(h->tx, &h->key, &search, &b);
+		e = tbl_messages_find(g->tx, &g->key, &search, &b);
 		if (e != ERR_OK)
 			break;
 		search.from = b.number + 1;
-		e = look_at_block(d, &b);
+		e = inspect_block(d, &b);
 	}
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	d->look = 0; /* the others were not looked at */
+	d->scan_at = 0; /* the others were not looked at */
 	if (d->begin > 0 && d->stopped == 0)
 		d->stopped = search.from;
 	return ERR_OK;
@@ -267,7 +267,7 @@ write_block(struct dispatch *d)
 	enum err e = ERR_OK;
 
 	if (d->is_changed)
-		e = tbl_messages_put(d->h->tx, &d->h->key, &d->block);
+		e = tbl_messages_put(d->g->tx, &d->g->key, &d->block);
 	d->is_changed = false;
 	return e;
 }
@@ -277,13 +277,13 @@ static enum err
 add_message(struct dispatch *d, const struct message *m)
 {
 	uint64_t number = (uint64_t)m->place / MESSAGE_BLOCK;
-	struct handling *h = d->h;
+	struct open_group *g = d->g;
 	enum err e;
 
 	if (d->block.number != number) {
 		if ((e = write_block(d)) != ERR_OK)
 			return e;
-		e = tbl_messages_next(h->tx, &h->key, number, &d->block);
+		e = tbl_messages_next(g->tx, &g->key, number, &d->block);
 		if (e == ERR_NO_EVENT)
 			d->block.n = 0;
 		else if (e != ERR_OK)
@@ -297,25 +297,26 @@ add_message(struct dispatch *d, const struct message *m)
 
 /* Hand out what was never handed out, or have it wait. */
 static enum err
-take_entry(struct dispatch *d, struct entry *entry, struct message *m)
+fetch_entry(struct dispatch *d, struct entry *entry, struct message *m)
 {
-	struct seat *owner = handling_seat(d->h, dispatch_other_owner(d, m));
+	struct consumer_slot *owner =
+	    group_slot(d->g, dispatch_other_owner(d, m));
 	enum err e;
 
-	d->h->sub.waiting++;
-	d->h->is_changed = true;
-	if (owner != NULL && strategy_has_room(owner))
-		handling_wake(d->h, owner);
+	d->g->rec.waiting++;
+	d->g->is_changed = true;
+	if (owner != NULL && strategy_has_capacity(owner))
+		group_wake(d->g, owner);
 	if (owner != NULL || dispatch_is_held(d, m->source) ||
 	    !dispatch_claim(d, m))
 		dispatch_leave(d, m);
 	else if ((e = dispatch_check_right(d, entry)) == ERR_OK)
-		dispatch_hand_out(d, m, entry);
+		dispatch_deliver(d, m, entry);
 	else if (e == ERR_DENIED)
 		dispatch_leave_unreadable(d, m);
 	else
 		return e;
-	d->left += m->state == MESSAGE_WAITS;
+	d->left += m->state == MESSAGE_WAITING;
 	return add_message(d, m);
 }
 
@@ -327,13 +328,13 @@ static bool
 blocks_stream(
     struct dispatch *d, const struct entry *entry, const struct message *m)
 {
-	const struct origin *o = &d->h->origin;
+	const struct group_feed *f = &d->g->feed;
 
-	if (!d->is_pinned || origin_may_lead_on(o) || o->by_correlation)
+	if (!d->is_pinned || group_feed_may_link(f) || f->by_correlation)
 		return false;
 	return (dispatch_is_held(d, m->source) ||
 		   dispatch_other_owner(d, m) != 0) &&
-	       m->source == origin_number(entry);
+	       m->source == group_feed_number(entry);
 }
 
 /*
@@ -341,9 +342,9 @@ blocks_stream(
  * request goes on with the rest.
  */
 static enum err
-take_entries(struct dispatch *d, size_t from)
+fetch_entries(struct dispatch *d, size_t from)
 {
-	const struct origin *o = &d->h->origin;
+	const struct group_feed *f = &d->g->feed;
 	size_t i, n = from, count = page_count(d->page);
 	struct entry *entry;
 	struct message m;
@@ -351,20 +352,20 @@ take_entries(struct dispatch *d, size_t from)
 
 	for (i = from; i < count && n < d->wanted; i++) {
 		entry = page_entry(d->page, i);
-		m = (struct message){.place = origin_place(o, entry),
-		    .state = MESSAGE_WAITS,
-		    .source = origin_order_key(o, entry),
-		    .id = origin_id(o, entry)};
+		m = (struct message){.place = group_feed_place(f, entry),
+		    .state = MESSAGE_WAITING,
+		    .source = group_feed_order_key(f, entry),
+		    .id = group_feed_id(f, entry)};
 		if ((d->is_blocked = blocks_stream(d, entry, &m)))
 			break;
-		if ((e = take_entry(d, entry, &m)) != ERR_OK)
+		if ((e = fetch_entry(d, entry, &m)) != ERR_OK)
 			return e;
-		if (m.state == MESSAGE_OUT)
+		if (m.state == MESSAGE_IN_FLIGHT)
 			*page_entry(d->page, n++) = *entry;
 	}
 	if (i < count)
-		d->h->sub.next =
-		    origin_place(&d->h->origin, page_entry(d->page, i));
+		d->g->rec.next =
+		    group_feed_place(&d->g->feed, page_entry(d->page, i));
 	page_drop_last(d->page, count - n);
 	if (n == 0)
 		page_reset(d->page); /* what was left takes no room */
@@ -372,32 +373,31 @@ take_entries(struct dispatch *d, size_t from)
 }
 
 static bool
-may_take_new(const struct dispatch *d)
+may_fetch_new(const struct dispatch *d)
 {
-	const struct subscription *s = &d->h->sub;
+	const struct group_record *s = &d->g->rec;
 
 	/*
 	 * With few streams, it would read the whole backlog to fill its page.
 	 */
-	if (d->is_pinned && !d->h->task->keeps_order &&
-	    page_count(d->page) > 0 && s->waiting >= MOST_LEFT)
+	if (d->is_pinned && !d->g->task->keeps_order &&
+	    page_count(d->page) > 0 && s->waiting >= MAX_LEFT)
 		return false;
-	return !is_full(d) && !d->is_blocked && s->next <= d->h->origin.last &&
-	       s->out < (d->is_pinned ? MOST_PINNED : MOST_OUT) &&
-	       s->waiting < MOST_WAITING;
+	return !is_full(d) && !d->is_blocked && s->next <= d->g->feed.last &&
+	       s->in_flight < (d->is_pinned ? MAX_PINNED : MAX_IN_FLIGHT) &&
+	       s->waiting < MAX_WAITING;
 }
 
 /* What the group's filter leaves out, as its consumer has found. */
 static void
-pass_over(struct dispatch *d)
+skip_filtered(struct dispatch *d)
 {
-	const struct task *task = d->h->task;
-	struct subscription *s = &d->h->sub;
+	const struct task *task = d->g->task;
+	struct group_record *s = &d->g->rec;
 
-	if (d->h->origin.filter != NULL && s->next >= task->passed_from &&
-	    s->next < task->passed_to &&
-	    task->passed_to <= d->h->origin.last + 1)
-		s->next = task->passed_to;
+	if (d->g->feed.filter != NULL && s->next >= task->skip_from &&
+	    s->next < task->skip_to && task->skip_to <= d->g->feed.last + 1)
+		s->next = task->skip_to;
 }
 
 /*
@@ -405,51 +405,51 @@ pass_over(struct dispatch *d)
  * none, if there are messages on the page to hand out first.
  */
 static enum err
-read_new(struct dispatch *d, struct origin_walk *w)
+read_new(struct dispatch *d, struct group_feed_walk *w)
 {
 	size_t before = page_count(d->page);
-	enum err e = origin_read(&d->h->origin, w, d->page);
+	enum err e = group_feed_read(&d->g->feed, w, d->page);
 
 	if (e != ERR_TOO_LARGE)
 		return e;
 	if (before > 0) {
 		page_drop_last(d->page, page_count(d->page) - before);
 		w->next = w->from;
-		d->walks = MOST_WALKS;
+		d->walks = MAX_WALKS;
 		return ERR_OK;
 	}
 	page_reset(d->page);
 	w->n = 1;
-	return origin_read(&d->h->origin, w, d->page);
+	return group_feed_read(&d->g->feed, w, d->page);
 }
 
 static enum err
-take_new(struct dispatch *d)
+fetch_new(struct dispatch *d)
 {
-	struct subscription *s = &d->h->sub;
-	bool is_filtered = d->h->origin.filter != NULL;
-	struct origin_walk w;
+	struct group_record *s = &d->g->rec;
+	bool is_filtered = d->g->feed.filter != NULL;
+	struct group_feed_walk w;
 	size_t before;
 	enum err e = ERR_OK;
 
-	pass_over(d);
-	while (e == ERR_OK && may_take_new(d) && d->left < MOST_LEFT &&
-	       d->walks < MOST_WALKS) {
+	skip_filtered(d);
+	while (e == ERR_OK && may_fetch_new(d) && d->left < MAX_LEFT &&
+	       d->walks < MAX_WALKS) {
 		before = page_count(d->page);
-		w = (struct origin_walk){.from = s->next,
+		w = (struct group_feed_walk){.from = s->next,
 		    .n = d->wanted - before,
-		    .most_hidden = is_filtered ? FILTERED_HIDDEN : 0};
-		if (w.n > AT_ONCE || d->left > 0)
-			w.n = AT_ONCE;
+		    .max_hidden = is_filtered ? FILTERED_HIDDEN : 0};
+		if (w.n > BATCH || d->left > 0)
+			w.n = BATCH;
 		if ((e = read_new(d, &w)) != ERR_OK)
 			return e;
 		s->next = w.next;
 		d->walks += is_filtered && page_count(d->page) < before + w.n
-				? MOST_WALKS / FILTERED_WALKS
+				? MAX_WALKS / FILTERED_WALKS
 				: 1;
-		e = take_entries(d, before);
+		e = fetch_entries(d, before);
 	}
-	if (may_take_new(d))
+	if (may_fetch_new(d))
 		dispatch_expect_soon(d);
 	return e == ERR_OK ? write_block(d) : e;
 }
@@ -458,89 +458,90 @@ take_new(struct dispatch *d)
 static bool
 has_more(const struct dispatch *d)
 {
-	const struct subscription *s = &d->h->sub;
-	bool has_new = s->next <= d->h->origin.last;
+	const struct group_record *s = &d->g->rec;
+	bool has_new = s->next <= d->g->feed.last;
 
 	if (d->is_blocked)
 		return false;
 	if (page_count(d->page) == 0)
-		return may_take_new(d) && d->h->origin.filter != NULL;
+		return may_fetch_new(d) && d->g->feed.filter != NULL;
 	return has_new || (is_full(d) && s->waiting > 0);
 }
 
 /* Note where the next request starts to look.  before: where this one read. */
 static void
-note_progress(struct dispatch *d, int64_t before)
+record_progress(struct dispatch *d, int64_t before)
 {
-	struct handling *h = d->h;
-	struct subscription *s = &h->sub;
-	bool may_forget = h->origin.filter != NULL && !h->task->goes_on;
-	int64_t look =
-	    d->stopped > 0 || d->is_pinned ? (int64_t)d->stopped : d->look;
+	struct open_group *g = d->g;
+	struct group_record *s = &g->rec;
+	bool may_forget = g->feed.filter != NULL && !g->task->has_more;
+	int64_t scan_at =
+	    d->stopped > 0 || d->is_pinned ? (int64_t)d->stopped : d->scan_at;
 
-	if (look != s->look || s->next > before + (may_forget ? LITTLE : 0))
-		h->is_changed = true;
-	s->look = look;
+	if (scan_at != s->scan_at ||
+	    s->next > before + (may_forget ? MAX_UNSAVED : 0))
+		g->is_changed = true;
+	s->scan_at = scan_at;
 	if (d->is_pinned)
-		h->consumer.scan_from = MIN(d->first_own, before);
+		g->consumer.scan_from = MIN(d->first_own, before);
 }
 
 static enum err
-take_messages(struct dispatch *d)
+fetch_messages(struct dispatch *d)
 {
-	struct handling *h = d->h;
-	int64_t before = h->sub.next;
+	struct open_group *g = d->g;
+	int64_t before = g->rec.next;
 	enum err e;
 
-	if (h->sub.look < SUBSCRIPTION_LOOK_IS_TIME)
-		d->begin = (uint64_t)h->sub.look;
-	if ((e = take_waiting(d)) != ERR_OK || (e = take_new(d)) != ERR_OK)
+	if (g->rec.scan_at < GROUP_SCAN_IS_TIME)
+		d->begin = (uint64_t)g->rec.scan_at;
+	if ((e = fetch_waiting(d)) != ERR_OK || (e = fetch_new(d)) != ERR_OK)
 		return e;
-	if (origin_is_index(&h->origin) && !h->origin.resolves_links)
+	if (group_feed_is_index(&g->feed) && !g->feed.resolves_links)
 		source_unfollow(d->page, 0);
-	if (h->origin.resolves_links && consumers_want_links(h))
-		e = origin_resolve_remaining(&h->origin, d->page);
-	h->task->goes_on = has_more(d);
-	note_progress(d, before);
+	if (g->feed.resolves_links && consumers_want_links(g))
+		e = group_feed_resolve_rest(&g->feed, d->page);
+	g->task->has_more = has_more(d);
+	record_progress(d, before);
 	return e;
 }
 
 static size_t
-choose_count(const struct handling *h)
+choose_count(const struct open_group *g)
 {
-	const struct seat *s = h->seat;
+	const struct consumer_slot *s = g->slot;
 
-	if (h->sub.is_paused || (s != NULL && s->out >= s->buffer))
+	if (g->rec.is_paused || (s != NULL && s->in_flight >= s->buffer))
 		return 0;
-	if (s != NULL && s->buffer - s->out < h->task->n)
-		return s->buffer - s->out;
-	return h->task->n;
+	if (s != NULL && s->buffer - s->in_flight < g->task->n)
+		return s->buffer - s->in_flight;
+	return g->task->n;
 }
 
 enum err
-taking_run(struct handling *h, uint32_t holder)
+fetch_run(struct open_group *g, uint32_t assignee)
 {
-	struct dispatch d = {.h = h,
-	    .page = h->task->page,
-	    .holder = holder,
-	    .is_pinned = subscription_settings_pin(&h->sub.settings),
+	struct dispatch d = {.g = g,
+	    .page = g->task->page,
+	    .assignee = assignee,
+	    .is_pinned = group_settings_pin(&g->rec.settings),
 	    .first_own = INT64_MAX,
-	    .look = INT64_MAX,
+	    .scan_at = INT64_MAX,
 	    .next = INT64_MAX,
 	    .block = {.number = UINT64_MAX}};
 	enum err e;
 
-	if (h->seat != NULL && h->task->n > 0)
-		strategy_note_visit(h);
-	if ((e = expiry_run(h)) != ERR_OK)
+	if (g->slot != NULL && g->task->n > 0)
+		strategy_record_fetch(g);
+	if ((e = timeouts_run(g)) != ERR_OK)
 		return e;
-	if (handling_count_held(h) == 0)
-		h->sub.expires = INT64_MAX;
-	if ((d.wanted = choose_count(h)) > 0)
-		e = take_messages(&d);
-	dispatch_expect_at(&d, h->sub.expires);
-	h->task->wait_ms = d.next == INT64_MAX ? d.next : d.next - h->now;
-	source_set_fini(&d.closed);
-	source_set_fini(&d.held);
+	if (group_count_held(g) == 0)
+		g->rec.expires = INT64_MAX;
+	if ((d.wanted = choose_count(g)) > 0)
+		e = fetch_messages(&d);
+	dispatch_expect_at(&d, g->rec.expires);
+	g->task->wait_ms = d.next == INT64_MAX ? d.next : d.next - g->now;
+	stream_set_fini(&d.closed);
+	stream_set_fini(&d.held);
 	return e;
 }

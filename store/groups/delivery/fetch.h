@@ -18,10 +18,10 @@
 
 #include "lib/err.h"
 
-struct handling;
+struct open_group;
 
 /* Fill the task's empty page, for a holder: see store/bdb/tables/consumers.h.
  */
-enum err taking_run(struct handling *, uint32_t holder);
+enum err fetch_run(struct open_group *, uint32_t assignee);
 
 #endif

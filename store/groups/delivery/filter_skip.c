@@ -6,39 +6,40 @@
 #include "store/groups/group.h"
 
 static enum err
-seek_on(struct handling *h, struct seeking *s)
+scan_feed(struct open_group *g, struct filter_skip *s)
 {
-	bool goes_on = h->sub.next >= s->from && h->sub.next < s->to;
-	struct origin_walk w = {.from = goes_on ? s->to : h->sub.next, .n = 1};
+	bool resumes = g->rec.next >= s->from && g->rec.next < s->to;
+	struct group_feed_walk w = {
+	    .from = resumes ? s->to : g->rec.next, .n = 1};
 	struct page *pg = page_new();
-	enum err e = origin_read(&h->origin, &w, pg);
+	enum err e = group_feed_read(&g->feed, &w, pg);
 	bool is_found = e == ERR_OK && page_count(pg) > 0;
 
 	if (is_found)
-		w.next = origin_place(&h->origin, page_entry(pg, 0));
+		w.next = group_feed_place(&g->feed, page_entry(pg, 0));
 	page_free(&pg);
 	if (e != ERR_OK)
 		return e;
-	s->from = h->sub.next;
+	s->from = g->rec.next;
 	s->to = w.next;
-	s->is_done = is_found || w.next > h->origin.last;
+	s->is_done = is_found || w.next > g->feed.last;
 	return ERR_OK;
 }
 
 enum err
-seeking_run(struct txn *tx, void *seeking)
+filter_skip_run(struct txn *tx, void *arg)
 {
-	struct seeking *s = seeking;
-	struct handling h = {.tx = tx};
+	struct filter_skip *s = arg;
+	struct open_group g = {.tx = tx};
 	enum err e;
 
-	if (!subscription_key_make(&h.key, s->stream, s->name))
+	if (!group_key_make(&g.key, s->stream, s->name))
 		return ERR_NO_EVENT;
-	if ((e = tbl_subscriptions_get(tx, &h.key, &h.sub)) != ERR_OK)
+	if ((e = tbl_groups_get(tx, &g.key, &g.rec)) != ERR_OK)
 		return e == ERR_TAKEN ? ERR_NO_EVENT : e;
-	e = handling_open(&h, s->stream, identity_server(), true);
+	e = group_open(&g, s->stream, identity_server(), true);
 	if (e == ERR_OK)
-		e = seek_on(&h, s);
-	handling_close(&h);
+		e = scan_feed(&g, s);
+	group_close(&g);
 	return e;
 }

@@ -4,7 +4,7 @@
  *
  * It may leave out a million events in a row, which nobody else should wait
  * for.  So they are looked at outside of the writer's transaction, and the
- * consumer's next TASK_TAKE says what was found.  That stays true: events are
+ * consumer's next TASK_FETCH says what was found.  That stays true: events are
  * not changed, and a group's filter is not either.
  */
 #ifndef STORE_GROUPS_DELIVERY_FILTER_SKIP_H
@@ -18,7 +18,7 @@
 
 struct txn;
 
-struct seeking {
+struct filter_skip {
 	struct slice stream, name; /* of the group */
 
 	int64_t from, to; /* out: the filter takes none that stands there */
@@ -27,10 +27,10 @@ struct seeking {
 };
 
 /*
- * A run_body_f, with a struct seeking: goes on from the last time, for some ten
- * milliseconds.  ERR_NO_EVENT: there is no such group.  ERR_TOO_COMPLEX: see
- * pattern.h.
+ * A transaction_f, with a struct filter_skip: goes on from the last time, for
+ * some ten milliseconds.  ERR_NO_EVENT: there is no such group.
+ * ERR_TOO_COMPLEX: see pattern.h.
  */
-enum err seeking_run(struct txn *, void *seeking);
+enum err filter_skip_run(struct txn *, void *arg);
 
 #endif

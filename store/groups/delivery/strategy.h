@@ -13,33 +13,34 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct handling;
+struct open_group;
 struct message;
-struct seat;
+struct consumer_slot;
 
-bool strategy_has_room(const struct seat *);
+bool strategy_has_capacity(const struct consumer_slot *);
 
 /*
  * RoundRobin and DispatchToSingle: who gets the next message, which uses up its
  * turn.  NULL: nobody has room.
  */
-struct seat *strategy_next(struct handling *);
+struct consumer_slot *strategy_next(struct open_group *);
 
 /* Keep a waiting message for a consumer, if that collects it soon enough. */
-void strategy_reserve(struct handling *, struct message *, struct seat *);
+void strategy_reserve(
+    struct open_group *, struct message *, struct consumer_slot *);
 
 /* The task's consumer has come for its messages, so it has not stalled. */
-void strategy_note_visit(struct handling *);
+void strategy_record_fetch(struct open_group *);
 
 /*
  * The number of the seat that an order key is pinned to.  There must be seats.
  */
-uint32_t strategy_owner(struct handling *, uint64_t order_key);
+uint32_t strategy_owner(struct open_group *, uint64_t order_key);
 
 /* A consumer has joined: move its share of the buckets to it, and no others. */
-void strategy_share_pins(struct handling *, uint32_t seat);
+void strategy_share_pins(struct open_group *, uint32_t slot);
 
 /* One has left: its buckets are pinned again when they are next used. */
-void strategy_unpin(struct handling *, uint32_t seat);
+void strategy_unpin(struct open_group *, uint32_t slot);
 
 #endif

@@ -10,7 +10,7 @@
 static bool
 has_bit(const unsigned char *bits, uint64_t number)
 {
-	uint64_t i = number % SOURCE_OLD;
+	uint64_t i = number % STREAM_SET_OLD;
 
 	return (bits[i / 8] >> i % 8 & 1) != 0;
 }
@@ -18,16 +18,16 @@ has_bit(const unsigned char *bits, uint64_t number)
 static void
 set_bit(unsigned char *bits, uint64_t number)
 {
-	uint64_t i = number % SOURCE_OLD;
+	uint64_t i = number % STREAM_SET_OLD;
 
 	bits[i / 8] |= (unsigned char)(1U << i % 8);
 }
 
 /* Where the number stands, or would. */
 static size_t
-find_slot(const struct source_set *s, uint64_t number)
+find_slot(const struct stream_set *s, uint64_t number)
 {
-	size_t i = (size_t)(number / SOURCE_OLD) & (s->size - 1);
+	size_t i = (size_t)(number / STREAM_SET_OLD) & (s->size - 1);
 
 	while (s->numbers[i] != 0 && s->numbers[i] != number)
 		i = (i + 1) & (s->size - 1);
@@ -35,9 +35,9 @@ find_slot(const struct source_set *s, uint64_t number)
 }
 
 static void
-grow(struct source_set *s)
+grow(struct stream_set *s)
 {
-	struct source_set before = *s;
+	struct stream_set before = *s;
 	size_t i;
 
 	s->size = before.size == 0 ? FIRST_SIZE : 2 * before.size;
@@ -50,12 +50,12 @@ grow(struct source_set *s)
 }
 
 void
-source_set_add(struct source_set *s, uint64_t number)
+stream_set_add(struct stream_set *s, uint64_t number)
 {
 	size_t i;
 
 	set_bit(s->last_bits, number);
-	if (number < SOURCE_OLD) {
+	if (number < STREAM_SET_OLD) {
 		set_bit(s->old, number);
 		return;
 	}
@@ -67,22 +67,22 @@ source_set_add(struct source_set *s, uint64_t number)
 }
 
 bool
-source_set_has(const struct source_set *s, uint64_t number)
+stream_set_has(const struct stream_set *s, uint64_t number)
 {
-	return number >= SOURCE_OLD && s->n > 0 &&
+	return number >= STREAM_SET_OLD && s->n > 0 &&
 	       s->numbers[find_slot(s, number)] == number;
 }
 
 bool
-source_set_may_have(const struct source_set *s, uint64_t number)
+stream_set_may_have(const struct stream_set *s, uint64_t number)
 {
-	if (number < SOURCE_OLD)
+	if (number < STREAM_SET_OLD)
 		return has_bit(s->last_bits, number);
-	return has_bit(s->old, number) || source_set_has(s, number);
+	return has_bit(s->old, number) || stream_set_has(s, number);
 }
 
 void
-source_set_fini(struct source_set *s)
+stream_set_fini(struct stream_set *s)
 {
 	free(s->numbers);
 	s->numbers = NULL;

@@ -1,5 +1,5 @@
 /*
- * stream_set - a set of streams, by the numbers that origin_number() gives
+ * stream_set - a set of streams, by the numbers that group_feed_number() gives
  * them.
  *
  * Messages that older versions handed out have only the last bits of a number.
@@ -12,23 +12,23 @@
 #include <stdint.h>
 
 /* Numbers below it are those of older versions. */
-#define SOURCE_OLD 16384
+#define STREAM_SET_OLD 16384
 
 /* Begins all zero. */
-struct source_set {
+struct stream_set {
 	uint64_t *numbers; /* a hash table; 0: free */
 	size_t n, size;
-	unsigned char last_bits[SOURCE_OLD / 8], old[SOURCE_OLD / 8];
+	unsigned char last_bits[STREAM_SET_OLD / 8], old[STREAM_SET_OLD / 8];
 };
 
-void source_set_add(struct source_set *, uint64_t number);
+void stream_set_add(struct stream_set *, uint64_t number);
 
 /* Whether this very stream is among them, which no old number tells. */
-bool source_set_has(const struct source_set *, uint64_t number);
+bool stream_set_has(const struct stream_set *, uint64_t number);
 
 /* Whether it is, or may be. */
-bool source_set_may_have(const struct source_set *, uint64_t number);
+bool stream_set_may_have(const struct stream_set *, uint64_t number);
 
-void source_set_fini(struct source_set *);
+void stream_set_fini(struct stream_set *);
 
 #endif

@@ -3,7 +3,7 @@
 #include "store/groups/delivery/timeouts.h"
 #include "store/groups/group.h"
 
-#define CLOCKS_DIFFER_MS 2000
+#define CLOCK_SKEW_MS 2000
 
 /*
  * KurrentDB checks timeouts only this often, and its Python client relies on
@@ -12,12 +12,11 @@
 #define KURRENTDB_TICK_MS 1000
 
 int64_t
-expiry_timeout(const struct handling *h)
+timeouts_ms(const struct open_group *g)
 {
-	const int64_t *n = h->sub.settings.numbers,
-		      ms = n[SUBSCRIPTION_TIMEOUT];
+	const int64_t *n = g->rec.settings.numbers, ms = n[GROUP_TIMEOUT];
 
-	if (n[SUBSCRIPTION_AS_KURRENTDB] && ms > 0 && ms < KURRENTDB_TICK_MS)
+	if (n[GROUP_AS_KURRENTDB] && ms > 0 && ms < KURRENTDB_TICK_MS)
 		return KURRENTDB_TICK_MS;
 	return ms;
 }
@@ -27,93 +26,94 @@ expiry_timeout(const struct handling *h)
  * differ a little, and who waited for the writer knows an earlier time.
  */
 static bool
-has_timed_out(const struct handling *h, int64_t due)
+has_timed_out(const struct open_group *g, int64_t due)
 {
-	int64_t timeout = expiry_timeout(h);
+	int64_t timeout = timeouts_ms(g);
 
 	return timeout > 0 &&
-	       (due <= h->now || due - h->now > timeout + CLOCKS_DIFFER_MS);
+	       (due <= g->now || due - g->now > timeout + CLOCK_SKEW_MS);
 }
 
 bool
-expiry_is_due(const struct handling *h)
+timeouts_are_due(const struct open_group *g)
 {
-	const struct subscription *s = &h->sub;
+	const struct group_record *s = &g->rec;
 
-	if (s->out > 0 && has_timed_out(h, s->expires))
+	if (s->in_flight > 0 && has_timed_out(g, s->expires))
 		return true;
-	return s->expires <= h->now && (s->out > 0 || s->has_roster);
+	return s->expires <= g->now && (s->in_flight > 0 || s->has_consumers);
 }
 
-/* A handling_visit_f, which also counts what each seat has. */
+/* A group_visit_f, which also counts what each seat has. */
 static enum err
-expire(struct handling *h, struct message *m, bool *stays)
+expire(struct open_group *g, struct message *m, bool *stays)
 {
-	struct seat *seat = handling_seat(h, m->holder);
+	struct consumer_slot *slot = group_slot(g, m->assignee);
 
 	*stays = true;
-	if (m->state == MESSAGE_OUT) {
-		if (seat != NULL)
-			seat->out++;
-		if (has_timed_out(h, m->due))
-			return handling_give_back(h, m, stays);
-		if (expiry_timeout(h) > 0)
-			handling_expire_at(h, m->due);
-	} else if (seat != NULL) {
-		seat->reserved++;
-		if (seat->is_stalled)
-			handling_postpone(h, m, 0);
+	if (m->state == MESSAGE_IN_FLIGHT) {
+		if (slot != NULL)
+			slot->in_flight++;
+		if (has_timed_out(g, m->due))
+			return group_retry(g, m, stays);
+		if (timeouts_ms(g) > 0)
+			group_expire_at(g, m->due);
+	} else if (slot != NULL) {
+		slot->reserved++;
+		if (slot->is_stalled)
+			group_postpone(g, m, 0);
 		else
-			handling_expire_at(h, seat->collect_by);
+			group_expire_at(g, slot->collect_by);
 	}
 	return ERR_OK;
 }
 
 /* The seats' counts begin anew, since an older version does not keep them. */
 enum err
-expiry_run(struct handling *h)
+timeouts_run(struct open_group *g)
 {
 	uint64_t held;
-	struct seat *s;
+	struct consumer_slot *s;
 	size_t i;
 
-	if (!expiry_is_due(h))
+	if (!timeouts_are_due(g))
 		return ERR_OK;
-	held = handling_count_held(h);
-	for (i = 0; i < h->roster.n; i++) {
-		s = &h->roster.seats[i];
-		if (s->reserved > 0 && s->collect_by <= h->now)
+	held = group_count_held(g);
+	for (i = 0; i < g->list.n; i++) {
+		s = &g->list.slots[i];
+		if (s->reserved > 0 && s->collect_by <= g->now)
 			s->is_stalled = true;
-		s->out = s->reserved = 0;
+		s->in_flight = s->reserved = 0;
 	}
-	h->sub.expires = INT64_MAX;
-	h->is_changed = true;
-	return handling_visit(h, expire, held);
+	g->rec.expires = INT64_MAX;
+	g->is_changed = true;
+	return group_visit(g, expire, held);
 }
 
-/* A handling_visit_f. */
+/* A group_visit_f. */
 static enum err
-free_own(struct handling *h, struct message *m, bool *stays)
+free_own(struct open_group *g, struct message *m, bool *stays)
 {
 	*stays = true;
-	if (m->holder == h->seat->number)
-		handling_postpone(h, m, MESSAGE_AT_ONCE);
+	if (m->assignee == g->slot->number)
+		group_postpone(g, m, MESSAGE_AT_ONCE);
 	return ERR_OK;
 }
 
-/* A handling_visit_f. */
+/* A group_visit_f. */
 static enum err
-retry_own(struct handling *h, struct message *m, bool *stays)
+retry_own(struct open_group *g, struct message *m, bool *stays)
 {
-	if (m->holder == h->seat->number && m->state == MESSAGE_OUT)
-		return handling_give_back(h, m, stays);
-	return free_own(h, m, stays);
+	if (m->assignee == g->slot->number && m->state == MESSAGE_IN_FLIGHT)
+		return group_retry(g, m, stays);
+	return free_own(g, m, stays);
 }
 
 enum err
-expiry_take_back(struct handling *h, struct seat *seat, bool is_a_try)
+timeouts_reclaim(
+    struct open_group *g, struct consumer_slot *slot, bool is_attempt)
 {
-	h->seat = seat;
-	return handling_visit(
-	    h, is_a_try ? retry_own : free_own, handling_count_held(h));
+	g->slot = slot;
+	return group_visit(
+	    g, is_attempt ? retry_own : free_own, group_count_held(g));
 }

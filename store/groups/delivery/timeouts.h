@@ -9,19 +9,20 @@
 
 #include "lib/err.h"
 
-struct handling;
-struct seat;
+struct open_group;
+struct consumer_slot;
 
 /* How long a consumer has for a message, in ms.  0: for ever. */
-int64_t expiry_timeout(const struct handling *);
+int64_t timeouts_ms(const struct open_group *);
 
 /* Whether a message or a reservation may have timed out.  Needs no origin. */
-bool expiry_is_due(const struct handling *);
+bool timeouts_are_due(const struct open_group *);
 
 /* If so, retry or park those messages, and cancel those reservations. */
-enum err expiry_run(struct handling *);
+enum err timeouts_run(struct open_group *);
 
 /* Take back all that a consumer has.  It becomes the task's seat. */
-enum err expiry_take_back(struct handling *, struct seat *, bool is_a_try);
+enum err timeouts_reclaim(
+    struct open_group *, struct consumer_slot *, bool is_attempt);
 
 #endif

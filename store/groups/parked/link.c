@@ -10,11 +10,11 @@
 #include "store/read/link.h"
 
 /* Others wait for the writer meanwhile. */
-#define MOST_HINTS   64
-#define MOST_ENTRIES 256
+#define MAX_HINTS   64
+#define MAX_ENTRIES 256
 
 struct search {
-	struct origin *origin;
+	struct group_feed *feed;
 	struct page *page;
 	const struct event *link;
 	struct slice stream; /* that the link names; empty: it is malformed */
@@ -50,8 +50,8 @@ matches(const struct search *s, const struct entry *e)
 	    slice_eq(e->target_stream, s->stream))
 		return true;
 	/* In $streams, a fetcher gets the first event that is left. */
-	if (origin_is_bare_link(s->origin, e) &&
-	    index_lists_streams(s->origin->source.index.kind))
+	if (group_feed_is_bare_link(s->feed, e) &&
+	    index_lists_streams(s->feed->source.index.kind))
 		return slice_eq(e->target_stream, s->stream);
 	return slice_is(e->event.type, LINK_TYPE) &&
 	       slice_eq(e->event.data, s->link->data);
@@ -64,7 +64,7 @@ try_place(struct search *s, int64_t place)
 	enum err e;
 
 	page_reset(s->page);
-	if ((e = origin_read_one(s->origin, place, s->page)) != ERR_OK)
+	if ((e = group_feed_read_one(s->feed, place, s->page)) != ERR_OK)
 		return e;
 	if (!matches(s, page_entry(s->page, 0)))
 		return ERR_NO_EVENT;
@@ -81,12 +81,12 @@ follow_hints(struct search *s, const struct stream *parked)
 	enum err e;
 	int i;
 
-	for (i = 0; i < MOST_HINTS && (hint = read_hint(&link)) >= 0; i++) {
+	for (i = 0; i < MAX_HINTS && (hint = read_hint(&link)) >= 0; i++) {
 		e = try_place(s, hint);
 		if (e != ERR_NO_EVENT || hint >= link.number)
 			return e;
 		link.number = hint;
-		e = tbl_events_get(s->origin->tx, s->page, parked->id, &link);
+		e = tbl_events_get(s->feed->tx, s->page, parked->id, &link);
 		if (e != ERR_OK)
 			return e;
 	}
@@ -98,19 +98,19 @@ static enum err
 scan_from(struct search *s, int64_t position)
 {
 	const struct reposition to = {REPOSITION_POSITION, position};
-	struct origin_walk w = {.n = 1, .most_hidden = 1};
-	enum err e = reposition_find(s->origin, &to, &w.next);
+	struct group_feed_walk w = {.n = 1, .max_hidden = 1};
+	enum err e = reposition_find(s->feed, &to, &w.next);
 	int i;
 
 	s->place = PARKED_PLACE_UNKNOWN;
-	for (i = 0; i < MOST_ENTRIES && e == ERR_OK; i++) {
+	for (i = 0; i < MAX_ENTRIES && e == ERR_OK; i++) {
 		w.from = w.next;
 		page_reset(s->page);
-		e = origin_read(s->origin, &w, s->page);
+		e = group_feed_read(s->feed, &w, s->page);
 		if (e == ERR_OK && page_count(s->page) > 0 &&
 		    matches(s, page_entry(s->page, 0))) {
 			s->place =
-			    origin_place(s->origin, page_entry(s->page, 0));
+			    group_feed_place(s->feed, page_entry(s->page, 0));
 			break;
 		}
 	}
@@ -121,15 +121,14 @@ scan_from(struct search *s, int64_t position)
 static enum err
 follow_link(struct search *s)
 {
-	struct source target = {
-	    .name = s->stream, .who = s->origin->source.who};
+	struct source target = {.name = s->stream, .who = s->feed->source.who};
 	enum err e;
 
-	if (slice_eq(s->stream, s->origin->name))
+	if (slice_eq(s->stream, s->feed->name))
 		return try_place(s, s->number);
 	page_reset(s->page);
-	if ((e = source_open(s->origin->tx, &target)) == ERR_OK)
-		e = source_event(s->origin->tx, &target, s->number, s->page);
+	if ((e = source_open(s->feed->tx, &target)) == ERR_OK)
+		e = source_event(s->feed->tx, &target, s->number, s->page);
 	if (e == ERR_BEHIND)
 		s->place = PARKED_PLACE_UNKNOWN;
 	if (e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_BEHIND)
@@ -140,10 +139,10 @@ follow_link(struct search *s)
 }
 
 enum err
-parked_place_find(struct origin *o, const struct stream *parked,
+parked_link_place(struct group_feed *f, const struct stream *parked,
     const struct event *link, int64_t *place)
 {
-	struct search s = {.origin = o,
+	struct search s = {.feed = f,
 	    .page = page_new(),
 	    .link = link,
 	    .place = PARKED_PLACE_GONE};

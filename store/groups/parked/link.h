@@ -14,14 +14,14 @@
 #include "lib/err.h"
 
 struct event;
-struct origin;
+struct group_feed;
 struct stream;
 
 /* In place of a place: */
 #define PARKED_PLACE_GONE    (-1) /* there is nothing left to deliver */
 #define PARKED_PLACE_UNKNOWN (-2) /* the event exists, but was not found */
 
-enum err parked_place_find(struct origin *, const struct stream *parked,
+enum err parked_link_place(struct group_feed *, const struct stream *parked,
     const struct event *link, int64_t *place);
 
 #endif

@@ -24,7 +24,7 @@ visit(
 		return e;
 	number = removed_skip(&removed, MAX(number, list->from));
 	while (number <= s->stream.last && found < list->n &&
-	       missing < SOURCE_MOST_HIDDEN) {
+	       missing < SOURCE_MAX_HIDDEN) {
 		page_reset(pg);
 		e = source_event(tx, s, number, pg);
 		if (e != ERR_OK && e != ERR_NO_EVENT)
@@ -45,21 +45,21 @@ parked_list_read(struct txn *tx, void *arg)
 	struct parked_list *list = arg;
 	struct source s = {.who = list->who, .follows_links = true};
 	char name[STREAM_MAX_NAME];
-	struct subscription_key k;
-	struct subscription group;
+	struct group_key k;
+	struct group_record group;
 	struct page *pg;
 	enum err opened, e;
 
 	list->begin(list->arg);
 	list->next = -1;
-	if (!subscription_key_make(&k, list->stream, list->name))
+	if (!group_key_make(&k, list->stream, list->name))
 		return ERR_NO_EVENT;
 	s.name = parked_stream(name, &k);
 	opened = source_open(tx, &s);
 	if (opened != ERR_OK && opened != ERR_NO_STREAM &&
 	    opened != ERR_DELETED)
 		return opened;
-	e = tbl_subscriptions_get(tx, &k, &group);
+	e = tbl_groups_get(tx, &k, &group);
 	if (e != ERR_OK || opened != ERR_OK)
 		return e == ERR_TAKEN ? ERR_NO_EVENT : e;
 	pg = page_new();

@@ -30,8 +30,8 @@ struct parked_list {
 };
 
 /*
- * A run_body_f that visits them, oldest first.  ERR_DENIED: the caller may not
- * read the parked stream.  ERR_NO_EVENT: there is no such group.
+ * A transaction_f that visits them, oldest first.  ERR_DENIED: the caller may
+ * not read the parked stream.  ERR_NO_EVENT: there is no such group.
  */
 enum err parked_list_read(struct txn *, void *list);
 

@@ -18,37 +18,37 @@
 #include "store/write/target.h"
 
 #define BEFORE "$persistentsubscription-"
-#define BEHIND "-parked"
+#define AFTER  "-parked"
 
-static_assert(SUBSCRIPTION_KEY_MOST + sizeof(BEFORE BEHIND) <= STREAM_MAX_NAME,
+static_assert(GROUP_KEY_MAX + sizeof(BEFORE AFTER) <= STREAM_MAX_NAME,
     "the stream's name is too long");
 
 /* Parked messages that one transaction looks at. */
-#define AT_ONCE 200
+#define BATCH 200
 
 struct slice
-parked_stream(char out[STREAM_MAX_NAME], const struct subscription_key *k)
+parked_stream(char out[STREAM_MAX_NAME], const struct group_key *k)
 {
 	size_t n = sizeof(BEFORE) - 1;
 
 	memcpy(out, BEFORE, n);
 	memcpy(out + n, k->raw, k->n);
 	n += k->n;
-	memcpy(out + n, BEHIND, sizeof(BEHIND) - 1);
-	return slice(out, n + sizeof(BEHIND) - 1);
+	memcpy(out + n, AFTER, sizeof(AFTER) - 1);
+	return slice(out, n + sizeof(AFTER) - 1);
 }
 
 bool
 parked_parse_sibling(
-    struct slice stream, const char *suffix, struct subscription_key *k)
+    struct slice stream, const char *suffix, struct group_key *k)
 {
-	const size_t before = sizeof(BEFORE) - 1, behind = strlen(suffix);
+	const size_t before = sizeof(BEFORE) - 1, after = strlen(suffix);
 
 	k->stream_len = 0;
-	if (stream.n <= before + behind || !slice_starts(stream, BEFORE) ||
-	    !slice_is(slice_from(stream, stream.n - behind), suffix))
+	if (stream.n <= before + after || !slice_starts(stream, BEFORE) ||
+	    !slice_is(slice_from(stream, stream.n - after), suffix))
 		return false;
-	k->n = stream.n - before - behind;
+	k->n = stream.n - before - after;
 	if (k->n > sizeof(k->raw))
 		return false;
 	memcpy(k->raw, stream.p + before, k->n);
@@ -56,9 +56,9 @@ parked_parse_sibling(
 }
 
 bool
-parked_parse(struct slice stream, struct subscription_key *k)
+parked_parse(struct slice stream, struct group_key *k)
 {
-	return parked_parse_sibling(stream, BEHIND, k);
+	return parked_parse_sibling(stream, AFTER, k);
 }
 
 /* A link to the event, as the message has it. */
@@ -92,15 +92,15 @@ print_reason(struct buf *b, const struct message *m, struct slice reason)
 
 /* Hide the parked events below this number. */
 static enum err
-hide_parked(struct handling *h, struct slice name, int64_t from)
+hide_parked(struct open_group *g, struct slice name, int64_t from)
 {
 	struct target stream;
 	struct guid id;
-	enum err e = target_load(h->tx, &stream, name);
+	enum err e = target_load(g->tx, &stream, name);
 
 	guid_random(&id);
-	h->task->wakes = true;
-	return e == ERR_OK ? append_hide(h->batch, &stream, from, id) : e;
+	g->task->wakes = true;
+	return e == ERR_OK ? append_hide(g->batch, &stream, from, id) : e;
 }
 
 /*
@@ -108,30 +108,30 @@ hide_parked(struct handling *h, struct slice name, int64_t from)
  * That would hide the next ones.
  */
 static enum err
-limit_truncation(struct handling *h, struct slice name)
+limit_truncation(struct open_group *g, struct slice name)
 {
 	struct stream s;
-	enum err e = stream_lookup(h->tx, name, &s);
+	enum err e = stream_lookup(g->tx, name, &s);
 
 	if (e != ERR_OK && e != ERR_NO_STREAM)
 		return e == ERR_DELETED ? ERR_OK : e;
 	if (settings_soft_deleted(&s.settings) ||
 	    s.settings.truncate_before <= s.last + 1)
 		return ERR_OK;
-	return hide_parked(h, name, s.last + 1);
+	return hide_parked(g, name, s.last + 1);
 }
 
 /* Somebody may have deleted the stream for good: then it is not kept. */
 static enum err
-write_link(struct handling *h, const struct event *ev)
+write_link(struct open_group *g, const struct event *ev)
 {
 	char raw[STREAM_MAX_NAME], quoted[LOG_QUOTE_SIZE];
-	struct slice name = parked_stream(raw, &h->key);
-	enum err outcome = ERR_OK, e = limit_truncation(h, name);
+	struct slice name = parked_stream(raw, &g->key);
+	enum err outcome = ERR_OK, e = limit_truncation(g, name);
 
 	if (e == ERR_OK)
-		e = handling_append(h, name, ev, &outcome);
-	h->task->wakes = true;
+		e = group_append(g, name, ev, &outcome);
+	g->task->wakes = true;
 	if (e == ERR_OK && outcome != ERR_OK)
 		log_warn("subscription", "%s: cannot park a message: %s",
 		    log_quote_data(quoted, name), err_text(outcome));
@@ -139,12 +139,12 @@ write_link(struct handling *h, const struct event *ev)
 }
 
 enum err
-parked_add(struct handling *h, const struct message *m, struct slice reason)
+parked_add(struct open_group *g, const struct message *m, struct slice reason)
 {
 	struct page *pg = page_new();
 	struct buf link = {0}, why = {0};
 	struct event ev = {.type = slice_str(LINK_TYPE)};
-	enum err e = origin_read_one(&h->origin, m->place, pg);
+	enum err e = group_feed_read_one(&g->feed, m->place, pg);
 
 	if (e == ERR_OK) {
 		guid_random(&ev.id);
@@ -157,7 +157,7 @@ parked_add(struct handling *h, const struct message *m, struct slice reason)
 		ev.data = buf_slice(&link);
 		ev.metadata = buf_slice(&why);
 		e = buf_failed(&link) || buf_failed(&why) ? ERR_NO_MEMORY
-							  : write_link(h, &ev);
+							  : write_link(g, &ev);
 	}
 	buf_fini(&link);
 	buf_fini(&why);
@@ -196,7 +196,7 @@ parked_load_removed(
 }
 
 static enum err
-park_again(struct handling *h, const struct stream *s, struct event link)
+park_again(struct open_group *g, const struct stream *s, struct event link)
 {
 	char quoted[2][LOG_QUOTE_SIZE];
 
@@ -206,101 +206,102 @@ park_again(struct handling *h, const struct stream *s, struct event link)
 	    log_quote_data(quoted[0], s->name),
 	    log_quote_data(quoted[1], link.data));
 	guid_random(&link.id);
-	return write_link(h, &link);
+	return write_link(g, &link);
 }
 
 /* Have the message that a parked event stands for redelivered. */
 static enum err
-bring_back(struct handling *h, const struct stream *s, const struct event *link)
+replay_one(
+    struct open_group *g, const struct stream *s, const struct event *link)
 {
 	struct page *pg;
 	int64_t place;
 	enum err e;
 
-	h->sub.look = 0;
-	h->sub.pin_epoch++;
-	h->is_changed = true;
-	h->task->wakes = true;
-	if ((e = parked_place_find(&h->origin, s, link, &place)) != ERR_OK)
+	g->rec.scan_at = 0;
+	g->rec.pin_epoch++;
+	g->is_changed = true;
+	g->task->wakes = true;
+	if ((e = parked_link_place(&g->feed, s, link, &place)) != ERR_OK)
 		return e;
 	if (place == PARKED_PLACE_UNKNOWN)
-		return park_again(h, s, *link);
-	if (place == PARKED_PLACE_GONE || place >= h->sub.next)
+		return park_again(g, s, *link);
+	if (place == PARKED_PLACE_GONE || place >= g->rec.next)
 		return ERR_OK;
 	pg = page_new();
-	e = handling_bring_back(h, place, pg);
+	e = group_requeue(g, place, pg);
 	page_free(&pg);
 	return e == ERR_TAKEN ? ERR_OK : e;
 }
 
 static enum err
-bring_all_back(struct handling *h, const struct stream *s, struct page *parked)
+replay_all(struct open_group *g, const struct stream *s, struct page *parked)
 {
 	const struct event *link;
 	struct removed removed;
-	enum err e = parked_load_removed(h->tx, s, &removed);
+	enum err e = parked_load_removed(g->tx, s, &removed);
 	size_t i;
 
 	for (i = 0; i < page_count(parked) && e == ERR_OK; i++) {
 		link = &page_entry(parked, i)->event;
 		if (removed_skip(&removed, link->number) == link->number)
-			e = bring_back(h, s, link);
+			e = replay_one(g, s, link);
 	}
 	return e;
 }
 
 enum err
-parked_replay(struct handling *h)
+parked_replay(struct open_group *g)
 {
-	struct task *t = h->task;
+	struct task *t = g->task;
 	char raw[STREAM_MAX_NAME];
-	struct slice name = parked_stream(raw, &h->key);
+	struct slice name = parked_stream(raw, &g->key);
 	struct stream_range r;
 	struct stream s;
 	struct page *pg;
 	enum err e;
 
-	e = stream_lookup(h->tx, name, &s);
+	e = stream_lookup(g->tx, name, &s);
 	if (e != ERR_OK)
 		return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 	if (t->parked == 0)
 		t->parked = s.last + 1;
 	if (t->stay > 0 && t->parked >= t->stay)
 		t->parked = t->stay - 1;
-	r = (struct stream_range){s.first, s.first + AT_ONCE - 1};
+	r = (struct stream_range){s.first, s.first + BATCH - 1};
 	if (r.to >= t->parked)
 		r.to = t->parked - 1;
 	if (r.from > r.to)
 		return ERR_OK;
 	pg = page_new();
-	e = stream_page(h->tx, &s, &r, pg);
+	e = stream_page(g->tx, &s, &r, pg);
 	if (e == ERR_OK)
-		e = bring_all_back(h, &s, pg);
+		e = replay_all(g, &s, pg);
 	if (e == ERR_OK)
-		e = hide_parked(h, name, r.to + 1);
+		e = hide_parked(g, name, r.to + 1);
 	page_free(&pg);
-	t->goes_on = r.to + 1 < t->parked;
+	t->has_more = r.to + 1 < t->parked;
 	return e;
 }
 
 enum err
-parked_discard(struct handling *h)
+parked_discard(struct open_group *g)
 {
 	char raw[STREAM_MAX_NAME];
-	struct slice name = parked_stream(raw, &h->key);
-	int64_t end, stay = h->task->stay;
+	struct slice name = parked_stream(raw, &g->key);
+	int64_t end, stay = g->task->stay;
 	struct stream s;
-	enum err e = stream_lookup(h->tx, name, &s);
+	enum err e = stream_lookup(g->tx, name, &s);
 
 	if (e != ERR_OK)
 		return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 	end = stay > 0 && stay <= s.last + 1 ? stay - 1 : s.last + 1;
-	return end > s.first ? hide_parked(h, name, end) : ERR_OK;
+	return end > s.first ? hide_parked(g, name, end) : ERR_OK;
 }
 
 /* ERR_INVALID: see removed_add(). */
 static enum err
-note_removed(struct handling *h, const struct stream *s,
+record_removed(struct open_group *g, const struct stream *s,
     struct removed *removed, struct page *pg)
 {
 	struct event ev = {
@@ -310,53 +311,53 @@ note_removed(struct handling *h, const struct stream *s,
 	struct slice before;
 	enum err e, outcome = ERR_OK;
 
-	if (!removed_add(removed, h->task->parked))
+	if (!removed_add(removed, g->task->parked))
 		return ERR_INVALID;
-	if ((e = read_metadata(h->tx, s, pg, &before)) != ERR_OK)
+	if ((e = read_metadata(g->tx, s, pg, &before)) != ERR_OK)
 		return e;
 	guid_random(&ev.id);
 	removed_print(&document, removed, before);
 	ev.data = buf_slice(&document);
 	e = buf_failed(&document)
 		? ERR_NO_MEMORY
-		: handling_append(h, name_meta(raw, s->name), &ev, &outcome);
-	h->task->wakes = true;
+		: group_append(g, name_meta(raw, s->name), &ev, &outcome);
+	g->task->wakes = true;
 	buf_fini(&document);
 	return e == ERR_OK ? outcome : e;
 }
 
 /* What can be refused comes first: then nothing may have been written. */
 static enum err
-remove_from(struct handling *h, const struct stream *s, struct page *pg)
+remove_from(struct open_group *g, const struct stream *s, struct page *pg)
 {
-	int64_t number = h->task->parked;
+	int64_t number = g->task->parked;
 	struct removed removed;
-	enum err e = parked_load_removed(h->tx, s, &removed);
+	enum err e = parked_load_removed(g->tx, s, &removed);
 
 	if (e == ERR_OK)
-		e = stream_event(h->tx, s, number, pg);
+		e = stream_event(g->tx, s, number, pg);
 	if (e == ERR_NO_EVENT ||
 	    (e == ERR_OK && removed_skip(&removed, number) != number))
 		return ERR_TAKEN;
 	if (e == ERR_OK)
-		e = note_removed(h, s, &removed, pg);
-	if (e != ERR_OK || h->task->kind == TASK_DISCARD_ONE)
+		e = record_removed(g, s, &removed, pg);
+	if (e != ERR_OK || g->task->kind == TASK_DISCARD_ONE)
 		return e;
-	return bring_back(h, s, &page_entry(pg, 0)->event);
+	return replay_one(g, s, &page_entry(pg, 0)->event);
 }
 
 enum err
-parked_remove(struct handling *h)
+parked_remove(struct open_group *g)
 {
 	char name[STREAM_MAX_NAME];
 	struct stream s;
 	struct page *pg;
-	enum err e = stream_lookup(h->tx, parked_stream(name, &h->key), &s);
+	enum err e = stream_lookup(g->tx, parked_stream(name, &g->key), &s);
 
 	if (e != ERR_OK)
 		return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_TAKEN : e;
 	pg = page_new();
-	e = remove_from(h, &s, pg);
+	e = remove_from(g, &s, pg);
 	page_free(&pg);
 	return e;
 }

@@ -33,7 +33,7 @@ parse_ranges(struct removed *set, struct json_value list)
 
 	set->n = 0;
 	json_iter_init(&it, list);
-	while (set->n < REMOVED_MOST_RANGES && json_iter_next(&it, &pair)) {
+	while (set->n < REMOVED_MAX_RANGES && json_iter_next(&it, &pair)) {
 		if (!parse_range(pair, &r))
 			continue;
 		r.from = MAX(r.from, set->visible.from);
@@ -140,7 +140,7 @@ removed_add(struct removed *set, int64_t number)
 		set->visible.from = set->ranges[0].to + 1;
 		drop_range(set, 0);
 	}
-	return set->n <= REMOVED_MOST_RANGES;
+	return set->n <= REMOVED_MAX_RANGES;
 }
 
 void

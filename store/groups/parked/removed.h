@@ -15,13 +15,13 @@
 #include "lib/buf.h"
 #include "store/read/stream.h"
 
-#define REMOVED_MOST_RANGES 1000
+#define REMOVED_MAX_RANGES 1000
 
 struct removed {
 	struct stream_range visible; /* the numbers that the stream shows */
 	size_t n;
 	/* Within those, ascending and not adjacent.  The last is spare. */
-	struct stream_range ranges[REMOVED_MOST_RANGES + 1];
+	struct stream_range ranges[REMOVED_MAX_RANGES + 1];
 };
 
 /*
@@ -39,7 +39,7 @@ uint64_t removed_remaining(const struct removed *);
 
 /*
  * Remove a visible number that remains.  False: that would take more than
- * REMOVED_MOST_RANGES, and the structure must not be used any more.
+ * REMOVED_MAX_RANGES, and the structure must not be used any more.
  */
 bool removed_add(struct removed *, int64_t number);
 

@@ -44,10 +44,10 @@ struct manifest {
 	int64_t full_at; /* ticks: when the tables had been copied */
 	int64_t at;      /* ticks: what was committed then is in it */
 	uint32_t first_log, last_log;
-	uint64_t last_bytes;          /* of the last log file */
-	uint64_t tables[TABLES_MOST]; /* bytes of files; 0: not there yet */
-	struct json_t *sums;          /* by the names of files; or NULL */
-	struct json_t *move;          /* the node's move.json; or NULL */
+	uint64_t last_bytes;         /* of the last log file */
+	uint64_t tables[TABLES_MAX]; /* bytes of files; 0: not there yet */
+	struct json_t *sums;         /* by the names of files; or NULL */
+	struct json_t *move;         /* the node's move.json; or NULL */
 };
 
 /* Free what the manifest points to. */

@@ -22,7 +22,7 @@
 
 struct progress {
 	struct store *store;
-	struct erase *asked;
+	struct erase *request;
 	struct erasure_scan scan;
 	struct erasure next;        /* what the next change erases */
 	struct erase_counts counts; /* with that change */
@@ -53,7 +53,7 @@ plan_event(struct progress *p, const struct entry *entry, uint64_t stream_id)
 
 	if (!erasure_is_allowed(&item))
 		return;
-	p->asked->each(p->asked->arg, entry);
+	p->request->each(p->request->arg, entry);
 	if (erasure_is_done(entry->stream, ev)) {
 		p->counts.already_erased++;
 		return;
@@ -69,7 +69,7 @@ static enum err
 plan_change(struct progress *p)
 {
 	size_t i;
-	enum err e = run_read(p->store, erasure_scan_read, &p->scan);
+	enum err e = transaction_read(p->store, erasure_scan_read, &p->scan);
 
 	if (e != ERR_OK)
 		return e;
@@ -95,10 +95,10 @@ add_text(struct buf *b, const char *name, struct slice text)
 static void
 print_record(struct buf *b, const struct progress *p)
 {
-	const struct erasure_choice *c = &p->asked->choice;
+	const struct erasure_choice *c = &p->request->choice;
 
-	buf_printf(b, "{\"erasureId\":\"%s\"", p->asked->id);
-	add_text(b, "user", p->asked->login);
+	buf_printf(b, "{\"erasureId\":\"%s\"", p->request->id);
+	add_text(b, "user", p->request->login);
 	if (name_is_system(c->stream))
 		add_text(b, "streamCategory", name_category(c->stream));
 	else if (c->stream.n > 0)
@@ -107,9 +107,9 @@ print_record(struct buf *b, const struct progress *p)
 		add_text(b, "tagKey", tag_key(c->tag));
 	if (c->number != EVENT_NUMBER_NONE)
 		buf_printf(b, ",\"number\":%" PRId64, c->number);
-	if (p->asked->reason.n > 0)
-		add_text(b, "reason", p->asked->reason);
-	if (p->scan.is_over)
+	if (p->request->reason.n > 0)
+		add_text(b, "reason", p->request->reason);
+	if (p->scan.is_done)
 		buf_printf(b,
 		    ",\"events\":%" PRIu64 ",\"bytes\":%" PRIu64
 		    ",\"streams\":%" PRIu64 ",\"alreadyErased\":%" PRIu64,
@@ -165,7 +165,7 @@ submit_next(struct progress *p)
 
 	print_record(&data, p);
 	e = submit_erasure(
-	    p, p->scan.is_over ? "$ErasureCompleted" : type, &data);
+	    p, p->scan.is_done ? "$ErasureCompleted" : type, &data);
 	buf_fini(&data);
 	return e;
 }
@@ -175,34 +175,34 @@ erase_next(struct progress *p)
 {
 	enum err e = plan_change(p);
 
-	if (e == ERR_OK && !p->asked->is_dry_run &&
-	    (p->next.n > 0 || (p->has_started && p->scan.is_over)))
+	if (e == ERR_OK && !p->request->is_dry_run &&
+	    (p->next.n > 0 || (p->has_started && p->scan.is_done)))
 		e = submit_next(p);
 	if (e == ERR_OK)
-		p->asked->counts = p->counts;
+		p->request->counts = p->counts;
 	return e;
 }
 
 enum err
-erase_run(struct store *st, struct erase *asked)
+erase_run(struct store *st, struct erase *request)
 {
 	struct progress *p = xcalloc(1, sizeof(*p));
 	struct guid id;
 	enum err e;
 
-	asked->counts = p->counts;
+	request->counts = p->counts;
 	p->store = st;
-	p->asked = asked;
-	p->scan.choice = asked->choice;
+	p->request = request;
+	p->scan.choice = request->choice;
 	p->scan.page = page_new();
 	guid_random(&id);
-	guid_print(asked->id, &id);
+	guid_print(request->id, &id);
 	if ((e = submit_catch_up(st)) == ERR_OK)
-		e = run_read_end(st, &p->scan.end);
-	while (e == ERR_OK && !p->scan.is_over)
+		e = transaction_read_end(st, &p->scan.end);
+	while (e == ERR_OK && !p->scan.is_done)
 		e = erase_next(p);
 	if (e == ERR_OK)
-		e = run_await_end(st, p->end);
+		e = transaction_await_end(st, p->end);
 	page_free(&p->scan.page);
 	buf_fini(&p->streams);
 	free(p);
@@ -210,13 +210,13 @@ erase_run(struct store *st, struct erase *asked)
 }
 
 static enum err
-submit_copies(struct progress *p, const struct erase *asked)
+submit_copies(struct progress *p, const struct erase *request)
 {
 	struct buf data = {0};
 	enum err e;
 
-	buf_printf(&data, "{\"erasureId\":\"%s\"", asked->id);
-	add_text(&data, "user", asked->login);
+	buf_printf(&data, "{\"erasureId\":\"%s\"", request->id);
+	add_text(&data, "user", request->login);
 	buf_printf(&data, ",\"events\":%zu}", p->next.n);
 	e = submit_erasure(p, "$CopiesErased", &data);
 	buf_fini(&data);
@@ -260,7 +260,7 @@ delete_if_emptied(struct store *st, const struct erasure_item *result)
 	    .stream = result->stream,
 	    .expected = result->number,
 	    .who = identity_server()};
-	enum err e = run_read(st, check_emptied, &a);
+	enum err e = transaction_read(st, check_emptied, &a);
 
 	if (e == ERR_OK)
 		e = submit_change(st, &(struct change){.appends = &a});
@@ -270,7 +270,7 @@ delete_if_emptied(struct store *st, const struct erasure_item *result)
 }
 
 enum err
-erase_copies(struct store *st, const struct erase *asked,
+erase_copies(struct store *st, const struct erase *request,
     const struct erasure_item *items, size_t n)
 {
 	struct progress *p = xcalloc(1, sizeof(*p));
@@ -282,10 +282,10 @@ erase_copies(struct store *st, const struct erase *asked,
 	for (i = n; i > 0 && e == ERR_OK; i--) {
 		p->next.items[p->next.n++] = items[i - 1];
 		if (i == 1 || p->next.n == COPIES_AT_ONCE)
-			e = submit_copies(p, asked);
+			e = submit_copies(p, request);
 	}
 	if (e == ERR_OK)
-		e = run_await_end(st, p->end);
+		e = transaction_await_end(st, p->end);
 	for (i = 0; i < n && e == ERR_OK; i++)
 		if (derived_name_is_result(items[i].stream))
 			e = delete_if_emptied(st, &items[i]);

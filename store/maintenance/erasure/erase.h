@@ -49,7 +49,7 @@ struct erase {
  * After a failure a part may be erased, and it is safe to repeat.
  *
  * ERR_DELETED: $erasures is deleted for good.  Else as erasure_scan_read(),
- * run_read(), submit_catch_up() and submit_change().
+ * transaction_read(), submit_catch_up() and submit_change().
  */
 enum err erase_run(struct store *, struct erase *);
 

@@ -15,14 +15,14 @@
 #define READS_AT_ONCE   1000 /* of blocks and events, in one transaction */
 
 /* While others append, a write is followed by a pause so many times as long. */
-#define REST_FACTOR  4
-#define LONGEST_REST 200 /* ms */
+#define PAUSE_FACTOR 4
+#define MAX_PAUSE    200 /* ms */
 
 /* How far the sweep has come.  A transaction works on a copy. */
 struct progress {
 	struct index_key key; /* of the index that is being looked at */
 	uint64_t blocks_left; /* of that index, from the newest down */
-	bool is_over;
+	bool is_done;
 	size_t found, retired; /* in sweep->unused */
 	size_t reads;          /* in this transaction */
 };
@@ -37,7 +37,7 @@ struct sweep {
 };
 
 static void
-begin_try(struct sweep *s, struct txn *tx)
+begin_attempt(struct sweep *s, struct txn *tx)
 {
 	s->tx = tx;
 	s->now = s->committed;
@@ -57,7 +57,7 @@ check_unused(struct sweep *s, const struct index_block *b)
 	index_block_read(b, entries);
 	while (i > 0) {
 		entry = &entries[--i];
-		if (index_entry_is_hole(entry))
+		if (index_entry_is_gap(entry))
 			continue;
 		s->now.reads++;
 		e = tbl_events_flags(
@@ -71,7 +71,7 @@ check_unused(struct sweep *s, const struct index_block *b)
 }
 
 static enum err
-look_at_block(struct sweep *s)
+inspect_block(struct sweep *s)
 {
 	struct progress *p = &s->now;
 	struct index_block b;
@@ -82,7 +82,7 @@ look_at_block(struct sweep *s)
 	} else if ((e = tbl_indexes_next_named(s->tx, &p->key)) == ERR_OK) {
 		e = tbl_indexes_last(s->tx, &p->key, &b);
 	} else {
-		p->is_over = true; /* or the table has not been made yet */
+		p->is_done = true; /* or the table has not been made yet */
 		return e == ERR_NO_EVENT || e == ERR_UNAVAILABLE ? ERR_OK : e;
 	}
 	if (e == ERR_OK)
@@ -100,10 +100,10 @@ find_unused(struct txn *tx, void *arg)
 	const struct progress *p = &s->now;
 	enum err e = ERR_OK;
 
-	begin_try(s, tx);
-	while (e == ERR_OK && !p->is_over && p->found < INDEXES_AT_ONCE &&
+	begin_attempt(s, tx);
+	while (e == ERR_OK && !p->is_done && p->found < INDEXES_AT_ONCE &&
 	       p->reads < READS_AT_ONCE)
-		e = look_at_block(s);
+		e = inspect_block(s);
 	return e;
 }
 
@@ -115,7 +115,7 @@ find_unused(struct txn *tx, void *arg)
 static enum err
 drop_block(void *arg, const struct index_key *k, const struct index_block *b)
 {
-	struct index_block holes = {.number = 0};
+	struct index_block gaps = {.number = 0};
 	struct sweep *s = arg;
 	enum err e;
 
@@ -128,8 +128,8 @@ drop_block(void *arg, const struct index_key *k, const struct index_block *b)
 		return e;
 	if (b->number > 0)
 		return tbl_indexes_delete(s->tx, k, b->number);
-	index_block_pad(&holes, INDEX_BLOCK);
-	return tbl_indexes_put(s->tx, k, &holes);
+	index_block_pad(&gaps, INDEX_BLOCK);
+	return tbl_indexes_put(s->tx, k, &gaps);
 }
 
 /*
@@ -162,7 +162,7 @@ retire_unused(struct txn *tx, void *arg)
 	struct counters counters;
 	enum err e;
 
-	begin_try(s, tx);
+	begin_attempt(s, tx);
 	if ((e = tbl_counters_get_for_update(tx, &counters)) != ERR_OK ||
 	    (e = tbl_indexes_revise(tx)) != ERR_OK)
 		return e;
@@ -180,7 +180,7 @@ retire_unused(struct txn *tx, void *arg)
 }
 
 static enum err
-write_and_rest(struct env *env, struct sweep *s)
+write_and_pause(struct env *env, struct sweep *s)
 {
 	const uint64_t position = s->position;
 	int64_t ms;
@@ -189,24 +189,24 @@ write_and_rest(struct env *env, struct sweep *s)
 	if (!compact_has_room(env))
 		return ERR_DISK_FULL;
 	e = txn_run_once(env, TXN_WRITE_LATER, retire_unused, s);
-	ms = REST_FACTOR * (clock_mono_ms() - s->locked_at + 1);
+	ms = PAUSE_FACTOR * (clock_mono_ms() - s->locked_at + 1);
 	if (e == ERR_OK && s->position != position)
-		clock_sleep_ms(MIN(ms, LONGEST_REST));
+		clock_sleep_ms(MIN(ms, MAX_PAUSE));
 	return e;
 }
 
 enum err
-index_sweep_run(struct env *env, bool (*go_on)(void *), void *arg)
+index_sweep_run(struct env *env, bool (*proceed)(void *), void *arg)
 {
 	struct sweep s = {.tx = NULL};
 	const struct progress *p = &s.committed;
 	enum err e = ERR_OK;
 
-	while (e == ERR_OK && (!p->is_over || p->found > 0)) {
-		if (!go_on(arg))
+	while (e == ERR_OK && (!p->is_done || p->found > 0)) {
+		if (!proceed(arg))
 			return ERR_UNAVAILABLE;
-		if (p->is_over || p->found == INDEXES_AT_ONCE)
-			e = write_and_rest(env, &s);
+		if (p->is_done || p->found == INDEXES_AT_ONCE)
+			e = write_and_pause(env, &s);
 		else
 			e = txn_run_once(env, TXN_READ, find_unused, &s);
 		s.committed = s.now;

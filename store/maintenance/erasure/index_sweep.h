@@ -23,6 +23,6 @@ struct env;
  * ERR_UNAVAILABLE: it said no.  ERR_CORRUPT: a row of the indexes is damaged.
  * ERR_DISK_FULL, and the errors of txn_run_once().
  */
-enum err index_sweep_run(struct env *, bool (*go_on)(void *), void *arg);
+enum err index_sweep_run(struct env *, bool (*proceed)(void *), void *arg);
 
 #endif

@@ -23,7 +23,7 @@ struct progress {
 	struct slice stream; /* that is being read */
 	uint64_t stream_id;
 	int64_t next, last;
-	bool is_over;
+	bool is_done;
 };
 
 /*
@@ -53,7 +53,7 @@ resolve_entry(struct txn *tx, struct page *pg, struct erasure_item *at)
 		index_block_read(&block, entries);
 	else if (e != ERR_NO_EVENT)
 		return e;
-	if (index_entry_is_hole(entry))
+	if (index_entry_is_gap(entry))
 		return index_is_of_content(index.kind) ? ERR_DELETED
 						       : ERR_NO_EVENT;
 	at->number = entry->number;
@@ -139,7 +139,7 @@ next_stream(struct txn *tx, struct progress *p)
 	    .after = p->stream, .each = enter_stream, .arg = p};
 	enum err e = tbl_streams_each(tx, &walk);
 
-	p->is_over =
+	p->is_done =
 	    e == ERR_OK || !slice_starts(p->stream, DERIVED_GROUP_PREFIX);
 	return e == ERR_TAKEN ? ERR_OK : e;
 }
@@ -151,12 +151,12 @@ scan_some(struct txn *tx, void *arg)
 	int i;
 	enum err e = ERR_OK;
 
-	for (i = 0; i < MAX_READS && e == ERR_OK && !p->is_over; i++) {
+	for (i = 0; i < MAX_READS && e == ERR_OK && !p->is_done; i++) {
 		if (p->next > p->last)
 			e = next_stream(tx, p);
 		else if ((e = check_message(tx, p)) == ERR_OK)
 			p->next++;
-		p->is_over = p->is_over || p->scan->n == PARKED_SCAN_MAX;
+		p->is_done = p->is_done || p->scan->n == PARKED_SCAN_MAX;
 	}
 	return e;
 }
@@ -171,8 +171,8 @@ parked_scan_run(struct store *st, struct parked_scan *s)
 	enum err e = ERR_OK;
 
 	s->names = page_new();
-	while (e == ERR_OK && !p.is_over)
-		e = run_read(st, scan_some, &p);
+	while (e == ERR_OK && !p.is_done)
+		e = transaction_read(st, scan_some, &p);
 	page_free(&p.page);
 	return e;
 }

@@ -29,7 +29,7 @@ struct sweep {
 	struct stream_name after, last; /* before and after a snapshot */
 	struct stream_name found[MAX_RENAMES];
 	size_t nfound, reads;
-	bool is_over;
+	bool is_done;
 	struct page *page;
 	uint64_t position; /* the next one, at the last write */
 };
@@ -43,22 +43,22 @@ set_name(struct stream_name *to, struct slice name)
 
 /* The record of a definition's stream outlasts its projection. */
 enum err
-partition_sweep_covers(struct txn *tx, struct slice stream, bool *does)
+partition_sweep_covers(struct txn *tx, struct slice stream, bool *covers)
 {
 	const struct slice subject = derived_name_subject(stream);
 	char definition[STREAM_MAX_META_NAME + 1];
 	struct stream_record unused;
 	enum err e;
 
-	*does = slice_starts(stream, NAME_OF_STATES) &&
-		slice_find(stream, '/') + 1 < stream.n;
+	*covers = slice_starts(stream, NAME_OF_STATES) &&
+		  slice_find(stream, '/') + 1 < stream.n;
 	if (slice_find(subject, '-') == subject.n)
 		return ERR_OK;
 	snprintf(definition, sizeof(definition), NAME_OF_PROJECTIONS "%.*s",
 	    (int)subject.n, subject.p);
 	e = tbl_streams_get(tx, slice_str(definition), &unused);
-	*does = e == ERR_NO_STREAM;
-	return *does ? ERR_OK : e;
+	*covers = e == ERR_NO_STREAM;
+	return *covers ? ERR_OK : e;
 }
 
 static bool
@@ -70,7 +70,7 @@ is_unused(const struct stream_record *r)
 
 /* A tbl_streams_each_f.  ERR_TAKEN ends the walk. */
 static enum err
-note_stream(void *arg, struct slice name, const struct stream_record *r)
+visit_stream(void *arg, struct slice name, const struct stream_record *r)
 {
 	struct sweep *s = arg;
 
@@ -79,8 +79,8 @@ note_stream(void *arg, struct slice name, const struct stream_record *r)
 	set_name(&s->last, name);
 	if (is_unused(r))
 		set_name(&s->found[s->nfound++], name);
-	s->is_over = ++s->reads < MAX_READS && s->nfound < MAX_RENAMES;
-	return s->is_over ? ERR_OK : ERR_TAKEN;
+	s->is_done = ++s->reads < MAX_READS && s->nfound < MAX_RENAMES;
+	return s->is_done ? ERR_OK : ERR_TAKEN;
 }
 
 static enum err
@@ -89,12 +89,12 @@ find_unused(struct txn *tx, void *arg)
 	struct sweep *s = arg;
 	const struct tbl_streams_walk walk = {
 	    .after = slice(s->after.raw, s->after.n),
-	    .each = note_stream,
+	    .each = visit_stream,
 	    .arg = s};
 	enum err e;
 
 	s->nfound = s->reads = 0;
-	s->is_over = true;
+	s->is_done = true;
 	e = tbl_streams_each(tx, &walk);
 	return e == ERR_TAKEN ? ERR_OK : e;
 }
@@ -103,15 +103,15 @@ find_unused(struct txn *tx, void *arg)
 static enum err
 check_no_group(struct txn *tx, struct slice stream)
 {
-	char prefix[SUBSCRIPTION_KEY_MOST];
-	struct subscription_key key = {.n = 0};
-	struct subscription group;
+	char prefix[GROUP_KEY_MAX];
+	struct group_key key = {.n = 0};
+	struct group_record group;
 	enum err e;
 
 	if (snprintf(prefix, sizeof(prefix), "%.*s::", (int)stream.n,
 		stream.p) >= (int)sizeof(prefix))
 		return ERR_OK;
-	e = tbl_subscriptions_next(tx, slice_str(prefix), &key, &group);
+	e = tbl_groups_next(tx, slice_str(prefix), &key, &group);
 	if (e == ERR_NO_EVENT || e == ERR_UNAVAILABLE)
 		return ERR_OK;
 	return e == ERR_OK ? ERR_TAKEN : e;
@@ -204,15 +204,15 @@ sweep_next(struct env *env, struct sweep *s)
 }
 
 enum err
-partition_sweep_run(struct env *env, bool (*go_on)(void *), void *arg)
+partition_sweep_run(struct env *env, bool (*proceed)(void *), void *arg)
 {
 	struct sweep *s = xcalloc(1, sizeof(*s));
 	enum err e = ERR_OK;
 
 	s->page = page_new();
 	set_name(&s->after, slice_str(DERIVED_PROJECTION_PREFIX));
-	while (e == ERR_OK && !s->is_over)
-		e = go_on(arg) ? sweep_next(env, s) : ERR_UNAVAILABLE;
+	while (e == ERR_OK && !s->is_done)
+		e = proceed(arg) ? sweep_next(env, s) : ERR_UNAVAILABLE;
 	page_free(&s->page);
 	free(s);
 	return e;

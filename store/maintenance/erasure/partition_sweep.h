@@ -25,9 +25,10 @@ struct txn;
  * Whether a stream holds the state, results or checkpoints of one partition.
  * The errors of tbl_streams_get(), but for ERR_NO_STREAM.
  */
-enum err partition_sweep_covers(struct txn *, struct slice stream, bool *does);
+enum err partition_sweep_covers(
+    struct txn *, struct slice stream, bool *covers);
 
 /* Parameters and errors as for index_sweep_run(). */
-enum err partition_sweep_run(struct env *, bool (*go_on)(void *), void *arg);
+enum err partition_sweep_run(struct env *, bool (*proceed)(void *), void *arg);
 
 #endif

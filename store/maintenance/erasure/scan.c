@@ -11,9 +11,9 @@
 #define ENOUGH_BYTES (1u << 20)
 
 static bool
-has_room(const struct erasure_scan *s, size_t looked_at)
+has_capacity(const struct erasure_scan *s, size_t scanned)
 {
-	return looked_at < ERASURE_MOST_EVENTS &&
+	return scanned < ERASURE_MAX_EVENTS &&
 	       page_bytes(s->page) < ENOUGH_BYTES;
 }
 
@@ -33,15 +33,15 @@ add_event(struct erasure_scan *s, struct slice stream, uint64_t stream_id,
 
 /* Add the event with the next number, or pass the gap that is there. */
 static enum err
-take_number(struct txn *tx, struct erasure_scan *s, uint64_t stream_id)
+add_next_number(struct txn *tx, struct erasure_scan *s, uint64_t stream_id)
 {
 	struct event ev = {.number = s->next++};
 	struct events_gap gap;
 	enum err e = tbl_events_get(tx, s->page, stream_id, &ev);
 
 	if (e == ERR_OK) {
-		s->is_over = ev.position >= s->end;
-		return s->is_over
+		s->is_done = ev.position >= s->end;
+		return s->is_done
 			   ? ERR_OK
 			   : add_event(s, s->choice.stream, stream_id, &ev);
 	}
@@ -71,16 +71,17 @@ scan_stream(struct txn *tx, struct erasure_scan *s)
 		s->next = r.first;
 	if (s->next < only)
 		s->next = only;
-	for (n = 0; s->next <= last && !s->is_over && has_room(s, n); n++)
-		if ((e = take_number(tx, s, r.id)) != ERR_OK)
+	for (n = 0; s->next <= last && !s->is_done && has_capacity(s, n); n++)
+		if ((e = add_next_number(tx, s, r.id)) != ERR_OK)
 			return e;
-	s->is_over = s->is_over || s->next > last;
+	s->is_done = s->is_done || s->next > last;
 	return ERR_OK;
 }
 
 /* An index keeps the entries of events that have been scavenged. */
 static enum err
-take_entry(struct txn *tx, struct erasure_scan *s, const struct index_entry *at)
+add_indexed(
+    struct txn *tx, struct erasure_scan *s, const struct index_entry *at)
 {
 	struct event ev = {.number = at->number};
 	char name[STREAM_MAX_META_NAME];
@@ -109,11 +110,11 @@ scan_tag(struct txn *tx, struct erasure_scan *s)
 	if ((e = index_cursor_open(&c)) == ERR_OK)
 		e = index_cursor_seek(&c, (uint64_t)s->from);
 	for (n = 0; e == ERR_OK; n++) {
-		s->is_over =
-		    c.is_over || index_cursor_entry(&c)->position >= s->end;
-		if (s->is_over || !has_room(s, n))
+		s->is_done =
+		    c.is_done || index_cursor_entry(&c)->position >= s->end;
+		if (s->is_done || !has_capacity(s, n))
 			break;
-		if ((e = take_entry(tx, s, index_cursor_entry(&c))) == ERR_OK)
+		if ((e = add_indexed(tx, s, index_cursor_entry(&c))) == ERR_OK)
 			e = index_cursor_step(&c);
 	}
 	return e;
@@ -126,6 +127,6 @@ erasure_scan_read(struct txn *tx, void *scan)
 
 	page_reset(s->page);
 	s->next = s->from;
-	s->is_over = false;
+	s->is_done = false;
 	return s->choice.stream.n > 0 ? scan_stream(tx, s) : scan_tag(tx, s);
 }

@@ -31,9 +31,9 @@ struct erasure_scan {
 	struct page *page; /* gets the events, erased or not; perhaps none */
 
 	/* What came of it. */
-	uint64_t stream_ids[ERASURE_MOST_EVENTS]; /* of the page's entries */
-	int64_t next;                             /* from, for the next call */
-	bool is_over;
+	uint64_t stream_ids[ERASURE_MAX_EVENTS]; /* of the page's entries */
+	int64_t next;                            /* from, for the next call */
+	bool is_done;
 };
 
 /*

@@ -371,7 +371,7 @@ refuse_json(struct event_line_fault *f, struct slice line,
 	if (fault->at == line.n)
 		return REFUSE(f, "the line ends in the middle of an event; "
 				 "each event must be on one line");
-	return REFUSE(f, "%s", json_cause(line, fault));
+	return REFUSE(f, "%s", json_syntax_error(line, fault));
 }
 
 static bool

@@ -25,7 +25,7 @@ struct work {
 	struct page *page;
 	size_t want; /* events at once; fewer if they are long */
 
-	struct subscription_key group; /* the last one that was printed */
+	struct group_key group; /* the last one that was printed */
 
 	/* Of a whole export, if the header says that the store was moved in. */
 	struct numbering_header header;
@@ -173,12 +173,12 @@ add_blocks(struct work *w, uint64_t end)
 	struct slice rest;
 	enum err e = ERR_OK;
 
-	while (e == ERR_OK && (slot = numbering_take(&w->queue, end)) != NULL) {
+	while (e == ERR_OK && (slot = numbering_pop(&w->queue, end)) != NULL) {
 		rest = slice_from(buf_slice(&w->cursors), slot->offset);
 		if (!numbering_parse_cursor(
 			&w->cursor, slice_take(&rest, '\n')))
 			return ERR_CORRUPT;
-		if ((e = run_read(w->store, print_block, w)) == ERR_OK)
+		if ((e = transaction_read(w->store, print_block, w)) == ERR_OK)
 			e = buf_error(&w->document);
 		if (e == ERR_OK && w->document.n > 0)
 			add_document(w, NUMBERING_BLOCK, slot->position);
@@ -216,7 +216,7 @@ export_events(struct work *w, uint64_t count)
 
 	while (
 	    e == ERR_OK && w->x->position < w->x->end && w->x->events < count) {
-		e = run_read(w->store, read_all, w);
+		e = transaction_read(w->store, read_all, w);
 		if (e == ERR_TOO_LARGE && w->want > 1) {
 			w->want /= 2;
 			e = ERR_OK;
@@ -229,7 +229,7 @@ export_events(struct work *w, uint64_t count)
 
 /*
  * If positions are to be kept, the first events must be in an import's first
- * batch (preserving_begin()), however many emptied streams there are.
+ * batch (import_positions_begin()), however many emptied streams there are.
  */
 static enum err
 export_emptied(struct work *w)
@@ -241,10 +241,10 @@ export_emptied(struct work *w)
 	do {
 		memcpy(after, names.last, names.last_len);
 		names.after = slice(after, names.last_len);
-		e = run_read(w->store, export_empty_streams, &names);
+		e = transaction_read(w->store, export_empty_streams, &names);
 		if (e == ERR_OK)
 			e = write_lines(w);
-		if (e == ERR_OK && w->header.is_moved)
+		if (e == ERR_OK && w->header.is_migrated)
 			e = export_events(w, EVENTS_AT_ONCE);
 	} while (e == ERR_OK && !names.is_over);
 	return e;
@@ -256,7 +256,7 @@ export_moved(struct work *w)
 	enum err e;
 
 	do
-		e = run_read(w->store, queue_blocks, w);
+		e = transaction_read(w->store, queue_blocks, w);
 	while (e == ERR_TOO_LARGE);
 	numbering_print_header(&w->document, &w->header);
 	add_document(w, NUMBERING_HEADER, 0);
@@ -274,12 +274,13 @@ export_moved(struct work *w)
 static enum err
 export_all(struct work *w)
 {
-	enum err e = run_read(w->store, numbering_read_header, &w->header);
+	enum err e =
+	    transaction_read(w->store, numbering_read_header, &w->header);
 
 	if (e != ERR_OK)
 		return e;
 	w->x->end = w->header.end;
-	if (w->header.is_moved && w->x->end > 0)
+	if (w->header.is_migrated && w->x->end > 0)
 		return export_moved(w);
 	e = export_emptied(w);
 	return e == ERR_OK ? export_events(w, UINT64_MAX) : e;
@@ -363,7 +364,7 @@ find_next(struct work *w, struct source *s, const struct event **ev)
 
 	*ev = NULL;
 	while (e == ERR_OK && s->at == page_count(s->page) && !s->is_exhausted)
-		e = run_read(w->store, read_source, s);
+		e = transaction_read(w->store, read_source, s);
 	if (e != ERR_OK || s->at == page_count(s->page))
 		return e;
 	*ev = &page_entry(s->page, s->at)->event;
@@ -414,7 +415,7 @@ export_stream(struct work *w)
 	enum err e = ERR_OK;
 
 	for (i = 0; i < 2 && e == ERR_OK; i++) {
-		e = run_read(w->store, read_source, &s[i]);
+		e = transaction_read(w->store, read_source, &s[i]);
 		add_next(&w->lines, s[i].name, &s[i].record);
 	}
 	if (e == ERR_OK && s[0].record.id == 0 && s[1].record.id == 0)
@@ -430,11 +431,11 @@ static enum err
 look_at_group(struct txn *tx, void *arg)
 {
 	struct work *w = arg;
-	struct subscription_key key = w->group;
+	struct group_key key = w->group;
 	enum err e;
 
 	buf_reset(&w->lines);
-	e = moving_print(tx, w->x->stream, &key, &w->lines);
+	e = group_export_next(tx, w->x->stream, &key, &w->lines);
 	if (e == ERR_OK)
 		w->group = key;
 	return e;
@@ -449,7 +450,8 @@ export_groups(struct work *w)
 	enum err e = ERR_OK;
 
 	while (e == ERR_OK)
-		if ((e = run_read(w->store, look_at_group, w)) == ERR_OK)
+		if ((e = transaction_read(w->store, look_at_group, w)) ==
+		    ERR_OK)
 			e = write_lines(w);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
@@ -462,7 +464,7 @@ export_run(struct store *st, struct export *x)
 	enum err e;
 
 	x->events = x->position = 0;
-	if ((e = run_read_end(st, &x->end)) == ERR_OK)
+	if ((e = transaction_read_end(st, &x->end)) == ERR_OK)
 		e = x->stream.n > 0 ? export_stream(&w) : export_all(&w);
 	if (e == ERR_OK)
 		e = export_groups(&w);

@@ -26,8 +26,9 @@ struct store;
 struct txn;
 
 /*
- * A body of run_read(): print the lines of the streams behind a name, in the
- * order of names, that have no events left; some hundred streams are looked at.
+ * A body of transaction_read(): print the lines of the streams behind a name,
+ * in the order of names, that have no events left; some hundred streams are
+ * looked at.
  */
 struct export_names {
 	struct buf *lines;               /* gets them, and nothing else */

@@ -7,13 +7,14 @@
 #include "store/maintenance/export/first_events.h"
 #include "store/write/rows.h"
 
-#define MOST_EVENTS 64 /* allows for some changes of passwords */
+#define MAX_EVENTS 64 /* allows for some changes of passwords */
 
 bool
 first_events_are_in(struct slice stream)
 {
 	static const char *const names[] = {"$users", "$user-admin",
-	    "$user-ops", "$users-password-notifications", EXACT_NAMES_STREAM};
+	    "$user-ops", "$users-password-notifications",
+	    CASE_SENSITIVITY_STREAM};
 	const struct slice base =
 	    name_is_meta(stream) ? name_base(stream) : stream;
 	size_t i;
@@ -32,7 +33,7 @@ count_first(void *count, struct slice name, const struct stream_record *r)
 
 	*n += (uint64_t)(r->last + 1);
 	return first_events_are_in(name) && !r->is_deleted &&
-		       r->forgotten == 0 && *n <= MOST_EVENTS
+		       r->forgotten == 0 && *n <= MAX_EVENTS
 		   ? ERR_OK
 		   : ERR_TAKEN;
 }
@@ -51,7 +52,7 @@ remove_row(struct rows *rs, const struct all_row *row, struct page *pg)
 {
 	char name[STREAM_MAX_META_NAME];
 	struct event ev = {.number = row->number};
-	size_t n, ids = MOST_EVENTS;
+	size_t n, ids = MAX_EVENTS;
 	struct target t;
 	enum err e = tbl_streams_name(rs->tx, row->stream_id, name, &n);
 
@@ -68,8 +69,8 @@ remove_row(struct rows *rs, const struct all_row *row, struct page *pg)
 enum err
 first_events_remove(struct rows *rs)
 {
-	struct all_row all[MOST_EVENTS];
-	size_t i, n = MOST_EVENTS;
+	struct all_row all[MAX_EVENTS];
+	size_t i, n = MAX_EVENTS;
 	struct page *pg;
 	enum err e = first_events_are_alone(rs->tx);
 

@@ -116,7 +116,7 @@ restore_group(struct txn *tx, void *arg)
 	struct rows rows = {.indexing = NULL};
 	enum err e = rows_begin(&rows, tx);
 
-	return e == ERR_OK ? moving_restore(tx, *(struct slice *)arg) : e;
+	return e == ERR_OK ? group_import(tx, *(struct slice *)arg) : e;
 }
 
 /* ERR_TAKEN: there is one of its name, which stays as it is. */
@@ -127,7 +127,8 @@ import_group(struct store *st, struct slice line, char why[IMPORT_WHY_SIZE])
 	int i;
 
 	for (i = 0; i < INDEX_TRIES; i++)
-		if ((e = run_write(st, restore_group, &line)) != ERR_BEHIND ||
+		if ((e = transaction_write(st, restore_group, &line)) !=
+			ERR_BEHIND ||
 		    !may_wait(i, "the index that a group reads is complete"))
 			break;
 	if (e == ERR_INVALID || e == ERR_NO_EVENT)
@@ -239,7 +240,7 @@ find_encoding(struct input *in)
 		return fail_reading(
 		    in->im, ERR_INVALID, encoding_why(in->encoding));
 	convert_bytes(in);
-	in->at = in->text.n - encoding_without_mark(buf_slice(&in->text)).n;
+	in->at = in->text.n - encoding_skip_bom(buf_slice(&in->text)).n;
 	in->searched = in->at;
 	return ERR_OK;
 }
@@ -299,7 +300,7 @@ next_line(struct input *in, struct slice *line)
 static enum err
 add_group_line(struct import *im, struct slice line)
 {
-	if (moving_add_line(&im->group, line)) {
+	if (group_export_add_line(&im->group, line)) {
 		buf_add_slice(&im->groups, buf_slice(&im->group));
 		buf_add_char(&im->groups, '\n');
 		buf_reset(&im->group);
@@ -322,7 +323,8 @@ check_target(struct txn *tx, void *arg)
 			       strcmp(move.source, in->move.move.source) == 0
 			   ? ERR_OK
 			   : ERR_TAKEN;
-	if (e != ERR_NO_EVENT || (e = preserving_check_empty(tx)) != ERR_OK)
+	if (e != ERR_NO_EVENT ||
+	    (e = import_positions_check_empty(tx)) != ERR_OK)
 		return e;
 	if ((e = first_events_are_alone(tx)) == ERR_TAKEN)
 		in->warning = "This node has events of its own.  Events whose "
@@ -341,7 +343,7 @@ take_header(struct input *in, struct slice document)
 		    im, im->lines, "the export's header is malformed");
 	numbering_describe(&in->header, &in->move);
 	guid_print(in->move.move.source, &in->header.store);
-	if ((e = run_read(im->store, check_target, in)) == ERR_TAKEN)
+	if ((e = transaction_read(im->store, check_target, in)) == ERR_TAKEN)
 		in->warning =
 		    "This store is not empty, so the events that it lacks will "
 		    "be renumbered in $all and in the indexes.  To keep their "
@@ -398,12 +400,12 @@ add_line(struct import_batch *b, struct input *in, struct slice line)
 	struct event_line_fault fault;
 	enum err e;
 
-	if (im->group.n > 0 || moving_is_group(line))
+	if (im->group.n > 0 || group_export_is_line(line))
 		return add_group_line(im, line);
 	if (!event_line_parse(&l, line, &in->memory, &fault)) {
 		snprintf(im->why, sizeof(im->why),
 		    "Line %" PRIu64 ", column %zu: %s.", im->lines,
-		    place_of(line, fault.at).column, fault.why);
+		    line_column_of(line, fault.at).column, fault.why);
 		return ERR_INVALID;
 	}
 	if (!in->has_event && slice_is(l.stream, NUMBERING_STREAM) &&

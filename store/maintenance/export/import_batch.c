@@ -75,7 +75,7 @@ struct import_batch {
 	bool is_hit[TARGET_CACHE_SLOTS];
 	bool leaves_out; /* what contradicts the store */
 	bool preserves;
-	struct preserving preserving;
+	struct import_positions preserving;
 
 	/* The state of the transaction; each try begins anew. */
 	struct wakeup *wakeup;
@@ -116,7 +116,7 @@ import_batch_free(struct import_batch **bp)
 	free(b->items);
 	pending_rows_fini(&b->pending);
 	target_cache_clear(&b->targets);
-	preserving_fini(&b->preserving);
+	import_positions_fini(&b->preserving);
 	page_free(&b->page);
 	indexing_free(&b->rows.indexing);
 	free(b);
@@ -167,7 +167,7 @@ import_batch_add_link(struct import_batch *b, const struct index_link *link)
 {
 	b->links++;
 	b->bytes += sizeof(*link) + link->stream.n;
-	return preserving_add_link(&b->preserving, link);
+	return import_positions_add_link(&b->preserving, link);
 }
 
 void
@@ -265,7 +265,7 @@ go_on_at(struct import_batch *b, const struct item *it)
 static enum err
 look_for_namesake(struct import_batch *b, struct item *it)
 {
-	char why[NAMESAKE_WHY_SIZE];
+	char why[LOGIN_CONFLICT_WHY_SIZE];
 	enum err e;
 
 	it->has_namesake = false;
@@ -273,7 +273,7 @@ look_for_namesake(struct import_batch *b, struct item *it)
 	    it->number == EVENT_NUMBER_TOMB ||
 	    b->target->record.last >= b->target->record.first)
 		return ERR_OK;
-	e = namesake_check(b->rows.tx, b->target->name, why);
+	e = login_conflict_check(b->rows.tx, b->target->name, why);
 	it->has_namesake = e == ERR_TAKEN;
 	return e == ERR_TAKEN ? ERR_OK : e;
 }
@@ -327,7 +327,7 @@ add_event(struct import_batch *b, struct item *it, bool is_double)
 	else
 		b->counts.written++;
 	if (b->preserves && it->position != NO_POSITION &&
-	    !preserving_seek(
+	    !import_positions_seek(
 		&b->preserving, &b->rows, it->stream, it->position))
 		b->counts.displaced += index_entry_may_be_of(it->stream);
 	return rows_add(&b->rows, b->target, &re);
@@ -353,7 +353,7 @@ adopt_settings(struct import_batch *b, const struct item *it)
 		return e;
 	if (!settings_read_leniently(&settings, &ev, &fault))
 		return ERR_CORRUPT;
-	rows_give_id(&b->rows, b->target);
+	rows_assign_id(&b->rows, b->target);
 	b->target->record.settings = settings;
 	return ERR_OK;
 }
@@ -419,7 +419,7 @@ refuse_document(struct import_batch *b, const struct item *it)
 	struct buf why = {0};
 	enum err e = ERR_NO_MEMORY;
 
-	document_explain(&why, it->stream, &it->ne);
+	metadata_explain(&why, it->stream, &it->ne);
 	buf_add_char(&why, '\0');
 	if (!buf_failed(&why))
 		e = refuse_item(
@@ -470,7 +470,7 @@ place_event(struct import_batch *b, struct item *it)
 	if (b->preserves && it->position != NO_POSITION &&
 	    it->position > MOST_POSITIONS)
 		return refuse_item(b, it, "has a position that is too large.");
-	if (!is_tomb && !document_is_usable(it->stream, &it->ne))
+	if (!is_tomb && !metadata_is_usable(it->stream, &it->ne))
 		return refuse_document(b, it);
 	e = look_for_double(b, it, &is_double);
 	if (e == ERR_OK && !is_tomb && it->number > r->last + 1)
@@ -627,7 +627,7 @@ write_items(struct txn *tx, void *arg)
 	if ((e = rows_begin(&b->rows, tx)) != ERR_OK)
 		return e;
 	if (b->preserves)
-		e = preserving_begin(
+		e = import_positions_begin(
 		    &b->preserving, &b->rows, position_to_vacate(b));
 	for (i = 0; i < b->n && e == ERR_OK && b->bad == NULL; i++)
 		e = apply_or_leave_out(b, &b->items[i]);
@@ -636,7 +636,7 @@ write_items(struct txn *tx, void *arg)
 	if (e == ERR_OK && (e = rows_flush(&b->rows)) == ERR_OK)
 		e = target_cache_save_all(&b->targets, &b->rows);
 	if (e == ERR_OK && b->preserves)
-		e = preserving_end(&b->preserving, &b->rows);
+		e = import_positions_end(&b->preserving, &b->rows);
 	for (i = 0; i < b->n && e == ERR_OK; i++)
 		wakeup_announce(
 		    b->wakeup, b->items[i].stream, b->rows.next.position);
@@ -650,7 +650,7 @@ import_batch_write(struct import_batch *b, struct store *st,
 	enum err e;
 
 	b->wakeup = store_wakeup(st);
-	if ((e = run_write(st, write_items, b)) == ERR_OK) {
+	if ((e = transaction_write(st, write_items, b)) == ERR_OK) {
 		indexing_confirm(b->rows.indexing);
 		tell_of_namesakes(b);
 	}

@@ -20,7 +20,7 @@ refuse_ordinary(void *unused, struct slice name, const struct stream_record *r)
 }
 
 enum err
-preserving_check_empty(struct txn *tx)
+import_positions_check_empty(struct txn *tx)
 {
 	const struct tbl_streams_walk walk = {.each = refuse_ordinary};
 
@@ -28,14 +28,15 @@ preserving_check_empty(struct txn *tx)
 }
 
 void
-preserving_fini(struct preserving *p)
+import_positions_fini(struct import_positions *p)
 {
 	buf_fini(&p->links);
 	page_free(&p->names);
 }
 
 enum err
-preserving_add_link(struct preserving *p, const struct index_link *link)
+import_positions_add_link(
+    struct import_positions *p, const struct index_link *link)
 {
 	struct index_link copy = *link;
 	enum err e;
@@ -50,14 +51,15 @@ preserving_add_link(struct preserving *p, const struct index_link *link)
 }
 
 static void
-raise_to(uint64_t *value, uint64_t least)
+raise_to(uint64_t *value, uint64_t min)
 {
-	if (*value < least)
-		*value = least;
+	if (*value < min)
+		*value = min;
 }
 
 enum err
-preserving_begin(struct preserving *p, struct rows *rs, uint64_t first_position)
+import_positions_begin(
+    struct import_positions *p, struct rows *rs, uint64_t first_position)
 {
 	enum err e = tbl_move_get(rs->tx, &p->move);
 	bool is_first = e == ERR_NO_EVENT;
@@ -67,18 +69,18 @@ preserving_begin(struct preserving *p, struct rows *rs, uint64_t first_position)
 	rs->is_preserving = is_first || rs->next.floor != 0;
 	if (rs->is_preserving && !indexing_is_complete(rs->indexing))
 		return ERR_BEHIND;
-	p->least_end = rs->next.position;
+	p->min_end = rs->next.position;
 	p->vacated = 0;
 	if (!is_first || first_position >= rs->next.position)
 		return ERR_OK;
 	e = first_events_remove(rs);
-	p->vacated = p->least_end - rs->next.position;
+	p->vacated = p->min_end - rs->next.position;
 	return e == ERR_TAKEN ? ERR_OK : e;
 }
 
 bool
-preserving_seek(struct preserving *p, struct rows *rs, struct slice stream,
-    uint64_t position)
+import_positions_seek(struct import_positions *p, struct rows *rs,
+    struct slice stream, uint64_t position)
 {
 	if (!rs->is_preserving) {
 		p->move.renumbered += index_entry_may_be_of(stream);
@@ -103,7 +105,7 @@ compare_links(const void *first, const void *second)
 }
 
 static enum err
-apply_links(struct preserving *p, struct rows *rs)
+apply_links(struct import_positions *p, struct rows *rs)
 {
 	struct index_link *links = (void *)p->links.p;
 	size_t n = p->links.n / sizeof(*links);
@@ -123,12 +125,12 @@ apply_links(struct preserving *p, struct rows *rs)
  * such blocks has appended, and so has ended the preserving.
  */
 static enum err
-advance_move(struct preserving *p, struct rows *rs)
+advance_move(struct import_positions *p, struct rows *rs)
 {
 	const struct move *wanted = &p->wanted.move;
 	uint64_t end = rs->next.position;
 
-	raise_to(&end, p->least_end);
+	raise_to(&end, p->min_end);
 	raise_to(&end, wanted->end);
 	rows_seek(rs, end);
 	raise_to(&rs->next.floor, end > 0 ? end : 1);
@@ -141,7 +143,7 @@ advance_move(struct preserving *p, struct rows *rs)
 }
 
 enum err
-preserving_end(struct preserving *p, struct rows *rs)
+import_positions_end(struct import_positions *p, struct rows *rs)
 {
 	const struct move *wanted = &p->wanted.move;
 	enum err e;
@@ -152,7 +154,8 @@ preserving_end(struct preserving *p, struct rows *rs)
 		p->move.backfill = (struct move_backfill){.is_due = true};
 	if (wanted->source[0] != '\0') {
 		p->move.selection = wanted->selection;
-		memcpy(p->move.place, wanted->place, sizeof(wanted->place));
+		memcpy(p->move.checkpoint, wanted->checkpoint,
+		    sizeof(wanted->checkpoint));
 		memcpy(p->move.source, wanted->source, sizeof(wanted->source));
 	}
 	return tbl_move_put(rs->tx, &p->move);

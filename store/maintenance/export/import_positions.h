@@ -29,10 +29,10 @@ struct import_move {
 };
 
 /* ERR_TAKEN: the store has a stream of an application.  Else as txn.h. */
-enum err preserving_check_empty(struct txn *);
+enum err import_positions_check_empty(struct txn *);
 
 /* All zero at first. */
-struct preserving {
+struct import_positions {
 	struct import_move wanted;
 	bool defers_ids;    /* see id_backfill.h */
 	struct buf links;   /* of struct index_link */
@@ -40,13 +40,14 @@ struct preserving {
 
 	/* Each try of the transaction sets these. */
 	struct move move;
-	uint64_t least_end;
+	uint64_t min_end;
 	uint64_t vacated; /* how many first events made way */
 };
-void preserving_fini(struct preserving *);
+void import_positions_fini(struct import_positions *);
 
 /* Keep a copy until the transaction ends.  ERR_NO_MEMORY, ERR_TOO_LARGE. */
-enum err preserving_add_link(struct preserving *, const struct index_link *);
+enum err import_positions_add_link(
+    struct import_positions *, const struct index_link *);
 
 /*
  * Call it after rows_begin().  If the first batch of a move brings an
@@ -54,14 +55,14 @@ enum err preserving_add_link(struct preserving *, const struct index_link *);
  * first_position; otherwise pass UINT64_MAX.  ERR_BEHIND: the agent is still
  * building an index.  Else the errors of txn.h.
  */
-enum err preserving_begin(
-    struct preserving *, struct rows *, uint64_t first_position);
+enum err import_positions_begin(
+    struct import_positions *, struct rows *, uint64_t first_position);
 
 /* Go to the position of a stream's next event.  False: it gets a later one. */
-bool preserving_seek(
-    struct preserving *, struct rows *, struct slice stream, uint64_t position);
+bool import_positions_seek(struct import_positions *, struct rows *,
+    struct slice stream, uint64_t position);
 
 /* Call it before rows_end(), when all streams are saved.  As txn.h. */
-enum err preserving_end(struct preserving *, struct rows *);
+enum err import_positions_end(struct import_positions *, struct rows *);
 
 #endif

@@ -91,7 +91,7 @@ add_member(struct buf *json, struct slice raw_name, const struct buf *value)
 
 /* False: its value voids the document. */
 static bool
-take_setting(struct document *d, size_t i, const struct lenient_json *r)
+read_setting(struct document *d, size_t i, const struct lenient_json *r)
 {
 	const struct setting *s = &d->settings[i];
 	struct json_value v;
@@ -107,14 +107,14 @@ take_setting(struct document *d, size_t i, const struct lenient_json *r)
 }
 
 static bool
-take_member(struct document *d, const struct lenient_json *r)
+read_member(struct document *d, const struct lenient_json *r)
 {
 	const struct slice name = slice(r->name.p + 1, r->name.n - 2);
 	size_t i;
 
 	for (i = 0; i < MAX_SETTINGS && d->settings[i].name != NULL; i++)
 		if (json_says(name, slice_str(d->settings[i].name)))
-			return take_setting(d, i, r);
+			return read_setting(d, i, r);
 	add_member(&d->json, name, &r->value);
 	return true;
 }
@@ -127,7 +127,7 @@ read_document(struct document *d, struct slice data)
 
 	buf_add_char(&d->json, '{');
 	for (lenient_json_init(&r, data); lenient_json_next(&r);)
-		if (!take_member(d, &r))
+		if (!read_member(d, &r))
 			r.status = LENIENT_JSON_INVALID;
 	lenient_json_fini(&r);
 	for (i = 0; i < MAX_SETTINGS; i++) {
@@ -143,11 +143,11 @@ read_document(struct document *d, struct slice data)
 static bool
 is_valid_in_rill(struct slice stream, const struct event *ev)
 {
-	struct json_fault fault;
+	struct json_fault error;
 	struct settings unused;
 
-	return name_is_meta(stream) ? settings_read(&unused, ev, &fault)
-				    : defaults_check(ev->data, &fault);
+	return name_is_meta(stream) ? settings_read(&unused, ev, &error)
+				    : defaults_check(ev->data, &error);
 }
 
 /* Move json to memory, as the line's data.  False: Rill cannot use it. */
@@ -171,10 +171,10 @@ rewrite_data(struct event_line *l, struct buf *json, struct buf *memory)
 static bool
 ignore_metadata(struct event *ev)
 {
-	struct json_fault fault;
+	struct json_fault error;
 	struct settings s;
 
-	if (settings_read_leniently(&s, ev, &fault) && s.max_count == 0 &&
+	if (settings_read_leniently(&s, ev, &error) && s.max_count == 0 &&
 	    s.max_age == 0 && s.truncate_before == 0 && s.cache_control == 0 &&
 	    s.acl.n == 0)
 		return false;
@@ -198,7 +198,7 @@ ignore_defaults(struct event_line *l, struct buf *memory)
 }
 
 const char *
-odd_metadata_adapt(struct event_line *l, struct buf *memory)
+lenient_metadata_adapt(struct event_line *l, struct buf *memory)
 {
 	const bool is_metadata = name_is_meta(l->stream);
 	enum lenient_json_status status = LENIENT_JSON_INVALID;

@@ -15,11 +15,11 @@ struct event_line;
  * it another.  Metadata that was ignored keeps its bytes and gets
  * EVENT_IGNORED; anything else is rewritten into memory, which the caller
  * frees.  A document whose effect is unknown, or beyond Rill's limits, is left
- * for document_is_usable() to judge.
+ * for metadata_is_usable() to judge.
  *
  * Returns what was done, as the end of a sentence about the event; NULL:
  * nothing.
  */
-const char *odd_metadata_adapt(struct event_line *, struct buf *memory);
+const char *lenient_metadata_adapt(struct event_line *, struct buf *memory);
 
 #endif

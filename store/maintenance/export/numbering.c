@@ -48,7 +48,7 @@ numbering_read_header(struct txn *tx, void *header)
 	size_t n = 1;
 	enum err e = tbl_move_get(tx, &move);
 
-	*h = (struct numbering_header){.is_moved = e == ERR_OK,
+	*h = (struct numbering_header){.is_migrated = e == ERR_OK,
 	    .irregular_end = move.irregular_end,
 	    .unindexed_end = move.unindexed_end,
 	    .has_offsets = move.has_offsets};
@@ -245,10 +245,10 @@ trim_block(struct txn *tx, const struct index_key *key, struct index_block *b,
 	index_block_read(b, entries);
 	while (b->n > 0 && entries[b->n - 1].position >= end)
 		b->n--;
-	if (b->n == INDEX_BLOCK && index_entry_is_hole(&entries[b->n - 1]))
+	if (b->n == INDEX_BLOCK && index_entry_is_gap(&entries[b->n - 1]))
 		e = tbl_indexes_get(tx, key, b->number + 1, &next);
 	/* A hole that repeats a position only pads. */
-	while (b->n > 0 && index_entry_is_hole(&entries[b->n - 1]) &&
+	while (b->n > 0 && index_entry_is_gap(&entries[b->n - 1]) &&
 	       (e == ERR_OK || (b->n > 1 && entries[b->n - 1].position ==
 						entries[b->n - 2].position)))
 		b->n--;
@@ -275,11 +275,11 @@ numbering_print_block(struct txn *tx, struct buf *b,
 	numbering_print_index(b, &c->key);
 	buf_add_str(b, ",\"entries\":[");
 	for (i = 0; i < block.n && e == ERR_OK; i++) {
-		if (index_entry_is_hole(&entries[i]) && i + 1 < block.n)
+		if (index_entry_is_gap(&entries[i]) && i + 1 < block.n)
 			continue;
 		buf_printf(b, "[%" PRIu64 ",%" PRIu64,
 		    c->block * INDEX_BLOCK + i, entries[i].position);
-		if (!index_entry_is_hole(&entries[i]))
+		if (!index_entry_is_gap(&entries[i]))
 			e = print_target(tx, b, &entries[i]);
 		buf_add_str(b, i + 1 < block.n ? "]," : "]]}");
 	}
@@ -357,7 +357,7 @@ struct page_walk {
 	struct txn *tx;
 	struct numbering_page *page;
 	struct numbering_header header;
-	size_t looked_at;
+	size_t scanned;
 };
 
 /* A tbl_indexes_each_f.  ERR_TOO_LARGE: the page is full. */
@@ -369,7 +369,7 @@ add_to_page(void *arg, const struct index_key *key, const struct index_block *b)
 	const size_t before = p->lines->n;
 	enum err e = ERR_OK;
 
-	if (before >= PAGE_BYTES || w->looked_at++ == PAGE_BLOCKS)
+	if (before >= PAGE_BYTES || w->scanned++ == PAGE_BLOCKS)
 		return ERR_TOO_LARGE;
 	p->next = (struct numbering_cursor){*key, b->number};
 	if (b->last >= p->from)
@@ -389,14 +389,14 @@ numbering_read_page(struct txn *tx, void *page)
 	    .number = p->after.block,
 	    .each = add_to_page,
 	    .arg = &w};
-	struct index_reach reach;
+	struct indexed_position indexed;
 	enum err e;
 
 	buf_reset(p->lines);
 	if ((e = numbering_read_header(tx, &w.header)) != ERR_OK ||
-	    (e = source_progress(tx, &reach)) != ERR_OK)
+	    (e = source_progress(tx, &indexed)) != ERR_OK)
 		return e;
-	if (reach.position < reach.end)
+	if (indexed.position < indexed.end)
 		return ERR_BEHIND;
 	numbering_print_header(p->lines, &w.header);
 	buf_add_char(p->lines, '\n');
@@ -416,15 +416,15 @@ compare_slots(const void *first, const void *second)
 }
 
 const struct numbering_slot *
-numbering_take(struct numbering_queue *q, uint64_t end)
+numbering_pop(struct numbering_queue *q, uint64_t end)
 {
 	struct numbering_slot *slots = (void *)q->slots.p;
 	const size_t n = q->slots.n / sizeof(*slots);
 
-	if (q->taken == n)
+	if (q->popped == n)
 		return NULL;
 	if (!q->is_sorted)
 		qsort(slots, n, sizeof(*slots), compare_slots);
 	q->is_sorted = true;
-	return slots[q->taken].position < end ? &slots[q->taken++] : NULL;
+	return slots[q->popped].position < end ? &slots[q->popped++] : NULL;
 }

@@ -50,10 +50,10 @@ struct numbering_header {
 	uint64_t floor, irregular_end,
 	    unindexed_end; /* see import_positions.h */
 	bool has_offsets;
-	bool is_moved; /* not printed */
+	bool is_migrated; /* not printed */
 };
 
-/* A body of run_read(), with a struct numbering_header. */
+/* A body of transaction_read(), with a struct numbering_header. */
 enum err numbering_read_header(struct txn *, void *header);
 void numbering_print_header(struct buf *, const struct numbering_header *);
 bool numbering_parse_header(struct numbering_header *, struct slice);
@@ -90,8 +90,9 @@ struct numbering_block {
 bool numbering_parse_block(struct numbering_block *, struct slice);
 
 /*
- * A body of run_read(): print the header and about a megabyte of blocks, one to
- * a line, in the order of keys.  ERR_BEHIND: an index is being built.
+ * A body of transaction_read(): print the header and about a megabyte of
+ * blocks, one to a line, in the order of keys.  ERR_BEHIND: an index is being
+ * built.
  */
 struct numbering_page {
 	struct buf *lines; /* is reset */
@@ -107,12 +108,12 @@ struct numbering_slot {
 };
 struct numbering_queue {
 	struct buf slots; /* the caller adds all before taking any, and frees */
-	size_t taken;
+	size_t popped;
 	bool is_sorted;
 };
 
 /* The lowest slot, if it lies below the position end; else NULL. */
-const struct numbering_slot *numbering_take(
+const struct numbering_slot *numbering_pop(
     struct numbering_queue *, uint64_t end);
 
 #endif

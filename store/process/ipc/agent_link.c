@@ -17,7 +17,7 @@
 #include "store/process/ipc/forward_msg.h"
 
 #define MAX_IDLE     16   /* connections that are kept open */
-#define PATIENCE_MS  3000 /* for a small request */
+#define TIMEOUT_MS   3000 /* for a small request */
 #define BYTES_PER_MS 1024 /* the slowest that is waited for: tiny events */
 #define SLACK_MS     1000 /* for the agent to say that it has given up */
 #define INDEX_SIZE   8
@@ -58,14 +58,14 @@ agent_link_free(struct agent_link **lp)
 }
 
 int64_t
-agent_link_patience(size_t bytes)
+agent_link_timeout(size_t bytes)
 {
-	return PATIENCE_MS + (int64_t)(bytes / BYTES_PER_MS);
+	return TIMEOUT_MS + (int64_t)(bytes / BYTES_PER_MS);
 }
 
 /* False: no agent listens. */
 static bool
-take_channel(struct agent_link *l, struct channel *c)
+get_channel(struct agent_link *l, struct channel *c)
 {
 	*c = (struct channel){.fd = -1};
 	mutex_lock(&l->mutex);
@@ -95,14 +95,14 @@ return_channel(struct agent_link *l, struct channel *c)
 
 /* The errors are those of agent_link_forward(). */
 static enum err
-ask_agent(struct agent_link *l, struct frame request, struct buf *answer)
+call_agent(struct agent_link *l, struct frame request, struct buf *reply)
 {
 	const int64_t deadline =
-	    clock_mono_ms() + agent_link_patience(request.bytes.n) + SLACK_MS;
+	    clock_mono_ms() + agent_link_timeout(request.bytes.n) + SLACK_MS;
 	struct channel c;
 	struct frame f;
 
-	if (!take_channel(l, &c))
+	if (!get_channel(l, &c))
 		return ERR_NO_MASTER;
 	if (channel_send(&c, request, deadline) != ERR_OK) {
 		channel_close(&c);
@@ -112,27 +112,27 @@ ask_agent(struct agent_link *l, struct frame request, struct buf *answer)
 		channel_close(&c);
 		return ERR_NOT_ACKED;
 	}
-	buf_add_slice(answer, f.bytes);
+	buf_add_slice(reply, f.bytes);
 	channel_release(&c);
 	return_channel(l, &c);
-	if (f.kind == FRAME_ANSWER)
-		return buf_error(answer);
+	if (f.kind == FRAME_REPLY)
+		return buf_error(reply);
 	return f.kind == FRAME_REFUSED ? ERR_NO_MASTER : ERR_NOT_ACKED;
 }
 
 enum err
 agent_link_forward(
-    struct agent_link *l, struct slice request, struct buf *answer)
+    struct agent_link *l, struct slice request, struct buf *reply)
 {
-	return ask_agent(l, (struct frame){FRAME_FORWARD, request}, answer);
+	return call_agent(l, (struct frame){FRAME_FORWARD, request}, reply);
 }
 
 static enum err
-read_outcome(struct txn_proposal *p, const struct buf *answer)
+read_outcome(struct txn_proposal *p, const struct buf *reply)
 {
-	const unsigned char *raw = (const unsigned char *)answer->p;
+	const unsigned char *raw = (const unsigned char *)reply->p;
 
-	if (answer->n != OUTCOME_SIZE || raw[0] >= OUTCOMES)
+	if (reply->n != OUTCOME_SIZE || raw[0] >= OUTCOMES)
 		return ERR_NOT_ACKED;
 	p->entry = (struct log_point){be_get64(raw + 1), be_get64(raw + 9)};
 	return outcomes[raw[0]];
@@ -141,7 +141,7 @@ read_outcome(struct txn_proposal *p, const struct buf *answer)
 enum err
 agent_link_propose(void *link, struct txn_proposal *p)
 {
-	struct buf request = {0}, answer = {0};
+	struct buf request = {0}, reply = {0};
 	unsigned char index[INDEX_SIZE];
 	enum err e;
 
@@ -149,14 +149,13 @@ agent_link_propose(void *link, struct txn_proposal *p)
 	buf_add(&request, index, sizeof(index));
 	buf_add_slice(&request, p->rows);
 	if ((e = buf_error(&request)) == ERR_OK) {
-		e = ask_agent(link,
-		    (struct frame){FRAME_PROPOSE, buf_slice(&request)},
-		    &answer);
+		e = call_agent(link,
+		    (struct frame){FRAME_PROPOSE, buf_slice(&request)}, &reply);
 		e = e == ERR_NO_MASTER ? ERR_NOT_MASTER
-				       : read_outcome(p, &answer);
+				       : read_outcome(p, &reply);
 	}
 	buf_fini(&request);
-	buf_fini(&answer);
+	buf_fini(&reply);
 	return e;
 }
 
@@ -172,7 +171,7 @@ agent_link_read_proposal(struct txn_proposal *p, struct slice request)
 
 void
 agent_link_add_outcome(
-    struct buf *answer, const struct txn_proposal *p, enum err e)
+    struct buf *reply, const struct txn_proposal *p, enum err e)
 {
 	unsigned char raw[OUTCOME_SIZE] = {OUTCOMES - 1};
 
@@ -180,5 +179,5 @@ agent_link_add_outcome(
 		raw[0]--;
 	be_put64(raw + 1, p->entry.index);
 	be_put64(raw + 9, p->entry.term);
-	buf_add(answer, raw, sizeof(raw));
+	buf_add(reply, raw, sizeof(raw));
 }

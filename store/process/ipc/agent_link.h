@@ -35,19 +35,19 @@ enum err agent_link_propose(void *link, struct txn_proposal *);
  * have been, and no answer came.  ERR_NO_MEMORY.
  */
 enum err agent_link_forward(
-    struct agent_link *, struct slice request, struct buf *answer);
+    struct agent_link *, struct slice request, struct buf *reply);
 
 /* For the agent. */
 
 /* How long it may wait for other nodes with a request of so many bytes, in ms.
  */
-int64_t agent_link_patience(size_t bytes);
+int64_t agent_link_timeout(size_t bytes);
 
 /* The rows are borrowed from the request.  False: it is malformed. */
 bool agent_link_read_proposal(struct txn_proposal *, struct slice request);
 
 /* Add the answer to a proposal; e is an error of txn_propose_f. */
 void agent_link_add_outcome(
-    struct buf *answer, const struct txn_proposal *, enum err e);
+    struct buf *reply, const struct txn_proposal *, enum err e);
 
 #endif

@@ -115,7 +115,7 @@ static enum err
 fill_buffer(struct channel *c, size_t wanted, int64_t deadline)
 {
 	bool must_wait = c->layer == NULL;
-	size_t room;
+	size_t space;
 	ssize_t n;
 	char *to;
 
@@ -125,9 +125,9 @@ fill_buffer(struct channel *c, size_t wanted, int64_t deadline)
 			return ERR_BUSY;
 		if ((to = buf_room(&c->in, READ_BYTES)) == NULL)
 			return ERR_NO_MEMORY;
-		room = c->in.size - c->in.n;
-		n = c->layer != NULL ? c->layer->read(c->session, to, room)
-				     : recv(c->fd, to, room, 0);
+		space = c->in.size - c->in.n;
+		n = c->layer != NULL ? c->layer->read(c->session, to, space)
+				     : recv(c->fd, to, space, 0);
 		if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
 			return ERR_UNAVAILABLE;
 		if (n > 0)

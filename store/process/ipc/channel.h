@@ -28,7 +28,7 @@ enum frame_kind {
 	FRAME_COMMAND,   /* a request of the control socket, in JSON */
 	FRAME_COPY,      /* asks for the store: FRAME_FILEs, then an answer */
 	FRAME_FILE,      /* name | NUL | the next bytes of that file */
-	FRAME_ANSWER,
+	FRAME_REPLY,
 	FRAME_REFUSED, /* the request was not carried out */
 	FRAME_UNKNOWN  /* it may have been */
 };

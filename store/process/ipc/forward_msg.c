@@ -247,13 +247,13 @@ take_head(struct part *p, struct slice *rest)
 	const unsigned char *raw;
 	const char *why;
 
-	if (!msg_take(rest, HEAD_SIZE, &head))
+	if (!msg_read(rest, HEAD_SIZE, &head))
 		return false;
 	raw = (const unsigned char *)head.p;
 	return read_head(a, raw) &&
-	       msg_take(rest, be_get32(raw + AT_NAME_LEN), &a->stream) &&
+	       msg_read(rest, be_get32(raw + AT_NAME_LEN), &a->stream) &&
 	       name_check(a->stream, &why) &&
-	       msg_take(rest, be_get32(raw + AT_WHO_LEN), &who) &&
+	       msg_read(rest, be_get32(raw + AT_WHO_LEN), &who) &&
 	       who.n <= IDENTITY_MAX_SIZE &&
 	       identity_decode(&p->who, who) == ERR_OK;
 }
@@ -265,7 +265,7 @@ take_event(struct forward_request *f, struct slice *rest, struct new_event *ne)
 	struct slice record;
 	struct event ev;
 
-	if (!msg_take_part(rest, &record) ||
+	if (!msg_read_part(rest, &record) ||
 	    event_decode(&ev, record) != ERR_OK || ev.type.n > EVENT_MAX_TYPE ||
 	    ev.position > UINT32_MAX)
 		return false;
@@ -329,7 +329,7 @@ decode_condition(struct slice m)
 	const char *why;
 	int64_t after;
 
-	if (!msg_take(&m, LIST_HEAD, &unused) || !msg_take_number(&m, &after) ||
+	if (!msg_read(&m, LIST_HEAD, &unused) || !msg_read_number(&m, &after) ||
 	    after < -1 || (q = query_parse(m, &why)) == NULL)
 		return NULL;
 	return condition_new(q, after);
@@ -344,7 +344,7 @@ decode_list(struct forward_request *f, struct slice list)
 	enum err e = ERR_OK;
 
 	while (e == ERR_OK && list.n > 0) {
-		if (!msg_take_part(&list, &m))
+		if (!msg_read_part(&list, &m))
 			return ERR_CORRUPT;
 		if (msg_is(m, FORWARD_CONDITION)) {
 			f->change.condition = decode_condition(m);
@@ -352,7 +352,7 @@ decode_list(struct forward_request *f, struct slice list)
 				return ERR_CORRUPT;
 		} else if (msg_is(m, FORWARD_TASK)) {
 			e = decode_task(f, m, task);
-			if (e == ERR_OK && (*task)->kind != TASK_ANSWER)
+			if (e == ERR_OK && (*task)->kind != TASK_ACK)
 				return ERR_CORRUPT;
 			task = &(*task)->next;
 		} else {
@@ -379,7 +379,7 @@ decode_batch(struct forward_request *f, struct slice whole)
 	do {
 		if (n == FORWARD_BATCH_APPENDS ||
 		    whole.n - rest.n >= FORWARD_BATCH_BYTES ||
-		    !msg_take_part(&rest, &m))
+		    !msg_read_part(&rest, &m))
 			return ERR_CORRUPT;
 		if ((e = decode_append(f, m, &f->batch[n++])) != ERR_OK)
 			return e;
@@ -397,12 +397,12 @@ decode_erasure(struct forward_request *f, struct slice rest)
 	const char *why;
 
 	f->change.erasure = er;
-	if (!msg_take_part(&rest, &append))
+	if (!msg_read_part(&rest, &append))
 		return ERR_CORRUPT;
 	while (rest.n > 0) {
-		if (er->n == ERASURE_MOST_EVENTS ||
-		    !msg_take_part(&rest, &item.stream) ||
-		    !msg_take_number(&rest, &item.number) ||
+		if (er->n == ERASURE_MAX_EVENTS ||
+		    !msg_read_part(&rest, &item.stream) ||
+		    !msg_read_number(&rest, &item.number) ||
 		    !name_check(item.stream, &why) ||
 		    !erasure_is_allowed(&item))
 			return ERR_CORRUPT;
@@ -529,7 +529,7 @@ forward_msg_encode_answer(struct buf *b, const struct change *c, enum err e)
 	unsigned char kind = kind_of(c);
 
 	if (kind == FORWARD_TASK) {
-		task_msg_encode_answer(b, t, e);
+		task_msg_encode_reply(b, t, e);
 		return;
 	}
 	if (kind == FORWARD_MSG) {
@@ -551,7 +551,7 @@ take_answer(struct slice *rest, enum err *outcome)
 {
 	struct slice raw;
 
-	if (!msg_take(rest, ANSWER_SIZE, &raw) || !msg_is(raw, FORWARD_MSG) ||
+	if (!msg_read(rest, ANSWER_SIZE, &raw) || !msg_is(raw, FORWARD_MSG) ||
 	    !msg_read_outcome((unsigned char)raw.p[AT_OUTCOME], outcome))
 		return NULL;
 	return (const unsigned char *)raw.p;
@@ -584,16 +584,16 @@ take_condition_answer(struct slice *rest, struct condition *c)
 	struct slice outcome, id, stream, type;
 	int64_t position;
 
-	if (!msg_take(rest, 1, &outcome) ||
+	if (!msg_read(rest, 1, &outcome) ||
 	    !msg_read_outcome((unsigned char)outcome.p[0], &c->outcome))
 		return false;
 	if (c->outcome != ERR_WRONG_VERSION)
 		return true;
-	if (!msg_take_number(rest, &position) ||
-	    !msg_take_number(rest, &m->number) ||
-	    !msg_take(rest, sizeof(m->id.b), &id) ||
-	    !msg_take_part(rest, &stream) || stream.n > sizeof(m->stream) ||
-	    !msg_take_part(rest, &type) || type.n > sizeof(m->type))
+	if (!msg_read_number(rest, &position) ||
+	    !msg_read_number(rest, &m->number) ||
+	    !msg_read(rest, sizeof(m->id.b), &id) ||
+	    !msg_read_part(rest, &stream) || stream.n > sizeof(m->stream) ||
+	    !msg_read_part(rest, &type) || type.n > sizeof(m->type))
 		return false;
 	m->position = (uint64_t)position;
 	memcpy(m->id.b, id.p, id.n);
@@ -633,7 +633,7 @@ forward_msg_decode_answer(struct slice m, const struct change *c, enum err *e)
 	    !msg_read_outcome((unsigned char)m.p[AT_OUTCOME], e))
 		return ERR_CORRUPT;
 	if (kind == FORWARD_TASK)
-		return task_msg_decode_answer(m, c->tasks);
+		return task_msg_decode_reply(m, c->tasks);
 	if (kind == FORWARD_LIST)
 		m = slice_from(m, LIST_ANSWER_HEAD);
 	return take_answers(m, c) ? ERR_OK : ERR_CORRUPT;

@@ -97,12 +97,12 @@ msg_add_varints(struct buf *b, const int64_t *numbers, size_t n)
 }
 
 void
-msg_add_settings(struct buf *b, const struct subscription_settings *s)
+msg_add_settings(struct buf *b, const struct group_settings *s)
 {
-	unsigned char raw[SUBSCRIPTION_SETTINGS_SIZE];
+	unsigned char raw[GROUP_SETTINGS_SIZE];
 
-	msg_add_part(b, slice(raw, subscription_settings_encode(raw, s)));
-	msg_add_part(b, slice(raw, subscription_settings_encode_own(raw, s)));
+	msg_add_part(b, slice(raw, group_settings_encode(raw, s)));
+	msg_add_part(b, slice(raw, group_settings_encode_own(raw, s)));
 }
 
 void
@@ -114,7 +114,7 @@ msg_add_profile(struct buf *b, const struct consumer_profile *p)
 }
 
 bool
-msg_take(struct slice *rest, size_t n, struct slice *out)
+msg_read(struct slice *rest, size_t n, struct slice *out)
 {
 	if (n > rest->n)
 		return false;
@@ -124,51 +124,50 @@ msg_take(struct slice *rest, size_t n, struct slice *out)
 }
 
 bool
-msg_take_part(struct slice *rest, struct slice *out)
+msg_read_part(struct slice *rest, struct slice *out)
 {
 	struct slice len;
 
-	return msg_take(rest, 4, &len) &&
-	       msg_take(rest, be_get32((const unsigned char *)len.p), out);
+	return msg_read(rest, 4, &len) &&
+	       msg_read(rest, be_get32((const unsigned char *)len.p), out);
 }
 
 bool
-msg_take_number(struct slice *rest, int64_t *n)
+msg_read_number(struct slice *rest, int64_t *n)
 {
 	struct slice raw;
 
-	if (!msg_take(rest, 8, &raw))
+	if (!msg_read(rest, 8, &raw))
 		return false;
 	*n = (int64_t)be_get64((const unsigned char *)raw.p);
 	return true;
 }
 
 bool
-msg_take_who(struct slice *rest, struct identity **who)
+msg_read_who(struct slice *rest, struct identity **who)
 {
 	struct slice raw;
 
-	return msg_take_part(rest, &raw) && raw.n <= IDENTITY_MAX_SIZE &&
+	return msg_read_part(rest, &raw) && raw.n <= IDENTITY_MAX_SIZE &&
 	       identity_decode(who, raw) == ERR_OK;
 }
 
 bool
-msg_take_settings(struct slice *rest, struct subscription_settings *s)
+msg_read_settings(struct slice *rest, struct group_settings *s)
 {
 	struct slice raw, own;
 
-	return msg_take_part(rest, &raw) && msg_take_part(rest, &own) &&
-	       subscription_settings_decode(s, raw) == ERR_OK &&
-	       subscription_settings_decode_own(s, own) == ERR_OK &&
-	       own.p[own.n - 1] ==
-		   (s->strategy == SUBSCRIPTION_BY_CORRELATION) &&
-	       subscription_settings_fit(s);
+	return msg_read_part(rest, &raw) && msg_read_part(rest, &own) &&
+	       group_settings_decode(s, raw) == ERR_OK &&
+	       group_settings_decode_own(s, own) == ERR_OK &&
+	       own.p[own.n - 1] == (s->strategy == GROUP_BY_CORRELATION) &&
+	       group_settings_valid(s);
 }
 
 bool
-msg_take_profile(struct slice *rest, struct consumer_profile *p)
+msg_read_profile(struct slice *rest, struct consumer_profile *p)
 {
 	struct slice raw;
 
-	return msg_take_part(rest, &raw) && consumer_profile_decode(p, raw);
+	return msg_read_part(rest, &raw) && consumer_profile_decode(p, raw);
 }

@@ -16,7 +16,7 @@
 
 struct consumer_profile;
 struct identity;
-struct subscription_settings;
+struct group_settings;
 
 #define MSG_VERSION 2 /* a node that does not know it refuses */
 
@@ -40,18 +40,18 @@ void msg_add_part(struct buf *, struct slice);
 void msg_add_number(struct buf *, uint64_t); /* 8 bytes */
 void msg_add_who(struct buf *, const struct identity *);
 void msg_add_varints(struct buf *, const int64_t *, size_t n); /* varint.h */
-void msg_add_settings(struct buf *, const struct subscription_settings *);
+void msg_add_settings(struct buf *, const struct group_settings *);
 void msg_add_profile(struct buf *, const struct consumer_profile *);
 
 /*
  * Take something from the beginning of what was not read yet.  False: the
  * message is cut short, or is none of ours; *rest is then no use.
  */
-bool msg_take(struct slice *rest, size_t n, struct slice *out);
-bool msg_take_part(struct slice *rest, struct slice *out);
-bool msg_take_number(struct slice *rest, int64_t *);
-bool msg_take_who(struct slice *rest, struct identity **);
-bool msg_take_settings(struct slice *rest, struct subscription_settings *);
-bool msg_take_profile(struct slice *rest, struct consumer_profile *);
+bool msg_read(struct slice *rest, size_t n, struct slice *out);
+bool msg_read_part(struct slice *rest, struct slice *out);
+bool msg_read_number(struct slice *rest, int64_t *);
+bool msg_read_who(struct slice *rest, struct identity **);
+bool msg_read_settings(struct slice *rest, struct group_settings *);
+bool msg_read_profile(struct slice *rest, struct consumer_profile *);
 
 #endif

@@ -5,19 +5,19 @@
 #include "store/process/ipc/task_msg.h"
 
 #define REQUEST_HEAD 2
-#define ANSWER_HEAD  3
+#define REPLY_HEAD   3
 #define AT_OUTCOME   2
 
 /* The numbers of a request, and the greatest that each may be. */
 enum {
 	KIND,
 	COUNT,
-	ANSWER,
+	ACTION,
 	AFTER,
 	STAY,
 	PARKED,
-	PASSED_FROM,
-	PASSED_TO,
+	SKIP_FROM,
+	SKIP_TO,
 	NAMED,
 	REMOVES_ACL,
 	HAS_PROGRESS,
@@ -25,8 +25,8 @@ enum {
 	TO_KIND,
 	TO_VALUE,
 	BUFFER,
-	SEAT,
-	MADE,
+	SLOT,
+	CREATED,
 	CHANGES,
 	SEQUENCE,
 	RECEIVED,
@@ -34,24 +34,24 @@ enum {
 };
 
 /* 0: any. */
-static const int64_t greatest[REQUEST_NUMBERS] = {[KIND] = TASK_RESTART,
-    [COUNT] = TASK_MOST_MESSAGES,
-    [ANSWER] = TASK_PARK,
-    [AFTER] = TASK_MOST_MS,
+static const int64_t max[REQUEST_NUMBERS] = {[KIND] = TASK_RESTART,
+    [COUNT] = TASK_MAX_MESSAGES,
+    [ACTION] = ACK_PARK,
+    [AFTER] = TASK_MAX_MS,
     [NAMED] = UINT32_MAX,
     [REMOVES_ACL] = 1,
     [HAS_PROGRESS] = 1,
     [KEEPS_ORDER] = 1,
     [TO_KIND] = REPOSITION_END,
-    [BUFFER] = SEAT_MOST_BUFFER,
-    [SEAT] = ROSTER_MOST};
+    [BUFFER] = CONSUMER_MAX_BUFFER,
+    [SLOT] = CONSUMERS_MAX};
 
-#define ANSWER_NUMBERS 10
+#define REPLY_NUMBERS 10
 
 static bool
 has_settings(const struct task *t)
 {
-	return t->kind == TASK_MAKE || t->kind == TASK_CHANGE;
+	return t->kind == TASK_CREATE || t->kind == TASK_CHANGE;
 }
 
 void
@@ -59,10 +59,10 @@ task_msg_encode(struct buf *b, const struct task *t)
 {
 	const unsigned char head[REQUEST_HEAD] = {MSG_VERSION, FORWARD_TASK};
 	const struct task_consumer *c = &t->consumer;
-	const int64_t n[REQUEST_NUMBERS] = {t->kind, (int64_t)t->n, t->answer,
-	    t->after_ms, t->stay, t->parked, t->passed_from, t->passed_to,
-	    t->named, t->removes_acl, t->has_progress, t->keeps_order,
-	    t->to.kind, t->to.value, c->buffer, c->seat, c->made, c->changes,
+	const int64_t n[REQUEST_NUMBERS] = {t->kind, (int64_t)t->n, t->action,
+	    t->after_ms, t->stay, t->parked, t->skip_from, t->skip_to, t->named,
+	    t->removes_acl, t->has_progress, t->keeps_order, t->to.kind,
+	    t->to.value, c->buffer, c->slot, c->created, c->changes,
 	    c->sequence, c->received};
 
 	buf_add(b, head, sizeof(head));
@@ -73,40 +73,40 @@ task_msg_encode(struct buf *b, const struct task *t)
 	msg_add_part(b, slice(t->ids, t->nids * sizeof(*t->ids)));
 	msg_add_part(b, t->reason);
 	msg_add_profile(b, &c->profile);
-	msg_add_part(b, c->answers);
+	msg_add_part(b, c->acks);
 	if (has_settings(t))
 		msg_add_settings(b, &t->settings);
 }
 
 static bool
-take_head(struct task *t, struct slice *rest)
+read_head(struct task *t, struct slice *rest)
 {
 	int64_t n[REQUEST_NUMBERS];
 	struct slice head;
 	size_t i;
 
-	if (!msg_take(rest, REQUEST_HEAD, &head) ||
+	if (!msg_read(rest, REQUEST_HEAD, &head) ||
 	    !varint_take_numbers(rest, n, REQUEST_NUMBERS))
 		return false;
 	for (i = 0; i < REQUEST_NUMBERS; i++)
-		if (greatest[i] > 0 && n[i] > greatest[i])
+		if (max[i] > 0 && n[i] > max[i])
 			return false;
 	*t = (struct task){.kind = (enum task_kind)n[KIND],
 	    .n = (size_t)n[COUNT],
-	    .answer = (enum task_answer)n[ANSWER],
+	    .action = (enum ack_action)n[ACTION],
 	    .after_ms = n[AFTER],
 	    .stay = n[STAY],
 	    .parked = n[PARKED],
-	    .passed_from = n[PASSED_FROM],
-	    .passed_to = n[PASSED_TO],
+	    .skip_from = n[SKIP_FROM],
+	    .skip_to = n[SKIP_TO],
 	    .named = (unsigned int)n[NAMED],
 	    .removes_acl = n[REMOVES_ACL] != 0,
 	    .has_progress = n[HAS_PROGRESS] != 0,
 	    .keeps_order = n[KEEPS_ORDER] != 0,
 	    .to = {(enum reposition_kind)n[TO_KIND], n[TO_VALUE]},
 	    .consumer = {.buffer = (uint32_t)n[BUFFER],
-		.seat = (uint32_t)n[SEAT],
-		.made = n[MADE],
+		.slot = (uint32_t)n[SLOT],
+		.created = n[CREATED],
 		.changes = n[CHANGES],
 		.sequence = n[SEQUENCE],
 		.received = n[RECEIVED]}};
@@ -114,28 +114,27 @@ take_head(struct task *t, struct slice *rest)
 }
 
 static bool
-take_consumer(struct task_consumer *c, struct slice *rest)
+read_consumer(struct task_consumer *c, struct slice *rest)
 {
-	struct verdict unused;
+	struct ack unused;
 	struct slice list;
 	size_t n = 0;
 
-	if (!msg_take_profile(rest, &c->profile) ||
-	    !msg_take_part(rest, &c->answers))
+	if (!msg_read_profile(rest, &c->profile) ||
+	    !msg_read_part(rest, &c->acks))
 		return false;
-	for (list = c->answers;
-	     n < TASK_MOST_ANSWERS && verdict_next(&list, &unused);)
+	for (list = c->acks; n < TASK_MAX_ACKS && ack_next(&list, &unused);)
 		n++;
 	return list.n == 0;
 }
 
 static bool
-take_ids(struct task *t, struct slice *rest)
+read_ids(struct task *t, struct slice *rest)
 {
 	struct slice raw;
 
-	if (!msg_take_part(rest, &raw) || raw.n % sizeof(*t->ids) != 0 ||
-	    raw.n / sizeof(*t->ids) > TASK_MOST_IDS)
+	if (!msg_read_part(rest, &raw) || raw.n % sizeof(*t->ids) != 0 ||
+	    raw.n / sizeof(*t->ids) > TASK_MAX_IDS)
 		return false;
 	t->ids = (const struct guid *)raw.p;
 	t->nids = raw.n / sizeof(*t->ids);
@@ -145,16 +144,15 @@ take_ids(struct task *t, struct slice *rest)
 enum err
 task_msg_decode(struct task *t, struct identity **who, struct slice m)
 {
-	if (!take_head(t, &m) || !msg_take_part(&m, &t->stream) ||
-	    !msg_take_part(&m, &t->name) || !msg_take_who(&m, who) ||
-	    !take_ids(t, &m) || !msg_take_part(&m, &t->reason) ||
-	    t->reason.n > VERDICT_MOST_REASON ||
-	    !take_consumer(&t->consumer, &m) ||
-	    (has_settings(t) && !msg_take_settings(&m, &t->settings)) ||
+	if (!read_head(t, &m) || !msg_read_part(&m, &t->stream) ||
+	    !msg_read_part(&m, &t->name) || !msg_read_who(&m, who) ||
+	    !read_ids(t, &m) || !msg_read_part(&m, &t->reason) ||
+	    t->reason.n > ACK_MAX_REASON || !read_consumer(&t->consumer, &m) ||
+	    (has_settings(t) && !msg_read_settings(&m, &t->settings)) ||
 	    m.n > 0)
 		return ERR_CORRUPT;
 	t->who = *who;
-	if (t->kind == TASK_TAKE)
+	if (t->kind == TASK_FETCH)
 		t->page = page_new();
 	return ERR_OK;
 }
@@ -200,30 +198,30 @@ add_message(struct buf *b, const struct entry *e)
 }
 
 void
-task_msg_encode_answer(struct buf *b, const struct task *t, enum err e)
+task_msg_encode_reply(struct buf *b, const struct task *t, enum err e)
 {
-	const unsigned char head[ANSWER_HEAD] = {
+	const unsigned char head[REPLY_HEAD] = {
 	    MSG_VERSION, FORWARD_TASK, msg_outcome(e)};
 	const struct task_consumer *c = &t->consumer;
-	const int64_t n[ANSWER_NUMBERS] = {t->goes_on, t->wait_ms, t->parked,
-	    (int64_t)t->acked, c->seat, c->made, c->changes, c->state, c->out,
-	    c->wants_timings};
+	const int64_t n[REPLY_NUMBERS] = {t->has_more, t->wait_ms, t->parked,
+	    (int64_t)t->acked, c->slot, c->created, c->changes, c->state,
+	    c->in_flight, c->wants_timings};
 	size_t i;
 
 	buf_add(b, head, sizeof(head));
-	msg_add_varints(b, n, ANSWER_NUMBERS);
+	msg_add_varints(b, n, REPLY_NUMBERS);
 	for (i = 0; e == ERR_OK && t->page != NULL && i < page_count(t->page);
 	     i++)
 		add_message(b, page_entry(t->page, i));
 }
 
 static bool
-take_event(struct slice *rest, struct event *ev)
+read_event(struct slice *rest, struct event *ev)
 {
 	struct slice record;
 	int64_t number;
 
-	if (!msg_take_number(rest, &number) || !msg_take_part(rest, &record) ||
+	if (!msg_read_number(rest, &number) || !msg_read_part(rest, &record) ||
 	    event_decode(ev, record) != ERR_OK)
 		return false;
 	ev->number = number;
@@ -231,15 +229,15 @@ take_event(struct slice *rest, struct event *ev)
 }
 
 static bool
-take_message(struct slice *rest, struct entry *e)
+read_message(struct slice *rest, struct entry *e)
 {
 	struct slice id, link;
 	int64_t retries, key;
 
-	if (!msg_take(rest, sizeof(e->answer.b), &id) ||
-	    !take_event(rest, &e->event) || !msg_take_part(rest, &e->stream) ||
-	    !msg_take_number(rest, &retries) || !msg_take_number(rest, &key) ||
-	    !msg_take(rest, 1, &link) || (unsigned char)link.p[0] > LINK_BROKEN)
+	if (!msg_read(rest, sizeof(e->answer.b), &id) ||
+	    !read_event(rest, &e->event) || !msg_read_part(rest, &e->stream) ||
+	    !msg_read_number(rest, &retries) || !msg_read_number(rest, &key) ||
+	    !msg_read(rest, 1, &link) || (unsigned char)link.p[0] > LINK_BROKEN)
 		return false;
 	memcpy(e->answer.b, id.p, id.n);
 	e->retries = (uint32_t)retries;
@@ -247,13 +245,13 @@ take_message(struct slice *rest, struct entry *e)
 	e->link = (enum link_state)link.p[0];
 	if (e->link == LINK_NONE)
 		return true;
-	return msg_take_part(rest, &e->target_stream) &&
-	       msg_take_number(rest, &e->target_number) &&
-	       (e->link != LINK_RESOLVED || take_event(rest, &e->target));
+	return msg_read_part(rest, &e->target_stream) &&
+	       msg_read_number(rest, &e->target_number) &&
+	       (e->link != LINK_RESOLVED || read_event(rest, &e->target));
 }
 
 static enum err
-take_messages(struct page *pg, struct slice raw)
+read_messages(struct page *pg, struct slice raw)
 {
 	struct entry *entry;
 	struct slice rest;
@@ -263,49 +261,49 @@ take_messages(struct page *pg, struct slice raw)
 	if ((e = page_copy(pg, raw, &rest)) != ERR_OK)
 		return e;
 	while (rest.n > 0) {
-		if (page_count(pg) == TASK_MOST_MESSAGES)
+		if (page_count(pg) == TASK_MAX_MESSAGES)
 			return ERR_CORRUPT;
 		if ((e = page_add(pg, &entry)) != ERR_OK)
 			return e;
-		if (!take_message(&rest, entry))
+		if (!read_message(&rest, entry))
 			return ERR_CORRUPT;
 	}
 	return ERR_OK;
 }
 
 static bool
-take_results(struct task *t, struct slice *rest)
+read_results(struct task *t, struct slice *rest)
 {
 	struct task_consumer *c = &t->consumer;
-	int64_t n[ANSWER_NUMBERS];
+	int64_t n[REPLY_NUMBERS];
 
-	if (!varint_take_numbers(rest, n, ANSWER_NUMBERS) || n[0] > 1 ||
-	    n[4] > ROSTER_MOST || n[7] > CONSUMER_DROPPED ||
+	if (!varint_take_numbers(rest, n, REPLY_NUMBERS) || n[0] > 1 ||
+	    n[4] > CONSUMERS_MAX || n[7] > CONSUMER_DROPPED ||
 	    n[8] > UINT32_MAX || n[9] > 1)
 		return false;
-	t->goes_on = n[0] != 0;
+	t->has_more = n[0] != 0;
 	t->wait_ms = n[1];
 	t->parked = n[2];
 	t->acked = (uint64_t)n[3];
-	c->seat = (uint32_t)n[4];
-	c->made = n[5];
+	c->slot = (uint32_t)n[4];
+	c->created = n[5];
 	c->changes = n[6];
 	c->state = (enum consumer_state)n[7];
-	c->out = (uint32_t)n[8];
+	c->in_flight = (uint32_t)n[8];
 	c->wants_timings = n[9] != 0;
 	return true;
 }
 
 enum err
-task_msg_decode_answer(struct slice m, struct task *t)
+task_msg_decode_reply(struct slice m, struct task *t)
 {
 	struct slice head;
 
-	if (!msg_take(&m, ANSWER_HEAD, &head) ||
+	if (!msg_read(&m, REPLY_HEAD, &head) ||
 	    !msg_read_outcome((unsigned char)head.p[AT_OUTCOME], &t->outcome) ||
-	    !take_results(t, &m))
+	    !read_results(t, &m))
 		return ERR_CORRUPT;
 	if (t->page == NULL)
 		return m.n == 0 ? ERR_OK : ERR_CORRUPT;
-	return take_messages(t->page, m);
+	return read_messages(t->page, m);
 }

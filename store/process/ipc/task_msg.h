@@ -25,11 +25,11 @@ void task_msg_encode(struct buf *, const struct task *);
 enum err task_msg_decode(struct task *, struct identity **who, struct slice);
 
 /* e is what the writer returned. */
-void task_msg_encode_answer(struct buf *, const struct task *, enum err e);
+void task_msg_encode_reply(struct buf *, const struct task *, enum err e);
 
 /*
  * Fill in what came of it; messages go into the task's page.  ERR_CORRUPT.
  */
-enum err task_msg_decode_answer(struct slice, struct task *);
+enum err task_msg_decode_reply(struct slice, struct task *);
 
 #endif

@@ -25,16 +25,16 @@ struct clients {
 	struct clients_part *part;
 	int fd; /* has the locks of our part */
 	struct mutex lock;
-	struct known known[CLIENTS_MOST];
+	struct known known[CLIENTS_MAX];
 	uint32_t buckets[BUCKETS]; /* as next */
 	uint32_t nclients, ncalls;
-	uint32_t callers[CLIENTS_MOST_CALLS]; /* of each call, in known; of one
+	uint32_t callers[CLIENTS_MAX_CALLS]; /* of each call, in known; of one
 						 that has ended, the next such,
 						 as free_call */
-	uint32_t free_call;                   /* a number from 1 on; 0: none */
+	uint32_t free_call;                  /* a number from 1 on; 0: none */
 };
 
-_Static_assert(CLIENTS_MOST > CLIENTS_MOST_CALLS,
+_Static_assert(CLIENTS_MAX > CLIENTS_MAX_CALLS,
     "there is always a client without a long call");
 _Static_assert(sizeof(struct clients_client) % sizeof(uint64_t) == 0 &&
 		   sizeof(struct clients_call) % sizeof(uint64_t) == 0,
@@ -44,7 +44,7 @@ enum err
 clients_open(struct clients **out, const char *dir)
 {
 	struct clients *c = xcalloc(1, sizeof(*c));
-	enum err e = clients_file_take(&c->part, &c->fd, dir);
+	enum err e = clients_file_claim(&c->part, &c->fd, dir);
 
 	*out = NULL;
 	if (e != ERR_OK) {
@@ -63,7 +63,7 @@ clients_close(struct clients **cp)
 
 	if (c == NULL)
 		return;
-	clients_file_give(&c->part, &c->fd);
+	clients_file_release(&c->part, &c->fd);
 	mutex_fini(&c->lock);
 	free(c);
 	*cp = NULL;
@@ -100,7 +100,7 @@ copy(char *out, struct slice text)
 }
 
 static struct clients_who
-write_down(const struct clients_caller *caller)
+who_of(const struct clients_caller *caller)
 {
 	struct clients_who who = {.port = caller->port};
 
@@ -147,7 +147,7 @@ mix_text(uint64_t hash, struct slice text)
 }
 
 uint64_t
-clients_group_mark(struct slice stream, struct slice group)
+clients_group_hash(struct slice stream, struct slice group)
 {
 	return mix_text(mix_text(0, stream), group) | 1;
 }
@@ -183,16 +183,16 @@ find_client(
 
 /* Have the one go that was silent longest. */
 static uint32_t
-make_room(struct clients *c)
+evict_idlest(struct clients *c)
 {
-	uint32_t i, found = CLIENTS_MOST, *link;
+	uint32_t i, found = CLIENTS_MAX, *link;
 
-	for (i = 0; i < CLIENTS_MOST; i++)
+	for (i = 0; i < CLIENTS_MAX; i++)
 		if (c->known[i].open == 0 &&
-		    (found == CLIENTS_MOST ||
+		    (found == CLIENTS_MAX ||
 			c->known[i].client.last < c->known[found].client.last))
 			found = i;
-	assert(found < CLIENTS_MOST);
+	assert(found < CLIENTS_MAX);
 	link = &c->buckets[c->known[found].hash % BUCKETS];
 	while (*link != found + 1)
 		link = &c->known[*link - 1].next;
@@ -205,10 +205,11 @@ add_client(
     struct clients *c, const struct clients_caller *caller, uint64_t hash)
 {
 	uint32_t *bucket = &c->buckets[hash % BUCKETS];
-	uint32_t i = c->nclients < CLIENTS_MOST ? ++c->nclients : make_room(c);
+	uint32_t i =
+	    c->nclients < CLIENTS_MAX ? ++c->nclients : evict_idlest(c);
 
-	c->known[i - 1] = (struct known){.client = {.who = write_down(caller),
-					     .since = clock_recent_ticks()},
+	c->known[i - 1] = (struct known){
+	    .client = {.who = who_of(caller), .since = clock_recent_ticks()},
 	    .hash = hash,
 	    .next = *bucket};
 	*bucket = i;
@@ -217,14 +218,14 @@ add_client(
 
 /* Many clients send a login with some of their calls alone. */
 static bool
-is_news(const struct clients_who *known, const struct clients_caller *now)
+has_changed(const struct clients_who *known, const struct clients_caller *now)
 {
 	return known->port != now->port ||
 	       (now->login.n > 0 && !slice_is(now->login, known->login));
 }
 
 static void
-note_news(struct clients_who *known, const struct clients_caller *now)
+update_who(struct clients_who *known, const struct clients_caller *now)
 {
 	known->port = now->port;
 	if (now->login.n == 0)
@@ -241,7 +242,8 @@ change_word(_Atomic uint64_t *word, uint64_t value)
 
 /* A client has made so many calls more.  Returns its place in known. */
 static uint32_t
-meet(struct clients *c, const struct clients_caller *caller, uint64_t calls)
+count_calls(
+    struct clients *c, const struct clients_caller *caller, uint64_t calls)
 {
 	uint64_t hash = hash_caller(caller);
 	uint32_t i = find_client(c, caller, hash);
@@ -255,8 +257,8 @@ meet(struct clients *c, const struct clients_caller *caller, uint64_t calls)
 	client->last = clock_recent_ticks();
 	client->calls += calls;
 	row = c->part->clients[i];
-	if (is_new || is_news(&client->who, caller)) {
-		note_news(&client->who, caller);
+	if (is_new || has_changed(&client->who, caller)) {
+		update_who(&client->who, caller);
 		clients_row_fill(row, client, CLIENTS_WORDS(*client));
 		atomic_store(&c->part->nclients, c->nclients);
 		return i;
@@ -269,26 +271,26 @@ meet(struct clients *c, const struct clients_caller *caller, uint64_t calls)
 }
 
 void
-clients_note(struct clients *c, const struct clients_caller *caller)
+clients_record(struct clients *c, const struct clients_caller *caller)
 {
 	struct clients_caller who = cut_all(caller);
 
 	if (c == NULL)
 		return;
 	mutex_lock(&c->lock);
-	meet(c, &who, 1);
+	count_calls(c, &who, 1);
 	mutex_unlock(&c->lock);
 }
 
 /* 0: there is none. */
 static uint32_t
-take_call(struct clients *c)
+alloc_call(struct clients *c)
 {
 	uint32_t call = c->free_call;
 
 	if (call != 0)
 		c->free_call = c->callers[call - 1];
-	else if (c->ncalls < CLIENTS_MOST_CALLS)
+	else if (c->ncalls < CLIENTS_MAX_CALLS)
 		call = ++c->ncalls;
 	return call;
 }
@@ -303,7 +305,7 @@ set_about(struct clients_call *call, const struct clients_about *about)
 	copy(names, about->stream);
 	copy(names + about->stream.n + 1, about->group);
 	if (about->kind == CLIENTS_CONSUMER)
-		call->group = clients_group_mark(about->stream, about->group);
+		call->group = clients_group_hash(about->stream, about->group);
 }
 
 uint32_t
@@ -311,7 +313,7 @@ clients_begin(struct clients *c, const struct clients_caller *caller,
     const struct clients_about *about)
 {
 	struct clients_caller who = cut_all(caller);
-	struct clients_call call = {.who = write_down(&who),
+	struct clients_call call = {.who = who_of(&who),
 	    .since = clock_now_ticks(),
 	    .kind = about->kind};
 	uint32_t i;
@@ -320,8 +322,8 @@ clients_begin(struct clients *c, const struct clients_caller *caller,
 		return 0;
 	set_about(&call, about);
 	mutex_lock(&c->lock);
-	if ((i = take_call(c)) != 0) {
-		c->callers[i - 1] = meet(c, &who, 0);
+	if ((i = alloc_call(c)) != 0) {
+		c->callers[i - 1] = count_calls(c, &who, 0);
 		c->known[c->callers[i - 1]].open++;
 		clients_row_fill(
 		    c->part->calls[i - 1], &call, CLIENTS_WORDS(call));
@@ -345,7 +347,7 @@ clients_end(struct clients *c, uint32_t call)
 }
 
 void
-clients_move(struct clients *c, uint32_t call, uint64_t sent, int64_t held)
+clients_progress(struct clients *c, uint32_t call, uint64_t sent, int64_t held)
 {
 	_Atomic uint64_t *row;
 

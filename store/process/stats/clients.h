@@ -24,13 +24,13 @@
 struct clients;
 
 /* Of a process; of more than so many, those that were silent longest go. */
-#define CLIENTS_MOST 1024
+#define CLIENTS_MAX 1024
 
 /* Long calls of a process; more than so many are not told of. */
-#define CLIENTS_MOST_CALLS 1000
+#define CLIENTS_MAX_CALLS 1000
 
 /* Who has called nothing for so long, and has nothing open, is not told of. */
-#define CLIENTS_SILENT_S 600
+#define CLIENTS_IDLE_S 600
 
 /* With the NUL.  What is longer is cut, behind a whole character. */
 #define CLIENTS_NAME_SIZE    128
@@ -89,7 +89,7 @@ int clients_who_compare(const struct clients_who *, const struct clients_who *);
 /* Any thread may call these. */
 
 /* A call was answered, or its answer begins. */
-void clients_note(struct clients *, const struct clients_caller *);
+void clients_record(struct clients *, const struct clients_caller *);
 
 /*
  * A long call goes on from now.  Returns its number, to be given to
@@ -105,7 +105,8 @@ uint32_t clients_begin(struct clients *, const struct clients_caller *,
 void clients_end(struct clients *, uint32_t call);
 
 /* It sent so many events more, and its consumer holds more, or fewer, now. */
-void clients_move(struct clients *, uint32_t call, uint64_t sent, int64_t held);
+void clients_progress(
+    struct clients *, uint32_t call, uint64_t sent, int64_t held);
 
 static inline const char *
 clients_stream(const struct clients_call *c)

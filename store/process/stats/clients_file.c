@@ -33,7 +33,7 @@ lock_byte(int fd, size_t at)
  * one, that nothing of who had it before is left.
  */
 static enum err
-take_part(struct clients_part **out, int fd)
+claim_part(struct clients_part **out, int fd)
 {
 	struct clients_part *part;
 	size_t i = 0;
@@ -52,7 +52,7 @@ take_part(struct clients_part **out, int fd)
 }
 
 enum err
-clients_file_take(struct clients_part **part, int *fd, const char *dir)
+clients_file_claim(struct clients_part **part, int *fd, const char *dir)
 {
 	enum err e;
 	int saved;
@@ -60,16 +60,16 @@ clients_file_take(struct clients_part **part, int *fd, const char *dir)
 	*part = NULL;
 	if ((*fd = files_open(dir, DATA_CLIENTS)) < 0)
 		return ERR_IO;
-	if ((e = take_part(part, *fd)) == ERR_OK)
+	if ((e = claim_part(part, *fd)) == ERR_OK)
 		return ERR_OK;
 	saved = errno;
-	clients_file_give(part, fd);
+	clients_file_release(part, fd);
 	errno = saved;
 	return e;
 }
 
 void
-clients_file_give(struct clients_part **part, int *fd)
+clients_file_release(struct clients_part **part, int *fd)
 {
 	if (*part != NULL)
 		munmap(*part, PART_BYTES);
@@ -88,7 +88,7 @@ is_in_use(int fd, size_t i)
 }
 
 static enum err
-show_part(int fd, size_t i, clients_part_f *told, void *arg)
+visit_part(int fd, size_t i, clients_part_f *each, void *arg)
 {
 	struct clients_part *part = mmap(NULL, PART_BYTES, PROT_READ,
 	    MAP_SHARED, fd, (off_t)(i * PART_BYTES));
@@ -96,13 +96,13 @@ show_part(int fd, size_t i, clients_part_f *told, void *arg)
 
 	if (part == MAP_FAILED)
 		return ERR_IO;
-	e = told(arg, part);
+	e = each(arg, part);
 	munmap(part, PART_BYTES);
 	return e;
 }
 
 enum err
-clients_file_walk(const char *dir, clients_part_f *told, void *arg)
+clients_file_walk(const char *dir, clients_part_f *each, void *arg)
 {
 	char *path = xasprintf("%s/" DATA_CLIENTS, dir);
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -114,7 +114,7 @@ clients_file_walk(const char *dir, clients_part_f *told, void *arg)
 		return errno == ENOENT ? ERR_OK : ERR_IO;
 	for (i = 0; i < PARTS && e == ERR_OK; i++)
 		if (is_in_use(fd, i))
-			e = show_part(fd, i, told, arg);
+			e = visit_part(fd, i, each, arg);
 	close(fd);
 	return e;
 }

@@ -25,17 +25,17 @@
 struct clients_part {
 	_Atomic uint64_t nclients, ncalls; /* rows that were ever filled */
 	_Atomic uint64_t
-	    clients[CLIENTS_MOST][1 + CLIENTS_WORDS(struct clients_client)];
+	    clients[CLIENTS_MAX][1 + CLIENTS_WORDS(struct clients_client)];
 	_Atomic uint64_t
-	    calls[CLIENTS_MOST_CALLS][1 + CLIENTS_WORDS(struct clients_call)];
+	    calls[CLIENTS_MAX_CALLS][1 + CLIENTS_WORDS(struct clients_call)];
 };
 
 /*
  * Take a part that no process has.  *fd has its locks, and both are the
  * caller's to give back.  ERR_BUSY: there is none; ERR_IO: errno says why.
  */
-enum err clients_file_take(struct clients_part **, int *fd, const char *dir);
-void clients_file_give(struct clients_part **, int *fd);
+enum err clients_file_claim(struct clients_part **, int *fd, const char *dir);
+void clients_file_release(struct clients_part **, int *fd);
 
 /*
  * Told of the part of each process that lives, until it returns an error.
@@ -45,7 +45,7 @@ typedef enum err clients_part_f(void *arg, struct clients_part *);
 enum err clients_file_walk(const char *dir, clients_part_f *, void *arg);
 
 /* As struct clients_call has it. */
-uint64_t clients_group_mark(struct slice stream, struct slice group);
+uint64_t clients_group_hash(struct slice stream, struct slice group);
 
 /* One thread at a time may call these two for a row. */
 void clients_row_fill(_Atomic uint64_t *row, const void *from, size_t nwords);

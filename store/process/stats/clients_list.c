@@ -29,7 +29,7 @@ compare_calls(const void *a, const void *b)
 
 /* Make room for all that a part has.  False: there is none. */
 static bool
-make_room(struct clients_list *l, uint64_t nclients, uint64_t ncalls)
+grow_list(struct clients_list *l, uint64_t nclients, uint64_t ncalls)
 {
 	void *p = realloc(l->clients,
 	    (l->nclients + nclients + ncalls + 1) * sizeof(*l->clients));
@@ -60,7 +60,7 @@ add_part(void *arg, struct clients_part *part)
 	uint64_t nclients = atomic_load(&part->nclients),
 		 ncalls = atomic_load(&part->ncalls), i;
 
-	if (!make_room(l, nclients, ncalls))
+	if (!grow_list(l, nclients, ncalls))
 		return ERR_NO_MEMORY;
 	for (i = 0; i < nclients; i++)
 		l->nclients += clients_row_read(&l->clients[l->nclients],
@@ -105,10 +105,10 @@ merge_clients(struct clients_list *l)
 
 /* Give each client its calls, and leave out those who have gone silent. */
 static void
-settle_clients(struct clients_list *l)
+attach_calls(struct clients_list *l)
 {
-	int64_t silent =
-	    clock_now_ticks() - CLIENTS_SILENT_S * (int64_t)CLOCK_TICKS_PER_S;
+	int64_t idle =
+	    clock_now_ticks() - CLIENTS_IDLE_S * (int64_t)CLOCK_TICKS_PER_S;
 	struct clients_client *c;
 	size_t i, n = 0, call = 0;
 
@@ -119,7 +119,7 @@ settle_clients(struct clients_list *l)
 		       clients_who_compare(&c->who, &l->calls[call].who) == 0)
 			call++;
 		c->nopen = call - c->first_open;
-		if (c->nopen > 0 || c->last > silent)
+		if (c->nopen > 0 || c->last > idle)
 			l->clients[n++] = *c;
 	}
 	l->nclients = n;
@@ -141,7 +141,7 @@ clients_list_read(struct clients_list *l, const char *dir)
 	qsort(l->clients, l->nclients, sizeof(*l->clients), compare_clients);
 	qsort(l->calls, l->ncalls, sizeof(*l->calls), compare_calls);
 	merge_clients(l);
-	settle_clients(l);
+	attach_calls(l);
 	return ERR_OK;
 }
 

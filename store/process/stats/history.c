@@ -9,12 +9,12 @@
 #include "lib/files/files.h"
 #include "store/process/stats/history.h"
 
-#define PLACES (HISTORY_MOST_S / HISTORY_STEP_S)
+#define SLOTS (HISTORY_MAX_S / HISTORY_STEP_S)
 
 static off_t
-place_of(int64_t at_s)
+offset_of(int64_t at_s)
 {
-	return (off_t)(at_s / HISTORY_STEP_S % PLACES) *
+	return (off_t)(at_s / HISTORY_STEP_S % SLOTS) *
 	       (off_t)sizeof(struct history_sample);
 }
 
@@ -28,7 +28,7 @@ history_open(const char *dir)
 enum err
 history_add(int fd, const struct history_sample *s)
 {
-	ssize_t n = pwrite(fd, s, sizeof(*s), place_of(s->at_s));
+	ssize_t n = pwrite(fd, s, sizeof(*s), offset_of(s->at_s));
 
 	if (n >= 0 && n < (ssize_t)sizeof(*s))
 		errno = ENOSPC;
@@ -43,7 +43,7 @@ read_step(int fd, int64_t at_s, int64_t step_s, struct history_sample *s)
 
 	/* What stands there may be of another day, or none. */
 	for (; at_s < end_s; at_s += HISTORY_STEP_S)
-		if (pread(fd, s, sizeof(*s), place_of(at_s)) ==
+		if (pread(fd, s, sizeof(*s), offset_of(at_s)) ==
 			(ssize_t)sizeof(*s) &&
 		    s->at_s / HISTORY_STEP_S == at_s / HISTORY_STEP_S)
 			return true;
@@ -52,7 +52,7 @@ read_step(int fd, int64_t at_s, int64_t step_s, struct history_sample *s)
 
 size_t
 history_read(int fd, const struct history_span *span,
-    struct history_sample *out, size_t most)
+    struct history_sample *out, size_t max)
 {
 	int64_t at;
 	size_t n = 0;
@@ -60,7 +60,7 @@ history_read(int fd, const struct history_span *span,
 	assert(span->step_s > 0 && span->step_s % HISTORY_STEP_S == 0);
 	/* The same times are chosen whenever somebody asks. */
 	for (at = span->from_s - span->from_s % span->step_s;
-	     at <= span->to_s && n < most; at += span->step_s)
+	     at <= span->to_s && n < max; at += span->step_s)
 		n += read_step(fd, at, span->step_s, &out[n]);
 	return n;
 }

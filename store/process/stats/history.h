@@ -15,7 +15,7 @@
 #include "lib/err.h"
 
 #define HISTORY_STEP_S 10
-#define HISTORY_MOST_S 86400
+#define HISTORY_MAX_S  86400
 
 struct history_sample {
 	int64_t at_s; /* since 1970 */
@@ -46,6 +46,6 @@ struct history_span {
 	int64_t from_s, to_s, step_s;
 };
 size_t history_read(int fd, const struct history_span *,
-    struct history_sample *out, size_t most);
+    struct history_sample *out, size_t max);
 
 #endif

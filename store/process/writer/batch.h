@@ -25,7 +25,7 @@ struct batch {
 };
 
 /*
- * Carry out the changes of a batch: a run_body_f.  Before the commit, it
+ * Carry out the changes of a batch: a transaction_f.  Before the commit, it
  * announces the streams that are written to, see wakeup.h.
  */
 enum err batch_apply(struct txn *, void *batch);

@@ -32,7 +32,7 @@ record_bytes(const struct change *c)
 }
 
 struct job
-lot_job_of(const struct change *c)
+commit_group_job(const struct change *c)
 {
 	struct job j = {.change = c, .bytes = sizeof(j) + record_bytes(c)};
 	const struct append *a;
@@ -48,17 +48,17 @@ lot_job_of(const struct change *c)
 }
 
 bool
-lot_add(struct lot *lot, struct job *j)
+commit_group_add(struct commit_group *group, struct job *j)
 {
-	if (lot->n > 0 &&
-	    (lot->n == LOT_MAX_JOBS || lot->conditions == MAX_CONDITIONS ||
-		lot->events + j->events > MAX_EVENTS ||
-		lot->bytes + j->bytes > MAX_BYTES))
+	if (group->n > 0 && (group->n == COMMIT_GROUP_MAX_JOBS ||
+				group->conditions == MAX_CONDITIONS ||
+				group->events + j->events > MAX_EVENTS ||
+				group->bytes + j->bytes > MAX_BYTES))
 		return false;
-	lot->jobs[lot->n++] = j;
-	lot->events += j->events;
-	lot->bytes += j->bytes;
-	lot->conditions += j->change->condition != NULL;
+	group->jobs[group->n++] = j;
+	group->events += j->events;
+	group->bytes += j->bytes;
+	group->conditions += j->change->condition != NULL;
 	return true;
 }
 
@@ -90,54 +90,55 @@ count_written(const struct batch *b, int64_t since_us)
 
 /* What a lot's transaction works on. */
 struct attempt {
-	struct lot *lot;
+	struct commit_group *group;
 	struct batch batch;
 };
 
 static void
-note_commit(void *arg)
+on_commit(void *arg)
 {
-	struct lot *lot = ((struct attempt *)arg)->lot;
+	struct commit_group *group = ((struct attempt *)arg)->group;
 
-	indexing_confirm(lot->indexing);
-	if (lot->committed != NULL)
-		lot->committed(lot->arg);
+	indexing_confirm(group->indexing);
+	if (group->committed != NULL)
+		group->committed(group->arg);
 }
 
 static enum err
 apply_in_order(struct txn *tx, void *arg)
 {
 	struct attempt *a = arg;
-	struct lot *lot = a->lot;
+	struct commit_group *group = a->group;
 
-	lot->opening = env_opening(tx->env);
-	lot->is_early = lot->follows != 0 && lot->follows != lot->opening;
-	if (lot->is_early)
+	group->opening = env_opening(tx->env);
+	group->is_early =
+	    group->follows != 0 && group->follows != group->opening;
+	if (group->is_early)
 		return ERR_BEHIND;
-	tx->committed = note_commit;
+	tx->committed = on_commit;
 	return batch_apply(tx, &a->batch);
 }
 
 enum err
-lot_write(struct lot *lot)
+commit_group_write(struct commit_group *group)
 {
-	const struct change *changes[LOT_MAX_JOBS];
-	struct attempt a = {lot, {.store = lot->store,
-				     .indexing = lot->indexing,
-				     .changes = changes,
-				     .n = lot->n}};
-	struct role *role = store_role(lot->store);
+	const struct change *changes[COMMIT_GROUP_MAX_JOBS];
+	struct attempt a = {group, {.store = group->store,
+				       .indexing = group->indexing,
+				       .changes = changes,
+				       .n = group->n}};
+	struct role *role = store_role(group->store);
 	int64_t since_us = clock_mono_us();
 	size_t i;
 	enum err e;
 
-	lot->is_early = false;
+	group->is_early = false;
 	if (role_has_peers(role) && !role_is_master(role, NULL))
 		return ERR_NOT_MASTER;
-	for (i = 0; i < lot->n; i++)
-		changes[i] = lot->jobs[i]->change;
-	e = run_write(lot->store, apply_in_order, &a);
-	store_stop_if_lost(lot->store);
+	for (i = 0; i < group->n; i++)
+		changes[i] = group->jobs[i]->change;
+	e = transaction_write(group->store, apply_in_order, &a);
+	store_stop_if_lost(group->store);
 	if (e != ERR_OK)
 		return e;
 	role_raise_acked(role, a.batch.end);
@@ -160,12 +161,12 @@ worth_splitting(enum err e)
 /* Streams whose readers are to be woken, as many at a time. */
 struct woken {
 	struct wakeup *wakeup;
-	struct slice streams[LOT_MAX_JOBS];
+	struct slice streams[COMMIT_GROUP_MAX_JOBS];
 	size_t n;
 };
 
 static void
-wake_noted(struct woken *wk)
+flush_woken(struct woken *wk)
 {
 	if (wk->n > 0)
 		wakeup_bump(wk->wakeup, wk->streams, wk->n);
@@ -174,12 +175,12 @@ wake_noted(struct woken *wk)
 
 /* A change_stream_f. */
 static void
-note_woken(void *arg, struct slice stream)
+add_woken(void *arg, struct slice stream)
 {
 	struct woken *wk = arg;
 
-	if (wk->n == LOT_MAX_JOBS)
-		wake_noted(wk);
+	if (wk->n == COMMIT_GROUP_MAX_JOBS)
+		flush_woken(wk);
 	wk->streams[wk->n++] = stream;
 }
 
@@ -188,23 +189,23 @@ note_woken(void *arg, struct slice stream)
  * not known, its readers are woken too.
  */
 static void
-wake_readers(const struct lot *lot)
+wake_readers(const struct commit_group *group)
 {
 	struct job **j;
 	struct woken wk;
 
-	wk.wakeup = store_wakeup(lot->store);
+	wk.wakeup = store_wakeup(group->store);
 	wk.n = 0;
-	for (j = lot->jobs; j < lot->jobs + lot->n; j++)
+	for (j = group->jobs; j < group->jobs + group->n; j++)
 		if ((*j)->result != ERR_OK ||
 		    change_outcome((*j)->change) == ERR_OK)
-			change_each_stream((*j)->change, note_woken, &wk);
-	wake_noted(&wk);
+			change_each_stream((*j)->change, add_woken, &wk);
+	flush_woken(&wk);
 }
 
 /* j->result is that of its transaction so far. */
 static void
-settle_job(struct job *j)
+complete_job(struct job *j)
 {
 	const struct change *c = j->change;
 	struct append *a;
@@ -222,18 +223,18 @@ settle_job(struct job *j)
 }
 
 void
-lot_settle(struct lot *lot, enum err e)
+commit_group_complete(struct commit_group *group, enum err e)
 {
-	struct lot alone = {
-	    .store = lot->store, .indexing = lot->indexing, .n = 1};
-	bool is_split = lot->n > 1 && worth_splitting(e);
-	struct job **j, **end = lot->jobs + lot->n;
+	struct commit_group alone = {
+	    .store = group->store, .indexing = group->indexing, .n = 1};
+	bool is_split = group->n > 1 && worth_splitting(e);
+	struct job **j, **end = group->jobs + group->n;
 
-	for (j = lot->jobs; j < end; j++) {
+	for (j = group->jobs; j < end; j++) {
 		alone.jobs = j;
-		(*j)->result = is_split ? lot_write(&alone) : e;
+		(*j)->result = is_split ? commit_group_write(&alone) : e;
 	}
-	wake_readers(lot);
-	for (j = lot->jobs; j < end; j++)
-		settle_job(*j);
+	wake_readers(group);
+	for (j = group->jobs; j < end; j++)
+		complete_job(*j);
 }

@@ -15,7 +15,8 @@
 #include "lib/err.h"
 #include "store/process/writer/writer.h"
 
-#define LOT_MAX_JOBS 1024 /* a tenth faster for BatchAppend than 256 */
+#define COMMIT_GROUP_MAX_JOBS 1024 /* a tenth faster for BatchAppend than 256 \
+				    */
 
 struct indexing;
 
@@ -36,16 +37,16 @@ struct job {
 	atomic_bool is_done;
 };
 
-struct job lot_job_of(const struct change *);
+struct job commit_group_job(const struct change *);
 
-struct lot {
+struct commit_group {
 	struct store *store;
 	struct indexing *indexing;
 	struct job **jobs; /* the caller's memory */
 	size_t n, events, bytes, conditions;
 	/*
-	 * Called when lot_write() has committed, before the flush; may be NULL.
-	 * From then on, another lot may use the indexing.
+	 * Called when commit_group_write() has committed, before the flush; may
+	 * be NULL. From then on, another lot may use the indexing.
 	 */
 	void (*committed)(void *arg);
 	void *arg;
@@ -60,16 +61,16 @@ struct lot {
 };
 
 /* Add a job.  False: the lot is full; an empty one takes any job. */
-bool lot_add(struct lot *, struct job *);
+bool commit_group_add(struct commit_group *, struct job *);
 
 /* Carry out all jobs in one transaction.  The errors of writer_write(). */
-enum err lot_write(struct lot *);
+enum err commit_group_write(struct commit_group *);
 
 /*
- * Give each job its result or mark it unfinished, after lot_write() has
- * returned e, and wake the readers.  If one job may have failed them all, each
- * is tried alone.
+ * Give each job its result or mark it unfinished, after commit_group_write()
+ * has returned e, and wake the readers.  If one job may have failed them all,
+ * each is tried alone.
  */
-void lot_settle(struct lot *, enum err e);
+void commit_group_complete(struct commit_group *, enum err e);
 
 #endif

@@ -17,7 +17,7 @@
 #include "store/read/stream.h"
 #include "store/write/refusal.h"
 
-#define LOOK_AGAIN_MS 10
+#define POLL_MS 10
 
 /*
  * Make a change ready, which nobody has tried to carry out.  False: it cannot
@@ -43,17 +43,17 @@ prepare(const struct change *c)
  * been, and did not answer in time.
  */
 static enum err
-exchange(struct store *st, const struct buf *request, struct buf *answer)
+exchange(struct store *st, const struct buf *request, struct buf *reply)
 {
 	if (buf_failed(request))
 		return ERR_NO_MEMORY;
 	return agent_link_forward(
-	    store_agent_link(st), buf_slice(request), answer);
+	    store_agent_link(st), buf_slice(request), reply);
 }
 
 /* Whether nobody began what was asked, since there was no master to do it. */
 static bool
-is_nobodys(enum err e)
+was_not_begun(enum err e)
 {
 	return e == ERR_NOT_MASTER || e == ERR_NO_MASTER;
 }
@@ -61,18 +61,18 @@ is_nobodys(enum err e)
 static enum err
 ask_master(struct store *st, const struct change *c)
 {
-	struct buf request = {0}, answer = {0};
+	struct buf request = {0}, reply = {0};
 	enum err e, came;
 
 	forward_msg_encode(&request, c);
-	if ((e = exchange(st, &request, &answer)) == ERR_OK)
-		e = forward_msg_decode_answer(buf_slice(&answer), c, &came);
+	if ((e = exchange(st, &request, &reply)) == ERR_OK)
+		e = forward_msg_decode_answer(buf_slice(&reply), c, &came);
 	if (e == ERR_OK)
 		e = came;
 	else if (e == ERR_CORRUPT)
 		e = ERR_NOT_ACKED; /* no answer: it may be written */
 	buf_fini(&request);
-	buf_fini(&answer);
+	buf_fini(&reply);
 	return e;
 }
 
@@ -123,9 +123,9 @@ was_before(
 
 	if (position < began->acked)
 		return true;
-	while (run_read(st, find_event, &f) == ERR_OK && !f.is_here &&
+	while (transaction_read(st, find_event, &f) == ERR_OK && !f.is_here &&
 	       clock_mono_ms() < deadline)
-		clock_sleep_ms(LOOK_AGAIN_MS);
+		clock_sleep_ms(POLL_MS);
 	return f.is_here && f.created < began->ticks;
 }
 
@@ -134,7 +134,7 @@ was_before(
  * master cannot tell whether its events were there before it, or are its own.
  */
 static void
-find_repeats(
+find_retries(
     struct store *st, struct append *a, const struct submit_start *began)
 {
 	for (; a != NULL; a = a->next)
@@ -144,7 +144,7 @@ find_repeats(
 }
 
 static void
-note_doubt(struct append *a)
+set_in_doubt(struct append *a)
 {
 	for (; a != NULL; a = a->next)
 		a->is_in_doubt = true;
@@ -156,25 +156,25 @@ write_in_cluster(struct store *st, const struct change *c,
     const struct submit_start *began, bool in_doubt)
 {
 	/* Messages that were handed out come again when their time is up. */
-	const bool may_repeat = c->tasks == NULL || c->tasks->kind != TASK_TAKE;
-	bool was_judged;
+	const bool may_retry = c->tasks == NULL || c->tasks->kind != TASK_FETCH;
+	bool was_checked;
 	enum err e;
 
 	for (;;) {
 		if (store_is_lost(st))
 			return ERR_UNAVAILABLE;
-		was_judged = c->appends != NULL && c->appends->was_allowed;
+		was_checked = c->appends != NULL && c->appends->was_allowed;
 		e = try_once(st, c);
-		if (e == ERR_OK && (in_doubt || was_judged))
-			find_repeats(st, c->appends, began);
-		if (!is_nobodys(e) && (e != ERR_NOT_ACKED || !may_repeat))
+		if (e == ERR_OK && (in_doubt || was_checked))
+			find_retries(st, c->appends, began);
+		if (!was_not_begun(e) && (e != ERR_NOT_ACKED || !may_retry))
 			return e;
 		in_doubt = in_doubt || e == ERR_NOT_ACKED;
 		if (in_doubt)
-			note_doubt(c->appends);
+			set_in_doubt(c->appends);
 		if (clock_mono_ms() >= began->deadline)
 			return in_doubt ? ERR_NOT_ACKED : ERR_NO_MASTER;
-		clock_sleep_ms(LOOK_AGAIN_MS);
+		clock_sleep_ms(POLL_MS);
 	}
 }
 
@@ -200,14 +200,14 @@ submit_change(struct store *st, const struct change *c)
 
 enum err
 submit_change_again(struct store *st, const struct change *c,
-    const struct submit_start *began, enum err told)
+    const struct submit_start *began, enum err result)
 {
-	bool in_doubt = told == ERR_NOT_ACKED;
+	bool in_doubt = result == ERR_NOT_ACKED;
 
 	if (clock_mono_ms() >= began->deadline)
 		return in_doubt ? ERR_NOT_ACKED : ERR_NO_MASTER;
 	if (in_doubt)
-		note_doubt(c->appends);
+		set_in_doubt(c->appends);
 	return write_in_cluster(st, c, began, in_doubt);
 }
 
@@ -219,16 +219,16 @@ struct awaited {
 };
 
 /* One of them. */
-struct handed {
+struct submitted {
 	struct change change;
 	struct awaited *all;
 };
 
 /* A writer_done_f. */
 static void
-note_done(void *arg, enum err e)
+on_done(void *arg, enum err e)
 {
-	const struct handed *h = arg;
+	const struct submitted *h = arg;
 	struct awaited *all = h->all;
 
 	h->change.appends->outcome = e;
@@ -242,19 +242,19 @@ note_done(void *arg, enum err e)
 static void
 write_batch(struct store *st, struct append *const *appends, size_t n)
 {
-	struct handed *h = xcalloc(n, sizeof(*h));
+	struct submitted *h = xcalloc(n, sizeof(*h));
 	struct awaited all = {.left = n};
 	size_t i;
 
 	mutex_init(&all.mutex);
 	clock_cond_init(&all.none_left);
 	for (i = 0; i < n; i++) {
-		h[i] = (struct handed){{.appends = appends[i]}, &all};
+		h[i] = (struct submitted){{.appends = appends[i]}, &all};
 		if (refusal_is_certain(appends[i]))
-			note_done(&h[i], ERR_INVALID);
+			on_done(&h[i], ERR_INVALID);
 		else
 			writer_write_later(
-			    store_writer(st), &h[i].change, note_done, &h[i]);
+			    store_writer(st), &h[i].change, on_done, &h[i]);
 	}
 	mutex_lock(&all.mutex);
 	while (all.left > 0)
@@ -276,16 +276,16 @@ fail_all(enum err e, struct append *const *appends, size_t n)
 static size_t
 forward_batch(struct store *st, struct append *const *appends, size_t n)
 {
-	struct buf request = {0}, answer = {0};
+	struct buf request = {0}, reply = {0};
 	enum err e;
 
 	n = forward_msg_encode_batch(&request, appends, n);
-	if ((e = exchange(st, &request, &answer)) == ERR_OK)
-		e = forward_msg_decode_outcomes(buf_slice(&answer), appends, n);
+	if ((e = exchange(st, &request, &reply)) == ERR_OK)
+		e = forward_msg_decode_outcomes(buf_slice(&reply), appends, n);
 	if (e != ERR_OK) /* without an answer they may be written */
 		fail_all(e == ERR_CORRUPT ? ERR_NOT_ACKED : e, appends, n);
 	buf_fini(&request);
-	buf_fini(&answer);
+	buf_fini(&reply);
 	return n;
 }
 
@@ -307,11 +307,11 @@ try_batch(struct store *st, struct append *const *appends, size_t n)
 
 /* How many of the first need not be tried again. */
 static size_t
-count_settled(struct append *const *appends, size_t n)
+count_final(struct append *const *appends, size_t n)
 {
 	size_t i = 0;
 
-	while (i < n && !is_nobodys(appends[i]->outcome) &&
+	while (i < n && !was_not_begun(appends[i]->outcome) &&
 	       appends[i]->outcome != ERR_NOT_ACKED)
 		i++;
 	return i;
@@ -326,24 +326,24 @@ write_in_order(
     struct store *st, struct append *const *appends, size_t n, bool waits)
 {
 	int64_t deadline = store_write_deadline(st);
-	size_t tried, settled, i;
+	size_t tried, nfinal, i;
 	enum err outage = ERR_NO_MASTER;
 
 	while (n > 0 && !store_is_lost(st)) {
 		tried = try_batch(st, appends, n);
-		settled = count_settled(appends, tried);
-		for (i = settled; i < tried; i++)
-			if (!is_nobodys(appends[i]->outcome)) {
+		nfinal = count_final(appends, tried);
+		for (i = nfinal; i < tried; i++)
+			if (!was_not_begun(appends[i]->outcome)) {
 				outage = ERR_NOT_ACKED;
-				note_doubt(appends[i]);
+				set_in_doubt(appends[i]);
 			}
-		appends += settled;
-		n -= settled;
-		if (settled > 0)
+		appends += nfinal;
+		n -= nfinal;
+		if (nfinal > 0)
 			deadline = store_write_deadline(st);
 		else if (clock_mono_ms() < deadline &&
 			 (waits || outage == ERR_NOT_ACKED))
-			clock_sleep_ms(LOOK_AGAIN_MS);
+			clock_sleep_ms(POLL_MS);
 		else
 			break;
 	}
@@ -381,7 +381,7 @@ submit_would_wait(struct store *st)
 }
 
 bool
-submit_may_leave(struct store *st)
+submit_may_defer(struct store *st)
 {
 	return !role_has_peers(store_role(st)) ||
 	       role_is_master(store_role(st), NULL);
@@ -400,14 +400,14 @@ submit_change_later(
 static enum err
 ask_for_status(struct store *st, const struct status_query *q)
 {
-	struct buf request = {0}, answer = {0};
+	struct buf request = {0}, reply = {0};
 	enum err e;
 
 	status_msg_encode_query(&request, q);
-	if ((e = exchange(st, &request, &answer)) == ERR_OK)
-		e = status_msg_read(buf_slice(&answer), q);
+	if ((e = exchange(st, &request, &reply)) == ERR_OK)
+		e = status_msg_read(buf_slice(&reply), q);
 	buf_fini(&request);
-	buf_fini(&answer);
+	buf_fini(&reply);
 	return e;
 }
 
@@ -419,18 +419,18 @@ submit_query(struct store *st, struct status_query *q)
 	enum err e;
 
 	if (!role_has_peers(store_role(st)))
-		return run_read(st, status_read, q);
+		return transaction_read(st, status_read, q);
 	do {
 		role_look(store_role(st), &view);
 		if (view.kind == ROLE_MASTER)
-			e = run_as_master(st, status_read, q);
+			e = transaction_as_master(st, status_read, q);
 		else if (view.kind == ROLE_REPLICA)
 			e = ask_for_status(st, q);
 		else
 			e = ERR_NO_MASTER;
-		if (!is_nobodys(e) && e != ERR_NOT_ACKED)
+		if (!was_not_begun(e) && e != ERR_NOT_ACKED)
 			return e;
-		clock_sleep_ms(LOOK_AGAIN_MS);
+		clock_sleep_ms(POLL_MS);
 	} while (clock_mono_ms() < deadline && !store_is_lost(st));
 	return ERR_NO_MASTER;
 }
@@ -439,7 +439,7 @@ enum err
 submit_catch_up(struct store *st)
 {
 	/* It settles nothing, but the answer says what is acked. */
-	struct task t = {.kind = TASK_SETTLE, .stream = slice_str("$all")};
+	struct task t = {.kind = TASK_EXPIRE, .stream = slice_str("$all")};
 	enum err e;
 
 	if (role_is_master(store_role(st), NULL))
@@ -447,7 +447,7 @@ submit_catch_up(struct store *st)
 	e = submit_change(st, &(struct change){.tasks = &t});
 	if (e != ERR_OK && e != ERR_NO_EVENT)
 		return e;
-	return run_await_end(st, t.acked);
+	return transaction_await_end(st, t.acked);
 }
 
 /* Carry it out on this node only, and with the ids that it has. */
@@ -466,17 +466,17 @@ write_here(struct store *st, const struct change *c)
 }
 
 static void
-serve_batch(struct store *st, struct forward_request *f, struct buf *answer)
+serve_batch(struct store *st, struct forward_request *f, struct buf *reply)
 {
 	if (role_is_master(store_role(st), NULL))
 		write_batch(st, f->batch, f->nbatch);
 	else
 		fail_all(ERR_NOT_MASTER, f->batch, f->nbatch);
-	forward_msg_encode_outcomes(answer, f->batch, f->nbatch);
+	forward_msg_encode_outcomes(reply, f->batch, f->nbatch);
 }
 
 void
-submit_serve(struct store *st, struct slice request, struct buf *answer)
+submit_serve(struct store *st, struct slice request, struct buf *reply)
 {
 	struct forward_request *f;
 	enum err e = forward_msg_decode(&f, request);
@@ -488,17 +488,17 @@ submit_serve(struct store *st, struct slice request, struct buf *answer)
 	if (f->is_query) {
 		q->begin = status_msg_begin;
 		q->each = status_msg_add;
-		q->arg = answer;
+		q->arg = reply;
 		if (e == ERR_OK)
-			e = run_as_master(st, status_read, q);
+			e = transaction_as_master(st, status_read, q);
 		if (e != ERR_OK)
-			status_msg_refuse(answer, e);
+			status_msg_refuse(reply, e);
 	} else if (f->nbatch > 0) {
-		serve_batch(st, f, answer);
+		serve_batch(st, f, reply);
 	} else {
 		if (e == ERR_OK)
 			e = write_here(st, &f->change);
-		forward_msg_encode_answer(answer, &f->change, e);
+		forward_msg_encode_answer(reply, &f->change, e);
 	}
 	forward_request_free(&f);
 }

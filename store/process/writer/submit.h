@@ -50,7 +50,7 @@ bool submit_would_wait(struct store *);
  * ERR_INVALID.  See writer_write_later().  In a cluster it may be
  * told ERR_NOT_MASTER or ERR_NOT_ACKED: then submit_change() does the rest.
  */
-bool submit_may_leave(struct store *);
+bool submit_may_defer(struct store *);
 enum err submit_change_later(
     struct store *, const struct change *, writer_done_f *done, void *arg);
 
@@ -68,7 +68,7 @@ struct submit_start submit_start_now(struct store *);
  * submit_change() would have.  It must not take messages of a group.
  */
 enum err submit_change_again(struct store *, const struct change *,
-    const struct submit_start *, enum err told);
+    const struct submit_start *, enum err result);
 
 /* Read how consumer groups are, as the master knows it: see status.h. */
 enum err submit_query(struct store *, struct status_query *);
@@ -82,6 +82,6 @@ enum err submit_query(struct store *, struct status_query *);
 enum err submit_catch_up(struct store *);
 
 /* For the master's agent: carry out a request that came in a message. */
-void submit_serve(struct store *, struct slice request, struct buf *answer);
+void submit_serve(struct store *, struct slice request, struct buf *reply);
 
 #endif

@@ -60,10 +60,10 @@ struct writer {
 /* One of the writer's two threads. */
 struct lane {
 	struct writer *writer;
-	struct lot lot;
+	struct commit_group lot;
 	uint32_t round;
 	bool is_applying;
-	struct job *jobs[LOT_MAX_JOBS];
+	struct job *jobs[COMMIT_GROUP_MAX_JOBS];
 };
 
 static void
@@ -106,13 +106,13 @@ fill_lot(struct lane *l)
 	struct writer *w = l->writer;
 	struct job *j;
 
-	l->lot = (struct lot){.store = w->store,
+	l->lot = (struct commit_group){.store = w->store,
 	    .indexing = w->indexing,
 	    .jobs = l->jobs,
 	    .committed = end_applying,
 	    .arg = l,
 	    .follows = w->finished == w->round ? 0 : w->opening};
-	while ((j = w->first) != NULL && lot_add(&l->lot, j))
+	while ((j = w->first) != NULL && commit_group_add(&l->lot, j))
 		if ((w->first = j->next) == NULL)
 			w->last = &w->first;
 	w->queued -= l->lot.events;
@@ -318,10 +318,11 @@ static void
 carry_out(struct lane *l)
 {
 	struct writer *w = l->writer;
-	enum err e = lot_write(&l->lot);
+	enum err e = commit_group_write(&l->lot);
 	bool is_followed = await_earlier(l);
 
-	lot_settle(&l->lot, l->lot.is_early ? lot_write(&l->lot) : e);
+	commit_group_complete(
+	    &l->lot, l->lot.is_early ? commit_group_write(&l->lot) : e);
 	dispose_of_jobs(l);
 	/*
 	 * Ended even if nobody waits for this lot: a job that did not fit into
@@ -447,12 +448,12 @@ stop_leading(struct writer *w)
 enum err
 writer_write(struct writer *w, const struct change *c)
 {
-	struct job j = lot_job_of(c), *alone = &j;
-	struct lot lot = {
+	struct job j = commit_group_job(c), *alone = &j;
+	struct commit_group lot = {
 	    .store = w->store, .indexing = w->indexing, .jobs = &alone, .n = 1};
 
 	if (may_lead(w)) {
-		lot_settle(&lot, lot_write(&lot));
+		commit_group_complete(&lot, commit_group_write(&lot));
 		if (!j.is_unfinished) {
 			stop_leading(w);
 			return j.result;
@@ -484,7 +485,7 @@ writer_write_later(
 {
 	struct job *j = xmalloc(sizeof(*j));
 
-	*j = lot_job_of(c);
+	*j = commit_group_job(c);
 	j->done = done;
 	j->arg = arg;
 	enqueue(w, j);

@@ -13,16 +13,16 @@
 #include "lib/config/conf.h"
 #include "tests/unit/fixtures/store.h"
 
-#define MOST_STARTS 100
-#define MOST_RESTS  8
-#define LONGEST_MS  10000 /* that a node may be left without its agent */
+#define MAX_STARTS   100
+#define MAX_PAUSES   8
+#define MAX_PAUSE_MS 10000 /* that a node may be left without its agent */
 
 /* What the supervisor did; its time does not pass. */
 static struct {
 	int status; /* with which each child ends at once */
 	int starts;
-	int64_t rests[MOST_RESTS];
-	size_t nrests;
+	int64_t pauses[MAX_PAUSES];
+	size_t npauses;
 } seen;
 
 /* In place of the agent's: the child of the supervisor. */
@@ -48,16 +48,16 @@ sigtimedwait(const sigset_t *set, siginfo_t *info, const struct timespec *t)
 	if (waitid(P_ALL, 0, &child, WEXITED | WNOWAIT) == 0)
 		seen.starts++;
 	else
-		seen.rests[seen.nrests++] =
+		seen.pauses[seen.npauses++] =
 		    t->tv_sec * 1000 + t->tv_nsec / 1000000;
-	if (seen.starts == MOST_STARTS || seen.nrests == MOST_RESTS)
+	if (seen.starts == MAX_STARTS || seen.npauses == MAX_PAUSES)
 		return SIGTERM;
 	errno = EAGAIN;
 	return -1;
 }
 
 static void
-supervise_those_who_end_with(int status)
+supervise_with_exit_status(int status)
 {
 	struct fixture f;
 	struct conf conf = {.data = f.dir};
@@ -65,42 +65,44 @@ supervise_those_who_end_with(int status)
 	fixture_make_dir(&f);
 	seen.status = status;
 	seen.starts = 0;
-	seen.nrests = 0;
+	seen.npauses = 0;
 	supervisor_run(&conf);
 	fixture_remove_dir(&f);
 }
 
 static void
-who_dies_at_once_is_started_again_later_and_later(void **state)
+a_child_that_dies_at_once_is_started_again_later_and_later(void **state)
 {
 	size_t i;
 
 	(void)state;
-	supervise_those_who_end_with(EX_UNAVAILABLE);
-	assert_int_equal(seen.nrests, MOST_RESTS);
-	assert_int_equal(seen.starts, MOST_RESTS);
-	assert_true(seen.rests[0] > 0);
-	for (i = 1; i < MOST_RESTS; i++)
-		assert_true(seen.rests[i] >= seen.rests[i - 1]);
-	assert_true(seen.rests[MOST_RESTS - 1] > seen.rests[0]);
-	assert_true(seen.rests[MOST_RESTS - 1] <= LONGEST_MS);
+	supervise_with_exit_status(EX_UNAVAILABLE);
+	assert_int_equal(seen.npauses, MAX_PAUSES);
+	assert_int_equal(seen.starts, MAX_PAUSES);
+	assert_true(seen.pauses[0] > 0);
+	for (i = 1; i < MAX_PAUSES; i++)
+		assert_true(seen.pauses[i] >= seen.pauses[i - 1]);
+	assert_true(seen.pauses[MAX_PAUSES - 1] > seen.pauses[0]);
+	assert_true(seen.pauses[MAX_PAUSES - 1] <= MAX_PAUSE_MS);
 }
 
 static void
-who_wants_to_begin_anew_is_started_at_once(void **state)
+a_child_that_asks_for_a_restart_is_started_at_once(void **state)
 {
 	(void)state;
-	supervise_those_who_end_with(EX_TEMPFAIL);
-	assert_int_equal(seen.starts, MOST_STARTS);
-	assert_int_equal(seen.nrests, 0);
+	supervise_with_exit_status(EX_TEMPFAIL);
+	assert_int_equal(seen.starts, MAX_STARTS);
+	assert_int_equal(seen.npauses, 0);
 }
 
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(who_dies_at_once_is_started_again_later_and_later),
-	    cmocka_unit_test(who_wants_to_begin_anew_is_started_at_once),
+	    cmocka_unit_test(
+		a_child_that_dies_at_once_is_started_again_later_and_later),
+	    cmocka_unit_test(
+		a_child_that_asks_for_a_restart_is_started_at_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -36,7 +36,7 @@ after(const char *sent, const char *text)
 }
 
 static void
-the_servers_faults_are_those_with_a_5xx(void **state)
+server_errors_are_those_with_a_5xx(void **state)
 {
 	enum err e;
 
@@ -166,7 +166,7 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(the_servers_faults_are_those_with_a_5xx),
+	    cmocka_unit_test(server_errors_are_those_with_a_5xx),
 	    cmocka_unit_test(http_explains_every_error),
 	    cmocka_unit_test(grpc_explains_every_error),
 	    cmocka_unit_test(http_reports_a_failure_once),

@@ -11,16 +11,16 @@
 #include "gateway/options.h"
 #include "lib/array_size.h"
 
-#define MOST_WORDS 16
+#define MAX_WORDS 16
 
 /* Read words that stand between blanks; they stay in line. */
-static enum options_wish
+static enum options_action
 read_line(struct options *o, char *line)
 {
-	char *words[MOST_WORDS + 1] = {"rill-gateway"}, *rest = line;
+	char *words[MAX_WORDS + 1] = {"rill-gateway"}, *rest = line;
 	int n = 1;
 
-	while (n < MOST_WORDS && (words[n] = strsep(&rest, " ")) != NULL)
+	while (n < MAX_WORDS && (words[n] = strsep(&rest, " ")) != NULL)
 		n++;
 	return options_read(o, n, words);
 }

@@ -15,7 +15,7 @@
 
 #include "lib/alloc.h"
 
-#define ROOM_BYTES  (64ul << 20)
+#define SPARE_BYTES (64ul << 20)
 #define SMALL_BYTES 4000
 #define SMALL_ONES  100
 
@@ -36,13 +36,13 @@ count_addresses(void)
 static void
 use_up_memory(void)
 {
-	struct rlimit most = {.rlim_cur = count_addresses() + ROOM_BYTES,
+	struct rlimit max = {.rlim_cur = count_addresses() + SPARE_BYTES,
 	    .rlim_max = RLIM_INFINITY};
 	void *volatile block; /* else the compiler may leave them out */
 	size_t n;
 
-	assert_int_equal(setrlimit(RLIMIT_AS, &most), 0);
-	for (n = ROOM_BYTES; n >= 16; n /= 2)
+	assert_int_equal(setrlimit(RLIMIT_AS, &max), 0);
+	for (n = SPARE_BYTES; n >= 16; n /= 2)
 		do
 			block = malloc(n);
 		while (block != NULL);
@@ -63,7 +63,7 @@ allocate_small_ones(void)
 }
 
 static void
-small_allocations_go_on_when_memory_is_out(void **state)
+small_allocations_succeed_when_memory_is_out(void **state)
 {
 	int status;
 	pid_t pid;
@@ -103,7 +103,7 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(small_allocations_go_on_when_memory_is_out),
+	    cmocka_unit_test(small_allocations_succeed_when_memory_is_out),
 	    cmocka_unit_test(copies_end_where_they_are_told_to),
 	};
 

@@ -16,7 +16,7 @@
 
 struct work {
 	struct loop loop;
-	int64_t rest_ms;
+	int64_t sleep_ms;
 	atomic_uint rounds;
 	atomic_bool hangs;
 };
@@ -28,16 +28,16 @@ work_on(void *arg)
 
 	do
 		atomic_fetch_add(&w->rounds, 1);
-	while (loop_rest(&w->loop, w->rest_ms));
+	while (loop_sleep(&w->loop, w->sleep_ms));
 	while (atomic_load(&w->hangs))
 		clock_sleep_ms(1);
 	return NULL;
 }
 
 static void
-it_goes_on_until_it_is_stopped(void **state)
+it_runs_until_it_is_stopped(void **state)
 {
-	struct work w = {.rest_ms = 1};
+	struct work w = {.sleep_ms = 1};
 
 	(void)state;
 	loop_start(&w.loop, work_on, &w, "test");
@@ -47,9 +47,9 @@ it_goes_on_until_it_is_stopped(void **state)
 }
 
 static void
-a_stop_ends_its_rest(void **state)
+a_stop_ends_its_sleep(void **state)
 {
-	struct work w = {.rest_ms = LONG_MS};
+	struct work w = {.sleep_ms = LONG_MS};
 	int64_t begun = clock_mono_ms();
 
 	(void)state;
@@ -62,7 +62,7 @@ a_stop_ends_its_rest(void **state)
 static void
 one_that_hangs_is_not_waited_for(void **state)
 {
-	struct work w = {.rest_ms = 1, .hangs = true};
+	struct work w = {.sleep_ms = 1, .hangs = true};
 
 	(void)state;
 	loop_start(&w.loop, work_on, &w, "test");
@@ -75,8 +75,8 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(it_goes_on_until_it_is_stopped),
-	    cmocka_unit_test(a_stop_ends_its_rest),
+	    cmocka_unit_test(it_runs_until_it_is_stopped),
+	    cmocka_unit_test(a_stop_ends_its_sleep),
 	    cmocka_unit_test(one_that_hangs_is_not_waited_for),
 	};
 

@@ -14,14 +14,14 @@
 struct fixture {
 	struct mutex mutex;
 	pthread_cond_t cond;
-	bool is_sleeping, may_go_on;
+	bool is_sleeping, may_proceed;
 	bool was_held; /* by the thread that slept, when it woke */
 };
 
 static void
 begin(struct fixture *f)
 {
-	*f = (struct fixture){.may_go_on = false};
+	*f = (struct fixture){.may_proceed = false};
 	mutex_init(&f->mutex);
 	clock_cond_init(&f->cond);
 }
@@ -34,7 +34,7 @@ end(struct fixture *f)
 }
 
 static void *
-look_from_elsewhere(void *arg)
+check_from_elsewhere(void *arg)
 {
 	return mutex_is_held(arg) ? arg : NULL;
 }
@@ -52,7 +52,7 @@ it_is_held_by_the_thread_that_locked_it(void **state)
 	mutex_lock(&f.mutex);
 	assert_true(mutex_is_held(&f.mutex));
 	assert_int_equal(
-	    pthread_create(&other, NULL, look_from_elsewhere, &f.mutex), 0);
+	    pthread_create(&other, NULL, check_from_elsewhere, &f.mutex), 0);
 	pthread_join(other, &seen);
 	assert_null(seen);
 	mutex_unlock(&f.mutex);
@@ -68,7 +68,7 @@ sleep_on_it(void *arg)
 	mutex_lock(&f->mutex);
 	f->is_sleeping = true;
 	pthread_cond_broadcast(&f->cond);
-	while (!f->may_go_on)
+	while (!f->may_proceed)
 		mutex_wait(&f->mutex, &f->cond);
 	f->was_held = mutex_is_held(&f->mutex);
 	mutex_unlock(&f->mutex);
@@ -88,7 +88,7 @@ who_sleeps_on_it_has_it_again_afterwards(void **state)
 	while (!f.is_sleeping)
 		mutex_wait_until(&f.mutex, &f.cond, clock_mono_ms() + 10000);
 	assert_true(mutex_is_held(&f.mutex));
-	f.may_go_on = true;
+	f.may_proceed = true;
 	pthread_cond_broadcast(&f.cond);
 	mutex_unlock(&f.mutex);
 	pthread_join(other, NULL);

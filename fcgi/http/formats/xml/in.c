@@ -37,8 +37,8 @@ struct member {
 
 struct reader {
 	struct new_events *body;
-	struct place event; /* where the one in hand begins */
-	unsigned int depth; /* of events */
+	struct line_column event; /* where the one in hand begins */
+	unsigned int depth;       /* of events */
 	bool may_be_single; /* the root is called event, and has no child yet */
 	enum member_name in;  /* the member that is open */
 	struct xml_tree tree; /* what is in it */

@@ -30,17 +30,17 @@
 #define STR(x)        #x
 #define NUMBER_STR(x) STR(x)
 
-struct place
+struct line_column
 xml_place(const struct xml_parse *p)
 {
-	return (struct place){(size_t)xmlSAX2GetLineNumber(p->parser),
+	return (struct line_column){(size_t)xmlSAX2GetLineNumber(p->parser),
 	    (size_t)xmlSAX2GetColumnNumber(p->parser)};
 }
 
 enum err
 xml_refuse(struct xml_parse *p, const char *fmt, ...)
 {
-	struct place at = xml_place(p);
+	struct line_column at = xml_place(p);
 	int n = snprintf(p->why, sizeof(p->why),
 	    "Line %zu, column %zu: ", at.line, at.column);
 	va_list ap;
@@ -390,7 +390,7 @@ scan_bytes(struct scan *s)
 	const char *why;
 	size_t at;
 
-	if ((why = encoding_fault(text, &at)) != NULL) {
+	if ((why = encoding_error(text, &at)) != NULL) {
 		s->p = text.p + at;
 		return refuse_scan(s, why);
 	}
@@ -425,11 +425,11 @@ check_text(struct xml_parse *p, struct slice text)
 {
 	const char *begin = text.n == 0 ? "" : text.p;
 	struct scan s = {begin, begin + text.n, NULL};
-	struct place at;
+	struct line_column at;
 
 	if (scan_text(&s))
 		return true;
-	at = place_of(text, (size_t)(s.p - begin));
+	at = line_column_of(text, (size_t)(s.p - begin));
 	snprintf(p->why, sizeof(p->why), "Line %zu, column %zu: %s.", at.line,
 	    at.column, s.why);
 	return false;
@@ -438,7 +438,7 @@ check_text(struct xml_parse *p, struct slice text)
 enum err
 xml_parse(struct xml_parse *p, struct slice text)
 {
-	text = encoding_without_mark(text);
+	text = encoding_skip_bom(text);
 	if (!check_text(p, text))
 		return ERR_INVALID;
 	if ((p->parser = parser_new(p)) == NULL)

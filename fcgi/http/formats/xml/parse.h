@@ -55,7 +55,7 @@ void xml_parse_init(void);
 enum err xml_parse(struct xml_parse *, struct slice text);
 
 /* For the handler: how far the parser is. */
-struct place xml_place(const struct xml_parse *);
+struct line_column xml_place(const struct xml_parse *);
 
 /* Likewise: say why, behind that place; returns ERR_INVALID. */
 enum err xml_refuse(struct xml_parse *, const char *fmt, ...)

@@ -33,20 +33,19 @@ teardown(void **state)
 static void
 manage(struct node *n, enum task_kind kind, const char *name)
 {
-	struct subscription_text text = {.json = slice_str("{}")};
+	struct group_json text = {.json = slice_str("{}")};
 	struct task t = {.kind = kind,
 	    .stream = slice_str("s"),
 	    .name = slice_str(name),
 	    .who = identity_server()};
 
-	assert_int_equal(
-	    subscription_settings_read(&t.settings, &text), ERR_OK);
+	assert_int_equal(group_settings_parse(&t.settings, &text), ERR_OK);
 	fixture_change(&n->f, &(struct change){.tasks = &t});
 	assert_int_equal(t.outcome, ERR_OK);
 }
 
 static size_t
-look(const char *name)
+read_samples(const char *name)
 {
 	assert_true(clock_mono_ms() < deadline);
 	return group_history_read(
@@ -59,14 +58,14 @@ new_samples_replace_the_oldest(void **state)
 	struct node *n = *state;
 	size_t i;
 
-	manage(n, TASK_MAKE, "g");
+	manage(n, TASK_CREATE, "g");
 	start(n);
-	while (look("g") < ARRAY_SIZE(samples))
+	while (read_samples("g") < ARRAY_SIZE(samples))
 		clock_sleep_ms(1);
 	fixture_post(&n->f, "s", -1, "abc");
 	do {
 		clock_sleep_ms(1);
-		assert_int_equal(look("g"), ARRAY_SIZE(samples));
+		assert_int_equal(read_samples("g"), ARRAY_SIZE(samples));
 		for (i = 1; i < ARRAY_SIZE(samples); i++)
 			assert_true(
 			    samples[i - 1].backlog <= samples[i].backlog);
@@ -82,16 +81,16 @@ a_group_beyond_the_limit_takes_the_place_of_a_deleted_one(void **state)
 
 	for (i = 0; i <= GROUP_HISTORY_GROUPS; i++) {
 		snprintf(name, sizeof(name), "%04d", i);
-		manage(n, TASK_MAKE, name);
+		manage(n, TASK_CREATE, name);
 	}
 	start(n);
-	while (look("0000") == 0)
+	while (read_samples("0000") == 0)
 		clock_sleep_ms(1);
-	assert_int_equal(look(name), 0);
+	assert_int_equal(read_samples(name), 0);
 	manage(n, TASK_DELETE, "0000");
-	while (look(name) == 0)
+	while (read_samples(name) == 0)
 		clock_sleep_ms(1);
-	assert_int_equal(look("0000"), 0);
+	assert_int_equal(read_samples("0000"), 0);
 }
 
 #define IN_NODE(test) \

@@ -67,7 +67,7 @@ set_last_request(struct fixture *f, int64_t hours_ago)
 	    ERR_OK);
 }
 
-/* A purger_go_on_f, which says yes so many times. */
+/* A purger_proceed_f, which says yes so many times. */
 static bool
 count_down(void *left)
 {

@@ -8,12 +8,12 @@
 #define OURS   7
 #define THEIRS 8
 
-static enum founding_step
+static enum bootstrap_step
 decide(const struct scene *s)
 {
 	const Pb__NodeStatus *leader;
 
-	return founding_decide(&s->survey, &s->conf, &leader);
+	return bootstrap_decide(&s->view, &s->conf, &leader);
 }
 
 static void
@@ -27,10 +27,10 @@ make_leader(struct scene *s, size_t n, Pb__Cluster *c)
 static Pb__StoreVersion
 raft_store(uint64_t term, uint64_t index)
 {
-	static char id[FOUNDING_ID_SIZE];
+	static char id[BOOTSTRAP_ID_SIZE];
 	Pb__StoreVersion v = PB__STORE_VERSION__INIT;
 
-	founding_print_id(id, OURS);
+	bootstrap_print_id(id, OURS);
 	v.kind = PB__STORE_VERSION__KIND__RAFT;
 	v.id = id;
 	v.term = term;
@@ -39,40 +39,40 @@ raft_store(uint64_t term, uint64_t index)
 }
 
 static void
-the_best_store_of_a_majority_founds(void **state)
+the_best_store_of_a_majority_bootstraps(void **state)
 {
 	static const struct {
 		const char *stores;
-		enum founding_step step;
+		enum bootstrap_step step;
 	} cases[] = {
-	    {"u", FOUNDING_FOUND},
-	    {"uuu", FOUNDING_FOUND},
-	    {"uu.", FOUNDING_FOUND_SOON},
-	    {"u..", FOUNDING_TOO_FEW},
-	    {"uu..", FOUNDING_TOO_FEW},
-	    {"l..", FOUNDING_TOO_FEW},
-	    {"uul", FOUNDING_NOT_BEST},
-	    {"luu", FOUNDING_FOUND},
+	    {"u", BOOTSTRAP_NOW},
+	    {"uuu", BOOTSTRAP_NOW},
+	    {"uu.", BOOTSTRAP_SOON},
+	    {"u..", BOOTSTRAP_TOO_FEW},
+	    {"uu..", BOOTSTRAP_TOO_FEW},
+	    {"l..", BOOTSTRAP_TOO_FEW},
+	    {"uul", BOOTSTRAP_NOT_BEST},
+	    {"luu", BOOTSTRAP_NOW},
 	    /* An upgrade needs a majority of the old stores, or all nodes. */
-	    {"21.", FOUNDING_FOUND_SOON},
-	    {"12.", FOUNDING_NOT_BEST},
-	    {"2u.", FOUNDING_TOO_FEW},
-	    {"20.", FOUNDING_TOO_FEW},
-	    {"u0.", FOUNDING_TOO_FEW},
-	    {"2uu", FOUNDING_FOUND},
-	    {"0u2", FOUNDING_NOT_BEST},
-	    {"l11", FOUNDING_NOT_BEST},
+	    {"21.", BOOTSTRAP_SOON},
+	    {"12.", BOOTSTRAP_NOT_BEST},
+	    {"2u.", BOOTSTRAP_TOO_FEW},
+	    {"20.", BOOTSTRAP_TOO_FEW},
+	    {"u0.", BOOTSTRAP_TOO_FEW},
+	    {"2uu", BOOTSTRAP_NOW},
+	    {"0u2", BOOTSTRAP_NOT_BEST},
+	    {"l11", BOOTSTRAP_NOT_BEST},
 	    /* So does a move from KurrentDB. */
-	    {"BA.", FOUNDING_FOUND_SOON},
-	    {"AB.", FOUNDING_NOT_BEST},
-	    {"AD.", FOUNDING_FOUND_SOON},
-	    {"DAA", FOUNDING_NOT_BEST},
-	    {"Cu.", FOUNDING_TOO_FEW},
-	    {"CX.", FOUNDING_TOO_FEW},
-	    {"uuC..", FOUNDING_TOO_FEW},
-	    {"Auu", FOUNDING_FOUND},
-	    {"uuA", FOUNDING_NOT_BEST},
-	    {"CCl", FOUNDING_NOT_BEST},
+	    {"BA.", BOOTSTRAP_SOON},
+	    {"AB.", BOOTSTRAP_NOT_BEST},
+	    {"AD.", BOOTSTRAP_SOON},
+	    {"DAA", BOOTSTRAP_NOT_BEST},
+	    {"Cu.", BOOTSTRAP_TOO_FEW},
+	    {"CX.", BOOTSTRAP_TOO_FEW},
+	    {"uuC..", BOOTSTRAP_TOO_FEW},
+	    {"Auu", BOOTSTRAP_NOW},
+	    {"uuA", BOOTSTRAP_NOT_BEST},
+	    {"CCl", BOOTSTRAP_NOT_BEST},
 	};
 	struct scene s;
 	size_t i;
@@ -92,11 +92,11 @@ empty_nodes_wait_for_a_log_that_one_of_them_has_heard_of(void **state)
 
 	(void)state;
 	scene_begin(&s, "uuA");
-	assert_true(founding_hears_of_move(&s.survey, &s.conf));
+	assert_true(bootstrap_hears_of_move(&s.view, &s.conf));
 	scene_begin(&s, "uu.");
-	assert_false(founding_hears_of_move(&s.survey, &s.conf));
+	assert_false(bootstrap_hears_of_move(&s.view, &s.conf));
 	s.nodes[2].move = PB__NODE_STATUS__MOVE__WAITING;
-	assert_int_equal(decide(&s), FOUNDING_TOO_FEW);
+	assert_int_equal(decide(&s), BOOTSTRAP_TOO_FEW);
 }
 
 static void
@@ -107,26 +107,26 @@ only_a_better_log_displaces_one_that_is_being_moved(void **state)
 	(void)state;
 	scene_begin(&s, "BBA");
 	s.nodes[2].move = PB__NODE_STATUS__MOVE__COPYING;
-	assert_int_equal(founding_best(&s.survey)->id, 2);
+	assert_int_equal(bootstrap_best(&s.view)->id, 2);
 	s.stores[3] = scene_store('C');
-	assert_int_equal(founding_best(&s.survey)->id, 3);
+	assert_int_equal(bootstrap_best(&s.view)->id, 3);
 }
 
 static void
 a_longer_log_yields_only_to_the_best_of_a_majority(void **state)
 {
-	struct scene_cluster room;
-	Pb__Cluster *c = scene_cluster(&room, OURS, "vv");
+	struct scene_cluster buffer;
+	Pb__Cluster *c = scene_cluster(&buffer, OURS, "vv");
 	struct scene s;
 
 	(void)state;
 	scene_begin(&s, "ACX");
-	room.origin = scene_store('B');
-	assert_true(founding_may_replace(&s.stores[1], c));
-	assert_false(founding_may_replace(&s.stores[2], c));
-	room.origin.has_quorum = true;
-	assert_true(founding_may_replace(&s.stores[2], c));
-	assert_false(founding_may_replace(&s.stores[3], c));
+	buffer.origin = scene_store('B');
+	assert_true(bootstrap_may_replace(&s.stores[1], c));
+	assert_false(bootstrap_may_replace(&s.stores[2], c));
+	buffer.origin.has_quorum = true;
+	assert_true(bootstrap_may_replace(&s.stores[2], c));
+	assert_false(bootstrap_may_replace(&s.stores[3], c));
 }
 
 static void
@@ -136,9 +136,9 @@ a_read_only_replicas_log_makes_no_majority(void **state)
 
 	(void)state;
 	scene_begin(&s, "BAu");
-	assert_true(founding_has_log_quorum(&s.survey, &s.conf));
+	assert_true(bootstrap_has_log_quorum(&s.view, &s.conf));
 	s.nodes[2].votes = false;
-	assert_false(founding_has_log_quorum(&s.survey, &s.conf));
+	assert_false(bootstrap_has_log_quorum(&s.view, &s.conf));
 }
 
 static void
@@ -149,12 +149,12 @@ a_tie_goes_by_votes_then_order_then_address(void **state)
 	(void)state;
 	scene_begin(&s, "uuu");
 	s.nodes[3].order = 0;
-	assert_int_equal(founding_best(&s.survey)->id, 3);
+	assert_int_equal(bootstrap_best(&s.view)->id, 3);
 	s.nodes[3].votes = false;
-	assert_int_equal(founding_best(&s.survey)->id, 1);
+	assert_int_equal(bootstrap_best(&s.view)->id, 1);
 	s.nodes[1].order = s.nodes[2].order;
 	s.nodes[1].listen = scene_address(9);
-	assert_int_equal(founding_best(&s.survey)->id, 2);
+	assert_int_equal(bootstrap_best(&s.view)->id, 2);
 }
 
 static void
@@ -169,7 +169,7 @@ a_later_term_beats_a_longer_log(void **state)
 	for (i = 0; i < ARRAY_SIZE(rising); i++)
 		for (k = 0; k < ARRAY_SIZE(rising); k++)
 			assert_int_equal(
-			    founding_compare(&rising[i], &rising[k]) > 0,
+			    bootstrap_compare(&rising[i], &rising[k]) > 0,
 			    i > k);
 }
 
@@ -181,13 +181,13 @@ only_listed_nodes_count_unless_there_are_seeds(void **state)
 	(void)state;
 	scene_begin(&s, "uu.");
 	s.nodes[2].listen = scene_address(9);
-	assert_int_equal(decide(&s), FOUNDING_TOO_FEW);
+	assert_int_equal(decide(&s), BOOTSTRAP_TOO_FEW);
 	s.conf.nseeds = 1;
-	assert_int_equal(decide(&s), FOUNDING_FOUND_SOON);
+	assert_int_equal(decide(&s), BOOTSTRAP_SOON);
 }
 
 static void
-nobody_founds_beside_a_member_or_a_former_one(void **state)
+nobody_bootstraps_beside_a_member_or_a_former_one(void **state)
 {
 	struct scene_cluster c;
 	struct scene s;
@@ -195,10 +195,10 @@ nobody_founds_beside_a_member_or_a_former_one(void **state)
 	(void)state;
 	scene_begin(&s, "uuu");
 	s.nodes[3].cluster = scene_cluster(&c, OURS, "..v");
-	assert_int_equal(decide(&s), FOUNDING_NO_LEADER);
+	assert_int_equal(decide(&s), BOOTSTRAP_NO_LEADER);
 	scene_begin(&s, "uuu");
 	s.nodes[1].was_member = true;
-	assert_int_equal(decide(&s), FOUNDING_NO_LEADER);
+	assert_int_equal(decide(&s), BOOTSTRAP_NO_LEADER);
 }
 
 static void
@@ -212,13 +212,13 @@ a_node_joins_the_leader_that_has_admitted_it(void **state)
 	scene_begin(&s, "uuu");
 	make_leader(&s, 2, scene_cluster(&theirs, THEIRS, ".v"));
 	s.nodes[2].term = 9;
-	assert_int_equal(decide(&s), FOUNDING_NOT_ADMITTED);
+	assert_int_equal(decide(&s), BOOTSTRAP_NOT_ADMITTED);
 	make_leader(&s, 3, scene_cluster(&ours, OURS, "s.v"));
 	assert_int_equal(
-	    founding_decide(&s.survey, &s.conf, &leader), FOUNDING_JOIN);
+	    bootstrap_decide(&s.view, &s.conf, &leader), BOOTSTRAP_JOIN);
 	assert_int_equal(leader->id, 3);
 	s.stores[1] = scene_store('l');
-	assert_int_equal(decide(&s), FOUNDING_OWN_EVENTS);
+	assert_int_equal(decide(&s), BOOTSTRAP_OWN_EVENTS);
 }
 
 static void
@@ -241,7 +241,7 @@ a_store_is_replaced_only_if_nothing_is_lost(void **state)
 		scene_cluster(&c, OURS, "v")->is_rebuilt = cases[i].is_rebuilt;
 		c.origin = scene_store(cases[i].origin);
 		v = scene_store(cases[i].store);
-		if (founding_may_replace(&v, &c.c) != cases[i].may)
+		if (bootstrap_may_replace(&v, &c.c) != cases[i].may)
 			fail_msg("case %zu", i);
 	}
 }
@@ -253,12 +253,12 @@ a_members_store_yields_to_a_successor_that_is_as_far(void **state)
 	struct scene_cluster c;
 
 	(void)state;
-	assert_true(founding_may_replace(&v, scene_cluster(&c, OURS, "v")));
-	assert_false(founding_may_replace(&v, scene_cluster(&c, THEIRS, "v")));
+	assert_true(bootstrap_may_replace(&v, scene_cluster(&c, OURS, "v")));
+	assert_false(bootstrap_may_replace(&v, scene_cluster(&c, THEIRS, "v")));
 	c.origin = raft_store(2, 50);
-	assert_true(founding_may_replace(&v, &c.c));
+	assert_true(bootstrap_may_replace(&v, &c.c));
 	c.origin = raft_store(2, 49);
-	assert_false(founding_may_replace(&v, &c.c));
+	assert_false(bootstrap_may_replace(&v, &c.c));
 }
 
 static void
@@ -267,23 +267,23 @@ lone_stores_are_equal_only_as_copies_of_an_origin(void **state)
 	Pb__StoreVersion a = scene_store('l'), b = a;
 
 	(void)state;
-	assert_false(founding_is_equal(&a, &b));
+	assert_false(bootstrap_is_equal(&a, &b));
 	a.commit = b.commit = OURS;
-	assert_true(founding_is_equal(&a, &b));
+	assert_true(bootstrap_is_equal(&a, &b));
 	b.position++;
-	assert_false(founding_is_equal(&a, &b));
+	assert_false(bootstrap_is_equal(&a, &b));
 }
 
 /* Each has an account admin of its own. */
 static void
-untouched_stores_are_equal_only_if_they_are_empty(void **state)
+pristine_stores_are_equal_only_if_they_are_empty(void **state)
 {
 	Pb__StoreVersion a = scene_store('u'), b = a;
 
 	(void)state;
-	assert_true(founding_is_equal(&a, &b));
+	assert_true(bootstrap_is_equal(&a, &b));
 	a.position = b.position = 4;
-	assert_false(founding_is_equal(&a, &b));
+	assert_false(bootstrap_is_equal(&a, &b));
 }
 
 static void
@@ -293,10 +293,10 @@ the_first_write_needs_a_majority_of_those_that_vote(void **state)
 
 	(void)state;
 	scene_begin(&s, "uuu..");
-	assert_int_equal(founding_voters_needed(&s.survey, &s.conf), 3);
+	assert_int_equal(bootstrap_voters_needed(&s.view, &s.conf), 3);
 	scene_begin(&s, "uuuuu");
 	s.nodes[4].votes = s.nodes[5].votes = false;
-	assert_int_equal(founding_voters_needed(&s.survey, &s.conf), 2);
+	assert_int_equal(bootstrap_voters_needed(&s.view, &s.conf), 2);
 }
 
 /* Each side is its origin, and 'w' if it waits for voters or 'r' if it runs. */
@@ -317,7 +317,7 @@ gives_up(const char *our_side, const char *their_side, bool has_lower_id)
 		make_leader(&s, i + 1, &c[i].c);
 		s.nodes[i + 1].is_untouched = sides[i][0] == 'u';
 	}
-	return founding_find_rival(&s.survey, &s.conf) != NULL;
+	return bootstrap_find_rival(&s.view, &s.conf) != NULL;
 }
 
 static void
@@ -350,11 +350,11 @@ only_an_unused_cluster_yields_to_a_late_node_with_events(void **state)
 	(void)state;
 	scene_begin(&s, "uul");
 	s.nodes[1].cluster = scene_cluster(&c, OURS, "vv");
-	assert_null(founding_find_rival(&s.survey, &s.conf));
+	assert_null(bootstrap_find_rival(&s.view, &s.conf));
 	s.nodes[1].is_untouched = true;
-	assert_ptr_equal(founding_find_rival(&s.survey, &s.conf), &s.nodes[3]);
+	assert_ptr_equal(bootstrap_find_rival(&s.view, &s.conf), &s.nodes[3]);
 	s.conf.nnodes = 2;
-	assert_null(founding_find_rival(&s.survey, &s.conf));
+	assert_null(bootstrap_find_rival(&s.view, &s.conf));
 }
 
 static void
@@ -367,11 +367,11 @@ a_successor_was_rebuilt_from_this_cluster(void **state)
 	scene_begin(&s, "uu");
 	s.nodes[1].cluster = scene_cluster(&ours, OURS, "vv");
 	s.nodes[2].cluster = scene_cluster(&theirs, THEIRS, ".v");
-	assert_null(founding_find_successor(&s.survey));
+	assert_null(bootstrap_find_successor(&s.view));
 	theirs.origin = raft_store(1, 5);
-	assert_ptr_equal(founding_find_successor(&s.survey), &s.nodes[2]);
+	assert_ptr_equal(bootstrap_find_successor(&s.view), &s.nodes[2]);
 	theirs.c.voters_needed = 2;
-	assert_null(founding_find_successor(&s.survey));
+	assert_null(bootstrap_find_successor(&s.view));
 }
 
 static void
@@ -383,7 +383,7 @@ with_seeds_only_voters_count_toward_the_size(void **state)
 	scene_begin(&s, "uuu");
 	s.conf.nseeds = 1;
 	s.nodes[2].votes = s.nodes[3].votes = false;
-	assert_int_equal(decide(&s), FOUNDING_TOO_FEW);
+	assert_int_equal(decide(&s), BOOTSTRAP_TOO_FEW);
 }
 
 int
@@ -391,7 +391,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(with_seeds_only_voters_count_toward_the_size),
-	    cmocka_unit_test(the_best_store_of_a_majority_founds),
+	    cmocka_unit_test(the_best_store_of_a_majority_bootstraps),
 	    cmocka_unit_test(
 		empty_nodes_wait_for_a_log_that_one_of_them_has_heard_of),
 	    cmocka_unit_test(
@@ -402,13 +402,13 @@ main(void)
 	    cmocka_unit_test(a_tie_goes_by_votes_then_order_then_address),
 	    cmocka_unit_test(a_later_term_beats_a_longer_log),
 	    cmocka_unit_test(only_listed_nodes_count_unless_there_are_seeds),
-	    cmocka_unit_test(nobody_founds_beside_a_member_or_a_former_one),
+	    cmocka_unit_test(nobody_bootstraps_beside_a_member_or_a_former_one),
 	    cmocka_unit_test(a_node_joins_the_leader_that_has_admitted_it),
 	    cmocka_unit_test(a_store_is_replaced_only_if_nothing_is_lost),
 	    cmocka_unit_test(
 		a_members_store_yields_to_a_successor_that_is_as_far),
 	    cmocka_unit_test(lone_stores_are_equal_only_as_copies_of_an_origin),
-	    cmocka_unit_test(untouched_stores_are_equal_only_if_they_are_empty),
+	    cmocka_unit_test(pristine_stores_are_equal_only_if_they_are_empty),
 	    cmocka_unit_test(
 		the_first_write_needs_a_majority_of_those_that_vote),
 	    cmocka_unit_test(of_two_clusters_at_most_one_is_given_up),

@@ -11,13 +11,13 @@ is_accepted(const Pb__NodeStatus *status)
 	Pb__NodeStatus *read;
 	struct buf b = {0};
 
-	survey_pack(&b, &status->base);
-	read = survey_read_status(buf_slice(&b));
+	cluster_view_pack(&b, &status->base);
+	read = cluster_view_read_status(buf_slice(&b));
 	buf_fini(&b);
 	if (read == NULL)
 		return false;
 	assert_string_equal(read->listen, status->listen);
-	survey_free_status(read);
+	cluster_view_free_status(read);
 	return true;
 }
 
@@ -58,11 +58,11 @@ a_malformed_status_is_refused(void **state)
 	s.nodes[10].is_leader = true;
 	s.nodes[11].known = known;
 	s.nodes[11].n_known = 1;
-	for (n = 1; n <= s.survey.n; n++)
+	for (n = 1; n <= s.view.n; n++)
 		if (is_accepted(&s.nodes[n]))
 			fail_msg("node %zu was accepted", n);
-	assert_null(survey_read_status(slice_str("")));
-	assert_null(survey_read_status(slice_str("\xff")));
+	assert_null(cluster_view_read_status(slice_str("")));
+	assert_null(cluster_view_read_status(slice_str("\xff")));
 }
 
 static void
@@ -94,12 +94,12 @@ a_silent_node_is_not_found(void **state)
 
 	(void)state;
 	scene_begin(&s, "u.u");
-	assert_ptr_equal(survey_self(&s.survey), &s.nodes[1]);
-	assert_null(survey_find(&s.survey, 2));
-	assert_null(survey_find_at(&s.survey, "h2:1"));
-	assert_ptr_equal(survey_find(&s.survey, 3), &s.nodes[3]);
-	assert_ptr_equal(survey_find_at(&s.survey, "h3:1"), &s.nodes[3]);
-	assert_ptr_equal(s.survey.nodes[2].status, &s.nodes[2]);
+	assert_ptr_equal(cluster_view_self(&s.view), &s.nodes[1]);
+	assert_null(cluster_view_find(&s.view, 2));
+	assert_null(cluster_view_find_at(&s.view, "h2:1"));
+	assert_ptr_equal(cluster_view_find(&s.view, 3), &s.nodes[3]);
+	assert_ptr_equal(cluster_view_find_at(&s.view, "h3:1"), &s.nodes[3]);
+	assert_ptr_equal(s.view.nodes[2].status, &s.nodes[2]);
 }
 
 static void
@@ -117,9 +117,9 @@ the_leader_is_the_one_with_the_highest_term(void **state)
 		s.nodes[n].term = n;
 	}
 	s.nodes[3].cluster = scene_cluster(&theirs, 8, "..v");
-	assert_ptr_equal(survey_leader(&s.survey, 7), &s.nodes[2]);
-	assert_ptr_equal(survey_leader(&s.survey, 0), &s.nodes[3]);
-	assert_null(survey_leader(&s.survey, 9));
+	assert_ptr_equal(cluster_view_leader(&s.view, 7), &s.nodes[2]);
+	assert_ptr_equal(cluster_view_leader(&s.view, 0), &s.nodes[3]);
+	assert_null(cluster_view_leader(&s.view, 9));
 }
 
 static void
@@ -140,8 +140,8 @@ a_majority_is_one_of_the_voters(void **state)
 	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		scene_begin(&s, cases[i].heard);
 		scene_cluster(&c, 7, cases[i].members);
-		if (survey_has_majority(&s.survey, &c.c, cases[i].without) !=
-		    cases[i].has)
+		if (cluster_view_has_majority(
+			&s.view, &c.c, cases[i].without) != cases[i].has)
 			fail_msg("case %zu", i);
 	}
 }

@@ -33,7 +33,7 @@ plan(void)
 	const Pb__ClusterMember *m = &change.member;
 	char letter;
 
-	if (!membership_plan(&s.survey, &s.conf, &change))
+	if (!reconfiguration_plan(&s.view, &s.conf, &change))
 		return "";
 	letter = m->is_voter ? 'v' : m->may_vote ? 's' : 'r';
 	snprintf(text, sizeof(text), "%d%c %s", (int)m->id,
@@ -199,8 +199,8 @@ begin_with_gossip_seeds(const char *stores, const char *members)
 	s.conf.nnodes = s.conf.nseeds = 1;
 	s.conf.seeds_are_http = true;
 	s.conf.size = 3;
-	for (i = s.survey.nheard; i < s.survey.n; i++)
-		s.survey.nodes[i].age_ms = MEMBERSHIP_GONE_MS;
+	for (i = s.view.nheard; i < s.view.n; i++)
+		s.view.nodes[i].age_ms = RECONFIGURATION_GONE_MS;
 }
 
 static void
@@ -235,7 +235,7 @@ a_short_silence_or_plain_seeds_replace_nobody(void **state)
 {
 	(void)state;
 	begin_with_gossip_seeds("uu.u", "vvv");
-	s.survey.nodes[3].age_ms--;
+	s.view.nodes[3].age_ms--;
 	assert_string_equal(plan(), "");
 	begin_with_gossip_seeds("uu.u", "vvv");
 	s.conf.seeds_are_http = false;

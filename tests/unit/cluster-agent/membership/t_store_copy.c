@@ -105,7 +105,7 @@ expect_new_store(const struct fixture *f)
 }
 
 static bool
-go_on(void *arg)
+proceed(void *arg)
 {
 	return *(bool *)arg;
 }
@@ -143,13 +143,13 @@ fetch(const struct fixture *f, struct sender s)
 	if (s.extra_file != NULL)
 		add_file(&wire, s.extra_file);
 	if (!s.hangs_up)
-		channel_add_head(&wire, FRAME_ANSWER, 0);
+		channel_add_head(&wire, FRAME_REPLY, 0);
 	assert_int_equal(
 	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
 	assert_int_equal(write(fds[1], wire.p, wire.n), wire.n);
 	shutdown(fds[1], SHUT_WR);
 	c.fd = fds[0];
-	e = store_copy_fetch(f->dir, &c, go_on, &is_wanted);
+	e = store_copy_fetch(f->dir, &c, proceed, &is_wanted);
 	channel_close(&c);
 	close(fds[1]);
 	buf_fini(&wire);

@@ -206,7 +206,7 @@ a_log_that_takes_several_transactions_is_applied_whole(void **state)
 }
 
 static void
-the_tables_note_the_members_and_when_there_were_enough(void **state)
+the_tables_record_the_members_and_when_there_were_enough(void **state)
 {
 	static const struct {
 		size_t voters;
@@ -258,7 +258,7 @@ main(void)
 	    LOG_TEST(parts_are_applied_when_the_last_one_is_there),
 	    LOG_TEST(parts_that_a_leader_abandoned_have_no_effect),
 	    LOG_TEST(a_log_that_takes_several_transactions_is_applied_whole),
-	    LOG_TEST(the_tables_note_the_members_and_when_there_were_enough),
+	    LOG_TEST(the_tables_record_the_members_and_when_there_were_enough),
 	    LOG_TEST(a_malformed_write_set_is_not_skipped),
 	    LOG_TEST(malformed_members_are_not_skipped),
 	};

@@ -26,7 +26,8 @@ deliver(struct rig *r, const Pb__RaftMessage *m)
 	const Pb__RaftMessage *result = NULL, *next;
 
 	assert_true(rig_receive(r, m));
-	while ((next = rig_take(m->sender, RAFT_APPEND_ENTRIES_RESULT)) != NULL)
+	while ((next = rig_pop_sent(m->sender, RAFT_APPEND_ENTRIES_RESULT)) !=
+	       NULL)
 		result = next;
 	assert_non_null(result);
 	return result;
@@ -53,7 +54,7 @@ static const Pb__RaftMessage *
 ask_for_vote(struct rig *r, Pb__RaftMessage m)
 {
 	assert_true(rig_receive(r, &m));
-	return rig_take(m.sender, RAFT_REQUEST_VOTE_RESULT);
+	return rig_pop_sent(m.sender, RAFT_REQUEST_VOTE_RESULT);
 }
 
 static bool
@@ -86,10 +87,10 @@ a_new_leader_replaces_entries_that_are_not_committed(void **state)
 	rig_start(r, "vvv");
 	append(r, heartbeat(1, 10), "111");
 	assert_int_equal(append(r, heartbeat(2, 11), "2")->log_index, 12);
-	assert_int_equal(consensus_look(r->consensus).last.index, 12);
-	assert_int_equal(consensus_look(r->consensus).last.term, 2);
+	assert_int_equal(consensus_status(r->consensus).last.index, 12);
+	assert_int_equal(consensus_status(r->consensus).last.term, 2);
 	assert_int_equal(append(r, heartbeat(1, 13), "1")->term, 2);
-	assert_int_equal(consensus_look(r->consensus).leader, 3);
+	assert_int_equal(consensus_status(r->consensus).leader, 3);
 }
 
 static void
@@ -131,9 +132,9 @@ of_two_changes_of_members_only_the_second_is_rolled_back(void **state)
 	change_members(r, 10, "vvvv");
 	change_members(r, 11, "vvvvv");
 	append(r, heartbeat(2, 11), "2");
-	rig_pass(r, 2 * RIG_TIMEOUT_MS);
-	assert_non_null(rig_take(4, RAFT_REQUEST_VOTE));
-	assert_null(rig_take(5, RAFT_REQUEST_VOTE));
+	rig_advance(r, 2 * RIG_TIMEOUT_MS);
+	assert_non_null(rig_pop_sent(4, RAFT_REQUEST_VOTE));
+	assert_null(rig_pop_sent(5, RAFT_REQUEST_VOTE));
 }
 
 static void
@@ -144,8 +145,8 @@ a_change_of_members_in_the_log_holds_after_a_restart(void **state)
 	rig_start(r, "vvv");
 	change_members(r, 10, "vvvv");
 	rig_start(r, "vvv");
-	rig_pass(r, 2 * RIG_TIMEOUT_MS);
-	assert_non_null(rig_take(4, RAFT_REQUEST_VOTE));
+	rig_advance(r, 2 * RIG_TIMEOUT_MS);
+	assert_non_null(rig_pop_sent(4, RAFT_REQUEST_VOTE));
 }
 
 static void
@@ -157,10 +158,10 @@ a_copy_is_needed_only_without_the_leaders_snapshot(void **state)
 	rig_start(r, "vvv");
 	marker.log_index = 12;
 	assert_true(rig_receive(r, &marker));
-	assert_true(consensus_look(r->consensus).needs_copy);
+	assert_true(consensus_status(r->consensus).needs_copy);
 	append(r, heartbeat(1, 10), "11");
 	assert_int_equal(deliver(r, &marker)->log_index, 12);
-	assert_false(consensus_look(r->consensus).needs_copy);
+	assert_false(consensus_status(r->consensus).needs_copy);
 }
 
 static void
@@ -168,21 +169,21 @@ tables_that_a_leader_contradicts_need_a_copy(void **state)
 {
 	Pb__RaftMessage m = heartbeat(1, 10);
 	struct rig *r = *state;
-	struct consensus_view v;
+	struct consensus_status v;
 
 	rig_start(r, "vvv");
 	m.commit = 11;
 	append(r, m, "1");
-	consensus_note_applied(r->consensus, 11);
+	consensus_set_applied(r->consensus, 11);
 	m = heartbeat(2, 10);
 	rig_add_writes(&m, "2");
 	assert_true(rig_receive(r, &m));
 	m = heartbeat(2, 10);
 	assert_true(rig_receive(r, &m));
-	v = consensus_look(r->consensus);
+	v = consensus_status(r->consensus);
 	assert_true(v.needs_copy);
 	assert_false(v.is_caught_up);
-	assert_null(rig_take(3, RAFT_APPEND_ENTRIES_RESULT));
+	assert_null(rig_pop_sent(3, RAFT_APPEND_ENTRIES_RESULT));
 }
 
 /* The old leader would drop a result with an absurd index as malformed. */
@@ -208,7 +209,7 @@ a_full_disk_takes_no_entries_and_still_answers(void **state)
 	consensus_advise(
 	    r->consensus, &(struct consensus_advice){.is_disk_full = true});
 	assert_int_equal(append(r, heartbeat(1, 10), "11")->log_index, 10);
-	assert_int_equal(consensus_look(r->consensus).last.index, 10);
+	assert_int_equal(consensus_status(r->consensus).last.index, 10);
 }
 
 static void
@@ -223,7 +224,7 @@ a_full_disk_takes_a_new_leaders_barrier(void **state)
 	rig_add_writes(&m, "11");
 	m.entries[0]->type = RAFT_BARRIER;
 	assert_int_equal(deliver(r, &m)->log_index, 11);
-	assert_int_equal(consensus_look(r->consensus).last.index, 11);
+	assert_int_equal(consensus_status(r->consensus).last.index, 11);
 }
 
 static void
@@ -238,7 +239,7 @@ it_is_a_replica_once_it_has_caught_up(void **state)
 	append(r, m, "11");
 	role_look(r->role, &v);
 	assert_int_equal(v.kind, ROLE_NONE);
-	consensus_note_applied(r->consensus, 12);
+	consensus_set_applied(r->consensus, 12);
 	role_look(r->role, &v);
 	assert_int_equal(v.kind, ROLE_REPLICA);
 	assert_string_equal(v.url, "http://n2");
@@ -252,10 +253,10 @@ it_votes_as_soon_as_its_promise_has_expired(void **state)
 
 	rig_start(r, "vvv");
 	append(r, heartbeat(1, 10), "");
-	rig_pass(r, RIG_TIMEOUT_MS - 1);
+	rig_advance(r, RIG_TIMEOUT_MS - 1);
 	assert_null(ask_for_vote(r, request));
-	assert_int_equal(consensus_look(r->consensus).term, 1);
-	rig_pass(r, 1);
+	assert_int_equal(consensus_status(r->consensus).term, 1);
+	rig_advance(r, 1);
 	assert_true(is_granted(ask_for_vote(r, request)));
 }
 
@@ -286,15 +287,15 @@ static void
 a_vote_is_on_the_disk_and_is_the_only_one_of_its_term(void **state)
 {
 	struct rig *r = *state;
-	struct node_state stored;
+	struct term_and_vote stored;
 
 	rig_start(r, "vvv");
 	assert_true(
 	    is_granted(ask_for_vote(r, rig_message(RAFT_REQUEST_VOTE, 3, 2))));
-	assert_int_equal(node_state_open(&stored, r->folder), ERR_OK);
+	assert_int_equal(term_and_vote_open(&stored, r->folder), ERR_OK);
 	assert_int_equal(stored.term, 2);
 	assert_int_equal(stored.vote, 3);
-	node_state_close(&stored);
+	term_and_vote_close(&stored);
 	rig_start(r, "vvv");
 	assert_false(
 	    is_granted(ask_for_vote(r, rig_message(RAFT_REQUEST_VOTE, 2, 2))));
@@ -308,8 +309,8 @@ a_standby_votes_when_asked_and_does_not_campaign(void **state)
 	rig_start(r, "svv");
 	assert_true(
 	    is_granted(ask_for_vote(r, rig_message(RAFT_REQUEST_VOTE, 2, 2))));
-	rig_pass(r, 2 * RIG_TIMEOUT_MS);
-	assert_null(rig_take(2, RAFT_REQUEST_VOTE));
+	rig_advance(r, 2 * RIG_TIMEOUT_MS);
+	assert_null(rig_pop_sent(2, RAFT_REQUEST_VOTE));
 }
 
 static void
@@ -337,11 +338,11 @@ a_late_pre_vote_does_not_raise_a_followers_term(void **state)
 	vote.is_granted = vote.is_pre_vote = true;
 	rig_start(r, "vvv");
 	assert_true(rig_receive(r, &vote));
-	assert_int_equal(consensus_look(r->consensus).term, 1);
-	rig_pass(r, 2 * RIG_TIMEOUT_MS);
+	assert_int_equal(consensus_status(r->consensus).term, 1);
+	rig_advance(r, 2 * RIG_TIMEOUT_MS);
 	append(r, heartbeat(1, 10), "");
 	assert_true(rig_receive(r, &vote));
-	assert_int_equal(consensus_look(r->consensus).term, 1);
+	assert_int_equal(consensus_status(r->consensus).term, 1);
 }
 
 static void
@@ -352,10 +353,10 @@ an_outranked_node_campaigns_one_timeout_later(void **state)
 	rig_start(r, "vvv");
 	consensus_advise(
 	    r->consensus, &(struct consensus_advice){.is_outranked = true});
-	rig_pass(r, 2 * RIG_TIMEOUT_MS - 1);
-	assert_null(rig_take(2, RAFT_REQUEST_VOTE));
-	rig_pass(r, RIG_TIMEOUT_MS + 1);
-	assert_non_null(rig_take(2, RAFT_REQUEST_VOTE));
+	rig_advance(r, 2 * RIG_TIMEOUT_MS - 1);
+	assert_null(rig_pop_sent(2, RAFT_REQUEST_VOTE));
+	rig_advance(r, RIG_TIMEOUT_MS + 1);
+	assert_non_null(rig_pop_sent(2, RAFT_REQUEST_VOTE));
 }
 
 static void
@@ -369,7 +370,7 @@ messages_for_another_node_or_cluster_are_ignored(void **state)
 	m[1].receiver = 3;
 	assert_true(rig_receive(r, &m[0]));
 	assert_true(rig_receive(r, &m[1]));
-	assert_int_equal(consensus_look(r->consensus).term, 1);
+	assert_int_equal(consensus_status(r->consensus).term, 1);
 }
 
 static void
@@ -396,7 +397,7 @@ malformed_messages_are_refused(void **state)
 		if (rig_receive(r, &m[i]))
 			fail_msg("message %zu was taken", i);
 	assert_false(consensus_receive(r->consensus, slice_str("\xff")));
-	assert_int_equal(consensus_look(r->consensus).term, 1);
+	assert_int_equal(consensus_status(r->consensus).term, 1);
 }
 
 static void
@@ -422,7 +423,7 @@ malformed_entries_are_refused(void **state)
 	rig_add_members(&m, "vvv");
 	m.n_entries = 2;
 	assert_false(rig_receive(r, &m));
-	assert_int_equal(consensus_look(r->consensus).last.index, 10);
+	assert_int_equal(consensus_status(r->consensus).last.index, 10);
 }
 
 static void

@@ -44,7 +44,7 @@ become_master(struct rig *r)
 	rig_start(r, "vvv");
 	rig_elect(r);
 	confirm(r, 2, BARRIER);
-	consensus_note_applied(r->consensus, BARRIER);
+	consensus_set_applied(r->consensus, BARRIER);
 	assert_true(role_is_master(r->role, NULL));
 	rig_drop_sent();
 }
@@ -54,7 +54,7 @@ static void
 become_sole_master(struct rig *r, const char *members)
 {
 	rig_start(r, members);
-	consensus_note_applied(r->consensus, BARRIER);
+	consensus_set_applied(r->consensus, BARRIER);
 	assert_true(role_is_master(r->role, NULL));
 }
 
@@ -73,10 +73,10 @@ write_bytes(struct rig *r, size_t n)
 {
 	char *rows = xcalloc(1, n);
 	struct txn_proposal p = {
-	    slice(rows, n), consensus_look(r->consensus).last};
+	    slice(rows, n), consensus_status(r->consensus).last};
 
 	assert_int_equal(consensus_propose(r->consensus, &p), ERR_OK);
-	consensus_note_applied(r->consensus, p.entry.index);
+	consensus_set_applied(r->consensus, p.entry.index);
 	free(rows);
 	return p.entry.index;
 }
@@ -85,11 +85,11 @@ write_bytes(struct rig *r, size_t n)
 static size_t
 count_entries_sent(uint64_t receiver)
 {
-	const Pb__RaftMessage *m = rig_take(receiver, RAFT_APPEND_ENTRIES);
+	const Pb__RaftMessage *m = rig_pop_sent(receiver, RAFT_APPEND_ENTRIES);
 	size_t n = 0;
 
 	assert_non_null(m);
-	for (; m != NULL; m = rig_take(receiver, RAFT_APPEND_ENTRIES))
+	for (; m != NULL; m = rig_pop_sent(receiver, RAFT_APPEND_ENTRIES))
 		n += m->n_entries;
 	return n;
 }
@@ -101,12 +101,12 @@ it_is_master_once_an_entry_of_its_term_is_applied(void **state)
 
 	rig_start(r, "vvv");
 	rig_elect(r);
-	assert_int_equal(consensus_look(r->consensus).last.index, BARRIER);
-	assert_int_equal(consensus_look(r->consensus).last.term, TERM);
+	assert_int_equal(consensus_status(r->consensus).last.index, BARRIER);
+	assert_int_equal(consensus_status(r->consensus).last.term, TERM);
 	confirm(r, 2, BARRIER);
 	assert_int_equal(consensus_await_commit(r->consensus, 0), BARRIER);
 	assert_false(role_is_master(r->role, NULL));
-	consensus_note_applied(r->consensus, BARRIER);
+	consensus_set_applied(r->consensus, BARRIER);
 	assert_true(role_is_master(r->role, NULL));
 }
 
@@ -117,10 +117,10 @@ a_sole_voter_leads_in_a_new_term_after_each_start(void **state)
 
 	rig_start(r, "vs");
 	assert_true(consensus_leads(r->consensus));
-	assert_int_equal(consensus_look(r->consensus).term, 2);
+	assert_int_equal(consensus_status(r->consensus).term, 2);
 	rig_start(r, "vs");
-	assert_int_equal(consensus_look(r->consensus).term, 3);
-	assert_int_equal(consensus_look(r->consensus).last.term, 3);
+	assert_int_equal(consensus_status(r->consensus).term, 3);
+	assert_int_equal(consensus_status(r->consensus).last.term, 3);
 }
 
 static void
@@ -130,9 +130,9 @@ the_lease_ends_before_the_promises_do(void **state)
 	struct rig *r = *state;
 
 	become_master(r);
-	rig_pass(r, RIG_TIMEOUT_MS / 2);
+	rig_advance(r, RIG_TIMEOUT_MS / 2);
 	assert_true(role_is_master(r->role, NULL));
-	rig_pass(r, RIG_TIMEOUT_MS / 2 - 1);
+	rig_advance(r, RIG_TIMEOUT_MS / 2 - 1);
 	assert_true(consensus_leads(r->consensus));
 	assert_false(role_is_master(r->role, NULL));
 	assert_int_equal(consensus_propose(r->consensus, &p), ERR_NOT_MASTER);
@@ -148,8 +148,8 @@ a_standby_does_not_extend_the_lease(void **state)
 	rig_start(r, "vvs");
 	rig_elect(r);
 	confirm(r, 2, BARRIER);
-	consensus_note_applied(r->consensus, BARRIER);
-	rig_pass(r, RIG_TIMEOUT_MS - 1);
+	consensus_set_applied(r->consensus, BARRIER);
+	rig_advance(r, RIG_TIMEOUT_MS - 1);
 	confirm(r, 3, BARRIER);
 	assert_false(role_is_master(r->role, NULL));
 }
@@ -174,7 +174,7 @@ it_ignores_a_second_leader_of_its_term(void **state)
 
 	become_master(r);
 	assert_true(rig_receive(r, &m));
-	assert_null(rig_take(3, RAFT_APPEND_ENTRIES_RESULT));
+	assert_null(rig_pop_sent(3, RAFT_APPEND_ENTRIES_RESULT));
 	assert_true(role_is_master(r->role, NULL));
 }
 
@@ -200,11 +200,12 @@ followers_hear_of_a_commit_when_the_master_has_applied_it(void **state)
 	rig_elect(r);
 	confirm(r, 2, BARRIER);
 	rig_drop_sent();
-	rig_pass(r, RIG_BEAT_MS);
-	assert_int_equal(rig_take(2, RAFT_APPEND_ENTRIES)->commit, RIG_APPLIED);
+	rig_advance(r, RIG_HEARTBEAT_MS);
+	assert_int_equal(
+	    rig_pop_sent(2, RAFT_APPEND_ENTRIES)->commit, RIG_APPLIED);
 	rig_drop_sent();
-	consensus_note_applied(r->consensus, BARRIER);
-	assert_int_equal(rig_take(2, RAFT_APPEND_ENTRIES)->commit, BARRIER);
+	consensus_set_applied(r->consensus, BARRIER);
+	assert_int_equal(rig_pop_sent(2, RAFT_APPEND_ENTRIES)->commit, BARRIER);
 }
 
 static void
@@ -213,12 +214,12 @@ entries_are_sent_again_only_after_a_rejection(void **state)
 	struct rig *r = *state;
 
 	become_master(r);
-	rig_pass(r, RIG_BEAT_MS);
+	rig_advance(r, RIG_HEARTBEAT_MS);
 	assert_int_equal(count_entries_sent(3), 1);
-	rig_pass(r, RIG_BEAT_MS);
+	rig_advance(r, RIG_HEARTBEAT_MS);
 	assert_int_equal(count_entries_sent(3), 0);
 	reject(r, BARRIER, RIG_APPLIED);
-	rig_pass(r, RIG_BEAT_MS);
+	rig_advance(r, RIG_HEARTBEAT_MS);
 	assert_int_equal(count_entries_sent(3), 1);
 }
 
@@ -244,7 +245,8 @@ a_change_of_members_travels_alone(void **state)
 	reject(r, 14, RIG_APPLIED);
 	for (i = 0; i < ARRAY_SIZE(expected); i++)
 		assert_int_equal(
-		    rig_take(3, RAFT_APPEND_ENTRIES)->n_entries, expected[i]);
+		    rig_pop_sent(3, RAFT_APPEND_ENTRIES)->n_entries,
+		    expected[i]);
 }
 
 static void
@@ -260,7 +262,7 @@ members_change_one_at_a_time(void **state)
 	assert_int_equal(
 	    consensus_change_member(r->consensus, RIG_MEMBERS_INDEX, &m, false),
 	    ERR_OK);
-	rig_settle(r);
+	rig_await_flush(r);
 	assert_int_equal(
 	    consensus_change_member(r->consensus, 12, &m, true), ERR_BUSY);
 	confirm(r, 2, 12);
@@ -284,12 +286,12 @@ it_hands_over_to_the_preferred_successor(void **state)
 	become_master(r);
 	prefer_successors(r, 3, 2);
 	consensus_resign(r->consensus);
-	rig_pass(r, 1);
+	rig_advance(r, 1);
 	assert_false(role_is_master(r->role, NULL));
-	assert_null(rig_take(2, RAFT_TIMEOUT_NOW));
+	assert_null(rig_pop_sent(2, RAFT_TIMEOUT_NOW));
 	confirm(r, 3, BARRIER);
-	rig_pass(r, 1);
-	assert_non_null(rig_take(3, RAFT_TIMEOUT_NOW));
+	rig_advance(r, 1);
+	assert_non_null(rig_pop_sent(3, RAFT_TIMEOUT_NOW));
 	assert_false(role_is_master(r->role, NULL));
 }
 
@@ -301,9 +303,9 @@ it_hands_over_to_another_if_that_one_lags(void **state)
 	become_master(r);
 	prefer_successors(r, 3, 2);
 	consensus_resign(r->consensus);
-	rig_pass(r, 1);
-	rig_pass(r, RIG_TIMEOUT_MS / 2);
-	assert_non_null(rig_take(2, RAFT_TIMEOUT_NOW));
+	rig_advance(r, 1);
+	rig_advance(r, RIG_TIMEOUT_MS / 2);
+	assert_non_null(rig_pop_sent(2, RAFT_TIMEOUT_NOW));
 }
 
 static void
@@ -313,7 +315,7 @@ without_a_successor_it_stays(void **state)
 
 	become_master(r);
 	consensus_resign(r->consensus);
-	rig_pass(r, 1);
+	rig_advance(r, 1);
 	assert_true(role_is_master(r->role, NULL));
 }
 
@@ -328,12 +330,12 @@ it_steps_down_for_a_follower_that_lost_confirmed_entries(void **state)
 	confirm(r, 3, BARRIER);
 	for (i = 0; i <= 10; i++) {
 		assert_true(role_is_master(r->role, NULL));
-		rig_pass(r, 100);
+		rig_advance(r, 100);
 		confirm(r, 2, BARRIER);
 		reject(r, BARRIER, RIG_APPLIED);
 	}
-	rig_pass(r, 1);
-	assert_non_null(rig_take(2, RAFT_TIMEOUT_NOW));
+	rig_advance(r, 1);
+	assert_non_null(rig_pop_sent(2, RAFT_TIMEOUT_NOW));
 }
 
 static void
@@ -369,7 +371,8 @@ a_write_on_tables_that_lack_an_entry_has_to_be_repeated(void **state)
 	become_sole_master(r, "v");
 	write_bytes(r, 1);
 	assert_int_equal(consensus_propose(r->consensus, &p), ERR_DEADLOCK);
-	assert_int_equal(consensus_look(r->consensus).last.index, BARRIER + 1);
+	assert_int_equal(
+	    consensus_status(r->consensus).last.index, BARRIER + 1);
 }
 
 static bool
@@ -388,7 +391,7 @@ write_and_trim(struct rig *r, uint64_t pinned, bool can_flush)
 	for (i = 0; i < 8; i++)
 		write_bytes(r, RAFT_NODE_PART_BYTES);
 	consensus_pin(r->consensus, pinned);
-	consensus_tend_log(r->consensus, BARRIER, flush_tables, &can_flush);
+	consensus_trim_log(r->consensus, BARRIER, flush_tables, &can_flush);
 	rig_drop_sent();
 	return raft_log_first(r->log);
 }
@@ -414,8 +417,8 @@ a_follower_with_the_first_kept_entry_needs_no_copy(void **state)
 	assert_true(first > BARRIER);
 	confirm(r, 3, first);
 	assert_int_equal(count_entries_sent(3),
-	    consensus_look(r->consensus).last.index - first);
-	assert_null(rig_take(3, RAFT_INSTALL_SNAPSHOT));
+	    consensus_status(r->consensus).last.index - first);
+	assert_null(rig_pop_sent(3, RAFT_INSTALL_SNAPSHOT));
 }
 
 static void
@@ -426,7 +429,7 @@ a_follower_behind_the_log_is_told_to_copy(void **state)
 	const Pb__RaftMessage *marker;
 
 	confirm(r, 3, BARRIER);
-	assert_non_null(marker = rig_take(3, RAFT_INSTALL_SNAPSHOT));
+	assert_non_null(marker = rig_pop_sent(3, RAFT_INSTALL_SNAPSHOT));
 	/* With a later entry, followers that the log can serve would copy. */
 	assert_int_equal(marker->log_index, first);
 }

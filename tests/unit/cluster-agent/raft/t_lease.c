@@ -13,7 +13,7 @@ calm_timeout(void)
 {
 	struct election_timeout t = lease_first_timeout(HEARTBEAT_MS, -CALM_MS);
 
-	lease_note_delay(&t, 1, 0);
+	lease_record_delay(&t, 1, 0);
 	return t;
 }
 
@@ -46,9 +46,9 @@ the_timeout_begins_long_and_shrinks_when_all_is_calm(void **state)
 	struct election_timeout t = lease_first_timeout(HEARTBEAT_MS, 0);
 
 	(void)state;
-	lease_note_delay(&t, HEARTBEAT_MS, CALM_MS - 1);
+	lease_record_delay(&t, HEARTBEAT_MS, CALM_MS - 1);
 	assert_int_equal(t.ms, 5 * HEARTBEAT_MS);
-	lease_note_delay(&t, HEARTBEAT_MS, CALM_MS);
+	lease_record_delay(&t, HEARTBEAT_MS, CALM_MS);
 	assert_int_equal(t.ms, 2 * HEARTBEAT_MS);
 }
 
@@ -58,10 +58,10 @@ one_pause_makes_it_grow_by_one_step(void **state)
 	struct election_timeout t = calm_timeout();
 
 	(void)state;
-	lease_note_delay(&t, HEARTBEAT_MS, 1);
+	lease_record_delay(&t, HEARTBEAT_MS, 1);
 	assert_int_equal(t.ms, 200);
-	lease_note_delay(&t, 60000, 1);
-	lease_note_delay(&t, 60000, 2);
+	lease_record_delay(&t, 60000, 1);
+	lease_record_delay(&t, 60000, 2);
 	assert_int_equal(t.ms, 500);
 }
 
@@ -75,7 +75,7 @@ lasting_delays_double_it_up_to_a_limit(void **state)
 
 	(void)state;
 	for (i = 0; i < ARRAY_SIZE(steps); i++) {
-		lease_note_delay(&t, 2000, now += t.ms);
+		lease_record_delay(&t, 2000, now += t.ms);
 		assert_int_equal(t.ms, steps[i]);
 	}
 }
@@ -87,12 +87,12 @@ delays_keep_it_long_and_it_shrinks_in_two_steps(void **state)
 
 	(void)state;
 	lease_adopt_timeout(&t, 1200, 0);
-	lease_note_delay(&t, 200, CALM_MS);
-	lease_note_delay(&t, 1, 2 * CALM_MS - 1);
+	lease_record_delay(&t, 200, CALM_MS);
+	lease_record_delay(&t, 1, 2 * CALM_MS - 1);
 	assert_int_equal(t.ms, 1200);
-	lease_note_delay(&t, 1, 2 * CALM_MS);
+	lease_record_delay(&t, 1, 2 * CALM_MS);
 	assert_int_equal(t.ms, 500);
-	lease_note_delay(&t, 1, 3 * CALM_MS);
+	lease_record_delay(&t, 1, 3 * CALM_MS);
 	assert_int_equal(t.ms, 200);
 }
 

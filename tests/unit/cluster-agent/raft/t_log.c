@@ -328,7 +328,7 @@ a_segment_is_on_the_disk_before_the_next_begins(void **state)
 }
 
 static void
-what_is_needed_is_kept_as_far_as_there_is_room(void **state)
+what_is_needed_is_kept_as_far_as_there_is_space(void **state)
 {
 	static const struct {
 		uint64_t needed, max_bytes, first;
@@ -367,7 +367,7 @@ a_spare_becomes_the_next_segment(void **state)
 
 	append(d, "a");
 	assert_true(raft_log_make_spare(d->f.dir));
-	raft_log_note_spare(d->log);
+	raft_log_add_spare(d->log);
 	append(d, "bc");
 	assert_false(files_have(d->f.dir, "spare"));
 	expect_after_restart(d, "abc");
@@ -388,7 +388,7 @@ only_a_busy_log_wants_a_spare(void **state)
 	for (i = 0; i < 1000; i++)
 		append_unflushed(d, 'b');
 	assert_true(raft_log_wants_spare(d->log));
-	raft_log_note_spare(d->log);
+	raft_log_add_spare(d->log);
 	assert_false(raft_log_wants_spare(d->log));
 }
 
@@ -419,7 +419,7 @@ main(void)
 	    LOG_TEST(truncation_may_empty_a_segment_or_the_log),
 	    LOG_TEST(a_flush_covers_only_what_was_there_at_its_start),
 	    LOG_TEST(a_flush_does_not_cover_entries_that_replace_its_own),
-	    LOG_TEST(what_is_needed_is_kept_as_far_as_there_is_room),
+	    LOG_TEST(what_is_needed_is_kept_as_far_as_there_is_space),
 	    LOG_TEST(old_segments_are_forgotten_and_then_removed),
 	    LOG_TEST(a_spare_becomes_the_next_segment),
 	    LOG_TEST(only_a_busy_log_wants_a_spare),

@@ -10,27 +10,27 @@
 
 #define SLOT_SIZE 4096
 
-struct place {
+struct state_folder {
 	struct fixture f;
-	struct node_state s;
+	struct term_and_vote s;
 };
 
 static int
 setup(void **state)
 {
-	struct place *p = xcalloc(1, sizeof(*p));
+	struct state_folder *p = xcalloc(1, sizeof(*p));
 
 	fixture_make_dir(&p->f);
 	*state = p;
-	return node_state_open(&p->s, p->f.dir) == ERR_OK ? 0 : -1;
+	return term_and_vote_open(&p->s, p->f.dir) == ERR_OK ? 0 : -1;
 }
 
 static int
 teardown(void **state)
 {
-	struct place *p = *state;
+	struct state_folder *p = *state;
 
-	node_state_close(&p->s);
+	term_and_vote_close(&p->s);
 	fixture_remove_dir(&p->f);
 	free(p);
 	return 0;
@@ -39,25 +39,25 @@ teardown(void **state)
 #define STATE_TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
 static enum err
-reopen(struct place *p)
+reopen(struct state_folder *p)
 {
-	node_state_close(&p->s);
-	return node_state_open(&p->s, p->f.dir);
+	term_and_vote_close(&p->s);
+	return term_and_vote_open(&p->s, p->f.dir);
 }
 
 static void
-vote(struct place *p, uint64_t term)
+vote(struct state_folder *p, uint64_t term)
 {
 	p->s.cluster = 77;
 	p->s.is_member = true;
 	p->s.term = term;
 	p->s.vote = 100 + term;
-	assert_int_equal(node_state_write(&p->s), ERR_OK);
+	assert_int_equal(term_and_vote_write(&p->s), ERR_OK);
 }
 
 /* Overwrite the vote of that write. */
 static void
-tear(const struct place *p, uint64_t write)
+tear(const struct state_folder *p, uint64_t write)
 {
 	assert_int_equal(
 	    pwrite(p->s.fd, "torn", 4, (off_t)(write % 2) * SLOT_SIZE + 40), 4);
@@ -66,7 +66,7 @@ tear(const struct place *p, uint64_t write)
 static void
 a_new_node_keeps_its_id_and_is_no_member(void **state)
 {
-	struct place *p = *state;
+	struct state_folder *p = *state;
 	const uint64_t id = p->s.id;
 
 	assert_int_not_equal(id, 0);
@@ -78,7 +78,7 @@ a_new_node_keeps_its_id_and_is_no_member(void **state)
 static void
 the_last_write_counts_in_either_slot(void **state)
 {
-	struct place *p = *state;
+	struct state_folder *p = *state;
 	uint64_t term;
 
 	for (term = 1; term <= 3; term++) {
@@ -94,7 +94,7 @@ the_last_write_counts_in_either_slot(void **state)
 static void
 a_torn_write_leaves_the_previous_state_each_time(void **state)
 {
-	struct place *p = *state;
+	struct state_folder *p = *state;
 	uint64_t term;
 
 	vote(p, 1);
@@ -110,7 +110,7 @@ a_torn_write_leaves_the_previous_state_each_time(void **state)
 static void
 a_node_that_lost_its_state_is_another_node(void **state)
 {
-	struct place *p = *state;
+	struct state_folder *p = *state;
 	const uint64_t id = p->s.id;
 
 	vote(p, 1);
@@ -125,11 +125,11 @@ a_node_that_lost_its_state_is_another_node(void **state)
 static void
 a_renewed_node_remembers_only_its_cluster(void **state)
 {
-	struct place *p = *state;
+	struct state_folder *p = *state;
 	const uint64_t id = p->s.id;
 
 	vote(p, 1);
-	assert_int_equal(node_state_renew(&p->s), ERR_OK);
+	assert_int_equal(term_and_vote_renew(&p->s), ERR_OK);
 	assert_int_equal(reopen(p), ERR_OK);
 	assert_int_not_equal(p->s.id, id);
 	assert_true(!p->s.is_member && p->s.term == 0 && p->s.vote == 0);
@@ -139,7 +139,7 @@ a_renewed_node_remembers_only_its_cluster(void **state)
 static void
 a_vote_does_not_make_the_file_grow(void **state)
 {
-	struct place *p = *state;
+	struct state_folder *p = *state;
 	const off_t before = lseek(p->s.fd, 0, SEEK_END);
 
 	vote(p, 1);

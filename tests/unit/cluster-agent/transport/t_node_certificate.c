@@ -16,7 +16,7 @@ struct fields {
 	const char *name, *hosts, *extended_usage, *usage;
 };
 
-static const struct fields usual = {"node", "DNS:a.test", BOTH, NULL};
+static const struct fields standard = {"node", "DNS:a.test", BOTH, NULL};
 
 static void
 extend(X509 *c, int nid, const char *value)
@@ -53,7 +53,7 @@ issue(struct fields f)
 }
 
 static const char *
-verdict(struct fields of_peer, struct fields of_own, const char *common_name)
+check_peer(struct fields of_peer, struct fields of_own, const char *common_name)
 {
 	X509 *peer = issue(of_peer), *own = issue(of_own);
 	const char *why = node_certificate_check(peer, own,
@@ -117,7 +117,7 @@ a_node_has_the_name_a_host_and_the_key_usages(void **state)
 
 	(void)state;
 	for (i = 0; i < ARRAY_SIZE(cases); i++)
-		if (strstr(why = verdict(cases[i].peer, usual, NULL),
+		if (strstr(why = check_peer(cases[i].peer, standard, NULL),
 			cases[i].why) == NULL)
 			fail_msg("case %zu: %s", i, why);
 }
@@ -128,8 +128,9 @@ the_setting_overrides_the_nodes_own_name(void **state)
 	const struct fields other = {"other", "DNS:b.test", BOTH, NULL};
 
 	(void)state;
-	assert_string_equal(verdict(other, usual, "other"), "accepted");
-	assert_string_not_equal(verdict(usual, usual, "other"), "accepted");
+	assert_string_equal(check_peer(other, standard, "other"), "accepted");
+	assert_string_not_equal(
+	    check_peer(standard, standard, "other"), "accepted");
 }
 
 int

@@ -31,7 +31,7 @@ a_refusal_has_headers_alone(void **state)
 }
 
 static void
-what_the_store_said_has_a_name(void **state)
+a_store_error_has_a_name(void **state)
 {
 	struct request *r = fixture_request_begin(&grpc_protocol);
 	const char *sent;
@@ -46,7 +46,7 @@ what_the_store_said_has_a_name(void **state)
 }
 
 static void
-trailers_of_errors_are_not_told_with_success(void **state)
+trailers_of_errors_are_not_sent_with_success(void **state)
 {
 	struct request *r = fixture_request_begin(&grpc_protocol);
 
@@ -62,8 +62,8 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(messages_come_in_a_chunk_before_the_status),
 	    cmocka_unit_test(a_refusal_has_headers_alone),
-	    cmocka_unit_test(what_the_store_said_has_a_name),
-	    cmocka_unit_test(trailers_of_errors_are_not_told_with_success),
+	    cmocka_unit_test(a_store_error_has_a_name),
+	    cmocka_unit_test(trailers_of_errors_are_not_sent_with_success),
 	};
 
 	return cmocka_run_group_tests(

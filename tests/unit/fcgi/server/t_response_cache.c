@@ -16,15 +16,15 @@
 /* It is kept when it was asked for twice, and given from then on. */
 #define TIMES 4
 
-struct asking {
+struct context {
 	struct conf conf;
 	struct server server;
-	struct buf told; /* by the last answer: its headers */
+	struct buf head; /* by the last answer: its headers */
 };
 
 /* What route_request() does comes between the two headers. */
 static void
-ask(struct asking *a, int who)
+send_request(struct context *a, int who)
 {
 	static char method[] = "REQUEST_METHOD=GET",
 		    uri[] = "REQUEST_URI=/streams/s",
@@ -41,14 +41,14 @@ ask(struct asking *a, int who)
 	reply_own_header(&r->reply, "X-After", "%d", who);
 	r->protocol->finish(r);
 	assert_int_equal(r->http->status, 200);
-	buf_reset(&a->told);
-	buf_add_slice(&a->told, r->protocol->print(r).head);
+	buf_reset(&a->head);
+	buf_add_slice(&a->head, r->protocol->print(r).head);
 	r->fcgx.envp = NULL;
 	request_free(&r);
 }
 
 static uint64_t
-count_repeated(struct asking *a)
+count_repeated(struct context *a)
 {
 	struct tally_sums sums;
 
@@ -71,11 +71,11 @@ count_in(const struct buf *b, const char *text)
 }
 
 static void
-what_is_said_to_one_is_not_repeated_to_others(void **state)
+a_response_is_not_reused_for_other_callers(void **state)
 {
 	static char url[] = "http://127.0.0.1";
 	struct node *node = *state;
-	struct asking a = {.conf = {.url = url, .password_cost = 1}};
+	struct context a = {.conf = {.url = url, .password_cost = 1}};
 	char own[32];
 	int i;
 
@@ -86,17 +86,17 @@ what_is_said_to_one_is_not_repeated_to_others(void **state)
 	assert_int_equal(
 	    fixture_post(&node->f, "s", EXPECT_ANY, "a").outcome, ERR_OK);
 	for (i = 0; i < TIMES; i++) {
-		ask(&a, i);
+		send_request(&a, i);
 		snprintf(own, sizeof(own), "X-Before: %d\r\n", i);
-		assert_int_equal(count_in(&a.told, own), 1);
+		assert_int_equal(count_in(&a.head, own), 1);
 		snprintf(own, sizeof(own), "X-After: %d\r\n", i);
-		assert_int_equal(count_in(&a.told, own), 1);
-		assert_int_equal(count_in(&a.told, "X-Before"), 1);
-		assert_int_equal(count_in(&a.told, "X-After"), 1);
-		assert_int_equal(count_in(&a.told, "\r\nETag: "), 1);
+		assert_int_equal(count_in(&a.head, own), 1);
+		assert_int_equal(count_in(&a.head, "X-Before"), 1);
+		assert_int_equal(count_in(&a.head, "X-After"), 1);
+		assert_int_equal(count_in(&a.head, "\r\nETag: "), 1);
 	}
 	assert_true(count_repeated(&a) > 0);
-	buf_fini(&a.told);
+	buf_fini(&a.head);
 	auth_free(&a.server.auth);
 	response_cache_free(&a.server.responses);
 }
@@ -106,7 +106,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup_teardown(
-		what_is_said_to_one_is_not_repeated_to_others, node_setup_open,
+		a_response_is_not_reused_for_other_callers, node_setup_open,
 		node_teardown),
 	};
 

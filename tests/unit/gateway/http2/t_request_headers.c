@@ -71,7 +71,7 @@ fields_become_parameters(void **state)
 			  "HTTP_HOST=here:1;REQUEST_URI=/a%2Fb?c;"
 			  "CONTENT_TYPE=text/plain;HTTP_X_FORWARDED_FOR=::1;"
 			  "HTTP_ACCEPT=a;HTTP_ACCEPT=b;");
-	assert_true(r.has_path && !r.is_grpc && !r.is_two_way);
+	assert_true(r.has_path && !r.is_grpc && !r.is_duplex);
 }
 
 static void
@@ -90,7 +90,7 @@ names_that_could_forge_others_are_left_out(void **state)
 }
 
 static void
-what_the_gateway_heeds_is_seen(void **state)
+known_fields_are_parsed(void **state)
 {
 	(void)state;
 	add("content-type", "application/grpc+proto");
@@ -98,7 +98,7 @@ what_the_gateway_heeds_is_seen(void **state)
 	add("origin", "http://a.example");
 	add("x-request-id", "an-id_1.2");
 	add(":path", "/event_store.client.streams.Streams/BatchAppend");
-	assert_true(r.is_grpc && r.may_be_others && r.is_two_way);
+	assert_true(r.is_grpc && r.may_be_foreign && r.is_duplex);
 	assert_int_equal(r.length, 42);
 	assert_string_equal(r.id, "an-id_1.2");
 }
@@ -134,7 +134,7 @@ a_time_is_read_in_all_its_units(void **state)
 }
 
 static void
-an_id_that_could_be_more_of_a_log_line_is_not_taken(void **state)
+an_id_that_could_be_more_of_a_log_line_is_ignored(void **state)
 {
 	static char long_id[REQUEST_ID_SIZE + 1];
 	const char *const cases[] = {"a b", "a\nb", "a=b", "\xc3\xa9", long_id};
@@ -178,12 +178,11 @@ main(void)
 	    cmocka_unit_test_setup_teardown(
 		names_that_could_forge_others_are_left_out, begin, end),
 	    cmocka_unit_test_setup_teardown(
-		what_the_gateway_heeds_is_seen, begin, end),
+		known_fields_are_parsed, begin, end),
 	    cmocka_unit_test_setup_teardown(
 		a_time_is_read_in_all_its_units, begin, end),
 	    cmocka_unit_test_setup_teardown(
-		an_id_that_could_be_more_of_a_log_line_is_not_taken, begin,
-		end),
+		an_id_that_could_be_more_of_a_log_line_is_ignored, begin, end),
 	    cmocka_unit_test_setup_teardown(a_head_is_bounded, begin, end),
 	};
 

@@ -12,7 +12,7 @@
 static void
 expect(const char *text, size_t at, size_t line, size_t column)
 {
-	struct place p = place_of(slice_str(text), at);
+	struct line_column p = line_column_of(slice_str(text), at);
 
 	assert_int_equal(p.line, line);
 	assert_int_equal(p.column, column);

@@ -25,17 +25,17 @@ struct example {
 static void
 check(const struct example *examples, size_t n)
 {
-	struct json_fault fault;
+	struct json_fault error;
 	struct json_value v;
 	const char *why;
 	size_t i;
 
 	for (i = 0; i < n; i++) {
-		assert_false(json_parse(&v, examples[i].text, &fault));
-		why = json_cause(examples[i].text, &fault);
-		if (fault.at != examples[i].at ||
+		assert_false(json_parse(&v, examples[i].text, &error));
+		why = json_syntax_error(examples[i].text, &error);
+		if (error.at != examples[i].at ||
 		    strncmp(why, examples[i].why, strlen(examples[i].why)) != 0)
-			fail_msg("example %zu: at %zu: %s", i, fault.at, why);
+			fail_msg("example %zu: at %zu: %s", i, error.at, why);
 	}
 }
 

@@ -12,11 +12,11 @@
 #include "lib/buf.h"
 #include "lib/regex/pattern.h"
 
-#define LONGEST_NAME 1000
+#define MAX_NAME 1000
 
 /* An expression, a text that it matches, and one that it does not. */
 struct example {
-	const char *regex, *taken, *left;
+	const char *regex, *accepted, *rejected;
 };
 
 static enum err
@@ -38,11 +38,12 @@ static void
 check(const struct example *x, size_t n)
 {
 	for (; n > 0; n--, x++) {
-		if (match(slice_str(x->regex), slice_str(x->taken)) != ERR_OK)
-			fail_msg("%s does not take %s", x->regex, x->taken);
-		if (match(slice_str(x->regex), slice_str(x->left)) !=
+		if (match(slice_str(x->regex), slice_str(x->accepted)) !=
+		    ERR_OK)
+			fail_msg("%s does not take %s", x->regex, x->accepted);
+		if (match(slice_str(x->regex), slice_str(x->rejected)) !=
 		    ERR_NO_EVENT)
-			fail_msg("%s does not leave %s", x->regex, x->left);
+			fail_msg("%s does not leave %s", x->regex, x->rejected);
 	}
 }
 
@@ -131,7 +132,7 @@ options_comments_and_groups_keep_their_meaning(void **state)
 }
 
 static void
-what_cannot_be_translated_is_refused_with_its_place(void **state)
+what_cannot_be_translated_is_refused_with_its_offset(void **state)
 {
 	static const char *const refused[][2] = {
 	    {"\\w\\w[z-a]bcdef", "out of order in character class, at byte 9"},
@@ -157,7 +158,7 @@ what_cannot_be_translated_is_refused_with_its_place(void **state)
 }
 
 static void
-the_syntax_of_pcre_is_taken_too(void **state)
+the_syntax_of_pcre_is_accepted_too(void **state)
 {
 	static const struct example examples[] = {
 	    {"^(a(?1)?b)$", "aabb", "aab"},
@@ -201,7 +202,7 @@ hundreds_of_names_are_matched_with_the_longest_type(void **state)
 	int i;
 
 	(void)state;
-	while (type.n < LONGEST_NAME)
+	while (type.n < MAX_NAME)
 		buf_add_str(&type, "Company.Billing.Events.Envelope[[");
 	for (form = 0; form < ARRAY_SIZE(forms); form++) {
 		buf_reset(&regex);
@@ -226,7 +227,7 @@ a_match_that_gives_up_is_an_error(void **state)
 	static const char *const hostile[] = {"(?<=(a+)+)!!",
 	    "(?<!(a|aa)+\\d)!", "(?x) (a + ) + $", "a*a*a*a*a*a*\\d",
 	    "(a*)*\\1\\d"};
-	char type[LONGEST_NAME];
+	char type[MAX_NAME];
 	size_t i;
 
 	(void)state;
@@ -247,8 +248,8 @@ main(void)
 	    cmocka_unit_test(a_lookbehind_may_vary_in_length),
 	    cmocka_unit_test(options_comments_and_groups_keep_their_meaning),
 	    cmocka_unit_test(
-		what_cannot_be_translated_is_refused_with_its_place),
-	    cmocka_unit_test(the_syntax_of_pcre_is_taken_too),
+		what_cannot_be_translated_is_refused_with_its_offset),
+	    cmocka_unit_test(the_syntax_of_pcre_is_accepted_too),
 	    cmocka_unit_test(nesting_has_an_end),
 	    cmocka_unit_test(
 		hundreds_of_names_are_matched_with_the_longest_type),

@@ -15,7 +15,7 @@
 
 struct question {
 	const char *stream;
-	char why[NAMESAKE_WHY_SIZE];
+	char why[LOGIN_CONFLICT_WHY_SIZE];
 };
 
 static enum err
@@ -23,11 +23,11 @@ ask(struct txn *tx, void *arg)
 {
 	struct question *q = arg;
 
-	return namesake_check(tx, slice_str(q->stream), q->why);
+	return login_conflict_check(tx, slice_str(q->stream), q->why);
 }
 
 static enum err
-check(void **state, const char *stream, char why[NAMESAKE_WHY_SIZE])
+check(void **state, const char *stream, char why[LOGIN_CONFLICT_WHY_SIZE])
 {
 	struct question q = {.stream = stream};
 	enum err e = fixture_run(*state, TXN_READ, ask, &q);
@@ -39,7 +39,7 @@ check(void **state, const char *stream, char why[NAMESAKE_WHY_SIZE])
 static void
 the_one_that_is_there_is_named(void **state)
 {
-	char why[NAMESAKE_WHY_SIZE];
+	char why[LOGIN_CONFLICT_WHY_SIZE];
 
 	fixture_post(*state, "$user-Ann Other", EXPECT_ANY, "a");
 	assert_int_equal(check(state, "$user-Ann Other", why), ERR_OK);
@@ -54,7 +54,7 @@ the_one_that_is_there_is_named(void **state)
 static void
 a_deleted_one_is_none(void **state)
 {
-	char why[NAMESAKE_WHY_SIZE];
+	char why[LOGIN_CONFLICT_WHY_SIZE];
 
 	fixture_post(*state, "$user-bob", EXPECT_ANY, "a");
 	fixture_post(*state, "$user-eve", EXPECT_ANY, "a");
@@ -83,7 +83,7 @@ make_login(char *stream)
 static void
 each_is_found_among_many(void **state)
 {
-	char streams[STREAMS][16], one[16], why[NAMESAKE_WHY_SIZE];
+	char streams[STREAMS][16], one[16], why[LOGIN_CONFLICT_WHY_SIZE];
 	size_t i, k, found = 0;
 	enum err expected;
 

@@ -76,7 +76,7 @@ has_types(struct users *u, const char *stream, const char *expected)
 	struct buf types = {0};
 	size_t i;
 
-	run_read(u->store, read_stream, &r);
+	transaction_read(u->store, read_stream, &r);
 	for (i = 0; i < page_count(r.page); i++) {
 		buf_add_slice(&types, page_entry(r.page, i)->event.type);
 		buf_add_char(&types, ',');
@@ -94,7 +94,7 @@ ends_with(struct users *u, const char *stream, const char *expected)
 	struct reading r = {stream, page_new()};
 	size_t n;
 
-	assert_int_equal(run_read(u->store, read_stream, &r), ERR_OK);
+	assert_int_equal(transaction_read(u->store, read_stream, &r), ERR_OK);
 	n = page_count(r.page);
 	assert_true(n > 0);
 	if (!slice_is(page_entry(r.page, n - 1)->event.data, expected))

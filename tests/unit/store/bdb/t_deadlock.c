@@ -281,7 +281,7 @@ a_fault_in_the_file_in_any_call_of_a_write_leaves_nothing(void **state)
 /* A read, and what it finds: each entry's id, and that of its target. */
 struct read {
 	const char *name;
-	run_body_f *body;
+	transaction_f *body;
 	const char *found;
 };
 

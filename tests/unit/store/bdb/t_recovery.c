@@ -39,7 +39,7 @@ is_log(int fd)
 	snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
 	n = readlink(link, path, sizeof(path) - 1);
 	path[n < 0 ? 0 : n] = '\0';
-	return env_io_names_log(path);
+	return env_io_is_log(path);
 }
 
 ssize_t

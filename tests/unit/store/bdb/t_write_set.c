@@ -19,7 +19,7 @@
 struct fake_cluster {
 	enum err outcome;     /* of the next proposal; the others succeed */
 	struct env *failing;  /* its next call fails, after a commit */
-	unsigned int asked;   /* how often */
+	unsigned int calls;   /* how often */
 	struct log_point was; /* what the last proposal was based on */
 	struct buf rows;      /* all that were committed */
 };
@@ -30,7 +30,7 @@ propose(void *arg, struct txn_proposal *p)
 	struct fake_cluster *c = arg;
 	const enum err e = c->outcome;
 
-	c->asked++;
+	c->calls++;
 	c->was = p->entry;
 	c->outcome = ERR_OK;
 	if (e != ERR_OK || p->rows.n == 0)
@@ -96,7 +96,7 @@ dump_rows(struct txn *tx, void *out)
 }
 
 static bool
-go_on(void *arg, const struct scavenge *so_far)
+proceed(void *arg, const struct scavenge *so_far)
 {
 	(void)arg, (void)so_far;
 	return true;
@@ -106,7 +106,7 @@ go_on(void *arg, const struct scavenge *so_far)
 static void
 write_and_scavenge(struct fixture *f)
 {
-	struct scavenge s = {.go_on = go_on};
+	struct scavenge s = {.go_on = proceed};
 
 	fixture_post(f, "kept-1", EXPECT_ANY, "abc");
 	fixture_fill(f, "cut-1", 50, 5000);
@@ -200,7 +200,7 @@ deleting_a_row_that_is_not_there_is_no_error(void **state)
 }
 
 static void
-the_tables_note_each_entry_and_base_the_next_on_it(void **state)
+the_tables_record_each_entry_and_base_the_next_on_it(void **state)
 {
 	struct fake_cluster c = {0};
 	struct fixture *f = *state;
@@ -216,7 +216,7 @@ the_tables_note_each_entry_and_base_the_next_on_it(void **state)
 }
 
 static void
-the_tables_note_the_position_behind_an_entry(void **state)
+the_tables_record_the_position_behind_an_entry(void **state)
 {
 	struct fake_cluster c = {0};
 	struct fixture *f = *state;
@@ -245,7 +245,7 @@ a_write_that_is_refused_or_in_doubt_leaves_no_row(void **state)
 		assert_int_equal(
 		    fixture_post(f, "s", EXPECT_ANY, "a").outcome, outcomes[i]);
 	}
-	assert_int_equal(c.asked, ARRAY_SIZE(outcomes));
+	assert_int_equal(c.calls, ARRAY_SIZE(outcomes));
 	assert_int_equal(fixture_run(f, TXN_READ, dump_rows, &rows), ERR_OK);
 	assert_int_equal(rows.n, 0);
 }
@@ -258,7 +258,7 @@ a_write_on_tables_that_lag_runs_again(void **state)
 
 	txn_replicate(f->env, propose, &c);
 	assert_int_equal(fixture_post(f, "s", EXPECT_ANY, "a").outcome, ERR_OK);
-	assert_int_equal(c.asked, 2);
+	assert_int_equal(c.calls, 2);
 	assert_string_equal(fixture_ids(f, "s"), "a");
 	buf_fini(&c.rows);
 }
@@ -304,7 +304,7 @@ reads_and_local_writes_are_not_proposed(void **state)
 	write_set_put(&b, TABLE_ALL, slice_str("a"), slice_str("1"));
 	assert_int_equal(apply_here(f, buf_slice(&b)), ERR_OK);
 	assert_int_equal(applied(f).index, 0);
-	assert_int_equal(c.asked, 0);
+	assert_int_equal(c.calls, 0);
 	buf_fini(&b);
 }
 
@@ -316,14 +316,14 @@ main(void)
 	    cmocka_unit_test(rows_come_back_in_their_order),
 	    FIXTURE_TEST(a_malformed_set_writes_nothing),
 	    FIXTURE_TEST(deleting_a_row_that_is_not_there_is_no_error),
-	    FIXTURE_TEST(the_tables_note_each_entry_and_base_the_next_on_it),
+	    FIXTURE_TEST(the_tables_record_each_entry_and_base_the_next_on_it),
 	    FIXTURE_TEST(a_write_that_is_refused_or_in_doubt_leaves_no_row),
 	    FIXTURE_TEST(a_write_on_tables_that_lag_runs_again),
 	    FIXTURE_TEST(
 		a_failure_after_the_clusters_commit_leaves_the_write_in_doubt),
 	    FIXTURE_TEST(a_retry_adds_no_entry_and_still_needs_the_cluster),
 	    FIXTURE_TEST(reads_and_local_writes_are_not_proposed),
-	    FIXTURE_TEST(the_tables_note_the_position_behind_an_entry),
+	    FIXTURE_TEST(the_tables_record_the_position_behind_an_entry),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

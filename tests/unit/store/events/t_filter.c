@@ -12,28 +12,28 @@
 #include "store/events/filter.h"
 
 static bool
-takes(const char *list, const char *name)
+accepts(const char *list, const char *name)
 {
 	struct filter_list l;
 
 	assert_true(filter_list_set(&l, slice_str(list)));
-	return filter_takes(&l, slice_str(name));
+	return filter_accepts(&l, slice_str(name));
 }
 
 static void
-names_are_taken_whole_or_by_their_beginning(void **state)
+names_match_whole_or_by_their_beginning(void **state)
 {
 	(void)state;
-	assert_true(takes("a,b", "a"));
-	assert_true(takes("a,b", "b"));
-	assert_false(takes("a,b", "ab"));
-	assert_false(takes("order", "order-1"));
-	assert_false(takes("order-1", "order"));
-	assert_true(takes("order-*", "order-1"));
-	assert_true(takes("order-*", "order-"));
-	assert_false(takes("order-*", "order"));
-	assert_true(takes("x,*", "anything"));
-	assert_true(takes("", "anything"));
+	assert_true(accepts("a,b", "a"));
+	assert_true(accepts("a,b", "b"));
+	assert_false(accepts("a,b", "ab"));
+	assert_false(accepts("order", "order-1"));
+	assert_false(accepts("order-1", "order"));
+	assert_true(accepts("order-*", "order-1"));
+	assert_true(accepts("order-*", "order-"));
+	assert_false(accepts("order-*", "order"));
+	assert_true(accepts("x,*", "anything"));
+	assert_true(accepts("", "anything"));
 }
 
 static void
@@ -43,22 +43,22 @@ a_comma_may_belong_to_a_name(void **state)
 	struct filter_list l;
 
 	(void)state;
-	assert_true(takes("Shop.Paid, Shop,x", "Shop.Paid, Shop"));
-	assert_true(takes("Shop.Paid, Shop,x", "x"));
-	assert_false(takes("Shop.Paid, Shop,x", "Shop.Paid"));
-	assert_true(takes("D`2[[A, m],[B, m]]", "D`2[[A, m],[B, m]]"));
-	assert_true(takes("a,b", "a,b"));
+	assert_true(accepts("Shop.Paid, Shop,x", "Shop.Paid, Shop"));
+	assert_true(accepts("Shop.Paid, Shop,x", "x"));
+	assert_false(accepts("Shop.Paid, Shop,x", "Shop.Paid"));
+	assert_true(accepts("D`2[[A, m],[B, m]]", "D`2[[A, m],[B, m]]"));
+	assert_true(accepts("a,b", "a,b"));
 	assert_true(filter_list_set(&l, slice(both, sizeof(both) - 1)));
-	assert_true(filter_takes(&l, slice_str("a,b")));
-	assert_true(filter_takes(&l, slice_str("c")));
-	assert_false(filter_takes(&l, slice_str("a")));
+	assert_true(filter_accepts(&l, slice_str("a,b")));
+	assert_true(filter_accepts(&l, slice_str("c")));
+	assert_false(filter_accepts(&l, slice_str("a")));
 }
 
 static void
 a_list_has_no_empty_name_and_an_end(void **state)
 {
 	static const char *const wrong[] = {",", "a,", ",a", "a,,b"};
-	char text[FILTER_MOST + 1];
+	char text[FILTER_MAX + 1];
 	struct filter_list l;
 	size_t i;
 
@@ -66,8 +66,8 @@ a_list_has_no_empty_name_and_an_end(void **state)
 	for (i = 0; i < ARRAY_SIZE(wrong); i++)
 		assert_false(filter_list_set(&l, slice_str(wrong[i])));
 	memset(text, 'a', sizeof(text));
-	assert_true(filter_list_set(&l, slice(text, FILTER_MOST)));
-	assert_false(filter_list_set(&l, slice(text, FILTER_MOST + 1)));
+	assert_true(filter_list_set(&l, slice(text, FILTER_MAX)));
+	assert_false(filter_list_set(&l, slice(text, FILTER_MAX + 1)));
 }
 
 static void
@@ -108,7 +108,7 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(names_are_taken_whole_or_by_their_beginning),
+	    cmocka_unit_test(names_match_whole_or_by_their_beginning),
 	    cmocka_unit_test(a_comma_may_belong_to_a_name),
 	    cmocka_unit_test(a_list_has_no_empty_name_and_an_end),
 	    cmocka_unit_test(a_time_may_lack_its_end),

@@ -15,9 +15,9 @@
 static bool
 is_understood(const char *regex, struct filter *f, char why[PATTERN_WHY_SIZE])
 {
-	struct expression x = {.regex = slice_str(regex)};
+	struct filter_expression x = {.regex = slice_str(regex)};
 
-	return expression_to_filter(&x, f, why);
+	return filter_expression_parse(&x, f, why);
 }
 
 static enum err
@@ -30,7 +30,7 @@ match(const char *regex, struct slice name)
 
 	if (!is_understood(regex, &f, why))
 		fail_msg("%s: %s", regex, why);
-	e = filter_takes_stream(&f, name, &cost);
+	e = filter_accepts_stream(&f, name, &cost);
 	filter_fini(&f);
 	return e;
 }
@@ -49,7 +49,7 @@ static void
 assert_list(const char *regex, const char *names)
 {
 	struct filter f;
-	char why[PATTERN_WHY_SIZE], text[FILTER_MOST];
+	char why[PATTERN_WHY_SIZE], text[FILTER_MAX];
 	size_t i;
 
 	assert_true(is_understood(regex, &f, why));
@@ -84,7 +84,7 @@ static void
 others_are_matched_as_they_are(void **state)
 {
 	static const struct {
-		const char *regex, *taken, *left;
+		const char *regex, *accepted, *rejected;
 	} cases[] = {
 	    {"abc", "xabcx", "ab"},
 	    {"^abc|def", "xdef", "xabc"},
@@ -105,8 +105,8 @@ others_are_matched_as_they_are(void **state)
 
 	(void)state;
 	for (i = 0; i < ARRAY_SIZE(cases); i++) {
-		assert_true(matches(cases[i].regex, cases[i].taken));
-		assert_false(matches(cases[i].regex, cases[i].left));
+		assert_true(matches(cases[i].regex, cases[i].accepted));
+		assert_false(matches(cases[i].regex, cases[i].rejected));
 	}
 }
 
@@ -174,7 +174,7 @@ what_is_not_understood_is_refused_with_a_reason(void **state)
 		assert_false(is_understood(cases[i].regex, &f, why));
 		if (strstr(why, cases[i].why) == NULL)
 			fail_msg("%s: %s", cases[i].regex, why);
-		assert_false(filter_chooses(&f));
+		assert_false(filter_is_selective(&f));
 	}
 	assert_true(matches("^[-[]$", "["));
 	assert_true(matches("^[]-]$", "]"));
@@ -183,29 +183,29 @@ what_is_not_understood_is_refused_with_a_reason(void **state)
 static void
 a_regex_has_an_end(void **state)
 {
-	char text[EXPRESSION_MOST_REGEX + 2] = {0}, why[PATTERN_WHY_SIZE];
+	char text[FILTER_MAX_REGEX + 2] = {0}, why[PATTERN_WHY_SIZE];
 	struct filter f;
 
 	(void)state;
-	memset(text, ' ', EXPRESSION_MOST_REGEX);
+	memset(text, ' ', FILTER_MAX_REGEX);
 	memcpy(text, "(?x)", 4);
 	assert_true(is_understood(text, &f, why));
 	filter_fini(&f);
-	text[EXPRESSION_MOST_REGEX] = 'a';
+	text[FILTER_MAX_REGEX] = 'a';
 	assert_false(is_understood(text, &f, why));
 }
 
 static bool
-begins_so(const struct expression *x, struct slice name)
+begins_so(const struct filter_expression *x, struct slice name)
 {
 	struct filter f;
 	char why[PATTERN_WHY_SIZE];
 	size_t cost = 0;
 	enum err e;
 
-	if (!expression_to_filter(x, &f, why))
+	if (!filter_expression_parse(x, &f, why))
 		fail_msg("%s", why);
-	e = filter_takes_stream(&f, name, &cost);
+	e = filter_accepts_stream(&f, name, &cost);
 	filter_fini(&f);
 	assert_true(e == ERR_OK || e == ERR_NO_EVENT);
 	return e == ERR_OK;
@@ -216,9 +216,11 @@ a_prefix_is_a_text_as_it_is(void **state)
 {
 	const struct slice prefixes[] = {
 	    slice_str("a,b"), slice_str("c*"), slice_str("d, e")};
-	const struct expression x = {.prefixes = prefixes, .nprefixes = 3};
+	const struct filter_expression x = {
+	    .prefixes = prefixes, .nprefixes = 3};
 	const struct slice none = slice_str("");
-	const struct expression all = {.prefixes = &none, .nprefixes = 1};
+	const struct filter_expression all = {
+	    .prefixes = &none, .nprefixes = 1};
 
 	(void)state;
 	assert_true(begins_so(&x, slice_str("a,bc")));
@@ -236,7 +238,7 @@ prefixes_may_be_many_and_long(void **state)
 {
 	char texts[100][100];
 	struct slice prefixes[100];
-	struct expression x = {.prefixes = prefixes, .nprefixes = 100};
+	struct filter_expression x = {.prefixes = prefixes, .nprefixes = 100};
 	struct filter f;
 	char why[PATTERN_WHY_SIZE];
 	size_t i;
@@ -254,11 +256,11 @@ prefixes_may_be_many_and_long(void **state)
 	for (i = 0; i < 100; i++)
 		prefixes[i] = slice("", 0);
 	prefixes[0].p = texts[0];
-	prefixes[0].n = FILTER_LONGEST;
-	assert_false(expression_to_filter(&x, &f, why));
+	prefixes[0].n = FILTER_MAX_LONG;
+	assert_false(filter_expression_parse(&x, &f, why));
 	assert_non_null(strstr(why, "65536 bytes"));
 	prefixes[0] = slice("a\0b", 3);
-	assert_false(expression_to_filter(&x, &f, why));
+	assert_false(filter_expression_parse(&x, &f, why));
 	assert_non_null(strstr(why, "not contain NUL"));
 }
 

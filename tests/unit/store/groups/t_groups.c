@@ -36,7 +36,7 @@ setup(void **state)
 }
 
 static void
-tell(void *arg, const char *sentence)
+copy_status(void *arg, const char *sentence)
 {
 	(void)arg;
 	print_error("%s\n", sentence);
@@ -46,7 +46,7 @@ tell(void *arg, const char *sentence)
 static int
 teardown(void **state)
 {
-	struct verify v = {.on_fault = tell, .is_alone = true};
+	struct verify v = {.on_fault = copy_status, .is_alone = true};
 	struct fixture *f = *state;
 	enum err e = verify_env(f->env, &v);
 
@@ -71,11 +71,10 @@ ask(struct fixture *f, struct task t)
 static enum err
 make_on(struct fixture *f, const char *stream, const char *json)
 {
-	struct subscription_text text = {.json = slice_str(json)};
-	struct task t = {.kind = TASK_MAKE, .stream = slice_str(stream)};
+	struct group_json text = {.json = slice_str(json)};
+	struct task t = {.kind = TASK_CREATE, .stream = slice_str(stream)};
 
-	assert_int_equal(
-	    subscription_settings_read(&t.settings, &text), ERR_OK);
+	assert_int_equal(group_settings_parse(&t.settings, &text), ERR_OK);
 	return ask(f, t).outcome;
 }
 
@@ -87,9 +86,9 @@ make(struct fixture *f, const char *json)
 
 /* The ids of the messages that somebody gets, in their order. */
 static const char *
-take_as(struct fixture *f, struct task t)
+fetch_as(struct fixture *f, struct task t)
 {
-	t.kind = TASK_TAKE;
+	t.kind = TASK_FETCH;
 	t.page = page_new();
 	assert_int_equal(ask(f, t).outcome, ERR_OK);
 	fixture_page_ids(f, t.page);
@@ -98,19 +97,19 @@ take_as(struct fixture *f, struct task t)
 }
 
 static const char *
-take(struct fixture *f, size_t n)
+fetch(struct fixture *f, size_t n)
 {
-	return take_as(f, (struct task){.n = n});
+	return fetch_as(f, (struct task){.n = n});
 }
 
 static size_t
-answer_on(struct fixture *f, const char *stream, enum task_answer answer,
+acknowledge_on(struct fixture *f, const char *stream, enum ack_action action,
     const char *ids)
 {
 	struct guid list[26];
-	struct task t = {.kind = TASK_ANSWER,
+	struct task t = {.kind = TASK_ACK,
 	    .stream = slice_str(stream),
-	    .answer = answer,
+	    .action = action,
 	    .ids = list,
 	    .nids = strlen(ids),
 	    .after_ms = 500};
@@ -124,9 +123,9 @@ answer_on(struct fixture *f, const char *stream, enum task_answer answer,
 }
 
 static void
-answer(struct fixture *f, enum task_answer a, const char *ids)
+acknowledge(struct fixture *f, enum ack_action a, const char *ids)
 {
-	answer_on(f, "s", a, ids);
+	acknowledge_on(f, "s", a, ids);
 }
 
 static void
@@ -158,55 +157,55 @@ each_message_goes_to_one_consumer(void **state)
 
 	post(f, "s", "abcde");
 	make(f, "");
-	assert_string_equal(take(f, 2), "ab");
-	assert_string_equal(take(f, 2), "cd");
-	assert_string_equal(take(f, 9), "e");
-	assert_string_equal(take(f, 9), "");
+	assert_string_equal(fetch(f, 2), "ab");
+	assert_string_equal(fetch(f, 2), "cd");
+	assert_string_equal(fetch(f, 9), "e");
+	assert_string_equal(fetch(f, 9), "");
 	post(f, "s", "f");
-	assert_string_equal(take(f, 9), "f");
+	assert_string_equal(fetch(f, 9), "f");
 }
 
 static void
-what_was_answered_for_never_comes_again(void **state)
+what_was_acked_never_comes_again(void **state)
 {
 	struct fixture *f = *state;
 
 	post(f, "s", "abcd");
 	make(f, "{\"messageTimeoutMilliseconds\": 1000}");
-	take(f, 4);
-	assert_int_equal(answer_on(f, "s", TASK_DONE, "ac"), 2);
-	assert_int_equal(answer_on(f, "s", TASK_DONE, "a"), 0);
+	fetch(f, 4);
+	assert_int_equal(acknowledge_on(f, "s", ACK_DONE, "ac"), 2);
+	assert_int_equal(acknowledge_on(f, "s", ACK_DONE, "a"), 0);
 	at(f, 1000);
-	assert_string_equal(take(f, 9), "bd");
+	assert_string_equal(fetch(f, 9), "bd");
 }
 
 static void
-a_late_answer_counts(void **state)
+a_late_ack_counts(void **state)
 {
 	struct fixture *f = *state;
 
 	post(f, "s", "ab");
 	make(f, "{\"messageTimeoutMilliseconds\": 1000}");
-	take(f, 2);
+	fetch(f, 2);
 	at(f, 1500);
-	answer(f, TASK_DONE, "a");
-	assert_string_equal(take(f, 9), "b");
-	answer(f, TASK_DONE, "b");
+	acknowledge(f, ACK_DONE, "a");
+	assert_string_equal(fetch(f, 9), "b");
+	acknowledge(f, ACK_DONE, "b");
 	at(f, 3000);
-	assert_string_equal(take(f, 9), "");
+	assert_string_equal(fetch(f, 9), "");
 }
 
 /* A power failure may take back a hand-out, which no disk is waited for. */
 static void
-an_answer_counts_though_the_hand_out_was_forgotten(void **state)
+an_ack_counts_though_the_hand_out_was_forgotten(void **state)
 {
 	struct fixture *f = *state;
 
 	post(f, "s", "abcdef");
 	make(f, "");
-	assert_int_equal(answer_on(f, "s", TASK_DONE, "db"), 2);
-	assert_string_equal(take(f, 9), "acef");
-	assert_int_equal(answer_on(f, "s", TASK_DONE, "d"), 0);
+	assert_int_equal(acknowledge_on(f, "s", ACK_DONE, "db"), 2);
+	assert_string_equal(fetch(f, 9), "acef");
+	assert_int_equal(acknowledge_on(f, "s", ACK_DONE, "d"), 0);
 }
 
 /* But processes and nodes whose clocks differ a little take nothing away. */
@@ -218,11 +217,11 @@ a_clock_that_was_set_back_keeps_nothing_away(void **state)
 	post(f, "s", "a");
 	make(f, "{\"messageTimeoutMilliseconds\": 1000}");
 	at(f, 3600000);
-	take(f, 1);
+	fetch(f, 1);
 	at(f, 3599900);
-	assert_string_equal(take(f, 1), "");
+	assert_string_equal(fetch(f, 1), "");
 	at(f, 0);
-	assert_string_equal(take(f, 1), "a");
+	assert_string_equal(fetch(f, 1), "a");
 }
 
 static void
@@ -232,10 +231,10 @@ what_was_refused_comes_before_what_is_new_and_in_order(void **state)
 
 	post(f, "s", "abcdef");
 	make(f, "");
-	take(f, 4);
-	answer(f, TASK_RETRY, "c");
-	answer(f, TASK_RETRY, "a");
-	assert_string_equal(take(f, 3), "ace");
+	fetch(f, 4);
+	acknowledge(f, ACK_RETRY, "c");
+	acknowledge(f, ACK_RETRY, "a");
+	assert_string_equal(fetch(f, 3), "ace");
 }
 
 static void
@@ -245,11 +244,11 @@ what_is_put_off_comes_then_and_is_no_retry(void **state)
 
 	post(f, "s", "a");
 	make(f, "{\"maxRetryCount\": 0}");
-	take(f, 1);
-	answer(f, TASK_LATER, "a");
-	assert_string_equal(take(f, 1), "");
+	fetch(f, 1);
+	acknowledge(f, ACK_LATER, "a");
+	assert_string_equal(fetch(f, 1), "");
 	at(f, 500);
-	assert_string_equal(take(f, 1), "a");
+	assert_string_equal(fetch(f, 1), "a");
 	assert_int_equal(parked(f, "s"), 0);
 }
 
@@ -260,11 +259,11 @@ after_the_last_retry_it_is_parked(void **state)
 
 	post(f, "s", "a");
 	make(f, "{\"maxRetryCount\":1,\"messageTimeoutMilliseconds\":1000}");
-	assert_string_equal(take(f, 1), "a");
+	assert_string_equal(fetch(f, 1), "a");
 	at(f, 1000);
-	assert_string_equal(take(f, 1), "a");
-	answer(f, TASK_RETRY, "a");
-	assert_string_equal(take(f, 1), "");
+	assert_string_equal(fetch(f, 1), "a");
+	acknowledge(f, ACK_RETRY, "a");
+	assert_string_equal(fetch(f, 1), "");
 	assert_int_equal(parked(f, "s"), 1);
 }
 
@@ -276,20 +275,20 @@ parked_messages_can_be_replayed(void **state)
 
 	post(f, "s", "abc");
 	make(f, "{\"maxRetryCount\": 1}");
-	take(f, 3);
-	answer(f, TASK_PARK, "c");
-	answer(f, TASK_PARK, "a");
-	answer(f, TASK_DONE, "b");
+	fetch(f, 3);
+	acknowledge(f, ACK_PARK, "c");
+	acknowledge(f, ACK_PARK, "a");
+	acknowledge(f, ACK_DONE, "b");
 	t = ask(f, (struct task){.kind = TASK_REPLAY});
 	assert_int_equal(t.outcome, ERR_OK);
-	assert_false(t.goes_on);
+	assert_false(t.has_more);
 	assert_int_equal(parked(f, "s"), 0);
-	assert_string_equal(take(f, 9), "ac");
-	answer(f, TASK_RETRY, "a");
-	assert_string_equal(take(f, 9), "a");
-	answer(f, TASK_DONE, "ac");
+	assert_string_equal(fetch(f, 9), "ac");
+	acknowledge(f, ACK_RETRY, "a");
+	assert_string_equal(fetch(f, 9), "a");
+	acknowledge(f, ACK_DONE, "ac");
 	ask(f, (struct task){.kind = TASK_REPLAY});
-	assert_string_equal(take(f, 9), "");
+	assert_string_equal(fetch(f, 9), "");
 }
 
 static void
@@ -302,31 +301,31 @@ many_parked_messages_are_replayed_in_parts(void **state)
 	assert_int_equal(fixture_fill(f, "s", 500, 10).outcome, ERR_OK);
 	make(f, "{\"maxRetryCount\":0,\"messageTimeoutMilliseconds\":1000}");
 	for (i = 0; i < 5; i++)
-		take(f, 100);
+		fetch(f, 100);
 	at(f, 1000);
-	assert_string_equal(take(f, 100), "");
-	for (i = 0; i == 0 || t.goes_on; i++)
+	assert_string_equal(fetch(f, 100), "");
+	for (i = 0; i == 0 || t.has_more; i++)
 		t = ask(f, t);
 	assert_true(i > 1);
-	while ((i = strlen(take(f, 100))) > 0)
+	while ((i = strlen(fetch(f, 100))) > 0)
 		n += i;
 	assert_int_equal(n, 500);
 }
 
 static void
-a_change_begins_anew_where_nobody_answered(void **state)
+a_change_restarts_where_nobody_acked(void **state)
 {
 	struct fixture *f = *state;
-	struct subscription_text text = {.json = slice("", 0)};
+	struct group_json text = {.json = slice("", 0)};
 	struct task t = {.kind = TASK_CHANGE};
 
 	post(f, "s", "abcd");
 	make(f, "");
-	take(f, 3);
-	answer(f, TASK_DONE, "b");
-	subscription_settings_read(&t.settings, &text);
+	fetch(f, 3);
+	acknowledge(f, ACK_DONE, "b");
+	group_settings_parse(&t.settings, &text);
 	assert_int_equal(ask(f, t).outcome, ERR_OK);
-	assert_string_equal(take(f, 9), "acd");
+	assert_string_equal(fetch(f, 9), "acd");
 }
 
 static void
@@ -338,13 +337,13 @@ a_deleted_one_leaves_nothing(void **state)
 	post(f, "s", "ab");
 	make(f, "");
 	assert_int_equal(make_on(f, "s", ""), ERR_TAKEN);
-	take(f, 2);
-	answer(f, TASK_PARK, "a");
+	fetch(f, 2);
+	acknowledge(f, ACK_PARK, "a");
 	assert_int_equal(ask(f, t).outcome, ERR_OK);
 	assert_int_equal(ask(f, t).outcome, ERR_NO_EVENT);
 	assert_int_equal(parked(f, "s"), 0);
 	make(f, "");
-	assert_string_equal(take(f, 9), "ab");
+	assert_string_equal(fetch(f, 9), "ab");
 }
 
 static void
@@ -354,12 +353,12 @@ it_starts_where_it_is_told(void **state)
 
 	post(f, "s", "abc");
 	make(f, "{\"startFrom\": 1}");
-	assert_string_equal(take(f, 9), "bc");
+	assert_string_equal(fetch(f, 9), "bc");
 	post(f, "r", "a");
 	assert_int_equal(make_on(f, "r", "{\"startFrom\": -1}"), ERR_OK);
 	post(f, "r", "b");
 	assert_string_equal(
-	    take_as(f, (struct task){.stream = slice_str("r"), .n = 9}), "b");
+	    fetch_as(f, (struct task){.stream = slice_str("r"), .n = 9}), "b");
 }
 
 static void
@@ -369,18 +368,18 @@ what_was_removed_beneath_is_passed_over(void **state)
 
 	post(f, "s", "abcdef");
 	make(f, "{\"messageTimeoutMilliseconds\": 1000}");
-	take(f, 2);
+	fetch(f, 2);
 	fixture_describe(f, "s", "{\"$tb\": 4}");
 	at(f, 1000);
-	assert_string_equal(take(f, 9), "ef");
+	assert_string_equal(fetch(f, 9), "ef");
 	fixture_delete(f, "s", APPEND_SOFT_DELETE, EXPECT_ANY);
 	at(f, 2000);
-	assert_string_equal(take(f, 9), "");
+	assert_string_equal(fetch(f, 9), "");
 	post(f, "s", "g");
-	assert_string_equal(take(f, 9), "g");
+	assert_string_equal(fetch(f, 9), "g");
 	fixture_delete(f, "s", APPEND_HARD_DELETE, EXPECT_ANY);
 	at(f, 3000);
-	assert_string_equal(take(f, 9), "");
+	assert_string_equal(fetch(f, 9), "");
 }
 
 /* The data of links; an index's entries have ids of their own. */
@@ -390,7 +389,7 @@ expect_links(struct fixture *f, struct task t, const char *expected)
 	char text[TEXT] = "";
 	size_t i, n = 0;
 
-	t.kind = TASK_TAKE;
+	t.kind = TASK_FETCH;
 	t.n = 9;
 	t.page = page_new();
 	assert_int_equal(ask(f, t).outcome, ERR_OK);
@@ -421,32 +420,32 @@ an_index_is_read_like_a_stream(void **state)
 	    make_on(f, "$ce-o", "{\"messageTimeoutMilliseconds\": 1000}"),
 	    ERR_OK);
 	expect_links(f, t, "o-1:a o-1:b o-2:a");
-	assert_int_equal(answer_on(f, "$ce-o", TASK_DONE, "b"), 1);
+	assert_int_equal(acknowledge_on(f, "$ce-o", ACK_DONE, "b"), 1);
 	at(f, 1000);
 	expect_links(f, t, "o-1:a o-2:a");
 }
 
 static void
-events_of_one_id_are_told_apart_by_the_ids_that_answer(void **state)
+events_of_one_id_are_told_apart_by_their_ack_ids(void **state)
 {
 	struct fixture *f = *state;
 	struct task t = {.stream = slice_str("$all"), .n = 9};
-	struct guid answers[3];
+	struct guid acks[3];
 
 	post(f, "o", "a");
 	post(f, "p", "a");
 	assert_int_equal(
 	    make_on(f, "$all", "{\"messageTimeoutMilliseconds\": 1000}"),
 	    ERR_OK);
-	t.kind = TASK_TAKE;
+	t.kind = TASK_FETCH;
 	t.page = page_new();
 	ask(f, t);
 	assert_int_equal(page_count(t.page), 2);
-	answers[0] = page_entry(t.page, 1)->answer;
+	acks[0] = page_entry(t.page, 1)->answer;
 	page_free(&t.page);
-	assert_int_equal(ask(f, (struct task){.kind = TASK_ANSWER,
+	assert_int_equal(ask(f, (struct task){.kind = TASK_ACK,
 				    .stream = t.stream,
-				    .ids = answers,
+				    .ids = acks,
 				    .nids = 1})
 			     .known,
 	    1);
@@ -468,7 +467,7 @@ a_pinned_stream_is_with_one_consumer_and_in_order(void **state)
 	assert_int_equal(
 	    make_on(f, "$ce-o", "{\"namedConsumerStrategy\": \"Pinned\"}"),
 	    ERR_OK);
-	t.kind = TASK_TAKE;
+	t.kind = TASK_FETCH;
 	t.page = page_new();
 	ask(f, t);
 	assert_int_equal(page_count(t.page), 2);
@@ -476,9 +475,9 @@ a_pinned_stream_is_with_one_consumer_and_in_order(void **state)
 	t.n = 0;
 	t.page = NULL;
 	expect_links(f, t, "o-2:c o-2:e");
-	answer_on(f, "$ce-o", TASK_RETRY, "a");
+	acknowledge_on(f, "$ce-o", ACK_RETRY, "a");
 	expect_links(f, t, "");
-	answer_on(f, "$ce-o", TASK_DONE, "b");
+	acknowledge_on(f, "$ce-o", ACK_DONE, "b");
 	expect_links(f, t, "o-1:a o-1:d");
 }
 
@@ -504,12 +503,12 @@ what_a_reader_may_not_read_stays_for_others(void **state)
 
 /* Names of one length are no names of one stream. */
 static void
-only_what_one_may_read_is_answered_for(void **state)
+only_what_one_may_read_is_acked(void **state)
 {
 	struct fixture *f = *state;
 	struct identity *ann = fixture_identity("ann", NULL);
 	struct guid ids[] = {fixture_id('a'), fixture_id('b'), fixture_id('c')};
-	struct task t = {.kind = TASK_ANSWER,
+	struct task t = {.kind = TASK_ACK,
 	    .stream = slice_str("$ce-o"),
 	    .who = ann,
 	    .ids = ids,
@@ -532,12 +531,13 @@ only_what_one_may_read_is_answered_for(void **state)
 static enum err
 read_first(struct txn *tx, void *page)
 {
-	struct origin o = {.name = slice_str("s"), .who = identity_server()};
-	struct origin_walk w = {.n = 1};
-	enum err e = origin_open(&o, tx, true);
+	struct group_feed o = {
+	    .name = slice_str("s"), .who = identity_server()};
+	struct group_feed_walk w = {.n = 1};
+	enum err e = group_feed_open(&o, tx, true);
 
 	page_reset(page);
-	return e == ERR_OK ? origin_read(&o, &w, page) : e;
+	return e == ERR_OK ? group_feed_read(&o, &w, page) : e;
 }
 
 static void
@@ -560,14 +560,14 @@ static void
 messages_name_their_stream_after_other_tasks(void **state)
 {
 	struct fixture *f = *state;
-	struct task t = {.kind = TASK_TAKE, .n = 1, .page = page_new()};
+	struct task t = {.kind = TASK_FETCH, .n = 1, .page = page_new()};
 
 	post(f, "s", "a");
 	post(f, "other", "b");
 	make(f, "{\"startFrom\": 0}");
 	assert_int_equal(make_on(f, "other", "{\"startFrom\": 0}"), ERR_OK);
 	ask(f, t);
-	take_as(f, (struct task){.n = 1, .stream = slice_str("other")});
+	fetch_as(f, (struct task){.n = 1, .stream = slice_str("other")});
 	assert_int_equal(page_count(t.page), 1);
 	assert_true(slice_is(page_entry(t.page, 0)->stream, "s"));
 	page_free(&t.page);
@@ -579,7 +579,7 @@ who_may_do_what(void **state)
 	struct fixture *f = *state;
 	struct identity *ann = fixture_identity("ann", NULL),
 			*bob = fixture_identity("bob", NULL);
-	struct task t = {.kind = TASK_TAKE, .n = 1, .page = page_new()};
+	struct task t = {.kind = TASK_FETCH, .n = 1, .page = page_new()};
 
 	post(f, "s", "ab");
 	fixture_describe(f, "s", "{\"$acl\": {\"$r\": \"bob\"}}");
@@ -593,7 +593,7 @@ who_may_do_what(void **state)
 	t.who = NULL;
 	assert_int_equal(ask(f, t).outcome, ERR_OK);
 	make(f, "{\"acl\": [\"ann\"]}");
-	t.kind = TASK_TAKE;
+	t.kind = TASK_FETCH;
 	assert_int_equal(ask(f, t).outcome, ERR_OK);
 	t.who = bob;
 	assert_int_equal(ask(f, t).outcome, ERR_DENIED);
@@ -613,9 +613,9 @@ names_that_read_alike_are_told_apart(void **state)
 	    .name = slice_str("c")};
 
 	post(f, "a", "x");
-	t.kind = TASK_MAKE;
-	subscription_settings_read(
-	    &t.settings, &(struct subscription_text){.json = slice("", 0)});
+	t.kind = TASK_CREATE;
+	group_settings_parse(
+	    &t.settings, &(struct group_json){.json = slice("", 0)});
 	assert_int_equal(ask(f, t).outcome, ERR_OK);
 	t.stream = slice_str("a");
 	t.name = slice_str("b::c");
@@ -631,7 +631,7 @@ restore(struct txn *tx, void *arg)
 	struct rows rows = {.indexing = NULL};
 	enum err e = rows_begin(&rows, tx);
 
-	return e == ERR_OK ? moving_restore(tx, buf_slice(arg)) : e;
+	return e == ERR_OK ? group_import(tx, buf_slice(arg)) : e;
 }
 
 /* Exports of older versions break lines within an acl. */
@@ -647,12 +647,14 @@ a_group_on_several_lines_is_put_together(void **state)
 
 	post(f, "s", "abc");
 	for (i = 0; i < ARRAY_SIZE(lines); i++)
-		assert_int_equal(moving_add_line(&group, slice_str(lines[i])),
+		assert_int_equal(
+		    group_export_add_line(&group, slice_str(lines[i])),
 		    i + 1 == ARRAY_SIZE(lines));
 	assert_int_equal(fixture_run(f, TXN_WRITE, restore, &group), ERR_OK);
-	assert_string_equal(take(f, 9), "bc");
+	assert_string_equal(fetch(f, 9), "bc");
 	buf_reset(&group);
-	assert_true(moving_add_line(&group, slice_str("{\"group\":\"g\"}")));
+	assert_true(
+	    group_export_add_line(&group, slice_str("{\"group\":\"g\"}")));
 	buf_fini(&group);
 }
 
@@ -663,24 +665,24 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    IN_STORE(each_message_goes_to_one_consumer),
-	    IN_STORE(what_was_answered_for_never_comes_again),
-	    IN_STORE(a_late_answer_counts),
-	    IN_STORE(an_answer_counts_though_the_hand_out_was_forgotten),
+	    IN_STORE(what_was_acked_never_comes_again),
+	    IN_STORE(a_late_ack_counts),
+	    IN_STORE(an_ack_counts_though_the_hand_out_was_forgotten),
 	    IN_STORE(a_clock_that_was_set_back_keeps_nothing_away),
 	    IN_STORE(what_was_refused_comes_before_what_is_new_and_in_order),
 	    IN_STORE(what_is_put_off_comes_then_and_is_no_retry),
 	    IN_STORE(after_the_last_retry_it_is_parked),
 	    IN_STORE(parked_messages_can_be_replayed),
 	    IN_STORE(many_parked_messages_are_replayed_in_parts),
-	    IN_STORE(a_change_begins_anew_where_nobody_answered),
+	    IN_STORE(a_change_restarts_where_nobody_acked),
 	    IN_STORE(a_deleted_one_leaves_nothing),
 	    IN_STORE(it_starts_where_it_is_told),
 	    IN_STORE(what_was_removed_beneath_is_passed_over),
 	    IN_STORE(an_index_is_read_like_a_stream),
-	    IN_STORE(events_of_one_id_are_told_apart_by_the_ids_that_answer),
+	    IN_STORE(events_of_one_id_are_told_apart_by_their_ack_ids),
 	    IN_STORE(a_pinned_stream_is_with_one_consumer_and_in_order),
 	    IN_STORE(what_a_reader_may_not_read_stays_for_others),
-	    IN_STORE(only_what_one_may_read_is_answered_for),
+	    IN_STORE(only_what_one_may_read_is_acked),
 	    IN_STORE(what_is_hidden_at_the_beginning_is_not_walked_over),
 	    IN_STORE(messages_name_their_stream_after_other_tasks),
 	    IN_STORE(who_may_do_what),

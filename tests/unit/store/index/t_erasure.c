@@ -103,7 +103,7 @@ static const char *
 numbers(struct fixture *f, const char *index)
 {
 	struct source s = {.name = slice_str(index)};
-	struct source_walk walk = {.n = 20, .most_hidden = SOURCE_MOST_HIDDEN};
+	struct source_walk walk = {.n = 20, .max_hidden = SOURCE_MAX_HIDDEN};
 	struct page *pg = page_new();
 	enum err e = fixture_walk(f, &s, &walk, pg);
 	size_t i, n = 0;
@@ -130,7 +130,7 @@ expect(struct fixture *f, const char *index, int64_t version)
 }
 
 static void
-an_erased_event_leaves_holes(void **state)
+an_erased_event_leaves_gaps(void **state)
 {
 	struct fixture *f = *state;
 	int i;
@@ -591,7 +591,7 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    FIXTURE_TEST(an_erased_event_leaves_holes),
+	    FIXTURE_TEST(an_erased_event_leaves_gaps),
 	    FIXTURE_TEST(a_writer_does_not_bring_an_entry_back),
 	    FIXTURE_TEST(an_index_that_is_behind_loses_the_entry),
 	    FIXTURE_TEST(the_last_entry_shown_can_be_expected),

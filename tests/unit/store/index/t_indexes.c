@@ -33,7 +33,7 @@ put(struct fixture *f, const char *stream, struct event ev)
 }
 
 /* What a reader is shown: "<number>:<data of the link> ...". */
-struct look {
+struct probe {
 	const char *index;
 	struct source_walk walk;
 	char text[TEXT];
@@ -41,7 +41,7 @@ struct look {
 };
 
 static void
-print(struct look *l)
+print(struct probe *l)
 {
 	const struct event *ev;
 	size_t i, n = 0;
@@ -57,7 +57,7 @@ print(struct look *l)
 }
 
 static enum err
-look(struct fixture *f, struct look *l)
+run_probe(struct fixture *f, struct probe *l)
 {
 	struct source s = {.name = slice_str(l->index), .follows_links = true};
 	enum err e;
@@ -73,9 +73,9 @@ look(struct fixture *f, struct look *l)
 static void
 expect(struct fixture *f, const char *index, const char *text)
 {
-	struct look l = {.index = index,
-	    .walk = {.n = 1000, .most_hidden = SOURCE_MOST_HIDDEN}};
-	enum err e = look(f, &l);
+	struct probe l = {.index = index,
+	    .walk = {.n = 1000, .max_hidden = SOURCE_MAX_HIDDEN}};
+	enum err e = run_probe(f, &l);
 
 	assert_int_equal(e, text == NULL ? ERR_NO_STREAM : ERR_OK);
 	if (text != NULL)
@@ -173,12 +173,12 @@ fill(struct fixture *f, unsigned int n)
 static void
 expect_pages(struct fixture *f, const char *index, int64_t n)
 {
-	struct look l = {.index = index};
+	struct probe l = {.index = index};
 	int64_t at, last = n - 1;
 
 	for (at = 0; at < n; at = l.walk.next) {
 		l.walk = (struct source_walk){.from = at, .n = 13};
-		assert_int_equal(look(f, &l), ERR_OK);
+		assert_int_equal(run_probe(f, &l), ERR_OK);
 		assert_true(l.walk.is_whole);
 		assert_int_equal(l.walk.next, at + 13 < n ? at + 13 : n);
 		assert_int_equal(strtol(l.text, NULL, 10), at);
@@ -186,7 +186,7 @@ expect_pages(struct fixture *f, const char *index, int64_t n)
 	for (at = last; at >= 0; at = l.walk.next) {
 		l.walk =
 		    (struct source_walk){.from = at, .n = 13, .is_back = true};
-		assert_int_equal(look(f, &l), ERR_OK);
+		assert_int_equal(run_probe(f, &l), ERR_OK);
 		assert_int_equal(l.walk.next, at >= 13 ? at - 13 : -1);
 		assert_int_equal(strtol(l.text, NULL, 10), l.walk.next + 1);
 	}
@@ -226,18 +226,18 @@ what_has_gone_is_left_out(void **state)
 {
 	struct fixture *f = *state;
 	struct scavenge s = {.go_on = NULL};
-	struct look l = {
-	    .index = "$ce-c", .walk = {.n = 3, .most_hidden = 1000}};
+	struct probe l = {
+	    .index = "$ce-c", .walk = {.n = 3, .max_hidden = 1000}};
 
 	fill(f, 300);
 	fixture_describe(f, "c-1", "{\"$maxCount\":1}");
 	fixture_delete(f, "c-2", APPEND_SOFT_DELETE, EXPECT_ANY);
 	fixture_delete(f, "c-3", APPEND_HARD_DELETE, EXPECT_ANY);
-	assert_int_equal(look(f, &l), ERR_OK);
+	assert_int_equal(run_probe(f, &l), ERR_OK);
 	assert_string_equal(l.text, "0:0@c-0 4:0@c-4 5:0@c-5");
 	assert_int_equal(scavenge_run(f->env, &s), ERR_OK);
 	l.walk.from = 0;
-	assert_int_equal(look(f, &l), ERR_OK);
+	assert_int_equal(run_probe(f, &l), ERR_OK);
 	assert_string_equal(l.text, "0:0@c-0 4:0@c-4 5:0@c-5");
 	assert_false(l.walk.is_whole);
 	expect(f, "$category-c", "0:c-0 1:c-1 4:c-4 5:c-5 6:c-6");
@@ -250,13 +250,13 @@ static void
 a_page_passes_over_so_many_and_no_more(void **state)
 {
 	struct fixture *f = *state;
-	struct look l = {.index = "$ce-c", .walk = {.n = 1, .most_hidden = 9}};
+	struct probe l = {.index = "$ce-c", .walk = {.n = 1, .max_hidden = 9}};
 
 	fill(f, 7);
 	assert_int_equal(fixture_fill(f, "c-1", 50, 10).outcome, ERR_OK);
 	fixture_delete(f, "c-1", APPEND_SOFT_DELETE, EXPECT_ANY);
 	l.walk.from = 10;
-	assert_int_equal(look(f, &l), ERR_OK);
+	assert_int_equal(run_probe(f, &l), ERR_OK);
 	assert_string_equal(l.text, "");
 	assert_int_equal(l.walk.next, 20);
 }
@@ -271,7 +271,7 @@ what_the_reader_may_not_read_is_left_out(void **state)
 	expect(f, "$et-a", "1:0@c-3 2:0@c-6 3:1@c-2 4:1@c-5");
 	fixture_describe(f, "$et-a", "{\"$acl\":{\"$r\":\"ann\"}}");
 	assert_int_equal(
-	    look(f, &(struct look){.index = "$et-a", .walk = {.n = 1}}),
+	    run_probe(f, &(struct probe){.index = "$et-a", .walk = {.n = 1}}),
 	    ERR_DENIED);
 	fixture_describe(f, "$et-b", "{\"$maxCount\":2}");
 	expect(f, "$et-b", "7:1@c-4 8:1@c-6");
@@ -298,15 +298,15 @@ static void
 after_an_older_version_it_is_behind_until_it_has_caught_up(void **state)
 {
 	struct fixture *f = *state;
-	struct look l = {.index = "$ce-c", .walk = {.n = 1}};
+	struct probe l = {.index = "$ce-c", .walk = {.n = 1}};
 
 	fill(f, 100);
 	f->without_indexes = true;
 	fill(f, 70);
-	assert_int_equal(look(f, &l), ERR_BEHIND);
+	assert_int_equal(run_probe(f, &l), ERR_BEHIND);
 	f->without_indexes = false;
 	fill(f, 30);
-	assert_int_equal(look(f, &l), ERR_BEHIND);
+	assert_int_equal(run_probe(f, &l), ERR_BEHIND);
 	assert_int_equal(fixture_faults(f), 0);
 	fixture_upgrade(f);
 	expect_pages(f, "$ce-c", 200);
@@ -320,19 +320,19 @@ an_older_store_gets_all_of_them(void **state)
 {
 	struct fixture *f = *state;
 	char *before;
-	struct look l = {.index = "$ce-c", .walk = {.n = 300}};
+	struct probe l = {.index = "$ce-c", .walk = {.n = 300}};
 
 	f->without_indexes = true;
 	fill(f, 600);
-	assert_int_equal(look(f, &l), ERR_BEHIND);
+	assert_int_equal(run_probe(f, &l), ERR_BEHIND);
 	fixture_upgrade(f);
-	assert_int_equal(look(f, &l), ERR_OK);
+	assert_int_equal(run_probe(f, &l), ERR_OK);
 	before = xstrdup(l.text);
 	assert_int_equal(fixture_faults(f), 0);
 	f->without_indexes = false;
 	fill(f, 100);
 	l.walk = (struct source_walk){.n = 300};
-	assert_int_equal(look(f, &l), ERR_OK);
+	assert_int_equal(run_probe(f, &l), ERR_OK);
 	assert_string_equal(l.text, before);
 	expect_pages(f, "$ce-c", 700);
 	assert_int_equal(fixture_faults(f), 0);

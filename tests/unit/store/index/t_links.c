@@ -14,7 +14,7 @@
 #define TEXT 1000
 
 /* "<number>:<number>@<stream>/<the link's stream> ...", as a reader sees it. */
-struct look {
+struct probe {
 	const char *index;
 	const struct identity *who;
 	const struct filter *filter;
@@ -22,7 +22,7 @@ struct look {
 };
 
 static void
-print(struct look *l, struct page *pg)
+print(struct probe *l, struct page *pg)
 {
 	const struct entry *e;
 	size_t i, n = 0;
@@ -40,13 +40,13 @@ print(struct look *l, struct page *pg)
 
 /* NULL: there is no such index. */
 static void
-expect_look(struct fixture *f, struct look *l, const char *text)
+expect_probe(struct fixture *f, struct probe *l, const char *text)
 {
 	struct source s = {.name = slice_str(l->index),
 	    .who = l->who,
 	    .filter = l->filter,
 	    .follows_links = true};
-	struct source_walk w = {.n = 100, .most_hidden = 100};
+	struct source_walk w = {.n = 100, .max_hidden = 100};
 	struct page *pg = page_new();
 	enum err e = fixture_walk(f, &s, &w, pg);
 
@@ -60,8 +60,8 @@ expect_look(struct fixture *f, struct look *l, const char *text)
 static void
 expect(struct fixture *f, const char *index, const char *text)
 {
-	expect_look(
-	    f, &(struct look){.index = index, .who = identity_server()}, text);
+	expect_probe(
+	    f, &(struct probe){.index = index, .who = identity_server()}, text);
 }
 
 static void
@@ -156,7 +156,7 @@ static void
 who_reads_it_needs_both_rights(void **state)
 {
 	struct fixture *f = *state;
-	struct look anybody = {.index = "$ce-item"};
+	struct probe anybody = {.index = "$ce-item"};
 
 	fixture_put_type(f, "open", "t");
 	fixture_put_type(f, "closed", "t");
@@ -165,7 +165,7 @@ who_reads_it_needs_both_rights(void **state)
 	fixture_put_link(f, "item-closed", "0@open");
 	fixture_describe(f, "closed", "{\"$acl\":{\"$r\":\"x\"}}");
 	fixture_describe(f, "item-closed", "{\"$acl\":{\"$r\":\"x\"}}");
-	expect_look(f, &anybody, "0:0@open/item-open");
+	expect_probe(f, &anybody, "0:0@open/item-open");
 	expect(f, "$ce-item",
 	    "0:0@open/item-open 1:0@closed/item-open 2:0@open/item-closed");
 }
@@ -175,7 +175,7 @@ a_filter_looks_at_what_it_leads_to(void **state)
 {
 	struct fixture *f = *state;
 	struct filter types = {0}, streams = {0};
-	struct look l = {.index = "$ce-item", .who = identity_server()};
+	struct probe l = {.index = "$ce-item", .who = identity_server()};
 
 	fixture_put_type(f, "all", "added");
 	fixture_put_type(f, "item-1", "made");
@@ -183,9 +183,9 @@ a_filter_looks_at_what_it_leads_to(void **state)
 	filter_list_set(&types.types, slice_str("added"));
 	filter_list_set(&streams.streams, slice_str("item-*"));
 	l.filter = &types;
-	expect_look(f, &l, "1:0@all/item-1");
+	expect_probe(f, &l, "1:0@all/item-1");
 	l.filter = &streams;
-	expect_look(f, &l, "0:0@item-1/");
+	expect_probe(f, &l, "0:0@item-1/");
 }
 
 /* Entries that a store has keep their numbers. */

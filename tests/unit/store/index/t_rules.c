@@ -33,7 +33,7 @@ static void
 expect(struct fixture *f, const char *index, const char *text)
 {
 	struct source s = {.name = slice_str(index), .follows_any_link = true};
-	struct source_walk walk = {.n = 100, .most_hidden = SOURCE_MOST_HIDDEN};
+	struct source_walk walk = {.n = 100, .max_hidden = SOURCE_MAX_HIDDEN};
 	struct page *pg = page_new();
 	const struct event *ev;
 	struct buf b = {0};
@@ -177,7 +177,7 @@ static void
 a_rebuild_goes_on_where_it_was_stopped(void **state)
 {
 	struct fixture *f = *state;
-	struct upgrade u = {.go_on = stop_when_behind};
+	struct upgrade u = {.proceed = stop_when_behind};
 	unsigned int stops = 0;
 
 	assert_int_equal(fixture_fill(f, "a-b-1", 1200, 1).outcome, ERR_OK);

@@ -94,7 +94,7 @@ static enum err
 read_index(struct fixture *f, const char *name)
 {
 	struct source s = {.name = slice_str(name)};
-	struct source_walk walk = {.n = 10, .most_hidden = SOURCE_MOST_HIDDEN};
+	struct source_walk walk = {.n = 10, .max_hidden = SOURCE_MAX_HIDDEN};
 	struct page *pg = page_new();
 	enum err e = fixture_walk(f, &s, &walk, pg);
 

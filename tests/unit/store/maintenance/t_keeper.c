@@ -7,14 +7,14 @@
 
 /* Where it settles, if so many pages change for each KiB of log, up to most. */
 static uint32_t
-settle(uint64_t pages, uint64_t most)
+converge(uint64_t pages, uint64_t max)
 {
 	uint32_t kbytes = 8192;
 	int i;
 
 	for (i = 0; i < 10; i++)
 		kbytes = keeper_next_kbytes(
-		    kbytes, pages * kbytes < most ? pages * kbytes : most);
+		    kbytes, pages * kbytes < max ? pages * kbytes : max);
 	return kbytes;
 }
 
@@ -22,19 +22,19 @@ static void
 checkpoints_are_rare_where_the_same_pages_change(void **state)
 {
 	(void)state;
-	assert_int_equal(settle(2, 3000), 32768);
+	assert_int_equal(converge(2, 3000), 32768);
 }
 
 static void
 checkpoints_are_frequent_where_ever_other_pages_change(void **state)
 {
 	(void)state;
-	assert_int_equal(settle(1, UINT64_MAX), 8192);
-	assert_int_equal(settle(100, UINT64_MAX), 4096);
+	assert_int_equal(converge(1, UINT64_MAX), 8192);
+	assert_int_equal(converge(100, UINT64_MAX), 4096);
 }
 
 static void
-a_look_without_a_checkpoint_changes_nothing(void **state)
+a_check_without_a_checkpoint_changes_nothing(void **state)
 {
 	(void)state;
 	assert_int_equal(keeper_next_kbytes(5000, 0), 5000);
@@ -61,7 +61,7 @@ main(void)
 	    cmocka_unit_test(checkpoints_are_rare_where_the_same_pages_change),
 	    cmocka_unit_test(
 		checkpoints_are_frequent_where_ever_other_pages_change),
-	    cmocka_unit_test(a_look_without_a_checkpoint_changes_nothing),
+	    cmocka_unit_test(a_check_without_a_checkpoint_changes_nothing),
 	    FIXTURE_TEST(the_pages_of_a_checkpoint_are_counted),
 	};
 

@@ -11,7 +11,7 @@
 struct course {
 	struct fixture *f;
 	bool is_busy; /* an append comes between any two transactions */
-	unsigned int asked[2], rested[2]; /* by phase */
+	unsigned int calls[2], rested[2]; /* by phase */
 };
 
 static unsigned int naps;
@@ -27,11 +27,11 @@ nanosleep(const struct timespec *wanted, struct timespec *left)
 }
 
 static bool
-go_on(void *arg, const struct scavenge *so_far)
+proceed(void *arg, const struct scavenge *so_far)
 {
 	struct course *c = arg;
 
-	c->asked[so_far->phase]++;
+	c->calls[so_far->phase]++;
 	c->rested[so_far->phase] += naps > 0;
 	if (c->is_busy)
 		fixture_fill(c->f, "busy", 1, 10);
@@ -44,15 +44,15 @@ scavenge(struct fixture *f, bool is_busy)
 {
 	struct course c = {.f = f, .is_busy = is_busy};
 	struct scavenge s = {
-	    .go_on = go_on, .arg = &c, .compaction = SCAVENGE_COMPACT_ALL};
+	    .go_on = proceed, .arg = &c, .compaction = SCAVENGE_COMPACT_ALL};
 
 	fixture_describe(f, "s", "{\"$maxCount\":1}");
 	fixture_fill(f, "s", HIDDEN + 1, 100);
 	naps = 0;
 	assert_int_equal(scavenge_run(f->env, &s), ERR_OK);
 	assert_true(s.events >= HIDDEN);
-	assert_true(c.asked[SCAVENGE_REMOVING] >= 5);
-	assert_true(c.asked[SCAVENGE_COMPACTING] >= 2);
+	assert_true(c.calls[SCAVENGE_REMOVING] >= 5);
+	assert_true(c.calls[SCAVENGE_COMPACTING] >= 2);
 	return c;
 }
 
@@ -63,9 +63,9 @@ while_appends_come_it_rests_between_transactions(void **state)
 	struct course c = scavenge(*state, true);
 
 	assert_true(
-	    c.rested[SCAVENGE_REMOVING] + 2 >= c.asked[SCAVENGE_REMOVING]);
+	    c.rested[SCAVENGE_REMOVING] + 2 >= c.calls[SCAVENGE_REMOVING]);
 	assert_int_equal(
-	    c.rested[SCAVENGE_COMPACTING], c.asked[SCAVENGE_COMPACTING]);
+	    c.rested[SCAVENGE_COMPACTING], c.calls[SCAVENGE_COMPACTING]);
 }
 
 /* It cannot know at first that nobody is there. */

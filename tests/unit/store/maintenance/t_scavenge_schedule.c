@@ -75,17 +75,18 @@ static void
 a_cycle_may_be_a_little_late_and_is_then_skipped(void **state)
 {
 	const int64_t due = ticks_of("2026-01-01T06:00Z");
-	struct auto_scavenge a = {.has_schedule = true,
-	    .schedule = parsed("0 * * * *"),
-	    .step = AUTO_SCAVENGE_COMPLETED};
+	struct scavenge_schedule a = {.has_schedule = true,
+	    .cron = parsed("0 * * * *"),
+	    .step = SCHEDULE_COMPLETED};
 
 	(void)state;
-	assert_int_equal(auto_scavenge_delay(&a, due - 1), 1);
-	assert_int_equal(auto_scavenge_delay(&a, due + 9 * MINUTE), 0);
+	assert_int_equal(scavenge_schedule_delay(&a, due - 1), 1);
+	assert_int_equal(scavenge_schedule_delay(&a, due + 9 * MINUTE), 0);
 	assert_int_equal(
-	    auto_scavenge_delay(&a, due + 11 * MINUTE), 49 * MINUTE);
+	    scavenge_schedule_delay(&a, due + 11 * MINUTE), 49 * MINUTE);
 	a.changed = due + 1;
-	assert_int_equal(auto_scavenge_delay(&a, due + MINUTE), 59 * MINUTE);
+	assert_int_equal(
+	    scavenge_schedule_delay(&a, due + MINUTE), 59 * MINUTE);
 }
 
 int

@@ -23,8 +23,8 @@
 #include "tests/unit/fixtures/store.h"
 #include "tests/unit/fixtures/table.h"
 
-#define EVENTS 1300 /* some transactions */
-#define MOST   20000
+#define EVENTS   1300 /* some transactions */
+#define MAX_ROWS 20000
 
 #define WAIT_MS 20000
 
@@ -59,7 +59,7 @@ const struct upgrade_step upgrade_steps[] = {
     {.table = TABLE_NEW, .add = add_events}, {.add = NULL}};
 
 static bool
-go_on(void *arg, const struct upgrade *so_far)
+proceed(void *arg, const struct upgrade *so_far)
 {
 	unsigned int *left = arg;
 
@@ -70,7 +70,7 @@ go_on(void *arg, const struct upgrade *so_far)
 static enum err
 upgrade(struct fixture *f, uint64_t *events)
 {
-	struct upgrade u = {.go_on = go_on};
+	struct upgrade u = {.proceed = proceed};
 	enum err e = upgrade_run(f->env, &u);
 
 	if (events != NULL)
@@ -79,22 +79,22 @@ upgrade(struct fixture *f, uint64_t *events)
 }
 
 struct count {
-	uint64_t rows, mark, end;
+	uint64_t rows, backfill, end;
 	uint64_t below; /* rows of $all that stand before the mark */
 };
 
 static enum err
 count_rows(struct txn *tx, void *arg)
 {
-	static struct all_row rows[MOST];
+	static struct all_row rows[MAX_ROWS];
 	struct count *c = arg;
 	unsigned char value[64];
 	struct tbl_cursor at = {.value = tbl_dbt(value, sizeof(value))};
 	struct counters next;
-	size_t i, n = MOST;
+	size_t i, n = MAX_ROWS;
 
 	*c = (struct count){.rows = 0};
-	assert_int_equal(tbl_mark_get(tx, TABLE_NEW, &c->mark), ERR_OK);
+	assert_int_equal(tbl_backfill_get(tx, TABLE_NEW, &c->backfill), ERR_OK);
 	assert_int_equal(
 	    tbl_cursor_open(&at, tx, TABLE_NEW, slice("", 0)), ERR_OK);
 	while (tbl_cursor_get(&at, DB_NEXT) == ERR_OK)
@@ -103,8 +103,8 @@ count_rows(struct txn *tx, void *arg)
 	assert_int_equal(tbl_counters_get(tx, &next), ERR_OK);
 	c->end = next.position;
 	assert_int_equal(tbl_all_read(tx, 0, rows, &n), ERR_OK);
-	assert_true(n < MOST);
-	for (i = 0; i < n && rows[i].position < c->mark; i++)
+	assert_true(n < MAX_ROWS);
+	for (i = 0; i < n && rows[i].position < c->backfill; i++)
 		c->below++;
 	return ERR_OK;
 }
@@ -117,7 +117,7 @@ is_complete(struct fixture *f)
 
 	assert_int_equal(fixture_run(f, TXN_READ, count_rows, &c), ERR_OK);
 	assert_int_equal(c.rows, c.below);
-	return c.mark == c.end;
+	return c.backfill == c.end;
 }
 
 static void
@@ -186,11 +186,11 @@ what_was_written_without_it_is_caught_up(void **state)
 }
 
 static void
-told_to_stop_it_goes_on_from_there(void **state)
+told_to_stop_it_resumes_from_there(void **state)
 {
 	struct fixture *f = *state;
 	unsigned int left = 0, stops;
-	struct upgrade u = {.go_on = go_on, .arg = &left};
+	struct upgrade u = {.proceed = proceed, .arg = &left};
 	uint64_t events = 0;
 
 	for (stops = 0; upgrade_run(f->env, &u) == ERR_UNAVAILABLE; stops++) {
@@ -223,7 +223,7 @@ static int
 upgrade_and_die(struct child *self, void *arg)
 {
 	struct doomed *d = arg;
-	struct upgrade u = {.go_on = die_between, .arg = d};
+	struct upgrade u = {.proceed = die_between, .arg = d};
 
 	(void)self;
 	if (fixture_env_open(d->f) != ERR_OK)
@@ -233,7 +233,7 @@ upgrade_and_die(struct child *self, void *arg)
 }
 
 static void
-killed_at_any_moment_it_goes_on(void **state)
+killed_at_any_moment_it_resumes(void **state)
 {
 	struct fixture *f = *state;
 	const struct doomed all[] = {{f, 1, 0}, {f, 499, 0}, {f, 501, 0},
@@ -316,12 +316,12 @@ beside_appends_nothing_is_left_out(void **state)
 
 /* While rows are added, what is read of them is not of one moment. */
 static uint64_t
-mark_of(struct fixture *f)
+backfill_of(struct fixture *f)
 {
 	struct count c;
 
 	assert_int_equal(fixture_run(f, TXN_READ, count_rows, &c), ERR_OK);
-	return c.mark;
+	return c.backfill;
 }
 
 static void
@@ -332,7 +332,7 @@ the_agent_does_it_by_itself(void **state)
 	    scavenger_start(f->env, f->dir, (struct scavenger_plan){0}, NULL);
 	int64_t deadline = clock_mono_ms() + WAIT_MS;
 
-	while (mark_of(f) < EVENTS && clock_mono_ms() < deadline)
+	while (backfill_of(f) < EVENTS && clock_mono_ms() < deadline)
 		clock_sleep_ms(10);
 	scavenger_stop(&sc);
 	assert_true(is_complete(f));
@@ -348,8 +348,8 @@ main(void)
 	    TEST(a_table_that_came_later_is_filled_once),
 	    TEST(what_was_removed_is_passed_over),
 	    TEST(what_was_written_without_it_is_caught_up),
-	    TEST(told_to_stop_it_goes_on_from_there),
-	    TEST(killed_at_any_moment_it_goes_on),
+	    TEST(told_to_stop_it_resumes_from_there),
+	    TEST(killed_at_any_moment_it_resumes),
 	    TEST(a_call_that_fails_costs_nothing),
 	    TEST(beside_appends_nothing_is_left_out),
 	    TEST(the_agent_does_it_by_itself),

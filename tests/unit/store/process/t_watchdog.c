@@ -18,8 +18,8 @@
 #include "store/process/watchdog.h"
 #include "tests/unit/fixtures/child.h"
 
-#define FROM       4096
-#define PATIENCE_S 60
+#define FROM      4096
+#define TIMEOUT_S 60
 
 static int
 open_file(void **state)
@@ -27,7 +27,7 @@ open_file(void **state)
 	FILE *f = tmpfile();
 
 	*state = f;
-	alarm(PATIENCE_S); /* what waits for ever is a failure */
+	alarm(TIMEOUT_S); /* what waits for ever is a failure */
 	return f == NULL ? -1 : 0;
 }
 
@@ -53,7 +53,7 @@ look_into(void **state)
 static void
 await_change(int fd, uint64_t seen)
 {
-	while (beat_look(fd, FROM) == seen)
+	while (watchdog_read(fd, FROM) == seen)
 		clock_sleep_ms(1);
 }
 
@@ -63,14 +63,15 @@ who_comes_next_does_not_look_the_same(void **state)
 {
 	int i, others = look_into(state);
 	uint64_t seen, last = 0;
-	struct beat *b;
+	struct watchdog *b;
 
 	for (i = 0; i < 20; i++) {
-		assert_int_equal(beat_start(&b, fileno(*state), FROM), ERR_OK);
-		seen = beat_look(others, FROM);
+		assert_int_equal(
+		    watchdog_start(&b, fileno(*state), FROM), ERR_OK);
+		seen = watchdog_read(others, FROM);
 		assert_true(seen != 0 && seen != last);
 		last = seen;
-		beat_stop(&b);
+		watchdog_stop(&b);
 	}
 	close(others);
 }
@@ -79,27 +80,27 @@ static void
 a_process_shows_that_it_runs_until_it_ends_that(void **state)
 {
 	int others = look_into(state);
-	struct beat *b;
+	struct watchdog *b;
 	uint64_t seen;
 
-	assert_true(beat_look(others, FROM) == 0);
-	assert_int_equal(beat_start(&b, fileno(*state), FROM), ERR_OK);
-	seen = beat_look(others, FROM);
+	assert_true(watchdog_read(others, FROM) == 0);
+	assert_int_equal(watchdog_start(&b, fileno(*state), FROM), ERR_OK);
+	seen = watchdog_read(others, FROM);
 	assert_true(seen != 0);
 	await_change(others, seen);
-	beat_stop(&b);
-	assert_true(beat_look(others, FROM) == 0);
-	beat_stop(&b);
+	watchdog_stop(&b);
+	assert_true(watchdog_read(others, FROM) == 0);
+	watchdog_stop(&b);
 	close(others);
 }
 
 static int
-beat_and_stay(struct child *self, void *arg)
+start_and_stay(struct child *self, void *arg)
 {
-	struct beat *b;
+	struct watchdog *b;
 	int fd = look_into(arg);
 
-	if (beat_start(&b, fd, FROM) != ERR_OK)
+	if (watchdog_start(&b, fd, FROM) != ERR_OK)
 		return 1;
 	child_say(self, 'r');
 	return child_hear(self);
@@ -108,40 +109,41 @@ beat_and_stay(struct child *self, void *arg)
 static void
 who_is_stopped_stands_still_and_who_goes_on_does_not(void **state)
 {
-	struct child c = child_start(beat_and_stay, state);
+	struct child c = child_start(start_and_stay, state);
 	int fd = fileno(*state), status;
-	struct beat_watch w = {0};
+	struct watchdog_probe w = {0};
 	uint64_t seen;
 
 	assert_int_equal(child_hear(&c), 'r');
 	kill(c.pid, SIGSTOP);
 	assert_int_equal(waitpid(c.pid, &status, WUNTRACED), c.pid);
-	seen = beat_look(fd, FROM);
+	seen = watchdog_read(fd, FROM);
 	assert_true(seen != 0);
-	while (beat_still_ms(&w, beat_look(fd, FROM), clock_mono_ms()) <
-	       5 * BEAT_MS)
+	while (watchdog_stall_ms(&w, watchdog_read(fd, FROM), clock_mono_ms()) <
+	       5 * WATCHDOG_MS)
 		clock_sleep_ms(5);
-	assert_true(beat_look(fd, FROM) == seen);
+	assert_true(watchdog_read(fd, FROM) == seen);
 	kill(c.pid, SIGCONT);
 	await_change(fd, seen);
 	child_kill(&c);
-	assert_true(beat_look(fd, FROM) == 0);
+	assert_true(watchdog_read(fd, FROM) == 0);
 }
 
 static void
 only_time_in_which_the_watcher_looks_counts(void **state)
 {
-	struct beat_watch w = {0};
+	struct watchdog_probe w = {0};
 	int64_t now = 1000000;
 
 	(void)state;
-	assert_true(beat_still_ms(&w, 7, now) == 0);
-	assert_true(beat_still_ms(&w, 7, now += 20) == 20);
-	assert_true(beat_still_ms(&w, 7, now += 20) == 40);
+	assert_true(watchdog_stall_ms(&w, 7, now) == 0);
+	assert_true(watchdog_stall_ms(&w, 7, now += 20) == 20);
+	assert_true(watchdog_stall_ms(&w, 7, now += 20) == 40);
 	/* The whole machine slept. */
-	assert_true(beat_still_ms(&w, 7, now += 3600000) == 40 + BEAT_MS);
-	assert_true(beat_still_ms(&w, 8, now += 20) == 0);
-	assert_true(beat_still_ms(&w, 8, now += 20) == 20);
+	assert_true(
+	    watchdog_stall_ms(&w, 7, now += 3600000) == 40 + WATCHDOG_MS);
+	assert_true(watchdog_stall_ms(&w, 8, now += 20) == 0);
+	assert_true(watchdog_stall_ms(&w, 8, now += 20) == 20);
 }
 
 int

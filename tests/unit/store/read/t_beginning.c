@@ -14,12 +14,12 @@
 static void
 expect_beginning(struct fixture *f, const char *stream, int64_t number)
 {
-	struct reading r = {
+	struct feed_read r = {
 	    .source = {.name = slice_str(stream), .who = identity_server()},
 	    .n = 1,
 	    .page = page_new()};
 
-	assert_int_equal(fixture_run(f, TXN_READ, reading_run, &r), ERR_OK);
+	assert_int_equal(fixture_run(f, TXN_READ, feed_read_run, &r), ERR_OK);
 	assert_int_equal(r.begin, number);
 	page_free(&r.page);
 }

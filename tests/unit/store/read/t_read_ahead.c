@@ -114,7 +114,7 @@ read_single(struct txn *tx, void *arg)
 	struct read_ahead ahead = read_ahead_begin(tx, EVENTS);
 	struct single *s = arg;
 	struct event ev = {.number = s->number - 1};
-	struct read_ahead_wish wish = {tx, page_new(), 1, &ev};
+	struct read_ahead_request wish = {tx, page_new(), 1, &ev};
 
 	read_ahead_get(&ahead, &wish);
 	ev.number = s->number;

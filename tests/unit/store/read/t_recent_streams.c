@@ -8,17 +8,17 @@
 
 #define TEXT 2000
 
-struct look {
-	struct recent recent;
+struct probe {
+	struct recent_streams recent;
 	char text[TEXT]; /* the names, with a blank before each */
 };
 
 static enum err
 read_recent(struct txn *tx, void *arg)
 {
-	struct look *l = arg;
+	struct probe *l = arg;
 	struct page *pg = page_new();
-	enum err e = recent_read(tx, &l->recent, pg);
+	enum err e = recent_streams_read(tx, &l->recent, pg);
 	struct slice name;
 	size_t i, n = 0;
 
@@ -34,7 +34,7 @@ read_recent(struct txn *tx, void *arg)
 }
 
 static void
-look_at(struct fixture *f, struct look *l, const char *text)
+look_at(struct fixture *f, struct probe *l, const char *text)
 {
 	assert_int_equal(fixture_run(f, TXN_READ, read_recent, l), ERR_OK);
 	assert_string_equal(l->text, text);
@@ -44,7 +44,7 @@ static void
 each_stream_comes_once_by_its_newest_event(void **state)
 {
 	struct fixture *f = *state;
-	struct look l = {.recent = {.prefix = slice_str(""), .n = 2}};
+	struct probe l = {.recent = {.prefix = slice_str(""), .n = 2}};
 	static const char *const posts[][2] = {
 	    {"a", "1"}, {"b", "2"}, {"c", "3"}, {"b", "4"}, {"a", "5"}};
 	size_t i;
@@ -62,11 +62,11 @@ static void
 one_call_looks_at_so_many_events(void **state)
 {
 	struct fixture *f = *state;
-	struct look l = {.recent = {.prefix = slice_str(""), .n = 9}};
+	struct probe l = {.recent = {.prefix = slice_str(""), .n = 9}};
 	size_t i;
 
 	fixture_post(f, "quiet", EXPECT_ANY, "a");
-	for (i = 0; i < RECENT_MOST_ROWS / 1000 + 1; i++)
+	for (i = 0; i < RECENT_MAX_ROWS / 1000 + 1; i++)
 		fixture_fill(f, "busy", 1000, 10);
 	look_at(f, &l, " busy");
 	assert_true(l.recent.next > 0);
@@ -79,7 +79,7 @@ static void
 a_link_is_an_event_of_its_own_stream(void **state)
 {
 	struct fixture *f = *state;
-	struct look l = {.recent = {.prefix = slice_str("c-"), .n = 9}};
+	struct probe l = {.recent = {.prefix = slice_str("c-"), .n = 9}};
 
 	fixture_post(f, "other", EXPECT_ANY, "a");
 	fixture_post(f, "c-1", EXPECT_ANY, "b");

@@ -71,9 +71,9 @@ static void
 who_goes_on_passes_what_is_hidden(void **state)
 {
 	struct fixture *f = *state;
-	struct reading r = {.source = {.name = slice_str("s")},
+	struct feed_read r = {.source = {.name = slice_str("s")},
 	    .n = 2,
-	    .goes_on = true,
+	    .resumes = true,
 	    .page = page_new()};
 
 	f->now = 100 * SECOND;
@@ -81,11 +81,11 @@ who_goes_on_passes_what_is_hidden(void **state)
 	fixture_describe(f, "s", "{\"$maxAge\":1000000}");
 	f->now = 0;
 	fixture_put_type(f, "s", "t");
-	assert_int_equal(fixture_run(f, TXN_READ, reading_run, &r), ERR_OK);
+	assert_int_equal(fixture_run(f, TXN_READ, feed_read_run, &r), ERR_OK);
 	assert_int_equal(page_count(r.page), 0);
 	r.from = r.walk.next;
 	assert_int_equal(r.from, 40);
-	assert_int_equal(fixture_run(f, TXN_READ, reading_run, &r), ERR_OK);
+	assert_int_equal(fixture_run(f, TXN_READ, feed_read_run, &r), ERR_OK);
 	assert_int_equal(page_count(r.page), 1);
 	page_free(&r.page);
 }
@@ -130,7 +130,8 @@ retention_from_after_a_position_hides_nothing_there(void **state)
 static enum err
 walk_by_pattern(struct fixture *f, const char *name, struct source_walk *w)
 {
-	const struct expression x = {true, slice_str("^(a+)+$"), NULL, 0};
+	const struct filter_expression x = {
+	    true, slice_str("^(a+)+$"), NULL, 0};
 	char why[PATTERN_WHY_SIZE];
 	struct filter filter;
 	struct source s = {.name = slice_str(name),
@@ -139,7 +140,7 @@ walk_by_pattern(struct fixture *f, const char *name, struct source_walk *w)
 	struct page *pg = page_new();
 	enum err e;
 
-	assert_true(expression_to_filter(&x, &filter, why));
+	assert_true(filter_expression_parse(&x, &filter, why));
 	e = fixture_walk(f, &s, w, pg);
 	filter_fini(&filter);
 	page_free(&pg);
@@ -155,7 +156,7 @@ a_pattern_that_takes_too_long_is_an_error(void **state)
 
 	fixture_put_type(f, "order-1", TOO_LONG);
 	for (i = 0; i < ARRAY_SIZE(names); i++) {
-		w = (struct source_walk){.n = 1, .most_hidden = 100};
+		w = (struct source_walk){.n = 1, .max_hidden = 100};
 		assert_int_equal(
 		    walk_by_pattern(f, names[i], &w), ERR_TOO_COMPLEX);
 	}
@@ -172,7 +173,7 @@ a_pattern_that_takes_long_ends_a_walk_early(void **state)
 		fixture_put_type(f, "order-1", LONG);
 	for (i = 0; i < ARRAY_SIZE(names); i++) {
 		w = (struct source_walk){
-		    .n = 1, .most_hidden = SOURCE_MOST_HIDDEN};
+		    .n = 1, .max_hidden = SOURCE_MAX_HIDDEN};
 		assert_int_equal(walk_by_pattern(f, names[i], &w), ERR_OK);
 		assert_in_range(w.next, 1, 100);
 	}

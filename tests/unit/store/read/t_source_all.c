@@ -17,7 +17,7 @@
 #define SECOND INT64_C(10000000) /* ticks */
 
 /* What a reader is shown of one page: the events' positions. */
-struct look {
+struct probe {
 	const struct identity *who;
 	struct filter filter;
 	struct source_walk walk;
@@ -27,7 +27,7 @@ struct look {
 };
 
 static void
-look(struct fixture *f, struct look *l)
+run_probe(struct fixture *f, struct probe *l)
 {
 	struct source all = {
 	    .name = slice_str("$all"), .who = l->who, .filter = &l->filter};
@@ -45,16 +45,16 @@ look(struct fixture *f, struct look *l)
 }
 
 static void
-want(struct look *l, const char *types, const char *streams)
+want(struct probe *l, const char *types, const char *streams)
 {
-	*l = (struct look){.walk = {.n = 7, .most_hidden = 10}};
+	*l = (struct probe){.walk = {.n = 7, .max_hidden = 10}};
 	assert_true(filter_list_set(&l->filter.types, slice_str(types)));
 	assert_true(filter_list_set(&l->filter.streams, slice_str(streams)));
 }
 
 /* Read all pages, one way. */
 static void
-read_through(struct fixture *f, struct look *l, bool is_back)
+read_through(struct fixture *f, struct probe *l, bool is_back)
 {
 	int64_t end = (int64_t)fixture_end(f);
 
@@ -62,7 +62,7 @@ read_through(struct fixture *f, struct look *l, bool is_back)
 	for (l->walk.next = is_back ? end - 1 : 0;
 	     l->walk.next >= 0 && l->walk.next < end;) {
 		l->walk.from = l->walk.next;
-		look(f, l);
+		run_probe(f, l);
 	}
 }
 
@@ -101,7 +101,7 @@ an_index_tells_the_same_as_a_look_at_all(void **state)
 	};
 	struct fixture *f = *state;
 	struct scavenge s = {.go_on = NULL};
-	struct look by_index, by_all;
+	struct probe by_index, by_all;
 	size_t i, round;
 
 	fill(f);
@@ -127,7 +127,7 @@ static void
 an_expression_leaves_out_what_it_says(void **state)
 {
 	static const struct {
-		struct expression x;
+		struct filter_expression x;
 		const char *shown;
 	} cases[] = {
 	    {{.regex = {"^", 1}}, " 0 1 2 3 4"},
@@ -141,7 +141,7 @@ an_expression_leaves_out_what_it_says(void **state)
 	};
 	struct fixture *f = *state;
 	char why[PATTERN_WHY_SIZE];
-	struct look l;
+	struct probe l;
 	size_t i;
 
 	fixture_put_type(f, "x-1", "a");
@@ -150,10 +150,11 @@ an_expression_leaves_out_what_it_says(void **state)
 	fixture_put_type(f, "none", "a");
 	fixture_put_type(f, "$own-1", "a");
 	for (i = 0; i < ARRAY_SIZE(cases); i++) {
-		l = (struct look){.who = identity_server(),
-		    .walk = {.n = 7, .most_hidden = 10}};
-		assert_true(expression_to_filter(&cases[i].x, &l.filter, why));
-		look(f, &l);
+		l = (struct probe){.who = identity_server(),
+		    .walk = {.n = 7, .max_hidden = 10}};
+		assert_true(
+		    filter_expression_parse(&cases[i].x, &l.filter, why));
+		run_probe(f, &l);
 		filter_fini(&l.filter);
 		assert_string_equal(l.text, cases[i].shown);
 	}
@@ -163,16 +164,16 @@ static void
 a_page_looks_at_so_many_and_no_more(void **state)
 {
 	struct fixture *f = *state;
-	struct look l;
+	struct probe l;
 
 	fixture_fill(f, "s", 50, 10);
 	fixture_put_type(f, "s", "wanted");
 	want(&l, "wante*", "");
-	look(f, &l);
+	run_probe(f, &l);
 	assert_string_equal(l.text, "");
 	assert_int_equal(l.walk.next, 11);
-	l.walk.most_hidden = 50;
-	look(f, &l);
+	l.walk.max_hidden = 50;
+	run_probe(f, &l);
 	assert_string_equal(l.text, " 50");
 	assert_int_equal(l.walk.next, 51);
 }
@@ -183,7 +184,7 @@ it_begins_at_a_time(void **state)
 {
 	struct fixture *f = *state;
 	struct scavenge s = {.go_on = NULL};
-	struct look l;
+	struct probe l;
 	int i;
 
 	for (i = 0; i < 9; i++) {
@@ -195,7 +196,7 @@ it_begins_at_a_time(void **state)
 	for (i = 0; i < 12; i++) {
 		want(&l, "a", "");
 		l.filter.since = (99 + i) * SECOND;
-		look(f, &l);
+		run_probe(f, &l);
 		assert_string_equal(l.text, i < 2    ? " 0 1 2 6 7 8"
 					    : i < 3  ? " 1 2 6 7 8"
 					    : i < 4  ? " 2 6 7 8"

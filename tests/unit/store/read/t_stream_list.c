@@ -10,19 +10,19 @@
 
 #define TEXT 2000
 
-struct look {
-	struct listing listing;
+struct probe {
+	struct stream_list listing;
 	char text[TEXT]; /* the names, with a blank before each */
 	char next[STREAM_MAX_META_NAME + 1];
-	char place[SEALED_MOST_TEXT + 1];
+	char place[PAGE_TOKEN_MAX_TEXT + 1];
 };
 
 static enum err
 read_listing(struct txn *tx, void *arg)
 {
-	struct look *l = arg;
+	struct probe *l = arg;
 	struct page *pg = page_new();
-	enum err e = listing_read(tx, &l->listing, pg);
+	enum err e = stream_list_read(tx, &l->listing, pg);
 	struct slice name;
 	size_t i, n = 0;
 
@@ -36,27 +36,27 @@ read_listing(struct txn *tx, void *arg)
 	snprintf(l->next, sizeof(l->next), "%.*s", (int)l->listing.next.n,
 	    l->listing.next.p);
 	snprintf(l->place, sizeof(l->place), "%.*s",
-	    (int)l->listing.next_place.n, l->listing.next_place.p);
+	    (int)l->listing.next_token.n, l->listing.next_token.p);
 	page_free(&pg);
 	return e;
 }
 
 /* next NULL: this is all. */
 static void
-expect(
-    struct fixture *f, struct listing asked, const char *text, const char *next)
+expect(struct fixture *f, struct stream_list asked, const char *text,
+    const char *next)
 {
-	struct look l = {.listing = asked};
+	struct probe l = {.listing = asked};
 
 	assert_int_equal(fixture_run(f, TXN_READ, read_listing, &l), ERR_OK);
 	assert_string_equal(l.text, text);
 	assert_string_equal(l.next, next == NULL ? "" : next);
 }
 
-static struct listing
+static struct stream_list
 ask(const char *prefix, const char *after, size_t n)
 {
-	return (struct listing){
+	return (struct stream_list){
 	    .prefix = slice_str(prefix), .after = slice_str(after), .n = n};
 }
 
@@ -92,14 +92,14 @@ static void
 it_leads_on_past_what_is_left_out(void **state)
 {
 	struct fixture *f = *state;
-	struct look l = {.listing = ask("s", "", 9)};
+	struct probe l = {.listing = ask("s", "", 9)};
 	char name[32];
 	int i;
 
-	for (i = 0; i <= LISTING_MOST_LOOKS + 100; i++) {
+	for (i = 0; i <= STREAM_LIST_MAX_SCANNED + 100; i++) {
 		snprintf(name, sizeof(name), "s%05d", i);
 		fixture_post(f, name, EXPECT_ANY, "a");
-		if (i > 0 && i <= LISTING_MOST_LOOKS + 99)
+		if (i > 0 && i <= STREAM_LIST_MAX_SCANNED + 99)
 			fixture_delete(f, name, APPEND_SOFT_DELETE, EXPECT_ANY);
 	}
 	assert_int_equal(fixture_run(f, TXN_READ, read_listing, &l), ERR_OK);
@@ -107,23 +107,23 @@ it_leads_on_past_what_is_left_out(void **state)
 	assert_string_equal(l.next, "s00000");
 	assert_true(l.listing.has_more);
 	l.listing = ask("s", l.next, 9);
-	l.listing.place = slice_str(l.place);
+	l.listing.token = slice_str(l.place);
 	assert_int_equal(fixture_run(f, TXN_READ, read_listing, &l), ERR_OK);
 	assert_string_equal(l.text + 1, name);
 	assert_false(l.listing.has_more);
 }
 
 static void
-a_place_is_one_that_was_told(void **state)
+a_token_is_one_that_was_printed(void **state)
 {
 	struct fixture *f = *state;
-	struct look l = {.listing = ask("s", "", 9)};
+	struct probe l = {.listing = ask("s", "", 9)};
 	static const char *const places[] = {
 	    "x", "00", "0123456789abcdef0123456789abcdef0123"};
 	size_t i;
 
 	for (i = 0; i < ARRAY_SIZE(places); i++) {
-		l.listing.place = slice_str(places[i]);
+		l.listing.token = slice_str(places[i]);
 		assert_int_equal(
 		    fixture_run(f, TXN_READ, read_listing, &l), ERR_INVALID);
 	}
@@ -135,7 +135,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    FIXTURE_TEST(it_begins_and_ends_where_it_is_told_to),
 	    FIXTURE_TEST(it_leads_on_past_what_is_left_out),
-	    FIXTURE_TEST(a_place_is_one_that_was_told),
+	    FIXTURE_TEST(a_token_is_one_that_was_printed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -50,13 +50,13 @@ static void
 check_walk(struct fixture *f, const char *feed, const struct filter *filter,
     bool is_back)
 {
-	struct reading r = {.source = {.name = slice_str(feed),
-				.who = identity_server(),
-				.filter = filter},
+	struct feed_read r = {.source = {.name = slice_str(feed),
+				  .who = identity_server(),
+				  .filter = filter},
 	    .n = PAGE,
 	    .is_back = is_back,
 	    .at_end = is_back,
-	    .goes_on = true,
+	    .resumes = true,
 	    .page = page_new()};
 	int seen[EVENTS] = {0};
 	uint64_t position, floor;
@@ -64,7 +64,7 @@ check_walk(struct fixture *f, const char *feed, const struct filter *filter,
 
 	do {
 		assert_int_equal(
-		    fixture_run(f, TXN_READ, reading_run, &r), ERR_OK);
+		    fixture_run(f, TXN_READ, feed_read_run, &r), ERR_OK);
 		for (i = 0, floor = 0; i < page_count(r.page); i++) {
 			position = page_entry(r.page, i)->event.position;
 			assert_in_range(position, floor, EVENTS - 1);

@@ -15,8 +15,8 @@
 
 /* The events of the first append are a, b, c; those of the second x, y, z. */
 static void
-assert_order(
-    const char *second, const uint32_t ranks[2 * EVENTS], const char *expected)
+assert_order(const char *second, const uint32_t ordinals[2 * EVENTS],
+    const char *expected)
 {
 	struct new_event events[2 * EVENTS];
 	struct append other = {.stream = slice_str(second),
@@ -31,7 +31,7 @@ assert_order(
 	size_t i, k, n;
 
 	for (i = 0; i < 2 * EVENTS; i++)
-		events[i] = (struct new_event){.rank = ranks[i]};
+		events[i] = (struct new_event){.rank = ordinals[i]};
 	assert_int_equal(interleave(&list, &parts, &n), ERR_OK);
 	for (i = 0; i < n; i++)
 		for (k = parts[i].from; k < parts[i].from + parts[i].n; k++)
@@ -41,7 +41,7 @@ assert_order(
 }
 
 static void
-events_follow_their_ranks(void **state)
+events_follow_their_ordinals(void **state)
 {
 	(void)state;
 	assert_order("second", (uint32_t[]){2, 3, 6, 1, 4, 5}, "xabyzc");
@@ -49,7 +49,7 @@ events_follow_their_ranks(void **state)
 }
 
 static void
-without_ranks_metastreams_come_first_and_then_the_list(void **state)
+without_ordinals_metastreams_come_first_and_then_the_list(void **state)
 {
 	const uint32_t none[2 * EVENTS] = {0};
 
@@ -59,7 +59,7 @@ without_ranks_metastreams_come_first_and_then_the_list(void **state)
 }
 
 static void
-no_ranks_reorder_a_stream(void **state)
+no_ordinals_reorder_a_stream(void **state)
 {
 	(void)state;
 	assert_order(
@@ -71,10 +71,10 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(events_follow_their_ranks),
+	    cmocka_unit_test(events_follow_their_ordinals),
 	    cmocka_unit_test(
-		without_ranks_metastreams_come_first_and_then_the_list),
-	    cmocka_unit_test(no_ranks_reorder_a_stream),
+		without_ordinals_metastreams_come_first_and_then_the_list),
+	    cmocka_unit_test(no_ordinals_reorder_a_stream),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,8 +8,8 @@
 #include "store/write/refusal.h"
 #include "tests/unit/fixtures/store.h"
 
-#define MOST_ITEMS  4
-#define MOST_EVENTS 4 /* of an item */
+#define MAX_ITEMS  4
+#define MAX_EVENTS 4 /* of an item */
 
 /* What a request says of a stream; without ids it is a condition. */
 struct item {
@@ -19,8 +19,8 @@ struct item {
 };
 
 struct request {
-	struct append a[MOST_ITEMS];
-	struct new_event events[MOST_ITEMS][MOST_EVENTS];
+	struct append a[MAX_ITEMS];
+	struct new_event events[MAX_ITEMS][MAX_EVENTS];
 	size_t n;
 };
 
@@ -124,7 +124,7 @@ one_condition_that_fails_keeps_everything_back(void **state)
 }
 
 static void
-a_repeat_succeeds_though_its_conditions_hold_no_longer(void **state)
+a_retry_succeeds_though_its_conditions_hold_no_longer(void **state)
 {
 	struct fixture *f = *state;
 	const struct item *items = ITEMS({"rep-a", EXPECT_NO_STREAM, "ab"},
@@ -183,7 +183,7 @@ a_stream_that_is_gone_is_one_that_fails(void **state)
 }
 
 static void
-a_right_that_is_missing_is_all_that_is_told(void **state)
+a_right_that_is_missing_is_all_that_is_reported(void **state)
 {
 	struct fixture *f = *state;
 	struct identity *ann = fixture_identity("ann", NULL);
@@ -270,7 +270,7 @@ a_condition_on_an_index_that_is_not_complete_is_no_refusal(void **state)
 
 /* The metadata that makes the stream anew is not the request's own. */
 static void
-a_deleted_stream_can_be_made_anew_with_its_metadata(void **state)
+a_deleted_stream_can_be_recreated_with_its_metadata(void **state)
 {
 	struct fixture *f = *state;
 	const struct item *items =
@@ -321,17 +321,17 @@ main(void)
 		every_stream_gets_its_events_in_one_range_of_positions),
 	    cmocka_unit_test(one_condition_that_fails_keeps_everything_back),
 	    cmocka_unit_test(
-		a_repeat_succeeds_though_its_conditions_hold_no_longer),
+		a_retry_succeeds_though_its_conditions_hold_no_longer),
 	    cmocka_unit_test(a_request_of_which_a_part_is_there_is_refused),
 	    cmocka_unit_test(a_stream_that_is_gone_is_one_that_fails),
-	    cmocka_unit_test(a_right_that_is_missing_is_all_that_is_told),
+	    cmocka_unit_test(a_right_that_is_missing_is_all_that_is_reported),
 	    cmocka_unit_test(a_condition_on_an_index_is_on_its_newest_entry),
 	    cmocka_unit_test(
 		a_condition_on_an_index_is_for_who_may_read_its_category),
 	    cmocka_unit_test(
 		a_condition_on_an_index_that_is_not_complete_is_no_refusal),
 	    cmocka_unit_test(
-		a_deleted_stream_can_be_made_anew_with_its_metadata),
+		a_deleted_stream_can_be_recreated_with_its_metadata),
 	    cmocka_unit_test(a_request_names_a_stream_once),
 	    cmocka_unit_test(all_that_was_written_adds_up),
 	};

@@ -20,7 +20,7 @@
 struct recorded {
 	Pb__RecordedEvent event;
 	Pb__StreamName stream;
-	struct message_guid id;
+	struct protobuf_guid id;
 	Pb__Pair pairs[3], *list[3];
 	char created[BUF_INT_SIZE];
 	struct buf type;
@@ -30,8 +30,8 @@ static void
 set_pair(struct recorded *r, size_t i, const char *key, struct slice value)
 {
 	r->pairs[i] = (Pb__Pair)PB__PAIR__INIT;
-	r->pairs[i].key = message_bytes(slice_str(key));
-	r->pairs[i].value = message_bytes(value);
+	r->pairs[i].key = protobuf_bytes(slice_str(key));
+	r->pairs[i].value = protobuf_bytes(value);
 	r->list[i] = &r->pairs[i];
 }
 
@@ -41,8 +41,8 @@ recorded(struct recorded *r, bool id_as_bits, struct slice stream,
 {
 	r->event = (Pb__RecordedEvent)PB__RECORDED_EVENT__INIT;
 	r->stream = (Pb__StreamName)PB__STREAM_NAME__INIT;
-	r->stream.name = message_bytes(stream);
-	message_guid_set(&r->id, &ev->id, id_as_bits);
+	r->stream.name = protobuf_bytes(stream);
+	protobuf_guid_set(&r->id, &ev->id, id_as_bits);
 	set_pair(r, 0, "type", event_type_as_utf8(ev, &r->type));
 	set_pair(r, 1, "content-type",
 	    slice_str(event_content_type_is_json(ev)
@@ -53,11 +53,11 @@ recorded(struct recorded *r, bool id_as_bits, struct slice stream,
 	r->event.id = &r->id.uuid;
 	r->event.stream = &r->stream;
 	r->event.number = (uint64_t)ev->number;
-	r->event.commit = r->event.prepare = MESSAGE_POSITION(ev->position);
+	r->event.commit = r->event.prepare = WIRE_POSITION(ev->position);
 	r->event.system_metadata = r->list;
 	r->event.n_system_metadata = 3;
-	r->event.metadata = message_bytes(ev->metadata);
-	r->event.data = message_bytes(ev->data);
+	r->event.metadata = protobuf_bytes(ev->metadata);
+	r->event.data = protobuf_bytes(ev->data);
 	return &r->event;
 }
 
@@ -68,7 +68,7 @@ pack_for_reader(struct buf *b, Pb__ReadEvent *event)
 
 	m.content_case = PB__READ_RESPONSE__CONTENT_EVENT;
 	m.event = event;
-	message_add(b, &m.base);
+	protobuf_add(b, &m.base);
 }
 
 static void
@@ -85,7 +85,7 @@ pack_for_consumer(struct buf *b, const Pb__ReadEvent *read, uint32_t retries)
 	event.retries = retries > INT32_MAX ? INT32_MAX : (int32_t)retries;
 	m.content_case = PB__CONSUMER_RESPONSE__CONTENT_EVENT;
 	m.event = &event;
-	message_add(b, &m.base);
+	protobuf_add(b, &m.base);
 }
 
 static void
@@ -105,7 +105,7 @@ pack(struct buf *b, const struct entry *e, struct read_event_form form)
 		set_pair(&event, 0, "type", e->event.type);
 	}
 	m.at_case = PB__READ_EVENT__AT_POSITION;
-	m.position = MESSAGE_POSITION(e->event.position);
+	m.position = WIRE_POSITION(e->event.position);
 	if (form.with_retries)
 		pack_for_consumer(b, &m, e->retries);
 	else
@@ -116,22 +116,22 @@ pack(struct buf *b, const struct entry *e, struct read_event_form form)
 
 /* Each length in bits is as likely as another, so 0 is common. */
 static uint64_t
-any_number(unsigned int most_bits)
+any_number(unsigned int max_bits)
 {
 	uint64_t v = (uint64_t)random() << 40 ^ (uint64_t)random() << 20 ^
 		     (uint64_t)random();
-	unsigned int bits = (unsigned int)random() % (most_bits + 1);
+	unsigned int bits = (unsigned int)random() % (max_bits + 1);
 
 	return bits == 0 ? 0 : v >> (64 - bits);
 }
 
 /* Not all of it is UTF-8. */
 static struct slice
-any_text(unsigned int most_bits)
+any_text(unsigned int max_bits)
 {
 	static char text[1 << 16] = "plain, d\303\251j\303\240, \377 broken";
 
-	return slice(text, any_number(most_bits));
+	return slice(text, any_number(max_bits));
 }
 
 static struct event
@@ -207,7 +207,7 @@ a_consumer_gets_a_consumer_response(void **state)
 }
 
 static void
-a_buffer_without_room_fails_and_gets_nothing(void **state)
+a_buffer_without_space_fails_and_gets_nothing(void **state)
 {
 	const struct entry e = {.stream = slice_str("one")};
 	struct buf b = {.limit = 64};
@@ -226,7 +226,7 @@ main(void)
 	    cmocka_unit_test(a_reader_gets_a_read_response),
 	    cmocka_unit_test(flags_come_with_the_stored_type),
 	    cmocka_unit_test(a_consumer_gets_a_consumer_response),
-	    cmocka_unit_test(a_buffer_without_room_fails_and_gets_nothing),
+	    cmocka_unit_test(a_buffer_without_space_fails_and_gets_nothing),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

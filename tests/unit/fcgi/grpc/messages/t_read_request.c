@@ -40,7 +40,7 @@ send_options(Pb__ReadOptions *o)
 	struct buf b = {0};
 
 	m.options = o;
-	message_add(&b, &m.base);
+	protobuf_add(&b, &m.base);
 	c = read_call_new(slice_from(buf_slice(&b), 5), pg, why);
 	buf_fini(&b);
 	page_free(&pg);
@@ -80,7 +80,7 @@ static void
 a_read_begins_with_its_position(void **state)
 {
 	(void)state;
-	assert_int_equal(place_in_all(MESSAGE_POSITION(7), 1, false), 7);
+	assert_int_equal(place_in_all(WIRE_POSITION(7), 1, false), 7);
 	assert_int_equal(place_in_all(0, 1, false), 0);
 }
 
@@ -88,15 +88,15 @@ static void
 a_read_that_goes_back_begins_below_its_position(void **state)
 {
 	(void)state;
-	assert_int_equal(place_in_all(MESSAGE_POSITION(7), 1, true), 6);
-	assert_true(place_in_all(MESSAGE_POSITION(0), 1, true) < 0);
+	assert_int_equal(place_in_all(WIRE_POSITION(7), 1, true), 6);
+	assert_true(place_in_all(WIRE_POSITION(0), 1, true) < 0);
 }
 
 static void
-a_subscription_goes_on_behind_its_position(void **state)
+a_subscription_continues_behind_its_position(void **state)
 {
 	(void)state;
-	assert_int_equal(place_in_all(MESSAGE_POSITION(7), 0, false), 8);
+	assert_int_equal(place_in_all(WIRE_POSITION(7), 0, false), 8);
 	assert_int_equal(place_in_all(0, 0, false), 0);
 }
 
@@ -127,12 +127,12 @@ a_message_of_nothing_but_parts_is_refused(void **state)
 	for (i = 0; i < n; i++)
 		buf_add(&b, "\x0a\0", 2); /* an empty member */
 	assert_null(
-	    message_read(&pb__cluster_info__descriptor, buf_slice(&b), pg));
+	    protobuf_read(&pb__cluster_info__descriptor, buf_slice(&b), pg));
 	assert_true(page_bytes(pg) < 7 * b.n + (16 << 20));
 	page_reset(pg);
 	assert_int_equal(page_take_failure(pg), ERR_TOO_LARGE);
 	assert_non_null(
-	    message_read(&pb__cluster_info__descriptor, slice(b.p, 200), pg));
+	    protobuf_read(&pb__cluster_info__descriptor, slice(b.p, 200), pg));
 	buf_fini(&b);
 	page_free(&pg);
 }
@@ -143,7 +143,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_read_begins_with_its_position),
 	    cmocka_unit_test(a_read_that_goes_back_begins_below_its_position),
-	    cmocka_unit_test(a_subscription_goes_on_behind_its_position),
+	    cmocka_unit_test(a_subscription_continues_behind_its_position),
 	    cmocka_unit_test(what_lacks_a_part_is_refused),
 	    cmocka_unit_test(a_message_of_nothing_but_parts_is_refused),
 	};

@@ -29,7 +29,7 @@
 #define LARGE_BYTES 1000000 /* more than a socket has room for */
 
 /* A worker whose requests all follow the stream s, to an event of type z. */
-struct hall {
+struct rig {
 	struct node *node;
 	struct conf conf;
 	struct server server;
@@ -39,7 +39,7 @@ struct hall {
 	int unread_ms;
 };
 
-static struct hall *hall;
+static struct rig *rig;
 
 /* True: that was the last one. */
 static bool
@@ -52,13 +52,13 @@ print_news(struct request *r)
 	bool is_last = false;
 	size_t i;
 
-	if (fixture_read(&hall->node->f, "s", range, pg) == ERR_OK)
+	if (fixture_read(&rig->node->f, "s", range, pg) == ERR_OK)
 		for (i = 0; i < page_count(pg); i++) {
 			e = page_entry(pg, i);
 			buf_add_char(&r->reply.body, '<');
 			buf_add_int(&r->reply.body, e->event.number);
 			buf_add_char(&r->reply.body, '>');
-			for (size_t n = 0; n < hall->bytes; n++)
+			for (size_t n = 0; n < rig->bytes; n++)
 				buf_add_char(&r->reply.body, '.');
 			*next = e->event.number + 1;
 			is_last = is_last || slice_is(e->event.type, "z");
@@ -72,8 +72,8 @@ follow(struct request *r)
 {
 	bool is_last;
 
-	atomic_fetch_add(&hall->runs, 1);
-	r->answering_ms = hall->unread_ms;
+	atomic_fetch_add(&rig->runs, 1);
+	r->answering_ms = rig->unread_ms;
 	if (r->context == NULL) {
 		r->context = xcalloc(1, sizeof(int64_t)); /* the next event */
 		r->free_context = free;
@@ -82,7 +82,7 @@ follow(struct request *r)
 	is_last = print_news(r);
 	reply_header(&r->reply, "X-Once", "said");
 	streaming_send(r);
-	if (is_last || !parking_may_wait(r))
+	if (is_last || !suspension_may_wait(r))
 		return;
 	r->wait.deadline = clock_mono_ms() + LONG_MS;
 	request_step(r, REQUEST_WAITING);
@@ -99,25 +99,25 @@ serve(struct request *r)
 
 /* As a thread of a worker: what the web server says at its other end. */
 static void
-receive(struct hall *h, int fd)
+receive(struct rig *h, int fd)
 {
 	struct request *r = request_make(&h->server);
 
 	assert_true(request_receive(
 	    r, (struct connection){.fd = fd}, FIXTURE_PATIENCE_MS));
 	route_begin(r);
-	assert_true(parking_take_place(r, PARKING_POLL));
+	assert_true(suspension_take_slot(r, WAIT_POLL));
 	follow(r);
 	if (r->state == REQUEST_RUNNING)
 		route_end(r);
 	if (r->state == REQUEST_WAITING)
-		parking_park(r);
+		suspension_add(r);
 	else
 		request_free(&r);
 }
 
 static struct front
-connect_front(struct hall *h)
+connect_front(struct rig *h)
 {
 	int ends[2];
 	struct front f = {0};
@@ -125,28 +125,28 @@ connect_front(struct hall *h)
 	assert_int_equal(
 	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
 	f.fd = ends[0];
-	front_ask(&f, "/s");
+	front_request(&f, "/s");
 	receive(h, ends[1]);
 	return f;
 }
 
 static void
-open_hall(struct hall *h, struct node *n)
+open_rig(struct rig *h, struct node *n)
 {
 	static char url[] = "http://127.0.0.1";
 	const struct sockaddr any = {.sa_family = AF_UNIX};
-	const struct parking_rules rules[PARKING_KINDS] = {
-	    [PARKING_POLL] = {serve, 2, MANY, 0, TALLY_WAITING},
-	    [PARKING_APPEND] = {serve, 1, 0, 0, TALLY_GAUGES},
-	    [PARKING_LIVE] = {serve, 1, 0, 0, TALLY_GAUGES},
+	const struct suspension_rules rules[WAIT_KINDS] = {
+	    [WAIT_POLL] = {serve, 2, MANY, 0, TALLY_WAITING},
+	    [WAIT_APPEND] = {serve, 1, 0, 0, TALLY_GAUGES},
+	    [WAIT_LIVE] = {serve, 1, 0, 0, TALLY_GAUGES},
 	};
 
-	*h = (struct hall){.node = n,
+	*h = (struct rig){.node = n,
 	    .conf = {.threads = 2, .url = url, .stall_seconds = LONG_MS / 1000},
 	    .server = {.conf = &h->conf, .store = n->f.store},
 	    .listen_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0),
 	    .unread_ms = LONG_MS};
-	hall = h;
+	rig = h;
 	h->server.output_budget =
 	    output_budget_new(LARGE_BYTES, store_wakeup(n->f.store));
 	/* An address of the system's choice, that nobody is told. */
@@ -158,14 +158,14 @@ open_hall(struct hall *h, struct node *n)
 	assert_int_equal(
 	    store_await(n->f.store, store_deadline(n->f.store)), ERR_OK);
 	assert_int_equal(
-	    parking_new(&h->server.parking, &h->server, rules), ERR_OK);
+	    suspension_new(&h->server.suspension, &h->server, rules), ERR_OK);
 }
 
 static void
-close_hall(struct hall *h)
+close_rig(struct rig *h)
 {
 	atomic_store(&h->server.stopping, true);
-	parking_free(&h->server.parking);
+	suspension_free(&h->server.suspension);
 	assert_int_equal(output_budget_used(h->server.output_budget), 0);
 	output_budget_free(&h->server.output_budget);
 	connections_free(&h->server.connections);
@@ -173,7 +173,7 @@ close_hall(struct hall *h)
 }
 
 static void
-post(struct hall *h, const char *type)
+post(struct rig *h, const char *type)
 {
 	struct event e = {.type = slice_str(type)};
 
@@ -182,33 +182,33 @@ post(struct hall *h, const char *type)
 }
 
 static void
-a_reply_begins_goes_on_and_ends(void **state)
+a_reply_begins_continues_and_ends(void **state)
 {
-	struct hall h;
+	struct rig h;
 	struct front f;
 	int fd;
 
-	open_hall(&h, *state);
+	open_rig(&h, *state);
 	f = connect_front(&h);
-	assert_true(front_hears(&f, "X-Once: said\r\n"));
-	assert_true(front_hears(&f, "\r\n\r\n"));
-	assert_null(memmem(f.said.p, f.said.n, "Content-Length: ", 16));
+	assert_true(front_expect(&f, "X-Once: said\r\n"));
+	assert_true(front_expect(&f, "\r\n\r\n"));
+	assert_null(memmem(f.response.p, f.response.n, "Content-Length: ", 16));
 	post(&h, "a");
-	assert_true(front_hears(&f, "\r\n\r\n<0>"));
+	assert_true(front_expect(&f, "\r\n\r\n<0>"));
 	post(&h, "a");
-	assert_true(front_hears(&f, "\r\n\r\n<0><1>"));
+	assert_true(front_expect(&f, "\r\n\r\n<0><1>"));
 	post(&h, "z");
-	assert_true(front_hears_end(&f));
-	assert_true(front_hears(&f, "\r\n\r\n<0><1><2>"));
+	assert_true(front_expect_end(&f));
+	assert_true(front_expect(&f, "\r\n\r\n<0><1><2>"));
 
 	/* The next request comes over the same connection. */
-	front_ask(&f, "/s");
+	front_request(&f, "/s");
 	while ((fd = connections_take(h.server.connections, 10).fd) < 0)
 		continue;
 	receive(&h, fd);
-	assert_true(front_hears_end(&f));
-	assert_true(front_hears(&f, "\r\n\r\n<0><1><2>"));
-	close_hall(&h);
+	assert_true(front_expect_end(&f));
+	assert_true(front_expect(&f, "\r\n\r\n<0><1><2>"));
+	close_rig(&h);
 	front_fini(&f);
 }
 
@@ -244,29 +244,29 @@ thousands_are_open_with_the_threads_of_one(void **state)
 {
 	unsigned int i, n = count_many(), threads;
 	struct front *fronts = xcalloc(n, sizeof(*fronts));
-	struct hall h;
+	struct rig h;
 
-	open_hall(&h, *state);
+	open_rig(&h, *state);
 	threads = count_threads();
 	for (i = 0; i < n; i++)
 		fronts[i] = connect_front(&h);
 	assert_int_equal(count_threads(), threads);
 	post(&h, "a");
 	for (i = 0; i < n; i++)
-		assert_true(front_hears(&fronts[i], "\r\n\r\n<0>"));
+		assert_true(front_expect(&fronts[i], "\r\n\r\n<0>"));
 	post(&h, "z");
 	for (i = 0; i < n; i++)
-		assert_true(front_hears_end(&fronts[i]));
+		assert_true(front_expect_end(&fronts[i]));
 	for (i = 0; i < n; i++) {
-		assert_true(front_hears(&fronts[i], "\r\n\r\n<0><1>"));
+		assert_true(front_expect(&fronts[i], "\r\n\r\n<0><1>"));
 		front_fini(&fronts[i]);
 	}
 	free(fronts);
-	close_hall(&h);
+	close_rig(&h);
 }
 
 static unsigned int
-count_waiting(struct hall *h)
+count_waiting(struct rig *h)
 {
 	struct tally_living living;
 
@@ -276,7 +276,7 @@ count_waiting(struct hall *h)
 
 /* Until a client has not read what it was sent. */
 static void
-await_unread(struct hall *h)
+await_unread(struct rig *h)
 {
 	int64_t deadline = clock_mono_ms() + FIXTURE_PATIENCE_MS;
 
@@ -290,10 +290,10 @@ await_unread(struct hall *h)
 static void
 who_reads_slowly_gets_all_and_nothing_is_made_meanwhile(void **state)
 {
-	struct hall h;
+	struct rig h;
 	struct front f;
 
-	open_hall(&h, *state);
+	open_rig(&h, *state);
 	h.bytes = LARGE_BYTES;
 	f = connect_front(&h);
 	post(&h, "a");
@@ -301,98 +301,98 @@ who_reads_slowly_gets_all_and_nothing_is_made_meanwhile(void **state)
 	post(&h, "a");
 	post(&h, "z");
 	assert_int_equal(atomic_load(&h.runs), 2);
-	assert_true(front_hears(&f, "<0>"));
-	assert_true(front_hears_end(&f));
-	assert_true(front_hears(&f, "<1>") && front_hears(&f, "<2>"));
-	assert_true(f.said.n > 3 * LARGE_BYTES);
-	close_hall(&h);
+	assert_true(front_expect(&f, "<0>"));
+	assert_true(front_expect_end(&f));
+	assert_true(front_expect(&f, "<1>") && front_expect(&f, "<2>"));
+	assert_true(f.response.n > 3 * LARGE_BYTES);
+	close_rig(&h);
 	front_fini(&f);
 }
 
 static void
-who_reads_nothing_is_let_go(void **state)
+a_client_that_reads_nothing_is_dropped(void **state)
 {
-	struct hall h;
+	struct rig h;
 	struct front f;
 
-	open_hall(&h, *state);
+	open_rig(&h, *state);
 	h.bytes = LARGE_BYTES;
 	h.unread_ms = 1;
 	f = connect_front(&h);
 	post(&h, "a");
 	while (count_waiting(&h) > 0)
 		clock_sleep_ms(1);
-	assert_false(front_hears_end(&f));
-	assert_true(f.said.n < LARGE_BYTES);
-	close_hall(&h);
+	assert_false(front_expect_end(&f));
+	assert_true(f.response.n < LARGE_BYTES);
+	close_rig(&h);
 	front_fini(&f);
 }
 
 static void
 a_piece_beyond_the_whole_budget_is_sent_too(void **state)
 {
-	struct hall h;
+	struct rig h;
 	struct front f;
 
-	open_hall(&h, *state);
+	open_rig(&h, *state);
 	h.bytes = 3 * LARGE_BYTES;
 	f = connect_front(&h);
 	post(&h, "z");
 	await_unread(&h);
-	assert_true(front_hears_end(&f));
-	assert_true(f.said.n > 3 * LARGE_BYTES);
-	close_hall(&h);
+	assert_true(front_expect_end(&f));
+	assert_true(f.response.n > 3 * LARGE_BYTES);
+	close_rig(&h);
 	front_fini(&f);
 }
 
 static void
-a_client_that_has_gone_is_noticed_though_nothing_is_said(void **state)
+a_client_that_has_gone_is_noticed_though_nothing_is_sent(void **state)
 {
-	struct hall h;
+	struct rig h;
 	struct front f;
 
-	open_hall(&h, *state);
+	open_rig(&h, *state);
 	f = connect_front(&h);
 	assert_int_equal(count_waiting(&h), 1);
 	front_fini(&f);
 	while (count_waiting(&h) > 0)
 		clock_sleep_ms(1);
 	assert_int_equal(atomic_load(&h.runs), 1);
-	close_hall(&h);
+	close_rig(&h);
 }
 
 /* It may still read. */
 static void
-who_says_nothing_more_is_told_the_end(void **state)
+a_half_close_ends_the_reply(void **state)
 {
-	struct hall h;
+	struct rig h;
 	struct front f;
 
-	open_hall(&h, *state);
+	open_rig(&h, *state);
 	f = connect_front(&h);
 	shutdown(f.fd, SHUT_WR);
-	assert_true(front_hears_end(&f));
+	assert_true(front_expect_end(&f));
 	assert_int_equal(atomic_load(&h.runs), 2);
-	close_hall(&h);
+	close_rig(&h);
 	front_fini(&f);
 }
 
 static void
 at_a_stop_all_end_and_nobody_is_waited_for(void **state)
 {
-	struct hall h;
+	struct rig h;
 	struct front reads, sleeps;
 
-	open_hall(&h, *state);
+	open_rig(&h, *state);
 	h.bytes = LARGE_BYTES;
 	sleeps = connect_front(&h);
 	post(&h, "a");
 	await_unread(&h);
 	h.bytes = 0;
 	reads = connect_front(&h);
-	close_hall(&h);
-	assert_true(front_hears_end(&reads));
-	assert_false(front_hears_end(&sleeps));
+	close_rig(&h);
+	assert_true(front_expect_end(&reads));
+	assert_false(front_expect_end(&sleeps));
 	front_fini(&reads);
 	front_fini(&sleeps);
 }
@@ -404,14 +404,14 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    WITH_AGENT(a_reply_begins_goes_on_and_ends),
+	    WITH_AGENT(a_reply_begins_continues_and_ends),
 	    WITH_AGENT(thousands_are_open_with_the_threads_of_one),
 	    WITH_AGENT(who_reads_slowly_gets_all_and_nothing_is_made_meanwhile),
-	    WITH_AGENT(who_reads_nothing_is_let_go),
+	    WITH_AGENT(a_client_that_reads_nothing_is_dropped),
 	    WITH_AGENT(a_piece_beyond_the_whole_budget_is_sent_too),
 	    WITH_AGENT(
-		a_client_that_has_gone_is_noticed_though_nothing_is_said),
-	    WITH_AGENT(who_says_nothing_more_is_told_the_end),
+		a_client_that_has_gone_is_noticed_though_nothing_is_sent),
+	    WITH_AGENT(a_half_close_ends_the_reply),
 	    WITH_AGENT(at_a_stop_all_end_and_nobody_is_waited_for),
 	};
 

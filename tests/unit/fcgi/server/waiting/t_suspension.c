@@ -63,7 +63,7 @@ serve(struct request *r)
 	if (r->state == REQUEST_WAITING)
 		return;
 	request_step(r, REQUEST_SENDING);
-	parking_leave_place(r);
+	suspension_free_slot(r);
 	request_step(r, REQUEST_EMPTY);
 	atomic_fetch_sub(&hall->waiting, 1);
 }
@@ -71,10 +71,10 @@ serve(struct request *r)
 static void
 open_hall(struct hall *h, struct node *n, unsigned int places)
 {
-	const struct parking_rules rules[PARKING_KINDS] = {
-	    [PARKING_POLL] = {serve, 2, places, 0, TALLY_WAITING},
-	    [PARKING_APPEND] = {serve, 1, 0, 0, TALLY_GAUGES},
-	    [PARKING_LIVE] = {serve, 1, 0, 0, TALLY_GAUGES},
+	const struct suspension_rules rules[WAIT_KINDS] = {
+	    [WAIT_POLL] = {serve, 2, places, 0, TALLY_WAITING},
+	    [WAIT_APPEND] = {serve, 1, 0, 0, TALLY_GAUGES},
+	    [WAIT_LIVE] = {serve, 1, 0, 0, TALLY_GAUGES},
 	};
 
 	*h = (struct hall){.node = n,
@@ -85,16 +85,16 @@ open_hall(struct hall *h, struct node *n, unsigned int places)
 	assert_int_equal(
 	    store_await(n->f.store, store_deadline(n->f.store)), ERR_OK);
 	assert_int_equal(
-	    parking_new(&h->server.parking, &h->server, rules), ERR_OK);
+	    suspension_new(&h->server.suspension, &h->server, rules), ERR_OK);
 }
 
 static void
 close_hall(struct hall *h)
 {
 	atomic_store(&h->server.stopping, true);
-	parking_free(&h->server.parking);
-	assert_null(h->server.parking);
-	parking_free(&h->server.parking);
+	suspension_free(&h->server.suspension);
+	assert_null(h->server.suspension);
+	suspension_free(&h->server.suspension);
 }
 
 /* One end is the request's; -1: it has no connection. */
@@ -118,7 +118,7 @@ enter(struct hall *h, int fd)
 	atomic_fetch_add(&h->waiting, 1);
 	attempt(r);
 	if (r->state == REQUEST_WAITING) {
-		parking_park(r);
+		suspension_add(r);
 		return true;
 	}
 	atomic_fetch_sub(&h->waiting, 1);
@@ -246,7 +246,7 @@ what_came_before_it_was_parked_is_not_missed(void **state)
 	poll_look(r, slice_str("s"));
 	post(&h, "s");
 	assert_true(poll_wait(r, LONG_S));
-	parking_park(r);
+	suspension_add(r);
 	await(&h.answered, 1);
 	close_hall(&h);
 }

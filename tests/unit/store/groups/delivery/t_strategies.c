@@ -38,15 +38,14 @@ run(struct fixture *f, struct task *t)
 static struct fixture *
 begin(void **state, const char *settings)
 {
-	struct subscription_text text = {.json = slice_str(settings)};
-	struct task t = {.kind = TASK_MAKE};
+	struct group_json text = {.json = slice_str(settings)};
+	struct task t = {.kind = TASK_CREATE};
 	struct fixture *f = *state;
 
 	at(f, 0);
 	assert_int_equal(
 	    fixture_post(f, "s", EXPECT_ANY, "abcdef").outcome, ERR_OK);
-	assert_int_equal(
-	    subscription_settings_read(&t.settings, &text), ERR_OK);
+	assert_int_equal(group_settings_parse(&t.settings, &text), ERR_OK);
 	run(f, &t);
 	return f;
 }
@@ -66,8 +65,10 @@ join(struct fixture *f, uint32_t buffer)
 static const char *
 send_to(struct fixture *f, struct task_consumer *c)
 {
-	struct task t = {
-	    .kind = TASK_TAKE, .n = 9, .keeps_order = true, .page = page_new()};
+	struct task t = {.kind = TASK_FETCH,
+	    .n = 9,
+	    .keeps_order = true,
+	    .page = page_new()};
 
 	c->sequence++;
 	t.consumer = *c;
@@ -79,7 +80,7 @@ send_to(struct fixture *f, struct task_consumer *c)
 }
 
 static const char *
-take(struct fixture *f, struct task_consumer *c)
+fetch(struct fixture *f, struct task_consumer *c)
 {
 	if (send_to(f, c)[0] != '\0')
 		c->received = c->sequence;
@@ -88,16 +89,16 @@ take(struct fixture *f, struct task_consumer *c)
 
 /* Answer for one message, and take the next. */
 static const char *
-answer(
-    struct fixture *f, struct task_consumer *c, enum task_answer what, char id)
+acknowledge(
+    struct fixture *f, struct task_consumer *c, enum ack_action what, char id)
 {
 	struct buf list = {0};
 
-	verdict_add(&list,
-	    &(struct verdict){what, fixture_id(id), id - 'a', slice("", 0)});
-	c->answers = buf_slice(&list);
-	take(f, c);
-	c->answers.n = 0;
+	ack_add(
+	    &list, &(struct ack){what, fixture_id(id), id - 'a', slice("", 0)});
+	c->acks = buf_slice(&list);
+	fetch(f, c);
+	c->acks.n = 0;
 	buf_fini(&list);
 	return f->ids;
 }
@@ -109,9 +110,9 @@ turns_do_not_depend_on_who_comes_first(void **state)
 	struct task_consumer one = join(f, 9), two = join(f, 1),
 			     three = join(f, 9);
 
-	assert_string_equal(take(f, &three), "ce");
-	assert_string_equal(take(f, &two), "b");
-	assert_string_equal(take(f, &one), "adf");
+	assert_string_equal(fetch(f, &three), "ce");
+	assert_string_equal(fetch(f, &two), "b");
+	assert_string_equal(fetch(f, &one), "adf");
 }
 
 static void
@@ -120,12 +121,12 @@ a_consumer_that_never_collects_loses_its_reservations(void **state)
 	struct fixture *f = begin(state, STRATEGY("DispatchToSingle"));
 	struct task_consumer first = join(f, 9), standby = join(f, 2);
 
-	assert_string_equal(take(f, &standby), "");
+	assert_string_equal(fetch(f, &standby), "");
 	at(f, 9999);
-	assert_string_equal(take(f, &standby), "");
+	assert_string_equal(fetch(f, &standby), "");
 	at(f, 10000);
-	assert_string_equal(take(f, &standby), "ab");
-	assert_string_equal(take(f, &first), "cdef");
+	assert_string_equal(fetch(f, &standby), "ab");
+	assert_string_equal(fetch(f, &first), "cdef");
 }
 
 static void
@@ -134,12 +135,12 @@ a_long_pause_does_not_promote_the_standby(void **state)
 	struct fixture *f = begin(state, STRATEGY("DispatchToSingle"));
 	struct task_consumer first = join(f, 9), standby = join(f, 2);
 
-	take(f, &standby);
+	fetch(f, &standby);
 	run(f, &(struct task){.kind = TASK_PAUSE});
 	at(f, 60000);
 	run(f, &(struct task){.kind = TASK_RESUME});
-	assert_string_equal(take(f, &standby), "");
-	assert_string_equal(take(f, &first), "abcdef");
+	assert_string_equal(fetch(f, &standby), "");
+	assert_string_equal(fetch(f, &first), "abcdef");
 }
 
 static void
@@ -149,8 +150,8 @@ a_delivery_that_was_lost_is_repeated_and_is_no_try(void **state)
 	struct task_consumer c = join(f, 2);
 
 	assert_string_equal(send_to(f, &c), "ab");
-	assert_string_equal(take(f, &c), "ab");
-	assert_string_equal(take(f, &c), "");
+	assert_string_equal(fetch(f, &c), "ab");
+	assert_string_equal(fetch(f, &c), "");
 }
 
 static void
@@ -160,38 +161,38 @@ a_task_that_was_overtaken_does_nothing(void **state)
 	struct task_consumer c = join(f, 2), delayed = c;
 
 	c.sequence++;
-	assert_string_equal(take(f, &c), "ab");
+	assert_string_equal(fetch(f, &c), "ab");
 	assert_string_equal(send_to(f, &delayed), "");
-	assert_string_equal(take(f, &c), "");
+	assert_string_equal(fetch(f, &c), "");
 }
 
 static void
-a_repeated_join_gets_the_same_seat(void **state)
+a_repeated_join_gets_the_same_slot(void **state)
 {
 	struct fixture *f = begin(state, "{\"maxSubscriberCount\": 1}");
 	struct task_consumer c = join(f, 2);
 	struct task again = {.kind = TASK_JOIN, .consumer.profile = c.profile};
 
 	run(f, &again);
-	assert_int_equal(again.consumer.seat, c.seat);
+	assert_int_equal(again.consumer.slot, c.slot);
 }
 
 static void
-an_evicted_consumer_cannot_act_for_the_next_in_its_seat(void **state)
+an_evicted_consumer_cannot_act_for_the_next_in_its_slot(void **state)
 {
 	struct fixture *f = begin(state, "{\"maxRetryCount\": 0}");
 	struct task_consumer old = join(f, 2), next;
 
-	take(f, &old);
+	fetch(f, &old);
 	run(f, &(struct task){.kind = TASK_EVICT, .consumer = old});
 	at(f, -60000); /* the next master may have another clock */
 	next = join(f, 2);
-	assert_int_equal(next.seat, old.seat);
-	assert_string_equal(take(f, &next), "ab");
-	assert_string_equal(answer(f, &old, TASK_RETRY, 'a'), "");
+	assert_int_equal(next.slot, old.slot);
+	assert_string_equal(fetch(f, &next), "ab");
+	assert_string_equal(acknowledge(f, &old, ACK_RETRY, 'a'), "");
 	assert_int_equal(old.state, CONSUMER_EVICTED);
 	run(f, &(struct task){.kind = TASK_LEAVE, .consumer = old});
-	assert_string_equal(answer(f, &next, TASK_DONE, 'b'), "c");
+	assert_string_equal(acknowledge(f, &next, ACK_DONE, 'b'), "c");
 }
 
 static void
@@ -205,13 +206,13 @@ the_back_off_doubles_up_to_its_limit_and_keeps_the_order(void **state)
 	struct task_consumer c = join(f, 1);
 	size_t i;
 
-	assert_string_equal(take(f, &c), "a");
+	assert_string_equal(fetch(f, &c), "a");
 	for (i = 0; i < ARRAY_SIZE(due); i++) {
-		assert_string_equal(answer(f, &c, TASK_RETRY, 'a'), "");
+		assert_string_equal(acknowledge(f, &c, ACK_RETRY, 'a'), "");
 		at(f, due[i] - 1);
-		assert_string_equal(take(f, &c), "");
+		assert_string_equal(fetch(f, &c), "");
 		at(f, due[i]);
-		assert_string_equal(take(f, &c), "a");
+		assert_string_equal(fetch(f, &c), "a");
 	}
 }
 
@@ -221,11 +222,11 @@ a_retry_stops_the_flow_of_its_correlation(void **state)
 	struct fixture *f = begin(state, STRATEGY("PinnedByCorrelation"));
 	struct task_consumer c = join(f, 2);
 
-	assert_string_equal(take(f, &c), "ab");
-	assert_string_equal(answer(f, &c, TASK_DONE, 'a'), "c");
-	assert_string_equal(answer(f, &c, TASK_RETRY, 'b'), "");
-	assert_string_equal(answer(f, &c, TASK_RETRY, 'c'), "bc");
-	assert_string_equal(answer(f, &c, TASK_DONE, 'b'), "d");
+	assert_string_equal(fetch(f, &c), "ab");
+	assert_string_equal(acknowledge(f, &c, ACK_DONE, 'a'), "c");
+	assert_string_equal(acknowledge(f, &c, ACK_RETRY, 'b'), "");
+	assert_string_equal(acknowledge(f, &c, ACK_RETRY, 'c'), "bc");
+	assert_string_equal(acknowledge(f, &c, ACK_DONE, 'b'), "d");
 }
 
 static void
@@ -234,10 +235,10 @@ a_pinned_stream_fills_the_buffer(void **state)
 	struct fixture *f = begin(state, STRATEGY("Pinned"));
 	struct task_consumer c = join(f, 7);
 
-	assert_string_equal(take(f, &c), "abcdef");
+	assert_string_equal(fetch(f, &c), "abcdef");
 	fixture_post(f, "s", EXPECT_ANY, "gh");
-	assert_string_equal(take(f, &c), "g");
-	assert_string_equal(answer(f, &c, TASK_DONE, 'c'), "h");
+	assert_string_equal(fetch(f, &c), "g");
+	assert_string_equal(acknowledge(f, &c, ACK_DONE, 'c'), "h");
 }
 
 static void
@@ -246,14 +247,14 @@ new_messages_wait_for_those_that_a_retry_has_overtaken(void **state)
 	struct fixture *f = begin(state, STRATEGY("Pinned"));
 	struct task_consumer c = join(f, 9);
 
-	take(f, &c);
+	fetch(f, &c);
 	fixture_post(f, "s", EXPECT_ANY, "g");
 	at(f, 1);
-	assert_string_equal(answer(f, &c, TASK_RETRY, 'd'), "d");
+	assert_string_equal(acknowledge(f, &c, ACK_RETRY, 'd'), "d");
 	at(f, 2);
-	assert_string_equal(answer(f, &c, TASK_RETRY, 'e'), "e");
+	assert_string_equal(acknowledge(f, &c, ACK_RETRY, 'e'), "e");
 	at(f, 3);
-	assert_string_equal(answer(f, &c, TASK_RETRY, 'f'), "fg");
+	assert_string_equal(acknowledge(f, &c, ACK_RETRY, 'f'), "fg");
 }
 
 static void
@@ -262,12 +263,12 @@ the_next_consumer_gets_new_messages_behind_its_retries(void **state)
 	struct fixture *f = begin(state, STRATEGY("Pinned"));
 	struct task_consumer c = join(f, 2);
 
-	take(f, &c);
+	fetch(f, &c);
 	run(f, &(struct task){.kind = TASK_LEAVE, .consumer = c});
 	c = join(f, 9);
-	assert_string_equal(take(f, &c), "abcdef");
+	assert_string_equal(fetch(f, &c), "abcdef");
 	fixture_post(f, "s", EXPECT_ANY, "g");
-	assert_string_equal(take(f, &c), "g");
+	assert_string_equal(fetch(f, &c), "g");
 }
 
 static void
@@ -277,11 +278,11 @@ by_kurrentdbs_rules_a_checkpoint_interval_of_0_is_never(void **state)
 	    "{\"checkPointAfterMilliseconds\": 0, \"minCheckPointCount\": 1, "
 	    "\"kurrentdbRules\": true}");
 	struct task_consumer c = join(f, 1);
-	struct task t = {.kind = TASK_SETTLE,
+	struct task t = {.kind = TASK_EXPIRE,
 	    .stream = slice_str("$persistentsubscription-s::g-parked")};
 
-	take(f, &c);
-	answer(f, &c, TASK_DONE, 'a');
+	fetch(f, &c);
+	acknowledge(f, &c, ACK_DONE, 'a');
 	fixture_change(f, &(struct change){.tasks = &t});
 	assert_int_equal(t.outcome, ERR_OK);
 	assert_false(t.wrote_checkpoint);
@@ -294,11 +295,11 @@ by_kurrentdbs_rules_a_timeout_is_at_least_a_second(void **state)
 	    "{\"messageTimeoutMilliseconds\": 100, \"kurrentdbRules\": true}");
 	struct task_consumer c = join(f, 1);
 
-	take(f, &c);
+	fetch(f, &c);
 	at(f, 999);
-	assert_string_equal(take(f, &c), "");
+	assert_string_equal(fetch(f, &c), "");
 	at(f, 1000);
-	assert_string_equal(take(f, &c), "a");
+	assert_string_equal(fetch(f, &c), "a");
 }
 
 static void
@@ -329,8 +330,8 @@ main(void)
 	    IN_STORE(a_long_pause_does_not_promote_the_standby),
 	    IN_STORE(a_delivery_that_was_lost_is_repeated_and_is_no_try),
 	    IN_STORE(a_task_that_was_overtaken_does_nothing),
-	    IN_STORE(a_repeated_join_gets_the_same_seat),
-	    IN_STORE(an_evicted_consumer_cannot_act_for_the_next_in_its_seat),
+	    IN_STORE(a_repeated_join_gets_the_same_slot),
+	    IN_STORE(an_evicted_consumer_cannot_act_for_the_next_in_its_slot),
 	    IN_STORE(the_back_off_doubles_up_to_its_limit_and_keeps_the_order),
 	    IN_STORE(a_retry_stops_the_flow_of_its_correlation),
 	    IN_STORE(a_pinned_stream_fills_the_buffer),

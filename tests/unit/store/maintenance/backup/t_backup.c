@@ -144,7 +144,7 @@ back_up(struct copied *c)
 }
 
 static void
-print_fault(void *arg, const char *sentence)
+print_problem(void *arg, const char *sentence)
 {
 	(void)arg;
 	print_message("# %s\n", sentence);
@@ -154,7 +154,7 @@ print_fault(void *arg, const char *sentence)
 static uint64_t
 restored(struct copied *c)
 {
-	struct verify v = {.on_fault = print_fault};
+	struct verify v = {.on_fault = print_problem};
 	struct restore r = {.dir = c->dir,
 	    .data = c->data,
 	    .cache_bytes = 8u << 20,
@@ -197,7 +197,7 @@ get_new_row(struct txn *tx, void *arg)
 
 /* What reading the new table's row in the restored store ends with. */
 static enum err
-look_at_restored(struct copied *c)
+check_restored(struct copied *c)
 {
 	struct env_options o = {
 	    .dir = c->data, .cache_bytes = 8u << 20, .recover = true};
@@ -227,7 +227,7 @@ a_backup_from_before_a_table_restores_and_gets_it(void **state)
 	back_up(c);
 	fixture_table_set(true);
 	assert_true(restored(c) >= MORE);
-	assert_int_equal(look_at_restored(c), ERR_NO_EVENT);
+	assert_int_equal(check_restored(c), ERR_NO_EVENT);
 }
 
 static void
@@ -242,7 +242,7 @@ an_increment_brings_a_table_that_came_since(void **state)
 	    fixture_run(c->f, TXN_WRITE, put_new_row, NULL), ERR_OK);
 	assert_true(back_up(c).is_increment);
 	assert_true(restored(c) >= MORE);
-	assert_int_equal(look_at_restored(c), ERR_OK);
+	assert_int_equal(check_restored(c), ERR_OK);
 }
 
 /* The log does not tell any more how the table came to be. */
@@ -273,7 +273,7 @@ of_a_table_that_a_backup_lacks_nothing_comes_back(void **state)
 	back_up(c);
 	fixture_table_set(true);
 	assert_true(restored(c) >= EVENTS);
-	assert_int_equal(look_at_restored(c), ERR_NO_EVENT);
+	assert_int_equal(check_restored(c), ERR_NO_EVENT);
 }
 
 /* In another process, as the agent does beside workers. */
@@ -300,7 +300,7 @@ a_store_without_a_later_table_is_used_and_then_finds_it(void **state)
 	struct env_options joining = {
 	    .dir = c->f->dir, .cache_bytes = 8u << 20};
 	int64_t deadline = clock_mono_ms() + WAIT_MS;
-	struct child maker;
+	struct child creator;
 	enum err e;
 
 	/* In files, the regions outlast the environment. */
@@ -315,8 +315,8 @@ a_store_without_a_later_table_is_used_and_then_finds_it(void **state)
 	    fixture_run(c->f, TXN_READ, get_new_row, NULL), ERR_UNAVAILABLE);
 	assert_int_equal(env_table_bytes(c->f->env, TABLE_NEW), 0);
 	back_up(c);
-	maker = child_start(make_table, c->f);
-	assert_int_equal(child_end(&maker), 0);
+	creator = child_start(make_table, c->f);
+	assert_int_equal(child_end(&creator), 0);
 	while ((e = fixture_run(c->f, TXN_READ, get_new_row, NULL)) ==
 		   ERR_UNAVAILABLE &&
 	       clock_mono_ms() < deadline)

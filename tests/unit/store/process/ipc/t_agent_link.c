@@ -37,7 +37,7 @@ static void *
 serve_request(void *arg)
 {
 	struct agent *a = arg;
-	struct buf answer = {0};
+	struct buf reply = {0};
 	struct txn_proposal p;
 	struct frame f;
 
@@ -54,13 +54,13 @@ serve_request(void *arg)
 	if (f.kind == FRAME_PROPOSE && agent_link_read_proposal(&p, f.bytes) &&
 	    slice_is(p.rows, "rows") && !a->is_garbled) {
 		p.entry = (struct log_point){p.entry.index + 1, 7};
-		agent_link_add_outcome(&answer, &p, a->outcome);
+		agent_link_add_outcome(&reply, &p, a->outcome);
 	} else {
-		buf_add_slice(&answer, f.bytes);
+		buf_add_slice(&reply, f.bytes);
 	}
-	channel_send(&a->channel, (struct frame){a->kind, buf_slice(&answer)},
+	channel_send(&a->channel, (struct frame){a->kind, buf_slice(&reply)},
 	    CHANNEL_NO_DEADLINE);
-	buf_fini(&answer);
+	buf_fini(&reply);
 	return NULL;
 }
 
@@ -81,14 +81,14 @@ propose(struct agent *a, struct log_point *entry)
 static enum err
 forward(struct agent *a)
 {
-	struct buf answer = {0};
+	struct buf reply = {0};
 	enum err e;
 
 	assert_int_equal(pthread_create(&a->thread, NULL, serve_request, a), 0);
-	e = agent_link_forward(a->link, slice_str("request"), &answer);
+	e = agent_link_forward(a->link, slice_str("request"), &reply);
 	pthread_join(a->thread, NULL);
-	assert_true(e != ERR_OK || slice_is(buf_slice(&answer), "request"));
-	buf_fini(&answer);
+	assert_true(e != ERR_OK || slice_is(buf_slice(&reply), "request"));
+	buf_fini(&reply);
 	return e;
 }
 
@@ -102,7 +102,7 @@ setup(void **state)
 	a->link = agent_link_new(a->f.dir);
 	a->listener = unix_socket_listen(a->f.dir, DATA_CLUSTER_SOCKET, 0);
 	a->channel.fd = -1;
-	a->kind = FRAME_ANSWER;
+	a->kind = FRAME_REPLY;
 	*state = a;
 	return a->listener >= 0 ? 0 : -1;
 }
@@ -153,7 +153,7 @@ a_proposals_errors_arrive_and_any_other_is_doubt(void **state)
 }
 
 static void
-the_kind_of_answer_says_whether_it_was_carried_out(void **state)
+the_kind_of_reply_says_whether_it_was_carried_out(void **state)
 {
 	struct agent *a = *state;
 
@@ -179,13 +179,13 @@ without_an_agent_nothing_is_written(void **state)
 {
 	struct txn_proposal p = {.rows = slice_str("rows")};
 	struct agent *a = *state;
-	struct buf answer = {0};
+	struct buf reply = {0};
 
 	close(a->listener);
 	a->listener = -1;
 	assert_int_equal(agent_link_propose(a->link, &p), ERR_NOT_MASTER);
 	assert_int_equal(
-	    agent_link_forward(a->link, p.rows, &answer), ERR_NO_MASTER);
+	    agent_link_forward(a->link, p.rows, &reply), ERR_NO_MASTER);
 }
 
 static void
@@ -218,7 +218,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    AGENT_TEST(a_proposal_gets_its_entry),
 	    AGENT_TEST(a_proposals_errors_arrive_and_any_other_is_doubt),
-	    AGENT_TEST(the_kind_of_answer_says_whether_it_was_carried_out),
+	    AGENT_TEST(the_kind_of_reply_says_whether_it_was_carried_out),
 	    AGENT_TEST(an_agent_that_hangs_up_leaves_the_request_in_doubt),
 	    AGENT_TEST(without_an_agent_nothing_is_written),
 	    AGENT_TEST(a_connection_is_used_until_its_agent_exits),

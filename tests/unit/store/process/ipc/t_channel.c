@@ -11,7 +11,7 @@
 #include "store/process/ipc/channel.h"
 #include "tests/unit/fixtures/store.h"
 
-#define PATIENCE_MS 20000
+#define TIMEOUT_MS  20000
 #define MOMENT_MS   5 /* for what is never to happen */
 #define LARGE_BYTES ((size_t)4 << 20)
 
@@ -63,8 +63,7 @@ static void
 write_raw(struct pair *p, const char *bytes, size_t n)
 {
 	assert_int_equal(
-	    channel_write(&p->far, slice(bytes, n), in_ms(PATIENCE_MS)),
-	    ERR_OK);
+	    channel_write(&p->far, slice(bytes, n), in_ms(TIMEOUT_MS)), ERR_OK);
 }
 
 static void
@@ -73,7 +72,7 @@ expect_frame(struct pair *p, enum frame_kind kind, struct slice bytes)
 	struct frame f;
 
 	assert_int_equal(
-	    channel_receive(&p->near, &f, in_ms(PATIENCE_MS)), ERR_OK);
+	    channel_receive(&p->near, &f, in_ms(TIMEOUT_MS)), ERR_OK);
 	assert_int_equal(f.kind, kind);
 	assert_true(slice_eq(f.bytes, bytes));
 }
@@ -82,13 +81,13 @@ static void
 frames_arrive_one_by_one(void **state)
 {
 	const struct frame frames[] = {{FRAME_HELLO, slice_str("one")},
-	    {FRAME_ANSWER, slice_str("")}, {FRAME_RAFT, slice_str("three")}};
+	    {FRAME_REPLY, slice_str("")}, {FRAME_RAFT, slice_str("three")}};
 	struct pair *p = *state;
 	size_t i;
 
 	for (i = 0; i < ARRAY_SIZE(frames); i++)
 		assert_int_equal(
-		    channel_send(&p->far, frames[i], in_ms(PATIENCE_MS)),
+		    channel_send(&p->far, frames[i], in_ms(TIMEOUT_MS)),
 		    ERR_OK);
 	for (i = 0; i < ARRAY_SIZE(frames); i++)
 		expect_frame(p, frames[i].kind, frames[i].bytes);
@@ -118,7 +117,7 @@ send_large(void *arg)
 
 	p->sent = channel_send(&p->far,
 	    (struct frame){FRAME_FILE, slice(p->large, LARGE_BYTES)},
-	    in_ms(PATIENCE_MS));
+	    in_ms(TIMEOUT_MS));
 	return NULL;
 }
 
@@ -144,7 +143,7 @@ a_frame_over_the_limit_is_refused_by_its_head(void **state)
 
 	write_raw(p, "\0\x40\0\1\3", 5);
 	assert_int_equal(
-	    channel_receive(&p->near, &f, in_ms(PATIENCE_MS)), ERR_TOO_LARGE);
+	    channel_receive(&p->near, &f, in_ms(TIMEOUT_MS)), ERR_TOO_LARGE);
 }
 
 static void
@@ -154,8 +153,7 @@ a_head_alone_takes_no_memory_for_its_frame(void **state)
 	struct frame f;
 
 	write_raw(p, "\0\x40\0\0\3", 5);
-	assert_int_equal(
-	    channel_peek(&p->near, &f, in_ms(PATIENCE_MS)), ERR_OK);
+	assert_int_equal(channel_peek(&p->near, &f, in_ms(TIMEOUT_MS)), ERR_OK);
 	assert_int_equal(f.bytes.n, LARGE_BYTES);
 	assert_int_equal(
 	    channel_receive(&p->near, &f, in_ms(MOMENT_MS)), ERR_BUSY);
@@ -185,10 +183,10 @@ the_end_of_a_connection_is_noticed(void **state)
 	    6);
 	channel_close(&p->far);
 	assert_int_equal(
-	    channel_receive(&p->near, &f, in_ms(PATIENCE_MS)), ERR_UNAVAILABLE);
+	    channel_receive(&p->near, &f, in_ms(TIMEOUT_MS)), ERR_UNAVAILABLE);
 	assert_false(channel_is_idle(&p->near));
 	assert_int_equal(
-	    channel_write(&p->near, slice_str("x"), in_ms(PATIENCE_MS)),
+	    channel_write(&p->near, slice_str("x"), in_ms(TIMEOUT_MS)),
 	    ERR_UNAVAILABLE);
 }
 

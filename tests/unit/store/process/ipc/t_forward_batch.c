@@ -159,7 +159,7 @@ a_batch_has_nothing_but_appends(void **state)
 }
 
 static void
-an_answer_for_another_number_of_appends_is_none(void **state)
+a_reply_for_another_number_of_appends_is_none(void **state)
 {
 	struct sample *s = sample_new(3, slice_str("data"));
 	size_t n;
@@ -175,7 +175,7 @@ an_answer_for_another_number_of_appends_is_none(void **state)
 
 /* Of six appends, the second to the fourth are refused. */
 static struct sample *
-sample_with_faults(struct new_event twice[2])
+sample_with_errors(struct new_event twice[2])
 {
 	struct sample *s = sample_new(6, slice_str("data"));
 
@@ -206,22 +206,22 @@ expect_outcomes(struct fixture *f, const struct sample *s)
 static enum err
 serve(struct fixture *f, struct sample *s)
 {
-	struct buf answer = {0};
+	struct buf reply = {0};
 	enum err e;
 
 	fixture_end(f); /* the store is open then */
-	submit_serve(f->store, buf_slice(&s->message), &answer);
-	e = forward_msg_decode_outcomes(buf_slice(&answer), s->batch, s->n);
-	buf_fini(&answer);
+	submit_serve(f->store, buf_slice(&s->message), &reply);
+	e = forward_msg_decode_outcomes(buf_slice(&reply), s->batch, s->n);
+	buf_fini(&reply);
 	return e;
 }
 
 static void
-the_master_judges_each_append_by_itself(void **state)
+the_master_checks_each_append_by_itself(void **state)
 {
 	struct node *n = *state;
 	struct new_event twice[2];
-	struct sample *s = sample_with_faults(twice);
+	struct sample *s = sample_with_errors(twice);
 
 	encode(s);
 	assert_int_equal(serve(&n->f, s), ERR_OK);
@@ -247,7 +247,7 @@ a_node_that_writes_them_itself_has_the_same_outcomes(void **state)
 {
 	struct node *n = *state;
 	struct new_event twice[2];
-	struct sample *s = sample_with_faults(twice);
+	struct sample *s = sample_with_errors(twice);
 
 	submit_appends(n->f.store, s->batch, s->n, true);
 	expect_outcomes(&n->f, s);
@@ -267,8 +267,8 @@ main(void)
 	    cmocka_unit_test(
 		a_batch_that_ends_within_an_append_is_refused_whole),
 	    cmocka_unit_test(a_batch_has_nothing_but_appends),
-	    cmocka_unit_test(an_answer_for_another_number_of_appends_is_none),
-	    WITH_AGENT(the_master_judges_each_append_by_itself),
+	    cmocka_unit_test(a_reply_for_another_number_of_appends_is_none),
+	    WITH_AGENT(the_master_checks_each_append_by_itself),
 	    WITH_AGENT(the_master_writes_nothing_of_a_malformed_batch),
 	    WITH_AGENT(a_node_that_writes_them_itself_has_the_same_outcomes),
 	};

@@ -387,7 +387,7 @@ a_master_that_does_not_understand_is_not_available(void **state)
 {
 	const struct change none = {.appends = NULL};
 	struct append list[2] = {{.next = &list[1]}, {.n = 0}};
-	struct task t = {.kind = TASK_ANSWER};
+	struct task t = {.kind = TASK_ACK};
 	const struct change changes[] = {{.appends = list}, {.tasks = &t}};
 	struct buf b = {0};
 	enum err e;

@@ -15,7 +15,7 @@
 
 /* Compare what was encoded with what was recorded, and forget it. */
 static void
-expect_answer(struct buf *b, const char *recorded)
+expect_reply(struct buf *b, const char *recorded)
 {
 	char *text = calloc(1, 2 * b->n + 1);
 	size_t i;
@@ -36,12 +36,12 @@ expect_request(struct buf *b, const char *recorded)
 	struct forward_request *f;
 
 	assert_int_equal(forward_msg_decode(&f, buf_slice(b)), ERR_OK);
-	expect_answer(b, recorded);
+	expect_reply(b, recorded);
 	if (f->is_query)
 		status_msg_encode_query(b, &f->query);
 	else
 		forward_msg_encode(b, &f->change);
-	expect_answer(b, recorded);
+	expect_reply(b, recorded);
 	forward_request_free(&f);
 }
 
@@ -102,11 +102,11 @@ lists_are_sent_as_ever(void **state)
 {
 	const struct guid ids[] = {fixture_id('i'), fixture_id('j')};
 	struct new_event event = make_event('a');
-	struct task done = {.kind = TASK_ANSWER,
+	struct task done = {.kind = TASK_ACK,
 	    .stream = slice_str("$ce-order"),
 	    .name = slice_str("billing"),
 	    .who = identity_server(),
-	    .answer = TASK_DONE,
+	    .action = ACK_DONE,
 	    .ids = ids,
 	    .nids = 2};
 	struct append list[2] = {{.kind = APPEND_EVENTS,
@@ -153,13 +153,13 @@ static void
 tasks_are_sent_as_ever(void **state)
 {
 	const struct guid ids[] = {fixture_id('i'), fixture_id('j')};
-	struct subscription_text text = {
+	struct group_json text = {
 	    .json = slice_str("{\"maxRetryCount\": 3, \"acl\": \"ann\"}")};
 	struct {
 		struct task task;
 		const char *recorded;
 	} cases[] = {
-	    {{.kind = TASK_MAKE},
+	    {{.kind = TASK_CREATE},
 		"02040000000000000000000000000000000000000000000000086f72"
 		"6465722d34320000000762696c6c696e670000000100000000000000"
 		"00000000000600000000000000000000000000200100c04e20000683"
@@ -179,12 +179,12 @@ tasks_are_sent_as_ever(void **state)
 		"02040300000003090000000000000000000000000000000000086f72"
 		"6465722d34320000000762696c6c696e670000000100000000000000"
 		"00000000000600000000000000000000"},
-	    {{.kind = TASK_TAKE, .n = 20},
+	    {{.kind = TASK_FETCH, .n = 20},
 		"02040a14000000000000000000000000000000000000000000086f72"
 		"6465722d34320000000762696c6c696e670000000100000000000000"
 		"00000000000600000000000000000000"},
-	    {{.kind = TASK_ANSWER,
-		 .answer = TASK_LATER,
+	    {{.kind = TASK_ACK,
+		 .action = ACK_LATER,
 		 .after_ms = 7000,
 		 .ids = ids,
 		 .nids = 2},
@@ -192,17 +192,17 @@ tasks_are_sent_as_ever(void **state)
 		"726465722d34320000000762696c6c696e6700000001000000002011"
 		"11111111111111111111111111116911111111111111111111111111"
 		"11116a000000000000000600000000000000000000"},
-	    {{.kind = TASK_SETTLE},
+	    {{.kind = TASK_EXPIRE},
 		"02040f00000000000000000000000000000000000000000000086f72"
 		"6465722d34320000000762696c6c696e670000000100000000000000"
 		"00000000000600000000000000000000"},
 	};
-	struct subscription_settings settings = {0};
+	struct group_settings settings = {0};
 	struct buf b = {0};
 	size_t i;
 
 	(void)state;
-	assert_int_equal(subscription_settings_read(&settings, &text), ERR_OK);
+	assert_int_equal(group_settings_parse(&settings, &text), ERR_OK);
 	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		cases[i].task.settings = settings;
 		cases[i].task.stream = slice_str("order-42");
@@ -217,9 +217,8 @@ tasks_are_sent_as_ever(void **state)
 static void
 appends_are_answered_as_ever(void **state)
 {
-	struct task done = {.kind = TASK_ANSWER,
-	    .stream = slice_str("s"),
-	    .name = slice_str("n")};
+	struct task done = {
+	    .kind = TASK_ACK, .stream = slice_str("s"), .name = slice_str("n")};
 	struct append list[2] = {{.first = 3,
 				     .last = 5,
 				     .current = 4,
@@ -236,17 +235,17 @@ appends_are_answered_as_ever(void **state)
 
 	(void)state;
 	forward_msg_encode_answer(&b, &c, ERR_OK);
-	expect_answer(&b,
+	expect_reply(&b,
 	    "02010007000000010000000000000003000000000000000400000000"
 	    "400000000000000000000005");
 	forward_msg_encode_answer(
 	    &b, &(struct change){.appends = &list[1]}, ERR_NOT_ACKED);
-	expect_answer(&b,
+	expect_reply(&b,
 	    "02010e00000000000000000000000000ffffffffffffffff00000000"
 	    "000000000000000000000000");
 	list[0].next = &list[1];
 	forward_msg_encode_answer(&b, &c, ERR_WRONG_VERSION);
-	expect_answer(&b,
+	expect_reply(&b,
 	    "02030202010007000000010000000000000003000000000000000400"
 	    "00000040000000000000000000000502010200000000000000000000"
 	    "000000ffffffffffffffff00000000000000000000000000000000");
@@ -254,7 +253,7 @@ appends_are_answered_as_ever(void **state)
 	done.missing = fixture_id('i');
 	c.tasks = &done;
 	forward_msg_encode_answer(&b, &c, ERR_TAKEN);
-	expect_answer(&b,
+	expect_reply(&b,
 	    "02031102010007000000010000000000000003000000000000000400"
 	    "00000040000000000000000000000502010200000000000000000000"
 	    "000000ffffffffffffffff0000000000000000000000000000000002"
@@ -266,23 +265,23 @@ appends_are_answered_as_ever(void **state)
 static void
 tasks_are_answered_as_ever(void **state)
 {
-	struct task t = {.kind = TASK_TAKE,
+	struct task t = {.kind = TASK_FETCH,
 	    .page = page_new(),
 	    .wait_ms = 99,
 	    .parked = 6,
-	    .goes_on = true,
+	    .has_more = true,
 	    .acked = 7};
 	struct change c = {.tasks = &t};
 	struct buf b = {0};
 
 	(void)state;
 	forward_msg_encode_answer(&b, &c, ERR_OK);
-	expect_answer(&b, "02040001630607000000000000");
+	expect_reply(&b, "02040001630607000000000000");
 	fixture_add_entry(t.page, LINK_NONE);
 	fixture_add_entry(t.page, LINK_RESOLVED);
 	fixture_add_entry(t.page, LINK_BROKEN);
 	forward_msg_encode_answer(&b, &c, ERR_OK);
-	expect_answer(&b,
+	expect_reply(&b,
 	    "02040001630607000000000000111111111111111111111111111111"
 	    "7100000000000000050000002600000000004d000000000001e24011"
 	    "111111111111111111111111111165000103743340726d0000000173"
@@ -297,17 +296,17 @@ tasks_are_answered_as_ever(void **state)
 	    "000103743340726d0000000173000000000000000000000000000000"
 	    "000200000001720000000000000003");
 	forward_msg_encode_answer(&b, &c, ERR_NO_EVENT);
-	expect_answer(&b, "02041001630607000000000000");
+	expect_reply(&b, "02041001630607000000000000");
 	buf_fini(&b);
 	page_free(&t.page);
 }
 
 static void
-the_status_of_groups_is_told_as_ever(void **state)
+the_status_of_groups_is_reported_as_ever(void **state)
 {
-	struct subscription_text text = {
+	struct group_json text = {
 	    .json = slice_str("{\"maxRetryCount\": 3, \"acl\": \"ann\"}")};
-	struct subscription_settings settings = {0};
+	struct group_settings settings = {0};
 	struct status_query q = {.stream = slice_str("order-42"),
 	    .name = slice_str("billing"),
 	    .who = identity_server()};
@@ -318,28 +317,28 @@ the_status_of_groups_is_told_as_ever(void **state)
 	    .known = 2,
 	    .behind = 3,
 	    .delivered = 4,
-	    .answered = 5,
-	    .out = 6,
+	    .acked = 5,
+	    .in_flight = 6,
 	    .waiting = 7,
 	    .parked = 8,
 	    .recent.ms = 9};
 	struct buf b = {0};
 
 	(void)state;
-	assert_int_equal(subscription_settings_read(&settings, &text), ERR_OK);
+	assert_int_equal(group_settings_parse(&settings, &text), ERR_OK);
 	status_msg_encode_query(&b, &q);
 	expect_request(&b,
 	    "0205000000000000086f726465722d34320000000762696c6c696e67"
 	    "0000000102");
 	status_msg_begin(&b);
 	status_msg_add(&b, &s);
-	expect_answer(&b,
+	expect_reply(&b,
 	    "020500000000086f726465722d34320000000762696c6c696e670000"
 	    "00200100c04e20000683e883e8280287d01483e814007b222472223a"
 	    "22616e6e227d0000000600c0ea600000000303040506070800090000"
 	    "0000");
 	status_msg_refuse(&b, ERR_DENIED);
-	expect_answer(&b, "020501");
+	expect_reply(&b, "020501");
 	buf_fini(&b);
 }
 
@@ -352,7 +351,7 @@ main(void)
 	    cmocka_unit_test(tasks_are_sent_as_ever),
 	    cmocka_unit_test(appends_are_answered_as_ever),
 	    cmocka_unit_test(tasks_are_answered_as_ever),
-	    cmocka_unit_test(the_status_of_groups_is_told_as_ever),
+	    cmocka_unit_test(the_status_of_groups_is_reported_as_ever),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

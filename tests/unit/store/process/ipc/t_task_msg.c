@@ -11,7 +11,7 @@
 static struct task
 sample(struct guid ids[2])
 {
-	struct subscription_text text = {
+	struct group_json text = {
 	    .json = slice_str("{\"maxRetryCount\": 3, \"acl\": \"ann\"}")};
 	struct task t = {.kind = TASK_CHANGE,
 	    .stream = slice_str("order-42"),
@@ -25,8 +25,7 @@ sample(struct guid ids[2])
 
 	ids[0] = fixture_id('a');
 	ids[1] = fixture_id('b');
-	assert_int_equal(
-	    subscription_settings_read(&t.settings, &text), ERR_OK);
+	assert_int_equal(group_settings_parse(&t.settings, &text), ERR_OK);
 	return t;
 }
 
@@ -52,20 +51,19 @@ a_task_arrives_as_it_was_sent(void **state)
 	assert_int_equal(got.parked, 9);
 	assert_int_equal(got.nids, 2);
 	assert_int_equal(fixture_id_name(&got.ids[1]), 'b');
-	assert_int_equal(got.settings.numbers[SUBSCRIPTION_RETRIES], 3);
-	assert_true(
-	    slice_is(subscription_settings_acl(&got.settings), "\"ann\""));
+	assert_int_equal(got.settings.numbers[GROUP_RETRIES], 3);
+	assert_true(slice_is(group_settings_acl(&got.settings), "\"ann\""));
 	forward_request_free(&f);
 	buf_fini(&b);
 }
 
 static void
-answers_and_replays_arrive_as_they_were_sent(void **state)
+acks_and_replays_arrive_as_they_were_sent(void **state)
 {
 	struct task sent[] = {
-	    {.kind = TASK_ANSWER, .answer = TASK_LATER, .after_ms = 7000},
+	    {.kind = TASK_ACK, .action = ACK_LATER, .after_ms = 7000},
 	    {.kind = TASK_REPLAY, .stay = 3}, {.kind = TASK_DISCARD, .stay = 4},
-	    {.kind = TASK_TAKE, .passed_from = 6, .passed_to = 9}};
+	    {.kind = TASK_FETCH, .skip_from = 6, .skip_to = 9}};
 	struct forward_request *f;
 	const struct task *got;
 	size_t i;
@@ -78,10 +76,10 @@ answers_and_replays_arrive_as_they_were_sent(void **state)
 		forward_msg_encode(&b, &(struct change){.tasks = &sent[i]});
 		assert_int_equal(forward_msg_decode(&f, buf_slice(&b)), ERR_OK);
 		got = f->change.tasks;
-		assert_int_equal(got->answer, sent[i].answer);
+		assert_int_equal(got->action, sent[i].action);
 		assert_int_equal(got->stay, sent[i].stay);
-		assert_int_equal(got->passed_from, sent[i].passed_from);
-		assert_int_equal(got->passed_to, sent[i].passed_to);
+		assert_int_equal(got->skip_from, sent[i].skip_from);
+		assert_int_equal(got->skip_to, sent[i].skip_to);
 		assert_int_equal(got->after_ms, sent[i].after_ms);
 		forward_request_free(&f);
 		buf_fini(&b);
@@ -91,10 +89,10 @@ answers_and_replays_arrive_as_they_were_sent(void **state)
 static void
 no_places_are_passed_over_below_the_first(void **state)
 {
-	struct task t = {.kind = TASK_TAKE,
+	struct task t = {.kind = TASK_FETCH,
 	    .who = identity_server(),
-	    .passed_from = -1,
-	    .passed_to = 2};
+	    .skip_from = -1,
+	    .skip_to = 2};
 	struct forward_request *f;
 	struct buf b = {0};
 
@@ -125,32 +123,31 @@ a_task_that_was_cut_short_is_refused(void **state)
 }
 
 static void
-a_consumer_arrives_with_its_answers(void **state)
+a_consumer_arrives_with_its_acks(void **state)
 {
-	struct task t = {.kind = TASK_TAKE,
+	struct task t = {.kind = TASK_FETCH,
 	    .consumer = {.profile = {.token = 5, .name = "billing 1"},
-		.seat = 3,
+		.slot = 3,
 		.sequence = 9,
 		.received = 7}};
 	struct buf list = {0}, b = {0};
 	struct forward_request *f;
 	struct task_consumer *got;
-	struct verdict v = {
-	    TASK_PARK, fixture_id('a'), 12, slice_str("declined")};
+	struct ack v = {ACK_PARK, fixture_id('a'), 12, slice_str("declined")};
 
 	(void)state;
-	verdict_add(&list, &v);
-	t.consumer.answers = buf_slice(&list);
+	ack_add(&list, &v);
+	t.consumer.acks = buf_slice(&list);
 	forward_msg_encode(&b, &(struct change){.tasks = &t});
 	assert_int_equal(forward_msg_decode(&f, buf_slice(&b)), ERR_OK);
 	got = &f->change.tasks->consumer;
 	assert_string_equal(got->profile.name, "billing 1");
 	assert_int_equal(got->profile.token, 5);
-	assert_int_equal(got->seat, 3);
+	assert_int_equal(got->slot, 3);
 	assert_int_equal(got->sequence, 9);
 	assert_int_equal(got->received, 7);
-	v = (struct verdict){.place = 0};
-	assert_true(verdict_next(&got->answers, &v));
+	v = (struct ack){.place = 0};
+	assert_true(ack_next(&got->acks, &v));
 	assert_int_equal(v.place, 12);
 	assert_true(slice_is(v.reason, "declined"));
 	forward_request_free(&f);
@@ -162,8 +159,8 @@ static void
 messages_arrive_as_they_were_sent(void **state)
 {
 	struct task sent = {
-	    .kind = TASK_TAKE, .page = page_new(), .wait_ms = 99, .acked = 7};
-	struct task got = {.kind = TASK_TAKE, .page = page_new()};
+	    .kind = TASK_FETCH, .page = page_new(), .wait_ms = 99, .acked = 7};
+	struct task got = {.kind = TASK_FETCH, .page = page_new()};
 	const struct change answered = {.tasks = &sent},
 			    asked = {.tasks = &got};
 	const struct entry *e;
@@ -204,10 +201,10 @@ messages_arrive_as_they_were_sent(void **state)
 }
 
 static void
-an_answer_that_was_cut_short_is_refused(void **state)
+a_reply_that_was_cut_short_is_refused(void **state)
 {
-	struct task sent = {.kind = TASK_TAKE, .page = page_new()};
-	struct task got = {.kind = TASK_TAKE, .page = page_new()};
+	struct task sent = {.kind = TASK_FETCH, .page = page_new()};
+	struct task got = {.kind = TASK_FETCH, .page = page_new()};
 	const struct change answered = {.tasks = &sent},
 			    asked = {.tasks = &got};
 	struct buf b = {0};
@@ -230,7 +227,7 @@ an_answer_that_was_cut_short_is_refused(void **state)
 	page_free(&got.page);
 }
 
-struct told {
+struct reported {
 	unsigned int begun, n;
 	uint64_t behind;
 };
@@ -238,17 +235,17 @@ struct told {
 static void
 begin(void *arg)
 {
-	((struct told *)arg)->begun++;
+	((struct reported *)arg)->begun++;
 }
 
 static enum err
-tell(void *arg, const struct status *s)
+copy_status(void *arg, const struct status *s)
 {
-	struct told *t = arg;
+	struct reported *t = arg;
 
 	assert_true(slice_is(s->stream, "order-42"));
 	assert_int_equal(s->processed, -1);
-	assert_int_equal(s->settings->numbers[SUBSCRIPTION_RETRIES], 3);
+	assert_int_equal(s->settings->numbers[GROUP_RETRIES], 3);
 	t->behind = s->behind;
 	t->n++;
 	return ERR_OK;
@@ -257,8 +254,9 @@ tell(void *arg, const struct status *s)
 static void
 the_status_of_groups_arrives_as_it_was_sent(void **state)
 {
-	struct told told = {0};
-	struct status_query q = {.begin = begin, .each = tell, .arg = &told};
+	struct reported reported = {0};
+	struct status_query q = {
+	    .begin = begin, .each = copy_status, .arg = &reported};
 	struct guid ids[2];
 	struct task t = sample(ids);
 	struct status s = {.stream = t.stream,
@@ -273,9 +271,9 @@ the_status_of_groups_arrives_as_it_was_sent(void **state)
 	status_msg_add(&b, &s);
 	status_msg_add(&b, &s);
 	assert_int_equal(status_msg_read(buf_slice(&b), &q), ERR_OK);
-	assert_int_equal(told.begun, 1);
-	assert_int_equal(told.n, 2);
-	assert_int_equal(told.behind, 12);
+	assert_int_equal(reported.begun, 1);
+	assert_int_equal(reported.n, 2);
+	assert_int_equal(reported.behind, 12);
 	assert_int_equal(status_msg_read(slice(b.p, b.n - 1), &q), ERR_CORRUPT);
 	status_msg_refuse(&b, ERR_DENIED);
 	assert_int_equal(status_msg_read(buf_slice(&b), &q), ERR_DENIED);
@@ -287,12 +285,12 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_task_arrives_as_it_was_sent),
-	    cmocka_unit_test(answers_and_replays_arrive_as_they_were_sent),
+	    cmocka_unit_test(acks_and_replays_arrive_as_they_were_sent),
 	    cmocka_unit_test(no_places_are_passed_over_below_the_first),
 	    cmocka_unit_test(a_task_that_was_cut_short_is_refused),
 	    cmocka_unit_test(messages_arrive_as_they_were_sent),
-	    cmocka_unit_test(a_consumer_arrives_with_its_answers),
-	    cmocka_unit_test(an_answer_that_was_cut_short_is_refused),
+	    cmocka_unit_test(a_consumer_arrives_with_its_acks),
+	    cmocka_unit_test(a_reply_that_was_cut_short_is_refused),
 	    cmocka_unit_test(the_status_of_groups_arrives_as_it_was_sent),
 	};
 

@@ -56,11 +56,12 @@ caller_of(const char *name, const char *login, uint32_t port)
 }
 
 static void
-note(struct clients *c, const char *name, const char *login, uint32_t port)
+record_call(
+    struct clients *c, const char *name, const char *login, uint32_t port)
 {
 	struct clients_caller caller = caller_of(name, login, port);
 
-	clients_note(c, &caller);
+	clients_record(c, &caller);
 }
 
 static uint32_t
@@ -80,13 +81,13 @@ a_name_is_one_client_and_without_one_a_port(void **state)
 	struct clients *c = open_in(*state);
 	struct clients_list l;
 
-	note(c, "billing", "", 1);
-	note(c, "billing", "ops", 2);
-	note(c, "billing", "", 2);
-	note(c, "", "", 3);
-	note(c, "", "", 4);
-	note(c, "", "", 3);
-	note(c, "audit", "", 3);
+	record_call(c, "billing", "", 1);
+	record_call(c, "billing", "ops", 2);
+	record_call(c, "billing", "", 2);
+	record_call(c, "", "", 3);
+	record_call(c, "", "", 4);
+	record_call(c, "", "", 3);
+	record_call(c, "audit", "", 3);
 	l = list_in(*state);
 	assert_int_equal(l.nclients, 4);
 	assert_string_equal(l.clients[0].who.name, "audit");
@@ -103,16 +104,16 @@ a_name_is_one_client_and_without_one_a_port(void **state)
 }
 
 static void
-a_long_call_is_told_until_it_ends(void **state)
+a_long_call_is_reported_until_it_ends(void **state)
 {
 	struct clients *c = open_in(*state);
 	uint32_t all = begin(c, "a", CLIENTS_SUBSCRIPTION, "$all", ""),
 		 group = begin(c, "b", CLIENTS_CONSUMER, "orders", "mail");
 	struct clients_list l;
 
-	clients_move(c, group, 5, 5);
-	clients_move(c, group, 2, 2);
-	clients_move(c, group, 0, -4);
+	clients_progress(c, group, 5, 5);
+	clients_progress(c, group, 2, 2);
+	clients_progress(c, group, 0, -4);
 	clients_end(c, all);
 	l = list_in(*state);
 	assert_int_equal(l.nclients, 2);
@@ -140,7 +141,7 @@ the_next_call_begins_at_nothing(void **state)
 	uint32_t call = begin(c, "a", CLIENTS_CONSUMER, "orders", "mail");
 	struct clients_list l;
 
-	clients_move(c, call, 5, 5);
+	clients_progress(c, call, 5, 5);
 	clients_end(c, call);
 	begin(c, "a", CLIENTS_APPENDS, "", "");
 	l = list_in(*state);
@@ -153,13 +154,13 @@ the_next_call_begins_at_nothing(void **state)
 }
 
 static void
-processes_tell_of_the_same_client_together(void **state)
+processes_report_the_same_client_together(void **state)
 {
 	struct clients *a = open_in(*state), *b = open_in(*state);
 	struct clients_list l;
 
-	note(a, "billing", "ops", 1);
-	note(b, "billing", "", 1);
+	record_call(a, "billing", "ops", 1);
+	record_call(b, "billing", "", 1);
 	begin(b, "billing", CLIENTS_SUBSCRIPTION, "x", "");
 	begin(a, "billing", CLIENTS_SUBSCRIPTION, "y", "");
 	l = list_in(*state);
@@ -179,7 +180,7 @@ live_and_be_killed(struct fixture *f)
 {
 	struct clients *c = open_in(f);
 
-	note(c, "gone", "", 1);
+	record_call(c, "gone", "", 1);
 	begin(c, "gone", CLIENTS_SUBSCRIPTION, "x", "");
 	raise(SIGKILL);
 }
@@ -218,7 +219,7 @@ is_listed(const struct clients_list *l, const char *name)
 }
 
 static void
-the_longest_silent_makes_room_but_for_one_with_a_call(void **state)
+the_idlest_is_evicted_but_for_one_with_a_call(void **state)
 {
 	struct clients *c = open_in(*state);
 	struct clients_list l;
@@ -226,16 +227,16 @@ the_longest_silent_makes_room_but_for_one_with_a_call(void **state)
 	int i;
 
 	begin(c, "subscriber", CLIENTS_SUBSCRIPTION, "x", "");
-	note(c, "silent", "", 1);
-	note(c, "busy", "", 1);
-	for (i = 3; i < CLIENTS_MOST; i++) {
+	record_call(c, "silent", "", 1);
+	record_call(c, "busy", "", 1);
+	for (i = 3; i < CLIENTS_MAX; i++) {
 		snprintf(name, sizeof(name), "client %d", i);
-		note(c, name, "", 1);
+		record_call(c, name, "", 1);
 	}
-	note(c, "busy", "", 1);
-	note(c, "one more", "", 1);
+	record_call(c, "busy", "", 1);
+	record_call(c, "one more", "", 1);
 	l = list_in(*state);
-	assert_int_equal(l.nclients, CLIENTS_MOST);
+	assert_int_equal(l.nclients, CLIENTS_MAX);
 	assert_true(is_listed(&l, "subscriber"));
 	assert_false(is_listed(&l, "silent"));
 	assert_true(is_listed(&l, "busy"));
@@ -253,13 +254,13 @@ more_long_calls_than_places_do_no_harm(void **state)
 	struct clients_list l;
 	int i;
 
-	for (i = 0; i < CLIENTS_MOST_CALLS; i++)
+	for (i = 0; i < CLIENTS_MAX_CALLS; i++)
 		last = begin(c, "a", CLIENTS_APPENDS, "", "");
 	assert_int_equal(last, 0);
-	clients_move(c, last, 1, 1);
+	clients_progress(c, last, 1, 1);
 	clients_end(c, last);
 	l = list_in(*state);
-	assert_int_equal(l.ncalls, CLIENTS_MOST_CALLS);
+	assert_int_equal(l.ncalls, CLIENTS_MAX_CALLS);
 	clients_list_fini(&l);
 	clients_end(c, first);
 	assert_int_not_equal(begin(c, "a", CLIENTS_APPENDS, "", ""), 0);
@@ -275,8 +276,8 @@ a_long_name_is_cut_behind_a_whole_character(void **state)
 
 	memset(name, 'x', sizeof(name) - 1);
 	memcpy(name + CLIENTS_NAME_SIZE - 3, "\xe2\x82\xac", 3);
-	note(c, name, name, 1);
-	note(c, name + 1, name, 1);
+	record_call(c, name, name, 1);
+	record_call(c, name + 1, name, 1);
 	l = list_in(*state);
 	assert_int_equal(l.nclients, 2);
 	assert_int_equal(strlen(l.clients[0].who.name), CLIENTS_NAME_SIZE - 3);
@@ -294,7 +295,7 @@ without_a_worker_there_is_nobody(void **state)
 
 	assert_int_equal(l.nclients, 0);
 	clients_list_fini(&l);
-	note(NULL, "a", "", 1);
+	record_call(NULL, "a", "", 1);
 	clients_end(NULL, begin(NULL, "a", CLIENTS_APPENDS, "", ""));
 }
 
@@ -314,10 +315,11 @@ call_again_and_again(void *arg)
 	int i;
 
 	for (i = 0; i < ROUNDS; i++) {
-		note(caller->clients, caller->name, i % 2 ? "a" : "b", 1);
+		record_call(
+		    caller->clients, caller->name, i % 2 ? "a" : "b", 1);
 		call = begin(caller->clients, caller->name, CLIENTS_CONSUMER,
 		    caller->name, caller->name);
-		clients_move(caller->clients, call, 1, 0);
+		clients_progress(caller->clients, call, 1, 0);
 		clients_end(caller->clients, call);
 	}
 	return NULL;
@@ -366,11 +368,11 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    TEST(a_name_is_one_client_and_without_one_a_port),
-	    TEST(a_long_call_is_told_until_it_ends),
+	    TEST(a_long_call_is_reported_until_it_ends),
 	    TEST(the_next_call_begins_at_nothing),
-	    TEST(processes_tell_of_the_same_client_together),
+	    TEST(processes_report_the_same_client_together),
 	    TEST(what_a_killed_process_had_is_gone),
-	    TEST(the_longest_silent_makes_room_but_for_one_with_a_call),
+	    TEST(the_idlest_is_evicted_but_for_one_with_a_call),
 	    TEST(more_long_calls_than_places_do_no_harm),
 	    TEST(a_long_name_is_cut_behind_a_whole_character),
 	    TEST(without_a_worker_there_is_nobody),

@@ -8,7 +8,7 @@
 #include "tests/unit/fixtures/store.h"
 
 #define NOON 1766404800 /* a multiple of all steps here */
-#define MOST 9
+#define MAX  9
 
 struct book {
 	struct fixture fixture;
@@ -50,8 +50,8 @@ add(struct book *b, int64_t at_s, uint64_t requests)
 static uint64_t
 read_span(struct book *b, struct history_span span)
 {
-	struct history_sample s[MOST];
-	size_t i, n = history_read(b->history, &span, s, MOST);
+	struct history_sample s[MAX];
+	size_t i, n = history_read(b->history, &span, s, MAX);
 	uint64_t digits = 0;
 
 	for (i = 0; i < n; i++)
@@ -81,7 +81,7 @@ static void
 the_next_day_takes_over(void **state)
 {
 	struct book *b = *state;
-	const int64_t later = NOON + HISTORY_MOST_S;
+	const int64_t later = NOON + HISTORY_MAX_S;
 
 	add(b, NOON, 1);
 	add(b, NOON + 10, 2);

@@ -61,7 +61,7 @@ struct left {
 static atomic_uint results;
 
 static void
-note_result(void *arg, enum err e)
+record_result(void *arg, enum err e)
 {
 	struct left *l = arg;
 
@@ -86,21 +86,21 @@ leave_append(struct node *n, int64_t expected)
 	    .n = EVENTS};
 	l->change.appends = &l->append;
 	assert_int_equal(
-	    submit_change_later(n->f.store, &l->change, note_result, l),
+	    submit_change_later(n->f.store, &l->change, record_result, l),
 	    ERR_OK);
 	return l;
 }
 
 static void
-await_count(const atomic_uint *count, unsigned int least)
+await_count(const atomic_uint *count, unsigned int min)
 {
 	int64_t deadline = clock_mono_ms() + FIXTURE_PATIENCE_MS;
 
-	while (*count < least && clock_mono_ms() < deadline)
+	while (*count < min && clock_mono_ms() < deadline)
 		clock_sleep_ms(1);
-	if (*count < least)
+	if (*count < min)
 		disk.hangs = false; /* or the teardown would hang too */
-	assert_true(*count >= least);
+	assert_true(*count >= min);
 }
 
 /* Returns when both are committed, and the flush of the first hangs. */

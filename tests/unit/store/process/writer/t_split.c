@@ -21,7 +21,7 @@ struct left {
 };
 
 static void
-note_result(void *arg, enum err e)
+record_result(void *arg, enum err e)
 {
 	struct left *l = arg;
 
@@ -44,7 +44,7 @@ leave(struct node *n, struct left *l, const char *stream)
 	    .n = 1};
 	l->change.appends = &l->append;
 	assert_int_equal(
-	    submit_change_later(n->f.store, &l->change, note_result, l),
+	    submit_change_later(n->f.store, &l->change, record_result, l),
 	    ERR_OK);
 }
 
@@ -72,7 +72,7 @@ who_fails_a_batch_fails_alone(void **state)
 
 	fixture_post(&n->f, damaged, EXPECT_ANY, "ab");
 	assert_int_equal(
-	    run_write(n->f.store, forget_last_event, damaged), ERR_OK);
+	    transaction_write(n->f.store, forget_last_event, damaged), ERR_OK);
 	sem_init(&all_are_left, 0, 0);
 	lefts[0].hold = &all_are_left;
 	leave(n, &lefts[0], "first");

@@ -152,7 +152,7 @@ hold(void *arg)
 {
 	struct holder *h = arg;
 
-	h->result = run_write(h->f->store, keep_counters, h);
+	h->result = transaction_write(h->f->store, keep_counters, h);
 	return NULL;
 }
 
@@ -547,7 +547,7 @@ what_is_committed_is_told_to_readers(void **state)
 	/* The first one may have begun before the agent's tenure. */
 	fixture_post(f, "told", EXPECT_ANY, "abc");
 	a = fixture_post(f, "told", EXPECT_ANY, "de");
-	assert_int_equal(run_read(f->store, take_end, &end), ERR_OK);
+	assert_int_equal(transaction_read(f->store, take_end, &end), ERR_OK);
 	assert_true(end == a.position + 1);
 	a = fixture_post(f, "told", 17, "f");
 	assert_int_equal(a.outcome, ERR_WRONG_VERSION);
