@@ -8,7 +8,7 @@ import source
 
 PAGES = ("HACKING.md", "docs/fastcgi.md")
 FOLDERS = source.PROGRAM_FOLDERS + ("projector", "tests", "bench", "www", "docs")
-MADE = {"tests/http.t"}  # of tests/pytest.sh
+MADE = {"store/rillctl", "tests/http.t"}  # by make
 SUFFIXES = ("", ".c", ".h")  # a unit goes by its name alone
 
 CODE = re.compile(r"`([^`\n]+)`")
@@ -57,8 +57,9 @@ def test_make_can_make_what_people_are_told_to():
 
 
 def test_the_words_of_the_glossary_are_still_in_the_code():
-    rows = source.text("HACKING.md").split("| In the code |")[1].split("\n\n")[0]
-    words = [word for row in re.findall(r"^\| (.+?) \|", rows, re.M) for word in row.split(", ")]
+    rows = source.text("HACKING.md").split("## Words")[1].split("\n## ")[0]
+    words = [word for row in re.findall(r"^\| ([a-z].*?) \|", rows, re.M)
+             for word in row.split(", ")]
     paths = source.files(".c", ".h", folders=source.PROGRAM_FOLDERS)
     text = re.sub(r"[\W_]+", " ", " ".join(map(source.text, paths))).lower()
     assert len(words) > 20
