@@ -1,7 +1,7 @@
 /*
  * cron - schedules of five fields: minute, hour, day, month and weekday.
  *
- * The dialect is that of NCrontab, which KurrentDB uses.  Unlike in crontab(5),
+ * The syntax is that of NCrontab, which KurrentDB uses.  Unlike in crontab(5),
  * a time must match both the day and the weekday.  Times are local.
  */
 #ifndef LIB_CRON_H

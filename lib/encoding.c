@@ -9,8 +9,8 @@
 #include "lib/json/json.h"
 
 /*
- * Judge by which of the first bytes are zero: JSON and XML begin with an ASCII
- * character.
+ * Guess from which of the first bytes are zero: JSON and XML begin with an
+ * ASCII character.
  */
 static enum encoding
 by_zeros(struct slice text)
@@ -27,7 +27,7 @@ by_zeros(struct slice text)
 enum encoding
 encoding_of(struct slice text)
 {
-	/* The longer of two that begin alike stands first. */
+	/* The longer of two that begin alike comes first. */
 	static const struct {
 		const char *begin;
 		size_t n;

@@ -15,7 +15,7 @@
 struct buf;
 
 enum encoding {
-	ENCODING_UTF8, /* or none that can be told from the beginning */
+	ENCODING_UTF8, /* or none that the first bytes reveal */
 	ENCODING_UTF16_LE,
 	ENCODING_UTF16_BE,
 	ENCODING_UTF32,
@@ -27,7 +27,7 @@ enum encoding {
 	ENCODING_ZIP /* spreadsheets are ZIP archives, too */
 };
 
-/* Judge by the first bytes, with a byte order mark or without. */
+/* Detect it from the first bytes, with a byte order mark or without. */
 enum encoding encoding_of(struct slice text);
 
 /*
@@ -42,9 +42,7 @@ const char *encoding_why(enum encoding);
  */
 const char *encoding_why_not_utf8(struct slice text, size_t at);
 
-/*
- * Why text is no UTF-8, and where; NULL: it is, as far as can be told.
- */
+/* Why text is not UTF-8, and where; NULL: it appears to be. */
 const char *encoding_error(struct slice text, size_t *at);
 
 /* Write a code point below 0x110000 in UTF-8; returns how many bytes it has. */
@@ -58,7 +56,7 @@ size_t encoding_put_utf8(char out[4], uint32_t c);
  */
 size_t encoding_add_utf16(struct buf *, struct slice text, enum encoding);
 
-/* The text without the byte order mark that may stand before UTF-8. */
+/* The text without the byte order mark that may precede UTF-8. */
 static inline struct slice
 encoding_skip_bom(struct slice text)
 {

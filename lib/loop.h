@@ -2,8 +2,7 @@
  * loop - a thread that does something again and again until it is stopped.
  *
  * Its function ends when loop_sleep() says so.  The mutex also guards what the
- * thread shares with others, who signal `changed` when it has something to look
- * at.
+ * thread shares with others, who signal `changed` when it has work to do.
  */
 #ifndef LIB_LOOP_H
 #define LIB_LOOP_H
@@ -35,7 +34,7 @@ bool loop_sleep(struct loop *, int64_t ms);
 /* Have it stop, and wait until it has. */
 void loop_stop(struct loop *);
 
-/* The same for at most ms.  False: it goes on, and the loop must stay. */
+/* The same for at most ms.  False: it still runs, and the loop must stay. */
 bool loop_stop_within(struct loop *, int64_t ms);
 
 #endif

@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Its address is the thread's name here: to have it takes no call. */
+/* Its address identifies the thread, without a call. */
 extern _Thread_local const char mutex_thread;
 
 struct mutex {
@@ -27,7 +27,7 @@ void mutex_fini(struct mutex *);
 
 /*
  * Whether the calling thread has locked it.  Nobody else writes this thread's
- * name there, so the answer needs no lock.
+ * name there, so the check needs no lock.
  */
 static inline bool
 mutex_is_held(const struct mutex *m)

@@ -2,7 +2,7 @@
  * prometheus - the text format of Prometheus, version 0.0.4.
  *
  * Begin a family, then print all of its samples.  Labels are passed as they
- * stand between the braces, so they must not come from a client; only
+ * appear between the braces, so they must not come from a client; only
  * prometheus_labelled() prints names that clients have chosen.
  */
 #ifndef LIB_PROMETHEUS_H

@@ -37,5 +37,5 @@ rate_read(struct rate r, int64_t began, int64_t now)
 double
 rate_per_second(struct rate_sample s)
 {
-	return 1000 * (double)s.count / (double)(MAX(s.ms, 1000));
+	return 1000 * (double)s.count / (double)MAX(s.ms, 1000);
 }

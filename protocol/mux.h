@@ -4,16 +4,16 @@
  * A worker that can serve one ends the gateway's ordinary requests with the
  * application status MUX_OFFER.  The gateway then connects and sends a
  * management record of the type MUX_HELLO, and the worker sends one back.  An
- * older worker that has taken its place answers FCGI_UNKNOWN_TYPE instead.
+ * older worker that has replaced it answers FCGI_UNKNOWN_TYPE instead.
  *
  * Requests have ids from 1 to MUX_MAX_CALLS.  Each is sent whole, without
- * records of others in between, and so is each answer.  Nobody stops reading
- * such a connection, so an answer that must be streamed or waited for has no
- * place on it.  The worker sends such a request back with FCGI_CANT_MPX_CONN,
- * having done nothing, and the gateway repeats it on a connection of its own.
+ * records of others in between, and so is each response.  Nobody stops reading
+ * such a connection, so a response that must be streamed or waited for cannot
+ * use it.  The worker sends such a request back with FCGI_CANT_MPX_CONN, having
+ * done nothing, and the gateway retries it on a connection of its own.
  *
  * A worker that stops reads no more, answers what it has read, and sends
- * MUX_GOODBYE: no request that is still unanswered has been carried out.
+ * MUX_GOODBYE: no request that is still unanswered has been executed.
  */
 #ifndef PROTOCOL_MUX_H
 #define PROTOCOL_MUX_H

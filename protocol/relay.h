@@ -5,7 +5,7 @@
  * The gateway makes gRPC calls to the service rill.Tcp, with the client's
  * credentials as a header.  Each message, in either direction, is
  *
- *   command 1 | flags 1 | note 8 | what the package has behind its credentials
+ *   command 1 | flags 1 | token 8 | what the package has after its credentials
  *
  * and the rest is as tcp.proto says.  Correlation ids stay with the gateway.
  */
@@ -21,25 +21,23 @@
 /* What the paths of the calls below begin with. */
 #define RELAY_SERVICE "/rill.Tcp/"
 
-/* One request, one answer. */
+/* One request, one reply. */
 #define RELAY_ASK "/rill.Tcp/Ask"
 /*
- * Both ways: appends, deletions and commits, carried out in the order in which
- * they come.  The note is a ticket that no other request ever has; an answer
- * has that of its request.
+ * Both ways: appends, deletions and commits, executed in order of arrival.  The
+ * token is a request id that is never reused; a reply has that of its request.
  */
 #define RELAY_WRITE "/rill.Tcp/Write"
 /*
- * One request and many answers; and both ways, for the consumer of a group.
- * The note of an answer is a bookmark, never 0.  A request that has one as its
- * note goes on behind that answer, without a second confirmation.
+ * One request and many replies; and both ways, for the consumer of a group.
+ * The token of a reply is a resume point, never 0.  A request that has one as
+ * its token continues after that reply, without a second confirmation.
  */
 #define RELAY_FOLLOW  "/rill.Tcp/Follow"
 #define RELAY_CONSUME "/rill.Tcp/Consume"
 
 enum tcp_command {
-	TCP_NOTHING =
-	    0x00, /* between gateway and worker: only the head counts */
+	TCP_NOTHING = 0x00, /* only in the relay: just the head counts */
 	TCP_HEARTBEAT = 0x01,
 	TCP_HEARTBEAT_REPLY = 0x02,
 	TCP_PING = 0x03,
@@ -89,7 +87,7 @@ enum tcp_command {
  */
 #define RELAY_NARROW  1u
 #define RELAY_RETRIED 8u
-/* Flags of an answer: more answers follow; the transaction stays open. */
+/* Flags of a reply: more replies follow; the transaction stays open. */
 #define RELAY_MORE 2u
 #define RELAY_OPEN 4u
 
@@ -102,7 +100,7 @@ struct relay {
 	struct slice payload;
 };
 
-/* Add a message but for its payload, of which only the length is looked at. */
+/* Add a message without its payload, of which only the length is used. */
 static inline void
 relay_add_head(struct buf *b, const struct relay *m)
 {
@@ -122,7 +120,7 @@ relay_add(struct buf *b, const struct relay *m)
 	buf_add_slice(b, m->payload);
 }
 
-/* Take a message apart that has lost its prefix.  False: it is too short. */
+/* Parse a message without its prefix.  False: it is too short. */
 static inline bool
 relay_read(struct relay *m, struct slice s)
 {

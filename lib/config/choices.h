@@ -15,7 +15,7 @@ enum conf_profile { CONF_PROFILE_RILL, CONF_PROFILE_KURRENTDB };
 	" \"state_names\": \"leader\", \"strict_leader\": true,"      \
 	" \"strict_schemas\": true, \"strict_url\": true}"
 
-/* When an append is answered. */
+/* When an append is acknowledged. */
 enum conf_durability {
 	CONF_DISK, /* after fdatasync */
 	CONF_OS    /* after write; the system writes back when it likes */

@@ -30,9 +30,8 @@ enum conf_acks {
 /* Accepted for the files of 0.3.  Replicas go by "durability". */
 enum conf_replica_durability { CONF_REPLICA_DISK, CONF_REPLICA_OS };
 
-#define CONF_MAX_WRITE_TIMEOUT_MS                  \
-	20000 /* a waiting write may hold a thread \
-	       */
+/* A waiting write may hold a thread. */
+#define CONF_MAX_WRITE_TIMEOUT_MS 20000
 
 struct conf_node {
 	char *listen; /* HOST:PORT, as in the file */

@@ -35,10 +35,9 @@ struct conf_tls;
 
 struct conf {
 	char *data; /* folder of the store; absolute; required */
-	char *url;  /* what clients see: scheme, host, port, path; no slash
-		       at the end; "http://127.0.0.1:2113" */
-	/* Where clients of the TCP protocol reach the host of url; 0: nowhere.
-	 */
+	/* What clients see, without a final slash; "http://127.0.0.1:2113" */
+	char *url;
+	/* Where TCP clients reach the host of url; 0: nowhere. */
 	unsigned tcp_port;        /* to 65535; 1113 */
 	unsigned secure_tcp_port; /* with TLS; to 65535; 0 */
 	char **hosts; /* names besides that of url to answer to; none: any */
@@ -58,24 +57,21 @@ struct conf {
 	enum conf_durability durability; /* "disk" or "os"; "disk" */
 	unsigned scavenge_hours;         /* 0 to 8760; 24; 0: when asked */
 	unsigned purge_hours;            /* 0 to 8760; 0: when asked */
-	bool
-	    auto_scavenge; /* see store/maintenance/scavenge_schedule.h; true */
-	bool log_event_data;    /* see log_quote_data(); false */
-	unsigned backup_log_mb; /* 0 to 1048576; 0; see rill.json(5) */
+	bool auto_scavenge;              /* see scavenge_schedule.h; true */
+	bool log_event_data;             /* see log_quote_data(); false */
+	unsigned backup_log_mb;          /* 0 to 1048576; 0; see rill.json(5) */
 	char *backup_folder;    /* absolute, outside of data; NULL: none */
 	unsigned password_cost; /* 1 to 11, see crypt(5); 5 */
 	/* Whose ES-TrustedAuth, and whose X-Forwarded-For, is believed; of
 	 * these at most 100 each, and none if the file does not say. */
 	struct address_list trusted_auth;
 	struct address_list trusted_proxies;
-	/* Users or IP addresses, likewise: see
-	 * fcgi/server/fastcgi/front_trust.h. */
+	/* Users or IP addresses, likewise: see front_trust.h. */
 	struct conf_names trusted_web_servers, trusted_gateways;
 	enum conf_profile profile;            /* only sets defaults; "rill" */
 	enum conf_sign_in sign_in;            /* "optional" */
 	enum conf_anonymous anonymous_access; /* "none" */
-	enum conf_permissions
-	    permissions;     /* "rill", the default, or "kurrentdb" */
+	enum conf_permissions permissions; /* "rill" (default), "kurrentdb" */
 	bool stats_public;   /* "stats" is "all", the default, not "ops" */
 	bool strict_leader;  /* replicas refuse what KurrentDB's do; false */
 	bool strict_schemas; /* KurrentDB's rules for records; false */
@@ -122,8 +118,7 @@ struct conf *conf_default(const char *data);
 /* Clears the pointer; accepts NULL inside. */
 void conf_free(struct conf **);
 
-/* In the 404 of such a route.  rillctl tells it from a missing stream by this.
- */
+/* In such a route's 404, so that rillctl can tell it from a missing stream. */
 #define CONF_ROUTE_IS_OFF "This route is turned off"
 
 /* Whether disabled_routes has this route, or one above it. */

@@ -27,8 +27,8 @@ typedef bool conf_read_f(
 /* What a member may be, and where its value goes. */
 struct conf_member {
 	const char *name;
-	conf_read_f *read;    /* false: it cannot be that; or the fault of
-				 conf_read_members() says so already */
+	/* False: invalid, or the fault of conf_read_members() is set. */
+	conf_read_f *read;
 	size_t field;         /* offset in the struct that is filled in */
 	const char *must;     /* what it must be; NULL: within min and max */
 	int64_t min, max;     /* max of an array: how long it may be */

@@ -26,8 +26,8 @@ struct conf_tls {
 };
 
 /*
- * Read the section.  The caller frees *out.  ERR_INVALID: *out is untouched
- * and the fault says what is wrong.
+ * Read the section.  The caller frees *out.  ERR_INVALID: *out is unchanged and
+ * the error says what is wrong.
  */
 enum err conf_tls_read(
     struct conf_tls **out, struct json_value, struct conf_fault *);

@@ -46,8 +46,7 @@ enum json_want {
 struct json_fault {
 	size_t at; /* offset of the first byte that cannot stand there */
 	enum json_want want;
-	const char
-	    *why; /* a static English phrase; json_syntax_error() knows more */
+	const char *why; /* a static phrase; see json_syntax_error() for more */
 };
 
 struct json_iter {

@@ -81,7 +81,7 @@ skip_blanks(struct lenient_json *r)
 	} while (r->depth > 1 && skip_comment(r));
 }
 
-/* Behind a backslash. */
+/* After a backslash. */
 static bool
 read_escape(struct lenient_json *r, struct buf *out)
 {

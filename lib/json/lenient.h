@@ -1,10 +1,10 @@
 /*
  * lenient - an object as KurrentDB's parser reads it, converted to JSON.
  *
- * That parser also takes single quotes, names without quotes, trailing commas,
- * comments, control characters in strings, hexadecimal and octal numbers, and
- * NaN, Infinity and undefined, which become null.  It ignores what follows the
- * object.
+ * That parser also accepts single quotes, names without quotes, trailing
+ * commas, comments, control characters in strings, hexadecimal and octal
+ * numbers, and NaN, Infinity and undefined, which become null.  It ignores what
+ * follows the object.
  */
 #ifndef LIB_JSON_LENIENT_H
 #define LIB_JSON_LENIENT_H

@@ -1,5 +1,5 @@
 /*
- * line_column - where in a text something stands, as an editor shows it.
+ * line_column - a location in a text, as an editor shows it.
  */
 #ifndef LIB_JSON_LINE_COLUMN_H
 #define LIB_JSON_LINE_COLUMN_H

@@ -13,8 +13,7 @@
 
 #define JSON_POINTER_MAX 500 /* bytes */
 
-/* Whether it starts with a slash, has only valid escapes, and is not too long.
- */
+/* Whether it starts with a slash, has valid escapes, and is not too long. */
 bool json_pointer_is_valid(struct slice pointer);
 
 /*

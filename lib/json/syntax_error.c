@@ -8,7 +8,7 @@
 #include "lib/encoding.h"
 #include "lib/json/syntax_error.h"
 
-/* What stands where a name, value, colon, comma or bracket should. */
+/* What people write instead of a name, value, colon, comma or bracket. */
 struct mistake {
 	const char *begin;
 	const char *why;
@@ -123,7 +123,7 @@ is_digit(char c)
 	return c >= '0' && c <= '9';
 }
 
-/* It stands there, or before the bracket that does. */
+/* The comma is at that offset, or before the bracket there. */
 static const char *
 extra_comma(char c)
 {
@@ -131,7 +131,7 @@ extra_comma(char c)
 			: "there is an extra comma before this";
 }
 
-/* c: the byte that stands there. */
+/* c: the byte at the error. */
 static const char *
 why_no_value(struct slice text, const struct json_fault *f, char c)
 {
@@ -163,7 +163,7 @@ why_no_name(struct slice text, const struct json_fault *f, char c)
 	return f->why;
 }
 
-/* Behind a value. */
+/* After a value. */
 static const char *
 why_no_comma(struct slice text, const struct json_fault *f, char c)
 {
@@ -182,7 +182,7 @@ why_no_comma(struct slice text, const struct json_fault *f, char c)
 	return f->why;
 }
 
-/* Behind the whole value. */
+/* After the whole value. */
 static const char *
 why_no_end(const struct json_fault *f, char c)
 {
@@ -202,7 +202,7 @@ is_bad_utf8(struct slice rest)
 	       json_utf8_length(slice(rest.p, MIN(rest.n, 4))) == 0;
 }
 
-/* c: the byte that stands there; 0 at the text's end. */
+/* c: the byte at the error; 0 at the text's end. */
 static const char *
 why_expected(struct slice text, const struct json_fault *f, char c)
 {

@@ -12,8 +12,8 @@
 #include "lib/slice.h"
 
 /*
- * What is wrong at fault->at and would be right, as a static English phrase of
- * printable ASCII.  The fault is what json_parse() made of this text.
+ * What is wrong at error->at and would be right, as a static English phrase of
+ * printable ASCII.  The error is what json_parse() reported for this text.
  */
 const char *json_syntax_error(
     struct slice text, const struct json_fault *error);

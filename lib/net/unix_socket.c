@@ -80,8 +80,7 @@ unix_socket_connect(const char *folder, const char *name, int timeout_s)
 	return finish_socket(&s, is_connected);
 }
 
-/* The mode is set before the socket has a name by which others could open it.
- */
+/* The mode is set before the socket has a name that others could open. */
 static bool
 claim_name(const struct new_socket *s, const char *name)
 {

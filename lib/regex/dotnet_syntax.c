@@ -7,10 +7,8 @@
 #include "lib/array_size.h"
 #include "lib/regex/unicode_blocks.h"
 
-#define MAX_DEPTH 100 /* of groups, and of subtractions */
-#define MAX_CLASS                                                 \
-	2048 /* bytes: all of a class is tried for each character \
-	      */
+#define MAX_DEPTH 100  /* of groups, and of subtractions */
+#define MAX_CLASS 2048 /* bytes: all of it is tried for each character */
 
 #define STEP "(?C)"
 
@@ -27,7 +25,7 @@
 #define BOUNDARY     "(?(?<=[" WORD "])(?![" WORD "])|(?=[" WORD "]))"
 #define NOT_BOUNDARY "(?(?<=[" WORD "])(?=[" WORD "])|(?![" WORD "]))"
 
-/* An option's bit is its letter's place here.  PCRE2 is never told of x. */
+/* An option's bit is its letter's index here.  PCRE2 never sees x. */
 #define OPTION_LETTERS "ximns"
 #define IGNORES_BLANKS 1u
 
@@ -123,7 +121,7 @@ copy_literal(struct reader *r)
 		copy(r, 1);
 }
 
-/* PCRE2 takes no surrogate for the end of a range. */
+/* PCRE2 accepts no surrogate as the end of a range. */
 static void
 add_range(struct buf *b, uint32_t first, uint32_t last)
 {
@@ -131,7 +129,7 @@ add_range(struct buf *b, uint32_t first, uint32_t last)
 	    last == LAST_SURROGATE ? FIRST_SURROGATE - 1 : last);
 }
 
-/* Behind \p or \P: add the members of a category or of a block. */
+/* After \p or \P: add the members of a category or of a block. */
 static void
 read_property(struct reader *r, bool is_negated)
 {
@@ -232,7 +230,7 @@ read_character(struct reader *r)
 		copy_literal(r);
 }
 
-/* A hyphen behind a set stands for itself. */
+/* A hyphen after a set stands for itself. */
 static void
 read_member(struct reader *r)
 {
@@ -254,7 +252,7 @@ read_member(struct reader *r)
 		read_character(r);
 }
 
-/* Behind the [.  [a-z-[aeiou]] becomes (?:[a-z](?<![aeiou])). */
+/* After the [.  [a-z-[aeiou]] becomes (?:[a-z](?<![aeiou])). */
 static void
 read_class(struct reader *r)
 {
@@ -298,7 +296,7 @@ add_options(struct buf *b, unsigned int options)
 			buf_add_char(b, OPTION_LETTERS[i]);
 }
 
-/* Behind the (? of (?i-x) or (?i-x:, up to the last sign. */
+/* After the (? of (?i-x) or (?i-x:, up to the last sign. */
 static void
 read_options(struct reader *r)
 {
@@ -317,7 +315,7 @@ read_options(struct reader *r)
 	add_options(r->out, r->options);
 }
 
-/* What a group has behind its head, and its end if it has one. */
+/* What a group has after its head, and its end if it has one. */
 static void
 read_contents(struct reader *r)
 {
@@ -376,7 +374,7 @@ copy_plain_head(struct reader *r)
 
 static void read_group(struct reader *);
 
-/* Behind the (? of (?(1)yes|no) or (?(?=a)yes|no). */
+/* After the (? of (?(1)yes|no) or (?(?=a)yes|no). */
 static void
 read_condition(struct reader *r)
 {
@@ -467,7 +465,7 @@ quantifier_length(struct slice s)
 	return n + (n < s.n && is_among(s.p[n], "?+"));
 }
 
-/* Behind the \Q that Java's Pattern.quote() writes. */
+/* After the \Q that Java's Pattern.quote() writes. */
 static void
 read_quoted(struct reader *r)
 {

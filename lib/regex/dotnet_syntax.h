@@ -25,7 +25,7 @@ struct translation {
 	/*
 	 * PCRE2 has only lookbehinds of a fixed length.  If this is set, each
 	 * becomes an expression of its own, which ends with the callout above.
-	 * In its place stands callout 2i+1, which must fail unless a match of
+	 * It is replaced by callout 2i+1, which must fail unless a match of
 	 * lookbehinds[i] ends there, or 2i+2, which must fail if one does.
 	 */
 	bool splits;

@@ -14,12 +14,12 @@
 #include "lib/regex/dotnet_syntax.h"
 #include "lib/regex/pattern.h"
 
-/* Bytes of all its parts; as much as Debian's library has room for in one. */
+/* Bytes of all its parts; the maximum that Debian's library allows for one. */
 #define MAX_COMPILED ((size_t)64 << 10)
 
 /*
- * What a match may take.  A step may look at all of the text, so the time that
- * the thread has spent is checked as well, every so many steps.
+ * The limits of a match.  A step may scan all of the text, so the time that the
+ * thread has spent is checked as well, every so many steps.
  */
 #define MAX_STEPS   4000000
 #define MAX_US      100000
@@ -69,7 +69,7 @@ struct attempt {
 
 static_assert(DOTNET_MAX_LOOKBEHINDS <= 16, "each has a bit of ends");
 
-/* Why PCRE2 does not take a translation. */
+/* Why PCRE2 rejects a translation. */
 struct mistake {
 	int code; /* 0: there is none */
 	size_t at;
@@ -127,7 +127,7 @@ add_parts(struct pattern *p, const struct translation *t)
 	return m.code == 0 ? add_part(p, buf_slice(&t->text), options) : m;
 }
 
-/* Say what PCRE2 has found, and where that is in the original. */
+/* Report what PCRE2 has found, and where that is in the original. */
 static void
 explain_mistake(struct mistake m, struct slice text, char why[PATTERN_WHY_SIZE])
 {
@@ -258,7 +258,7 @@ thread_time_us(void)
 }
 
 /*
- * False: it was one too many.  The library's own limit begins anew at each
+ * False: it was one too many.  The library's own limit restarts at each
  * character of the text, so that all together could take minutes.
  */
 static bool
@@ -271,7 +271,7 @@ count_step(struct attempt *a)
 		   thread_time_us() - a->began_us < MAX_US);
 }
 
-/* 0: go on.  1: go back, and try something else. */
+/* 0: continue.  1: go back, and try something else. */
 static int
 on_callout(pcre2_callout_block *block, void *attempt)
 {
@@ -306,7 +306,7 @@ decode(struct buf *out, struct slice text)
 	buf_add_slice(out, text);
 }
 
-/* A lookbehind never matches: it notes each place where it could end. */
+/* A lookbehind never matches: it records each offset where it could end. */
 static enum err
 match_utf8(struct pattern *p, struct slice text, size_t *cost)
 {

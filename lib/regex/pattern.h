@@ -2,14 +2,14 @@
  * pattern - a regular expression that is compiled once and matched many times.
  *
  * It means what it means to .NET, for which clients of Event Store write them:
- * it may stand anywhere in a text unless it is anchored, $ also stands before a
- * line end that is the last character, and \d, \w and \s know all of Unicode.
+ * it may match anywhere in a text unless it is anchored, $ also matches before
+ * a line end that is the last character, and \d, \w and \s know all of Unicode.
  * What cannot be translated for PCRE2, such as a balancing group, is refused,
  * unless it is in PCRE2's own syntax.
  *
- * Whatever it is, and whatever it is matched with, it takes so much memory and
- * time and no more.  One thread at a time may match with it; it then holds
- * 20 KiB, seldom up to 1 MiB.
+ * Whatever it is, and whatever it is matched with, its memory and time are
+ * bounded.  One thread at a time may match with it; it then holds 20 KiB,
+ * seldom up to 1 MiB.
  */
 #ifndef LIB_REGEX_PATTERN_H
 #define LIB_REGEX_PATTERN_H
@@ -37,7 +37,7 @@ void pattern_free(struct pattern **);
  * knows, since it would take too long.  ERR_NO_MEMORY.
  *
  * A match that takes long, up to 0.1 s, adds to *cost how many events could
- * have been read and passed over instead.
+ * have been read and skipped instead.
  */
 enum err pattern_match(struct pattern *, struct slice text, size_t *cost);
 

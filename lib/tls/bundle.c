@@ -53,7 +53,7 @@ read_open_file(struct buf *b, int fd)
 	return NULL;
 }
 
-/* Leaves room for one more byte.  O_NONBLOCK keeps a FIFO from blocking. */
+/* Leaves space for one more byte.  O_NONBLOCK keeps a FIFO from blocking. */
 static const char *
 read_file(struct buf *b, const char *path)
 {

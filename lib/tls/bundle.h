@@ -1,5 +1,5 @@
 /*
- * bundle - the certificates and the private key in a file of any usual format.
+ * bundle - the certificates and the private key in a file of any common format.
  *
  * A function that returns a string returns NULL, or else a static phrase that
  * says what is wrong with the file.  It may leave errors in OpenSSL's queue.

@@ -170,9 +170,10 @@ account_parse(struct account **out, struct slice login, const struct event *ev)
 		return ERR_CORRUPT;
 	p = xcalloc(1, sizeof(*p));
 	*out = &p->account;
-	/* A string never says more than stands between its quotes, and each is
-	 * kept at most twice, so this never grows, and what points into it
-	 * stays. */
+	/*
+	 * Unescaping never lengthens a string, and each is kept at most twice,
+	 * so this never grows, and pointers into it stay valid.
+	 */
 	if (!buf_reserve(
 		&p->text, 2 * ev->data.n + sizeof(KIND_OF_OTHERS) + 1)) {
 		account_free(out);

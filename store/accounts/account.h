@@ -50,8 +50,7 @@ struct account {
 	const struct slice *groups; /* NULL: none were given */
 	size_t ngroups;
 	bool is_disabled;
-	bool has_exact_names; /* its store has: see
-				 store/access/case_sensitivity.h */
+	bool has_exact_names; /* its store has: see case_sensitivity.h */
 	struct account_mark mark;
 };
 

@@ -18,7 +18,7 @@ struct links {
 	db_ssize_t next, previous;
 };
 
-/* What stands before each piece of a region: ALLOC_ELEMENT of env_alloc.c. */
+/* The header of each piece of a region: ALLOC_ELEMENT of env_alloc.c. */
 struct chunk {
 	struct links by_address, by_size;
 	uintmax_t bytes; /* with this header */
@@ -38,8 +38,7 @@ struct region {
 	db_mutex_t mutex;
 };
 
-/* Find the region of a page (mp_resize.c).  Without a bucket it locks nothing.
- */
+/* Find a page's region (mp_resize.c).  Without a bucket it locks nothing. */
 int __memp_get_bucket(ENV *, MPOOLFILE *, db_pgno_t, struct region **,
     void *bucket, uint32_t *bucket_number);
 

@@ -17,8 +17,8 @@
 #include "store/bdb/regions.h"
 
 /*
- * With less room than this the disk counts as full, since the log buffer may be
- * written at any moment.
+ * With less space than this the disk counts as full, since the log buffer may
+ * be written at any moment.
  */
 #define MIN_FREE_BYTES ENV_LOG_BUFFER_BYTES
 
@@ -82,7 +82,7 @@ allows_files(const char *dir)
 }
 
 /*
- * The room that the last log file still needs, since recovery fills its rest
+ * The space that the last log file still needs, since recovery fills its rest
  * with zeros.  Only a file that the library made, and not a spare, lacks blocks
  * there.
  */
@@ -107,7 +107,7 @@ hole_in_log(const char *dir)
 		   : (uint64_t)(st.st_size - st.st_blocks * 512);
 }
 
-/* The library writes to new regions before we can reserve their room. */
+/* The library writes to new regions before we can reserve their space. */
 int
 disk_space_check_recovery(const char *dir, uint64_t region_bytes)
 {

@@ -1,5 +1,5 @@
 /*
- * disk_space - whether the disk has room for what the environment writes.
+ * disk_space - whether the disk has space for what the environment writes.
  */
 #ifndef STORE_BDB_DISK_SPACE_H
 #define STORE_BDB_DISK_SPACE_H
@@ -9,7 +9,7 @@
 
 struct env;
 
-/* Whether the disk has room for so many bytes; true if nobody can say. */
+/* Whether the disk has space for so many bytes; true if that is unknown. */
 bool disk_space_has(struct env *, uint64_t bytes);
 
 /*
@@ -20,10 +20,10 @@ bool disk_space_has(struct env *, uint64_t bytes);
 bool disk_space_is_low(struct env *);
 
 /*
- * Whether the disk has room to recover the environment in dir with regions of
+ * Whether the disk has space to recover the environment in dir with regions of
  * so many bytes in files.  To be asked before any file is touched.
  *
- * Recovery needs room for new regions, less what the old ones give back, and
+ * Recovery needs space for new regions, less what the old ones give back, and
  * for the part of the last log file that has no blocks yet.  Returns 0, an
  * errno, or ENOSPC, and then the log says so.
  */

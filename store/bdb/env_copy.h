@@ -21,8 +21,7 @@
 struct env_pages {
 	enum table table;
 	uint64_t at;
-	uint64_t end; /* length of the table: set 0 at first, filled in by the
-			 first call */
+	uint64_t end; /* the table's length; 0 until the first call sets it */
 	char *bytes;
 	size_t size; /* of bytes, a multiple of ENV_PAGE_BYTES */
 	size_t n;    /* out: how many bytes were read */

@@ -205,12 +205,11 @@ write_behind(int fd)
 	return give_up_flush(fd, errno);
 }
 
-/* Returns 0, or the errno of a failure after which nobody may go on. */
+/* Returns 0, or the errno of a failure after which nobody may continue. */
 static int
 follow_write(int fd, off_t offset, size_t n)
 {
-	/* Only the log is written in such pieces: give its flush a head start.
-	 */
+	/* Only the log has such writes: give its flush a head start. */
 	if (n >= MEGABYTE)
 		sync_file_range(fd, offset, (off_t)n, SYNC_FILE_RANGE_WRITE);
 	if (n != ENV_PAGE_BYTES || pages_to_pace == 0)
@@ -220,7 +219,7 @@ follow_write(int fd, off_t offset, size_t n)
 
 /*
  * When the log cannot be written, 5.3.28 makes an abort of the commit in its
- * buffer.  It looks for it in the file if it stands first in the buffer
+ * buffer.  It looks for it in the file if it comes first in the buffer
  * (__log_flush_commit), reads what is not there, and overruns its memory.  A
  * panic keeps it from that; recovery drops the buffer.
  */
@@ -269,7 +268,7 @@ open_file(const char *path, int flags, ...)
 		errno = error;
 		return fd;
 	}
-	/* A power failure may take it away, so nobody may write to it. */
+	/* A power failure may remove it, so nobody may write to it. */
 	if (fd >= 0)
 		close(fd);
 	if (env != NULL)
@@ -279,9 +278,9 @@ open_file(const char *path, int flags, ...)
 }
 
 /*
- * Read; if a log file cannot be read, end the process.  Recovery takes any
- * error for the end of the log, also one of the disk or a lack of memory
- * (5.3.28: __log_recover).  All records behind it would then be lost.
+ * Read; if a log file cannot be read, end the process.  Recovery treats any
+ * error as the end of the log, also one of the disk or a lack of memory
+ * (5.3.28: __log_recover).  All records after it would then be lost.
  */
 static ssize_t
 read_or_end(int fd, void *p, size_t n, off_t offset)
@@ -340,8 +339,8 @@ find_zeros(int fd, off_t size)
 }
 
 /*
- * Tell a file's size.  At each recovery, and whenever a replica turns to a new
- * master, the library overwrites the rest of the last log file with zeros,
+ * Report a file's size.  At each recovery, and whenever a replica turns to a
+ * new master, the library overwrites the rest of the last log file with zeros,
  * though nearly all of it is zeros: 60 ms or more in which nothing is
  * confirmed.  Only then does it ask about a log file that is open for writing
  * (5.3.28: __log_zero), and it is told where the zeros begin.  The file still

@@ -6,9 +6,9 @@
  *
  * A flush that fails may lose what it was to write.  On Linux the pages count
  * as written afterwards, so the next flush of the same file succeeds, and the
- * file has a hole.  So nobody may go on after the first failure.  The system's
- * copies of the file's pages are dropped here, so that recovery sees what is on
- * the disk, as after a power failure.
+ * file has a hole.  So nobody may continue after the first failure.  The
+ * system's copies of the file's pages are dropped here, so that recovery sees
+ * what is on the disk, as after a power failure.
  */
 #ifndef STORE_BDB_ENV_IO_H
 #define STORE_BDB_ENV_IO_H
@@ -48,8 +48,8 @@ void env_io_pace(unsigned int pages);
 bool env_io_is_log(const char *path);
 
 /*
- * Flush the log files in dir.  Needed before recovery, which takes all that it
- * finds in them for safe, and may write pages before the log.  Returns 0, or
+ * Flush the log files in dir.  Needed before recovery, which assumes that their
+ * contents are durable, and may write pages before the log.  Returns 0, or
  * errno; the log names the file.
  */
 int env_io_flush_logs(const char *dir);

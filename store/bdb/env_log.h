@@ -66,8 +66,7 @@ int env_make_spare_log(const char *dir, const char *name, size_t bytes);
  */
 bool env_take_spare_log(const char *path);
 
-/* Write changed pages until half of the cache is clean, so that writers need
- * not. */
+/* Write changed pages until half of the cache is clean, so writers need not. */
 enum err env_clean_cache(struct env *);
 
 #endif

@@ -22,16 +22,15 @@
  * Versions for all tables were slow.  Once the cache is full, 5.3.28 hardly
  * finds an old version that it may drop: in __memp_alloc() a version that was
  * chosen for its age counts as in use when it is asked whether it is obsolete.
- * So it looks at hundreds of pages for each new one, and writes others to
- * files.  Appends fell to a third as soon as the data outgrew the cache.
+ * So it scans hundreds of pages for each new one, and writes others to files.
+ * Appends fell to a third as soon as the data outgrew the cache.
  */
 #define CHECK_EVERY_MS 1000
 
 struct env_tables {
 	DB *_Atomic db[TABLES_MAX]; /* NULL: not open */
-	struct mutex
-	    later; /* locked while a table of a later version is opened */
-	int64_t check_ms[TABLES_MAX]; /* when to look again for a missing one */
+	struct mutex later; /* held while a later version's table is opened */
+	int64_t check_ms[TABLES_MAX]; /* next check for a missing one */
 	uint64_t opening;
 };
 

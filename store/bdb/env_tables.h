@@ -4,8 +4,8 @@
  * Comes with env.h.
  *
  * Each table is a B-tree in a file of its own.  Pages have 4096 bytes, as the
- * blocks of usual file systems do: a larger page could be half written when the
- * power fails, and a log of changes cannot mend that.
+ * blocks of common file systems do: a larger page could be half written when
+ * the power fails, and a log of changes cannot repair that.
  */
 #ifndef STORE_BDB_ENV_TABLES_H
 #define STORE_BDB_ENV_TABLES_H

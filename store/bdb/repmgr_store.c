@@ -30,7 +30,7 @@
 #define COMMIT_AT_ID 24
 #define COMMIT_SIZE  28
 
-/* The mark goes last: while it is there, the others may be, too. */
+/* GROUP_FILE goes last: while it is there, the others may be, too. */
 static const char *const repmgr_files[] = {"__db.rep.gen", "__db.rep.egen",
     "__db.rep.db", "__db.reppg.db", "__db.spare-log", INIT_FILE, "settled",
     "whole", SYSTEM_FILE, DATA_REPMGR_GROUP, NULL};
@@ -59,7 +59,7 @@ repmgr_store_clear(const char *dir)
 
 /*
  * The last master in the history.  The file __db.rep.gen will not do: a replica
- * notes a new master there before it has any of that master's log.
+ * records a new master there before it has any of that master's log.
  */
 static int
 read_last_master(const char *path, uint32_t *generation, uint32_t *master)

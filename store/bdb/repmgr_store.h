@@ -24,8 +24,8 @@ bool repmgr_store_exists(const char *dir);
 bool repmgr_store_is_partial(const char *dir);
 
 /*
- * Such a node's tables and log have been removed: note that it has no history.
- * Returns 0 or an errno.
+ * Such a node's tables and log have been removed: record that it has no
+ * history.  Returns 0 or an errno.
  */
 int repmgr_store_clear(const char *dir);
 

@@ -27,8 +27,8 @@ typedef bool scrub_proceed_f(void *arg);
  * deleted or replaced before the call; the log still has.  No table may be
  * compacted meanwhile: that moves pages past the scrub.
  *
- * ERR_UNAVAILABLE: told to stop.  ERR_BUSY, ERR_RECOVERY, ERR_NO_MEMORY,
- * ERR_DISK_FULL, ERR_IO.
+ * ERR_UNAVAILABLE: the callback returned false.  ERR_BUSY, ERR_RECOVERY,
+ * ERR_NO_MEMORY, ERR_DISK_FULL, ERR_IO.
  */
 enum err scrub_tables(struct env *, scrub_proceed_f *, void *arg);
 

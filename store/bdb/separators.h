@@ -1,5 +1,5 @@
 /*
- * separators - take deleted keys out of the internal pages of tables.
+ * separators - remove deleted keys from the internal pages of tables.
  *
  * When a B-tree splits a leaf, the start of the first key on the right goes up
  * into the parent, and stays there after that row is deleted.  In the table of
@@ -23,9 +23,9 @@
 struct env;
 
 /*
- * go_on is asked before each transaction.  ERR_UNAVAILABLE: it said no.
- * ERR_CORRUPT: a page is not as expected.  ERR_DISK_FULL, and the errors of
- * txn_run_once().
+ * proceed is called before each transaction.  ERR_UNAVAILABLE: it returned
+ * false.  ERR_CORRUPT: a page is not as expected.  ERR_DISK_FULL, and the
+ * errors of txn_run_once().
  */
 enum err separators_renew(struct env *, bool (*proceed)(void *), void *arg);
 

@@ -38,16 +38,14 @@ struct txn {
 	struct __db_txn *handle;
 	struct buf *writes; /* the write set; NULL: it is not replicated */
 	unsigned int tries; /* how often it was tried before */
-	uint64_t
-	    end; /* for a read: events below it are committed; 0: unknown */
+	uint64_t end;  /* of a read: all below it is committed; 0: unknown */
 	uint64_t seen; /* the position behind the newest event that was read */
 	struct defaults *defaults; /* see defaults_get() */
 	bool knows_defaults;       /* defaults is what $settings says */
 	struct policies *policies; /* see defaults_get_policies() */
 	bool knows_policies;
 	void (*forget)(struct txn *); /* called after each try; may be NULL */
-	/* A cache of store/access/result_streams.c, freed after each try; may
-	 * be NULL. */
+	/* A cache of result_streams.c, freed after each try; may be NULL. */
 	struct result_cache *result_cache;
 	/* Called with the body's argument between a commit and its flush. */
 	void (*committed)(void *arg);
@@ -88,8 +86,7 @@ struct log_point {
  */
 struct txn_proposal {
 	struct slice rows;
-	struct log_point
-	    entry; /* in: the last that the tables hold; out: new */
+	struct log_point entry; /* in: the tables' last one; out: new */
 };
 typedef enum err txn_propose_f(void *arg, struct txn_proposal *);
 

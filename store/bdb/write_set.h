@@ -27,8 +27,8 @@ void write_set_put(
 void write_set_delete(struct buf *, enum table, struct slice key);
 
 /*
- * Take the first row off *rest.  False: there is none, or it is malformed; only
- * in the first case is *rest empty.
+ * Consume the first row of *rest.  False: there is none, or it is malformed;
+ * only in the first case is *rest empty.
  */
 bool write_set_next(struct slice *rest, struct written_row *);
 

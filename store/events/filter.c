@@ -58,7 +58,7 @@ filter_add(struct filter_list *l, const struct filter_name *name)
 	return true;
 }
 
-/* Put FILTER_COMMA for each comma that stands between names. */
+/* Put FILTER_COMMA for each comma that separates names. */
 static void
 set_separators(struct filter_list *l)
 {
@@ -76,7 +76,7 @@ set_separators(struct filter_list *l)
 	}
 }
 
-/* Unless it has a *, or there is no room for it: names are seldom that long. */
+/* Unless it has a *, or does not fit: names are seldom that long. */
 static void
 add_whole(struct filter_list *l, struct slice text)
 {

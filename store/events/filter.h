@@ -2,7 +2,7 @@
  * filter - which events of a feed a reader wants.
  *
  * Types and streams are lists of names with commas between them; a name that
- * ends in * stands for all that begin so.  A comma with a blank or [ behind it
+ * ends in * stands for all that begin so.  A comma with a blank or [ after it
  * belongs to the name, as in what .NET calls its types: "Shop.OrderPaid, Shop".
  */
 #ifndef STORE_EVENTS_FILTER_H
@@ -28,9 +28,8 @@ struct query;
 struct filter_list {
 	char text[FILTER_MAX]; /* names with FILTER_COMMA between them */
 	size_t n;              /* 0: everything is wanted */
-	size_t whole; /* where the last one begins, if it is all others, with
-			 commas; else 0 */
-	char *longer; /* the text, if that has no room for it; else NULL */
+	size_t whole; /* offset of a last name that joins all others; or 0 */
+	char *longer; /* the text, if it does not fit above; else NULL */
 };
 
 struct filter {
@@ -73,8 +72,8 @@ bool filter_since_parse(int64_t *ticks, struct slice text);
 bool filter_is_selective(const struct filter *);
 
 /*
- * Whether it takes an event for what that is, or for its stream.  ERR_NO_EVENT:
- * it does not.  What else, and the cost: see pattern_match().
+ * Whether it accepts an event by its own fields, or by its stream.
+ * ERR_NO_EVENT: it does not.  What else, and the cost: see pattern_match().
  */
 enum err filter_accepts_event(
     const struct filter *, const struct event *, size_t *cost);
@@ -82,8 +81,8 @@ enum err filter_accepts_stream(
     const struct filter *, struct slice name, size_t *cost);
 
 /*
- * The name of the secondary index that an expression asks for, which then takes
- * its place: see secondary_index.h.  Empty: it asks for none.
+ * The name of the secondary index that an expression asks for, which then
+ * replaces it: see secondary_index.h.  Empty: it asks for none.
  */
 struct slice filter_secondary_index(const struct filter *);
 
@@ -94,18 +93,18 @@ struct slice filter_secondary_index(const struct filter *);
  */
 enum err filter_check_indexes(const struct filter *, const char **why);
 
-/* Whether a list takes a name. */
+/* Whether a list accepts a name. */
 bool filter_accepts(const struct filter_list *, struct slice name);
 
 /*
- * Whether one of its names begins with $.  Then it takes system streams and
+ * Whether one of its names begins with $.  Then it accepts system streams and
  * links from $all, as one that is with_system does.
  */
 bool filter_names_system(const struct filter *);
 
 /*
- * Take the next name off a list that rest begins as the whole of; *is_prefix:
- * it ended in *, which is not in it.  False: there is no more.
+ * Read the next name from *rest, at first a list's whole text.  *is_prefix: it
+ * ended in *, which is not in it.  False: there is no more.
  */
 struct filter_name {
 	struct slice text;
@@ -116,7 +115,7 @@ bool filter_next(struct slice *rest, struct filter_name *);
 
 /*
  * Add a name as it is, with commas and all, to a list that was empty at first,
- * or made so; free it with filter_fini().  False: there is no room, or it is
+ * or made so; free it with filter_fini().  False: the list is full, or it is
  * one that a list cannot have, such as a whole name that ends in *.
  */
 bool filter_add(struct filter_list *, const struct filter_name *);

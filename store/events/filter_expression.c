@@ -23,8 +23,8 @@ is_letter_or_digit(char c)
 }
 
 /*
- * Read characters that stand for themselves, some behind a backslash, up to one
- * that does not.  False: there are too many, or one of another kind.
+ * Read literal characters, escaped or not, up to one that is special.  False:
+ * there are too many, or one of another kind.
  */
 static bool
 read_literal(struct slice *rest, char buffer[FILTER_MAX], struct slice *literal)

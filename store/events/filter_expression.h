@@ -5,7 +5,7 @@
  *
  * Where that comes to a list of names and beginnings, as ^(order-|bill-) and
  * ^abc$ do, the filter has the list, which is faster to match.  A line end
- * behind a name, which .NET's $ passes over, is not looked for then.
+ * after a name, which .NET's $ ignores, is not matched then.
  *
  * Such a filter selects from all that $all has, including links and system
  * streams.  Whether that covers hidden events depends on the reader's rights.
@@ -27,7 +27,7 @@ struct filter;
 struct filter_expression {
 	bool by_type;       /* else of the stream's name */
 	struct slice regex; /* see pattern.h; empty: the prefixes count */
-	const struct slice *prefixes; /* as they are; an empty one takes all */
+	const struct slice *prefixes; /* literal; an empty one matches all */
 	size_t nprefixes;
 };
 

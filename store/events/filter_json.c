@@ -68,7 +68,7 @@ read_member(struct filter *f, struct slice name, struct json_value v,
 		return read_list(&f->types, v);
 	if (json_name_is(name, "stream"))
 		return read_list(&f->streams, v);
-	/* That would take the place of what there is. */
+	/* That would replace what there is. */
 	if (filter_is_selective(f))
 		return false;
 	if (json_name_is(name, "typeRegex"))

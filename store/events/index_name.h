@@ -12,7 +12,7 @@
 
 #include "lib/slice.h"
 
-/* The numbers stand in keys. */
+/* The numbers are stored in keys. */
 enum index_kind {
 	INDEX_CATEGORY = 1,     /* $ce-<category>: its events */
 	INDEX_TYPE,             /* $et-<type>: the events of a type */
@@ -32,7 +32,7 @@ struct index_name {
 /* It gets the default rule.  False: no index has this name. */
 bool index_name_parse(struct slice stream, struct index_name *);
 
-/* What stands before the category, type or id in the name of such an index. */
+/* What precedes the category, type or id in the name of such an index. */
 const char *index_name_prefix(enum index_kind);
 
 /* Whether it has an entry for each stream, not for each event. */

@@ -47,7 +47,7 @@ index_rule_kind(struct slice projection, enum index_kind *kind)
 	return false;
 }
 
-/* Make it another rule than the default.  The id stands in keys. */
+/* Make it another rule than the default.  The id is stored in keys. */
 static void
 set_text(struct index_rule *r, struct slice text)
 {

@@ -9,16 +9,16 @@
 
 #define HEAD 5 /* a zero, since it is not compressed, and the length */
 
-#define LENGTH_BYTES 5 /* the most that a field's length takes */
+#define LENGTH_BYTES 5 /* maximum size of a field's length */
 
 #define VARINT_BYTES 10
 
 enum { WIRE_VARINT = 0, WIRE_BYTES = 2 };
 
 /*
- * What a message may take in memory, for each of its bytes and beside that.  An
- * event without data takes more than five times its bytes.  The rest is enough
- * for 256 KiB of the smallest parts, such as the ids of an ack.
+ * The memory that a message may use: a multiple of its size, plus a constant.
+ * An event without data takes more than five times its bytes.  The rest is
+ * enough for 256 KiB of the smallest parts, such as the ids of an ack.
  */
 #define MAX_GROWTH 6
 #define MAX_PARTS  ((size_t)16 << 20)

@@ -1,5 +1,5 @@
 /*
- * protobuf - protobuf, as gRPC sends it: see protocol/.
+ * protobuf - messages, as gRPC sends them: see protocol/.
  */
 #ifndef STORE_EVENTS_PROTOBUF_H
 #define STORE_EVENTS_PROTOBUF_H
@@ -19,13 +19,13 @@ struct page;
 void protobuf_add(struct buf *, const ProtobufCMessage *);
 void protobuf_add_bare(struct buf *, const ProtobufCMessage *);
 
-/* The answer to a call that has nothing to say. */
+/* Add an empty message, the response of a call without a result. */
 void protobuf_add_empty(struct buf *);
 
 /*
- * Take one apart that came.  It stands in the page's memory, until that is
+ * Parse a received message.  It lives in the page's memory, until that is
  * reset.  NULL: it is malformed, or page_take_failure() says why there was no
- * memory.  Without a meter it may take 16 MiB and a few times its own size.
+ * memory.  Without a meter it may use 16 MiB and a few times its own size.
  */
 void *protobuf_read(
     const ProtobufCMessageDescriptor *, struct slice, struct page *);
@@ -44,8 +44,8 @@ uint64_t protobuf_field_size(struct slice);
 bool protobuf_skip_field(struct slice *rest);
 
 /*
- * Take the first message off bytes that came, without its length.  False: it
- * has not come whole, or is compressed; *rest stays as it is.
+ * Consume the first message of *rest, without its length.  False: it is
+ * incomplete, or is compressed; *rest stays as it is.
  */
 bool protobuf_next(struct slice *rest, struct slice *message);
 
@@ -65,14 +65,14 @@ struct protobuf_guid {
 void protobuf_guid_set(
     struct protobuf_guid *, const struct guid *, bool as_bits);
 
-/* The same of one that came; text is room for it.  Empty: there is none. */
+/* A received GUID as text, with a buffer for it.  Empty: there is none. */
 struct slice protobuf_guid_text(const Pb__Uuid *, char text[GUID_TEXT_LEN + 1]);
 
 /* False: there is none, or its text is no GUID. */
 bool protobuf_guid_read(struct guid *, const Pb__Uuid *);
 
 /*
- * Clients take position 0 for "nothing yet", so theirs are one more than ours.
+ * Clients read position 0 as "nothing yet", so theirs are one more than ours.
  */
 #define WIRE_POSITION(ours) ((uint64_t)(ours) + 1)
 

@@ -23,7 +23,7 @@
 struct parser {
 	struct query *query;
 	struct slice *names;
-	struct buf text; /* has room for all names */
+	struct buf text; /* large enough for all names */
 };
 
 static struct parser

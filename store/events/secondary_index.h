@@ -23,7 +23,7 @@ bool secondary_index_exists(struct slice name);
 /* The tag that its events must have; empty: none. */
 struct slice secondary_index_tag(struct slice name);
 
-/* Whether the one of this name takes events of a stream, or of a type. */
+/* Whether the one of this name has events of a stream, or of a type. */
 bool secondary_index_has_stream(struct slice name, struct slice stream);
 bool secondary_index_has_type(struct slice name, struct slice type);
 

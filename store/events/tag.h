@@ -13,17 +13,16 @@
 #include "lib/slice.h"
 
 #define TAG_MAX_BYTES    255
-#define TAG_MAX_EXPLICIT 100 /* in the metadata of an event that is appended \
-			      */
-#define TAG_MAX_TOTAL 1000   /* of such an event, with those by rule */
+#define TAG_MAX_EXPLICIT 100  /* in the metadata of an appended event */
+#define TAG_MAX_TOTAL    1000 /* of such an event, with those by rule */
 
-/* What stands before its first colon; empty if it has none. */
+/* What precedes its first colon; empty if it has none. */
 struct slice tag_key(struct slice tag);
 
 /* An empty tag is left out, and so is a longer one than a query can name. */
 void tag_list_add(struct buf *list, struct slice tag);
 
-/* Take the first tag off a list.  False: it is empty. */
+/* Consume the first tag of a list.  False: it is empty. */
 bool tag_list_next(struct slice *rest, struct slice *tag);
 
 bool tag_list_has(struct slice list, struct slice tag);

@@ -86,7 +86,7 @@ reads_metadata(const struct tag_rules *all, size_t i)
 	return slice_is(tag_rules_field(all, i, TAG_RULE_IN), "metadata");
 }
 
-/* The digest stands in keys, so it must never change. */
+/* The digest is stored in keys, so it must never change. */
 static uint64_t
 digest_rule(const struct tag_rules *all, size_t i)
 {

@@ -1,5 +1,5 @@
 /*
- * tag_rule - the rules in $settings that take tags from events.
+ * tag_rule - the rules in $settings that derive tags from events.
  *
  *   {"$tagRules": [{"category": "order", "tag": "customer",
  *                   "from": "/customer/id"}]}
@@ -55,7 +55,7 @@ struct tag_rules {
 };
 
 /*
- * Read the rules of a document of $settings.  False: there are none, and *fault
+ * Read the rules of a document of $settings.  False: there are none, and *error
  * says what is wrong at which offset of the document's text.
  */
 bool tag_rules_read(struct tag_rules *, const struct json_value *document,
@@ -75,16 +75,15 @@ struct tagged_event {
 };
 
 /*
- * Replace a list (tag.h) by an event's tags, those given and those by the
- * rules, sorted.  Links and events of system streams have none.  rules may be
- * NULL.
+ * Replace a list (tag.h) by an event's tags, explicit and derived, sorted.
+ * Links and events of system streams have none.  rules may be NULL.
  */
 void tag_rules_apply(
     const struct tag_rules *, const struct tagged_event *, struct buf *list);
 
 /*
  * ERR_TOO_LARGE: the rules give an event more than TAG_MAX_TOTAL tags, counted
- * with its given ones.  It stops collecting them soon after.  ERR_NO_MEMORY.
+ * with its explicit ones.  It stops collecting them soon after.  ERR_NO_MEMORY.
  */
 enum err tag_rules_check_count(
     const struct tag_rules *, const struct tagged_event *);

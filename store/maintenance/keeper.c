@@ -29,8 +29,7 @@
 #define MOST_KBYTES  32768
 #define MOST_PAGES   8192
 
-/* A checkpoint with more pages has fallen behind, and writes the rest at once.
- */
+/* A checkpoint with more pages is behind, and writes the rest at once. */
 #define PACED_PAGES (4 * MOST_PAGES)
 
 /*

@@ -2,8 +2,8 @@
  * scavenge_schedule - the schedule for scavenges, and how far its cycle is.
  *
  * Both are events in the streams that KurrentDB uses for them, so every node
- * has them, and a store that was moved in keeps its schedule.  A cycle lasts
- * until one pass has ended, however often that is paused or interrupted.
+ * has them, and a migrated store keeps its schedule.  A cycle lasts until one
+ * pass has ended, however often that is paused or interrupted.
  * cluster-agent/jobs/scavenge_timer.h acts on it.
  */
 #ifndef STORE_MAINTENANCE_SCAVENGE_SCHEDULE_H

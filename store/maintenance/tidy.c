@@ -19,8 +19,7 @@
 #define BLOCK  32
 #define MARGIN 8
 
-/* While clients are served: how much longer a pause is than WORK_US before it.
- */
+/* While clients are served: how much longer a pause is than WORK_US. */
 #define WORK_US      2000
 #define REST_FACTOR  19
 #define LONGEST_REST 200 /* ms */

@@ -29,7 +29,7 @@ struct check {
 	struct verify *v;
 	struct txn *tx;
 	struct index_rules rules;
-	uint64_t end; /* the greatest of their marks */
+	uint64_t end; /* the greatest of their backfill positions */
 	uint64_t removed, revision;
 	bool is_scavenged, is_revised; /* since the start */
 	struct move move;
@@ -139,7 +139,7 @@ expect_entries(struct check *c, const struct indexing_event *ie)
 	return ERR_OK;
 }
 
-/* Damaged events are told of elsewhere. */
+/* Damaged events are reported elsewhere. */
 static enum err
 expect_event(struct check *c, const struct all_row *row)
 {
@@ -184,7 +184,7 @@ expect_events(struct txn *tx, void *arg)
 	return e;
 }
 
-/* Find out whether events or entries have been taken away since the start. */
+/* Find out whether events or entries have been removed since the start. */
 static enum err
 find_changes(struct txn *tx, void *arg)
 {
@@ -264,7 +264,7 @@ count_entry(
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* A tbl_indexes_each_f.  ERR_TOO_LARGE ends the look. */
+/* A tbl_indexes_each_f.  ERR_TOO_LARGE ends the scan. */
 static enum err
 inspect_block(void *arg, const struct index_key *k, const struct index_block *b)
 {

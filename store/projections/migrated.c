@@ -11,7 +11,7 @@
 #include "store/read/stream_list.h"
 
 #define MAX_NAMES   100
-#define MAX_STREAMS 1000 /* that are looked at to find them */
+#define MAX_STREAMS 1000 /* that are scanned to find them */
 
 enum version_field { V_ID, V_EPOCH, V_VERSION, V_FORMAT, V_FIELDS };
 
@@ -278,7 +278,7 @@ struct search {
 	json_t *names;
 };
 
-/* What stands before the last dash, if that is longer than the prefix. */
+/* What precedes the last dash, if that is longer than the prefix. */
 static struct slice
 partition_of(const struct search *s, struct slice stream)
 {

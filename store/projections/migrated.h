@@ -12,13 +12,13 @@
  *   [PARTITION-]state     the states of engine 2, whose checkpoint has only a
  *                         position
  *
- * The member "moved" of the definition is the projection's origin:
+ * The member "moved" of the definition is the migration's source:
  *
  *   name, id, epoch  which of these events are its own; id may be missing
  *   engine           2, or missing
  *   number           of the definition's event that was copied last
  *   changes          the definition's member of this name at that time
- *   sources          what it reads, as that server said
+ *   sources          what it reads, as that server reported
  *   resultIsState    true: each change of a state was written as a result
  *   renumbered       true: positions and index numbers are not the same here
  *   translated       then, the "tag" here for the checkpoint with that "number"
@@ -36,7 +36,7 @@
 struct json_t;
 struct store;
 
-/* Borrowed.  NULL: it was not moved, or has been reset here. */
+/* Borrowed.  NULL: it was not migrated, or has been reset here. */
 struct json_t *migrated_source(const struct json_t *definition);
 
 struct migrated_checkpoint {
@@ -46,7 +46,7 @@ struct migrated_checkpoint {
 };
 
 /*
- * The caller drops the tag.  This function and those below take an origin that
+ * The caller drops the tag.  This function and those below take a source that
  * may be NULL, and return what transaction_read() does, or ERR_NO_MEMORY.
  */
 enum err migrated_checkpoint(

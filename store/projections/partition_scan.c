@@ -14,7 +14,7 @@
 #define MAX_READS     1000000 /* of partitions, in all */
 #define READS_AT_ONCE 1000    /* in one snapshot */
 
-/* When a transaction is repeated, it goes on where it had come to. */
+/* A transaction that is retried continues where it left off. */
 struct progress {
 	struct partition_scan *scan;
 	const struct projection_reader *reader;

@@ -247,7 +247,7 @@ projection_replace(
 	return e;
 }
 
-/* Note a run whose streams are to be removed, beside those before. */
+/* Record a run whose streams are to be removed, beside those before. */
 static void
 add_former_run(json_t *definition, const json_t *from)
 {

@@ -1,8 +1,8 @@
 /*
  * projection - what somebody has the server compute from events, as it is kept.
  *
- * Who computes it, rill-projector, is a program of its own.  Here stand its
- * definition, which the server writes, and how far it is, which that program
+ * The projector, a separate process, computes it.  The store has its
+ * definition, which the server writes, and its progress, which the projector
  * writes.
  *
  * $projection-<name>: the newest event is the definition, a JSON object:
@@ -23,27 +23,29 @@
  *   definition what it reads, as its source says
  *   earlierSources
  *              the same for sources that it had before in this run
- *   run        a GUID, another after each reset: what is computed stands in
+ *   run        a GUID, another after each reset: what is computed is in
  *              streams that are named for it (progress.h)
  *   former     runs before, whose streams are to be removed
  *   first      the run that it was made with; earlier ones in former belonged
  *              to a projection of the same name that was deleted
- *   maker      for whom it reads and writes, as fcgi/auth/projection_owner.h
- * has it login      theirs, for people runAs      the same for nodes of version
- * 0.2: "login; group, group" deleted    true: it was deleted, and its streams
- * are to be removed deleteEmitted who asked to remove the streams that it made,
- * too; as maker brought    the number of the last version that rillctl migrate
- * wrote; while that is the newest, rill-projector leaves the projection alone
- *   wasStopped true: it was disabled on the server that it was moved from
+ *   maker      its owner, for whom it reads and writes: see projection_owner.h
+ *   login      the owner's, for people
+ *   runAs      the same for nodes of version 0.2: "login; group, group"
+ *   deleted    true: it was deleted, and its streams are to be removed
+ *   deleteEmitted
+ *              who asked to remove the streams that it made, too; as maker
+ *   brought    the number of the last version that rillctl migrate wrote; while
+ *              that is the newest, rill-projector leaves the projection alone
+ *   wasStopped true: it was disabled on the server that it was migrated from
  *   moved      where it resumes that server's work, see migrated.h
  *
- * One that was moved here from another server has null for its definition until
- * it is enabled.  Nor has one a definition whose query has never been fit to
- * run.
+ * One that was migrated has null for its definition until it is enabled.  Nor
+ * has one a definition whose query has never been fit to run.
  *
  * $projections-<name> gets a copy of each version, unless the projection is
  * transient, with the reference's names for its members, and the properties as
- * metadata.  It outlives the projection, and tells who may read its results.
+ * metadata.  It outlives the projection, and determines who may read its
+ * results.
  */
 #ifndef STORE_PROJECTIONS_PROJECTION_H
 #define STORE_PROJECTIONS_PROJECTION_H
@@ -117,8 +119,7 @@ enum err projection_change(
 enum err projection_replace(
     struct store *, struct slice name, const struct projection *);
 
-/* Call each with every projection, in the order of names.  As
- * transaction_read(). */
+/* Call each with every projection, sorted by name.  As transaction_read(). */
 typedef void projection_each_f(
     void *arg, struct slice name, const struct projection *);
 enum err projection_list(struct store *, projection_each_f *each, void *arg);
@@ -139,7 +140,7 @@ enum err projection_partitions(struct store *, const struct projection_names *);
 /* Call this before "definition" is replaced: the states keep what it read. */
 void projection_save_sources(struct json_t *definition);
 
-/* Begin anew: what was computed so far does not count any more. */
+/* Start over: what was computed so far does not count any more. */
 void projection_new_run(struct json_t *definition);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * readers - which projections read some events, as far as their sources tell.
+ * readers - which projections read some events, as far as their sources show.
  *
  * How far a projection has come does not count.  In doubt it is a reader.
  */
@@ -36,8 +36,7 @@ struct projection_readers {
 enum err projection_readers_init(struct projection_readers *, struct store *);
 void projection_readers_fini(struct projection_readers *);
 
-/* Mark those that read this event or, if it is a link, its target through it.
- */
+/* Flag those that read this event or, through it, a link's target. */
 void projection_readers_match(
     struct projection_readers *, const struct entry *);
 

@@ -224,7 +224,7 @@ may_proceed(const struct traces *t)
 	       t->bytes < TRACES_MAX_BYTES && t->ncopies < t->max_copies;
 }
 
-/* A transaction_f.  When it is repeated, it goes on where it had come to. */
+/* A transaction_f.  A retry continues where it left off. */
 static enum err
 scan_events(struct txn *tx, void *arg)
 {

@@ -51,8 +51,7 @@ struct traces {
 	struct page *page;
 };
 
-/* Call traces_fini() whatever the result.  Returns what transaction_read()
- * does. */
+/* Returns as transaction_read().  Always call traces_fini(). */
 enum err traces_init(struct traces *, struct store *);
 void traces_fini(struct traces *);
 

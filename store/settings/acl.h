@@ -13,7 +13,7 @@
 #include "lib/json/json.h"
 #include "lib/slice.h"
 
-/* False: it is none; *fault says where in the value's text, and why. */
+/* False: it is invalid; the error says where in the value's text, and why. */
 bool acl_check(struct json_value, struct json_fault *);
 
 /* Whether a value is meant as one, be its members misspelt. */

@@ -20,7 +20,7 @@
 
 #define MAX_VALUE INT32_MAX /* of all but the place */
 #define STRATEGY  "namedConsumerStrategy"
-#define MAX_PLACE 999999999999999999 /* place that can be said */
+#define MAX_PLACE 999999999999999999 /* the largest that can be set */
 
 /* In a record, added to the strategy: there is a filter. */
 #define IS_FILTERED 64
@@ -71,7 +71,7 @@ refuse_setting(struct group_json *t, const char *fmt, ...)
 	return ERR_INVALID;
 }
 
-/* What stands between the quotes of a string that was XML's text. */
+/* What is between the quotes of a string that was XML's text. */
 static struct slice
 bare(const struct group_json *t, struct json_value v)
 {
@@ -415,7 +415,7 @@ group_settings_valid(const struct group_settings *s)
 		   acl_check(acl, &unused));
 }
 
-/* Add JSON that may stand on several lines. */
+/* Add JSON that may span several lines. */
 static void
 add_on_one_line(struct buf *b, struct slice json)
 {
@@ -481,7 +481,7 @@ group_settings_acl(const struct group_settings *s)
 	return list.text;
 }
 
-/* Below 0 are the odd ones, so that small numbers are short. */
+/* Negative numbers become odd, so that small numbers are short. */
 static uint64_t
 zigzag(int64_t n)
 {

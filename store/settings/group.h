@@ -1,5 +1,5 @@
 /*
- * group - how a subscription treats its consumers.
+ * group - the settings of a consumer group.
  *
  * docs/groups.md says what each setting does.
  */
@@ -13,7 +13,7 @@
 #include "lib/err.h"
 #include "lib/slice.h"
 
-/* Numbers and flags, in the order in which they are told. */
+/* Numbers and flags, in the order in which they are printed. */
 enum group_setting {
 	GROUP_RESOLVES_LINKS,
 	GROUP_START,   /* a place; below 0: only what comes from now on */
@@ -61,8 +61,7 @@ struct group_settings {
 	enum group_strategy strategy;
 	char acl[GROUP_ACL_MAX]; /* an $acl with "$r"; empty: none */
 	size_t acl_len;
-	char filter[GROUP_FILTER_MAX]; /* see filter_json.h; empty: none
-					*/
+	char filter[GROUP_FILTER_MAX]; /* see filter_json.h; empty: none */
 	size_t filter_len;
 };
 
@@ -70,17 +69,17 @@ struct group_settings {
 struct group_setting_info {
 	const char *name;
 	bool is_flag;
-	int64_t fallback, min; /* its value if it is not given; the least */
+	int64_t fallback, min; /* its default value, and its minimum */
 };
 const struct group_setting_info *group_setting_info(enum group_setting);
 const char *group_strategy_name(enum group_strategy);
 
 /*
- * Read a JSON object, or nothing, which has the defaults.  Names are taken in
- * any case.  Unknown ones are ignored, unless they resemble a known one.  In
- * what was XML numbers are strings.  What is foreign may have settings, and
- * values, that are none here: these get their defaults.  ERR_INVALID: why is a
- * sentence that names the member.
+ * Read a JSON object, or nothing, which has the defaults.  Names are
+ * case-insensitive.  Unknown ones are ignored, unless they resemble a known
+ * one.  In what was XML numbers are strings.  What is foreign may have
+ * settings, and values, that are none here: these get their defaults.
+ * ERR_INVALID: why is a sentence that names the member.
  */
 struct group_json {
 	struct slice json;
@@ -105,7 +104,7 @@ group_settings_pin(const struct group_settings *s)
 	       s->strategy == GROUP_BY_CORRELATION;
 }
 
-/* Add them as group_settings_parse() takes them, on one line. */
+/* Add them as group_settings_parse() reads them, on one line. */
 void group_settings_print(struct buf *, const struct group_settings *);
 
 /* The value of "acl" as it was given; empty: there is none. */

@@ -43,7 +43,7 @@ read_limit(struct category *c, struct slice name, struct json_value v)
 	       "\"$maxCount\"";
 }
 
-/* fault->at counts from the beginning of the limits. */
+/* error->at counts from the beginning of the limits. */
 static bool
 read_limits(
     struct category *c, struct json_value limits, struct json_fault *error)

@@ -20,7 +20,7 @@ struct retention;
 struct settings;
 
 /*
- * Whether that member can have this value.  If not, *fault says why; its at
+ * Whether that member can have this value.  If not, *error says why; its at
  * counts from the beginning of the value.
  */
 bool retention_check(struct json_value, struct json_fault *error);

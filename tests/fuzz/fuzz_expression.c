@@ -10,7 +10,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
-/* A list takes what the regular expression matches that it was made of. */
+/* A list accepts what the regular expression matches that it was made of. */
 static void
 check_list(struct slice regex, struct slice name, enum err taken)
 {

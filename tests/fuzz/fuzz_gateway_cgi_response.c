@@ -7,7 +7,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
-/* What was made of an answer: its body, and how its reading ended. */
+/* What was made of a response: its body, and how its reading ended. */
 struct made {
 	struct cgi_response a;
 	struct buf body;

@@ -26,7 +26,7 @@ check_name(const struct package *p)
 	pb__tcp_client_name__free_unpacked(m, NULL);
 }
 
-/* As a worker takes it, if it is a request to read. */
+/* As a worker parses it, if it is a request to read. */
 static void
 check_read(const struct package *p)
 {

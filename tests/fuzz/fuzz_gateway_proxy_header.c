@@ -7,7 +7,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
-/* A header is taken when its last byte has come, and not before. */
+/* A header is accepted when its last byte has come, and not before. */
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {

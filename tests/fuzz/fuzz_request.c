@@ -78,7 +78,7 @@ LLVMFuzzerInitialize(int *argc, char ***argv)
 	server.conf = &conf;
 	server.auth = auth_new(&conf);
 	server.responses = response_cache_new();
-	server.stopping = true; /* nobody is parked in a long poll */
+	server.stopping = true; /* nobody is suspended in a long poll */
 	assert(store_open(&server.store, &o) == ERR_OK);
 	request = request_make(&server);
 	atexit(close_server);

@@ -2,7 +2,7 @@
  * bulk - many rows of one table, written in few calls.
  *
  * The library stays on a page while keys belong there, so sorted rows save most
- * descents of the tree.  Only the tbl_*.c files use it.
+ * descents of the tree.  Only the files of this folder use it.
  */
 #ifndef STORE_BDB_TABLES_BULK_H
 #define STORE_BDB_TABLES_BULK_H

@@ -180,7 +180,7 @@ consumer_profile_decode(struct consumer_profile *c, struct slice raw)
 		   raw.n == 0);
 }
 
-/* With holder 0, what the keys of all of the group's consumers begin with. */
+/* With assignee 0, the key prefix of all of the group's consumers. */
 static struct slice
 make_consumer_key(unsigned char raw[TBL_KEY_MOST], const struct group_key *k,
     uint32_t assignee)

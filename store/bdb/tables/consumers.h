@@ -6,14 +6,14 @@
  *
  *   0 0 2 | stream :: name                     struct consumer_list, as varints
  *   0 0 3 | stream :: name                     struct pins
- *   0 0 4 | stream :: name | NUL | holder v    struct consumer_record
+ *   0 0 4 | stream :: name | NUL | assignee v  struct consumer_record
  *
- * A holder is a number for whoever has a message.  From 1 to CONSUMERS_MAX it
- * is a seat: a consumer that is connected by gRPC or TCP.  Above that it is a
- * fetcher: an HTTP client.  Fetchers never leave, so they share a fixed number
- * of rows, and a later one may take the row of an earlier one.
+ * An assignee is a number for whoever has a message.  From 1 to CONSUMERS_MAX
+ * it is the slot of a consumer that is connected by gRPC or TCP.  Above that it
+ * is an HTTP consumer.  Those never leave, so they share a fixed number of
+ * rows, and a later one may take the row of an earlier one.
  *
- * The table has no snapshots, so a reader may find a seat whose row is gone.
+ * The table has no snapshots, so a reader may find a slot whose row is gone.
  */
 #ifndef STORE_BDB_TABLES_CONSUMERS_H
 #define STORE_BDB_TABLES_CONSUMERS_H
@@ -33,7 +33,7 @@ struct written_row;
 
 /* What a strategy needs to know of a connected consumer. */
 struct consumer_slot {
-	uint32_t number; /* as a holder; it is reused */
+	uint32_t number; /* as an assignee; it is reused */
 	uint32_t buffer, in_flight;
 	uint32_t reserved;  /* messages that wait for this consumer alone */
 	int64_t collect_by; /* ms since 1970: until then; 0: there are none */
@@ -46,7 +46,7 @@ struct consumer_list {
 	size_t turn; /* RoundRobin: the index that is next, modulo n */
 };
 
-/* For each bucket of streams its seat, in two bytes; 0: it has none yet. */
+/* For each bucket of streams its slot, in two bytes; 0: it has none yet. */
 struct pins {
 	unsigned char slots[PIN_BUCKETS][2];
 };
@@ -55,7 +55,7 @@ enum consumer_protocol { CONSUMER_HTTP, CONSUMER_GRPC, CONSUMER_TCP };
 
 /* Who a consumer is.  The texts are UTF-8, and may be empty. */
 struct consumer_profile {
-	int64_t token; /* see consumer_locks.h; of a fetcher its holder */
+	int64_t token; /* see consumer_locks.h; for HTTP, the assignee */
 	uint64_t node; /* role_node() where it is connected */
 	enum consumer_protocol protocol;
 	char from[64], login[204], name[128];
@@ -82,7 +82,7 @@ struct consumer_record {
 
 /* All that read return ERR_NO_EVENT if there is no row, or ERR_CORRUPT. */
 
-/* The seats are the caller's to free in any case. */
+/* The caller frees the slots in any case. */
 enum err tbl_consumer_list_get(
     struct txn *, const struct group_key *, struct consumer_list *);
 enum err tbl_consumer_list_put(

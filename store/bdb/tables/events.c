@@ -113,8 +113,7 @@ tbl_events_find_gap(
 		   : ERR_NO_EVENT;
 }
 
-/* Decode, and note the position: store/process/transaction.c may wait until
- * that is on the disk. */
+/* Decode, and note the position: transaction.c may wait until it is on disk. */
 static enum err
 decode_event(struct txn *tx, struct event *ev, struct slice record)
 {
@@ -384,8 +383,7 @@ tbl_events_run_record(const struct events_run *run, size_t i)
 	    (const char *)run->memory + run->records[i].at, run->records[i].n);
 }
 
-/* Read many rows from the cursor's key on, with a buffer that grows as needed.
- */
+/* Read many rows from the cursor's key on; the buffer grows as needed. */
 static enum err
 get_growing(struct tbl_cursor *c, struct buf *rows)
 {

@@ -27,8 +27,7 @@
 struct events_range {
 	uint64_t stream_id;
 	int64_t from, to;  /* both included; from <= to */
-	size_t mean_bytes; /* about the length of a record; chooses the buffer's
-			      size.  0: unknown */
+	size_t mean_bytes; /* of a record, to size the buffer; 0: unknown */
 };
 
 /* Write an event.  ERR_TAKEN: the stream has this number already. */

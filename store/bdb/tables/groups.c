@@ -145,7 +145,7 @@ put_rest(
 	    slice(raw, (size_t)(p - raw)));
 }
 
-/* If an older version has worked on the group, all is looked at again. */
+/* If an older version has worked on the group, all is scanned again. */
 static void
 set_rest(struct group_record *s, const int64_t n[REST_NUMBERS])
 {
@@ -278,7 +278,7 @@ find_next(struct txn *tx, struct slice prefix, struct group_key *k,
 	enum err e;
 
 	if (k->n > 0) {
-		raw[from.n++] = '\0'; /* the least key behind it */
+		raw[from.n++] = '\0'; /* the smallest key after it */
 	} else if (prefix.n > 0) {
 		memcpy(raw + from.n, prefix.p, prefix.n);
 		from.n += prefix.n;

@@ -2,9 +2,9 @@
  * groups - the settings and the progress of each consumer group.
  *
  *   key     1 | stream :: name
- *   value   next 8 | look 8 | delivered 8 | answered 8 | out 4 | waiting 4 |
- *           start 8 | changes 2 | made 6 | length of the stream's name v |
- *           settings
+ *   value   next 8 | scan_at 8 | delivered 8 | acked 8 | in_flight 4 |
+ *           waiting 4 | start 8 | changes 2 | created 6 |
+ *           length of the stream's name v | settings
  *
  *   key     0 0 1 | stream :: name
  *   value   the other members of struct group_record v | Rill's own settings
@@ -30,11 +30,11 @@
 #include "store/events/name.h"
 #include "store/settings/group.h"
 
-/* The longest row that a walk along groups or messages can come to. */
+/* The largest row that a walk along groups or messages can meet. */
 #define GROUP_ROW_MAX (56 + VARINT_MOST + GROUP_SETTINGS_SIZE)
 
 /*
- * Which subscription: the two names with :: between them.  The stream of its
+ * Identifies a group: the two names with :: between them.  The stream of its
  * parked messages has a longer name, see parked.h.
  */
 #define GROUP_KEY_MAX (STREAM_MAX_NAME - 32)
@@ -51,13 +51,13 @@ struct slice group_key_stream(const struct group_key *);
 struct slice group_key_name(const struct group_key *);
 
 /*
- * Below it, look is no time: messages can be had now, and those that were never
- * handed out are looked at from the block of this number on.
+ * Below it, scan_at is not a time: messages are available now, and those that
+ * were never delivered are scanned from the block of this number on.
  */
 #define GROUP_SCAN_IS_TIME 1000000000000
 
 struct group_record {
-	int64_t next;       /* the place to read on from */
+	int64_t next;       /* the place to resume reading from */
 	int64_t scan_at;    /* ms since 1970: no message can be had sooner */
 	uint64_t delivered; /* messages, each time */
 	uint64_t acked;
@@ -74,17 +74,17 @@ struct group_record {
 	int64_t expires;     /* ms since 1970: nothing times out sooner */
 	int64_t rewound;     /* the highest that next was before a rewind */
 	int64_t pin_epoch; /* grows when any consumer may find other messages */
-	int64_t checkpoint;    /* the place behind the last checkpoint, */
+	int64_t checkpoint;    /* the place after the last checkpoint, */
 	int64_t checkpoint_ms; /* when it was written, */
 	int64_t finished;      /* and the messages that are done since */
 	struct rate rate;      /* of deliveries */
 };
 
 /*
- * Read a subscription, and lock it; the key gets its stream_len if it has none,
- * and whether it is filtered.
- * ERR_NO_EVENT: there is none.  ERR_TAKEN: there is one whose names are divided
- * in another way.  ERR_UNAVAILABLE: the table is not there yet.  ERR_CORRUPT.
+ * Read a group, and lock it; the key gets its stream_len if it has none, and
+ * whether it is filtered.  ERR_NO_EVENT: there is none.  ERR_TAKEN: there is
+ * one whose names are divided in another way.  ERR_UNAVAILABLE: the table is
+ * not there yet.  ERR_CORRUPT.
  */
 enum err tbl_groups_get(
     struct txn *, struct group_key *, struct group_record *);
@@ -93,9 +93,9 @@ enum err tbl_groups_put(
 enum err tbl_groups_delete(struct txn *, const struct group_key *);
 
 /*
- * The next one whose key stands behind *k and begins with prefix, in the order
- * of keys, those with a filter last; k all zero: the first.  ERR_NO_EVENT:
- * there is none.
+ * The next one whose key sorts after *k and begins with prefix, in the order of
+ * keys, those with a filter last; k all zero: the first.  ERR_NO_EVENT: there
+ * is none.
  *
  * No cursor stays open in between.  Outside of a transaction each cursor locks
  * by itself, and who held one while he read another could wait for a writer who

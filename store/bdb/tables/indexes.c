@@ -17,10 +17,10 @@
 
 #define REVISION_KEY slice("\0\176", 2)
 
-/* Stands before the length in the supplement.  All marks sort below it. */
+/* Precedes the length in the supplement.  Backfill keys all sort below it. */
 static const unsigned char supplement[] = {0, 255};
 
-/* Write what stands before the length; returns how many bytes that is. */
+/* Write what precedes the length; returns how many bytes that is. */
 static size_t
 put_prefix(unsigned char *raw, enum index_kind kind, uint64_t rule)
 {
@@ -185,7 +185,7 @@ index_block_add(struct index_block *b, const struct index_entry *e)
 	b->n++;
 }
 
-/* False: what comes is no entry behind the last one. */
+/* False: the bytes are not an entry after the last one. */
 static bool
 read_entry(struct slice *rest, uint64_t last, struct index_entry *e)
 {
@@ -256,7 +256,7 @@ read_key(struct slice raw, struct index_key *k, uint64_t *number)
 	return tbl_number_read(slice_from(raw, k->n), number);
 }
 
-/* What the cursor stands on; its value is read to the block. */
+/* The cursor's current row; its value is read into the block. */
 static enum err
 read_block(
     const struct tbl_cursor *c, struct index_key *k, struct index_block *b)
@@ -267,7 +267,7 @@ read_block(
 	return e == ERR_OK ? check_block(b) : e;
 }
 
-/* Make up a block of holes, if the number lies in such a gap. */
+/* Make up a block of gaps, if it is one of those that are not stored. */
 static enum err
 find_gap(struct txn *tx, const struct index_key *k, uint64_t number,
     struct index_block *b)
@@ -437,7 +437,7 @@ tbl_indexes_revise(struct txn *tx)
 	    tx, TABLE_INDEXES, REVISION_KEY, tbl_number(raw, revision + 1));
 }
 
-/* No block has the greatest number, so the last one stands before it. */
+/* No block has the greatest number, so the last one sorts before it. */
 static enum err
 find_last(struct txn *tx, const struct index_key *k, struct index_block *b)
 {
@@ -474,7 +474,7 @@ tbl_indexes_last(
 	return e;
 }
 
-/* Behind all blocks of an index stands the next one. */
+/* The next index follows all blocks of this one. */
 enum err
 tbl_indexes_next(
     struct txn *tx, const struct index_rule *rule, struct index_key *k)
@@ -495,7 +495,7 @@ tbl_indexes_next(
 								 : e;
 }
 
-/* A key behind this index, and behind its like if it could not be retired. */
+/* A key after this index, and after its like if it could not be retired. */
 static struct slice
 make_key_after(unsigned char raw[KEY_MAX], const struct index_key *k)
 {

@@ -1,30 +1,30 @@
 /*
- * indexes - which events stand in each index, in blocks.
+ * indexes - which events are in each index, in blocks.
  *
  *   key     kind 1 | length 1 | name | block v
  *   value   for each entry: position v | stream id v | number v
  *
- * with v as varint.h says.  A name of more than INDEX_NAME_MAX bytes stands as
- * the first 16 bytes of its SHA-256, with 255 for its length, so that an event
- * type or id may be as long as it likes.  Entry n stands in block n / 64; of an
- * entry's position only what it is more than the one before it is written.
+ * with v as varint.h says.  A name of more than INDEX_NAME_MAX bytes is stored
+ * as the first 16 bytes of its SHA-256, with 255 for its length, so that an
+ * event type or id may be as long as it likes.  Entry n is in block n / 64; of
+ * an entry's position only the difference from the previous one is written.
  * Blocks are full but for the last, which grows in place: so an append changes
  * one row of each of its indexes, and most entries cost 4 to 6 bytes.
  *
- * After a move (move.h) or an erasure a number may have no entry.  Such a
- * hole has the stream id 0, and may repeat the position before it.  After a
- * block that ends with a hole, blocks that would hold nothing else need not be
- * stored.
+ * After a move (move.h) or an erasure a number may have no entry.  Such a gap
+ * has the stream id 0, and may repeat the position before it.  After a block
+ * that ends with a gap, blocks that would hold nothing else need not be stored.
  *
- * The table came after layout 2: see backfill.h.  Its mark is that of the
- * default rules.  Under another rule (index_rule.h) the keys begin with
+ * The table came after layout 2: see backfill.h.  Its backfill position is that
+ * of the default rules.  Under another rule (index_rule.h) the keys begin with
  *
  *   128 + kind 1 | rule 8
  *
- * in place of the kind, and the rule's own mark has that behind a NUL as key.
- * The supplement (store/index/entry.h) has NUL and 255 there: versions that
- * know nothing of it do not look at keys that begin with a NUL.  It came
- * together with tags, and shares the mark of their default rule, NUL | kind.
+ * in place of the kind, and the rule's own backfill position has NUL and that
+ * as its key.  The supplement (store/index/entry.h) has NUL and 255 there:
+ * versions that know nothing of it do not look at keys that begin with a NUL.
+ * It came together with tags, and shares the backfill position of their default
+ * rule, NUL | kind.
  *
  * The row NUL | 126 has the table's revision v: see retired.h.  The row
  * NUL | 125 is that of time_runs.h.
@@ -97,13 +97,13 @@ bool tbl_indexes_key_has_rule(
 /* What the index is of, which points into the key.  False: it was too long. */
 bool tbl_indexes_key_name(const struct index_key *, struct slice *name);
 
-/* Empty it and give it a number.  It keeps its last position, for holes. */
+/* Empty it and give it a number.  It keeps its last position, for gaps. */
 void index_block_begin(struct index_block *, uint64_t number);
 
-/* Add holes until it has n entries. */
+/* Add gaps until it has n entries. */
 void index_block_pad(struct index_block *, unsigned int n);
 
-/* It has room, and the entry comes behind its last one. */
+/* The block is not full, and the entry comes after its last one. */
 void index_block_add(struct index_block *, const struct index_entry *);
 
 /* Its n entries. */
@@ -124,7 +124,7 @@ enum err tbl_indexes_put(
 enum err tbl_indexes_delete(
     struct txn *, const struct index_key *, uint64_t number);
 
-/* The mark of a rule, as backfill.h says. */
+/* A rule's backfill position: see backfill.h. */
 enum err tbl_indexes_get_backfill(
     struct txn *, const struct index_rule *, uint64_t *position);
 enum err tbl_indexes_put_backfill(
@@ -138,8 +138,8 @@ enum err tbl_indexes_next(
     struct txn *, const struct index_rule *, struct index_key *);
 
 /*
- * Walk the blocks of all indexes in the order of keys, from behind that of key
- * and number on; all if key is empty, and from its first block if number is
+ * Walk the blocks of all indexes in the order of keys, starting after that of
+ * key and number; all if key is empty, and from its first block if number is
  * UINT64_MAX.  What is returned other than ERR_OK ends the walk and is
  * returned.  ERR_CORRUPT: a row is damaged.
  */

@@ -31,8 +31,8 @@ message_differs(const struct message *m, const struct message *before)
 }
 
 /*
- * The holder shares a field with due, so that versions before 0.4 can read the
- * row.  To them a message in flight has timed out, and a reserved one is due.
+ * The assignee shares a field with due, so that versions before 0.4 can read
+ * the row.  To them a message in flight has timed out; a reserved one is due.
  */
 static uint64_t
 pack_due(const struct message *m)
@@ -131,7 +131,7 @@ decode_block(struct message_block *b, struct slice rest)
 	return b->n > 0 ? ERR_OK : ERR_CORRUPT;
 }
 
-/* A cursor among the blocks of a subscription. */
+/* A cursor among the blocks of a group. */
 struct blocks {
 	struct tbl_cursor cursor;
 	unsigned char key[KEY_MAX], value[GROUP_ROW_MAX];
@@ -148,7 +148,7 @@ blocks_begin(struct blocks *w, struct txn *tx, const struct group_key *k,
 	    make_block_key(w->key, k, number, &w->prefix));
 }
 
-/* ERR_NO_EVENT: the cursor stands behind the last one. */
+/* ERR_NO_EVENT: the cursor is past the last one. */
 static enum err
 blocks_read(const struct blocks *w, struct message_block *b)
 {

@@ -3,12 +3,12 @@
  *
  *   key     2 | stream :: name | NUL | place / 32 v
  *   value   for each message: place % 32 and flags 1 | retries v |
- *           due and holder v | source v | event id 16
+ *           due and assignee v | source v | event id 16
  *
- * These rows are in the table of groups.h, and have the same 0 in
- * front if the group has a filter.  All other messages below the group's next
- * place are done.  So a request changes few rows, however many messages it is
- * about, and what is done takes no room.
+ * These rows are in the table of groups.h, and have the same 0 in front if the
+ * group has a filter.  All other messages below the group's next place are
+ * done.  So a request changes few rows, however many messages it is about, and
+ * what is done takes no space.
  */
 #ifndef STORE_BDB_TABLES_MESSAGES_H
 #define STORE_BDB_TABLES_MESSAGES_H
@@ -33,9 +33,8 @@ struct message {
 	enum message_state state;
 	uint32_t retries;
 	/*
-	 * In ms since 1970.  If it is out: its delivery plus the group's
-	 * timeout, or INT64_MAX from a version before 0.4.  Else it waits until
-	 * then.
+	 * In ms since 1970.  In flight: its delivery plus the group's timeout,
+	 * or INT64_MAX from a version before 0.4.  Else it waits until then.
 	 */
 	int64_t due;
 	uint64_t source; /* see group_feed_order_key() */
@@ -72,7 +71,7 @@ struct messages_search {
 enum err tbl_messages_find(struct txn *, const struct group_key *,
     const struct messages_search *, struct message_block *);
 
-/* How many blocks there are, of all subscriptions. */
+/* How many blocks there are, of all groups. */
 enum err tbl_messages_count(struct txn *, uint64_t *n);
 
 /* Write a block; one without messages is deleted. */

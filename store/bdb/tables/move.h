@@ -6,7 +6,7 @@
  *
  *   key     "move"
  *   value   the numbers of struct move, 8 bytes each | selection 16 |
- *           has_offsets 1 | place | NUL | source
+ *           has_offsets 1 | checkpoint | NUL | source
  */
 #ifndef STORE_BDB_TABLES_MOVE_H
 #define STORE_BDB_TABLES_MOVE_H

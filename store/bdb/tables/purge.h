@@ -2,8 +2,8 @@
  * purge - the last purge that was requested, and whether it may begin.
  *
  * It is a row of the table of indexes, so it reaches every node, and outlives
- * the master.  Older versions pass over keys there that begin with NUL, but
- * would take an unknown row of the counters for damage.
+ * the master.  Older versions skip keys there that begin with NUL, but would
+ * mistake an unknown row of the counters for damage.
  *
  *   key     NUL, 127
  *   value   requested 8 | ready 8

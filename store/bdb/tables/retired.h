@@ -2,7 +2,7 @@
  * retired - the calls of indexes.c by which a name leaves the table.
  *
  * The index of a tag or correlation id whose events are all gone is retired: it
- * stands under its digest, like one with a long name, and has only holes.
+ * is stored under its digest, like one with a long name, and has only gaps.
  * Readers do not find it.  Its next entry brings it back under its name.
  */
 #ifndef STORE_BDB_TABLES_RETIRED_H
@@ -21,7 +21,7 @@ bool tbl_indexes_shows_content(struct slice start);
 
 /*
  * Retire an index, or bring it back.  Only its first and last block may be
- * stored.  The new key gets as many holes as the old one had numbers.
+ * stored.  The new key gets as many gaps as the old one had numbers.
  * ERR_NO_EVENT: there is no such index.
  */
 enum err tbl_indexes_rename(
@@ -31,10 +31,10 @@ enum err tbl_indexes_rename(
 enum err tbl_indexes_next_named(struct txn *, struct index_key *);
 
 /*
- * The revision counts the transactions that have taken entries away.  They need
+ * The revision counts the transactions that have removed entries.  They need
  * not move the next position, so whoever remembers blocks must watch both.
- * While it is 0, no index has been retired.
- * ERR_UNAVAILABLE: the table is not there.  ERR_CORRUPT.
+ * While it is 0, no index has been retired.  ERR_UNAVAILABLE: the table is not
+ * there.  ERR_CORRUPT.
  */
 enum err tbl_indexes_get_revision(struct txn *, uint64_t *revision);
 enum err tbl_indexes_revise(struct txn *);

@@ -5,7 +5,7 @@
  * list.
  *
  * To add a table, add a line here and one in schema.c, with is_later.  Write a
- * file tbl_<name> that knows its keys.  If it has rows for events, write them
+ * module here that knows its keys.  If it has rows for events, write them
  * in store/write/rows.  A store, a backup or a master of an older version
  * does not have the table: upgrade.h says how it is filled.
  */
@@ -26,7 +26,7 @@ enum table {
 	TABLES
 };
 
-/* Arrays have room for so many tables. */
+/* The size of arrays that are indexed by table. */
 #define TABLES_MAX 16
 
 struct table_kind {

@@ -6,7 +6,7 @@
  *   key     NUL | 125
  *   value   for each run: position 8 | min 8 | max 8 | skew 8; then end 8
  *
- * end is the row's mark (backfill.h).  store/index/time_runs.h has the rules.
+ * end is the row's backfill position.  store/index/time_runs.h has the rules.
  */
 #ifndef STORE_BDB_TABLES_TIME_RUNS_H
 #define STORE_BDB_TABLES_TIME_RUNS_H

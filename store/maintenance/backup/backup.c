@@ -109,8 +109,7 @@ struct work {
 	struct backup *b;
 	struct manifest old, next;
 	bool has_old;
-	bool continues_old; /* the store is that backup's cluster, and no older
-			     */
+	bool continues_old; /* the same cluster as that backup, and no older */
 	char *folder;       /* of next */
 	char reason[400];   /* why an increment does not fit */
 

@@ -1,7 +1,7 @@
 /*
  * backup - a copy of a store in use, and what was written since.
  *
- * Manifest.h says what a backup looks like.
+ * manifest.h says what a backup looks like.
  *
  * A full backup copies the tables first, page by page, and then the log from
  * what recovery needed before on; recovery makes one state of them: that of

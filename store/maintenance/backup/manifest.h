@@ -38,8 +38,7 @@ struct sha256_ctx; /* nettle's */
 struct manifest {
 	unsigned int folder;  /* the number in its name, from 1 on */
 	char id[ENV_ID_SIZE]; /* of the store */
-	/* In a cluster: its id, and the last entry that is surely in it; else
-	 * 0. */
+	/* A cluster's id, and the last entry that is surely in it; else 0. */
 	uint64_t cluster, applied;
 	int64_t full_at; /* ticks: when the tables had been copied */
 	int64_t at;      /* ticks: what was committed then is in it */

@@ -28,7 +28,7 @@ struct progress {
 	struct erase_counts counts; /* with that change */
 	struct buf streams;         /* a bit for each id that was counted */
 	bool has_started;
-	uint64_t end; /* the position behind the last change */
+	uint64_t end; /* the position after the last change */
 };
 
 static void
@@ -225,7 +225,7 @@ submit_copies(struct progress *p, const struct erase *request)
 }
 
 /*
- * Whether to carry out a deletion, whose expected version is that of an erased
+ * Whether to execute a deletion, whose expected version is that of an erased
  * result.  ERR_TAKEN: the stream is no partition's, or it shows other results.
  */
 static enum err

@@ -46,7 +46,7 @@ struct erase {
 
 /*
  * Checks no right.  When it returns ERR_OK, this node has applied all of it.
- * After a failure a part may be erased, and it is safe to repeat.
+ * After a failure a part may be erased, and it is safe to retry.
  *
  * ERR_DELETED: $erasures is deleted for good.  Else as erasure_scan_read(),
  * transaction_read(), submit_catch_up() and submit_change().

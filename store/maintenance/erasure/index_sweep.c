@@ -20,7 +20,7 @@
 
 /* How far the sweep has come.  A transaction works on a copy. */
 struct progress {
-	struct index_key key; /* of the index that is being looked at */
+	struct index_key key; /* of the index that is being inspected */
 	uint64_t blocks_left; /* of that index, from the newest down */
 	bool is_done;
 	size_t found, retired; /* in sweep->unused */
@@ -108,7 +108,7 @@ find_unused(struct txn *tx, void *arg)
 }
 
 /*
- * A tbl_indexes_each_f that takes an index apart from the front, so that it is
+ * A tbl_indexes_each_f that dismantles an index from the front, so that it is
  * whole after each block.  ERR_TOO_LARGE: enough for one transaction.
  * ERR_NO_EVENT ends the walk.
  */

@@ -6,7 +6,7 @@
  * digest (store/bdb/tables/indexes.h).  A rule that has been replaced is
  * treated like any other, so it still has its numbers if it is set again.
  *
- * Only the master can sweep.  Its transactions are small, and it rests between
+ * Only the master can sweep.  Its transactions are small, and it pauses between
  * them while others append.  A sweep may be broken off after any of them.
  */
 #ifndef STORE_MAINTENANCE_ERASURE_INDEX_SWEEP_H
@@ -19,9 +19,9 @@
 struct env;
 
 /*
- * Look at every such index once.  go_on is asked before each transaction.
- * ERR_UNAVAILABLE: it said no.  ERR_CORRUPT: a row of the indexes is damaged.
- * ERR_DISK_FULL, and the errors of txn_run_once().
+ * Inspect every such index once.  proceed is called before each transaction.
+ * ERR_UNAVAILABLE: it returned false.  ERR_CORRUPT: a row of the indexes is
+ * damaged.  ERR_DISK_FULL, and the errors of txn_run_once().
  */
 enum err index_sweep_run(struct env *, bool (*proceed)(void *), void *arg);
 

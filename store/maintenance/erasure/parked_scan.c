@@ -15,7 +15,7 @@
 #define MAX_READS 256 /* messages or streams in one snapshot */
 #define MAX_LINKS 4   /* from a message to its event */
 
-/* When a transaction is repeated, it goes on where it had come to. */
+/* A transaction that is retried continues where it left off. */
 struct progress {
 	struct parked_scan *scan;
 	struct page *page;

@@ -30,8 +30,7 @@ struct parked_scan {
 	struct page *names; /* holds the names in found */
 };
 
-/* Call parked_scan_fini() whatever the result.  Returns as transaction_read().
- */
+/* Returns as transaction_read().  Always call parked_scan_fini(). */
 enum err parked_scan_run(struct store *, struct parked_scan *);
 void parked_scan_fini(struct parked_scan *);
 

@@ -1,5 +1,5 @@
 /*
- * partition_sweep - take the names of partitions out of the table of streams.
+ * partition_sweep - remove the names of partitions from the table of streams.
  *
  * Projections name streams after partitions, which are values from events.
  * Once such a stream is soft-deleted and scavenged, its last metadata is

@@ -55,10 +55,9 @@
 
 struct event_line {
 	struct slice stream;
-	bool is_next;       /* the line says only which number comes next:
-			       event.number */
-	bool is_apart;      /* a link without an entry in its category */
-	bool has_position;  /* event.position is the source's */
+	bool is_next;      /* the line has only the next number: event.number */
+	bool is_apart;     /* a link without an entry in its category */
+	bool has_position; /* event.position is the source's */
 	struct event event; /* its data and metadata may be empty */
 };
 

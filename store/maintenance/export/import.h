@@ -51,8 +51,7 @@ struct import {
 	int fd;                 /* to read from */
 	size_t max_event_bytes; /* data and metadata of an event */
 	import_progress_f *on_progress;
-	void (*on_warning)(
-	    const char *sentence); /* before anything is written */
+	void (*on_warning)(const char *sentence); /* before any write */
 	void *arg;
 
 	/* How far it is. */

@@ -62,8 +62,7 @@ struct item {
 	int64_t created;
 	uint64_t position;   /* the source's, or NO_POSITION */
 	struct new_event ne; /* without a record if is_next */
-	bool has_namesake;   /* the account that it made: see
-				store/access/login_conflict.h */
+	bool has_conflict;   /* of its account: see login_conflict.h */
 	char *refusal;       /* why it was left out; NULL: it was not */
 };
 
@@ -258,34 +257,34 @@ go_on_at(struct import_batch *b, const struct item *it)
 }
 
 /*
- * Look whether an account has a namesake.  It is imported all the same, since
- * the export of a store that has such accounts must be importable as a whole,
- * but the user is told.
+ * Check whether an account has a login conflict.  It is imported all the same,
+ * since the export of a store that has such accounts must be importable as a
+ * whole, but the user is told.
  */
 static enum err
-look_for_namesake(struct import_batch *b, struct item *it)
+check_login_conflict(struct import_batch *b, struct item *it)
 {
 	char why[LOGIN_CONFLICT_WHY_SIZE];
 	enum err e;
 
-	it->has_namesake = false;
+	it->has_conflict = false;
 	if (!name_is_account(b->target->name) ||
 	    it->number == EVENT_NUMBER_TOMB ||
 	    b->target->record.last >= b->target->record.first)
 		return ERR_OK;
 	e = login_conflict_check(b->rows.tx, b->target->name, why);
-	it->has_namesake = e == ERR_TAKEN;
+	it->has_conflict = e == ERR_TAKEN;
 	return e == ERR_TAKEN ? ERR_OK : e;
 }
 
 static void
-tell_of_namesakes(const struct import_batch *b)
+report_login_conflicts(const struct import_batch *b)
 {
 	char quoted[LOG_QUOTE_SIZE];
 	size_t i;
 
 	for (i = 0; i < b->n; i++)
-		if (b->items[i].has_namesake)
+		if (b->items[i].has_conflict)
 			log_warn("import",
 			    "stream=%s is an account whose login differs from "
 			    "another only in case: each has the permissions of "
@@ -315,12 +314,11 @@ add_event(struct import_batch *b, struct item *it, bool is_double)
 	enum err e;
 
 	if ((e = save_consulted(b, it)) != ERR_OK ||
-	    (e = look_for_namesake(b, it)) != ERR_OK)
+	    (e = check_login_conflict(b, it)) != ERR_OK)
 		return e;
 	if (defers_id(b, it))
 		rows_defer_id(b->target, it->number);
-	/* An account that replaces the store's own counts as already present.
-	 */
+	/* An account that replaces the store's own counts as present. */
 	if (it->position < b->preserving.vacated &&
 	    first_events_are_in(it->stream))
 		b->counts.skipped++;
@@ -652,7 +650,7 @@ import_batch_write(struct import_batch *b, struct store *st,
 	b->wakeup = store_wakeup(st);
 	if ((e = transaction_write(st, write_items, b)) == ERR_OK) {
 		indexing_confirm(b->rows.indexing);
-		tell_of_namesakes(b);
+		report_login_conflicts(b);
 	}
 	*counts = b->counts;
 	counts->end = b->rows.next.position;

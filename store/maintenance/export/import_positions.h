@@ -24,7 +24,7 @@ struct rows;
  * the next position is at least the move's end.
  */
 struct import_move {
-	struct move move; /* without a source, the stored place stays */
+	struct move move; /* without a source, the stored checkpoint stays */
 	uint64_t floor;   /* see store/bdb/tables/counters.h; 0: just the end */
 };
 

@@ -15,7 +15,7 @@ struct event_line;
  * it another.  Metadata that was ignored keeps its bytes and gets
  * EVENT_IGNORED; anything else is rewritten into memory, which the caller
  * frees.  A document whose effect is unknown, or beyond Rill's limits, is left
- * for metadata_is_usable() to judge.
+ * for metadata_is_usable() to check.
  *
  * Returns what was done, as the end of a sentence about the event; NULL:
  * nothing.

@@ -18,7 +18,7 @@
 #include "store/read/source.h"
 
 #define PAGE_BYTES  ((size_t)1 << 20)
-#define PAGE_BLOCKS 20000 /* that are looked at */
+#define PAGE_BLOCKS 20000 /* that are scanned */
 
 static enum err
 identify_store(struct txn *tx, struct guid *id)
@@ -195,7 +195,7 @@ numbering_print_index(struct buf *b, const struct index_key *key)
 	buf_add_char(b, '"');
 }
 
-/* ERR_NO_EVENT: no link to the entry's event stands at its position. */
+/* ERR_NO_EVENT: no link to the entry's event is at its position. */
 static enum err
 find_link(struct txn *tx, const struct index_entry *entry)
 {
@@ -233,7 +233,7 @@ print_target(struct txn *tx, struct buf *b, const struct index_entry *entry)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* Cut a block off at a position, and before holes that later blocks imply. */
+/* Cut a block off at a position, and before gaps that later blocks imply. */
 static enum err
 trim_block(struct txn *tx, const struct index_key *key, struct index_block *b,
     uint64_t end)
@@ -247,7 +247,7 @@ trim_block(struct txn *tx, const struct index_key *key, struct index_block *b,
 		b->n--;
 	if (b->n == INDEX_BLOCK && index_entry_is_gap(&entries[b->n - 1]))
 		e = tbl_indexes_get(tx, key, b->number + 1, &next);
-	/* A hole that repeats a position only pads. */
+	/* A gap that repeats a position only pads. */
 	while (b->n > 0 && index_entry_is_gap(&entries[b->n - 1]) &&
 	       (e == ERR_OK || (b->n > 1 && entries[b->n - 1].position ==
 						entries[b->n - 2].position)))

@@ -10,7 +10,7 @@
  *
  * An entry is its number, its position, and the stream and number of the event
  * that it shows, which may be gone; then true, if it shows that through a
- * stored link.  Holes are left out, except that one at the end of the index has
+ * stored link.  Gaps are left out, except that one at the end of the index has
  * a number and a position.  An index whose name the table does not keep, or
  * which has a rule, is named by its key in hexadecimal.
  *
@@ -39,16 +39,14 @@ struct import_move;
 #define NUMBERING_BLOCK  "$index"
 #define NUMBERING_END    "$end"
 
-#define NUMBERING_MAX_POSITION                         \
-	(UINT64_C(3) << 46) /* leaves room for appends \
-			     */
+/* Leaves positions for appends. */
+#define NUMBERING_MAX_POSITION (UINT64_C(3) << 46)
 
 struct numbering_header {
 	struct guid store;   /* derived from its first event */
 	uint64_t end;        /* the next position */
 	uint64_t events_end; /* after the last event that exists */
-	uint64_t floor, irregular_end,
-	    unindexed_end; /* see import_positions.h */
+	uint64_t floor, irregular_end, unindexed_end; /* of the move */
 	bool has_offsets;
 	bool is_migrated; /* not printed */
 };
@@ -107,7 +105,7 @@ struct numbering_slot {
 	uint64_t offset; /* where the caller keeps it; rises within an index */
 };
 struct numbering_queue {
-	struct buf slots; /* the caller adds all before taking any, and frees */
+	struct buf slots; /* the caller fills it before any pop, and frees it */
 	size_t popped;
 	bool is_sorted;
 };

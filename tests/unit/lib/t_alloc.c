@@ -32,7 +32,7 @@ count_addresses(void)
 	return pages * (size_t)sysconf(_SC_PAGESIZE);
 }
 
-/* Take all that there is, in ever smaller blocks. */
+/* Allocate all that there is, in ever smaller blocks. */
 static void
 use_up_memory(void)
 {

@@ -5,7 +5,7 @@
 #include "store/maintenance/keeper.h"
 #include "tests/unit/fixtures/store.h"
 
-/* Where it settles, if so many pages change for each KiB of log, up to most. */
+/* Where it converges, if so many pages change per KiB of log, up to max. */
 static uint32_t
 converge(uint64_t pages, uint64_t max)
 {

@@ -7,7 +7,7 @@
 
 #define HIDDEN 1000 /* events, for several transactions */
 
-/* How often a pass asked whether to go on, and how often it slept before. */
+/* How often a pass asked whether to continue, and how often it slept before. */
 struct course {
 	struct fixture *f;
 	bool is_busy; /* an append comes between any two transactions */

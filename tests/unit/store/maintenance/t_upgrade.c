@@ -80,7 +80,7 @@ upgrade(struct fixture *f, uint64_t *events)
 
 struct count {
 	uint64_t rows, backfill, end;
-	uint64_t below; /* rows of $all that stand before the mark */
+	uint64_t below; /* rows of $all below the backfill position */
 };
 
 static enum err

@@ -50,7 +50,7 @@ settings_survive_being_written(void **state)
 	assert_true(slice_is(group_settings_acl(&back), "[\"a\", \"b\"]"));
 }
 
-/* Such versions take a strategy that they do not know for damage. */
+/* Such versions mistake a strategy that they do not know for damage. */
 static void
 versions_without_filters_refuse_settings_that_have_one(void **state)
 {

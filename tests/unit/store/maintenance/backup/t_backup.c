@@ -111,8 +111,8 @@ append(struct copied *c, size_t n)
 }
 
 /*
- * A backup_progress_f: the disk takes its time, and the store goes on.  All of
- * its files grow.
+ * A backup_progress_f: the disk takes its time, and the store keeps running.
+ * All of its files grow.
  */
 static bool
 write_meanwhile(void *arg, const struct backup *b)
@@ -245,7 +245,7 @@ an_increment_brings_a_table_that_came_since(void **state)
 	assert_int_equal(check_restored(c), ERR_OK);
 }
 
-/* The log does not tell any more how the table came to be. */
+/* The log no longer shows how the table came to be. */
 static void
 lose_first_log(struct copied *c)
 {
