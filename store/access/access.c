@@ -32,8 +32,7 @@ struct rule {
 				   the right */
 	enum access_source source;
 	bool is_under_policy; /* only for those of policies_include() */
-	struct slice
-	    tag; /* if not empty, rule_apply() has yet to find the list */
+	struct slice tag; /* if set, rule_apply() has yet to find the list */
 };
 
 static const struct rule closed_by_policy = {
@@ -267,8 +266,7 @@ struct requirements {
 	const struct identity *who;
 	const struct defaults *defaults;
 	const struct policies *policies;
-	struct rule
-	    strictest; /* the one that denies, else one that is not public */
+	struct rule strictest; /* one that denies, else a non-public one */
 };
 
 static enum err

@@ -22,8 +22,7 @@ struct search {
 	char name[NAME_MAX_ACCOUNT]; /* the name that the search has come to, as
 					long as own */
 	char next[STREAM_MAX_META_NAME];
-	size_t
-	    next_n; /* length of next, the first stream behind name; 0: none */
+	size_t next_n; /* of next, the first stream after name; 0: none */
 };
 
 /*

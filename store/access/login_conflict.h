@@ -2,9 +2,9 @@
  * login_conflict - accounts whose logins differ in nothing but capitals.
  *
  * Access lists do not tell such logins apart, so each of these accounts has the
- * rights of all of them.  Therefore no account is made beside a namesake.
- * Accounts that a store has from before this rule go on as they were.  A store
- * with exact names (case_sensitivity.h) has no such rule.
+ * rights of all of them.  Therefore no account is created if its login
+ * conflicts with another.  Accounts that a store has from before this rule stay
+ * as they were.  A case-sensitive store (case_sensitivity.h) has no such rule.
  */
 #ifndef STORE_ACCESS_LOGIN_CONFLICT_H
 #define STORE_ACCESS_LOGIN_CONFLICT_H
@@ -20,8 +20,8 @@ struct txn;
 
 /*
  * Check that an account may be made in this stream, whose name is
- * $user-<login>.  ERR_TAKEN: it has a namesake, and why is a sentence with its
- * login.  Else the error that reading the tables ended with.
+ * $user-<login>.  ERR_TAKEN: another account conflicts, and why is a sentence
+ * with its login.  Else the error that reading the tables ended with.
  */
 enum err login_conflict_check(
     struct txn *, struct slice stream, char why[LOGIN_CONFLICT_WHY_SIZE]);

@@ -55,8 +55,7 @@ bool policies_are_in(struct slice stream);
 enum err policies_read(struct txn *, struct policies **);
 void policies_free(struct policies **);
 
-/* Whether "$all" has a right, such as "$r", to a stream that is no metastream.
- */
+/* Whether "$all" has a right, such as "$r", to a stream (no metastream). */
 bool policies_leave_open(
     const struct policies *, struct slice stream, const char *right);
 

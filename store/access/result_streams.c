@@ -21,7 +21,7 @@
 
 /*
  * Whose sources one reader may read.  A page can lead to thousands of streams
- * of one projection, and each check can look at thousands of sources.
+ * of one projection, and each check can inspect thousands of sources.
  */
 struct result_cache {
 	struct {
@@ -439,8 +439,7 @@ check_ends(struct check *c, struct page *pg)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* Whether it has the list that projections give the system streams they make.
- */
+/* Whether it has the ACL that projections give their system streams. */
 static bool
 has_generated_acl(struct slice name, struct slice acl)
 {

@@ -22,7 +22,7 @@ struct search {
 	size_t examined;
 };
 
-/* A stream that does not exist is judged by its ACLs all the same. */
+/* A stream that does not exist is checked against its ACLs all the same. */
 static enum err
 check_stream(struct txn *tx, const struct identity *who, struct slice name)
 {

@@ -1,5 +1,5 @@
 /*
- * backlog - how many messages a group has never handed out.
+ * backlog - how many messages a group has never delivered.
  *
  * The distance between two places does not tell.  After a migration, positions
  * are the source's byte offsets, and an index has numbers without entries.

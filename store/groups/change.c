@@ -22,7 +22,7 @@ check_tasks(struct task *t, struct append_batch *batch, enum judgement *all)
 	return ERR_OK;
 }
 
-/* A repeat succeeds whatever has matched since, its own events included. */
+/* A retry succeeds whatever has matched since, its own events included. */
 static enum err
 check_condition(
     const struct change *c, struct append_batch *batch, enum judgement *all)
@@ -41,7 +41,7 @@ check_condition(
 	return e;
 }
 
-/* Judge all of it before anything is written. */
+/* Check all of it before anything is written. */
 static enum err
 apply_several(const struct change *c, struct append_batch *batch)
 {

@@ -17,9 +17,9 @@ struct condition;
 struct erasure;
 
 struct change {
-	struct append *appends;      /* to streams that differ; NULL: none */
-	struct task *tasks;          /* beside appends each is a TASK_ACK */
-	struct condition *condition; /* of the appends, by who asks; or NULL */
+	struct append *appends;        /* to streams that differ; NULL: none */
+	struct task *tasks;            /* beside appends each is a TASK_ACK */
+	struct condition *condition;   /* with the appends' rights; or NULL */
 	const struct erasure *erasure; /* beside one append alone; or NULL */
 	/*
 	 * Beside one append alone; or NULL.  If this is true when its turn
@@ -29,12 +29,12 @@ struct change {
 };
 
 /*
- * Carry it out in a transaction.  Each append and task has its outcome then.
+ * Execute it in a transaction.  Each append and task has its outcome then.
  * Returns as append_apply() does.
  */
 enum err change_apply(const struct change *, struct append_batch *);
 
-/* What came of the whole: ERR_OK if all was written. */
+/* The overall outcome: ERR_OK if all was written. */
 enum err change_outcome(const struct change *);
 
 /*

@@ -73,7 +73,7 @@ checkpoint_remaining(const struct open_group *g)
 	return (max > 0 ? max : 1) - g->rec.finished;
 }
 
-/* If somebody has deleted the stream for good, the group goes on without it. */
+/* If the stream has been hard-deleted, the group continues without it. */
 static enum err
 append_json(struct open_group *g, struct slice stream, const char *type,
     struct slice json)

@@ -28,10 +28,10 @@ char *checkpoint_print(
 /* The number in that text, for a place in $all; 0 for -1. */
 uint64_t checkpoint_position(int64_t place);
 
-/* The first place that is not done.  Needs no origin. */
+/* The first place that is not done.  Needs no feed. */
 enum err checkpoint_find(struct open_group *, int64_t *place);
 
-/* Whether enough time has passed for one.  Needs no origin. */
+/* Whether enough time has passed for one.  Needs no feed. */
 enum err checkpoint_is_due(struct open_group *, bool *is_due);
 
 /* How many more messages may be done before one is due at once. */

@@ -6,11 +6,11 @@
  *   {"group":"billing","stream":"order-42","settings":{...},"next":"17",
  *    "unanswered":["12","15"]}
  *
- * next is the first event that was never handed out, and is not there if that
- * is yet to come; unanswered are those that were, and that nobody has answered
- * for.  Of a stream they are numbers.  Of an index or $all, whose places may be
- * others in another store, they are events, such as "17@order-42".  A paused
- * group also has "paused":true.
+ * next is the first event that was never delivered, and is not there if that is
+ * yet to come; unanswered are those that were, and that nobody has
+ * acknowledged.  Of a stream they are numbers.  Of an index or $all, whose
+ * places may be others in another store, they are events, such as
+ * "17@order-42".  A paused group also has "paused":true.
  */
 #ifndef STORE_GROUPS_EXPORT_H
 #define STORE_GROUPS_EXPORT_H

@@ -12,7 +12,7 @@
 #include "store/read/index_links.h"
 #include "store/read/link.h"
 
-/* Of a stream: events that are looked at for one reading, hidden or not. */
+/* Of a stream: events that are scanned in one read, hidden or not. */
 #define MAX_SCANNED 4096
 
 /* A group's own acl does not open the hidden events of $all. */
@@ -95,7 +95,7 @@ omit_own(const struct group_feed *f, struct page *pg, size_t from)
 	page_drop_last(pg, page_count(pg) - n);
 }
 
-/* Give the new entries the ids that answer for them. */
+/* Give the new entries their ack ids. */
 static void
 set_ack_ids(struct group_feed *f, struct page *pg, size_t from)
 {

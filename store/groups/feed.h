@@ -27,8 +27,8 @@ struct txn;
 struct group_feed {
 	struct txn *tx;
 	struct slice name;           /* as that of struct source */
-	const struct identity *who;  /* asks; what he may not read is not his */
-	const struct filter *filter; /* takes no others; NULL: takes all */
+	const struct identity *who;  /* gets only what it may read */
+	const struct filter *filter; /* NULL: accepts all */
 	bool resolves_links;
 	bool as_kurrentdb;
 	bool keeps_links;    /* it has bare links, or a tombstone, too */
@@ -49,8 +49,8 @@ struct group_feed {
 
 /*
  * Look it up; name, who and resolves_links are set.  A stream that is not there
- * has no places.  ERR_DENIED: who may not read it, unless with_right says that
- * he may.  ERR_BEHIND: an index is not complete.
+ * has no places.  ERR_DENIED: who may not read it, unless with_right grants the
+ * right.  ERR_BEHIND: an index is not complete.
  */
 enum err group_feed_open(struct group_feed *, struct txn *, bool with_right);
 
@@ -59,7 +59,8 @@ bool group_feed_is_index(const struct group_feed *);
 
 /*
  * Add at most n entries to the page, ascending, from a place on; next gets the
- * place to go on from.  They are read as the server sees them.  ERR_TOO_LARGE.
+ * place to continue from.  They are read as the server sees them.
+ * ERR_TOO_LARGE.
  */
 struct group_feed_walk {
 	int64_t from, next;
@@ -85,7 +86,7 @@ bool group_feed_may_link(const struct group_feed *);
 bool group_feed_is_bare_link(const struct group_feed *, const struct entry *);
 
 /*
- * ERR_DENIED: who asks may not read what this entry shows.  A bare link whose
+ * ERR_DENIED: the caller may not read what this entry shows.  A bare link whose
  * target alone is closed becomes unresolved, as in a read.
  */
 enum err group_feed_check_right(struct group_feed *, struct entry *);
@@ -96,8 +97,8 @@ bool group_feed_needs_one_right(
 
 /*
  * Resolve the page's links that only KurrentDB resolves, such as those into
- * indexes, with the rights of who asks.  They stay unresolved while such an
- * index is being built, or if the page has no room.
+ * indexes, with the rights of the caller.  They stay unresolved while such an
+ * index is being built, or if the page is full.
  */
 enum err group_feed_resolve_rest(const struct group_feed *, struct page *);
 

@@ -144,7 +144,7 @@ back_off(const struct group_settings *s, uint32_t retries)
 {
 	int64_t first = s->numbers[GROUP_RETRY_DELAY],
 		max = s->numbers[GROUP_MAX_RETRY_DELAY],
-		delay = first << (MIN(retries, 31));
+		delay = first << MIN(retries, 31);
 
 	if (max < first)
 		return first;

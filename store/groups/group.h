@@ -1,5 +1,5 @@
 /*
- * group - a subscription while a task is carried out.
+ * group - a consumer group that is open while a task is executed.
  */
 #ifndef STORE_GROUPS_GROUP_H
 #define STORE_GROUPS_GROUP_H
@@ -24,34 +24,33 @@ struct open_group {
 	struct group_key key;
 	struct group_record rec;
 	struct group_feed feed; /* open, except to delete or restart */
-	struct filter filter;   /* of the settings; the origin has it */
-	bool keeps_links;       /* for the origin, when it is opened */
+	struct filter filter;   /* of the settings; the feed has it */
+	bool keeps_links;       /* for the feed, when it is opened */
 	bool is_dry_run;        /* nothing may be written */
-	bool is_changed;        /* sub and roster are to be written */
+	bool is_changed;        /* rec and list are to be written */
 
 	struct consumer_list list;
 	struct pins pins;
 	bool has_new_pins;
-	struct consumer_slot
-	    *slot; /* of the task's consumer; NULL: it has none */
+	struct consumer_slot *slot;      /* of the task's consumer; or NULL */
 	struct consumer_record consumer; /* if it has one */
 };
 
 /*
- * Open the group's source, as its settings say, for who asks: see feed.h.
+ * Open the group's feed, as its settings say, for the caller: see feed.h.
  * stream is its name, which entries get, and must stay as long as their page.
  */
 enum err group_open(struct open_group *, struct slice stream,
     const struct identity *who, bool is_free);
 
-/* Read the roster and the pins; write whatever has changed. */
+/* Read the consumer list and the pins; write whatever has changed. */
 enum err group_load(struct open_group *);
 enum err group_save(struct open_group *);
 
-/* To be called at the end, whatever came of opening and loading it. */
+/* To be called at the end, even if opening or loading failed. */
 void group_close(struct open_group *);
 
-/* NULL: the holder is no connected consumer. */
+/* NULL: the assignee is not a connected consumer. */
 struct consumer_slot *group_slot(struct open_group *, uint32_t assignee);
 
 /*
@@ -64,7 +63,7 @@ void group_expire_at(struct open_group *, int64_t ms);
 
 /* The next four change a message, whose block the caller writes. */
 
-/* Take it from its holder, and off all counts. */
+/* Take it from its assignee, and off all counts. */
 void group_release(struct open_group *, struct message *);
 
 /* The same for one that is done, or parked. */

@@ -11,8 +11,8 @@ struct page;
 
 /*
  * Set the consumers and the messages of a status, which the caller frees in any
- * case.  Their texts are in the page.  The group's origin is opened again, with
- * the rights of whoever asks.
+ * case.  Their texts are in the page.  The group's feed is opened again, with
+ * the rights of the caller.
  */
 enum err in_flight_read(struct open_group *, const struct status_query *,
     struct status *, struct page *);

@@ -62,8 +62,7 @@ start_group(struct open_group *g)
 	g->rec.created = g->now;
 	g->rec.has_progress = g->task->has_progress;
 	g->is_changed = true;
-	/* In KurrentDB too, a new group from the end begins with a system
-	 * event. */
+	/* As in KurrentDB, a new group at the end starts on a system event. */
 	return g->feed.as_kurrentdb && g->feed.source.is_all
 		   ? checkpoint_prepare(g)
 		   : ERR_OK;

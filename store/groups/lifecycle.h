@@ -21,7 +21,7 @@ enum err lifecycle_change(struct open_group *);
 enum err lifecycle_delete(struct open_group *);
 
 /*
- * Drop the consumers, take back all messages, and reset their retry counts.  A
+ * Drop the consumers, reclaim all messages, and reset their retry counts.  A
  * pause and the delays of waiting messages stay.
  */
 enum err lifecycle_restart(struct open_group *);

@@ -60,8 +60,7 @@ find_place(struct open_group *g, int64_t *place)
 
 	*place =
 	    to->kind == REPOSITION_END ? group_feed_end(&g->feed) : to->value;
-	/* After a move, the source's last positions lie beyond the last event.
-	 */
+	/* After a move, the source's positions run past the last event. */
 	if (to->kind != REPOSITION_TIME && g->feed.source.is_all &&
 	    *place > group_feed_end(&g->feed) &&
 	    *place <= g->feed.source.beyond) {

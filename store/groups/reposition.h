@@ -34,7 +34,7 @@ enum err reposition_find(
 /* TASK_REPOSITION.  ERR_GROUP_SETTINGS: the value is beyond the end. */
 enum err reposition_run(struct open_group *);
 
-/* Forget all messages, and go on from a place. */
+/* Forget all messages, and continue from a place. */
 enum err reposition_at(struct open_group *, int64_t place);
 
 #endif

@@ -76,7 +76,7 @@ count_live(struct walk *w, struct status *st)
 		e = reposition_find(&w->g.feed, &creation, &first);
 	if (e == ERR_OK)
 		e = backlog_count(&w->g.feed, MAX(first, s->start), &n);
-	st->live = (uint32_t)(MIN(n, maximum));
+	st->live = (uint32_t)MIN(n, maximum);
 	return e;
 }
 
@@ -176,7 +176,7 @@ inspect_group(struct walk *w)
 	return report_group(w);
 }
 
-/* No group was told of: whether there are any is not for everybody either. */
+/* No group was reported: whether there are any is not for everybody either. */
 static enum err
 report_none(struct walk *w)
 {

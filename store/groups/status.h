@@ -41,9 +41,9 @@ struct status_message {
 struct status {
 	struct slice stream, name;
 	const struct group_settings *settings;
-	int64_t processed;  /* all up to this place is answered for; or -1 */
+	int64_t processed;  /* all up to this place is acknowledged; or -1 */
 	int64_t known;      /* the last place that there is; or -1 */
-	uint64_t behind;    /* never handed out: see backlog.h */
+	uint64_t behind;    /* never delivered: see backlog.h */
 	uint64_t delivered; /* messages, each time that they were */
 	uint64_t acked;
 	uint32_t in_flight, waiting; /* messages now */
@@ -60,8 +60,7 @@ struct status {
 
 	struct rate_sample recent; /* deliveries */
 	bool is_paused;
-	struct status_consumer
-	    *consumers; /* the connected ones, oldest first */
+	struct status_consumer *consumers; /* connected; oldest first */
 	size_t nconsumers;
 	struct status_message *messages; /* as the query asks */
 	size_t nmessages;
@@ -69,8 +68,8 @@ struct status {
 };
 
 /*
- * Messages that consumers have yet to get, some of them again.  If one that is
- * out keeps others back, these wait, and are not behind any more.
+ * Messages that consumers have yet to get, some of them again.  If one in
+ * flight holds others back, these wait, and are not behind any more.
  */
 static inline uint64_t
 status_backlog(const struct status *s)

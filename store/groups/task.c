@@ -33,7 +33,7 @@ check_manager(const struct open_group *g)
 		   : access_check_settings(g->tx, g->task->who);
 }
 
-/* Whether the subscription's own acl lets who asks have messages. */
+/* Whether the group's own acl lets the caller consume. */
 static enum err
 check_consumer(const struct open_group *g)
 {
@@ -84,10 +84,7 @@ expire_group(struct open_group *g)
 	return is_due ? checkpoint_write(g) : ERR_OK;
 }
 
-/*
- * There is no such subscription, but only those who may read the stream are
- * told so.
- */
+/* There is no such group, but only readers of the stream may learn that. */
 static enum err
 report_missing(struct open_group *g)
 {
@@ -144,7 +141,7 @@ execute_task(struct open_group *g)
 	return functions[t->kind](g);
 }
 
-/* Whether it is an answer to the task, and nothing was written. */
+/* Whether it is the task's outcome, and nothing was written. */
 static bool
 is_outcome(enum err e)
 {

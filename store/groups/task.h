@@ -1,7 +1,7 @@
 /*
- * task - what somebody asks of a subscription, and what came of it.
+ * task - what a client asks of a consumer group, and the outcome.
  *
- * The writer carries tasks out in the transactions in which it appends, so all
+ * The writer executes tasks in the transactions in which it appends, so all
  * nodes and processes see them in one order.  What a task changed is remembered
  * when its transaction is committed, whatever dies then.
  */
@@ -43,16 +43,16 @@ enum task_kind {
 	TASK_EVICT, /* does not: the consumer is not to blame */
 
 	/*
-	 * For everybody: carry out timeouts, and write a checkpoint that is
-	 * due.  It names only the stream of the group's parked messages.
+	 * For everybody: apply timeouts, and write a checkpoint that is due.
+	 * It names only the stream of the group's parked messages.
 	 */
 	TASK_EXPIRE,
 
 	TASK_RESTART /* for managers */
 };
 
-#define TASK_MAX_MESSAGES CONSUMER_BATCH     /* to take at a time */
-#define TASK_MAX_IDS      4096               /* to answer for at a time */
+#define TASK_MAX_MESSAGES CONSUMER_BATCH     /* to fetch at a time */
+#define TASK_MAX_IDS      4096               /* to ack at a time */
 #define TASK_MAX_ACKS     (3 * TASK_MAX_IDS) /* of a connected consumer */
 #define TASK_MAX_MS       INT32_MAX
 #define TASK_CHANNELS     64
@@ -62,7 +62,7 @@ bool task_is_management(enum task_kind);
 
 struct task {
 	enum task_kind kind;
-	struct slice stream, name; /* of the subscription */
+	struct slice stream, name; /* of the group */
 	const struct identity *who;
 
 	/* TASK_CREATE, TASK_CHANGE */
@@ -75,11 +75,10 @@ struct task {
 	size_t n;          /* messages at most */
 	struct page *page; /* gets them, in the order of delivery */
 	bool keeps_order;  /* it may get several of one pinned stream */
-	int64_t skip_from,
-	    skip_to; /* see store/groups/delivery/filter_skip.h */
+	int64_t skip_from, skip_to;    /* see filter_skip.h */
 	struct task_consumer consumer; /* also to join and to leave */
 
-	/* TASK_ACK: the same answer for all ids. */
+	/* TASK_ACK: the same action for all ids. */
 	enum ack_action action;
 	const struct guid *ids;
 	size_t nids;
@@ -92,18 +91,18 @@ struct task {
 	struct task *next; /* of the same request; NULL: none */
 
 	/*
-	 * What came of it.  ERR_NO_EVENT: there is no such subscription.
-	 * ERR_TAKEN: there is one already.  ERR_DENIED.  ERR_BEHIND: an index
-	 * is not complete.  ERR_INVALID: it cannot be called so; TASK_CHANGE:
-	 * it has another filter, which stays.  ERR_GROUP_SETTINGS: its start,
-	 * or the place to go to, is beyond the end.  ERR_GROUP_FULL.
-	 * ERR_UNAVAILABLE: the store has no subscriptions yet.
-	 * TASK_REPLAY_ONE, TASK_DISCARD_ONE: ERR_TAKEN: no message of that
-	 * number is parked.  ERR_INVALID: see removed_add().
+	 * The outcome.  ERR_NO_EVENT: there is no such group.  ERR_TAKEN: there
+	 * is one already.  ERR_DENIED.  ERR_BEHIND: an index is not complete.
+	 * ERR_INVALID: it cannot be called so; TASK_CHANGE: it has another
+	 * filter, which stays.  ERR_GROUP_SETTINGS: its start, or the place to
+	 * go to, is beyond the end.  ERR_GROUP_FULL.  ERR_UNAVAILABLE: the
+	 * store has no groups yet.  TASK_REPLAY_ONE, TASK_DISCARD_ONE:
+	 * ERR_TAKEN: no message of that number is parked.  ERR_INVALID: see
+	 * removed_add().
 	 */
 	enum err outcome;
 	struct guid missing;
-	size_t known;    /* ids that messages were answered for by */
+	size_t known;    /* ids that matched a message */
 	int64_t wait_ms; /* TASK_FETCH: until time alone may bring a message;
 			    INT64_MAX: for ever */
 	/*
@@ -119,8 +118,7 @@ struct task {
 	uint64_t acked; /* by another node: its role_acked() afterwards */
 
 	/* For the writer. */
-	bool may_be_lost; /* it need not wait for the disk: see
-			     store/groups/delivery/acknowledge.h */
+	bool may_be_lost; /* it need not wait for the disk: see acknowledge.h */
 	bool wakes;       /* others may find messages now, or parked ones */
 	bool wrote_checkpoint;
 	uint64_t woken; /* a bit for each of the channels */
@@ -149,12 +147,12 @@ void task_each_woken(
     struct task *, void (*each)(void *arg, struct slice name), void *arg);
 
 /*
- * Carry a task out in a transaction that has the counters' lock, see rows.h.
- * It may be repeated.  Returns as append_apply() does.
+ * Execute a task in a transaction that has the counters' lock, see rows.h.  It
+ * may be repeated.  Returns as append_apply() does.
  *
- * A TASK_ACK can also be judged alone, and nothing be written: its outcome
- * is ERR_TAKEN if a message has been answered for before, or never was handed
- * out; missing tells which.
+ * A TASK_ACK can also be a dry run, which writes nothing: its outcome is
+ * ERR_TAKEN if a message has been acknowledged before, or never was delivered;
+ * missing tells which.
  */
 enum err task_apply(struct task *, struct append_batch *, bool is_dry_run);
 

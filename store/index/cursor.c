@@ -95,7 +95,7 @@ step_back(struct index_cursor *c)
 	return e;
 }
 
-/* Holes share a position, and there may be millions in a row. */
+/* Gaps share a position, and there may be millions in a row. */
 static enum err
 skip_gaps(struct index_cursor *c)
 {

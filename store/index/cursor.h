@@ -1,9 +1,8 @@
 /*
- * cursor - a place in one index, which moves by positions and skips
- * holes.
+ * cursor - an iterator over one index, which moves by positions and skips gaps.
  *
  * All functions return the errors of txn.h, and ERR_CORRUPT.  To run past the
- * last entry is no error: it sets is_over.
+ * last entry is no error: it sets is_done.
  */
 #ifndef STORE_INDEX_CURSOR_H
 #define STORE_INDEX_CURSOR_H
@@ -20,7 +19,7 @@ struct index_cursor {
 	struct index_key key;
 	bool is_back;
 
-	uint64_t length; /* entries and holes, when it was opened */
+	uint64_t length; /* entries and gaps, when it was opened */
 	bool is_done;
 	size_t reads; /* blocks, so far */
 
@@ -57,7 +56,7 @@ index_cursor_number(const struct index_cursor *c)
 }
 
 /*
- * Go to the first entry or hole from a position on, or behind the last; only
+ * Go to the first entry or gap from a position on, or behind the last; only
  * index_cursor_number() can be asked then.  The index must not be empty.
  */
 enum err index_cursor_locate(struct index_cursor *, uint64_t position);

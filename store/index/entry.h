@@ -78,19 +78,17 @@ bool index_entry_needs_flag(struct slice stream, const struct event *);
  * ERR_NO_EVENT: it has none by this rule.  ERR_NO_MEMORY, and what txn.h names.
  */
 struct index_placing {
-	struct slice
-	    of; /* the category, type or id; in the event or the text */
+	struct slice of; /* category, type or id; in the event or the text */
 	struct index_key key;
 	struct index_entry entry;
-	struct buf *text; /* the caller's; it is written to */
-	const struct tag_rules
-	    *tag_rules;    /* the caller's, for a rule of tags */
-	struct slice more; /* private: tags that are left */
+	struct buf *text;                  /* the caller's; it is written to */
+	const struct tag_rules *tag_rules; /* the caller's, for tags */
+	struct slice more;                 /* private: tags that are left */
 };
 enum err index_entry_find(struct txn *, const struct index_rule *,
     const struct indexing_event *, struct index_placing *);
 
-/* Go on to its next entry, since it has one for each tag.  False: no more. */
+/* Advance to its next entry, since it has one for each tag.  False: no more. */
 bool index_entry_next(const struct index_rule *, struct index_placing *);
 
 #endif

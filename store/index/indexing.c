@@ -178,8 +178,9 @@ limit_heads(struct indexing *ix)
 }
 
 /*
- * What stands there already was written by a transaction that could not go on
- * with an index that is damaged, and left the mark behind.
+ * What stands there already was written by a transaction that could not
+ * continue with an index that is damaged, and left the backfill position
+ * behind.
  */
 static enum err
 add_entry(struct indexing *ix, struct head *h, const struct index_entry *entry)
@@ -245,7 +246,7 @@ indexing_add(struct indexing *ix, const struct indexing_event *ie)
 	return e == ERR_CORRUPT ? ERR_OK : e;
 }
 
-/* Turn an entry into a hole, if its index has it. */
+/* Turn an entry into a gap, if its index has it. */
 static enum err
 remove_entry(struct txn *tx, const struct index_placing *p)
 {
@@ -351,7 +352,7 @@ find_named_head(struct indexing *ix, struct index_name name, struct head **hp)
 	return ERR_BEHIND;
 }
 
-/* Move *number down past notices and holes, but not below the least one. */
+/* Move *number down past notices and gaps, but not below min. */
 static enum err
 skip_hidden(struct txn *tx, const struct head *h, int64_t min, int64_t *number)
 {
@@ -445,7 +446,7 @@ indexing_end(struct indexing *ix, uint64_t position)
 		return ERR_OK;
 	ix->position = position;
 	e = indexing_write(ix);
-	/* The default rules share one mark, and the supplement that of tags. */
+	/* Default rules backfill together, and the supplement with tags. */
 	for (i = INDEX_DEFAULT_RULES - 1; i < ix->rules.n && e == ERR_OK; i++)
 		if (!index_entry_is_supplement(&ix->rules.rules[i]))
 			e = tbl_indexes_put_backfill(
@@ -461,7 +462,7 @@ indexing_confirm(struct indexing *ix)
 	ix->is_confirmed = indexing_is_complete(ix);
 }
 
-/* An event that is damaged is left out: verifying tells of it. */
+/* An event that is damaged is left out: verifying reports it. */
 static enum err
 catch_up_with(struct indexing *ix, const struct all_row *row, struct page *pg)
 {
@@ -515,7 +516,7 @@ indexing_catch_up(struct txn *tx, const struct all_row *rows, size_t n)
 	return add_rows(tx, &rules, rows, n);
 }
 
-/* The rules that have marks of their own, if those lie below a position. */
+/* The rules whose own backfill positions lie below a position. */
 static enum err
 read_rules_below(struct txn *tx, uint64_t position, struct index_rules *all)
 {

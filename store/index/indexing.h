@@ -38,7 +38,7 @@ enum err indexing_add(struct indexing *, const struct indexing_event *);
 enum err indexing_end(struct indexing *, uint64_t position);
 
 /*
- * After indexing_begin(): an event is being erased.  Leave holes for the tags
+ * After indexing_begin(): an event is being erased.  Leave gaps for the tags
  * and correlation ids that it had before and has not afterwards, also in
  * indexes that are behind.  Both have its number and position.  Those of a rule
  * that has been replaced stay.  ERR_CORRUPT, ERR_NO_MEMORY, what txn.h names.
@@ -48,7 +48,7 @@ enum err indexing_erase(struct indexing *, const struct indexing_event *before,
 
 /*
  * The number of an index's newest entry, one that this transaction adds
- * included; EVENT_NUMBER_NONE: it has none.  But if only notices and holes
+ * included; EVENT_NUMBER_NONE: it has none.  But if only notices and gaps
  * follow the expected one, it is that: not every reader is shown them.
  * ERR_BEHIND: the index is not complete.
  */
@@ -78,7 +78,7 @@ enum err indexing_catch_up(struct txn *, const struct all_row *, size_t n);
 
 /*
  * The step for the rules that have been set, for the supplement and for tags;
- * its mark is the least of theirs.
+ * its backfill position is the minimum of theirs.
  */
 enum err indexing_rebuild(struct txn *, const struct all_row *, size_t n);
 enum err indexing_get_rebuilt(struct txn *, uint64_t *position);

@@ -128,7 +128,7 @@ serves_filters(const struct index_key *key)
 	       tbl_indexes_key_has_rule(key, &type);
 }
 
-/* Note that an entry is added or dropped, if its event exists. */
+/* Record that an entry is added or dropped, if its event exists. */
 static enum err
 record_difference(
     struct numbering *w, const struct index_entry *entry, bool is_dropped)
@@ -208,7 +208,7 @@ rewrite_tail(struct numbering *w)
 
 	if (first > w->link.number)
 		first = w->link.number;
-	/* A hole may be all that is left of a retired index. */
+	/* A gap may be all that is left of a retired index. */
 	if (e == ERR_OK && w->link.stream.n == 0)
 		e = tbl_indexes_revise(r.tx);
 	if (e == ERR_OK && (e = index_rewrite_begin(&r, first)) == ERR_OK)

@@ -5,7 +5,7 @@
  * numbers.  The source's links arrive later and correct them:
  *
  *   a link whose event was scavenged   gets an entry, and later ones move up
- *   a link that was scavenged too      leaves a hole
+ *   a link that was scavenged too      leaves a gap
  *   links that start over (a reset)    move the entries to their new numbers
  *   an event that has no link          loses its entry if no number is free
  *
@@ -30,7 +30,7 @@ struct index_link {
 	uint64_t position; /* of the event that was indexed; 0: unknown */
 
 	/* What the entry shows: see entry.h. */
-	struct slice stream; /* a valid name; empty for a hole */
+	struct slice stream; /* a valid name; empty for a gap */
 	int64_t event;
 	bool is_indirect; /* the indexed event is itself a link to that */
 };
@@ -38,8 +38,8 @@ struct index_link {
 /*
  * Apply links that are grouped by index, each group in the source's order.  The
  * transaction must have written its index entries and stream records, and must
- * not add events afterwards.  What differs from Rill's own indexing is noted in
- * the move.  Returns the errors of txn.h, and ERR_NO_MEMORY.
+ * not add events afterwards.  What differs from Rill's own indexing is recorded
+ * in the move.  Returns the errors of txn.h, and ERR_NO_MEMORY.
  */
 enum err index_numbering_apply(
     struct rows *, struct move *, const struct index_link *, size_t n);

@@ -38,7 +38,7 @@ void query_scan_free(struct query_scan **);
 /*
  * Find the next candidate.  What that took is added to *cost, in units of
  * reading an event.  ERR_NO_EVENT: there is none.  ERR_TOO_COMPLEX: the cost
- * has exceeded most; the scan has advanced, up to but excluding row->position.
+ * has exceeded max; the scan has advanced, up to but excluding row->position.
  */
 enum err query_scan_next(
     struct query_scan *, struct all_row *row, size_t *cost, size_t max);

@@ -18,7 +18,7 @@ struct index_rewrite {
 	struct txn *tx;
 	const struct index_key *key;
 
-	/* The next old entry that is not a hole; NULL if none is left. */
+	/* The next old entry that is not a gap; NULL if none is left. */
 	const struct index_entry *old;
 	int64_t old_number;
 
@@ -42,7 +42,7 @@ enum err index_rewrite_begin(struct index_rewrite *, int64_t number);
 /* Move on to the next old entry. */
 void index_rewrite_advance(struct index_rewrite *);
 
-/* Numbers and positions must rise.  Skipped numbers become holes. */
+/* Numbers and positions must rise.  Skipped numbers become gaps. */
 enum err index_rewrite_put(
     struct index_rewrite *, int64_t number, const struct index_entry *);
 

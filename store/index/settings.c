@@ -91,7 +91,7 @@ index_settings_rule(
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* The end is older than the mark, so what is written between is complete. */
+/* The end is read first, so what is written meanwhile is complete. */
 static enum err
 check_complete(struct txn *tx, const struct index_rule *rule)
 {

@@ -6,14 +6,14 @@
  * backed up and exported like any other.
  *
  * The indexes of the default rules are always kept, since filters use them.
- * Another rule has its own rows in the table and its own mark
+ * Another rule has its own rows in the table and its own backfill position
  * (store/bdb/tables/indexes.h), so setting one rewrites nothing: its indexes
  * are behind until the agent has filled them (upgrade.h).  The rows of a rule
- * that was replaced stay, and go on with their numbers if it is set again.
+ * that was replaced stay, and continue with their numbers if it is set again.
  *
  * Tags have a rule for each key that $settings has tag rules for; its indexes
- * have the given tags of that key too.  So a new tag rule puts only the indexes
- * of its own key behind.  The default rule has all given tags.
+ * have the explicit tags of that key too.  So a new tag rule puts only the
+ * indexes of its own key behind.  The default rule has all explicit tags.
  */
 #ifndef STORE_INDEX_SETTINGS_H
 #define STORE_INDEX_SETTINGS_H
@@ -60,15 +60,15 @@ enum err index_settings_resolve(struct txn *, struct index_name *);
 /* The same, but ERR_BEHIND unless the index has every event. */
 enum err index_settings_require(struct txn *, struct index_name *);
 
-/* The mark of the supplement (entry.h).  Fails as tbl_backfill_get(). */
+/* How far the supplement (entry.h) is filled.  Fails as tbl_backfill_get(). */
 enum err index_settings_supplement_end(struct txn *, uint64_t *position);
 
 /*
  * All rules whose indexes are kept: the default ones, then those set, then the
- * supplement, which has the room that a rule set for $et- would take, then
+ * supplement, which has the slot that a rule set for $et- would take, then
  * those of tags.
  */
-#define INDEX_DEFAULT_RULES INDEX_STREAMS /* that share the table's mark */
+#define INDEX_DEFAULT_RULES INDEX_STREAMS /* backfilled with the table */
 #define INDEX_MAX_RULES     (2 * INDEX_DEFAULT_RULES + 1 + TAG_RULES_MAX)
 struct index_rules {
 	struct index_rule rules[INDEX_MAX_RULES];
@@ -80,7 +80,7 @@ struct index_rules {
 /* ERR_UNAVAILABLE: the table is not there yet.  Else as above. */
 enum err index_settings_read(struct txn *, struct index_rules *);
 
-/* Only the default rules, with marks of 0. */
+/* Only the default rules, with backfill positions of 0. */
 void index_settings_default(struct index_rules *);
 
 #endif

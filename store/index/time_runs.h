@@ -5,7 +5,7 @@
  * by bisection.  An event that is older than the one before it begins a new
  * run: after a clock was corrected, a failover, or an import.  When there are
  * too many, two neighbours become one, and a search in it is widened by its
- * skew.  So disorder makes a search look at more events, but never miss one.
+ * skew.  So disorder makes a search scan more events, but never miss one.
  *
  * Removing events leaves the runs true.
  */

@@ -12,9 +12,9 @@ struct store;
 struct task;
 
 /*
- * Have a TASK_FETCH carried out; returns what came of it.  Where the group's
- * filter leaves much out, it is looked for so long at most; then the task
- * goes_on if it is not known whether there is a message.
+ * Execute a TASK_FETCH, and return its outcome.  Where the group's filter
+ * leaves much out, the search takes at most ms; then the task's has_more is set
+ * if it is not known whether there is a message.
  */
 enum err consume_fetch(struct store *, struct task *, int64_t ms);
 

@@ -18,7 +18,7 @@ int consumer_locks_open(const char *dir);
 int64_t consumer_locks_acquire(int fd);
 void consumer_locks_release(int fd, int64_t token);
 
-/* Whether a token is certainly free.  fd must not be one that takes tokens. */
+/* Whether a token is certainly free.  Not for an fd that acquires tokens. */
 bool consumer_locks_is_free(int fd, int64_t token);
 
 #endif

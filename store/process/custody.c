@@ -158,7 +158,7 @@ custody_agent_stands_still(struct custody *c)
 
 	if (c->slot < 0)
 		return ms >= WATCHDOG_TIMEOUT_MS;
-	/* An agent of an older version does not beat. */
+	/* An agent of an older version has no watchdog. */
 	return mark != 0 && ms >= FORSAKEN_MS;
 }
 
@@ -254,7 +254,7 @@ beats_of(int slot)
 	return BEATS_AT + (off_t)slot * WATCHDOG_BYTES;
 }
 
-/* A worker of an older version does not beat. */
+/* A worker of an older version has no watchdog. */
 static bool
 slot_stands_still(struct custody *c, int slot, const struct custody_member *m)
 {

@@ -88,8 +88,7 @@ enum err custody_seize(struct custody *, int64_t grace_ms);
  */
 enum err custody_admit(struct custody *);
 
-/* Before that, in a cluster: keep out older versions, which would bypass Raft.
- */
+/* Before that, in a cluster: keep out older versions, which bypass Raft. */
 void custody_exclude_older(struct custody *);
 
 /* For the agent: tell whoever is inside to leave. */

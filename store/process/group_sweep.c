@@ -15,7 +15,7 @@
 #include "store/process/transaction.h"
 #include "store/process/writer/submit.h"
 
-/* A consumer to evict, or with seat 0 a group to settle. */
+/* A consumer to evict, or with slot 0 a group that needs a TASK_EXPIRE. */
 struct job {
 	struct group_key key;
 	uint32_t slot;

@@ -3,7 +3,7 @@
  *
  * Each node evicts its own consumers whose workers have died, or could not
  * reach the master when they left.  The master also evicts those of lost nodes,
- * carries out timeouts, and writes the checkpoints that are due.
+ * applies timeouts, and writes the checkpoints that are due.
  */
 #ifndef STORE_PROCESS_GROUP_SWEEP_H
 #define STORE_PROCESS_GROUP_SWEEP_H

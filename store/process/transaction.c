@@ -15,7 +15,7 @@
  * The library shows a commit to snapshots as soon as its record is in the log's
  * buffer (5.3.28: __log_put sets visible_lsn), before it is on the disk. If the
  * process that was flushing has died, it never gets there.  So what was read is
- * not told to anybody before its writer knows that it stays.  In a cluster it
+ * not shown to anybody before its writer knows that it stays.  In a cluster it
  * is on the disks of a majority before the transaction commits.
  */
 static enum err
@@ -55,7 +55,7 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 		 * Up to where a reader of $all may go: below it, all is
 		 * committed.  Asked for before the snapshot is made, so that
 		 * that has all of it.  It does not stand in a table: a row that
-		 * every commit writes and every reader looks at would keep the
+		 * every commit writes and every reader reads would keep the
 		 * writers waiting, since the library's latches let readers pass
 		 * first.
 		 */
@@ -76,8 +76,7 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 		    !(env_is_sound(env) && store_vouched(st)))
 			e = ERR_RECOVERY;
 		store_exit(st, e);
-		/* The cluster may have committed it, and chosen a new master.
-		 */
+		/* The cluster may have committed it, and failed over. */
 		if (e == ERR_RECOVERY && is_replicated)
 			return ERR_NOT_ACKED;
 		if (e != ERR_RECOVERY)

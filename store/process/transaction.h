@@ -1,7 +1,7 @@
 /*
  * transaction - a transaction on a store that may be recovered meanwhile.
  *
- * It comes in through the store's gate, and repeats when the store had to be
+ * It comes in through the store's gate, and retries when the store had to be
  * recovered.
  */
 #ifndef STORE_PROCESS_TRANSACTION_H
@@ -18,13 +18,13 @@ typedef enum err transaction_f(struct txn *, void *arg);
 
 /*
  * Run body on a snapshot, or in a transaction that is committed.  It may run
- * more than once, see txn.h: repeats on a deadlock, with a growing, random
+ * more than once, see txn.h: retries on a deadlock, with a growing, random
  * pause, up to a bound; waits for a store that is being recovered and then
- * repeats, up to the store's patience. ERR_BUSY: deadlocked too often.
+ * retries, up to the store's timeout. ERR_BUSY: deadlocked too often.
  * ERR_UNAVAILABLE: the store did not come back in time.  ERR_NOT_MASTER: a
- * write on a replica.  ERR_NOT_ACKED: the cluster may or may not have
- * committed it.  ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO, ERR_CORRUPT: logged.
- * Else what body returned.
+ * write on a replica.  ERR_NOT_ACKED: the cluster may or may not have committed
+ * it.  ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO, ERR_CORRUPT: logged.  Else what
+ * body returned.
  */
 enum err transaction_read(struct store *, transaction_f *body, void *arg);
 enum err transaction_write(struct store *, transaction_f *body, void *arg);
@@ -41,7 +41,7 @@ enum err transaction_read_end(struct store *, uint64_t *position);
 
 /*
  * Wait until a replica has all events below a position.  ERR_BEHIND: it does
- * not within the store's patience.
+ * not within the store's timeout.
  */
 enum err transaction_await_end(struct store *, uint64_t position);
 

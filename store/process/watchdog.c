@@ -20,7 +20,7 @@
  */
 #define CHECK_MS WATCHDOG_MS
 
-/* How far from each other the beats of a process begin. */
+/* The distance between the first offsets of a process's watchdogs. */
 #define STRIDE 61
 
 struct watchdog {
@@ -55,8 +55,9 @@ move_lock(void *arg)
 }
 
 /*
- * Another place each time: processes that come one after the other, and are
- * gone before they have moved on, would else look like one that stands still.
+ * Another offset each time: processes that come one after the other, and are
+ * gone before they have moved on, would otherwise look like one that has
+ * stalled.
  */
 static off_t
 choose_beginning(void)

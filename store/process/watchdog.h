@@ -1,8 +1,7 @@
 /*
- * watchdog - a process shows that it runs, and others see when it stands
- * still.
+ * watchdog - a process shows that it runs, and others see when it stalls.
  *
- * Knows locks, nothing of who beats.
+ * It knows only locks, not their owners.
  *
  * A thread has a lock wander over a range of a file's bytes.  Whoever wants to
  * know asks the kernel where it is.  It stays where it is while the process is
@@ -26,15 +25,16 @@
 struct watchdog;
 
 /*
- * Beat over the range from a byte of a file, which need not be so long, until
- * watchdog_stop().  fd stays the caller's, and open.  ERR_IO: errno says why.
+ * Move a lock over the range from a byte of a file, which need not be so long,
+ * until watchdog_stop().  fd stays the caller's, and open.  ERR_IO: errno says
+ * why.
  */
 enum err watchdog_start(struct watchdog **, int fd, off_t from);
 
 /* Accepts NULL inside. */
 void watchdog_stop(struct watchdog **);
 
-/* A number that changes with each beat there; 0: nobody beats. */
+/* A number that changes whenever the lock there moves; 0: there is none. */
 uint64_t watchdog_read(int fd, off_t from);
 
 /* Someone's progress, as somebody else sees it.  All zero at first. */
@@ -46,8 +46,8 @@ struct watchdog_probe {
 /*
  * For how long somebody's progress, a number such as watchdog_read() returns,
  * has not changed; now_ms is of clock_mono_ms().  The time counts only while
- * the watcher itself gets on, which has to look every few milliseconds: where a
- * whole machine is slow, or sleeps, nobody stands still.
+ * the watcher itself runs, so it must check every few milliseconds: where a
+ * whole machine is slow, or sleeps, nobody counts as stalled.
  */
 int64_t watchdog_stall_ms(
     struct watchdog_probe *, uint64_t progress, int64_t now_ms);

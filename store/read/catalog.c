@@ -14,7 +14,7 @@
 #include "store/read/page_token.h"
 #include "store/read/source.h"
 
-/* The newest entries of an index that are looked at for one to be shown. */
+/* The newest entries of an index that are scanned for one to be shown. */
 #define MAX_ENTRIES 16
 
 #define TOKEN 's'
@@ -23,14 +23,14 @@ struct walk {
 	struct txn *tx;
 	struct catalog *request;
 	struct page *page;
-	struct page *scratch; /* for what is not part of the answer */
+	struct page *scratch; /* for what is not part of the result */
 	struct index_rule rule;
-	struct index_key key; /* of the index that is looked at */
+	struct index_key key; /* of the current index */
 };
 
 /*
- * A place is a key in hexadecimal digits; or, if this reader may not know it,
- * sealed behind an s.
+ * A cursor is a key in hexadecimal digits; or, if this reader may not know it,
+ * an s and a page token.
  */
 static enum err
 print_cursor(struct walk *w, bool is_shown)
@@ -212,7 +212,7 @@ fill(struct walk *w, struct catalog_item *item)
 	return is_nothing(e) ? ERR_OK : e;
 }
 
-/* Most names stand in the key: what does not begin so need not be read. */
+/* Most names are in the key: what lacks the prefix need not be read. */
 static bool
 may_have_prefix(const struct walk *w)
 {

@@ -18,10 +18,10 @@ struct identity;
 struct page;
 struct txn;
 
-/* Indexes that one call looks at: many may be left out. */
+/* Indexes that one call scans: many may be left out. */
 #define CATALOG_MAX_SCANNED 5000
 
-/* A place in the catalog, as text, with its NUL. */
+/* A cursor into the catalog, as text, with its NUL. */
 #define CATALOG_CURSOR_SIZE 120
 
 struct catalog_item {
@@ -37,17 +37,16 @@ struct catalog {
 	const struct identity *who;
 	enum index_kind kind;       /* INDEX_CATEGORY or INDEX_TYPE */
 	struct slice prefix;        /* that names begin with */
-	struct slice after;         /* the place to go on behind; empty: all */
+	struct slice after;         /* a cursor to continue after; empty: all */
 	size_t n;                   /* items at most */
 	struct catalog_item *items; /* out: in the page's memory */
 	size_t nitems;
-	char next[CATALOG_CURSOR_SIZE]; /* out: the place to go on behind;
-					  empty: no more */
+	char next[CATALOG_CURSOR_SIZE]; /* out: a cursor; empty: no more */
 };
 
 /*
- * Read a part of it, the shortest names first.  ERR_INVALID: after is no place.
- * ERR_BEHIND: the indexes are not complete.
+ * Read a part of it, the shortest names first.  ERR_INVALID: after is not a
+ * cursor.  ERR_BEHIND: the indexes are not complete.
  */
 enum err catalog_read(struct txn *, struct catalog *, struct page *);
 

@@ -16,7 +16,7 @@ struct page;
 struct txn;
 
 /*
- * Whether a filter takes an event of a stream, as far as its content goes.
+ * Whether a filter accepts an event of a stream, as far as its content goes.
  * ERR_NO_EVENT: it does not.  Else the errors of txn.h, and ERR_NO_MEMORY.
  */
 enum err content_filter_matches(struct txn *, const struct filter *,

@@ -1,8 +1,8 @@
 /*
  * feed_read - events that somebody asks for, of a feed of any kind.
  *
- * Whoever speaks to clients fills it in, has it carried out in a transaction,
- * and prints what came.
+ * A protocol's handler fills it in, runs it in a transaction, and prints the
+ * result.
  */
 #ifndef STORE_READ_FEED_READ_H
 #define STORE_READ_FEED_READ_H
@@ -14,7 +14,7 @@
 #include "store/read/source.h"
 
 struct feed_read {
-	struct source source; /* its name, who asks, and how it is shown */
+	struct source source; /* its name, the reader, and how it is shown */
 	int64_t from;         /* the first place, see source.h ... */
 	bool at_end;          /* ... or the last that there is; going up: what
 				 comes behind it */
@@ -23,10 +23,10 @@ struct feed_read {
 	bool is_back;
 	size_t n;
 	/*
-	 * For who remembers how far he is, and goes on from walk.next: going
-	 * up, that moves past what is hidden, however much there is, and going
-	 * back it begins no higher than the last place.  Else, and going back,
-	 * begin is found, the first place that shows an event.
+	 * For a reader that resumes from walk.next: going up, that moves past
+	 * what is hidden, however much there is, and going back it begins no
+	 * higher than the last place.  Else, and going back, begin is found,
+	 * the first place that shows an event.
 	 */
 	bool resumes;
 	struct page *page; /* gets them, in ascending order */

@@ -2,7 +2,7 @@
  * hidden_events - reading the events that a stream has hidden since some
  * position.
  *
- * A moved projection handles the events after its checkpoint again.  It must
+ * A migrated projection handles the events after its checkpoint again.  It must
  * get those that it saw on its old server, and not those that were hidden
  * before it started there.
  */

@@ -30,8 +30,7 @@ struct id_search {
 	uint64_t next;    /* out: the next step's from; 0: it is over */
 };
 
-/* One step: a transaction_f, with a struct id_search.  Fails as source_read().
- */
+/* One step: a transaction_f on a struct id_search.  Fails as source_read(). */
 enum err id_search_run(struct txn *, void *search);
 
 #endif

@@ -33,7 +33,7 @@ enum err index_links_new(
 void index_links_free(struct index_links **);
 
 /*
- * Add the first link to this row's event that the filter takes, unresolved.
+ * Add the first link to this row's event that the filter accepts, unresolved.
  * ERR_NO_EVENT: there is none that the reader may see.  Else as source_read().
  */
 enum err index_links_add(

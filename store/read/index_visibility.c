@@ -16,7 +16,7 @@ struct visibility_search {
 	size_t ndenied;
 };
 
-/* ERR_DENIED: the reader may not read it, and the search goes on. */
+/* ERR_DENIED: the reader may not read it, and the search continues. */
 static enum err
 check_stream_id(struct visibility_search *s, uint64_t id)
 {
@@ -79,7 +79,7 @@ index_visibility_find(
 		if ((e = check_index_entry(&s, index_cursor_entry(&c))) !=
 		    ERR_DENIED)
 			return e;
-	/* An erased event's hole does not say who could read it. */
+	/* An erased event's gap does not say who could read it. */
 	*is_visible =
 	    s.ndenied == 0 && !index_is_of_content(source->index.kind);
 	return e;

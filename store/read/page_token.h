@@ -1,5 +1,5 @@
 /*
- * page_token - the place in a list where a reader goes on, encrypted.
+ * page_token - where a reader resumes in a list, encrypted.
  *
  * It is the name of something that this reader may not read.  The key is made
  * from an event that only administrators may read, so it is the same on all
@@ -16,14 +16,12 @@
 
 struct txn;
 
-#define PAGE_TOKEN_EXTRA 16 /* bytes that sealing adds */
-#define PAGE_TOKEN_MAX   STREAM_MAX_META_NAME
-#define PAGE_TOKEN_TEXT(n) \
-	(2 * ((n) + PAGE_TOKEN_EXTRA)) /* digits, without a NUL */
+#define PAGE_TOKEN_EXTRA    16 /* bytes that encryption adds */
+#define PAGE_TOKEN_MAX      STREAM_MAX_META_NAME
+#define PAGE_TOKEN_TEXT(n)  (2 * ((n) + PAGE_TOKEN_EXTRA)) /* digits; no NUL */
 #define PAGE_TOKEN_MAX_TEXT PAGE_TOKEN_TEXT(PAGE_TOKEN_MAX)
 
-/* Write a place of at most PAGE_TOKEN_MAX bytes as PAGE_TOKEN_TEXT(place.n)
- * digits. */
+/* Print at most PAGE_TOKEN_MAX bytes as PAGE_TOKEN_TEXT(name.n) digits. */
 enum err page_token_print(struct txn *, struct slice name, char *out);
 
 /*

@@ -184,7 +184,7 @@ read_copy(struct slot *s, const struct read_ahead_request *req)
 	return event_decode(req->event, record);
 }
 
-/* Note the event, unless the slot is in use or its neighbours would not do. */
+/* Record the event, unless the slot is busy or its neighbours would not do. */
 static enum err
 read_alone(struct slot *s, const struct read_ahead_request *req)
 {

@@ -23,14 +23,14 @@ struct walk {
 	struct recent_streams *request;
 	struct page *page;
 	bool is_later;            /* an earlier call has met newer events */
-	struct index_merge index; /* none: all rows are looked at */
+	struct index_merge index; /* none: all rows are scanned */
 	bool of_category;
-	uint64_t seen[SLOTS]; /* ids of streams that were looked at; 0: free */
+	uint64_t seen[SLOTS]; /* ids of streams that were scanned; 0: free */
 	size_t nseen;
 	struct all_row rows[ROWS];
 };
 
-/* False: the stream had been looked at before. */
+/* False: the stream had been scanned before. */
 static bool
 is_first_visit(struct walk *w, uint64_t stream_id)
 {

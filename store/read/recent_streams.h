@@ -3,7 +3,7 @@
  * first.
  *
  * What is left out is left out as by stream_list.h.  With a type, or a prefix
- * that names a category, only events in that index are looked at.
+ * that names a category, only events in that index are scanned.
  */
 #ifndef STORE_READ_RECENT_STREAMS_H
 #define STORE_READ_RECENT_STREAMS_H
@@ -19,7 +19,7 @@ struct identity;
 struct page;
 struct txn;
 
-/* What one call looks at: rows of events, and streams. */
+/* What one call scans: rows of events, and streams. */
 #define RECENT_MAX_ROWS    20000
 #define RECENT_MAX_STREAMS 2000
 
@@ -30,7 +30,7 @@ struct recent_streams {
 	bool without_system; /* none whose names begin with $ */
 	uint64_t before;     /* only events below this position; 0: all */
 	size_t n;            /* streams at most */
-	uint64_t next;       /* out: the position to go on below; 0: no more */
+	uint64_t next; /* out: the position to continue below; 0: no more */
 };
 
 /*

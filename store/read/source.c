@@ -103,7 +103,7 @@ source_place(const struct source *s, const struct entry *e)
 	return s->is_all ? (int64_t)e->event.position : e->event.number;
 }
 
-/* A stream_may_read_f, which also notes what is not the same for everybody. */
+/* A stream_may_read_f, which also records what differs between readers. */
 static enum err
 may_read_target(struct txn *tx, void *arg, struct stream *target)
 {

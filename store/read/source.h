@@ -37,7 +37,7 @@ struct source {
 	/* What is asked; the rest is found. */
 	struct slice name; /* entries get it: it stays as long as they do */
 	const struct identity *who;
-	const struct filter *filter; /* NULL: takes all */
+	const struct filter *filter; /* NULL: accepts all */
 	bool follows_links;          /* shows what they lead to */
 	bool follows_any_link; /* also those that only KurrentDB resolves: see
 				  link_parse_leniently() */
@@ -55,11 +55,10 @@ struct source {
 	const struct source_kind *kind;
 	bool is_all; /* places are positions */
 	bool is_own; /* its events are its own, not those of other streams */
-	struct stream stream; /* the places that there are: first to last;
-				 is_public: so far, everybody would have been
-				 shown the same */
-	struct time_ranges
-	    in_time; /* places for the filter's since and until */
+	struct stream stream;       /* the places that there are: first to last;
+				       is_public: so far, everybody would have been
+				       shown the same */
+	struct time_ranges in_time; /* places in the filter's time window */
 	struct index_name index;
 	/*
 	 * An index shows notices (store/index/entry.h), and the links to events
@@ -95,7 +94,7 @@ struct source_walk {
 			      numbers, shown or not */
 	bool is_back;      /* down from there, not up */
 	size_t max_hidden; /* it ends when more than that is passed over */
-	int64_t next;      /* out: where to go on */
+	int64_t next;      /* out: where to continue */
 	size_t passed;     /* out: events that a filter on $all passed over */
 	bool is_full;      /* out: n were there */
 	bool is_whole;     /* out: none was passed over */
@@ -154,8 +153,7 @@ struct indexed_position {
 };
 enum err source_indexed(struct txn *, void *indexed); /* a transaction_f */
 
-/* The same for those of the rules that are set, too: see
- * store/index/settings.h. */
+/* The same, including rules that have been set: see store/index/settings.h. */
 enum err source_progress(struct txn *, void *indexed);
 enum err source_progress_without_tags(struct txn *, void *indexed);
 

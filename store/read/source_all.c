@@ -23,11 +23,11 @@
 
 #define ROWS 64 /* at a time */
 
-/* A walk that looks at each event. */
+/* A walk that scans each event. */
 struct walk {
 	const struct source *source;
 	struct view view;
-	struct index_merge indexes; /* none: all rows are looked at */
+	struct index_merge indexes; /* none: all rows are scanned */
 	struct index_links *links;  /* NULL: the filter names none */
 	bool with_system;
 	bool with_supplement; /* among the indexes */
@@ -90,7 +90,7 @@ find_end(struct txn *tx, struct source *s)
 	s->offsets_end = move.has_offsets ? move.end : 0;
 	e = tbl_counters_get(tx, &counters);
 	/* The append that passed the floor may not be acknowledged yet. */
-	s->beyond = (int64_t)(MAX(counters.floor, counters.position));
+	s->beyond = (int64_t)MAX(counters.floor, counters.position);
 	return e;
 }
 
@@ -204,7 +204,7 @@ choose_by_names(struct walk *w)
 }
 
 /*
- * An expression also takes system streams, tombstones and links, so it needs
+ * An expression also accepts system streams, tombstones and links, so it needs
  * the supplement (store/index/entry.h).
  */
 static enum err
@@ -280,7 +280,7 @@ avoid_unindexed(struct walk *w, const struct source_walk *a)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* The next rows of the walk, which goes on at this place. */
+/* The next rows of the walk, which continues at this place. */
 static enum err
 read_rows(struct walk *w, const struct source_walk *a, size_t *n)
 {
@@ -365,7 +365,7 @@ is_within(const struct source *s, uint64_t position)
 	       (int64_t)position <= s->stream.last;
 }
 
-/* Where a walk goes on that has come to its end. */
+/* Where a walk continues that has come to its end. */
 static int64_t
 behind_all(const struct source *s, const struct source_walk *a)
 {

@@ -39,7 +39,7 @@ struct walk {
 	struct buf text;
 };
 
-/* The end is older than the mark, so what is written between is complete. */
+/* The end is read first, so what is written meanwhile is complete. */
 enum err
 source_indexed(struct txn *tx, void *indexed)
 {
@@ -432,9 +432,9 @@ is_outdated(const struct walk *w, const struct found *f)
 }
 
 /*
- * Show an entry, unless its event has gone, or it is a notice.  Of a stream
- * that is listed the first event is taken that is there.  Neither holds for a
- * reader that keeps links.
+ * Show an entry, unless its event has gone, or it is a notice.  A listed stream
+ * shows its first remaining event.  Neither holds for a reader that keeps
+ * links.
  */
 static enum err
 show_entry(struct walk *w, int64_t number, const struct index_entry *entry)

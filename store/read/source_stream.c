@@ -15,14 +15,14 @@
 #define MAX_EVENTS     64
 #define MAX_BYTES      ((size_t)64 << 10)
 
-/* A walk that looks at each event. */
+/* A walk that scans each event. */
 struct filtering {
 	struct txn *tx;
 	struct source *source;
 	struct page *page;
 	size_t before; /* entries that the page had */
 	size_t passed;
-	bool is_full; /* the page has no room for what comes next */
+	bool is_full; /* the page has no space for what comes next */
 };
 
 static bool
@@ -131,7 +131,7 @@ apply_filter(struct filtering *f, const struct entry *shown)
 			   : e;
 }
 
-/* Drop those that are not taken, from this entry on. */
+/* Drop those that the filter rejects, from this entry on. */
 static enum err
 filter_page(struct filtering *f, size_t first)
 {
@@ -157,7 +157,7 @@ filter_page(struct filtering *f, size_t first)
 	return ERR_OK;
 }
 
-/* Look at the next numbers, of which so many events are wanted. */
+/* Scan the next numbers, of which so many events are wanted. */
 static struct stream_range
 scan_ahead(const struct stream *st, const struct source_walk *w, size_t wanted)
 {
@@ -222,8 +222,7 @@ filter_stream(struct filtering *f, struct source_walk *w)
 	return e;
 }
 
-/* Events are looked at as they are shown: where links are followed, at what
- * they lead to. */
+/* Events are filtered as shown: a link that is followed, by its target. */
 static enum err
 read_chosen(
     struct txn *tx, struct source *s, struct source_walk *w, struct page *pg)

@@ -9,7 +9,7 @@
 /* Events that are dropped from a page still take up its memory. */
 #define MAX_DROPPED_BYTES ((size_t)1 << 20)
 
-/* Events that source_find_time() looks at one by one.  It holds the writer. */
+/* Events that source_find_time() scans one by one.  It holds the writer. */
 #define MAX_SCANNED 50000
 
 /* A walk through the source's time ranges. */

@@ -85,7 +85,7 @@ stream_list_show(struct txn *tx, const struct identity *who, struct slice name,
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* Where the next call begins, behind the last name that was looked at. */
+/* Where the next call begins, after the last name that was scanned. */
 static enum err
 find_next(
     struct txn *tx, struct stream_list *l, struct slice last, struct page *pg)

@@ -18,7 +18,7 @@ struct identity;
 struct page;
 struct txn;
 
-/* Names that one call looks at, about: many may be left out. */
+/* Names that one call scans, about: many may be left out. */
 #define STREAM_LIST_MAX_SCANNED 5000
 
 struct stream_list {
@@ -26,20 +26,19 @@ struct stream_list {
 	struct slice prefix; /* that names begin with */
 	struct slice after;  /* only names behind this one; empty: all */
 	bool without_system; /* none whose names begin with $ */
-	struct slice token;  /* in place of after: sealed, see page_token.h */
+	struct slice token;  /* instead of after: see page_token.h */
 	size_t n;            /* streams at most */
 
 	/* Out, in the page's memory: */
-	struct slice next;       /* the name to go on behind */
-	struct slice next_token; /* or the place, if this reader may not know
-				    its name */
+	struct slice next;       /* the name to continue after */
+	struct slice next_token; /* or a token, if the reader may not know it */
 	bool has_more;
 };
 
 /*
  * Add an entry for each to the page, which is empty.  Of an entry its stream is
  * set, and number and time of its event: those of the stream's newest one.  The
- * time is 0 where that event was removed.  ERR_INVALID: that is no place.
+ * time is 0 where that event was removed.  ERR_INVALID: a bad token.
  */
 enum err stream_list_read(struct txn *, struct stream_list *, struct page *);
 

@@ -44,7 +44,7 @@ find_limits(struct view *v, struct view_source *s)
 }
 
 /*
- * Whether the filter takes a stream.  A pattern can be made slow for certain
+ * Whether the filter accepts a stream.  A pattern can be made slow for certain
  * names only, so it neither fails nor ends a page for one that the reader may
  * not know: once it has been slow, the right is checked first.
  */

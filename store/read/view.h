@@ -1,7 +1,8 @@
 /*
  * view - what a reader is shown of events that stand in many streams.
  *
- * An event is shown if it lies in the reader's scope, and the filter takes it.
+ * An event is shown if it lies in the reader's scope, and the filter accepts
+ * it.
  */
 #ifndef STORE_READ_VIEW_H
 #define STORE_READ_VIEW_H

@@ -58,14 +58,13 @@ struct append {
 	/* What came of it. */
 	enum err outcome;
 	bool finds_soft_deleted; /* the stream was so when this was judged */
-	bool was_there; /* ERR_OK, but all of it had been written before */
-	size_t known;   /* if ERR_WRONG_VERSION, 1 for the first event, ...:
-			   the stream has one with its id; 0: none */
-	int64_t first;  /* number of the first event, or of the known one */
-	int64_t
-	    last; /* of the last event, if ERR_OK; without any, as current */
+	bool was_there;    /* ERR_OK, but all of it had been written before */
+	size_t known;      /* if ERR_WRONG_VERSION, 1 for the first event, ...:
+			      the stream has one with its id; 0: none */
+	int64_t first;     /* number of the first event, or of the known one */
+	int64_t last;      /* the last event's, if ERR_OK; with none, current */
 	int64_t current;   /* the stream's last number now, -1 if none */
-	uint64_t position; /* of the last event, if ERR_OK ... */
+	uint64_t position; /* the last event's, if ERR_OK; with none, current */
 	bool has_position; /* ... unless a repeat finds it removed or, by
 KurrentDB's rules, hidden */
 };
@@ -87,7 +86,7 @@ struct append_batch {
  * nothing was written: ERR_DENIED (the user lacks the right, and learns no
  * more), ERR_WRONG_VERSION, ERR_DELETED (also if the stream was expected to
  * exist, but is soft-deleted), ERR_INVALID (metadata or settings that cannot be
- * used, an account beside its namesake, or, in an ordinary stream, too many
+ * used, an account with a login conflict, or, in an ordinary stream, too many
  * tags on the event whose index is in first), ERR_BEHIND (a condition on an
  * index that is not complete).
  *

@@ -19,7 +19,7 @@
 /* Comparing so many bytes of tags with a name costs as much as an event. */
 #define TAG_BYTES_PER_READ 4096
 
-/* A condition while it is judged. */
+/* A condition while it is checked. */
 struct trial {
 	struct condition *condition;
 	struct rows *rows;
@@ -76,7 +76,7 @@ has_grown(const struct trial *t, const struct index_name *index, bool *has)
 }
 
 /*
- * Check that an item's indexes are complete.  Most conditions are settled here,
+ * Check that an item's indexes are complete.  Most conditions are decided here,
  * by the newest blocks that the writer remembers: an item cannot match unless
  * each of its tags has a new entry.
  */
@@ -159,7 +159,7 @@ try_candidate(struct trial *t, const struct all_row *row)
 	return record_match(t, &s, ev);
 }
 
-/* Go on with the current pass.  ERR_BUSY: this transaction has done enough. */
+/* Continue the current pass.  ERR_BUSY: this transaction has done enough. */
 static enum err
 search_back(struct trial *t, struct condition_progress *p)
 {

@@ -6,7 +6,7 @@
  * transaction has written.  To state it takes the rights of
  * store/access/queries.h.
  *
- * Other appends wait while it is judged, so a long search is spread over
+ * Other appends wait while it is checked, so a long search is spread over
  * several transactions.  It holds only in one that has searched up to its own
  * end.
  */
@@ -30,8 +30,7 @@ struct identity;
 struct query;
 struct rows;
 
-/* The newest event that matches.  Without a stream: the caller may not read it.
- */
+/* The newest match.  It has no stream if the caller may not read it. */
 struct condition_match {
 	uint64_t position;
 	int64_t number;
@@ -46,7 +45,7 @@ struct condition_match {
 struct condition_progress {
 	int64_t cleared; /* nothing matches up to this position */
 	int64_t top;     /* where the current pass began */
-	int64_t next;    /* where it goes on; not above cleared: it is over */
+	int64_t next;    /* where it continues; not above cleared: it is over */
 	size_t cost;
 };
 

@@ -73,9 +73,9 @@ is_as_expected(const struct work *w)
 }
 
 /*
- * Refuse to make an account beside its namesake, whose rights it would have.
- * The account that the server makes for itself at first is excepted (it has
- * must_live): without it nobody could sign in.
+ * Refuse to create an account whose login conflicts with another, whose rights
+ * it would have.  The account that the server makes for itself at first is
+ * excepted (it has must_live): without it nobody could sign in.
  */
 static enum err
 check_beginning(struct work *w)
@@ -223,7 +223,7 @@ check_allowed(struct work *w)
 		return e;
 	if (w->a->kind == APPEND_EVENTS)
 		return check_events(w);
-	/* Others are judged like an event with a new id. */
+	/* Others are checked like an event with a new id. */
 	w->a->outcome = is_as_expected(w) ? ERR_OK : ERR_WRONG_VERSION;
 	return ERR_OK;
 }
@@ -249,7 +249,8 @@ is_index(const struct target *t, struct index_name *name)
 }
 
 /*
- * Nobody writes to an index.  A condition on one is judged by its newest entry.
+ * Nobody writes to an index.  A condition on one is checked against its newest
+ * entry.
  */
 static enum err
 check_index_version(struct work *w, const struct access_subject *s,
@@ -266,9 +267,9 @@ check_index_version(struct work *w, const struct access_subject *s,
 }
 
 /*
- * Check the user's right, and remember that he had it.
+ * Check the user's right, and remember that it was granted.
  *
- * If a recovery left the outcome unknown, the request is judged a second time.
+ * If a recovery left the outcome unknown, the request is checked a second time.
  * It may itself have taken the right away meanwhile, as one that writes
  * metadata can: see check_denied().
  */

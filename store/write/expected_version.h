@@ -1,6 +1,5 @@
 /*
- * expected_version - whether an append is carried out, was carried out before,
- * or is refused.
+ * expected_version - whether an append is written, is a retry, or is refused.
  *
  * Private to append.  The rules are those of docs/api/appending.md and
  * docs/access.md.
@@ -14,17 +13,17 @@
 #include "store/write/append.h"
 #include "store/write/target.h"
 
-/* An append while it is carried out. */
+/* An append while it is executed. */
 struct work {
 	struct txn *tx;
 	struct append *a;
 	struct append_batch *batch;
 	struct target stream;
 	struct target base; /* of a metastream; name empty: there is none */
-	bool is_retry;      /* judged so: it was carried out before */
-	bool is_in_doubt;   /* the server may have carried it out already */
-	bool is_part;       /* others of its request may still be refused, so
-			       judging it writes nothing */
+	bool is_retry;      /* found to have been written before */
+	bool is_in_doubt;   /* the server may have written it already */
+	bool is_part; /* others of its request may still be refused, so checking
+			 it writes nothing */
 };
 
 /*

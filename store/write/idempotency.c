@@ -81,7 +81,7 @@ is_stored_at(struct work *w, size_t i, int64_t number, bool *is_stored)
 
 /*
  * Count how many of the first events the stream has in a row, from this number
- * on.  If that is all of them, the request is a repeat.
+ * on.  If that is all of them, the request is a retry.
  */
 static enum err
 match_from(struct work *w, int64_t first, size_t *n)
@@ -97,7 +97,7 @@ match_from(struct work *w, int64_t first, size_t *n)
 }
 
 /*
- * Judge a request that expects any version.  If its first id is known, all must
+ * Check a request that expects any version.  If its first id is known, all must
  * be, in whatever order.
  */
 static enum err
@@ -172,7 +172,7 @@ idempotency_check_expected(struct work *w)
 }
 
 /*
- * A request that expected no stream may have made a soft-deleted one anew.  Its
+ * A request that expected no stream may have recreated a soft-deleted one.  Its
  * first event then stands where the stream begins, or once began, to show
  * events.
  */
@@ -194,7 +194,7 @@ match_recreated(struct work *w)
 }
 
 /*
- * KurrentDB refuses a client who repeats the request that made a stream anew.
+ * KurrentDB refuses a client that retries the request that recreated a stream.
  * But a client who sent it once must hear that it was written, however often
  * the server had to try.
  */

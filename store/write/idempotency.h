@@ -1,14 +1,14 @@
 /*
  * idempotency - what the ids of an append's events say: that it is new, that it
- * was carried out before, or that it contradicts the stream.
+ * was written before, or that it contradicts the stream.
  *
- * Private to judge.  There are two sets of rules, both in
+ * Private to expected_version.c.  There are two sets of rules, both in
  * docs/api/appending.md.  By Rill's own, a stream has an id once, and a soft
  * deletion frees the ids of its events.  By KurrentDB's, a deletion frees none,
- * and an append is a repeat only if its first event is one.
+ * and an append is a retry only if its first event is one.
  *
- * Both functions set the append's outcome, and is_repeat of the work; for a
- * repeat also first and last.  They return the error if the tables cannot be
+ * Both functions set the append's outcome, and is_retry of the work; for a
+ * retry also first and last.  They return the error if the tables cannot be
  * read.
  */
 #ifndef STORE_WRITE_IDEMPOTENCY_H
@@ -17,11 +17,11 @@
 #include "lib/err.h"
 #include "store/write/expected_version.h"
 
-/* Judge events whose stream is as they expect. */
+/* Check events whose stream is as they expect. */
 enum err idempotency_check_expected(struct work *);
 
 /*
- * Judge events that expect a version before the stream's last one.  They are
+ * Check events that expect a version before the stream's last one.  They are
  * never written.
  */
 enum err idempotency_check_behind(struct work *);

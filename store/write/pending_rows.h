@@ -17,8 +17,7 @@ struct txn;
 /* All zero at first. */
 struct pending_rows {
 	struct buf all, events;
-	uint64_t
-	    first_new_stream; /* streams from this id on have no rows yet */
+	uint64_t first_new_stream; /* ids from here on have no rows yet */
 };
 void pending_rows_fini(struct pending_rows *);
 

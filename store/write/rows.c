@@ -154,8 +154,8 @@ leads_to_event(
 }
 
 /*
- * Find what the indexes need to know of the event.  It is marked if it counts
- * (store/index/entry.h), so that whoever looks at it later comes to the same
+ * Find what the indexes need to know of the event.  It is flagged if it counts
+ * (store/index/entry.h), so that whoever reads it later comes to the same
  * indexes.
  */
 static enum err
@@ -333,7 +333,7 @@ rows_restore_ids(
 }
 
 /*
- * Go on as if events with the numbers up to next had been there and were
+ * Continue as if events with the numbers up to next had been there and were
  * removed: positions are counted by numbers.
  */
 static void

@@ -72,7 +72,7 @@ enum err rows_save(struct rows *, struct target *);
 /*
  * Give an event the next position and write it, as the stream's last one or
  * its tombstone.  An id that the stream knew leads to it from now on, unless
- * may_be_double is set.  ERR_TAKEN: the stream has that number.
+ * may_be_duplicate is set.  ERR_TAKEN: the stream has that number.
  */
 struct rows_event {
 	struct new_event *event;
@@ -97,8 +97,7 @@ enum err rows_replace(struct rows *, struct target *,
  */
 void rows_seek(struct rows *, uint64_t position);
 
-/* The position of a stream's next event: see the floor in
- * store/bdb/tables/counters.h. */
+/* A stream's next position: see the floor in store/bdb/tables/counters.h. */
 uint64_t rows_next_position(struct rows *, struct slice stream);
 
 /*
@@ -111,13 +110,11 @@ enum err rows_claim_ids(
 /* Count the id of the event that is added next as forgotten, for now. */
 void rows_defer_id(struct target *, int64_t number);
 
-/* Write the ids of existing events that the stream does not know: n > 0 rows,
- * sorted, each id once. */
+/* Write the missing ids of existing events: n > 0 rows, sorted and unique. */
 enum err rows_restore_ids(
     struct rows *, struct target *, const struct id_row *, size_t n);
 
-/* The stream has no events, and will begin with first, as if all before had
- * been removed. */
+/* Have an empty stream begin with first, as if all before had been removed. */
 void rows_begin_at(struct rows *, struct target *, int64_t first);
 
 /*

@@ -11,9 +11,9 @@
  * How the ids of target_recreate_id() look: these bytes, then the number with
  * the highest bit set.
  */
-static const unsigned char anew_kind[8] = {
+static const unsigned char recreate_kind[8] = {
     0x72, 0x69, 0x6c, 0x6c, 0x61, 0x6e, 0x86, 0x77};
-#define AT_NUMBER sizeof(anew_kind)
+#define AT_NUMBER sizeof(recreate_kind)
 #define BIT       (UINT64_C(1) << 63)
 
 enum err
@@ -35,7 +35,7 @@ target_recreate_id(int64_t from)
 {
 	struct guid id;
 
-	memcpy(id.b, anew_kind, sizeof(anew_kind));
+	memcpy(id.b, recreate_kind, sizeof(recreate_kind));
 	be_put64(id.b + AT_NUMBER, BIT | (uint64_t)from);
 	return id;
 }
@@ -56,8 +56,8 @@ find_metastream(struct txn *tx, const struct target *t, uint64_t *id)
 }
 
 /*
- * Whether the stream was deleted and made anew, and began again at a number
- * behind this one.
+ * Whether the stream was deleted and recreated, and began again at a number
+ * after this one.
  */
 static enum err
 began_after(struct txn *tx, const struct target *t, int64_t number, bool *began)
@@ -74,7 +74,7 @@ began_after(struct txn *tx, const struct target *t, int64_t number, bool *began)
 	if ((e = tbl_event_ids_read(tx, &last, &next, &n)) != ERR_OK)
 		return e;
 	*began = n == 1 && next.stream_id == meta &&
-		 memcmp(next.id.b, anew_kind, sizeof(anew_kind)) == 0;
+		 memcmp(next.id.b, recreate_kind, sizeof(recreate_kind)) == 0;
 	return ERR_OK;
 }
 

@@ -6,8 +6,8 @@
  * those of events that a soft deletion hid: when such an event comes again it
  * is written again, and from then on its id leads to the new one.  Which events
  * a deletion hid is seen by the ids in the stream's metastream: the metadata
- * event that makes a deleted stream anew has an id made of the number from
- * which that goes on.
+ * event that recreates a deleted stream has an id made of the number from which
+ * that continues.
  */
 #ifndef STORE_WRITE_TARGET_H
 #define STORE_WRITE_TARGET_H
@@ -46,12 +46,12 @@ enum err target_find_any_id(
     struct txn *, const struct target *, const struct guid *, int64_t *number);
 
 /*
- * The id of the metadata event that makes a deleted stream anew, with numbers
+ * The id of the metadata event that recreates a deleted stream, with numbers
  * from this one on.
  */
 struct guid target_recreate_id(int64_t from);
 
-/* Whether the stream was made anew with the event of this number. */
+/* Whether the stream was recreated with the event of this number. */
 enum err target_began_at(
     struct txn *, const struct target *, int64_t number, bool *began);
 

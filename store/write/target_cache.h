@@ -28,8 +28,7 @@ void target_cache_clear(struct target_cache *);
 enum err target_cache_get(
     struct target_cache *, struct rows *, struct slice name, struct target **);
 
-/* Save one stream, if it is cached, or all.  Those without an id are left out.
- */
+/* Save one stream, if it is cached, or all.  Skips those without an id. */
 enum err target_cache_save(
     struct target_cache *, struct rows *, struct slice name);
 enum err target_cache_save_all(struct target_cache *, struct rows *);

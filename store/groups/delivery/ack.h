@@ -1,5 +1,5 @@
 /*
- * ack - a consumer's answer for one message.
+ * ack - a consumer's ack or nack of one message.
  */
 #ifndef STORE_GROUPS_DELIVERY_ACK_H
 #define STORE_GROUPS_DELIVERY_ACK_H
@@ -30,7 +30,7 @@ struct ack {
 void ack_add(struct buf *list, const struct ack *);
 
 /*
- * Take the first off a list, into which its reason points.  False: the list is
+ * Pop the first off a list, into which its reason points.  False: the list is
  * empty, or malformed.
  */
 bool ack_next(struct slice *list, struct ack *);

@@ -14,7 +14,7 @@
 
 #define REFUSED "Client explicitly NAK'ed message.\n"
 
-#define MAX_LOST 20000 /* messages that are out at a time */
+#define MAX_LOST 20000 /* messages in flight at a time */
 #define BATCH    20
 
 struct ack_batch {
@@ -22,12 +22,12 @@ struct ack_batch {
 	struct ack *sought; /* those whose places are not known */
 	size_t n;
 	bool has_ack_ids;         /* some may be of group_feed_ack_id() */
-	enum message_state state; /* of messages that are looked at */
+	enum message_state state; /* of messages that are scanned */
 	struct ack *found;
 	size_t nfound;
 };
 
-/* False: no answer has this id. */
+/* False: no ack has this id. */
 static bool
 match_id(struct ack_batch *a, struct guid id, int64_t place)
 {
@@ -57,7 +57,7 @@ park(struct open_group *g, const struct message *m, struct slice reason)
 	return e;
 }
 
-/* A connected consumer's late rejection must not take it from its next one. */
+/* A connected consumer's late nack must not take it from its next one. */
 static bool
 may_nack(const struct open_group *g, const struct message *m)
 {
@@ -104,7 +104,7 @@ match_message(void *arg, const struct message_block *b)
 	return a->n == 0;
 }
 
-/* Find the messages, first among those that are out, which are few. */
+/* Find the messages, first among those in flight, which are few. */
 static enum err
 find_messages(struct ack_batch *a)
 {
@@ -124,8 +124,8 @@ find_messages(struct ack_batch *a)
 }
 
 /*
- * ERR_DENIED: whoever answers may not read the message.  One whose event has
- * gone is anybody's.
+ * ERR_DENIED: the consumer may not read the message.  One whose event has gone
+ * is anybody's.
  */
 static enum err
 check_right(struct open_group *g, int64_t place, struct page *pg)
@@ -183,7 +183,7 @@ apply_in_block(
 	return ERR_OK;
 }
 
-/* Carry out the next answers that share a block, and move *a past them. */
+/* Apply the next acks that share a block, and move *a past them. */
 static enum err
 apply_block(struct open_group *g, const struct ack **a, const struct ack *end)
 {
@@ -223,7 +223,7 @@ compare_places(const void *a, const void *b)
 	return (one->place > other->place) - (one->place < other->place);
 }
 
-/* A checkpoint comes at its count, even amid answers that share a commit. */
+/* A checkpoint comes at its count, even amid acks that share a commit. */
 static enum err
 apply_found(struct ack_batch *a)
 {
@@ -247,8 +247,8 @@ acknowledge_finds_lost(const struct open_group *g)
 }
 
 /*
- * Find how far messages were handed out that the subscription knows nothing of:
- * the machine may have lost that, see TXN_WRITE_HELD.  next: there are none.
+ * Find how far messages were delivered that the group knows nothing of: the
+ * machine may have lost that, see TXN_WRITE_HELD.  next: there are none.
  */
 static enum err
 find_lost(struct ack_batch *a, int64_t *end)
@@ -273,7 +273,7 @@ find_lost(struct ack_batch *a, int64_t *end)
 	return ERR_OK;
 }
 
-/* Have the messages up to there wait, and find the answers to them. */
+/* Enqueue the messages up to there, and find their acks. */
 static enum err
 enqueue_lost(struct ack_batch *a, struct page *pg)
 {

@@ -1,9 +1,9 @@
 /*
- * acknowledge - what becomes of messages that a consumer answers for.
+ * acknowledge - what becomes of messages that a consumer acks or nacks.
  *
- * An answer counts until another one has: also when the message was handed out
- * again since.  For a stream it counts as well if the machine has forgotten
- * that the message was handed out, as after a power failure.
+ * The first ack or nack counts, even if the message was delivered again since.
+ * For a stream it counts as well if the machine has forgotten that the message
+ * was delivered, as after a power failure.
  */
 #ifndef STORE_GROUPS_DELIVERY_ACKNOWLEDGE_H
 #define STORE_GROUPS_DELIVERY_ACKNOWLEDGE_H
@@ -21,8 +21,8 @@ struct open_group;
 bool acknowledge_finds_lost(const struct open_group *);
 
 /*
- * Carry out a TASK_ACK, or the answers of the task's consumer.  Unknown ids
- * have no effect, nor have those of messages that the consumer may not read.
+ * Execute a TASK_ACK, or the acks of the task's consumer.  Unknown ids have no
+ * effect, nor have those of messages that the consumer may not read.
  */
 enum err acknowledge_run(struct open_group *);
 

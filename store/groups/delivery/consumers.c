@@ -78,7 +78,7 @@ read_consumer(struct open_group *g, const struct consumer_slot *s,
 	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
 }
 
-/* Find the consumer's seat, if the task is a repeat, and the last anonymous. */
+/* Find the consumer's slot, if the task is a retry, and the last anonymous. */
 static enum err
 search_list(struct open_group *g, struct consumer_slot **anonymous)
 {
@@ -118,7 +118,7 @@ consumers_join(struct open_group *g)
 	return e == ERR_OK ? add_slot(g) : e;
 }
 
-/* Set the consumer's state, and its seat and record if it still has them. */
+/* Set the consumer's state, and its slot and record if it still has them. */
 static enum err
 identify(struct open_group *g)
 {
@@ -154,8 +154,8 @@ recall(struct open_group *g, struct message *m, bool *stays)
 }
 
 /*
- * Take back what the consumer never got, and carry out its answers.  In that
- * order: a rejection that is sent again must not count against a redelivery.
+ * Reclaim what the consumer never got, and apply its acks.  In that order: a
+ * rejection that is sent again must not count against a redelivery.
  */
 static enum err
 catch_up(struct open_group *g)
@@ -214,7 +214,7 @@ fetch_connected(struct open_group *g)
 	return tbl_consumers_put(g->tx, &g->key, c->slot, &g->consumer);
 }
 
-/* A fetcher gets a row only so that its messages can be listed with it. */
+/* An HTTP consumer gets a row only to be listed with its messages. */
 static enum err
 fetch_by_http(struct open_group *g)
 {

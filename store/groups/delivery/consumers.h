@@ -1,5 +1,5 @@
 /*
- * consumers - joining a group, taking its messages, and leaving it.
+ * consumers - joining a group, fetching its messages, and leaving it.
  *
  * A group's connected consumers are in the store, so every worker and every
  * future master knows them.  store/process/group_sweep.h evicts those that
@@ -18,10 +18,10 @@ struct open_group;
 enum consumer_state {
 	CONSUMER_JOINED,
 	CONSUMER_EVICTED, /* it may join again */
-	CONSUMER_DROPPED  /* the group was changed, or made anew */
+	CONSUMER_DROPPED  /* the group was changed, or recreated */
 };
 
-/* The consumer of a task.  A fetcher has only a profile, without a token. */
+/* A task's consumer.  Over HTTP it has only a profile, without a token. */
 struct task_consumer {
 	struct consumer_profile profile;
 	uint32_t buffer; /* 1 to CONSUMER_MAX_BUFFER */
@@ -32,13 +32,13 @@ struct task_consumer {
 
 	/*
 	 * sequence grows with each task, and received is that of the last one
-	 * whose messages arrived.  So the group takes back a delivery that got
+	 * whose messages arrived.  So the group reclaims a delivery that got
 	 * lost, and ignores a task that was overtaken.
 	 */
 	int64_t sequence, received;
-	struct slice acks; /* see ack.h; they are carried out first */
+	struct slice acks; /* see ack.h; they are applied first */
 
-	/* What came of it. */
+	/* The outcome. */
 	enum consumer_state state;
 	uint32_t in_flight; /* its messages in flight */
 	bool wants_timings; /* the group has extra statistics */
@@ -46,21 +46,20 @@ struct task_consumer {
 
 /*
  * TASK_JOIN.  ERR_GROUP_FULL, unless the consumer is signed in and can take the
- * seat of one that is not.
+ * slot of one that is not.
  */
 enum err consumers_join(struct open_group *);
 
 /* TASK_FETCH. */
 enum err consumers_fetch(struct open_group *);
 
-/* Whether the task's consumer gets bare links and tombstones: see
- * store/groups/feed.h. */
+/* Whether the task's consumer gets bare links and tombstones: see feed.h. */
 bool consumers_want_links(const struct open_group *);
 
 /* TASK_LEAVE, TASK_EVICT. */
 enum err consumers_leave(struct open_group *);
 
-/* Drop all of them.  The caller takes their messages back. */
+/* Drop all of them.  The caller reclaims their messages. */
 enum err consumers_drop(struct open_group *);
 
 #endif

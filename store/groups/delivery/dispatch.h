@@ -21,16 +21,16 @@ struct dispatch {
 	int64_t next;        /* ... and the next that cannot be had already */
 	unsigned int left;   /* messages, to others */
 	unsigned int walks;  /* along the source */
-	unsigned int denied; /* see MOST_DENIED */
+	unsigned int denied; /* see MAX_DENIED */
 	uint64_t begin;      /* the block to look for new streams from ... */
-	uint64_t stopped;    /* ... and to go on from; 0: there are no more */
-	struct stream_set closed;   /* to who asks */
+	uint64_t stopped; /* ... and to continue from; 0: there are no more */
+	struct stream_set closed;   /* to the caller */
 	struct stream_set held;     /* Pinned: with a consumer, or there is a
 				       message that comes first */
 	struct message_block block; /* the newest */
 	bool is_changed;
 	/*
-	 * Pinned: of the consumer's retries in flight below the place noted,
+	 * Pinned: of the consumer's retries in flight below the place tracked,
 	 * the latest due in each bucket of order keys.
 	 */
 	int64_t retry_due[PIN_BUCKETS], tracked;
@@ -60,7 +60,7 @@ void dispatch_track_later(struct dispatch *, const struct message *);
 /* The consumer may not read it, so it goes to the first that may. */
 void dispatch_leave_unreadable(struct dispatch *, struct message *);
 
-/* The seat that a message is pinned to.  0: this consumer's, or none. */
+/* The slot that a message is pinned to.  0: this consumer's, or none. */
 uint32_t dispatch_other_owner(struct dispatch *, const struct message *);
 
 /* Whether it is this consumer's turn.  If not, it is reserved for another. */

@@ -16,8 +16,8 @@
 #define BATCH 20
 
 /*
- * So many messages may be out, and so many wait beside them; then nothing new
- * is handed out before somebody answers.
+ * So many messages may be in flight, and so many wait beside them; then nothing
+ * new is delivered until one is acknowledged.
  */
 #define MAX_IN_FLIGHT 20000
 #define MAX_PINNED    5000
@@ -39,7 +39,7 @@
 
 /*
  * How many streams of waiting messages one request may find that the consumer
- * may not read.  The next request goes on behind them.
+ * may not read.  The next request continues after them.
  */
 #define MAX_DENIED 250
 
@@ -58,7 +58,7 @@ was_delivered(const struct message *m)
 
 /*
  * Whether a message must be left unread, since enough was read in vain.  What
- * was handed out before is not: it is soon to come again.
+ * was delivered before is not: it is soon to come again.
  */
 static bool
 is_for_later(struct dispatch *d, const struct message *m)
@@ -77,8 +77,8 @@ is_for_later(struct dispatch *d, const struct message *m)
 }
 
 /*
- * Hand out a message that waits.  ERR_NO_EVENT: its event has gone.
- * ERR_DENIED: who asks may not have it.
+ * Deliver a message that waits.  ERR_NO_EVENT: its event has gone.  ERR_DENIED:
+ * the caller may not have it.
  */
 static enum err
 try_waiting(struct dispatch *d, struct message *m)
@@ -113,7 +113,7 @@ is_available(const struct dispatch *d, const struct message *m)
 
 /*
  * Whether a message stays as it is.  Those pinned to others matter only if they
- * hold back a restricted one, so only a scan from the start notes them.
+ * hold back a restricted one, so only a scan from the start tracks them.
  */
 static bool
 is_left(struct dispatch *d, const struct message *m)
@@ -132,7 +132,7 @@ is_left(struct dispatch *d, const struct message *m)
 	return true;
 }
 
-/* Note the streams that have messages out; a tbl_messages_picks_f. */
+/* Track the streams with messages in flight; a tbl_messages_picks_f. */
 static bool
 track_held(void *arg, const struct message_block *b)
 {
@@ -161,7 +161,7 @@ scan_later(struct dispatch *d, const struct message *m)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* Look at a message that has no answer; *stays becomes false if it is done. */
+/* Inspect an unacknowledged message; *stays becomes false if it is done. */
 static enum err
 inspect_message(struct dispatch *d, struct message *m, bool *stays)
 {
@@ -220,7 +220,7 @@ has_work(void *arg, const struct message_block *b)
 	return false;
 }
 
-/* Whether a message that has no answer may be had, or holds others back. */
+/* Whether an unacknowledged message is available, or holds others back. */
 static bool
 is_relevant(const struct dispatch *d)
 {
@@ -255,7 +255,7 @@ fetch_waiting(struct dispatch *d)
 	}
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	d->scan_at = 0; /* the others were not looked at */
+	d->scan_at = 0; /* the others were not scanned */
 	if (d->begin > 0 && d->stopped == 0)
 		d->stopped = search.from;
 	return ERR_OK;
@@ -295,7 +295,7 @@ add_message(struct dispatch *d, const struct message *m)
 	return ERR_OK;
 }
 
-/* Hand out what was never handed out, or have it wait. */
+/* Deliver a new message, or have it wait. */
 static enum err
 fetch_entry(struct dispatch *d, struct entry *entry, struct message *m)
 {
@@ -338,8 +338,8 @@ blocks_stream(
 }
 
 /*
- * Sift the page's entries from this one on, until there are enough: the next
- * request goes on with the rest.
+ * Filter the page's entries from this one on, until there are enough: the next
+ * request continues with the rest.
  */
 static enum err
 fetch_entries(struct dispatch *d, size_t from)
@@ -368,7 +368,7 @@ fetch_entries(struct dispatch *d, size_t from)
 		    group_feed_place(&d->g->feed, page_entry(d->page, i));
 	page_drop_last(d->page, count - n);
 	if (n == 0)
-		page_reset(d->page); /* what was left takes no room */
+		page_reset(d->page); /* what was left takes no space */
 	return ERR_OK;
 }
 
@@ -402,7 +402,7 @@ skip_filtered(struct dispatch *d)
 
 /*
  * Read on.  If the events are too large to be read together, one is read; or
- * none, if there are messages on the page to hand out first.
+ * none, if there are messages on the page to deliver first.
  */
 static enum err
 read_new(struct dispatch *d, struct group_feed_walk *w)
@@ -468,7 +468,7 @@ has_more(const struct dispatch *d)
 	return has_new || (is_full(d) && s->waiting > 0);
 }
 
-/* Note where the next request starts to look.  before: where this one read. */
+/* Record where the next request's scan starts.  before: where this one read. */
 static void
 record_progress(struct dispatch *d, int64_t before)
 {

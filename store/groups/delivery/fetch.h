@@ -1,10 +1,10 @@
 /*
  * fetch - which messages a consumer gets.
  *
- * Those that wait come first, by place, and then what was never handed out.
+ * Those that wait come first, by place, and then what was never delivered.
  * What this consumer may not have stays for others, and so does what the
- * strategy gives to them.  A fetcher is no part of the strategy, and gets
- * whatever is not reserved.
+ * strategy gives to them.  An HTTP consumer is not part of the strategy, and
+ * gets whatever is not reserved.
  *
  * In a pinned group a message is held back while another of its order key is in
  * flight, or an earlier one waits.  What a connected consumer has itself holds
@@ -20,8 +20,7 @@
 
 struct open_group;
 
-/* Fill the task's empty page, for a holder: see store/bdb/tables/consumers.h.
- */
+/* Fill the task's empty page.  Assignees: store/bdb/tables/consumers.h. */
 enum err fetch_run(struct open_group *, uint32_t assignee);
 
 #endif

@@ -3,7 +3,7 @@
  * out.
  *
  * It may leave out a million events in a row, which nobody else should wait
- * for.  So they are looked at outside of the writer's transaction, and the
+ * for.  So they are scanned outside of the writer's transaction, and the
  * consumer's next TASK_FETCH says what was found.  That stays true: events are
  * not changed, and a group's filter is not either.
  */
@@ -27,7 +27,7 @@ struct filter_skip {
 };
 
 /*
- * A transaction_f, with a struct filter_skip: goes on from the last time, for
+ * A transaction_f, with a struct filter_skip: continues from the last time, for
  * some ten milliseconds.  ERR_NO_EVENT: there is no such group.
  * ERR_TOO_COMPLEX: see pattern.h.
  */

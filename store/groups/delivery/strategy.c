@@ -75,7 +75,7 @@ set_pin(struct open_group *g, size_t bucket, uint32_t slot)
 	g->has_new_pins = true;
 }
 
-/* The seats with the fewest and the most buckets, and the difference. */
+/* The slots with the fewest and the most buckets, and the difference. */
 struct spread {
 	uint32_t min, max;
 	int gap;

@@ -1,7 +1,7 @@
 /*
  * strategy - which of a group's connected consumers a message goes to.
  *
- * Only a consumer's own worker can send to it.  So whoever takes messages and
+ * Only a consumer's own worker can send to it.  So whoever fetches messages and
  * finds that it is another's turn reserves the message, and wakes the other.
  *
  * A pinned group reserves nothing.  Its streams are hashed into buckets, and a
@@ -21,7 +21,7 @@ bool strategy_has_capacity(const struct consumer_slot *);
 
 /*
  * RoundRobin and DispatchToSingle: who gets the next message, which uses up its
- * turn.  NULL: nobody has room.
+ * turn.  NULL: nobody has capacity.
  */
 struct consumer_slot *strategy_next(struct open_group *);
 
@@ -32,9 +32,7 @@ void strategy_reserve(
 /* The task's consumer has come for its messages, so it has not stalled. */
 void strategy_record_fetch(struct open_group *);
 
-/*
- * The number of the seat that an order key is pinned to.  There must be seats.
- */
+/* The slot that an order key is pinned to.  There must be consumers. */
 uint32_t strategy_owner(struct open_group *, uint64_t order_key);
 
 /* A consumer has joined: move its share of the buckets to it, and no others. */

@@ -2,7 +2,7 @@
  * stream_set - a set of streams, by the numbers that group_feed_number() gives
  * them.
  *
- * Messages that older versions handed out have only the last bits of a number.
+ * Messages that older versions delivered have only the last bits of a number.
  */
 #ifndef STORE_GROUPS_DELIVERY_STREAM_SET_H
 #define STORE_GROUPS_DELIVERY_STREAM_SET_H

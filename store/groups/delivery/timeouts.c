@@ -44,7 +44,7 @@ timeouts_are_due(const struct open_group *g)
 	return s->expires <= g->now && (s->in_flight > 0 || s->has_consumers);
 }
 
-/* A group_visit_f, which also counts what each seat has. */
+/* A group_visit_f, which also counts what each slot has. */
 static enum err
 expire(struct open_group *g, struct message *m, bool *stays)
 {
@@ -68,7 +68,7 @@ expire(struct open_group *g, struct message *m, bool *stays)
 	return ERR_OK;
 }
 
-/* The seats' counts begin anew, since an older version does not keep them. */
+/* The slots are recounted, since an older version keeps no counts. */
 enum err
 timeouts_run(struct open_group *g)
 {

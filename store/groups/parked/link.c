@@ -49,7 +49,7 @@ matches(const struct search *s, const struct entry *e)
 	if (e->link == LINK_RESOLVED && e->target_number == s->number &&
 	    slice_eq(e->target_stream, s->stream))
 		return true;
-	/* In $streams, a fetcher gets the first event that is left. */
+	/* In $streams, an HTTP consumer gets the first event that is left. */
 	if (group_feed_is_bare_link(s->feed, e) &&
 	    index_lists_streams(s->feed->source.index.kind))
 		return slice_eq(e->target_stream, s->stream);

@@ -1,7 +1,7 @@
 /*
  * link - which of a group's messages a parked link stands for.
  *
- * Rill notes the message's place in the link's metadata.  In a link that came
+ * Rill records the message's place in the link's metadata.  In a link that came
  * from another server, that number may be something else: the event's number in
  * its own stream, the link's in the parked stream if it was parked twice, or a
  * place from before renumbering.  So it is only a hint, and the link decides.

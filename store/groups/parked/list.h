@@ -1,6 +1,6 @@
 /*
- * list - the messages that a group has parked, for those who look at
- * them one by one.
+ * list - the messages that a group has parked, for those who inspect them one
+ * by one.
  */
 #ifndef STORE_GROUPS_PARKED_LIST_H
 #define STORE_GROUPS_PARKED_LIST_H

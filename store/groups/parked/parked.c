@@ -23,7 +23,7 @@
 static_assert(GROUP_KEY_MAX + sizeof(BEFORE AFTER) <= STREAM_MAX_NAME,
     "the stream's name is too long");
 
-/* Parked messages that one transaction looks at. */
+/* Parked messages that one transaction scans. */
 #define BATCH 200
 
 struct slice

@@ -25,8 +25,9 @@ struct removed {
 };
 
 /*
- * Take the ranges from a stream's metadata, which may be empty.  Administrators
- * can write anything there: what is no range, or out of order, is ignored.
+ * Parse the ranges from a stream's metadata, which may be empty.
+ * Administrators can write anything there: what is no range, or out of order,
+ * is ignored.
  */
 void removed_parse(
     struct removed *, struct slice metadata, struct stream_range visible);

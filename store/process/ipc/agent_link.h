@@ -3,11 +3,11 @@
  * the other nodes of a cluster.
  *
  * DATA/cluster.socket carries the frames of channel.h, one request and its
- * answer at a time.  Threads may share a link: each call has a connection to
+ * reply at a time.  Threads may share a link: each call has a connection to
  * itself.
  *
- * FRAME_PROPOSE has index 8 | write set, and its answer is
- * outcome 1 | index 8 | term 8; agent_link.c lists the outcomes.
+ * FRAME_PROPOSE has index 8 | write set, and its reply is outcome 1 | index 8 |
+ * term 8; agent_link.c lists the outcomes.
  */
 #ifndef STORE_PROCESS_IPC_AGENT_LINK_H
 #define STORE_PROCESS_IPC_AGENT_LINK_H
@@ -31,22 +31,21 @@ enum err agent_link_propose(void *link, struct txn_proposal *);
 
 /*
  * Have the agent pass a request of forward_msg.h to the master, and add the
- * answer to the buf.  ERR_NO_MASTER: it was not sent.  ERR_NOT_ACKED: it may
- * have been, and no answer came.  ERR_NO_MEMORY.
+ * reply to the buf.  ERR_NO_MASTER: it was not sent.  ERR_NOT_ACKED: it may
+ * have been, and no reply came.  ERR_NO_MEMORY.
  */
 enum err agent_link_forward(
     struct agent_link *, struct slice request, struct buf *reply);
 
 /* For the agent. */
 
-/* How long it may wait for other nodes with a request of so many bytes, in ms.
- */
+/* How long it may wait for other nodes with a request of this size, in ms. */
 int64_t agent_link_timeout(size_t bytes);
 
 /* The rows are borrowed from the request.  False: it is malformed. */
 bool agent_link_read_proposal(struct txn_proposal *, struct slice request);
 
-/* Add the answer to a proposal; e is an error of txn_propose_f. */
+/* Add the reply to a proposal; e is an error of txn_propose_f. */
 void agent_link_add_outcome(
     struct buf *reply, const struct txn_proposal *, enum err e);
 

@@ -11,7 +11,7 @@
 #include "store/process/ipc/channel.h"
 
 #define HEAD_SIZE   5
-#define READ_BYTES  ((size_t)64 << 10) /* room for one read, at least */
+#define READ_BYTES  ((size_t)64 << 10) /* minimum space for one read */
 #define KEPT_BYTES  ((size_t)1 << 20)  /* a larger buffer is freed */
 #define SMALL_BYTES ((size_t)64 << 10) /* copied, to be sent with its head */
 #define MAX_POLL_MS 60000

@@ -21,15 +21,15 @@
 /* The numbers are on the wire: only add to the end. */
 enum frame_kind {
 	FRAME_HELLO = 1, /* opens a connection between agents, and answers */
-	FRAME_STATUS,    /* protocol/cluster.proto: Status; no answer */
-	FRAME_RAFT,      /* protocol/cluster.proto: Raft; no answer */
+	FRAME_STATUS,    /* protocol/cluster.proto: Status; no reply */
+	FRAME_RAFT,      /* protocol/cluster.proto: Raft; no reply */
 	FRAME_PROPOSE,   /* see agent_link.h */
 	FRAME_FORWARD,   /* see forward_msg.h */
 	FRAME_COMMAND,   /* a request of the control socket, in JSON */
-	FRAME_COPY,      /* asks for the store: FRAME_FILEs, then an answer */
+	FRAME_COPY,      /* asks for the store: FRAME_FILEs, then a reply */
 	FRAME_FILE,      /* name | NUL | the next bytes of that file */
 	FRAME_REPLY,
-	FRAME_REFUSED, /* the request was not carried out */
+	FRAME_REFUSED, /* the request was not executed */
 	FRAME_UNKNOWN  /* it may have been */
 };
 
@@ -54,7 +54,7 @@ struct channel {
 	void *session;
 	size_t max_bytes; /* of a frame that is received */
 	struct buf in;
-	size_t used; /* of in, by frames that were handed out */
+	size_t used; /* of in, by frames that were returned */
 };
 
 /* Close the socket and free the rest.  It may be closed already. */
@@ -77,8 +77,7 @@ enum err channel_send(struct channel *, struct frame, int64_t deadline);
  */
 enum err channel_receive(struct channel *, struct frame *, int64_t deadline);
 
-/* The same, but leave the frame to be received: its bytes have only a length.
- */
+/* The same, but the frame stays unread: its bytes have only a length. */
 enum err channel_peek(struct channel *, struct frame *, int64_t deadline);
 
 /* The last frame is no longer needed: free its memory now if it was large. */

@@ -44,8 +44,8 @@ void msg_add_settings(struct buf *, const struct group_settings *);
 void msg_add_profile(struct buf *, const struct consumer_profile *);
 
 /*
- * Take something from the beginning of what was not read yet.  False: the
- * message is cut short, or is none of ours; *rest is then no use.
+ * Read the next element, and advance *rest.  False: the message is cut short,
+ * or is none of ours; *rest is then no use.
  */
 bool msg_read(struct slice *rest, size_t n, struct slice *out);
 bool msg_read_part(struct slice *rest, struct slice *out);

@@ -1,6 +1,5 @@
 /*
- * status_msg - a replica's query about consumer groups, and the master's
- * answer.
+ * status_msg - a replica's query about consumer groups, and the master's reply.
  *
  *   version 1 | FORWARD_STATUS 1 | numbers | stream | name | who
  *   version 1 | FORWARD_STATUS 1 | outcome 1 | for each group: stream | name |
@@ -23,15 +22,15 @@ void status_msg_encode_query(struct buf *, const struct status_query *);
 enum err status_msg_decode_query(
     struct status_query *, struct identity **who, struct slice);
 
-/* For the query by which it is answered, whose arg is the answer's buf. */
+/* Callbacks for the master's query, whose arg is the reply's buf. */
 void status_msg_begin(void *buf);
 enum err status_msg_add(void *buf, const struct status *);
 
-/* The answer to one that failed. */
+/* The reply to one that failed. */
 void status_msg_refuse(struct buf *, enum err e);
 
 /*
- * Call the query's function for each status; returns what came of the query.
+ * Call the query's function for each status; returns the query's outcome.
  * ERR_UNAVAILABLE: the master did not understand it.  ERR_CORRUPT.
  */
 enum err status_msg_read(struct slice, const struct status_query *);

@@ -174,9 +174,9 @@ add_event(struct buf *b, const struct event *ev)
 }
 
 /*
- * The id that answers for it 16, the event, its stream, its retries 8, its
- * order key 8, what kind of link it is 1; of a link also its target's stream
- * and number 8, and the target if it was found.
+ * Its ack id 16, the event, its stream, its retries 8, its order key 8, what
+ * kind of link it is 1; of a link also its target's stream and number 8, and
+ * the target if it was found.
  */
 static void
 add_message(struct buf *b, const struct entry *e)

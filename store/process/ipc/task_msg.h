@@ -2,7 +2,7 @@
  * task_msg - what is asked of a consumer group, on its way to the master.
  *
  *   version 1 | FORWARD_TASK 1 | numbers | stream | name | who | ids | reason |
- *   the consumer's profile | its answers | settings, if it has them
+ *   the consumer's profile | its acks | settings, if it has them
  *
  *   version 1 | FORWARD_TASK 1 | outcome 1 | numbers | messages
  *
@@ -27,9 +27,7 @@ enum err task_msg_decode(struct task *, struct identity **who, struct slice);
 /* e is what the writer returned. */
 void task_msg_encode_reply(struct buf *, const struct task *, enum err e);
 
-/*
- * Fill in what came of it; messages go into the task's page.  ERR_CORRUPT.
- */
+/* Fill in the outcome; messages go into the task's page.  ERR_CORRUPT. */
 enum err task_msg_decode_reply(struct slice, struct task *);
 
 #endif

@@ -69,7 +69,7 @@ clients_close(struct clients **cp)
 	*cp = NULL;
 }
 
-/* What there is room for with a NUL. */
+/* The part that fits in size bytes with a NUL. */
 static struct slice
 cut(struct slice text, size_t size)
 {
@@ -181,7 +181,7 @@ find_client(
 	return i;
 }
 
-/* Have the one go that was silent longest. */
+/* Drop the client that has been idle longest. */
 static uint32_t
 evict_idlest(struct clients *c)
 {
@@ -240,7 +240,7 @@ change_word(_Atomic uint64_t *word, uint64_t value)
 	atomic_store_explicit(word, value, memory_order_relaxed);
 }
 
-/* A client has made so many calls more.  Returns its place in known. */
+/* A client has made more calls.  Returns its index in known. */
 static uint32_t
 count_calls(
     struct clients *c, const struct clients_caller *caller, uint64_t calls)

@@ -2,10 +2,10 @@
  * clients - who calls this node by gRPC or TCP, and what they have open.
  *
  * A mapped file in the data folder, `clients.1`, has a part for each worker
- * process, which alone writes there: to note a call takes no system call and no
- * lock that another process has.  A process holds a lock on its part that ends
- * with it, as in tally.h; so what is told is of the living, and nothing of it
- * must survive.  The file's number is that of its layout.
+ * process, which alone writes there: to record a call takes no system call and
+ * no lock that another process has.  A process holds a lock on its part that
+ * ends with it, as in tally.h; so only live processes are reported, and nothing
+ * needs to survive.  The file's number is that of its layout.
  *
  * A client is known by its connection name and address; without a name, by its
  * address and port.  Names are text that anybody may write.
@@ -23,13 +23,13 @@
 
 struct clients;
 
-/* Of a process; of more than so many, those that were silent longest go. */
+/* Per process; beyond that, those that were idle longest are dropped. */
 #define CLIENTS_MAX 1024
 
-/* Long calls of a process; more than so many are not told of. */
+/* Long calls of a process; any more are not reported. */
 #define CLIENTS_MAX_CALLS 1000
 
-/* Who has called nothing for so long, and has nothing open, is not told of. */
+/* A client that is idle for so long, with nothing open, is not reported. */
 #define CLIENTS_IDLE_S 600
 
 /* With the NUL.  What is longer is cut, behind a whole character. */
@@ -55,8 +55,8 @@ enum clients_kind {
 struct clients_call {
 	struct clients_who who;
 	int64_t since;
-	uint64_t sent; /* events to the client, or its appends carried out */
-	uint64_t held; /* messages that a consumer has not answered for yet */
+	uint64_t sent; /* events to the client, or its appends executed */
+	uint64_t held; /* messages that a consumer has not acknowledged yet */
 	uint32_t kind;
 	uint64_t group; /* by which workers of 0.3 count a group's consumers */
 	/* Both with a NUL, one behind the other; "": there is none. */
@@ -72,7 +72,8 @@ struct clients_client {
 
 /*
  * For a worker process.  ERR_IO: errno says why; ERR_BUSY: too many processes
- * are there.  It may go on with NULL, to which the functions below do nothing.
+ * are there.  It may continue with NULL, to which the functions below do
+ * nothing.
  */
 enum err clients_open(struct clients **, const char *dir);
 void clients_close(struct clients **);
@@ -88,13 +89,12 @@ int clients_who_compare(const struct clients_who *, const struct clients_who *);
 
 /* Any thread may call these. */
 
-/* A call was answered, or its answer begins. */
+/* A call was answered, or its response begins. */
 void clients_record(struct clients *, const struct clients_caller *);
 
 /*
- * A long call goes on from now.  Returns its number, to be given to
- * clients_end(); 0: it is not told of, and the functions below take that as
- * well.
+ * A long call begins.  Returns its number, to be given to clients_end(); 0: it
+ * is not reported, and the functions below accept that as well.
  */
 struct clients_about {
 	enum clients_kind kind;

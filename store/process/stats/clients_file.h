@@ -38,7 +38,7 @@ enum err clients_file_claim(struct clients_part **, int *fd, const char *dir);
 void clients_file_release(struct clients_part **, int *fd);
 
 /*
- * Told of the part of each process that lives, until it returns an error.
+ * Called for the part of each live process, until it returns an error.
  * Without a file there is none.  ERR_IO: errno says why.
  */
 typedef enum err clients_part_f(void *arg, struct clients_part *);

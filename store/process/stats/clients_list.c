@@ -27,7 +27,7 @@ compare_calls(const void *a, const void *b)
 		   : (one->since > other->since) - (one->since < other->since);
 }
 
-/* Make room for all that a part has.  False: there is none. */
+/* Grow the list for all that a part has.  False: out of memory. */
 static bool
 grow_list(struct clients_list *l, uint64_t nclients, uint64_t ncalls)
 {
@@ -103,7 +103,7 @@ merge_clients(struct clients_list *l)
 	l->nclients = n;
 }
 
-/* Give each client its calls, and leave out those who have gone silent. */
+/* Give each client its calls, and leave out the idle ones. */
 static void
 attach_calls(struct clients_list *l)
 {

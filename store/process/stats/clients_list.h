@@ -1,5 +1,5 @@
 /*
- * clients_list - what clients.h has noted in all processes of the node.
+ * clients_list - what clients.h has recorded in all processes of the node.
  */
 #ifndef STORE_PROCESS_STATS_CLIENTS_LIST_H
 #define STORE_PROCESS_STATS_CLIENTS_LIST_H

@@ -2,8 +2,8 @@
  * history - how the node did in the last day, every 10 seconds.
  *
  * The agent writes, anybody reads.  The file `history.1` of the data folder has
- * a place for each 10 seconds of a day, which those of the next day take over:
- * it never grows, and after a death it is as good as before.  Like tally's,
+ * a slot for each 10 seconds of a day, which those of the next day take over:
+ * it never grows, and after a crash it is as good as before.  Like tally's,
  * there is nothing in it but numbers.
  */
 #ifndef STORE_PROCESS_STATS_HISTORY_H
@@ -40,7 +40,7 @@ enum err history_add(int fd, const struct history_sample *);
 /*
  * Read samples from a time on, the oldest first, one for each step_s, which is
  * a multiple of HISTORY_STEP_S.  Steps without one are left out.  Returns how
- * many there are, at most most.
+ * many there are, at most max.
  */
 struct history_span {
 	int64_t from_s, to_s, step_s;

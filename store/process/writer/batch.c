@@ -29,10 +29,9 @@ announce(struct batch *b)
 }
 
 /*
- * Whether a batch only hands messages out, and so need not wait for the disk:
- * if the machine loses it, they are handed out again, and who answers for them
- * all the same is understood.  That holds for streams alone, see
- * store/groups/delivery/acknowledge.c.
+ * Whether it only delivers messages, and so need not wait for the disk: if the
+ * machine loses it, they are delivered again, and their acks count all the
+ * same.  That holds for streams alone, see store/groups/delivery/acknowledge.c.
  */
 static bool
 may_be_lost(const struct batch *b)
@@ -41,7 +40,7 @@ may_be_lost(const struct batch *b)
 	const struct task *t;
 	size_t i;
 
-	/* An event that it hands out may still be on its way to the disk. */
+	/* An event that it delivers may still be on its way to the disk. */
 	if (role_has_peers(role) || role_acked(role) < b->end)
 		return false;
 	for (i = 0; i < b->n; i++) {

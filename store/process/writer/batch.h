@@ -25,7 +25,7 @@ struct batch {
 };
 
 /*
- * Carry out the changes of a batch: a transaction_f.  Before the commit, it
+ * Execute the changes of a batch: a transaction_f.  Before the commit, it
  * announces the streams that are written to, see wakeup.h.
  */
 enum err batch_apply(struct txn *, void *batch);

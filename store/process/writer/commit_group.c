@@ -14,7 +14,7 @@
 #include "store/write/condition.h"
 #include "store/write/erasure.h"
 
-#define MAX_BYTES      ((size_t)16 << 20) /* a cluster holds a lot in memory */
+#define MAX_BYTES      ((size_t)16 << 20) /* a cluster holds it all in memory */
 #define MAX_EVENTS     4096 /* unless one request alone has more */
 #define MAX_CONDITIONS 128
 
@@ -88,7 +88,7 @@ count_written(const struct batch *b, int64_t since_us)
 	tally_peak(t, TALLY_PEAK_COMMIT_APPENDS, granted, now);
 }
 
-/* What a lot's transaction works on. */
+/* What a commit group's transaction works on. */
 struct attempt {
 	struct commit_group *group;
 	struct batch batch;

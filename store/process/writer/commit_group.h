@@ -2,7 +2,7 @@
  * commit_group - jobs of the writer that share a transaction, and what becomes
  * of each.
  *
- * Private to writer.c, which decides what goes into a lot, and when.
+ * Private to writer.c, which decides which jobs are grouped, and when.
  */
 #ifndef STORE_PROCESS_WRITER_COMMIT_GROUP_H
 #define STORE_PROCESS_WRITER_COMMIT_GROUP_H
@@ -15,8 +15,7 @@
 #include "lib/err.h"
 #include "store/process/writer/writer.h"
 
-#define COMMIT_GROUP_MAX_JOBS 1024 /* a tenth faster for BatchAppend than 256 \
-				    */
+#define COMMIT_GROUP_MAX_JOBS 1024 /* 10% faster for BatchAppend than 256 */
 
 struct indexing;
 
@@ -27,13 +26,12 @@ struct job {
 	size_t events; /* and conditions, tasks, and those erased */
 	int64_t queued_us;
 	enum err result;
-	bool is_unfinished; /* it has no result: its condition needs another lot
-			     */
+	bool is_unfinished; /* no result yet: its condition must resume */
 	bool was_deferred;
 	/* Called with the result; NULL: a thread waits for it. */
 	writer_done_f *done;
 	void *arg;
-	_Atomic uint32_t round; /* of its lot; may grow while it is queued */
+	_Atomic uint32_t round; /* of its group; may grow while it is queued */
 	atomic_bool is_done;
 };
 
@@ -46,24 +44,24 @@ struct commit_group {
 	size_t n, events, bytes, conditions;
 	/*
 	 * Called when commit_group_write() has committed, before the flush; may
-	 * be NULL. From then on, another lot may use the indexing.
+	 * be NULL. From then on, another commit group may use the indexing.
 	 */
 	void (*committed)(void *arg);
 	void *arg;
 	uint64_t opening; /* the env_opening() of its latest try */
 	/*
-	 * The opening of the lot before it, if that is not finished; else 0.
-	 * A recovery may undo that lot, and it must then be written again
-	 * first.
+	 * The opening of the commit group before it, if that is not finished;
+	 * else 0.  A recovery may undo that one, and it must then be written
+	 * again first.
 	 */
 	uint64_t follows;
 	bool is_early; /* out: it was not written, because of such a recovery */
 };
 
-/* Add a job.  False: the lot is full; an empty one takes any job. */
+/* Add a job.  False: the commit group is full; an empty one takes any job. */
 bool commit_group_add(struct commit_group *, struct job *);
 
-/* Carry out all jobs in one transaction.  The errors of writer_write(). */
+/* Execute all jobs in one transaction.  The errors of writer_write(). */
 enum err commit_group_write(struct commit_group *);
 
 /*

@@ -20,8 +20,8 @@
 #define POLL_MS 10
 
 /*
- * Make a change ready, which nobody has tried to carry out.  False: it cannot
- * be, whatever is in the store.
+ * Prepare a change for its first attempt.  False: it cannot be, whatever is in
+ * the store.
  */
 static bool
 prepare(const struct change *c)
@@ -70,7 +70,7 @@ ask_master(struct store *st, const struct change *c)
 	if (e == ERR_OK)
 		e = came;
 	else if (e == ERR_CORRUPT)
-		e = ERR_NOT_ACKED; /* no answer: it may be written */
+		e = ERR_NOT_ACKED; /* no reply: it may be written */
 	buf_fini(&request);
 	buf_fini(&reply);
 	return e;
@@ -130,8 +130,8 @@ was_before(
 }
 
 /*
- * A request was tried before, and nobody knows what came of that.  So the
- * master cannot tell whether its events were there before it, or are its own.
+ * A request was tried before, and the outcome is unknown.  So the master cannot
+ * tell whether its events were there before it, or are its own.
  */
 static void
 find_retries(
@@ -155,7 +155,7 @@ static enum err
 write_in_cluster(struct store *st, const struct change *c,
     const struct submit_start *began, bool in_doubt)
 {
-	/* Messages that were handed out come again when their time is up. */
+	/* Messages that were delivered come again when their time is up. */
 	const bool may_retry = c->tasks == NULL || c->tasks->kind != TASK_FETCH;
 	bool was_checked;
 	enum err e;
@@ -282,7 +282,7 @@ forward_batch(struct store *st, struct append *const *appends, size_t n)
 	n = forward_msg_encode_batch(&request, appends, n);
 	if ((e = exchange(st, &request, &reply)) == ERR_OK)
 		e = forward_msg_decode_outcomes(buf_slice(&reply), appends, n);
-	if (e != ERR_OK) /* without an answer they may be written */
+	if (e != ERR_OK) /* without a reply they may be written */
 		fail_all(e == ERR_CORRUPT ? ERR_NOT_ACKED : e, appends, n);
 	buf_fini(&request);
 	buf_fini(&reply);
@@ -438,7 +438,7 @@ submit_query(struct store *st, struct status_query *q)
 enum err
 submit_catch_up(struct store *st)
 {
-	/* It settles nothing, but the answer says what is acked. */
+	/* It changes nothing, but the reply says what is acked. */
 	struct task t = {.kind = TASK_EXPIRE, .stream = slice_str("$all")};
 	enum err e;
 
@@ -450,7 +450,7 @@ submit_catch_up(struct store *st)
 	return transaction_await_end(st, t.acked);
 }
 
-/* Carry it out on this node only, and with the ids that it has. */
+/* Execute it on this node only, and with the ids that it has. */
 static enum err
 write_here(struct store *st, const struct change *c)
 {

@@ -1,5 +1,5 @@
 /*
- * submit - a change's way to the writer that carries it out.
+ * submit - a change's way to the writer that executes it.
  *
  * That is this process's writer, or on a replica the master's: a message goes
  * from the process that asks to the master's agent, which hands it to its own
@@ -24,9 +24,9 @@ struct store;
 /*
  * Write, on whichever node is master: see writer.h for what is returned.
  * ERR_INVALID: the same event id stands twice in an append, or a stream in
- * several, or see append.h; refusal.h says it in words.
- * ERR_NO_MASTER: none was found by store_write_deadline(), and nothing was
- * written.  ERR_NOT_ACKED: it may have been written, and it is safe to repeat.
+ * several, or see append.h; refusal.h says it in words.  ERR_NO_MASTER: none
+ * was found by store_write_deadline(), and nothing was written.  ERR_NOT_ACKED:
+ * it may have been written, and it is safe to retry.
  */
 enum err submit_change(struct store *, const struct change *);
 
@@ -47,8 +47,8 @@ bool submit_would_wait(struct store *);
 /*
  * Whether a change may be submitted without waiting: not on a replica.  Then
  * done() is called later, or not at all when this returns anything but ERR_OK:
- * ERR_INVALID.  See writer_write_later().  In a cluster it may be
- * told ERR_NOT_MASTER or ERR_NOT_ACKED: then submit_change() does the rest.
+ * ERR_INVALID.  See writer_write_later().  In a cluster it may get
+ * ERR_NOT_MASTER or ERR_NOT_ACKED: then submit_change() does the rest.
  */
 bool submit_may_defer(struct store *);
 enum err submit_change_later(
@@ -64,8 +64,8 @@ struct submit_start {
 struct submit_start submit_start_now(struct store *);
 
 /*
- * Go on with a change that was told ERR_NOT_MASTER or ERR_NOT_ACKED, as
- * submit_change() would have.  It must not take messages of a group.
+ * Continue with a change that got ERR_NOT_MASTER or ERR_NOT_ACKED, as
+ * submit_change() would have.  It must not fetch messages of a group.
  */
 enum err submit_change_again(struct store *, const struct change *,
     const struct submit_start *, enum err result);
@@ -77,11 +77,11 @@ enum err submit_query(struct store *, struct status_query *);
  * Wait until this node has all that any node has acknowledged before this call,
  * so that what it shows then is as recent as at the master.  ERR_NO_MASTER,
  * ERR_NOT_ACKED: there is none, or it did not answer.  ERR_BEHIND: this node
- * did not come so far in the store's patience.
+ * did not catch up within the store's timeout.
  */
 enum err submit_catch_up(struct store *);
 
-/* For the master's agent: carry out a request that came in a message. */
+/* For the master's agent: execute a request that came in a message. */
 void submit_serve(struct store *, struct slice request, struct buf *reply);
 
 #endif

@@ -20,15 +20,14 @@
 #include "store/process/writer/writer.h"
 
 /*
- * A lot begins while the one before it is flushed only if so many events wait.
- * For fewer, the extra commit costs more than the wait.
+ * A commit group begins while the one before it is flushed only if so many
+ * events wait.  For fewer, the extra commit costs more than the wait.
  */
 #define OVERLAP_EVENTS 32
 
-#define MAX_RESUMED \
-	4 /* deferred jobs that are back in the queue, or in a lot */
+#define MAX_RESUMED 4 /* deferred jobs that are requeued, or being written */
 
-#define FUTEXES 4 /* more than the two lots under way and the next */
+#define FUTEXES 4 /* more than the two groups under way and the next */
 
 /* How often, and how long, the writer leaves its processor to others. */
 #define YIELDS   5
@@ -40,27 +39,26 @@ struct writer {
 	struct loop second; /* only for its thread */
 	struct loop loop;   /* its mutex is of what follows */
 	struct job *first, **last;
-	size_t queued; /* events of those jobs */
-	struct job *deferred,
-	    **last_deferred; /* none unless MAX_RESUMED are resumed */
+	size_t queued;                         /* events of those jobs */
+	struct job *deferred, **last_deferred; /* only at MAX_RESUMED */
 	size_t resumed;
-	uint32_t round;    /* of the next lot */
-	uint32_t finished; /* the round of the oldest lot under way */
-	uint64_t opening;  /* of the lot that was committed last */
+	uint32_t round;    /* of the next commit group */
+	uint32_t finished; /* the oldest round under way */
+	uint64_t opening;  /* of the group committed last */
 	/*
-	 * The futexes of threads that wait for the end of a lot, by its round:
-	 * a change wakes all of them at once, and no others.
+	 * The futexes of threads that wait for the end of a commit group, by
+	 * its round: a change wakes all of them at once, and no others.
 	 */
 	_Atomic uint32_t ended[FUTEXES];
 	atomic_uint waiting; /* threads in writer_write() */
 	bool has_leader;  /* a caller's thread is carrying out its own change */
-	bool is_applying; /* a lot is not committed yet: no other may begin */
+	bool is_applying; /* a group is uncommitted: no other may begin */
 };
 
 /* One of the writer's two threads. */
 struct lane {
 	struct writer *writer;
-	struct commit_group lot;
+	struct commit_group group;
 	uint32_t round;
 	bool is_applying;
 	struct job *jobs[COMMIT_GROUP_MAX_JOBS];
@@ -94,37 +92,37 @@ end_applying(void *arg)
 		return;
 	mutex_lock(&w->loop.mutex);
 	l->is_applying = w->is_applying = false;
-	w->opening = l->lot.opening;
+	w->opening = l->group.opening;
 	if (may_begin(w))
 		pthread_cond_signal(&w->loop.changed);
 	mutex_unlock(&w->loop.mutex);
 }
 
 static void
-fill_lot(struct lane *l)
+fill_group(struct lane *l)
 {
 	struct writer *w = l->writer;
 	struct job *j;
 
-	l->lot = (struct commit_group){.store = w->store,
+	l->group = (struct commit_group){.store = w->store,
 	    .indexing = w->indexing,
 	    .jobs = l->jobs,
 	    .committed = end_applying,
 	    .arg = l,
 	    .follows = w->finished == w->round ? 0 : w->opening};
-	while ((j = w->first) != NULL && commit_group_add(&l->lot, j))
+	while ((j = w->first) != NULL && commit_group_add(&l->group, j))
 		if ((w->first = j->next) == NULL)
 			w->last = &w->first;
-	w->queued -= l->lot.events;
+	w->queued -= l->group.events;
 	l->is_applying = w->is_applying = true;
 	l->round = w->round++;
 	for (; j != NULL; j = j->next)
 		atomic_store(&j->round, w->round);
-	tally_move(store_tally(w->store), TALLY_QUEUED, -(int64_t)l->lot.n);
+	tally_move(store_tally(w->store), TALLY_QUEUED, -(int64_t)l->group.n);
 }
 
 static void
-finish_lot(struct lane *l)
+finish_group(struct lane *l)
 {
 	struct writer *w = l->writer;
 
@@ -141,22 +139,22 @@ may_stop(const struct writer *w)
 }
 
 /*
- * Finish the lane's lot, and wait for its next.  False: the queue is empty and
- * the writer is to stop.
+ * Finish the lane's commit group, and wait for its next.  False: the queue is
+ * empty and the writer is to stop.
  */
 static bool
-take_lot(struct lane *l)
+take_group(struct lane *l)
 {
 	struct writer *w = l->writer;
 	bool goes_on;
 
 	mutex_lock(&w->loop.mutex);
-	if (l->lot.n > 0)
-		finish_lot(l);
+	if (l->group.n > 0)
+		finish_group(l);
 	while (!(goes_on = may_begin(w)) && !may_stop(w))
 		mutex_wait(&w->loop.mutex, &w->loop.changed);
 	if (goes_on)
-		fill_lot(l);
+		fill_group(l);
 	else
 		pthread_cond_signal(&w->loop.changed);
 	mutex_unlock(&w->loop.mutex);
@@ -165,8 +163,7 @@ take_lot(struct lane *l)
 	return goes_on;
 }
 
-/* Wait until the lot before is finished.  Returns whether the next has begun.
- */
+/* Wait for the previous commit group.  Returns whether the next has begun. */
 static bool
 await_earlier(struct lane *l)
 {
@@ -178,7 +175,7 @@ await_earlier(struct lane *l)
 		mutex_wait(&w->loop.mutex, &w->loop.changed);
 	is_followed = w->round != l->round + 1;
 	mutex_unlock(&w->loop.mutex);
-	l->lot.follows = 0;
+	l->group.follows = 0;
 	return is_followed;
 }
 
@@ -221,8 +218,8 @@ writer_wake(struct writer *w)
 }
 
 /*
- * Wait until the job is done.  A job that did not fit into its lot gets the
- * next round; its thread is then woken once too often.
+ * Wait until the job is done.  A job that did not fit into its commit group
+ * gets the next round; its thread is then woken once too often.
  */
 static void
 await_done(struct writer *w, struct job *j)
@@ -268,8 +265,7 @@ push_job(struct writer *w, struct job *j)
 	w->queued += j->events;
 }
 
-/* After a job's lot: it goes behind the deferred ones, or gives up its place.
- */
+/* After its turn, a job goes behind the deferred ones or gives up its place. */
 static void
 rotate_deferred(struct writer *w, struct job *j)
 {
@@ -299,7 +295,7 @@ dispose_of_jobs(struct lane *l)
 	struct job *j;
 	size_t i, n = 0;
 
-	for (i = 0; i < l->lot.n; i++) {
+	for (i = 0; i < l->group.n; i++) {
 		j = l->jobs[i];
 		if (!j->is_unfinished) {
 			l->jobs[n++] = j;
@@ -318,19 +314,19 @@ static void
 carry_out(struct lane *l)
 {
 	struct writer *w = l->writer;
-	enum err e = commit_group_write(&l->lot);
+	enum err e = commit_group_write(&l->group);
 	bool is_followed = await_earlier(l);
 
 	commit_group_complete(
-	    &l->lot, l->lot.is_early ? commit_group_write(&l->lot) : e);
+	    &l->group, l->group.is_early ? commit_group_write(&l->group) : e);
 	dispose_of_jobs(l);
 	/*
-	 * Ended even if nobody waits for this lot: a job that did not fit into
-	 * it waits with its old round.
+	 * Ended even if nobody waits for this commit group: a job that did not
+	 * fit into it waits with its old round.
 	 */
 	if (atomic_load(&w->waiting) > 0)
 		end_round(w, l->round);
-	if (l->lot.n > 1 && !is_followed)
+	if (l->group.n > 1 && !is_followed)
 		let_more_come();
 }
 
@@ -340,7 +336,7 @@ run_lane(void *arg)
 	struct lane *l = xcalloc(1, sizeof(*l));
 
 	l->writer = arg;
-	while (take_lot(l))
+	while (take_group(l))
 		carry_out(l);
 	free(l);
 	return NULL;
@@ -449,11 +445,11 @@ enum err
 writer_write(struct writer *w, const struct change *c)
 {
 	struct job j = commit_group_job(c), *alone = &j;
-	struct commit_group lot = {
+	struct commit_group group = {
 	    .store = w->store, .indexing = w->indexing, .jobs = &alone, .n = 1};
 
 	if (may_lead(w)) {
-		commit_group_complete(&lot, commit_group_write(&lot));
+		commit_group_complete(&group, commit_group_write(&group));
 		if (!j.is_unfinished) {
 			stop_leading(w);
 			return j.result;

@@ -195,7 +195,7 @@ a_late_ack_counts(void **state)
 	assert_string_equal(fetch(f, 9), "");
 }
 
-/* A power failure may take back a hand-out, which no disk is waited for. */
+/* A power failure may undo a delivery, which does not wait for the disk. */
 static void
 an_ack_counts_though_the_hand_out_was_forgotten(void **state)
 {
@@ -526,7 +526,7 @@ only_what_one_may_read_is_acked(void **state)
 	identity_free(&ann);
 }
 
-#define HIDDEN 10000 /* more than one walk looks at */
+#define HIDDEN 10000 /* more than one walk scans */
 
 static enum err
 read_first(struct txn *tx, void *page)

@@ -199,8 +199,7 @@ links_of_older_versions_stay_out(void **state)
 	fixture_put_link(f, "item-1", "0@all");
 	fixture_put_type(f, "item-1", "made");
 	f->without_indexes = false;
-	fixture_put_link(
-	    f, "item-2", "0@all"); /* while the indexes are behind */
+	fixture_put_link(f, "item-2", "0@all"); /* with the indexes behind */
 	fixture_upgrade(f);
 	fixture_put_link(f, "item-3", "0@all");
 	expect(f, "$ce-item", "0:1@item-1/ 1:0@all/item-2 2:0@all/item-3");

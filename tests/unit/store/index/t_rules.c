@@ -172,7 +172,7 @@ stop_when_behind(void *arg, const struct upgrade *so_far)
 	return so_far->position == so_far->end;
 }
 
-/* Verifying compares every entry with the events, up to each rule's mark. */
+/* Verifying compares entries with events, as far as each rule is filled. */
 static void
 a_rebuild_goes_on_where_it_was_stopped(void **state)
 {

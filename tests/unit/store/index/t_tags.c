@@ -310,8 +310,7 @@ a_short_condition_overtakes_long_ones(void **state)
 		assert_int_equal(results[i], ERR_OK);
 		guarded_fini(&g[i]);
 	}
-	/* Those that shared the holder's transaction may be resumed before it.
-	 */
+	/* Those in the holder's transaction may be resumed before it. */
 	assert_true(g[last].append.first < g[last - 1].append.first);
 	guarded_fini(&holder);
 	sem_destroy(&go_on);

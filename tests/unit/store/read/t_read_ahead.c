@@ -15,8 +15,7 @@
 #include "store/write/erasure.h"
 #include "tests/unit/fixtures/store.h"
 
-/* Event n of the stream s-k has the position STREAMS * n + k, and the id k + 1.
- */
+/* Event n of stream s-k has the position STREAMS * n + k, and the id k + 1. */
 #define STREAMS 3
 #define ROUNDS  150
 #define EVENTS  (STREAMS * ROUNDS)

@@ -46,7 +46,7 @@ a_walk_down_has_the_same_events(void **state)
 	page_free(&pg);
 }
 
-/* All events are too old, so that a filter has none to look at. */
+/* All events are too old, so that a filter has none to scan. */
 static void
 a_walk_down_ends_before_the_first_number(void **state)
 {
@@ -66,7 +66,7 @@ a_walk_down_ends_before_the_first_number(void **state)
 	page_free(&pg);
 }
 
-/* However many there are: a reader that goes on would read them all in vain. */
+/* However many there are: a reader that resumes would read them all in vain. */
 static void
 who_goes_on_passes_what_is_hidden(void **state)
 {

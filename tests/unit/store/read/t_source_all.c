@@ -86,7 +86,7 @@ fill(struct fixture *f)
 
 /*
  * A name that nothing has, and that is no index, has the second of each pair
- * look at all events.
+ * scan all events.
  */
 static void
 an_index_tells_the_same_as_a_look_at_all(void **state)

@@ -85,8 +85,8 @@ it_begins_and_ends_where_it_is_told_to(void **state)
 }
 
 /*
- * Of many that are left out, one call does not look at all; and the place to go
- * on does not tell their names.
+ * Of many that are left out, one call does not scan all; and the page token
+ * does not reveal their names.
  */
 static void
 it_leads_on_past_what_is_left_out(void **state)

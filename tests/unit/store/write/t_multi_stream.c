@@ -48,7 +48,7 @@ make_item(
 	r->n++;
 }
 
-/* Carry out a request of these items; what came of each is in r->a. */
+/* Execute a request of these items; each outcome is in r->a. */
 static enum err
 post_as(struct fixture *f, struct request *r, const struct item *items,
     const struct identity *who)
@@ -268,7 +268,7 @@ a_condition_on_an_index_that_is_not_complete_is_no_refusal(void **state)
 	f->without_indexes = false;
 }
 
-/* The metadata that makes the stream anew is not the request's own. */
+/* The metadata that recreates the stream is not the request's own. */
 static void
 a_deleted_stream_can_be_recreated_with_its_metadata(void **state)
 {

@@ -87,7 +87,7 @@ fetch(struct fixture *f, struct task_consumer *c)
 	return f->ids;
 }
 
-/* Answer for one message, and take the next. */
+/* Ack or nack one message, and fetch the next. */
 static const char *
 acknowledge(
     struct fixture *f, struct task_consumer *c, enum ack_action what, char id)

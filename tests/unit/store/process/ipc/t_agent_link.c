@@ -27,7 +27,7 @@ struct agent {
 	pthread_t thread;
 
 	/* For the next request. */
-	enum frame_kind kind; /* of the answer */
+	enum frame_kind kind; /* of the reply */
 	enum err outcome;     /* of a proposal */
 	bool is_garbled;
 };

@@ -28,8 +28,7 @@ expect_reply(struct buf *b, const char *recorded)
 	buf_reset(b);
 }
 
-/* The same; and what is recorded is understood: to send it on makes it again.
- */
+/* The same; and the recording decodes, and encodes to the same bytes. */
 static void
 expect_request(struct buf *b, const char *recorded)
 {

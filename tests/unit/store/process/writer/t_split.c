@@ -16,7 +16,7 @@ struct left {
 	struct new_event event;
 	struct append append;
 	struct change change;
-	sem_t *hold; /* the writer's thread waits for it when this is told */
+	sem_t *hold; /* the writer's thread waits for it when this completes */
 	enum err result;
 };
 
