@@ -43,8 +43,9 @@ read_cursor(struct migrate_checkpoint *m, struct store *st)
 }
 
 /*
- * The values of --stream, as part of a mark's name.  Version 0.3 missed the
- * names that had a blank beside them, so its marks for such lists do not count.
+ * The values of --stream, as part of a checkpoint's name.  Version 0.3 missed
+ * the names that had a blank beside them, so its checkpoints for such lists do
+ * not count.
  */
 static char *
 describe_streams(const struct ctl_args *args)
@@ -96,7 +97,7 @@ read_from_move(struct txn *tx, void *checkpoint)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* Take the mark of this URL if it is the first, or has come farther. */
+/* Keep this URL's checkpoint if it is the first, or is further ahead. */
 static enum err
 keep_furthest(struct migrate_checkpoint *m, struct store *st, const char *url,
     const struct ctl_args *args)
@@ -208,7 +209,7 @@ migrate_checkpoint_warn(const struct migrate_checkpoint *m)
 		    m->earlier);
 }
 
-/* Have a batch write an event behind the stream's last one. */
+/* Have a batch write an event after the stream's last one. */
 static enum err
 add_event(struct import_batch *b, const char *stream, const char *type,
     const char *data)

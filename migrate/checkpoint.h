@@ -1,16 +1,14 @@
 /*
- * checkpoint - up to where another server has been read.
+ * checkpoint - how far another server has been read.
  *
- * That is the newest event of a stream of its own for each server, and is
- * written in the transaction that writes the last events before that place.  It
- * may lag: what comes twice is passed over.
+ * It is the newest event of a stream that each server has for this, and is
+ * written in the same transaction as the last events before it.  It may lag:
+ * events that arrive twice are skipped.  A move that preserves numbers keeps it
+ * in its row instead (store/bdb/tables/move.h).
  *
- * A move that preserves numbers keeps it in its row instead
- * (store/bdb/tables/move.h).
- *
- * The stream is named after the server's URL, also by gRPC, so that a move may
- * begin by one protocol and go on by the other.  What was chosen is part of the
- * name: the mark holds for nothing else.
+ * The stream is named after the server's URL, also over gRPC, so that a move
+ * may begin with one protocol and continue with the other.  The selection is
+ * part of the name, since the checkpoint is valid for no other.
  */
 #ifndef MIGRATE_CHECKPOINT_H
 #define MIGRATE_CHECKPOINT_H
@@ -36,7 +34,7 @@ struct migrate_checkpoint {
 	struct guid selection;
 
 	/* Of all earlier runs, whatever their source. */
-	bool was_renumbered;   /* one has left its mark in a stream */
+	bool was_renumbered;   /* one has left a checkpoint stream */
 	bool has_same_numbers; /* there was one, and all have preserved */
 	char earlier[LOG_QUOTE_SIZE]; /* the source of one, or "" */
 };

@@ -18,7 +18,7 @@ struct migrate_context {
 	bool is_rill;          /* the source is another Rill */
 };
 
-/* Read the source from a place on; see source.h. */
+/* Read the source from a cursor on; see source.h. */
 static inline struct migrate_source *
 migrate_context_open(const struct migrate_context *c, const char *cursor,
     bool waits, bool verifies)

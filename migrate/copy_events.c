@@ -32,8 +32,8 @@
 #define MAX_REPORTED 100 /* events that are named one by one */
 
 /*
- * KurrentDB's log goes on after its last visible event, and a reader may hold a
- * position there.  New events start a whole chunk further on.
+ * KurrentDB's log continues after its last visible event, and a reader may hold
+ * a position there.  New events start a whole chunk further on.
  */
 #define END_MARGIN (UINT64_C(256) << 20)
 
@@ -109,7 +109,7 @@ close_if_invalid(struct migration *m, struct event_line *l)
 	return !fits;
 }
 
-/* Tell which events of the batch contradict the store. */
+/* Report which events of the batch contradict the store. */
 static void
 report_refusals(struct migration *m)
 {
@@ -174,7 +174,7 @@ await_batch(struct migration *m, struct import_batch **done)
 	if (f->outcome == ERR_OK) {
 		report_refusals(m);
 	} else {
-		/* It ends the migration, so it is told however much was. */
+		/* It ends the migration, so MAX_REPORTED does not apply. */
 		ctl_progress_end(&m->progress);
 		ctl_text_fail(0, "%s", f->why);
 	}
@@ -182,7 +182,7 @@ await_batch(struct migration *m, struct import_batch **done)
 	return f->outcome;
 }
 
-/* Start to write the batch.  Only a bulk load goes on meanwhile. */
+/* Start to write the batch.  Only a bulk load continues meanwhile. */
 static enum err
 send_batch(struct migration *m)
 {
@@ -321,8 +321,7 @@ copy_event(struct migration *m, struct migrate_event *ev)
 	if (l.event.number != EVENT_NUMBER_TOMB && !l.is_next &&
 	    first_events_are_in(l.stream))
 		l.event.number = EVENT_NUMBER_NONE;
-	/* An account that was made here first is another; --closed came first.
-	 */
+	/* An account made here first is another one; --closed came first. */
 	yields = selection_yields(l.stream) &&
 		 (l.event.number > 0 || text != NULL ||
 		     (m->args->closed && !name_is_account(l.stream)));
@@ -333,7 +332,7 @@ copy_event(struct migration *m, struct migrate_event *ev)
 	return e;
 }
 
-/* The place goes into the store with the last events before it. */
+/* The checkpoint is written with the last events before it. */
 static enum err
 advance_checkpoint(struct migration *m, const char *cursor)
 {
@@ -500,7 +499,7 @@ copy_page(struct migration *m, struct event_page *page)
 	return e;
 }
 
-/* Have streams without events go on with their numbers. */
+/* Have streams without events continue their numbering. */
 static enum err
 copy_emptied(struct migration *m)
 {
@@ -516,7 +515,7 @@ copy_emptied(struct migration *m)
 	return e == ERR_OK ? write_batch(m) : e;
 }
 
-/* Compare more of what earlier runs have copied, while others go on there. */
+/* Compare more of what earlier runs copied, while the source is in use. */
 static enum err
 verify_earlier(struct migration *m)
 {
@@ -545,7 +544,7 @@ warn_if_open(struct migration *m)
 }
 
 /*
- * Whether there is more once it is told to stop following.  The page in hand
+ * Whether there is more after a request to stop following.  The current page
  * and the next may be older than the last write before that, even if empty.
  */
 static bool
@@ -566,9 +565,9 @@ catches_up(struct migration *m, const struct event_page *page)
 }
 
 /*
- * Whether there is more for this run.  An empty page is the end, but while
- * others write there none may ever come: then it goes to where they were when
- * it had caught up, or was told to stop.
+ * Whether there is more for this run.  An empty page is the end, but a source
+ * that is being written may never send one: the run then reads up to where the
+ * source ended when the run caught up, or was asked to stop.
  */
 static bool
 should_continue(

@@ -25,17 +25,15 @@ bool default_acl_fits(const struct event_line *, struct buf *why);
 void default_acl_replace(struct event_line *);
 
 /*
- * From version 5 on Event Store lets nobody in without an account.  Have
- * $settings say the same for streams that have no list of their own.
- *
- * The text of such settings, made of others; the caller frees it.  NULL: these
- * say so already.
+ * From version 5 on, Event Store requires an account.  Returns the given
+ * $settings, changed to require one for streams without an ACL of their own;
+ * the caller frees it.  NULL: they require one already.
  */
 char *default_acl_add(struct slice settings);
 
 /*
- * Write them if those that are here do not say so.  Returns what
- * own_event_write() does; the user has been told why.
+ * Write such $settings, unless this store has them.  Returns what
+ * own_event_write() does, and reports a failure.
  */
 enum err default_acl_write(struct store *);
 
@@ -47,12 +45,12 @@ enum err default_acl_write(struct store *);
 enum err default_acl_keep_case(struct ctl_http *, struct store *);
 
 /*
- * Say so if the other server lets nobody in without an account, and this node
- * does; st NULL: if it would.
+ * Warn if the other server requires an account, and this node does not; st
+ * NULL: if it would not.
  */
 void default_acl_warn(const struct ctl_http *, struct store *st);
 
-/* Say so if stream policies close streams in this store. */
+/* Warn if stream policies close streams in this store. */
 void default_acl_warn_policies(struct store *);
 
 #endif

@@ -21,7 +21,7 @@ struct event_counts {
 };
 void event_counts_fini(struct event_counts *);
 
-/* Count an event.  reason must outlive the ledger; stream may be empty. */
+/* Count an event.  reason must outlive the counts; stream may be empty. */
 void event_counts_add(
     struct event_counts *, const char *reason, struct slice stream);
 

@@ -11,8 +11,7 @@
 #include "store/read/stream.h"
 #include "store/write/rows.h"
 
-/* A part ends with a stream if it can, since a second pass over a stream's ids
- * is slower. */
+/* A part ends with a stream if it can: a second pass over one is slower. */
 #define PART_SIZE      ((size_t)1 << 16)
 #define SORTED_AT_ONCE ((size_t)1 << 20) /* 32 MiB */
 

@@ -1,7 +1,7 @@
 /*
  * migration - one run of rillctl migrate, and its steps.
  *
- * Each step tells the user why it fails.
+ * Each step reports its failures.
  */
 #ifndef MIGRATE_MIGRATION_H
 #define MIGRATE_MIGRATION_H
@@ -62,30 +62,29 @@ struct migration {
 	uint64_t reported;
 	bool has_warned_open;
 	bool closes_acls;  /* that name everybody: there they had accounts */
-	uint64_t end;      /* of its way; 0: where events end */
+	uint64_t end;      /* the offset to stop at; 0: where events end */
 	bool is_stopping;  /* it has followed, and goes to that end */
-	bool has_old_page; /* the next was fetched before it was told to stop */
+	bool has_old_page; /* the next was fetched before the stop request */
 	bool defers_ids;
 	bool is_complete;
-	bool has_unwritten;  /* the batch, or the mark */
+	bool has_unwritten;  /* the batch, or the checkpoint */
 	bool is_interrupted; /* it was interrupted before the end */
 };
 
 /*
- * After the preflight: decide whether this run preserves numbers, and tell the
- * user what it will renumber.  Returns what transaction_read() does.
+ * After the preflight: decide whether this run preserves numbers, and print
+ * what it will renumber.  Returns what transaction_read() does.
  */
 enum err migration_plan(struct migration *);
 
 /*
- * Copy the events after the mark, or count them in a dry run.  ERR_INVALID: one
- * is too large.  Else as migrate_source_next() and import_write().
+ * Copy the events after the checkpoint, or count them in a dry run.
+ * ERR_INVALID: one is too large.  Else as migrate_source_next() and
+ * import_write().
  */
 enum err migration_copy(struct migration *);
 
-/* Write the ids that this run or an earlier one has deferred.  As
- * transaction_write().
- */
+/* Write the ids that any run has deferred.  As transaction_write(). */
 enum err migration_backfill(struct migration *);
 
 #endif

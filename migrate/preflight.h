@@ -25,7 +25,7 @@ struct preflight {
 	struct event_counts rejects;
 	struct unsupported unsupported;
 	struct rule_history rules;
-	uint64_t oversized; /* misfits that a higher limit would admit */
+	uint64_t oversized; /* rejects that a higher limit would admit */
 	uint64_t bytes, largest;
 	uint64_t first_commit; /* 0: unknown */
 	bool is_before_20;     /* the server that last wrote a folder */
@@ -51,7 +51,7 @@ void preflight_record(
 enum err preflight_run(struct preflight *, const struct selection *,
     struct migrate_source *, struct ctl_progress *);
 
-/* Tell the user what to do about an event of this many bytes. */
+/* Print what to do about an event of this many bytes. */
 void preflight_advise(uint64_t bytes);
 
 #endif

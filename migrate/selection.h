@@ -1,5 +1,5 @@
 /*
- * selection - which events of another server are to come over, and how.
+ * selection - which events of another server are to be copied, and how.
  *
  * What that server keeps for itself stays there: its statistics, the state of
  * projections and groups, and the links that its projections write, in place of
@@ -20,7 +20,7 @@ struct event_counts;
 struct event_page;
 struct event_line;
 
-/* Where the places stand up to which other servers have been read. */
+/* The prefix of the streams that hold migrations' checkpoints. */
 #define SELECTION_CHECKPOINTS "$migration-"
 
 struct selection {
@@ -35,9 +35,9 @@ struct selection {
 bool selection_read(struct selection *, const struct ctl_args *);
 
 /*
- * Take the events out of a page that are not to come over; returns how many.
- * Access rights, accounts and other metadata are, however old they are.  The
- * ledger, unless NULL, gets the reasons.
+ * Omit the events of a page that are not to be copied; returns how many.  ACLs,
+ * accounts and other metadata are copied however old they are.  The counts,
+ * unless NULL, get the reasons.
  */
 uint64_t selection_filter(
     const struct selection *, struct event_page *, struct event_counts *);
@@ -50,8 +50,8 @@ bool selection_looks_internal(struct slice stream);
 
 /*
  * Whether this node may write to the stream by itself while events from
- * elsewhere come: an account when somebody signs in, $settings.  Those then go
- * behind what it wrote.
+ * elsewhere come: an account when somebody signs in, $settings.  Those then
+ * follow what it wrote.
  */
 bool selection_yields(struct slice stream);
 

@@ -14,11 +14,10 @@
 
 #define MAX_LINES 10000
 
-/* What KurrentDB defines in streams of their own, named by a prefix and an id.
- */
+/* What KurrentDB defines in separate streams, named by a prefix and an id. */
 static const struct feature {
 	const char *kind, *prefix, *deleted_type, *why;
-	bool has_substreams; /* their names go on with a slash */
+	bool has_substreams; /* their names continue with a slash */
 } features[] = {
     {"connector", "$connectors/", "$conn-mngt-connector-deleted",
 	"Rill has no connectors", true},

@@ -15,8 +15,7 @@ struct migrate_event;
 
 /* All zero at first. */
 struct unsupported {
-	struct json_t
-	    *lines; /* of the report, by the stream that they are about */
+	struct json_t *lines; /* of the report, by stream */
 	bool is_truncated;
 	enum policies_mode mode;
 	bool has_policy;

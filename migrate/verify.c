@@ -25,7 +25,7 @@
 struct verifier {
 	struct store *store;
 	const struct selection *selection;
-	uint64_t until; /* how long the way there was where this run began */
+	uint64_t until; /* the source's offset at which this run began */
 	struct event_diff diff;
 	struct page *page;
 	bool is_preserving;
@@ -36,7 +36,7 @@ struct verifier {
 	struct migrate_source *past;
 
 	struct event_page *current; /* is compared now */
-	bool is_past;               /* it came over in an earlier run */
+	bool is_past;               /* it was copied in an earlier run */
 };
 
 struct verifier *
@@ -239,8 +239,8 @@ verifier_compare(struct verifier *m, struct event_page *page)
 }
 
 /*
- * What could not come, or as it is, was told when it was copied.  What stands
- * behind the mark may not be here yet, and is compared when it comes.
+ * Events that were refused or changed were reported during the copy.  Those
+ * after the checkpoint may not be here yet, and are compared when they arrive.
  */
 static void
 flag_changed(struct verifier *m, struct event_page *page)
@@ -268,7 +268,7 @@ verifier_is_done(const struct verifier *m)
 	return m->past == NULL;
 }
 
-/* A transaction may go on in the next page, which AtomPub does not tell. */
+/* A transaction may continue in the next page, which AtomPub does not show. */
 static bool
 is_last(const struct verifier *m, const struct event_page *page)
 {

@@ -1,5 +1,5 @@
 /*
- * verify - whether what was to come over from another server is here.
+ * verify - whether what was to be copied from another server is here.
  *
  * Each page is compared when it has been written, event by event, so nothing is
  * left to be read when the writers are switched.  What earlier runs have copied
@@ -28,9 +28,9 @@ void verifier_free(struct verifier **);
 
 /*
  * Compare a page that has its data with what is here; events of streams without
- * a name are passed over.  If the move preserves them, positions and the
- * numbers of links are compared too.  Returns what transaction_read() does; the
- * user has been told why.
+ * a name are skipped.  If the move preserves them, positions and the numbers of
+ * links are compared too.  Returns what transaction_read() does; failures are
+ * reported.
  */
 enum err verifier_compare(struct verifier *, struct event_page *);
 

@@ -16,7 +16,7 @@
 
 /* A stream of the other server. */
 struct stream {
-	struct slice name; /* behind the struct, or the caller's */
+	struct slice name; /* after the struct, or the caller's */
 	int64_t last;      /* the greatest number there */
 	int64_t since;     /* from this one on they came in this run */
 	uint64_t n, missing;
@@ -69,7 +69,7 @@ event_diff_record(
 	int64_t number = ev->line.event.number;
 	struct stream *s = find_stream(c, ev->line.stream);
 
-	/* The last page of earlier runs goes on into this one. */
+	/* The last page of earlier runs continues into this one. */
 	if (is_past && number >= s->since)
 		return;
 	if (!is_past && number < s->since)
@@ -85,7 +85,7 @@ event_diff_record(
 		s->first_damaged = number;
 }
 
-/* Find out how many events the stream has here behind those from there. */
+/* Count the events that the stream has here after the source's. */
 static enum err
 count_more(struct txn *tx, void *arg)
 {

@@ -17,14 +17,14 @@ struct event_diff {
 };
 void event_diff_fini(struct event_diff *);
 
-/* Note an event, of which the verdict says what stands here. */
+/* Record an event whose match is set. */
 void event_diff_record(
     struct event_diff *, const struct migrate_event *, bool is_past);
 
 /*
  * Print a line for each stream that is not the same here, how many there are,
  * and what to do; *differ gets their number.  lacks_past says that not all of
- * earlier runs was noted.  Returns what transaction_read() does.
+ * earlier runs was recorded.  Returns what transaction_read() does.
  */
 enum err event_diff_print(const struct event_diff *, struct store *,
     bool lacks_past, uint64_t *differ);

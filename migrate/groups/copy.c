@@ -116,7 +116,7 @@ print_group(const struct migrate_group *g, uint64_t parked)
 		    here, log_quote(quoted, slice_str(there)));
 }
 
-/* A Rill hides no parked messages, and leaves no room between its events. */
+/* A Rill hides no parked messages, and leaves no gaps between its events. */
 static const char *
 copy_group(struct pass *p)
 {
@@ -326,8 +326,7 @@ find_any_group(struct txn *tx, void *arg)
 	return tbl_groups_next(tx, slice("", 0), &key, &unused);
 }
 
-/* Only the leader lists groups, and without --groups it need not be the source.
- */
+/* Only the leader lists groups; without --groups the source may be another. */
 enum err
 migrate_groups_compare(
     const struct migrate_context *c, bool expects_all, uint64_t *differ)

@@ -4,7 +4,7 @@
  * Their configuration, checkpoints and parked messages are copied as events.
  * Each group is then written in one transaction, after its parked messages.  A
  * later run replaces a group that nobody has used here, and leaves the others
- * alone.  The user has been told why a function failed.
+ * alone.  Failures are reported.
  */
 #ifndef MIGRATE_GROUPS_COPY_H
 #define MIGRATE_GROUPS_COPY_H
@@ -23,7 +23,7 @@ bool migrate_groups_wants(struct slice stream);
 
 /*
  * Prepare a filled page for writing.  Events of groups that are in use here are
- * taken out, and counted in *skipped: a $tb could hide what was parked here.
+ * omitted, and counted in *skipped: a $tb could hide what was parked here.
  */
 enum err migrate_groups_filter(
     const struct migrate_context *, struct event_page *, uint64_t *skipped);
@@ -41,7 +41,7 @@ enum err migrate_groups_copy(const struct migrate_context *, uint64_t *left);
 enum err migrate_groups_compare(
     const struct migrate_context *, bool expects_all, uint64_t *differ);
 
-/* Only print how many there are, if any, and the source tells. */
+/* Only print how many there are, if any, and the source lists them. */
 void migrate_groups_count(const struct migrate_context *);
 
 #endif

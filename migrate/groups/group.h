@@ -38,8 +38,7 @@ bool migrate_group_name(
 /* Fill in what this store has. */
 enum err migrate_group_look_up(struct migrate_group *);
 
-/* transaction_read(), or transaction_write(), that waits for the index which a
- * group reads. */
+/* A read or a write transaction that waits for the group's index. */
 enum err migrate_group_read(
     const struct migrate_group *, transaction_f *, void *arg);
 enum err migrate_group_write(

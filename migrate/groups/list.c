@@ -174,7 +174,7 @@ listed_groups_count(const struct migrate_context *c)
 	return n;
 }
 
-/* Prefixes stand one behind the other, with commas between them. */
+/* Prefixes are separated by commas. */
 static json_t *
 make_filter(const json_t *there)
 {

@@ -22,7 +22,7 @@ struct listed_groups {
 	struct json_t *config; /* that event's data; NULL: there is none */
 };
 
-/* The user has been told why it failed.  Free the list either way. */
+/* Failures are reported.  Free the list either way. */
 enum err listed_groups_read(
     const struct migrate_context *, struct listed_groups *);
 void listed_groups_fini(struct listed_groups *);

@@ -62,7 +62,7 @@ number_of(const json_t *v)
 	return n == INT64_MAX ? -1 : n;
 }
 
-/* ERR_NO_EVENT: the filter does not take it. */
+/* ERR_NO_EVENT: the filter does not match it. */
 static enum err
 apply_filter(
     const struct search *s, struct slice stream, const struct event *ev)

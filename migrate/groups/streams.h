@@ -32,7 +32,7 @@ enum err migrate_walk_copy(
 
 /*
  * Walk it on the server.  ERR_NO_STREAM: this source cannot be read by name.
- * The user has been told of the server's other failures.
+ * The server's other failures are reported.
  */
 enum err migrate_walk_server(
     const struct migrate_context *, struct migrate_walk *);

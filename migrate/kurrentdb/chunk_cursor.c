@@ -47,7 +47,7 @@ chunk_cursor_open(struct chunk_cursor *c, const struct chunk *chunk,
 	return folder_file_open(&c->file, chunk->path, error);
 }
 
-/* Up to MAX_PEEK bytes at an offset.  NULL: see the fault. */
+/* Up to MAX_PEEK bytes at an offset.  NULL: see the file's error. */
 static const char *
 peek_bytes(const struct folder_file *f, struct chunk_window *w, uint64_t offset,
     size_t n)
@@ -138,7 +138,7 @@ chunk_cursor_seek(struct chunk_cursor *c, uint64_t position)
 	return true;
 }
 
-/* A record's size with both lengths, which must fit into room.  0: failure. */
+/* A record's size with both lengths, which must fit in space.  0: failure. */
 static size_t
 read_record_size(struct chunk_cursor *c, uint64_t offset, uint64_t space)
 {

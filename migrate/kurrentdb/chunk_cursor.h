@@ -37,7 +37,7 @@ struct chunk_cursor {
 	struct buf large; /* holds it if a window cannot; may be taken over */
 };
 
-/* Go to the start of a chunk, closing any other.  Failures go to the fault. */
+/* Go to the start of a chunk, closing any other.  Failures set the error. */
 bool chunk_cursor_open(
     struct chunk_cursor *, const struct chunk *, struct folder_error *);
 void chunk_cursor_close(struct chunk_cursor *);
@@ -54,7 +54,7 @@ bool chunk_cursor_seek_last(struct chunk_cursor *);
 /*
  * In a chunk without a footer, go to the end of the last record that was
  * written to its end; stay if no such record follows.  Records are not decoded,
- * and damage between them is passed over.  False: the file cannot be read.
+ * and damage between them is skipped.  False: the file cannot be read.
  */
 bool chunk_cursor_seek_written_end(struct chunk_cursor *);
 

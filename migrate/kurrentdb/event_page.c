@@ -21,7 +21,7 @@
 #define REPLACED "\xef\xbf\xbd"
 
 #define OLD_DELETED INT32_MAX
-#define DIGITS      16 /* of each half of a place */
+#define DIGITS      16 /* of each half of a cursor */
 
 void
 event_page_fini(struct event_page *p)
@@ -39,8 +39,8 @@ event_page_fini(struct event_page *p)
 }
 
 /*
- * Where the next event stands is not told, but nothing can stand between one
- * and its next byte.  AtomPub takes such a place as well.
+ * The next event's position is unknown, but none lies between an event and its
+ * next byte.  AtomPub accepts such a cursor too.
  */
 void
 event_page_set_next(struct event_page *page)
@@ -103,7 +103,7 @@ event_page_read_lines(struct event_page *p, struct buf *text)
 	return ok;
 }
 
-/* What a string says; memory has room for all of the page's text. */
+/* A string's value; memory has space for all of the page's text. */
 static struct slice
 keep_text(struct event_page *a, struct json_value v)
 {
@@ -186,7 +186,7 @@ modernize(struct migrate_event *event)
 	return true;
 }
 
-/* One flag stands for both parts, and what was said to be JSON may be none. */
+/* One flag covers both parts, and what claims to be JSON may not be. */
 void
 event_page_adapt(struct migrate_event *event, bool claims_json)
 {
@@ -252,7 +252,7 @@ read_entries(struct event_page *a, struct json_value entries)
 }
 
 /*
- * Keep where a link leads, of the form .../PLACE/forward/COUNT: the server may
+ * Keep where a link leads, of the form .../CURSOR/forward/COUNT: the server may
  * know itself by another address.
  */
 static void

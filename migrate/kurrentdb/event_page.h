@@ -1,10 +1,9 @@
 /*
- * event_page - some events of another server, as they came in one answer.
+ * event_page - some events of another server, as they came in one response.
  *
- * That is messages of gRPC, see migrate/sources/grpc_read.h, lines of an
- * export, or a page of $all as AtomPub gives it: Event Store, KurrentDB and
- * Rill print the same document, in which embed=body has the text of events that
- * are JSON.
+ * That is gRPC messages (migrate/sources/grpc_read.h), lines of an export, or a
+ * page of $all as AtomPub gives it: Event Store, KurrentDB and Rill print the
+ * same document, in which embed=body has the text of events that are JSON.
  *
  * Up to version 3 numbers of events had 32 bits, and the greatest one marked
  * deletions, as 2^63 - 1 does now.  Later versions still show it in what is
@@ -22,9 +21,9 @@
 #include "lib/slice.h"
 #include "store/maintenance/export/event_line.h"
 
-#define EVENT_PAGE_CURSOR 64 /* with a NUL; places have up to 32 digits */
+#define EVENT_PAGE_CURSOR 64 /* with a NUL; cursors have up to 32 digits */
 
-/* What stands here in place of an event from there. */
+/* How the event here compares with the source's. */
 enum event_match {
 	MATCH_SAME,
 	MATCH_MISSING,
@@ -50,18 +49,15 @@ enum number_width { WIDTH_UNKNOWN, WIDTH_32, WIDTH_64 };
 
 struct migrate_event {
 	struct event_line line;
-	struct log_position at; /* zero: AtomPub does not tell */
-	struct slice
-	    omitted; /* its stream, if migrate/selection.h has taken it out */
+	struct log_position at; /* zero with AtomPub */
+	struct slice omitted;   /* its stream, if it is not selected */
 	enum number_width number_width;
 	bool lacks_data; /* not all of it came along: it must be asked for */
 	bool is_changed; /* it has other data here, on purpose */
 	enum event_match match;     /* of verifier_compare() */
 	struct buf memory, fetched; /* what the line may point to */
 	struct buf rewritten;       /* likewise */
-	const char
-	    *note; /* for the user: see
-		      store/maintenance/export/lenient_metadata.h; or NULL */
+	const char *note; /* for the user (lenient_metadata.h); or NULL */
 };
 
 struct event_page {
@@ -69,13 +65,12 @@ struct event_page {
 	size_t n;
 	bool is_from_rill;            /* with all that a Rill knows of them */
 	bool is_before_20;            /* a folder's server, at this point */
-	char from[EVENT_PAGE_CURSOR]; /* its place in $all */
-	char next[EVENT_PAGE_CURSOR]; /* where $all goes on; "": it does not say
-				       */
+	char from[EVENT_PAGE_CURSOR]; /* its cursor in $all */
+	char next[EVENT_PAGE_CURSOR]; /* the next page's; "": unknown */
 	struct buf memory;            /* what the events may point to */
 };
 
-/* An event that is not to come: it has no stream's name, and lacks nothing. */
+/* Omit an event: it then has no stream name, and lacks no data. */
 static inline void
 event_page_omit(struct migrate_event *ev)
 {
@@ -83,17 +78,17 @@ event_page_omit(struct migrate_event *ev)
 	ev->lacks_data = false;
 }
 
-/* Its stream, even if migrate/selection.h has taken it out. */
+/* Its stream, even if it is omitted. */
 static inline struct slice
 event_page_stream(const struct migrate_event *ev)
 {
 	return ev->omitted.n > 0 ? ev->omitted : ev->line.stream;
 }
 
-/* Set next to the place after the last event, of which there must be one. */
+/* Set next to the cursor after the last event, of which there must be one. */
 void event_page_set_next(struct event_page *);
 
-/* The position for a place of 32 digits; zero for any other. */
+/* The position for a cursor of 32 digits; zero for any other. */
 struct log_position event_page_position(const char *cursor);
 
 /* Read lines of an export, and take over their text.  False: they are none. */
@@ -105,7 +100,7 @@ const char *event_page_read_atom(struct event_page *, struct slice text);
 
 /*
  * Give an event of Event Store, which calls it JSON or not, the flags and the
- * marks of deletion that it has in a Rill.
+ * deletion markers that it has in a Rill.
  */
 void event_page_adapt(struct migrate_event *, bool claims_json);
 

@@ -18,9 +18,9 @@
 struct folder_reader;
 
 /*
- * Start with the first event that is not before a position.  With checks_sums,
+ * Start with the first event that is not before a position.  With "verifies",
  * reading enters a chunk only once its checksum has matched.  The folder and
- * the fault must outlive the reader.
+ * the error must outlive the reader.
  */
 struct folder_reader *folder_reader_new(const struct folder *,
     struct log_position from, bool verifies, struct folder_error *);

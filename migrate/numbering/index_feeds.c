@@ -25,13 +25,13 @@
 /* One index of the source. */
 struct feed {
 	struct index_sink *sink;
-	uint64_t end; /* the sink's, before holes raised it */
+	uint64_t end; /* the sink's, before gaps raised it */
 	enum index_kind kind;
 	struct buf name, lines, text;
 	int64_t from;           /* of the next page; -1: there is none */
 	int64_t last;           /* the last number that is wanted */
 	struct index_link link; /* the last one that was read */
-	int64_t next_number;    /* the least after that link */
+	int64_t next_number;    /* the lowest after that link */
 	uint64_t next_position;
 };
 
@@ -212,7 +212,7 @@ pass_entries(struct feed *f)
 	return e;
 }
 
-/* The last entries are hidden or gone: have the index go on after them. */
+/* The last entries are hidden or gone: have the index continue after them. */
 static enum err
 pass_last_number(struct feed *f)
 {

@@ -28,15 +28,15 @@ struct index_sink {
 	void *arg;
 };
 
-/* Pass one on; as a hole if its stream is not selected. */
+/* Pass one on; as a gap if its stream is not selected. */
 enum err index_feeds_pass(const struct index_sink *, struct index_link);
 
-/* Tell the user if a read of this store has failed; returns e. */
+/* Report a failed read of this store; returns e. */
 enum err index_feeds_report(enum err e);
 
 /*
  * Pass on the entries of all indexes, below the end.  Returns the error of
- * take(), ctl_http_call() or transaction_read(); the user has been told why.
+ * on_link(), ctl_http_call() or transaction_read(); failures are reported.
  */
 enum err index_feeds_read(struct index_sink *);
 

@@ -85,7 +85,7 @@ clear_new_rule(struct transfer *t)
 	return e == ERR_NO_EVENT ? next_index(t, &t->wanted->to) : e;
 }
 
-/* A tbl_indexes_each_f that takes one block: ERR_NO_EVENT ends the walk. */
+/* A tbl_indexes_each_f that copies one block: ERR_NO_EVENT ends the walk. */
 static enum err
 copy_block(
     void *arg, const struct index_key *key, const struct index_block *block)

@@ -88,7 +88,7 @@ continues_move(const struct target_state *t)
 		   guid_cmp(&checkpoint->selection, &t->move.selection) == 0);
 }
 
-/* Another Rill leaves no room for the events that this node writes itself. */
+/* Another Rill leaves no gaps for the events that this node writes itself. */
 static void
 warn_of_shift(const struct migration *m, const struct target_state *t)
 {
@@ -146,7 +146,7 @@ migration_plan(struct migration *m)
 			   (t.is_empty || t.counters.floor != 0 || !has_more);
 	m->defers_ids = !m->args->follow && c->is_preserving &&
 			(t.is_empty || t.move.backfill.is_due);
-	/* A run that continues a renumbering has nothing new to say. */
+	/* A run that continues a renumbering has nothing new to report. */
 	if (!has_more || (m->checkpoint.exists && m->checkpoint.was_renumbered))
 		return ERR_OK;
 	if (c->is_preserving)

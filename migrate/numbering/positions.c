@@ -88,8 +88,7 @@ search_page(struct search *l, const struct reader_positions *r,
 	return e;
 }
 
-/* Going back from a position leaves out the event at it, so that comes first.
- */
+/* A backward read omits the event at its start, so that is read first. */
 enum err
 positions_find(const struct reader_positions *r, struct log_position there,
     bool is_seen, int64_t *next)

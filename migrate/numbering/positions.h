@@ -1,6 +1,6 @@
 /*
- * positions - where somebody goes on here who has a position in the $all of
- * another server.  Only gRPC tells which event stands at one.
+ * positions - translates a position in another server's $all into one here.
+ * Only gRPC can find the event at a position.
  */
 #ifndef MIGRATE_NUMBERING_POSITIONS_H
 #define MIGRATE_NUMBERING_POSITIONS_H
@@ -17,10 +17,10 @@ struct reader_positions;
 bool positions_parse(struct log_position *, const char *text);
 
 /*
- * Find the position here behind the newest event that stands before a position
- * there, or at it if that is seen; 0: none of them is here.  Events of system
- * streams do not count.  Returns what rpc_read_get() and transaction_read() do;
- * the user has been told why.
+ * Find the position here after the newest event before a position there, or at
+ * it if that is seen; 0: none of them is here.  Events of system streams do not
+ * count.  Returns what rpc_read_get() and transaction_read() do; failures are
+ * reported.
  */
 enum err positions_find(const struct reader_positions *, struct log_position,
     bool is_seen, int64_t *next);

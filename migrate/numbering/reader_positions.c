@@ -16,7 +16,7 @@
 #include "store/read/link.h"
 #include "store/read/stream.h"
 
-#define MAX_LOOKUPS 1000  /* places, one after the other */
+#define MAX_LOOKUPS 1000  /* consecutive entries */
 #define INDEX_MS    60000 /* to wait for an index that is being built */
 #define ALL         "$all/"
 

@@ -1,5 +1,5 @@
 /*
- * reader_positions - where readers of another server go on here.
+ * reader_positions - where readers of another server resume here.
  */
 #ifndef MIGRATE_NUMBERING_READER_POSITIONS_H
 #define MIGRATE_NUMBERING_READER_POSITIONS_H
@@ -21,7 +21,7 @@ struct reader_positions {
  * $ce-order/1234, in a stream that its projections write; if that event is
  * gone, of the newest before it that is not.  ERR_NO_STREAM: all up to there
  * are gone.  Of $all/POSITION it is the position here, as clients of gRPC have
- * it.  The user has been told why it failed.
+ * it.  Failures are reported.
  */
 enum err reader_positions_find(
     const struct reader_positions *, const char *place, int64_t *number);

@@ -7,7 +7,7 @@
  * right unless the source scavenges some before they are read; the next fetch
  * corrects that.  Versions before 0.4 are read as index_feeds.h says.
  *
- * Each function tells the user why it fails.
+ * Each function reports its failures.
  */
 #ifndef MIGRATE_NUMBERING_RILL_INDEXES_H
 #define MIGRATE_NUMBERING_RILL_INDEXES_H

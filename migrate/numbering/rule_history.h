@@ -38,14 +38,14 @@ void rule_history_record(struct rule_history *, const struct migrate_event *);
 
 /*
  * If the event changes or resets a system projection, do to the indexes what it
- * did to the links.  All earlier events must be noted and written, and this one
- * not.  A partial history is then read again from the source.  Fails as
- * migrate_source_next() and transaction_write(), and tells the user why.
+ * did to the links.  All earlier events must be recorded and written, and this
+ * one not.  A partial history is then read again from the source.  Fails as
+ * migrate_source_next() and transaction_write(), and reports why.
  */
 enum err rule_history_apply(struct rule_history *,
     const struct migrate_context *, const struct migrate_event *);
 
-/* Tell the user which links a move that renumbers will not keep. */
+/* Print which links a move that renumbers will not keep. */
 void rule_history_warn(const struct rule_history *);
 
 #endif

@@ -148,7 +148,7 @@ translate_position(const struct reader_positions *r, json_t *tag)
 	return e == ERR_INVALID ? ERR_NO_EVENT : e;
 }
 
-/* Note in the origin where its checkpoint is here, or that nobody knows. */
+/* Record in "source" where its checkpoint is here, or that it is unknown. */
 static enum err
 translate(const struct migrate_context *c, json_t *source)
 {
@@ -176,8 +176,7 @@ translate(const struct migrate_context *c, json_t *source)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* Unless it has begun to run here.  A move may stop preserving in a later run.
- */
+/* Unless it has run here.  A move may stop preserving in a later run. */
 static enum err
 translate_if_needed(
     const struct migrate_context *c, const struct projection *p, json_t *source)

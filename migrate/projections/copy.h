@@ -25,7 +25,7 @@ bool migrate_projections_wants(struct slice stream, const struct event *);
 /*
  * Translate checkpoints if the move renumbers, enable the projections that ran
  * in a folder, and print what there is to do.  It can be repeated.  Returns
- * what projection_change() does; the user has been told why.
+ * what projection_change() does; failures are reported.
  */
 enum err migrate_projections_end(const struct migrate_context *);
 

@@ -121,8 +121,7 @@ add_role(struct buf *owner, const char *role)
 	free(escaped);
 }
 
-/* As fcgi/auth/projection_owner.h has it.  Users of LDAP or OAuth have no
- * account. */
+/* As in fcgi/auth/projection_owner.h.  LDAP and OAuth users have no account. */
 static void
 print_owner(struct buf *owner, const struct conversion *c)
 {
@@ -247,8 +246,9 @@ is_runnable(const json_t *there)
 }
 
 /*
- * It counts as deleted until its query arrives.  It has an origin only if this
- * is its first event: otherwise some checkpoints may not have been copied.
+ * It counts as deleted until its query arrives.  It gets the member "moved"
+ * only if this is its first event: otherwise some checkpoints may not have been
+ * copied.
  */
 static json_t *
 begin_definition(const struct conversion *c, const struct event *ev)

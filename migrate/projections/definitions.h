@@ -28,7 +28,7 @@ bool definitions_include(struct slice stream, const struct event *);
  * Add such an event to the batch, and then the definition that results, if any.
  * All earlier events must be in the store.  The event goes to the end of its
  * stream, since Rill writes there too.  Returns what transaction_read() does,
- * or ERR_NO_MEMORY; the user has been told why.
+ * or ERR_NO_MEMORY; failures are reported.
  */
 enum err definitions_add(const struct migrate_context *,
     const struct event_line *, struct import_batch *);

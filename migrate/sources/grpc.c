@@ -51,7 +51,7 @@ position_of(const struct migrate_source *s)
 	return event_page_position(s->cursor);
 }
 
-/* The way to its end; it passes all events of the last transaction. */
+/* The offset of its end, after all events of the last transaction. */
 static uint64_t
 offset_after(const struct event_page *last)
 {

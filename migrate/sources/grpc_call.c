@@ -9,9 +9,9 @@
 #include "migrate/sources/grpc_call.h"
 #include "store/events/page.h"
 
-#define MAX_BYTES ((size_t)64 << 20) /* of the answers to a question */
+#define MAX_BYTES ((size_t)64 << 20) /* of all responses to a request */
 
-/* Other statuses say that the server failed, or was not ready: that passes. */
+/* Other statuses are transient: the server failed, or was not ready. */
 static const struct {
 	int status;
 	enum err e;

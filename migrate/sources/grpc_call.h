@@ -31,14 +31,14 @@ bool rpc_has_response(const struct ctl_call *);
 struct rpc_request {
 	struct ctl_call call; /* its path is set */
 	const ProtobufCMessage *request;
-	const ProtobufCMessageDescriptor *kind;       /* of the answers */
+	const ProtobufCMessageDescriptor *kind;       /* of the responses */
 	void (*each)(void *arg, const void *message); /* which is borrowed */
 	void *arg;
 };
 
 /*
- * Make it, again and again if that may help: see ctl_http_retry().  Messages
- * are passed on only when the call has gone well.  As rpc_call(), and
+ * Make it, with retries if they may help: see ctl_http_retry().  Messages are
+ * passed on only when the call has gone well.  As rpc_call(), and
  * ERR_UNAVAILABLE for a malformed message.
  */
 enum err rpc_send(struct ctl_http *, struct rpc_request *, int64_t timeout_ms);

@@ -85,7 +85,7 @@ set_request(struct read_request *q, const struct rpc_read *r)
 	(r->stream.n > 0 ? set_stream : set_all)(q, r);
 }
 
-/* A copy in the part's memory, which has room for all that came. */
+/* A copy in the page's memory, which has space for the whole response. */
 static struct slice
 keep_bytes(struct event_page *page, ProtobufCBinaryData bytes)
 {

@@ -15,7 +15,7 @@
 struct ctl_call;
 struct ctl_http;
 
-/* Of an answer: the longest event that a Rill takes, and some more. */
+/* Of a response: the largest event that a Rill accepts, and some more. */
 #define RPC_READ_MAX_BYTES ((size_t)65 << 20)
 
 struct rpc_read {
@@ -35,17 +35,16 @@ struct rpc_read {
 };
 
 /*
- * Make one try; call->text is room for the answer.  The part gets the events in
- * the order in which they were read, and the caller frees it.  If the answer
- * breaks off, or is longer than the room, those that came whole are all there
- * is; so only a part without events is the end.  A stream that is not there has
- * none.  Returns what rpc_call() does, and ERR_UNAVAILABLE if the answer
- * makes no sense.
+ * Try once; call->text is the buffer for the response.  The page gets the
+ * events in the order in which they were read, and the caller frees it.  If the
+ * response breaks off or overflows the buffer, it gets those that arrived
+ * whole, so only an empty page is the end.  A missing stream has no events.
+ * Returns what rpc_call() does, or ERR_UNAVAILABLE for a malformed response.
  */
 enum err rpc_read_try(struct ctl_http *, const struct rpc_read *,
     struct ctl_call *, struct event_page *);
 
-/* The same with room of its own, and again for as long as the reading says. */
+/* The same with a buffer of its own, and retries until timeout_ms. */
 enum err rpc_read_get(struct ctl_http *, const struct rpc_read *,
     struct ctl_call *, struct event_page *);
 

@@ -73,7 +73,7 @@ make_url(const char *node, const struct protocol *p)
 		   : xasprintf("http%s://%s", p->has_tls ? "s" : "", node);
 }
 
-/* A refusal shows as well as an answer that the server knows the request. */
+/* A refusal also shows that the server knows the request. */
 static bool
 speaks_protocol(char *node, const struct protocol *p)
 {
@@ -90,8 +90,8 @@ speaks_protocol(char *node, const struct protocol *p)
 }
 
 /*
- * Look whether one of its nodes speaks another protocol than the address says,
- * or differs in TLS; if so, say it.  False: nothing was said.
+ * Check whether one of its nodes speaks another protocol than the address
+ * names, or differs in TLS; if so, print that.  False: nothing was printed.
  */
 static bool
 advise_protocol(const struct ctl_address *a, char *node)
@@ -121,7 +121,7 @@ advise_protocol(const struct ctl_address *a, char *node)
 	return true;
 }
 
-/* Nothing of use is at its port.  False: that is the usual one already. */
+/* Nothing of use is at its port.  False: that is the default already. */
 static bool
 advise_port(const struct ctl_address *a)
 {
@@ -191,7 +191,7 @@ advise_trust(const struct ctl_address *a)
 	    &better, "or, on a network that you trust, skip the check:");
 }
 
-/* Say why the first call by gRPC has failed, and what would help. */
+/* Print why the first call by gRPC has failed, and what would help. */
 static void
 give_advice(
     const struct ctl_address *a, const struct ctl_call *call, enum err e)
@@ -248,8 +248,8 @@ add_members(void *address, const void *message)
 }
 
 /*
- * The nodes that were named come last: those that a cluster tells of may be out
- * of reach from here.  If none tells, they are all there is.
+ * The nodes that the user named come last: those that gossip lists may be
+ * unreachable from here.  Without gossip, they are the only ones.
  */
 static void
 discover_nodes(struct ctl_http **h, const struct ctl_address *a)
@@ -281,8 +281,8 @@ is_down(const struct ctl_call *call)
 }
 
 /*
- * A node that is down tells least, so find one that is not, and how the call
- * goes there.  If it goes well, the cluster is electing a leader.
+ * A node that is down reveals little, so find a live one and try the call
+ * there.  If it succeeds, the cluster is electing a leader.
  */
 static char *
 find_live_node(const struct ctl_address *a, struct ctl_call *call)

@@ -1,5 +1,5 @@
 /*
- * handshake - the first words with a server that is to be moved from.
+ * handshake - the first requests to the source server.
  *
  * If they fail, the same nodes and ports are asked which protocols they do
  * speak, without a password, and the user is told what to type instead.
@@ -16,9 +16,9 @@ struct ctl_http;
 
 /*
  * Open a connection; to a cluster by gRPC one that knows all nodes, the leader
- * first.  If no node answers it is tried again for patience_ms, see
- * ctl_http_retry().  Returns what ctl_http_call() does; the user has been told
- * why.  The caller closes the connection either way.
+ * first.  If no node answers it is tried again for timeout_ms, see
+ * ctl_http_retry().  Returns what ctl_http_call() does; failures are reported.
+ * The caller closes the connection either way.
  */
 enum err handshake_open(
     struct ctl_http **, const struct ctl_address *, int64_t timeout_ms);

@@ -53,7 +53,7 @@ explain_refusal(const struct migrate_source *s, struct ctl_call *call)
 		    s->cursor);
 }
 
-/* Where a Rill's events end; 0: it does not say. */
+/* Where a Rill's events end; 0: unknown. */
 static uint64_t
 read_end(struct ctl_http *http)
 {
@@ -62,7 +62,7 @@ read_end(struct ctl_http *http)
 	return end == NULL ? 0 : strtoull(end, NULL, 10);
 }
 
-/* The path in <.../admin/export/PLACE>; rel="next", up to the end; or NULL. */
+/* The path in <.../admin/export/CURSOR>; rel="next", up to the end; or NULL. */
 static const char *
 find_link(struct ctl_http *http)
 {

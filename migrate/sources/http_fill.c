@@ -21,7 +21,7 @@
 #define TRY_TEXTS_EVERY 16 /* pages */
 
 /*
- * A page while it is read again, for data that is text but was not said to be
+ * A page while it is read again, for data that is text but was not declared as
  * JSON: links above all.  AtomPub leaves it out of a page unless it is asked to
  * try harder; then it indents what is JSON.  From version 20 on there is no
  * other way to see a link itself: events that are asked for one by one are what
@@ -89,7 +89,7 @@ replace_data(struct migrate_event *event, const struct buf *data)
 	event->note = lenient_metadata_adapt(&event->line, &event->rewritten);
 }
 
-/* Both pages have the events in the same order; scavenging may take some. */
+/* Both pages have the events in the same order; scavenging may remove some. */
 static void
 copy_text(struct reread *r, const struct migrate_event *found)
 {
@@ -154,9 +154,9 @@ read_again(struct migrate_source *s)
 
 /*
  * Whether the server has no such event to show.  Event Store up to 5 does not
- * say so when it is asked for bytes: after 10 seconds the answer is 408.  Once
- * that has happened, it is asked whether there is an event before it is asked
- * for bytes.
+ * say so when it is asked for bytes: after 10 seconds the response is 408.
+ * Once that has happened, it is asked whether there is an event before it is
+ * asked for bytes.
  */
 static bool
 is_gone(struct ctl_http *http, const char *path)

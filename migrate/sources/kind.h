@@ -28,20 +28,19 @@ struct migrate_source_kind {
 	/* One try to set is_rill, all, and the limit of text. */
 	enum err (*probe)(struct migrate_source *, struct ctl_call *);
 
-	/* One try for the page at the source's place, with its next place. */
+	/* One try for the page at the source's cursor, with its next cursor. */
 	enum err (*fetch)(
 	    struct migrate_source *, struct ctl_call *, struct event_page *);
 
-	/* Of a Rill, one try for lines of migrate_source_emptied(), into text.
-	 */
+	/* Of a Rill: one try for migrate_source_emptied(), into text. */
 	enum err (*fetch_emptied)(struct migrate_source *, struct ctl_call *);
 
 	uint64_t (*find_end)(const struct migrate_source *, struct ctl_http *);
 
-	/* Say in our words why a try was the last. */
+	/* Explain why the last try has failed. */
 	void (*explain)(const struct migrate_source *, struct ctl_call *);
 
-	/* Optional: tell the user about a fetch, once the caller gets to it. */
+	/* Optional: report on a fetch, once the caller gets to it. */
 	void (*report)(struct migrate_source *);
 
 	/* Optional: end the fetch that is running, and free the kind's data. */
@@ -58,7 +57,7 @@ struct fetch_job {
 	bool is_running;
 };
 
-/* run gets the errand. */
+/* run gets the job. */
 void fetch_job_begin(struct fetch_job *, void *(*run)(void *));
 void fetch_job_end(struct fetch_job *);
 
@@ -76,7 +75,7 @@ struct migrate_source {
 	_Atomic uint64_t end;
 	struct event_page page; /* the caller's */
 
-	/* The next page, while its errand runs. */
+	/* The next page, while its job runs. */
 	struct fetch_job next_page;
 	char cursor[EVENT_PAGE_CURSOR];
 	struct buf text;
@@ -84,7 +83,7 @@ struct migrate_source {
 	enum err outcome;
 	bool is_large; /* no other page is fetched while this one is held */
 
-	/* Streams without events: where they go on, in the kind's own terms. */
+	/* Streams without events: their cursor, in the kind's own terms. */
 	char *emptied; /* "": at the first; NULL: there are no more */
 
 	/* Data that did not come along with the caller's page. */
@@ -99,10 +98,7 @@ struct migrate_source {
 /* Start to fetch the first page, unless the outcome is a failure already. */
 void migrate_source_start(struct migrate_source *, const char *cursor);
 
-/*
- * Whether an answer by HTTP, or the wait for it, was too long; then the count
- * is halved.
- */
+/* True: an HTTP response was too large or too slow, and count was halved. */
 bool migrate_source_shrink(size_t *count, const struct ctl_call *);
 
 #endif

@@ -224,8 +224,7 @@ remote_projections(struct ctl_http *h)
 	return list;
 }
 
-/* Where a group of $all starts is a position, which "config" has no room for.
- */
+/* A group of $all starts at a position, which "config" cannot hold. */
 static json_t *
 make_config(const Pb__GroupInfo *g)
 {

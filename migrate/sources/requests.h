@@ -1,9 +1,9 @@
 /*
- * requests - what another server is asked beside its $all, by gRPC or by
- * HTTP, as the connection's address says.
+ * requests - what another server is asked beside its $all, by gRPC or by HTTP,
+ * as the connection's address says.
  *
  * Documents are those of the HTTP API either way, and the caller drops them.
- * The user is told of a failure only where that is said.
+ * Failures are reported only where stated.
  */
 #ifndef MIGRATE_SOURCES_REQUESTS_H
 #define MIGRATE_SOURCES_REQUESTS_H
@@ -22,8 +22,8 @@
 #define REMOTE_PROBE_STREAM "rillctl-looks-who-may-read"
 
 /*
- * Whether it serves nobody who has neither an account nor a certificate.  One
- * that does not answer such a client counts as shut.
+ * Whether it refuses, or does not answer, a client that has neither an account
+ * nor a certificate.
  */
 bool remote_requires_login(const struct ctl_http *);
 
@@ -35,12 +35,12 @@ struct json_t *remote_newest(struct ctl_http *, const char *stream);
 
 /*
  * Which event a link leads to: target gets NUMBER@STREAM.  ERR_NO_EVENT: none,
- * or not any more.  Else as ctl_http_call(), and the user has been told why.
+ * or not any more.  Else as ctl_http_call(); failures are reported.
  */
 enum err remote_link(
     struct ctl_http *, struct slice stream, int64_t number, struct buf *target);
 
-/* An array of objects with a "name"; NULL: it runs none, or does not tell. */
+/* An array of objects with a "name"; NULL: it runs none, or lists none. */
 struct json_t *remote_projections(struct ctl_http *);
 
 /*
@@ -52,13 +52,13 @@ struct json_t *remote_projections(struct ctl_http *);
 enum err remote_groups(
     struct ctl_http *, struct ctl_call *, struct json_t **, int64_t timeout_ms);
 
-/* One of them with its "config" and where it stands; NULL: it does not tell. */
+/* One of them with its "config" and its progress; NULL: not available. */
 struct json_t *remote_group(struct ctl_http *, struct json_t *listed);
 
 /*
  * Have a Rill pass on its groups as lines of an export.  ERR_IO: on_line has
- * said to stop.  ERR_NO_STREAM: it is no Rill.  Else as ctl_http_call(), and
- * the user has been told why.
+ * returned false.  ERR_NO_STREAM: it is no Rill.  Else as ctl_http_call();
+ * failures are reported.
  */
 enum err remote_exported_groups(
     struct ctl_http *, ctl_http_line_f *on_line, void *arg);

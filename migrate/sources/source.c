@@ -103,7 +103,7 @@ migrate_source_open(const struct ctl_http *http, const char *cursor, bool waits)
 	s->waits = waits;
 	s->polls = waits;
 	s->emptied = xstrdup("");
-	/* What a place means depends on it. */
+	/* What a cursor means depends on it. */
 	do
 		s->outcome = s->kind->probe(s, &call);
 	while (s->outcome != ERR_OK && try_again(s, &call));

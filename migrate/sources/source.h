@@ -3,12 +3,12 @@
  *
  * They come by gRPC or by HTTP, as the connection's address says, or from its
  * data folder.  While the caller is busy with a page the next one is fetched.
- * Whatever passes is waited for: a restart, a server that is not ready or too
+ * Transient failures are retried: a restart, a server that is not ready or too
  * slow.
  *
- * A place is the same for all of them: the least position that has not been
- * read.  Of a Rill that is a decimal number; of others 16 hexadecimal digits
- * for the commit, and 16 for the prepare.
+ * A cursor means the same for all of them: the lowest position that has not
+ * been read.  Of a Rill that is a decimal number; of others 16 hexadecimal
+ * digits for the commit, and 16 for the prepare.
  */
 #ifndef MIGRATE_SOURCES_SOURCE_H
 #define MIGRATE_SOURCES_SOURCE_H
@@ -23,22 +23,22 @@ struct ctl_http;
 struct migrate_source;
 
 /*
- * Begin at a place that an earlier page said; "": at the beginning.  With
- * waits, a page without events comes only after a while, and a server that
- * does not answer is waited for as long as it takes.  It makes a connection of
- * its own like this one.
+ * Begin at the cursor of an earlier page; "": at the beginning.  With waits, a
+ * page without events comes only after a while, and a server that does not
+ * answer is waited for as long as it takes.  It makes a connection of its own
+ * like this one.
  */
 struct migrate_source *migrate_source_open(
     const struct ctl_http *, const char *cursor, bool waits);
 
 /*
  * The same for the data folder of a stopped KurrentDB, which is only read.  It
- * gives the pages and places that gRPC would, and also the events that $all
+ * gives the pages and cursors that gRPC would, and also the events that $all
  * hides.  migrate_source_end() is the end of its log.
  *
  * Failures come from migrate_source_next(), as folder_open() describes them.
- * With checks_sums it checks each chunk from the place on, and tells the user
- * what it skips at the end of the log.
+ * With "verifies" it checks each chunk from the cursor on, and reports what it
+ * skips at the end of the log.
  */
 struct migrate_source *migrate_source_open_folder(
     const char *path, const char *cursor, bool verifies);
@@ -46,8 +46,8 @@ void migrate_source_close(struct migrate_source **);
 
 /*
  * The next page, borrowed until the next call.  One without events is the end,
- * for now: page->next may be "" there, and the next call looks again.
- * Otherwise as ctl_http_call(); the user has been told why.
+ * for now: page->next may be "" there, and the next call tries again.
+ * Otherwise as ctl_http_call(); failures are reported.
  */
 enum err migrate_source_next(struct migrate_source *, struct event_page **page);
 
@@ -64,15 +64,14 @@ bool migrate_source_is_rill(const struct migrate_source *);
 void migrate_source_poll(struct migrate_source *, bool polls);
 
 /*
- * To be called at the end: lines that say which number comes next in streams
- * whose events are all gone, which only a Rill knows to tell.  Without any:
- * that was all.
+ * Call it at the end: lines with the next number of each stream whose events
+ * are all gone, which only a Rill provides.  An empty page is the last.
  */
 enum err migrate_source_emptied(struct migrate_source *, struct event_page **);
 
 /*
- * How long the way to a place is, in bytes or events, and how long it was to
- * the end when the source was opened; 0: nobody knows.
+ * The offset of a cursor, in bytes or events, and that of the source's end when
+ * it was opened; 0: unknown.
  */
 uint64_t migrate_source_offset(const char *cursor);
 uint64_t migrate_source_end(const struct migrate_source *);

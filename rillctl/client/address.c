@@ -169,7 +169,7 @@ read_option(struct ctl_address *a, struct slice value)
 	    is_made_of(name, LETTERS "-_") ? (int)name.n : 0, name.p);
 }
 
-/* Read LOGIN:PASSWORD@, if that is there.  Returns what stands behind it. */
+/* Read LOGIN:PASSWORD@, if that is there.  Returns what follows it. */
 static char *
 read_login(struct ctl_address *a, char *text)
 {
@@ -189,7 +189,7 @@ read_login(struct ctl_address *a, char *text)
 	return at + 1;
 }
 
-/* What stands behind "://". */
+/* What follows "://". */
 static bool
 read_connection(struct ctl_address *a, char *text)
 {
@@ -204,7 +204,7 @@ read_connection(struct ctl_address *a, char *text)
 	return true;
 }
 
-/* libcurl reads it; its node is noted for advice, and to find marks by. */
+/* libcurl reads it; its node is kept for advice, and to find checkpoints. */
 static void
 read_url(struct ctl_address *a, const char *url, struct slice rest)
 {

@@ -21,7 +21,7 @@ struct ctl_address {
 	char *nodes[CTL_ADDRESS_NODES]; /* HOST:PORT */
 	size_t n;                       /* 0 for a URL that has a path */
 	bool has_tls;
-	bool discovers;          /* the nodes tell which others there are */
+	bool discovers;          /* other nodes are found by gossip */
 	bool is_guess;           /* the user has named no node */
 	bool trusts_any;         /* certificate */
 	char *authorities;       /* a file: what they have signed is trusted */
@@ -42,8 +42,8 @@ void ctl_address_fini(struct ctl_address *);
 void ctl_address_add(struct ctl_address *, const char *node);
 
 /*
- * Tell the user what is wrong, in words that end with a colon, and then how to
- * type this address.  The password is left out.
+ * Print what is wrong, in words that end with a colon, and then how to type
+ * this address.  The password is left out.
  */
 void ctl_address_advise(const struct ctl_address *, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));

@@ -47,8 +47,8 @@ struct ctl_http {
 	struct ctl_progress progress;
 	int64_t failing_since; /* clock_mono_ms(); 0: the last call went well */
 	int64_t wait_ms;       /* before the next try */
-	int64_t last_byte_ms;  /* when a byte of the answer last came */
-	bool has_given_up; /* it was silent when told to stop: no more calls */
+	int64_t last_byte_ms;  /* of the response */
+	bool has_given_up;     /* silent after a stop request: no more calls */
 	atomic_bool is_cancelled; /* see ctl_http_cancel() */
 };
 
@@ -58,14 +58,13 @@ struct exchange {
 	struct ctl_call *call;
 	struct buf rest;     /* the beginning of a line */
 	size_t nwhy;         /* bytes of a refusal in call->why */
-	bool has_wrong_type; /* the answer is of another type than was asked for
-			      */
+	bool has_wrong_type; /* the response is not of call->type */
 	char error[CURL_ERROR_SIZE];
 };
 
 /*
- * A CURLOPT_XFERINFOFUNCTION: 1 ends the call.  When it is to stop, an answer
- * that is on its way is still taken.
+ * A CURLOPT_XFERINFOFUNCTION: 1 ends the call.  When it is to stop, a response
+ * that is arriving is still read.
  */
 static int
 on_progress(void *arg, curl_off_t all, curl_off_t now, curl_off_t up_all,
@@ -226,7 +225,7 @@ status_of(struct ctl_http *h)
 	return status;
 }
 
-/* Whether the answer is of this type, whatever parameters it has. */
+/* Whether the response is of this type, whatever parameters it has. */
 static bool
 is_of_type(struct ctl_http *h, const char *wanted)
 {
@@ -394,7 +393,7 @@ cause_of(struct ctl_http *h, CURLcode code)
 
 /*
  * A node that goes down breaks off a handshake as well, and its name may be
- * gone meanwhile.  A cluster may tell of its nodes by addresses that their
+ * gone meanwhile.  A cluster may list its nodes by addresses that their
  * certificates do not have: then those that the user has named are left.
  */
 static bool
@@ -420,7 +419,7 @@ advice_on(const struct ctl_http *h, enum ctl_http_cause cause)
 		   : "";
 }
 
-/* There was no whole answer. */
+/* There was no complete response. */
 static enum err
 explain_failure(struct exchange *x, CURLcode code)
 {
@@ -495,7 +494,7 @@ shorten_why(struct exchange *x)
 		    ctl_refusal_meaning(call->status));
 }
 
-/* Where the last answer came from, if that is another server; else NULL. */
+/* Where the last response came from, if that is another server; else NULL. */
 static const char *
 sent_to(struct ctl_http *h)
 {
@@ -600,7 +599,7 @@ ctl_http_retry(
 	    (timeout_ms >= 0 &&
 		now + h->wait_ms - h->failing_since > timeout_ms)) {
 		ctl_progress_end(&h->progress);
-		h->untried = h->n - 1; /* for the next question */
+		h->untried = h->n - 1; /* for the next request */
 		return false;
 	}
 	ctl_http_report_retry(h, call);

@@ -40,11 +40,10 @@ struct ctl_http *ctl_http_copy_anonymous(const struct ctl_http *);
 /* End another thread's call within a second, and let no later one go well. */
 void ctl_http_cancel(struct ctl_http *);
 
-/* Told of each line, without its end.  False: stop, with ERR_IO. */
+/* Called for each line, without its end.  False: stop, with ERR_IO. */
 typedef bool ctl_http_line_f(void *arg, struct slice line);
 
-/* Has the last word on how a call of gRPC has ended: see
- * migrate/sources/grpc_call.h. */
+/* Decides the outcome of a gRPC call: see migrate/sources/grpc_call.h. */
 typedef enum err ctl_http_check_f(
     struct ctl_http *, struct ctl_call *, enum err);
 
@@ -66,7 +65,7 @@ enum ctl_http_cause {
 struct ctl_call {
 	const char *path;   /* below the node's URL, percent-encoded */
 	const char *method; /* NULL: POST if there is a body, else GET */
-	const char *type;   /* wanted of the answer; NULL: any */
+	const char *type;   /* wanted of the response; NULL: any */
 	const char *headers[CTL_HTTP_HEADERS]; /* "Name: value", then NULL */
 	struct slice body;        /* to be posted; p NULL: this is a GET */
 	struct buf *text;         /* gets the body of a 2xx; or NULL */
@@ -75,7 +74,7 @@ struct ctl_call {
 	ctl_http_check_f *check; /* NULL: it is no call of gRPC */
 	long seconds;            /* that it may take; 0: while bytes come */
 	/* Out: */
-	long status;     /* of HTTP; 0: there was no answer */
+	long status;     /* of HTTP; 0: there was no response */
 	int grpc_status; /* -1: there was none */
 	/* When it failed: */
 	enum ctl_http_cause cause;
@@ -86,19 +85,18 @@ struct ctl_call {
 /*
  * ERR_NO_STREAM for 404, ERR_DELETED for 410, ERR_DENIED for 401,
  * ERR_WRONG_VERSION, ERR_TOO_LARGE for 413, ERR_INVALID for all else that the
- * node finds wrong with the request; ERR_UNAVAILABLE: there was no answer, or
- * it is the node's fault.  ERR_NO_ROUTE: the node has turned the route off.
+ * node finds wrong with the request; ERR_UNAVAILABLE: there was no response, or
+ * the node has failed.  ERR_NO_ROUTE: the node has turned the route off.
  */
 enum err ctl_http_call(struct ctl_http *, struct ctl_call *);
 
 /*
- * Whether to make a call again that has failed: at the next node, or when all
- * have been tried, having waited for a while.
- * After patience_ms without a call that went well it is enough; -1: never.  So
- * it is when the user wants it to stop (progress.h).  What is waited for is
- * told as ctl_progress_say() does.
+ * Whether to retry a failed call: at the next node, or after a delay once all
+ * have been tried.  It gives up after timeout_ms without a success (-1: never),
+ * or when the user interrupts (progress.h).  The reason for a delay is printed
+ * as by ctl_progress_say().
  */
-#define CTL_HTTP_ONCE (-2) /* as patience: not even at another node */
+#define CTL_HTTP_ONCE (-2) /* as timeout: not even at another node */
 bool ctl_http_retry(
     struct ctl_http *, const struct ctl_call *, int64_t timeout_ms);
 
@@ -106,18 +104,17 @@ bool ctl_http_retry(
 void ctl_http_record_success(struct ctl_http *);
 
 /*
- * Make a call, again and again if that may help, for a document, which the
- * caller drops; NULL: there is none.  As ctl_http_call(), and ERR_IO: what came
- * is no JSON.
+ * Make a call, with retries if they may help, for a document, which the caller
+ * drops; NULL: there is none.  As ctl_http_call(), and ERR_IO: what came is no
+ * JSON.
  */
 enum err ctl_http_document(
     struct ctl_http *, struct ctl_call *, int64_t timeout_ms, struct json_t **);
 
-/* Say why a call is made again, as ctl_progress_say() does. */
+/* Print why a call is retried, as ctl_progress_say() does. */
 void ctl_http_report_retry(struct ctl_http *, const struct ctl_call *);
 
-/* What a header or trailer of the last answer says, until the next call; or
- * NULL. */
+/* A header or trailer of the last response, until the next call; or NULL. */
 const char *ctl_http_header(struct ctl_http *, const char *name);
 
 /* A name percent-encoded; the caller frees it. */
@@ -127,7 +124,7 @@ char *ctl_http_escape(struct slice name);
 char *ctl_http_stream(struct slice name, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Tell the user why it failed. */
+/* Report why it failed. */
 void ctl_http_complain(const struct ctl_call *);
 
 /* The exit status that an error of a call becomes. */

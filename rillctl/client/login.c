@@ -56,9 +56,9 @@ read_line(int fd, char out[CTL_LOGIN_PASSWORD])
 }
 
 /*
- * Take from a file's first line what an editor has added; no password has
+ * Strip from a file's first line what an editor has added; no password has
  * control characters.  n is what read_line() returned.  False: it is in another
- * encoding, and the user has been told.
+ * encoding, which is reported.
  */
 static bool
 trim_line(char line[CTL_LOGIN_PASSWORD], int n, const char *name)
@@ -77,7 +77,7 @@ trim_line(char line[CTL_LOGIN_PASSWORD], int n, const char *name)
 	return true;
 }
 
-/* Read without echo; the terminal is set back before a signal has its way. */
+/* Read without echo; the terminal is restored before a signal takes effect. */
 static int
 read_no_echo(int fd, char out[CTL_LOGIN_PASSWORD], const char *prompt)
 {
@@ -91,7 +91,7 @@ read_no_echo(int fd, char out[CTL_LOGIN_PASSWORD], const char *prompt)
 	no_echo.c_lflag |= ECHONL;
 	if (tcsetattr(fd, TCSAFLUSH, &no_echo) != 0)
 		return -1;
-	/* Behind tcsetattr(), which drops what was typed before it. */
+	/* After tcsetattr(), which drops what was typed before it. */
 	fprintf(stderr, "%s: ", prompt);
 	n = read_line(fd, out);
 	tcsetattr(fd, TCSAFLUSH, &saved);
@@ -215,7 +215,7 @@ find_password(char out[CTL_LOGIN_PASSWORD], const char *path, const char *login)
 	return true;
 }
 
-/* False: there are two that differ, which is said. */
+/* False: there are two that differ, which is reported. */
 static bool
 merge_option(char **value, const char *option, const char *name)
 {

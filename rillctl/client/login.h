@@ -28,8 +28,8 @@ bool ctl_login_complete(struct ctl_address *, const struct ctl_args *);
 
 /*
  * Read a new password: from a terminal twice and without echo, else the first
- * line of standard input.  False: it is no password, or not the same twice, and
- * the user has been told.  Wipe it after use.
+ * line of standard input.  False: it is no password, or not the same twice,
+ * which is reported.  Wipe it after use.
  */
 bool ctl_login_new_password(char out[CTL_LOGIN_PASSWORD]);
 

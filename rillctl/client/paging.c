@@ -28,7 +28,7 @@ number_of_place(const struct ctl_walk *w)
 	return json_int(slice_str(w->place), &number) ? number : -1;
 }
 
-/* A ctl_http_line_f.  Should the rest of the page get lost, go on behind it. */
+/* A ctl_http_line_f.  If the rest of the page is lost, resume after it. */
 static bool
 handle_line(void *arg, struct slice line)
 {
@@ -49,8 +49,8 @@ handle_line(void *arg, struct slice line)
 }
 
 /*
- * Go where the last answer's link leads, past all that is hidden.  Only the
- * place is taken from it, since the node may know itself by another address:
+ * Follow the last response's link, past all that is hidden.  Only the place is
+ * taken from it, since the node may know itself by another address:
  * <http://host/streams/NAME/PLACE/forward/20>; rel="next".  False: there is
  * none.
  */

@@ -12,10 +12,10 @@
 
 struct ctl_event;
 
-/* Told of each event.  False: stop, with ERR_IO. */
+/* Called for each event.  False: stop, with ERR_IO. */
 typedef bool ctl_walk_event_f(void *arg, const struct ctl_event *);
 
-/* Told between two pages where the next begins.  False: stop, with ERR_OK. */
+/* Called with the start of each further page.  False: stop, with ERR_OK. */
 typedef bool ctl_walk_page_f(void *arg, int64_t number);
 
 struct ctl_walk {
@@ -27,7 +27,7 @@ struct ctl_walk {
 	ctl_walk_page_f *on_page; /* or NULL */
 	void *arg;
 
-	/* Afterwards these say where to go on. */
+	/* Afterwards: where to resume. */
 	int64_t from; /* -1: the beginning, or the end if backwards */
 	int64_t left; /* events at most; -1: all */
 
@@ -40,7 +40,7 @@ struct ctl_walk {
 
 /*
  * Read events, each once, though the connection may break.  Returns what
- * ctl_http_call() does; the caller tells the user.
+ * ctl_http_call() does; the caller reports it.
  */
 enum err ctl_walk_read(struct ctl_walk *);
 

@@ -36,8 +36,8 @@ void ctl_remote_fini(struct ctl_remote *);
 
 /*
  * Each * in the path is replaced by the next of the command's arguments,
- * percent-encoded.  body.p NULL: there is none; it is JSON unless headers has a
- * Content-Type in first place.
+ * percent-encoded.  body.p NULL: there is none; it is JSON unless headers
+ * starts with a Content-Type.
  */
 int ctl_remote_send(struct ctl_remote *, const char *method, const char *path,
     struct slice body);

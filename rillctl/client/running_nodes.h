@@ -15,12 +15,10 @@
 #define CTL_RUNNING_MAX 64
 
 struct ctl_running_node {
-	char *data; /* the folder, as rill names it */
-	char *url;  /* where this machine reaches it */
-	char *
-	    config; /* through /proc, so that renaming a folder has no effect */
-	bool
-	    is_own; /* this user runs it, and nobody else can write its files */
+	char *data;   /* the folder, as rill names it */
+	char *url;    /* where this machine reaches it */
+	char *config; /* through /proc, so the folder may be renamed */
+	bool is_own;  /* this user runs it, and alone can write its files */
 };
 
 struct ctl_running {
@@ -35,7 +33,7 @@ void ctl_running_fini(struct ctl_running *);
 const struct ctl_running_node *ctl_running_find(
     const struct ctl_running *, const char *config);
 
-/* Tell the user how to name each node but one, which may be NULL. */
+/* Print how to name each node but one, which may be NULL. */
 void ctl_running_print(
     const struct ctl_running *, const struct ctl_running_node *except);
 

@@ -27,7 +27,7 @@ record_version(void *arg, struct slice line)
 }
 
 /*
- * The node answers a repeated append like the first, so only the version tells
+ * The node answers a retried append like the first, so only the version tells
  * them apart.  A writer who may not read counts both as written.
  */
 void

@@ -3,7 +3,7 @@
  *
  * A request that the node refuses is halved until the event at fault is alone.
  * So all events before that one are written, also where an earlier run wrote
- * some of them, or the node takes less at once.
+ * some of them, or the node accepts less at once.
  */
 #ifndef RILLCTL_COMMANDS_APPEND_BATCH_H
 #define RILLCTL_COMMANDS_APPEND_BATCH_H
@@ -46,8 +46,7 @@ void ctl_batch_fini(struct ctl_batch *);
 /* Count what was added to the body as an event.  True: it is time to send. */
 bool ctl_batch_add(struct ctl_batch *, uint64_t line);
 
-/* Send those that wait.  Returns what ctl_http_call() does, and says nothing.
- */
+/* Send those that wait.  Fails as ctl_http_call(), and prints nothing. */
 enum err ctl_batch_send(struct ctl_batch *);
 
 #endif

@@ -1,8 +1,8 @@
 /*
  * append_lines - rillctl append --lines.
  *
- * An event without an id gets one that follows from the run's id, its place in
- * the input and its content, so that a run can be repeated.  The run's id is
+ * An event without an id gets one that follows from the run's id, its ordinal
+ * in the input and its content, so that a run can be repeated.  The run's id is
  * that of --id, or follows from the identity of unchanged files, or for a pipe
  * is random: the same lines from a pipe may well be new events.
  */
@@ -29,7 +29,7 @@
 #include "rillctl/terminal/text.h"
 
 #define LINGER_MS 20  /* for more events, before a batch is sent */
-#define IDLE_MS   250 /* between looks at whether to stop */
+#define IDLE_MS   250 /* between checks for an interrupt */
 
 struct load {
 	const struct ctl_args *args;
@@ -133,7 +133,7 @@ load_line(struct load *l, struct slice line)
 	return EX_OK;
 }
 
-/* Returns at the end of the input or at a fault; some events may still wait. */
+/* Returns at the input's end or at an error; some events may still wait. */
 static int
 load_lines(struct load *l)
 {

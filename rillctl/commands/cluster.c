@@ -62,8 +62,7 @@ print_result(json_t *document)
 	json_decref(document);
 }
 
-/* A voter that is down for good costs the cluster its tolerance of a failure.
- */
+/* A voter that is down for good costs the cluster its fault tolerance. */
 static void
 warn_of_lost_votes(const json_t *members)
 {

@@ -1,9 +1,9 @@
 /*
  * commands - what rillctl does.
  *
- * Each returns an exit status, and has told the user what went wrong; of
- * EX_USAGE, which says that the words behind its name make no sense, the caller
- * tells.  There are as many arguments as the table in syntax.c allows.
+ * Each returns an exit status, and has reported any failure except EX_USAGE
+ * (invalid arguments), which the caller reports.  There are as many arguments
+ * as the table in syntax.c allows.
  */
 #ifndef RILLCTL_COMMANDS_COMMANDS_H
 #define RILLCTL_COMMANDS_COMMANDS_H

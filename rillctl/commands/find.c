@@ -1,8 +1,8 @@
 /*
- * find - rillctl find: the events that a word names, or that a filter takes.
+ * find - rillctl find: the events that a word names, or that a filter matches.
  *
- * The word is looked up in each place where it can mean something.  The node
- * does all filtering.
+ * The word is looked up wherever it can mean something.  The node does all
+ * filtering.
  */
 #include "config.h"
 
@@ -37,7 +37,7 @@ struct search {
 	char *filter;      /* as a walk takes it; NULL: there is none */
 	bool is_only_feed; /* what names a stream, an index or $all */
 
-	struct ctl_walk walk; /* of the place at hand */
+	struct ctl_walk walk; /* of the current feed */
 	int64_t wanted;       /* the number of a single event */
 	int64_t start, last;  /* for the bar; last -1: not known */
 	struct ctl_progress progress;
@@ -45,8 +45,8 @@ struct search {
 	int64_t found;
 	int64_t *positions; /* of the events found, unless is_only_feed */
 	size_t capacity;    /* for so many */
-	size_t earlier;     /* so many are from earlier places, and sorted */
-	bool has_feed;      /* one of the places exists */
+	size_t earlier;     /* so many are from earlier feeds, and sorted */
+	bool has_feed;      /* one of the feeds exists */
 	enum err refusal;   /* of the first that was denied, or is deleted */
 	int status;         /* other than EX_OK: the search has ended */
 };
@@ -94,7 +94,7 @@ print_event(struct search *s, const struct ctl_event *e)
 	return ctl_event_print(e, s->args->json);
 }
 
-/* A place that is missing, deleted or denied leaves the others to search. */
+/* A feed that is missing, deleted or denied leaves the others to search. */
 static void
 record_outcome(
     struct search *s, enum err e, const struct ctl_call *call, const char *name)

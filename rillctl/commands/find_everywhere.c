@@ -103,7 +103,7 @@ holds_text(struct search *s, struct slice bytes)
 	return does;
 }
 
-/* The number is below 0 if the place is no event. */
+/* The number is below 0 if the location is no event. */
 static void
 print_location(
     struct search *s, const char *part, struct slice name, int64_t number)

@@ -10,7 +10,7 @@
 
 struct ctl_args;
 
-/* Print each place.  Returns an exit status; EX_NOINPUT: there is none. */
+/* Print each location.  Returns an exit status; EX_NOINPUT: there is none. */
 int ctl_find_everywhere(const struct ctl_args *);
 
 #endif

@@ -25,7 +25,7 @@
 #define PAGE      100
 #define PATH_SIZE 100
 
-/* An older node tells only up to where all messages are answered for. */
+/* An older node reports only up to where all messages are acknowledged. */
 static long long
 count_unacked(const json_t *group)
 {
@@ -317,7 +317,7 @@ ctl_groups_in_flight(struct ctl_remote *r)
 	return print_pages(r, &table, "in-flight", get_in_flight);
 }
 
-/* Reject a message in its consumer's place.  query: what becomes of it. */
+/* Nack a message on its consumer's behalf.  query: what becomes of it. */
 static int
 nack_message(struct ctl_remote *r, const char *number, const char *query)
 {

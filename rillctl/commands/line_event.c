@@ -12,13 +12,13 @@
 #define ONE_PER_LINE "to get one value per line, use jq -c . or jq -c '.[]'"
 #define MAX_QUOTED   60 /* bytes of a name in a message */
 
-/* What the node takes, and what it adds when the event is read. */
+/* What the node accepts, and what it adds when the event is read. */
 static const char *const members[] = {"eventType", "data", "eventId",
     "metadata", "dataBase64", "metadataBase64", "isJson", "streamId",
     "eventNumber", "number", "position", "updated", "link", "isRedacted",
     "sentAsJson", "messageId", "orderKey"};
 
-/* Files that were joined have a mark at the start of each. */
+/* Files that were joined have a byte order mark at the start of each. */
 static struct slice
 content_of(struct slice line)
 {

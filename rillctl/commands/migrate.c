@@ -156,7 +156,7 @@ migrate_rest(struct migration *m)
 	return migrate_groups_copy(&m->context, &m->refused);
 }
 
-/* Tell the user what will not fit, and what will be renumbered. */
+/* Print what will not fit, and what will be renumbered. */
 static enum err
 check_source(struct migration *m)
 {
@@ -182,7 +182,7 @@ check_source(struct migration *m)
 	return ERR_INVALID;
 }
 
-/* A dry run needs no node.  If one is running, say what a real run would do. */
+/* A dry run needs no node.  If one runs, print what a real run would do. */
 static enum err
 preview_plan(struct migration *m)
 {

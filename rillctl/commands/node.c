@@ -28,7 +28,7 @@
 #include "store/process/transaction.h"
 
 #define OPEN_TIMEOUT_MS     3000
-#define SCAVENGE_TIMEOUT_MS 30000 /* a pass tells of itself more often */
+#define SCAVENGE_TIMEOUT_MS 30000 /* a pass reports more often */
 
 /* A files_each_f: add the bytes that a file takes on the disk to its kind's. */
 static bool

@@ -26,7 +26,7 @@
 struct watch {
 	const struct ctl_args *args;
 	struct ctl_remote *remote; /* NULL: ask the local agent */
-	json_t *report;            /* the last answer */
+	json_t *report;            /* the last response */
 };
 
 static int

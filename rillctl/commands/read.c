@@ -29,7 +29,7 @@
 #define MAX_FEED_MS      600000
 #define TICKS_PER_MS     (CLOCK_TICKS_PER_S / 1000)
 
-/* The user is told why it failed, but of a missing stream only if need be. */
+/* Reports a failure, but a missing stream only with must_exist. */
 static enum err
 read_stream(struct ctl_walk *w, const char *subject, bool must_exist)
 {
@@ -47,7 +47,7 @@ struct feed {
 	struct ctl_filters filters;
 	int64_t left;  /* events at most; -1: all */
 	int64_t floor; /* the first event has at least this number */
-	int64_t after; /* begin behind this number; -1: with the first event */
+	int64_t after; /* begin after this number; -1: with the first event */
 	bool from_end; /* begin with what is yet to come, whatever after says */
 	bool as_json;
 	bool is_control;  /* the message at hand is none of the events */
@@ -175,8 +175,8 @@ await_next_feed(struct feed *feed)
 
 /*
  * Print events as they are written, up to --until.  It fails when the node
- * refuses to go on, or when standard output does, as ctl_http_call() says; the
- * user has been told why.
+ * refuses to go on, or when standard output does, as ctl_http_call() says;
+ * failures are reported.
  */
 static enum err
 follow_stream(struct feed *feed)

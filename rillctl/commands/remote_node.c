@@ -137,7 +137,7 @@ ctl_status_remote(struct ctl_remote *r)
 	return status == EX_NOPERM || r->call.status == 404 ? EX_OK : status;
 }
 
-/* In ticks; 0: it does not say. */
+/* In ticks; 0: unknown. */
 static int64_t
 last_seen(const json_t *member)
 {

@@ -248,7 +248,7 @@ refuse_option(int found, const char *word)
 	return false;
 }
 
-/* Abbreviations that were unambiguous once, and so must go on working. */
+/* Abbreviations that were unambiguous once, and so must keep working. */
 static const struct {
 	const char *typed, *option;
 } abbreviations[] = {{"con", "config"}, {"d", "dry-run"}, {"e", "expect"},

@@ -11,7 +11,7 @@
 
 #define SPECIAL_IN_DOUBLE "$`\"\\"
 
-/* Where the reading of a line is. */
+/* The state of parsing a line. */
 struct scan {
 	char *end; /* of the last word */
 	char quote;

@@ -21,7 +21,7 @@ struct ctl_event {
 	int64_t number; /* in what was asked for; in $all its position */
 };
 
-/* False: it is none, and the user has been told. */
+/* False: it is none, which is reported. */
 bool ctl_event_parse(struct ctl_event *, struct slice line);
 
 /*

@@ -12,7 +12,7 @@
 #include "rillctl/terminal/input.h"
 #include "rillctl/terminal/text.h"
 
-#define MAX_BYTES ((size_t)64 << 20) /* no node can be set to take more */
+#define MAX_BYTES ((size_t)64 << 20) /* no node can be set to accept more */
 #define PIECE     65536
 
 const char *

@@ -1,6 +1,5 @@
 /*
- * text - what is said to the user: text of others must not be able to steer
- * the terminal.
+ * text - output to the user, in which foreign text cannot control the terminal.
  */
 #ifndef RILLCTL_TERMINAL_TEXT_H
 #define RILLCTL_TERMINAL_TEXT_H
@@ -14,9 +13,8 @@ struct json_t; /* of jansson */
 struct spelling;
 
 /*
- * Tell the user what went wrong, on standard error behind the program's name.
- * It is printed as ctl_text_print_lines() does.  Returns result, whatever that
- * says to the caller.
+ * Report an error on standard error, after the program's name, as
+ * ctl_text_print_lines() does.  Returns result.
  */
 int ctl_text_fail(int result, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));

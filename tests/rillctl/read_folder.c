@@ -1,11 +1,11 @@
 /*
  * read_folder - prints what migrate reads from a KurrentDB data folder.
  *
- *   read_folder [-n] [-q] FOLDER [PLACE]
+ *   read_folder [-n] [-q] FOLDER [CURSOR]
  *
  * Each event is a line of fields, with bytes in hexadecimal.  The last line has
  * the count, the events of an incomplete append, and the last page's next
- * place. -n skips the checksums, and -q prints only the last line.
+ * cursor.  -n skips the checksums, and -q prints only the last line.
  */
 #include "config.h"
 
