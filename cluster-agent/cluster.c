@@ -178,7 +178,7 @@ cluster_list_purges(
 	size_t n = 0;
 
 	static_assert(CLUSTER_MAX_MEMBERS == CLUSTER_MAX_MEMBERS, "");
-	peers_survey(c->node.peers, &s);
+	peers_view(c->node.peers, &s);
 	cluster = cluster_view_self(&s)->cluster;
 	for (; cluster != NULL && n < cluster->n_members; n++)
 		nodes[n] = purge_of_member(c, &s, cluster->members[n]);
@@ -219,7 +219,7 @@ cluster_is_asked_for_entry(struct cluster *c)
 	    !consensus_leads(c->node.consensus))
 		return false;
 	is_asked = cluster_node_drops_log(&c->node);
-	peers_survey(c->node.peers, &s);
+	peers_view(c->node.peers, &s);
 	for (i = 1; i < s.nheard; i++)
 		is_asked = is_asked || s.nodes[i].status->drops_log;
 	cluster_view_fini(&s);

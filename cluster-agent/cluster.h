@@ -69,9 +69,8 @@ enum err cluster_leave(const char *dir, struct env *);
 #define CLUSTER_MAX_MEMBERS 16
 #define CLUSTER_URL_SIZE    512
 struct cluster_purge {
-	char
-	    url[CLUSTER_URL_SIZE]; /* if that is unknown, its agent's address */
-	int64_t purged;            /* as it last said; 0: never */
+	char url[CLUSTER_URL_SIZE]; /* if unknown, its agent's address */
+	int64_t purged;             /* as it last said; 0: never */
 	bool is_heard;
 };
 

@@ -21,13 +21,12 @@ struct cluster_node {
 	/* The last entry in the latest copy, and how long to keep the rest. */
 	_Atomic uint64_t copied_index;
 	_Atomic int64_t copy_kept_ms; /* in clock_mono_ms() */
-	_Atomic uint64_t
-	    log_first; /* the Raft log's files have no earlier entry */
+	_Atomic uint64_t log_first;   /* the first entry in the log's files */
 	/* A purge wants the entries up to this one gone, and since when. */
 	_Atomic uint64_t drop_index;
 	_Atomic int64_t drop_ms; /* in clock_mono_ms() */
 	_Atomic int64_t purged;  /* see cluster_note_purged() */
-	/* Surveys that the coordinator has begun.  A hung disk stops it. */
+	/* Polls that the coordinator has begun.  A hung disk stops it. */
 	atomic_ullong polls;
 	atomic_bool wants_rebuild;
 	atomic_bool has_failed; /* the agent has to restart */

@@ -50,7 +50,7 @@
  *   replace    add {"with": "HOST:PORT"}, and remove {"address": "HOST:PORT"}.
  *              These four are refused as "invalid", or as "no master".
  *   rebuild    {"listen", "url", "why"}: this node, which has the best store
- *              of those that can be reached, founds the cluster anew.  Refused
+ *              of those that can be reached, rebuilds the cluster.  Refused
  *              as "invalid": there is a master, or a majority.
  *   hold       {"what": "logs"}: no log file is removed, or {"what":
  *              "scavenging"}: nothing is scavenged, for as long as the client

@@ -29,8 +29,7 @@ struct control_client {
 	pthread_t thread;
 	int fd; /* -1: none; changes under the mutex */
 	atomic_bool is_gone;
-	bool is_answered; /* by a result or a refusal, behind which nothing
-			     comes */
+	bool is_answered; /* by a result or a refusal; nothing follows */
 };
 
 struct control {

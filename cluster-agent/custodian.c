@@ -14,7 +14,7 @@
 #include "cluster-agent/jobs/archivist.h"
 #include "cluster-agent/jobs/group_history.h"
 #include "cluster-agent/jobs/group_timer.h"
-#include "cluster-agent/jobs/moved_store.h"
+#include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/jobs/scavenge_timer.h"
 #include "cluster-agent/jobs/scavenger.h"
@@ -64,7 +64,7 @@ struct custodian {
 	struct scavenge_timer *scavenge_timer;
 	struct scavenger *scavenger;
 	struct archivist *archivist;
-	struct stats_history *chronicler; /* NULL: there is no history */
+	struct stats_history *history; /* NULL: there is no history */
 	struct group_timer *group_timer;
 	struct group_history *group_history;
 	struct control *control;
@@ -191,7 +191,7 @@ start_services(struct custodian *c)
 		    scavenge_timer_start(c->scavenger, c->env, store);
 	c->archivist = archivist_start(c->conf, c->env,
 	    c->cluster == NULL ? NULL : cluster_store(c->cluster), c->keeper);
-	c->chronicler = stats_history_start(c->conf->data, c->tally, c->role);
+	c->history = stats_history_start(c->conf->data, c->tally, c->role);
 	c->group_timer = group_timer_start(store, c->conf->data, c->cluster);
 	c->group_history = group_history_start(store, GROUP_HISTORY_STEP_MS);
 	c->commands = (struct commands){.scavenger = c->scavenger,
@@ -311,7 +311,7 @@ retire(struct custodian *c)
 	group_timer_stop(&c->group_timer);
 	store_close(&c->lone_store);
 	archivist_stop(&c->archivist);
-	stats_history_stop(&c->chronicler);
+	stats_history_stop(&c->history);
 	cluster_stop(c->cluster);
 	keeper_stop(&c->keeper);
 	/* Who is inside closes the environment, as this agent does. */

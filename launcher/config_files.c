@@ -16,8 +16,7 @@
 /* An image's RILL_CONFIG names this link, so that rillctl finds the node. */
 #define CONFIG_LINK "/run/rill/rill.json"
 
-/* The gateway names the client in a PROXY header; only it can open the socket.
- */
+/* Only the gateway can open the socket; its PROXY header names the client. */
 #define BEHIND_GATEWAY                                      \
 	"server.modules += ( \"mod_extforward\" )\n"        \
 	"extforward.forwarder = ( \"all\" => \"trust\" )\n" \

@@ -1,5 +1,5 @@
 /*
- * console - what rill tells its user, one line at a time.
+ * console - what rill prints for its user, one line at a time.
  *
  * Control characters are replaced, so no value can forge a line of the log.
  */
@@ -10,7 +10,7 @@
 void console_print(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 void console_warn(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
-/* Say why the node cannot start, and exit with status 1. */
+/* Print why the node cannot start, and exit with status 1. */
 void console_die(const char *fmt, ...)
     __attribute__((format(printf, 1, 2), noreturn));
 

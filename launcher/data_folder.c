@@ -145,7 +145,7 @@ choose_folder(const struct plan *p)
 		    plan_hint(p, "data", "./var"));
 	if (p->db == NULL)
 		return p->named_data != NULL ? p->named_data : find_volume(p);
-	/* Rill 0.3 did not read Db, and may have a store in the other place. */
+	/* Rill 0.3 did not read Db, and may have a store elsewhere. */
 	if (own != NULL && node_folder_is_used(own) &&
 	    !node_folder_is_used(p->db) &&
 	    !node_folder_is_used(below(p->db, MOVE_DATA_FOLDER)))
@@ -302,8 +302,7 @@ real_folder(const char *folder)
 	return arena_printf("%s", path);
 }
 
-/* The agent finds KurrentDB's folder by this path, also if it ends in a link.
- */
+/* The agent finds KurrentDB's folder by this path, even one to a link. */
 static const char *
 real_store(const struct plan *p)
 {

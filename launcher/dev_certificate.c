@@ -242,8 +242,7 @@ use_given_certificate(struct plan *p)
 	return true;
 }
 
-/* A container's name changes with each start, which is no reason for a new one.
- */
+/* A container's name changes with each start: no reason for a new one. */
 void
 dev_certificate_provide(struct plan *p)
 {

@@ -24,8 +24,7 @@ abstract_name(char name[NAME_SIZE], int which)
 	return name;
 }
 
-/* Closes fd.  The answer is a string, cut off at size.  False: there was none.
- */
+/* Closes fd.  The reply is a string, cut off at size.  False: none came. */
 static bool
 round_trip(int fd, const char *request, char *reply, size_t size)
 {

@@ -1,9 +1,9 @@
 /*
  * health - asks a node whether it serves.
  *
- * The question goes to lighttpd's socket, so that it needs neither the port nor
+ * The request goes to lighttpd's socket, so that it needs neither the port nor
  * the certificate.  An image's health check knows only that it runs in the same
- * container; rill tells it the socket's path, on an abstract socket.
+ * container; rill sends it the socket's path, on an abstract socket.
  */
 #ifndef LAUNCHER_HEALTH_H
 #define LAUNCHER_HEALTH_H
@@ -23,7 +23,7 @@ void health_listen(int listeners[HEALTH_LISTENERS]);
 /* Call this when one of them is readable. */
 void health_reply(int listener, const char *web_socket);
 
-/* rill --health-check.  False: it has said why. */
+/* rill --health-check.  False: it has printed why. */
 bool health_check(void);
 
 #endif

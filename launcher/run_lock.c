@@ -36,8 +36,7 @@ await_flock(int fd, int64_t ms)
 	return true;
 }
 
-/* Whether /proc/PID/fd/N holds the lock, and does not just have the file open.
- */
+/* Whether /proc/PID/fd/N holds the lock, rather than just the open file. */
 static bool
 holds_lock(const char *descriptor, const struct stat *lock)
 {

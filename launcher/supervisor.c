@@ -102,13 +102,11 @@ describe_projector(struct child *c, const struct plan *p)
 		    "install nodejs and restart");
 		return;
 	}
-	/* Not the setting url: a public address may not be reachable from here.
-	 */
+	/* Not the setting url: a public address may be unreachable here. */
 	child_add(c, p->programs.nodejs, p->programs.projector, "--config",
 	    p->config, "--url", plan_url(p, p->local, p->port), END);
 	add_options(c, p->projector_options);
-	/* Requests wait for the projector to replace this file by its socket.
-	 */
+	/* Requests wait until the projector's socket replaces this file. */
 	if ((fd = files_open(p->store, DATA_PROJECTOR_SOCKET)) >= 0)
 		close(fd);
 }

@@ -4,8 +4,7 @@
  * The projector and the workers are restarted.  If the agent, lighttpd or the
  * gateway exits, the rest is stopped too, for whatever restarts rill.  Orphans
  * are adopted and reaped, so rill can be process 1.  A move from KurrentDB's
- * folder (launcher/move/copy.h) runs between opening the ports and the
- * greeting.
+ * folder (launcher/move/copy.h) runs between opening the ports and the banner.
  */
 #ifndef LAUNCHER_SUPERVISOR_H
 #define LAUNCHER_SUPERVISOR_H

@@ -42,7 +42,7 @@ find_ring(const struct group_history *h, struct slice stream, struct slice name)
 	return NULL;
 }
 
-/* NULL: there is no room for it in this round. */
+/* NULL: there is no slot for it in this round. */
 static struct ring *
 add_ring(struct group_history *h, struct slice stream, struct slice name)
 {

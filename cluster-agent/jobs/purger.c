@@ -23,10 +23,9 @@
 #include "store/maintenance/erasure/partition_sweep.h"
 #include "store/maintenance/keeper.h"
 
-#define WAIT_MS 100 /* between looks at a backup, or at the Raft log */
+#define WAIT_MS 100 /* between checks of a backup, or of the Raft log */
 
-/* While others append, each step is followed by a pause so many times longer.
- */
+/* While others append, a pause so many times longer follows each step. */
 #define PAUSE_FACTOR 2
 #define MAX_PAUSE_MS 500
 

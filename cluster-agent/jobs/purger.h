@@ -11,8 +11,8 @@
  * It has no thread.  The scavenger's thread does the work, so that nothing is
  * compacted meanwhile.  Unless a function says so, only that thread calls it.
  *
- * Errors are those of txn_run_once(), ERR_DISK_FULL, and ERR_UNAVAILABLE if
- * go_on has said to stop.
+ * Errors are those of txn_run_once(), ERR_DISK_FULL, and ERR_UNAVAILABLE if the
+ * callback returned false.
  */
 #ifndef CLUSTER_AGENT_JOBS_PURGER_H
 #define CLUSTER_AGENT_JOBS_PURGER_H

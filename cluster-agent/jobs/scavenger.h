@@ -31,8 +31,7 @@ struct tally;
 struct scavenger_plan {
 	unsigned history_days;    /* how long the history keeps a pass */
 	unsigned int every_hours; /* from one to the next; 0: never */
-	bool yields_to_schedule;  /* or to a pause: see
-				     store/maintenance/scavenge_schedule.h */
+	bool yields_to_schedule;  /* or to a pause: see scavenge_schedule.h */
 	int64_t grace_ms;         /* from the start, in which none begins */
 	struct tally *tally;   /* of the requests that tidying makes way for */
 	struct store *history; /* see scavenge_history.h; NULL: nowhere */

@@ -47,15 +47,15 @@ count_timed(const struct tally_sums *sums, enum tally_timed t)
 }
 
 static void
-take_sample(struct stats_history *c, struct history_sample *s)
+take_sample(struct stats_history *h, struct history_sample *s)
 {
 	struct tally_sums sums;
 	struct role_view role;
 	struct usage files;
 
-	tally_sum(c->tally, &sums);
-	role_look(c->role, &role);
-	usage_look_at_files(&files, c->dir);
+	tally_sum(h->tally, &sums);
+	role_look(h->role, &role);
+	usage_look_at_files(&files, h->dir);
 	*s = (struct history_sample){
 	    .at_s = clock_now_ticks() / CLOCK_TICKS_PER_S,
 	    .appends = sums.counts[TALLY_APPENDS],
@@ -84,47 +84,47 @@ rest_of_step(void)
 static void *
 record_loop(void *arg)
 {
-	struct stats_history *c = arg;
+	struct stats_history *h = arg;
 	bool has_failed = false, had_failed;
 	struct history_sample s;
 
 	do {
-		take_sample(c, &s);
+		take_sample(h, &s);
 		had_failed = has_failed;
-		has_failed = history_add(c->history, &s) != ERR_OK;
+		has_failed = history_add(h->history, &s) != ERR_OK;
 		if (has_failed && !had_failed)
 			log_warn("history", "cannot write the history: %s",
 			    strerror(errno));
-	} while (loop_sleep(&c->loop, rest_of_step()));
+	} while (loop_sleep(&h->loop, rest_of_step()));
 	return NULL;
 }
 
 struct stats_history *
 stats_history_start(const char *dir, struct tally *tally, struct role *role)
 {
-	struct stats_history *c = xcalloc(1, sizeof(*c));
+	struct stats_history *h = xcalloc(1, sizeof(*h));
 
-	c->dir = dir;
-	c->tally = tally;
-	c->role = role;
-	if ((c->history = history_open(dir)) < 0) {
+	h->dir = dir;
+	h->tally = tally;
+	h->role = role;
+	if ((h->history = history_open(dir)) < 0) {
 		log_warn("history", "%s: %s", dir, strerror(errno));
-		free(c);
+		free(h);
 		return NULL;
 	}
-	loop_start(&c->loop, record_loop, c, "history");
-	return c;
+	loop_start(&h->loop, record_loop, h, "history");
+	return h;
 }
 
 void
-stats_history_stop(struct stats_history **cp)
+stats_history_stop(struct stats_history **hp)
 {
-	struct stats_history *c = *cp;
+	struct stats_history *h = *hp;
 
-	if (c == NULL)
+	if (h == NULL)
 		return;
-	*cp = NULL;
-	loop_stop(&c->loop);
-	close(c->history);
-	free(c);
+	*hp = NULL;
+	loop_stop(&h->loop);
+	close(h->history);
+	free(h);
 }

@@ -1,5 +1,5 @@
 /*
- * stats_history - notes how the node does, every 10 seconds, in
+ * stats_history - records the node's statistics, every 10 seconds, in
  * store/process/stats/history.
  *
  * Its thread makes no call on the environment, and so is in nobody's way.
@@ -11,7 +11,7 @@ struct stats_history;
 struct role;
 struct tally;
 
-/* All must stay.  NULL: it cannot open its file, as the log tells. */
+/* All must stay.  NULL: it cannot open its file, which is logged. */
 struct stats_history *stats_history_start(
     const char *dir, struct tally *, struct role *);
 

@@ -20,7 +20,7 @@ bootstrap_print_id(char out[BOOTSTRAP_ID_SIZE], uint64_t cluster)
 	snprintf(out, BOOTSTRAP_ID_SIZE, "%016" PRIx64, cluster);
 }
 
-/* An untouched store has no id: see struct cluster_row. */
+/* A pristine store has no id: see struct cluster_row. */
 static bool
 is_blank(const Pb__StoreVersion *v)
 {
@@ -273,7 +273,7 @@ bootstrap_find_rival(
 		if (node->is_leader && node->cluster->id != self->cluster->id &&
 		    prevails(node, self->cluster))
 			return node;
-		/* A node with events has come after the untouched ones. */
+		/* A node with events has come after the pristine ones. */
 		if (node->cluster == NULL && !node->was_member && is_unused &&
 		    !bootstrap_may_replace(node->store, self->cluster))
 			return node;

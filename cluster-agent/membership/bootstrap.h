@@ -1,18 +1,18 @@
 /*
- * bootstrap - which node founds a cluster, and whose store may be replaced.
+ * bootstrap - which node starts a cluster, and whose store may be replaced.
  *
  * Nodes that belong to no cluster wait until they hear enough of each other.
- * The one with the best store founds a cluster in which it is the only voter,
- * and admits the others.  That cluster takes no write before a majority of the
- * nodes votes in it.  A node is in one cluster at a time, so if two were
- * founded, only one gets that far; the members of the other give it up.
+ * The one with the best store bootstraps a cluster in which it is the only
+ * voter, and admits the others.  That cluster takes no write before a majority
+ * of the nodes votes in it.  A node is in one cluster at a time, so if two were
+ * bootstrapped, only one gets that far; the members of the other give it up.
  *
  * A node on KurrentDB's folder ranks by that log, before it has moved it in: by
  * the last epoch and then by length, as in KurrentDB's elections.  Only the
  * best of a majority of the logs is sure to have all that was acknowledged, so
  * with fewer logs than that, all nodes must be heard.
  *
- * These are only decisions, made from a survey; join.h carries them out.
+ * These are only decisions, made from a cluster view; join.h executes them.
  */
 #ifndef CLUSTER_AGENT_MEMBERSHIP_BOOTSTRAP_H
 #define CLUSTER_AGENT_MEMBERSHIP_BOOTSTRAP_H
@@ -67,7 +67,7 @@ bool bootstrap_has_log_quorum(
 bool bootstrap_hears_of_move(
     const struct cluster_view *, const struct conf_cluster *);
 
-/* How many voters a cluster that is founded now needs for its first write. */
+/* How many voters a cluster bootstrapped now needs for its first write. */
 unsigned int bootstrap_voters_needed(
     const struct cluster_view *, const struct conf_cluster *);
 

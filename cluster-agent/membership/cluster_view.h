@@ -1,8 +1,8 @@
 /*
- * cluster_view - what all nodes have last said about themselves, at one moment.
+ * cluster_view - a snapshot of the status that each node last reported.
  *
- * Founding, changes of members and the operator's commands all decide by a
- * survey.  It may be out of date: whatever must be exact is checked by Raft.
+ * The bootstrap, changes of members and the operator's commands all decide by a
+ * view.  It may be out of date: whatever must be exact is checked by Raft.
  */
 #ifndef CLUSTER_AGENT_MEMBERSHIP_CLUSTER_VIEW_H
 #define CLUSTER_AGENT_MEMBERSHIP_CLUSTER_VIEW_H
@@ -41,11 +41,11 @@ void cluster_view_free_status(Pb__NodeStatus *);
 /* Whether a cluster is well-formed. */
 bool cluster_view_is_cluster(const Pb__Cluster *);
 
-/* Add a node, which the survey takes over; this node first. */
+/* Add a node, which the view takes over; this node first. */
 void cluster_view_add(struct cluster_view *, Pb__NodeStatus *, int64_t age_ms);
 void cluster_view_fini(struct cluster_view *);
 
-/* All that follow return what is borrowed from the survey, or NULL. */
+/* All that follow return what is borrowed from the view, or NULL. */
 
 static inline const Pb__NodeStatus *
 cluster_view_self(const struct cluster_view *s)

@@ -22,15 +22,15 @@
 
 #define POLL_MS      20
 #define HEAR_MS      4000  /* for a node that is to be added */
-#define CHANGE_MS    8000  /* for the leader to carry out a command */
+#define CHANGE_MS    8000  /* for the leader to execute a command */
 #define COMMAND_MS   10000 /* for that, with changes of the leader */
 #define HAND_OVER_MS 5000
-#define MAX_ADDRESS  100 /* so that a sentence has room for it */
+#define MAX_ADDRESS  100 /* so that it fits in an error message */
 
 #define REFUSE(call, e, ...) \
 	(snprintf((call)->why, sizeof((call)->why), __VA_ARGS__), (e))
 
-/* A change of members.  ERR_BUSY means throughout: look again in a moment. */
+/* A change of members.  ERR_BUSY means throughout: retry in a moment. */
 struct member_command {
 	struct cluster_call *call;
 	const char *added, *removed; /* addresses, or NULL */
@@ -42,86 +42,86 @@ struct member_command {
 
 static enum err
 step_add(struct cluster_node *node, const struct cluster_view *s,
-    struct member_command *o)
+    struct member_command *cmd)
 {
 	const Pb__Cluster *c = cluster_view_self(s)->cluster;
-	const Pb__NodeStatus *added = cluster_view_find_at(s, o->added);
+	const Pb__NodeStatus *added = cluster_view_find_at(s, cmd->added);
 	const Pb__ClusterMember *m;
 	struct member_change change;
 
 	if (added == NULL) {
-		peers_want(node->peers, o->added);
-		if (clock_mono_ms() - o->began_ms < HEAR_MS)
+		peers_want(node->peers, cmd->added);
+		if (clock_mono_ms() - cmd->began_ms < HEAR_MS)
 			return ERR_BUSY;
-		return REFUSE(o->call, ERR_INVALID,
+		return REFUSE(cmd->call, ERR_INVALID,
 		    "No node answers as %s: start it first, with this address "
 		    "as its \"listen\".",
-		    o->added);
+		    cmd->added);
 	}
 	m = cluster_view_member(c, added->id);
-	if (m != NULL && !m->may_vote == !o->may_vote)
+	if (m != NULL && !m->may_vote == !cmd->may_vote)
 		return ERR_OK;
 	if (added->cluster != NULL ? added->cluster->id != c->id
 				   : !bootstrap_may_replace(added->store, c))
-		return REFUSE(o->call, ERR_INVALID,
+		return REFUSE(cmd->call, ERR_INVALID,
 		    "%s has events of its own or is in another cluster; empty "
 		    "its data folder first.",
-		    o->added);
+		    cmd->added);
 	if (m == NULL && c->n_members == CLUSTER_MAX_MEMBERS)
-		return REFUSE(o->call, ERR_INVALID,
+		return REFUSE(cmd->call, ERR_INVALID,
 		    "A cluster can have at most %d members.",
 		    CLUSTER_MAX_MEMBERS);
-	if (m != NULL && !o->may_vote &&
+	if (m != NULL && !cmd->may_vote &&
 	    !cluster_view_has_majority(s, c, m->id))
-		return REFUSE(o->call, ERR_INVALID,
+		return REFUSE(cmd->call, ERR_INVALID,
 		    "Without the vote of %s, no majority would be up.",
-		    o->added);
-	change = reconfiguration_add(added, o->may_vote);
-	change.member.is_voter = m != NULL && m->is_voter && o->may_vote;
+		    cmd->added);
+	change = reconfiguration_add(added, cmd->may_vote);
+	change.member.is_voter = m != NULL && m->is_voter && cmd->may_vote;
 	reconfiguration_begin(node, s, &change);
 	return ERR_BUSY;
 }
 
 static enum err
 check_removal(const struct cluster_node *node, const struct cluster_view *s,
-    struct member_command *o)
+    struct member_command *cmd)
 {
 	const Pb__Cluster *c = cluster_view_self(s)->cluster;
-	const Pb__ClusterMember *m = cluster_view_member_at(c, o->removed);
+	const Pb__ClusterMember *m = cluster_view_member_at(c, cmd->removed);
 
-	if (m == NULL && !o->has_found_member)
-		return REFUSE(o->call, ERR_INVALID,
-		    "%s is not a member of the cluster.", o->removed);
-	if (o->is_forget &&
-	    conf_cluster_find(node->conf->cluster, o->removed) != NULL)
-		return REFUSE(o->call, ERR_INVALID,
+	if (m == NULL && !cmd->has_found_member)
+		return REFUSE(cmd->call, ERR_INVALID,
+		    "%s is not a member of the cluster.", cmd->removed);
+	if (cmd->is_forget &&
+	    conf_cluster_find(node->conf->cluster, cmd->removed) != NULL)
+		return REFUSE(cmd->call, ERR_INVALID,
 		    "\"forget\" removes only a node that \"cluster\" shows as "
 		    "unlisted; use \"remove-node\" for others.");
-	o->has_found_member = true;
+	cmd->has_found_member = true;
 	if (m != NULL && !cluster_view_has_majority(s, c, m->id))
-		return REFUSE(o->call, ERR_INVALID,
-		    "Without %s, no majority would be up.", o->removed);
+		return REFUSE(cmd->call, ERR_INVALID,
+		    "Without %s, no majority would be up.", cmd->removed);
 	return ERR_OK;
 }
 
 /* A replacement is added first, and votes as the old member did. */
 static enum err
 step_command(struct cluster_node *node, const struct cluster_view *s,
-    struct member_command *o)
+    struct member_command *cmd)
 {
 	const Pb__ClusterMember *m = NULL;
 	enum err e;
 
 	if (!cluster_view_self(s)->is_leader)
 		return ERR_NOT_MASTER;
-	if (o->removed != NULL) {
-		if ((e = check_removal(node, s, o)) != ERR_OK)
+	if (cmd->removed != NULL) {
+		if ((e = check_removal(node, s, cmd)) != ERR_OK)
 			return e;
 		if ((m = cluster_view_member_at(
-			 cluster_view_self(s)->cluster, o->removed)) != NULL)
-			o->may_vote = m->may_vote;
+			 cluster_view_self(s)->cluster, cmd->removed)) != NULL)
+			cmd->may_vote = m->may_vote;
 	}
-	if (o->added != NULL && (e = step_add(node, s, o)) != ERR_OK)
+	if (cmd->added != NULL && (e = step_add(node, s, cmd)) != ERR_OK)
 		return e;
 	if (m == NULL)
 		return ERR_OK;
@@ -138,7 +138,7 @@ is_address(const char *text)
 }
 
 static enum err
-parse_member_command(struct member_command *o, struct cluster_call *call)
+parse_member_command(struct member_command *cmd, struct cluster_call *call)
 {
 	const json_t *votes = json_object_get(call->request, "votes");
 	const char *name =
@@ -150,7 +150,7 @@ parse_member_command(struct member_command *o, struct cluster_call *call)
 	const bool adds = strcmp(name, "add") == 0;
 	const bool replaces = strcmp(name, "replace") == 0;
 
-	*o = (struct member_command){.call = call,
+	*cmd = (struct member_command){.call = call,
 	    .added = adds       ? address
 		     : replaces ? with
 				: NULL,
@@ -167,24 +167,23 @@ parse_member_command(struct member_command *o, struct cluster_call *call)
 		return REFUSE(call, ERR_INVALID,
 		    "This command was given a member that it does not take.");
 	if (replaces && strcmp(address, with) == 0)
-		o->removed =
-		    NULL; /* the leader removes the old one by itself */
+		cmd->removed = NULL; /* the leader removes it by itself */
 	return ERR_OK;
 }
 
 static enum err
-execute_command(struct cluster_node *node, struct member_command *o)
+execute_command(struct cluster_node *node, struct member_command *cmd)
 {
 	struct cluster_view s;
 	enum err e;
 
 	do {
-		peers_survey(node->peers, &s);
-		e = step_command(node, &s, o);
+		peers_view(node->peers, &s);
+		e = step_command(node, &s, cmd);
 		cluster_view_fini(&s);
 		if (e == ERR_BUSY)
 			clock_sleep_ms(POLL_MS);
-	} while (e == ERR_BUSY && clock_mono_ms() - o->began_ms < CHANGE_MS);
+	} while (e == ERR_BUSY && clock_mono_ms() - cmd->began_ms < CHANGE_MS);
 	return e;
 }
 
@@ -231,8 +230,8 @@ change_members(struct cluster_node *node, struct cluster_call *call)
 	struct consensus *consensus = node->consensus;
 	const int64_t deadline = clock_mono_ms() + COMMAND_MS;
 	struct consensus_status v;
-	struct member_command o;
-	enum err e = parse_member_command(&o, call);
+	struct member_command cmd;
+	enum err e = parse_member_command(&cmd, call);
 
 	if (e != ERR_OK)
 		return e;
@@ -242,7 +241,7 @@ change_members(struct cluster_node *node, struct cluster_call *call)
 		    "command on one that is.");
 	do {
 		v = consensus_status(consensus);
-		e = v.is_leader ? execute_command(node, &o)
+		e = v.is_leader ? execute_command(node, &cmd)
 				: forward_command(node, v.leader, call);
 		if (e != ERR_NOT_MASTER && e != ERR_BUSY)
 			return e;
@@ -311,7 +310,7 @@ rebuild_cluster(
 	struct cluster_view s;
 	enum err e;
 
-	peers_survey(node->peers, &s);
+	peers_view(node->peers, &s);
 	best = is_chosen ? cluster_view_self(&s) : bootstrap_best(&s);
 	if ((e = check_rebuild(&s, call)) == ERR_OK &&
 	    best != cluster_view_self(&s) &&
@@ -341,7 +340,7 @@ hand_over(struct cluster_node *node, struct cluster_call *call)
 		if (clock_mono_ms() >= deadline)
 			return REFUSE(call, ERR_BUSY,
 			    "No other node is ready to take over.");
-		/* Choose by a survey that knows of priorities just set. */
+		/* Choose by a view that knows of priorities just set. */
 		if (node->polls >= polls + 2)
 			consensus_resign(consensus);
 		clock_sleep_ms(POLL_MS);
@@ -399,15 +398,15 @@ cluster_commands_serve(
 			   : json_loadb(request.p, request.n, 0, NULL);
 	struct cluster_call call = {.request = json};
 	enum err e = ERR_NOT_MASTER;
-	struct member_command o;
+	struct member_command cmd;
 
 	if (is_command(&call, "rebuild"))
 		e = rebuild_cluster(node, &call, true);
 	else if ((is_command(&call, "add") || is_command(&call, "remove") ||
 		     is_command(&call, "replace") ||
 		     is_command(&call, "forget")) &&
-		 (e = parse_member_command(&o, &call)) == ERR_OK)
-		e = execute_command(node, &o);
+		 (e = parse_member_command(&cmd, &call)) == ERR_OK)
+		e = execute_command(node, &cmd);
 	json_decref(call.result);
 	json_decref(json);
 	if (e != ERR_INVALID)

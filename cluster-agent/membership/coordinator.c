@@ -6,7 +6,7 @@
 
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/cluster_node.h"
-#include "cluster-agent/jobs/moved_store.h"
+#include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/master_file.h"
 #include "cluster-agent/membership/bootstrap.h"
 #include "cluster-agent/membership/coordinator.h"
@@ -30,8 +30,8 @@
 #include "store/process/store.h"
 
 #define POLL_MS       25
-#define TRIM_MS       100   /* between two looks at the Raft log */
-#define MAJORITY_MS   2000  /* for the rest to come, before a majority founds */
+#define TRIM_MS       100   /* between two trims of the Raft log */
+#define MAJORITY_MS   2000  /* for the rest, before a majority bootstraps */
 #define ALL_LOGS_MS   10000 /* the same, before a majority begins a move */
 #define LEADERLESS_MS 2000  /* then a node that lags serves reads anyway */
 #define COMPLAIN_MS   1000  /* a reason to wait that lasts so long is logged */
@@ -51,8 +51,7 @@ struct coordinator {
 	struct custody *custody;
 	struct loop loop, trimmer;
 	_Atomic uint64_t needed; /* the first entry that a member may lack */
-	_Atomic uint64_t
-	    needed_nearby; /* the same for those that are not away */
+	_Atomic uint64_t needed_nearby; /* the same, of those not away */
 
 	struct join join;
 	struct cluster_view view;
@@ -80,7 +79,7 @@ refresh_view(struct coordinator *c)
 		return e;
 	own_status_announce(c->node, j, &c->view, disk_space_is_low(j->env));
 	cluster_view_fini(&c->view);
-	peers_survey(c->node->peers, &c->view);
+	peers_view(c->node->peers, &c->view);
 	return ERR_OK;
 }
 
@@ -211,7 +210,7 @@ bootstrap_cluster(struct coordinator *c)
 
 /*
  * An empty node remembers that there is data to wait for, in case its source
- * restarts.  A source goes on copying while others restart.
+ * restarts.  A source keeps copying while others restart.
  */
 static enum err
 follow_move(struct coordinator *c)
@@ -239,7 +238,7 @@ warn_of_tail(const Pb__StoreVersion *own, const Pb__StoreVersion *origin)
 		    own->position, origin->position);
 }
 
-/* One look of a node that is no member. */
+/* One poll by a node that is no member. */
 static enum err
 poll_as_nonmember(struct coordinator *c)
 {
@@ -267,7 +266,7 @@ poll_as_nonmember(struct coordinator *c)
 		return bootstrap_cluster(c);
 	if (step == BOOTSTRAP_JOIN && !join_needs_copy(j, leader->cluster))
 		return join_cluster(j, leader->cluster);
-	/* An untouched cluster may yet be given up for another node's store. */
+	/* A pristine cluster may yet be given up for another node's store. */
 	if ((step == BOOTSTRAP_JOIN || step == BOOTSTRAP_NOT_ADMITTED) &&
 	    !leader->is_untouched &&
 	    (e = join_expect(j, leader->cluster)) != ERR_OK)
@@ -302,8 +301,7 @@ index_behind_copy(struct coordinator *c)
 		   : UINT64_MAX;
 }
 
-/* A purge does not wait for ever: who lacks entries then has to fetch a copy.
- */
+/* A purge waits only so long; a node that still lags must fetch a copy. */
 static uint64_t
 first_needed(const struct coordinator *c, uint64_t pinned)
 {
@@ -515,7 +513,7 @@ count_lag(const Pb__NodeStatus *self, const Pb__NodeStatus *leader)
 	return there > here ? there - here : 0;
 }
 
-/* One look of a member. */
+/* One poll by a member. */
 static enum err
 poll_as_member(struct coordinator *c)
 {

@@ -1,11 +1,11 @@
 /*
  * coordinator - the thread that decides what this node does in its cluster.
  *
- * Several times a second it tells the other nodes about this one, takes a
- * survey of what they say, and acts on it: it founds or joins a cluster,
- * fetches a copy of the store, lets the workers in, writes the file `master`,
- * and on the leader changes the members.  None of that is on the path of a
- * write or an election.
+ * Several times a second it sends this node's status to the others, refreshes
+ * its view of theirs, and acts on it: it bootstraps or joins a cluster, fetches
+ * a copy of the store, lets the workers in, writes the file `master`, and on
+ * the leader changes the members.  None of that is on the path of a write or an
+ * election.
  */
 #ifndef CLUSTER_AGENT_MEMBERSHIP_COORDINATOR_H
 #define CLUSTER_AGENT_MEMBERSHIP_COORDINATOR_H
@@ -23,7 +23,7 @@ struct coordinator;
 enum err coordinator_new(struct coordinator **, struct cluster_node *,
     const struct cluster_options *);
 
-/* When it cannot go on, or the store is to be replaced, it sets has_failed. */
+/* After a fatal error, or to have the store replaced, it sets has_failed. */
 void coordinator_start(struct coordinator *);
 void coordinator_stop(struct coordinator *);
 

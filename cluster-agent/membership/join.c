@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster-agent/jobs/moved_store.h"
+#include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/membership/bootstrap.h"
 #include "cluster-agent/membership/join.h"
 #include "cluster-agent/raft/applier.h"
@@ -91,7 +91,7 @@ describe_store(struct join *j)
 	return ERR_OK;
 }
 
-/* Whether the log goes on where the tables end. */
+/* Whether the log continues where the tables end. */
 static bool
 log_fits(const struct join *j)
 {
@@ -206,8 +206,8 @@ become_member(struct join *j)
 
 /*
  * A cluster's log begins with an entry that stands for its origin.  While the
- * leader has that entry, a node with an equal store needs no copy.  Terms go
- * on from the origin's, so that its stores rank below this cluster's.
+ * leader has that entry, a node with an equal store needs no copy.  Terms
+ * continue from the origin's, so that its stores rank below this cluster's.
  */
 static enum err
 begin_at_origin(struct join *j, Pb__Cluster *cluster)

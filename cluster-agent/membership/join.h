@@ -46,7 +46,7 @@ enum err join_bootstrap(struct join *, unsigned int voters_needed);
 /* Whether to fetch a copy of the cluster's store before joining it. */
 bool join_needs_copy(const struct join *, const Pb__Cluster *);
 
-/* Note that the node belongs to a cluster, so that it founds none. */
+/* Record that the node belongs to a cluster, so that it bootstraps none. */
 enum err join_expect(struct join *, const Pb__Cluster *);
 
 /* Become a member of a cluster whose store the node has. */

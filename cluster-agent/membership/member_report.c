@@ -28,7 +28,7 @@ last_heard_at(const struct cluster_view *s, const char *listen)
 	return NULL;
 }
 
-/* A master that was cut off may not have been able to say that it is none. */
+/* A master that was cut off may not have been able to report its new role. */
 static const char *
 role_of_node(const struct cluster_view *s, const struct known_node *node)
 {
@@ -105,7 +105,7 @@ member_report(struct cluster_node *node)
 	const Pb__NodeStatus *leader;
 	size_t i;
 
-	peers_survey(node->peers, &r.view);
+	peers_view(node->peers, &r.view);
 	r.cluster = cluster_view_self(&r.view)->cluster;
 	leader =
 	    cluster_view_leader(&r.view, r.cluster == NULL ? 0 : r.cluster->id);

@@ -1,7 +1,7 @@
 #include "config.h"
 
 #include "cluster-agent/cluster_node.h"
-#include "cluster-agent/jobs/moved_store.h"
+#include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/membership/bootstrap.h"
 #include "cluster-agent/membership/join.h"
 #include "cluster-agent/membership/own_status.h"

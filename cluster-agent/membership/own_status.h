@@ -12,7 +12,7 @@
 struct cluster_node;
 struct join;
 
-/* Send this node's status; the survey is the one taken before. */
+/* Send this node's status; the view is that of the previous poll. */
 void own_status_announce(const struct cluster_node *, const struct join *,
     const struct cluster_view *, bool is_disk_full);
 

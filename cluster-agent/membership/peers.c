@@ -409,7 +409,7 @@ peers_twin(struct peers *ps)
 }
 
 void
-peers_survey(struct peers *ps, struct cluster_view *s)
+peers_view(struct peers *ps, struct cluster_view *s)
 {
 	const struct peer *p;
 	Pb__NodeStatus *status;

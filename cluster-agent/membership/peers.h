@@ -41,7 +41,7 @@ enum peers_twin { PEERS_NO_TWIN, PEERS_TWIN_WAITS, PEERS_TWIN_IS_MEMBER };
 enum peers_twin peers_twin(struct peers *);
 
 /* After the first peers_announce().  The caller calls cluster_view_fini(). */
-void peers_survey(struct peers *, struct cluster_view *);
+void peers_view(struct peers *, struct cluster_view *);
 
 /* False: the node has not been heard. */
 bool peers_url(struct peers *, uint64_t id, char url[CONF_TEXT_MAX + 1]);

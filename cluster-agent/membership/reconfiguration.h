@@ -3,7 +3,7 @@
  *
  * It admits a waiting node that rill.json expects, or that has a member's
  * address; removes the member whose address another one has taken; gives a vote
- * to a member that has caught up; and notes new addresses.  One change at a
+ * to a member that has caught up; and records new addresses.  One change at a
  * time.
  *
  * "gossip_seeds" are for containers, whose addresses change and are reused.
@@ -23,23 +23,23 @@ struct cluster_node;
 struct conf_cluster;
 
 struct member_change {
-	Pb__ClusterMember member; /* its text is borrowed from the survey */
+	Pb__ClusterMember member; /* its text is borrowed from the view */
 	bool is_removed;
 };
 
-/* The next change that the survey of a leader calls for.  False: none. */
+/* The next change that a leader's view calls for.  False: none. */
 bool reconfiguration_plan(const struct cluster_view *,
     const struct conf_cluster *, struct member_change *);
 
-/* Whether it has the most voters allowed: further members do not vote. */
+/* Whether it has the maximum of voters: further members do not vote. */
 bool reconfiguration_is_full(const Pb__Cluster *);
 
 /* The change that adds a node. */
 struct member_change reconfiguration_add(const Pb__NodeStatus *, bool may_vote);
 
 /*
- * Begin a change that was decided by the survey.  A leader does not take its
- * own vote away: it resigns, and leaves that to the next.  Returns whether it
+ * Begin a change that was decided by the view.  A leader does not take its own
+ * vote away: it resigns, and leaves that to the next.  Returns whether it
  * began.
  */
 bool reconfiguration_begin(struct cluster_node *, const struct cluster_view *,

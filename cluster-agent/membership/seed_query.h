@@ -1,9 +1,9 @@
 /*
  * seed_query - asking nodes' HTTP ports for their replication addresses.
  *
- * The answer of /info is only a hint, because the connection to that address is
- * authenticated by itself.  So the server's certificate is not checked, and no
- * credentials are sent.  No proxy is used, and no redirect is followed.
+ * The response of /info is only a hint, because the connection to that address
+ * is authenticated by itself.  So the server's certificate is not checked, and
+ * no credentials are sent.  No proxy is used, and no redirect is followed.
  */
 #ifndef CLUSTER_AGENT_MEMBERSHIP_SEED_QUERY_H
 #define CLUSTER_AGENT_MEMBERSHIP_SEED_QUERY_H

@@ -26,7 +26,7 @@
 
 /* The leader's applier leaves an entry to its writer for so long. */
 #define WRITER_MS 2
-/* Within so long after a write it looks that often, and need not be woken. */
+/* Within so long after a write it polls that often, and need not be woken. */
 #define BUSY_MS 50
 
 void
@@ -315,7 +315,7 @@ waits_for_disk(const struct consensus *c)
 	       c->raft.configuration_committed_index > raft_log_flushed(c->log);
 }
 
-/* Unlocks while it waits for the disk, so that heartbeats go on. */
+/* Unlocks while it waits for the disk, so that heartbeats continue. */
 static void
 flush_entries(struct consensus *c)
 {

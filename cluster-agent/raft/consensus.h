@@ -61,12 +61,11 @@ struct consensus_status {
 	int64_t timeout_ms;
 	bool is_leader;
 	bool is_caught_up; /* it has applied what was committed a moment ago */
-	bool
-	    needs_copy; /* the leader no longer has the entries that it lacks */
+	bool needs_copy;   /* the leader has dropped entries that it lacks */
 };
 struct consensus_status consensus_status(struct consensus *);
 
-/* What Raft does not know.  Until it is first told, the node has no role. */
+/* What Raft does not know.  Until the first advice, the node has no role. */
 struct consensus_advice {
 	bool serves;       /* clients may be sent here */
 	bool is_disk_full; /* so take no rows, and campaign last */

@@ -444,7 +444,7 @@ submit_members(struct consensus *c, const Pb__ClusterMember *m, bool is_removed)
 	const struct raft_server *s;
 	struct raft_buffer entry;
 
-	/* Members keep their places: libraft's progress goes by them. */
+	/* Members keep their slots: libraft's progress goes by them. */
 	raft_configuration_init(&next);
 	for (s = now->servers; s < now->servers + now->n; s++)
 		if (s->id != m->id)

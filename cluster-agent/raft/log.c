@@ -156,7 +156,7 @@ raft_log_head(const struct raft_log *l, uint64_t index)
 	return (struct log_entry){.term = p->term, .type = p->type};
 }
 
-/* Note the record that follows the segment's others. */
+/* Index the record that follows the segment's others. */
 static void
 add_slot(struct raft_log *l, struct segment *s, const unsigned char *head)
 {
@@ -189,7 +189,7 @@ is_record(const unsigned char *p, size_t n, uint64_t index)
 	       be_get32(p + AT_CHECKSUM) == sum_record(p);
 }
 
-/* Note a segment's records.  *is_clean: only zeros follow them. */
+/* Index a segment's records.  *is_clean: only zeros follow them. */
 static int
 scan_segment(struct raft_log *l, struct segment *s, int fd, bool *is_clean)
 {

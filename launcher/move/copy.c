@@ -23,7 +23,7 @@
 #include "store/process/custody.h"
 
 #define MIB             (1 << 20)
-#define MAX_EVENT_BYTES (64 * MIB) /* the most that rill.json allows */
+#define MAX_EVENT_BYTES (64 * MIB) /* the maximum that rill.json allows */
 
 /* What a store takes on the disk. */
 #define BYTES_FACTOR    1.5 /* for pages that are not full */

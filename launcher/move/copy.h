@@ -1,10 +1,10 @@
 /*
  * copy - fills the staging store of store/process/move_state.h.
  *
- * A dry run of `rillctl migrate` measures the log.  If there is room, a lone
+ * A dry run of `rillctl migrate` measures the log.  If there is space, a lone
  * agent opens the staging store, and rillctl copies the events.  What rillctl
- * says goes to the log and to the report file; of a dry run that succeeds, only
- * the progress is kept.
+ * prints goes to the log and to the report file; of a dry run that succeeds,
+ * only the progress is kept.
  */
 #ifndef LAUNCHER_MOVE_COPY_H
 #define LAUNCHER_MOVE_COPY_H
@@ -46,7 +46,7 @@ void move_copy_init(struct move_copy *);
  */
 bool move_copy_advance(struct move_copy *);
 
-/* Only pass on what rillctl has said, so that it can exit.  False: as above. */
+/* Only relay what rillctl has printed, so it can exit.  False: as above. */
 bool move_copy_relay(struct move_copy *);
 
 /* Whether it has no programs running, and has cleared away its files. */

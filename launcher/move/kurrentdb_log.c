@@ -12,8 +12,7 @@
 #include "migrate/kurrentdb/folder.h"
 #include "store/process/move_state.h"
 
-/* An epoch is JSON, between these bytes of its record and the closing length.
- */
+/* An epoch is JSON, between these bytes of its record and the final length. */
 #define EPOCH_HEAD 36
 #define EPOCH_TAIL 4
 #define EPOCH_MAX  4096

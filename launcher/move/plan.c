@@ -39,7 +39,7 @@ move_plan_is_current(const struct plan *p)
 	return is_same;
 }
 
-/* The record comes last: until it is written, the next start begins anew. */
+/* The record comes last: until it is written, the next start begins again. */
 static void
 begin_move(struct plan *p)
 {

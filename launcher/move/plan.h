@@ -15,7 +15,7 @@ void move_plan_set_defaults(struct plan *);
 
 /*
  * With the run lock held: begin a move, or check the one that was begun, and
- * fill in the plan's move.  Dies if the node cannot go on.
+ * fill in the plan's move.  Dies if the node cannot continue.
  */
 void move_plan_prepare(struct plan *);
 

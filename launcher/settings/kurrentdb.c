@@ -399,8 +399,7 @@ void
 kurrentdb_apply(struct plan *p, struct overrides *o)
 {
 	overrides_add_environment(o);
-	/* "rill DATA" may well run beside a KurrentDB, whose files those are.
-	 */
+	/* "rill DATA" may run beside a KurrentDB, whose files those are. */
 	if ((p->named_data == NULL && p->given_config == NULL) ||
 	    p->default_data != NULL || overrides_get(o, "Config") != NULL) {
 		yaml_file_read(o);

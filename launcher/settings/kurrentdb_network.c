@@ -24,7 +24,7 @@
 #define MIN_HEARTBEAT_MS 100
 #define MAX_HEARTBEAT_MS 2500
 
-#define MAX_CONNECTIONS 999999999 /* the most that the gateway takes */
+#define MAX_CONNECTIONS 999999999 /* the gateway's limit */
 
 static const char *
 bind_address(const struct overrides *o, const char *name, const char *otherwise)
@@ -196,8 +196,7 @@ check_lone_node(const struct overrides *o)
 		    o, "ReadOnlyReplica", "this needs a ClusterSize above 1");
 }
 
-/* A lone node that advertises nothing answers with the address it was asked by.
- */
+/* A lone node that advertises nothing replies with the request's address. */
 static void
 apply_url(struct plan *p, const struct overrides *o, bool is_cluster)
 {
@@ -218,8 +217,7 @@ apply_url(struct plan *p, const struct overrides *o, bool is_cluster)
 	plan_default(p, "strict_url", json_true());
 }
 
-/* Unless it is asked for, the TCP protocol gives way to other uses of its port.
- */
+/* Unless requested, the TCP protocol gives way to other uses of its port. */
 static void
 apply_tcp(struct plan *p, const struct overrides *o, bool is_cluster)
 {

@@ -58,8 +58,7 @@ void overrides_finish(struct overrides *);
 /* Any .NET program may have these: add them only beside KurrentDB's own. */
 void overrides_add_kestrel_variables(struct overrides *);
 
-/* Whether it is in the table, and shows that the node stands in for KurrentDB.
- */
+/* Whether it is in the table, and shows that the node replaces KurrentDB. */
 bool override_is_kurrentdbs(const struct override *);
 
 /* How many do. */

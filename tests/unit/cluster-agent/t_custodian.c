@@ -193,8 +193,7 @@ a_store_of_another_layout_is_refused(void **state)
 	assert_int_equal(child_end(&custodian), CLUSTER_REFUSAL);
 }
 
-/* The library's, for its own tests: the next transaction has the id after it.
- */
+/* The library's, for its own tests: the next transaction has the next id. */
 int __txn_id_set(void *env, uint32_t id, uint32_t max);
 
 /* Two commits in its log have the same id. */

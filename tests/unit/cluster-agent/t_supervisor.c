@@ -35,7 +35,7 @@ custodian_run(const struct conf *conf)
 
 /*
  * In place of the C library's, by which the supervisor waits: while it has a
- * child, for its end, and else it rests.  After enough of either it is told to
+ * child, for its end, and else it pauses.  After enough of either it is told to
  * stop.
  */
 int

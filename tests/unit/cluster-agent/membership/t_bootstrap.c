@@ -1,4 +1,4 @@
-/* Who founds a cluster, and whose store may be replaced. */
+/* Who bootstraps a cluster, and whose store may be replaced. */
 #include "config.h"
 
 #include "cluster-agent/membership/bootstrap.h"

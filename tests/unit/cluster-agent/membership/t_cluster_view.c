@@ -1,4 +1,4 @@
-/* The statuses that other nodes send, and questions to a survey of them. */
+/* The statuses that other nodes send, and queries on a view of them. */
 #include "config.h"
 
 #include "lib/array_size.h"

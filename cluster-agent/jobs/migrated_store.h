@@ -1,11 +1,11 @@
 /*
- * moved_store - the agent's part in a move from KurrentDB's data folder.
+ * migrated_store - the agent's part in a move from KurrentDB's data folder.
  *
  * See store/process/move_state.h.  On a node that has no part in such a move,
  * these functions do nothing.  They log their errors.
  */
-#ifndef CLUSTER_AGENT_JOBS_MOVED_STORE_H
-#define CLUSTER_AGENT_JOBS_MOVED_STORE_H
+#ifndef CLUSTER_AGENT_JOBS_MIGRATED_STORE_H
+#define CLUSTER_AGENT_JOBS_MIGRATED_STORE_H
 
 #include "lib/err.h"
 #include "protocol/cluster.pb-c.h"
@@ -36,7 +36,7 @@ enum err migrated_store_check(const struct conf *, struct env *);
 
 /*
  * If the store stands for KurrentDB's log and nothing else, describe that log.
- * The id needs room for a GUID.
+ * The id needs space for a GUID.
  */
 enum err migrated_store_describe(
     const char *dir, bool is_pristine, Pb__StoreVersion *);

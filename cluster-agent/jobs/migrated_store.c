@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "cluster-agent/jobs/moved_store.h"
+#include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
