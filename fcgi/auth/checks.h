@@ -3,7 +3,7 @@
  *
  * A check burns a processor for milliseconds.  Few run at once, few wait for
  * their turn, and of those who bring the same credential only one checks it
- * while the others wait for what comes of it.
+ * while the others wait for the result.
  */
 #ifndef FCGI_AUTH_CHECKS_H
 #define FCGI_AUTH_CHECKS_H
@@ -14,7 +14,7 @@ struct checks;
 
 enum checks_result {
 	CHECKS_OPEN,   /* it is your turn; checks_leave() when you are done */
-	CHECKS_WAITED, /* somebody else has checked the same: look again */
+	CHECKS_WAITED, /* another thread has checked the same: try again */
 	CHECKS_FULL    /* too many wait already */
 };
 

@@ -43,7 +43,7 @@ projection_owner_print(struct buf *b, const struct request *r)
 	}
 }
 
-/* What the text says; the parts stand in room. */
+/* The parsed text; its parts point into the buffer. */
 struct parts {
 	struct slice kind;
 	int64_t since; /* a number or a position */
@@ -52,7 +52,7 @@ struct parts {
 	struct buf buffer;
 };
 
-/* Take what stands before the next semicolon.  False: nothing is left. */
+/* Read up to the next semicolon.  False: nothing is left. */
 static bool
 next_part(struct slice *rest, struct slice *part)
 {
@@ -108,9 +108,8 @@ is_later(const struct search *s, const struct event *ev)
 }
 
 /*
- * Whether the account was made later than the text: then a login of the same
- * name was deleted before.  What was done to one since is looked through, up to
- * a page.
+ * Whether the account was created after the text: then an earlier one with this
+ * login was deleted.  At most a page of its later events is scanned.
  */
 static enum err
 find_successor(struct txn *tx, struct search *s, bool *is)

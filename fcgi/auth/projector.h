@@ -1,13 +1,12 @@
 /*
- * projector - rill-projector signs in, for itself or for whom it reads.
+ * projector - rill-projector signs in, for itself or for a projection's owner.
  *
  *   Authorization: Rill-Projector KEY OWNER
  *
- * KEY is the text of a file in the data folder that only the node's user can
- * read, and that the program makes itself.  OWNER is the maker of a projection
- * (projection_owner.h), whose current rights apply, or PROJECTOR_LOGIN for the
- * program's own work.  Both are in one header, so that no proxy passes on one
- * without the other.
+ * KEY is the text of a file in the data folder, which the projector creates and
+ * only the node's user can read.  OWNER is as in projection_owner.h, and their
+ * current rights apply; or PROJECTOR_LOGIN, for the projector's own work.  Both
+ * are in one header, so that no proxy passes on one without the other.
  */
 #ifndef FCGI_AUTH_PROJECTOR_H
 #define FCGI_AUTH_PROJECTOR_H
@@ -20,12 +19,12 @@ struct request;
 
 #define PROJECTOR_SCHEME  "Rill-Projector "
 #define PROJECTOR_LOGIN   "$projector"
-#define PROJECTOR_KEY_LEN 64 /* bytes; a line end may stand behind them */
+#define PROJECTOR_KEY_LEN 64 /* bytes; a line end may follow */
 
-/* Whether the request's credentials can only be the program's. */
+/* Whether the request's credentials can only be the projector's. */
 bool projector_is_caller(const struct request *);
 
-/* What is said when it acts for somebody who cannot act any more. */
+/* The error text when a projection's owner can no longer act. */
 #define PROJECTOR_NO_OWNER                                                   \
 	"The account that created the projection is disabled or deleted. A " \
 	"member of $admins can take the projection over by enabling it."
@@ -38,8 +37,7 @@ bool projector_is_caller(const struct request *);
  */
 enum err projector_sign_in(struct request *);
 
-/* The same without the key, for a request that projector_sign_in() has passed.
- */
+/* The same without the key, after projector_sign_in() has succeeded. */
 enum err projector_find_owner(struct request *);
 
 #endif

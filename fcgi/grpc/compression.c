@@ -21,7 +21,7 @@
  */
 #define FIELD_MARGIN ((size_t)16 << 20)
 
-/* Added to the window's bits, this has zlib take either header. */
+/* Added to the window's bits, this makes zlib accept either header. */
 #define ANY_HEADER 32
 
 /* By the first two bytes, as RFC 1952 and RFC 1950 define them. */
@@ -84,7 +84,7 @@ inflate_all(struct request *r, z_stream *z, size_t max)
 
 	while (result == Z_OK && e == ERR_OK && r->body.n <= max) {
 		n = max + 1 - r->body.n;
-		z->avail_out = (uInt)(MIN(n, STEP_BYTES));
+		z->avail_out = (uInt)MIN(n, STEP_BYTES);
 		z->next_out = (Bytef *)request_body_reserve(r, z->avail_out);
 		if (z->next_out == NULL)
 			return ERR_NO_MEMORY;

@@ -19,8 +19,8 @@ struct request;
  * body has what could be inflated.  ERR_UNSUPPORTED: it is in neither format.
  * ERR_INVALID: it is damaged or incomplete.  ERR_TOO_LARGE: it inflates to more
  * than max bytes.  ERR_EVENT_TOO_LARGE: one of its fields does, to far more
- * than max_event_bytes.  A field is judged by the size that it declares, before
- * it is inflated.  ERR_NO_MEMORY.
+ * than max_event_bytes.  A field is checked by the size that it declares,
+ * before it is inflated.  ERR_NO_MEMORY.
  */
 enum err compression_inflate(struct request *, struct slice, size_t max);
 

@@ -8,7 +8,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/service/members.h"
 
-/* Bytes of a name in a message.  Most clients take only 8 KiB of trailers. */
+/* Bytes of a name in a message.  Most clients accept only 8 KiB of trailers. */
 #define MAX_QUOTED 300
 
 #define INSECURE_HINT                                                         \

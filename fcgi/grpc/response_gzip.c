@@ -48,7 +48,7 @@ compression_is_wanted(const struct request *r)
 	return lists_gzip(request_header(r, HEADER_RPC_ACCEPT_ENCODING));
 }
 
-/* Returns the shorter form, which is in room, or else the message. */
+/* Returns the shorter form, which is in scratch, or else the message. */
 static struct slice
 deflate_message(z_stream *z, struct slice message, struct buf *scratch)
 {

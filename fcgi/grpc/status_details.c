@@ -14,7 +14,7 @@
 
 #define RETRY_AFTER_S 1 /* unless the failure says otherwise */
 
-/* An error as the trailer tells it. */
+/* An error as the trailer reports it. */
 struct named_error {
 	const char *domain, *reason;
 	const char *type;              /* of the facts, with its package */

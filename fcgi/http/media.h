@@ -44,8 +44,7 @@ enum media {
 struct media_list {
 	const enum media *types; /* the preferred first */
 	size_t n;
-	enum media any; /* one of types, for a client that sent no Accept or
-			   takes any type */
+	enum media any; /* one of types, if Accept is absent or allows any */
 };
 
 extern const struct media_list media_feed;         /* feed GETs */

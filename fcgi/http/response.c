@@ -30,7 +30,7 @@ static const char cors_others[] =
     "ES-CurrentVersion, Kurrent-Position, Kurrent-CurrentVersion, ES-Note, "
     "ETag, Link, Retry-After, X-Request-Id\r\n";
 
-/* Sent when there is no memory to print an answer. */
+/* Sent when there is no memory to print a response. */
 static const char out_of_memory[] =
     "Status: 503 Server Is Too Busy\r\n"
     "Access-Control-Allow-Origin: *\r\n"

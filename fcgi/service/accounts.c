@@ -14,7 +14,7 @@ users_of(struct request *r)
 	    .store = r->server->store, .cost = r->server->conf->password_cost};
 }
 
-/* Turn what the store said into the result. */
+/* Turn the store's error into the result. */
 static bool
 conclude(struct request *r, struct slice login, enum err e)
 {

@@ -34,7 +34,7 @@
 /*
  * How long a thread searches at a time when a group's filter skips many events.
  */
-#define POLL_MS 50
+#define SEARCH_MS 50
 
 /* How often new timings go to the group, at most. */
 #define TIMINGS_MS 200
@@ -58,16 +58,15 @@ struct consumer {
 	unsigned int form;
 	bool is_index, needs_master, is_confirmed, has_acked;
 	bool is_cut_off;             /* by the server, so leaving is no try */
-	struct task_consumer member; /* as the group last told it */
+	struct task_consumer member; /* as the group last reported it */
 	struct deliveries sent;
-	int64_t highest; /* the place behind all that were sent */
+	int64_t highest; /* the place after all that were sent */
 	struct buf acks;
-	size_t nacks;
+	size_t ack_count;
 	struct timings *timings; /* NULL: the group wants none */
 	int64_t timings_ms; /* when to report them; INT64_MAX: none is new */
 	int64_t reported_ms;
-	int64_t
-	    next_ms; /* when to look again; 0: now.  All in clock_mono_ms() */
+	int64_t next_ms;         /* of the next fetch; 0: now.  All monotonic */
 	unsigned int idle_reads; /* in a row, that found no message */
 };
 
@@ -109,9 +108,9 @@ const char *
 consumer_ack(struct consumer *c, enum ack_action what, struct guid id,
     struct slice reason)
 {
-	struct delivery d = {.place = -1}; /* a late answer may still count */
+	struct delivery d = {.place = -1}; /* a late ack may still count */
 
-	if (c->nacks == TASK_MAX_ACKS)
+	if (c->ack_count == TASK_MAX_ACKS)
 		return "An ack or nack lists too many ids at once.";
 	if (deliveries_take(&c->sent, id, &d) && c->timings != NULL) {
 		timings_add(c->timings, clock_mono_us() - d.sent_us);
@@ -120,7 +119,7 @@ consumer_ack(struct consumer *c, enum ack_action what, struct guid id,
 	if (c->acks.n > MAX_ACK_BYTES)
 		reason.n = 0;
 	ack_add(&c->acks, &(struct ack){what, id, d.place, reason});
-	c->nacks++;
+	c->ack_count++;
 	c->has_acked = true;
 	return buf_failed(&c->acks) ? "The server is out of memory." : NULL;
 }
@@ -146,7 +145,7 @@ decode_message(struct consumer *c, struct slice message, struct page *pg)
 		   : why;
 }
 
-/* A task that carries the consumer's answers. */
+/* A task that carries the consumer's acks and nacks. */
 static struct task
 make_task(struct consumer *c, enum task_kind kind)
 {
@@ -163,11 +162,11 @@ static void
 forget_acks(struct consumer *c)
 {
 	buf_fini(&c->acks);
-	c->nacks = 0;
+	c->ack_count = 0;
 }
 
 /*
- * Only its answers need rights, which the client may have lost.  If the master
+ * Only its acks need rights, which the client may have lost.  If the master
  * cannot be reached, the agent evicts it later.
  */
 static void
@@ -178,7 +177,7 @@ leave_group(struct consumer *c)
 	struct role_view role;
 
 	role_look(store_role(c->server->store), &role);
-	if (c->nacks == 0 &&
+	if (c->ack_count == 0 &&
 	    (role.kind == ROLE_NONE || !store_is_open(c->server->store)))
 		return;
 	if (submit_change(c->server->store, &change) != ERR_DENIED)
@@ -188,7 +187,7 @@ leave_group(struct consumer *c)
 	submit_change(c->server->store, &change);
 }
 
-/* The lock goes last, or it could be evicted before its answers count. */
+/* The lock goes last, or it could be evicted before its acks count. */
 static void
 free_consumer(struct consumer *c)
 {
@@ -205,9 +204,7 @@ free_consumer(struct consumer *c)
 	free(c);
 }
 
-/*
- * A client that reconnects after its worker died may find its own seat taken.
- */
+/* A client that reconnects after its worker died may find its slot taken. */
 static enum err
 claim_slot(struct consumer *c)
 {
@@ -274,8 +271,9 @@ count_nacks(struct slice acks)
 }
 
 /*
- * A page has its retries first.  If they are those of these answers, give it
- * the order that it would have had if each answer had been committed by itself.
+ * A page has its retries first.  If they are caused by these nacks, give it the
+ * order that it would have had if each ack or nack had been committed by
+ * itself.
  */
 static void
 order_as_acked(struct page *pg, struct slice acks)
@@ -326,7 +324,7 @@ print_messages(struct consumer *c, struct request *r)
 	}
 }
 
-/* Note what came of a TASK_FETCH, and what to wait for. */
+/* Record the result of a TASK_FETCH, and what to wait for. */
 static void
 record_result(struct consumer *c, struct request *r, const struct task *t)
 {
@@ -365,7 +363,7 @@ report_timings(struct consumer *c, struct consumer_profile *p)
 	c->timings_ms = INT64_MAX;
 }
 
-/* Commit its answers, and append its next messages to the reply. */
+/* Commit its acks, and append its next messages to the reply. */
 static enum err
 fetch_messages(struct consumer *c, struct request *r)
 {
@@ -383,7 +381,7 @@ fetch_messages(struct consumer *c, struct request *r)
 	r->wait.has_urgent_mark = true;
 	poll_look_also(r, task_parked_stream(&t));
 	poll_look_also(r, source_wakes(c->stream));
-	e = consume_fetch(c->server->store, &t, POLL_MS);
+	e = consume_fetch(c->server->store, &t, SEARCH_MS);
 	c->member.sequence = t.consumer.sequence;
 	if (e != ERR_OK)
 		return e;
@@ -459,9 +457,7 @@ end_call(struct request *r)
 	free_consumer(c);
 }
 
-/*
- * RECEIVED_MESSAGE: more may be waiting, but these answers are committed first.
- */
+/* RECEIVED_MESSAGE: more may be waiting, but these acks are committed first. */
 static enum received
 receive_acks(struct consumer *c, struct request *r)
 {
@@ -469,7 +465,7 @@ receive_acks(struct consumer *c, struct request *r)
 	struct slice message;
 	const char *why = NULL;
 
-	while (why == NULL && c->nacks < MAX_ACKS &&
+	while (why == NULL && c->ack_count < MAX_ACKS &&
 	       (got = r->protocol->receive(r, MAX_MESSAGE, &message)) ==
 		   RECEIVED_MESSAGE)
 		why = decode_message(c, message, r->page);
@@ -480,8 +476,8 @@ receive_acks(struct consumer *c, struct request *r)
 }
 
 /*
- * Whether the call goes on after the client's last message.  A client that
- * half-closes after it has answered is stopping: whatever it got now would time
+ * Whether the call continues after the client's last message.  A client that
+ * half-closes after an ack or nack is stopping: whatever it got now would time
  * out until it is parked.
  */
 static bool
@@ -507,7 +503,7 @@ run_turn(struct consumer *c, struct request *r)
 		    !deliver(c, r))
 			return true;
 		if (got == RECEIVED_MESSAGE)
-			c->next_ms = 0; /* buffered answers end no wait */
+			c->next_ms = 0; /* buffered acks end no wait */
 		has_space = r->reply.body.n == 0 || streaming_send(r);
 	} while (has_space && clock_mono_ms() < end && c->next_ms == 0);
 	r->wait.gives_way = has_space && c->next_ms == 0;

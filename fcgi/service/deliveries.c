@@ -25,7 +25,7 @@ nth(const struct deliveries *d, size_t i)
 	return &d->ring[(d->first + i) % d->size];
 }
 
-/* Answers mostly come in order, so the older ones are moved. */
+/* Acks mostly come in order, so the older ones are moved. */
 static void
 remove_nth(struct deliveries *d, size_t i)
 {

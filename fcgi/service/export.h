@@ -1,6 +1,5 @@
 /*
- * export - what another node needs beside the events to take over the store:
- * see docs/moving-in.md.
+ * export - what a migration needs beside events: see docs/moving-in.md.
  */
 #ifndef FCGI_SERVICE_EXPORT_H
 #define FCGI_SERVICE_EXPORT_H
@@ -24,8 +23,7 @@ bool export_check_admin(struct request *);
 bool export_read_cursor(
     struct request *, struct numbering_cursor *, struct slice after);
 
-/* A body of transaction_read(): print all groups to a struct buf, which is
- * reset. */
+/* For transaction_read(): reset a struct buf, and print all groups to it. */
 enum err export_all_groups(struct txn *, void *lines);
 
 #endif

@@ -15,13 +15,13 @@ struct request;
 struct task;
 
 /*
- * Carry out a task to its end, with the client's rights.  Returns as
+ * Execute a task to its end, with the client's rights.  Returns as
  * submit_change(); see task.h.
  */
 enum err groups_run(struct request *, struct task *);
 
 /*
- * Fail with what the store said about a group.  ERR_NO_EVENT becomes
+ * Fail with the store's error about a group.  ERR_NO_EVENT becomes
  * ERR_NO_GROUP, and ERR_TAKEN becomes ERR_GROUP_EXISTS.  Returns false.
  */
 bool groups_fail(

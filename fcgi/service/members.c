@@ -15,7 +15,7 @@
 #include "store/process/transaction.h"
 
 #define TIMEOUT_MS   1000
-#define SILENT_MS    2000 /* who says nothing for so long is not alive */
+#define SILENT_MS    2000 /* a node that is silent so long is dead */
 #define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
 
 struct host_port
@@ -78,7 +78,7 @@ find_configured(const struct conf *conf, struct slice url)
 	return NULL;
 }
 
-/* What rill.json does not say of a node is as it is here. */
+/* Settings that rill.json omits for a node default to this node's. */
 static struct member_tcp
 tcp_as_configured(const struct request *r, struct slice url)
 {
@@ -137,7 +137,7 @@ describe_configured(struct member *members, const struct request *r)
 	return c->nnodes;
 }
 
-/* Borrowed; empty: the agent has not told it. */
+/* Borrowed; empty: the agent has not reported it. */
 static struct slice
 text_of(const json_t *reported, const char *name)
 {

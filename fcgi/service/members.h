@@ -82,16 +82,13 @@ enum err members_in_gossip(
 struct host_port members_endpoint(const struct request *, struct slice url);
 
 /*
- * The same for a client of the TCP protocol; host is room for that text.  The
- * agent is asked about a node that rill.json does not name.
+ * The same for a client of the TCP protocol; host is a buffer for that text.
+ * The agent is asked about a node that rill.json does not name.
  */
 struct member_tcp members_tcp(
     const struct request *, struct slice url, char host[CONF_TEXT_MAX + 1]);
 
-/*
- * Ask the agent, see control_ask(), and free the request.  The call has its
- * patience.
- */
+/* As control_ask(), with the call's timeout; frees the request. */
 enum err members_ask(
     const struct request *, struct control_call *, json_t *request);
 

@@ -35,7 +35,7 @@ struct operations_pass {
  */
 bool operations_scavenge(struct request *, struct operations_pass *pass);
 
-/* The same with options, which a pass that is running does not take on. */
+/* The same with options, which a pass that is running ignores. */
 struct scavenge_options {
 	bool is_sync_only;    /* remove nothing; compact this node's tables */
 	int throttle_percent; /* of the time to work, 1 to 100; 0: not given */

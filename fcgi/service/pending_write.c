@@ -106,7 +106,7 @@ needs_next_master(enum err e)
 	return e == ERR_NOT_MASTER || e == ERR_NOT_ACKED;
 }
 
-/* Take a write off the list.  NULL: that has been done already. */
+/* Remove a write from the list.  NULL: that has been done already. */
 static struct request *
 remove_suspended(struct pending *p)
 {
@@ -191,7 +191,7 @@ should_suspend(const struct request *r)
 	       submit_would_wait(st);
 }
 
-/* Returns another request to go on with; NULL: this one is not parked. */
+/* Returns another request to continue with; NULL: this one is not suspended. */
 static struct request *
 suspend_request(struct request *r)
 {

@@ -1,16 +1,16 @@
 /*
- * pending_write - a request's write, from when it is parsed until it is
- * answered.
+ * pending_write - a request's write, from parsing to the reply.
  *
  * A handler fills in the change, hands it over with pending_defer() and
- * returns. If the store's writer is idle, the same thread carries the change
- * out and answers it.  Otherwise the request is parked and the thread moves on.
+ * returns.  If the store's writer is idle, the same thread executes the change
+ * and answers it.  Otherwise the request is suspended and the thread moves on.
  * A single thread then answers all finished writes in a row, which saves waking
  * one for each.
  *
- * A cluster's master parks every write, since only the writer's thread may wait
- * for the other nodes.  If the node loses its role meanwhile, other threads
- * take the write to the next master.  On a replica a write keeps its thread.
+ * A cluster's master suspends every write, since only the writer's thread may
+ * wait for the other nodes.  If the node loses its role meanwhile, other
+ * threads send the write to the next master.  On a replica a write keeps its
+ * thread.
  */
 #ifndef FCGI_SERVICE_PENDING_WRITE_H
 #define FCGI_SERVICE_PENDING_WRITE_H
@@ -40,15 +40,15 @@ struct append_list {
 struct pending {
 	struct change change;
 	pending_reply_f *reply;
-	bool replies_slowly; /* so it must not hold up other writes' answers */
+	bool replies_slowly; /* so it must not hold up other writes' replies */
 	enum err result;
 
-	/* While it is parked. */
+	/* While it is suspended. */
 	struct request *request; /* NULL: it is due */
 	LIST_ENTRY(pending) link;
 	struct submit_start start;
 
-	/* Room for the parts of the change. */
+	/* Storage for the parts of the change. */
 	struct append append;
 	struct task task;
 	struct guid *ids; /* the task's; owned */
@@ -59,7 +59,7 @@ struct pending {
 /* Start a write: returns request->pending, without events. */
 struct pending *pending_begin(struct request *);
 
-/* Have the change carried out when the handler has returned, then answered. */
+/* Have the change executed when the handler has returned, then answered. */
 void pending_defer(struct request *, pending_reply_f *);
 
 /* The same for one append or one task, which is copied. */
@@ -68,23 +68,23 @@ void pending_defer_append(
 void pending_defer_task(
     struct request *, const struct task *, pending_reply_f *);
 
-/* Free the parts of a change that will not be left after all. */
+/* Free the parts of a change that will not be deferred after all. */
 void pending_forget(struct request *);
 
-/* Whether a write may be parked: not on a replica, nor without a place. */
+/* Whether a write may be suspended: not on a replica, nor without a slot. */
 bool pending_may_suspend(struct server *);
 
 /*
- * Carry out the change that was left.  If the request is parked for it, returns
- * an empty request for the thread to go on with.  NULL: it has been answered,
+ * Execute the deferred change.  If the request is suspended for it, returns an
+ * empty request for the thread to continue with.  NULL: it has been answered,
  * or has failed as auth_holds().
  */
 struct request *pending_execute(struct request *);
 
-/* Answer a parked request that is due.  One of WAIT_RETRY may take long. */
+/* Reply to a suspended request that is due.  WAIT_RETRY may take long. */
 void pending_reply(struct request *);
 
-/* The list of a worker's parked writes. */
+/* The list of a worker's suspended writes. */
 struct pending_writes *pending_writes_new(void);
 void pending_writes_free(struct pending_writes **);
 

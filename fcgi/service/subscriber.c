@@ -20,7 +20,7 @@
 
 /*
  * Pages that the search for the newest events may read before the reply starts,
- * so that it also works for a client that gets no place to wait in.
+ * so that it also works for a client that gets no slot to wait in.
  */
 #define FIRST_STEPS_BACK 16
 

@@ -43,7 +43,7 @@ struct subscriber {
 	 * confirmed.  Positions there may be those of another server.
 	 */
 	bool may_start_over;
-	bool is_from_atom; /* for subscriber_is_past_end(): see reading.h */
+	bool is_from_atom; /* for subscriber_is_past_end(): feed_read.h */
 	bool as_kurrentdb; /* it becomes live, and follows any link */
 	bool is_confirmed; /* the client knows that it has subscribed */
 	int64_t newest;    /* start this many events before SUBSCRIBER_END */
@@ -63,7 +63,7 @@ struct subscriber {
 
 	bool is_live;            /* it has caught up before */
 	int64_t page_from;       /* where the last read began */
-	int64_t next_back;       /* where the search for the newest goes on */
+	int64_t next_back;       /* where the search for the newest resumes */
 	unsigned int idle_reads; /* in a row, that found nothing */
 };
 
@@ -79,7 +79,7 @@ bool subscriber_read(struct request *, struct subscriber *);
 /*
  * Print and send the page that was read, and read on until the subscriber has
  * caught up or others should have a turn.  Then the request waits, unless it
- * has failed or must end.  It has a place: see streaming.h.
+ * has failed or must end.  It has a slot: see streaming.h.
  */
 void subscriber_send(struct request *, struct subscriber *);
 

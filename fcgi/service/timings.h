@@ -1,5 +1,5 @@
 /*
- * timings - a consumer's extra statistics: how long it took to answer for its
+ * timings - a consumer's extra statistics: how long it took to acknowledge its
  * last thousand messages.
  */
 #ifndef FCGI_SERVICE_TIMINGS_H

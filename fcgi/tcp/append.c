@@ -109,7 +109,7 @@ decode_append(struct batch_call *b, struct request *r, const struct relay *m)
 }
 
 /*
- * A deletion's id comes from its ticket.  If the gateway repeats it, it
+ * A deletion's id comes from its request id.  If the gateway retries it, it
  * therefore does not delete events that were appended afterwards.
  */
 static struct batch_append *

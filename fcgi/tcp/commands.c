@@ -48,7 +48,7 @@ may_write(struct txn *tx, void *arg)
 	return access_check(tx, &subject, w->who, ACCESS_WRITE);
 }
 
-/* The gateway keeps the transaction, under the request's ticket. */
+/* The gateway keeps the transaction, under the request id. */
 static void
 start_transaction(struct request *r, const struct relay *m)
 {

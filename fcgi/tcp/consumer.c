@@ -16,7 +16,7 @@
 #include "store/events/protobuf.h"
 #include "store/read/source.h"
 
-/* The group knows its own position, so the bookmark only says "confirmed". */
+/* The group knows its position, so the resume point only means "confirmed". */
 #define RESUME_POINT 1
 
 static const char *

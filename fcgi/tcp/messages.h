@@ -1,5 +1,5 @@
 /*
- * messages - messages for a client of the TCP protocol, as rill-gateway takes
+ * messages - messages for a client of the TCP protocol, as rill-gateway expects
  * them: see protocol/relay.h and tcp.proto.
  */
 #ifndef FCGI_TCP_MESSAGES_H
@@ -15,11 +15,10 @@
 
 struct entry;
 
-/* Add a message behind this head, whose payload is not looked at. */
+/* Add a message after this head, whose payload is ignored. */
 void tcp_message_add(struct buf *, struct relay, const ProtobufCMessage *);
 
-/* The head of the one answer to a request, of which most have the next command.
- */
+/* The head of a request's only response, which mostly has the next command. */
 struct relay tcp_response_head(const struct relay *request);
 
 /* Add BadRequest, with a sentence. */
@@ -37,7 +36,7 @@ struct tcp_record {
 	struct buf type; /* see event_type_as_utf8() */
 };
 
-/* An event as a client gets it; the parts stand in here, and in the entry. */
+/* An event as a client gets it; the parts are stored here and in the entry. */
 struct tcp_event {
 	Pb__TcpEvent message;
 	struct tcp_record event, link;

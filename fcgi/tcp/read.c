@@ -309,8 +309,7 @@ set_positions(Pb__TcpAllRead *m, const struct tcp_read *t, bool is_empty)
 	}
 }
 
-/* With a filter a page may be empty before the end, so it says where that is.
- */
+/* A filtered page may be empty before the end, so it says where that is. */
 static void
 reply_filtered(
     struct buf *b, const struct tcp_read *t, const Pb__TcpAllRead *all)
@@ -374,9 +373,9 @@ tcp_read_print(struct buf *b, const struct tcp_read *t)
 
 /* A transaction_f, with a struct feed_read: its one event. */
 static enum err
-find_event(struct txn *tx, void *reading)
+find_event(struct txn *tx, void *arg)
 {
-	struct feed_read *rd = reading;
+	struct feed_read *rd = arg;
 	struct source *s = &rd->source;
 	enum err e;
 

@@ -1,11 +1,12 @@
 /*
- * read - what a client of the TCP protocol asks to read, and its answer.
+ * read - what a client of the TCP protocol asks to read, and the response.
  *
  * Its positions are pairs, ordered by the first number and then the second.
- * The event at our position P - 1 has (P, P), and a read goes on at (P + 1, P),
- * between that event and the next: clients pass over the event at a position
- * that they have noted, so the next one's own would lose it.  (P, P + 1) would
- * do as well, but the clients of .NET and the JVM throw at a pair like that.
+ * The event at our position P - 1 has (P, P), and a read continues at (P + 1,
+ * P), between that event and the next: clients pass over the event at a
+ * position that they have recorded, so the next one's own would lose it.  (P, P
+ * + 1) would do as well, but the clients of .NET and the JVM throw at a pair
+ * like that.
  */
 #ifndef FCGI_TCP_READ_H
 #define FCGI_TCP_READ_H
@@ -26,18 +27,20 @@ void tcp_serve_read(struct request *, const struct relay *);
 
 struct tcp_read {
 	struct relay request;
-	struct feed_read read; /* all but who asks is filled in */
+	struct feed_read read; /* all but the caller is filled in */
 	struct filter filter;
 	bool needs_master;
 	bool is_all;
 	int64_t commit, prepare; /* where a read of $all begins */
 	struct buf name;         /* of the stream */
 
-	/* What came of it: ERR_OK, ERR_NO_EVENT, ERR_NO_STREAM, ERR_DELETED,
-	 * ERR_DENIED, or ERR_INVALID, and why. */
+	/*
+	 * The result: ERR_OK, ERR_NO_EVENT, ERR_NO_STREAM, ERR_DELETED,
+	 * ERR_DENIED, or ERR_INVALID, and why.
+	 */
 	enum err outcome;
 	char why[PATTERN_WHY_SIZE];
-	uint64_t end; /* behind the last event of all streams */
+	uint64_t end; /* after the last event of all streams */
 };
 
 /*
@@ -51,8 +54,8 @@ void tcp_read_print(struct buf *, const struct tcp_read *);
 void tcp_read_fini(struct tcp_read *);
 
 /*
- * Fill a whole filter, as filter_expression_parse() does; the page is room for
- * that.  One without any text takes every event.
+ * Fill a whole filter, as filter_expression_parse() does; the page is scratch
+ * memory.  One without any text matches every event.
  */
 bool tcp_read_filter(const Pb__TcpFilter *, struct filter *, struct page *,
     char why[PATTERN_WHY_SIZE]);

@@ -33,8 +33,8 @@ struct tcp_subscription {
 };
 
 /*
- * The head of a message after which the gateway would resume behind this place.
- * Its bookmark is the place plus 2, so that it is never 0.
+ * The head of a message after which the gateway would resume past this place.
+ * Its resume point is the place plus 2, so that it is never 0.
  */
 static struct relay
 head_at(unsigned int command, int64_t place)

@@ -1,6 +1,5 @@
 /*
- * append - what gRPC's Append, Delete and Tombstone ask for, and their
- * answers.
+ * append - requests and responses of gRPC's Append, Delete and Tombstone.
  */
 #ifndef FCGI_GRPC_MESSAGES_APPEND_H
 #define FCGI_GRPC_MESSAGES_APPEND_H
@@ -24,8 +23,7 @@ bool append_read_expected(const Pb__WriteOptions *, int64_t *);
  */
 const char *append_missing_property(const Pb__ProposedEvent *);
 
-/* The bytes that count for max_event_bytes; a type counts as UTF-16, if at all.
- */
+/* The bytes that count for max_event_bytes; a type's as UTF-16, if at all. */
 size_t append_event_size(const struct new_events *, const Pb__ProposedEvent *);
 
 /* Add an event that has both, as new_events_add_bytes() does. */
@@ -39,8 +37,7 @@ struct append_success {
 };
 void append_set_success(struct append_success *, const struct append *);
 
-/* Messages that answer: of an append, of one that met another version, and of
- * a deletion. */
+/* The responses to an append, to one with a wrong version, to a deletion. */
 void append_print_success(struct buf *, const struct append *);
 void append_print_wrong_version(struct buf *, const struct append *);
 void append_print_deleted(struct buf *, const struct append *);

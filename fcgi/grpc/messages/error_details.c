@@ -12,7 +12,7 @@
 
 /*
  * Bytes of violations, before Base64.  Most clients fail a call whose trailers
- * exceed 8 KiB.  Some take more, but HAProxy passes no more than 16 KiB.
+ * exceed 8 KiB.  Some accept more, but HAProxy passes no more than 16 KiB.
  */
 #define DEFAULT_LIMIT 4500
 #define LARGE_LIMIT   10000

@@ -105,7 +105,7 @@ set_consumer(struct consumer *out, const struct status_consumer *c)
 	return m;
 }
 
-/* Each is added as a list of one, which one behind the other are a list. */
+/* Each is added as a list of one; concatenated, these are one list. */
 static void
 add_group(struct buf *b, const struct status *s, Pb__GroupConsumer **consumers)
 {

@@ -1,5 +1,5 @@
 /*
- * group_info - what a gRPC client is told of consumer groups.
+ * group_info - the status of consumer groups, for gRPC clients.
  */
 #ifndef FCGI_GRPC_MESSAGES_GROUP_INFO_H
 #define FCGI_GRPC_MESSAGES_GROUP_INFO_H

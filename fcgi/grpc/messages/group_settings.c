@@ -25,7 +25,7 @@ reject(char why[GROUP_WHY_SIZE], const char *sentence)
 	return false;
 }
 
-/* Those of 2^63 and more are how some clients say: the end. */
+/* Some clients send 2^63 or more to mean the end. */
 static int64_t
 place_of(uint64_t n)
 {
@@ -92,7 +92,7 @@ read_start(const Pb__GroupOptions *o, int64_t *start)
 	return true;
 }
 
-/* What is not said stays as it is. */
+/* What is not sent stays as it is. */
 static void
 read_times(const Pb__GroupSettings *s, int64_t *n)
 {
@@ -138,7 +138,7 @@ print_prefixes(struct buf *b, const Pb__Expression *x)
 	buf_add_char(b, ')');
 }
 
-/* Settings that have nothing but the filter, as HTTP takes them. */
+/* Settings that have nothing but the filter, in HTTP's form. */
 static void
 print_filter(struct buf *b, const Pb__FilterOptions *f)
 {

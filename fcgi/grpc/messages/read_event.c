@@ -10,8 +10,7 @@
 
 #define PREFIX 5 /* a zero, since it is not compressed, and the length */
 
-/* The tags of fields, as protocol/streams.proto and groups.proto number them.
- */
+/* Field tags, as protocol/streams.proto and groups.proto number them. */
 #define NUMBER(field) ((field) << 3)
 #define BYTES(field)  ((field) << 3 | 2)
 enum tag {
@@ -141,7 +140,7 @@ put_pair(uint8_t *p, const char *key, struct slice value)
 	return put_bytes(p, PAIR_VALUE, value);
 }
 
-/* As text it is followed by a NUL, behind the end that is returned. */
+/* As text it is followed by a NUL, after the end that is returned. */
 static uint8_t *
 put_id(uint8_t *p, const struct guid *id, bool as_bits)
 {

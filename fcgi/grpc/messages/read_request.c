@@ -9,7 +9,7 @@
 #include "store/events/page.h"
 #include "store/events/protobuf.h"
 
-/* Events between two checkpoints, for who asks for the usual number. */
+/* Events between two checkpoints, if the client asks for the default. */
 #define DEFAULT_WINDOW 32
 
 #define MATCHES_NOTHING "^(?!)"
@@ -35,10 +35,7 @@ is_end(const struct read_call *c, uint64_t n)
 	return c->is_back ? n >= INT64_MAX : c->subscribes && n == UINT64_MAX;
 }
 
-/*
- * A subscription goes on behind the number that it names, and a read begins
- * with it.
- */
+/* A subscription starts after the number that it names, a read with it. */
 static bool
 read_stream(
     struct read_call *c, const Pb__StreamFrom *f, char why[READ_CALL_WHY])
@@ -68,11 +65,11 @@ read_stream(
 }
 
 /*
- * A client's position P is that of our event P - 1.  A subscription goes on
- * behind it, a read begins with it, and one that goes back begins below it.
- * But a pair with a lower second half lies before that event: (P, P - 1) is
- * where a read by TCP goes on, and KurrentDB gives out (P, 0), and such pairs
- * for the events of a transaction.
+ * A client's position P is that of our event P - 1.  A subscription starts
+ * after it, a read begins with it, and one that goes back begins below it.  But
+ * a pair with a lower second half lies before that event: (P, P - 1) is where a
+ * read by TCP continues, and KurrentDB gives out (P, 0), and such pairs for the
+ * events of a transaction.
  */
 static bool
 read_all(struct read_call *c, const Pb__AllFrom *f, char why[READ_CALL_WHY])
@@ -105,7 +102,7 @@ read_all(struct read_call *c, const Pb__AllFrom *f, char why[READ_CALL_WHY])
 	    why, "The request does not specify where to start reading.");
 }
 
-/* In the page's memory; NULL: there is no room. */
+/* In the page's memory; NULL: out of memory. */
 static struct slice *
 list_prefixes(const Pb__Expression *e, struct page *pg)
 {

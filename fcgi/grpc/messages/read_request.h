@@ -1,7 +1,7 @@
 /*
  * read_request - what a gRPC client asks of Streams.Read.
  *
- * It is kept as long as the call goes on.  Places are those of source.h.
+ * It is kept as long as the call lasts.  Places are those of source.h.
  */
 #ifndef FCGI_GRPC_MESSAGES_READ_REQUEST_H
 #define FCGI_GRPC_MESSAGES_READ_REQUEST_H
@@ -28,13 +28,12 @@ struct read_call {
 	bool at_end;  /* instead: what comes, or going back the newest */
 	bool is_back;
 	bool resolve_links;
-	bool subscribes; /* it goes on with what comes */
+	bool subscribes; /* it continues with new events */
 	uint64_t count;  /* else so many events */
 	struct filter filter;
-	uint64_t window; /* events from one checkpoint to the next; 0:
-			    there are none */
+	uint64_t window; /* events between checkpoints; 0: there are none */
 	bool guid_as_bits;
-	bool wants_last;  /* the client takes a stream's newest number */
+	bool wants_last;  /* the client wants a stream's newest number */
 	bool wants_flags; /* and those of each event: it is rillctl migrate */
 
 	/* How far the response is. */
@@ -42,19 +41,18 @@ struct read_call {
 	size_t burst; /* events read since there were none left */
 	bool has_begun, has_caught_up, has_checkpoint;
 	int64_t end;        /* the last place that there was at the beginning */
-	int64_t checkpoint; /* the last place that it was told */
+	int64_t checkpoint; /* the last place that was reported */
 	int64_t counted;    /* the place up to which events are counted */
 	uint64_t unreported; /* how many they are since that checkpoint */
-	int64_t
-	    sent; /* a stream's last number that it has had, or began after */
-	unsigned int pages;       /* in a row, up to a limit: see read.c */
-	size_t page_size;         /* events to read next */
+	int64_t sent;        /* a stream's last number sent, or started after */
+	unsigned int pages;  /* in a row, up to a limit: see read.c */
+	size_t page_size;    /* events to read next */
 	struct guid state_digest; /* of the last event of a memory stream */
 };
 
 /*
- * Read a request; the page is room for it.  NULL: why is a sentence on what is
- * wrong, or empty when memory ran out.
+ * Parse a request; the page is scratch memory.  NULL: why is a sentence on what
+ * is wrong, or empty when memory ran out.
  */
 struct read_call *read_call_new(
     struct slice message, struct page *, char why[READ_CALL_WHY]);

@@ -1,6 +1,5 @@
 /*
- * read_response - the messages that answer a gRPC client's Streams.Read, and
- * that of consumers.
+ * read_response - gRPC's responses to Streams.Read, and to consumers.
  *
  * Each is added to the buf.  Places are those of source.h.
  */

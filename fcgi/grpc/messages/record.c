@@ -78,7 +78,7 @@ schema_error(const Pb__RecordSchema *s, bool is_strict)
 	return NULL;
 }
 
-/* The schema takes the place of a property of the same name. */
+/* The schema replaces a property of the same name. */
 static bool
 is_replaced(const Pb__Property *p, const Pb__RecordSchema *s)
 {

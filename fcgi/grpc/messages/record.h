@@ -17,8 +17,8 @@ struct request;
 
 /*
  * Add a record for this stream to the events of the request's pending write.
- * It is ranked behind the others, and gets an id if it has none.  The request's
- * page is scratch memory.  False: the request has failed, with ERR_INVALID,
+ * It gets the next ordinal, and an id if it has none.  The request's page is
+ * scratch memory.  False: the request has failed, with ERR_INVALID,
  * ERR_EVENT_TOO_LARGE, ERR_TOO_LARGE or ERR_NO_MEMORY.
  */
 bool record_add(struct request *, const Pb__Record *, struct slice stream);

@@ -24,7 +24,7 @@ struct printer {
 
 static enum err print_value(struct printer *, struct slice value);
 
-/* With 15 digits, if they say the same number. */
+/* With 15 digits, if they give the same number. */
 static void
 print_number(struct buf *b, double number)
 {

@@ -16,7 +16,7 @@
 #include "lib/json/json.h"
 #include "store/events/protobuf.h"
 
-/* The largest message of a deletion, in bytes. */
+/* The maximum size of a deletion's message, in bytes. */
 #define MAX_OPTIONS 4096
 
 /* The stream's name is copied to the request, since the message is not kept. */

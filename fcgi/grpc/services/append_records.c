@@ -32,7 +32,7 @@ written(const struct append *a, bool is_of_session)
 	return w;
 }
 
-/* Clients of AppendSession are also told each stream's position. */
+/* Clients of AppendSession also get each stream's position. */
 static void
 print_response(struct buf *b, const struct append *first, bool is_of_session)
 {
@@ -189,10 +189,10 @@ decode_session(struct decoder *t)
 	return admit_appends(t);
 }
 
-/* What AppendRecords says of a stream: a record for it, or a check. */
+/* A mention of a stream in AppendRecords: a record for it, or a check. */
 struct mention {
 	struct slice stream;
-	size_t i;         /* its place: all records come before all checks */
+	size_t i;         /* its index: all records come before all checks */
 	size_t first;     /* that of the first mention of the stream */
 	int64_t expected; /* by a check */
 };
@@ -230,8 +230,7 @@ sort_mentions(struct mention *all, size_t n)
 	qsort(all, n, sizeof(*all), compare_order);
 }
 
-/* Add a record's event.  Of what was decoded, only its stream's name is kept.
- */
+/* Add a record's event.  Of the decoded record, only the stream is kept. */
 static bool
 read_record(struct request *r, ProtobufCBinaryData bytes, struct slice *stream)
 {

@@ -155,7 +155,7 @@ decode_message(struct batch_call *b, struct request *r, struct slice message)
 	struct batch_append *a;
 	size_t i;
 
-	/* The master may change while the call goes on. */
+	/* The master may change during the call. */
 	if (!grpc_check_leader(r))
 		return false;
 	if (!find_append(b, r, m, &a))

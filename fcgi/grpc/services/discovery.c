@@ -19,7 +19,7 @@
 	"/event_store.client.persistent_subscriptions." \
 	"persistentsubscriptions/"
 
-#define MAX_EMPTY 1024 /* bytes of a message that says nothing */
+#define MAX_EMPTY 1024 /* bytes of an empty request */
 #define MAX_CALLS 64   /* of all tables */
 
 /* What some calls can do that they could not in the server's first versions. */
@@ -39,7 +39,7 @@ static const struct {
     {"/event_store.client.projections.projections/create", of_projections, 1},
 };
 
-/* A call's path, as clients look for it: in small letters. */
+/* A call's path in lower case, as clients expect it. */
 struct method {
 	Pb__SupportedMethod message;
 	char path[96];
@@ -62,13 +62,13 @@ set_method(struct method *m, const char *path)
 		m->message.features = features[i].features;
 		m->message.n_features = features[i].n;
 	}
-	m->message.service = m->path + 1; /* behind the slash */
+	m->message.service = m->path + 1; /* after the slash */
 	m->message.method = strrchr(m->path, '/') + 1;
 	m->message.method[-1] = '\0';
 }
 
 /*
- * A client that is not told of BatchAppend makes do with Append; through
+ * A client that is not offered BatchAppend falls back to Append; through
  * lighttpd it would wait for ever.
  */
 static size_t

@@ -43,7 +43,7 @@ describe_id(const struct member *m)
 	return json_string(text);
 }
 
-/* Without times and positions, or each look would find a change. */
+/* Without times and positions, or each poll would find a change. */
 static json_t *
 describe_member(const struct request *r, const struct member *m)
 {

@@ -19,7 +19,7 @@
 
 #define MAX_BYTES 1024 /* of a message */
 
-/* Between two answers with statistics, in milliseconds. */
+/* Between two responses with statistics, in milliseconds. */
 #define MIN_PERIOD 100
 #define MAX_PERIOD 86400000
 

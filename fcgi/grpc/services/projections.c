@@ -52,7 +52,7 @@ check_options(struct request *r, const void *options)
 	return options;
 }
 
-/* KurrentDB takes any source, and tells by the status that it cannot be run. */
+/* KurrentDB accepts any source; the status shows that it cannot be run. */
 static struct projection_source
 source_of(ProtobufCBinaryData text)
 {
@@ -268,8 +268,8 @@ get_result(struct request *r)
 }
 
 /*
- * A projection notes its place in $all as "C:11/P:11", with HTTP's position of
- * the event.  Clients compare it with what their appends return, which is 1
+ * A projection records its place in $all as "C:11/P:11", with HTTP's position
+ * of the event.  Clients compare it with what their appends return, which is 1
  * more.  The places in streams may follow, after a semicolon.
  */
 static void

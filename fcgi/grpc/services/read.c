@@ -22,12 +22,12 @@
 #define PAGE_BYTES ((size_t)64 << 10)
 
 /*
- * A client that has taken more pages in a row than all buffers on their way can
- * hold does read, and gets pages of twice the size.
+ * A client that has received more pages in a row than all buffers on their way
+ * can hold does read, and gets pages of twice the size.
  */
 #define PROVING_PAGES 128
 
-/* Of a response that a worker's socket has room for. */
+/* Bytes of a response that fit into a worker's socket. */
 #define SOCKET_BYTES ((size_t)96 << 10)
 
 /* Pages per turn; a new request gets one. */
@@ -94,8 +94,8 @@ print_checkpoint(struct request *r, int64_t place, uint64_t min)
 }
 
 /*
- * Tell the client when it has caught up, or fallen behind again.  With a
- * filter, it has a checkpoint by the time it has caught up.
+ * Report when the client has caught up, or fallen behind again.  With a filter,
+ * it has a checkpoint by the time it has caught up.
  */
 static void
 print_progress(struct request *r, const struct subscriber *s)
@@ -206,9 +206,10 @@ read_range(
 }
 
 /*
- * Tell where a stream's events begin.  KurrentDB does so each time that a page
- * of its own is empty before the first event: it goes on at the number that the
- * metadata allows, and from there at the first event, or behind the last.
+ * Report where a stream's events begin.  KurrentDB does so each time that a
+ * page of its own is empty before the first event: it continues at the number
+ * that the metadata allows, and from there at the first event, or after the
+ * last.
  */
 static void
 print_first(struct request *r, const struct feed_read *rd)

@@ -3,7 +3,7 @@
  *
  * Each file of handlers ends with a table of them, which services.c lists.  A
  * handler returns with its messages in the reply's body or with a failure (see
- * failure.h), or leaves a write or a wait behind.
+ * failure.h), or with a deferred write or a wait.
  */
 #ifndef FCGI_GRPC_SERVICES_SERVICES_H
 #define FCGI_GRPC_SERVICES_SERVICES_H

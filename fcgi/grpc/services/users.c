@@ -81,7 +81,7 @@ run_call(struct request *r, account_call_f *run)
 	wipe_body(r);
 }
 
-/* The account's groups are written to room. */
+/* The account's groups are written to scratch. */
 static bool
 read_account(struct request *r, const Pb__AccountOptions *o,
     struct user_wish *w, struct slice scratch[USERS_MAX_GROUPS])

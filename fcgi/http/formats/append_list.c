@@ -10,7 +10,7 @@
 #include "store/events/query.h"
 #include "store/write/condition.h"
 
-#define MAX_GROUPS 100 /* whose messages a request may answer for */
+#define MAX_GROUPS 100 /* whose messages a request may ack or nack */
 
 /* The document while it is read. */
 struct parser {
@@ -23,7 +23,7 @@ struct parser {
 	struct json_value after; /* without text: there is none */
 };
 
-/* Refuse the document for what stands at a place in it. */
+/* Refuse the document, naming the location of the error. */
 static enum err
 refuse_at(struct parser *rd, struct slice at, const char *why)
 {
@@ -155,7 +155,7 @@ read_ids(struct parser *rd, struct task *t, struct json_value array)
 	return ERR_OK;
 }
 
-/* The group's name stands behind the last slash. */
+/* The group's name follows the last slash. */
 static void
 read_group(struct parser *rd, struct task *t, struct slice text)
 {

@@ -430,7 +430,7 @@ cloud_event_set(struct new_events *b, struct cloud_event *c, struct slice name,
 	return read_attribute(b, c, name, v);
 }
 
-/* Data of another type than JSON is what a string of JSON says. */
+/* Data whose type is not JSON is the content of a JSON string. */
 static enum err
 decode_data(struct new_events *b, struct cloud_event *c)
 {
@@ -441,7 +441,7 @@ decode_data(struct new_events *b, struct cloud_event *c)
 		c->payload = buf_slice(&c->data);
 		return ERR_OK;
 	}
-	if (c->is_raw && c->content_type.n == 0) { /* nobody says what it is */
+	if (c->is_raw && c->content_type.n == 0) { /* its type is not given */
 		add_member(&c->kept, slice_str(BINARY), slice_str("true"));
 		return ERR_OK;
 	}
@@ -581,7 +581,7 @@ cloud_event_add(struct new_events *b, struct cloud_event *c, enum err e)
 	return e;
 }
 
-/* Where it stands is said, too, when it is refused. */
+/* If it is refused, the error names its location. */
 static enum err
 read_object(struct new_events *b, struct slice text, struct json_value v)
 {

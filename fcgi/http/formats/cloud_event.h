@@ -31,7 +31,7 @@ enum err cloud_event_read_batch(struct new_events *, struct slice text);
 struct cloud_event {
 	struct buf id, source, type, content_type;
 	struct buf kept;  /* attributes, as members of an object */
-	struct buf links; /* what says the same in other events' metadata */
+	struct buf links; /* the equivalent in other events' metadata */
 	struct buf data;  /* if it was encoded */
 	struct slice payload;
 	bool is_raw;    /* the payload is no JSON value that holds the data */
@@ -50,16 +50,15 @@ enum err cloud_event_set(struct new_events *, struct cloud_event *,
 enum err cloud_event_add(struct new_events *, struct cloud_event *, enum err);
 
 /*
- * What names a CloudEvent is its source and its id together; the store knows
- * events by GUIDs.  An id that is one stands for itself, as does that of any
- * other event; one that is none gets a GUID made of source and id.  Where the
- * stream knows another event by that, a second one is made: see
- * fcgi/http/formats/cloud_event_ids.h.  False: there is no memory.
+ * A CloudEvent is identified by source and id, a stored event by a GUID.  An id
+ * that is a GUID is used as it is; for any other, one is derived from source
+ * and id.  ids[1] is for when the stream has another event with the first: see
+ * cloud_event_ids.h.  False: out of memory.
  */
 bool cloud_name_ids(struct guid ids[2], struct slice source, struct slice id);
 
 /*
- * Add its source, a zero byte and its id, a GUID in its usual form.  Nothing if
+ * Add its source, a zero byte and its id, a GUID in canonical form.  Nothing if
  * it was not written as a CloudEvent.
  */
 void cloud_name_print(struct buf *, const struct event *);

@@ -22,11 +22,11 @@
  */
 #define MAX_TRIES 3
 
-#define POLL_MS 5 /* between two looks for what the master has */
+#define POLL_MS 5 /* between checks for what the master has */
 
 enum owner {
 	NOBODY, /* in the stream */
-	ITSELF, /* it is a repeat */
+	ITSELF, /* it is a retry */
 	ANOTHER
 };
 
@@ -54,7 +54,7 @@ print_name(struct buf *name, const struct new_event *ne)
 		cloud_name_print(name, &ev);
 }
 
-/* As cloud_event_print() tells of one that was not written as a CloudEvent. */
+/* As cloud_event_print() shows one that was not written as a CloudEvent. */
 static void
 print_other(struct buf *name, const char *url, const struct guid *id)
 {
@@ -148,20 +148,21 @@ assign_second(struct sent *s)
 static enum err
 assign_ids(struct sent *sent, size_t count, size_t *n)
 {
-	const struct sent *keeper = NULL;
+	const struct sent *claimant = NULL;
 	struct guid id = {{0}};
 	enum err e = ERR_OK;
 	size_t i;
 
 	qsort(sent, count, sizeof(*sent), compare_sent);
 	for (i = 0; i < count && e == ERR_OK; i++) {
-		if (keeper == NULL || guid_cmp(&id, &sent[i].event->id) != 0) {
-			keeper = &sent[i];
+		if (claimant == NULL ||
+		    guid_cmp(&id, &sent[i].event->id) != 0) {
+			claimant = &sent[i];
 			id = sent[i].event->id;
 		}
 		if (sent[i].owner != ANOTHER &&
 		    slice_eq(
-			buf_slice(&keeper->name), buf_slice(&sent[i].name)))
+			buf_slice(&claimant->name), buf_slice(&sent[i].name)))
 			continue;
 		e = assign_second(&sent[i]);
 		(*n)++;
@@ -212,7 +213,7 @@ resolve_all(struct request *r, size_t *n)
 	return e;
 }
 
-/* A GUID that stands twice among them makes an append ERR_INVALID. */
+/* A duplicate GUID among them makes an append ERR_INVALID. */
 static bool
 may_have_any(const struct append *a, enum err e)
 {

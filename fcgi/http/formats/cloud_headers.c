@@ -14,7 +14,7 @@
 #define TYPE   "CONTENT_TYPE="
 #define KIND   "datacontenttype"
 
-/* The first of three characters that say a byte: %2F. */
+/* The first of three characters that encode a byte: %2F. */
 static bool
 is_escape(struct slice s)
 {

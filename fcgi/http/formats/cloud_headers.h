@@ -1,6 +1,6 @@
 /*
- * cloud_headers - a CloudEvent whose attributes stand in headers, ce-type and
- * so on, and whose data is the body: its binary mode.
+ * cloud_headers - a CloudEvent whose attributes are in headers, ce-type and so
+ * on, and whose data is the body: its binary mode.
  */
 #ifndef FCGI_HTTP_FORMATS_CLOUD_HEADERS_H
 #define FCGI_HTTP_FORMATS_CLOUD_HEADERS_H

@@ -33,8 +33,7 @@ struct entry_style {
 	struct slice stream; /* that of the feed */
 	struct slice url;    /* its address, escaped */
 	enum embed embed;
-	struct slice group; /* if they are messages: the address of the consumer
-			       group that they are of */
+	struct slice group; /* of messages: their consumer group's address */
 	bool is_document;   /* it stands alone, not in a feed */
 };
 
@@ -115,8 +114,10 @@ bool entry_has_content(const struct entry *, const struct entry_style *);
 void entry_json_print(struct json_out *, const struct entry *,
     const struct entry_style *, struct template *);
 
-/* The object of event+json; and data as a value: itself if it is JSON, else as
- * a string. */
+/*
+ * The object of event+json; and data as a value: itself if it is JSON, else as
+ * a string.
+ */
 void entry_json_content(struct json_out *, const struct entry *);
 void entry_json_data(struct json_out *, const struct event *);
 

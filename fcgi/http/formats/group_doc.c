@@ -58,7 +58,7 @@ add_text(struct group_doc *d, const char *name, struct slice text)
 		json_out_string_member(&d->out, name, text);
 }
 
-/* A number, true or false, as it stands. */
+/* A number, true or false, without quotes. */
 static void
 add_bare(struct group_doc *d, const char *name, struct slice value)
 {
@@ -210,7 +210,7 @@ add_places(struct group_doc *d, const struct status *s)
 	add_number(d, "lastKnownEventNumber", s->known);
 }
 
-/* What the reference does not tell. */
+/* Members that the reference does not have. */
 static void
 add_more(struct group_doc *d, const struct status *s)
 {

@@ -1,5 +1,5 @@
 /*
- * group_doc - what is told of consumer groups, in JSON or XML.
+ * group_doc - documents about consumer groups, in JSON or XML.
  *
  * Members and their order are the reference's; JSON has a few more.
  */
@@ -43,7 +43,7 @@ void group_doc_end_page(struct group_doc *, const struct group_doc_page *);
 /* A document that is one string. */
 void group_doc_string(struct group_doc *, const char *word);
 
-/* What came of a command: the reference's name for it, and a sentence. */
+/* The result of a command: the reference's name for it, and a sentence. */
 void group_doc_result(
     struct group_doc *, const char *result, const char *reason);
 

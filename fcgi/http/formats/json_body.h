@@ -10,7 +10,7 @@ struct request;
 
 /*
  * Whether the body that has been read is JSON, or empty.  If not, the request
- * fails with the place and the cause.
+ * fails with the error's line, column and cause.
  */
 bool json_body_check(struct request *);
 

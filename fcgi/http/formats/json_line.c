@@ -22,7 +22,7 @@ print_int(struct buf *b, const char *name, int64_t n)
 	buf_add_int(b, n);
 }
 
-/* In a string of JSON no control character can stand. */
+/* A JSON string cannot contain a control character. */
 static void
 print_json(struct buf *b, struct slice json)
 {
@@ -43,7 +43,7 @@ print_bytes(struct buf *b, const char *name, struct slice bytes)
 	json_out_base64(b, bytes);
 }
 
-/* Which looks like text, or like nothing, where it stands as it is. */
+/* Printed verbatim, it would look like text or like nothing. */
 static bool
 is_string_or_null(struct slice json)
 {
@@ -54,10 +54,7 @@ is_string_or_null(struct slice json)
 	return i < json.n && (json.p[i] == '"' || json.p[i] == 'n');
 }
 
-/*
- * Whether an append of what the line says would store other bytes, or take text
- * for JSON.
- */
+/* Whether appending the line would store other bytes, or text as JSON. */
 static bool
 is_lossy(struct slice s, bool is_json)
 {
@@ -72,11 +69,11 @@ struct part {
 	const char *name;
 	struct slice text;
 	bool is_json;
-	bool is_exact;   /* its bytes can be told from the line */
-	bool with_bytes; /* they stand in it in any case */
+	bool is_exact;   /* its bytes can be recovered from the line */
+	bool with_bytes; /* they are printed in any case */
 };
 
-/* Whether an append of the line will take it for bytes. */
+/* Whether an append of the line will treat it as bytes. */
 static bool
 print_part(struct buf *b, const struct part *p)
 {

@@ -1,9 +1,9 @@
 /*
  * json_line - an event as one line of JSON.
  *
- * See docs/api/reading.md.  Data and metadata that are JSON stand as they were
- * sent, but for line breaks between their tokens: these are blanks.  Bytes that
- * are no text stand as Base64, under another name.
+ * See docs/api/reading.md.  Data and metadata that are JSON appear as they were
+ * sent, except that line breaks between tokens become blanks.  Bytes that are
+ * not text appear as Base64, under another name.
  */
 #ifndef FCGI_HTTP_FORMATS_JSON_LINE_H
 #define FCGI_HTTP_FORMATS_JSON_LINE_H
@@ -17,7 +17,8 @@ struct page;
 
 /*
  * The event that the entry shows, which has this number in its feed.  is_exact:
- * where an append of the line would store other bytes, these stand in it too.
+ * where an append of the line would store other bytes, it includes the bytes
+ * too.
  */
 void json_line_print(
     struct buf *, const struct entry *, int64_t number, bool is_exact);

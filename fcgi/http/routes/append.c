@@ -257,8 +257,9 @@ post_events(struct request *r, const struct posted *w)
 		return;
 	b->is_metadata = w->default_type != NULL;
 	if ((e = read_events(r, w, b)) == ERR_OK && b->n > 0) {
-		/* Each event of a repeat is looked up, see
-		 * fcgi/http/formats/cloud_event_ids.h. */
+		/*
+		 * Each event of a repeat is looked up, see cloud_event_ids.h.
+		 */
 		r->pending->replies_slowly =
 		    sent_cloud_events(r) && b->n > MOST_AT_ONCE;
 		pending_defer_append(r,

@@ -70,7 +70,7 @@ try_source(struct txn *tx, struct search *s, const struct stream *st,
 	return e;
 }
 
-/* Look at the events that end the range; fewer if they are large. */
+/* Scan the events that end the range; fewer if they are large. */
 static enum err
 try_page(struct txn *tx, struct search *s, const struct stream *st)
 {
@@ -153,7 +153,7 @@ find_place(struct request *r, struct slice stream, int64_t *after)
 {
 	struct search s = {.request = r, .stream = stream};
 	struct slice text = slice("", 0);
-	struct index_name index; /* where an event may stand more than once */
+	struct index_name index; /* where an event may occur more than once */
 	bool is_id =
 	    uri_query_last(&r->uri, "lastEventId", &text) && text.n > 0;
 
@@ -181,10 +181,10 @@ shows_any(struct page *pg)
 }
 
 /*
- * Read on until there is something to show: to an answer without events the
+ * Read on until there is something to show: after a response without events the
  * client would come back from the same place.  But a filter may pass over any
- * number of events: then the answer's link leads on.  False: the reply says why
- * not.
+ * number of events: then the response's link leads on.  False: the reply says
+ * why not.
  */
 static bool
 read_shown(struct request *r, struct subscriber *f)

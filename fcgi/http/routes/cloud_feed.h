@@ -1,6 +1,6 @@
 /*
  * cloud_feed - a feed that is polled for its next events, as http-feeds.org
- * describes it: a batch of CloudEvents behind lastEventId.
+ * describes it: a batch of CloudEvents after lastEventId.
  *
  * See docs/cloudevents.md.
  */

@@ -1,5 +1,5 @@
 /*
- * erase - /admin/erase: taking the data out of events.
+ * erase - /admin/erase: removing the data from events.
  */
 #include "config.h"
 

@@ -1,7 +1,7 @@
 /*
  * export - /admin/export/...: what the store has, as lines of an export.
  *
- * Another node reads them to take all over: see docs/moving-in.md.
+ * Another node reads them to migrate: see docs/moving-in.md.
  */
 #include "config.h"
 

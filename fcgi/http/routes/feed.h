@@ -25,7 +25,7 @@ struct feed_query {
 	bool forward;
 	bool at_head;       /* from the newest event backward */
 	int64_t from;       /* else: the first place */
-	bool is_from_atom;  /* see reading.h */
+	bool is_from_atom;  /* see feed_read.h */
 	int64_t count;      /* 0: FEED_DEFAULT_COUNT */
 	bool of_metadata;   /* asked for as such, not by its stream's name */
 	bool by_expression; /* it is /streams/$all/filtered */

@@ -11,9 +11,8 @@ struct request;
 struct task;
 
 /*
- * Have a task carried out, all of it, for who asks.  Its group's stream and
- * name are the request's args.  Returns what came of it: see task.h and
- * submit_change().
+ * Execute a whole task with the caller's rights.  Its group's stream and name
+ * are the request's args.  Returns its result: see task.h and submit_change().
  */
 enum err group_reply_run(struct request *, struct task *);
 

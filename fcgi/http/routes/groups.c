@@ -1,6 +1,6 @@
 /*
  * groups - /subscriptions/<stream>/<name>: consumer groups, and the messages
- * that their consumers are handed and answer for.
+ * that their consumers fetch and acknowledge.
  */
 #include "config.h"
 
@@ -31,12 +31,12 @@
 #define MAX_SETTINGS 65536 /* bytes */
 
 /*
- * How long a thread looks for a message where the group's filter leaves much
- * out: for who does not wait, and for who does.
+ * How long a thread searches for a message when the group's filter skips many
+ * events: for a client that does not wait, and for one that does.
  */
-#define POLL_MS      1000
-#define FAST_POLL_MS 100
-#define MAX_AFTER_S  (TASK_MAX_MS / 1000)
+#define SEARCH_MS       1000
+#define SHORT_SEARCH_MS 100
+#define MAX_AFTER_S     (TASK_MAX_MS / 1000)
 
 /* mod_fcgid makes a redirect of a 200 with Location, so it names another. */
 static void
@@ -316,7 +316,7 @@ print_all(struct buf *b, const char *path, struct page *pg)
 	buf_add_char(b, '\0');
 }
 
-/* The newest stands first, so links to answer for all name them backwards. */
+/* The newest comes first, so links to ack or nack all name them backwards. */
 static void
 print_feed(struct request *r, struct feed *f, const struct task *t)
 {
@@ -403,7 +403,7 @@ fetch_messages(struct request *r, int64_t count)
 	poll_look(r, source_wakes(t.stream));
 	poll_look_also(r, task_parked_stream(&t));
 	e = consume_fetch(
-	    r->server->store, &t, o.poll_s > 0 ? FAST_POLL_MS : POLL_MS);
+	    r->server->store, &t, o.poll_s > 0 ? SHORT_SEARCH_MS : SEARCH_MS);
 	if (e == ERR_OK && page_count(t.page) == 0 && o.poll_s > 0 &&
 	    poll_wait_or_look(r, o.poll_s, t.wait_ms))
 		return;
@@ -466,7 +466,7 @@ read_ids(struct request *r, struct task *t, struct slice text)
 	return true;
 }
 
-/* Whatever became of the messages; but who may not answer is told so. */
+/* Whatever became of the messages, unless the caller lacks the right. */
 static void
 reply_accepted(struct request *r, enum err e)
 {
@@ -524,7 +524,7 @@ nack_messages(struct request *r)
 		    r, ERR_INVALID, "\"after\" must be a number of seconds.");
 }
 
-/* Another word in the place of a number. */
+/* Another word instead of a number. */
 static void
 no_count(struct request *r)
 {

@@ -33,11 +33,11 @@
 struct live_feed {
 	struct subscriber subscriber; /* first, so each leads to the other */
 	int64_t reported;             /* the place that the client knows */
-	bool has_caught_up;           /* the client has been told so */
+	bool has_caught_up;           /* that has been reported */
 };
 
 /*
- * What the client says of its place.  A polyfill of EventSource adds it to the
+ * The place that the client sends.  A polyfill of EventSource adds it to the
  * query, since a header would need a preflight, even if it did so before.
  */
 static struct slice
@@ -181,7 +181,7 @@ print_page(struct request *r, struct subscriber *s)
 }
 
 /*
- * False: the response is complete.  A client that gets no place to wait in is
+ * False: the response is complete.  A client that gets no slot to wait in is
  * sent the first page, and reconnects for more.
  */
 static bool

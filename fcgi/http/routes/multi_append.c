@@ -101,8 +101,8 @@ sum_up(const struct append *a)
 }
 
 /*
- * Answer with what was written.  A repeat is answered as the first request was,
- * so that who goes on from the versions told does not pass over what others
+ * Reply with what was written.  A retry gets the first request's response, so
+ * that a client that continues from those versions does not skip what others
  * wrote since.
  */
 static void
@@ -132,7 +132,7 @@ print_known(struct json_out *o, const struct append *a)
 	json_out_int_member(o, "eventNumber", a->first);
 }
 
-/* A message that is not this reader's to answer for any more. */
+/* A message that this consumer can no longer acknowledge. */
 static void
 print_missing(struct json_out *o, const struct task *t)
 {
@@ -242,7 +242,7 @@ reply_failed(struct request *r)
 
 /*
  * A message to another node has one identity for all appends.  If this node was
- * not the master, that was the maker's, who may lack the right to streams that
+ * not the master, that was the owner's, who may lack the right to streams that
  * projections have to themselves: nothing is wrong then with the others.
  */
 static void
@@ -319,7 +319,7 @@ check_headers(struct request *r, struct write_options *o)
 		       "body."));
 }
 
-/* Let an append of a list and the first one change places. */
+/* Swap an append of a list with the first one. */
 static void
 put_first(struct append *first, struct append *a)
 {
@@ -334,7 +334,7 @@ put_first(struct append *first, struct append *a)
 }
 
 /*
- * Give each append the rights that it is judged by.  False: some cannot be a
+ * Give each append the rights that it is checked with.  False: some cannot be a
  * projection's, and the reply says so.
  */
 static bool

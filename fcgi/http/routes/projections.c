@@ -40,7 +40,7 @@ begin_reply(struct request *r)
 	r->http->content_type = "application/json; charset=utf-8";
 }
 
-/* Of the server's own, $ stands as it is, as the reference has it. */
+/* In a built-in one's name, $ is not escaped, as in the reference. */
 static void
 add_name(struct buf *url, struct slice name)
 {
@@ -178,7 +178,7 @@ print_statistics(
 	return e;
 }
 
-/* Say how far it was; the state is at least as new. */
+/* Report its position; the state is at least as new. */
 static enum err
 add_position(struct request *r, const struct projection *p)
 {
@@ -421,7 +421,7 @@ check_signed_in(struct request *r)
 		   "do.");
 }
 
-/* Pass on what rill-projector says to a question, which is dropped. */
+/* Forward rill-projector's response to a request, which is released. */
 static void
 reply_outcome(struct request *r, json_t *request)
 {
@@ -516,7 +516,7 @@ reply_created(struct request *r, struct slice name)
 	buf_add_str(h, "\r\n");
 }
 
-/* The path says of which kind, the query more, and the body is its source. */
+/* The path gives its mode, the query its options, and the body its source. */
 static void
 create_projection(struct request *r)
 {

@@ -4,7 +4,7 @@
  * Each file of handlers ends with a table of resources, which routes.c lists.
  * To add a path, add a row there, and describe it in docs/http-api.md and
  * fcgi/openapi.json.  A handler returns with a complete response or a failure
- * (see failure.h), or leaves a write or a wait behind.
+ * (see failure.h), or with a deferred write or a wait.
  */
 #ifndef FCGI_HTTP_ROUTES_ROUTES_H
 #define FCGI_HTTP_ROUTES_ROUTES_H
@@ -24,22 +24,21 @@ struct resource_method {
 };
 
 /*
- * Rows of the tables.  The answer to an append says all by its status, so any
- * Accept will do.  ASK() is a GET that only the master answers.
+ * Rows of the tables.  The status is all of an append's response, so any Accept
+ * will do.  ASK() is a GET that only the master answers.
  */
 #define RESOURCE_ROW(...)   \
 	{                   \
 		__VA_ARGS__ \
 	}
-#define GET(gives, f)    RESOURCE_ROW("GET", NULL, gives, f, HANDLER_READS)
-#define ASK(gives, f)    RESOURCE_ROW("GET", NULL, gives, f, HANDLER_WAITS)
-#define APPEND(takes, f) RESOURCE_ROW("POST", takes, takes, f, HANDLER_APPENDS)
-#define POST(takes, gives, f) \
-	RESOURCE_ROW("POST", takes, gives, f, HANDLER_WAITS)
+#define GET(out, f)      RESOURCE_ROW("GET", NULL, out, f, HANDLER_READS)
+#define ASK(out, f)      RESOURCE_ROW("GET", NULL, out, f, HANDLER_WAITS)
+#define APPEND(in, f)    RESOURCE_ROW("POST", in, in, f, HANDLER_APPENDS)
+#define POST(in, out, f) RESOURCE_ROW("POST", in, out, f, HANDLER_WAITS)
 
-#define PUT(takes, gives, f) RESOURCE_ROW("PUT", takes, gives, f, HANDLER_WAITS)
+#define PUT(in, out, f) RESOURCE_ROW("PUT", in, out, f, HANDLER_WAITS)
 
-#define DELETE(gives, f) RESOURCE_ROW("DELETE", NULL, gives, f, HANDLER_WAITS)
+#define DELETE(out, f) RESOURCE_ROW("DELETE", NULL, out, f, HANDLER_WAITS)
 
 #define RESOURCE_MAX_METHODS 4
 

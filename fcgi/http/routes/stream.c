@@ -180,8 +180,10 @@ print_cloud_event(struct request *r, const struct entry *e)
 	if (r->http->wanted.type != MEDIA_CLOUD_BINARY)
 		return false;
 	r->http->content_type = NULL; /* it is among the headers */
-	/* Whoever may write events must not have pages and scripts of theirs at
-	 * the address of the node: a browser gives this one no rights there. */
+	/*
+	 * Whoever may write events must not have pages and scripts of theirs at
+	 * the address of the node: a browser gives this one no rights there.
+	 */
 	reply_header(&r->reply, "Content-Security-Policy", "sandbox");
 	reply_header(&r->reply, "X-Content-Type-Options", "nosniff");
 	cloud_headers_print(&r->reply.headers, e, source);

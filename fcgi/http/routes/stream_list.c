@@ -45,7 +45,7 @@ refuse_token(struct request *r)
 	    "place must be taken from a next link returned by this store.");
 }
 
-/* One of two words; the first if there is none.  False: the reply says no. */
+/* One of two words, by default the first.  False: the request has failed. */
 static bool
 read_choice(struct request *r, const char *const words[3], bool *is_second)
 {

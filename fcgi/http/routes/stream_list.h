@@ -1,14 +1,12 @@
 /*
- * stream_list - the answer to which streams there are.
- *
- * See docs/api/streams.md.
+ * stream_list - the list of streams.  See docs/api/streams.md.
  */
 #ifndef FCGI_HTTP_ROUTES_STREAM_LIST_H
 #define FCGI_HTTP_ROUTES_STREAM_LIST_H
 
 struct request;
 
-/* Answer with a page of them, by name: the reply is complete, or it waits. */
+/* Reply with a page of them, by name: the reply is complete, or it waits. */
 void stream_list_serve(struct request *);
 
 #endif

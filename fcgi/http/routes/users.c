@@ -218,8 +218,7 @@ show_account(struct request *r)
 	account_free(&a);
 }
 
-/* Who the caller is, even without an account: the groups are its other roles.
- */
+/* Who the caller is, even without an account; groups are its other roles. */
 static void
 show_login(struct request *r)
 {

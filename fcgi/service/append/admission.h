@@ -1,7 +1,7 @@
 /*
  * admission - what an append is checked for while it is still arriving.
  *
- * The writer judges every append when it is complete.  These checks only keep
+ * The writer checks every append when it is complete.  These checks only keep
  * the worker from holding one that is going to be refused.
  */
 #ifndef FCGI_SERVICE_APPEND_ADMISSION_H
@@ -31,8 +31,8 @@ size_t admission_max_event(const struct request *);
 size_t admission_max_append(const struct request *);
 
 /*
- * The longest message of an append that is decoded, in bytes.  It leaves room
- * for what surrounds the events, and for naming an event that is too large.
+ * The maximum size of an append's message, in bytes.  It leaves space for what
+ * surrounds the events, and for naming an event that is too large.
  */
 size_t admission_max_message(const struct conf *);
 

@@ -1,7 +1,7 @@
 /*
  * append - which streams can be written to, and why an append was refused.
  *
- * fcgi/service/pending_write.h and batch.h take appends to the store.
+ * fcgi/service/pending_write.h and batch.h pass appends to the store.
  */
 #ifndef FCGI_SERVICE_APPEND_APPEND_H
 #define FCGI_SERVICE_APPEND_APPEND_H
@@ -49,8 +49,8 @@ void append_fail(struct request *, const struct append *, enum err);
 
 /*
  * The same for a multi-stream append, which can also fail with ERR_STREAM_TWICE
- * and ERR_SOFT_DELETED.  Returns the append at fault, or NULL if the error is
- * not about one.
+ * and ERR_SOFT_DELETED.  Returns the append that failed, or NULL if the error
+ * is not about one.
  */
 const struct append *append_fail_list(
     struct request *, const struct append *, enum err);

@@ -31,7 +31,7 @@
 /* How long the call is served before others have their turn. */
 #define TURN_MS 50
 
-/* The largest append that the call's own thread writes. */
+/* The maximum size of an append that the call's own thread writes. */
 #define LONE_BYTES ((size_t)1 << 20)
 
 #define POLL_MS 10 /* whether there is a master again */
@@ -85,7 +85,7 @@ on_done(void *arg, enum err e)
 		eventfd_write(b->fd, 1);
 }
 
-/* Take the appends that the writer has finished, oldest first. */
+/* Collect the appends that the writer has finished, oldest first. */
 static struct batch_append *
 collect_done(struct batch_call *b)
 {
@@ -192,7 +192,7 @@ is_lone(const struct batch_call *b)
 
 /*
  * Whether the first complete append has found no master, and is to be tried
- * again with those behind it.  They wait here, where their deadlines can pass,
+ * again with those after it.  They wait here, where their deadlines can pass,
  * until the write timeout is over.
  */
 static bool
@@ -357,7 +357,7 @@ timeout_ms(const struct batch_call *b)
 
 /*
  * Wait for results, or if it listens for the client's next message, and send
- * the results that there are.  False: the client has no room for more.
+ * the results that there are.  False: the client can accept no more.
  */
 static bool
 await_results(struct batch_call *b, struct request *r, bool listens)

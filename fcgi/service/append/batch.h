@@ -33,7 +33,7 @@ struct batch_append {
 	bool is_open;     /* more messages are to come */
 	bool is_admitted; /* the caller's right was checked in advance */
 	bool was_tried;
-	bool is_async;    /* to the writer, without a thread waiting for it */
+	bool is_async;    /* submitted without a thread waiting for it */
 	bool is_late;     /* it was not tried, or not again, for its deadline */
 	bool has_reply;   /* at its deadline; the writer may still have it */
 	enum err written; /* the writer's result, on its way to the call */

@@ -26,8 +26,7 @@ struct batch_call {
 
 	struct batch_list open; /* parts of these are still to come */
 	size_t nopen;
-	int64_t
-	    stalls_ms; /* when to give up what the client has not finished */
+	int64_t stalls_ms;            /* when to give up unfinished input */
 	struct batch_append *current; /* that the last message was for */
 	bool has_peeked;              /* at the message that is arriving */
 
@@ -37,24 +36,21 @@ struct batch_call {
 	size_t submitted;      /* given to the writer and not yet taken back */
 	_Atomic(struct batch_append *) done; /* by the writer, newest first */
 	/*
-	 * The store was away too long for a submitted append.  Those behind it
-	 * then fail too: the call may end before its client has heard of that
+	 * The store was away too long for a submitted append.  Those after it
+	 * then fail too: the call may end before its client has learnt of that
 	 * one, and they would have overtaken its retry.
 	 */
 	atomic_bool has_outage;
 	int fd;
-	uint64_t unsignalled; /* lists taken from done before fd said so */
+	uint64_t unsignalled; /* lists collected before fd signalled them */
 };
 
 void batch_list_remove(struct batch_list *, struct batch_append *);
 
-/* Whether the call may take another message. */
+/* Whether the call may receive another message. */
 bool batch_has_space(const struct batch_call *);
 
-/*
- * Take the messages that have arrived, while there is room.  False: there will
- * be no more.
- */
+/* Receive the messages that there is space for.  False: no more will come. */
 bool batch_receive(struct batch_call *);
 
 #endif

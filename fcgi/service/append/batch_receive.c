@@ -73,7 +73,7 @@ batch_append_begin(struct batch_call *b, const struct identity *who,
     const struct guid *id, struct slice name)
 {
 	size_t size = b->codec->append_size,
-	       all = size + (MIN(name.n, STREAM_MAX_NAME));
+	       all = size + MIN(name.n, STREAM_MAX_NAME);
 	struct batch_append *a = xcalloc(1, all);
 	const char *why;
 
@@ -227,8 +227,8 @@ screen_message(struct batch_call *b)
 }
 
 /*
- * A message could not be received, and the request has failed.  If it can be
- * told which append the message is for, only that one fails.
+ * A message could not be received, and the request has failed.  If it is known
+ * which append the message is for, only that one fails.
  */
 static enum received
 drop_message(struct batch_call *b)
@@ -278,7 +278,7 @@ receive_message(struct batch_call *b)
 }
 
 /*
- * All that the client has sent has been taken.  Give up what it has stopped
+ * All that the client has sent has been consumed.  Give up what it has stopped
  * sending; a message that is on its way may be for any open append.  False: the
  * request has failed.
  */

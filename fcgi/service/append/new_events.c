@@ -14,8 +14,7 @@
 #include "lib/json/json.h"
 #include "store/events/tag.h"
 
-/* Beside its record: malloc()'s header, and its places in a list that doubles.
- */
+/* Beside its record: malloc()'s header, and slots in a list that doubles. */
 #define EVENT_OVERHEAD (16 + 2 * sizeof(struct new_event))
 
 struct new_events

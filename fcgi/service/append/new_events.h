@@ -23,7 +23,7 @@ struct request;
 struct new_events {
 	struct new_event *events;
 	size_t n;
-	size_t size;                   /* events there is room for */
+	size_t size;                   /* capacity, in events */
 	size_t bytes;                  /* of their types, data and metadata */
 	struct input_cost cost;        /* for the memory that they take */
 	size_t max_event_bytes;        /* in: data and metadata together */

@@ -152,7 +152,7 @@ projection_set_owner(const struct request *r, json_t *definition)
 	json_object_set_new(definition, "runAs", print_for_older_nodes(r));
 }
 
-/* Whether it says of nobody, or of an account that cannot act any more. */
+/* Whether it names nobody, or an account that can no longer act. */
 static bool
 is_ownerless(const struct request *r, const json_t *definition)
 {

@@ -1,5 +1,5 @@
 /*
- * owner - who made a projection, and what follows from that.
+ * owner - who owns a projection, and what follows from that.
  *
  * A definition keeps it as three texts: "maker", as
  * fcgi/auth/projection_owner.h has it, "login", for people, and "runAs", in
@@ -38,18 +38,18 @@ enum err projection_check_reader(const struct request *, const struct json_t *);
  */
 enum err projection_take_over(const struct request *, struct json_t *);
 
-/* Note whoever asks as the maker of a definition. */
+/* Record the caller as the owner of a definition. */
 void projection_set_owner(const struct request *, struct json_t *definition);
 
 /*
- * The same if who made it asks, and came by ES-TrustedAuth: there is no account
- * that tells his groups of now.  Or if a member of $admins may adopt it, asks,
- * and it says of nobody, or of an account that cannot act any more.
+ * The same if the caller is the owner and came by ES-TrustedAuth, so that no
+ * account has their current groups.  Also if may_adopt, the caller is in
+ * $admins, and the definition names nobody, or an account that cannot act.
  */
 void projection_renew_owner(
     const struct request *, struct json_t *definition, bool may_adopt);
 
-/* Who asks, for rill-projector; the caller drops it. */
+/* The client as an owner, for rill-projector; the caller releases it. */
 struct json_t *projection_caller(const struct request *);
 
 #endif

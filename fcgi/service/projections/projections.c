@@ -535,7 +535,7 @@ struct restart {
 	enum err outcome;
 };
 
-/* A projection_change_f.  rill-projector starts one anew at each version. */
+/* A projection_change_f.  rill-projector restarts it at each version. */
 static enum err
 count_start(json_t *definition, void *arg)
 {

@@ -1,8 +1,8 @@
 /*
- * projections - making, changing, stopping and deleting projections.
+ * projections - creating, changing, stopping and deleting projections.
  *
  * That is for members of $admins and $ops; of a transient projection, which
- * writes nothing, for everybody who has an account.  The server's own are
+ * writes nothing, for everybody who has an account.  The built-in ones are
  * indexes, which a command cannot stop: it changes only their status.  Their
  * source says how events are indexed, and only $admins change it.
  *
@@ -54,8 +54,8 @@ bool projections_may_create(struct request *, enum projection_mode);
 
 /*
  * The name of a new projection: the one asked for, or if that is empty a new
- * GUID in room.  A continuous one must be given a name.  Empty: the request has
- * failed.
+ * GUID in scratch.  A continuous one must be given a name.  Empty: the request
+ * has failed.
  */
 struct slice projections_name(struct request *, enum projection_mode,
     struct slice requested, char scratch[GUID_TEXT_LEN + 1]);
@@ -71,7 +71,7 @@ bool projections_may_change(struct request *, struct slice name);
 /*
  * Replace the source, and unless emits is NULL set whether it may emit.  State
  * and position stay, so old events are not read again; but a projection that
- * has completed begins anew, unless its dialect is "eventstore4".
+ * has completed starts over, unless its dialect is "eventstore4".
  */
 bool projections_set_source(struct request *, struct slice name,
     const struct projection_source *, const bool *emits);
@@ -104,8 +104,8 @@ bool projections_restart(struct request *);
 bool projections_delete(struct request *, struct slice name, bool with_emitted);
 
 /*
- * Ask rill-projector; the question is released.  Returns the wanted member of
- * the answer, which the caller releases.
+ * Ask rill-projector; the request is released.  Returns the wanted member of
+ * the response, which the caller releases.
  */
 struct json_t *projections_ask(
     struct request *, struct json_t *request, const char *wanted);

@@ -25,7 +25,7 @@ bool projection_is_builtin(struct slice name);
 /* The status of a projection. */
 struct projection_status {
 	struct slice name;
-	bool is_builtin; /* built in */
+	bool is_builtin;
 	int64_t version, epoch;
 	struct slice mode, status;
 	struct slice reason;   /* why it does not run */
@@ -50,7 +50,7 @@ struct projection_visitor {
 /* A projection that the client may see. */
 struct projection_view {
 	struct slice name;
-	bool is_builtin; /* built in */
+	bool is_builtin;
 	struct projection projection;
 };
 

@@ -31,7 +31,7 @@ may_list(const struct request *r)
 		   c->permissions == CONF_PERMISSIONS_RILL);
 }
 
-/* Returns the room for its figures.  NULL: it is not listed. */
+/* Returns the array for its figures.  NULL: it is not listed. */
 static double *
 add_item(struct walk *w, struct inventory_list *list, struct slice name,
     struct slice stream)

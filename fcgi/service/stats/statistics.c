@@ -19,7 +19,7 @@ statistics_may_read(struct request *r)
 		   "Only members of $admins and $ops can read this.");
 }
 
-/* Returns the room for the value. */
+/* Returns the buffer for the value. */
 static char *
 add_statistic(
     struct statistics *s, const char *key, const char *title, bool is_text)

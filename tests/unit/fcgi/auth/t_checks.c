@@ -143,8 +143,10 @@ of_the_same_credential_one_goes_in(void **state)
 	struct crowd c = {.checks = checks_new(1, 0)};
 
 	(void)state;
-	/* All keys are equal, and that of who is inside as well.  Who comes
-	 * late may go in by itself. */
+	/*
+	 * All keys are equal, and that of who is inside as well.  Who comes
+	 * late may go in by itself.
+	 */
 	run_behind(&c, &c.keys[0], 0);
 	assert_int_equal(count(&c, CHECKS_FULL), 0);
 	assert_int_equal(

@@ -14,7 +14,7 @@
 
 #define ID "fbf4a1a1-b4a3-4dfe-a01f-ec52c34e16e7"
 
-/* What xml_in makes of an event's data, and a tree of its XML. */
+/* What in.h makes of an event's data, and a tree of its XML. */
 static void
 data_is(const char *element, const char *expected, unsigned int flags)
 {
