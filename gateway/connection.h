@@ -68,8 +68,9 @@ struct connection_ends connection_ends_of(
     const uv_tcp_t *, const struct port *);
 
 /*
- * Take a header off a connection's first bytes, as its rule says.  Without one
- * the result is PROXY_MALFORMED if it is required, and otherwise PROXY_ABSENT.
+ * Parse a header from a connection's first bytes, as its rule says.  Without
+ * one the result is PROXY_MALFORMED if it is required, and otherwise
+ * PROXY_ABSENT.
  */
 enum proxy_found connection_parse_header(
     struct connection_ends *, struct slice *rest);

@@ -41,7 +41,7 @@ bool network_read(struct network *, struct slice text);
 
 bool network_has(const struct network *, const struct address *);
 
-/* From what the system says, and for it. */
+/* Convert from and to the system's form. */
 struct endpoint endpoint_of(const struct sockaddr_storage *);
 struct sockaddr_storage endpoint_socket_address(const struct endpoint *);
 

@@ -6,7 +6,7 @@
 #include "lib/clock.h"
 #include "lib/net/fastcgi.h"
 
-/* A connection that holds more of all room gets none of its last half. */
+/* A connection that holds more of the capacity gets none of its last half. */
 #define MODEST_SHARE 16 /* the 16th part */
 
 /* Listeners, idle connections to workers and the like. */
@@ -15,7 +15,7 @@
 static uint64_t
 count_usable_files(const struct gateway *g)
 {
-	return g->max_files - (MIN(g->max_files / 2, OTHER_FILES));
+	return g->max_files - MIN(g->max_files / 2, OTHER_FILES);
 }
 
 /*

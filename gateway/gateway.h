@@ -18,7 +18,7 @@
 
 #define GATEWAY_NO_FILES "The gateway has reached its limit of open files."
 
-/* The memory for large answers to TCP clients: see tcp/reservation.h. */
+/* The memory for large responses to TCP clients: see tcp/call.h. */
 struct reservations {
 	uint64_t bytes; /* that are granted */
 	TAILQ_HEAD(reservation_queue, tcp_call) queue;
@@ -41,15 +41,15 @@ struct gateway {
 	struct worker_pool web_server; /* see http2/web_ui.h */
 	struct metrics metrics;
 	struct reservations reservations;
-	uint64_t max_unread; /* bytes of requests, and as many of answers */
+	uint64_t max_unread; /* bytes of requests; as many of responses */
 	uint64_t max_files;  /* that may be open */
 	TAILQ_HEAD(connection_list, connection) connections; /* oldest first */
-	struct log_burst failures; /* that clients were told of */
+	struct log_burst failures; /* that were reported to clients */
 	struct log_burst limits;   /* that were reached */
 	struct log_burst tls_failures;
 	uint32_t first_id, last_id; /* of requests that came without one */
 	uint64_t last_tcp_id;       /* see protocol/relay.h */
-	struct buf message;         /* room to put one together */
+	struct buf message;         /* scratch space to build one */
 };
 
 /* Count and log that it was reached. */
@@ -57,7 +57,7 @@ void gateway_record_limit(struct gateway *, enum limit);
 
 /*
  * Whether a connection that holds so many bytes of requests may have more.  If
- * not, that is counted and logged.  Answers never take this room.
+ * not, that is counted and logged.  Responses never use this capacity.
  */
 bool gateway_has_space(struct gateway *, size_t held, size_t more);
 
@@ -65,10 +65,10 @@ bool gateway_has_space(struct gateway *, size_t held, size_t more);
 bool gateway_has_files(const struct gateway *);
 
 /*
- * Add to the parameters that an asker is writing to its worker.  If its kind of
- * call has used up its share of the open files, they get RILL_FILE_LIMIT, with
- * the limit as the value.  Only the worker can tell whether the call would stay
- * open, and it then refuses such a one.
+ * Add to the parameters that a request is writing to its worker.  If its kind
+ * of call has used up its quota of the open files, they get RILL_FILE_LIMIT,
+ * with the limit as the value.  Only the worker can tell whether the call would
+ * stay open, and it then refuses such a one.
  */
 void gateway_add_file_limit(const struct gateway *, struct upstream_request *);
 

@@ -12,7 +12,7 @@
 /*
  * So many checks find nothing new if the web server has nothing to add: more
  * where it has not begun to answer.  Time alone would not tell: where the
- * machine stands still, the answer may be here and not be read yet.
+ * machine stands still, the response may be here and not be read yet.
  */
 #define QUIET_CHECKS  2
 #define SILENT_CHECKS 8
@@ -25,11 +25,11 @@
 /* One of the two connections of a proxy. */
 struct proxy_side {
 	uv_stream_t *stream;
-	struct output_buffer output; /* what the other has said */
+	struct output_buffer output; /* what the other side has sent */
 	struct http1_proxy *proxy;
 	struct proxy_side *other;
-	bool has_ended;    /* it says nothing more */
-	bool is_shut;      /* that the other says nothing more */
+	bool has_ended;    /* it sends nothing more */
+	bool is_shut;      /* the other side's end was forwarded to it */
 	bool write_failed; /* it takes nothing more */
 	uv_shutdown_t end;
 };
@@ -41,8 +41,8 @@ struct http1_proxy {
 	uv_pipe_t pipe; /* to the web server */
 	unsigned int nopen;
 	unsigned int nquiet; /* checks since a side took something */
-	bool has_response;   /* the web server was the last to say something */
-	int64_t shut_ms;     /* when a side was told of the other's end */
+	bool has_response;   /* the web server was the last to send */
+	int64_t shut_ms;     /* when one side's end was forwarded */
 };
 
 static void
@@ -79,11 +79,10 @@ on_shutdown(uv_shutdown_t *end, int status)
 }
 
 /*
- * A client whose end has come may only have said all.  lighttpd 1.4.69 would
- * break an answer off that is on its way to it, and where that ends only the
- * two know.  So it hears of the end when it has said nothing for a moment:
- * then the client has its answer, or is taken to be gone, and what waits for it
- * ends.
+ * A client's EOF may be only a half-close.  lighttpd 1.4.69 would abort a
+ * response in progress, and only those two know where that ends.  So the EOF is
+ * forwarded when lighttpd has been silent for a moment: then the client has its
+ * response, or is presumed gone, and what waits for it ends.
  */
 static bool
 may_forward_end(const struct proxy_side *side)
@@ -96,7 +95,7 @@ may_forward_end(const struct proxy_side *side)
 		   p->nquiet >= checks);
 }
 
-/* Once a side has all that the other has said, and it has ended, it is told. */
+/* Forward a side's end once the other has all that it sent. */
 static void
 forward_end(struct proxy_side *side)
 {

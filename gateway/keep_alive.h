@@ -17,7 +17,7 @@ struct keep_alive_limits {
 struct keep_alive {
 	int64_t alive_ms; /* when the client last spoke, or was seen to read */
 	int64_t pinged_ms;
-	bool is_pinged; /* and has said nothing since */
+	bool is_pinged; /* and has sent nothing since */
 };
 
 enum keep_alive_action { KEEP_ALIVE_WAIT, KEEP_ALIVE_PING, KEEP_ALIVE_CLOSE };

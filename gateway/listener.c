@@ -20,7 +20,7 @@
 
 #define KEEPALIVE_S 60
 
-/* Tickets are ids of transactions, too, which JavaScript must hold exactly. */
+/* Request ids are also transaction ids, which JavaScript must hold exactly. */
 #define FIRST_TCP_ID_BITS 52
 
 #define STOP_MS  3000 /* for calls under way when the gateway stops */
@@ -74,7 +74,7 @@ begin_plain(struct gateway *g, uv_tcp_t *tcp, const struct port *port)
 		protocol_detection_begin(g, tcp, &ends, slice("", 0));
 }
 
-/* The next that waits at a listener, if one does; the listener then goes on. */
+/* Accept a listener's pending connection, if any; the listener then resumes. */
 static void
 accept_connection(struct gateway *g, uv_tcp_t *listener)
 {
@@ -110,7 +110,7 @@ resume_accepting(uv_prepare_t *full)
 }
 
 /*
- * libuv listens no further until a connection that it has told of is taken:
+ * libuv listens no further until a connection that it has reported is accepted:
  * those that come meanwhile wait in the system's backlog.
  */
 static void
@@ -220,7 +220,7 @@ set_process_limits(struct gateway *g)
 	}
 }
 
-/* The loop does not go on for these. */
+/* These do not keep the loop alive. */
 static void
 start_in_background(struct gateway *g)
 {
@@ -275,7 +275,7 @@ make_gateway(const struct options *o)
 	g->loop.data = g;
 	output_queue_init(&g->outputs, &g->loop);
 	worker_pool_init(&g->workers, &g->outputs, o->workers, o->nworkers);
-	/* It is only asked if there is a socket. */
+	/* It is only used if there is a socket. */
 	worker_pool_init(&g->web_server, &g->outputs,
 	    (char *const *)(uintptr_t)&o->http_socket, 1);
 	g->web_server.speaks_http = true;
@@ -296,8 +296,7 @@ free_gateway(struct gateway *g)
 {
 	sigset_t all;
 
-	/* Who asks again for what is done must not make it look like a death.
-	 */
+	/* A second request to stop must not make this look like a crash. */
 	sigfillset(&all);
 	pthread_sigmask(SIG_BLOCK, &all, NULL);
 	worker_pool_close(&g->workers);

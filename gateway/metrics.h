@@ -1,5 +1,5 @@
 /*
- * metrics - what /gateway/metrics tells.
+ * metrics - what /gateway/metrics reports.
  */
 #ifndef GATEWAY_METRICS_H
 #define GATEWAY_METRICS_H

@@ -110,7 +110,7 @@ usage_error(const char *what, const char *value)
 	return false;
 }
 
-/* False: it is no number from 1 to most. */
+/* False: it is no number from 1 to max. */
 static bool
 read_number(const char *text, uint32_t max, uint32_t *number)
 {
@@ -324,7 +324,7 @@ options_read(struct options *o, int argc, char **argv)
 	    .stall_ms = 20000,
 	    .max_handshakes = 1024,
 	    .handshake_ms = 10000};
-	optind = 0; /* glibc's way to begin anew */
+	optind = 0; /* glibc's way to start over */
 	while (
 	    (code = getopt_long(argc, argv, "-", known_options, &row)) != -1) {
 		if (code == OPTION_HELP)

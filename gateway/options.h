@@ -15,7 +15,7 @@
 struct port {
 	struct endpoint at;
 	bool is_tcp;        /* for Event Store's TCP protocol; else for HTTP */
-	bool is_optional;   /* nobody has asked for it, and it may be taken */
+	bool is_optional;   /* a default, whose port may be in use */
 	bool is_plain;      /* even if the node has a certificate */
 	bool names_proxies; /* if only as "none" */
 	struct network *proxies; /* whose connections have a PROXY header */

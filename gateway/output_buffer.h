@@ -2,7 +2,7 @@
  * output_buffer - what is to be written to a connection.
  *
  * Bytes are gathered while events are dealt with, and written before the loop
- * waits again: with one system call, if the other side has room.
+ * waits again: with one system call, if the other side has space.
  */
 #ifndef GATEWAY_OUTPUT_BUFFER_H
 #define GATEWAY_OUTPUT_BUFFER_H
@@ -23,7 +23,7 @@ struct output_buffer;
 struct output_queue {
 	uv_prepare_t before_waiting;
 	TAILQ_HEAD(output_list, output_buffer) due;
-	struct buf records; /* room for TLS to encrypt one write */
+	struct buf records; /* space for TLS to encrypt one write */
 };
 
 /* Callbacks, which may be NULL.  The owner is the data of the stream. */
@@ -40,12 +40,14 @@ struct output_buffer {
 	struct buf out; /* add to it, then call output_buffer_flush() */
 	const struct output_events *events;
 	uv_stream_t *to;
-	struct buf sending; /* the system takes it when it has room */
+	struct buf sending; /* the system takes it when it has space */
 	uv_write_t request;
 	struct output_queue *all;
 	uint64_t total; /* bytes that have ever left out */
-	/* At the last output_buffer_is_draining(): how many of those had been
-	 * sent, and whether others were waiting. */
+	/*
+	 * At the last output_buffer_is_draining(): how many of those had been
+	 * sent, and whether others were waiting.
+	 */
 	uint64_t sent;
 	bool was_blocked;
 	bool is_due;
@@ -67,7 +69,7 @@ void output_buffer_fini(struct output_buffer *);
 /* Have fill called, and all written, before the loop waits again. */
 void output_buffer_flush(struct output_buffer *);
 
-/* Write what there is room for now, to a pipe that is about to be closed. */
+/* Write what fits now, to a pipe that is about to be closed. */
 void output_buffer_write_last(struct output_buffer *);
 
 /* How many bytes the other side has not taken. */
@@ -77,7 +79,7 @@ size_t output_buffer_left(const struct output_buffer *);
 bool output_buffer_is_full(const struct output_buffer *);
 
 /*
- * Whether bytes that waited for room at the last call have been sent since.
+ * Whether bytes that waited for space at the last call have been sent since.
  * That shows a peer that reads slowly.  A write alone shows nothing: the kernel
  * of a frozen peer takes bytes until its buffer is full.  For TCP sockets only.
  */

@@ -21,7 +21,7 @@ struct detector {
 	struct buf received; /* the client's first bytes */
 	struct output_buffer output;
 	bool has_response; /* the client is expected to close the connection */
-	bool is_waiting;   /* for room in the web server's listen backlog */
+	bool is_waiting;   /* for space in the web server's listen backlog */
 	uv_shutdown_t end;
 };
 
@@ -119,7 +119,7 @@ begin_session(struct detector *d)
 	free_detector(d);
 }
 
-/* Nothing more is read until the web server has room. */
+/* Nothing more is read until the web server has space. */
 static void
 hand_over(struct detector *d)
 {

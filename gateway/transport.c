@@ -12,7 +12,7 @@
 #define RECORD_SIZE     SSL3_RT_MAX_PLAIN_LENGTH
 #define RECORD_OVERHEAD 96
 
-/* Leaves room for a record that an earlier read has begun. */
+/* Leaves space for a record that an earlier read has begun. */
 #define RAW_READ_SIZE (CONNECTION_READ_SIZE - RECORD_SIZE)
 
 /* Writes of TLS's own messages that may wait for a client to read. */

@@ -15,7 +15,7 @@
 
 struct caller {
 	struct clients_caller is;
-	struct buf name; /* room for it, and its address */
+	struct buf name; /* a buffer for it, and its address */
 	char address[ADDRESS_TEXT_SIZE];
 };
 

@@ -1,5 +1,5 @@
 /*
- * callers - who makes a gRPC call, noted for store/process/stats/clients.h.
+ * callers - who makes a gRPC call, recorded for store/process/stats/clients.h.
  */
 #ifndef FCGI_SERVER_CALLERS_H
 #define FCGI_SERVER_CALLERS_H
@@ -11,12 +11,12 @@
 struct consumer_profile;
 struct request;
 
-/* Each call is noted once, when its answer is complete or begins. */
+/* Each call is recorded once, when its response is complete or begins. */
 void callers_record(const struct request *);
 
 /*
- * Say what a call is about that goes on for long.  It may be said again each
- * time that the request runs; request_end() and request_free() take it back.
+ * Describe a long-running call.  This may be repeated each time that the
+ * request runs; request_end() and request_free() remove the record.
  */
 void callers_begin(struct request *, const struct clients_about *);
 void callers_end(struct request *);

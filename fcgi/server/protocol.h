@@ -17,7 +17,7 @@ struct request;
 /* What a handler waits for; its thread then gives others their turn. */
 enum handler_need {
 	HANDLER_READS,   /* nothing, as long as the store is open */
-	HANDLER_APPENDS, /* the same, where appends can be parked */
+	HANDLER_APPENDS, /* the same, where appends can be suspended */
 	HANDLER_WAITS    /* the disk, or the master */
 };
 
@@ -40,7 +40,7 @@ struct protocol {
 	 */
 	struct answer (*print)(struct request *);
 	/*
-	 * Whether the request may be parked, and so needs its credentials
+	 * Whether the request may be suspended, and so needs its credentials
 	 * again.
 	 */
 	bool (*may_wait)(const struct request *);
@@ -50,12 +50,11 @@ struct protocol {
 	 * end with trailers.  Only it has the functions below.
 	 */
 	bool is_rpc;
-	/* Before each piece of a streamed reply: compress its body, if wanted.
-	 */
+	/* Before each piece of a streamed reply: compress it, if wanted. */
 	void (*compress)(struct request *);
 	void (*print_trailers)(const struct request *, struct buf *);
 	/*
-	 * Take the next message of a duplex call, without waiting.  It is
+	 * Read the next message of a duplex call, without waiting.  It is
 	 * borrowed until the next call, and may be in the request's body.  One
 	 * longer than max bytes is a failure, whose limit is max.  A message
 	 * that caused a failure is still the next one.
@@ -66,8 +65,7 @@ struct protocol {
 	 * length as it is sent; 0: they have not arrived.
 	 */
 	size_t (*peek)(struct request *, struct slice *head);
-	/* After peek(): drop that message, also what has yet to arrive of it.
-	 */
+	/* After peek(): drop that message, even what has yet to arrive. */
 	void (*skip)(struct request *);
 };
 

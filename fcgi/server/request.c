@@ -352,8 +352,7 @@ static void
 end_mux_call(struct request *r)
 {
 	if (r->mux_call->is_sent_back) {
-		r->meter.end =
-		    TALLY_CALL_ENDS; /* it counts when it comes again */
+		r->meter.end = TALLY_CALL_ENDS; /* its retry counts */
 		r->meter.timed = TALLY_TIMED;
 		mux_send_back(r->mux_call);
 	} else {

@@ -2,7 +2,7 @@
  * request - one request on its way through the worker.
  *
  * Everything in it lives as long as the request; each thread has one and uses
- * it again and again, so that its memory is warm.  One that waits is parked,
+ * it again and again, so that its memory is warm.  One that waits is suspended,
  * and its thread goes on with another.
  */
 #ifndef FCGI_SERVER_REQUEST_H
@@ -44,9 +44,8 @@ enum request_state {
 	REQUEST_QUEUED,    /* it waits for a thread: see queue.h */
 	REQUEST_RUNNING,   /* a thread serves it: its reply is being made */
 	REQUEST_WRITING,   /* the same, and left is an append to carry out */
-	REQUEST_WAITING,   /* the same, and it is to be parked now */
-	REQUEST_SUSPENDED, /* it waits without a thread: see
-			   fcgi/server/waiting/suspension.h */
+	REQUEST_WAITING,   /* the same, and to be suspended now */
+	REQUEST_SUSPENDED, /* without a thread: see waiting/suspension.h */
 	REQUEST_DUE,       /* what it waited for has come: a thread takes it */
 	REQUEST_SENDING    /* its reply is complete, and goes out */
 };
@@ -121,7 +120,7 @@ void request_limit_silence(struct request *, int ms);
 /*
  * Set the request up from what the web server said, also to serve it again from
  * the start.  What this thread logs is about it from now on, until it ends or
- * is parked.
+ * is suspended.
  */
 void request_begin(struct request *);
 
@@ -143,7 +142,7 @@ void request_pass_on(struct request *from, struct request *to);
 /*
  * Send the reply, which the protocol has finished; keep or close the
  * connection, and free large buffers.  A streamed reply may leave the request
- * REQUEST_WAITING for room; it must then be parked.
+ * REQUEST_WAITING for room; it must then be suspended.
  */
 void request_end(struct request *);
 

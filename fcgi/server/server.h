@@ -27,7 +27,7 @@ struct server {
 	int64_t started; /* ticks since 1970 */
 	struct store *store;
 	struct auth *auth;
-	struct clients *clients;       /* who call; NULL: nobody is noted */
+	struct clients *clients;       /* callers; NULL: none is recorded */
 	int consumer_locks;            /* see consumer_locks.h; may be -1 */
 	atomic_bool has_freed_much;    /* since the worker gave back memory */
 	atomic_bool stopping;          /* finish what is in hand */

@@ -20,14 +20,12 @@ struct buf;
 #define URI_SEGMENTS_MAX 8     /* no route has more */
 
 struct uri {
-	struct slice path;  /* as sent, with its slash, no query; points
-			     * into the raw target */
+	struct slice path;  /* in the raw target: with its slash, no query */
 	struct slice query; /* as sent, behind the '?'; likewise */
 	struct slice segments[URI_SEGMENTS_MAX + 1]; /* decoded */
-	size_t nsegments;    /* above URI_SEGMENTS_MAX: of a deeper path the
-			      * first ones, and it matches no route */
-	bool trailing_slash; /* the path ends in one, "/" too; it opens no
-			      * further segment */
+	/* Above URI_SEGMENTS_MAX: the first are kept, and no route matches. */
+	size_t nsegments;
+	bool trailing_slash; /* also of "/"; it opens no further segment */
 	char *spare;         /* in room, for values: twice what the query has */
 };
 

@@ -28,7 +28,7 @@ static const char *const stream_routes[] = {"/streams", "/query", "/events",
 static const char *const endpoint_routes[] = {
     "/stats", "/metrics", "/info/options", GRPC "monitoring.", NULL};
 
-/* Their clients expect "access denied" as the answer to each message. */
+/* Their clients expect "access denied" as the response to each message. */
 static const char *const refused_by_message[] = {GRPC
     "streams.Streams/BatchAppend",
     RELAY_ASK, RELAY_WRITE, RELAY_FOLLOW, RELAY_CONSUME, NULL};

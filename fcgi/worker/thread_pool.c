@@ -30,12 +30,12 @@
 
 /*
  * How long a web server may be silent within a request.  None waits longer for
- * its client (Apache: 300 s); but the door has others to look after.
+ * its client (Apache: 300 s); but the acceptor has others to serve.
  */
 #define SILENCE_MS          330000
 #define ACCEPTOR_SILENCE_MS THREAD_POOL_TIMEOUT_MS
 
-/* When the worker stops: how long it waits for connections that say nothing. */
+/* When the worker stops: how long it waits for silent connections. */
 #define DRAIN_MS THREAD_POOL_TIMEOUT_MS
 
 /*
@@ -53,7 +53,7 @@
  */
 #define MIN_TURNS 2
 
-/* How often the door looks whether a thread is free to accept. */
+/* How often the acceptor checks whether a thread is free to accept. */
 #define POLL_MS      5 /* while none is */
 #define IDLE_POLL_MS 20
 
@@ -85,7 +85,7 @@ will_wait(struct server *server, const struct resource_method *m)
 						!pending_may_suspend(server)));
 }
 
-/* Serve a request; returns the one to go on with. */
+/* Serve a request; returns the one to continue with. */
 static struct request *
 receive(struct thread *t, struct request *r)
 {
@@ -164,7 +164,7 @@ run_thread(void *arg)
 	return NULL;
 }
 
-/* Let a request into the queue, or refuse it; returns the one to go on with. */
+/* Queue a request, or reject it; returns the one to continue with. */
 static struct request *
 admit_request(struct thread *acceptor, struct request *r)
 {
@@ -202,7 +202,7 @@ reject_late(struct queue *queue, int64_t since_us)
 	}
 }
 
-/* The thread at the door never takes a turn. */
+/* The acceptor never takes a turn. */
 static void *
 run_acceptor(void *arg)
 {

@@ -2,8 +2,8 @@
  * thread_pool - the threads that take requests from web servers and serve them.
  *
  * Each serves one request after the other; turns.h says how many work at a
- * time.  While none is free, one more thread, the door, puts requests into the
- * queue or turns them away: see queue.h.
+ * time.  While none is free, one more thread, the acceptor, puts requests into
+ * the queue or rejects them: see queue.h.
  */
 #ifndef FCGI_WORKER_THREAD_POOL_H
 #define FCGI_WORKER_THREAD_POOL_H
@@ -31,12 +31,12 @@ enum err thread_pool_new(
 /*
  * For a thread that waits for what its request has written, when the worker is
  * about to end: it cannot go back to the handler, since the store may still be
- * using what the request holds.  The client is told 503, unless it has been
+ * using what the request holds.  The client gets 503, unless it has been
  * answered in part, and the thread ends.
  */
 void thread_pool_fail_and_exit(void);
 
-/* For other threads that may come to say it: the request that they serve. */
+/* For other threads that may have to call that: set their current request. */
 void thread_pool_set_request(struct request *);
 
 /*
@@ -47,7 +47,7 @@ bool thread_pool_check(struct thread_pool *);
 
 /*
  * To be called when server->stopping is set: serve all requests that have come,
- * wait for the threads and free them.  A web server that says nothing more is
+ * wait for the threads and free them.  A web server that sends nothing more is
  * cut off.
  */
 void thread_pool_free(struct thread_pool **);

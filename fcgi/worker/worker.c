@@ -240,9 +240,9 @@ make_suspension(struct server *server)
 }
 
 /*
- * Make the places of those who are here without a thread: connections between
- * their requests, requests that wait for a thread, and those that are parked.
- * Each has an open file.  ERR_IO: the log says why; some may be there.
+ * Make the slots for what has no thread: connections between their requests,
+ * requests that wait for a thread, and those that are suspended.  Each has an
+ * open file.  ERR_IO: the log says why; some may be there.
  */
 static enum err
 make_places(struct server *server, struct queue **queue, int listen_fd)

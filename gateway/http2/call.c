@@ -15,7 +15,7 @@
 #include "lib/net/fastcgi.h"
 #include "protocol/mux.h"
 
-#define MAX_RETRIES 5 /* of a request that workers close their ears to */
+#define MAX_RETRIES 5 /* of a request that workers leave unread */
 
 /*
  * Bytes of a request that are waited for, so that no thread of a worker waits
@@ -28,7 +28,7 @@
 #define SHARE   8
 #define TURN_MS 1000 /* without progress, then another call has its turn */
 
-#define LINGER_MS 1000 /* for a proxy to pass on an early answer */
+#define LINGER_MS 1000 /* for a proxy to pass on an early response */
 
 #define RECORD_HEADS 64 /* bytes that FastCGI adds to a short request */
 
@@ -53,7 +53,7 @@ enum cause {
 	STOPPING
 };
 
-/* What the client is told, in ASCII without %. */
+/* What the client is sent, in ASCII without %. */
 static const struct failure {
 	int grpc_status, http_status;
 	enum outcome outcome;
@@ -165,7 +165,7 @@ reset_stream(struct call *c, uint32_t code)
 	    "resetting a stream");
 }
 
-/* Nobody asks for it again. */
+/* It will not be retried. */
 static void
 forget_request(struct call *c)
 {
@@ -216,7 +216,7 @@ reset_code_of(enum cause cause)
 				: NGHTTP2_INTERNAL_ERROR;
 }
 
-/* Answer so, if there is no answer yet, or else break it off. */
+/* Respond with the failure, or abort a response that has begun. */
 static void
 end_call(struct call *c, enum cause cause)
 {
@@ -241,8 +241,7 @@ end_call(struct call *c, enum cause cause)
 	} else {
 		response_discard(c);
 		c->is_reset = true;
-		/* The end of the connection tells it UNAVAILABLE; no reset
-		 * does. */
+		/* Only a closed connection gives UNAVAILABLE, not a reset. */
 		if (cause != STOPPING || !c->request.is_grpc)
 			reset_stream(c, reset_code_of(cause));
 	}
@@ -255,7 +254,7 @@ on_deadline(struct call *c)
 	end_call(c, TOO_LATE);
 }
 
-/* Add the parameters that could not be told before all was known. */
+/* Add the parameters that were not known earlier. */
 static void
 add_last_parameters(struct call *c)
 {
@@ -290,7 +289,7 @@ is_long(struct call *c)
 	       c->request.length > (int64_t)COLLECTED;
 }
 
-/* Whether a worker reads it all at once, so that it can be asked again. */
+/* Whether a worker reads it all at once, so that it can be retried. */
 static bool
 is_short(const struct call *c)
 {
@@ -301,7 +300,7 @@ is_short(const struct call *c)
 }
 
 /*
- * Only the worker can tell how long the answer to a read is, and one that it
+ * Only the worker can tell how long the response to a read is, and one that it
  * sends back was read in vain.  So a client's last read is taken as a hint.
  * Nothing on a mux can be paused, so it is avoided when memory is scarce.
  */
@@ -317,15 +316,14 @@ may_share(const struct call *c)
 		   g->metrics.response_bytes <= g->max_unread / 4);
 }
 
-/* Whether the client waits for room to send more of a call that is collected.
- */
+/* Whether flow control blocks the client of a call that is collected. */
 static bool
 is_blocked(const struct call *c)
 {
 	return !c->is_forwarded && !c->has_response && c->unconsumed > c->ahead;
 }
 
-/* Let the client go on, unless it is another call's turn. */
+/* Let the client continue, unless it is another call's turn. */
 static void
 collect_more(struct call *c)
 {
@@ -469,7 +467,7 @@ send_body(struct call *c)
 	if (c->is_whole)
 		fastcgi_add_end(out, FASTCGI_STDIN);
 	c->upstream.is_sent = c->is_whole;
-	/* A short request may have to be told again. */
+	/* A short request may have to be retried. */
 	if (!c->is_whole || c->body.n > WORKER_READS_AT_ONCE)
 		buf_fini(&c->body);
 }

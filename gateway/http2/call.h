@@ -2,13 +2,13 @@
  * call - one request of a client, on its way to a worker and back.
  *
  * It is a stream of its session.  The request is collected until it has ended,
- * or is long, and then told to a worker, for a worker's time is dear.  The
- * answer goes out as it comes, as fast as the client reads.  Large requests of
- * one connection are collected one after another, so that they fit into memory.
+ * or is long, and then sent to a worker, whose time is expensive.  The response
+ * goes out as it comes, as fast as the client reads.  Large requests of one
+ * connection are collected one after another, so that they fit into memory.
  *
- * A call of two ways is passed on at once.  Its worker is told what the client
- * says as soon as the answer has begun in chunks, and not before: so it can
- * read the head by libfcgi, and then take over the connection.
+ * A duplex call is forwarded at once.  Its worker is sent the body as soon as
+ * the response has begun in chunks, and not before: so it can read the head by
+ * libfcgi, and then take over the connection.
  */
 #ifndef GATEWAY_HTTP2_CALL_H
 #define GATEWAY_HTTP2_CALL_H
@@ -40,16 +40,16 @@ struct call {
 	int64_t since_ms; /* when its request began, or last got further */
 
 	struct request request;
-	struct buf body;   /* what no worker has been told */
+	struct buf body;   /* not yet sent to a worker */
 	size_t message;    /* of gRPC: where in the body the next one begins */
 	size_t unconsumed; /* bytes that no worker has taken yet */
-	size_t ahead;      /* of these, for which the client got new room */
+	size_t ahead;      /* of these, for which the window was reopened */
 	bool has_head;     /* all of its headers have come */
 	bool is_whole;     /* all of the request has come */
 	bool is_forwarded; /* a worker has it, or will */
-	bool is_for_web;   /* the web server takes its place: see web_ui.h */
-	bool holds_back;   /* the body, until the answer begins */
-	bool is_aborted;   /* its worker is told no more: see call_drain() */
+	bool is_for_web;   /* it goes to the web server instead */
+	bool holds_back;   /* the body, until the response begins */
+	bool is_aborted;   /* its worker is sent no more: see call_drain() */
 	struct upstream_request upstream;
 	unsigned int retries;     /* since a worker ended before it had read */
 	struct call_timer *timer; /* NULL: none */
@@ -82,19 +82,19 @@ void call_on_body(struct call *, struct slice);
 /* The request has ended behind its body, and is_whole. */
 void call_on_end(struct call *);
 
-/* The answer has been sent to its end. */
+/* The response has been sent to its end. */
 void call_sent(struct call *);
 
 /*
  * Once a second, with now by uv_now(): end the call if its request is overdue
- * or it has lingered long enough, and let it go on if it has been waiting for
- * one that gets no further.
+ * or it has lingered long enough, and resume it if it has been waiting for one
+ * that gets no further.
  */
 void call_check(struct call *, int64_t now);
 
 /*
  * The gateway begins to stop.  A consumer's worker is asked to end the call,
- * since only it can name the group that was dropped.  Other calls go on.
+ * since only it can name the group that was dropped.  Other calls continue.
  */
 void call_drain(struct call *);
 

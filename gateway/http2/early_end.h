@@ -26,10 +26,10 @@ struct early_end {
 /* For each piece of the body, also after the call has been answered. */
 void early_end_on_body(struct call *, struct slice);
 
-/* The call has just been answered: hold that answer if it is too early. */
+/* The call has just been answered: hold that response if it is too early. */
 void early_end_hold(struct call *);
 
-/* Send an answer that is being held. */
+/* Send a response that is being held. */
 void early_end_release(struct call *);
 
 #endif

@@ -38,10 +38,7 @@ read_number(struct slice s, size_t digits)
 static const char consumer_path[] =
     "/event_store.client.persistent_subscriptions.PersistentSubscriptions/Read";
 
-/*
- * Those in which both sides talk as they like, and some whose clients wait for
- * an answer before they say more.
- */
+/* Duplex methods, and some whose clients await a response to send more. */
 static const char *const duplex[] = {
     "/event_store.client.streams.Streams/BatchAppend",
     consumer_path,
@@ -73,7 +70,7 @@ parse_path(struct request *r, struct slice path)
 			r->is_duplex = true;
 }
 
-/* Some say it twice, as :authority and as Host. */
+/* Some send it twice, as :authority and as Host. */
 static void
 parse_host(struct request *r, struct slice host)
 {
@@ -155,7 +152,7 @@ parse_id(struct request *r, struct slice id)
 /* Fields that are not HTTP_NAME, or that the gateway heeds as well. */
 static const struct known_field {
 	const char *name;
-	const char *parameter; /* NULL: it is told later, or not at all */
+	const char *parameter; /* NULL: it is added later, or not at all */
 	void (*parse)(struct request *, struct slice value);
 } known_fields[] = {
     {":method", "REQUEST_METHOD", NULL},

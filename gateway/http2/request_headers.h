@@ -1,5 +1,5 @@
 /*
- * request_headers - the head of a call, as a worker is told it.
+ * request_headers - the head of a call, as a worker receives it.
  *
  * Headers become parameters of CGI: accept-language is HTTP_ACCEPT_LANGUAGE.
  * One with other characters than letters, digits and hyphens in its name is
@@ -22,7 +22,7 @@ struct request {
 	unsigned int nfields;
 	bool is_too_large; /* it broke a limit, and fields are missing */
 	bool is_grpc;
-	bool is_duplex; /* answered while it goes on: see call.h */
+	bool is_duplex; /* answered while it arrives: see call.h */
 	bool is_append, is_read, is_consumer; /* by gRPC */
 	bool may_be_foreign; /* a web page or another machine may ask */
 	bool may_be_apache;  /* it has mod_proxy's X-Forwarded-Server */
@@ -30,7 +30,7 @@ struct request {
 	bool expects_continue;
 	bool is_for_gateway;
 	bool has_path, has_host;
-	int64_t length; /* of the body, as the client says; -1: it does not */
+	int64_t length;     /* of the body, as declared; -1: it is not */
 	int64_t timeout_ms; /* by which it must be answered; -1: any time */
 	char id[REQUEST_ID_SIZE]; /* "": the client gave none that will do */
 };
@@ -40,8 +40,8 @@ extern const struct request request_empty;
 void request_fini(struct request *);
 
 /*
- * Take a field of HTTP/2: ":path", "accept", ...  What comes twice is told
- * twice: the worker knows which headers may.
+ * Parse a field of HTTP/2: ":path", "accept", ...  What comes twice is
+ * forwarded twice: the worker knows which headers may.
  */
 void request_add(struct request *, struct slice name, struct slice value);
 

@@ -8,7 +8,7 @@
 #include "lib/be.h"
 
 #define OUT_FULL 65536 /* bytes that the client has not taken: stop reading */
-#define OUT_LOW  32768 /* go on */
+#define OUT_LOW  32768 /* resume */
 
 /* Bytes of the longest message that is held back until it is whole. */
 #define SHORT_MESSAGE 65536
@@ -91,8 +91,8 @@ response_drop_part(struct call *c)
 }
 
 /*
- * Of an answer that says its length a worker has all, and a thread that waits
- * to be rid of it.
+ * A response that has a length is complete in its worker, where a thread is
+ * blocked on sending it.
  */
 bool
 response_wants_more(const struct call *c)
@@ -251,7 +251,7 @@ void
 response_send(struct call *c)
 {
 	/*
-	 * gRPC has an answer without messages in one block of headers, so that
+	 * gRPC has a response without messages in one block of headers, so that
 	 * one must be seen to its end before it begins.
 	 */
 	bool may_be_one_block = c->request.is_grpc && !c->response.is_chunked &&

@@ -1,7 +1,7 @@
 /*
- * response - a worker's answer to a call, on its way to the client.
+ * response - a worker's response to a call, on its way to the client.
  *
- * The body is kept only until the client has room for it; the worker is not
+ * The body is kept only until the client has space for it; the worker is not
  * read meanwhile.  Of a gRPC call, short messages go out whole or not at all,
  * so that the call can nearly always be ended with a status.
  */
@@ -39,7 +39,7 @@ bool response_drop_part(struct call *);
 /* Whether to read more from the worker now. */
 bool response_wants_more(const struct call *);
 
-/* Tell the client what has come since the last time. */
+/* Send the client what has come since the last time. */
 void response_send(struct call *);
 
 /* Let the client send n more bytes of its request. */

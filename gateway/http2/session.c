@@ -11,14 +11,14 @@
 
 #define CONNECTION_WINDOW 1048576
 /*
- * Frames that may wait while a client says more than it reads.  Beyond that
- * nothing is read; then what one more read may bring has room: 3,855 PINGs.
+ * Frames that may wait while a client sends more than it reads.  Beyond that
+ * nothing is read; then what one more read may bring still fits: 3,855 PINGs.
  */
 #define MAX_WAITING 4096
 #define MAX_ACKS    8192
 
 /*
- * Calls a second that a client may cancel before their answer begins.  Those
+ * Calls a second that a client may cancel before their response begins.  Those
  * cost it nothing, so it is then not read for the rest of the second.  Later
  * ones are free: a reader that has found what it looked for cancels each time.
  */
@@ -147,8 +147,10 @@ configure(nghttp2_session_callbacks *callbacks, nghttp2_option *option)
 	nghttp2_session_callbacks_set_on_stream_close_callback(
 	    callbacks, on_stream_closed);
 	nghttp2_option_set_no_auto_window_update(option, 1);
-	/* Else what a client sent before it heard, or knew, that a call had
-	 * ended would end the whole connection. */
+	/*
+	 * Else frames sent before the client knew that their call had ended
+	 * would end the whole connection.
+	 */
 	nghttp2_option_set_no_closed_streams(option, 1);
 	nghttp2_option_set_max_outbound_ack(option, MAX_ACKS);
 	/* Its own limit would end the connection, with all other calls. */
@@ -258,8 +260,8 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 }
 
 /*
- * All is said.  The client closes the connection; to do so first would lose
- * what it has not read yet, if it has said something meanwhile.
+ * All is sent.  The client closes the connection; to do so first would lose
+ * what it has not read yet, if it has sent something meanwhile.
  */
 static void
 end_session(struct session *s)

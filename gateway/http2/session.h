@@ -24,7 +24,7 @@ struct session {
 	struct buf parameters; /* that all its calls have */
 	struct keep_alive keep_alive;
 	unsigned int early_resets; /* of unanswered calls, in this second */
-	bool has_ended;            /* nothing more is said to the client */
+	bool has_ended;            /* nothing more is sent to the client */
 	bool has_long_reads;       /* its last read did not suit a mux */
 	bool has_failed; /* nghttp2 is unusable: close at the next chance */
 	bool has_ended_calls;     /* because the gateway stops */
@@ -34,7 +34,7 @@ struct session {
 	TAILQ_HEAD(calls_waiting, call) due; /* with news for the client */
 };
 
-/* Take a connection, which is freed at its end, and what was read from it. */
+/* Take over a connection and what was read from it; free it when it ends. */
 void http2_session_begin(struct gateway *, uv_tcp_t *,
     const struct connection_ends *, struct slice first);
 

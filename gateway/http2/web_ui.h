@@ -1,7 +1,7 @@
 /*
  * web_ui - asks the web server for a file of the web UI, which no worker has.
  *
- * The request is one of HTTP/1.0, so the answer comes without chunks and ends
+ * The request is one of HTTP/1.0, so the response comes without chunks and ends
  * with its connection.  With "Status:" in place of its first word, it reads
  * like a worker's.
  */
@@ -17,10 +17,10 @@ struct call;
 /* Whether a call whose head has come is for the web server. */
 bool web_ui_has(const struct call *);
 
-/* Write the request, when the call's asker is ready. */
+/* Write the request, when the call's request is ready. */
 void web_ui_request(struct call *);
 
-/* What the call's cgi_response is to read of the next bytes of the answer. */
+/* What the call's cgi_response is to read of the next bytes of the response. */
 struct slice web_ui_adapt(struct call *, struct slice);
 
 #endif

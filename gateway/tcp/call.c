@@ -10,12 +10,12 @@
 #include "lib/net/fastcgi.h"
 #include "protocol/relay.h"
 
-/* After so many workers in vain, it is the client's turn to try again. */
+/* After so many failed attempts, it is the client's turn to retry. */
 #define MAX_RETRIES 5
 
 /*
- * While no worker can serve them, requests are asked again after a pause: a
- * subscription for good, others for less than the 7 s that clients wait.
+ * While no worker can serve them, requests are retried after a pause: a
+ * subscription indefinitely, others for less than the 7 s that clients wait.
  */
 #define RETRY_MS   200
 #define TIMEOUT_MS 3000
@@ -58,7 +58,7 @@ is_confirmed(const struct tcp_call *c)
 {
 	const struct tcp_request *q = tcp_call_subscription(c);
 
-	return q != NULL && q->note != 0;
+	return q != NULL && q->token != 0;
 }
 
 /* Subscriptions last, so they do not count as backlog. */
@@ -189,7 +189,7 @@ send_request(struct tcp_call *c, const struct tcp_request *q)
 	fastcgi_add_content(
 	    upstream_out(&c->upstream), FASTCGI_STDIN, q->parts);
 	send_message(
-	    c, &(struct relay){q->command, flags, q->note, q->payload});
+	    c, &(struct relay){q->command, flags, q->token, q->payload});
 }
 
 static void
@@ -267,7 +267,7 @@ add_parameters(struct buf *b, const struct tcp_call *c)
 		add_credentials(b, buf_slice(&c->who));
 }
 
-/* A worker hears a call of two ways once it has answered: see http2/call.h. */
+/* A duplex call's body follows the response's head: see http2/call.h. */
 static void
 on_ready(void *owner)
 {
@@ -298,13 +298,13 @@ on_written(void *owner)
 	forget_unread(c);
 }
 
-/* NULL: it is an answer to nothing. */
+/* NULL: the message matches no request. */
 static struct tcp_request *
 find_request(const struct tcp_call *c, const struct relay *m)
 {
 	struct tcp_request *q = TAILQ_FIRST(&c->requests);
 
-	while (c->kind == TCP_CALL_WRITE && q != NULL && q->note != m->token)
+	while (c->kind == TCP_CALL_WRITE && q != NULL && q->token != m->token)
 		q = TAILQ_NEXT(q, link);
 	return q;
 }
@@ -321,12 +321,12 @@ complete_request(
 	else if (m->command != TCP_NOTHING)
 		tcp_send(c->session, m->command, &q->id, m->payload);
 	if ((m->flags & RELAY_MORE) != 0) {
-		q->note = m->token;
+		q->token = m->token;
 		return;
 	}
 	TAILQ_REMOVE(&c->requests, q, link);
 	if (q->command == TCP_TRANSACTION_START && stays_open)
-		tcp_transactions_start(open, q->note, q->payload);
+		tcp_transactions_start(open, q->token, q->payload);
 	else if (q->command == TCP_TRANSACTION_COMMIT && !stays_open)
 		tcp_transactions_end(open, q->transaction);
 	free_request(c->session, q);
@@ -384,8 +384,7 @@ log_failure(struct tcp_call *c, const char *what)
 		log_warn("tcp", "%s", what);
 }
 
-/* Answer the oldest requests in a worker's place; those left are asked again.
- */
+/* Answer the oldest requests on a worker's behalf, and retry the rest. */
 static void
 refuse_requests(struct tcp_call *c, struct relay m, size_t max)
 {
@@ -458,8 +457,8 @@ retry_call(struct tcp_call *c)
 }
 
 /*
- * Have memory for the message that has begun, or wait for it.  A question is
- * then asked again, because it would hold a thread of its worker.
+ * Reserve memory for the message that has begun, or wait for it.  A unary call
+ * is then retried, because it would hold a thread of its worker.
  */
 static void
 reserve_message(struct tcp_call *c)
@@ -520,7 +519,7 @@ tcp_calls_admit(struct gateway *g)
 			submit_call(c);
 }
 
-/* Of the trailers, or of an answer that has only headers. */
+/* Of the trailers, or of a response that has only headers. */
 static struct slice
 find_field(const struct cgi_response *a, const char *name)
 {
@@ -535,7 +534,7 @@ find_field(const struct cgi_response *a, const char *name)
 
 /*
  * Whether a worker has refused the call for now.  Only a new subscription is
- * told that the worker has no place for it.
+ * told that the worker has no slot for it.
  */
 static bool
 is_retryable(const struct tcp_call *c, struct slice status)
@@ -564,7 +563,7 @@ on_ended(void *owner)
 		retry_or_give_up(c);
 	else if (slice_is(status, STATUS_UNAVAILABLE) && !subscribes(c) &&
 		 !has_time(c))
-		give_up(c); /* the worker has waited for its store in vain */
+		give_up(c); /* the worker timed out waiting for its store */
 	else if (slice_is(status, STATUS_UNAVAILABLE) || m.payload.n == 0)
 		retry_call(c);
 	else

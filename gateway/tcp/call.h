@@ -1,9 +1,9 @@
 /*
  * call - requests of a TCP client, on their way to a worker and back.
  *
- * A request is kept until it is answered.  When its worker ends before that,
- * another is asked: a write has the same ids then, and a subscription goes on
- * behind the last event that its client was sent.  See protocol/relay.h.
+ * A request is kept until it is answered.  When its worker ends before that, it
+ * is retried on another: a write has the same ids then, and a subscription
+ * resumes after the last event that its client was sent.  See protocol/relay.h.
  */
 #ifndef GATEWAY_TCP_CALL_H
 #define GATEWAY_TCP_CALL_H
@@ -23,12 +23,12 @@ struct tcp_request {
 	TAILQ_ENTRY(tcp_request) link;
 	unsigned int command;
 	struct correlation id;
-	uint64_t note;        /* its ticket, or its bookmark */
+	uint64_t token;       /* its request id, or its resume point */
 	uint64_t transaction; /* that it commits */
 	size_t cost;          /* bytes that are counted for it */
 	struct slice who;     /* "login:password"; empty: nobody */
 	struct slice payload;
-	struct slice parts; /* messages to say before it */
+	struct slice parts; /* messages to send before it */
 	char bytes[];       /* of these three */
 };
 TAILQ_HEAD(tcp_request_list, tcp_request);
@@ -49,15 +49,15 @@ struct tcp_call {
 
 	struct upstream_request upstream;
 	struct cgi_response response;
-	struct reservation reservation; /* for the message in heard */
+	struct reservation reservation; /* for the message in input */
 	struct buf input;               /* a message that has not come whole */
 	size_t unread;        /* bytes of acks that the worker has not taken */
 	bool is_submitted;    /* a worker has it, or will */
-	bool may_send;        /* by the worker: more may be said */
-	bool is_paused;       /* until the client has room */
+	bool may_send;        /* the worker accepts more messages */
+	bool is_paused;       /* until the client has space */
 	unsigned int retries; /* since a worker last answered something */
 	int64_t since_ms;     /* when that was, by uv_now() */
-	int64_t retry_ms;     /* while nobody is asked: when to do so */
+	int64_t retry_ms;     /* while it is not submitted: when to retry */
 };
 
 /* Free requests of the session that no call has taken over. */
@@ -70,8 +70,7 @@ void tcp_request_list_free(struct tcp_session *, struct tcp_request_list *);
 void tcp_call_new(
     struct tcp_session *, enum tcp_call_kind, struct tcp_request *);
 
-/* Cancel it, with its unanswered requests.  Its worker sees the socket close.
- */
+/* Cancel it and its pending requests.  Its worker sees the socket close. */
 void tcp_call_free(struct tcp_call *);
 
 /* The request that subscribed.  NULL: the call is no subscription, or over. */
@@ -83,14 +82,14 @@ void tcp_call_add(struct tcp_call *, struct tcp_request *);
 /* Pass on a consumer's ack or nak; it is lost while no worker listens. */
 void tcp_call_send_ack(struct tcp_call *, const struct package *);
 
-/* The client has room again. */
+/* The client has space again. */
 void tcp_call_resume(struct tcp_call *);
 
-/* Let the calls of all sessions go on whose reservations can be granted. */
+/* Resume the calls of all sessions whose reservations can be granted. */
 void tcp_calls_admit(struct gateway *);
 
 /*
- * To be called now and then, with uv_now(): ask again if it is time.  False: a
+ * To be called now and then, with uv_now(): retry if it is time.  False: a
  * subscription has had no worker for longer than a client may be silent.
  */
 bool tcp_call_check(struct tcp_call *, int64_t now);

@@ -38,7 +38,7 @@ enum package_found {
 };
 
 /*
- * Take the first package off *rest, in which it stays.  Of one that is broken
+ * Parse the first package off *rest, in which it stays.  Of one that is broken
  * the payload is a sentence that says why, and the id is the one to answer to.
  */
 enum package_found package_parse(struct package *, struct slice *rest);

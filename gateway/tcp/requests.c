@@ -8,10 +8,10 @@
 #include "lib/array_size.h"
 #include "protocol/relay.h"
 
-/* Questions that workers have at a time: each answer may have megabytes. */
+/* Unary calls in flight at a time: each response may have megabytes. */
 #define MAX_UNARY 8
 
-/* A call that writes takes a place in its worker; it is ended after so long. */
+/* A call that writes takes a slot in its worker; it is ended after so long. */
 #define IDLE_MS 2000
 
 /* Bytes of the payload of a request that brings no events. */
@@ -151,7 +151,7 @@ queue_request(struct tcp_requests *all, struct tcp_request_list *list,
 
 	if (q == NULL)
 		return NULL;
-	q->note = ++all->session->gateway->last_tcp_id;
+	q->token = ++all->session->gateway->last_tcp_id;
 	all->backlog += q->cost;
 	TAILQ_INSERT_TAIL(list, q, link);
 	return q;
@@ -282,7 +282,7 @@ handle_unsubscription(struct tcp_requests *all, const struct package *p)
 	send_unsubscribed(all, &p->id);
 }
 
-/* Those for a subscription that is over come late, and have no answer. */
+/* Those for a subscription that is over come late, and have no response. */
 static void
 handle_acks(struct tcp_requests *all, const struct package *p)
 {
@@ -359,9 +359,8 @@ tcp_requests_unsubscribe_all(struct tcp_requests *all)
 		next = LIST_NEXT(c, link);
 		if ((q = tcp_call_subscription(c)) == NULL)
 			continue;
-		/* Its client asks again by itself for one that is unconfirmed.
-		 */
-		if (q->note != 0)
+		/* Clients retry an unconfirmed one by themselves. */
+		if (q->token != 0)
 			send_unsubscribed(all, &q->id);
 		tcp_call_free(c);
 	}

@@ -1,9 +1,9 @@
 /*
- * requests - what one TCP client has asked for, until it is answered.
+ * requests - the pending requests of one TCP client.
  *
- * Its writes go to one worker in one call, so they are carried out in the order
- * in which they came.  Other requests are a call each, a few at a time; and so
- * is each subscription.
+ * Its writes go to one worker in one call, so they are executed in the order in
+ * which they came.  Other requests are a call each, a few at a time; and so is
+ * each subscription.
  */
 #ifndef GATEWAY_TCP_REQUESTS_H
 #define GATEWAY_TCP_REQUESTS_H
@@ -26,7 +26,7 @@ struct tcp_requests {
 	unsigned int nunary, nsubscriptions;
 	struct tcp_transactions transactions;
 	size_t backlog;  /* bytes that workers are yet to take, or to answer */
-	bool has_paused; /* a call waits until the client has room */
+	bool has_paused; /* a call waits until the client has space */
 	bool is_broken;  /* memory has run out */
 };
 
@@ -35,13 +35,13 @@ void tcp_requests_init(struct tcp_requests *, struct tcp_session *);
 /* Forget all; workers learn it.  It may be called again. */
 void tcp_requests_fini(struct tcp_requests *);
 
-/* Take any package that the session does not answer itself. */
+/* Handle any package that the session does not answer itself. */
 void tcp_requests_handle(struct tcp_requests *, const struct package *);
 
-/* Make the calls that there is room for now, and let subscriptions go on. */
+/* Start the calls that there is capacity for, and resume subscriptions. */
 void tcp_requests_resume(struct tcp_requests *);
 
-/* End all subscriptions, and tell the client. */
+/* End all subscriptions, and notify the client. */
 void tcp_requests_unsubscribe_all(struct tcp_requests *);
 
 /* As tcp_call_check(), for all calls; and end one that has nothing to do. */

@@ -1,10 +1,10 @@
 /*
- * reservation - memory for large answers to TCP clients.
+ * reservation - memory for large responses to TCP clients.
  *
- * An answer is forwarded only when it has come whole, so that another worker
+ * A response is forwarded only when it has come whole, so that another worker
  * can be asked if one dies.  Large ones share --max-unread: a call reserves the
  * memory before it reads on, and waits in a queue if there is too little.  The
- * memory is free again when the client has read the answer.
+ * memory is free again when the client has read the response.
  */
 #ifndef GATEWAY_TCP_RESERVATION_H
 #define GATEWAY_TCP_RESERVATION_H
@@ -30,15 +30,15 @@ struct reservation {
 };
 
 /*
- * Reserve for an answer of this size, if that is possible at once.  A call that
- * has a reservation already may always enlarge it.
+ * Reserve for a response of this size, if that is possible at once.  A call
+ * that has a reservation already may always enlarge it.
  */
 bool reservation_try(struct tcp_call *, size_t bytes);
 
 /* Wait for it instead: reservations_grant() will return the call. */
 void reservation_await(struct tcp_call *, size_t bytes);
 
-/* The answer is in the session's output, which takes over the reservation. */
+/* The response is in the session's output, which takes over the reservation. */
 void reservation_hand_over(struct tcp_call *);
 
 /* Give it back, or leave the queue. */

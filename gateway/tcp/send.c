@@ -6,7 +6,7 @@
 #include "lib/clock.h"
 #include "protocol/relay.h"
 
-/* Bytes that a connection may hold though others have taken all room. */
+/* Bytes that a connection may hold though others have used all capacity. */
 #define MIN_SPACE 16384
 
 void
@@ -49,8 +49,7 @@ tcp_count_unread(struct tcp_session *s)
 	struct metrics *m = &s->gateway->metrics;
 	size_t left = output_buffer_left(&s->output);
 	size_t responses = MIN(s->forwarded, left);
-	/* What the gateway answers itself, such as a ping, counts as a request.
-	 */
+	/* The gateway's own replies, as to a ping, count as requests. */
 	size_t requests = s->in.n + s->kept + s->requests.transactions.bytes +
 			  left - responses;
 

@@ -15,7 +15,7 @@
 #define MAX_UNREAD          PACKAGE_MAX
 
 /*
- * Clients give up when they have heard nothing for 1.5 s after a heartbeat.
+ * Clients give up when they have received nothing for 1.5 s after a heartbeat.
  * While theirs cannot be read, they are sent one after so long.
  */
 #define QUIET_MS 500
@@ -64,7 +64,7 @@ close_session(void *owner)
 	uv_close((uv_handle_t *)s->tcp, on_closed);
 }
 
-/* Nothing more is said; what the client still says is not looked at. */
+/* Nothing more is sent, and further input is ignored. */
 static void
 begin_ending(struct tcp_session *s)
 {
@@ -129,7 +129,7 @@ handle_package(struct tcp_session *s, const struct package *p)
 		identify_client(s, p);
 		break;
 	default:
-		/* A client repeats on its next connection what is left here. */
+		/* A client retries on its next connection what is left here. */
 		if (s->state == TCP_SESSION_OPEN)
 			tcp_requests_handle(&s->requests, p);
 	}
@@ -193,7 +193,7 @@ handle_bytes(struct tcp_session *s, struct slice bytes)
 	package_keep_rest(&s->in, rest);
 }
 
-/* The client says nothing more, but may still read. */
+/* The client sends nothing more, but may still read. */
 static void
 handle_end(struct tcp_session *s)
 {
@@ -256,7 +256,7 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 
 /*
  * The client closes the connection; to do so first would lose what it has not
- * read yet, if it has said something meanwhile.
+ * read yet, if it has sent something meanwhile.
  */
 static void
 shut_connection(struct tcp_session *s)

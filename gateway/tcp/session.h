@@ -2,8 +2,8 @@
  * session - a client's connection that speaks Event Store's TCP protocol.
  *
  * It reads packages, and answers heartbeats whatever workers do.  Requests are
- * left to requests.h.  A client that says more than workers take, or than
- * it reads itself, is not read for a while.
+ * left to requests.h.  A client that sends more than workers take, or than it
+ * reads itself, is not read for a while.
  */
 #ifndef GATEWAY_TCP_SESSION_H
 #define GATEWAY_TCP_SESSION_H
@@ -17,10 +17,10 @@
 #include "gateway/tcp/requests.h"
 
 enum tcp_session_state {
-	TCP_SESSION_NEW, /* its first bytes have not been looked at */
+	TCP_SESSION_NEW, /* its first bytes have not been checked */
 	TCP_SESSION_OPEN,
 	TCP_SESSION_LEAVING, /* it ends when its requests are answered */
-	TCP_SESSION_ENDING   /* it ends when the client has what was said */
+	TCP_SESSION_ENDING   /* it ends when the client has what was sent */
 };
 
 struct tcp_session {
@@ -34,18 +34,20 @@ struct tcp_session {
 	struct tcp_requests requests;
 
 	struct buf parameters; /* that all its calls have */
-	struct buf name;       /* of the connection, as the client says */
+	struct buf name;       /* of the connection, given by the client */
 	bool is_narrow;        /* the client has event numbers of 32 bits */
 
 	size_t kept;      /* bytes of its requests */
 	size_t forwarded; /* bytes from workers since the client had all */
-	size_t reserved;  /* of these, for large answers: see reservation.h */
+	size_t reserved;  /* of these, for large responses: see call.h */
 	size_t request_bytes, response_bytes; /* its shares of the metrics' */
-	size_t unread; /* packages that were said since the client had all */
+	size_t unread; /* packages sent since the client last had all */
 	bool is_reading, has_eof, is_shut;
 
-	/* By uv_now(): when it last took or said something, was last sent a
-	 * package, when the part in "in" began, and when it began to end. */
+	/*
+	 * By uv_now(): when it last read or sent something, was last sent a
+	 * package, when the part in "in" began, and when it began to end.
+	 */
 	struct keep_alive keep_alive;
 	int64_t sent_ms, part_ms, ending_ms;
 	size_t unwritten;   /* bytes of the write that is under way */
@@ -53,7 +55,7 @@ struct tcp_session {
 	uv_shutdown_t end;
 };
 
-/* Take a connection, which is freed at its end, and what was read from it. */
+/* Take over a connection and what was read from it; free it when it ends. */
 void tcp_session_begin(struct gateway *, uv_tcp_t *,
     const struct connection_ends *, struct slice first);
 

@@ -1,8 +1,8 @@
 /*
  * transactions - what a TCP client has written and not committed.
  *
- * No worker hears of it before the commit, which is one append.  Clients roll
- * back without a word, so a connection that has too many loses its oldest.
+ * No worker sees it before the commit, which is one append.  Clients roll back
+ * silently, so a connection that has too many loses its oldest.
  */
 #ifndef GATEWAY_TCP_TRANSACTIONS_H
 #define GATEWAY_TCP_TRANSACTIONS_H

@@ -100,7 +100,7 @@ add_http1_refusal(struct buf *b, const char *text)
 	    strlen(text) + 1, text);
 }
 
-/* A new socket always has room for these few bytes. */
+/* A new socket always has space for these few bytes. */
 static void
 refuse_plain(struct handshake *h, struct slice received)
 {

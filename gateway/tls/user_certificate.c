@@ -12,7 +12,7 @@ root_of(const STACK_OF(X509) * chain)
 }
 
 /*
- * Clients need not send the node's intermediates.  They are told the issuers'
+ * Clients need not send the node's intermediates.  They are sent the issuers'
  * names, so that a browser offers no unrelated certificate.
  */
 static bool

@@ -4,7 +4,7 @@
  * The rules are KurrentDB's.  A certificate that does not lead to a trusted
  * root fails the handshake.  One that does names a user by its common name, if
  * it has the same root as the node's and is for clients but not for servers.
- * Whether there is such an account is the worker's question.
+ * The worker checks that there is such an account.
  */
 #ifndef GATEWAY_TLS_USER_CERTIFICATE_H
 #define GATEWAY_TLS_USER_CERTIFICATE_H

@@ -19,7 +19,7 @@ cgi_response_fini(struct cgi_response *r)
 
 /* Make the name lower case, where it stands.  False: this is no field. */
 static bool
-settle_field(char *p, size_t n)
+normalize_field(char *p, size_t n)
 {
 	size_t i, colon = slice_find(slice(p, n), ':');
 
@@ -61,7 +61,7 @@ read_status(struct slice s)
 }
 
 static void
-heed_field(struct cgi_response *r, struct cgi_field f)
+apply_field(struct cgi_response *r, struct cgi_field f)
 {
 	if (slice_is(f.name, "status"))
 		r->status = read_status(f.value);
@@ -157,12 +157,12 @@ take_line(struct cgi_response *r, struct buf *lines)
 		lines->n = r->line;
 		return end_lines(r);
 	}
-	if (!settle_field(p, n))
+	if (!normalize_field(p, n))
 		return "The response has a malformed header line.";
 	if (++r->nlines > CGI_FIELDS_MAX)
 		return "The response has too many headers.";
 	if (r->part == CGI_HEAD)
-		heed_field(r, split_line(slice(p, n)));
+		apply_field(r, split_line(slice(p, n)));
 	r->line = lines->n;
 	return NULL;
 }

@@ -56,7 +56,7 @@ mux_close(struct mux *m)
 	uv_close((uv_handle_t *)&m->pipe, on_closed);
 }
 
-/* Only askers keep the loop going. */
+/* Only pending requests keep the loop alive. */
 void
 mux_cancel(struct upstream_request *a)
 {

@@ -17,25 +17,23 @@ struct channel;
 struct mux;
 
 enum worker_failure {
-	WORKER_ABSENT,   /* none could be reached for some seconds */
-	WORKER_NO_FILES, /* likewise, for lack of a descriptor */
-	WORKER_LOST,   /* it ended the connection, or said what is no answer */
-	WORKER_UNREAD, /* likewise, but before it read the request: ask again */
-	WORKER_SENT_BACK, /* it cannot share a connection: ask again */
-	WORKER_STALLED /* it broke off an answer that was not read for too long
-			*/
+	WORKER_ABSENT,    /* none could be reached for some seconds */
+	WORKER_NO_FILES,  /* likewise, for lack of a descriptor */
+	WORKER_LOST,      /* it closed the connection, or sent garbage */
+	WORKER_UNREAD,    /* likewise, but before it read the request: retry */
+	WORKER_SENT_BACK, /* it cannot share a connection: retry */
+	WORKER_STALLED    /* it aborted a response left unread too long */
 };
 
-/* Called back for who asks; ready and written also from within
- * worker_pool_submit(). */
+/* ready and written may also be called from within worker_pool_submit(). */
 struct upstream_events {
 	/* A worker listens: write the request to upstream_out(). */
 	void (*ready)(void *owner);
-	/* A part of the answer has come. */
+	/* A part of the response has come. */
 	void (*output)(void *owner, struct slice);
 	/* The worker has taken all that was written. */
 	void (*written)(void *owner);
-	/* It has answered, or will not.  The asker asks nobody now. */
+	/* It has answered, or will not.  The request is detached. */
 	void (*ended)(void *owner);
 	void (*failed)(void *owner, enum worker_failure);
 };
@@ -45,15 +43,14 @@ struct upstream_request {
 	void *owner;
 	/*
 	 * A connection that was used before will not do: the worker may just be
-	 * closing it, and the request cannot be told again.
+	 * closing it, and the request cannot be retried.
 	 */
 	bool wants_new;
-	bool may_share;  /* its request is short, and its answer probably too */
-	bool is_duplex;  /* must not change while it asks */
+	bool may_share;  /* it is short, and its response probably too */
+	bool is_duplex;  /* must not change while it is submitted */
 	bool is_sent;    /* its request is written to the end */
-	bool must_flush; /* what it said counts, though it leaves without an end
-			  */
-	struct channel *channel; /* NULL: it waits for one, or asks nobody */
+	bool must_flush; /* its output is sent even if it is cancelled */
+	struct channel *channel; /* NULL: waiting, or not submitted */
 	struct mux *mux;         /* instead of a channel */
 	unsigned int mux_id;
 	bool is_waiting;

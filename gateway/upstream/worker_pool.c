@@ -18,7 +18,7 @@
 #define OFFER_MS   1000 /* between attempts to open a multiplexed connection */
 
 /*
- * Connections without a request take places in a worker, which has 4096, and
+ * Connections without a request take slots in a worker, which has 4096, and
  * those of a web server need some, too.  Many are idle for a moment only while
  * there is much to do; closing these at once would halve the speed.
  */
@@ -43,8 +43,7 @@ struct worker {
 struct channel {
 	uv_pipe_t pipe;
 	struct worker *worker;
-	struct upstream_request
-	    *request; /* NULL: it is idle, or being closed */
+	struct upstream_request *request; /* NULL: idle, or being closed */
 	TAILQ_ENTRY(channel) link;
 	int64_t idle_since_ms;
 	struct output_buffer output;
@@ -81,7 +80,7 @@ on_closed(uv_handle_t *h)
 	free(c);
 }
 
-/* It has no asker any more, and is not among those that are idle. */
+/* It has no request any more, and is not among those that are idle. */
 static void
 close_channel(struct channel *c)
 {
@@ -118,7 +117,7 @@ keep_idle(struct channel *c)
 	close_idle(c->worker, IDLE_MAX);
 }
 
-/* Part the channel from its asker, which may be freed then. */
+/* Detach the channel from its request, which may be freed then. */
 static struct upstream_request *
 detach_request(struct channel *c)
 {
@@ -172,8 +171,8 @@ end_request(struct channel *c)
 		       output_buffer_left(&c->output) == 0;
 	struct upstream_request *a;
 
-	upstream_resume(
-	    c->request); /* it may have paused, and another may ask at once */
+	/* It may be paused, and the channel may be reused at once. */
+	upstream_resume(c->request);
 	a = detach_request(c);
 	if (fastcgi_app_status(&c->reader) == MUX_OFFER)
 		accept_offer(c->worker, c->output.all);
@@ -206,7 +205,7 @@ read_records(struct channel *c, struct slice rest)
 
 /*
  * A worker may close a connection while a request is on its way there.  Then it
- * was not written, or the system tells that there were unread bytes; and
+ * was not written, or the system reports that there were unread bytes; and
  * whoever reads a short request reads all of it at once.
  */
 static bool
@@ -245,10 +244,7 @@ on_written(void *owner)
 		c->request->events->written(c->request->owner);
 }
 
-/*
- * There may be an answer to read all the same; that the connection has ended is
- * read behind it.
- */
+/* There may still be a response to read, and then the connection's end. */
 static void
 on_write_error(void *owner)
 {
@@ -379,8 +375,7 @@ try_again(uv_timer_t *retry)
 	}
 }
 
-/* False: the worker whose turn it is has no room on a mux, and keeps its turn.
- */
+/* False: the next worker has no space on a mux, and keeps its turn. */
 static bool
 share_connection(struct worker_pool *w, struct upstream_request *a)
 {

@@ -44,12 +44,11 @@ struct mux {
 	int fd;
 	int write_fd; /* a duplicate, which epoll can watch independently */
 
-	/* These belong to the thread that was told of heard. */
+	/* These belong to the thread that got the readable event. */
 	char input[READ_BYTES];
 	size_t ninput; /* of a request that is not yet whole */
 
-	/* These belong to the thread that set is_writing, or was told of room.
-	 */
+	/* These belong to the thread that set is_writing, or got writable. */
 	struct buf sending;
 	size_t sent;
 
@@ -60,7 +59,7 @@ struct mux {
 };
 
 struct muxes {
-	struct epoll_handler wakeup; /* wakes a thread for the inbox */
+	struct epoll_handler wakeup; /* wakes a thread for the call queue */
 	int epoll;
 	int wakeup_fd; /* always readable */
 	atomic_uint n;
@@ -70,7 +69,7 @@ struct muxes {
 	bool is_signalled, is_closing;
 };
 
-/* An event that epoll tells once; it must be watched again after that. */
+/* An event that epoll reports once; it must be watched again after that. */
 static struct epoll_event
 once(uint32_t events, struct epoll_handler *w)
 {
@@ -103,7 +102,7 @@ remove_mux(struct mux *m)
 	free_mux(m);
 }
 
-/* False: the gateway has no room for the rest. */
+/* False: the gateway has no space for the rest. */
 static bool
 send_pending(struct mux *m)
 {
@@ -115,7 +114,7 @@ send_pending(struct mux *m)
 		m->sent += (size_t)n;
 	if (n < 0 && errno == EAGAIN)
 		return false;
-	/* After a lost answer nothing may follow, least of all a goodbye. */
+	/* After a lost response nothing may follow, least of all a goodbye. */
 	if (n < 0 || buf_failed(&m->sending))
 		shutdown(m->fd, SHUT_RDWR);
 	if (m->sending.size > KEPT_BYTES || buf_failed(&m->sending))
@@ -131,7 +130,7 @@ has_output(const struct mux *m)
 }
 
 /*
- * Write until nothing is left, or there is no room.  The mutex is unlocked
+ * Write until nothing is left, or there is no space.  The mutex is unlocked
  * meanwhile, and the mux may be gone afterwards.
  */
 static void
@@ -194,8 +193,8 @@ goodbye_if_done(struct mux *m)
 }
 
 /*
- * Take the whole requests off the input.  Returns how many there are; -1: one
- * is malformed.
+ * Parse and consume the whole requests of the input.  Returns how many there
+ * are; -1: one is malformed.
  */
 static int
 parse_calls(struct mux *m, struct mux_calls *calls)
@@ -338,7 +337,7 @@ muxes_are_wanted(struct slice bytes)
 }
 
 /*
- * epoll reports a hang-up though it is not asked to.  So room_fd is watched at
+ * epoll reports a hang-up though it is not asked to.  So write_fd is watched at
  * first by one that ignores this.
  */
 static void
@@ -460,7 +459,7 @@ muxes_flush(struct muxes *all)
 	mutex_unlock(&all->mutex);
 }
 
-/* While the inbox has calls, whoever finds it empty will flush. */
+/* While the call queue has calls, whoever finds it empty will flush. */
 void
 mux_reply(struct mux_call *c, struct answer a, bool is_followed)
 {

@@ -1,9 +1,9 @@
 /*
  * mux - the worker's side of multiplexed connections: see protocol/mux.h.
  *
- * One thread reads all calls that have come on one, and puts them into the
- * inbox.  Any thread takes them from there, so a slow call holds up no other.
- * Answers are collected while more are about to follow, and written together.
+ * One thread reads all calls that have come on one, and puts them into the call
+ * queue.  Any thread takes them from there, so a slow call holds up no other.
+ * Responses are collected while more are about to follow, and written together.
  * No thread waits for the gateway to read them.
  */
 #ifndef FCGI_SERVER_FASTCGI_MUX_H
@@ -21,7 +21,10 @@ struct epoll_handler {
 	void (*is_ready)(struct epoll_handler *);
 };
 
-/* epoll is borrowed; it also tells when the inbox has calls.  NULL: errno. */
+/*
+ * epoll is borrowed; it also reports when the call queue has calls.  NULL:
+ * errno.
+ */
 struct muxes *muxes_new(int epoll);
 
 /* When all calls are answered: send what is left.  Accepts NULL inside. */
@@ -30,7 +33,7 @@ void muxes_free(struct muxes **);
 /* Whether these first bytes of a connection ask for it to be multiplexed. */
 bool muxes_are_wanted(struct slice bytes);
 
-/* Take over such a connection.  It is closed if there is no room for it. */
+/* Take over such a connection.  It is closed if there is no space for it. */
 void muxes_add(struct muxes *, int fd);
 
 bool muxes_has_any(struct muxes *);
@@ -38,10 +41,12 @@ bool muxes_has_any(struct muxes *);
 /* When the worker stops: what has come is still read, and no more can come. */
 void muxes_close(struct muxes *);
 
-/* The oldest call in the inbox.  NULL: there is none, and all was flushed. */
+/*
+ * The oldest call in the call queue.  NULL: there is none, and all was flushed.
+ */
 struct mux_call *muxes_pop(struct muxes *);
 
-/* Write the answers that have been collected. */
+/* Write the responses that have been collected. */
 void muxes_flush(struct muxes *);
 
 /*

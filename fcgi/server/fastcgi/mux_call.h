@@ -21,7 +21,7 @@ struct mux_call {
 	const struct front_peer *peer; /* of the mux */
 	STAILQ_ENTRY(mux_call) link;
 	int id;
-	bool has_more;     /* more were in the inbox when it was taken */
+	bool has_more;     /* more were queued when it was popped */
 	bool is_sent_back; /* instead of being answered */
 	FCGX_Stream body;
 	size_t size;  /* of all, with the strings and the body behind envp */

@@ -73,10 +73,7 @@ static const struct known {
     {NAME("HTTP_ACCESS_CONTROL_REQUEST_HEADERS"), HEADER_ASKED_HEADERS},
 };
 
-/*
- * Headers that say who asks, and through which proxies, by the names that
- * people know.
- */
+/* Headers that identify the client and its proxies, by their common names. */
 static const char *const guarded[HEADERS] = {
     [HEADER_AUTHORIZATION] = "Authorization",
     [HEADER_ES_TRUSTED_AUTH] = "ES-TrustedAuth",
@@ -144,7 +141,7 @@ find_newer_header(struct slice name, enum request_header *h)
 }
 
 /*
- * Take empty elements off the end of the value.  If nothing is left, the header
+ * Trim empty elements off the end of the value.  If nothing is left, the header
  * counts as not sent.
  */
 static void
@@ -234,7 +231,7 @@ join_all(struct slice *values, struct params_info *info, char *const *envp,
 	size_t n = 0, i;
 	enum request_header h;
 
-	/* The room is made at once, so that slices into it stay right. */
+	/* Space is reserved at once, so that slices into it stay valid. */
 	for (i = 0; envp[i] != NULL; i++)
 		n += strlen(envp[i]);
 	buf_reserve(&info->joined, n);

@@ -1,5 +1,5 @@
 /*
- * params - what a web server says of a request, sorted out.
+ * params - a request's FastCGI parameters, parsed.
  *
  * A Kurrent-* header is the ES-* header of the same name, and wins over it.  To
  * FastCGI headers are one whose names differ only in their case or in - and _:
@@ -73,18 +73,17 @@ enum request_header {
 /* What is known of the headers beside their values. */
 struct params_info {
 	uint64_t newer;    /* a bit for each that came as Kurrent-* */
-	const char *twice; /* the name of a header that must not come twice, and
-			      did; or NULL */
+	const char *twice; /* a header that must not repeat, and did; or NULL */
 	struct buf joined; /* values of more than one; see buf_failed() */
 };
 
 /*
- * Take the values from libfcgi's NAME=value strings, into which they point.
+ * Parse the values from libfcgi's NAME=value strings, into which they point.
  *
- * A header that says who asks, or through which proxies, may come from a web
+ * A header that identifies the client or its proxies may come from a web
  * server, which keeps clients from sending X-Forwarded-Host, and at the same
  * time from a client that calls it X_Forwarded_Host.  Then it is refused: see
- * notes->twice. lighttpd cannot drop the client's; but it can add an empty
+ * info->twice.  lighttpd cannot drop the client's; but it can add an empty
  * element to its own list, which makes two of them.  So commas at the end of a
  * list are left out.
  */

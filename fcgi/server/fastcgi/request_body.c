@@ -18,7 +18,7 @@
 #define SKIPPED_TIMES 2
 #define SKIPPING_MS   2000
 
-/* A body is charged for as it arrives, not for the length that it declares. */
+/* A body costs what has arrived, not the length that it declares. */
 #define STEP_BYTES ((size_t)1 << 20)
 
 void
@@ -120,7 +120,7 @@ request_body_reserve(struct request *r, size_t n)
 {
 	size_t bytes = r->body.n + n;
 
-	/* The buffer keeps its memory when it is reset, and so its charge. */
+	/* The buffer keeps its memory when it is reset, and so its cost. */
 	if (bytes > REQUEST_BODY_SMALL && bytes > r->input.body.bytes &&
 	    !input_budget_charge(&r->input.body, bytes)) {
 		buf_fail(&r->body);

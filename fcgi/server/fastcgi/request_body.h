@@ -15,8 +15,8 @@ struct request;
 #define REQUEST_BODY_SMALL 8192
 
 /*
- * As buf_room() for the body, which is charged to the budget.  If that has no
- * room, the body fails as if memory had run out.
+ * As buf_room() for the body, which counts against the budget.  If that is
+ * exhausted, the body fails as if memory had run out.
  */
 char *request_body_reserve(struct request *, size_t n);
 
@@ -25,7 +25,7 @@ void request_body_drop(struct request *);
 
 /*
  * Add to the body what comes next of it, at most n bytes; less only at its end,
- * or where the connection failed, which request_body_is_cut() tells.  For
+ * or where the connection failed, which request_body_is_cut() reports.  For
  * bodies whose length nobody knows before.
  */
 size_t request_body_read_part(struct request *, size_t n);
@@ -37,13 +37,13 @@ bool request_body_is_cut(const struct request *);
  */
 bool request_body_skip(struct request *);
 
-/* The same behind the answer: who has it may take some time to go on. */
+/* The same after the response, when the client may be slow to continue. */
 bool request_body_skip_rest(struct request *);
 
 /* Skip what has come, without waiting for more. */
 void request_body_skip_ready(struct request *);
 
-/* Leave the rest unread.  The connection is closed behind the answer. */
+/* Leave the rest unread.  The connection is closed after the response. */
 void request_body_end(struct request *);
 
 /*

@@ -1,9 +1,9 @@
 /*
- * open_files - how a worker divides its open files among those who wait.
+ * open_files - how a worker divides its open files among waiting requests.
  *
  * A request that waits without a thread still has a connection.  If the limit
  * of open files is too low for all that the settings allow, each use gets a
- * share, so that none can lock out another.
+ * quota, so that none can lock out another.
  */
 #ifndef FCGI_SERVER_LIMITS_OPEN_FILES_H
 #define FCGI_SERVER_LIMITS_OPEN_FILES_H

@@ -18,7 +18,7 @@ struct output_budget {
 	struct mutex mutex;
 	_Atomic size_t used; /* may be read without the mutex */
 	TAILQ_HEAD(output_queue, output_reservation) queue;
-	int64_t moved_ms; /* when a share was last granted or reclaimed */
+	int64_t moved_ms; /* of the last reservation granted or reclaimed */
 };
 
 struct output_budget *
@@ -54,7 +54,7 @@ release_bytes(struct output_budget *b, struct output_reservation *s)
 	s->is_queued = false;
 }
 
-/* Grant the shares at the head of the queue that fit; unlocks the mutex. */
+/* Grant the first queued reservations that fit; unlocks the mutex. */
 static void
 grant_and_unlock(struct output_budget *b, const struct output_reservation *own)
 {

@@ -2,10 +2,10 @@
  * output_budget - the memory for large responses that clients have yet to read.
  *
  * It is max_unsent_mb for all requests of a worker together.  A request
- * reserves its share before it prints a large piece, and waits in a queue if
- * there is too little.  Nobody loses a share unless the queue stands still:
- * then those whose clients have read nothing for stall_seconds are ended, one
- * after the other.
+ * reserves memory before it prints a large piece, and waits in a queue if there
+ * is too little.  Nobody loses a reservation unless the queue stalls: then
+ * those whose clients have read nothing for stall_seconds are ended, one after
+ * the other.
  *
  * Small pieces are not counted, so they never wait.  Any thread may call.
  */
@@ -31,22 +31,22 @@ struct output_reservation {
 	TAILQ_ENTRY(output_reservation) link;
 };
 
-/* The wakeup is borrowed, and woken when a share that was queued is granted. */
+/* The wakeup is borrowed, and woken when a queued reservation is granted. */
 struct output_budget *output_budget_new(size_t bytes, struct wakeup *);
 
-/* All shares have been given back. */
+/* All reservations must have been released. */
 void output_budget_free(struct output_budget **);
 
 /*
- * Have the share be at least this large.  False: it is queued.  A share that
- * exceeds the whole budget is granted when there is no other.
+ * Reserve at least this much.  False: it is queued.  A reservation that exceeds
+ * the whole budget is granted when there is no other.
  */
 bool output_budget_reserve(
     struct output_budget *, struct output_reservation *, size_t bytes);
 
 /*
- * Set the share to what its request really holds, even beyond the budget, and
- * take it out of the queue.  0 gives it back.
+ * Set the reservation to what its request really holds, even beyond the budget,
+ * and take it out of the queue.  0 releases it.
  */
 void output_budget_set(
     struct output_budget *, struct output_reservation *, size_t bytes);
@@ -58,7 +58,7 @@ void output_budget_set(
 bool output_budget_is_overdrawn(struct output_budget *);
 
 /*
- * Whether a stalled request must give up its share now, by clock_mono_ms().
+ * Whether a stalled request must release its memory now, by clock_mono_ms().
  * After a yes, the queue gets a moment to move before the next one.
  */
 bool output_budget_reclaims(struct output_budget *, int64_t now);

@@ -2,10 +2,10 @@
  * queue - requests that wait for a thread, and how many may.
  *
  * While no thread is free to accept a request, a thread that does nothing else,
- * the door, accepts it and puts it into the queue.  The next thread that has
- * time takes the one that came first.  When the queue is full the door refuses.
- * So in a crowd clients are told at once, and the listening socket's own queue
- * does not fill, beyond which web servers speak of errors.
+ * the acceptor, accepts it and puts it into the queue.  The next thread that
+ * has time takes the one that came first.  When the queue is full the acceptor
+ * refuses.  So in a crowd clients are told at once, and the listening socket's
+ * own queue does not fill, beyond which web servers speak of errors.
  */
 #ifndef FCGI_SERVER_LIMITS_QUEUE_H
 #define FCGI_SERVER_LIMITS_QUEUE_H
@@ -55,7 +55,7 @@ struct request *queue_late(struct queue *, int64_t since_us);
 bool queue_has_free(struct queue *);
 bool queue_has_waiting(struct queue *);
 
-/* For the door, which has accepted a request. */
+/* For the acceptor, which has accepted a request. */
 enum queue_place queue_enter(struct queue *, struct request *);
 
 /* An empty request to go on with after QUEUE_WAIT.  NULL: make one. */

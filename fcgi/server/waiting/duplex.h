@@ -31,8 +31,7 @@ typedef void duplex_end_f(struct request *);
 /* All zero: the request is no such call. */
 struct duplex {
 	bool is_open;
-	bool reports_stop; /* set by the handler: see duplex_must_report_stop()
-			    */
+	bool reports_stop; /* handlers set it: see duplex_must_report_stop() */
 	void *state;       /* the handler's own, from one run to the next */
 	duplex_end_f *end;
 	struct records_body body;
@@ -51,7 +50,7 @@ bool duplex_begin(struct request *, void *state, duplex_end_f *);
 
 /*
  * Drop the consumed input, and add some of what has arrived since.  Does not
- * wait.  False: the budget has no room for more, which is never so while the
+ * wait.  False: the budget has no space for more, which is never so while the
  * input is shorter than DUPLEX_HEAD_BYTES.
  */
 #define DUPLEX_HEAD_BYTES 4096

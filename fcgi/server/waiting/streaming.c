@@ -29,7 +29,7 @@ streaming_need_connection(struct request *r)
 	return fail_with(r, ERR_OVER_LIMIT);
 }
 
-/* Have the request's share of the budget be what its backlog takes. */
+/* Set the request's reservation to what its backlog takes. */
 static void
 count_backlog(struct request *r)
 {
@@ -60,7 +60,7 @@ streaming_fini(struct request *r)
 	r->streaming = (struct streaming){0};
 }
 
-/* Send as much as the web server has room for, and keep the rest. */
+/* Send as much as the web server has space for, and keep the rest. */
 static void
 send_backlog(struct request *r)
 {
@@ -93,7 +93,7 @@ streaming_send_ahead(struct request *r, struct slice *head)
 
 /*
  * Put the headers in front of the first piece.  False: memory ran out, which
- * the client can still be told.
+ * can still be reported to the client.
  */
 static bool
 send_headers(struct request *r)

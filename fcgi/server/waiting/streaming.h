@@ -1,11 +1,11 @@
 /*
  * streaming - a reply that is sent piece by piece, possibly for hours.
  *
- * The handler takes a place (see suspension.h), sends what it has, and waits.
+ * The handler takes a slot (see suspension.h), sends what it has, and waits.
  * When the request is due, the handler runs again from its start.  The reply
  * ends when the handler returns without waiting.
  *
- * No thread waits for a slow client.  What the web server has no room for
+ * No thread waits for a slow client.  What the web server has no space for
  * becomes a backlog, and the handler does not run until that has been sent.
  * Large backlogs share the memory of output_budget.h.
  */
@@ -38,7 +38,7 @@ struct streaming {
 bool streaming_need_connection(struct request *);
 
 /*
- * Take a place for a reply that has no time limit, unless the request has one.
+ * Take a slot for a reply that has no time limit, unless the request has one.
  * Fails with ERR_OVER_LIMIT, or with ERR_UNAVAILABLE if the worker is stopping;
  * or as streaming_need_connection().
  */
@@ -46,14 +46,14 @@ bool streaming_take_slot(struct request *, enum wait_kind);
 
 /*
  * Reserve memory for a piece of about this size before printing it.  The
- * request has a place.  False: the handler must put the piece off, and wait; it
+ * request has a slot.  False: the handler must put the piece off, and wait; it
  * may send a small one first.  It runs again when it has the memory.
  */
 bool streaming_reserve(struct request *, size_t bytes);
 
 /*
- * The same for a handler that has nothing else to send, and may have no place:
- * a large piece takes one of WAIT_READ.  False: the handler must return; the
+ * The same for a handler that has nothing else to send, and may have no slot: a
+ * large piece takes one of WAIT_READ.  False: the handler must return; the
  * request waits, has failed as streaming_take_slot(), or must end as after
  * streaming_wait().
  */
@@ -62,7 +62,7 @@ bool streaming_reserve_or_wait(struct request *, size_t bytes);
 /*
  * Send the reply's body and empty it; the first call sends the headers too.
  * True: another piece may follow at once.  False: the handler must return.  If
- * it waits, it runs again when there is room, within request->answering_ms.
+ * it waits, it runs again when there is space, within request->answering_ms.
  */
 bool streaming_send(struct request *);
 
@@ -87,17 +87,17 @@ bool streaming_send_ahead(struct request *, struct slice *head);
 bool streaming_end(struct request *);
 
 /*
- * For the parking: send the backlog of a request that is due.  False: the
- * handler must not run, because the request waits for more room or its
+ * For suspension.c: send the backlog of a request that is due.  False: the
+ * handler must not run, because the request waits for more space or its
  * connection is broken.
  */
 bool streaming_resume(struct request *);
 
-/* For the parking: give back what a waiting request has reserved in vain. */
+/* For suspension.c: release a waiting request's unused reservation. */
 void streaming_unreserve(struct request *);
 
 /*
- * For the parking: take the memory of a stalled request, which must then be
+ * For suspension.c: reclaim the memory of a stalled request, which must then be
  * ended.  Its reply breaks off with FastCGI's status FCGI_OVERLOADED, from
  * which the gateway knows the reason.
  */

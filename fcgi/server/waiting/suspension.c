@@ -20,14 +20,14 @@
 
 /*
  * The requests of one kind.  It has a list of those that are due; those that
- * wait are known to the lookout, or to whoever calls suspension_wake().
+ * wait are known to the watcher, or to whoever calls suspension_wake().
  */
 struct wait_list {
 	struct suspension *suspension;
 	struct suspension_rules rules;
 	struct mutex mutex;
 	pthread_cond_t due;            /* or empty, and closing */
-	unsigned int taken;            /* places: parked, due, running */
+	unsigned int taken;            /* slots: suspended, due, running */
 	unsigned int signed_in;        /* of those, by callers who are */
 	struct request *first, **last; /* the due ones */
 	struct request *spares;
@@ -241,7 +241,7 @@ on_found(struct request *r, enum due why)
 }
 
 /*
- * Take the first request that is due; for a thread that is alone, all of them.
+ * Pop the first request that is due; for a thread that is alone, all of them.
  * NULL: there will be none any more.
  */
 static struct request *
@@ -281,10 +281,10 @@ serve_request(struct wait_list *list, struct request *r)
 	else if (r->state == REQUEST_EMPTY)
 		keep_spare(list, r);
 	else
-		request_free(&r); /* nobody reads the answer */
+		request_free(&r); /* nobody reads the response */
 }
 
-/* Their answers on a multiplexed connection are written together. */
+/* Their responses on a multiplexed connection are written together. */
 static void
 serve_batch(struct wait_list *list, struct request *r)
 {

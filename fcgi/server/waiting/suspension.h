@@ -1,16 +1,16 @@
 /*
  * suspension - the requests that wait without a thread.
  *
- * Who serves a request that must wait leaves it here and goes on to the next.
+ * A thread leaves a request that must wait here, and serves the next.
  * When what it waits for has come it is due, and a thread of its kind runs it.
  * To add a kind of waiting:
  *
  * 1.  Name it in enum wait_kind, and give it a line in
  * fcgi/server/limits/open_files.c, for how many may wait at a time, and in
  * worker/worker.c, for who runs them.
- * 2.  When a request is to wait for the first time, take a place; if there is
- *    none, answer it.  It has the place until it is answered.
- * 3.  Say in request->wait what makes it due, take the step to REQUEST_WAITING
+ * 2.  When a request is to wait for the first time, take a slot; if there is
+ *    none, answer it.  It has the slot until it is answered.
+ * 3.  Set in request->wait what makes it due, take the step to REQUEST_WAITING
  *    and return.  Its connection is watched anyway: one whose client has gone
  *    is dropped.  Or, when another thread will know: see suspension_swap().
  * 4. run() answers it, or has it wait again, as in 3, if suspension_may_wait().
@@ -41,12 +41,12 @@ struct suspension_rules {
 	unsigned int threads; /* at least 1; one alone does all in a row */
 	unsigned int slots;
 	/*
-	 * Further places, for signed-in callers while anonymous ones hold some
-	 * of the above.  Neither kind of caller gets more than places.
+	 * Further slots, for signed-in callers while anonymous ones hold some
+	 * of the above.  Neither kind of caller gets more than slots.
 	 */
 	unsigned int reserve;
 	unsigned int spares; /* answered ones to keep for suspension_swap() */
-	enum tally_gauge gauge; /* of taken places; TALLY_GAUGES: none */
+	enum tally_gauge gauge; /* of taken slots; TALLY_GAUGES: none */
 };
 
 /*
@@ -62,7 +62,7 @@ enum err suspension_new(
  */
 void suspension_free(struct suspension **);
 
-/* Whether there is a free place.  That may have changed when this returns. */
+/* Whether there is a free slot.  That may have changed when this returns. */
 bool suspension_has_slot(struct suspension *, enum wait_kind);
 
 /*
@@ -72,8 +72,8 @@ bool suspension_has_slot(struct suspension *, enum wait_kind);
 bool suspension_is_crowded(const struct request *);
 
 /*
- * Take a place for a request that has none.  False: none is free.
- * request_end() and request_free() leave the place, if there is one.
+ * Take a slot for a request that has none.  False: none is free.  request_end()
+ * and request_free() free the slot, if there is one.
  */
 bool suspension_take_slot(struct request *, enum wait_kind);
 void suspension_free_slot(struct request *);
@@ -84,20 +84,20 @@ void suspension_free_slot(struct request *);
  */
 bool suspension_may_wait(const struct request *);
 
-/* Take over a request that is REQUEST_WAITING, and has a place. */
+/* Take over a request that is REQUEST_WAITING, and has a slot. */
 void suspension_add(struct request *);
 
 /*
  * For a request that waits for another thread's call, and for nothing else, not
- * even its client: take a place for it.  Returns an empty request to go on
- * with, or NULL: there is no place.  The caller takes the step to
+ * even its client: take a slot for it.  Returns an empty request to continue
+ * with, or NULL: there is no slot.  The caller takes the step to
  * REQUEST_SUSPENDED before the other thread can know of the request.
  */
 struct request *suspension_swap(struct request *, enum wait_kind);
 
 /*
- * Say once that such requests are due, and the threads of which kind run them.
- * That is their own kind or a later one.  They are linked by next.
+ * Signal once that such requests are due, and the threads of which kind run
+ * them.  That is their own kind or a later one.  They are linked by next.
  */
 void suspension_wake(struct request *, enum wait_kind);
 

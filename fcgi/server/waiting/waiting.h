@@ -1,7 +1,7 @@
 /*
- * waiting - what a parked request waits for, and why it runs again.
+ * waiting - what a suspended request waits for, and why it runs again.
  *
- * A handler fills it in before the request is parked: see suspension.h.
+ * A handler fills it in before the request is suspended: see suspension.h.
  */
 #ifndef FCGI_SERVER_WAITING_WAITING_H
 #define FCGI_SERVER_WAITING_WAITING_H
@@ -15,8 +15,7 @@ enum wait_kind {
 	WAIT_POLL,   /* for events: see poll.h */
 	WAIT_APPEND, /* for the disk: see fcgi/service/pending_write.h */
 	WAIT_RETRY,  /* for the next master, in a place of the former kind */
-	WAIT_LIVE,   /* for events to send on: see fcgi/http/routes/live_feed.h
-		      */
+	WAIT_LIVE,   /* for events to send: see http/routes/live_feed.h */
 	WAIT_READ,   /* for a client to take what there is */
 	WAIT_DUPLEX, /* for a client to say more, and for events */
 	WAIT_KINDS

@@ -23,14 +23,11 @@
 /* How late it may be noticed that time is up or the worker stops. */
 #define MAX_SLEEP_MS 250
 
-/* Connections that are told of at a time. */
+/* Events per epoll_wait(). */
 #define MAX_EVENTS 64
-#define END_ID     0 /* a ticket that no request has */
+#define END_ID     0 /* an id that no request has */
 
-/*
- * What is looked at for each request after each commit: all of it lies together
- * in memory.
- */
+/* What is checked for each request after each commit, contiguous in memory. */
 struct slot {
 	struct request *request;
 	uint64_t id; /* a connection's number may soon be another's */
@@ -39,7 +36,7 @@ struct slot {
 	bool for_space, for_memory, for_input, has_urgent_mark;
 	bool for_results;
 	int64_t deadline, rests_until;
-	int64_t stalls_ms; /* when its share may be reclaimed; 0: it has none */
+	int64_t stalls_ms; /* when its reservation may go; 0: it has none */
 };
 
 struct watcher {
@@ -52,10 +49,10 @@ struct watcher {
 	struct slot *slots;
 	size_t n, max;
 	uint64_t last_id;
-	int64_t awake_ms; /* when the guard looks next, in clock_mono_ms() */
+	int64_t awake_ms; /* of the next scan, by clock_mono_ms() */
 	bool closing;
 
-	int epoll, end; /* end: can be read when the lookout closes */
+	int epoll, end; /* end: readable when the watcher closes */
 	pthread_t scanner, listener;
 	bool has_scanner, has_listener;
 };
@@ -69,10 +66,7 @@ watch_fd(struct watcher *l, int fd, uint32_t events, uint64_t id)
 	return epoll_ctl(l->epoll, EPOLL_CTL_ADD, fd, &e);
 }
 
-/*
- * Hand a request over to who runs it.  The last place is moved to where it had
- * its own.
- */
+/* Hand a request over to be run.  The last slot moves into the freed one. */
 static void
 hand_over(struct watcher *l, struct slot *p, enum due why)
 {
@@ -88,7 +82,7 @@ hand_over(struct watcher *l, struct slot *p, enum due why)
 	l->found(r, why);
 }
 
-/* A request that has a backlog waits only for room to send it. */
+/* A request that has a backlog waits only for space to send it. */
 static struct slot
 slot_for_backlog(struct request *r)
 {
@@ -195,7 +189,9 @@ check_slot(struct watcher *l, const struct slot *p, int64_t now, int64_t *left)
 	return DUE_NOT;
 }
 
-/* Hand over all requests that are due; returns how long the guard may sleep. */
+/*
+ * Hand over all requests that are due; returns how long the scanner may sleep.
+ */
 static int64_t
 scan_slots(struct watcher *l)
 {
@@ -238,9 +234,9 @@ scanner(void *arg)
 }
 
 /*
- * A web server whose client is gone closes the connection.  One that passes on
- * that the client will say nothing more, which may be all that it is told of a
- * client that is gone, gets what there is.
+ * A web server whose client is gone closes the connection.  One that forwards
+ * the client's half-close, which may be its only sign that the client is gone,
+ * gets what there is.
  */
 static enum due
 meaning_of(uint32_t events, bool for_input)
@@ -253,7 +249,7 @@ meaning_of(uint32_t events, bool for_input)
 }
 
 /*
- * Hand over the request whose connection epoll told of, unless that was done
+ * Hand over the request whose connection epoll reported, unless that was done
  * for another reason.
  */
 static void

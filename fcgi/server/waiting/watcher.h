@@ -1,5 +1,5 @@
 /*
- * watcher - sees that what parked requests wait for has come.
+ * watcher - detects when suspended requests are due.
  *
  * One thread sleeps until a stream that somebody waits for has moved or a time
  * is up, another until a web server has closed a connection.  Nothing here is
@@ -13,7 +13,7 @@
 struct watcher;
 
 /*
- * Called once for each request.  The lookout has forgotten it then, and holds a
+ * Called once for each request.  The watcher has forgotten it then, and holds a
  * mutex.
  */
 typedef void watcher_found_f(struct request *, enum due);
@@ -28,7 +28,7 @@ enum err watcher_new(
 /* To be called when all requests have been found.  Accepts NULL inside. */
 void watcher_free(struct watcher **);
 
-/* Look out for what request->wait names, and for its connection's end. */
+/* Watch for what request->wait names, and for its connection's end. */
 void watcher_add(struct watcher *, struct request *);
 
 #endif

@@ -18,7 +18,7 @@ keep_piece(void *body, struct slice piece)
 	return true;
 }
 
-/* What was made of an answer, as text: "200|a=1|body|b=2", or "broken". */
+/* What was made of a response, as text: "200|a=1|body|b=2", or "broken". */
 static const char *
 read_in_pieces(struct buf *made, struct slice all, size_t n)
 {
@@ -57,10 +57,10 @@ read_in_pieces(struct buf *made, struct slice all, size_t n)
 }
 
 static void
-answers_are_read_in_pieces_of_any_size(void **state)
+responses_are_read_in_pieces_of_any_size(void **state)
 {
 	static const struct {
-		const char *said, *made;
+		const char *input, *made;
 	} cases[] = {
 	    {"Status: 201 Created\r\nX-Name:  a b \r\n\r\nbody\r\n",
 		"201|x-name=a b|body\r\n"},
@@ -78,15 +78,15 @@ answers_are_read_in_pieces_of_any_size(void **state)
 
 	(void)state;
 	for (i = 0; i < ARRAY_SIZE(cases); i++)
-		for (n = 1; n <= strlen(cases[i].said); n++)
+		for (n = 1; n <= strlen(cases[i].input); n++)
 			assert_string_equal(
-			    read_in_pieces(&made, slice_str(cases[i].said), n),
+			    read_in_pieces(&made, slice_str(cases[i].input), n),
 			    cases[i].made);
 	buf_fini(&made);
 }
 
 static void
-what_is_no_answer_is_broken(void **state)
+what_is_no_response_is_broken(void **state)
 {
 	static const char *const cases[] = {"no header\r\n\r\n",
 	    ": no name\r\n\r\n", "A b: 1\r\n\r\n", "A: \x01\r\n\r\n",
@@ -118,7 +118,7 @@ what_is_no_answer_is_broken(void **state)
 }
 
 static void
-an_answer_that_is_cut_off_may_not_end(void **state)
+a_response_that_is_cut_off_may_not_end(void **state)
 {
 	static const char *const cases[] = {"", "Status: 200 OK\r\n",
 	    "Transfer-Encoding: chunked\r\n\r\n",
@@ -214,9 +214,9 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(answers_are_read_in_pieces_of_any_size),
-	    cmocka_unit_test(what_is_no_answer_is_broken),
-	    cmocka_unit_test(an_answer_that_is_cut_off_may_not_end),
+	    cmocka_unit_test(responses_are_read_in_pieces_of_any_size),
+	    cmocka_unit_test(what_is_no_response_is_broken),
+	    cmocka_unit_test(a_response_that_is_cut_off_may_not_end),
 	    cmocka_unit_test(headers_are_bounded),
 	    cmocka_unit_test(trailers_are_bounded),
 	    cmocka_unit_test(chunk_extensions_are_bounded),

@@ -32,7 +32,7 @@ teardown(void **state)
 	return 0;
 }
 
-/* As the door has received it. */
+/* As the acceptor has received it. */
 static struct request *
 new_request(void)
 {
@@ -66,7 +66,7 @@ while_a_thread_is_free_nobody_is_put_in_line(void **state)
 	assert_int_equal(queue_enter(line, r), QUEUE_WAIT);
 	assert_true(queue_has_waiting(line));
 	assert_ptr_equal(queue_next(line, own), r);
-	/* It was put by; the door goes on with it. */
+	/* It was put by; the acceptor goes on with it. */
 	assert_ptr_equal(queue_spare(line), own);
 	assert_null(queue_spare(line));
 	request_free(&own);
@@ -121,7 +121,7 @@ who_waits_in_line_keeps_no_memory(void **state)
 	struct request *waits = new_request(), *own = new_request();
 
 	(void)state;
-	/* As of one that the door has just turned away. */
+	/* As of one that the acceptor has just turned away. */
 	waits->page = page_new();
 	buf_add_str(&waits->base, "http://");
 	buf_add_str(&waits->out, "Status: 503");

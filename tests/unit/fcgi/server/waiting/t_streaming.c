@@ -26,7 +26,7 @@
 #define OTHER_FILES 64
 #define LONG_MS     300000
 #define PAGE        100
-#define LARGE_BYTES 1000000 /* more than a socket has room for */
+#define LARGE_BYTES 1000000 /* more than a socket has space for */
 
 /* A worker whose requests all follow the stream s, to an event of type z. */
 struct rig {
@@ -35,7 +35,7 @@ struct rig {
 	struct server server;
 	int listen_fd;
 	atomic_uint runs;
-	size_t bytes; /* that are said of an event */
+	size_t bytes; /* that are sent for an event */
 	int unread_ms;
 };
 
@@ -97,7 +97,7 @@ serve(struct request *r)
 		route_end(r);
 }
 
-/* As a thread of a worker: what the web server says at its other end. */
+/* As a thread of a worker: what the web server sends at its other end. */
 static void
 receive(struct rig *h, int fd)
 {
@@ -149,7 +149,7 @@ open_rig(struct rig *h, struct node *n)
 	rig = h;
 	h->server.output_budget =
 	    output_budget_new(LARGE_BYTES, store_wakeup(n->f.store));
-	/* An address of the system's choice, that nobody is told. */
+	/* An address of the system's choice, that nobody knows. */
 	assert_int_equal(bind(h->listen_fd, &any, sizeof(any.sa_family)), 0);
 	assert_int_equal(listen(h->listen_fd, 1), 0);
 	assert_int_equal(

@@ -316,7 +316,7 @@ post_on(void *arg)
 	return NULL;
 }
 
-/* The last event comes while some park, some run and some rest. */
+/* The last event comes while some are suspending, some run and some rest. */
 static void
 nobody_is_forgotten_while_writers_are_busy(void **state)
 {
