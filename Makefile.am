@@ -139,7 +139,7 @@ launcher/paths.inc: Makefile
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && printf '#define RILL_%s "%s"\n' \
 	    BINDIR '$(bindir)' SBINDIR '$(sbindir)' LIBEXECDIR '$(rillexecdir)' \
 	    DATADIR '$(pkgdatadir)' LIGHTTPD '$(LIGHTTPD)' >$@
-launcher/programs.$(OBJEXT): launcher/paths.inc
+launcher/plan.$(OBJEXT): launcher/paths.inc
 BUILT_SOURCES += launcher/paths.inc
 CLEANFILES += launcher/srcdir launcher/paths.inc
 

@@ -38,7 +38,7 @@ struct gateway {
 	int64_t stopping_ms; /* since then */
 	struct output_queue outputs;
 	struct worker_pool workers;
-	struct worker_pool web_server; /* see http2/web_ui.h */
+	struct worker_pool web_server; /* for the files of the web UI */
 	struct metrics metrics;
 	struct reservations reservations;
 	uint64_t max_unread; /* bytes of requests; as many of responses */

@@ -1,11 +1,13 @@
 #include "config.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "launcher/arena.h"
 #include "launcher/command_line.h"
 #include "launcher/config_files.h"
 #include "launcher/console.h"
@@ -14,11 +16,81 @@
 #include "launcher/move/plan.h"
 #include "launcher/network.h"
 #include "launcher/plan.h"
-#include "launcher/ports.h"
 #include "launcher/run_lock.h"
 #include "launcher/settings/kurrentdb.h"
 #include "launcher/settings/overrides.h"
 #include "launcher/supervisor.h"
+#include "lib/config/text.h"
+
+static void
+refuse_port(
+    const struct plan *p, const char *option, const char *address, int port)
+{
+	const char *next =
+	    arena_printf("%d", port < 65535 ? port + 1 : port - 1);
+
+	if (p->as_kurrentdb)
+		console_die(
+		    "port %d of %s is in use; is KurrentDB still running, "
+		    "or the service rill-gateway?",
+		    port, address);
+	console_die("port %d of %s is in use; choose another: %s", port,
+	    address, plan_hint(p, option, next));
+}
+
+static void
+require_port(
+    const struct plan *p, const char *option, const char *address, int port)
+{
+	int error = network_try_bind(address, port);
+
+	if (error == EADDRINUSE)
+		refuse_port(p, option, address, port);
+	/* The gateway may have a capability that rill lacks. */
+	if (error != 0 && error != EACCES)
+		console_die("cannot listen on %s: %s",
+		    network_join(address, port), strerror(error));
+}
+
+static void
+read_tcp_option(struct plan *p)
+{
+	const char *text = p->tcp.option;
+	struct slice host;
+	uint16_t port = 0;
+
+	if (strchr(text, ':') == NULL)
+		text = arena_printf(
+		    strchr(p->listen, ':') != NULL ? "[%s]:%s" : "%s:%s",
+		    p->listen, text);
+	if (conf_text_is_address(text, &host, &port))
+		p->tcp.address =
+		    network_resolve(arena_printf("%.*s", (int)host.n, host.p));
+	if (p->tcp.address == NULL)
+		console_die("TCP must be a port, an IP address with a port, or "
+			    "off, not '%s'",
+		    p->tcp.option);
+	p->tcp.port = port;
+}
+
+/* Fill in the plan's TCP address and port.  Dies if a port is not free. */
+static void
+choose_ports(struct plan *p)
+{
+	require_port(p, "port", p->listen, p->port);
+	if (strcmp(p->tcp.option, "off") == 0)
+		return;
+	if (*p->tcp.option != '\0') {
+		read_tcp_option(p);
+		if (p->tcp.port == p->port)
+			refuse_port(p, "tcp", p->tcp.address, p->port);
+		require_port(p, "tcp", p->tcp.address, p->tcp.port);
+	} else if (p->port != PLAN_TCP_PORT &&
+		   network_try_bind("127.0.0.1", PLAN_TCP_PORT) == 0) {
+		p->tcp.address = "127.0.0.1";
+		p->tcp.port = PLAN_TCP_PORT;
+	}
+}
 
 static void
 abort_start(int signal)
@@ -62,13 +134,13 @@ main(int argc, char **argv)
 	if (overrides_bool(&overrides, "WhatIf", false))
 		return print_what_if(&plan);
 
-	programs_find(&plan.programs);
+	plan_find_programs(&plan.programs);
 	data_folder_prepare(&plan);
 	if (!run_lock_take(plan.run))
 		console_die("another %s, or a process that it left behind, "
 			    "still uses %s",
 		    plan.is_make_run ? "make run" : "rill", plan.data);
-	ports_choose(&plan);
+	choose_ports(&plan);
 	if (plan.is_dev)
 		dev_certificate_provide(&plan);
 	config_files_write(&plan);

@@ -10,12 +10,18 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "launcher/programs.h"
 #include "store/process/move_state.h"
 
 #define PLAN_HTTP_PORT   2113
 #define PLAN_TCP_PORT    1113
 #define PLAN_MAX_WORKERS 64
+
+/* Absolute paths: a child is started without searching $PATH. */
+struct programs {
+	const char *agent, *gateway, *worker, *worker_script, *rillctl;
+	const char *lighttpd, *lighttpd_template, *web;
+	const char *projector, *nodejs; /* NULL: not installed */
+};
 
 struct plan_tcp {
 	const char *option;  /* [ADDRESS:]PORT or "off"; empty: not asked for */
@@ -68,6 +74,9 @@ struct plan {
 	const char *config, *lighttpd_config, *web_socket, *worker_socket;
 	const char *error_log; /* lighttpd's; NULL: standard error */
 };
+
+/* Installed, or in a build folder.  Dies if the node lacks one it needs. */
+void plan_find_programs(struct programs *);
 
 /* Set a key of rill.json, unless it is set.  Takes the reference. */
 void plan_default(struct plan *, const char *key, json_t *value);

@@ -1,15 +1,20 @@
 #include "config.h"
 
 #include <curl/curl.h>
+#include <jansson.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cluster-agent/membership/peers.h"
-#include "cluster-agent/membership/seed_query.h"
 #include "cluster-agent/membership/seeds.h"
+#include "cluster-agent/transport/transport.h"
 #include "lib/alloc.h"
+#include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
+#include "lib/config/text.h"
 #include "lib/log.h"
 
 #define FIRST_PAUSE_MS 125 /* it doubles: nodes often start together */
@@ -17,6 +22,9 @@
 #define COMPLETE_MS    30000 /* between two queries while all nodes are heard */
 #define FIRST_LOG_MS   2000
 #define LOG_AGAIN_MS   60000
+#define MAX_ADDRESSES  32 /* of one seed */
+#define QUERY_MS       2000
+#define MAX_BODY_BYTES ((size_t)64 << 10)
 
 struct seed {
 	const struct conf *conf;
@@ -24,6 +32,142 @@ struct seed {
 	const char *name; /* HOST:PORT */
 	int64_t query_due_ms, log_due_ms;
 };
+
+struct seed_query {
+	char address[TRANSPORT_TEXT_SIZE]; /* IP:PORT, from the caller */
+	bool is_found;
+	char result[CONF_TEXT_MAX + 1]; /* HOST:PORT, or why there is none */
+};
+
+struct info_request {
+	struct seed_query *query;
+	CURL *easy;
+	struct curl_slist *connect_to, *headers;
+	struct buf body;
+};
+
+static size_t
+collect_info(char *bytes, size_t size, size_t n, void *arg)
+{
+	struct buf *body = arg;
+
+	if (size * n > MAX_BODY_BYTES - body->n)
+		return 0;
+	buf_add(body, bytes, size * n);
+	return buf_failed(body) ? 0 : size * n;
+}
+
+static void
+fail_query(struct seed_query *q, const char *why)
+{
+	q->is_found = false;
+	snprintf(
+	    q->result, sizeof(q->result), "/info at %s: %s", q->address, why);
+}
+
+/* The URL has the seed's name, in case the node only serves certain hosts. */
+static void
+begin_query(struct info_request *r, CURLM *multi, const char *url)
+{
+	char *route = xasprintf("::%s", r->query->address);
+
+	fail_query(r->query, "libcurl cannot make the request");
+	r->connect_to = curl_slist_append(NULL, route);
+	r->headers = curl_slist_append(NULL, "Accept: application/json");
+	free(route);
+	if (r->connect_to == NULL || (r->easy = curl_easy_init()) == NULL)
+		return;
+	curl_easy_setopt(r->easy, CURLOPT_URL, url);
+	curl_easy_setopt(r->easy, CURLOPT_CONNECT_TO, r->connect_to);
+	curl_easy_setopt(r->easy, CURLOPT_HTTPHEADER, r->headers);
+	curl_easy_setopt(r->easy, CURLOPT_PROXY, "");
+	curl_easy_setopt(
+	    r->easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+	curl_easy_setopt(r->easy, CURLOPT_SSL_VERIFYPEER, 0L);
+	curl_easy_setopt(r->easy, CURLOPT_SSL_VERIFYHOST, 0L);
+	curl_easy_setopt(r->easy, CURLOPT_NOSIGNAL, 1L);
+	curl_easy_setopt(r->easy, CURLOPT_TIMEOUT_MS, (long)QUERY_MS);
+	curl_easy_setopt(r->easy, CURLOPT_WRITEFUNCTION, collect_info);
+	curl_easy_setopt(r->easy, CURLOPT_WRITEDATA, &r->body);
+	curl_easy_setopt(r->easy, CURLOPT_PRIVATE, r);
+	curl_multi_add_handle(multi, r->easy);
+}
+
+static void
+read_replication(struct seed_query *q, struct slice body)
+{
+	json_t *info = json_loadb(body.p, body.n, 0, NULL);
+	const char *at =
+	    json_string_value(json_object_get(info, "replication"));
+
+	q->is_found =
+	    at != NULL && strlen(at) <= CONF_TEXT_MAX && conf_is_address(at);
+	if (q->is_found)
+		snprintf(q->result, sizeof(q->result), "%s", at);
+	else
+		fail_query(q, "it has no replication address, so this is not a "
+			      "node of a Rill cluster");
+	json_decref(info);
+}
+
+static void
+finish_query(const CURLMsg *done)
+{
+	struct info_request *r;
+	char *pointer = NULL, why[40];
+	long status = 0;
+
+	curl_easy_getinfo(done->easy_handle, CURLINFO_PRIVATE, &pointer);
+	curl_easy_getinfo(done->easy_handle, CURLINFO_RESPONSE_CODE, &status);
+	r = (void *)pointer;
+	snprintf(why, sizeof(why), "status %ld", status);
+	if (done->data.result == CURLE_WRITE_ERROR)
+		fail_query(r->query, "the response is too large");
+	else if (done->data.result != CURLE_OK)
+		fail_query(r->query, curl_easy_strerror(done->data.result));
+	else if (status != 200)
+		fail_query(r->query, why);
+	else
+		read_replication(r->query, buf_slice(&r->body));
+}
+
+/*
+ * Ask a seed's HTTP addresses, all at once, for their replication addresses.
+ * That takes a few seconds at most.
+ *
+ * The response of /info is only a hint, because the connection to that address
+ * is authenticated by itself.  So the server's certificate is not checked, and
+ * no credentials are sent.  No proxy is used, and no redirect is followed.
+ */
+static void
+run_queries(
+    const char *seed, bool is_https, struct seed_query *queries, size_t n)
+{
+	struct info_request requests[MAX_ADDRESSES] = {0}, *r;
+	char *url = xasprintf("http%s://%s/info", is_https ? "s" : "", seed);
+	CURLM *multi = curl_multi_init();
+	const CURLMsg *done;
+	int left;
+
+	assert(n <= MAX_ADDRESSES);
+	for (r = requests; r < requests + n; r++) {
+		r->query = queries++;
+		begin_query(r, multi, url);
+	}
+	while (curl_multi_perform(multi, &left) == CURLM_OK && left > 0)
+		curl_multi_poll(multi, NULL, 0, QUERY_MS, NULL);
+	while ((done = curl_multi_info_read(multi, &left)) != NULL)
+		finish_query(done);
+	for (r = requests; r < requests + n; r++) {
+		curl_multi_remove_handle(multi, r->easy);
+		curl_easy_cleanup(r->easy);
+		curl_slist_free_all(r->connect_to);
+		curl_slist_free_all(r->headers);
+		buf_fini(&r->body);
+	}
+	curl_multi_cleanup(multi);
+	free(url);
+}
 
 static bool
 lacks_nodes(const struct seed *s)
@@ -48,7 +192,7 @@ query_addresses(struct seed *s, struct seed_query *queries, size_t n)
 	if (clock_mono_ms() < s->query_due_ms && !lacks_nodes(s))
 		return;
 	s->query_due_ms = clock_mono_ms() + COMPLETE_MS;
-	seed_query_run(s->name, s->conf->tls != NULL, queries, n);
+	run_queries(s->name, s->conf->tls != NULL, queries, n);
 	for (i = 0; i < n; i++)
 		if (queries[i].is_found)
 			peers_want(s->peers, queries[i].result);
@@ -59,9 +203,9 @@ query_addresses(struct seed *s, struct seed_query *queries, size_t n)
 static void
 visit_seed(struct seed *s)
 {
-	struct peer_address found[SEED_QUERY_MAX];
-	struct seed_query queries[SEED_QUERY_MAX];
-	size_t i, n = transport_resolve(s->name, found, SEED_QUERY_MAX, true);
+	struct peer_address found[MAX_ADDRESSES];
+	struct seed_query queries[MAX_ADDRESSES];
+	size_t i, n = transport_resolve(s->name, found, MAX_ADDRESSES, true);
 
 	for (i = 0; i < n; i++)
 		transport_print(queries[i].address, &found[i]);

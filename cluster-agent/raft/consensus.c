@@ -1,13 +1,15 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <raft.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "cluster-agent/raft/consensus.h"
 #include "cluster-agent/membership/peers.h"
+#include "cluster-agent/raft/consensus.h"
+#include "cluster-agent/raft/lease.h"
 #include "cluster-agent/raft/members.h"
-#include "cluster-agent/raft/node.h"
 #include "cluster-agent/raft/term_and_vote.h"
 #include "cluster-agent/transport/transport.h"
 #include "lib/alloc.h"
@@ -16,6 +18,9 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/log.h"
+#include "lib/mutex.h"
+#include "store/process/ipc/agent_link.h"
+#include "store/process/role.h"
 
 #define SENDS_PER_HEARTBEAT 4
 #define MAX_TICK_MS         25
@@ -29,27 +34,483 @@
 /* Within so long after a write it polls that often, and need not be woken. */
 #define BUSY_MS 50
 
-void
-raft_node_fail(struct consensus *c)
+#define MAX_UNCOMMITTED      16    /* parts of one write set */
+#define ALL_ACKS_MS          1000  /* for the last node, with "acks": "all" */
+#define FULL_DISK_MS         1000  /* to hear whether the others are full too */
+#define HUNG_DISK_MS         2000  /* for one flush */
+#define STUCK_MS             10000 /* for one entry to be applied */
+#define HAND_OVER_HEARTBEATS 4
+#define FORGETFUL_MS         1000
+
+#define MAX_BATCH         32 /* in a message */
+#define MAX_MESSAGE_BYTES (4 * CONSENSUS_PART_BYTES)
+#define MAX_NUMBER        ((uint64_t)1 << 62) /* of an index, a term, a time */
+
+/* Of the message structs that libraft 0.22 has. */
+#define VOTE_VERSION   2
+#define RESULT_VERSION 2
+
+/* What the leader knows about another member. */
+struct follower {
+	uint64_t id;
+	struct promise promise;
+	uint64_t sent;        /* the last entry that is on its way there */
+	int64_t forgetful_ms; /* since when it denies entries it confirmed */
+};
+
+/* All zero at the start of each term, and when the node stops leading. */
+struct leadership {
+	uint64_t first_index; /* of its own term */
+	int64_t since_ms;
+	struct follower followers[CLUSTER_MAX_MEMBERS];
+	uint64_t sent_commit;
+	bool is_proposing;   /* a writer waits for its entry */
+	bool is_splitting;   /* nothing may come between its parts */
+	int64_t proposed_ms; /* when the last one stopped waiting */
+	int64_t resigned_ms; /* 0: it has not */
+	bool has_transferred;
+	uint64_t watched; /* an index that is not applied since watched_ms */
+	int64_t watched_ms;
+	int64_t had_space_ms; /* on its disk, for the last time */
+};
+
+/* All zero at the start of each term. */
+struct following {
+	uint64_t term, leader;
+	int64_t heard_ms;
+	struct promise promise;
+	uint64_t target; /* the leader's commit index at target_ms */
+	int64_t target_ms, caught_up_ms;
+	bool needs_copy, has_diverged;
+};
+
+/*
+ * One mutex guards everything.  The exported functions and the threads take it,
+ * and the others need it.  Times are in clock_boot_ms().
+ */
+struct consensus {
+	const struct conf *conf;
+	struct peers *peers;
+	struct role *role;
+	struct term_and_vote *state;
+	struct raft_log *log;
+	atomic_bool has_failed, wants_to_resign, is_leader;
+
+	struct mutex mutex;
+	pthread_cond_t tick, unflushed, committed, applicable;
+	bool is_halted;
+	struct raft raft;
+	struct log_point snapshot; /* libraft's: all up to here is applied */
+	uint64_t commit;           /* unlike libraft's, it never goes back */
+	uint64_t applied, pinned;
+	bool is_hurried, applier_sleeps;
+	int64_t flush_began_ms; /* 0: no flush is under way */
+	struct election_timeout timeout;
+	int64_t promised_ms; /* it does not vote before then */
+	int64_t backoff_ms;  /* nor campaign before then */
+	struct consensus_advice advice;
+	struct leadership leading;
+	struct following following;
+	enum role_kind last_role;
+	uint64_t last_master, last_term;
+};
+
+/* The node's state. */
+
+/* Halt because of an error that was logged. */
+static void
+fail_node(struct consensus *c)
 {
 	c->is_halted = true;
 	atomic_store(&c->has_failed, true);
 }
 
-uint64_t
-raft_node_term_of(const struct consensus *c, uint64_t index)
+/* 0: the node does not have the entry. */
+static uint64_t
+term_of(const struct consensus *c, uint64_t index)
 {
 	return index == c->snapshot.index ? c->snapshot.term
 					  : raft_log_head(c->log, index).term;
 }
 
-uint64_t
-raft_node_applicable(const struct consensus *c)
+/* The last entry that is committed, and in this node's log on disk. */
+static uint64_t
+last_applicable(const struct consensus *c)
 {
 	const uint64_t flushed = raft_log_flushed(c->log);
 
 	return MIN(c->commit, flushed);
 }
+
+static bool
+is_leading(const struct consensus *c)
+{
+	return !c->is_halted && atomic_load(&c->is_leader);
+}
+
+/* It leads, and has applied all earlier terms. */
+static bool
+may_propose(const struct consensus *c)
+{
+	const struct leadership *l = &c->leading;
+
+	return is_leading(c) && l->resigned_ms == 0 && l->first_index != 0 &&
+	       c->applied >= l->first_index;
+}
+
+static int64_t
+hand_over_ms(const struct consensus *c)
+{
+	return HAND_OVER_HEARTBEATS * c->timeout.heartbeat_ms;
+}
+
+/* Whether it has resigned, and is silent since nobody has taken over. */
+static bool
+is_mute(const struct consensus *c)
+{
+	return c->leading.resigned_ms != 0 &&
+	       clock_boot_ms() - c->leading.resigned_ms >= hand_over_ms(c);
+}
+
+static size_t
+count_voting(const struct consensus *c)
+{
+	const struct raft_configuration *all = &c->raft.configuration;
+	size_t i, n = 0;
+
+	for (i = 0; i < all->n; i++)
+		n += all->servers[i].role == RAFT_VOTER;
+	return n;
+}
+
+static uint64_t
+match_of(const struct consensus *c, uint64_t id)
+{
+	raft_index index = 0;
+
+	raft_match_index(&c->raft, id, &index);
+	return index;
+}
+
+static bool
+is_other_voter(const struct consensus *c, const struct raft_server *s)
+{
+	return s != NULL && s->role == RAFT_VOTER && s->id != c->state->id;
+}
+
+static const struct raft_server *
+find_server(const struct consensus *c, uint64_t id)
+{
+	const struct raft_configuration *all = &c->raft.configuration;
+	unsigned int i;
+
+	for (i = 0; i < all->n; i++)
+		if (all->servers[i].id == id)
+			return &all->servers[i];
+	return NULL;
+}
+
+/* NULL: it is no member. */
+static struct follower *
+find_follower(struct consensus *c, uint64_t id)
+{
+	struct follower *all = c->leading.followers, *f;
+
+	for (f = all; f < all + CLUSTER_MAX_MEMBERS; f++)
+		if (f->id == id)
+			return f;
+	if (find_server(c, id) == NULL)
+		return NULL;
+	for (f = all; find_server(c, f->id) != NULL; f++)
+		assert(f + 1 < all + CLUSTER_MAX_MEMBERS);
+	*f = (struct follower){.id = id};
+	return f;
+}
+
+/* What a majority has reached: in the ends of promises, or when they began. */
+static int64_t
+majority_time(struct consensus *c, bool of_ends)
+{
+	const struct raft_configuration *all = &c->raft.configuration;
+	int64_t times[CLUSTER_MAX_MEMBERS];
+	struct promise p;
+	size_t i, n = 0;
+
+	for (i = 0; i < all->n; i++) {
+		if (!is_other_voter(c, &all->servers[i]))
+			continue;
+		p = find_follower(c, all->servers[i].id)->promise;
+		times[n++] = of_ends ? lease_promise_end(p) : p.sent_ms;
+	}
+	return lease_majority(times, n);
+}
+
+static int64_t
+lease_end(struct consensus *c)
+{
+	return majority_time(c, true);
+}
+
+/* The published role. */
+
+static void
+set_role(struct consensus *c, enum role_kind kind, uint64_t master)
+{
+	char url[CONF_TEXT_MAX + 1] = "";
+	const uint64_t term = raft_current_term(&c->raft);
+
+	role_set_node(c->role, c->raft.id);
+	if (kind == c->last_role && master == c->last_master &&
+	    (term == c->last_term || kind == ROLE_NONE))
+		return;
+	if (kind == ROLE_REPLICA && !peers_url(c->peers, master, url))
+		return;
+	role_assume(c->role, kind,
+	    kind == ROLE_MASTER
+		? c->conf->cluster->nodes[c->conf->cluster->self].url
+		: url);
+	c->last_role = kind;
+	c->last_master = master;
+	c->last_term = term;
+}
+
+/* 0: none is known.  A follower that campaigns in vain still knows its own. */
+static uint64_t
+known_leader(const struct consensus *c, int64_t now)
+{
+	if (is_leading(c))
+		return c->state->id;
+	if (c->is_halted || now - c->following.heard_ms > 2 * c->timeout.ms)
+		return 0;
+	return c->following.leader;
+}
+
+static bool
+is_caught_up(struct consensus *c, int64_t now)
+{
+	struct following *f = &c->following;
+
+	if (is_leading(c))
+		return may_propose(c);
+	if (f->target_ms != 0 && c->applied >= f->target) {
+		f->caught_up_ms = f->target_ms;
+		f->target_ms = 0;
+	}
+	return known_leader(c, now) != 0 && !f->has_diverged &&
+	       f->caught_up_ms != 0 && now - f->caught_up_ms < BEHIND_MS;
+}
+
+static void
+publish_role(struct consensus *c)
+{
+	const int64_t now = clock_boot_ms();
+
+	if (!is_caught_up(c, now) || !c->advice.serves) {
+		set_role(c, ROLE_NONE, 0);
+	} else if (is_leading(c)) {
+		set_role(c, ROLE_MASTER, c->state->id);
+		role_set_lease(c->role, lease_end(c));
+	} else {
+		set_role(c, ROLE_REPLICA, c->following.leader);
+	}
+}
+
+/* The lease goes before anything is sent or written: the next may be a vote. */
+static void
+track_leadership(struct consensus *c)
+{
+	const bool leads = raft_state(&c->raft) == RAFT_LEADER;
+
+	if (leads == atomic_load(&c->is_leader))
+		return;
+	set_role(c, ROLE_NONE, 0);
+	if (c->leading.resigned_ms != 0)
+		c->backoff_ms = clock_boot_ms() + BACKOFF_MS;
+	c->leading = (struct leadership){.since_ms = clock_boot_ms()};
+	atomic_store(&c->is_leader, leads);
+	pthread_cond_broadcast(&c->committed);
+	pthread_cond_signal(&c->tick);
+}
+
+/* Sending messages. */
+
+static Pb__RaftMessage
+begin_message(
+    const struct consensus *c, uint64_t to, enum raft_message_type type)
+{
+	Pb__RaftMessage m = PB__RAFT_MESSAGE__INIT;
+
+	m.cluster = c->state->cluster;
+	m.sender = c->state->id;
+	m.receiver = to;
+	m.type = type;
+	m.term = raft_current_term(&c->raft);
+	return m;
+}
+
+/*
+ * A heartbeat after an entry.  It names what this node has applied, not what is
+ * committed, so that no replica shows more than the master.
+ */
+static Pb__RaftMessage
+begin_heartbeat(const struct consensus *c, uint64_t to, uint64_t after)
+{
+	Pb__RaftMessage m = begin_message(c, to, RAFT_APPEND_ENTRIES);
+
+	m.log_index = after;
+	m.log_term = term_of(c, after);
+	m.commit = c->applied;
+	m.sent_ms = clock_boot_ms();
+	m.timeout_ms = (uint32_t)c->timeout.ms;
+	return m;
+}
+
+/*
+ * Send one message with entries behind after, up to last at most; returns the
+ * last one sent.  A change of members travels alone: libraft 0.22.1 files it
+ * under the index of the message's first entry.
+ */
+static uint64_t
+send_batch(struct consensus *c, uint64_t to, uint64_t after, uint64_t last)
+{
+	Pb__RaftMessage m = begin_heartbeat(c, to, after);
+	Pb__RaftEntry entries[MAX_BATCH], *pointers[MAX_BATCH];
+	struct buf data[MAX_BATCH] = {0};
+	struct log_entry entry = {0};
+	size_t n = 0, bytes = 0;
+
+	while (after + n < last && n < MAX_BATCH &&
+	       bytes < CONSENSUS_PART_BYTES && entry.type != RAFT_CHANGE) {
+		if (n > 0 &&
+		    raft_log_head(c->log, after + n + 1).type == RAFT_CHANGE)
+			break;
+		if (raft_log_read(c->log, after + n + 1, &entry, &data[n]) !=
+		    ERR_OK)
+			fail_node(c);
+		pb__raft_entry__init(pointers[n] = &entries[n]);
+		entries[n].term = entry.term;
+		entries[n].type = entry.type;
+		entries[n++].data = (ProtobufCBinaryData){
+		    entry.data.n, (uint8_t *)(uintptr_t)entry.data.p};
+		bytes += entry.data.n;
+	}
+	m.entries = pointers;
+	m.n_entries = n;
+	if (!c->is_halted)
+		peers_send(c->peers, to, &m);
+	while (n > 0)
+		buf_fini(&data[--n]);
+	return after + m.n_entries;
+}
+
+/*
+ * While a follower is slow to answer, libraft sends its entries again with each
+ * heartbeat.  On a narrow link that would bury the heartbeats, so what is on
+ * its way is left out until the follower says that it lacks something.
+ */
+static void
+send_entries(
+    struct consensus *c, uint64_t to, const struct raft_append_entries *a)
+{
+	struct follower *f = find_follower(c, to);
+	const uint64_t last = a->prev_log_index + a->n_entries;
+	uint64_t after = a->prev_log_index;
+
+	if (f == NULL || is_mute(c) || !peers_can_send(c->peers, to))
+		return;
+	if (f->sent > after)
+		after = MIN(f->sent, last);
+	do
+		after = send_batch(c, to, after, last);
+	while (after < last && !c->is_halted);
+	if (a->n_entries > 0 && f->sent < last)
+		f->sent = last;
+}
+
+/*
+ * libraft repeats the term of a pre-vote in its refusal.  A candidate with the
+ * longest log would then never learn that its term is too low.
+ */
+static void
+fill_vote_result(Pb__RaftMessage *m, const struct raft_request_vote_result *v)
+{
+	if (v->term > m->term)
+		m->term = v->term;
+	m->is_granted = v->vote_granted;
+	m->is_pre_vote = v->pre_vote;
+}
+
+static void
+send_message(struct consensus *c, const struct raft_message *in)
+{
+	Pb__RaftMessage m = begin_message(c, in->server_id, in->type);
+
+	switch (in->type) {
+	case RAFT_APPEND_ENTRIES:
+		send_entries(c, in->server_id, &in->append_entries);
+		return;
+	case RAFT_INSTALL_SNAPSHOT: /* only a marker: the follower fetches */
+		m = begin_heartbeat(c, in->server_id, c->snapshot.index);
+		m.type = in->type;
+		if (is_mute(c))
+			return;
+		break;
+	case RAFT_APPEND_ENTRIES_RESULT:
+		m.log_index = in->append_entries_result.last_log_index;
+		/* libraft leaves it unset when it refuses an old term. */
+		if (m.log_index > raft_log_last(c->log))
+			m.log_index = raft_log_last(c->log);
+		m.rejected = in->append_entries_result.rejected;
+		if (in->server_id == c->following.leader) {
+			m.sent_ms = c->following.promise.sent_ms;
+			m.timeout_ms =
+			    (uint32_t)c->following.promise.timeout_ms;
+		}
+		break;
+	case RAFT_REQUEST_VOTE:
+		m.term = in->request_vote.term;
+		m.log_index = in->request_vote.last_log_index;
+		m.log_term = in->request_vote.last_log_term;
+		m.disrupts = in->request_vote.disrupt_leader;
+		m.is_pre_vote = in->request_vote.pre_vote;
+		break;
+	case RAFT_REQUEST_VOTE_RESULT:
+		fill_vote_result(&m, &in->request_vote_result);
+		break;
+	case RAFT_TIMEOUT_NOW:
+		m.log_index = in->timeout_now.last_log_index;
+		m.log_term = in->timeout_now.last_log_term;
+		break;
+	}
+	peers_send(c->peers, in->server_id, &m);
+}
+
+/* Tell the followers about commits that no new entry has brought them. */
+static void
+send_commit(struct consensus *c)
+{
+	const struct raft_configuration *all = &c->raft.configuration;
+	Pb__RaftMessage m;
+	raft_index match;
+	unsigned int i;
+
+	if (c->leading.sent_commit >= c->applied || c->leading.is_proposing ||
+	    is_mute(c))
+		return;
+	c->leading.sent_commit = c->applied;
+	for (i = 0; i < all->n; i++) {
+		if (all->servers[i].id == c->state->id ||
+		    raft_match_index(&c->raft, all->servers[i].id, &match) != 0)
+			continue;
+		if (match < find_follower(c, all->servers[i].id)->sent)
+			match = find_follower(c, all->servers[i].id)->sent;
+		m = begin_heartbeat(c, all->servers[i].id, match);
+		if (m.log_term != 0)
+			peers_send(c->peers, m.receiver, &m);
+	}
+}
+
+/* Driving libraft. */
 
 static enum err
 write_entries(struct consensus *c, const struct raft_update *u)
@@ -85,46 +546,9 @@ write_vote(struct consensus *c)
 	return term_and_vote_write(s);
 }
 
-static void
-set_role(struct consensus *c, enum role_kind kind, uint64_t master)
-{
-	char url[CONF_TEXT_MAX + 1] = "";
-	const uint64_t term = raft_current_term(&c->raft);
-
-	role_set_node(c->role, c->raft.id);
-	if (kind == c->last_role && master == c->last_master &&
-	    (term == c->last_term || kind == ROLE_NONE))
-		return;
-	if (kind == ROLE_REPLICA && !peers_url(c->peers, master, url))
-		return;
-	role_assume(c->role, kind,
-	    kind == ROLE_MASTER
-		? c->conf->cluster->nodes[c->conf->cluster->self].url
-		: url);
-	c->last_role = kind;
-	c->last_master = master;
-	c->last_term = term;
-}
-
-/* The lease goes before anything is sent or written: the next may be a vote. */
-static void
-track_leadership(struct consensus *c)
-{
-	const bool leads = raft_state(&c->raft) == RAFT_LEADER;
-
-	if (leads == atomic_load(&c->is_leader))
-		return;
-	set_role(c, ROLE_NONE, 0);
-	if (c->leading.resigned_ms != 0)
-		c->backoff_ms = clock_boot_ms() + BACKOFF_MS;
-	c->leading = (struct leadership){.since_ms = clock_boot_ms()};
-	atomic_store(&c->is_leader, leads);
-	pthread_cond_broadcast(&c->committed);
-	pthread_cond_signal(&c->tick);
-}
-
-int
-raft_node_step(struct consensus *c, struct raft_event *event)
+/* Give libraft an event, and do what it asks for.  Returns its error, or 0. */
+static int
+step_raft(struct consensus *c, struct raft_event *event)
 {
 	struct raft_update u;
 	unsigned int i;
@@ -137,24 +561,25 @@ raft_node_step(struct consensus *c, struct raft_event *event)
 	if ((r = raft_step(&c->raft, event, &u)) != 0) {
 		log_error("raft", "libraft failed at an event of type %d: %s",
 		    (int)event->type, raft_strerror(r));
-		raft_node_fail(c);
+		fail_node(c);
 		return r;
 	}
 	track_leadership(c);
 	if (write_vote(c) != ERR_OK || ((u.flags & RAFT_UPDATE_ENTRIES) &&
 					   write_entries(c, &u) != ERR_OK)) {
-		raft_node_fail(c);
+		fail_node(c);
 		return RAFT_IOERR;
 	}
 	if (c->commit < raft_commit_index(&c->raft))
 		c->commit = raft_commit_index(&c->raft);
 	for (i = 0; i < u.messages.n && !c->is_halted; i++)
-		raft_messages_send(c, &u.messages.batch[i]);
+		send_message(c, &u.messages.batch[i]);
 	return 0;
 }
 
-void
-raft_node_commit_members(struct consensus *c)
+/* The uncommitted change of members, if any, is committed. */
+static void
+commit_members(struct consensus *c)
 {
 	const struct raft_configuration *now = &c->raft.configuration;
 	struct raft_event event = {.type = RAFT_CONFIGURATION};
@@ -168,48 +593,7 @@ raft_node_commit_members(struct consensus *c)
 		if (raft_configuration_add(&event.configuration.conf, s->id,
 			s->address, s->role) != 0)
 			abort();
-	raft_node_step(c, &event);
-}
-
-/* 0: none is known.  A follower that campaigns in vain still knows its own. */
-static uint64_t
-known_leader(const struct consensus *c, int64_t now)
-{
-	if (leadership_is_held(c))
-		return c->state->id;
-	if (c->is_halted || now - c->following.heard_ms > 2 * c->timeout.ms)
-		return 0;
-	return c->following.leader;
-}
-
-static bool
-is_caught_up(struct consensus *c, int64_t now)
-{
-	struct following *f = &c->following;
-
-	if (leadership_is_held(c))
-		return leadership_is_ready(c);
-	if (f->target_ms != 0 && c->applied >= f->target) {
-		f->caught_up_ms = f->target_ms;
-		f->target_ms = 0;
-	}
-	return known_leader(c, now) != 0 && !f->has_diverged &&
-	       f->caught_up_ms != 0 && now - f->caught_up_ms < BEHIND_MS;
-}
-
-static void
-publish_role(struct consensus *c)
-{
-	const int64_t now = clock_boot_ms();
-
-	if (!is_caught_up(c, now) || !c->advice.serves) {
-		set_role(c, ROLE_NONE, 0);
-	} else if (leadership_is_held(c)) {
-		set_role(c, ROLE_MASTER, c->state->id);
-		role_set_lease(c->role, leadership_lease_end(c));
-	} else {
-		set_role(c, ROLE_REPLICA, c->following.leader);
-	}
+	step_raft(c, &event);
 }
 
 /*
@@ -232,19 +616,58 @@ stagger_campaign(struct consensus *c)
 	c->raft.follower_state.randomized_election_timeout = (unsigned int)ms;
 }
 
-void
-raft_node_settle(struct consensus *c)
+/*
+ * libraft asserts that entries have a batch, which it frees if it does not take
+ * them.  If it does, step_raft() frees it.  Their data is not in it.
+ */
+static void *
+new_batch(void)
+{
+	return raft_malloc(1);
+}
+
+static int
+submit_entry(struct consensus *c, enum raft_entry_type type, struct slice data)
+{
+	struct raft_entry entry = {.term = raft_current_term(&c->raft),
+	    .type = type,
+	    .buf = {(void *)(uintptr_t)data.p, data.n},
+	    .batch = new_batch()};
+
+	return step_raft(c,
+	    &(struct raft_event){.type = RAFT_SUBMIT, .submit = {&entry, 1}});
+}
+
+/*
+ * An entry of its own term commits all earlier ones, and has to precede a
+ * change of members.  libraft adds one only if some entry is not known to be
+ * committed.
+ */
+static void
+begin_term(struct consensus *c)
+{
+	const uint64_t term = raft_current_term(&c->raft);
+
+	log_info("cluster", "elected, term %" PRIu64, term);
+	if (term_of(c, raft_log_last(c->log)) != term)
+		submit_entry(c, RAFT_BARRIER, slice_str(""));
+	c->leading.first_index = raft_log_last(c->log);
+}
+
+/* After steps: commit changes of members, wake waiters, publish the role. */
+static void
+finish_steps(struct consensus *c)
 {
 	if (c->raft.configuration_uncommitted_index <= c->commit)
-		raft_node_commit_members(c);
-	if (leadership_is_held(c) && c->leading.first_index == 0)
-		leadership_begin(c);
+		commit_members(c);
+	if (is_leading(c) && c->leading.first_index == 0)
+		begin_term(c);
 	if (c->raft.election_timeout != c->timeout.ms)
 		raft_set_election_timeout(
 		    &c->raft, (unsigned int)c->timeout.ms);
 	stagger_campaign(c);
 	publish_role(c);
-	if (c->is_halted || raft_node_applicable(c) > c->applied ||
+	if (c->is_halted || last_applicable(c) > c->applied ||
 	    c->conf->cluster->acks == CONF_ACKS_ALL) {
 		pthread_cond_broadcast(&c->committed);
 		if (c->is_halted || !c->leading.is_proposing)
@@ -252,13 +675,802 @@ raft_node_settle(struct consensus *c)
 	}
 }
 
+/* Leading and resigning. */
+
+/* why is NULL if it was asked to. */
+static void
+resign_now(struct consensus *c, const char *why)
+{
+	if (c->leading.resigned_ms != 0)
+		return;
+	if (why == NULL)
+		log_info("cluster", "stepping down as master");
+	else
+		log_warn("cluster", "%s, stepping down as master", why);
+	c->leading.resigned_ms = clock_boot_ms();
+	/* The successor's election overrides all promises. */
+	role_set_lease(c->role, 0);
+}
+
+/*
+ * libraft never lowers what a follower has confirmed.  If one has lost the end
+ * of its log, as "durability": "os" allows, only a new term helps.
+ */
+static void
+record_rejection(struct consensus *c, struct follower *f, uint64_t its_last)
+{
+	const int64_t now = clock_boot_ms();
+
+	f->sent = 0;
+	if (its_last >= match_of(c, f->id))
+		f->forgetful_ms = 0;
+	else if (f->forgetful_ms == 0)
+		f->forgetful_ms = now;
+	else if (now - f->forgetful_ms >= FORGETFUL_MS && count_voting(c) > 1)
+		resign_now(c, "a replica has lost entries that it confirmed");
+}
+
+static void
+record_result(struct consensus *c, const Pb__RaftMessage *m)
+{
+	const struct promise p = {m->sent_ms, m->timeout_ms};
+	struct follower *f = find_follower(c, m->sender);
+	const int64_t now = clock_boot_ms(), before = majority_time(c, false);
+
+	if (f == NULL || m->term != raft_current_term(&c->raft))
+		return;
+	if (m->rejected != 0)
+		record_rejection(c, f, m->log_index);
+	else
+		f->forgetful_ms = 0;
+	if (p.sent_ms <= f->promise.sent_ms || p.sent_ms > now)
+		return;
+	f->promise = p;
+	if (majority_time(c, false) > before)
+		lease_record_delay(&c->timeout,
+		    now - (before > 0 ? before : c->leading.since_ms), now);
+}
+
+/* Why another node would be the better leader, or NULL. */
+static const char *
+find_trouble(struct consensus *c, int64_t now)
+{
+	struct leadership *l = &c->leading;
+
+	if ((l->is_proposing ? last_applicable(c) : c->applied) >= l->watched) {
+		l->watched = raft_log_last(c->log);
+		l->watched_ms = now;
+	}
+	if (!c->advice.is_disk_full)
+		l->had_space_ms = now;
+	/* Those that could take over must be a majority without this node. */
+	if (c->advice.nsuccessors <= count_voting(c) / 2)
+		return NULL;
+	if (now - l->had_space_ms >= FULL_DISK_MS)
+		return "the disk is full";
+	if (c->flush_began_ms != 0 && now - c->flush_began_ms >= HUNG_DISK_MS &&
+	    c->commit >= raft_log_last(c->log))
+		return "the disk does not respond";
+	if (now - l->watched_ms >= STUCK_MS)
+		return "writes are not being committed";
+	return NULL;
+}
+
+/* The preferred successor has half of the time to get the last entry. */
+static void
+transfer_leadership(struct consensus *c, int64_t now)
+{
+	const bool allows_any =
+	    now - c->leading.resigned_ms >= hand_over_ms(c) / 2;
+	struct raft_event event = {.type = RAFT_TRANSFER};
+	uint64_t id;
+	size_t i;
+
+	for (i = 0; i < c->advice.nsuccessors && (i == 0 || allows_any); i++) {
+		id = event.transfer.server_id = c->advice.successors[i];
+		if (is_other_voter(c, find_server(c, id)) &&
+		    match_of(c, id) == raft_log_last(c->log)) {
+			c->leading.has_transferred = true;
+			step_raft(c, &event);
+			return;
+		}
+	}
+}
+
+static void
+tick_leader(struct consensus *c)
+{
+	const int64_t now = clock_boot_ms();
+	const char *trouble = find_trouble(c, now);
+	const bool is_asked = atomic_exchange(&c->wants_to_resign, false);
+
+	if (trouble != NULL || (is_asked && c->advice.nsuccessors > 0))
+		resign_now(c, trouble);
+	if (c->leading.resigned_ms != 0 && !c->leading.has_transferred) {
+		finish_steps(c);
+		transfer_leadership(c, now);
+	}
+}
+
+void
+consensus_resign(struct consensus *c)
+{
+	atomic_store(&c->wants_to_resign, true);
+	pthread_cond_signal(&c->tick);
+}
+
+bool
+consensus_leads(struct consensus *c)
+{
+	return atomic_load(&c->is_leader);
+}
+
+/* Receiving messages. */
+
+static void
+deliver_message(
+    struct consensus *c, const Pb__RaftMessage *from, struct raft_message *m)
+{
+	m->server_id = from->sender;
+	m->server_address = "";
+	step_raft(
+	    c, &(struct raft_event){.type = RAFT_RECEIVE, .receive = {m}});
+}
+
+/*
+ * libraft rejects a message that begins before its snapshot, and the leader
+ * then goes even further back.  Those entries are committed, so they are the
+ * same.
+ */
+static void
+skip_applied(const struct consensus *c, struct raft_append_entries *a)
+{
+	uint64_t n;
+
+	if (a->prev_log_index >= c->snapshot.index)
+		return;
+	n = c->snapshot.index - a->prev_log_index;
+	n = MIN(n, a->n_entries);
+	a->entries += n;
+	a->n_entries -= (unsigned int)n;
+	a->prev_log_index = c->snapshot.index;
+	a->prev_log_term = c->snapshot.term;
+}
+
+/* The promise is made before libraft answers, since its result repeats it. */
+static void
+follow_sender(struct consensus *c, const Pb__RaftMessage *m)
+{
+	struct following *f = &c->following;
+	const int64_t now = clock_boot_ms();
+
+	if (m->term != f->term)
+		*f = (struct following){.term = m->term, .leader = m->sender};
+	f->heard_ms = now;
+	lease_adopt_timeout(&c->timeout, m->timeout_ms, now);
+	f->promise = (struct promise){m->sent_ms, c->timeout.ms};
+	if (c->promised_ms < now + c->timeout.ms) {
+		c->promised_ms = now + c->timeout.ms;
+		role_set_promise(c->role, c->promised_ms);
+	}
+	if (f->target_ms == 0) {
+		f->target = m->commit;
+		f->target_ms = now;
+	}
+}
+
+static bool
+contradicts_tables(const struct consensus *c, uint64_t index, uint64_t term)
+{
+	const uint64_t ours = term_of(c, index);
+
+	return index <= c->applied && ours != 0 && ours != term;
+}
+
+/*
+ * Whether the cluster has lost an entry that the tables hold.  That takes a
+ * power cut of replicas that do not wait for their disks.
+ */
+static bool
+has_diverged(const struct consensus *c, const Pb__RaftMessage *m)
+{
+	size_t i;
+
+	for (i = 0; i < m->n_entries; i++)
+		if (contradicts_tables(
+			c, m->log_index + 1 + i, m->entries[i]->term))
+			return true;
+	return contradicts_tables(c, m->log_index, m->log_term);
+}
+
+/* False: only a copy of the leader's store helps. */
+static bool
+can_follow(struct consensus *c, const Pb__RaftMessage *m, bool has_previous)
+{
+	struct following *f = &c->following;
+	const bool lacks_marker =
+	    m->type == RAFT_INSTALL_SNAPSHOT && !has_previous;
+
+	follow_sender(c, m);
+	if (!f->has_diverged && has_diverged(c, m)) {
+		log_error("cluster",
+		    "the other nodes have lost writes that this one "
+		    "has; replacing its store by the master's");
+		f->has_diverged = true;
+	}
+	f->needs_copy =
+	    f->has_diverged || lacks_marker || (f->needs_copy && !has_previous);
+	return !f->has_diverged && !lacks_marker;
+}
+
+/* A full disk takes no rows.  Without barriers no leader could serve reads. */
+static size_t
+count_acceptable(const struct consensus *c, const Pb__RaftMessage *m)
+{
+	size_t n = 0;
+
+	while (n < m->n_entries &&
+	       (!c->advice.is_disk_full || m->entries[n]->type != RAFT_COMMAND))
+		n++;
+	return n;
+}
+
+static void
+receive_entries(struct consensus *c, const Pb__RaftMessage *m)
+{
+	struct raft_entry entries[MAX_BATCH] = {0};
+	struct raft_message out = {.type = RAFT_APPEND_ENTRIES};
+	struct raft_append_entries *a = &out.append_entries;
+	const bool is_current = m->term >= raft_current_term(&c->raft);
+	const size_t naccepted = count_acceptable(c, m);
+	bool has_previous;
+	unsigned int i;
+	void *batch;
+
+	*a = (struct raft_append_entries){.term = m->term,
+	    .prev_log_index = m->log_index,
+	    .prev_log_term = m->log_term,
+	    .leader_commit = m->commit,
+	    .entries = entries};
+	for (; a->n_entries < naccepted; a->n_entries++)
+		entries[a->n_entries] =
+		    (struct raft_entry){.term = m->entries[a->n_entries]->term,
+			.type = m->entries[a->n_entries]->type,
+			.buf = {m->entries[a->n_entries]->data.data,
+			    m->entries[a->n_entries]->data.len}};
+	skip_applied(c, a);
+	has_previous = term_of(c, a->prev_log_index) == a->prev_log_term;
+	if (is_current && !can_follow(c, m, has_previous))
+		return;
+	/* A leader begins a change only when the one before is committed. */
+	if (a->n_entries > 0 && a->entries[0].type == RAFT_CHANGE &&
+	    has_previous &&
+	    c->raft.configuration_uncommitted_index <= a->prev_log_index)
+		commit_members(c);
+	batch = a->n_entries > 0 ? new_batch() : NULL;
+	for (i = 0; i < a->n_entries; i++)
+		a->entries[i].batch = batch;
+	deliver_message(c, m, &out);
+}
+
+static void
+receive_result(struct consensus *c, const Pb__RaftMessage *m)
+{
+	struct raft_message out = {.type = RAFT_APPEND_ENTRIES_RESULT,
+	    .append_entries_result = {.version = RESULT_VERSION,
+		.term = m->term,
+		.rejected = m->rejected,
+		.last_log_index = m->log_index}};
+
+	if (!is_leading(c) ||
+	    (is_mute(c) && m->term <= raft_current_term(&c->raft)))
+		return;
+	record_result(c, m);
+	deliver_message(c, m, &out);
+}
+
+/*
+ * libraft refuses a vote until the follower's own timer has expired, which may
+ * be long after its promise has: then the vote counts as asked for by a
+ * transfer. It also refuses while the node has not heard that it was made a
+ * voter, although the entry that says so may need this very vote to be
+ * committed.
+ */
+static void
+receive_vote_request(struct consensus *c, const Pb__RaftMessage *m)
+{
+	struct raft_configuration *all = &c->raft.configuration;
+	struct raft_message out = {.type = RAFT_REQUEST_VOTE,
+	    .request_vote = {.version = VOTE_VERSION,
+		.term = m->term,
+		.candidate_id = m->sender,
+		.last_log_index = m->log_index,
+		.last_log_term = m->log_term,
+		.disrupt_leader = m->disrupts || !is_leading(c),
+		.pre_vote = m->is_pre_vote}};
+	struct raft_server *self = all->servers, *end = self + all->n;
+	int role = RAFT_VOTER;
+
+	if (!m->disrupts && clock_boot_ms() < c->promised_ms)
+		return;
+	while (self < end && self->id != c->state->id)
+		self++;
+	if (self < end) {
+		role = self->role;
+		self->role = RAFT_VOTER;
+	}
+	deliver_message(c, m, &out);
+	if (self < end)
+		self->role = role;
+}
+
+/* Except as a candidate, libraft takes a pre-vote's term for a real one. */
+static void
+receive_vote(struct consensus *c, const Pb__RaftMessage *m)
+{
+	struct raft_message out = {.type = RAFT_REQUEST_VOTE_RESULT,
+	    .request_vote_result = {.version = VOTE_VERSION,
+		.term = m->term,
+		.vote_granted = m->is_granted,
+		.pre_vote = m->is_pre_vote}};
+	const struct raft_configuration *all = &c->raft.configuration;
+	unsigned int i;
+
+	for (i = 0; i < all->n; i++)
+		if (all->servers[i].id == m->sender &&
+		    all->servers[i].role == RAFT_VOTER &&
+		    raft_state(&c->raft) == RAFT_CANDIDATE) {
+			deliver_message(c, m, &out);
+			return;
+		}
+}
+
+static void
+receive_message(struct consensus *c, const Pb__RaftMessage *m)
+{
+	struct raft_message transfer = {.type = RAFT_TIMEOUT_NOW,
+	    .timeout_now = {.term = m->term,
+		.last_log_index = m->log_index,
+		.last_log_term = m->log_term}};
+
+	switch ((enum raft_message_type)m->type) {
+	case RAFT_APPEND_ENTRIES:
+	case RAFT_INSTALL_SNAPSHOT:
+		/* A term has one leader. */
+		if (!is_leading(c) || m->term != raft_current_term(&c->raft))
+			receive_entries(c, m);
+		break;
+	case RAFT_APPEND_ENTRIES_RESULT:
+		receive_result(c, m);
+		break;
+	case RAFT_REQUEST_VOTE:
+		receive_vote_request(c, m);
+		break;
+	case RAFT_REQUEST_VOTE_RESULT:
+		receive_vote(c, m);
+		break;
+	case RAFT_TIMEOUT_NOW:
+		deliver_message(c, m, &transfer);
+		break;
+	}
+}
+
+static bool
+is_entry(const Pb__RaftMessage *m, size_t i)
+{
+	const Pb__RaftEntry *e = m->entries[i];
+	struct member_list list;
+	bool is;
+
+	if (e->term > m->term ||
+	    e->term < (i == 0 ? m->log_term : m->entries[i - 1]->term))
+		return false;
+	if (e->type != RAFT_CHANGE)
+		return e->type == RAFT_BARRIER ||
+		       (e->type == RAFT_COMMAND && e->data.len > 0);
+	is = raft_members_read(&list, slice(e->data.data, e->data.len));
+	raft_members_fini(&list);
+	return is && m->n_entries == 1;
+}
+
+/* What libraft takes for granted, and asserts. */
+static bool
+is_well_formed(const Pb__RaftMessage *m)
+{
+	const bool has_entries =
+	    m->type == RAFT_APPEND_ENTRIES || m->type == RAFT_INSTALL_SNAPSHOT;
+	size_t i;
+
+	if (m->type < RAFT_APPEND_ENTRIES || m->type > RAFT_TIMEOUT_NOW ||
+	    m->sender == 0 || m->sender == m->receiver || m->term == 0 ||
+	    (m->term | m->log_index | m->commit | m->rejected |
+		(uint64_t)m->sent_ms) >= MAX_NUMBER ||
+	    m->log_term > m->term ||
+	    m->n_entries > (has_entries ? MAX_BATCH : 0))
+		return false;
+	for (i = 0; i < m->n_entries; i++)
+		if (!is_entry(m, i))
+			return false;
+	return !has_entries || (m->log_index == 0) == (m->log_term == 0);
+}
+
+bool
+consensus_receive(struct consensus *c, struct slice bytes)
+{
+	Pb__RaftMessage *m = NULL;
+	bool is_valid;
+
+	if (bytes.n <= MAX_MESSAGE_BYTES)
+		m = pb__raft_message__unpack(
+		    NULL, bytes.n, (const uint8_t *)bytes.p);
+	is_valid = m != NULL && is_well_formed(m);
+	mutex_lock(&c->mutex);
+	if (is_valid && !c->is_halted && m->cluster == c->state->cluster &&
+	    m->receiver == c->state->id) {
+		receive_message(c, m);
+		finish_steps(c);
+	}
+	mutex_unlock(&c->mutex);
+	pb__raft_message__free_unpacked(m, NULL);
+	return is_valid;
+}
+
+/* Proposing writes and changes of members. */
+
+/* A writer that waits for the cluster. */
+struct proposer {
+	struct consensus *c;
+	uint64_t term;
+	int64_t deadline; /* in clock_mono_ms() */
+};
+
+/* False: the node no longer leads in that term, or the time is up. */
+static bool
+await_progress(struct proposer *p)
+{
+	struct consensus *c = p->c;
+
+	return is_leading(c) && raft_current_term(&c->raft) == p->term &&
+	       mutex_wait_until(&c->mutex, &c->committed, p->deadline);
+}
+
+/* An index is the same entry for as long as the term lasts. */
+static bool
+await_commit(struct proposer *p, uint64_t index)
+{
+	while (last_applicable(p->c) < index)
+		if (!await_progress(p))
+			return false;
+	return raft_current_term(&p->c->raft) == p->term;
+}
+
+static bool
+have_all_voters(const struct consensus *c, uint64_t index)
+{
+	const struct raft_configuration *all = &c->raft.configuration;
+	unsigned int i;
+
+	for (i = 0; i < all->n; i++)
+		if (is_other_voter(c, &all->servers[i]) &&
+		    match_of(c, all->servers[i].id) < index)
+			return false;
+	return true;
+}
+
+static enum err
+await_acks(struct proposer *p, uint64_t index)
+{
+	if (!await_commit(p, index))
+		return ERR_NOT_ACKED;
+	if (p->c->conf->cluster->acks != CONF_ACKS_ALL)
+		return ERR_OK;
+	p->deadline = clock_mono_ms() + ALL_ACKS_MS;
+	while (!have_all_voters(p->c, index))
+		if (!await_progress(p))
+			return ERR_NOT_ACKED;
+	return ERR_OK;
+}
+
+/* False: not all parts were submitted, so the write set has no effect. */
+static bool
+submit_parts(struct proposer *p, struct slice rows)
+{
+	struct consensus *c = p->c;
+	unsigned int parts = 0;
+	struct buf part = {0};
+	size_t n;
+
+	c->leading.is_splitting = true;
+	while (rows.n > 0 && may_propose(c)) {
+		n = MIN(rows.n, CONSENSUS_PART_BYTES);
+		buf_reset(&part);
+		buf_add_char(
+		    &part, (char)((parts == 0 ? CONSENSUS_FIRST_PART : 0) |
+				  (n == rows.n ? CONSENSUS_LAST_PART : 0)));
+		buf_add(&part, rows.p, n);
+		if (buf_failed(&part) ||
+		    submit_entry(c, RAFT_COMMAND, buf_slice(&part)) != 0)
+			break;
+		rows = slice_from(rows, n);
+		if (++parts >= MAX_UNCOMMITTED && rows.n > 0 &&
+		    !await_commit(
+			p, raft_log_last(c->log) - MAX_UNCOMMITTED / 2))
+			break;
+	}
+	if (raft_current_term(&c->raft) == p->term)
+		c->leading.is_splitting = false;
+	buf_fini(&part);
+	/* The tables only stop at the end of a write set, or at a barrier. */
+	if (rows.n > 0 && parts > 0 && may_propose(c) &&
+	    raft_current_term(&c->raft) == p->term)
+		submit_entry(c, RAFT_BARRIER, slice_str(""));
+	return rows.n == 0;
+}
+
+static enum err
+propose_rows(struct proposer *p, struct txn_proposal *proposal)
+{
+	struct consensus *c = p->c;
+	enum err e = ERR_NOT_MASTER;
+
+	c->leading.is_proposing = true;
+	if (submit_parts(p, proposal->rows)) {
+		proposal->entry =
+		    (struct log_point){raft_log_last(c->log), p->term};
+		e = await_acks(p, proposal->entry.index);
+	}
+	if (raft_current_term(&c->raft) == p->term)
+		c->leading.is_proposing = false;
+	c->leading.proposed_ms = clock_boot_ms();
+	if (c->applier_sleeps)
+		pthread_cond_signal(&c->applicable);
+	return e;
+}
+
+/*
+ * The writer holds the counters' lock, so the applier gets its turn when the
+ * transaction is aborted.
+ */
+static enum err
+wait_for_tables(struct proposer *p)
+{
+	if (!await_commit(p, raft_log_last(p->c->log)))
+		return ERR_NOT_MASTER;
+	p->c->is_hurried = true;
+	pthread_cond_signal(&p->c->applicable);
+	return ERR_DEADLOCK;
+}
+
+enum err
+consensus_propose(void *arg, struct txn_proposal *proposal)
+{
+	const uint64_t base = proposal->entry.index;
+	struct consensus *c = arg;
+	struct proposer p = {.c = c,
+	    .deadline = clock_mono_ms() + agent_link_timeout(proposal->rows.n)};
+	enum err e;
+
+	mutex_lock(&c->mutex);
+	p.term = raft_current_term(&c->raft);
+	if (base > c->applied && base <= last_applicable(c))
+		c->applied = base;
+	if (!may_propose(c) || !c->advice.serves || c->leading.is_proposing ||
+	    lease_end(c) <= clock_boot_ms())
+		e = ERR_NOT_MASTER;
+	else if (base != raft_log_last(c->log))
+		e = wait_for_tables(&p);
+	else if (proposal->rows.n == 0)
+		e = await_acks(&p, base);
+	else
+		e = propose_rows(&p, proposal);
+	mutex_unlock(&c->mutex);
+	return e;
+}
+
+static void
+submit_members(struct consensus *c, const Pb__ClusterMember *m, bool is_removed)
+{
+	const struct raft_configuration *now = &c->raft.configuration;
+	struct raft_configuration next;
+	const struct raft_server *s;
+	struct raft_buffer entry;
+
+	/* Members keep their slots: libraft's progress goes by them. */
+	raft_configuration_init(&next);
+	for (s = now->servers; s < now->servers + now->n; s++)
+		if (s->id != m->id)
+			raft_configuration_add(
+			    &next, s->id, s->address, s->role);
+		else if (!is_removed)
+			raft_members_add(&next, m);
+	if (!is_removed && find_server(c, m->id) == NULL)
+		raft_members_add(&next, m);
+	if (raft_configuration_encode(&next, &entry) == 0) {
+		submit_entry(c, RAFT_CHANGE, slice(entry.base, entry.len));
+		raft_free(entry.base);
+	}
+	raft_configuration_close(&next);
+}
+
+enum err
+consensus_change_member(struct consensus *c, uint64_t since,
+    const Pb__ClusterMember *m, bool is_removed)
+{
+	const bool gets_vote = m->is_voter && !is_removed;
+	enum err e = ERR_OK;
+
+	mutex_lock(&c->mutex);
+	assert(m->id != c->state->id || gets_vote);
+	if (!may_propose(c))
+		e = ERR_NOT_MASTER;
+	else if (c->raft.configuration_uncommitted_index != 0 ||
+		 c->raft.configuration_committed_index != since ||
+		 c->leading.is_splitting ||
+		 (gets_vote && match_of(c, m->id) < since))
+		e = ERR_BUSY;
+	else
+		submit_members(c, m, is_removed);
+	finish_steps(c);
+	mutex_unlock(&c->mutex);
+	return e;
+}
+
+/* Applying entries. */
+
+static bool
+is_left_to_writer(const struct consensus *c)
+{
+	return !c->is_hurried &&
+	       (c->leading.is_proposing ||
+		   clock_boot_ms() - c->leading.proposed_ms < WRITER_MS);
+}
+
+uint64_t
+consensus_await_commit(struct consensus *c, uint64_t seen)
+{
+	uint64_t last;
+
+	mutex_lock(&c->mutex);
+	while (
+	    !c->is_halted && ((last = last_applicable(c)) <= seen ||
+				 last <= c->applied || is_left_to_writer(c))) {
+		c->is_hurried = false;
+		c->applier_sleeps =
+		    clock_boot_ms() - c->leading.proposed_ms >= BUSY_MS;
+		if (c->applier_sleeps)
+			mutex_wait(&c->mutex, &c->applicable);
+		else
+			mutex_wait_until(&c->mutex, &c->applicable,
+			    clock_mono_ms() + WRITER_MS);
+	}
+	c->is_hurried = false;
+	last = c->is_halted ? 0 : last_applicable(c);
+	mutex_unlock(&c->mutex);
+	return last;
+}
+
+enum err
+consensus_read(
+    void *arg, uint64_t index, struct log_entry *entry, struct buf *data)
+{
+	struct consensus *c = arg;
+	enum err e = ERR_UNAVAILABLE;
+
+	mutex_lock(&c->mutex);
+	if (!c->is_halted &&
+	    (e = raft_log_read(c->log, index, entry, data)) != ERR_OK)
+		fail_node(c);
+	mutex_unlock(&c->mutex);
+	return e;
+}
+
+void
+consensus_set_applied(struct consensus *c, uint64_t index)
+{
+	mutex_lock(&c->mutex);
+	if (c->applied < index)
+		c->applied = index;
+	if (is_leading(c))
+		send_commit(c);
+	publish_role(c);
+	mutex_unlock(&c->mutex);
+}
+
+void
+consensus_hurry(struct consensus *c)
+{
+	mutex_lock(&c->mutex);
+	if (!c->leading.is_proposing && last_applicable(c) > c->applied) {
+		c->is_hurried = true;
+		pthread_cond_signal(&c->applicable);
+	}
+	mutex_unlock(&c->mutex);
+}
+
+/* Trimming the log. */
+
+void
+consensus_pin(struct consensus *c, uint64_t index)
+{
+	mutex_lock(&c->mutex);
+	c->pinned = index;
+	mutex_unlock(&c->mutex);
+}
+
+void
+consensus_seal_log(struct consensus *c, uint64_t index)
+{
+	mutex_lock(&c->mutex);
+	if (!c->is_halted)
+		raft_log_seal(c->log, index);
+	mutex_unlock(&c->mutex);
+}
+
+/* Returns the log's first entry.  The tables on disk reach up to durable. */
+static uint64_t
+compact_log(struct consensus *c, uint64_t keep_from, uint64_t durable)
+{
+	struct raft_event event = {.type = RAFT_SNAPSHOT};
+	struct raft_snapshot_metadata *m = &event.snapshot.metadata;
+
+	keep_from =
+	    raft_log_keep_from(c->log, MIN(keep_from, durable), UINT64_MAX);
+	/* The lowest that libraft takes: a follower with it needs no copy. */
+	m->index =
+	    keep_from > c->snapshot.index ? keep_from : c->snapshot.index + 1;
+	m->term = term_of(c, m->index);
+	event.snapshot.trailing = (unsigned int)(m->index - keep_from + 1);
+	if (keep_from > raft_log_first(c->log) && m->index <= durable &&
+	    step_raft(c, &event) == 0) {
+		c->snapshot = (struct log_point){m->index, m->term};
+		raft_log_forget(c->log, keep_from);
+	}
+	return raft_log_first(c->log);
+}
+
+uint64_t
+consensus_trim_log(
+    struct consensus *c, uint64_t needed, consensus_flush_f *flush, void *arg)
+{
+	const uint64_t max_bytes = (uint64_t)c->conf->cluster->log_keep_mb
+				   << 20;
+	char *folder = xasprintf("%s/" DATA_RAFT_FOLDER, c->conf->data);
+	uint64_t first, keep_from, applied;
+	bool has_spare;
+
+	mutex_lock(&c->mutex);
+	has_spare = raft_log_wants_spare(c->log) && !c->advice.is_disk_full &&
+		    !c->is_halted;
+	first = raft_log_first(c->log);
+	keep_from = raft_log_keep_from(c->log, needed, max_bytes);
+	if (c->pinned < keep_from)
+		keep_from = raft_log_keep_from(
+		    c->log, MAX(needed, c->pinned), UINT64_MAX);
+	applied = c->applied;
+	mutex_unlock(&c->mutex);
+	has_spare = has_spare && raft_log_make_spare(folder);
+	if (keep_from > first && !flush(arg))
+		keep_from = first;
+	mutex_lock(&c->mutex);
+	if (has_spare)
+		raft_log_add_spare(c->log);
+	keep_from = compact_log(c, keep_from, applied);
+	mutex_unlock(&c->mutex);
+	if (keep_from > first)
+		raft_log_remove_files(folder, keep_from);
+	free(folder);
+	return keep_from;
+}
+
+/* The threads: timer and flusher. */
+
 /* When libraft is to get its timeout, at which a follower campaigns. */
 static int64_t
 timeout_due_ms(struct consensus *c)
 {
 	int64_t due = (int64_t)raft_timeout(&c->raft);
 
-	if (leadership_is_held(c))
+	if (is_leading(c))
 		return due;
 	if (c->advice.is_disk_full)
 		due += FULL_DISK_TIMEOUTS * c->timeout.ms;
@@ -275,7 +1487,7 @@ time_out(struct consensus *c)
 	const bool was_candidate = raft_state(&c->raft) == RAFT_CANDIDATE;
 	const uint64_t term = raft_current_term(&c->raft);
 
-	raft_node_step(c, &(struct raft_event){.type = RAFT_TIMEOUT});
+	step_raft(c, &(struct raft_event){.type = RAFT_TIMEOUT});
 	/* A majority was there to ask, and its votes did not come in time. */
 	if (was_candidate && raft_current_term(&c->raft) != term)
 		lease_adopt_timeout(
@@ -292,16 +1504,16 @@ tick_loop(void *arg)
 	while (!c->is_halted) {
 		if (clock_boot_ms() >= timeout_due_ms(c))
 			time_out(c);
-		if (leadership_is_held(c))
-			leadership_tick(c);
+		if (is_leading(c))
+			tick_leader(c);
 		else
 			atomic_store(&c->wants_to_resign, false);
-		raft_node_settle(c);
+		finish_steps(c);
 		ms = timeout_due_ms(c) - clock_boot_ms();
 		ms = ms < 1 ? 1 : ms > MAX_TICK_MS ? MAX_TICK_MS : ms;
 		mutex_wait_until(&c->mutex, &c->tick, clock_mono_ms() + ms);
 	}
-	raft_node_settle(c);
+	finish_steps(c);
 	mutex_unlock(&c->mutex);
 	return NULL;
 }
@@ -331,13 +1543,13 @@ flush_entries(struct consensus *c)
 		c->flush_began_ms = 0;
 	}
 	if (e != ERR_OK) {
-		raft_node_fail(c);
+		fail_node(c);
 		return;
 	}
 	raft_log_end_flush(c->log);
 	event.persisted_entries.index = raft_log_flushed(c->log);
 	if (event.persisted_entries.index > c->raft.last_stored)
-		raft_node_step(c, &event);
+		step_raft(c, &event);
 }
 
 static void *
@@ -349,13 +1561,15 @@ flush_loop(void *arg)
 	while (!c->is_halted)
 		if (raft_log_flushed(c->log) < raft_log_last(c->log)) {
 			flush_entries(c);
-			raft_node_settle(c);
+			finish_steps(c);
 		} else {
 			mutex_wait(&c->mutex, &c->unflushed);
 		}
 	mutex_unlock(&c->mutex);
 	return NULL;
 }
+
+/* Starting, halting and status. */
 
 /* libraft wants the term of each entry, and the data of changes of members. */
 static enum err
@@ -485,7 +1699,7 @@ consensus_halt(struct consensus *c)
 {
 	mutex_lock(&c->mutex);
 	c->is_halted = true;
-	raft_node_settle(c);
+	finish_steps(c);
 	mutex_unlock(&c->mutex);
 }
 
@@ -499,7 +1713,7 @@ consensus_halt_at(struct consensus *c, uint64_t index)
 	while (last > index && raft_log_head(c->log, last).type > RAFT_COMMAND)
 		last--;
 	c->is_halted = c->is_halted || last <= index;
-	raft_node_settle(c);
+	finish_steps(c);
 	mutex_unlock(&c->mutex);
 	return last <= index;
 }
@@ -520,10 +1734,10 @@ consensus_status(struct consensus *c)
 	v = (struct consensus_status){.term = raft_current_term(&c->raft),
 	    .leader = known_leader(c, now),
 	    .last.index = raft_log_last(c->log),
-	    .last.term = raft_node_term_of(c, raft_log_last(c->log)),
+	    .last.term = term_of(c, raft_log_last(c->log)),
 	    .applied = c->applied,
 	    .timeout_ms = c->timeout.ms,
-	    .is_leader = leadership_is_held(c),
+	    .is_leader = is_leading(c),
 	    .is_caught_up = is_caught_up(c, now),
 	    .needs_copy = c->following.needs_copy};
 	mutex_unlock(&c->mutex);
@@ -537,147 +1751,4 @@ consensus_advise(struct consensus *c, const struct consensus_advice *advice)
 	c->advice = *advice;
 	publish_role(c);
 	mutex_unlock(&c->mutex);
-}
-
-static bool
-is_left_to_writer(const struct consensus *c)
-{
-	return !c->is_hurried &&
-	       (c->leading.is_proposing ||
-		   clock_boot_ms() - c->leading.proposed_ms < WRITER_MS);
-}
-
-uint64_t
-consensus_await_commit(struct consensus *c, uint64_t seen)
-{
-	uint64_t last;
-
-	mutex_lock(&c->mutex);
-	while (
-	    !c->is_halted && ((last = raft_node_applicable(c)) <= seen ||
-				 last <= c->applied || is_left_to_writer(c))) {
-		c->is_hurried = false;
-		c->applier_sleeps =
-		    clock_boot_ms() - c->leading.proposed_ms >= BUSY_MS;
-		if (c->applier_sleeps)
-			mutex_wait(&c->mutex, &c->applicable);
-		else
-			mutex_wait_until(&c->mutex, &c->applicable,
-			    clock_mono_ms() + WRITER_MS);
-	}
-	c->is_hurried = false;
-	last = c->is_halted ? 0 : raft_node_applicable(c);
-	mutex_unlock(&c->mutex);
-	return last;
-}
-
-enum err
-consensus_read(
-    void *arg, uint64_t index, struct log_entry *entry, struct buf *data)
-{
-	struct consensus *c = arg;
-	enum err e = ERR_UNAVAILABLE;
-
-	mutex_lock(&c->mutex);
-	if (!c->is_halted &&
-	    (e = raft_log_read(c->log, index, entry, data)) != ERR_OK)
-		raft_node_fail(c);
-	mutex_unlock(&c->mutex);
-	return e;
-}
-
-void
-consensus_set_applied(struct consensus *c, uint64_t index)
-{
-	mutex_lock(&c->mutex);
-	if (c->applied < index)
-		c->applied = index;
-	if (leadership_is_held(c))
-		raft_messages_send_commit(c);
-	publish_role(c);
-	mutex_unlock(&c->mutex);
-}
-
-void
-consensus_hurry(struct consensus *c)
-{
-	mutex_lock(&c->mutex);
-	if (!c->leading.is_proposing && raft_node_applicable(c) > c->applied) {
-		c->is_hurried = true;
-		pthread_cond_signal(&c->applicable);
-	}
-	mutex_unlock(&c->mutex);
-}
-
-/* Returns the log's first entry.  The tables on disk reach up to durable. */
-static uint64_t
-compact_log(struct consensus *c, uint64_t keep_from, uint64_t durable)
-{
-	struct raft_event event = {.type = RAFT_SNAPSHOT};
-	struct raft_snapshot_metadata *m = &event.snapshot.metadata;
-
-	keep_from =
-	    raft_log_keep_from(c->log, MIN(keep_from, durable), UINT64_MAX);
-	/* The lowest that libraft takes: a follower with it needs no copy. */
-	m->index =
-	    keep_from > c->snapshot.index ? keep_from : c->snapshot.index + 1;
-	m->term = raft_node_term_of(c, m->index);
-	event.snapshot.trailing = (unsigned int)(m->index - keep_from + 1);
-	if (keep_from > raft_log_first(c->log) && m->index <= durable &&
-	    raft_node_step(c, &event) == 0) {
-		c->snapshot = (struct log_point){m->index, m->term};
-		raft_log_forget(c->log, keep_from);
-	}
-	return raft_log_first(c->log);
-}
-
-void
-consensus_pin(struct consensus *c, uint64_t index)
-{
-	mutex_lock(&c->mutex);
-	c->pinned = index;
-	mutex_unlock(&c->mutex);
-}
-
-void
-consensus_seal_log(struct consensus *c, uint64_t index)
-{
-	mutex_lock(&c->mutex);
-	if (!c->is_halted)
-		raft_log_seal(c->log, index);
-	mutex_unlock(&c->mutex);
-}
-
-uint64_t
-consensus_trim_log(
-    struct consensus *c, uint64_t needed, consensus_flush_f *flush, void *arg)
-{
-	const uint64_t max_bytes = (uint64_t)c->conf->cluster->log_keep_mb
-				   << 20;
-	char *folder = xasprintf("%s/" DATA_RAFT_FOLDER, c->conf->data);
-	uint64_t first, keep_from, applied;
-	bool has_spare;
-
-	mutex_lock(&c->mutex);
-	has_spare = raft_log_wants_spare(c->log) && !c->advice.is_disk_full &&
-		    !c->is_halted;
-	first = raft_log_first(c->log);
-	keep_from = raft_log_keep_from(c->log, needed, max_bytes);
-	if (c->pinned < keep_from)
-		keep_from = raft_log_keep_from(
-		    c->log, MAX(needed, c->pinned), UINT64_MAX);
-	applied = c->applied;
-	mutex_unlock(&c->mutex);
-	has_spare = has_spare && raft_log_make_spare(folder);
-	if (keep_from > first && !flush(arg))
-		keep_from = first;
-	mutex_lock(&c->mutex);
-	if (has_spare)
-		raft_log_add_spare(c->log);
-	keep_from = compact_log(c, keep_from, applied);
-	mutex_unlock(&c->mutex);
-	if (keep_from > first)
-		raft_log_remove_files(folder, keep_from);
-	free(folder);
-	return keep_from;
 }

@@ -28,6 +28,9 @@ struct role;
 #define CONSENSUS_FIRST_PART 1
 #define CONSENSUS_LAST_PART  2
 
+/* An entry's data, and about that of a message: heartbeats must get through. */
+#define CONSENSUS_PART_BYTES ((size_t)256 << 10)
+
 /* All but the cluster must stay.  The log begins at applied + 1 or earlier. */
 struct consensus_options {
 	const struct conf *conf;

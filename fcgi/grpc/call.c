@@ -6,7 +6,6 @@
 #include "fcgi/grpc/call.h"
 #include "fcgi/grpc/compression.h"
 #include "fcgi/grpc/errors.h"
-#include "fcgi/grpc/response_gzip.h"
 #include "fcgi/server/callers.h"
 #include "fcgi/server/fastcgi/request_body.h"
 #include "fcgi/server/header.h"

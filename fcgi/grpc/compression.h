@@ -1,9 +1,10 @@
 /*
- * compression - messages that a client has compressed with gzip or deflate.
+ * compression - requests in gzip or deflate, and responses in gzip.
  */
 #ifndef FCGI_GRPC_COMPRESSION_H
 #define FCGI_GRPC_COMPRESSION_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/err.h"
@@ -23,5 +24,18 @@ struct request;
  * before it is inflated.  ERR_NO_MEMORY.
  */
 enum err compression_inflate(struct request *, struct slice, size_t max);
+
+/*
+ * Whether the reply's headers must name gzip; the same in each run.  Nearly
+ * every gRPC library accepts gzip, which costs far more than reading an event.
+ * So by default that alone is not enough: see enum conf_compression.
+ */
+bool compression_is_wanted(const struct request *);
+
+/*
+ * If so, compress the reply's body, which has whole messages, in place.  One
+ * that is short, would not shrink, or finds no memory stays as it is.
+ */
+void compression_deflate(struct request *);
 
 #endif

@@ -8,7 +8,6 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/consumer.h"
-#include "fcgi/service/deliveries.h"
 #include "fcgi/service/groups.h"
 #include "fcgi/service/master.h"
 #include "fcgi/service/timings.h"
@@ -49,6 +48,22 @@
 
 enum { NACK_PARK = 1, NACK_SKIP = 3 };
 
+struct delivery {
+	struct guid id;
+	int64_t place;
+	int64_t sent_us; /* in clock_mono_us() */
+};
+
+/*
+ * A ring of the messages that were sent and not acknowledged, oldest first.
+ * Clients ack by event id, which is slow to search for and need not be unique
+ * in $all; this finds the place.  Only the group knows what is in flight.
+ */
+struct deliveries {
+	struct delivery *ring;
+	size_t size, first, n;
+};
+
 struct consumer {
 	struct server *server;
 	struct identity *who;
@@ -69,6 +84,57 @@ struct consumer {
 	int64_t next_ms;         /* of the next fetch; 0: now.  All monotonic */
 	unsigned int idle_reads; /* in a row, that found no message */
 };
+
+static struct delivery *
+nth(const struct deliveries *d, size_t i)
+{
+	return &d->ring[(d->first + i) % d->size];
+}
+
+/* Acks mostly come in order, so the older ones are moved. */
+static void
+remove_nth(struct deliveries *d, size_t i)
+{
+	for (; i > 0; i--)
+		*nth(d, i) = *nth(d, i - 1);
+	d->first = (d->first + 1) % d->size;
+	d->n--;
+}
+
+/* If the ring is full, the oldest is forgotten. */
+static void
+add_delivery(struct deliveries *d, const struct delivery *one)
+{
+	if (d->n == d->size)
+		remove_nth(d, 0);
+	*nth(d, d->n++) = *one;
+}
+
+static void
+forget_delivery(struct deliveries *d, int64_t place)
+{
+	size_t i = 0;
+
+	while (i < d->n && nth(d, i)->place != place)
+		i++;
+	if (i < d->n)
+		remove_nth(d, i);
+}
+
+/* Remove the oldest with this id.  False: there is none. */
+static bool
+pop_delivery(struct deliveries *d, struct guid id, struct delivery *out)
+{
+	size_t i = 0;
+
+	while (i < d->n && guid_cmp(&nth(d, i)->id, &id) != 0)
+		i++;
+	if (i == d->n)
+		return false;
+	*out = *nth(d, i);
+	remove_nth(d, i);
+	return true;
+}
 
 const char *
 consumer_join(struct consumer *c, const struct consumer_options *w)
@@ -92,7 +158,8 @@ consumer_join(struct consumer *c, const struct consumer_options *w)
 	c->member.buffer = w->buffer > CONSUMER_MAX_BUFFER
 			       ? CONSUMER_MAX_BUFFER
 			       : (uint32_t)w->buffer;
-	deliveries_init(&c->sent, c->member.buffer);
+	c->sent.size = c->member.buffer;
+	c->sent.ring = xcalloc(c->sent.size, sizeof(*c->sent.ring));
 	return NULL;
 }
 
@@ -112,7 +179,7 @@ consumer_ack(struct consumer *c, enum ack_action what, struct guid id,
 
 	if (c->ack_count == TASK_MAX_ACKS)
 		return "An ack or nack lists too many ids at once.";
-	if (deliveries_take(&c->sent, id, &d) && c->timings != NULL) {
+	if (pop_delivery(&c->sent, id, &d) && c->timings != NULL) {
 		timings_add(c->timings, clock_mono_us() - d.sent_us);
 		c->timings_ms = c->reported_ms + TIMINGS_MS;
 	}
@@ -199,7 +266,7 @@ free_consumer(struct consumer *c)
 	forget_acks(c);
 	identity_free(&c->who);
 	buf_fini(&c->names);
-	deliveries_fini(&c->sent);
+	free(c->sent.ring);
 	free(c->timings);
 	free(c);
 }
@@ -316,10 +383,10 @@ print_messages(struct consumer *c, struct request *r)
 		if (d.place == EVENT_NUMBER_TOMB)
 			d.place = -1;     /* the group finds it by its id */
 		if (d.place < c->highest) /* it may be a redelivery */
-			deliveries_forget(&c->sent, d.place);
+			forget_delivery(&c->sent, d.place);
 		else
 			c->highest = d.place + 1;
-		deliveries_add(&c->sent, &d);
+		add_delivery(&c->sent, &d);
 		c->codec->print(&r->reply.body, c->form, e);
 	}
 }

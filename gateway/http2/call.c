@@ -1,19 +1,20 @@
 #include "config.h"
 
+#include <nettle/base64.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "gateway/http2/call.h"
-#include "gateway/http2/call_timer.h"
 #include "gateway/http2/errors.h"
 #include "gateway/http2/session.h"
-#include "gateway/http2/status_details.h"
-#include "gateway/http2/web_ui.h"
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/be.h"
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "lib/net/fastcgi.h"
 #include "protocol/mux.h"
+#include "protocol/records.pb-c.h"
 
 #define MAX_RETRIES 5 /* of a request that workers leave unread */
 
@@ -30,11 +31,63 @@
 
 #define LINGER_MS 1000 /* for a proxy to pass on an early response */
 
-#define RECORD_HEADS 64 /* bytes that FastCGI adds to a short request */
+/* An early end waits for a message, then for the client's write to return. */
+#define FIRST_MESSAGE_MS 3000
+#define WRITE_MS         20
 
+#define VERSION_WORD "HTTP/1.0"
+
+#define RECORD_HEADS   64    /* bytes that FastCGI adds to a short request */
 #define SHORT_RESPONSE 32768 /* bytes; a worker would not have sent it back */
 
 _Static_assert(WORKER_READS_AT_ONCE <= MUX_REQUEST_BYTES, "short ones fit");
+
+/*
+ * A call's one timer: for its client's deadline until it is answered, and then
+ * for its early end.  It is closed later than its call is freed.
+ */
+struct call_timer {
+	uv_timer_t handle;
+	struct call *call;
+	void (*expire)(struct call *);
+};
+
+static void
+on_timer(uv_timer_t *handle)
+{
+	struct call_timer *t = handle->data;
+
+	t->expire(t->call);
+}
+
+static void
+on_timer_closed(uv_handle_t *handle)
+{
+	free(handle->data);
+}
+
+static void
+stop_timer(struct call *c)
+{
+	if (c->timer != NULL)
+		uv_close((uv_handle_t *)&c->timer->handle, on_timer_closed);
+	c->timer = NULL;
+}
+
+/* Replaces what the timer was set to do. */
+static void
+start_timer(struct call *c, uint64_t ms, void (*expire)(struct call *))
+{
+	struct call_timer *t = xcalloc(1, sizeof(*t));
+
+	stop_timer(c);
+	t->call = c;
+	t->expire = expire;
+	t->handle.data = t;
+	uv_timer_init(&c->session->gateway->loop, &t->handle);
+	uv_timer_start(&t->handle, on_timer, ms, 0);
+	c->timer = t;
+}
 
 static const struct upstream_events upstream_events;
 
@@ -128,7 +181,7 @@ call_free(struct call *c)
 	struct metrics *metrics = &c->session->gateway->metrics;
 
 	worker_pool_cancel(workers_of(c), &c->upstream);
-	call_timer_stop(c);
+	stop_timer(c);
 	release_bytes(c, c->held);
 	metrics->calls--;
 	metrics->ended[c->outcome]++;
@@ -175,6 +228,32 @@ forget_request(struct call *c)
 	buf_fini(&c->body);
 }
 
+/*
+ * KurrentDB's multi-stream appends have details in every error, and its .NET
+ * client throws NullReferenceException if they are missing.
+ */
+static void
+add_status_details(struct buf *lines, int code, const char *message)
+{
+	Pb__ErrorStatus status = PB__ERROR_STATUS__INIT;
+	uint8_t *packed;
+	char *to;
+	size_t n;
+
+	status.code = code;
+	status.message.data = (uint8_t *)(uintptr_t)message;
+	status.message.len = strlen(message);
+	packed = xmalloc(protobuf_c_message_get_packed_size(&status.base));
+	n = protobuf_c_message_pack(&status.base, packed);
+	buf_add_str(lines, "grpc-status-details-bin: ");
+	if ((to = buf_room(lines, BASE64_ENCODE_RAW_LENGTH(n))) != NULL) {
+		base64_encode_raw(to, n, packed);
+		buf_end(lines, to + (n * 8 + 5) / 6); /* without padding */
+	}
+	buf_add_char(lines, '\n');
+	free(packed);
+}
+
 /* A client's own deadline has no details, whichever side notices it first. */
 static void
 add_grpc_status(
@@ -183,7 +262,7 @@ add_grpc_status(
 	buf_printf(lines, "grpc-status: %d\ngrpc-message: %s\n", f->grpc_status,
 	    f->sentence);
 	if (c->request.wants_details && f != &failures[TOO_LATE])
-		status_details_add_line(lines, f->grpc_status, f->sentence);
+		add_status_details(lines, f->grpc_status, f->sentence);
 }
 
 /* As if a worker had answered so. */
@@ -216,6 +295,57 @@ reset_code_of(enum cause cause)
 				: NGHTTP2_INTERNAL_ERROR;
 }
 
+/* Send a response that is being held. */
+static void
+release_early_end(struct call *c)
+{
+	if (!c->early_end.is_held)
+		return;
+	c->early_end.is_held = false;
+	response_schedule(c);
+}
+
+static bool
+has_first_message(const struct early_end *e)
+{
+	return e->received >= CALL_MESSAGE_HEAD + (uint64_t)e->length;
+}
+
+/* For each piece of the body, also after the call has been answered. */
+static void
+track_first_message(struct call *c, struct slice s)
+{
+	struct early_end *e = &c->early_end;
+	size_t i;
+
+	if (has_first_message(e))
+		return;
+	/* The flag in front of the length is shifted out. */
+	for (i = 0; i < s.n && e->received + i < CALL_MESSAGE_HEAD; i++)
+		e->length = e->length << 8 | (unsigned char)s.p[i];
+	e->received += s.n;
+	if (e->is_held && has_first_message(e))
+		start_timer(c, WRITE_MS, release_early_end);
+	else if (e->is_held)
+		response_open_window(c, s.n);
+}
+
+/* The call has just been answered: hold that response if it is too early. */
+static void
+hold_early_end(struct call *c)
+{
+	struct early_end *e = &c->early_end;
+
+	/* Other calls are refused for what they have sent, if anything. */
+	if (!c->request.is_grpc || c->is_whole || c->has_begun ||
+	    (!c->request.is_duplex && e->received > 0))
+		return;
+	e->is_held = true;
+	response_open_window(c, c->unconsumed - c->ahead);
+	start_timer(c, has_first_message(e) ? WRITE_MS : FIRST_MESSAGE_MS,
+	    release_early_end);
+}
+
 /* Respond with the failure, or abort a response that has begun. */
 static void
 end_call(struct call *c, enum cause cause)
@@ -226,7 +356,7 @@ end_call(struct call *c, enum cause cause)
 		return;
 	log_failure(c, f->sentence);
 	worker_pool_cancel(workers_of(c), &c->upstream);
-	call_timer_stop(c);
+	stop_timer(c);
 	forget_request(c);
 	c->outcome = f->outcome;
 	c->has_response = true;
@@ -237,7 +367,7 @@ end_call(struct call *c, enum cause cause)
 	} else if (!c->has_begun) {
 		reply_with_failure(c, f);
 		if (cause != TOO_LATE && cause != SLOW_REQUEST)
-			early_end_hold(c);
+			hold_early_end(c);
 	} else {
 		response_discard(c);
 		c->is_reset = true;
@@ -351,6 +481,64 @@ end_turn(struct session *s)
 		collect_more(c);
 }
 
+/* Empty: the request has none. */
+static struct slice
+find_parameter(const struct call *c, const char *wanted)
+{
+	struct slice rest = buf_slice(&c->request.parameters), name, value;
+
+	while (fastcgi_take_pair(&rest, &name, &value))
+		if (slice_is(name, wanted))
+			return value;
+	return slice("", 0);
+}
+
+/* Whether it asks for a file of the web UI, which only the web server has. */
+static bool
+is_for_web_ui(const struct call *c)
+{
+	struct slice method, path;
+
+	if (c->request.is_grpc || !c->is_whole ||
+	    c->session->gateway->options->http_socket == NULL)
+		return false;
+	method = find_parameter(c, "REQUEST_METHOD");
+	path = find_parameter(c, "REQUEST_URI");
+	return (slice_is(method, "GET") || slice_is(method, "HEAD")) &&
+	       slice_starts(path, "/web/") && slice_find(path, ' ') == path.n;
+}
+
+/*
+ * With HTTP/1.0 the response has no chunks, and ends with its connection.  With
+ * "Status:" in place of its first word, it reads like a worker's.  nghttp2 has
+ * refused any value with a line break.
+ */
+static void
+send_web_request(struct call *c)
+{
+	static const char *const headers[][2] = {{"HTTP_HOST", "Host"},
+	    {"HTTP_ACCEPT_ENCODING", "Accept-Encoding"},
+	    {"HTTP_IF_MODIFIED_SINCE", "If-Modified-Since"},
+	    {"HTTP_IF_NONE_MATCH", "If-None-Match"}};
+	const struct connection_ends *ends = &c->session->ends;
+	struct buf *out = upstream_out(&c->upstream);
+	struct slice value;
+	size_t i;
+
+	connection_add_proxy_header(out, ends);
+	buf_add_slice(out, find_parameter(c, "REQUEST_METHOD"));
+	buf_add_char(out, ' ');
+	buf_add_slice(out, find_parameter(c, "REQUEST_URI"));
+	buf_add_str(out, " " VERSION_WORD "\r\n");
+	for (i = 0; i < ARRAY_SIZE(headers); i++)
+		if ((value = find_parameter(c, headers[i][0])).n > 0)
+			buf_printf(out, "%s: %.*s\r\n", headers[i][1],
+			    (int)value.n, value.p);
+	buf_add_str(out, "\r\n");
+	cgi_response_read(&c->response, slice_str("Status:"), response_add, c);
+	c->unwanted = strlen(VERSION_WORD);
+}
+
 static void
 forward_request(struct call *c)
 {
@@ -358,7 +546,7 @@ forward_request(struct call *c)
 	    (!c->is_whole && !c->request.is_duplex && !is_long(c)))
 		return;
 	c->is_forwarded = true;
-	c->is_for_web = web_ui_has(c);
+	c->is_for_web = is_for_web_ui(c);
 	add_last_parameters(c);
 	c->upstream.wants_new = !is_short(c);
 	c->upstream.may_share = may_share(c);
@@ -418,7 +606,7 @@ call_on_head(struct call *c)
 		send_metrics(c);
 	} else if (has_space_for(c, 0)) {
 		if (c->request.timeout_ms >= 0)
-			call_timer_start(
+			start_timer(
 			    c, (uint64_t)c->request.timeout_ms, on_deadline);
 		if (c->request.expects_continue && !c->is_whole)
 			response_send_continue(c);
@@ -429,7 +617,7 @@ call_on_head(struct call *c)
 void
 call_on_body(struct call *c, struct slice s)
 {
-	early_end_on_body(c, s);
+	track_first_message(c, s);
 	if (c->has_response || c->is_aborted || !has_space_for(c, s.n))
 		return;
 	hold_bytes(c, s.n);
@@ -449,7 +637,7 @@ call_on_body(struct call *c, struct slice s)
 void
 call_on_end(struct call *c)
 {
-	early_end_release(c);
+	release_early_end(c);
 	if (c->upstream.channel == NULL) {
 		forward_request(c);
 	} else if (!c->holds_back && !c->is_aborted) {
@@ -479,7 +667,7 @@ on_ready(void *owner)
 	struct buf *out = upstream_out(&c->upstream);
 
 	if (c->is_for_web) {
-		web_ui_request(c);
+		send_web_request(c);
 		return;
 	}
 	fastcgi_add_begin(out);
@@ -516,12 +704,13 @@ static void
 on_output(void *owner, struct slice rest)
 {
 	struct call *c = owner;
+	size_t skip = MIN(rest.n, c->unwanted);
 	const char *error;
 
 	if (!c->holds_back)
 		forget_request(c);
-	if (c->is_for_web)
-		rest = web_ui_adapt(c, rest);
+	c->unwanted -= skip;
+	rest = slice_from(rest, skip);
 	error = cgi_response_read(&c->response, rest, response_add, c);
 	if (error != NULL) {
 		log_failure(c, error);
@@ -548,9 +737,9 @@ on_ended(void *owner)
 	}
 	if (c->request.is_read)
 		c->session->has_long_reads &= c->out.received > SHORT_RESPONSE;
-	call_timer_stop(c);
+	stop_timer(c);
 	c->has_response = true;
-	early_end_hold(c);
+	hold_early_end(c);
 	response_schedule(c);
 }
 
@@ -653,5 +842,5 @@ void
 call_stop(struct call *c)
 {
 	end_call(c, STOPPING);
-	early_end_release(c);
+	release_early_end(c);
 }

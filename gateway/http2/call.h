@@ -17,7 +17,6 @@
 #include <stdbool.h>
 #include <sys/queue.h>
 
-#include "gateway/http2/early_end.h"
 #include "gateway/http2/request_headers.h"
 #include "gateway/http2/response.h"
 #include "gateway/metrics.h"
@@ -32,6 +31,20 @@
 
 struct call_timer;
 struct session;
+
+/*
+ * For a gRPC call that is refused before its client has sent a message.
+ *
+ * .NET's clients open a call, write, and only then read.  If the call has ended
+ * by then, the write fails with "Cancelled" or with a status that lacks its
+ * trailers.  So the refusal is held until the first message has come, but not
+ * for long: some clients wait for the response's headers before they write.
+ */
+struct early_end {
+	uint64_t received; /* bytes of the body */
+	uint32_t length;   /* of its first message, once that is known */
+	bool is_held;      /* the client is sent nothing for now */
+};
 
 struct call {
 	struct session *session;

@@ -5,6 +5,7 @@
 
 #include "gateway/tcp/call.h"
 #include "gateway/tcp/send.h"
+#include "gateway/tcp/session.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/net/fastcgi.h"
@@ -19,6 +20,10 @@
  */
 #define RETRY_MS   200
 #define TIMEOUT_MS 3000
+
+/* Responses up to this size need no reservation.  No read brings more. */
+#define SMALL_RESPONSE ((size_t)2 * CONNECTION_READ_SIZE)
+#define STANDSTILL_MS  500
 
 /* Statuses of gRPC by which a worker ends a call. */
 #define STATUS_INVALID         "3"
@@ -59,6 +64,106 @@ is_confirmed(const struct tcp_call *c)
 	const struct tcp_request *q = tcp_call_subscription(c);
 
 	return q != NULL && q->token != 0;
+}
+
+static struct reservations *
+budget_of(const struct tcp_call *c)
+{
+	return &c->session->gateway->reservations;
+}
+
+/* One that exceeds the limit by itself fits when there is no other. */
+static bool
+fits_budget(const struct tcp_call *c, size_t bytes)
+{
+	uint64_t granted = budget_of(c)->bytes;
+
+	return granted == 0 ||
+	       granted + bytes <= c->session->gateway->max_unread;
+}
+
+/* A client that has not read what it was sent keeps nobody waiting. */
+static struct tcp_call *
+first_queued(const struct reservations *all)
+{
+	struct tcp_call *c = TAILQ_FIRST(&all->queue);
+
+	while (c != NULL && output_buffer_is_full(&c->session->output))
+		c = TAILQ_NEXT(c, reservation.link);
+	return c;
+}
+
+/* Release it, or leave the queue. */
+static void
+cancel_reservation(struct tcp_call *c)
+{
+	if (c->reservation.is_queued)
+		TAILQ_REMOVE(&budget_of(c)->queue, c, reservation.link);
+	else
+		budget_of(c)->bytes -= c->reservation.bytes;
+	c->reservation = (struct reservation){0};
+}
+
+static void
+grant_memory(struct tcp_call *c, size_t bytes)
+{
+	cancel_reservation(c);
+	c->reservation.bytes = bytes;
+	budget_of(c)->bytes += bytes;
+	budget_of(c)->moved_ms = (int64_t)uv_now(&c->session->gateway->loop);
+}
+
+/*
+ * Reserve for a response of this size, if that is possible at once.  A call
+ * that has a reservation already may always enlarge it.
+ */
+static bool
+try_reserve(struct tcp_call *c, size_t bytes)
+{
+	const struct reservation *r = &c->reservation;
+
+	if (r->is_queued ||
+	    (r->bytes == 0 &&
+		(!fits_budget(c, bytes) || first_queued(budget_of(c)) != NULL)))
+		return false;
+	if (r->bytes < bytes)
+		grant_memory(c, bytes);
+	return true;
+}
+
+/* Wait for it instead: tcp_calls_admit() will resume the call. */
+static void
+await_memory(struct tcp_call *c, size_t bytes)
+{
+	if (c->reservation.is_queued)
+		return;
+	c->reservation =
+	    (struct reservation){.bytes = bytes, .is_queued = true};
+	TAILQ_INSERT_TAIL(&budget_of(c)->queue, c, reservation.link);
+}
+
+/* The response is in the session's output, which takes over the reservation. */
+static void
+hand_over_reservation(struct tcp_call *c)
+{
+	if (c->reservation.is_queued)
+		return;
+	c->session->reserved += c->reservation.bytes;
+	c->reservation.bytes = 0;
+}
+
+void
+tcp_calls_release(struct tcp_session *s)
+{
+	s->gateway->reservations.bytes -= s->reserved;
+	s->reserved = 0;
+}
+
+bool
+tcp_calls_are_stalled(const struct gateway *g, int64_t now)
+{
+	return first_queued(&g->reservations) != NULL &&
+	       now - g->reservations.moved_ms >= STANDSTILL_MS;
 }
 
 /* Subscriptions last, so they do not count as backlog. */
@@ -106,7 +211,7 @@ cancel_upstream(struct tcp_call *c)
 {
 	worker_pool_cancel(&gateway_of(c)->workers, &c->upstream);
 	forget_unread(c);
-	reservation_cancel(c);
+	cancel_reservation(c);
 	gateway_of(c)->metrics.response_bytes -= c->input.n;
 	buf_fini(&c->input);
 	cgi_response_fini(&c->response);
@@ -352,7 +457,7 @@ forward_messages(struct tcp_call *c, struct slice *rest)
 		gateway_of(c)->metrics.tcp_responses +=
 		    m.command != TCP_NOTHING;
 		c->session->forwarded += n;
-		reservation_hand_over(c);
+		hand_over_reservation(c);
 		complete_request(c, q, &m);
 	}
 	return true;
@@ -469,13 +574,13 @@ reserve_message(struct tcp_call *c)
 	bool is_behind = subscribes(c) && c->reservation.bytes == 0 &&
 			 output_buffer_is_full(&c->session->output);
 
-	if (n <= RESERVATION_SMALL || (!is_behind && reservation_try(c, n)))
+	if (n <= SMALL_RESPONSE || (!is_behind && try_reserve(c, n)))
 		return;
 	if (c->kind == TCP_CALL_UNARY)
 		cancel_upstream(c);
 	else
 		upstream_pause(&c->upstream);
-	reservation_await(c, n);
+	await_memory(c, n);
 }
 
 static void
@@ -512,11 +617,14 @@ tcp_calls_admit(struct gateway *g)
 {
 	struct tcp_call *c;
 
-	while ((c = reservations_grant(&g->reservations)) != NULL)
+	while ((c = first_queued(&g->reservations)) != NULL &&
+	       fits_budget(c, c->reservation.bytes)) {
+		grant_memory(c, c->reservation.bytes);
 		if (c->is_submitted)
 			upstream_resume(&c->upstream);
 		else
 			submit_call(c);
+	}
 }
 
 /* Of the trailers, or of a response that has only headers. */

@@ -12,7 +12,6 @@
 #include <sys/queue.h>
 
 #include "gateway/tcp/frame.h"
-#include "gateway/tcp/reservation.h"
 #include "gateway/upstream/cgi_response.h"
 #include "gateway/upstream/worker_pool.h"
 
@@ -38,6 +37,18 @@ enum tcp_call_kind {
 	TCP_CALL_WRITE,
 	TCP_CALL_FOLLOW,
 	TCP_CALL_CONSUME
+};
+
+/*
+ * A response is forwarded only when it has come whole, so that another worker
+ * can be asked if one dies.  Large ones share --max-unread: a call reserves the
+ * memory before it reads on, and waits in a queue if there is too little.  The
+ * memory is free again when the client has read the response.
+ */
+struct reservation {
+	size_t bytes;   /* 0: the call has none */
+	bool is_queued; /* the bytes are not granted yet */
+	TAILQ_ENTRY(tcp_call) link;
 };
 
 struct tcp_call {
@@ -84,6 +95,12 @@ void tcp_call_send_ack(struct tcp_call *, const struct package *);
 
 /* The client has space again. */
 void tcp_call_resume(struct tcp_call *);
+
+/* Release the reservations that the session's output has taken over. */
+void tcp_calls_release(struct tcp_session *);
+
+/* Whether calls wait, and none has got memory for a moment; by uv_now(). */
+bool tcp_calls_are_stalled(const struct gateway *, int64_t now);
 
 /* Resume the calls of all sessions whose reservations can be granted. */
 void tcp_calls_admit(struct gateway *);

@@ -54,7 +54,7 @@ close_session(void *owner)
 		return;
 	s->state = TCP_SESSION_ENDING;
 	tcp_requests_fini(&s->requests);
-	reservations_release(s);
+	tcp_calls_release(s);
 	tcp_calls_admit(s->gateway);
 	s->gateway->metrics.request_bytes -= s->request_bytes;
 	s->gateway->metrics.response_bytes -= s->response_bytes;
@@ -291,7 +291,7 @@ on_written(void *owner)
 	struct tcp_session *s = owner;
 
 	s->unread = s->forwarded = 0;
-	reservations_release(s);
+	tcp_calls_release(s);
 	if (!s->is_reading)
 		s->keep_alive.alive_ms = now_ms(s);
 }
@@ -333,7 +333,7 @@ keeps_others_waiting(struct tcp_session *s, int64_t now)
 		s->stalled_ms = now;
 	s->unwritten = unwritten;
 	if (s->reserved == 0 || now - s->stalled_ms < g->options->stall_ms ||
-	    !reservations_are_stalled(&g->reservations, now))
+	    !tcp_calls_are_stalled(g, now))
 		return false;
 	g->metrics.refused[LIMIT_STALL]++;
 	endpoint_print(where, &s->ends.client);

@@ -17,7 +17,6 @@
 #include "lib/config/conf.h"
 #include "rillctl/client/address.h"
 #include "rillctl/client/http.h"
-#include "rillctl/client/http_perform.h"
 #include "rillctl/client/refusal.h"
 #include "rillctl/client/tls.h"
 #include "rillctl/terminal/progress.h"
@@ -28,6 +27,7 @@
 #define REDIRECTS       5L
 #define FIRST_WAIT_MS   100
 #define MAX_WAIT_MS     5000
+#define MAX_POLL_MS     1000
 #define LONG_SILENCE_MS 7000 /* longer than a poll takes */
 #define LAST_CHANCE_MS  8000 /* of silence, when it is to stop */
 
@@ -39,7 +39,7 @@
 
 struct ctl_http {
 	CURL *easy;
-	CURLM *connections;
+	CURLM *multi;                  /* keeps connections between transfers */
 	char *urls[CTL_ADDRESS_NODES]; /* without a slash at their ends */
 	size_t n, at;                  /* which of them is asked */
 	size_t untried;                /* since the last wait */
@@ -191,7 +191,7 @@ ctl_http_close(struct ctl_http **h)
 		return;
 	ctl_progress_end(&(*h)->progress);
 	curl_easy_cleanup((*h)->easy);
-	curl_multi_cleanup((*h)->connections);
+	curl_multi_cleanup((*h)->multi);
 	while ((*h)->n > 0)
 		free((*h)->urls[--(*h)->n]);
 	free(*h);
@@ -340,6 +340,31 @@ choose_version(struct ctl_http *h, const struct ctl_call *call)
 	curl_easy_setopt(h->easy, CURLOPT_FORBID_REUSE, is_bare);
 }
 
+/*
+ * Replaces curl_easy_perform().  Over HTTP/2, libcurl 7.88 may have the end of
+ * a response in its own buffer and still wait for the socket, for up to a
+ * second.  So a socket that has just fallen silent is polled with a backoff.
+ */
+static CURLcode
+run_transfer(struct ctl_http *h)
+{
+	int running, ready, left, ms = 1;
+	const CURLMsg *end;
+	CURLcode code;
+
+	if ((h->multi == NULL && (h->multi = curl_multi_init()) == NULL) ||
+	    curl_multi_add_handle(h->multi, h->easy) != CURLM_OK)
+		return CURLE_OUT_OF_MEMORY;
+	while (curl_multi_perform(h->multi, &running) == CURLM_OK &&
+	       running > 0 &&
+	       curl_multi_poll(h->multi, NULL, 0, ms, &ready) == CURLM_OK)
+		ms = ready > 0 ? 1 : MIN(2 * ms, MAX_POLL_MS);
+	end = curl_multi_info_read(h->multi, &left);
+	code = end != NULL ? end->data.result : CURLE_OUT_OF_MEMORY;
+	curl_multi_remove_handle(h->multi, h->easy);
+	return code;
+}
+
 static CURLcode
 perform(struct ctl_http *h, struct exchange *x)
 {
@@ -365,7 +390,7 @@ perform(struct ctl_http *h, struct exchange *x)
 	curl_easy_setopt(h->easy, CURLOPT_WRITEDATA, x);
 	curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, x->error);
 	h->last_byte_ms = clock_mono_ms();
-	code = ctl_transfer_run(&h->connections, h->easy);
+	code = run_transfer(h);
 	curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, NULL);
 	curl_easy_setopt(h->easy, CURLOPT_HTTPHEADER, NULL);
 	curl_slist_free_all(headers);

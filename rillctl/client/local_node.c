@@ -13,18 +13,159 @@
 
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "lib/config/relocate.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/node_folder.h"
 #include "lib/files/owner.h"
-#include "rillctl/client/data_folder.h"
 #include "rillctl/client/local_node.h"
 #include "rillctl/client/running_nodes.h"
 #include "rillctl/client/store.h"
 #include "rillctl/options/args.h"
 #include "rillctl/options/quoting.h"
 #include "rillctl/terminal/text.h"
+#include "store/process/log_fingerprint.h"
+#include "store/process/move_state.h"
 
 #define DEFAULT_PORT 2113
+
+/* Whether the installed rill.json names this folder, by whatever path. */
+static bool
+is_installed_folder(const char *folder)
+{
+	char why[CONF_WHY_SIZE];
+	struct conf *conf = NULL;
+	const bool is = conf_read(&conf, CONF_DEFAULT_PATH, why) == ERR_OK &&
+			files_share_inode(conf->data, folder);
+
+	conf_free(&conf);
+	return is;
+}
+
+/*
+ * In KurrentDB's folder, rill keeps its files in a subfolder.  One that this
+ * user cannot enter counts too, so that the error names the real cause.
+ */
+static char *
+find_node_folder(const char *given)
+{
+	char *own = xasprintf("%s/" MOVE_DATA_FOLDER, given);
+	const bool is_closed = access(own, F_OK) == 0 && access(own, X_OK) != 0;
+
+	if (!node_folder_is_used(given) &&
+	    (node_folder_is_used(own) || is_closed ||
+		log_fingerprint_has_chunks(given)))
+		return own;
+	free(own);
+	return xstrdup(given);
+}
+
+/* The caller frees it.  NULL: the folder has no rill.json. */
+static char *
+find_settings(const char *folder)
+{
+	char *path;
+
+	if (is_installed_folder(folder))
+		return xstrdup(CONF_DEFAULT_PATH);
+	path = xasprintf("%s/" DATA_RUN_CONFIG, folder);
+	if (files_may_exist(path))
+		return path;
+	free(path);
+	return NULL;
+}
+
+/* The agent's lock file is still there when tables are missing. */
+static bool
+has_had_store(const char *folder)
+{
+	return node_folder_is_used(folder) ||
+	       files_have(folder, DATA_AGENT_LOCK);
+}
+
+static void
+refuse_folder(const char *given)
+{
+	const char *cause = "no such folder";
+
+	if (has_had_store(given))
+		cause = "this command needs the node's settings, which are not "
+			"in that folder";
+	else if (files_may_exist(given))
+		cause = "rill has never run there";
+	ctl_text_fail(0,
+	    "%s: %s; --data takes the folder that you gave to rill, and "
+	    "--config the rill.json of any other node",
+	    given, cause);
+}
+
+/*
+ * The path of the folder's rill.json, which the caller frees.  NULL: it has
+ * none, which is reported.
+ */
+static char *
+find_folder_config(const char *given)
+{
+	char *folder = find_node_folder(given), *path = find_settings(folder);
+
+	if (path == NULL)
+		refuse_folder(given);
+	free(folder);
+	return path;
+}
+
+/* folder is absolute. */
+static struct conf *
+read_settings(const char *path, const char *folder)
+{
+	char why[CONF_WHY_SIZE];
+	struct conf *conf = NULL;
+
+	if (conf_read(&conf, path, why) == ERR_OK)
+		conf_relocate(conf, folder);
+	else
+		ctl_text_fail(0, "%s", why);
+	return conf;
+}
+
+static struct conf *
+default_settings(const char *folder)
+{
+	char *inner = xasprintf("%s/" DATA_STORE_FOLDER, folder);
+	const bool is_inner =
+	    !node_folder_has_tables(folder) && node_folder_has_tables(inner);
+	struct conf *conf = conf_default(is_inner ? inner : folder);
+
+	free(inner);
+	return conf;
+}
+
+/*
+ * The settings for this folder, or the defaults if it has none; the caller
+ * frees them.  NULL: the need is not met or the file is invalid, which is
+ * reported.
+ */
+static struct conf *
+read_folder_config(const char *given, enum ctl_data_need need)
+{
+	char *folder = find_node_folder(given), *path = find_settings(folder);
+	char *real = realpath(folder, NULL);
+	struct conf *conf = NULL;
+
+	if (path != NULL && real == NULL)
+		ctl_text_fail(0, "%s: %s", folder, strerror(errno));
+	else if (path != NULL)
+		conf = read_settings(path, real);
+	else if (need == CTL_DATA_NOTHING ||
+		 (need == CTL_DATA_STORE && has_had_store(folder)))
+		conf = default_settings(real != NULL ? real : folder);
+	else
+		refuse_folder(given);
+	free(real);
+	free(path);
+	free(folder);
+	return conf;
+}
 
 static bool
 is_named(const struct ctl_args *args)
@@ -91,7 +232,7 @@ static char *
 find_config(const struct ctl_args *args)
 {
 	if (args->data != NULL)
-		return ctl_data_folder_config(args->data);
+		return find_folder_config(args->data);
 	if (ctl_local_node_is_configured(args))
 		return xstrdup(conf_path(args->config));
 	return find_make_run();
@@ -189,7 +330,7 @@ find_node_of(const struct ctl_running *r, const char *config)
 	if (strcmp(config, CONF_DEFAULT_PATH) != 0)
 		return ctl_running_find(r, config);
 	for (i = 0; i < r->n; i++)
-		if (ctl_data_folder_is_installed(r->nodes[i].data))
+		if (is_installed_folder(r->nodes[i].data))
 			return &r->nodes[i];
 	return NULL;
 }
@@ -222,7 +363,7 @@ ctl_local_node_read(
 	enum err e;
 
 	if (args->data != NULL) {
-		*out = ctl_data_folder_read(args->data, need);
+		*out = read_folder_config(args->data, need);
 		return *out != NULL ? ERR_OK : ERR_INVALID;
 	}
 	if (args->to != NULL && args->config == NULL) {

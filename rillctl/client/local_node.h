@@ -5,6 +5,9 @@
  * the installed node or that of `make run`, and for a client port 2113.  If it
  * is not in use, the command is for the one node that this user runs with
  * rill(1).  Where there is a choice, standard error says so.
+ *
+ * With --data, the folder decides which store is used.  A rill.json in it only
+ * supplies the other settings, since it may have been written at another path.
  */
 #ifndef RILLCTL_CLIENT_LOCAL_NODE_H
 #define RILLCTL_CLIENT_LOCAL_NODE_H
@@ -12,12 +15,18 @@
 #include <stdbool.h>
 
 #include "lib/err.h"
-#include "rillctl/client/data_folder.h"
 
 struct conf;
 struct ctl_args;
 
 #define CTL_LOCAL_NODE_URL "http://127.0.0.1:2113"
+
+/* What a command requires of the folder that --data names. */
+enum ctl_data_need {
+	CTL_DATA_SETTINGS, /* a rill.json */
+	CTL_DATA_STORE,    /* that, or a store, however damaged */
+	CTL_DATA_NOTHING   /* it need not even exist */
+};
 
 /* Whether a rill.json is named or installed, readable or not. */
 bool ctl_local_node_is_configured(const struct ctl_args *);

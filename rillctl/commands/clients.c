@@ -13,7 +13,7 @@
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/table.h"
 #include "rillctl/terminal/text.h"
-#include "store/process/stats/clients_list.h"
+#include "store/process/stats/clients.h"
 
 static void
 print_text(const char *before, const char *text)

@@ -1,9 +1,9 @@
 #include "config.h"
 
+#include <errno.h>
 #include <stddef.h>
 #include <string.h>
 
-#include "store/bdb/cache_gaps.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/scrub.h"
 #include "store/bdb/tables/counters.h"
@@ -219,6 +219,83 @@ clear_buffers(DB_ENV *h)
 	return r != 0 ? r : closed;
 }
 
+/*
+ * The library also allocates other things than buffers from the cache's memory,
+ * such as the list of free pages during a compaction.  That shifts the buffers,
+ * and leaves pieces of old pages between them, which no later page overwrites.
+ * It has no call to clear those.  The layouts below are those of 5.3, and
+ * env_open() refuses any other version.
+ */
+
+#define END_OF_LIST (-1)
+
+/* A list's head, or an element's links: distances in bytes (shqueue.h). */
+struct links {
+	db_ssize_t next, previous;
+};
+
+/* The header of each piece of a region: ALLOC_ELEMENT of env_alloc.c. */
+struct chunk {
+	struct links by_address, by_size;
+	uintmax_t bytes; /* with this header */
+	uintmax_t used;  /* after it; 0 in a free chunk */
+};
+
+/* The beginning of REGINFO (region.h). */
+struct region_info {
+	ENV *env;
+	int type;
+	uint32_t id;
+	void *shared, *name, *file, *address;
+	struct links *chunks;
+	const db_mutex_t *cache; /* its MPOOL begins with the mutex */
+	size_t limit, allocated;
+	void *tracked;
+	db_mutex_t mutex;
+};
+
+/* Find a page's region (mp_resize.c).  Without a bucket it locks nothing. */
+int __memp_get_bucket(ENV *, MPOOLFILE *, db_pgno_t, struct region_info **,
+    void *bucket, uint32_t *bucket_number);
+
+static int
+clear_chunks(struct links *at)
+{
+	struct chunk *c;
+
+	for (; at->next != END_OF_LIST; at = &c->by_address) {
+		c = (void *)((char *)at + at->next);
+		if (c->bytes < sizeof(*c) || c->used > c->bytes - sizeof(*c))
+			return EINVAL;
+		memset((char *)(c + 1) + c->used, 0,
+		    (size_t)(c->bytes - sizeof(*c) - c->used));
+	}
+	return 0;
+}
+
+/*
+ * Zero the bytes that belong to no buffer, in the cache that holds this file's
+ * pages.  Whoever needs a buffer waits meanwhile.  Returns 0 or an error of the
+ * library; EINVAL if its memory is not laid out as expected.
+ */
+static int
+clear_cache_gaps(DB_ENV *h, DB_MPOOLFILE *file)
+{
+	struct region_info *region;
+	int unlocked,
+	    r = __memp_get_bucket(h->env, file->mfp, 0, &region, NULL, NULL);
+
+	if (r != 0)
+		return r;
+	if (region->env != h->env || region->mutex != *region->cache)
+		return EINVAL;
+	if ((r = h->mutex_lock(h, region->mutex)) != 0)
+		return r;
+	r = clear_chunks(region->chunks);
+	unlocked = h->mutex_unlock(h, region->mutex);
+	return r != 0 ? r : unlocked;
+}
+
 /* For the buffers that hold no current page: free ones, and old versions. */
 static enum err
 clear_cache(struct scrub *s)
@@ -230,7 +307,7 @@ clear_cache(struct scrub *s)
 
 	/* Or the scratch files' own records would be made of old pages. */
 	if (r == 0)
-		r = cache_gaps_clear(h, file_of(s, TABLE_EVENTS));
+		r = clear_cache_gaps(h, file_of(s, TABLE_EVENTS));
 	pages = (((uint64_t)gbytes << 30) + bytes) / ENV_PAGE_BYTES;
 	for (done = 0; r == 0 && done < CACHE_FILLS * pages;
 	     done += STEP_PAGES) {
@@ -239,7 +316,7 @@ clear_cache(struct scrub *s)
 		r = clear_buffers(h);
 	}
 	return env_err(
-	    r != 0 ? r : cache_gaps_clear(h, file_of(s, TABLE_EVENTS)));
+	    r != 0 ? r : clear_cache_gaps(h, file_of(s, TABLE_EVENTS)));
 }
 
 /*

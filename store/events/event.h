@@ -75,7 +75,7 @@ struct new_event {
 	unsigned char *record;
 	size_t record_len;
 	uint32_t rank; /* among the events of a multi-stream append, from 1;
-			  0: none.  See store/write/interleave.h. */
+			  0: none.  See store/write/append.h. */
 };
 
 /*

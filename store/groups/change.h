@@ -19,7 +19,7 @@ struct erasure;
 struct change {
 	struct append *appends;        /* to streams that differ; NULL: none */
 	struct task *tasks;            /* beside appends each is a TASK_ACK */
-	struct condition *condition;   /* with the appends' rights; or NULL */
+	struct condition *condition;   /* of the appends' caller; or NULL */
 	const struct erasure *erasure; /* beside one append alone; or NULL */
 	/*
 	 * Beside one append alone; or NULL.  If this is true when its turn

@@ -114,7 +114,7 @@ reload_message(struct open_group *g, struct message *m, bool *stays)
 
 /*
  * The filter stays as it was, since consumers may know what it leaves out: see
- * store/groups/delivery/filter_skip.h.  False: the change has another.
+ * store/process/consume.h.  False: the change has another.
  */
 static bool
 keep_filter(struct open_group *g, const struct group_settings *before)

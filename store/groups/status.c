@@ -6,13 +6,18 @@
 #include "lib/clock.h"
 #include "lib/identity.h"
 #include "store/access/access.h"
+#include "store/bdb/tables/all.h"
 #include "store/events/page.h"
-#include "store/groups/backlog.h"
+#include "store/groups/feed.h"
 #include "store/groups/group.h"
 #include "store/groups/in_flight.h"
 #include "store/groups/parked/parked.h"
 #include "store/groups/parked/removed.h"
 #include "store/groups/status.h"
+
+#define COUNTED 100 /* messages that are read */
+#define SAMPLE  64  /* rows at each end of a span */
+#define SPANS   32
 
 struct walk {
 	const struct status_query *query;
@@ -20,6 +25,126 @@ struct walk {
 	struct open_group g;        /* of the group in hand */
 	size_t found;
 };
+
+/* Positions whose rows have not been counted. */
+struct span {
+	uint64_t from, end;
+	double rows; /* if they are as dense as those around them */
+};
+
+/* Count the rows at both ends of a span, and narrow it to the rest. */
+static enum err
+sample_span(struct txn *tx, struct span *s, uint64_t *counted)
+{
+	struct all_row low[SAMPLE], high[SAMPLE];
+	size_t i, n = SAMPLE;
+	enum err e = tbl_all_read(tx, s->from, low, &n);
+	double density;
+
+	s->rows = 0;
+	for (i = 0; e == ERR_OK && i < n && low[i].position < s->end; i++)
+		++*counted;
+	if (i < SAMPLE)
+		return e;
+	s->from = low[n - 1].position + 1;
+	e = tbl_all_read_back(tx, s->end, high, &n);
+	for (i = 0; e == ERR_OK && i < n && high[i].position >= s->from; i++)
+		++*counted;
+	if (i < SAMPLE)
+		return e;
+	s->end = high[n - 1].position;
+	density =
+	    (SAMPLE - 1) / (double)(low[n - 1].position - low[0].position) +
+	    (SAMPLE - 1) / (double)(high[0].position - s->end);
+	s->rows = density / 2 * (double)(s->end - s->from);
+	return ERR_OK;
+}
+
+static struct span *
+find_largest(struct span *spans, size_t n)
+{
+	struct span *largest = spans;
+
+	while (--n > 0)
+		if (spans[n].rows > largest->rows)
+			largest = &spans[n];
+	return largest;
+}
+
+/*
+ * A jump in the positions makes its span look large, so halving the largest
+ * span again and again finds the jumps that matter.
+ */
+static enum err
+estimate_rows(struct txn *tx, int64_t from, int64_t end, uint64_t *rows)
+{
+	struct span spans[SPANS] = {{(uint64_t)from, (uint64_t)end, 0}}, *s;
+	size_t n = 1;
+	enum err e;
+
+	*rows = 0;
+	e = sample_span(tx, spans, rows);
+	for (; e == ERR_OK && n < SPANS; n++) {
+		if ((s = find_largest(spans, n))->rows <= 0)
+			break;
+		spans[n].end = s->end;
+		spans[n].from = s->end = s->from + (s->end - s->from) / 2;
+		if ((e = sample_span(tx, s, rows)) == ERR_OK)
+			e = sample_span(tx, &spans[n], rows);
+	}
+	while (n-- > 0)
+		*rows += (uint64_t)spans[n].rows;
+	return e;
+}
+
+/* Of *n places that may hold a message, keep the share that the first do. */
+static enum err
+sample_messages(struct group_feed *f, int64_t next, uint64_t *n)
+{
+	struct group_feed_walk w = {
+	    .from = next, .n = COUNTED, .max_hidden = COUNTED};
+	struct page *pg = page_new();
+	enum err e = group_feed_read(f, &w, pg);
+	uint64_t found = page_count(pg), passed;
+
+	page_free(&pg);
+	if (e != ERR_OK)
+		return e == ERR_TOO_LARGE || e == ERR_TOO_COMPLEX ? ERR_OK : e;
+	if (w.next > f->last) {
+		*n = found;
+	} else if (f->source.is_all) {
+		e = estimate_rows(f->tx, next, w.next, &passed);
+		*n = 1 + *n * found / (passed > 0 ? passed : 1);
+	}
+	return e;
+}
+
+/*
+ * Count the messages from a place on, with bounded work.  In $all and in an
+ * index, a long backlog is estimated.  It is never 0 if there may be a message.
+ *
+ * The distance between two places does not tell.  After a migration, positions
+ * are the source's byte offsets, and an index has numbers without entries.
+ */
+static enum err
+count_backlog(struct group_feed *f, int64_t next, uint64_t *n)
+{
+	enum err e;
+
+	if (next < f->source.stream.first)
+		next = f->source.stream.first;
+	if ((e = group_feed_skip_gaps(f, &next)) != ERR_OK)
+		return e;
+	*n = f->last >= next ? (uint64_t)(f->last - next) + 1 : 0;
+	if (*n == 0 || f->source.is_own)
+		return ERR_OK;
+	if (f->source.is_all &&
+	    (e = estimate_rows(f->tx, next, f->last + 1, n)) != ERR_OK)
+		return e;
+	if (f->filter == NULL && *n > COUNTED)
+		return ERR_OK;
+	return sample_messages(f, next, n);
+}
 
 /* Those whom a group's acl names see the group, and so do its managers. */
 static enum err
@@ -75,7 +200,7 @@ count_live(struct walk *w, struct status *st)
 	if (s->settings.numbers[GROUP_START] >= 0)
 		e = reposition_find(&w->g.feed, &creation, &first);
 	if (e == ERR_OK)
-		e = backlog_count(&w->g.feed, MAX(first, s->start), &n);
+		e = count_backlog(&w->g.feed, MAX(first, s->start), &n);
 	st->live = (uint32_t)MIN(n, maximum);
 	return e;
 }
@@ -146,7 +271,7 @@ report_group(struct walk *w)
 	enum err e;
 
 	w->found++;
-	if ((e = backlog_count(&g->feed, s->next, &st.behind)) == ERR_OK &&
+	if ((e = count_backlog(&g->feed, s->next, &st.behind)) == ERR_OK &&
 	    (e = find_processed(g, &st)) == ERR_OK &&
 	    (e = count_live(w, &st)) == ERR_OK &&
 	    (e = count_parked(w, &st)) == ERR_OK &&

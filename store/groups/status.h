@@ -43,7 +43,7 @@ struct status {
 	const struct group_settings *settings;
 	int64_t processed;  /* all up to this place is acknowledged; or -1 */
 	int64_t known;      /* the last place that there is; or -1 */
-	uint64_t behind;    /* never delivered: see backlog.h */
+	uint64_t behind;    /* never delivered; may be an estimate */
 	uint64_t delivered; /* messages, each time that they were */
 	uint64_t acked;
 	uint32_t in_flight, waiting; /* messages now */

@@ -75,7 +75,7 @@ struct task {
 	size_t n;          /* messages at most */
 	struct page *page; /* gets them, in the order of delivery */
 	bool keeps_order;  /* it may get several of one pinned stream */
-	int64_t skip_from, skip_to;    /* see filter_skip.h */
+	int64_t skip_from, skip_to;    /* see store/process/consume.h */
 	struct task_consumer consumer; /* also to join and to leave */
 
 	/* TASK_ACK: the same action for all ids. */

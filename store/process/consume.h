@@ -1,5 +1,10 @@
 /*
- * consume - messages that a consumer is handed.
+ * consume - fetching a consumer's messages.
+ *
+ * A group's filter may reject a million events in a row, which nobody else
+ * should wait for.  So they are scanned outside of the writer's transaction,
+ * and the next TASK_FETCH says how far to skip.  That stays true, since neither
+ * events nor a group's filter change.
  */
 #ifndef STORE_PROCESS_CONSUME_H
 #define STORE_PROCESS_CONSUME_H

@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <stdio.h>
+
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/json/string.h"
@@ -7,6 +9,7 @@
 #include "store/index/settings.h"
 #include "store/process/transaction.h"
 #include "store/projections/built_in.h"
+#include "store/projections/projection.h"
 #include "store/write/append.h"
 
 #define POLL_MS 20
@@ -115,4 +118,50 @@ built_in_await(
 	       clock_mono_ms() < until)
 		clock_sleep_ms(POLL_MS);
 	return e;
+}
+
+static const char *const state_names[] = {[BUILT_IN_ENABLED] = "enabled",
+    [BUILT_IN_DISABLED] = "disabled",
+    [BUILT_IN_ABORTED] = "aborted"};
+
+static struct slice
+state_stream(char out[STREAM_MAX_NAME], struct slice name)
+{
+	snprintf(
+	    out, STREAM_MAX_NAME, PROJECTED_STREAM "%.*s", (int)name.n, name.p);
+	return slice_str(out);
+}
+
+enum err
+built_in_read_state(
+    struct store *st, struct slice name, enum built_in_state *state)
+{
+	char stream[STREAM_MAX_NAME];
+	struct buf data = {0};
+	enum err e =
+	    own_event_read(st, state_stream(stream, name), &data, NULL);
+
+	*state = BUILT_IN_ABORTED;
+	while (*state != BUILT_IN_ENABLED &&
+	       !slice_is(buf_slice(&data), state_names[*state]))
+		(*state)--;
+	buf_fini(&data);
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+enum err
+built_in_set_state(
+    struct store *st, struct slice name, enum built_in_state state)
+{
+	char stream[STREAM_MAX_NAME];
+	enum built_in_state before;
+	enum err e = built_in_read_state(st, name, &before);
+
+	if (e != ERR_OK || before == state)
+		return e;
+	return own_event_write(
+	    st, &(struct own_event){.stream = state_stream(stream, name),
+		    .expected = EXPECT_ANY,
+		    .type = "$ProjectionSwitched",
+		    .data = slice_str(state_names[state])});
 }

@@ -1,7 +1,7 @@
 /*
- * built_in - the queries of the built-in projections, read and set.
+ * built_in - the queries and states of the built-in projections.
  *
- * They are the settings of the indexes: see store/index/settings.h.
+ * The queries are the settings of the indexes: see store/index/settings.h.
  */
 #ifndef STORE_PROJECTIONS_BUILT_IN_H
 #define STORE_PROJECTIONS_BUILT_IN_H
@@ -50,5 +50,23 @@ enum err built_in_check_copy(struct store *, struct built_in_change *);
  */
 enum err built_in_await(
     struct store *, enum index_kind, int64_t ms, struct index_rule *);
+
+/*
+ * Only a projection's status depends on its state: an index is written with
+ * each event, so it never has to catch up.  The data of the newest event in
+ * $projected-<name> names the state; without the stream it is enabled.
+ */
+enum built_in_state { BUILT_IN_ENABLED, BUILT_IN_DISABLED, BUILT_IN_ABORTED };
+
+/* Returns what transaction_read() returns, or ERR_NO_MEMORY. */
+enum err built_in_read_state(
+    struct store *, struct slice name, enum built_in_state *);
+
+/*
+ * Writes nothing if that is its state already.  Returns as the function above,
+ * or as submit_change().
+ */
+enum err built_in_set_state(
+    struct store *, struct slice name, enum built_in_state);
 
 #endif

@@ -12,7 +12,6 @@
 #include "store/settings/stream.h"
 #include "store/write/append.h"
 #include "store/write/expected_version.h"
-#include "store/write/interleave.h"
 #include "store/write/rows.h"
 #include "store/write/target.h"
 
@@ -423,9 +422,61 @@ advance_metadata(struct append *a, struct append_batch *batch)
 	return e;
 }
 
+/* Events of one append that are written in a row. */
+struct part {
+	struct append *append;
+	size_t from, n;
+	uint32_t rank; /* of the first */
+	size_t index;  /* before sorting */
+};
+
+/* The part that begins at an event: up to where the ranks skip one. */
+static struct part
+part_at(struct append *a, size_t from)
+{
+	struct part p = {a, from, 1, a->events[from].rank, 0};
+	uint64_t highest = p.rank;
+
+	for (; from + p.n < a->n && a->events[from + p.n].rank <= highest + 1;
+	     p.n++)
+		if (a->events[from + p.n].rank > highest)
+			highest++;
+	return p;
+}
+
+/* Returns how many parts there are, and stores them unless all is NULL. */
+static size_t
+divide(struct append *a, struct part *all)
+{
+	struct part p;
+	size_t n = 0, from;
+
+	for (; a != NULL; a = a->next)
+		for (from = 0; from < a->n; from += p.n) {
+			p = part_at(a, from);
+			p.index = n++;
+			if (all != NULL)
+				all[p.index] = p;
+		}
+	return n;
+}
+
+static int
+compare_parts(const void *a, const void *b)
+{
+	const struct part *x = a, *y = b;
+	bool is_meta = name_is_meta(x->append->stream);
+
+	if (x->rank != y->rank)
+		return x->rank < y->rank ? -1 : 1;
+	if (is_meta != name_is_meta(y->append->stream))
+		return is_meta ? -1 : 1;
+	return (x->index > y->index) - (x->index < y->index);
+}
+
 /* The streams are loaded anew, since an earlier part may have changed them. */
 static enum err
-write_part(const struct interleaved *p, struct append_batch *batch)
+write_part(const struct part *p, struct append_batch *batch)
 {
 	struct append *whole = p->append, part = *whole;
 	struct work w = {.tx = batch->rows->tx, .a = &part, .batch = batch};
@@ -446,15 +497,20 @@ write_part(const struct interleaved *p, struct append_batch *batch)
 enum err
 append_write(struct append *first, struct append_batch *batch)
 {
-	struct interleaved *parts = NULL;
+	struct part *parts;
 	struct append *a;
-	size_t i, n = 0;
+	size_t i, n;
 	enum err e = ERR_OK;
 
 	for (a = first; a != NULL && e == ERR_OK; a = a->next)
 		e = advance_metadata(a, batch);
-	if (e == ERR_OK)
-		e = interleave(first, &parts, &n);
+	if (e != ERR_OK)
+		return e;
+	n = divide(first, NULL);
+	if ((parts = calloc(n + 1, sizeof(*parts))) == NULL)
+		return ERR_NO_MEMORY;
+	divide(first, parts);
+	qsort(parts, n, sizeof(*parts), compare_parts);
 	for (i = 0; i < n && e == ERR_OK; i++)
 		e = write_part(&parts[i], batch);
 	free(parts);

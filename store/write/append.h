@@ -64,9 +64,9 @@ struct append {
 	int64_t first;     /* number of the first event, or of the known one */
 	int64_t last;      /* the last event's, if ERR_OK; with none, current */
 	int64_t current;   /* the stream's last number now, -1 if none */
-	uint64_t position; /* the last event's, if ERR_OK; with none, current */
+	uint64_t position; /* of the last event, if ERR_OK ... */
 	bool has_position; /* ... unless a repeat finds it removed or, by
-KurrentDB's rules, hidden */
+			      KurrentDB's rules, hidden */
 };
 
 static inline bool
@@ -120,7 +120,11 @@ struct target;
 enum err append_hide(
     struct append_batch *, struct target *, int64_t from, struct guid id);
 
-/* Write them in the order of interleave.h. */
+/*
+ * Write a list of appends.  Events go by their ranks, so those of several
+ * streams can alternate in $all, but each stream's own order is always kept.
+ * Among equal ranks, metastreams come first, and then the list's order counts.
+ */
 enum err append_write(struct append *, struct append_batch *);
 
 #endif

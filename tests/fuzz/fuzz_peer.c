@@ -20,8 +20,8 @@
 #include "cluster-agent/membership/bootstrap.h"
 #include "cluster-agent/membership/peers.h"
 #include "cluster-agent/membership/reconfiguration.h"
+#include "cluster-agent/raft/consensus.c" /* for its private state */
 #include "cluster-agent/raft/members.h"
-#include "cluster-agent/raft/node.h"
 #include "cluster-agent/raft/term_and_vote.h"
 #include "cluster-agent/transport/transport.h"
 #include "lib/config/cluster.h"
@@ -207,8 +207,8 @@ flush_log(struct consensus *c)
 	raft_log_end_flush(c->log);
 	event.persisted_entries.index = raft_log_flushed(c->log);
 	if (event.persisted_entries.index > c->raft.last_stored)
-		raft_node_step(c, &event);
-	raft_node_settle(c);
+		step_raft(c, &event);
+	finish_steps(c);
 	mutex_unlock(&c->mutex);
 }
 

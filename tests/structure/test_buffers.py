@@ -12,7 +12,7 @@ NAME = re.compile(r"(\w+)(?:\s*=\s*(?:\{[^}]*\}|[^,{]+))?(?:,\s*|$)")
 TOLD_OTHERWISE = {
     ("lib/tls/bundle.c", "bundle_read", "bytes"): "read_open_file()",
     ("lib/tls/certificates.c", "certificates_load", "line"): "read_open_file()",
-    ("launcher/own_certificate.c", "read_chain", "line"): "bundle_read_password()",
+    ("launcher/banner.c", "read_chain", "line"): "bundle_read_password()",
     ("cluster-agent/membership/cluster_row.c", "cluster_row_read", "packed"): "tbl_cluster_get()",
     ("cluster-agent/raft/consensus.c", "list_entries", "data"): "raft_log_read()",
     ("cluster-agent/membership/peers.c", "peers_announce", "old"): "it is only for a swap",
@@ -32,7 +32,7 @@ TOLD_OTHERWISE = {
     ("store/accounts/users.c", "notify", "document"): "own_event_write_json()",
     ("store/accounts/users.c", "write_first_account", "account"): "print_admin()",
     ("lib/config/text.c", "quote", "said"): "a message is cut short",
-    ("store/projections/built_in_state.c", "built_in_read_state", "data"): "own_event_read()",
+    ("store/projections/built_in.c", "built_in_read_state", "data"): "own_event_read()",
     ("store/projections/projection.c", "projection_progress", "data"): "own_event_read()",
     ("store/projections/projection.c", "read_any", "data"): "own_event_read()",
     ("store/projections/built_in.c", "built_in_set_query", "data"): "own_event_write_json()",

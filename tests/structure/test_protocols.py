@@ -61,7 +61,7 @@ def test_no_failure_is_taken_back():
     undone = r"failure_reset\(|(?:failure\.|f->)err = ERR_OK"
     assert matches(undone, ["fcgi"], but=[
         "fcgi/server/failure.c", "fcgi/server/failure.h", "fcgi/server/request.c",
-        "fcgi/service/append/batch_receive.c"]) == []
+        "fcgi/service/append/batch.c"]) == []
 
 
 def test_lib_knows_nothing_of_events():

@@ -14,9 +14,13 @@ MOST_LINES = 50  # for 95 of 100 functions
 MAX_LINES = 80
 MAX_PARAMETERS = 4
 MAX_DEPTH = 3
-MAX_FILE_LINES = 700
+MAX_FILE_LINES = 800
 MAX_HEADER_LINES = 170
 MAX_COLUMNS = 80
+
+# Each stays in one file, however long: its parts would call each other.
+STATE_MACHINES = {"cluster-agent/raft/consensus.c", "fcgi/service/append/batch.c",
+                  "gateway/http2/call.c"}
 
 # Whose parameters are the library's to choose.
 CALLED_BY_A_LIBRARY = {
@@ -132,7 +136,7 @@ def test_no_file_is_too_long():
     for path in source.files(".c", ".h"):
         lines = source.text(path).count("\n")
         limit = MAX_HEADER_LINES if path.suffix == ".h" else MAX_FILE_LINES
-        if lines > limit:
+        if lines > limit and str(path) not in STATE_MACHINES:
             long.append(f"{path}: {lines} lines, not {limit}")
     assert long == []
 

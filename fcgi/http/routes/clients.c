@@ -13,7 +13,7 @@
 #include "fcgi/server/server.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
-#include "store/process/stats/clients_list.h"
+#include "store/process/stats/clients.h"
 
 static void
 list_clients(struct request *r)

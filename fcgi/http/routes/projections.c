@@ -9,7 +9,6 @@
 
 #include "fcgi/http/caching.h"
 #include "fcgi/http/formats/json_out.h"
-#include "fcgi/http/formats/projection_doc.h"
 #include "fcgi/http/media.h"
 #include "fcgi/http/response.h"
 #include "fcgi/http/routes/routes.h"
@@ -22,6 +21,7 @@
 #include "fcgi/service/projections/status.h"
 #include "lib/array_size.h"
 #include "lib/identity.h"
+#include "lib/spelling.h"
 #include "store/projections/migrated.h"
 #include "store/projections/progress.h"
 
@@ -551,18 +551,40 @@ change_query(struct request *r)
 		reply_name(r, name);
 }
 
-/* Whether all names are right, as far as can be told. */
+/* Fail if the name of a setting is misspelt, and suggest the right one. */
 static bool
 check_names(struct request *r)
 {
+	static const struct spelling_name names[] = {
+	    SPELLING_NAME("emitEnabled"),
+	    SPELLING_NAME("trackEmittedStreams"),
+	    SPELLING_NAME("checkpointAfterMs"),
+	    SPELLING_NAME("checkpointHandledThreshold"),
+	    SPELLING_NAME("checkpointUnhandledBytesThreshold"),
+	    SPELLING_NAME("pendingEventsThreshold"),
+	    SPELLING_NAME("maxWriteBatchLength"),
+	    SPELLING_NAME("maxAllowedWritesInFlight"),
+	};
+	struct json_value document, v;
+	struct json_iter it;
+	struct slice name;
 	struct buf why = {0};
-	bool are = !projection_doc_has_typo(buf_slice(&r->body), &why);
+	const char *meant = NULL;
 
+	if (!json_parse(&document, buf_slice(&r->body), NULL))
+		return true;
+	json_iter_init(&it, document);
+	while (meant == NULL && json_iter_member(&it, &name, &v))
+		meant = spelling_find(name, names, ARRAY_SIZE(names));
+	if (meant == NULL)
+		return true;
+	buf_add_char(&why, '"');
+	buf_add_slice(&why, name);
+	buf_printf(&why, "\": %s.", meant);
 	buf_add_char(&why, '\0');
-	if (!are)
-		fail_because(r, ERR_INVALID, buf_failed(&why) ? NULL : why.p);
+	fail_because(r, ERR_INVALID, buf_failed(&why) ? NULL : why.p);
 	buf_fini(&why);
-	return are;
+	return false;
 }
 
 static bool

@@ -5,12 +5,11 @@
  * When what it waits for has come it is due, and a thread of its kind runs it.
  * To add a kind of waiting:
  *
- * 1.  Name it in enum wait_kind, and give it a line in
- * fcgi/server/limits/open_files.c, for how many may wait at a time, and in
- * worker/worker.c, for who runs them.
- * 2.  When a request is to wait for the first time, take a slot; if there is
+ * 1. Name it in enum wait_kind.  Give it a line in limits/open_files.c, for how
+ *    many may wait at a time, and in worker/worker.c, for who runs them.
+ * 2. When a request is to wait for the first time, take a slot; if there is
  *    none, answer it.  It has the slot until it is answered.
- * 3.  Set in request->wait what makes it due, take the step to REQUEST_WAITING
+ * 3. Set in request->wait what makes it due, take the step to REQUEST_WAITING
  *    and return.  Its connection is watched anyway: one whose client has gone
  *    is dropped.  Or, when another thread will know: see suspension_swap().
  * 4. run() answers it, or has it wait again, as in 3, if suspension_may_wait().

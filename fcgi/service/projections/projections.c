@@ -12,7 +12,6 @@
 #include "lib/config/conf.h"
 #include "lib/identity.h"
 #include "store/projections/built_in.h"
-#include "store/projections/built_in_state.h"
 #include "store/projections/projection.h"
 
 /* How long a change of a built-in projection waits for its indexes. */

@@ -14,7 +14,6 @@
 #include "lib/config/conf.h"
 #include "store/process/transaction.h"
 #include "store/projections/built_in.h"
-#include "store/projections/built_in_state.h"
 #include "store/projections/migrated.h"
 #include "store/projections/progress.h"
 #include "store/projections/projection.h"

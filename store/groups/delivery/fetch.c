@@ -29,7 +29,7 @@
 
 /*
  * How often it may where a filter leaves out so many events that a walk ends:
- * others wait for the writer meanwhile, see filter_skip.h.
+ * others wait for the writer meanwhile, see store/process/consume.h.
  */
 #define FILTERED_WALKS  2
 #define FILTERED_HIDDEN 256

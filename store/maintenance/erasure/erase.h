@@ -4,6 +4,9 @@
  * It works on any node: it reads there, and submits small changes to the master
  * (store/write/erasure.h).  Events that are appended meanwhile stay.
  *
+ * It finds all events in the tables, also those that no reader is shown:
+ * truncated, expired, or in a deleted stream.
+ *
  * The last change writes $ErasureCompleted to $erasures.  If there are several,
  * the first writes $ErasureStarted, so that nothing is erased without a record.
  * If nothing is left to erase, nothing is written.  docs/erasure.md says what
@@ -18,10 +21,17 @@
 #include "lib/err.h"
 #include "lib/guid.h"
 #include "lib/slice.h"
-#include "store/maintenance/erasure/scan.h"
+#include "store/write/erasure.h"
 
 struct entry;
 struct store;
+
+/* One event, all of a stream, or all with a tag. */
+struct erasure_choice {
+	struct slice stream; /* empty: the tag decides */
+	int64_t number;      /* EVENT_NUMBER_NONE: all of the stream */
+	struct slice tag;
+};
 
 /* Two erasures that run at the same time may both count an event. */
 struct erase_counts {
@@ -48,8 +58,10 @@ struct erase {
  * Checks no right.  When it returns ERR_OK, this node has applied all of it.
  * After a failure a part may be erased, and it is safe to retry.
  *
- * ERR_DELETED: $erasures is deleted for good.  Else as erasure_scan_read(),
- * transaction_read(), submit_catch_up() and submit_change().
+ * ERR_NO_STREAM, ERR_NO_EVENT: the stream has never had any event, or none with
+ * this number.  ERR_BEHIND: the index of the tag is not complete.
+ * ERR_DELETED: $erasures is deleted for good.  Else as transaction_read(),
+ * submit_catch_up() and submit_change().
  */
 enum err erase_run(struct store *, struct erase *);
 

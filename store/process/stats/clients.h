@@ -22,6 +22,7 @@
 #include "store/events/name.h"
 
 struct clients;
+struct json_t; /* of jansson */
 
 /* Per process; beyond that, those that were idle longest are dropped. */
 #define CLIENTS_MAX 1024
@@ -84,9 +85,6 @@ struct clients_caller {
 	uint32_t port;
 };
 
-/* The order in which clients are listed; 0: it is the same one. */
-int clients_who_compare(const struct clients_who *, const struct clients_who *);
-
 /* Any thread may call these. */
 
 /* A call was answered, or its response begins. */
@@ -119,5 +117,23 @@ clients_group(const struct clients_call *c)
 {
 	return c->stream_and_group + strlen(c->stream_and_group) + 1;
 }
+
+/* The clients of all processes by name, those without one last. */
+struct clients_list {
+	struct clients_client *clients;
+	size_t nclients;
+	struct clients_call *calls; /* of each client in a row, oldest first */
+	size_t ncalls;
+};
+
+/*
+ * For anybody who may read the data folder.  ERR_NO_MEMORY, or ERR_IO: errno
+ * says why; the list is empty then.  Pair with clients_list_fini().
+ */
+enum err clients_list_read(struct clients_list *, const char *dir);
+void clients_list_fini(struct clients_list *);
+
+/* As GET /clients answers; the caller's to free. */
+struct json_t *clients_list_json(const struct clients_list *);
 
 #endif

@@ -9,14 +9,21 @@
 #include "store/process/store.h"
 #include "store/process/transaction.h"
 #include "store/process/wakeup.h"
-#include "store/process/writer/batch.h"
 #include "store/process/writer/commit_group.h"
 #include "store/write/condition.h"
 #include "store/write/erasure.h"
+#include "store/write/rows.h"
 
 #define MAX_BYTES      ((size_t)16 << 20) /* a cluster holds it all in memory */
 #define MAX_EVENTS     4096 /* unless one request alone has more */
 #define MAX_CONDITIONS 128
+
+/* A commit group's transaction, which may run more than once. */
+struct attempt {
+	struct commit_group *group;
+	uint64_t begin, end; /* the next position before and after it */
+	uint64_t skipped;    /* positions between those that got no event */
+};
 
 /* What the records of a change take. */
 static size_t
@@ -48,39 +55,40 @@ commit_group_job(const struct change *c)
 }
 
 bool
-commit_group_add(struct commit_group *group, struct job *j)
+commit_group_add(struct commit_group *g, struct job *j)
 {
-	if (group->n > 0 && (group->n == COMMIT_GROUP_MAX_JOBS ||
-				group->conditions == MAX_CONDITIONS ||
-				group->events + j->events > MAX_EVENTS ||
-				group->bytes + j->bytes > MAX_BYTES))
+	if (g->n > 0 &&
+	    (g->n == COMMIT_GROUP_MAX_JOBS || g->conditions == MAX_CONDITIONS ||
+		g->events + j->events > MAX_EVENTS ||
+		g->bytes + j->bytes > MAX_BYTES))
 		return false;
-	group->jobs[group->n++] = j;
-	group->events += j->events;
-	group->bytes += j->bytes;
-	group->conditions += j->change->condition != NULL;
+	g->jobs[g->n++] = j;
+	g->events += j->events;
+	g->bytes += j->bytes;
+	g->conditions += j->change->condition != NULL;
 	return true;
 }
 
-/* Add what the batch wrote to the tally. */
+/* Add what the commit group wrote to the tally. */
 static void
-count_written(const struct batch *b, int64_t since_us)
+count_written(const struct attempt *a, int64_t since_us)
 {
-	struct tally *t = store_tally(b->store);
+	const struct commit_group *g = a->group;
+	struct tally *t = store_tally(g->store);
 	uint64_t bytes = 0, granted = 0;
 	int64_t now = clock_mono_us();
 	size_t i;
 
-	for (i = 0; i < b->n; i++) {
-		if (b->changes[i]->appends == NULL ||
-		    change_outcome(b->changes[i]) != ERR_OK)
+	for (i = 0; i < g->n; i++) {
+		if (g->jobs[i]->change->appends == NULL ||
+		    change_outcome(g->jobs[i]->change) != ERR_OK)
 			continue;
 		granted++;
-		bytes += record_bytes(b->changes[i]);
+		bytes += record_bytes(g->jobs[i]->change);
 	}
 	tally_add(t, TALLY_APPENDS, granted);
 	tally_add(t, TALLY_EVENT_BYTES, bytes);
-	tally_add(t, TALLY_EVENTS, b->end - b->begin - b->skipped);
+	tally_add(t, TALLY_EVENTS, a->end - a->begin - a->skipped);
 	tally_add(t, TALLY_COMMITS, 1);
 	tally_add(t, TALLY_COMMIT_US, (uint64_t)(now - since_us));
 	tally_peak(t, TALLY_PEAK_COMMIT_US, (uint64_t)(now - since_us), now);
@@ -88,67 +96,122 @@ count_written(const struct batch *b, int64_t since_us)
 	tally_peak(t, TALLY_PEAK_COMMIT_APPENDS, granted, now);
 }
 
-/* What a commit group's transaction works on. */
-struct attempt {
-	struct commit_group *group;
-	struct batch batch;
-};
+/* A change_stream_f. */
+static void
+announce_stream(void *arg, struct slice stream)
+{
+	const struct attempt *a = arg;
+
+	wakeup_announce(store_wakeup(a->group->store), stream, a->end);
+}
+
+static void
+announce(struct attempt *a)
+{
+	const struct commit_group *g = a->group;
+	size_t i;
+
+	for (i = 0; i < g->n; i++)
+		if (change_outcome(g->jobs[i]->change) == ERR_OK)
+			change_each_stream(
+			    g->jobs[i]->change, announce_stream, a);
+}
+
+/*
+ * Whether it only delivers messages, and so need not wait for the disk: if the
+ * machine loses it, they are delivered again, and their acks count all the
+ * same.  That holds for streams alone, see store/groups/delivery/acknowledge.c.
+ */
+static bool
+may_be_lost(const struct attempt *a)
+{
+	const struct commit_group *g = a->group;
+	struct role *role = store_role(g->store);
+	const struct task *t;
+	size_t i;
+
+	/* An event that it delivers may still be on its way to the disk. */
+	if (role_has_peers(role) || role_acked(role) < a->end)
+		return false;
+	for (i = 0; i < g->n; i++) {
+		t = g->jobs[i]->change->tasks;
+		if (t == NULL || !t->may_be_lost)
+			return false;
+	}
+	return g->n > 0;
+}
 
 static void
 on_commit(void *arg)
 {
-	struct commit_group *group = ((struct attempt *)arg)->group;
+	struct commit_group *g = ((struct attempt *)arg)->group;
 
-	indexing_confirm(group->indexing);
-	if (group->committed != NULL)
-		group->committed(group->arg);
+	indexing_confirm(g->indexing);
+	if (g->committed != NULL)
+		g->committed(g->arg);
 }
 
+/*
+ * A transaction_f that executes the changes.  Before the commit, it announces
+ * the streams that are written to: see wakeup.h.
+ */
 static enum err
-apply_in_order(struct txn *tx, void *arg)
+apply_changes(struct txn *tx, void *arg)
 {
 	struct attempt *a = arg;
-	struct commit_group *group = a->group;
-
-	group->opening = env_opening(tx->env);
-	group->is_early =
-	    group->follows != 0 && group->follows != group->opening;
-	if (group->is_early)
-		return ERR_BEHIND;
-	tx->committed = on_commit;
-	return batch_apply(tx, &a->batch);
-}
-
-enum err
-commit_group_write(struct commit_group *group)
-{
-	const struct change *changes[COMMIT_GROUP_MAX_JOBS];
-	struct attempt a = {group, {.store = group->store,
-				       .indexing = group->indexing,
-				       .changes = changes,
-				       .n = group->n}};
-	struct role *role = store_role(group->store);
-	int64_t since_us = clock_mono_us();
+	struct commit_group *g = a->group;
+	struct rows rows = {.indexing = g->indexing};
+	struct append_batch shared = {.rows = &rows};
 	size_t i;
 	enum err e;
 
-	group->is_early = false;
+	g->opening = env_opening(tx->env);
+	g->is_early = g->follows != 0 && g->follows != g->opening;
+	if (g->is_early)
+		return ERR_BEHIND;
+	tx->committed = on_commit;
+	if ((e = rows_begin(&rows, tx)) != ERR_OK)
+		return e;
+	/* Another process may have written while this one waited. */
+	shared.now = clock_now_ticks();
+	a->begin = rows.next.position;
+	for (i = 0; i < g->n; i++)
+		if ((e = change_apply(g->jobs[i]->change, &shared)) != ERR_OK)
+			return e;
+	store_stop_if_lost(g->store);
+	a->end = rows.next.position;
+	a->skipped = rows.skipped;
+	tx->kind =
+	    a->end == a->begin && may_be_lost(a) ? TXN_WRITE_HELD : TXN_WRITE;
+	if (a->end == a->begin)
+		return ERR_OK;
+	announce(a);
+	return rows_end(&rows);
+}
+
+enum err
+commit_group_write(struct commit_group *g)
+{
+	struct attempt a = {.group = g};
+	struct role *role = store_role(g->store);
+	int64_t since_us = clock_mono_us();
+	enum err e;
+
+	g->is_early = false;
 	if (role_has_peers(role) && !role_is_master(role, NULL))
 		return ERR_NOT_MASTER;
-	for (i = 0; i < group->n; i++)
-		changes[i] = group->jobs[i]->change;
-	e = transaction_write(group->store, apply_in_order, &a);
-	store_stop_if_lost(group->store);
+	e = transaction_write(g->store, apply_changes, &a);
+	store_stop_if_lost(g->store);
 	if (e != ERR_OK)
 		return e;
-	role_raise_acked(role, a.batch.end);
-	count_written(&a.batch, since_us);
+	role_raise_acked(role, a.end);
+	count_written(&a, since_us);
 	return ERR_OK;
 }
 
 /*
  * Whether the requests are to be tried one by one: a single one may have made
- * the whole batch fail.
+ * the whole commit group fail.
  */
 static bool
 worth_splitting(enum err e)
@@ -189,14 +252,14 @@ add_woken(void *arg, struct slice stream)
  * not known, its readers are woken too.
  */
 static void
-wake_readers(const struct commit_group *group)
+wake_readers(const struct commit_group *g)
 {
 	struct job **j;
 	struct woken wk;
 
-	wk.wakeup = store_wakeup(group->store);
+	wk.wakeup = store_wakeup(g->store);
 	wk.n = 0;
-	for (j = group->jobs; j < group->jobs + group->n; j++)
+	for (j = g->jobs; j < g->jobs + g->n; j++)
 		if ((*j)->result != ERR_OK ||
 		    change_outcome((*j)->change) == ERR_OK)
 			change_each_stream((*j)->change, add_woken, &wk);
@@ -223,18 +286,18 @@ complete_job(struct job *j)
 }
 
 void
-commit_group_complete(struct commit_group *group, enum err e)
+commit_group_complete(struct commit_group *g, enum err e)
 {
 	struct commit_group alone = {
-	    .store = group->store, .indexing = group->indexing, .n = 1};
-	bool is_split = group->n > 1 && worth_splitting(e);
-	struct job **j, **end = group->jobs + group->n;
+	    .store = g->store, .indexing = g->indexing, .n = 1};
+	bool is_split = g->n > 1 && worth_splitting(e);
+	struct job **j, **end = g->jobs + g->n;
 
-	for (j = group->jobs; j < end; j++) {
+	for (j = g->jobs; j < end; j++) {
 		alone.jobs = j;
 		(*j)->result = is_split ? commit_group_write(&alone) : e;
 	}
-	wake_readers(group);
-	for (j = group->jobs; j < end; j++)
+	wake_readers(g);
+	for (j = g->jobs; j < end; j++)
 		complete_job(*j);
 }

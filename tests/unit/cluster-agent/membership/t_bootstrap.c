@@ -3,7 +3,7 @@
 
 #include "cluster-agent/membership/bootstrap.h"
 #include "lib/array_size.h"
-#include "tests/unit/fixtures/survey.h"
+#include "tests/unit/fixtures/cluster_view.h"
 
 #define OURS   7
 #define THEIRS 8

@@ -3,7 +3,7 @@
 
 #include "lib/array_size.h"
 #include "lib/config/text.h"
-#include "tests/unit/fixtures/survey.h"
+#include "tests/unit/fixtures/cluster_view.h"
 
 static bool
 is_accepted(const Pb__NodeStatus *status)

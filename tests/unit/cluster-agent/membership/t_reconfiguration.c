@@ -5,7 +5,7 @@
 
 #include "cluster-agent/membership/reconfiguration.h"
 #include "lib/array_size.h"
-#include "tests/unit/fixtures/survey.h"
+#include "tests/unit/fixtures/cluster_view.h"
 
 static struct scene s;
 static struct scene_cluster cluster;

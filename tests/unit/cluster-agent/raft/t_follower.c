@@ -1,6 +1,6 @@
 /*
  * The consensus as a follower and as a voter.  Much of this is what
- * cluster-agent/raft/messages.c has to do because libraft 0.22.1 does not.
+ * cluster-agent/raft/consensus.c has to do because libraft 0.22.1 does not.
  */
 #include "config.h"
 

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster-agent/raft/node.h"
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/clock.h"
+#include "store/process/role.h"
 #include "tests/unit/fixtures/raft.h"
 
 #define TERM    2  /* in which the node leads */
@@ -350,7 +350,7 @@ a_large_write_set_becomes_several_entries(void **state)
 
 	become_sole_master(r, "v");
 	assert_int_equal(
-	    write_bytes(r, 2 * RAFT_NODE_PART_BYTES + 1), BARRIER + 3);
+	    write_bytes(r, 2 * CONSENSUS_PART_BYTES + 1), BARRIER + 3);
 	for (i = 0; i < ARRAY_SIZE(flags); i++) {
 		assert_int_equal(
 		    consensus_read(r->consensus, BARRIER + 1 + i, &entry, &b),
@@ -358,7 +358,7 @@ a_large_write_set_becomes_several_entries(void **state)
 		assert_int_equal(entry.data.p[0], flags[i]);
 		n += entry.data.n - 1;
 	}
-	assert_int_equal(n, 2 * RAFT_NODE_PART_BYTES + 1);
+	assert_int_equal(n, 2 * CONSENSUS_PART_BYTES + 1);
 	buf_fini(&b);
 }
 
@@ -389,7 +389,7 @@ write_and_trim(struct rig *r, uint64_t pinned, bool can_flush)
 
 	become_sole_master(r, "vss");
 	for (i = 0; i < 8; i++)
-		write_bytes(r, RAFT_NODE_PART_BYTES);
+		write_bytes(r, CONSENSUS_PART_BYTES);
 	consensus_pin(r->consensus, pinned);
 	consensus_trim_log(r->consensus, BARRIER, flush_tables, &can_flush);
 	rig_drop_sent();

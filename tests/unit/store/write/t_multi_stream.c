@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/alloc.h"
 #include "lib/identity.h"
 #include "store/write/refusal.h"
 #include "tests/unit/fixtures/store.h"
@@ -307,6 +308,58 @@ a_request_names_a_stream_once(void **state)
 	assert_true(refusal_is_certain(list));
 }
 
+/* The events of the first stream are a, b, c; those of the second x, y, z. */
+static void
+assert_order(struct fixture *f, bool with_meta, const uint32_t ranks[6],
+    const char *expected)
+{
+	const uint64_t end = fixture_end(f);
+	char *meta = xasprintf("$$order-%d", (int)end), order[7] = "";
+	char *other = xasprintf("other-%d", (int)end);
+	const struct item *items = ITEMS({meta + 2, EXPECT_ANY, "abc"},
+	    {with_meta ? meta : other, EXPECT_ANY, "xyz"});
+	struct request r = {.n = 0};
+
+	make_item(&r, &items[0], identity_server());
+	make_item(&r, &items[1], identity_server());
+	for (size_t i = 0; i < 6; i++)
+		r.events[i / 3][i % 3].rank = ranks[i];
+	assert_int_equal(fixture_write(f, r.a), ERR_OK);
+	for (size_t i = 0; i < 6; i++) {
+		struct new_event *ne = &r.events[i / 3][i % 3];
+		uint64_t at = event_position(ne->record) - end;
+
+		assert_in_range(at, 0, 5);
+		order[at] = "abcxyz"[i];
+		new_event_fini(ne);
+	}
+	assert_string_equal(order, expected);
+	free(meta);
+	free(other);
+}
+
+static void
+events_follow_their_ranks(void **state)
+{
+	assert_order(*state, false, (uint32_t[]){2, 3, 6, 1, 4, 5}, "xabyzc");
+	assert_order(*state, true, (uint32_t[]){1, 3, 5, 2, 4, 6}, "axbycz");
+}
+
+static void
+without_ranks_metastreams_come_first(void **state)
+{
+	assert_order(*state, false, (uint32_t[6]){0}, "abcxyz");
+	assert_order(*state, true, (uint32_t[6]){0}, "xyzabc");
+}
+
+static void
+no_ranks_reorder_a_stream(void **state)
+{
+	assert_order(
+	    *state, false, (uint32_t[]){UINT32_MAX, 0, 1, 7, 9, 2}, "xyzabc");
+	assert_order(*state, false, (uint32_t[]){5, 1, 9, 6, 6, 0}, "abxyzc");
+}
+
 static void
 all_that_was_written_adds_up(void **state)
 {
@@ -333,6 +386,9 @@ main(void)
 	    cmocka_unit_test(
 		a_deleted_stream_can_be_recreated_with_its_metadata),
 	    cmocka_unit_test(a_request_names_a_stream_once),
+	    cmocka_unit_test(events_follow_their_ranks),
+	    cmocka_unit_test(without_ranks_metastreams_come_first),
+	    cmocka_unit_test(no_ranks_reorder_a_stream),
 	    cmocka_unit_test(all_that_was_written_adds_up),
 	};
 

@@ -9,7 +9,6 @@
 
 #include "lib/alloc.h"
 #include "store/process/stats/clients.h"
-#include "store/process/stats/clients_list.h"
 #include "tests/unit/fixtures/store.h"
 
 static int
