@@ -26,7 +26,7 @@ import { baseOf, targetError, isReserved } from "./targets.mjs";
 const NO_VERSION = Number.MAX_SAFE_INTEGER; // that no stream can have
 const MAX_KNOWN = 100000;
 const MAX_TRIES = 20; // while others write to the same streams
-/** As the reference writes it.  The node narrows it to those who may read the state: see result_access.h. */
+/** As the reference writes it.  The node narrows it to those who may read the state: see store/access/result_streams.h. */
 const RESULTS_ACL = { $acl: { $r: "$all", $mr: "$all" } };
 
 /** The definition has changed, or another process runs the projection. */

@@ -2,8 +2,8 @@
  * request - what gRPC clients send: the messages of protocol/ that a load
  * generator needs, by their numbers.
  */
-#ifndef BENCH_CLIENTS_ASKED_H
-#define BENCH_CLIENTS_ASKED_H
+#ifndef BENCH_CLIENTS_REQUEST_H
+#define BENCH_CLIENTS_REQUEST_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -60,10 +60,10 @@ tcp_report_dropped(struct request *r, bool had_group)
 }
 
 void
-tcp_report_redirect(struct request *r, uint64_t note)
+tcp_report_redirect(struct request *r, uint64_t token)
 {
 	if (r->failure.err != ERR_REDIRECT)
 		return;
-	relay_redirect(r, note);
+	relay_redirect(r, token);
 	r->failure.is_reported = true;
 }

@@ -37,6 +37,6 @@ const struct tcp_results *tcp_results_of(enum err);
 void tcp_report_dropped(struct request *, bool had_group);
 
 /* Report ERR_REDIRECT as NotHandled, if that is the request's failure. */
-void tcp_report_redirect(struct request *, uint64_t note);
+void tcp_report_redirect(struct request *, uint64_t token);
 
 #endif

@@ -31,9 +31,9 @@ tcp_response_head(const struct relay *request)
 }
 
 void
-tcp_message_refusal(struct buf *b, uint64_t note, struct slice why)
+tcp_message_refusal(struct buf *b, uint64_t token, struct slice why)
 {
-	relay_add(b, &(struct relay){TCP_BAD_REQUEST, 0, note, why});
+	relay_add(b, &(struct relay){TCP_BAD_REQUEST, 0, token, why});
 }
 
 int64_t

@@ -22,7 +22,7 @@ void tcp_message_add(struct buf *, struct relay, const ProtobufCMessage *);
 struct relay tcp_response_head(const struct relay *request);
 
 /* Add BadRequest, with a sentence. */
-void tcp_message_refusal(struct buf *, uint64_t note, struct slice why);
+void tcp_message_refusal(struct buf *, uint64_t token, struct slice why);
 
 /* An event's number for a request with these flags: a tombstone's differs. */
 int64_t tcp_message_number(unsigned int flags, int64_t number);

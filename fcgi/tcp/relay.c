@@ -48,7 +48,7 @@ set_master(Pb__TcpMaster *m, const struct request *r, struct slice url,
 }
 
 void
-relay_redirect(struct request *r, uint64_t note)
+relay_redirect(struct request *r, uint64_t token)
 {
 	Pb__TcpNotHandled m = PB__TCP_NOT_HANDLED__INIT;
 	Pb__TcpMaster master = PB__TCP_MASTER__INIT;
@@ -61,10 +61,10 @@ relay_redirect(struct request *r, uint64_t note)
 	}
 	if (m.master == NULL || set_master(&master, r, slice_str(v.url), host))
 		tcp_message_add(&r->reply.body,
-		    (struct relay){.command = TCP_NOT_HANDLED, .token = note},
+		    (struct relay){.command = TCP_NOT_HANDLED, .token = token},
 		    &m.base);
 	else
-		tcp_message_refusal(&r->reply.body, note,
+		tcp_message_refusal(&r->reply.body, token,
 		    slice_str("Another node is the master, and rill.json has "
 			      "no tcp_port for it."));
 }

@@ -28,6 +28,6 @@ void *relay_decode(
  * Append NotHandled to the reply.  It names the master, or if none is known
  * tells the client to try again.
  */
-void relay_redirect(struct request *, uint64_t note);
+void relay_redirect(struct request *, uint64_t token);
 
 #endif

@@ -2,7 +2,7 @@
  * migrated - what a projection had computed on the KurrentDB that it came from.
  *
  * That server's streams are copied as they are, and read when they are needed,
- * here and in projector/moved.  Their names begin with $projections-NAME-:
+ * here and in projector/migrated.  Their names begin with $projections-NAME-:
  *
  *   checkpoint            [state, result]; the metadata has the place in the
  *                         input, its "tag", and $v: "id:epoch:version:format"

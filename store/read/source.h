@@ -55,9 +55,8 @@ struct source {
 	const struct source_kind *kind;
 	bool is_all; /* places are positions */
 	bool is_own; /* its events are its own, not those of other streams */
-	struct stream stream;       /* the places that there are: first to last;
-				       is_public: so far, everybody would have been
-				       shown the same */
+	/* Its places; is_public: so far, everybody would see the same. */
+	struct stream stream;
 	struct time_ranges in_time; /* places in the filter's time window */
 	struct index_name index;
 	/*

@@ -12,7 +12,7 @@ FILE_NAMES = re.findall(r'#define \w+ +("\w+\.\w*")', source.text(DATA_FOLDER))
 OWNERS = {
     "fcgi/worker/route.c": r"\br->as_kurrentdb =|as_kurrentdb = true[,}]|a->as_kurrentdb = true",
     "lib/array_size.h": r"sizeof\((\w+)\) / sizeof\((\*\1|\(?\1\)?\[0\])\)",
-    "lib/net/fastcgi.c": r"contentLengthB[01]",
+    "lib/net/fastcgi.c": r"contentLengthB[01]|\.padding =",
     "lib/net/unix_socket.c": r"\bsocket\(\s*AF_UNIX",
     "lib/prometheus.c": r"# HELP ",
     DATA_FOLDER: "|".join(map(re.escape, FILE_NAMES)),

@@ -128,7 +128,7 @@ def tabs(line):
 
 def starts_statement(line, before):
     """Not blank, and not the continuation of the line before."""
-    return line.strip() and re.search(r"([;{}:)]|\belse)\s*$", before)
+    return re.match(r"\s*[^\s:?]", line) and re.search(r"([;{}:)]|\belse)\s*$", before)
 
 
 def test_no_file_is_too_long():
