@@ -10,8 +10,7 @@
 #include "lib/json/string.h"
 #include "lib/spelling.h"
 
-#define MIN_RUN 4 /* letters that a name must share with one that it suggests \
-		   */
+#define MIN_RUN 4 /* letters in a row that a suggestion must share */
 
 /* The characters that count, in lower case, as many as fit. */
 static void

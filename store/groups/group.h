@@ -61,7 +61,7 @@ void group_wake(struct open_group *, const struct consumer_slot *);
 /* Something times out then: see store/groups/delivery/timeouts.h. */
 void group_expire_at(struct open_group *, int64_t ms);
 
-/* The next four change a message, whose block the caller writes. */
+/* The next three change a message, whose block the caller writes. */
 
 /* Take it from its assignee, and off all counts. */
 void group_release(struct open_group *, struct message *);
@@ -71,12 +71,6 @@ void group_finish(struct open_group *, struct message *);
 
 /* Have it wait until then.  That is no retry. */
 void group_postpone(struct open_group *, struct message *, int64_t due);
-
-/*
- * A try has failed: it waits for the group's back-off, or is parked if that was
- * the last; *stays says which.
- */
-enum err group_retry(struct open_group *, struct message *, bool *stays);
 
 /*
  * Visit the messages in order, and write those that change.  It may end once it

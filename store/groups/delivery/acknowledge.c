@@ -8,6 +8,7 @@
 #include "store/groups/checkpoint.h"
 #include "store/groups/delivery/ack.h"
 #include "store/groups/delivery/acknowledge.h"
+#include "store/groups/delivery/retry.h"
 #include "store/groups/feed.h"
 #include "store/groups/group.h"
 #include "store/groups/parked/parked.h"
@@ -82,7 +83,7 @@ apply_ack(
 		group_postpone(
 		    g, m, after > 0 ? g->now + after : MESSAGE_AT_ONCE);
 	if (a->action == ACK_RETRY && may_nack(g, m))
-		return group_retry(g, m, stays);
+		return retry_or_park(g, m, stays);
 	return ERR_OK;
 }
 

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "store/groups/delivery/timeouts.h"
+#include "store/groups/delivery/retry.h"
 #include "store/groups/group.h"
 
 #define CLOCK_SKEW_MS 2000
@@ -55,7 +56,7 @@ expire(struct open_group *g, struct message *m, bool *stays)
 		if (slot != NULL)
 			slot->in_flight++;
 		if (has_timed_out(g, m->due))
-			return group_retry(g, m, stays);
+			return retry_or_park(g, m, stays);
 		if (timeouts_ms(g) > 0)
 			group_expire_at(g, m->due);
 	} else if (slot != NULL) {
@@ -105,7 +106,7 @@ static enum err
 retry_own(struct open_group *g, struct message *m, bool *stays)
 {
 	if (m->assignee == g->slot->number && m->state == MESSAGE_IN_FLIGHT)
-		return group_retry(g, m, stays);
+		return retry_or_park(g, m, stays);
 	return free_own(g, m, stays);
 }
 
