@@ -11,11 +11,11 @@
 #include "cluster-agent/jobs/group_history.h"
 #include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/jobs/scavenger.h"
-#include "cluster-agent/supervisor.h"
+#include "cluster-agent/recovery/supervisor.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/log.h"
-#include "store/maintenance/keeper.h"
+#include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/ipc/control.h"
 
 #define PROGRESS_MS 250  /* from one line to the next */

@@ -13,7 +13,7 @@
 #include "lib/log.h"
 #include "lib/loop.h"
 #include "store/maintenance/backup/backup.h"
-#include "store/maintenance/keeper.h"
+#include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/store.h"
 
 /* For a backup to stop.  One that takes longer hangs on its disk. */

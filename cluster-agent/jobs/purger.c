@@ -19,9 +19,9 @@
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/purge.h"
+#include "store/maintenance/checkpoint_keeper.h"
 #include "store/maintenance/erasure/index_sweep.h"
 #include "store/maintenance/erasure/partition_sweep.h"
-#include "store/maintenance/keeper.h"
 
 #define WAIT_MS 100 /* between checks of a backup, or of the Raft log */
 

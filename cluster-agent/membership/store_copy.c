@@ -21,7 +21,7 @@
 #include "store/bdb/env_copy.h"
 #include "store/bdb/repmgr_store.h"
 #include "store/bdb/tables/cluster.h"
-#include "store/maintenance/keeper.h"
+#include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/ipc/channel.h"
 #include "store/process/store.h"
 

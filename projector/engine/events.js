@@ -1,6 +1,6 @@
 // Lines of a live feed, and the events that handlers get for them, in either dialect.
 //
-// Like realm.js this is a script in the source's realm.  Its value is what it offers realm.js.
+// Like projection_api.js this is a script in the source's realm.  Its value is what it offers projection_api.js.
 (function () {
   "use strict";
 

@@ -62,7 +62,7 @@ function compile(source) {
 
 // The source does not get gc().
 setFlagsFromString("--no-expose-gc");
-const [BUILTINS, EVENTS, REALM] = ["builtins.js", "events.js", "realm.js"].map((filename) =>
+const [POLYFILLS, EVENTS, API] = ["polyfills.js", "events.js", "projection_api.js"].map((filename) =>
   new vm.Script(readFileSync(new URL(filename, import.meta.url), "utf8"), { filename }));
 
 /** @type {Map<number, (text: string, error?: unknown) => string>} */
@@ -71,8 +71,8 @@ const realms = new Map();
 /** A realm that no source has run in. @param {boolean} hasBuiltins */
 function createRealm(hasBuiltins) {
   const context = vm.createContext(Object.create(null), { codeGeneration: { strings: false, wasm: false } });
-  if (hasBuiltins) BUILTINS.runInContext(context);
-  return { context, dispatch: REALM.runInContext(context)(EVENTS.runInContext(context)) };
+  if (hasBuiltins) POLYFILLS.runInContext(context);
+  return { context, dispatch: API.runInContext(context)(EVENTS.runInContext(context)) };
 }
 
 /** Created after a reply, while the other side is busy with that. @type {ReturnType<typeof createRealm> | null} */

@@ -115,7 +115,7 @@ def remarks(files):
     # What a source runs beside has no types: it takes whatever it is given.
     yield from types(IN_NODE, [name for name in kinds["javascript"]
                                if name.startswith(("projector/", "clients/javascript/example"))
-                               and not name.endswith(("/realm.js", "/engine/events.js"))])
+                               and not name.endswith(("/projection_api.js", "/engine/events.js"))])
     yield from types(IN_BROWSER, [name for name in kinds["javascript"]
                                   if name.startswith("www/web/")])
     print("looked at", ", ".join(f"{len(kinds[kind])} files of {kind}"

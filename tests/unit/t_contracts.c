@@ -20,7 +20,7 @@
 #include "store/bdb/env_copy.h"
 #include "store/events/event.h"
 #include "store/events/name.h"
-#include "store/maintenance/keeper.h"
+#include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/custody.h"
 #include "store/process/ipc/control.h"
 #include "store/process/role.h"

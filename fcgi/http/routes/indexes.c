@@ -14,7 +14,7 @@
 #include "fcgi/service/read.h"
 #include "lib/clock.h"
 #include "store/events/page.h"
-#include "store/read/catalog.h"
+#include "store/index/catalog.h"
 
 struct context {
 	struct request *request;

@@ -8,7 +8,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "store/bdb/tables/purge.h"
-#include "store/maintenance/keeper.h"
+#include "store/maintenance/checkpoint_keeper.h"
 #include "tests/unit/fixtures/store.h"
 
 #define WAIT_MS        60000

@@ -9,8 +9,8 @@
 #include "store/bdb/tables/streams.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
+#include "store/index/catalog.h"
 #include "store/index/settings.h"
-#include "store/read/catalog.h"
 #include "store/read/page_token.h"
 #include "store/read/source.h"
 

@@ -11,7 +11,7 @@
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/tables/move.h"
-#include "store/maintenance/keeper.h"
+#include "store/maintenance/checkpoint_keeper.h"
 
 /* How often to look whether a checkpoint is due, and whether logs may go. */
 #define LOOK_EVERY_MS 100

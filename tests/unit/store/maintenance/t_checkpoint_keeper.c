@@ -2,7 +2,7 @@
 #include "config.h"
 
 #include "store/bdb/env_io.h"
-#include "store/maintenance/keeper.h"
+#include "store/maintenance/checkpoint_keeper.h"
 #include "tests/unit/fixtures/store.h"
 
 /* Where it converges, if so many pages change per KiB of log, up to max. */

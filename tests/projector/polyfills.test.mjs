@@ -50,7 +50,7 @@ test("what only Node.js 18 lacks is provided too", () => {
   const realm = vm.createContext();
   vm.runInContext(`for (const name of ["toSorted", "toReversed", "toSpliced", "with", "isWellFormed", "toWellFormed"])
     for (const type of [Array, String, Object.getPrototypeOf(Int8Array)]) delete type.prototype[name]`, realm);
-  vm.runInContext(readFileSync(new URL("../../projector/engine/builtins.js", import.meta.url), "utf8"), realm);
+  vm.runInContext(readFileSync(new URL("../../projector/engine/polyfills.js", import.meta.url), "utf8"), realm);
   for (const [expression, wanted] of OF_2023) assert.equal(JSON.stringify(vm.runInContext(expression, realm)), JSON.stringify(wanted));
 });
 

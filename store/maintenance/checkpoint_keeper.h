@@ -1,11 +1,12 @@
 /*
- * keeper - writes checkpoints, removes old log files and makes new ones.
+ * checkpoint_keeper - writes checkpoints, removes old log files and makes new
+ * ones.
  *
  * The work is done by threads of its own: a checkpoint may take seconds, and
  * the agent must notice meanwhile if a process dies.
  */
-#ifndef STORE_MAINTENANCE_KEEPER_H
-#define STORE_MAINTENANCE_KEEPER_H
+#ifndef STORE_MAINTENANCE_CHECKPOINT_KEEPER_H
+#define STORE_MAINTENANCE_CHECKPOINT_KEEPER_H
 
 #include <stdint.h>
 

@@ -8,8 +8,8 @@
  * waits until everybody is out, or ends them, recovers the environment and
  * locks "ready" again.
  */
-#ifndef CLUSTER_AGENT_CUSTODIAN_H
-#define CLUSTER_AGENT_CUSTODIAN_H
+#ifndef CLUSTER_AGENT_RECOVERY_CUSTODIAN_H
+#define CLUSTER_AGENT_RECOVERY_CUSTODIAN_H
 
 struct conf;
 

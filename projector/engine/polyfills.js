@@ -2,7 +2,7 @@
 // lacks.  Each is added only where it is missing.  They follow ECMA-262, but do not check
 // the type of this, or expect it to change or to have its methods replaced.
 //
-// Like realm.js this is a script in the source's realm, so it runs for every projection.
+// Like projection_api.js this is a script in the source's realm, so it runs for every projection.
 // Debian 12's core-js is older than most of these functions.
 (function () {
   "use strict";

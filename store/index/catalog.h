@@ -4,8 +4,8 @@
  * Each is an index.  It is listed if this reader may read it and is shown one
  * of its newest entries.
  */
-#ifndef STORE_READ_CATALOG_H
-#define STORE_READ_CATALOG_H
+#ifndef STORE_INDEX_CATALOG_H
+#define STORE_INDEX_CATALOG_H
 
 #include <stddef.h>
 #include <stdint.h>
