@@ -39,15 +39,20 @@ from step import ROUND, Step, begin_round  # noqa: E402
 
 # Where "SCENE OPERATION" matches, these bytes of each part of an answer are not compared.
 MASKS = [
-    (".", rb"(?<=^Date: ).*"),  # lighttpd's clock
+    (".", rb"(?<=^[Dd]ate: ).*"),  # the clock of lighttpd or the gateway
     # Measurements of the processes, and the lengths that depend on them.
-    ("GET /(stats|metrics)", rb"(?<=[ >])[\d.]+(?=,?$|<)|\d+%"),
+    ("GET /(stats|metrics|gateway/metrics)", rb"(?<=[ >])[\d.]+(?=,?$|<)|\d+%"),
+    ("GET /metrics", rb'(?<=pid=")\d+'),
     ("Monitoring/Stats", rb"^\0.{4}|\n.(?=\n)|\x12.[\d.]+"),
     ("GET /admin/scavenge", rb'(?:Length|"milliseconds"|"bytes\w+"): \d+'),
     (".", rb"timeTaken\W+[\d:.]+"),  # of a scavenge, wherever $all is read
     ("GET /clients", rb"^Content-Length.*|^[\[\] ].*"),  # who has called in the last seconds
     # Positions in $all, since the projector writes at its own pace.
     ("projector", rb'C:\d+/P:\d+|osition"?: ?\d+'),
+    # The milliseconds that a projection has run, and the lengths that depend on them.
+    # Protobuf leaves out a zero.
+    ("projector GET /projection", rb'(?:(?<=^Content-Length: )|(?<="coreProcessingTime": ))\d+'),
+    ("projector Projections/Statistics", rb"^\0.{4}\n[\x80-\xff]*.(\x08[\x80-\xff]*.)?"),
     # When each member of a cluster was last heard of, and how far it was then.
     ("(replica|no-master) GET /gossip",
      rb"Content-Length.*|(CommitPosition|Checkpoint)(\": |>)\d+"),
@@ -82,6 +87,7 @@ class Run:
         return step
 
     def prepare(self, node):
+        node.await_accounts()
         self.set_clock(1)
         self.steps.append(self.perform(Step(node, self.seed, 1), begin_round))
         self.set_clock(2)
@@ -116,7 +122,7 @@ class Run:
         silences = 0
         for step in steps:
             self.set_clock(step.number)
-            node.await_timeouts(step)
+            node.sweep_groups()
             self.steps.append(step)
             self.perform(step, act if step.number % ROUND else begin_round)
             node.settle(step)
@@ -196,6 +202,12 @@ def report(outcomes, differences):
     print(f"\n{outcomes.total()} requests ({counts}), {len(differences)} answers differ")
 
 
+def build_pin(folder: pathlib.Path) -> pathlib.Path:
+    library = folder / "pin.so"
+    subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", library, HERE / "pin.c"], check=True)
+    return library
+
+
 def setting(text):
     key, _, value = text.partition("=")
     return key, json.loads(value)
@@ -216,8 +228,7 @@ def main():
     shares = {name: SCENES[name].share for name in options.scene or SCENES}
     with tempfile.TemporaryDirectory(prefix="rill-compare") as folder, \
             concurrent.futures.ProcessPoolExecutor(3) as processes:
-        library = pathlib.Path(folder, "pin.so")
-        subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", library, HERE / "pin.c"], check=True)
+        library = build_pin(pathlib.Path(folder))
         per_share = options.requests / sum(shares.values())
         jobs = [processes.submit(compare_scene, name, round(share * per_share), options, library)
                 for name, share in shares.items()]

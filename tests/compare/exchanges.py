@@ -10,6 +10,8 @@ import http.client
 import socket
 import struct
 import time
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 import h2.config
 import h2.connection
@@ -19,6 +21,9 @@ import h2.exceptions
 import tcp
 from events import basic
 from values import TRUSTED
+
+if TYPE_CHECKING:
+    from step import Step
 
 SILENCE = b"(no answer in time)"
 ENDS = (h2.events.StreamEnded, h2.events.StreamReset)
@@ -156,6 +161,7 @@ class Grpc(Exchange):
         while True:
             while not self.events:
                 self.pump()
+                yield None  # for until()'s deadline: pings keep the socket from timing out
             event = self.events.popleft()
             if isinstance(event, (h2.events.ResponseReceived, h2.events.TrailersReceived)):
                 said = {k.decode(): v.decode("latin-1") for k, v in event.headers}
@@ -177,6 +183,24 @@ class Grpc(Exchange):
             elif isinstance(event, h2.events.StreamEnded):
                 yield from [data] if data else []
                 return
+
+
+class Http2(Grpc):
+    """A GET that the gateway answers, or passes to a worker by FastCGI."""
+
+    protocol = "HTTP/2"
+
+    def __init__(self, step: "Step", target: str, who: tuple[str, str]) -> None:
+        super().__init__(step, target, {":method": "GET", "content-type": "text/plain"}, who,
+                         operation=f"GET {target}")
+        self.send(b"", end=True)
+
+    def receive(self) -> Iterator[bytes | None]:
+        """Text never begins with the length of a message, so the body comes as one part."""
+        for part in super().receive():
+            if part and part.startswith(b":status: "):
+                self.outcome = part.split()[1].decode()
+            yield from part.splitlines(keepends=True) if part else [part]
 
 
 class Tcp(Exchange):

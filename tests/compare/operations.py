@@ -12,7 +12,7 @@ from calls import FEATURES, GOSSIP, STREAMS, pb
 from events import JSON
 from exchanges import Grpc, Http, Tcp, framed
 from group_calls import GROUPS
-from values import CLOUD_BATCH, DESCRIPTION, SSE
+from values import CLOUD_BATCH, DESCRIPTION, HUGE, SSE
 
 OPERATIONS = "/event_store.client.operations.Operations/"
 
@@ -196,6 +196,37 @@ def begin_call(s, path, response, who, operation=None):
     return Grpc(s, path, headers, who, response, operation)
 
 
+def is_late(options: pb.WriteOptions) -> bool:
+    """Whether the deadline has passed on arrival."""
+    if options.HasField("until"):
+        return options.until.seconds < HUGE
+    return options.HasField("within") and (options.within.seconds, options.within.nanos) <= (0, 0)
+
+
+def send_batch_in_turn(call: Grpc, parts: list[pb.BatchRequest]) -> list[pb.BatchRequest]:
+    """Send one append at a time, since how many share a commit is a matter of timing.
+    Returns what is left to send with the end of the call."""
+    is_open = False
+    while parts:
+        part, *parts = parts
+        # If the open append has been refused, these options begin another, whose answer
+        # could not be awaited: the number of answers is not known here.
+        if is_open and (parts or is_late(part.options)):
+            part.ClearField("options")
+        # A late append is answered before it is complete, in a race with whatever follows.
+        ends_early = is_late(part.options) and not part.is_last
+        if not parts and not ends_early:
+            return [part]
+        call.send(framed(part))
+        is_open = is_open or part.HasField("options")
+        if is_open and (part.is_last or ends_early):
+            call.until(call.decode)
+            is_open = False
+        if parts and not part.is_last:
+            parts[0].correlation.CopyFrom(part.correlation)
+    return []
+
+
 def send_grpc(path, kind, response, s):
     call = begin_call(s, path, response, s.draw("who"))
     messages = [s.message(kind)]
@@ -204,14 +235,8 @@ def send_grpc(path, kind, response, s):
             kind(event=s.message(pb.ProposedEvent)) for _ in range(s.random.randrange(4)))]
     elif kind in (pb.SessionRequest, pb.BatchRequest):
         messages += [s.message(kind) for _ in range(s.random.randrange(3))]
-    # In a batch, one append at a time: how many share a commit is a matter of timing.
-    while kind is pb.BatchRequest and len(messages) > 1:
-        first = messages.pop(0)
-        call.send(framed(first))
-        if first.is_last:
-            call.until(call.decode)
-        else:
-            messages[0].correlation.CopyFrom(first.correlation)
+    if kind is pb.BatchRequest:
+        messages = send_batch_in_turn(call, messages)
     call.send(damage(s, b"".join(map(framed, messages))), end=True)
     call.until(lambda part: call.case(part) == "caught_up" or (
         response is pb.StatsResponse and part[0] == 0))

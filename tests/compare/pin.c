@@ -5,6 +5,9 @@
  * They follow from the number of the current step, which builds.py writes to
  * the file RILL_STEP_FILE.  Libraries and other programs get the real ones.
  * A folder that has a file named "full" seems to be on a full disk.
+ *
+ * The agent sweeps consumer groups (store/node/group_sweep.h) only on request:
+ * scenes.py creates the file RILL_SWEEP_FILE, which is removed after the sweep.
  */
 #define _GNU_SOURCE
 
@@ -13,6 +16,8 @@
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
+#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -27,12 +32,17 @@
 
 #define START_S 1767225600 /* 2026-01-01 */
 #define STEP_NS 765432100
+#define POLL_NS 1000000
 
 #define REAL(function) ((__typeof__(function) *)dlsym(RTLD_NEXT, #function))
 
 static const volatile uint32_t *step; /* NULL in other programs than Rill's */
 static uint32_t process; /* tells apart the programs of a cluster */
 static int (*real_clock_gettime)(clockid_t, struct timespec *);
+
+/* The state of the agent's thread that sweeps. */
+static _Thread_local bool is_sweeper, is_sweeping;
+static _Thread_local pthread_cond_t *rest; /* it waits here between sweeps */
 
 __attribute__((constructor)) static void
 map_step(void)
@@ -130,4 +140,59 @@ statvfs(const char *folder, struct statvfs *disk)
 	if (result == 0 && access(mark, F_OK) == 0)
 		disk->f_bavail = 0;
 	return result;
+}
+
+static bool
+is_sweep_requested(void)
+{
+	return access(getenv("RILL_SWEEP_FILE"), F_OK) == 0;
+}
+
+/*
+ * A sweep begins by opening consumers.lock, and is skipped if that fails.  The
+ * first one is always skipped, so that the thread's next wait identifies rest.
+ */
+int
+open(const char *path, int flags, ...)
+{
+	mode_t mode = 0;
+	va_list ap;
+
+	if (strcmp(program_invocation_short_name, "rill-agent") == 0 &&
+	    strcmp(basename(path), "consumers.lock") == 0) {
+		is_sweeper = true;
+		is_sweeping = rest != NULL && is_sweep_requested();
+		if (!is_sweeping) {
+			errno = EAGAIN;
+			return -1;
+		}
+	}
+	va_start(ap, flags);
+	if ((flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE)
+		mode = va_arg(ap, mode_t);
+	va_end(ap);
+	return openat(AT_FDCWD, path, flags, mode);
+}
+
+/* Between sweeps: report the last one, and look for a request again soon. */
+int
+pthread_cond_clockwait(pthread_cond_t *cond, pthread_mutex_t *mutex,
+    clockid_t clock, const struct timespec *until)
+{
+	static _Thread_local __typeof__(pthread_cond_clockwait) *real;
+	struct timespec soon;
+
+	if (real == NULL)
+		real = REAL(pthread_cond_clockwait);
+	if (is_sweeper && rest == NULL)
+		rest = cond;
+	if (cond != rest)
+		return real(cond, mutex, clock, until);
+	if (is_sweeping)
+		unlink(getenv("RILL_SWEEP_FILE"));
+	is_sweeping = false;
+	clock_gettime(clock, &soon);
+	soon.tv_sec += (soon.tv_nsec + POLL_NS) / 1000000000;
+	soon.tv_nsec = (soon.tv_nsec + POLL_NS) % 1000000000;
+	return real(cond, mutex, clock, &soon);
 }

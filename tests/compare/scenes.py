@@ -2,18 +2,20 @@
 
 import collections
 import contextlib
-import datetime
 import os
 import signal
-import urllib.parse
+import time
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
 
 from calls import Client, read_request
-from events import ADMIN, JSON, get, path, started
+from events import ADMIN, ATOM, JSON, get, path, started
 from kept import is_alive
 from node import START_SECONDS, Node, program_of, wait_until
-from values import MAX_BODY_BYTES, MAX_EVENT_BYTES, TRUSTED
+from values import MAX_BODY_BYTES, MAX_EVENT_BYTES, TRUSTED, VALUES
 
-START_MS, STEP_NS = 1767225600_000, 765432100  # as in pin.c
+if TYPE_CHECKING:
+    from builds import Run
 
 
 class PinnedNode(Node):
@@ -28,10 +30,13 @@ class PinnedNode(Node):
             "max_event_bytes": MAX_EVENT_BYTES,
             "max_body_bytes": MAX_BODY_BYTES, **settings, **run.settings})
         self.tcp_port, self.environment, self.master = run.ports[3 + n], run.environment, None
+        # Node 0 is alone or the master, so its sweeps are those that write.
+        self.sweep_file, self.masters_sweep_file = run.folder / f"sweep{n}", run.folder / "sweep0"
 
     def command(self):
         command = super().command()
-        return ["env", *self.environment, *command[:-1], "--tcp", str(self.tcp_port),
+        return ["env", *self.environment, f"RILL_SWEEP_FILE={self.sweep_file}",
+                *command[:-1], "--tcp", str(self.tcp_port),
                 *["--no-projector"] * (not self.projector), command[-1]]
 
     def await_document(self, where, claim):
@@ -40,9 +45,17 @@ class PinnedNode(Node):
             return answer.status == 200 and claim(answer.json())
         wait_until(holds, START_SECONDS, f"{where} is as expected")
 
+    def await_accounts(self) -> None:
+        """A worker already serves while it writes the first accounts.  $users comes last."""
+        last = path("$users", "1" if self.settings.get("kurrentdb_accounts") else "0")
+        wait_until(lambda: get(self, last, ATOM, ADMIN).status == 200, START_SECONDS,
+                   "the first accounts are written")
+
     def catch_up(self):
         """A read that requires the leader waits until a replica has what its master has."""
-        if self.master:
+        if self.master and self.settings.get("strict_leader"):  # which refuses such a read
+            get(self, "/auto-scavenge/status", headers=ADMIN)  # this waits in the same way
+        elif self.master:
             with contextlib.suppress(Exception):
                 self.master.read("fixed", count=1, headers=[("requires-leader", "true")])
 
@@ -58,19 +71,15 @@ class PinnedNode(Node):
                                 lambda found: all(map(self.is_idle, found["projections"])))
         self.catch_up()
 
-    def await_timeouts(self, step):
-        """The agent takes overdue messages back once a real second, whatever the step."""
-        def is_on_time(group):
-            oldest, timeout = group.get("oldestInFlight"), group["config"]["messageTimeoutMilliseconds"]
-            if not oldest or timeout <= 0:
-                return True
-            since = datetime.datetime.fromisoformat(oldest["since"]).timestamp()
-            return round(since * 1000) + max(timeout, 1000) > START_MS + step.number * STEP_NS // 10**6
-
-        listed = get(self, "/subscriptions", headers=ADMIN)
-        for group in listed.json() if listed.status == 200 else []:
-            if group["totalInFlightMessages"]:
-                self.await_document(urllib.parse.urlsplit(group["links"][0]["href"]).path, is_on_time)
+    def sweep_groups(self) -> None:
+        """Have the agent time out messages and write checkpoints now; see pin.c.  By itself
+        it would do so once a real second, during whichever step was running."""
+        deadline = time.monotonic() + START_SECONDS
+        self.masters_sweep_file.touch()
+        while self.masters_sweep_file.exists():
+            assert time.monotonic() < deadline, "the agent does not sweep as pin.c expects"
+            time.sleep(0.0005)  # wait_until() polls too slowly for every step
+        self.catch_up()
 
     def is_idle(self, projection):
         """One that was enabled after a fault is "Running" before it has tried again."""
@@ -106,10 +115,21 @@ def with_projector(run):
 
 
 @contextlib.contextmanager
+def without_projector(run: "Run") -> Iterator[PinnedNode]:
+    """Commands for a system projection need no projector, and would write in a static scene."""
+    with alone(run) as node:
+        usual, rare = VALUES["projection"]
+        node.values = {"projection": ([name for name in usual if name[0] != "$"], rare)}
+        yield node
+
+
+@contextlib.contextmanager
 def with_max_feeds(run):
-    """A feed has taken the only place that there is."""
+    """A feed has taken the only place that there is.  An anonymous one would leave a reserve
+    for signed-in callers, which each step would free at its own pace."""
     with alone(run, max_feeds=1) as node, Client(f"{node.host}:{node.port}") as client:
-        call = client.call_read(read_request("fixed"))
+        client.seconds = None  # the feed lasts as long as the scene
+        call = client.call_read(read_request("fixed"), [("authorization", ADMIN["Authorization"])])
         next(call)
         yield node
 
@@ -143,7 +163,7 @@ def without_agent(run):
 
 
 @contextlib.contextmanager
-def replica(run, has_master=True):
+def replica(run, has_master=True, **settings):
     """Node 2 of three.  Node 0 is the master, by its priority."""
     secret = run.folder / "secret"
     secret.touch(0o600)
@@ -152,7 +172,7 @@ def replica(run, has_master=True):
                 "url": f"http://127.0.0.1:{run.ports[n]}"} for n in range(3)]
     nodes = [PinnedNode(run, n, cluster={
         "listen": members[n]["listen"], "secret_file": str(secret), "nodes": members,
-        "heartbeat_ms": 1000, "priority": int(n == 0)}) for n in range(3)]
+        "heartbeat_ms": 1000, "priority": int(n == 0)}, **settings) for n in range(3)]
     node = nodes[2]
     with contextlib.ExitStack() as stack:
         for each in nodes:
@@ -161,7 +181,8 @@ def replica(run, has_master=True):
         for each in nodes:
             wait_until(each.answers, START_SECONDS, "the node serves")
         node.await_document("/gossip", lambda gossip: [
-            each["state"] for each in gossip["members"]] == ["Master", "Slave", "Slave"])
+            each["state"] for each in gossip["members"]] in (
+                ["Master", "Slave", "Slave"], ["Leader", "Follower", "Follower"]))
         node.await_document("/users/admin", bool)
         node.master = stack.enter_context(Client(f"{node.host}:{node.port}"))
         run.prepare(node)
@@ -181,14 +202,21 @@ def replica(run, has_master=True):
 # as many of them wait for seconds.
 Scene = collections.namedtuple("Scene", "start share topics is_static")
 STORE = ["streams", "groups", "accounts", "node", "two-way"]
+# The settings that make a node behave as KurrentDB does.
+KURRENTDB = {"permissions": "kurrentdb", "kurrentdb_accounts": True, "kurrentdb_limits": True,
+             "strict_leader": True, "strict_schemas": True, "strict_url": True,
+             "state_names": "leader", "dashboard_metrics": "both"}
 SCENES = {
     "node": Scene(alone, 0.56, STORE + ["live"], False),
     "projector": Scene(with_projector, 0.05, ["projections"], False),
-    "timeouts": Scene(alone, 0.04, ["projections", "timeouts"], True),
+    "timeouts": Scene(without_projector, 0.04, ["projections", "timeouts"], True),
     "max-feeds": Scene(with_max_feeds, 0.03, ["streams"], False),
     "disk-full": Scene(with_full_disk, 0.05,
                        ["streams", "groups", "accounts", "two-way"], True),
     "replica": Scene(replica, 0.15, STORE + ["live"], False),
+    "kurrentdb": Scene(lambda run: alone(run, sign_in="required", **KURRENTDB), 0.15,
+                       STORE + ["live"], False),
+    "kurrentdb-replica": Scene(lambda run: replica(run, **KURRENTDB), 0.08, STORE, False),
     "no-master": Scene(lambda run: replica(run, False), 0.06, STORE + ["projections"], True),
     # A two-way call is refused here in one of two ways, by when its first message arrives.
     "no-agent": Scene(without_agent, 0.06,

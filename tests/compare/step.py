@@ -6,7 +6,7 @@ import re
 import urllib.parse
 
 from events import EVENTS, JSON
-from exchanges import Http
+from exchanges import Http, Http2
 from values import ADMIN, CLOUD, VALUES, known_id, new_id
 
 ROUND = 150  # steps
@@ -113,6 +113,8 @@ def begin_round(s):
     if s.round == 0:
         s.add_account("alice", "staff")
         s.add_account("ops", "$ops")
+        if s.node.settings.get("kurrentdb_accounts"):  # ops was there already
+            s.admin("POST", "/users/ops/command/reset-password", {"newPassword": "pass"})
         s.append("fixed", {}, {}, {})
         s.append("a" * 40 + "b", {}, kind="a" * 40 + "b")  # too much for (a+)+$
         s.append("long", *[{"text": "t" * 300}] * 1000)
@@ -136,3 +138,11 @@ def begin_round(s):
     s.admin("DELETE", f"/streams/soft-{s.round}")
     s.hard_delete(f"gone-{s.round}")
     s.add_account(f"user{s.round}")
+    read_metrics(s)
+
+
+def read_metrics(s: Step) -> None:
+    """In every round, since few random steps ask for them."""
+    Http(s, "GET /metrics", "GET", "/metrics", {}, who=ADMIN).until()
+    for target in "/metrics", "/gateway/metrics":
+        Http2(s, target, ADMIN).until()

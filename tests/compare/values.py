@@ -7,11 +7,15 @@ own, and {name} for a value of that name.  A function is called with the step.
 
 import json
 import uuid
+from typing import TYPE_CHECKING
 
 from calls import pb
 from events import ATOM, BYTES, EVENT, EVENTS, JSON
 from groups import MESSAGES
 from record_calls import value
+
+if TYPE_CHECKING:
+    from step import Step
 
 MAX_EVENT_BYTES, MAX_BODY_BYTES = 100_000, 2_000_000
 NDJSON, SSE = "application/x-ndjson", "text/event-stream"
@@ -54,6 +58,17 @@ def serialized(kind):
 
 def too_many(item):
     return lambda s: [item] * 20_001 if s.chance(0.3) else []
+
+
+def misspelt_setting(s: "Step") -> dict[str, int]:
+    """With up to four typos, so that some get a suggestion and some do not."""
+    name = s.random.choice(["maxRetryCount", "startFrom", "resolveLinktos", "bufferSize", "filter",
+                            "messageTimeoutMilliseconds", "minCheckPointCount", "acl"])
+    for _ in range(s.random.randint(1, 4)):
+        at = s.random.randint(0, len(name))
+        pair = name[at:at + 2]
+        name = name[:at] + s.random.choice([pair[1:], pair[::-1], "_" + pair, "x"]) + name[at + 2:]
+    return {name: 1}
 
 
 VALUES = {
@@ -120,7 +135,7 @@ VALUES = {
     "filter": ([document(type="prefix", streamRegex="regex")], [7]),
     "settings": ([document(startFrom="number", maxRetryCount="number", resolveLinktos="flag",
                            namedConsumerStrategy="strategy")] * 3
-                 + [{"acl": "staff"}, {"acl": None}, document("filter")],
+                 + [{"acl": "staff"}, {"acl": None}, document("filter"), misspelt_setting],
                  [7, {"maxRetries": 1}]),
     "config": ([document(emitEnabled="flag", maxWriteBatchLength="setting")],
                [7, {"emitEnable": True}]),
