@@ -58,7 +58,7 @@ MASKS = [
      rb"Content-Length.*|(CommitPosition|Checkpoint)(\": |>)\d+"),
     ("(replica|no-master) .*ossip", rb"(?<=\x10).{8}(?=\x18)|\d{4}-\d\d-\d\dT[\d:.]+Z"),
     # Where requests run side by side: the count in pin.c's ids, and the id of a transaction.
-    ("^(projector|timeouts|no-|disk-)", rb"(?<=-0000-4000-0000-\w{4})\w{8}"),
+    ("^(projector|timeouts|no-|disk-)", rb"\w\w(?=-4000-0000-)|(?<=-4000-0000-\w{4})\w{8}"),
     ("(no-|disk-).* transaction", rb"(?<=^[\x85\x87\x89].{17}\x08)[\x80-\xff]*."),
 ]
 MOST_SILENCES = 5  # in a scene, before it is given up

@@ -115,6 +115,9 @@ uuid_generate_random(unsigned char id[16])
 	} while (!atomic_compare_exchange_weak(&last, &seen, next));
 	memcpy(id, &process, 4);
 	memcpy(id + 4, "\x00\x00\x40\x00", 4);
+	/* The first half must differ too: it becomes a consumer's token. */
+	id[4] = (unsigned char)(next >> 32);
+	id[5] = (unsigned char)next;
 	next = htobe64(next);
 	memcpy(id + 8, &next, 8);
 }
