@@ -7,7 +7,7 @@
 
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
-#include "cluster-agent/jobs/archivist.h"
+#include "cluster-agent/jobs/backup_archivist.h"
 #include "cluster-agent/jobs/group_history.h"
 #include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/jobs/scavenger.h"

@@ -18,7 +18,7 @@
 #include "store/accounts/own_event.h"
 #include "store/bdb/tables/move.h"
 #include "store/bdb/tables/streams.h"
-#include "store/maintenance/export/import_batch.h"
+#include "store/maintenance/import/batch.h"
 #include "store/process/transaction.h"
 
 #define METADATA "{\"$maxCount\":1}" /* scavenging removes older ones */

@@ -23,9 +23,9 @@
 #include "rillctl/terminal/text.h"
 #include "store/events/name.h"
 #include "store/index/settings.h"
-#include "store/maintenance/export/first_events.h"
-#include "store/maintenance/export/import_batch.h"
-#include "store/maintenance/export/import_positions.h"
+#include "store/maintenance/import/batch.h"
+#include "store/maintenance/import/first_events.h"
+#include "store/maintenance/import/positions.h"
 #include "store/process/transaction.h"
 #include "store/write/erasure.h"
 

@@ -21,7 +21,7 @@
 #include "migrate/selection.h"
 #include "rillctl/client/address.h"
 #include "rillctl/terminal/progress.h"
-#include "store/maintenance/export/import.h"
+#include "store/maintenance/import/import.h"
 
 /* A batch that a thread writes, and counts, while the next one is filled. */
 struct batch_in_flight {

@@ -19,7 +19,7 @@
 #include "store/events/page.h"
 #include "store/events/protobuf.h"
 #include "store/index/settings.h"
-#include "store/maintenance/export/first_events.h"
+#include "store/maintenance/import/first_events.h"
 #include "store/process/transaction.h"
 
 struct verifier {

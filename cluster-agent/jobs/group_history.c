@@ -7,7 +7,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
-#include "lib/loop.h"
+#include "lib/thread_loop.h"
 #include "store/groups/status.h"
 #include "store/process/transaction.h"
 

@@ -6,7 +6,7 @@
 #include "cluster-agent/jobs/group_timer.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/loop.h"
+#include "lib/thread_loop.h"
 #include "store/process/group_sweep.h"
 #include "store/process/role.h"
 #include "store/process/store.h"

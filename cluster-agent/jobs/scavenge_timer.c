@@ -7,7 +7,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/log.h"
-#include "lib/loop.h"
+#include "lib/thread_loop.h"
 #include "store/bdb/txn.h"
 #include "store/maintenance/scavenge_schedule.h"
 

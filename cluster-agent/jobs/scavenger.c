@@ -16,7 +16,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/log.h"
-#include "lib/loop.h"
+#include "lib/thread_loop.h"
 #include "store/bdb/compact.h"
 #include "store/bdb/tables/counters.h"
 #include "store/maintenance/scavenge_schedule.h"

@@ -9,7 +9,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/log.h"
-#include "lib/loop.h"
+#include "lib/thread_loop.h"
 #include "store/process/role.h"
 #include "store/process/stats/history.h"
 #include "store/process/stats/tally.h"

@@ -22,7 +22,7 @@
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
 #include "lib/log.h"
-#include "lib/loop.h"
+#include "lib/thread_loop.h"
 #include "store/bdb/disk_space.h"
 #include "store/process/custody.h"
 #include "store/process/ipc/channel.h"

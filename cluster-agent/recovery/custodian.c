@@ -10,7 +10,7 @@
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
 #include "cluster-agent/control.h"
-#include "cluster-agent/jobs/archivist.h"
+#include "cluster-agent/jobs/backup_archivist.h"
 #include "cluster-agent/jobs/group_history.h"
 #include "cluster-agent/jobs/group_timer.h"
 #include "cluster-agent/jobs/migrated_store.h"

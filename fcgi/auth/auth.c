@@ -5,13 +5,13 @@
 #include <unistd.h>
 
 #include "fcgi/auth/auth.h"
-#include "fcgi/auth/checks.h"
 #include "fcgi/auth/credentials.h"
 #include "fcgi/auth/cross_site.h"
+#include "fcgi/auth/password_checks.h"
 #include "fcgi/auth/projector.h"
 #include "fcgi/auth/throttle.h"
 #include "fcgi/auth/trusted.h"
-#include "fcgi/server/client.h"
+#include "fcgi/server/client_address.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"

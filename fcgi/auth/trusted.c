@@ -2,7 +2,7 @@
 
 #include "fcgi/auth/cross_site.h"
 #include "fcgi/auth/trusted.h"
-#include "fcgi/server/client.h"
+#include "fcgi/server/client_address.h"
 #include "fcgi/server/fastcgi/front_trust.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"

@@ -10,8 +10,8 @@
 #include "store/groups/parked/parked.h"
 #include "store/groups/parked/removed.h"
 #include "store/maintenance/export/event_line.h"
-#include "store/maintenance/export/import_batch.h"
-#include "store/maintenance/export/import_positions.h"
+#include "store/maintenance/import/batch.h"
+#include "store/maintenance/import/positions.h"
 #include "store/read/link.h"
 
 #define MAX_BYTES ((size_t)4 << 20) /* of a link with its reason */

@@ -12,7 +12,7 @@
 #include "migrate/kurrentdb/event_page.h"
 #include "store/events/name.h"
 #include "store/events/protobuf.h"
-#include "store/maintenance/export/lenient_metadata.h"
+#include "store/maintenance/import/lenient_metadata.h"
 #include "store/settings/stream.h"
 
 #define NO_PAGE "its response is not a page of events"

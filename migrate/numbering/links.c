@@ -8,7 +8,7 @@
 #include "store/index/entry.h"
 #include "store/index/numbering.h"
 #include "store/index/settings.h"
-#include "store/maintenance/export/import_batch.h"
+#include "store/maintenance/import/batch.h"
 #include "store/read/link.h"
 
 struct parsed_link {

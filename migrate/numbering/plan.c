@@ -16,8 +16,8 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/protobuf.h"
-#include "store/maintenance/export/first_events.h"
-#include "store/maintenance/export/import_positions.h"
+#include "store/maintenance/import/first_events.h"
+#include "store/maintenance/import/positions.h"
 #include "store/process/transaction.h"
 
 #define RENUMBERED                                                            \

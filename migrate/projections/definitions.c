@@ -15,7 +15,7 @@
 #include "rillctl/terminal/text.h"
 #include "store/accounts/account.h"
 #include "store/maintenance/export/event_line.h"
-#include "store/maintenance/export/import_batch.h"
+#include "store/maintenance/import/batch.h"
 #include "store/process/transaction.h"
 #include "store/projections/built_in.h"
 #include "store/projections/migrated.h"

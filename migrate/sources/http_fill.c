@@ -14,7 +14,7 @@
 #include "migrate/sources/kind.h"
 #include "migrate/sources/source.h"
 #include "rillctl/client/http.h"
-#include "store/maintenance/export/lenient_metadata.h"
+#include "store/maintenance/import/lenient_metadata.h"
 #include "store/read/link.h"
 
 #define TRIES           3  /* for what there is already, if not exactly */

@@ -27,7 +27,7 @@
 #include "store/maintenance/backup/backup.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/export/export.h"
-#include "store/maintenance/export/import.h"
+#include "store/maintenance/import/import.h"
 #include "store/maintenance/verify.h"
 #include "store/process/custody.h"
 #include "store/process/ipc/control.h"

@@ -6,7 +6,7 @@
 
 #include "lib/alloc.h"
 #include "lib/log.h"
-#include "lib/loop.h"
+#include "lib/thread_loop.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"

@@ -11,7 +11,7 @@
 #include "lib/alloc.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
-#include "lib/loop.h"
+#include "lib/thread_loop.h"
 #include "store/process/watchdog.h"
 
 /*

@@ -6,7 +6,7 @@
 #include "lib/json/json.h"
 #include "lib/json/lenient.h"
 #include "store/maintenance/export/event_line.h"
-#include "store/maintenance/export/lenient_metadata.h"
+#include "store/maintenance/import/lenient_metadata.h"
 #include "store/settings/stream.h"
 
 #define TRUNCATE_BEFORE 7

@@ -14,7 +14,7 @@ APART = {
     "cluster-agent/jobs/tidier": "the scavenger only lends it a thread",
     "cluster-agent/raft/lease": "only arithmetic, which is tested by itself",
     "cluster-agent/transport/node_certificate": "rules that are tested without a connection",
-    "fcgi/auth/checks": "a lock that knows nothing of passwords",
+    "fcgi/auth/password_checks": "a lock that knows nothing of passwords",
     "fcgi/auth/trusted": "a format that is tested by itself",
     "gateway/tcp/transactions": "call.c uses it too, by requests.h",
     "lib/config/choices": "all layers use it, by conf.h",

@@ -8,10 +8,10 @@
 #include <stdio.h>
 
 #include "cluster-agent/control.h"
-#include "cluster-agent/jobs/archivist.h"
+#include "cluster-agent/jobs/backup_archivist.h"
 #include "cluster-agent/jobs/scavenger.h"
 #include "cluster-agent/master_file.h"
-#include "fcgi/auth/checks.h"
+#include "fcgi/auth/password_checks.h"
 #include "fcgi/http/formats/json_out.h"
 #include "fcgi/server/request.h"
 #include "lib/array_size.h"

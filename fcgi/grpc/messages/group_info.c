@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "fcgi/grpc/messages/group_info.h"
-#include "fcgi/service/timings.h"
+#include "fcgi/service/consumer_timings.h"
 #include "lib/alloc.h"
 #include "lib/be.h"
 #include "lib/buf.h"

@@ -7,7 +7,7 @@
 #include "fcgi/http/formats/group_doc.h"
 #include "fcgi/http/formats/xml/out.h"
 #include "fcgi/server/uri.h"
-#include "fcgi/service/timings.h"
+#include "fcgi/service/consumer_timings.h"
 #include "lib/clock.h"
 #include "lib/guid.h"
 

@@ -13,8 +13,8 @@
 #include "store/bdb/tables/streams.h"
 #include "store/events/page.h"
 #include "store/index/entry.h"
-#include "store/maintenance/export/import_positions.h"
 #include "store/maintenance/export/numbering.h"
+#include "store/maintenance/import/positions.h"
 #include "store/read/source.h"
 
 #define PAGE_BYTES  ((size_t)1 << 20)

@@ -11,7 +11,7 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/loop.h"
+#include "lib/thread_loop.h"
 #include "store/index/indexing.h"
 #include "store/process/role.h"
 #include "store/process/stats/tally.h"

@@ -12,7 +12,7 @@
 #include "fcgi/auth/auth.h"
 #include "fcgi/http/errors.h"
 #include "fcgi/http/response.h"
-#include "fcgi/server/client.h"
+#include "fcgi/server/client_address.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "lib/array_size.h"

@@ -1,11 +1,12 @@
 /*
- * loop - a thread that does something again and again until it is stopped.
+ * thread_loop - a thread that does something again and again until it is
+ * stopped.
  *
  * Its function ends when loop_sleep() says so.  The mutex also guards what the
  * thread shares with others, who signal `changed` when it has work to do.
  */
-#ifndef LIB_LOOP_H
-#define LIB_LOOP_H
+#ifndef LIB_THREAD_LOOP_H
+#define LIB_THREAD_LOOP_H
 
 #include <pthread.h>
 #include <stdbool.h>

@@ -1,12 +1,12 @@
 /*
- * checks - how many passwords are checked at a time.
+ * password_checks - how many passwords are checked at a time.
  *
  * A check burns a processor for milliseconds.  Few run at once, few wait for
  * their turn, and of those who bring the same credential only one checks it
  * while the others wait for the result.
  */
-#ifndef FCGI_AUTH_CHECKS_H
-#define FCGI_AUTH_CHECKS_H
+#ifndef FCGI_AUTH_PASSWORD_CHECKS_H
+#define FCGI_AUTH_PASSWORD_CHECKS_H
 
 #include "fcgi/auth/credentials.h"
 

@@ -7,7 +7,7 @@
 #include "store/access/defaults.h"
 #include "store/events/name.h"
 #include "store/maintenance/export/event_line.h"
-#include "store/maintenance/export/lenient_metadata.h"
+#include "store/maintenance/import/lenient_metadata.h"
 #include "store/settings/acl.h"
 #include "store/settings/stream.h"
 

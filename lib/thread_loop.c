@@ -4,7 +4,7 @@
 
 #include "lib/clock.h"
 #include "lib/log.h"
-#include "lib/loop.h"
+#include "lib/thread_loop.h"
 
 static void
 free_locks(struct loop *l)

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fcgi/service/timings.h"
+#include "fcgi/service/consumer_timings.h"
 
 /* The mean comes first.  A quintile is given by its lower end. */
 static const struct {

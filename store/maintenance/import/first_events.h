@@ -4,8 +4,8 @@
  * Another Rill has its own at the same positions.  To preserve that store's
  * positions, a move must first remove these.
  */
-#ifndef STORE_MAINTENANCE_EXPORT_FIRST_EVENTS_H
-#define STORE_MAINTENANCE_EXPORT_FIRST_EVENTS_H
+#ifndef STORE_MAINTENANCE_IMPORT_FIRST_EVENTS_H
+#define STORE_MAINTENANCE_IMPORT_FIRST_EVENTS_H
 
 #include <stdbool.h>
 

@@ -1,13 +1,14 @@
 /*
- * archivist - backups of the store to the configured folder, when asked for.
+ * backup_archivist - backups of the store to the configured folder, when asked
+ * for.
  *
  * A thread of its own makes one backup at a time, with
  * store/maintenance/backup/backup.h. What came of the last one stands in the
  * file `backed_up` of the data folder, as the member "last" of
  * archivist_report() does.
  */
-#ifndef CLUSTER_AGENT_JOBS_ARCHIVIST_H
-#define CLUSTER_AGENT_JOBS_ARCHIVIST_H
+#ifndef CLUSTER_AGENT_JOBS_BACKUP_ARCHIVIST_H
+#define CLUSTER_AGENT_JOBS_BACKUP_ARCHIVIST_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "lib/clock.h"
-#include "lib/loop.h"
+#include "lib/thread_loop.h"
 
 #define SHORT_MS 5
 #define LONG_MS  60000 /* nobody waits for it */

@@ -4,7 +4,7 @@
 #include <nettle/memops.h>
 #include <stdlib.h>
 
-#include "fcgi/auth/checks.h"
+#include "fcgi/auth/password_checks.h"
 #include "lib/alloc.h"
 #include "lib/mutex.h"
 

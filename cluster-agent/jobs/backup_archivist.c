@@ -4,14 +4,14 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "cluster-agent/jobs/archivist.h"
+#include "cluster-agent/jobs/backup_archivist.h"
 #include "cluster-agent/mark.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/log.h"
-#include "lib/loop.h"
+#include "lib/thread_loop.h"
 #include "store/maintenance/backup/backup.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/store.h"

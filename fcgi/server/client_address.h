@@ -1,8 +1,8 @@
 /*
- * client - the address a request comes from.
+ * client_address - the address a request comes from.
  */
-#ifndef FCGI_SERVER_CLIENT_H
-#define FCGI_SERVER_CLIENT_H
+#ifndef FCGI_SERVER_CLIENT_ADDRESS_H
+#define FCGI_SERVER_CLIENT_ADDRESS_H
 
 #include <stdbool.h>
 

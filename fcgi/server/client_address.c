@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "fcgi/server/client.h"
+#include "fcgi/server/client_address.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"

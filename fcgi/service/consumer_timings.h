@@ -1,9 +1,9 @@
 /*
- * timings - a consumer's extra statistics: how long it took to acknowledge its
- * last thousand messages.
+ * consumer_timings - a consumer's extra statistics: how long it took to
+ * acknowledge its last thousand messages.
  */
-#ifndef FCGI_SERVICE_TIMINGS_H
-#define FCGI_SERVICE_TIMINGS_H
+#ifndef FCGI_SERVICE_CONSUMER_TIMINGS_H
+#define FCGI_SERVICE_CONSUMER_TIMINGS_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,15 +1,15 @@
 /*
- * import_batch - some lines of an export, and the transaction that writes them.
+ * batch - some lines of an export, and the transaction that writes them.
  */
-#ifndef STORE_MAINTENANCE_EXPORT_IMPORT_BATCH_H
-#define STORE_MAINTENANCE_EXPORT_IMPORT_BATCH_H
+#ifndef STORE_MAINTENANCE_IMPORT_BATCH_H
+#define STORE_MAINTENANCE_IMPORT_BATCH_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "lib/err.h"
-#include "store/maintenance/export/import.h"
+#include "store/maintenance/import/import.h"
 
 struct event_line;
 struct import_batch;
@@ -31,7 +31,7 @@ enum err import_batch_add(struct import_batch *, const struct event_line *,
     uint64_t line, bool yields);
 
 /*
- * Have lines keep their positions, if they have any: see import_positions.h. It
+ * Have lines keep their positions, if they have any: see positions.h. It
  * may be called again, and the last call counts.  Such a batch is worth writing
  * even without lines.
  */

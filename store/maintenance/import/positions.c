@@ -6,8 +6,8 @@
 #include "store/events/page.h"
 #include "store/index/indexing.h"
 #include "store/index/numbering.h"
-#include "store/maintenance/export/first_events.h"
-#include "store/maintenance/export/import_positions.h"
+#include "store/maintenance/import/first_events.h"
+#include "store/maintenance/import/positions.h"
 #include "store/write/rows.h"
 
 /* A tbl_streams_each_f. */

@@ -1,13 +1,13 @@
 /*
- * import_positions - the part of an import's transaction that keeps the
+ * positions - the part of an import's transaction that keeps the
  * source's positions and index numbers.
  *
  * An event whose position is taken gets the next free one, so a reader may see
  * it twice but never misses it.  Once an application has appended to the store,
  * nothing more can be preserved: events then go to the end, and are counted.
  */
-#ifndef STORE_MAINTENANCE_EXPORT_IMPORT_POSITIONS_H
-#define STORE_MAINTENANCE_EXPORT_IMPORT_POSITIONS_H
+#ifndef STORE_MAINTENANCE_IMPORT_POSITIONS_H
+#define STORE_MAINTENANCE_IMPORT_POSITIONS_H
 
 #include <stdbool.h>
 #include <stdint.h>

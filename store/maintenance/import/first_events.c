@@ -4,7 +4,7 @@
 #include "store/access/case_sensitivity.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/events.h"
-#include "store/maintenance/export/first_events.h"
+#include "store/maintenance/import/first_events.h"
 #include "store/write/rows.h"
 
 #define MAX_EVENTS 64 /* allows for some changes of passwords */

@@ -18,8 +18,8 @@
  * that are missing between events stay missing.  Of two events of a stream with
  * the same id both are written, and the first is known by it.
  */
-#ifndef STORE_MAINTENANCE_EXPORT_IMPORT_H
-#define STORE_MAINTENANCE_EXPORT_IMPORT_H
+#ifndef STORE_MAINTENANCE_IMPORT_IMPORT_H
+#define STORE_MAINTENANCE_IMPORT_IMPORT_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/auth/checks.h"
+#include "fcgi/auth/password_checks.h"
 #include "lib/clock.h"
 
 #define THREADS 8

@@ -4,8 +4,8 @@
  * KurrentDB stores any such document.  It reads more than JSON, and ignores the
  * whole document if a setting has a value of the wrong type, null included.
  */
-#ifndef STORE_MAINTENANCE_EXPORT_LENIENT_METADATA_H
-#define STORE_MAINTENANCE_EXPORT_LENIENT_METADATA_H
+#ifndef STORE_MAINTENANCE_IMPORT_LENIENT_METADATA_H
+#define STORE_MAINTENANCE_IMPORT_LENIENT_METADATA_H
 
 struct buf;
 struct event_line;
