@@ -6,8 +6,9 @@
  * the file RILL_STEP_FILE.  Libraries and other programs get the real ones.
  * A folder that has a file named "full" seems to be on a full disk.
  *
- * The agent sweeps consumer groups (store/node/group_sweep.h) only on request:
- * scenes.py creates the file RILL_SWEEP_FILE, which is removed after the sweep.
+ * The agent sweeps consumer groups (store/process/group_sweep.h) only on
+ * request: scenes.py creates the file RILL_SWEEP_FILE, which is removed after
+ * the sweep.
  */
 #define _GNU_SOURCE
 

@@ -60,8 +60,7 @@ struct consumer_profile {
 	enum consumer_protocol protocol;
 	char from[64], login[204], name[128];
 	bool has_timings;
-	int64_t
-	    timings[CONSUMER_TIMINGS]; /* see fcgi/service/consumer_timings.h */
+	int64_t timings[CONSUMER_TIMINGS]; /* see consumer_timings.h */
 };
 
 /* A profile's bytes, and back.  False: they are malformed. */
