@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 #include "store/events/filter.h"
 
 struct ctl_args;

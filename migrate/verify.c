@@ -11,7 +11,7 @@
 #include "migrate/selection.h"
 #include "migrate/sources/source.h"
 #include "migrate/verify.h"
-#include "migrate/verify_events.h"
+#include "migrate/verify_report.h"
 #include "rillctl/terminal/text.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"

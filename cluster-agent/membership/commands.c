@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "cluster-agent/cluster_node.h"
+#include "cluster-agent/membership/auto_reconfiguration.h"
 #include "cluster-agent/membership/bootstrap.h"
 #include "cluster-agent/membership/commands.h"
 #include "cluster-agent/membership/peers.h"
-#include "cluster-agent/membership/reconfiguration.h"
 #include "cluster-agent/raft/consensus.h"
 #include "lib/clock.h"
 #include "lib/config/cluster.h"

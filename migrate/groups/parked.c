@@ -7,12 +7,12 @@
 #include "migrate/sources/requests.h"
 #include "rillctl/terminal/text.h"
 #include "store/events/index_name.h"
+#include "store/events/link_format.h"
 #include "store/groups/parked/parked.h"
 #include "store/groups/parked/removed.h"
 #include "store/maintenance/export/event_line.h"
 #include "store/maintenance/import/batch.h"
 #include "store/maintenance/import/positions.h"
-#include "store/read/link.h"
 
 #define MAX_BYTES ((size_t)4 << 20) /* of a link with its reason */
 

@@ -19,7 +19,7 @@
 #include <stdint.h>
 
 #include "lib/slice.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 
 enum log_record_type {
 	LOG_RECORD_PREPARE,

@@ -13,11 +13,11 @@
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
+#include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/index/entry.h"
 #include "store/maintenance/export/numbering.h"
 #include "store/process/transaction.h"
-#include "store/read/link.h"
 
 #define PAGE_ENTRIES   4096
 #define MAX_PAGE_BYTES ((size_t)64 << 20)

@@ -5,11 +5,11 @@
 #include "migrate/numbering/links.h"
 #include "migrate/selection.h"
 #include "store/bdb/tables/streams.h"
+#include "store/events/link_format.h"
 #include "store/index/entry.h"
 #include "store/index/numbering.h"
 #include "store/index/settings.h"
 #include "store/maintenance/import/batch.h"
-#include "store/read/link.h"
 
 struct parsed_link {
 	struct index_name index;

@@ -11,9 +11,9 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/indexes.h"
 #include "store/events/index_name.h"
+#include "store/events/link_format.h"
 #include "store/index/merge.h"
 #include "store/process/transaction.h"
-#include "store/read/link.h"
 #include "store/read/stream.h"
 
 #define MAX_LOOKUPS 1000  /* consecutive entries */

@@ -14,8 +14,8 @@
 #include "migrate/sources/kind.h"
 #include "migrate/sources/source.h"
 #include "rillctl/client/http.h"
+#include "store/events/link_format.h"
 #include "store/maintenance/import/lenient_metadata.h"
-#include "store/read/link.h"
 
 #define TRIES           3  /* for what there is already, if not exactly */
 #define TRY_TEXTS_EVERY 16 /* pages */

@@ -5,7 +5,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/regex/pattern.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 #include "store/events/filter.h"
 #include "store/events/query.h"
 #include "store/events/secondary_index.h"

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 
 #define PAGE_MAX_EVENTS 4096
 #define PAGE_MAX_BYTES  (128u << 20) /* of records in one page */

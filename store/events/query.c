@@ -6,7 +6,7 @@
 #include "lib/alloc.h"
 #include "lib/buf.h"
 #include "lib/json/string.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 #include "store/events/query.h"
 #include "store/events/tag.h"
 

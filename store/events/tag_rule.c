@@ -4,7 +4,7 @@
 #include "lib/guid.h"
 #include "lib/json/pointer.h"
 #include "lib/json/string.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 #include "store/events/name.h"
 #include "store/events/tag.h"
 #include "store/events/tag_rule.h"

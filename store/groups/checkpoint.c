@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "store/bdb/tables/streams.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 #include "store/events/protobuf.h"
 #include "store/groups/checkpoint.h"
 #include "store/groups/group.h"

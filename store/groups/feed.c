@@ -4,13 +4,13 @@
 #include "lib/identity.h"
 #include "store/access/access.h"
 #include "store/events/filter.h"
+#include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/groups/delivery/stream_set.h"
 #include "store/groups/feed.h"
 #include "store/index/merge.h"
 #include "store/index/settings.h"
 #include "store/read/index_links.h"
-#include "store/read/link.h"
 
 /* Of a stream: events that are scanned in one read, hidden or not. */
 #define MAX_SCANNED 4096

@@ -3,12 +3,12 @@
 #include "lib/buf.h"
 #include "lib/json/json.h"
 #include "store/bdb/tables/streams.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
+#include "store/events/link_format.h"
 #include "store/events/name.h"
 #include "store/events/tag.h"
 #include "store/events/tag_rule.h"
 #include "store/index/entry.h"
-#include "store/read/link.h"
 #include "store/settings/stream.h"
 
 static struct slice

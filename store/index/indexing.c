@@ -11,7 +11,7 @@
 #include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/streams.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
 #include "store/index/cursor.h"

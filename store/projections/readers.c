@@ -4,12 +4,12 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/index/settings.h"
 #include "store/process/transaction.h"
 #include "store/projections/projection.h"
 #include "store/projections/readers.h"
-#include "store/read/link.h"
 
 static enum err
 read_rule(struct txn *tx, void *rule)

@@ -12,11 +12,11 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/derived_name.h"
+#include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/process/transaction.h"
 #include "store/projections/projection.h"
 #include "store/projections/traces.h"
-#include "store/read/link.h"
 
 #define ROWS 512 /* in one snapshot */
 

@@ -4,6 +4,7 @@
 #include "lib/json/string.h"
 #include "store/access/defaults.h"
 #include "store/events/filter.h"
+#include "store/events/link_format.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
 #include "store/events/query.h"
@@ -11,7 +12,6 @@
 #include "store/events/tag.h"
 #include "store/events/tag_rule.h"
 #include "store/read/content_filter.h"
-#include "store/read/link.h"
 
 static bool
 has_text(struct slice all, struct slice text)

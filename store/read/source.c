@@ -7,10 +7,10 @@
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/events.h"
 #include "store/events/filter.h"
+#include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/read/content_filter.h"
 #include "store/read/hidden_events.h"
-#include "store/read/link.h"
 #include "store/read/source.h"
 #include "store/read/source_kind.h"
 

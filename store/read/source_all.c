@@ -9,6 +9,7 @@
 #include "store/bdb/tables/move.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/filter.h"
+#include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/events/query.h"
 #include "store/events/secondary_index.h"
@@ -17,7 +18,6 @@
 #include "store/index/query_scan.h"
 #include "store/index/settings.h"
 #include "store/read/index_links.h"
-#include "store/read/link.h"
 #include "store/read/source_kind.h"
 #include "store/read/view.h"
 

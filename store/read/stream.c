@@ -11,7 +11,7 @@
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
-#include "store/read/link.h"
+#include "store/events/link_format.h"
 #include "store/read/read_ahead.h"
 #include "store/read/stream.h"
 #include "store/read/stream_names.h"

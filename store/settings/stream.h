@@ -14,7 +14,7 @@
 #include "lib/buf.h"
 #include "lib/slice.h"
 #include "lib/varint.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 
 #define SETTINGS_SOFT_DELETED INT64_MAX /* as truncate_before */
 #define SETTINGS_MAX_ACL      3000      /* bytes of the $acl member */

@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 #include "lib/err.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 
 struct identity;
 struct rows;

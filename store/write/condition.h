@@ -18,7 +18,7 @@
 #include <stdint.h>
 
 #include "lib/err.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 #include "store/events/name.h"
 
 /* Costs are in events read, or work that takes as long. */

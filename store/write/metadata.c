@@ -5,7 +5,7 @@
 #include "lib/json/json.h"
 #include "lib/json/line_column.h"
 #include "store/access/defaults.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 #include "store/events/name.h"
 #include "store/settings/stream.h"
 #include "store/write/append.h"

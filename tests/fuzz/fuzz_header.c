@@ -14,8 +14,8 @@
 #include "lib/config/conf.h"
 #include "lib/guid.h"
 #include "lib/json/json.h"
+#include "store/events/link_format.h"
 #include "store/events/name.h"
-#include "store/read/link.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -17,9 +17,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "cluster-agent/membership/auto_reconfiguration.h"
 #include "cluster-agent/membership/bootstrap.h"
 #include "cluster-agent/membership/peers.h"
-#include "cluster-agent/membership/reconfiguration.h"
 #include "cluster-agent/raft/consensus.c" /* for its private state */
 #include "cluster-agent/raft/members.h"
 #include "cluster-agent/raft/term_and_vote.h"

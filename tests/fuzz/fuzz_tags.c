@@ -7,7 +7,7 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 #include "store/events/query.h"
 #include "store/events/tag.h"
 #include "store/events/tag_rule.h"

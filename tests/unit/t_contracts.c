@@ -18,7 +18,7 @@
 #include "lib/config/conf.h"
 #include "lib/encoding.h"
 #include "store/bdb/env_copy.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 #include "store/events/name.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/custody.h"

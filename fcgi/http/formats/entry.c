@@ -6,7 +6,7 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/uri.h"
 #include "lib/array_size.h"
-#include "store/read/link.h"
+#include "store/events/link_format.h"
 
 enum embed
 embed_parse(struct slice s)

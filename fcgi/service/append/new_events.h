@@ -12,7 +12,7 @@
 
 #include "fcgi/server/limits/input_budget.h"
 #include "lib/err.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 
 struct request;
 

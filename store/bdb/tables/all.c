@@ -3,7 +3,7 @@
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/bulk.h"
 #include "store/bdb/tables/tbl.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 
 /*
  * The library copies whole pages, and 16 bytes for each row that it returns. It

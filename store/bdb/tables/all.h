@@ -2,7 +2,7 @@
  * all - which event stands at each position.
  *
  *   key     position v, see varint.h
- *   value   stream id v | number v, see event.h
+ *   value   stream id v | number v, see store/events/event_record.h
  *
  * Positions follow the order of commits.  Scavenging and empty appends leave
  * gaps, and after a move (move.h) most positions have no event.

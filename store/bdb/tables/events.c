@@ -8,7 +8,7 @@
 #include "store/bdb/tables/bulk.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/tbl.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 
 #define PAIR_BYTES  48      /* key, offsets and slack of a pair in bulk */
 #define BULK_MOST   1048576 /* unless one record alone has more */

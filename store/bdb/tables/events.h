@@ -1,8 +1,8 @@
 /*
  * events - every event, by stream and number.
  *
- *   key     stream id v | number v, see event.h
- *   value   the record of event.h
+ *   key     stream id v | number v, see store/events/event_record.h
+ *   value   the record of store/events/event_record.h
  *
  * A stream's events lie together, so a page of a feed is one bulk read.
  *

@@ -4,7 +4,7 @@
 
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 
 #define FLAG_DELETED 1
 

@@ -3,11 +3,11 @@
 #include "lib/json/json.h"
 #include "lib/json/string.h"
 #include "store/bdb/tables/events.h"
+#include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/groups/feed.h"
 #include "store/groups/parked/link.h"
 #include "store/groups/reposition.h"
-#include "store/read/link.h"
 
 /* Others wait for the writer meanwhile. */
 #define MAX_HINTS   64

@@ -8,7 +8,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/retired.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 #include "store/maintenance/erasure/index_sweep.h"
 
 #define INDEXES_AT_ONCE 100  /* retired in one transaction */

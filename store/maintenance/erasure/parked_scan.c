@@ -7,10 +7,10 @@
 #include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/derived_name.h"
+#include "store/events/link_format.h"
 #include "store/index/settings.h"
 #include "store/maintenance/erasure/parked_scan.h"
 #include "store/process/transaction.h"
-#include "store/read/link.h"
 
 #define MAX_READS 256 /* messages or streams in one snapshot */
 #define MAX_LINKS 4   /* from a message to its event */

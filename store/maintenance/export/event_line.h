@@ -51,7 +51,7 @@
 
 #include "lib/buf.h"
 #include "lib/slice.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 
 struct event_line {
 	struct slice stream;

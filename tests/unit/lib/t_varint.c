@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "lib/varint.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 
 #define PAIRS 100000
 

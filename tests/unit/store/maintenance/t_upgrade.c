@@ -16,7 +16,7 @@
 #include "store/bdb/tables/backfill.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/tbl.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 #include "store/maintenance/scavenge.h"
 #include "store/maintenance/upgrade.h"
 #include "tests/unit/fixtures/child.h"

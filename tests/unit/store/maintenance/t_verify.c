@@ -12,7 +12,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 #include "tests/unit/fixtures/store.h"
 
 /*

@@ -1,7 +1,7 @@
 #include "config.h"
 
+#include "store/events/link_format.h"
 #include "store/events/name.h"
-#include "store/read/link.h"
 
 /*
  * Read a number that has digits only and is at most the greatest event number.

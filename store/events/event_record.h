@@ -1,5 +1,5 @@
 /*
- * event - an event as it is read, and as it is written.
+ * event_record - an event as it is read, and as it is written.
  *
  * A stored record is
  *
@@ -10,8 +10,8 @@
  * serves a request encodes its events; the writer only fills in position and
  * time, which therefore stand first, and always take as many bytes.
  */
-#ifndef STORE_EVENTS_EVENT_H
-#define STORE_EVENTS_EVENT_H
+#ifndef STORE_EVENTS_EVENT_RECORD_H
+#define STORE_EVENTS_EVENT_RECORD_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 
 static const struct event sample = {.id = {{1, 2, 3}},
     .flags = EVENT_DATA_IS_JSON,

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "cluster-agent/membership/reconfiguration.h"
+#include "cluster-agent/membership/auto_reconfiguration.h"
 #include "lib/array_size.h"
 #include "tests/unit/fixtures/cluster_view.h"
 

@@ -9,8 +9,8 @@
 #include <cmocka.h>
 
 #include "lib/array_size.h"
+#include "store/events/link_format.h"
 #include "store/events/name.h"
-#include "store/read/link.h"
 
 static bool
 parse(const char *data, int64_t *number, struct slice *stream)

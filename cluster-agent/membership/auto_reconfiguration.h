@@ -1,5 +1,6 @@
 /*
- * reconfiguration - the changes of members that the leader makes by itself.
+ * auto_reconfiguration - the changes of members that the leader makes by
+ * itself.
  *
  * It admits a waiting node that rill.json expects, or that has a member's
  * address; removes the member whose address another one has taken; gives a vote
@@ -10,8 +11,8 @@
  * There a waiting node also replaces a member that is gone, at any address: it
  * is added, and that member is removed when the new one has caught up.
  */
-#ifndef CLUSTER_AGENT_MEMBERSHIP_RECONFIGURATION_H
-#define CLUSTER_AGENT_MEMBERSHIP_RECONFIGURATION_H
+#ifndef CLUSTER_AGENT_MEMBERSHIP_AUTO_RECONFIGURATION_H
+#define CLUSTER_AGENT_MEMBERSHIP_AUTO_RECONFIGURATION_H
 
 #include <stdbool.h>
 

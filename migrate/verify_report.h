@@ -1,8 +1,8 @@
 /*
- * verify_events - what became of the events of each stream of another server.
+ * verify_report - what became of the events of each stream of another server.
  */
-#ifndef MIGRATE_VERIFY_EVENTS_H
-#define MIGRATE_VERIFY_EVENTS_H
+#ifndef MIGRATE_VERIFY_REPORT_H
+#define MIGRATE_VERIFY_REPORT_H
 
 #include <stdbool.h>
 #include <stdint.h>

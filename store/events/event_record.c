@@ -5,7 +5,7 @@
 
 #include "lib/be.h"
 #include "lib/json/json.h"
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 
 #define AT_POSITION 0
 #define AT_CREATED  6

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "cluster-agent/cluster_node.h"
+#include "cluster-agent/membership/auto_reconfiguration.h"
 #include "cluster-agent/membership/bootstrap.h"
-#include "cluster-agent/membership/reconfiguration.h"
 #include "cluster-agent/raft/consensus.h"
 #include "lib/config/cluster.h"
 #include "lib/log.h"

@@ -10,7 +10,7 @@
 #include "lib/log.h"
 #include "migrate/kurrentdb/event_page.h"
 #include "migrate/selection.h"
-#include "migrate/verify_events.h"
+#include "migrate/verify_report.h"
 #include "store/bdb/tables/streams.h"
 #include "store/process/transaction.h"
 

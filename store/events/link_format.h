@@ -1,16 +1,16 @@
 /*
- * link - an event that stands for an event of another stream.
+ * link_format - an event that stands for an event of another stream.
  *
  * A link event has the type $> and the data number@stream; the stream's name is
  * all that follows the first @.
  */
-#ifndef STORE_READ_LINK_H
-#define STORE_READ_LINK_H
+#ifndef STORE_EVENTS_LINK_FORMAT_H
+#define STORE_EVENTS_LINK_FORMAT_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/events/event.h"
+#include "store/events/event_record.h"
 
 #define LINK_TYPE "$>"
 
