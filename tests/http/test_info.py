@@ -12,6 +12,7 @@ def settings_of_the_manual():
     """The keys of rill.json(5), but for those inside of "cluster"."""
     text = (SOURCE / "lib/config/rill.json.5").read_text()
     names = re.findall(r"^\.It Cm (\w+)$", text, re.M)
+    names.remove("profile")  # it only stands for others
     return names[:names.index("cluster") + 1]
 
 

@@ -13,7 +13,7 @@ def test_a_node_with_the_profile_behaves_as_kurrentdb(launch: Callable, tmp_path
     assert call(node, "GET", "/info").json()["state"] == "leader"
     options = call(node, "GET", "/info/options", who=basic("ops", "changeit")).json()
     values = {option["name"]: option["value"] for option in options}
-    assert (values["profile"], values["strict_url"]) == ("kurrentdb", "true")
+    assert (values["permissions"], values["strict_url"]) == ("kurrentdb", "true")
 
 
 def test_a_setting_wins_over_the_profile(launch: Callable, tmp_path: Path) -> None:

@@ -243,8 +243,6 @@ static const struct option {
 	"Users and addresses that may report a client's address."),
     OPTION(trusted_gateways, NAMES, "access",
 	"Users and addresses that may also sign clients in."),
-    {"profile", "access", "Whose defaults the other settings have.", WORD,
-	offsetof(struct conf, profile), rule_sets},
     {"sign_in", "access", "Whether callers must sign in.", WORD,
 	offsetof(struct conf, sign_in), sign_ins},
     {"anonymous_access", "access",
