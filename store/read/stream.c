@@ -11,7 +11,6 @@
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
-#include "store/events/link_format.h"
 #include "store/read/read_ahead.h"
 #include "store/read/stream.h"
 #include "store/read/stream_names.h"
@@ -159,9 +158,8 @@ explain(struct txn *tx, uint64_t stream_id, int64_t number, int64_t end)
 	return e;
 }
 
-/* Read one event into the page's memory, if the stream shows it. */
-static enum err
-read_shown(
+enum err
+stream_read_shown(
     struct txn *tx, const struct stream *s, struct page *pg, struct event *ev)
 {
 	enum err e;
@@ -183,7 +181,7 @@ stream_event(
 	struct entry *entry;
 	enum err e;
 
-	if ((e = read_shown(tx, s, pg, &ev)) != ERR_OK)
+	if ((e = stream_read_shown(tx, s, pg, &ev)) != ERR_OK)
 		return e;
 	if ((e = page_add(pg, &entry)) != ERR_OK)
 		return e;
@@ -261,67 +259,6 @@ stream_page(struct txn *tx, const struct stream *s,
 			hidden++;
 	}
 	page_drop_last(pg, hidden);
-	return ERR_OK;
-}
-
-/*
- * Read the event that a link points to; entry->link says whether it was found.
- */
-static enum err
-resolve_target(struct txn *tx, struct page *pg, struct entry *entry,
-    const struct stream *target)
-{
-	enum err e;
-
-	entry->target.number = entry->target_number;
-	e = read_shown(tx, target, pg, &entry->target);
-	if (e == ERR_OK) {
-		entry->link = LINK_RESOLVED;
-		entry->via_stream = entry->stream;
-		entry->via = entry->event;
-	}
-	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
-static enum err
-resolve_entry(
-    struct txn *tx, struct page *pg, struct entry *entry, struct stream *target)
-{
-	enum err e;
-
-	entry->link = LINK_BROKEN;
-	e = stream_lookup(tx, entry->target_stream, target);
-	if (e == ERR_OK)
-		return resolve_target(tx, pg, entry, target);
-	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
-}
-
-enum err
-stream_resolve(
-    struct txn *tx, struct page *pg, stream_may_read_f *may_read, void *arg)
-{
-	struct stream target;
-	struct entry *entry;
-	size_t i;
-	enum err e;
-
-	for (i = 0; i < page_count(pg); i++) {
-		entry = page_entry(pg, i);
-		if (entry->link != LINK_NONE)
-			continue; /* of an index: it is resolved */
-		if (!link_parse(&entry->event, &entry->target_number,
-			&entry->target_stream))
-			continue;
-		e = resolve_entry(tx, pg, entry, &target);
-		if (e == ERR_OK && may_read != NULL)
-			e = may_read(tx, arg, &target);
-		if (e == ERR_DENIED) {
-			entry->link = LINK_BROKEN;
-			entry->target = (struct event){0};
-		} else if (e != ERR_OK) {
-			return e;
-		}
-	}
 	return ERR_OK;
 }
 

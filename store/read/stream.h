@@ -84,6 +84,13 @@ enum err stream_find_id(
 bool stream_shows(const struct stream *, const struct event *);
 
 /*
+ * Read the event whose number is set, into the page's memory but not as one of
+ * its entries.  ERR_NO_EVENT: it is hidden, or not there.
+ */
+enum err stream_read_shown(
+    struct txn *, const struct stream *, struct page *, struct event *);
+
+/*
  * Follow the link events of a page, filling in their targets.  may_read,
  * unless NULL, is asked about each target's stream: with ERR_DENIED the link
  * looks like one whose target is not there, other failures are returned.
