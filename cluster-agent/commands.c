@@ -11,7 +11,7 @@
 #include "cluster-agent/jobs/group_history.h"
 #include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/jobs/scavenger.h"
-#include "cluster-agent/recovery/supervisor.h"
+#include "cluster-agent/supervisor.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/log.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <sysexits.h>
 
-#include "cluster-agent/recovery/supervisor.h"
+#include "cluster-agent/supervisor.h"
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/log.h"

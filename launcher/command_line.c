@@ -9,7 +9,7 @@
 #include "launcher/health.h"
 #include "launcher/network.h"
 #include "launcher/plan.h"
-#include "launcher/settings/overrides.h"
+#include "launcher/settings/env_overrides.h"
 #include "lib/encoding.h"
 
 #define DIGITS "0123456789"

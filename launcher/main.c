@@ -17,8 +17,8 @@
 #include "launcher/network.h"
 #include "launcher/plan.h"
 #include "launcher/run_lock.h"
+#include "launcher/settings/env_overrides.h"
 #include "launcher/settings/kurrentdb.h"
-#include "launcher/settings/overrides.h"
 #include "launcher/supervisor.h"
 #include "lib/config/text.h"
 

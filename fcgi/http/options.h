@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "fcgi/service/read.h"
+#include "fcgi/service/consistent_read.h"
 
 #define OPTIONS_MAX_POLL_S 300 /* a longer ES-LongPoll means this */
 

@@ -4,9 +4,9 @@
 
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/consistent_read.h"
 #include "fcgi/service/groups.h"
 #include "fcgi/service/operations.h"
-#include "fcgi/service/read.h"
 #include "lib/json/json.h"
 #include "store/groups/status.h"
 #include "store/process/role.h"

@@ -16,7 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "fcgi/service/read.h"
+#include "fcgi/service/consistent_read.h"
 
 struct entry;
 struct filter;

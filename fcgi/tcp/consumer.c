@@ -6,8 +6,8 @@
 
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/consistent_read.h"
 #include "fcgi/service/consumer.h"
-#include "fcgi/service/read.h"
 #include "fcgi/tcp/commands.h"
 #include "fcgi/tcp/errors.h"
 #include "fcgi/tcp/messages.h"

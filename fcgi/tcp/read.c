@@ -6,7 +6,7 @@
 
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "fcgi/service/read.h"
+#include "fcgi/service/consistent_read.h"
 #include "fcgi/tcp/errors.h"
 #include "fcgi/tcp/messages.h"
 #include "fcgi/tcp/read.h"

@@ -5,8 +5,8 @@
 
 #include "launcher/arena.h"
 #include "launcher/console.h"
+#include "launcher/settings/env_overrides.h"
 #include "launcher/settings/json_file.h"
-#include "launcher/settings/overrides.h"
 #include "lib/encoding.h"
 #include "lib/json/line_column.h"
 #include "lib/json/string.h"

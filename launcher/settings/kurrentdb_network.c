@@ -7,8 +7,8 @@
 #include "launcher/console.h"
 #include "launcher/network.h"
 #include "launcher/plan.h"
+#include "launcher/settings/env_overrides.h"
 #include "launcher/settings/kurrentdb_network.h"
-#include "launcher/settings/overrides.h"
 #include "lib/config/cluster.h"
 #include "lib/config/text.h"
 

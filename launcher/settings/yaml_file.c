@@ -6,7 +6,7 @@
 
 #include "launcher/arena.h"
 #include "launcher/console.h"
-#include "launcher/settings/overrides.h"
+#include "launcher/settings/env_overrides.h"
 #include "launcher/settings/yaml_file.h"
 #include "lib/encoding.h"
 

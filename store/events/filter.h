@@ -38,7 +38,7 @@ struct filter {
 	int64_t since;     /* ticks: nothing from before; 0: all */
 	bool with_system;  /* it is an expression: see filter_expression.h */
 	bool keeps_links;  /* of an index: see struct source */
-	bool shows_hidden; /* see store/read/hidden_events.h */
+	bool shows_hidden; /* see store/read/show_hidden.h */
 	uint64_t hidden_since; /* a position */
 
 	/* What store/read/content_filter.h checks. */

@@ -247,7 +247,8 @@ end_process(struct store *st)
  * Let nobody work on the environment any more; returns when all have come out.
  * A thread that hangs on a lock of a process that died cannot be saved, and the
  * agent would end this process soon.  In a cluster such locks are common, since
- * the agent applies entries, so it waits for the last word: see custodian.c.
+ * the agent applies entries, so it waits for the last word: see
+ * cluster-agent/recovery_custodian.c.
  */
 static void
 shut_gate(struct store *st)

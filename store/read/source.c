@@ -10,7 +10,7 @@
 #include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/read/content_filter.h"
-#include "store/read/hidden_events.h"
+#include "store/read/show_hidden.h"
 #include "store/read/source.h"
 #include "store/read/source_kind.h"
 

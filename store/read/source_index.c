@@ -17,7 +17,7 @@
 #include "store/index/entry.h"
 #include "store/index/merge.h"
 #include "store/index/settings.h"
-#include "store/read/hidden_events.h"
+#include "store/read/show_hidden.h"
 #include "store/read/source_kind.h"
 #include "store/read/stream_names.h"
 #include "store/read/view.h"

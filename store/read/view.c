@@ -4,7 +4,7 @@
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/read/content_filter.h"
-#include "store/read/hidden_events.h"
+#include "store/read/show_hidden.h"
 #include "store/read/source.h"
 #include "store/read/stream_names.h"
 #include "store/read/view.h"

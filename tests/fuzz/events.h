@@ -6,12 +6,13 @@
 #ifndef TESTS_FUZZ_EVENTS_H
 #define TESTS_FUZZ_EVENTS_H
 
-#include "fcgi/http/formats/body.h"
+#include "fcgi/http/formats/append_body.h"
 
 /* The limit that the targets give to the readers. */
 #define EVENTS_MAX_BYTES 4096
 
-/* Asserts that what was read, or refused with e, is as body.h says. */
+/* Asserts that what was read, or refused with e, is as
+ * fcgi/http/formats/append_body.h says. */
 void events_check(const struct new_events *, enum err e);
 
 #endif

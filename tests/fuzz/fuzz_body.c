@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdint.h>
 
+#include "fcgi/http/formats/append_body.h"
 #include "fcgi/http/formats/append_list.h"
-#include "fcgi/http/formats/body.h"
 #include "fcgi/server/request.h"
 #include "lib/encoding.h"
 #include "lib/json/json.h"

@@ -4,8 +4,8 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/consistent_read.h"
 #include "fcgi/service/master.h"
-#include "fcgi/service/read.h"
 #include "lib/config/conf.h"
 
 extern const struct grpc_method grpc_batch_append_methods[],

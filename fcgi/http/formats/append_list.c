@@ -1,7 +1,7 @@
 #include "config.h"
 
 #include "fcgi/http/formats/append_list.h"
-#include "fcgi/http/formats/body.h"
+#include "fcgi/http/formats/append_body.h"
 #include "fcgi/server/header.h"
 #include "lib/alloc.h"
 #include "lib/json/json.h"

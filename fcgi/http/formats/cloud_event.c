@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "fcgi/http/formats/body.h"
+#include "fcgi/http/formats/append_body.h"
 #include "fcgi/http/formats/cloud_event.h"
 #include "fcgi/http/formats/json_out.h"
 #include "fcgi/server/header.h"

@@ -9,7 +9,7 @@
 #include "fcgi/http/options.h"
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/request.h"
-#include "fcgi/service/read.h"
+#include "fcgi/service/consistent_read.h"
 #include "store/access/access.h"
 #include "store/events/name.h"
 #include "store/events/page.h"

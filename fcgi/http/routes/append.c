@@ -4,7 +4,7 @@
 
 #include "fcgi/http/routes/append.h"
 #include "fcgi/http/errors.h"
-#include "fcgi/http/formats/body.h"
+#include "fcgi/http/formats/append_body.h"
 #include "fcgi/http/formats/cloud_event.h"
 #include "fcgi/http/formats/cloud_event_ids.h"
 #include "fcgi/http/formats/cloud_headers.h"

@@ -3,7 +3,7 @@
  */
 #include "config.h"
 
-#include "fcgi/http/formats/json_body.h"
+#include "fcgi/http/formats/json_body_syntax.h"
 #include "fcgi/http/media.h"
 #include "fcgi/http/response.h"
 #include "fcgi/http/routes/routes.h"

@@ -7,14 +7,14 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "fcgi/http/formats/json_body.h"
+#include "fcgi/http/formats/json_body_syntax.h"
 #include "fcgi/http/formats/json_out.h"
 #include "fcgi/http/media.h"
 #include "fcgi/http/response.h"
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "fcgi/service/read.h"
+#include "fcgi/service/consistent_read.h"
 #include "lib/alloc.h"
 #include "lib/identity.h"
 #include "lib/log.h"

@@ -13,7 +13,7 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "fcgi/service/read.h"
+#include "fcgi/service/consistent_read.h"
 #include "fcgi/service/subscriber.h"
 #include "lib/config/conf.h"
 #include "lib/log.h"

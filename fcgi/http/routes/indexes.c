@@ -11,7 +11,7 @@
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/uri.h"
-#include "fcgi/service/read.h"
+#include "fcgi/service/consistent_read.h"
 #include "lib/clock.h"
 #include "store/events/page.h"
 #include "store/index/catalog.h"

@@ -10,7 +10,7 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/uri.h"
-#include "fcgi/service/read.h"
+#include "fcgi/service/consistent_read.h"
 #include "lib/clock.h"
 #include "store/events/name.h"
 #include "store/events/page.h"

@@ -6,7 +6,7 @@
 #ifndef FCGI_HTTP_FORMATS_XML_IN_H
 #define FCGI_HTTP_FORMATS_XML_IN_H
 
-#include "fcgi/http/formats/body.h"
+#include "fcgi/http/formats/append_body.h"
 #include "lib/err.h"
 #include "lib/slice.h"
 

@@ -9,7 +9,7 @@
 
 #include "launcher/arena.h"
 #include "launcher/console.h"
-#include "launcher/settings/overrides.h"
+#include "launcher/settings/env_overrides.h"
 #include "lib/json/json.h"
 
 /* Variables that Kubernetes and Docker links make of a service's name. */

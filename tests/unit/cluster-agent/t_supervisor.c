@@ -8,8 +8,8 @@
 #include <sysexits.h>
 #include <time.h>
 
-#include "cluster-agent/recovery/custodian.h"
-#include "cluster-agent/recovery/supervisor.h"
+#include "cluster-agent/recovery_custodian.h"
+#include "cluster-agent/supervisor.h"
 #include "lib/config/conf.h"
 #include "tests/unit/fixtures/store.h"
 

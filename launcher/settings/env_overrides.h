@@ -1,8 +1,8 @@
 /*
- * overrides - those of KurrentDB's settings that this node was given.
+ * env_overrides - those of KurrentDB's settings that this node was given.
  */
-#ifndef LAUNCHER_SETTINGS_OVERRIDES_H
-#define LAUNCHER_SETTINGS_OVERRIDES_H
+#ifndef LAUNCHER_SETTINGS_ENV_OVERRIDES_H
+#define LAUNCHER_SETTINGS_ENV_OVERRIDES_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /*
- * custodian - the agent's work: recover the environment, let the workers in,
- * watch over them, and begin anew when one dies.
+ * recovery_custodian - the agent's work: recover the environment, let the
+ * workers in, watch over them, and begin anew when one dies.
  *
  * Runs in a process of its own below the supervisor, so that beginning anew
  * means a fresh process.  When a process has died inside, this one unlocks

@@ -13,8 +13,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cluster-agent/recovery/custodian.h"
-#include "cluster-agent/recovery/supervisor.h"
+#include "cluster-agent/recovery_custodian.h"
+#include "cluster-agent/supervisor.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/log.h"

@@ -6,8 +6,8 @@
  * and it holds agent.lock for its life, so there is one agent for a data
  * folder.
  */
-#ifndef CLUSTER_AGENT_RECOVERY_SUPERVISOR_H
-#define CLUSTER_AGENT_RECOVERY_SUPERVISOR_H
+#ifndef CLUSTER_AGENT_SUPERVISOR_H
+#define CLUSTER_AGENT_SUPERVISOR_H
 
 struct conf;
 

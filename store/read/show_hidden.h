@@ -1,13 +1,13 @@
 /*
- * hidden_events - reading the events that a stream has hidden since some
+ * show_hidden - reading the events that a stream has hidden since some
  * position.
  *
  * A migrated projection handles the events after its checkpoint again.  It must
  * get those that it saw on its old server, and not those that were hidden
  * before it started there.
  */
-#ifndef STORE_READ_HIDDEN_EVENTS_H
-#define STORE_READ_HIDDEN_EVENTS_H
+#ifndef STORE_READ_SHOW_HIDDEN_H
+#define STORE_READ_SHOW_HIDDEN_H
 
 #include "lib/err.h"
 

@@ -1,6 +1,6 @@
 #include "config.h"
 
-#include "fcgi/http/formats/json_body.h"
+#include "fcgi/http/formats/json_body_syntax.h"
 #include "fcgi/server/request.h"
 #include "lib/json/line_column.h"
 #include "lib/json/syntax_error.h"

@@ -1,8 +1,9 @@
 /*
- * json_body - syntax errors for handlers that read their body with jansson.
+ * json_body_syntax - syntax errors for handlers that read their body with
+ * jansson.
  */
-#ifndef FCGI_HTTP_FORMATS_JSON_BODY_H
-#define FCGI_HTTP_FORMATS_JSON_BODY_H
+#ifndef FCGI_HTTP_FORMATS_JSON_BODY_SYNTAX_H
+#define FCGI_HTTP_FORMATS_JSON_BODY_SYNTAX_H
 
 #include <stdbool.h>
 

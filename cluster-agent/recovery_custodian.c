@@ -21,7 +21,7 @@
 #include "cluster-agent/master_file.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "cluster-agent/raft/log.h"
-#include "cluster-agent/recovery/custodian.h"
+#include "cluster-agent/recovery_custodian.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"

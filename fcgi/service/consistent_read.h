@@ -1,8 +1,9 @@
 /*
- * read - read transactions that are as recent as the client requires.
+ * consistent_read - read transactions that are as recent as the client
+ * requires.
  */
-#ifndef FCGI_SERVICE_READ_H
-#define FCGI_SERVICE_READ_H
+#ifndef FCGI_SERVICE_CONSISTENT_READ_H
+#define FCGI_SERVICE_CONSISTENT_READ_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/http/formats/body.h"
+#include "fcgi/http/formats/append_body.h"
 #include "lib/alloc.h"
 #include "lib/buf.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "fcgi/http/formats/body.h"
+#include "fcgi/http/formats/append_body.h"
 #include "lib/alloc.h"
 #include "lib/buf.h"
 #include "lib/encoding.h"

@@ -1,11 +1,11 @@
 /*
- * body - the events in a request's body.
+ * append_body - the events in a request's body.
  *
  * It is scanned in place: data and metadata are stored byte for byte as they
  * were sent.  docs/api/appending.md has the formats.
  */
-#ifndef FCGI_HTTP_FORMATS_BODY_H
-#define FCGI_HTTP_FORMATS_BODY_H
+#ifndef FCGI_HTTP_FORMATS_APPEND_BODY_H
+#define FCGI_HTTP_FORMATS_APPEND_BODY_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -7,7 +7,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "cluster-agent/recovery/custodian.h"
+#include "cluster-agent/recovery_custodian.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/cluster.h"

@@ -7,7 +7,7 @@
 #include "store/bdb/tables/streams.h"
 #include "store/events/filter.h"
 #include "store/index/merge.h"
-#include "store/read/hidden_events.h"
+#include "store/read/show_hidden.h"
 #include "store/read/stream.h"
 
 /* ERR_NO_EVENT: it was written at the position or later, or is gone. */
