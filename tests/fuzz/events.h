@@ -11,8 +11,7 @@
 /* The limit that the targets give to the readers. */
 #define EVENTS_MAX_BYTES 4096
 
-/* Asserts that what was read, or refused with e, is as
- * fcgi/http/formats/append_body.h says. */
+/* Asserts that what was read, or refused with e, is as append_body.h says. */
 void events_check(const struct new_events *, enum err e);
 
 #endif

@@ -10,7 +10,7 @@
  *   version 1 | FORWARD_MSG 1 | kind 1 | flags 1 | events 4 | expected 8 |
  *   deletion's id 16 | name length 4 | who length 4 | name | who |
  *   for each event: record length 4, record (see store/events/event_record.h),
- * with its rank in place of the position
+ *   with its rank in place of the position
  *
  *   version 1 | FORWARD_MSG 1 | outcome 1 | flags 1 | known 4 | first 8 |
  *   current 8 | position 8 | last 8
