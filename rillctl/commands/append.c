@@ -17,7 +17,7 @@
 #include "rillctl/client/refusal.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/input.h"
+#include "rillctl/terminal/input_file.h"
 #include "rillctl/terminal/text.h"
 #include "store/events/name.h"
 

@@ -36,7 +36,7 @@
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/event.h"
-#include "rillctl/terminal/input.h"
+#include "rillctl/terminal/input_file.h"
 #include "rillctl/terminal/progress.h"
 #include "rillctl/terminal/text.h"
 

@@ -24,7 +24,7 @@
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/options/settings.h"
-#include "rillctl/terminal/input.h"
+#include "rillctl/terminal/input_file.h"
 #include "rillctl/terminal/text.h"
 
 #define METADATA    "/streams/*/metadata"

@@ -13,7 +13,7 @@
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/options/settings.h"
-#include "rillctl/terminal/input.h"
+#include "rillctl/terminal/input_file.h"
 #include "rillctl/terminal/table.h"
 #include "rillctl/terminal/text.h"
 

@@ -9,7 +9,7 @@
 
 #include "lib/encoding.h"
 #include "lib/json/line_column.h"
-#include "rillctl/terminal/input.h"
+#include "rillctl/terminal/input_file.h"
 #include "rillctl/terminal/text.h"
 
 #define MAX_BYTES ((size_t)64 << 20) /* no node can be set to accept more */
