@@ -25,10 +25,11 @@ begin_socket(
     struct new_socket *s, const char *folder, const char *name, int flags)
 {
 	const size_t size = sizeof(s->address.sun_path);
-	char *path = s->address.sun_path;
+	char *path;
 	int n;
 
 	*s = (struct new_socket){-1, -1, {.sun_family = AF_UNIX}};
+	path = s->address.sun_path;
 	if (folder == NULL)
 		n = snprintf(path, size, "%s", name);
 	else if (folder == unix_socket_abstract)
