@@ -65,9 +65,11 @@ migrate_groups_filter(
 		ev = &page->events[i];
 		if (!parse_stream(ev->line.stream, &g.wanted.key))
 			continue;
-		if ((e = migrate_group_look_up(&g)) != ERR_OK)
-			return ctl_text_fail(
-			    e, "the store cannot be read: %s", err_text(e));
+		if ((e = migrate_group_look_up(&g)) != ERR_OK) {
+			ctl_text_fail(
+			    0, "the store cannot be read: %s", err_text(e));
+			return e;
+		}
 		if (g.is_in_use)
 			event_page_omit(ev);
 		else

@@ -116,10 +116,12 @@ list_entries(struct listed_groups *list)
 		     *entry;
 	size_t i;
 
-	if (list->config != NULL && !json_is_array(entries))
-		return ctl_text_fail(ERR_INVALID,
+	if (list->config != NULL && !json_is_array(entries)) {
+		ctl_text_fail(0,
 		    "the consumer groups cannot be read: the last event "
 		    "of " GROUP_CONFIG_STREAM " has no list of entries");
+		return ERR_INVALID;
+	}
 	json_decref(list->groups);
 	list->groups = json_array();
 	json_array_foreach(entries, i, entry) {
@@ -135,9 +137,10 @@ listed_groups_read(const struct migrate_context *c, struct listed_groups *list)
 	enum err e;
 
 	*list = (struct listed_groups){0};
-	if ((e = read_config(c, &list->config)) != ERR_OK)
-		return ctl_text_fail(
-		    e, "the store cannot be read: %s", err_text(e));
+	if ((e = read_config(c, &list->config)) != ERR_OK) {
+		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
+		return e;
+	}
 	if (c->http == NULL)
 		return list_entries(list);
 	e = remote_groups(c->http, &call, &list->groups, REMOTE_TIMEOUT_MS);
@@ -146,9 +149,10 @@ listed_groups_read(const struct migrate_context *c, struct listed_groups *list)
 	if (e == ERR_OK)
 		return e;
 	ctl_http_complain(&call);
-	return ctl_text_fail(e,
+	ctl_text_fail(0,
 	    "the server did not list its groups.  In a cluster only "
 	    "the leader does, so use the leader's address");
+	return e;
 }
 
 void

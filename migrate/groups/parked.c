@@ -66,7 +66,9 @@ write_links(struct parked *p)
 		import_batch_preserve(p->batch, &(struct import_move){0});
 	e = import_write(p->context->store, p->batch, &unused, why);
 	import_batch_free(&p->batch);
-	return e == ERR_OK ? e : (enum err)ctl_text_fail(e, "%s", why);
+	if (e != ERR_OK)
+		ctl_text_fail(0, "%s", why);
+	return e;
 }
 
 /* It keeps its number, to which the stream's $tb refers. */
