@@ -178,6 +178,7 @@ def test_workers_survive_a_while_without_an_agent(parts):
 
 def test_a_second_agent_is_refused(parts):
     parts.start()
+    await_appends(parts)  # /ping answers before the agent has taken its lock
     second = subprocess.run(
         [BUILD / "cluster-agent/rill-agent", "--config", parts.config],
         stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
