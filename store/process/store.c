@@ -263,15 +263,14 @@ shut_gate(struct store *st)
 }
 
 /*
- * The environment is broken, and only this process knows it: tell the agent,
- * and give it time to begin anew.
+ * Ends early when the agent dismisses us or dies: the next agent kills a
+ * process that is slow to detach.
  */
 static void
-await_recovery(struct store *st)
+sleep_while_vouched(struct store *st, int64_t ms)
 {
-	int64_t deadline = clock_mono_ms() + RECOVERY_MS;
+	int64_t deadline = clock_mono_ms() + ms;
 
-	custody_report(st->custody, false);
 	while (custody_vouched(st->custody) && clock_mono_ms() < deadline)
 		clock_sleep_ms(LOOK_AGAIN_MS);
 }
@@ -296,7 +295,7 @@ lacks_regions(struct store *st)
 
 	if (!regions_are_out_of_reach(dir))
 		return false;
-	clock_sleep_ms(RETRY_FAILED_MS);
+	sleep_while_vouched(st, RETRY_FAILED_MS);
 	if (!custody_vouched(st->custody) || !regions_are_out_of_reach(dir))
 		return false;
 	log_warn("store", "cannot access the agent's shared memory; asking the "
@@ -323,8 +322,10 @@ go_inside(struct store *st)
 	}
 	atomic_store(&st->inside, true);
 	if ((e = env_open(&st->env, &o)) != ERR_OK) {
-		if (lacks_regions(st))
-			await_recovery(st);
+		if (lacks_regions(st)) {
+			custody_report(st->custody, false);
+			sleep_while_vouched(st, RECOVERY_MS);
+		}
 		leave_custody(st);
 		return e;
 	}
