@@ -17,6 +17,7 @@ struct cluster_node {
 	struct peers *peers;
 	/* NULL until the node is a member and has the cluster's store. */
 	struct consensus *_Atomic consensus;
+	_Atomic uint64_t id, cluster_id; /* as announced; 0: no member */
 	_Atomic int32_t priority;
 	/* The last entry in the latest copy, and how long to keep the rest. */
 	_Atomic uint64_t copied_index;

@@ -184,6 +184,8 @@ refresh_view(struct coordinator *c)
 		e = txn_run_once(j->env, TXN_READ, cluster_row_read, &j->row);
 	if (e != ERR_OK)
 		return e;
+	c->node->id = j->state.id;
+	c->node->cluster_id = c->node->consensus == NULL ? 0 : j->state.cluster;
 	announce_status(c->node, j, &c->view, disk_space_is_low(j->env));
 	cluster_view_fini(&c->view);
 	peers_view(c->node->peers, &c->view);

@@ -217,8 +217,9 @@ begin_at_origin(struct join *j, Pb__Cluster *cluster)
 	enum err e;
 
 	cluster->members_index = 1;
-	if ((e = write_cluster(
-		 j, cluster, (struct log_point){1, origin.term})) != ERR_OK ||
+	if ((e = write_cluster(j, cluster,
+		 (struct log_point){1, origin.term, origin.digest})) !=
+		ERR_OK ||
 	    (e = raft_log_create(&j->log, j->folder, 1)) != ERR_OK ||
 	    (e = raft_log_append(j->log, &origin)) != ERR_OK)
 		return e;

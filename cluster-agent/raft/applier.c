@@ -78,7 +78,7 @@ apply_entry(struct applier *a, struct txn *tx, uint64_t index)
 	if (is_part && !(flags & CONSENSUS_LAST_PART))
 		return buf_error(&a->rows);
 	a->whole = a->rows.n;
-	a->applied = (struct log_point){index, entry.term};
+	a->applied = (struct log_point){index, entry.term, entry.digest};
 	return entry.type == RAFT_CHANGE
 		   ? apply_members(tx, entry.data, a->applied)
 		   : buf_error(&a->rows);

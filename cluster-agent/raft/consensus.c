@@ -7,7 +7,7 @@
 #include <sys/param.h>
 
 #include "cluster-agent/membership/peers.h"
-#include "cluster-agent/raft/consensus.h"
+#include "cluster-agent/raft/core.h"
 #include "cluster-agent/raft/lease.h"
 #include "cluster-agent/raft/members.h"
 #include "cluster-agent/raft/term_and_vote.h"
@@ -19,7 +19,6 @@
 #include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "lib/mutex.h"
-#include "store/process/ipc/agent_link.h"
 #include "store/process/role.h"
 
 #define SENDS_PER_HEARTBEAT 4
@@ -29,13 +28,6 @@
 #define STAGGER_STEPS       8 /* in a timeout: the followers of nine voters */
 #define FULL_DISK_TIMEOUTS  4 /* by which it campaigns later */
 
-/* The leader's applier leaves an entry to its writer for so long. */
-#define WRITER_MS 2
-/* Within so long after a write it polls that often, and need not be woken. */
-#define BUSY_MS 50
-
-#define MAX_UNCOMMITTED      16    /* parts of one write set */
-#define ALL_ACKS_MS          1000  /* for the last node, with "acks": "all" */
 #define FULL_DISK_MS         1000  /* to hear whether the others are full too */
 #define HUNG_DISK_MS         2000  /* for one flush */
 #define STUCK_MS             10000 /* for one entry to be applied */
@@ -50,76 +42,10 @@
 #define VOTE_VERSION   2
 #define RESULT_VERSION 2
 
-/* What the leader knows about another member. */
-struct follower {
-	uint64_t id;
-	struct promise promise;
-	uint64_t sent;        /* the last entry that is on its way there */
-	int64_t forgetful_ms; /* since when it denies entries it confirmed */
-};
-
-/* All zero at the start of each term, and when the node stops leading. */
-struct leadership {
-	uint64_t first_index; /* of its own term */
-	int64_t since_ms;
-	struct follower followers[CLUSTER_MAX_MEMBERS];
-	uint64_t sent_commit;
-	bool is_proposing;   /* a writer waits for its entry */
-	bool is_splitting;   /* nothing may come between its parts */
-	int64_t proposed_ms; /* when the last one stopped waiting */
-	int64_t resigned_ms; /* 0: it has not */
-	bool has_transferred;
-	uint64_t watched; /* an index that is not applied since watched_ms */
-	int64_t watched_ms;
-	int64_t had_space_ms; /* on its disk, for the last time */
-};
-
-/* All zero at the start of each term. */
-struct following {
-	uint64_t term, leader;
-	int64_t heard_ms;
-	struct promise promise;
-	uint64_t target; /* the leader's commit index at target_ms */
-	int64_t target_ms, caught_up_ms;
-	bool needs_copy, has_diverged;
-};
-
-/*
- * One mutex guards everything.  The exported functions and the threads take it,
- * and the others need it.  Times are in clock_boot_ms().
- */
-struct consensus {
-	const struct conf *conf;
-	struct peers *peers;
-	struct role *role;
-	struct term_and_vote *state;
-	struct raft_log *log;
-	atomic_bool has_failed, wants_to_resign, is_leader;
-
-	struct mutex mutex;
-	pthread_cond_t tick, unflushed, committed, applicable;
-	bool is_halted;
-	struct raft raft;
-	struct log_point snapshot; /* libraft's: all up to here is applied */
-	uint64_t commit;           /* unlike libraft's, it never goes back */
-	uint64_t applied, pinned;
-	bool is_hurried, applier_sleeps;
-	int64_t flush_began_ms; /* 0: no flush is under way */
-	struct election_timeout timeout;
-	int64_t promised_ms; /* it does not vote before then */
-	int64_t backoff_ms;  /* nor campaign before then */
-	struct consensus_advice advice;
-	struct leadership leading;
-	struct following following;
-	enum role_kind last_role;
-	uint64_t last_master, last_term;
-};
-
 /* The node's state. */
 
-/* Halt because of an error that was logged. */
-static void
-fail_node(struct consensus *c)
+void
+core_fail(struct consensus *c)
 {
 	c->is_halted = true;
 	atomic_store(&c->has_failed, true);
@@ -133,28 +59,36 @@ term_of(const struct consensus *c, uint64_t index)
 					  : raft_log_head(c->log, index).term;
 }
 
-/* The last entry that is committed, and in this node's log on disk. */
-static uint64_t
-last_applicable(const struct consensus *c)
+struct log_point
+core_point(const struct consensus *c, uint64_t index)
+{
+	const struct log_entry head = raft_log_head(c->log, index);
+
+	if (index == c->snapshot.index)
+		return c->snapshot;
+	return (struct log_point){index, head.term, head.digest};
+}
+
+uint64_t
+core_last_applicable(const struct consensus *c)
 {
 	const uint64_t flushed = raft_log_flushed(c->log);
 
 	return MIN(c->commit, flushed);
 }
 
-static bool
-is_leading(const struct consensus *c)
+bool
+core_leads(const struct consensus *c)
 {
 	return !c->is_halted && atomic_load(&c->is_leader);
 }
 
-/* It leads, and has applied all earlier terms. */
-static bool
-may_propose(const struct consensus *c)
+bool
+core_may_propose(const struct consensus *c)
 {
 	const struct leadership *l = &c->leading;
 
-	return is_leading(c) && l->resigned_ms == 0 && l->first_index != 0 &&
+	return core_leads(c) && l->resigned_ms == 0 && l->first_index != 0 &&
 	       c->applied >= l->first_index;
 }
 
@@ -183,8 +117,8 @@ count_voting(const struct consensus *c)
 	return n;
 }
 
-static uint64_t
-match_of(const struct consensus *c, uint64_t id)
+uint64_t
+core_match(const struct consensus *c, uint64_t id)
 {
 	raft_index index = 0;
 
@@ -192,14 +126,14 @@ match_of(const struct consensus *c, uint64_t id)
 	return index;
 }
 
-static bool
-is_other_voter(const struct consensus *c, const struct raft_server *s)
+bool
+core_is_other_voter(const struct consensus *c, const struct raft_server *s)
 {
 	return s != NULL && s->role == RAFT_VOTER && s->id != c->state->id;
 }
 
-static const struct raft_server *
-find_server(const struct consensus *c, uint64_t id)
+const struct raft_server *
+core_find_server(const struct consensus *c, uint64_t id)
 {
 	const struct raft_configuration *all = &c->raft.configuration;
 	unsigned int i;
@@ -219,9 +153,9 @@ find_follower(struct consensus *c, uint64_t id)
 	for (f = all; f < all + CLUSTER_MAX_MEMBERS; f++)
 		if (f->id == id)
 			return f;
-	if (find_server(c, id) == NULL)
+	if (core_find_server(c, id) == NULL)
 		return NULL;
-	for (f = all; find_server(c, f->id) != NULL; f++)
+	for (f = all; core_find_server(c, f->id) != NULL; f++)
 		assert(f + 1 < all + CLUSTER_MAX_MEMBERS);
 	*f = (struct follower){.id = id};
 	return f;
@@ -237,7 +171,7 @@ majority_time(struct consensus *c, bool of_ends)
 	size_t i, n = 0;
 
 	for (i = 0; i < all->n; i++) {
-		if (!is_other_voter(c, &all->servers[i]))
+		if (!core_is_other_voter(c, &all->servers[i]))
 			continue;
 		p = find_follower(c, all->servers[i].id)->promise;
 		times[n++] = of_ends ? lease_promise_end(p) : p.sent_ms;
@@ -245,8 +179,14 @@ majority_time(struct consensus *c, bool of_ends)
 	return lease_majority(times, n);
 }
 
-static int64_t
-lease_end(struct consensus *c)
+int64_t
+core_confirmed_ms(struct consensus *c)
+{
+	return majority_time(c, false);
+}
+
+int64_t
+core_lease_end(struct consensus *c)
 {
 	return majority_time(c, true);
 }
@@ -278,7 +218,7 @@ set_role(struct consensus *c, enum role_kind kind, uint64_t master)
 static uint64_t
 known_leader(const struct consensus *c, int64_t now)
 {
-	if (is_leading(c))
+	if (core_leads(c))
 		return c->state->id;
 	if (c->is_halted || now - c->following.heard_ms > 2 * c->timeout.ms)
 		return 0;
@@ -290,8 +230,8 @@ is_caught_up(struct consensus *c, int64_t now)
 {
 	struct following *f = &c->following;
 
-	if (is_leading(c))
-		return may_propose(c);
+	if (core_leads(c))
+		return core_may_propose(c);
 	if (f->target_ms != 0 && c->applied >= f->target) {
 		f->caught_up_ms = f->target_ms;
 		f->target_ms = 0;
@@ -300,16 +240,16 @@ is_caught_up(struct consensus *c, int64_t now)
 	       f->caught_up_ms != 0 && now - f->caught_up_ms < BEHIND_MS;
 }
 
-static void
-publish_role(struct consensus *c)
+void
+core_publish_role(struct consensus *c)
 {
 	const int64_t now = clock_boot_ms();
 
 	if (!is_caught_up(c, now) || !c->advice.serves) {
 		set_role(c, ROLE_NONE, 0);
-	} else if (is_leading(c)) {
+	} else if (core_leads(c)) {
 		set_role(c, ROLE_MASTER, c->state->id);
-		role_set_lease(c->role, lease_end(c));
+		role_set_lease(c->role, core_lease_end(c));
 	} else {
 		set_role(c, ROLE_REPLICA, c->following.leader);
 	}
@@ -386,7 +326,7 @@ send_batch(struct consensus *c, uint64_t to, uint64_t after, uint64_t last)
 			break;
 		if (raft_log_read(c->log, after + n + 1, &entry, &data[n]) !=
 		    ERR_OK)
-			fail_node(c);
+			core_fail(c);
 		pb__raft_entry__init(pointers[n] = &entries[n]);
 		entries[n].term = entry.term;
 		entries[n].type = entry.type;
@@ -485,17 +425,15 @@ send_message(struct consensus *c, const struct raft_message *in)
 	peers_send(c->peers, in->server_id, &m);
 }
 
-/* Tell the followers about commits that no new entry has brought them. */
-static void
-send_commit(struct consensus *c)
+void
+core_send_heartbeats(struct consensus *c)
 {
 	const struct raft_configuration *all = &c->raft.configuration;
 	Pb__RaftMessage m;
 	raft_index match;
 	unsigned int i;
 
-	if (c->leading.sent_commit >= c->applied || c->leading.is_proposing ||
-	    is_mute(c))
+	if (is_mute(c))
 		return;
 	c->leading.sent_commit = c->applied;
 	for (i = 0; i < all->n; i++) {
@@ -510,6 +448,14 @@ send_commit(struct consensus *c)
 	}
 }
 
+void
+core_send_commit(struct consensus *c)
+{
+	if (c->leading.sent_commit < c->applied &&
+	    !c->leading.proposals.is_proposing)
+		core_send_heartbeats(c);
+}
+
 /* Driving libraft. */
 
 static enum err
@@ -522,9 +468,10 @@ write_entries(struct consensus *c, const struct raft_update *u)
 		e = raft_log_truncate(c->log, u->entries.index);
 	for (; e == ERR_OK && entry < u->entries.batch + u->entries.n;
 	     entry++) {
-		e = raft_log_append(
-		    c->log, &(struct log_entry){entry->term, entry->type,
-				slice(entry->buf.base, entry->buf.len)});
+		e = raft_log_append(c->log,
+		    &(struct log_entry){.term = entry->term,
+			.type = entry->type,
+			.data = slice(entry->buf.base, entry->buf.len)});
 	}
 	raft_free(u->entries.batch->batch);
 	pthread_cond_signal(&c->unflushed);
@@ -561,13 +508,13 @@ step_raft(struct consensus *c, struct raft_event *event)
 	if ((r = raft_step(&c->raft, event, &u)) != 0) {
 		log_error("raft", "libraft failed at an event of type %d: %s",
 		    (int)event->type, raft_strerror(r));
-		fail_node(c);
+		core_fail(c);
 		return r;
 	}
 	track_leadership(c);
 	if (write_vote(c) != ERR_OK || ((u.flags & RAFT_UPDATE_ENTRIES) &&
 					   write_entries(c, &u) != ERR_OK)) {
-		fail_node(c);
+		core_fail(c);
 		return RAFT_IOERR;
 	}
 	if (c->commit < raft_commit_index(&c->raft))
@@ -626,8 +573,8 @@ new_batch(void)
 	return raft_malloc(1);
 }
 
-static int
-submit_entry(struct consensus *c, enum raft_entry_type type, struct slice data)
+int
+core_submit(struct consensus *c, enum raft_entry_type type, struct slice data)
 {
 	struct raft_entry entry = {.term = raft_current_term(&c->raft),
 	    .type = type,
@@ -650,27 +597,26 @@ begin_term(struct consensus *c)
 
 	log_info("cluster", "elected, term %" PRIu64, term);
 	if (term_of(c, raft_log_last(c->log)) != term)
-		submit_entry(c, RAFT_BARRIER, slice_str(""));
+		core_submit(c, RAFT_BARRIER, slice_str(""));
 	c->leading.first_index = raft_log_last(c->log);
 }
 
-/* After steps: commit changes of members, wake waiters, publish the role. */
-static void
-finish_steps(struct consensus *c)
+void
+core_finish_steps(struct consensus *c)
 {
 	if (c->raft.configuration_uncommitted_index <= c->commit)
 		commit_members(c);
-	if (is_leading(c) && c->leading.first_index == 0)
+	if (core_leads(c) && c->leading.first_index == 0)
 		begin_term(c);
 	if (c->raft.election_timeout != c->timeout.ms)
 		raft_set_election_timeout(
 		    &c->raft, (unsigned int)c->timeout.ms);
 	stagger_campaign(c);
-	publish_role(c);
-	if (c->is_halted || last_applicable(c) > c->applied ||
+	core_publish_role(c);
+	if (c->is_halted || core_last_applicable(c) > c->applied ||
 	    c->conf->cluster->acks == CONF_ACKS_ALL) {
 		pthread_cond_broadcast(&c->committed);
-		if (c->is_halted || !c->leading.is_proposing)
+		if (c->is_halted || !c->leading.proposals.is_proposing)
 			pthread_cond_signal(&c->applicable);
 	}
 }
@@ -702,7 +648,7 @@ record_rejection(struct consensus *c, struct follower *f, uint64_t its_last)
 	const int64_t now = clock_boot_ms();
 
 	f->sent = 0;
-	if (its_last >= match_of(c, f->id))
+	if (its_last >= core_match(c, f->id))
 		f->forgetful_ms = 0;
 	else if (f->forgetful_ms == 0)
 		f->forgetful_ms = now;
@@ -726,6 +672,8 @@ record_result(struct consensus *c, const Pb__RaftMessage *m)
 	if (p.sent_ms <= f->promise.sent_ms || p.sent_ms > now)
 		return;
 	f->promise = p;
+	if (c->leading.proposals.nreaders > 0)
+		pthread_cond_broadcast(&c->committed);
 	if (majority_time(c, false) > before)
 		lease_record_delay(&c->timeout,
 		    now - (before > 0 ? before : c->leading.since_ms), now);
@@ -737,7 +685,8 @@ find_trouble(struct consensus *c, int64_t now)
 {
 	struct leadership *l = &c->leading;
 
-	if ((l->is_proposing ? last_applicable(c) : c->applied) >= l->watched) {
+	if ((l->proposals.is_proposing ? core_last_applicable(c)
+				       : c->applied) >= l->watched) {
 		l->watched = raft_log_last(c->log);
 		l->watched_ms = now;
 	}
@@ -768,8 +717,8 @@ transfer_leadership(struct consensus *c, int64_t now)
 
 	for (i = 0; i < c->advice.nsuccessors && (i == 0 || allows_any); i++) {
 		id = event.transfer.server_id = c->advice.successors[i];
-		if (is_other_voter(c, find_server(c, id)) &&
-		    match_of(c, id) == raft_log_last(c->log)) {
+		if (core_is_other_voter(c, core_find_server(c, id)) &&
+		    core_match(c, id) == raft_log_last(c->log)) {
 			c->leading.has_transferred = true;
 			step_raft(c, &event);
 			return;
@@ -787,7 +736,7 @@ tick_leader(struct consensus *c)
 	if (trouble != NULL || (is_asked && c->advice.nsuccessors > 0))
 		resign_now(c, trouble);
 	if (c->leading.resigned_ms != 0 && !c->leading.has_transferred) {
-		finish_steps(c);
+		core_finish_steps(c);
 		transfer_leadership(c, now);
 	}
 }
@@ -962,7 +911,7 @@ receive_result(struct consensus *c, const Pb__RaftMessage *m)
 		.rejected = m->rejected,
 		.last_log_index = m->log_index}};
 
-	if (!is_leading(c) ||
+	if (!core_leads(c) ||
 	    (is_mute(c) && m->term <= raft_current_term(&c->raft)))
 		return;
 	record_result(c, m);
@@ -986,7 +935,7 @@ receive_vote_request(struct consensus *c, const Pb__RaftMessage *m)
 		.candidate_id = m->sender,
 		.last_log_index = m->log_index,
 		.last_log_term = m->log_term,
-		.disrupt_leader = m->disrupts || !is_leading(c),
+		.disrupt_leader = m->disrupts || !core_leads(c),
 		.pre_vote = m->is_pre_vote}};
 	struct raft_server *self = all->servers, *end = self + all->n;
 	int role = RAFT_VOTER;
@@ -1037,7 +986,7 @@ receive_message(struct consensus *c, const Pb__RaftMessage *m)
 	case RAFT_APPEND_ENTRIES:
 	case RAFT_INSTALL_SNAPSHOT:
 		/* A term has one leader. */
-		if (!is_leading(c) || m->term != raft_current_term(&c->raft))
+		if (!core_leads(c) || m->term != raft_current_term(&c->raft))
 			receive_entries(c, m);
 		break;
 	case RAFT_APPEND_ENTRIES_RESULT:
@@ -1108,283 +1057,11 @@ consensus_receive(struct consensus *c, struct slice bytes)
 	if (is_valid && !c->is_halted && m->cluster == c->state->cluster &&
 	    m->receiver == c->state->id) {
 		receive_message(c, m);
-		finish_steps(c);
+		core_finish_steps(c);
 	}
 	mutex_unlock(&c->mutex);
 	pb__raft_message__free_unpacked(m, NULL);
 	return is_valid;
-}
-
-/* Proposing writes and changes of members. */
-
-/* A writer that waits for the cluster. */
-struct proposer {
-	struct consensus *c;
-	uint64_t term;
-	int64_t deadline; /* in clock_mono_ms() */
-};
-
-/* False: the node no longer leads in that term, or the time is up. */
-static bool
-await_progress(struct proposer *p)
-{
-	struct consensus *c = p->c;
-
-	return is_leading(c) && raft_current_term(&c->raft) == p->term &&
-	       mutex_wait_until(&c->mutex, &c->committed, p->deadline);
-}
-
-/* An index is the same entry for as long as the term lasts. */
-static bool
-await_commit(struct proposer *p, uint64_t index)
-{
-	while (last_applicable(p->c) < index)
-		if (!await_progress(p))
-			return false;
-	return raft_current_term(&p->c->raft) == p->term;
-}
-
-static bool
-have_all_voters(const struct consensus *c, uint64_t index)
-{
-	const struct raft_configuration *all = &c->raft.configuration;
-	unsigned int i;
-
-	for (i = 0; i < all->n; i++)
-		if (is_other_voter(c, &all->servers[i]) &&
-		    match_of(c, all->servers[i].id) < index)
-			return false;
-	return true;
-}
-
-static enum err
-await_acks(struct proposer *p, uint64_t index)
-{
-	if (!await_commit(p, index))
-		return ERR_NOT_ACKED;
-	if (p->c->conf->cluster->acks != CONF_ACKS_ALL)
-		return ERR_OK;
-	p->deadline = clock_mono_ms() + ALL_ACKS_MS;
-	while (!have_all_voters(p->c, index))
-		if (!await_progress(p))
-			return ERR_NOT_ACKED;
-	return ERR_OK;
-}
-
-/* False: not all parts were submitted, so the write set has no effect. */
-static bool
-submit_parts(struct proposer *p, struct slice rows)
-{
-	struct consensus *c = p->c;
-	unsigned int parts = 0;
-	struct buf part = {0};
-	size_t n;
-
-	c->leading.is_splitting = true;
-	while (rows.n > 0 && may_propose(c)) {
-		n = MIN(rows.n, CONSENSUS_PART_BYTES);
-		buf_reset(&part);
-		buf_add_char(
-		    &part, (char)((parts == 0 ? CONSENSUS_FIRST_PART : 0) |
-				  (n == rows.n ? CONSENSUS_LAST_PART : 0)));
-		buf_add(&part, rows.p, n);
-		if (buf_failed(&part) ||
-		    submit_entry(c, RAFT_COMMAND, buf_slice(&part)) != 0)
-			break;
-		rows = slice_from(rows, n);
-		if (++parts >= MAX_UNCOMMITTED && rows.n > 0 &&
-		    !await_commit(
-			p, raft_log_last(c->log) - MAX_UNCOMMITTED / 2))
-			break;
-	}
-	if (raft_current_term(&c->raft) == p->term)
-		c->leading.is_splitting = false;
-	buf_fini(&part);
-	/* The tables only stop at the end of a write set, or at a barrier. */
-	if (rows.n > 0 && parts > 0 && may_propose(c) &&
-	    raft_current_term(&c->raft) == p->term)
-		submit_entry(c, RAFT_BARRIER, slice_str(""));
-	return rows.n == 0;
-}
-
-static enum err
-propose_rows(struct proposer *p, struct txn_proposal *proposal)
-{
-	struct consensus *c = p->c;
-	enum err e = ERR_NOT_MASTER;
-
-	c->leading.is_proposing = true;
-	if (submit_parts(p, proposal->rows)) {
-		proposal->entry =
-		    (struct log_point){raft_log_last(c->log), p->term};
-		e = await_acks(p, proposal->entry.index);
-	}
-	if (raft_current_term(&c->raft) == p->term)
-		c->leading.is_proposing = false;
-	c->leading.proposed_ms = clock_boot_ms();
-	if (c->applier_sleeps)
-		pthread_cond_signal(&c->applicable);
-	return e;
-}
-
-/*
- * The writer holds the counters' lock, so the applier gets its turn when the
- * transaction is aborted.
- */
-static enum err
-wait_for_tables(struct proposer *p)
-{
-	if (!await_commit(p, raft_log_last(p->c->log)))
-		return ERR_NOT_MASTER;
-	p->c->is_hurried = true;
-	pthread_cond_signal(&p->c->applicable);
-	return ERR_DEADLOCK;
-}
-
-enum err
-consensus_propose(void *arg, struct txn_proposal *proposal)
-{
-	const uint64_t base = proposal->entry.index;
-	struct consensus *c = arg;
-	struct proposer p = {.c = c,
-	    .deadline = clock_mono_ms() + agent_link_timeout(proposal->rows.n)};
-	enum err e;
-
-	mutex_lock(&c->mutex);
-	p.term = raft_current_term(&c->raft);
-	if (base > c->applied && base <= last_applicable(c))
-		c->applied = base;
-	if (!may_propose(c) || !c->advice.serves || c->leading.is_proposing ||
-	    lease_end(c) <= clock_boot_ms())
-		e = ERR_NOT_MASTER;
-	else if (base != raft_log_last(c->log))
-		e = wait_for_tables(&p);
-	else if (proposal->rows.n == 0)
-		e = await_acks(&p, base);
-	else
-		e = propose_rows(&p, proposal);
-	mutex_unlock(&c->mutex);
-	return e;
-}
-
-static void
-submit_members(struct consensus *c, const Pb__ClusterMember *m, bool is_removed)
-{
-	const struct raft_configuration *now = &c->raft.configuration;
-	struct raft_configuration next;
-	const struct raft_server *s;
-	struct raft_buffer entry;
-
-	/* Members keep their slots: libraft's progress goes by them. */
-	raft_configuration_init(&next);
-	for (s = now->servers; s < now->servers + now->n; s++)
-		if (s->id != m->id)
-			raft_configuration_add(
-			    &next, s->id, s->address, s->role);
-		else if (!is_removed)
-			raft_members_add(&next, m);
-	if (!is_removed && find_server(c, m->id) == NULL)
-		raft_members_add(&next, m);
-	if (raft_configuration_encode(&next, &entry) == 0) {
-		submit_entry(c, RAFT_CHANGE, slice(entry.base, entry.len));
-		raft_free(entry.base);
-	}
-	raft_configuration_close(&next);
-}
-
-enum err
-consensus_change_member(struct consensus *c, uint64_t since,
-    const Pb__ClusterMember *m, bool is_removed)
-{
-	const bool gets_vote = m->is_voter && !is_removed;
-	enum err e = ERR_OK;
-
-	mutex_lock(&c->mutex);
-	assert(m->id != c->state->id || gets_vote);
-	if (!may_propose(c))
-		e = ERR_NOT_MASTER;
-	else if (c->raft.configuration_uncommitted_index != 0 ||
-		 c->raft.configuration_committed_index != since ||
-		 c->leading.is_splitting ||
-		 (gets_vote && match_of(c, m->id) < since))
-		e = ERR_BUSY;
-	else
-		submit_members(c, m, is_removed);
-	finish_steps(c);
-	mutex_unlock(&c->mutex);
-	return e;
-}
-
-/* Applying entries. */
-
-static bool
-is_left_to_writer(const struct consensus *c)
-{
-	return !c->is_hurried &&
-	       (c->leading.is_proposing ||
-		   clock_boot_ms() - c->leading.proposed_ms < WRITER_MS);
-}
-
-uint64_t
-consensus_await_commit(struct consensus *c, uint64_t seen)
-{
-	uint64_t last;
-
-	mutex_lock(&c->mutex);
-	while (
-	    !c->is_halted && ((last = last_applicable(c)) <= seen ||
-				 last <= c->applied || is_left_to_writer(c))) {
-		c->is_hurried = false;
-		c->applier_sleeps =
-		    clock_boot_ms() - c->leading.proposed_ms >= BUSY_MS;
-		if (c->applier_sleeps)
-			mutex_wait(&c->mutex, &c->applicable);
-		else
-			mutex_wait_until(&c->mutex, &c->applicable,
-			    clock_mono_ms() + WRITER_MS);
-	}
-	c->is_hurried = false;
-	last = c->is_halted ? 0 : last_applicable(c);
-	mutex_unlock(&c->mutex);
-	return last;
-}
-
-enum err
-consensus_read(
-    void *arg, uint64_t index, struct log_entry *entry, struct buf *data)
-{
-	struct consensus *c = arg;
-	enum err e = ERR_UNAVAILABLE;
-
-	mutex_lock(&c->mutex);
-	if (!c->is_halted &&
-	    (e = raft_log_read(c->log, index, entry, data)) != ERR_OK)
-		fail_node(c);
-	mutex_unlock(&c->mutex);
-	return e;
-}
-
-void
-consensus_set_applied(struct consensus *c, uint64_t index)
-{
-	mutex_lock(&c->mutex);
-	if (c->applied < index)
-		c->applied = index;
-	if (is_leading(c))
-		send_commit(c);
-	publish_role(c);
-	mutex_unlock(&c->mutex);
-}
-
-void
-consensus_hurry(struct consensus *c)
-{
-	mutex_lock(&c->mutex);
-	if (!c->leading.is_proposing && last_applicable(c) > c->applied) {
-		c->is_hurried = true;
-		pthread_cond_signal(&c->applicable);
-	}
-	mutex_unlock(&c->mutex);
 }
 
 /* Trimming the log. */
@@ -1422,7 +1099,7 @@ compact_log(struct consensus *c, uint64_t keep_from, uint64_t durable)
 	event.snapshot.trailing = (unsigned int)(m->index - keep_from + 1);
 	if (keep_from > raft_log_first(c->log) && m->index <= durable &&
 	    step_raft(c, &event) == 0) {
-		c->snapshot = (struct log_point){m->index, m->term};
+		c->snapshot = core_point(c, m->index);
 		raft_log_forget(c->log, keep_from);
 	}
 	return raft_log_first(c->log);
@@ -1470,7 +1147,7 @@ timeout_due_ms(struct consensus *c)
 {
 	int64_t due = (int64_t)raft_timeout(&c->raft);
 
-	if (is_leading(c))
+	if (core_leads(c))
 		return due;
 	if (c->advice.is_disk_full)
 		due += FULL_DISK_TIMEOUTS * c->timeout.ms;
@@ -1504,16 +1181,16 @@ tick_loop(void *arg)
 	while (!c->is_halted) {
 		if (clock_boot_ms() >= timeout_due_ms(c))
 			time_out(c);
-		if (is_leading(c))
+		if (core_leads(c))
 			tick_leader(c);
 		else
 			atomic_store(&c->wants_to_resign, false);
-		finish_steps(c);
+		core_finish_steps(c);
 		ms = timeout_due_ms(c) - clock_boot_ms();
 		ms = ms < 1 ? 1 : ms > MAX_TICK_MS ? MAX_TICK_MS : ms;
 		mutex_wait_until(&c->mutex, &c->tick, clock_mono_ms() + ms);
 	}
-	finish_steps(c);
+	core_finish_steps(c);
 	mutex_unlock(&c->mutex);
 	return NULL;
 }
@@ -1543,7 +1220,7 @@ flush_entries(struct consensus *c)
 		c->flush_began_ms = 0;
 	}
 	if (e != ERR_OK) {
-		fail_node(c);
+		core_fail(c);
 		return;
 	}
 	raft_log_end_flush(c->log);
@@ -1561,7 +1238,7 @@ flush_loop(void *arg)
 	while (!c->is_halted)
 		if (raft_log_flushed(c->log) < raft_log_last(c->log)) {
 			flush_entries(c);
-			finish_steps(c);
+			core_finish_steps(c);
 		} else {
 			mutex_wait(&c->mutex, &c->unflushed);
 		}
@@ -1699,7 +1376,7 @@ consensus_halt(struct consensus *c)
 {
 	mutex_lock(&c->mutex);
 	c->is_halted = true;
-	finish_steps(c);
+	core_finish_steps(c);
 	mutex_unlock(&c->mutex);
 }
 
@@ -1713,7 +1390,7 @@ consensus_halt_at(struct consensus *c, uint64_t index)
 	while (last > index && raft_log_head(c->log, last).type > RAFT_COMMAND)
 		last--;
 	c->is_halted = c->is_halted || last <= index;
-	finish_steps(c);
+	core_finish_steps(c);
 	mutex_unlock(&c->mutex);
 	return last <= index;
 }
@@ -1737,7 +1414,7 @@ consensus_status(struct consensus *c)
 	    .last.term = term_of(c, raft_log_last(c->log)),
 	    .applied = c->applied,
 	    .timeout_ms = c->timeout.ms,
-	    .is_leader = is_leading(c),
+	    .is_leader = core_leads(c),
 	    .is_caught_up = is_caught_up(c, now),
 	    .needs_copy = c->following.needs_copy};
 	mutex_unlock(&c->mutex);
@@ -1749,6 +1426,6 @@ consensus_advise(struct consensus *c, const struct consensus_advice *advice)
 {
 	mutex_lock(&c->mutex);
 	c->advice = *advice;
-	publish_role(c);
+	core_publish_role(c);
 	mutex_unlock(&c->mutex);
 }

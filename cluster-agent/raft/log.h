@@ -30,6 +30,7 @@ struct log_entry {
 	uint64_t term;
 	unsigned int type; /* enum raft_entry_type */
 	struct slice data;
+	uint64_t digest; /* as in struct log_point */
 };
 
 /* Open the log in a folder.  ERR_CORRUPT: there is none, or it is damaged. */

@@ -53,10 +53,11 @@
 #define DATA_MOVE_FOLDER "moving"
 
 /* A cluster. */
-#define DATA_COPY_FOLDER "copy"
-#define DATA_RAFT_FOLDER "raft"
-#define DATA_RAFT_STATE  "state" /* in that folder */
-#define DATA_RAFT_SPARE  "spare" /* likewise */
+#define DATA_COPY_FOLDER      "copy"
+#define DATA_SET_ASIDE_FOLDER "set-aside"
+#define DATA_RAFT_FOLDER      "raft"
+#define DATA_RAFT_STATE       "state" /* in that folder */
+#define DATA_RAFT_SPARE       "spare" /* likewise */
 
 /* Subfolders that rill(1) makes: see node_folder.h. */
 #define DATA_STORE_FOLDER "store"

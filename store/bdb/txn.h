@@ -75,6 +75,7 @@ enum err txn_repeat(struct txn *, txn_body_f *, void *arg);
 /* An entry of the cluster's Raft log.  All zero: none. */
 struct log_point {
 	uint64_t index, term;
+	uint64_t digest; /* of the history up to it; 0: unknown */
 };
 
 /*

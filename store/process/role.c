@@ -48,6 +48,7 @@ struct role {
 	_Atomic uint64_t node;
 	_Atomic uint64_t has_served;
 	_Atomic uint64_t lag;
+	_Atomic unsigned int flags;
 };
 
 _Static_assert(sizeof(struct role) <= FILE_SIZE, "it fits into the file");
@@ -195,6 +196,7 @@ role_reset(struct role *r, bool has_peers)
 {
 	atomic_store(&r->peers, has_peers ? RAFT_PEERS : NO_PEERS);
 	role_assume(r, ROLE_NONE, "");
+	role_set_flags(r, 0);
 	atomic_store(&r->acked, 0);
 	role_set_master_position(r, 0, 0);
 	atomic_store(&r->has_served, false);
@@ -250,6 +252,18 @@ role_text(enum role_kind kind)
 	};
 
 	return texts[kind];
+}
+
+unsigned int
+role_flags(struct role *r)
+{
+	return atomic_load(&r->flags);
+}
+
+void
+role_set_flags(struct role *r, unsigned int flags)
+{
+	atomic_store(&r->flags, flags);
 }
 
 uint64_t

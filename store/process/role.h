@@ -71,7 +71,20 @@ void role_raise_acked(struct role *, uint64_t end);
 /* The id that the node last had in a cluster. */
 uint64_t role_node(struct role *);
 
+/* What else the agent knows about its cluster. */
+enum role_flag {
+	/* The node gets no further until more nodes are started. */
+	ROLE_AWAITS_OTHERS = 1,
+	ROLE_STALLED = 2,        /* it lags, and makes no progress */
+	ROLE_MEMBER_STALLED = 4, /* so does another member that is heard */
+	/* Nodes hold different histories, and a person has to choose. */
+	ROLE_CONFLICT = 8
+};
+unsigned int role_flags(struct role *);
+
 /* For the agent. */
+
+void role_set_flags(struct role *, unsigned int flags);
 
 /* At its start, before anybody else is let in. */
 void role_reset(struct role *, bool has_peers);

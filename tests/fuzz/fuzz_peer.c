@@ -168,7 +168,7 @@ start_node(size_t voters)
 	struct consensus_options o = {.conf = &conf,
 	    .state = &state,
 	    .cluster = &cluster,
-	    .applied = {APPLIED, 1}};
+	    .applied = {APPLIED, 1, 0}};
 	struct consensus *c;
 	size_t i;
 

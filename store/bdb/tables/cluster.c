@@ -5,10 +5,11 @@
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/tbl.h"
 
-#define APPLIED_KEY  "applied"
-#define APPLIED_SIZE 24
-#define CLUSTER_KEY  "cluster"
-#define CLUSTER_MAX  32768 /* bytes */
+#define APPLIED_KEY      "applied"
+#define APPLIED_SIZE     32
+#define OLD_APPLIED_SIZE 24 /* without the digest */
+#define CLUSTER_KEY      "cluster"
+#define CLUSTER_MAX      32768 /* bytes */
 
 /* Without the row, raw stays as it is. */
 static enum err
@@ -19,7 +20,7 @@ read_applied(struct txn *tx, unsigned char raw[APPLIED_SIZE])
 	    .for_update = tx->kind != TXN_READ};
 	enum err e = tbl_get(tx, TABLE_COUNTERS, slice_str(APPLIED_KEY), &v);
 
-	if (e == ERR_OK && v.n != APPLIED_SIZE)
+	if (e == ERR_OK && v.n != APPLIED_SIZE && v.n != OLD_APPLIED_SIZE)
 		return ERR_CORRUPT;
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
@@ -30,7 +31,8 @@ tbl_cluster_get_applied(struct txn *tx, struct log_point *applied)
 	unsigned char raw[APPLIED_SIZE] = {0};
 	enum err e = read_applied(tx, raw);
 
-	*applied = (struct log_point){be_get64(raw), be_get64(raw + 8)};
+	*applied = (struct log_point){
+	    be_get64(raw), be_get64(raw + 8), be_get64(raw + 24)};
 	return e;
 }
 
@@ -56,6 +58,7 @@ tbl_cluster_put_applied(struct txn *tx, const struct log_point *applied)
 	be_put64(raw, applied->index);
 	be_put64(raw + 8, applied->term);
 	be_put64(raw + 16, counters.position);
+	be_put64(raw + 24, applied->digest);
 	return tbl_put(tx, TABLE_COUNTERS, slice_str(APPLIED_KEY),
 	    slice(raw, sizeof(raw)));
 }

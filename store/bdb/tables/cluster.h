@@ -5,7 +5,7 @@
  * Two rows of the counters' table, which a lone node does not have:
  *
  *   key "applied"   index 8 | term 8 of the last entry that was applied |
- *                   position 8 of the next event then
+ *                   position 8 of the next event then | digest 8
  *   key "cluster"   a Cluster message, see protocol/cluster.proto
  *
  * They commit together with the entries' rows.  So a copy of the tables is a

@@ -21,7 +21,7 @@
 #define BYTES_PER_MS 1024 /* the slowest that is waited for: tiny events */
 #define SLACK_MS     1000 /* for the agent to say that it has given up */
 #define INDEX_SIZE   8
-#define OUTCOME_SIZE 17
+#define OUTCOME_SIZE 25
 
 /* The index is the number on the wire. */
 static const enum err outcomes[] = {
@@ -134,7 +134,8 @@ read_outcome(struct txn_proposal *p, const struct buf *reply)
 
 	if (reply->n != OUTCOME_SIZE || raw[0] >= OUTCOMES)
 		return ERR_NOT_ACKED;
-	p->entry = (struct log_point){be_get64(raw + 1), be_get64(raw + 9)};
+	p->entry = (struct log_point){
+	    be_get64(raw + 1), be_get64(raw + 9), be_get64(raw + 17)};
 	return outcomes[raw[0]];
 }
 
@@ -179,5 +180,6 @@ agent_link_add_outcome(
 		raw[0]--;
 	be_put64(raw + 1, p->entry.index);
 	be_put64(raw + 9, p->entry.term);
+	be_put64(raw + 17, p->entry.digest);
 	buf_add(reply, raw, sizeof(raw));
 }

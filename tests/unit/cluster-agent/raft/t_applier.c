@@ -26,7 +26,8 @@ setup(void **state)
 {
 	Pb__StoreVersion origin = PB__STORE_VERSION__INIT;
 	Pb__Cluster cluster = PB__CLUSTER__INIT;
-	struct cluster_row row = {.cluster = &cluster, .applied = {APPLIED, 1}};
+	struct cluster_row row = {
+	    .cluster = &cluster, .applied = {APPLIED, 1, 0}};
 	struct fixture *f;
 
 	if (fixture_env_setup(state) != 0)
@@ -54,7 +55,7 @@ static void
 add_entry(unsigned int type, struct slice data)
 {
 	assert_int_equal(
-	    raft_log_append(raft_log, &(struct log_entry){TERM, type, data}),
+	    raft_log_append(raft_log, &(struct log_entry){TERM, type, data, 0}),
 	    ERR_OK);
 }
 

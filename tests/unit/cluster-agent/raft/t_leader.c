@@ -126,7 +126,7 @@ a_sole_voter_leads_in_a_new_term_after_each_start(void **state)
 static void
 the_lease_ends_before_the_promises_do(void **state)
 {
-	struct txn_proposal p = {slice_str("rows"), {BARRIER, TERM}};
+	struct txn_proposal p = {slice_str("rows"), {BARRIER, TERM, 0}};
 	struct rig *r = *state;
 
 	become_master(r);
@@ -365,7 +365,7 @@ a_large_write_set_becomes_several_entries(void **state)
 static void
 a_write_on_tables_that_lack_an_entry_has_to_be_repeated(void **state)
 {
-	struct txn_proposal p = {slice_str("rows"), {BARRIER, TERM}};
+	struct txn_proposal p = {slice_str("rows"), {BARRIER, TERM, 0}};
 	struct rig *r = *state;
 
 	become_sole_master(r, "v");

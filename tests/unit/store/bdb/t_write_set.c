@@ -36,7 +36,7 @@ propose(void *arg, struct txn_proposal *p)
 	if (e != ERR_OK || p->rows.n == 0)
 		return e;
 	buf_add_slice(&c->rows, p->rows);
-	p->entry = (struct log_point){p->entry.index + 1, TERM};
+	p->entry = (struct log_point){p->entry.index + 1, TERM, 0};
 	if (c->failing != NULL)
 		env_set_fault(c->failing, 1, EIO);
 	return ERR_OK;

@@ -53,7 +53,7 @@ serve_request(void *arg)
 	}
 	if (f.kind == FRAME_PROPOSE && agent_link_read_proposal(&p, f.bytes) &&
 	    slice_is(p.rows, "rows") && !a->is_garbled) {
-		p.entry = (struct log_point){p.entry.index + 1, 7};
+		p.entry = (struct log_point){p.entry.index + 1, 7, 0};
 		agent_link_add_outcome(&reply, &p, a->outcome);
 	} else {
 		buf_add_slice(&reply, f.bytes);
@@ -67,7 +67,7 @@ serve_request(void *arg)
 static enum err
 propose(struct agent *a, struct log_point *entry)
 {
-	struct txn_proposal p = {slice_str("rows"), {41, 6}};
+	struct txn_proposal p = {slice_str("rows"), {41, 6, 0}};
 	enum err e;
 
 	assert_int_equal(pthread_create(&a->thread, NULL, serve_request, a), 0);
