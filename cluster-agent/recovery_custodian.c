@@ -19,6 +19,7 @@
 #include "cluster-agent/jobs/scavenger.h"
 #include "cluster-agent/jobs/stats_history.h"
 #include "cluster-agent/master_file.h"
+#include "cluster-agent/membership/set_aside.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "cluster-agent/raft/log.h"
 #include "cluster-agent/recovery_custodian.h"
@@ -106,6 +107,8 @@ recover_store(struct custodian *c)
 	int64_t start = clock_mono_ms();
 	enum err e;
 
+	if ((e = set_aside_finish(o.dir)) != ERR_OK)
+		return e;
 	e = migrated_store_install(c->conf, &c->was_copied);
 	o.from_backup = c->was_copied;
 	if (e == ERR_OK && (e = env_open(&c->env, &o)) != ERR_OK)

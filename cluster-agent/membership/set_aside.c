@@ -1,0 +1,301 @@
+#include "config.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "cluster-agent/membership/set_aside.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
+#include "lib/files/node_folder.h"
+#include "lib/log.h"
+#include "lib/slice.h"
+#include "store/bdb/repmgr_store.h"
+#include "store/bdb/tables/schema.h"
+#include "store/process/move_state.h"
+
+/* A move is requested once its folder has the file with the reason. */
+#define PENDING_STORE SET_ASIDE_PENDING "store"
+#define PENDING_LOG   SET_ASIDE_PENDING "log"
+
+#define DIGITS    "0123456789"
+#define NAME_SIZE 48
+
+struct aside_move {
+	const char *dir;
+	char *parent, *pending;
+	bool has_store; /* and not only the Raft log */
+};
+
+static struct aside_move
+begin_aside_move(const char *dir, bool has_store)
+{
+	return (struct aside_move){.dir = dir,
+	    .parent = xasprintf("%s/" DATA_SET_ASIDE_FOLDER, dir),
+	    .pending = xasprintf("%s/" DATA_SET_ASIDE_FOLDER "/%s", dir,
+		has_store ? PENDING_STORE : PENDING_LOG),
+	    .has_store = has_store};
+}
+
+static enum err
+end_aside_move(struct aside_move *m, int error)
+{
+	if (error != 0)
+		log_error("cluster", "cannot move the %s into %s: %s",
+		    m->has_store ? "store" : "Raft log", m->parent,
+		    strerror(error));
+	free(m->parent);
+	free(m->pending);
+	return error == 0 ? ERR_OK : ERR_IO;
+}
+
+static int
+record_reason(const struct aside_move *m, const char *reason)
+{
+	char *line = xasprintf("%s\n", reason);
+	int error;
+
+	if ((error = files_make_dir(m->parent)) == 0 &&
+	    (error = files_flush_names(m->dir)) == 0 &&
+	    (error = files_make_dir(m->pending)) == 0 &&
+	    (error = files_flush_names(m->parent)) == 0 &&
+	    (error = files_write(m->pending, SET_ASIDE_REASON, line)) == 0)
+		log_warn("cluster", "setting the %s aside: %s",
+		    m->has_store ? "store" : "Raft log", reason);
+	free(line);
+	return error;
+}
+
+/*
+ * A files_filter_f.  move.json is not among them: it describes KurrentDB's
+ * chunks, which rill(1) would move in again without it.
+ */
+static bool
+belongs_to_store(const char *name)
+{
+	const size_t prefix = strlen(DATA_LOG_PREFIX);
+	enum table t;
+
+	for (t = 0; t < tables_count(); t++)
+		if (strcmp(name, tables_kind(t)->file) == 0)
+			return true;
+	if (strncmp(name, DATA_LOG_PREFIX, prefix) == 0)
+		return name[prefix + strspn(name + prefix, DIGITS)] == '\0';
+	return strcmp(name, DATA_BACKED_UP) == 0 ||
+	       strcmp(name, DATA_PURGED) == 0 ||
+	       strcmp(name, DATA_SCAVENGED) == 0 ||
+	       strcmp(name, DATA_TIDIED) == 0;
+}
+
+/* A files_filter_f. */
+static bool
+is_raft_segment(const char *name)
+{
+	return strcmp(name + strspn(name, DIGITS), ".log") == 0;
+}
+
+/* A files_filter_f. */
+static bool
+is_reason_draft(const char *name)
+{
+	return slice_starts(slice_str(name), SET_ASIDE_REASON);
+}
+
+struct transfer {
+	const char *from, *to;
+	files_filter_f *selects;
+	int error;
+};
+
+/* A files_each_f.  Either folder may be a link to another disk. */
+static bool
+transfer_file(void *arg, const char *name)
+{
+	struct transfer *t = arg;
+	struct files_part part = {0};
+	char *from, *to;
+
+	if (!t->selects(name))
+		return true;
+	part.from = from = xasprintf("%s/%s", t->from, name);
+	part.to = to = xasprintf("%s/%s", t->to, name);
+	t->error = rename(from, to) == 0 ? 0 : errno;
+	if (t->error == EXDEV && (t->error = files_size(from, &part.end)) == 0)
+		t->error = files_copy(&part);
+	/* rename(2) also leaves the old name if a power failure kept both. */
+	if (t->error == 0 && files_have(t->from, name) &&
+	    (t->error = files_flush_names(t->to)) == 0)
+		t->error = files_remove(t->from, name);
+	free(from);
+	free(to);
+	return t->error == 0;
+}
+
+static int
+transfer_files(const char *from, const char *to, files_filter_f *selects)
+{
+	struct transfer t = {from, to, selects, 0};
+	int error;
+
+	if ((error = files_each(from, transfer_file, &t)) != 0 ||
+	    (error = t.error) != 0 || (error = files_flush_names(to)) != 0)
+		return error;
+	return files_flush_names(from);
+}
+
+static int
+transfer_raft_log(const struct aside_move *m)
+{
+	char *from = xasprintf("%s/" DATA_RAFT_FOLDER, m->dir);
+	char *to = xasprintf("%s/" SET_ASIDE_RAFT_LOG, m->pending);
+	int error = 0;
+
+	if (files_may_exist(from) && (error = files_make_dir(to)) == 0 &&
+	    (error = files_flush_names(m->pending)) == 0)
+		error = transfer_files(from, to, is_raft_segment);
+	free(from);
+	free(to);
+	return error;
+}
+
+/* Without its marks, store_copy_install() removes the rest. */
+static int
+discard_copy(const char *dir)
+{
+	char *folder = xasprintf("%s/" DATA_COPY_FOLDER, dir);
+	int error = 0;
+
+	if (files_may_exist(folder) &&
+	    (error = files_remove(folder, "complete")) == 0 &&
+	    (error = files_remove(folder, "moving")) == 0)
+		error = files_flush_names(folder);
+	free(folder);
+	return error;
+}
+
+/* Nothing that stays may make the empty store pass for one with events. */
+static int
+transfer_store(const struct aside_move *m)
+{
+	int error;
+
+	if ((error = discard_copy(m->dir)) != 0)
+		return error;
+	if (repmgr_store_forget(m->dir) != ERR_OK)
+		return EIO;
+	if (!files_have(m->dir, MOVE_STAGING) &&
+	    (error = move_state_set(m->dir, MOVE_STAGED, false)) != 0)
+		return error;
+	return transfer_files(m->dir, m->pending, belongs_to_store);
+}
+
+static void
+choose_unused_name(const char *parent, char name[NAME_SIZE])
+{
+	const time_t now = (time_t)(clock_now_ticks() / CLOCK_TICKS_PER_S);
+	struct tm utc;
+	const size_t n =
+	    strftime(name, NAME_SIZE, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &utc));
+	unsigned int i;
+
+	for (i = 2; files_have(parent, name); i++)
+		snprintf(name + n, NAME_SIZE - n, "-%u", i);
+}
+
+static int
+name_folder(const struct aside_move *m)
+{
+	char name[NAME_SIZE], *path;
+	int error;
+
+	choose_unused_name(m->parent, name);
+	path = xasprintf("%s/%s", m->parent, name);
+	error = rename(m->pending, path) == 0 ? files_flush_names(m->parent)
+					      : errno;
+	if (error == 0 && m->has_store)
+		log_error("cluster",
+		    "this node's store was set aside in %s; to see the events "
+		    "that only it has, run `rillctl set-aside %s` once the "
+		    "node has caught up",
+		    path, name);
+	else if (error == 0)
+		log_error("cluster",
+		    "this node's Raft log was set aside in %s; see `rillctl "
+		    "set-aside`",
+		    path);
+	free(path);
+	return error;
+}
+
+static int
+complete_aside_move(const struct aside_move *m)
+{
+	char *reason = xasprintf("%s/" SET_ASIDE_REASON, m->pending);
+	const bool is_requested = files_may_exist(reason);
+	int error;
+
+	free(reason);
+	if (!is_requested)
+		return files_may_exist(m->pending)
+			   ? files_remove_dir(m->pending, is_reason_draft)
+			   : 0;
+	/* Whoever wrote the reason may have died before flushing its name. */
+	if ((error = files_flush_names(m->pending)) != 0 ||
+	    (error = transfer_raft_log(m)) != 0 ||
+	    (m->has_store && (error = transfer_store(m)) != 0))
+		return error;
+	return name_folder(m);
+}
+
+enum err
+set_aside_request(const char *dir, const char *reason)
+{
+	struct aside_move m = begin_aside_move(dir, true);
+
+	return end_aside_move(&m, record_reason(&m, reason));
+}
+
+/* A files_each_f. */
+static bool
+find_raft_segment(void *arg, const char *name)
+{
+	bool *is_found = arg;
+
+	*is_found = is_raft_segment(name);
+	return !*is_found;
+}
+
+enum err
+set_aside_log(const char *dir, const char *reason)
+{
+	struct aside_move m = begin_aside_move(dir, false);
+	char *raft = xasprintf("%s/" DATA_RAFT_FOLDER, dir);
+	bool has_log = false;
+	int error = files_may_exist(raft)
+			? files_each(raft, find_raft_segment, &has_log)
+			: 0;
+
+	free(raft);
+	if (has_log && (error = record_reason(&m, reason)) == 0)
+		error = complete_aside_move(&m);
+	return end_aside_move(&m, error);
+}
+
+enum err
+set_aside_finish(const char *dir)
+{
+	struct aside_move m = begin_aside_move(dir, false);
+	int error = files_may_exist(m.parent) ? files_flush_names(m.parent) : 0;
+
+	/* That flush keeps a finished move from coming back as a request. */
+	if (error == 0)
+		error = complete_aside_move(&m);
+	if (end_aside_move(&m, error) != ERR_OK)
+		return ERR_IO;
+	m = begin_aside_move(dir, true);
+	return end_aside_move(&m, complete_aside_move(&m));
+}
