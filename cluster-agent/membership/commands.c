@@ -12,17 +12,20 @@
 #include "cluster-agent/membership/commands.h"
 #include "cluster-agent/membership/peers.h"
 #include "cluster-agent/raft/consensus.h"
+#include "cluster-agent/transport/peer_request.h"
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
 #include "lib/log.h"
+#include "protocol/requests.pb-c.h"
 #include "store/process/ipc/control.h"
 #include "store/process/role.h"
 
 #define POLL_MS      20
-#define HEAR_MS      4000  /* for a node that is to be added */
+#define HEAR_MS      6000  /* for a node to add: a handshake each way */
 #define CHANGE_MS    8000  /* for the leader to execute a command */
 #define COMMAND_MS   10000 /* for that, with changes of the leader */
+#define TRANSIT_MS   2000  /* for a command and its reply to travel */
 #define HAND_OVER_MS 5000
 #define MAX_ADDRESS  100 /* so that it fits in an error message */
 
@@ -139,40 +142,77 @@ step_command(struct cluster_node *node, const struct cluster_view *s,
 static bool
 is_address(const char *text)
 {
-	return text != NULL && strlen(text) <= MAX_ADDRESS &&
-	       conf_is_address(text);
+	return strlen(text) <= MAX_ADDRESS && conf_is_address(text);
+}
+
+static bool
+is_command(const struct cluster_call *call, const char *name)
+{
+	const char *given =
+	    json_string_value(json_object_get(call->request, "command"));
+
+	return given != NULL && strcmp(given, name) == 0;
+}
+
+/* Borrowed from the request; empty if it has no such string. */
+static char *
+string_argument(const struct cluster_call *call, const char *name)
+{
+	const char *text =
+	    json_string_value(json_object_get(call->request, name));
+
+	return (char *)(uintptr_t)(text == NULL ? "" : text);
+}
+
+/* False: the request has a member that its command does not take. */
+static bool
+parse_member_command(Pb__ClusterCommand *m, const struct cluster_call *call)
+{
+	const json_t *votes = json_object_get(call->request, "votes");
+	size_t members = 2;
+
+	pb__cluster_command__init(m);
+	m->address = string_argument(call, "address");
+	m->may_vote = !json_is_false(votes);
+	if (is_command(call, "add")) {
+		m->kind = PB__CLUSTER_COMMAND__KIND__ADD;
+		members += json_is_boolean(votes);
+	} else if (is_command(call, "replace")) {
+		m->kind = PB__CLUSTER_COMMAND__KIND__REPLACE;
+		m->replacement = string_argument(call, "with");
+		members++;
+	} else if (is_command(call, "forget")) {
+		m->kind = PB__CLUSTER_COMMAND__KIND__FORGET;
+	} else {
+		m->kind = PB__CLUSTER_COMMAND__KIND__REMOVE;
+	}
+	return json_object_size(call->request) == members;
 }
 
 static enum err
-parse_member_command(struct member_command *cmd, struct cluster_call *call)
+init_member_command(struct member_command *cmd, const Pb__ClusterCommand *m,
+    struct cluster_call *call)
 {
-	const json_t *votes = json_object_get(call->request, "votes");
-	const char *name =
-	    json_string_value(json_object_get(call->request, "command"));
-	const char *address =
-	    json_string_value(json_object_get(call->request, "address"));
-	const char *with =
-	    json_string_value(json_object_get(call->request, "with"));
-	const bool adds = strcmp(name, "add") == 0;
-	const bool replaces = strcmp(name, "replace") == 0;
+	const bool adds = m->kind == PB__CLUSTER_COMMAND__KIND__ADD;
+	const bool replaces = m->kind == PB__CLUSTER_COMMAND__KIND__REPLACE;
 
 	*cmd = (struct member_command){.call = call,
-	    .added = adds       ? address
-		     : replaces ? with
+	    .added = adds       ? m->address
+		     : replaces ? m->replacement
 				: NULL,
-	    .removed = adds ? NULL : address,
-	    .may_vote = !json_is_false(votes),
-	    .is_forget = strcmp(name, "forget") == 0,
+	    .removed = adds ? NULL : m->address,
+	    .may_vote = m->may_vote,
+	    .is_forget = m->kind == PB__CLUSTER_COMMAND__KIND__FORGET,
 	    .began_ms = clock_mono_ms()};
-	if (!is_address(address) || (replaces && !is_address(with)))
+	if (!adds && !replaces && !cmd->is_forget &&
+	    m->kind != PB__CLUSTER_COMMAND__KIND__REMOVE)
+		return REFUSE(call, ERR_INVALID, PEER_REQUEST_OTHER_VERSION);
+	if (!is_address(m->address) ||
+	    (replaces && !is_address(m->replacement)))
 		return REFUSE(call, ERR_INVALID,
 		    "A node is named by its \"listen\" address, as in "
 		    "10.0.0.1:7001.");
-	if (json_object_size(call->request) !=
-	    (replaces || (adds && json_is_boolean(votes)) ? 3 : 2))
-		return REFUSE(call, ERR_INVALID,
-		    "This command was given a member that it does not take.");
-	if (replaces && strcmp(address, with) == 0)
+	if (replaces && strcmp(m->address, m->replacement) == 0)
 		cmd->removed = NULL; /* the leader removes it by itself */
 	return ERR_OK;
 }
@@ -193,40 +233,29 @@ execute_command(struct cluster_node *node, struct member_command *cmd)
 	return e;
 }
 
-static bool
-is_ascii(struct slice text)
-{
-	size_t i;
-
-	for (i = 0; i < text.n; i++)
-		if (text.p[i] < ' ' || text.p[i] > '~')
-			return false;
-	return true;
-}
-
 /* ERR_NOT_MASTER: ask again. */
 static enum err
-forward_command(
-    struct cluster_node *node, uint64_t id, struct cluster_call *call)
+forward_command(struct cluster_node *node, struct recipient to,
+    const Pb__ClusterCommand *m, struct cluster_call *call)
 {
-	const int64_t deadline = clock_mono_ms() + CHANGE_MS + HEAR_MS / 4;
-	char *text = json_dumps(call->request, JSON_COMPACT);
-	struct frame f = {FRAME_COMMAND, slice_str(text)};
 	enum err e = ERR_NOT_MASTER;
 	struct channel c;
+	int64_t deadline;
+	struct frame f;
 
-	if (peers_dial(node->peers, id, &c, deadline) == ERR_OK &&
-	    channel_send(&c, f, deadline) == ERR_OK &&
+	if (peer_request_dial(node->peers, to, &c) != ERR_OK)
+		return e;
+	c.max_bytes = PEER_REQUEST_MAX_BYTES;
+	deadline = clock_mono_ms() + CHANGE_MS + TRANSIT_MS;
+	if (peer_request_send(&c, FRAME_COMMAND, &m->base, deadline) ==
+		ERR_OK &&
 	    channel_receive(&c, &f, deadline) == ERR_OK) {
 		if (f.kind == FRAME_REPLY)
 			e = ERR_OK;
-		else if (f.kind == FRAME_REFUSED &&
-			 f.bytes.n < sizeof(call->why) && is_ascii(f.bytes))
-			e = REFUSE(call, ERR_INVALID, "%.*s", (int)f.bytes.n,
-			    f.bytes.p);
+		else if (peer_request_read_failure(f, call->why))
+			e = ERR_INVALID;
 	}
 	channel_close(&c);
-	free(text);
 	return e;
 }
 
@@ -237,18 +266,25 @@ change_members(struct cluster_node *node, struct cluster_call *call)
 	const int64_t deadline = clock_mono_ms() + COMMAND_MS;
 	struct consensus_status v;
 	struct member_command cmd;
-	enum err e = parse_member_command(&cmd, call);
+	struct recipient leader;
+	Pb__ClusterCommand m;
+	const bool is_well_formed = parse_member_command(&m, call);
+	enum err e = init_member_command(&cmd, &m, call);
 
 	if (e != ERR_OK)
 		return e;
+	if (!is_well_formed)
+		return REFUSE(call, ERR_INVALID,
+		    "This command was given a member that it does not take.");
 	if (consensus == NULL)
 		return REFUSE(call, ERR_NO_MASTER,
 		    "This node is not a member of a cluster yet; run the "
 		    "command on one that is.");
 	do {
 		v = consensus_status(consensus);
+		leader = (struct recipient){v.leader, node->cluster_id};
 		e = v.is_leader ? execute_command(node, &cmd)
-				: forward_command(node, v.leader, call);
+				: forward_command(node, leader, &m, call);
 		if (e != ERR_NOT_MASTER && e != ERR_BUSY)
 			return e;
 		clock_sleep_ms(POLL_MS);
@@ -309,18 +345,24 @@ explain_choice(const struct cluster_view *s, const Pb__NodeStatus *best)
 
 /* With is_chosen, another node has decided that it is this one. */
 static enum err
-rebuild_cluster(
-    struct cluster_node *node, struct cluster_call *call, bool is_chosen)
+rebuild_cluster(struct cluster_node *node, struct cluster_call *call,
+    bool force, bool is_chosen)
 {
+	Pb__ClusterCommand m = PB__CLUSTER_COMMAND__INIT;
+	struct recipient to;
 	const Pb__NodeStatus *best;
 	struct cluster_view s;
 	enum err e;
 
 	peers_view(node->peers, &s);
 	best = is_chosen ? cluster_view_self(&s) : bootstrap_best(&s);
+	to = (struct recipient){
+	    best->id, best->cluster == NULL ? 0 : best->cluster->id};
+	m.kind = PB__CLUSTER_COMMAND__KIND__REBUILD;
+	m.force = force;
 	if ((e = check_rebuild(&s, call)) == ERR_OK &&
 	    best != cluster_view_self(&s) &&
-	    (e = forward_command(node, best->id, call)) == ERR_NOT_MASTER)
+	    (e = forward_command(node, to, &m, call)) == ERR_NOT_MASTER)
 		e = REFUSE(call, ERR_UNAVAILABLE,
 		    "%.100s has the best store, but did not answer; try again.",
 		    best->listen);
@@ -479,15 +521,6 @@ report_members(struct cluster_node *node)
 	return json_pack("{s:o}", "members", r.lines);
 }
 
-static bool
-is_command(const struct cluster_call *call, const char *name)
-{
-	const char *given =
-	    json_string_value(json_object_get(call->request, "command"));
-
-	return given != NULL && strcmp(given, name) == 0;
-}
-
 enum err
 cluster_commands_run(struct cluster_node *node, struct cluster_call *call)
 {
@@ -500,7 +533,9 @@ cluster_commands_run(struct cluster_node *node, struct cluster_call *call)
 	if (is_command(call, "priority"))
 		return set_priority(node, call);
 	if (is_command(call, "rebuild"))
-		return rebuild_cluster(node, call, false);
+		return rebuild_cluster(node, call,
+		    json_is_true(json_object_get(call->request, "force")),
+		    false);
 	return change_members(node, call);
 }
 
@@ -508,24 +543,21 @@ enum frame_kind
 cluster_commands_serve(
     struct cluster_node *node, struct slice request, struct buf *reply)
 {
-	json_t *json = request.n > CONTROL_MAX_LINE
-			   ? NULL
-			   : json_loadb(request.p, request.n, 0, NULL);
-	struct cluster_call call = {.request = json};
-	enum err e = ERR_NOT_MASTER;
+	Pb__ClusterCommand *m =
+	    peer_request_unpack(&pb__cluster_command__descriptor, request);
+	struct cluster_call call = {.request = NULL};
 	struct member_command cmd;
+	enum err e;
 
-	if (is_command(&call, "rebuild"))
-		e = rebuild_cluster(node, &call, true);
-	else if ((is_command(&call, "add") || is_command(&call, "remove") ||
-		     is_command(&call, "replace") ||
-		     is_command(&call, "forget")) &&
-		 (e = parse_member_command(&cmd, &call)) == ERR_OK)
+	if (m == NULL)
+		e = REFUSE(&call, ERR_INVALID, "The command is malformed.");
+	else if (m->kind == PB__CLUSTER_COMMAND__KIND__REBUILD)
+		e = rebuild_cluster(node, &call, m->force, true);
+	else if ((e = init_member_command(&cmd, m, &call)) == ERR_OK)
 		e = execute_command(node, &cmd);
 	json_decref(call.result);
-	json_decref(json);
-	if (e != ERR_INVALID)
-		return e == ERR_OK ? FRAME_REPLY : FRAME_UNKNOWN;
-	buf_add_str(reply, call.why);
-	return FRAME_REFUSED;
+	peer_request_free(m);
+	return e == ERR_OK
+		   ? FRAME_REPLY
+		   : peer_request_fail(reply, call.why, e == ERR_INVALID);
 }

@@ -15,8 +15,8 @@ struct cluster_node;
 enum err cluster_commands_run(struct cluster_node *, struct cluster_call *);
 
 /*
- * Execute a FRAME_COMMAND of another node.  Returns FRAME_REPLY, FRAME_REFUSED
- * with a sentence in the buf, or FRAME_UNKNOWN: ask again.
+ * Execute a FRAME_COMMAND of another node.  Returns FRAME_REPLY, or
+ * FRAME_FAILURE with its message in the buf.
  */
 enum frame_kind cluster_commands_serve(
     struct cluster_node *, struct slice request, struct buf *reply);

@@ -11,6 +11,7 @@
 #include "cluster-agent/cluster_node.h"
 #include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/membership/store_copy.h"
+#include "cluster-agent/transport/peer_request.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
@@ -18,9 +19,11 @@
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "lib/slice.h"
+#include "protocol/requests.pb-c.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/repmgr_store.h"
 #include "store/bdb/tables/cluster.h"
+#include "store/events/protobuf.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/ipc/channel.h"
 #include "store/process/store.h"
@@ -41,7 +44,7 @@ struct copy_sender {
 	int64_t began_ms;
 	struct channel *channel;
 	const char *name; /* of the file */
-	struct buf frame;
+	Pb__CopyEnd end;
 	struct env_pages pages;
 	uint32_t first_log, last_log;
 	uint64_t last_bytes;
@@ -50,14 +53,13 @@ struct copy_sender {
 static enum err
 send_piece(struct copy_sender *s, const void *bytes, size_t n)
 {
-	buf_reset(&s->frame);
-	buf_add(&s->frame, s->name, strlen(s->name) + 1);
-	buf_add(&s->frame, bytes, n);
-	if (buf_failed(&s->frame))
-		return ERR_NO_MEMORY;
-	return channel_send(s->channel,
-	    (struct frame){FRAME_FILE, buf_slice(&s->frame)},
-	    clock_mono_ms() + SILENT_MS);
+	Pb__CopyPiece piece = PB__COPY_PIECE__INIT;
+
+	piece.file = (char *)(uintptr_t)s->name;
+	piece.data = protobuf_bytes(slice(bytes, n));
+	s->end.bytes += n;
+	return peer_request_send(
+	    s->channel, FRAME_FILE, &piece.base, clock_mono_ms() + SILENT_MS);
 }
 
 /*
@@ -159,12 +161,13 @@ send_files(struct copy_sender *s)
 	return e;
 }
 
-enum err
-store_copy_send(struct cluster_node *node, struct channel *c)
+static enum err
+send_store(struct cluster_node *node, struct channel *c)
 {
 	struct copy_sender s = {.node = node,
 	    .began_ms = clock_mono_ms(),
 	    .channel = c,
+	    .end = PB__COPY_END__INIT,
 	    .pages = {.bytes = xmalloc(PIECE_BYTES), .size = PIECE_BYTES}};
 	struct env *env;
 	enum err e;
@@ -180,11 +183,22 @@ store_copy_send(struct cluster_node *node, struct channel *c)
 		}
 	}
 	free(s.pages.bytes);
-	buf_fini(&s.frame);
 	if (e == ERR_OK)
-		return channel_send(c, (struct frame){.kind = FRAME_REPLY},
-		    clock_mono_ms() + SILENT_MS);
+		return peer_request_send(
+		    c, FRAME_REPLY, &s.end.base, clock_mono_ms() + SILENT_MS);
 	log_warn("copy", "sending the store: %s", err_text(e));
+	return e;
+}
+
+enum err
+store_copy_send(
+    struct cluster_node *node, struct channel *c, struct slice request)
+{
+	Pb__CopyRequest *m =
+	    peer_request_unpack(&pb__copy_request__descriptor, request);
+	enum err e = m == NULL ? ERR_INVALID : send_store(node, c);
+
+	peer_request_free(m);
 	return e;
 }
 
@@ -217,6 +231,7 @@ struct copy_receiver {
 	char *path; /* NULL: no file is open */
 	struct files_draft file;
 	uint64_t bytes;
+	char why[CONTROL_WHY_SIZE]; /* if the sender has refused */
 };
 
 static int
@@ -247,19 +262,16 @@ begin_staged_file(struct copy_receiver *f, const char *name)
 }
 
 static int
-stage_piece(struct copy_receiver *f, struct slice frame)
+write_piece(struct copy_receiver *f, const char *name, struct slice piece)
 {
-	const size_t name_len = strnlen(frame.p, frame.n);
 	const uint64_t before = f->bytes;
-	struct slice piece;
 	int error;
 
-	if (name_len == frame.n || !is_store_file(frame.p))
+	if (!is_store_file(name))
 		return EPROTO;
-	if (strcmp(frame.p, f->name) != 0 &&
-	    (error = begin_staged_file(f, frame.p)) != 0)
+	if (strcmp(name, f->name) != 0 &&
+	    (error = begin_staged_file(f, name)) != 0)
 		return error;
-	piece = slice_from(frame, name_len + 1);
 	f->bytes += piece.n;
 	if ((error = files_add(&f->file, piece.p, piece.n)) == 0 &&
 	    f->bytes / FLUSH_BYTES != before / FLUSH_BYTES &&
@@ -268,14 +280,43 @@ stage_piece(struct copy_receiver *f, struct slice frame)
 	return error;
 }
 
+static int
+stage_piece(struct copy_receiver *f, struct slice frame)
+{
+	Pb__CopyPiece *m =
+	    pb__copy_piece__unpack(NULL, frame.n, (const uint8_t *)frame.p);
+	int error = m == NULL ? EPROTO
+			      : write_piece(f, m->file, protobuf_text(m->data));
+
+	peer_request_free(m);
+	return error;
+}
+
+static int
+end_staging(struct copy_receiver *f, struct frame reply)
+{
+	Pb__CopyEnd *m;
+	bool is_whole;
+
+	if (reply.kind != FRAME_REPLY) {
+		peer_request_read_failure(reply, f->why);
+		return EPROTO;
+	}
+	m = peer_request_unpack(&pb__copy_end__descriptor, reply.bytes);
+	is_whole = m != NULL && m->bytes == f->bytes && f->path != NULL;
+	peer_request_free(m);
+	return is_whole ? end_staged_file(f, true) : EPROTO;
+}
+
 /* Returns 0 or an errno. */
 static int
 stage_files(struct copy_receiver *f, struct channel *c,
     store_copy_proceed_f *proceed, void *arg)
 {
 	int64_t deadline = clock_mono_ms() + SILENT_MS;
-	struct frame frame = {.kind = FRAME_COPY};
-	enum err e = channel_send(c, frame, deadline);
+	const Pb__CopyRequest request = PB__COPY_REQUEST__INIT;
+	enum err e = peer_request_send(c, FRAME_COPY, &request.base, deadline);
+	struct frame frame;
 	int error = 0;
 
 	c->max_bytes = 2 * PIECE_BYTES;
@@ -287,10 +328,8 @@ stage_files(struct copy_receiver *f, struct channel *c,
 			return ETIMEDOUT;
 		if (e != ERR_OK)
 			continue;
-		if (frame.kind == FRAME_REPLY && f->path != NULL)
-			return end_staged_file(f, true);
 		if (frame.kind != FRAME_FILE)
-			return EPROTO;
+			return end_staging(f, frame);
 		error = stage_piece(f, frame.bytes);
 		deadline = clock_mono_ms() + SILENT_MS;
 	}
@@ -315,7 +354,8 @@ store_copy_fetch(const char *dir, struct channel *c,
 		log_info(
 		    "copy", "copied the store, %" PRIu64 " bytes", f.bytes);
 	} else {
-		log_warn("copy", "copying the store: %s", strerror(error));
+		log_warn("copy", "copying the store: %s",
+		    f.why[0] != '\0' ? f.why : strerror(error));
 		if (files_remove(f.folder, COMPLETE) == 0 &&
 		    files_flush_names(f.folder) == 0)
 			files_remove_dir(f.folder, is_staged_file);

@@ -13,19 +13,21 @@
 #include <stdbool.h>
 
 #include "lib/err.h"
+#include "lib/slice.h"
 
 struct channel;
 struct cluster_node;
 
 /* Answer a FRAME_COPY.  After an error the channel must be closed. */
-enum err store_copy_send(struct cluster_node *, struct channel *);
+enum err store_copy_send(
+    struct cluster_node *, struct channel *, struct slice request);
 
 /* Asked several times a second while a copy is fetched.  False: give it up. */
 typedef bool store_copy_proceed_f(void *arg);
 
 /*
- * Ask for the store, and stage it in the data folder.  After an error, which is
- * logged, nothing of it is left.
+ * Ask for the store on a channel of peer_request_dial(), and stage it in the
+ * data folder.  After an error, which is logged, nothing of it is left.
  */
 enum err store_copy_fetch(
     const char *dir, struct channel *, store_copy_proceed_f *, void *arg);

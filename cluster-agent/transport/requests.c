@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <inttypes.h>
 #include <pthread.h>
 
 #include "cluster-agent/cluster_node.h"
@@ -7,14 +8,16 @@
 #include "cluster-agent/membership/peers.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "cluster-agent/raft/consensus.h"
+#include "cluster-agent/transport/forwarder.h"
+#include "cluster-agent/transport/peer_request.h"
 #include "cluster-agent/transport/requests.h"
 #include "lib/clock.h"
 #include "lib/log.h"
+#include "protocol/requests.pb-c.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/writer/submit.h"
 
 #define REPLY_MS 30000
-#define POLL_MS  10 /* whether the master that was asked still is one */
 
 /*
  * Large requests take turns, so that many at once do not fill the memory.  A
@@ -34,8 +37,7 @@ struct conversation {
 	struct cluster_node *node;
 	struct channel *channel;
 	struct buf reply;
-	struct channel upstream; /* to the leader, for a worker's requests */
-	uint64_t upstream_id;
+	struct recipient recipient; /* of another agent's requests */
 };
 
 /* Returns what to give back to release_budget(). */
@@ -76,17 +78,88 @@ send_reply(struct conversation *c, enum frame_kind kind)
 	return e;
 }
 
+static enum err
+send_failure(struct conversation *c, const char *reason)
+{
+	return send_reply(c, peer_request_fail(&c->reply, reason, false));
+}
+
 static enum frame_kind
 serve_forwarded(struct conversation *c, struct slice request)
 {
-	struct consensus *consensus = c->node->consensus;
-
-	if (consensus == NULL)
-		return FRAME_REFUSED;
 	submit_serve(c->node->store, request, &c->reply);
 	/* The replica that asked waits to see what was written. */
-	consensus_hurry(consensus);
+	consensus_hurry(c->node->consensus);
 	return FRAME_REPLY;
+}
+
+static enum err
+note_recipient(struct conversation *c, struct slice bytes)
+{
+	Pb__Recipient *m =
+	    peer_request_unpack(&pb__recipient__descriptor, bytes);
+
+	if (m == NULL)
+		return ERR_INVALID;
+	c->recipient = (struct recipient){m->node, m->cluster};
+	peer_request_free(m);
+	return ERR_OK;
+}
+
+/* Checked for each request, since a node's ids can change. */
+static bool
+check_recipient(const struct conversation *c)
+{
+	static struct log_burst burst = {.mutex = PTHREAD_MUTEX_INITIALIZER,
+	    .topic = "cluster",
+	    .what = "requests for other nodes",
+	    .period_ms = 30000,
+	    .most = 4};
+	const struct recipient self = {c->node->id, c->node->cluster_id};
+
+	if (self.node != 0 && recipient_eq(c->recipient, self))
+		return true;
+	if (log_burst_admit(&burst, clock_mono_ms()))
+		log_warn("cluster",
+		    "refusing a request that is meant for node %016" PRIx64
+		    " of cluster %016" PRIx64 "; this is node %016" PRIx64
+		    " of cluster %016" PRIx64,
+		    c->recipient.node, c->recipient.cluster, self.node,
+		    self.cluster);
+	return false;
+}
+
+static enum err
+serve_request(struct conversation *c, struct frame f)
+{
+	struct consensus *consensus = c->node->consensus;
+
+	if ((f.kind != FRAME_COPY || c->recipient.node != 0) &&
+	    !check_recipient(c))
+		return send_failure(c, "Another node has that address now.");
+	if (f.kind == FRAME_COMMAND)
+		return send_reply(
+		    c, cluster_commands_serve(c->node, f.bytes, &c->reply));
+	if (f.kind == FRAME_FORWARD && consensus != NULL)
+		return send_reply(c, serve_forwarded(c, f.bytes));
+	if (f.kind == FRAME_COPY && consensus != NULL &&
+	    consensus_leads(consensus))
+		return store_copy_send(c->node, c->channel, f.bytes);
+	return send_failure(c, "The node that was asked is not the master.");
+}
+
+static enum err
+refuse_other_version(struct conversation *c)
+{
+	static atomic_bool is_logged;
+
+	if (!atomic_exchange(&is_logged, true))
+		log_warn("cluster",
+		    "refusing another node's writes, commands and requests for "
+		    "a copy. " PEER_REQUEST_OTHER_VERSION);
+	/* An older node shows this text to whoever gave it a command. */
+	buf_add_str(&c->reply, PEER_REQUEST_OTHER_VERSION);
+	return send_reply(c, FRAME_REFUSED);
 }
 
 static enum err
@@ -102,63 +175,34 @@ handle_peer(struct conversation *c, struct frame f)
 	if (f.kind == FRAME_STATUS)
 		return peers_note(c->node->peers, f.bytes) ? ERR_OK
 							   : ERR_INVALID;
-	if (f.kind == FRAME_FORWARD)
-		return send_reply(c, serve_forwarded(c, f.bytes));
-	if (f.kind == FRAME_COMMAND)
-		return send_reply(
-		    c, cluster_commands_serve(c->node, f.bytes, &c->reply));
-	if (f.kind == FRAME_COPY && consensus != NULL &&
-	    consensus_leads(consensus))
-		return store_copy_send(c->node, c->channel);
-	return send_reply(c, FRAME_REFUSED); /* also a later version's */
+	if (f.kind == FRAME_RECIPIENT)
+		return note_recipient(c, f.bytes);
+	if (f.kind == FRAME_FORWARD || f.kind == FRAME_COMMAND ||
+	    f.kind == FRAME_COPY)
+		return serve_request(c, f);
+	return refuse_other_version(c);
 }
 
-static bool
-send_upstream(struct conversation *c, struct frame f, struct consensus_status v)
-{
-	const int64_t now = clock_mono_ms();
-
-	if (c->upstream_id != v.leader || !channel_is_idle(&c->upstream)) {
-		channel_close(&c->upstream);
-		c->upstream_id = v.leader;
-		if (peers_dial(c->node->peers, v.leader, &c->upstream,
-			now + v.timeout_ms) != ERR_OK)
-			return false;
-	}
-	if (channel_send(
-		&c->upstream, f, now + agent_link_timeout(f.bytes.n)) == ERR_OK)
-		return true;
-	channel_close(&c->upstream);
-	return false;
-}
-
-/* It is safe to ask the next master, so a former one is not waited for. */
 static enum frame_kind
 forward_to_leader(struct conversation *c, struct frame request)
 {
-	const int64_t deadline =
-	    clock_mono_ms() + agent_link_timeout(request.bytes.n);
-	struct consensus *consensus = c->node->consensus;
-	const struct consensus_status v = consensus_status(consensus);
-	struct frame f;
-	enum err e;
+	const struct consensus_status v = consensus_status(c->node->consensus);
 
 	if (v.is_leader)
 		return serve_forwarded(c, request.bytes);
-	if (v.leader == 0 || !send_upstream(c, request, v))
-		return FRAME_REFUSED;
-	do
-		e = channel_receive(
-		    &c->upstream, &f, clock_mono_ms() + POLL_MS);
-	while (e == ERR_BUSY && clock_mono_ms() < deadline &&
-	       consensus_status(consensus).leader == v.leader);
-	if (e != ERR_OK) {
-		channel_close(&c->upstream);
-		return FRAME_UNKNOWN;
-	}
-	buf_add_slice(&c->reply, f.bytes);
-	channel_release(&c->upstream);
-	return f.kind;
+	return forwarder_ask(c->node, v.leader, request.bytes, &c->reply);
+}
+
+static enum err
+refuse_worker(struct conversation *c)
+{
+	static atomic_bool is_logged;
+
+	if (!atomic_exchange(&is_logged, true))
+		log_warn("cluster",
+		    "refusing the writes of a worker that runs another version "
+		    "of Rill; restart the workers");
+	return send_reply(c, FRAME_REFUSED);
 }
 
 static enum err
@@ -170,7 +214,9 @@ handle_worker(struct conversation *c, struct frame f)
 		return send_reply(c, FRAME_REFUSED);
 	if (f.kind == FRAME_FORWARD)
 		return send_reply(c, forward_to_leader(c, f));
-	if (f.kind != FRAME_PROPOSE || !agent_link_read_proposal(&p, f.bytes))
+	if (f.kind != FRAME_PROPOSE)
+		return refuse_worker(c);
+	if (!agent_link_read_proposal(&p, f.bytes))
 		return ERR_INVALID;
 	agent_link_add_outcome(
 	    &c->reply, &p, consensus_propose(c->node->consensus, &p));
@@ -183,8 +229,7 @@ static void
 serve_channel(
     struct cluster_node *node, struct channel *channel, handler_f *handle)
 {
-	struct conversation c = {
-	    .node = node, .channel = channel, .upstream.fd = -1};
+	struct conversation c = {.node = node, .channel = channel};
 	struct frame f;
 	size_t claimed;
 	enum err e;
@@ -204,7 +249,6 @@ serve_channel(
 	if (e == ERR_INVALID || e == ERR_TOO_LARGE)
 		log_warn("cluster",
 		    "closing a connection that sent a malformed message");
-	channel_close(&c.upstream);
 }
 
 void

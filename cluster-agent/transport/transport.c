@@ -168,6 +168,7 @@ enum err
 transport_dial(struct channel *c, const struct peer_address *a, struct tls *tls,
     int64_t deadline)
 {
+	const int64_t began = clock_mono_ms();
 	const char *why = NULL;
 
 	*c = (struct channel){
@@ -180,8 +181,12 @@ transport_dial(struct channel *c, const struct peer_address *a, struct tls *tls,
 	set_option(c->fd, SOL_SOCKET, SO_REUSEADDR, 1);
 	set_option(c->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, SILENT_MS);
 	if (connect_by(c, a, deadline) &&
-	    (why = greet_peer(c, tls, false, deadline)) == NULL)
+	    (why = greet_peer(c, tls, false, deadline)) == NULL) {
+		/* On a long link, a lost packet takes longer to repeat. */
+		set_option(c->fd, IPPROTO_TCP, TCP_USER_TIMEOUT,
+		    SILENT_MS + (int)(clock_mono_ms() - began));
 		return ERR_OK;
+	}
 	channel_close(c);
 	if (why == NULL || clock_mono_ms() >= deadline)
 		return ERR_UNAVAILABLE;

@@ -17,6 +17,9 @@
 
 #define TRANSPORT_TEXT_SIZE 80 /* of a numeric HOST:PORT */
 
+/* Enough for the three round trips of a handshake, on any link. */
+#define TRANSPORT_DIAL_MS 5000
+
 struct tls;
 
 struct peer_address {

@@ -18,19 +18,25 @@
 
 #define CHANNEL_NO_DEADLINE INT64_MAX
 
-/* The numbers are on the wire: only add to the end. */
+/*
+ * The numbers are on the wire.  A request whose encoding changes gets a new
+ * one, so that other versions refuse it; 4 to 8 were used before.
+ */
 enum frame_kind {
 	FRAME_HELLO = 1, /* opens a connection between agents, and answers */
-	FRAME_STATUS,    /* protocol/cluster.proto: Status; no reply */
-	FRAME_RAFT,      /* protocol/cluster.proto: Raft; no reply */
-	FRAME_PROPOSE,   /* see agent_link.h */
-	FRAME_FORWARD,   /* see forward_msg.h */
-	FRAME_COMMAND,   /* a request of the control socket, in JSON */
-	FRAME_COPY,      /* asks for the store: FRAME_FILEs, then a reply */
-	FRAME_FILE,      /* name | NUL | the next bytes of that file */
-	FRAME_REPLY,
-	FRAME_REFUSED, /* the request was not executed */
-	FRAME_UNKNOWN  /* it may have been */
+	FRAME_STATUS,    /* protocol/cluster.proto: NodeStatus; no reply */
+	FRAME_RAFT,      /* protocol/cluster.proto: RaftMessage; no reply */
+	FRAME_REPLY = 9,
+	FRAME_REFUSED, /* not executed; between agents: its kind is unknown */
+	FRAME_UNKNOWN, /* the request may have been executed */
+	FRAME_PROPOSE, /* see agent_link.h */
+	FRAME_FORWARD, /* see forward_msg.h */
+	/* These carry messages of protocol/requests.proto. */
+	FRAME_RECIPIENT, /* Recipient; no reply */
+	FRAME_FAILURE,   /* RequestFailure */
+	FRAME_COMMAND,   /* ClusterCommand */
+	FRAME_COPY,      /* CopyRequest */
+	FRAME_FILE       /* CopyPiece */
 };
 
 struct frame {

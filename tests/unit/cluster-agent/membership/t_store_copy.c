@@ -14,6 +14,8 @@
 #include "lib/array_size.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
+#include "protocol/requests.pb-c.h"
+#include "store/events/protobuf.h"
 #include "store/process/ipc/channel.h"
 #include "tests/unit/fixtures/child.h"
 #include "tests/unit/fixtures/store.h"
@@ -113,24 +115,31 @@ proceed(void *arg)
 /* What the other node sends: each file in two pieces, and then the end. */
 struct sender {
 	const char *extra_file; /* or NULL */
-	bool hangs_up, is_unwanted;
+	bool hangs_up, is_unwanted, omits_file;
 };
+
+static void
+add_frame(struct buf *wire, enum frame_kind kind, const ProtobufCMessage *m)
+{
+	channel_add_head(wire, kind, protobuf_c_message_get_packed_size(m));
+	protobuf_add_bare(wire, m);
+}
 
 static void
 add_file(struct buf *wire, const char *name)
 {
-	int i;
+	Pb__CopyPiece piece = PB__COPY_PIECE__INIT;
 
-	for (i = 0; i < 2; i++) {
-		channel_add_head(wire, FRAME_FILE, strlen(name) + 1 + NEW / 2);
-		buf_add(wire, name, strlen(name) + 1);
-		buf_add(wire, "new", NEW / 2);
-	}
+	piece.file = (char *)(uintptr_t)name;
+	piece.data = protobuf_bytes(slice("new", NEW / 2));
+	add_frame(wire, FRAME_FILE, &piece.base);
+	add_frame(wire, FRAME_FILE, &piece.base);
 }
 
 static enum err
 fetch(const struct fixture *f, struct sender s)
 {
+	Pb__CopyEnd end = PB__COPY_END__INIT;
 	struct channel c = {0};
 	bool is_wanted = !s.is_unwanted;
 	struct buf wire = {0};
@@ -138,12 +147,13 @@ fetch(const struct fixture *f, struct sender s)
 	size_t i;
 	enum err e;
 
-	for (i = 0; i < ARRAY_SIZE(new_files); i++)
+	for (i = s.omits_file; i < ARRAY_SIZE(new_files); i++)
 		add_file(&wire, new_files[i]);
 	if (s.extra_file != NULL)
 		add_file(&wire, s.extra_file);
+	end.bytes = NEW * (ARRAY_SIZE(new_files) + (s.extra_file != NULL));
 	if (!s.hangs_up)
-		channel_add_head(&wire, FRAME_REPLY, 0);
+		add_frame(&wire, FRAME_REPLY, &end.base);
 	assert_int_equal(
 	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
 	assert_int_equal(write(fds[1], wire.p, wire.n), wire.n);
@@ -187,8 +197,9 @@ static void
 a_failed_fetch_leaves_nothing(void **state)
 {
 	static const struct sender senders[] = {{.hangs_up = true},
-	    {.is_unwanted = true}, {.extra_file = "../all.db"},
-	    {.extra_file = "complete"}, {.extra_file = "log.1"}};
+	    {.is_unwanted = true}, {.omits_file = true},
+	    {.extra_file = "../all.db"}, {.extra_file = "complete"},
+	    {.extra_file = "log.1"}};
 	struct fixture f;
 	size_t i;
 
