@@ -18,13 +18,18 @@
 #define MAX_UNCOMMITTED 16   /* parts of one write set */
 #define ALL_ACKS_MS     1000 /* for the last node, with "acks": "all" */
 
+/* With faster commits, pipelining costs more time than it saves. */
+#define MIN_PIPELINED_MS 5
+#define MAX_TIMED_BYTES  ((size_t)64 << 10) /* more is slow on any link */
+
 /* Proposing writes and changes of members. */
 
 /* A writer that waits for the cluster. */
 struct proposer {
 	struct consensus *c;
 	uint64_t term;
-	int64_t deadline; /* in clock_mono_ms() */
+	int64_t deadline;   /* in clock_mono_ms() */
+	int64_t arrived_ms; /* in clock_boot_ms() */
 };
 
 /* False: the node no longer leads in that term, or the time is up. */
@@ -60,18 +65,95 @@ have_all_voters(const struct consensus *c, uint64_t index)
 	return true;
 }
 
+/* The estimate rises slowly: one stall does not make a long link. */
+static void
+record_commit_time(struct proposals *all, uint64_t committed)
+{
+	const int64_t max_ms = all->commit_ms + all->commit_ms / 4 + 1;
+	int64_t ms;
+
+	if (all->timed_index == 0 || committed < all->timed_index)
+		return;
+	ms = clock_boot_ms() - all->timed_ms;
+	all->commit_ms = (unsigned int)MIN(MAX(ms, 0), max_ms);
+	all->timed_index = 0;
+}
+
+static bool
+should_pipeline(const struct consensus *c)
+{
+	return c->leading.proposals.commit_ms >= MIN_PIPELINED_MS;
+}
+
 static enum err
 await_acks(struct proposer *p, uint64_t index)
 {
+	struct proposer all = *p;
+
 	if (!await_commit(p, index))
 		return ERR_NOT_ACKED;
-	if (p->c->conf->cluster->acks != CONF_ACKS_ALL)
+	all.deadline = clock_mono_ms() + ALL_ACKS_MS;
+	while (p->c->conf->cluster->acks == CONF_ACKS_ALL &&
+	       !have_all_voters(p->c, index))
+		if (!await_progress(&all))
+			return ERR_NOT_ACKED;
+	record_commit_time(&p->c->leading.proposals, index);
+	return ERR_OK;
+}
+
+/* A committed entry is applied even if the node no longer leads. */
+static enum err
+await_applied(struct proposer *p, struct log_point entry)
+{
+	struct consensus *c = p->c;
+
+	if (entry.index == 0)
 		return ERR_OK;
-	p->deadline = clock_mono_ms() + ALL_ACKS_MS;
-	while (!have_all_voters(p->c, index))
-		if (!await_progress(p))
+	if (entry.term != p->term || await_acks(p, entry.index) != ERR_OK)
+		return ERR_NOT_ACKED;
+	while (c->applied < entry.index)
+		if (c->is_halted ||
+		    !mutex_wait_until(&c->mutex, &c->committed, p->deadline))
 			return ERR_NOT_ACKED;
 	return ERR_OK;
+}
+
+static bool
+leads_in_term(const struct proposer *p)
+{
+	return core_may_propose(p->c) &&
+	       raft_current_term(&p->c->raft) == p->term;
+}
+
+/*
+ * With "confirm_reads", wait until a majority has answered a message that was
+ * sent after the request arrived (dissertation 6.4).  The clock only orders the
+ * two, so all requests of one millisecond share the heartbeats of the next.
+ */
+static enum err
+confirm_leadership(struct proposer *p)
+{
+	struct consensus *c = p->c;
+	struct proposals *all = &c->leading.proposals;
+
+	if (!c->conf->cluster->confirm_reads)
+		return ERR_OK;
+	while (leads_in_term(p) && clock_mono_ms() < p->deadline) {
+		if (core_confirmed_ms(c) > p->arrived_ms)
+			return ERR_OK;
+		if (all->asked_ms <= p->arrived_ms &&
+		    clock_boot_ms() > p->arrived_ms) {
+			all->asked_ms = clock_boot_ms();
+			core_send_heartbeats(c);
+		}
+		all->nreaders++;
+		mutex_wait_until(&c->mutex, &c->committed,
+		    all->asked_ms > p->arrived_ms ? p->deadline
+						  : clock_mono_ms() + 1);
+		if (core_leads(c) && raft_current_term(&c->raft) == p->term)
+			all->nreaders--;
+	}
+	return ERR_NOT_MASTER;
 }
 
 /* False: not all parts were submitted, so the write set has no effect. */
@@ -114,16 +196,25 @@ static enum err
 propose_rows(struct proposer *p, struct txn_proposal *proposal)
 {
 	struct consensus *c = p->c;
+	struct proposals *all = &c->leading.proposals;
+	const bool waits = proposal->step == TXN_STEP_COMMIT;
 	enum err e = ERR_NOT_MASTER;
 
-	c->leading.proposals.is_proposing = true;
+	all->is_proposing = true;
 	if (submit_parts(p, proposal->rows)) {
 		proposal->entry = core_point(c, raft_log_last(c->log));
-		e = await_acks(p, proposal->entry.index);
+		if (all->timed_index == 0 &&
+		    proposal->rows.n <= MAX_TIMED_BYTES) {
+			all->timed_index = proposal->entry.index;
+			all->timed_ms = p->arrived_ms;
+		}
+		e = waits ? await_acks(p, proposal->entry.index) : ERR_OK;
 	}
 	if (raft_current_term(&c->raft) == p->term)
-		c->leading.proposals.is_proposing = false;
-	c->leading.proposals.proposed_ms = clock_boot_ms();
+		all->is_proposing = false;
+	if (!waits)
+		return e;
+	all->proposed_ms = clock_boot_ms();
 	if (c->applier_sleeps)
 		pthread_cond_signal(&c->applicable);
 	return e;
@@ -143,10 +234,111 @@ wait_for_tables(struct proposer *p)
 	return ERR_DEADLOCK;
 }
 
+static enum err
+commit_rows(struct proposer *p, struct txn_proposal *proposal)
+{
+	enum err e;
+
+	if (proposal->entry.index != raft_log_last(p->c->log))
+		return should_pipeline(p->c) ? ERR_DEADLOCK
+					     : wait_for_tables(p);
+	if (proposal->rows.n > 0)
+		return propose_rows(p, proposal);
+	e = await_acks(p, proposal->entry.index);
+	return e == ERR_OK ? confirm_leadership(p) : e;
+}
+
+/* False: they are too many to be written again, or cannot be read. */
+static bool
+add_pending_rows(struct consensus *c, uint64_t index, struct buf *rows)
+{
+	struct log_entry entry;
+	struct buf data = {0};
+	bool fits = false;
+
+	/* No transaction's body reads what the other entries change. */
+	if (raft_log_head(c->log, index).type != RAFT_COMMAND)
+		return index >= raft_log_first(c->log);
+	if (raft_log_read(c->log, index, &entry, &data) != ERR_OK)
+		core_fail(c);
+	else
+		fits = entry.data.p[0] ==
+			   (CONSENSUS_FIRST_PART | CONSENSUS_LAST_PART) &&
+		       rows->n + entry.data.n - 1 <= TXN_MAX_PENDING_BYTES;
+	if (fits)
+		buf_add_slice(rows, slice_from(entry.data, 1));
+	buf_fini(&data);
+	return fits && !buf_failed(rows);
+}
+
+/* Once commits are fast again, writers wait for the pipeline to drain. */
+static enum err
+fetch_pending_rows(struct consensus *c, struct txn_proposal *proposal)
+{
+	uint64_t index = proposal->entry.index;
+
+	proposal->entry = core_point(c, raft_log_last(c->log));
+	while (index < proposal->entry.index && should_pipeline(c) &&
+	       add_pending_rows(c, index + 1, &proposal->pending))
+		index++;
+	return index == proposal->entry.index ? ERR_OK : ERR_DEADLOCK;
+}
+
+static bool
+is_last_entry(const struct consensus *c, struct log_point entry)
+{
+	const struct log_point last = core_point(c, raft_log_last(c->log));
+
+	return entry.index == last.index && entry.term == last.term &&
+	       entry.digest == last.digest;
+}
+
+/*
+ * Replicas are told to apply what the master has applied.  Its own readers must
+ * get there first, and the entry's writer may not have told them yet.
+ */
+static void
+record_applied(struct consensus *c, const struct txn_proposal *proposal)
+{
+	const uint64_t index = proposal->entry.index;
+
+	if (index <= c->applied || index > core_last_applicable(c))
+		return;
+	role_raise_acked(c->role, proposal->position);
+	c->applied = index;
+	pthread_cond_broadcast(&c->committed);
+}
+
+static enum err
+serve_step(struct proposer *p, struct txn_proposal *proposal)
+{
+	const enum txn_step step = proposal->step;
+	struct consensus *c = p->c;
+	enum err e;
+
+	if (step == TXN_STEP_AWAIT)
+		return await_applied(p, proposal->entry);
+	if (step == TXN_STEP_CONFIRM) {
+		e = confirm_leadership(p);
+		return e == ERR_OK ? await_applied(p, proposal->entry) : e;
+	}
+	if (step != TXN_STEP_SUBMIT)
+		record_applied(c, proposal);
+	if (!core_may_propose(c) || !c->advice.serves ||
+	    c->leading.proposals.is_proposing ||
+	    core_lease_end(c) <= p->arrived_ms)
+		return ERR_NOT_MASTER;
+	if (step == TXN_STEP_COMMIT)
+		return commit_rows(p, proposal);
+	if (step == TXN_STEP_FETCH)
+		return fetch_pending_rows(c, proposal);
+	return is_last_entry(c, proposal->entry) ? propose_rows(p, proposal)
+						 : ERR_DEADLOCK;
+}
+
 enum err
 consensus_propose(void *arg, struct txn_proposal *proposal)
 {
-	const uint64_t base = proposal->entry.index;
 	struct consensus *c = arg;
 	struct proposer p = {.c = c,
 	    .deadline = clock_mono_ms() + agent_link_timeout(proposal->rows.n)};
@@ -154,18 +346,10 @@ consensus_propose(void *arg, struct txn_proposal *proposal)
 
 	mutex_lock(&c->mutex);
 	p.term = raft_current_term(&c->raft);
-	if (base > c->applied && base <= core_last_applicable(c))
-		c->applied = base;
-	if (!core_may_propose(c) || !c->advice.serves ||
-	    c->leading.proposals.is_proposing ||
-	    core_lease_end(c) <= clock_boot_ms())
-		e = ERR_NOT_MASTER;
-	else if (base != raft_log_last(c->log))
-		e = wait_for_tables(&p);
-	else if (proposal->rows.n == 0)
-		e = await_acks(&p, base);
-	else
-		e = propose_rows(&p, proposal);
+	p.arrived_ms = clock_boot_ms();
+	e = serve_step(&p, proposal);
+	proposal->commit_ms =
+	    should_pipeline(c) ? c->leading.proposals.commit_ms : 0;
 	mutex_unlock(&c->mutex);
 	return e;
 }
@@ -275,6 +459,7 @@ consensus_set_applied(struct consensus *c, uint64_t index)
 	mutex_lock(&c->mutex);
 	if (c->applied < index)
 		c->applied = index;
+	pthread_cond_broadcast(&c->committed);
 	if (core_leads(c))
 		core_send_commit(c);
 	core_publish_role(c);

@@ -108,6 +108,7 @@ static const struct conf_member members[] = {
     {FIELD(bind), .read = conf_read_text, .fits = is_ip_and_port,
 	.must = "an IP address and a port, as in \"0.0.0.0:7001\""},
     {FIELD(size), .read = conf_read_unsigned, .min = 1, .max = CONF_MAX_NODES},
+    {FIELD(confirm_reads), .read = conf_read_bool, .must = "true or false"},
     {FIELD(votes), .read = conf_read_bool, .must = "true or false"},
     {FIELD(admits_surplus), .read = conf_read_bool, .must = "true or false"},
     {FIELD(priority), .read = conf_read_int, .min = INT32_MIN,

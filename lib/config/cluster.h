@@ -57,6 +57,7 @@ struct conf_cluster {
 	enum conf_replica_durability replica_durability; /* "disk", "os" */
 	unsigned heartbeat_ms;                           /* 20 to 10000; 100 */
 	unsigned log_keep_mb; /* 1 to 1048576; 2048 */
+	bool confirm_reads;   /* false */
 	bool votes;           /* true */
 	bool admits_surplus;  /* nodes beyond size, without a vote; false */
 	int priority;         /* 0 */

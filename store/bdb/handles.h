@@ -20,7 +20,8 @@ struct env {
 	struct env_tables *tables;
 	txn_propose_f *propose; /* NULL: the node is alone */
 	void *propose_arg;
-	bool syncs; /* a commit waits for the disk */
+	atomic_bool is_pipelined; /* as the agent said last */
+	bool syncs;               /* a commit waits for the disk */
 	atomic_bool panicked;
 	atomic_bool has_failed; /* the library, in this process */
 	bool is_recovering;     /* this process, just now */

@@ -10,6 +10,7 @@
 #include "store/bdb/handles.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/txn.h"
+#include "store/bdb/write_set.h"
 
 #define TRIES 24
 #define MOST_DOUBLINGS \
@@ -33,28 +34,6 @@ txn_replicate(struct env *env, txn_propose_f *propose, void *arg)
 {
 	env->propose = propose;
 	env->propose_arg = arg;
-}
-
-/*
- * Have the cluster commit the rows that the body wrote.  The tables then note
- * the new entry, and the transaction need not be flushed: the Raft log is.
- */
-static enum err
-replicate_writes(struct txn *tx)
-{
-	struct txn_proposal p = {.rows = buf_slice(tx->writes)};
-	enum err e = buf_error(tx->writes);
-
-	tx->writes = NULL;
-	tx->kind = TXN_WRITE_LOCAL;
-	if (e != ERR_OK ||
-	    (e = tbl_cluster_get_applied(tx, &p.entry)) != ERR_OK ||
-	    (e = tx->env->propose(tx->env->propose_arg, &p)) != ERR_OK ||
-	    p.rows.n == 0)
-		return e;
-	/* The entry is committed.  If this fails, the agent applies it. */
-	e = tbl_cluster_put_applied(tx, &p.entry);
-	return e == ERR_OK ? e : ERR_NOT_ACKED;
 }
 
 static uint32_t
@@ -128,24 +107,153 @@ run_body(struct txn *tx, txn_body_f *body, void *arg)
 	return e;
 }
 
+/* One try of a write in a cluster. */
+struct replicated_write {
+	struct txn *tx;
+	void *arg; /* of the body */
+	struct buf rows;
+	struct txn_proposal proposal;
+	bool has_pending; /* the tables lack proposal.entry */
+};
+
+static enum err
+ask_cluster(struct replicated_write *w, enum txn_step step)
+{
+	struct env *env = w->tx->env;
+	struct txn_proposal *p = &w->proposal;
+	enum err e;
+
+	p->step = step;
+	p->rows = step == TXN_STEP_COMMIT || step == TXN_STEP_SUBMIT
+		      ? buf_slice(&w->rows)
+		      : slice_str("");
+	e = env->propose(env->propose_arg, p);
+	atomic_store(&env->is_pipelined, p->commit_ms > 0);
+	return e;
+}
+
+/* Takes the counters' lock, so the tables stay as they are. */
+static enum err
+read_base(struct replicated_write *w)
+{
+	enum err e = tbl_cluster_get_applied(w->tx, &w->proposal.entry);
+
+	return e == ERR_OK
+		   ? tbl_cluster_get_position(w->tx, &w->proposal.position)
+		   : e;
+}
+
+/* Let the transaction see the entries that are on their way to the tables. */
+static enum err
+write_pending_rows(struct replicated_write *w)
+{
+	struct txn_proposal *p = &w->proposal;
+	enum err e = read_base(w);
+	const uint64_t applied = p->entry.index;
+
+	if (e != ERR_OK)
+		return e;
+	e = ask_cluster(w, TXN_STEP_FETCH);
+	if (e != ERR_OK && e != ERR_DEADLOCK)
+		return ERR_NOT_MASTER;
+	w->has_pending = p->entry.index != applied;
+	return e == ERR_OK ? write_set_apply(w->tx, buf_slice(&p->pending)) : e;
+}
+
+/*
+ * Have the cluster commit the rows that the body wrote.  The tables then note
+ * the new entry, and the transaction need not be flushed: the Raft log is.
+ */
+static enum err
+commit_in_cluster(struct replicated_write *w)
+{
+	enum err e;
+
+	assert(!w->has_pending); /* the tables hold only committed entries */
+	w->tx->kind = TXN_WRITE_LOCAL;
+	if ((e = read_base(w)) != ERR_OK ||
+	    (e = ask_cluster(w, TXN_STEP_COMMIT)) != ERR_OK || w->rows.n == 0)
+		return e;
+	/* The entry is committed.  If this fails, the agent applies it. */
+	e = tbl_cluster_put_applied(w->tx, &w->proposal.entry);
+	return e == ERR_OK ? e : ERR_NOT_ACKED;
+}
+
+/* Ends the transaction, and leaves its rows to the agent. */
+static enum err
+commit_pipelined(struct replicated_write *w)
+{
+	struct txn *tx = w->tx;
+	const bool has_rows = w->rows.n > 0;
+	enum err e = has_rows ? ask_cluster(w, TXN_STEP_SUBMIT) : ERR_OK;
+
+	if (e != ERR_OK)
+		return txn_end(tx, e, w->arg);
+	if ((e = env_err(tx->handle->abort(tx->handle))) != ERR_OK)
+		return e == ERR_RECOVERY ? e : ERR_NOT_ACKED;
+	if (tx->submitted != NULL)
+		tx->submitted(w->arg,
+		    has_rows || w->has_pending ? w->proposal.commit_ms : 0);
+	e = ask_cluster(w, has_rows ? TXN_STEP_AWAIT : TXN_STEP_CONFIRM);
+	return e == ERR_OK ? e : ERR_NOT_ACKED;
+}
+
+/* An error that pending rows may have caused holds only if they commit. */
+static enum err
+abort_replicated(struct replicated_write *w, enum err e)
+{
+	e = txn_end(w->tx, e, w->arg);
+	if (!w->has_pending || e == ERR_RECOVERY)
+		return e;
+	return ask_cluster(w, TXN_STEP_AWAIT) == ERR_OK ? e : ERR_NOT_MASTER;
+}
+
+/* Nothing could follow a large write set, so it is not written twice. */
+static bool
+is_pipelined(const struct replicated_write *w)
+{
+	return w->has_pending || (w->proposal.commit_ms > 0 &&
+				     w->rows.n <= TXN_MAX_PENDING_BYTES);
+}
+
+/* Ends the transaction. */
+static enum err
+run_replicated(struct txn *tx, txn_body_f *body, void *arg)
+{
+	struct replicated_write w = {.tx = tx, .arg = arg};
+	enum err e = ERR_OK;
+
+	if (atomic_load(&tx->env->is_pipelined))
+		e = write_pending_rows(&w);
+	buf_fini(&w.proposal.pending);
+	tx->writes = &w.rows;
+	if (e == ERR_OK && (e = run_body(tx, body, arg)) == ERR_OK)
+		e = buf_error(&w.rows);
+	tx->writes = NULL;
+	if (e != ERR_OK)
+		e = abort_replicated(&w, e);
+	else if (is_pipelined(&w))
+		e = commit_pipelined(&w);
+	else
+		e = txn_end(tx, commit_in_cluster(&w), arg);
+	buf_fini(&w.rows);
+	return e;
+}
+
 static enum err
 try_body(struct txn *tx, txn_body_f *body, void *arg)
 {
 	const enum txn_kind kind = tx->kind;
-	struct buf writes = {0};
 	enum err e;
 
 	if ((e = txn_begin(tx)) != ERR_OK)
 		return e;
 	if (tx->env->propose != NULL && kind != TXN_READ &&
 	    kind != TXN_WRITE_LOCAL)
-		tx->writes = &writes;
-	if ((e = run_body(tx, body, arg)) == ERR_OK && tx->writes != NULL)
-		e = replicate_writes(tx);
-	e = txn_end(tx, e, arg);
+		e = run_replicated(tx, body, arg);
+	else
+		e = txn_end(tx, run_body(tx, body, arg), arg);
 	tx->kind = kind;
-	tx->writes = NULL;
-	buf_fini(&writes);
 	return e;
 }
 

@@ -9,16 +9,22 @@
  * A write gives up its locks before its commit is flushed, so that the next one
  * runs meanwhile.  That one may therefore read rows that are not on the disk
  * yet.  A TXN_WRITE returns only when they are, even if it wrote nothing.
+ *
+ * In a cluster, a write stays open until a majority has its rows.  Where that
+ * takes long, writes are *pipelined*: a transaction writes the rows of the
+ * entries that are still pending, runs its body, submits its own rows, and
+ * aborts.  The next one can begin, and this one returns once the agent has
+ * applied its entry.  Either way the tables hold only what Raft has committed.
  */
 #ifndef STORE_BDB_TXN_H
 #define STORE_BDB_TXN_H
 
+#include "lib/buf.h"
 #include "lib/err.h"
 #include "lib/slice.h"
 #include "store/bdb/env.h"
 
 struct __db_txn; /* the library's DB_TXN */
-struct buf;
 struct defaults;
 struct policies;
 struct result_cache;
@@ -49,6 +55,12 @@ struct txn {
 	struct result_cache *result_cache;
 	/* Called with the body's argument between a commit and its flush. */
 	void (*committed)(void *arg);
+	/*
+	 * Called instead when a pipelined write has given up its locks, with
+	 * the time that a commit takes, or 0 if none is awaited.  The body does
+	 * not run again, and the result is ERR_OK or ERR_NOT_ACKED.
+	 */
+	void (*submitted)(void *arg, unsigned int commit_ms);
 };
 
 /*
@@ -78,17 +90,45 @@ struct log_point {
 	uint64_t digest; /* of the history up to it; 0: unknown */
 };
 
-/*
- * Commit a write set in the cluster, while its transaction is still open.  An
- * empty one adds no entry: it confirms that the transaction read current data.
- *
- * ERR_DEADLOCK: the tables lack an entry; run the transaction again.
- * ERR_NOT_MASTER: nothing was written.  ERR_NOT_ACKED: the outcome is unknown.
- */
+/* No transaction begins on top of more pending rows than this. */
+#define TXN_MAX_PENDING_BYTES ((size_t)256 << 10)
+
+/* What a transaction asks of the cluster.  The first three need it open. */
+enum txn_step {
+	/*
+	 * Commit the rows after entry, the tables' last one; entry becomes
+	 * theirs.  Without rows, only confirm that the tables are current.
+	 */
+	TXN_STEP_COMMIT,
+	/*
+	 * Get the pending rows after entry, the tables' last one.  entry
+	 * becomes the log's last, also with ERR_DEADLOCK: wait for it then.
+	 */
+	TXN_STEP_FETCH,
+	/* Add the rows to the log right after entry; entry becomes theirs. */
+	TXN_STEP_SUBMIT,
+	/* Wait until entry is committed, and in the tables. */
+	TXN_STEP_AWAIT,
+	/*
+	 * The same, and entry may be none.  With "confirm_reads", also ask a
+	 * majority whether this node still leads.
+	 */
+	TXN_STEP_CONFIRM
+};
+
 struct txn_proposal {
 	struct slice rows;
-	struct log_point entry; /* in: the tables' last one; out: new */
+	struct log_point entry;
+	enum txn_step step;
+	uint64_t position;  /* of the tables' next event; to commit or fetch */
+	struct buf pending; /* out: what was fetched; the caller frees it */
+	unsigned int commit_ms; /* out: a commit's time; 0: do not pipeline */
 };
+
+/*
+ * ERR_DEADLOCK: the transaction lacks an entry; run it again.
+ * ERR_NOT_MASTER: nothing was written.  ERR_NOT_ACKED: the outcome is unknown.
+ */
 typedef enum err txn_propose_f(void *arg, struct txn_proposal *);
 
 /*

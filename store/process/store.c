@@ -13,6 +13,7 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/config/cluster.h"
 #include "lib/config/conf.h"
 #include "lib/log.h"
 #include "lib/mutex.h"
@@ -107,6 +108,15 @@ struct role *
 store_role(struct store *st)
 {
 	return st->role;
+}
+
+bool
+store_confirms_reads(const struct store *st)
+{
+	const struct conf_cluster *cluster = st->options.conf->cluster;
+
+	return cluster != NULL && cluster->confirm_reads &&
+	       role_has_peers(st->role);
 }
 
 struct agent_link *

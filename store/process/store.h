@@ -84,6 +84,9 @@ struct tally *store_tally(struct store *);
 /* What the node is in its cluster. */
 struct role *store_role(struct store *);
 
+/* Whether it is in a cluster, and "confirm_reads" is set. */
+bool store_confirms_reads(const struct store *);
+
 /*
  * For other modules of store/, and for callers that work on an env themselves.
  */

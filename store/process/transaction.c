@@ -3,6 +3,7 @@
 #include "lib/clock.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/txn.h"
+#include "store/process/ipc/agent_link.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
@@ -105,6 +106,17 @@ why_not_master(struct role *role)
 	return now.kind == ROLE_REPLICA ? ERR_NOT_MASTER : ERR_NO_MASTER;
 }
 
+bool
+transaction_confirm_master(struct store *st, uint64_t *tenure)
+{
+	struct txn_proposal p = {
+	    .step = TXN_STEP_CONFIRM, .rows = slice_str("")};
+
+	return role_is_master(store_role(st), tenure) &&
+	       (!store_confirms_reads(st) ||
+		   agent_link_propose(store_agent_link(st), &p) == ERR_OK);
+}
+
 enum err
 transaction_as_master(struct store *st, transaction_f *body, void *arg)
 {
@@ -114,7 +126,7 @@ transaction_as_master(struct store *st, transaction_f *body, void *arg)
 
 	if (!role_has_peers(role))
 		return transaction_read(st, body, arg);
-	if (!role_is_master(role, &began))
+	if (!transaction_confirm_master(st, &began))
 		return why_not_master(role);
 	e = transaction_read(st, body, arg);
 	if (!role_is_master(role, &now) || now != began)

@@ -36,6 +36,12 @@ enum err transaction_write(struct store *, transaction_f *body, void *arg);
  */
 enum err transaction_as_master(struct store *, transaction_f *body, void *arg);
 
+/*
+ * Whether the node is master, with its tenure as in role_is_master().  With
+ * "confirm_reads" this waits for a majority, and so does the function above.
+ */
+bool transaction_confirm_master(struct store *, uint64_t *tenure);
+
 /* Behind the last event that is committed, see stream_end(). */
 enum err transaction_read_end(struct store *, uint64_t *position);
 

@@ -16,6 +16,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/export.h"
 #include "lib/config/conf.h"
+#include "store/process/store.h"
 #include "store/read/feed_read.h"
 
 /* Of a page: a client that does not read holds it in the worker's memory. */
@@ -289,7 +290,9 @@ serve_range(struct request *r, const struct read_call *c)
 
 	if (r->poll.waited == 0 && !grpc_await_leader(r, &o))
 		return false;
-	if (r->poll.waited == 0 && response_cache_find(r, c->stream, &key))
+	if (r->poll.waited == 0 &&
+	    !(o.require_master && store_confirms_reads(r->server->store)) &&
+	    response_cache_find(r, c->stream, &key))
 		return true;
 	if (!read_range(r, &o, &p))
 		return false;

@@ -20,8 +20,13 @@
 #define TIMEOUT_MS   3000 /* for a small request */
 #define BYTES_PER_MS 1024 /* the slowest that is waited for: tiny events */
 #define SLACK_MS     1000 /* for the agent to say that it has given up */
-#define INDEX_SIZE   8
-#define OUTCOME_SIZE 25
+
+/* The head of a proposal, and of its reply. */
+#define AT_INDEX  1
+#define AT_TERM   9
+#define AT_DIGEST 17
+#define AT_NUMBER 25
+#define HEAD_SIZE 33
 
 /* The index is the number on the wire. */
 static const enum err outcomes[] = {
@@ -127,27 +132,48 @@ agent_link_forward(
 	return call_agent(l, (struct frame){FRAME_FORWARD, request}, reply);
 }
 
+static void
+add_proposal_head(
+    struct buf *b, size_t code, struct log_point entry, uint64_t number)
+{
+	unsigned char raw[HEAD_SIZE] = {(unsigned char)code};
+
+	be_put64(raw + AT_INDEX, entry.index);
+	be_put64(raw + AT_TERM, entry.term);
+	be_put64(raw + AT_DIGEST, entry.digest);
+	be_put64(raw + AT_NUMBER, number);
+	buf_add(b, raw, sizeof(raw));
+}
+
+static struct log_point
+read_log_point(const unsigned char *head)
+{
+	return (struct log_point){be_get64(head + AT_INDEX),
+	    be_get64(head + AT_TERM), be_get64(head + AT_DIGEST)};
+}
+
 static enum err
 read_outcome(struct txn_proposal *p, const struct buf *reply)
 {
 	const unsigned char *raw = (const unsigned char *)reply->p;
 
-	if (reply->n != OUTCOME_SIZE || raw[0] >= OUTCOMES)
+	if (reply->n < HEAD_SIZE || raw[0] >= OUTCOMES ||
+	    (reply->n > HEAD_SIZE && p->step != TXN_STEP_FETCH))
 		return ERR_NOT_ACKED;
-	p->entry = (struct log_point){
-	    be_get64(raw + 1), be_get64(raw + 9), be_get64(raw + 17)};
-	return outcomes[raw[0]];
+	p->entry = read_log_point(raw);
+	p->commit_ms = (unsigned int)be_get64(raw + AT_NUMBER);
+	if (reply->n > HEAD_SIZE)
+		buf_add(&p->pending, raw + HEAD_SIZE, reply->n - HEAD_SIZE);
+	return buf_failed(&p->pending) ? ERR_NOT_MASTER : outcomes[raw[0]];
 }
 
 enum err
 agent_link_propose(void *link, struct txn_proposal *p)
 {
 	struct buf request = {0}, reply = {0};
-	unsigned char index[INDEX_SIZE];
 	enum err e;
 
-	be_put64(index, p->entry.index);
-	buf_add(&request, index, sizeof(index));
+	add_proposal_head(&request, p->step + 1, p->entry, p->position);
 	buf_add_slice(&request, p->rows);
 	if ((e = buf_error(&request)) == ERR_OK) {
 		e = call_agent(link,
@@ -160,26 +186,31 @@ agent_link_propose(void *link, struct txn_proposal *p)
 	return e;
 }
 
+/* A worker that knows no digests begins with a zero, and is refused. */
 bool
 agent_link_read_proposal(struct txn_proposal *p, struct slice request)
 {
-	if (request.n < INDEX_SIZE)
+	const unsigned char *raw = (const unsigned char *)request.p;
+
+	if (request.n < HEAD_SIZE || raw[0] == 0 ||
+	    raw[0] - 1 > TXN_STEP_CONFIRM)
 		return false;
-	*p = (struct txn_proposal){.rows = slice_from(request, INDEX_SIZE),
-	    .entry.index = be_get64((const unsigned char *)request.p)};
+	*p = (struct txn_proposal){.step = (enum txn_step)(raw[0] - 1),
+	    .entry = read_log_point(raw),
+	    .position = be_get64(raw + AT_NUMBER),
+	    .rows = slice_from(request, HEAD_SIZE)};
 	return true;
 }
 
 void
-agent_link_add_outcome(
-    struct buf *reply, const struct txn_proposal *p, enum err e)
+agent_link_add_outcome(struct buf *reply, struct txn_proposal *p, enum err e)
 {
-	unsigned char raw[OUTCOME_SIZE] = {OUTCOMES - 1};
+	size_t code = OUTCOMES - 1;
 
-	while (raw[0] > 0 && outcomes[raw[0]] != e)
-		raw[0]--;
-	be_put64(raw + 1, p->entry.index);
-	be_put64(raw + 9, p->entry.term);
-	be_put64(raw + 17, p->entry.digest);
-	buf_add(reply, raw, sizeof(raw));
+	while (code > 0 && outcomes[code] != e)
+		code--;
+	add_proposal_head(reply, code, p->entry, p->commit_ms);
+	if (e == ERR_OK)
+		buf_add_slice(reply, buf_slice(&p->pending));
+	buf_fini(&p->pending);
 }

@@ -6,8 +6,12 @@
  * reply at a time.  Threads may share a link: each call has a connection to
  * itself.
  *
- * FRAME_PROPOSE has index 8 | write set, and its reply is outcome 1 | index 8 |
- * term 8; agent_link.c lists the outcomes.
+ * FRAME_PROPOSE and its reply carry a struct txn_proposal:
+ *
+ *   step + 1  1 | index 8 | term 8 | digest 8 | position 8  | rows
+ *   outcome 1   | index 8 | term 8 | digest 8 | commit_ms 8 | pending rows
+ *
+ * agent_link.c lists the outcomes.
  */
 #ifndef STORE_PROCESS_IPC_AGENT_LINK_H
 #define STORE_PROCESS_IPC_AGENT_LINK_H
@@ -45,8 +49,11 @@ int64_t agent_link_timeout(size_t bytes);
 /* The rows are borrowed from the request.  False: it is malformed. */
 bool agent_link_read_proposal(struct txn_proposal *, struct slice request);
 
-/* Add the reply to a proposal; e is an error of txn_propose_f. */
+/*
+ * Add the reply to a proposal, and free its pending rows.  e is an error of
+ * txn_propose_f.
+ */
 void agent_link_add_outcome(
-    struct buf *reply, const struct txn_proposal *, enum err e);
+    struct buf *reply, struct txn_proposal *, enum err e);
 
 #endif

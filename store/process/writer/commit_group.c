@@ -151,6 +151,16 @@ on_commit(void *arg)
 		g->committed(g->arg);
 }
 
+/* The indexing is not confirmed: another master may write other events. */
+static void
+on_submit(void *arg, unsigned int commit_ms)
+{
+	struct commit_group *g = ((struct attempt *)arg)->group;
+
+	if (g->submitted != NULL)
+		g->submitted(g->arg, commit_ms);
+}
+
 /*
  * A transaction_f that executes the changes.  Before the commit, it announces
  * the streams that are written to: see wakeup.h.
@@ -170,6 +180,7 @@ apply_changes(struct txn *tx, void *arg)
 	if (g->is_early)
 		return ERR_BEHIND;
 	tx->committed = on_commit;
+	tx->submitted = on_submit;
 	if ((e = rows_begin(&rows, tx)) != ERR_OK)
 		return e;
 	/* Another process may have written while this one waited. */

@@ -47,6 +47,8 @@ struct commit_group {
 	 * be NULL. From then on, another commit group may use the indexing.
 	 */
 	void (*committed)(void *arg);
+	/* Likewise for a pipelined write: see struct txn. */
+	void (*submitted)(void *arg, unsigned int commit_ms);
 	void *arg;
 	uint64_t opening; /* the env_opening() of its latest try */
 	/*

@@ -27,7 +27,8 @@
 
 #define MAX_RESUMED 4 /* deferred jobs that are requeued, or being written */
 
-#define FUTEXES 4 /* more than the two groups under way and the next */
+#define MAX_LANES 8  /* and so pipelined commit groups */
+#define FUTEXES   16 /* more than the groups under way and the next */
 
 /* How often, and how long, the writer leaves its processor to others. */
 #define YIELDS   5
@@ -36,8 +37,10 @@
 struct writer {
 	struct store *store;
 	struct indexing *indexing;
-	struct loop second; /* only for its thread */
-	struct loop loop;   /* its mutex is of what follows */
+	struct loop loop; /* the first lane; its mutex is of what follows */
+	struct loop others[MAX_LANES - 1]; /* only for their threads */
+	uint32_t nothers;
+	pthread_cond_t group_finished;
 	struct job *first, **last;
 	size_t queued;                         /* events of those jobs */
 	struct job *deferred, **last_deferred; /* only at MAX_RESUMED */
@@ -53,9 +56,10 @@ struct writer {
 	atomic_uint waiting; /* threads in writer_write() */
 	bool has_leader;  /* a caller's thread is carrying out its own change */
 	bool is_applying; /* a group is uncommitted: no other may begin */
+	bool is_pipelined; /* the latest group is */
 };
 
-/* One of the writer's two threads. */
+/* One of the writer's threads. */
 struct lane {
 	struct writer *writer;
 	struct commit_group group;
@@ -78,10 +82,11 @@ may_begin(const struct writer *w)
 {
 	assert(mutex_is_held(&w->loop.mutex));
 	return w->first != NULL && !w->has_leader && !w->is_applying &&
-	       (w->finished == w->round || w->queued >= OVERLAP_EVENTS);
+	       (w->finished == w->round || w->is_pipelined ||
+		   w->queued >= OVERLAP_EVENTS);
 }
 
-/* Let the other lane begin, if this one has not done so yet. */
+/* Let another lane begin, if this one has not done so yet. */
 static void
 end_applying(void *arg)
 {
@@ -98,6 +103,29 @@ end_applying(void *arg)
 	mutex_unlock(&w->loop.mutex);
 }
 
+static void *run_lane(void *);
+
+/*
+ * The pause spreads the lanes over the time of a commit.  Without it they would
+ * all begin at once, and later changes would wait for a whole round trip.
+ */
+static void
+continue_pipeline(void *arg, unsigned int commit_ms)
+{
+	struct lane *l = arg;
+	struct writer *w = l->writer;
+
+	clock_sleep_ms(commit_ms / MAX_LANES);
+	mutex_lock(&w->loop.mutex);
+	w->is_pipelined = true;
+	if (w->round - w->finished > w->nothers && w->nothers < MAX_LANES - 1 &&
+	    !w->loop.stopping &&
+	    loop_begin(&w->others[w->nothers], run_lane, w) == 0)
+		w->nothers++;
+	mutex_unlock(&w->loop.mutex);
+	end_applying(l);
+}
+
 static void
 fill_group(struct lane *l)
 {
@@ -108,6 +136,7 @@ fill_group(struct lane *l)
 	    .indexing = w->indexing,
 	    .jobs = l->jobs,
 	    .committed = end_applying,
+	    .submitted = continue_pipeline,
 	    .arg = l,
 	    .follows = w->finished == w->round ? 0 : w->opening};
 	while ((j = w->first) != NULL && commit_group_add(&l->group, j))
@@ -115,6 +144,7 @@ fill_group(struct lane *l)
 			w->last = &w->first;
 	w->queued -= l->group.events;
 	l->is_applying = w->is_applying = true;
+	w->is_pipelined = false;
 	l->round = w->round++;
 	for (; j != NULL; j = j->next)
 		atomic_store(&j->round, w->round);
@@ -129,7 +159,7 @@ finish_group(struct lane *l)
 	if (l->is_applying)
 		w->is_applying = false;
 	if (++w->finished != w->round)
-		pthread_cond_signal(&w->loop.changed);
+		pthread_cond_broadcast(&w->group_finished);
 }
 
 static bool
@@ -172,7 +202,7 @@ await_earlier(struct lane *l)
 
 	mutex_lock(&w->loop.mutex);
 	while (w->finished != l->round)
-		mutex_wait(&w->loop.mutex, &w->loop.changed);
+		mutex_wait(&w->loop.mutex, &w->group_finished);
 	is_followed = w->round != l->round + 1;
 	mutex_unlock(&w->loop.mutex);
 	l->group.follows = 0;
@@ -342,14 +372,16 @@ run_lane(void *arg)
 	return NULL;
 }
 
-/* Both lanes use this thread's mutex, which is freed when it has ended. */
+/* All lanes use this thread's mutex, which is freed when it has ended. */
 static void *
 run_first_lane(void *arg)
 {
 	struct writer *w = arg;
+	uint32_t i;
 
 	run_lane(w);
-	loop_stop(&w->second);
+	for (i = 0; i < w->nothers; i++)
+		loop_stop(&w->others[i]);
 	return NULL;
 }
 
@@ -362,8 +394,10 @@ writer_new(struct store *st)
 	w->indexing = indexing_new();
 	w->last = &w->first;
 	w->last_deferred = &w->deferred;
+	w->nothers = 1;
+	clock_cond_init(&w->group_finished);
 	loop_start(&w->loop, run_first_lane, w, "writer");
-	loop_start(&w->second, run_lane, w, "writer");
+	loop_start(&w->others[0], run_lane, w, "writer");
 	return w;
 }
 
@@ -377,6 +411,7 @@ writer_free(struct writer **wp)
 	loop_stop(&w->loop);
 	while (atomic_load(&w->waiting) > 0)
 		clock_sleep_ms(1); /* threads that were woken still use w */
+	pthread_cond_destroy(&w->group_finished);
 	indexing_free(&w->indexing);
 	free(w);
 	*wp = NULL;

@@ -6,8 +6,9 @@
  * leave word what to call: it puts all that wait into one transaction, commits
  * it, and tells each of them: what costs is the commit, which waits for the
  * disk.  The writer has two threads, so that under load one transaction runs
- * while the one before it is flushed.  Changes are written, and their results
- * told, in the order in which they came.
+ * while the one before it is flushed.  It starts more if a cluster pipelines
+ * its writes, see txn.h.  Changes are written, and their results told, in the
+ * order in which they came.
  *
  * The exception is a change whose condition needs several transactions.  It is
  * deferred after each, and only a few such changes are in the queue at a time.

@@ -72,8 +72,8 @@ static uint64_t
 write_bytes(struct rig *r, size_t n)
 {
 	char *rows = xcalloc(1, n);
-	struct txn_proposal p = {
-	    slice(rows, n), consensus_status(r->consensus).last};
+	struct txn_proposal p = {.rows = slice(rows, n),
+	    .entry = consensus_status(r->consensus).last};
 
 	assert_int_equal(consensus_propose(r->consensus, &p), ERR_OK);
 	consensus_set_applied(r->consensus, p.entry.index);
@@ -126,7 +126,8 @@ a_sole_voter_leads_in_a_new_term_after_each_start(void **state)
 static void
 the_lease_ends_before_the_promises_do(void **state)
 {
-	struct txn_proposal p = {slice_str("rows"), {BARRIER, TERM, 0}};
+	struct txn_proposal p = {
+	    .rows = slice_str("rows"), .entry = {BARRIER, TERM, 0}};
 	struct rig *r = *state;
 
 	become_master(r);
@@ -365,7 +366,8 @@ a_large_write_set_becomes_several_entries(void **state)
 static void
 a_write_on_tables_that_lack_an_entry_has_to_be_repeated(void **state)
 {
-	struct txn_proposal p = {slice_str("rows"), {BARRIER, TERM, 0}};
+	struct txn_proposal p = {
+	    .rows = slice_str("rows"), .entry = {BARRIER, TERM, 0}};
 	struct rig *r = *state;
 
 	become_sole_master(r, "v");

@@ -67,7 +67,8 @@ serve_request(void *arg)
 static enum err
 propose(struct agent *a, struct log_point *entry)
 {
-	struct txn_proposal p = {slice_str("rows"), {41, 6, 0}};
+	struct txn_proposal p = {
+	    .rows = slice_str("rows"), .entry = {41, 6, 0}};
 	enum err e;
 
 	assert_int_equal(pthread_create(&a->thread, NULL, serve_request, a), 0);
@@ -202,14 +203,20 @@ a_connection_is_used_until_its_agent_exits(void **state)
 }
 
 static void
-a_proposal_without_its_index_is_malformed(void **state)
+a_proposal_needs_a_whole_head_and_a_known_step(void **state)
 {
+	char head[33] = {TXN_STEP_CONFIRM + 1};
 	struct txn_proposal p;
 
 	(void)state;
-	assert_false(agent_link_read_proposal(&p, slice_str("1234567")));
-	assert_true(agent_link_read_proposal(&p, slice_str("12345678")));
+	assert_false(
+	    agent_link_read_proposal(&p, slice(head, sizeof(head) - 1)));
+	assert_true(agent_link_read_proposal(&p, slice(head, sizeof(head))));
 	assert_int_equal(p.rows.n, 0);
+	head[0]++;
+	assert_false(agent_link_read_proposal(&p, slice(head, sizeof(head))));
+	head[0] = 0;
+	assert_false(agent_link_read_proposal(&p, slice(head, sizeof(head))));
 }
 
 int
@@ -222,7 +229,7 @@ main(void)
 	    AGENT_TEST(an_agent_that_hangs_up_leaves_the_request_in_doubt),
 	    AGENT_TEST(without_an_agent_nothing_is_written),
 	    AGENT_TEST(a_connection_is_used_until_its_agent_exits),
-	    cmocka_unit_test(a_proposal_without_its_index_is_malformed),
+	    cmocka_unit_test(a_proposal_needs_a_whole_head_and_a_known_step),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
