@@ -20,6 +20,7 @@ from patient import PatientNode
 
 TAP = os.environ.get("RILL_TAP") == "1"
 SLOW_SECONDS = 5  # who takes longer is told of, since make check is to be quick
+NO_RETRY = "no second try"  # .ci/twice looks for this comment
 
 # At the default cost, hashing passwords takes a tenth of the suites' time.
 Node.usual_settings = {"password_cost": 1}
@@ -62,6 +63,8 @@ class TapReport:
             for title, text in report.sections:
                 detail += f"\n--- {title}\n{text}"
             self.line(False, name, detail)
+            if NO_RETRY in dict(report.user_properties):
+                self.comment(NO_RETRY)
             self.failed = report.nodeid
         elif report.when == "teardown" and report.nodeid == self.failed:
             self.comment(report.capstdout)
@@ -88,6 +91,11 @@ def pytest_configure(config):
     if TAP:
         config.pluginmanager.unregister(name="terminalreporter")
         config.pluginmanager.register(TapReport(), "tap")
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    if item.get_closest_marker("cluster") or item.get_closest_marker("fault_run"):
+        item.user_properties.append((NO_RETRY, True))
 
 
 def pytest_collectstart(collector):

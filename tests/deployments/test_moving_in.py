@@ -35,6 +35,7 @@ def test_a_volume_is_moved_in_by_its_owner(compose, tmp_path, file, owner):
     assert (tmp_path / "volumes/data/rill/events.db").stat().st_uid == owner
 
 
+@pytest.mark.cluster
 def test_three_nodes_with_tls_serve_the_longest_log(compose, make_certificates, tmp_path):
     make_certificates(*(f"node{n},172.29.0.1{n}" for n in (1, 2, 3)))
     for n, events in (1, 2), (2, 3), (3, 3):

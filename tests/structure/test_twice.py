@@ -1,8 +1,11 @@
 """.ci/twice: what it makes of tests that fail once, or again."""
 
 import os
+import pathlib
 import re
 import subprocess
+import sys
+from collections.abc import Callable
 
 import pytest
 
@@ -44,9 +47,9 @@ def once(first, then):
 @pytest.fixture
 def run(tmp_path):
     """run(program, suite) is what .ci/twice says: (first, again, runs)."""
-    def run_both(program, suite=PASSES):
-        (tmp_path / "Makefile").write_text(MAKEFILE)
-        for name, text in (("unit/t_program", program), ("http.t", suite)):
+    def run_both(program, suite=PASSES, suite_name="http.t"):
+        (tmp_path / "Makefile").write_text(MAKEFILE.replace("http.t", suite_name))
+        for name, text in (("unit/t_program", program), (suite_name, suite)):
             path = tmp_path / "tests" / name
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(PROGRAM + text)
@@ -95,6 +98,33 @@ def test_a_suite_that_was_ended_is_run_as_a_whole(run, end):
     _, again, runs = run(PASSES, once(SUITE.replace("exit 1", end), PASSES))
     assert runs == ["./tests/http.t "]
     assert again.stdout.startswith("FLAKY: tests/http.t\n")
+
+
+@pytest.mark.parametrize("suite", ["cluster.t", "crash.t", "simulation/t_simulation",
+                                   "unit/cluster-agent/raft/t_log"])
+def test_the_cluster_and_crashes_get_no_second_try(run: Callable, suite: str) -> None:
+    _, again, runs = run(PASSES, once(SUITE, PASSES), suite)
+    assert (again.returncode, runs) == (1, [])
+    assert "# for a reason" in again.stderr
+
+
+@pytest.mark.parametrize("marker", ["cluster", "fault_run"])
+def test_a_marked_test_gets_no_second_try(run: Callable, tmp_path: pathlib.Path,
+                                          marker: str) -> None:
+    (tmp_path / "suite").mkdir()
+    (tmp_path / "suite/test_a.py").write_text(
+        f"import pytest\n@pytest.mark.{marker}\n"
+        "def test_marked(): assert 0\ndef test_plain(): assert 0\n")
+    tests = source.TOP / "tests"
+    _, again, runs = run(PASSES, once(
+        f"RILL_TAP=1 PYTHONPATH={tests}:{tests}/support "
+        f"{sys.executable} -B -m pytest -p conftest --rootdir . suite", PASSES))
+    assert (again.returncode, runs) == (1, ["./tests/http.t suite/test_a.py::test_plain"])
+
+
+def test_an_ended_suite_with_marked_tests_gets_no_second_try(run: Callable) -> None:
+    _, again, runs = run(PASSES, once("exit 124", PASSES), "launcher.t")
+    assert (again.returncode, runs) == (1, [])
 
 
 def test_what_no_test_is_to_blame_for_fails_at_once(tmp_path):
