@@ -149,6 +149,22 @@ read_catch_up(struct request *r, struct read_options *o)
 	return submit_catch_up(st) == ERR_OK || master_redirect(r);
 }
 
+bool
+read_confirm_end(struct request *r)
+{
+	struct store *st = r->server->store;
+	struct role_view v;
+
+	if (!role_has_peers(store_role(st)))
+		return true;
+	role_look(store_role(st), &v);
+	return (v.kind != ROLE_NONE && submit_confirm_end(st) == ERR_OK) ||
+	       fail_because(r, ERR_LAGGING,
+		   "This node does not have the event to resume from, and "
+		   "cannot catch up with a master; retry, or use another "
+		   "node.");
+}
+
 static enum err
 open_source(struct txn *tx, void *source)
 {

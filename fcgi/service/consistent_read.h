@@ -67,6 +67,13 @@ bool read_fail(struct request *, enum err);
  */
 bool read_catch_up(struct request *, struct read_options *);
 
+/*
+ * Wait until this node has every event that another node may have shown to the
+ * client.  Only a read after that can tell that a checkpoint is invalid.  Fails
+ * with ERR_LAGGING.
+ */
+bool read_confirm_end(struct request *);
+
 /* Open a source in a transaction of its own; returns as source_open(). */
 enum err read_source(struct request *, struct source *);
 

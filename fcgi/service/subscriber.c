@@ -5,13 +5,15 @@
 #include "fcgi/service/subscriber.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
+#include "lib/mutex.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
+#include "store/process/writer/submit.h"
 #include "store/read/feed_read.h"
 
 /*
- * How long a node may lag behind a place that another node has shown; many
- * heartbeats of the cluster.
+ * How long a subscriber waits for its place before the master is asked.  Most
+ * places arrive by then, and this wait holds no thread.
  */
 #define CATCHING_UP_US 2000000
 
@@ -24,8 +26,50 @@
  */
 #define FIRST_STEPS_BACK 16
 
-bool
-subscriber_is_lost(struct request *r)
+/* The worker's last submit_confirm_end() that succeeded. */
+static struct {
+	struct mutex mutex;
+	bool is_asking; /* a thread is in the next one */
+	int64_t asked_us;
+	uint64_t tenure; /* in a later one, the store may have been replaced */
+} confirmed = {.mutex.lock = PTHREAD_MUTEX_INITIALIZER};
+
+/*
+ * One thread asks for all subscribers.  The others do not wait for it, since
+ * an unreachable master would then take up every thread.
+ */
+static bool
+confirm_end(struct request *r, uint64_t tenure)
+{
+	const int64_t now_us = clock_mono_us();
+	bool is_confirmed, asks;
+
+	mutex_lock(&confirmed.mutex);
+	is_confirmed =
+	    confirmed.tenure == tenure && confirmed.asked_us > r->came_us;
+	asks = !is_confirmed && !confirmed.is_asking;
+	if (asks)
+		confirmed.is_asking = true;
+	mutex_unlock(&confirmed.mutex);
+	if (!asks)
+		return is_confirmed;
+	is_confirmed = submit_confirm_end(r->server->store) == ERR_OK;
+	mutex_lock(&confirmed.mutex);
+	confirmed.is_asking = false;
+	if (is_confirmed) {
+		confirmed.asked_us = now_us;
+		confirmed.tenure = tenure;
+	}
+	mutex_unlock(&confirmed.mutex);
+	return is_confirmed;
+}
+
+/*
+ * Whether the next read sees every event that any node had shown when the
+ * request came.  A node that knows that it lags does not ask.
+ */
+static bool
+knows_end(struct request *r)
 {
 	struct role *role = store_role(r->server->store);
 	struct role_view v;
@@ -35,7 +79,9 @@ subscriber_is_lost(struct request *r)
 	role_look(role, &v);
 	return clock_mono_us() - r->came_us >= CATCHING_UP_US &&
 	       (v.kind == ROLE_MASTER ||
-		   (v.kind == ROLE_REPLICA && v.position >= v.master_position));
+		   (v.kind == ROLE_REPLICA &&
+		       v.position >= v.master_position)) &&
+	       confirm_end(r, v.tenure);
 }
 
 int64_t
@@ -84,6 +130,12 @@ subscriber_is_past_end(struct request *r, const struct subscriber *s)
 	    .name = s->stream, .who = r->who, .filter = s->filter};
 
 	return read_source(r, &source) == ERR_OK && is_past_end(s, &source);
+}
+
+bool
+subscriber_is_lost(struct request *r, const struct subscriber *s)
+{
+	return knows_end(r) && subscriber_is_past_end(r, s);
 }
 
 static bool
@@ -156,10 +208,17 @@ handle_past_end(struct request *r, struct subscriber *s, struct feed_read *rd)
 	bool is_new = !s->may_start_over && !s->is_confirmed &&
 		      rd->source.is_all && rd->source.beyond > 0;
 
-	s->may_be_lost =
-	    (is_new || s->may_start_over) && !subscriber_is_lost(r);
+	if (!is_new && !s->may_start_over) {
+		rd->walk.next = rd->from; /* the client has seen that number */
+		return true;
+	}
+	s->may_be_lost = !knows_end(r);
 	s->is_doubtful = s->may_be_lost && is_new;
 	if (s->may_be_lost)
+		return true;
+	if (!read_page(r, s, rd))
+		return false;
+	if (!is_past_end(s, &rd->source))
 		return true;
 	if (is_new)
 		return fail_because(r, ERR_PAST_END,
@@ -167,13 +226,9 @@ handle_past_end(struct request *r, struct subscriber *s, struct feed_read *rd)
 		    "another server, or a backup was restored. Subscribe again "
 		    "from the start, or translate the position with rillctl "
 		    "migrate --reader.");
-	s->starts_over = s->may_start_over;
-	if (s->starts_over) {
-		rd->from = 0;
-		return read_page(r, s, rd);
-	}
-	rd->walk.next = rd->from; /* the client has seen that number */
-	return true;
+	s->starts_over = true;
+	rd->from = 0;
+	return read_page(r, s, rd);
 }
 
 static bool

@@ -107,8 +107,9 @@ bool subscriber_is_past_end(struct request *, const struct subscriber *);
 
 /*
  * Whether such a place is lost for certain.  In a cluster other nodes may have
- * the events, so only a request that has waited for them can tell.
+ * the events, so a master must have confirmed the end since the request came.
+ * This may wait for its answer.  After false, ask again later.
  */
-bool subscriber_is_lost(struct request *);
+bool subscriber_is_lost(struct request *, const struct subscriber *);
 
 #endif

@@ -16,9 +16,6 @@
 #include "store/events/filter_expression.h"
 #include "store/events/page.h"
 #include "store/events/protobuf.h"
-#include "store/process/role.h"
-#include "store/process/store.h"
-#include "store/process/writer/submit.h"
 #include "store/read/feed_read.h"
 
 #define NEWEST (-1) /* as a number, and as a position */
@@ -425,14 +422,8 @@ is_beyond(const struct tcp_read *t)
 static bool
 check_position(struct request *r, struct tcp_read *t)
 {
-	struct store *st = r->server->store;
-	enum err e = ERR_OK;
-
-	if (is_beyond(t) && role_has_peers(store_role(st)) &&
-	    (e = submit_catch_up(st)) == ERR_OK && !run_feed_read(r, t))
+	if (is_beyond(t) && !(read_confirm_end(r) && run_feed_read(r, t)))
 		return false;
-	if (e != ERR_OK)
-		return fail_with(r, e);
 	if (is_beyond(t)) {
 		t->outcome = ERR_INVALID;
 		snprintf(t->why, sizeof(t->why),

@@ -133,14 +133,31 @@ refuse_id(struct request *r)
 	    "Link header of the previous response.");
 }
 
+/* ERR_NO_EVENT: this node has none with the id. */
+static enum err
+search_stream(struct search *s)
+{
+	enum err e =
+	    transaction_read(s->request->server->store, find_number, s);
+
+	buf_fini(&s->source);
+	return e == ERR_NO_STREAM || (e == ERR_OK && s->number < 0)
+		   ? ERR_NO_EVENT
+		   : e;
+}
+
 /* False: the reply says why not. */
 static bool
 find_event(struct request *r, struct search *s, int64_t *after)
 {
-	enum err e = transaction_read(r->server->store, find_number, s);
+	enum err e = search_stream(s);
 
-	buf_fini(&s->source);
-	if (e == ERR_NO_STREAM || (e == ERR_OK && s->number < 0))
+	if (e == ERR_NO_EVENT && r->server->conf->cluster != NULL) {
+		if (!read_confirm_end(r))
+			return false;
+		e = search_stream(s);
+	}
+	if (e == ERR_NO_EVENT)
 		return refuse_id(r);
 	if (e != ERR_OK)
 		fail_with(r, e);

@@ -376,13 +376,16 @@ redirect_to_start(const struct feed_page *p)
  * about to reach: then the request waits, as long as events come.
  */
 static bool
-is_given_up(struct request *r, int64_t seconds)
+is_given_up(struct request *r, const struct subscriber *f)
 {
-	if (r->wait.due == DUE_TIME && subscriber_is_lost(r))
+	int64_t seconds = f->options.poll_s;
+
+	if (r->wait.due == DUE_TIME && subscriber_is_lost(r, f))
 		return true;
 	if (seconds < SUBSCRIBER_TIMEOUT_S)
 		seconds = SUBSCRIBER_TIMEOUT_S;
-	return !poll_wait_or_look(r, seconds, REST_MS) && subscriber_is_lost(r);
+	return !poll_wait_or_look(r, seconds, REST_MS) &&
+	       subscriber_is_lost(r, f);
 }
 
 /*
@@ -422,7 +425,7 @@ refuses_place(const struct feed_page *p, const struct subscriber *f)
 		restore_deadline(r);
 		return false;
 	}
-	if (is_given_up(r, f->options.poll_s))
+	if (is_given_up(r, f))
 		redirect_to_start(p);
 	return r->state == REQUEST_WAITING || r->http->status != 200;
 }

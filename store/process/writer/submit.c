@@ -436,18 +436,23 @@ submit_query(struct store *st, struct status_query *q)
 }
 
 enum err
-submit_catch_up(struct store *st)
+submit_confirm_end(struct store *st)
 {
 	/* It changes nothing, but the reply says what is acked. */
 	struct task t = {.kind = TASK_EXPIRE, .stream = slice_str("$all")};
 	enum err e;
 
-	if (role_is_master(store_role(st), NULL))
-		return ERR_OK;
 	e = submit_change(st, &(struct change){.tasks = &t});
 	if (e != ERR_OK && e != ERR_NO_EVENT)
 		return e;
 	return transaction_await_end(st, t.acked);
+}
+
+enum err
+submit_catch_up(struct store *st)
+{
+	return role_is_master(store_role(st), NULL) ? ERR_OK
+						    : submit_confirm_end(st);
 }
 
 /* Execute it on this node only, and with the ids that it has. */

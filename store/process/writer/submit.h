@@ -81,6 +81,12 @@ enum err submit_query(struct store *, struct status_query *);
  */
 enum err submit_catch_up(struct store *);
 
+/*
+ * The same for all that any node has shown to a reader.  A master waits too,
+ * since a replica may apply an entry before the master's writer has committed.
+ */
+enum err submit_confirm_end(struct store *);
+
 /* For the master's agent: execute a request that came in a message. */
 void submit_serve(struct store *, struct slice request, struct buf *reply);
 
