@@ -6,14 +6,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <zlib.h>
 
 #include "cluster-agent/raft/log.h"
+#include "cluster-agent/raft/log_progress.h"
+#include "cluster-agent/raft/log_record.h"
 #include "lib/alloc.h"
-#include "lib/be.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
@@ -21,20 +21,15 @@
 
 #define NAME_DIGITS 20
 
-#define AT_CHECKSUM 0
-#define AT_LENGTH   4
-#define AT_INDEX    8
-#define AT_TERM     16
-#define AT_TYPE     24
-#define HEAD_SIZE   25
+#define MAX_FILE_BYTES ((off_t)1 << 30) /* far above any segment */
 
 #define SPARE_FROM  ((uint32_t)64 << 10) /* an idle log needs no spare */
 #define OVERSIZE    4 /* segments, then a busy log waits for the next one */
 #define MAX_ENTRIES 1000000 /* libraft wants an array of all at the start */
 
 struct entry_slot {
-	uint64_t term;
-	uint32_t at, n; /* in its segment; n is of the data */
+	uint64_t term, digest;
+	uint32_t offset, size; /* of its record */
 	unsigned char type;
 };
 
@@ -45,6 +40,8 @@ struct segment {
 
 struct raft_log {
 	const char *folder;
+	uint64_t first; /* in the first segment; its first unless is_damaged */
+	bool is_damaged;
 	struct segment *segments; /* never none */
 	size_t nsegments;
 	uint32_t segment_bytes;
@@ -55,8 +52,11 @@ struct raft_log {
 	bool is_allocated; /* that has all its blocks */
 	bool has_spare;
 	bool has_new_name; /* the folder has to be flushed */
-	uint64_t flushed;
-	bool has_skipped; /* a flush in this segment was left out */
+	uint64_t flushed;  /* also by flushes that were left out */
+	uint64_t durable;  /* by real ones */
+	uint64_t commit;
+	struct log_progress saved;
+	bool has_appended; /* since raft_log_save_commit() */
 	struct buf record;
 
 	/* The flush that is under way. */
@@ -113,7 +113,7 @@ raft_log_fit_segments(struct raft_log *l, uint64_t max_bytes)
 uint64_t
 raft_log_first(const struct raft_log *l)
 {
-	return l->segments[0].first;
+	return l->first;
 }
 
 uint64_t
@@ -153,94 +153,36 @@ raft_log_head(const struct raft_log *l, uint64_t index)
 	if (index < raft_log_first(l) || index > raft_log_last(l))
 		return (struct log_entry){0};
 	p = entry_slot(l, index);
-	return (struct log_entry){.term = p->term, .type = p->type};
+	return (struct log_entry){
+	    .term = p->term, .type = p->type, .digest = p->digest};
 }
 
 /* Index the record that follows the segment's others. */
 static void
-add_slot(struct raft_log *l, struct segment *s, const unsigned char *head)
+add_slot(struct raft_log *l, struct segment *s, const struct log_record *r)
 {
 	if (l->nslots == l->slots_size) {
 		l->slots_size = 2 * l->slots_size + 1024;
 		l->slots =
 		    xrealloc(l->slots, l->slots_size * sizeof(*l->slots));
 	}
-	l->slots[l->nslots++] =
-	    (struct entry_slot){.term = be_get64(head + AT_TERM),
-		.at = s->bytes,
-		.n = be_get32(head + AT_LENGTH),
-		.type = head[AT_TYPE]};
-	s->bytes += HEAD_SIZE + be_get32(head + AT_LENGTH);
+	l->slots[l->nslots++] = (struct entry_slot){.term = r->entry.term,
+	    .digest = r->entry.digest,
+	    .offset = (uint32_t)r->offset,
+	    .size = (uint32_t)r->size,
+	    .type = (unsigned char)r->entry.type};
+	s->bytes = (uint32_t)(r->offset + r->size);
 }
 
-static uint32_t
-sum_record(const unsigned char *record)
-{
-	return (uint32_t)crc32(0, record + AT_LENGTH,
-	    HEAD_SIZE - AT_LENGTH + be_get32(record + AT_LENGTH));
-}
-
-/* Whether the n bytes begin with the record of that index. */
-static bool
-is_record(const unsigned char *p, size_t n, uint64_t index)
-{
-	return n >= HEAD_SIZE && be_get64(p + AT_INDEX) == index &&
-	       be_get32(p + AT_LENGTH) <= n - HEAD_SIZE &&
-	       be_get32(p + AT_CHECKSUM) == sum_record(p);
-}
-
-/* Index a segment's records.  *is_clean: only zeros follow them. */
 static int
-scan_segment(struct raft_log *l, struct segment *s, int fd, bool *is_clean)
+flush_now(struct raft_log *l)
 {
-	const unsigned char *p;
-	struct stat st;
-	size_t size, at;
+	const int error =
+	    fdatasync(l->fd) != 0 ? errno : files_flush_names(l->folder);
 
-	*is_clean = true;
-	if (fstat(fd, &st) != 0)
-		return errno;
-	if ((size = (size_t)st.st_size) == 0)
-		return 0;
-	if ((p = mmap(NULL, size, PROT_READ, MAP_SHARED, fd, 0)) == MAP_FAILED)
-		return errno;
-	while (is_record(p + s->bytes, size - s->bytes, raft_log_last(l) + 1))
-		add_slot(l, s, p + s->bytes);
-	at = s->bytes;
-	*is_clean = at == size || (p[at] == 0 && memcmp(p + at, p + at + 1,
-						     size - at - 1) == 0);
-	l->is_allocated = *is_clean && size >= RAFT_LOG_SEGMENT_BYTES;
-	munmap((void *)(uintptr_t)p, size);
-	return 0;
-}
-
-/*
- * What follows a torn write is cut off, or it could be taken for later entries.
- * The rest is flushed: the last agent may have died before it did that.
- */
-static enum err
-scan_segments(struct raft_log *l)
-{
-	bool is_clean = true;
-	struct segment *s;
-	int error;
-
-	for (s = l->segments; s < l->segments + l->nsegments; s++) {
-		if (s->first != raft_log_last(l) + 1)
-			return ERR_CORRUPT;
-		if (l->fd >= 0)
-			close(l->fd);
-		if ((l->fd = open_segment(l, s->first, O_RDWR)) < 0)
-			return fail_log(l, errno);
-		if ((error = scan_segment(l, s, l->fd, &is_clean)) != 0)
-			return fail_log(l, error);
-	}
-	if ((!is_clean && ftruncate(l->fd, last_segment(l)->bytes) != 0) ||
-	    fdatasync(l->fd) != 0)
-		return fail_log(l, errno);
-	l->flushed = raft_log_last(l);
-	error = files_flush_names(l->folder);
-	return error == 0 ? ERR_OK : fail_log(l, error);
+	if (error == 0)
+		l->durable = raft_log_last(l);
+	return error;
 }
 
 /* A files_each_f. */
@@ -293,19 +235,213 @@ raft_log_close(struct raft_log **lp)
 	*lp = NULL;
 }
 
+/* Returns 0 or an errno; after EIO the buf has what could be read. */
+static int
+read_segment(int fd, struct buf *b)
+{
+	struct stat st;
+	size_t size;
+	ssize_t n = 0;
+
+	buf_reset(b);
+	if (fstat(fd, &st) != 0)
+		return errno;
+	size = (size_t)MIN(st.st_size, MAX_FILE_BYTES);
+	if (!buf_reserve(b, size + 1))
+		return ENOMEM;
+	while (b->n < size &&
+	       (n = pread(fd, b->p + b->n, size - b->n, (off_t)b->n)) > 0)
+		b->n += (size_t)n;
+	return n < 0 ? errno : 0;
+}
+
+/* While scanning: forget the entries so far, which the tables have. */
+static void
+restart_at(struct raft_log *l, uint64_t index)
+{
+	log_warn("raft",
+	    "the log in %s is damaged before entry %" PRIu64
+	    "; the store has those entries, so nothing is lost",
+	    l->folder, index);
+	l->first = index;
+	l->nslots = 0;
+}
+
+/* Index a segment's records.  *end: what follows them. */
+static enum err
+scan_segment(struct raft_log *l, struct segment *s, uint64_t applied,
+    enum log_scan_result *end)
+{
+	struct log_scan scan = {.index = s->first, .applied = applied};
+	struct log_record r;
+	int error;
+
+	if (l->fd >= 0)
+		close(l->fd);
+	if ((l->fd = open_segment(l, s->first, O_RDWR)) < 0)
+		return fail_log(l, errno);
+	if ((error = read_segment(l->fd, &l->record)) != 0 && error != EIO)
+		return fail_log(l, error);
+	scan.file = buf_slice(&l->record);
+	while ((*end = log_scan_next(&scan, &r)) < LOG_SCAN_END)
+		if (*end == LOG_SCAN_SKIPPED) {
+			restart_at(l, scan.index);
+		} else {
+			add_slot(l, s, &r);
+			raft_log_set_commit(l, r.commit);
+		}
+	if (error == EIO)
+		*end = LOG_SCAN_DAMAGED;
+	l->is_allocated =
+	    *end == LOG_SCAN_END && scan.file.n >= RAFT_LOG_SEGMENT_BYTES;
+	return ERR_OK;
+}
+
+/* The same for all, up to damage that matters.  Changes no file. */
+static enum err
+scan_segments(struct raft_log *l, uint64_t applied, enum log_scan_result *end)
+{
+	size_t i;
+
+	for (i = 0; i < l->nsegments; i++) {
+		struct segment *s = &l->segments[i];
+
+		if (s->first != raft_log_last(l) + 1) {
+			if (s->first - 1 > applied) {
+				l->nsegments = i;
+				*end = LOG_SCAN_DAMAGED;
+				break;
+			}
+			restart_at(l, s->first);
+		}
+		if (scan_segment(l, s, applied, end) != ERR_OK)
+			return ERR_IO;
+	}
+	buf_fini(&l->record);
+	l->saved = log_progress_read(l->folder);
+	raft_log_set_commit(l, l->saved.commit);
+	l->flushed = raft_log_last(l);
+	l->is_damaged =
+	    *end == LOG_SCAN_DAMAGED || l->saved.flushed > raft_log_last(l);
+	if (!l->is_damaged)
+		return ERR_OK;
+	log_error("raft", "the log in %s is damaged at entry %" PRIu64,
+	    l->folder, raft_log_last(l) + 1);
+	return ERR_CORRUPT;
+}
+
+/* Write the log's entries that are in its first segment to another file. */
+static int
+copy_first_segment(struct raft_log *l, struct files_draft *copy)
+{
+	const struct segment *s = segment_of(l, l->first);
+	const uint64_t end =
+	    s == last_segment(l) ? raft_log_last(l) + 1 : s[1].first;
+	struct log_record r = {.index = l->first};
+	struct buf data = {0};
+	int error = 0;
+
+	for (; error == 0 && r.index < end; r.index++, r.offset += r.size) {
+		if (raft_log_read(l, r.index, &r.entry, &data) != ERR_OK) {
+			error = EIO;
+			break;
+		}
+		r.flushed = r.index - 1;
+		r.commit = MIN(l->commit, r.index);
+		buf_reset(&l->record);
+		log_record_encode(&r, &l->record);
+		error = buf_failed(&l->record)
+			    ? ENOMEM
+			    : files_add(copy, l->record.p, r.size);
+	}
+	buf_fini(&data);
+	return error;
+}
+
+/* Make the files begin where the log does.  It must then be opened again. */
+static enum err
+remove_damage(struct raft_log *l)
+{
+	char *spare = xasprintf("%s/" DATA_RAFT_SPARE, l->folder);
+	char *path = segment_path(l->folder, l->first);
+	struct files_draft copy = {.path = spare};
+	int error = 0, end;
+
+	if (segment_of(l, l->first)->first != l->first &&
+	    (error = files_begin(&copy)) == 0) {
+		error = copy_first_segment(l, &copy);
+		end = files_end(&copy, error == 0);
+		if (error == 0 && (error = end) == 0 &&
+		    rename(spare, path) != 0)
+			error = errno;
+	}
+	free(spare);
+	free(path);
+	if (error != 0 || (error = files_flush_names(l->folder)) != 0)
+		return fail_log(l, error);
+	raft_log_remove_files(l->folder, l->first);
+	return ERR_OK;
+}
+
+/*
+ * What follows a torn write is cut off, or it could be taken for later entries.
+ * The rest is flushed: the last agent may have died before it did that.
+ */
+static enum err
+prepare_to_append(struct raft_log *l, bool is_torn)
+{
+	int error = 0;
+
+	/* After a power failure it may be a segment that lost its new name. */
+	files_remove(l->folder, DATA_RAFT_SPARE);
+	if (is_torn && ftruncate(l->fd, last_segment(l)->bytes) != 0)
+		return fail_log(l, errno);
+	if (l->saved.commit > raft_log_last(l))
+		error = log_progress_remove(l->folder);
+	if (error != 0 || (error = flush_now(l)) != 0)
+		return fail_log(l, error);
+	return ERR_OK;
+}
+
+static enum err
+load_log(struct raft_log **out, const char *folder, uint64_t applied,
+    enum log_scan_result *end)
+{
+	struct raft_log *l = *out = list_segments(folder);
+
+	if (l->nsegments > 0 && (l->first = l->segments[0].first) > 0)
+		return scan_segments(l, applied, end);
+	raft_log_close(out);
+	return ERR_CORRUPT;
+}
+
+enum err
+raft_log_recover(struct raft_log **out, const char *folder, uint64_t applied)
+{
+	enum log_scan_result end = LOG_SCAN_END;
+	enum err e = load_log(out, folder, applied, &end);
+
+	if (e == ERR_OK && (*out)->first != (*out)->segments[0].first &&
+	    (e = remove_damage(*out)) == ERR_OK) {
+		raft_log_close(out);
+		e = load_log(out, folder, applied, &end);
+		if (e == ERR_OK && (*out)->first != (*out)->segments[0].first)
+			e = fail_log(*out, EIO);
+	}
+	if (e == ERR_OK)
+		e = prepare_to_append(*out, end == LOG_SCAN_TORN);
+	if (e == ERR_IO)
+		raft_log_close(out);
+	return e;
+}
+
 enum err
 raft_log_open(struct raft_log **out, const char *folder)
 {
-	struct raft_log *l = list_segments(folder);
-	enum err e = ERR_CORRUPT;
+	const enum err e = raft_log_recover(out, folder, 0);
 
-	/* After a power failure it may be a segment that lost its new name. */
-	files_remove(folder, DATA_RAFT_SPARE);
-	if (l->nsegments > 0 && raft_log_first(l) > 0)
-		e = scan_segments(l);
 	if (e != ERR_OK)
-		raft_log_close(&l);
-	*out = l;
+		raft_log_close(out);
 	return e;
 }
 
@@ -337,57 +473,89 @@ enum err
 raft_log_create(struct raft_log **out, const char *folder, uint64_t first)
 {
 	char *path = segment_path(folder, first);
-	int fd;
+	int fd = -1;
 
 	raft_log_remove_files(folder, UINT64_MAX);
-	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if ((errno = log_progress_remove(folder)) == 0)
+		fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		log_error("raft", "creating %s: %s", path, strerror(errno));
 	else
 		close(fd);
 	free(path);
-	return fd < 0 ? ERR_IO : raft_log_open(out, folder);
+	return fd < 0 ? ERR_IO : raft_log_recover(out, folder, 0);
 }
 
 static enum err
-read_record(struct raft_log *l, uint64_t index, struct buf *b)
+read_record(struct raft_log *l, struct log_record *r, struct buf *b)
 {
-	const struct entry_slot *p = entry_slot(l, index);
-	const struct segment *s = segment_of(l, index);
-	const size_t n = HEAD_SIZE + p->n;
+	const struct entry_slot *p = entry_slot(l, r->index);
+	const struct segment *s = segment_of(l, r->index);
 	int fd =
 	    s == last_segment(l) ? l->fd : open_segment(l, s->first, O_RDONLY);
 	ssize_t got = -1;
 	int error;
 
 	buf_reset(b);
-	if (fd >= 0 && buf_reserve(b, n))
-		got = pread(fd, b->p, n, p->at);
+	if (fd >= 0 && buf_reserve(b, p->size))
+		got = pread(fd, b->p, p->size, p->offset);
 	error = errno;
 	if (fd >= 0 && fd != l->fd)
 		close(fd);
 	if (got < 0)
-		return fail_log(l, error);
-	return is_record((unsigned char *)b->p, (size_t)got, index)
-		   ? ERR_OK
-		   : ERR_CORRUPT;
+		return error == EIO ? ERR_CORRUPT : fail_log(l, error);
+	r->offset = p->offset;
+	return log_record_decode(r, slice(b->p, (size_t)got)) ? ERR_OK
+							      : ERR_CORRUPT;
 }
 
 enum err
 raft_log_read(
     struct raft_log *l, uint64_t index, struct log_entry *entry, struct buf *b)
 {
-	enum err e = read_record(l, index, b);
+	struct log_record r = {.index = index};
+	const enum err e = read_record(l, &r, b);
 
-	*entry = raft_log_head(l, index);
-	if (e == ERR_OK)
-		entry->data = slice(b->p + HEAD_SIZE, entry_slot(l, index)->n);
-	if (e == ERR_CORRUPT) {
-		log_error("raft", "entry %" PRIu64 " in %s is damaged", index,
-		    l->folder);
-		raft_log_remove_files(l->folder, UINT64_MAX);
-	}
+	*entry = e == ERR_OK ? r.entry : raft_log_head(l, index);
+	if (e != ERR_CORRUPT)
+		return e;
+	log_error(
+	    "raft", "entry %" PRIu64 " in %s is damaged", index, l->folder);
+	if (!l->is_damaged)
+		log_progress_write(l->folder,
+		    (struct log_progress){MAX(l->durable, index), l->commit},
+		    true);
 	return e;
+}
+
+void
+raft_log_set_commit(struct raft_log *l, uint64_t index)
+{
+	if (index > l->commit)
+		l->commit = MIN(index, raft_log_last(l));
+}
+
+uint64_t
+raft_log_commit(const struct raft_log *l)
+{
+	return MIN(l->commit, raft_log_last(l));
+}
+
+/* A busy log is noted once in each segment, so that a lost one is missed. */
+void
+raft_log_save_commit(struct raft_log *l)
+{
+	const struct log_progress now = {l->durable, l->commit};
+	const bool is_due = l->has_appended
+				? l->saved.flushed < last_segment(l)->first &&
+				      now.flushed >= last_segment(l)->first
+				: now.flushed != l->saved.flushed ||
+				      now.commit != l->saved.commit;
+
+	l->has_appended = false;
+	if (is_due && !l->is_damaged &&
+	    log_progress_write(l->folder, now, false) == 0)
+		l->saved = now;
 }
 
 /* A flush that is under way closes its descriptor when it ends. */
@@ -412,25 +580,17 @@ is_time_for_segment(const struct raft_log *l)
 	return bytes >= l->segment_bytes || (l->has_spare && !l->is_allocated);
 }
 
-static int
-flush_now(struct raft_log *l)
-{
-	return fdatasync(l->fd) != 0 ? errno : files_flush_names(l->folder);
-}
-
 static enum err
 begin_segment(struct raft_log *l)
 {
 	const uint64_t first = raft_log_last(l) + 1;
 	char *spare = xasprintf("%s/" DATA_RAFT_SPARE, l->folder);
 	char *path = segment_path(l->folder, first);
-	int fd, error = l->flushed < raft_log_last(l) || l->has_skipped
-			    ? flush_now(l)
-			    : 0;
+	int fd, error = l->durable < raft_log_last(l) ? flush_now(l) : 0;
 
 	l->is_allocated =
 	    error == 0 && l->has_spare && rename(spare, path) == 0;
-	l->has_spare = l->has_skipped = false;
+	l->has_spare = false;
 	free(spare);
 	free(path);
 	if (error != 0)
@@ -447,26 +607,24 @@ enum err
 raft_log_append(struct raft_log *l, const struct log_entry *entry)
 {
 	struct buf *b = &l->record;
-	unsigned char head[HEAD_SIZE] = {0}, *record;
+	struct log_record r = {.entry = *entry,
+	    .index = raft_log_last(l) + 1,
+	    .commit = raft_log_commit(l)};
 	ssize_t n;
 
+	assert(!l->is_damaged);
 	if (is_time_for_segment(l) && begin_segment(l) != ERR_OK)
 		return ERR_IO;
-	be_put32(head + AT_LENGTH, (uint32_t)entry->data.n);
-	be_put64(head + AT_INDEX, raft_log_last(l) + 1);
-	be_put64(head + AT_TERM, entry->term);
-	head[AT_TYPE] = (unsigned char)entry->type;
+	r.flushed = l->durable;
+	r.offset = last_segment(l)->bytes;
 	buf_reset(b);
-	buf_add(b, head, sizeof(head));
-	buf_add_slice(b, entry->data);
+	log_record_encode(&r, b);
 	if (buf_failed(b))
 		return fail_log(l, ENOMEM);
-	record = (unsigned char *)b->p;
-	be_put32(record + AT_CHECKSUM, sum_record(record));
-	if ((n = pwrite(l->fd, record, b->n, last_segment(l)->bytes)) !=
-	    (ssize_t)b->n)
+	if ((n = pwrite(l->fd, b->p, b->n, (off_t)r.offset)) != (ssize_t)b->n)
 		return fail_log(l, n < 0 ? errno : ENOSPC);
-	add_slot(l, last_segment(l), record);
+	add_slot(l, last_segment(l), &r);
+	l->has_appended = true;
 	return ERR_OK;
 }
 
@@ -474,8 +632,10 @@ enum err
 raft_log_truncate(struct raft_log *l, uint64_t index)
 {
 	struct segment *s = segment_of(l, index);
-	int fd, error = 0;
+	int fd, error = log_progress_remove(l->folder);
 
+	assert(!l->is_damaged);
+	l->saved = (struct log_progress){0};
 	for (; error == 0 && last_segment(l) != s; l->nsegments--)
 		if ((error = remove_segment(
 			 l->folder, last_segment(l)->first)) == 0)
@@ -485,13 +645,13 @@ raft_log_truncate(struct raft_log *l, uint64_t index)
 	if ((fd = open_segment(l, s->first, O_RDWR)) < 0)
 		return fail_log(l, errno);
 	switch_fd(l, fd);
-	s->bytes = entry_slot(l, index)->at;
+	s->bytes = entry_slot(l, index)->offset;
 	l->nslots = index - raft_log_first(l);
 	l->is_allocated = false;
-	if (l->flushed >= index)
-		l->flushed = index - 1;
-	if (l->flush_last >= index)
-		l->flush_last = index - 1;
+	l->flushed = MIN(l->flushed, index - 1);
+	l->durable = MIN(l->durable, index - 1);
+	l->flush_last = MIN(l->flush_last, index - 1);
+	l->commit = MIN(l->commit, index - 1);
 	error = ftruncate(fd, s->bytes) != 0 ? errno : flush_now(l);
 	return error == 0 ? ERR_OK : fail_log(l, error);
 }
@@ -528,10 +688,10 @@ raft_log_end_flush(struct raft_log *l)
 	if (l->flush_fd != l->fd)
 		close(l->flush_fd);
 	l->flush_fd = -1;
-	if (!l->has_waited) {
-		l->has_skipped = true;
+	if (l->has_waited)
+		l->durable = MAX(l->durable, l->flush_last);
+	else
 		l->has_new_name = l->has_new_name || l->flushes_names;
-	}
 	if (l->flushed < l->flush_last)
 		l->flushed = l->flush_last;
 }
@@ -563,6 +723,7 @@ raft_log_forget(struct raft_log *l, uint64_t index)
 	const struct segment *kept = segment_of(l, index);
 	const size_t entries = kept->first - raft_log_first(l);
 
+	l->first = kept->first;
 	l->nslots -= entries;
 	memmove(l->slots, l->slots + entries, l->nslots * sizeof(*l->slots));
 	l->nsegments -= (size_t)(kept - l->segments);

@@ -1,13 +1,10 @@
 /*
  * log - the entries of the Raft log, on disk.
  *
- * They are in segments, DATA/raft/INDEX.log, each named for its first entry:
- *
- *   checksum 4 | length 4 | index 8 | term 8 | type 1 | data
- *
- * A segment is on the disk before the next one begins.  So only the last can
- * end in a torn write, and a bad entry in any other is damage.  Memory holds 24
- * bytes for each entry, and none of the data.
+ * They are in segments, DATA/raft/INDEX.log, each named for its first entry;
+ * log_record.h has the format.  A segment is on the disk before the next one
+ * begins, so only the last can end in a torn write.  Memory holds 32 bytes for
+ * each entry, and none of the data.
  *
  * The caller serializes all calls, except where it says otherwise.  ERR_IO is
  * logged, and the log must not be used afterwards.
@@ -36,6 +33,18 @@ struct log_entry {
 /* Open the log in a folder.  ERR_CORRUPT: there is none, or it is damaged. */
 enum err raft_log_open(struct raft_log **, const char *folder);
 
+/*
+ * Open the log in a folder, and cut off a torn write.  The tables must have the
+ * entries up to applied on the disk: if only such entries are damaged, that is
+ * logged, and the log begins behind them from now on.
+ *
+ * ERR_CORRUPT: there is no log, and *out is NULL.  Or other entries are damaged
+ * or missing; that is logged, no file is changed, and *out has the entries
+ * before them, only to be read and closed.
+ */
+enum err raft_log_recover(
+    struct raft_log **out, const char *folder, uint64_t applied);
+
 /* Replace whatever log there is by an empty one that begins at first. */
 enum err raft_log_create(
     struct raft_log **, const char *folder, uint64_t first);
@@ -55,7 +64,7 @@ struct log_entry raft_log_head(const struct raft_log *, uint64_t index);
 
 /*
  * Read an entry of the log, whose data is borrowed from the buf.  ERR_CORRUPT:
- * it is damaged; that is logged, and the log will not open again.
+ * it is damaged; that is logged, and will not be taken for a torn write.
  */
 enum err raft_log_read(
     struct raft_log *, uint64_t index, struct log_entry *, struct buf *);
@@ -65,6 +74,20 @@ enum err raft_log_append(struct raft_log *, const struct log_entry *);
 
 /* Remove the entries from this one on, and wait for the disk. */
 enum err raft_log_truncate(struct raft_log *, uint64_t index);
+
+/*
+ * Note that the entries which the log now has up to this index are committed.
+ * The next entry takes that to the disk, so after a restart raft_log_commit()
+ * may be lower than it was.  It is never above the last index.
+ */
+void raft_log_set_commit(struct raft_log *, uint64_t index);
+uint64_t raft_log_commit(const struct raft_log *);
+
+/*
+ * Call it at short intervals.  Once entries have stopped coming, it writes down
+ * how far they are committed and flushed, without waiting for the disk.
+ */
+void raft_log_save_commit(struct raft_log *);
 
 /*
  * Flush in three steps, by one thread.  Other calls may run beside the second,

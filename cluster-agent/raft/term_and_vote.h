@@ -1,9 +1,13 @@
 /*
  * term_and_vote - who this node is in Raft, and whom it voted for.
  *
- * The file DATA/raft/state has two slots with checksums, which are written in
- * turn.  So a torn write leaves the previous state, and a full disk does not
- * keep a node from voting.
+ * The file DATA/raft/state has two slots with checksums.  Each state is written
+ * to one, flushed, and then written to the other.  So whichever slot is torn or
+ * damaged, the other has every vote that was given.  The file never grows, so a
+ * full disk does not keep a node from voting.
+ *
+ * Legacy files have each state in one slot only, and count as damaged if either
+ * is bad.  They are converted when they are opened.
  */
 #ifndef CLUSTER_AGENT_RAFT_TERM_AND_VOTE_H
 #define CLUSTER_AGENT_RAFT_TERM_AND_VOTE_H
@@ -17,6 +21,7 @@ struct term_and_vote {
 	uint64_t id;      /* random, never 0 */
 	uint64_t cluster; /* that it is or was a member of; 0: none */
 	bool is_member;   /* it has a log, and may have voted */
+	bool is_joining;  /* it has yet to catch up with its cluster */
 	uint64_t term, vote;
 
 	int fd;
@@ -24,8 +29,8 @@ struct term_and_vote {
 };
 
 /*
- * Read the state from the Raft folder, or make both.  ERR_CORRUPT: it was
- * damaged, and is a new one now.  ERR_IO: logged.
+ * Read the state from the Raft folder, or make both.  One bad slot is repaired.
+ * ERR_CORRUPT: the state was lost, and is a new one now.  ERR_IO: logged.
  */
 enum err term_and_vote_open(struct term_and_vote *, const char *folder);
 void term_and_vote_close(struct term_and_vote *);

@@ -56,8 +56,9 @@
 #define DATA_COPY_FOLDER      "copy"
 #define DATA_SET_ASIDE_FOLDER "set-aside"
 #define DATA_RAFT_FOLDER      "raft"
-#define DATA_RAFT_STATE       "state" /* in that folder */
-#define DATA_RAFT_SPARE       "spare" /* likewise */
+#define DATA_RAFT_STATE       "state"    /* in that folder */
+#define DATA_RAFT_SPARE       "spare"    /* likewise */
+#define DATA_RAFT_PROGRESS    "progress" /* likewise */
 
 /* Subfolders that rill(1) makes: see node_folder.h. */
 #define DATA_STORE_FOLDER "store"

@@ -13,6 +13,7 @@ SMALL_LINES = 150  # of a .c file that is not worth a module with one user
 APART = {
     "cluster-agent/jobs/tidier": "the scavenger only lends it a thread",
     "cluster-agent/raft/lease": "only arithmetic, which is tested by itself",
+    "cluster-agent/raft/log_progress": "a file of its own, with its own format",
     "cluster-agent/transport/node_certificate": "rules that are tested without a connection",
     "fcgi/auth/password_checks": "a lock that knows nothing of passwords",
     "fcgi/auth/trusted": "a format that is tested by itself",

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cluster-agent/raft/log.h"
+#include "cluster-agent/raft/log_record.h"
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/files/files.h"
@@ -14,13 +15,13 @@
 #include "tests/unit/fixtures/store.h"
 
 #define FIRST         11
-#define HEAD_BYTES    25
 #define RECORD_BYTES  100 /* of each entry here */
 #define SEGMENT_BYTES (3 * RECORD_BYTES)
 
 struct disk {
 	struct fixture f;
 	struct raft_log *log;
+	uint64_t applied;
 };
 
 static int data_flushes;
@@ -69,9 +70,9 @@ flush(struct disk *d)
 static void
 append_unflushed(struct disk *d, char letter)
 {
-	char data[RECORD_BYTES - HEAD_BYTES] = "";
-	const struct log_entry entry = {
-	    (uint64_t)letter, 1, slice(data, sizeof(data))};
+	char data[RECORD_BYTES - LOG_RECORD_OVERHEAD] = "";
+	const struct log_entry entry = {(uint64_t)letter, 1,
+	    slice(data, sizeof(data)), (uint64_t)letter << 56};
 
 	memset(data, letter, sizeof(data));
 	assert_int_equal(raft_log_append(d->log, &entry), ERR_OK);
@@ -98,7 +99,7 @@ static enum err
 reopen(struct disk *d)
 {
 	raft_log_close(&d->log);
-	return raft_log_open(&d->log, d->f.dir);
+	return raft_log_recover(&d->log, d->f.dir, d->applied);
 }
 
 static void
@@ -113,7 +114,11 @@ expect_entries(struct disk *d, const char *letters)
 		assert_int_equal(
 		    raft_log_read(d->log, index++, &entry, &b), ERR_OK);
 		assert_int_equal(entry.term, *letters);
-		assert_int_equal(entry.data.n, RECORD_BYTES - HEAD_BYTES);
+		assert_int_equal(entry.digest >> 56, *letters);
+		assert_int_equal(
+		    raft_log_head(d->log, index - 1).digest, entry.digest);
+		assert_int_equal(
+		    entry.data.n, RECORD_BYTES - LOG_RECORD_OVERHEAD);
 		assert_int_equal(entry.data.p[entry.data.n - 1], *letters);
 	}
 	buf_fini(&b);
@@ -150,6 +155,32 @@ damage(const struct disk *d, uint64_t segment, off_t at)
 }
 
 static void
+lose_first_sector(const struct disk *d)
+{
+	static const char zeros[512];
+	int fd = open(path_of(d, FIRST), O_RDWR);
+
+	assert_int_equal(pwrite(fd, zeros, sizeof(zeros), 0), sizeof(zeros));
+	close(fd);
+}
+
+/* Twice, since the first time must not hide it. */
+static void
+expect_damage_after(struct disk *d, const char *letters)
+{
+	assert_int_equal(reopen(d), ERR_CORRUPT);
+	assert_int_equal(reopen(d), ERR_CORRUPT);
+	expect_entries(d, letters);
+}
+
+static void
+be_idle(struct disk *d)
+{
+	raft_log_save_commit(d->log);
+	raft_log_save_commit(d->log);
+}
+
+static void
 entries_are_there_after_a_restart(void **state)
 {
 	struct disk *d = *state;
@@ -179,7 +210,7 @@ a_new_log_replaces_the_old_one(void **state)
 static void
 a_torn_last_entry_is_dropped(void **state)
 {
-	static const off_t kept[] = {1, HEAD_BYTES, RECORD_BYTES - 1};
+	static const off_t kept[] = {1, LOG_RECORD_OVERHEAD, RECORD_BYTES - 1};
 	struct disk *d = *state;
 	size_t i;
 
@@ -193,17 +224,13 @@ a_torn_last_entry_is_dropped(void **state)
 }
 
 static void
-the_checksum_covers_each_field(void **state)
+a_damaged_last_entry_is_not_dropped(void **state)
 {
-	static const off_t fields[] = {0, 4, 7, 15, 23, 24, RECORD_BYTES - 1};
 	struct disk *d = *state;
-	size_t i;
 
-	for (i = 0; i < ARRAY_SIZE(fields); i++) {
-		append(d, "a");
-		damage(d, FIRST, fields[i]);
-		expect_after_restart(d, "");
-	}
+	append(d, "abc");
+	damage(d, FIRST, 3 * RECORD_BYTES - 2);
+	expect_damage_after(d, "ab");
 }
 
 /* A power failure may keep a later block and lose an earlier one. */
@@ -211,12 +238,147 @@ static void
 what_follows_a_torn_entry_does_not_come_back(void **state)
 {
 	struct disk *d = *state;
+	int i;
+
+	for (i = 0; i < 8; i++) {
+		append_unflushed(d, 'a');
+		raft_log_begin_flush(d->log);
+		raft_log_end_flush(d->log);
+	}
+	be_idle(d);
+	lose_first_sector(d);
+	expect_after_restart(d, "");
+	append(d, "uvwxyz");
+	expect_after_restart(d, "uvwxyz");
+}
+
+static void
+flushed_entries_cannot_be_torn(void **state)
+{
+	struct disk *d = *state;
+
+	append(d, "abcdefgh");
+	lose_first_sector(d);
+	expect_damage_after(d, "");
+}
+
+static void
+the_log_begins_behind_a_damaged_entry_that_is_applied(void **state)
+{
+	struct disk *d = *state;
+	unsigned int i;
+
+	for (i = 0; i < 8; i++) {
+		raft_log_close(&d->log);
+		assert_int_equal(
+		    raft_log_create(&d->log, d->f.dir, FIRST), ERR_OK);
+		fill_three_segments(d);
+		damage(d, FIRST + i / 3 * 3, i % 3 * RECORD_BYTES + 20);
+		d->applied = FIRST + i;
+		expect_after_restart(d, &"bcdefgh"[i]);
+		append(d, "x");
+		d->applied = 0;
+		expect_after_restart(d, &"bcdefghx"[i]);
+	}
+}
+
+static void
+removing_the_damage_may_be_interrupted(void **state)
+{
+	struct disk *d = *state;
+	char *kept = xasprintf("%s/kept", d->f.dir);
 
 	append(d, "abc");
-	damage(d, FIRST, RECORD_BYTES + HEAD_BYTES);
+	damage(d, FIRST, 20);
+	assert_int_equal(link(path_of(d, FIRST), kept), 0);
+	d->applied = FIRST;
+	expect_after_restart(d, "bc");
+	assert_int_equal(rename(kept, path_of(d, FIRST)), 0);
+	expect_after_restart(d, "bc");
+	assert_false(files_may_exist(path_of(d, FIRST)));
+	free(kept);
+}
+
+static void
+harmless_damage_hides_no_other(void **state)
+{
+	struct disk *d = *state;
+
+	fill_three_segments(d);
+	damage(d, FIRST, 20);
+	damage(d, 14, RECORD_BYTES + 20);
+	d->applied = 12;
+	expect_damage_after(d, "bcd");
+}
+
+static void
+a_busy_log_misses_its_last_segment(void **state)
+{
+	struct disk *d = *state;
+
+	fill_three_segments(d);
+	raft_log_save_commit(d->log);
+	assert_int_equal(unlink(path_of(d, 17)), 0);
+	expect_damage_after(d, "abcdef");
+}
+
+static void
+an_idle_log_misses_its_last_entry(void **state)
+{
+	struct disk *d = *state;
+
+	append(d, "a");
+	be_idle(d);
+	append(d, "b");
+	be_idle(d);
+	assert_int_equal(truncate(path_of(d, FIRST), RECORD_BYTES), 0);
+	expect_damage_after(d, "a");
+}
+
+static void
+entries_that_were_removed_on_purpose_are_not_missed(void **state)
+{
+	struct disk *d = *state;
+
+	append(d, "abc");
+	be_idle(d);
+	assert_int_equal(raft_log_truncate(d->log, 12), ERR_OK);
+	expect_after_restart(d, "a");
+	be_idle(d);
+	raft_log_close(&d->log);
+	assert_int_equal(raft_log_create(&d->log, d->f.dir, 1), ERR_OK);
+}
+
+static void
+the_commit_index_is_saved_with_an_entry_or_when_idle(void **state)
+{
+	struct disk *d = *state;
+
+	append(d, "ab");
+	raft_log_set_commit(d->log, 99);
+	append(d, "c");
+	expect_after_restart(d, "abc");
+	assert_int_equal(raft_log_commit(d->log), 12);
+	raft_log_set_commit(d->log, 13);
+	be_idle(d);
+	expect_after_restart(d, "abc");
+	assert_int_equal(raft_log_commit(d->log), 13);
+}
+
+static void
+an_entry_in_the_place_of_a_torn_one_is_not_committed(void **state)
+{
+	struct disk *d = *state;
+
+	append(d, "a");
+	append_unflushed(d, 'b');
+	raft_log_set_commit(d->log, 12);
+	be_idle(d);
+	assert_int_equal(truncate(path_of(d, FIRST), RECORD_BYTES), 0);
 	expect_after_restart(d, "a");
 	append(d, "x");
 	expect_after_restart(d, "ax");
+	assert_int_equal(raft_log_commit(d->log), FIRST);
 }
 
 static void
@@ -226,8 +388,7 @@ a_bad_entry_in_an_earlier_segment_is_damage(void **state)
 
 	fill_three_segments(d);
 	damage(d, 14, SEGMENT_BYTES - 1);
-	assert_int_equal(reopen(d), ERR_CORRUPT);
-	assert_null(d->log);
+	expect_damage_after(d, "abcde");
 }
 
 static void
@@ -248,9 +409,9 @@ damage_that_a_read_finds_is_not_taken_for_a_torn_write(void **state)
 	struct buf b = {0};
 
 	append(d, "abc");
-	damage(d, FIRST, RECORD_BYTES + HEAD_BYTES);
+	assert_int_equal(truncate(path_of(d, FIRST), RECORD_BYTES + 1), 0);
 	assert_int_equal(raft_log_read(d->log, 12, &entry, &b), ERR_CORRUPT);
-	assert_int_equal(reopen(d), ERR_CORRUPT);
+	expect_damage_after(d, "a");
 	buf_fini(&b);
 }
 
@@ -410,8 +571,17 @@ main(void)
 	    LOG_TEST(entries_are_there_after_a_restart),
 	    LOG_TEST(a_new_log_replaces_the_old_one),
 	    LOG_TEST(a_torn_last_entry_is_dropped),
-	    LOG_TEST(the_checksum_covers_each_field),
+	    LOG_TEST(a_damaged_last_entry_is_not_dropped),
 	    LOG_TEST(what_follows_a_torn_entry_does_not_come_back),
+	    LOG_TEST(flushed_entries_cannot_be_torn),
+	    LOG_TEST(the_log_begins_behind_a_damaged_entry_that_is_applied),
+	    LOG_TEST(removing_the_damage_may_be_interrupted),
+	    LOG_TEST(harmless_damage_hides_no_other),
+	    LOG_TEST(a_busy_log_misses_its_last_segment),
+	    LOG_TEST(an_idle_log_misses_its_last_entry),
+	    LOG_TEST(entries_that_were_removed_on_purpose_are_not_missed),
+	    LOG_TEST(the_commit_index_is_saved_with_an_entry_or_when_idle),
+	    LOG_TEST(an_entry_in_the_place_of_a_torn_one_is_not_committed),
 	    LOG_TEST(a_bad_entry_in_an_earlier_segment_is_damage),
 	    LOG_TEST(a_missing_segment_is_damage),
 	    LOG_TEST(damage_that_a_read_finds_is_not_taken_for_a_torn_write),
@@ -419,12 +589,12 @@ main(void)
 	    LOG_TEST(truncation_may_empty_a_segment_or_the_log),
 	    LOG_TEST(a_flush_covers_only_what_was_there_at_its_start),
 	    LOG_TEST(a_flush_does_not_cover_entries_that_replace_its_own),
+	    LOG_TEST(a_segment_is_on_the_disk_before_the_next_begins),
 	    LOG_TEST(what_is_needed_is_kept_as_far_as_there_is_space),
 	    LOG_TEST(old_segments_are_forgotten_and_then_removed),
 	    LOG_TEST(a_spare_becomes_the_next_segment),
 	    LOG_TEST(only_a_busy_log_wants_a_spare),
 	    LOG_TEST(a_spare_does_not_outlast_a_restart),
-	    LOG_TEST(a_segment_is_on_the_disk_before_the_next_begins),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
