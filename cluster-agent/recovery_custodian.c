@@ -96,6 +96,47 @@ leave_cluster(struct custodian *c)
 	return repmgr_store_forget(dir);
 }
 
+/*
+ * Whether a table that is missing has existed.  Tables are created in order,
+ * and "scavenged" after them, so a first start that was interrupted lacks only
+ * the last ones.  The release without the later tables kept no history either.
+ * If a lone store lacks all of those, they are filled as after an upgrade.
+ */
+static bool
+is_table_lost(const char *dir, enum table missing)
+{
+	bool has_any = false;
+	enum table t;
+
+	for (t = 0; t < tables_count(); t++)
+		if (files_have(dir, tables_kind(t)->file)) {
+			if (t > missing)
+				return true;
+			has_any = true;
+		}
+	if (!has_any || !files_have(dir, DATA_SCAVENGED))
+		return false;
+	return !tables_kind(missing)->is_later ||
+	       files_have(dir, DATA_RAFT_FOLDER) ||
+	       (files_have(dir, DATA_INDEXES) && files_have(dir, DATA_HISTORY));
+}
+
+/* Recovery would skip a missing table's log records, and create it empty. */
+static enum err
+check_tables_exist(const char *dir)
+{
+	enum table t;
+
+	for (t = 0; t < tables_count(); t++)
+		if (!files_have(dir, tables_kind(t)->file) &&
+		    is_table_lost(dir, t)) {
+			log_error("store", "%s/%s is missing", dir,
+			    tables_kind(t)->file);
+			return ERR_RECOVERY;
+		}
+	return ERR_OK;
+}
+
 /* Recover, and make what a new store lacks.  Nobody else is inside. */
 static enum err
 recover_store(struct custodian *c)
@@ -111,6 +152,8 @@ recover_store(struct custodian *c)
 		return e;
 	e = migrated_store_install(c->conf, &c->was_copied);
 	o.from_backup = c->was_copied;
+	if (e == ERR_OK)
+		e = check_tables_exist(o.dir);
 	if (e == ERR_OK && (e = env_open(&c->env, &o)) != ERR_OK)
 		return e;
 	if (e != ERR_OK ||
