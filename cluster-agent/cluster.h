@@ -72,6 +72,7 @@ struct cluster_purge {
 	char url[CLUSTER_URL_SIZE]; /* if unknown, its agent's address */
 	int64_t purged;             /* as it last said; 0: never */
 	bool is_heard;
+	bool has_set_aside; /* a store or a log, which no purge reaches */
 };
 
 /* Fill in one for each member, and return how many there are. */

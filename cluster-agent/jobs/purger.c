@@ -12,6 +12,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/node_folder.h"
 #include "lib/log.h"
 #include "store/bdb/compact.h"
 #include "store/bdb/scrub.h"
@@ -297,6 +298,12 @@ purge_raft_log(struct purger *p, purger_proceed_f *proceed, void *arg)
 	return ERR_OK;
 }
 
+static bool
+has_set_aside(const struct purger *p)
+{
+	return node_folder_count_set_aside(p->conf->data) > 0;
+}
+
 static void
 end_part(struct purger *p)
 {
@@ -308,7 +315,12 @@ end_part(struct purger *p)
 	    "purge");
 	p->purged = p->request;
 	cluster_note_purged(p->cluster, p->purged);
-	log_info("purge", "complete on this node, ms=%lld", (long long)ms);
+	if (has_set_aside(p))
+		log_warn("purge", "a store that is set aside may still hold "
+				  "the data; see `rillctl set-aside`");
+	else
+		log_info(
+		    "purge", "complete on this node, ms=%lld", (long long)ms);
 }
 
 enum err
@@ -342,7 +354,7 @@ static const char *
 state_of(const struct cluster_purge *node, const struct purge_row *row)
 {
 	if (node->purged == row->requested)
-		return "complete";
+		return node->has_set_aside ? "set-aside" : "complete";
 	if (!node->is_heard)
 		return "away";
 	return row->ready == row->requested ? "purging" : "waiting";
@@ -351,8 +363,9 @@ state_of(const struct cluster_purge *node, const struct purge_row *row)
 enum err
 purger_report(struct purger *p, json_t **out)
 {
-	struct cluster_purge nodes[CLUSTER_MAX_MEMBERS] = {
-	    {.purged = p->purged, .is_heard = true}};
+	struct cluster_purge nodes[CLUSTER_MAX_MEMBERS] = {{.purged = p->purged,
+	    .is_heard = true,
+	    .has_set_aside = has_set_aside(p)}};
 	size_t i, n = 1, complete = 0;
 	struct purge_row row;
 	json_t *list;
@@ -364,7 +377,8 @@ purger_report(struct purger *p, json_t **out)
 		n = cluster_list_purges(p->cluster, nodes);
 	list = json_array();
 	for (i = 0; i < n; i++) {
-		complete += nodes[i].purged == row.requested;
+		complete +=
+		    nodes[i].purged == row.requested && !nodes[i].has_set_aside;
 		json_array_append_new(
 		    list, json_pack("{s:s, s:s}", "url",
 			      p->cluster == NULL ? p->conf->url : nodes[i].url,

@@ -145,6 +145,11 @@ run_purge(struct watch *w, bool begins)
 		status = await_nodes(w);
 	if (status == EX_OK)
 		print_report(w);
+	if (status == EX_OK && (begins || !w->args->json) &&
+	    count_nodes(w->report, "set-aside") > 0)
+		status = ctl_text_fail(begins ? EX_TEMPFAIL : EX_OK,
+		    "the purge is not complete: a node has set a store aside, "
+		    "which no purge reaches; run `rillctl set-aside` there");
 	if (status == EX_OK && begins && count_nodes(w->report, "away") > 0)
 		status = ctl_text_fail(EX_TEMPFAIL,
 		    "the purge is not complete: a node is away, and will purge "

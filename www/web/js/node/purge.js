@@ -6,7 +6,7 @@ import { when } from "../widgets/time.js";
 
 /** @typedef {{ requested: string | null, isComplete: boolean, nodes: { url: string, state: string }[] }} Purge */
 
-const STYLES = new Map([["complete", "good"], ["waiting", "idle"], ["away", "warn"]]);
+const STYLES = new Map([["complete", "good"], ["waiting", "idle"], ["away", "warn"], ["set-aside", "warn"]]);
 
 export async function startPurge() {
   await command("POST", "/admin/purge");
