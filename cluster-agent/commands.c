@@ -321,6 +321,18 @@ list_members(struct control_client *cl, const json_t *request, void *arg)
 static void
 rebuild(struct control_client *cl, const json_t *request, void *arg)
 {
+	const json_t *force = json_object_get(request, "force");
+
+	if (json_object_size(request) == 1U + json_is_boolean(force))
+		ask_cluster(cl, request, arg);
+	else
+		control_refuse(cl, ERR_INVALID,
+		    "This command takes \"force\", true or false.");
+}
+
+static void
+rejoin(struct control_client *cl, const json_t *request, void *arg)
+{
 	if (has_no_arguments(cl, request))
 		ask_cluster(cl, request, arg);
 }
@@ -414,6 +426,7 @@ const struct control_command commands_table[] = {
     {"priority", ask_cluster},
     {"purge", purge},
     {"rebuild", rebuild},
+    {"rejoin", rejoin},
     {"remove", ask_cluster},
     {"replace", ask_cluster},
     {"scavenge", scavenge},

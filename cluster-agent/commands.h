@@ -24,7 +24,8 @@
  *   scavenging what scavenger_status() says.
  *   purge      {"requested": TIME or null, "isComplete", "nodes": [{"url",
  *              "state"}]}; a state is "waiting" for the master's scavenge,
- *              "purging", "complete" or "away".  With {"begin": true} one is
+ *              "purging", "complete", "away", or "set-aside" if the node has a
+ *              store that no purge reaches.  With {"begin": true} one is
  *              requested first.  Refused as "scavenge" is, but never as
  * "taken". group_history  {"stepSeconds": N}.  Before that, the samples of the
  *              request's "stream" and "group" from "sinceMs" (since 1970) on
@@ -51,7 +52,9 @@
  *              These four are refused as "invalid", or as "no master".
  *   rebuild    {"listen", "url", "why"}: this node, which has the best store
  *              of those that can be reached, rebuilds the cluster.  Refused
- *              as "invalid": there is a master, or a majority.
+ *              as "invalid": there is a master, or a majority.  With
+ *              {"force": true} the node that is asked rebuilds it in any case.
+ *   rejoin     {}: the node sets its store aside, and joins the cluster.
  *   hold       {"what": "logs"}: no log file is removed, or {"what":
  *              "scavenging"}: nothing is scavenged, for as long as the client
  *              stays connected.  {"held": true} is told as progress when it is

@@ -99,7 +99,8 @@ need_of(const struct ctl_command *c)
 	if (c->run == ctl_restore)
 		return CTL_DATA_NOTHING;
 	if (c->run == ctl_status || c->run == ctl_verify ||
-	    c->run == ctl_backup || c->run == ctl_export)
+	    c->run == ctl_backup || c->run == ctl_export ||
+	    c->run == ctl_set_aside)
 		return CTL_DATA_STORE;
 	return CTL_DATA_SETTINGS;
 }

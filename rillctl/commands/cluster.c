@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sysexits.h>
+#include <unistd.h>
 
 #include "lib/config/conf.h"
 #include "rillctl/commands/commands.h"
@@ -208,13 +209,36 @@ print_rebuilt(const json_t *result)
 	ctl_text_print_lines(stdout, slice_str(ctl_text_of(result, "why")));
 }
 
+/* Only somebody at a terminal is asked. */
+static bool
+confirm_change(const char *consequence)
+{
+	char answer[16];
+
+	if (isatty(STDIN_FILENO) != 1)
+		return true;
+	fprintf(stderr, "%s\nContinue? [y/N] ", consequence);
+	if (fgets(answer, sizeof(answer), stdin) != NULL &&
+	    (strcasecmp(answer, "y\n") == 0 ||
+		strcasecmp(answer, "yes\n") == 0))
+		return true;
+	return ctl_text_fail(false, "nothing was changed");
+}
+
 int
 ctl_rebuild_cluster(const struct ctl_args *args)
 {
 	struct control_call call = {.patience_ms = CHANGE_PATIENCE_MS};
-	int status =
-	    ask_agent(args, &call, json_pack("{s:s}", "command", "rebuild"));
+	int status;
 
+	if (args->force &&
+	    !confirm_change("This node's store will become the cluster's.  The "
+			    "other nodes will set\ntheirs aside, and events "
+			    "that only they have will no longer be served."))
+		return EX_TEMPFAIL;
+	status = ask_agent(args, &call,
+	    json_pack("{s:s, s:o*}", "command", "rebuild", "force",
+		args->force ? json_true() : NULL));
 	if (status != EX_OK)
 		return status;
 	json_object_del(call.result, "is");
@@ -224,4 +248,22 @@ ctl_rebuild_cluster(const struct ctl_args *args)
 		print_rebuilt(call.result);
 	json_decref(call.result);
 	return EX_OK;
+}
+
+int
+ctl_rejoin(const struct ctl_args *args)
+{
+	int status;
+
+	if (!confirm_change(
+		"This node will set its store aside and copy the cluster's.  "
+		"Events that\nonly this node has will not be served."))
+		return EX_TEMPFAIL;
+	status = ask_for_change(args, json_pack("{s:s}", "command", "rejoin"));
+	if (status == EX_OK)
+		puts(args->json
+			 ? "{\"isRejoining\":true}"
+			 : "this node is joining the cluster; then rillctl "
+			   "set-aside shows what only its old store has");
+	return status;
 }

@@ -8,6 +8,7 @@
 #ifndef RILLCTL_COMMANDS_COMMANDS_H
 #define RILLCTL_COMMANDS_COMMANDS_H
 
+struct conf;
 struct ctl_args;
 struct ctl_remote;
 
@@ -81,6 +82,15 @@ int ctl_add_node(const struct ctl_args *);
 int ctl_remove_node(const struct ctl_args *);
 int ctl_replace_node(const struct ctl_args *);
 int ctl_rebuild_cluster(const struct ctl_args *);
+int ctl_rejoin(const struct ctl_args *);
+
+int ctl_set_aside(const struct ctl_args *);
+
+/*
+ * The names of what a node has set aside, oldest first, in an array that the
+ * caller releases.  NULL: an error was reported.
+ */
+struct json_t *ctl_set_aside_names(const struct conf *);
 
 /*
  * Waits until the pass is over, and on a terminal shows how it gets on.

@@ -163,6 +163,26 @@ offer_settings(const struct completion *c, const struct ctl_command *command)
 }
 
 static void
+offer_set_aside(const struct completion *c)
+{
+	struct conf *conf = NULL;
+	json_t *names, *name;
+	size_t i;
+
+	if (strpbrk(c->line.last, "/.~") != NULL) {
+		puts(FOLDERS);
+		return;
+	}
+	if (ctl_local_node_read(&conf, &c->args, CTL_DATA_STORE) != ERR_OK)
+		return;
+	names = ctl_set_aside_names(conf);
+	json_array_foreach(names, i, name)
+		ctl_quoting_offer(&c->line, json_string_value(name));
+	json_decref(names);
+	conf_free(&conf);
+}
+
+static void
 offer_targets(const struct completion *c)
 {
 	static const char *const targets[] = {
@@ -230,6 +250,8 @@ offer_argument(struct completion *c, const struct ctl_command *command)
 	else if (slice_is(kind, "SETTING=VALUE") ||
 		 slice_is(kind, "NAME=VALUE"))
 		offer_settings(c, command);
+	else if (slice_is(kind, "STORE"))
+		offer_set_aside(c);
 	else if (slice_is(kind, "TARGET"))
 		offer_targets(c);
 	else if (slice_is(kind, "HOST:PORT") || slice_is(kind, "OLD") ||

@@ -489,8 +489,11 @@ print_imported(const struct intake *in)
 
 	if (in->as_json) {
 		printf("{\"written\":%" PRIu64 ",\"skipped\":%" PRIu64
-		       ",\"missing\":%" PRIu64 "}\n",
+		       ",\"missing\":%" PRIu64,
 		    written, skipped, missing);
+		if (in->im.appends)
+			printf(",\"leftOut\":%" PRIu64, in->im.counts.left_out);
+		puts("}");
 		return;
 	}
 	printf("%" PRIu64 " events written, %" PRIu64 " lines skipped\n",
@@ -499,6 +502,10 @@ print_imported(const struct intake *in)
 		printf("%" PRIu64 " numbers are missing between these events "
 		       "and remain unused\n",
 		    missing);
+	if (in->im.counts.left_out > 0)
+		printf("%" PRIu64 " left out: system events, links, or written "
+		       "by projections\n",
+		    in->im.counts.left_out);
 	if (in->im.counts.displaced > 0)
 		printf("%" PRIu64
 		       " events have a later position than in the export\n",
@@ -530,6 +537,7 @@ ctl_import(const struct ctl_args *args)
 	const struct conf *conf = args->conf;
 	struct intake in = {.im = {.fd = STDIN_FILENO,
 				.max_event_bytes = conf->max_event_bytes,
+				.appends = args->append,
 				.on_progress = show_import,
 				.on_warning = print_warning,
 				.arg = &in},

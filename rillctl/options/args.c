@@ -122,6 +122,15 @@ const struct ctl_option ctl_args_options[] = {
     {"no-vote", NULL, FLAG(no_vote), TAKES_VOTE,
 	"the node serves as a replica, but does not vote and\n"
 	"never becomes master"},
+    {"export", "FILE", TEXT(export), TAKES_SET_ASIDE,
+	"write the events that only this store has to FILE"},
+    {"remove", NULL, FLAG(remove), TAKES_SET_ASIDE,
+	"delete this store, if the node has all of its events"},
+    {"force", NULL, FLAG(force), TAKES_FORCE,
+	"rebuild-cluster: make this node's store the cluster's;\n"
+	"set-aside: remove it even if events are lost with it"},
+    {"append", NULL, FLAG(append), TAKES_APPEND,
+	"give each event the next number of its stream"},
     {"help", NULL, FLAG(help), 0, "print this help and exit"},
     {"version", NULL, FLAG(version), 0, "print the version and exit"},
     {.name = NULL},
@@ -251,7 +260,8 @@ refuse_option(int found, const char *word)
 /* Abbreviations that were unambiguous once, and so must keep working. */
 static const struct {
 	const char *typed, *option;
-} abbreviations[] = {{"con", "config"}, {"d", "dry-run"}, {"e", "expect"},
+} abbreviations[] = {{"a", "all"}, {"con", "config"}, {"d", "dry-run"},
+    {"e", "expect"}, {"ex", "expect"}, {"exp", "expect"}, {"fo", "follow"},
     {"h", "help"}, {"i", "id"}, {"p", "passfile"}, {"pa", "passfile"},
     {"r", "reader"}, {"re", "reader"}, {"rea", "reader"},
     {"w", "with-streams"}};

@@ -37,6 +37,9 @@
 #define TAKES_FILTER    (1u << 22) /* of what is to be read */
 #define TAKES_ERASURE   (1u << 23)
 #define TAKES_RESIDUE   (1u << 24)
+#define TAKES_SET_ASIDE (1u << 25)
+#define TAKES_FORCE     (1u << 26)
+#define TAKES_APPEND    (1u << 27)
 
 #define CTL_ARGS_STREAMS 256 /* how often --stream can be given */
 
@@ -67,11 +70,13 @@ struct ctl_args {
 	const char *config, *full_name, *to, *partition, *cert, *key;
 	const char *url, *user, *passfile, *cacert, *type, *id, *since, *reader;
 	const char *until, *contains, *where, *tag, *reason, *everywhere, *data;
+	const char *export;
 	int64_t expect;      /* -2: any version */
 	int64_t from, count; /* -1: not given */
 	bool full, lines, json, bytes, backwards, follow, verify, dry_run;
 	bool with_copies, with_groups, closed, skip_oversized, help, version;
 	bool hard, all, emit, track, once, disabled, with_streams, no_vote;
+	bool remove, force, append;
 	bool works_offline; /* the command needs no running node */
 	bool is_completing; /* be quick, and ask for no password */
 };

@@ -8,6 +8,7 @@
 #include "lib/alloc.h"
 #include "lib/buf.h"
 #include "lib/json/json.h"
+#include "lib/json/string.h"
 #include "lib/log.h"
 #include "store/access/login_conflict.h"
 #include "store/bdb/tables/event_ids.h"
@@ -73,6 +74,7 @@ struct import_batch {
 	size_t streams; /* an estimate: how many slots their names have hit */
 	bool is_hit[TARGET_CACHE_SLOTS];
 	bool leaves_out; /* what contradicts the store */
+	bool appends;
 	bool preserves;
 	struct import_positions preserving;
 
@@ -174,6 +176,12 @@ import_batch_defer_ids(struct import_batch *b)
 {
 	b->preserving.defers_ids = true;
 	b->rows.pending = &b->pending;
+}
+
+void
+import_batch_append(struct import_batch *b)
+{
+	b->appends = true;
 }
 
 size_t
@@ -556,6 +564,81 @@ skip_or_refuse(struct import_batch *b, struct item *it)
 	    it->number);
 }
 
+static bool
+is_tied_to_its_store(struct slice stream, const struct event *ev)
+{
+	struct json_value metadata;
+	struct json_fault fault;
+
+	return name_is_system(
+		   name_is_meta(stream) ? name_base(stream) : stream) ||
+	       slice_is(ev->type, LINK_TYPE) ||
+	       (json_parse(&metadata, ev->metadata, &fault) &&
+		   metadata.kind == JSON_KIND_OBJECT &&
+		   json_member(metadata, "$projection").kind != JSON_KIND_NULL);
+}
+
+/* Leaving it out could open the events that follow to everybody. */
+static enum err
+append_metadata(struct import_batch *b, struct item *it, const struct event *ev)
+{
+	const struct stream_record *r;
+	struct json_fault fault;
+	struct settings s;
+	enum err e;
+
+	if (it->given <= b->target->record.last)
+		return refuse_item(b, it,
+		    "has other metadata in this store; merge the two by hand, "
+		    "and remove this line.");
+	if ((e = go_to(b, name_base(it->stream))) != ERR_OK)
+		return e;
+	r = &b->target->record;
+	if (settings_read_leniently(&s, ev, &fault) &&
+	    (s.truncate_before != r->settings.truncate_before ||
+		(r->last != EVENT_NUMBER_NONE &&
+		    (s.max_count != r->settings.max_count ||
+			s.max_age != r->settings.max_age))))
+		return refuse_item(b, it,
+		    "would change which events are hidden; do that by hand, "
+		    "and remove this line.");
+	e = go_to(b, it->stream);
+	return e == ERR_OK ? place_last(b, it) : e;
+}
+
+static enum err
+append_item(struct import_batch *b, struct item *it)
+{
+	const struct stream_record *r = &b->target->record;
+	struct event ev;
+	int64_t known;
+	enum err e;
+
+	if (it->is_next || (it->given == EVENT_NUMBER_TOMB && r->is_deleted))
+		return skip_item(b);
+	e = tbl_event_ids_get(b->rows.tx, r->id, &it->ne.id, &known);
+	if (e != ERR_NO_EVENT)
+		return e == ERR_OK ? skip_item(b) : e;
+	if ((e = event_decode(&ev, slice(it->ne.record, it->ne.record_len))) !=
+	    ERR_OK)
+		return e;
+	if (is_tied_to_its_store(it->stream, &ev)) {
+		b->counts.left_out++;
+		return ERR_OK;
+	}
+	if (it->given == EVENT_NUMBER_TOMB)
+		return refuse_item(b, it,
+		    "would be deleted for good; do that by hand, or remove "
+		    "this line.");
+	if (name_is_meta(it->stream))
+		return append_metadata(b, it, &ev);
+	if (r->settings.truncate_before > r->last + 1)
+		return refuse_item(b, it,
+		    "is deleted in this store; remove its lines, or name "
+		    "another stream in them.");
+	return place_last(b, it);
+}
+
 static enum err
 place_item(struct import_batch *b, struct item *it)
 {
@@ -567,6 +650,8 @@ place_item(struct import_batch *b, struct item *it)
 	if ((e = go_to(b, it->stream)) != ERR_OK)
 		return e;
 	r = &b->target->record;
+	if (b->appends)
+		return append_item(b, it);
 	if (it->given == EVENT_NUMBER_NONE)
 		return place_last(b, it);
 	if (it->is_next)

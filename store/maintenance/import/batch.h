@@ -50,6 +50,14 @@ enum err import_batch_add_link(
  */
 void import_batch_defer_ids(struct import_batch *);
 
+/*
+ * Give each event the next number of its stream, unless that knows its id.
+ * System streams, links and projections' output are left out: they refer to the
+ * other store's numbers and accounts.  A line that could hide this store's
+ * events, or replace its metadata, counts as contradicting it.
+ */
+void import_batch_append(struct import_batch *);
+
 /* Of lines. */
 size_t import_batch_count(const struct import_batch *);
 

@@ -103,6 +103,7 @@ import_write(struct store *st, struct import_batch *b,
 	counts->written += now.written;
 	counts->skipped += now.skipped;
 	counts->missing += now.missing;
+	counts->left_out += now.left_out;
 	counts->displaced += now.displaced;
 	if (fault == NULL)
 		return ERR_OK;
@@ -408,7 +409,8 @@ add_line(struct import_batch *b, struct input *in, struct slice line)
 		    line_column_of(line, fault.at).column, fault.why);
 		return ERR_INVALID;
 	}
-	if (!in->has_event && slice_is(l.stream, NUMBERING_STREAM) &&
+	if (!in->has_event && !im->appends &&
+	    slice_is(l.stream, NUMBERING_STREAM) &&
 	    slice_is(l.event.type, NUMBERING_HEADER))
 		return take_header(in, l.event.data);
 	in->has_event = true;
@@ -444,6 +446,8 @@ copy_batches(struct input *in)
 
 	do {
 		b = import_batch_new(false);
+		if (im->appends)
+			import_batch_append(b);
 		e = fill_batch(b, in);
 		written = ERR_OK;
 		if (in->preserves)
@@ -495,7 +499,7 @@ import_run(struct import *im)
 	if (e == ERR_OK && im->group.n > 0)
 		e = fail_reading(im, ERR_INVALID,
 		    "its last line, a consumer group, is incomplete");
-	if (e == ERR_OK)
+	if (e == ERR_OK && !im->appends)
 		e = make_groups(im);
 	buf_fini(&im->groups);
 	buf_fini(&im->group);

@@ -40,6 +40,7 @@ struct import_counts {
 	uint64_t skipped;   /* lines whose event was there already */
 	uint64_t missing;   /* numbers between events, which no line has */
 	uint64_t displaced; /* applications' events that lost their position */
+	uint64_t left_out;  /* see import_batch_append() */
 	uint64_t end;       /* the position behind the last event */
 };
 
@@ -50,6 +51,7 @@ struct import {
 	struct store *store;
 	int fd;                 /* to read from */
 	size_t max_event_bytes; /* data and metadata of an event */
+	bool appends;           /* see import_batch_append() */
 	import_progress_f *on_progress;
 	void (*on_warning)(const char *sentence); /* before any write */
 	void *arg;

@@ -1,0 +1,204 @@
+#include "config.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/files/owner.h"
+#include "rillctl/client/stopped_store.h"
+#include "rillctl/terminal/text.h"
+#include "store/bdb/env.h"
+#include "store/bdb/tables/counters.h"
+#include "store/maintenance/backup/restore.h"
+#include "store/maintenance/export/event_line.h"
+#include "store/maintenance/verify.h"
+#include "store/process/custody.h"
+#include "store/read/stream.h"
+
+#define CACHE_BYTES ((size_t)64 << 20)
+#define GRACE_MS    1000
+#define PAGE_EVENTS 256
+
+/* In the pipe, before the stream's name and the event's record. */
+struct piped_event {
+	int64_t number;
+	uint64_t name_bytes, record_bytes;
+};
+
+struct folder_reader {
+	FILE *pipe;
+	struct page *page;
+	uint64_t position;
+	size_t page_events;
+};
+
+/* A txn_body_f. */
+static enum err
+read_next_page(struct txn *tx, void *arg)
+{
+	struct folder_reader *r = arg;
+
+	page_reset(r->page);
+	return stream_all(tx, r->position, r->page_events, r->page);
+}
+
+static enum err
+pipe_entry(struct folder_reader *r, const struct entry *entry)
+{
+	const struct event *ev = &entry->event;
+	struct piped_event head = {ev->number, entry->stream.n, 0};
+	struct new_event encoded;
+	const enum err e = new_event_init(&encoded, ev);
+
+	if (e != ERR_OK)
+		return e;
+	new_event_place(&encoded, ev->position, ev->created);
+	head.record_bytes = encoded.record_len;
+	fwrite(&head, sizeof(head), 1, r->pipe);
+	fwrite(entry->stream.p, 1, entry->stream.n, r->pipe);
+	fwrite(encoded.record, 1, encoded.record_len, r->pipe);
+	new_event_fini(&encoded);
+	r->position = ev->position + 1;
+	return ferror(r->pipe) ? ERR_IO : ERR_OK;
+}
+
+static enum err
+pipe_all_events(struct env *env, FILE *out)
+{
+	struct folder_reader r = {out, page_new(), 0, PAGE_EVENTS};
+	enum err e;
+	size_t i;
+
+	do {
+		while ((e = txn_run_once(env, TXN_READ, read_next_page, &r)) ==
+			   ERR_TOO_LARGE &&
+		       r.page_events > 1)
+			r.page_events /= 2;
+		for (i = 0; e == ERR_OK && i < page_count(r.page); i++)
+			e = pipe_entry(&r, page_entry(r.page, i));
+	} while (e == ERR_OK && page_count(r.page) > 0);
+	page_free(&r.page);
+	return e;
+}
+
+static void
+report_missing_table(void *arg, const char *sentence)
+{
+	(void)arg;
+	ctl_text_fail(0, "%s", sentence);
+}
+
+/* The child's work.  Its exit releases the locks. */
+static bool
+pipe_folder(const char *dir, FILE *out)
+{
+	const struct env_options options = {.dir = dir,
+	    .cache_bytes = CACHE_BYTES,
+	    .recover = true,
+	    .sync = true};
+	struct verify check = {.on_fault = report_missing_table};
+	struct env *env = NULL;
+	struct custody *custody;
+	uint64_t end;
+	enum err e;
+
+	if (restore_is_unfinished(dir))
+		return ctl_text_fail(
+		    false, "%s: a restore did not finish", dir);
+	if (!verify_tables_exist(dir, &check))
+		return false;
+	file_owner_adopt(dir);
+	if (custody_open(&custody, dir) != ERR_OK)
+		return ctl_text_fail(false,
+		    "%s: %s; the folder must be writable, since its store is "
+		    "recovered first",
+		    dir, strerror(errno));
+	if (custody_claim(custody) != ERR_OK)
+		return ctl_text_fail(
+		    false, "%s is in use; stop its node first", dir);
+	if ((e = custody_seize(custody, GRACE_MS)) == ERR_OK &&
+	    (e = env_open(&env, &options)) == ERR_OK &&
+	    (e = tbl_counters_check(env, &end)) == ERR_OK)
+		e = pipe_all_events(env, out);
+	env_close(&env);
+	if (e != ERR_OK && !ferror(out))
+		ctl_text_fail(0, "cannot read %s: %s", dir, err_text(e));
+	return e == ERR_OK && fflush(out) == 0;
+}
+
+bool
+ctl_stopped_store_open(struct ctl_stopped_store *s, const char *dir)
+{
+	FILE *out;
+	int fds[2];
+
+	fflush(NULL);
+	if (pipe2(fds, O_CLOEXEC) != 0)
+		return ctl_text_fail(false, "pipe: %s", strerror(errno));
+	if ((s->child = fork()) == 0) {
+		signal(SIGPIPE, SIG_IGN); /* so that it closes the store */
+		close(fds[0]);
+		out = fdopen(fds[1], "w");
+		_exit(out != NULL && pipe_folder(dir, out) ? EXIT_SUCCESS
+							   : EXIT_FAILURE);
+	}
+	if ((s->pipe = s->child < 0 ? NULL : fdopen(fds[0], "r")) == NULL) {
+		ctl_text_fail(0, "cannot read %s: %s", dir, strerror(errno));
+		close(fds[0]);
+	}
+	close(fds[1]);
+	return s->pipe != NULL;
+}
+
+/* Returns whether the child has read all events. */
+static bool
+reap_reader(struct ctl_stopped_store *s)
+{
+	int status = 0;
+	bool has_ended;
+
+	fclose(s->pipe);
+	has_ended = waitpid(s->child, &status, 0) == s->child;
+	s->child = 0;
+	if (WIFSIGNALED(status))
+		ctl_text_fail(0, "the process that read the store died: %s",
+		    strsignal(WTERMSIG(status)));
+	return has_ended && status == 0;
+}
+
+enum err
+ctl_stopped_store_next(
+    struct ctl_stopped_store *s, struct event_line *l, struct buf *memory)
+{
+	struct piped_event head;
+	char *bytes;
+	size_t n;
+
+	if (fread(&head, sizeof(head), 1, s->pipe) != 1)
+		return reap_reader(s) ? ERR_NO_EVENT : ERR_IO;
+	n = head.name_bytes + head.record_bytes;
+	buf_reset(memory);
+	if ((bytes = buf_room(memory, n)) == NULL) {
+		ctl_text_fail(0, "out of memory");
+		return ERR_IO;
+	}
+	*l = (struct event_line){.stream = slice(bytes, head.name_bytes)};
+	if (fread(bytes, 1, n, s->pipe) != n ||
+	    event_decode(&l->event,
+		slice(bytes + head.name_bytes, head.record_bytes)) != ERR_OK)
+		return ERR_IO;
+	buf_end(memory, bytes + n);
+	l->event.number = head.number;
+	return ERR_OK;
+}
+
+void
+ctl_stopped_store_close(struct ctl_stopped_store *s)
+{
+	if (s->child != 0)
+		reap_reader(s);
+}
