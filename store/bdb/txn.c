@@ -8,6 +8,7 @@
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "store/bdb/handles.h"
+#include "store/bdb/overlay.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/txn.h"
 #include "store/bdb/write_set.h"
@@ -157,6 +158,7 @@ write_pending_rows(struct replicated_write *w)
 	if (e != ERR_OK && e != ERR_DEADLOCK)
 		return ERR_NOT_MASTER;
 	w->has_pending = p->entry.index != applied;
+	w->tx->overlay = overlay_new();
 	return e == ERR_OK ? write_set_apply(w->tx, buf_slice(&p->pending)) : e;
 }
 
@@ -168,9 +170,13 @@ static enum err
 commit_in_cluster(struct replicated_write *w)
 {
 	enum err e;
+	unsigned int t;
 
 	assert(!w->has_pending); /* the tables hold only committed entries */
 	w->tx->kind = TXN_WRITE_LOCAL;
+	for (t = 0; t < tables_count(); t++)
+		if ((e = overlay_flush(w->tx, t)) != ERR_OK)
+			return e;
 	if ((e = read_base(w)) != ERR_OK ||
 	    (e = ask_cluster(w, TXN_STEP_COMMIT)) != ERR_OK || w->rows.n == 0)
 		return e;
@@ -236,6 +242,7 @@ run_replicated(struct txn *tx, txn_body_f *body, void *arg)
 		e = commit_pipelined(&w);
 	else
 		e = txn_end(tx, commit_in_cluster(&w), arg);
+	overlay_free(&tx->overlay);
 	buf_fini(&w.rows);
 	return e;
 }

@@ -11,7 +11,7 @@
  * yet.  A TXN_WRITE returns only when they are, even if it wrote nothing.
  *
  * In a cluster, a write stays open until a majority has its rows.  Where that
- * takes long, writes are *pipelined*: a transaction writes the rows of the
+ * takes long, writes are *pipelined*: a transaction takes the rows of the
  * entries that are still pending, runs its body, submits its own rows, and
  * aborts.  The next one can begin, and this one returns once the agent has
  * applied its entry.  Either way the tables hold only what Raft has committed.
@@ -26,6 +26,7 @@
 
 struct __db_txn; /* the library's DB_TXN */
 struct defaults;
+struct overlay;
 struct policies;
 struct result_cache;
 
@@ -42,8 +43,9 @@ struct txn {
 	enum txn_kind kind; /* the body of a write may change it to another */
 	struct env *env;
 	struct __db_txn *handle;
-	struct buf *writes; /* the write set; NULL: it is not replicated */
-	unsigned int tries; /* how often it was tried before */
+	struct buf *writes;      /* the write set; NULL: it is not replicated */
+	struct overlay *overlay; /* of a pipelined write; else NULL */
+	unsigned int tries;      /* how often it was tried before */
 	uint64_t end;  /* of a read: all below it is committed; 0: unknown */
 	uint64_t seen; /* the position behind the newest event that was read */
 	struct defaults *defaults; /* see defaults_get() */

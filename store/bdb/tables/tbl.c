@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "store/bdb/handles.h"
+#include "store/bdb/overlay.h"
 #include "store/bdb/tables/bulk.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/tree_page.h"
@@ -65,12 +66,25 @@ unpin_root(DB *db, void *root, int r)
 	return released != 0 ? released : r;
 }
 
+/* As the library would return it. */
+static enum err
+copy_overlay_value(struct tbl_value *v, struct slice value)
+{
+	v->n = v->is_head && value.n > v->size ? v->size : value.n;
+	if (v->n > v->size)
+		return ERR_TOO_LARGE;
+	if (v->n > 0)
+		memcpy(v->value, value.p, v->n);
+	return ERR_OK;
+}
+
 enum err
 tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
 {
 	DBT k = tbl_dbt(key.p, key.n), d = tbl_dbt(v->value, v->size);
 	uint32_t flags = v->for_update ? DB_RMW : 0;
 	DB_TXN *txn = tx->handle;
+	struct slice found;
 	DB *db;
 	void *root;
 	enum err e;
@@ -79,6 +93,8 @@ tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
 	assert(!v->for_update || tx->kind != TXN_READ);
 	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
 		return e;
+	if (tx->overlay != NULL && overlay_get(tx->overlay, t, key, &found))
+		return copy_overlay_value(v, found);
 	if (reads_the_moment(tx, t)) {
 		txn = NULL;
 		flags |= DB_READ_UNCOMMITTED;
@@ -116,7 +132,10 @@ write_row(struct txn *tx, enum table t, struct row row, uint32_t flags)
 
 	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
 		return e;
-	e = env_err(db->put(db, tx->handle, &key, &value, flags));
+	if (tx->overlay == NULL ||
+	    (!overlay_put(tx->overlay, t, row.key, row.value) &&
+		(e = overlay_flush(tx, t)) == ERR_OK))
+		e = env_err(db->put(db, tx->handle, &key, &value, flags));
 	if (e == ERR_OK && tx->writes != NULL)
 		write_set_put(tx->writes, t, row.key, row.value);
 	return e;
@@ -131,6 +150,12 @@ tbl_put(struct txn *tx, enum table t, struct slice key, struct slice value)
 enum err
 tbl_insert(struct txn *tx, enum table t, struct slice key, struct slice value)
 {
+	struct tbl_value none = {.is_head = true};
+	enum err e;
+
+	if (tx->overlay != NULL &&
+	    (e = tbl_get(tx, t, key, &none)) != ERR_NO_EVENT)
+		return e == ERR_OK ? ERR_TAKEN : e;
 	return write_row(tx, t, (struct row){key, value}, DB_NOOVERWRITE);
 }
 
@@ -150,7 +175,7 @@ tbl_bulk_end(struct tbl_bulk *b)
 	DBT unused = {0};
 	DB *db;
 
-	if (b->error == ERR_OK &&
+	if (b->error == ERR_OK && b->tx->overlay == NULL &&
 	    (b->error = find_table(b->tx->env, b->table, &db)) == ERR_OK)
 		b->error = env_err(db->put(
 		    db, b->tx->handle, &b->rows, &unused, DB_MULTIPLE_KEY));
@@ -161,10 +186,11 @@ tbl_bulk_end(struct tbl_bulk *b)
 void
 tbl_bulk_put(struct tbl_bulk *b, struct slice key, struct slice value)
 {
-	void *k, *v;
+	void *k = NULL, *v = NULL;
 
-	DB_MULTIPLE_KEY_RESERVE_NEXT(
-	    b->next, &b->rows, k, (uint32_t)key.n, v, (uint32_t)value.n);
+	if (b->tx->overlay == NULL)
+		DB_MULTIPLE_KEY_RESERVE_NEXT(b->next, &b->rows, k,
+		    (uint32_t)key.n, v, (uint32_t)value.n);
 	if (k == NULL) {
 		if (tbl_bulk_end(b) == ERR_OK)
 			b->error = tbl_put(b->tx, b->table, key, value);
@@ -183,7 +209,8 @@ tbl_delete(struct txn *tx, enum table t, struct slice key)
 	DB *db;
 	enum err e;
 
-	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
+	if ((e = find_table(tx->env, t, &db)) != ERR_OK ||
+	    (e = overlay_flush(tx, t)) != ERR_OK)
 		return e;
 	e = env_err(db->del(db, tx->handle, &k, 0));
 	if (e == ERR_OK && tx->writes != NULL)
@@ -236,7 +263,8 @@ tbl_cursor_open(
 	c->tx = tx;
 	c->table = t;
 	c->dbc = NULL;
-	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
+	if ((e = find_table(tx->env, t, &db)) != ERR_OK ||
+	    (e = overlay_flush(tx, t)) != ERR_OK)
 		return e;
 	if (reads_the_moment(tx, t)) {
 		txn = NULL;

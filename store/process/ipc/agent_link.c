@@ -103,7 +103,8 @@ static enum err
 call_agent(struct agent_link *l, struct frame request, struct buf *reply)
 {
 	const int64_t deadline =
-	    clock_mono_ms() + agent_link_timeout(request.bytes.n) + SLACK_MS;
+	    clock_mono_ms() + agent_link_timeout(request.bytes.n) + SLACK_MS +
+	    (request.kind == FRAME_FORWARD ? AGENT_LINK_MAX_DISTANCE_MS : 0);
 	struct channel c;
 	struct frame f;
 
@@ -186,7 +187,6 @@ agent_link_propose(void *link, struct txn_proposal *p)
 	return e;
 }
 
-/* A worker that knows no digests begins with a zero, and is refused. */
 bool
 agent_link_read_proposal(struct txn_proposal *p, struct slice request)
 {

@@ -23,6 +23,9 @@
 #include "lib/err.h"
 #include "lib/slice.h"
 
+/* What the agent may add to a timeout for a distant master. */
+#define AGENT_LINK_MAX_DISTANCE_MS 12000
+
 struct agent_link;
 struct txn_proposal;
 

@@ -145,6 +145,148 @@ the_write_sets_make_equal_rows_in_another_store(void **state)
 	buf_fini(&c.rows);
 }
 
+/* In place of an agent on a long link, whose applier never gets a turn. */
+static enum err
+propose_pipelined(void *arg, struct txn_proposal *p)
+{
+	struct fake_cluster *c = arg;
+
+	p->commit_ms = 20;
+	if (p->step == TXN_STEP_AWAIT || p->step == TXN_STEP_CONFIRM)
+		return c->outcome;
+	if (p->step == TXN_STEP_FETCH) {
+		buf_add_slice(&p->pending, buf_slice(&c->rows));
+	} else {
+		assert_int_equal(p->entry.index, c->was.index);
+		buf_add_slice(&c->rows, p->rows);
+		c->was.index += p->rows.n > 0;
+	}
+	p->entry = c->was;
+	return ERR_OK;
+}
+
+static enum err
+return_error(struct txn *tx, void *e)
+{
+	(void)tx;
+	return *(enum err *)e;
+}
+
+/* The first write learns that commits are slow. */
+static void
+start_pipeline(struct fixture *f, struct fake_cluster *c)
+{
+	enum err e = ERR_OK;
+
+	txn_replicate(f->env, propose_pipelined, c);
+	assert_int_equal(fixture_run(f, TXN_WRITE, return_error, &e), ERR_OK);
+}
+
+static void
+pending_rows_are_seen_by_writes_and_not_by_reads(void **state)
+{
+	struct fake_cluster c = {0};
+	struct fixture *f = *state;
+	struct buf rows = {0};
+
+	start_pipeline(f, &c);
+	assert_int_equal(
+	    fixture_post(f, "s", EXPECT_ANY, "ab").outcome, ERR_OK);
+	assert_int_equal(
+	    fixture_post(f, "s", 0, "x").outcome, ERR_WRONG_VERSION);
+	assert_int_equal(fixture_post(f, "s", 1, "c").outcome, ERR_OK);
+	assert_int_equal(fixture_post(f, "s", EXPECT_ANY, "c").outcome, ERR_OK);
+	assert_int_equal(fixture_run(f, TXN_READ, dump_rows, &rows), ERR_OK);
+	assert_int_equal(rows.n, 0);
+	assert_int_equal(apply_here(f, buf_slice(&c.rows)), ERR_OK);
+	assert_string_equal(fixture_ids(f, "s"), "abc");
+	assert_int_equal(fixture_faults(f), 0);
+	buf_fini(&c.rows);
+}
+
+static void
+no_answer_rests_on_pending_rows_that_are_lost(void **state)
+{
+	struct fake_cluster c = {0};
+	struct fixture *f = *state;
+	enum err e = ERR_TAKEN;
+
+	start_pipeline(f, &c);
+	fixture_post(f, "s", EXPECT_ANY, "ab");
+	assert_int_equal(fixture_run(f, TXN_WRITE, return_error, &e), e);
+	c.outcome = ERR_NOT_ACKED;
+	assert_int_equal(
+	    fixture_run(f, TXN_WRITE, return_error, &e), ERR_NOT_MASTER);
+	assert_int_equal(fixture_post(f, "s", 0, "x").outcome, ERR_NOT_ACKED);
+	assert_int_equal(
+	    fixture_post(f, "s", EXPECT_ANY, "ab").outcome, ERR_NOT_ACKED);
+	buf_fini(&c.rows);
+}
+
+static enum err
+change_pending_rows(struct txn *tx, void *unused)
+{
+	const struct slice a = slice_str("a"), b = slice_str("b");
+	char first;
+	struct tbl_value v = {.value = &first, .size = 1};
+	uint64_t n;
+
+	(void)unused;
+	assert_int_equal(tbl_insert(tx, TABLE_ALL, a, b), ERR_TAKEN);
+	assert_int_equal(tbl_get_any(tx, TABLE_ALL, a, &v), ERR_TOO_LARGE);
+	assert_int_equal(v.n, 3);
+	v.is_head = true;
+	assert_int_equal(tbl_get(tx, TABLE_ALL, a, &v), ERR_OK);
+	assert_int_equal(first, 'n');
+	assert_int_equal(tbl_insert(tx, TABLE_EVENTS, a, b), ERR_OK);
+	assert_int_equal(tbl_count(tx, TABLE_EVENTS, a, &n), ERR_OK);
+	assert_int_equal(n, 1);
+	assert_int_equal(tbl_delete(tx, TABLE_ALL, a), ERR_OK);
+	assert_int_equal(tbl_get(tx, TABLE_ALL, a, &v), ERR_NO_EVENT);
+	return ERR_OK;
+}
+
+static void
+every_call_on_a_table_sees_pending_rows(void **state)
+{
+	struct fake_cluster c = {0};
+	struct fixture *f = *state;
+
+	start_pipeline(f, &c);
+	write_set_put(&c.rows, TABLE_ALL, slice_str("a"), slice_str("older"));
+	write_set_put(&c.rows, TABLE_ALL, slice_str("a"), slice_str("new"));
+	c.was.index++;
+	assert_int_equal(
+	    fixture_run(f, TXN_WRITE, change_pending_rows, NULL), ERR_OK);
+	buf_fini(&c.rows);
+}
+
+static void
+a_large_write_with_nothing_pending_commits_itself(void **state)
+{
+	struct buf rows = {0}, found = {0};
+	static const char value[VALUE_BYTES];
+	struct fake_cluster c = {0};
+	struct fixture *f = *state;
+	struct slice all;
+	char key;
+
+	write_set_put(&rows, TABLE_STREAMS, slice_str("a"), slice_str("1"));
+	for (key = 'a'; key <= 'z'; key++) /* more than an overlay takes */
+		write_set_put(&rows, TABLE_ALL, slice(&key, 1),
+		    slice(value, sizeof(value)));
+	all = buf_slice(&rows);
+	start_pipeline(f, &c);
+	assert_int_equal(fixture_run(f, TXN_WRITE, apply, &all), ERR_OK);
+	assert_int_equal(applied(f).index, 1);
+	assert_int_equal(fixture_run(f, TXN_READ, dump_rows, &found), ERR_OK);
+	assert_true(found.n > all.n);
+	assert_memory_equal(found.p, all.p, all.n);
+	buf_fini(&rows);
+	buf_fini(&found);
+	buf_fini(&c.rows);
+}
+
 static void
 rows_come_back_in_their_order(void **state)
 {
@@ -323,6 +465,10 @@ main(void)
 		a_failure_after_the_clusters_commit_leaves_the_write_in_doubt),
 	    FIXTURE_TEST(a_retry_adds_no_entry_and_still_needs_the_cluster),
 	    FIXTURE_TEST(reads_and_local_writes_are_not_proposed),
+	    FIXTURE_TEST(pending_rows_are_seen_by_writes_and_not_by_reads),
+	    FIXTURE_TEST(no_answer_rests_on_pending_rows_that_are_lost),
+	    FIXTURE_TEST(every_call_on_a_table_sees_pending_rows),
+	    FIXTURE_TEST(a_large_write_with_nothing_pending_commits_itself),
 	    FIXTURE_TEST(the_tables_record_the_position_behind_an_entry),
 	};
 
