@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cluster-agent/cluster_node.h"
+#include "cluster-agent/membership/affiliation.h"
 #include "cluster-agent/membership/auto_reconfiguration.h"
 #include "cluster-agent/membership/bootstrap.h"
 #include "cluster-agent/raft/consensus.h"
@@ -149,6 +150,7 @@ plan_admission(const struct cluster_view *s, const struct conf_cluster *conf,
 	const Pb__ClusterMember *former = find_predecessor(s, conf, node);
 
 	if (cluster_view_member(c, node->id) != NULL ||
+	    (node->state != 0 && affiliation_of(node) != c->id) ||
 	    c->n_members == CLUSTER_MAX_MEMBERS ||
 	    !bootstrap_may_replace(node->store, c))
 		return false;

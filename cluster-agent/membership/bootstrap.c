@@ -28,12 +28,38 @@ is_blank(const Pb__StoreVersion *v)
 }
 
 static bool
-is_of_cluster(const Pb__StoreVersion *v, const Pb__Cluster *c)
+is_of_cluster(const Pb__StoreVersion *v, uint64_t cluster)
 {
 	char id[BOOTSTRAP_ID_SIZE];
 
-	bootstrap_print_id(id, c->id);
+	bootstrap_print_id(id, cluster);
 	return v->kind == RAFT && strcmp(v->id, id) == 0;
+}
+
+bool
+bootstrap_descends_from(const Pb__Cluster *c, uint64_t ancestor)
+{
+	return is_of_cluster(c->origin, ancestor);
+}
+
+static bool
+has_data(const Pb__NodeStatus *node)
+{
+	if (node->cluster == NULL)
+		return !is_blank(node->store);
+	return !node->is_untouched || (!is_blank(node->cluster->origin) &&
+					  node->cluster->origin->kind != RAFT);
+}
+
+bool
+bootstrap_hears_of_data(const struct cluster_view *s)
+{
+	size_t i;
+
+	for (i = 0; i < s->nheard; i++)
+		if (has_data(s->nodes[i].status))
+			return true;
+	return false;
 }
 
 int
@@ -70,22 +96,32 @@ is_better_node(const Pb__NodeStatus *a, const Pb__NodeStatus *b)
 	return strcmp(a->listen, b->listen) < 0;
 }
 
+static bool
+has_same_lineage(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
+{
+	return a->kind == b->kind && strcmp(a->id, b->id) == 0;
+}
+
 const Pb__NodeStatus *
 bootstrap_best(const struct cluster_view *s)
 {
-	const Pb__NodeStatus *best = cluster_view_self(s);
+	const Pb__NodeStatus *best = cluster_view_self(s), *node;
 	size_t i;
 
 	for (i = 1; i < s->nheard; i++)
 		if (is_better_node(s->nodes[i].status, best))
 			best = s->nodes[i].status;
+	/* Among the clones of a lone store, the original may have gone on. */
+	for (i = 0; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		if (node->store->kind == LONE &&
+		    has_same_lineage(node->store, best->store) &&
+		    (node->store->position == best->store->position
+			    ? is_better_node(node, best)
+			    : node->store->position > best->store->position))
+			best = node;
+	}
 	return best;
-}
-
-static bool
-has_same_lineage(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
-{
-	return a->kind == b->kind && strcmp(a->id, b->id) == 0;
 }
 
 bool
@@ -96,17 +132,20 @@ bootstrap_is_equal(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
 		       b->position == 0;
 	return has_same_lineage(a, b) && a->term == b->term &&
 	       a->position == b->position && a->commit == b->commit &&
-	       a->commit != 0;
+	       a->commit != 0 && a->digest == b->digest;
 }
 
 bool
 bootstrap_may_replace(const Pb__StoreVersion *v, const Pb__Cluster *c)
 {
-	if (is_blank(v) || is_of_cluster(v, c) ||
+	if (is_blank(v) || is_of_cluster(v, c->id) ||
 	    bootstrap_is_equal(v, c->origin))
 		return true;
-	if (v->kind == LONE || !has_same_lineage(v, c->origin))
+	if (!has_same_lineage(v, c->origin))
 		return false;
+	if (v->kind == LONE)
+		return v->digest != 0 && (v->position < c->origin->position ||
+					     v->digest == c->origin->digest);
 	/* The best store of a majority has all that was acknowledged. */
 	return (v->kind == REPMGR && !c->is_rebuilt) || c->origin->has_quorum ||
 	       bootstrap_compare(v, c->origin) <= 0;
@@ -124,7 +163,7 @@ struct census {
 	size_t nodes, voters;
 	size_t upgraded; /* nodes that have an old cluster's whole store */
 	size_t logs; /* voters with a log of the same KurrentDB as this node */
-	bool has_repmgr, has_cluster, has_move;
+	bool has_repmgr, has_cluster, has_move, awaits_data;
 };
 
 static struct census
@@ -137,6 +176,7 @@ take_census(const struct cluster_view *s, const struct conf_cluster *conf)
 	for (i = 0; i < s->nheard; i++) {
 		node = s->nodes[i].status;
 		c.has_cluster |= node->cluster != NULL || node->was_member;
+		c.awaits_data |= node->awaits_data != 0;
 		if (!is_expected(node, conf))
 			continue;
 		/* With seeds, "size" counts only the nodes that vote. */
@@ -187,20 +227,44 @@ bootstrap_hears_of_move(
 	return false;
 }
 
-/* The leader that has admitted this node, or else any. */
+/*
+ * A node that knows of events gives no vote to an empty cluster, which is about
+ * to be given up.
+ */
+static int
+rate_leader(const struct cluster_view *s, const Pb__NodeStatus *node)
+{
+	const Pb__NodeStatus *self = cluster_view_self(s);
+	const bool is_own = self->was_member && node->is_leader &&
+			    self->wants == node->cluster->id;
+
+	if (!node->is_leader)
+		return 0;
+	if (!has_data(node) && !node->cluster->is_rebuilt && !is_own &&
+	    is_blank(self->store) &&
+	    (self->awaits_data || bootstrap_hears_of_data(s)))
+		return 0;
+	if (cluster_view_member(node->cluster, self->id) != NULL)
+		return 3;
+	return bootstrap_may_replace(self->store, node->cluster) ? 2 : 1;
+}
+
 static const Pb__NodeStatus *
 choose_leader(const struct cluster_view *s)
 {
-	const Pb__NodeStatus *node;
+	const Pb__NodeStatus *best = NULL, *node;
+	int rate, best_rate = 0;
 	size_t i;
 
 	for (i = 1; i < s->nheard; i++) {
-		node = s->nodes[i].status;
-		if (node->is_leader && cluster_view_member(node->cluster,
-					   cluster_view_self(s)->id) != NULL)
-			return node;
+		rate = rate_leader(s, node = s->nodes[i].status);
+		if (rate > best_rate || (rate == best_rate && best != NULL &&
+					    node->term > best->term)) {
+			best = node;
+			best_rate = rate;
+		}
 	}
-	return cluster_view_leader(s, 0);
+	return best;
 }
 
 enum bootstrap_step
@@ -220,6 +284,8 @@ bootstrap_decide(const struct cluster_view *s, const struct conf_cluster *conf,
 	}
 	if (c.has_cluster)
 		return BOOTSTRAP_NO_LEADER;
+	if (c.awaits_data && !bootstrap_hears_of_data(s))
+		return BOOTSTRAP_NO_DATA;
 	if (!has_all && count_witnesses(&c) <= conf->size / 2)
 		return BOOTSTRAP_TOO_FEW;
 	if (bootstrap_best(s) != self)
@@ -255,27 +321,45 @@ prevails(const Pb__NodeStatus *leader, const Pb__Cluster *ours)
 	return by_store != 0 ? by_store > 0 : theirs->id < ours->id;
 }
 
+static bool
+is_fellow(const struct cluster_view *s, const Pb__NodeStatus *node)
+{
+	return node->cluster != NULL &&
+	       node->cluster->id == cluster_view_self(s)->cluster->id;
+}
+
+/* This node's own tables may lag. */
+static bool
+is_unused(const struct cluster_view *s)
+{
+	const Pb__Cluster *ours = cluster_view_self(s)->cluster;
+	const Pb__NodeStatus *node;
+	size_t i;
+
+	for (i = 0; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		if (has_data(node) && is_of_cluster(node->store, ours->id))
+			return false;
+	}
+	return is_blank(ours->origin) && cluster_view_self(s)->is_untouched;
+}
+
 const Pb__NodeStatus *
 bootstrap_find_rival(
     const struct cluster_view *s, const struct conf_cluster *conf)
 {
 	const Pb__NodeStatus *self = cluster_view_self(s), *node;
-	const bool is_unused =
-	    is_blank(self->cluster->origin) && self->is_untouched;
+	const bool is_empty = self->is_untouched && is_unused(s);
 	size_t i;
 
-	if (self->cluster->voters_needed == 0 && !is_unused)
+	if (self->cluster->voters_needed == 0 && !is_empty)
 		return NULL;
 	for (i = 1; i < s->nheard; i++) {
 		node = s->nodes[i].status;
-		if (!is_expected(node, conf))
+		if (!is_expected(node, conf) || is_fellow(s, node))
 			continue;
-		if (node->is_leader && node->cluster->id != self->cluster->id &&
-		    prevails(node, self->cluster))
-			return node;
-		/* A node with events has come after the pristine ones. */
-		if (node->cluster == NULL && !node->was_member && is_unused &&
-		    !bootstrap_may_replace(node->store, self->cluster))
+		if ((is_empty && has_data(node)) ||
+		    (node->is_leader && prevails(node, self->cluster)))
 			return node;
 	}
 	return NULL;
@@ -284,16 +368,45 @@ bootstrap_find_rival(
 const Pb__NodeStatus *
 bootstrap_find_successor(const struct cluster_view *s)
 {
-	const Pb__NodeStatus *node;
+	const Pb__Cluster *ours = cluster_view_self(s)->cluster, *theirs;
+	size_t i;
+
+	for (i = 1; i < s->nheard; i++)
+		if ((theirs = s->nodes[i].status->cluster) != NULL &&
+		    theirs->id != ours->id && theirs->voters_needed == 0 &&
+		    bootstrap_descends_from(theirs, ours->id))
+			return s->nodes[i].status;
+	return NULL;
+}
+
+const Pb__NodeStatus *
+bootstrap_find_replacement(const struct cluster_view *s)
+{
+	const Pb__Cluster *theirs;
+	size_t i;
+
+	for (i = 1; i < s->nheard; i++)
+		if ((theirs = s->nodes[i].status->cluster) != NULL &&
+		    theirs->replaces != 0 &&
+		    is_of_cluster(
+			cluster_view_self(s)->store, theirs->replaces))
+			return s->nodes[i].status;
+	return NULL;
+}
+
+const Pb__NodeStatus *
+bootstrap_find_other_cluster(const struct cluster_view *s)
+{
+	const Pb__NodeStatus *best = NULL, *node;
 	size_t i;
 
 	for (i = 1; i < s->nheard; i++) {
 		node = s->nodes[i].status;
 		if (node->cluster != NULL &&
-		    node->cluster->voters_needed == 0 &&
-		    is_of_cluster(
-			node->cluster->origin, cluster_view_self(s)->cluster))
-			return node;
+		    !is_of_cluster(
+			cluster_view_self(s)->store, node->cluster->id) &&
+		    (best == NULL || node->role > best->role))
+			best = node;
 	}
-	return NULL;
+	return best;
 }

@@ -7,6 +7,11 @@
  * of the nodes votes in it.  A node is in one cluster at a time, so if two were
  * bootstrapped, only one gets that far; the members of the other give it up.
  *
+ * Empty nodes cannot know of a node that they have never heard, so a majority
+ * of them bootstraps too.  They give that cluster up when a node with data
+ * comes, unless it has been written to: then a person must choose.  An empty
+ * node that has once heard of data waits for it, even after a restart.
+ *
  * A node on KurrentDB's folder ranks by that log, before it has moved it in: by
  * the last epoch and then by length, as in KurrentDB's elections.  Only the
  * best of a majority of the logs is sure to have all that was acknowledged, so
@@ -27,6 +32,12 @@ struct conf_cluster;
 
 void bootstrap_print_id(char out[BOOTSTRAP_ID_SIZE], uint64_t cluster);
 
+/* Whether a cluster began with a store of the other one. */
+bool bootstrap_descends_from(const Pb__Cluster *, uint64_t ancestor);
+
+/* Whether a node that is heard has more than a new installation. */
+bool bootstrap_hears_of_data(const struct cluster_view *);
+
 /* Above 0: the first store is the better one.  0: neither is. */
 int bootstrap_compare(const Pb__StoreVersion *, const Pb__StoreVersion *);
 
@@ -40,7 +51,7 @@ const Pb__NodeStatus *bootstrap_best(const struct cluster_view *);
  */
 bool bootstrap_is_equal(const Pb__StoreVersion *, const Pb__StoreVersion *);
 
-/* Whether nothing that was acknowledged is lost if the cluster's store wins. */
+/* Whether the cluster's store seems to have all of this one: see ancestry.h. */
 bool bootstrap_may_replace(const Pb__StoreVersion *, const Pb__Cluster *);
 
 enum bootstrap_step {
@@ -51,6 +62,7 @@ enum bootstrap_step {
 	BOOTSTRAP_TOO_FEW,
 	BOOTSTRAP_NOT_BEST,
 	BOOTSTRAP_NO_LEADER,
+	BOOTSTRAP_NO_DATA, /* a node that had some is no longer heard */
 	BOOTSTRAP_NOT_ADMITTED,
 	BOOTSTRAP_OWN_EVENTS
 };
@@ -80,5 +92,11 @@ const Pb__NodeStatus *bootstrap_find_rival(
 
 /* For a member: a node of a cluster that was rebuilt from this one, or NULL. */
 const Pb__NodeStatus *bootstrap_find_successor(const struct cluster_view *);
+
+/* A node of a cluster that was forced in place of this store's, or NULL. */
+const Pb__NodeStatus *bootstrap_find_replacement(const struct cluster_view *);
+
+/* A member of another cluster than this store's, its master if any, or NULL. */
+const Pb__NodeStatus *bootstrap_find_other_cluster(const struct cluster_view *);
 
 #endif

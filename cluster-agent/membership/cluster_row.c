@@ -3,8 +3,10 @@
 #include "cluster-agent/membership/cluster_row.h"
 #include "cluster-agent/membership/cluster_view.h"
 #include "store/access/case_sensitivity.h"
+#include "store/bdb/tables/all.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/events.h"
 #include "store/bdb/tables/groups.h"
 #include "store/bdb/tables/streams.h"
 
@@ -91,4 +93,22 @@ cluster_row_write(struct txn *tx, void *arg)
 		e = tbl_cluster_put(tx, buf_slice(&packed));
 	buf_fini(&packed);
 	return e;
+}
+
+enum err
+cluster_row_digest_events(struct txn *tx, void *arg)
+{
+	Pb__StoreVersion *v = arg;
+	struct all_row last;
+	int64_t created = 0;
+	size_t n = 1;
+	enum err e = tbl_all_read_back(tx, v->position, &last, &n);
+
+	v->digest = 0;
+	if (e == ERR_OK && n == 1 &&
+	    (e = tbl_events_created(
+		 tx, last.stream_id, last.number, &created)) == ERR_OK)
+		v->digest = (uint64_t)created ^ last.position << 32 ^
+			    last.stream_id << 48;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }

@@ -30,4 +30,11 @@ void cluster_row_fini(struct cluster_row *);
 /* A txn_body_f: write the cluster and the applied entry of such a struct. */
 enum err cluster_row_write(struct txn *, void *row);
 
+/*
+ * A txn_body_f: set the digest of a StoreVersion from the time and place of the
+ * last event below its position.  Copies of a lone store that went separate
+ * ways differ in that.
+ */
+enum err cluster_row_digest_events(struct txn *, void *version);
+
 #endif

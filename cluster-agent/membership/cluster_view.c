@@ -52,7 +52,8 @@ is_status(const Pb__NodeStatus *s)
 	for (i = 0; i < s->n_known; i++)
 		if (!is_listen(s->known[i]))
 			return false;
-	return s->id != 0 && is_listen(s->listen) && is_plain_text(s->url) &&
+	return s->id != 0 && s->n_seeds <= CLUSTER_MAX_NODES &&
+	       is_listen(s->listen) && is_plain_text(s->url) &&
 	       conf_is_url(s->url) && is_plain_text(s->tcp_host) &&
 	       s->role <= ROLE_MASTER && is_store(s->store) &&
 	       (s->cluster != NULL ? cluster_view_is_cluster(s->cluster)
@@ -79,7 +80,7 @@ cluster_view_free_status(Pb__NodeStatus *s)
 	pb__node_status__free_unpacked(s, NULL);
 }
 
-void
+struct known_node *
 cluster_view_add(struct cluster_view *s, Pb__NodeStatus *status, int64_t age_ms)
 {
 	size_t at = s->n++;
@@ -89,7 +90,8 @@ cluster_view_add(struct cluster_view *s, Pb__NodeStatus *status, int64_t age_ms)
 		s->nodes[at] = s->nodes[s->nheard];
 		at = s->nheard++;
 	}
-	s->nodes[at] = (struct known_node){status, age_ms};
+	s->nodes[at] = (struct known_node){.status = status, .age_ms = age_ms};
+	return &s->nodes[at];
 }
 
 void
@@ -97,6 +99,8 @@ cluster_view_fini(struct cluster_view *s)
 {
 	while (s->n > 0)
 		cluster_view_free_status(s->nodes[--s->n].status);
+	while (s->nforeign > 0)
+		cluster_view_free_status(s->foreign[--s->nforeign]);
 	s->nheard = 0;
 }
 

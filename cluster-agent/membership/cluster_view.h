@@ -22,12 +22,15 @@
 struct known_node {
 	Pb__NodeStatus *status;
 	int64_t age_ms;
+	bool is_seed; /* one of this node's seeds has led to it */
 };
 
 struct cluster_view {
 	/* This node first, then those that are heard, then the rest. */
 	struct known_node nodes[CLUSTER_MAX_NODES + 1];
 	size_t n, nheard;
+	Pb__NodeStatus *foreign[CLUSTER_MAX_NODES]; /* see affiliation.h */
+	size_t nforeign;
 	int64_t uptime_ms; /* for so long this node has been listening */
 };
 
@@ -42,7 +45,8 @@ void cluster_view_free_status(Pb__NodeStatus *);
 bool cluster_view_is_cluster(const Pb__Cluster *);
 
 /* Add a node, which the view takes over; this node first. */
-void cluster_view_add(struct cluster_view *, Pb__NodeStatus *, int64_t age_ms);
+struct known_node *cluster_view_add(
+    struct cluster_view *, Pb__NodeStatus *, int64_t age_ms);
 void cluster_view_fini(struct cluster_view *);
 
 /* All that follow return what is borrowed from the view, or NULL. */

@@ -49,12 +49,24 @@ struct member_report {
 	json_t *lines;
 };
 
+/* An operator may add a node whose settings do not lead to this cluster. */
+static const Pb__NodeStatus *
+find_any_at(const struct cluster_view *s, const char *listen)
+{
+	size_t i;
+
+	for (i = 0; i < s->nforeign; i++)
+		if (strcmp(s->foreign[i]->listen, listen) == 0)
+			return s->foreign[i];
+	return cluster_view_find_at(s, listen);
+}
+
 static enum err
 step_add(struct cluster_node *node, const struct cluster_view *s,
     struct member_command *cmd)
 {
 	const Pb__Cluster *c = cluster_view_self(s)->cluster;
-	const Pb__NodeStatus *added = cluster_view_find_at(s, cmd->added);
+	const Pb__NodeStatus *added = find_any_at(s, cmd->added);
 	const Pb__ClusterMember *m;
 	struct member_change change;
 
@@ -345,8 +357,8 @@ explain_choice(const struct cluster_view *s, const Pb__NodeStatus *best)
 
 /* With is_chosen, another node has decided that it is this one. */
 static enum err
-rebuild_cluster(struct cluster_node *node, struct cluster_call *call,
-    bool force, bool is_chosen)
+rebuild_cluster(
+    struct cluster_node *node, struct cluster_call *call, bool is_chosen)
 {
 	Pb__ClusterCommand m = PB__CLUSTER_COMMAND__INIT;
 	struct recipient to;
@@ -359,7 +371,6 @@ rebuild_cluster(struct cluster_node *node, struct cluster_call *call,
 	to = (struct recipient){
 	    best->id, best->cluster == NULL ? 0 : best->cluster->id};
 	m.kind = PB__CLUSTER_COMMAND__KIND__REBUILD;
-	m.force = force;
 	if ((e = check_rebuild(&s, call)) == ERR_OK &&
 	    best != cluster_view_self(&s) &&
 	    (e = forward_command(node, to, &m, call)) == ERR_NOT_MASTER)
@@ -370,6 +381,59 @@ rebuild_cluster(struct cluster_node *node, struct cluster_call *call,
 		atomic_store(&node->wants_rebuild, true);
 	if (e == ERR_OK)
 		call->result = explain_choice(&s, best);
+	cluster_view_fini(&s);
+	return e;
+}
+
+static enum err
+force_rebuild(struct cluster_node *node, const struct cluster_view *s,
+    struct cluster_call *call)
+{
+	const Pb__NodeStatus *self = cluster_view_self(s);
+	const Pb__NodeStatus *other = bootstrap_find_other_cluster(s);
+
+	if (self->is_untouched)
+		return REFUSE(call, ERR_INVALID,
+		    "This node's store has no events; run the command on the "
+		    "node whose store is to be kept.");
+	if (other == NULL && (!self->has_conflict || self->cluster == NULL))
+		return REFUSE(call, ERR_INVALID,
+		    "This node's history is not in conflict with the others', "
+		    "so there is nothing to force.");
+	node->rebuild_replaces = (other != NULL ? other : self)->cluster->id;
+	node->wants_rebuild = true;
+	call->result = json_pack("{s:s, s:s, s:s}", "listen", self->listen,
+	    "url", self->url, "why",
+	    "You chose it; the other nodes set their stores aside.");
+	return ERR_OK;
+}
+
+static enum err
+rejoin(struct cluster_node *node, const struct cluster_view *s,
+    struct cluster_call *call)
+{
+	const Pb__NodeStatus *other = bootstrap_find_other_cluster(s);
+
+	if (other == NULL)
+		return REFUSE(call, ERR_INVALID,
+		    "This node hears no other cluster that it could join.");
+	if (cluster_view_self(s)->is_untouched)
+		return REFUSE(call, ERR_INVALID,
+		    "This node's store has no events to set aside.");
+	node->wants_rejoin = true;
+	return ERR_OK;
+}
+
+/* The operator chooses this node's history, or that of the others. */
+static enum err
+settle_conflict(struct cluster_node *node, struct cluster_call *call)
+{
+	struct cluster_view s;
+	enum err e;
+
+	peers_view(node->peers, &s);
+	e = is_command(call, "rejoin") ? rejoin(node, &s, call)
+				       : force_rebuild(node, &s, call);
 	cluster_view_fini(&s);
 	return e;
 }
@@ -532,10 +596,12 @@ cluster_commands_run(struct cluster_node *node, struct cluster_call *call)
 		return hand_over(node, call);
 	if (is_command(call, "priority"))
 		return set_priority(node, call);
+	if (is_command(call, "rejoin") ||
+	    (is_command(call, "rebuild") &&
+		json_is_true(json_object_get(call->request, "force"))))
+		return settle_conflict(node, call);
 	if (is_command(call, "rebuild"))
-		return rebuild_cluster(node, call,
-		    json_is_true(json_object_get(call->request, "force")),
-		    false);
+		return rebuild_cluster(node, call, false);
 	return change_members(node, call);
 }
 
@@ -552,7 +618,7 @@ cluster_commands_serve(
 	if (m == NULL)
 		e = REFUSE(&call, ERR_INVALID, "The command is malformed.");
 	else if (m->kind == PB__CLUSTER_COMMAND__KIND__REBUILD)
-		e = rebuild_cluster(node, &call, m->force, true);
+		e = rebuild_cluster(node, &call, true);
 	else if ((e = init_member_command(&cmd, m, &call)) == ERR_OK)
 		e = execute_command(node, &cmd);
 	json_decref(call.result);

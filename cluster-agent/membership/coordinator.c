@@ -2,139 +2,95 @@
 
 #include <inttypes.h>
 #include <string.h>
-#include <sys/param.h>
 
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/cluster_node.h"
 #include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/master_file.h"
+#include "cluster-agent/membership/affiliation.h"
+#include "cluster-agent/membership/ancestry.h"
 #include "cluster-agent/membership/auto_reconfiguration.h"
 #include "cluster-agent/membership/bootstrap.h"
 #include "cluster-agent/membership/coordinator.h"
 #include "cluster-agent/membership/join.h"
+#include "cluster-agent/membership/node_state.h"
+#include "cluster-agent/membership/node_status.h"
 #include "cluster-agent/membership/peers.h"
+#include "cluster-agent/membership/progress.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "cluster-agent/raft/applier.h"
 #include "cluster-agent/raft/consensus.h"
+#include "cluster-agent/raft/trimmer.h"
+#include "cluster-agent/transport/peer_request.h"
 #include "cluster-agent/transport/transport.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
+#include "lib/files/node_folder.h"
 #include "lib/log.h"
 #include "lib/thread_loop.h"
-#include "store/bdb/disk_space.h"
 #include "store/process/custody.h"
 #include "store/process/ipc/channel.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
 
 #define POLL_MS       25
-#define TRIM_MS       100   /* between two trims of the Raft log */
 #define MAJORITY_MS   2000  /* for the rest, before a majority bootstraps */
 #define ALL_LOGS_MS   10000 /* the same, before a majority begins a move */
 #define LEADERLESS_MS 2000  /* then a node that lags serves reads anyway */
 #define COMPLAIN_MS   1000  /* a reason to wait that lasts so long is logged */
 #define COPY_RETRY_MS 1000
 #define DUPLICATE_MS  2000
-#define UNFORMED_MS   10000       /* without a leader, before the first write */
-#define SPARE_BYTES   (256 << 20) /* free, to keep the log for a copy */
-#define DIAL_MS       4000
+#define UNFORMED_MS   10000 /* without a leader, before the first write */
 #define FILE_RETRY_MS 1000
-#define AWAY_MS       10000 /* of silence, then a purge keeps no entry for it */
-#define LAGGING_MS    60000 /* that a purge waits for members that are heard */
+#define ALONE_MS      5000  /* to hear of others, before it awaits them */
+#define CONFLICT_MS   2000  /* for the nodes to settle one by themselves */
+#define REMIND_MS     60000 /* between two errors about a conflict */
+#define ASIDE_MS      1000  /* between two looks for stores set aside */
 #define REPLY_MS      100   /* for the command that asked for a rebuild */
 
 struct coordinator {
 	struct cluster_node *node;
 	const struct conf_cluster *conf;
 	struct custody *custody;
-	struct loop loop, trimmer;
-	_Atomic uint64_t needed; /* the first entry that a member may lack */
-	_Atomic uint64_t needed_nearby; /* the same, of those not away */
+	struct loop loop;
+	struct trimmer trimmer;
 
+	enum node_state state;
 	struct join join;
 	struct cluster_view view;
-	int64_t polled_ms;
+	int64_t started_ms, polled_ms, copy_due_ms;
+	uint64_t unproven; /* the cluster that could not prove its ancestry */
+
+	/* While it is no member. */
 	enum bootstrap_step step;
 	int64_t step_ms; /* since when it is the same */
-	bool has_complained, has_admitted, is_removed;
-	int64_t started_ms, member_ms, led_ms, copy_due_ms;
-	uint64_t applied_before_copy;
+	bool has_complained;
+	uint64_t wants;
+
+	/* While it is one. */
+	struct progress progress;
+	uint64_t applied;
+	int64_t led_ms; /* when it last knew a leader, or became a member */
+	int64_t member_ms;
+
+	/* When it last did not await others, stall, or have a conflict. */
+	int64_t able_ms, moved_ms, agreed_ms;
+	unsigned int flags; /* enum role_flag */
+	int64_t reminder_due_ms, aside_due_ms;
+	bool has_conflict, has_set_aside;
 	struct role_view written; /* in the master file */
 	int64_t file_due_ms;      /* 0: that is written */
 };
 
 static void
-describe_settings(Pb__NodeStatus *s, const struct conf *conf)
+enter_state(struct coordinator *c, enum node_state next)
 {
-	const struct conf_node *self =
-	    &conf->cluster->nodes[conf->cluster->self];
-
-	s->listen = self->listen;
-	s->url = self->url;
-	if (self->tcp_host != NULL)
-		s->tcp_host = self->tcp_host;
-	s->tcp_port =
-	    self->tcp_port == CONF_AS_HERE ? conf->tcp_port : self->tcp_port;
-	s->secure_tcp_port = self->secure_tcp_port == CONF_AS_HERE
-				 ? conf->secure_tcp_port
-				 : self->secure_tcp_port;
-	s->votes = conf->cluster->votes;
-	s->order = (uint32_t)conf->cluster->self;
-}
-
-/* A member's store ranks by the end of its log, as in an election. */
-static void
-describe_member(Pb__NodeStatus *s, struct consensus *consensus, char *id)
-{
-	const struct consensus_status v = consensus_status(consensus);
-
-	s->is_leader = v.is_leader;
-	s->term = v.term;
-	s->applied = v.applied;
-	s->is_caught_up = v.is_caught_up;
-	bootstrap_print_id(id, s->cluster->id);
-	pb__store_version__init(s->store);
-	s->store->kind = PB__STORE_VERSION__KIND__RAFT;
-	s->store->id = id;
-	s->store->term = v.last.term;
-	s->store->commit = v.last.index;
-}
-
-/* Send this node's status; the view is that of the previous poll. */
-static void
-announce_status(const struct cluster_node *node, const struct join *j,
-    const struct cluster_view *view, bool is_disk_full)
-{
-	Pb__NodeStatus s = PB__NODE_STATUS__INIT;
-	Pb__StoreVersion store = j->store;
-	char *known[CLUSTER_MAX_NODES], id[BOOTSTRAP_ID_SIZE];
-	struct role_view role;
-
-	role_look(store_role(node->store), &role);
-	describe_settings(&s, node->conf);
-	s.id = j->state.id;
-	s.priority = node->priority;
-	s.known = known;
-	for (; s.n_known + 1 < view->nheard; s.n_known++)
-		known[s.n_known] = view->nodes[s.n_known + 1].status->listen;
-	s.store = &store;
-	s.is_disk_full = is_disk_full;
-	s.role = role.kind;
-	s.is_untouched = j->row.is_pristine;
-	s.position = j->row.position;
-	s.skipped = (int64_t)j->row.skipped;
-	s.purged = node->purged;
-	s.drops_log = cluster_node_drops_log(node);
-	if (node->consensus == NULL) {
-		s.was_member = j->state.cluster != 0;
-		s.move = migrated_store_stage(j->dir);
-	} else {
-		s.cluster = j->row.cluster;
-		describe_member(&s, node->consensus, id);
-	}
-	peers_announce(node->peers, &s);
+	assert(node_state_may_become(c->state, next));
+	if (next != c->state)
+		log_debug("cluster", "this node is %s", node_state_name(next));
+	c->state = next;
 }
 
 /* Whether a node is a voter of the cluster that could be master. */
@@ -175,6 +131,7 @@ make_advice(const struct cluster_view *s)
 static enum err
 refresh_view(struct coordinator *c)
 {
+	Pb__NodeStatus s = PB__NODE_STATUS__INIT;
 	struct join *j = &c->join;
 	enum err e = ERR_OK;
 
@@ -186,7 +143,16 @@ refresh_view(struct coordinator *c)
 		return e;
 	c->node->id = j->state.id;
 	c->node->cluster_id = c->node->consensus == NULL ? 0 : j->state.cluster;
-	announce_status(c->node, j, &c->view, disk_space_is_low(j->env));
+	if (c->polled_ms >= c->aside_due_ms) {
+		c->has_set_aside = node_folder_count_set_aside(j->dir) > 0;
+		c->aside_due_ms = c->polled_ms + ASIDE_MS;
+	}
+	s.state = c->state;
+	s.wants = c->wants;
+	s.is_stalled = (c->flags & ROLE_STALLED) != 0;
+	s.has_conflict = c->has_conflict;
+	s.has_set_aside = c->has_set_aside;
+	node_status_announce(s, c->node, j, &c->view);
 	cluster_view_fini(&c->view);
 	peers_view(c->node->peers, &c->view);
 	return ERR_OK;
@@ -213,6 +179,104 @@ write_master_file(struct coordinator *c)
 				     : now + FILE_RETRY_MS;
 }
 
+/* What operators and health checks are told. */
+
+static const Pb__NodeStatus *
+find_conflict(const struct coordinator *c)
+{
+	size_t i;
+
+	for (i = 0; i < c->view.nheard; i++)
+		if (c->view.nodes[i].status->has_conflict)
+			return c->view.nodes[i].status;
+	return NULL;
+}
+
+static void
+publish_flags(struct coordinator *c)
+{
+	const Pb__NodeStatus *odd = find_conflict(c);
+	const int64_t now = c->polled_ms;
+
+	c->has_conflict = now - c->agreed_ms >= CONFLICT_MS;
+	c->flags = c->progress.has_stalled ? ROLE_MEMBER_STALLED : 0;
+	if (now - c->moved_ms >= PROGRESS_STALL_MS)
+		c->flags |= ROLE_STALLED;
+	if (odd != NULL)
+		c->flags |= ROLE_CONFLICT;
+	else if (now - c->able_ms >= ALONE_MS)
+		c->flags |= ROLE_AWAITS_OTHERS;
+	role_set_flags(store_role(c->node->store), c->flags);
+	if (odd == NULL || now < c->reminder_due_ms)
+		return;
+	c->reminder_due_ms = now + REMIND_MS;
+	log_error("cluster",
+	    "the node at %s holds events that the cluster may not have, and "
+	    "nothing "
+	    "changes until you choose. On that node, `rillctl rebuild-cluster "
+	    "--force` "
+	    "makes its store the cluster's, and `rillctl rejoin` keeps that of "
+	    "the "
+	    "others. The store that gives way is set aside",
+	    odd->listen);
+}
+
+/* Leaving.  ERR_RECOVERY: it has done so, and the agent has to restart. */
+
+static enum err
+restart_after(enum err e)
+{
+	return e == ERR_OK ? ERR_RECOVERY : e;
+}
+
+static enum err
+give_way(struct coordinator *c, const Pb__NodeStatus *to)
+{
+	log_error("cluster",
+	    "this node's history is not that of the cluster at %s; setting its "
+	    "store aside, and joining as a new member",
+	    to->listen);
+	if (c->node->consensus != NULL)
+		consensus_halt(c->node->consensus);
+	return restart_after(join_give_way(&c->join));
+}
+
+static enum err
+rebuild(struct coordinator *c)
+{
+	struct join *j = &c->join;
+	enum err e;
+
+	j->replaces = c->node->rebuild_replaces;
+	if (j->row.cluster == NULL || (j->log == NULL && j->row.is_pristine))
+		return join_bootstrap(j, 0);
+	if (c->node->consensus != NULL)
+		consensus_halt(c->node->consensus);
+	e = join_depart(j, PB__CLUSTER__DEPARTURE__REBUILDING);
+	clock_sleep_ms(REPLY_MS);
+	return restart_after(e);
+}
+
+/* What an operator has asked for, at this node or at another. */
+static enum err
+obey_commands(struct coordinator *c)
+{
+	const Pb__NodeStatus *other = bootstrap_find_replacement(&c->view);
+
+	if (join_is_giving_way(&c->join))
+		return restart_after(join_give_way(&c->join));
+	if (atomic_exchange(&c->node->wants_rebuild, false) &&
+	    !move_state_has(c->join.dir, MOVE_PENDING))
+		return rebuild(c);
+	if (atomic_exchange(&c->node->wants_rejoin, false)) {
+		clock_sleep_ms(REPLY_MS);
+		other = bootstrap_find_other_cluster(&c->view);
+	}
+	return other == NULL ? ERR_OK : give_way(c, other);
+}
+
+/* Copying the store. */
+
 /* A store_copy_proceed_f.  A member may get its entries from a new leader. */
 static bool
 keep_copying(void *arg)
@@ -220,32 +284,68 @@ keep_copying(void *arg)
 	struct coordinator *c = arg;
 	struct consensus *consensus = c->node->consensus;
 
+	if (consensus != NULL &&
+	    consensus_status(consensus).applied > c->applied)
+		return false;
 	if (clock_mono_ms() - c->polled_ms < POLL_MS)
 		return true;
 	write_master_file(c);
-	return loop_sleep(&c->loop, 0) && refresh_view(c) == ERR_OK &&
-	       (consensus == NULL || consensus_status(consensus).applied ==
-					 c->applied_before_copy);
+	return loop_sleep(&c->loop, 0) && refresh_view(c) == ERR_OK;
 }
 
-/* ERR_RECOVERY: the copy is there, and the agent has to restart. */
+/* The view, and with it the leader, is replaced meanwhile. */
+static enum err
+copy_store(struct coordinator *c, const Pb__NodeStatus *leader,
+    struct channel *channel)
+{
+	const enum node_state before = c->state;
+	enum err e;
+
+	if (c->join.log == NULL &&
+	    (e = join_drop_log(&c->join, leader->cluster->id)) != ERR_OK)
+		return e;
+	log_info("copy", "copying the store from %s", leader->listen);
+	publish_flags(c);
+	enter_state(c, NODE_COPYING);
+	e = store_copy_fetch(c->join.dir, channel, keep_copying, c);
+	enter_state(c, before);
+	c->able_ms = c->agreed_ms = c->polled_ms;
+	return e == ERR_OK ? ERR_RECOVERY : ERR_OK;
+}
+
+/*
+ * ERR_RECOVERY: the agent has to restart, with the copy or without its store.
+ * A member gives way only to a master: a mere leader may be the odd one out.
+ */
 static enum err
 fetch_store(struct coordinator *c, const Pb__NodeStatus *leader)
 {
+	struct join *j = &c->join;
 	struct channel channel;
-	enum err e;
+	enum err e, proof;
 
 	if (leader == NULL || clock_mono_ms() < c->copy_due_ms)
 		return ERR_OK;
-	if ((e = peers_dial(c->node->peers, leader->id, &channel,
-		 clock_mono_ms() + DIAL_MS)) != ERR_OK)
-		return ERR_OK;
-	log_info("copy", "copying the store from %s", leader->listen);
-	e = store_copy_fetch(c->join.dir, &channel, keep_copying, c);
+	if ((e = join_describe_store(j)) != ERR_OK ||
+	    peer_request_dial(c->node->peers,
+		(struct recipient){leader->id, leader->cluster->id},
+		&channel) != ERR_OK)
+		return e;
+	proof = ancestry_ask(&channel, &j->store);
+	c->unproven = proof == ERR_DENIED ? leader->cluster->id : 0;
+	if (proof == ERR_OK)
+		e = copy_store(c, leader, &channel);
+	else if (proof == ERR_DENIED &&
+		 (j->log != NULL
+			 ? leader->role == ROLE_MASTER
+			 : j->store.kind == PB__STORE_VERSION__KIND__RAFT))
+		e = give_way(c, leader);
 	channel_close(&channel);
 	c->copy_due_ms = clock_mono_ms() + COPY_RETRY_MS;
-	return e == ERR_OK ? ERR_RECOVERY : ERR_OK;
+	return e;
 }
+
+/* A node that is no member. */
 
 static void
 explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
@@ -270,6 +370,10 @@ explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 		    "the events, run the old folder without a \"cluster\" "
 		    "section and use `rillctl export`",
 		    dir, leader->listen, dir, dir);
+	else if (c->step == BOOTSTRAP_NO_DATA)
+		log_warn("cluster", "waiting for the node that has the events; "
+				    "if it is lost for good, `rillctl "
+				    "rebuild-cluster` starts an empty cluster");
 	else if (c->step == BOOTSTRAP_NOT_ADMITTED)
 		log_info("cluster",
 		    "waiting to be admitted; on a member such as %s, run "
@@ -299,7 +403,6 @@ static enum err
 bootstrap_cluster(struct coordinator *c)
 {
 	struct join *j = &c->join;
-	enum err e;
 
 	if (!move_state_has(j->dir, MOVE_PENDING)) {
 		j->store.has_quorum =
@@ -308,9 +411,7 @@ bootstrap_cluster(struct coordinator *c)
 		    j, bootstrap_voters_needed(&c->view, c->conf));
 	}
 	if (move_state_has(j->dir, MOVE_STAGED))
-		return (e = migrated_store_adopt(j->dir)) == ERR_OK
-			   ? ERR_RECOVERY
-			   : e;
+		return restart_after(migrated_store_adopt(j->dir));
 	if (c->step == BOOTSTRAP_SOON &&
 	    clock_mono_ms() - c->step_ms < ALL_LOGS_MS)
 		return ERR_OK;
@@ -347,100 +448,91 @@ warn_of_tail(const Pb__StoreVersion *own, const Pb__StoreVersion *origin)
 		    own->position, origin->position);
 }
 
-/* One poll by a node that is no member. */
+/* Set the step, and return the leader that it has to do with, or NULL. */
+static const Pb__NodeStatus *
+decide_step(struct coordinator *c)
+{
+	const Pb__NodeStatus *leader;
+	enum bootstrap_step step = bootstrap_decide(&c->view, c->conf, &leader);
+
+	c->wants = leader != NULL &&
+			   affiliation_may_choose(&c->view, leader->cluster->id)
+		       ? leader->cluster->id
+		       : 0;
+	if (c->wants != 0 && c->wants == c->unproven)
+		step = BOOTSTRAP_OWN_EVENTS;
+	if (step != c->step) {
+		c->step = step;
+		c->step_ms = c->polled_ms;
+		c->has_complained = false;
+		if (step == BOOTSTRAP_JOIN && leader != NULL)
+			warn_of_tail(&c->join.store, leader->cluster->origin);
+	}
+	enter_state(
+	    c, step == BOOTSTRAP_OWN_EVENTS ? NODE_OWN_EVENTS : NODE_WAITING);
+	if (step != BOOTSTRAP_OWN_EVENTS)
+		c->agreed_ms = c->polled_ms;
+	if (step != BOOTSTRAP_JOIN)
+		c->moved_ms = c->polled_ms;
+	if (step != BOOTSTRAP_TOO_FEW &&
+	    (step != BOOTSTRAP_NO_LEADER || c->join.row.is_pristine))
+		c->able_ms = c->polled_ms;
+	return leader;
+}
+
+/* A pristine cluster may yet be given up for another node's store. */
+static enum err
+remember_data(struct coordinator *c, const Pb__NodeStatus *leader)
+{
+	struct join *j = &c->join;
+	enum err e = follow_move(c);
+
+	if (e == ERR_OK && leader != NULL && c->wants != 0 &&
+	    c->state == NODE_WAITING && !leader->is_untouched)
+		e = join_expect(j, leader->cluster);
+	if (e == ERR_OK && j->store.id[0] == '\0' &&
+	    bootstrap_hears_of_data(&c->view))
+		e = join_await_data(j);
+	return e;
+}
+
+/* An id that already votes has made promises of which this folder has none. */
+static enum err
+join_leader(struct coordinator *c, const Pb__NodeStatus *leader)
+{
+	struct join *j = &c->join;
+
+	if (cluster_view_member(leader->cluster, j->state.id)->is_voter)
+		return join_start_over(j);
+	return join_needs_copy(j, leader->cluster)
+		   ? fetch_store(c, leader)
+		   : join_cluster(j, leader->cluster);
+}
+
 static enum err
 poll_as_nonmember(struct coordinator *c)
 {
-	struct join *j = &c->join;
-	const Pb__NodeStatus *leader;
-	const enum bootstrap_step step =
-	    bootstrap_decide(&c->view, c->conf, &leader);
-	const int64_t now = clock_mono_ms();
-	enum err e;
+	const Pb__NodeStatus *leader = decide_step(c);
+	const int64_t waited_ms = c->polled_ms - c->step_ms;
+	enum err e = remember_data(c, leader);
 
-	if (atomic_exchange(&c->node->wants_rebuild, false) &&
-	    !move_state_has(j->dir, MOVE_PENDING))
-		return join_bootstrap(j, 0);
-	if (step != c->step) {
-		c->step = step;
-		c->step_ms = now;
-		c->has_complained = false;
-		if (step == BOOTSTRAP_JOIN)
-			warn_of_tail(&j->store, leader->cluster->origin);
-	}
-	if ((e = follow_move(c)) != ERR_OK)
+	if (e != ERR_OK)
 		return e;
-	if (step == BOOTSTRAP_NOW ||
-	    (step == BOOTSTRAP_SOON && now - c->step_ms >= MAJORITY_MS))
+	if (peers_twin(c->node->peers) != PEERS_NO_TWIN)
+		return join_start_over(&c->join);
+	if (c->step == BOOTSTRAP_NOW ||
+	    (c->step == BOOTSTRAP_SOON && waited_ms >= MAJORITY_MS))
 		return bootstrap_cluster(c);
-	if (step == BOOTSTRAP_JOIN && !join_needs_copy(j, leader->cluster))
-		return join_cluster(j, leader->cluster);
-	/* A pristine cluster may yet be given up for another node's store. */
-	if ((step == BOOTSTRAP_JOIN || step == BOOTSTRAP_NOT_ADMITTED) &&
-	    !leader->is_untouched &&
-	    (e = join_expect(j, leader->cluster)) != ERR_OK)
-		return e;
-	if (step == BOOTSTRAP_JOIN)
-		return fetch_store(c, leader);
-	if (!c->has_complained && now - c->step_ms >= COMPLAIN_MS) {
+	if (c->step == BOOTSTRAP_JOIN)
+		return join_leader(c, leader);
+	if (!c->has_complained && waited_ms >= COMPLAIN_MS) {
 		explain_wait(c, leader);
 		c->has_complained = true;
 	}
 	return ERR_OK;
 }
 
-/* A consensus_flush_f. */
-static bool
-flush_tables(void *env)
-{
-	return env_flush(env) == ERR_OK;
-}
-
-/* The entries behind a copy are kept until its node has caught up. */
-static uint64_t
-index_behind_copy(struct coordinator *c)
-{
-	struct cluster_node *node = c->node;
-
-	if (c->needed > node->copied_index)
-		node->copy_kept_ms = 0;
-	return clock_mono_ms() < node->copy_kept_ms &&
-		       disk_space_has(c->join.env, SPARE_BYTES)
-		   ? node->copied_index
-		   : UINT64_MAX;
-}
-
-/* A purge waits only so long; a node that still lags must fetch a copy. */
-static uint64_t
-first_needed(const struct coordinator *c, uint64_t pinned)
-{
-	const uint64_t by_all = c->needed;
-	uint64_t needed = c->needed_nearby;
-
-	if (!cluster_node_drops_log(c->node))
-		return by_all;
-	if (clock_mono_ms() - c->node->drop_ms >= LAGGING_MS)
-		needed = UINT64_MAX;
-	if (needed > pinned)
-		needed = pinned;
-	return MAX(needed, by_all);
-}
-
-static void *
-trim_loop(void *arg)
-{
-	struct coordinator *c = arg;
-	struct cluster_node *node = c->node;
-	uint64_t pinned;
-
-	while (loop_sleep(&c->trimmer, TRIM_MS)) {
-		pinned = index_behind_copy(c);
-		consensus_pin(node->consensus, pinned);
-		node->log_first = consensus_trim_log(node->consensus,
-		    first_needed(c, pinned), flush_tables, c->join.env);
-	}
-	return NULL;
-}
+/* A member. */
 
 static enum err
 start_consensus(struct coordinator *c)
@@ -462,7 +554,9 @@ start_consensus(struct coordinator *c)
 	role_raise_acked(store_role(node->store), j->row.position);
 	node->consensus = consensus;
 	c->member_ms = c->led_ms = clock_mono_ms();
-	loop_start(&c->trimmer, trim_loop, c, "cluster");
+	c->wants = c->unproven = 0;
+	enter_state(c, NODE_CATCHING_UP);
+	loop_start(&c->trimmer.loop, trimmer_run, &c->trimmer, "cluster");
 	return transport_spawn(applier_run, node) ? ERR_OK : ERR_IO;
 }
 
@@ -499,117 +593,185 @@ static void
 track_members(struct coordinator *c)
 {
 	const Pb__Cluster *cluster = cluster_view_self(&c->view)->cluster;
-	const Pb__NodeStatus *node;
-	uint64_t needed = UINT64_MAX, nearby = UINT64_MAX, last;
-	size_t i, k;
+	size_t i;
 
-	for (i = 0; i < cluster->n_members; i++) {
+	for (i = 0; i < cluster->n_members; i++)
 		peers_want(c->node->peers, cluster->members[i]->listen);
-		for (k = 0, last = 0; k < c->view.n; k++)
-			if ((node = c->view.nodes[k].status)->id ==
-				cluster->members[i]->id &&
-			    node->cluster != NULL)
-				last = node->applied;
-		needed = MIN(last, needed);
-		if (last < nearby && cluster_view_silence_ms(&c->view,
-					 cluster->members[i]->id) < AWAY_MS)
-			nearby = last;
-	}
-	c->needed_nearby = nearby;
-	c->needed = needed;
+	progress_update(&c->progress, &c->view);
+	c->trimmer.needed_nearby = c->progress.needed_nearby;
+	c->trimmer.needed = c->progress.needed;
 }
 
-/* ERR_RECOVERY: it has left the cluster, and the agent has to restart. */
+/* Whether its cluster has no leader, and too few voters to elect one. */
+static bool
+is_in_minority(const struct coordinator *c)
+{
+	const Pb__Cluster *ours = cluster_view_self(&c->view)->cluster;
+
+	return c->polled_ms - c->led_ms >= LEADERLESS_MS &&
+	       cluster_view_leader(&c->view, ours->id) == NULL &&
+	       !cluster_view_has_majority(&c->view, ours, 0);
+}
+
 static enum err
-consider_leaving(struct coordinator *c)
+consider_leaving(struct coordinator *c, const struct consensus_status *v)
 {
 	struct consensus *consensus = c->node->consensus;
-	const Pb__NodeStatus *other;
-	enum err e;
+	const Pb__NodeStatus *other =
+	    cluster_view_find(&c->view, v->contradicted_by);
+	struct join *j = &c->join;
 
-	if (atomic_load(&c->node->wants_rebuild)) {
-		consensus_halt(consensus);
-		e = join_depart(&c->join, PB__CLUSTER__DEPARTURE__REBUILDING);
-		clock_sleep_ms(REPLY_MS);
-	} else if ((other = bootstrap_find_successor(&c->view)) != NULL) {
+	if (other != NULL && other->role == ROLE_MASTER &&
+	    other->term >= v->term && v->leader == 0)
+		return give_way(c, other);
+	if ((other = bootstrap_find_successor(&c->view)) != NULL &&
+	    (is_in_minority(c) || other->cluster->replaces != 0)) {
 		log_warn("cluster",
-		    "the cluster was rebuilt, as %s says; leaving "
-		    "the old one",
+		    "the cluster was rebuilt, as %s says; leaving the old one",
 		    other->listen);
 		consensus_halt(consensus);
-		e = join_depart(&c->join, PB__CLUSTER__DEPARTURE__LEFT);
-	} else if ((other = bootstrap_find_rival(&c->view, c->conf)) != NULL &&
-		   consensus_halt_at(consensus, c->join.row.applied.index)) {
-		log_info("cluster",
-		    "giving up this unused cluster for that of %s",
-		    other->listen);
-		e = join_give_up(&c->join);
-	} else if (peers_twin(c->node->peers) == PEERS_TWIN_IS_MEMBER) {
+		return restart_after(
+		    join_depart(j, PB__CLUSTER__DEPARTURE__LEFT));
+	}
+	if (peers_twin(c->node->peers) == PEERS_TWIN_IS_MEMBER) {
 		log_error("cluster",
 		    "another node runs on a copy of this data folder; "
 		    "rejoining as a new member");
 		consensus_halt(consensus);
-		e = term_and_vote_renew(&c->join.state);
-	} else if (c->join.row.cluster->voters_needed > 0 &&
-		   clock_mono_ms() - c->led_ms >= UNFORMED_MS &&
-		   consensus_halt_at(consensus, c->join.row.applied.index)) {
+		return restart_after(term_and_vote_renew(&j->state));
+	}
+	other = bootstrap_find_rival(&c->view, c->conf);
+	if ((other == NULL && (j->row.cluster->voters_needed == 0 ||
+				  c->polled_ms - c->led_ms < UNFORMED_MS)) ||
+	    !consensus_halt_at(consensus, j->row.applied.index))
+		return ERR_OK;
+	if (other != NULL)
+		log_info("cluster",
+		    "giving up this unused cluster for that of %s",
+		    other->listen);
+	else
 		log_info("cluster",
 		    "the founder is gone; giving up its unused cluster");
-		e = join_give_up(&c->join);
-	} else {
-		return ERR_OK;
-	}
-	return e == ERR_OK ? ERR_RECOVERY : e;
+	return restart_after(
+	    join_give_up(j, bootstrap_hears_of_data(&c->view)));
 }
 
 /* A leader sends nothing to a node that it has removed. */
-static void
-detect_removal(struct coordinator *c, const Pb__NodeStatus *leader)
+static bool
+is_removed(const struct coordinator *c, const Pb__NodeStatus *leader)
 {
 	const Pb__NodeStatus *self = cluster_view_self(&c->view);
-	const bool was_removed = c->is_removed;
 
 	if (leader == NULL ||
-	    leader->cluster->members_index < self->cluster->members_index)
-		return;
-	c->is_removed = cluster_view_member(leader->cluster, self->id) == NULL;
-	if (c->is_removed && !was_removed)
-		log_warn("cluster",
-		    "this node was removed from the cluster; `rillctl add-node "
-		    "%s` on a member adds it again",
-		    self->listen);
+	    (leader->cluster->members_index < self->cluster->members_index &&
+		leader->term < self->term))
+		return c->state == NODE_REMOVED;
+	return cluster_view_member(leader->cluster, self->id) == NULL &&
+	       (leader->is_caught_up || c->state == NODE_REMOVED);
+}
+
+static bool
+hears_other_cluster_serve(const struct coordinator *c)
+{
+	const Pb__NodeStatus *other = bootstrap_find_other_cluster(&c->view);
+
+	return other != NULL && other->role != ROLE_NONE;
 }
 
 /*
  * Workers come in when the tables are current, or when they will not be soon.
- * The node is listed as a replica only when it also has its vote.
+ * Then the leader must have vouched for them; without one, an earlier leader.
  */
+static bool
+may_serve(const struct coordinator *c, const struct consensus_status *v)
+{
+	const Pb__NodeStatus *self = cluster_view_self(&c->view);
+
+	if (cluster_view_member(self->cluster, self->id) == NULL ||
+	    self->cluster->voters_needed > 0)
+		return false;
+	if (v->is_caught_up)
+		return true;
+	if (c->join.state.is_joining || v->needs_copy ||
+	    v->contradicted_by != 0 ||
+	    c->polled_ms - c->member_ms < LEADERLESS_MS)
+		return false;
+	return v->is_verified || v->is_leader ||
+	       cluster_view_leader(&c->view, self->cluster->id) == NULL;
+}
+
+static enum node_state
+next_state(const struct coordinator *c, const struct consensus_status *v,
+    const Pb__NodeStatus *leader)
+{
+	if (is_removed(c, leader))
+		return NODE_REMOVED;
+	if ((c->state == NODE_DISPLACED || hears_other_cluster_serve(c)) &&
+	    is_in_minority(c))
+		return NODE_DISPLACED;
+	if (c->state == NODE_SERVING ||
+	    (c->state == NODE_CATCHING_UP && may_serve(c, v)))
+		return NODE_SERVING;
+	return NODE_CATCHING_UP;
+}
+
 static enum err
-serve_clients(struct coordinator *c, const struct consensus_status *v)
+move_on(struct coordinator *c, enum node_state next)
+{
+	enum err e;
+
+	if (next == c->state)
+		return ERR_OK;
+	if (next == NODE_REMOVED)
+		log_warn("cluster",
+		    "this node was removed from the cluster; `rillctl add-node "
+		    "%s` on a member adds it again",
+		    c->join.listen);
+	if (c->state == NODE_SERVING)
+		return ERR_RECOVERY; /* or its store would go stale unnoticed */
+	enter_state(c, next);
+	if (next != NODE_SERVING)
+		return ERR_OK;
+	e = migrated_store_finish(c->node->conf);
+	return e == ERR_OK ? custody_admit(c->custody) : e;
+}
+
+/* The node is listed as a replica only when it has the vote that it is due. */
+static bool
+may_take_role(const struct coordinator *c)
 {
 	const Pb__NodeStatus *self = cluster_view_self(&c->view);
 	const Pb__ClusterMember *m =
 	    cluster_view_member(self->cluster, self->id);
-	struct consensus_advice advice = make_advice(&c->view);
-	const bool has_store =
-	    m != NULL && self->cluster->voters_needed == 0 && !c->is_removed;
-	enum err e = ERR_OK;
 
-	if (c->is_removed && c->has_admitted)
-		return ERR_RECOVERY; /* or its store would go stale unnoticed */
-	if (!c->has_admitted && has_store &&
-	    (v->is_caught_up ||
-		(!v->needs_copy &&
-		    clock_mono_ms() - c->member_ms >= LEADERLESS_MS))) {
-		if ((e = migrated_store_finish(c->node->conf)) == ERR_OK)
-			e = custody_admit(c->custody);
-		c->has_admitted = true;
-	}
-	advice.serves = c->has_admitted && has_store &&
-			(m->is_voter || !m->may_vote || !self->votes ||
-			    reconfiguration_is_full(self->cluster));
-	consensus_advise(c->node->consensus, &advice);
-	return e;
+	return c->state == NODE_SERVING && m != NULL &&
+	       (m->is_voter || !m->may_vote || !self->votes ||
+		   (reconfiguration_is_full(self->cluster) &&
+		       cluster_view_member_at(self->cluster, m->listen) == m));
+}
+
+static void
+assess_member(struct coordinator *c, const struct consensus_status *v,
+    const Pb__NodeStatus *leader)
+{
+	const Pb__Cluster *ours = cluster_view_self(&c->view)->cluster;
+	const bool lacks_voters =
+	    ours->voters_needed > 0
+		? c->view.nheard < ours->voters_needed
+		: c->state == NODE_SERVING && !c->join.state.is_joining &&
+		      v->leader == 0 &&
+		      !cluster_view_has_majority(&c->view, ours, 0);
+
+	if (!lacks_voters)
+		c->able_ms = c->polled_ms;
+	if (leader == NULL || c->state == NODE_REMOVED ||
+	    c->applied != c->join.row.applied.index || v->is_caught_up)
+		c->moved_ms = c->polled_ms;
+	c->applied = c->join.row.applied.index;
+	if (c->state != NODE_DISPLACED && !hears_other_cluster_serve(c) &&
+	    (v->is_caught_up || (v->contradicted_by == 0 &&
+				    !(v->needs_copy && c->unproven != 0))))
+		c->agreed_ms = c->polled_ms;
 }
 
 /* In events, which may be many positions apart. */
@@ -630,39 +792,51 @@ poll_as_member(struct coordinator *c)
 	const Pb__NodeStatus *leader =
 	    cluster_view_leader(&c->view, self->cluster->id);
 	const struct consensus_status v = consensus_status(c->node->consensus);
+	struct consensus_advice advice = make_advice(&c->view);
 	struct member_change change;
 	enum err e;
 
 	if (v.leader != 0)
-		c->led_ms = clock_mono_ms();
+		c->led_ms = c->polled_ms;
 	track_members(c);
-	detect_removal(c, leader);
 	if (leader != NULL)
 		role_set_master_position(store_role(c->node->store),
 		    leader->position, count_lag(self, leader));
-	if ((e = consider_leaving(c)) != ERR_OK ||
-	    (e = serve_clients(c, &v)) != ERR_OK)
+	if ((e = consider_leaving(c, &v)) != ERR_OK ||
+	    (e = move_on(c, next_state(c, &v, leader))) != ERR_OK)
 		return e;
+	advice.serves = may_take_role(c);
+	consensus_advise(c->node->consensus, &advice);
+	assess_member(c, &v, leader);
 	if (v.is_leader && reconfiguration_plan(&c->view, c->conf, &change))
 		reconfiguration_begin(c->node, &c->view, &change);
-	c->applied_before_copy = v.applied;
-	return v.needs_copy ? fetch_store(c, leader) : ERR_OK;
+	if (v.needs_copy && leader != NULL && leader->term == v.term &&
+	    node_state_may_become(c->state, NODE_COPYING))
+		return fetch_store(c, leader);
+	return ERR_OK;
 }
 
 static enum err
 poll_cluster(struct coordinator *c)
 {
-	enum err e;
+	enum err e = start_if_member(c);
 
-	if ((e = start_if_member(c)) != ERR_OK ||
-	    (e = refresh_view(c)) != ERR_OK)
+	if (c->state == NODE_STARTING && c->join.log == NULL)
+		enter_state(c, NODE_WAITING);
+	if (e != ERR_OK || (e = refresh_view(c)) != ERR_OK ||
+	    (e = obey_commands(c)) != ERR_OK)
 		return e;
 	if (c->node->consensus != NULL)
 		e = poll_as_member(c);
 	else if (c->join.log == NULL)
 		e = poll_as_nonmember(c);
+	else
+		c->able_ms = c->agreed_ms = c->polled_ms;
+	if (e != ERR_OK)
+		return e;
+	publish_flags(c);
 	write_master_file(c);
-	return e;
+	return ERR_OK;
 }
 
 static void *
@@ -676,6 +850,7 @@ coordinate(void *arg)
 	while (e == ERR_OK && loop_sleep(&c->loop, POLL_MS));
 	if (e != ERR_OK && e != ERR_RECOVERY)
 		log_error("cluster", "cannot go on: %s", err_text(e));
+	enter_state(c, NODE_RESTARTING);
 	if (e != ERR_OK)
 		atomic_store(&c->node->has_failed, true);
 	return NULL;
@@ -696,7 +871,11 @@ coordinator_new(struct coordinator **out, struct cluster_node *node,
 	    .listen = c->conf->nodes[c->conf->self].listen,
 	    .env = o->env,
 	    .skips_flushes = node->conf->durability != CONF_DISK};
-	c->started_ms = clock_mono_ms();
+	c->state = NODE_STARTING;
+	c->trimmer.node = node;
+	c->trimmer.env = o->env;
+	c->started_ms = c->able_ms = c->moved_ms = c->agreed_ms =
+	    clock_mono_ms();
 	/* Until the log fits the copy, the next agent must know of it too. */
 	if ((e = join_open(&c->join, o->was_copied)) == ERR_OK &&
 	    (!o->was_copied ||
@@ -719,5 +898,5 @@ coordinator_stop(struct coordinator *c)
 {
 	loop_stop(&c->loop);
 	if (c->node->consensus != NULL)
-		loop_stop(&c->trimmer);
+		loop_stop(&c->trimmer.loop);
 }

@@ -9,6 +9,7 @@
 #include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/membership/bootstrap.h"
 #include "cluster-agent/membership/join.h"
+#include "cluster-agent/membership/set_aside.h"
 #include "cluster-agent/raft/applier.h"
 #include "cluster-agent/raft/log.h"
 #include "lib/alloc.h"
@@ -18,7 +19,9 @@
 #include "store/bdb/repmgr_store.h"
 #include "store/bdb/tables/cluster.h"
 
-#define STAYS PB__CLUSTER__DEPARTURE__NONE
+#define STAYS      PB__CLUSTER__DEPARTURE__NONE
+#define LEFT       PB__CLUSTER__DEPARTURE__LEFT
+#define GIVING_WAY PB__CLUSTER__DEPARTURE__GIVING_WAY
 
 /* After a downgrade the rows are still there, but no longer true. */
 static enum err
@@ -34,16 +37,6 @@ read_row(struct join *j)
 }
 
 static enum err
-write_cluster(struct join *j, Pb__Cluster *cluster, struct log_point applied)
-{
-	struct cluster_row row = {.cluster = cluster, .applied = applied};
-	enum err e =
-	    txn_run_once(j->env, TXN_WRITE_LOCAL, cluster_row_write, &row);
-
-	return e == ERR_OK ? env_flush(j->env) : e;
-}
-
-static enum err
 describe_own_store(struct join *j)
 {
 	struct repmgr_progress old = {0};
@@ -52,8 +45,11 @@ describe_own_store(struct join *j)
 	    j->row.is_pristine ? ERR_OK : env_copy_id(j->env, j->store_id);
 
 	v->position = j->row.position;
-	if (!j->row.is_pristine)
+	if (e == ERR_OK && !j->row.is_pristine) {
 		v->kind = PB__STORE_VERSION__KIND__LONE;
+		e = txn_run_once(
+		    j->env, TXN_READ, cluster_row_digest_events, v);
+	}
 	if (e != ERR_OK)
 		return e;
 	if (!repmgr_store_exists(j->dir))
@@ -65,8 +61,8 @@ describe_own_store(struct join *j)
 	return e;
 }
 
-static enum err
-describe_store(struct join *j)
+enum err
+join_describe_store(struct join *j)
 {
 	const Pb__Cluster *c = j->row.cluster;
 	Pb__StoreVersion *v = &j->store;
@@ -82,60 +78,142 @@ describe_store(struct join *j)
 		v->term = c->origin->term;
 		v->position = c->origin->position;
 		v->commit = c->origin->commit;
+		v->digest = c->origin->digest;
 		return ERR_OK;
 	}
 	bootstrap_print_id(j->store_id, c->id);
 	v->kind = PB__STORE_VERSION__KIND__RAFT;
 	v->term = j->row.applied.term;
 	v->commit = j->row.applied.index;
+	v->digest = j->row.applied.digest;
 	return ERR_OK;
 }
 
 /* Whether the log continues where the tables end. */
 static bool
-log_fits(const struct join *j)
+log_fits(const struct join *j, const struct raft_log *log)
 {
 	const struct log_point applied = j->row.applied;
+	const struct log_entry head = raft_log_head(log, applied.index);
 
-	return raft_log_first(j->log) == applied.index + 1 ||
-	       raft_log_head(j->log, applied.index).term == applied.term;
+	if (raft_log_first(log) == applied.index + 1)
+		return j->state.cluster == j->row.cluster->id;
+	return head.term == applied.term &&
+	       !log_points_conflict(applied,
+		   (struct log_point){applied.index, head.term, head.digest});
 }
 
 /* Open the log, if the node is a member of the tables' cluster and has it. */
 static enum err
 open_log(struct join *j, bool was_copied)
 {
+	const uint64_t applied = j->row.applied.index;
 	bool may_proceed;
 	enum err e;
 
 	if (!j->state.is_member || j->row.cluster == NULL ||
 	    j->row.cluster->id != j->state.cluster)
 		return ERR_OK;
-	if ((e = raft_log_open(&j->log, j->folder)) != ERR_OK &&
-	    e != ERR_CORRUPT)
+	e = raft_log_recover(&j->log, j->folder, applied);
+	if (e != ERR_CORRUPT && (e != ERR_OK || log_fits(j, j->log)))
 		return e;
-	if (e == ERR_OK && log_fits(j))
-		return ERR_OK;
 	/* Tables that are ahead of the log hold all its committed entries. */
-	may_proceed = e == ERR_CORRUPT
-			  ? was_copied
-			  : (was_copied || j->skips_flushes) &&
-				raft_log_first(j->log) <= j->row.applied.index;
+	may_proceed = e == ERR_CORRUPT ? was_copied && j->log == NULL
+				       : (was_copied || j->skips_flushes) &&
+					     raft_log_first(j->log) <= applied;
 	raft_log_close(&j->log);
-	return may_proceed ? raft_log_create(
-				 &j->log, j->folder, j->row.applied.index + 1)
+	return may_proceed ? raft_log_create(&j->log, j->folder, applied + 1)
 			   : ERR_OK;
 }
 
+/*
+ * Apply what can be read of a former member's log.  One that has left takes all
+ * of it, since any entry may have been acknowledged.  One that is to rejoin
+ * takes what it knows to be committed.
+ */
 static enum err
-finish_departure(struct join *j)
+salvage_log(struct join *j)
 {
-	enum err e = j->log == NULL ? ERR_OK : applier_replay(j->env, j->log);
+	struct raft_log *log = NULL;
+	enum err e;
 
-	raft_log_close(&j->log);
-	if (e != ERR_OK || (e = term_and_vote_renew(&j->state)) != ERR_OK)
+	if (j->row.cluster == NULL)
+		return ERR_OK;
+	e = raft_log_recover(&log, j->folder, j->row.applied.index);
+	if (e == ERR_CORRUPT)
+		e = ERR_OK;
+	if (e == ERR_OK && log != NULL && log_fits(j, log))
+		e = applier_replay(j->env, log,
+		    j->row.cluster->departure == STAYS ? raft_log_commit(log)
+						       : raft_log_last(log));
+	raft_log_close(&log);
+	return e == ERR_OK ? read_row(j) : e;
+}
+
+/* Whether the log may hold a write that the tables lack. */
+static bool
+has_unapplied(const struct join *j)
+{
+	struct raft_log *log = NULL;
+	uint64_t index = j->row.cluster == NULL ? 0 : j->row.applied.index;
+	bool has = raft_log_recover(&log, j->folder, index) != ERR_OK;
+
+	if (log == NULL)
+		return false;
+	if (!has && j->row.cluster != NULL &&
+	    j->row.cluster->departure != STAYS && log_fits(j, log))
+		index = raft_log_last(log); /* the rest is half a write set */
+	while (!has && index < raft_log_last(log))
+		has = raft_log_head(log, ++index).type == RAFT_COMMAND;
+	raft_log_close(&log);
+	return has;
+}
+
+enum err
+join_drop_log(struct join *j, uint64_t cluster)
+{
+	const uint64_t former =
+	    j->row.cluster != NULL ? j->row.cluster->id : j->state.cluster;
+
+	assert(j->log == NULL);
+	/* A leader of the same cluster has all that was committed. */
+	if (former != cluster && !repmgr_store_exists(j->dir) &&
+	    has_unapplied(j))
+		return set_aside_log(
+		    j->dir, "it has entries that could not be applied");
+	raft_log_remove_files(j->folder, UINT64_MAX);
+	return ERR_OK;
+}
+
+struct departing {
+	struct cluster_row row;
+	Pb__Cluster__Departure departure;
+	uint64_t replaces;
+};
+
+static enum err
+record_departure(struct txn *tx, void *arg)
+{
+	struct departing *d = arg;
+	enum err e = cluster_row_read(tx, &d->row);
+
+	if (e != ERR_OK)
 		return e;
-	return read_row(j);
+	d->row.cluster->departure = d->departure;
+	d->row.cluster->replaces = d->replaces;
+	return cluster_row_write(tx, &d->row);
+}
+
+enum err
+join_depart(struct join *j, Pb__Cluster__Departure departure)
+{
+	struct departing d = {.departure = departure, .replaces = j->replaces};
+	enum err e =
+	    txn_run_once(j->env, TXN_WRITE_LOCAL, record_departure, &d);
+
+	cluster_row_fini(&d.row);
+	return e == ERR_OK && (e = env_flush(j->env)) == ERR_OK ? read_row(j)
+								: e;
 }
 
 static enum err
@@ -160,6 +238,10 @@ open_files(struct join *j, bool was_copied)
 	return e == ERR_OK ? open_log(j, was_copied) : e;
 }
 
+/*
+ * A node that is no member takes a new id at each start, except to finish a
+ * copy.  Its folder may be a clone, or a snapshot from before that id voted.
+ */
 enum err
 join_open(struct join *j, bool was_copied)
 {
@@ -167,23 +249,25 @@ join_open(struct join *j, bool was_copied)
 	const Pb__Cluster__Departure departure =
 	    j->row.cluster == NULL ? STAYS : j->row.cluster->departure;
 
-	if (e == ERR_OK && departure != STAYS)
-		e = finish_departure(j);
-	if (e == ERR_OK && j->state.is_member && j->log == NULL) {
+	if (e != ERR_OK)
+		return e;
+	if (departure != STAYS)
+		raft_log_close(&j->log);
+	else if (j->state.is_member && j->log == NULL)
 		log_warn("cluster",
 		    "the Raft log is damaged or does not fit the "
 		    "store; rejoining as a new member");
-		e = term_and_vote_renew(&j->state);
-	}
-	if (e != ERR_OK || (e = describe_store(j)) != ERR_OK)
-		return e;
-	if (departure == PB__CLUSTER__DEPARTURE__REBUILDING)
-		return join_bootstrap(j, 0);
 	if (j->log != NULL && j->state.term < j->row.applied.term) {
 		j->state.term = j->row.applied.term;
 		j->state.vote = 0;
 	}
-	return ERR_OK;
+	e = j->log == NULL && (j->state.is_member || !was_copied)
+		? join_start_over(j)
+		: join_describe_store(j);
+	if (e != ERR_OK || departure != PB__CLUSTER__DEPARTURE__REBUILDING)
+		return e;
+	j->replaces = j->row.cluster->replaces;
+	return join_bootstrap(j, 0);
 }
 
 /* The tables have their rows, and the log is open. */
@@ -198,10 +282,25 @@ become_member(struct join *j)
 	if (j->row.cluster == NULL)
 		return ERR_CORRUPT;
 	j->state.cluster = j->row.cluster->id;
-	j->state.is_member = true;
+	j->state.is_member = j->state.is_joining = true;
 	j->state.term = j->row.applied.term;
 	j->state.vote = 0;
 	return term_and_vote_write(&j->state);
+}
+
+/* A txn_body_f for a struct cluster_row. */
+static enum err
+write_origin(struct txn *tx, void *arg)
+{
+	const struct cluster_row *row = arg;
+	const Pb__StoreVersion *v = row->cluster->origin;
+	struct log_point last = {0};
+	enum err e;
+
+	if (v->kind == PB__STORE_VERSION__KIND__RAFT)
+		last = (struct log_point){v->commit, v->term, v->digest};
+	e = tbl_cluster_end_term(tx, last);
+	return e == ERR_OK ? cluster_row_write(tx, arg) : e;
 }
 
 /*
@@ -212,14 +311,18 @@ become_member(struct join *j)
 static enum err
 begin_at_origin(struct join *j, Pb__Cluster *cluster)
 {
-	const struct log_entry origin = {
-	    .term = cluster->origin->term + 1, .type = RAFT_BARRIER};
+	const struct log_entry origin = {.term = cluster->origin->term + 1,
+	    .type = RAFT_BARRIER,
+	    .digest = cluster->id};
+	struct cluster_row row = {
+	    .cluster = cluster, .applied = {1, origin.term, origin.digest}};
 	enum err e;
 
 	cluster->members_index = 1;
-	if ((e = write_cluster(j, cluster,
-		 (struct log_point){1, origin.term, origin.digest})) !=
+	if ((e = join_drop_log(j, cluster->id)) != ERR_OK ||
+	    (e = txn_run_once(j->env, TXN_WRITE_LOCAL, write_origin, &row)) !=
 		ERR_OK ||
+	    (e = env_flush(j->env)) != ERR_OK ||
 	    (e = raft_log_create(&j->log, j->folder, 1)) != ERR_OK ||
 	    (e = raft_log_append(j->log, &origin)) != ERR_OK)
 		return e;
@@ -241,6 +344,8 @@ join_bootstrap(struct join *j, unsigned int voters_needed)
 	cluster.id = term_and_vote_new_id();
 	cluster.origin = &j->store;
 	cluster.is_rebuilt = voters_needed == 0;
+	cluster.is_restored = j->row.cluster != NULL && !join_was_member(j);
+	cluster.replaces = j->replaces;
 	cluster.voters_needed = voters_needed > 1 ? voters_needed : 0;
 	cluster.members = &members;
 	cluster.n_members = 1;
@@ -279,6 +384,15 @@ join_expect(struct join *j, const Pb__Cluster *c)
 }
 
 enum err
+join_await_data(struct join *j)
+{
+	if (j->state.cluster != 0 || repmgr_store_exists(j->dir))
+		return ERR_OK;
+	j->state.cluster = JOIN_ANY_DATA;
+	return term_and_vote_write(&j->state);
+}
+
+enum err
 join_cluster(struct join *j, const Pb__Cluster *c)
 {
 	Pb__Cluster at_origin = *c;
@@ -299,43 +413,43 @@ join_cluster(struct join *j, const Pb__Cluster *c)
 enum err
 join_start_over(struct join *j)
 {
+	enum err e;
+
 	raft_log_close(&j->log);
-	return term_and_vote_renew(&j->state);
-}
-
-enum err
-join_give_up(struct join *j)
-{
-	j->state.cluster = 0;
-	return term_and_vote_renew(&j->state);
-}
-
-struct departing {
-	struct cluster_row row;
-	Pb__Cluster__Departure departure;
-};
-
-static enum err
-record_departure(struct txn *tx, void *arg)
-{
-	struct departing *d = arg;
-	enum err e = cluster_row_read(tx, &d->row);
-
-	if (e != ERR_OK)
+	if ((e = salvage_log(j)) != ERR_OK ||
+	    (e = term_and_vote_renew(&j->state)) != ERR_OK)
 		return e;
-	d->row.cluster->departure = d->departure;
-	return cluster_row_write(tx, &d->row);
+	return join_describe_store(j);
 }
 
 enum err
-join_depart(struct join *j, Pb__Cluster__Departure departure)
+join_give_up(struct join *j, bool awaits_data)
 {
-	struct departing d = {.departure = departure};
-	enum err e =
-	    txn_run_once(j->env, TXN_WRITE_LOCAL, record_departure, &d);
+	j->state.cluster = awaits_data ? JOIN_ANY_DATA : 0;
+	return term_and_vote_renew(&j->state);
+}
 
-	cluster_row_fini(&d.row);
-	return e == ERR_OK ? env_flush(j->env) : e;
+bool
+join_is_giving_way(const struct join *j)
+{
+	return j->row.cluster != NULL &&
+	       j->row.cluster->departure == GIVING_WAY;
+}
+
+/* Workers of a member may be reading, so its log is applied after a restart. */
+enum err
+join_give_way(struct join *j)
+{
+	enum err e;
+
+	if (j->row.cluster != NULL && !join_is_giving_way(j))
+		return join_depart(j, GIVING_WAY);
+	if ((e = join_await_data(j)) != ERR_OK ||
+	    (e = set_aside_request(j->dir,
+		 "it may have events that the cluster lacks")) != ERR_OK)
+		return e;
+	/* Or it would give way again if somebody puts it back. */
+	return j->row.cluster == NULL ? ERR_OK : join_depart(j, LEFT);
 }
 
 /* A files_filter_f. */
@@ -351,9 +465,11 @@ join_run_alone(const char *dir, struct env *env)
 	struct join j = {.dir = dir, .env = env};
 	enum err e = open_files(&j, false);
 
-	if (e == ERR_OK && j.log != NULL &&
-	    (e = join_depart(&j, PB__CLUSTER__DEPARTURE__LEFT)) == ERR_OK)
-		e = finish_departure(&j);
+	raft_log_close(&j.log);
+	if (e == ERR_OK && j.row.cluster != NULL &&
+	    (e = join_depart(&j, LEFT)) == ERR_OK &&
+	    (e = join_start_over(&j)) == ERR_OK)
+		e = join_drop_log(&j, 0);
 	if (e == ERR_OK && (files_remove_dir(j.folder, is_any_file) != 0 ||
 			       files_flush_names(dir) != 0))
 		e = ERR_IO;

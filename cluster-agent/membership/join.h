@@ -20,17 +20,21 @@
 
 struct raft_log;
 
+/* In place of a cluster's id: the node has heard that some node has events. */
+#define JOIN_ANY_DATA 1
+
 struct join {
 	const char *dir; /* the data folder */
 	const char *listen;
 	struct env *env;
 	bool skips_flushes; /* so a power cut may take the end of the log */
+	uint64_t replaces;  /* for a rebuild: the cluster that must give way */
 
 	char *folder; /* Raft's */
 	struct term_and_vote state;
 	struct raft_log *log; /* NULL unless the node is a member */
 	struct cluster_row row;
-	Pb__StoreVersion store; /* while it is no member */
+	Pb__StoreVersion store; /* see join_describe_store() */
 	char store_id[ENV_ID_SIZE];
 };
 
@@ -39,6 +43,16 @@ struct join {
  * node that was leaving its cluster finishes that.
  */
 enum err join_open(struct join *, bool was_copied);
+
+/* Bring `store` up to date with `row`.  A consensus may be running. */
+enum err join_describe_store(struct join *);
+
+/* Whether it knows its cluster, and so must not bootstrap one. */
+static inline bool
+join_was_member(const struct join *j)
+{
+	return j->state.cluster > JOIN_ANY_DATA;
+}
 
 /* Become the only member of a new cluster; voters_needed 0: it is rebuilt. */
 enum err join_bootstrap(struct join *, unsigned int voters_needed);
@@ -49,16 +63,32 @@ bool join_needs_copy(const struct join *, const Pb__Cluster *);
 /* Record that the node belongs to a cluster, so that it bootstraps none. */
 enum err join_expect(struct join *, const Pb__Cluster *);
 
+/* Record that there are events, so that it bootstraps no empty cluster. */
+enum err join_await_data(struct join *);
+
+/*
+ * Remove a former member's log, before its tables become those of a cluster.
+ * A log with writes that neither may have is set aside.
+ */
+enum err join_drop_log(struct join *, uint64_t cluster);
+
 /* Become a member of a cluster whose store the node has. */
 enum err join_cluster(struct join *, const Pb__Cluster *);
 
 /* Be a new node that waits for the same cluster; no consensus has run yet. */
 enum err join_start_over(struct join *);
 
-/* These two take effect when the agent has restarted. */
+/* These take effect when the agent has restarted. */
 
 /* Give up a cluster that has never taken a write. */
-enum err join_give_up(struct join *);
+enum err join_give_up(struct join *, bool awaits_data);
+
+/*
+ * Have the store set aside, with all that the log has.  If the node is still
+ * giving way after the restart, call this again.
+ */
+enum err join_give_way(struct join *);
+bool join_is_giving_way(const struct join *);
 
 /* Leave the cluster with all that the log has. */
 enum err join_depart(struct join *, Pb__Cluster__Departure);

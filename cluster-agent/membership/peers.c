@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster-agent/membership/affiliation.h"
 #include "cluster-agent/membership/peers.h"
 #include "cluster-agent/transport/transport.h"
 #include "lib/alloc.h"
@@ -12,8 +13,6 @@
 #include "lib/log.h"
 #include "lib/mutex.h"
 
-#define DIAL_MS       1000
-#define SLOW_DIAL_MS  4000 /* every fourth time, for a slow network */
 #define REDIAL_MS     100
 #define STRANGER_MS   500 /* until an address with a stranger is tried again */
 #define SEND_MS       30000
@@ -21,6 +20,7 @@
 #define RESOLVE_MS    1000   /* between two lookups of a name */
 #define RECHECK_MS    3000   /* the same, while its address answers */
 #define FORGET_MS     600000 /* an address that nobody wants */
+#define SEED_MS       60000  /* an address that no seed leads to any more */
 #define MAX_ADDRESSES 16     /* of a name */
 #define MAX_QUEUED    ((size_t)16 << 20)
 #define KEPT_BYTES    ((size_t)1 << 20) /* a larger buffer is freed */
@@ -30,6 +30,7 @@ struct peer {
 	char *listen;
 	pthread_cond_t changed;
 	int64_t wanted_ms;
+	int64_t seed_until_ms; /* a seed has led to this address */
 
 	struct peer_address addresses[MAX_ADDRESSES];
 	size_t naddresses, tries;
@@ -55,7 +56,7 @@ struct peers {
 	pthread_cond_t has_new_name;
 	struct peer *all[CLUSTER_MAX_NODES]; /* NULL: a free place */
 	struct buf status;
-	uint64_t id;
+	uint64_t id, cluster;
 	int64_t announced_ms;
 	enum peers_twin twin; /* since the id was last changed */
 };
@@ -79,17 +80,16 @@ is_wanted(const struct peer *p)
 	       conf_cluster_find(p->peers->conf, p->listen) != NULL;
 }
 
-/* An outdated answer from DNS may have led to another node of the cluster. */
 static bool
-has_moved(const struct peer *p)
+has_address(const struct peer *p, const struct peer_address *to)
 {
-	const struct peer_address *a, *to = &p->connected_to;
+	const struct peer_address *a;
 
 	for (a = p->addresses; a < p->addresses + p->naddresses; a++)
 		if (a->len == to->len &&
 		    memcmp(&a->socket, &to->socket, a->len) == 0)
-			return false;
-	return true;
+			return true;
+	return false;
 }
 
 /* Send what is queued until the connection ends.  Unlocks while it writes. */
@@ -100,7 +100,9 @@ send_queued(struct peer *p, struct channel *c)
 	struct buf out = {0}, empty;
 	enum err e = ERR_OK;
 
-	while (e == ERR_OK && is_wanted(p) && !has_moved(p)) {
+	/* An outdated answer from DNS may have led to another node. */
+	while (
+	    e == ERR_OK && is_wanted(p) && has_address(p, &p->connected_to)) {
 		if (p->queue.n == 0 && !buf_failed(&p->queue)) {
 			mutex_wait(mutex, &p->changed);
 			continue;
@@ -124,14 +126,13 @@ send_queued(struct peer *p, struct channel *c)
 static int64_t
 stay_connected(struct peer *p)
 {
-	const struct peer_address to = p->addresses[p->tries % p->naddresses];
-	const bool is_slow = p->tries++ / p->naddresses % 4 == 3;
+	const struct peer_address to = p->addresses[p->tries++ % p->naddresses];
 	struct channel c;
 	enum err e;
 
 	mutex_unlock(&p->peers->mutex);
-	e = transport_dial(&c, &to, p->peers->tls,
-	    clock_mono_ms() + (is_slow ? SLOW_DIAL_MS : DIAL_MS));
+	e = transport_dial(
+	    &c, &to, p->peers->tls, clock_mono_ms() + TRANSPORT_DIAL_MS);
 	mutex_lock(&p->peers->mutex);
 	if (e != ERR_OK)
 		return e == ERR_DENIED ? STRANGER_MS : REDIAL_MS;
@@ -233,6 +234,17 @@ peers_want(struct peers *ps, const char *address)
 	mutex_unlock(&ps->mutex);
 }
 
+void
+peers_want_seed(struct peers *ps, const char *address)
+{
+	struct peer *p;
+
+	mutex_lock(&ps->mutex);
+	if ((p = want_peer(ps, address)) != NULL)
+		p->seed_until_ms = clock_mono_ms() + SEED_MS;
+	mutex_unlock(&ps->mutex);
+}
+
 /* If the lookup has failed, the old addresses stay. */
 static void
 keep_addresses(struct peer *p, const struct peer_address *found, size_t n)
@@ -328,6 +340,7 @@ peers_announce(struct peers *ps, const Pb__NodeStatus *status)
 		if (ps->id != status->id)
 			ps->twin = PEERS_NO_TWIN;
 		ps->id = status->id;
+		ps->cluster = affiliation_of(status);
 		ps->announced_ms = now;
 		for (i = 0; i < CLUSTER_MAX_NODES; i++)
 			if (ps->all[i] != NULL)
@@ -374,24 +387,39 @@ keep_status(struct peer *p, const Pb__NodeStatus *status, struct slice bytes)
 		pthread_cond_signal(&p->changed); /* it is back: dial now */
 }
 
+/* Another cluster's node is answered for a while, but not kept in touch with.
+ */
+static struct peer *
+meet_sender(struct peers *ps, const Pb__NodeStatus *status)
+{
+	const uint64_t cluster = affiliation_of(status);
+	struct peer **place = find_place(ps, status->listen);
+	size_t i;
+
+	if (cluster == 0 || ps->cluster == 0 || cluster == ps->cluster) {
+		for (i = 0; i < status->n_known; i++)
+			want_peer(ps, status->known[i]);
+	} else if (place != NULL && *place != NULL) {
+		return *place;
+	}
+	return want_peer(ps, status->listen);
+}
+
 bool
 peers_note(struct peers *ps, struct slice bytes)
 {
 	Pb__NodeStatus *status = cluster_view_read_status(bytes);
 	struct peer *p;
-	size_t i;
 
 	if (status == NULL)
 		return false;
 	mutex_lock(&ps->mutex);
-	p = want_peer(ps, status->listen);
+	p = meet_sender(ps, status);
 	if (p != NULL && status->id != ps->id)
 		keep_status(p, status, bytes);
 	else if (p != NULL)
 		ps->twin = status->cluster == NULL ? PEERS_TWIN_WAITS
 						   : PEERS_TWIN_IS_MEMBER;
-	for (i = 0; i < status->n_known; i++)
-		want_peer(ps, status->known[i]);
 	mutex_unlock(&ps->mutex);
 	cluster_view_free_status(status);
 	return true;
@@ -408,6 +436,21 @@ peers_twin(struct peers *ps)
 	return twin;
 }
 
+/* A seed is found by its numeric address, and a node may go by a name. */
+static bool
+is_seed(const struct peer *p)
+{
+	const int64_t now = clock_mono_ms();
+	struct peer *const *all = p->peers->all;
+	size_t i;
+
+	for (i = 0; p->is_name && i < CLUSTER_MAX_NODES; i++)
+		if (all[i] != NULL && now < all[i]->seed_until_ms &&
+		    has_address(all[i], &p->connected_to))
+			return true;
+	return now < p->seed_until_ms;
+}
+
 void
 peers_view(struct peers *ps, struct cluster_view *s)
 {
@@ -415,7 +458,7 @@ peers_view(struct peers *ps, struct cluster_view *s)
 	Pb__NodeStatus *status;
 	size_t i;
 
-	s->n = s->nheard = 0;
+	s->n = s->nheard = s->nforeign = 0;
 	s->uptime_ms = clock_mono_ms() - ps->started_ms;
 	mutex_lock(&ps->mutex);
 	cluster_view_add(
@@ -425,8 +468,10 @@ peers_view(struct peers *ps, struct cluster_view *s)
 		    (status = cluster_view_read_status(
 			 buf_slice(&p->status))) != NULL)
 			cluster_view_add(
-			    s, status, clock_mono_ms() - p->heard_ms);
+			    s, status, clock_mono_ms() - p->heard_ms)
+			    ->is_seed = is_seed(p);
 	mutex_unlock(&ps->mutex);
+	affiliation_filter(s);
 }
 
 int64_t

@@ -30,6 +30,9 @@ struct peers *peers_start(const struct conf_cluster *, struct tls *);
 /* Also connect to this HOST:PORT, until it was not wanted for minutes. */
 void peers_want(struct peers *, const char *address);
 
+/* The same for an address that one of the seeds has led to. */
+void peers_want_seed(struct peers *, const char *address);
+
 /* This node's status; the others get it if it has changed, or is due again. */
 void peers_announce(struct peers *, const Pb__NodeStatus *);
 

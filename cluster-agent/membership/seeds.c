@@ -195,7 +195,7 @@ query_addresses(struct seed *s, struct seed_query *queries, size_t n)
 	run_queries(s->name, s->conf->tls != NULL, queries, n);
 	for (i = 0; i < n; i++)
 		if (queries[i].is_found)
-			peers_want(s->peers, queries[i].result);
+			peers_want_seed(s->peers, queries[i].result);
 		else
 			log_failure(s, queries[i].result);
 }
@@ -215,7 +215,7 @@ visit_seed(struct seed *s)
 		query_addresses(s, queries, n);
 	else
 		for (i = 0; i < n; i++)
-			peers_want(s->peers, queries[i].address);
+			peers_want_seed(s->peers, queries[i].address);
 }
 
 static void *

@@ -77,6 +77,9 @@ apply_entry(struct applier *a, struct txn *tx, uint64_t index)
 		buf_add_slice(&a->rows, slice_from(entry.data, 1));
 	if (is_part && !(flags & CONSENSUS_LAST_PART))
 		return buf_error(&a->rows);
+	if (entry.term != a->applied.term &&
+	    (e = tbl_cluster_end_term(tx, a->applied)) != ERR_OK)
+		return e;
 	a->whole = a->rows.n;
 	a->applied = (struct log_point){index, entry.term, entry.digest};
 	return entry.type == RAFT_CHANGE
@@ -203,10 +206,9 @@ read_from_log(void *log, uint64_t index, struct log_entry *entry, struct buf *b)
 }
 
 enum err
-applier_replay(struct env *env, struct raft_log *log)
+applier_replay(struct env *env, struct raft_log *log, uint64_t last)
 {
-	struct applier a = {
-	    .read = read_from_log, .source = log, .last = raft_log_last(log)};
+	struct applier a = {.read = read_from_log, .source = log, .last = last};
 	enum err e;
 
 	do

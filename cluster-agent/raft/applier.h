@@ -21,10 +21,7 @@ struct raft_log;
  */
 void *applier_run(void *node);
 
-/*
- * Apply the rest of a log, committed or not, for a node that has left its
- * cluster.  Any of those entries may have been acknowledged.
- */
-enum err applier_replay(struct env *, struct raft_log *);
+/* Apply a log up to last, committed or not, while no consensus runs. */
+enum err applier_replay(struct env *, struct raft_log *, uint64_t last);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/param.h>
+#include <zlib.h>
 
 #include "cluster-agent/membership/peers.h"
 #include "cluster-agent/raft/core.h"
@@ -13,12 +14,14 @@
 #include "cluster-agent/raft/term_and_vote.h"
 #include "cluster-agent/transport/transport.h"
 #include "lib/alloc.h"
+#include "lib/be.h"
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "lib/mutex.h"
+#include "store/bdb/tables/cluster.h"
 #include "store/process/role.h"
 
 #define SENDS_PER_HEARTBEAT 4
@@ -32,9 +35,8 @@
 #define HUNG_DISK_MS         2000  /* for one flush */
 #define STUCK_MS             10000 /* for one entry to be applied */
 #define HAND_OVER_HEARTBEATS 4
-#define FORGETFUL_MS         1000
+#define CONFLICT_TIMEOUTS    4 /* for which a contradiction is reported */
 
-#define MAX_BATCH         32 /* in a message */
 #define MAX_MESSAGE_BYTES (4 * CONSENSUS_PART_BYTES)
 #define MAX_NUMBER        ((uint64_t)1 << 62) /* of an index, a term, a time */
 
@@ -120,10 +122,14 @@ count_voting(const struct consensus *c)
 uint64_t
 core_match(const struct consensus *c, uint64_t id)
 {
-	raft_index index = 0;
+	size_t i;
 
-	raft_match_index(&c->raft, id, &index);
-	return index;
+	if (id == c->state->id)
+		return raft_log_flushed(c->log);
+	for (i = 0; i < CLUSTER_MAX_MEMBERS; i++)
+		if (c->leading.followers[i].id == id)
+			return c->leading.followers[i].match;
+	return 0;
 }
 
 bool
@@ -144,23 +150,6 @@ core_find_server(const struct consensus *c, uint64_t id)
 	return NULL;
 }
 
-/* NULL: it is no member. */
-static struct follower *
-find_follower(struct consensus *c, uint64_t id)
-{
-	struct follower *all = c->leading.followers, *f;
-
-	for (f = all; f < all + CLUSTER_MAX_MEMBERS; f++)
-		if (f->id == id)
-			return f;
-	if (core_find_server(c, id) == NULL)
-		return NULL;
-	for (f = all; core_find_server(c, f->id) != NULL; f++)
-		assert(f + 1 < all + CLUSTER_MAX_MEMBERS);
-	*f = (struct follower){.id = id};
-	return f;
-}
-
 /* What a majority has reached: in the ends of promises, or when they began. */
 static int64_t
 majority_time(struct consensus *c, bool of_ends)
@@ -173,7 +162,7 @@ majority_time(struct consensus *c, bool of_ends)
 	for (i = 0; i < all->n; i++) {
 		if (!core_is_other_voter(c, &all->servers[i]))
 			continue;
-		p = find_follower(c, all->servers[i].id)->promise;
+		p = replication_follower(c, all->servers[i].id)->promise;
 		times[n++] = of_ends ? lease_promise_end(p) : p.sent_ms;
 	}
 	return lease_majority(times, n);
@@ -236,7 +225,7 @@ is_caught_up(struct consensus *c, int64_t now)
 		f->caught_up_ms = f->target_ms;
 		f->target_ms = 0;
 	}
-	return known_leader(c, now) != 0 && !f->has_diverged &&
+	return known_leader(c, now) != 0 && f->is_verified &&
 	       f->caught_up_ms != 0 && now - f->caught_up_ms < BEHIND_MS;
 }
 
@@ -266,7 +255,8 @@ track_leadership(struct consensus *c)
 	set_role(c, ROLE_NONE, 0);
 	if (c->leading.resigned_ms != 0)
 		c->backoff_ms = clock_boot_ms() + BACKOFF_MS;
-	c->leading = (struct leadership){.since_ms = clock_boot_ms()};
+	c->leading = (struct leadership){.since_ms = clock_boot_ms(),
+	    .nonce = (uint32_t)(term_and_vote_new_id() >> 32) | 1};
 	atomic_store(&c->is_leader, leads);
 	pthread_cond_broadcast(&c->committed);
 	pthread_cond_signal(&c->tick);
@@ -274,8 +264,8 @@ track_leadership(struct consensus *c)
 
 /* Sending messages. */
 
-static Pb__RaftMessage
-begin_message(
+Pb__RaftMessage
+core_begin_message(
     const struct consensus *c, uint64_t to, enum raft_message_type type)
 {
 	Pb__RaftMessage m = PB__RAFT_MESSAGE__INIT;
@@ -288,83 +278,12 @@ begin_message(
 	return m;
 }
 
-/*
- * A heartbeat after an entry.  It names what this node has applied, not what is
- * committed, so that no replica shows more than the master.
- */
-static Pb__RaftMessage
-begin_heartbeat(const struct consensus *c, uint64_t to, uint64_t after)
-{
-	Pb__RaftMessage m = begin_message(c, to, RAFT_APPEND_ENTRIES);
-
-	m.log_index = after;
-	m.log_term = term_of(c, after);
-	m.commit = c->applied;
-	m.sent_ms = clock_boot_ms();
-	m.timeout_ms = (uint32_t)c->timeout.ms;
-	return m;
-}
-
-/*
- * Send one message with entries behind after, up to last at most; returns the
- * last one sent.  A change of members travels alone: libraft 0.22.1 files it
- * under the index of the message's first entry.
- */
-static uint64_t
-send_batch(struct consensus *c, uint64_t to, uint64_t after, uint64_t last)
-{
-	Pb__RaftMessage m = begin_heartbeat(c, to, after);
-	Pb__RaftEntry entries[MAX_BATCH], *pointers[MAX_BATCH];
-	struct buf data[MAX_BATCH] = {0};
-	struct log_entry entry = {0};
-	size_t n = 0, bytes = 0;
-
-	while (after + n < last && n < MAX_BATCH &&
-	       bytes < CONSENSUS_PART_BYTES && entry.type != RAFT_CHANGE) {
-		if (n > 0 &&
-		    raft_log_head(c->log, after + n + 1).type == RAFT_CHANGE)
-			break;
-		if (raft_log_read(c->log, after + n + 1, &entry, &data[n]) !=
-		    ERR_OK)
-			core_fail(c);
-		pb__raft_entry__init(pointers[n] = &entries[n]);
-		entries[n].term = entry.term;
-		entries[n].type = entry.type;
-		entries[n++].data = (ProtobufCBinaryData){
-		    entry.data.n, (uint8_t *)(uintptr_t)entry.data.p};
-		bytes += entry.data.n;
-	}
-	m.entries = pointers;
-	m.n_entries = n;
-	if (!c->is_halted)
-		peers_send(c->peers, to, &m);
-	while (n > 0)
-		buf_fini(&data[--n]);
-	return after + m.n_entries;
-}
-
-/*
- * While a follower is slow to answer, libraft sends its entries again with each
- * heartbeat.  On a narrow link that would bury the heartbeats, so what is on
- * its way is left out until the follower says that it lacks something.
- */
 static void
-send_entries(
-    struct consensus *c, uint64_t to, const struct raft_append_entries *a)
+name_entry(Pb__RaftMessage *m, struct log_point entry)
 {
-	struct follower *f = find_follower(c, to);
-	const uint64_t last = a->prev_log_index + a->n_entries;
-	uint64_t after = a->prev_log_index;
-
-	if (f == NULL || is_mute(c) || !peers_can_send(c->peers, to))
-		return;
-	if (f->sent > after)
-		after = MIN(f->sent, last);
-	do
-		after = send_batch(c, to, after, last);
-	while (after < last && !c->is_halted);
-	if (a->n_entries > 0 && f->sent < last)
-		f->sent = last;
+	m->log_index = entry.index;
+	m->log_term = entry.term;
+	m->log_digest = entry.digest;
 }
 
 /*
@@ -383,23 +302,18 @@ fill_vote_result(Pb__RaftMessage *m, const struct raft_request_vote_result *v)
 static void
 send_message(struct consensus *c, const struct raft_message *in)
 {
-	Pb__RaftMessage m = begin_message(c, in->server_id, in->type);
+	Pb__RaftMessage m = core_begin_message(c, in->server_id, in->type);
 
 	switch (in->type) {
 	case RAFT_APPEND_ENTRIES:
-		send_entries(c, in->server_id, &in->append_entries);
-		return;
-	case RAFT_INSTALL_SNAPSHOT: /* only a marker: the follower fetches */
-		m = begin_heartbeat(c, in->server_id, c->snapshot.index);
-		m.type = in->type;
-		if (is_mute(c))
-			return;
-		break;
+	case RAFT_INSTALL_SNAPSHOT:
+		return; /* see replication.h */
 	case RAFT_APPEND_ENTRIES_RESULT:
-		m.log_index = in->append_entries_result.last_log_index;
-		/* libraft leaves it unset when it refuses an old term. */
-		if (m.log_index > raft_log_last(c->log))
-			m.log_index = raft_log_last(c->log);
+		/* libraft leaves the index unset when it refuses an old term.
+		 */
+		name_entry(&m,
+		    core_point(c, MIN(in->append_entries_result.last_log_index,
+				      raft_log_last(c->log))));
 		m.rejected = in->append_entries_result.rejected;
 		if (in->server_id == c->following.leader) {
 			m.sent_ms = c->following.promise.sent_ms;
@@ -416,6 +330,7 @@ send_message(struct consensus *c, const struct raft_message *in)
 		break;
 	case RAFT_REQUEST_VOTE_RESULT:
 		fill_vote_result(&m, &in->request_vote_result);
+		name_entry(&m, core_point(c, c->commit));
 		break;
 	case RAFT_TIMEOUT_NOW:
 		m.log_index = in->timeout_now.last_log_index;
@@ -428,24 +343,10 @@ send_message(struct consensus *c, const struct raft_message *in)
 void
 core_send_heartbeats(struct consensus *c)
 {
-	const struct raft_configuration *all = &c->raft.configuration;
-	Pb__RaftMessage m;
-	raft_index match;
-	unsigned int i;
-
-	if (is_mute(c))
+	if (!core_leads(c) || is_mute(c))
 		return;
 	c->leading.sent_commit = c->applied;
-	for (i = 0; i < all->n; i++) {
-		if (all->servers[i].id == c->state->id ||
-		    raft_match_index(&c->raft, all->servers[i].id, &match) != 0)
-			continue;
-		if (match < find_follower(c, all->servers[i].id)->sent)
-			match = find_follower(c, all->servers[i].id)->sent;
-		m = begin_heartbeat(c, all->servers[i].id, match);
-		if (m.log_term != 0)
-			peers_send(c->peers, m.receiver, &m);
-	}
+	replication_send(c, 0);
 }
 
 void
@@ -458,20 +359,44 @@ core_send_commit(struct consensus *c)
 
 /* Driving libraft. */
 
+/* Of the entry that is added next: see log_points_conflict(). */
+static uint64_t
+next_digest(const struct consensus *c, struct slice data)
+{
+	const uint64_t last = raft_log_last(c->log);
+	unsigned char before[8];
+	uLong sum;
+
+	if (c->received != NULL)
+		return c->received->entries[last - c->received->log_index]
+		    ->digest;
+	be_put64(before, core_point(c, last).digest);
+	sum = crc32(0, before, sizeof(before));
+	if (data.n > 0)
+		sum = crc32_z(sum, (const unsigned char *)data.p, data.n);
+	return (uint64_t)c->leading.nonce << 32 | sum;
+}
+
 static enum err
 write_entries(struct consensus *c, const struct raft_update *u)
 {
-	const struct raft_entry *entry = u->entries.batch;
+	const struct raft_entry *in = u->entries.batch;
+	struct log_entry entry;
 	enum err e = ERR_OK;
 
-	if (u->entries.index <= raft_log_last(c->log))
+	assert(u->entries.index > c->commit); /* State Machine Safety, 3.6.3 */
+	if (u->entries.index <= raft_log_last(c->log)) {
+		assert(!core_leads(c)); /* Leader Append-Only, 3.5 */
 		e = raft_log_truncate(c->log, u->entries.index);
-	for (; e == ERR_OK && entry < u->entries.batch + u->entries.n;
-	     entry++) {
-		e = raft_log_append(c->log,
-		    &(struct log_entry){.term = entry->term,
-			.type = entry->type,
-			.data = slice(entry->buf.base, entry->buf.len)});
+	}
+	for (; e == ERR_OK && in < u->entries.batch + u->entries.n; in++) {
+		entry = (struct log_entry){.term = in->term,
+		    .type = in->type,
+		    .data = slice(in->buf.base, in->buf.len)};
+		entry.digest = next_digest(c, entry.data);
+		/* Log Matching, 3.5 */
+		assert(entry.term >= term_of(c, raft_log_last(c->log)));
+		e = raft_log_append(c->log, &entry);
 	}
 	raft_free(u->entries.batch->batch);
 	pthread_cond_signal(&c->unflushed);
@@ -486,11 +411,29 @@ write_vote(struct consensus *c)
 	if (s->term == raft_current_term(&c->raft) &&
 	    s->vote == raft_voted_for(&c->raft))
 		return ERR_OK;
+	/* Election Safety, 3.4: terms only rise, and each has one vote. */
+	assert(s->term < raft_current_term(&c->raft) ||
+	       (s->term == raft_current_term(&c->raft) && s->vote == 0));
 	if (c->following.term != raft_current_term(&c->raft))
 		c->following = (struct following){0};
 	s->term = raft_current_term(&c->raft);
 	s->vote = raft_voted_for(&c->raft);
 	return term_and_vote_write(s);
+}
+
+static void
+advance_commit(struct consensus *c)
+{
+	const uint64_t commit = raft_commit_index(&c->raft);
+
+	if (commit <= c->commit)
+		return;
+	assert(commit <= raft_log_last(c->log));
+	/* A leader counts replicas only for entries of its own term, 3.6.2 */
+	assert(!core_leads(c) || count_voting(c) == 1 ||
+	       term_of(c, commit) == c->state->term);
+	c->commit = commit;
+	raft_log_set_commit(c->log, commit);
 }
 
 /* Give libraft an event, and do what it asks for.  Returns its error, or 0. */
@@ -517,10 +460,13 @@ step_raft(struct consensus *c, struct raft_event *event)
 		core_fail(c);
 		return RAFT_IOERR;
 	}
-	if (c->commit < raft_commit_index(&c->raft))
-		c->commit = raft_commit_index(&c->raft);
+	advance_commit(c);
 	for (i = 0; i < u.messages.n && !c->is_halted; i++)
 		send_message(c, &u.messages.batch[i]);
+	/* libraft has a step at least once in each interval. */
+	if (core_leads(c) && !is_mute(c))
+		replication_send(
+		    c, c->timeout.heartbeat_ms / SENDS_PER_HEARTBEAT * 3 / 4);
 	return 0;
 }
 
@@ -638,37 +584,16 @@ resign_now(struct consensus *c, const char *why)
 	role_set_lease(c->role, 0);
 }
 
-/*
- * libraft never lowers what a follower has confirmed.  If one has lost the end
- * of its log, as "durability": "os" allows, only a new term helps.
- */
-static void
-record_rejection(struct consensus *c, struct follower *f, uint64_t its_last)
-{
-	const int64_t now = clock_boot_ms();
-
-	f->sent = 0;
-	if (its_last >= core_match(c, f->id))
-		f->forgetful_ms = 0;
-	else if (f->forgetful_ms == 0)
-		f->forgetful_ms = now;
-	else if (now - f->forgetful_ms >= FORGETFUL_MS && count_voting(c) > 1)
-		resign_now(c, "a replica has lost entries that it confirmed");
-}
-
 static void
 record_result(struct consensus *c, const Pb__RaftMessage *m)
 {
 	const struct promise p = {m->sent_ms, m->timeout_ms};
-	struct follower *f = find_follower(c, m->sender);
+	struct follower *f = replication_follower(c, m->sender);
 	const int64_t now = clock_boot_ms(), before = majority_time(c, false);
 
 	if (f == NULL || m->term != raft_current_term(&c->raft))
 		return;
-	if (m->rejected != 0)
-		record_rejection(c, f, m->log_index);
-	else
-		f->forgetful_ms = 0;
+	replication_record(c, f, m);
 	if (p.sent_ms <= f->promise.sent_ms || p.sent_ms > now)
 		return;
 	f->promise = p;
@@ -768,8 +693,8 @@ deliver_message(
 
 /*
  * libraft rejects a message that begins before its snapshot, and the leader
- * then goes even further back.  Those entries are committed, so they are the
- * same.
+ * then goes even further back.  The result names the snapshot, so that the
+ * leader can check that it has it.
  */
 static void
 skip_applied(const struct consensus *c, struct raft_append_entries *a)
@@ -793,7 +718,7 @@ follow_sender(struct consensus *c, const Pb__RaftMessage *m)
 	struct following *f = &c->following;
 	const int64_t now = clock_boot_ms();
 
-	if (m->term != f->term)
+	if (m->term != f->term || m->sender != f->leader)
 		*f = (struct following){.term = m->term, .leader = m->sender};
 	f->heard_ms = now;
 	lease_adopt_timeout(&c->timeout, m->timeout_ms, now);
@@ -808,31 +733,44 @@ follow_sender(struct consensus *c, const Pb__RaftMessage *m)
 	}
 }
 
+/*
+ * Whether a leader's entry shows that its history is not this node's.  Raft
+ * rules that out, unless disks have gone back in time.
+ */
 static bool
-contradicts_tables(const struct consensus *c, uint64_t index, uint64_t term)
+contradicts_history(const struct consensus *c, struct log_point theirs)
 {
-	const uint64_t ours = term_of(c, index);
+	const struct log_point ours = core_point(c, theirs.index);
 
-	return index <= c->applied && ours != 0 && ours != term;
+	if (log_points_conflict(theirs, core_point(c, c->commit)))
+		return true;
+	return (theirs.index <= c->commit || theirs.term == ours.term) &&
+	       log_points_conflict(theirs, ours);
 }
 
-/*
- * Whether the cluster has lost an entry that the tables hold.  That takes a
- * power cut of replicas that do not wait for their disks.
- */
 static bool
 has_diverged(const struct consensus *c, const Pb__RaftMessage *m)
 {
+	struct log_point p = {m->log_index, m->log_term, m->log_digest};
 	size_t i;
 
-	for (i = 0; i < m->n_entries; i++)
-		if (contradicts_tables(
-			c, m->log_index + 1 + i, m->entries[i]->term))
-			return true;
-	return contradicts_tables(c, m->log_index, m->log_term);
+	for (i = 0; !contradicts_history(c, p); i++) {
+		if (i == m->n_entries)
+			return false;
+		p = (struct log_point){
+		    p.index + 1, m->entries[i]->term, m->entries[i]->digest};
+	}
+	return true;
 }
 
-/* False: only a copy of the leader's store helps. */
+static void
+record_contradiction(struct consensus *c, uint64_t id)
+{
+	c->contradicted_by = id;
+	c->contradicted_ms = clock_boot_ms();
+}
+
+/* False: the message gets no answer. */
 static bool
 can_follow(struct consensus *c, const Pb__RaftMessage *m, bool has_previous)
 {
@@ -840,16 +778,21 @@ can_follow(struct consensus *c, const Pb__RaftMessage *m, bool has_previous)
 	const bool lacks_marker =
 	    m->type == RAFT_INSTALL_SNAPSHOT && !has_previous;
 
-	follow_sender(c, m);
-	if (!f->has_diverged && has_diverged(c, m)) {
-		log_error("cluster",
-		    "the other nodes have lost writes that this one "
-		    "has; replacing its store by the master's");
-		f->has_diverged = true;
+	/* A term has two leaders if a disk has forgotten a vote. */
+	if (m->term == f->term && m->sender != f->leader &&
+	    clock_boot_ms() < c->promised_ms)
+		return false;
+	if (has_diverged(c, m)) {
+		record_contradiction(c, m->sender);
+		if (m->sender == f->leader)
+			*f = (struct following){0};
+		return false;
 	}
-	f->needs_copy =
-	    f->has_diverged || lacks_marker || (f->needs_copy && !has_previous);
-	return !f->has_diverged && !lacks_marker;
+	follow_sender(c, m);
+	if (has_previous && m->log_index + m->n_entries >= c->commit)
+		f->is_verified = true;
+	f->needs_copy = lacks_marker || (f->needs_copy && !has_previous);
+	return !lacks_marker;
 }
 
 /* A full disk takes no rows.  Without barriers no leader could serve reads. */
@@ -867,7 +810,7 @@ count_acceptable(const struct consensus *c, const Pb__RaftMessage *m)
 static void
 receive_entries(struct consensus *c, const Pb__RaftMessage *m)
 {
-	struct raft_entry entries[MAX_BATCH] = {0};
+	struct raft_entry entries[REPLICATION_MAX_BATCH] = {0};
 	struct raft_message out = {.type = RAFT_APPEND_ENTRIES};
 	struct raft_append_entries *a = &out.append_entries;
 	const bool is_current = m->term >= raft_current_term(&c->raft);
@@ -893,28 +836,29 @@ receive_entries(struct consensus *c, const Pb__RaftMessage *m)
 		return;
 	/* A leader begins a change only when the one before is committed. */
 	if (a->n_entries > 0 && a->entries[0].type == RAFT_CHANGE &&
-	    has_previous &&
+	    is_current && has_previous &&
 	    c->raft.configuration_uncommitted_index <= a->prev_log_index)
 		commit_members(c);
 	batch = a->n_entries > 0 ? new_batch() : NULL;
 	for (i = 0; i < a->n_entries; i++)
 		a->entries[i].batch = batch;
+	c->received = m;
 	deliver_message(c, m, &out);
+	c->received = NULL;
 }
 
 static void
 receive_result(struct consensus *c, const Pb__RaftMessage *m)
 {
 	struct raft_message out = {.type = RAFT_APPEND_ENTRIES_RESULT,
-	    .append_entries_result = {.version = RESULT_VERSION,
-		.term = m->term,
-		.rejected = m->rejected,
-		.last_log_index = m->log_index}};
+	    .append_entries_result = {
+		.version = RESULT_VERSION, .term = m->term}};
 
 	if (!core_leads(c) ||
 	    (is_mute(c) && m->term <= raft_current_term(&c->raft)))
 		return;
 	record_result(c, m);
+	out.append_entries_result.last_log_index = core_match(c, m->sender);
 	deliver_message(c, m, &out);
 }
 
@@ -953,6 +897,23 @@ receive_vote_request(struct consensus *c, const Pb__RaftMessage *m)
 		self->role = role;
 }
 
+/*
+ * Leader Completeness, 3.6.1, which the voter cannot check once histories have
+ * forked: whether this log lacks what the voter knows to be committed.
+ */
+static bool
+lacks_committed(const struct consensus *c, const Pb__RaftMessage *vote)
+{
+	const struct log_point theirs = {
+	    vote->log_index, vote->log_term, vote->log_digest};
+	const uint64_t last = raft_log_last(c->log);
+	const uint64_t oldest = MIN(raft_log_first(c->log), c->snapshot.index);
+
+	return theirs.index > last ||
+	       log_points_conflict(
+		   theirs, core_point(c, MAX(theirs.index, oldest)));
+}
+
 /* Except as a candidate, libraft takes a pre-vote's term for a real one. */
 static void
 receive_vote(struct consensus *c, const Pb__RaftMessage *m)
@@ -962,16 +923,14 @@ receive_vote(struct consensus *c, const Pb__RaftMessage *m)
 		.term = m->term,
 		.vote_granted = m->is_granted,
 		.pre_vote = m->is_pre_vote}};
-	const struct raft_configuration *all = &c->raft.configuration;
-	unsigned int i;
 
-	for (i = 0; i < all->n; i++)
-		if (all->servers[i].id == m->sender &&
-		    all->servers[i].role == RAFT_VOTER &&
-		    raft_state(&c->raft) == RAFT_CANDIDATE) {
-			deliver_message(c, m, &out);
-			return;
-		}
+	if (raft_state(&c->raft) != RAFT_CANDIDATE ||
+	    !core_is_other_voter(c, core_find_server(c, m->sender)))
+		return;
+	if (m->is_granted && lacks_committed(c, m))
+		record_contradiction(c, m->sender);
+	else
+		deliver_message(c, m, &out);
 }
 
 static void
@@ -1035,7 +994,7 @@ is_well_formed(const Pb__RaftMessage *m)
 	    (m->term | m->log_index | m->commit | m->rejected |
 		(uint64_t)m->sent_ms) >= MAX_NUMBER ||
 	    m->log_term > m->term ||
-	    m->n_entries > (has_entries ? MAX_BATCH : 0))
+	    m->n_entries > (has_entries ? REPLICATION_MAX_BATCH : 0))
 		return false;
 	for (i = 0; i < m->n_entries; i++)
 		if (!is_entry(m, i))
@@ -1186,6 +1145,8 @@ tick_loop(void *arg)
 		else
 			atomic_store(&c->wants_to_resign, false);
 		core_finish_steps(c);
+		if (!c->is_halted)
+			raft_log_save_commit(c->log);
 		ms = timeout_due_ms(c) - clock_boot_ms();
 		ms = ms < 1 ? 1 : ms > MAX_TICK_MS ? MAX_TICK_MS : ms;
 		mutex_wait_until(&c->mutex, &c->tick, clock_mono_ms() + ms);
@@ -1348,7 +1309,7 @@ consensus_start(struct consensus **out, const struct consensus_options *o)
 	    .state = o->state,
 	    .log = o->log,
 	    .snapshot = o->applied,
-	    .commit = o->applied.index,
+	    .commit = MAX(o->applied.index, raft_log_commit(o->log)),
 	    .applied = o->applied.index,
 	    .pinned = UINT64_MAX,
 	    .timeout = lease_first_timeout(o->conf->cluster->heartbeat_ms, now),
@@ -1410,13 +1371,15 @@ consensus_status(struct consensus *c)
 	mutex_lock(&c->mutex);
 	v = (struct consensus_status){.term = raft_current_term(&c->raft),
 	    .leader = known_leader(c, now),
-	    .last.index = raft_log_last(c->log),
-	    .last.term = term_of(c, raft_log_last(c->log)),
+	    .last = core_point(c, raft_log_last(c->log)),
 	    .applied = c->applied,
 	    .timeout_ms = c->timeout.ms,
 	    .is_leader = core_leads(c),
 	    .is_caught_up = is_caught_up(c, now),
+	    .is_verified = c->following.is_verified,
 	    .needs_copy = c->following.needs_copy};
+	if (now - c->contradicted_ms < CONFLICT_TIMEOUTS * c->timeout.ms)
+		v.contradicted_by = c->contradicted_by;
 	mutex_unlock(&c->mutex);
 	return v;
 }
@@ -1426,6 +1389,11 @@ consensus_advise(struct consensus *c, const struct consensus_advice *advice)
 {
 	mutex_lock(&c->mutex);
 	c->advice = *advice;
+	if (advice->serves && c->state->is_joining && !c->is_halted) {
+		c->state->is_joining = false;
+		if (term_and_vote_write(c->state) != ERR_OK)
+			core_fail(c);
+	}
 	core_publish_role(c);
 	mutex_unlock(&c->mutex);
 }

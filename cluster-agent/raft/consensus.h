@@ -5,6 +5,11 @@
  * It also keeps the file `role` up to date.  The node is *master* when it
  * leads, has applied all entries of earlier terms, and holds a lease (lease.h).
  *
+ * Disks can go back in time, which Raft rules out.  So entries are compared by
+ * their digests, and a node neither follows a leader nor counts a vote whose
+ * history contradicts its own.  Numbers beside assertions are sections of Diego
+ * Ongaro's dissertation, "Consensus: Bridging Theory and Practice".
+ *
  * Any thread may call these functions, and none of them calls Berkeley DB.  It
  * is never freed: its threads run until the process ends.
  */
@@ -64,7 +69,9 @@ struct consensus_status {
 	int64_t timeout_ms;
 	bool is_leader;
 	bool is_caught_up; /* it has applied what was committed a moment ago */
-	bool needs_copy;   /* the leader has dropped entries that it lacks */
+	bool is_verified;  /* the leader has all that is committed here */
+	uint64_t contradicted_by; /* a node with another history; 0: none */
+	bool needs_copy; /* the leader has dropped entries that it lacks */
 };
 struct consensus_status consensus_status(struct consensus *);
 

@@ -10,20 +10,14 @@
 #include "cluster-agent/raft/consensus.h"
 #include "cluster-agent/raft/lease.h"
 #include "cluster-agent/raft/proposals.h"
+#include "cluster-agent/raft/replication.h"
 #include "lib/mutex.h"
 #include "store/process/role.h"
-
-/* What the leader knows about another member. */
-struct follower {
-	uint64_t id;
-	struct promise promise;
-	uint64_t sent;        /* the last entry that is on its way there */
-	int64_t forgetful_ms; /* since when it denies entries it confirmed */
-};
 
 /* All zero at the start of each term, and when the node stops leading. */
 struct leadership {
 	uint64_t first_index; /* of its own term */
+	uint32_t nonce;       /* in the digests of its entries; never 0 */
 	int64_t since_ms;
 	struct follower followers[CLUSTER_MAX_MEMBERS];
 	uint64_t sent_commit;
@@ -42,7 +36,8 @@ struct following {
 	struct promise promise;
 	uint64_t target; /* the leader's commit index at target_ms */
 	int64_t target_ms, caught_up_ms;
-	bool needs_copy, has_diverged;
+	bool needs_copy;
+	bool is_verified; /* the leader has all that is committed here */
 };
 
 /*
@@ -72,6 +67,10 @@ struct consensus {
 	struct consensus_advice advice;
 	struct leadership leading;
 	struct following following;
+	const Pb__RaftMessage *received; /* while libraft takes its entries */
+	/* The node whose history last contradicted this one's, and when. */
+	uint64_t contradicted_by;
+	int64_t contradicted_ms;
 	enum role_kind last_role;
 	uint64_t last_master, last_term;
 };
@@ -90,6 +89,10 @@ bool core_leads(const struct consensus *c);
 /* It leads, and has applied all earlier terms. */
 bool core_may_propose(const struct consensus *c);
 
+Pb__RaftMessage core_begin_message(
+    const struct consensus *, uint64_t to, enum raft_message_type);
+
+/* The last entry that a follower is known to have. */
 uint64_t core_match(const struct consensus *c, uint64_t id);
 
 bool core_is_other_voter(

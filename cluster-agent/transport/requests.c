@@ -4,6 +4,7 @@
 #include <pthread.h>
 
 #include "cluster-agent/cluster_node.h"
+#include "cluster-agent/membership/ancestry.h"
 #include "cluster-agent/membership/commands.h"
 #include "cluster-agent/membership/peers.h"
 #include "cluster-agent/membership/store_copy.h"
@@ -134,12 +135,14 @@ serve_request(struct conversation *c, struct frame f)
 {
 	struct consensus *consensus = c->node->consensus;
 
-	if ((f.kind != FRAME_COPY || c->recipient.node != 0) &&
-	    !check_recipient(c))
+	if (!check_recipient(c))
 		return send_failure(c, "Another node has that address now.");
 	if (f.kind == FRAME_COMMAND)
 		return send_reply(
 		    c, cluster_commands_serve(c->node, f.bytes, &c->reply));
+	if (f.kind == FRAME_ANCESTRY)
+		return send_reply(
+		    c, ancestry_serve(c->node->store, f.bytes, &c->reply));
 	if (f.kind == FRAME_FORWARD && consensus != NULL)
 		return send_reply(c, serve_forwarded(c, f.bytes));
 	if (f.kind == FRAME_COPY && consensus != NULL &&
@@ -178,7 +181,7 @@ handle_peer(struct conversation *c, struct frame f)
 	if (f.kind == FRAME_RECIPIENT)
 		return note_recipient(c, f.bytes);
 	if (f.kind == FRAME_FORWARD || f.kind == FRAME_COMMAND ||
-	    f.kind == FRAME_COPY)
+	    f.kind == FRAME_COPY || f.kind == FRAME_ANCESTRY)
 		return serve_request(c, f);
 	return refuse_other_version(c);
 }

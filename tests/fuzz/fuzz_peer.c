@@ -208,7 +208,7 @@ flush_log(struct consensus *c)
 	event.persisted_entries.index = raft_log_flushed(c->log);
 	if (event.persisted_entries.index > c->raft.last_stored)
 		step_raft(c, &event);
-	finish_steps(c);
+	core_finish_steps(c);
 	mutex_unlock(&c->mutex);
 }
 

@@ -97,15 +97,13 @@ tbl_counters_put_skipped(struct txn *tx, uint64_t n)
 enum err
 tbl_counters_count(struct txn *tx, uint64_t *n)
 {
-	struct log_point applied;
 	struct move move;
-	uint64_t skipped;
+	uint64_t skipped, of_cluster = 0;
 	enum err e;
 
 	if ((e = tbl_count(tx, TABLE_COUNTERS, slice("", 1), n)) == ERR_OK &&
-	    (e = tbl_cluster_get_applied(tx, &applied)) == ERR_OK &&
-	    applied.index != 0)
-		*n -= TBL_CLUSTER_ROWS;
+	    (e = tbl_cluster_count_rows(tx, &of_cluster)) == ERR_OK)
+		*n -= of_cluster;
 	if (e == ERR_OK &&
 	    (e = tbl_counters_get_skipped(tx, &skipped)) == ERR_OK &&
 	    skipped > 0)

@@ -36,7 +36,8 @@ enum frame_kind {
 	FRAME_FAILURE,   /* RequestFailure */
 	FRAME_COMMAND,   /* ClusterCommand */
 	FRAME_COPY,      /* CopyRequest */
-	FRAME_FILE       /* CopyPiece */
+	FRAME_FILE,      /* CopyPiece */
+	FRAME_ANCESTRY   /* protocol/cluster.proto: StoreVersion */
 };
 
 struct frame {

@@ -1,6 +1,7 @@
 /* Who bootstraps a cluster, and whose store may be replaced. */
 #include "config.h"
 
+#include "cluster-agent/membership/affiliation.h"
 #include "cluster-agent/membership/bootstrap.h"
 #include "lib/array_size.h"
 #include "tests/unit/fixtures/cluster_view.h"
@@ -386,6 +387,70 @@ with_seeds_only_voters_count_toward_the_size(void **state)
 	assert_int_equal(decide(&s), BOOTSTRAP_TOO_FEW);
 }
 
+static void
+empty_nodes_wait_for_data_that_one_of_them_has_heard_of(void **state)
+{
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s, "uuu");
+	s.nodes[2].awaits_data = true;
+	assert_int_equal(decide(&s), BOOTSTRAP_NO_DATA);
+	s.stores[1] = scene_store('l');
+	assert_int_equal(decide(&s), BOOTSTRAP_NOW);
+}
+
+static void
+of_clones_the_one_that_went_on_bootstraps(void **state)
+{
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s, "lll");
+	s.stores[3].position++;
+	assert_ptr_equal(bootstrap_best(&s.view), &s.nodes[3]);
+}
+
+static void
+a_clone_yields_only_if_its_last_event_may_be_the_clusters(void **state)
+{
+	Pb__StoreVersion v = scene_store('l');
+	struct scene_cluster c;
+
+	(void)state;
+	v.digest = 5;
+	scene_cluster(&c, OURS, "v");
+	c.origin = v;
+	assert_true(bootstrap_may_replace(&v, &c.c));
+	c.origin.digest = 6;
+	assert_false(bootstrap_may_replace(&v, &c.c));
+	c.origin.position++;
+	assert_true(bootstrap_may_replace(&v, &c.c));
+}
+
+static void
+a_new_node_goes_for_the_cluster_of_its_own_seeds(void **state)
+{
+	char *our_seed = scene_address(3), *their_seed = scene_address(2);
+	struct scene_cluster ours, theirs;
+	const Pb__NodeStatus *leader;
+	struct scene s;
+	size_t n;
+
+	(void)state;
+	scene_begin(&s, "uuu");
+	make_leader(&s, 2, scene_cluster(&theirs, THEIRS, ".v"));
+	make_leader(&s, 3, scene_cluster(&ours, OURS, "..v"));
+	for (n = 1; n <= 3; n++) {
+		s.nodes[n].state = 1;
+		s.nodes[n].n_seeds = 1;
+		s.nodes[n].seeds = n == 2 ? &their_seed : &our_seed;
+	}
+	affiliation_filter(&s.view);
+	bootstrap_decide(&s.view, &s.conf, &leader);
+	assert_ptr_equal(leader, &s.nodes[3]);
+}
+
 int
 main(void)
 {
@@ -415,6 +480,12 @@ main(void)
 	    cmocka_unit_test(
 		only_an_unused_cluster_yields_to_a_late_node_with_events),
 	    cmocka_unit_test(a_successor_was_rebuilt_from_this_cluster),
+	    cmocka_unit_test(
+		empty_nodes_wait_for_data_that_one_of_them_has_heard_of),
+	    cmocka_unit_test(of_clones_the_one_that_went_on_bootstraps),
+	    cmocka_unit_test(
+		a_clone_yields_only_if_its_last_event_may_be_the_clusters),
+	    cmocka_unit_test(a_new_node_goes_for_the_cluster_of_its_own_seeds),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,7 @@
 #include "cluster-agent/raft/members.h"
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
 #include "tests/unit/fixtures/store.h"
@@ -138,7 +139,8 @@ expect_tables(struct fixture *f, const char *keys, uint64_t applied)
 static void
 replay(struct fixture *f)
 {
-	assert_int_equal(applier_replay(f->env, raft_log), ERR_OK);
+	assert_int_equal(
+	    applier_replay(f->env, raft_log, raft_log_last(raft_log)), ERR_OK);
 }
 
 static enum err
@@ -237,7 +239,9 @@ a_malformed_write_set_is_not_skipped(void **state)
 
 	add_entry(RAFT_COMMAND, slice_str("\3rows"));
 	add_part(FIRST | LAST, "a");
-	assert_int_equal(applier_replay(f->env, raft_log), ERR_CORRUPT);
+	assert_int_equal(
+	    applier_replay(f->env, raft_log, raft_log_last(raft_log)),
+	    ERR_CORRUPT);
 	expect_tables(f, "", APPLIED);
 }
 
@@ -247,8 +251,44 @@ malformed_members_are_not_skipped(void **state)
 	struct fixture *f = *state;
 
 	add_entry(RAFT_CHANGE, slice_str("members"));
-	assert_int_equal(applier_replay(f->env, raft_log), ERR_CORRUPT);
+	assert_int_equal(
+	    applier_replay(f->env, raft_log, raft_log_last(raft_log)),
+	    ERR_CORRUPT);
 	expect_tables(f, "", APPLIED);
+}
+
+static enum err
+find_applied(struct txn *tx, void *entry)
+{
+	return tbl_cluster_find_applied(tx, *(struct log_point *)entry);
+}
+
+static bool
+has_applied(struct fixture *f, uint64_t index, uint64_t term, uint64_t nonce)
+{
+	struct log_point entry = {index, term, nonce << 32 | index};
+
+	return fixture_run(f, TXN_READ, find_applied, &entry) == ERR_OK;
+}
+
+static void
+the_tables_know_the_entries_of_earlier_terms(void **state)
+{
+	struct log_entry entry = {.type = RAFT_BARRIER};
+	uint64_t i;
+
+	for (i = 1; i <= 4; i++) {
+		entry.term = i <= 2 ? 3 : 5;
+		entry.digest = (entry.term * 10) << 32 | (APPLIED + i);
+		assert_int_equal(raft_log_append(raft_log, &entry), ERR_OK);
+	}
+	replay(*state);
+	assert_true(has_applied(*state, APPLIED + 1, 3, 30));
+	assert_true(has_applied(*state, APPLIED + 4, 5, 50));
+	assert_false(has_applied(*state, APPLIED + 1, 3, 31));
+	assert_false(has_applied(*state, APPLIED + 3, 3, 30));
+	assert_false(has_applied(*state, APPLIED + 2, 4, 30));
+	assert_false(has_applied(*state, APPLIED + 5, 5, 50));
 }
 
 int
@@ -262,6 +302,7 @@ main(void)
 	    LOG_TEST(the_tables_record_the_members_and_when_there_were_enough),
 	    LOG_TEST(a_malformed_write_set_is_not_skipped),
 	    LOG_TEST(malformed_members_are_not_skipped),
+	    LOG_TEST(the_tables_know_the_entries_of_earlier_terms),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -164,28 +164,6 @@ a_copy_is_needed_only_without_the_leaders_snapshot(void **state)
 	assert_false(consensus_status(r->consensus).needs_copy);
 }
 
-static void
-tables_that_a_leader_contradicts_need_a_copy(void **state)
-{
-	Pb__RaftMessage m = heartbeat(1, 10);
-	struct rig *r = *state;
-	struct consensus_status v;
-
-	rig_start(r, "vvv");
-	m.commit = 11;
-	append(r, m, "1");
-	consensus_set_applied(r->consensus, 11);
-	m = heartbeat(2, 10);
-	rig_add_writes(&m, "2");
-	assert_true(rig_receive(r, &m));
-	m = heartbeat(2, 10);
-	assert_true(rig_receive(r, &m));
-	v = consensus_status(r->consensus);
-	assert_true(v.needs_copy);
-	assert_false(v.is_caught_up);
-	assert_null(rig_pop_sent(3, RAFT_APPEND_ENTRIES_RESULT));
-}
-
 /* The old leader would drop a result with an absurd index as malformed. */
 static void
 an_old_leader_is_told_the_new_term(void **state)
@@ -439,6 +417,81 @@ it_halts_at_an_index_only_if_no_write_follows(void **state)
 	assert_int_equal(consensus_await_commit(r->consensus, 0), 0);
 }
 
+#define DIGEST(nonce, sum) ((uint64_t)(nonce) << 32 | (sum))
+
+/* Entry 11 is committed, and not yet applied. */
+static void
+commit_entry(struct rig *r)
+{
+	Pb__RaftMessage m = heartbeat(1, 10);
+
+	rig_start(r, "vvv");
+	m.commit = 11;
+	rig_add_writes(&m, "1");
+	m.entries[0]->digest = DIGEST(5, 1);
+	assert_int_equal(deliver(r, &m)->log_digest, DIGEST(5, 1));
+}
+
+static void
+assert_contradicts(struct rig *r, const Pb__RaftMessage *m)
+{
+	assert_true(rig_receive(r, m));
+	assert_null(rig_pop_sent(m->sender, RAFT_APPEND_ENTRIES_RESULT));
+	assert_int_equal(
+	    consensus_status(r->consensus).contradicted_by, m->sender);
+	assert_int_equal(
+	    consensus_status(r->consensus).last.digest, DIGEST(5, 1));
+}
+
+static void
+a_committed_entry_is_not_replaced_after_a_restart(void **state)
+{
+	Pb__RaftMessage m = heartbeat(2, 10);
+
+	commit_entry(*state);
+	rig_start(*state, "vvv");
+	rig_add_writes(&m, "2");
+	assert_contradicts(*state, &m);
+}
+
+static void
+the_same_index_and_term_do_not_make_the_same_entry(void **state)
+{
+	Pb__RaftMessage m = heartbeat(1, 11);
+
+	commit_entry(*state);
+	m.log_digest = DIGEST(5, 2);
+	assert_contradicts(*state, &m);
+}
+
+static void
+another_leader_of_the_same_term_is_told_by_any_entry(void **state)
+{
+	Pb__RaftMessage m = heartbeat(1, 3);
+
+	commit_entry(*state);
+	m.log_digest = DIGEST(6, 1);
+	assert_contradicts(*state, &m);
+}
+
+static void
+a_vote_from_another_history_does_not_count(void **state)
+{
+	Pb__RaftMessage vote = rig_message(RAFT_REQUEST_VOTE_RESULT, 3, 2);
+	struct rig *r = *state;
+
+	commit_entry(r);
+	rig_advance(r, 2 * RIG_TIMEOUT_MS);
+	vote.is_granted = vote.is_pre_vote = true;
+	vote.log_index = 11;
+	vote.log_digest = DIGEST(6, 1);
+	assert_contradicts(r, &vote);
+	assert_int_equal(consensus_status(r->consensus).term, 1);
+	vote.log_digest = DIGEST(5, 1);
+	assert_true(rig_receive(r, &vote));
+	assert_int_equal(consensus_status(r->consensus).term, 2);
+}
+
 int
 main(void)
 {
@@ -465,8 +518,12 @@ main(void)
 	    RIG_TEST(malformed_messages_are_refused),
 	    RIG_TEST(malformed_entries_are_refused),
 	    RIG_TEST(it_halts_at_an_index_only_if_no_write_follows),
-	    RIG_TEST(tables_that_a_leader_contradicts_need_a_copy),
+
 	    RIG_TEST(an_old_leader_is_told_the_new_term),
+	    RIG_TEST(a_committed_entry_is_not_replaced_after_a_restart),
+	    RIG_TEST(the_same_index_and_term_do_not_make_the_same_entry),
+	    RIG_TEST(another_leader_of_the_same_term_is_told_by_any_entry),
+	    RIG_TEST(a_vote_from_another_history_does_not_count),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster-agent/raft/replication.h"
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/clock.h"
@@ -216,11 +217,10 @@ entries_are_sent_again_only_after_a_rejection(void **state)
 
 	become_master(r);
 	rig_advance(r, RIG_HEARTBEAT_MS);
-	assert_int_equal(count_entries_sent(3), 1);
-	rig_advance(r, RIG_HEARTBEAT_MS);
 	assert_int_equal(count_entries_sent(3), 0);
 	reject(r, BARRIER, RIG_APPLIED);
-	rig_advance(r, RIG_HEARTBEAT_MS);
+	assert_int_equal(count_entries_sent(3), 0);
+	confirm(r, 3, RIG_APPLIED);
 	assert_int_equal(count_entries_sent(3), 1);
 }
 
@@ -242,8 +242,9 @@ a_change_of_members_travels_alone(void **state)
 	rig_add_writes(&m, "1");
 	rig_receive(r, &m);
 	rig_elect(r);
-	rig_drop_sent();
 	reject(r, 14, RIG_APPLIED);
+	rig_drop_sent();
+	confirm(r, 3, RIG_APPLIED);
 	for (i = 0; i < ARRAY_SIZE(expected); i++)
 		assert_int_equal(
 		    rig_pop_sent(3, RAFT_APPEND_ENTRIES)->n_entries,
@@ -318,25 +319,6 @@ without_a_successor_it_stays(void **state)
 	consensus_resign(r->consensus);
 	rig_advance(r, 1);
 	assert_true(role_is_master(r->role, NULL));
-}
-
-static void
-it_steps_down_for_a_follower_that_lost_confirmed_entries(void **state)
-{
-	struct rig *r = *state;
-	int i;
-
-	become_master(r);
-	prefer_successors(r, 2, 3);
-	confirm(r, 3, BARRIER);
-	for (i = 0; i <= 10; i++) {
-		assert_true(role_is_master(r->role, NULL));
-		rig_advance(r, 100);
-		confirm(r, 2, BARRIER);
-		reject(r, BARRIER, RIG_APPLIED);
-	}
-	rig_advance(r, 1);
-	assert_non_null(rig_pop_sent(2, RAFT_TIMEOUT_NOW));
 }
 
 static void
@@ -417,6 +399,7 @@ a_follower_with_the_first_kept_entry_needs_no_copy(void **state)
 	const uint64_t first = write_and_trim(r, UINT64_MAX, true);
 
 	assert_true(first > BARRIER);
+	reject(r, raft_log_last(r->log), first);
 	confirm(r, 3, first);
 	assert_int_equal(count_entries_sent(3),
 	    consensus_status(r->consensus).last.index - first);
@@ -430,10 +413,59 @@ a_follower_behind_the_log_is_told_to_copy(void **state)
 	const uint64_t first = write_and_trim(r, UINT64_MAX, true);
 	const Pb__RaftMessage *marker;
 
-	confirm(r, 3, BARRIER);
+	reject(r, raft_log_last(r->log), BARRIER);
 	assert_non_null(marker = rig_pop_sent(3, RAFT_INSTALL_SNAPSHOT));
 	/* With a later entry, followers that the log can serve would copy. */
 	assert_int_equal(marker->log_index, first);
+}
+
+static void
+a_follower_that_lost_confirmed_entries_gets_them_again(void **state)
+{
+	struct rig *r = *state;
+
+	become_master(r);
+	confirm(r, 3, BARRIER);
+	reject(r, BARRIER, RIG_APPLIED);
+	confirm(r, 3, RIG_APPLIED);
+	assert_int_equal(count_entries_sent(3), 1);
+	assert_true(role_is_master(r->role, NULL));
+}
+
+static void
+entries_in_flight_are_limited_by_bytes(void **state)
+{
+	struct rig *r = *state;
+	uint64_t last;
+	int i;
+
+	become_sole_master(r, "vs");
+	rig_drop_sent();
+	for (i = 0; i < 100; i++)
+		write_bytes(r, 1);
+	assert_int_equal(count_entries_sent(2), 100);
+	last = write_bytes(r, (REPLICATION_WINDOW + 3) * CONSENSUS_PART_BYTES);
+	assert_int_equal(count_entries_sent(2), REPLICATION_WINDOW);
+	confirm(r, 2, last - REPLICATION_WINDOW - 1);
+	assert_int_equal(count_entries_sent(2), 2);
+}
+
+static void
+a_confirmation_of_another_history_commits_nothing(void **state)
+{
+	Pb__RaftMessage m = rig_message(RAFT_APPEND_ENTRIES_RESULT, 2, TERM);
+	struct rig *r = *state;
+
+	rig_start(r, "vvv");
+	rig_elect(r);
+	m.log_index = BARRIER;
+	m.log_term = TERM;
+	m.log_digest = consensus_status(r->consensus).last.digest ^ 1;
+	assert_true(rig_receive(r, &m));
+	assert_true(raft_log_commit(r->log) < BARRIER);
+	m.log_digest ^= 1;
+	assert_true(rig_receive(r, &m));
+	assert_int_equal(raft_log_commit(r->log), BARRIER);
 }
 
 int
@@ -454,13 +486,16 @@ main(void)
 	    RIG_TEST(it_hands_over_to_the_preferred_successor),
 	    RIG_TEST(it_hands_over_to_another_if_that_one_lags),
 	    RIG_TEST(without_a_successor_it_stays),
-	    RIG_TEST(it_steps_down_for_a_follower_that_lost_confirmed_entries),
+
 	    RIG_TEST(a_large_write_set_becomes_several_entries),
 	    RIG_TEST(a_write_on_tables_that_lack_an_entry_has_to_be_repeated),
 	    RIG_TEST(the_log_is_kept_while_the_tables_are_not_durable),
 	    RIG_TEST(a_follower_with_the_first_kept_entry_needs_no_copy),
 	    RIG_TEST(a_follower_behind_the_log_is_told_to_copy),
 	    RIG_TEST(pinned_entries_are_kept_beyond_the_limit),
+	    RIG_TEST(a_follower_that_lost_confirmed_entries_gets_them_again),
+	    RIG_TEST(entries_in_flight_are_limited_by_bytes),
+	    RIG_TEST(a_confirmation_of_another_history_commits_nothing),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,87 @@
+#include "config.h"
+
+#include "cluster-agent/membership/ancestry.h"
+#include "cluster-agent/membership/cluster_row.h"
+#include "cluster-agent/membership/cluster_view.h"
+#include "cluster-agent/transport/peer_request.h"
+#include "lib/clock.h"
+#include "lib/log.h"
+#include "store/bdb/tables/cluster.h"
+#include "store/process/store.h"
+
+#define REPLY_MS 5000
+
+enum err
+ancestry_ask(struct channel *c, const Pb__StoreVersion *v)
+{
+	const int64_t deadline = clock_mono_ms() + REPLY_MS;
+	char why[CONTROL_WHY_SIZE] = "It did not answer.";
+	Pb__Ancestry *reply = NULL;
+	struct frame f;
+	enum err e;
+
+	if (v->kind != PB__STORE_VERSION__KIND__RAFT &&
+	    v->kind != PB__STORE_VERSION__KIND__LONE)
+		return ERR_OK;
+	c->max_bytes = PEER_REQUEST_MAX_BYTES;
+	if (peer_request_send(c, FRAME_ANCESTRY, &v->base, deadline) ==
+		ERR_OK &&
+	    channel_receive(c, &f, deadline) == ERR_OK) {
+		if (f.kind == FRAME_REPLY)
+			reply = peer_request_unpack(
+			    &pb__ancestry__descriptor, f.bytes);
+		else
+			peer_request_read_failure(f, why);
+	}
+	if (reply == NULL) {
+		log_warn(
+		    "copy", "comparing the store with the master's: %s", why);
+		return ERR_UNAVAILABLE;
+	}
+	e = reply->is_ancestor ? ERR_OK : ERR_DENIED;
+	peer_request_free(reply);
+	return e;
+}
+
+/* A txn_body_f for a StoreVersion.  ERR_NO_EVENT: it is not found here. */
+static enum err
+find_version(struct txn *tx, void *arg)
+{
+	const Pb__StoreVersion *v = arg;
+	Pb__StoreVersion here = *v;
+	enum err e;
+
+	if (v->kind == PB__STORE_VERSION__KIND__RAFT)
+		return tbl_cluster_find_applied(
+		    tx, (struct log_point){v->commit, v->term, v->digest});
+	/* A commit marks a copy of a cluster's origin: see bootstrap.h. */
+	if (v->commit != 0 && v->digest == 0)
+		return ERR_OK;
+	e = cluster_row_digest_events(tx, &here);
+	return e == ERR_OK && here.digest != v->digest ? ERR_NO_EVENT : e;
+}
+
+enum frame_kind
+ancestry_serve(struct store *store, struct slice request, struct buf *reply)
+{
+	Pb__StoreVersion *v =
+	    peer_request_unpack(&pb__store_version__descriptor, request);
+	Pb__Ancestry m = PB__ANCESTRY__INIT;
+	struct env *env;
+	enum err e;
+
+	if (v == NULL)
+		return peer_request_fail(
+		    reply, "The request is malformed.", true);
+	if ((e = store_enter(store, 0, &env)) == ERR_OK) {
+		e = txn_run_once(env, TXN_READ, find_version, v);
+		store_exit(store, e);
+	}
+	peer_request_free(v);
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return peer_request_fail(
+		    reply, "The store cannot be read.", false);
+	m.is_ancestor = e == ERR_OK;
+	cluster_view_pack(reply, &m.base);
+	return FRAME_REPLY;
+}
