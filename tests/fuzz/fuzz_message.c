@@ -8,7 +8,8 @@
 #include "store/events/name.h"
 #include "store/events/page.h"
 #include "store/process/ipc/forward_msg.h"
-#include "store/process/ipc/status_msg.h"
+#include "store/process/ipc/forward_reply.h"
+#include "store/write/condition.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
@@ -28,29 +29,40 @@ check_append(const struct append *a)
 	assert((a->kind == APPEND_EVENTS) == (a->n > 0));
 }
 
-/* A request that is taken is one that a node could have sent. */
-static void
-check_request(struct slice message)
+/* False: the request is refused. */
+static bool
+encode_again(struct buf *again, struct slice message)
 {
 	struct forward_request *f;
-	struct buf again = {0};
+	const bool is_taken = forward_msg_decode(&f, message) == ERR_OK;
 	const struct append *a;
 	size_t i;
 
-	if (forward_msg_decode(&f, message) == ERR_OK) {
-		for (a = f->change.appends; a != NULL; a = a->next)
-			check_append(a);
-		for (i = 0; i < f->nbatch; i++)
-			check_append(f->batch[i]);
-		if (f->is_query)
-			status_msg_encode_query(&again, &f->query);
-		else if (f->nbatch > 0)
-			forward_msg_encode_batch(&again, f->batch, f->nbatch);
-		else
-			forward_msg_encode(&again, &f->change);
-		expect_same(&again, message);
-	}
+	for (a = f->change.appends; a != NULL; a = a->next)
+		check_append(a);
+	for (i = 0; i < f->nbatch; i++)
+		check_append(f->batch[i]);
+	if (is_taken && f->is_query)
+		forward_msg_encode_query(again, &f->query);
+	else if (is_taken && f->nbatch > 0)
+		forward_msg_encode_batch(again, f->batch, f->nbatch);
+	else if (is_taken)
+		forward_msg_encode(again, &f->change);
 	forward_request_free(&f);
+	return is_taken;
+}
+
+/* A request that is taken means one that a node could have sent. */
+static void
+check_request(struct slice message)
+{
+	struct buf once = {0}, twice = {0};
+
+	if (!encode_again(&once, message))
+		return;
+	encode_again(&twice, buf_slice(&once));
+	expect_same(&twice, buf_slice(&once));
+	buf_fini(&once);
 }
 
 static void
@@ -59,10 +71,10 @@ check_answer(struct slice message, const struct change *asked)
 	struct buf again = {0};
 	enum err e;
 
-	if (forward_msg_decode_answer(message, asked, &e) == ERR_OK &&
-	    e == ERR_OK) {
-		forward_msg_encode_answer(&again, asked, e);
-		assert(!buf_failed(&again) && again.n == message.n);
+	if (forward_reply_decode(message, asked, &e) == ERR_OK && e == ERR_OK) {
+		forward_reply_encode(&again, asked, e);
+		assert(forward_reply_decode(buf_slice(&again), asked, &e) ==
+		       ERR_OK);
 	}
 	buf_fini(&again);
 }
@@ -73,7 +85,9 @@ check_answers(struct slice message)
 	struct task take = {.kind = TASK_FETCH, .page = page_new()},
 		    done = {.kind = TASK_ACK};
 	struct append a = {.kind = APPEND_EVENTS};
+	struct condition c = {0};
 
+	check_answer(message, &(struct change){.appends = &a, .condition = &c});
 	check_answer(message, &(struct change){.appends = &a});
 	check_answer(message, &(struct change){.tasks = &take});
 	check_answer(message, &(struct change){.appends = &a, .tasks = &done});
@@ -86,10 +100,11 @@ check_outcomes(struct slice message)
 	struct append a = {.kind = APPEND_EVENTS}, b = a, *batch[] = {&a, &b};
 	struct buf again = {0};
 
-	if (forward_msg_decode_outcomes(message, batch, 2) != ERR_OK)
+	if (forward_reply_decode_batch(message, batch, 2) != ERR_OK)
 		return;
-	forward_msg_encode_outcomes(&again, batch, 2);
-	assert(!buf_failed(&again) && again.n == message.n);
+	forward_reply_encode_batch(&again, batch, 2);
+	assert(
+	    forward_reply_decode_batch(buf_slice(&again), batch, 2) == ERR_OK);
 	buf_fini(&again);
 }
 
@@ -113,7 +128,7 @@ check_status(struct slice message)
 	struct status_query q = {
 	    .begin = begin_status, .each = print_status, .arg = &text};
 
-	status_msg_read(message, &q);
+	forward_reply_decode_groups(message, &q);
 	buf_fini(&text);
 }
 

@@ -1,665 +1,473 @@
 #include "config.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "lib/alloc.h"
-#include "lib/be.h"
 #include "lib/identity.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
 #include "store/events/query.h"
+#include "store/process/ipc/forward_fields.h"
 #include "store/process/ipc/forward_msg.h"
-#include "store/process/ipc/msg.h"
-#include "store/process/ipc/status_msg.h"
-#include "store/process/ipc/task_msg.h"
 #include "store/write/condition.h"
 #include "store/write/erasure.h"
 
-#define HEAD_SIZE   40
-#define AT_KIND     2
-#define AT_FLAGS    3
-#define AT_EVENTS   4
-#define AT_EXPECTED 8
-#define AT_DELETION 16
-#define AT_NAME_LEN 32
-#define AT_WHO_LEN  36
-#define LENGTH      4
-#define LEAST_EVENT (LENGTH + EVENT_LEAST_HEAD)
+#define MAX_TASKS 128 /* beside appends; more than a client may send */
 
-#define FLAG_ALLOWED   1u
-#define FLAG_LIVE      2u
-#define FLAG_KURRENTDB 4u
-#define FLAG_EXISTED   8u
-#define FLAG_DOUBT     16u
-#define FLAGS          (2 * FLAG_DOUBT - 1)
-
-/* Of an answer, beside FLAG_ALLOWED. */
-#define FLAG_POSITION 2u
-#define FLAG_THERE    4u
-#define FLAG_DELETED  8u
-
-#define LIST_HEAD        2
-#define LIST_ANSWER_HEAD 3
-
-#define ANSWER_SIZE 40
-#define AT_OUTCOME  2
-#define AT_KNOWN    4
-#define AT_FIRST    8
-#define AT_CURRENT  16
-#define AT_POSITION 24
-#define AT_LAST     32
-
-/* An append of a request, or a task, with what it has. */
-struct part {
-	struct part *next;
-	struct append append;
-	struct task *task; /* NULL: it is an append */
-	struct identity *who;
-	struct new_event *events; /* their records lie in the message */
-};
-
-static void
-encode_event(struct buf *b, const struct new_event *ne)
+static ProtobufCBinaryData
+field_of_who(const struct identity *who, struct buf *storage)
 {
-	msg_add_part(b, slice(ne->record, ne->record_len));
-	if (!buf_failed(b))
-		be_put48(
-		    (unsigned char *)b->p + b->n - ne->record_len, ne->rank);
+	identity_encode(storage, who);
+	return protobuf_bytes(buf_slice(storage));
 }
 
 static void
-encode_append(
-    struct buf *b, const struct append *a, const struct identity *asks)
+add_append(struct buf *b, const struct append *a, const struct identity *who)
 {
-	unsigned char head[HEAD_SIZE] = {MSG_VERSION, FORWARD_MSG};
-	struct buf who = {0};
+	Pb__Forward__Append m = PB__FORWARD__APPEND__INIT, *list = &m;
+	Pb__Forward piece = PB__FORWARD__INIT;
+	struct buf identity = {0};
 	size_t i;
 
-	identity_encode(&who, asks);
-	head[AT_KIND] = (unsigned char)a->kind;
-	head[AT_FLAGS] =
-	    (unsigned char)((a->was_allowed ? FLAG_ALLOWED : 0) |
-			    (a->must_live ? FLAG_LIVE : 0) |
-			    (a->as_kurrentdb ? FLAG_KURRENTDB : 0) |
-			    (a->must_have_existed ? FLAG_EXISTED : 0) |
-			    (a->is_in_doubt ? FLAG_DOUBT : 0));
-	be_put32(head + AT_EVENTS, (uint32_t)a->n);
-	be_put64(head + AT_EXPECTED, (uint64_t)a->expected);
-	memcpy(head + AT_DELETION, a->deletion.b, sizeof(a->deletion.b));
-	be_put32(head + AT_NAME_LEN, (uint32_t)a->stream.n);
-	be_put32(head + AT_WHO_LEN, (uint32_t)who.n);
-	buf_add(b, head, sizeof(head));
-	buf_add_slice(b, a->stream);
-	buf_add(b, who.p, who.n);
-	for (i = 0; i < a->n; i++)
-		encode_event(b, &a->events[i]);
-	buf_fini_part(&who, b);
+	m.kind = a->kind;
+	m.stream = protobuf_bytes(a->stream);
+	m.expected = a->expected;
+	m.who = field_of_who(who, &identity);
+	m.deletion = field_of_id(&a->deletion);
+	m.was_allowed = a->was_allowed;
+	m.must_live = a->must_live;
+	m.as_kurrentdb = a->as_kurrentdb;
+	m.must_have_existed = a->must_have_existed;
+	m.is_in_doubt = a->is_in_doubt;
+	m.records = calloc(a->n + 1, sizeof(*m.records));
+	m.ranks = calloc(a->n + 1, sizeof(*m.ranks));
+	if (m.records == NULL || m.ranks == NULL)
+		buf_fail(b);
+	else
+		m.n_records = m.n_ranks = a->n;
+	for (i = 0; i < m.n_records; i++) {
+		m.records[i].data = a->events[i].record;
+		m.records[i].len = a->events[i].record_len;
+		m.ranks[i] = a->events[i].rank;
+	}
+	piece.appends = &list;
+	piece.n_appends = 1;
+	protobuf_add_bare(b, &piece.base);
+	free(m.records);
+	free(m.ranks);
+	buf_fini_part(&identity, b);
 }
 
-/* Leave room for the length of a list's item.  Returns where that begins. */
-static size_t
-begin_item(struct buf *b)
+static bool
+has_settings(const struct task *t)
 {
-	const unsigned char later[LENGTH] = {0};
-
-	buf_add(b, later, sizeof(later));
-	return b->n;
+	return t->kind == TASK_CREATE || t->kind == TASK_CHANGE;
 }
 
 static void
-end_item(struct buf *b, size_t begin)
+add_task(struct buf *b, const struct task *t)
 {
-	if (!buf_failed(b))
-		be_put32((unsigned char *)b->p + begin - LENGTH,
-		    (uint32_t)(b->n - begin));
+	Pb__Forward__Consumer consumer = PB__FORWARD__CONSUMER__INIT;
+	Pb__Forward__Task m = PB__FORWARD__TASK__INIT, *list = &m;
+	unsigned char profile[CONSUMER_PROFILE_SIZE];
+	Pb__Forward piece = PB__FORWARD__INIT;
+	struct settings_field settings;
+	struct buf identity = {0};
+
+	consumer.profile = field_of_profile(&t->consumer.profile, profile);
+	consumer.buffer = t->consumer.buffer;
+	consumer.slot = t->consumer.slot;
+	consumer.created = t->consumer.created;
+	consumer.changes = t->consumer.changes;
+	consumer.sequence = t->consumer.sequence;
+	consumer.received = t->consumer.received;
+	consumer.acks = protobuf_bytes(t->consumer.acks);
+	m.kind = t->kind;
+	m.stream = protobuf_bytes(t->stream);
+	m.name = protobuf_bytes(t->name);
+	m.who = field_of_who(t->who, &identity);
+	if (has_settings(t))
+		m.settings = field_of_settings(&t->settings, &settings);
+	m.named = t->named;
+	m.removes_acl = t->removes_acl;
+	m.has_progress = t->has_progress;
+	m.max_messages = t->n;
+	m.keeps_order = t->keeps_order;
+	m.skip_from = t->skip_from;
+	m.skip_to = t->skip_to;
+	m.consumer = &consumer;
+	m.action = t->action;
+	m.ids = protobuf_bytes(slice(t->ids, t->nids * sizeof(*t->ids)));
+	m.after_ms = t->after_ms;
+	m.reason = protobuf_bytes(t->reason);
+	m.to_kind = t->to.kind;
+	m.to_value = t->to.value;
+	m.stay = t->stay;
+	m.parked = t->parked;
+	piece.tasks = &list;
+	piece.n_tasks = 1;
+	protobuf_add_bare(b, &piece.base);
+	buf_fini_part(&identity, b);
 }
 
 static void
-encode_condition(struct buf *b, const struct condition *c)
+add_erased(struct buf *b, const struct erasure_item *item)
 {
-	const unsigned char head[] = {MSG_VERSION, FORWARD_CONDITION};
+	Pb__Forward__Erased m = PB__FORWARD__ERASED__INIT, *list = &m;
+	Pb__Forward piece = PB__FORWARD__INIT;
 
-	buf_add(b, head, sizeof(head));
-	msg_add_number(b, (uint64_t)c->after);
-	buf_add_slice(b, c->query->json);
-}
-
-static void
-encode_list(struct buf *b, const struct change *c)
-{
-	const unsigned char head[LIST_HEAD] = {MSG_VERSION, FORWARD_LIST};
-	const struct append *a;
-	const struct task *t;
-	size_t begin;
-
-	buf_add(b, head, sizeof(head));
-	for (a = c->appends; a != NULL; a = a->next) {
-		begin = begin_item(b);
-		encode_append(b, a, a == c->appends ? a->who : NULL);
-		end_item(b, begin);
-	}
-	for (t = c->tasks; t != NULL; t = t->next) {
-		begin = begin_item(b);
-		task_msg_encode(b, t);
-		end_item(b, begin);
-	}
-	if (c->condition != NULL) {
-		begin = begin_item(b);
-		encode_condition(b, c->condition);
-		end_item(b, begin);
-	}
-}
-
-static void
-encode_erasure(struct buf *b, const struct change *c)
-{
-	const unsigned char head[LIST_HEAD] = {MSG_VERSION, FORWARD_ERASURE};
-	size_t i, begin;
-
-	buf_add(b, head, sizeof(head));
-	begin = begin_item(b);
-	encode_append(b, c->appends, c->appends->who);
-	end_item(b, begin);
-	for (i = 0; i < c->erasure->n; i++) {
-		msg_add_part(b, c->erasure->items[i].stream);
-		msg_add_number(b, (uint64_t)c->erasure->items[i].number);
-	}
-}
-
-/* The kind of a change's answer and, but for an erasure, of its message. */
-static unsigned char
-kind_of(const struct change *c)
-{
-	if (c->appends == NULL)
-		return c->tasks == NULL ? FORWARD_MSG : FORWARD_TASK;
-	if (c->appends->next != NULL || c->tasks != NULL)
-		return FORWARD_LIST;
-	return c->condition != NULL ? FORWARD_LIST : FORWARD_MSG;
+	m.stream = protobuf_bytes(item->stream);
+	m.number = item->number;
+	piece.erased = &list;
+	piece.n_erased = 1;
+	protobuf_add_bare(b, &piece.base);
 }
 
 void
 forward_msg_encode(struct buf *b, const struct change *c)
 {
-	unsigned char kind = kind_of(c);
+	Pb__Forward__Condition condition = PB__FORWARD__CONDITION__INIT;
+	Pb__Forward m = PB__FORWARD__INIT;
+	const struct append *a;
+	const struct task *t;
+	size_t i;
 
-	if (c->erasure != NULL)
-		encode_erasure(b, c);
-	else if (kind == FORWARD_LIST)
-		encode_list(b, c);
-	else if (kind == FORWARD_TASK)
-		task_msg_encode(b, c->tasks);
-	else
-		encode_append(b, c->appends, c->appends->who);
+	for (a = c->appends; a != NULL; a = a->next)
+		add_append(b, a, a == c->appends ? a->who : NULL);
+	for (t = c->tasks; t != NULL; t = t->next)
+		add_task(b, t);
+	for (i = 0; c->erasure != NULL && i < c->erasure->n; i++)
+		add_erased(b, &c->erasure->items[i]);
+	if (c->condition != NULL) {
+		condition.query = protobuf_bytes(c->condition->query->json);
+		condition.after = c->condition->after;
+		m.condition = &condition;
+	}
+	m.kind = c->erasure != NULL ? PB__FORWARD__KIND__ERASURE
+				    : PB__FORWARD__KIND__CHANGE;
+	protobuf_add_bare(b, &m.base);
 }
 
 size_t
 forward_msg_encode_batch(struct buf *b, struct append *const *all, size_t n)
 {
-	const unsigned char head[LIST_HEAD] = {MSG_VERSION, FORWARD_BATCH};
-	size_t i = 0, begin;
+	Pb__Forward m = PB__FORWARD__INIT;
+	size_t i = 0;
 
-	buf_add(b, head, sizeof(head));
-	do {
-		begin = begin_item(b);
-		encode_append(b, all[i], all[i]->who);
-		end_item(b, begin);
-	} while (
+	do
+		add_append(b, all[i], all[i]->who);
+	while (
 	    ++i < n && i < FORWARD_BATCH_APPENDS && b->n < FORWARD_BATCH_BYTES);
+	m.kind = PB__FORWARD__KIND__BATCH;
+	protobuf_add_bare(b, &m.base);
 	return i;
 }
 
-static struct part *
-add_part(struct forward_request *f)
+void
+forward_msg_encode_query(struct buf *b, const struct status_query *q)
 {
-	struct part *p = xcalloc(1, sizeof(*p));
+	Pb__Forward__Query query = PB__FORWARD__QUERY__INIT;
+	Pb__Forward m = PB__FORWARD__INIT;
+	struct buf identity = {0};
 
-	p->next = f->parts;
-	f->parts = p;
-	return p;
+	query.stream = protobuf_bytes(q->stream);
+	query.name = protobuf_bytes(q->name);
+	query.who = field_of_who(q->who, &identity);
+	query.messages = q->messages;
+	query.messages_from = q->messages_from;
+	query.wants_oldest = q->wants_oldest;
+	m.query = &query;
+	m.kind = PB__FORWARD__KIND__QUERY;
+	protobuf_add_bare(b, &m.base);
+	buf_fini_part(&identity, b);
 }
 
-/* A deletion has no events, nor has a condition. */
-static bool
-read_head(struct append *a, const unsigned char *head)
+/* Uninitialized.  NULL: memory is out, which the page remembers. */
+static void *
+allocate(struct forward_request *f, size_t n, size_t size)
 {
-	if (head[0] != MSG_VERSION || head[1] != FORWARD_MSG ||
-	    head[AT_KIND] > APPEND_EMPTY || head[AT_FLAGS] > FLAGS)
-		return false;
-	a->kind = (enum append_kind)head[AT_KIND];
-	a->n = be_get32(head + AT_EVENTS);
-	a->expected = (int64_t)be_get64(head + AT_EXPECTED);
-	a->was_allowed = (head[AT_FLAGS] & FLAG_ALLOWED) != 0;
-	a->must_live = (head[AT_FLAGS] & FLAG_LIVE) != 0;
-	a->as_kurrentdb = (head[AT_FLAGS] & FLAG_KURRENTDB) != 0;
-	a->must_have_existed = (head[AT_FLAGS] & FLAG_EXISTED) != 0;
-	a->is_in_doubt = (head[AT_FLAGS] & FLAG_DOUBT) != 0;
-	memcpy(a->deletion.b, head + AT_DELETION, sizeof(a->deletion.b));
-	return (a->kind == APPEND_EVENTS) == (a->n > 0);
+	void *p;
+
+	if (page_alloc(f->memory, n * size, &p) == ERR_OK)
+		return p;
+	page_note_failure(f->memory, ERR_NO_MEMORY);
+	return NULL;
 }
 
-/* Take all that stands before the events. */
 static bool
-take_head(struct part *p, struct slice *rest)
+read_who(struct forward_request *f, const struct identity **who,
+    ProtobufCBinaryData d)
 {
-	struct append *a = &p->append;
-	struct slice head, who;
-	const unsigned char *raw;
-	const char *why;
+	struct identity *id;
 
-	if (!msg_read(rest, HEAD_SIZE, &head))
+	if (identity_decode(&id, field_slice(d)) != ERR_OK)
 		return false;
-	raw = (const unsigned char *)head.p;
-	return read_head(a, raw) &&
-	       msg_read(rest, be_get32(raw + AT_NAME_LEN), &a->stream) &&
-	       name_check(a->stream, &why) &&
-	       msg_read(rest, be_get32(raw + AT_WHO_LEN), &who) &&
-	       who.n <= IDENTITY_MAX_SIZE &&
-	       identity_decode(&p->who, who) == ERR_OK;
-}
-
-/* The writer puts position and time into the record, so it is the copy's. */
-static bool
-take_event(struct forward_request *f, struct slice *rest, struct new_event *ne)
-{
-	struct slice record;
-	struct event ev;
-
-	if (!msg_read_part(rest, &record) ||
-	    event_decode(&ev, record) != ERR_OK || ev.type.n > EVENT_MAX_TYPE ||
-	    ev.position > UINT32_MAX)
-		return false;
-	*ne = (struct new_event){.id = ev.id,
-	    .record = (unsigned char *)f->bytes + (record.p - f->bytes),
-	    .record_len = record.n,
-	    .rank = (uint32_t)ev.position};
+	*who = f->identities[f->nidentities++] = id;
 	return true;
 }
 
-static enum err
-decode_append(struct forward_request *f, struct slice rest, struct append **out)
+static bool
+read_event(struct new_event *ne, ProtobufCBinaryData record, uint32_t rank)
 {
-	struct part *p = add_part(f);
-	struct append *a = *out = &p->append;
+	struct event ev;
+
+	if (event_decode(&ev, field_slice(record)) != ERR_OK)
+		return false;
+	*ne = (struct new_event){ev.id, record.data, record.len, rank};
+	return ev.type.n <= EVENT_MAX_TYPE;
+}
+
+static struct append *
+read_append(struct forward_request *f, const Pb__Forward__Append *m)
+{
+	struct append *a = allocate(f, 1, sizeof(*a));
+	const char *why;
 	size_t i;
 
-	if (!take_head(p, &rest) || a->n > rest.n / LEAST_EVENT)
-		return ERR_CORRUPT;
-	a->who = p->who;
-	if (a->n > 0 && (p->events = calloc(a->n, sizeof(*p->events))) == NULL)
-		return ERR_NO_MEMORY;
-	a->events = p->events;
+	if (a == NULL || m->base.n_unknown_fields > 0 ||
+	    m->kind > APPEND_EMPTY || m->n_ranks != m->n_records ||
+	    (m->kind == APPEND_EVENTS) != (m->n_records > 0))
+		return NULL;
+	*a = (struct append){.kind = (enum append_kind)m->kind,
+	    .stream = field_slice(m->stream),
+	    .expected = m->expected,
+	    .events = allocate(f, m->n_records, sizeof(*a->events)),
+	    .n = m->n_records,
+	    .was_allowed = m->was_allowed,
+	    .must_live = m->must_live,
+	    .as_kurrentdb = m->as_kurrentdb,
+	    .must_have_existed = m->must_have_existed,
+	    .is_in_doubt = m->is_in_doubt};
+	if (a->events == NULL || !name_check(a->stream, &why) ||
+	    !field_read_id(&a->deletion, m->deletion) ||
+	    !read_who(f, &a->who, m->who))
+		return NULL;
 	for (i = 0; i < a->n; i++)
-		if (!take_event(f, &rest, &a->events[i]))
-			return ERR_CORRUPT;
-	return rest.n == 0 ? ERR_OK : ERR_CORRUPT;
+		if (!read_event(&a->events[i], m->records[i], m->ranks[i]))
+			return NULL;
+	return a;
 }
 
-static enum err
-decode_task(struct forward_request *f, struct slice m, struct task **out)
-{
-	struct part *p = add_part(f);
-
-	p->task = *out = xcalloc(1, sizeof(*p->task));
-	return task_msg_decode(p->task, &p->who, m);
-}
-
-/* Whether a list can have these appends; all get the identity of the first. */
 static bool
-share_identity(struct append *first)
+read_consumer(struct task_consumer *c, const Pb__Forward__Consumer *m)
 {
-	struct append *a;
+	struct ack unused;
+	struct slice acks;
+	size_t n = 0;
 
-	for (a = first; a != NULL; a = a->next) {
-		if (a->kind != APPEND_EVENTS && a->kind != APPEND_CONDITION)
-			return false;
-		if (a != first && a->who != NULL)
-			return false;
-		a->who = first->who;
-	}
-	return first != NULL;
+	if (m == NULL || m->base.n_unknown_fields > 0 ||
+	    m->buffer > CONSUMER_MAX_BUFFER || m->slot > CONSUMERS_MAX ||
+	    m->created < 0 || m->changes < 0 || m->sequence < 0 ||
+	    m->received < 0)
+		return false;
+	*c = (struct task_consumer){.buffer = m->buffer,
+	    .slot = m->slot,
+	    .created = m->created,
+	    .changes = m->changes,
+	    .sequence = m->sequence,
+	    .received = m->received,
+	    .acks = field_slice(m->acks)};
+	for (acks = c->acks; n < TASK_MAX_ACKS && ack_next(&acks, &unused);)
+		n++;
+	return acks.n == 0 &&
+	       consumer_profile_decode(&c->profile, field_slice(m->profile));
 }
 
-/* The caller frees it.  NULL: the message is malformed. */
-static struct condition *
-decode_condition(struct slice m)
+static bool
+is_task_in_bounds(const Pb__Forward__Task *m)
 {
-	struct slice unused;
+	return m->kind <= TASK_RESTART && m->action <= ACK_PARK &&
+	       m->to_kind <= REPOSITION_END && m->to_value >= 0 &&
+	       m->max_messages <= TASK_MAX_MESSAGES && m->after_ms >= 0 &&
+	       m->after_ms <= TASK_MAX_MS && m->stay >= 0 && m->parked >= 0 &&
+	       m->skip_from >= 0 && m->skip_to >= 0 &&
+	       m->ids.len % sizeof(struct guid) == 0 &&
+	       m->ids.len / sizeof(struct guid) <= TASK_MAX_IDS &&
+	       m->reason.len <= ACK_MAX_REASON;
+}
+
+static struct task *
+read_task(struct forward_request *f, const Pb__Forward__Task *m)
+{
+	struct task *t = allocate(f, 1, sizeof(*t));
+
+	if (t == NULL || m->base.n_unknown_fields > 0 || !is_task_in_bounds(m))
+		return NULL;
+	*t = (struct task){.kind = (enum task_kind)m->kind,
+	    .stream = field_slice(m->stream),
+	    .name = field_slice(m->name),
+	    .named = m->named,
+	    .removes_acl = m->removes_acl,
+	    .has_progress = m->has_progress,
+	    .n = (size_t)m->max_messages,
+	    .keeps_order = m->keeps_order,
+	    .skip_from = m->skip_from,
+	    .skip_to = m->skip_to,
+	    .action = (enum ack_action)m->action,
+	    .ids = (const struct guid *)field_slice(m->ids).p,
+	    .nids = m->ids.len / sizeof(struct guid),
+	    .after_ms = m->after_ms,
+	    .reason = field_slice(m->reason),
+	    .to = {(enum reposition_kind)m->to_kind, m->to_value},
+	    .stay = m->stay,
+	    .parked = m->parked};
+	if (!read_who(f, &t->who, m->who) ||
+	    !read_consumer(&t->consumer, m->consumer) ||
+	    (has_settings(t) &&
+		!field_read_settings(&t->settings, m->settings)))
+		return NULL;
+	if (t->kind == TASK_FETCH)
+		t->page = f->fetched = page_new();
+	return t;
+}
+
+static bool
+read_condition(struct change *c, const Pb__Forward__Condition *m)
+{
 	struct query *q;
 	const char *why;
-	int64_t after;
 
-	if (!msg_read(&m, LIST_HEAD, &unused) || !msg_read_number(&m, &after) ||
-	    after < -1 || (q = query_parse(m, &why)) == NULL)
-		return NULL;
-	return condition_new(q, after);
+	if (m->base.n_unknown_fields > 0 || m->after < -1 ||
+	    (q = query_parse(field_slice(m->query), &why)) == NULL)
+		return false;
+	c->condition = condition_new(q, m->after);
+	return true;
 }
 
-static enum err
-decode_list(struct forward_request *f, struct slice list)
+/* Only events, conditions and acks can be one of several parts. */
+static bool
+read_change(struct forward_request *f, const Pb__Forward *m)
 {
-	struct append **append = &f->change.appends;
+	const bool is_list =
+	    m->n_appends + m->n_tasks != 1 || m->condition != NULL;
+	struct append **append = &f->change.appends, *a;
 	struct task **task = &f->change.tasks;
-	struct slice m;
-	enum err e = ERR_OK;
+	size_t i;
 
-	while (e == ERR_OK && list.n > 0) {
-		if (!msg_read_part(&list, &m))
-			return ERR_CORRUPT;
-		if (msg_is(m, FORWARD_CONDITION)) {
-			f->change.condition = decode_condition(m);
-			if (f->change.condition == NULL || list.n > 0)
-				return ERR_CORRUPT;
-		} else if (msg_is(m, FORWARD_TASK)) {
-			e = decode_task(f, m, task);
-			if (e == ERR_OK && (*task)->kind != TASK_ACK)
-				return ERR_CORRUPT;
-			task = &(*task)->next;
-		} else {
-			if (f->change.tasks != NULL)
-				return ERR_CORRUPT;
-			e = decode_append(f, m, append);
-			append = &(*append)->next;
-		}
+	if ((is_list && m->n_appends == 0) || m->n_tasks > MAX_TASKS)
+		return false;
+	for (i = 0; i < m->n_appends; i++, append = &a->next) {
+		if ((a = *append = read_append(f, m->appends[i])) == NULL ||
+		    (i > 0 && a->who != NULL) ||
+		    (is_list && a->kind != APPEND_EVENTS &&
+			a->kind != APPEND_CONDITION))
+			return false;
+		a->who = f->change.appends->who;
 	}
-	if (e == ERR_OK && (!share_identity(f->change.appends) ||
-			       kind_of(&f->change) != FORWARD_LIST))
-		return ERR_CORRUPT;
-	return e;
+	for (i = 0; i < m->n_tasks; i++, task = &(*task)->next)
+		if ((is_list && m->tasks[i]->kind != TASK_ACK) ||
+		    (*task = read_task(f, m->tasks[i])) == NULL)
+			return false;
+	return m->condition == NULL || read_condition(&f->change, m->condition);
 }
 
-static enum err
-decode_batch(struct forward_request *f, struct slice whole)
+static bool
+read_erasure(struct forward_request *f, const Pb__Forward *m)
 {
-	struct slice rest = slice_from(whole, LIST_HEAD), m;
-	size_t n = 0;
-	enum err e;
-
-	f->batch = xcalloc(FORWARD_BATCH_APPENDS, sizeof(struct append *));
-	do {
-		if (n == FORWARD_BATCH_APPENDS ||
-		    whole.n - rest.n >= FORWARD_BATCH_BYTES ||
-		    !msg_read_part(&rest, &m))
-			return ERR_CORRUPT;
-		if ((e = decode_append(f, m, &f->batch[n++])) != ERR_OK)
-			return e;
-	} while (rest.n > 0);
-	f->nbatch = n;
-	return ERR_OK;
-}
-
-static enum err
-decode_erasure(struct forward_request *f, struct slice rest)
-{
-	struct erasure *er = f->erasure = xcalloc(1, sizeof(*er));
-	struct erasure_item item;
-	struct slice append;
+	struct erasure *er = allocate(f, 1, sizeof(*er));
+	struct erasure_item *item;
 	const char *why;
 
-	f->change.erasure = er;
-	if (!msg_read_part(&rest, &append))
-		return ERR_CORRUPT;
-	while (rest.n > 0) {
-		if (er->n == ERASURE_MAX_EVENTS ||
-		    !msg_read_part(&rest, &item.stream) ||
-		    !msg_read_number(&rest, &item.number) ||
-		    !name_check(item.stream, &why) ||
-		    !erasure_is_allowed(&item))
-			return ERR_CORRUPT;
-		er->items[er->n++] = item;
+	if (er == NULL || m->n_appends != 1 || m->n_erased > ERASURE_MAX_EVENTS)
+		return false;
+	for (er->n = 0; er->n < m->n_erased; er->n++) {
+		item = &er->items[er->n];
+		item->stream = field_slice(m->erased[er->n]->stream);
+		item->number = m->erased[er->n]->number;
+		if (m->erased[er->n]->base.n_unknown_fields > 0 ||
+		    !name_check(item->stream, &why) ||
+		    !erasure_is_allowed(item))
+			return false;
 	}
-	return decode_append(f, append, &f->change.appends);
+	f->change.erasure = er;
+	return read_change(f, m);
 }
 
-static enum err
-decode_request(struct forward_request *f, struct slice m)
+static bool
+read_batch(struct forward_request *f, const Pb__Forward *m)
 {
-	struct part *p;
+	size_t i, bytes = 0;
 
-	if (msg_is(m, FORWARD_STATUS)) {
-		f->is_query = true;
-		p = add_part(f);
-		return status_msg_decode_query(&f->query, &p->who, m);
+	f->batch = allocate(f, m->n_appends, sizeof(struct append *));
+	if (f->batch == NULL || m->n_appends > FORWARD_BATCH_APPENDS)
+		return false;
+	for (i = 0; i < m->n_appends; i++) {
+		if (bytes >= FORWARD_BATCH_BYTES ||
+		    (f->batch[i] = read_append(f, m->appends[i])) == NULL)
+			return false;
+		bytes +=
+		    protobuf_c_message_get_packed_size(&m->appends[i]->base);
 	}
-	if (msg_is(m, FORWARD_TASK))
-		return decode_task(f, m, &f->change.tasks);
-	if (msg_is(m, FORWARD_LIST))
-		return decode_list(f, slice_from(m, LIST_HEAD));
-	if (msg_is(m, FORWARD_BATCH))
-		return decode_batch(f, m);
-	if (msg_is(m, FORWARD_ERASURE))
-		return decode_erasure(f, slice_from(m, LIST_HEAD));
-	return decode_append(f, m, &f->change.appends);
+	f->nbatch = m->n_appends;
+	return f->nbatch > 0;
+}
+
+static bool
+read_query(struct forward_request *f, const Pb__Forward__Query *m)
+{
+	f->is_query = true;
+	f->query = (struct status_query){.stream = field_slice(m->stream),
+	    .name = field_slice(m->name),
+	    .messages = m->messages,
+	    .messages_from = m->messages_from,
+	    .wants_oldest = m->wants_oldest,
+	    .wants_live = true};
+	return m->base.n_unknown_fields == 0 && m->messages >= 0 &&
+	       m->messages <= STATUS_MAX_MESSAGES && m->messages_from >= 0 &&
+	       read_who(f, &f->query.who, m->who);
+}
+
+static bool
+read_request(struct forward_request *f, const Pb__Forward *m)
+{
+	const size_t parts = m->n_appends + m->n_tasks + m->n_erased +
+			     (m->condition != NULL) + (m->query != NULL);
+
+	f->identities = allocate(f, parts, sizeof(struct identity *));
+	if (f->identities == NULL || m->base.n_unknown_fields > 0)
+		return false;
+	if (m->query != NULL)
+		return m->kind == PB__FORWARD__KIND__QUERY && parts == 1 &&
+		       read_query(f, m->query);
+	if (m->kind == PB__FORWARD__KIND__BATCH)
+		return parts == m->n_appends && read_batch(f, m);
+	if (m->kind == PB__FORWARD__KIND__ERASURE)
+		return parts == m->n_erased + 1 && read_erasure(f, m);
+	return m->kind == PB__FORWARD__KIND__CHANGE && m->n_erased == 0 &&
+	       read_change(f, m);
 }
 
 enum err
-forward_msg_decode(struct forward_request **out, struct slice m)
+forward_msg_decode(struct forward_request **out, struct slice s)
 {
 	struct forward_request *f = *out = xcalloc(1, sizeof(*f));
-	enum err e = ERR_CORRUPT;
+	size_t max_bytes = FORWARD_MAX_UNPACKED(s.n);
+	const Pb__Forward *m = NULL;
+	bool is_read;
 
-	if (m.n > 0 && m.n <= FORWARD_MSG_MAX) {
-		if ((f->bytes = malloc(m.n)) == NULL)
-			return ERR_NO_MEMORY;
-		memcpy(f->bytes, m.p, m.n);
-		e = decode_request(f, slice(f->bytes, m.n));
-	}
-	if (e != ERR_OK && !msg_is(m, FORWARD_TASK)) {
-		condition_free(&f->change.condition);
-		f->change = (struct change){.appends = NULL};
-	}
-	return e;
+	f->memory = page_new();
+	page_meter(f->memory, field_fits, &max_bytes);
+	if (s.n <= FORWARD_MSG_MAX)
+		m = protobuf_read(&pb__forward__descriptor, s, f->memory);
+	is_read = m != NULL && read_request(f, m);
+	page_meter(f->memory, NULL, NULL);
+	if (is_read)
+		return ERR_OK;
+	f->change.appends = NULL;
+	f->change.tasks = NULL;
+	return field_error(f->memory);
 }
 
 void
 forward_request_free(struct forward_request **fp)
 {
 	struct forward_request *f = *fp;
-	struct part *p;
 
-	while ((p = f->parts) != NULL) {
-		f->parts = p->next;
-		identity_free(&p->who);
-		if (p->task != NULL)
-			page_free(&p->task->page);
-		free(p->task);
-		free(p->events);
-		free(p);
-	}
+	while (f->nidentities > 0)
+		identity_free(&f->identities[--f->nidentities]);
 	condition_free(&f->change.condition);
-	free(f->erasure);
-	free(f->batch);
-	free(f->bytes);
+	page_free(&f->fetched);
+	page_free(&f->memory);
 	free(f);
 	*fp = NULL;
-}
-
-static void
-encode_append_answer(struct buf *b, const struct append *a, enum err e)
-{
-	unsigned char raw[ANSWER_SIZE] = {
-	    MSG_VERSION, FORWARD_MSG, msg_outcome(e)};
-
-	raw[AT_FLAGS] =
-	    (unsigned char)((a->was_allowed ? FLAG_ALLOWED : 0) |
-			    (a->has_position ? FLAG_POSITION : 0) |
-			    (a->was_there ? FLAG_THERE : 0) |
-			    (a->finds_soft_deleted ? FLAG_DELETED : 0));
-	be_put32(raw + AT_KNOWN, (uint32_t)a->known);
-	be_put64(raw + AT_FIRST, (uint64_t)a->first);
-	be_put64(raw + AT_CURRENT, (uint64_t)a->current);
-	be_put64(raw + AT_POSITION, a->position);
-	be_put64(raw + AT_LAST, (uint64_t)a->last);
-	buf_add(b, raw, sizeof(raw));
-}
-
-/* Of an answer for messages, beside appends. */
-static void
-encode_missing(struct buf *b, const struct task *t)
-{
-	unsigned char raw[ANSWER_SIZE] = {
-	    MSG_VERSION, FORWARD_MSG, msg_outcome(t->outcome)};
-
-	memcpy(raw + AT_FIRST, t->missing.b, sizeof(t->missing.b));
-	buf_add(b, raw, sizeof(raw));
-}
-
-static void
-encode_condition_answer(struct buf *b, const struct condition *c)
-{
-	const struct condition_match *m = &c->match;
-
-	buf_add_char(b, (char)msg_outcome(c->outcome));
-	if (c->outcome != ERR_WRONG_VERSION)
-		return;
-	msg_add_number(b, m->position);
-	msg_add_number(b, (uint64_t)m->number);
-	buf_add(b, m->id.b, sizeof(m->id.b));
-	msg_add_part(b, slice(m->stream, m->stream_len));
-	msg_add_part(b, slice(m->type, m->type_len));
-}
-
-void
-forward_msg_encode_answer(struct buf *b, const struct change *c, enum err e)
-{
-	const unsigned char head[LIST_ANSWER_HEAD] = {
-	    MSG_VERSION, FORWARD_LIST, msg_outcome(e)};
-	const struct append none = {.kind = APPEND_EVENTS}, *a = c->appends;
-	const struct task *t = c->tasks;
-	unsigned char kind = kind_of(c);
-
-	if (kind == FORWARD_TASK) {
-		task_msg_encode_reply(b, t, e);
-		return;
-	}
-	if (kind == FORWARD_MSG) {
-		encode_append_answer(b, a != NULL ? a : &none, e);
-		return;
-	}
-	buf_add(b, head, sizeof(head));
-	for (; a != NULL; a = a->next)
-		encode_append_answer(b, a, a->outcome);
-	for (; t != NULL; t = t->next)
-		encode_missing(b, t);
-	if (c->condition != NULL)
-		encode_condition_answer(b, c->condition);
-}
-
-/* Take the answer to one append, or to a task beside appends. */
-static const unsigned char *
-take_answer(struct slice *rest, enum err *outcome)
-{
-	struct slice raw;
-
-	if (!msg_read(rest, ANSWER_SIZE, &raw) || !msg_is(raw, FORWARD_MSG) ||
-	    !msg_read_outcome((unsigned char)raw.p[AT_OUTCOME], outcome))
-		return NULL;
-	return (const unsigned char *)raw.p;
-}
-
-static bool
-take_append_answer(struct slice *rest, struct append *a)
-{
-	const unsigned char *raw = take_answer(rest, &a->outcome);
-
-	if (raw == NULL)
-		return false;
-	if ((raw[AT_FLAGS] & FLAG_ALLOWED) != 0)
-		a->was_allowed = true;
-	a->has_position = (raw[AT_FLAGS] & FLAG_POSITION) != 0;
-	a->was_there = (raw[AT_FLAGS] & FLAG_THERE) != 0;
-	a->finds_soft_deleted = (raw[AT_FLAGS] & FLAG_DELETED) != 0;
-	a->known = be_get32(raw + AT_KNOWN);
-	a->first = (int64_t)be_get64(raw + AT_FIRST);
-	a->current = (int64_t)be_get64(raw + AT_CURRENT);
-	a->position = be_get64(raw + AT_POSITION);
-	a->last = (int64_t)be_get64(raw + AT_LAST);
-	return true;
-}
-
-static bool
-take_condition_answer(struct slice *rest, struct condition *c)
-{
-	struct condition_match *m = &c->match;
-	struct slice outcome, id, stream, type;
-	int64_t position;
-
-	if (!msg_read(rest, 1, &outcome) ||
-	    !msg_read_outcome((unsigned char)outcome.p[0], &c->outcome))
-		return false;
-	if (c->outcome != ERR_WRONG_VERSION)
-		return true;
-	if (!msg_read_number(rest, &position) ||
-	    !msg_read_number(rest, &m->number) ||
-	    !msg_read(rest, sizeof(m->id.b), &id) ||
-	    !msg_read_part(rest, &stream) || stream.n > sizeof(m->stream) ||
-	    !msg_read_part(rest, &type) || type.n > sizeof(m->type))
-		return false;
-	m->position = (uint64_t)position;
-	memcpy(m->id.b, id.p, id.n);
-	memcpy(m->stream, stream.p, m->stream_len = stream.n);
-	memcpy(m->type, type.p, m->type_len = type.n);
-	return true;
-}
-
-static bool
-take_answers(struct slice rest, const struct change *c)
-{
-	const unsigned char *raw;
-	struct append *a;
-	struct task *t;
-
-	for (a = c->appends; a != NULL; a = a->next)
-		if (!take_append_answer(&rest, a))
-			return false;
-	for (t = c->tasks; t != NULL; t = t->next) {
-		if ((raw = take_answer(&rest, &t->outcome)) == NULL)
-			return false;
-		memcpy(t->missing.b, raw + AT_FIRST, sizeof(t->missing.b));
-	}
-	if (c->condition != NULL && !take_condition_answer(&rest, c->condition))
-		return false;
-	return rest.n == 0;
-}
-
-enum err
-forward_msg_decode_answer(struct slice m, const struct change *c, enum err *e)
-{
-	unsigned char kind = kind_of(c);
-
-	if (kind != FORWARD_MSG && msg_is(m, FORWARD_MSG))
-		return ERR_UNAVAILABLE;
-	if (m.n < LIST_ANSWER_HEAD || !msg_is(m, kind) ||
-	    !msg_read_outcome((unsigned char)m.p[AT_OUTCOME], e))
-		return ERR_CORRUPT;
-	if (kind == FORWARD_TASK)
-		return task_msg_decode_reply(m, c->tasks);
-	if (kind == FORWARD_LIST)
-		m = slice_from(m, LIST_ANSWER_HEAD);
-	return take_answers(m, c) ? ERR_OK : ERR_CORRUPT;
-}
-
-void
-forward_msg_encode_outcomes(struct buf *b, struct append *const *all, size_t n)
-{
-	const unsigned char head[LIST_HEAD] = {MSG_VERSION, FORWARD_BATCH};
-	size_t i;
-
-	buf_add(b, head, sizeof(head));
-	for (i = 0; i < n; i++)
-		encode_append_answer(b, all[i], all[i]->outcome);
-}
-
-enum err
-forward_msg_decode_outcomes(struct slice m, struct append *const *all, size_t n)
-{
-	size_t i;
-
-	if (!msg_is(m, FORWARD_BATCH))
-		return msg_is(m, FORWARD_MSG) ? ERR_UNAVAILABLE : ERR_CORRUPT;
-	m = slice_from(m, LIST_HEAD);
-	for (i = 0; i < n; i++)
-		if (!take_append_answer(&m, all[i]))
-			return ERR_CORRUPT;
-	return m.n == 0 ? ERR_OK : ERR_CORRUPT;
 }

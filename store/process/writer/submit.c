@@ -9,7 +9,7 @@
 #include "store/events/page.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/ipc/forward_msg.h"
-#include "store/process/ipc/status_msg.h"
+#include "store/process/ipc/forward_reply.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
@@ -66,7 +66,7 @@ ask_master(struct store *st, const struct change *c)
 
 	forward_msg_encode(&request, c);
 	if ((e = exchange(st, &request, &reply)) == ERR_OK)
-		e = forward_msg_decode_answer(buf_slice(&reply), c, &came);
+		e = forward_reply_decode(buf_slice(&reply), c, &came);
 	if (e == ERR_OK)
 		e = came;
 	else if (e == ERR_CORRUPT)
@@ -281,7 +281,7 @@ forward_batch(struct store *st, struct append *const *appends, size_t n)
 
 	n = forward_msg_encode_batch(&request, appends, n);
 	if ((e = exchange(st, &request, &reply)) == ERR_OK)
-		e = forward_msg_decode_outcomes(buf_slice(&reply), appends, n);
+		e = forward_reply_decode_batch(buf_slice(&reply), appends, n);
 	if (e != ERR_OK) /* without a reply they may be written */
 		fail_all(e == ERR_CORRUPT ? ERR_NOT_ACKED : e, appends, n);
 	buf_fini(&request);
@@ -403,9 +403,9 @@ ask_for_status(struct store *st, const struct status_query *q)
 	struct buf request = {0}, reply = {0};
 	enum err e;
 
-	status_msg_encode_query(&request, q);
+	forward_msg_encode_query(&request, q);
 	if ((e = exchange(st, &request, &reply)) == ERR_OK)
-		e = status_msg_read(buf_slice(&reply), q);
+		e = forward_reply_decode_groups(buf_slice(&reply), q);
 	buf_fini(&request);
 	buf_fini(&reply);
 	return e;
@@ -451,7 +451,7 @@ submit_confirm_end(struct store *st)
 enum err
 submit_catch_up(struct store *st)
 {
-	return role_is_master(store_role(st), NULL) ? ERR_OK
+	return transaction_confirm_master(st, NULL) ? ERR_OK
 						    : submit_confirm_end(st);
 }
 
@@ -477,7 +477,7 @@ serve_batch(struct store *st, struct forward_request *f, struct buf *reply)
 		write_batch(st, f->batch, f->nbatch);
 	else
 		fail_all(ERR_NOT_MASTER, f->batch, f->nbatch);
-	forward_msg_encode_outcomes(reply, f->batch, f->nbatch);
+	forward_reply_encode_batch(reply, f->batch, f->nbatch);
 }
 
 void
@@ -487,23 +487,21 @@ submit_serve(struct store *st, struct slice request, struct buf *reply)
 	enum err e = forward_msg_decode(&f, request);
 	struct status_query *q = &f->query;
 
-	if (e != ERR_OK)
+	if (e != ERR_OK) {
 		log_warn(
 		    "forward", "a request from another node: %s", err_text(e));
-	if (f->is_query) {
-		q->begin = status_msg_begin;
-		q->each = status_msg_add;
+		forward_reply_end(reply, e);
+	} else if (f->is_query) {
+		q->begin = forward_reply_begin;
+		q->each = forward_reply_add_group;
 		q->arg = reply;
-		if (e == ERR_OK)
-			e = transaction_as_master(st, status_read, q);
-		if (e != ERR_OK)
-			status_msg_refuse(reply, e);
+		e = transaction_as_master(st, status_read, q);
+		forward_reply_end(reply, e);
 	} else if (f->nbatch > 0) {
 		serve_batch(st, f, reply);
 	} else {
-		if (e == ERR_OK)
-			e = write_here(st, &f->change);
-		forward_msg_encode_answer(reply, &f->change, e);
+		e = write_here(st, &f->change);
+		forward_reply_encode(reply, &f->change, e);
 	}
 	forward_request_free(&f);
 }

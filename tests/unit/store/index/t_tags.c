@@ -13,6 +13,7 @@
 #include "store/events/query.h"
 #include "store/index/indexing.h"
 #include "store/process/ipc/forward_msg.h"
+#include "store/process/ipc/forward_reply.h"
 #include "store/process/store.h"
 #include "store/process/writer/submit.h"
 #include "store/write/condition.h"
@@ -205,18 +206,17 @@ a_forwarded_condition_comes_back_with_its_match(void **state)
 	forward_msg_encode(&request, &g.change);
 	assert_int_equal(
 	    forward_msg_decode(&received, buf_slice(&request)), ERR_OK);
-	forward_msg_encode_answer(
+	forward_reply_encode(
 	    &answer, &received->change, fixture_change(f, &received->change));
 	assert_int_equal(
-	    forward_msg_decode_answer(buf_slice(&answer), &g.change, &e),
-	    ERR_OK);
+	    forward_reply_decode(buf_slice(&answer), &g.change, &e), ERR_OK);
 	assert_int_equal(e, ERR_WRONG_VERSION);
 	m = &g.change.condition->match;
 	assert_true(slice_is(slice(m->stream, m->stream_len), "a"));
 	assert_true(slice_is(slice(m->type, m->type_len), "t"));
 	while (answer.n-- > 0)
-		assert_int_equal(forward_msg_decode_answer(
-				     buf_slice(&answer), &g.change, &e),
+		assert_int_equal(
+		    forward_reply_decode(buf_slice(&answer), &g.change, &e),
 		    ERR_CORRUPT);
 	forward_request_free(&received);
 	guarded_fini(&g);

@@ -6,8 +6,9 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/identity.h"
+#include "store/process/ipc/forward_fields.h"
 #include "store/process/ipc/forward_msg.h"
-#include "store/process/ipc/msg.h"
+#include "store/process/ipc/forward_reply.h"
 #include "store/process/writer/submit.h"
 #include "tests/unit/fixtures/agent.h"
 
@@ -72,11 +73,11 @@ count_decoded(struct slice message)
 static void
 add_item(struct sample *s, const struct change *c)
 {
-	struct buf item = {0};
+	Pb__Forward end = PB__FORWARD__INIT;
 
-	forward_msg_encode(&item, c);
-	msg_add_part(&s->message, buf_slice(&item));
-	buf_fini(&item);
+	forward_msg_encode(&s->message, c);
+	end.kind = PB__FORWARD__KIND__BATCH;
+	protobuf_add_bare(&s->message, &end.base);
 }
 
 static void
@@ -141,7 +142,7 @@ a_batch_that_ends_within_an_append_is_refused_whole(void **state)
 	encode(s);
 	for (n = 0; n < s->message.n; n++)
 		taken += count_decoded(slice(s->message.p, n));
-	assert_int_equal(taken, 1); /* where the first one ends */
+	assert_int_equal(taken, 0);
 	sample_free(s);
 }
 
@@ -165,9 +166,9 @@ a_reply_for_another_number_of_appends_is_none(void **state)
 	size_t n;
 
 	(void)state;
-	forward_msg_encode_outcomes(&s->message, s->batch, 2);
+	forward_reply_encode_batch(&s->message, s->batch, 2);
 	for (n = 1; n <= 3; n++)
-		assert_int_equal(forward_msg_decode_outcomes(
+		assert_int_equal(forward_reply_decode_batch(
 				     buf_slice(&s->message), s->batch, n),
 		    n == 2 ? ERR_OK : ERR_CORRUPT);
 	sample_free(s);
@@ -211,7 +212,7 @@ serve(struct fixture *f, struct sample *s)
 
 	fixture_end(f); /* the store is open then */
 	submit_serve(f->store, buf_slice(&s->message), &reply);
-	e = forward_msg_decode_outcomes(buf_slice(&reply), s->batch, s->n);
+	e = forward_reply_decode_batch(buf_slice(&reply), s->batch, s->n);
 	buf_fini(&reply);
 	return e;
 }

@@ -10,10 +10,13 @@
 
 #include <cmocka.h>
 
+#include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/identity.h"
+#include "store/events/page.h"
+#include "store/process/ipc/forward_fields.h"
 #include "store/process/ipc/forward_msg.h"
-#include "store/process/ipc/msg.h"
+#include "store/process/ipc/forward_reply.h"
 #include "store/write/erasure.h"
 
 static struct new_event
@@ -179,41 +182,76 @@ a_wrong_byte_never_does_harm(void **state)
 static void
 what_breaks_a_rule_is_refused(void **state)
 {
-	/* Which byte of the head, and what it becomes. */
-	static const struct {
-		size_t at;
-		char byte;
-	} wrong[] = {
-	    {0, MSG_VERSION + 1},    /* a version to come */
-	    {0, MSG_VERSION - 1},    /* one whose records were others */
-	    {1, FORWARD_BATCH + 1},  /* another kind of message */
-	    {2, APPEND_EMPTY + 1},   /* no kind of append */
-	    {2, APPEND_SOFT_DELETE}, /* which has no events */
-	    {3, 32},                 /* no flag */
-	    {4, 1},                  /* 16 million events */
-	    {35, 0},                 /* a name of no bytes */
-	    {36, 1},                 /* an identity of 16 MiB */
-	};
+	static uint8_t zeros[IDENTITY_MAX_SIZE + 1];
+	ProtobufCMessageUnknownField unknown = {
+	    .tag = 99, .len = 1, .data = zeros};
 	struct sample *s = *state;
+	struct page *pg = page_new();
+	Pb__Forward *m =
+	    protobuf_read(&pb__forward__descriptor, buf_slice(&s->message), pg);
+	Pb__Forward__Append wrong[10];
 	size_t i;
-	char was;
 
+	for (i = 0; i < ARRAY_SIZE(wrong); i++)
+		wrong[i] = *m->appends[0];
+	wrong[0].kind = APPEND_EMPTY + 1;
+	wrong[0].n_records = wrong[0].n_ranks = 0;
+	wrong[1].kind = APPEND_SOFT_DELETE; /* which has no events */
+	wrong[2].n_records = wrong[2].n_ranks = 0;
+	wrong[3].n_ranks = 1;
+	wrong[4].stream.len = 0;
+	wrong[5].who.len = 0;
+	wrong[6].who = (ProtobufCBinaryData){sizeof(zeros), zeros};
+	wrong[7].deletion.len--;
+	wrong[8].records = (ProtobufCBinaryData[]){{1, zeros}, {1, zeros}};
+	wrong[9].base.unknown_fields = &unknown;
+	wrong[9].base.n_unknown_fields = 1;
 	for (i = 0; i < ARRAY_SIZE(wrong); i++) {
-		was = s->message.p[wrong[i].at];
-		s->message.p[wrong[i].at] = wrong[i].byte;
+		m->appends[0] = &wrong[i];
+		buf_reset(&s->message);
+		protobuf_add_bare(&s->message, &m->base);
 		expect_corrupt(buf_slice(&s->message));
-		s->message.p[wrong[i].at] = was;
 	}
+	page_free(&pg);
 }
 
-/* It stands in the place of the record's position, which has 48 bits. */
 static void
-a_rank_beyond_32_bits_is_refused(void **state)
+a_million_empty_appends_get_no_memory(void **state)
 {
 	struct sample *s = *state;
+	struct forward_request *f;
+	int i;
 
-	s->message.p[s->message.n - s->events[1].record_len] = 1;
-	expect_corrupt(buf_slice(&s->message));
+	for (i = 0; i < 1000000; i++)
+		buf_add(&s->message, "\x0a\x00", 2);
+	assert_int_equal(
+	    forward_msg_decode(&f, buf_slice(&s->message)), ERR_NO_MEMORY);
+	forward_request_free(&f);
+}
+
+/* They take more than a page's usual limit. */
+static void
+a_million_of_the_smallest_events_arrive(void **state)
+{
+	struct new_event smallest = make_event("t", "");
+	struct sample *s = *state;
+	struct forward_request *f;
+	size_t i;
+
+	s->a.n = 1100000;
+	s->a.events = xcalloc(s->a.n, sizeof(smallest));
+	for (i = 0; i < s->a.n; i++)
+		s->a.events[i] = smallest;
+	s->a.events[s->a.n - 1].rank = UINT32_MAX;
+	buf_reset(&s->message);
+	forward_msg_encode(&s->message, &s->change);
+	assert_int_equal(
+	    forward_msg_decode(&f, buf_slice(&s->message)), ERR_OK);
+	assert_int_equal(
+	    f->change.appends->events[s->a.n - 1].rank, UINT32_MAX);
+	forward_request_free(&f);
+	free(s->a.events);
+	new_event_fini(&smallest);
 }
 
 static void
@@ -239,10 +277,9 @@ an_answer_arrives_as_it_was_sent(void **state)
 		struct buf b = {0};
 		enum err e;
 
-		forward_msg_encode_answer(&b, &answered, outcomes[i]);
+		forward_reply_encode(&b, &answered, outcomes[i]);
 		assert_int_equal(
-		    forward_msg_decode_answer(buf_slice(&b), &asked, &e),
-		    ERR_OK);
+		    forward_reply_decode(buf_slice(&b), &asked, &e), ERR_OK);
 		assert_int_equal(e, outcomes[i]);
 		assert_int_equal(got.first, 3);
 		assert_int_equal(got.last, 2);
@@ -251,7 +288,7 @@ an_answer_arrives_as_it_was_sent(void **state)
 		assert_false(got.was_allowed);
 		assert_true(got.was_there && got.known == 4096);
 		assert_int_equal(
-		    forward_msg_decode_answer(slice(b.p, b.n - 1), &asked, &e),
+		    forward_reply_decode(slice(b.p, b.n - 1), &asked, &e),
 		    ERR_CORRUPT);
 		buf_fini(&b);
 	}
@@ -266,9 +303,9 @@ no_error_of_the_inside_travels(void **state)
 	enum err e;
 
 	(void)state;
-	forward_msg_encode_answer(&b, &none, ERR_RECOVERY);
+	forward_reply_encode(&b, &none, ERR_RECOVERY);
 	assert_int_equal(
-	    forward_msg_decode_answer(buf_slice(&b), &none, &e), ERR_OK);
+	    forward_reply_decode(buf_slice(&b), &none, &e), ERR_OK);
 	assert_int_equal(e, ERR_IO);
 	buf_fini(&b);
 }
@@ -289,11 +326,10 @@ only_known_outcomes_are_read(void **state)
 	size_t n;
 
 	(void)state;
-	forward_msg_encode_answer(&b, &c, ERR_OK);
+	forward_reply_encode(&b, &c, ERR_OK);
 	for (n = 0; n <= UINT8_MAX; n++) {
-		b.p[2] = (char)n; /* after the version and the kind */
-		assert_int_equal(
-		    forward_msg_decode_answer(buf_slice(&b), &c, &e),
+		b.p[b.n - 1] = (char)(n + 1);
+		assert_int_equal(forward_reply_decode(buf_slice(&b), &c, &e),
 		    n < ARRAY_SIZE(by_number) ? ERR_OK : ERR_CORRUPT);
 		if (n < ARRAY_SIZE(by_number))
 			assert_int_equal(e, by_number[n]);
@@ -366,13 +402,13 @@ each_append_of_a_list_has_its_answer(void **state)
 	(void)state;
 	sent[0].next = &sent[1];
 	got[0].next = &got[1];
-	forward_msg_encode_answer(&b, &answered, ERR_WRONG_VERSION);
+	forward_reply_encode(&b, &answered, ERR_WRONG_VERSION);
 	for (n = 0; n < b.n; n++)
 		assert_int_equal(
-		    forward_msg_decode_answer(slice(b.p, n), &asked, &e),
+		    forward_reply_decode(slice(b.p, n), &asked, &e),
 		    ERR_CORRUPT);
 	assert_int_equal(
-	    forward_msg_decode_answer(buf_slice(&b), &asked, &e), ERR_OK);
+	    forward_reply_decode(buf_slice(&b), &asked, &e), ERR_OK);
 	assert_int_equal(e, ERR_WRONG_VERSION);
 	assert_int_equal(got[0].first, 3);
 	assert_int_equal(got[0].outcome, ERR_OK);
@@ -381,11 +417,9 @@ each_append_of_a_list_has_its_answer(void **state)
 	buf_fini(&b);
 }
 
-/* It finds no request that it knows, and answers as for an append. */
 static void
 a_master_that_does_not_understand_is_not_available(void **state)
 {
-	const struct change none = {.appends = NULL};
 	struct append list[2] = {{.next = &list[1]}, {.n = 0}};
 	struct task t = {.kind = TASK_ACK};
 	const struct change changes[] = {{.appends = list}, {.tasks = &t}};
@@ -394,10 +428,10 @@ a_master_that_does_not_understand_is_not_available(void **state)
 	size_t i;
 
 	(void)state;
-	forward_msg_encode_answer(&b, &none, ERR_CORRUPT);
+	forward_reply_end(&b, ERR_CORRUPT);
 	for (i = 0; i < ARRAY_SIZE(changes); i++)
 		assert_int_equal(
-		    forward_msg_decode_answer(buf_slice(&b), &changes[i], &e),
+		    forward_reply_decode(buf_slice(&b), &changes[i], &e),
 		    ERR_UNAVAILABLE);
 	buf_fini(&b);
 }
@@ -457,7 +491,11 @@ main(void)
 	    cmocka_unit_test_setup_teardown(
 		what_breaks_a_rule_is_refused, sample_make, sample_free),
 	    cmocka_unit_test_setup_teardown(
-		a_rank_beyond_32_bits_is_refused, sample_make, sample_free),
+		a_million_empty_appends_get_no_memory, sample_make,
+		sample_free),
+	    cmocka_unit_test_setup_teardown(
+		a_million_of_the_smallest_events_arrive, sample_make,
+		sample_free),
 	    cmocka_unit_test(an_answer_arrives_as_it_was_sent),
 	    cmocka_unit_test(no_error_of_the_inside_travels),
 	    cmocka_unit_test(only_known_outcomes_are_read),

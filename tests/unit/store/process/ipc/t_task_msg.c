@@ -5,7 +5,7 @@
 #include "lib/identity.h"
 #include "store/events/page.h"
 #include "store/process/ipc/forward_msg.h"
-#include "store/process/ipc/status_msg.h"
+#include "store/process/ipc/forward_reply.h"
 #include "tests/unit/fixtures/store.h"
 
 static struct task
@@ -87,19 +87,31 @@ acks_and_replays_arrive_as_they_were_sent(void **state)
 }
 
 static void
-no_places_are_passed_over_below_the_first(void **state)
+a_task_beyond_a_bound_is_refused(void **state)
 {
-	struct task t = {.kind = TASK_FETCH,
-	    .who = identity_server(),
-	    .skip_from = -1,
-	    .skip_to = 2};
+	static const struct guid ids[TASK_MAX_IDS + 1];
+	static struct task wrong[] = {{.skip_from = -1}, {.skip_to = -1},
+	    {.n = TASK_MAX_MESSAGES + 1}, {.action = ACK_PARK + 1},
+	    {.after_ms = -1}, {.after_ms = TASK_MAX_MS + INT64_C(1)},
+	    {.stay = -1}, {.parked = -1}, {.to.kind = REPOSITION_END + 1},
+	    {.to.value = -1}, {.ids = ids, .nids = ARRAY_SIZE(ids)},
+	    {.reason = {(const char *)ids, ACK_MAX_REASON + 1}},
+	    {.consumer.buffer = CONSUMER_MAX_BUFFER + 1},
+	    {.consumer.slot = CONSUMERS_MAX + 1}, {.consumer.sequence = -1},
+	    {.consumer.acks = {"x", 1}}};
 	struct forward_request *f;
 	struct buf b = {0};
+	size_t i;
 
 	(void)state;
-	forward_msg_encode(&b, &(struct change){.tasks = &t});
-	assert_int_equal(forward_msg_decode(&f, buf_slice(&b)), ERR_CORRUPT);
-	forward_request_free(&f);
+	for (i = 0; i < ARRAY_SIZE(wrong); i++) {
+		wrong[i].kind = TASK_FETCH;
+		buf_reset(&b);
+		forward_msg_encode(&b, &(struct change){.tasks = &wrong[i]});
+		assert_int_equal(
+		    forward_msg_decode(&f, buf_slice(&b)), ERR_CORRUPT);
+		forward_request_free(&f);
+	}
 	buf_fini(&b);
 }
 
@@ -172,9 +184,9 @@ messages_arrive_as_they_were_sent(void **state)
 	fixture_add_entry(sent.page, LINK_RESOLVED);
 	fixture_add_entry(sent.page, LINK_BROKEN);
 	page_entry(sent.page, 0)->retries = 200;
-	forward_msg_encode_answer(&b, &answered, ERR_OK);
+	forward_reply_encode(&b, &answered, ERR_OK);
 	assert_int_equal(
-	    forward_msg_decode_answer(buf_slice(&b), &asked, &came), ERR_OK);
+	    forward_reply_decode(buf_slice(&b), &asked, &came), ERR_OK);
 	buf_fini(&b); /* the page has memory of its own */
 	assert_int_equal(came, ERR_OK);
 	assert_int_equal(got.wait_ms, 99);
@@ -209,19 +221,15 @@ a_reply_that_was_cut_short_is_refused(void **state)
 			    asked = {.tasks = &got};
 	struct buf b = {0};
 	enum err came;
-	size_t n, whole;
+	size_t n;
 
 	(void)state;
-	forward_msg_encode_answer(&b, &answered, ERR_OK);
-	whole = b.n; /* without messages */
-	buf_reset(&b);
 	fixture_add_entry(sent.page, LINK_RESOLVED);
-	forward_msg_encode_answer(&b, &answered, ERR_OK);
+	forward_reply_encode(&b, &answered, ERR_OK);
 	for (n = 0; n < b.n; n++)
-		if (n != whole)
-			assert_int_equal(forward_msg_decode_answer(
-					     slice(b.p, n), &asked, &came),
-			    ERR_CORRUPT);
+		assert_int_equal(
+		    forward_reply_decode(slice(b.p, n), &asked, &came),
+		    ERR_CORRUPT);
 	buf_fini(&b);
 	page_free(&sent.page);
 	page_free(&got.page);
@@ -267,16 +275,20 @@ the_status_of_groups_arrives_as_it_was_sent(void **state)
 	struct buf b = {0};
 
 	(void)state;
-	status_msg_begin(&b);
-	status_msg_add(&b, &s);
-	status_msg_add(&b, &s);
-	assert_int_equal(status_msg_read(buf_slice(&b), &q), ERR_OK);
+	forward_reply_begin(&b);
+	forward_reply_add_group(&b, &s);
+	forward_reply_add_group(&b, &s);
+	forward_reply_end(&b, ERR_OK);
+	assert_int_equal(
+	    forward_reply_decode_groups(buf_slice(&b), &q), ERR_OK);
 	assert_int_equal(reported.begun, 1);
 	assert_int_equal(reported.n, 2);
 	assert_int_equal(reported.behind, 12);
-	assert_int_equal(status_msg_read(slice(b.p, b.n - 1), &q), ERR_CORRUPT);
-	status_msg_refuse(&b, ERR_DENIED);
-	assert_int_equal(status_msg_read(buf_slice(&b), &q), ERR_DENIED);
+	assert_int_equal(
+	    forward_reply_decode_groups(slice(b.p, b.n - 1), &q), ERR_CORRUPT);
+	forward_reply_end(&b, ERR_DENIED);
+	assert_int_equal(
+	    forward_reply_decode_groups(buf_slice(&b), &q), ERR_DENIED);
 	buf_fini(&b);
 }
 
@@ -286,7 +298,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_task_arrives_as_it_was_sent),
 	    cmocka_unit_test(acks_and_replays_arrive_as_they_were_sent),
-	    cmocka_unit_test(no_places_are_passed_over_below_the_first),
+	    cmocka_unit_test(a_task_beyond_a_bound_is_refused),
 	    cmocka_unit_test(a_task_that_was_cut_short_is_refused),
 	    cmocka_unit_test(messages_arrive_as_they_were_sent),
 	    cmocka_unit_test(a_consumer_arrives_with_its_acks),
