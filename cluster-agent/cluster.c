@@ -162,6 +162,7 @@ purge_of_member(const struct cluster *c, const struct cluster_view *s,
 	for (i = s->n; i-- > 0;)
 		if (s->nodes[i].status->id == m->id) {
 			url = s->nodes[i].status->url;
+			p.has_set_aside = s->nodes[i].status->has_set_aside;
 			p.purged = i == 0 ? c->node.purged
 					  : s->nodes[i].status->purged;
 		}

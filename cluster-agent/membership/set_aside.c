@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "cluster-agent/membership/set_aside.h"
+#include "cluster-agent/membership/store_copy.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
@@ -162,28 +163,13 @@ transfer_raft_log(const struct aside_move *m)
 	return error;
 }
 
-/* Without its marks, store_copy_install() removes the rest. */
-static int
-discard_copy(const char *dir)
-{
-	char *folder = xasprintf("%s/" DATA_COPY_FOLDER, dir);
-	int error = 0;
-
-	if (files_may_exist(folder) &&
-	    (error = files_remove(folder, "complete")) == 0 &&
-	    (error = files_remove(folder, "moving")) == 0)
-		error = files_flush_names(folder);
-	free(folder);
-	return error;
-}
-
 /* Nothing that stays may make the empty store pass for one with events. */
 static int
 transfer_store(const struct aside_move *m)
 {
 	int error;
 
-	if ((error = discard_copy(m->dir)) != 0)
+	if ((error = store_copy_cancel(m->dir)) != 0)
 		return error;
 	if (repmgr_store_forget(m->dir) != ERR_OK)
 		return EIO;

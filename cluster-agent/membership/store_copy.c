@@ -491,3 +491,17 @@ store_copy_finish(const char *dir)
 	return end_installing(
 	    folder, error == 0 ? files_flush_names(dir) : error);
 }
+
+int
+store_copy_cancel(const char *dir)
+{
+	char *folder = xasprintf("%s/" DATA_COPY_FOLDER, dir);
+	int error = 0;
+
+	if (files_may_exist(folder) &&
+	    (error = files_remove(folder, COMPLETE)) == 0 &&
+	    (error = files_remove(folder, MOVING)) == 0)
+		error = files_flush_names(folder);
+	free(folder);
+	return error;
+}

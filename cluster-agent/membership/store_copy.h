@@ -47,4 +47,10 @@ enum err store_copy_adopt(const char *dir, const char *subfolder);
 enum err store_copy_install(const char *dir, bool *is_copy);
 enum err store_copy_finish(const char *dir);
 
+/*
+ * Have the next store_copy_install() treat a staged copy as incomplete. Returns
+ * 0 or an errno.
+ */
+int store_copy_cancel(const char *dir);
+
 #endif
