@@ -45,6 +45,7 @@ MEASURES = {
     "tls": gateway.measure_tls, "port": gateway.measure_port,
     "tags-condition": tags.measure_condition, "large": growth.measure_large,
     "cluster": cluster.measure, "failover": cluster.measure_failover,
+    "long-links": cluster.measure_long_links,
     "reads": reads.measure, "appends": appends.measure,
     "calls": calls.measure, "dialogues": dialogues.measure,
     "tcp": packages.measure,

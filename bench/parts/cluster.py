@@ -4,13 +4,16 @@ In a process of its own, which moves to where the machines of the lab are.  Only
 of the two runs at a time: else each would pay for the other's compacting.
 """
 
+import argparse
 import concurrent.futures
 import contextlib
 import functools
+import itertools
 import json
 import multiprocessing
 import os
 import time
+from typing import Any
 
 import pytest
 
@@ -21,11 +24,12 @@ from failover import CALM_SECONDS, cut_network, kill_agent, kill_machine, \
 from fault_lab import master_file
 from load import ENDLESS_SECONDS, Missing, append_arguments, background, \
     pass_first_log, run, wrk_command, wrk_load
+from long_links import long_links
 from parts.calls import command
 from results import BRIEF_WARM_SECONDS, Part, Row, in_order_of
 from targets import Target
 
-CLIENTS = {1: 0.45, 16: 0.55, 64: 0.65}  # and their targets: of the single node
+CLIENTS = {1: 0.45, 16: 0.6, 64: 0.7}  # and their targets: of the single node
 CLUSTER, ALONE = "three nodes", "single node"
 STREAMS = 1000
 IN_FLIGHT = 256  # appends of one BatchAppend
@@ -34,12 +38,19 @@ FAULTS = [(kill_agent, "the master's agent dies"),
           (kill_machine, "all of the master's processes die"),
           (cut_network, "the master's machine disappears")]
 MOST_MS = 300  # until the next append
+ROUND_TRIP_MS, DISTANT_WRITERS = 20, 64
+MAX_ROUND_TRIPS = 1.4  # for an append of one of those
 BUSY_LOOPS, BUSY_SECONDS = 8, 20  # the former for each processor
 
 
 def measure(bench, part):
     bench.stop()
     elsewhere(part, bench.options, add_all_rates)
+
+
+def measure_long_links(bench: Any, part: Part) -> None:
+    bench.stop()
+    elsewhere(part, bench.options, add_round_trips)
 
 
 def measure_failover(bench, part):
@@ -109,6 +120,22 @@ def batch_rate(node, seconds):
     told = json.loads(run(*node.machine.enter(
         *command(node.port, "batch", 1, IN_FLIGHT, seconds, STREAMS))))
     return told["events"] / told["seconds"]
+
+
+def add_round_trips(part: Part, options: argparse.Namespace) -> None:
+    """Each writer waits for its append, so their rate gives the mean time of one."""
+    what = f"an append of one of {DISTANT_WRITERS} writers"
+    row = Row(what, " ms")
+    with (running(DefaultLab) as lab,
+          long_links(itertools.combinations(lab.networks.machines, 2), ROUND_TRIP_MS),
+          wrk_load(lab.master.base, DISTANT_WRITERS, *append_arguments(STREAMS)) as progress):
+        for _ in range(options.rounds):
+            rate = steady.count(progress, DISTANT_WRITERS, options.seconds)
+            row.add("Rill", 1000 * DISTANT_WRITERS / rate)
+    part.add(row)
+    part.targets.append(Target(
+        what, [ms / ROUND_TRIP_MS for ms in row.samples["Rill"]], MAX_ROUND_TRIPS,
+        is_limit=True, figures=(row.cell("Rill"), f"{ROUND_TRIP_MS} ms")))
 
 
 def add_fault(fault, turn, part, options):

@@ -118,6 +118,42 @@ await_applied(struct proposer *p, struct log_point entry)
 	return ERR_OK;
 }
 
+/* A writer that waits for its entry to be applied; on its thread's stack. */
+struct queued_writer {
+	uint64_t index;
+	bool is_first;
+	pthread_cond_t became_first;
+	struct queued_writer *next;
+};
+
+/* Writers queue by their entries, so that a commit does not wake them all. */
+static enum err
+await_in_queue(struct proposer *p, struct log_point entry)
+{
+	struct queued_writer **last = &p->c->leading.proposals.last_queued;
+	struct queued_writer w = {
+	    .index = entry.index, .is_first = *last == NULL};
+	enum err e;
+
+	if (*last != NULL && (*last)->index > entry.index)
+		return await_applied(p, entry);
+	clock_cond_init(&w.became_first);
+	if (*last != NULL)
+		(*last)->next = &w;
+	*last = &w;
+	while (!w.is_first)
+		mutex_wait(&p->c->mutex, &w.became_first);
+	e = await_applied(p, entry);
+	if (w.next != NULL) {
+		w.next->is_first = true;
+		pthread_cond_signal(&w.next->became_first);
+	}
+	if (*last == &w)
+		*last = NULL;
+	pthread_cond_destroy(&w.became_first);
+	return e;
+}
+
 static bool
 leads_in_term(const struct proposer *p)
 {
@@ -317,7 +353,7 @@ serve_step(struct proposer *p, struct txn_proposal *proposal)
 	enum err e;
 
 	if (step == TXN_STEP_AWAIT)
-		return await_applied(p, proposal->entry);
+		return await_in_queue(p, proposal->entry);
 	if (step == TXN_STEP_CONFIRM) {
 		e = confirm_leadership(p);
 		return e == ERR_OK ? await_applied(p, proposal->entry) : e;
@@ -460,7 +496,8 @@ consensus_set_applied(struct consensus *c, uint64_t index)
 	if (c->applied < index)
 		c->applied = index;
 	pthread_cond_broadcast(&c->committed);
-	if (core_leads(c))
+	/* In a full pipeline, the next entry soon tells the replicas. */
+	if (core_leads(c) && raft_log_last(c->log) <= c->applied + 1)
 		core_send_commit(c);
 	core_publish_role(c);
 	mutex_unlock(&c->mutex);

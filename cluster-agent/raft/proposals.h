@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct queued_writer;
+
 /* All zero at the start of each term. */
 struct proposals {
 	bool is_proposing;      /* a writer waits for its entry */
@@ -20,6 +22,7 @@ struct proposals {
 	unsigned int commit_ms; /* about the fastest of the recent commits */
 	uint64_t timed_index;   /* the entry being timed; 0: none */
 	int64_t timed_ms;       /* when it was submitted */
+	struct queued_writer *last_queued; /* or NULL */
 };
 
 #endif
