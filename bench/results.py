@@ -34,6 +34,7 @@ TITLES = {
     "projection-starts": "Starting projections, and idle ones",
     "moving": "Migration",
     "moving-grpc": "Migration over gRPC and over HTTP",
+    "long-links": "Three nodes with a round trip of 20 ms between them",
     "sizes": "Memory and disk space",
     "stream": "One stream of a million events, 64 clients, 1 GiB cache",
     "growth": "A growing store: streams of 100 events, 64 clients using all "

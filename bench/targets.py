@@ -13,7 +13,6 @@ PARTS = {
     "tags-condition": "A condition on two tags, compared with an expected version",
     "large": "A large store, compared with one of 10⁴ events",
     "cluster": "Three nodes on one machine",
-    "long-links": "Three distant nodes, compared with the round trip between them",
     "failover": "Time until the next append succeeds, in the worst round"}
 
 

@@ -12,6 +12,7 @@ import itertools
 import json
 import multiprocessing
 import os
+import statistics
 import time
 from typing import Any
 
@@ -133,9 +134,9 @@ def add_round_trips(part: Part, options: argparse.Namespace) -> None:
             rate = steady.count(progress, DISTANT_WRITERS, options.seconds)
             row.add("Rill", 1000 * DISTANT_WRITERS / rate)
     part.add(row)
-    part.targets.append(Target(
-        what, [ms / ROUND_TRIP_MS for ms in row.samples["Rill"]], MAX_ROUND_TRIPS,
-        is_limit=True, figures=(row.cell("Rill"), f"{ROUND_TRIP_MS} ms")))
+    round_trips = statistics.median(row.samples["Rill"]) / ROUND_TRIP_MS
+    part.judge(f"{what} takes at most {MAX_ROUND_TRIPS} round trips",
+               f"{round_trips:.2f}", round_trips <= MAX_ROUND_TRIPS)
 
 
 def add_fault(fault, turn, part, options):
