@@ -102,12 +102,24 @@ is_related(const Pb__NodeStatus *self, const struct known_node *known)
 	       (succeeds(node, self) && is_behind_seed(self, known));
 }
 
+/* Such a node can only wait to be found. */
+static bool
+is_its_only_seed(const struct cluster_view *s)
+{
+	size_t i;
+
+	for (i = 1; i < s->n; i++)
+		if (s->nodes[i].is_seed)
+			return false;
+	return s->nodes[0].is_seed && cluster_view_self(s)->n_seeds == 1;
+}
+
 static bool
 is_foreign(const struct cluster_view *s, const struct known_node *node)
 {
 	const Pb__NodeStatus *self = cluster_view_self(s);
 	const uint64_t cluster = affiliation_of(node->status);
-	int best = 1;
+	int best;
 	size_t i;
 
 	if (cluster == 0)
@@ -115,6 +127,7 @@ is_foreign(const struct cluster_view *s, const struct known_node *node)
 	if (self->cluster != NULL || self->was_member)
 		return cluster != affiliation_of(self) &&
 		       !is_related(self, node);
+	best = is_its_only_seed(s) ? 0 : 1;
 	for (i = 1; i < s->nheard; i++)
 		if (s->nodes[i].status->cluster != NULL)
 			best = MAX(best,

@@ -79,6 +79,7 @@ struct coordinator {
 	int64_t able_ms, moved_ms, agreed_ms;
 	unsigned int flags; /* enum role_flag */
 	int64_t reminder_due_ms, aside_due_ms;
+	uint64_t foreign; /* the cluster that was last logged as such */
 	bool has_conflict, has_set_aside;
 	struct role_view written; /* in the master file */
 	int64_t file_due_ms;      /* 0: that is written */
@@ -190,6 +191,18 @@ find_conflict(const struct coordinator *c)
 		if (c->view.nodes[i].status->has_conflict)
 			return c->view.nodes[i].status;
 	return NULL;
+}
+
+static void
+report_foreign(struct coordinator *c)
+{
+	if (c->view.nforeign == 0 ||
+	    affiliation_of(c->view.foreign[0]) == c->foreign)
+		return;
+	c->foreign = affiliation_of(c->view.foreign[0]);
+	log_warn("cluster",
+	    "ignoring the node at %s, which belongs to another cluster",
+	    c->view.foreign[0]->listen);
 }
 
 static void
@@ -834,6 +847,7 @@ poll_cluster(struct coordinator *c)
 		c->able_ms = c->agreed_ms = c->polled_ms;
 	if (e != ERR_OK)
 		return e;
+	report_foreign(c);
 	publish_flags(c);
 	write_master_file(c);
 	return ERR_OK;

@@ -58,6 +58,7 @@ struct peers {
 	struct buf status;
 	uint64_t id, cluster;
 	int64_t announced_ms;
+	bool is_own_seed;
 	enum peers_twin twin; /* since the id was last changed */
 };
 
@@ -209,6 +210,12 @@ start_peer(struct peers *ps, const char *listen)
 	return NULL;
 }
 
+static bool
+is_own_address(const struct peers *ps, const char *listen)
+{
+	return strcmp(listen, ps->conf->nodes[ps->conf->self].listen) == 0;
+}
+
 /* NULL: it is this node, or there is no room. */
 static struct peer *
 want_peer(struct peers *ps, const char *listen)
@@ -216,8 +223,7 @@ want_peer(struct peers *ps, const char *listen)
 	struct peer **place = find_place(ps, listen);
 
 	assert(mutex_is_held(&ps->mutex));
-	if (place == NULL ||
-	    strcmp(listen, ps->conf->nodes[ps->conf->self].listen) == 0)
+	if (place == NULL || is_own_address(ps, listen))
 		return NULL;
 	if (*place == NULL)
 		*place = start_peer(ps, listen);
@@ -242,6 +248,7 @@ peers_want_seed(struct peers *ps, const char *address)
 	mutex_lock(&ps->mutex);
 	if ((p = want_peer(ps, address)) != NULL)
 		p->seed_until_ms = clock_mono_ms() + SEED_MS;
+	ps->is_own_seed |= is_own_address(ps, address);
 	mutex_unlock(&ps->mutex);
 }
 
@@ -414,6 +421,8 @@ peers_note(struct peers *ps, struct slice bytes)
 	if (status == NULL)
 		return false;
 	mutex_lock(&ps->mutex);
+	/* It has dialled itself, under another name. */
+	ps->is_own_seed |= is_own_address(ps, status->listen);
 	p = meet_sender(ps, status);
 	if (p != NULL && status->id != ps->id)
 		keep_status(p, status, bytes);
@@ -461,8 +470,8 @@ peers_view(struct peers *ps, struct cluster_view *s)
 	s->n = s->nheard = s->nforeign = 0;
 	s->uptime_ms = clock_mono_ms() - ps->started_ms;
 	mutex_lock(&ps->mutex);
-	cluster_view_add(
-	    s, cluster_view_read_status(buf_slice(&ps->status)), 0);
+	cluster_view_add(s, cluster_view_read_status(buf_slice(&ps->status)), 0)
+	    ->is_seed = ps->is_own_seed;
 	for (i = 0; i < CLUSTER_MAX_NODES; i++)
 		if ((p = ps->all[i]) != NULL && p->id != 0 &&
 		    (status = cluster_view_read_status(
