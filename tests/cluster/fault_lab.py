@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import http.client
 import json
 import os
 import socket
@@ -9,7 +10,7 @@ import subprocess
 import time
 
 from disks import Disk
-from lab import Lab
+from lab import ClusterNode, Lab
 from node import BUILD
 
 # The rows of a cluster in counters.db say how far a node has applied the log.  That
@@ -107,6 +108,15 @@ def voters(node):
     return sorted(member.get("listen", "") for member in
                   ask_agent(node, command="cluster").get("members", [])
                   if member.get("isVoter", True))
+
+
+def has_stream(node: ClusterNode, stream: str) -> bool:
+    """In its own tables; False also if it does not answer."""
+    try:
+        return node.request_once("GET", f"/streams/{stream}/0", seconds=1,
+                                 headers={"Accept": "application/json"}).status == 200
+    except (OSError, http.client.HTTPException):
+        return False
 
 
 def why_not_whole(lab):

@@ -16,10 +16,12 @@ import random
 import signal
 import threading
 import time
+import uuid
 
-from fault_lab import (Processes, ask_agent, latest_master, master_file, seconds_until,
-                       voters, why_not_whole)
-from lab import AGENT_PORT, signal_pid
+import damage
+from fault_lab import (Processes, ask_agent, has_stream, latest_master, master_file,
+                       seconds_until, voters, why_not_whole)
+from lab import AGENT_PORT, ClusterNode, signal_pid
 from links import Links
 from node import START_SECONDS
 from wallclock import CACHE_SECONDS, forget_the_dead
@@ -345,6 +347,85 @@ class Fault:
         self.tell(f"{seconds:+d} s at", node)
         node.clock.set(seconds)
         self.nemesis.jumped[node] = time.monotonic()
+
+    # Flipped bits and old snapshots.  Each may cost a node its vote, like a wiped disk.
+
+    def flip_among(self, node: ClusterNode, extents: list[damage.Extent]) -> str | None:
+        if not extents:
+            return "crash"
+        extent = self.random.choice(extents)
+        size = self.random.choice([extent.size, min(extent.size, damage.OVERHEAD)])
+        extent.flip(bit := self.random.randrange(8 * size))
+        node.disk.settle()
+        self.tell(f"bit {bit} from byte {extent.offset} of {extent.path.name} at", node)
+        return None
+
+    @kind(2, needs="disk", is_change=True)
+    def flip_in_log(self) -> str | None:
+        """In the last entry, in one that the tables may lack, or in any."""
+        node, = self.take()
+        self.put_down(node, is_power_cut=self.random.random() < 0.7)
+        records = damage.log_records(node.store)
+        counted = self.flip_among(node, records[self.random.choice([-1, -10, 0]):])
+        self.bring_up(node)
+        return counted
+
+    @kind(needs="disk", is_change=True, is_aimed=True)
+    def flip_in_bare_majority(self) -> str | None:
+        """Replicas miss an append, and all others lose their power.  One of those has a
+        bit flipped in that entry, and comes back first, with the ones that lack it."""
+        master, node, *others = self.take(len(self.nodes), master=True)
+        away, rest = others[:len(self.nodes) // 2], [master, *others[len(self.nodes) // 2:]]
+        stream = f"missed-{uuid.uuid4()}"
+        with self.load.held():
+            self.put_down(*away)
+            watch(lambda: self.load.append(master.host, stream), 1)
+            self.put_down(node, *rest, is_power_cut=True)
+        counted = self.flip_among(node, [each for each in damage.log_records(node.store)[-20:]
+                                         if stream.encode() in each.read()])
+        since = time.time_ns()
+        self.bring_up(node, *away)
+        watch(lambda: (new := latest_master([node, *away])) and master_file(new)[0] > since)
+        self.bring_up(*rest)
+        return counted
+
+    @kind(needs="disk", is_change=True)
+    def flip_in_vote(self) -> None:
+        node, = self.take()
+        self.put_down(node, is_power_cut=self.random.random() < 0.7)
+        self.flip_among(node, damage.vote_slots(node.store))
+        self.bring_up(node)
+
+    def replicate_to(self, nodes: list[ClusterNode]) -> bool:
+        """Append an event; whether all these nodes have applied it in time."""
+        stream = f"barrier-{uuid.uuid4()}"
+
+        def has_arrived() -> bool:
+            self.load.append(self.random.choice(nodes).host, stream)
+            time.sleep(0.05)
+            return all(has_stream(node, stream) for node in nodes)
+
+        return bool(watch(has_arrived, START_UP_SECONDS))
+
+    @kind(3, needs="disk", is_change=True)
+    def old_snapshot(self) -> str | None:
+        """A data folder goes back by a moment, or to this fault's last visit.  The node
+        cannot know, and may vote for any other.  So that no event may be lost by that,
+        all others must first have what it confirmed."""
+        node, = self.take()
+        snapshot = node.data / "snapshot"
+        self.put_down(node, is_power_cut=self.random.random() < 0.5)
+        if not snapshot.exists() or self.random.random() < 0.3:
+            damage.take_snapshot(node.store, snapshot)
+            self.bring_up(node)
+            self.replicate_to([node])
+            self.put_down(node)
+        if is_safe := self.replicate_to(self.others(node)):
+            damage.swap_with_snapshot(node.store, snapshot)
+            node.disk.settle()
+            self.tell("set back", node)
+        self.bring_up(node)
+        return None if is_safe else "crash"
 
     # Copies and members
 
