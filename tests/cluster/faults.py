@@ -11,7 +11,9 @@ or free just then is up to the machine, so a seed repeats a run only roughly.
 import collections
 import concurrent.futures
 import contextlib
+import itertools
 import json
+import os
 import random
 import signal
 import threading
@@ -23,6 +25,7 @@ from fault_lab import (Processes, ask_agent, has_stream, latest_master, master_f
                        seconds_until, voters, why_not_whole)
 from lab import AGENT_PORT, ClusterNode, signal_pid
 from links import Links
+from long_links import TUN, long_links
 from node import START_SECONDS
 from wallclock import CACHE_SECONDS, forget_the_dead
 
@@ -37,8 +40,8 @@ BALLAST = json.dumps("x" * 400_000)
 # What runs on a node; "keeper" starts a worker again.
 PROGRAMS = ["agent", "custodian", "worker", "keeper", "lighttpd", "gateway"]
 
-# weight: how often it is in the deck.  needs: "disk", "clock" or None.  is_change: it
-# takes a vote away, so the cluster must be whole before, and a round has only one.
+# weight: how often it is in the deck.  needs: "disk", "clock", "tun" or None.  is_change:
+# it takes a vote away, so the cluster must be whole before, and a round has only one.
 # is_aimed: it needs a master, so it begins before the others of its round.
 Kind = collections.namedtuple("Kind", "weight needs is_change is_aimed")
 KINDS = {}
@@ -307,6 +310,21 @@ class Fault:
         """Packets, or only connections, get through in one direction."""
         self.cut(*self.halves(), port=self.random.choice([None, AGENT_PORT]))
 
+    @kind(2, needs="tun", is_aimed=True)
+    def long_link(self) -> None:
+        """Between two halves, or between all: then several transactions are in flight."""
+        self.take(len(self.nodes), part="link")
+        pairs = self.random.choice([itertools.product(*self.halves()),
+                                    itertools.combinations(self.nodes, 2)])
+        round_trip_ms = self.random.choice([20, 20, 80])
+        # `ip` runs on the machines, where another fault would kill it.
+        with self.nemesis.claim("machine", lambda free: free == self.nodes and free):
+            self.held.enter_context(
+                long_links([(a.machine, b.machine) for a, b in pairs], round_trip_ms))
+        self.tell(f"round trips of {round_trip_ms} ms")
+        time.sleep(SPREAD_SECONDS)
+        self.last(1.5)
+
     # Disks and clocks
 
     def take_disk(self):
@@ -515,7 +533,8 @@ class Nemesis:
         self.links = Links([node.machine for node in lab.nodes])
         self.processes = {node: Processes(node) for node in lab.nodes}
         has = {None: True, "disk": all(hasattr(node, "disk") for node in lab.nodes),
-               "clock": all(node.has_clock for node in lab.nodes)}
+               "clock": all(node.has_clock for node in lab.nodes),
+               "tun": os.access(TUN, os.R_OK | os.W_OK)}
         self.kinds = [name for name, k in KINDS.items() if has[k.needs]]
         self.deck = []  # all are dealt before any comes again
         self.is_long = False

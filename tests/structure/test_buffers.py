@@ -14,6 +14,7 @@ TOLD_OTHERWISE = {
     ("lib/tls/certificates.c", "certificates_load", "line"): "read_open_file()",
     ("launcher/banner.c", "read_chain", "line"): "bundle_read_password()",
     ("cluster-agent/membership/cluster_row.c", "cluster_row_read", "packed"): "tbl_cluster_get()",
+    ("cluster-agent/raft/log.c", "copy_first_segment", "data"): "raft_log_read()",
     ("cluster-agent/raft/consensus.c", "list_entries", "data"): "raft_log_read()",
     ("cluster-agent/membership/peers.c", "peers_announce", "old"): "it is only for a swap",
     ("cluster-agent/membership/peers.c", "send_queued", "empty"): "it is only for a swap",

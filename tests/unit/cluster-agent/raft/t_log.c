@@ -1,9 +1,11 @@
 /* The Raft log's files, and what a crash or a bad disk leaves of them. */
 #include "config.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "cluster-agent/raft/log.h"
@@ -25,6 +27,7 @@ struct disk {
 };
 
 static int data_flushes;
+static bool reads_fail;
 
 /* In place of the C library's. */
 int
@@ -32,6 +35,14 @@ fdatasync(int fd)
 {
 	data_flushes++;
 	return fsync(fd);
+}
+
+/* Likewise. */
+ssize_t
+pread(int fd, void *p, size_t n, off_t at)
+{
+	errno = EIO;
+	return reads_fail ? -1 : preadv(fd, &(struct iovec){p, n}, 1, at);
 }
 
 static int
@@ -416,6 +427,18 @@ damage_that_a_read_finds_is_not_taken_for_a_torn_write(void **state)
 }
 
 static void
+an_unreadable_segment_is_damage(void **state)
+{
+	struct disk *d = *state;
+
+	append(d, "a");
+	reads_fail = true;
+	expect_damage_after(d, "");
+	reads_fail = false;
+	expect_after_restart(d, "a");
+}
+
+static void
 truncation_reaches_across_segments(void **state)
 {
 	struct disk *d = *state;
@@ -585,6 +608,7 @@ main(void)
 	    LOG_TEST(a_bad_entry_in_an_earlier_segment_is_damage),
 	    LOG_TEST(a_missing_segment_is_damage),
 	    LOG_TEST(damage_that_a_read_finds_is_not_taken_for_a_torn_write),
+	    LOG_TEST(an_unreadable_segment_is_damage),
 	    LOG_TEST(truncation_reaches_across_segments),
 	    LOG_TEST(truncation_may_empty_a_segment_or_the_log),
 	    LOG_TEST(a_flush_covers_only_what_was_there_at_its_start),
