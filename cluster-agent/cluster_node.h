@@ -29,6 +29,7 @@ struct cluster_node {
 	_Atomic int64_t purged;  /* see cluster_note_purged() */
 	/* Polls that the coordinator has begun.  A hung disk stops it. */
 	atomic_ullong polls;
+	atomic_bool is_election_stuck; /* although a majority is up */
 	atomic_bool wants_rebuild, wants_rejoin;
 	_Atomic uint64_t rebuild_replaces; /* a cluster, if it is forced */
 	atomic_bool has_failed;            /* the agent has to restart */

@@ -179,6 +179,19 @@ cluster_view_has_majority(
 	return heard > voters / 2;
 }
 
+bool
+cluster_view_has_any_majority(const struct cluster_view *s)
+{
+	const Pb__Cluster *c;
+	size_t i;
+
+	for (i = 0; i < s->nheard; i++)
+		if ((c = s->nodes[i].status->cluster) != NULL &&
+		    c->voters_needed == 0 && cluster_view_has_majority(s, c, 0))
+			return true;
+	return false;
+}
+
 int64_t
 cluster_view_silence_ms(const struct cluster_view *s, uint64_t id)
 {

@@ -76,6 +76,9 @@ const Pb__ClusterMember *cluster_view_member_at(
 bool cluster_view_has_majority(
     const struct cluster_view *, const Pb__Cluster *, uint64_t without);
 
+/* The same by any node's list of members, in a cluster that has formed. */
+bool cluster_view_has_any_majority(const struct cluster_view *);
+
 /* How long a node has not been heard, as far as this one knows. */
 int64_t cluster_view_silence_ms(const struct cluster_view *, uint64_t id);
 

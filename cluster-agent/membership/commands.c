@@ -307,10 +307,10 @@ change_members(struct cluster_node *node, struct cluster_call *call)
 }
 
 static enum err
-check_rebuild(const struct cluster_view *s, struct cluster_call *call)
+check_rebuild(const struct cluster_node *node, const struct cluster_view *s,
+    struct cluster_call *call)
 {
-	const Pb__NodeStatus *leader = cluster_view_leader(s, 0), *node;
-	size_t i;
+	const Pb__NodeStatus *leader = cluster_view_leader(s, 0);
 
 	/* A leader without a majority loses its role before it steps down. */
 	if (leader != NULL && leader->role == ROLE_MASTER)
@@ -318,15 +318,10 @@ check_rebuild(const struct cluster_view *s, struct cluster_call *call)
 		    "The cluster has a master, %.100s, so there is nothing to "
 		    "rebuild.",
 		    leader->url);
-	for (i = 0; i < s->nheard; i++) {
-		node = s->nodes[i].status;
-		if (node->cluster != NULL &&
-		    node->cluster->voters_needed == 0 &&
-		    cluster_view_has_majority(s, node->cluster, 0))
-			return REFUSE(call, ERR_INVALID,
-			    "A majority of the nodes is up, and will elect a "
-			    "master.");
-	}
+	if (cluster_view_has_any_majority(s) && !node->is_election_stuck)
+		return REFUSE(call, ERR_INVALID,
+		    "A majority of the nodes is up, and will elect a "
+		    "master.");
 	if (bootstrap_best(s)->store->kind ==
 	    PB__STORE_VERSION__KIND__KURRENTDB)
 		return REFUSE(call, ERR_INVALID,
@@ -371,7 +366,7 @@ rebuild_cluster(
 	to = (struct recipient){
 	    best->id, best->cluster == NULL ? 0 : best->cluster->id};
 	m.kind = PB__CLUSTER_COMMAND__KIND__REBUILD;
-	if ((e = check_rebuild(&s, call)) == ERR_OK &&
+	if ((e = check_rebuild(node, &s, call)) == ERR_OK &&
 	    best != cluster_view_self(&s) &&
 	    (e = forward_command(node, to, &m, call)) == ERR_NOT_MASTER)
 		e = REFUSE(call, ERR_UNAVAILABLE,
@@ -417,7 +412,8 @@ rejoin(struct cluster_node *node, const struct cluster_view *s,
 	if (other == NULL)
 		return REFUSE(call, ERR_INVALID,
 		    "This node hears no other cluster that it could join.");
-	if (cluster_view_self(s)->is_untouched)
+	if (cluster_view_self(s)->is_untouched &&
+	    !cluster_view_self(s)->has_conflict)
 		return REFUSE(call, ERR_INVALID,
 		    "This node's store has no events to set aside.");
 	node->wants_rejoin = true;

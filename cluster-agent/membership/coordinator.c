@@ -43,6 +43,7 @@
 #define COPY_RETRY_MS 1000
 #define DUPLICATE_MS  2000
 #define UNFORMED_MS   10000 /* without a leader, before the first write */
+#define ELECTION_MS   10000 /* then a majority counts as unable to elect */
 #define FILE_RETRY_MS 1000
 #define ALONE_MS      5000  /* to hear of others, before it awaits them */
 #define CONFLICT_MS   2000  /* for the nodes to settle one by themselves */
@@ -77,7 +78,8 @@ struct coordinator {
 
 	/* When it last did not await others, stall, or have a conflict. */
 	int64_t able_ms, moved_ms, agreed_ms;
-	unsigned int flags; /* enum role_flag */
+	int64_t election_ms; /* since when a majority is up without a master */
+	unsigned int flags;  /* enum role_flag */
 	int64_t reminder_due_ms, aside_due_ms;
 	uint64_t foreign; /* the cluster that was last logged as such */
 	bool has_conflict, has_set_aside;
@@ -232,6 +234,20 @@ publish_flags(struct coordinator *c)
 	    "the "
 	    "others. The store that gives way is set aside",
 	    odd->listen);
+}
+
+/* Voters may disagree about the members, or about their history. */
+static void
+watch_election(struct coordinator *c)
+{
+	const Pb__NodeStatus *leader = cluster_view_leader(&c->view, 0);
+
+	if (c->election_ms == 0 ||
+	    (leader != NULL && leader->role == ROLE_MASTER) ||
+	    !cluster_view_has_any_majority(&c->view))
+		c->election_ms = c->polled_ms;
+	c->node->is_election_stuck =
+	    c->polled_ms - c->election_ms >= ELECTION_MS;
 }
 
 /* Leaving.  ERR_RECOVERY: it has done so, and the agent has to restart. */
@@ -626,6 +642,30 @@ is_in_minority(const struct coordinator *c)
 	       !cluster_view_has_majority(&c->view, ours, 0);
 }
 
+/* Whether a master serves, and has long sent nothing to this node. */
+static bool
+is_ignored_by(const struct coordinator *c, const Pb__NodeStatus *leader)
+{
+	return leader != NULL && leader->role == ROLE_MASTER &&
+	       c->polled_ms - c->led_ms >= LEADERLESS_MS;
+}
+
+/* Whether the master has a silent member at this address, in this one's place.
+ */
+static bool
+is_superseded(const struct coordinator *c)
+{
+	const Pb__NodeStatus *leader =
+	    cluster_view_leader(&c->view, c->join.state.cluster);
+	const Pb__ClusterMember *m;
+
+	if (!is_ignored_by(c, leader) ||
+	    cluster_view_member(leader->cluster, c->join.state.id) != NULL)
+		return false;
+	m = cluster_view_member_at(leader->cluster, c->join.listen);
+	return m != NULL && cluster_view_find(&c->view, m->id) == NULL;
+}
+
 static enum err
 consider_leaving(struct coordinator *c, const struct consensus_status *v)
 {
@@ -646,7 +686,16 @@ consider_leaving(struct coordinator *c, const struct consensus_status *v)
 		return restart_after(
 		    join_depart(j, PB__CLUSTER__DEPARTURE__LEFT));
 	}
-	if (peers_twin(c->node->peers) == PEERS_TWIN_IS_MEMBER) {
+	if (is_superseded(c)) {
+		log_warn("cluster",
+		    "the cluster knows this node by another id, so a data "
+		    "folder has gone back in time; rejoining as a new member");
+		consensus_halt(consensus);
+		return restart_after(term_and_vote_renew(&j->state));
+	}
+	/* A leader gives no votes, and its cluster may need it to go on. */
+	if (peers_twin(c->node->peers) == PEERS_TWIN_IS_MEMBER &&
+	    !v->is_leader) {
 		log_error("cluster",
 		    "another node runs on a copy of this data folder; "
 		    "rejoining as a new member");
@@ -677,7 +726,7 @@ is_removed(const struct coordinator *c, const Pb__NodeStatus *leader)
 
 	if (leader == NULL ||
 	    (leader->cluster->members_index < self->cluster->members_index &&
-		leader->term < self->term))
+		leader->term < self->term && !is_ignored_by(c, leader)))
 		return c->state == NODE_REMOVED;
 	return cluster_view_member(leader->cluster, self->id) == NULL &&
 	       (leader->is_caught_up || c->state == NODE_REMOVED);
@@ -848,6 +897,7 @@ poll_cluster(struct coordinator *c)
 	if (e != ERR_OK)
 		return e;
 	report_foreign(c);
+	watch_election(c);
 	publish_flags(c);
 	write_master_file(c);
 	return ERR_OK;
