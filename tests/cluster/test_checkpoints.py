@@ -9,7 +9,7 @@ import grpc
 import pytest
 
 import tcp
-from calls import Client, read_request
+from calls import Client, pb, read_request
 from events import ADMIN, get, new_name
 from lab import TCP_PORT, ClusterNode, Lab
 from metrics import Scrape
@@ -44,8 +44,13 @@ def by_grpc(node: ClusterNode, at: Checkpoint) -> str | None:
 
 def by_tcp(node: ClusterNode, at: Checkpoint) -> str | None:
     with tcp.Connection(TCP_PORT, host=node.host) as connection:
-        page = connection.read_all((at.position + 1, at.position + 1))
-    return REFUSED if "past the end" in str(page) else SERVED if page.events else LATER
+        answer = connection.ask(tcp.READ_ALL, pb.TcpReadAll(
+            commit=at.position + 1, prepare=at.position + 1, count=9), tcp.ADMIN)
+    if answer.command == tcp.NOT_HANDLED:
+        return LATER
+    if "past the end" in str(answer.message):
+        return REFUSED
+    return SERVED if answer.message.events else LATER
 
 
 def by_live_feed(node: ClusterNode, at: Checkpoint) -> str | None:
