@@ -266,6 +266,8 @@ take_office(struct custodian *c)
 		log_error("agent", "%s: %s", c->conf->data, strerror(errno));
 		return e;
 	}
+	/* The last agent's would make the node look healthy. */
+	role_set_flags(c->role, 0);
 	if ((e = check_restore(c->conf->data)) != ERR_OK ||
 	    (e = custody_seize(c->custody,
 		 GRACE_MS + (c->cluster == NULL ? 0 : WORD_MS))) != ERR_OK)
@@ -335,6 +337,8 @@ begin_anew(struct custodian *c)
 	while (!env_panicked(c->env) && custody_others_work(c->custody) &&
 	       clock_mono_ms() < deadline)
 		clock_sleep_ms(LOOK_MS);
+	if (!env_panicked(c->env))
+		custody_await_survivors(c->custody);
 	env_panic(c->env);
 	return EX_TEMPFAIL;
 }

@@ -337,6 +337,8 @@ env_set_fault(struct env *env, unsigned int nth, int db_error)
 int
 env_fault(struct env *env)
 {
+	if (atomic_load(&env->is_interrupted))
+		return DB_RUNRECOVERY;
 	if (atomic_load_explicit(&env->fault_in, memory_order_relaxed) == 0)
 		return 0;
 	return atomic_fetch_sub(&env->fault_in, 1) == 1 ? env->fault : 0;

@@ -80,7 +80,7 @@ const char *env_library(void);
 /* For tests: the nth env_fault() from now returns db_error, once; 0: none. */
 void env_set_fault(struct env *, unsigned int nth, int db_error);
 
-/* Before each call on a table: 0, or the error that env_set_fault() wants. */
+/* Before each call on a table: 0, or an error of that or of interrupt.h. */
 int env_fault(struct env *);
 
 #endif

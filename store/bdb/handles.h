@@ -23,8 +23,9 @@ struct env {
 	atomic_bool is_pipelined; /* as the agent said last */
 	bool syncs;               /* a commit waits for the disk */
 	atomic_bool panicked;
-	atomic_bool has_failed; /* the library, in this process */
-	bool is_recovering;     /* this process, just now */
+	atomic_bool is_interrupted; /* see interrupt.h */
+	atomic_bool has_failed;     /* the library, in this process */
+	bool is_recovering;         /* this process, just now */
 	struct log_burst messages;
 	struct regions regions;
 	atomic_uint fault_in; /* 0: no fault is wanted */

@@ -8,6 +8,7 @@
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "store/bdb/handles.h"
+#include "store/bdb/interrupt.h"
 #include "store/bdb/overlay.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/txn.h"
@@ -27,7 +28,16 @@ txn_begin(struct txn *tx)
 	tx->handle = NULL;
 	if ((r = env_fault(tx->env)) != 0)
 		return env_err(r);
-	return env_err(h->txn_begin(h, NULL, &tx->handle, flags));
+	if ((r = h->txn_begin(h, NULL, &tx->handle, flags)) == 0)
+		interrupt_register(tx->handle->id(tx->handle));
+	return env_err(r);
+}
+
+static int
+abort_handle(struct txn *tx)
+{
+	interrupt_unregister();
+	return tx->handle->abort(tx->handle);
 }
 
 void
@@ -53,9 +63,11 @@ static enum err
 txn_commit(struct txn *tx, void *arg)
 {
 	DB_ENV *h = tx->env->handle;
-	int r = tx->handle->commit(tx->handle, commit_flags(tx->kind));
 	enum err e;
+	int r;
 
+	interrupt_unregister();
+	r = tx->handle->commit(tx->handle, commit_flags(tx->kind));
 	if (r == 0 && tx->committed != NULL)
 		tx->committed(arg);
 	if (r == 0 && tx->kind == TXN_WRITE && tx->env->syncs)
@@ -78,7 +90,7 @@ txn_end(struct txn *tx, enum err e, void *arg)
 
 	if (e == ERR_OK && (e = env_err(env_fault(tx->env))) == ERR_OK)
 		return txn_commit(tx, arg);
-	if ((r = tx->handle->abort(tx->handle)) != 0)
+	if ((r = abort_handle(tx)) != 0)
 		return env_err(r);
 	return e;
 }
@@ -195,7 +207,7 @@ commit_pipelined(struct replicated_write *w)
 
 	if (e != ERR_OK)
 		return txn_end(tx, e, w->arg);
-	if ((e = env_err(tx->handle->abort(tx->handle))) != ERR_OK)
+	if ((e = env_err(abort_handle(tx))) != ERR_OK)
 		return e == ERR_RECOVERY ? e : ERR_NOT_ACKED;
 	if (tx->submitted != NULL)
 		tx->submitted(w->arg,
@@ -272,10 +284,14 @@ try_body(struct txn *tx, txn_body_f *body, void *arg)
 static void
 await_writer(struct env *env)
 {
-	struct txn without_snapshot = {.kind = TXN_READ, .env = env};
+	struct txn without_snapshot = {.kind = TXN_WRITE_LOCAL, .env = env};
 	struct log_point applied;
 
+	if (txn_begin(&without_snapshot) != ERR_OK)
+		return;
+	without_snapshot.kind = TXN_READ; /* for a shared lock */
 	tbl_cluster_get_applied(&without_snapshot, &applied);
+	abort_handle(&without_snapshot);
 }
 
 enum err

@@ -43,6 +43,7 @@
 #define BEATS_AT 65536
 
 #define SEIZE_STEP_MS 5
+#define SURVIVORS_MS  60
 
 /* At most so much of the time between two looks at who is inside counts. */
 #define SEIZE_LOOK_MS 20
@@ -327,6 +328,19 @@ custody_others_work(struct custody *c)
 	return works;
 }
 
+void
+custody_await_survivors(struct custody *c)
+{
+	const int64_t deadline = clock_mono_ms() + SURVIVORS_MS;
+	struct custody_member m;
+	int slot;
+
+	for (slot = 0; slot < CUSTODY_SLOTS; slot++)
+		while (slot_read(c, slot, &m) && m.alive && !m.rests &&
+		       !m.is_broken && clock_mono_ms() < deadline)
+			clock_sleep_ms(1);
+}
+
 /* Then the member's pid is that of some unrelated process here. */
 static bool
 is_in_other_container(const struct custody_member *m)
@@ -487,6 +501,12 @@ custody_await_dismissal(struct custody *c)
 	assert(c->slot >= 0);
 	if (fcntl(c->agent_fd, F_OFD_SETLKW, &l) == 0)
 		unlock(c->agent_fd, ready, 1);
+}
+
+bool
+custody_agent_in_office(struct custody *c)
+{
+	return is_locked(c->agent_fd, BYTE_OFFICE, 1);
 }
 
 bool

@@ -121,6 +121,12 @@ void custody_rest(struct custody *);
  */
 bool custody_others_work(struct custody *);
 
+/*
+ * Before the panic, even then: give those that are alive a moment to rest, so
+ * that they can interrupt their waits for the locks of the dead.
+ */
+void custody_await_survivors(struct custody *);
+
 /* For a worker: it is outside again, having closed the environment. */
 void custody_leave(struct custody *);
 
@@ -139,6 +145,9 @@ void custody_await_dismissal(struct custody *);
 
 /* Whether an agent is alive; needs no registration. */
 bool custody_agent_alive(struct custody *);
+
+/* Whether one is in office, too, and not about to be started again. */
+bool custody_agent_in_office(struct custody *);
 
 /* The registered processes, at most n of them; returns how many. */
 unsigned int custody_members(

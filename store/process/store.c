@@ -19,6 +19,7 @@
 #include "lib/mutex.h"
 #include "store/access/access.h"
 #include "store/bdb/env.h"
+#include "store/bdb/interrupt.h"
 #include "store/bdb/regions.h"
 #include "store/bdb/txn.h"
 #include "store/process/custody.h"
@@ -36,6 +37,8 @@
 #define LAST_WORD_MS    50   /* to answer who waits for an append */
 #define DRAIN_MS        1000 /* for threads inside to come out */
 #define HANGS_MS        350  /* instead, once a cluster's agent dismissed us */
+#define FINISH_MS       10   /* of these, before a recovery interrupts them */
+#define UNWIND_MS       100  /* of these, after all is interrupted */
 #define REST_MS         1000 /* for those of other processes */
 #define LOOK_REST_MS    2
 #define NUDGE_EVERY_MS  2    /* until the resident thread has ended */
@@ -240,7 +243,9 @@ store_stop_if_lost(struct store *st)
 static void
 end_process(struct store *st)
 {
-	log_error("store", "a thread is hung in Berkeley DB, exiting");
+	log_error("store",
+	    "a thread is hung in Berkeley DB, exiting; it waits for "
+	    "the disk, or for a process that died or failed");
 	if (st->options.last_word != NULL) {
 		kill(getpid(), SIGTERM);
 		atomic_store(&st->is_lost, true);
@@ -255,20 +260,30 @@ end_process(struct store *st)
 
 /*
  * Let nobody work on the environment any more; returns when all have come out.
- * A thread that hangs on a lock of a process that died cannot be saved, and the
- * agent would end this process soon.  In a cluster such locks are common, since
- * the agent applies entries, so it waits for the last word: see
+ * Waits for the agent are interrupted, and so are those for a lock: early
+ * before a recovery, since that is impossible after the panic.  A thread that
+ * still hangs cannot be saved (see store/bdb/interrupt.h), and the agent would
+ * end this process soon.  In a cluster it waits for the last word: see
  * cluster-agent/recovery_custodian.c.
  */
 static void
 shut_gate(struct store *st)
 {
-	const bool is_urgent = role_has_peers(st->role) &&
-			       !role_is_closing(st->role) &&
-			       !custody_vouched(st->custody);
+	const bool recovers =
+	    !role_is_closing(st->role) && !custody_vouched(st->custody);
+	const int64_t total_ms =
+	    recovers && role_has_peers(st->role) ? HANGS_MS : DRAIN_MS;
+	const int64_t finish_ms = recovers ? FINISH_MS : total_ms - UNWIND_MS;
 
 	atomic_store(&st->shut, true);
-	if (!drain(st, is_urgent ? HANGS_MS : DRAIN_MS))
+	if (drain(st, finish_ms))
+		return;
+	if (!interrupt_transactions(st->env, total_ms - finish_ms))
+		end_process(st);
+	if (drain(st, total_ms - finish_ms - UNWIND_MS))
+		return;
+	agent_link_interrupt(st->agent_link);
+	if (!drain(st, UNWIND_MS))
 		end_process(st);
 }
 
@@ -378,6 +393,8 @@ abandon(struct store *st)
 	while (!env_panicked(st->env) && custody_others_work(st->custody) &&
 	       clock_mono_ms() < deadline)
 		clock_sleep_ms(LOOK_REST_MS);
+	if (!env_panicked(st->env))
+		custody_await_survivors(st->custody);
 	log_info("store", "detaching so that the agent can recover the store");
 	env_abandon(&st->env);
 }

@@ -1,6 +1,8 @@
 #include "config.h"
 
 #include <stdlib.h>
+#include <sys/queue.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
@@ -33,11 +35,18 @@ static const enum err outcomes[] = {
     ERR_NOT_ACKED, ERR_OK, ERR_NOT_MASTER, ERR_DEADLOCK};
 #define OUTCOMES ARRAY_SIZE(outcomes)
 
+/* A thread that waits for the agent's reply. */
+struct reply_wait {
+	int fd;
+	LIST_ENTRY(reply_wait) link;
+};
+
 struct agent_link {
 	const char *dir;
 	struct mutex mutex;
 	struct channel idle[MAX_IDLE];
 	size_t nidle;
+	LIST_HEAD(, reply_wait) waits;
 };
 
 struct agent_link *
@@ -98,6 +107,36 @@ return_channel(struct agent_link *l, struct channel *c)
 	mutex_unlock(&l->mutex);
 }
 
+static enum err
+await_reply(
+    struct agent_link *l, struct channel *c, struct frame *f, int64_t deadline)
+{
+	struct reply_wait wait = {.fd = c->fd};
+	enum err e;
+
+	mutex_lock(&l->mutex);
+	LIST_INSERT_HEAD(&l->waits, &wait, link);
+	mutex_unlock(&l->mutex);
+	e = channel_receive(c, f, deadline);
+	mutex_lock(&l->mutex);
+	LIST_REMOVE(&wait, link);
+	mutex_unlock(&l->mutex);
+	return e;
+}
+
+void
+agent_link_interrupt(struct agent_link *l)
+{
+	const struct reply_wait *wait;
+
+	mutex_lock(&l->mutex);
+	LIST_FOREACH(wait, &l->waits, link)
+	{
+		shutdown(wait->fd, SHUT_RDWR);
+	}
+	mutex_unlock(&l->mutex);
+}
+
 /* The errors are those of agent_link_forward(). */
 static enum err
 call_agent(struct agent_link *l, struct frame request, struct buf *reply)
@@ -114,7 +153,7 @@ call_agent(struct agent_link *l, struct frame request, struct buf *reply)
 		channel_close(&c);
 		return ERR_NO_MASTER; /* part of a frame has no effect */
 	}
-	if (channel_receive(&c, &f, deadline) != ERR_OK) {
+	if (await_reply(l, &c, &f, deadline) != ERR_OK) {
 		channel_close(&c);
 		return ERR_NOT_ACKED;
 	}

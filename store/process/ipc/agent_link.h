@@ -33,6 +33,9 @@ struct txn_proposal;
 struct agent_link *agent_link_new(const char *dir);
 void agent_link_free(struct agent_link **);
 
+/* End all calls that wait for a reply just now, with ERR_NOT_ACKED. */
+void agent_link_interrupt(struct agent_link *);
+
 /* A txn_propose_f, whose arg is the link. */
 enum err agent_link_propose(void *link, struct txn_proposal *);
 

@@ -8,12 +8,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
+#include "lib/net/unix_socket.h"
+#include "store/bdb/tables/counters.h"
 #include "store/process/custody.h"
+#include "store/process/ipc/agent_link.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
+#include "store/process/transaction.h"
 #include "store/process/writer/submit.h"
 #include "tests/unit/fixtures/agent.h"
 
@@ -389,6 +395,75 @@ nobody_waits_for_a_store_that_a_thread_cannot_leave(void **state)
 	store_exit(n->f.store, ERR_OK);
 }
 
+/* A transaction_f.  A child keeps the lock until it ends. */
+static enum err
+lock_counters(struct txn *tx, void *child)
+{
+	struct counters counters;
+	enum err e = tbl_counters_get_for_update(tx, &counters);
+
+	if (e == ERR_OK && child != NULL) {
+		child_say(child, 'l');
+		child_hear(child);
+	}
+	return e;
+}
+
+static int
+hold_lock(struct child *self, void *node)
+{
+	struct node *n = node;
+
+	node_open_store(n, FIXTURE_PATIENCE_MS);
+	return (int)transaction_write(n->f.store, lock_counters, self);
+}
+
+static void *
+kill_agent_soon(void *node)
+{
+	clock_sleep_ms(IMPATIENT_MS);
+	node_kill_agent(node);
+	return NULL;
+}
+
+/* If it is not, this process exits, as in the next test. */
+static void
+a_wait_for_a_lock_is_interrupted_before_a_recovery(void **state)
+{
+	struct node *n = *state;
+	pthread_t killer;
+
+	n->other = child_start(hold_lock, n);
+	node_start_agent(n);
+	assert_int_equal(child_hear(&n->other), 'l');
+	node_open_store(n, IMPATIENT_MS);
+	assert_int_equal(
+	    store_await(n->f.store, clock_mono_ms() + FIXTURE_PATIENCE_MS),
+	    ERR_OK);
+	assert_int_equal(pthread_create(&killer, NULL, kill_agent_soon, n), 0);
+	assert_int_equal(transaction_write(n->f.store, lock_counters, NULL),
+	    ERR_UNAVAILABLE);
+	pthread_join(killer, NULL);
+}
+
+static void
+a_wait_for_the_agent_is_interrupted_before_a_recovery(void **state)
+{
+	struct node *n = *state;
+	struct store *st = n->f.store;
+	int silent = unix_socket_listen(n->f.dir, DATA_CLUSTER_SOCKET, 0);
+	struct buf reply = {0};
+	struct env *env;
+
+	assert_int_equal(store_enter(st, store_deadline(st), &env), ERR_OK);
+	node_kill_agent(n);
+	assert_int_equal(agent_link_forward(store_agent_link(st),
+			     slice_str("request"), &reply),
+	    ERR_NOT_ACKED);
+	store_exit(st, ERR_OK);
+	close(silent);
+}
+
 /* Reads what stays the same while the store goes away and comes back. */
 static void *
 read_on(void *arg)
@@ -573,6 +648,8 @@ main(void)
 		no_acknowledged_event_is_lost_when_a_worker_is_killed),
 	    WITHOUT_AGENT(a_worker_at_rest_survives_the_death_of_another),
 	    WITHOUT_AGENT(nobody_waits_for_a_store_that_a_thread_cannot_leave),
+	    WITHOUT_AGENT(a_wait_for_a_lock_is_interrupted_before_a_recovery),
+	    WITH_AGENT(a_wait_for_the_agent_is_interrupted_before_a_recovery),
 	    WITHOUT_AGENT(readers_do_not_notice_that_the_agent_is_killed),
 	    WITHOUT_AGENT(closing_finishes_what_is_queued),
 	    WITHOUT_AGENT(a_store_can_be_opened_again_and_again),
