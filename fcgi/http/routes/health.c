@@ -1,8 +1,8 @@
 /*
  * health - /health/live, for container runtimes and test set-ups.
  *
- * A node is live from when it first serves until it begins to stop.  Losing the
- * quorum does not change that, since a restart would not bring it back.
+ * Whoever restarts or replaces nodes in turn goes on when this one is live.  So
+ * it is live only if it serves, or if it cannot until more nodes are started.
  */
 #include "config.h"
 
@@ -11,26 +11,36 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "store/process/custody.h"
 #include "store/process/move_state.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
 
-#define CLUSTER_WAIT_S 5
+/* The file `role` outlives the agent that wrote it. */
+static bool
+has_agent(const char *dir)
+{
+	struct custody *c;
+	bool has =
+	    custody_open(&c, dir) == ERR_OK && custody_agent_in_office(c);
+
+	custody_close(&c);
+	return has;
+}
 
 /*
  * An insecure KurrentDB node can be live before its cluster has formed, so a
- * deployment may start the second node only when the first is live.  The wait
- * lets nodes that start together elect a master first.
+ * deployment may start the second node only when the first is live.  No other
+ * node gets that exception: one that is merely cut off looks the same.
  */
 static bool
-is_live_without_cluster(const struct server *s)
+awaits_others(const struct server *s, struct role *role)
 {
-	return s->conf->cluster != NULL &&
-	       s->conf->sign_in == CONF_SIGN_IN_OFF &&
-	       clock_now_ticks() - s->started >=
-		   CLUSTER_WAIT_S * CLOCK_TICKS_PER_S &&
+	return (role_flags(role) & ROLE_AWAITS_OTHERS) &&
+	       (s->conf->sign_in == CONF_SIGN_IN_OFF ||
+		   role_has_served(role)) &&
+	       has_agent(s->conf->data) &&
 	       !move_state_has(s->conf->data, MOVE_UNREADY);
 }
 
@@ -38,13 +48,15 @@ static bool
 is_live(struct server *s)
 {
 	struct role *role = store_role(s->store);
+	struct role_view now;
 
 	if (atomic_load(&s->stopping) || role_is_closing(role))
 		return false;
-	if (is_live_without_cluster(s))
-		return true;
-	return store_is_open(s->store) && atomic_load(&s->has_accounts) &&
-	       (s->conf->cluster == NULL || role_has_served(role));
+	role_look(role, &now);
+	if (now.kind == ROLE_NONE)
+		return awaits_others(s, role);
+	return store_is_open(s->store) && store_vouched(s->store) &&
+	       atomic_load(&s->has_accounts);
 }
 
 /* As in KurrentDB, a liveCode that is not a number is ignored. */
