@@ -38,6 +38,36 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} is {{ $value }} events behind its master.
 
+      - alert: RillHistoryConflict
+        expr: max by (job) (rill_problem{kind="conflict"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Nodes of {{ $labels.job }} hold different histories. On the node that does not serve,
+            `rillctl rebuild-cluster --force` keeps its store, and `rillctl rejoin` that of the others.
+
+      - alert: RillNodeStalled
+        expr: rill_problem{kind="stalled"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Node {{ $labels.instance }} is behind its master and makes no progress.
+
+      - alert: RillMemberStalled
+        expr: max by (job) (rill_problem{kind="member_stalled"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A member of {{ $labels.job }} makes no progress. See `rillctl cluster`.
+
+      - alert: RillStoreSetAside
+        expr: rill_problem{kind="set_aside"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Node {{ $labels.instance }} has set aside data that the cluster may not have.
+            Run `rillctl set-aside` there.
+
       - alert: RillDiskNearlyFull
         expr: rill_disk_free_bytes < 2^30 or rill_disk_free_bytes < rill_disk_bytes / 10
         for: 5m

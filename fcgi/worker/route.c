@@ -2,6 +2,7 @@
 
 #include "fcgi/auth/auth.h"
 #include "fcgi/auth/projector.h"
+#include "fcgi/auth/trusted.h"
 #include "fcgi/grpc/call.h"
 #include "fcgi/http/caching.h"
 #include "fcgi/http/errors.h"
@@ -18,6 +19,7 @@
 #include "lib/config/conf.h"
 #include "lib/identity.h"
 #include "lib/log.h"
+#include "store/process/store.h"
 #include "protocol/relay.h"
 
 /*
@@ -28,6 +30,8 @@
 	    {{"POST", &media_grpc, &media_grpc, NULL, need}}}
 static const struct resource call_resources[] = {
     CALL(HANDLER_READS), CALL(HANDLER_APPENDS), CALL(HANDLER_WAITS)};
+
+#define SCRAPE_WAIT_MS 1000 /* for a store that is being recovered */
 
 #define GRPC "/event_store.client."
 
@@ -216,6 +220,28 @@ check_anonymous(struct request *r, const char *route)
 	return true;
 }
 
+/*
+ * A node whose store is closed cannot check credentials, but its alerts must
+ * still say what is wrong.  Such a scrape continues as identity_barred().
+ */
+static bool
+admit_unverified_scrape(struct request *r)
+{
+	struct store *st = r->server->store;
+
+	if (strcmp(r->route, "/metrics") != 0 ||
+	    r->server->conf->sign_in == CONF_SIGN_IN_OFF ||
+	    conf_disables_route(r->server->conf, r->route) ||
+	    (!request_has(r, HEADER_AUTHORIZATION) &&
+		trusted_certificate_login(r).n == 0) ||
+	    store_await(st, clock_mono_ms() + SCRAPE_WAIT_MS) == ERR_OK)
+		return false;
+	request_wipe_header(r, HEADER_AUTHORIZATION);
+	r->account.number = EVENT_NUMBER_NONE;
+	r->who = identity_keep(identity_barred());
+	return true;
+}
+
 static bool
 check_request(struct request *r, const struct route *to)
 {
@@ -232,8 +258,9 @@ check_request(struct request *r, const struct route *to)
 		    "in place of - count as the same header.",
 		    r->notes.twice);
 	return (!r->protocol->is_rpc || grpc_check_front(r)) && host_check(r) &&
-	       auth_check(r) && check_enabled(r, to) &&
-	       check_anonymous(r, path_of(to));
+	       (admit_unverified_scrape(r) ||
+		   (auth_check(r) && check_enabled(r, to) &&
+		       check_anonymous(r, path_of(to))));
 }
 
 void

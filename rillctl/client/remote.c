@@ -85,9 +85,10 @@ ctl_remote_send(struct ctl_remote *r, const char *method, const char *path,
 	e = call_node(r);
 	free(filled);
 	r->call.path = NULL;
-	if (e != ERR_OK && (e == ERR_NO_ROUTE || r->call.status == 0 ||
-			       (r->call.status != r->tolerated[0] &&
-				   r->call.status != r->tolerated[1])))
+	if (e != ERR_OK && !r->is_optional &&
+	    (e == ERR_NO_ROUTE || r->call.status == 0 ||
+		(r->call.status != r->tolerated[0] &&
+		    r->call.status != r->tolerated[1])))
 		ctl_refusal_report(&r->call, r->args->subject);
 	*r = (struct ctl_remote){.args = r->args,
 	    .call = r->call,

@@ -22,6 +22,7 @@ struct ctl_remote {
 	const char *headers[CTL_HTTP_HEADERS]; /* "Name: value", then NULL */
 	const char *accept;                    /* instead of JSON; "": any */
 	long tolerated[2];  /* statuses that the caller reports itself */
+	bool is_optional;   /* no failure is reported */
 	int64_t timeout_ms; /* retry for so long; see ctl_http_retry() */
 
 	/* Of the last request, until the next. */

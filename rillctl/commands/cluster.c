@@ -100,6 +100,7 @@ ctl_cluster(const struct ctl_args *args)
 	struct control_call call;
 	json_t *members;
 
+	ctl_report_local_problems(args->conf->data, NULL);
 	if (!ask_for_members(args, &call))
 		return EX_UNAVAILABLE;
 	members = json_object_get(call.result, "members");

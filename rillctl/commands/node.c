@@ -184,6 +184,7 @@ ctl_status(const struct ctl_args *args)
 	    all, json_pack("{s:i, s:i, s:I}", "tableBytes", 0, "logBytes", 0,
 		     "sharedBytes", (json_int_t)regions_held(conf->data)));
 	files_each(conf->data, add_size, all);
+	ctl_report_local_problems(conf->data, all);
 	if (alive)
 		e = add_positions(all, conf);
 	if (args->json)

@@ -22,6 +22,7 @@
 #include "rillctl/terminal/progress.h"
 #include "rillctl/terminal/report.h"
 #include "rillctl/terminal/text.h"
+#include "store/process/problems.h"
 
 #define BACKUP       "/admin/backup"
 #define SCAVENGE     "/admin/scavenge"
@@ -77,6 +78,34 @@ add_figure(json_t *all, struct slice line)
 	}
 }
 
+/* As ctl_report_problems(), for those in the text of /metrics. */
+static void
+report_problems(struct slice metrics, json_t *document)
+{
+	struct problems found;
+	enum problem p;
+	char *line;
+
+	for (p = 0; p < PROBLEM_COUNT; p++) {
+		line = xasprintf(
+		    "\nrill_problem{kind=\"%s\"} 1\n", problem_name(p));
+		found.has[p] = metrics.n > 0 && memmem(metrics.p, metrics.n,
+						    line, strlen(line)) != NULL;
+		free(line);
+	}
+	ctl_report_problems(&found, document);
+}
+
+/* Nothing is said if /metrics is turned off, or closed to the caller. */
+static void
+ask_for_problems(struct ctl_remote *r)
+{
+	r->accept = "text/plain";
+	r->is_optional = true;
+	if (ctl_remote_get(r, "/metrics") == EX_OK)
+		report_problems(buf_slice(&r->text), NULL);
+}
+
 static void
 print_status(const json_t *all)
 {
@@ -113,6 +142,8 @@ ctl_status_remote(struct ctl_remote *r)
 	struct slice metrics;
 	json_t *all;
 
+	if (r->call.status == 503)
+		ask_for_problems(r);
 	if (status != EX_OK)
 		return status == EX_NOINPUT ? EX_UNAVAILABLE : status;
 	if (json_object_get(r->document, "rillVersion") == NULL)
@@ -124,6 +155,8 @@ ctl_status_remote(struct ctl_remote *r)
 	r->accept = "text/plain";
 	r->tolerated[0] = 401;
 	status = ctl_remote_get(r, "/metrics");
+	if (status == EX_OK)
+		report_problems(buf_slice(&r->text), all);
 	for (metrics = buf_slice(&r->text); metrics.n > 0;)
 		add_figure(all, slice_take(&metrics, '\n'));
 	if (r->args->json)
@@ -208,6 +241,8 @@ ctl_cluster_remote(struct ctl_remote *r)
 	json_t *members;
 	size_t i;
 
+	if (r->call.status == 503)
+		ask_for_problems(r);
 	if (status != EX_OK)
 		return status;
 	if (!json_is_array(listed))
@@ -222,6 +257,7 @@ ctl_cluster_remote(struct ctl_remote *r)
 	}
 	ctl_report_cluster(members, r->args->json);
 	json_decref(members);
+	ask_for_problems(r);
 	return EX_OK;
 }
 

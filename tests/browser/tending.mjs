@@ -57,6 +57,14 @@ export const tending = {
     await v.shot("attention");
   },
 
+  async "problems of the cluster need attention"(v) {
+    await change(v, /\/metrics$/, (text) => text.replace(/^(rill_problem\S+) 0/gm, "$1 1"));
+    await v.enter();
+    await v.go("#/node");
+    await v.page.getByRole("heading", { name: "Node", exact: true }).waitFor();
+    for (const text of ["rillctl rejoin", "This node is behind", "Another member is behind", "rillctl set-aside"]) await concerns(v).getByText(text).waitFor();
+  },
+
   async "a faulted projection needs attention"(v) {
     await change(v, /\/all-non-transient$/, inJson((d) => { d.projections = [{ name: "totals", status: "Faulted (Enabled)" }]; }));
     await v.enter();

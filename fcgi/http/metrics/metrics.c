@@ -12,10 +12,15 @@
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/meter.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
 #include "fcgi/service/stats/inventory.h"
 #include "fcgi/service/stats/snapshot.h"
 #include "fcgi/service/stats/statistics.h"
+#include "lib/config/conf.h"
+#include "lib/identity.h"
 #include "lib/prometheus.h"
+#include "store/process/problems.h"
+#include "store/process/store.h"
 
 #define LABELS_SIZE 64
 
@@ -88,9 +93,26 @@ print_counts(struct prometheus *p, const struct snapshot *s)
 }
 
 static void
+print_problems(struct prometheus *p, const struct server *server)
+{
+	const struct problems found =
+	    problems_find(store_role(server->store), server->conf->data);
+	char labels[LABELS_SIZE];
+	enum problem i;
+
+	prometheus_gauge(p, "problem",
+	    "1 for each problem of the cluster that this node sees, 0 for the "
+	    "others.");
+	for (i = 0; i < PROBLEM_COUNT; i++) {
+		snprintf(
+		    labels, sizeof(labels), "kind=\"%s\"", problem_name(i));
+		prometheus_int(p, labels, found.has[i]);
+	}
+}
+
+static void
 print_state(struct prometheus *p, const struct snapshot *s)
 {
-	const struct role_view *role = &s->role;
 	char labels[LABELS_SIZE];
 	enum role_kind kind;
 
@@ -99,12 +121,17 @@ print_state(struct prometheus *p, const struct snapshot *s)
 	for (kind = ROLE_NONE; kind <= ROLE_MASTER; kind++) {
 		snprintf(
 		    labels, sizeof(labels), "role=\"%s\"", role_text(kind));
-		prometheus_int(p, labels, role->kind == kind);
+		prometheus_int(p, labels, s->role.kind == kind);
 	}
-	print_gauge(p, "replication_lag_events", role->lag,
+	print_gauge(p, "up", s->is_open, "Whether the store is open.");
+}
+
+static void
+print_backlogs(struct prometheus *p, const struct snapshot *s)
+{
+	print_gauge(p, "replication_lag_events", s->role.lag,
 	    "Events that the master was last known to have and this node "
 	    "lacks.");
-	print_gauge(p, "up", s->is_open, "Whether the store is open.");
 	print_gauge(p, "waiting_requests",
 	    (uint64_t)s->living.gauges[TALLY_WAITING],
 	    "Long polls waiting for events.");
@@ -223,7 +250,28 @@ print_inventory(struct prometheus *p, const struct inventory *inventory)
 	    p, "what=\"projections\"", inventory->projections.omitted);
 }
 
-/* A failing store does not fail the scrape: that is when it is needed most. */
+static void
+print_statistics(
+    struct prometheus *p, struct request *r, const struct snapshot *s)
+{
+	struct inventory *inventory = NULL;
+
+	print_requests(p, &s->sums);
+	print_counts(p, s);
+	print_backlogs(p, s);
+	if (s->is_open)
+		print_store(p, s);
+	if (s->is_open && inventory_read(&inventory, r) == ERR_OK)
+		print_inventory(p, inventory);
+	print_machine(p, s);
+	kurrentdb_names_print(r, s, inventory);
+	free(inventory);
+}
+
+/*
+ * A failing store does not fail the scrape: that is when it is needed most.
+ * The caller is barred if the accounts could not be read: see worker/route.c.
+ */
 static void
 metrics(struct request *r)
 {
@@ -232,22 +280,16 @@ metrics(struct request *r)
 	    .total = "_total",
 	    .limits_us = tally_limits_us,
 	    .nlimits = TALLY_LIMITS};
-	struct inventory *inventory = NULL;
+	const bool is_verified = !identity_is_barred(r->who);
 	struct snapshot s;
 
-	if (!statistics_may_read(r))
+	if (is_verified && !statistics_may_read(r))
 		return;
 	snapshot_take(&s, r->server);
-	print_requests(&p, &s.sums);
-	print_counts(&p, &s);
 	print_state(&p, &s);
-	if (s.is_open)
-		print_store(&p, &s);
-	if (s.is_open && inventory_read(&inventory, r) == ERR_OK)
-		print_inventory(&p, inventory);
-	print_machine(&p, &s);
-	kurrentdb_names_print(r, &s, inventory);
-	free(inventory);
+	print_problems(&p, r->server);
+	if (is_verified)
+		print_statistics(&p, r, &s);
 	r->http->content_type = PROMETHEUS_TYPE;
 	caching_for_metrics(r);
 }

@@ -18,6 +18,7 @@ export async function past(path, signal) {
 /** @param {AbortSignal} [signal] @returns {Promise<{ sample: Sample, get: (name: string) => number }>} */
 export async function present(signal) {
   const { get } = await metrics(signal);
+  if (get("up") === 0 && get("disk_bytes") === 0) throw new Error("The store is not open.");
   return { get, sample: {
     time: Date.now() / 1000,
     requests: get("requests_total"), failures: get("requests_total{5xx}"),

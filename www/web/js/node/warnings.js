@@ -52,7 +52,7 @@ export const isNearlyFull = (free, all) => free < MIN_FREE_BYTES || free < all *
 async function disk() {
   const { get } = await metrics();
   const free = get("disk_free_bytes"), all = get("disk_bytes");
-  if (!isNearlyFull(free, all)) return [];
+  if (all === 0 || !isNearlyFull(free, all)) return [];
   return [{ isUrgent: true, what: `The disk is nearly full: ${bytes(free)} of ${bytes(all)} free. Appends fail when it is full.`,
     todo: ["Free up space, or run ", h("code", null, "rillctl scavenge"), " to remove deleted and expired events"] }];
 }
@@ -63,6 +63,19 @@ async function members() {
   const gossip = await json("/gossip");
   return gossip.members.filter((m) => !m.isAlive).map((m) => ({ isUrgent: true, what: `Cluster member ${addressOf(m)} is unreachable.`,
     todo: ["Check ", h("code", null, "rillctl status"), " and ", h("code", null, "journalctl -u rill-agent"), " on that machine"] }));
+}
+
+/** Those of store/process/problems.h. @param {AbortSignal} [signal] @returns {Promise<Warning[]>} */
+async function problems(signal) {
+  const { get } = await metrics(signal);
+  return Object.entries({
+    conflict: { isUrgent: true, what: "Nodes hold different histories, and you must choose one.",
+      todo: ["On the node that does not serve, ", h("code", null, "rillctl rebuild-cluster --force"), " makes its store the cluster's, and ",
+        h("code", null, "rillctl rejoin"), " sets it aside and joins the others"] },
+    stalled: { isUrgent: true, what: "This node is behind the master and makes no progress.", todo: ["Check its disk, its network and the agent's log"] },
+    member_stalled: { isUrgent: true, what: "Another member is behind the master and makes no progress.", todo: ["Run ", h("code", null, "rillctl cluster"), " to see which"] },
+    set_aside: { isUrgent: false, what: "This node has set aside data that the cluster may not have.", todo: ["Run ", h("code", null, "rillctl set-aside"), " to see it"] },
+  }).filter(([kind]) => get(`problem{${kind}}`) > 0).map(([, warning]) => warning);
 }
 
 /** @returns {Promise<Warning[]>} */
@@ -83,10 +96,10 @@ async function gather(checks) {
   return found.flatMap((each) => (each.status === "fulfilled" ? each.value : [])).sort((a, b) => Number(b.isUrgent) - Number(a.isUrgent));
 }
 
-export const warnings = () => gather([password(), members(), disk(), projections(), backup()]);
+export const warnings = () => gather([problems(), password(), members(), disk(), projections(), backup()]);
 
 /** Those that have no panel on the first page. @param {AbortSignal} signal */
-export const housekeeping = (signal) => gather([password(signal), backup(signal)]);
+export const housekeeping = (signal) => gather([problems(signal), password(signal), backup(signal)]);
 
 /** @param {Warning[]} list */
 export function warningList(list) {

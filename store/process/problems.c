@@ -1,0 +1,49 @@
+#include "config.h"
+
+#include "lib/files/node_folder.h"
+#include "store/process/problems.h"
+#include "store/process/role.h"
+
+static const struct {
+	const char *name, *advice;
+} texts[PROBLEM_COUNT] = {
+    [PROBLEM_CONFLICT] = {"conflict",
+	"nodes hold different histories, and you must choose one; on the node "
+	"that does not serve, `rillctl rebuild-cluster --force` makes its "
+	"store the cluster's, and `rillctl rejoin` sets it aside and joins the "
+	"others"},
+    [PROBLEM_STALLED] = {"stalled",
+	"this node is behind the master and makes no progress; check its disk, "
+	"its network and the agent's log"},
+    [PROBLEM_MEMBER_STALLED] = {"member_stalled",
+	"another member is behind the master and makes no progress; "
+	"`rillctl cluster` shows which"},
+    [PROBLEM_SET_ASIDE] = {"set_aside",
+	"this node has set aside data that the cluster may not have; `rillctl "
+	"set-aside` shows it"},
+};
+
+struct problems
+problems_find(struct role *role, const char *dir)
+{
+	const unsigned int flags = role_flags(role);
+	struct problems p;
+
+	p.has[PROBLEM_CONFLICT] = flags & ROLE_CONFLICT;
+	p.has[PROBLEM_STALLED] = flags & ROLE_STALLED;
+	p.has[PROBLEM_MEMBER_STALLED] = flags & ROLE_MEMBER_STALLED;
+	p.has[PROBLEM_SET_ASIDE] = node_folder_count_set_aside(dir) > 0;
+	return p;
+}
+
+const char *
+problem_name(enum problem p)
+{
+	return texts[p].name;
+}
+
+const char *
+problem_advice(enum problem p)
+{
+	return texts[p].advice;
+}

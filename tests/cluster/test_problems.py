@@ -1,0 +1,66 @@
+"""Problems of a cluster show in /metrics and in rillctl, also where the node does not serve."""
+
+import pathlib
+import subprocess
+from collections.abc import Callable
+
+from disk_faults import FOR_EVER, HANG, start_with_faults
+from lab import CALM, ClusterNode
+from members import command, launch, update_settings, write_alone
+from metrics import Scrape
+from node import START_SECONDS, wait_until
+
+
+def await_problems(node: ClusterNode, *kinds: str) -> None:
+    def problems() -> set[str]:
+        return {labels["kind"] for labels, value in Scrape(node).select("rill_problem") if value}
+
+    wait_until(lambda: node.state() and problems() == set(kinds), START_SECONDS,
+               f"the problems of {node.base} are {kinds}")
+
+
+def ask_remotely(node: ClusterNode, name: str) -> str:
+    return subprocess.run([node.build / "store/rillctl", name, "--url", node.base],
+                          env={"RILL_USER": "admin", "RILL_PASSWORD": "changeit"},
+                          capture_output=True, text=True, check=False).stderr
+
+
+def test_a_conflict_is_reported_until_a_store_is_set_aside(make_lab: Callable) -> None:
+    lab = make_lab(**CALM)
+    *others, late = lab.nodes
+    write_alone(late, "own")
+    launch(others, lab.nodes)
+    lab.master.store_event("theirs", {})
+    launch([late], lab.nodes)
+    for node in lab.nodes:
+        await_problems(node, "conflict")
+    for node in late, lab.master:
+        for name in "status", "cluster":
+            for said in node.rillctl(name)[1], ask_remotely(node, name):
+                assert "rillctl rebuild-cluster --force" in said and "rillctl rejoin" in said, name
+    command(late, "rejoin")
+    lab.await_whole()
+    await_problems(late, "set_aside")
+    await_problems(others[0])
+    assert '"problems":["set_aside"]' in command(late, "status", "--json")
+
+
+def test_a_stalled_member_is_reported(make_lab: Callable, tmp_path: pathlib.Path) -> None:
+    lab = make_lab(**CALM)
+    faults = start_with_faults(lab, tmp_path)
+    master, stalled = lab.master, lab.followers[0]
+    with faults[stalled].armed("rill-agent", "fdatasync", HANG, 1, times=FOR_EVER):
+        for _ in range(3):
+            master.store_event("s", {})
+        await_problems(master, "member_stalled")
+        await_problems(stalled, "stalled")
+    await_problems(master)
+    await_problems(stalled)
+
+
+def test_a_scrape_that_cannot_be_verified_gets_only_the_state(make_lab: Callable) -> None:
+    node = make_lab().nodes[0]
+    update_settings(node, sign_in="required")
+    node.start()
+    assert Scrape(node).names == {"rill_up", "rill_role", "rill_problem"}
+    assert node.request_once("GET", "/metrics").status == 401
