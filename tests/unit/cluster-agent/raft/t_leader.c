@@ -359,6 +359,98 @@ a_write_on_tables_that_lack_an_entry_has_to_be_repeated(void **state)
 	    consensus_status(r->consensus).last.index, BARRIER + 1);
 }
 
+static enum err
+take_step(struct rig *r, struct txn_proposal *p, enum txn_step step)
+{
+	enum err e;
+
+	p->step = step;
+	e = consensus_propose(r->consensus, p);
+	rig_await_flush(r);
+	return e;
+}
+
+/* Returns the last of so many proposals, each of which took ms to commit. */
+static struct txn_proposal
+commit_slowly(struct rig *r, int count, int64_t ms)
+{
+	struct txn_proposal p = {.rows = slice_str("row"),
+	    .entry = consensus_status(r->consensus).last};
+
+	assert_int_equal(take_step(r, &p, TXN_STEP_FETCH), ERR_OK);
+	while (count-- > 0) {
+		assert_int_equal(take_step(r, &p, TXN_STEP_SUBMIT), ERR_OK);
+		rig_advance(r, ms);
+		confirm(r, 2, p.entry.index);
+		consensus_set_applied(r->consensus, p.entry.index);
+		assert_int_equal(take_step(r, &p, TXN_STEP_AWAIT), ERR_OK);
+		rig_drop_sent();
+	}
+	return p;
+}
+
+static void
+writes_are_pipelined_only_while_commits_are_slow(void **state)
+{
+	struct rig *r = *state;
+
+	become_master(r);
+	assert_int_equal(commit_slowly(r, 1, 100).commit_ms, 0);
+	assert_int_equal(commit_slowly(r, 12, 20).commit_ms, 20);
+	assert_int_equal(commit_slowly(r, 1, 1).commit_ms, 0);
+}
+
+static void
+pending_rows_are_fetched_up_to_a_limit(void **state)
+{
+	static const char large[TXN_MAX_PENDING_BYTES];
+	struct txn_proposal p, first, second;
+	struct rig *r = *state;
+
+	become_master(r);
+	p = first = second = commit_slowly(r, 12, 20);
+	take_step(r, &p, TXN_STEP_SUBMIT);
+	take_step(r, &p, TXN_STEP_SUBMIT);
+	assert_int_equal(take_step(r, &first, TXN_STEP_FETCH), ERR_OK);
+	assert_true(slice_is(buf_slice(&first.pending), "rowrow"));
+	p.rows = slice(large, sizeof(large));
+	take_step(r, &p, TXN_STEP_SUBMIT);
+	assert_int_equal(take_step(r, &second, TXN_STEP_FETCH), ERR_DEADLOCK);
+	assert_int_equal(second.entry.index, p.entry.index);
+	buf_fini(&first.pending);
+	buf_fini(&second.pending);
+}
+
+static void
+rows_that_build_on_another_history_are_refused(void **state)
+{
+	struct rig *r = *state;
+	struct txn_proposal p;
+
+	become_master(r);
+	p = commit_slowly(r, 1, 1);
+	p.entry.digest++;
+	assert_int_equal(take_step(r, &p, TXN_STEP_SUBMIT), ERR_DEADLOCK);
+	p.entry.term--;
+	assert_int_equal(take_step(r, &p, TXN_STEP_AWAIT), ERR_NOT_ACKED);
+}
+
+static void
+its_readers_see_an_entry_before_replicas_may_apply_it(void **state)
+{
+	struct rig *r = *state;
+	struct txn_proposal p;
+
+	become_master(r);
+	p = commit_slowly(r, 1, 1);
+	take_step(r, &p, TXN_STEP_SUBMIT);
+	confirm(r, 2, p.entry.index);
+	p.position = 7;
+	take_step(r, &p, TXN_STEP_FETCH);
+	assert_int_equal(consensus_status(r->consensus).applied, p.entry.index);
+	assert_int_equal(role_acked(r->role), 7);
+}
+
 static bool
 flush_tables(void *succeeds)
 {
@@ -489,6 +581,10 @@ main(void)
 
 	    RIG_TEST(a_large_write_set_becomes_several_entries),
 	    RIG_TEST(a_write_on_tables_that_lack_an_entry_has_to_be_repeated),
+	    RIG_TEST(writes_are_pipelined_only_while_commits_are_slow),
+	    RIG_TEST(pending_rows_are_fetched_up_to_a_limit),
+	    RIG_TEST(rows_that_build_on_another_history_are_refused),
+	    RIG_TEST(its_readers_see_an_entry_before_replicas_may_apply_it),
 	    RIG_TEST(the_log_is_kept_while_the_tables_are_not_durable),
 	    RIG_TEST(a_follower_with_the_first_kept_entry_needs_no_copy),
 	    RIG_TEST(a_follower_behind_the_log_is_told_to_copy),
