@@ -142,6 +142,7 @@ AS_IF([test -n "$SAN_CFLAGS"],
   CC=clang (./autogen.sh --install-deps=dev); gcc has the others.])])
     CFLAGS=$rill_save_CFLAGS])
 AC_SUBST([SAN_CFLAGS])
+AM_CONDITIONAL([SIMULATION], [test $have_raft = yes && test -z "$SAN_CFLAGS"])
 # The unit tests take tests/unit/tsan_clock.c in; without it libc's serves.
 SAN_LDFLAGS=
 AS_IF([test $enable_tsan = yes],

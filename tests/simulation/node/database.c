@@ -1,0 +1,245 @@
+#include "config.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "lib/alloc.h"
+#include "store/bdb/disk_space.h"
+#include "store/bdb/handles.h"
+#include "tests/simulation/node/database.h"
+#include "tests/simulation/node/store_files.h"
+#include "tests/simulation/world/file_calls.h"
+#include "tests/simulation/world/machine.h"
+#include "tests/simulation/world/replace.h"
+#include "tests/simulation/world/trace.h"
+
+/* Each of these begins with the handle that the product gets. */
+struct database {
+	struct env env;
+	DB_ENV handle;
+	struct file *log;
+	pthread_mutex_t write_lock;
+};
+
+struct transaction {
+	DB_TXN handle;
+	struct database *database;
+	bool writes;
+	struct row_set rows;
+};
+
+struct cursor {
+	DBC handle;
+	const struct row_set *rows;
+	size_t at;
+};
+
+static DB tables[TABLES];
+
+static enum table
+table_of(const DB *db)
+{
+	return (enum table)(db - tables);
+}
+
+static struct slice
+bytes_of(const DBT *t)
+{
+	return slice(t->data, t->size);
+}
+
+static const struct row_set *
+visible_rows(const DB_TXN *handle)
+{
+	if (handle != NULL)
+		return &((const struct transaction *)handle)->rows;
+	return store_files_read(
+	    disk_find(this_machine()->disk->root, slice_str(STORE_LOG_FILE)));
+}
+
+/* Transactions. */
+
+static int
+end_transaction(DB_TXN *handle)
+{
+	struct transaction *t = (struct transaction *)handle;
+
+	if (t->writes)
+		pthread_mutex_unlock(&t->database->write_lock);
+	free(t);
+	return 0;
+}
+
+static int
+commit_transaction(DB_TXN *handle, uint32_t flags)
+{
+	struct transaction *t = (struct transaction *)handle;
+
+	if (t->writes)
+		store_files_commit(t->database->log, &t->rows);
+	return end_transaction(handle);
+}
+
+static int
+begin_transaction(DB_ENV *env, DB_TXN *parent, DB_TXN **out, uint32_t flags)
+{
+	struct transaction *t = xmalloc(sizeof(*t));
+
+	t->handle.abort = end_transaction;
+	t->handle.commit = commit_transaction;
+	t->database = env->app_private;
+	if ((t->writes = !(flags & DB_TXN_SNAPSHOT)))
+		pthread_mutex_lock(&t->database->write_lock);
+	t->rows = *store_files_read(t->database->log);
+	*out = &t->handle;
+	return 0;
+}
+
+/* Rows. */
+
+static int
+copy_out(DBT *to, struct slice s)
+{
+	to->size =
+	    (uint32_t)(to->flags & DB_DBT_PARTIAL ? MIN(s.n, to->dlen) : s.n);
+	if (to->size > to->ulen)
+		return DB_BUFFER_SMALL;
+	if (to->size > 0)
+		memcpy(to->data, s.p, to->size);
+	return 0;
+}
+
+static int
+get_row(DB *db, DB_TXN *handle, DBT *key, DBT *value, uint32_t flags)
+{
+	const struct written_row *row =
+	    row_set_find(visible_rows(handle), table_of(db), bytes_of(key));
+
+	return row == NULL ? DB_NOTFOUND : copy_out(value, row->value);
+}
+
+static int
+put_row(DB *db, DB_TXN *handle, DBT *key, DBT *value, uint32_t flags)
+{
+	struct transaction *t = (struct transaction *)handle;
+
+	assert(t->writes && (flags == 0 || flags == DB_NOOVERWRITE));
+	row_set_put(&t->rows, table_of(db), bytes_of(key), bytes_of(value));
+	return 0;
+}
+
+static int
+delete_row(DB *db, DB_TXN *handle, DBT *key, uint32_t flags)
+{
+	struct transaction *t = (struct transaction *)handle;
+
+	return row_set_delete(&t->rows, table_of(db), bytes_of(key))
+		   ? 0
+		   : DB_NOTFOUND;
+}
+
+/* Cursors. */
+
+static int
+move_cursor(DBC *handle, DBT *key, DBT *value, uint32_t flags)
+{
+	struct cursor *c = (struct cursor *)handle;
+	const enum table t = table_of(handle->dbp);
+
+	if (flags == DB_SET_RANGE)
+		c->at = row_set_seek(c->rows, t, bytes_of(key));
+	else if (flags == DB_LAST)
+		c->at = row_set_seek(c->rows, t + 1, slice_str("")) - 1;
+	else if (flags == DB_NEXT)
+		c->at++;
+	else if (flags == DB_PREV)
+		c->at--;
+	else
+		trace_fail("database.c lacks the cursor's flags %#x", flags);
+	if (c->at >= c->rows->n || c->rows->sorted[c->at]->table != t)
+		return DB_NOTFOUND;
+	copy_out(key, c->rows->sorted[c->at]->key);
+	return copy_out(value, c->rows->sorted[c->at]->value);
+}
+
+static int
+close_cursor(DBC *handle)
+{
+	free(handle);
+	return 0;
+}
+
+static int
+open_cursor(DB *db, DB_TXN *handle, DBC **out, uint32_t flags)
+{
+	struct cursor *c = xmalloc(sizeof(*c));
+
+	*c = (struct cursor){.rows = visible_rows(handle),
+	    .handle = {.dbp = db, .get = move_cursor, .close = close_cursor}};
+	*out = &c->handle;
+	return 0;
+}
+
+/* The environment. */
+
+static int
+pin_nothing(
+    DB_MPOOLFILE *f, db_pgno_t *n, DB_TXN *t, uint32_t flags, void *page)
+{
+	return 0;
+}
+
+static DB_MPOOLFILE *
+get_pages(DB *db)
+{
+	static DB_MPOOLFILE pages = {.get = pin_nothing};
+
+	return &pages;
+}
+
+struct env *
+database_open(struct file *log)
+{
+	struct database *d = xcalloc(1, sizeof(*d));
+
+	for (enum table t = 0; t < TABLES; t++)
+		tables[t] = (DB){.get = get_row,
+		    .put = put_row,
+		    .del = delete_row,
+		    .cursor = open_cursor,
+		    .get_mpf = get_pages};
+	d->env.handle = &d->handle;
+	d->handle.app_private = d;
+	d->handle.txn_begin = begin_transaction;
+	d->log = log;
+	return &d->env;
+}
+
+static DB *
+sim_table(struct env *env, enum table t)
+{
+	return &tables[t];
+}
+REPLACE(env_table, sim_table);
+
+static enum err
+sim_flush(struct env *env)
+{
+	file_calls_flush(((struct database *)env)->log);
+	return ERR_OK;
+}
+REPLACE(env_flush, sim_flush);
+
+static bool
+is_disk_full(struct env *env)
+{
+	return now < this_machine()->full_disk_until;
+}
+REPLACE(disk_space_is_low, is_disk_full);
+
+static bool
+has_space(struct env *env, uint64_t bytes)
+{
+	return !is_disk_full(env);
+}
+REPLACE(disk_space_has, has_space);
