@@ -660,6 +660,9 @@ tick_leader(struct consensus *c)
 
 	if (trouble != NULL || (is_asked && c->advice.nsuccessors > 0))
 		resign_now(c, trouble);
+	/* The advice may name a successor that has just lost its vote. */
+	if (count_voting(c) == 1)
+		c->leading.resigned_ms = 0;
 	if (c->leading.resigned_ms != 0 && !c->leading.has_transferred) {
 		core_finish_steps(c);
 		transfer_leadership(c, now);
