@@ -128,7 +128,9 @@ help_if_needed(void)
 	if ((incidents.was_founded || incidents.has_old_store) &&
 	    resolve_conflict(master))
 		return;
-	if (operator_has_changed_nodes())
+	/* Snapshots of a majority bring an old list of members back. */
+	if (operator_has_changed_nodes() ||
+	    (incidents.went_back_in_time && !observer_majority_survives()))
 		correct_members(master);
 }
 
