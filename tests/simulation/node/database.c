@@ -6,6 +6,7 @@
 #include "lib/alloc.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/handles.h"
+#include "store/bdb/interrupt.h"
 #include "tests/simulation/node/database.h"
 #include "tests/simulation/node/store_files.h"
 #include "tests/simulation/world/file_calls.h"
@@ -80,11 +81,32 @@ commit_transaction(DB_TXN *handle, uint32_t flags)
 	return end_transaction(handle);
 }
 
+/* The product keeps ids to interrupt threads that hang, which none does here.
+ */
+static uint32_t
+no_id(DB_TXN *handle)
+{
+	return 0;
+}
+
+static void
+skip_registration(uint32_t id)
+{
+}
+REPLACE(interrupt_register, skip_registration);
+
+static void
+skip_unregistration(void)
+{
+}
+REPLACE(interrupt_unregister, skip_unregistration);
+
 static int
 begin_transaction(DB_ENV *env, DB_TXN *parent, DB_TXN **out, uint32_t flags)
 {
 	struct transaction *t = xmalloc(sizeof(*t));
 
+	t->handle.id = no_id;
 	t->handle.abort = end_transaction;
 	t->handle.commit = commit_transaction;
 	t->database = env->app_private;
