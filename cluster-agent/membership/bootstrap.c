@@ -6,6 +6,7 @@
 
 #include "cluster-agent/membership/bootstrap.h"
 #include "lib/config/cluster.h"
+#include "store/process/role.h"
 
 #define LONE      PB__STORE_VERSION__KIND__LONE
 #define REPMGR    PB__STORE_VERSION__KIND__REPMGR
@@ -409,4 +410,23 @@ bootstrap_find_other_cluster(const struct cluster_view *s)
 			best = node;
 	}
 	return best;
+}
+
+const Pb__NodeStatus *
+bootstrap_find_fork(const struct cluster_view *s)
+{
+	const Pb__NodeStatus *self = cluster_view_self(s), *node;
+	size_t i;
+
+	for (i = 1; self->cluster != NULL && i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		if (node->role != ROLE_MASTER || !is_fellow(s, node))
+			continue;
+		if (self->role == ROLE_MASTER ||
+		    (cluster_view_member(node->cluster, self->id) == NULL &&
+			node->cluster->members_index <
+			    self->cluster->members_index))
+			return node;
+	}
+	return NULL;
 }

@@ -99,4 +99,10 @@ const Pb__NodeStatus *bootstrap_find_replacement(const struct cluster_view *);
 /* A member of another cluster than this store's, its master if any, or NULL. */
 const Pb__NodeStatus *bootstrap_find_other_cluster(const struct cluster_view *);
 
+/*
+ * The master of a fork of this member's cluster, or NULL.  Snapshots can bring
+ * back an old list of members, whose majority goes on without the others.
+ */
+const Pb__NodeStatus *bootstrap_find_fork(const struct cluster_view *);
+
 #endif

@@ -409,7 +409,7 @@ rejoin(struct cluster_node *node, const struct cluster_view *s,
 {
 	const Pb__NodeStatus *other = bootstrap_find_other_cluster(s);
 
-	if (other == NULL)
+	if (other == NULL && bootstrap_find_fork(s) == NULL)
 		return REFUSE(call, ERR_INVALID,
 		    "This node hears no other cluster that it could join.");
 	if (cluster_view_self(s)->is_untouched &&

@@ -299,7 +299,8 @@ obey_commands(struct coordinator *c)
 		return rebuild(c);
 	if (atomic_exchange(&c->node->wants_rejoin, false)) {
 		clock_sleep_ms(REPLY_MS);
-		other = bootstrap_find_other_cluster(&c->view);
+		if ((other = bootstrap_find_other_cluster(&c->view)) == NULL)
+			other = bootstrap_find_fork(&c->view);
 	}
 	return other == NULL ? ERR_OK : give_way(c, other);
 }
@@ -650,8 +651,7 @@ is_ignored_by(const struct coordinator *c, const Pb__NodeStatus *leader)
 	       c->polled_ms - c->led_ms >= LEADERLESS_MS;
 }
 
-/* Whether the master has a silent member at this address, in this one's place.
- */
+/* Whether the master has another, silent member at this node's address. */
 static bool
 is_superseded(const struct coordinator *c)
 {
@@ -831,6 +831,7 @@ assess_member(struct coordinator *c, const struct consensus_status *v,
 		c->moved_ms = c->polled_ms;
 	c->applied = c->join.row.applied.index;
 	if (c->state != NODE_DISPLACED && !hears_other_cluster_serve(c) &&
+	    bootstrap_find_fork(&c->view) == NULL &&
 	    (v->is_caught_up || (v->contradicted_by == 0 &&
 				    !(v->needs_copy && c->unproven != 0))))
 		c->agreed_ms = c->polled_ms;
