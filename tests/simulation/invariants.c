@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "cluster-agent/raft/term_and_vote.h"
 #include "tests/simulation/invariants.h"
 #include "tests/simulation/node/store_files.h"
 #include "tests/simulation/world/trace.h"
@@ -36,6 +37,21 @@ invariants_check_start(const struct node *n)
 		if (history_contains(store_files_head(f), had))
 			return;
 	trace_fail("the node has destroyed write %u", had->id);
+}
+
+void
+invariants_check_memory(
+    const struct consensus *c, const struct persistent_state *flushed)
+{
+	const struct term_and_vote *s = c->state;
+
+	if (s->term < flushed->term ||
+	    (s->term == flushed->term && flushed->vote != 0 &&
+		s->vote != flushed->vote))
+		trace_fail("the member has forgotten its term or its vote");
+	if (raft_log_last(c->log) < flushed->last_index)
+		trace_fail("the member has forgotten entry %" PRIu64,
+		    flushed->last_index);
 }
 
 void

@@ -23,6 +23,13 @@ void invariants_check_write(const struct write *head, const struct write *next);
  */
 void invariants_check_start(const struct node *);
 
+/*
+ * Always: a member that restarts on its disk, damaged or not, keeps its id only
+ * with its term, its vote and all entries that it had flushed (3.8).
+ */
+void invariants_check_memory(
+    const struct consensus *, const struct persistent_state *flushed);
+
 /* Always: a node is never a member of somebody else's cluster. */
 void invariants_check_member(const struct node *);
 

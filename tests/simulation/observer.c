@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "cluster-agent/cluster_node.h"
 #include "store/bdb/handles.h"
@@ -19,6 +20,7 @@
 struct identity {
 	uint64_t id;
 	const struct disk *disk;
+	struct persistent_state flushed;
 	bool is_damaged, went_back_in_time;
 };
 
@@ -74,6 +76,8 @@ note_start(struct node *n, struct consensus *c)
 		trace("has gone back in time");
 		self->went_back_in_time = g->went_back_in_time = true;
 		incidents.went_back_in_time = true;
+	} else {
+		invariants_check_memory(c, &self->flushed);
 	}
 	self->disk = n->machine.disk;
 	invariants_check_member(n);
@@ -105,6 +109,22 @@ note_leader(struct node *n, const struct raft *raft)
 		g->committed = g->latest;
 }
 
+/* The leader may replace the end of the log: by entries, or by a copy. */
+static void
+note_flushed(const struct consensus *c, const struct raft_update *u)
+{
+	struct identity *self = find_identity(c->state->id);
+	uint64_t last = raft_log_flushed(c->log);
+
+	if (u->flags & RAFT_UPDATE_ENTRIES)
+		last = MIN(last, u->entries.index - 1);
+	if (c->following.needs_copy)
+		last = MIN(last, c->commit);
+	if (self->disk == this_machine()->disk)
+		self->flushed = (struct persistent_state){
+		    c->state->term, c->state->vote, last};
+}
+
 DECLARE_REAL(raft_step);
 
 static int
@@ -121,6 +141,7 @@ watch_step(struct raft *raft, struct raft_event *event, struct raft_update *u)
 	if ((error = real_raft_step(raft, event, u)) != 0)
 		trace_fail("libraft failed at an event of type %d: %s",
 		    (int)event->type, raft_strerror(error));
+	note_flushed(c, u);
 	if (raft->state == RAFT_LEADER && event->type != RAFT_START)
 		note_leader(this_node(), raft);
 	return 0;
@@ -140,6 +161,21 @@ watch_view(struct peers *peers, struct cluster_view *view)
 			this_node()->process.has_heard_of_data = true;
 }
 REPLACE(peers_view, watch_view);
+
+DECLARE_REAL(peers_twin);
+
+/* A member that has moved cannot tell itself from its clone, and starts over.
+ */
+static enum peers_twin
+watch_twin(struct peers *peers)
+{
+	const enum peers_twin twin = real_peers_twin(peers);
+
+	if (twin != PEERS_NO_TWIN && this_node()->process.consensus == NULL)
+		observer_note_damage(this_machine()->disk);
+	return twin;
+}
+REPLACE(peers_twin, watch_twin);
 
 DECLARE_REAL(consensus_halt);
 

@@ -12,6 +12,12 @@
 
 #define MAX_TERMS 4096
 
+/* What a member has had on its disk, and may have told others. */
+struct persistent_state {
+	uint64_t term, vote;
+	uint64_t last_index;
+};
+
 struct voters {
 	uint64_t ids[CLUSTER_MAX_MEMBERS];
 	size_t n;

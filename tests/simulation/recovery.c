@@ -104,9 +104,9 @@ resolve_conflict(const struct node *master)
 {
 	for (struct node *n = nodes; n < NODES_END; n++) {
 		if (n->duty != DUTY_LIVE ||
-		    !(role_flags(n->role) & ROLE_CONFLICT) ||
+		    !(role_flags(n->role) & ROLE_CONFLICT) || n == master ||
 		    (n->process.group == master->process.group &&
-			node_role(n) != ROLE_NONE))
+			node_role(n) == ROLE_REPLICA))
 			continue;
 		if (random_one_in(3))
 			return command_rebuild(n, true);
