@@ -25,7 +25,6 @@
  * timeout: TCP needs a dozen round trips to reach its speed.
  */
 #define DISTANCE_FACTOR 6
-#define MAX_DISTANCE_MS 12000
 
 static struct {
 	struct mutex mutex;
@@ -163,8 +162,8 @@ get_connection(struct forwarding *f)
 	pool.waiting++;
 	is_connected = await_connection(f);
 	pool.waiting--;
-	f->deadline +=
-	    MIN(DISTANCE_FACTOR * pool.handshake_ms, MAX_DISTANCE_MS);
+	f->deadline += MIN(
+	    DISTANCE_FACTOR * pool.handshake_ms, AGENT_LINK_MAX_DISTANCE_MS);
 	mutex_unlock(&pool.mutex);
 	return is_connected;
 }

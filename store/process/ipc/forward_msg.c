@@ -184,7 +184,7 @@ forward_msg_encode_query(struct buf *b, const struct status_query *q)
 
 /* Uninitialized.  NULL: memory is out, which the page remembers. */
 static void *
-allocate(struct forward_request *f, size_t n, size_t size)
+new_array(struct forward_request *f, size_t n, size_t size)
 {
 	void *p;
 
@@ -220,7 +220,7 @@ read_event(struct new_event *ne, ProtobufCBinaryData record, uint32_t rank)
 static struct append *
 read_append(struct forward_request *f, const Pb__Forward__Append *m)
 {
-	struct append *a = allocate(f, 1, sizeof(*a));
+	struct append *a = new_array(f, 1, sizeof(*a));
 	const char *why;
 	size_t i;
 
@@ -231,7 +231,7 @@ read_append(struct forward_request *f, const Pb__Forward__Append *m)
 	*a = (struct append){.kind = (enum append_kind)m->kind,
 	    .stream = field_slice(m->stream),
 	    .expected = m->expected,
-	    .events = allocate(f, m->n_records, sizeof(*a->events)),
+	    .events = new_array(f, m->n_records, sizeof(*a->events)),
 	    .n = m->n_records,
 	    .was_allowed = m->was_allowed,
 	    .must_live = m->must_live,
@@ -289,7 +289,7 @@ is_task_in_bounds(const Pb__Forward__Task *m)
 static struct task *
 read_task(struct forward_request *f, const Pb__Forward__Task *m)
 {
-	struct task *t = allocate(f, 1, sizeof(*t));
+	struct task *t = new_array(f, 1, sizeof(*t));
 
 	if (t == NULL || m->base.n_unknown_fields > 0 || !is_task_in_bounds(m))
 		return NULL;
@@ -364,7 +364,7 @@ read_change(struct forward_request *f, const Pb__Forward *m)
 static bool
 read_erasure(struct forward_request *f, const Pb__Forward *m)
 {
-	struct erasure *er = allocate(f, 1, sizeof(*er));
+	struct erasure *er = new_array(f, 1, sizeof(*er));
 	struct erasure_item *item;
 	const char *why;
 
@@ -388,7 +388,7 @@ read_batch(struct forward_request *f, const Pb__Forward *m)
 {
 	size_t i, bytes = 0;
 
-	f->batch = allocate(f, m->n_appends, sizeof(struct append *));
+	f->batch = new_array(f, m->n_appends, sizeof(struct append *));
 	if (f->batch == NULL || m->n_appends > FORWARD_BATCH_APPENDS)
 		return false;
 	for (i = 0; i < m->n_appends; i++) {
@@ -423,7 +423,7 @@ read_request(struct forward_request *f, const Pb__Forward *m)
 	const size_t parts = m->n_appends + m->n_tasks + m->n_erased +
 			     (m->condition != NULL) + (m->query != NULL);
 
-	f->identities = allocate(f, parts, sizeof(struct identity *));
+	f->identities = new_array(f, parts, sizeof(struct identity *));
 	if (f->identities == NULL || m->base.n_unknown_fields > 0)
 		return false;
 	if (m->query != NULL)
