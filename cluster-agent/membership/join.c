@@ -217,12 +217,33 @@ join_depart(struct join *j, Pb__Cluster__Departure departure)
 }
 
 static enum err
+put_applied(struct txn *tx, void *applied)
+{
+	return tbl_cluster_put_applied(tx, applied);
+}
+
+/*
+ * An older version would take the converted vote for damage, and drop the log.
+ * It refuses to start once this row has room for a digest, so that comes first.
+ */
+static enum err
+convert_applied(struct join *j)
+{
+	enum err e;
+
+	if (j->row.cluster == NULL || j->row.applied.digest != 0)
+		return ERR_OK;
+	e = txn_run_once(j->env, TXN_WRITE_LOCAL, put_applied, &j->row.applied);
+	return e == ERR_OK ? env_flush(j->env) : e;
+}
+
+static enum err
 open_files(struct join *j, bool was_copied)
 {
 	enum err e;
 
 	j->folder = xasprintf("%s/" DATA_RAFT_FOLDER, j->dir);
-	if ((e = read_row(j)) != ERR_OK)
+	if ((e = read_row(j)) != ERR_OK || (e = convert_applied(j)) != ERR_OK)
 		return e;
 	if ((e = term_and_vote_open(&j->state, j->folder)) == ERR_CORRUPT) {
 		log_warn("cluster", "%s/state was damaged", j->folder);

@@ -227,6 +227,7 @@ def test_what_a_deposed_master_wrote_alone_gives_way_to_its_successors_events(
     belongings.assert_kept()
 
 
+@pytest.mark.parametrize("release", ["0.2", "0.3", "0.4"], indirect=True)
 def test_an_upgraded_cluster_can_go_back_with_its_new_events(old, belongings, release):
     stop_all(old)
     launch_upgraded(*old.nodes)
