@@ -54,7 +54,8 @@ def form(nodes, **section):
 def listed(node):
     """What rillctl cluster says there, by address; nothing while the agent starts."""
     status, said = node.rillctl("cluster", "--json")
-    rows = map(json.loads, said.splitlines()) if status == 0 else []
+    lines = [line for line in said.splitlines() if not line.startswith("rillctl: ")]
+    rows = map(json.loads, lines) if status == 0 else []
     return {row["listen"]: row for row in rows}
 
 
