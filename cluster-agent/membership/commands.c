@@ -312,6 +312,12 @@ check_rebuild(const struct cluster_node *node, const struct cluster_view *s,
 {
 	const Pb__NodeStatus *leader = cluster_view_leader(s, 0);
 
+	if (cluster_view_self(s)->has_conflict && leader != NULL &&
+	    leader->role == ROLE_MASTER)
+		return REFUSE(call, ERR_INVALID,
+		    "The master, %.100s, has another history; to replace it by "
+		    "this node's, add --force.",
+		    leader->url);
 	/* A leader without a majority loses its role before it steps down. */
 	if (leader != NULL && leader->role == ROLE_MASTER)
 		return REFUSE(call, ERR_INVALID,
