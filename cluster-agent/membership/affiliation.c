@@ -159,3 +159,17 @@ affiliation_may_choose(const struct cluster_view *s, uint64_t cluster)
 	return s->uptime_ms >= CHOOSE_MS ||
 	       rate_cluster(s, cluster) == BEST_FIT;
 }
+
+bool
+affiliation_is_cloned_cluster(
+    const Pb__NodeStatus *self, const Pb__NodeStatus *node)
+{
+	const Pb__Cluster *ours = self->cluster, *theirs = node->cluster;
+
+	return ours != NULL && theirs != NULL && ours->id == theirs->id &&
+	       cluster_view_member_at(ours, self->listen) != NULL &&
+	       cluster_view_member_at(ours, node->listen) == NULL &&
+	       cluster_view_member_at(theirs, node->listen) != NULL &&
+	       cluster_view_member_at(theirs, self->listen) == NULL &&
+	       !share_settings(self, node);
+}

@@ -23,4 +23,12 @@ void affiliation_filter(struct cluster_view *);
  */
 bool affiliation_may_choose(const struct cluster_view *, uint64_t cluster);
 
+/*
+ * Whether two members run on copies of one cluster's folders, which have
+ * settled at different addresses.  All their ids are the same, so they must not
+ * hear each other at all.
+ */
+bool affiliation_is_cloned_cluster(
+    const Pb__NodeStatus *self, const Pb__NodeStatus *);
+
 #endif

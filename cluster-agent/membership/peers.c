@@ -394,6 +394,22 @@ keep_status(struct peer *p, const Pb__NodeStatus *status, struct slice bytes)
 		pthread_cond_signal(&p->changed); /* it is back: dial now */
 }
 
+static bool
+is_of_cloned_cluster(const struct peers *ps, const Pb__NodeStatus *status)
+{
+	Pb__NodeStatus *self;
+	bool is;
+
+	if (status->cluster == NULL ||
+	    cluster_view_member_at(status->cluster,
+		ps->conf->nodes[ps->conf->self].listen) != NULL)
+		return false;
+	self = cluster_view_read_status(buf_slice(&ps->status));
+	is = self != NULL && affiliation_is_cloned_cluster(self, status);
+	cluster_view_free_status(self);
+	return is;
+}
+
 /* Another cluster's node is answered for a while, but not kept in touch with.
  */
 static struct peer *
@@ -423,7 +439,7 @@ peers_note(struct peers *ps, struct slice bytes)
 	mutex_lock(&ps->mutex);
 	/* It has dialled itself, under another name. */
 	ps->is_own_seed |= is_own_address(ps, status->listen);
-	p = meet_sender(ps, status);
+	p = is_of_cloned_cluster(ps, status) ? NULL : meet_sender(ps, status);
 	if (p != NULL && status->id != ps->id)
 		keep_status(p, status, bytes);
 	else if (p != NULL)
