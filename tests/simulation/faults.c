@@ -301,6 +301,23 @@ faults_choose_mix(void)
 }
 
 void
+faults_choose_few(void)
+{
+	const size_t count = (size_t)random_between(2, 4);
+
+	max_duration = random_magnitude(500 * MS, 8 * SECONDS);
+	memset(weights, 0, sizeof(weights));
+	for (total_weight = 0; total_weight < count;) {
+		const size_t kind = random_below(ARRAY_SIZE(kinds));
+
+		if (kinds[kind].rarity >= 4 || random_one_in(2)) {
+			weights[kind]++;
+			total_weight++;
+		}
+	}
+}
+
+void
 faults_inject(void)
 {
 	const int64_t duration = random_magnitude(10 * MS, max_duration);

@@ -19,6 +19,9 @@ const char *fault_name(size_t kind);
  */
 void faults_choose_mix(void);
 
+/* The same with only a few kinds, among which the rare ones are likely. */
+void faults_choose_few(void);
+
 /* Try one.  It is counted if and when it has an effect. */
 void faults_inject(void);
 

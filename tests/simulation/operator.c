@@ -16,6 +16,7 @@
 #define MIN_DRILL_TIME (1 * SECONDS)
 
 static struct disk *snapshots[GENERATIONS][MAX_MACHINES];
+static size_t ntaken;
 static bool has_changed_nodes;
 static struct node *lender; /* of the drill's address, or NULL */
 
@@ -47,7 +48,7 @@ operator_install(void)
 void
 operator_take_snapshots(void)
 {
-	const size_t generation = random_below(GENERATIONS);
+	const size_t generation = ntaken++ % GENERATIONS;
 
 	trace("taking snapshots %zu", generation);
 	for (size_t i = 0; i < MAX_MACHINES; i++)
@@ -55,6 +56,12 @@ operator_take_snapshots(void)
 		    nodes[i].duty == DUTY_LIVE
 			? disk_snapshot(nodes[i].machine.disk)
 			: NULL;
+}
+
+static size_t
+pick_generation(void)
+{
+	return random_below(MIN(ntaken, GENERATIONS));
 }
 
 static void
@@ -79,14 +86,14 @@ roll_back_to(size_t generation, struct node *n, int64_t duration)
 bool
 operator_roll_back(struct node *n, int64_t duration)
 {
-	return roll_back_to(random_below(GENERATIONS), n, duration);
+	return roll_back_to(pick_generation(), n, duration);
 }
 
 /* The node that keeps its disk is the last one to come back. */
 bool
 operator_roll_back_several(struct node *spared, int64_t duration)
 {
-	const size_t generation = random_below(GENERATIONS);
+	const size_t generation = pick_generation();
 	bool has_effect = false;
 
 	for (struct node *n = nodes; n < NODES_END; n++)
@@ -124,8 +131,7 @@ static struct disk *
 restore_any_backup(void)
 {
 	const struct node *n = nodes_pick(DUTY_LIVE);
-	const struct disk *old =
-	    snapshots[random_below(GENERATIONS)][n - nodes];
+	const struct disk *old = snapshots[pick_generation()][n - nodes];
 
 	return store_files_restore(old != NULL ? old : n->machine.disk);
 }

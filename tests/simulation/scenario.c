@@ -11,7 +11,7 @@
 #include "tests/simulation/world/random.h"
 #include "tests/simulation/world/trace.h"
 
-#define ROUNDS 3
+#define ROUNDS 4
 
 static bool is_over;
 
@@ -24,15 +24,14 @@ inject_burst(void)
 	}
 }
 
+/* Many faults that overlap, to hit each piece of code at a bad moment. */
 static void
-run_round(void)
+inject_storm(void)
 {
 	const int64_t max_calm = random_magnitude(400 * MS, 3 * SECONDS);
 
 	faults_choose_mix();
-	clients_max_pause =
-	    random_one_in(8) ? NEVER : random_magnitude(100 * MS, 800 * MS);
-	for (int64_t left = random_between(1, 40); left > 0; left--) {
+	for (int64_t left = random_between(1, 60); left > 0; left--) {
 		if (random_one_in(8))
 			operator_take_snapshots();
 		thread_sleep(random_between(0, max_calm));
@@ -40,11 +39,36 @@ run_round(void)
 		/* Little happens while the nodes wait for an operator. */
 		if (!observer_majority_survives() &&
 		    nodes_find_master() == NULL && random_one_in(4))
-			break;
+			return;
 	}
+}
+
+/* A few faults.  A storm hides whatever the next restart or election cures. */
+static void
+inject_few(void)
+{
+	faults_choose_few();
+	for (int64_t left = random_magnitude(1, 16); left > 0; left--) {
+		if (random_one_in(4))
+			operator_take_snapshots();
+		thread_sleep(random_magnitude(20 * MS, 2500 * MS));
+		faults_inject();
+	}
+}
+
+static void
+run_round(void)
+{
+	clients_max_pause =
+	    random_one_in(8) ? NEVER : random_magnitude(100 * MS, 800 * MS);
+	if (random_one_in(2))
+		inject_storm();
+	else
+		inject_few();
 	clients_max_pause = 400 * MS;
 	faults_end();
 	recovery_await();
+	operator_take_snapshots();
 }
 
 static void *
