@@ -675,7 +675,8 @@ consider_leaving(struct coordinator *c, const struct consensus_status *v)
 	struct join *j = &c->join;
 
 	if (other != NULL && other->role == ROLE_MASTER &&
-	    other->term >= v->term && v->leader == 0)
+	    other->term >= v->term &&
+	    (v->leader == 0 || (v->is_leader && c->state != NODE_SERVING)))
 		return give_way(c, other);
 	if ((other = bootstrap_find_successor(&c->view)) != NULL &&
 	    (is_in_minority(c) || other->cluster->replaces != 0)) {

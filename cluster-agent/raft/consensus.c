@@ -299,6 +299,18 @@ fill_vote_result(Pb__RaftMessage *m, const struct raft_request_vote_result *v)
 	m->is_pre_vote = v->pre_vote;
 }
 
+/* libraft leaves the index unset when it refuses an old term. */
+static struct log_point
+reported_entry(
+    const struct consensus *c, const struct raft_append_entries_result *r)
+{
+	const uint64_t last = raft_log_last(c->log);
+
+	if (c->received != NULL && c->received->term < c->state->term)
+		return core_point(c, last);
+	return core_point(c, MIN(r->last_log_index, last));
+}
+
 static void
 send_message(struct consensus *c, const struct raft_message *in)
 {
@@ -309,11 +321,7 @@ send_message(struct consensus *c, const struct raft_message *in)
 	case RAFT_INSTALL_SNAPSHOT:
 		return; /* see replication.h */
 	case RAFT_APPEND_ENTRIES_RESULT:
-		/* libraft leaves the index unset when it refuses an old term.
-		 */
-		name_entry(&m,
-		    core_point(c, MIN(in->append_entries_result.last_log_index,
-				      raft_log_last(c->log))));
+		name_entry(&m, reported_entry(c, &in->append_entries_result));
 		m.rejected = in->append_entries_result.rejected;
 		if (in->server_id == c->following.leader) {
 			m.sent_ms = c->following.promise.sent_ms;
@@ -947,9 +955,12 @@ receive_message(struct consensus *c, const Pb__RaftMessage *m)
 	switch ((enum raft_message_type)m->type) {
 	case RAFT_APPEND_ENTRIES:
 	case RAFT_INSTALL_SNAPSHOT:
-		/* A term has one leader. */
+		/* A term has one leader, unless a disk has gone back in time.
+		 */
 		if (!core_leads(c) || m->term != raft_current_term(&c->raft))
 			receive_entries(c, m);
+		else
+			record_contradiction(c, m->sender);
 		break;
 	case RAFT_APPEND_ENTRIES_RESULT:
 		receive_result(c, m);
