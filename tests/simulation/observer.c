@@ -215,6 +215,7 @@ observer_note_damage(const struct disk *disk)
 {
 	for (struct identity *i = identities; i->id != 0; i++)
 		i->is_damaged |= i->disk == disk;
+	incidents.has_lost_disk = true;
 }
 
 static bool

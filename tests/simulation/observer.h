@@ -47,7 +47,7 @@ struct incidents {
 	bool was_overruled;     /* by rebuild-cluster or rejoin */
 	bool has_old_store; /* a live node got a snapshot, clone or backup */
 	bool was_founded;
-	bool has_lost_disk; /* or a drill has used a live address */
+	bool has_lost_disk; /* or damaged one, or lent an address to a drill */
 };
 extern struct incidents incidents;
 

@@ -98,7 +98,7 @@ correct_members(struct node *master)
 			command_remove(master, node_address(n));
 }
 
-/* docs/cluster-failures.md: choose one of two histories. */
+/* docs/cluster-copies.md: choose a history.  True: a rebuild was forced. */
 static bool
 resolve_conflict(const struct node *master)
 {
@@ -115,23 +115,48 @@ resolve_conflict(const struct node *master)
 	return false;
 }
 
+/* A node whose rill.json is outdated may not know the others for its own. */
+static void
+update_settings(const struct node *leader)
+{
+	for (struct node *n = nodes; n < NODES_END; n++)
+		if (n->machine.is_running &&
+		    n->process.group != leader->process.group &&
+		    n->process.started_at < operator_changed_nodes_at())
+			n->process.is_stopping = true;
+}
+
+/* A new cluster has a leader, but no master before it has enough members. */
+static struct node *
+find_leader(void)
+{
+	for (struct node *n = nodes; n < NODES_END; n++)
+		if (n->process.consensus != NULL &&
+		    n->process.consensus->is_leader)
+			return n;
+	return NULL;
+}
+
 static void
 help_if_needed(void)
 {
+	const bool has_majority = observer_majority_survives();
 	struct node *master = nodes_find_master();
+	struct node *leader = master != NULL ? master : find_leader();
 
-	if (master == NULL) {
-		if (!observer_majority_survives())
-			command_rebuild(nodes_pick(DUTY_LIVE), false);
-		return;
-	}
-	if ((incidents.was_founded || incidents.has_old_store) &&
+	if (master == NULL && !has_majority)
+		command_rebuild(nodes_pick(DUTY_LIVE), false);
+	if (master != NULL &&
+	    (incidents.was_founded || incidents.has_old_store) &&
 	    resolve_conflict(master))
 		return;
 	/* Snapshots of a majority bring an old list of members back. */
-	if (operator_has_changed_nodes() ||
-	    (incidents.went_back_in_time && !observer_majority_survives()))
-		correct_members(master);
+	if (leader != NULL &&
+	    (operator_changed_nodes_at() != 0 ||
+		(incidents.went_back_in_time && !has_majority))) {
+		update_settings(leader);
+		correct_members(leader);
+	}
 }
 
 static void

@@ -38,6 +38,7 @@ start_agent(struct node *n)
 	struct cluster_options options = {0};
 	struct cluster *cluster;
 
+	p->started_at = now;
 	role_reset(n->role, true);
 	require(set_aside_finish(conf->data), "set its store aside");
 	require(migrated_store_install(conf, &options.was_copied),

@@ -17,6 +17,7 @@ enum duty {
 
 /* What is known of a node's process.  All zero while it does not run. */
 struct process {
+	int64_t started_at;
 	struct env *env;
 	struct file *store;          /* see store_files.h */
 	struct cluster *cluster;     /* NULL until it has started */

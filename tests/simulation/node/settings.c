@@ -47,12 +47,15 @@ settings_equip(struct machine *m)
 static void
 list_node(struct conf_cluster *c, const struct node *n, bool is_self)
 {
+	/* A drill that named a live address as its seed would ask to join. */
+	const bool is_seed = uses_seeds && n->duty == DUTY_LIVE;
+
 	c->size++;
-	if (uses_seeds)
+	if (is_seed)
 		c->seeds[c->nseeds++] = xstrdup(node_address(n));
 	if (is_self)
 		c->self = c->nnodes;
-	if (is_self || !uses_seeds)
+	if (is_self || !is_seed)
 		c->nodes[c->nnodes++] = (struct conf_node){
 		    .listen = xstrdup(node_address(n)),
 		    .url = xasprintf(NODE_URL_PREFIX "%d", n->machine.number)};
