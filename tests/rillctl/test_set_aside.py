@@ -237,6 +237,13 @@ def test_a_lost_table_is_not_created_empty(own: Node, table: str, tmp_path: Path
     assert stored_ids(own, "orders") == ids
 
 
+def test_tables_that_an_older_release_lacked_are_still_added(own: Node) -> None:
+    ids = fill(own, "orders", 2)
+    later = [own.data / "store" / name for name in ("indexes.db", "subscriptions.db")]
+    restart(own, lambda: [file.unlink() for file in later])
+    assert stored_ids(own, "orders") == ids and all(map(Path.exists, later))
+
+
 @pytest.mark.parametrize("words", [["rejoin"], ["rebuild-cluster", "--force"]])
 @pytest.mark.parametrize("answer, said", [("", "nothing was changed"), ("y", "not in a cluster")])
 def test_a_terminal_is_asked_first(node: Node, words: list[str], answer: str, said: str) -> None:
