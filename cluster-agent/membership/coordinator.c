@@ -46,6 +46,7 @@
 #define ELECTION_MS   10000 /* then a majority counts as unable to elect */
 #define FILE_RETRY_MS 1000
 #define ALONE_MS      5000  /* to hear of others, before it awaits them */
+#define NEW_TERM_MS   1000  /* to catch up with a new leader */
 #define CONFLICT_MS   2000  /* for the nodes to settle one by themselves */
 #define REMIND_MS     60000 /* between two errors about a conflict */
 #define ASIDE_MS      1000  /* between two looks for stores set aside */
@@ -75,6 +76,7 @@ struct coordinator {
 	uint64_t applied;
 	int64_t led_ms; /* when it last knew a leader, or became a member */
 	int64_t member_ms;
+	int64_t current_ms; /* when it last was not behind a leader */
 
 	/* When it last did not await others, stall, or have a conflict. */
 	int64_t able_ms, moved_ms, agreed_ms;
@@ -207,6 +209,16 @@ report_foreign(struct coordinator *c)
 	    c->view.foreign[0]->listen);
 }
 
+/* A node that has served stays healthy through elections, unless it lags. */
+static bool
+awaits_others(const struct coordinator *c)
+{
+	if (c->state == NODE_SERVING &&
+	    role_has_served(store_role(c->node->store)))
+		return c->polled_ms - c->current_ms < NEW_TERM_MS;
+	return c->polled_ms - c->able_ms >= ALONE_MS;
+}
+
 static void
 publish_flags(struct coordinator *c)
 {
@@ -219,7 +231,7 @@ publish_flags(struct coordinator *c)
 		c->flags |= ROLE_STALLED;
 	if (odd != NULL)
 		c->flags |= ROLE_CONFLICT;
-	else if (now - c->able_ms >= ALONE_MS)
+	else if (awaits_others(c))
 		c->flags |= ROLE_AWAITS_OTHERS;
 	role_set_flags(store_role(c->node->store), c->flags);
 	if (odd == NULL || now < c->reminder_due_ms)
@@ -335,8 +347,8 @@ copy_store(struct coordinator *c, const Pb__NodeStatus *leader,
 	    (e = join_drop_log(&c->join, leader->cluster->id)) != ERR_OK)
 		return e;
 	log_info("copy", "copying the store from %s", leader->listen);
-	publish_flags(c);
 	enter_state(c, NODE_COPYING);
+	publish_flags(c);
 	e = store_copy_fetch(c->join.dir, channel, keep_copying, c);
 	enter_state(c, before);
 	c->able_ms = c->agreed_ms = c->polled_ms;
@@ -395,11 +407,9 @@ explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 	else if (c->step == BOOTSTRAP_OWN_EVENTS)
 		log_error("cluster",
 		    "%s holds events that the cluster at %s may not have, so "
-		    "this node does not join, and changes nothing; to join, "
-		    "stop it, run `mv %s %s.old`, and start it again; to save "
-		    "the events, run the old folder without a \"cluster\" "
-		    "section and use `rillctl export`",
-		    dir, leader->listen, dir, dir);
+		    "this node does not join, and changes nothing; `rillctl "
+		    "rejoin` sets them aside, and joins",
+		    dir, leader->listen);
 	else if (c->step == BOOTSTRAP_NO_DATA)
 		log_warn("cluster", "waiting for the node that has the events; "
 				    "if it is lost for good, `rillctl "
@@ -825,6 +835,8 @@ assess_member(struct coordinator *c, const struct consensus_status *v,
 		      v->leader == 0 &&
 		      !cluster_view_has_majority(&c->view, ours, 0);
 
+	if (v->is_caught_up || v->is_leader || leader == NULL)
+		c->current_ms = c->polled_ms;
 	if (!lacks_voters)
 		c->able_ms = c->polled_ms;
 	if (leader == NULL || c->state == NODE_REMOVED ||

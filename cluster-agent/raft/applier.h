@@ -9,6 +9,8 @@
 #ifndef CLUSTER_AGENT_RAFT_APPLIER_H
 #define CLUSTER_AGENT_RAFT_APPLIER_H
 
+#include <stdint.h>
+
 #include "lib/err.h"
 
 struct cluster_node;

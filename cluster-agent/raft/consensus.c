@@ -8,6 +8,7 @@
 #include <zlib.h>
 
 #include "cluster-agent/membership/peers.h"
+#include "cluster-agent/raft/consensus.h"
 #include "cluster-agent/raft/core.h"
 #include "cluster-agent/raft/lease.h"
 #include "cluster-agent/raft/members.h"

@@ -435,16 +435,6 @@ raft_log_recover(struct raft_log **out, const char *folder, uint64_t applied)
 	return e;
 }
 
-enum err
-raft_log_open(struct raft_log **out, const char *folder)
-{
-	const enum err e = raft_log_recover(out, folder, 0);
-
-	if (e != ERR_OK)
-		raft_log_close(out);
-	return e;
-}
-
 static int
 remove_segment(const char *folder, uint64_t first)
 {

@@ -30,9 +30,6 @@ struct log_entry {
 	uint64_t digest; /* as in struct log_point */
 };
 
-/* Open the log in a folder.  ERR_CORRUPT: there is none, or it is damaged. */
-enum err raft_log_open(struct raft_log **, const char *folder);
-
 /*
  * Open the log in a folder, and cut off a torn write.  The tables must have the
  * entries up to applied on the disk: if only such entries are damaged, that is

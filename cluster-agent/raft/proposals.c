@@ -4,6 +4,7 @@
 
 #include "cluster-agent/raft/core.h"
 #include "cluster-agent/raft/members.h"
+#include "cluster-agent/raft/proposals.h"
 #include "cluster-agent/raft/term_and_vote.h"
 #include "lib/clock.h"
 #include "lib/config/cluster.h"

@@ -73,7 +73,7 @@ uint64_t role_node(struct role *);
 
 /* What else the agent knows about its cluster. */
 enum role_flag {
-	/* The node gets no further until more nodes are started. */
+	/* If the node has no role, that is only for lack of other nodes. */
 	ROLE_AWAITS_OTHERS = 1,
 	ROLE_STALLED = 2,        /* it lags, and makes no progress */
 	ROLE_MEMBER_STALLED = 4, /* so does another member that is heard */

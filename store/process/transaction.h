@@ -7,6 +7,7 @@
 #ifndef STORE_PROCESS_TRANSACTION_H
 #define STORE_PROCESS_TRANSACTION_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/err.h"

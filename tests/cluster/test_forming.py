@@ -8,7 +8,7 @@ from members import (address, await_cluster, await_heard, await_log, await_strea
 from netns import NETWORKS, PRIVATE, ip
 from node import START_SECONDS, wait_until
 
-ADVICE = "does not join, and changes nothing; to join, stop it, run `mv "
+ADVICE = "does not join, and changes nothing; `rillctl rejoin` sets them aside"
 OTHER_ADDRESS = f"{NETWORKS[PRIVATE]}.100"
 
 

@@ -51,7 +51,7 @@ def test_a_node_is_live_once_it_has_had_a_quorum(configured):
     for node in others:
         node.crash()
     wait_until(lambda: first.state() == "unknown", START_SECONDS, "the quorum is lost")
-    await_live(first)
+    assert probe(first) == 204
 
 
 def test_an_insecure_node_becomes_live_before_the_others_start(configured):

@@ -15,6 +15,7 @@ TOLD_OTHERWISE = {
     ("launcher/banner.c", "read_chain", "line"): "bundle_read_password()",
     ("cluster-agent/membership/cluster_row.c", "cluster_row_read", "packed"): "tbl_cluster_get()",
     ("cluster-agent/raft/log.c", "copy_first_segment", "data"): "raft_log_read()",
+    ("cluster-agent/raft/proposals.c", "add_pending_rows", "data"): "raft_log_read()",
     ("cluster-agent/raft/consensus.c", "list_entries", "data"): "raft_log_read()",
     ("cluster-agent/membership/peers.c", "peers_announce", "old"): "it is only for a swap",
     ("cluster-agent/membership/peers.c", "send_queued", "empty"): "it is only for a swap",
@@ -58,7 +59,6 @@ TOLD_OTHERWISE = {
     ("store/process/writer/submit.c", "ask_for_status", "request"): "exchange()",
     ("store/process/writer/submit.c", "ask_for_status", "reply"): "exchange()",
     ("store/bdb/tables/events.c", "tbl_events_each", "rows"): "get_growing()",
-    ("store/bdb/txn.c", "try_body", "writes"): "replicate_writes()",
     ("store/process/ipc/agent_link.c", "agent_link_propose", "reply"): "read_outcome()",
     ("store/maintenance/backup/backup.c", "look_at_cluster", "packed"): "tbl_cluster_get()",
 }

@@ -19,8 +19,8 @@ MAX_HEADER_LINES = 170
 MAX_COLUMNS = 80
 
 # Each stays in one file, however long: its parts would call each other.
-STATE_MACHINES = {"cluster-agent/raft/consensus.c", "fcgi/service/append/batch.c",
-                  "gateway/http2/call.c"}
+STATE_MACHINES = {"cluster-agent/membership/coordinator.c", "cluster-agent/raft/consensus.c",
+                  "fcgi/service/append/batch.c", "gateway/http2/call.c"}
 
 # Whose parameters are the library's to choose.
 CALLED_BY_A_LIBRARY = {

@@ -12,11 +12,11 @@ SMALL_LINES = 150  # of a .c file that is not worth a module with one user
 # Small ones that only one file of their folder includes, and why they stay apart.
 APART = {
     "cluster-agent/jobs/tidier": "the scavenger only lends it a thread",
-    "cluster-agent/raft/lease": "only arithmetic, which is tested by itself",
+    "cluster-agent/membership/node_status": "it decides nothing, unlike the coordinator",
+    "cluster-agent/membership/progress": "about the other members, not this node's state",
     "cluster-agent/raft/log_progress": "a file of its own, with its own format",
     "cluster-agent/transport/node_certificate": "rules that are tested without a connection",
     "fcgi/auth/password_checks": "a lock that knows nothing of passwords",
-    "fcgi/auth/trusted": "a format that is tested by itself",
     "gateway/tcp/transactions": "call.c uses it too, by requests.h",
     "lib/config/choices": "all layers use it, by conf.h",
     "migrate/preflight": "several steps use it, by migration.h",
