@@ -86,6 +86,10 @@ is_better_node(const Pb__NodeStatus *a, const Pb__NodeStatus *b)
 {
 	const int by_store = bootstrap_compare(a->store, b->store);
 
+	/* A member's store has an id, even if its cluster was never used. */
+	if (has_data(a) != has_data(b) &&
+	    strcmp(a->store->id, b->store->id) != 0)
+		return has_data(a);
 	if (by_store != 0)
 		return by_store > 0;
 	if (!a->votes != !b->votes)

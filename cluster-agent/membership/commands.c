@@ -356,6 +356,18 @@ explain_choice(const struct cluster_view *s, const Pb__NodeStatus *best)
 	    best->url, "why", why);
 }
 
+/* An agent that has just started has not heard the others yet. */
+static void
+take_full_view(struct cluster_node *node, struct cluster_view *s)
+{
+	peers_view(node->peers, s);
+	if (s->uptime_ms >= CLUSTER_SILENT_MS)
+		return;
+	clock_sleep_ms(CLUSTER_SILENT_MS - s->uptime_ms);
+	cluster_view_fini(s);
+	peers_view(node->peers, s);
+}
+
 /* With is_chosen, another node has decided that it is this one. */
 static enum err
 rebuild_cluster(
@@ -367,7 +379,7 @@ rebuild_cluster(
 	struct cluster_view s;
 	enum err e;
 
-	peers_view(node->peers, &s);
+	take_full_view(node, &s);
 	best = is_chosen ? cluster_view_self(&s) : bootstrap_best(&s);
 	to = (struct recipient){
 	    best->id, best->cluster == NULL ? 0 : best->cluster->id};

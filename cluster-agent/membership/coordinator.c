@@ -488,6 +488,17 @@ warn_of_tail(const Pb__StoreVersion *own, const Pb__StoreVersion *origin)
 		    own->position, origin->position);
 }
 
+/* Its last member stays, since a write in its log may have been acknowledged.
+ */
+static bool
+is_blocked_by_empty_cluster(const struct coordinator *c)
+{
+	const Pb__NodeStatus *other = bootstrap_find_other_cluster(&c->view);
+
+	return c->step == BOOTSTRAP_NO_LEADER && !c->join.row.is_pristine &&
+	       other != NULL && other->is_untouched;
+}
+
 /* Set the step, and return the leader that it has to do with, or NULL. */
 static const Pb__NodeStatus *
 decide_step(struct coordinator *c)
@@ -510,7 +521,7 @@ decide_step(struct coordinator *c)
 	}
 	enter_state(
 	    c, step == BOOTSTRAP_OWN_EVENTS ? NODE_OWN_EVENTS : NODE_WAITING);
-	if (step != BOOTSTRAP_OWN_EVENTS)
+	if (step != BOOTSTRAP_OWN_EVENTS && !is_blocked_by_empty_cluster(c))
 		c->agreed_ms = c->polled_ms;
 	if (step != BOOTSTRAP_JOIN)
 		c->moved_ms = c->polled_ms;

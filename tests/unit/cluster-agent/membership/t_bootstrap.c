@@ -4,6 +4,7 @@
 #include "cluster-agent/membership/affiliation.h"
 #include "cluster-agent/membership/bootstrap.h"
 #include "lib/array_size.h"
+#include "store/process/role.h"
 #include "tests/unit/fixtures/cluster_view.h"
 
 #define OURS   7
@@ -451,11 +452,44 @@ a_new_node_goes_for_the_cluster_of_its_own_seeds(void **state)
 	assert_ptr_equal(leader, &s.nodes[3]);
 }
 
+static void
+a_store_with_events_is_better_than_an_unused_member(void **state)
+{
+	struct scene_cluster c;
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s, "ul");
+	s.stores[1] = raft_store(3, 6);
+	s.nodes[1].cluster = scene_cluster(&c, OURS, "v.v");
+	s.nodes[1].is_untouched = true;
+	assert_ptr_equal(bootstrap_best(&s.view), &s.nodes[2]);
+}
+
+static void
+two_masters_of_one_cluster_are_a_fork(void **state)
+{
+	struct scene_cluster before, after;
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s, "uuu");
+	make_leader(&s, 1, scene_cluster(&before, OURS, "v"));
+	make_leader(&s, 2, scene_cluster(&after, OURS, "vvv"));
+	s.nodes[2].role = ROLE_MASTER;
+	assert_null(bootstrap_find_fork(&s.view));
+	s.nodes[1].role = ROLE_MASTER;
+	assert_ptr_equal(bootstrap_find_fork(&s.view), &s.nodes[2]);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(with_seeds_only_voters_count_toward_the_size),
+	    cmocka_unit_test(
+		a_store_with_events_is_better_than_an_unused_member),
+	    cmocka_unit_test(two_masters_of_one_cluster_are_a_fork),
 	    cmocka_unit_test(the_best_store_of_a_majority_bootstraps),
 	    cmocka_unit_test(
 		empty_nodes_wait_for_a_log_that_one_of_them_has_heard_of),

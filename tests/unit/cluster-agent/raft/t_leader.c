@@ -560,6 +560,30 @@ a_confirmation_of_another_history_commits_nothing(void **state)
 	assert_int_equal(raft_log_commit(r->log), BARRIER);
 }
 
+static void
+the_only_voter_stays_master_when_asked_to_resign(void **state)
+{
+	struct rig *r = *state;
+
+	become_sole_master(r, "vss");
+	prefer_successors(r, 2, 3);
+	consensus_resign(r->consensus);
+	rig_advance(r, 1);
+	assert_true(role_is_master(r->role, NULL));
+}
+
+static void
+another_leader_of_its_term_contradicts_it(void **state)
+{
+	struct rig *r = *state;
+	Pb__RaftMessage m;
+
+	become_master(r);
+	m = rig_message(RAFT_APPEND_ENTRIES, 3, TERM);
+	assert_true(rig_receive(r, &m));
+	assert_int_equal(consensus_status(r->consensus).contradicted_by, 3);
+}
+
 int
 main(void)
 {
@@ -590,6 +614,8 @@ main(void)
 	    RIG_TEST(a_follower_behind_the_log_is_told_to_copy),
 	    RIG_TEST(pinned_entries_are_kept_beyond_the_limit),
 	    RIG_TEST(a_follower_that_lost_confirmed_entries_gets_them_again),
+	    RIG_TEST(the_only_voter_stays_master_when_asked_to_resign),
+	    RIG_TEST(another_leader_of_its_term_contradicts_it),
 	    RIG_TEST(entries_in_flight_are_limited_by_bytes),
 	    RIG_TEST(a_confirmation_of_another_history_commits_nothing),
 	};
