@@ -212,6 +212,7 @@ flip_bit(struct node *n, bool is_in_vote)
 	trace("byte %zu of %zu in %s", at, chosen->bytes.n, chosen->name);
 	disk_flip_bit(chosen, 8 * at + random_below(8));
 	observer_note_damage(n->machine.disk);
+	n->process.has_new_damage = n->machine.is_running;
 	return true;
 }
 

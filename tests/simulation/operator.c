@@ -17,7 +17,7 @@
 
 static struct disk *snapshots[GENERATIONS][MAX_MACHINES];
 static size_t ntaken;
-static int64_t changed_nodes_at;
+static bool has_changed_nodes;
 static struct node *lender; /* of the drill's address, or NULL */
 
 void
@@ -121,7 +121,7 @@ operator_clone(struct node *n, int64_t duration)
 
 	if (original == n)
 		return false;
-	changed_nodes_at = now; /* it may take the original's place */
+	has_changed_nodes = true; /* it may take the original's place */
 	trace("cloning node %d", original->machine.number);
 	give_old_store(n, disk_snapshot(original->machine.disk), duration);
 	return true;
@@ -151,10 +151,10 @@ operator_restore(struct node *n, int64_t duration)
 
 /* Members. */
 
-int64_t
-operator_changed_nodes_at(void)
+bool
+operator_has_changed_nodes(void)
 {
-	return changed_nodes_at;
+	return has_changed_nodes;
 }
 
 static struct node *
@@ -163,7 +163,7 @@ commission(struct disk *disk, int64_t delay)
 	struct node *n = nodes_pick(DUTY_NONE);
 
 	trace("node %d is new", n->machine.number);
-	changed_nodes_at = now;
+	has_changed_nodes = true;
 	node_change_disk(n, disk, delay);
 	node_assign(n, DUTY_LIVE);
 	return n;
@@ -193,7 +193,7 @@ operator_remove(struct node *n, int64_t duration)
 {
 	if (!command_remove(nodes_pick(DUTY_LIVE), node_address(n)))
 		return false;
-	changed_nodes_at = now;
+	has_changed_nodes = true;
 	if (nodes_count(DUTY_LIVE) > MIN_LIVE_NODES) {
 		thread_sleep(duration);
 		decommission(n);

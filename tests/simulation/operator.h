@@ -15,8 +15,8 @@ void operator_install(void);
 /* Take snapshots of the live nodes' disks, which also serve as backups. */
 void operator_take_snapshots(void);
 
-/* When a node was last added, removed, moved or cloned.  0: never. */
-int64_t operator_changed_nodes_at(void);
+/* Whether a node was ever added, removed, moved or cloned. */
+bool operator_has_changed_nodes(void);
 
 bool operator_roll_back(struct node *, int64_t duration);
 bool operator_roll_back_several(struct node *, int64_t duration);

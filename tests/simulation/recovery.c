@@ -14,7 +14,7 @@
 
 #define POLL_INTERVAL (50 * MS)
 #define HELP_INTERVAL (1500 * MS) /* between the operator's commands */
-#define TIMEOUT       (60 * SECONDS)
+#define TIMEOUT       (90 * SECONDS)
 
 static const struct raft_server *
 find_member(const struct node *master, const struct node *n)
@@ -117,12 +117,11 @@ resolve_conflict(const struct node *master)
 
 /* A node whose rill.json is outdated may not know the others for its own. */
 static void
-update_settings(const struct node *leader)
+update_settings(void)
 {
 	for (struct node *n = nodes; n < NODES_END; n++)
-		if (n->machine.is_running &&
-		    n->process.group != leader->process.group &&
-		    n->process.started_at < operator_changed_nodes_at())
+		if (n->machine.is_running && node_role(n) == ROLE_NONE &&
+		    n->process.listed != nodes_live_set())
 			n->process.is_stopping = true;
 }
 
@@ -137,6 +136,12 @@ find_leader(void)
 	return NULL;
 }
 
+static bool
+is_conflict_reported(void)
+{
+	return (role_flags(nodes_pick(DUTY_LIVE)->role) & ROLE_CONFLICT) != 0;
+}
+
 static void
 help_if_needed(void)
 {
@@ -144,7 +149,10 @@ help_if_needed(void)
 	struct node *master = nodes_find_master();
 	struct node *leader = master != NULL ? master : find_leader();
 
-	if (master == NULL && !has_majority)
+	/* A crash can interrupt a rebuild, which then has to be repeated. */
+	if (master == NULL &&
+	    (!has_majority || incidents.was_overruled ||
+		(incidents.was_founded && is_conflict_reported())))
 		command_rebuild(nodes_pick(DUTY_LIVE), false);
 	if (master != NULL &&
 	    (incidents.was_founded || incidents.has_old_store) &&
@@ -152,11 +160,9 @@ help_if_needed(void)
 		return;
 	/* Snapshots of a majority bring an old list of members back. */
 	if (leader != NULL &&
-	    (operator_changed_nodes_at() != 0 ||
-		(incidents.went_back_in_time && !has_majority))) {
-		update_settings(leader);
+	    (operator_has_changed_nodes() ||
+		(incidents.went_back_in_time && !has_majority)))
 		correct_members(leader);
-	}
 }
 
 static void
@@ -204,6 +210,8 @@ recovery_await(void)
 		if (now >= deadline)
 			give_up();
 		if (now >= help_at && !commands_are_running()) {
+			if (now >= deadline - TIMEOUT / 2)
+				update_settings();
 			help_if_needed();
 			help_at = now + random_between(
 					    HELP_INTERVAL, 2 * HELP_INTERVAL);

@@ -23,9 +23,12 @@
 
 #define WATCH_INTERVAL (100 * MS)
 
+/* A start may fail only if the disk is damaged during it. */
 static void
 require(enum err e, const char *what)
 {
+	if (e != ERR_OK && this_node()->process.has_new_damage)
+		node_crash(this_node(), WATCH_INTERVAL);
 	if (e != ERR_OK)
 		trace_fail("the agent cannot %s: %s", what, err_text(e));
 }
@@ -38,7 +41,7 @@ start_agent(struct node *n)
 	struct cluster_options options = {0};
 	struct cluster *cluster;
 
-	p->started_at = now;
+	p->listed = nodes_live_set();
 	role_reset(n->role, true);
 	require(set_aside_finish(conf->data), "set its store aside");
 	require(migrated_store_install(conf, &options.was_copied),

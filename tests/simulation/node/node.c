@@ -58,6 +58,16 @@ nodes_count(enum duty duty)
 	return count;
 }
 
+unsigned int
+nodes_live_set(void)
+{
+	unsigned int set = 0;
+
+	for (struct node *n = nodes; n < NODES_END; n++)
+		set = set << 1 | (n->duty == DUTY_LIVE);
+	return set;
+}
+
 struct node *
 nodes_pick(enum duty duty)
 {

@@ -17,7 +17,8 @@ enum duty {
 
 /* What is known of a node's process.  All zero while it does not run. */
 struct process {
-	int64_t started_at;
+	unsigned int listed; /* nodes_live_set() when it read its settings */
+	bool has_new_damage; /* on its disk, since it started */
 	struct env *env;
 	struct file *store;          /* see store_files.h */
 	struct cluster *cluster;     /* NULL until it has started */
@@ -53,7 +54,10 @@ void nodes_init(void);
 
 size_t nodes_count(enum duty);
 
-/* One of them at random, or NULL. */
+/* A bit for each live node. */
+unsigned int nodes_live_set(void);
+
+/* A node with that duty at random, or NULL. */
 struct node *nodes_pick(enum duty);
 
 /* A live node that acts as master, or NULL. */
