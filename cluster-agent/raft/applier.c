@@ -22,6 +22,11 @@
 #define RETRY_MS    100
 #define WOKEN_MAX   256 /* streams at a time */
 
+/* A replica under load pauses, so that more entries share a transaction. */
+#define LOADED_ENTRIES  2
+#define LOADED_BYTES    ((size_t)8 << 10)
+#define LOADED_PAUSE_MS 5
+
 /* One transaction. */
 struct applier {
 	enum err (*read)(void *, uint64_t, struct log_entry *, struct buf *);
@@ -182,8 +187,13 @@ applier_run(void *arg)
 	while (e == ERR_OK &&
 	       (a.last = consensus_await_commit(node->consensus, seen)) != 0) {
 		e = apply_in_store(&a, node);
-		if (e == ERR_OK && !a.has_more)
+		if (e == ERR_OK && !a.has_more) {
+			if (!consensus_leads(node->consensus) &&
+			    (a.last - seen >= LOADED_ENTRIES ||
+				a.whole >= LOADED_BYTES))
+				clock_sleep_ms(LOADED_PAUSE_MS);
 			seen = a.last;
+		}
 		if (e == ERR_DISK_FULL || e == ERR_BUSY) {
 			clock_sleep_ms(RETRY_MS);
 			e = ERR_OK;
