@@ -23,7 +23,8 @@
 #define SEED_MS       60000  /* an address that no seed leads to any more */
 #define MAX_ADDRESSES 16     /* of a name */
 #define MAX_QUEUED    ((size_t)16 << 20)
-#define KEPT_BYTES    ((size_t)1 << 20) /* a larger buffer is freed */
+#define DIRECT_BYTES  ((size_t)64 << 10) /* sent by the caller */
+#define KEPT_BYTES    ((size_t)1 << 20)  /* a larger buffer is freed */
 
 struct peer {
 	struct peers *peers;
@@ -40,6 +41,8 @@ struct peer {
 	bool is_connected;
 	struct peer_address connected_to;
 	struct buf queue;
+	struct channel
+	    *idle; /* while its thread has nothing to send; or NULL */
 
 	struct buf status; /* empty: it was never heard */
 	uint64_t id;
@@ -105,7 +108,9 @@ send_queued(struct peer *p, struct channel *c)
 	while (
 	    e == ERR_OK && is_wanted(p) && has_address(p, &p->connected_to)) {
 		if (p->queue.n == 0 && !buf_failed(&p->queue)) {
+			p->idle = c;
 			mutex_wait(mutex, &p->changed);
+			p->idle = NULL;
 			continue;
 		}
 		empty = out;
@@ -568,7 +573,13 @@ peers_send(struct peers *ps, uint64_t id, const Pb__RaftMessage *m)
 		channel_add_head(&p->queue, FRAME_RAFT,
 		    protobuf_c_message_get_packed_size(&m->base));
 		cluster_view_pack(&p->queue, &m->base);
-		pthread_cond_signal(&p->changed);
+		/* Waking the thread costs more than a small write. */
+		if (p->idle != NULL && p->queue.n <= DIRECT_BYTES)
+			channel_write_now(p->idle, &p->queue);
+		if (p->queue.n > 0 || buf_failed(&p->queue)) {
+			p->idle = NULL;
+			pthread_cond_signal(&p->changed);
+		}
 	}
 	mutex_unlock(&ps->mutex);
 }

@@ -58,14 +58,32 @@ channel_add_head(struct buf *b, enum frame_kind kind, size_t n)
 	buf_add(b, head, sizeof(head));
 }
 
+static ssize_t
+write_some(struct channel *c, struct slice s)
+{
+	return c->layer != NULL ? c->layer->write(c->session, s.p, s.n)
+				: send(c->fd, s.p, s.n, MSG_NOSIGNAL);
+}
+
+void
+channel_write_now(struct channel *c, struct buf *b)
+{
+	ssize_t n;
+
+	while (!buf_failed(b) && b->n > 0 &&
+	       (n = write_some(c, buf_slice(b))) > 0) {
+		b->n -= (size_t)n;
+		memmove(b->p, b->p + n, b->n);
+	}
+}
+
 enum err
 channel_write(struct channel *c, struct slice s, int64_t deadline)
 {
 	ssize_t n;
 
 	while (s.n > 0) {
-		n = c->layer != NULL ? c->layer->write(c->session, s.p, s.n)
-				     : send(c->fd, s.p, s.n, MSG_NOSIGNAL);
+		n = write_some(c, s);
 		if (n > 0)
 			s = slice_from(s, (size_t)n);
 		else if (errno != EAGAIN && errno != EINTR)

@@ -78,6 +78,12 @@ enum err channel_write(struct channel *, struct slice, int64_t deadline);
 enum err channel_send(struct channel *, struct frame, int64_t deadline);
 
 /*
+ * Send what the socket takes without waiting, and remove it from the buf.  The
+ * next channel_write() must begin with the rest, and reports any error.
+ */
+void channel_write_now(struct channel *, struct buf *);
+
+/*
  * Receive the next frame, whose bytes are borrowed until the next call.  After
  * ERR_BUSY the call may be repeated.  ERR_UNAVAILABLE: the connection has
  * ended.  ERR_TOO_LARGE, ERR_NO_MEMORY.

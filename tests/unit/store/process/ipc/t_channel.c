@@ -190,6 +190,26 @@ the_end_of_a_connection_is_noticed(void **state)
 	    ERR_UNAVAILABLE);
 }
 
+static void
+a_write_that_does_not_wait_keeps_the_rest(void **state)
+{
+	struct pair *p = *state;
+	struct buf out = {0};
+	struct frame f;
+
+	channel_add_head(&out, FRAME_RAFT, LARGE_BYTES);
+	buf_add(&out, p->large, LARGE_BYTES);
+	channel_write_now(&p->far, &out);
+	assert_in_range(out.n, 1, LARGE_BYTES);
+	while (out.n > 0) {
+		assert_int_equal(
+		    channel_receive(&p->near, &f, in_ms(MOMENT_MS)), ERR_BUSY);
+		channel_write_now(&p->far, &out);
+	}
+	expect_frame(p, FRAME_RAFT, slice(p->large, LARGE_BYTES));
+	buf_fini(&out);
+}
+
 int
 main(void)
 {
@@ -200,6 +220,7 @@ main(void)
 	    PAIR_TEST(a_frame_over_the_limit_is_refused_by_its_head),
 	    PAIR_TEST(a_head_alone_takes_no_memory_for_its_frame),
 	    PAIR_TEST(sending_gives_up_if_nobody_reads),
+	    PAIR_TEST(a_write_that_does_not_wait_keeps_the_rest),
 	    PAIR_TEST(the_end_of_a_connection_is_noticed),
 	};
 
