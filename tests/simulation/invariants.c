@@ -64,11 +64,13 @@ invariants_check_member(const struct node *n)
 static void
 check_replica(const struct node *n, const struct node *master)
 {
-	const struct following *f = &n->process.consensus->following;
+	const struct consensus *c = n->process.consensus;
+	const struct following *f = &c->following;
 	const struct consensus *leader = master->process.consensus;
 	const bool hears_it =
-	    f->leader == leader->raft.id &&
-	    f->term == leader->raft.current_term &&
+	    c->last_master == leader->raft.id &&
+	    c->last_term == leader->raft.current_term &&
+	    f->leader == c->last_master &&
 	    f->promise.sent_ms >= leader->leading.since_ms &&
 	    f->promise.sent_ms <= machine_clock(&master->machine) / MS;
 
@@ -152,8 +154,9 @@ invariants_check_founder(const struct node *n)
 void
 invariants_check_halt(const struct node *n)
 {
-	if (!incidents.was_overruled && !n->process.is_stopping &&
-	    node_head(n)->depth > 0 && node_role(n) == ROLE_MASTER)
+	if (!incidents.was_overruled && !n->process.group->was_replaced &&
+	    !n->process.is_stopping && node_head(n)->depth > 0 &&
+	    node_role(n) == ROLE_MASTER)
 		trace_fail("the master of a used cluster leaves it");
 }
 

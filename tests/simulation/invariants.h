@@ -35,7 +35,7 @@ void invariants_check_member(const struct node *);
 
 /*
  * After each step of a node.  Always: a replica that serves has the history of
- * the master that it hears (Log Matching, 3.5).
+ * the master that it names and hears (Log Matching, 3.5).
  *
  * Unless a disk went back in time: one node at a time has the lease (6.4.1),
  * and it has every acknowledged write (Leader Completeness, 3.6).

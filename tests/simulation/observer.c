@@ -182,10 +182,22 @@ DECLARE_REAL(consensus_halt);
 static void
 watch_halt(struct consensus *c)
 {
+	const struct process *p = &this_node()->process;
+
 	invariants_check_halt(this_node());
+	/* One that gives way to a forked history takes its vote with it. */
+	if (p->group->went_back_in_time && !p->is_stopping)
+		observer_note_damage(this_machine()->disk);
 	real_consensus_halt(c);
 }
 REPLACE(consensus_halt, watch_halt);
+
+static void
+note_replaced(uint64_t id)
+{
+	for (struct raft_group *g = groups; g->id != 0; g++)
+		g->was_replaced |= g->id == id;
+}
 
 void
 observer_after_step(const struct node *n)
@@ -195,6 +207,8 @@ observer_after_step(const struct node *n)
 
 		if (agent->wants_rebuild || agent->wants_rejoin)
 			incidents.was_overruled = true;
+		if (agent->rebuild_replaces != 0)
+			note_replaced(agent->rebuild_replaces);
 	}
 	invariants_check_step(n);
 }

@@ -32,6 +32,7 @@ struct raft_group {
 	uint64_t leaders[MAX_TERMS];      /* by term; 0: none */
 	/* Those of its last leader, before and after the latest change. */
 	struct voters committed, latest;
+	bool was_replaced; /* by force, which also holds for its snapshots */
 	bool is_active; /* a live node was a member since the cluster was whole
 			 */
 	/*

@@ -155,7 +155,8 @@ help_if_needed(void)
 		(incidents.was_founded && is_conflict_reported())))
 		command_rebuild(nodes_pick(DUTY_LIVE), false);
 	if (master != NULL &&
-	    (incidents.was_founded || incidents.has_old_store) &&
+	    (incidents.was_founded || incidents.has_old_store ||
+		incidents.was_overruled) &&
 	    resolve_conflict(master))
 		return;
 	/* Snapshots of a majority bring an old list of members back. */
