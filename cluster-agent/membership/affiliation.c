@@ -160,6 +160,16 @@ affiliation_may_choose(const struct cluster_view *s, uint64_t cluster)
 	       rate_cluster(s, cluster) == BEST_FIT;
 }
 
+/* A member may have moved to an address that another one had. */
+static bool
+is_at_recorded_address(const Pb__NodeStatus *node)
+{
+	const Pb__ClusterMember *m =
+	    cluster_view_member(node->cluster, node->id);
+
+	return m != NULL && strcmp(m->listen, node->listen) == 0;
+}
+
 bool
 affiliation_is_cloned_cluster(
     const Pb__NodeStatus *self, const Pb__NodeStatus *node)
@@ -167,9 +177,9 @@ affiliation_is_cloned_cluster(
 	const Pb__Cluster *ours = self->cluster, *theirs = node->cluster;
 
 	return ours != NULL && theirs != NULL && ours->id == theirs->id &&
-	       cluster_view_member_at(ours, self->listen) != NULL &&
+	       is_at_recorded_address(self) &&
 	       cluster_view_member_at(ours, node->listen) == NULL &&
-	       cluster_view_member_at(theirs, node->listen) != NULL &&
+	       is_at_recorded_address(node) &&
 	       cluster_view_member_at(theirs, self->listen) == NULL &&
 	       !share_settings(self, node);
 }

@@ -482,6 +482,24 @@ two_masters_of_one_cluster_are_a_fork(void **state)
 	assert_ptr_equal(bootstrap_find_fork(&s.view), &s.nodes[2]);
 }
 
+static void
+a_member_at_the_old_address_of_another_is_no_clone(void **state)
+{
+	struct scene_cluster before, after;
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s, "uu");
+	s.nodes[1].cluster = scene_cluster(&before, OURS, "vv");
+	s.nodes[2].cluster = scene_cluster(&after, OURS, "vv");
+	s.nodes[2].state = 1;
+	s.nodes[2].listen = after.members[1].listen = scene_address(4);
+	after.members[0].listen = scene_address(3);
+	assert_true(affiliation_is_cloned_cluster(&s.nodes[1], &s.nodes[2]));
+	s.nodes[1].listen = scene_address(2);
+	assert_false(affiliation_is_cloned_cluster(&s.nodes[1], &s.nodes[2]));
+}
+
 int
 main(void)
 {
@@ -490,6 +508,8 @@ main(void)
 	    cmocka_unit_test(
 		a_store_with_events_is_better_than_an_unused_member),
 	    cmocka_unit_test(two_masters_of_one_cluster_are_a_fork),
+	    cmocka_unit_test(
+		a_member_at_the_old_address_of_another_is_no_clone),
 	    cmocka_unit_test(the_best_store_of_a_majority_bootstraps),
 	    cmocka_unit_test(
 		empty_nodes_wait_for_a_log_that_one_of_them_has_heard_of),
