@@ -120,7 +120,7 @@ static void
 update_settings(void)
 {
 	for (struct node *n = nodes; n < NODES_END; n++)
-		if (n->machine.is_running && node_role(n) == ROLE_NONE &&
+		if (n->machine.is_running && node_role(n) != ROLE_REPLICA &&
 		    n->process.listed != nodes_live_set())
 			n->process.is_stopping = true;
 }
