@@ -73,6 +73,7 @@ struct coordinator {
 
 	/* While it is one. */
 	struct progress progress;
+	struct consensus_advice advice; /* the latest */
 	uint64_t applied;
 	int64_t led_ms; /* when it last knew a leader, or became a member */
 	int64_t member_ms;
@@ -326,9 +327,12 @@ keep_copying(void *arg)
 	struct coordinator *c = arg;
 	struct consensus *consensus = c->node->consensus;
 
-	if (consensus != NULL &&
-	    consensus_status(consensus).applied > c->applied)
-		return false;
+	if (consensus != NULL) {
+		const struct consensus_status v = consensus_status(consensus);
+
+		if (v.applied > c->applied || (v.is_verified && !v.needs_copy))
+			return false;
+	}
 	if (clock_mono_ms() - c->polled_ms < POLL_MS)
 		return true;
 	write_master_file(c);
@@ -348,6 +352,10 @@ copy_store(struct coordinator *c, const Pb__NodeStatus *leader,
 		return e;
 	log_info("copy", "copying the store from %s", leader->listen);
 	enter_state(c, NODE_COPYING);
+	if (c->node->consensus != NULL) {
+		c->advice.is_copying = true;
+		consensus_advise(c->node->consensus, &c->advice);
+	}
 	publish_flags(c);
 	e = store_copy_fetch(c->join.dir, channel, keep_copying, c);
 	enter_state(c, before);
@@ -893,11 +901,13 @@ poll_as_member(struct coordinator *c)
 	    (e = move_on(c, next_state(c, &v, leader))) != ERR_OK)
 		return e;
 	advice.serves = may_take_role(c);
+	c->advice = advice;
 	consensus_advise(c->node->consensus, &advice);
 	assess_member(c, &v, leader);
 	if (v.is_leader && reconfiguration_plan(&c->view, c->conf, &change))
 		reconfiguration_begin(c->node, &c->view, &change);
 	if (v.needs_copy && leader != NULL && leader->term == v.term &&
+	    leader->id == v.leader &&
 	    node_state_may_become(c->state, NODE_COPYING))
 		return fetch_store(c, leader);
 	return ERR_OK;

@@ -813,7 +813,7 @@ count_acceptable(const struct consensus *c, const Pb__RaftMessage *m)
 {
 	size_t n = 0;
 
-	while (n < m->n_entries &&
+	while (n < m->n_entries && !c->advice.is_copying &&
 	       (!c->advice.is_disk_full || m->entries[n]->type != RAFT_COMMAND))
 		n++;
 	return n;

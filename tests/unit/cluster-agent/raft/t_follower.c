@@ -492,10 +492,29 @@ a_vote_from_another_history_does_not_count(void **state)
 	assert_int_equal(consensus_status(r->consensus).term, 2);
 }
 
+static void
+it_takes_no_entries_that_a_copy_could_replace(void **state)
+{
+	struct rig *r = *state;
+	Pb__RaftMessage m;
+
+	rig_start(r, "vvv");
+	m = rig_message(RAFT_APPEND_ENTRIES, 2, 2);
+	rig_add_writes(&m, "2");
+	consensus_advise(
+	    r->consensus, &(struct consensus_advice){.is_copying = true});
+	assert_true(rig_receive(r, &m));
+	assert_int_equal(raft_log_last(r->log), RIG_APPLIED);
+	consensus_advise(r->consensus, &(struct consensus_advice){0});
+	assert_true(rig_receive(r, &m));
+	assert_int_equal(raft_log_last(r->log), RIG_APPLIED + 1);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    RIG_TEST(it_takes_no_entries_that_a_copy_could_replace),
 	    RIG_TEST(entries_are_confirmed_with_the_leaders_time),
 	    RIG_TEST(a_new_leader_replaces_entries_that_are_not_committed),
 	    RIG_TEST(entries_that_begin_within_the_tables_are_taken),
