@@ -496,8 +496,7 @@ warn_of_tail(const Pb__StoreVersion *own, const Pb__StoreVersion *origin)
 		    own->position, origin->position);
 }
 
-/* Its last member stays, since a write in its log may have been acknowledged.
- */
+/* Its last member stays: a write in its log may have been acknowledged. */
 static bool
 is_blocked_by_empty_cluster(const struct coordinator *c)
 {

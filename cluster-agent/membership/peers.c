@@ -41,8 +41,7 @@ struct peer {
 	bool is_connected;
 	struct peer_address connected_to;
 	struct buf queue;
-	struct channel
-	    *idle; /* while its thread has nothing to send; or NULL */
+	struct channel *idle; /* NULL unless its thread has nothing to send */
 
 	struct buf status; /* empty: it was never heard */
 	uint64_t id;

@@ -956,8 +956,7 @@ receive_message(struct consensus *c, const Pb__RaftMessage *m)
 	switch ((enum raft_message_type)m->type) {
 	case RAFT_APPEND_ENTRIES:
 	case RAFT_INSTALL_SNAPSHOT:
-		/* A term has one leader, unless a disk has gone back in time.
-		 */
+		/* A term has one leader, unless a disk has gone back. */
 		if (!core_leads(c) || m->term != raft_current_term(&c->raft))
 			receive_entries(c, m);
 		else

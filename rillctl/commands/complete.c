@@ -176,8 +176,9 @@ offer_set_aside(const struct completion *c)
 	if (ctl_local_node_read(&conf, &c->args, CTL_DATA_STORE) != ERR_OK)
 		return;
 	names = ctl_set_aside_names(conf);
-	json_array_foreach(names, i, name)
+	json_array_foreach(names, i, name) {
 		ctl_quoting_offer(&c->line, json_string_value(name));
+	}
 	json_decref(names);
 	conf_free(&conf);
 }

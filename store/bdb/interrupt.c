@@ -15,7 +15,8 @@ struct locker {
 
 /* A process has one environment, and a thread one transaction. */
 static struct mutex lockers_mutex = {.lock = PTHREAD_MUTEX_INITIALIZER};
-static LIST_HEAD(, locker) lockers;
+LIST_HEAD(locker_list, locker);
+static struct locker_list lockers;
 static _Thread_local struct locker own_locker;
 
 void

@@ -46,7 +46,7 @@ struct agent_link {
 	struct mutex mutex;
 	struct channel idle[MAX_IDLE];
 	size_t nidle;
-	LIST_HEAD(, reply_wait) waits;
+	LIST_HEAD(reply_waits, reply_wait) waits;
 };
 
 struct agent_link *

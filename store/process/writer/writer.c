@@ -27,8 +27,9 @@
 
 #define MAX_RESUMED 4 /* deferred jobs that are requeued, or being written */
 
-#define MAX_LANES 8  /* and so pipelined commit groups */
-#define FUTEXES   16 /* more than the groups under way and the next */
+#define GROUPS_PER_COMMIT 10 /* that begin while one is replicated */
+#define MAX_LANES         14 /* and so pipelined commit groups */
+#define FUTEXES           16 /* more than the groups under way and the next */
 
 /* How often, and how long, the writer leaves its processor to others. */
 #define YIELDS   5
@@ -115,7 +116,7 @@ continue_pipeline(void *arg, unsigned int commit_ms)
 	struct lane *l = arg;
 	struct writer *w = l->writer;
 
-	clock_sleep_ms(commit_ms / MAX_LANES);
+	clock_sleep_ms(commit_ms / GROUPS_PER_COMMIT);
 	mutex_lock(&w->loop.mutex);
 	w->is_pipelined = true;
 	if (w->round - w->finished > w->nothers && w->nothers < MAX_LANES - 1 &&
