@@ -12,12 +12,10 @@
 
 /* Never freed. */
 struct write {
-	uint32_t
-	    id; /* 0: the root, which is the head of a store without events */
+	uint32_t id; /* 0: the root, the head of a store without events */
 	uint32_t depth;
 	struct write *parent;
-	bool
-	    must_survive; /* it was acknowledged, and its loss is not excused */
+	bool must_survive; /* it was acknowledged, and not given up */
 };
 
 struct write *history_find(uint32_t id);

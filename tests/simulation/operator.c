@@ -139,10 +139,14 @@ restore_any_backup(void)
 bool
 operator_restore(struct node *n, int64_t duration)
 {
-	give_old_store(n, restore_any_backup(), duration);
+	struct disk *restored = restore_any_backup();
+
+	give_old_store(n, restored, duration);
 	if (!random_one_in(4))
 		return true;
 	trace("wiping the other nodes");
+	/* That gives up all later writes, even if another backup has them. */
+	history_accept_losses(store_files_head(restored->root));
 	for (struct node *other = nodes; other < NODES_END; other++)
 		if (other != n && other->duty == DUTY_LIVE)
 			operator_wipe(other, random_between(0, 2 * duration));
