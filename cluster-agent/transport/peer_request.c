@@ -9,6 +9,7 @@
 #include "protocol/requests.pb-c.h"
 #include "store/events/protobuf.h"
 
+#ifdef HAVE_RAFT /* store_copy.c needs the rest in any build */
 enum err
 peer_request_dial(struct peers *peers, struct recipient to, struct channel *c)
 {
@@ -24,6 +25,7 @@ peer_request_dial(struct peers *peers, struct recipient to, struct channel *c)
 	channel_close(c);
 	return ERR_UNAVAILABLE;
 }
+#endif
 
 enum err
 peer_request_send(struct channel *c, enum frame_kind kind,
