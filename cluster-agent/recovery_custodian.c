@@ -200,7 +200,6 @@ take_part(struct custodian *c)
 
 	if (e != ERR_OK)
 		return e;
-	custody_exclude_older(c->custody);
 	return cluster_start(
 	    c->cluster, &(struct cluster_options){
 			    c->env, c->custody, c->keeper, c->was_copied});

@@ -258,7 +258,7 @@ propose_rows(struct proposer *p, struct txn_proposal *proposal)
 }
 
 /*
- * The writer holds the counters' lock, so the applier gets its turn when the
+ * The writer holds the write lock, so the applier gets its turn when the
  * transaction is aborted.
  */
 static enum err

@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
@@ -14,6 +15,7 @@
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/regions.h"
+#include "store/bdb/undo_log.h"
 
 /* When the disk is full, the library has one for each page in the cache. */
 #define MESSAGES_PER_S 20
@@ -24,7 +26,7 @@
  */
 #define MAX_LOCKS 120000
 
-/* Counts finished ones, too, whose versions of pages a snapshot still reads. */
+/* Also the limit of lockers, of which each open cursor of a read takes one. */
 #define MAX_TRANSACTIONS 20000
 
 enum err
@@ -177,7 +179,11 @@ open_all(struct env *env, const struct env_options *o)
 		return r;
 	if ((r = open_environment(env, o)) != 0)
 		return r;
+	env->undo_log = regions_map_own(o->dir, UNDO_LOG_BYTES, o->recover);
+	r = env->undo_log == NULL ? errno : 0;
 	regions_find(&env->regions, o->dir);
+	if (r != 0)
+		return r;
 	if (in_files && (r = regions_reserve(&env->regions, o->dir)) != 0)
 		return r;
 	return env_tables_open(env, o->recover);
@@ -238,6 +244,8 @@ env_close(struct env **envp)
 	    (r = env->handle->close(env->handle, 0)) != 0 &&
 	    r != DB_RUNRECOVERY) /* the next agent does so */
 		log_warn("store", "closing: %s", db_strerror(r));
+	if (env->undo_log != NULL)
+		munmap(env->undo_log, UNDO_LOG_BYTES);
 	env_io_end();
 	regions_end();
 	env_tables_free(&env->tables);

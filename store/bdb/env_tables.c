@@ -12,19 +12,6 @@
 #include "store/bdb/env_tables.h"
 #include "store/bdb/handles.h"
 
-/*
- * Readers see what is committed without waiting for a writer.  For the small
- * tables, streams and counters, the library keeps versions of pages, so a
- * snapshot can be read.  The other tables are read as they are at the moment.
- * The small tables say which of their rows are committed; those do not change,
- * and readers skip the rest.
- *
- * Versions for all tables were slow.  Once the cache is full, 5.3.28 hardly
- * finds an old version that it may drop: in __memp_alloc() a version that was
- * chosen for its age counts as in use when it is asked whether it is obsolete.
- * So it scans hundreds of pages for each new one, and writes others to files.
- * Appends fell to a third as soon as the data outgrew the cache.
- */
 #define CHECK_EVERY_MS 1000
 
 struct env_tables {
@@ -56,9 +43,7 @@ env_tables_free(struct env_tables **tsp)
 static int
 open_table(struct env *env, enum table t, bool create)
 {
-	uint32_t flags = DB_AUTO_COMMIT | DB_THREAD |
-			 (tables_kind(t)->has_versions ? DB_MULTIVERSION
-						       : DB_READ_UNCOMMITTED);
+	uint32_t flags = DB_AUTO_COMMIT | DB_THREAD | DB_READ_UNCOMMITTED;
 	DB *db;
 	int r;
 

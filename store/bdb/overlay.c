@@ -100,16 +100,19 @@ overlay_flush(struct txn *tx, enum table t)
 {
 	struct overlay *o = tx->overlay;
 	const struct overlay_row *row;
-	struct txn direct;
+	struct buf *writes = tx->writes;
 	enum err e = ERR_OK;
 
 	if (o == NULL || o->is_flushed[t])
 		return ERR_OK;
-	direct = (struct txn){
-	    .kind = tx->kind, .env = tx->env, .handle = tx->handle};
+	/* The rows go straight to the table, and are in the write set already. */
+	tx->overlay = NULL;
+	tx->writes = NULL;
 	for (row = o->first; row != NULL && e == ERR_OK; row = row->next)
 		if (row->table == t && row == find_latest_row(o, t, row->key))
-			e = tbl_put(&direct, t, row->key, row->value);
+			e = tbl_put(tx, t, row->key, row->value);
+	tx->overlay = o;
+	tx->writes = writes;
 	o->is_flushed[t] = e == ERR_OK;
 	return e;
 }

@@ -15,6 +15,7 @@
 #include "lib/files/owner.h"
 #include "lib/slice.h"
 #include "store/bdb/regions.h"
+#include "store/bdb/undo_log.h"
 
 /* Kernels from 6.3 on can insist on it; older headers lack it. */
 #ifndef MFD_NOEXEC_SEAL
@@ -24,6 +25,9 @@
 /* What the system puts before and after the name of such memory. */
 #define BEFORE "/memfd:"
 #define AFTER  " (deleted)"
+
+/* The library numbers its regions from 1, and has three.  It removes all. */
+#define OWN_REGION 9
 
 /* What this process, which recovers one environment, holds for others. */
 static struct {
@@ -195,6 +199,38 @@ regions_open(const char *path, int flags, mode_t mode)
 	return create_memory(path);
 }
 
+/* Returns 0, or errno.  A mapping past the end of a file would be a SIGBUS. */
+static int
+size_region(int fd, size_t bytes, bool create)
+{
+	struct stat st;
+
+	if (create && ftruncate(fd, (off_t)bytes) != 0)
+		return errno;
+	if (fstat(fd, &st) != 0)
+		return errno;
+	return st.st_size == (off_t)bytes ? 0 : EINVAL;
+}
+
+void *
+regions_map_own(const char *dir, size_t bytes, bool create)
+{
+	char *path = path_of(dir, OWN_REGION);
+	const int fd =
+	    regions_open(path, O_RDWR | (create ? O_CREAT | O_EXCL : 0), 0600);
+	int error = fd < 0 ? errno : size_region(fd, bytes, create);
+	void *memory = NULL;
+
+	if (error == 0 && (memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
+			       MAP_SHARED, fd, 0)) == MAP_FAILED)
+		error = errno;
+	if (fd >= 0)
+		close(fd);
+	free(path);
+	errno = error;
+	return error == 0 ? memory : NULL;
+}
+
 void
 regions_end(void)
 {
@@ -262,7 +298,7 @@ regions_refuse_memory(const char *dir)
  * env.c: a fixed size, and one part in so many of the cache for the
  * latches of its pages.
  */
-#define REGION_BYTES ((uint64_t)81 << 20)
+#define REGION_BYTES (((uint64_t)81 << 20) + UNDO_LOG_BYTES)
 #define LATCHES_PART 17
 
 /* The library makes a cache below this larger by a quarter. */

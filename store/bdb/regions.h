@@ -54,6 +54,13 @@ bool regions_names_one(const char *path);
 int regions_open(const char *path, int flags, mode_t mode);
 
 /*
+ * Map the one region that is Rill's own, once the library has opened the
+ * environment; with create, a new one of zeros.  It is then one of those that
+ * regions_find() finds.  NULL: errno says why.
+ */
+void *regions_map_own(const char *dir, size_t bytes, bool create);
+
+/*
  * When the environment is closed: let go of the memory, which others have until
  * they end, and remove the links.  Does nothing in a process that joined.
  */

@@ -8,6 +8,7 @@
 #include "store/bdb/scrub.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tree_page.h"
+#include "store/bdb/undo_log.h"
 
 #define STEP_PAGES 256  /* writers wait for so many at a time */
 #define SYNC_PAGES 2048 /* more at once would hold up the log's flushes */
@@ -71,7 +72,6 @@ file_of(const struct scrub *s, enum table t)
 	return db->get_mpf(db);
 }
 
-/* Without a transaction, the newest version of a page is changed in place. */
 static int
 scrub_page(struct scrub *s, enum table t, db_pgno_t number)
 {
@@ -108,7 +108,7 @@ scrub_until(struct scrub *s, enum table t, db_pgno_t end)
 }
 
 /*
- * A txn_body_f.  With the counters' lock no write is under way, whose abort
+ * A txn_body_f.  With the write lock no write is under way, whose abort
  * could bring an old image of a page back from the log.
  */
 static enum err
@@ -179,6 +179,7 @@ scrub_round(struct scrub *s)
 /*
  * A txn_body_f: the pages that were made during the last round.  The roots are
  * scrubbed again, since a tree that shrinks copies a whole page to its root.
+ * The undo log goes too: it has the names of streams that a purge has renamed.
  */
 static enum err
 scrub_rest(struct txn *tx, void *arg)
@@ -191,6 +192,8 @@ scrub_rest(struct txn *tx, void *arg)
 	for (t = 0; e == ERR_OK && t < tables_count(); t++)
 		if ((e = env_err(scrub_until(s, t, UINT32_MAX))) == ERR_OK)
 			e = env_err(scrub_page(s, t, ROOT_PAGE));
+	if (e == ERR_OK)
+		undo_log_wipe(tx->env->undo_log);
 	return e;
 }
 
@@ -296,7 +299,7 @@ clear_cache_gaps(DB_ENV *h, DB_MPOOLFILE *file)
 	return r != 0 ? r : unlocked;
 }
 
-/* For the buffers that hold no current page: free ones, and old versions. */
+/* For the buffers that hold no page. */
 static enum err
 clear_cache(struct scrub *s)
 {

@@ -239,7 +239,7 @@ renew_path(const struct renewal *r, const struct path *path)
 	return e;
 }
 
-/* The counters' lock keeps all writers out, so pages need only be latched. */
+/* The write lock keeps all writers out, so pages need only be latched. */
 static enum err
 renew_some(struct txn *tx, void *arg)
 {

@@ -9,6 +9,7 @@
 #include "lib/log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/interrupt.h"
+#include "store/bdb/isolation.h"
 #include "store/bdb/overlay.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/txn.h"
@@ -18,19 +19,34 @@
 #define MOST_DOUBLINGS \
 	6 /* the pause begins with 1 ms, and doubles so often at most */
 
+/*
+ * A read whose snapshot has expired so often keeps writers out on its next try.
+ * Either it is too slow for them, or one transaction has filled the undo log.
+ */
+#define MAX_EXPIRIES 2
+
+static enum err
+begin_handle(struct txn *tx)
+{
+	DB_ENV *h = tx->env->handle;
+	int r = h->txn_begin(h, NULL, &tx->handle, 0);
+
+	if (r == 0)
+		interrupt_register(tx->handle->id(tx->handle));
+	return env_err(r);
+}
+
 static enum err
 txn_begin(struct txn *tx)
 {
-	DB_ENV *h = tx->env->handle;
-	uint32_t flags = tx->kind == TXN_READ ? DB_TXN_SNAPSHOT : 0;
-	int r;
+	enum err e = env_err(env_fault(tx->env));
 
 	tx->handle = NULL;
-	if ((r = env_fault(tx->env)) != 0)
-		return env_err(r);
-	if ((r = h->txn_begin(h, NULL, &tx->handle, flags)) == 0)
-		interrupt_register(tx->handle->id(tx->handle));
-	return env_err(r);
+	tx->has_snapshot = false;
+	if (e != ERR_OK ||
+	    (tx->kind == TXN_READ && tx->expiries < MAX_EXPIRIES))
+		return e;
+	return begin_handle(tx);
 }
 
 static int
@@ -47,14 +63,6 @@ txn_replicate(struct env *env, txn_propose_f *propose, void *arg)
 	env->propose_arg = arg;
 }
 
-static uint32_t
-commit_flags(enum txn_kind kind)
-{
-	if (kind == TXN_WRITE_LATER)
-		return DB_TXN_NOSYNC;
-	return kind == TXN_READ ? 0 : DB_TXN_WRITE_NOSYNC;
-}
-
 /*
  * Commit.  If that fails, the transaction may be in the log all the same, and
  * only recovery can tell.
@@ -63,18 +71,22 @@ static enum err
 txn_commit(struct txn *tx, void *arg)
 {
 	DB_ENV *h = tx->env->handle;
+	const uint64_t undo_end = undo_log_end(tx->env->undo_log);
 	enum err e;
 	int r;
 
 	interrupt_unregister();
-	r = tx->handle->commit(tx->handle, commit_flags(tx->kind));
+	r = tx->handle->commit(tx->handle,
+	    tx->kind == TXN_WRITE_LATER ? DB_TXN_NOSYNC : DB_TXN_WRITE_NOSYNC);
+	/* Only now: what a snapshot shows must be covered by the next flush. */
+	if (r == 0 && tx->has_snapshot)
+		undo_log_publish(tx->env->undo_log, undo_end);
 	if (r == 0 && tx->committed != NULL)
 		tx->committed(arg);
 	if (r == 0 && tx->kind == TXN_WRITE && tx->env->syncs)
 		r = h->log_flush(h, NULL);
 	e = env_err(r);
-	if (tx->kind == TXN_READ || e == ERR_OK || e == ERR_DEADLOCK ||
-	    e == ERR_RECOVERY)
+	if (e == ERR_OK || e == ERR_DEADLOCK || e == ERR_RECOVERY)
 		return e;
 	log_error("txn", "committing: %s; the store must be recovered",
 	    db_strerror(r));
@@ -88,11 +100,12 @@ txn_end(struct txn *tx, enum err e, void *arg)
 {
 	int r;
 
-	if (e == ERR_OK && (e = env_err(env_fault(tx->env))) == ERR_OK)
+	if (e == ERR_OK && (e = env_err(env_fault(tx->env))) == ERR_OK &&
+	    tx->kind != TXN_READ)
 		return txn_commit(tx, arg);
-	if ((r = abort_handle(tx)) != 0)
-		return env_err(r);
-	return e;
+	if (tx->handle == NULL)
+		return env_is_sound(tx->env) ? e : ERR_RECOVERY;
+	return (r = abort_handle(tx)) == 0 ? e : env_err(r);
 }
 
 /* Sleep for a random time below a bound that doubles with each try. */
@@ -145,7 +158,7 @@ ask_cluster(struct replicated_write *w, enum txn_step step)
 	return e;
 }
 
-/* Takes the counters' lock, so the tables stay as they are. */
+/* Takes the write lock, so the tables stay as they are. */
 static enum err
 read_base(struct replicated_write *w)
 {
@@ -278,20 +291,17 @@ try_body(struct txn *tx, txn_body_f *body, void *arg)
 
 /*
  * A read is repeated when it meets rows that a writer has not committed yet. In
- * a cluster that can take seconds, so wait for the writer's lock on the
- * counters.
+ * a cluster that can take seconds, so wait for the write lock.
  */
 static void
 await_writer(struct env *env)
 {
-	struct txn without_snapshot = {.kind = TXN_WRITE_LOCAL, .env = env};
-	struct log_point applied;
+	struct txn waiting = {.kind = TXN_READ, .env = env};
 
-	if (txn_begin(&without_snapshot) != ERR_OK)
+	if (env_fault(env) != 0 || begin_handle(&waiting) != ERR_OK)
 		return;
-	without_snapshot.kind = TXN_READ; /* for a shared lock */
-	tbl_cluster_get_applied(&without_snapshot, &applied);
-	abort_handle(&without_snapshot);
+	isolation_enter(&waiting);
+	abort_handle(&waiting);
 }
 
 enum err

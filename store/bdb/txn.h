@@ -31,7 +31,7 @@ struct policies;
 struct result_cache;
 
 enum txn_kind {
-	TXN_READ, /* a snapshot, which never waits for a writer */
+	TXN_READ, /* a snapshot: see isolation.h */
 	TXN_WRITE,
 	TXN_WRITE_HELD,  /* its commit outlives all processes, but perhaps not
 			    the machine; a body may choose it, see struct txn */
@@ -42,10 +42,13 @@ enum txn_kind {
 struct txn {
 	enum txn_kind kind; /* the body of a write may change it to another */
 	struct env *env;
-	struct __db_txn *handle;
+	struct __db_txn *handle; /* NULL: a read that keeps nobody waiting */
 	struct buf *writes;      /* the write set; NULL: it is not replicated */
 	struct overlay *overlay; /* of a pipelined write; else NULL */
 	unsigned int tries;      /* how often it was tried before */
+	unsigned int expiries;   /* how often its snapshot has expired */
+	bool has_snapshot;       /* this try has called isolation_enter() */
+	uint64_t snapshot; /* in the undo log; a write's records begin there */
 	uint64_t end;  /* of a read: all below it is committed; 0: unknown */
 	uint64_t seen; /* the position behind the newest event that was read */
 	struct defaults *defaults; /* see defaults_get() */

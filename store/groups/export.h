@@ -46,7 +46,7 @@ bool group_export_is_line(struct slice line);
 bool group_export_add_line(struct buf *group, struct slice line);
 
 /*
- * Make the group of a line, in a transaction that has the counters' lock.
+ * Make the group of a line, in a transaction that has the write lock.
  * ERR_TAKEN: it is there already.  ERR_INVALID: the line cannot be understood.
  * ERR_NO_EVENT: an event that it names is not there.  ERR_BEHIND.
  */

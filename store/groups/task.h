@@ -147,7 +147,7 @@ void task_each_woken(
     struct task *, void (*each)(void *arg, struct slice name), void *arg);
 
 /*
- * Execute a task in a transaction that has the counters' lock, see rows.h.  It
+ * Execute a task in a transaction that has the write lock, see rows.h.  It
  * may be repeated.  Returns as append_apply() does.
  *
  * A TASK_ACK can also be a dry run, which writes nothing: its outcome is

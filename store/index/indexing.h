@@ -29,7 +29,7 @@ struct indexing *indexing_new(void);
 void indexing_free(struct indexing **);
 
 /*
- * A transaction that has the counters' lock begins to write at this position;
+ * A transaction that has the write lock begins to write at this position;
  * add an event that it writes, which has its number and position; write what
  * was added, up to the next position.  What txn.h names.
  */

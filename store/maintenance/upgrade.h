@@ -5,7 +5,7 @@
  * in a cluster that is upgraded node by node, one of them may become master and
  * append, without the new table.  So each such table has a backfill position
  * (store/bdb/tables/backfill.h).  A step continues from there, in small
- * transactions that take the counters' lock first, as appends do, and advance
+ * transactions that take the write lock first, as appends do, and advance
  * that position: a kill, a failover or a rollback leaves a table that is right
  * as far as it says.
  *

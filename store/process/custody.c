@@ -18,11 +18,13 @@
 #include "store/process/custody.h"
 #include "store/process/watchdog.h"
 
-/* Bytes of agent.lock. */
-#define BYTE_ALIVE            0
-#define BYTE_READY            1
-#define BYTE_OFFICE           2
-#define BYTE_READY_IN_CLUSTER 3
+/*
+ * Bytes of agent.lock.  Versions before 0.5 take 1 or 3 for "ready".  They keep
+ * no undo log, so they must not share an environment with this one.
+ */
+#define BYTE_ALIVE  0
+#define BYTE_OFFICE 2
+#define BYTE_READY  4
 
 /*
  * A slot: mark 4 | pid 4 | since 8 | program 24 | trouble 1 | rests 1 | - 6 |
@@ -56,7 +58,6 @@ struct custody {
 	int env_fd;
 	int workers_fd;
 	int slot;    /* ours, or -1 */
-	off_t ready; /* the byte that the agent locks */
 	struct watchdog *beat;
 	struct watchdog_probe agent, workers[CUSTODY_SLOTS];
 };
@@ -98,7 +99,6 @@ custody_open(struct custody **out, const char *dir)
 	int saved;
 
 	c->slot = -1;
-	c->ready = BYTE_READY;
 	c->agent_fd = files_open(dir, DATA_AGENT_LOCK);
 	c->env_fd = files_open(dir, DATA_ENV_LOCK);
 	c->workers_fd = files_open(dir, DATA_WORKERS);
@@ -403,16 +403,10 @@ custody_seize(struct custody *c, int64_t grace_ms)
 	return e;
 }
 
-void
-custody_exclude_older(struct custody *c)
-{
-	c->ready = BYTE_READY_IN_CLUSTER;
-}
-
 enum err
 custody_admit(struct custody *c)
 {
-	struct flock l = files_range(F_WRLCK, c->ready, 1);
+	struct flock l = files_range(F_WRLCK, BYTE_READY, 1);
 
 	/* Waiting: a worker's await_dismissal() may hold it for an instant. */
 	while (fcntl(c->agent_fd, F_OFD_SETLKW, &l) != 0)
@@ -424,7 +418,7 @@ custody_admit(struct custody *c)
 void
 custody_dismiss(struct custody *c)
 {
-	unlock(c->agent_fd, c->ready, 1);
+	unlock(c->agent_fd, BYTE_READY, 1);
 }
 
 /* Lock a slot that is neither locked nor marked; -1 when there is none. */
@@ -486,21 +480,17 @@ custody_leave(struct custody *c)
 bool
 custody_vouched(struct custody *c)
 {
-	return is_locked(c->agent_fd, BYTE_READY, 1) ||
-	       is_locked(c->agent_fd, BYTE_READY_IN_CLUSTER, 1);
+	return is_locked(c->agent_fd, BYTE_READY, 1);
 }
 
 void
 custody_await_dismissal(struct custody *c)
 {
-	const off_t ready = is_locked(c->agent_fd, BYTE_READY, 1)
-				? BYTE_READY
-				: BYTE_READY_IN_CLUSTER;
-	struct flock l = files_range(F_RDLCK, ready, 1);
+	struct flock l = files_range(F_RDLCK, BYTE_READY, 1);
 
 	assert(c->slot >= 0);
 	if (fcntl(c->agent_fd, F_OFD_SETLKW, &l) == 0)
-		unlock(c->agent_fd, ready, 1);
+		unlock(c->agent_fd, BYTE_READY, 1);
 }
 
 bool

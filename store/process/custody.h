@@ -7,10 +7,9 @@
  * locks, which the kernel gives back when a process dies, however it dies:
  *
  *   agent.lock, byte 0   an agent lives; held by its parent process
- *   agent.lock, byte 1   the environment is ready; held by the process that
- *                        recovered it, for as long as it may be used; in a
- *                        cluster byte 3, which older versions do not know
  *   agent.lock, byte 2   held by the agent that is in office, for its life
+ *   agent.lock, byte 4   the environment is ready; held by the process that
+ *                        recovered it, for as long as it may be used
  *   env.lock             shared by whoever is inside, the agent included,
  *                        exclusive by the agent while it recovers
  *   workers              one slot a process, locked for the process's life
@@ -87,9 +86,6 @@ enum err custody_seize(struct custody *, int64_t grace_ms);
  * stays inside with them.  ERR_IO.
  */
 enum err custody_admit(struct custody *);
-
-/* Before that, in a cluster: keep out older versions, which bypass Raft. */
-void custody_exclude_older(struct custody *);
 
 /* For the agent: tell whoever is inside to leave. */
 void custody_dismiss(struct custody *);

@@ -20,7 +20,7 @@
 #define END_BITS 48
 #define END_MASK ((UINT64_C(1) << END_BITS) - 1)
 
-enum peers_kind { NO_PEERS, REPMGR_PEERS, RAFT_PEERS };
+enum peers_kind { NO_PEERS = 0, RAFT_PEERS = 2 };
 
 #define URL_WORDS ((CONF_TEXT_MAX + 1) / sizeof(uint64_t))
 
@@ -145,12 +145,6 @@ bool
 role_has_peers(struct role *r)
 {
 	return atomic_load(&r->peers) != NO_PEERS;
-}
-
-bool
-role_has_older_agent(struct role *r)
-{
-	return atomic_load(&r->peers) == REPMGR_PEERS;
 }
 
 uint64_t

@@ -56,12 +56,6 @@ bool role_has_served(struct role *);
 /* Whether the node is in a cluster. */
 bool role_has_peers(struct role *);
 
-/*
- * Whether the agent is one of 0.2 or 0.3 in a cluster, whose environment this
- * version must not open.
- */
-bool role_has_older_agent(struct role *);
-
 /* All events below this position are committed on this node, and durable. */
 uint64_t role_acked(struct role *);
 

@@ -341,10 +341,6 @@ go_inside(struct store *st)
 
 	if ((e = custody_enter(st->custody, st->options.program)) != ERR_OK)
 		return e;
-	if (role_has_older_agent(st->role)) {
-		custody_leave(st->custody);
-		return ERR_UNAVAILABLE;
-	}
 	atomic_store(&st->inside, true);
 	if ((e = env_open(&st->env, &o)) != ERR_OK) {
 		if (lacks_regions(st)) {

@@ -13,11 +13,10 @@
 #define ARRIVAL_POLL_MS 1 /* for what the master has sent */
 
 /*
- * The library shows a commit to snapshots as soon as its record is in the log's
- * buffer (5.3.28: __log_put sets visible_lsn), before it is on the disk. If the
- * process that was flushing has died, it never gets there.  So what was read is
- * not shown to anybody before its writer knows that it stays.  In a cluster it
- * is on the disks of a majority before the transaction commits.
+ * Snapshots see a commit before it is on the disk.  If the process that was
+ * flushing has died, it never gets there.  So what was read is not shown to
+ * anybody before its writer knows that it stays.  In a cluster it is on the
+ * disks of a majority before the transaction commits.
  */
 static enum err
 await_durable(struct store *st, const struct txn *tx, int64_t deadline)

@@ -5,6 +5,7 @@
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/move.h"
+#include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/tbl.h"
 
 #define KEY         "next"
@@ -94,14 +95,29 @@ tbl_counters_put_skipped(struct txn *tx, uint64_t n)
 	    slice(raw, sizeof(raw)));
 }
 
+/* A tbl_scan_f. */
+static enum err
+count_row(void *n, struct slice key, struct slice value)
+{
+	(void)key;
+	(void)value;
+	++*(uint64_t *)n;
+	return ERR_OK;
+}
+
 enum err
 tbl_counters_count(struct txn *tx, uint64_t *n)
 {
+	const struct tbl_scan scan = {.table = TABLE_COUNTERS,
+	    .from = slice("", 1),
+	    .each = count_row,
+	    .arg = n};
 	struct move move;
 	uint64_t skipped, of_cluster = 0;
 	enum err e;
 
-	if ((e = tbl_count(tx, TABLE_COUNTERS, slice("", 1), n)) == ERR_OK &&
+	*n = 0;
+	if ((e = tbl_scan(tx, &scan)) == ERR_OK &&
 	    (e = tbl_cluster_count_rows(tx, &of_cluster)) == ERR_OK)
 		*n -= of_cluster;
 	if (e == ERR_OK &&

@@ -2,11 +2,11 @@
 
 #include <assert.h>
 
-#include "lib/buf.h"
 #include "lib/varint.h"
 #include "store/bdb/env_tables.h"
 #include "store/bdb/tables/bulk.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/events/event_record.h"
 
@@ -383,59 +383,29 @@ tbl_events_run_record(const struct events_run *run, size_t i)
 	    (const char *)run->memory + run->records[i].at, run->records[i].n);
 }
 
-/* Read many rows from the cursor's key on; the buffer grows as needed. */
+/* A tbl_scan_f. */
 static enum err
-get_growing(struct tbl_cursor *c, struct buf *rows)
+visit_event(void *walk, struct slice key, struct slice record)
 {
-	size_t size = TBL_BULK_BYTES;
-	enum err e;
+	const struct tbl_events_walk *w = walk;
+	struct events_row row = {.record = record};
+	enum err e = event_key_read(key, &row.stream_id, &row.number);
 
-	do {
-		if (!buf_reserve(rows, size))
-			return ERR_NO_MEMORY;
-		c->value = tbl_dbt(rows->p, size);
-		e = tbl_cursor_get_any(c, DB_SET_RANGE | DB_MULTIPLE_KEY);
-		size *= 2;
-	} while (e == ERR_TOO_LARGE && size <= PAGE_MAX_BYTES * 4);
-	return e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
-}
-
-/* *row is left at the last one. */
-static enum err
-visit_rows(struct tbl_cursor *c, const struct tbl_events_walk *w,
-    struct events_row *row)
-{
-	struct slice key;
-	enum err e = ERR_OK;
-
-	while (e == ERR_OK && tbl_cursor_take(c, &key, &row->record))
-		if ((e = event_key_read(key, &row->stream_id, &row->number)) ==
-		    ERR_OK)
-			e = w->each(w->arg, row);
-	return e;
+	return e == ERR_OK ? w->each(w->arg, &row) : e;
 }
 
 enum err
 tbl_events_each(struct txn *tx, const struct tbl_events_walk *w)
 {
-	struct events_row row = {
-	    .stream_id = w->stream_id, .number = w->number};
-	unsigned char key[EVENT_KEY_MOST + 1];
-	struct buf rows = {0};
-	struct tbl_cursor c;
-	size_t n;
-	enum err e;
+	struct tbl_events_walk walk = *w;
+	unsigned char key[EVENT_KEY_MOST];
+	const struct tbl_scan scan = {.table = TABLE_EVENTS,
+	    .from = make_key(key, w->stream_id, w->number),
+	    .is_exclusive = true,
+	    .each = visit_event,
+	    .arg = &walk};
 
-	do {
-		n = event_key_put(key, row.stream_id, row.number);
-		key[n++] = 0; /* the least key above it */
-		if ((e = tbl_cursor_open(
-			 &c, tx, TABLE_EVENTS, slice(key, n))) == ERR_OK)
-			e = get_growing(&c, &rows);
-		tbl_cursor_close(&c); /* the callback may read: see tbl.h */
-	} while (e == ERR_OK && (e = visit_rows(&c, w, &row)) == ERR_OK);
-	buf_fini(&rows);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	return tbl_scan(tx, &scan);
 }
 
 enum err

@@ -32,9 +32,8 @@ enum table {
 struct table_kind {
 	const char *file;
 	/*
-	 * Whether the library keeps versions of its pages, for snapshots.
-	 * Readers of the other tables see them as they are at the moment, and
-	 * skip what their snapshot does not know yet: see env_tables.c.
+	 * Whether a read sees a snapshot of it.  It sees the other tables as
+	 * they are at the moment: see store/bdb/isolation.h.
 	 */
 	bool has_versions;
 	/*

@@ -1,7 +1,9 @@
 #include "config.h"
 
 #include <assert.h>
+#include <string.h>
 
+#include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/events/event_record.h"
@@ -131,47 +133,59 @@ tbl_streams_name(struct txn *tx, uint64_t id, char *name, size_t *n)
 	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
 }
 
+/* A tbl_scan_f. */
+static enum err
+visit_stream(void *walk, struct slice name, struct slice value)
+{
+	const struct tbl_streams_walk *w = walk;
+	struct stream_record s;
+	enum err e;
+
+	if (value.n == 0 || value.n > sizeof(s.raw))
+		return ERR_CORRUPT;
+	memcpy(s.raw, value.p, value.n);
+	e = decode_record(&s, value.n);
+	return e == ERR_OK ? w->each(w->arg, name, &s) : e;
+}
+
 enum err
 tbl_streams_each(struct txn *tx, const struct tbl_streams_walk *w)
 {
+	struct tbl_streams_walk walk = *w;
 	/* The first name stands behind the keys that begin with a NUL. */
-	struct slice after = w->after.n == 0 ? slice("\1", 1) : w->after;
-	struct stream_record s;
-	struct tbl_cursor c;
-	enum err e;
+	const struct tbl_scan scan = {.table = TABLE_STREAMS,
+	    .from = w->after.n == 0 ? slice("\1", 1) : w->after,
+	    .is_exclusive = !w->with_after,
+	    .each = visit_stream,
+	    .arg = &walk};
 
-	c.value = tbl_dbt(s.raw, sizeof(s.raw));
-	e = tbl_cursor_begin(&c, tx, TABLE_STREAMS, after);
-	if (e == ERR_OK && !w->with_after &&
-	    slice_eq(tbl_cursor_key(&c), after))
-		e = tbl_cursor_get(&c, DB_NEXT);
-	while (e == ERR_OK) {
-		if ((e = decode_record(&s, c.value.size)) == ERR_OK)
-			e = w->each(w->arg, tbl_cursor_key(&c), &s);
-		if (e == ERR_OK)
-			e = tbl_cursor_get(&c, DB_NEXT);
-	}
-	return tbl_cursor_end(&c, e);
+	return tbl_scan(tx, &scan);
+}
+
+/* A tbl_scan_f. */
+static enum err
+visit_name(void *walk, struct slice key, struct slice name)
+{
+	const struct tbl_streams_name_walk *w = walk;
+	uint64_t id;
+
+	if (key.p[0] != '\0')
+		return ERR_NO_EVENT;
+	if (name.n > STREAM_RECORD_SIZE ||
+	    tbl_number_read(slice_from(key, 1), &id) != ERR_OK)
+		return ERR_CORRUPT;
+	return w->each(w->arg, id, name);
 }
 
 enum err
 tbl_streams_each_name(struct txn *tx, const struct tbl_streams_name_walk *w)
 {
+	struct tbl_streams_name_walk walk = *w;
 	unsigned char key[NAME_KEY_MOST];
-	char name[STREAM_RECORD_SIZE]; /* has room for other rows, too */
-	struct tbl_cursor c;
-	uint64_t id;
-	enum err e;
+	const struct tbl_scan scan = {.table = TABLE_STREAMS,
+	    .from = name_key(key, w->after + 1),
+	    .each = visit_name,
+	    .arg = &walk};
 
-	c.value = tbl_dbt(name, sizeof(name));
-	e = tbl_cursor_begin(
-	    &c, tx, TABLE_STREAMS, name_key(key, w->after + 1));
-	while (e == ERR_OK && c.raw[0] == '\0') {
-		if ((e = tbl_number_read(
-			 slice_from(tbl_cursor_key(&c), 1), &id)) == ERR_OK)
-			e = w->each(w->arg, id, tbl_cursor_value(&c));
-		if (e == ERR_OK)
-			e = tbl_cursor_get(&c, DB_NEXT);
-	}
-	return tbl_cursor_end(&c, e);
+	return tbl_scan(tx, &scan);
 }

@@ -1,21 +1,15 @@
 #include "config.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "store/bdb/handles.h"
+#include "store/bdb/isolation.h"
 #include "store/bdb/overlay.h"
 #include "store/bdb/tables/bulk.h"
 #include "store/bdb/tables/tbl.h"
-#include "store/bdb/tree_page.h"
 #include "store/bdb/write_set.h"
-
-/* Whether the call reads a table as it is at the moment: see env_tables.c. */
-static bool
-reads_the_moment(const struct txn *tx, enum table t)
-{
-	return tx->kind == TXN_READ && !tables_kind(t)->has_versions;
-}
 
 /* Find a table, or an injected fault.  ERR_UNAVAILABLE: it is not there yet. */
 static enum err
@@ -25,50 +19,19 @@ find_table(struct env *env, enum table t, DB **db)
 	return *db == NULL ? ERR_UNAVAILABLE : env_err(env_fault(env));
 }
 
-/*
- * Hold the root page's shared latch for a call that reads a snapshot; *root is
- * NULL for any other call.  The library only tries that latch, and relies on a
- * page lock for waiting.  A snapshot takes no locks, so it spins while a writer
- * copies the page (5.3.28: __bam_get_root).  Each turn takes the shared latch
- * of the page's hash bucket, which the writer needs exclusively to finish: a
- * few dozen readers keep it waiting for ever.  Here they sleep instead.
- *
- * A read without a handle does take locks.  It must not hold the latch while it
- * waits for one, since the lock's owner may need that latch.
- */
-static int
-pin_root(const struct txn *tx, enum table t, void **root)
+/* The same for a transaction, which is about to use it. */
+static enum err
+enter_table(struct txn *tx, enum table t, DB **db)
 {
-	db_pgno_t number = ROOT_PAGE;
-	DB_MPOOLFILE *file;
-	DB *db;
+	enum err e = find_table(tx->env, t, db);
 
-	*root = NULL;
-	if (tx->kind != TXN_READ || tx->handle == NULL ||
-	    !tables_kind(t)->has_versions)
-		return 0;
-	db = env_table(tx->env, t);
-	file = db->get_mpf(db);
-	return file->get(file, &number, tx->handle, 0, root);
-}
-
-/* Returns r, the result of the call, unless the page cannot be released. */
-static int
-unpin_root(DB *db, void *root, int r)
-{
-	DB_MPOOLFILE *file;
-	int released;
-
-	if (root == NULL)
-		return r;
-	file = db->get_mpf(db);
-	released = file->put(file, root, DB_PRIORITY_UNCHANGED, 0);
-	return released != 0 ? released : r;
+	return e == ERR_OK && tables_kind(t)->has_versions ? isolation_enter(tx)
+							   : e;
 }
 
 /* As the library would return it. */
 static enum err
-copy_overlay_value(struct tbl_value *v, struct slice value)
+copy_value(struct tbl_value *v, struct slice value)
 {
 	v->n = v->is_head && value.n > v->size ? v->size : value.n;
 	if (v->n > v->size)
@@ -78,35 +41,77 @@ copy_overlay_value(struct tbl_value *v, struct slice value)
 	return ERR_OK;
 }
 
-enum err
-tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
+/* A read gets the row as it is at the moment: see isolation.h. */
+static enum err
+read_row(const struct txn *tx, DB *db, struct slice key, struct tbl_value *v)
 {
 	DBT k = tbl_dbt(key.p, key.n), d = tbl_dbt(v->value, v->size);
-	uint32_t flags = v->for_update ? DB_RMW : 0;
-	DB_TXN *txn = tx->handle;
-	struct slice found;
-	DB *db;
-	void *root;
-	enum err e;
 	int r;
 
-	assert(!v->for_update || tx->kind != TXN_READ);
-	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
-		return e;
-	if (tx->overlay != NULL && overlay_get(tx->overlay, t, key, &found))
-		return copy_overlay_value(v, found);
-	if (reads_the_moment(tx, t)) {
-		txn = NULL;
-		flags |= DB_READ_UNCOMMITTED;
-	}
 	if (v->is_head) {
 		d.flags |= DB_DBT_PARTIAL;
 		d.dlen = (uint32_t)v->size;
 	}
-	if ((r = pin_root(tx, t, &root)) == 0)
-		r = unpin_root(db, root, db->get(db, txn, &k, &d, flags));
+	if (tx->kind == TXN_READ)
+		r = db->get(db, NULL, &k, &d, DB_READ_UNCOMMITTED);
+	else
+		r = db->get(db, tx->handle, &k, &d, v->for_update ? DB_RMW : 0);
 	v->n = d.size;
 	return r == DB_BUFFER_SMALL ? ERR_TOO_LARGE : env_err(r);
+}
+
+/* Correct what read_row() has found, with e, if the snapshot differs. */
+static enum err
+roll_back_to_snapshot(
+    struct txn *tx, struct undo_key row, struct tbl_value *v, enum err e)
+{
+	struct buf old = {0};
+	bool is_changed;
+	enum err found = isolation_find(tx, row, &old, &is_changed);
+
+	if (is_changed)
+		e = found == ERR_OK ? copy_value(v, buf_slice(&old)) : found;
+	buf_fini(&old);
+	return e;
+}
+
+/* Log a row that was read for an update, so that it need not be read again. */
+static void
+log_if_whole(
+    struct txn *tx, struct undo_key row, const struct tbl_value *v, enum err e)
+{
+	struct undo_log *log = tx->env->undo_log;
+	const struct undo_record record = {.row = row,
+	    .existed = e == ERR_OK,
+	    .value = slice(v->value, e == ERR_OK ? v->n : 0)};
+
+	if (e != ERR_TOO_LARGE && !v->is_head &&
+	    !undo_log_has(log, tx->snapshot, row))
+		undo_log_add(log, &record);
+}
+
+enum err
+tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
+{
+	const struct undo_key row = {t, key};
+	struct slice found;
+	DB *db;
+	enum err e;
+
+	assert(!v->for_update || tx->kind != TXN_READ);
+	if ((e = enter_table(tx, t, &db)) != ERR_OK)
+		return e;
+	if (tx->overlay != NULL && overlay_get(tx->overlay, t, key, &found))
+		return copy_value(v, found);
+	e = read_row(tx, db, key, v);
+	if (!tables_kind(t)->has_versions ||
+	    (e != ERR_OK && e != ERR_NO_EVENT && e != ERR_TOO_LARGE))
+		return e;
+	if (tx->kind == TXN_READ)
+		return roll_back_to_snapshot(tx, row, v, e);
+	if (v->for_update && tx->overlay == NULL)
+		log_if_whole(tx, row, v, e);
+	return e;
 }
 
 enum err
@@ -115,6 +120,30 @@ tbl_get(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
 	enum err e = tbl_get_any(tx, t, key, v);
 
 	return e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
+}
+
+/* Keep a row for older snapshots, if its table has versions. */
+static enum err
+log_before_change(struct txn *tx, DB *db, struct undo_key row, bool is_delete)
+{
+	struct undo_log *log = tx->env->undo_log;
+	DBT key = tbl_dbt(row.key.p, row.key.n), old = {.flags = DB_DBT_MALLOC};
+	int r;
+
+	if (!tables_kind(row.table)->has_versions ||
+	    (!is_delete && undo_log_has(log, tx->snapshot, row)))
+		return ERR_OK;
+	if (row.key.n >= TBL_KEY_MOST)
+		return ERR_CORRUPT;
+	r = db->get(db, tx->handle, &key, &old, DB_RMW);
+	if (r != 0 && r != DB_NOTFOUND)
+		return env_err(r);
+	undo_log_add(log, &(struct undo_record){.row = row,
+			      .existed = r == 0,
+			      .value = slice(old.data, r == 0 ? old.size : 0),
+			      .is_delete = is_delete});
+	free(old.data);
+	return ERR_OK;
 }
 
 /* A row to write. */
@@ -130,11 +159,13 @@ write_row(struct txn *tx, enum table t, struct row row, uint32_t flags)
 	DB *db;
 	enum err e;
 
-	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
+	if ((e = enter_table(tx, t, &db)) != ERR_OK)
 		return e;
-	if (tx->overlay == NULL ||
-	    (!overlay_put(tx->overlay, t, row.key, row.value) &&
-		(e = overlay_flush(tx, t)) == ERR_OK))
+	if ((tx->overlay == NULL ||
+		!overlay_put(tx->overlay, t, row.key, row.value)) &&
+	    (e = overlay_flush(tx, t)) == ERR_OK &&
+	    (e = log_before_change(
+		 tx, db, (struct undo_key){t, row.key}, false)) == ERR_OK)
 		e = env_err(db->put(db, tx->handle, &key, &value, flags));
 	if (e == ERR_OK && tx->writes != NULL)
 		write_set_put(tx->writes, t, row.key, row.value);
@@ -162,6 +193,7 @@ tbl_insert(struct txn *tx, enum table t, struct slice key, struct slice value)
 void
 tbl_bulk_begin(struct tbl_bulk *b, struct txn *tx, enum table t)
 {
+	assert(!tables_kind(t)->has_versions);
 	b->tx = tx;
 	b->table = t;
 	b->error = ERR_OK;
@@ -209,8 +241,10 @@ tbl_delete(struct txn *tx, enum table t, struct slice key)
 	DB *db;
 	enum err e;
 
-	if ((e = find_table(tx->env, t, &db)) != ERR_OK ||
-	    (e = overlay_flush(tx, t)) != ERR_OK)
+	if ((e = enter_table(tx, t, &db)) != ERR_OK ||
+	    (e = overlay_flush(tx, t)) != ERR_OK ||
+	    (e = log_before_change(tx, db, (struct undo_key){t, key}, true)) !=
+		ERR_OK)
 		return e;
 	e = env_err(db->del(db, tx->handle, &k, 0));
 	if (e == ERR_OK && tx->writes != NULL)
@@ -263,10 +297,10 @@ tbl_cursor_open(
 	c->tx = tx;
 	c->table = t;
 	c->dbc = NULL;
-	if ((e = find_table(tx->env, t, &db)) != ERR_OK ||
+	if ((e = enter_table(tx, t, &db)) != ERR_OK ||
 	    (e = overlay_flush(tx, t)) != ERR_OK)
 		return e;
-	if (reads_the_moment(tx, t)) {
+	if (tx->kind == TXN_READ) {
 		txn = NULL;
 		flags |= DB_READ_UNCOMMITTED;
 	}
@@ -298,13 +332,10 @@ tbl_cursor_begin_below(
 enum err
 tbl_cursor_get_any(struct tbl_cursor *c, uint32_t flags)
 {
-	void *root;
 	int r;
 
-	if ((r = env_fault(c->tx->env)) == 0 &&
-	    (r = pin_root(c->tx, c->table, &root)) == 0)
-		r = unpin_root(c->dbc->dbp, root,
-		    c->dbc->get(c->dbc, &c->key, &c->value, flags));
+	if ((r = env_fault(c->tx->env)) == 0)
+		r = c->dbc->get(c->dbc, &c->key, &c->value, flags);
 	if (r == 0 && (flags & DB_MULTIPLE_KEY) != 0)
 		DB_MULTIPLE_INIT(c->bulk, &c->value);
 	if (r != DB_BUFFER_SMALL)
@@ -340,6 +371,7 @@ tbl_cursor_delete(struct tbl_cursor *c)
 {
 	int r;
 
+	assert(!tables_kind(c->table)->has_versions);
 	if ((r = env_fault(c->tx->env)) == 0)
 		r = c->dbc->del(c->dbc, 0);
 	if (r == 0 && c->tx->writes != NULL)

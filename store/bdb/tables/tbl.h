@@ -71,10 +71,11 @@ struct tbl_cursor {
 };
 
 /*
- * Open a cursor that is to read from a key on.  In a read, close it before any
- * other call, unless its table has versions.  Each such call has its own
- * locker, so it can queue behind a writer that waits for the cursor, and the
- * library does not see that deadlock.
+ * Open a cursor that is to read from a key on.  In a read, it finds the rows of
+ * the moment, also in a table with versions: scan.h has the snapshot's.  Close
+ * it before any other call of that read.  Each has its own locker, so it can
+ * queue behind a writer that waits for the cursor, and the library does not see
+ * that deadlock.
  */
 enum err tbl_cursor_open(
     struct tbl_cursor *, struct txn *, enum table, struct slice from);
@@ -98,7 +99,7 @@ enum err tbl_cursor_get_any(struct tbl_cursor *, uint32_t flags);
 bool tbl_cursor_take(
     struct tbl_cursor *, struct slice *key, struct slice *value);
 
-/* Delete what the cursor stands on. */
+/* Delete what the cursor stands on, in a table without versions. */
 enum err tbl_cursor_delete(struct tbl_cursor *);
 
 /*
@@ -109,7 +110,7 @@ enum err tbl_cursor_delete(struct tbl_cursor *);
 void tbl_cursor_close(struct tbl_cursor *);
 enum err tbl_cursor_end(struct tbl_cursor *, enum err e);
 
-/* How many rows a table has from a key on. */
+/* How many rows a table has from a key on; as a cursor finds them. */
 enum err tbl_count(struct txn *, enum table, struct slice from, uint64_t *n);
 
 static inline struct slice

@@ -63,7 +63,6 @@ at_first_a_node_is_nothing(void **state)
 	assert_int_equal(v.kind, ROLE_NONE);
 	assert_string_equal(v.url, "");
 	assert_true(role_has_peers(p->worker));
-	assert_false(role_has_older_agent(p->worker));
 }
 
 static void

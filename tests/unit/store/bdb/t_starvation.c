@@ -1,7 +1,6 @@
 /*
- * Readers of a snapshot, while a writer copies the root page of their table.
- * If they spun, they could keep the writer from ever finishing: see pin_root()
- * in store/bdb/tables/tbl.c.  A limit on CPU time ends a test that spins.
+ * Many readers of the one page that a writer keeps changing.  If they spun, or
+ * always passed it, it would never finish.  A limit on CPU time ends that.
  */
 #include "config.h"
 
