@@ -48,7 +48,7 @@ struct conf {
 	unsigned max_queued;    /* 0 to 65536; 1000 */
 	unsigned max_unsent_mb; /* 1 to 65536; 256 */
 	unsigned stall_seconds; /* 1 to 86400; 20 */
-	unsigned cache_mb;      /* 4 to 65536; 64 */
+	unsigned cache_mb;      /* 4 to 65536; 0: it follows the memory */
 	/* The defaults of these four depend on which of the others are set. */
 	size_t max_event_bytes;          /* 1 to 64 MiB; 16 MiB */
 	size_t max_body_bytes;           /* max_event_bytes to 1 GiB; 16 MiB */

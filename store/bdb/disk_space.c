@@ -22,15 +22,22 @@
  */
 #define MIN_FREE_BYTES ENV_LOG_BUFFER_BYTES
 
-bool
-disk_space_has(struct env *env, uint64_t bytes)
+uint64_t
+disk_space_free(struct env *env)
 {
 	DB_ENV *h = env->handle;
 	struct statvfs disk;
 	const char *dir;
 
-	return h->get_home(h, &dir) != 0 || statvfs(dir, &disk) != 0 ||
-	       (uint64_t)disk.f_bavail * disk.f_frsize >= bytes;
+	if (h->get_home(h, &dir) != 0 || statvfs(dir, &disk) != 0)
+		return UINT64_MAX;
+	return (uint64_t)disk.f_bavail * disk.f_frsize;
+}
+
+bool
+disk_space_has(struct env *env, uint64_t bytes)
+{
+	return disk_space_free(env) >= bytes;
 }
 
 /* The limit on the size of a file (ulimit -f) that this process has. */

@@ -9,7 +9,10 @@
 
 struct env;
 
-/* Whether the disk has space for so many bytes; true if that is unknown. */
+/* The bytes that are free on the disk; UINT64_MAX if that is unknown. */
+uint64_t disk_space_free(struct env *);
+
+/* Whether that is at least so many. */
 bool disk_space_has(struct env *, uint64_t bytes);
 
 /*

@@ -5,10 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/log.h"
+#include "lib/memory_limit.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_io.h"
@@ -28,6 +30,24 @@
 
 /* Also the limit of lockers, of which each open cursor of a read takes one. */
 #define MAX_TRANSACTIONS 20000
+
+/*
+ * The automatic cache is this part of the memory, within bounds.  Above the
+ * upper one, the kernel's own cache does as well.  A cache in files takes disk
+ * space from the start, and the kernel keeps writing it back.
+ */
+#define MEMORY_PER_CACHE     4
+#define MIN_CACHE_BYTES      ((uint64_t)16 << 20)
+#define MAX_CACHE_BYTES      ((uint64_t)1 << 30)
+#define CACHE_BYTES_IN_FILES ((uint64_t)64 << 20)
+
+/*
+ * The library would set up a latch for each page and each hash bucket at once,
+ * 50 MB for a cache of 1 GiB.  With these it adds latches as the cache fills.
+ */
+#define INITIAL_MUTEXES  8192
+#define BUCKET_MUTEXES   2048
+#define PAGES_PER_BUCKET 4
 
 enum err
 env_err(int db_error)
@@ -99,14 +119,28 @@ on_event(DB_ENV *handle, uint32_t event, void *info)
 		log_warn("store", "the agent will now recover the store");
 }
 
+size_t
+env_automatic_cache_bytes(uint64_t memory_bytes, bool in_files)
+{
+	const uint64_t part =
+	    MAX(memory_bytes / MEMORY_PER_CACHE, MIN_CACHE_BYTES);
+
+	return (size_t)MIN(
+	    part, in_files ? CACHE_BYTES_IN_FILES : MAX_CACHE_BYTES);
+}
+
 /* regions.c knows how many bytes they take. */
 static int
 set_limits(DB_ENV *h, size_t cache_bytes)
 {
+	const size_t buckets = cache_bytes / ENV_PAGE_BYTES / PAGES_PER_BUCKET;
 	int r;
 
 	if ((r = h->set_cachesize(h, (uint32_t)(cache_bytes >> 30),
 		 (uint32_t)(cache_bytes & ((1u << 30) - 1)), 1)) != 0 ||
+	    (r = h->set_mp_tablesize(h, (uint32_t)buckets)) != 0 ||
+	    (r = h->set_mp_mtxcount(h, BUCKET_MUTEXES)) != 0 ||
+	    (r = h->mutex_set_init(h, INITIAL_MUTEXES)) != 0 ||
 	    (r = h->set_lg_bsize(h, ENV_LOG_BUFFER_BYTES)) != 0 ||
 	    (r = h->set_lg_max(h, ENV_LOG_FILE_BYTES)) != 0 ||
 	    (r = h->set_lk_max_locks(h, MAX_LOCKS)) != 0 ||
@@ -118,7 +152,8 @@ set_limits(DB_ENV *h, size_t cache_bytes)
 }
 
 static int
-configure_handle(struct env *env, const struct env_options *o)
+configure_handle(
+    struct env *env, const struct env_options *o, size_t cache_bytes)
 {
 	DB_ENV *h = env->handle;
 	int r;
@@ -132,7 +167,7 @@ configure_handle(struct env *env, const struct env_options *o)
 	env->syncs = o->sync;
 	if (!o->sync && (r = h->set_flags(h, DB_TXN_WRITE_NOSYNC, 1)) != 0)
 		return r;
-	return set_limits(h, o->cache_bytes);
+	return set_limits(h, cache_bytes);
 }
 
 static int
@@ -159,6 +194,10 @@ static int
 open_all(struct env *env, const struct env_options *o)
 {
 	const bool in_files = o->recover && !regions_begin(o->dir);
+	const size_t cache_bytes =
+	    o->cache_bytes > 0
+		? o->cache_bytes
+		: env_automatic_cache_bytes(memory_limit(), in_files);
 	int r;
 
 	if (in_files)
@@ -170,11 +209,11 @@ open_all(struct env *env, const struct env_options *o)
 	if ((r = env_io_set_strict(true)) == 0)
 		r = db_env_create(&env->handle, 0);
 	env_io_set_strict(false);
-	if (r != 0 || (r = configure_handle(env, o)) != 0)
+	if (r != 0 || (r = configure_handle(env, o, cache_bytes)) != 0)
 		return r;
 	if (o->recover &&
 	    ((r = disk_space_check_recovery(
-		  o->dir, in_files ? regions_bytes(o->cache_bytes) : 0)) != 0 ||
+		  o->dir, in_files ? regions_bytes(cache_bytes) : 0)) != 0 ||
 		(r = env_io_flush_logs(o->dir)) != 0))
 		return r;
 	if ((r = open_environment(env, o)) != 0)
@@ -323,6 +362,8 @@ env_stat(struct env *env, struct env_stat *s)
 		*s = (struct env_stat){
 		    .cache_hits = (uint64_t)cache->st_cache_hit,
 		    .cache_misses = (uint64_t)cache->st_cache_miss,
+		    .written_pages = (uint64_t)cache->st_page_out,
+		    .dirty_pages = cache->st_page_dirty,
 		    .checkpoint_s = (int64_t)txns->st_time_ckp};
 	free(cache);
 	free(txns);

@@ -22,7 +22,7 @@ struct env;
 
 struct env_options {
 	const char *dir;
-	size_t cache_bytes;
+	size_t cache_bytes; /* 0: automatic; only a recovery heeds it */
 	bool recover;     /* for the agent: recover first, then create tables */
 	bool from_backup; /* apply all of the log, not only its end */
 	bool sync;        /* a commit waits for the disk */
@@ -35,6 +35,9 @@ struct env_options {
  * says why.  ERR_CORRUPT: another version of the library has made it.
  */
 enum err env_open(struct env **, const struct env_options *);
+
+/* The size of the automatic cache, where the node may use so much memory. */
+size_t env_automatic_cache_bytes(uint64_t memory_bytes, bool in_files);
 
 /* Close the environment properly.  Accepts NULL inside. */
 void env_close(struct env **);
@@ -70,6 +73,8 @@ enum err env_flush(struct env *);
 /* What the library counts about an environment. */
 struct env_stat {
 	uint64_t cache_hits, cache_misses; /* since the last recovery */
+	uint64_t written_pages;            /* likewise */
+	uint64_t dirty_pages; /* in the cache, and still to be written */
 	int64_t checkpoint_s; /* when the last one was written; since 1970 */
 };
 enum err env_stat(struct env *, struct env_stat *);

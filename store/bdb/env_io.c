@@ -171,14 +171,6 @@ flush_or_panic(int fd)
 	return r;
 }
 
-static _Thread_local uint64_t writes;
-
-uint64_t
-env_io_writes(void)
-{
-	return writes;
-}
-
 static _Thread_local unsigned int pages_to_pace;
 
 void
@@ -230,7 +222,6 @@ write_at(int fd, const void *p, size_t n, off_t offset)
 	ssize_t done = pwrite(fd, p, n, offset);
 	int error = done < 0 ? errno : ENOSPC;
 
-	writes++;
 	if (env == NULL)
 		return done;
 	if (done == (ssize_t)n ? (error = follow_write(fd, offset, n)) == 0

@@ -34,9 +34,6 @@ void env_io_end(void);
  */
 int env_io_set_strict(bool on);
 
-/* How often the library has written a page, or to the log, in this thread. */
-uint64_t env_io_writes(void);
-
 /*
  * Have this thread wait for the disk after every few of the next pages that it
  * writes; 0 ends that.  A flush of the log queues behind all that the disk has

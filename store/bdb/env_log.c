@@ -237,6 +237,19 @@ env_prepare_log(struct env *env)
 }
 
 enum err
+env_log_since_checkpoint(struct env *env, uint64_t *bytes)
+{
+	DB_LOG_STAT *stat;
+	int r = env->handle->log_stat(env->handle, &stat, 0);
+
+	if (r != 0)
+		return env_err(r);
+	*bytes = ((uint64_t)stat->st_wc_mbytes << 20) + stat->st_wc_bytes;
+	free(stat);
+	return ERR_OK;
+}
+
+enum err
 env_clean_cache(struct env *env)
 {
 	return env_err(env->handle->memp_trickle(env->handle, 50, NULL));

@@ -66,6 +66,12 @@ int env_make_spare_log(const char *dir, const char *name, size_t bytes);
  */
 bool env_take_spare_log(const char *path);
 
+/*
+ * How many bytes have been logged since the last checkpoint ended.
+ * ERR_RECOVERY, ERR_NO_MEMORY.
+ */
+enum err env_log_since_checkpoint(struct env *, uint64_t *bytes);
+
 /* Write changed pages until half of the cache is clean, so writers need not. */
 enum err env_clean_cache(struct env *);
 

@@ -19,7 +19,7 @@ struct env {
 	DB_ENV *handle;
 	struct env_tables *tables;
 	struct undo_log *undo_log; /* shared, as one of the regions */
-	txn_propose_f *propose; /* NULL: the node is alone */
+	txn_propose_f *propose;    /* NULL: the node is alone */
 	void *propose_arg;
 	atomic_bool is_pipelined; /* as the agent said last */
 	bool syncs;               /* a commit waits for the disk */

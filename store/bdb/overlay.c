@@ -105,7 +105,8 @@ overlay_flush(struct txn *tx, enum table t)
 
 	if (o == NULL || o->is_flushed[t])
 		return ERR_OK;
-	/* The rows go straight to the table, and are in the write set already. */
+	/* The rows go straight to the table, and are in the write set already.
+	 */
 	tx->overlay = NULL;
 	tx->writes = NULL;
 	for (row = o->first; row != NULL && e == ERR_OK; row = row->next)

@@ -15,9 +15,6 @@
 
 #define MAX_ROUNDS 8 /* over new pages, before writers wait for the rest */
 
-/* The cache is filled with zeros so many times: eviction is not quite LRU. */
-#define CACHE_FILLS 3
-
 struct scrub {
 	struct env *env;
 	scrub_proceed_f *proceed;
@@ -198,31 +195,6 @@ scrub_rest(struct txn *tx, void *arg)
 }
 
 /*
- * Take some of the cache's buffers for a file that exists only there, and have
- * them cleared whole.  When the file is closed they are free to be evicted.
- */
-static int
-clear_buffers(DB_ENV *h)
-{
-	DB_MPOOLFILE *file;
-	db_pgno_t number;
-	void *page;
-	int r, closed;
-
-	if ((r = h->memp_fcreate(h, &file, 0)) != 0)
-		return r;
-	if ((r = file->set_flags(file, DB_MPOOL_NOFILE, 1)) == 0 &&
-	    (r = file->set_clear_len(file, ENV_PAGE_BYTES)) == 0)
-		r = file->open(file, NULL, DB_CREATE, 0, ENV_PAGE_BYTES);
-	for (number = 0; r == 0 && number < STEP_PAGES; number++)
-		if ((r = file->get(
-			 file, &number, NULL, DB_MPOOL_CREATE, &page)) == 0)
-			r = file->put(file, page, DB_PRIORITY_UNCHANGED, 0);
-	closed = file->close(file, 0);
-	return r != 0 ? r : closed;
-}
-
-/*
  * The library also allocates other things than buffers from the cache's memory,
  * such as the list of free pages during a compaction.  That shifts the buffers,
  * and leaves pieces of old pages between them, which no later page overwrites.
@@ -270,7 +242,7 @@ clear_chunks(struct links *at)
 		c = (void *)((char *)at + at->next);
 		if (c->bytes < sizeof(*c) || c->used > c->bytes - sizeof(*c))
 			return EINVAL;
-		memset((char *)(c + 1) + c->used, 0,
+		regions_zero((char *)(c + 1) + c->used,
 		    (size_t)(c->bytes - sizeof(*c) - c->used));
 	}
 	return 0;
@@ -299,29 +271,6 @@ clear_cache_gaps(DB_ENV *h, DB_MPOOLFILE *file)
 	return r != 0 ? r : unlocked;
 }
 
-/* For the buffers that hold no page. */
-static enum err
-clear_cache(struct scrub *s)
-{
-	DB_ENV *h = s->env->handle;
-	uint32_t gbytes = 0, bytes = 0;
-	uint64_t pages, done;
-	int caches, r = h->get_cachesize(h, &gbytes, &bytes, &caches);
-
-	/* Or the scratch files' own records would be made of old pages. */
-	if (r == 0)
-		r = clear_cache_gaps(h, file_of(s, TABLE_EVENTS));
-	pages = (((uint64_t)gbytes << 30) + bytes) / ENV_PAGE_BYTES;
-	for (done = 0; r == 0 && done < CACHE_FILLS * pages;
-	     done += STEP_PAGES) {
-		if (!s->proceed(s->arg))
-			return ERR_UNAVAILABLE;
-		r = clear_buffers(h);
-	}
-	return env_err(
-	    r != 0 ? r : clear_cache_gaps(h, file_of(s, TABLE_EVENTS)));
-}
-
 /*
  * The order matters.  A page that is made meanwhile can inherit from any buffer
  * that is not clean yet, but it is always at the end of its file.  After the
@@ -336,7 +285,8 @@ scrub_tables(struct env *env, scrub_proceed_f *proceed, void *arg)
 	enum err e;
 
 	if ((e = env_flush(env)) != ERR_OK || (e = scrub_round(&s)) != ERR_OK ||
-	    (e = clear_cache(&s)) != ERR_OK)
+	    (e = env_err(clear_cache_gaps(
+		 env->handle, file_of(&s, TABLE_EVENTS)))) != ERR_OK)
 		return e;
 	for (round = 0; e == ERR_OK && round < MAX_ROUNDS; round++)
 		if ((e = scrub_round(&s)) == ERR_OK && s.visited <= STEP_PAGES)

@@ -5,8 +5,10 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "lib/clock.h"
 #include "lib/log.h"
 #include "lib/thread_loop.h"
+#include "store/bdb/disk_space.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"
@@ -24,19 +26,31 @@
 #define PREPARE_EVERY_MS 100
 #define PREPARE_AGAIN_MS 10000
 
-/* The log from one checkpoint to the next, and the pages that one writes. */
-#define LEAST_KBYTES 4096
-#define MOST_KBYTES  32768
-#define MOST_PAGES   8192
+/*
+ * A recovery is to take ten seconds at most.  It goes back to where the last
+ * complete checkpoint began, so it may have to redo nearly two intervals.  It
+ * reads their log, and reads and writes each page that they changed.
+ */
+#define RECOVERY_MS      10000
+#define LOG_BYTES_PER_MS (64 << 10)
+#define PAGES_PER_MS     64
+
+/* No checkpoint for less log than this; with more, after so long at most. */
+#define MIN_LOG_BYTES ((uint64_t)4 << 20)
+#define MAX_IDLE_MS   1000
+#define MAX_AGE_MS    60000
+
+/* The log of one interval takes at most this part of the free disk space. */
+#define FREE_BYTES_PER_LOG_BYTE 16
 
 /* A checkpoint with more pages is behind, and writes the rest at once. */
-#define PACED_PAGES (4 * MOST_PAGES)
+#define PACED_PAGES (PAGES_PER_MS * RECOVERY_MS / 2)
 
 /*
  * While a move loads the store, the disk is the limit and no client waits.  So
  * checkpoints are rare, and log files are not filled with zeros beforehand.
  */
-#define LOADING_KBYTES 262144
+#define LOADING_LOG_BYTES ((uint64_t)256 << 20)
 
 struct keeper {
 	struct env *env;
@@ -45,19 +59,77 @@ struct keeper {
 	pthread_mutex_t removal; /* held while files go; guards holds */
 	unsigned int holds;      /* how many want all log files to stay */
 	atomic_bool is_loading;
+
+	/* Only the thread that writes checkpoints uses these. */
+	uint64_t log_bytes;     /* since the last one, at the last look */
+	uint64_t written_pages; /* by the cache in all, at the last one */
+	int64_t checkpoint_ms, logged_ms; /* when each last happened */
 };
 
-uint32_t
-keeper_next_kbytes(uint32_t kbytes, uint64_t pages)
+bool
+keeper_is_due(const struct keeper_backlog *b)
 {
-	uint64_t next =
-	    pages == 0 ? kbytes : (uint64_t)kbytes * MOST_PAGES / pages;
+	const uint64_t recovery_ms =
+	    b->log_bytes / LOG_BYTES_PER_MS + b->pages / PAGES_PER_MS;
 
-	if (next > 2 * (uint64_t)kbytes)
-		next = 2 * (uint64_t)kbytes;
-	if (next > MOST_KBYTES)
-		return MOST_KBYTES;
-	return next < LEAST_KBYTES ? LEAST_KBYTES : (uint32_t)next;
+	return b->log_bytes >= MIN_LOG_BYTES &&
+	       (recovery_ms >= RECOVERY_MS / 2 || b->idle_ms >= MAX_IDLE_MS ||
+		   b->age_ms >= MAX_AGE_MS ||
+		   b->log_bytes >= b->free_bytes / FREE_BYTES_PER_LOG_BYTE);
+}
+
+/* The pages are not counted for a little log: that walks the whole cache. */
+static enum err
+measure_backlog(struct keeper *k, struct keeper_backlog *b)
+{
+	const int64_t now = clock_mono_ms();
+	struct env_stat cache;
+	enum err e = env_log_since_checkpoint(k->env, &b->log_bytes);
+
+	if (e != ERR_OK || b->log_bytes < MIN_LOG_BYTES ||
+	    (e = env_stat(k->env, &cache)) != ERR_OK)
+		return e;
+	if (b->log_bytes != k->log_bytes)
+		k->logged_ms = now;
+	k->log_bytes = b->log_bytes;
+	b->pages = cache.dirty_pages + cache.written_pages - k->written_pages;
+	b->age_ms = now - k->checkpoint_ms;
+	b->idle_ms = now - k->logged_ms;
+	b->free_bytes = disk_space_free(k->env);
+	return ERR_OK;
+}
+
+static enum err
+write_checkpoint(struct keeper *k)
+{
+	const int64_t start = clock_mono_ms();
+	struct env_stat cache;
+	enum err e;
+
+	if ((e = env_checkpoint(k->env, 0)) != ERR_OK ||
+	    (e = env_stat(k->env, &cache)) != ERR_OK)
+		return e;
+	k->checkpoint_ms = clock_mono_ms();
+	log_debug("keeper", "checkpoint in %lld ms, after %llu pages",
+	    (long long)(k->checkpoint_ms - start),
+	    (unsigned long long)(cache.written_pages - k->written_pages));
+	k->written_pages = cache.written_pages;
+	return ERR_OK;
+}
+
+static enum err
+checkpoint_if_due(struct keeper *k)
+{
+	struct keeper_backlog b = {0};
+	enum err e = measure_backlog(k, &b);
+
+	if (e == ERR_OK && (k->is_loading ? b.log_bytes >= LOADING_LOG_BYTES
+					  : keeper_is_due(&b))) {
+		env_io_pace(k->is_loading ? 0 : PACED_PAGES);
+		e = write_checkpoint(k);
+		env_io_pace(0);
+	}
+	return e == ERR_OK && k->is_loading ? env_clean_cache(k->env) : e;
 }
 
 static enum err
@@ -76,14 +148,10 @@ remove_logs(struct keeper *k)
 	return e;
 }
 
-/* kbytes as for env_checkpoint(). */
+/* After a checkpoint that ended with e, or a look for one. */
 static enum err
-look(struct keeper *k, uint32_t kbytes, bool removes)
+follow_up(struct keeper *k, enum err e, bool removes)
 {
-	enum err e = env_checkpoint(k->env, kbytes);
-
-	if (e == ERR_OK && k->is_loading)
-		e = env_clean_cache(k->env);
 	if (e == ERR_OK && removes)
 		e = remove_logs(k);
 	if (e != ERR_OK && e != ERR_RECOVERY)
@@ -95,25 +163,20 @@ static void *
 keep_on(void *arg)
 {
 	struct keeper *k = arg;
-	uint32_t kbytes = 2 * LEAST_KBYTES;
 	unsigned int looks = 0;
 	enum err e = ERR_OK;
-	uint64_t writes;
 
+	k->checkpoint_ms = clock_mono_ms();
 	while (loop_sleep(&k->keeping, LOOK_EVERY_MS)) {
 		/* After a failure, each try would log it again. */
 		if (++looks % REMOVE_LOOKS != 0 && e != ERR_OK)
 			continue;
 		if (looks % REMOVE_LOOKS == 0)
 			k->is_loading = tbl_move_is_loading(k->env);
-		writes = env_io_writes();
-		env_io_pace(k->is_loading ? 0 : PACED_PAGES);
-		e = look(k, k->is_loading ? LOADING_KBYTES : kbytes,
-		    looks % REMOVE_LOOKS == 0);
-		kbytes = keeper_next_kbytes(kbytes, env_io_writes() - writes);
+		e = follow_up(
+		    k, checkpoint_if_due(k), looks % REMOVE_LOOKS == 0);
 	}
-	env_io_pace(0);
-	look(k, 0, true);
+	follow_up(k, env_checkpoint(k->env, 0), true);
 	return NULL;
 }
 

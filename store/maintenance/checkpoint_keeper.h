@@ -8,6 +8,7 @@
 #ifndef STORE_MAINTENANCE_CHECKPOINT_KEEPER_H
 #define STORE_MAINTENANCE_CHECKPOINT_KEEPER_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/err.h"
@@ -34,15 +35,20 @@ enum err keeper_renew_log(struct keeper *);
 /* Write a last checkpoint and end the threads. */
 void keeper_stop(struct keeper **);
 
+/* What has happened since the last checkpoint. */
+struct keeper_backlog {
+	uint64_t log_bytes;
+	uint64_t pages;      /* changed; one that was evicted counts again */
+	int64_t age_ms;      /* since the checkpoint */
+	int64_t idle_ms;     /* since the log last grew */
+	uint64_t free_bytes; /* on the disk */
+};
+
 /*
- * How much log to wait for until the next checkpoint, if the last one waited
- * for kbytes and wrote so many pages; 0: there was none.
- *
- * Recovery goes back to where the last checkpoint began, and reads and writes
- * each page that has changed since.  Where appends change the same pages again
- * and again, rare checkpoints save writes.  Where each changes other pages,
- * they save none, and only make recovery long.
+ * Whether the next one is due.  A page that changes many times between two
+ * checkpoints is written once, so under load they are as rare as the bound on
+ * recovery time allows.  Otherwise they come early, to free the log.
  */
-uint32_t keeper_next_kbytes(uint32_t kbytes, uint64_t pages);
+bool keeper_is_due(const struct keeper_backlog *);
 
 #endif

@@ -57,7 +57,7 @@ struct custody {
 	int agent_fd;
 	int env_fd;
 	int workers_fd;
-	int slot;    /* ours, or -1 */
+	int slot; /* ours, or -1 */
 	struct watchdog *beat;
 	struct watchdog_probe agent, workers[CUSTODY_SLOTS];
 };

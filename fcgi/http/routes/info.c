@@ -163,7 +163,8 @@ static const struct option {
 #name, group, text, kind, offsetof(struct conf, name), NULL \
 	}
     OPTION(data, TEXT, "store", "The data folder."),
-    OPTION(cache_mb, NUMBER, "store", "Size of the Berkeley DB cache, in MiB."),
+    OPTION(cache_mb, NUMBER, "store",
+	"Size of the Berkeley DB cache, in MiB; 0 means automatic."),
     OPTION(scavenge_hours, NUMBER, "store",
 	"Hours between scavenges, which remove hidden events; 0: only on "
 	"request."),

@@ -126,8 +126,8 @@ tbl_scan(struct txn *tx, const struct tbl_scan *asked)
 {
 	struct scan s = {.tx = tx,
 	    .asked = asked,
-	    .has_snapshot = tx->kind == TXN_READ &&
-			    tables_kind(asked->table)->has_versions,
+	    .has_snapshot =
+		tx->kind == TXN_READ && tables_kind(asked->table)->has_versions,
 	    .batch_bytes = FIRST_BATCH_BYTES};
 	enum err e;
 

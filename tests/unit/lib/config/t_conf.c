@@ -99,7 +99,7 @@ a_file_with_data_alone_gets_the_defaults(void **state)
 	assert_int_equal(c->tcp_port, 1113);
 	assert_int_equal(c->secure_tcp_port, 0);
 	assert_int_equal(c->max_queued, 1000);
-	assert_int_equal(c->cache_mb, 64);
+	assert_int_equal(c->cache_mb, 0);
 	assert_int_equal(c->max_event_bytes, 16777216);
 	assert_int_equal(c->max_body_bytes, 16777216);
 	assert_int_equal(c->max_append_bytes, 268435456);

@@ -26,8 +26,8 @@ run_script(struct txn *tx, void *script)
 
 	for (; e == ERR_OK && *p != '\0'; p++)
 		if (*p == '=')
-			e = tbl_put(
-			    tx, TABLE_STREAMS, slice(p - 1, 1), slice(p + 1, 1));
+			e = tbl_put(tx, TABLE_STREAMS, slice(p - 1, 1),
+			    slice(p + 1, 1));
 		else if (*p == '-')
 			e = tbl_delete(tx, TABLE_STREAMS, slice(p - 1, 1));
 		else if (*p == '!')
@@ -113,7 +113,8 @@ read_around_writes(struct txn *tx, void *arg)
 	in->tries++;
 	in->scanned[0] = in->looked_up[0] = '\0';
 	if (e == ERR_OK && tx->handle == NULL) {
-		assert_int_equal(pthread_create(&writer, NULL, write_all, in), 0);
+		assert_int_equal(
+		    pthread_create(&writer, NULL, write_all, in), 0);
 		pthread_join(writer, NULL);
 	}
 	if (e == ERR_OK)
@@ -185,10 +186,11 @@ a_read_that_writers_keep_overtaking_ends_by_keeping_them_out(void **state)
 
 	assert_int_equal(
 	    fixture_run(*state, TXN_WRITE, run_script, rows), ERR_OK);
-	assert_int_equal(expect_snapshot((struct interleaving){.fixture = *state,
-					     .write = overflow_undo_log,
-					     .scripts = {"a=2"}},
-			     "a=2 "),
+	assert_int_equal(
+	    expect_snapshot((struct interleaving){.fixture = *state,
+				.write = overflow_undo_log,
+				.scripts = {"a=2"}},
+		"a=2 "),
 	    3);
 }
 
@@ -210,12 +212,13 @@ a_wipe_leaves_no_key_and_no_wrong_answer(void **state)
 	assert_int_equal(fixture_run(f, TXN_WRITE, run_script, rows), ERR_OK);
 	assert_non_null(
 	    memmem(f->env->undo_log, UNDO_LOG_BYTES, "q\0\0\0\0\0\0\0", 8));
-	expect_snapshot((struct interleaving){.fixture = f,
-			    .write = wipe,
-			    .scripts = {"q=3"}},
+	expect_snapshot(
+	    (struct interleaving){
+		.fixture = f, .write = wipe, .scripts = {"q=3"}},
 	    "q=3 ");
-	assert_null(memmem((char *)f->env->undo_log + 8 * UNDO_LOG_BUCKETS + 128,
-	    UNDO_LOG_RING_BYTES, "q\0\0\0\0\0\0\0", 8));
+	assert_null(
+	    memmem((char *)f->env->undo_log + 8 * UNDO_LOG_BUCKETS + 128,
+		UNDO_LOG_RING_BYTES, "q\0\0\0\0\0\0\0", 8));
 }
 
 /* Accounts whose balances add up to 0.  One without a row has 0. */

@@ -1,0 +1,107 @@
+/* The limits of control groups, from files laid out as the kernel has them. */
+#include "config.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/alloc.h"
+#include "lib/files/files.h"
+#include "lib/memory_limit.h"
+#include "tests/unit/fixtures/store.h"
+
+struct file {
+	const char *path, *text;
+};
+
+static void
+write_file(const char *root, const struct file *file)
+{
+	char *path = xasprintf("%s/%s", root, file->path), *slash;
+
+	for (slash = path + strlen(root); (slash = strchr(slash + 1, '/'));) {
+		*slash = '\0';
+		mkdir(path, 0700);
+		*slash = '/';
+	}
+	*(slash = strrchr(path, '/')) = '\0';
+	assert_int_equal(files_write(path, slash + 1, file->text), 0);
+	free(path);
+}
+
+/* The list ends with a path that is NULL. */
+static uint64_t
+limit_with(const struct file *files)
+{
+	struct fixture f;
+	uint64_t bytes;
+
+	fixture_make_dir(&f);
+	for (; files->path != NULL; files++)
+		write_file(f.dir, files);
+	bytes = memory_limit_of_cgroup(f.dir);
+	fixture_remove_dir(&f);
+	return bytes;
+}
+
+static void
+a_container_has_its_limit_at_the_top(void **state)
+{
+	static const struct file files[] = {{"proc/self/cgroup", "0::/\n"},
+	    {"sys/fs/cgroup/memory.max", "2147483648\n"},
+	    {"sys/fs/cgroup/memory.high", "max\n"}, {NULL, NULL}};
+
+	(void)state;
+	assert_int_equal(limit_with(files), 2147483648);
+}
+
+static void
+the_least_limit_above_a_unit_counts(void **state)
+{
+	static const struct file files[] = {
+	    {"proc/self/cgroup", "0::/system.slice/rill.service\n"},
+	    {"sys/fs/cgroup/system.slice/rill.service/memory.max", "9000\n"},
+	    {"sys/fs/cgroup/system.slice/memory.high", "5000\n"},
+	    {"sys/fs/cgroup/other.slice/memory.max", "1000\n"}, {NULL, NULL}};
+
+	(void)state;
+	assert_int_equal(limit_with(files), 5000);
+}
+
+static void
+version_1_names_a_group_that_a_container_cannot_see(void **state)
+{
+	static const struct file files[] = {
+	    {"proc/self/cgroup", "5:cpu,cpuacct:/a\n4:memory:/docker/0f3a\n"},
+	    {"sys/fs/cgroup/memory/memory.limit_in_bytes", "134217728\n"},
+	    {NULL, NULL}};
+
+	(void)state;
+	assert_int_equal(limit_with(files), 134217728);
+}
+
+static void
+without_a_readable_number_there_is_no_limit(void **state)
+{
+	static const struct file files[] = {{"proc/self/cgroup", "0::/a\n"},
+	    {"sys/fs/cgroup/a/memory.max", "max\n"},
+	    {"sys/fs/cgroup/memory.max", ""}, {NULL, NULL}};
+
+	(void)state;
+	assert_true(limit_with(files) == UINT64_MAX);
+	assert_true(limit_with(files + 3) == UINT64_MAX);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_container_has_its_limit_at_the_top),
+	    cmocka_unit_test(the_least_limit_above_a_unit_counts),
+	    cmocka_unit_test(
+		version_1_names_a_group_that_a_container_cannot_see),
+	    cmocka_unit_test(without_a_readable_number_there_is_no_limit),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
