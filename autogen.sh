@@ -9,7 +9,7 @@ build_packages="build-essential autoconf automake pkg-config libdb5.3-dev
     libfcgi-dev libjansson-dev libnghttp2-dev libpcre2-dev libprotobuf-c-dev
     protobuf-c-compiler libuv1-dev libxml2-dev nettle-dev uuid-dev libcrypt-dev
     libcurl4-openssl-dev libssl-dev libsystemd-dev libyaml-dev
-    zlib1g-dev lighttpd curl"
+    libzstd-dev zlib1g-dev lighttpd curl"
 check_packages="libcmocka-dev python3 python3-pytest python3-pytest-xdist
     python3-feedparser python3-grpcio python3-h2 python3-hypothesis
     python3-protobuf python3-seccomp systemd universal-ctags mandoc iproute2

@@ -60,6 +60,8 @@ PKG_CHECK_MODULES([XML], [libxml-2.0 >= 2.9], [],
     [RILL_NEED([the library libxml2], [libxml2-dev])])
 PKG_CHECK_MODULES([YAML], [yaml-0.1], [],
     [RILL_NEED([the library libyaml], [libyaml-dev])])
+PKG_CHECK_MODULES([ZSTD], [libzstd >= 1.4], [],
+    [RILL_NEED([the library zstd], [libzstd-dev])])
 PKG_CHECK_MODULES([ZLIB], [zlib], [],
     [RILL_NEED([the library zlib], [zlib1g-dev])])
 

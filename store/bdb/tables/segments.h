@@ -1,0 +1,57 @@
+/*
+ * segments - which segments are closed, and what is gone from them.
+ *
+ *   key     's' | end v
+ *   value   first v | generation v | events v | bytes v | min time 8 |
+ *           max time 8 | hash 32
+ *
+ * They follow each other without a gap, from position 0 on.  The open segment
+ * (open_segment.h) has the positions after the last one.
+ *
+ *   key     'r' | position v
+ *   value   nothing, or one record as store/events/block.h has it
+ *
+ * is a *removal*: the event at that position is gone, or what an erasure has
+ * left of it is here.  It stays until the segment has been written anew.
+ *
+ * The table is a node's own, and is not replicated.
+ */
+#ifndef STORE_BDB_TABLES_SEGMENTS_H
+#define STORE_BDB_TABLES_SEGMENTS_H
+
+#include <stdint.h>
+
+#include "store/bdb/segments/segment_file.h"
+#include "store/bdb/txn.h"
+
+/*
+ * The closed segment that has a position; to list them, start with 0 and go on
+ * with each one's end.  ERR_NO_EVENT: the open one has it.  ERR_CORRUPT.
+ */
+enum err tbl_segments_find(struct txn *, uint64_t position, struct segment *);
+
+/* The first position of the open segment. */
+enum err tbl_segments_end(struct txn *, uint64_t *position);
+
+/* Put a segment in place of those with its positions. */
+enum err tbl_segments_put(struct txn *, const struct segment *);
+
+/* replacement is empty if the event is gone. */
+enum err tbl_segments_put_removal(
+    struct txn *, uint64_t position, struct slice replacement);
+
+/*
+ * Find the first removal from *position on, and put its value in the buf.
+ * ERR_NO_EVENT: there is none.  ERR_NO_MEMORY, ERR_CORRUPT.
+ */
+enum err tbl_segments_next_removal(
+    struct txn *, uint64_t *position, struct buf *replacement);
+
+/* How many removals there are from first on, and below end. */
+enum err tbl_segments_count_removals(
+    struct txn *, uint64_t first, uint64_t end, uint64_t *n);
+
+/* ERR_NO_EVENT: there is none. */
+enum err tbl_segments_delete_removal(struct txn *, uint64_t position);
+
+#endif

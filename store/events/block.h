@@ -1,0 +1,60 @@
+/*
+ * block - consecutive events of $all, as segments store them.
+ *
+ * Unpacked, a block is a list of records in the order of their positions:
+ *
+ *   stream id v | number v | name length v | event length v | name | event
+ *
+ * with v as varint.h says, and the event as event_record.h has it.  So a block
+ * names its streams itself.  Packed, it is one frame of zstd that has the size
+ * and a checksum of its contents, and uses no dictionary: one that was trained
+ * would hold pieces of data that no erasure reaches.
+ */
+#ifndef STORE_EVENTS_BLOCK_H
+#define STORE_EVENTS_BLOCK_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/buf.h"
+#include "lib/err.h"
+#include "lib/slice.h"
+
+/*
+ * A block ends with the record that makes it this long.  Longer ones pack
+ * better, but a stream's events lie in as many blocks, and each is unpacked.
+ */
+#define BLOCK_BYTES ((size_t)10 << 10)
+
+/* No block is longer, packed or not: it has room for the largest event. */
+#define BLOCK_MAX_BYTES ((size_t)160 << 20)
+
+struct block_record {
+	uint64_t stream_id;
+	int64_t number;
+	struct slice stream; /* its name */
+	struct slice event;  /* at least EVENT_LEAST_HEAD bytes */
+};
+
+uint64_t block_record_position(const struct block_record *);
+
+/* Add a record to an unpacked block.  The buf remembers if memory runs out. */
+void block_add(struct buf *, const struct block_record *);
+
+/*
+ * Consume the first record of *rest, into which it then points.  False: there
+ * is none, or it is malformed; only in the first case is *rest empty.
+ */
+bool block_next(struct slice *rest, struct block_record *);
+
+/* Add the packed form of some records to a buf.  ERR_NO_MEMORY. */
+enum err block_pack(struct buf *packed, struct slice records);
+
+/*
+ * Replace the contents of a buf by a block's records.  ERR_CORRUPT: the frame
+ * is damaged.  ERR_NO_MEMORY.
+ */
+enum err block_unpack(struct buf *records, struct slice packed);
+
+#endif

@@ -1,0 +1,64 @@
+/*
+ * reclaim - writing closed segments: from the open one, and from older ones.
+ *
+ * Removing or erasing an event only adds a row that readers heed.  The space
+ * comes back when the segment is written anew without the event.  Closing the
+ * open segment is the same work, and so is merging small neighbours.
+ *
+ * Each node does this for itself, in one thread, while it serves.  It needs
+ * room for one segment.  A new file is on the disk before the table of segments
+ * names it, so a crash leaves at most a file that nothing names.
+ */
+#ifndef STORE_MAINTENANCE_RECLAIM_H
+#define STORE_MAINTENANCE_RECLAIM_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+
+struct env;
+struct segment;
+
+/* A segment is rewritten unasked once so much of it has been removed. */
+#define RECLAIM_MIN_GARBAGE_PERCENT 20
+
+enum reclaim_scope {
+	RECLAIM_FULL_SEGMENT, /* only close the open segment, if it is full */
+	RECLAIM_WORTHWHILE,   /* also rewrite those with that much garbage */
+	RECLAIM_EVERYTHING /* afterwards no segment that the table names has what
+			      was removed or erased before the call, and the open
+			      one has only later events */
+};
+
+struct reclaim {
+	enum reclaim_scope scope;
+	uint64_t segment_bytes; /* when one is full; 0: by the store's size */
+	bool (*proceed)(void *arg); /* asked often; false: stop; may be NULL */
+	void *arg;
+
+	/* What it did. */
+	uint64_t segments; /* written */
+	uint64_t damaged;  /* left as they are: see the log */
+};
+
+/*
+ * What was done stays, whatever is returned.  ERR_UNAVAILABLE: told to stop.
+ * ERR_DISK_FULL, ERR_RECOVERY, ERR_BUSY, ERR_NO_MEMORY, ERR_IO.
+ */
+enum err reclaim_run(struct env *, struct reclaim *);
+
+/*
+ * Name a finished file in the table, in place of the segments with its
+ * positions.  ERR_RECOVERY, ERR_BUSY, ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO.
+ */
+enum err reclaim_install(struct env *, const struct segment *);
+
+/*
+ * Delete the segment files that the table does not name, and drafts.  Not
+ * while a backup or a copy of the store is being made, or a segment written.
+ * The same errors.
+ */
+enum err reclaim_delete_unused(struct env *);
+
+#endif
