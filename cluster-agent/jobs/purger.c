@@ -3,7 +3,6 @@
 #include <jansson.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <sys/param.h>
 
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/jobs/purger.h"
@@ -14,9 +13,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/node_folder.h"
 #include "lib/log.h"
-#include "store/bdb/compact.h"
-#include "store/bdb/scrub.h"
-#include "store/bdb/separators.h"
+#include "store/bdb/disk_space.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/purge.h"
@@ -26,14 +23,10 @@
 
 #define WAIT_MS 100 /* between checks of a backup, or of the Raft log */
 
-/* While others append, a pause so many times longer follows each step. */
-#define PAUSE_FACTOR 2
-#define MAX_PAUSE_MS 500
-
 #define TICKS_PER_HOUR ((int64_t)3600 * 10000000)
 
 /* What is next in a node's part. */
-enum purge_step { PURGE_TABLES, PURGE_LOG, PURGE_RAFT_LOG };
+enum purge_step { PURGE_LOG, PURGE_RAFT_LOG };
 
 struct purger {
 	const struct conf *conf;
@@ -47,14 +40,6 @@ struct purger {
 	uint64_t applied; /* the Raft log's entries up to it have to go */
 	enum purge_step step;
 	int64_t begun_ms;
-};
-
-struct pace {
-	struct env *env;
-	purger_proceed_f *proceed;
-	void *arg;
-	uint64_t position; /* at the last pause */
-	int64_t resumed_ms;
 };
 
 static int64_t
@@ -181,22 +166,6 @@ purger_is_due(struct purger *p)
 	       clock_now_ticks() - row.requested >= hours * TICKS_PER_HOUR;
 }
 
-/* A scrub_proceed_f: pause if others have appended, then ask the caller. */
-static bool
-keep_pace(void *arg)
-{
-	struct pace *pace = arg;
-	struct counters now = {.position = pace->position};
-	int64_t ms = PAUSE_FACTOR * (clock_mono_ms() - pace->resumed_ms) + 1;
-
-	txn_run_once(pace->env, TXN_READ, tbl_counters_read, &now);
-	if (now.position != pace->position)
-		clock_sleep_ms(MIN(ms, MAX_PAUSE_MS));
-	pace->position = now.position;
-	pace->resumed_ms = clock_mono_ms();
-	return pace->proceed(pace->arg);
-}
-
 /* A txn_body_f.  With 0 it writes the row as it is. */
 static enum err
 put_ready(struct txn *tx, void *arg)
@@ -252,19 +221,9 @@ begin_part(struct txn *tx, void *arg)
 		return e;
 	p->request = row.ready;
 	p->applied = applied.index;
-	p->step = PURGE_TABLES;
+	p->step = PURGE_LOG;
 	p->begun_ms = clock_mono_ms();
 	return ERR_OK;
-}
-
-static enum err
-purge_tables(struct purger *p, purger_proceed_f *proceed, void *arg)
-{
-	struct pace pace = {.env = p->env, .proceed = proceed, .arg = arg};
-	enum err e = separators_renew(p->env, proceed, arg);
-
-	pace.resumed_ms = clock_mono_ms();
-	return e == ERR_OK ? scrub_tables(p->env, keep_pace, &pace) : e;
 }
 
 static enum err
@@ -326,17 +285,16 @@ end_part(struct purger *p)
 enum err
 purger_run(struct purger *p, purger_proceed_f *proceed, void *arg)
 {
-	static enum err (*const steps[])(struct purger *, purger_proceed_f *,
-	    void *) = {[PURGE_TABLES] = purge_tables,
-	    [PURGE_LOG] = purge_log,
-	    [PURGE_RAFT_LOG] = purge_raft_log};
+	static enum err (*const steps[])(
+	    struct purger *, purger_proceed_f *, void *) = {
+	    [PURGE_LOG] = purge_log, [PURGE_RAFT_LOG] = purge_raft_log};
 	struct purge_row row;
 	enum err e = txn_run_once(p->env, TXN_READ, tbl_purge_get, &row);
 
 	supply_entry(p);
 	if (e != ERR_OK || row.ready == 0 || row.ready == p->purged)
 		return e;
-	if (!compact_has_room(p->env))
+	if (!disk_space_has(p->env, 2 * ENV_LOG_FILE_BYTES))
 		return ERR_DISK_FULL;
 	e = txn_run_once(p->env, TXN_WRITE_LOCAL, begin_part, p);
 	if (e != ERR_OK || p->request == 0 || p->request == p->purged)

@@ -408,22 +408,6 @@ regions_bytes(size_t cache_bytes)
 }
 
 void
-regions_zero(char *bytes, size_t n)
-{
-	const size_t page = (size_t)sysconf(_SC_PAGESIZE),
-		     head = (page - (uintptr_t)bytes % page) % page,
-		     whole = n > head ? (n - head) / page * page : 0;
-
-	if (!held.is_wanted || whole == 0 ||
-	    madvise(bytes + head, whole, MADV_REMOVE) != 0) {
-		memset(bytes, 0, n);
-		return;
-	}
-	memset(bytes, 0, head);
-	memset(bytes + head + whole, 0, n - head - whole);
-}
-
-void
 regions_unmap(const struct regions *rs)
 {
 	unsigned int i;

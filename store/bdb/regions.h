@@ -78,12 +78,6 @@ void regions_find(struct regions *, const char *dir);
 /* Where they are files: reserve room on the disk for them.  0, or errno. */
 int regions_reserve(const struct regions *, const char *dir);
 
-/*
- * Zero bytes of a region.  In the process that holds its memory, whole pages go
- * back to the system instead, so a cache that was never full does not grow.
- */
-void regions_zero(char *bytes, size_t n);
-
 /* Unmap the regions, which nobody may use any more. */
 void regions_unmap(const struct regions *);
 

@@ -3,7 +3,7 @@
 #include <sys/param.h>
 
 #include "lib/clock.h"
-#include "store/bdb/compact.h"
+#include "store/bdb/disk_space.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/indexes.h"
@@ -186,7 +186,7 @@ write_and_pause(struct env *env, struct sweep *s)
 	int64_t ms;
 	enum err e;
 
-	if (!compact_has_room(env))
+	if (!disk_space_has(env, 2 * ENV_LOG_FILE_BYTES))
 		return ERR_DISK_FULL;
 	e = txn_run_once(env, TXN_WRITE_LATER, retire_unused, s);
 	ms = PAUSE_FACTOR * (clock_mono_ms() - s->locked_at + 1);

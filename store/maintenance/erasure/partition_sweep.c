@@ -5,7 +5,7 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "store/bdb/compact.h"
+#include "store/bdb/disk_space.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/groups.h"
 #include "store/events/derived_name.h"
@@ -195,7 +195,7 @@ sweep_next(struct env *env, struct sweep *s)
 	s->after = s->last;
 	if (e != ERR_OK || s->nfound == 0)
 		return e;
-	if (!compact_has_room(env))
+	if (!disk_space_has(env, 2 * ENV_LOG_FILE_BYTES))
 		return ERR_DISK_FULL;
 	e = txn_run_once(env, TXN_WRITE_LATER, retire_found, s);
 	if (e == ERR_OK && s->position != position)

@@ -4,10 +4,7 @@
  */
 #include "config.h"
 
-#include <errno.h>
 #include <inttypes.h>
-#include <pthread.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -15,7 +12,6 @@
 #include "lib/buf.h"
 #include "lib/identity.h"
 #include "store/bdb/env_tables.h"
-#include "store/bdb/separators.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/move.h"
 #include "store/bdb/tables/streams.h"
@@ -455,138 +451,6 @@ a_sweep_can_stop_within_an_index(void **state)
 	assert_int_equal(count_marks(f, 1), 0);
 }
 
-#define GROUPS 600
-
-/* Marked tags between kept ones, enough for a tree of three levels. */
-static void
-retire_many(struct fixture *f)
-{
-	struct buf b = {0};
-	char kept[64];
-	int n, group, i;
-
-	for (n = 0; n < GROUPS; n++) {
-		group = n * 7 % GROUPS;
-		buf_reset(&b);
-		buf_add_str(&b, "{\"$tags\":\"");
-		for (i = 0; i < 30; i++)
-			buf_printf(&b, "%020d-MARK-%02d%s", group, i,
-			    i < 29 ? "," : "\"}");
-		buf_add_char(&b, '\0');
-		put_event(f, "gone", "{}", b.p);
-		snprintf(kept, sizeof(kept), TAGS("%020d-kept-30"), group);
-		put_event(f, "kept", "{}", kept);
-	}
-	buf_fini(&b);
-	scavenge(f, "gone");
-	sweep(f);
-	assert_int_equal(count_marks(f, 1), count_marks(f, 2));
-	assert_true(count_marks(f, 3) > 0);
-}
-
-static enum err
-find_kept(struct txn *tx, void *arg)
-{
-	struct index_name name = {.kind = INDEX_TAG};
-	struct index_block b;
-	struct index_key key;
-	char tag[32];
-	int i;
-	enum err e = ERR_OK;
-
-	(void)arg;
-	for (i = 0; i < GROUPS && e == ERR_OK; i++) {
-		snprintf(tag, sizeof(tag), "%020d-kept-30", i);
-		name.of = slice_str(tag);
-		index_key_make(&key, &name);
-		e = tbl_indexes_get(tx, &key, 0, &b);
-	}
-	return e;
-}
-
-static void
-check_renewed(struct fixture *f)
-{
-	assert_int_equal(count_marks(f, 1), 0);
-	assert_int_equal(fixture_run(f, TXN_READ, find_kept, NULL), ERR_OK);
-	assert_int_equal(fixture_faults(f), 0);
-	fixture_env_close(f);
-	assert_int_equal(env_verify_file(f->dir, TABLE_INDEXES), ERR_OK);
-	assert_int_equal(fixture_env_open(f), ERR_OK);
-}
-
-struct reader {
-	struct env *env;
-	atomic_bool must_stop;
-	enum err outcome;
-};
-
-static void *
-read_kept(void *arg)
-{
-	struct reader *r = arg;
-
-	do
-		r->outcome = txn_run_once(r->env, TXN_READ, find_kept, NULL);
-	while (r->outcome == ERR_OK && !r->must_stop);
-	return NULL;
-}
-
-/* A go_on that splits leaves among the separators. */
-static bool
-append_tags(void *arg)
-{
-	static int n;
-	char metadata[64];
-	int i;
-
-	for (i = 0; i < 50; i++, n++) {
-		snprintf(metadata, sizeof(metadata), TAGS("%020d-L%06d"),
-		    n * 13 % GROUPS, n);
-		put_event(arg, "new", "{}", metadata);
-	}
-	return true;
-}
-
-static void
-separators_are_renewed_among_readers_and_writers(void **state)
-{
-	struct fixture *f = *state;
-	struct reader r = {.env = f->env};
-	pthread_t thread;
-	enum err e;
-
-	retire_many(f);
-	assert_int_equal(pthread_create(&thread, NULL, read_kept, &r), 0);
-	e = separators_renew(f->env, append_tags, f);
-	r.must_stop = true;
-	pthread_join(thread, NULL);
-	assert_int_equal(e, ERR_OK);
-	assert_int_equal(r.outcome, ERR_OK);
-	check_renewed(f);
-}
-
-static void
-renewed_separators_are_undone_and_recovered(void **state)
-{
-	struct fixture *f = *state;
-	size_t marks;
-	int turns = 0;
-
-	retire_many(f);
-	marks = count_marks(f, 2);
-	assert_int_equal(
-	    separators_renew(f->env, count_down, &turns), ERR_UNAVAILABLE);
-	env_set_fault(f->env, 5, ENOMEM); /* at the second separator */
-	assert_int_equal(separators_renew(f->env, always, NULL), ERR_NO_MEMORY);
-	assert_true(count_marks(f, 2) + 1 >= marks); /* one may be committed */
-	assert_int_equal(separators_renew(f->env, always, NULL), ERR_OK);
-	env_panic(f->env);
-	env_abandon(&f->env);
-	assert_int_equal(fixture_env_open(f), ERR_OK);
-	check_renewed(f);
-}
-
 int
 main(void)
 {
@@ -603,8 +467,6 @@ main(void)
 	    FIXTURE_TEST(a_retired_index_takes_its_numbers_to_another_store),
 	    FIXTURE_TEST(an_index_that_is_used_during_the_sweep_stays),
 	    FIXTURE_TEST(a_sweep_can_stop_within_an_index),
-	    FIXTURE_TEST(separators_are_renewed_among_readers_and_writers),
-	    FIXTURE_TEST(renewed_separators_are_undone_and_recovered),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
