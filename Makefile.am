@@ -35,7 +35,7 @@ noinst_LIBRARIES += store/librill.a
 include store/files.am
 store_librill_a_SOURCES = $(store_files)
 store_libs = store/librill.a $(base_libs) $(DB_LIBS) $(JANSSON_LIBS) \
-	$(PCRE2_LIBS) $(UUID_LIBS)
+	$(PCRE2_LIBS) $(UUID_LIBS) $(ZLIB_LIBS) $(ZSTD_LIBS)
 
 # migrate: moving in from another server, or from its files.
 

@@ -24,8 +24,9 @@ struct segment {
 	uint64_t first, end; /* its positions; end is not one of them */
 	uint64_t generation; /* 1 when it is closed; each rewrite adds to it */
 	uint64_t events;
-	uint64_t bytes;             /* of its packed blocks */
-	int64_t min_time, max_time; /* of its events, in ticks; 0 if it has none */
+	uint64_t bytes; /* of its packed blocks */
+	int64_t min_time,
+	    max_time; /* of its events, in ticks; 0 if it has none */
 	unsigned char hash[SEGMENT_HASH_SIZE]; /* SHA-256 of all its records */
 };
 
@@ -55,8 +56,8 @@ enum err segment_writer_add(
 
 /*
  * The caller sets first, end and generation, and the rest is filled in.  The
- * file is then on the disk under its name, in place of any other with that name.
- * It may have no block.
+ * file is then on the disk under its name, in place of any other with that
+ * name. It may have no block.
  */
 enum err segment_writer_finish(struct segment_writer *, struct segment *);
 
@@ -113,7 +114,8 @@ bool segment_file_may_have_id(struct segment_file *, const struct guid *);
  * and with the segment.  on_damage gets a sentence that names the file and the
  * place, and the positions that cannot be read; none (first == end) if only
  * something redundant is damaged.  ERR_CORRUPT: it was called.
- * ERR_UNAVAILABLE: proceed returned false.  ERR_NO_MEMORY.
+ * ERR_UNAVAILABLE: proceed returned false.  ERR_NO_MEMORY, also for a lack of
+ * file descriptors.
  */
 struct segment_damage {
 	uint64_t first, end;

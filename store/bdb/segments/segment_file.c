@@ -1,0 +1,180 @@
+#include "config.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/log.h"
+#include "store/bdb/segments/segment_parts.h"
+
+struct segment_file {
+	struct segment_parts parts;
+	struct segment_piece *_Atomic
+	    *pieces; /* each NULL until it is needed */
+};
+
+/* Clients may ask for a damaged block over and over. */
+static struct log_burst failures = {.mutex = PTHREAD_MUTEX_INITIALIZER,
+    .topic = "store",
+    .what = "failures to read a segment",
+    .period_ms = 10000,
+    .most = 10};
+
+static bool
+should_log(enum err err, const struct segment_user *user)
+{
+	if (err == ERR_OK || err == ERR_NO_MEMORY)
+		return false;
+	if (user != NULL && user->is_current != NULL &&
+	    !user->is_current(user->arg))
+		return false;
+	return log_burst_admit(&failures, clock_mono_ms());
+}
+
+static enum err
+report(const struct segment_file *f, enum err err, const char *part,
+    uint64_t offset, const struct segment_user *user)
+{
+	if (should_log(err, user))
+		log_error("store", "%s: the %s at byte %" PRIu64 " %s",
+		    f->parts.path, part, segment_parts_file_offset(offset),
+		    err == ERR_CORRUPT ? "is damaged" : "cannot be read");
+	return err;
+}
+
+static enum err
+load(struct segment_file *f, const char *dir, const struct segment *s,
+    const struct segment_user *user)
+{
+	struct segment_parts *p = &f->parts;
+	const int r = segment_parts_open(p, dir, s);
+	enum err err;
+
+	if (r != 0) {
+		err = r == ENOENT   ? ERR_CORRUPT
+		      : r == ENOMEM ? ERR_NO_MEMORY
+				    : ERR_IO;
+		if (should_log(err, user))
+			log_error("store", "%s: %s", p->path, db_strerror(r));
+		return err;
+	}
+	if (segment_parts_load_header(p, 0, s) != ERR_OK &&
+	    (err = segment_parts_load_header(p, 1, s)) != ERR_OK)
+		return report(f, err, "header", 0, user);
+	if (segment_parts_load_top(p, 0) != ERR_OK &&
+	    (err = segment_parts_load_top(p, 1)) != ERR_OK)
+		return report(f, err, "directory", p->layout.top_at[0], user);
+	f->pieces = calloc(p->layout.pieces + 1, sizeof(*f->pieces));
+	return f->pieces == NULL ? ERR_NO_MEMORY : ERR_OK;
+}
+
+enum err
+segment_file_open(struct segment_file **out, const char *dir,
+    const struct segment *s, const struct segment_user *user)
+{
+	enum err err;
+
+	*out = xcalloc(1, sizeof(**out));
+	if ((err = load(*out, dir, s, user)) != ERR_OK)
+		segment_file_close(out);
+	return err;
+}
+
+void
+segment_file_close(struct segment_file **fp)
+{
+	struct segment_file *f = *fp;
+	uint64_t i;
+
+	if (f == NULL)
+		return;
+	*fp = NULL;
+	for (i = 0; f->pieces != NULL && i < f->parts.layout.pieces; i++)
+		free(atomic_load(&f->pieces[i]));
+	free((void *)f->pieces);
+	segment_parts_close(&f->parts);
+	free(f);
+}
+
+/* The first of some rising positions that is not below this one, or n. */
+static size_t
+lower_bound(const uint64_t *positions, size_t n, uint64_t position)
+{
+	size_t low = 0, middle;
+
+	while (low < n) {
+		middle = low + (n - low) / 2;
+		if (positions[middle] < position)
+			low = middle + 1;
+		else
+			n = middle;
+	}
+	return low;
+}
+
+static enum err
+load_piece(struct segment_file *f, size_t index)
+{
+	struct segment_piece *piece = malloc(sizeof(*piece)), *none = NULL;
+	enum err err;
+
+	if (piece == NULL)
+		return ERR_NO_MEMORY;
+	if ((err = segment_parts_read_piece(&f->parts, 0, index, piece)) !=
+	    ERR_OK)
+		err = segment_parts_read_piece(&f->parts, 1, index, piece);
+	if (err != ERR_OK ||
+	    !atomic_compare_exchange_strong(&f->pieces[index], &none, piece))
+		free(piece);
+	return err;
+}
+
+enum err
+segment_file_find(struct segment_file *f, uint64_t position,
+    struct segment_block *block, const struct segment_user *user)
+{
+	const struct segment_layout *l = &f->parts.layout;
+	const size_t index = lower_bound(f->parts.top, l->pieces, position);
+	const struct segment_piece *piece;
+	enum err err;
+
+	assert(position >= l->segment.first && position < l->segment.end);
+	*block = (struct segment_block){
+	    .first = segment_parts_piece_first(&f->parts, index),
+	    .last =
+		index < l->pieces ? f->parts.top[index] : l->segment.end - 1};
+	if (index == l->pieces)
+		return ERR_NO_EVENT;
+	if (atomic_load(&f->pieces[index]) == NULL &&
+	    (err = load_piece(f, index)) != ERR_OK)
+		return report(f, err, "directory",
+		    l->directory_at[0] + index * SEGMENT_RECORD_BYTES, user);
+	piece = atomic_load(&f->pieces[index]);
+	*block = segment_piece_block(
+	    piece, lower_bound(piece->last, piece->n, position));
+	return ERR_OK;
+}
+
+enum err
+segment_file_read(struct segment_file *f, const struct segment_block *block,
+    struct buf *packed, const struct segment_user *user)
+{
+	return report(f, segment_parts_read_block(&f->parts, block, packed),
+	    "block", block->offset, user);
+}
+
+bool
+segment_file_may_have_id(struct segment_file *f, const struct guid *id)
+{
+	const uint64_t n = f->parts.layout.filter_pages;
+	const uint64_t hash = segment_filter_hash(id);
+	unsigned char page[SEGMENT_FILTER_BYTES];
+
+	return n > 0 && (segment_parts_read_filter(&f->parts, hash % n, page) !=
+				ERR_OK ||
+			    segment_filter_has(page, hash));
+}
