@@ -43,7 +43,7 @@ ping(struct control_client *cl, const json_t *request, void *arg)
 		control_result(cl, json_pack("{s:i}", "pid", (int)getpid()));
 }
 
-/* For compact_has_room(). */
+/* For disk_space_allows_upkeep(). */
 #define ROOM "the disk that holds \"data\" needs 64 MiB of free space"
 
 static void

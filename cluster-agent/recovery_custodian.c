@@ -15,6 +15,7 @@
 #include "cluster-agent/jobs/group_timer.h"
 #include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/jobs/purger.h"
+#include "cluster-agent/jobs/reclaimer.h"
 #include "cluster-agent/jobs/scavenge_timer.h"
 #include "cluster-agent/jobs/scavenger.h"
 #include "cluster-agent/jobs/stats_history.h"
@@ -61,6 +62,7 @@ struct custodian {
 	struct env *env;
 	uint64_t end; /* of what was recovered */
 	struct keeper *keeper;
+	struct reclaimer *reclaimer;
 	struct purger *purger;
 	struct scavenge_timer *scavenge_timer;
 	struct scavenger *scavenger;
@@ -224,10 +226,10 @@ start_services(struct custodian *c)
 	struct scavenger_plan plan = {.every_hours = c->conf->scavenge_hours,
 	    .yields_to_schedule = c->conf->auto_scavenge,
 	    .grace_ms = SCAVENGE_GRACE_MS,
-	    .tally = c->tally,
 	    .history_days = c->conf->scavenge_history_days,
 	    .history = store};
 
+	plan.reclaimer = c->reclaimer = reclaimer_start(c->env, c->keeper);
 	plan.purger = c->purger =
 	    purger_new(c->conf, c->env, c->keeper, c->cluster);
 	c->scavenger = scavenger_start(c->env, c->conf->data, plan, c->role);
@@ -357,6 +359,7 @@ retire(struct custodian *c)
 	scavenge_timer_stop(&c->scavenge_timer);
 	scavenger_stop(&c->scavenger);
 	purger_free(&c->purger);
+	reclaimer_stop(&c->reclaimer);
 	group_timer_stop(&c->group_timer);
 	store_close(&c->lone_store);
 	archivist_stop(&c->archivist);

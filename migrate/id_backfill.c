@@ -4,15 +4,13 @@
 #include <stdlib.h>
 
 #include "migrate/id_backfill.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/event_ids.h"
-#include "store/bdb/tables/events.h"
 #include "store/bdb/tables/move.h"
 #include "store/process/transaction.h"
 #include "store/read/stream.h"
 #include "store/write/rows.h"
 
-/* A part ends with a stream if it can: a second pass over one is slower. */
-#define PART_SIZE      ((size_t)1 << 16)
 #define SORTED_AT_ONCE ((size_t)1 << 20) /* 32 MiB */
 
 /* The limits of one transaction. */
@@ -30,44 +28,30 @@ struct backfill {
 	enum err outcome; /* of reading */
 };
 
-/* A tbl_events_each_f.  ERR_TOO_LARGE ends the walk. */
-static enum err
-collect_id(void *arg, const struct events_row *row)
-{
-	struct backfill *b = arg;
-	struct events_gap gap;
-	struct event ev;
-	enum err e;
-
-	if (b->n >= PART_SIZE && row->stream_id != b->reached.stream_id)
-		return ERR_TOO_LARGE;
-	if (tbl_events_is_gap(row, &gap))
-		return ERR_OK;
-	if ((e = event_decode(&ev, row->record)) != ERR_OK ||
-	    ev.position >= b->end)
-		return e;
-	b->ids[b->n++] = (struct id_row){
-	    .stream_id = row->stream_id, .id = ev.id, .number = row->number};
-	b->reached.stream_id = row->stream_id;
-	b->reached.number = row->number;
-	return b->n < SORTED_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
-}
-
+/*
+ * The move's row has the next position in place of a number.  Release 0.4 went
+ * stream by stream, and named one; its work is begun again.
+ */
 static enum err
 collect_ids(struct txn *tx, void *arg)
 {
-	struct tbl_events_walk walk = {.each = collect_id, .arg = arg};
 	struct backfill *b = arg;
+	uint64_t next = b->from.stream_id == 0 ? (uint64_t)b->from.number : 0;
+	struct block_record r;
+	struct event ev;
 	enum err e = stream_end(tx, &b->end);
 
-	if (e != ERR_OK)
-		return e;
 	b->n = b->written = 0;
-	walk.stream_id = b->from.stream_id;
-	walk.number = b->from.number;
-	e = tbl_events_each(tx, &walk);
-	b->reached.is_due = e == ERR_TOO_LARGE;
-	return e == ERR_TOO_LARGE ? ERR_OK : e;
+	while (e == ERR_OK && b->n < SORTED_AT_ONCE &&
+	       (e = event_log_next(tx, next, &r)) == ERR_OK &&
+	       (e = event_decode(&ev, r.event)) == ERR_OK &&
+	       ev.position < b->end) {
+		b->ids[b->n++] = (struct id_row){r.stream_id, ev.id, r.number};
+		next = ev.position + 1;
+	}
+	b->reached = (struct move_backfill){
+	    .is_due = b->n == SORTED_AT_ONCE, .number = (int64_t)next};
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 /* Of two events with one id, the older must come first. */
@@ -104,17 +88,20 @@ write_stream_ids(struct backfill *b, struct rows *rs, size_t end)
 	const struct id_row *first = &b->ids[b->next];
 	char name[STREAM_MAX_META_NAME];
 	struct target t;
+	uint64_t forgotten;
 	size_t n;
 	enum err e = tbl_streams_name(rs->tx, first->stream_id, name, &n);
 
-	if (e == ERR_OK)
-		e = target_load(rs->tx, &t, slice(name, n));
-	for (n = 0; b->next < end && first[n].stream_id == first->stream_id;
-	     n++)
-		b->next++;
-	if (e == ERR_OK)
-		e = rows_restore_ids(rs, &t, first, n);
-	return e == ERR_OK ? rows_save(rs, &t) : e;
+	if (e != ERR_OK ||
+	    (e = target_load(rs->tx, &t, slice(name, n))) != ERR_OK)
+		return e;
+	forgotten = t.record.forgotten;
+	for (; b->next < end && b->ids[b->next].stream_id == first->stream_id;
+	     b->next++)
+		if (forgotten > 0 &&
+		    (e = rows_restore_id(rs, &t, &b->ids[b->next])) != ERR_OK)
+			return e;
+	return t.record.forgotten != forgotten ? rows_save(rs, &t) : ERR_OK;
 }
 
 static enum err

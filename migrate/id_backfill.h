@@ -4,7 +4,7 @@
  * Ids are random, so once their table outgrows the cache, each one costs a read
  * and a write of a page.  A large move therefore counts them as forgotten
  * (store/bdb/tables/streams.h), and at its end reads the events again and
- * inserts their ids in sorted order.  Until then, a retry of a migrated event
+ * inserts their ids in sorted runs.  Until then, a retry of a migrated event
  * is not recognized.
  */
 #ifndef MIGRATE_ID_BACKFILL_H

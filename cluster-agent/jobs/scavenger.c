@@ -8,36 +8,30 @@
 #include <time.h>
 
 #include "cluster-agent/jobs/purger.h"
+#include "cluster-agent/jobs/reclaimer.h"
 #include "cluster-agent/jobs/scavenge_history.h"
 #include "cluster-agent/jobs/scavenger.h"
-#include "cluster-agent/jobs/tidier.h"
 #include "cluster-agent/mark.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "lib/thread_loop.h"
-#include "store/bdb/compact.h"
+#include "store/bdb/disk_space.h"
 #include "store/bdb/tables/counters.h"
 #include "store/maintenance/scavenge_schedule.h"
 #include "store/maintenance/upgrade.h"
 #include "store/process/role.h"
 
-#define LOOK_EVERY_MS 1000 /* whether it is time for a pass, or to tidy */
+#define LOOK_EVERY_MS 1000 /* whether it is time for a pass */
 
-#define QUIET_STEPS    2     /* until a replica compacts */
 #define MIN_WORK_US    10000 /* between two rests of a throttled pass */
 #define PURGE_AGAIN_MS 60000 /* after a purge has failed */
 
-/*
- * A purge needs no compaction, which takes many times as long as all its other
- * phases together.
- */
 enum pass_kind {
-	PASS_SCHEDULED, /* compacts the tables that it changes; no purge */
-	PASS_REQUESTED, /* compacts all tables, and purges */
-	PASS_SYNC,      /* only compacts */
-	PASS_PURGE      /* compacts nothing */
+	PASS_SCHEDULED, /* rewrites the segments with enough garbage */
+	PASS_PURGE,     /* purges, which rewrites all that have any */
+	PASS_SYNC       /* removes nothing, and only rewrites those */
 };
 
 struct scavenger {
@@ -53,13 +47,9 @@ struct scavenger {
 	enum err recorded;     /* what the last write to it ended with */
 	struct purger *purger; /* or NULL */
 	int64_t purge_ms; /* no purge is resumed before, in clock_mono_ms() */
-	struct tidier tidier;
-	/* How many events were removed: at the last look, and the last
-	 * compaction. */
-	uint64_t removed, compacted;
-	unsigned int quiet_steps;
-	enum err upgraded; /* what the last upgrade ended with */
-	struct loop loop;  /* its mutex is of what follows */
+	struct reclaimer *reclaimer; /* or NULL */
+	enum err upgraded;           /* what the last upgrade ended with */
+	struct loop loop;            /* its mutex is of what follows */
 	bool is_running;
 	unsigned int holds;  /* how many callers want nothing to be removed */
 	unsigned int askers; /* how many are about to begin a pass */
@@ -161,9 +151,9 @@ has_waiting_purge(const struct scavenger *sc)
 	       may_scavenge(sc) && purger_waiting(sc->purger) != 0;
 }
 
-/* A tidy_go_on_f.  Tidying makes way for a pass. */
+/* Work between passes makes way for one. */
 static bool
-may_tidy(void *arg)
+is_between_passes(void *arg)
 {
 	struct scavenger *sc = arg;
 	bool may;
@@ -179,7 +169,7 @@ static bool
 may_upgrade(void *arg, const struct upgrade *so_far)
 {
 	(void)so_far;
-	return may_tidy(arg) && may_scavenge(arg);
+	return is_between_passes(arg) && may_scavenge(arg);
 }
 
 /* What keeps it from going on is told once. */
@@ -195,33 +185,6 @@ upgrade(struct scavenger *sc)
 		    tables_kind(u.table)->file, (unsigned long long)u.position,
 		    err_text(e));
 	sc->upgraded = e;
-}
-
-/* A scavenge_go_on_f. */
-static bool
-may_compact(void *arg, const struct scavenge *so_far)
-{
-	(void)so_far;
-	return may_tidy(arg);
-}
-
-/*
- * A replica gets the deletions of a pass from the master, but has to give the
- * pages back itself.  It does when they have stopped coming.
- */
-static void
-compact_replica(struct scavenger *sc)
-{
-	struct scavenge s = {.go_on = may_compact, .arg = sc};
-	struct counters now;
-
-	if (txn_run_once(sc->env, TXN_READ, tbl_counters_read, &now) != ERR_OK)
-		return;
-	sc->quiet_steps = now.removed == sc->removed ? sc->quiet_steps + 1 : 0;
-	sc->removed = now.removed;
-	if (sc->quiet_steps >= QUIET_STEPS && sc->compacted != now.removed &&
-	    scavenge_compact(sc->env, &s) == ERR_OK)
-		sc->compacted = now.removed;
 }
 
 /*
@@ -260,7 +223,7 @@ attend_purge(struct scavenger *sc)
 	    purger_is_due(sc->purger) && !is_moving_in(sc))
 		e = purger_request(sc->purger);
 	else
-		e = purger_run(sc->purger, may_tidy, sc);
+		e = purger_run(sc->purger, is_between_passes, sc);
 	if (e == ERR_OK || e == ERR_UNAVAILABLE || e == ERR_RECOVERY)
 		return;
 	log_warn(
@@ -268,9 +231,9 @@ attend_purge(struct scavenger *sc)
 	sc->purge_ms = clock_mono_ms() + PURGE_AGAIN_MS;
 }
 
-/* Between passes.  The mutex is unlocked meanwhile. */
+/* The mutex is unlocked meanwhile. */
 static void
-upgrade_and_tidy(struct scavenger *sc)
+work_between_passes(struct scavenger *sc)
 {
 	assert(mutex_is_held(&sc->loop.mutex));
 	sc->is_running = true;
@@ -278,10 +241,7 @@ upgrade_and_tidy(struct scavenger *sc)
 	record_pass(sc, scavenge_history_close, NULL);
 	if (may_scavenge(sc))
 		upgrade(sc);
-	else
-		compact_replica(sc);
 	attend_purge(sc);
-	tidier_step(&sc->tidier);
 	mutex_lock(&sc->loop.mutex);
 	sc->is_running = false;
 	pthread_cond_broadcast(&sc->loop.changed);
@@ -319,7 +279,7 @@ await_pass(struct scavenger *sc)
 		    clock_mono_ms() + LOOK_EVERY_MS);
 		if (!sc->loop.stopping && sc->pass.is_over && sc->holds == 0 &&
 		    has_role(sc))
-			upgrade_and_tidy(sc);
+			work_between_passes(sc);
 	}
 	go_on = sc->is_running = !sc->loop.stopping;
 	mutex_unlock(&sc->loop.mutex);
@@ -381,57 +341,67 @@ was_interrupted(enum err e, bool is_cancelled)
 				    e == ERR_NOT_ACKED);
 }
 
-/* A purger_proceed_f, whose arg is the pass's struct scavenge. */
+/* For the later phases; arg is the pass's struct scavenge. */
 static bool
-show_purging(void *arg)
+show_phase(void *arg)
 {
 	const struct scavenge *s = arg;
 
 	return show_progress(s->arg, s);
 }
 
-/* The phases of a pass that follow scavenge_run(). */
 static enum err
-purge_after(struct scavenger *sc, struct scavenge *s, int64_t request)
+compact_segments(struct scavenger *sc, struct scavenge *s)
 {
-	const int64_t start = clock_mono_ms();
+	s->phase = SCAVENGE_COMPACTING;
+	if (sc->reclaimer == NULL)
+		return ERR_OK;
+	return reclaimer_run(sc->reclaimer,
+	    sc->kind == PASS_SCHEDULED ? RECLAIM_WORTHWHILE
+				       : RECLAIM_EVERYTHING,
+	    show_phase, s);
+}
+
+static enum err
+purge(struct scavenger *sc, struct scavenge *s, int64_t request)
+{
 	enum err e;
 
 	s->phase = SCAVENGE_SWEEPING;
-	e = purger_prepare(sc->purger, request, show_purging, s);
-	if (e == ERR_OK) {
-		s->phase = SCAVENGE_PURGING;
-		e = purger_run(sc->purger, show_purging, s);
-	}
-	s->ms += clock_mono_ms() - start;
-	return e;
+	if ((e = purger_prepare(sc->purger, request, show_phase, s)) != ERR_OK)
+		return e;
+	s->phase = SCAVENGE_PURGING;
+	return purger_run(sc->purger, show_phase, s);
 }
 
-static bool
-is_purging(enum pass_kind kind)
+static enum err
+run_phases(struct scavenger *sc, struct scavenge *s, int64_t request)
 {
-	return kind == PASS_REQUESTED || kind == PASS_PURGE;
+	const int64_t start = clock_mono_ms();
+	enum err e = ERR_OK;
+
+	if (sc->kind == PASS_SYNC)
+		s->bytes_before = scavenge_count_bytes(sc->env);
+	else
+		e = scavenge_run(sc->env, s);
+	if (e == ERR_OK)
+		e = compact_segments(sc, s);
+	s->bytes_after = scavenge_count_bytes(sc->env);
+	if (e == ERR_OK && sc->kind == PASS_PURGE && sc->purger != NULL)
+		e = purge(sc, s, request);
+	s->ms = clock_mono_ms() - start;
+	return e;
 }
 
 static void
 make_pass(struct scavenger *sc)
 {
-	static const enum scavenge_compaction compactions[] = {
-	    [PASS_SCHEDULED] = SCAVENGE_COMPACT_CHANGED,
-	    [PASS_REQUESTED] = SCAVENGE_COMPACT_ALL,
-	    [PASS_SYNC] = SCAVENGE_COMPACT_ALL,
-	    [PASS_PURGE] = SCAVENGE_COMPACT_NONE};
-	const bool purges = is_purging(sc->kind) && sc->purger != NULL;
+	const bool purges = sc->kind == PASS_PURGE && sc->purger != NULL;
 	const int64_t request = purges ? purger_waiting(sc->purger) : 0;
-	struct scavenge s = {.go_on = show_progress,
-	    .arg = sc,
-	    .compaction = compactions[sc->kind]};
-	enum err e = (sc->kind == PASS_SYNC ? scavenge_compact : scavenge_run)(
-	    sc->env, &s);
+	struct scavenge s = {.go_on = show_progress, .arg = sc};
+	const enum err e = run_phases(sc, &s, request);
 	bool is_cancelled;
 
-	if (e == ERR_OK && purges)
-		e = purge_after(sc, &s, request);
 	mutex_lock(&sc->loop.mutex);
 	is_cancelled = sc->pass.is_cancelled;
 	mutex_unlock(&sc->loop.mutex);
@@ -478,26 +448,13 @@ make_recorded_pass(struct scavenger *sc)
 		record_pass(sc, scavenge_history_close, done);
 }
 
-static void
-note_compacted(struct scavenger *sc)
-{
-	struct counters now;
-
-	if (sc->role != NULL && role_has_peers(sc->role) &&
-	    txn_run_once(sc->env, TXN_READ, tbl_counters_read, &now) == ERR_OK)
-		sc->compacted = now.removed;
-}
-
 static void *
 scavenge_on(void *arg)
 {
 	struct scavenger *sc = arg;
 
-	note_compacted(sc);
-	while (await_pass(sc)) {
+	while (await_pass(sc))
 		make_recorded_pass(sc);
-		note_compacted(sc);
-	}
 	return NULL;
 }
 
@@ -516,10 +473,7 @@ scavenger_start(struct env *env, const char *dir, struct scavenger_plan plan,
 	sc->history = plan.history;
 	sc->history_days = plan.history_days;
 	sc->purger = plan.purger;
-	sc->tidier = (struct tidier){.env = env,
-	    .dir = dir,
-	    .tidy = {.go_on = may_tidy, .arg = sc, .tally = plan.tally}};
-	tidier_begin(&sc->tidier);
+	sc->reclaimer = plan.reclaimer;
 	sc->pass.is_over = true;
 	loop_start(&sc->loop, scavenge_on, sc, "scavenge");
 	return sc;
@@ -533,7 +487,6 @@ scavenger_stop(struct scavenger **scp)
 	if (sc == NULL)
 		return;
 	loop_stop(&sc->loop);
-	tidier_end(&sc->tidier);
 	free(sc);
 	*scp = NULL;
 }
@@ -560,25 +513,23 @@ request_purge(struct scavenger *sc)
 enum err
 scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
 {
-	const enum pass_kind kind =
-	    pass->must_purge ? PASS_PURGE : PASS_REQUESTED;
 	enum err e = ERR_OK;
 
 	if (!(pass->is_sync_only ? has_role(sc) : may_scavenge(sc)))
 		return ERR_NOT_MASTER;
-	if (!compact_has_room(sc->env))
+	if (!disk_space_allows_upkeep(sc->env, 0))
 		return ERR_DISK_FULL;
 	mutex_lock(&sc->loop.mutex);
 	if (sc->pass.is_over && sc->holds > 0)
 		e = ERR_BUSY;
 	else if (!pass->is_sync_only &&
-		 (sc->pass.is_over || !is_purging(sc->kind) ||
+		 (sc->pass.is_over || sc->kind != PASS_PURGE ||
 		     pass->must_purge))
 		e = request_purge(sc);
 	if (e == ERR_OK && !sc->pass.is_over)
 		e = ERR_TAKEN;
 	if (e == ERR_OK) {
-		begin_pass(sc, pass->is_sync_only ? PASS_SYNC : kind);
+		begin_pass(sc, pass->is_sync_only ? PASS_SYNC : PASS_PURGE);
 		sc->pass.is_sync_only = pass->is_sync_only;
 		sc->pass.throttle_percent = pass->throttle_percent;
 		pthread_cond_broadcast(&sc->loop.changed);

@@ -3,7 +3,7 @@
  *
  * A thread of its own makes one pass at a time.  A pass that was asked for ends
  * with a purge (purger.h).  Between passes the thread fills tables that came
- * later (upgrade.h), does its part of other purges, and tidies (tidier.h).
+ * later (upgrade.h), and does its part of other purges.
  *
  * What the last pass did stands in the file `scavenged` of the data folder, as
  * a line of JSON; the file's time is when it did it, so that a node that is
@@ -22,10 +22,10 @@
 struct env;
 struct json_t; /* jansson's */
 struct purger;
+struct reclaimer;
 struct role;
 struct scavenger;
 struct store;
-struct tally;
 
 /* When work is done that nobody asks for, and where passes are recorded. */
 struct scavenger_plan {
@@ -33,9 +33,9 @@ struct scavenger_plan {
 	unsigned int every_hours; /* from one to the next; 0: never */
 	bool yields_to_schedule;  /* or to a pause: see scavenge_schedule.h */
 	int64_t grace_ms;         /* from the start, in which none begins */
-	struct tally *tally;   /* of the requests that tidying makes way for */
-	struct store *history; /* see scavenge_history.h; NULL: nowhere */
-	struct purger *purger; /* NULL: nothing is purged */
+	struct reclaimer *reclaimer; /* NULL: no segment is rewritten */
+	struct store *history;       /* see scavenge_history.h; NULL: nowhere */
+	struct purger *purger;       /* NULL: nothing is purged */
 };
 
 /* Only a master scavenges; without a role it is one.  All must stay. */
@@ -70,7 +70,8 @@ struct scavenger_pass {
  * one already, which is then recorded if asked.  Another follows it if it does
  * not purge, or with pass->must_purge; a pass that is only for a purge compacts
  * nothing.  ERR_BUSY: see scavenger_hold().
- * ERR_DISK_FULL: see compact_has_room().  The errors of purger_request().
+ * ERR_DISK_FULL: see disk_space_allows_upkeep().  The errors of
+ * purger_request().
  */
 enum err scavenger_ask(struct scavenger *, struct scavenger_pass *pass);
 

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -314,26 +315,21 @@ files_remove(const char *dir, const char *name)
 	return r;
 }
 
-/* Whether nobody else can read a file that has been unlinked. */
+/* A write lease is given only to the sole opener.  SIGIO would kill. */
 static bool
-is_orphan(int fd, off_t *size)
+is_sole_opener(int fd)
 {
-	struct stat st;
-
-	if (fstat(fd, &st) != 0 || st.st_nlink > 0)
-		return false;
-	*size = st.st_size;
-	/* A write lease is given only to the sole opener.  SIGIO would kill. */
 	return fcntl(fd, F_SETSIG, SIGURG) == 0 &&
 	       fcntl(fd, F_SETLEASE, F_WRLCK) == 0 &&
 	       fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
 }
 
-int
-files_remove_gradually(const char *path)
+static int
+remove_in_steps(const char *path, bool spares_readers)
 {
 	int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
 	int r = remove(path) == 0 ? 0 : errno;
+	struct stat st;
 	char *copy;
 	off_t size;
 
@@ -341,14 +337,29 @@ files_remove_gradually(const char *path)
 		return r;
 	copy = xstrdup(path);
 	/* A power failure must not bring the name back with half a file. */
-	if (r == 0 && is_orphan(fd, &size) &&
+	if (r == 0 && fstat(fd, &st) == 0 && st.st_nlink == 0 &&
+	    (!spares_readers || is_sole_opener(fd)) &&
 	    files_flush_names(dirname(copy)) == 0)
-		while (
-		    (size -= (off_t)STEP_BYTES) > 0 && ftruncate(fd, size) == 0)
-			continue;
+		for (size = st.st_size; size > 0;) {
+			size -= MIN(size, (off_t)STEP_BYTES);
+			if (ftruncate(fd, size) != 0)
+				break;
+		}
 	free(copy);
 	close(fd);
 	return r;
+}
+
+int
+files_remove_gradually(const char *path)
+{
+	return remove_in_steps(path, true);
+}
+
+int
+files_remove_while_open(const char *path)
+{
+	return remove_in_steps(path, false);
 }
 
 int

@@ -89,6 +89,9 @@ int files_remove(const char *dir, const char *name);
  */
 int files_remove_gradually(const char *path);
 
+/* The same, but whoever still has it open finds it empty. */
+int files_remove_while_open(const char *path);
+
 /* Make the names in a folder as durable as the files. */
 int files_flush_names(const char *dir);
 

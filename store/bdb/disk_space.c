@@ -40,6 +40,12 @@ disk_space_has(struct env *env, uint64_t bytes)
 	return disk_space_free(env) >= bytes;
 }
 
+bool
+disk_space_allows_upkeep(struct env *env, uint64_t bytes)
+{
+	return disk_space_has(env, bytes + 2 * (uint64_t)ENV_LOG_FILE_BYTES);
+}
+
 /* The limit on the size of a file (ulimit -f) that this process has. */
 static uint64_t
 max_file_size(void)

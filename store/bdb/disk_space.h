@@ -16,6 +16,13 @@ uint64_t disk_space_free(struct env *);
 bool disk_space_has(struct env *, uint64_t bytes);
 
 /*
+ * Whether it has room for work that can wait, and for so many bytes that this
+ * adds.  All such work writes to the log, and a log that finds the disk full
+ * stops the store, so it must end long before that.
+ */
+bool disk_space_allows_upkeep(struct env *, uint64_t bytes);
+
+/*
  * Whether the disk is as good as full, or a table as large as this process may
  * make it (ulimit -f).  The cache then fills with pages that cannot be written,
  * and the library fails with other errors than ENOSPC.

@@ -17,7 +17,10 @@
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/regions.h"
+#include "store/bdb/segments/block_reader.h"
 #include "store/bdb/undo_log.h"
+
+#define OWN_REGION_BYTES (ENV_SHARED_BYTES + UNDO_LOG_BYTES)
 
 /* When the disk is full, the library has one for each page in the cache. */
 #define MESSAGES_PER_S 20
@@ -218,11 +221,12 @@ open_all(struct env *env, const struct env_options *o)
 		return r;
 	if ((r = open_environment(env, o)) != 0)
 		return r;
-	env->undo_log = regions_map_own(o->dir, UNDO_LOG_BYTES, o->recover);
-	r = env->undo_log == NULL ? errno : 0;
+	env->shared = regions_map_own(o->dir, OWN_REGION_BYTES, o->recover);
+	r = env->shared == NULL ? errno : 0;
 	regions_find(&env->regions, o->dir);
 	if (r != 0)
 		return r;
+	env->undo_log = (void *)((char *)env->shared + ENV_SHARED_BYTES);
 	if (in_files && (r = regions_reserve(&env->regions, o->dir)) != 0)
 		return r;
 	return env_tables_open(env, o->recover);
@@ -278,13 +282,14 @@ env_close(struct env **envp)
 
 	if (env == NULL)
 		return;
+	block_reader_close_all();
 	env_tables_close(env);
 	if (env->handle != NULL &&
 	    (r = env->handle->close(env->handle, 0)) != 0 &&
 	    r != DB_RUNRECOVERY) /* the next agent does so */
 		log_warn("store", "closing: %s", db_strerror(r));
-	if (env->undo_log != NULL)
-		munmap(env->undo_log, UNDO_LOG_BYTES);
+	if (env->shared != NULL)
+		munmap(env->shared, OWN_REGION_BYTES);
 	env_io_end();
 	regions_end();
 	env_tables_free(&env->tables);
@@ -300,6 +305,7 @@ env_abandon(struct env **envp)
 	if (env == NULL)
 		return;
 	atomic_store(&env->panicked, true);
+	block_reader_close_all();
 	if (env->handle != NULL) {
 		env_panic(env);
 		/* Closes the files; frees nothing that is shared (5.3.28:
@@ -368,6 +374,15 @@ env_stat(struct env *env, struct env_stat *s)
 	free(cache);
 	free(txns);
 	return env_err(r);
+}
+
+const char *
+env_dir(struct env *env)
+{
+	const char *dir = NULL;
+
+	env->handle->get_home(env->handle, &dir);
+	return dir;
 }
 
 const char *

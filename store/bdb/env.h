@@ -79,6 +79,9 @@ struct env_stat {
 };
 enum err env_stat(struct env *, struct env_stat *);
 
+/* Its folder, for as long as it is open. */
+const char *env_dir(struct env *);
+
 /* The library's name and version, in one line. */
 const char *env_library(void);
 

@@ -15,11 +15,19 @@
 #include "store/bdb/regions.h"
 #include "store/bdb/txn.h"
 
+/* The start of the region that is Rill's own.  The undo log follows. */
+struct env_shared {
+	_Atomic uint64_t segments_epoch; /* see block_reader_invalidate() */
+	_Atomic uint64_t truncations;    /* see block_writer_truncate() */
+};
+#define ENV_SHARED_BYTES 4096
+
 struct env {
 	DB_ENV *handle;
 	struct env_tables *tables;
-	struct undo_log *undo_log; /* shared, as one of the regions */
-	txn_propose_f *propose;    /* NULL: the node is alone */
+	struct env_shared *shared;
+	struct undo_log *undo_log;
+	txn_propose_f *propose; /* NULL: the node is alone */
 	void *propose_arg;
 	atomic_bool is_pipelined; /* as the agent said last */
 	bool syncs;               /* a commit waits for the disk */

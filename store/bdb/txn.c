@@ -11,7 +11,9 @@
 #include "store/bdb/interrupt.h"
 #include "store/bdb/isolation.h"
 #include "store/bdb/overlay.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/cluster.h"
+#include "store/bdb/tables/positions.h"
 #include "store/bdb/txn.h"
 #include "store/bdb/write_set.h"
 
@@ -133,6 +135,15 @@ run_body(struct txn *tx, txn_body_f *body, void *arg)
 	return e;
 }
 
+/* Write the events that wait in memory; first those that positions lead to. */
+static enum err
+write_deferred(struct txn *tx)
+{
+	enum err e = event_log_flush(tx);
+
+	return e == ERR_OK ? tbl_positions_flush(tx) : e;
+}
+
 /* One try of a write in a cluster. */
 struct replicated_write {
 	struct txn *tx;
@@ -199,6 +210,8 @@ commit_in_cluster(struct replicated_write *w)
 
 	assert(!w->has_pending); /* the tables hold only committed entries */
 	w->tx->kind = TXN_WRITE_LOCAL;
+	if ((e = write_deferred(w->tx)) != ERR_OK)
+		return e;
 	for (t = 0; t < tables_count(); t++)
 		if ((e = overlay_flush(w->tx, t)) != ERR_OK)
 			return e;
@@ -281,10 +294,15 @@ try_body(struct txn *tx, txn_body_f *body, void *arg)
 	if ((e = txn_begin(tx)) != ERR_OK)
 		return e;
 	if (tx->env->propose != NULL && kind != TXN_READ &&
-	    kind != TXN_WRITE_LOCAL)
+	    kind != TXN_WRITE_LOCAL) {
 		e = run_replicated(tx, body, arg);
-	else
-		e = txn_end(tx, run_body(tx, body, arg), arg);
+	} else {
+		if ((e = run_body(tx, body, arg)) == ERR_OK)
+			e = write_deferred(tx);
+		e = txn_end(tx, e, arg);
+	}
+	event_log_forget(tx);
+	tbl_positions_forget(tx);
 	tx->kind = kind;
 	return e;
 }

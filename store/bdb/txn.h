@@ -26,8 +26,10 @@
 
 struct __db_txn; /* the library's DB_TXN */
 struct defaults;
+struct event_log;
 struct overlay;
 struct policies;
+struct positions_cache;
 struct result_cache;
 
 enum txn_kind {
@@ -45,9 +47,11 @@ struct txn {
 	struct __db_txn *handle; /* NULL: a read that keeps nobody waiting */
 	struct buf *writes;      /* the write set; NULL: it is not replicated */
 	struct overlay *overlay; /* of a pipelined write; else NULL */
-	unsigned int tries;      /* how often it was tried before */
-	unsigned int expiries;   /* how often its snapshot has expired */
-	bool has_snapshot;       /* this try has called isolation_enter() */
+	struct event_log *event_log;       /* of this try; may be NULL */
+	struct positions_cache *positions; /* likewise */
+	unsigned int tries;                /* how often it was tried before */
+	unsigned int expiries; /* how often its snapshot has expired */
+	bool has_snapshot;     /* this try has called isolation_enter() */
 	uint64_t snapshot; /* in the undo log; a write's records begin there */
 	uint64_t end;  /* of a read: all below it is committed; 0: unknown */
 	uint64_t seen; /* the position behind the newest event that was read */

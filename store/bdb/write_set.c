@@ -1,6 +1,12 @@
 #include "config.h"
 
+#include <stdlib.h>
+
 #include "lib/be.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/event_ids.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
 
@@ -44,7 +50,7 @@ write_set_next(struct slice *rest, struct written_row *row)
 	const unsigned char *head = (const unsigned char *)rest->p;
 	size_t key_len, value_len;
 
-	if (rest->n < HEAD_SIZE || head[AT_TABLE] >= tables_count())
+	if (rest->n < HEAD_SIZE || head[AT_TABLE] >= WRITE_SET_TABLES)
 		return false;
 	key_len = be_get32(head + AT_KEY_LEN);
 	value_len = be_get32(head + AT_VALUE_LEN);
@@ -59,17 +65,142 @@ write_set_next(struct slice *rest, struct written_row *row)
 	return true;
 }
 
+/* A write set that is being applied. */
+struct application {
+	struct txn *tx;
+	struct buf events; /* rows that put events, and still wait */
+	uint64_t named;    /* the stream whose name this is; 0: none */
+	char name[STREAM_MAX_META_NAME];
+	size_t name_len;
+};
+
+/* It may repeat what the tables have, as a put of any other table may. */
+static enum err
+apply_id(struct txn *tx, const struct written_row *row)
+{
+	struct id_row id;
+	enum err e = tbl_event_ids_decode(
+	    &id, row->key, row->is_delete ? NULL : &row->value);
+
+	if (e == ERR_OK && !row->is_delete &&
+	    (e = tbl_event_ids_insert(tx, id.stream_id, &id.id, id.number)) !=
+		ERR_TAKEN)
+		return e;
+	if (e == ERR_OK || e == ERR_TAKEN)
+		e = tbl_event_ids_remove(tx, id.stream_id, &id.id);
+	if (e != ERR_OK || row->is_delete)
+		return e;
+	return tbl_event_ids_insert(tx, id.stream_id, &id.id, id.number);
+}
+
+static enum err
+apply_row(struct txn *tx, const struct written_row *row)
+{
+	if (row->table == WRITE_SET_EVENTS || row->table == WRITE_SET_ALL)
+		return ERR_OK; /* see apply_event_row() */
+	if (row->table == TABLE_EVENT_IDS)
+		return apply_id(tx, row);
+	if (row->is_delete)
+		return tbl_delete(tx, row->table, row->key);
+	if (row->table == TABLE_COUNTERS)
+		return tbl_counters_apply(tx, row->key, row->value);
+	return tbl_put(tx, row->table, row->key, row->value);
+}
+
+/* By position, and for one position in the order of the write set. */
+static int
+compare_records(const void *first, const void *second)
+{
+	const struct block_record *a = first, *b = second;
+	const uint64_t x = block_record_position(a),
+		       y = block_record_position(b);
+
+	if (x != y)
+		return x < y ? -1 : 1;
+	return (a->event.p > b->event.p) - (a->event.p < b->event.p);
+}
+
+static enum err
+put_event(struct application *a, struct block_record *r)
+{
+	enum err e;
+
+	if (a->named != r->stream_id &&
+	    (e = tbl_streams_name(
+		 a->tx, r->stream_id, a->name, &a->name_len)) != ERR_OK)
+		return e;
+	a->named = r->stream_id;
+	r->stream = slice(a->name, a->name_len);
+	e = tbl_events_replace(a->tx, r);
+	return e == ERR_NO_EVENT ? tbl_events_insert(a->tx, r) : e;
+}
+
+/* Release 0.4 writes the events of a move stream by stream. */
+static enum err
+put_events(struct application *a)
+{
+	struct block_record *records = (void *)a->events.p;
+	const size_t n = a->events.n / sizeof(*records);
+	enum err e = buf_error(&a->events);
+	size_t i;
+
+	if (n > 1)
+		qsort(records, n, sizeof(*records), compare_records);
+	for (i = 0; i < n && e == ERR_OK; i++)
+		e = put_event(a, &records[i]);
+	buf_reset(&a->events);
+	return e == ERR_TAKEN ? ERR_CORRUPT : e;
+}
+
+/* An event has its position, so the rows of WRITE_SET_ALL are not needed. */
+static enum err
+apply_event_row(struct application *a, const struct written_row *row)
+{
+	struct block_record r = {.event = row->value};
+	struct slice rest = row->value;
+	struct events_gap gap;
+	struct event ev;
+	enum err e = event_key_read(row->key, &r.stream_id, &r.number);
+
+	if (e != ERR_OK || r.stream_id == 0)
+		return ERR_CORRUPT;
+	if (row->is_delete)
+		return (e = put_events(a)) == ERR_OK
+			   ? tbl_events_delete(a->tx, r.stream_id, r.number)
+			   : e;
+	if (row->value.n > BLOCK_MAX_BYTES / 2)
+		return ERR_CORRUPT;
+	if (event_decode(&ev, row->value) == ERR_OK) {
+		buf_add(&a->events, &r, sizeof(r));
+		return ERR_OK;
+	}
+	gap.to = r.number;
+	if (!varint_take_number(&rest, &gap.from) || rest.n > 0 ||
+	    gap.from > gap.to)
+		return ERR_CORRUPT;
+	return tbl_events_insert_gap(a->tx, r.stream_id, &gap);
+}
+
+/* Events come last: they are stored with names that later rows may bring. */
 enum err
 write_set_apply(struct txn *tx, struct slice rows)
 {
+	struct application a = {.tx = tx};
 	struct written_row row;
-	enum err e;
+	struct slice rest = rows;
+	enum err e = ERR_OK;
 
-	while (write_set_next(&rows, &row)) {
-		e = row.is_delete ? tbl_delete(tx, row.table, row.key)
-				  : tbl_put(tx, row.table, row.key, row.value);
-		if (e != ERR_OK && e != ERR_NO_EVENT)
-			return e;
-	}
-	return rows.n == 0 ? ERR_OK : ERR_CORRUPT;
+	while (
+	    (e == ERR_OK || e == ERR_NO_EVENT) && write_set_next(&rest, &row))
+		e = apply_row(tx, &row);
+	if ((e == ERR_OK || e == ERR_NO_EVENT) && rest.n > 0)
+		return ERR_CORRUPT;
+	while (
+	    (e == ERR_OK || e == ERR_NO_EVENT) && write_set_next(&rows, &row))
+		if (row.table == WRITE_SET_EVENTS)
+			e = apply_event_row(&a, &row);
+	if (e == ERR_OK || e == ERR_NO_EVENT)
+		e = put_events(&a);
+	buf_fini(&a.events);
+	return e;
 }

@@ -5,6 +5,10 @@
  * the rules that made them.  Each row is
  *
  *   table 1 | is a delete 1 | key length 4 | value length 4 | key | value
+ *
+ * The rows say what has changed, not how a node stores it.  So they are the
+ * same since release 0.4, whose Raft logs and nodes this version must
+ * understand, and each node packs blocks and closes segments in its own time.
  */
 #ifndef STORE_BDB_WRITE_SET_H
 #define STORE_BDB_WRITE_SET_H
@@ -14,6 +18,11 @@
 #include "lib/buf.h"
 #include "store/bdb/tables/schema.h"
 #include "store/bdb/txn.h"
+
+/* Two numbers name no table here, but the rows of tables/events.h. */
+#define WRITE_SET_EVENTS ((enum table)1)
+#define WRITE_SET_ALL    ((enum table)2)
+#define WRITE_SET_TABLES 7
 
 struct written_row {
 	enum table table;

@@ -475,7 +475,7 @@ catch_up_with(struct indexing *ix, const struct all_row *row, struct page *pg)
 	page_reset(pg);
 	e = tbl_streams_name(ix->tx, row->stream_id, name, &n);
 	if (e == ERR_OK)
-		e = tbl_events_get(ix->tx, pg, row->stream_id, &ev);
+		e = tbl_events_get_at(ix->tx, pg, row, &ev);
 	if (e == ERR_NO_EVENT || e == ERR_CORRUPT)
 		return ERR_OK;
 	if (e != ERR_OK)

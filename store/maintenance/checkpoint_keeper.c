@@ -14,6 +14,7 @@
 #include "store/bdb/env_log.h"
 #include "store/bdb/tables/move.h"
 #include "store/maintenance/checkpoint_keeper.h"
+#include "store/maintenance/reclaim.h"
 
 /* How often to look whether a checkpoint is due, and whether logs may go. */
 #define LOOK_EVERY_MS 100
@@ -231,6 +232,17 @@ keeper_renew_log(struct keeper *k)
 
 	pthread_mutex_lock(&k->removal);
 	e = k->holds > 0 ? ERR_TAKEN : env_renew_log(k->env);
+	pthread_mutex_unlock(&k->removal);
+	return e;
+}
+
+enum err
+keeper_delete_segments(struct keeper *k)
+{
+	enum err e;
+
+	pthread_mutex_lock(&k->removal);
+	e = k->holds > 0 ? ERR_TAKEN : reclaim_delete_unused(k->env);
 	pthread_mutex_unlock(&k->removal);
 	return e;
 }

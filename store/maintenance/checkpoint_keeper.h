@@ -20,8 +20,8 @@ struct keeper;
 struct keeper *keeper_start(struct env *, uint64_t backup_bytes);
 
 /*
- * Keep all log files until each hold is released.  If the disk has no room,
- * they are removed all the same: see env_remove_logs().
+ * Keep all log and segment files until each hold is released.  If the disk has
+ * no room, log files are removed all the same: see env_remove_logs().
  */
 void keeper_hold_logs(struct keeper *);
 void keeper_release_logs(struct keeper *);
@@ -31,6 +31,9 @@ void keeper_release_logs(struct keeper *);
  * is held, and nothing was done.
  */
 enum err keeper_renew_log(struct keeper *);
+
+/* As reclaim_delete_unused().  ERR_TAKEN: they are held with the log. */
+enum err keeper_delete_segments(struct keeper *);
 
 /* Write a last checkpoint and end the threads. */
 void keeper_stop(struct keeper **);

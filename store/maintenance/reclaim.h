@@ -26,27 +26,34 @@ struct segment;
 enum reclaim_scope {
 	RECLAIM_FULL_SEGMENT, /* only close the open segment, if it is full */
 	RECLAIM_WORTHWHILE,   /* also rewrite those with that much garbage */
-	RECLAIM_EVERYTHING /* afterwards no segment that the table names has what
-			      was removed or erased before the call, and the open
-			      one has only later events */
+	RECLAIM_EVERYTHING    /* afterwards no segment that the table names has
+				 what    was removed or erased before the call, and
+				 the open    one has only later events */
 };
 
 struct reclaim {
 	enum reclaim_scope scope;
 	uint64_t segment_bytes; /* when one is full; 0: by the store's size */
-	bool (*proceed)(void *arg); /* asked often; false: stop; may be NULL */
+	bool (*proceed)(void *arg);  /* asked often; false: stop; may be NULL */
+	void (*replaced)(void *arg); /* after each segment; may be NULL */
 	void *arg;
 
 	/* What it did. */
 	uint64_t segments; /* written */
 	uint64_t damaged;  /* left as they are: see the log */
+
+	uint64_t truncations; /* private */
 };
 
 /*
  * What was done stays, whatever is returned.  ERR_UNAVAILABLE: told to stop.
- * ERR_DISK_FULL, ERR_RECOVERY, ERR_BUSY, ERR_NO_MEMORY, ERR_IO.
+ * ERR_CORRUPT: the open segment is damaged.  ERR_DISK_FULL, ERR_RECOVERY,
+ * ERR_BUSY, ERR_NO_MEMORY, ERR_IO.
  */
 enum err reclaim_run(struct env *, struct reclaim *);
+
+/* The bytes of the blocks in all closed segments.  The errors of a read. */
+enum err reclaim_count_bytes(struct env *, uint64_t *bytes);
 
 /*
  * Name a finished file in the table, in place of the segments with its

@@ -8,15 +8,15 @@
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "store/access/defaults.h"
-#include "store/bdb/compact.h"
+#include "store/bdb/disk_space.h"
 #include "store/bdb/env.h"
-#include "store/bdb/tables/all.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/txn.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
+#include "store/maintenance/reclaim.h"
 #include "store/maintenance/scavenge.h"
 #include "store/write/rows.h"
 #include "store/write/target.h"
@@ -47,7 +47,6 @@ struct candidate {
 
 struct victim {
 	int64_t number;
-	uint64_t position;
 	int64_t created;
 	size_t bytes;
 };
@@ -93,7 +92,6 @@ struct pass {
 	uint64_t position;      /* the next position then */
 	int64_t begun;          /* when it had its first lock */
 	uint64_t last_position; /* the same at the transaction before */
-	int64_t resumed;        /* when compacting went on */
 };
 
 /* Whether it, or the stream whose metastream it is, is deleted for good. */
@@ -235,28 +233,12 @@ add_victims(
 		if (!is_hidden(limits, ev->number, ev->created) ||
 		    (e = check_succession(tx, p, next, ev->number)) != ERR_OK)
 			break;
-		p->victims[g->at + g->n++] = (struct victim){ev->number,
-		    ev->position, ev->created, event_record_size(ev)};
+		p->victims[g->at + g->n++] = (struct victim){
+		    ev->number, ev->created, event_record_size(ev)};
 		next = ev->number + 1;
 	}
 	p->is_over = g->n == 0 || i < page_count(p->page);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
-/* Bring the rows into the cache before appends wait for their removal. */
-static enum err
-warm_rows(struct txn *tx, const struct pass *p)
-{
-	const struct group *g = &p->groups[p->ngroups];
-	struct all_row row;
-	size_t i, n;
-	enum err e = ERR_OK;
-
-	for (i = 0; i < g->n && e == ERR_OK; i++) {
-		n = 1;
-		e = tbl_all_read(tx, p->victims[g->at + i].position, &row, &n);
-	}
-	return e;
 }
 
 static enum err
@@ -264,8 +246,7 @@ make_plan(struct txn *tx, void *arg)
 {
 	struct pass *p = arg;
 	const struct candidate *c = p->stream;
-	struct events_range range = {
-	    .stream_id = c->id, .from = c->first, .mean_bytes = c->mean_bytes};
+	struct events_range range = {.stream_id = c->id, .from = c->first};
 	struct events_gap gap;
 	struct stream_record r;
 	struct settings_limits limits;
@@ -289,8 +270,7 @@ make_plan(struct txn *tx, void *arg)
 	/* The events are long: go on with those that fit. */
 	if (e != ERR_OK && (e != ERR_TOO_LARGE || page_count(p->page) == 0))
 		return e;
-	e = add_victims(tx, p, &limits);
-	return e == ERR_OK ? warm_rows(tx, p) : e;
+	return add_victims(tx, p, &limits);
 }
 
 /*
@@ -320,7 +300,7 @@ remove_group(struct pass *p, struct rows *rs, const struct group *g)
 		if (v->number != t.record.first &&
 		    (e = rows_remove_gap(rs, &t)) != ERR_OK)
 			return e;
-		e = rows_remove_first(rs, &t, v->position, v->bytes);
+		e = rows_remove_first(rs, &t, v->bytes);
 		if (e != ERR_OK)
 			return e;
 		p->removed_bytes += v->bytes;
@@ -389,7 +369,7 @@ pass_over_damage(struct pass *p, const struct candidate *c, enum err e)
 static enum err
 write_in_store(struct pass *p, txn_body_f *body)
 {
-	if (!compact_has_room(p->env))
+	if (!disk_space_allows_upkeep(p->env, 0))
 		return ERR_DISK_FULL;
 	return txn_run_once(p->env, TXN_WRITE_LATER, body, p);
 }
@@ -518,47 +498,13 @@ remove_hidden(struct pass *p)
 	return e;
 }
 
-/* A compact_go_on_f: pause between two pieces. */
-static bool
-rest_from_compacting(void *arg)
-{
-	struct pass *p = arg;
-	int64_t took = clock_mono_ms() - p->resumed;
-	struct counters now = {.position = p->position};
-	bool go_on;
-
-	txn_run_once(p->env, TXN_READ, tbl_counters_read, &now);
-	p->position = now.position;
-	go_on = rest_if_others_append(p, took) == ERR_OK;
-	p->resumed = clock_mono_ms();
-	return go_on;
-}
-
-static enum err
-give_pages_back(struct pass *p)
-{
-	struct compact c = {.go_on = rest_from_compacting, .arg = p};
-	enum table t;
-	enum err e = ERR_OK;
-
-	p->s->phase = SCAVENGE_COMPACTING;
-	p->resumed = clock_mono_ms();
-	for (t = 0; t < tables_count() && e == ERR_OK; t++) {
-		c.table = t;
-		if (tables_kind(t)->fill_percent > 0 &&
-		    (p->s->compaction == SCAVENGE_COMPACT_ALL ||
-			(t == TABLE_EVENT_IDS ? p->s->ids : p->s->events) > 0))
-			e = compact_table(p->env, &c);
-	}
-	return e;
-}
-
-static uint64_t
-count_bytes(struct env *env)
+uint64_t
+scavenge_count_bytes(struct env *env)
 {
 	uint64_t n = 0;
 	enum table t;
 
+	reclaim_count_bytes(env, &n);
 	for (t = 0; t < tables_count(); t++)
 		n += env_table_bytes(env, t);
 	return n;
@@ -576,33 +522,12 @@ scavenge_run(struct env *env, struct scavenge *s)
 	p->page = page_new();
 	*s = (struct scavenge){.go_on = s->go_on,
 	    .arg = s->arg,
-	    .compaction = s->compaction,
-	    .bytes_before = count_bytes(env)};
-	e = compact_has_room(env) ? remove_hidden(p) : ERR_DISK_FULL;
-	if (e == ERR_OK && s->compaction != SCAVENGE_COMPACT_NONE)
-		e = give_pages_back(p);
-	s->bytes_after = count_bytes(env);
+	    .bytes_before = scavenge_count_bytes(env)};
+	e = disk_space_allows_upkeep(env, 0) ? remove_hidden(p) : ERR_DISK_FULL;
+	s->bytes_after = scavenge_count_bytes(env);
 	s->ms = clock_mono_ms() - start;
 	page_free(&p->page);
 	buf_fini(&p->names);
-	free(p);
-	return e;
-}
-
-enum err
-scavenge_compact(struct env *env, struct scavenge *s)
-{
-	struct pass *p = xcalloc(1, sizeof(*p));
-	int64_t start = clock_mono_ms();
-	enum err e;
-
-	s->bytes_before = count_bytes(env);
-	p->s = s;
-	p->env = env;
-	s->compaction = SCAVENGE_COMPACT_ALL;
-	e = give_pages_back(p);
-	s->bytes_after = count_bytes(env);
-	s->ms = clock_mono_ms() - start;
 	free(p);
 	return e;
 }

@@ -5,8 +5,8 @@
  * $maxAge (by the clock of now) and $tb hide, all but the newest of a
  * metastream, and all but the tombstone of a stream that is deleted for good,
  * with its metastream's.  A hidden event behind one that is shown, which only
- * a clock that was set back can bring about, goes when that one goes.  With an
- * event goes its position in the table of all.
+ * a clock that was set back can bring about, goes when that one goes.  Their
+ * space comes back when their segments are rewritten: see reclaim.h.
  *
  * Event ids stay known, so that a late repeat is still recognised; except
  * those of a stream that is deleted for good, which nobody can write to.  A
@@ -34,22 +34,14 @@ typedef bool scavenge_go_on_f(void *arg, const struct scavenge *so_far);
 
 enum scavenge_phase {
 	SCAVENGE_REMOVING,
-	SCAVENGE_COMPACTING,
-	SCAVENGE_SWEEPING, /* these two are the agent's, after the pass */
+	SCAVENGE_COMPACTING, /* the rest are the agent's, after the pass */
+	SCAVENGE_SWEEPING,
 	SCAVENGE_PURGING
-};
-
-/* Which tables a pass compacts. */
-enum scavenge_compaction {
-	SCAVENGE_COMPACT_CHANGED, /* those that it has removed rows from */
-	SCAVENGE_COMPACT_ALL,
-	SCAVENGE_COMPACT_NONE
 };
 
 struct scavenge {
 	scavenge_go_on_f *go_on;
 	void *arg;
-	enum scavenge_compaction compaction;
 
 	/* What it did. */
 	enum scavenge_phase phase;
@@ -58,21 +50,21 @@ struct scavenge {
 	uint64_t bytes;        /* bytes of their records */
 	uint64_t ids;          /* event ids removed */
 	uint64_t damaged;      /* streams that were skipped: see the log */
-	uint64_t bytes_before; /* length of the tables' files */
+	uint64_t bytes_before; /* of tables and segments */
 	uint64_t bytes_after;
 	int64_t ms;
 };
 
 /*
- * Make one pass over all streams, then give pages back.  Whatever is
+ * Make one pass over all streams.  Whatever is
  * returned, what was done is in *s, and can be done again.
  * ERR_UNAVAILABLE: told to stop.  ERR_RECOVERY, ERR_DISK_FULL, ERR_BUSY,
  * ERR_NO_MEMORY, ERR_IO.
  */
 enum err scavenge_run(struct env *, struct scavenge *);
 
-/* Only the second phase of a pass, which changes no row.  The same errors. */
-enum err scavenge_compact(struct env *, struct scavenge *);
+/* What the tables and the closed segments take now; less if that is unknown. */
+uint64_t scavenge_count_bytes(struct env *);
 
 /* The "error" that the agent reports for a pass that a client has stopped. */
 #define SCAVENGE_STOPPED_TEXT "stopped on request"

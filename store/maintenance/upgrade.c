@@ -4,7 +4,7 @@
 
 #include "lib/clock.h"
 #include "lib/log.h"
-#include "store/bdb/compact.h"
+#include "store/bdb/disk_space.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/backfill.h"
 #include "store/maintenance/upgrade.h"
@@ -86,7 +86,7 @@ run_step(struct env *env, struct work *w)
 	u->end = 0;
 	do {
 		last_end = u->end;
-		if (!compact_has_room(env))
+		if (!disk_space_allows_upkeep(env, 0))
 			return ERR_DISK_FULL;
 		/* If a crash loses the transaction, it is just done again. */
 		e = txn_run_once(env, TXN_WRITE_LATER, advance, w);

@@ -4,12 +4,13 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "lib/alloc.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/env.h"
-#include "store/bdb/tables/all.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
@@ -28,23 +29,30 @@
 /* How often a part that looks damaged is looked at. */
 #define LOOKS 4
 
+/* Of the streams up to one. */
+struct sums {
+	uint64_t streams, events, removed, ids;
+	uint64_t weight; /* see weigh() */
+	uint64_t faults;
+	char last[STREAM_MAX_META_NAME];
+	size_t last_len;
+};
+
 struct check {
 	struct verify *v;
 	uint64_t end;     /* the next position */
 	uint64_t next_id; /* the next stream's */
 	uint64_t removed; /* events, by scavenging, when the check began */
 	uint64_t skipped; /* positions that no event ever had */
-	uint64_t sum;     /* of the streams' events */
-	uint64_t sum_removed;
-	uint64_t sum_ids;
-	struct txn *tx; /* while the streams are summed up */
-	uint64_t from;  /* the next row to look at */
-	uint64_t streams;
+	struct sums sums, before; /* the latter: of the earlier snapshots */
+	bool are_sums_exact; /* nothing was written while they were added up */
+	struct txn *tx;      /* while the streams are summed up */
+	uint64_t from;       /* the next position to look at */
 
 	/* One look at a part of a table. */
 	bool is_sure;  /* the last look: a fault is believed */
 	bool in_doubt; /* something looks damaged */
-	uint64_t looked_at, gaps;
+	uint64_t looked_at, gaps, weight;
 };
 
 void
@@ -87,6 +95,14 @@ is_fault(struct check *c)
 	return c->is_sure;
 }
 
+/* Two sums of this differ if any stream has other bytes in them. */
+static uint64_t
+weigh(uint64_t stream_id, uint64_t bytes)
+{
+	return (stream_id * UINT64_C(0x9e3779b97f4a7c15) | 1) * bytes;
+}
+
+/* A tbl_streams_each_f.  ERR_TOO_LARGE: enough streams for one snapshot. */
 static enum err
 add_stream(void *arg, struct slice name, const struct stream_record *s)
 {
@@ -95,6 +111,8 @@ add_stream(void *arg, struct slice name, const struct stream_record *s)
 	size_t n;
 	enum err e;
 
+	if (name.n > sizeof(c->sums.last))
+		return ERR_CORRUPT;
 	if (s->id == 0 || s->id >= c->next_id)
 		verify_fault(c->v,
 		    "Stream %s has the id %" PRIu64
@@ -108,55 +126,63 @@ add_stream(void *arg, struct slice name, const struct stream_record *s)
 		    "The id %" PRIu64
 		    " of stream %s does not map back to that stream.",
 		    s->id, log_quote(quoted, name));
-	c->streams++;
-	c->sum_ids +=
+	c->sums.streams++;
+	c->sums.ids +=
 	    (uint64_t)(s->last + 1) - s->forgotten + (s->is_deleted ? 1 : 0);
 	if (s->first < 0 || s->first > s->last + 1)
 		verify_fault(c->v,
 		    "Stream %s ends at %" PRId64
 		    ", but its events before %" PRId64 " were removed.",
 		    log_quote(quoted, name), s->last, s->first);
-	c->sum += (uint64_t)(s->last + 1) + (s->is_deleted ? 1 : 0);
-	c->sum_removed += (uint64_t)s->first;
-	return ERR_OK;
+	c->sums.events += (uint64_t)(s->last + 1) + (s->is_deleted ? 1 : 0);
+	c->sums.removed += (uint64_t)s->first;
+	c->sums.weight += weigh(s->id, s->bytes);
+	memcpy(c->sums.last, name.p, c->sums.last_len = name.n);
+	return c->sums.streams - c->before.streams < ROWS_AT_ONCE
+		   ? ERR_OK
+		   : ERR_TOO_LARGE;
 }
 
+/* One snapshot for all streams would outlast the undo log of a busy store. */
 static enum err
-check_sums(struct txn *tx, void *arg)
+add_streams(struct txn *tx, void *arg)
 {
 	struct check *c = arg;
-	struct tbl_streams_walk walk = {.each = add_stream, .arg = c};
-	struct counters counters;
+	const struct tbl_streams_walk walk = {
+	    .after = slice(c->before.last, c->before.last_len),
+	    .each = add_stream,
+	    .arg = c};
+	struct counters now;
+	uint64_t skipped;
 	enum err e;
 
-	c->sum = c->sum_removed = c->sum_ids = c->streams = c->v->faults = 0;
+	c->sums = c->before;
+	c->v->faults = c->before.faults;
 	c->tx = tx;
-	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK ||
-	    (e = tbl_counters_get_skipped(tx, &c->skipped)) != ERR_OK)
+	if ((e = tbl_counters_get(tx, &now)) != ERR_OK ||
+	    (e = tbl_counters_get_skipped(tx, &skipped)) != ERR_OK)
 		return e;
-	c->end = counters.position;
-	c->next_id = counters.stream_id;
-	c->removed = counters.removed;
+	c->are_sums_exact =
+	    c->before.streams == 0 ||
+	    (c->are_sums_exact && now.position == c->end &&
+		now.removed == c->removed && now.stream_id == c->next_id);
+	c->end = now.position;
+	c->next_id = now.stream_id;
+	c->removed = now.removed;
+	c->skipped = skipped;
 	return tbl_streams_each(tx, &walk);
 }
 
-/* Report a row without an event, unless both have been removed meanwhile. */
 static enum err
-check_absence(struct txn *tx, struct check *c, const struct all_row *row)
+check_sums(struct check *c)
 {
-	struct all_row now;
-	enum err e = tbl_all_get(tx, row->position, &now);
+	enum err e;
 
-	if (e != ERR_OK && e != ERR_NO_EVENT)
-		return e;
-	if (e == ERR_NO_EVENT)
-		c->gaps++;
-	else if (is_fault(c))
-		verify_fault(c->v,
-		    "Position %" PRIu64
-		    " refers to an event that does not exist.",
-		    row->position);
-	return ERR_OK;
+	do {
+		c->sums.faults = c->v->faults;
+		c->before = c->sums;
+	} while ((e = verify_run(c->v, add_streams, c)) == ERR_TOO_LARGE);
+	return e;
 }
 
 /*
@@ -182,29 +208,40 @@ check_double(
 	return e == ERR_NO_EVENT || e == ERR_CORRUPT ? ERR_OK : e;
 }
 
-/* Check that the event has the row's position, and an id that leads to it. */
+/* Its stream must list the event, unless it has been removed meanwhile. */
 static enum err
-check_event(
-    struct txn *tx, struct check *c, const struct all_row *row, struct page *pg)
+check_listed(struct txn *tx, struct check *c, const struct all_row *row)
 {
-	struct event ev = {.number = row->number};
+	uint64_t position;
+	enum err e =
+	    tbl_events_position(tx, row->stream_id, row->number, &position);
+
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	if ((e == ERR_NO_EVENT || position != row->position) && is_fault(c))
+		verify_fault(c->v,
+		    "The event at position %" PRIu64
+		    " is not listed there by its stream.",
+		    row->position);
+	return ERR_OK;
+}
+
+/* Check that the event can be decoded, and has an id that leads to it. */
+static enum err
+check_event(struct txn *tx, struct check *c, const struct all_row *row,
+    struct slice record)
+{
+	struct event ev;
 	int64_t number;
 	enum err e;
 
-	e = tbl_events_get(tx, pg, row->stream_id, &ev);
-	if (e == ERR_NO_EVENT)
-		return check_absence(tx, c, row);
-	if (e == ERR_CORRUPT && is_fault(c))
-		verify_fault(c->v,
-		    "Position %" PRIu64 " refers to a damaged event.",
-		    row->position);
-	if (e != ERR_OK)
-		return e == ERR_CORRUPT ? ERR_OK : e;
-	if (ev.position != row->position && is_fault(c))
-		verify_fault(c->v,
-		    "The event at position %" PRIu64
-		    " records its position as %" PRIu64 ".",
-		    row->position, ev.position);
+	if (event_decode(&ev, record) != ERR_OK) {
+		if (is_fault(c))
+			verify_fault(c->v,
+			    "Position %" PRIu64 " has a damaged event.",
+			    row->position);
+		return ERR_OK;
+	}
 	e = tbl_event_ids_get(tx, row->stream_id, &ev.id, &number);
 	if (e == ERR_OK && number < row->number)
 		return check_double(tx, c, row, number);
@@ -235,12 +272,13 @@ check_number(
 }
 
 static enum err
-check_stream(struct txn *tx, struct check *c, const struct all_row *row)
+check_stream(struct txn *tx, struct check *c, const struct all_row *row,
+    struct slice name)
 {
 	struct stream_record s;
-	enum err e = verify_find_stream(tx, row->stream_id, &s);
+	enum err e = tbl_streams_get(tx, name, &s);
 
-	if (e == ERR_NO_STREAM) {
+	if (e == ERR_NO_STREAM || e == ERR_CORRUPT) {
 		if (is_fault(c))
 			verify_fault(c->v,
 			    "Position %" PRIu64
@@ -278,30 +316,43 @@ add_gap(struct check *c, uint64_t from, uint64_t end)
 		    end - 1);
 }
 
+/* The record is used up by the last check, which may read other events. */
 static enum err
-check_each(struct txn *tx, struct check *c, struct all_row *rows, size_t n)
+check_record(struct txn *tx, struct check *c, const struct block_record *r)
 {
-	struct page *pg = page_new();
-	uint64_t expected = c->from;
-	size_t i;
+	const struct all_row row = {
+	    block_record_position(r), r->stream_id, r->number};
+	enum err e = check_listed(tx, c, &row);
+
+	c->weight += weigh(r->stream_id, r->event.n);
+	if (e == ERR_OK)
+		e = check_stream(tx, c, &row, r->stream);
+	return e == ERR_OK ? check_event(tx, c, &row, r->event) : e;
+}
+
+static enum err
+check_each(struct txn *tx, struct check *c)
+{
+	uint64_t next = c->from, position;
+	struct block_record r;
 	enum err e = ERR_OK;
 
-	c->gaps = 0;
-	for (i = 0; i < n && rows[i].position < c->end && e == ERR_OK; i++) {
-		add_gap(c, expected, rows[i].position);
-		page_reset(pg);
-		if ((e = check_event(tx, c, &rows[i], pg)) == ERR_OK)
-			e = check_stream(tx, c, &rows[i]);
-		expected = rows[i].position + 1;
+	c->looked_at = c->gaps = c->weight = 0;
+	for (; e == ERR_OK && c->looked_at < ROWS_AT_ONCE; c->looked_at++) {
+		if ((e = event_log_next(tx, next, &r)) != ERR_OK &&
+		    e != ERR_NO_EVENT)
+			return e;
+		if (e == ERR_NO_EVENT ||
+		    (position = block_record_position(&r)) >= c->end) {
+			add_gap(c, next, c->end);
+			c->from = c->end;
+			return ERR_OK;
+		}
+		add_gap(c, next, position);
+		next = position + 1;
+		e = check_record(tx, c, &r);
 	}
-	/* No rows are left before the end. */
-	if (n < ROWS_AT_ONCE || (n > 0 && rows[n - 1].position >= c->end)) {
-		add_gap(c, expected, c->end);
-		expected = c->end;
-	}
-	c->looked_at = i;
-	c->from = e == ERR_OK ? expected : c->from;
-	page_free(&pg);
+	c->from = e == ERR_OK ? next : c->from;
 	return e;
 }
 
@@ -320,28 +371,17 @@ static enum err
 check_rows(struct txn *tx, void *arg)
 {
 	struct check *c = arg;
-	struct all_row *rows = xmalloc(ROWS_AT_ONCE * sizeof(*rows));
-	size_t n = ROWS_AT_ONCE;
-	uint64_t from = c->from;
-	struct counters counters;
-	/* The streams' records must be as old as what is read as it is. */
-	enum err e = tbl_counters_get(tx, &counters);
+	const uint64_t from = c->from;
+	enum err e;
 
 	c->in_doubt = false;
-	if (e == ERR_OK)
-		e = tbl_all_read(tx, c->from, rows, &n);
-	if (e == ERR_OK)
-		e = check_each(tx, c, rows, n);
-	if (e == ERR_OK)
-		e = settle(tx, c, from);
-	free(rows);
-	return e;
+	return (e = check_each(tx, c)) == ERR_OK ? settle(tx, c, from) : e;
 }
 
 static enum err
 check_all_rows(struct check *c)
 {
-	uint64_t gaps = 0;
+	uint64_t gaps = 0, weight = 0;
 	enum err e = ERR_OK;
 
 	while (c->from < c->end && e == ERR_OK) {
@@ -350,9 +390,14 @@ check_all_rows(struct check *c)
 			c->v->events += c->looked_at;
 			verify_add(c->v, c->looked_at);
 			gaps += c->gaps;
+			weight += c->weight;
 		}
 	}
 	c->gaps = gaps;
+	if (e == ERR_OK && c->v->is_alone && weight != c->sums.weight)
+		verify_fault(c->v,
+		    "The events of some stream do not have the bytes that its "
+		    "record says.");
 	return e;
 }
 
@@ -363,11 +408,11 @@ check_ids(struct check *c)
 	enum err e = verify_ids(c->v, c->next_id, &n);
 
 	/* A stream without any id in the table was not counted there. */
-	if (e == ERR_OK && c->v->is_alone && n != c->sum_ids)
+	if (e == ERR_OK && c->v->is_alone && n != c->sums.ids)
 		verify_fault(c->v,
 		    "There are %" PRIu64
 		    " event ids, but there should be %" PRIu64 ".",
-		    n, c->sum_ids);
+		    n, c->sums.ids);
 	return e;
 }
 
@@ -396,16 +441,16 @@ check_gaps(struct check *c)
 static void
 check_totals(const struct check *c)
 {
-	if (c->sum + c->skipped != c->end)
+	if (c->sums.events + c->skipped != c->end)
 		verify_fault(c->v,
 		    "The streams have %" PRIu64
 		    " events, but there are %" PRIu64 " positions.",
-		    c->sum, c->end - c->skipped);
-	if (c->streams + 1 != c->next_id)
+		    c->sums.events, c->end - c->skipped);
+	if (c->sums.streams + 1 != c->next_id)
 		verify_fault(c->v,
 		    "There are %" PRIu64 " streams, but %" PRIu64
 		    " stream ids were assigned.",
-		    c->streams, c->next_id - 1);
+		    c->sums.streams, c->next_id - 1);
 }
 
 /*
@@ -413,19 +458,35 @@ check_totals(const struct check *c)
  * count as such; they can only be compared if nothing was removed meanwhile.
  */
 static enum err
-check_missing(struct check *c, uint64_t in_gaps)
+check_missing(struct check *c)
 {
 	struct counters now = {.removed = c->removed};
-	enum err e = ERR_OK;
+	uint64_t in_gaps;
+	enum err e = verify_gaps(c->v, &in_gaps);
 
-	if (in_gaps > 0)
+	if (e == ERR_OK && in_gaps > 0)
 		e = verify_run(c->v, tbl_counters_read, &now);
-	if (e == ERR_OK && now.removed == c->removed &&
-	    c->sum_removed + in_gaps != now.removed)
+	if (e == ERR_OK && c->are_sums_exact && now.removed == c->removed &&
+	    c->sums.removed + in_gaps != now.removed)
 		verify_fault(c->v,
 		    "The streams are missing %" PRIu64 " events, but %" PRIu64
 		    " were removed.",
-		    c->sum_removed + in_gaps, now.removed);
+		    c->sums.removed + in_gaps, now.removed);
+	return e;
+}
+
+/* Each event of the segments is listed, so any more in the lists are lost. */
+static enum err
+check_listings(struct check *c)
+{
+	uint64_t n;
+	enum err e = verify_events(c->v, &n);
+
+	if (e == ERR_OK && c->v->is_alone && n != c->v->events)
+		verify_fault(c->v,
+		    "The streams list %" PRIu64
+		    " events, but the segments have %" PRIu64 ".",
+		    n, c->v->events);
 	return e;
 }
 
@@ -433,23 +494,25 @@ static enum err
 run_checks(struct verify *v)
 {
 	struct check c = {.v = v};
-	uint64_t in_gaps;
 	enum err e;
 
 	v->events = v->streams = v->faults = 0;
-	if ((e = verify_run(v, check_sums, &c)) != ERR_OK)
+	/* The other checks would only stumble over a damaged block. */
+	if ((e = verify_segments(v)) != ERR_OK || v->faults > 0 ||
+	    (e = check_sums(&c)) != ERR_OK)
 		return e;
-	v->streams = c.streams;
+	v->streams = c.sums.streams;
 	v->all = WALKS * c.end;
-	check_totals(&c);
+	if (c.are_sums_exact)
+		check_totals(&c);
 	if ((e = check_all_rows(&c)) != ERR_OK ||
 	    (e = check_gaps(&c)) != ERR_OK || (e = check_ids(&c)) != ERR_OK)
 		return e;
 	/* From here on, rows that should not be there. */
 	if ((e = verify_names(v)) != ERR_OK ||
 	    (e = verify_counters(v)) != ERR_OK ||
-	    (e = verify_events(v, &in_gaps)) != ERR_OK ||
-	    (e = check_missing(&c, in_gaps)) != ERR_OK ||
+	    (e = check_listings(&c)) != ERR_OK ||
+	    (e = check_missing(&c)) != ERR_OK ||
 	    (e = verify_indexes(v)) != ERR_OK)
 		return e;
 	return verify_subscriptions(v);

@@ -1,13 +1,13 @@
 /*
  * verify - whether what is in the tables fits together.
  *
- * Checked are: every position below the end has an event, but for as many as
- * scavenging says it removed; the event stands in its stream under that
- * number, knows the position, and its id leads back to it; no number is
- * before the stream's first or beyond its last; the stream's id leads to its
- * name and back, and has been given to one; the streams' numbers add up to
- * the positions, and what was removed of them to what was removed in all; and
- * each stream has as many event ids as it must have.  Together that means
+ * Checked are: the closed segments match their checksums; every position below
+ * the end has an event, but for as many as scavenging says it removed; its
+ * stream lists the event under its number, and its id leads back to it; no
+ * number is before the stream's first or beyond its last; the stream's id leads
+ * to its name and back, and has been given to one; the streams' numbers add up
+ * to the positions, and what was removed of them to what was removed in all;
+ * and each stream has as many event ids as it must have.  Together that means
  * that each stream's events from first to last are there, but for the numbers
  * that it was brought without, and every one of them is in $all exactly once.
  * The indexes have exactly the events that belong there.  Consumer groups count

@@ -152,7 +152,7 @@ expect_event(struct check *c, const struct all_row *row)
 	page_reset(c->page);
 	e = tbl_streams_name(c->tx, row->stream_id, name, &n);
 	if (e == ERR_OK)
-		e = tbl_events_get(c->tx, c->page, row->stream_id, &ev);
+		e = tbl_events_get_at(c->tx, c->page, row, &ev);
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT || e == ERR_CORRUPT ? ERR_OK : e;
 	ie.stream = slice(name, n);

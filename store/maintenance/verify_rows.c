@@ -49,13 +49,10 @@ struct search {
 	uint64_t rows;   /* that were looked at so far */
 	struct row last; /* the last row that was looked at */
 
-	/* The stream of the last row, and the bytes of its events so far. */
+	/* The stream of the last row. */
 	uint64_t stream_id;
 	struct stream_record stream;
 	enum err found; /* ERR_NO_STREAM: there is none */
-	uint64_t bytes;
-	bool is_partial;  /* the sum lacks some of the events */
-	uint64_t in_gaps; /* numbers, of all streams so far */
 	struct id_count ids;
 	uint64_t next_id; /* no stream has that, or a later one */
 
@@ -87,54 +84,26 @@ has_number(const struct stream_record *s, int64_t number, int64_t first)
 static enum err
 go_to_stream(struct search *r, uint64_t stream_id)
 {
-	r->is_partial = r->last.stream_id == stream_id;
 	r->stream_id = stream_id;
-	r->bytes = 0;
 	r->found = verify_find_stream(r->tx, stream_id, &r->stream);
 	return r->found == ERR_NO_STREAM ? ERR_OK : r->found;
 }
 
-/* If nobody writes, the events must have the bytes that their stream counts. */
-static void
-check_bytes(struct search *r)
-{
-	if (r->v->is_alone && !r->is_partial && r->stream_id != 0 &&
-	    r->found == ERR_OK && r->bytes != r->stream.bytes)
-		verify_fault(r->v,
-		    "The events of stream %" PRIu64 " have %" PRIu64
-		    " bytes, but its record says %" PRIu64 ".",
-		    r->stream_id, r->bytes, r->stream.bytes);
-}
-
-/* A tbl_events_each_f.  ERR_TOO_LARGE: enough rows for one snapshot. */
 static enum err
-look_at_event(void *arg, const struct events_row *row)
+look_at_event(struct search *r, const struct all_row *row)
 {
-	struct search *r = arg;
-	struct events_gap gap;
-	struct event ev;
-	bool is_gap = tbl_events_is_gap(row, &gap);
-	enum err e = ERR_OK;
+	enum err e = row->stream_id == r->stream_id
+			 ? ERR_OK
+			 : go_to_stream(r, row->stream_id);
 
-	if (row->stream_id != r->stream_id) {
-		check_bytes(r);
-		e = go_to_stream(r, row->stream_id);
-	}
-	if (e != ERR_OK)
-		return e;
-	if (is_gap)
-		r->in_gaps += (uint64_t)(gap.to - gap.from) + 1;
-	else
-		r->bytes += row->record.n;
-	r->last = (struct row){row->stream_id, row->number, {{0}}};
-	if (r->found == ERR_NO_STREAM ||
-	    !has_number(&r->stream, row->number, r->stream.first))
+	r->last =
+	    (struct row){.stream_id = row->stream_id, .number = row->number};
+	if (e == ERR_OK &&
+	    (r->found == ERR_NO_STREAM ||
+		!has_number(&r->stream, row->number, r->stream.first)))
 		r->doubts[r->ndoubts++] = r->last;
-	else if (!is_gap && event_decode(&ev, row->record) != ERR_OK)
-		verify_fault(r->v,
-		    "Event %" PRId64 " of stream %" PRIu64 " is damaged.",
-		    row->number, row->stream_id);
-	return ++r->looked_at < ROWS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
+	r->looked_at++;
+	return e;
 }
 
 /* Begin the snapshot by a first read, before any rows are looked at. */
@@ -148,31 +117,27 @@ begin(struct search *r, struct txn *tx)
 	return tbl_counters_get(tx, &counters);
 }
 
-/*
- * Look at the next events.  If the transaction is repeated, it begins in the
- * middle of a stream, whose bytes are then not compared.
- */
+/* Look at the next events that streams list. */
 static enum err
 look_at_events(struct txn *tx, void *arg)
 {
 	struct search *r = arg;
-	struct row last = r->last;
-	uint64_t in_gaps = r->in_gaps;
-	struct tbl_events_walk walk = {.stream_id = last.stream_id,
-	    .number = last.number,
-	    .each = look_at_event,
-	    .arg = r};
+	const struct row last = r->last;
+	struct all_row row = {
+	    .stream_id = last.stream_id, .number = last.number};
 	enum err e = begin(r, tx);
 
-	if (e == ERR_OK && !r->v->is_alone)
-		r->stream_id = 0; /* the record is from an older snapshot */
-	if (e == ERR_OK)
-		e = tbl_events_each(tx, &walk);
-	if (e == ERR_OK || e == ERR_TOO_LARGE)
+	r->stream_id = 0; /* the record is from an older snapshot */
+	while (e == ERR_OK && r->looked_at < ROWS_AT_ONCE) {
+		row.stream_id += row.number == EVENT_NUMBER_TOMB;
+		row.number =
+		    row.number == EVENT_NUMBER_TOMB ? 0 : row.number + 1;
+		if ((e = tbl_events_next(tx, &row)) == ERR_OK)
+			e = look_at_event(r, &row);
+	}
+	if (e == ERR_OK || e == ERR_NO_EVENT)
 		return ERR_OK;
 	r->last = last;
-	r->in_gaps = in_gaps;
-	r->stream_id = 0;
 	return e;
 }
 
@@ -279,18 +244,38 @@ search_new(struct verify *v)
 }
 
 enum err
-verify_events(struct verify *v, uint64_t *in_gaps)
+verify_events(struct verify *v, uint64_t *n)
 {
 	static const struct walk walk = {
 	    look_at_events, look_at_event_again, "an event"};
 	struct search *r = search_new(v);
 	enum err e = walk_over_rows(r, &walk);
 
-	if (e == ERR_OK)
-		check_bytes(r);
-	*in_gaps = r->in_gaps;
+	*n = r->rows;
 	free(r);
 	return e;
+}
+
+static enum err
+sum_gaps(struct txn *tx, void *sum)
+{
+	struct events_gap gap = {.to = -1};
+	uint64_t stream_id = 0, *n = sum;
+	enum err e;
+
+	for (*n = 0; (e = tbl_events_next_gap(
+			  tx, &stream_id, gap.to + 1, &gap)) == ERR_OK;) {
+		if (gap.to == EVENT_NUMBER_TOMB)
+			return ERR_CORRUPT;
+		*n += (uint64_t)(gap.to - gap.from) + 1;
+	}
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+verify_gaps(struct verify *v, uint64_t *in_gaps)
+{
+	return verify_run(v, sum_gaps, in_gaps);
 }
 
 /* Find out how many ids the stream that is looked at must have. */

@@ -22,11 +22,19 @@ enum err verify_run(struct verify *, txn_body_f *body, void *arg);
 enum err verify_find_stream(struct txn *, uint64_t id, struct stream_record *);
 
 /*
- * Check that every event belongs to a stream and can be decoded.  If nobody
- * writes, also check that the stream's record has the sum of their bytes.
- * *in_gaps gets how many numbers stand in gaps: see store/bdb/tables/events.h.
+ * Check that every event that the table of positions lists has a number of its
+ * stream; *n gets how many there are.
  */
-enum err verify_events(struct verify *, uint64_t *in_gaps);
+enum err verify_events(struct verify *, uint64_t *n);
+
+/* Count the numbers that stand in gaps: see store/bdb/tables/events.h. */
+enum err verify_gaps(struct verify *, uint64_t *in_gaps);
+
+/*
+ * Read each closed segment from the disk, and compare it with its checksums.
+ * In verify_segments.c.
+ */
+enum err verify_segments(struct verify *);
 
 /*
  * Check that every event id leads to a number that its stream has had, and that

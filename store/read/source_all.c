@@ -312,7 +312,7 @@ find_event(struct walk *w, const struct all_row *row, struct found *f)
 	if (s->is_shown && !w->with_system && name_is_system(s->name))
 		s->is_shown = false;
 	f->stream = s->name;
-	e = view_event(&w->view, s, row->number, &f->event);
+	e = view_event(&w->view, s, row, &f->event);
 	if (e != ERR_OK ||
 	    (f->event.position == row->position &&
 		(w->with_system || !slice_is(f->event.type, LINK_TYPE))))
@@ -404,9 +404,6 @@ walk_filter(struct walk *w, struct source_walk *a, size_t max)
 {
 	enum err e = choose_indexes(w);
 
-	if (!a->is_back)
-		w->view.ahead = read_ahead_begin(
-		    w->view.tx, w->source->stream.last - a->next);
 	if (e == ERR_OK && w->indexes.n > 0)
 		e = avoid_unindexed(w, a);
 	if (e == ERR_OK)

@@ -405,7 +405,7 @@ find_link(struct walk *w, const struct index_entry *entry, struct found *f)
 	if (e == ERR_OK)
 		e = view_source(&w->links, row.stream_id, &s);
 	if (e == ERR_OK)
-		e = view_event(&w->links, s, row.number, &f->via);
+		e = view_event(&w->links, s, &row, &f->via);
 	if (e == ERR_OK)
 		f->via_stream = s->name;
 	w->view.passed += e == ERR_NO_EVENT;
@@ -417,17 +417,17 @@ static enum err
 find_event(struct walk *w, const struct index_entry *entry, struct found *f)
 {
 	enum index_kind kind = w->source->index.kind;
-	int64_t number = entry->number;
+	struct all_row row = {entry->position, entry->stream_id, entry->number};
 	struct view_source *s;
 	enum err e = view_source(&w->view, entry->stream_id, &s);
 
 	if (e != ERR_OK)
 		return e;
 	if (index_lists_streams(kind) && !w->source->keeps_links &&
-	    number < s->first)
-		number = s->first;
+	    row.number < s->first)
+		row.number = s->first;
 	f->stream = s->name;
-	e = view_event(&w->view, s, number, &f->event);
+	e = view_event(&w->view, s, &row, &f->event);
 	if (e != ERR_OK || kind != INDEX_CATEGORY ||
 	    f->event.position == entry->position)
 		return e;
@@ -585,8 +585,6 @@ read_index(
 
 	index_key_make(&w.key, &s->index);
 	source_walk_begin(s, a);
-	if (!a->is_back)
-		w.view.ahead = read_ahead_begin(tx, s->stream.last - a->next);
 	while (e == ERR_OK && source_walk_is_within(s, a) &&
 	       page_count(pg) - before < a->n && w.view.passed <= a->max_hidden)
 		if ((e = show_number(&w, a->next)) == ERR_OK)

@@ -1,28 +1,22 @@
 #include "config.h"
 
-#include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
-#include "lib/alloc.h"
 #include "lib/clock.h"
 #include "store/access/defaults.h"
-#include "store/bdb/tables/all.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
-#include "store/read/read_ahead.h"
 #include "store/read/stream.h"
-#include "store/read/stream_names.h"
 
 /*
  * So often a read is repeated when an event is missing.  That is more often
  * than scavenging can remove events while a page is read.
  */
 #define TRIES_IN_DOUBT 8
-
-/* So few events of one stream are not worth a bulk read of their own. */
-#define FEW_NEIGHBOURS 4
 
 static void
 find_limits(struct stream *s, const struct stream_record *r)
@@ -105,15 +99,6 @@ stream_find_id(struct txn *tx, const struct stream *s, const struct guid *id,
 	e = tbl_event_ids_get(tx, s->id, id, number);
 	/* The table has no versions, so the row may not be committed. */
 	return e == ERR_OK && *number > s->last ? ERR_NO_EVENT : e;
-}
-
-static struct events_range
-range_of(const struct stream *s, int64_t from, int64_t to)
-{
-	return (struct events_range){.stream_id = s->id,
-	    .from = from,
-	    .to = to,
-	    .mean_bytes = s->mean_bytes};
 }
 
 /*
@@ -230,17 +215,13 @@ enum err
 stream_page(struct txn *tx, const struct stream *s,
     const struct stream_range *range, struct page *pg)
 {
-	struct events_range r = range_of(s, MAX(range->from, s->first),
-	    range->to < s->last ? range->to : s->last);
+	struct events_range r = {
+	    s->id, MAX(range->from, s->first), MIN(range->to, s->last)};
 	size_t i, hidden = 0, n = page_count(pg);
 	enum err e;
 
 	if (r.from > r.to)
 		return ERR_OK;
-	if (r.from == r.to) { /* without a buffer for many */
-		e = stream_event(tx, s, r.from, pg);
-		return e == ERR_NO_EVENT ? ERR_OK : e;
-	}
 	if ((e = tbl_events_read(tx, pg, &r)) != ERR_OK ||
 	    (e = check_whole(tx, pg, n, &r)) != ERR_OK)
 		return e;
@@ -272,140 +253,42 @@ stream_end(struct txn *tx, uint64_t *position)
 	return e;
 }
 
-typedef enum err read_rows_f(
-    struct txn *, uint64_t, struct all_row *, size_t *);
-
-/* A walk over the events of all streams. */
-struct all_walk {
-	struct txn *tx;
-	struct page *page;
-	const struct stream_walk *asked;
-	read_rows_f *read_rows;
-	uint64_t at;  /* where to go on */
-	uint64_t end; /* from this position on, events may not be committed */
-	struct all_row *rows;
-	bool is_over;
-	struct read_ahead ahead;
-};
-
-/*
- * Add the events of these rows, which are of one stream, one by one.  If an
- * event has been removed, its row was read just before it was removed as well,
- * and is skipped.
- */
+/* ERR_DENIED: the reader may not see the record, which is then not valid. */
 static enum err
-add_one_by_one(struct all_walk *w, const struct all_row *rows, size_t n)
+check_visible(
+    struct txn *tx, const struct stream_walk *w, struct block_record *r)
+{
+	const uint64_t position = block_record_position(r);
+	char name[STREAM_MAX_META_NAME];
+	enum err e;
+
+	if (w->may_see == NULL)
+		return ERR_OK;
+	if (r->stream.n > sizeof(name))
+		return ERR_CORRUPT;
+	memcpy(name, r->stream.p, r->stream.n);
+	e = w->may_see(tx, w->arg, slice(name, r->stream.n));
+	/* It may have read other events, and this one may be gone by now. */
+	if (e == ERR_OK && (e = event_log_get(tx, position, r)) == ERR_NO_EVENT)
+		return ERR_DENIED;
+	return e;
+}
+
+static enum err
+add_record(struct txn *tx, const struct block_record *r, struct page *pg)
 {
 	struct entry *entry;
-	struct event ev;
-	struct read_ahead_request wish = {w->tx, w->page, rows->stream_id, &ev};
-	enum err e = ERR_OK;
-	size_t i;
-
-	for (i = 0; i < n && (e == ERR_OK || e == ERR_NO_EVENT); i++) {
-		ev.number = rows[i].number;
-		e = read_ahead_get(&w->ahead, &wish);
-		if (e == ERR_OK && (e = page_add(w->page, &entry)) == ERR_OK)
-			entry->event = ev;
-	}
-	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
-/* Count the rows at the beginning whose events are neighbours in one stream. */
-static size_t
-count_neighbours(const struct all_row *rows, size_t n)
-{
-	int64_t step = n > 1 ? rows[1].number - rows[0].number : 0;
-	size_t i;
-
-	if (step != 1 && step != -1)
-		return 1;
-	for (i = 1; i < n; i++)
-		if (rows[i].stream_id != rows[0].stream_id ||
-		    rows[i].number - rows[i - 1].number != step)
-			break;
-	return i;
-}
-
-static enum err
-add_neighbours(struct all_walk *w, const struct all_row *rows, size_t n)
-{
-	struct page *pg = w->page;
-	int64_t first = rows[0].number, last = rows[n - 1].number;
-	struct events_range range = {.stream_id = rows[0].stream_id,
-	    .from = first < last ? first : last,
-	    .to = first < last ? last : first};
-	size_t begin = page_count(pg);
-	enum err e;
-
-	if (n == 1 || (w->ahead.is_on && n <= FEW_NEIGHBOURS))
-		return add_one_by_one(w, rows, n);
-	if ((e = tbl_events_read(w->tx, pg, &range)) != ERR_OK)
-		return e;
-	if (page_count(pg) - begin < n) {
-		page_drop_last(pg, page_count(pg) - begin);
-		return add_one_by_one(w, rows, n);
-	}
-	if (first > last)
-		page_reverse_from(pg, begin);
-	return ERR_OK;
-}
-
-/*
- * Add the events of rows that count_neighbours() found, with their stream's
- * name.
- */
-static enum err
-add_rows(struct all_walk *w, const struct all_row *rows, size_t n)
-{
-	size_t len, i = page_count(w->page);
-	char text[STREAM_MAX_META_NAME];
 	struct slice name;
+	struct event ev;
 	enum err e;
 
-	e = stream_names_get(w->tx, rows[0].stream_id, text, &len);
-	if (e == ERR_OK && w->asked->may_see != NULL)
-		e = w->asked->may_see(w->tx, w->asked->arg, slice(text, len));
-	if (e != ERR_OK)
-		return e == ERR_DENIED ? ERR_OK : e;
-	e = add_neighbours(w, rows, n);
-	if (e != ERR_OK || page_count(w->page) == i)
+	if ((e = tbl_events_copy(tx, pg, r, &ev)) != ERR_OK ||
+	    (e = page_copy(pg, r->stream, &name)) != ERR_OK ||
+	    (e = page_add(pg, &entry)) != ERR_OK)
 		return e;
-	if ((e = page_copy(w->page, slice(text, len), &name)) != ERR_OK)
-		return e;
-	for (; i < page_count(w->page); i++)
-		page_entry(w->page, i)->stream = name;
+	entry->event = ev;
+	entry->stream = name;
 	return ERR_OK;
-}
-
-static size_t
-count_committed(const struct all_walk *w, size_t n)
-{
-	size_t i = 0;
-
-	while (i < n && w->rows[i].position < w->end)
-		i++;
-	return i;
-}
-
-/* Look at the next n rows, and add their events that may be seen. */
-static enum err
-walk_rows(struct all_walk *w, size_t n)
-{
-	size_t i, together, found = n;
-	enum err e = w->read_rows(w->tx, w->at, w->rows, &found);
-
-	found = count_committed(w, found);
-	w->is_over = found < n;
-	for (i = 0; i < found && e == ERR_OK; i += together) {
-		together = count_neighbours(&w->rows[i], found - i);
-		e = add_rows(w, &w->rows[i], together);
-	}
-	if (found > 0)
-		w->at = w->rows[found - 1].position;
-	if (w->read_rows == tbl_all_read)
-		w->at++;
-	return e;
 }
 
 /*
@@ -416,27 +299,27 @@ walk_rows(struct all_walk *w, size_t n)
 enum err
 stream_walk(struct txn *tx, const struct stream_walk *asked, struct page *pg)
 {
-	struct all_walk w = {.tx = tx,
-	    .page = pg,
-	    .asked = asked,
-	    .read_rows = asked->is_back ? tbl_all_read_back : tbl_all_read,
-	    .at = asked->from};
-	size_t full = page_count(pg) + asked->n;
+	const size_t full = page_count(pg) + asked->n;
+	struct block_record r;
+	uint64_t at, end;
 	enum err e;
 
 	if (asked->n > PAGE_MAX_EVENTS)
 		return ERR_TOO_LARGE;
-	if ((e = stream_end(tx, &w.end)) != ERR_OK)
+	if ((e = stream_end(tx, &end)) != ERR_OK)
 		return e;
-	if (w.at > w.end)
-		w.at = w.end;
-	if (!asked->is_back)
-		w.ahead = read_ahead_begin(tx, (int64_t)(w.end - w.at));
-	w.rows = xmalloc(asked->n * sizeof(*w.rows));
-	while (e == ERR_OK && !w.is_over && page_count(pg) < full)
-		e = walk_rows(&w, full - page_count(pg));
-	free(w.rows);
-	return e;
+	at = MIN(asked->from, end);
+	while (page_count(pg) < full && (asked->is_back || at < end) &&
+	       (e = (asked->is_back ? event_log_previous : event_log_next)(
+		    tx, at, &r)) == ERR_OK &&
+	       (at = block_record_position(&r)) < end) {
+		at += !asked->is_back;
+		if ((e = check_visible(tx, asked, &r)) == ERR_OK)
+			e = add_record(tx, &r, pg);
+		if (e != ERR_OK && e != ERR_DENIED)
+			return e;
+	}
+	return e == ERR_NO_EVENT || e == ERR_DENIED ? ERR_OK : e;
 }
 
 enum err

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "store/access/access.h"
+#include "store/bdb/tables/events.h"
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/read/content_filter.h"
@@ -129,16 +130,15 @@ check_event(struct view *v, const struct view_source *s, const struct event *ev)
 }
 
 enum err
-view_event(struct view *v, const struct view_source *s, int64_t number,
-    struct event *ev)
+view_event(struct view *v, const struct view_source *s,
+    const struct all_row *row, struct event *ev)
 {
-	const struct read_ahead_request req = {v->tx, v->page, s->id, ev};
 	size_t size;
 	enum err e = ERR_NO_EVENT;
 
-	ev->number = number;
-	if (s->is_shown && number >= s->first && number <= s->last)
-		e = read_ahead_get(&v->ahead, &req);
+	ev->number = row->number;
+	if (s->is_shown && row->number >= s->first && row->number <= s->last)
+		e = tbl_events_get_at(v->tx, v->page, row, ev);
 	if (e == ERR_OK && (e = check_event(v, s, ev)) == ERR_NO_EVENT) {
 		size = event_record_size(ev);
 		page_trim(v->page, size);

@@ -13,8 +13,8 @@
 
 #include "lib/err.h"
 #include "lib/slice.h"
-#include "store/read/read_ahead.h"
 
+struct all_row;
 struct event;
 struct filter;
 struct identity;
@@ -45,7 +45,6 @@ struct view {
 	const struct filter *filter;
 	enum view_scope scope;
 	struct page *page;
-	struct read_ahead ahead;
 	bool has_slow_pattern; /* private */
 	bool not_for_all;      /* out: others may be shown something else */
 	size_t passed;         /* out: see source.h */
@@ -63,9 +62,10 @@ enum err view_source(struct view *, uint64_t id, struct view_source **);
 
 /*
  * Read an event into the page's memory, without adding an entry.  ERR_NO_EVENT:
- * it is not shown, and counts as passed over.
+ * it is not shown, and counts as passed over.  The row has its number, and the
+ * position where it is looked for first.
  */
-enum err view_event(
-    struct view *, const struct view_source *, int64_t number, struct event *);
+enum err view_event(struct view *, const struct view_source *,
+    const struct all_row *, struct event *);
 
 #endif

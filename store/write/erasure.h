@@ -57,7 +57,7 @@ bool erasure_is_done(struct slice stream, const struct event *);
  * Execute an append and, if it is written, erase these events, which must be
  * allowed.  Those that are gone or erased already are passed over.  The append
  * may be empty: the position that it takes tells caches of the change (see
- * store/process/wakeup.h).  It must be to ERASURE_STREAM, for read_ahead.h.
+ * store/process/wakeup.h).  It must be to ERASURE_STREAM.
  * Returns as append_apply() does.
  */
 enum err erasure_apply(

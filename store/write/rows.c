@@ -5,7 +5,6 @@
 
 #include "lib/clock.h"
 #include "store/access/defaults.h"
-#include "store/bdb/tables/all.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/events/event_record.h"
@@ -14,7 +13,6 @@
 #include "store/index/indexing.h"
 #include "store/index/time_runs.h"
 #include "store/read/stream.h"
-#include "store/write/pending_rows.h"
 #include "store/write/rows.h"
 
 enum err
@@ -28,10 +26,6 @@ rows_begin(struct rows *rs, struct txn *tx)
 	rs->skipped = 0;
 	if ((e = tbl_counters_get_for_update(tx, &rs->next)) != ERR_OK)
 		return e;
-	if (rs->pending != NULL) {
-		pending_rows_fini(rs->pending);
-		rs->pending->first_new_stream = rs->next.stream_id;
-	}
 	if (rs->indexing == NULL)
 		return ERR_OK;
 	e = tbl_time_runs_get(tx, &rs->times);
@@ -39,13 +33,6 @@ rows_begin(struct rows *rs, struct txn *tx)
 		return e;
 	rs->has_times = e == ERR_OK && rs->times.end == rs->next.position;
 	return indexing_begin(rs->indexing, tx, rs->next.position);
-}
-
-enum err
-rows_flush(struct rows *rs)
-{
-	return rs->pending == NULL ? ERR_OK
-				   : pending_rows_write(rs->pending, rs->tx);
 }
 
 enum err
@@ -143,9 +130,7 @@ leads_to_event(
 	e = look_up(rs, t, name, &s);
 	if (e == ERR_OK && (number < s.first || number > s.last))
 		return ERR_OK;
-	/* A flush for each link would be slow.  This only overlooks a gap. */
-	if (e == ERR_OK && (rs->pending == NULL || s.oldest > 0) &&
-	    (e = rows_flush(rs)) == ERR_OK)
+	if (e == ERR_OK)
 		e = tbl_events_created(rs->tx, s.id, number, &created);
 	*does = e == ERR_OK && created >= s.oldest;
 	return e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_NO_EVENT
@@ -177,35 +162,30 @@ describe(struct rows *rs, const struct target *t, const struct rows_event *re,
 	return event_decode(ev, slice(ne->record, ne->record_len));
 }
 
-static enum err
-insert_event(
-    struct rows *rs, const struct all_row *row, const struct new_event *ne)
+static struct block_record
+record_of(const struct target *t, int64_t number, const struct new_event *ne)
 {
-	enum err e;
-
-	if (rs->pending != NULL)
-		return pending_rows_add(rs->pending, row, ne);
-	e = tbl_events_insert(rs->tx, row->stream_id, row->number, ne);
-	return e == ERR_OK ? tbl_all_insert(rs->tx, row) : e;
+	return (struct block_record){
+	    t->record.id, number, t->name, slice(ne->record, ne->record_len)};
 }
 
 enum err
 rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 {
 	struct stream_record *r = &t->record;
-	struct all_row row = {
-	    .position = rows_next_position(rs, t->name), .number = re->number};
+	const uint64_t position = rows_next_position(rs, t->name);
+	struct block_record record;
 	bool is_indexed = rs->indexing != NULL;
 	struct event ev;
 	enum err e = ERR_OK;
 
 	rows_assign_id(rs, t);
-	row.stream_id = r->id;
-	new_event_place(re->event, row.position, re->created);
+	new_event_place(re->event, position, re->created);
 	if (is_indexed)
 		e = describe(rs, t, re, &ev);
+	record = record_of(t, re->number, re->event);
 	if (e == ERR_OK)
-		e = insert_event(rs, &row, re->event);
+		e = tbl_events_insert(rs->tx, &record);
 	if (e == ERR_OK && re->number > t->claimed)
 		e = add_id(rs->tx, r, re);
 	if (e == ERR_OK && is_indexed)
@@ -214,7 +194,7 @@ rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 	if (e != ERR_OK)
 		return e;
 	if (rs->has_times)
-		time_runs_add(&rs->times, row.position, re->created);
+		time_runs_add(&rs->times, position, re->created);
 	rs->next.position++;
 	r->bytes += re->event->record_len;
 	if (re->number == EVENT_NUMBER_TOMB)
@@ -229,13 +209,15 @@ rows_replace(struct rows *rs, struct target *t, const struct event *before,
     const struct event *after)
 {
 	struct stream_record *r = &t->record;
+	struct block_record record;
 	struct new_event ne;
 	enum err e = new_event_init(&ne, after);
 
 	if (e != ERR_OK)
 		return e;
 	new_event_place(&ne, after->position, after->created);
-	e = tbl_events_replace(rs->tx, r->id, after->number, &ne);
+	record = record_of(t, after->number, &ne);
+	e = tbl_events_replace(rs->tx, &record);
 	r->bytes = r->bytes - event_record_size(before) + ne.record_len;
 	new_event_fini(&ne);
 	if (e != ERR_OK)
@@ -301,35 +283,14 @@ rows_defer_id(struct target *t, int64_t number)
 	t->record.forgotten++;
 }
 
-static enum err
-restore_id(struct rows *rs, struct target *t, const struct id_row *row)
+enum err
+rows_restore_id(struct rows *rs, struct target *t, const struct id_row *row)
 {
 	enum err e =
 	    tbl_event_ids_insert(rs->tx, t->record.id, &row->id, row->number);
 
 	t->record.forgotten -= e == ERR_OK;
 	return e == ERR_TAKEN ? ERR_OK : e;
-}
-
-/* If the stream knows no id above the first, the others need no checks. */
-enum err
-rows_restore_ids(
-    struct rows *rs, struct target *t, const struct id_row *rows, size_t n)
-{
-	struct id_row at = rows[0], next;
-	size_t i, found = 1;
-	enum err e = restore_id(rs, t, &rows[0]);
-
-	if (e != ERR_OK || n == 1 ||
-	    (e = tbl_event_ids_read(rs->tx, &at, &next, &found)) != ERR_OK)
-		return e;
-	if (found == 0 || next.stream_id != t->record.id) {
-		t->record.forgotten -= n - 1;
-		return tbl_event_ids_put_many(rs->tx, rows + 1, n - 1);
-	}
-	for (i = 1; i < n && e == ERR_OK; i++)
-		e = restore_id(rs, t, &rows[i]);
-	return e;
 }
 
 /*
@@ -384,14 +345,11 @@ rows_remove_gap(struct rows *rs, struct target *t)
 }
 
 enum err
-rows_remove_first(
-    struct rows *rs, struct target *t, uint64_t position, size_t bytes)
+rows_remove_first(struct rows *rs, struct target *t, size_t bytes)
 {
 	struct stream_record *r = &t->record;
 	enum err e = tbl_events_delete(rs->tx, r->id, r->first);
 
-	if (e == ERR_OK)
-		e = tbl_all_delete(rs->tx, position);
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
 	r->first++;

@@ -1,7 +1,7 @@
 /*
  * rows - the rows that an event has in the tables, written and removed.
  *
- * An event has a row in events, one in all and one in event_ids.  Its stream
+ * An event has its record in a segment, its position, and its id.  Its stream
  * has its record, and a row that leads from its id to its name.  The counters
  * say which position and which stream id come next.  The event stands in
  * indexes.  No other file writes any of these rows, so a new table that has
@@ -27,7 +27,6 @@ struct id_row;
 struct new_event;
 
 struct indexing;
-struct pending_rows;
 
 struct rows {
 	struct txn *tx;
@@ -39,8 +38,6 @@ struct rows {
 	 * the indexes are left behind if events are added.
 	 */
 	struct indexing *indexing;
-	/* The caller's.  Unless NULL, events wait there for rows_flush(). */
-	struct pending_rows *pending;
 	struct time_runs times;
 	bool has_times; /* they reach to the end, and are kept there */
 };
@@ -53,9 +50,6 @@ struct rows {
  */
 enum err rows_begin(struct rows *, struct txn *);
 enum err rows_end(struct rows *);
-
-/* Write the pending events: before any is read, and before rows_end(). */
-enum err rows_flush(struct rows *);
 
 /*
  * Give a new stream its id, unless it has one.  rows_add() and rows_save() do
@@ -110,9 +104,8 @@ enum err rows_claim_ids(
 /* Count the id of the event that is added next as forgotten, for now. */
 void rows_defer_id(struct target *, int64_t number);
 
-/* Write the missing ids of existing events: n > 0 rows, sorted and unique. */
-enum err rows_restore_ids(
-    struct rows *, struct target *, const struct id_row *, size_t n);
+/* Write the id of an event that exists, unless the stream knows it. */
+enum err rows_restore_id(struct rows *, struct target *, const struct id_row *);
 
 /* Have an empty stream begin with first, as if all before had been removed. */
 void rows_begin_at(struct rows *, struct target *, int64_t first);
@@ -125,11 +118,10 @@ void rows_begin_at(struct rows *, struct target *, int64_t first);
 enum err rows_leave_gap(struct rows *, struct target *, int64_t next);
 
 /*
- * Remove the stream's first event, which has this position and a record of so
- * many bytes.  Its id stays known.  ERR_CORRUPT: it is not there.
+ * Remove the stream's first event, whose record has so many bytes.  Its id
+ * stays known.  ERR_CORRUPT: it is not there.
  */
-enum err rows_remove_first(
-    struct rows *, struct target *, uint64_t position, size_t bytes);
+enum err rows_remove_first(struct rows *, struct target *, size_t bytes);
 
 /*
  * Remove the gap that the stream begins with, all before it being removed.

@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <string.h>
+
 #include "lib/be.h"
 #include "lib/log.h"
 #include "store/bdb/tables/cluster.h"
@@ -7,9 +9,12 @@
 #include "store/bdb/tables/move.h"
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/tbl.h"
+#include "store/bdb/write_set.h"
 
 #define KEY         "next"
 #define SKIPPED_KEY "skipped"
+
+#define WRITE_SET_FORMAT 2
 
 #define AT_LAYOUT    0
 #define AT_POSITION  4
@@ -53,18 +58,48 @@ tbl_counters_get_for_update(struct txn *tx, struct counters *c)
 	return read_row(tx, c, true);
 }
 
+static enum err
+write_row(struct txn *tx, unsigned char raw[SIZE], size_t n)
+{
+	struct buf *writes = tx->writes;
+	enum err e;
+
+	be_put32(raw + AT_LAYOUT, COUNTERS_LAYOUT);
+	tx->writes = NULL;
+	e = tbl_put(tx, TABLE_COUNTERS, slice_str(KEY), slice(raw, n));
+	tx->writes = writes;
+	be_put32(raw + AT_LAYOUT, WRITE_SET_FORMAT);
+	if (e == ERR_OK && writes != NULL)
+		write_set_put(
+		    writes, TABLE_COUNTERS, slice_str(KEY), slice(raw, n));
+	return e;
+}
+
+enum err
+tbl_counters_apply(struct txn *tx, struct slice key, struct slice value)
+{
+	unsigned char raw[SIZE];
+
+	if (!slice_is(key, KEY))
+		return tbl_put(tx, TABLE_COUNTERS, key, value);
+	if (value.n != AT_FLOOR && value.n != SIZE)
+		return ERR_CORRUPT;
+	memcpy(raw, value.p, value.n);
+	return be_get32(raw + AT_LAYOUT) == WRITE_SET_FORMAT
+		   ? write_row(tx, raw, value.n)
+		   : ERR_CORRUPT;
+}
+
 enum err
 tbl_counters_put(struct txn *tx, const struct counters *c)
 {
 	unsigned char raw[SIZE];
 
-	be_put32(raw + AT_LAYOUT, COUNTERS_LAYOUT);
 	be_put64(raw + AT_POSITION, c->position);
 	be_put64(raw + AT_STREAM_ID, c->stream_id);
 	be_put64(raw + AT_REMOVED, c->removed);
 	be_put64(raw + AT_FLOOR, c->floor);
-	return tbl_put(tx, TABLE_COUNTERS, slice_str(KEY),
-	    slice(raw, c->floor != 0 ? SIZE : AT_FLOOR));
+	return write_row(tx, raw, c->floor != 0 ? SIZE : AT_FLOOR);
 }
 
 enum err

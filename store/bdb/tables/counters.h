@@ -23,7 +23,7 @@
 
 #include "store/bdb/txn.h"
 
-#define COUNTERS_LAYOUT 2
+#define COUNTERS_LAYOUT 3
 
 struct counters {
 	uint64_t position;
@@ -63,5 +63,11 @@ enum err tbl_counters_count(struct txn *, uint64_t *n);
 enum err tbl_counters_check(struct env *, uint64_t *end);
 
 enum err tbl_counters_put(struct txn *, const struct counters *);
+
+/*
+ * Write a row of this table from a write set.  There, the row "next" has the
+ * format of write sets in place of the layout.  ERR_CORRUPT: it is unknown.
+ */
+enum err tbl_counters_apply(struct txn *, struct slice key, struct slice value);
 
 #endif

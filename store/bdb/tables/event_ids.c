@@ -1,13 +1,20 @@
 #include "config.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/varint.h"
-#include "store/bdb/tables/bulk.h"
 #include "store/bdb/tables/event_ids.h"
+#include "store/bdb/tables/positions.h"
+#include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/tbl.h"
+#include "store/bdb/write_set.h"
 
 #define KEY_MOST (VARINT_MOST + sizeof(struct guid))
+
+#define FORGOTTEN_AT_ONCE 128
+
+_Static_assert(EVENT_IDS_IN_ROW == POSITIONS_PER_ROW, "a slot has one id");
 
 static struct slice
 make_key(unsigned char raw[KEY_MOST], uint64_t stream_id, const struct guid *id)
@@ -27,19 +34,53 @@ read_number(struct slice value, int64_t *number)
 }
 
 enum err
+tbl_event_ids_decode(
+    struct id_row *row, struct slice key, const struct slice *value)
+{
+	if (!varint_take(&key, &row->stream_id) || key.n != sizeof(row->id.b))
+		return ERR_CORRUPT;
+	memcpy(row->id.b, key.p, sizeof(row->id.b));
+	return value == NULL ? ERR_OK : read_number(*value, &row->number);
+}
+
+/* The number that a stream's first row has for an id; -1: none. */
+static int64_t
+find_in_row(const struct positions_row *first, const struct guid *id)
+{
+	unsigned int slot;
+
+	for (slot = 0; slot < POSITIONS_PER_ROW; slot++)
+		if ((first->has_id >> slot & 1) &&
+		    memcmp(&first->ids[slot], id, sizeof(*id)) == 0)
+			return slot;
+	return -1;
+}
+
+enum err
 tbl_event_ids_get(
     struct txn *tx, uint64_t stream_id, const struct guid *id, int64_t *number)
 {
 	unsigned char key[KEY_MOST], raw[VARINT_MOST];
 	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
-	enum err e =
-	    tbl_get(tx, TABLE_EVENT_IDS, make_key(key, stream_id, id), &v);
+	struct positions_row *first;
+	enum err e = tbl_positions_get(tx, stream_id, 0, &first);
+	int64_t found;
 
-	return e == ERR_OK ? read_number(slice(raw, v.n), number) : e;
+	if (e != ERR_OK)
+		return e;
+	if (first->are_ids_in_table) {
+		e = tbl_get(
+		    tx, TABLE_EVENT_IDS, make_key(key, stream_id, id), &v);
+		return e == ERR_OK ? read_number(slice(raw, v.n), number) : e;
+	}
+	if ((found = find_in_row(first, id)) < 0)
+		return ERR_NO_EVENT;
+	*number = found;
+	return ERR_OK;
 }
 
-enum err
-tbl_event_ids_insert(
+static enum err
+insert_in_table(
     struct txn *tx, uint64_t stream_id, const struct guid *id, int64_t number)
 {
 	unsigned char key[KEY_MOST], value[VARINT_MOST];
@@ -49,102 +90,205 @@ tbl_event_ids_insert(
 }
 
 enum err
-tbl_event_ids_remove(struct txn *tx, uint64_t stream_id, const struct guid *id)
+tbl_event_ids_move_to_table(struct txn *tx, uint64_t stream_id)
 {
-	unsigned char key[KEY_MOST];
+	struct positions_row *first;
+	unsigned int slot;
+	enum err e = tbl_positions_get(tx, stream_id, 0, &first);
 
-	return tbl_delete(tx, TABLE_EVENT_IDS, make_key(key, stream_id, id));
+	if (e != ERR_OK || first->are_ids_in_table)
+		return e;
+	for (slot = 0; slot < POSITIONS_PER_ROW && e == ERR_OK; slot++)
+		if (first->has_id >> slot & 1)
+			e = insert_in_table(
+			    tx, stream_id, &first->ids[slot], slot);
+	first->has_id = 0;
+	first->are_ids_in_table = first->is_dirty = true;
+	return e == ERR_TAKEN ? ERR_CORRUPT : e;
 }
 
-/* A cursor, and the row that it stands on. */
-struct walk {
-	struct tbl_cursor cursor;
-	uint32_t lock; /* DB_RMW: rows are to be deleted */
-	unsigned char value[VARINT_MOST];
-	struct id_row row;
-};
-
+/*
+ * A later row with a position proves that the ids have moved, so an append to a
+ * long stream does not read the first row.
+ */
 static enum err
-walk_get(struct walk *w, uint32_t flags)
+place_id(
+    struct txn *tx, uint64_t stream_id, const struct guid *id, int64_t number)
 {
-	struct id_row *row = &w->row;
-	enum err e = tbl_cursor_get(&w->cursor, flags | w->lock);
-	struct slice key = tbl_cursor_key(&w->cursor);
+	struct positions_row *row;
+	enum err e = tbl_positions_get(tx, stream_id, number, &row);
 
 	if (e != ERR_OK)
 		return e;
-	if (!varint_take(&key, &row->stream_id) || key.n != sizeof(row->id.b))
-		return ERR_CORRUPT;
-	memcpy(row->id.b, key.p, sizeof(row->id.b));
-	return read_number(tbl_cursor_value(&w->cursor), &row->number);
+	if (row->index == 0 && !row->are_ids_in_table) {
+		if (find_in_row(row, id) >= 0)
+			return ERR_TAKEN;
+		if ((row->has_id & positions_bit(number)) == 0) {
+			row->ids[positions_slot(number)] = *id;
+			row->has_id |= positions_bit(number);
+			row->is_dirty = true;
+			return ERR_OK;
+		}
+	}
+	if ((row->index == 0 || row->has_position == 0) &&
+	    (e = tbl_event_ids_move_to_table(tx, stream_id)) != ERR_OK)
+		return e;
+	return insert_in_table(tx, stream_id, id, number);
 }
 
-/* Begin at the row of an id, or where it would be. */
-static enum err
-walk_begin(struct walk *w, struct txn *tx, const struct id_row *at)
+enum err
+tbl_event_ids_insert(
+    struct txn *tx, uint64_t stream_id, const struct guid *id, int64_t number)
 {
-	unsigned char key[KEY_MOST];
-	enum err e;
+	unsigned char key[KEY_MOST], value[VARINT_MOST];
+	enum err e = place_id(tx, stream_id, id, number);
 
-	w->cursor.value = tbl_dbt(w->value, sizeof(w->value));
-	e = tbl_cursor_open(&w->cursor, tx, TABLE_EVENT_IDS,
-	    make_key(key, at->stream_id, &at->id));
-	return e == ERR_OK ? walk_get(w, DB_SET_RANGE) : e;
+	if (e == ERR_OK && tx->writes != NULL)
+		write_set_put(tx->writes, TABLE_EVENT_IDS,
+		    make_key(key, stream_id, id),
+		    tbl_number(value, (uint64_t)number));
+	return e;
+}
+
+enum err
+tbl_event_ids_remove(struct txn *tx, uint64_t stream_id, const struct guid *id)
+{
+	unsigned char raw[KEY_MOST];
+	const struct slice key = make_key(raw, stream_id, id);
+	struct positions_row *first;
+	enum err e = tbl_positions_get(tx, stream_id, 0, &first);
+	int64_t number;
+
+	if (e != ERR_OK)
+		return e;
+	if (first->are_ids_in_table) {
+		e = tbl_delete(tx, TABLE_EVENT_IDS, key);
+	} else if ((number = find_in_row(first, id)) >= 0) {
+		first->has_id &= ~positions_bit(number);
+		first->is_dirty = true;
+	} else {
+		e = ERR_NO_EVENT;
+	}
+	if (e == ERR_OK && tx->writes != NULL)
+		write_set_delete(tx->writes, TABLE_EVENT_IDS, key);
+	return e;
+}
+
+/* The ids of one stream that are being read. */
+struct id_list {
+	uint64_t stream_id;
+	const struct guid *after; /* NULL: from the first */
+	struct id_row *rows;
+	size_t n, max;
+};
+
+static int
+compare_ids(const void *a, const void *b)
+{
+	return guid_cmp(
+	    &((const struct id_row *)a)->id, &((const struct id_row *)b)->id);
+}
+
+static void
+list_from_row(struct id_list *list, const struct positions_row *first)
+{
+	struct id_row found[POSITIONS_PER_ROW];
+	unsigned int slot;
+	size_t i, n = 0;
+
+	for (slot = 0; slot < POSITIONS_PER_ROW; slot++)
+		if ((first->has_id >> slot & 1) &&
+		    (list->after == NULL ||
+			guid_cmp(&first->ids[slot], list->after) > 0))
+			found[n++] = (struct id_row){
+			    list->stream_id, first->ids[slot], slot};
+	qsort(found, n, sizeof(*found), compare_ids);
+	for (i = 0; i < n && list->n < list->max; i++)
+		list->rows[list->n++] = found[i];
+}
+
+/* A tbl_scan_f. */
+static enum err
+list_table_row(void *arg, struct slice key, struct slice value)
+{
+	struct id_list *list = arg;
+	struct id_row *row = &list->rows[list->n];
+	enum err e = tbl_event_ids_decode(row, key, &value);
+
+	if (e != ERR_OK)
+		return e;
+	return row->stream_id == list->stream_id && ++list->n < list->max
+		   ? ERR_OK
+		   : ERR_NO_EVENT;
+}
+
+/* Add to a list that is not full. */
+static enum err
+list_ids(struct txn *tx, struct id_list *list)
+{
+	static const struct guid least;
+	unsigned char key[KEY_MOST];
+	const struct tbl_scan scan = {.table = TABLE_EVENT_IDS,
+	    .from = make_key(key, list->stream_id,
+		list->after != NULL ? list->after : &least),
+	    .is_exclusive = list->after != NULL,
+	    .each = list_table_row,
+	    .arg = list};
+	struct positions_row *first;
+	enum err e = tbl_positions_get(tx, list->stream_id, 0, &first);
+
+	if (e != ERR_OK || first->are_ids_in_table)
+		return e == ERR_OK ? tbl_scan(tx, &scan) : e;
+	list_from_row(list, first);
+	return ERR_OK;
 }
 
 enum err
 tbl_event_ids_forget(
     struct txn *tx, uint64_t stream_id, int64_t keep, size_t *n)
 {
-	size_t want = *n;
-	struct walk w;
+	struct id_row rows[FORGOTTEN_AT_ONCE];
+	struct id_list list = {
+	    .stream_id = stream_id, .rows = rows, .max = FORGOTTEN_AT_ONCE};
+	const size_t want = *n;
+	size_t i;
 	enum err e;
 
 	*n = 0;
-	w.lock = DB_RMW;
-	e = walk_begin(&w, tx, &(struct id_row){.stream_id = stream_id});
-	while (e == ERR_OK && w.row.stream_id == stream_id && *n < want) {
-		if (w.row.number != keep) {
-			if ((e = tbl_cursor_delete(&w.cursor)) != ERR_OK)
-				break;
-			++*n;
-		}
-		e = walk_get(&w, DB_NEXT);
-	}
-	return tbl_cursor_end(&w.cursor, e);
+	do {
+		list.n = 0;
+		e = list_ids(tx, &list);
+		for (i = 0; e == ERR_OK && i < list.n && *n < want; i++)
+			if (rows[i].number != keep &&
+			    (e = tbl_event_ids_remove(
+				 tx, stream_id, &rows[i].id)) == ERR_OK)
+				++*n;
+	} while (e == ERR_OK && list.n == list.max && *n < want);
+	return e;
 }
 
+/* Each stream that has ids has a first row of positions. */
 enum err
 tbl_event_ids_read(
     struct txn *tx, struct id_row *last, struct id_row *rows, size_t *n)
 {
-	size_t want = *n;
-	struct walk w;
-	enum err e;
+	struct id_list list = {.stream_id = last->stream_id,
+	    .after = &last->id,
+	    .rows = rows,
+	    .max = *n};
+	struct positions_row *next;
+	enum err e = ERR_OK;
 
-	*n = 0;
-	w.lock = 0;
-	e = walk_begin(&w, tx, last);
-	if (e == ERR_OK && w.row.stream_id == last->stream_id &&
-	    guid_cmp(&w.row.id, &last->id) == 0)
-		e = walk_get(&w, DB_NEXT);
-	while (e == ERR_OK && *n < want) {
-		*last = rows[(*n)++] = w.row;
-		e = walk_get(&w, DB_NEXT);
+	if (list.stream_id != 0 && list.max > 0)
+		e = list_ids(tx, &list);
+	while (e == ERR_OK && list.n < list.max &&
+	       (e = tbl_positions_next(tx, list.stream_id + 1, 0, &next)) ==
+		   ERR_OK) {
+		list.stream_id = next->stream_id;
+		list.after = NULL;
+		e = list_ids(tx, &list);
 	}
-	return tbl_cursor_end(&w.cursor, e);
-}
-
-enum err
-tbl_event_ids_put_many(struct txn *tx, const struct id_row *rows, size_t n)
-{
-	unsigned char key[KEY_MOST], value[VARINT_MOST];
-	const struct id_row *row;
-	struct tbl_bulk bulk;
-
-	tbl_bulk_begin(&bulk, tx, TABLE_EVENT_IDS);
-	for (row = rows; row < rows + n; row++)
-		tbl_bulk_put(&bulk, make_key(key, row->stream_id, &row->id),
-		    tbl_number(value, (uint64_t)row->number));
-	return tbl_bulk_end(&bulk);
+	if ((*n = list.n) > 0)
+		*last = rows[list.n - 1];
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }

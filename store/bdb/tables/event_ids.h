@@ -1,11 +1,15 @@
 /*
  * event_ids - the number of each event id ever written to a stream.
  *
+ * A short stream has its ids in its first row of positions.h.  Once it has a
+ * number beyond that row, they all move to this table:
+ *
  *   key     stream id v | event id 16
  *   value   number v, see varint.h
  *
- * Scavenging leaves them: an id is known for as long as its stream can be
- * written to.
+ * Write sets have such a row for every id, wherever a node keeps it.
+ * Scavenging leaves ids: one is known for as long as its stream can be written
+ * to.
  */
 #ifndef STORE_BDB_TABLES_EVENT_IDS_H
 #define STORE_BDB_TABLES_EVENT_IDS_H
@@ -15,6 +19,9 @@
 #include "lib/guid.h"
 #include "store/bdb/txn.h"
 
+/* A stream is short while its numbers are below this. */
+#define EVENT_IDS_IN_ROW 32
+
 /* Find the number of an id.  ERR_NO_EVENT: the stream does not know the id. */
 enum err tbl_event_ids_get(
     struct txn *, uint64_t stream_id, const struct guid *, int64_t *number);
@@ -23,7 +30,7 @@ enum err tbl_event_ids_get(
 enum err tbl_event_ids_insert(
     struct txn *, uint64_t stream_id, const struct guid *, int64_t number);
 
-/* Take back what was inserted in the same transaction. */
+/* Forget an id.  ERR_NO_EVENT: the stream does not know it. */
 enum err tbl_event_ids_remove(
     struct txn *, uint64_t stream_id, const struct guid *);
 
@@ -35,7 +42,7 @@ enum err tbl_event_ids_forget(
     struct txn *, uint64_t stream_id, int64_t keep, size_t *n);
 
 /*
- * Read at most *n rows behind *last, in the order of keys; *n gets how many,
+ * Read at most *n ids behind *last, by stream and then by id; *n gets how many,
  * and *last becomes the last one.  Start with a row of zeros.  ERR_CORRUPT.
  */
 struct id_row {
@@ -46,7 +53,11 @@ struct id_row {
 enum err tbl_event_ids_read(
     struct txn *, struct id_row *last, struct id_row *rows, size_t *n);
 
-/* Write rows that are known to be new; fastest if they are sorted. */
-enum err tbl_event_ids_put_many(struct txn *, const struct id_row *, size_t n);
+/* For events.c, before it gives a stream a number beyond its first row. */
+enum err tbl_event_ids_move_to_table(struct txn *, uint64_t stream_id);
+
+/* Decode the row of a write set; a deletion has no value.  ERR_CORRUPT. */
+enum err tbl_event_ids_decode(
+    struct id_row *, struct slice key, const struct slice *value);
 
 #endif

@@ -1,18 +1,18 @@
 /*
  * events - every event, by stream and number.
  *
- *   key     stream id v | number v, see store/events/event_record.h
- *   value   the record of store/events/event_record.h
+ * This is no table of its own: positions.h says where an event is, and
+ * store/bdb/segments/event_log.h has it.  A write set has two rows for it:
  *
- * A stream's events lie together, so a page of a feed is one bulk read.
+ *   WRITE_SET_EVENTS   stream id v | number v  ->  the event's record
+ *   WRITE_SET_ALL      position v              ->  stream id v | number v
  *
  * A stream that was brought from elsewhere may lack numbers between its events.
- * Such a gap has a row, too, which is shorter than any record:
+ * To all that reads events, nothing stands there.  In a write set such a gap is
+ * the row of its last number, with its first number v in place of a record.
  *
- *   key     stream id v | the gap's last number v
- *   value   its first number v
- *
- * To all that reads events, nothing stands there.
+ * Besides what each says, all calls have the errors of any call on a table,
+ * ERR_NO_MEMORY, and ERR_CORRUPT, for which the log names the file.
  */
 #ifndef STORE_BDB_TABLES_EVENTS_H
 #define STORE_BDB_TABLES_EVENTS_H
@@ -20,23 +20,26 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/bdb/env_tables.h"
+#include "store/bdb/tables/all.h"
 #include "store/bdb/txn.h"
+#include "store/events/block.h"
 #include "store/events/page.h"
 
-struct events_range {
-	uint64_t stream_id;
-	int64_t from, to;  /* both included; from <= to */
-	size_t mean_bytes; /* of a record, to size the buffer; 0: unknown */
-};
+/*
+ * Add an event at the end of $all.  ERR_TAKEN: its stream has this number
+ * already, or its position is not above all others; the second may show only at
+ * the commit.
+ */
+enum err tbl_events_insert(struct txn *, const struct block_record *);
 
-/* Write an event.  ERR_TAKEN: the stream has this number already. */
-enum err tbl_events_insert(
-    struct txn *, uint64_t stream_id, int64_t number, const struct new_event *);
+/*
+ * Write an event in place of the one that has its number and its position.
+ * ERR_NO_EVENT: there is none.
+ */
+enum err tbl_events_replace(struct txn *, const struct block_record *);
 
-/* Write an event in place of the one that has this number. */
-enum err tbl_events_replace(
-    struct txn *, uint64_t stream_id, int64_t number, const struct new_event *);
+/* Delete an event, or a gap by its last number.  ERR_NO_EVENT: no such one. */
+enum err tbl_events_delete(struct txn *, uint64_t stream_id, int64_t number);
 
 /*
  * Read the event whose number is set into the page's memory, but add no entry
@@ -45,8 +48,43 @@ enum err tbl_events_replace(
 enum err tbl_events_get(
     struct txn *, struct page *, uint64_t stream_id, struct event *);
 
-/* Delete an event, or a gap by its last number.  ERR_NO_EVENT: no such one. */
-enum err tbl_events_delete(struct txn *, uint64_t stream_id, int64_t number);
+/* The same, and faster if the event has the row's position, as it may not. */
+enum err tbl_events_get_at(
+    struct txn *, struct page *, const struct all_row *, struct event *);
+
+/* The same for a record that event_log.h has just returned. */
+enum err tbl_events_copy(
+    struct txn *, struct page *, const struct block_record *, struct event *);
+
+/* Only the position of an event, which unpacks no block.  ERR_NO_EVENT. */
+enum err tbl_events_position(
+    struct txn *, uint64_t stream_id, int64_t number, uint64_t *position);
+
+/* Only its time, in ticks. */
+enum err tbl_events_created(
+    struct txn *, uint64_t stream_id, int64_t number, int64_t *created);
+
+/* Only its flags. */
+enum err tbl_events_flags(
+    struct txn *, uint64_t stream_id, int64_t number, unsigned int *flags);
+
+/*
+ * Add the events of a range to the page, in ascending order; numbers that
+ * are not there are left out.  The entries' streams are not filled in.
+ * ERR_TOO_LARGE: the page is full.
+ */
+struct events_range {
+	uint64_t stream_id;
+	int64_t from, to; /* both included; from <= to */
+};
+enum err tbl_events_read(
+    struct txn *, struct page *, const struct events_range *);
+
+/*
+ * Go to the first event from the row's stream and number on, by stream and then
+ * by number, and fill the row in.  ERR_NO_EVENT: there is none.
+ */
+enum err tbl_events_next(struct txn *, struct all_row *);
 
 /* Numbers that no event has, both included; an event has the one behind. */
 struct events_gap {
@@ -63,75 +101,10 @@ enum err tbl_events_find_gap(
     struct txn *, uint64_t stream_id, int64_t number, struct events_gap *);
 
 /*
- * Move the events of a range together, so that they fill their pages; *pages
- * gets how many pages became empty.  The library does it in transactions of its
- * own.  ERR_DEADLOCK: others were in the way.
+ * The first gap, of this stream or a later one, that ends at this number or
+ * later; *stream_id becomes its stream.  ERR_NO_EVENT: there is none.
  */
-enum err tbl_events_join(
-    struct env *, const struct events_range *, uint32_t *pages);
-
-/* Read only the position of an event.  ERR_NO_EVENT, ERR_CORRUPT. */
-enum err tbl_events_position(
-    struct txn *, uint64_t stream_id, int64_t number, uint64_t *position);
-
-/* The same with its time, in ticks. */
-enum err tbl_events_created(
-    struct txn *, uint64_t stream_id, int64_t number, int64_t *created);
-
-/* The same with its flags. */
-enum err tbl_events_flags(
-    struct txn *, uint64_t stream_id, int64_t number, unsigned int *flags);
-
-/*
- * Add the events of a range to the page, in ascending order; numbers that
- * are not there are left out.  The entries' streams are not filled in.
- * ERR_TOO_LARGE: the page is full.  ERR_CORRUPT.
- */
-enum err tbl_events_read(
-    struct txn *, struct page *, const struct events_range *);
-
-/*
- * Read the records of a stream that stand beside one, from that one on: about a
- * page of the table, for one descent.  Their numbers follow each other.  There
- * are none if the first is missing or too large.
- */
-#define EVENTS_RUN_MOST  64
-#define EVENTS_RUN_BYTES (ENV_PAGE_BYTES + 1024)
-struct events_run {
-	int64_t first; /* set by the caller */
-	size_t n;
-	struct {
-		uint16_t at, n; /* in memory */
-	} records[EVENTS_RUN_MOST];
-	uint32_t memory[EVENTS_RUN_BYTES / sizeof(uint32_t)];
-};
-enum err tbl_events_read_run(
-    struct txn *, uint64_t stream_id, struct events_run *);
-struct slice tbl_events_run_record(const struct events_run *, size_t i);
-
-/*
- * Call a function for each event and gap of all streams, in the order of keys,
- * from the one behind stream_id and number on.  The record is borrowed.  If the
- * function returns an error, the walk ends and returns it.  ERR_NO_MEMORY,
- * ERR_CORRUPT.
- */
-struct events_row {
-	uint64_t stream_id;
-	int64_t number;
-	struct slice record;
-};
-/* Whether the row is a gap's, which is then filled in. */
-bool tbl_events_is_gap(const struct events_row *, struct events_gap *);
-typedef enum err tbl_events_each_f(void *arg, const struct events_row *);
-struct tbl_events_walk {
-	uint64_t stream_id;
-	int64_t number;
-	tbl_events_each_f *each;
-	void *arg;
-};
-enum err tbl_events_each(struct txn *, const struct tbl_events_walk *);
-
-/* Write rows that are known to be new; fastest if they are sorted. */
-enum err tbl_events_put_many(struct txn *, const struct events_row *, size_t n);
+enum err tbl_events_next_gap(
+    struct txn *, uint64_t *stream_id, int64_t number, struct events_gap *);
 
 #endif

@@ -21,7 +21,7 @@
 
 #define MOVE_CHECKPOINT_SIZE 64
 
-/* Whether events after this one still lack their ids: see id_backfill.h. */
+/* Whether events still lack their ids, and from where: see id_backfill.c. */
 struct move_backfill {
 	bool is_due;
 	uint64_t stream_id;

@@ -5,12 +5,13 @@
 
 static const struct table_kind kinds[TABLES] = {
     [TABLE_STREAMS] = {DATA_STREAMS, .has_versions = true},
-    [TABLE_EVENTS] = {DATA_EVENTS, .fill_percent = 90},
-    [TABLE_ALL] = {DATA_ALL, .fill_percent = 100},
-    [TABLE_EVENT_IDS] = {DATA_EVENT_IDS, .fill_percent = 80},
+    [TABLE_POSITIONS] = {DATA_POSITIONS, .is_local = true},
+    [TABLE_OPEN_SEGMENT] = {DATA_OPEN_SEGMENT, .is_local = true},
+    [TABLE_EVENT_IDS] = {DATA_EVENT_IDS, .is_local = true},
     [TABLE_COUNTERS] = {DATA_COUNTERS, .has_versions = true},
     [TABLE_INDEXES] = {DATA_INDEXES, .is_later = true},
     [TABLE_GROUPS] = {DATA_GROUPS, .is_later = true},
+    [TABLE_SEGMENTS] = {DATA_SEGMENTS, .is_local = true},
 };
 
 unsigned int

@@ -15,14 +15,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* Write sets have these numbers: see store/bdb/write_set.h. */
 enum table {
 	TABLE_STREAMS,
-	TABLE_EVENTS,
-	TABLE_ALL,
+	TABLE_POSITIONS,
+	TABLE_OPEN_SEGMENT,
 	TABLE_EVENT_IDS,
 	TABLE_COUNTERS,
 	TABLE_INDEXES,
 	TABLE_GROUPS,
+	TABLE_SEGMENTS,
 	TABLES
 };
 
@@ -37,11 +39,10 @@ struct table_kind {
 	 */
 	bool has_versions;
 	/*
-	 * How full compacting makes its pages.  100 where rows are only added
-	 * at the end, less where they are added anywhere.  0: the table is not
-	 * compacted.
+	 * Whether its rows stay out of write sets.  Its module then records
+	 * what the other nodes must know.
 	 */
-	uint32_t fill_percent;
+	bool is_local;
 	bool is_later; /* added after layout 2: may be missing */
 };
 

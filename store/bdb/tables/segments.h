@@ -54,4 +54,7 @@ enum err tbl_segments_count_removals(
 /* ERR_NO_EVENT: there is none. */
 enum err tbl_segments_delete_removal(struct txn *, uint64_t position);
 
+/* Delete all rows: the segments first, then their removals. */
+enum err tbl_segments_clear(struct txn *);
+
 #endif

@@ -29,6 +29,12 @@ enter_table(struct txn *tx, enum table t, DB **db)
 							   : e;
 }
 
+static bool
+is_recorded(const struct txn *tx, enum table t)
+{
+	return tx->writes != NULL && !tables_kind(t)->is_local;
+}
+
 /* As the library would return it. */
 static enum err
 copy_value(struct tbl_value *v, struct slice value)
@@ -167,7 +173,7 @@ write_row(struct txn *tx, enum table t, struct row row, uint32_t flags)
 	    (e = log_before_change(
 		 tx, db, (struct undo_key){t, row.key}, false)) == ERR_OK)
 		e = env_err(db->put(db, tx->handle, &key, &value, flags));
-	if (e == ERR_OK && tx->writes != NULL)
+	if (e == ERR_OK && is_recorded(tx, t))
 		write_set_put(tx->writes, t, row.key, row.value);
 	return e;
 }
@@ -230,7 +236,7 @@ tbl_bulk_put(struct tbl_bulk *b, struct slice key, struct slice value)
 	}
 	memcpy(k, key.p, key.n);
 	memcpy(v, value.p, value.n);
-	if (b->tx->writes != NULL)
+	if (is_recorded(b->tx, b->table))
 		write_set_put(b->tx->writes, b->table, key, value);
 }
 
@@ -247,37 +253,8 @@ tbl_delete(struct txn *tx, enum table t, struct slice key)
 		ERR_OK)
 		return e;
 	e = env_err(db->del(db, tx->handle, &k, 0));
-	if (e == ERR_OK && tx->writes != NULL)
+	if (e == ERR_OK && is_recorded(tx, t))
 		write_set_delete(tx->writes, t, key);
-	return e;
-}
-
-enum err
-tbl_compact(struct env *env, enum table t, const struct tbl_span *span,
-    DB_COMPACT *data)
-{
-	DBT first = tbl_dbt(span->first.p, span->first.n),
-	    last = tbl_dbt(span->last.p, span->last.n);
-	DB *db;
-	enum err e;
-
-	if ((e = find_table(env, t, &db)) == ERR_OK)
-		e = env_err(
-		    db->compact(db, NULL, first.size > 0 ? &first : NULL,
-			last.size > 0 ? &last : NULL, data, span->flags, NULL));
-	return e;
-}
-
-enum err
-tbl_key_range(
-    struct env *env, enum table t, struct slice key, DB_KEY_RANGE *range)
-{
-	DBT k = tbl_dbt(key.p, key.n);
-	DB *db;
-	enum err e;
-
-	if ((e = find_table(env, t, &db)) == ERR_OK)
-		e = env_err(db->key_range(db, NULL, &k, range, 0));
 	return e;
 }
 
@@ -352,6 +329,30 @@ tbl_cursor_get(struct tbl_cursor *c, uint32_t flags)
 	return e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
 }
 
+enum err
+tbl_cursor_seek_into(struct tbl_cursor *c, struct buf *value, size_t max)
+{
+	unsigned char from[TBL_KEY_MOST];
+	const uint32_t from_len = c->key.size;
+	size_t size = ENV_PAGE_BYTES;
+	enum err e;
+
+	memcpy(from, c->raw, from_len);
+	buf_reset(value);
+	do {
+		if (size > max || !buf_reserve(value, size))
+			return size > max ? ERR_CORRUPT : ERR_NO_MEMORY;
+		/* The library may have returned the key of a long row. */
+		memcpy(c->raw, from, c->key.size = from_len);
+		c->value = tbl_dbt(value->p, value->size);
+		e = tbl_cursor_get_any(c, DB_SET_RANGE);
+		size = c->value.size;
+	} while (e == ERR_TOO_LARGE);
+	if (e == ERR_OK)
+		buf_end(value, value->p + size);
+	return e;
+}
+
 bool
 tbl_cursor_take(struct tbl_cursor *c, struct slice *key, struct slice *value)
 {
@@ -374,7 +375,7 @@ tbl_cursor_delete(struct tbl_cursor *c)
 	assert(!tables_kind(c->table)->has_versions);
 	if ((r = env_fault(c->tx->env)) == 0)
 		r = c->dbc->del(c->dbc, 0);
-	if (r == 0 && c->tx->writes != NULL)
+	if (r == 0 && is_recorded(c->tx, c->table))
 		write_set_delete(c->tx->writes, c->table, tbl_cursor_key(c));
 	return env_err(r);
 }

@@ -45,20 +45,6 @@ enum err tbl_insert(
 /* Delete a row.  ERR_NO_EVENT: there was none. */
 enum err tbl_delete(struct txn *, enum table, struct slice key);
 
-/*
- * For maintenance, outside of any transaction: the library's DB->compact() from
- * one key to another, where an empty one is the table's end, and
- * DB->key_range().
- */
-struct tbl_span {
-	struct slice first, last;
-	uint32_t flags; /* of DB->compact() */
-};
-enum err tbl_compact(
-    struct env *, enum table, const struct tbl_span *, DB_COMPACT *);
-enum err tbl_key_range(
-    struct env *, enum table, struct slice key, DB_KEY_RANGE *);
-
 /* A place in a table, and the row found there. */
 #define TBL_KEY_MOST 1024 /* bytes; no table has a longer one */
 struct tbl_cursor {
@@ -94,6 +80,12 @@ enum err tbl_cursor_get(struct tbl_cursor *, uint32_t flags);
 
 /* The same for any length.  ERR_TOO_LARGE: value.size is what it needs. */
 enum err tbl_cursor_get_any(struct tbl_cursor *, uint32_t flags);
+
+/*
+ * Read the first row from the cursor's key on, with its value in place of what
+ * the buf has.  ERR_CORRUPT: it has more than max bytes.  ERR_NO_MEMORY.
+ */
+enum err tbl_cursor_seek_into(struct tbl_cursor *, struct buf *, size_t max);
 
 /* After a read with DB_MULTIPLE_KEY: take the next row.  False: no more. */
 bool tbl_cursor_take(

@@ -129,8 +129,7 @@ remove_metadata(struct rows *rs, struct target *meta, struct page *pg)
 		page_reset(pg);
 		e = tbl_events_get(rs->tx, pg, meta->record.id, &ev);
 		if (e == ERR_OK)
-			e = rows_remove_first(
-			    rs, meta, ev.position, event_record_size(&ev));
+			e = rows_remove_first(rs, meta, event_record_size(&ev));
 		else if (e == ERR_NO_EVENT)
 			e = rows_remove_gap(rs, meta);
 	}

@@ -29,7 +29,6 @@
 #include "store/process/wakeup.h"
 #include "store/settings/stream.h"
 #include "store/write/metadata.h"
-#include "store/write/pending_rows.h"
 #include "store/write/rows.h"
 #include "store/write/target.h"
 #include "store/write/target_cache.h"
@@ -81,7 +80,6 @@ struct import_batch {
 	/* The state of the transaction; each try begins anew. */
 	struct wakeup *wakeup;
 	struct rows rows;
-	struct pending_rows pending;
 	struct target_cache targets;
 	struct target *target; /* the one that is written to */
 	struct page *page;     /* for reading an event that exists */
@@ -115,7 +113,6 @@ import_batch_free(struct import_batch **bp)
 		new_event_fini(&b->items[i].ne);
 	}
 	free(b->items);
-	pending_rows_fini(&b->pending);
 	target_cache_clear(&b->targets);
 	import_positions_fini(&b->preserving);
 	page_free(&b->page);
@@ -175,7 +172,6 @@ void
 import_batch_defer_ids(struct import_batch *b)
 {
 	b->preserving.defers_ids = true;
-	b->rows.pending = &b->pending;
 }
 
 void
@@ -302,12 +298,13 @@ report_login_conflicts(const struct import_batch *b)
 
 /*
  * Events of system streams are recognized by their ids while they move in.
- * After a soft deletion, an id must lead to its newer event (target.h).
+ * After a soft deletion, an id must lead to its newer event (target.h).  The
+ * ids of a short stream cost no write of their own.
  */
 static bool
 defers_id(const struct import_batch *b, const struct item *it)
 {
-	return b->preserving.defers_ids &&
+	return b->preserving.defers_ids && it->number >= EVENT_IDS_IN_ROW &&
 	       b->target->record.settings.truncate_before == 0 &&
 	       !name_is_system(it->stream) && it->number != EVENT_NUMBER_TOMB;
 }
@@ -397,8 +394,7 @@ is_same(struct import_batch *b, const struct item *it, bool *same)
 	if (it->number < r->first)
 		return was_same(b, it, same);
 	page_reset(b->page);
-	if ((e = rows_flush(&b->rows)) == ERR_OK)
-		e = tbl_events_get(b->rows.tx, b->page, r->id, &ev);
+	e = tbl_events_get(b->rows.tx, b->page, r->id, &ev);
 	*same = e == ERR_OK && guid_cmp(&ev.id, &it->ne.id) == 0;
 	return e;
 }
@@ -492,15 +488,15 @@ remove_events(struct import_batch *b)
 {
 	const struct stream_record *r = &b->target->record;
 	struct event ev;
-	enum err e = rows_flush(&b->rows);
+	enum err e = ERR_OK;
 
 	while (e == ERR_OK && r->first <= r->last) {
 		ev.number = r->first;
 		page_reset(b->page);
 		e = tbl_events_get(b->rows.tx, b->page, r->id, &ev);
 		if (e == ERR_OK)
-			e = rows_remove_first(&b->rows, b->target, ev.position,
-			    event_record_size(&ev));
+			e = rows_remove_first(
+			    &b->rows, b->target, event_record_size(&ev));
 		else if (e == ERR_NO_EVENT)
 			e = rows_remove_gap(&b->rows, b->target);
 	}
@@ -716,7 +712,7 @@ write_items(struct txn *tx, void *arg)
 		e = apply_or_leave_out(b, &b->items[i]);
 	if (b->bad != NULL) /* the lines after it will need their positions */
 		b->preserving.wanted.move.end = 0;
-	if (e == ERR_OK && (e = rows_flush(&b->rows)) == ERR_OK)
+	if (e == ERR_OK)
 		e = target_cache_save_all(&b->targets, &b->rows);
 	if (e == ERR_OK && b->preserves)
 		e = import_positions_end(&b->preserving, &b->rows);

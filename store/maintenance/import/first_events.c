@@ -60,7 +60,7 @@ remove_row(struct rows *rs, const struct all_row *row, struct page *pg)
 	    (e = target_load(rs->tx, &t, slice(name, n))) != ERR_OK ||
 	    (e = tbl_events_get(rs->tx, pg, row->stream_id, &ev)) != ERR_OK)
 		return e;
-	e = rows_remove_first(rs, &t, row->position, event_record_size(&ev));
+	e = rows_remove_first(rs, &t, event_record_size(&ev));
 	if (e == ERR_OK)
 		e = rows_forget_ids(rs, &t, &ids);
 	return e == ERR_OK ? rows_save(rs, &t) : e;

@@ -1,0 +1,194 @@
+#include "config.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "cluster-agent/jobs/reclaimer.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/log.h"
+#include "lib/thread_loop.h"
+#include "store/bdb/tables/counters.h"
+#include "store/maintenance/checkpoint_keeper.h"
+
+#define LOOK_EVERY_MS 200
+#define QUIET_MS      2000  /* without removals, until segments are rewritten */
+#define RETRY_MS      10000 /* after a failure */
+
+struct reclaimer {
+	struct env *env;
+	struct keeper *keeper;
+	uint64_t segment_bytes;
+	struct loop loop;
+	atomic_bool is_stopping;
+	atomic_uint callers; /* of reclaimer_run(), for whom the thread stops */
+
+	struct mutex writing; /* held while segments are written or deleted */
+	bool has_unused;      /* files; guarded by it */
+
+	/* The thread's own. */
+	uint64_t removed;  /* events in all, at the last look */
+	int64_t due_ms;    /* when to rewrite; 0: nothing was removed since */
+	enum err reported; /* the last outcome */
+};
+
+/* One call of reclaim_run(). */
+struct job {
+	struct reclaimer *reclaimer;
+	bool (*proceed)(void *);
+	void *arg;
+};
+
+/* With the mutex. */
+static enum err
+delete_unused(struct reclaimer *r)
+{
+	enum err e = r->keeper != NULL ? keeper_delete_segments(r->keeper)
+				       : reclaim_delete_unused(r->env);
+
+	r->has_unused = e != ERR_OK;
+	return e;
+}
+
+/* At once, so that a long run needs room for one segment only. */
+static void
+on_replaced(void *job)
+{
+	delete_unused(((struct job *)job)->reclaimer);
+}
+
+static bool
+may_proceed(void *arg)
+{
+	const struct job *job = arg;
+
+	return !atomic_load(&job->reclaimer->is_stopping) &&
+	       (job->proceed == NULL || job->proceed(job->arg));
+}
+
+static enum err
+run_job(struct job *job, enum reclaim_scope scope)
+{
+	struct reclaimer *r = job->reclaimer;
+	struct reclaim work = {.scope = scope,
+	    .segment_bytes = r->segment_bytes,
+	    .proceed = may_proceed,
+	    .replaced = on_replaced,
+	    .arg = job};
+	enum err e;
+
+	mutex_lock(&r->writing);
+	if (r->has_unused)
+		delete_unused(r);
+	e = reclaim_run(r->env, &work);
+	r->has_unused = r->has_unused || e != ERR_OK;
+	mutex_unlock(&r->writing);
+	return e == ERR_OK && work.damaged > 0 ? ERR_CORRUPT : e;
+}
+
+enum err
+reclaimer_run(struct reclaimer *r, enum reclaim_scope scope,
+    bool (*proceed)(void *), void *arg)
+{
+	struct job job = {r, proceed, arg};
+	enum err e;
+
+	atomic_fetch_add(&r->callers, 1);
+	e = run_job(&job, scope);
+	atomic_fetch_sub(&r->callers, 1);
+	return e;
+}
+
+enum err
+reclaimer_delete_unused(struct reclaimer *r)
+{
+	enum err e;
+
+	mutex_lock(&r->writing);
+	e = delete_unused(r);
+	mutex_unlock(&r->writing);
+	return e;
+}
+
+static bool
+has_no_callers(void *reclaimer)
+{
+	return atomic_load(&((struct reclaimer *)reclaimer)->callers) == 0;
+}
+
+/* A replica learns of the master's scavenge only by its removals. */
+static bool
+is_rewrite_due(struct reclaimer *r)
+{
+	struct counters now;
+
+	if (txn_run_once(r->env, TXN_READ, tbl_counters_read, &now) == ERR_OK &&
+	    now.removed != r->removed) {
+		r->removed = now.removed;
+		r->due_ms = clock_mono_ms() + QUIET_MS;
+	}
+	return r->due_ms != 0 && clock_mono_ms() >= r->due_ms;
+}
+
+/* Returns how long to sleep. */
+static int64_t
+look(struct reclaimer *r)
+{
+	struct job job = {r, has_no_callers, r};
+	const bool rewrites = is_rewrite_due(r);
+	const enum err e =
+	    run_job(&job, rewrites ? RECLAIM_WORTHWHILE : RECLAIM_FULL_SEGMENT);
+
+	if (rewrites && (e == ERR_OK || e == ERR_CORRUPT))
+		r->due_ms = 0;
+	if (e == ERR_OK || e == ERR_UNAVAILABLE || e == ERR_RECOVERY) {
+		r->reported = ERR_OK;
+		return LOOK_EVERY_MS;
+	}
+	if (e != r->reported)
+		log_warn("segments", "cannot write a segment: %s", err_text(e));
+	r->reported = e;
+	return RETRY_MS;
+}
+
+static void *
+reclaim_on(void *arg)
+{
+	struct reclaimer *r = arg;
+	int64_t ms = LOOK_EVERY_MS;
+
+	while (loop_sleep(&r->loop, ms))
+		ms = has_no_callers(r) ? look(r) : LOOK_EVERY_MS;
+	return NULL;
+}
+
+struct reclaimer *
+reclaimer_start(struct env *env, struct keeper *keeper)
+{
+	const char *bytes = getenv("RILL_SEGMENT_BYTES");
+	struct reclaimer *r = xcalloc(1, sizeof(*r));
+
+	r->env = env;
+	r->keeper = keeper;
+	r->segment_bytes = bytes != NULL ? strtoull(bytes, NULL, 10) : 0;
+	/* The last agent may have left any work half done. */
+	r->has_unused = true;
+	r->due_ms = clock_mono_ms() + QUIET_MS;
+	mutex_init(&r->writing);
+	loop_start(&r->loop, reclaim_on, r, "segments");
+	return r;
+}
+
+void
+reclaimer_stop(struct reclaimer **rp)
+{
+	struct reclaimer *r = *rp;
+
+	if (r == NULL)
+		return;
+	atomic_store(&r->is_stopping, true);
+	loop_stop(&r->loop);
+	mutex_fini(&r->writing);
+	free(r);
+	*rp = NULL;
+}

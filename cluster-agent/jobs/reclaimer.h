@@ -1,0 +1,41 @@
+/*
+ * reclaimer - the agent's thread for segments: it closes the open one when that
+ * is full, and rewrites those with enough garbage once removals have stopped
+ * coming.  Each node does so for itself: see store/maintenance/reclaim.h.
+ *
+ * RILL_SEGMENT_BYTES in the environment sets the size of a full segment.  It is
+ * for tests, which want segments to be closed all the time.
+ */
+#ifndef CLUSTER_AGENT_JOBS_RECLAIMER_H
+#define CLUSTER_AGENT_JOBS_RECLAIMER_H
+
+#include <stdbool.h>
+
+#include "store/maintenance/reclaim.h"
+
+struct env;
+struct keeper;
+struct reclaimer;
+
+/* Both must stay until it is stopped.  The keeper is NULL if there is none. */
+struct reclaimer *reclaimer_start(struct env *, struct keeper *);
+
+/* Accepts NULL inside.  Nobody may be in reclaimer_run(). */
+void reclaimer_stop(struct reclaimer **);
+
+/*
+ * Reclaim in the caller's thread, once the reclaimer's own has made way, and
+ * delete the files that were replaced unless a backup holds them.  proceed may
+ * be NULL.  ERR_CORRUPT: a segment with removals is damaged, and the log says
+ * where; the others were rewritten.  Else as reclaim_run().
+ */
+enum err reclaimer_run(struct reclaimer *, enum reclaim_scope,
+    bool (*proceed)(void *arg), void *arg);
+
+/*
+ * Delete the files that were replaced.  ERR_TAKEN: a backup or a copy of the
+ * store holds them.  Else as reclaim_delete_unused().
+ */
+enum err reclaimer_delete_unused(struct reclaimer *);
+
+#endif

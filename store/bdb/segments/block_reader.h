@@ -1,0 +1,66 @@
+/*
+ * block_reader - the block that covers a position, as it is stored: in the open
+ * segment or in a closed one, and with the events that were removed since.
+ *
+ * The process keeps the files of the segments that it has read lately open.
+ * Errors are those of event_log.h.
+ */
+#ifndef STORE_BDB_SEGMENTS_BLOCK_READER_H
+#define STORE_BDB_SEGMENTS_BLOCK_READER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "store/bdb/segments/block_cache.h"
+#include "store/bdb/segments/segment_file.h"
+#include "store/bdb/txn.h"
+
+#define BLOCK_READER_MAX_FILES 128
+
+struct open_file;
+
+/* All zero at first.  The caller frees bytes in the end. */
+struct stored_block {
+	struct block_key key;
+	bool is_packed; /* else it is a row of the tail, or has no records */
+	struct slice stored; /* in bytes, once it has been unpacked */
+	struct buf bytes;
+
+	/* Private. */
+	uint64_t epoch;
+	struct open_file *file;
+	struct segment_block place;
+};
+
+/*
+ * Find it, but read no more than that takes; then call block_reader_release().
+ * ERR_NO_EVENT: the log ends before the position.
+ */
+enum err block_reader_find(
+    struct txn *, uint64_t position, struct stored_block *);
+
+/* Before the release: put its records in place of what the buf has. */
+enum err block_reader_unpack(
+    struct txn *, struct stored_block *, struct buf *records);
+
+void block_reader_release(struct stored_block *);
+
+/*
+ * Whether a segment was replaced since the block was found.  Its file may then
+ * be gone, and so may the removals of its events: find it again.
+ */
+bool block_reader_is_stale(const struct txn *, const struct stored_block *);
+
+/* The position after the last block. */
+enum err block_reader_end(struct txn *, uint64_t *position);
+
+/*
+ * Tell all processes that the table of segments has changed: after the commit,
+ * and before anything is deleted that the old segments needed.
+ */
+void block_reader_invalidate(struct env *);
+
+/* When the environment is closed: close all files, and empty the cache. */
+void block_reader_close_all(void);
+
+#endif

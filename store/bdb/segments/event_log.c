@@ -1,0 +1,374 @@
+#include "config.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "lib/alloc.h"
+#include "store/bdb/isolation.h"
+#include "store/bdb/segments/block_cache.h"
+#include "store/bdb/segments/block_reader.h"
+#include "store/bdb/segments/block_writer.h"
+#include "store/bdb/segments/event_log.h"
+#include "store/bdb/tables/segments.h"
+
+/* More than a pipelined write has: it is aborted, and should pack nothing. */
+#define MAX_PENDING_BYTES (4 * TXN_MAX_PENDING_BYTES)
+
+#define NO_REMOVAL UINT64_MAX
+
+/* A transaction's place in the log. */
+struct event_log {
+	struct buf pending; /* records that are still to be written */
+	uint64_t pending_last;
+	bool has_removed; /* events, since the last append */
+
+	/* The block that was read last, and where to go on in it. */
+	bool has_block;
+	struct stored_block block;
+	struct cached_block *cached; /* NULL: its records are in unpacked */
+	struct buf unpacked;
+	struct slice records, rest;
+	uint64_t rest_from; /* the records before the rest are below it */
+
+	/* The first removal from a position on.  None is known if from > at. */
+	uint64_t removal_from, removal_at;
+	struct buf replacement;
+};
+
+/* The snapshot comes first, so that no block in use is older than it. */
+static enum err
+enter_log(struct txn *tx, struct event_log **log)
+{
+	if (tx->event_log == NULL) {
+		tx->event_log = xcalloc(1, sizeof(*tx->event_log));
+		tx->event_log->removal_from = 1;
+	}
+	*log = tx->event_log;
+	return isolation_enter(tx);
+}
+
+static void
+drop_block(struct event_log *log)
+{
+	block_cache_release(&log->cached);
+	log->has_block = false;
+}
+
+void
+event_log_forget(struct txn *tx)
+{
+	struct event_log *log = tx->event_log;
+
+	if (log == NULL)
+		return;
+	drop_block(log);
+	buf_fini(&log->pending);
+	buf_fini(&log->block.bytes);
+	buf_fini(&log->unpacked);
+	buf_fini(&log->replacement);
+	free(log);
+	tx->event_log = NULL;
+}
+
+enum err
+event_log_flush(struct txn *tx)
+{
+	struct event_log *log = tx->event_log;
+	enum err e;
+
+	if (log == NULL || log->pending.n == 0)
+		return ERR_OK;
+	e = block_writer_append(tx, buf_slice(&log->pending));
+	buf_reset(&log->pending);
+	return e;
+}
+
+static void
+forget_removals(struct event_log *log)
+{
+	log->removal_from = 1;
+	log->removal_at = 0;
+}
+
+/* Positions are used again only if the transaction has removed every event. */
+static enum err
+truncate_if_empty(struct txn *tx, struct event_log *log, uint64_t position)
+{
+	struct block_record left;
+	uint64_t end;
+	enum err e;
+
+	log->has_removed = false;
+	if ((e = event_log_flush(tx)) != ERR_OK ||
+	    (e = block_reader_end(tx, &end)) != ERR_OK || position >= end)
+		return e;
+	if ((e = event_log_next(tx, 0, &left)) != ERR_NO_EVENT)
+		return e == ERR_OK ? ERR_TAKEN : e;
+	drop_block(log);
+	forget_removals(log);
+	return block_writer_truncate(tx);
+}
+
+enum err
+event_log_append(struct txn *tx, const struct block_record *r)
+{
+	const uint64_t position = block_record_position(r);
+	struct event_log *log;
+	enum err e = enter_log(tx, &log);
+
+	assert(tx->kind != TXN_READ);
+	if (e != ERR_OK || (log->has_removed && (e = truncate_if_empty(tx, log,
+						     position)) != ERR_OK))
+		return e;
+	if (log->pending.n > 0 && position <= log->pending_last)
+		return ERR_TAKEN;
+	block_add(&log->pending, r);
+	log->pending_last = position;
+	if ((e = buf_error(&log->pending)) != ERR_OK)
+		return e;
+	return log->pending.n < MAX_PENDING_BYTES ? ERR_OK
+						  : event_log_flush(tx);
+}
+
+enum err
+event_log_remove(
+    struct txn *tx, uint64_t position, const struct block_record *replacement)
+{
+	struct buf value = {0};
+	struct event_log *log;
+	enum err e = enter_log(tx, &log);
+
+	if (replacement != NULL)
+		block_add(&value, replacement);
+	if (e == ERR_OK && (e = buf_error(&value)) == ERR_OK)
+		e = tbl_segments_put_removal(tx, position, buf_slice(&value));
+	buf_fini(&value);
+	forget_removals(log);
+	log->has_removed = true;
+	return e;
+}
+
+/* A walk through the log would push all else out of the cache. */
+static enum err
+unpack_block(struct txn *tx, struct event_log *log, bool is_walking)
+{
+	struct stored_block *b = &log->block;
+	enum err e;
+
+	if (b->is_packed && (log->cached = block_cache_find(&b->key)) != NULL) {
+		log->records = block_cache_records(log->cached);
+		return ERR_OK;
+	}
+	if ((e = block_reader_unpack(tx, b, &log->unpacked)) != ERR_OK)
+		return e;
+	if (b->is_packed && !is_walking)
+		log->cached = block_cache_add(&b->key, &log->unpacked);
+	log->records = log->cached != NULL ? block_cache_records(log->cached)
+					   : buf_slice(&log->unpacked);
+	return ERR_OK;
+}
+
+static bool
+is_pending(const struct event_log *log, uint64_t position)
+{
+	struct slice rest = buf_slice(&log->pending);
+	struct block_record first;
+
+	return block_next(&rest, &first) &&
+	       position >= block_record_position(&first);
+}
+
+static enum err
+find_block(struct txn *tx, struct event_log *log, uint64_t position)
+{
+	enum err e = is_pending(log, position) ? event_log_flush(tx) : ERR_OK;
+
+	if (e == ERR_OK)
+		e = block_reader_find(tx, position, &log->block);
+	if (e == ERR_NO_EVENT && log->pending.n > 0 &&
+	    (e = event_log_flush(tx)) == ERR_OK)
+		e = block_reader_find(tx, position, &log->block);
+	return e;
+}
+
+/* Go to the block that covers a position.  ERR_NO_EVENT: the log ends before.
+ */
+static enum err
+load_block(struct txn *tx, struct event_log *log, uint64_t position)
+{
+	const struct block_key *key = &log->block.key, before = *key;
+	const bool had_block = log->has_block;
+	enum err e;
+
+	if (had_block && position >= key->first && position <= key->last)
+		return ERR_OK;
+	do {
+		drop_block(log);
+		if ((e = find_block(tx, log, position)) != ERR_OK)
+			return e;
+		e = unpack_block(tx, log,
+		    had_block && (key->first == before.last + 1 ||
+				     key->last + 1 == before.first));
+		block_reader_release(&log->block);
+	} while (e != ERR_OK && block_reader_is_stale(tx, &log->block));
+	log->has_block = e == ERR_OK;
+	log->rest = log->records;
+	log->rest_from = key->first;
+	return e;
+}
+
+/* The block's first record from a position on.  ERR_NO_EVENT: it has none. */
+static enum err
+seek_forward(struct event_log *log, uint64_t from, struct block_record *r)
+{
+	struct slice at;
+
+	if (from < log->rest_from)
+		log->rest = log->records;
+	log->rest_from = from;
+	for (at = log->rest; block_next(&at, r); log->rest = at)
+		if (block_record_position(r) >= from)
+			return ERR_OK;
+	return at.n == 0 ? ERR_NO_EVENT : ERR_CORRUPT;
+}
+
+/* Its last record up to a position.  ERR_NO_EVENT: it has none. */
+static enum err
+seek_back(struct event_log *log, uint64_t last, struct block_record *r)
+{
+	struct slice at = log->records;
+	struct block_record next;
+	enum err e = ERR_NO_EVENT;
+
+	while (block_next(&at, &next)) {
+		if (block_record_position(&next) > last)
+			return e;
+		*r = next;
+		e = ERR_OK;
+	}
+	return at.n == 0 ? e : ERR_CORRUPT;
+}
+
+static bool
+knows_removal(const struct event_log *log, uint64_t position)
+{
+	return position >= log->removal_from && position <= log->removal_at;
+}
+
+static enum err
+find_removal(struct txn *tx, struct event_log *log, uint64_t from)
+{
+	uint64_t at = from;
+	enum err e = tbl_segments_next_removal(tx, &at, &log->replacement);
+
+	log->removal_from = from;
+	log->removal_at = e == ERR_OK ? at : NO_REMOVAL;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * Apply the removal of a record of the block, if there is one.  ERR_NO_EVENT:
+ * the event is gone.  ERR_BEHIND: look for it again.  A removal is deleted once
+ * a new segment has taken it in, so it says nothing of an older one.
+ */
+static enum err
+apply_removal(struct txn *tx, struct event_log *log, struct block_record *r)
+{
+	const uint64_t position = block_record_position(r);
+	struct slice rest;
+	enum err e = ERR_OK;
+
+	if (!knows_removal(log, position)) {
+		if (position < log->removal_from)
+			e = find_removal(tx, log, log->block.key.first);
+		if (e == ERR_OK && !knows_removal(log, position))
+			e = find_removal(tx, log, position);
+		if (e != ERR_OK)
+			return e;
+		if (block_reader_is_stale(tx, &log->block)) {
+			drop_block(log);
+			return ERR_BEHIND;
+		}
+	}
+	if (position != log->removal_at)
+		return ERR_OK;
+	if ((rest = buf_slice(&log->replacement)).n == 0)
+		return ERR_NO_EVENT;
+	return block_next(&rest, r) && block_record_position(r) == position
+		   ? ERR_OK
+		   : ERR_CORRUPT;
+}
+
+/* The first event from one position to another, both included. */
+static enum err
+find_first(struct txn *tx, uint64_t from, uint64_t last, struct block_record *r)
+{
+	struct event_log *log;
+	enum err e = enter_log(tx, &log);
+
+	while (e == ERR_OK && from <= last &&
+	       (e = load_block(tx, log, from)) == ERR_OK) {
+		if ((e = seek_forward(log, from, r)) == ERR_NO_EVENT) {
+			from = log->block.key.last + 1;
+		} else if (e != ERR_OK) {
+			return e;
+		} else if ((from = block_record_position(r)) > last) {
+			return ERR_NO_EVENT;
+		} else if ((e = apply_removal(tx, log, r)) == ERR_NO_EVENT) {
+			from++;
+		} else if (e != ERR_BEHIND) {
+			return e;
+		}
+		e = ERR_OK;
+	}
+	return e == ERR_OK ? ERR_NO_EVENT : e;
+}
+
+enum err
+event_log_get(struct txn *tx, uint64_t position, struct block_record *r)
+{
+	return find_first(tx, position, position, r);
+}
+
+enum err
+event_log_next(struct txn *tx, uint64_t from, struct block_record *r)
+{
+	return find_first(tx, from, UINT64_MAX, r);
+}
+
+/* Go to the block of the last position below *end, which is lowered to it. */
+static enum err
+load_block_below(struct txn *tx, struct event_log *log, uint64_t *end)
+{
+	uint64_t log_end;
+	enum err e = ERR_NO_EVENT;
+
+	while (*end > 0 &&
+	       (e = load_block(tx, log, *end - 1)) == ERR_NO_EVENT &&
+	       (e = block_reader_end(tx, &log_end)) == ERR_OK)
+		*end = MIN(*end, log_end);
+	return e == ERR_OK && *end == 0 ? ERR_NO_EVENT : e;
+}
+
+enum err
+event_log_previous(struct txn *tx, uint64_t end, struct block_record *r)
+{
+	struct event_log *log;
+	enum err e = enter_log(tx, &log);
+
+	while (e == ERR_OK && (e = load_block_below(tx, log, &end)) == ERR_OK) {
+		if ((e = seek_back(log, end - 1, r)) == ERR_NO_EVENT) {
+			end = log->block.key.first;
+		} else if (e != ERR_OK) {
+			return e;
+		} else if ((end = block_record_position(r) + 1,
+			       e = apply_removal(tx, log, r)) == ERR_NO_EVENT) {
+			end--;
+		} else if (e != ERR_BEHIND) {
+			return e;
+		}
+		e = ERR_OK;
+	}
+	return e;
+}

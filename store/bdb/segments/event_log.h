@@ -1,0 +1,47 @@
+/*
+ * event_log - all events in the order of their positions, whichever segment
+ * has them, and without those that were removed.
+ *
+ * A read sees uncommitted events too (isolation.h), and must stop at the end
+ * that its snapshot has.  A record that is returned is borrowed until the
+ * transaction next reads an event, by this module or another.
+ *
+ * All calls have the errors of any call on a table, ERR_NO_MEMORY, and
+ * ERR_CORRUPT or ERR_IO if a block cannot be read; the log then says where.
+ */
+#ifndef STORE_BDB_SEGMENTS_EVENT_LOG_H
+#define STORE_BDB_SEGMENTS_EVENT_LOG_H
+
+#include <stdint.h>
+
+#include "store/bdb/txn.h"
+#include "store/events/block.h"
+
+/* The event at a position.  ERR_NO_EVENT: it has none. */
+enum err event_log_get(struct txn *, uint64_t position, struct block_record *);
+
+/* The first event from a position on.  ERR_NO_EVENT: there is none. */
+enum err event_log_next(struct txn *, uint64_t from, struct block_record *);
+
+/* The last event below a position.  ERR_NO_EVENT: there is none. */
+enum err event_log_previous(struct txn *, uint64_t end, struct block_record *);
+
+/* The rest is for store/bdb, which keeps the other tables in step. */
+
+/*
+ * Add a copy of an event at the end.  It is written with those that follow it,
+ * at the latest by event_log_flush().  Either may return ERR_TAKEN: the
+ * position is not above all others.  It need not be if the transaction has just
+ * removed all events that were left.
+ */
+enum err event_log_append(struct txn *, const struct block_record *);
+enum err event_log_flush(struct txn *);
+
+/* Hide the event at a position, or, unless it is NULL, show this instead. */
+enum err event_log_remove(
+    struct txn *, uint64_t position, const struct block_record *replacement);
+
+/* At the end of each try. */
+void event_log_forget(struct txn *);
+
+#endif

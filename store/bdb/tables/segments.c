@@ -1,0 +1,200 @@
+#include "config.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "lib/be.h"
+#include "store/bdb/tables/scan.h"
+#include "store/bdb/tables/segments.h"
+#include "store/bdb/tables/tbl.h"
+#include "store/events/block.h"
+
+#define REMOVAL 'r'
+#define SEGMENT 's'
+
+#define KEY_SIZE    (1 + VARINT_MOST)
+#define FIXED_BYTES (8 + 8 + SEGMENT_HASH_SIZE)
+#define VALUE_SIZE  (4 * VARINT_MOST + FIXED_BYTES)
+
+static struct slice
+make_key(unsigned char raw[KEY_SIZE], unsigned char kind, uint64_t position)
+{
+	raw[0] = kind;
+	return slice(raw, 1 + tbl_number(raw + 1, position).n);
+}
+
+/* ERR_NO_EVENT: it is a key of the other kind. */
+static enum err
+read_key(struct slice key, char kind, uint64_t *position)
+{
+	if (key.n == 0 || key.p[0] != kind)
+		return ERR_NO_EVENT;
+	return tbl_number_read(slice_from(key, 1), position);
+}
+
+static enum err
+decode_segment(const struct tbl_cursor *c, struct segment *s)
+{
+	struct slice rest = tbl_cursor_value(c);
+	enum err e = read_key(tbl_cursor_key(c), SEGMENT, &s->end);
+
+	if (e != ERR_OK)
+		return e;
+	if (!varint_take(&rest, &s->first) ||
+	    !varint_take(&rest, &s->generation) ||
+	    !varint_take(&rest, &s->events) || !varint_take(&rest, &s->bytes) ||
+	    rest.n != FIXED_BYTES || s->first >= s->end)
+		return ERR_CORRUPT;
+	s->min_time = (int64_t)be_get64((const unsigned char *)rest.p);
+	s->max_time = (int64_t)be_get64((const unsigned char *)rest.p + 8);
+	memcpy(s->hash, rest.p + 16, sizeof(s->hash));
+	return ERR_OK;
+}
+
+static enum err
+read_segment(
+    struct txn *tx, struct slice key, uint32_t flags, struct segment *s)
+{
+	unsigned char value[VALUE_SIZE];
+	struct tbl_cursor c;
+	enum err e = tbl_cursor_open(&c, tx, TABLE_SEGMENTS, key);
+
+	/* Only the start of a value: the last row may be a long removal. */
+	c.value = tbl_dbt(value, sizeof(value));
+	c.value.flags |= DB_DBT_PARTIAL;
+	c.value.dlen = sizeof(value);
+	if (e == ERR_OK && (e = tbl_cursor_get(&c, flags)) == ERR_OK)
+		e = decode_segment(&c, s);
+	tbl_cursor_close(&c);
+	return e;
+}
+
+enum err
+tbl_segments_find(struct txn *tx, uint64_t position, struct segment *s)
+{
+	unsigned char key[KEY_SIZE];
+	enum err e;
+
+	if (position == UINT64_MAX)
+		return ERR_NO_EVENT;
+	e = read_segment(
+	    tx, make_key(key, SEGMENT, position + 1), DB_SET_RANGE, s);
+	return e == ERR_OK && s->first > position ? ERR_CORRUPT : e;
+}
+
+enum err
+tbl_segments_end(struct txn *tx, uint64_t *position)
+{
+	struct segment last;
+	enum err e = read_segment(tx, slice("", 0), DB_LAST, &last);
+
+	*position = e == ERR_OK ? last.end : 0;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* The new row comes first, so that a reader finds a segment at all times. */
+enum err
+tbl_segments_put(struct txn *tx, const struct segment *s)
+{
+	unsigned char key[KEY_SIZE], value[VALUE_SIZE], *p = value;
+	struct segment old;
+	enum err e;
+
+	assert(s->first < s->end);
+	p = varint_put(p, s->first);
+	p = varint_put(p, s->generation);
+	p = varint_put(p, s->events);
+	p = varint_put(p, s->bytes);
+	be_put64(p, (uint64_t)s->min_time);
+	be_put64(p + 8, (uint64_t)s->max_time);
+	memcpy(p + 16, s->hash, sizeof(s->hash));
+	e = tbl_put(tx, TABLE_SEGMENTS, make_key(key, SEGMENT, s->end),
+	    slice(value, (size_t)(p - value) + FIXED_BYTES));
+	while (e == ERR_OK &&
+	       (e = tbl_segments_find(tx, s->first, &old)) == ERR_OK &&
+	       old.end < s->end)
+		e = tbl_delete(
+		    tx, TABLE_SEGMENTS, make_key(key, SEGMENT, old.end));
+	return e;
+}
+
+enum err
+tbl_segments_put_removal(
+    struct txn *tx, uint64_t position, struct slice replacement)
+{
+	unsigned char key[KEY_SIZE];
+
+	return tbl_put(
+	    tx, TABLE_SEGMENTS, make_key(key, REMOVAL, position), replacement);
+}
+
+enum err
+tbl_segments_next_removal(
+    struct txn *tx, uint64_t *position, struct buf *replacement)
+{
+	unsigned char key[KEY_SIZE];
+	struct tbl_cursor c;
+	enum err e = tbl_cursor_open(
+	    &c, tx, TABLE_SEGMENTS, make_key(key, REMOVAL, *position));
+
+	if (e == ERR_OK && (e = tbl_cursor_seek_into(
+				&c, replacement, BLOCK_MAX_BYTES)) == ERR_OK)
+		e = read_key(tbl_cursor_key(&c), REMOVAL, position);
+	tbl_cursor_close(&c);
+	return e;
+}
+
+struct count {
+	uint64_t end, n;
+};
+
+/* A tbl_scan_f. */
+static enum err
+count_removal(void *arg, struct slice key, struct slice value)
+{
+	struct count *count = arg;
+	uint64_t position;
+	enum err e = read_key(key, REMOVAL, &position);
+
+	(void)value;
+	if (e != ERR_OK || position >= count->end)
+		return e == ERR_OK ? ERR_NO_EVENT : e;
+	count->n++;
+	return ERR_OK;
+}
+
+enum err
+tbl_segments_count_removals(
+    struct txn *tx, uint64_t first, uint64_t end, uint64_t *n)
+{
+	unsigned char key[KEY_SIZE];
+	struct count count = {.end = end};
+	const struct tbl_scan scan = {.table = TABLE_SEGMENTS,
+	    .from = make_key(key, REMOVAL, first),
+	    .each = count_removal,
+	    .arg = &count};
+	enum err e = tbl_scan(tx, &scan);
+
+	*n = count.n;
+	return e;
+}
+
+enum err
+tbl_segments_delete_removal(struct txn *tx, uint64_t position)
+{
+	unsigned char key[KEY_SIZE];
+
+	return tbl_delete(tx, TABLE_SEGMENTS, make_key(key, REMOVAL, position));
+}
+
+enum err
+tbl_segments_clear(struct txn *tx)
+{
+	struct tbl_cursor c;
+	enum err e = tbl_cursor_open(&c, tx, TABLE_SEGMENTS, slice("", 0));
+
+	c.value = (DBT){.flags = DB_DBT_USERMEM | DB_DBT_PARTIAL};
+	while (e == ERR_OK && (e = tbl_cursor_get(&c, DB_LAST)) == ERR_OK)
+		e = tbl_cursor_delete(&c);
+	return tbl_cursor_end(&c, e);
+}

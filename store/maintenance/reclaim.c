@@ -1,0 +1,446 @@
+#include "config.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "lib/alloc.h"
+#include "lib/files/files.h"
+#include "lib/log.h"
+#include "store/bdb/disk_space.h"
+#include "store/bdb/segments/block_reader.h"
+#include "store/bdb/segments/block_writer.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/open_segment.h"
+#include "store/bdb/tables/segments.h"
+#include "store/maintenance/reclaim.h"
+#include "store/maintenance/rewrite.h"
+
+/*
+ * A segment is full at this part of the store, within bounds.  The open one
+ * keeps its file's size when it is closed, so a small store has small segments.
+ */
+#define SEGMENTS_PER_STORE 16
+#define MIN_SEGMENT_BYTES  ((uint64_t)16 << 20)
+#define MAX_SEGMENT_BYTES  ((uint64_t)128 << 20)
+
+/* Below this part of a full one, a segment is small.  So many are merged. */
+#define SMALL_PART     16
+#define MIN_SMALL_ONES 8
+
+/* Rows of the open segment that one transaction deletes; appends wait for it.
+ */
+#define DELETED_AT_ONCE 64
+
+struct open_segment {
+	uint64_t first, end; /* end is after its last packed row */
+	uint64_t bytes, events;
+	bool seals; /* in: pack the tail first */
+};
+
+/* The closed segments, in order. */
+struct segment_list {
+	struct buf all;
+	uint64_t bytes;
+};
+
+/* A txn_body_f.  In a write, the list is a committed one. */
+static enum err
+list_segments(struct txn *tx, void *arg)
+{
+	struct segment_list *list = arg;
+	struct segment s = {.end = 0};
+	struct counters counters;
+	enum err e = tbl_counters_get(tx, &counters);
+
+	buf_reset(&list->all);
+	list->bytes = 0;
+	while (
+	    e == ERR_OK && (e = tbl_segments_find(tx, s.end, &s)) == ERR_OK) {
+		buf_add(&list->all, &s, sizeof(s));
+		list->bytes += s.bytes;
+	}
+	return e == ERR_NO_EVENT ? buf_error(&list->all) : e;
+}
+
+static size_t
+count_segments(const struct segment_list *list)
+{
+	return list->all.n / sizeof(struct segment);
+}
+
+static const struct segment *
+segment_at(const struct segment_list *list, size_t i)
+{
+	return (const struct segment *)(const void *)list->all.p + i;
+}
+
+enum err
+reclaim_count_bytes(struct env *env, uint64_t *bytes)
+{
+	struct segment_list list = {0};
+	enum err e = txn_run_once(env, TXN_READ, list_segments, &list);
+
+	*bytes = list.bytes;
+	buf_fini(&list.all);
+	return e;
+}
+
+static enum err
+find_full_size(struct env *env, const struct reclaim *r, uint64_t *bytes)
+{
+	enum err e;
+
+	if ((*bytes = r->segment_bytes) > 0)
+		return ERR_OK;
+	e = reclaim_count_bytes(env, bytes);
+	*bytes = MIN(MAX(*bytes / SEGMENTS_PER_STORE, MIN_SEGMENT_BYTES),
+	    MAX_SEGMENT_BYTES);
+	return e;
+}
+
+/* A txn_body_f.  In a write, all rows that it counts are committed. */
+static enum err
+measure_open(struct txn *tx, void *arg)
+{
+	struct open_segment *o = arg;
+	struct counters counters;
+	struct open_row first, last;
+	enum err e = tbl_counters_get(tx, &counters);
+
+	o->bytes = o->events = 0;
+	if (e != ERR_OK ||
+	    (o->seals && (e = block_writer_seal(tx)) != ERR_OK) ||
+	    (e = tbl_segments_end(tx, &o->first)) != ERR_OK)
+		return e;
+	o->end = o->first;
+	if ((e = tbl_open_segment_find(tx, o->first, &first, NULL)) != ERR_OK ||
+	    (e = tbl_open_segment_last(tx, &last)) != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	o->end = last.tail_bytes == 0 ? last.last + 1 : last.tail_first;
+	o->bytes = last.bytes_before - first.bytes_before;
+	o->events = last.events_before - first.events_before;
+	if (last.tail_bytes == 0) {
+		o->bytes += last.bytes;
+		o->events += last.events;
+	}
+	return ERR_OK;
+}
+
+/* A txn_body_f: delete some rows that a closed segment has taken over. */
+static enum err
+delete_closed_rows(struct txn *tx, void *has_more)
+{
+	struct counters counters;
+	struct open_row row;
+	uint64_t end;
+	unsigned int n;
+	enum err e;
+
+	*(bool *)has_more = false;
+	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK ||
+	    (e = tbl_segments_end(tx, &end)) != ERR_OK)
+		return e;
+	for (n = 0; n < DELETED_AT_ONCE; n++) {
+		e = tbl_open_segment_find(tx, 0, &row, NULL);
+		if (e != ERR_OK || row.last >= end)
+			return e == ERR_NO_EVENT ? ERR_OK : e;
+		if ((e = tbl_open_segment_delete(tx, row.last)) != ERR_OK)
+			return e;
+	}
+	*(bool *)has_more = true;
+	return ERR_OK;
+}
+
+/* Also after a crash.  It is not broken off: removals must outlive these rows.
+ */
+static enum err
+finish_closing(struct env *env)
+{
+	bool has_more = true;
+	enum err e = ERR_OK;
+
+	while (e == ERR_OK && has_more)
+		e = txn_run_once(
+		    env, TXN_WRITE_LOCAL, delete_closed_rows, &has_more);
+	block_reader_invalidate(env);
+	return e;
+}
+
+struct installation {
+	const struct segment *segment;
+	uint64_t truncations; /* before the segment was planned */
+};
+
+static enum err
+put_segment(struct txn *tx, void *arg)
+{
+	const struct installation *in = arg;
+	struct counters counters;
+	enum err e = tbl_counters_get_for_update(tx, &counters);
+
+	if (e == ERR_OK && in->truncations != block_writer_truncations(tx->env))
+		return ERR_BUSY;
+	return e == ERR_OK ? tbl_segments_put(tx, in->segment) : e;
+}
+
+static enum err
+install(struct env *env, struct installation in)
+{
+	enum err e = txn_run_once(env, TXN_WRITE_LOCAL, put_segment, &in);
+
+	block_reader_invalidate(env);
+	return e;
+}
+
+enum err
+reclaim_install(struct env *env, const struct segment *s)
+{
+	return install(
+	    env, (struct installation){s, block_writer_truncations(env)});
+}
+
+/* The positions of w get a new segment, which takes about so many bytes. */
+static enum err
+replace(struct env *env, struct reclaim *r, struct rewrite *w, uint64_t bytes)
+{
+	enum err e = ERR_DISK_FULL;
+
+	w->truncations = r->truncations;
+	w->proceed = r->proceed;
+	w->arg = r->arg;
+	/* As much again is logged when the open segment's rows are deleted. */
+	if (disk_space_allows_upkeep(env, w->max_bytes > 0 ? 2 * bytes : bytes))
+		e = rewrite_segment(env, w);
+	if (e == ERR_OK &&
+	    (e = install(env, (struct installation){&w->segment,
+				  r->truncations})) == ERR_OK &&
+	    (e = finish_closing(env)) == ERR_OK)
+		e = rewrite_delete_removals(env, w);
+	r->segments += e == ERR_OK;
+	rewrite_fini(w);
+	if (e == ERR_OK && r->replaced != NULL)
+		r->replaced(r->arg);
+	return e;
+}
+
+/* Close one segment of at most full_bytes. */
+static enum err
+close_open(struct env *env, struct reclaim *r, struct open_segment *o,
+    uint64_t full_bytes)
+{
+	struct rewrite w = {
+	    .segment = {.first = o->first, .end = o->end, .generation = 1},
+	    .max_bytes = full_bytes};
+	enum err e = replace(env, r, &w, MIN(o->bytes, full_bytes));
+
+	o->first = w.segment.end;
+	return e;
+}
+
+static enum err
+close_while_full(struct env *env, struct reclaim *r)
+{
+	struct open_segment o = {.seals = false};
+	uint64_t full_bytes;
+	enum err e;
+
+	/* First without the write lock, since this is called often. */
+	while ((e = txn_run_once(env, TXN_READ, measure_open, &o)) == ERR_OK &&
+	       o.bytes >= (r->segment_bytes > 0 ? r->segment_bytes
+						: MIN_SEGMENT_BYTES) &&
+	       (e = find_full_size(env, r, &full_bytes)) == ERR_OK &&
+	       (e = txn_run_once(env, TXN_WRITE_LOCAL, measure_open, &o)) ==
+		   ERR_OK &&
+	       o.bytes >= full_bytes)
+		if ((e = close_open(env, r, &o, full_bytes)) != ERR_OK)
+			break;
+	return e;
+}
+
+struct garbage {
+	uint64_t first, end, removals;
+};
+
+static enum err
+count_garbage(struct txn *tx, void *arg)
+{
+	struct garbage *g = arg;
+
+	return tbl_segments_count_removals(tx, g->first, g->end, &g->removals);
+}
+
+static bool
+is_worthwhile(const struct reclaim *r, uint64_t removals, uint64_t events)
+{
+	return removals > 0 &&
+	       (r->scope == RECLAIM_EVERYTHING ||
+		   100 * removals >= RECLAIM_MIN_GARBAGE_PERCENT * events);
+}
+
+/* Close what the open segment has now, if the scope asks for that. */
+static enum err
+close_early(struct env *env, struct reclaim *r, uint64_t full_bytes)
+{
+	struct open_segment o = {.seals = false};
+	struct garbage g = {.end = UINT64_MAX};
+	enum err e = txn_run_once(env, TXN_READ, measure_open, &o);
+
+	g.first = o.first;
+	if (e != ERR_OK ||
+	    (e = txn_run_once(env, TXN_READ, count_garbage, &g)) != ERR_OK ||
+	    (r->scope != RECLAIM_EVERYTHING &&
+		!is_worthwhile(r, g.removals, o.events)))
+		return e;
+	o.seals = true;
+	e = txn_run_once(env, TXN_WRITE_LOCAL, measure_open, &o);
+	while (e == ERR_OK && o.first < o.end)
+		e = close_open(env, r, &o, full_bytes);
+	return e;
+}
+
+/* Neighbours that are to become one segment. */
+struct run {
+	struct segment merged; /* its bytes are a guess */
+	size_t n;
+	bool has_garbage;
+};
+
+/* Damage to one segment does not keep the others from being rewritten. */
+static enum err
+end_run(struct env *env, struct reclaim *r, struct run *run)
+{
+	struct rewrite w = {.segment = run->merged};
+	const bool is_due = run->has_garbage || run->n >= MIN_SMALL_ONES;
+	enum err e = is_due ? replace(env, r, &w, run->merged.bytes) : ERR_OK;
+
+	if (e == ERR_CORRUPT) {
+		r->damaged += run->has_garbage;
+		e = ERR_OK;
+	}
+	*run = (struct run){.n = 0};
+	return is_due && e == ERR_OK ? close_while_full(env, r) : e;
+}
+
+static enum err
+visit_segment(struct env *env, struct reclaim *r, struct run *run,
+    const struct segment *s, uint64_t full_bytes)
+{
+	struct garbage g = {.first = s->first, .end = s->end};
+	enum err e = txn_run_once(env, TXN_READ, count_garbage, &g);
+	const bool has_garbage = is_worthwhile(r, g.removals, s->events);
+	const uint64_t bytes =
+	    g.removals >= s->events
+		? 0
+		: s->bytes / s->events * (s->events - g.removals);
+
+	if (e != ERR_OK)
+		return e;
+	if (!has_garbage && s->bytes >= full_bytes / SMALL_PART)
+		return end_run(env, r, run);
+	if (run->merged.bytes + bytes > full_bytes &&
+	    (e = end_run(env, r, run)) != ERR_OK)
+		return e;
+	if (run->n++ == 0)
+		run->merged.first = s->first;
+	run->merged.end = s->end;
+	run->merged.bytes += bytes;
+	run->merged.generation = MAX(run->merged.generation, s->generation + 1);
+	run->has_garbage = run->has_garbage || has_garbage;
+	return ERR_OK;
+}
+
+static enum err
+rewrite_closed(struct env *env, struct reclaim *r, uint64_t full_bytes)
+{
+	struct segment_list list = {0};
+	struct run run = {.n = 0};
+	enum err e = txn_run_once(env, TXN_READ, list_segments, &list);
+	size_t i;
+
+	for (i = 0; e == ERR_OK && i < count_segments(&list); i++)
+		e = r->proceed == NULL || r->proceed(r->arg)
+			? visit_segment(
+			      env, r, &run, segment_at(&list, i), full_bytes)
+			: ERR_UNAVAILABLE;
+	buf_fini(&list.all);
+	return e == ERR_OK ? end_run(env, r, &run) : e;
+}
+
+enum err
+reclaim_run(struct env *env, struct reclaim *r)
+{
+	uint64_t full_bytes;
+	enum err e;
+
+	r->segments = r->damaged = 0;
+	/* Each plan is made after a write, which waits for a truncation to end.
+	 */
+	r->truncations = block_writer_truncations(env);
+	if (r->scope == RECLAIM_FULL_SEGMENT)
+		return close_while_full(env, r);
+	if ((e = finish_closing(env)) != ERR_OK ||
+	    (e = find_full_size(env, r, &full_bytes)) != ERR_OK ||
+	    (e = close_while_full(env, r)) != ERR_OK ||
+	    (e = close_early(env, r, full_bytes)) != ERR_OK)
+		return e;
+	return rewrite_closed(env, r, full_bytes);
+}
+
+struct deletion {
+	const char *dir;
+	char (*used)[SEGMENT_NAME_SIZE]; /* sorted */
+	size_t nused;
+	unsigned int deleted;
+	int error;
+};
+
+static int
+compare_names(const void *a, const void *b)
+{
+	return strcmp(a, b);
+}
+
+/* A files_each_f.  A process that has the file open must not keep its blocks.
+ */
+static bool
+delete_if_unused(void *arg, const char *name)
+{
+	struct deletion *d = arg;
+	char *path;
+
+	if (!segment_file_is_draft(name) &&
+	    (!segment_file_is_named(name) ||
+		bsearch(name, d->used, d->nused, sizeof(*d->used),
+		    compare_names) != NULL))
+		return true;
+	path = xasprintf("%s/%s", d->dir, name);
+	if ((d->error = files_remove_while_open(path)) != 0)
+		log_warn("store", "removing %s: %s", path, strerror(d->error));
+	d->deleted++;
+	free(path);
+	return d->error == 0;
+}
+
+/* The flush keeps a power failure from bringing back a table that names one. */
+enum err
+reclaim_delete_unused(struct env *env)
+{
+	struct segment_list list = {0};
+	struct deletion d = {.dir = env_dir(env)};
+	enum err e = txn_run_once(env, TXN_WRITE_LOCAL, list_segments, &list);
+	size_t i;
+
+	d.nused = count_segments(&list);
+	d.used = xcalloc(d.nused + 1, sizeof(*d.used));
+	for (i = 0; i < d.nused; i++)
+		segment_file_name(d.used[i], segment_at(&list, i));
+	qsort(d.used, d.nused, sizeof(*d.used), compare_names);
+	if (e == ERR_OK && (e = env_flush(env)) == ERR_OK &&
+	    (files_each(d.dir, delete_if_unused, &d) != 0 || d.error != 0 ||
+		(d.deleted > 0 && files_flush_names(d.dir) != 0)))
+		e = ERR_IO;
+	free(d.used);
+	buf_fini(&list.all);
+	return e;
+}

@@ -1,0 +1,288 @@
+#include "config.h"
+
+#include <assert.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "store/bdb/segments/block_reader.h"
+#include "store/bdb/segments/block_writer.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/segments.h"
+#include "store/events/block.h"
+#include "store/maintenance/rewrite.h"
+
+/* In one transaction, for which appends wait. */
+#define REMOVALS_AT_ONCE 256
+
+/* Shorter blocks are joined with their neighbours. */
+#define MIN_COPIED_BYTES (BLOCK_BYTES / 2)
+
+struct removal {
+	uint64_t position;
+	uint32_t bytes, hash; /* of its replacement */
+};
+
+struct copier {
+	struct env *env;
+	struct rewrite *rewrite;
+	struct segment_writer *writer;
+	uint64_t next, written; /* a position, and bytes */
+
+	struct stored_block block;
+	struct buf records; /* of that block */
+	struct buf kept;    /* records that wait for their block to fill */
+	struct buf packed;
+
+	/* The next removals, each followed by its replacement. */
+	struct buf queue, replacement;
+	size_t queue_at;
+	uint64_t queue_from, queue_end; /* it has all that lie between */
+};
+
+static struct removal
+describe_removal(uint64_t position, const struct buf *replacement)
+{
+	return (struct removal){position, (uint32_t)replacement->n,
+	    slice_hash(buf_slice(replacement))};
+}
+
+/*
+ * A txn_body_f.  It takes the write lock, or it would see the removals of a
+ * transaction that may yet abort, and those events would be lost.
+ */
+static enum err
+fill_queue(struct txn *tx, void *arg)
+{
+	struct copier *c = arg;
+	const uint64_t end = c->rewrite->segment.end;
+	struct counters counters;
+	struct removal removal;
+	unsigned int n;
+	enum err e = tbl_counters_get(tx, &counters);
+
+	buf_reset(&c->queue);
+	c->queue_at = 0;
+	c->queue_end = c->queue_from;
+	for (n = 0; e == ERR_OK && n < REMOVALS_AT_ONCE; n++) {
+		e = tbl_segments_next_removal(
+		    tx, &c->queue_end, &c->replacement);
+		if (e == ERR_NO_EVENT || (e == ERR_OK && c->queue_end >= end)) {
+			c->queue_end = end;
+			return buf_error(&c->queue);
+		}
+		removal = describe_removal(c->queue_end++, &c->replacement);
+		buf_add(&c->queue, &removal, sizeof(removal));
+		buf_add_slice(&c->queue, buf_slice(&c->replacement));
+	}
+	return e == ERR_OK ? buf_error(&c->queue) : e;
+}
+
+/*
+ * Take in the removals up to a position.  ERR_OK: it has one itself, with this
+ * replacement.  ERR_NO_EVENT: it has none.
+ */
+static enum err
+take_removals(struct copier *c, uint64_t position, struct slice *replacement)
+{
+	struct removal removal;
+	enum err e;
+
+	for (;;) {
+		if (c->queue_at == c->queue.n) {
+			if (position < c->queue_end)
+				return ERR_NO_EVENT;
+			c->queue_from = c->queue_end;
+			e = txn_run_once(
+			    c->env, TXN_WRITE_LOCAL, fill_queue, c);
+			if (e != ERR_OK)
+				return e;
+			continue;
+		}
+		memcpy(&removal, c->queue.p + c->queue_at, sizeof(removal));
+		if (removal.position > position)
+			return ERR_NO_EVENT;
+		*replacement = slice(
+		    c->queue.p + c->queue_at + sizeof(removal), removal.bytes);
+		c->queue_at += sizeof(removal) + removal.bytes;
+		buf_add(&c->rewrite->applied, &removal, sizeof(removal));
+		if (removal.position == position)
+			return ERR_OK;
+	}
+}
+
+static enum err
+write_kept(struct copier *c, size_t n)
+{
+	const struct slice records = slice(c->kept.p, n);
+	enum err e = buf_error(&c->kept);
+
+	if (e != ERR_OK || n == 0)
+		return e;
+	buf_reset(&c->packed);
+	if ((e = block_pack(&c->packed, records)) == ERR_OK)
+		e = segment_writer_add(
+		    c->writer, records, buf_slice(&c->packed));
+	c->written += c->packed.n;
+	memmove(c->kept.p, c->kept.p + n, c->kept.n - n);
+	c->kept.n -= n;
+	return e;
+}
+
+/* Add what is left of the block's records to those that are kept. */
+static enum err
+filter_block(struct copier *c, bool *is_intact)
+{
+	struct slice rest = buf_slice(&c->records), replacement = {0};
+	struct block_record r;
+	enum err e;
+
+	for (*is_intact = true; block_next(&rest, &r);) {
+		e = take_removals(c, block_record_position(&r), &replacement);
+		if (e == ERR_NO_EVENT) {
+			block_add(&c->kept, &r);
+			continue;
+		}
+		if (e != ERR_OK)
+			return e;
+		*is_intact = false;
+		buf_add_slice(&c->kept, replacement);
+	}
+	return rest.n == 0 ? buf_error(&c->kept) : ERR_CORRUPT;
+}
+
+/* A txn_body_f. */
+static enum err
+read_block(struct txn *tx, void *arg)
+{
+	struct copier *c = arg;
+	enum err e = block_reader_find(tx, c->next, &c->block);
+
+	if (e == ERR_OK)
+		e = block_reader_unpack(tx, &c->block, &c->records);
+	block_reader_release(&c->block);
+	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
+}
+
+static enum err
+copy_block(struct copier *c)
+{
+	const size_t waiting = c->kept.n;
+	bool is_intact;
+	enum err e;
+
+	if ((e = txn_run_once(c->env, TXN_READ, read_block, c)) != ERR_OK ||
+	    (e = filter_block(c, &is_intact)) != ERR_OK)
+		return e;
+	c->next = c->block.key.last + 1;
+	if (!is_intact || !c->block.is_packed ||
+	    c->records.n < MIN_COPIED_BYTES)
+		return c->kept.n < BLOCK_BYTES ? ERR_OK
+					       : write_kept(c, c->kept.n);
+	c->kept.n = waiting;
+	if ((e = write_kept(c, waiting)) != ERR_OK)
+		return e;
+	c->written += c->block.stored.n;
+	return segment_writer_add(
+	    c->writer, buf_slice(&c->records), c->block.stored);
+}
+
+static enum err
+copy_blocks(struct copier *c)
+{
+	struct rewrite *w = c->rewrite;
+	struct slice unused;
+	enum err e = ERR_OK;
+
+	while (e == ERR_OK && c->next < w->segment.end &&
+	       (w->max_bytes == 0 || c->written < w->max_bytes))
+		e = w->proceed == NULL || w->proceed(w->arg) ? copy_block(c)
+							     : ERR_UNAVAILABLE;
+	if (e != ERR_OK || (e = write_kept(c, c->kept.n)) != ERR_OK)
+		return e;
+	if (c->next > w->segment.end) /* the log has been truncated */
+		return ERR_BUSY;
+	w->segment.end = c->next;
+	/* Those of events that an earlier rewrite has dropped, before a crash.
+	 */
+	e = take_removals(c, c->next - 1, &unused);
+	return e == ERR_OK || e == ERR_NO_EVENT ? buf_error(&w->applied) : e;
+}
+
+enum err
+rewrite_segment(struct env *env, struct rewrite *w)
+{
+	struct copier c = {.env = env,
+	    .rewrite = w,
+	    .next = w->segment.first,
+	    .queue_end = w->segment.first};
+	enum err e = segment_writer_new(&c.writer, env_dir(env));
+
+	assert(w->segment.first < w->segment.end);
+	if (e == ERR_OK && (e = copy_blocks(&c)) == ERR_OK)
+		e = segment_writer_finish(c.writer, &w->segment);
+	segment_writer_free(&c.writer);
+	buf_fini(&c.block.bytes);
+	buf_fini(&c.records);
+	buf_fini(&c.kept);
+	buf_fini(&c.packed);
+	buf_fini(&c.queue);
+	buf_fini(&c.replacement);
+	return e;
+}
+
+struct deletion {
+	uint64_t truncations;
+	const struct removal *removals;
+	size_t n;
+	struct buf replacement;
+};
+
+/* A txn_body_f.  An erased event may have been scavenged since: that stays. */
+static enum err
+delete_removals(struct txn *tx, void *arg)
+{
+	struct deletion *d = arg;
+	const struct removal *applied;
+	struct counters counters;
+	struct removal now;
+	enum err e = tbl_counters_get(tx, &counters);
+
+	if (e == ERR_OK && d->truncations != block_writer_truncations(tx->env))
+		return ERR_BUSY;
+	for (applied = d->removals; e == ERR_OK && applied < d->removals + d->n;
+	     applied++) {
+		now.position = applied->position;
+		if (applied->bytes > 0 &&
+		    (e = tbl_segments_next_removal(
+			 tx, &now.position, &d->replacement)) != ERR_OK)
+			break;
+		if (applied->bytes == 0)
+			buf_reset(&d->replacement);
+		now = describe_removal(now.position, &d->replacement);
+		if (memcmp(&now, applied, sizeof(now)) == 0)
+			e = tbl_segments_delete_removal(tx, now.position);
+	}
+	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
+}
+
+enum err
+rewrite_delete_removals(struct env *env, struct rewrite *w)
+{
+	struct deletion d = {.truncations = w->truncations,
+	    .removals = (const void *)w->applied.p};
+	size_t left = w->applied.n / sizeof(*d.removals);
+	enum err e = ERR_OK;
+
+	for (; e == ERR_OK && left > 0; left -= d.n, d.removals += d.n) {
+		d.n = MIN(left, REMOVALS_AT_ONCE);
+		e = txn_run_once(env, TXN_WRITE_LOCAL, delete_removals, &d);
+	}
+	buf_fini(&d.replacement);
+	return e;
+}
+
+void
+rewrite_fini(struct rewrite *w)
+{
+	buf_fini(&w->applied);
+}
