@@ -1,7 +1,7 @@
 /*
  * calls - gRPC calls, as many as a server answers.
  *
- *   calls PORT[,tls] MODE CONNECTIONS CALLS SECONDS STREAMS COUNT
+ *   calls PORT[,tls] MODE CONNECTIONS CALLS SECONDS STREAMS COUNT [BYTES]
  *
  * Each of CONNECTIONS connections has CALLS calls under way, and begins another
  * when one has ended, for SECONDS; 0: each is made once.  MODE is what they do:
@@ -22,13 +22,31 @@
  * uma-expect, uma-fill and uma-read do the same at UmaDB, with a tag for each
  * stream.
  *
+ * Four modes append the events of workload.h by one BatchAppend, with CALLS in
+ * flight, whatever SECONDS is.  COUNT may be FROM..TO, which leaves out TO:
+ *
+ *   shop       a business application's, with STREAMS streams open at a time
+ *   scattered  the same events, each to a random one of STREAMS streams
+ *   text       BYTES of JSON, to load-1 to load-STREAMS in turn
+ *   random     BYTES random bytes, likewise
+ *
+ * Two modes read what shop has written, with links resolved:
+ *
+ *   shop-streams   a whole stream, at random among those that lie in FROM..TO
+ *   shop-category  the first COUNT events of $ce-order
+ *
  * Prints what came of them as a JSON object, with times in microseconds as
- * times.h has them.  The first call that fails is the last: exit status 1.
+ * times.h has them.  A workload gets a line for each million events.  The first
+ * call that fails is the last: exit status 1.
+ *
+ *   calls 2113 shop 1 256 0 20000 0..3000000
+ *   calls 2113 shop-streams 1 16 5 20000 2800000..3000000
  */
 #include "config.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <netinet/tcp.h>
 #include <nghttp2/nghttp2.h>
 #include <stdbool.h>
@@ -76,7 +94,7 @@ header(const char *name, const char *value)
 static size_t
 copy_request(struct request *a, uint8_t *to, size_t size)
 {
-	size_t n = sizeof(a->buf) - a->at;
+	size_t n = a->size - a->at;
 
 	n = n < size ? n : size;
 	memcpy(to, a->buf + a->at, n);
@@ -108,7 +126,7 @@ on_send(nghttp2_session *h2, int32_t id, uint8_t *to, size_t size,
 	do
 		n += copy_request(&c->request, to + n, size - n);
 	while (n < size && has_next_request(c));
-	if (c->request.at == sizeof(c->request.buf) &&
+	if (c->request.at == c->request.size &&
 	    (!c->mode->is_streaming ||
 		(c->in_flight == 0 && times_now_us() >= run.end_us)))
 		*flags |= NGHTTP2_DATA_FLAG_EOF;
@@ -148,10 +166,12 @@ call_resume(struct call *c)
 struct call *
 call_new(const struct mode *mode, struct connection *to)
 {
-	struct call *c = calloc(1, sizeof(*c));
+	size_t size = REQUEST_BYTES + WORKLOAD_SHOP_BYTES + run.event_bytes;
+	struct call *c = calloc(1, sizeof(*c) + size);
 
 	if (c == NULL)
 		abort();
+	c->request = (struct request){.buf = (uint8_t *)(c + 1), .size = size};
 	c->mode = mode;
 	c->connection = to;
 	run.under_way++;
@@ -198,6 +218,7 @@ on_data(nghttp2_session *h2, uint8_t flags, int32_t id, const uint8_t *p,
 	(void)flags;
 	(void)arg;
 	run.received_us = times_now_us();
+	run.received_bytes += n;
 	for (; n > 0; p += part, n -= part) {
 		part = message_size(c) - c->got_n;
 		part = part < n ? part : n;
@@ -386,25 +407,49 @@ start(const struct mode *mode, long connections, long calls)
 	free(all);
 }
 
-static void
-report(int64_t took_us)
+void
+calls_report(void)
 {
+	double seconds = (double)(times_now_us() - run.began_us) / 1e6;
+
 	printf("{\"calls\": %lu, \"events\": %lu, \"seconds\": %.6f", run.calls,
-	    run.events, (double)took_us / 1e6);
+	    run.events, seconds);
+	printf(", \"events_per_second\": %.1f", (double)run.events / seconds);
+	printf(", \"sent_bytes\": %" PRIu64, run.sent_bytes);
+	printf(", \"received_bytes\": %" PRIu64, run.received_bytes);
 	times_print("answered_us", &run.answered);
+	times_print("appended_us", &run.appended);
 	times_print("after_sending_us", &run.after_sending);
 	times_print("after_answer_us", &run.after_answer);
 	printf("}\n");
+	fflush(stdout);
+	run.began_us = times_now_us();
+	run.events = run.sent_bytes = run.received_bytes = run.appended.n = 0;
+}
+
+/* COUNT or FROM..TO.  False: it is neither. */
+static bool
+parse_range(const char *text)
+{
+	char *end;
+
+	run.count = strtoull(text, &end, 10);
+	if (strncmp(end, "..", 2) == 0) {
+		run.from = run.count;
+		run.count = strtoull(end + 2, &end, 10);
+	}
+	return *end == '\0';
 }
 
 int
 main(int argc, char **argv)
 {
-	const struct mode *mode = argc == 8 ? mode_find(argv[2]) : NULL;
+	const struct mode *mode =
+	    argc == 8 || argc == 9 ? mode_find(argv[2]) : NULL;
 
-	if (mode == NULL) {
+	if (mode == NULL || !parse_range(argv[7])) {
 		fputs("usage: calls PORT[,tls] MODE CONNECTIONS CALLS SECONDS "
-		      "STREAMS COUNT\n",
+		      "STREAMS COUNT|FROM..TO [BYTES]\n",
 		    stderr);
 		return 2;
 	}
@@ -412,11 +457,11 @@ main(int argc, char **argv)
 	run.has_tls = strstr(argv[1], ",tls") != NULL;
 	run.length_us = (int64_t)(1e6 * strtod(argv[5], NULL));
 	run.streams = strtol(argv[6], NULL, 10);
-	run.count = strtoul(argv[7], NULL, 10);
+	run.event_bytes = argc == 9 ? strtoul(argv[8], NULL, 10) : 0;
 	run.epoll = epoll_create1(0);
 	srandom((unsigned int)times_now_us());
 	start(mode, strtol(argv[3], NULL, 10), strtol(argv[4], NULL, 10));
 	make_calls();
-	report(times_now_us() - run.began_us);
+	calls_report();
 	return 0;
 }

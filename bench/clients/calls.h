@@ -45,10 +45,13 @@ extern struct run {
 	int epoll, port;
 	bool has_tls;
 	long streams, filled;
-	uint64_t count;
+	uint64_t from, count; /* FROM..TO, or 0 and COUNT */
+	size_t event_bytes;
 	int64_t began_us, length_us, end_us, received_us;
 	unsigned long under_way, at_once, calls, events;
-	struct times answered;
+	uint64_t sent_bytes;     /* of data and metadata, by a workload */
+	uint64_t received_bytes; /* of all messages */
+	struct times answered, appended;
 
 	/* Of mode follow; 0: that is to come. */
 	struct connection *writer;
@@ -69,7 +72,10 @@ void call_begin(struct call *);
 /* A streaming call has more to send. */
 void call_resume(struct call *);
 
+/* Print a line of results, and count anew from here. */
+void calls_report(void);
+
 /* Print this, and exit with status 1. */
-void calls_fail(const char *what, const char *why);
+_Noreturn void calls_fail(const char *what, const char *why);
 
 #endif

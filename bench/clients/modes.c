@@ -274,6 +274,158 @@ fill_next(struct call *c)
 		run.under_way--;
 }
 
+/* Workloads. */
+
+#define REPORT_EVENTS 1000000
+
+static struct {
+	struct workload workload;
+	struct workload_event event;
+	uint64_t next, answered; /* numbers of events */
+
+	/* A ring of the appends in flight, which are answered in order. */
+	struct sent {
+		int64_t at_us;
+		size_t bytes;
+	} * sent;
+} fill;
+
+static void
+begin_fill(const struct call *c)
+{
+	if (run.streams < 1 || run.at_once < 1 || run.from >= run.count)
+		calls_fail(
+		    c->mode->name, "CALLS, STREAMS and COUNT must be above 0");
+	fill.workload =
+	    (struct workload){(uint64_t)run.streams, run.event_bytes};
+	fill.next = fill.answered = run.from;
+	fill.event.data = malloc(WORKLOAD_SHOP_BYTES + run.event_bytes);
+	fill.sent = calloc(run.at_once, sizeof(*fill.sent));
+	if (fill.event.data == NULL || fill.sent == NULL)
+		abort();
+}
+
+static void
+build_next_event(struct call *c, workload_f *make)
+{
+	struct workload_event *e = &fill.event;
+
+	if (run.under_way > 1)
+		calls_fail(c->mode->name, "CONNECTIONS must be 1");
+	if (fill.sent == NULL)
+		begin_fill(c);
+	make(&fill.workload, fill.next, e);
+	request_batched_event(&c->request, e);
+	fill.sent[fill.next % run.at_once] =
+	    (struct sent){times_now_us(), e->data_len + strlen(e->metadata)};
+	c->in_flight++;
+	/* The last event ends the run, and the clock does not. */
+	run.end_us = ++fill.next < run.count ? INT64_MAX : 0;
+}
+
+static void
+build_shop(struct call *c)
+{
+	build_next_event(c, workload_shop);
+}
+
+static void
+build_scattered(struct call *c)
+{
+	build_next_event(c, workload_scattered);
+}
+
+static void
+build_sized(struct call *c)
+{
+	bool is_text = strcmp(c->mode->name, "text") == 0;
+
+	if (run.event_bytes < WORKLOAD_MIN_BYTES)
+		calls_fail(c->mode->name, "BYTES is missing or too small");
+	build_next_event(c, is_text ? workload_text : workload_random);
+}
+
+/* Sorting a million times takes a while, which is not the server's delay. */
+static void
+report_million(void)
+{
+	int64_t before_us = run.received_us;
+	unsigned long i;
+
+	calls_report();
+	run.received_us = run.began_us;
+	for (i = 0; i < run.at_once; i++)
+		fill.sent[i].at_us += run.received_us - before_us;
+}
+
+static void
+count_filled(struct call *c)
+{
+	const struct sent *sent = &fill.sent[fill.answered++ % run.at_once];
+
+	count_batched(c);
+	times_record(&run.appended, run.received_us - sent->at_us);
+	run.sent_bytes += sent->bytes;
+	if (fill.answered % REPORT_EVENTS == 0 && fill.answered < run.count)
+		report_million();
+}
+
+static void
+end_fill(struct call *c)
+{
+	if (fill.answered < run.count)
+		calls_fail(
+		    c->mode->path, "the call ended before the last event");
+	run.under_way--;
+}
+
+/* The shop's streams open and close together, a generation at a time. */
+static uint64_t
+choose_shop_stream(const struct call *c)
+{
+	uint64_t open = (uint64_t)run.streams, first, end;
+	uint64_t generation = open * WORKLOAD_STREAM_EVENTS;
+
+	if (run.streams < 1)
+		calls_fail(c->mode->name, "STREAMS must be above 0");
+	first = (run.from + generation - 1) / generation * open;
+	end = run.count / generation * open;
+	if (first >= end)
+		calls_fail(
+		    c->mode->name, "FROM..TO is too short for whole streams");
+	return first + (uint64_t)random() % (end - first);
+}
+
+/* An application does not know how long the stream is. */
+static void
+build_shop_stream(struct call *c)
+{
+	workload_shop_stream(c->stream.name, choose_shop_stream(c));
+	c->stream.events = 0;
+	request_read_resolved(&c->request, c->stream.name, INT64_MAX);
+}
+
+static void
+count_stream_event(struct call *c)
+{
+	c->stream.events += c->got[MESSAGE_HEAD] == EVENT;
+}
+
+static void
+end_shop_stream(struct call *c)
+{
+	if (c->stream.events != WORKLOAD_STREAM_EVENTS)
+		calls_fail(c->stream.name, "it does not have ten events");
+	run.events += c->stream.events;
+	begin_again(c);
+}
+
+static void
+build_category(struct call *c)
+{
+	request_read_resolved(&c->request, "$ce-order", run.count);
+}
+
 static const struct mode modes[] = {
     {"append", APPEND, build_append, count_append, begin_again, false, false},
     {"batch", BATCH, build_batched, count_batched, begin_again, false, true},
@@ -285,6 +437,14 @@ static const struct mode modes[] = {
     {"expect", APPEND, build_expecting, count_append, begin_again, false,
 	false},
     {"fill", APPEND, build_filling, count_append, fill_next, false, false},
+    {"shop", BATCH, build_shop, count_filled, end_fill, false, true},
+    {"scattered", BATCH, build_scattered, count_filled, end_fill, false, true},
+    {"text", BATCH, build_sized, count_filled, end_fill, false, true},
+    {"random", BATCH, build_sized, count_filled, end_fill, false, true},
+    {"shop-streams", READ, build_shop_stream, count_stream_event,
+	end_shop_stream, false, false},
+    {"shop-category", READ, build_category, count_event, begin_again, true,
+	false},
     {"uma-expect", UMA_APPEND, build_uma_expecting, count_uma_append,
 	begin_again, false, false},
     {"uma-fill", UMA_APPEND, build_uma_filling, count_uma_append, fill_next,

@@ -74,14 +74,48 @@ put_head(struct request *m, size_t end)
 }
 
 static void
-put_stream(struct request *m, long n)
+put_stream_name(struct request *m, const char *name)
 {
 	size_t end = m->at;
+
+	put_text(m, 3, name);
+	wrap(m, 1, end);
+}
+
+static void
+put_stream(struct request *m, long n)
+{
 	char name[30];
 
 	snprintf(name, sizeof(name), "load-%ld", n);
-	put_text(m, 3, n < 0 ? "$ce-load" : name);
+	put_stream_name(m, n < 0 ? "$ce-load" : name);
+}
+
+/* Of an event, or of an append in a batch. */
+static void
+put_id(struct request *m, const char *id)
+{
+	size_t end = m->at;
+
+	put_text(m, 2, id);
 	wrap(m, 1, end);
+}
+
+/* The options of an append whose first event must get this revision. */
+static void
+put_expecting(
+    struct request *m, unsigned int field, const char *name, uint64_t revision)
+{
+	size_t end = m->at;
+
+	if (revision == WORKLOAD_ANY_REVISION)
+		put_nothing(m, 4);
+	else if (revision == 0)
+		put_nothing(m, 3);
+	else
+		put_number(m, 2, revision - 1);
+	put_stream_name(m, name);
+	wrap(m, field, end);
 }
 
 static void
@@ -98,16 +132,13 @@ static void
 put_event(struct request *m, const char *id)
 {
 	char data[EVENT_BYTES + 1];
-	size_t id_end;
 
 	snprintf(data, sizeof(data), "{\"p\":\"%0*d\"}",
 	    EVENT_BYTES - (int)strlen("{\"p\":\"\"}"), 0);
 	put_text(m, 4, data);
 	put_metadata(m, "content-type", "application/json");
 	put_metadata(m, "type", "benched");
-	id_end = m->at;
-	put_text(m, 2, id);
-	wrap(m, 1, id_end);
+	put_id(m, id);
 }
 
 static void
@@ -132,7 +163,7 @@ put_options(struct request *m, unsigned int field, long n)
 void
 request_append(struct request *m, long n, char id[REQUEST_ID_LEN + 1])
 {
-	size_t end = sizeof(m->buf);
+	size_t end = m->size;
 
 	make_id(id);
 	m->at = end;
@@ -151,16 +182,35 @@ request_batched(struct request *m, long n)
 	size_t end;
 
 	make_id(id);
-	m->at = sizeof(m->buf);
+	m->at = m->size;
 	put_number(m, 4, 1); /* it has no other part */
 	end = m->at;
 	put_event(m, id);
 	wrap(m, 3, end);
 	put_options(m, 2, n);
+	put_id(m, id);
+	put_head(m, m->size);
+}
+
+void
+request_batched_event(struct request *m, const struct workload_event *e)
+{
+	size_t end;
+
+	m->at = m->size;
+	put_number(m, 4, 1); /* it has no other part */
 	end = m->at;
-	put_text(m, 2, id);
-	wrap(m, 1, end);
-	put_head(m, sizeof(m->buf));
+	put(m, e->data, e->data_len);
+	wrap(m, 4, end);
+	put_text(m, 3, e->metadata);
+	put_metadata(m, "content-type",
+	    e->is_json ? "application/json" : "application/octet-stream");
+	put_metadata(m, "type", e->type);
+	put_id(m, e->id);
+	wrap(m, 3, end);
+	put_expecting(m, 2, e->stream, e->revision);
+	put_id(m, e->id);
+	put_head(m, m->size);
 }
 
 /* What all reads end with: ids as text, no filter. */
@@ -169,7 +219,7 @@ begin_read(struct request *m)
 {
 	size_t end;
 
-	m->at = sizeof(m->buf);
+	m->at = m->size;
 	end = m->at;
 	put_nothing(m, 2);
 	wrap(m, 9, end);
@@ -179,8 +229,8 @@ begin_read(struct request *m)
 static void
 end_read(struct request *m)
 {
-	wrap(m, 1, sizeof(m->buf));
-	put_head(m, sizeof(m->buf));
+	wrap(m, 1, m->size);
+	put_head(m, m->size);
 }
 
 void
@@ -203,6 +253,21 @@ request_read(struct request *m, long n, uint64_t count)
 }
 
 void
+request_read_resolved(struct request *m, const char *name, uint64_t count)
+{
+	size_t end;
+
+	begin_read(m);
+	put_number(m, 5, count);
+	put_number(m, 4, 1);
+	end = m->at;
+	put_nothing(m, 3);
+	put_stream_name(m, name);
+	wrap(m, 1, end);
+	end_read(m);
+}
+
+void
 request_subscription(struct request *m)
 {
 	size_t end;
@@ -218,7 +283,7 @@ request_subscription(struct request *m)
 void
 request_consumer(struct request *m, long n, uint64_t at_once)
 {
-	size_t end = m->at = sizeof(m->buf), form;
+	size_t end = m->at = m->size, form;
 
 	form = m->at;
 	put_nothing(m, 2);
@@ -233,7 +298,7 @@ request_consumer(struct request *m, long n, uint64_t at_once)
 void
 request_ack(struct request *m, char (*ids)[REQUEST_ID_LEN], size_t n)
 {
-	size_t end = m->at = sizeof(m->buf), id;
+	size_t end = m->at = m->size, id;
 
 	while (n > 0) {
 		id = m->at;
@@ -283,15 +348,13 @@ static void
 put_binary_event(struct request *m, uint64_t number)
 {
 	char id[REQUEST_ID_LEN + 1], type[TYPE_BYTES];
-	size_t end = m->at, id_end;
+	size_t end = m->at;
 
 	make_id(id);
 	put_binary(m, 4);
 	put_metadata(m, "content-type", "application/octet-stream");
 	put_metadata(m, "type", make_type(type, number));
-	id_end = m->at;
-	put_text(m, 2, id);
-	wrap(m, 1, id_end);
+	put_id(m, id);
 	wrap(m, 2, end);
 	put_head(m, end);
 }
@@ -300,20 +363,13 @@ void
 request_expecting(
     struct request *m, const struct request_stream *s, uint64_t count)
 {
-	size_t end, name_end;
+	size_t end;
 
-	m->at = sizeof(m->buf);
+	m->at = m->size;
 	while (count > 0)
 		put_binary_event(m, s->events + --count);
 	end = m->at;
-	if (s->events == 0)
-		put_nothing(m, 3);
-	else
-		put_number(m, 2, s->events - 1);
-	name_end = m->at;
-	put_text(m, 3, s->name);
-	wrap(m, 1, name_end);
-	wrap(m, 1, end);
+	put_expecting(m, 1, s->name, s->events);
 	put_head(m, end);
 }
 
@@ -333,7 +389,7 @@ request_uma_expecting(
     struct request *m, const struct request_stream *s, uint64_t count)
 {
 	char type[TYPE_BYTES];
-	size_t end = m->at = sizeof(m->buf);
+	size_t end = m->at = m->size;
 
 	put_number(m, 2, s->position);
 	put_uma_query(m, s->name);
@@ -345,15 +401,15 @@ request_uma_expecting(
 		put_text(m, 1, make_type(type, s->events + --count));
 		wrap(m, 1, end);
 	}
-	put_head(m, sizeof(m->buf));
+	put_head(m, m->size);
 }
 
 void
 request_uma_read(
     struct request *m, const struct request_stream *s, uint64_t count)
 {
-	m->at = sizeof(m->buf);
+	m->at = m->size;
 	put_number(m, 4, count);
 	put_uma_query(m, s->name);
-	put_head(m, sizeof(m->buf));
+	put_head(m, m->size);
 }

@@ -8,7 +8,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define REQUEST_BYTES  4096
+#include "bench/clients/workload.h"
+
+/* Enough for any request, apart from the data of a workload's event. */
+#define REQUEST_BYTES 4096
+
 #define REQUEST_ID_LEN 36
 
 /*
@@ -16,8 +20,8 @@
  * in front is written from its end to its beginning.
  */
 struct request {
-	uint8_t buf[REQUEST_BYTES];
-	size_t at;
+	uint8_t *buf; /* the caller's */
+	size_t size, at;
 };
 
 /* An event of 300 bytes with a new id, to the stream load-N. */
@@ -25,6 +29,12 @@ void request_append(struct request *, long n, char id[REQUEST_ID_LEN + 1]);
 
 /* The same as a message of BatchAppend. */
 void request_batched(struct request *, long n);
+
+/* A message of BatchAppend with this event, which expects its revision. */
+void request_batched_event(struct request *, const struct workload_event *);
+
+/* So many events of a stream from its first on, with links resolved. */
+void request_read_resolved(struct request *, const char *name, uint64_t count);
 
 /*
  * So many events of the stream load-N from its first on, or of $all if n is 0.
@@ -46,7 +56,7 @@ void request_ack(struct request *, char (*ids)[REQUEST_ID_LEN], size_t n);
 
 /* A stream that one writer has to itself; at UmaDB, a tag. */
 struct request_stream {
-	char name[48];
+	char name[WORKLOAD_NAME_BYTES];
 	uint64_t events;   /* that it has */
 	uint64_t position; /* of the writer's last event at UmaDB */
 };
