@@ -30,9 +30,10 @@ dev_packages="clang clang-format cppcheck libclang-rt-dev valgrind shellcheck
 # What `make deb` needs: debian/control has the same libraries.
 deb_packages="debhelper dpkg-dev fakeroot"
 
-# What `make bench` compares with; without wrk it measures nothing.
+# What `make bench` compares with; without wrk it measures nothing.  It builds
+# Rill 0.4.0, which needs http-parser.
 bench_packages="wrk postgresql redis-server redis-tools etcd-server $front_packages
-    python3 python3-pytest iproute2"
+    python3 python3-pytest iproute2 libhttp-parser-dev"
 
 preset=/run/systemd/system-preset/50-rill-autogen.preset
 
