@@ -41,6 +41,7 @@ from parts import appends, calls, cluster, dialogues, fronts, gateway, groups, g
     release, sizes, tags, umadb  # noqa: E402
 
 MEASURES = {
+    "batch": release.measure_batch,
     "release": release.measure, "umadb": umadb.measure, "gateway": gateway.measure_share,
     "tls": gateway.measure_tls, "port": gateway.measure_port,
     "tags-condition": tags.measure_condition, "large": growth.measure_large,
@@ -163,6 +164,8 @@ def write_results(options, measured):
 
 
 def read_options():
+    releases = " or ".join(f"{version} ({commit})"
+                           for version, commit in release_build.COMMITS.items())
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("parts", nargs="*", metavar="PART",
                         help="of " + ", ".join(MEASURES) + "; else all.  targets stands for "
@@ -171,8 +174,9 @@ def read_options():
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--growth", type=int, default=6, metavar="N",
                         help="grow to 10^N events; 7 takes 15 GB")
-    parser.add_argument("--release", type=pathlib.Path, metavar="BUILD",
-                        help=f"a build folder of {release_build.COMMIT}; else it is built from git")
+    parser.add_argument("--release", type=pathlib.Path, metavar="BUILD", action="append",
+                        default=[], help=f"a build folder of {releases}, once for each; "
+                        "else they are built from git")
     parser.add_argument("--large-store", type=pathlib.Path, metavar="FOLDER",
                         help="keep the store of the part large there, and use it again")
     parser.add_argument("--tag-store", type=pathlib.Path, metavar="FOLDER",
@@ -195,6 +199,9 @@ def read_options():
             parser.error(f"there is no part {part}")
     if not growth.SMALLEST < options.growth < 9:
         parser.error("--growth is a number from 5 to 8")
+    for folder in options.release:
+        if release_build.version_of(folder) is None:
+            parser.error(f"{folder} is not a build of {releases}")
     if options.publish:
         options.out = SOURCE / "bench/results"
     options.parts = options.parts or list(MEASURES)

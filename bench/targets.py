@@ -5,6 +5,7 @@ import statistics
 
 # The parts that `targets` stands for, and the heading of each one's rows.
 PARTS = {
+    "batch": "Small events, compared with Rill 0.4.0",
     "release": "Compared with Rill 0.3.0",
     "umadb": "Compared with UmaDB",
     "gateway": "The gateway's CPU time, as a share of the worker's",

@@ -1,4 +1,4 @@
-"""This build beside the release: appends, the slowest of them, and reading $all.
+"""This build beside earlier releases: appends, the slowest of them, and reading $all.
 
 Each turn of appends has a new store, and the other build does not run meanwhile.
 """
@@ -14,9 +14,10 @@ from node import BUILD
 from parts import calls, packages
 from parts.sizes import running
 from processes import family, stopped
-from results import BRIEF_WARM_SECONDS, Row, alternately
+from results import BRIEF_WARM_SECONDS, Part, Row, alternately
 
-RELEASE = release_build.VERSION
+RELEASE = "0.3.0"
+BATCH_RELEASE = "0.4.0"
 MAX_SLOWEST = 0.6
 ALL_EVENTS, MIN_ALL = 200_000, 1.9  # they take more room than the cache has
 
@@ -44,12 +45,12 @@ STORES = [
      Case("TCP appends, 100 writers", by_tcp, 1.0, 0.5)],
     [Case("gRPC appends, 16 writers", by_grpc("append", 16, 1), 1.25, LONG)],
     [Case("gRPC appends, 64 writers", by_grpc("append", 64, 1), 1.4, LONG)],
-    [Case("gRPC appends, 256 writers", by_grpc("append", 256, 1), 1.5)],
-    [Case("one BatchAppend, 256 in flight", by_grpc("batch", 1, 256), 1.8)]]
+    [Case("gRPC appends, 256 writers", by_grpc("append", 256, 1), 1.5)]]
+BATCH = Case("one BatchAppend, 256 in flight", by_grpc("batch", 1, 256), 1.8)
 
 
 def measure(bench, part):
-    builds = {"Rill": BUILD, RELEASE: release_build.find(bench.options.release)}
+    builds = {"Rill": BUILD, RELEASE: release_build.find(RELEASE, bench.options.release)}
     bench.stop()
     found = [each for cases in STORES for each in compare(bench, builds, cases)]
     for case, rates, _ in sorted(found, key=lambda each: each[0].load is by_tcp):
@@ -58,6 +59,14 @@ def measure(bench, part):
         if case.length == LONG:
             part.aim(part.add(slowest), RELEASE, MAX_SLOWEST, is_limit=True)
     part.aim(part.add(compare_reading(bench, builds)), RELEASE, MIN_ALL)
+
+
+def measure_batch(bench, part: Part) -> None:
+    builds = {"Rill": BUILD,
+              BATCH_RELEASE: release_build.find(BATCH_RELEASE, bench.options.release)}
+    bench.stop()
+    (_, rates, _), = compare(bench, builds, [BATCH])
+    part.aim(part.add(rates), BATCH_RELEASE, BATCH.goal)
 
 
 @contextlib.contextmanager
