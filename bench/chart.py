@@ -7,7 +7,7 @@ import html
 import math
 
 TITLE = "Measured ratios and their targets"
-WIDTH, LEFT, RIGHT, TOP = 820, 310, 690, 58
+WIDTH, LEFT, RIGHT, TOP = 880, 370, 750, 58
 ROW, BAR = 19, 11
 STEP, MOST = 0.5, 4  # of the scale; longer bars are cut off
 

@@ -48,6 +48,16 @@ def page_faults(pid):
     return int(fields[7]) + int(fields[9])
 
 
+def written_bytes(pid: int) -> int:
+    """That it and its descendants have sent to the disk, including those that have ended."""
+    total = 0
+    for each in family(pid):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            io = dict(re.findall(r"(\w+): (\d+)", pathlib.Path(f"/proc/{each}/io").read_text()))
+            total += int(io["write_bytes"]) - int(io["cancelled_write_bytes"])
+    return total
+
+
 def resident_kib(pid):
     """What it has for itself."""
     text = pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text()

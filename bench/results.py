@@ -19,8 +19,9 @@ from targets import Target
 BEGIN = "<!-- from here on written by make bench -->"
 END = "<!-- up to here written by make bench -->"
 
-# Of the parts that are not in the table of targets.
+# Of the parts that have figures outside the table of targets.
 TITLES = {
+    "shop": "A shop: a stream for each order, events of 880 bytes",
     "reads": "Reads per second, 32 clients",
     "appends": "Durable appends of 300-byte events, in events per second",
     "calls": "gRPC compared with HTTP",

@@ -5,10 +5,11 @@ Starts everything itself, in a folder of its own; what is compared runs in
 turn, --rounds times.  Prints each target as met or missed, and writes speed.md,
 speed.json and the chart targets.svg to --out.  --publish writes them where
 docs/benchmarks.md links to them, and the table of targets into that page.  All
-parts take 45 minutes, 15 GB of disk, and a machine that does nothing else:
+parts take an hour and a half, 15 GB of disk, and a machine that does nothing else:
 
     make bench BENCH="--publish --rounds 5 --growth 7"
     make bench BENCH="--publish --keep --rounds 5 --growth 7 targets"     only that table
+    make bench BENCH="--rounds 1 --seconds 1 --scale 0.002 shop worst"    a quick trial
 
 Needs wrk.  What is absent is left out, and the table says why.
 """
@@ -38,10 +39,10 @@ from load import Missing, fill  # noqa: E402
 from node import SOURCE, Node  # noqa: E402
 from parts import appends, calls, cluster, dialogues, fronts, gateway, groups, growth, \
     indexes, live, moving, packages, polls, projection_starts, projections, reads, \
-    release, sizes, tags, umadb  # noqa: E402
+    release, shop, sizes, tags, umadb, worst  # noqa: E402
 
 MEASURES = {
-    "batch": release.measure_batch,
+    "shop": shop.measure, "worst": worst.measure, "batch": release.measure_batch,
     "release": release.measure, "umadb": umadb.measure, "gateway": gateway.measure_share,
     "tls": gateway.measure_tls, "port": gateway.measure_port,
     "tags-condition": tags.measure_condition, "large": growth.measure_large,
@@ -174,6 +175,10 @@ def read_options():
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--growth", type=int, default=6, metavar="N",
                         help="grow to 10^N events; 7 takes 15 GB")
+    parser.add_argument("--millions", type=int, default=10, metavar="N",
+                        help="of events that the shop grows to")
+    parser.add_argument("--scale", type=float, default=1, metavar="FACTOR",
+                        help="for the numbers of events and streams in shop and worst")
     parser.add_argument("--release", type=pathlib.Path, metavar="BUILD", action="append",
                         default=[], help=f"a build folder of {releases}, once for each; "
                         "else they are built from git")
@@ -199,6 +204,10 @@ def read_options():
             parser.error(f"there is no part {part}")
     if not growth.SMALLEST < options.growth < 9:
         parser.error("--growth is a number from 5 to 8")
+    if not 2 <= options.millions <= 100:
+        parser.error("--millions is a number from 2 to 100")
+    if not 0 < options.scale <= 1:
+        parser.error("--scale is above 0, and at most 1")
     for folder in options.release:
         if release_build.version_of(folder) is None:
             parser.error(f"{folder} is not a build of {releases}")

@@ -5,6 +5,8 @@ import statistics
 
 # The parts that `targets` stands for, and the heading of each one's rows.
 PARTS = {
+    "shop": "A shop: a stream for each order, events of 880 bytes",
+    "worst": "Appends in the worst cases",
     "batch": "Small events, compared with Rill 0.4.0",
     "release": "Compared with Rill 0.3.0",
     "umadb": "Compared with UmaDB",

@@ -42,10 +42,10 @@ def measure(bench, part):
         add_long_read(bench, part, node.port, node.worker_pids()[0])
 
 
-def command(port, mode, connections, at_once, seconds, streams=0, count=0):
+def command(port, mode, connections, at_once, seconds, streams=0, count=0, event_bytes=0):
     """Of calls.c, which says what these are."""
     return [str(part) for part in (PROGRAM, port, mode, connections, at_once,
-                                   seconds, streams, count)]
+                                   seconds, streams, count, event_bytes)]
 
 
 def make(*what):

@@ -1,0 +1,74 @@
+"""Filling a store with the numbered events of clients/workload.h."""
+
+import contextlib
+import dataclasses
+import json
+import os
+import pathlib
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from contenders import PlainNode
+from load import run
+from node import BUILD, Node
+from parts import calls
+from parts.sizes import running
+
+if TYPE_CHECKING:
+    from speed import Bench
+
+RELEASE = "0.4.0"  # that the workloads' targets refer to
+OPEN_STREAMS, STREAM_EVENTS = 20_000, 10  # of the shop
+CATEGORY_CYCLE = 5  # of so many streams in a row, two are orders
+
+
+@dataclasses.dataclass(frozen=True)
+class Workload:
+    """clients/calls.c says what these are."""
+
+    mode: str
+    streams: int
+    event_bytes: int = 0
+    in_flight: int = 256
+
+
+@dataclasses.dataclass(frozen=True)
+class Filled:
+    rate: float  # events a second
+    p999_ms: float  # of the slowest million, if there were several
+    slowest_ms: float
+    sent_bytes: int  # of data and metadata
+
+
+def shop(scale: float) -> Workload:
+    cycles = max(1, round(scale * OPEN_STREAMS / CATEGORY_CYCLE))
+    return Workload("shop", cycles * CATEGORY_CYCLE)
+
+
+def million(scale: float) -> int:
+    """The events that stand for a million.  They leave none of the shop's streams open."""
+    return 1_000_000 * shop(scale).streams // OPEN_STREAMS
+
+
+@contextlib.contextmanager
+def new_node(bench: "Bench", build: pathlib.Path = BUILD) -> Iterator[Node]:
+    """With default settings, on a disk that has finished with the store before."""
+    with running(bench, PlainNode, build=build) as node:
+        os.sync()
+        yield node
+
+
+def fill(node: Node, workload: Workload, start: int, end: int) -> Filled:
+    """Append the events from start up to, but not including, end."""
+    said = run(*calls.command(node.port, workload.mode, 1, workload.in_flight, 0,
+                              workload.streams, f"{start}..{end}", workload.event_bytes))
+    millions = [json.loads(line) for line in said.splitlines()]
+    return Filled(rate=(end - start) / sum(each["seconds"] for each in millions),
+                  p999_ms=max(each["appended_us"][3] for each in millions) / 1000,
+                  slowest_ms=max(each["appended_us"][4] for each in millions) / 1000,
+                  sent_bytes=sum(each["sent_bytes"] for each in millions))
+
+
+def span(start: int, end: int) -> str:
+    """For a label."""
+    return f"events {start + 1:,} to {end:,}" if start else f"the first {end:,} events"
