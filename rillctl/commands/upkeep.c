@@ -23,6 +23,8 @@
 #include "rillctl/terminal/report.h"
 #include "rillctl/terminal/text.h"
 #include "store/bdb/env.h"
+#include "store/bdb/log_check.h"
+#include "store/bdb/page_check.h"
 #include "store/events/name.h"
 #include "store/maintenance/backup/backup.h"
 #include "store/maintenance/backup/restore.h"
@@ -93,17 +95,73 @@ show_rows(void *arg, const struct verify *v)
 	ctl_progress_show(&f->progress, v->rows, v->all, v->rows);
 }
 
+/* This comes first, since a damaged page that the library reads stops a node.
+ */
+static void
+check_checksums(const char *dir, bool is_in_use, struct verify *v)
+{
+	uint64_t page;
+	enum table t;
+	enum err e;
+	char *path;
+
+	for (t = 0; t < tables_count(); t++) {
+		path = xasprintf("%s/%s", dir, tables_kind(t)->file);
+		if ((e = page_check_file(path, is_in_use, &page)) ==
+		    ERR_CORRUPT)
+			verify_fault(v, PAGE_CHECK_DAMAGE ".", path, page);
+		else if (e != ERR_OK && errno == EIO)
+			verify_fault(v, "%s: %s.", path, strerror(errno));
+		free(path);
+	}
+}
+
+static void
+check_log_end(const char *dir, struct verify *v)
+{
+	char why[LOG_CHECK_WHY_SIZE];
+
+	if (log_check_end(dir, why) == ERR_CORRUPT)
+		verify_fault(v, "%s.", why);
+}
+
+/* If a file was found damaged, say what to do, and return true. */
+static bool
+advise_on_damage(const struct conf *conf, const struct verify *v)
+{
+	if (v->faults == 0)
+		return false;
+	ctl_text_fail(0,
+	    conf->cluster == NULL
+		? "to recover, stop the node, run `mv %s %s.failed`, and "
+		  "restore "
+		  "a backup with `rillctl restore FOLDER`"
+		: "to recover, make sure that all other nodes are up and in "
+		  "the "
+		  "cluster, stop this one, run `mv %s %s.failed`, and start it "
+		  "again: it will copy the store from them",
+	    conf->data, conf->data);
+	return true;
+}
+
 static enum err
 verify_in_use(const struct conf *conf, struct verify *v)
 {
 	struct store *st;
 	enum err e;
 
-	if ((e = ctl_store_open(&st, conf)) != ERR_OK)
+	check_checksums(conf->data, true, v);
+	if (advise_on_damage(conf, v))
+		return ERR_OK;
+	if ((e = ctl_store_open(&st, conf)) == ERR_OK) {
+		e = verify_store(st, v);
+		store_close(&st);
+	}
+	if (e != ERR_UNAVAILABLE || v->rows > 0)
 		return e;
-	e = verify_store(st, v);
-	store_close(&st);
-	return e;
+	/* The agent may be refusing to recover the store. */
+	check_log_end(conf->data, v);
+	return advise_on_damage(conf, v) ? ERR_OK : e;
 }
 
 /*
@@ -131,7 +189,9 @@ verify_alone(const struct conf *conf, struct custody *c, struct verify *v)
 
 	if ((e = custody_seize(c, GRACE_MS)) != ERR_OK)
 		return e;
-	if (!verify_tables_exist(conf->data, v))
+	check_checksums(conf->data, false, v);
+	check_log_end(conf->data, v);
+	if (advise_on_damage(conf, v) || !verify_tables_exist(conf->data, v))
 		return ERR_OK;
 	e = verify_closed(&o, v);
 	return blame_store(v, e,

@@ -16,6 +16,8 @@
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
+#include "store/bdb/log_check.h"
+#include "store/bdb/page_check.h"
 #include "store/bdb/regions.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/undo_log.h"
@@ -193,6 +195,20 @@ open_environment(struct env *env, const struct env_options *o)
 	return r;
 }
 
+/* Recovery would overlook such damage, and lose rows or events to it. */
+static int
+check_before_recovery(const char *dir)
+{
+	char why[LOG_CHECK_WHY_SIZE];
+	const enum err e = log_check_end(dir, why);
+
+	if (e != ERR_OK)
+		log_error("store", "%s", why);
+	if (e == ERR_IO)
+		return EIO;
+	return e == ERR_OK && page_check_folder(dir) ? 0 : DB_RUNRECOVERY;
+}
+
 static int
 open_all(struct env *env, const struct env_options *o)
 {
@@ -217,7 +233,8 @@ open_all(struct env *env, const struct env_options *o)
 	if (o->recover &&
 	    ((r = disk_space_check_recovery(
 		  o->dir, in_files ? regions_bytes(cache_bytes) : 0)) != 0 ||
-		(r = env_io_flush_logs(o->dir)) != 0))
+		(r = env_io_flush_logs(o->dir)) != 0 ||
+		(r = check_before_recovery(o->dir)) != 0))
 		return r;
 	if ((r = open_environment(env, o)) != 0)
 		return r;

@@ -31,8 +31,9 @@ struct env_options {
 /*
  * Join the environment in options->dir, or recover it, and open the tables.
  *
- * ERR_RECOVERY: it must be recovered first.  ERR_DISK_FULL, ERR_IO: the log
- * says why.  ERR_CORRUPT: another version of the library has made it.
+ * ERR_RECOVERY: it must be recovered first; with recover, a file is damaged or
+ * missing.  For that, ERR_DISK_FULL and ERR_IO, the log says why.
+ * ERR_CORRUPT: another version of the library has made it.
  */
 enum err env_open(struct env **, const struct env_options *);
 

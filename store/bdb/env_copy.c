@@ -1,71 +1,55 @@
 #include "config.h"
 
-#include <assert.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/stat.h>
 
-#include "store/bdb/env_copy.h"
 #include "lib/files/data_folder.h"
+#include "lib/log.h"
+#include "store/bdb/env_copy.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
+#include "store/bdb/page_check.h"
 
 /*
- * Not DB_ENV->dbbackup(): 5.3.28 reads from the file, and after a read that was
- * short, since the file has grown meanwhile, goes on one page too far and at a
- * wrong offset (__memp_backup_mpf); and it keeps checkpoints from ending while
- * its callback runs.  A page of the cache is latched while it changes.
- * DB_PRIORITY_VERY_LOW: the next page may take its place.
+ * The pages come from the file, since only there do they have a checksum.  Not
+ * by DB_ENV->dbbackup(): after a read that was short, 5.3.28 goes on at a wrong
+ * offset if the file has grown meanwhile (__memp_backup_mpf); and it keeps
+ * checkpoints from ending while its callback runs.
  */
-static int
-copy_page(DB_MPOOLFILE *file, uint64_t at, char *to)
-{
-	db_pgno_t number = (db_pgno_t)(at / ENV_PAGE_BYTES);
-	void *page;
-	int r = file->get(file, &number, NULL, 0, &page);
-
-	if (r != 0)
-		return r;
-	memcpy(to, page, ENV_PAGE_BYTES);
-	return file->put(file, page, DB_PRIORITY_VERY_LOW, 0);
-}
-
-/* Find where the table ends; what is added later is in the log. */
-static int
-find_end(DB *db, uint64_t *end)
-{
-	DB_BTREE_STAT *stat;
-	int r;
-
-	if ((r = db->stat(db, NULL, &stat, DB_FAST_STAT)) != 0)
-		return r;
-	*end = (uint64_t)stat->bt_pagecnt * ENV_PAGE_BYTES;
-	free(stat);
-	return 0;
-}
-
 enum err
 env_copy_pages(struct env *env, struct env_pages *p)
 {
 	DB *db = env_table(env, p->table);
-	DB_MPOOLFILE *file = db->get_mpf(db);
-	uint64_t at = p->at;
-	int r = 0;
+	const char *name = tables_kind(p->table)->file;
+	struct page_read pages = {
+	    .is_in_use = true, .at = p->at, .bytes = p->bytes};
+	struct stat st;
+	enum err e;
 
-	assert(p->size % ENV_PAGE_BYTES == 0);
-	if (p->end == 0)
-		r = find_end(db, &p->end);
 	p->n = 0;
-	for (; r == 0 && p->n < p->size && at < p->end; at += ENV_PAGE_BYTES)
-		if ((r = copy_page(file, at, p->bytes + p->n)) == 0)
-			p->n += ENV_PAGE_BYTES;
-	/* The file may have become shorter meanwhile. */
-	if (r == DB_PAGE_NOTFOUND) {
-		p->end = p->at + p->n;
-		r = 0;
-	}
-	return env_err(r);
+	if ((e = env_err(db->fd(db, &pages.fd))) != ERR_OK)
+		return e;
+	/* What is added to the file later is in the log. */
+	if (p->end == 0 && fstat(pages.fd, &st) != 0)
+		return ERR_IO;
+	if (p->end == 0)
+		p->end = (uint64_t)st.st_size / ENV_PAGE_BYTES * ENV_PAGE_BYTES;
+	pages.size = p->at < p->end ? MIN(p->size, p->end - p->at) : 0;
+	e = page_check_read(&pages);
+	p->n = pages.n;
+	if (e == ERR_CORRUPT)
+		log_error("store", PAGE_CHECK_DAMAGE, name,
+		    (p->at + p->n) / ENV_PAGE_BYTES);
+	else if (e != ERR_OK)
+		log_error("store", "reading %s: %s", name, strerror(errno));
+	else if (pages.size > 0 && p->n == 0) /* the file has become shorter */
+		p->end = p->at;
+	return e;
 }
 
 enum err

@@ -11,11 +11,12 @@
 #include "store/bdb/env.h"
 
 /*
- * Copy pages of a table, from the byte at on.  Each page is whole, and the log
- * has all changes that were made to it since.  Pages that are read one after
- * the other are of different moments; recovery from the log makes one state of
- * them.  Others wait for one page at most.
+ * Copy pages of a table's file, from the byte at on.  Each page is whole, and
+ * its checksum is verified.  The pages are of different moments.  Recovery
+ * makes one state of them, from a log that starts at what env_copy_first_log()
+ * said before the first call.  Nobody waits for the copy.
  *
+ * ERR_CORRUPT: the page behind the n bytes is damaged, which is logged.
  * ERR_RECOVERY, ERR_IO.
  */
 struct env_pages {

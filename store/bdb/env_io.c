@@ -17,16 +17,21 @@
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
 #include "lib/log.h"
+#include "store/bdb/data_files.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
+#include "store/bdb/page_check.h"
 #include "store/bdb/regions.h"
 
 #define LOG_PREFIX_LEN 4
 #define MEGABYTE       (1 << 20)
 #define PACE_PAGES     32
 #define SCAN_BYTES     ((size_t)64 << 10)
+
+/* With a higher descriptor, only the library checks a table's pages. */
+#define MAX_CHECKED_FDS (1 << 20)
 
 /* No record of the log ends in so many zeros: none holds over a few pages. */
 #define RECORD_MAX ((off_t)MEGABYTE)
@@ -210,6 +215,20 @@ follow_write(int fd, off_t offset, size_t n)
 }
 
 /*
+ * Recovery zeroes the log's tail, and then logs a checkpoint there.  If a power
+ * failure kept parts of that among the old bytes, log_check_end() would take
+ * them for damage.  So the zeros go to the disk first.  Returns 0, or errno.
+ */
+static int
+flush_zeroed_tail(int fd)
+{
+	char path[PATH_MAX];
+
+	path_of(fd, path);
+	return env_io_is_log(path) ? flush_or_panic(fd) : 0;
+}
+
+/*
  * When the log cannot be written, 5.3.28 makes an abort of the commit in its
  * buffer.  It looks for it in the file if it comes first in the buffer
  * (__log_flush_commit), reads what is not there, and overruns its memory.  A
@@ -219,11 +238,16 @@ static ssize_t
 write_at(int fd, const void *p, size_t n, off_t offset)
 {
 	struct env *env = atomic_load(&present);
-	ssize_t done = pwrite(fd, p, n, offset);
-	int error = done < 0 ? errno : ENOSPC;
+	ssize_t done;
+	int error;
 
 	if (env == NULL)
-		return done;
+		return pwrite(fd, p, n, offset);
+	if (env->is_recovering && n != ENV_PAGE_BYTES &&
+	    (errno = flush_zeroed_tail(fd)) != 0)
+		return -1;
+	done = pwrite(fd, p, n, offset);
+	error = done < 0 ? errno : ENOSPC;
 	if (done == (ssize_t)n ? (error = follow_write(fd, offset, n)) == 0
 			       : !is_log(fd, "writing", error))
 		return done;
@@ -237,20 +261,16 @@ write_at(int fd, const void *p, size_t n, off_t offset)
  * have its name on the disk before anything is written to it.
  */
 static int
-open_file(const char *path, int flags, ...)
+open_by_kind(const char *path, int flags, mode_t mode)
 {
 	struct env *env = atomic_load(&present);
 	bool is_new;
-	va_list ap;
-	int mode, fd, error, r;
+	int fd, error, r;
 
-	va_start(ap, flags);
-	mode = va_arg(ap, int);
-	va_end(ap);
 	if (regions_names_one(path))
-		return regions_open(path, flags, (mode_t)mode);
+		return regions_open(path, flags, mode);
 	is_new = (flags & O_CREAT) != 0 && env_take_spare_log(path);
-	fd = file_owner_open(path, flags, (mode_t)mode);
+	fd = file_owner_open(path, flags, mode);
 	if (!is_new)
 		return fd;
 	/* The spare has its name even if it could not be opened just now. */
@@ -266,6 +286,60 @@ open_file(const char *path, int flags, ...)
 		env_panic(env);
 	errno = r;
 	return -1;
+}
+
+/* Which of the library's descriptors are of tables that have checksums. */
+static atomic_bool has_checksums[MAX_CHECKED_FDS];
+
+static int
+open_file(const char *path, int flags, ...)
+{
+	const char *name = strrchr(path, '/');
+	va_list ap;
+	int mode, fd;
+
+	va_start(ap, flags);
+	mode = va_arg(ap, int);
+	va_end(ap);
+	fd = open_by_kind(path, flags, (mode_t)mode);
+	if (fd >= 0 && fd < MAX_CHECKED_FDS)
+		has_checksums[fd] = name != NULL &&
+				    data_files_is_table(name + 1) &&
+				    page_check_applies_to(fd);
+	return fd;
+}
+
+/*
+ * Given the result of a read, panic if it brought a damaged page.  The library
+ * repeats a read that has failed by other means, except after a panic.
+ */
+static ssize_t
+check_read(int fd, const void *p, ssize_t n, off_t offset)
+{
+	struct env *env = atomic_load(&present);
+	const uint64_t number = (uint64_t)offset / ENV_PAGE_BYTES;
+	enum page_state state;
+	char path[PATH_MAX];
+
+	if (env == NULL || n != ENV_PAGE_BYTES || fd >= MAX_CHECKED_FDS ||
+	    !has_checksums[fd])
+		return n;
+	state = page_check(p, number);
+	/* Recovery leaves no hole, and a new page stays in the cache. */
+	if (state == PAGE_VALID ||
+	    (state == PAGE_UNWRITTEN && env->is_recovering))
+		return n;
+	path_of(fd, path);
+	page_check_report(path, number);
+	env_panic(env);
+	errno = EIO;
+	return -1;
+}
+
+static ssize_t
+read_at(int fd, void *p, size_t n, off_t offset)
+{
+	return check_read(fd, p, pread(fd, p, n, offset), offset);
 }
 
 /*
@@ -284,7 +358,7 @@ read_or_end(int fd, void *p, size_t n, off_t offset)
 		done += r > 0 ? (size_t)r : 0;
 	} while ((r > 0 && done < n) || (r < 0 && errno == EINTR));
 	if (r >= 0)
-		return (ssize_t)done;
+		return check_read(fd, p, (ssize_t)done, offset);
 	if (is_log(fd, "reading", errno))
 		abort();
 	return -1;
@@ -367,7 +441,7 @@ env_io_set_strict(bool on)
 	if ((r = db_env_set_func_malloc(on ? xmalloc : malloc)) != 0 ||
 	    (r = db_env_set_func_realloc(on ? xrealloc : realloc)) != 0)
 		return r;
-	return db_env_set_func_pread(on ? read_or_end : pread);
+	return db_env_set_func_pread(on ? read_or_end : read_at);
 }
 
 int

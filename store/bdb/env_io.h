@@ -9,6 +9,8 @@
  * file has a hole.  So nobody may continue after the first failure.  The
  * system's copies of the file's pages are dropped here, so that recovery sees
  * what is on the disk, as after a power failure.
+ *
+ * Each page that is read from a table is checked here: see page_check.h.
  */
 #ifndef STORE_BDB_ENV_IO_H
 #define STORE_BDB_ENV_IO_H

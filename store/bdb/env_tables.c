@@ -11,6 +11,7 @@
 #include "lib/mutex.h"
 #include "store/bdb/env_tables.h"
 #include "store/bdb/handles.h"
+#include "store/bdb/page_check.h"
 
 #define CHECK_EVERY_MS 1000
 
@@ -51,7 +52,8 @@ open_table(struct env *env, enum table t, bool create)
 		return r;
 	if (create)
 		flags |= DB_CREATE;
-	if ((r = db->set_pagesize(db, ENV_PAGE_BYTES)) == 0)
+	if ((r = db->set_pagesize(db, ENV_PAGE_BYTES)) == 0 &&
+	    (r = db->set_flags(db, DB_CHKSUM)) == 0)
 		r = db->open(db, NULL, tables_kind(t)->file, NULL, DB_BTREE,
 		    flags, 0600);
 	if (r == 0)
@@ -157,12 +159,15 @@ enum err
 env_verify_file(const char *dir, enum table t)
 {
 	char *path = xasprintf("%s/%s", dir, tables_kind(t)->file);
+	uint64_t page;
 	DB *db;
-	int r;
+	int r = DB_VERIFY_BAD;
 
-	if ((r = db_create(&db, NULL, 0)) == 0)
-		r = db->verify(db, path, NULL, NULL, 0); /* closes it, too */
-	if (r != 0)
+	if (page_check_file(path, false, &page) == ERR_CORRUPT)
+		log_warn("store", PAGE_CHECK_DAMAGE, path, page);
+	else if ((r = db_create(&db, NULL, 0)) != 0 ||
+		 /* That closes it, too. */
+		 (r = db->verify(db, path, NULL, NULL, 0)) != 0)
 		log_warn("store", "%s: %s", path, db_strerror(r));
 	free(path);
 	return r == DB_VERIFY_BAD ? ERR_CORRUPT : env_err(r);

@@ -5,7 +5,8 @@
  *
  * Each table is a B-tree in a file of its own.  Pages have 4096 bytes, as the
  * blocks of common file systems do: a larger page could be half written when
- * the power fails, and a log of changes cannot repair that.
+ * the power fails, and a log of changes cannot repair that.  Each page has a
+ * checksum: see page_check.h.
  */
 #ifndef STORE_BDB_ENV_TABLES_H
 #define STORE_BDB_ENV_TABLES_H
@@ -34,7 +35,7 @@ uint64_t env_opening(struct env *);
 
 /*
  * Check the pages of one table's file, which nobody has open.
- * ERR_CORRUPT: they do not fit together.  ERR_IO.
+ * ERR_CORRUPT: one is damaged, or they do not fit together.  ERR_IO.
  */
 enum err env_verify_file(const char *dir, enum table);
 
