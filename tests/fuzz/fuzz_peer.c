@@ -39,7 +39,7 @@ check_write_set(struct slice rows)
 	struct buf again = {0};
 
 	while (write_set_next(&rest, &row)) {
-		assert(row.table < tables_count());
+		assert(row.table < WRITE_SET_TABLES);
 		write_set_put(&again, row.table, row.key, row.value);
 	}
 	assert(again.n + rest.n == rows.n);

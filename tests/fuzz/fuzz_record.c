@@ -5,14 +5,18 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "lib/array_size.h"
 #include "lib/buf.h"
+#include "lib/log.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/open_segment.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
+#include "store/bdb/write_set.h"
 #include "store/events/event_record.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -38,6 +42,7 @@ LLVMFuzzerInitialize(int *argc, char ***argv)
 	(void)argc;
 	(void)argv;
 	assert(fixture_env_setup(&fixture) == 0);
+	log_init("fuzz", LOG_LEVEL_ERROR + 1);
 	page = page_new();
 	atexit(remove_fixture);
 	return 0;
@@ -111,50 +116,71 @@ read_streams(struct txn *tx, struct slice value)
 }
 
 static void
-read_events(struct txn *tx, struct slice value)
+read_positions(struct txn *tx, struct slice value)
 {
-	static const char key[2]; /* event 0 of stream 0 */
-	struct events_range first = {0};
-	uint64_t position;
-	struct event ev = {.number = 0};
+	const struct slice key = slice("\1\0", 2); /* stream 1, from number 0 */
+	const struct events_range all = {.stream_id = 1, .to = INT64_MAX};
+	struct id_row last = {0}, ids[EVENT_IDS_IN_ROW];
+	size_t n = EVENT_IDS_IN_ROW;
 	enum err e;
 
-	if (tbl_put(tx, TABLE_EVENTS, slice(key, sizeof(key)), value) != ERR_OK)
+	if (tbl_put(tx, TABLE_POSITIONS, key, value) != ERR_OK)
 		return;
 	page_reset(page);
-	e = tbl_events_get(tx, page, 0, &ev);
-	if (e == ERR_NO_EVENT) /* the value says that events were removed */
-		return;
+	e = tbl_events_read(tx, page, &all);
+	assert((e == ERR_OK && page_count(page) == 0) || e == ERR_CORRUPT);
+	assert(tbl_event_ids_read(tx, &last, ids, &n) == e);
+}
+
+static void
+read_log(struct txn *tx)
+{
+	struct all_row rows[4];
+	size_t n = 4;
+	enum err e = tbl_all_read(tx, 0, rows, &n);
+
 	assert(e == ERR_OK || e == ERR_CORRUPT);
-	assert(tbl_events_read(tx, page, &first) == e);
-	assert(page_count(page) == 1 || e != ERR_OK);
-	e = tbl_events_position(tx, 0, 0, &position);
+	n = 4;
+	e = tbl_all_read_back(tx, UINT64_MAX, rows, &n);
 	assert(e == ERR_OK || e == ERR_CORRUPT);
 }
 
 static void
-read_all(struct txn *tx, struct slice value)
+read_open_row(struct txn *tx, struct slice value)
 {
-	static const char key[1]; /* position 0 */
-	struct all_row row;
-	size_t n = 1;
-	enum err e;
-
-	if (tbl_put(tx, TABLE_ALL, slice(key, sizeof(key)), value) != ERR_OK)
-		return;
-	e = tbl_all_read(tx, 0, &row, &n);
-	assert((e == ERR_OK && n == 1) || e == ERR_CORRUPT);
+	if (tbl_put(tx, TABLE_OPEN_SEGMENT, slice_str("\77"), value) == ERR_OK)
+		read_log(tx);
 }
+
+static void
+read_tail(struct txn *tx, struct slice records)
+{
+	const struct open_row row = {
+	    .last = 63, .tail_bytes = records.n, .records = records};
+
+	if (records.n > 0 && tbl_open_segment_put(tx, &row) == ERR_OK)
+		read_log(tx);
+}
+
+static void
+apply_write_set(struct txn *tx, struct slice rows)
+{
+	if (write_set_apply(tx, rows) == ERR_OK)
+		read_log(tx);
+}
+
+struct trial {
+	void (*use)(struct txn *, struct slice);
+	struct slice input;
+};
 
 /* Nothing of it stays. */
 static enum err
-read_tables(struct txn *tx, void *arg)
+run_trial(struct txn *tx, void *arg)
 {
-	struct slice value = *(struct slice *)arg;
+	const struct trial *trial = arg;
 
-	read_streams(tx, value);
-	read_events(tx, value);
-	read_all(tx, value);
+	trial->use(tx, trial->input);
 	return ERR_INVALID;
 }
 
@@ -176,13 +202,19 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
 	struct slice record = slice(n == 0 ? "" : (const char *)data, n);
+	static void (*const uses[])(struct txn *, struct slice) = {read_streams,
+	    read_positions, read_open_row, read_tail, apply_write_set};
+	size_t i;
 	enum err e;
 
 	check_event(record);
 	check_key(record);
 	check_settings(record);
-	e = fixture_run(fixture, TXN_WRITE, read_tables, &record);
-	assert(e == ERR_INVALID);
+	for (i = 0; i < ARRAY_SIZE(uses); i++) {
+		e = fixture_run(fixture, TXN_WRITE, run_trial,
+		    &(struct trial){uses[i], record});
+		assert(e == ERR_INVALID);
+	}
 	tidy();
 	return 0;
 }

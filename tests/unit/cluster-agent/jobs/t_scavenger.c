@@ -10,7 +10,7 @@
 #include "cluster-agent/jobs/scavenger.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/files/files.h"
+#include "store/bdb/tables/backfill.h"
 #include "store/bdb/tables/counters.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -180,21 +180,39 @@ set_floor(struct txn *tx, void *unused)
 	return e == ERR_OK ? tbl_counters_put(tx, &c) : e;
 }
 
-/* An overdue pass would come before the first tidying. */
+static enum err
+read_indexed(struct txn *tx, void *position)
+{
+	return tbl_backfill_get(tx, TABLE_INDEXES, position);
+}
+
+/* That is work between passes, and an overdue pass would come before it. */
+static void
+await_indexes(struct fixture *f)
+{
+	const int64_t end = clock_mono_ms() + WAIT_MS;
+	uint64_t indexed = 0;
+
+	while (fixture_run(f, TXN_READ, read_indexed, &indexed) == ERR_OK &&
+	       indexed == 0 && clock_mono_ms() < end)
+		clock_sleep_ms(5);
+	assert_true(indexed > 0);
+}
+
 static void
 after_a_move_it_waits_for_an_append(void **state)
 {
-	int64_t end = clock_mono_ms() + WAIT_MS, age;
 	struct fixture *f = *state;
 	struct scavenger *sc;
+	int64_t age;
 
+	f->without_indexes = true;
 	hide_events(f, "s", 10);
 	assert_int_equal(
 	    txn_run_once(f->env, TXN_WRITE, set_floor, NULL), ERR_OK);
 	set_age(f, 2 * 3600 + 10);
 	sc = start(f, 2);
-	while (!files_have(f->dir, "tidied") && clock_mono_ms() < end)
-		clock_sleep_ms(5);
+	await_indexes(f);
 	assert_int_equal(events_in_file(f, &age), -1);
 	assert_int_equal(fixture_fill(f, "t", 1, 100).outcome, ERR_OK);
 	wait_for_pass(f, 10);
@@ -204,10 +222,11 @@ after_a_move_it_waits_for_an_append(void **state)
 static void
 a_pause_holds_back_the_pass_that_is_due(void **state)
 {
-	int64_t end = clock_mono_ms() + WAIT_MS, age;
 	struct fixture *f = *state;
 	struct scavenger *sc;
+	int64_t age;
 
+	f->without_indexes = true;
 	hide_events(f, "s", 10);
 	fixture_put_type(f, "$auto-scavenges", "$paused");
 	set_age(f, 2 * 3600 + 10);
@@ -215,8 +234,7 @@ a_pause_holds_back_the_pass_that_is_due(void **state)
 	    (struct scavenger_plan){
 		.every_hours = 2, .yields_to_schedule = true},
 	    NULL);
-	while (!files_have(f->dir, "tidied") && clock_mono_ms() < end)
-		clock_sleep_ms(5);
+	await_indexes(f);
 	assert_int_equal(events_in_file(f, &age), -1);
 	fixture_put_type(f, "$auto-scavenges", "$resumed");
 	wait_for_pass(f, 10);
@@ -263,35 +281,6 @@ a_new_stores_clock_begins_to_run(void **state)
 	scavenger_stop(&sc);
 }
 
-/* How far the file says that tidying came; -1: it says nothing. */
-static json_int_t
-tidied(const struct fixture *f)
-{
-	char *path = xasprintf("%s/tidied", f->dir);
-	json_t *line = json_load_file(path, 0, NULL);
-	json_t *position = json_object_get(line, "position");
-	json_int_t n = position == NULL ? -1 : json_integer_value(position);
-
-	free(path);
-	json_decref(line);
-	return n;
-}
-
-static void
-it_tidies_between_passes(void **state)
-{
-	struct fixture *f = *state;
-	struct scavenger *sc = start(f, 0);
-	int64_t end = clock_mono_ms() + WAIT_MS;
-
-	assert_int_equal(fixture_fill(f, "s", 100, 100).outcome, ERR_OK);
-	while (tidied(f) != 100 && clock_mono_ms() < end)
-		clock_sleep_ms(5);
-	assert_int_equal(tidied(f), 100);
-	scavenger_stop(&sc);
-	assert_int_equal(fixture_faults(f), 0);
-}
-
 int
 main(void)
 {
@@ -305,7 +294,6 @@ main(void)
 	    FIXTURE_TEST(after_a_move_it_waits_for_an_append),
 	    FIXTURE_TEST(a_pause_holds_back_the_pass_that_is_due),
 	    FIXTURE_TEST(a_new_stores_clock_begins_to_run),
-	    FIXTURE_TEST(it_tidies_between_passes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -299,11 +299,12 @@ change_text(struct txn *tx, void *document)
 
 	if ((e = tbl_streams_get(tx, slice_str("$settings"), &r)) != ERR_OK ||
 	    (e = tbl_events_position(tx, r.id, 0, &position)) != ERR_OK ||
-	    (e = tbl_events_delete(tx, r.id, 0)) != ERR_OK ||
 	    (e = new_event_init(&ne, &ev)) != ERR_OK)
 		return e;
 	new_event_place(&ne, position, clock_now_ticks());
-	e = tbl_events_insert(tx, r.id, 0, &ne);
+	e = tbl_events_replace(
+	    tx, &(struct block_record){r.id, 0, slice_str("$settings"),
+		    slice(ne.record, ne.record_len)});
 	new_event_fini(&ne);
 	return e;
 }

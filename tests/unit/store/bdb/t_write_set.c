@@ -75,7 +75,7 @@ apply_here(struct fixture *f, struct slice rows)
 	return fixture_run(f, TXN_WRITE_LOCAL, apply, &rows);
 }
 
-/* Add all rows of all tables to a buf. */
+/* Add all rows to a buf, but the blocks: each store cuts those for itself. */
 static enum err
 dump_rows(struct txn *tx, void *out)
 {
@@ -85,6 +85,8 @@ dump_rows(struct txn *tx, void *out)
 	enum table t;
 
 	for (t = 0; t < TABLES && e == ERR_OK; t++) {
+		if (t == TABLE_OPEN_SEGMENT)
+			continue;
 		c.value = tbl_dbt(value, sizeof(value));
 		for (e = tbl_cursor_begin(&c, tx, t, slice_str(""));
 		     e == ERR_OK; e = tbl_cursor_get(&c, DB_NEXT))
@@ -102,7 +104,6 @@ proceed(void *arg, const struct scavenge *so_far)
 	return true;
 }
 
-/* Scavenging removes the ids of a deleted stream with a cursor. */
 static void
 write_and_scavenge(struct fixture *f)
 {
@@ -232,17 +233,17 @@ change_pending_rows(struct txn *tx, void *unused)
 	uint64_t n;
 
 	(void)unused;
-	assert_int_equal(tbl_insert(tx, TABLE_ALL, a, b), ERR_TAKEN);
-	assert_int_equal(tbl_get_any(tx, TABLE_ALL, a, &v), ERR_TOO_LARGE);
+	assert_int_equal(tbl_insert(tx, TABLE_GROUPS, a, b), ERR_TAKEN);
+	assert_int_equal(tbl_get_any(tx, TABLE_GROUPS, a, &v), ERR_TOO_LARGE);
 	assert_int_equal(v.n, 3);
 	v.is_head = true;
-	assert_int_equal(tbl_get(tx, TABLE_ALL, a, &v), ERR_OK);
+	assert_int_equal(tbl_get(tx, TABLE_GROUPS, a, &v), ERR_OK);
 	assert_int_equal(first, 'n');
-	assert_int_equal(tbl_insert(tx, TABLE_EVENTS, a, b), ERR_OK);
-	assert_int_equal(tbl_count(tx, TABLE_EVENTS, a, &n), ERR_OK);
+	assert_int_equal(tbl_insert(tx, TABLE_INDEXES, a, b), ERR_OK);
+	assert_int_equal(tbl_count(tx, TABLE_INDEXES, a, &n), ERR_OK);
 	assert_int_equal(n, 1);
-	assert_int_equal(tbl_delete(tx, TABLE_ALL, a), ERR_OK);
-	assert_int_equal(tbl_get(tx, TABLE_ALL, a, &v), ERR_NO_EVENT);
+	assert_int_equal(tbl_delete(tx, TABLE_GROUPS, a), ERR_OK);
+	assert_int_equal(tbl_get(tx, TABLE_GROUPS, a, &v), ERR_NO_EVENT);
 	return ERR_OK;
 }
 
@@ -253,8 +254,9 @@ every_call_on_a_table_sees_pending_rows(void **state)
 	struct fixture *f = *state;
 
 	start_pipeline(f, &c);
-	write_set_put(&c.rows, TABLE_ALL, slice_str("a"), slice_str("older"));
-	write_set_put(&c.rows, TABLE_ALL, slice_str("a"), slice_str("new"));
+	write_set_put(
+	    &c.rows, TABLE_GROUPS, slice_str("a"), slice_str("older"));
+	write_set_put(&c.rows, TABLE_GROUPS, slice_str("a"), slice_str("new"));
 	c.was.index++;
 	assert_int_equal(
 	    fixture_run(f, TXN_WRITE, change_pending_rows, NULL), ERR_OK);
@@ -273,7 +275,7 @@ a_large_write_with_nothing_pending_commits_itself(void **state)
 
 	write_set_put(&rows, TABLE_STREAMS, slice_str("a"), slice_str("1"));
 	for (key = 'a'; key <= 'z'; key++) /* more than an overlay takes */
-		write_set_put(&rows, TABLE_ALL, slice(&key, 1),
+		write_set_put(&rows, TABLE_GROUPS, slice(&key, 1),
 		    slice(value, sizeof(value)));
 	all = buf_slice(&rows);
 	start_pipeline(f, &c);
@@ -295,14 +297,14 @@ rows_come_back_in_their_order(void **state)
 	struct slice rest;
 
 	(void)state;
-	write_set_put(&b, TABLE_ALL, slice_str("k"), slice_str("value"));
-	write_set_delete(&b, TABLE_EVENTS, slice_str("other"));
+	write_set_put(&b, TABLE_GROUPS, slice_str("k"), slice_str("value"));
+	write_set_delete(&b, TABLE_INDEXES, slice_str("other"));
 	rest = buf_slice(&b);
 	assert_true(write_set_next(&rest, &row));
-	assert_true(row.table == TABLE_ALL && !row.is_delete);
+	assert_true(row.table == TABLE_GROUPS && !row.is_delete);
 	assert_true(slice_is(row.key, "k") && slice_is(row.value, "value"));
 	assert_true(write_set_next(&rest, &row));
-	assert_true(row.table == TABLE_EVENTS && row.is_delete);
+	assert_true(row.table == TABLE_INDEXES && row.is_delete);
 	assert_true(slice_is(row.key, "other"));
 	assert_false(write_set_next(&rest, &row));
 	assert_int_equal(rest.n, 0);
@@ -316,14 +318,14 @@ a_malformed_set_writes_nothing(void **state)
 	struct fixture *f = *state;
 	size_t first, n;
 
-	write_set_put(&b, TABLE_ALL, slice_str("a"), slice_str("1"));
+	write_set_put(&b, TABLE_GROUPS, slice_str("a"), slice_str("1"));
 	first = b.n;
-	write_set_put(&b, TABLE_ALL, slice_str("b"), slice_str("2"));
+	write_set_put(&b, TABLE_GROUPS, slice_str("b"), slice_str("2"));
 	for (n = first + 1; n < b.n; n++)
 		assert_int_equal(apply_here(f, slice(b.p, n)), ERR_CORRUPT);
-	b.p[first] = TABLES;
+	b.p[first] = WRITE_SET_TABLES;
 	assert_int_equal(apply_here(f, buf_slice(&b)), ERR_CORRUPT);
-	b.p[first] = TABLE_ALL;
+	b.p[first] = TABLE_GROUPS;
 	memset(b.p + first + 2, 0xff, 8); /* both lengths */
 	assert_int_equal(apply_here(f, buf_slice(&b)), ERR_CORRUPT);
 	assert_int_equal(fixture_run(f, TXN_READ, dump_rows, &rows), ERR_OK);
@@ -336,7 +338,7 @@ deleting_a_row_that_is_not_there_is_no_error(void **state)
 {
 	struct buf b = {0};
 
-	write_set_delete(&b, TABLE_ALL, slice_str("a"));
+	write_set_delete(&b, TABLE_GROUPS, slice_str("a"));
 	assert_int_equal(apply_here(*state, buf_slice(&b)), ERR_OK);
 	buf_fini(&b);
 }
@@ -443,7 +445,7 @@ reads_and_local_writes_are_not_proposed(void **state)
 	struct buf b = {0};
 
 	txn_replicate(f->env, propose, &c);
-	write_set_put(&b, TABLE_ALL, slice_str("a"), slice_str("1"));
+	write_set_put(&b, TABLE_GROUPS, slice_str("a"), slice_str("1"));
 	assert_int_equal(apply_here(f, buf_slice(&b)), ERR_OK);
 	assert_int_equal(applied(f).index, 0);
 	assert_int_equal(c.calls, 0);

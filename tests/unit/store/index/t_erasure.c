@@ -72,8 +72,10 @@ erase_rows(struct txn *tx, void *arg)
 	assert_int_equal(new_event_init(&ne, &after), ERR_OK);
 	new_event_place(&ne, before.position, before.created);
 	r.bytes += ne.record_len - event_record_size(&before);
-	assert_int_equal(tbl_events_delete(tx, r.id, e->number), ERR_OK);
-	assert_int_equal(tbl_events_insert(tx, r.id, e->number, &ne), ERR_OK);
+	assert_int_equal(tbl_events_replace(tx,
+			     &(struct block_record){r.id, e->number, e->stream,
+				 slice(ne.record, ne.record_len)}),
+	    ERR_OK);
 	assert_int_equal(tbl_streams_put(tx, e->stream, &r), ERR_OK);
 	assert_int_equal(indexing_erase(rows.indexing,
 			     &(struct indexing_event){e->stream, r.id, &before},

@@ -493,7 +493,6 @@ many_events_of_many_streams_go(void **state)
 	assert_int_equal(s.events, 4990 + 5 + 1200);
 	assert_int_equal(s.streams, 604 + 600);
 	assert_true(s.bytes > 5u << 20);
-	assert_true(s.bytes_after < s.bytes_before);
 	assert_int_equal(removed(f), 0);
 	assert_int_equal(strlen(shown(f, "long")), 10);
 	assert_int_equal(strlen(shown(f, "wide")), 1);
@@ -554,7 +553,7 @@ check_faults(int db_error, enum err expected, unsigned int least)
 {
 	struct fixture *f;
 	unsigned int nth = 0;
-	struct scavenge s = {.compaction = SCAVENGE_COMPACT_ALL};
+	struct scavenge s = {0};
 	void *state;
 	enum err e;
 
@@ -589,18 +588,25 @@ a_call_that_fails_costs_nothing_that_is_shown(void **state)
 	check_faults(DB_LOCK_DEADLOCK, ERR_OK, calls);
 }
 
+/* Event 1 keeps its position, but its type is longer than its record. */
 static enum err
 spoil_event(struct txn *tx, void *arg)
 {
+	unsigned char record[EVENT_LEAST_HEAD];
+	struct new_event ne = {.record = record};
 	struct stream_record r;
-	unsigned char raw[EVENT_KEY_MOST];
+	uint64_t position;
 	enum err e = tbl_streams_get(tx, slice_str("s"), &r);
 
 	(void)arg;
-	if (e != ERR_OK)
+	if (e != ERR_OK ||
+	    (e = tbl_events_position(tx, r.id, 1, &position)) != ERR_OK)
 		return e;
-	return tbl_put(tx, TABLE_EVENTS,
-	    slice(raw, event_key_put(raw, r.id, 1)), slice_str("no record"));
+	memset(record, 'x', sizeof(record));
+	new_event_place(&ne, position, 1);
+	return tbl_events_replace(
+	    tx, &(struct block_record){
+		    r.id, 1, slice_str("s"), slice(record, sizeof(record))});
 }
 
 static void

@@ -11,7 +11,7 @@
 struct course {
 	struct fixture *f;
 	bool is_busy; /* an append comes between any two transactions */
-	unsigned int calls[2], rested[2]; /* by phase */
+	unsigned int calls, rested;
 };
 
 static unsigned int naps;
@@ -31,8 +31,9 @@ proceed(void *arg, const struct scavenge *so_far)
 {
 	struct course *c = arg;
 
-	c->calls[so_far->phase]++;
-	c->rested[so_far->phase] += naps > 0;
+	(void)so_far;
+	c->calls++;
+	c->rested += naps > 0;
 	if (c->is_busy)
 		fixture_fill(c->f, "busy", 1, 10);
 	naps = 0;
@@ -43,16 +44,14 @@ static struct course
 scavenge(struct fixture *f, bool is_busy)
 {
 	struct course c = {.f = f, .is_busy = is_busy};
-	struct scavenge s = {
-	    .go_on = proceed, .arg = &c, .compaction = SCAVENGE_COMPACT_ALL};
+	struct scavenge s = {.go_on = proceed, .arg = &c};
 
 	fixture_describe(f, "s", "{\"$maxCount\":1}");
 	fixture_fill(f, "s", HIDDEN + 1, 100);
 	naps = 0;
 	assert_int_equal(scavenge_run(f->env, &s), ERR_OK);
 	assert_true(s.events >= HIDDEN);
-	assert_true(c.calls[SCAVENGE_REMOVING] >= 5);
-	assert_true(c.calls[SCAVENGE_COMPACTING] >= 2);
+	assert_true(c.calls >= 5);
 	return c;
 }
 
@@ -62,10 +61,7 @@ while_appends_come_it_rests_between_transactions(void **state)
 {
 	struct course c = scavenge(*state, true);
 
-	assert_true(
-	    c.rested[SCAVENGE_REMOVING] + 2 >= c.calls[SCAVENGE_REMOVING]);
-	assert_int_equal(
-	    c.rested[SCAVENGE_COMPACTING], c.calls[SCAVENGE_COMPACTING]);
+	assert_true(c.rested + 2 >= c.calls);
 }
 
 /* It cannot know at first that nobody is there. */
@@ -74,8 +70,7 @@ with_nobody_else_there_it_does_not_rest(void **state)
 {
 	struct course c = scavenge(*state, false);
 
-	assert_true(c.rested[SCAVENGE_REMOVING] <= 1);
-	assert_int_equal(c.rested[SCAVENGE_COMPACTING], 0);
+	assert_true(c.rested <= 1);
 }
 
 int

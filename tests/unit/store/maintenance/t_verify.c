@@ -3,16 +3,23 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/log.h"
 #include "store/bdb/env.h"
-#include "store/bdb/tables/all.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/open_segment.h"
+#include "store/bdb/tables/positions.h"
+#include "store/bdb/tables/segments.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/events/event_record.h"
+#include "store/maintenance/reclaim.h"
 #include "tests/unit/fixtures/store.h"
 
 /*
@@ -139,18 +146,9 @@ change_name(struct txn *tx, void *arg)
 	return tbl_streams_put_name(tx, 1, slice_str("two"));
 }
 
-/* Write a record of our own over event b. */
+/* Show a record of our own at the position of event b. */
 static enum err
-put_record(struct txn *tx, const void *record, size_t n)
-{
-	unsigned char raw[EVENT_KEY_MOST];
-
-	return tbl_put(tx, TABLE_EVENTS, slice(raw, event_key_put(raw, 1, 1)),
-	    slice(record, n));
-}
-
-static enum err
-put_event(struct txn *tx, uint64_t position, char id)
+replace_b(struct txn *tx, struct place at, const char *stream, char id)
 {
 	struct event ev = {.id = fixture_id(id)};
 	struct new_event ne;
@@ -158,8 +156,10 @@ put_event(struct txn *tx, uint64_t position, char id)
 
 	if ((e = new_event_init(&ne, &ev)) != ERR_OK)
 		return e;
-	new_event_place(&ne, position, 1);
-	e = put_record(tx, ne.record, ne.record_len);
+	new_event_place(&ne, 1, 1);
+	e = event_log_remove(tx, 1,
+	    &(struct block_record){at.stream_id, at.number, slice_str(stream),
+		slice(ne.record, ne.record_len)});
 	new_event_fini(&ne);
 	return e;
 }
@@ -167,22 +167,50 @@ put_event(struct txn *tx, uint64_t position, char id)
 static enum err
 change_position(struct txn *tx, void *arg)
 {
+	struct positions_row *row;
+	enum err e = tbl_positions_get(tx, 1, 0, &row);
+
 	(void)arg;
-	return put_event(tx, 2, 'b');
+	if (e == ERR_OK) {
+		row->positions[2] = 3;
+		row->is_dirty = true;
+	}
+	return e;
+}
+
+static enum err
+remove_position(struct txn *tx, void *arg)
+{
+	struct positions_row *row;
+	enum err e = tbl_positions_get(tx, 1, 0, &row);
+
+	(void)arg;
+	if (e == ERR_OK) {
+		row->has_position &= ~positions_bit(1);
+		row->is_dirty = true;
+	}
+	return e;
 }
 
 static enum err
 change_event_id(struct txn *tx, void *arg)
 {
 	(void)arg;
-	return put_event(tx, 1, 'x');
+	return replace_b(tx, (struct place){1, 1}, "one", 'x');
 }
 
+/* Its type is longer than its record. */
 static enum err
 garble_event(struct txn *tx, void *arg)
 {
+	unsigned char record[EVENT_LEAST_HEAD];
+
 	(void)arg;
-	return put_record(tx, "too short", 9);
+	memset(record, 'x', sizeof(record));
+	new_event_place(&(struct new_event){.record = record}, 1, 1);
+	return tbl_events_replace(
+	    tx, &(struct block_record){
+		    1, 1, slice_str("one"), slice(record, sizeof(record))});
 }
 
 static enum err
@@ -192,10 +220,11 @@ remove_event(struct txn *tx, void *arg)
 	return tbl_events_delete(tx, 1, 2);
 }
 
+/* Its stream still lists it. */
 static enum err
 remove_row(struct txn *tx, uint64_t position)
 {
-	return tbl_all_delete(tx, position);
+	return event_log_remove(tx, position, NULL);
 }
 
 static enum err
@@ -222,45 +251,50 @@ remove_last_row(struct txn *tx, void *arg)
 }
 
 static enum err
-put_row(struct txn *tx, const struct all_row *row)
-{
-	enum err e = remove_row(tx, row->position);
-
-	return e == ERR_OK ? tbl_all_insert(tx, row) : e;
-}
-
-static enum err
 change_rows_number(struct txn *tx, void *arg)
 {
 	(void)arg;
-	return put_row(tx, &(struct all_row){1, 1, 7});
+	return replace_b(tx, (struct place){1, 7}, "one", 'b');
 }
 
 static enum err
 change_rows_stream(struct txn *tx, void *arg)
 {
 	(void)arg;
-	return put_row(tx, &(struct all_row){1, 77, 1});
+	return replace_b(tx, (struct place){77, 1}, "one", 'b');
 }
 
 static enum err
 repeat_row(struct txn *tx, void *arg)
 {
 	(void)arg;
-	return put_row(tx, &(struct all_row){1, 1, 0});
+	return replace_b(tx, (struct place){1, 0}, "one", 'a');
+}
+
+static enum err
+change_rows_name(struct txn *tx, void *arg)
+{
+	(void)arg;
+	return replace_b(tx, (struct place){1, 1}, "nobody", 'b');
 }
 
 static enum err
 remove_id(struct txn *tx, void *arg)
 {
-	unsigned char raw[VARINT_MOST + sizeof(struct guid)];
-	unsigned char *end = varint_put(raw, 1);
-	struct guid id = fixture_id('c');
+	const struct guid id = fixture_id('c');
 
 	(void)arg;
-	memcpy(end, id.b, sizeof(id.b));
-	return tbl_delete(tx, TABLE_EVENT_IDS,
-	    slice(raw, (size_t)(end - raw) + sizeof(id.b)));
+	return tbl_event_ids_remove(tx, 1, &id);
+}
+
+/* The id of the metastream's only event. */
+static enum err
+remove_all_ids(struct txn *tx, void *arg)
+{
+	size_t n = 1;
+
+	(void)arg;
+	return tbl_event_ids_forget(tx, 2, EVENT_NUMBER_TOMB, &n);
 }
 
 static enum err
@@ -401,7 +435,7 @@ add_counters(struct txn *tx, void *arg)
 	    tx, TABLE_COUNTERS, slice_str("last"), slice_str("what"));
 }
 
-/* An event that stands nowhere else. */
+/* An event behind the last position. */
 static enum err
 add_event(struct txn *tx, void *arg)
 {
@@ -412,7 +446,10 @@ add_event(struct txn *tx, void *arg)
 
 	if ((e = new_event_init(&ne, &ev)) != ERR_OK)
 		return e;
-	e = tbl_events_insert(tx, at->stream_id, at->number, &ne);
+	new_event_place(&ne, EVENTS, 1);
+	e = tbl_events_insert(
+	    tx, &(struct block_record){at->stream_id, at->number,
+		    slice_str("one"), slice(ne.record, ne.record_len)});
 	new_event_fini(&ne);
 	return e;
 }
@@ -421,7 +458,14 @@ static enum err
 add_row_behind(struct txn *tx, void *arg)
 {
 	(void)arg;
-	return tbl_all_insert(tx, &(struct all_row){EVENTS, 1, 0});
+	return add_event(tx, &(struct place){1, 3});
+}
+
+static enum err
+add_gap(struct txn *tx, void *arg)
+{
+	(void)arg;
+	return tbl_events_insert_gap(tx, 1, &(struct events_gap){5, 6});
 }
 
 static enum err
@@ -464,20 +508,29 @@ static const struct damage {
     {change_stream_id,
 	"Position 0 belongs to stream 1, whose name maps to stream 2."},
     {remove_stream, "Position 0 refers to a stream that does not exist."},
-    {remove_name, "Position 0 refers to a stream that does not exist."},
+    {remove_name,
+	"The id 1 of stream \"one\" does not map back to that stream."},
     {change_name,
-	"Position 0 belongs to stream 1, whose name maps to stream 3."},
-    {change_position, "The event at position 1 records its position as 2."},
+	"The id 1 of stream \"one\" does not map back to that stream."},
+    {change_position,
+	"The event at position 2 is not listed there by its stream."},
+    {remove_position,
+	"The event at position 1 is not listed there by its stream."},
     {change_event_id,
 	"The id of the event at position 1 does not map back to that event."},
-    {garble_event, "Position 1 refers to a damaged event."},
-    {remove_event, "Position 2 refers to an event that does not exist."},
+    {garble_event, "Position 1 has a damaged event."},
+    {remove_event, "Positions 2 to 2 have no event."},
+    {remove_first_row, "The streams list 6 events, but the segments have 5."},
     {remove_first_row, "Positions 0 to 0 have no event."},
     {remove_middle_rows, "Positions 2 to 3 have no event."},
     {remove_last_row, "There are no events from position 5 on."},
-    {change_rows_number, "Position 1 refers to an event that does not exist."},
-    {change_rows_stream, "Position 1 refers to a stream that does not exist."},
-    {repeat_row, "The event at position 1 records its position as 0."},
+    {change_rows_number, "Position 1 has number 7, but its stream ends at 2."},
+    {change_rows_stream,
+	"Position 1 belongs to stream 77, whose name maps to stream 1."},
+    {change_rows_name, "Position 1 refers to a stream that does not exist."},
+    {repeat_row, "The event at position 1 is not listed there by its stream."},
+    {remove_all_ids, "There are 5 event ids, but there should be 6."},
+    {add_gap, "The streams are missing 2 events, but 0 were removed."},
     {remove_id,
 	"The id of the event at position 2 does not map back to that event."},
     {change_ids_number,
@@ -503,8 +556,8 @@ static const struct damage {
 	       "name has this id."},
     {add_stream,
 	"The id 2 of stream \"four\" does not map back to that stream."},
-    {change_bytes,
-	"The events of stream 1 have 132 bytes, but its record says 133."},
+    {change_bytes, "The events of some stream do not have the bytes that its "
+		   "record says."},
     {remove_counters, "The streams have 6 events, but there are 0 positions."},
 };
 
@@ -541,7 +594,7 @@ compare_fault(void *arg, const char *sentence)
 {
 	struct search *s = arg;
 
-	if (strcmp(sentence, s->fault) == 0)
+	if (strstr(sentence, s->fault) != NULL)
 		s->found = true;
 }
 
@@ -648,7 +701,8 @@ damage_file(const char *dir, enum table t)
 static void
 a_damaged_page_of_each_table_is_found(void **state)
 {
-	struct search s = {.fault = "The file of table events.db is damaged."};
+	struct search s = {
+	    .fault = "The file of table open_segment.db is damaged."};
 	struct verify v = {.on_fault = compare_fault, .arg = &s};
 	struct fixture *f;
 
@@ -658,14 +712,106 @@ a_damaged_page_of_each_table_is_found(void **state)
 	env_close(&f->env);
 	assert_int_equal(verify_files(f->dir, &v), ERR_OK);
 	assert_int_equal(v.faults, 0);
-	damage_file(f->dir, TABLE_EVENTS);
+	damage_file(f->dir, TABLE_OPEN_SEGMENT);
 	assert_int_equal(verify_files(f->dir, &v), ERR_OK);
 	assert_int_equal(v.faults, 1);
 	assert_true(s.found);
-	damage_file(f->dir, TABLE_ALL);
+	damage_file(f->dir, TABLE_POSITIONS);
 	assert_int_equal(verify_files(f->dir, &v), ERR_OK);
 	assert_int_equal(v.faults, 3);
 	fixture_env_teardown(state);
+}
+
+static enum err
+find_first_segment(struct txn *tx, void *segment)
+{
+	return tbl_segments_find(tx, 0, segment);
+}
+
+/* Returns the path of the file that then has all events. */
+static char *
+close_segment(struct fixture *f, char name[SEGMENT_NAME_SIZE])
+{
+	struct reclaim all = {.scope = RECLAIM_EVERYTHING};
+	struct segment s;
+
+	assert_int_equal(reclaim_run(f->env, &all), ERR_OK);
+	assert_int_equal(fixture_faults(f), 0);
+	assert_int_equal(
+	    fixture_run(f, TXN_READ, find_first_segment, &s), ERR_OK);
+	segment_file_name(name, &s);
+	return xasprintf("%s/%s", f->dir, name);
+}
+
+static void
+a_closed_segment_that_is_cut_short_or_missing_is_named(void **state)
+{
+	char name[SEGMENT_NAME_SIZE], *path = close_segment(*state, name);
+
+	assert_int_equal(truncate(path, 2 * 4096), 0);
+	assert_true(finds(*state, name));
+	assert_int_equal(unlink(path), 0);
+	assert_true(finds(*state, name));
+	free(path);
+}
+
+/* Say that the first row, which is of the tail, is packed. */
+static enum err
+garble_block(struct txn *tx, void *arg)
+{
+	struct buf value = {0};
+	struct open_row row;
+	enum err e = tbl_open_segment_find(tx, 0, &row, &value);
+
+	(void)arg;
+	row.tail_bytes = 0;
+	if (e == ERR_OK)
+		e = tbl_open_segment_put(tx, &row);
+	buf_fini(&value);
+	return e;
+}
+
+static enum err
+lose_block(struct txn *tx, void *arg)
+{
+	(void)arg;
+	return tbl_open_segment_delete(tx, 3);
+}
+
+static enum err
+garble_removal(struct txn *tx, void *arg)
+{
+	(void)arg;
+	return tbl_segments_put_removal(tx, 1, slice_str("no record"));
+}
+
+/* It announces a position, and has none. */
+static enum err
+garble_positions(struct txn *tx, void *arg)
+{
+	(void)arg;
+	return tbl_put(
+	    tx, TABLE_POSITIONS, slice("\1\0", 2), slice("\0\40", 2));
+}
+
+static void
+a_row_that_cannot_be_read_ends_the_check(void **state)
+{
+	static txn_body_f *const bodies[] = {
+	    garble_block, lose_block, garble_removal, garble_positions};
+	struct verify v = {.is_alone = true};
+	struct fixture *f;
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(bodies); i++) {
+		assert_int_equal(fill_store(state), 0);
+		f = *state;
+		log_init("test", LOG_LEVEL_ERROR + 1);
+		assert_int_equal(
+		    fixture_run(f, TXN_WRITE, bodies[i], NULL), ERR_OK);
+		assert_int_equal(verify_env(f->env, &v), ERR_CORRUPT);
+		fixture_env_teardown(state);
+	}
 }
 
 int
@@ -678,6 +824,10 @@ main(void)
 		more_events_than_are_looked_at_at_once_are_all_seen),
 	    cmocka_unit_test(each_damage_is_found),
 	    cmocka_unit_test(a_damaged_page_of_each_table_is_found),
+	    cmocka_unit_test_setup_teardown(
+		a_closed_segment_that_is_cut_short_or_missing_is_named,
+		fill_store, fixture_env_teardown),
+	    cmocka_unit_test(a_row_that_cannot_be_read_ends_the_check),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "lib/array_size.h"
+#include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/maintenance/verify.h"
 #include "tests/unit/fixtures/store.h"
@@ -25,15 +26,18 @@ a_key_that_nobody_writes_is_damage(void **state)
 {
 	static const char longest[] = "0123456789abcdef0123456789abcdef";
 	static const struct wrong_key wrong[] = {
-	    {TABLE_EVENTS, "\200\1\0", 3}, /* one, in two bytes */
-	    {TABLE_EVENTS, "\1\200", 2},
-	    {TABLE_EVENTS, "\1", 1},
-	    {TABLE_EVENTS, "\1\0\0", 3},
-	    {TABLE_EVENTS, "\1\377\377\0\0\0\0\0\0\0", 10},
-	    {TABLE_EVENTS, longest, sizeof(longest)},
-	    {TABLE_ALL, "\200\1", 2},
-	    {TABLE_ALL, "\1\0", 2},
-	    {TABLE_ALL, longest, sizeof(longest)},
+	    {TABLE_POSITIONS, "\200\1\0", 3}, /* one, in two bytes */
+	    {TABLE_POSITIONS, "\1\200", 2},
+	    {TABLE_POSITIONS, "\1", 1},
+	    {TABLE_POSITIONS, "\1\0\0", 3},
+	    {TABLE_POSITIONS, "\1\377\377\0\0\0\0\0\0\0", 10},
+	    {TABLE_POSITIONS, longest, sizeof(longest)},
+	    {TABLE_OPEN_SEGMENT, "\200\1", 2},
+	    {TABLE_OPEN_SEGMENT, "\1\0", 2},
+	    {TABLE_OPEN_SEGMENT, longest, sizeof(longest)},
+	    {TABLE_POSITIONS, "\0\1", 2}, /* of a gap */
+	    {TABLE_SEGMENTS, "r\200\1", 3},
+	    {TABLE_SEGMENTS, "s\200\1", 3},
 	    {TABLE_EVENT_IDS, "\1abc", 4},
 	    {TABLE_EVENT_IDS, "\200\1abcdefghijklmnop", 18},
 	    {TABLE_EVENT_IDS, longest, sizeof(longest)},
@@ -47,7 +51,7 @@ a_key_that_nobody_writes_is_damage(void **state)
 	for (i = 0; i < ARRAY_SIZE(wrong); i++) {
 		assert_int_equal(fixture_env_setup(state), 0);
 		f = *state;
-		fixture_post(f, "one", EXPECT_ANY, "abc");
+		fixture_fill(f, "one", EVENT_IDS_IN_ROW + 1, 1);
 		assert_int_equal(fixture_run(f, TXN_WRITE, put_wrong_key,
 				     (void *)(uintptr_t)&wrong[i]),
 		    ERR_OK);
