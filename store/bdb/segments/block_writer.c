@@ -118,7 +118,10 @@ read_tail(struct block_writer *w, struct buf *keys)
 	return buf_error(keys);
 }
 
-/* The block is there before the tail goes, so that readers find one of them. */
+/*
+ * The block is there before the tail goes, and the tail goes from its end.  So
+ * the first row that a reader finds from a position on always covers it.
+ */
 static enum err
 pack_tail(struct block_writer *w)
 {
@@ -132,7 +135,7 @@ pack_tail(struct block_writer *w)
 	if (e == ERR_OK && (e = buf_error(&w->block)) == ERR_OK)
 		e = put_block(w, buf_slice(&w->block));
 	last = (const void *)keys.p;
-	for (i = 0; e == ERR_OK && i < keys.n / sizeof(*last); i++)
+	for (i = keys.n / sizeof(*last); e == ERR_OK && i-- > 0;)
 		if (last[i] != w->next.last)
 			e = tbl_open_segment_delete(w->tx, last[i]);
 	buf_fini(&keys);
