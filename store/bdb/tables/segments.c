@@ -92,15 +92,11 @@ tbl_segments_end(struct txn *tx, uint64_t *position)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* The new row comes first, so that a reader finds a segment at all times. */
-enum err
-tbl_segments_put(struct txn *tx, const struct segment *s)
+static enum err
+put_row(struct txn *tx, const struct segment *s)
 {
 	unsigned char key[KEY_SIZE], value[VALUE_SIZE], *p = value;
-	struct segment old;
-	enum err e;
 
-	assert(s->first < s->end);
 	p = varint_put(p, s->first);
 	p = varint_put(p, s->generation);
 	p = varint_put(p, s->events);
@@ -108,11 +104,28 @@ tbl_segments_put(struct txn *tx, const struct segment *s)
 	be_put64(p, (uint64_t)s->min_time);
 	be_put64(p + 8, (uint64_t)s->max_time);
 	memcpy(p + 16, s->hash, sizeof(s->hash));
-	e = tbl_put(tx, TABLE_SEGMENTS, make_key(key, SEGMENT, s->end),
+	return tbl_put(tx, TABLE_SEGMENTS, make_key(key, SEGMENT, s->end),
 	    slice(value, (size_t)(p - value) + FIXED_BYTES));
-	while (e == ERR_OK &&
-	       (e = tbl_segments_find(tx, s->first, &old)) == ERR_OK &&
-	       old.end < s->end)
+}
+
+/*
+ * The new row comes first, and the old ones go from the last on.  So the first
+ * row that a reader finds from a position on always has that position.
+ */
+enum err
+tbl_segments_put(struct txn *tx, const struct segment *s)
+{
+	unsigned char key[KEY_SIZE];
+	struct segment old;
+	enum err e = tbl_segments_find(tx, s->end - 1, &old);
+
+	assert(s->first < s->end);
+	if (e == ERR_NO_EVENT)
+		e = tbl_segments_end(tx, &old.first);
+	if (e == ERR_OK)
+		e = put_row(tx, s);
+	while (e == ERR_OK && old.first > s->first &&
+	       (e = tbl_segments_find(tx, old.first - 1, &old)) == ERR_OK)
 		e = tbl_delete(
 		    tx, TABLE_SEGMENTS, make_key(key, SEGMENT, old.end));
 	return e;
