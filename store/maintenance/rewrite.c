@@ -134,10 +134,15 @@ filter_block(struct copier *c, bool *is_intact)
 {
 	struct slice rest = buf_slice(&c->records), replacement = {0};
 	struct block_record r;
+	uint64_t position;
 	enum err e;
 
 	for (*is_intact = true; block_next(&rest, &r);) {
-		e = take_removals(c, block_record_position(&r), &replacement);
+		position = block_record_position(&r);
+		if (position < c->block.key.first ||
+		    position > c->block.key.last)
+			return ERR_CORRUPT;
+		e = take_removals(c, position, &replacement);
 		if (e == ERR_NO_EVENT) {
 			block_add(&c->kept, &r);
 			continue;
@@ -155,8 +160,12 @@ static enum err
 read_block(struct txn *tx, void *arg)
 {
 	struct copier *c = arg;
+	const struct block_key *key = &c->block.key;
 	enum err e = block_reader_find(tx, c->next, &c->block);
 
+	if (e == ERR_OK &&
+	    (key->first != c->next || key->last >= c->rewrite->segment.end))
+		e = ERR_CORRUPT;
 	if (e == ERR_OK)
 		e = block_reader_unpack(tx, &c->block, &c->records);
 	block_reader_release(&c->block);
@@ -199,11 +208,8 @@ copy_blocks(struct copier *c)
 							     : ERR_UNAVAILABLE;
 	if (e != ERR_OK || (e = write_kept(c, c->kept.n)) != ERR_OK)
 		return e;
-	if (c->next > w->segment.end) /* the log has been truncated */
-		return ERR_BUSY;
 	w->segment.end = c->next;
-	/* Those of events that an earlier rewrite has dropped, before a crash.
-	 */
+	/* Those of events that a rewrite dropped just before a crash. */
 	e = take_removals(c, c->next - 1, &unused);
 	return e == ERR_OK || e == ERR_NO_EVENT ? buf_error(&w->applied) : e;
 }
@@ -227,7 +233,11 @@ rewrite_segment(struct env *env, struct rewrite *w)
 	buf_fini(&c.packed);
 	buf_fini(&c.queue);
 	buf_fini(&c.replacement);
-	return e;
+	/* The blocks of a log that has started again only seem damaged. */
+	return e == ERR_CORRUPT &&
+		       w->truncations != block_writer_truncations(env)
+		   ? ERR_BUSY
+		   : e;
 }
 
 struct deletion {
