@@ -56,27 +56,42 @@ find_in_row(const struct positions_row *first, const struct guid *id)
 	return -1;
 }
 
-enum err
-tbl_event_ids_get(
-    struct txn *tx, uint64_t stream_id, const struct guid *id, int64_t *number)
+static enum err
+find_id(struct txn *tx, struct id_row *row, bool *is_in_table)
 {
 	unsigned char key[KEY_MOST], raw[VARINT_MOST];
 	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
 	struct positions_row *first;
-	enum err e = tbl_positions_get(tx, stream_id, 0, &first);
-	int64_t found;
+	enum err e = tbl_positions_get(tx, row->stream_id, 0, &first);
 
 	if (e != ERR_OK)
 		return e;
-	if (first->are_ids_in_table) {
-		e = tbl_get(
-		    tx, TABLE_EVENT_IDS, make_key(key, stream_id, id), &v);
-		return e == ERR_OK ? read_number(slice(raw, v.n), number) : e;
+	if (!(*is_in_table = first->are_ids_in_table))
+		return (row->number = find_in_row(first, &row->id)) < 0
+			   ? ERR_NO_EVENT
+			   : ERR_OK;
+	e = tbl_get(
+	    tx, TABLE_EVENT_IDS, make_key(key, row->stream_id, &row->id), &v);
+	return e == ERR_OK ? read_number(slice(raw, v.n), &row->number) : e;
+}
+
+enum err
+tbl_event_ids_get(
+    struct txn *tx, uint64_t stream_id, const struct guid *id, int64_t *number)
+{
+	struct id_row row = {.stream_id = stream_id, .id = *id};
+	bool is_in_table = false;
+	enum err e = find_id(tx, &row, &is_in_table);
+
+	/* A read may have seen a write move the ids, which has aborted since.
+	 */
+	if (e == ERR_NO_EVENT && is_in_table && tx->kind == TXN_READ) {
+		tbl_positions_forget(tx);
+		e = find_id(tx, &row, &is_in_table);
 	}
-	if ((found = find_in_row(first, id)) < 0)
-		return ERR_NO_EVENT;
-	*number = found;
-	return ERR_OK;
+	if (e == ERR_OK)
+		*number = row.number;
+	return e;
 }
 
 static enum err
