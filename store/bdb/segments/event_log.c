@@ -262,9 +262,13 @@ find_removal(struct txn *tx, struct event_log *log, uint64_t from)
 	uint64_t at = from;
 	enum err e = tbl_segments_next_removal(tx, &at, &log->replacement);
 
+	if (e != ERR_OK && e != ERR_NO_EVENT) {
+		forget_removals(log);
+		return e;
+	}
 	log->removal_from = from;
 	log->removal_at = e == ERR_OK ? at : NO_REMOVAL;
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	return ERR_OK;
 }
 
 /*

@@ -5,6 +5,7 @@
 #include "store/bdb/tables/open_segment.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/events/block.h"
+#include "store/events/event_record.h"
 
 #define FIELDS         7
 #define MAX_HEAD_BYTES (FIELDS * VARINT_MOST)
@@ -22,7 +23,8 @@ decode_row(const struct tbl_cursor *c, struct open_row *row, bool is_whole)
 		if (!varint_take(&rest, fields[i]))
 			return ERR_CORRUPT;
 	if (tbl_number_read(tbl_cursor_key(c), &row->last) != ERR_OK ||
-	    row->first > row->last || (is_whole && rest.n != row->bytes))
+	    row->first > row->last || row->last >= EVENT_POSITION_END ||
+	    (is_whole && rest.n != row->bytes))
 		return ERR_CORRUPT;
 	row->records = is_whole ? rest : slice("", 0);
 	return ERR_OK;
