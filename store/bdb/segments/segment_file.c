@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
@@ -82,6 +83,25 @@ segment_file_open(struct segment_file **out, const char *dir,
 	if ((err = load(*out, dir, s, user)) != ERR_OK)
 		segment_file_close(out);
 	return err;
+}
+
+enum err
+segment_file_describe(const char *dir, const char *name, struct segment *s)
+{
+	char found[SEGMENT_NAME_SIZE];
+	struct segment_parts p;
+	enum err err;
+	int r;
+
+	segment_parse_name(s, name);
+	if ((r = segment_parts_open(&p, dir, s)) != 0)
+		err = r == ENOENT ? ERR_CORRUPT : ERR_IO;
+	else if ((err = segment_parts_load_header(&p, 0, NULL)) != ERR_OK)
+		err = segment_parts_load_header(&p, 1, NULL);
+	*s = p.layout.segment;
+	segment_parts_close(&p);
+	segment_file_name(found, s);
+	return err == ERR_OK && strcmp(found, name) != 0 ? ERR_CORRUPT : err;
 }
 
 void

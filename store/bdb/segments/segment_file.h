@@ -80,6 +80,13 @@ struct segment_user {
 enum err segment_file_open(struct segment_file **, const char *dir,
     const struct segment *, const struct segment_user *);
 
+/*
+ * What the file with this name says that it holds.  ERR_CORRUPT: it is missing,
+ * or has no valid header that fits the name.  Nothing is logged.
+ */
+enum err segment_file_describe(
+    const char *dir, const char *name, struct segment *);
+
 /* Accepts NULL inside. */
 void segment_file_close(struct segment_file **);
 

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <zlib.h>
 
@@ -34,6 +35,17 @@ segment_file_name(char name[SEGMENT_NAME_SIZE], const struct segment *s)
 	snprintf(name, SEGMENT_NAME_SIZE,
 	    "segment-%012" PRIx64 "-%012" PRIx64 "-%016" PRIx64 ".db", s->first,
 	    s->end, be_get64(s->hash));
+}
+
+void
+segment_parse_name(struct segment *s, const char *name)
+{
+	char *rest;
+
+	assert(segment_file_is_named(name));
+	s->first = strtoull(strchr(name, '-') + 1, &rest, 16);
+	s->end = strtoull(rest + 1, &rest, 16);
+	be_put64(s->hash, strtoull(rest + 1, NULL, 16));
 }
 
 void

@@ -77,6 +77,9 @@ void segment_filter_add(
 bool segment_filter_has(
     const unsigned char page[SEGMENT_FILTER_BYTES], uint64_t hash);
 
+/* Fill in what a name tells: first, end, and the start of the hash. */
+void segment_parse_name(struct segment *, const char *name);
+
 /* A new name of which segment_file_is_draft() is true. */
 void segment_draft_name(char name[SEGMENT_NAME_SIZE]);
 

@@ -135,7 +135,8 @@ segment_parts_load_header(
 	if ((err = read_part(p, at, header, sizeof(header))) != ERR_OK)
 		return err;
 	if (!segment_layout_decode(&layout, header) ||
-	    !has_same_records(&layout.segment, expected) ||
+	    (expected != NULL &&
+		!has_same_records(&layout.segment, expected)) ||
 	    layout.header_at[copy] != at)
 		return ERR_CORRUPT;
 	p->layout = layout;

@@ -40,7 +40,7 @@ void segment_parts_close(struct segment_parts *);
 
 /*
  * Each reads one copy, and needs what the one before has loaded.  A failure
- * leaves what was loaded from the other copy.
+ * leaves what was loaded from the other copy.  expected may be NULL.
  */
 enum err segment_parts_load_header(
     struct segment_parts *, int copy, const struct segment *expected);
