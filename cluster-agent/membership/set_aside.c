@@ -15,8 +15,8 @@
 #include "lib/files/node_folder.h"
 #include "lib/log.h"
 #include "lib/slice.h"
+#include "store/bdb/data_files.h"
 #include "store/bdb/repmgr_store.h"
-#include "store/bdb/tables/schema.h"
 #include "store/process/move_state.h"
 
 /* A move is requested once its folder has the file with the reason. */
@@ -78,15 +78,8 @@ record_reason(const struct aside_move *m, const char *reason)
 static bool
 belongs_to_store(const char *name)
 {
-	const size_t prefix = strlen(DATA_LOG_PREFIX);
-	enum table t;
-
-	for (t = 0; t < tables_count(); t++)
-		if (strcmp(name, tables_kind(t)->file) == 0)
-			return true;
-	if (strncmp(name, DATA_LOG_PREFIX, prefix) == 0)
-		return name[prefix + strspn(name + prefix, DIGITS)] == '\0';
-	return strcmp(name, DATA_BACKED_UP) == 0 ||
+	return data_files_is_stored(name) ||
+	       strcmp(name, DATA_BACKED_UP) == 0 ||
 	       strcmp(name, DATA_PURGED) == 0 ||
 	       strcmp(name, DATA_SCAVENGED) == 0 ||
 	       strcmp(name, DATA_TIDIED) == 0;

@@ -2,10 +2,12 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cluster-agent/cluster_node.h"
@@ -20,9 +22,12 @@
 #include "lib/log.h"
 #include "lib/slice.h"
 #include "protocol/requests.pb-c.h"
+#include "store/bdb/data_files.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/repmgr_store.h"
+#include "store/bdb/segments/segment_file.h"
 #include "store/bdb/tables/cluster.h"
+#include "store/bdb/tables/counters.h"
 #include "store/events/protobuf.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/ipc/channel.h"
@@ -37,7 +42,6 @@
 #define SILENT_MS       30000
 #define CATCH_UP_FACTOR 20 /* times as long as the tables took */
 #define POLL_MS         100
-#define NAME_SIZE       32
 
 struct copy_sender {
 	struct cluster_node *node;
@@ -48,6 +52,7 @@ struct copy_sender {
 	struct env_pages pages;
 	uint32_t first_log, last_log;
 	uint64_t last_bytes;
+	json_t *segments; /* by name: whether it has been sent whole */
 };
 
 static enum err
@@ -119,24 +124,29 @@ send_table(struct copy_sender *s, enum table t)
 	return e;
 }
 
+/*
+ * Send a file of the data folder, up to byte end.  ERR_NO_EVENT: it was deleted
+ * or replaced, before or meanwhile, so what was sent may be only a part.
+ */
 static enum err
-send_log(struct copy_sender *s, uint32_t file)
+send_file(struct copy_sender *s, const char *name, uint64_t end)
 {
-	uint64_t at = 0, end = file == s->last_log ? s->last_bytes : UINT64_MAX;
-	char name[ENV_LOG_NAME_SIZE], *path;
-	enum err e = ERR_OK;
+	char *path = xasprintf("%s/%s", s->node->conf->data, name);
+	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+	enum err e = fd >= 0 ? ERR_OK : errno == ENOENT ? ERR_NO_EVENT : ERR_IO;
+	uint64_t at = 0;
+	struct stat st;
 	ssize_t n = 1;
-	int fd;
 
-	env_copy_log_name(name, file);
 	s->name = name;
-	path = xasprintf("%s/%s", s->node->conf->data, name);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
 	for (; e == ERR_OK && n > 0 && at < end; at += (uint64_t)n) {
 		n = pread(
 		    fd, s->pages.bytes, MIN(end - at, PIECE_BYTES), (off_t)at);
 		e = n < 0 ? ERR_IO : send_piece(s, s->pages.bytes, (size_t)n);
 	}
+	if (e == ERR_OK && segment_file_is_named(name) &&
+	    (fstat(fd, &st) != 0 || st.st_nlink == 0))
+		e = ERR_NO_EVENT;
 	if (fd >= 0)
 		close(fd);
 	free(path);
@@ -144,7 +154,63 @@ send_log(struct copy_sender *s, uint32_t file)
 	return e;
 }
 
-/* The log comes last, so that it has all that changed the tables meanwhile. */
+static enum err
+send_log(struct copy_sender *s, uint32_t file)
+{
+	char name[ENV_LOG_NAME_SIZE];
+	enum err e;
+
+	env_copy_log_name(name, file);
+	e = send_file(
+	    s, name, file == s->last_log ? s->last_bytes : UINT64_MAX);
+	/* A held file is removed only for lack of space. */
+	return e == ERR_NO_EVENT ? ERR_DISK_FULL : e;
+}
+
+/* A files_each_f. */
+static bool
+list_unsent(void *arg, const char *name)
+{
+	json_t *segments = arg;
+
+	if (segment_file_is_named(name) &&
+	    json_object_get(segments, name) == NULL)
+		json_object_set_new(segments, name, json_false());
+	return true;
+}
+
+/*
+ * Send the segments in the data folder that have not been sent whole.  Without
+ * a hold, one may be deleted meanwhile; the receiver then deletes its part too.
+ */
+static enum err
+send_segments(struct copy_sender *s, bool is_held)
+{
+	const char *name;
+	json_t *is_sent;
+	void *next;
+	enum err e;
+
+	if (files_each(s->node->conf->data, list_unsent, s->segments) != 0)
+		return ERR_IO;
+	json_object_foreach_safe(s->segments, next, name, is_sent)
+	{
+		if (json_is_true(is_sent))
+			continue;
+		if ((e = send_file(s, name, UINT64_MAX)) == ERR_OK)
+			json_object_set_new(s->segments, name, json_true());
+		else if (e == ERR_NO_EVENT && !is_held)
+			json_object_del(s->segments, name);
+		else
+			return e == ERR_NO_EVENT ? ERR_BUSY : e;
+	}
+	return ERR_OK;
+}
+
+/*
+ * The log comes after the tables, so that it has all that changed them
+ * meanwhile.  The folder then has every segment that the log names.
+ */
 static enum err
 send_files(struct copy_sender *s)
 {
@@ -158,35 +224,75 @@ send_files(struct copy_sender *s)
 		e = visit_for_copy(s, FIND_LOG_END);
 	for (file = s->first_log; e == ERR_OK && file <= s->last_log; file++)
 		e = send_log(s, file);
+	return e == ERR_OK ? send_segments(s, true) : e;
+}
+
+/* The keeper is there for as long as the store lets anybody in. */
+static enum err
+send_while_held(struct copy_sender *s)
+{
+	struct cluster_node *node = s->node;
+	struct env *env;
+	enum err e;
+
+	if ((e = store_enter(node->store, 0, &env)) != ERR_OK)
+		return e;
+	keeper_hold_logs(node->keeper);
+	store_exit(node->store, ERR_OK);
+	s->began_ms = clock_mono_ms();
+	e = send_files(s);
+	if (store_enter(node->store, 0, &env) == ERR_OK) {
+		keeper_release_logs(node->keeper);
+		store_exit(node->store, ERR_OK);
+	}
 	return e;
 }
 
+/* The segments take longest, so they go first, while no log is held. */
 static enum err
 send_store(struct cluster_node *node, struct channel *c)
 {
 	struct copy_sender s = {.node = node,
-	    .began_ms = clock_mono_ms(),
 	    .channel = c,
 	    .end = PB__COPY_END__INIT,
-	    .pages = {.bytes = xmalloc(PIECE_BYTES), .size = PIECE_BYTES}};
-	struct env *env;
+	    .pages = {.bytes = xmalloc(PIECE_BYTES), .size = PIECE_BYTES},
+	    .segments = json_object()};
 	enum err e;
 
-	/* The keeper is there for as long as the store lets anybody in. */
-	if ((e = store_enter(node->store, 0, &env)) == ERR_OK) {
-		keeper_hold_logs(node->keeper);
-		store_exit(node->store, ERR_OK);
-		e = send_files(&s);
-		if (store_enter(node->store, 0, &env) == ERR_OK) {
-			keeper_release_logs(node->keeper);
-			store_exit(node->store, ERR_OK);
-		}
-	}
+	if ((e = send_segments(&s, false)) == ERR_OK)
+		e = send_while_held(&s);
+	json_decref(s.segments);
 	free(s.pages.bytes);
 	if (e == ERR_OK)
 		return peer_request_send(
 		    c, FRAME_REPLY, &s.end.base, clock_mono_ms() + SILENT_MS);
 	log_warn("copy", "sending the store: %s", err_text(e));
+	return e;
+}
+
+/* The node that asked logs the sentence too. */
+static enum err
+refuse_older_version(struct channel *c)
+{
+	static struct log_burst refusals = {.mutex = PTHREAD_MUTEX_INITIALIZER,
+	    .topic = "copy",
+	    .what = "requests of older versions for the store",
+	    .period_ms = 60000,
+	    .most = 1};
+	struct buf reply = {0};
+	const enum frame_kind kind = peer_request_fail(&reply,
+	    "This node's version of Rill cannot open the master's store: "
+	    "upgrade this node to " PACKAGE_VERSION ".",
+	    false);
+	enum err e;
+
+	if (log_burst_admit(&refusals, clock_mono_ms()))
+		log_warn("copy",
+		    "a node with an older version of Rill needs a copy of the "
+		    "store, which it could not open; upgrade that node");
+	e = channel_send(c, (struct frame){kind, buf_slice(&reply)},
+	    clock_mono_ms() + SILENT_MS);
+	buf_fini(&reply);
 	return e;
 }
 
@@ -196,39 +302,29 @@ store_copy_send(
 {
 	Pb__CopyRequest *m =
 	    peer_request_unpack(&pb__copy_request__descriptor, request);
-	enum err e = m == NULL ? ERR_INVALID : send_store(node, c);
+	enum err e = ERR_INVALID;
 
+	if (m != NULL)
+		e = MAX(m->layout, 2) < COUNTERS_LAYOUT
+			? refuse_older_version(c)
+			: send_store(node, c);
 	peer_request_free(m);
 	return e;
-}
-
-/* A files_filter_f: a table, or a log file. */
-static bool
-is_store_file(const char *name)
-{
-	enum table t;
-
-	for (t = 0; t < tables_count(); t++)
-		if (strcmp(name, tables_kind(t)->file) == 0)
-			return true;
-	return strlen(name) == ENV_LOG_NAME_SIZE - 2 &&
-	       slice_starts(slice_str(name), DATA_LOG_PREFIX) &&
-	       name[4 + strspn(name + 4, "0123456789")] == '\0';
 }
 
 /* A files_filter_f. */
 static bool
 is_staged_file(const char *name)
 {
-	return is_store_file(name) ||
+	return data_files_is_stored(name) ||
 	       strncmp(name, COMPLETE, strlen(COMPLETE)) == 0 ||
 	       strcmp(name, MOVING) == 0;
 }
 
 struct copy_receiver {
 	char *folder;
-	char name[NAME_SIZE];
-	char *path; /* NULL: no file is open */
+	char name[SEGMENT_NAME_SIZE]; /* no other name is as long */
+	char *path;                   /* NULL: no file is open */
 	struct files_draft file;
 	uint64_t bytes;
 	char why[CONTROL_WHY_SIZE]; /* if the sender has refused */
@@ -267,7 +363,7 @@ write_piece(struct copy_receiver *f, const char *name, struct slice piece)
 	const uint64_t before = f->bytes;
 	int error;
 
-	if (!is_store_file(name))
+	if (!data_files_is_stored(name))
 		return EPROTO;
 	if (strcmp(name, f->name) != 0 &&
 	    (error = begin_staged_file(f, name)) != 0)
@@ -314,11 +410,13 @@ stage_files(struct copy_receiver *f, struct channel *c,
     store_copy_proceed_f *proceed, void *arg)
 {
 	int64_t deadline = clock_mono_ms() + SILENT_MS;
-	const Pb__CopyRequest request = PB__COPY_REQUEST__INIT;
-	enum err e = peer_request_send(c, FRAME_COPY, &request.base, deadline);
+	Pb__CopyRequest request = PB__COPY_REQUEST__INIT;
 	struct frame frame;
 	int error = 0;
+	enum err e;
 
+	request.layout = COUNTERS_LAYOUT;
+	e = peer_request_send(c, FRAME_COPY, &request.base, deadline);
 	c->max_bytes = 2 * PIECE_BYTES;
 	while (error == 0 && (e == ERR_OK || e == ERR_BUSY)) {
 		if (!proceed(arg))
@@ -389,7 +487,7 @@ sweep_file(void *arg, const char *name)
 {
 	struct sweep *s = arg;
 
-	if (is_store_file(name))
+	if (data_files_is_stored(name))
 		s->error = s->to == NULL
 			       ? files_remove(s->from, name)
 			       : move_file(s->from, name, s->to, name);
@@ -441,7 +539,7 @@ remove_unless_stored(void *arg, const char *name)
 {
 	struct sweep *s = arg;
 
-	if (!is_store_file(name))
+	if (!data_files_is_stored(name))
 		s->error = files_remove(s->from, name);
 	return s->error == 0;
 }

@@ -1,11 +1,14 @@
 /*
  * store_copy - a node fetches the whole store from another, while that serves.
  *
- * What travels is what a backup has: the tables, page by page, and the log that
- * makes one state of them.  It is staged in DATA/copy, beside the old store.
- * When it is complete the agent restarts, puts it in place while nobody is
- * inside, and recovers it.  A crash at any moment leaves the old store or the
- * new one.
+ * What travels is what a backup has: the segments, the tables, page by page,
+ * and the log that makes one state of them.  It is staged in DATA/copy, beside
+ * the old store.  When it is complete the agent restarts, puts it in place
+ * while nobody is inside, and recovers it.  A crash at any moment leaves the
+ * old store or the new one.
+ *
+ * A node of release 0.4 sends a store of layout 2, which is converted once it
+ * is in place.  Such a node cannot open this version's store, and is refused.
  */
 #ifndef CLUSTER_AGENT_MEMBERSHIP_STORE_COPY_H
 #define CLUSTER_AGENT_MEMBERSHIP_STORE_COPY_H

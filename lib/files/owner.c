@@ -19,7 +19,7 @@ static struct stat adopted; /* st_uid 0: nobody */
 void
 file_owner_adopt(const char *folder)
 {
-	char *table = xasprintf("%s/" DATA_EVENTS, folder);
+	char *table = xasprintf("%s/" DATA_STREAMS, folder);
 	struct stat st;
 
 	if (geteuid() == 0 && (stat(table, &st) == 0 || stat(folder, &st) == 0))

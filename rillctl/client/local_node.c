@@ -220,7 +220,7 @@ is_installed_in_use(void)
 
 	if (conf_read(&conf, CONF_DEFAULT_PATH, why) != ERR_OK)
 		return files_may_exist(CONF_DEFAULT_PATH);
-	table = find_file(conf->data, DATA_EVENTS);
+	table = find_file(conf->data, DATA_STREAMS);
 	is = table != NULL;
 	free(table);
 	conf_free(&conf);

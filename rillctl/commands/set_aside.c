@@ -41,7 +41,7 @@ static const struct {
 static bool
 holds_store(const char *folder)
 {
-	return files_have(folder, DATA_EVENTS) ||
+	return files_have(folder, DATA_STREAMS) ||
 	       files_have(folder, DATA_COUNTERS);
 }
 

@@ -148,8 +148,8 @@ print_store(struct prometheus *p, const struct snapshot *s)
 
 	print_gauge(
 	    p, "next_position", s->end, "Position of the next event in $all.");
-	print_gauge(
-	    p, "table_bytes", u->table_bytes, "Size of the store's tables.");
+	print_gauge(p, "table_bytes", u->table_bytes,
+	    "Size of the store's tables and segments.");
 	print_gauge(
 	    p, "log_bytes", u->log_bytes, "Size of the store's log files.");
 	print_gauge(p, "last_checkpoint_timestamp_seconds",

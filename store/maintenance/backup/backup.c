@@ -14,10 +14,13 @@
 #include "lib/slice.h"
 #include "protocol/cluster.pb-c.h"
 #include "store/bdb/env_copy.h"
+#include "store/bdb/page_check.h"
 #include "store/bdb/tables/cluster.h"
+#include "store/bdb/tables/segments.h"
 #include "store/maintenance/backup/backup.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
+#include "store/maintenance/backup/segment_copy.h"
 #include "store/process/move_state.h"
 
 #define PIECE_BYTES ((size_t)1 << 20)
@@ -112,10 +115,13 @@ struct work {
 	bool continues_old; /* the same cluster as that backup, and no older */
 	char *folder;       /* of next */
 	char reason[400];   /* why an increment does not fit */
+	struct segment_copy segments;
 
 	/* What visits to the store read, and from which environment. */
 	uint64_t opening; /* see env_opening(); 0 at first */
 	struct env_pages pages;
+	uint64_t table_bytes[TABLES_MAX]; /* 0: the store lacks it */
+	json_t *needed;        /* the names in the table of segments */
 	struct sha256_ctx sum; /* of the file that is being copied */
 };
 
@@ -222,7 +228,11 @@ copy_pages(struct work *w, struct files_draft *f)
 		if ((e = visit_store(w, read_pages)) == ERR_OK)
 			e = write_pages(w, f);
 	} while (e == ERR_OK && f->n < w->pages.end);
-	return e;
+	if (e != ERR_CORRUPT)
+		return e;
+	return FAIL(w, e, "The store's file " PAGE_CHECK_DAMAGE ".",
+	    tables_kind(w->pages.table)->file,
+	    (w->pages.at + w->pages.n) / ENV_PAGE_BYTES);
 }
 
 static enum err
@@ -242,7 +252,7 @@ copy_table(struct work *w, enum table t)
 		if (e == ERR_OK)
 			e = end_file(w, path, r);
 	}
-	w->next.tables[t] = f.n;
+	manifest_set_length(&w->next.tables, tables_kind(t)->file, f.n);
 	manifest_set_sum(&w->next, tables_kind(t)->file, &w->sum);
 	free(path);
 	return e;
@@ -257,7 +267,7 @@ copy_tables(struct work *w)
 	w->pages.bytes = xmalloc(PIECE_BYTES);
 	w->pages.size = PIECE_BYTES;
 	for (t = 0; t < tables_count() && e == ERR_OK; t++)
-		if (w->next.tables[t] > 0 || !tables_kind(t)->is_later)
+		if (w->table_bytes[t] > 0 || !tables_kind(t)->is_later)
 			e = copy_table(w, t);
 	free(w->pages.bytes);
 	return e;
@@ -338,7 +348,53 @@ find_log_end(struct work *w, struct env *env)
 	return env_copy_log_end(env, &w->next.last_log, &w->next.last_bytes);
 }
 
-/* Copy the log from byte at of file first on, up to its present end. */
+/* A txn_body_f. */
+static enum err
+list_needed(struct txn *tx, void *arg)
+{
+	struct work *w = arg;
+	char name[SEGMENT_NAME_SIZE];
+	struct segment s = {0};
+	enum err e;
+
+	json_array_clear(w->needed);
+	while ((e = tbl_segments_find(tx, s.end, &s)) == ERR_OK) {
+		segment_file_name(name, &s);
+		json_array_append_new(w->needed, json_string(name));
+	}
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+static enum err
+find_needed(struct work *w, struct env *env)
+{
+	return txn_run_once(env, TXN_READ, list_needed, w);
+}
+
+/*
+ * The folder has every segment that the table has named since the hold began.
+ * The table's own list shows whether the disk has lost one.
+ */
+static enum err
+copy_segments(struct work *w)
+{
+	enum err e = visit_store(w, find_needed);
+	size_t i;
+
+	if (e != ERR_OK)
+		return e;
+	for (i = 0; e == ERR_OK && i < json_array_size(w->needed); i++)
+		e = segment_copy_one(&w->segments,
+		    json_string_value(json_array_get(w->needed, i)));
+	if (e == ERR_OK)
+		e = segment_copy_all(&w->segments);
+	return e == ERR_UNAVAILABLE ? fail_stopped(w) : e;
+}
+
+/*
+ * Copy the log from byte at of file first on, up to its present end, and the
+ * segments that it names.
+ */
 static enum err
 copy_logs(struct work *w, uint32_t first, uint64_t at)
 {
@@ -347,7 +403,7 @@ copy_logs(struct work *w, uint32_t first, uint64_t at)
 
 	for (file = first; e == ERR_OK && file <= w->next.last_log; file++)
 		e = copy_log(w, file, file == first ? at : 0);
-	return e;
+	return e == ERR_OK ? copy_segments(w) : e;
 }
 
 /*
@@ -360,6 +416,7 @@ check_copy(struct work *w, uint32_t from_log)
 	struct restore_reading r = {.dir = w->b->dir,
 	    .manifest = &w->next,
 	    .from_log = from_log,
+	    .skips_segments = true,
 	    .step = count_checked,
 	    .arg = w};
 	enum err e;
@@ -379,6 +436,7 @@ finish_backup(struct work *w)
 {
 	const char *dir = w->b->dir;
 	enum err e;
+	int r;
 
 	w->next.move = move_state_export(w->b->data);
 	if ((e = end_file(w, w->folder, files_give(w->folder))) != ERR_OK ||
@@ -387,6 +445,8 @@ finish_backup(struct work *w)
 	    (e = end_file(w, dir, manifest_write(&w->next, dir))) != ERR_OK ||
 	    (e = end_file(w, dir, files_give(dir))) != ERR_OK)
 		return e;
+	if ((r = segment_copy_drop_others(&w->segments)) != 0)
+		return end_file(w, w->folder, r);
 	return end_file(w, dir, tidy_dir(dir, &w->next));
 }
 
@@ -425,18 +485,23 @@ look_at_cluster(struct txn *tx, void *arg)
 	return ERR_OK;
 }
 
-/* Find out which store it is, and what a full backup needs first. */
+/* Find out which store it is, and which tables it has. */
 static enum err
 look_at_store(struct work *w, struct env *env)
 {
-	enum err e = env_copy_id(env, w->next.id);
+	const enum err e = env_copy_id(env, w->next.id);
 	enum table t;
 
 	for (t = 0; t < tables_count(); t++)
-		w->next.tables[t] = env_table_bytes(env, t);
-	if (e == ERR_OK)
-		e = txn_run_once(env, TXN_READ, look_at_cluster, w);
-	return e == ERR_OK ? env_copy_first_log(env, &w->next.first_log) : e;
+		w->table_bytes[t] = env_table_bytes(env, t);
+	return e == ERR_OK ? txn_run_once(env, TXN_READ, look_at_cluster, w)
+			   : e;
+}
+
+static enum err
+find_first_log(struct work *w, struct env *env)
+{
+	return env_copy_first_log(env, &w->next.first_log);
 }
 
 /*
@@ -452,8 +517,9 @@ copy_all(struct work *w)
 	int r;
 
 	w->b->is_increment = false;
+	w->b->all = segment_copy_estimate(&w->segments);
 	for (t = 0; t < tables_count(); t++)
-		w->b->all += m->tables[t];
+		w->b->all += w->table_bytes[t];
 	m->folder = w->has_old ? w->old.folder % 1000000 + 1 : 1;
 	w->folder = manifest_folder(m, w->b->dir);
 	r = tidy_dir(w->b->dir, w->has_old ? &w->old : NULL);
@@ -461,7 +527,9 @@ copy_all(struct work *w)
 		return end_file(w, w->b->dir, r);
 	if ((r = files_make_dir(w->folder)) != 0)
 		return end_file(w, w->folder, r);
-	if ((e = copy_tables(w)) != ERR_OK)
+	if ((e = copy_segments(w)) != ERR_OK ||
+	    (e = visit_store(w, find_first_log)) != ERR_OK ||
+	    (e = copy_tables(w)) != ERR_OK)
 		return e;
 	m->full_at = clock_now_ticks();
 	if ((e = copy_logs(w, m->first_log, 0)) == ERR_OK &&
@@ -491,12 +559,12 @@ has_all_files(struct work *w)
 {
 	const struct manifest *m = &w->old;
 	char name[ENV_LOG_NAME_SIZE];
+	const char *table;
 	uint32_t file;
-	enum table t;
+	json_t *n;
 
-	for (t = 0; t < tables_count(); t++)
-		if (m->tables[t] > 0 &&
-		    !has_file(w, tables_kind(t)->file, m->tables[t]))
+	json_object_foreach(m->tables, table, n)
+		if (!has_file(w, table, (uint64_t)json_integer_value(n)))
 			return false;
 	for (file = m->first_log; file <= m->last_log; file++) {
 		env_copy_log_name(name, file);
@@ -560,6 +628,22 @@ out:
 	return e;
 }
 
+/* An increment keeps the tables and the log; its segments are listed anew. */
+static void
+continue_manifest(struct manifest *next, const struct manifest *old)
+{
+	const char *name;
+	json_t *sum;
+
+	next->folder = old->folder;
+	next->full_at = old->full_at;
+	next->first_log = old->first_log;
+	next->tables = json_incref(old->tables);
+	json_object_foreach(old->sums, name, sum)
+		if (!segment_file_is_named(name))
+			manifest_copy_sum(next, old, name);
+}
+
 static enum err
 copy_since(struct work *w)
 {
@@ -574,17 +658,17 @@ copy_since(struct work *w)
 		    "%s is the backup of another store: choose another folder, "
 		    "or replace it with --full.",
 		    w->b->dir);
+	else if (manifest_is_layout_2(&w->old))
+		snprintf(w->reason, sizeof(w->reason),
+		    "the previous backup is from before the store was "
+		    "converted");
 	else if (has_all_files(w) && (e = find_reason(w)) != ERR_OK)
 		return e;
 	if (w->reason[0] != '\0') {
 		free(w->folder);
 		return copy_all(w);
 	}
-	w->old.cluster = w->next.cluster;
-	w->old.applied = w->next.applied;
-	w->next = w->old;
-	w->next.sums = json_copy(w->old.sums);
-	w->next.move = NULL;
+	continue_manifest(&w->next, &w->old);
 	e = copy_logs(w, w->old.last_log, w->old.last_bytes);
 	if (e == ERR_OK && (e = check_copy(w, w->old.last_log)) == ERR_OK)
 		e = finish_backup(w);
@@ -606,6 +690,8 @@ open_dir(struct work *w)
 		return end_file(w, dir, r);
 	e = manifest_read(&w->old, dir, why);
 	w->has_old = e == ERR_OK;
+	w->segments =
+	    (struct segment_copy){w->b, w->has_old ? &w->old : NULL, &w->next};
 	if (e != ERR_OK && e != ERR_NO_EVENT)
 		return FAIL(w, e,
 		    "%s: %s If you no longer need that backup, remove the "
@@ -622,7 +708,7 @@ open_dir(struct work *w)
 enum err
 backup_run(struct backup *b)
 {
-	struct work w = {.b = b};
+	struct work w = {.b = b, .needed = json_array()};
 	enum err e;
 
 	b->bytes = b->all = b->checked = 0;
@@ -635,6 +721,7 @@ backup_run(struct backup *b)
 		snprintf(b->why, sizeof(b->why), "%s", w.reason);
 	manifest_fini(&w.old);
 	manifest_fini(&w.next);
+	json_decref(w.needed);
 	free(w.folder);
 	return e;
 }

@@ -3,12 +3,16 @@
  *
  * manifest.h says what a backup looks like.
  *
- * A full backup copies the tables first, page by page, and then the log from
- * what recovery needed before on; recovery makes one state of them: that of
- * when the log was copied.  An increment adds what was logged since.  What was
- * copied is read again, from the disk, before the backup counts: see
- * restore_read().  The agent must keep its log files meanwhile, see
- * control_hold(), and only one backup of a store may be made at a time.
+ * A full backup copies the closed segments first, since they take longest. Then
+ * it copies the tables, page by page, and the log from what recovery needed
+ * before on; recovery makes one state of them: that of when the log was copied.
+ * Last come the segments that were written meanwhile.  An increment adds the
+ * log and the segments since, and drops the segments that the store no longer
+ * has.
+ *
+ * What was copied is read again, from the disk, before the backup counts.  The
+ * agent must keep its log files and segments meanwhile, see control_hold(), and
+ * only one backup of a store may be made at a time.
  *
  * The disk that the backup goes to may take its time, or hang: the store is
  * only visited for moments, and nobody who uses it waits.

@@ -10,10 +10,16 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "store/bdb/data_files.h"
+#include "store/bdb/segments/segment_file.h"
 #include "store/maintenance/backup/manifest.h"
 
 #define FORMAT 1
+
+/* Enough for 300,000 segments. */
+#define MAX_MANIFEST_BYTES ((uint64_t)64 << 20)
 
 /* The member with the checksum of all other members. */
 #define OWN_SUM "sha256OfThis"
@@ -23,7 +29,41 @@ manifest_fini(struct manifest *m)
 {
 	json_decref(m->sums);
 	json_decref(m->move);
-	m->sums = m->move = NULL;
+	json_decref(m->tables);
+	json_decref(m->segments);
+	m->sums = m->move = m->tables = m->segments = NULL;
+}
+
+uint64_t
+manifest_length(const json_t *files, const char *file)
+{
+	return (uint64_t)json_integer_value(json_object_get(files, file));
+}
+
+void
+manifest_set_length(json_t **files, const char *file, uint64_t n)
+{
+	if (*files == NULL)
+		*files = json_object();
+	json_object_set_new(*files, file, json_integer((json_int_t)n));
+}
+
+uint64_t
+manifest_total(json_t *files)
+{
+	const char *name;
+	uint64_t all = 0;
+	json_t *n;
+
+	json_object_foreach(files, name, n)
+		all += (uint64_t)json_integer_value(n);
+	return all;
+}
+
+bool
+manifest_is_layout_2(const struct manifest *m)
+{
+	return manifest_length(m->tables, DATA_EVENTS) > 0;
 }
 
 static void
@@ -45,6 +85,19 @@ manifest_set_sum(struct manifest *m, const char *file, struct sha256_ctx *sum)
 	if (m->sums == NULL)
 		m->sums = json_object();
 	json_object_set_new(m->sums, file, json_string(text));
+}
+
+void
+manifest_copy_sum(
+    struct manifest *m, const struct manifest *from, const char *file)
+{
+	json_t *sum = json_object_get(from->sums, file);
+
+	if (sum == NULL)
+		return;
+	if (m->sums == NULL)
+		m->sums = json_object();
+	json_object_set(m->sums, file, sum);
 }
 
 bool
@@ -71,19 +124,6 @@ sum_members(char text[MANIFEST_SUM_SIZE], const json_t *o)
 	free(dump);
 }
 
-static json_t *
-print_tables(const struct manifest *m)
-{
-	json_t *tables = json_object();
-	enum table t;
-
-	for (t = 0; t < tables_count(); t++)
-		if (m->tables[t] > 0)
-			json_object_set_new(tables, tables_kind(t)->file,
-			    json_integer((json_int_t)m->tables[t]));
-	return tables;
-}
-
 int
 manifest_write(const struct manifest *m, const char *dir)
 {
@@ -95,13 +135,13 @@ manifest_write(const struct manifest *m, const char *dir)
 
 	clock_print_whole(full_at, m->full_at);
 	clock_print_whole(at, m->at);
-	o = json_pack(
-	    "{s:i, s:s, s:s, s:s, s:s, s:i, s:o, s:I, s:I, s:I, s:O?, s:O*}",
+	o = json_pack("{s:i, s:s, s:s, s:s, s:s, s:i, s:O, s:O*, s:I, s:I, "
+		      "s:I, s:O?, s:O*}",
 	    "format", FORMAT, "rill", PACKAGE_VERSION, "store", m->id, "fullAt",
-	    full_at, "at", at, "folder", (int)m->folder, "tables",
-	    print_tables(m), "firstLog", (json_int_t)m->first_log, "lastLog",
-	    (json_int_t)m->last_log, "lastLogBytes", (json_int_t)m->last_bytes,
-	    "sha256", m->sums, "move", m->move);
+	    full_at, "at", at, "folder", (int)m->folder, "tables", m->tables,
+	    "segments", m->segments, "firstLog", (json_int_t)m->first_log,
+	    "lastLog", (json_int_t)m->last_log, "lastLogBytes",
+	    (json_int_t)m->last_bytes, "sha256", m->sums, "move", m->move);
 	if (m->cluster != 0)
 		json_object_update_new(o,
 		    json_pack("{s:I, s:I}", "cluster", (json_int_t)m->cluster,
@@ -138,19 +178,18 @@ read_time(const json_t *o, const char *name, int64_t *out)
 	return text != NULL && clock_parse_whole(out, slice_str(text));
 }
 
-/* Read the lengths of the tables; returns how many tables are named. */
-static size_t
-read_tables(struct manifest *m, const json_t *tables)
+/* Whether each member has a name that fits, and a length.  There may be none.
+ */
+static bool
+is_file_list(json_t *files, files_filter_f *fits)
 {
-	size_t n = 0;
-	enum table t;
+	const char *name;
+	json_t *n;
 
-	for (t = 0; t < tables_count(); t++)
-		if (read_number(tables, tables_kind(t)->file, 1, &m->tables[t]))
-			n++;
-		else
-			m->tables[t] = 0;
-	return n;
+	json_object_foreach(files, name, n)
+		if (!fits(name) || json_integer_value(n) <= 0)
+			return false;
+	return files == NULL || json_is_object(files);
 }
 
 static bool
@@ -201,7 +240,8 @@ static enum err
 read_all(struct manifest *m, json_t *o, char why[MANIFEST_WHY_SIZE])
 {
 	const char *id = json_string_value(json_object_get(o, "store"));
-	const json_t *tables = json_object_get(o, "tables");
+	json_t *tables = json_object_get(o, "tables");
+	json_t *segments = json_object_get(o, "segments");
 	json_t *sums = json_object_get(o, "sha256");
 	uint64_t format;
 
@@ -214,17 +254,20 @@ read_all(struct manifest *m, json_t *o, char why[MANIFEST_WHY_SIZE])
 	if (format != FORMAT)
 		return refuse_manifest(
 		    why, "was written by another version of Rill.");
-	if (read_tables(m, tables) != json_object_size(tables))
+	if (!is_file_list(tables, data_files_is_table))
 		return refuse_manifest(why,
 		    "lists a table that this version of Rill does not have: "
 		    "use the version that made the backup, or a later one.");
-	if (json_object_size(tables) == 0 || id == NULL ||
+	if (json_object_size(tables) == 0 ||
+	    !is_file_list(segments, segment_file_is_named) || id == NULL ||
 	    strlen(id) != ENV_ID_SIZE - 1 ||
 	    !read_time(o, "fullAt", &m->full_at) ||
 	    !read_time(o, "at", &m->at) || !read_files(m, o))
 		return refuse_manifest(
 		    why, "is damaged: a member is missing or invalid.");
 	memcpy(m->id, id, ENV_ID_SIZE);
+	m->tables = json_incref(tables);
+	m->segments = json_incref(segments);
 	if (json_is_object(sums))
 		m->sums = json_incref(sums);
 	m->move = json_incref(json_object_get(o, "move"));
@@ -237,11 +280,16 @@ manifest_read(struct manifest *m, const char *dir, char why[MANIFEST_WHY_SIZE])
 	char *path = xasprintf("%s/" MANIFEST_FILE, dir);
 	enum err e = ERR_OK;
 	json_error_t fault;
-	json_t *o = json_load_file(path, JSON_REJECT_DUPLICATES, &fault);
+	json_t *o = NULL;
+	uint64_t n;
 
 	*m = (struct manifest){.folder = 0};
-	if (o == NULL &&
-	    json_error_code(&fault) == json_error_cannot_open_file) {
+	if (files_size(path, &n) == 0 && n > MAX_MANIFEST_BYTES) {
+		e = refuse_manifest(
+		    why, "is damaged: it is larger than 64 MiB.");
+	} else if ((o = json_load_file(path, JSON_REJECT_DUPLICATES, &fault)) ==
+		       NULL &&
+		   json_error_code(&fault) == json_error_cannot_open_file) {
 		e = errno == ENOENT ? ERR_NO_EVENT : ERR_IO;
 		snprintf(why, MANIFEST_WHY_SIZE,
 		    MANIFEST_FILE " cannot be read: %s.", strerror(errno));

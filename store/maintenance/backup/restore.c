@@ -2,11 +2,11 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <jansson.h>
 #include <nettle/sha2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
@@ -15,14 +15,14 @@
 #include "lib/slice.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_copy.h"
+#include "store/bdb/log_check.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/verify.h"
 #include "store/process/custody.h"
 #include "store/process/move_state.h"
 
-#define GRACE_MS   1000
-#define HEAD_BYTES 12 /* of a record */
+#define GRACE_MS 1000
 
 /* Say in a sentence why it fails; e is the result. */
 #define FAIL(r, e, ...) (snprintf((r)->why, sizeof((r)->why), __VA_ARGS__), (e))
@@ -35,36 +35,15 @@
 #define PAGE_LOG_OFFSET 4
 #define PAGE_NUMBER     8
 
-/* Offsets in a record's head.  The length includes the head. */
-#define RECORD_BEFORE 0
-#define RECORD_LENGTH 4
-#define RECORD_SUM    8
-
 /*
- * Whether files are as Berkeley DB 5.3 wrote them; the library would take a
- * changed bit, or a gap, for the end of the log.  A page of a table has its own
- * number, and names the record of the log that changed it last: so a page in a
- * wrong place is found, and a log that ends too early.  A record of the log has
- * a checksum, and says where the record before it begins.
+ * A page of a table has its own number, and names the record of the log that
+ * changed it last.  So a page in a wrong place is found, and a log that ends
+ * too early, also in layout 2, whose pages have no checksums.
  */
 struct table_check {
 	uint32_t last_log; /* where the log ends: file and byte */
 	uint64_t last_bytes;
 	uint64_t pages; /* pages that were right so far */
-};
-
-/* All zero before the first file. */
-struct log_check {
-	bool has_last; /* a record has been seen */
-	uint32_t last; /* where the last one begins */
-	uint64_t end;  /* behind it; 0: this file has none yet */
-	bool is_over;  /* nothing more is in this file */
-
-	/* The record that is being looked at. */
-	unsigned char head[HEAD_BYTES];
-	size_t nhead;
-	uint32_t left; /* bytes of it that are to come */
-	uint32_t sum;
 };
 
 static uint32_t
@@ -107,86 +86,12 @@ check_pages(struct table_check *t, const void *bytes, size_t n)
 	return true;
 }
 
-static bool
-begin_record(struct log_check *l)
-{
-	uint32_t before = number_at(l->head + RECORD_BEFORE);
-	uint32_t length = number_at(l->head + RECORD_LENGTH);
-
-	l->is_over = before == 0 && length == 0 && l->head[RECORD_SUM] == 0;
-	if (l->is_over)
-		return true;
-	if (length <= HEAD_BYTES || (l->has_last && before != l->last))
-		return false;
-	l->left = length - HEAD_BYTES;
-	l->sum = 0;
-	return true;
-}
-
-/* Add to the checksum, as the library's __ham_func4() does. */
-static void
-sum_up(struct log_check *l, const unsigned char *bytes, size_t n)
-{
-	uint32_t sum = l->sum;
-	size_t i;
-
-	for (i = 0; i < n; i++)
-		sum = sum * 33 + bytes[i];
-	l->sum = sum;
-	l->left -= (uint32_t)n;
-}
-
-static bool
-end_record(struct log_check *l)
-{
-	uint32_t before = number_at(l->head + RECORD_BEFORE);
-	uint32_t length = number_at(l->head + RECORD_LENGTH);
-
-	if ((l->sum ^ before ^ length) != number_at(l->head + RECORD_SUM))
-		return false;
-	l->has_last = true;
-	l->last = (uint32_t)l->end;
-	l->end += length;
-	l->nhead = 0;
-	return true;
-}
-
-/*
- * Check the file's next bytes.  False: the record behind end is damaged, or
- * does not follow the one before it.  If the last records of a file are
- * missing, the next file's first record shows it; for the last file, compare
- * end.
- */
-static bool
-check_records(struct log_check *l, const void *bytes, size_t n)
-{
-	const unsigned char *p = bytes, *end = p + n;
-	size_t some;
-
-	while (p < end && !l->is_over) {
-		if (l->nhead < HEAD_BYTES) {
-			some = MIN(HEAD_BYTES - l->nhead, (size_t)(end - p));
-			memcpy(l->head + l->nhead, p, some);
-			l->nhead += some;
-			if (l->nhead == HEAD_BYTES && !begin_record(l))
-				return false;
-		} else {
-			some = MIN(l->left, (size_t)(end - p));
-			sum_up(l, p, some);
-			if (l->left == 0 && !end_record(l))
-				return false;
-		}
-		p += some;
-	}
-	return true;
-}
-
 struct reading {
 	struct restore_reading *b;
 	char *folder;
 	struct table_check table;
 	struct log_check log;
-	bool is_log;
+	enum { READING_TABLE, READING_SEGMENT, READING_LOG } kind;
 	bool is_damaged; /* the file that is being read */
 	struct sha256_ctx sum;
 };
@@ -197,8 +102,10 @@ check_bytes(void *arg, const void *bytes, size_t n)
 {
 	struct reading *r = arg;
 
-	r->is_damaged = !(r->is_log ? check_records(&r->log, bytes, n)
-				    : check_pages(&r->table, bytes, n));
+	if (r->kind == READING_LOG)
+		r->is_damaged = !log_check_records(&r->log, bytes, n);
+	else if (r->kind == READING_TABLE)
+		r->is_damaged = !check_pages(&r->table, bytes, n);
 	sha256_update(&r->sum, n, bytes);
 	return !r->is_damaged &&
 	       (r->b->step == NULL || r->b->step(r->b->arg, bytes, n));
@@ -207,7 +114,7 @@ check_bytes(void *arg, const void *bytes, size_t n)
 static enum err
 fail_damaged(struct reading *r, const char *path)
 {
-	if (!r->is_log)
+	if (r->kind == READING_TABLE)
 		return FAIL(r->b, ERR_CORRUPT,
 		    "%s is damaged: page %" PRIu64 " has unexpected contents.",
 		    path, r->table.pages);
@@ -264,21 +171,24 @@ read_file(struct reading *r, const char *name, uint64_t n)
 	return e;
 }
 
+/* Read the manifest's tables, or its segments. */
 static enum err
-read_tables(struct reading *r)
+read_listed(struct reading *r, json_t *files)
 {
 	const struct manifest *m = r->b->manifest;
-	enum err e = ERR_OK;
-	enum table t;
+	const char *name;
+	json_t *n;
+	enum err e;
 
-	r->is_log = false;
-	for (t = 0; t < tables_count() && e == ERR_OK; t++) {
+	r->kind = files == m->tables ? READING_TABLE : READING_SEGMENT;
+	json_object_foreach(files, name, n) {
 		r->table = (struct table_check){
 		    .last_log = m->last_log, .last_bytes = m->last_bytes};
-		if (m->tables[t] > 0)
-			e = read_file(r, tables_kind(t)->file, m->tables[t]);
+		e = read_file(r, name, (uint64_t)json_integer_value(n));
+		if (e != ERR_OK)
+			return e;
 	}
-	return e;
+	return ERR_OK;
 }
 
 static enum err
@@ -308,7 +218,7 @@ read_logs(struct reading *r)
 	uint32_t file = r->b->from_log > 0 ? r->b->from_log : m->first_log;
 	enum err e = ERR_OK;
 
-	r->is_log = true;
+	r->kind = READING_LOG;
 	for (; file <= m->last_log && e == ERR_OK; file++)
 		e = read_log(r, file);
 	return e;
@@ -323,7 +233,9 @@ restore_read(struct restore_reading *b)
 
 	b->why[0] = '\0';
 	if (b->from_log == 0)
-		e = read_tables(&r);
+		e = read_listed(&r, b->manifest->tables);
+	if (e == ERR_OK && b->from_log == 0 && !b->skips_segments)
+		e = read_listed(&r, b->manifest->segments);
 	if (e == ERR_OK)
 		e = read_logs(&r);
 	free(r.folder);
@@ -400,11 +312,9 @@ copy_all(struct restore *r, const struct manifest *m)
 	    .step = count_bytes,
 	    .arg = r};
 	enum err e;
-	enum table t;
 	int error;
 
-	for (t = 0; t < tables_count(); t++)
-		r->all += m->tables[t];
+	r->all = manifest_total(m->tables) + manifest_total(m->segments);
 	if ((e = restore_read(&b)) == ERR_CORRUPT)
 		return FAIL(r, e, "The backup is damaged: %s", b.why);
 	if (e != ERR_OK)

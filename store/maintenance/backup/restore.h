@@ -33,7 +33,8 @@ struct restore_reading {
 	const char *dir;
 	const struct manifest *manifest;
 	uint32_t from_log; /* only the log, from this file on; 0: everything */
-	const char *to;    /* a folder that gets copies of the files, or NULL */
+	bool skips_segments;
+	const char *to; /* a folder that gets copies of the files, or NULL */
 	files_step_f *step; /* or NULL */
 	void *arg;
 	char why[600];
@@ -57,8 +58,9 @@ struct restore {
 };
 
 /*
- * Copy the backup, recover the store and verify it.  On an error, *verify has
- * the faults that were found, or why is a sentence for the user.
+ * Copy the backup, recover the store, convert it if it is of layout 2, and
+ * verify it.  On an error, *verify has the faults that were found, or why is a
+ * sentence for the user.
  *
  * ERR_NO_EVENT: dir has no complete backup.  ERR_TAKEN: data has a store, or an
  * agent runs there.  ERR_CORRUPT: the backup is damaged.  ERR_DISK_FULL,

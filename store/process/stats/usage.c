@@ -1,15 +1,13 @@
 #include "config.h"
 
 #include <dirent.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
-#include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/files/data_folder.h"
-#include "lib/slice.h"
+#include "lib/files/files.h"
+#include "store/bdb/data_files.h"
+#include "store/bdb/segments/segment_file.h"
 #include "store/bdb/tables/schema.h"
 #include "store/process/stats/usage.h"
 #include "store/process/store.h"
@@ -26,7 +24,7 @@ look_at_disk(struct usage *u, const char *dir)
 }
 
 static uint64_t
-log_bytes(const char *dir)
+sum_lengths(const char *dir, files_filter_f *counts)
 {
 	DIR *d = opendir(dir);
 	const struct dirent *entry;
@@ -36,7 +34,7 @@ log_bytes(const char *dir)
 	if (d == NULL)
 		return 0;
 	while ((entry = readdir(d)) != NULL)
-		if (slice_starts(slice_str(entry->d_name), DATA_LOG_PREFIX) &&
+		if (counts(entry->d_name) &&
 		    fstatat(dirfd(d), entry->d_name, &st, 0) == 0)
 			n += (uint64_t)st.st_size;
 	closedir(d);
@@ -46,18 +44,10 @@ log_bytes(const char *dir)
 void
 usage_look_at_files(struct usage *u, const char *dir)
 {
-	char *path;
-	struct stat st;
-	enum table t;
-
-	*u = (struct usage){.log_bytes = log_bytes(dir)};
+	*u = (struct usage){.log_bytes = sum_lengths(dir, data_files_is_log),
+	    .table_bytes = sum_lengths(dir, data_files_is_table) +
+			   sum_lengths(dir, segment_file_is_named)};
 	look_at_disk(u, dir);
-	for (t = 0; t < tables_count(); t++) {
-		path = xasprintf("%s/%s", dir, tables_kind(t)->file);
-		if (stat(path, &st) == 0)
-			u->table_bytes += (uint64_t)st.st_size;
-		free(path);
-	}
 }
 
 enum err
@@ -79,6 +69,7 @@ usage_read(struct store *st, const char *dir, struct usage *u)
 	store_exit(st, e);
 	if (e != ERR_OK)
 		return ERR_UNAVAILABLE;
-	u->log_bytes = log_bytes(dir);
+	u->table_bytes += sum_lengths(dir, segment_file_is_named);
+	u->log_bytes = sum_lengths(dir, data_files_is_log);
 	return ERR_OK;
 }

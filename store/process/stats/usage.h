@@ -12,7 +12,7 @@
 struct store;
 
 struct usage {
-	uint64_t table_bytes; /* of the tables, when all of them is written */
+	uint64_t table_bytes; /* of the tables once written, and the segments */
 	uint64_t log_bytes;   /* of the log files */
 	struct env_stat library;
 	uint64_t disk_bytes, disk_free_bytes; /* of the data folder */
@@ -25,7 +25,7 @@ struct usage {
 enum err usage_read(struct store *, const char *dir, struct usage *);
 
 /*
- * The same of a data folder, without the library: what the tables' files have
+ * The same of a data folder, without the library: what the files have
  * now.  Nothing is known of the library itself.
  */
 void usage_look_at_files(struct usage *, const char *dir);

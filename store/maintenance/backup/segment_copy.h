@@ -1,0 +1,42 @@
+/*
+ * segment_copy - brings a store's closed segments into a backup.
+ *
+ * A segment's name has the hash of its events, so one that the previous backup
+ * has is not copied again.  Any other is checked before it is copied, and the
+ * copy is read back from the disk.
+ */
+#ifndef STORE_MAINTENANCE_BACKUP_SEGMENT_COPY_H
+#define STORE_MAINTENANCE_BACKUP_SEGMENT_COPY_H
+
+#include <stdint.h>
+
+#include "lib/err.h"
+
+struct backup;
+struct manifest;
+
+struct segment_copy {
+	struct backup *backup;      /* gets the progress, and why it failed */
+	const struct manifest *old; /* NULL: there is no previous backup */
+	struct manifest *next;      /* its folder exists; gets each segment */
+};
+
+/*
+ * Add a segment, or all in the data folder, unless next has it already.
+ *
+ * ERR_CORRUPT: it is damaged or missing.  ERR_UNAVAILABLE: on_progress said
+ * stop.  ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO.
+ */
+enum err segment_copy_one(const struct segment_copy *, const char *name);
+enum err segment_copy_all(const struct segment_copy *);
+
+/* About how many bytes segment_copy_all() will copy. */
+uint64_t segment_copy_estimate(const struct segment_copy *);
+
+/*
+ * Once next is the backup: remove the segments in its folder that it does not
+ * name.  Returns 0, or errno.
+ */
+int segment_copy_drop_others(const struct segment_copy *);
+
+#endif
