@@ -6,6 +6,9 @@ import pytest
 
 from lab import CALM, Lab
 from netns import Client
+from node import use_tiny_segments
+
+use_tiny_segments()
 
 
 @pytest.fixture(scope="session")

@@ -11,17 +11,20 @@ import time
 
 from disks import Disk
 from lab import ClusterNode, Lab
-from node import BUILD
+from node import BUILD, use_tiny_segments
 
 # The rows of a cluster in counters.db say how far a node has applied the log.  That
 # moves with every election, also with those of nodes that are being stopped.
 EQUAL_COUNTERS = {b"next".hex()}
+# The other files are a node's own.  rillctl verify checks that they fit these.
+REPLICATED_TABLES = ("streams.db", "counters.db", "indexes.db", "subscriptions.db")
 
 
 class FaultLab(Lab):
     """Every node has a disk of disks.py, and a clock of its own if that is possible."""
 
     def __init__(self, folder, count, programs=None, **cluster):
+        use_tiny_segments()
         super().__init__(folder, count, workers=2, clocks=True, **cluster)
         for node in self.nodes:
             node.use(programs or node.build)
@@ -163,16 +166,17 @@ def for_each(work, nodes):
 
 
 def read_tables(node):
-    """{file: {key: value}}, in hexadecimal, of a store that verify() has recovered."""
+    """{file: {key: value}}, in hexadecimal, of the tables that all nodes have alike.  The
+    store must have been recovered by verify()."""
     tables = {}
-    for path in node.store.glob("[a-z]*.db"):
+    for path in map(node.store.joinpath, REPLICATED_TABLES):
         said = subprocess.run(["db5.3_dump", path], cwd=node.data, capture_output=True,
                               text=True, check=True).stdout
         rows = said.partition("HEADER=END\n")[2].split("\n")[:-2]
         tables[path.name] = {key.strip(): value.strip()
                              for key, value in zip(rows[::2], rows[1::2], strict=True)
                              if path.name != "counters.db" or key.strip() in EQUAL_COUNTERS}
-    assert all(tables.get(name) for name in ("events.db", "counters.db")), list(tables)
+    assert all(tables.get(name) for name in ("streams.db", "counters.db")), list(tables)
     return tables
 
 

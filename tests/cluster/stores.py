@@ -4,7 +4,7 @@ import os
 import subprocess
 
 from events import event, stored_ids, write
-from node import START_SECONDS, wait_until
+from node import START_SECONDS, noise, wait_until
 from recorder import read_all
 
 MIB = 1 << 20
@@ -35,7 +35,7 @@ def append_each(node, stream, count):
 
 def append_mib(node, stream, count):
     for _ in range(count):
-        write(node, stream, [event("x" * MIB)])
+        write(node, stream, [event(noise(MIB))])
 
 
 def await_events(node, stream, ids):
@@ -62,11 +62,11 @@ def assert_sound(lab):
 
 
 class EventsFile:
-    """A node's table of events as it is now.  It is kept open, so that no later
+    """A node's table of streams as it is now.  It is kept open, so that no later
     file gets its inode."""
 
     def __init__(self, node):
-        self.path = node.store / "events.db"
+        self.path = node.store / "streams.db"
         self.file = open(self.path, "rb")
 
     def __enter__(self):

@@ -96,7 +96,7 @@ def test_it_does_so_however_often_it_is_killed(make_lab: MakeLab, tmp_path: Path
     _, lost, _ = roll_back_majority(lab)
     append_each(await_master_among(lab.nodes[:2]), "orders", 10)
     segment = min(third.store.glob("raft/*.log")).name
-    for file in "reason", segment, "events.db":
+    for file in "reason", segment, "streams.db":
         fault.forget()
         fault.arm("rill-agent", "rename", HANG, 1, times=FOR_EVER, file=file)
         third.launch()

@@ -15,10 +15,10 @@ LOG_KEEP_MB = 4
 MISSED_MB = 2 * LOG_KEEP_MB  # the log is removed in whole files
 STREAM = "kept"
 STEPS_OF_A_COPY = [
-    ("fsync", "events.db"),  # some tables have come
+    ("fsync", "streams.db"),  # the segments and a table have come
     ("rename", "complete"),  # all files have
-    ("unlink", "events.db"),  # the old store is being removed
-    ("rename", "events.db"),  # the new one is being moved in
+    ("unlink", "streams.db"),  # the old store is being removed
+    ("rename", "streams.db"),  # the new one is being moved in
     ("unlink", "moving")]  # it is recovered
 
 
@@ -90,7 +90,7 @@ def test_a_copy_that_meets_a_new_master_ends_in_a_sound_store(lab, tmp_path, dea
     node.crash()
     node.wipe()
     append_mib(old, "large", MISSED_MB)
-    stall(node, faults[node], "fsync", "events.db")
+    stall(node, faults[node], "fsync", "streams.db")
     append_mib(old, "large", 18)
     ids += append_each(old, STREAM, 3)
     if death == "agent":
@@ -111,7 +111,7 @@ def test_a_copy_whose_source_dies_is_made_again(lab, tmp_path):
     ids = append_each(others[0], STREAM, 3)
     node.crash()
     node.wipe()
-    stall(node, faults[node], "pwrite", "events.db")
+    stall(node, faults[node], "pwrite", "streams.db")
     for other in others:
         other.crash()
     faults[node].disarm()

@@ -73,7 +73,7 @@ def states(*each):
     return {frozenset(files.items()) for files in each}
 
 
-@pytest.mark.parametrize("path", ["events.db", "raft/1.log", "copy/events.db"])
+@pytest.mark.parametrize("path", ["streams.db", "raft/1.log", "copy/streams.db"])
 def test_only_what_was_not_flushed_may_be_lost(tmp_path, path):
     assert outcomes(tmp_path, f"""
 write("{path}", b"safe", flush=True)
@@ -102,19 +102,19 @@ write("raft/state", b"new", flags=os.O_TRUNC)
 
 
 REPLACING = """
-write("events.db", b"old", flush=True)
-write("copy/events.db", b"new", flush=True)
-rename("copy/events.db", "events.db")
+write("streams.db", b"old", flush=True)
+write("copy/streams.db", b"new", flush=True)
+rename("copy/streams.db", "streams.db")
 """
 
 
 def test_a_renaming_may_be_undone(tmp_path):
     assert outcomes(tmp_path, REPLACING) == states(
-        {"events.db": b"old", "copy/events.db": b"new"}, {"events.db": b"new"})
+        {"streams.db": b"old", "copy/streams.db": b"new"}, {"streams.db": b"new"})
 
 
 def test_a_renaming_is_safe_once_its_folder_is_flushed(tmp_path):
-    assert outcomes(tmp_path, REPLACING + 'flush_folder(".")') == states({"events.db": b"new"})
+    assert outcomes(tmp_path, REPLACING + 'flush_folder(".")') == states({"streams.db": b"new"})
 
 
 def test_a_removed_file_may_be_back(tmp_path):

@@ -31,4 +31,4 @@ def test_the_tables_of_a_node_that_missed_an_event_differ(lab):
     master.stop()
     assert [verify(master), verify(behind)] == [None, None]
     found = compare_tables({"master": read_tables(master), "behind": read_tables(behind)})
-    assert {"counters.db", "events.db", "streams.db"} <= {text.split(":")[0] for text in found}
+    assert {"counters.db", "indexes.db", "streams.db"} <= {text.split(":")[0] for text in found}

@@ -234,7 +234,7 @@ def test_a_message_never_came():
     assert_found(complaints(Drained("t")), "no consumer got", "'x'")
 
 
-TABLES = {"events.db": {"01": "aa", "02": "bb"}, "all.db": {"00": "01"}}
+TABLES = {"streams.db": {"01": "aa", "02": "bb"}, "indexes.db": {"00": "01"}}
 
 
 def test_equal_tables():
@@ -243,9 +243,9 @@ def test_equal_tables():
 
 def test_a_row_differs_or_is_missing_or_too_many():
     for rows in ({"01": "aa", "02": "cc"}, {"01": "aa"}, {"01": "aa", "02": "bb", "03": ""}):
-        found = compare_tables({"1": TABLES, "2": TABLES, "3": {**TABLES, "events.db": rows}})
-        assert_found(found, "events.db: 1 rows differ", "node 3")
+        found = compare_tables({"1": TABLES, "2": TABLES, "3": {**TABLES, "streams.db": rows}})
+        assert_found(found, "streams.db: 1 rows differ", "node 3")
 
 
 def test_a_table_is_missing():
-    assert_found(compare_tables({"1": TABLES, "2": {"all.db": TABLES["all.db"]}}), "events.db")
+    assert_found(compare_tables({"1": TABLES, "2": {"indexes.db": TABLES["indexes.db"]}}), "streams.db")

@@ -5,7 +5,7 @@ import stat
 import threading
 import uuid
 
-from node import START_SECONDS, Node, rillctl, wait_until
+from node import START_SECONDS, Node, noise, rillctl, wait_until
 
 EVENTS = "application/vnd.eventstore.events+json"
 MAX_BATCH = 100  # events in a batch
@@ -17,7 +17,7 @@ def config(node):
 
 def batch(node, stream, n=MAX_BATCH, size=200):
     body = json.dumps([{"eventId": str(uuid.uuid4()), "eventType": "t",
-                        "data": {"i": i, "text": "x" * size}}
+                        "data": {"i": i, "text": noise(size)}}
                        for i in range(n)])
     return node.request("POST", f"/streams/{stream}", body,
                         {"Content-Type": EVENTS})

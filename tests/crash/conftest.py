@@ -3,7 +3,10 @@
 import pytest
 
 from box import Box, BoxedNode
+from node import use_tiny_segments
 from parts import Parts
+
+use_tiny_segments()
 
 
 @pytest.fixture

@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import resource
 import stat
 import subprocess
@@ -10,12 +11,25 @@ import uuid
 import pytest
 
 from backups import MAX_BATCH, Load, backup, batch, config, count, restore
-from node import BUILD, Node, rillctl, wait_until
+from node import BUILD, START_SECONDS, Node, noise, rillctl, wait_until
 
 
 def contents(folder):
     return {path.relative_to(folder): path.read_bytes()
             for path in sorted(folder.rglob("*")) if path.is_file()}
+
+
+def segments(folder: pathlib.Path) -> dict[str, pathlib.Path]:
+    return {path.name: path for path in sorted(folder.rglob("segment-*.db"))}
+
+
+def first_segment(folder: pathlib.Path) -> pathlib.Path:
+    return next(iter(segments(folder).values()))
+
+
+def await_segments(node: Node, more_than: int = 0) -> None:
+    wait_until(lambda: len(segments(node.data)) > more_than, START_SECONDS,
+               "a segment is closed")
 
 
 def test_under_load_all_that_was_acknowledged_is_there(node_factory, tmp_path):
@@ -66,6 +80,7 @@ def kept(tmp_path_factory):
     node.start()
     for _ in range(10):
         assert batch(node, "s").status == 201
+    await_segments(node)
     yield node
     node.stop()
 
@@ -132,6 +147,12 @@ def flip(path, part):
     path.write_bytes(data)
 
 
+def flip_at(path: pathlib.Path, at: int) -> None:
+    """In place, as a disk would: the file may be in use."""
+    with open(path, "r+b") as file:
+        os.pwrite(file.fileno(), bytes([os.pread(file.fileno(), 1, at)[0] ^ 1]), at)
+
+
 def logs(folder):
     return sorted(folder.rglob("log.*"))
 
@@ -144,6 +165,20 @@ def forget_sums(folder):
     path.write_text(json.dumps(manifest))
 
 
+def forget_segment(folder: pathlib.Path) -> None:
+    forget_sums(folder)
+    manifest = json.loads((folder / "backup.json").read_text())
+    del manifest["segments"]
+    (folder / "backup.json").write_text(json.dumps(manifest))
+
+
+def name_outsider(folder: pathlib.Path) -> None:
+    forget_sums(folder)
+    manifest = json.loads((folder / "backup.json").read_text())
+    manifest["segments"]["../backup.json"] = 1
+    (folder / "backup.json").write_text(json.dumps(manifest))
+
+
 def change_manifest(folder):
     path = folder / "backup.json"
     manifest = json.loads(path.read_text())
@@ -153,12 +188,16 @@ def change_manifest(folder):
 
 # What is done to a backup, and what is said of it.
 DAMAGE = {
-    "a table is gone": (lambda b: (b / "store-1/events.db").unlink(),
-                        "events.db is missing"),
-    "a table is short": (lambda b: os.truncate(b / "store-1/events.db", 4096),
-                         "events.db is too short"),
-    "a bit of a table": (lambda b: flip(b / "store-1/events.db", .7),
-                         "events.db has changed"),
+    "a table is gone": (lambda b: (b / "store-1/streams.db").unlink(),
+                        "streams.db is missing"),
+    "a table is short": (lambda b: os.truncate(b / "store-1/streams.db", 4096),
+                         "streams.db is too short"),
+    "a bit of a table": (lambda b: flip(b / "store-1/streams.db", .7),
+                         "streams.db has changed"),
+    "a segment is gone": (lambda b: first_segment(b).unlink(), ".db is missing"),
+    "a bit of a segment": (lambda b: flip(first_segment(b), .5), ".db has changed"),
+    "a file from elsewhere": (name_outsider, "backup.json is damaged"),
+    "a huge manifest": (lambda b: os.truncate(b / "backup.json", 1 << 30), "larger than"),
     "a log is gone": (lambda b: logs(b)[-1].unlink(), "is missing"),
     "a log is empty": (lambda b: logs(b)[0].write_bytes(b""), "too short"),
     # What is said of a log depends on which part of a record the bit is in.
@@ -184,6 +223,89 @@ def test_a_damaged_backup_is_not_restored(kept, tmp_path, what):
     assert not to.exists() or (to / "restoring").exists()
 
 
+def test_a_restore_misses_a_segment_that_the_manifest_left_out(
+        kept: Node, tmp_path: pathlib.Path) -> None:
+    backup(kept, tmp_path / "backup")
+    forget_segment(tmp_path / "backup")
+    status, output = rillctl(config(kept), "restore", tmp_path / "backup", "--to", tmp_path / "to")
+    assert status == 65 and "to/segment-" in output, output
+
+
+@pytest.fixture
+def settled(node_factory) -> Node:
+    """A node whose first segment stays as it is: it is full, and has no garbage."""
+    node = node_factory(scavenge_hours=0, backup_log_mb=256)
+    for stream in "first", "first", "first", "second", "second", "second", "second":
+        assert batch(node, stream).status == 201
+    await_segments(node, more_than=2)
+    return node
+
+
+@pytest.mark.parametrize("options", [(), ("--full",)])
+def test_a_segment_is_copied_only_once(
+        settled: Node, tmp_path: pathlib.Path, options: tuple[str, ...]) -> None:
+    folder = tmp_path / "backup"
+    backup(settled, folder)
+    before, known = first_segment(folder).stat(), len(segments(folder))
+    for _ in range(3):
+        batch(settled, "since")
+    await_segments(settled, more_than=known)
+    backup(settled, folder, *options)
+    after = first_segment(folder).stat()
+    assert (after.st_ino, after.st_mtime_ns) == (before.st_ino, before.st_mtime_ns)
+    assert len(segments(folder)) > known
+    restore(settled, folder, tmp_path / "x")
+
+
+@pytest.mark.parametrize("damage,options", [
+    (pathlib.Path.unlink, ()), (lambda path: flip(path, .5), ("--full",))])
+def test_a_segment_that_a_backup_has_lost_is_copied_again(
+        settled: Node, tmp_path: pathlib.Path, damage, options: tuple[str, ...]) -> None:
+    backup(settled, tmp_path / "backup")
+    damage(first_segment(tmp_path / "backup"))
+    backup(settled, tmp_path / "backup", *options)
+    restore(settled, tmp_path / "backup", tmp_path / "x")
+
+
+def test_an_increment_drops_the_segments_that_the_store_no_longer_has(
+        settled: Node, tmp_path: pathlib.Path) -> None:
+    folder = tmp_path / "backup"
+    backup(settled, folder)
+    old = first_segment(folder).name
+    erased = settled.request("POST", "/admin/erase", '{"stream": "first"}', {
+        "Authorization": "Basic YWRtaW46Y2hhbmdlaXQ=", "Content-Type": "application/json"})
+    assert erased.status == 200, erased.body
+    wait_until(lambda: old not in segments(settled.data), START_SECONDS, "it is rewritten")
+    assert "an incremental backup" in backup(settled, folder)
+    assert old not in segments(folder)
+    restore(settled, folder, tmp_path / "x")
+
+
+@pytest.mark.parametrize("damage", [
+    pathlib.Path.unlink, lambda path: flip_at(path, 2 * 4096 + 100)])
+def test_a_store_with_a_bad_segment_is_not_backed_up(
+        settled: Node, tmp_path: pathlib.Path, damage) -> None:
+    path = first_segment(settled.data)
+    damage(path)
+    assert path.name in backup(settled, tmp_path / "backup", status=65)
+    assert not (tmp_path / "backup/backup.json").exists()
+
+
+def test_a_backup_keeps_its_good_copy_of_a_segment(settled: Node, tmp_path: pathlib.Path) -> None:
+    backup(settled, tmp_path / "backup")
+    flip_at(first_segment(settled.data), 2 * 4096 + 100)
+    backup(settled, tmp_path / "backup", "--full")
+    restore(settled, tmp_path / "backup", tmp_path / "x")
+
+
+def test_a_damaged_page_fails_the_backup_and_not_the_node(
+        settled: Node, tmp_path: pathlib.Path) -> None:
+    flip_at(settled.data / "store/subscriptions.db", 4096 + 100)
+    output = backup(settled, tmp_path / "backup", status=65)
+    assert "subscriptions.db is damaged: page 1 " in output
+    assert batch(settled, "since").status == 201
+
+
 def test_a_backup_without_sums_is_restored_and_goes_on(kept, tmp_path):
     folder = tmp_path / "backup"
     backup(kept, folder)
@@ -195,7 +317,7 @@ def test_a_backup_without_sums_is_restored_and_goes_on(kept, tmp_path):
 
 
 @pytest.mark.parametrize("damage,named", [
-    (lambda b: (b / "store-1/all.db").unlink(), "all.db"),
+    (lambda b: (b / "store-1/positions.db").unlink(), "positions.db"),
     (lambda b: flip(logs(b)[-1], .1), "was modified")])
 def test_what_somebody_has_touched_is_replaced(kept, tmp_path, damage, named):
     folder = tmp_path / "backup"
@@ -225,7 +347,7 @@ def test_a_store_is_not_restored_over(kept, tmp_path):
                    for line in agent.stderr)
         agent.terminate()
         agent.communicate(timeout=60)
-    assert not (half / "events.db").exists()
+    assert not (half / "streams.db").exists()
 
 
 def test_a_folder_with_something_else_is_left_alone(kept, tmp_path):
@@ -246,7 +368,7 @@ def test_once_the_log_has_moved_on_it_is_a_full_one(kept, tmp_path):
     backup(kept, folder)
     manifest = json.loads((folder / "backup.json").read_text())
     log = kept.data / "store" / f"log.{manifest['lastLog']:010}"
-    big = json.dumps({"text": "x" * 3000000})
+    big = json.dumps({"text": noise(3000000)})
     for _ in range(200):
         if not log.exists():
             break

@@ -11,7 +11,7 @@ import pytest
 from node import BUILD, Node, rillctl
 
 PAGE = 4096
-TABLES = ("streams", "events", "all", "event_ids", "counters")
+TABLES = ("streams", "positions", "open_segment", "segments", "event_ids", "counters")
 
 
 @pytest.fixture(scope="module")

@@ -35,7 +35,7 @@ def test_a_private_volume_of_rill_opens_with_and_without_arguments(compose, tmp_
     deployment.down()
     deployment.services[0].arguments = []
     deployment.up().assert_serves(PLAIN, earlier=1)
-    assert (volume / "events.db").stat().st_uid == deployment["db"].uid == 100
+    assert (volume / "streams.db").stat().st_uid == deployment["db"].uid == 100
 
 
 def test_mem_db_leaves_nothing_behind(compose, tmp_path):

@@ -32,7 +32,7 @@ def test_a_volume_is_moved_in_by_its_owner(compose, tmp_path, file, owner):
     write_volume(tmp_path / "volumes/data", 1, owner)
     export = compose(file).up()["db"].execute("rillctl", "export")
     assert export.returncode == 0 and "from KurrentDB" in export.stdout, export.stderr
-    assert (tmp_path / "volumes/data/rill/events.db").stat().st_uid == owner
+    assert (tmp_path / "volumes/data/rill/streams.db").stat().st_uid == owner
 
 
 @pytest.mark.cluster

@@ -54,7 +54,7 @@ def test_the_agent_is_ready_when_the_store_is_open(systemd, config):
     systemd.start(AGENT, "--config", config)
     while systemd.await_ready()["STATUS"] != "The store is open":
         continue
-    assert (config.parent / "data/events.db").exists()
+    assert (config.parent / "data/streams.db").exists()
 
 
 def test_a_recovery_that_goes_on_does_not_hold_up_the_start(systemd, config):

@@ -27,7 +27,7 @@ from volumes import (MOVING, SERVING, await_ready, files_of, history_of, is_read
                      kill, log_of, pause_at)
 
 LONG = "abcdefghij" * 300
-COPYING = "rill/moving/store/events.db"
+COPYING = "rill/moving/store/streams.db"
 
 
 @pytest.fixture

@@ -166,7 +166,7 @@ def test_a_store_in_memory_is_gone_at_the_stop(launch, db, tmp_path):
     (temporary := tmp_path / "tmp").mkdir()
     node = launch(db, "--insecure", "--mem-db", TMPDIR=temporary)
     assert node.append("brief", {}).status == 201
-    assert list(temporary.glob("*/events.db")) and node.stop() == 0
+    assert list(temporary.glob("*/streams.db")) and node.stop() == 0
     assert not list(temporary.iterdir()) and not (tmp_path / "db").exists()
 
 
@@ -207,7 +207,7 @@ def test_it_reads_rill_json(launch, tmp_path, by_variable):
     flags, variables = ([], {"RILL_CONFIG": config}) if by_variable else (["--config", config], {})
     node = launch("--no-projector", *flags, until=GREETED, **variables)
     assert node.append("closed", {}).status == 401
-    assert knows(node, "admin", "changeit") and (tmp_path / "here/events.db").exists()
+    assert knows(node, "admin", "changeit") and (tmp_path / "here/streams.db").exists()
 
 
 def test_the_health_check_fails_where_no_node_runs(launch, db):

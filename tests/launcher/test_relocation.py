@@ -92,7 +92,7 @@ def test_a_copy_without_tables_has_faults_and_gets_no_empty_ones(layout):
     for table in list(other.rglob("*.db")):
         table.unlink()
     done = rillctl("verify", "--data", other)
-    assert done.returncode == 65 and "events.db is missing" in done.stdout, done.stderr
+    assert done.returncode == 65 and "streams.db is missing" in done.stdout, done.stderr
     assert list(other.rglob("*.db")) == []
 
 
@@ -147,7 +147,7 @@ def test_rill_finds_the_store_and_the_certificate_of_moved_settings(launch, tmp_
 def test_an_unfinished_move_resumes_at_a_new_path(launch, tmp_path):
     Volume(tmp_path / "before").live("abc" * 1000)
     node = launch("--insecure", f"--db={tmp_path}/before", until="moving")
-    pause_at(node, tmp_path / "before/rill/moving/store/events.db")
+    pause_at(node, tmp_path / "before/rill/moving/store/streams.db")
     kill(node)
     (tmp_path / "before").rename(tmp_path / "after")
     node = launch("--insecure", f"--db={tmp_path}/after")

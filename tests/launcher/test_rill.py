@@ -122,7 +122,7 @@ def test_it_and_make_run_find_each_others_stores(run, node_factory, tmp_path):
     node = run()
     assert node.append("kept", {"n": 1}).status == 201
     assert node.stop() == 0
-    assert (node.data / "events.db").exists()
+    assert (node.data / "streams.db").exists()
     (tmp_path / "node0").symlink_to(node.data)
     other = node_factory()
     assert other.request("GET", "/streams/kept/0").status == 200

@@ -178,8 +178,8 @@ def test_any_stopped_folder_is_compared_but_not_removed(own: Node, tmp_path: Pat
 def test_a_damaged_store_is_neither_exported_nor_removed(own: Node, lost: Path) -> None:
     restart(own, lambda: request_set_aside(own))
     folder, = (own.data / "store/set-aside").iterdir()
-    (folder / "all.db").unlink()
-    assert "all.db is missing" in run(own, "set-aside", folder.name, "--export", lost, status=74)
+    (folder / "positions.db").unlink()
+    assert "positions.db is missing" in run(own, "set-aside", folder.name, "--export", lost, status=74)
     assert list(lost.parent.glob("lost*")) == []
     assert "--force" in run(own, "set-aside", folder.name, "--remove", status=74)
 
@@ -205,8 +205,8 @@ def test_an_interrupted_move_is_finished_and_takes_no_staged_copy(own: Node) -> 
         for file in [*store.glob("*.db"), *store.glob("log.*")]:
             shutil.copy(file, store / "copy")
         (store / "copy/complete").touch()
-        (store / "events.db").rename(store / "set-aside/pending-store/events.db")
-        (store / "set-aside/pending-store/all.db").hardlink_to(store / "all.db")
+        (store / "streams.db").rename(store / "set-aside/pending-store/streams.db")
+        (store / "set-aside/pending-store/positions.db").hardlink_to(store / "positions.db")
 
     fill(own, "orders", 2)
     restart(own, interrupt)
@@ -225,7 +225,7 @@ def test_a_purge_is_incomplete_until_the_store_is_removed(own: Node) -> None:
     assert json.loads(run(own, "purge-status", "--json"))["isComplete"]
 
 
-@pytest.mark.parametrize("table", ["streams.db", "events.db", "indexes.db", "subscriptions.db"])
+@pytest.mark.parametrize("table", ["streams.db", "open_segment.db", "segments.db"])
 def test_a_lost_table_is_not_created_empty(own: Node, table: str, tmp_path: Path) -> None:
     ids, file = fill(own, "orders", 2), own.data / "store" / table
     own.stop()

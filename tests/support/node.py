@@ -1,5 +1,6 @@
 """A node for a test: what `make run` starts, on a port of its own."""
 
+import base64
 import http.client
 import json
 import os
@@ -23,6 +24,17 @@ STOP_SECONDS = 60
 # be somebody's before a node has started.
 PORTS = range(10000, 32768)
 reserved = []  # sockets, as long as this process lives
+
+
+def use_tiny_segments() -> None:
+    """Have all nodes from now on close and rewrite segments all the time, unless
+    RILL_SEGMENT_BYTES says otherwise."""
+    os.environ.setdefault("RILL_SEGMENT_BYTES", str(16 << 10))
+
+
+def noise(length: int) -> str:
+    """Text that takes about its length on the disk, though events are compressed."""
+    return base64.b64encode(random.randbytes(length))[:length].decode()
 
 
 def reserve(port):

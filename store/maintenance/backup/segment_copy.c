@@ -14,8 +14,9 @@
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/segment_copy.h"
 
-#define CHECK_STEP_BYTES ((uint64_t)1 << 20) /* between calls of on_progress \
-					      */
+#define CHECK_STEP_BYTES                                    \
+	((uint64_t)1 << 20) /* between calls of on_progress \
+			     */
 
 /* One segment on its way. */
 struct segment_transfer {

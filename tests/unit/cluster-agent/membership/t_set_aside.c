@@ -45,22 +45,24 @@ a_store_moves_at_the_next_start_and_only_then(void **state)
 {
 	(void)state;
 	touch("purged");
+	touch("segment-000000000000-000000000020-00000000000000ab.db");
 	touch("move.json");
 	make_folder("moving");
 	touch("moving/staged");
 	assert_int_equal(set_aside_request(".", "why"), ERR_OK);
-	assert_true(files_have(".", "events.db"));
+	assert_true(files_have(".", "streams.db"));
 	assert_int_equal(set_aside_finish("."), ERR_OK);
-	assert_int_equal(count_files("set-aside/*Z/events.db"), 1);
+	assert_int_equal(count_files("set-aside/*Z/streams.db"), 1);
+	assert_int_equal(count_files("set-aside/*Z/segment-*.db"), 1);
 	assert_int_equal(count_files("set-aside/*Z/raft-log/*.log"), 2);
 	assert_false(
 	    files_have(".", "purged") || files_have(".", "moving/staged"));
 	assert_true(
 	    files_have(".", "raft/state") && files_have(".", "move.json"));
 
-	touch("events.db");
+	touch("streams.db");
 	assert_int_equal(set_aside_finish("."), ERR_OK);
-	assert_true(files_have(".", "events.db"));
+	assert_true(files_have(".", "streams.db"));
 }
 
 static void
@@ -74,7 +76,7 @@ each_log_gets_a_folder_and_the_store_stays(void **state)
 	assert_int_equal(node_folder_count_set_aside("."), 2);
 	assert_int_equal(count_files("set-aside/*/raft-log/*.log"), 3);
 	assert_true(
-	    files_have(".", "events.db") && files_have(".", "raft/state"));
+	    files_have(".", "streams.db") && files_have(".", "raft/state"));
 }
 
 /* What is left of it could pass for a whole log. */
@@ -101,7 +103,7 @@ half_a_request_is_none(void **state)
 	touch("set-aside/pending-store/reason.new");
 	assert_int_equal(set_aside_finish("."), ERR_OK);
 	assert_int_equal(count_files("set-aside/*"), 0);
-	assert_true(files_have(".", "events.db"));
+	assert_true(files_have(".", "streams.db"));
 }
 
 static int
@@ -117,7 +119,7 @@ setup(void **state)
 	touch("raft/state");
 	touch("raft/1.log");
 	touch("raft/9.log");
-	touch("events.db");
+	touch("streams.db");
 	return 0;
 }
 

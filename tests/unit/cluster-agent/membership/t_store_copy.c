@@ -24,10 +24,15 @@
 #define MISSING (-1)
 #define NEW     6 /* bytes of a new file */
 
+#define SEGMENT(hash) \
+	"segment-000000000000-000000000020-000000000000000" hash ".db"
+
+/* Either may be of either layout. */
 static const char *const old_files[] = {"streams.db", "events.db", "indexes.db",
-    "log.0000000001", "log.0000000007", "group", "__db.rep.system"};
-static const char *const new_files[] = {
-    "streams.db", "events.db", "log.0000000006", "log.0000000007"};
+    "segments.db", SEGMENT("a"), "log.0000000001", "log.0000000007", "group",
+    "__db.rep.system"};
+static const char *const new_files[] = {SEGMENT("b"), "streams.db", "all.db",
+    "positions.db", "log.0000000006", "log.0000000007"};
 
 static int steps_left; /* the process ends in place of the last; 0: never */
 
@@ -199,7 +204,7 @@ a_failed_fetch_leaves_nothing(void **state)
 	static const struct sender senders[] = {{.hangs_up = true},
 	    {.is_unwanted = true}, {.omits_file = true},
 	    {.extra_file = "../all.db"}, {.extra_file = "complete"},
-	    {.extra_file = "log.1"}};
+	    {.extra_file = "log.1"}, {.extra_file = SEGMENT("/")}};
 	struct fixture f;
 	size_t i;
 

@@ -1,0 +1,257 @@
+/*
+ * Damage in the files of a closed environment: what is found, and what a power
+ * failure may leave without being taken for damage.
+ */
+#include "config.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/alloc.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
+#include "store/bdb/env.h"
+#include "store/bdb/env_copy.h"
+#include "store/bdb/log_check.h"
+#include "store/bdb/page_check.h"
+#include "tests/unit/fixtures/store.h"
+
+#define FIRST_LOG    "log.0000000001"
+#define SECTOR_BYTES 512
+#define TAIL_BYTES   2048 /* of the log, in which bits are flipped */
+
+struct file_image {
+	int fd;
+	unsigned char *bytes;
+	size_t n;
+};
+
+static struct file_image
+load_file(const struct fixture *f, const char *name, size_t n)
+{
+	struct file_image file = {files_open(f->dir, name), xmalloc(n), n};
+
+	assert_int_equal(pread(file.fd, file.bytes, n, 0), n);
+	return file;
+}
+
+static void
+overwrite(const struct file_image *file, size_t at, const void *bytes, size_t n)
+{
+	assert_int_equal(pwrite(file->fd, bytes, n, (off_t)at), n);
+}
+
+static void
+flip(const struct file_image *file, size_t at, size_t bit)
+{
+	const unsigned char byte = file->bytes[at] ^ (unsigned char)(1 << bit);
+
+	overwrite(file, at, &byte, 1);
+}
+
+static void
+put_back(const struct file_image *file)
+{
+	overwrite(file, 0, file->bytes, file->n);
+}
+
+static void
+close_file(struct file_image *file)
+{
+	put_back(file);
+	close(file->fd);
+	free(file->bytes);
+}
+
+/* The log of some appends.  The environment is left as by a crash. */
+static struct file_image
+crash_with_log(struct fixture *f)
+{
+	uint64_t bytes;
+	uint32_t file;
+	size_t i;
+
+	for (i = 0; i < 12; i++)
+		fixture_fill(f, "s", 2, 10 + 30 * i);
+	assert_int_equal(env_copy_log_end(f->env, &file, &bytes), ERR_OK);
+	env_abandon(&f->env);
+	return load_file(f, FIRST_LOG, bytes);
+}
+
+static enum err
+check_log(const struct fixture *f)
+{
+	char why[LOG_CHECK_WHY_SIZE];
+
+	return log_check_end(f->dir, why);
+}
+
+/* Only a lost bit with nothing but zeros behind it looks like a torn write. */
+static bool
+ends_its_sector(const struct file_image *log, size_t at)
+{
+	do
+		if (++at < log->n && log->bytes[at] != 0)
+			return (at % SECTOR_BYTES) == 0;
+	while ((at + 1) % SECTOR_BYTES != 0);
+	return true;
+}
+
+static void
+a_flipped_bit_is_not_the_end_of_the_log(void **state)
+{
+	struct fixture *f = *state;
+	struct file_image log = crash_with_log(f);
+	size_t at;
+
+	for (at = log.n - TAIL_BYTES; at < log.n; at++) {
+		if ((log.bytes[at] >> at % 8 & 1) != 0 &&
+		    ends_its_sector(&log, at))
+			continue;
+		flip(&log, at, at % 8);
+		assert_int_equal(check_log(f), ERR_CORRUPT);
+		overwrite(&log, at, log.bytes + at, 1);
+	}
+	flip(&log, log.n / 2, 0);
+	assert_int_equal(fixture_env_open(f), ERR_RECOVERY);
+	close_file(&log);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+	assert_int_equal(fixture_end(f), 24);
+}
+
+static void
+nor_is_a_sector_of_other_bytes(void **state)
+{
+	struct fixture *f = *state;
+	struct file_image log = crash_with_log(f);
+	char other[SECTOR_BYTES];
+
+	memset(other, 'x', sizeof(other));
+	overwrite(&log, (log.n / SECTOR_BYTES - 2) * SECTOR_BYTES, other,
+	    sizeof(other));
+	assert_int_equal(check_log(f), ERR_CORRUPT);
+	close_file(&log);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+}
+
+/* A sector has what some write left in it, with or without those after it. */
+static void
+a_torn_write_is_the_end_of_the_log(void **state)
+{
+	static const char zeros[2 * TAIL_BYTES];
+	struct fixture *f = *state;
+	struct file_image log = crash_with_log(f);
+	size_t at;
+
+	for (at = log.n - TAIL_BYTES; at < log.n; at++) {
+		overwrite(&log, at, zeros, SECTOR_BYTES - at % SECTOR_BYTES);
+		assert_int_equal(check_log(f), ERR_OK);
+		overwrite(&log, at, zeros, log.n - at);
+		assert_int_equal(check_log(f), ERR_OK);
+		overwrite(&log, at, log.bytes + at, log.n - at);
+	}
+	close_file(&log);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+}
+
+/* The first page of the table of streams, and its only leaf. */
+static struct file_image
+close_with_table(struct fixture *f)
+{
+	fixture_post(f, "s", -1, "abc");
+	assert_int_equal(env_checkpoint(f->env, 0), ERR_OK);
+	assert_int_equal(env_checkpoint(f->env, 0), ERR_OK);
+	env_close(&f->env);
+	return load_file(f, DATA_STREAMS, (size_t)2 * ENV_PAGE_BYTES);
+}
+
+static void
+every_bit_of_a_page_counts(void **state)
+{
+	struct fixture *f = *state;
+	struct file_image table = close_with_table(f);
+	unsigned char *leaf = table.bytes + ENV_PAGE_BYTES;
+	size_t bit;
+
+	assert_int_equal(page_check(table.bytes, 0), PAGE_VALID);
+	assert_int_equal(page_check(leaf, 1), PAGE_VALID);
+	assert_int_equal(page_check(leaf, 2), PAGE_DAMAGED);
+	for (bit = 0; bit < (size_t)8 * ENV_PAGE_BYTES; bit++) {
+		leaf[bit / 8] ^= (unsigned char)(1 << bit % 8);
+		assert_int_equal(page_check(leaf, 1), PAGE_DAMAGED);
+		leaf[bit / 8] ^= (unsigned char)(1 << bit % 8);
+	}
+	close_file(&table);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+}
+
+/* The library would take the file for one without checksums. */
+static void
+a_table_that_lost_its_checksum_flag_is_refused(void **state)
+{
+	struct fixture *f = *state;
+	struct file_image table = close_with_table(f);
+
+	flip(&table, 26, 0);
+	assert_int_equal(fixture_env_open(f), ERR_RECOVERY);
+	close_file(&table);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+}
+
+/* The library would take it for a page without rows. */
+static void
+a_page_of_zeros_stops_the_store_until_it_is_back(void **state)
+{
+	static const char zeros[ENV_PAGE_BYTES];
+	struct fixture *f = *state;
+	struct file_image table = close_with_table(f);
+
+	overwrite(&table, ENV_PAGE_BYTES, zeros, sizeof(zeros));
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+	assert_int_equal(fixture_post(f, "s", -1, "d").outcome, ERR_RECOVERY);
+	env_abandon(&f->env);
+	assert_int_equal(fixture_env_open(f), ERR_RECOVERY);
+	close_file(&table);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+	assert_string_equal(fixture_ids(f, "s"), "abc");
+	assert_false(files_have(f->dir, DATA_DAMAGED));
+}
+
+static void
+a_copy_ends_at_a_damaged_page(void **state)
+{
+	struct fixture *f = *state;
+	struct file_image table = close_with_table(f);
+	char bytes[2 * ENV_PAGE_BYTES];
+	struct env_pages p = {
+	    .table = TABLE_STREAMS, .bytes = bytes, .size = sizeof(bytes)};
+
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+	flip(&table, ENV_PAGE_BYTES + 2000, 3);
+	assert_int_equal(env_copy_pages(f->env, &p), ERR_CORRUPT);
+	assert_int_equal(p.n, ENV_PAGE_BYTES);
+	assert_true(env_is_sound(f->env));
+	close_file(&table);
+}
+
+#define WITH_SYNC(test)                  \
+	cmocka_unit_test_setup_teardown( \
+	    test, fixture_env_setup_sync, fixture_env_teardown)
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    WITH_SYNC(a_flipped_bit_is_not_the_end_of_the_log),
+	    WITH_SYNC(nor_is_a_sector_of_other_bytes),
+	    WITH_SYNC(a_torn_write_is_the_end_of_the_log),
+	    WITH_SYNC(every_bit_of_a_page_counts),
+	    WITH_SYNC(a_table_that_lost_its_checksum_flag_is_refused),
+	    WITH_SYNC(a_page_of_zeros_stops_the_store_until_it_is_back),
+	    WITH_SYNC(a_copy_ends_at_a_damaged_page),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
