@@ -30,6 +30,9 @@ struct segment {
 	unsigned char hash[SEGMENT_HASH_SIZE]; /* SHA-256 of all its records */
 };
 
+/* Whether both are the same generation of the same segment. */
+bool segment_eq(const struct segment *, const struct segment *);
+
 /* segment-FIRST-END-HASH.db, in hexadecimal, with 8 bytes of the hash. */
 #define SEGMENT_NAME_SIZE 56 /* with the NUL */
 void segment_file_name(char name[SEGMENT_NAME_SIZE], const struct segment *);
@@ -102,6 +105,7 @@ struct segment_block {
 /*
  * Find the block that covers a position of the segment.  ERR_NO_EVENT: the
  * position is above the last block, and first and last say what that leaves.
+ * After other errors they say which positions cannot be found.
  */
 enum err segment_file_find(struct segment_file *, uint64_t position,
     struct segment_block *, const struct segment_user *);

@@ -29,6 +29,14 @@ static_assert(SEGMENT_FIELD_BYTES + SEGMENT_PIECE_BLOCKS * SEGMENT_ENTRY_BYTES +
 		  SEGMENT_RECORD_BYTES,
     "a piece fits in a record");
 
+bool
+segment_eq(const struct segment *a, const struct segment *b)
+{
+	return a->first == b->first && a->end == b->end &&
+	       a->generation == b->generation &&
+	       memcmp(a->hash, b->hash, sizeof(a->hash)) == 0;
+}
+
 void
 segment_file_name(char name[SEGMENT_NAME_SIZE], const struct segment *s)
 {
