@@ -9,6 +9,7 @@
 #include "cluster-agent/cluster_node.h"
 #include "cluster-agent/membership/commands.h"
 #include "cluster-agent/membership/coordinator.h"
+#include "cluster-agent/membership/event_copy.h"
 #include "cluster-agent/membership/join.h"
 #include "cluster-agent/membership/peers.h"
 #include "cluster-agent/membership/seeds.h"
@@ -136,6 +137,13 @@ enum err
 cluster_command(struct cluster *c, struct cluster_call *call)
 {
 	return cluster_commands_run(&c->node, call);
+}
+
+enum err
+cluster_fetch_events(
+    struct cluster *c, struct mend_page *page, char why[CONTROL_WHY_SIZE])
+{
+	return event_copy_fetch(&c->node, page, why);
 }
 
 enum err

@@ -24,6 +24,7 @@ struct custody;
 struct env;
 struct json_t; /* jansson's */
 struct keeper;
+struct mend_page;
 struct store;
 
 /*
@@ -64,6 +65,13 @@ enum err cluster_command(struct cluster *, struct cluster_call *);
  * its Raft log has, and remove that.  Errors are logged.
  */
 enum err cluster_leave(const char *dir, struct env *);
+
+/*
+ * Have another member fill a page of store/maintenance/mend.h.  ERR_NO_MEMORY.
+ * ERR_BUSY: none can just now, and the sentence says why.
+ */
+enum err cluster_fetch_events(
+    struct cluster *, struct mend_page *, char why[CONTROL_WHY_SIZE]);
 
 /* A member's part in purges: see purger.h. */
 #define CLUSTER_MAX_MEMBERS 16

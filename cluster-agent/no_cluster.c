@@ -62,6 +62,14 @@ cluster_command(struct cluster *c, struct cluster_call *call)
 	abort();
 }
 
+enum err
+cluster_fetch_events(
+    struct cluster *c, struct mend_page *page, char why[CONTROL_WHY_SIZE])
+{
+	(void)c, (void)page, (void)why;
+	abort();
+}
+
 size_t
 cluster_list_purges(
     struct cluster *c, struct cluster_purge nodes[CLUSTER_MAX_MEMBERS])

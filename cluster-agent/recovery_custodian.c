@@ -229,7 +229,8 @@ start_services(struct custodian *c)
 	    .history_days = c->conf->scavenge_history_days,
 	    .history = store};
 
-	plan.reclaimer = c->reclaimer = reclaimer_start(c->env, c->keeper);
+	plan.reclaimer = c->reclaimer =
+	    reclaimer_start(c->env, c->keeper, c->cluster);
 	plan.purger = c->purger =
 	    purger_new(c->conf, c->env, c->keeper, c->cluster);
 	c->scavenger = scavenger_start(c->env, c->conf->data, plan, c->role);

@@ -68,6 +68,14 @@ groups:
             Node {{ $labels.instance }} has set aside data that the cluster may not have.
             Run `rillctl set-aside` there.
 
+      - alert: RillSegmentDamaged
+        expr: rill_problem{kind="damaged"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Node {{ $labels.instance }} has a damaged file with events. The agent's log says which.
+            A cluster mends it from another member, and a lone node needs the file from a backup.
+
       - alert: RillDiskNearlyFull
         expr: rill_disk_free_bytes < 2^30 or rill_disk_free_bytes < rill_disk_bytes / 10
         for: 5m

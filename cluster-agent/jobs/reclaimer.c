@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cluster-agent/jobs/reclaimer.h"
+#include "cluster-agent/jobs/segment_checker.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/log.h"
@@ -18,6 +19,7 @@
 struct reclaimer {
 	struct env *env;
 	struct keeper *keeper;
+	struct segment_checker *checker;
 	uint64_t segment_bytes;
 	struct loop loop;
 	atomic_bool is_stopping;
@@ -151,25 +153,41 @@ look(struct reclaimer *r)
 	return RETRY_MS;
 }
 
+/* It makes way for no caller, whose work may fail until it is done. */
+static void
+mend(struct reclaimer *r)
+{
+	mutex_lock(&r->writing);
+	if (segment_checker_mend(
+		r->checker, may_proceed, &(struct job){.reclaimer = r})) {
+		r->has_unused = true;
+		r->due_ms = clock_mono_ms() + QUIET_MS;
+	}
+	mutex_unlock(&r->writing);
+}
+
 static void *
 reclaim_on(void *arg)
 {
 	struct reclaimer *r = arg;
 	int64_t ms = LOOK_EVERY_MS;
 
-	while (loop_sleep(&r->loop, ms))
+	while (loop_sleep(&r->loop, ms)) {
+		mend(r);
 		ms = has_no_callers(r) ? look(r) : LOOK_EVERY_MS;
+	}
 	return NULL;
 }
 
 struct reclaimer *
-reclaimer_start(struct env *env, struct keeper *keeper)
+reclaimer_start(struct env *env, struct keeper *keeper, struct cluster *cluster)
 {
 	const char *bytes = getenv("RILL_SEGMENT_BYTES");
 	struct reclaimer *r = xcalloc(1, sizeof(*r));
 
 	r->env = env;
 	r->keeper = keeper;
+	r->checker = segment_checker_start(env, cluster);
 	r->segment_bytes = bytes != NULL ? strtoull(bytes, NULL, 10) : 0;
 	/* The last agent may have left any work half done. */
 	r->has_unused = true;
@@ -188,6 +206,7 @@ reclaimer_stop(struct reclaimer **rp)
 		return;
 	atomic_store(&r->is_stopping, true);
 	loop_stop(&r->loop);
+	segment_checker_stop(&r->checker);
 	mutex_fini(&r->writing);
 	free(r);
 	*rp = NULL;

@@ -2,6 +2,7 @@
  * reclaimer - the agent's thread for segments: it closes the open one when that
  * is full, and rewrites those with enough garbage once removals have stopped
  * coming.  Each node does so for itself: see store/maintenance/reclaim.h.
+ * It also starts segment_checker.h, and mends what that finds.
  *
  * RILL_SEGMENT_BYTES in the environment sets the size of a full segment.  It is
  * for tests, which want segments to be closed all the time.
@@ -13,12 +14,15 @@
 
 #include "store/maintenance/reclaim.h"
 
+struct cluster;
 struct env;
 struct keeper;
 struct reclaimer;
 
-/* Both must stay until it is stopped.  The keeper is NULL if there is none. */
-struct reclaimer *reclaimer_start(struct env *, struct keeper *);
+/* All must stay until it is stopped.  The keeper and the cluster may be NULL.
+ */
+struct reclaimer *reclaimer_start(
+    struct env *, struct keeper *, struct cluster *);
 
 /* Accepts NULL inside.  Nobody may be in reclaimer_run(). */
 void reclaimer_stop(struct reclaimer **);

@@ -6,6 +6,7 @@
 #include "cluster-agent/cluster_node.h"
 #include "cluster-agent/membership/ancestry.h"
 #include "cluster-agent/membership/commands.h"
+#include "cluster-agent/membership/event_copy.h"
 #include "cluster-agent/membership/peers.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "cluster-agent/raft/consensus.h"
@@ -143,6 +144,9 @@ serve_request(struct conversation *c, struct frame f)
 	if (f.kind == FRAME_ANCESTRY)
 		return send_reply(
 		    c, ancestry_serve(c->node->store, f.bytes, &c->reply));
+	if (f.kind == FRAME_EVENTS && consensus != NULL)
+		return send_reply(
+		    c, event_copy_serve(c->node->store, f.bytes, &c->reply));
 	if (f.kind == FRAME_FORWARD && consensus != NULL)
 		return send_reply(c, serve_forwarded(c, f.bytes));
 	if (f.kind == FRAME_COPY && consensus != NULL &&
@@ -181,7 +185,8 @@ handle_peer(struct conversation *c, struct frame f)
 	if (f.kind == FRAME_RECIPIENT)
 		return note_recipient(c, f.bytes);
 	if (f.kind == FRAME_FORWARD || f.kind == FRAME_COMMAND ||
-	    f.kind == FRAME_COPY || f.kind == FRAME_ANCESTRY)
+	    f.kind == FRAME_COPY || f.kind == FRAME_ANCESTRY ||
+	    f.kind == FRAME_EVENTS)
 		return serve_request(c, f);
 	return refuse_other_version(c);
 }

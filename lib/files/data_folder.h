@@ -48,6 +48,8 @@
 
 /* How far long jobs have come. */
 #define DATA_BACKED_UP   "backed_up"
+#define DATA_CHECKED     "checked"
+#define DATA_DAMAGED     "damaged"
 #define DATA_PURGED      "purged"
 #define DATA_SCAVENGED   "scavenged"
 #define DATA_TIDIED      "tidied"

@@ -19,6 +19,7 @@
 struct env_shared {
 	_Atomic uint64_t segments_epoch; /* see block_reader_invalidate() */
 	_Atomic uint64_t truncations;    /* see block_writer_truncate() */
+	_Atomic uint64_t failed_read;    /* 1 + its position; 0: none */
 };
 #define ENV_SHARED_BYTES 4096
 

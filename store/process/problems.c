@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
 #include "lib/files/node_folder.h"
 #include "store/process/problems.h"
 #include "store/process/role.h"
@@ -21,6 +23,10 @@ static const struct {
     [PROBLEM_SET_ASIDE] = {"set_aside",
 	"this node has set aside data that the cluster may not have; `rillctl "
 	"set-aside` shows it"},
+    [PROBLEM_DAMAGED] = {"damaged",
+	"a file with events is damaged, and the agent's log says which; in a "
+	"cluster it is mended once another member can be reached, and a lone "
+	"node needs that file from a backup"},
 };
 
 struct problems
@@ -33,6 +39,7 @@ problems_find(struct role *role, const char *dir)
 	p.has[PROBLEM_STALLED] = flags & ROLE_STALLED;
 	p.has[PROBLEM_MEMBER_STALLED] = flags & ROLE_MEMBER_STALLED;
 	p.has[PROBLEM_SET_ASIDE] = node_folder_count_set_aside(dir) > 0;
+	p.has[PROBLEM_DAMAGED] = files_have(dir, DATA_DAMAGED);
 	return p;
 }
 

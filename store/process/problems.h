@@ -1,5 +1,5 @@
 /*
- * problems - conditions of a node in a cluster that need a person.
+ * problems - conditions of a node that need a person.
  *
  * They are known without the store, so a node that does not serve reports them
  * too.  monitoring/alerts.yml and www/web/js/node/warnings.js use the names.
@@ -16,6 +16,7 @@ enum problem {
 	PROBLEM_STALLED,
 	PROBLEM_MEMBER_STALLED,
 	PROBLEM_SET_ASIDE,
+	PROBLEM_DAMAGED,
 	PROBLEM_COUNT
 };
 

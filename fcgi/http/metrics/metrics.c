@@ -101,8 +101,7 @@ print_problems(struct prometheus *p, const struct server *server)
 	enum problem i;
 
 	prometheus_gauge(p, "problem",
-	    "1 for each problem of the cluster that this node sees, 0 for the "
-	    "others.");
+	    "1 for each problem that this node sees, 0 for the others.");
 	for (i = 0; i < PROBLEM_COUNT; i++) {
 		snprintf(
 		    labels, sizeof(labels), "kind=\"%s\"", problem_name(i));

@@ -48,6 +48,24 @@ block_reader_is_stale(const struct txn *tx, const struct stored_block *b)
 	return b->epoch != epoch_now(tx->env);
 }
 
+static enum err
+note_failure(const struct txn *tx, const struct stored_block *b,
+    uint64_t position, enum err e)
+{
+	if ((e == ERR_CORRUPT || e == ERR_IO) && !block_reader_is_stale(tx, b))
+		atomic_store(&tx->env->shared->failed_read, position + 1);
+	return e;
+}
+
+bool
+block_reader_take_failure(struct env *env, uint64_t *position)
+{
+	const uint64_t noted = atomic_exchange(&env->shared->failed_read, 0);
+
+	*position = noted - 1;
+	return noted != 0;
+}
+
 static void
 release_file(struct open_file **fp)
 {
@@ -104,14 +122,6 @@ block_reader_close_all(void)
 	block_cache_clear();
 }
 
-static bool
-is_same_segment(const struct segment *a, const struct segment *b)
-{
-	return a->first == b->first && a->end == b->end &&
-	       a->generation == b->generation &&
-	       memcmp(a->hash, b->hash, sizeof(a->hash)) == 0;
-}
-
 /*
  * Give the block the open file with a position, if that is known to be current,
  * or is of the segment that the table has just named.
@@ -127,7 +137,7 @@ take_open_file(
 	for (i = 0; i < files.n && b->file == NULL; i++) {
 		f = files.all[i];
 		if (position < f->segment.first || position >= f->segment.end ||
-		    (named != NULL ? !is_same_segment(&f->segment, named)
+		    (named != NULL ? !segment_eq(&f->segment, named)
 				   : f->epoch != b->epoch))
 			continue;
 		f->epoch = b->epoch;
@@ -261,7 +271,7 @@ block_reader_find(struct txn *tx, uint64_t position, struct stored_block *b)
 		e = find_once(tx, b, position);
 	while (
 	    (e == ERR_CORRUPT || e == ERR_IO) && block_reader_is_stale(tx, b));
-	return e;
+	return note_failure(tx, b, position, e);
 }
 
 enum err
@@ -279,7 +289,8 @@ block_reader_unpack(struct txn *tx, struct stored_block *b, struct buf *records)
 		e = segment_file_read(
 		    b->file->file, &b->place, &b->bytes, USER_OF(tx, b));
 		if (e != ERR_OK)
-			return give_up_file(b, e);
+			return note_failure(
+			    tx, b, b->key.first, give_up_file(b, e));
 		b->stored = buf_slice(&b->bytes);
 	}
 	if ((e = block_unpack(records, b->stored)) != ERR_CORRUPT)

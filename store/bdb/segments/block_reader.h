@@ -51,6 +51,12 @@ void block_reader_release(struct stored_block *);
  */
 bool block_reader_is_stale(const struct txn *, const struct stored_block *);
 
+/*
+ * Get and forget the last position at which any process could not read a block.
+ * False: there is none.
+ */
+bool block_reader_take_failure(struct env *, uint64_t *position);
+
 /* The position after the last block. */
 enum err block_reader_end(struct txn *, uint64_t *position);
 

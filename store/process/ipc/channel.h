@@ -37,7 +37,8 @@ enum frame_kind {
 	FRAME_COMMAND,   /* ClusterCommand */
 	FRAME_COPY,      /* CopyRequest */
 	FRAME_FILE,      /* CopyPiece */
-	FRAME_ANCESTRY   /* protocol/cluster.proto: StoreVersion */
+	FRAME_ANCESTRY,  /* protocol/cluster.proto: StoreVersion */
+	FRAME_EVENTS     /* EventsRequest */
 };
 
 struct frame {

@@ -1,0 +1,33 @@
+/*
+ * segment_checker - finds damage in closed segments, and has it mended.
+ *
+ * Its thread reads all segments slowly: after a start, and then once a day.  It
+ * checks one at once if a reader has failed on it, or if it was damaged and its
+ * file has changed.  In the data folder, `checked` says how far an unfinished
+ * round has come.  `damaged` lists the damaged segments, and exists only while
+ * there are any: see store/process/problems.h.
+ */
+#ifndef CLUSTER_AGENT_JOBS_SEGMENT_CHECKER_H
+#define CLUSTER_AGENT_JOBS_SEGMENT_CHECKER_H
+
+#include <stdbool.h>
+
+struct cluster;
+struct env;
+struct segment_checker;
+
+/* The cluster is NULL for a lone node.  Both must stay. */
+struct segment_checker *segment_checker_start(struct env *, struct cluster *);
+
+/*
+ * Mend the damaged segments whose turn it is (store/maintenance/mend.h), while
+ * nobody else writes segments.  proceed is asked often; false: stop.  Outcomes
+ * are logged, and a failure is tried again later.  False: there was none.
+ */
+bool segment_checker_mend(
+    struct segment_checker *, bool (*proceed)(void *arg), void *arg);
+
+/* Nobody may be mending.  Accepts NULL inside. */
+void segment_checker_stop(struct segment_checker **);
+
+#endif
