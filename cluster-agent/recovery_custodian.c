@@ -36,6 +36,7 @@
 #include "store/bdb/tables/counters.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/checkpoint_keeper.h"
+#include "store/maintenance/convert/convert.h"
 #include "store/process/custody.h"
 #include "store/process/role.h"
 #include "store/process/stats/tally.h"
@@ -101,8 +102,7 @@ leave_cluster(struct custodian *c)
 /*
  * Whether a table that is missing has existed.  Tables are created in order,
  * and "scavenged" after them, so a first start that was interrupted lacks only
- * the last ones.  The release without the later tables kept no history either.
- * If a lone store lacks all of those, they are filled as after an upgrade.
+ * the last ones.
  */
 static bool
 is_table_lost(const char *dir, enum table missing)
@@ -116,11 +116,8 @@ is_table_lost(const char *dir, enum table missing)
 				return true;
 			has_any = true;
 		}
-	if (!has_any || !files_have(dir, DATA_SCAVENGED))
-		return false;
-	return !tables_kind(missing)->is_later ||
-	       files_have(dir, DATA_RAFT_FOLDER) ||
-	       (files_have(dir, DATA_INDEXES) && files_have(dir, DATA_HISTORY));
+	return has_any && files_have(dir, DATA_SCAVENGED) &&
+	       !tables_kind(missing)->is_later;
 }
 
 /* Recovery would skip a missing table's log records, and create it empty. */
@@ -139,6 +136,62 @@ check_tables_exist(const char *dir)
 	return ERR_OK;
 }
 
+static void
+exit_at_once(int signal_number)
+{
+	(void)signal_number;
+	_exit(EX_OK);
+}
+
+/*
+ * A conversion may take hours, and outlives a kill, so a request to stop just
+ * ends the process.
+ */
+static enum err
+convert_until_stopped(struct convert *convert)
+{
+	sigset_t stop, before;
+	enum err e;
+
+	if (!convert_is_needed(convert->dir))
+		return convert_run(convert);
+	sigemptyset(&stop);
+	sigaddset(&stop, SIGTERM);
+	sigaddset(&stop, SIGINT);
+	signal(SIGTERM, exit_at_once);
+	signal(SIGINT, exit_at_once);
+	pthread_sigmask(SIG_UNBLOCK, &stop, &before);
+	e = convert_run(convert);
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	return e;
+}
+
+/* The old files of a copy, or of an unfinished move, are of use to nobody. */
+static enum err
+convert_old_store(struct custodian *c, size_t cache_bytes)
+{
+	const char *dir = c->conf->data;
+	struct convert convert = {.dir = dir,
+	    .mode = c->was_copied || migrated_store_is_staging(dir)
+			? CONVERT_DROP_OLD
+			: CONVERT_KEEP_OLD,
+	    .from_backup = c->was_copied,
+	    .cache_bytes = cache_bytes,
+	    .segment_bytes = reclaimer_segment_bytes()};
+	const enum err e = convert_until_stopped(&convert);
+
+	if (e == ERR_OK)
+		return e;
+	log_error("convert", "%s", convert.why);
+	c->is_refused = e == ERR_CORRUPT || e == ERR_DISK_FULL;
+	if (c->is_refused)
+		log_error("convert",
+		    "the store was not converted, and the old version of Rill "
+		    "still opens it; see \"If the conversion stops\" in "
+		    "upgrading.md");
+	return e;
+}
+
 /* Recover, and make what a new store lacks.  Nobody else is inside. */
 static enum err
 recover_store(struct custodian *c)
@@ -154,6 +207,8 @@ recover_store(struct custodian *c)
 		return e;
 	e = migrated_store_install(c->conf, &c->was_copied);
 	o.from_backup = c->was_copied;
+	if (e == ERR_OK && (e = convert_old_store(c, o.cache_bytes)) != ERR_OK)
+		return e;
 	if (e == ERR_OK)
 		e = check_tables_exist(o.dir);
 	if (e == ERR_OK && (e = env_open(&c->env, &o)) != ERR_OK)

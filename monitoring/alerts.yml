@@ -65,8 +65,8 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            Node {{ $labels.instance }} has set aside data that the cluster may not have.
-            Run `rillctl set-aside` there.
+            Node {{ $labels.instance }} has set aside data that the cluster may not have,
+            or its files from before an upgrade. Run `rillctl set-aside` there.
 
       - alert: RillSegmentDamaged
         expr: rill_problem{kind="damaged"} == 1

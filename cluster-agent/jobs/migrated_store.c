@@ -6,6 +6,7 @@
 
 #include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/membership/store_copy.h"
+#include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
@@ -35,6 +36,16 @@ migrated_store_stage(const char *dir)
 	return move_state_has(dir, MOVE_CHOSEN)
 		   ? PB__NODE_STATUS__MOVE__COPYING
 		   : PB__NODE_STATUS__MOVE__WAITING;
+}
+
+bool
+migrated_store_is_staging(const char *dir)
+{
+	char *staging = xasprintf("%s/../../" MOVE_STAGING, dir);
+	const bool is_staging = files_share_inode(dir, staging);
+
+	free(staging);
+	return is_staging;
 }
 
 enum err

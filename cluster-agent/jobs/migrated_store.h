@@ -19,6 +19,9 @@ enum err migrated_store_flag(const char *dir, enum move_flag, bool is_set);
 
 Pb__NodeStatus__Move migrated_store_stage(const char *dir);
 
+/* Whether a data folder is the staging store of another. */
+bool migrated_store_is_staging(const char *dir);
+
 /* Hand the staging store, which is complete, to store_copy_install(). */
 enum err migrated_store_adopt(const char *dir);
 

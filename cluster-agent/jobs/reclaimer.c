@@ -179,16 +179,23 @@ reclaim_on(void *arg)
 	return NULL;
 }
 
+uint64_t
+reclaimer_segment_bytes(void)
+{
+	const char *bytes = getenv("RILL_SEGMENT_BYTES");
+
+	return bytes != NULL ? strtoull(bytes, NULL, 10) : 0;
+}
+
 struct reclaimer *
 reclaimer_start(struct env *env, struct keeper *keeper, struct cluster *cluster)
 {
-	const char *bytes = getenv("RILL_SEGMENT_BYTES");
 	struct reclaimer *r = xcalloc(1, sizeof(*r));
 
 	r->env = env;
 	r->keeper = keeper;
 	r->checker = segment_checker_start(env, cluster);
-	r->segment_bytes = bytes != NULL ? strtoull(bytes, NULL, 10) : 0;
+	r->segment_bytes = reclaimer_segment_bytes();
 	/* The last agent may have left any work half done. */
 	r->has_unused = true;
 	r->due_ms = clock_mono_ms() + QUIET_MS;

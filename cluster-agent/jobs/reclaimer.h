@@ -19,6 +19,9 @@ struct env;
 struct keeper;
 struct reclaimer;
 
+/* What RILL_SEGMENT_BYTES says; 0: nothing. */
+uint64_t reclaimer_segment_bytes(void);
+
 /* All must stay until it is stopped.  The keeper and the cluster may be NULL.
  */
 struct reclaimer *reclaimer_start(

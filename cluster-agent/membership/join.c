@@ -54,7 +54,7 @@ describe_own_store(struct join *j)
 		return e;
 	if (!repmgr_store_exists(j->dir))
 		return migrated_store_describe(j->dir, j->row.is_pristine, v);
-	e = repmgr_store_progress(j->env, j->dir, &old);
+	e = repmgr_store_progress(j->dir, &old);
 	v->kind = PB__STORE_VERSION__KIND__REPMGR;
 	v->term = old.generation;
 	v->commit = old.commit;

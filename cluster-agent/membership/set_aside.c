@@ -110,22 +110,9 @@ static bool
 transfer_file(void *arg, const char *name)
 {
 	struct transfer *t = arg;
-	struct files_part part = {0};
-	char *from, *to;
 
-	if (!t->selects(name))
-		return true;
-	part.from = from = xasprintf("%s/%s", t->from, name);
-	part.to = to = xasprintf("%s/%s", t->to, name);
-	t->error = rename(from, to) == 0 ? 0 : errno;
-	if (t->error == EXDEV && (t->error = files_size(from, &part.end)) == 0)
-		t->error = files_copy(&part);
-	/* rename(2) also leaves the old name if a power failure kept both. */
-	if (t->error == 0 && files_have(t->from, name) &&
-	    (t->error = files_flush_names(t->to)) == 0)
-		t->error = files_remove(t->from, name);
-	free(from);
-	free(to);
+	if (t->selects(name))
+		t->error = files_move(t->from, t->to, name);
 	return t->error == 0;
 }
 

@@ -13,6 +13,7 @@
 #include "lib/encoding.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/node_folder.h"
 #include "migrate/kurrentdb/chunk_cursor.h"
 #include "migrate/kurrentdb/folder.h"
 #include "store/process/log_fingerprint.h"
@@ -248,7 +249,7 @@ move_plan_prepare(struct plan *p)
 	}
 	if ((error = move_state_read(dir, &p->move.record)) == 0)
 		check_begun_move(p);
-	else if (error == ENOENT && !files_have(dir, DATA_EVENTS))
+	else if (error == ENOENT && !node_folder_has_tables(dir))
 		begin_move(p);
 	else
 		console_die(

@@ -58,6 +58,9 @@
 #define DATA_MOVE_REPORT "move-report.txt"
 #define DATA_MOVE_FOLDER "moving"
 
+/* Where a store of an older layout is converted. */
+#define DATA_CONVERT_FOLDER "converting"
+
 /* A cluster. */
 #define DATA_COPY_FOLDER      "copy"
 #define DATA_SET_ASIDE_FOLDER "set-aside"

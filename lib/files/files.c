@@ -315,6 +315,25 @@ files_remove(const char *dir, const char *name)
 	return r;
 }
 
+int
+files_move(const char *from, const char *to, const char *name)
+{
+	char *old_path = xasprintf("%s/%s", from, name);
+	char *new_path = xasprintf("%s/%s", to, name);
+	struct files_part part = {.from = old_path, .to = new_path};
+	int r = rename(old_path, new_path) == 0 ? 0 : errno;
+
+	if (r == EXDEV && (r = files_size(old_path, &part.end)) == 0)
+		r = files_copy(&part);
+	/* rename(2) also leaves the old name if a power failure kept both. */
+	if (r == 0 && files_have(from, name) &&
+	    (r = files_flush_names(to)) == 0)
+		r = files_remove(from, name);
+	free(old_path);
+	free(new_path);
+	return r;
+}
+
 /* A write lease is given only to the sole opener.  SIGIO would kill. */
 static bool
 is_sole_opener(int fd)

@@ -83,6 +83,12 @@ int files_write(const char *dir, const char *name, const char *text);
 int files_remove(const char *dir, const char *name);
 
 /*
+ * Move a file to another folder, which may be on another disk.  The caller
+ * flushes the names in both.
+ */
+int files_move(const char *from, const char *to, const char *name);
+
+/*
  * Remove a large file, and free its blocks piece by piece.  Where the file
  * system discards them, other flushes would wait for all of them at once.  A
  * file that is open elsewhere, or has another name, stays whole.

@@ -11,8 +11,9 @@
 bool
 node_folder_has_tables(const char *folder)
 {
-	return files_have(folder, DATA_COUNTERS) &&
-	       files_have(folder, DATA_EVENTS);
+	return (files_have(folder, DATA_COUNTERS) &&
+		   files_have(folder, DATA_STREAMS)) ||
+	       files_have(folder, DATA_CONVERT_FOLDER);
 }
 
 bool
@@ -69,7 +70,7 @@ node_folder_is_set_aside(const char *subfolder)
 {
 	return files_have(subfolder, SET_ASIDE_REASON) ||
 	       files_have(subfolder, SET_ASIDE_RAFT_LOG) ||
-	       files_have(subfolder, DATA_EVENTS);
+	       files_have(subfolder, DATA_STREAMS);
 }
 
 unsigned int

@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-/* Whether a store's tables are directly in this folder. */
+/* Whether a store's tables are directly in this folder, or on their way. */
 bool node_folder_has_tables(const char *folder);
 
 /*

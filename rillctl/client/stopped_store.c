@@ -12,7 +12,9 @@
 #include "rillctl/client/stopped_store.h"
 #include "rillctl/terminal/text.h"
 #include "store/bdb/env.h"
+#include "store/bdb/layout2.h"
 #include "store/bdb/tables/counters.h"
+#include "store/events/block.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/export/event_line.h"
 #include "store/maintenance/verify.h"
@@ -47,23 +49,33 @@ read_next_page(struct txn *tx, void *arg)
 }
 
 static enum err
+pipe_record(FILE *out, const struct block_record *r)
+{
+	const struct piped_event head = {r->number, r->stream.n, r->event.n};
+
+	fwrite(&head, sizeof(head), 1, out);
+	fwrite(r->stream.p, 1, r->stream.n, out);
+	fwrite(r->event.p, 1, r->event.n, out);
+	return ferror(out) ? ERR_IO : ERR_OK;
+}
+
+static enum err
 pipe_entry(struct folder_reader *r, const struct entry *entry)
 {
 	const struct event *ev = &entry->event;
-	struct piped_event head = {ev->number, entry->stream.n, 0};
 	struct new_event encoded;
-	const enum err e = new_event_init(&encoded, ev);
+	enum err e = new_event_init(&encoded, ev);
 
 	if (e != ERR_OK)
 		return e;
 	new_event_place(&encoded, ev->position, ev->created);
-	head.record_bytes = encoded.record_len;
-	fwrite(&head, sizeof(head), 1, r->pipe);
-	fwrite(entry->stream.p, 1, entry->stream.n, r->pipe);
-	fwrite(encoded.record, 1, encoded.record_len, r->pipe);
+	e = pipe_record(
+	    r->pipe, &(struct block_record){.number = ev->number,
+			 .stream = entry->stream,
+			 .event = slice(encoded.record, encoded.record_len)});
 	new_event_fini(&encoded);
 	r->position = ev->position + 1;
-	return ferror(r->pipe) ? ERR_IO : ERR_OK;
+	return e;
 }
 
 static enum err
@@ -92,9 +104,8 @@ report_missing_table(void *arg, const char *sentence)
 	ctl_text_fail(0, "%s", sentence);
 }
 
-/* The child's work.  Its exit releases the locks. */
 static bool
-pipe_folder(const char *dir, FILE *out)
+pipe_store(const char *dir, FILE *out)
 {
 	const struct env_options options = {.dir = dir,
 	    .cache_bytes = CACHE_BYTES,
@@ -102,15 +113,52 @@ pipe_folder(const char *dir, FILE *out)
 	    .sync = true};
 	struct verify check = {.on_fault = report_missing_table};
 	struct env *env = NULL;
-	struct custody *custody;
 	uint64_t end;
+	enum err e;
+
+	if (!verify_tables_exist(dir, &check))
+		return false;
+	if ((e = env_open(&env, &options)) == ERR_OK &&
+	    (e = tbl_counters_check(env, &end)) == ERR_OK)
+		e = pipe_all_events(env, out);
+	env_close(&env);
+	if (e != ERR_OK && !ferror(out))
+		ctl_text_fail(0, "cannot read %s: %s", dir, err_text(e));
+	return e == ERR_OK;
+}
+
+/* It stays as it is, so that the old version can still open it. */
+static bool
+pipe_old_store(const char *dir, FILE *out)
+{
+	struct layout2 *old = layout2_new(dir);
+	struct layout2_row row = {.table = LAYOUT2_ALL};
+	struct block_record record;
+	enum err e;
+
+	if ((e = layout2_recover(old, CACHE_BYTES, false)) == ERR_OK &&
+	    (e = layout2_open(old)) == ERR_OK)
+		e = layout2_seek(old, &row, slice("", 0));
+	while (e == ERR_OK &&
+	       (e = layout2_read_event(old, &row, &record)) == ERR_OK &&
+	       (e = pipe_record(out, &record)) == ERR_OK)
+		e = layout2_next(old, &row);
+	if (e != ERR_NO_EVENT && !ferror(out))
+		ctl_text_complain(layout2_why(old));
+	layout2_free(&old);
+	return e == ERR_NO_EVENT;
+}
+
+/* The child's work.  Its exit releases the locks. */
+static bool
+pipe_folder(const char *dir, FILE *out)
+{
+	struct custody *custody;
 	enum err e;
 
 	if (restore_is_unfinished(dir))
 		return ctl_text_fail(
 		    false, "%s: a restore did not finish", dir);
-	if (!verify_tables_exist(dir, &check))
-		return false;
 	file_owner_adopt(dir);
 	if (custody_open(&custody, dir) != ERR_OK)
 		return ctl_text_fail(false,
@@ -120,14 +168,12 @@ pipe_folder(const char *dir, FILE *out)
 	if (custody_claim(custody) != ERR_OK)
 		return ctl_text_fail(
 		    false, "%s is in use; stop its node first", dir);
-	if ((e = custody_seize(custody, GRACE_MS)) == ERR_OK &&
-	    (e = env_open(&env, &options)) == ERR_OK &&
-	    (e = tbl_counters_check(env, &end)) == ERR_OK)
-		e = pipe_all_events(env, out);
-	env_close(&env);
-	if (e != ERR_OK && !ferror(out))
-		ctl_text_fail(0, "cannot read %s: %s", dir, err_text(e));
-	return e == ERR_OK && fflush(out) == 0;
+	if ((e = custody_seize(custody, GRACE_MS)) != ERR_OK)
+		return ctl_text_fail(
+		    false, "cannot read %s: %s", dir, err_text(e));
+	return (layout2_is_in(dir) ? pipe_old_store(dir, out)
+				   : pipe_store(dir, out)) &&
+	       fflush(out) == 0;
 }
 
 bool

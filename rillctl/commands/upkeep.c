@@ -28,6 +28,7 @@
 #include "store/events/name.h"
 #include "store/maintenance/backup/backup.h"
 #include "store/maintenance/backup/restore.h"
+#include "store/maintenance/convert/convert.h"
 #include "store/maintenance/export/export.h"
 #include "store/maintenance/import/import.h"
 #include "store/maintenance/verify.h"
@@ -177,6 +178,25 @@ blame_store(struct verify *v, enum err e, const char *fault)
 	return ERR_OK;
 }
 
+/* Only the converter reads an older layout, so a converted copy is checked. */
+static enum err
+verify_old_store(const struct env_options *o, struct verify *v)
+{
+	struct convert trial = {.dir = o->dir,
+	    .mode = CONVERT_TRIAL,
+	    .cache_bytes = o->cache_bytes,
+	    .verify = v};
+	const enum err e = convert_run(&trial);
+
+	if (e != ERR_OK && e != ERR_CORRUPT) {
+		ctl_text_complain(trial.why);
+		return e;
+	}
+	if (e == ERR_CORRUPT && v->faults == 0)
+		verify_fault(v, "%s", trial.why);
+	return ERR_OK;
+}
+
 /* No agent runs: take its place while the store is checked. */
 static enum err
 verify_alone(const struct conf *conf, struct custody *c, struct verify *v)
@@ -189,6 +209,8 @@ verify_alone(const struct conf *conf, struct custody *c, struct verify *v)
 
 	if ((e = custody_seize(c, GRACE_MS)) != ERR_OK)
 		return e;
+	if (convert_is_needed(conf->data))
+		return verify_old_store(&o, v);
 	check_checksums(conf->data, false, v);
 	check_log_end(conf->data, v);
 	if (advise_on_damage(conf, v) || !verify_tables_exist(conf->data, v))

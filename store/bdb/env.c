@@ -246,7 +246,7 @@ open_all(struct env *env, const struct env_options *o)
 	env->undo_log = (void *)((char *)env->shared + ENV_SHARED_BYTES);
 	if (in_files && (r = regions_reserve(&env->regions, o->dir)) != 0)
 		return r;
-	return env_tables_open(env, o->recover);
+	return o->without_tables ? 0 : env_tables_open(env, o->recover);
 }
 
 /* The library that runs must be the one we were compiled for. */

@@ -25,7 +25,8 @@ struct env_options {
 	size_t cache_bytes; /* 0: automatic; only a recovery heeds it */
 	bool recover;     /* for the agent: recover first, then create tables */
 	bool from_backup; /* apply all of the log, not only its end */
-	bool sync;        /* a commit waits for the disk */
+	bool without_tables; /* open none: they have another layout */
+	bool sync;           /* a commit waits for the disk */
 };
 
 /*

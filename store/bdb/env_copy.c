@@ -10,6 +10,7 @@
 
 #include "lib/files/data_folder.h"
 #include "lib/log.h"
+#include "store/bdb/conversion.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
@@ -58,9 +59,16 @@ env_copy_id(struct env *env, char id[ENV_ID_SIZE])
 	DB *db = env_table(env, TABLE_STREAMS);
 	DB_MPOOLFILE *file = db->get_mpf(db);
 	uint8_t bytes[DB_FILE_ID_LEN];
-	int r = file->get_fileid(file, bytes);
+	struct conversion from;
+	const enum err e = txn_run_once(env, TXN_READ, conversion_get, &from);
 	size_t i;
+	int r;
 
+	if (e == ERR_OK)
+		memcpy(id, from.id, ENV_ID_SIZE);
+	if (e != ERR_NO_EVENT)
+		return e;
+	r = file->get_fileid(file, bytes);
 	for (i = 0; r == 0 && i < sizeof(bytes); i++)
 		snprintf(id + 2 * i, 3, "%02x", bytes[i]);
 	return env_err(r);

@@ -29,7 +29,10 @@ struct env_pages {
 };
 enum err env_copy_pages(struct env *, struct env_pages *);
 
-/* An identifier of this store, which only its copies have as well. */
+/*
+ * An identifier of this store, which only its copies have as well, and the
+ * store that it was converted from.  It runs a transaction.
+ */
 #define ENV_ID_SIZE 41 /* hexadecimal, with the NUL */
 enum err env_copy_id(struct env *, char id[ENV_ID_SIZE]);
 

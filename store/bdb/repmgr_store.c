@@ -2,6 +2,8 @@
 
 #include <endian.h>
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -18,6 +20,10 @@
 #define SYSTEM_FILE "__db.rep.system"
 #define INIT_FILE   "__db.rep.init"
 
+/* A generation and a commit, in decimal. */
+#define PROGRESS_FILE "group-progress"
+#define PROGRESS_SIZE 40
+
 /*
  * Each new master adds a row to this table, in its replicated log (5.3.28,
  * rep/rep.msg).  The key is version 4 | generation 4; the value begins with the
@@ -33,7 +39,7 @@
 /* GROUP_FILE goes last: while it is there, the others may be, too. */
 static const char *const repmgr_files[] = {"__db.rep.gen", "__db.rep.egen",
     "__db.rep.db", "__db.reppg.db", "__db.spare-log", INIT_FILE, "settled",
-    "whole", SYSTEM_FILE, DATA_REPMGR_GROUP, NULL};
+    "whole", PROGRESS_FILE, SYSTEM_FILE, DATA_REPMGR_GROUP, NULL};
 
 bool
 repmgr_store_exists(const char *dir)
@@ -52,7 +58,8 @@ repmgr_store_clear(const char *dir)
 {
 	int error = files_remove(dir, SYSTEM_FILE);
 
-	if (error == 0 && (error = files_remove(dir, INIT_FILE)) == 0)
+	if (error == 0 && (error = files_remove(dir, PROGRESS_FILE)) == 0 &&
+	    (error = files_remove(dir, INIT_FILE)) == 0)
 		error = files_flush_names(dir);
 	return error;
 }
@@ -118,21 +125,58 @@ find_last_commit(DB_ENV *h, uint32_t master, uint64_t *commit)
 }
 
 enum err
-repmgr_store_progress(
-    struct env *env, const char *dir, struct repmgr_progress *p)
+repmgr_store_save_progress(struct env *env, const char *dir)
 {
-	char *path = xasprintf("%s/" SYSTEM_FILE, dir);
+	struct repmgr_progress p = {0};
+	char text[PROGRESS_SIZE], *path;
 	uint32_t master = 0;
 	int r;
 
-	*p = (struct repmgr_progress){0};
-	r = read_last_master(path, &p->generation, &master);
-	if (r == 0 && p->generation != 0)
-		r = find_last_commit(env->handle, master, &p->commit);
+	if (!repmgr_store_exists(dir))
+		return ERR_OK;
+	path = xasprintf("%s/" SYSTEM_FILE, dir);
+	r = read_last_master(path, &p.generation, &master);
+	if (r == 0 && p.generation != 0)
+		r = find_last_commit(env->handle, master, &p.commit);
+	snprintf(text, sizeof(text), "%" PRIu32 " %" PRIu64 "\n", p.generation,
+	    p.commit);
 	if (r != 0)
 		log_error("store", "reading %s: %s", path, db_strerror(r));
+	else if ((r = files_write(dir, PROGRESS_FILE, text)) != 0)
+		log_error(
+		    "store", "%s/" PROGRESS_FILE ": %s", dir, strerror(r));
 	free(path);
 	return r == 0 ? ERR_OK : ERR_IO;
+}
+
+static bool
+parse_progress(FILE *file, struct repmgr_progress *p)
+{
+	char text[PROGRESS_SIZE], *end;
+
+	if (fgets(text, sizeof(text), file) == NULL)
+		return false;
+	p->generation = (uint32_t)strtoul(text, &end, 10);
+	p->commit = strtoull(end, &end, 10);
+	return *end == '\n';
+}
+
+enum err
+repmgr_store_progress(const char *dir, struct repmgr_progress *p)
+{
+	char *path = xasprintf("%s/" PROGRESS_FILE, dir);
+	FILE *file = fopen(path, "re");
+	int error = file != NULL || errno == ENOENT ? 0 : errno;
+
+	*p = (struct repmgr_progress){0};
+	if (file != NULL) {
+		error = parse_progress(file, p) ? 0 : EBADMSG;
+		fclose(file);
+	}
+	if (error != 0)
+		log_error("store", "reading %s: %s", path, strerror(error));
+	free(path);
+	return error == 0 ? ERR_OK : ERR_IO;
 }
 
 enum err

@@ -2,7 +2,7 @@
  * repmgr_store - a data folder of a cluster of Rill 0.2 or 0.3, which Berkeley
  * DB's replication manager kept.
  *
- * Its tables are like any others.  An upgrade only needs to know which node's
+ * Its tables are those of layout 2.  An upgrade only needs to know which node's
  * store is the most advanced.
  */
 #ifndef STORE_BDB_REPMGR_STORE_H
@@ -35,9 +35,15 @@ struct repmgr_progress {
 	uint64_t commit;     /* log position of its last commit; 0: unknown */
 };
 
-/* The environment is recovered and has a checkpoint.  ERR_IO: logged. */
-enum err repmgr_store_progress(
-    struct env *, const char *dir, struct repmgr_progress *);
+/*
+ * If it is such a store, work out its progress from the log, which a conversion
+ * does not keep, and save it.  The environment is recovered and has a
+ * checkpoint.  ERR_IO: logged.
+ */
+enum err repmgr_store_save_progress(struct env *, const char *dir);
+
+/* What was saved; all zero if nothing was.  ERR_IO: logged. */
+enum err repmgr_store_progress(const char *dir, struct repmgr_progress *);
 
 /*
  * Remove the replication manager's files, so that the store no longer counts as

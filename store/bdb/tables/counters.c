@@ -4,6 +4,7 @@
 
 #include "lib/be.h"
 #include "lib/log.h"
+#include "store/bdb/conversion.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/move.h"
@@ -147,6 +148,7 @@ tbl_counters_count(struct txn *tx, uint64_t *n)
 	    .from = slice("", 1),
 	    .each = count_row,
 	    .arg = n};
+	struct conversion conversion;
 	struct move move;
 	uint64_t skipped, of_cluster = 0;
 	enum err e;
@@ -160,6 +162,9 @@ tbl_counters_count(struct txn *tx, uint64_t *n)
 	    skipped > 0)
 		--*n;
 	if (e == ERR_OK && (e = tbl_move_get(tx, &move)) == ERR_OK)
+		--*n;
+	if ((e == ERR_OK || e == ERR_NO_EVENT) &&
+	    (e = conversion_get(tx, &conversion)) == ERR_OK)
 		--*n;
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }

@@ -18,6 +18,7 @@
 #include "store/bdb/log_check.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
+#include "store/maintenance/convert/convert.h"
 #include "store/maintenance/verify.h"
 #include "store/process/custody.h"
 #include "store/process/move_state.h"
@@ -371,6 +372,26 @@ check_log(struct restore *r, const struct manifest *m)
 	    "The backup cannot be recovered: its log was not read to the end.");
 }
 
+static enum err
+make_store(struct restore *r, const struct manifest *m)
+{
+	struct convert c = {.dir = r->data,
+	    .mode = CONVERT_DROP_OLD,
+	    .from_backup = true,
+	    .cache_bytes = r->cache_bytes,
+	    .verify = r->verify};
+	enum err e;
+
+	if (!manifest_is_layout_2(m))
+		return (e = recover_store(r)) == ERR_OK ? check_log(r, m) : e;
+	if ((e = convert_recover(&c)) == ERR_OK &&
+	    (e = check_log(r, m)) != ERR_OK)
+		return e;
+	if (e == ERR_OK)
+		e = convert_run(&c);
+	return e == ERR_OK ? e : FAIL(r, e, "%s", c.why);
+}
+
 /* A files_each_f.  Recovery may have made files of replication again. */
 static bool
 remove_group_file(void *arg, const char *name)
@@ -419,8 +440,7 @@ restore_run(struct restore *r)
 	r->at = m.at;
 	if ((e = open_data(r, &c)) == ERR_OK &&
 	    (e = copy_all(r, &m)) == ERR_OK &&
-	    (e = recover_store(r)) == ERR_OK &&
-	    (e = check_log(r, &m)) == ERR_OK)
+	    (e = make_store(r, &m)) == ERR_OK)
 		e = open_to_agents(r);
 	manifest_fini(&m);
 	custody_close(&c);

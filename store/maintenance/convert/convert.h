@@ -34,10 +34,10 @@ enum convert_mode {
 struct convert {
 	const char *dir;
 	enum convert_mode mode;
-	bool from_backup;       /* recovery applies all of the old log */
-	size_t cache_bytes;     /* 0: automatic */
-	uint64_t segment_bytes; /* as in struct reclaim */
-	struct verify *verify;  /* checks the new store; NULL: log its faults */
+	bool from_backup;           /* recovery applies all of the old log */
+	size_t cache_bytes;         /* 0: automatic */
+	uint64_t segment_bytes;     /* as in struct reclaim */
+	struct verify *verify;      /* checks the new store; may be NULL */
 	char why[CONVERT_WHY_SIZE]; /* after an error: a sentence */
 };
 
@@ -47,9 +47,12 @@ bool convert_is_needed(const char *dir);
 /*
  * Recover the old store, convert it, and verify the result.  Afterwards dir has
  * a closed store.  After an error it has the old one, or the next call
- * finishes putting the new one in its place.
+ * finishes putting the new one in its place.  If no conversion is needed, only
+ * remove what an earlier one, or an old release, has left in dir.
  *
- * ERR_CORRUPT: the old store is damaged.  ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO.
+ * ERR_CORRUPT: the old store is damaged.  ERR_UNAVAILABLE: a trial cannot be
+ * made while the stores are being exchanged.  ERR_DISK_FULL, ERR_NO_MEMORY,
+ * ERR_IO.
  */
 enum err convert_run(struct convert *);
 
