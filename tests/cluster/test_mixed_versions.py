@@ -1,6 +1,5 @@
 """A cluster of 0.4 is upgraded, runs both versions meanwhile, and loses nothing."""
 
-import contextlib
 from collections.abc import Callable
 
 import pytest
@@ -10,10 +9,10 @@ from lab import CALM, ClusterNode, Lab
 from members import address, await_log
 from releases import released
 from rolling import Clients, restart_agent, restart_workers
-from stores import (EventsFile, append_each, append_mib, assert_sound, await_agent,
-                    await_events, await_master_among, rillctl)
+from stores import (append_each, append_mib, assert_sound, await_agent, await_events,
+                    await_master_among, rillctl)
 from test_upgrade import (CUT_OFF, Belongings, launch_upgraded, start_fresh, stop_all,
-                          upgrade_in_place)
+                          upgrade_in_place, without_copies)
 
 LOG_KEEP_MB = 4
 OTHER_VERSION = "run different versions of Rill"
@@ -51,14 +50,12 @@ def test_all_are_upgraded_at_once_with_one_behind_and_none_copies(old: Lab, end:
     ids = append_each(master, "missed", 20)
     getattr(ahead, end)()
     getattr(master, end)()
-    with contextlib.ExitStack() as stack:
-        files = [stack.enter_context(EventsFile(node)) for node in old.nodes]
+    with without_copies(*old.nodes):
         launch_upgraded(behind, ahead)
         await_master_among([behind, ahead])
         await_events(behind, "missed", ids)
         launch_upgraded(master)
         belongings.assert_kept()
-        assert [file.was_replaced for file in files] == [False] * 3
 
 
 @pytest.mark.parametrize("turn", [0, 1, 2], ids=["first", "second", "last"])
@@ -81,8 +78,7 @@ def test_the_versions_take_turns_as_master_and_keep_one_history(old: Lab) -> Non
     first, (upgraded, last) = old.master, old.followers
     upgrade(upgraded)
     ids = []
-    with contextlib.ExitStack() as stack:
-        files = [stack.enter_context(EventsFile(node)) for node in old.nodes]
+    with without_copies(*old.nodes):
         for node in (upgraded, first, upgraded):
             make_master(node)
             ids += append_each(node, "s", 3)
@@ -92,7 +88,6 @@ def test_the_versions_take_turns_as_master_and_keep_one_history(old: Lab) -> Non
         upgrade(last)
         assert_sound(old)
         assert stored_ids(last, "s") == ids
-        assert [file.was_replaced for file in files] == [False] * 3
 
 
 @pytest.mark.parametrize("newer", ["replica", "master"])
@@ -129,7 +124,7 @@ def test_a_node_that_needs_a_copy_gets_it_once_the_master_is_upgraded(
     upgrade_in_place(master)
     assert_sound(old)
     assert stored_ids(behind, "missed") == ids
-    assert (behind.store / "set-aside").exists() == misses_election
+    assert len(list((behind.store / "set-aside").iterdir())) == 1 + misses_election
 
 
 @pytest.mark.parametrize("role", ["master", "replica"])
@@ -169,7 +164,7 @@ def test_the_old_version_refuses_a_members_folder_and_leaves_it_whole(
         return {path.name: path.read_bytes() for path in (node.store / "raft").iterdir()}
 
     before = raft_files()
-    with EventsFile(node) as file:
+    with without_copies(node):
         node.use(released("0.4"))
         node.launch()
         await_log(node, "cannot start: a record is damaged")
@@ -178,4 +173,3 @@ def test_the_old_version_refuses_a_members_folder_and_leaves_it_whole(
         launch_upgraded(*old.nodes)
         assert_sound(old)
         assert stored_ids(node, "s") == ids
-        assert not file.was_replaced

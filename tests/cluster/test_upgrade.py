@@ -7,19 +7,20 @@ import contextlib
 import json
 import signal
 import time
+from collections.abc import Iterator
 
 import pytest
 
 from events import (ADMIN, ATOM, JSON, basic, event, fill, get, link, path, post,
                     stored_ids)
 from groups import answer_for, make, take
-from lab import CALM
+from lab import CALM, ClusterNode
 from netns import PRIVATE
 from node import BUILD, START_SECONDS, wait_until
-from releases import released
+from releases import put_old_files_back, released
 from rolling import Clients, restart_agent, restart_workers
-from stores import (EventsFile, append_each, assert_sound, await_agent,
-                    await_events, await_master_among, rillctl)
+from stores import (append_each, assert_sound, await_agent, await_events,
+                    await_master_among, rillctl)
 
 ANN = "ann", "battery staple"
 KNOCKING_SECONDS = 2  # long enough for a node to call the others many times
@@ -129,6 +130,17 @@ def launch_upgraded(*nodes):
         node.launch()
 
 
+@contextlib.contextmanager
+def without_copies(*nodes: ClusterNode) -> Iterator[None]:
+    """A conversion replaces the files too, so only the log tells of a copy."""
+    def copies() -> list[int]:
+        return [node.output.count("copied the store") for node in nodes]
+
+    before = copies()
+    yield
+    assert copies() == before
+
+
 def upgrade_in_place(node):
     """The workers end first, as with systemd.  One of 0.3 that has no master goes on
     taking requests while it stops."""
@@ -140,11 +152,9 @@ def upgrade_in_place(node):
 def test_all_nodes_are_upgraded_at_once_and_none_copies_the_store(old, belongings):
     await_quiet_log(old.master)
     stop_all(old)
-    with contextlib.ExitStack() as stack:
-        files = [stack.enter_context(EventsFile(node)) for node in old.nodes]
+    with without_copies(*old.nodes):
         launch_upgraded(*old.nodes)
         belongings.assert_kept()
-        assert [file.was_replaced for file in files] == [False] * 3
 
 
 @pytest.mark.parametrize("master", ["first", "last"])
@@ -228,7 +238,8 @@ def test_what_a_deposed_master_wrote_alone_gives_way_to_its_successors_events(
 
 
 @pytest.mark.parametrize("release", ["0.2", "0.3", "0.4"], indirect=True)
-def test_an_upgraded_cluster_can_go_back_with_its_new_events(old, belongings, release):
+def test_an_upgraded_cluster_can_go_back_with_its_new_events(
+        old, belongings, release, tmp_path):
     stop_all(old)
     launch_upgraded(*old.nodes)
     old.await_whole()
@@ -240,6 +251,13 @@ def test_an_upgraded_cluster_can_go_back_with_its_new_events(old, belongings, re
     first.configure([])
     first.launch()
     await_master_among([first])
+    assert rillctl(first, "export", export := tmp_path / "events.ndjson")[0] == 0
+    first.stop()
+    put_old_files_back(first.store)
+    first.use(release)
+    first.start()
+    status, output, errors = rillctl(first, "import", export)
+    assert status == 0, output + errors
     first.stop()
     first.configure([node.member for node in old.nodes])
     for node in others:

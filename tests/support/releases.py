@@ -7,8 +7,10 @@ RILL_FIRST_RELEASE that of 0.1.
 import functools
 import os
 import pathlib
+import re
 import subprocess
 
+from node import SOURCE
 from skips import machine_cannot
 
 
@@ -27,3 +29,10 @@ def released(version):
         if version_of(build) == version:
             return build
     return machine_cannot(f"upgrade: {variable} names no build of {version}")
+
+
+def put_old_files_back(store: pathlib.Path) -> None:
+    """Undo the conversion of a stopped node's store, with the manual's commands."""
+    manual = (SOURCE / "docs/upgrading.md").read_text()
+    commands = re.search(r"### Taking a single node back.*?```sh\n(.*?)```", manual, re.S)[1]
+    subprocess.run(["sh", "-ec", commands], cwd=store, check=True)
