@@ -49,9 +49,11 @@
 /*
  * The library would set up a latch for each page and each hash bucket at once,
  * 50 MB for a cache of 1 GiB.  With these it adds latches as the cache fills.
+ * Its own maximum does not count those of pages, so that must be set too.
  */
 #define INITIAL_MUTEXES  8192
 #define BUCKET_MUTEXES   2048
+#define OTHER_MUTEXES    (3 * MAX_TRANSACTIONS + INITIAL_MUTEXES)
 #define PAGES_PER_BUCKET 4
 
 enum err
@@ -138,7 +140,10 @@ env_automatic_cache_bytes(uint64_t memory_bytes, bool in_files)
 static int
 set_limits(DB_ENV *h, size_t cache_bytes)
 {
-	const size_t buckets = cache_bytes / ENV_PAGE_BYTES / PAGES_PER_BUCKET;
+	const size_t pages = cache_bytes / ENV_PAGE_BYTES;
+	const size_t buckets = pages / PAGES_PER_BUCKET;
+	/* The library makes a small cache larger by a quarter. */
+	const size_t mutexes = pages + pages / 4 + OTHER_MUTEXES;
 	int r;
 
 	if ((r = h->set_cachesize(h, (uint32_t)(cache_bytes >> 30),
@@ -146,6 +151,7 @@ set_limits(DB_ENV *h, size_t cache_bytes)
 	    (r = h->set_mp_tablesize(h, (uint32_t)buckets)) != 0 ||
 	    (r = h->set_mp_mtxcount(h, BUCKET_MUTEXES)) != 0 ||
 	    (r = h->mutex_set_init(h, INITIAL_MUTEXES)) != 0 ||
+	    (r = h->mutex_set_max(h, (uint32_t)mutexes)) != 0 ||
 	    (r = h->set_lg_bsize(h, ENV_LOG_BUFFER_BYTES)) != 0 ||
 	    (r = h->set_lg_max(h, ENV_LOG_FILE_BYTES)) != 0 ||
 	    (r = h->set_lk_max_locks(h, MAX_LOCKS)) != 0 ||

@@ -298,8 +298,8 @@ regions_refuse_memory(const char *dir)
  * env.c: a fixed size, and one part in so many of the cache for the
  * latches of its pages.
  */
-#define REGION_BYTES (((uint64_t)81 << 20) + UNDO_LOG_BYTES)
-#define LATCHES_PART 17
+#define REGION_BYTES (((uint64_t)82 << 20) + UNDO_LOG_BYTES)
+#define LATCHES_PART 24
 
 /* The library makes a cache below this larger by a quarter. */
 #define SMALL_CACHE ((uint64_t)500 << 20)

@@ -225,6 +225,25 @@ as_much_room_is_asked_for_as_the_regions_take(void **state)
 	}
 }
 
+/* Without them, the library refuses transactions once the cache has filled. */
+static void
+a_large_cache_has_a_latch_for_every_page(void **state)
+{
+	struct fixture *f = *state;
+	const struct env_options o = {
+	    .dir = f->dir, .cache_bytes = (size_t)1 << 30, .recover = true};
+	db_mutex_t latch;
+	DB_ENV *h;
+	size_t i;
+
+	env_close(&f->env);
+	assert_int_equal(env_open(&f->env, &o), ERR_OK);
+	h = f->env->handle;
+	for (i = 0; i < o.cache_bytes / ENV_PAGE_BYTES; i++)
+		assert_int_equal(h->mutex_alloc(h, 0, &latch), 0);
+	post(f, "abc");
+}
+
 int
 main(void)
 {
@@ -237,6 +256,7 @@ main(void)
 	    FIXTURE_TEST(a_checkpoint_lets_old_logs_go),
 	    FIXTURE_TEST(a_log_that_cannot_be_removed_is_removed_later),
 	    FIXTURE_TEST(as_much_room_is_asked_for_as_the_regions_take),
+	    FIXTURE_TEST(a_large_cache_has_a_latch_for_every_page),
 	    FIXTURE_TEST(a_fault_comes_once_and_when_it_was_asked_for),
 	    cmocka_unit_test(the_librarys_errors_become_ours),
 	};
