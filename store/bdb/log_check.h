@@ -9,8 +9,9 @@
  *
  * A log file starts out as zeros, and a disk writes each sector whole.  So a
  * torn write leaves a sector that ends in zeros where a record should be. Valid
- * records may follow, since sectors reach the disk in any order.  Damage that
- * looks the same, such as a sector of zeros, is not detected.
+ * records may follow, since sectors reach the disk in any order.  A single
+ * flipped bit is recognized by the checksum.  Wider damage passes for a torn
+ * write if a sector of the first bad record ends in a zero, or nothing follows.
  */
 #ifndef STORE_BDB_LOG_CHECK_H
 #define STORE_BDB_LOG_CHECK_H

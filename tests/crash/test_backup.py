@@ -275,6 +275,9 @@ def test_an_increment_drops_the_segments_that_the_store_no_longer_has(
     erased = settled.request("POST", "/admin/erase", '{"stream": "first"}', {
         "Authorization": "Basic YWRtaW46Y2hhbmdlaXQ=", "Content-Type": "application/json"})
     assert erased.status == 200, erased.body
+    # A purge would make the next backup a full one.  The agent also rewrites when it starts.
+    settled.stop()
+    settled.start()
     wait_until(lambda: old not in segments(settled.data), START_SECONDS, "it is rewritten")
     assert "an incremental backup" in backup(settled, folder)
     assert old not in segments(folder)

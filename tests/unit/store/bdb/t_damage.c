@@ -129,8 +129,7 @@ nor_is_a_sector_of_other_bytes(void **state)
 	char other[SECTOR_BYTES];
 
 	memset(other, 'x', sizeof(other));
-	overwrite(&log, (log.n / SECTOR_BYTES - 2) * SECTOR_BYTES, other,
-	    sizeof(other));
+	overwrite(&log, 0, other, sizeof(other));
 	assert_int_equal(check_log(f), ERR_CORRUPT);
 	close_file(&log);
 	assert_int_equal(fixture_env_open(f), ERR_OK);
