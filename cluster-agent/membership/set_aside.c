@@ -80,6 +80,8 @@ belongs_to_store(const char *name)
 {
 	return data_files_is_stored(name) ||
 	       strcmp(name, DATA_BACKED_UP) == 0 ||
+	       strcmp(name, DATA_CHECKED) == 0 ||
+	       strcmp(name, DATA_DAMAGED) == 0 ||
 	       strcmp(name, DATA_PURGED) == 0 ||
 	       strcmp(name, DATA_SCAVENGED) == 0 ||
 	       strcmp(name, DATA_TIDIED) == 0;
