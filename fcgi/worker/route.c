@@ -220,26 +220,44 @@ check_anonymous(struct request *r, const char *route)
 	return true;
 }
 
+static bool
+is_scrape_with_credentials(struct request *r)
+{
+	return strcmp(r->route, "/metrics") == 0 &&
+	       r->server->conf->sign_in != CONF_SIGN_IN_OFF &&
+	       !conf_disables_route(r->server->conf, r->route) &&
+	       (request_has(r, HEADER_AUTHORIZATION) ||
+		   trusted_certificate_login(r).n > 0);
+}
+
 /*
- * A node whose store is closed cannot check credentials, but its alerts must
- * still say what is wrong.  Such a scrape continues as identity_barred().
+ * A node cannot check credentials while its store is closed, or the account is
+ * damaged, but its alerts must still say what is wrong.  Such a scrape
+ * continues as identity_barred().
  */
 static bool
 admit_unverified_scrape(struct request *r)
 {
-	struct store *st = r->server->store;
-
-	if (strcmp(r->route, "/metrics") != 0 ||
-	    r->server->conf->sign_in == CONF_SIGN_IN_OFF ||
-	    conf_disables_route(r->server->conf, r->route) ||
-	    (!request_has(r, HEADER_AUTHORIZATION) &&
-		trusted_certificate_login(r).n == 0) ||
-	    store_await(st, clock_mono_ms() + SCRAPE_WAIT_MS) == ERR_OK)
-		return false;
+	failure_reset(&r->failure);
 	request_wipe_header(r, HEADER_AUTHORIZATION);
 	r->account.number = EVENT_NUMBER_NONE;
+	identity_free(&r->who);
 	r->who = identity_keep(identity_barred());
 	return true;
+}
+
+static bool
+check_caller(struct request *r, const struct route *to)
+{
+	const bool is_scrape = is_scrape_with_credentials(r);
+
+	if (is_scrape && store_await(r->server->store,
+			     clock_mono_ms() + SCRAPE_WAIT_MS) != ERR_OK)
+		return admit_unverified_scrape(r);
+	if (auth_check(r))
+		return check_enabled(r, to) && check_anonymous(r, path_of(to));
+	return is_scrape && r->failure.err == ERR_CORRUPT &&
+	       admit_unverified_scrape(r);
 }
 
 static bool
@@ -258,9 +276,7 @@ check_request(struct request *r, const struct route *to)
 		    "in place of - count as the same header.",
 		    r->notes.twice);
 	return (!r->protocol->is_rpc || grpc_check_front(r)) && host_check(r) &&
-	       (admit_unverified_scrape(r) ||
-		   (auth_check(r) && check_enabled(r, to) &&
-		       check_anonymous(r, path_of(to))));
+	       check_caller(r, to);
 }
 
 void
