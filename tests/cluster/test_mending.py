@@ -118,6 +118,8 @@ def test_a_lone_node_mends_what_is_stored_twice(make_lab: Callable) -> None:
 def test_a_cluster_mends_a_segment_while_it_takes_appends(make_lab: Callable,
                                                           harm: Callable) -> None:
     lab = start(make_lab, **CALM)
+    # These take little room in the segment, but several answers of the other node.
+    write(lab.master, "large", [event("x" * 100_000) for _ in range(10)])
     texts = fill_segments(lab)
     node, other = lab.followers
     node.stop()
