@@ -244,6 +244,21 @@ a_large_cache_has_a_latch_for_every_page(void **state)
 	post(f, "abc");
 }
 
+static void
+the_automatic_cache_is_a_quarter_of_the_memory_within_bounds(void **state)
+{
+	const uint64_t mib = 1 << 20;
+
+	(void)state;
+	assert_int_equal(env_automatic_cache_bytes(0, false), 16 * mib);
+	assert_int_equal(
+	    env_automatic_cache_bytes(1024 * mib, false), 256 * mib);
+	assert_int_equal(
+	    env_automatic_cache_bytes(UINT64_MAX, false), 1024 * mib);
+	assert_int_equal(env_automatic_cache_bytes(128 * mib, true), 32 * mib);
+	assert_int_equal(env_automatic_cache_bytes(1024 * mib, true), 64 * mib);
+}
+
 int
 main(void)
 {
@@ -258,6 +273,8 @@ main(void)
 	    FIXTURE_TEST(as_much_room_is_asked_for_as_the_regions_take),
 	    FIXTURE_TEST(a_large_cache_has_a_latch_for_every_page),
 	    FIXTURE_TEST(a_fault_comes_once_and_when_it_was_asked_for),
+	    cmocka_unit_test(
+		the_automatic_cache_is_a_quarter_of_the_memory_within_bounds),
 	    cmocka_unit_test(the_librarys_errors_become_ours),
 	};
 

@@ -7,10 +7,11 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "store/bdb/tables/cluster.h"
+#include "store/bdb/tables/events.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
 #include "store/maintenance/scavenge.h"
-#include "tests/unit/fixtures/store.h"
+#include "tests/unit/fixtures/model.h"
 
 #define TERM        3
 #define VALUE_BYTES 65536 /* no row here has more */
@@ -452,6 +453,173 @@ reads_and_local_writes_are_not_proposed(void **state)
 	buf_fini(&b);
 }
 
+/* Returns the write sets of a body, and leaves a new store in *state. */
+static struct buf
+record_for_replica(void **state, struct model *m,
+    void (*write)(struct fixture *, struct model *))
+{
+	struct fake_cluster c = {0};
+	struct fixture *f = *state;
+
+	txn_replicate(f->env, propose, &c);
+	write(f, m);
+	fixture_env_teardown(state);
+	assert_int_equal(fixture_env_setup(state), 0);
+	return c.rows;
+}
+
+static void
+write_two_streams(struct fixture *f, struct model *m)
+{
+	model_commit_append(f, m, (struct model_batch){1, 20, 300});
+	model_commit_append(f, m, (struct model_batch){2, 5, 300});
+	model_commit_append(f, m, (struct model_batch){1, 20, 300});
+}
+
+/* Release 0.4 writes a move's events in another order than their positions. */
+static void
+the_order_of_new_events_ids_and_names_does_not_matter(void **state)
+{
+	static struct model m;
+	struct buf sets = record_for_replica(state, &m, write_two_streams),
+		   reversed = {0};
+	struct slice rest = buf_slice(&sets);
+	struct written_row rows[200];
+	size_t n = 0;
+
+	while (n < ARRAY_SIZE(rows) && write_set_next(&rest, &rows[n]))
+		n++;
+	while (n-- > 0)
+		write_set_put(
+		    &reversed, rows[n].table, rows[n].key, rows[n].value);
+	assert_int_equal(apply_here(*state, buf_slice(&reversed)), ERR_OK);
+	model_expect(*state, &m);
+	buf_fini(&reversed);
+	buf_fini(&sets);
+}
+
+static void
+a_set_that_is_applied_again_adds_nothing(void **state)
+{
+	static struct model m;
+	struct buf sets = record_for_replica(state, &m, write_two_streams);
+
+	assert_int_equal(apply_here(*state, buf_slice(&sets)), ERR_OK);
+	assert_int_equal(apply_here(*state, buf_slice(&sets)), ERR_OK);
+	model_expect(*state, &m);
+	buf_fini(&sets);
+}
+
+static enum err
+start_again(struct txn *tx, struct model *m, void *unused)
+{
+	enum err e = ERR_OK;
+
+	(void)unused;
+	while (m->end > 0 && e == ERR_OK)
+		e = model_change(tx, m, --m->end, MODEL_REMOVED);
+	return e == ERR_OK ? model_append(tx, m, (struct model_batch){2, 9, 10})
+			   : e;
+}
+
+static void
+write_and_start_again(struct fixture *f, struct model *m)
+{
+	write_two_streams(f, m);
+	assert_int_equal(model_run(f, m, start_again, NULL), ERR_OK);
+	write_two_streams(f, m);
+}
+
+static void
+a_replica_starts_again_at_position_0_as_its_master_did(void **state)
+{
+	static struct model m;
+	struct buf sets = record_for_replica(state, &m, write_and_start_again);
+
+	assert_int_equal(apply_here(*state, buf_slice(&sets)), ERR_OK);
+	model_expect(*state, &m);
+	buf_fini(&sets);
+}
+
+static enum err
+compare_pending(struct txn *tx, struct model *m, void *unused)
+{
+	(void)unused;
+	return model_compare(tx, m);
+}
+
+static void
+pipelined_writes_see_pending_events_and_leave_the_tables_alone(void **state)
+{
+	static struct model m, committed;
+	struct fake_cluster c = {0};
+	struct fixture *f = *state;
+
+	write_two_streams(f, &m);
+	model_reclaim(f, RECLAIM_FULL_SEGMENT, 1);
+	committed = m;
+	start_pipeline(f, &c);
+	write_and_start_again(f, &m);
+	model_commit_change(f, &m, 3, 12, MODEL_ERASED);
+	assert_int_equal(model_run(f, &m, compare_pending, NULL), ERR_OK);
+	model_expect(f, &committed);
+	assert_int_equal(apply_here(f, buf_slice(&c.rows)), ERR_OK);
+	model_expect(f, &m);
+	buf_fini(&c.rows);
+}
+
+static enum err
+find_gap(struct txn *tx, void *gap)
+{
+	return tbl_events_find_gap(tx, 1, 4, gap);
+}
+
+static void
+a_gap_is_the_row_of_its_last_number(void **state)
+{
+	const struct slice key = slice("\1\5", 2);
+	struct events_gap gap;
+	struct buf b = {0};
+
+	write_set_put(&b, WRITE_SET_EVENTS, key, slice_str("\3"));
+	assert_int_equal(apply_here(*state, buf_slice(&b)), ERR_OK);
+	assert_int_equal(fixture_run(*state, TXN_READ, find_gap, &gap), ERR_OK);
+	assert_true(gap.from == 3 && gap.to == 5);
+	write_set_delete(&b, WRITE_SET_EVENTS, key);
+	assert_int_equal(apply_here(*state, buf_slice(&b)), ERR_OK);
+	assert_int_equal(
+	    fixture_run(*state, TXN_READ, find_gap, &gap), ERR_NO_EVENT);
+	buf_fini(&b);
+}
+
+static void
+an_event_that_cannot_be_placed_is_refused(void **state)
+{
+	static const struct model_event wrong[] = {
+	    {.position = 1,
+		.stream_id = 1,
+		.number = 7}, /* a position in use */
+	    {.position = 9, .stream_id = 1, .number = 1}, /* a number in use */
+	    {.position = 9, .stream_id = 2}, /* a stream without a name */
+	};
+	unsigned char key[EVENT_KEY_MOST];
+	struct buf b = {0}, bytes = {0};
+	const struct model_event *ev;
+	static struct model m;
+
+	model_commit_append(*state, &m, (struct model_batch){1, 3, 10});
+	for (ev = wrong; ev < wrong + ARRAY_SIZE(wrong); ev++) {
+		buf_reset(&b);
+		write_set_put(&b, WRITE_SET_EVENTS,
+		    slice(key, event_key_put(key, ev->stream_id, ev->number)),
+		    model_record(ev, &bytes).event);
+		assert_int_not_equal(apply_here(*state, buf_slice(&b)), ERR_OK);
+	}
+	model_expect(*state, &m);
+	buf_fini(&bytes);
+	buf_fini(&b);
+}
+
 int
 main(void)
 {
@@ -472,6 +640,14 @@ main(void)
 	    FIXTURE_TEST(every_call_on_a_table_sees_pending_rows),
 	    FIXTURE_TEST(a_large_write_with_nothing_pending_commits_itself),
 	    FIXTURE_TEST(the_tables_record_the_position_behind_an_entry),
+	    FIXTURE_TEST(the_order_of_new_events_ids_and_names_does_not_matter),
+	    FIXTURE_TEST(a_set_that_is_applied_again_adds_nothing),
+	    FIXTURE_TEST(
+		a_replica_starts_again_at_position_0_as_its_master_did),
+	    FIXTURE_TEST(
+		pipelined_writes_see_pending_events_and_leave_the_tables_alone),
+	    FIXTURE_TEST(a_gap_is_the_row_of_its_last_number),
+	    FIXTURE_TEST(an_event_that_cannot_be_placed_is_refused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
