@@ -72,7 +72,7 @@ add_sized_part(int flags, const char *key, size_t value_bytes)
 	size_t from, to;
 
 	write_set_put(
-	    &rows, TABLE_GROUPS, slice_str(key), slice(value, value_bytes));
+	    &rows, TABLE_INDEXES, slice_str(key), slice(value, value_bytes));
 	from = flags & FIRST ? 0 : rows.n / 3 * (flags & LAST ? 2 : 1);
 	to = flags & LAST ? rows.n : from + rows.n / 3;
 	buf_add_char(&part, (char)flags);
@@ -116,7 +116,7 @@ list_keys(struct txn *tx, void *arg)
 	struct tbl_value v = {.value = &head, .size = 1, .is_head = true};
 
 	for (key = 'a'; key <= 'z'; key++)
-		if (tbl_get(tx, TABLE_GROUPS, slice(&key, 1), &v) == ERR_OK)
+		if (tbl_get(tx, TABLE_INDEXES, slice(&key, 1), &v) == ERR_OK)
 			*out++ = key;
 	*out = '\0';
 	return ERR_OK;
@@ -146,7 +146,7 @@ replay(struct fixture *f)
 static enum err
 delete_row(struct txn *tx, void *key)
 {
-	return tbl_delete(tx, TABLE_GROUPS, slice_str(key));
+	return tbl_delete(tx, TABLE_INDEXES, slice_str(key));
 }
 
 static void

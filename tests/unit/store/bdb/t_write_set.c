@@ -272,9 +272,11 @@ a_large_write_with_nothing_pending_commits_itself(void **state)
 	struct fake_cluster c = {0};
 	struct fixture *f = *state;
 	struct slice all;
+	size_t small;
 	char key;
 
 	write_set_put(&rows, TABLE_STREAMS, slice_str("a"), slice_str("1"));
+	small = rows.n;
 	for (key = 'a'; key <= 'z'; key++) /* more than an overlay takes */
 		write_set_put(&rows, TABLE_GROUPS, slice(&key, 1),
 		    slice(value, sizeof(value)));
@@ -284,7 +286,9 @@ a_large_write_with_nothing_pending_commits_itself(void **state)
 	assert_int_equal(applied(f).index, 1);
 	assert_int_equal(fixture_run(f, TXN_READ, dump_rows, &found), ERR_OK);
 	assert_true(found.n > all.n);
-	assert_memory_equal(found.p, all.p, all.n);
+	assert_memory_equal(found.p, all.p, small);
+	assert_memory_equal(
+	    found.p + found.n - (all.n - small), all.p + small, all.n - small);
 	buf_fini(&rows);
 	buf_fini(&found);
 	buf_fini(&c.rows);

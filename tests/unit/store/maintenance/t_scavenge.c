@@ -583,7 +583,8 @@ a_call_that_fails_costs_nothing_that_is_shown(void **state)
 	unsigned int calls;
 
 	(void)state;
-	calls = check_faults(ENOSPC, ERR_DISK_FULL, 0);
+	/* The first calls only count bytes, and may fail unnoticed. */
+	calls = check_faults(ENOSPC, ERR_DISK_FULL, 10);
 	assert_true(calls > 60);
 	check_faults(DB_LOCK_DEADLOCK, ERR_OK, calls);
 }

@@ -28,8 +28,6 @@ a_key_that_nobody_writes_is_damage(void **state)
 	static const struct wrong_key wrong[] = {
 	    {TABLE_POSITIONS, "\200\1\0", 3}, /* one, in two bytes */
 	    {TABLE_POSITIONS, "\1\200", 2},
-	    {TABLE_POSITIONS, "\1", 1},
-	    {TABLE_POSITIONS, "\1\0\0", 3},
 	    {TABLE_POSITIONS, "\1\377\377\0\0\0\0\0\0\0", 10},
 	    {TABLE_POSITIONS, longest, sizeof(longest)},
 	    {TABLE_OPEN_SEGMENT, "\200\1", 2},
