@@ -289,7 +289,7 @@ size_after_removal(const struct fixture *f, int flags)
 static void
 an_old_file_is_freed_in_pieces(void **state)
 {
-	assert_int_equal(size_after_removal(*state, O_PATH), LARGE_BYTES);
+	assert_int_equal(size_after_removal(*state, O_PATH), 0);
 }
 
 static void
