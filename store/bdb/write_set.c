@@ -6,6 +6,7 @@
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
@@ -96,15 +97,20 @@ apply_id(struct txn *tx, const struct written_row *row)
 static enum err
 apply_row(struct txn *tx, const struct written_row *row)
 {
+	unsigned char raw[INDEX_ROW_KEY_MAX];
+	const struct slice key = row->table == TABLE_INDEXES
+				     ? tbl_indexes_stored_key(row->key, raw)
+				     : row->key;
+
 	if (row->table == WRITE_SET_EVENTS || row->table == WRITE_SET_ALL)
 		return ERR_OK; /* see apply_event_row() */
 	if (row->table == TABLE_EVENT_IDS)
 		return apply_id(tx, row);
 	if (row->is_delete)
-		return tbl_delete(tx, row->table, row->key);
+		return tbl_delete(tx, row->table, key);
 	if (row->table == TABLE_COUNTERS)
 		return tbl_counters_apply(tx, row->key, row->value);
-	return tbl_put(tx, row->table, row->key, row->value);
+	return tbl_put(tx, row->table, key, row->value);
 }
 
 /* By position, and for one position in the order of the write set. */

@@ -9,13 +9,16 @@
 #include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/tbl.h"
+#include "store/bdb/write_set.h"
 
 #define HASHED      255 /* in place of the length */
+#define CONCEALED   254 /* likewise */
 #define HAS_RULE    128 /* added to the kind */
 #define DIGEST_SIZE 16
-#define KEY_MAX     (sizeof(((struct index_key *)0)->raw) + VARINT_MOST)
+#define KEY_MAX     INDEX_ROW_KEY_MAX
 
 #define REVISION_KEY slice("\0\176", 2)
+#define NAMELESS     slice("\0\174", 2) /* begins a key in a write set */
 
 /* Precedes the length in the supplement.  Backfill keys all sort below it. */
 static const unsigned char supplement[] = {0, 255};
@@ -44,14 +47,45 @@ prefix_size(unsigned char first)
 	return first >= HAS_RULE ? INDEX_PREFIX_MAX : 1;
 }
 
-/* End a key that has its prefix with the digest of a name. */
+static bool
+is_of_content(unsigned char first)
+{
+	return index_is_of_content((enum index_kind)(first % HAS_RULE));
+}
+
+static bool
+is_digest(unsigned char length)
+{
+	return length == HASHED || length == CONCEALED;
+}
+
+static bool
+is_concealed(const struct index_key *k)
+{
+	return k->raw[prefix_size(k->raw[0])] == CONCEALED;
+}
+
+/* End a key that has its prefix. */
 static void
-put_digest(struct index_key *k, struct slice name)
+put_name(struct index_key *k, struct slice name)
 {
 	size_t at = prefix_size(k->raw[0]);
+	const bool is_long = name.n > INDEX_NAME_MAX;
 	struct sha256_ctx sha;
 
-	k->raw[at++] = HASHED;
+	k->name_len = 0;
+	if (name.n == 0 || (!is_long && !is_of_content(k->raw[0]))) {
+		k->raw[at++] = (unsigned char)name.n;
+		if (name.n > 0)
+			memcpy(k->raw + at, name.p, name.n);
+		k->n = at + name.n;
+		return;
+	}
+	if (!is_long) {
+		memcpy(k->name, name.p, name.n);
+		k->name_len = (unsigned char)name.n;
+	}
+	k->raw[at++] = is_long ? HASHED : CONCEALED;
 	sha256_init(&sha);
 	sha256_update(&sha, name.n, (const uint8_t *)name.p);
 	sha256_digest(&sha, DIGEST_SIZE, k->raw + at);
@@ -61,16 +95,8 @@ put_digest(struct index_key *k, struct slice name)
 void
 index_key_make(struct index_key *k, const struct index_name *name)
 {
-	size_t at = put_prefix(k->raw, name->kind, name->rule);
-
-	if (name->of.n > INDEX_NAME_MAX) {
-		put_digest(k, name->of);
-		return;
-	}
-	k->raw[at++] = (unsigned char)name->of.n;
-	if (name->of.n > 0)
-		memcpy(k->raw + at, name->of.p, name->of.n);
-	k->n = at + name->of.n;
+	put_prefix(k->raw, name->kind, name->rule);
+	put_name(k, name->of);
 }
 
 void
@@ -85,31 +111,25 @@ index_key_set_rule(struct index_key *k, const struct index_rule *rule)
 	k->n = to + old.n - from;
 }
 
-static bool
-is_of_content(unsigned char first)
-{
-	return index_is_of_content((enum index_kind)(first % HAS_RULE));
-}
-
-bool
-tbl_indexes_shows_content(struct slice start)
-{
-	const unsigned char *raw = (const unsigned char *)start.p;
-
-	return start.n > 0 && is_of_content(raw[0]) &&
-	       start.n > prefix_size(raw[0]) + 1 &&
-	       raw[prefix_size(raw[0])] != HASHED;
-}
-
 bool
 tbl_indexes_key_retired(const struct index_key *k, struct index_key *out)
 {
-	const struct slice raw = slice(k->raw, k->n);
-
-	if (!tbl_indexes_shows_content(raw))
+	if (!is_concealed(k))
 		return false;
 	*out = *k;
-	put_digest(out, slice_from(raw, prefix_size(k->raw[0]) + 1));
+	out->raw[prefix_size(k->raw[0])] = HASHED;
+	out->name_len = 0;
+	return true;
+}
+
+bool
+tbl_indexes_key_revive(struct index_key *k)
+{
+	const size_t at = prefix_size(k->raw[0]);
+
+	if (!is_of_content(k->raw[0]) || k->raw[at] != HASHED)
+		return false;
+	k->raw[at] = CONCEALED;
 	return true;
 }
 
@@ -129,9 +149,47 @@ tbl_indexes_key_is_valid(const struct index_key *k)
 	if (k->n == 0 || k->n <= (at = prefix_size(k->raw[0])) ||
 	    !tbl_indexes_key_has_kind(k))
 		return false;
-	if (k->raw[at] == HASHED)
+	if (k->raw[at] == CONCEALED && !is_of_content(k->raw[0]))
+		return false;
+	if (is_digest(k->raw[at]))
 		return k->n == at + 1 + DIGEST_SIZE;
 	return k->raw[at] <= INDEX_NAME_MAX && k->n == at + 1 + k->raw[at];
+}
+
+bool
+tbl_indexes_key_parse(struct index_key *k, struct slice raw)
+{
+	size_t at;
+
+	if (raw.n == 0 || raw.n > sizeof(k->raw))
+		return false;
+	*k = (struct index_key){.n = raw.n};
+	memcpy(k->raw, raw.p, raw.n);
+	if (!tbl_indexes_key_is_valid(k))
+		return false;
+	if (!is_digest(k->raw[at = prefix_size(k->raw[0])]))
+		put_name(k, slice_from(raw, at + 1));
+	return true;
+}
+
+struct slice
+tbl_indexes_key_reveal(
+    const struct index_key *k, unsigned char out[INDEX_KEY_MAX])
+{
+	const size_t at = prefix_size(k->raw[0]);
+
+	memcpy(out, k->raw, k->n);
+	if (k->name_len == 0)
+		return slice(out, k->n);
+	out[at] = k->name_len;
+	memcpy(out + at + 1, k->name, k->name_len);
+	return slice(out, at + 1 + k->name_len);
+}
+
+bool
+tbl_indexes_key_lacks_name(const struct index_key *k)
+{
+	return is_concealed(k) && k->name_len == 0;
 }
 
 bool
@@ -149,8 +207,9 @@ tbl_indexes_key_name(const struct index_key *k, struct slice *name)
 {
 	size_t at = prefix_size(k->raw[0]);
 
-	*name = slice_from(slice(k->raw, k->n), at + 1);
-	return k->raw[at] != HASHED;
+	*name = k->name_len > 0 ? slice(k->name, k->name_len)
+				: slice_from(slice(k->raw, k->n), at + 1);
+	return k->name_len > 0 || !is_digest(k->raw[at]);
 }
 
 void
@@ -249,11 +308,38 @@ read_key(struct slice raw, struct index_key *k, uint64_t *number)
 	if (raw.n == 0 || raw.n <= (at = prefix_size((unsigned char)raw.p[0])))
 		return ERR_CORRUPT;
 	length = (unsigned char)raw.p[at];
-	k->n = at + 1 + (length == HASHED ? DIGEST_SIZE : (size_t)length);
+	k->n = at + 1 + (is_digest(length) ? DIGEST_SIZE : (size_t)length);
+	k->name_len = 0;
 	if (k->n > sizeof(k->raw) || k->n >= raw.n)
 		return ERR_CORRUPT;
 	memcpy(k->raw, raw.p, k->n);
 	return tbl_number_read(slice_from(raw, k->n), number);
+}
+
+static struct slice
+make_replicated_key(
+    unsigned char raw[KEY_MAX], const struct index_key *k, uint64_t number)
+{
+	size_t n = tbl_indexes_key_lacks_name(k) ? NAMELESS.n : 0;
+
+	memcpy(raw, NAMELESS.p, n);
+	n += tbl_indexes_key_reveal(k, raw + n).n;
+	return slice(raw, n + tbl_number(raw + n, number).n);
+}
+
+struct slice
+tbl_indexes_stored_key(struct slice key, unsigned char out[INDEX_ROW_KEY_MAX])
+{
+	struct index_key plain, k;
+	uint64_t number;
+
+	if (key.n > NAMELESS.n && slice_begins(key, NAMELESS))
+		return slice_from(key, NAMELESS.n);
+	if (key.n == 0 || !is_of_content((unsigned char)key.p[0]) ||
+	    read_key(key, &plain, &number) != ERR_OK ||
+	    !tbl_indexes_key_parse(&k, slice(plain.raw, plain.n)))
+		return key;
+	return make_key(out, &k, number);
 }
 
 /* The cursor's current row; its value is read into the block. */
@@ -318,18 +404,34 @@ enum err
 tbl_indexes_put(
     struct txn *tx, const struct index_key *k, const struct index_block *b)
 {
+	const struct slice value = slice(b->raw, b->len);
+	struct buf *writes = tx->writes;
 	unsigned char key[KEY_MAX];
+	enum err e;
 
-	return tbl_put(tx, TABLE_INDEXES, make_key(key, k, b->number),
-	    slice(b->raw, b->len));
+	tx->writes = NULL; /* the write set gets another key */
+	e = tbl_put(tx, TABLE_INDEXES, make_key(key, k, b->number), value);
+	tx->writes = writes;
+	if (e == ERR_OK && writes != NULL)
+		write_set_put(writes, TABLE_INDEXES,
+		    make_replicated_key(key, k, b->number), value);
+	return e;
 }
 
 enum err
 tbl_indexes_delete(struct txn *tx, const struct index_key *k, uint64_t number)
 {
+	struct buf *writes = tx->writes;
 	unsigned char key[KEY_MAX];
+	enum err e;
 
-	return tbl_delete(tx, TABLE_INDEXES, make_key(key, k, number));
+	tx->writes = NULL; /* likewise */
+	e = tbl_delete(tx, TABLE_INDEXES, make_key(key, k, number));
+	tx->writes = writes;
+	if (e == ERR_OK && writes != NULL)
+		write_set_delete(
+		    writes, TABLE_INDEXES, make_replicated_key(key, k, number));
+	return e;
 }
 
 /* The last block goes first, so that no reader finds it without block 0. */
@@ -528,8 +630,7 @@ tbl_indexes_next_named(struct txn *tx, struct index_key *k)
 		tbl_cursor_close(&c);
 		if (e == ERR_OK && number == UINT64_MAX)
 			return ERR_CORRUPT;
-	} while (
-	    e == ERR_OK && !tbl_indexes_shows_content(slice(k->raw, k->n)));
+	} while (e == ERR_OK && !is_concealed(k));
 	return e;
 }
 

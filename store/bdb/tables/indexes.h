@@ -11,6 +11,12 @@
  * Blocks are full but for the last, which grows in place: so an append changes
  * one row of each of its indexes, and most entries cost 4 to 6 bytes.
  *
+ * Tags and correlation ids come from events, and a purge cannot remove them
+ * from the pages of this table.  So a short one is *concealed*: it is stored as
+ * its digest too, with 254 for its length.  Write sets have the name in plain,
+ * as release 0.4 stores it.  If the writer does not know the name, they have
+ * NUL | 124 and the stored key, which that release keeps but never reads.
+ *
  * After a move (move.h) or an erasure a number may have no entry.  Such a gap
  * has the stream id 0, and may repeat the position before it.  After a block
  * that ends with a gap, blocks that would hold nothing else need not be stored.
@@ -47,9 +53,14 @@
 #define INDEX_SUPPLEMENT_KIND INDEX_TYPE
 #define INDEX_SUPPLEMENT_ID   1
 
+#define INDEX_KEY_MAX     (INDEX_PREFIX_MAX + 1 + INDEX_NAME_MAX)
+#define INDEX_ROW_KEY_MAX (2 + INDEX_KEY_MAX + VARINT_MOST)
+
 struct index_key {
-	unsigned char raw[INDEX_PREFIX_MAX + 1 + INDEX_NAME_MAX];
+	unsigned char raw[INDEX_KEY_MAX]; /* as it is stored */
 	size_t n;
+	char name[INDEX_NAME_MAX]; /* what raw conceals */
+	unsigned char name_len;    /* 0: nothing, or it is not known */
 };
 
 struct index_entry {
@@ -87,14 +98,28 @@ index_key_order(const struct index_key *a, const struct index_key *b)
 /* False: the key is damaged, or a later version has written it. */
 bool tbl_indexes_key_has_kind(const struct index_key *);
 
-/* Whether index_key_make() could have made a key that came from outside. */
+/* Whether index_key_make() could have made it. */
 bool tbl_indexes_key_is_valid(const struct index_key *);
+
+/* Read a key from outside, plain or concealed.  False: it is not valid. */
+bool tbl_indexes_key_parse(struct index_key *, struct slice raw);
+
+/* The key with its name in plain if that is known, written to out. */
+struct slice tbl_indexes_key_reveal(
+    const struct index_key *, unsigned char out[INDEX_KEY_MAX]);
+
+/* Whether it conceals a name that is not known: see store/index/key_name.h. */
+bool tbl_indexes_key_lacks_name(const struct index_key *);
+
+/* The key under which a row of a write set is stored: in out, or the same. */
+struct slice tbl_indexes_stored_key(
+    struct slice key, unsigned char out[INDEX_ROW_KEY_MAX]);
 
 /* Whether the index is one of this rule, and so of its kind. */
 bool tbl_indexes_key_has_rule(
     const struct index_key *, const struct index_rule *);
 
-/* What the index is of, which points into the key.  False: it was too long. */
+/* What the index is of, which points into the key.  False: it is not known. */
 bool tbl_indexes_key_name(const struct index_key *, struct slice *name);
 
 /* Empty it and give it a number.  It keeps its last position, for gaps. */

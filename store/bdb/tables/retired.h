@@ -1,9 +1,9 @@
 /*
- * retired - the calls of indexes.c by which a name leaves the table.
+ * retired - the calls of indexes.c for indexes that have no event left.
  *
- * The index of a tag or correlation id whose events are all gone is retired: it
- * is stored under its digest, like one with a long name, and has only gaps.
- * Readers do not find it.  Its next entry brings it back under its name.
+ * The index of a short tag or correlation id whose events are all gone is
+ * retired: it is stored like one with a long name, and has only gaps.  Readers
+ * do not find it.  Its next entry brings it back under its concealed key.
  */
 #ifndef STORE_BDB_TABLES_RETIRED_H
 #define STORE_BDB_TABLES_RETIRED_H
@@ -13,11 +13,11 @@
 
 #include "store/bdb/tables/indexes.h"
 
-/* The key that it has when retired.  False: it holds no tag or id to hide. */
+/* The key that it has when retired.  False: it is not a concealed one. */
 bool tbl_indexes_key_retired(const struct index_key *, struct index_key *out);
 
-/* Whether these first bytes of a row's key may hold part of such a name. */
-bool tbl_indexes_shows_content(struct slice start);
+/* The other way round, without the name.  False: it is not a retired one. */
+bool tbl_indexes_key_revive(struct index_key *);
 
 /*
  * Retire an index, or bring it back.  Only its first and last block may be

@@ -10,9 +10,11 @@
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/page.h"
 #include "store/index/entry.h"
+#include "store/index/key_name.h"
 #include "store/maintenance/export/numbering.h"
 #include "store/maintenance/import/positions.h"
 #include "store/read/source.h"
@@ -125,29 +127,29 @@ numbering_describe(const struct numbering_header *h, struct import_move *m)
 }
 
 static void
-print_key(struct buf *b, const struct index_key *key)
+print_key(struct buf *b, struct slice raw)
 {
-	char text[2 * sizeof(key->raw) + 1];
+	char text[2 * INDEX_KEY_MAX + 1];
 
-	hex_print(text, key->raw, key->n);
-	buf_add(b, text, 2 * key->n);
+	hex_print(text, (const unsigned char *)raw.p, raw.n);
+	buf_add(b, text, 2 * raw.n);
 }
 
 static bool
 parse_key(struct index_key *key, struct slice text)
 {
+	unsigned char raw[INDEX_KEY_MAX];
 	size_t i;
 	int byte;
 
-	if (text.n % 2 != 0 || text.n / 2 > sizeof(key->raw))
+	if (text.n % 2 != 0 || text.n / 2 > sizeof(raw))
 		return false;
-	key->n = text.n / 2;
-	for (i = 0; i < key->n; i++) {
+	for (i = 0; i < text.n / 2; i++) {
 		if ((byte = hex_byte(text.p + 2 * i)) < 0)
 			return false;
-		key->raw[i] = (unsigned char)byte;
+		raw[i] = (unsigned char)byte;
 	}
-	return tbl_indexes_key_is_valid(key);
+	return tbl_indexes_key_parse(key, slice(raw, i));
 }
 
 void
@@ -155,7 +157,7 @@ numbering_print_cursor(struct buf *b, const struct numbering_cursor *c)
 {
 	if (c->key.n == 0)
 		return;
-	print_key(b, &c->key);
+	print_key(b, slice(c->key.raw, c->key.n));
 	buf_printf(b, "-%" PRIu64, c->block);
 }
 
@@ -180,6 +182,7 @@ void
 numbering_print_index(struct buf *b, const struct index_key *key)
 {
 	struct index_rule rule = {.kind = INDEX_CATEGORY};
+	unsigned char raw[INDEX_KEY_MAX];
 	struct slice of;
 
 	while (rule.kind < INDEX_TAG && !tbl_indexes_key_has_rule(key, &rule))
@@ -190,7 +193,7 @@ numbering_print_index(struct buf *b, const struct index_key *key)
 		json_escape(b, of);
 	} else {
 		buf_add_char(b, '"');
-		print_key(b, key);
+		print_key(b, tbl_indexes_key_reveal(key, raw));
 	}
 	buf_add_char(b, '"');
 }
@@ -255,6 +258,24 @@ trim_block(struct txn *tx, const struct index_key *key, struct index_block *b,
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
+/* Release 0.4 refuses a concealed key, so that is printed as a retired one. */
+static enum err
+print_index_member(struct txn *tx, struct buf *b, struct index_key key,
+    const struct index_block *block)
+{
+	enum err e = index_key_find_name(tx, &key, block);
+
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	if (e == ERR_NO_EVENT)
+		tbl_indexes_key_retired(&key, &key);
+	buf_add_str(b, "{\"index\":");
+	numbering_print_index(b, &key);
+	if (e == ERR_NO_EVENT)
+		buf_add_str(b, ",\"isConcealed\":true");
+	return ERR_OK;
+}
+
 enum err
 numbering_print_block(struct txn *tx, struct buf *b,
     const struct numbering_cursor *c, uint64_t end)
@@ -268,11 +289,10 @@ numbering_print_block(struct txn *tx, struct buf *b,
 		return ERR_OK;
 	if ((e = tbl_indexes_get(tx, &c->key, c->block, &block)) != ERR_OK ||
 	    (e = trim_block(tx, &c->key, &block, end)) != ERR_OK ||
-	    block.n == 0)
+	    block.n == 0 ||
+	    (e = print_index_member(tx, b, c->key, &block)) != ERR_OK)
 		return e;
 	index_block_read(&block, entries);
-	buf_add_str(b, "{\"index\":");
-	numbering_print_index(b, &c->key);
 	buf_add_str(b, ",\"entries\":[");
 	for (i = 0; i < block.n && e == ERR_OK; i++) {
 		if (index_entry_is_gap(&entries[i]) && i + 1 < block.n)
@@ -295,10 +315,14 @@ parse_index(
 
 	if (v.kind != JSON_KIND_STRING)
 		return false;
-	if (!index_name_parse(json_keep(names, v.text), &name))
-		return parse_key(key, without_quotes(v)) && !is_supplement(key);
-	index_key_make(key, &name);
-	return true;
+	if (index_name_parse(json_keep(names, v.text), &name)) {
+		index_key_make(key, &name);
+		return true;
+	}
+	if (!parse_key(key, without_quotes(v)) || is_supplement(key))
+		return false;
+	return !slice_is(json_member(document, "isConcealed").text, "true") ||
+	       tbl_indexes_key_revive(key);
 }
 
 static bool

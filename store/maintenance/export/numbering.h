@@ -12,7 +12,9 @@
  * that it shows, which may be gone; then true, if it shows that through a
  * stored link.  Gaps are left out, except that one at the end of the index has
  * a number and a position.  An index whose name the table does not keep, or
- * which has a rule, is named by its key in hexadecimal.
+ * which has a rule, is named by its key in hexadecimal.  If the key is
+ * concealed and no event tells its name, it is given as that of a retired
+ * index, with "isConcealed":true.
  *
  * Correcting an index rewrites it from there on (store/index/numbering.h), so a
  * block should be applied as soon as the events have reached its last position.
