@@ -13,7 +13,8 @@ build_packages="build-essential autoconf automake pkg-config libdb5.3-dev
 check_packages="libcmocka-dev python3 python3-pytest python3-pytest-xdist
     python3-feedparser python3-grpcio python3-h2 python3-hypothesis
     python3-protobuf python3-seccomp systemd universal-ctags mandoc iproute2
-    libfaketime nodejs db5.3-util procps openssl python3-yaml"
+    libfaketime nodejs db5.3-util procps openssl python3-yaml
+    python3-zstandard"
 # Clusters need this libraft, or a later one: see install_raft.
 raft_version=0.22
 # The web UI's tests, which are skipped without them; npm brings

@@ -19,6 +19,7 @@
 #include "cluster-agent/jobs/scavenge_timer.h"
 #include "cluster-agent/jobs/scavenger.h"
 #include "cluster-agent/jobs/stats_history.h"
+#include "cluster-agent/jobs/store_renewal.h"
 #include "cluster-agent/master_file.h"
 #include "cluster-agent/membership/set_aside.h"
 #include "cluster-agent/membership/store_copy.h"
@@ -283,11 +284,16 @@ start_services(struct custodian *c)
 	    .grace_ms = SCAVENGE_GRACE_MS,
 	    .history_days = c->conf->scavenge_history_days,
 	    .history = store};
+	struct store_renewal renewal = {.conf = c->conf,
+	    .env = c->env,
+	    .keeper = c->keeper,
+	    .custody = c->custody,
+	    .store = store};
 
 	plan.reclaimer = c->reclaimer =
 	    reclaimer_start(c->env, c->keeper, c->cluster);
-	plan.purger = c->purger =
-	    purger_new(c->conf, c->env, c->keeper, c->cluster);
+	renewal.reclaimer = c->reclaimer;
+	plan.purger = c->purger = purger_new(&renewal, c->cluster);
 	c->scavenger = scavenger_start(c->env, c->conf->data, plan, c->role);
 	if (c->conf->auto_scavenge)
 		c->scavenge_timer =
@@ -325,6 +331,7 @@ take_office(struct custodian *c)
 	}
 	/* The last agent's would make the node look healthy. */
 	role_set_flags(c->role, 0);
+	role_note_reopening(c->role, false);
 	if ((e = check_restore(c->conf->data)) != ERR_OK ||
 	    (e = custody_seize(c->custody,
 		 GRACE_MS + (c->cluster == NULL ? 0 : WORD_MS))) != ERR_OK)

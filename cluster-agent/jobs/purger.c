@@ -6,6 +6,8 @@
 
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/jobs/purger.h"
+#include "cluster-agent/jobs/reclaimer.h"
+#include "cluster-agent/jobs/store_renewal.h"
 #include "cluster-agent/mark.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
@@ -17,7 +19,6 @@
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/purge.h"
-#include "store/maintenance/checkpoint_keeper.h"
 #include "store/maintenance/erasure/index_sweep.h"
 #include "store/maintenance/erasure/partition_sweep.h"
 
@@ -26,12 +27,12 @@
 #define TICKS_PER_HOUR ((int64_t)3600 * 10000000)
 
 /* What is next in a node's part. */
-enum purge_step { PURGE_LOG, PURGE_RAFT_LOG };
+enum purge_step { PURGE_SEGMENTS, PURGE_TABLES, PURGE_RAFT_LOG };
 
 struct purger {
 	const struct conf *conf;
 	struct env *env;
-	struct keeper *keeper;
+	struct store_renewal renewal;
 	struct cluster *cluster;
 	_Atomic int64_t purged; /* the request in the file */
 
@@ -70,16 +71,15 @@ describe_request(int64_t ticks)
 }
 
 struct purger *
-purger_new(const struct conf *conf, struct env *env, struct keeper *keeper,
-    struct cluster *cluster)
+purger_new(const struct store_renewal *renewal, struct cluster *cluster)
 {
 	struct purger *p = xcalloc(1, sizeof(*p));
 
-	p->conf = conf;
-	p->env = env;
-	p->keeper = keeper;
+	p->conf = renewal->conf;
+	p->env = renewal->env;
+	p->renewal = *renewal;
 	p->cluster = cluster;
-	p->purged = read_purged(conf->data);
+	p->purged = read_purged(p->conf->data);
 	cluster_note_purged(cluster, p->purged);
 	return p;
 }
@@ -221,18 +221,33 @@ begin_part(struct txn *tx, void *arg)
 		return e;
 	p->request = row.ready;
 	p->applied = applied.index;
-	p->step = PURGE_LOG;
+	p->step = PURGE_SEGMENTS;
 	p->begun_ms = clock_mono_ms();
 	return ERR_OK;
 }
 
 static enum err
-purge_log(struct purger *p, purger_proceed_f *proceed, void *arg)
+purge_segments(struct purger *p, purger_proceed_f *proceed, void *arg)
+{
+	const enum err e = reclaimer_run(
+	    p->renewal.reclaimer, RECLAIM_EVERYTHING, proceed, arg);
+
+	if (e == ERR_CORRUPT)
+		log_error("purge",
+		    "the purge cannot complete on this node until "
+		    "the damaged segment is replaced: it still holds events "
+		    "that "
+		    "were removed or erased");
+	return e;
+}
+
+static enum err
+purge_tables(struct purger *p, purger_proceed_f *proceed, void *arg)
 {
 	bool has_logged = false;
 	enum err e;
 
-	while ((e = keeper_renew_log(p->keeper)) == ERR_TAKEN) {
+	while ((e = store_renewal_run(&p->renewal)) == ERR_TAKEN) {
 		if (!has_logged)
 			log_info("purge", "waiting for a backup or a copy of "
 					  "the store to end");
@@ -285,16 +300,17 @@ end_part(struct purger *p)
 enum err
 purger_run(struct purger *p, purger_proceed_f *proceed, void *arg)
 {
-	static enum err (*const steps[])(
-	    struct purger *, purger_proceed_f *, void *) = {
-	    [PURGE_LOG] = purge_log, [PURGE_RAFT_LOG] = purge_raft_log};
+	static enum err (*const steps[])(struct purger *, purger_proceed_f *,
+	    void *) = {[PURGE_SEGMENTS] = purge_segments,
+	    [PURGE_TABLES] = purge_tables,
+	    [PURGE_RAFT_LOG] = purge_raft_log};
 	struct purge_row row;
 	enum err e = txn_run_once(p->env, TXN_READ, tbl_purge_get, &row);
 
 	supply_entry(p);
 	if (e != ERR_OK || row.ready == 0 || row.ready == p->purged)
 		return e;
-	if (!disk_space_has(p->env, 2 * ENV_LOG_FILE_BYTES))
+	if (!disk_space_allows_upkeep(p->env, 0))
 		return ERR_DISK_FULL;
 	e = txn_run_once(p->env, TXN_WRITE_LOCAL, begin_part, p);
 	if (e != ERR_OK || p->request == 0 || p->request == p->purged)

@@ -4,15 +4,16 @@
  * A purge is requested on the master, in a row that reaches every node
  * (store/bdb/tables/purge.h).  The master scavenges, sweeps the indexes, and
  * marks the request as ready.  Then each node does its own part, whenever it
- * sees that: it scrubs its tables (scrub.h), and drops its transaction log and
- * its Raft log up to that point.  The file `purged` names the last request for
- * which it has done so.  A node that is interrupted starts its part again.
+ * sees that: it rewrites its segments, renews its small tables, its cache and
+ * its transaction log (store_renewal.h), and drops its Raft log up to that
+ * point.  The file `purged` names the last request for which it has done so.  A
+ * node that is interrupted starts its part again.
  *
- * It has no thread.  The scavenger's thread does the work, so that nothing is
- * compacted meanwhile.  Unless a function says so, only that thread calls it.
+ * It has no thread: the scavenger's does the work.  Unless a function says so,
+ * only that thread calls it.
  *
- * Errors are those of txn_run_once(), ERR_DISK_FULL, and ERR_UNAVAILABLE if the
- * callback returned false.
+ * Errors are those of txn_run_once(), reclaimer_run() and store_renewal_run(),
+ * and ERR_UNAVAILABLE if the callback returned false.
  */
 #ifndef CLUSTER_AGENT_JOBS_PURGER_H
 #define CLUSTER_AGENT_JOBS_PURGER_H
@@ -23,15 +24,13 @@
 #include "lib/err.h"
 
 struct cluster;
-struct conf;
-struct env;
 struct json_t; /* jansson's */
-struct keeper;
 struct purger;
+struct store_renewal;
 
-/* All must stay.  The cluster is NULL for a node that is alone. */
-struct purger *purger_new(
-    const struct conf *, struct env *, struct keeper *, struct cluster *);
+/* What they point to must stay.  The cluster is NULL for a node that is alone.
+ */
+struct purger *purger_new(const struct store_renewal *, struct cluster *);
 void purger_free(struct purger **);
 
 /* Asked between two steps; false: stop. */

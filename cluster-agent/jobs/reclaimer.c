@@ -102,12 +102,13 @@ reclaimer_run(struct reclaimer *r, enum reclaim_scope scope,
 }
 
 enum err
-reclaimer_delete_unused(struct reclaimer *r)
+reclaimer_pause(struct reclaimer *r, enum err (*meanwhile)(void *), void *arg)
 {
 	enum err e;
 
 	mutex_lock(&r->writing);
-	e = delete_unused(r);
+	if ((e = delete_unused(r)) == ERR_OK)
+		e = meanwhile(arg);
 	mutex_unlock(&r->writing);
 	return e;
 }

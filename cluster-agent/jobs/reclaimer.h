@@ -40,9 +40,11 @@ enum err reclaimer_run(struct reclaimer *, enum reclaim_scope,
     bool (*proceed)(void *arg), void *arg);
 
 /*
- * Delete the files that were replaced.  ERR_TAKEN: a backup or a copy of the
- * store holds them.  Else as reclaim_delete_unused().
+ * Delete the files that were replaced, and then call a function while no
+ * segment is being written.  ERR_TAKEN: a backup or a copy of the store holds
+ * the files. The errors of reclaim_delete_unused(), or the function's result.
  */
-enum err reclaimer_delete_unused(struct reclaimer *);
+enum err reclaimer_pause(
+    struct reclaimer *, enum err (*meanwhile)(void *arg), void *arg);
 
 #endif

@@ -384,8 +384,10 @@ run_phases(struct scavenger *sc, struct scavenge *s, int64_t request)
 		s->bytes_before = scavenge_count_bytes(sc->env);
 	else
 		e = scavenge_run(sc->env, s);
-	if (e == ERR_OK)
-		e = compact_segments(sc, s);
+	/* A damaged segment must not keep the other nodes from purging. */
+	if (e == ERR_OK && (e = compact_segments(sc, s)) == ERR_CORRUPT &&
+	    sc->kind == PASS_PURGE && sc->purger != NULL)
+		e = ERR_OK;
 	s->bytes_after = scavenge_count_bytes(sc->env);
 	if (e == ERR_OK && sc->kind == PASS_PURGE && sc->purger != NULL)
 		e = purge(sc, s, request);

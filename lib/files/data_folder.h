@@ -16,6 +16,7 @@
 #define DATA_COUNTERS         "counters.db"
 #define DATA_INDEXES          "indexes.db"
 #define DATA_GROUPS           "subscriptions.db"
+#define DATA_PROJECTIONS      "projection_streams.db"
 #define DATA_TABLE_SUFFIX     ".db"
 #define DATA_LOG_PREFIX       "log."
 #define DATA_SPARE_LOG        "spare-log"

@@ -25,11 +25,9 @@
 uint64_t
 disk_space_free(struct env *env)
 {
-	DB_ENV *h = env->handle;
 	struct statvfs disk;
-	const char *dir;
 
-	if (h->get_home(h, &dir) != 0 || statvfs(dir, &disk) != 0)
+	if (statvfs(env->dir, &disk) != 0)
 		return UINT64_MAX;
 	return (uint64_t)disk.f_bavail * disk.f_frsize;
 }

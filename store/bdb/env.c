@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -18,6 +19,8 @@
 #include "store/bdb/handles.h"
 #include "store/bdb/log_check.h"
 #include "store/bdb/page_check.h"
+#include "store/bdb/purge/page_clearing.h"
+#include "store/bdb/purge/table_rewrite.h"
 #include "store/bdb/regions.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/undo_log.h"
@@ -55,6 +58,25 @@
 #define BUCKET_MUTEXES   2048
 #define OTHER_MUTEXES    (3 * MAX_TRANSACTIONS + INITIAL_MUTEXES)
 #define PAGES_PER_BUCKET 4
+
+#define UNPIN_MS 1000 /* for the agent's threads, before it reopens */
+
+static _Thread_local bool is_reopening;
+
+/* The lock prefers readers, as nested pins and a write in a cluster need. */
+void
+env_pin(struct env *env)
+{
+	if (env->may_reopen && !is_reopening)
+		pthread_rwlock_rdlock(&env->pins);
+}
+
+void
+env_unpin(struct env *env)
+{
+	if (env->may_reopen && !is_reopening)
+		pthread_rwlock_unlock(&env->pins);
+}
 
 enum err
 env_err(int db_error)
@@ -191,7 +213,8 @@ open_environment(struct env *env, const struct env_options *o)
 	if (o->recover)
 		flags |= DB_CREATE |
 			 (o->from_backup ? DB_RECOVER_FATAL : DB_RECOVER);
-	if (o->recover && (r = env_io_set_strict(true)) != 0)
+	if (o->recover && ((r = page_clearing_follow_recovery(env)) != 0 ||
+			      (r = env_io_set_strict(true)) != 0))
 		return r;
 	env->is_recovering = o->recover;
 	r = env->handle->open(env->handle, o->dir, flags, 0600);
@@ -252,7 +275,8 @@ open_all(struct env *env, const struct env_options *o)
 	env->undo_log = (void *)((char *)env->shared + ENV_SHARED_BYTES);
 	if (in_files && (r = regions_reserve(&env->regions, o->dir)) != 0)
 		return r;
-	return o->without_tables ? 0 : env_tables_open(env, o->recover);
+	return o->without_tables ? 0
+				 : page_clearing_open_tables(env, o->recover);
 }
 
 /* The library that runs must be the one we were compiled for. */
@@ -284,6 +308,9 @@ env_open(struct env **out, const struct env_options *o)
 	    .what = "messages",
 	    .period_ms = 1000,
 	    .most = MESSAGES_PER_S};
+	env->dir = xstrdup(o->dir);
+	env->may_reopen = o->recover;
+	pthread_rwlock_init(&env->pins, NULL);
 	env->tables = env_tables_new();
 	r = open_all(env, o);
 	if (r != 0 && r != DB_RUNRECOVERY) /* the agent is about to do so */
@@ -297,14 +324,11 @@ env_open(struct env **out, const struct env_options *o)
 	return e;
 }
 
-void
-env_close(struct env **envp)
+static void
+close_all(struct env *env)
 {
-	struct env *env = *envp;
 	int r;
 
-	if (env == NULL)
-		return;
 	block_reader_close_all();
 	env_tables_close(env);
 	if (env->handle != NULL &&
@@ -316,8 +340,65 @@ env_close(struct env **envp)
 	env_io_end();
 	regions_end();
 	env_tables_free(&env->tables);
+	env->handle = NULL;
+	env->shared = NULL;
+	env->undo_log = NULL;
+	env->regions.n = 0;
+}
+
+void
+env_close(struct env **envp)
+{
+	struct env *env = *envp;
+
+	if (env == NULL)
+		return;
+	close_all(env);
+	pthread_rwlock_destroy(&env->pins);
+	free(env->dir);
 	free(env);
 	*envp = NULL;
+}
+
+static enum err
+rewrite_and_open(struct env *env, const struct env_options *o)
+{
+	enum table t;
+	enum err e = ERR_OK;
+	int r;
+
+	for (t = 0; e == ERR_OK && t < tables_count(); t++)
+		if (tables_kind(t)->holds_event_data)
+			e = table_rewrite(o->dir, t);
+	if (e == ERR_RECOVERY)
+		return e;
+	env->tables = env_tables_new();
+	if ((r = open_all(env, o)) == 0)
+		return e;
+	log_error("store", "opening %s: %s", o->dir, db_strerror(r));
+	return ERR_RECOVERY;
+}
+
+enum err
+env_reopen(struct env *env, const struct env_options *o)
+{
+	const struct timespec until =
+	    clock_mono_time(clock_mono_ms() + UNPIN_MS);
+	enum err e;
+
+	assert(env->may_reopen && o->recover);
+	if (pthread_rwlock_clockwrlock(&env->pins, CLOCK_MONOTONIC, &until) !=
+	    0)
+		return ERR_BUSY;
+	is_reopening = true;
+	if ((e = env_checkpoint(env, 0)) == ERR_OK) {
+		close_all(env);
+		e = rewrite_and_open(env, o);
+	}
+	is_reopening = false;
+	if (e != ERR_RECOVERY)
+		pthread_rwlock_unlock(&env->pins);
+	return e;
 }
 
 void
@@ -347,7 +428,9 @@ void
 env_panic(struct env *env)
 {
 	atomic_store(&env->panicked, true);
+	env_pin(env);
 	env->handle->set_flags(env->handle, DB_PANIC_ENVIRONMENT, 1);
+	env_unpin(env);
 }
 
 bool
@@ -360,32 +443,47 @@ bool
 env_is_sound(struct env *env)
 {
 	uint32_t flags = 0;
+	int r;
 
-	return env->handle->get_flags(env->handle, &flags) == 0 &&
-	       (flags & DB_PANIC_ENVIRONMENT) == 0;
+	env_pin(env);
+	r = env->handle->get_flags(env->handle, &flags);
+	env_unpin(env);
+	return r == 0 && (flags & DB_PANIC_ENVIRONMENT) == 0;
 }
 
 enum err
 env_checkpoint(struct env *env, uint32_t kbytes)
 {
-	return env_err(env->handle->txn_checkpoint(
-	    env->handle, kbytes, 0, kbytes == 0 ? DB_FORCE : 0));
+	int r;
+
+	env_pin(env);
+	r = env->handle->txn_checkpoint(
+	    env->handle, kbytes, 0, kbytes == 0 ? DB_FORCE : 0);
+	env_unpin(env);
+	return env_err(r);
 }
 
 enum err
 env_flush(struct env *env)
 {
-	return env_err(env->handle->log_flush(env->handle, NULL));
+	int r;
+
+	env_pin(env);
+	r = env->handle->log_flush(env->handle, NULL);
+	env_unpin(env);
+	return env_err(r);
 }
 
 enum err
 env_stat(struct env *env, struct env_stat *s)
 {
-	DB_ENV *h = env->handle;
 	DB_MPOOL_STAT *cache = NULL;
 	DB_TXN_STAT *txns = NULL;
+	DB_ENV *h;
 	int r;
 
+	env_pin(env);
+	h = env->handle;
 	if ((r = h->memp_stat(h, &cache, NULL, 0)) == 0 &&
 	    (r = h->txn_stat(h, &txns, 0)) == 0)
 		*s = (struct env_stat){
@@ -394,6 +492,7 @@ env_stat(struct env *env, struct env_stat *s)
 		    .written_pages = (uint64_t)cache->st_page_out,
 		    .dirty_pages = cache->st_page_dirty,
 		    .checkpoint_s = (int64_t)txns->st_time_ckp};
+	env_unpin(env);
 	free(cache);
 	free(txns);
 	return env_err(r);
@@ -402,10 +501,7 @@ env_stat(struct env *env, struct env_stat *s)
 const char *
 env_dir(struct env *env)
 {
-	const char *dir = NULL;
-
-	env->handle->get_home(env->handle, &dir);
-	return dir;
+	return env->dir;
 }
 
 const char *

@@ -45,6 +45,18 @@ size_t env_automatic_cache_bytes(uint64_t memory_bytes, bool in_files);
 void env_close(struct env **);
 
 /*
+ * For the agent, while no other process is inside: close the environment,
+ * rewrite the tables that hold event data, and open it with new shared memory.
+ * Other threads wait meanwhile.  See store/bdb/purge/table_rewrite.h for what
+ * that means for backups.
+ *
+ * ERR_RECOVERY: it is not open, and the process must end.  After other errors
+ * it is.  ERR_BUSY: a thread did not finish its call in time.  The errors of
+ * env_checkpoint() and table_rewrite().
+ */
+enum err env_reopen(struct env *, const struct env_options *);
+
+/*
  * Leave an environment that has panicked, or whose agent is gone, without
  * touching the shared memory.  Some memory of the library is never freed.
  */

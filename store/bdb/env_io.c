@@ -256,6 +256,14 @@ write_at(int fd, const void *p, size_t n, off_t offset)
 	return -1;
 }
 
+static atomic_uint opens;
+
+unsigned int
+env_io_opens(void)
+{
+	return atomic_load(&opens);
+}
+
 /*
  * Open a file as the library does, but let a new log file be the spare, and
  * have its name on the disk before anything is written to it.
@@ -267,6 +275,7 @@ open_by_kind(const char *path, int flags, mode_t mode)
 	bool is_new;
 	int fd, error, r;
 
+	atomic_fetch_add(&opens, 1);
 	if (regions_names_one(path))
 		return regions_open(path, flags, mode);
 	is_new = (flags & O_CREAT) != 0 && env_take_spare_log(path);
@@ -433,12 +442,29 @@ report_size(const char *path, int fd, uint32_t *mbytes, uint32_t *bytes,
 	return 0;
 }
 
+/*
+ * The library copies whole pages from memory that it has only partly filled,
+ * and old contents of the heap must not reach a file.
+ */
+static void *
+allocate_zeros(size_t n)
+{
+	return calloc(1, n);
+}
+
+static void *
+allocate_zeros_or_end(size_t n)
+{
+	return xcalloc(1, n);
+}
+
 int
 env_io_set_strict(bool on)
 {
 	int r;
 
-	if ((r = db_env_set_func_malloc(on ? xmalloc : malloc)) != 0 ||
+	if ((r = db_env_set_func_malloc(
+		 on ? allocate_zeros_or_end : allocate_zeros)) != 0 ||
 	    (r = db_env_set_func_realloc(on ? xrealloc : realloc)) != 0)
 		return r;
 	return db_env_set_func_pread(on ? read_or_end : read_at);

@@ -43,6 +43,9 @@ int env_io_set_strict(bool on);
  */
 void env_io_pace(unsigned int pages);
 
+/* How often the library has opened a file in this process; it wraps. */
+unsigned int env_io_opens(void);
+
 /* Whether the path is that of one of the library's log files. */
 bool env_io_is_log(const char *path);
 

@@ -185,12 +185,11 @@ env_renew_log(struct env *env)
 	const struct env_log_need nothing = {0};
 	char name[ENV_LOG_NAME_SIZE];
 	unsigned int try, removed;
-	const char *dir;
+	const char *dir = env->dir;
 	uint32_t file;
 	enum err e;
 
-	if ((e = env_err(env->handle->get_home(env->handle, &dir))) != ERR_OK ||
-	    (e = env_err(pad_log(env->handle, &file))) != ERR_OK)
+	if ((e = env_err(pad_log(env->handle, &file))) != ERR_OK)
 		return e;
 	env_copy_log_name(name, file - 1);
 	for (try = 0; try < RENEW_TRIES; try++) {
@@ -204,14 +203,24 @@ env_renew_log(struct env *env)
 	return ERR_BUSY;
 }
 
+static int
+read_log_stat(struct env *env, DB_LOG_STAT **stat)
+{
+	int r;
+
+	env_pin(env);
+	r = env->handle->log_stat(env->handle, stat, 0);
+	env_unpin(env);
+	return r;
+}
+
 static bool
 is_time(struct env *env)
 {
-	DB_ENV *h = env->handle;
 	DB_LOG_STAT *stat;
 	bool is;
 
-	if (h->log_stat(h, &stat, 0) != 0)
+	if (read_log_stat(env, &stat) != 0)
 		return false;
 	is = stat->st_cur_offset >= SPARE_FROM;
 	free(stat);
@@ -221,12 +230,10 @@ is_time(struct env *env)
 enum err
 env_prepare_log(struct env *env)
 {
-	DB_ENV *h = env->handle;
-	const char *dir;
+	const char *dir = env->dir;
 	int r;
 
-	if (h->get_home(h, &dir) != 0 || files_have(dir, DATA_SPARE_LOG) ||
-	    !is_time(env) ||
+	if (files_have(dir, DATA_SPARE_LOG) || !is_time(env) ||
 	    !disk_space_has(env, (uint64_t)SPARE_ROOM * ENV_LOG_FILE_BYTES))
 		return ERR_OK;
 	if ((r = env_make_spare_log(dir, DATA_SPARE_LOG, ENV_LOG_FILE_BYTES)) ==
@@ -240,7 +247,7 @@ enum err
 env_log_since_checkpoint(struct env *env, uint64_t *bytes)
 {
 	DB_LOG_STAT *stat;
-	int r = env->handle->log_stat(env->handle, &stat, 0);
+	int r = read_log_stat(env, &stat);
 
 	if (r != 0)
 		return env_err(r);
@@ -252,5 +259,10 @@ env_log_since_checkpoint(struct env *env, uint64_t *bytes)
 enum err
 env_clean_cache(struct env *env)
 {
-	return env_err(env->handle->memp_trickle(env->handle, 50, NULL));
+	int r;
+
+	env_pin(env);
+	r = env->handle->memp_trickle(env->handle, 50, NULL);
+	env_unpin(env);
+	return env_err(r);
 }

@@ -144,11 +144,13 @@ env_table_bytes(struct env *env, enum table t)
 	DB *db;
 	int r = 0;
 
+	env_pin(env);
 	db = env_table(env, t);
 	if (db != NULL && (r = db->stat(db, NULL, &stat, DB_FAST_STAT)) == 0) {
 		n = (uint64_t)stat->bt_pagecnt * stat->bt_pagesize;
 		free(stat);
 	}
+	env_unpin(env);
 	if (r != 0)
 		log_warn(
 		    "store", "%s: %s", tables_kind(t)->file, db_strerror(r));

@@ -7,6 +7,7 @@
 #define STORE_BDB_HANDLES_H
 
 #include <db.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdint.h>
 
@@ -24,6 +25,9 @@ struct env_shared {
 #define ENV_SHARED_BYTES 4096
 
 struct env {
+	char *dir;
+	bool may_reopen;       /* this process has recovered it */
+	pthread_rwlock_t pins; /* see env_pin() */
 	DB_ENV *handle;
 	struct env_tables *tables;
 	struct env_shared *shared;
@@ -44,6 +48,14 @@ struct env {
 
 /* What an error of the library, a DB_* code or an errno, means in store/. */
 enum err env_err(int db_error);
+
+/*
+ * Keep env_reopen() from closing the handles, or wait until it has opened new
+ * ones.  Needed around every use of them in the agent, unless the keeper's logs
+ * are held.  Pins may be nested.
+ */
+void env_pin(struct env *);
+void env_unpin(struct env *);
 
 struct env_tables *env_tables_new(void);
 void env_tables_free(struct env_tables **);

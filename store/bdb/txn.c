@@ -322,8 +322,8 @@ await_writer(struct env *env)
 	abort_handle(&waiting);
 }
 
-enum err
-txn_repeat(struct txn *tx, txn_body_f *body, void *arg)
+static enum err
+repeat_body(struct txn *tx, txn_body_f *body, void *arg)
 {
 	enum err e;
 
@@ -343,6 +343,17 @@ txn_repeat(struct txn *tx, txn_body_f *body, void *arg)
 	}
 	log_warn("txn", "gave up after %d deadlocks", TRIES);
 	return ERR_BUSY;
+}
+
+enum err
+txn_repeat(struct txn *tx, txn_body_f *body, void *arg)
+{
+	enum err e;
+
+	env_pin(tx->env);
+	e = repeat_body(tx, body, arg);
+	env_unpin(tx->env);
+	return e;
 }
 
 enum err

@@ -104,6 +104,8 @@ apply_row(struct txn *tx, const struct written_row *row)
 
 	if (row->table == WRITE_SET_EVENTS || row->table == WRITE_SET_ALL)
 		return ERR_OK; /* see apply_event_row() */
+	if (row->table == TABLE_STREAMS)
+		return tbl_streams_apply(tx, row);
 	if (row->table == TABLE_EVENT_IDS)
 		return apply_id(tx, row);
 	if (row->is_delete)

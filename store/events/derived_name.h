@@ -14,6 +14,9 @@
 /* What the names of all streams of projections start with. */
 #define DERIVED_PROJECTION_PREFIX "$project"
 
+/* What replaces the name of a partition's stream.  No list shows it. */
+#define DERIVED_RETIRED_PREFIX "$$$retired-"
+
 /* Whether it holds a group's parked messages, with their reasons. */
 bool derived_name_is_parked(struct slice name);
 

@@ -226,12 +226,12 @@ keeper_release_logs(struct keeper *k)
 }
 
 enum err
-keeper_renew_log(struct keeper *k)
+keeper_run_unless_held(struct keeper *k, enum err (*run)(void *), void *arg)
 {
 	enum err e;
 
 	pthread_mutex_lock(&k->removal);
-	e = k->holds > 0 ? ERR_TAKEN : env_renew_log(k->env);
+	e = k->holds > 0 ? ERR_TAKEN : run(arg);
 	pthread_mutex_unlock(&k->removal);
 	return e;
 }

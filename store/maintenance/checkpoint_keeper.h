@@ -27,10 +27,11 @@ void keeper_hold_logs(struct keeper *);
 void keeper_release_logs(struct keeper *);
 
 /*
- * As env_renew_log(); the next backup is then a full one.  ERR_TAKEN: the log
- * is held, and nothing was done.
+ * Call a function while nobody holds the logs, or can begin to, and return its
+ * result.  ERR_TAKEN: they are held, and it was not called.
  */
-enum err keeper_renew_log(struct keeper *);
+enum err keeper_run_unless_held(
+    struct keeper *, enum err (*run)(void *arg), void *arg);
 
 /* As reclaim_delete_unused().  ERR_TAKEN: they are held with the log. */
 enum err keeper_delete_segments(struct keeper *);

@@ -44,7 +44,7 @@ struct role {
 	_Atomic int64_t until_ms;
 	_Atomic int64_t promise_ms;
 	_Atomic uint64_t is_closing;
-	uint64_t unused_4;
+	_Atomic uint64_t is_reopening;
 	_Atomic uint64_t node;
 	_Atomic uint64_t has_served;
 	_Atomic uint64_t lag;
@@ -215,6 +215,18 @@ bool
 role_is_closing(struct role *r)
 {
 	return atomic_load(&r->is_closing) != 0;
+}
+
+void
+role_note_reopening(struct role *r, bool is_reopening)
+{
+	atomic_store(&r->is_reopening, is_reopening);
+}
+
+bool
+role_is_reopening(struct role *r)
+{
+	return atomic_load(&r->is_reopening) != 0;
 }
 
 int64_t

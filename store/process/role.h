@@ -103,6 +103,13 @@ void role_set_promise(struct role *, int64_t until_ms);
 void role_note_closing(struct role *);
 bool role_is_closing(struct role *);
 
+/*
+ * The agent reopens the environment, and goes on: who is inside closes it too,
+ * and requests wait.  Holds until it is taken back.
+ */
+void role_note_reopening(struct role *, bool is_reopening);
+bool role_is_reopening(struct role *);
+
 void role_set_node(struct role *, uint64_t id);
 void role_set_master_position(struct role *, uint64_t position, uint64_t lag);
 

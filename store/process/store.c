@@ -83,10 +83,19 @@ store_write_deadline(const struct store *st)
 		   : store_deadline(st);
 }
 
+static bool
+is_reopening(struct store *st)
+{
+	return role_is_reopening(st->role) &&
+	       custody_agent_in_office(st->custody);
+}
+
+/* A reopening may end between the first two questions. */
 bool
 store_vouched(struct store *st)
 {
-	return custody_vouched(st->custody);
+	return custody_vouched(st->custody) || is_reopening(st) ||
+	       custody_vouched(st->custody);
 }
 
 struct writer *
@@ -146,7 +155,7 @@ seems_lost(struct store *st)
 
 	if (store_is_lost(st))
 		return true;
-	if (!atomic_load(&st->inside) || custody_vouched(st->custody)) {
+	if (!atomic_load(&st->inside) || store_vouched(st)) {
 		atomic_store(&st->lost_since, 0);
 		return false;
 	}
@@ -269,8 +278,7 @@ end_process(struct store *st)
 static void
 shut_gate(struct store *st)
 {
-	const bool recovers =
-	    !role_is_closing(st->role) && !custody_vouched(st->custody);
+	const bool recovers = !role_is_closing(st->role) && !store_vouched(st);
 	const int64_t total_ms =
 	    recovers && role_has_peers(st->role) ? HANGS_MS : DRAIN_MS;
 	const int64_t finish_ms = recovers ? FINISH_MS : total_ms - UNWIND_MS;
@@ -373,8 +381,8 @@ is_dismissed(struct store *st)
 static bool
 may_close(struct store *st)
 {
-	return role_is_closing(st->role) && !env_panicked(st->env) &&
-	       custody_agent_alive(st->custody);
+	return (role_is_closing(st->role) || is_reopening(st)) &&
+	       !env_panicked(st->env) && custody_agent_alive(st->custody);
 }
 
 /*

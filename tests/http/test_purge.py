@@ -1,28 +1,39 @@
 """A purge of a lone node: what is left in its files, and in its backups."""
 
 import concurrent.futures
+import contextlib
 import json
+import os
+import pathlib
 import random
+import re
+import signal
 import socket
 import threading
+import time
+from collections.abc import Iterator
 
 import pytest
 
-from events import (ADMIN, assert_refused, get, new_name, path, set_metadata, started,
+from events import (ADMIN, JSON, assert_refused, event, get, new_name, path, set_metadata, started,
                     stored_ids, write)
-from node import START_SECONDS, Node, rillctl, wait_until
-from residue import files_with_mark, marked_event, plain_event
+from node import START_SECONDS, Node, children, rillctl, wait_until
+from residue import FRAME, MARK, files_with_mark, has_mark, marked_event, plain_event
 
 ROUTE = "/admin/purge"
 PURGE_SECONDS = 120
+KILLS = int(os.environ.get("RILL_KILLS", "6"))
+LARGE_TABLES = ["streams.db", "indexes.db", "positions.db", "event_ids.db", "subscriptions.db"]
 
 
 @pytest.fixture(scope="module")
 def own(tmp_path_factory):
     """Its cache is so small that new pages get the buffers of old ones."""
-    with started(Node(tmp_path_factory.mktemp("purged"), scavenge_hours=0, cache_mb=4,
-                      backup_log_mb=1024)) as node:
-        yield node
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("RILL_SEGMENT_BYTES", "200000")
+        with started(Node(tmp_path_factory.mktemp("purged"), workers=2, scavenge_hours=0, cache_mb=4,
+                          backup_log_mb=1024)) as node:
+            yield node
 
 
 def done(node, *arguments):
@@ -52,6 +63,36 @@ def await_purge(node):
                START_SECONDS, "its pass is over")
 
 
+@contextlib.contextmanager
+def appending(node: Node) -> Iterator[dict[str, list[str]]]:
+    """Append to new streams meanwhile, none of which may fail; gives the ids by stream."""
+    stopping, written = threading.Event(), {}
+
+    def append(seed: int) -> None:
+        dice = random.Random(seed)
+        while not stopping.is_set():
+            stream, events = new_name(), [plain_event(dice) for _ in range(3)]
+            write(node, stream, events)
+            written[stream] = [e["eventId"] for e in events]
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writers = [pool.submit(append, seed) for seed in range(2)]
+        try:
+            yield written
+        finally:
+            stopping.set()
+        for writer in writers:
+            writer.result()
+
+
+def kill_custodian(node: Node) -> None:
+    """The agent's child, which has the store open.  Returns when the next one has recovered the store."""
+    recoveries = node.output.count("recovered in")
+    os.kill(children(node.pid_of("rill-agent"))[0], signal.SIGKILL)
+    wait_until(lambda: node.output.count("recovered in") > recoveries
+               and get(node, ROUTE, headers=ADMIN).status == 200, START_SECONDS, "the store is recovered")
+
+
 def test_a_new_node_has_not_been_purged(own):
     assert (report(own)["requested"], report(own)["isComplete"]) == (None, False)
     assert done(own, "purge-status") == "no purge has been requested\n"
@@ -74,23 +115,123 @@ def test_deleted_events_leave_every_file(own):
     assert "no faults" in done(own, "verify")
 
 
-def test_pages_that_are_made_during_a_purge_inherit_nothing(own):
-    stopping = threading.Event()
-
-    def append():
-        dice = random.Random(2)
-        while not stopping.is_set():
-            write(own, new_name(), [plain_event(dice) for _ in range(3)])
-
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        appending = pool.submit(append)
-        try:
-            delete_marked(own, 30)
-            assert "complete" in done(own, "purge")
-        finally:
-            stopping.set()
-        appending.result()
+def test_the_search_finds_a_mark_that_is_compressed(own: Node) -> None:
+    """It is at the end of a frame of several pages."""
+    stream, dice = new_name(), random.Random(6)
+    write(own, stream, [event({"s": dice.randbytes(20000).hex() + MARK}), *(plain_event(dice) for _ in range(50))])
+    done(own, "purge")
+    found = files_with_mark(own.data / "store")
+    assert len(found) == 1 and found[0].startswith("segment-")
+    assert MARK.encode() not in (own.data / "store" / found[0]).read_bytes()
+    assert own.request("DELETE", path(stream)).status == 204
+    done(own, "purge")
     assert files_with_mark(own.data) == []
+
+
+def test_the_search_finds_it_in_the_open_segment_the_log_and_the_cache(own: Node) -> None:
+    stream, dice = new_name(), random.Random(7)
+    write(own, stream, [event({"s": dice.randbytes(20000).hex() + MARK})])
+    found = files_with_mark(own.data / "store")
+    own.stop()  # which writes the cache to the tables
+    own.start()
+    found += files_with_mark(own.data / "store")
+    assert {name.split(".")[0] for name in found} == {"open_segment", "log", "__db"}
+    assert own.request("DELETE", path(stream)).status == 204
+    done(own, "purge")
+    assert files_with_mark(own.data) == []
+
+
+def test_erased_tags_and_correlation_ids_leave_every_file(own: Node) -> None:
+    stream, dice = new_name(), random.Random(8)
+    write(own, stream, [marked_event(dice, metadata={"$tags": [f"{MARK}:{n}"], "$correlationId": f"{MARK}{n}"})
+                        for n in range(1000)])
+    assert get(own, path(f"$tag-{MARK}:7"), headers=ADMIN).status == 200
+    erased = own.request("POST", "/admin/erase", json.dumps({"stream": stream}), {"Content-Type": JSON, **ADMIN})
+    assert erased.json()["events"] == 1000
+    done(own, "purge")
+    assert files_with_mark(own.data) == []
+    assert get(own, path(f"$tag-{MARK}:7"), headers=ADMIN).status == 404
+
+
+def test_appends_wait_through_a_purge(own: Node) -> None:
+    recoveries = own.output.count("recovered in")
+    with appending(own) as written:
+        for batches in 10, 1, 1:
+            delete_marked(own, batches)
+            assert "complete" in done(own, "purge")
+    assert files_with_mark(own.data) == []
+    assert {stream: stored_ids(own, stream) for stream in written} == written
+    assert own.output.count("recovered in") == recoveries
+
+
+def fill_large_tables(node: Node) -> None:
+    dice = random.Random(9)
+    for _ in range(20):
+        write(node, new_name(), [event({"s": MARK * 3 + dice.randbytes(10000).hex()}, metadata={
+            "$tags": [f"t:{dice.random()}" for _ in range(20)]}) for _ in range(40)])
+
+
+def large_tables_with_events(node: Node) -> list[str]:
+    """No purge rewrites those."""
+    def has_events(table: pathlib.Path) -> bool:
+        return has_mark(table) or bool(FRAME.search(data := table.read_bytes()) or re.search(rb"[0-9a-f]{64}", data))
+
+    return [name for name in LARGE_TABLES if has_events(node.data / "store" / name)]
+
+
+def test_new_pages_inherit_no_events_from_the_cache(tmp_path: pathlib.Path) -> None:
+    with started(Node(tmp_path / "node", cache_mb=4)) as node:
+        fill_large_tables(node)
+    assert large_tables_with_events(node) == []
+
+
+def test_pages_that_a_recovery_makes_inherit_no_events(tmp_path: pathlib.Path) -> None:
+    """They have never left the first cache, and do not fit into the second."""
+    with started(Node(tmp_path / "node", cache_mb=128)) as node:
+        fill_large_tables(node)
+        os.kill(node.pid_of("rill-agent"), signal.SIGKILL)
+    with started(Node(node.data, cache_mb=4)):
+        pass
+    assert large_tables_with_events(node) == []
+
+
+@pytest.mark.fault_run
+def test_a_purge_goes_on_after_a_kill_at_any_moment(own: Node) -> None:
+    dice = random.Random(os.environ.get("RILL_SEED"))
+    begun = time.monotonic()
+    done(own, "purge")
+    seconds = time.monotonic() - begun
+    for _ in range(KILLS):
+        kept, ids = delete_marked(own)
+        own.request("POST", ROUTE, headers=ADMIN)
+        time.sleep(dice.uniform(0, seconds))
+        kill_custodian(own)
+        await_purge(own)
+        assert files_with_mark(own.data) == []
+        assert stored_ids(own, kept) == ids
+    assert "no faults" in done(own, "verify")
+
+
+def test_a_damaged_segment_keeps_a_purge_from_completing(tmp_path: pathlib.Path) -> None:
+    dice = random.Random(10)
+    with started(Node(tmp_path / "node", scavenge_hours=0)) as node:
+        write(node, "gone", [marked_event(dice)])
+        write(node, "kept", [event({"p": dice.randbytes(2000).hex()}) for _ in range(50)])
+        done(node, "purge")
+        segment, = (node.data / "store").glob("segment-*.db")
+        sound = segment.read_bytes()
+        with open(segment, "r+b") as file:
+            file.seek(10 * 4096 + 100)
+            file.write(b"damage")
+        assert node.request("DELETE", path("gone")).status == 204
+        node.request("POST", ROUTE, headers=ADMIN)
+        wait_until(lambda: "the purge cannot complete" in node.output, PURGE_SECONDS, "it says why")
+        assert (report(node)["isComplete"], report(node)["nodes"][0]["state"]) == (False, "purging")
+        node.stop()
+        segment.write_bytes(sound)
+        node.start()
+        await_purge(node)
+        assert files_with_mark(node.data) == []
 
 
 def test_kurrentdbs_scavenge_call_purges_what_was_truncated(own):
@@ -145,18 +286,8 @@ def test_a_request_outlives_the_node(own):
     assert files_with_mark(own.data) == []
 
 
-def test_a_compaction_leaves_nothing_between_the_buffers_of_the_cache(own):
-    for batches in 30, 1, 10, 1, 1:
+def test_one_scavenge_after_another_leaves_nothing(own):
+    for batches in 10, 1, 1:
         delete_marked(own, batches)
         done(own, "scavenge")
         assert files_with_mark(own.data) == []
-
-
-def test_a_purge_compacts_nothing(own):
-    kept, _ = delete_marked(own, 10)
-    # Or the file would end in free pages, which go at once.
-    write(own, kept, [plain_event(random.Random(n)) for n in range(1000)])
-    done(own, "purge")
-    await_purge(own)
-    last = get(own, "/admin/scavenge", headers=ADMIN).json()["last"]
-    assert last["events"] >= 1000 and last["bytesAfter"] >= last["bytesBefore"]

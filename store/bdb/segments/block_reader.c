@@ -39,7 +39,9 @@ epoch_now(const struct env *env)
 void
 block_reader_invalidate(struct env *env)
 {
+	env_pin(env);
 	atomic_fetch_add(&env->shared->segments_epoch, 1);
+	env_unpin(env);
 }
 
 bool
@@ -60,8 +62,11 @@ note_failure(const struct txn *tx, const struct stored_block *b,
 bool
 block_reader_take_failure(struct env *env, uint64_t *position)
 {
-	const uint64_t noted = atomic_exchange(&env->shared->failed_read, 0);
+	uint64_t noted;
 
+	env_pin(env);
+	noted = atomic_exchange(&env->shared->failed_read, 0);
+	env_unpin(env);
 	*position = noted - 1;
 	return noted != 0;
 }

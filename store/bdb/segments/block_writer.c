@@ -199,7 +199,12 @@ block_writer_truncate(struct txn *tx)
 }
 
 uint64_t
-block_writer_truncations(const struct env *env)
+block_writer_truncations(struct env *env)
 {
-	return atomic_load(&env->shared->truncations);
+	uint64_t n;
+
+	env_pin(env);
+	n = atomic_load(&env->shared->truncations);
+	env_unpin(env);
+	return n;
 }

@@ -26,6 +26,6 @@ enum err block_writer_seal(struct txn *);
 enum err block_writer_truncate(struct txn *);
 
 /* A number that changes with that.  A segment from before must not be used. */
-uint64_t block_writer_truncations(const struct env *);
+uint64_t block_writer_truncations(struct env *);
 
 #endif

@@ -6,12 +6,16 @@
 static const struct table_kind kinds[TABLES] = {
     [TABLE_STREAMS] = {DATA_STREAMS, .has_versions = true},
     [TABLE_POSITIONS] = {DATA_POSITIONS, .is_local = true},
-    [TABLE_OPEN_SEGMENT] = {DATA_OPEN_SEGMENT, .is_local = true},
+    [TABLE_OPEN_SEGMENT] = {DATA_OPEN_SEGMENT, .is_local = true,
+	.holds_event_data = true},
     [TABLE_EVENT_IDS] = {DATA_EVENT_IDS, .is_local = true},
     [TABLE_COUNTERS] = {DATA_COUNTERS, .has_versions = true},
     [TABLE_INDEXES] = {DATA_INDEXES, .is_later = true},
     [TABLE_GROUPS] = {DATA_GROUPS, .is_later = true},
-    [TABLE_SEGMENTS] = {DATA_SEGMENTS, .is_local = true},
+    [TABLE_SEGMENTS] = {DATA_SEGMENTS, .is_local = true,
+	.holds_event_data = true},
+    [TABLE_PROJECTION_STREAMS] = {DATA_PROJECTIONS, .has_versions = true,
+	.is_local = true, .holds_event_data = true},
 };
 
 unsigned int

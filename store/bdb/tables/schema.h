@@ -25,6 +25,7 @@ enum table {
 	TABLE_INDEXES,
 	TABLE_GROUPS,
 	TABLE_SEGMENTS,
+	TABLE_PROJECTION_STREAMS,
 	TABLES
 };
 
@@ -43,6 +44,11 @@ struct table_kind {
 	 * what the other nodes must know.
 	 */
 	bool is_local;
+	/*
+	 * Whether it may hold values from events.  A purge rewrites such a
+	 * table while requests wait, so it must stay small.
+	 */
+	bool holds_event_data;
 	bool is_later; /* added after layout 2: may be missing */
 };
 

@@ -3,14 +3,85 @@
 #include <assert.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
+#include "store/bdb/write_set.h"
+#include "store/events/derived_name.h"
 #include "store/events/event_record.h"
 
 #define FLAG_DELETED 1
 
 #define NAME_KEY_MOST (1 + VARINT_MOST)
+
+/* Each range of names ends where the next one begins. */
+static const struct {
+	const char *from;
+	enum table table;
+} ranges[] = {
+    {"\1", TABLE_STREAMS}, /* after the keys that begin with a NUL */
+    {"$$" DERIVED_PROJECTION_PREFIX, TABLE_PROJECTION_STREAMS},
+    {"$$$projecu", TABLE_STREAMS},
+    {DERIVED_PROJECTION_PREFIX, TABLE_PROJECTION_STREAMS},
+    {"$projecu", TABLE_STREAMS},
+};
+
+static size_t
+range_of(struct slice name)
+{
+	size_t i = ARRAY_SIZE(ranges) - 1;
+
+	while (i > 0 && slice_order(name, slice_str(ranges[i].from)) < 0)
+		i--;
+	return i;
+}
+
+static enum table
+table_of(struct slice name)
+{
+	return ranges[range_of(name)].table;
+}
+
+static enum err
+put_name_row(struct txn *tx, struct slice key, struct slice name)
+{
+	enum err e = ERR_OK;
+
+	if (table_of(name) == TABLE_PROJECTION_STREAMS) {
+		e = tbl_put(tx, TABLE_PROJECTION_STREAMS, key, name);
+		name.n = 0;
+	} else if (slice_starts(name, DERIVED_RETIRED_PREFIX)) {
+		e = tbl_delete(tx, TABLE_PROJECTION_STREAMS, key);
+	}
+	return e == ERR_OK || e == ERR_NO_EVENT
+		   ? tbl_put(tx, TABLE_STREAMS, key, name)
+		   : e;
+}
+
+/* The write set gets the row as it was given, whatever the tables get. */
+enum err
+tbl_streams_apply(struct txn *tx, const struct written_row *row)
+{
+	struct buf *writes = tx->writes;
+	enum err e;
+
+	tx->writes = NULL;
+	if (row->is_delete)
+		e = tbl_delete(tx, table_of(row->key), row->key);
+	else if (row->key.n > 0 && row->key.p[0] == '\0')
+		e = put_name_row(tx, row->key, row->value);
+	else
+		e = tbl_put(tx, table_of(row->key), row->key, row->value);
+	tx->writes = writes;
+	if (e != ERR_OK || writes == NULL)
+		return e;
+	if (row->is_delete)
+		write_set_delete(writes, TABLE_STREAMS, row->key);
+	else
+		write_set_put(writes, TABLE_STREAMS, row->key, row->value);
+	return ERR_OK;
+}
 
 static enum err
 decode_record(struct stream_record *s, size_t n)
@@ -64,7 +135,7 @@ read_record(
 {
 	struct tbl_value v = {
 	    .value = s->raw, .size = sizeof(s->raw), .for_update = for_update};
-	enum err e = tbl_get(tx, TABLE_STREAMS, name, &v);
+	enum err e = tbl_get(tx, table_of(name), name, &v);
 
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_NO_STREAM : e;
@@ -89,9 +160,10 @@ tbl_streams_put(
     struct txn *tx, struct slice name, const struct stream_record *s)
 {
 	unsigned char raw[STREAM_RECORD_SIZE];
+	const struct written_row row = {
+	    .key = name, .value = slice(raw, encode_record(raw, s))};
 
-	return tbl_put(
-	    tx, TABLE_STREAMS, name, slice(raw, encode_record(raw, s)));
+	return tbl_streams_apply(tx, &row);
 }
 
 /* The key that leads from an id to a name. */
@@ -106,15 +178,18 @@ enum err
 tbl_streams_put_name(struct txn *tx, uint64_t id, struct slice name)
 {
 	unsigned char key[NAME_KEY_MOST];
+	const struct written_row row = {
+	    .key = name_key(key, id), .value = name};
 
-	return tbl_put(tx, TABLE_STREAMS, name_key(key, id), name);
+	return tbl_streams_apply(tx, &row);
 }
 
 enum err
 tbl_streams_rename(struct txn *tx, struct slice from, struct slice to,
     const struct stream_record *s)
 {
-	enum err e = tbl_delete(tx, TABLE_STREAMS, from);
+	const struct written_row old = {.is_delete = true, .key = from};
+	enum err e = tbl_streams_apply(tx, &old);
 
 	assert(s->first > s->last && !s->is_deleted);
 	if (e == ERR_OK)
@@ -129,63 +204,94 @@ tbl_streams_name(struct txn *tx, uint64_t id, char *name, size_t *n)
 	unsigned char key[NAME_KEY_MOST];
 	enum err e = tbl_get(tx, TABLE_STREAMS, name_key(key, id), &v);
 
+	if (e == ERR_OK && v.n == 0)
+		e = tbl_get(
+		    tx, TABLE_PROJECTION_STREAMS, name_key(key, id), &v);
 	*n = v.n;
 	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
 }
 
+struct range_scan {
+	const struct tbl_streams_walk *walk;
+	size_t range;
+	enum err result; /* of the walk's function */
+};
+
 /* A tbl_scan_f. */
 static enum err
-visit_stream(void *walk, struct slice name, struct slice value)
+visit_stream(void *arg, struct slice name, struct slice value)
 {
-	const struct tbl_streams_walk *w = walk;
+	struct range_scan *r = arg;
 	struct stream_record s;
 	enum err e;
 
+	if (range_of(name) != r->range)
+		return ERR_NO_EVENT;
 	if (value.n == 0 || value.n > sizeof(s.raw))
 		return ERR_CORRUPT;
 	memcpy(s.raw, value.p, value.n);
-	e = decode_record(&s, value.n);
-	return e == ERR_OK ? w->each(w->arg, name, &s) : e;
+	if ((e = decode_record(&s, value.n)) != ERR_OK)
+		return e;
+	return r->result = r->walk->each(r->walk->arg, name, &s);
 }
 
 enum err
 tbl_streams_each(struct txn *tx, const struct tbl_streams_walk *w)
 {
-	struct tbl_streams_walk walk = *w;
-	/* The first name stands behind the keys that begin with a NUL. */
-	const struct tbl_scan scan = {.table = TABLE_STREAMS,
-	    .from = w->after.n == 0 ? slice("\1", 1) : w->after,
+	struct range_scan r = {.walk = w, .range = range_of(w->after)};
+	struct tbl_scan scan = {
+	    .from = w->after.n == 0 ? slice_str(ranges[0].from) : w->after,
 	    .is_exclusive = !w->with_after,
 	    .each = visit_stream,
-	    .arg = &walk};
+	    .arg = &r};
+	enum err e;
 
-	return tbl_scan(tx, &scan);
+	for (;;) {
+		scan.table = ranges[r.range].table;
+		if ((e = tbl_scan(tx, &scan)) != ERR_OK || r.result != ERR_OK ||
+		    ++r.range == ARRAY_SIZE(ranges))
+			return e;
+		scan.from = slice_str(ranges[r.range].from);
+		scan.is_exclusive = false;
+	}
 }
+
+struct name_scan {
+	struct txn *tx;
+	const struct tbl_streams_name_walk *walk;
+};
 
 /* A tbl_scan_f. */
 static enum err
-visit_name(void *walk, struct slice key, struct slice name)
+visit_name(void *arg, struct slice key, struct slice name)
 {
-	const struct tbl_streams_name_walk *w = walk;
+	const struct name_scan *s = arg;
+	char raw[STREAM_MAX_META_NAME];
 	uint64_t id;
+	enum err e;
 
 	if (key.p[0] != '\0')
 		return ERR_NO_EVENT;
 	if (name.n > STREAM_RECORD_SIZE ||
 	    tbl_number_read(slice_from(key, 1), &id) != ERR_OK)
 		return ERR_CORRUPT;
-	return w->each(w->arg, id, name);
+	if (name.n == 0) {
+		if ((e = tbl_streams_name(s->tx, id, raw, &name.n)) != ERR_OK)
+			return e;
+		name.p = raw;
+	}
+	return s->walk->each(s->walk->arg, id, name);
 }
 
 enum err
 tbl_streams_each_name(struct txn *tx, const struct tbl_streams_name_walk *w)
 {
-	struct tbl_streams_name_walk walk = *w;
+	struct name_scan names = {tx, w};
 	unsigned char key[NAME_KEY_MOST];
 	const struct tbl_scan scan = {.table = TABLE_STREAMS,
 	    .from = name_key(key, w->after + 1),
 	    .each = visit_name,
-	    .arg = &walk};
+	    .arg = &names};
 
 	return tbl_scan(tx, &scan);
 }

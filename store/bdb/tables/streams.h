@@ -18,6 +18,11 @@
  *
  *   key     NUL | stream id v
  *   value   the stream's name
+ *
+ * Projections name streams after values from events, which a purge must remove.
+ * So both rows of their streams and metastreams are in a table of their own,
+ * which a purge rewrites; the row of the id is left empty here.  Callers and
+ * write sets see one table.
  */
 #ifndef STORE_BDB_TABLES_STREAMS_H
 #define STORE_BDB_TABLES_STREAMS_H
@@ -54,6 +59,10 @@ enum err tbl_streams_get_for_update(
 
 enum err tbl_streams_put(
     struct txn *, struct slice, const struct stream_record *);
+
+/* Write a row of a write set to the table in which it belongs. */
+struct written_row;
+enum err tbl_streams_apply(struct txn *, const struct written_row *);
 
 /* Write the row that leads from a new stream's id to its name. */
 enum err tbl_streams_put_name(struct txn *, uint64_t id, struct slice name);

@@ -186,7 +186,7 @@ write_and_pause(struct env *env, struct sweep *s)
 	int64_t ms;
 	enum err e;
 
-	if (!disk_space_has(env, 2 * ENV_LOG_FILE_BYTES))
+	if (!disk_space_allows_upkeep(env, 0))
 		return ERR_DISK_FULL;
 	e = txn_run_once(env, TXN_WRITE_LATER, retire_unused, s);
 	ms = PAUSE_FACTOR * (clock_mono_ms() - s->locked_at + 1);

@@ -13,9 +13,6 @@
 #include "store/write/rows.h"
 #include "store/write/target.h"
 
-/* As a metastream, it appears in no list of streams. */
-#define RETIRED_PREFIX "$$$retired-"
-
 #define MAX_READS   1000 /* streams in one snapshot */
 #define MAX_RENAMES 32   /* in one transaction */
 #define PAUSE_MS    20   /* after each, while others append */
@@ -139,11 +136,12 @@ remove_metadata(struct rows *rs, struct target *meta, struct page *pg)
 static enum err
 rename_stream(struct txn *tx, struct target *t)
 {
-	char name[sizeof(RETIRED_PREFIX) + GUID_TEXT_LEN] = RETIRED_PREFIX;
+	char name[sizeof(DERIVED_RETIRED_PREFIX) + GUID_TEXT_LEN] =
+	    DERIVED_RETIRED_PREFIX;
 	struct guid id;
 
 	guid_random(&id);
-	guid_print(name + sizeof(RETIRED_PREFIX) - 1, &id);
+	guid_print(name + sizeof(DERIVED_RETIRED_PREFIX) - 1, &id);
 	t->record.settings = (struct settings){0};
 	return tbl_streams_rename(tx, t->name, slice_str(name), &t->record);
 }
@@ -194,7 +192,7 @@ sweep_next(struct env *env, struct sweep *s)
 	s->after = s->last;
 	if (e != ERR_OK || s->nfound == 0)
 		return e;
-	if (!disk_space_has(env, 2 * ENV_LOG_FILE_BYTES))
+	if (!disk_space_allows_upkeep(env, 0))
 		return ERR_DISK_FULL;
 	e = txn_run_once(env, TXN_WRITE_LATER, retire_found, s);
 	if (e == ERR_OK && s->position != position)

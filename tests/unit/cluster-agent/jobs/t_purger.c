@@ -4,11 +4,15 @@
 #include <string.h>
 
 #include "cluster-agent/jobs/purger.h"
+#include "cluster-agent/jobs/reclaimer.h"
 #include "cluster-agent/jobs/scavenger.h"
+#include "cluster-agent/jobs/store_renewal.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "store/bdb/tables/purge.h"
 #include "store/maintenance/checkpoint_keeper.h"
+#include "store/process/custody.h"
+#include "store/process/store.h"
 #include "tests/unit/fixtures/store.h"
 
 #define WAIT_MS        60000
@@ -16,7 +20,7 @@
 
 struct agent {
 	struct conf conf;
-	struct keeper *keeper;
+	struct store_renewal parts;
 	struct purger *purger;
 };
 
@@ -24,18 +28,30 @@ static void
 open_agent(struct agent *a, struct fixture *f, unsigned purge_hours)
 {
 	static char url[] = "http://here";
+	const struct store_options o = {.program = "test", .conf = &a->conf};
+	struct store_renewal *r = &a->parts;
 
-	a->conf = (struct conf){
-	    .data = f->dir, .url = url, .purge_hours = purge_hours};
-	a->keeper = keeper_start(f->env, 0);
-	a->purger = purger_new(&a->conf, f->env, a->keeper, NULL);
+	a->conf = (struct conf){.data = f->dir,
+	    .url = url,
+	    .cache_mb = 4,
+	    .purge_hours = purge_hours};
+	*r = (struct store_renewal){.conf = &a->conf, .env = f->env};
+	r->keeper = keeper_start(f->env, 0);
+	r->reclaimer = reclaimer_start(f->env, r->keeper, NULL);
+	assert_int_equal(custody_open(&r->custody, f->dir), ERR_OK);
+	assert_int_equal(custody_admit(r->custody), ERR_OK);
+	assert_int_equal(store_adopt(&r->store, &o, f->env), ERR_OK);
+	a->purger = purger_new(r, NULL);
 }
 
 static void
 close_agent(struct agent *a)
 {
 	purger_free(&a->purger);
-	keeper_stop(&a->keeper);
+	store_close(&a->parts.store);
+	reclaimer_stop(&a->parts.reclaimer);
+	keeper_stop(&a->parts.keeper);
+	custody_close(&a->parts.custody);
 }
 
 static bool
@@ -150,8 +166,9 @@ static void
 only_a_finished_part_counts_after_a_restart(void **state)
 {
 	struct agent a;
-	int steps = 2;
+	int steps = 0;
 
+	fixture_put_type(*state, "a", "t");
 	set_last_request(*state, 0);
 	open_agent(&a, *state, 0);
 	assert_int_equal(

@@ -11,10 +11,11 @@
 #include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/identity.h"
-#include "store/bdb/env_tables.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/move.h"
+#include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/streams.h"
+#include "store/bdb/write_set.h"
 #include "store/index/indexing.h"
 #include "store/maintenance/erasure/index_sweep.h"
 #include "store/maintenance/export/numbering.h"
@@ -218,41 +219,25 @@ scavenge(struct fixture *f, const char *stream)
 	assert_int_equal(scavenge_run(f->env, &s), ERR_OK);
 }
 
-static unsigned int
-get16(const unsigned char *p)
+static enum err
+count_concealed(struct txn *tx, void *count)
 {
-	uint16_t n;
+	struct index_key key = {.n = 0};
+	size_t *n = count;
+	enum err e;
 
-	memcpy(&n, p, sizeof(n));
-	return n;
+	for (*n = 0; (e = tbl_indexes_next_named(tx, &key)) == ERR_OK; ++*n)
+		continue;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/*
- * How many items in the file have "MARK", in pages of this level and above;
- * leaves are level 1.  The offsets are those of Berkeley DB's db_page.h.
- */
+/* How many indexes of tags and correlation ids are not retired. */
 static size_t
-count_marks(struct fixture *f, unsigned int level)
+count_live(struct fixture *f)
 {
-	unsigned char page[ENV_PAGE_BYTES];
-	const unsigned char *item;
-	char path[sizeof(f->dir) + 16];
-	size_t i, n = 0;
-	FILE *file;
+	size_t n;
 
-	assert_int_equal(env_checkpoint(f->env, 0), ERR_OK);
-	snprintf(path, sizeof(path), "%s/indexes.db", f->dir);
-	assert_non_null(file = fopen(path, "r"));
-	while (fread(page, sizeof(page), 1, file) == 1) {
-		if ((page[25] != 3 && page[25] != 5) || page[24] < level)
-			continue;
-		for (i = 0; i < get16(page + 20); i++) {
-			item = page + get16(page + 26 + 2 * i);
-			n += memmem(item + (page[25] == 3 ? 12 : 3),
-				 get16(item), "MARK", 4) != NULL;
-		}
-	}
-	fclose(file);
+	assert_int_equal(fixture_run(f, TXN_READ, count_concealed, &n), ERR_OK);
 	return n;
 }
 
@@ -270,11 +255,11 @@ a_name_goes_with_its_last_event(void **state)
 	put_event(f, "c", "{\"id\":\"kept\"}", TAGS("kept"));
 	scavenge(f, "b");
 	sweep(f);
-	assert_int_equal(count_marks(f, 1), 3);
+	assert_int_equal(count_live(f), 5);
 	assert_string_equal(numbers(f, "$bc-MARK"), "0");
 	erase(f, "a", 0);
 	sweep(f);
-	assert_int_equal(count_marks(f, 1), 0);
+	assert_int_equal(count_live(f), 2);
 	assert_string_equal(numbers(f, "$bc-MARK"), "none");
 	assert_string_equal(numbers(f, "$tag-kept"), "0");
 	assert_string_equal(numbers(f, "$tag-id:kept"), "0");
@@ -297,7 +282,7 @@ a_retired_index_goes_on_with_its_numbers(void **state)
 			put_event(f, text, "{}", TAGS("MARK"));
 		scavenge(f, text);
 		sweep(f);
-		assert_int_equal(count_marks(f, 1), 0);
+		assert_int_equal(count_live(f), 0);
 		assert_int_equal(fixture_faults(f), 0);
 		put_event(f, "a", "{}", TAGS("MARK"));
 		snprintf(text, sizeof(text), "%d", next++);
@@ -334,7 +319,7 @@ a_condition_does_not_bring_a_name_back(void **state)
 	assert_int_equal(expect(f, "$tag-MARK", -1), ERR_OK);
 	assert_int_equal(expect(f, "$tag-MARK", 0), ERR_OK);
 	put_event(f, "a", "{}", "");
-	assert_int_equal(count_marks(f, 1), 0);
+	assert_int_equal(count_live(f), 0);
 }
 
 static void
@@ -351,7 +336,7 @@ a_replaced_rule_keeps_only_names_that_are_in_use(void **state)
 	erase(f, "a", 0);
 	erase(f, "a", 1);
 	sweep(f);
-	assert_int_equal(count_marks(f, 1), 0);
+	assert_int_equal(count_live(f), 1);
 	put_event(f, "$settings", RULE, "");
 	fixture_upgrade(f);
 	assert_string_equal(numbers(f, "$tag-id:1"), "1");
@@ -405,6 +390,124 @@ a_retired_index_takes_its_numbers_to_another_store(void **state)
 	fixture_env_teardown(&other);
 }
 
+/* The caller frees it. */
+static struct buf
+read_numbering(struct fixture *f)
+{
+	struct buf lines = {0};
+	struct numbering_page page = {.lines = &lines};
+
+	assert_int_equal(
+	    fixture_run(f, TXN_READ, numbering_read_page, &page), ERR_OK);
+	return lines;
+}
+
+static bool
+has_text(const struct buf *b, const char *text)
+{
+	return memmem(b->p, b->n, text, strlen(text)) != NULL;
+}
+
+static void
+a_numbering_has_the_names_that_events_still_have(void **state)
+{
+	struct fixture *f = *state;
+	struct buf lines;
+	int i;
+
+	for (i = 0; i < INDEX_BLOCK; i++)
+		put_event(f, "gone", "{}", TAGS("y"));
+	put_event(f, "a", "{}", "{\"$tags\":\"x,y\",\"$correlationId\":\"c\"}");
+	scavenge(f, "gone");
+	lines = read_numbering(f);
+	assert_true(has_text(&lines, "\"$tag-x\""));
+	assert_true(has_text(&lines, "\"$bc-c\""));
+	assert_true(has_text(&lines, "\"$tag-y\",\"entries\":[[0,"));
+	assert_false(has_text(&lines, "isConcealed"));
+	buf_fini(&lines);
+}
+
+static void
+an_index_without_a_name_takes_its_numbers_to_another_store(void **state)
+{
+	struct fixture *f = *state;
+	struct buf lines;
+	void *other;
+
+	assert_int_equal(fixture_env_setup(&other), 0);
+	put_event(f, "a", "{}", "");
+	put_event(f, "a", "{}", TAGS("MARK"));
+	put_event(other, "a", "{}", "");
+	put_event(other, "a", "{}", "");
+	erase(f, "a", 1);
+	lines = read_numbering(f);
+	assert_false(has_text(&lines, "MARK"));
+	assert_int_equal(
+	    fixture_run(other, TXN_WRITE, apply_digests, &lines), ERR_OK);
+	assert_int_equal(count_live(other), 1);
+	put_event(other, "b", "{}", TAGS("MARK"));
+	assert_string_equal(numbers(other, "$tag-MARK"), "1");
+	buf_fini(&lines);
+	fixture_env_teardown(&other);
+}
+
+/* A txn_propose_f that collects the write sets. */
+static enum err
+collect_rows(void *rows, struct txn_proposal *p)
+{
+	buf_add_slice(rows, p->rows);
+	p->entry.index += p->rows.n > 0;
+	return ERR_OK;
+}
+
+static enum err
+apply_rows(struct txn *tx, void *rows)
+{
+	return write_set_apply(tx, buf_slice(rows));
+}
+
+/* Release 0.4 takes a length of 254 for damage, unless a NUL comes first. */
+static void
+replicate(struct fixture *replica, struct buf *rows)
+{
+	struct slice rest = buf_slice(rows);
+	struct written_row row;
+
+	while (write_set_next(&rest, &row))
+		if (row.table == TABLE_INDEXES && row.key.p[0] == INDEX_TAG)
+			assert_int_not_equal((unsigned char)row.key.p[1], 254);
+	assert_int_equal(
+	    fixture_run(replica, TXN_WRITE_LOCAL, apply_rows, rows), ERR_OK);
+	buf_reset(rows);
+}
+
+static void
+a_replica_retires_an_index_and_brings_it_back(void **state)
+{
+	struct fixture *f = *state;
+	struct buf rows = {0};
+	void *replica;
+	int i;
+
+	assert_int_equal(fixture_env_setup(&replica), 0);
+	txn_replicate(f->env, collect_rows, &rows);
+	for (i = 0; i < 200; i++)
+		put_event(f, "a", "{}", TAGS("MARK"));
+	assert_true(has_text(&rows, "\6\4MARK"));
+	replicate(replica, &rows);
+	assert_int_equal(count_live(replica), 1);
+	scavenge(f, "a");
+	sweep(f);
+	replicate(replica, &rows);
+	assert_string_equal(numbers(replica, "$tag-MARK"), "none");
+	put_event(f, "b", "{}", TAGS("MARK"));
+	replicate(replica, &rows);
+	assert_string_equal(numbers(replica, "$tag-MARK"), "200");
+	assert_int_equal(fixture_faults(replica), 0);
+	buf_fini(&rows);
+	fixture_env_teardown(&replica);
+}
+
 struct latecomer {
 	struct fixture *f;
 	int calls;
@@ -450,7 +553,7 @@ a_sweep_can_stop_within_an_index(void **state)
 	}
 	assert_int_equal(e, ERR_OK);
 	assert_true(i > 3);
-	assert_int_equal(count_marks(f, 1), 0);
+	assert_int_equal(count_live(f), 0);
 }
 
 int
@@ -467,6 +570,10 @@ main(void)
 	    FIXTURE_TEST(a_condition_does_not_bring_a_name_back),
 	    FIXTURE_TEST(a_replaced_rule_keeps_only_names_that_are_in_use),
 	    FIXTURE_TEST(a_retired_index_takes_its_numbers_to_another_store),
+	    FIXTURE_TEST(a_numbering_has_the_names_that_events_still_have),
+	    FIXTURE_TEST(
+		an_index_without_a_name_takes_its_numbers_to_another_store),
+	    FIXTURE_TEST(a_replica_retires_an_index_and_brings_it_back),
 	    FIXTURE_TEST(an_index_that_is_used_during_the_sweep_stays),
 	    FIXTURE_TEST(a_sweep_can_stop_within_an_index),
 	};

@@ -1,0 +1,22 @@
+/*
+ * table_rewrite - a table's rows in a new file, without what deleted rows have
+ * left in the old one.
+ *
+ * The log's records do not fit the new file.  So the environment must be closed
+ * with a checkpoint at the log's end, and no earlier backup may be continued.
+ */
+#ifndef STORE_BDB_PURGE_TABLE_REWRITE_H
+#define STORE_BDB_PURGE_TABLE_REWRITE_H
+
+#include "lib/err.h"
+#include "store/bdb/tables/schema.h"
+
+/*
+ * Copy the table in dir, and put the copy in its place.  Whatever happens, the
+ * table is whole; a crash may leave a draft, which the next call removes.
+ * ERR_DISK_FULL, ERR_NO_MEMORY, ERR_CORRUPT, ERR_IO: the log says why.
+ * ERR_RECOVERY: a power failure may still bring the old file back.
+ */
+enum err table_rewrite(const char *dir, enum table);
+
+#endif
