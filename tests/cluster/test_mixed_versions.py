@@ -1,10 +1,12 @@
 """A cluster of 0.4 is upgraded, runs both versions meanwhile, and loses nothing."""
 
+import pathlib
+import shutil
 from collections.abc import Callable
 
 import pytest
 
-from events import fill, stored_ids
+from events import ATOM, fill, get, path, stored_ids
 from lab import CALM, ClusterNode, Lab
 from members import address, await_log
 from releases import released
@@ -56,6 +58,30 @@ def test_all_are_upgraded_at_once_with_one_behind_and_none_copies(old: Lab, end:
         await_events(behind, "missed", ids)
         launch_upgraded(master)
         belongings.assert_kept()
+
+
+def move_tables(source: pathlib.Path, target: pathlib.Path, how: Callable[..., object]) -> None:
+    target.mkdir(exist_ok=True)
+    for file in [*source.glob("*.db"), *source.glob("log.*")]:
+        how(file, target / file.name)
+
+
+def test_acknowledged_entries_that_no_table_has_are_applied_after_the_conversion(old: Lab) -> None:
+    """The tables are not flushed, so a power failure may take them back this far."""
+    belongings = Belongings(old)
+    stop_all(old)
+    for node in old.nodes:
+        move_tables(node.store, node.data / "earlier", shutil.copy)
+    old.start()
+    ids = append_each(old.master, "late", 40)
+    for node in old.nodes:
+        node.crash()
+        move_tables(node.store, node.data / "lost", shutil.move)
+        move_tables(node.data / "earlier", node.store, shutil.move)
+    with without_copies(*old.nodes):
+        launch_upgraded(*old.nodes)
+        belongings.assert_kept()
+    assert [stored_ids(node, "late") for node in old.nodes] == [ids] * 3
 
 
 @pytest.mark.parametrize("turn", [0, 1, 2], ids=["first", "second", "last"])
@@ -130,18 +156,17 @@ def test_a_node_that_needs_a_copy_gets_it_once_the_master_is_upgraded(
 @pytest.mark.parametrize("role", ["master", "replica"])
 @pytest.mark.parametrize("newer", ["agent", "workers"])
 @pytest.mark.fault_run
-def test_workers_beside_an_agent_of_the_other_version_write_nothing(
+def test_workers_beside_an_agent_of_the_other_version_answer_503(
         old: Lab, newer: str, role: str) -> None:
     ids = fill(old.master, "s", 1)
-    node = old.followers[0]
+    node = old.master if role == "master" else old.followers[0]
     if newer == "agent":
         restart_agent(node)
     else:
         restart_workers(node)
-    old.await_whole()
-    if role == "master":
-        make_master(node)
-    assert node.once.append("s", {}).status in (500, 503)
+    await_agent(node)
+    assert node.once.append("s", {}).status == 503
+    assert get(node.once, path("s"), ATOM).status == 503
     upgrade(node)
     ids += fill(old.master, "s", 1)
     for each in old.nodes:
@@ -161,7 +186,7 @@ def test_the_old_version_refuses_a_members_folder_and_leaves_it_whole(
     node.crash()
 
     def raft_files() -> dict[str, bytes]:
-        return {path.name: path.read_bytes() for path in (node.store / "raft").iterdir()}
+        return {file.name: file.read_bytes() for file in (node.store / "raft").iterdir()}
 
     before = raft_files()
     with without_copies(node):

@@ -18,7 +18,8 @@ def test_a_rolling_restart_fails_no_request(make_lab, capsys, version):
         # The master last, so that it is handed on once.
         for node in [*lab.followers, lab.master]:
             restart_agent(node)
-            lab.await_whole()
+            if version == "current":  # else its workers wait for their own restart
+                lab.await_whole()
             restart_workers(node)
             lab.await_whole()
         clients.await_progress()
