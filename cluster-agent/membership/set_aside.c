@@ -82,6 +82,7 @@ belongs_to_store(const char *name)
 	       strcmp(name, DATA_BACKED_UP) == 0 ||
 	       strcmp(name, DATA_CHECKED) == 0 ||
 	       strcmp(name, DATA_DAMAGED) == 0 ||
+	       strcmp(name, DATA_DAMAGED_PAGE) == 0 ||
 	       strcmp(name, DATA_PURGED) == 0 ||
 	       strcmp(name, DATA_SCAVENGED) == 0 ||
 	       strcmp(name, DATA_TIDIED) == 0;

@@ -22,8 +22,8 @@
 #define DATA_SPARE_LOG        "spare-log"
 #define DATA_REGION_PREFIX    "__db."
 #define DATA_REGIONS_IN_FILES "regions-in-files"
-#define DATA_DAMAGED          "damaged" /* see store/bdb/page_check.h */
-#define DATA_REPMGR_GROUP     "group"   /* see store/bdb/repmgr_store.h */
+#define DATA_DAMAGED_PAGE     "damaged-page" /* see store/bdb/page_check.h */
+#define DATA_REPMGR_GROUP     "group"        /* see store/bdb/repmgr_store.h */
 
 /* How the node's processes find and exclude each other. */
 #define DATA_AGENT_LOCK       "agent.lock"

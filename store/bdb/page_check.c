@@ -164,7 +164,7 @@ page_check_report(const char *path, uint64_t page)
 {
 	const char *slash = strrchr(path, '/');
 	char *copy = xstrdup(path);
-	char *note = xasprintf("%s/" DATA_DAMAGED, dirname(copy));
+	char *note = xasprintf("%s/" DATA_DAMAGED_PAGE, dirname(copy));
 	const int fd = slash == NULL ? -1
 				     : file_owner_open(note,
 					   O_WRONLY | O_CREAT | O_EXCL, 0600);
@@ -200,7 +200,7 @@ is_page_damaged(const char *dir, const char *name, uint64_t number)
 static bool
 is_noted_page_damaged(const char *dir)
 {
-	char *path = xasprintf("%s/" DATA_DAMAGED, dir);
+	char *path = xasprintf("%s/" DATA_DAMAGED_PAGE, dir);
 	const int fd = open(path, O_RDONLY | O_CLOEXEC);
 	char note[NOTE_SIZE] = "", *name;
 	bool is_damaged = false;
@@ -217,7 +217,7 @@ is_noted_page_damaged(const char *dir)
 	}
 	close(fd);
 	if (!is_damaged)
-		files_remove(dir, DATA_DAMAGED);
+		files_remove(dir, DATA_DAMAGED_PAGE);
 	return is_damaged;
 }
 

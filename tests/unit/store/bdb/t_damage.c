@@ -215,7 +215,7 @@ a_page_of_zeros_stops_the_store_until_it_is_back(void **state)
 	close_file(&table);
 	assert_int_equal(fixture_env_open(f), ERR_OK);
 	assert_string_equal(fixture_ids(f, "s"), "abc");
-	assert_false(files_have(f->dir, DATA_DAMAGED));
+	assert_false(files_have(f->dir, DATA_DAMAGED_PAGE));
 }
 
 static void
