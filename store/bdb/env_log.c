@@ -170,6 +170,9 @@ pad_log(DB_ENV *h, uint32_t *file)
 
 	memcpy(record.data, &type, sizeof(type));
 	memcpy((char *)record.data + DEBUG_AT_LENGTH, &length, sizeof(length));
+	/* env_io.c takes a long run of zeros for the end of the log. */
+	((char *)record.data)[DEBUG_AT_LENGTH + sizeof(length) + length - 1] =
+	    '.';
 	r = h->log_put(h, &first, &record, DB_FLUSH);
 	while (r == 0 && lsn.file <= first.file)
 		r = h->log_put(h, &lsn, &record, DB_FLUSH);

@@ -18,10 +18,11 @@ import pytest
 from events import (ADMIN, JSON, assert_refused, event, get, new_name, path, set_metadata, started,
                     stored_ids, write)
 from node import START_SECONDS, Node, children, rillctl, wait_until
-from residue import FRAME, MARK, files_with_mark, has_mark, marked_event, plain_event
+from residue import FRAME, MARK, contents, files_with_mark, has_mark, marked_event, plain_event
 
 ROUTE = "/admin/purge"
 PURGE_SECONDS = 120
+LOG_FILE_BYTES = 32 << 20
 KILLS = int(os.environ.get("RILL_KILLS", "6"))
 LARGE_TABLES = ["streams.db", "indexes.db", "positions.db", "event_ids.db", "subscriptions.db"]
 
@@ -206,6 +207,7 @@ def test_a_purge_goes_on_after_a_kill_at_any_moment(own: Node) -> None:
         own.request("POST", ROUTE, headers=ADMIN)
         time.sleep(dice.uniform(0, seconds))
         kill_custodian(own)
+        assert max(len(contents(log)) for log in (own.data / "store").glob("log.*")) <= LOG_FILE_BYTES
         await_purge(own)
         assert files_with_mark(own.data) == []
         assert stored_ids(own, kept) == ids
