@@ -12,6 +12,7 @@ import time
 import pytest
 
 from events import ADMIN, JSON, get, path, set_metadata, write
+from lab import Lab
 from members import Appender, await_cluster, update_settings
 from node import START_SECONDS, wait_until
 from recorder import read_all
@@ -174,3 +175,16 @@ def test_a_node_that_was_away_purges_when_it_returns(healed):
     await_purge(healed)
     assert files_with_mark(away.store) == []
     assert_sound(healed)
+
+
+def test_a_purge_changes_no_master_and_needs_no_recovery(healed: Lab) -> None:
+    def recoveries() -> list[int]:
+        return [node.output.count("recovered in") for node in healed.nodes]
+
+    master, before = healed.master, recoveries()
+    appender = Appender(healed.nodes)
+    appender.STREAM = "appended-calmly"
+    with appender:
+        assert rillctl(master, "purge")[0] == 0
+    assert (healed.find_master(), recoveries()) == (master, before)
+    appender.check(healed.nodes)
