@@ -434,6 +434,12 @@ check_basic(struct request *r)
 	leave_credentials(&l, e == ERR_OK);
 	if (e == ERR_OK)
 		return true;
+	/* The account is damaged, and a scrape must still say so. */
+	if (e == ERR_CORRUPT && strcmp(r->route, "/metrics") == 0) {
+		identity_free(&r->who);
+		r->who = identity_keep(identity_barred());
+		return true;
+	}
 	if (is_failure(e))
 		tally_add(
 		    store_tally(r->server->store), TALLY_FAILED_LOGINS, 1);

@@ -206,6 +206,7 @@ check_anonymous(struct request *r, const char *route)
 {
 	if (identity_is_signed_in(r->who) ||
 	    !needs_sign_in(r->server->conf, route) ||
+	    (identity_is_barred(r->who) && strcmp(route, "/metrics") == 0) ||
 	    slice_is(request_header(r, HEADER_METHOD), "OPTIONS"))
 		return true;
 	if (r->server->conf->sign_in == CONF_SIGN_IN_OFF)
@@ -220,44 +221,26 @@ check_anonymous(struct request *r, const char *route)
 	return true;
 }
 
-static bool
-is_scrape_with_credentials(struct request *r)
-{
-	return strcmp(r->route, "/metrics") == 0 &&
-	       r->server->conf->sign_in != CONF_SIGN_IN_OFF &&
-	       !conf_disables_route(r->server->conf, r->route) &&
-	       (request_has(r, HEADER_AUTHORIZATION) ||
-		   trusted_certificate_login(r).n > 0);
-}
-
 /*
- * A node cannot check credentials while its store is closed, or the account is
- * damaged, but its alerts must still say what is wrong.  Such a scrape
- * continues as identity_barred().
+ * A node whose store is closed cannot check credentials, but its alerts must
+ * still say what is wrong.  Such a scrape continues as identity_barred().
  */
 static bool
 admit_unverified_scrape(struct request *r)
 {
-	failure_reset(&r->failure);
+	struct store *st = r->server->store;
+
+	if (strcmp(r->route, "/metrics") != 0 ||
+	    r->server->conf->sign_in == CONF_SIGN_IN_OFF ||
+	    conf_disables_route(r->server->conf, r->route) ||
+	    (!request_has(r, HEADER_AUTHORIZATION) &&
+		trusted_certificate_login(r).n == 0) ||
+	    store_await(st, clock_mono_ms() + SCRAPE_WAIT_MS) == ERR_OK)
+		return false;
 	request_wipe_header(r, HEADER_AUTHORIZATION);
 	r->account.number = EVENT_NUMBER_NONE;
-	identity_free(&r->who);
 	r->who = identity_keep(identity_barred());
 	return true;
-}
-
-static bool
-check_caller(struct request *r, const struct route *to)
-{
-	const bool is_scrape = is_scrape_with_credentials(r);
-
-	if (is_scrape && store_await(r->server->store,
-			     clock_mono_ms() + SCRAPE_WAIT_MS) != ERR_OK)
-		return admit_unverified_scrape(r);
-	if (auth_check(r))
-		return check_enabled(r, to) && check_anonymous(r, path_of(to));
-	return is_scrape && r->failure.err == ERR_CORRUPT &&
-	       admit_unverified_scrape(r);
 }
 
 static bool
@@ -276,7 +259,9 @@ check_request(struct request *r, const struct route *to)
 		    "in place of - count as the same header.",
 		    r->notes.twice);
 	return (!r->protocol->is_rpc || grpc_check_front(r)) && host_check(r) &&
-	       check_caller(r, to);
+	       (admit_unverified_scrape(r) ||
+		   (auth_check(r) && check_enabled(r, to) &&
+		       check_anonymous(r, path_of(to))));
 }
 
 void

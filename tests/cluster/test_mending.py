@@ -10,7 +10,7 @@ import pytest
 
 from events import ADMIN, JSON, event, get, path, write
 from lab import CALM, ClusterNode, Lab
-from members import Appender, await_log, command
+from members import Appender, await_log, command, update_settings
 from metrics import Scrape
 from node import START_SECONDS, wait_until
 from stores import assert_sound
@@ -98,6 +98,19 @@ def test_a_lone_node_reports_damage_until_the_file_is_replaced(
     shutil.copy(sound, file)
     await_damage(node, False)
     assert read_texts(node) == texts
+
+
+def test_a_scrape_reports_damage_that_has_hit_its_account(make_lab: Callable) -> None:
+    lab = start(make_lab, count=1, alone=True)
+    node = lab.master
+    fill_segments(lab)
+    node.stop()
+    segments(node)[0].unlink()
+    update_settings(node, sign_in="required")
+    node.start()
+    await_damage(node, True)
+    assert Scrape(node).names == {"rill_up", "rill_role", "rill_problem"}
+    assert node.request_once("GET", "/metrics").status == 401
 
 
 def test_a_lone_node_mends_what_is_stored_twice(make_lab: Callable) -> None:

@@ -30,6 +30,8 @@ TOLD_OTHERWISE = {
     ("store/maintenance/scavenge_schedule.c", "scavenge_schedule_record", "data"): "own_event_write_json()",
     ("store/maintenance/erasure/erase.c", "submit_copies", "data"): "make_record()",
     ("store/maintenance/erasure/erase.c", "submit_next", "data"): "make_record()",
+    ("store/maintenance/mend.c", "write_page", "packed"): "block_pack()",
+    ("cluster-agent/jobs/segment_checker.c", "review_damaged", "changed"): "the rest comes next time",
     ("store/accounts/account.c", "account_write", "document"): "own_event_write_json()",
     ("store/accounts/users.c", "notify", "document"): "own_event_write_json()",
     ("store/accounts/users.c", "write_first_account", "account"): "print_admin()",

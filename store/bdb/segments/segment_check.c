@@ -28,7 +28,7 @@ struct checker {
 
 /* Takes over the sentence. */
 static void
-report(struct checker *c, uint64_t first, uint64_t end, char *sentence)
+report_damage(struct checker *c, uint64_t first, uint64_t end, char *sentence)
 {
 	const struct segment_damage damage = {first, end, sentence};
 
@@ -39,21 +39,20 @@ report(struct checker *c, uint64_t first, uint64_t end, char *sentence)
 }
 
 static void
-report_loss(struct checker *c, const char *part, uint64_t offset,
-    uint64_t first, uint64_t end)
+report_loss(struct checker *c, const char *part, struct segment_block lost)
 {
-	report(c, first, end,
+	report_damage(c, lost.first, lost.last + 1,
 	    xasprintf(
 		"%s: the %s at byte %" PRIu64 " is damaged, so the events "
 		"from position %" PRIu64 " to %" PRIu64 " cannot be read.",
-		c->parts.path, part, segment_parts_file_offset(offset), first,
-		end - 1));
+		c->parts.path, part, segment_parts_file_offset(lost.offset),
+		lost.first, lost.last));
 }
 
 static void
 report_redundant(struct checker *c, const char *part, uint64_t offset)
 {
-	report(c, c->segment->first, c->segment->first,
+	report_damage(c, c->segment->first, c->segment->first,
 	    xasprintf("%s: the %s at byte %" PRIu64
 		      " is damaged. No event is affected.",
 		c->parts.path, part, segment_parts_file_offset(offset)));
@@ -63,8 +62,7 @@ static void
 report_run(struct checker *c)
 {
 	if (c->run.bytes > 0)
-		report_loss(
-		    c, "data", c->run.offset, c->run.first, c->run.last + 1);
+		report_loss(c, "data", c->run);
 	c->run.bytes = 0;
 }
 
@@ -151,9 +149,11 @@ check_piece(struct checker *c, uint64_t index)
 	}
 	if ((err = compare_copies(c, "directory", errs, at)) == ERR_CORRUPT) {
 		report_run(c);
-		report_loss(c, "directory", at[0],
-		    segment_parts_piece_first(&c->parts, index),
-		    c->parts.top[index] + 1);
+		report_loss(c, "directory",
+		    (struct segment_block){
+			.first = segment_parts_piece_first(&c->parts, index),
+			.last = c->parts.top[index],
+			.offset = at[0]});
 		return ERR_OK;
 	}
 	piece = &copies[errs[0] == ERR_OK ? 0 : 1];
@@ -196,7 +196,7 @@ check_hash(struct checker *c)
 	sha256_digest(&c->sha, sizeof(hash), hash);
 	if (!c->has_lost_events &&
 	    memcmp(hash, c->segment->hash, sizeof(hash)) != 0)
-		report(c, c->segment->first, c->segment->end,
+		report_damage(c, c->segment->first, c->segment->end,
 		    xasprintf("%s: its events are not those that were written.",
 			c->parts.path));
 }
@@ -207,6 +207,7 @@ check_header_and_top(struct checker *c)
 {
 	struct segment_parts *p = &c->parts;
 	const struct segment *s = c->segment;
+	struct segment_block all = {.first = s->first, .last = s->end - 1};
 	enum err errs[SEGMENT_COPIES], err;
 	int copy;
 
@@ -216,15 +217,15 @@ check_header_and_top(struct checker *c)
 		errs[copy] = segment_parts_load_header(p, copy, s);
 	err = compare_copies(c, "header", errs, p->layout.header_at);
 	if (err == ERR_CORRUPT)
-		report_loss(c, "header", 0, s->first, s->end);
+		report_loss(c, "header", all);
 	if (err != ERR_OK)
 		return err;
 	for (copy = SEGMENT_COPIES - 1; copy >= 0; copy--)
 		errs[copy] = segment_parts_load_top(p, copy);
 	err = compare_copies(c, "directory", errs, p->layout.top_at);
+	all.offset = p->layout.top_at[0];
 	if (err == ERR_CORRUPT)
-		report_loss(
-		    c, "directory", p->layout.top_at[0], s->first, s->end);
+		report_loss(c, "directory", all);
 	return err;
 }
 
@@ -271,7 +272,7 @@ segment_file_check(
 	else if (r == ENOMEM || r == EMFILE || r == ENFILE)
 		err = ERR_NO_MEMORY; /* that says nothing about the file */
 	else
-		report(&c, s->first, s->end,
+		report_damage(&c, s->first, s->end,
 		    xasprintf("%s: %s, so the events from position %" PRIu64
 			      " to %" PRIu64 " cannot be read.",
 			c.parts.path, db_strerror(r), s->first, s->end - 1));

@@ -10,12 +10,18 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/log.h"
+#include "store/bdb/segments/segment_file.h"
 #include "store/bdb/segments/segment_parts.h"
 
 struct segment_file {
 	struct segment_parts parts;
 	struct segment_piece *_Atomic
 	    *pieces; /* each NULL until it is needed */
+};
+
+struct place {
+	const char *part;
+	uint64_t offset;
 };
 
 /* Clients may ask for a damaged block over and over. */
@@ -37,12 +43,13 @@ should_log(enum err err, const struct segment_user *user)
 }
 
 static enum err
-report(const struct segment_file *f, enum err err, const char *part,
-    uint64_t offset, const struct segment_user *user)
+log_failure(const struct segment_file *f, enum err err, struct place place,
+    const struct segment_user *user)
 {
 	if (should_log(err, user))
 		log_error("store", "%s: the %s at byte %" PRIu64 " %s",
-		    f->parts.path, part, segment_parts_file_offset(offset),
+		    f->parts.path, place.part,
+		    segment_parts_file_offset(place.offset),
 		    err == ERR_CORRUPT ? "is damaged" : "cannot be read");
 	return err;
 }
@@ -65,10 +72,11 @@ load(struct segment_file *f, const char *dir, const struct segment *s,
 	}
 	if (segment_parts_load_header(p, 0, s) != ERR_OK &&
 	    (err = segment_parts_load_header(p, 1, s)) != ERR_OK)
-		return report(f, err, "header", 0, user);
+		return log_failure(f, err, (struct place){"header", 0}, user);
 	if (segment_parts_load_top(p, 0) != ERR_OK &&
 	    (err = segment_parts_load_top(p, 1)) != ERR_OK)
-		return report(f, err, "directory", p->layout.top_at[0], user);
+		return log_failure(f, err,
+		    (struct place){"directory", p->layout.top_at[0]}, user);
 	f->pieces = calloc(p->layout.pieces + 1, sizeof(*f->pieces));
 	return f->pieces == NULL ? ERR_NO_MEMORY : ERR_OK;
 }
@@ -171,8 +179,10 @@ segment_file_find(struct segment_file *f, uint64_t position,
 		return ERR_NO_EVENT;
 	if (atomic_load(&f->pieces[index]) == NULL &&
 	    (err = load_piece(f, index)) != ERR_OK)
-		return report(f, err, "directory",
-		    l->directory_at[0] + index * SEGMENT_RECORD_BYTES, user);
+		return log_failure(f, err,
+		    (struct place){"directory",
+			l->directory_at[0] + index * SEGMENT_RECORD_BYTES},
+		    user);
 	piece = atomic_load(&f->pieces[index]);
 	*block = segment_piece_block(
 	    piece, lower_bound(piece->last, piece->n, position));
@@ -183,8 +193,9 @@ enum err
 segment_file_read(struct segment_file *f, const struct segment_block *block,
     struct buf *packed, const struct segment_user *user)
 {
-	return report(f, segment_parts_read_block(&f->parts, block, packed),
-	    "block", block->offset, user);
+	return log_failure(f,
+	    segment_parts_read_block(&f->parts, block, packed),
+	    (struct place){"block", block->offset}, user);
 }
 
 bool

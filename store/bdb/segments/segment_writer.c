@@ -47,7 +47,7 @@ struct segment_writer {
 };
 
 static enum err
-report(const struct segment_writer *w)
+log_outcome(const struct segment_writer *w)
 {
 	enum err err = env_err(w->error);
 
@@ -163,7 +163,7 @@ segment_writer_new(struct segment_writer **out, const char *dir)
 	sha256_init(&w->sha);
 	if ((w->error = create_draft(w)) == 0)
 		w->error = put_record(w);
-	if ((err = report(w)) != ERR_OK)
+	if ((err = log_outcome(w)) != ERR_OK)
 		segment_writer_free(&w);
 	*out = w;
 	return err;
@@ -215,7 +215,7 @@ segment_writer_add(
 	if (w->error == 0 &&
 	    (buf_failed(&w->entries) || buf_failed(&w->id_hashes)))
 		w->error = ENOMEM;
-	return report(w);
+	return log_outcome(w);
 }
 
 static void
@@ -328,7 +328,7 @@ segment_writer_finish(struct segment_writer *w, struct segment *out)
 	add_headers(w);
 	if (w->error == 0 && (w->error = publish(w)) == 0)
 		*out = *s;
-	return report(w);
+	return log_outcome(w);
 }
 
 void
