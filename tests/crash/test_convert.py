@@ -37,6 +37,7 @@ SETTINGS = {"cache_mb": 16, "password_cost": 1, "scavenge_hours": 0}
 SMALL_SEGMENTS = {"RILL_SEGMENT_BYTES": "20000"}
 BATCHES, BATCH = 6, 2000  # the converter needs several transactions for them
 WATCHDOG_SECONDS = 5
+REPORT_SECONDS = 5
 PAGE = 4096
 KEPT = "set-aside/layout-2"
 EX_CONFIG = 78
@@ -278,6 +279,17 @@ def test_a_long_conversion_gets_503_outlives_the_watchdog_and_can_be_stopped(
         status = node.stop()
     assert status == 0, node.output
     assert_whole(data, original.events)
+
+
+def test_a_slow_conversion_logs_the_time_left(data: pathlib.Path) -> None:
+    agent = Agent(data / "store")
+    agent.fault.arm("rill-agent", "rename", HANG, 1, file="segment-")
+    with agent.running():
+        wait_until(lambda: agent.fault.hits, START_SECONDS, "it closes a segment")
+        time.sleep(REPORT_SECONDS)
+        agent.fault.disarm()
+        wait_until(agent.has_recovered, START_SECONDS, "the store is ready")
+    assert re.search(r"copying the events; \d+ % done, about \d+ s left", agent.log.read_text())
 
 
 def test_too_little_room_is_refused_with_what_is_needed(
