@@ -12,7 +12,7 @@
 #include "rillctl/client/stopped_store.h"
 #include "rillctl/terminal/text.h"
 #include "store/bdb/env.h"
-#include "store/bdb/layout2.h"
+#include "store/bdb/layout2/layout2.h"
 #include "store/bdb/tables/counters.h"
 #include "store/events/block.h"
 #include "store/maintenance/backup/restore.h"

@@ -10,7 +10,7 @@
 
 #include "lib/files/data_folder.h"
 #include "lib/log.h"
-#include "store/bdb/conversion.h"
+#include "store/bdb/layout2/conversion.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"

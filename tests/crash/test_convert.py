@@ -69,8 +69,14 @@ def old_node(data: pathlib.Path) -> Node:
 
 @contextlib.contextmanager
 def upgraded(data: pathlib.Path) -> Iterator[Node]:
-    with started(Node(data, **SETTINGS)) as node:
+    """It needs no password, since an archive's store has its own."""
+    node = Node(data, **SETTINGS)
+    try:
+        node.start()
+        wait_until(lambda: get(node, "/health/live").status < 300, START_SECONDS, "it is live")
         yield node
+    finally:
+        node.stop()
 
 
 @dataclasses.dataclass

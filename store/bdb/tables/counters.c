@@ -4,7 +4,7 @@
 
 #include "lib/be.h"
 #include "lib/log.h"
-#include "store/bdb/conversion.h"
+#include "store/bdb/layout2/conversion.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/move.h"

@@ -13,7 +13,7 @@
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "lib/varint.h"
-#include "store/bdb/layout2.h"
+#include "store/bdb/layout2/layout2.h"
 #include "store/bdb/tables/counters.h"
 #include "store/events/block.h"
 #include "store/maintenance/convert/convert.h"
@@ -107,7 +107,8 @@ sample_packing(struct layout2 *old)
 		buf_reset(&packed);
 		read_sample(old, end * i / SAMPLES, &records);
 		if (records.n > 0 && !buf_failed(&records) &&
-		    block_pack(&packed, buf_slice(&records)) == ERR_OK) {
+		    block_pack(&packed, buf_slice(&records)) == ERR_OK &&
+		    !buf_failed(&packed)) {
 			plain_bytes += records.n;
 			packed_bytes += packed.n;
 		}

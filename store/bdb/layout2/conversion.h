@@ -9,8 +9,8 @@
  * The row stays when all steps are done, since the store goes by that id.  It
  * is not replicated.
  */
-#ifndef STORE_BDB_CONVERSION_H
-#define STORE_BDB_CONVERSION_H
+#ifndef STORE_BDB_LAYOUT2_CONVERSION_H
+#define STORE_BDB_LAYOUT2_CONVERSION_H
 
 #include <stdint.h>
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "lib/be.h"
-#include "store/bdb/conversion.h"
+#include "store/bdb/layout2/conversion.h"
 #include "store/bdb/tables/tbl.h"
 
 #define KEY "conversion"

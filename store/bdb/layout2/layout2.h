@@ -12,8 +12,8 @@
  *
  * The rows of the others are those of a write set (write_set.h).
  */
-#ifndef STORE_BDB_LAYOUT2_H
-#define STORE_BDB_LAYOUT2_H
+#ifndef STORE_BDB_LAYOUT2_LAYOUT2_H
+#define STORE_BDB_LAYOUT2_LAYOUT2_H
 
 #include <stdbool.h>
 #include <stdint.h>

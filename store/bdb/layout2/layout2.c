@@ -13,7 +13,7 @@
 #include "lib/hex.h"
 #include "lib/log.h"
 #include "store/bdb/handles.h"
-#include "store/bdb/layout2.h"
+#include "store/bdb/layout2/layout2.h"
 #include "store/bdb/repmgr_store.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/tbl.h"
