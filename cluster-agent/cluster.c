@@ -15,6 +15,7 @@
 #include "cluster-agent/membership/seeds.h"
 #include "cluster-agent/raft/consensus.h"
 #include "cluster-agent/transport/requests.h"
+#include "cluster-agent/transport/scavenge_call.h"
 #include "cluster-agent/transport/tls.h"
 #include "cluster-agent/transport/transport.h"
 #include "lib/alloc.h"
@@ -144,6 +145,12 @@ cluster_fetch_events(
     struct cluster *c, struct mend_page *page, char why[CONTROL_WHY_SIZE])
 {
 	return event_copy_fetch(&c->node, page, why);
+}
+
+enum err
+cluster_ask_master(struct cluster *c, struct master_call *call)
+{
+	return scavenge_call_ask(&c->node, call);
 }
 
 enum err

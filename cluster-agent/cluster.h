@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/config/text.h"
 #include "lib/err.h"
 #include "store/process/ipc/control.h"
 
@@ -59,6 +60,28 @@ struct cluster_call {
 	char why[CONTROL_WHY_SIZE]; /* after an error: a sentence */
 };
 enum err cluster_command(struct cluster *, struct cluster_call *);
+
+/* Takes the line.  False: stop waiting for the answer. */
+typedef bool master_progress_f(void *arg, struct json_t *line);
+
+/* One of the commands of commands.h that a replica passes on. */
+struct master_call {
+	const struct json_t *request;
+	master_progress_f *on_progress; /* or NULL */
+	void *arg;
+
+	/* What came of it. */
+	struct json_t *result;          /* if ERR_OK: the caller's to drop */
+	char master[CONF_TEXT_MAX + 1]; /* and the URL of who answered */
+	char why[CONTROL_WHY_SIZE];     /* else a sentence */
+};
+
+/*
+ * Ask once, which can take seconds.  ERR_NO_MASTER: nothing was done; it is
+ * worth asking again.  ERR_UNAVAILABLE: the master is too old, or its answer
+ * broke off.  ERR_CORRUPT: that is malformed.  Else what its refusal names.
+ */
+enum err cluster_ask_master(struct cluster *, struct master_call *);
 
 /*
  * For a node without a "cluster" section: if it was a member, apply all that

@@ -1,7 +1,6 @@
 #include "config.h"
 
 #include <jansson.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -9,20 +8,18 @@
 #include "cluster-agent/commands.h"
 #include "cluster-agent/jobs/backup_archivist.h"
 #include "cluster-agent/jobs/group_history.h"
-#include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/jobs/scavenger.h"
+#include "cluster-agent/scavenge_commands.h"
 #include "cluster-agent/supervisor.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/ipc/control.h"
 
-#define PROGRESS_MS 250  /* from one line to the next */
-#define LOOK_MS     20   /* whether a client that holds something is there */
-#define STOP_MS     3000 /* how long a client waits for a pass to end */
-#define MAX_HOLDERS 4    /* of CONTROL_THREADS */
-#define PER_LINE    40   /* samples of a group that fit in CONTROL_MAX_LINE */
+#define PROGRESS_MS 250 /* from one line to the next */
+#define LOOK_MS     20  /* whether a client that holds something is there */
+#define MAX_HOLDERS 4   /* of CONTROL_THREADS */
+#define PER_LINE    40  /* samples of a group that fit in CONTROL_MAX_LINE */
 
 /* False: there are members beside "command", and the client is told. */
 static bool
@@ -43,133 +40,6 @@ ping(struct control_client *cl, const json_t *request, void *arg)
 		control_result(cl, json_pack("{s:i}", "pid", (int)getpid()));
 }
 
-/* For disk_space_allows_upkeep(). */
-#define ROOM "the disk that holds \"data\" needs 64 MiB of free space"
-
-static void
-follow_pass(struct control_client *cl, struct scavenger *sc, uint64_t number)
-{
-	struct scavenger_pass pass = {.number = number};
-	char why[CONTROL_WHY_SIZE];
-	enum err e;
-
-	scavenger_look(sc, &pass, PROGRESS_MS);
-	while (!pass.is_over && control_wanted(cl)) {
-		control_progress(cl, scavenger_report(&pass.did));
-		pass.number = number;
-		scavenger_look(sc, &pass, PROGRESS_MS);
-	}
-	e = pass.is_over ? pass.outcome : ERR_UNAVAILABLE;
-	if (e == ERR_OK) {
-		control_result(cl, scavenger_report(&pass.did));
-		return;
-	}
-	snprintf(why, sizeof(why), "Scavenging was aborted: %s.",
-	    pass.is_cancelled      ? "stopped on request"
-	    : e == ERR_UNAVAILABLE ? "the agent is stopping"
-	    : e == ERR_DISK_FULL   ? ROOM
-				   : err_text(e));
-	control_refuse(cl, e, why);
-}
-
-static void
-name_pass(
-    struct control_client *cl, const struct scavenger_pass *pass, bool is_new)
-{
-	control_result(
-	    cl, json_pack("{s:I, s:s, s:b}", "pass", (json_int_t)pass->number,
-		    "id", pass->id, "isNew", is_new));
-}
-
-/* For what scavenger_ask() has returned. */
-static void
-refuse_pass(struct control_client *cl, enum err e)
-{
-	char why[CONTROL_WHY_SIZE];
-
-	if (e == ERR_NOT_MASTER) {
-		control_refuse(cl, e,
-		    "This node is not the master: scavenge on the master.");
-	} else if (e == ERR_BUSY) {
-		control_refuse(cl, e,
-		    "An export is in progress: scavenge when it has finished.");
-	} else if (e == ERR_TAKEN) {
-		control_refuse(cl, e, "The store is already being scavenged.");
-	} else {
-		snprintf(why, sizeof(why), "Scavenging cannot start: %s.",
-		    e == ERR_DISK_FULL ? ROOM : err_text(e));
-		control_refuse(cl, e, why);
-	}
-}
-
-static void
-purge(struct control_client *cl, const json_t *request, void *arg)
-{
-	const struct commands *c = arg;
-	const json_t *begin = json_object_get(request, "begin");
-	struct scavenger_pass pass = {.must_purge = true};
-	json_t *report;
-	enum err e;
-
-	if (json_object_size(request) != 1U + json_is_boolean(begin))
-		control_refuse(cl, ERR_INVALID,
-		    "This command takes \"begin\", true or false.");
-	else if (json_is_true(begin) &&
-		 (e = scavenger_ask(c->scavenger, &pass)) != ERR_OK &&
-		 e != ERR_TAKEN)
-		refuse_pass(cl, e);
-	else if ((e = purger_report(c->purger, &report)) != ERR_OK)
-		control_refuse(cl, e, "The store cannot be read just now.");
-	else
-		control_result(cl, report);
-}
-
-static void
-scavenge(struct control_client *cl, const json_t *request, void *arg)
-{
-	const struct commands *c = arg;
-	const json_t *wait = json_object_get(request, "wait"),
-		     *record = json_object_get(request, "record"),
-		     *sync = json_object_get(request, "syncOnly");
-	const json_int_t percent =
-	    json_integer_value(json_object_get(request, "throttlePercent"));
-	struct scavenger_pass pass = {.is_recorded = json_is_true(record),
-	    .is_sync_only = json_is_true(sync),
-	    .throttle_percent = (int)percent};
-	enum err e;
-
-	if (json_object_size(request) !=
-	    1U + json_is_boolean(wait) + json_is_boolean(record) +
-		json_is_boolean(sync) + (percent >= 1 && percent <= 100))
-		control_refuse(cl, ERR_INVALID,
-		    "This command takes \"wait\", \"record\" and \"syncOnly\", "
-		    "true or false, and \"throttlePercent\", 1 to 100.");
-	else if ((e = scavenger_ask(c->scavenger, &pass)) != ERR_OK &&
-		 (e != ERR_TAKEN || !json_is_true(record)))
-		refuse_pass(cl, e);
-	else if (json_is_true(wait))
-		follow_pass(cl, c->scavenger, pass.number);
-	else
-		name_pass(cl, &pass, e == ERR_OK);
-}
-
-static void
-stop_scavenge(struct control_client *cl, const json_t *request, void *arg)
-{
-	const struct commands *c = arg;
-	const char *id = json_string_value(json_object_get(request, "id"));
-	struct scavenger_pass pass;
-
-	if (!scavenger_cancel(c->scavenger, id, &pass)) {
-		control_refuse(cl, ERR_INVALID, "No such scavenge is running.");
-		return;
-	}
-	log_info("scavenge", "pass=%llu is stopped on request",
-	    (unsigned long long)pass.number);
-	scavenger_look(c->scavenger, &pass, STOP_MS);
-	name_pass(cl, &pass, false);
-}
-
 /* The answer comes first: the client could not get it afterwards. */
 static void
 shut_down(struct control_client *cl, const json_t *request, void *arg)
@@ -179,15 +49,6 @@ shut_down(struct control_client *cl, const json_t *request, void *arg)
 		return;
 	control_result(cl, json_object());
 	supervisor_shut_down();
-}
-
-static void
-show_scavenging(struct control_client *cl, const json_t *request, void *arg)
-{
-	const struct commands *c = arg;
-
-	if (has_no_arguments(cl, request))
-		control_result(cl, scavenger_status(c->scavenger));
 }
 
 static void
@@ -424,15 +285,15 @@ const struct control_command commands_table[] = {
     {"note_backup", note_backup},
     {"ping", ping},
     {"priority", ask_cluster},
-    {"purge", purge},
+    {"purge", scavenge_commands_purge},
     {"rebuild", rebuild},
     {"rejoin", rejoin},
     {"remove", ask_cluster},
     {"replace", ask_cluster},
-    {"scavenge", scavenge},
-    {"scavenging", show_scavenging},
+    {"scavenge", scavenge_commands_start},
+    {"scavenging", scavenge_commands_show},
     {"shutdown", shut_down},
     {"step_down", step_down},
-    {"stop_scavenge", stop_scavenge},
+    {"stop_scavenge", scavenge_commands_stop},
     {NULL, NULL},
 };

@@ -15,19 +15,25 @@
  *              it is told how the pass gets on, and the result comes when it
  *              is over, with the members of scavenger_report().  Refused as
  *              "taken": there is one already; as "busy": an export is being
- *              made; as "not master": ask the master's agent.  With {"record":
- *              true} it is in scavenge_history.h, and a running one will do.
+ *              made.  With {"record": true} it is in scavenge_history.h, and a
+ *              running one will do.  One that the node joins counts as new.
  *              "syncOnly" and "throttlePercent" are those of scavenger.h.
  *   stop_scavenge  {"pass": N, "id"}: the pass with the request's "id" has been
  *              stopped; without one, whichever ran.  Refused as "invalid": it
  *              is not running.
- *   scavenging what scavenger_status() says.
+ *   scavenging what scavenger_status() says.  A replica adds the URL of the
+ *              "master" whose passes it shows, or a sentence as "masterError".
+ *              A replica passes these three on, and may also refuse the first
+ *              two as "no master" or "unavailable".  One with {"for": NODE} is
+ *              never passed on: it comes from that node, or with 0 from this
+ *              one.  Another node also gets the status's "lastAgeMs".
  *   purge      {"requested": TIME or null, "isComplete", "nodes": [{"url",
  *              "state"}]}; a state is "waiting" for the master's scavenge,
  *              "purging", "complete", "away", or "set-aside" if the node has a
  *              store that no purge reaches.  With {"begin": true} one is
- *              requested first.  Refused as "scavenge" is, but never as
- * "taken". group_history  {"stepSeconds": N}.  Before that, the samples of the
+ *              requested first.  Refused as "not master", or as "scavenge" is,
+ *              but never as "taken".
+ *   group_history  {"stepSeconds": N}.  Before that, the samples of the
  *              request's "stream" and "group" from "sinceMs" (since 1970) on
  *              come as progress, oldest first: {"samples": [[seconds since
  *              1970, delivered, backlog], ...]}.
@@ -87,6 +93,7 @@ struct commands {
 	struct archivist *archivist;
 	struct group_history *group_history;
 	atomic_uint holders;
+	atomic_uint waiters; /* for a pass, on behalf of replicas */
 };
 
 extern const struct control_command commands_table[];

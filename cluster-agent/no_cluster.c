@@ -70,6 +70,13 @@ cluster_fetch_events(
 	abort();
 }
 
+enum err
+cluster_ask_master(struct cluster *c, struct master_call *call)
+{
+	(void)c, (void)call;
+	abort();
+}
+
 size_t
 cluster_list_purges(
     struct cluster *c, struct cluster_purge nodes[CLUSTER_MAX_MEMBERS])

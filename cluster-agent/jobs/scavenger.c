@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "cluster-agent/cluster.h"
 #include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/jobs/reclaimer.h"
 #include "cluster-agent/jobs/scavenge_history.h"
@@ -39,10 +40,11 @@ struct scavenger {
 	const char *dir; /* the data folder */
 	unsigned int every_hours;
 	bool yields_to_schedule;
-	int64_t resumed_us;    /* when a throttled pass last went on */
-	int64_t first_ms;      /* no pass is due before, in clock_mono_ms() */
-	struct role *role;     /* or NULL */
-	struct store *history; /* or NULL */
+	struct scavenge earlier; /* what the pass did before this round */
+	int64_t resumed_us;      /* when a throttled pass last went on */
+	int64_t first_ms;        /* no pass is due before, in clock_mono_ms() */
+	struct role *role;       /* or NULL */
+	struct store *history;   /* or NULL */
 	unsigned history_days;
 	enum err recorded;     /* what the last write to it ended with */
 	struct purger *purger; /* or NULL */
@@ -56,6 +58,11 @@ struct scavenger {
 	enum pass_kind kind; /* of the pass */
 	struct scavenger_pass pass; /* if it is not over, it is to be made */
 	struct scavenger_pass last;
+	int64_t ended_ms; /* of the last, in clock_mono_ms() */
+	/* The nodes that have asked for the pass. */
+	uint64_t nodes[CLUSTER_MAX_MEMBERS];
+	size_t nnodes;
+	bool must_repeat; /* one has joined since its round began */
 };
 
 json_t *
@@ -75,8 +82,8 @@ scavenger_report(const struct scavenge *s)
 }
 
 /* Only a master scavenges: its replicas get the changes from it. */
-static bool
-may_scavenge(const struct scavenger *sc)
+bool
+scavenger_is_master(const struct scavenger *sc)
 {
 	return sc->role == NULL || role_is_master(sc->role, NULL);
 }
@@ -109,7 +116,7 @@ is_moving_in(const struct scavenger *sc)
 bool
 scavenger_may_schedule(const struct scavenger *sc)
 {
-	return may_scavenge(sc) && !is_moving_in(sc);
+	return scavenger_is_master(sc) && !is_moving_in(sc);
 }
 
 static bool
@@ -148,7 +155,7 @@ static bool
 has_waiting_purge(const struct scavenger *sc)
 {
 	return sc->purger != NULL && clock_mono_ms() >= sc->purge_ms &&
-	       may_scavenge(sc) && purger_waiting(sc->purger) != 0;
+	       scavenger_is_master(sc) && purger_waiting(sc->purger) != 0;
 }
 
 /* Work between passes makes way for one. */
@@ -169,7 +176,7 @@ static bool
 may_upgrade(void *arg, const struct upgrade *so_far)
 {
 	(void)so_far;
-	return is_between_passes(arg) && may_scavenge(arg);
+	return is_between_passes(arg) && scavenger_is_master(arg);
 }
 
 /* What keeps it from going on is told once. */
@@ -198,7 +205,7 @@ record_pass(struct scavenger *sc,
 {
 	enum err e;
 
-	if (sc->history == NULL || !may_scavenge(sc))
+	if (sc->history == NULL || !scavenger_is_master(sc))
 		return;
 	if ((e = record(sc->history, pass)) != ERR_OK && e != sc->recorded &&
 	    e != ERR_UNAVAILABLE)
@@ -219,7 +226,7 @@ attend_purge(struct scavenger *sc)
 
 	if (sc->purger == NULL || now < sc->purge_ms)
 		return;
-	if (now >= sc->first_ms && may_scavenge(sc) &&
+	if (now >= sc->first_ms && scavenger_is_master(sc) &&
 	    purger_is_due(sc->purger) && !is_moving_in(sc))
 		e = purger_request(sc->purger);
 	else
@@ -239,7 +246,7 @@ work_between_passes(struct scavenger *sc)
 	sc->is_running = true;
 	mutex_unlock(&sc->loop.mutex);
 	record_pass(sc, scavenge_history_close, NULL);
-	if (may_scavenge(sc))
+	if (scavenger_is_master(sc))
 		upgrade(sc);
 	attend_purge(sc);
 	mutex_lock(&sc->loop.mutex);
@@ -248,12 +255,15 @@ work_between_passes(struct scavenger *sc)
 }
 
 static void
-begin_pass(struct scavenger *sc, enum pass_kind kind)
+begin_pass(struct scavenger *sc, enum pass_kind kind, uint64_t asker)
 {
 	struct guid id;
 
 	assert(mutex_is_held(&sc->loop.mutex));
 	sc->kind = kind;
+	sc->nodes[0] = asker;
+	sc->nnodes = 1;
+	sc->must_repeat = false;
 	sc->pass = (struct scavenger_pass){
 	    .number = sc->pass.number + 1, .history_days = sc->history_days};
 	guid_random(&id);
@@ -272,7 +282,7 @@ await_pass(struct scavenger *sc)
 		const bool purges = may_begin && has_waiting_purge(sc);
 
 		if (purges || (may_begin && is_due(sc))) {
-			begin_pass(sc, purges ? PASS_PURGE : PASS_SCHEDULED);
+			begin_pass(sc, purges ? PASS_PURGE : PASS_SCHEDULED, 0);
 			continue;
 		}
 		mutex_wait_until(&sc->loop.mutex, &sc->loop.changed,
@@ -304,6 +314,20 @@ throttle(struct scavenger *sc)
 	sc->resumed_us = clock_mono_us();
 }
 
+static struct scavenge
+add_rounds(const struct scavenge *earlier, const struct scavenge *round)
+{
+	struct scavenge sum = *round;
+
+	sum.events += earlier->events;
+	sum.bytes += earlier->bytes;
+	sum.ids += earlier->ids;
+	sum.ms += earlier->ms;
+	if (earlier->bytes_before != 0)
+		sum.bytes_before = earlier->bytes_before;
+	return sum;
+}
+
 static bool
 show_progress(void *arg, const struct scavenge *so_far)
 {
@@ -311,10 +335,11 @@ show_progress(void *arg, const struct scavenge *so_far)
 	bool go_on;
 
 	mutex_lock(&sc->loop.mutex);
-	sc->pass.did = *so_far;
+	sc->pass.did = add_rounds(&sc->earlier, so_far);
 	throttle(sc);
-	go_on = !sc->loop.stopping && !sc->pass.is_cancelled &&
-		(sc->kind == PASS_SYNC ? has_role(sc) : may_scavenge(sc));
+	go_on =
+	    !sc->loop.stopping && !sc->pass.is_cancelled &&
+	    (sc->kind == PASS_SYNC ? has_role(sc) : scavenger_is_master(sc));
 	mutex_unlock(&sc->loop.mutex);
 	return go_on;
 }
@@ -395,8 +420,9 @@ run_phases(struct scavenger *sc, struct scavenge *s, int64_t request)
 	return e;
 }
 
-static void
-make_pass(struct scavenger *sc)
+/* Go over the store once, and add what that did to sc->earlier. */
+static enum err
+make_round(struct scavenger *sc)
 {
 	const bool purges = sc->kind == PASS_PURGE && sc->purger != NULL;
 	const int64_t request = purges ? purger_waiting(sc->purger) : 0;
@@ -412,15 +438,49 @@ make_pass(struct scavenger *sc)
 	else if (purges && e != ERR_OK && !was_interrupted(e, false))
 		sc->purge_ms = clock_mono_ms() + PURGE_AGAIN_MS;
 	log_pass(&s, is_cancelled ? ERR_OK : e);
+	sc->earlier = add_rounds(&sc->earlier, &s);
 	/* After a failure, too, or it would be tried again and again. */
 	if (!was_interrupted(e, is_cancelled) && sc->kind != PASS_SYNC)
-		mark_note(
-		    sc->dir, DATA_SCAVENGED, scavenger_report(&s), "scavenge");
+		mark_note(sc->dir, DATA_SCAVENGED,
+		    scavenger_report(&sc->earlier), "scavenge");
+	return e;
+}
+
+/* For the nodes that have joined.  The mutex is unlocked meanwhile. */
+static enum err
+repeat_round(struct scavenger *sc)
+{
+	enum err e = ERR_OK;
+
+	sc->must_repeat = false;
+	if (sc->pass.is_cancelled)
+		return ERR_UNAVAILABLE;
+	sc->kind = PASS_PURGE;
+	sc->pass.is_sync_only = false;
+	mutex_unlock(&sc->loop.mutex);
+	if (sc->purger != NULL)
+		e = purger_request(sc->purger);
+	if (e == ERR_OK)
+		e = make_round(sc);
 	mutex_lock(&sc->loop.mutex);
+	return e;
+}
+
+static void
+make_pass(struct scavenger *sc)
+{
+	enum err e;
+
+	sc->earlier = (struct scavenge){0};
+	e = make_round(sc);
+	mutex_lock(&sc->loop.mutex);
+	while (e == ERR_OK && sc->must_repeat)
+		e = repeat_round(sc);
 	sc->is_running = false;
-	sc->pass.did = s;
+	sc->ended_ms = clock_mono_ms();
+	sc->pass.did = sc->earlier;
 	sc->pass.outcome = e;
-	sc->pass.was_interrupted = was_interrupted(e, is_cancelled);
+	sc->pass.was_interrupted = was_interrupted(e, sc->pass.is_cancelled);
 	sc->pass.is_over = true;
 	sc->last = sc->pass;
 	pthread_cond_broadcast(&sc->loop.changed);
@@ -512,12 +572,27 @@ request_purge(struct scavenger *sc)
 	return e;
 }
 
+static bool
+is_joinable(const struct scavenger *sc, uint64_t asker)
+{
+	size_t i;
+
+	assert(mutex_is_held(&sc->loop.mutex));
+	for (i = 0; i < sc->nnodes; i++)
+		if (sc->nodes[i] == asker)
+			return false;
+	return !sc->pass.is_over && !sc->pass.is_cancelled &&
+	       sc->nnodes < CLUSTER_MAX_MEMBERS;
+}
+
 enum err
 scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
 {
+	const bool may_join = !pass->must_purge && !pass->is_sync_only;
+	bool joins;
 	enum err e = ERR_OK;
 
-	if (!(pass->is_sync_only ? has_role(sc) : may_scavenge(sc)))
+	if (!(pass->is_sync_only ? has_role(sc) : scavenger_is_master(sc)))
 		return ERR_NOT_MASTER;
 	if (!disk_space_allows_upkeep(sc->env, 0))
 		return ERR_DISK_FULL;
@@ -525,13 +600,20 @@ scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
 	if (sc->pass.is_over && sc->holds > 0)
 		e = ERR_BUSY;
 	else if (!pass->is_sync_only &&
+		 !(may_join && is_joinable(sc, pass->asker)) &&
 		 (sc->pass.is_over || sc->kind != PASS_PURGE ||
 		     pass->must_purge))
 		e = request_purge(sc);
 	if (e == ERR_OK && !sc->pass.is_over)
 		e = ERR_TAKEN;
+	joins = e == ERR_TAKEN && may_join && is_joinable(sc, pass->asker);
+	if (joins) {
+		sc->nodes[sc->nnodes++] = pass->asker;
+		sc->must_repeat = true;
+	}
 	if (e == ERR_OK) {
-		begin_pass(sc, pass->is_sync_only ? PASS_SYNC : PASS_PURGE);
+		begin_pass(sc, pass->is_sync_only ? PASS_SYNC : PASS_PURGE,
+		    pass->asker);
 		sc->pass.is_sync_only = pass->is_sync_only;
 		sc->pass.throttle_percent = pass->throttle_percent;
 		pthread_cond_broadcast(&sc->loop.changed);
@@ -539,6 +621,7 @@ scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
 	if (!sc->pass.is_over)
 		sc->pass.is_recorded |= pass->is_recorded;
 	*pass = sc->pass;
+	pass->is_joined = joins;
 	mutex_unlock(&sc->loop.mutex);
 	return e;
 }
@@ -594,7 +677,7 @@ describe_pass(const struct scavenger_pass *pass)
 }
 
 json_t *
-scavenger_status(struct scavenger *sc)
+scavenger_status(struct scavenger *sc, uint64_t asker)
 {
 	json_t *status;
 
@@ -602,8 +685,22 @@ scavenger_status(struct scavenger *sc)
 	status = json_pack("{s:o?, s:o?}", "running",
 	    sc->pass.is_over ? NULL : describe_pass(&sc->pass), "last",
 	    sc->last.is_over ? describe_pass(&sc->last) : NULL);
+	if (is_joinable(sc, asker))
+		json_object_set_new(json_object_get(status, "running"),
+		    "isJoinable", json_true());
 	mutex_unlock(&sc->loop.mutex);
 	return status;
+}
+
+int64_t
+scavenger_last_age_ms(struct scavenger *sc)
+{
+	int64_t ms;
+
+	mutex_lock(&sc->loop.mutex);
+	ms = sc->last.is_over ? clock_mono_ms() - sc->ended_ms : INT64_MAX;
+	mutex_unlock(&sc->loop.mutex);
+	return ms;
 }
 
 void

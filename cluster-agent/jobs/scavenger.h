@@ -45,6 +45,9 @@ struct scavenger *scavenger_start(
 /* Break off a pass, and end.  No other function may be called from now on. */
 void scavenger_stop(struct scavenger **);
 
+/* Whether this node is the one that scavenges. */
+bool scavenger_is_master(const struct scavenger *);
+
 /* Whether a pass may begin that nobody has asked for just now. */
 bool scavenger_may_schedule(const struct scavenger *);
 
@@ -57,6 +60,8 @@ struct scavenger_pass {
 	bool must_purge;            /* see scavenger_ask() */
 	bool is_sync_only;          /* it only compacts, as a replica may */
 	int throttle_percent;       /* of the time that it works; 0: all */
+	uint64_t asker;             /* the node whose client asks; 0: this */
+	bool is_joined;             /* see scavenger_ask() */
 	bool is_over;
 	bool was_interrupted; /* by a stop of the agent, or a failover */
 	bool is_cancelled;
@@ -66,12 +71,16 @@ struct scavenger_pass {
 
 /*
  * Begin a pass, without waiting for it.  The caller sets the members from
- * is_recorded to throttle_percent; the rest is filled in.  ERR_TAKEN: there is
+ * is_recorded to asker; the rest is filled in.  ERR_TAKEN: there is
  * one already, which is then recorded if asked.  Another follows it if it does
- * not purge, or with pass->must_purge; a pass that is only for a purge compacts
- * nothing.  ERR_BUSY: see scavenger_hold().
- * ERR_DISK_FULL: see disk_space_allows_upkeep().  The errors of
- * purger_request().
+ * not purge, or with pass->must_purge.  ERR_BUSY: see scavenger_hold().
+ * ERR_DISK_FULL: see disk_space_allows_upkeep().  ERR_NOT_MASTER.  The errors
+ * of purger_request().
+ *
+ * Operators scavenge one node after the other.  So a node that has not asked
+ * for the running pass yet joins it, with ERR_TAKEN and pass->is_joined: the
+ * pass then goes over the store once more, and so removes all that is hidden by
+ * now.  A pass that nobody asked for counts as this node's.
  */
 enum err scavenger_ask(struct scavenger *, struct scavenger_pass *pass);
 
@@ -105,8 +114,11 @@ struct json_t *scavenger_report(const struct scavenge *);
  * {"running": null or an object, "last": likewise}; the caller's to drop.  The
  * objects are reports with the number of the "pass" and its "id"; "last" also
  * has "error", null or a phrase.  Passes before the agent's start are not
- * known.
+ * known.  "running" has "isJoinable", true, if the asker would join it.
  */
-struct json_t *scavenger_status(struct scavenger *);
+struct json_t *scavenger_status(struct scavenger *, uint64_t asker);
+
+/* How long ago the last pass ended.  INT64_MAX: there was none. */
+int64_t scavenger_last_age_ms(struct scavenger *);
 
 #endif

@@ -13,6 +13,7 @@
 #include "cluster-agent/transport/forwarder.h"
 #include "cluster-agent/transport/peer_request.h"
 #include "cluster-agent/transport/requests.h"
+#include "cluster-agent/transport/scavenge_call.h"
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "protocol/requests.pb-c.h"
@@ -147,6 +148,9 @@ serve_request(struct conversation *c, struct frame f)
 	if (f.kind == FRAME_EVENTS && consensus != NULL)
 		return send_reply(
 		    c, event_copy_serve(c->node->store, f.bytes, &c->reply));
+	if (f.kind == FRAME_SCAVENGE && consensus != NULL &&
+	    consensus_leads(consensus))
+		return scavenge_call_serve(c->node, c->channel, f.bytes);
 	if (f.kind == FRAME_FORWARD && consensus != NULL)
 		return send_reply(c, serve_forwarded(c, f.bytes));
 	if (f.kind == FRAME_COPY && consensus != NULL &&
@@ -186,7 +190,7 @@ handle_peer(struct conversation *c, struct frame f)
 		return note_recipient(c, f.bytes);
 	if (f.kind == FRAME_FORWARD || f.kind == FRAME_COMMAND ||
 	    f.kind == FRAME_COPY || f.kind == FRAME_ANCESTRY ||
-	    f.kind == FRAME_EVENTS)
+	    f.kind == FRAME_EVENTS || f.kind == FRAME_SCAVENGE)
 		return serve_request(c, f);
 	return refuse_other_version(c);
 }

@@ -15,9 +15,6 @@
 #include "store/process/role.h"
 #include "store/process/store.h"
 
-/* The agent needs up to 15 s for a command that involves other nodes. */
-#define CLUSTER_TIMEOUT_MS 20000
-
 bool
 operations_check_right(struct request *r)
 {
@@ -52,7 +49,8 @@ bool
 operations_scavenge_with(
     struct request *r, struct scavenge_options o, struct operations_pass *pass)
 {
-	struct control_call call = {.patience_ms = OPERATIONS_TIMEOUT_MS};
+	struct control_call call = {
+	    .patience_ms = OPERATIONS_CLUSTER_TIMEOUT_MS};
 	enum err e;
 
 	if (!operations_check_right(r))
@@ -73,7 +71,8 @@ bool
 operations_stop_scavenge(
     struct request *r, struct slice id, struct operations_pass *pass)
 {
-	struct control_call call = {.patience_ms = OPERATIONS_TIMEOUT_MS};
+	struct control_call call = {
+	    .patience_ms = OPERATIONS_CLUSTER_TIMEOUT_MS};
 	bool is_current = slice_is(id, "current");
 	struct guid named = {0};
 	enum err e;
@@ -106,15 +105,16 @@ result_of(const json_t *pass)
 							 : "Errored";
 }
 
-enum err
-operations_latest_scavenge(
-    const struct request *r, int timeout_ms, struct operations_latest *latest)
+/* The command is freed. */
+static enum err
+ask_for_latest(const struct request *r, json_t *command, int timeout_ms,
+    struct operations_latest *latest)
 {
 	struct control_call call = {.patience_ms = timeout_ms};
-	enum err e =
-	    members_ask(r, &call, json_pack("{s:s}", "command", "scavenging"));
+	enum err e = members_ask(r, &call, command);
 	const json_t *pass = json_object_get(call.result, "running");
-	const char *id;
+	const char *id, *error = json_string_value(
+			    json_object_get(call.result, "masterError"));
 
 	latest->is_running = json_is_object(pass);
 	if (!latest->is_running)
@@ -122,15 +122,35 @@ operations_latest_scavenge(
 	latest->result = latest->is_running ? "InProgress" : result_of(pass);
 	id = json_string_value(json_object_get(pass, "id"));
 	snprintf(latest->id, sizeof(latest->id), "%s", id == NULL ? "" : id);
+	snprintf(latest->master_error, sizeof(latest->master_error), "%s",
+	    error == NULL ? "" : error);
 	json_decref(call.result);
 	return e;
+}
+
+enum err
+operations_latest_scavenge(
+    const struct request *r, struct operations_latest *latest)
+{
+	return ask_for_latest(r, json_pack("{s:s}", "command", "scavenging"),
+	    OPERATIONS_CLUSTER_TIMEOUT_MS, latest);
+}
+
+enum err
+operations_own_scavenge(
+    const struct request *r, int timeout_ms, struct operations_latest *latest)
+{
+	return ask_for_latest(r,
+	    json_pack("{s:s, s:i}", "command", "scavenging", "for", 0),
+	    timeout_ms, latest);
 }
 
 /* The request is freed. */
 static bool
 ask_agent(struct request *r, json_t *request)
 {
-	struct control_call call = {.patience_ms = CLUSTER_TIMEOUT_MS};
+	struct control_call call = {
+	    .patience_ms = OPERATIONS_CLUSTER_TIMEOUT_MS};
 	enum err e = members_ask(r, &call, request);
 
 	json_decref(call.result);

@@ -13,11 +13,13 @@
 #include "lib/err.h"
 #include "lib/guid.h"
 #include "lib/slice.h"
+#include "store/process/ipc/control.h"
 
 struct request;
 
-/* How long the agent may take to answer. */
-#define OPERATIONS_TIMEOUT_MS 5000
+/* How long the agent may take to answer, and if it has to ask other nodes. */
+#define OPERATIONS_TIMEOUT_MS         5000
+#define OPERATIONS_CLUSTER_TIMEOUT_MS 20000
 
 bool operations_check_right(struct request *);
 
@@ -26,12 +28,13 @@ bool operations_refuse(struct request *, const char *why);
 
 struct operations_pass {
 	char id[GUID_TEXT_LEN + 1];
-	bool is_new; /* false: it was running already */
+	bool is_new; /* false: this node had been asked for it before */
 };
 
 /*
  * Start scavenging, unless a pass is running.  If pass is not NULL, it gets
- * that pass, which clients can then follow in the stream $scavenges-ID.
+ * that pass, which clients can then follow in the stream $scavenges-ID.  A
+ * replica passes this on to the master, and likewise a stop.
  */
 bool operations_scavenge(struct request *, struct operations_pass *pass);
 
@@ -55,10 +58,18 @@ struct operations_latest {
 	char id[GUID_TEXT_LEN + 1]; /* "": there is none */
 	bool is_running;
 	const char *result; /* KurrentDB's word; static */
+	/* Why a replica shows only its own passes; or "". */
+	char master_error[CONTROL_WHY_SIZE];
 };
 
-/* Checks no right, and does not fail the request.  Returns as control_ask(). */
+/*
+ * Neither checks a right, or fails the request.  They return as control_ask().
+ * On a replica, the first includes the master's passes; the second asks no
+ * other node.
+ */
 enum err operations_latest_scavenge(
+    const struct request *, struct operations_latest *);
+enum err operations_own_scavenge(
     const struct request *, int timeout_ms, struct operations_latest *);
 
 /* Stop the agent, and with it all that rill(1) has started. */

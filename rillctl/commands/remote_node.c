@@ -296,14 +296,26 @@ await_task(struct ctl_remote *r, const struct task *t)
 	return status;
 }
 
-/* before: what was the last one until ours started. */
+/*
+ * before: the response until ours started.  A replica shows its master's
+ * scavenges, so after a failover the last one is not ours.
+ */
 static int
 check_task(
     const struct ctl_remote *r, const struct task *t, const json_t *before)
 {
 	const json_t *last = json_object_get(r->document, "last");
+	const char *error = ctl_text_of(r->document, "masterError");
 
-	if (!json_is_object(last) || json_equal(last, before))
+	if (error[0] != '\0')
+		return ctl_text_fail(EX_UNAVAILABLE, "%s", error);
+	if (json_object_get(before, "master") != NULL &&
+	    strcmp(ctl_text_of(before, "master"),
+		ctl_text_of(r->document, "master")) != 0)
+		return ctl_text_fail(EX_UNAVAILABLE,
+		    "the %s did not finish: the master has changed", t->name);
+	if (!json_is_object(last) ||
+	    json_equal(last, json_object_get(before, "last")))
 		return ctl_text_fail(EX_UNAVAILABLE,
 		    "the %s did not finish: the node was restarted", t->name);
 	if (ctl_text_of(last, "error")[0] != '\0')
@@ -315,7 +327,7 @@ check_task(
 /*
  * Start one and wait for its end; the last response must be that of t->path.
  * One that is running already may have started before the caller's last write,
- * so it does not count.
+ * so it does not count, unless the node can join it.
  */
 static int
 run_task(struct ctl_remote *r, const struct task *t, const char *start)
@@ -323,10 +335,11 @@ run_task(struct ctl_remote *r, const struct task *t, const char *start)
 	json_t *before;
 	int status;
 
-	if (running_task(r) != NULL)
+	if (running_task(r) != NULL &&
+	    !json_is_true(json_object_get(running_task(r), "isJoinable")))
 		return ctl_text_fail(
 		    EX_TEMPFAIL, "a %s is already running", t->name);
-	before = json_incref(json_object_get(r->document, "last"));
+	before = json_incref(r->document);
 	r->accept = "";
 	status = ctl_remote_post(r, start);
 	r->timeout_ms = TIMEOUT_MS;

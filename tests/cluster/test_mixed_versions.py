@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from events import ATOM, fill, get, path, stored_ids
+from events import ADMIN, ATOM, assert_refused, fill, get, path, stored_ids
 from lab import CALM, ClusterNode, Lab
 from members import address, await_log
 from releases import released
@@ -129,6 +129,14 @@ def test_a_replica_of_the_other_version_reads_and_says_why_it_cannot_write(
     status, _, errors = rillctl(replica, "remove-node", address(third))
     assert status != 0 and OTHER_VERSION in errors
     await_events(replica, "s", fill(master, "s", 1))
+
+
+def test_a_replica_says_that_the_master_is_too_old_for_its_scavenge_call(old: Lab) -> None:
+    upgrade(replica := old.followers[0])
+    cause = "runs an older version of Rill"
+    assert_refused(replica.once.request("POST", "/admin/scavenge", "", ADMIN), 503, cause)
+    assert cause in replica.request("GET", "/admin/scavenge", headers=ADMIN).json()["masterError"]
+    assert cause in replica.output
 
 
 @pytest.mark.parametrize("misses_election", [False, True])

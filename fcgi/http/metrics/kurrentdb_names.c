@@ -44,7 +44,7 @@ find_statuses(struct scrape *s, struct request *r)
 	    ERR_OK)
 		s->index =
 		    indexed.position < indexed.end ? "Rebuilding" : "Idle";
-	if (operations_latest_scavenge(r, AGENT_TIMEOUT_MS, &pass) == ERR_OK)
+	if (operations_own_scavenge(r, AGENT_TIMEOUT_MS, &pass) == ERR_OK)
 		s->scavenge = pass.is_running ? "Scavenging" : "Idle";
 }
 

@@ -105,8 +105,7 @@ show_pass(struct request *r)
 
 	if (!operations_check_right(r))
 		return;
-	if (operations_latest_scavenge(r, OPERATIONS_TIMEOUT_MS, &pass) !=
-	    ERR_OK) {
+	if (operations_latest_scavenge(r, &pass) != ERR_OK) {
 		operations_refuse(r, "The node's agent does not answer.");
 		return;
 	}
@@ -120,6 +119,9 @@ show_pass(struct request *r)
 	if (wants_last)
 		json_out_string_member(
 		    &o, "scavengeResult", slice_str(pass.result));
+	if (pass.master_error[0] != '\0')
+		json_out_string_member(
+		    &o, "masterError", slice_str(pass.master_error));
 	json_out_close(&o, '}');
 }
 
@@ -154,7 +156,10 @@ shut_down(struct request *r)
 static void
 reply_report(struct request *r, json_t *request, int status)
 {
-	struct control_call call = {.patience_ms = OPERATIONS_TIMEOUT_MS};
+	struct control_call call = {
+	    .patience_ms = r->server->conf->cluster == NULL
+			       ? OPERATIONS_TIMEOUT_MS
+			       : OPERATIONS_CLUSTER_TIMEOUT_MS};
 	enum err e = members_ask(r, &call, request);
 	char *text;
 
@@ -253,7 +258,7 @@ const struct resource http_admin_routes[] = {
     {"/admin/purge", "GET, POST, OPTIONS",
 	{ASK(NULL, show_purge), POST(NULL, NULL, purge)}},
     {"/admin/scavenge", "GET, POST, OPTIONS",
-	{GET(NULL, show_scavenge), POST(NULL, &media_info, scavenge)}},
+	{ASK(NULL, show_scavenge), POST(NULL, &media_info, scavenge)}},
     {"/admin/scavenge/current", "GET, DELETE, OPTIONS",
 	{ASK(NULL, show_pass), DELETE(NULL, stop_scavenge)}},
     {"/admin/scavenge/last", "GET, OPTIONS", {ASK(NULL, show_pass)}},

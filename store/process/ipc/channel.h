@@ -38,7 +38,8 @@ enum frame_kind {
 	FRAME_COPY,      /* CopyRequest */
 	FRAME_FILE,      /* CopyPiece */
 	FRAME_ANCESTRY,  /* protocol/cluster.proto: StoreVersion */
-	FRAME_EVENTS     /* EventsRequest */
+	FRAME_EVENTS,    /* EventsRequest */
+	FRAME_SCAVENGE   /* ScavengeCall */
 };
 
 struct frame {

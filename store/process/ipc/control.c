@@ -132,21 +132,30 @@ fail_call(struct control_call *c, enum err e, const char *why)
 	return e;
 }
 
-/* The last line: what it says becomes the call's outcome. */
 static enum err
-take_last_line(struct control_call *c, const char *is, json_t *line)
+read_refusal(const json_t *line, char why[CONTROL_WHY_SIZE])
 {
-	const char *why = json_string_value(json_object_get(line, "why"));
+	const char *is = json_string_value(json_object_get(line, "is"));
+	const char *said = json_string_value(json_object_get(line, "why"));
 
-	if (strcmp(is, "result") == 0) {
-		c->result = json_incref(line);
-		return ERR_OK;
+	if (is == NULL || strcmp(is, "refusal") != 0 || said == NULL) {
+		snprintf(why, CONTROL_WHY_SIZE,
+		    "The agent's response is malformed.");
+		return ERR_CORRUPT;
 	}
-	if (strcmp(is, "refusal") != 0 || why == NULL)
-		return fail_call(
-		    c, ERR_CORRUPT, "The agent's response is malformed.");
-	return fail_call(c,
-	    error_of(json_string_value(json_object_get(line, "error"))), why);
+	snprintf(why, CONTROL_WHY_SIZE, "%s", said);
+	return error_of(json_string_value(json_object_get(line, "error")));
+}
+
+enum err
+control_read_outcome(json_t *line, json_t **result, char why[CONTROL_WHY_SIZE])
+{
+	const char *is = json_string_value(json_object_get(line, "is"));
+
+	if (is == NULL || strcmp(is, "result") != 0)
+		return read_refusal(line, why);
+	*result = json_incref(line);
+	return ERR_OK;
 }
 
 static enum err
@@ -169,7 +178,7 @@ read_answer(struct control_call *c, struct control_reader *r)
 		is = json_string_value(json_object_get(line, "is"));
 		last = is == NULL || strcmp(is, "progress") != 0;
 		if (last)
-			e = take_last_line(c, is == NULL ? "" : is, line);
+			e = control_read_outcome(line, &c->result, c->why);
 		else if (c->on_progress != NULL)
 			c->on_progress(c->arg, line);
 		json_decref(line);
@@ -228,7 +237,7 @@ await_hold(struct control_call *c, struct control_reader *r)
 			    c, ERR_UNAVAILABLE, "The agent is not responding.");
 		held = json_is_true(json_object_get(line, "held"));
 		if (json_object_get(line, "held") == NULL)
-			e = take_last_line(c, "refusal", line);
+			e = read_refusal(line, c->why);
 		json_decref(line);
 	}
 	return e;

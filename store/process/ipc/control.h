@@ -87,6 +87,14 @@ struct control_reader {
 enum err control_read(
     struct control_reader *, int64_t deadline_ms, struct json_t **line);
 
+/*
+ * What the last line of an answer says; it may be NULL.  ERR_OK: *result is a
+ * new reference to it.  Else why has a sentence, and the error is the one that
+ * the refusal names, or ERR_CORRUPT.
+ */
+enum err control_read_outcome(
+    struct json_t *line, struct json_t **result, char why[CONTROL_WHY_SIZE]);
+
 /* Write a line and drop it.  ERR_UNAVAILABLE, ERR_TOO_LARGE. */
 enum err control_write(int fd, struct json_t *line);
 
