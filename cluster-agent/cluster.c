@@ -163,6 +163,18 @@ cluster_leave(const char *dir, struct env *env)
 	return e;
 }
 
+static void
+read_purge(struct cluster_purge *p, const Pb__NodeStatus *status)
+{
+	size_t i;
+
+	p->purged = status->purged;
+	p->aside = (struct aside_list){0};
+	for (i = 0; i < status->n_set_aside_names; i++)
+		aside_folder_add_name(&p->aside, status->set_aside_names[i]);
+	p->aside.count = status->set_aside_count;
+}
+
 static struct cluster_purge
 purge_of_member(const struct cluster *c, const struct cluster_view *s,
     const Pb__ClusterMember *m)
@@ -177,10 +189,13 @@ purge_of_member(const struct cluster *c, const struct cluster_view *s,
 	for (i = s->n; i-- > 0;)
 		if (s->nodes[i].status->id == m->id) {
 			url = s->nodes[i].status->url;
-			p.has_set_aside = s->nodes[i].status->has_set_aside;
-			p.purged = i == 0 ? c->node.purged
-					  : s->nodes[i].status->purged;
+			read_purge(&p, s->nodes[i].status);
 		}
+	/* This node's own status may be a moment old. */
+	if (m->id == cluster_view_self(s)->id) {
+		p.purged = c->node.purged;
+		aside_folder_list(c->node.conf->data, &p.aside);
+	}
 	snprintf(p.url, sizeof(p.url), "%s", url);
 	return p;
 }

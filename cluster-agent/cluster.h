@@ -17,6 +17,7 @@
 
 #include "lib/config/text.h"
 #include "lib/err.h"
+#include "lib/files/aside_folder.h"
 #include "store/process/ipc/control.h"
 
 struct cluster;
@@ -103,7 +104,7 @@ struct cluster_purge {
 	char url[CLUSTER_URL_SIZE]; /* if unknown, its agent's address */
 	int64_t purged;             /* as it last said; 0: never */
 	bool is_heard;
-	bool has_set_aside; /* a store or a log, which no purge reaches */
+	struct aside_list aside;
 };
 
 /* Fill in one for each member, and return how many there are. */

@@ -29,10 +29,12 @@
  *              one.  Another node also gets the status's "lastAgeMs".
  *   purge      {"requested": TIME or null, "isComplete", "nodes": [{"url",
  *              "state"}]}; a state is "waiting" for the master's scavenge,
- *              "purging", "complete", "away", or "set-aside" if the node has a
- *              store that no purge reaches.  With {"begin": true} one is
- *              requested first.  Refused as "not master", or as "scavenge" is,
- *              but never as "taken".
+ *              "purging", "complete", "away", or "set-aside" if the node has
+ *              purged but keeps a store.  A node that has any also has their
+ *              names in "setAside", and counts in "moreSetAside" those that do
+ *              not fit.  With {"begin": true} a purge is requested first, which
+ *              with {"removeSetAside": true} removes them.  Refused as "not
+ *              master", or as "scavenge" is, but never as "taken".
  *   group_history  {"stepSeconds": N}.  Before that, the samples of the
  *              request's "stream" and "group" from "sinceMs" (since 1970) on
  *              come as progress, oldest first: {"samples": [[seconds since

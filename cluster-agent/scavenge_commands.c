@@ -83,13 +83,18 @@ scavenge_commands_purge(
 {
 	const struct commands *c = arg;
 	const json_t *begin = json_object_get(request, "begin");
-	struct scavenger_pass pass = {.must_purge = true};
+	struct scavenger_pass pass = {.must_purge = true,
+	    .removes_aside =
+		json_is_true(begin) &&
+		json_is_true(json_object_get(request, "removeSetAside"))};
 	json_t *report;
 	enum err e;
 
-	if (json_object_size(request) != 1U + json_is_boolean(begin))
+	if (json_object_size(request) !=
+	    1U + json_is_boolean(begin) + pass.removes_aside)
 		control_refuse(cl, ERR_INVALID,
-		    "This command takes \"begin\", true or false.");
+		    "This command takes \"begin\", true or false, and with "
+		    "true also \"removeSetAside\": true.");
 	else if (json_is_true(begin) &&
 		 (e = scavenger_ask(c->scavenger, &pass)) != ERR_OK &&
 		 e != ERR_TAKEN)

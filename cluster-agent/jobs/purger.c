@@ -2,7 +2,9 @@
 
 #include <jansson.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/jobs/purger.h"
@@ -13,7 +15,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
-#include "lib/files/node_folder.h"
+#include "lib/files/aside_folder.h"
 #include "lib/log.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/tables/cluster.h"
@@ -23,6 +25,9 @@
 #include "store/maintenance/erasure/partition_sweep.h"
 
 #define WAIT_MS 100 /* between checks of a backup, or of the Raft log */
+
+/* Of a report, so that it fits a line of the control socket. */
+#define MAX_REPORT_BYTES (CONTROL_MAX_LINE - 64)
 
 #define TICKS_PER_HOUR ((int64_t)3600 * 10000000)
 
@@ -39,6 +44,7 @@ struct purger {
 	/* The part that this node has begun. */
 	int64_t request;
 	uint64_t applied; /* the Raft log's entries up to it have to go */
+	struct purge_removal removal; /* the last that is due */
 	enum purge_step step;
 	int64_t begun_ms;
 };
@@ -101,27 +107,71 @@ lock_row(struct txn *tx, struct purge_row *row)
 	return e == ERR_OK ? tbl_purge_get(tx, row) : e;
 }
 
+static struct purge_removal
+due_removal(const struct purge_removals *r, const struct purge_row *row)
+{
+	return r->waiting.request != 0 && r->waiting.request <= row->ready &&
+		       row->ready <= r->carrier
+		   ? r->waiting
+		   : r->due;
+}
+
+struct new_request {
+	const struct purger *purger;
+	enum purger_aside aside;
+	int64_t now; /* in ticks */
+	int64_t id;
+};
+
+/* The row is still that of the request before. */
+static enum err
+update_removals(struct txn *tx, const struct purge_row *row,
+    const struct new_request *request)
+{
+	struct purge_removals r;
+	enum err e = tbl_purge_get_removals(tx, &r);
+
+	if (e != ERR_OK ||
+	    (request->aside == PURGER_KEEP_ASIDE && r.waiting.request == 0))
+		return e;
+	r.due = due_removal(&r, row);
+	if (request->aside == PURGER_REMOVE_ASIDE)
+		r.waiting = (struct purge_removal){request->id, request->now};
+	else if (r.carrier != row->requested || row->requested == row->ready)
+		r.waiting = (struct purge_removal){0};
+	r.carrier = request->id;
+	return tbl_purge_put_removals(tx, &r);
+}
+
 /* A txn_body_f.  Requests rise, whatever the masters' clocks say. */
 static enum err
 put_request(struct txn *tx, void *arg)
 {
-	const struct purger *p = arg;
-	int64_t now = clock_now_ticks();
+	struct new_request *request = arg;
+	const int64_t purged = request->purger->purged;
 	struct purge_row row;
 	enum err e = lock_row(tx, &row);
 
 	if (e != ERR_OK)
 		return e;
-	if (now <= p->purged)
-		now = p->purged + 1;
-	row.requested = now > row.requested ? now : row.requested + 1;
+	request->id = MAX(request->now, MAX(purged, row.requested) + 1);
+	if ((e = update_removals(tx, &row, request)) != ERR_OK)
+		return e;
+	row.requested = request->id;
 	return tbl_purge_put(tx, &row);
 }
 
 enum err
-purger_request(struct purger *p)
+purger_request(struct purger *p, enum purger_aside aside)
 {
-	return txn_run_once(p->env, TXN_WRITE, put_request, p);
+	struct new_request request = {
+	    .purger = p, .aside = aside, .now = clock_now_ticks()};
+	enum err e = txn_run_once(p->env, TXN_WRITE, put_request, &request);
+
+	if (e == ERR_OK && aside == PURGER_REMOVE_ASIDE)
+		log_warn("purge", "on request, every node will remove the "
+				  "stores that it has set aside by now");
+	return e;
 }
 
 /* A txn_body_f. */
@@ -212,15 +262,18 @@ static enum err
 begin_part(struct txn *tx, void *arg)
 {
 	struct purger *p = arg;
+	struct purge_removals removals;
 	struct log_point applied;
 	struct purge_row row;
 	enum err e;
 
 	if ((e = lock_row(tx, &row)) != ERR_OK || row.ready == p->request ||
-	    (e = tbl_cluster_get_applied(tx, &applied)) != ERR_OK)
+	    (e = tbl_cluster_get_applied(tx, &applied)) != ERR_OK ||
+	    (e = tbl_purge_get_removals(tx, &removals)) != ERR_OK)
 		return e;
 	p->request = row.ready;
 	p->applied = applied.index;
+	p->removal = due_removal(&removals, &row);
 	p->step = PURGE_SEGMENTS;
 	p->begun_ms = clock_mono_ms();
 	return ERR_OK;
@@ -272,10 +325,22 @@ purge_raft_log(struct purger *p, purger_proceed_f *proceed, void *arg)
 	return ERR_OK;
 }
 
-static bool
-has_set_aside(const struct purger *p)
+/*
+ * A node makes each removal once.  By a clock that is behind the master's, a
+ * store that was set aside after the request could pass for an earlier one.
+ */
+static void
+remove_set_aside(const struct purger *p)
 {
-	return node_folder_count_set_aside(p->conf->data) > 0;
+	if (p->removal.request <= p->purged)
+		return;
+	if (clock_now_ticks() >= p->removal.before)
+		aside_folder_remove_before(p->conf->data, p->removal.before);
+	else if (aside_folder_count(p->conf->data) > 0)
+		log_error("purge",
+		    "not removing the stores that are set aside, because this "
+		    "node's clock is behind the master's; set it, and purge "
+		    "again");
 }
 
 static void
@@ -289,7 +354,7 @@ end_part(struct purger *p)
 	    "purge");
 	p->purged = p->request;
 	cluster_note_purged(p->cluster, p->purged);
-	if (has_set_aside(p))
+	if (aside_folder_count(p->conf->data) > 0)
 		log_warn("purge", "a store that is set aside may still hold "
 				  "the data; see `rillctl set-aside`");
 	else
@@ -320,6 +385,7 @@ purger_run(struct purger *p, purger_proceed_f *proceed, void *arg)
 	for (; p->step <= PURGE_RAFT_LOG; p->step++)
 		if ((e = steps[p->step](p, proceed, arg)) != ERR_OK)
 			return e;
+	remove_set_aside(p);
 	end_part(p);
 	return ERR_OK;
 }
@@ -328,38 +394,76 @@ static const char *
 state_of(const struct cluster_purge *node, const struct purge_row *row)
 {
 	if (node->purged == row->requested)
-		return node->has_set_aside ? "set-aside" : "complete";
+		return node->aside.count > 0 ? "set-aside" : "complete";
 	if (!node->is_heard)
 		return "away";
 	return row->ready == row->requested ? "purging" : "waiting";
 }
 
+static json_t *
+describe_node(const struct cluster_purge *node, const struct purge_row *row,
+    size_t max_names)
+{
+	const struct aside_list *aside = &node->aside;
+	json_t *names = aside->count == 0 ? NULL : json_array();
+	size_t i;
+
+	for (i = 0; i < MIN(aside->nnames, max_names); i++)
+		json_array_append_new(names, json_string(aside->names[i]));
+	return json_pack("{s:s, s:s, s:o*, s:o*}", "url", node->url, "state",
+	    state_of(node, row), "setAside", names, "moreSetAside",
+	    aside->count > i ? json_integer((json_int_t)(aside->count - i))
+			     : NULL);
+}
+
+static json_t *
+describe_purge(const struct cluster_purge *nodes, size_t n,
+    const struct purge_row *row, size_t max_names)
+{
+	json_t *list = json_array();
+	size_t i, complete = 0;
+
+	for (i = 0; i < n; i++) {
+		complete += nodes[i].purged == row->requested &&
+			    nodes[i].aside.count == 0;
+		json_array_append_new(
+		    list, describe_node(&nodes[i], row, max_names));
+	}
+	return json_pack("{s:o, s:b, s:o}", "requested",
+	    describe_request(row->requested), "isComplete",
+	    row->requested != 0 && n > 0 && complete == n, "nodes", list);
+}
+
+static size_t
+list_nodes(struct purger *p, struct cluster_purge nodes[CLUSTER_MAX_MEMBERS])
+{
+	if (p->cluster != NULL)
+		return cluster_list_purges(p->cluster, nodes);
+	nodes[0].purged = p->purged;
+	nodes[0].is_heard = true;
+	snprintf(nodes[0].url, sizeof(nodes[0].url), "%s", p->conf->url);
+	aside_folder_list(p->conf->data, &nodes[0].aside);
+	return 1;
+}
+
 enum err
 purger_report(struct purger *p, json_t **out)
 {
-	struct cluster_purge nodes[CLUSTER_MAX_MEMBERS] = {{.purged = p->purged,
-	    .is_heard = true,
-	    .has_set_aside = has_set_aside(p)}};
-	size_t i, n = 1, complete = 0;
+	size_t n, max_names = SET_ASIDE_MAX_NAMES;
+	struct cluster_purge *nodes;
 	struct purge_row row;
-	json_t *list;
 	enum err e = txn_run_once(p->env, TXN_READ, tbl_purge_get, &row);
 
 	if (e != ERR_OK)
 		return e;
-	if (p->cluster != NULL)
-		n = cluster_list_purges(p->cluster, nodes);
-	list = json_array();
-	for (i = 0; i < n; i++) {
-		complete +=
-		    nodes[i].purged == row.requested && !nodes[i].has_set_aside;
-		json_array_append_new(
-		    list, json_pack("{s:s, s:s}", "url",
-			      p->cluster == NULL ? p->conf->url : nodes[i].url,
-			      "state", state_of(&nodes[i], &row)));
+	nodes = xcalloc(CLUSTER_MAX_MEMBERS, sizeof(*nodes));
+	n = list_nodes(p, nodes);
+	*out = describe_purge(nodes, n, &row, max_names);
+	while (max_names > 0 &&
+	       json_dumpb(*out, NULL, 0, JSON_COMPACT) > MAX_REPORT_BYTES) {
+		json_decref(*out);
+		*out = describe_purge(nodes, n, &row, --max_names);
 	}
-	*out = json_pack("{s:o, s:b, s:o}", "requested",
-	    describe_request(row.requested), "isComplete",
-	    row.requested != 0 && n > 0 && complete == n, "nodes", list);
+	free(nodes);
 	return ERR_OK;
 }

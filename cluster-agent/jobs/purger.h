@@ -9,6 +9,10 @@
  * point.  The file `purged` names the last request for which it has done so.  A
  * node that is interrupted starts its part again.
  *
+ * Stores that are set aside may have the only copy of acknowledged events.  A
+ * node removes them, at the end of its part, only if an operator asked for
+ * that.
+ *
  * It has no thread: the scavenger's does the work.  Unless a function says so,
  * only that thread calls it.
  *
@@ -38,8 +42,14 @@ typedef bool purger_proceed_f(void *arg);
 
 /* For the master. */
 
-/* Request a purge of all that is hidden or erased by now.  Any thread. */
-enum err purger_request(struct purger *);
+/* What it does with stores that are set aside by then, on any node. */
+enum purger_aside { PURGER_KEEP_ASIDE, PURGER_REMOVE_ASIDE };
+
+/*
+ * Request a purge of all that is hidden or erased by now.  If it replaces one
+ * that is not ready yet, it also removes what that would have.  Any thread.
+ */
+enum err purger_request(struct purger *, enum purger_aside);
 
 /* Take back the request that is not ready yet, if it is this one. */
 enum err purger_withdraw(struct purger *, int64_t request);

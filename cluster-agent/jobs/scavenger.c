@@ -228,7 +228,7 @@ attend_purge(struct scavenger *sc)
 		return;
 	if (now >= sc->first_ms && scavenger_is_master(sc) &&
 	    purger_is_due(sc->purger) && !is_moving_in(sc))
-		e = purger_request(sc->purger);
+		e = purger_request(sc->purger, PURGER_KEEP_ASIDE);
 	else
 		e = purger_run(sc->purger, is_between_passes, sc);
 	if (e == ERR_OK || e == ERR_UNAVAILABLE || e == ERR_RECOVERY)
@@ -459,7 +459,7 @@ repeat_round(struct scavenger *sc)
 	sc->pass.is_sync_only = false;
 	mutex_unlock(&sc->loop.mutex);
 	if (sc->purger != NULL)
-		e = purger_request(sc->purger);
+		e = purger_request(sc->purger, PURGER_KEEP_ASIDE);
 	if (e == ERR_OK)
 		e = make_round(sc);
 	mutex_lock(&sc->loop.mutex);
@@ -558,7 +558,7 @@ scavenger_stop(struct scavenger **scp)
  * outlives this agent.  The mutex is unlocked meanwhile.
  */
 static enum err
-request_purge(struct scavenger *sc)
+request_purge(struct scavenger *sc, bool removes_aside)
 {
 	enum err e;
 
@@ -566,7 +566,8 @@ request_purge(struct scavenger *sc)
 		return ERR_OK;
 	sc->askers++;
 	mutex_unlock(&sc->loop.mutex);
-	e = purger_request(sc->purger);
+	e = purger_request(sc->purger,
+	    removes_aside ? PURGER_REMOVE_ASIDE : PURGER_KEEP_ASIDE);
 	mutex_lock(&sc->loop.mutex);
 	sc->askers--;
 	return e;
@@ -603,7 +604,7 @@ scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
 		 !(may_join && is_joinable(sc, pass->asker)) &&
 		 (sc->pass.is_over || sc->kind != PASS_PURGE ||
 		     pass->must_purge))
-		e = request_purge(sc);
+		e = request_purge(sc, pass->removes_aside);
 	if (e == ERR_OK && !sc->pass.is_over)
 		e = ERR_TAKEN;
 	joins = e == ERR_TAKEN && may_join && is_joinable(sc, pass->asker);

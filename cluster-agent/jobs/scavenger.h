@@ -58,6 +58,7 @@ struct scavenger_pass {
 	bool is_recorded;           /* in the history */
 	unsigned history_days;      /* for so long */
 	bool must_purge;            /* see scavenger_ask() */
+	bool removes_aside;         /* that purge does: see purger.h */
 	bool is_sync_only;          /* it only compacts, as a replica may */
 	int throttle_percent;       /* of the time that it works; 0: all */
 	uint64_t asker;             /* the node whose client asks; 0: this */

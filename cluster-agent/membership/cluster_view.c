@@ -53,6 +53,7 @@ is_status(const Pb__NodeStatus *s)
 		if (!is_listen(s->known[i]))
 			return false;
 	return s->id != 0 && s->n_seeds <= CLUSTER_MAX_NODES &&
+	       s->n_set_aside_names <= s->set_aside_count &&
 	       is_listen(s->listen) && is_plain_text(s->url) &&
 	       conf_is_url(s->url) && is_plain_text(s->tcp_host) &&
 	       s->role <= ROLE_MASTER && is_store(s->store) &&

@@ -27,7 +27,7 @@
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
-#include "lib/files/node_folder.h"
+#include "lib/files/aside_folder.h"
 #include "lib/log.h"
 #include "lib/thread_loop.h"
 #include "store/process/custody.h"
@@ -85,7 +85,9 @@ struct coordinator {
 	unsigned int flags;  /* enum role_flag */
 	int64_t reminder_due_ms, aside_due_ms;
 	uint64_t foreign; /* the cluster that was last logged as such */
-	bool has_conflict, has_set_aside;
+	bool has_conflict;
+	struct aside_list aside;
+	int64_t purged;           /* the node's, just before that was listed */
 	struct role_view written; /* in the master file */
 	int64_t file_due_ms;      /* 0: that is written */
 };
@@ -134,9 +136,29 @@ make_advice(const struct cluster_view *s)
 	return a;
 }
 
+/* A purge is never announced together with the stores that it has removed. */
+static void
+describe_purge(Pb__NodeStatus *s, struct coordinator *c)
+{
+	const int64_t purged = c->node->purged;
+	size_t i;
+
+	if (c->polled_ms >= c->aside_due_ms || purged != c->purged) {
+		c->purged = purged;
+		aside_folder_list(c->join.dir, &c->aside);
+		c->aside_due_ms = c->polled_ms + ASIDE_MS;
+	}
+	s->purged = purged;
+	s->set_aside_count = c->aside.count;
+	s->n_set_aside_names = c->aside.nnames;
+	for (i = 0; i < c->aside.nnames; i++)
+		s->set_aside_names[i] = c->aside.names[i];
+}
+
 static enum err
 refresh_view(struct coordinator *c)
 {
+	char *names[SET_ASIDE_MAX_NAMES];
 	Pb__NodeStatus s = PB__NODE_STATUS__INIT;
 	struct join *j = &c->join;
 	enum err e = ERR_OK;
@@ -149,15 +171,12 @@ refresh_view(struct coordinator *c)
 		return e;
 	c->node->id = j->state.id;
 	c->node->cluster_id = c->node->consensus == NULL ? 0 : j->state.cluster;
-	if (c->polled_ms >= c->aside_due_ms) {
-		c->has_set_aside = node_folder_count_set_aside(j->dir) > 0;
-		c->aside_due_ms = c->polled_ms + ASIDE_MS;
-	}
+	s.set_aside_names = names;
+	describe_purge(&s, c);
 	s.state = c->state;
 	s.wants = c->wants;
 	s.is_stalled = (c->flags & ROLE_STALLED) != 0;
 	s.has_conflict = c->has_conflict;
-	s.has_set_aside = c->has_set_aside;
 	node_status_announce(s, c->node, j, &c->view);
 	cluster_view_fini(&c->view);
 	peers_view(c->node->peers, &c->view);

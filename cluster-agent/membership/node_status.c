@@ -86,7 +86,6 @@ node_status_announce(Pb__NodeStatus s, const struct cluster_node *node,
 	s.is_untouched = j->row.is_pristine;
 	s.position = j->row.position;
 	s.skipped = (int64_t)j->row.skipped;
-	s.purged = node->purged;
 	s.drops_log = cluster_node_drops_log(node);
 	if (node->consensus == NULL) {
 		s.was_member = join_was_member(j);

@@ -12,7 +12,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/files/node_folder.h"
+#include "lib/files/aside_folder.h"
 #include "lib/log.h"
 #include "lib/slice.h"
 #include "store/bdb/data_files.h"
@@ -23,8 +23,7 @@
 #define PENDING_STORE SET_ASIDE_PENDING "store"
 #define PENDING_LOG   SET_ASIDE_PENDING "log"
 
-#define DIGITS    "0123456789"
-#define NAME_SIZE 48
+#define DIGITS "0123456789"
 
 struct aside_move {
 	const char *dir;
@@ -163,22 +162,22 @@ transfer_store(const struct aside_move *m)
 }
 
 static void
-choose_unused_name(const char *parent, char name[NAME_SIZE])
+choose_unused_name(const char *parent, char name[SET_ASIDE_NAME_SIZE])
 {
 	const time_t now = (time_t)(clock_now_ticks() / CLOCK_TICKS_PER_S);
 	struct tm utc;
-	const size_t n =
-	    strftime(name, NAME_SIZE, "%Y%m%dT%H%M%SZ", gmtime_r(&now, &utc));
+	const size_t n = strftime(
+	    name, SET_ASIDE_NAME_SIZE, SET_ASIDE_TIME, gmtime_r(&now, &utc));
 	unsigned int i;
 
 	for (i = 2; files_have(parent, name); i++)
-		snprintf(name + n, NAME_SIZE - n, "-%u", i);
+		snprintf(name + n, SET_ASIDE_NAME_SIZE - n, "-%u", i);
 }
 
 static int
 name_folder(const struct aside_move *m)
 {
-	char name[NAME_SIZE], *path;
+	char name[SET_ASIDE_NAME_SIZE], *path;
 	int error;
 
 	choose_unused_name(m->parent, name);

@@ -47,39 +47,3 @@ node_folder_of_config(const char *path)
 	free(real);
 	return found;
 }
-
-struct set_aside_count {
-	char *parent;
-	unsigned int n;
-};
-
-/* A files_each_f. */
-static bool
-count_set_aside(void *arg, const char *name)
-{
-	struct set_aside_count *c = arg;
-	char *folder = xasprintf("%s/%s", c->parent, name);
-
-	c->n += node_folder_is_set_aside(folder);
-	free(folder);
-	return true;
-}
-
-bool
-node_folder_is_set_aside(const char *subfolder)
-{
-	return files_have(subfolder, SET_ASIDE_REASON) ||
-	       files_have(subfolder, SET_ASIDE_RAFT_LOG) ||
-	       files_have(subfolder, DATA_STREAMS);
-}
-
-unsigned int
-node_folder_count_set_aside(const char *data)
-{
-	struct set_aside_count c = {
-	    .parent = xasprintf("%s/" DATA_SET_ASIDE_FOLDER, data)};
-
-	files_each(c.parent, count_set_aside, &c);
-	free(c.parent);
-	return c.n;
-}

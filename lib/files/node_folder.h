@@ -24,17 +24,4 @@ bool node_folder_is_used(const char *folder);
  */
 char *node_folder_of_config(const char *path);
 
-/* In each subfolder of DATA/set-aside, beside the tables if it has any. */
-#define SET_ASIDE_REASON   "reason"
-#define SET_ASIDE_RAFT_LOG "raft-log"
-
-/* How the name of such a subfolder starts while the agent is filling it. */
-#define SET_ASIDE_PENDING "pending-"
-
-/* Whether a path in DATA/set-aside is such a subfolder. */
-bool node_folder_is_set_aside(const char *subfolder);
-
-/* How many stores and Raft logs are set aside in a data folder. */
-unsigned int node_folder_count_set_aside(const char *data);
-
 #endif

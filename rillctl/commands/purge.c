@@ -33,8 +33,9 @@ static int
 ask_local_agent(struct watch *w, bool begins, int64_t timeout_ms)
 {
 	const int64_t deadline = clock_mono_ms() + timeout_ms;
-	json_t *request =
-	    json_pack("{s:s, s:b}", "command", "purge", "begin", begins);
+	json_t *request = json_pack("{s:s, s:b, s:o*}", "command", "purge",
+	    "begin", begins, "removeSetAside",
+	    begins && w->args->remove_set_aside ? json_true() : NULL);
 	struct control_call call = {.dir = w->args->conf->data,
 	    .request = request,
 	    .patience_ms = REPLY_MS};
@@ -53,6 +54,8 @@ ask_local_agent(struct watch *w, bool begins, int64_t timeout_ms)
 static int
 fetch_report(struct watch *w, bool begins, int64_t timeout_ms)
 {
+	const char *start =
+	    w->args->remove_set_aside ? ROUTE "?removeSetAside=true" : ROUTE;
 	struct ctl_remote *r = w->remote;
 	int status;
 
@@ -61,7 +64,7 @@ fetch_report(struct watch *w, bool begins, int64_t timeout_ms)
 	if (r == NULL)
 		return ask_local_agent(w, begins, timeout_ms);
 	r->timeout_ms = timeout_ms;
-	status = begins ? ctl_remote_post(r, ROUTE) : ctl_remote_get(r, ROUTE);
+	status = begins ? ctl_remote_post(r, start) : ctl_remote_get(r, ROUTE);
 	w->report = json_incref(r->document);
 	return status;
 }
@@ -77,6 +80,41 @@ count_nodes(const json_t *report, const char *state)
 	return n;
 }
 
+/* A row for each store of a node, and one for those without a name. */
+static void
+add_set_aside(json_t *rows, const json_t *node)
+{
+	const long long more = ctl_text_number(node, "moreSetAside");
+	const char *url = ctl_text_of(node, "url");
+	json_t *name;
+	size_t i;
+
+	json_array_foreach(json_object_get(node, "setAside"), i, name)
+		json_array_append_new(
+		    rows, json_pack("{s:s, s:O}", "url", url, "name", name));
+	if (more > 0)
+		json_array_append_new(
+		    rows, json_pack("{s:s, s:o}", "url", url, "name",
+			      json_sprintf("(%lld more)", more)));
+}
+
+static void
+print_set_aside(const json_t *report)
+{
+	struct ctl_table table = {.columns = {{"NODE", "url", CTL_TABLE_TEXT},
+				      {"SET ASIDE", "name", CTL_TABLE_TEXT}}};
+	json_t *rows = json_array(), *node;
+	size_t i;
+
+	json_array_foreach(json_object_get(report, "nodes"), i, node)
+		add_set_aside(rows, node);
+	if (json_array_size(rows) > 0) {
+		putchar('\n');
+		ctl_table_print(&table, rows);
+	}
+	json_decref(rows);
+}
+
 static void
 print_report(const struct watch *w)
 {
@@ -86,7 +124,9 @@ print_report(const struct watch *w)
 
 	if (w->args->json) {
 		ctl_text_print_document(w->report);
-	} else if (requested[0] == '\0') {
+		return;
+	}
+	if (requested[0] == '\0') {
 		puts("no purge has been requested");
 	} else {
 		fputs("requested at ", stdout);
@@ -94,6 +134,7 @@ print_report(const struct watch *w)
 		putchar('\n');
 		ctl_table_print(&table, json_object_get(w->report, "nodes"));
 	}
+	print_set_aside(w->report);
 }
 
 static int64_t
@@ -148,8 +189,14 @@ run_purge(struct watch *w, bool begins)
 	if (status == EX_OK && (begins || !w->args->json) &&
 	    count_nodes(w->report, "set-aside") > 0)
 		status = ctl_text_fail(begins ? EX_TEMPFAIL : EX_OK,
-		    "the purge is not complete: a node has set a store aside, "
-		    "which no purge reaches; run `rillctl set-aside` there");
+		    "the purge is not complete: a node has set a store aside; "
+		    "%s",
+		    w->args->remove_set_aside
+			? "it did so after the request, or its log says why it "
+			  "was not removed"
+			: "run `rillctl set-aside` there to see what only that "
+			  "store has, and `rillctl purge --remove-set-aside` "
+			  "to delete all such stores");
 	if (status == EX_OK && begins && count_nodes(w->report, "away") > 0)
 		status = ctl_text_fail(EX_TEMPFAIL,
 		    "the purge is not complete: a node is away, and will purge "

@@ -15,9 +15,9 @@
 
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "lib/files/aside_folder.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/files/node_folder.h"
 #include "rillctl/client/store_diff.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
@@ -55,7 +55,7 @@ path_of_name(const struct conf *conf, const char *name)
 	    slice_starts(slice_str(name), SET_ASIDE_PENDING))
 		return NULL;
 	path = xasprintf("%s/" DATA_SET_ASIDE_FOLDER "/%s", conf->data, name);
-	if (node_folder_is_set_aside(path))
+	if (aside_folder_is_store(path))
 		return path;
 	free(path);
 	return NULL;
@@ -301,54 +301,6 @@ check_removal(const struct conf *conf, const char *folder)
 	return EX_OK;
 }
 
-/* A files_filter_f. */
-static bool
-is_not_reason(const char *name)
-{
-	return strcmp(name, SET_ASIDE_REASON) != 0;
-}
-
-/* A files_each_f. */
-static bool
-find_leftover(void *arg, const char *name)
-{
-	int *error = arg;
-
-	*error = is_not_reason(name) ? ENOTEMPTY : 0;
-	return *error == 0;
-}
-
-static bool
-is_symlink(const char *path)
-{
-	char byte;
-
-	return readlink(path, &byte, 1) >= 0;
-}
-
-/*
- * The reason goes last, so that the folder counts as set aside while it has any
- * data.  Returns 0 or an errno.
- */
-static int
-remove_folder(const char *folder)
-{
-	char *log = xasprintf("%s/" SET_ASIDE_RAFT_LOG, folder);
-	int error = is_symlink(folder) || is_symlink(log)
-			? ENOTDIR
-			: files_remove_dir(log, is_not_reason);
-
-	free(log);
-	if (error != 0 ||
-	    (error = files_remove_dir(folder, is_not_reason)) != ENOTEMPTY)
-		return error;
-	files_each(folder, find_leftover, &error);
-	if (error != 0 || (error = files_flush_names(folder)) != 0 ||
-	    (error = files_remove(folder, SET_ASIDE_REASON)) != 0)
-		return error;
-	return rmdir(folder) == 0 ? 0 : errno;
-}
-
 static int
 remove_store(const struct ctl_args *args, const char *folder)
 {
@@ -362,7 +314,7 @@ remove_store(const struct ctl_args *args, const char *folder)
 	if (!args->force &&
 	    (status = check_removal(args->conf, folder)) != EX_OK)
 		return status;
-	if ((error = remove_folder(folder)) != 0)
+	if ((error = aside_folder_remove(folder)) != 0)
 		return ctl_text_fail(
 		    EX_IOERR, "cannot remove %s: %s", folder, strerror(error));
 	result = json_pack("{s:o*}", "removed", json_string(name));

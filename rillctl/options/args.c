@@ -126,6 +126,9 @@ const struct ctl_option ctl_args_options[] = {
 	"write the events that only this store has to FILE"},
     {"remove", NULL, FLAG(remove), TAKES_SET_ASIDE,
 	"delete this store, if the node has all of its events"},
+    {"remove-set-aside", NULL, FLAG(remove_set_aside), TAKES_PURGE,
+	"every node deletes the stores that it has set aside,\n"
+	"even if they have events that the cluster lacks"},
     {"force", NULL, FLAG(force), TAKES_FORCE,
 	"rebuild-cluster: make this node's store the cluster's;\n"
 	"set-aside: remove it even if events are lost with it"},

@@ -40,6 +40,7 @@
 #define TAKES_SET_ASIDE (1u << 25)
 #define TAKES_FORCE     (1u << 26)
 #define TAKES_APPEND    (1u << 27)
+#define TAKES_PURGE     (1u << 28)
 
 #define CTL_ARGS_STREAMS 256 /* how often --stream can be given */
 
@@ -76,7 +77,7 @@ struct ctl_args {
 	bool full, lines, json, bytes, backwards, follow, verify, dry_run;
 	bool with_copies, with_groups, closed, skip_oversized, help, version;
 	bool hard, all, emit, track, once, disabled, with_streams, no_vote;
-	bool remove, force, append;
+	bool remove, force, append, remove_set_aside;
 	bool works_offline; /* the command needs no running node */
 	bool is_completing; /* be quick, and ask for no password */
 };

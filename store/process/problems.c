@@ -1,8 +1,8 @@
 #include "config.h"
 
+#include "lib/files/aside_folder.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/files/node_folder.h"
 #include "store/process/problems.h"
 #include "store/process/role.h"
 
@@ -38,7 +38,7 @@ problems_find(struct role *role, const char *dir)
 	p.has[PROBLEM_CONFLICT] = flags & ROLE_CONFLICT;
 	p.has[PROBLEM_STALLED] = flags & ROLE_STALLED;
 	p.has[PROBLEM_MEMBER_STALLED] = flags & ROLE_MEMBER_STALLED;
-	p.has[PROBLEM_SET_ASIDE] = node_folder_count_set_aside(dir) > 0;
+	p.has[PROBLEM_SET_ASIDE] = aside_folder_count(dir) > 0;
 	p.has[PROBLEM_DAMAGED] = files_have(dir, DATA_DAMAGED);
 	return p;
 }

@@ -99,4 +99,26 @@ export const erasing = {
     await panel.scrollIntoViewIfNeeded();
     await v.shot("purge");
   },
+
+  async "stores that are set aside are named, and removed only after a question"(v) {
+    const panel = v.page.getByRole("group", { name: "Purge" }), posted = [];
+    const nodes = [{ url: "http://rill-1:2113", state: "set-aside", setAside: ["20260131T080000Z", MARKUP], moreSetAside: 2 }];
+    const listed = `http://rill-1:2113: 20260131T080000Z, ${MARKUP}, 2 more`;
+    await v.page.route("**/admin/purge*", (route) => {
+      if (route.request().method() === "POST") posted.push(new URL(route.request().url()).search);
+      return route.fulfill({ json: { requested: null, isComplete: false, nodes } });
+    });
+    await v.enter();
+    await v.go("#/node");
+    await panel.getByText(listed).waitFor();
+    await panel.scrollIntoViewIfNeeded();
+    await v.shot("set-aside");
+    for (const answer of ["Cancel", "Purge and remove"]) {
+      await panel.getByRole("button", { name: "Purge and remove these stores…" }).click();
+      await v.page.locator("dialog").getByText(listed).waitFor();
+      await press(v, answer);
+    }
+    await v.page.getByText("The purge has started.").waitFor();
+    assert.deepEqual(posted, ["?removeSetAside=true"]);
+  },
 };

@@ -139,6 +139,14 @@ def test_a_replica_says_that_the_master_is_too_old_for_its_scavenge_call(old: La
     assert cause in replica.output
 
 
+def test_an_older_replica_follows_a_purge_that_removes_stores(old: Lab) -> None:
+    upgrade(master := old.followers[0])
+    make_master(master)
+    fill(master, "s", 3)
+    assert rillctl(master, "purge", "--remove-set-aside")[1].count("complete") == 3
+    assert [rillctl(node, "verify")[0] for node in old.nodes] == [0] * 3
+
+
 @pytest.mark.parametrize("misses_election", [False, True])
 @pytest.mark.fault_run
 def test_a_node_that_needs_a_copy_gets_it_once_the_master_is_upgraded(

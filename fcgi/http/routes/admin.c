@@ -17,6 +17,7 @@
 #include "fcgi/service/members.h"
 #include "fcgi/service/operations.h"
 #include "lib/config/conf.h"
+#include "lib/identity.h"
 #include "store/process/ipc/control.h"
 
 #define JSON_TYPE "application/json; charset=utf-8"
@@ -199,9 +200,22 @@ show_purge(struct request *r)
 static void
 purge(struct request *r)
 {
-	if (operations_check_right(r))
+	const struct slice option = request_query(r, "removeSetAside");
+	const bool removes = header_is(option, "true");
+
+	if (!operations_check_right(r))
+		return;
+	if (option.n > 0 && !removes && !header_is(option, "false"))
+		fail_because(
+		    r, ERR_INVALID, "removeSetAside must be true or false.");
+	else if (removes && !identity_is_admin(r->who))
+		fail_because(r, ERR_DENIED,
+		    "Only members of $admins can remove stores that are set "
+		    "aside.");
+	else
 		reply_report(r,
-		    json_pack("{s:s, s:b}", "command", "purge", "begin", 1),
+		    json_pack("{s:s, s:b, s:o*}", "command", "purge", "begin",
+			1, "removeSetAside", removes ? json_true() : NULL),
 		    202);
 }
 

@@ -7,6 +7,15 @@
 #define KEY        slice("\0\177", 2)
 #define VALUE_SIZE 16
 
+#define REMOVALS_KEY  slice("\0\173", 2)
+#define REMOVALS_SIZE 40
+
+static int64_t
+get_ticks(const unsigned char *raw)
+{
+	return (int64_t)(be_get64(raw) & INT64_MAX);
+}
+
 enum err
 tbl_purge_get(struct txn *tx, void *arg)
 {
@@ -17,8 +26,8 @@ tbl_purge_get(struct txn *tx, void *arg)
 
 	if (e == ERR_OK && v.n != VALUE_SIZE)
 		return ERR_CORRUPT;
-	row->requested = (int64_t)(be_get64(raw) & INT64_MAX);
-	row->ready = (int64_t)(be_get64(raw + 8) & INT64_MAX);
+	row->requested = get_ticks(raw);
+	row->ready = get_ticks(raw + 8);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -30,4 +39,35 @@ tbl_purge_put(struct txn *tx, const struct purge_row *row)
 	be_put64(raw, (uint64_t)row->requested);
 	be_put64(raw + 8, (uint64_t)row->ready);
 	return tbl_put(tx, TABLE_INDEXES, KEY, slice(raw, sizeof(raw)));
+}
+
+enum err
+tbl_purge_get_removals(struct txn *tx, struct purge_removals *r)
+{
+	unsigned char raw[REMOVALS_SIZE] = {0};
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	enum err e = tbl_get(tx, TABLE_INDEXES, REMOVALS_KEY, &v);
+
+	if (e == ERR_OK && v.n != REMOVALS_SIZE)
+		return ERR_CORRUPT;
+	r->waiting.request = get_ticks(raw);
+	r->waiting.before = get_ticks(raw + 8);
+	r->carrier = get_ticks(raw + 16);
+	r->due.request = get_ticks(raw + 24);
+	r->due.before = get_ticks(raw + 32);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+tbl_purge_put_removals(struct txn *tx, const struct purge_removals *r)
+{
+	unsigned char raw[REMOVALS_SIZE];
+
+	be_put64(raw, (uint64_t)r->waiting.request);
+	be_put64(raw + 8, (uint64_t)r->waiting.before);
+	be_put64(raw + 16, (uint64_t)r->carrier);
+	be_put64(raw + 24, (uint64_t)r->due.request);
+	be_put64(raw + 32, (uint64_t)r->due.before);
+	return tbl_put(
+	    tx, TABLE_INDEXES, REMOVALS_KEY, slice(raw, sizeof(raw)));
 }

@@ -7,6 +7,12 @@
  *
  *   key     NUL, 127
  *   value   requested 8 | ready 8
+ *
+ * They also take a longer value for damage, so the removal of stores that are
+ * set aside has a row of its own.
+ *
+ *   key     NUL, 123
+ *   value   waiting: request 8 | before 8; carrier 8; due: request 8 | before 8
  */
 #ifndef STORE_BDB_TABLES_PURGE_H
 #define STORE_BDB_TABLES_PURGE_H
@@ -24,5 +30,26 @@ struct purge_row {
 /* A txn_body_f, whose arg is the row.  ERR_CORRUPT. */
 enum err tbl_purge_get(struct txn *, void *row);
 enum err tbl_purge_put(struct txn *, const struct purge_row *);
+
+/* Of the stores that are set aside.  All 0: there is none. */
+struct purge_removal {
+	int64_t request; /* that asked for it */
+	int64_t before;  /* the master's clock then, in ticks */
+};
+
+/*
+ * A removal waits with its request, and with later ones that replace that
+ * before it is ready.  It is due once one of them is ready.  So a master that
+ * does not know this row cannot make a removal due that was withdrawn.
+ */
+struct purge_removals {
+	struct purge_removal waiting;
+	int64_t carrier;          /* the last of those requests */
+	struct purge_removal due; /* the last one before it that became due */
+};
+
+/* ERR_CORRUPT. */
+enum err tbl_purge_get_removals(struct txn *, struct purge_removals *);
+enum err tbl_purge_put_removals(struct txn *, const struct purge_removals *);
 
 #endif

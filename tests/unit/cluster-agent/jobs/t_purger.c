@@ -1,14 +1,19 @@
 #include "config.h"
 
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/jobs/reclaimer.h"
 #include "cluster-agent/jobs/scavenger.h"
 #include "cluster-agent/jobs/store_renewal.h"
+#include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/files/aside_folder.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
 #include "store/bdb/tables/purge.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/custody.h"
@@ -131,9 +136,9 @@ a_withdrawal_leaves_a_later_request_alone(void **state)
 	int64_t first, second;
 
 	open_agent(&a, *state, 0);
-	assert_int_equal(purger_request(a.purger), ERR_OK);
+	assert_int_equal(purger_request(a.purger, PURGER_KEEP_ASIDE), ERR_OK);
 	first = purger_waiting(a.purger);
-	assert_int_equal(purger_request(a.purger), ERR_OK);
+	assert_int_equal(purger_request(a.purger, PURGER_KEEP_ASIDE), ERR_OK);
 	second = purger_waiting(a.purger);
 	assert_true(0 < first && first < second);
 	assert_int_equal(purger_withdraw(a.purger, first), ERR_OK);
@@ -151,9 +156,9 @@ a_request_during_a_scavenge_waits_for_the_next(void **state)
 	int steps = INT32_MAX;
 
 	open_agent(&a, *state, 0);
-	assert_int_equal(purger_request(a.purger), ERR_OK);
+	assert_int_equal(purger_request(a.purger, PURGER_KEEP_ASIDE), ERR_OK);
 	first = purger_waiting(a.purger);
-	assert_int_equal(purger_request(a.purger), ERR_OK);
+	assert_int_equal(purger_request(a.purger, PURGER_KEEP_ASIDE), ERR_OK);
 	assert_int_equal(
 	    purger_prepare(a.purger, first, count_down, &steps), ERR_OK);
 	assert_int_equal(purger_run(a.purger, count_down, &steps), ERR_OK);
@@ -184,6 +189,74 @@ only_a_finished_part_counts_after_a_restart(void **state)
 	close_agent(&a);
 }
 
+static void
+set_aside(const struct fixture *f)
+{
+	char *parent = xasprintf("%s/" DATA_SET_ASIDE_FOLDER, f->dir);
+	char *folder = xasprintf("%s/20200101T000000Z", parent);
+
+	assert_int_equal(files_make_dir(parent), 0);
+	assert_int_equal(files_make_dir(folder), 0);
+	assert_int_equal(files_write(folder, SET_ASIDE_REASON, "a test\n"), 0);
+	free(folder);
+	free(parent);
+}
+
+static void
+finish_purge(struct agent *a)
+{
+	int steps = INT32_MAX;
+
+	assert_int_equal(purger_prepare(a->purger, purger_waiting(a->purger),
+			     count_down, &steps),
+	    ERR_OK);
+	assert_int_equal(purger_run(a->purger, count_down, &steps), ERR_OK);
+}
+
+static void
+a_removal_goes_on_with_the_request_that_replaces_it(void **state)
+{
+	struct agent a;
+
+	set_aside(*state);
+	open_agent(&a, *state, 0);
+	assert_int_equal(purger_request(a.purger, PURGER_REMOVE_ASIDE), ERR_OK);
+	assert_int_equal(purger_request(a.purger, PURGER_KEEP_ASIDE), ERR_OK);
+	finish_purge(&a);
+	assert_int_equal(aside_folder_count(a.conf.data), 0);
+	close_agent(&a);
+}
+
+static void
+a_removal_that_was_withdrawn_is_not_made_by_the_next_purge(void **state)
+{
+	struct agent a;
+
+	set_aside(*state);
+	open_agent(&a, *state, 0);
+	assert_int_equal(purger_request(a.purger, PURGER_REMOVE_ASIDE), ERR_OK);
+	assert_int_equal(
+	    purger_withdraw(a.purger, purger_waiting(a.purger)), ERR_OK);
+	assert_int_equal(purger_request(a.purger, PURGER_KEEP_ASIDE), ERR_OK);
+	finish_purge(&a);
+	assert_int_equal(aside_folder_count(a.conf.data), 1);
+	close_agent(&a);
+}
+
+static void
+nor_by_the_purge_of_a_master_that_knows_no_removals(void **state)
+{
+	struct agent a;
+
+	set_aside(*state);
+	open_agent(&a, *state, 0);
+	assert_int_equal(purger_request(a.purger, PURGER_REMOVE_ASIDE), ERR_OK);
+	set_last_request(*state, -1);
+	finish_purge(&a);
+	assert_int_equal(aside_folder_count(a.conf.data), 1);
+	close_agent(&a);
+}
+
 int
 main(void)
 {
@@ -193,6 +266,10 @@ main(void)
 	    FIXTURE_TEST(a_withdrawal_leaves_a_later_request_alone),
 	    FIXTURE_TEST(a_request_during_a_scavenge_waits_for_the_next),
 	    FIXTURE_TEST(only_a_finished_part_counts_after_a_restart),
+	    FIXTURE_TEST(a_removal_goes_on_with_the_request_that_replaces_it),
+	    FIXTURE_TEST(
+		a_removal_that_was_withdrawn_is_not_made_by_the_next_purge),
+	    FIXTURE_TEST(nor_by_the_purge_of_a_master_that_knows_no_removals),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

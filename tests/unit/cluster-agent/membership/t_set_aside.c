@@ -11,7 +11,7 @@
 #include "cluster-agent/membership/set_aside.h"
 #include "lib/alloc.h"
 #include "lib/files/files.h"
-#include "lib/files/node_folder.h"
+#include "lib/files/aside_folder.h"
 #include "lib/log.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -73,7 +73,7 @@ each_log_gets_a_folder_and_the_store_stays(void **state)
 	assert_int_equal(set_aside_log(".", "there is none"), ERR_OK);
 	touch("raft/1.log");
 	assert_int_equal(set_aside_log(".", "second"), ERR_OK);
-	assert_int_equal(node_folder_count_set_aside("."), 2);
+	assert_int_equal(aside_folder_count("."), 2);
 	assert_int_equal(count_files("set-aside/*/raft-log/*.log"), 3);
 	assert_true(
 	    files_have(".", "streams.db") && files_have(".", "raft/state"));
