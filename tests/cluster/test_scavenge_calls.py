@@ -28,7 +28,7 @@ def status(node: ClusterNode, part: str = "") -> dict:
 
 
 def start(node: ClusterNode, query: str = "") -> str:
-    answer = node.request("POST", f"{ROUTE}?rules=kurrentdb{query}", "", ADMIN)
+    answer = node.once.request("POST", f"{ROUTE}?rules=kurrentdb{query}", "", ADMIN)
     assert answer.status == 200, answer.body
     return answer.json()["scavengeId"]
 
@@ -74,7 +74,7 @@ def idle(cluster: Lab) -> Iterator[Lab]:
 
 def test_a_replica_has_the_master_scavenge(idle: Lab) -> None:
     hide(idle, 5)
-    assert idle.followers[0].request("POST", ROUTE, "", ADMIN).status == 200
+    assert idle.followers[0].once.request("POST", ROUTE, "", ADMIN).status == 200
     last = await_end(idle.master)
     assert (last["events"], last["error"]) == (5, None)
 

@@ -42,5 +42,10 @@ def logs_held(store: pathlib.Path) -> Iterator[None]:
         agent.settimeout(START_SECONDS)
         agent.connect(str(store / "agent.socket"))
         agent.sendall(b'{"command": "hold", "what": "logs"}\n')
-        assert b"held" in agent.recv(1000)
+        assert b"held" in (said := agent.recv(1000)), said
         yield
+        # The agent hangs up once it has let go; until then it refuses the next hold.
+        with contextlib.suppress(ConnectionError):
+            agent.shutdown(socket.SHUT_WR)
+            while agent.recv(1000):
+                pass
