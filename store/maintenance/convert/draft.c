@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/files/aside_folder.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
