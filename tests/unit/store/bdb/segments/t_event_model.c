@@ -25,11 +25,11 @@ roll(struct game *g, size_t sides)
 	return (unsigned int)rand_r(&g->seed) / 8 % (unsigned int)sides;
 }
 
-/* RILL_TEST_SEED plays another game. */
+/* RILL_SEED plays another game. */
 static void
 begin_game(struct game *g, struct fixture *f)
 {
-	const char *seed = getenv("RILL_TEST_SEED");
+	const char *seed = getenv("RILL_SEED");
 
 	g->f = f;
 	g->seed = seed != NULL ? (unsigned int)strtoul(seed, NULL, 10) : 1;
