@@ -6,7 +6,7 @@
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
-#include "store/bdb/tables/indexes.h"
+#include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"

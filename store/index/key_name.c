@@ -2,6 +2,7 @@
 
 #include "lib/buf.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/page.h"
 #include "store/index/entry.h"

@@ -101,20 +101,6 @@ bool tbl_indexes_key_has_kind(const struct index_key *);
 /* Whether index_key_make() could have made it. */
 bool tbl_indexes_key_is_valid(const struct index_key *);
 
-/* Read a key from outside, plain or concealed.  False: it is not valid. */
-bool tbl_indexes_key_parse(struct index_key *, struct slice raw);
-
-/* The key with its name in plain if that is known, written to out. */
-struct slice tbl_indexes_key_reveal(
-    const struct index_key *, unsigned char out[INDEX_KEY_MAX]);
-
-/* Whether it conceals a name that is not known: see store/index/key_name.h. */
-bool tbl_indexes_key_lacks_name(const struct index_key *);
-
-/* The key under which a row of a write set is stored: in out, or the same. */
-struct slice tbl_indexes_stored_key(
-    struct slice key, unsigned char out[INDEX_ROW_KEY_MAX]);
-
 /* Whether the index is one of this rule, and so of its kind. */
 bool tbl_indexes_key_has_rule(
     const struct index_key *, const struct index_rule *);

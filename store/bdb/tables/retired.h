@@ -1,5 +1,5 @@
 /*
- * retired - the calls of indexes.c for indexes that have no event left.
+ * retired - the calls of indexes.c for concealed and retired keys.
  *
  * The index of a short tag or correlation id whose events are all gone is
  * retired: it is stored like one with a long name, and has only gaps.  Readers
@@ -12,6 +12,20 @@
 #include <stdint.h>
 
 #include "store/bdb/tables/indexes.h"
+
+/* Read a key from outside, plain or concealed.  False: it is not valid. */
+bool tbl_indexes_key_parse(struct index_key *, struct slice raw);
+
+/* The key with its name in plain if that is known, written to out. */
+struct slice tbl_indexes_key_reveal(
+    const struct index_key *, unsigned char out[INDEX_KEY_MAX]);
+
+/* Whether it conceals a name that is not known: see store/index/key_name.h. */
+bool tbl_indexes_key_lacks_name(const struct index_key *);
+
+/* The key under which a row of a write set is stored: in out, or the same. */
+struct slice tbl_indexes_stored_key(
+    struct slice key, unsigned char out[INDEX_ROW_KEY_MAX]);
 
 /* The key that it has when retired.  False: it is not a concealed one. */
 bool tbl_indexes_key_retired(const struct index_key *, struct index_key *out);
