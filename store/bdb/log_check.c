@@ -144,8 +144,21 @@ may_be_torn_at(const struct log_window *w, size_t at, unsigned int bit)
 	       (may_be_unwritten(w, at) || may_be_unwritten(w, at + 1));
 }
 
+/* Which single bits would make the window's first record valid. */
+struct mends {
+	const struct log_check *log; /* of the records before it */
+	bool has_any;
+	bool may_be_torn; /* a tear could have taken one of them */
+};
+
 static bool
-has_flip_in_head(struct log_window *w)
+follows_last(const struct log_window *w, const struct log_check *l)
+{
+	return !l->has_last || head_field(w->bytes, RECORD_BEFORE) == l->last;
+}
+
+static void
+find_mends_in_head(struct log_window *w, struct mends *m)
 {
 	unsigned int bit;
 	bool is_mended;
@@ -154,33 +167,45 @@ has_flip_in_head(struct log_window *w)
 	for (at = 0; at < MIN(HEAD_BYTES, w->n); at++)
 		for (bit = 1; bit <= UINT8_MAX; bit <<= 1) {
 			w->bytes[at] ^= (unsigned char)bit;
-			is_mended = is_valid_record(w, 0);
+			is_mended =
+			    is_valid_record(w, 0) && follows_last(w, m->log);
 			w->bytes[at] ^= (unsigned char)bit;
-			if (is_mended && !may_be_torn_at(w, at, bit))
-				return true;
+			m->has_any |= is_mended;
+			m->may_be_torn |=
+			    is_mended && may_be_torn_at(w, at, bit);
 		}
-	return false;
 }
 
 /* The sum is linear, so what it lacks says which bit would mend it. */
-static bool
-has_flip_in_body(const struct log_window *w)
+static void
+find_mends_in_body(const struct log_window *w, struct mends *m)
 {
 	size_t at = w->n < HEAD_BYTES ? 0 : head_field(w->bytes, RECORD_LENGTH);
 	uint32_t lack, weight = 1;
 	unsigned int bit;
 
-	if (at <= HEAD_BYTES || at > w->n)
-		return false;
+	if (at <= HEAD_BYTES || at > w->n || !follows_last(w, m->log))
+		return;
 	lack = expected_sum(w->bytes) -
 	       checksum_add(0, w->bytes + HEAD_BYTES, at - HEAD_BYTES);
 	for (; at-- > HEAD_BYTES; weight *= CHECKSUM_FACTOR)
 		for (bit = 1; bit <= UINT8_MAX; bit <<= 1)
 			if (bit * weight ==
-				((w->bytes[at] & bit) != 0 ? -lack : lack) &&
-			    !may_be_torn_at(w, at, bit))
-				return true;
-	return false;
+			    ((w->bytes[at] & bit) != 0 ? -lack : lack)) {
+				m->has_any = true;
+				m->may_be_torn |= may_be_torn_at(w, at, bit);
+			}
+}
+
+/* A bit of the last byte and one of the checksum can stand for each other. */
+static bool
+has_flipped_bit(struct log_window *w, const struct log_check *l)
+{
+	struct mends m = {.log = l};
+
+	find_mends_in_head(w, &m);
+	find_mends_in_body(w, &m);
+	return m.has_any && !m.may_be_torn;
 }
 
 /* Whether a valid record follows before any sector that may be torn. */
@@ -229,8 +254,7 @@ find_end(const char *path, uint64_t *end)
 		continue;
 	*end = l.end;
 	if (r == 0 && !l.is_over && (r = read_window(fd, &w, l.end)) == 0 &&
-	    (has_flip_in_head(&w) || has_flip_in_body(&w) ||
-		is_followed_by_record(&w)))
+	    (has_flipped_bit(&w, &l) || is_followed_by_record(&w)))
 		r = EBADMSG;
 	free(w.bytes);
 	close(fd);

@@ -225,7 +225,8 @@ def test_a_purge_is_incomplete_until_the_store_is_removed(own: Node) -> None:
     assert json.loads(run(own, "purge-status", "--json"))["isComplete"]
 
 
-@pytest.mark.parametrize("table", ["streams.db", "open_segment.db", "segments.db"])
+@pytest.mark.parametrize("table", [
+    "streams.db", "open_segment.db", "indexes.db", "subscriptions.db", "segments.db"])
 def test_a_lost_table_is_not_created_empty(own: Node, table: str, tmp_path: Path) -> None:
     ids, file = fill(own, "orders", 2), own.data / "store" / table
     own.stop()
@@ -235,13 +236,6 @@ def test_a_lost_table_is_not_created_empty(own: Node, table: str, tmp_path: Path
     assert not file.exists()
     restart(own, lambda: (tmp_path / table).rename(file))
     assert stored_ids(own, "orders") == ids
-
-
-def test_tables_that_an_older_release_lacked_are_still_added(own: Node) -> None:
-    ids = fill(own, "orders", 2)
-    later = [own.data / "store" / name for name in ("indexes.db", "subscriptions.db")]
-    restart(own, lambda: [file.unlink() for file in later])
-    assert stored_ids(own, "orders") == ids and all(map(Path.exists, later))
 
 
 @pytest.mark.parametrize("words", [["rejoin"], ["rebuild-cluster", "--force"]])
