@@ -11,7 +11,11 @@
 #include "store/bdb/tables/tbl.h"
 #include "tests/unit/fixtures/model.h"
 
+#ifdef __SANITIZE_THREAD__
+#define LARGEST_EVENT ((size_t)2 << 20) /* the real one would take minutes */
+#else
 #define LARGEST_EVENT ((size_t)64 << 20)
+#endif
 
 struct shape {
 	unsigned int blocks, tail_rows;
