@@ -77,7 +77,7 @@ page_check(const void *bytes, uint64_t number)
 }
 
 /* Either sign is enough, since the other may be what is damaged. */
-bool
+static bool
 page_check_applies(const void *first_page)
 {
 	const unsigned char *page = first_page;

@@ -34,10 +34,10 @@ enum page_state {
 /* Of ENV_PAGE_BYTES bytes, in a file that has checksums. */
 enum page_state page_check(const void *page, uint64_t number);
 
-/* Whether the file with this first page has them.  Those of layout 2 do not. */
-bool page_check_applies(const void *first_page);
-
-/* The same for an open file.  False also if it cannot be read. */
+/*
+ * Whether an open file has them; those of layout 2 do not.  False also if it
+ * cannot be read.
+ */
 bool page_check_applies_to(int fd);
 
 /*

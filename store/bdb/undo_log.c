@@ -125,16 +125,6 @@ undo_log_end(struct undo_log *log)
 	return atomic_load(&log->end);
 }
 
-void
-undo_log_wipe(struct undo_log *log)
-{
-	size_t i;
-
-	atomic_fetch_add(&log->end, RING_WORDS);
-	for (i = 0; i < RING_WORDS; i++)
-		atomic_store_explicit(&log->ring[i], 0, memory_order_release);
-}
-
 /* The thread that committed may come after the next writer. */
 void
 undo_log_publish(struct undo_log *log, uint64_t end)

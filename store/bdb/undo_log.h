@@ -54,9 +54,6 @@ bool undo_log_has(struct undo_log *, uint64_t from, struct undo_key);
 /* The offset of the next record. */
 uint64_t undo_log_end(struct undo_log *);
 
-/* Overwrite all records with zeros. */
-void undo_log_wipe(struct undo_log *);
-
 /* For any thread. */
 
 /* Every transaction with records below end has ended: show them to readers. */

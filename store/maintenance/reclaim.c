@@ -11,7 +11,7 @@
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/block_writer.h"
 #include "store/bdb/tables/counters.h"
-#include "store/bdb/tables/open_segment.h"
+#include "store/bdb/segments/open_segment.h"
 #include "store/bdb/tables/segments.h"
 #include "store/maintenance/reclaim.h"
 #include "store/maintenance/rewrite.h"
@@ -304,6 +304,7 @@ struct run {
 	struct segment merged; /* its bytes are a guess */
 	size_t n;
 	bool has_garbage;
+	uint64_t full_bytes;
 };
 
 /* Damage to one segment does not keep the others from being rewritten. */
@@ -318,14 +319,18 @@ end_run(struct env *env, struct reclaim *r, struct run *run)
 		r->damaged += run->has_garbage;
 		e = ERR_OK;
 	}
-	*run = (struct run){.n = 0};
-	return is_due && e == ERR_OK ? close_while_full(env, r) : e;
+	*run = (struct run){.full_bytes = run->full_bytes};
+	if (is_due && e == ERR_OK &&
+	    (e = close_while_full(env, r)) == ERR_DISK_FULL)
+		return ERR_OK;
+	return e;
 }
 
 static enum err
 visit_segment(struct env *env, struct reclaim *r, struct run *run,
-    const struct segment *s, uint64_t full_bytes)
+    const struct segment *s)
 {
+	const uint64_t full_bytes = run->full_bytes;
 	struct garbage g = {.first = s->first, .end = s->end};
 	enum err e = txn_run_once(env, TXN_READ, count_garbage, &g);
 	const bool has_garbage = is_worthwhile(r, g.removals, s->events);
@@ -354,14 +359,13 @@ static enum err
 rewrite_closed(struct env *env, struct reclaim *r, uint64_t full_bytes)
 {
 	struct segment_list list = {0};
-	struct run run = {.n = 0};
+	struct run run = {.full_bytes = full_bytes};
 	enum err e = txn_run_once(env, TXN_READ, list_segments, &list);
 	size_t i;
 
 	for (i = 0; e == ERR_OK && i < count_segments(&list); i++)
 		e = r->proceed == NULL || r->proceed(r->arg)
-			? visit_segment(
-			      env, r, &run, segment_at(&list, i), full_bytes)
+			? visit_segment(env, r, &run, segment_at(&list, i))
 			: ERR_UNAVAILABLE;
 	buf_fini(&list.all);
 	return e == ERR_OK ? end_run(env, r, &run) : e;
@@ -371,7 +375,7 @@ enum err
 reclaim_run(struct env *env, struct reclaim *r)
 {
 	uint64_t full_bytes;
-	enum err e;
+	enum err e, closed;
 
 	r->segments = r->damaged = 0;
 	/* Each plan is made after a write, which waits for a truncation to end.
@@ -380,11 +384,15 @@ reclaim_run(struct env *env, struct reclaim *r)
 	if (r->scope == RECLAIM_FULL_SEGMENT)
 		return close_while_full(env, r);
 	if ((e = finish_closing(env)) != ERR_OK ||
-	    (e = find_full_size(env, r, &full_bytes)) != ERR_OK ||
-	    (e = close_while_full(env, r)) != ERR_OK ||
-	    (e = close_early(env, r, full_bytes)) != ERR_OK)
+	    (e = find_full_size(env, r, &full_bytes)) != ERR_OK)
 		return e;
-	return rewrite_closed(env, r, full_bytes);
+	if ((closed = close_while_full(env, r)) == ERR_OK)
+		closed = close_early(env, r, full_bytes);
+	/* Without room to close a segment, rewriting others may make some. */
+	if (closed != ERR_OK && closed != ERR_DISK_FULL)
+		return closed;
+	e = rewrite_closed(env, r, full_bytes);
+	return e == ERR_OK ? closed : e;
 }
 
 struct deletion {

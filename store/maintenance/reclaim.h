@@ -26,9 +26,11 @@ struct segment;
 enum reclaim_scope {
 	RECLAIM_FULL_SEGMENT, /* only close the open segment, if it is full */
 	RECLAIM_WORTHWHILE,   /* also rewrite those with that much garbage */
-	RECLAIM_EVERYTHING    /* afterwards no segment that the table names has
-				 what    was removed or erased before the call, and
-				 the open    one has only later events */
+	/*
+	 * Afterwards no segment that the table names has what was removed or
+	 * erased before the call, and the open one has only later events.
+	 */
+	RECLAIM_EVERYTHING
 };
 
 struct reclaim {

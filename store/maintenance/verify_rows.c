@@ -60,8 +60,9 @@ struct search {
 	bool is_explained; /* the row in question has been explained */
 };
 
-enum err
-verify_find_stream(struct txn *tx, uint64_t id, struct stream_record *s)
+/* ERR_NO_STREAM: the id leads to no name, or the name to no record. */
+static enum err
+find_stream_by_id(struct txn *tx, uint64_t id, struct stream_record *s)
 {
 	char name[STREAM_MAX_META_NAME];
 	size_t n;
@@ -85,7 +86,7 @@ static enum err
 go_to_stream(struct search *r, uint64_t stream_id)
 {
 	r->stream_id = stream_id;
-	r->found = verify_find_stream(r->tx, stream_id, &r->stream);
+	r->found = find_stream_by_id(r->tx, stream_id, &r->stream);
 	return r->found == ERR_NO_STREAM ? ERR_OK : r->found;
 }
 
@@ -152,7 +153,7 @@ look_at_event_again(struct txn *tx, void *arg)
 
 	e = tbl_events_position(tx, row->stream_id, row->number, &position);
 	if (e == ERR_OK)
-		e = verify_find_stream(tx, row->stream_id, &s);
+		e = find_stream_by_id(tx, row->stream_id, &s);
 	r->is_explained = e == ERR_NO_EVENT ||
 			  (e == ERR_OK && has_number(&s, row->number, s.first));
 	return e == ERR_NO_EVENT || e == ERR_NO_STREAM || e == ERR_CORRUPT
@@ -170,7 +171,7 @@ look_at_id_again(struct txn *tx, void *arg)
 	enum err e = tbl_event_ids_get(tx, row->stream_id, &row->id, &number);
 
 	if (e == ERR_OK)
-		e = verify_find_stream(tx, row->stream_id, &s);
+		e = find_stream_by_id(tx, row->stream_id, &s);
 	r->is_explained =
 	    e == ERR_NO_EVENT || (e == ERR_OK && has_number(&s, number, 0));
 	return e == ERR_NO_EVENT || e == ERR_NO_STREAM ? ERR_OK : e;
@@ -309,7 +310,7 @@ end_count(struct search *r)
 
 	if (ids->stream_id == 0)
 		return ERR_OK;
-	e = verify_find_stream(r->tx, ids->stream_id, &s);
+	e = find_stream_by_id(r->tx, ids->stream_id, &s);
 	if (e != ERR_OK && e != ERR_NO_STREAM)
 		return e;
 	least = (uint64_t)ids->last + 1 - s.forgotten + ids->is_deleted;

@@ -16,12 +16,6 @@
 enum err verify_run(struct verify *, txn_body_f *body, void *arg);
 
 /*
- * Find the record of a stream by its id.  ERR_NO_STREAM: the id leads to no
- * name, or the name to no record.
- */
-enum err verify_find_stream(struct txn *, uint64_t id, struct stream_record *);
-
-/*
  * Check that every event that the table of positions lists has a number of its
  * stream; *n gets how many there are.
  */

@@ -13,7 +13,7 @@
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
-#include "store/bdb/tables/open_segment.h"
+#include "store/bdb/segments/open_segment.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"

@@ -11,7 +11,6 @@ SMALL_LINES = 150  # of a .c file that is not worth a module with one user
 
 # Small ones that only one file of their folder includes, and why they stay apart.
 APART = {
-    "cluster-agent/jobs/tidier": "the scavenger only lends it a thread",
     "cluster-agent/membership/node_status": "it decides nothing, unlike the coordinator",
     "cluster-agent/membership/progress": "about the other members, not this node's state",
     "cluster-agent/raft/log_progress": "a file of its own, with its own format",

@@ -197,7 +197,7 @@ layout2_blame(struct layout2 *l, const char *fmt, ...)
 
 /* The library's own codes are negative, and it gives EINVAL for a bad file. */
 static enum err
-explain(struct layout2 *l, enum layout2_table t, int r)
+explain_error(struct layout2 *l, enum layout2_table t, int r)
 {
 	if (r == 0 || r == DB_NOTFOUND)
 		return env_err(r);
@@ -285,7 +285,7 @@ layout2_check_pages(struct layout2 *l, enum layout2_table t)
 	if ((r = new_handle(&db)) == 0)
 		r = db->verify(db, path, NULL, NULL, 0); /* closes it, too */
 	free(path);
-	return explain(l, t, r == DB_NOTFOUND ? DB_VERIFY_BAD : r);
+	return explain_error(l, t, r == DB_NOTFOUND ? DB_VERIFY_BAD : r);
 }
 
 static enum err
@@ -299,7 +299,7 @@ read_counters(struct layout2 *l)
 	l->counters = (struct counters){.stream_id = 1};
 	if (r != 0)
 		return r == DB_NOTFOUND ? ERR_OK
-					: explain(l, LAYOUT2_COUNTERS, r);
+					: explain_error(l, LAYOUT2_COUNTERS, r);
 	raw = (const unsigned char *)row.p;
 	if (row.n < COUNTERS_MIN_SIZE || be_get32(raw) != LAYOUT)
 		return layout2_blame(l,
@@ -322,7 +322,7 @@ layout2_open(struct layout2 *l)
 	for (t = 0; t < LAYOUT2_TABLES && e == ERR_OK; t++) {
 		if ((r = open_file(&l->db[t], l->dir, t)) == 0)
 			r = l->db[t]->cursor(l->db[t], NULL, &l->cursors[t], 0);
-		e = r == ENOENT ? ERR_OK : explain(l, t, r);
+		e = r == ENOENT ? ERR_OK : explain_error(l, t, r);
 	}
 	return e == ERR_OK ? read_counters(l) : e;
 }
@@ -380,7 +380,7 @@ move_cursor(struct layout2 *l, struct layout2_row *row, uint32_t flags)
 		r = DB_VERIFY_BAD;
 	row->key = slice(k.data, k.size);
 	row->value = slice(v.data, v.size);
-	return explain(l, row->table, r);
+	return explain_error(l, row->table, r);
 }
 
 enum err
@@ -415,7 +415,7 @@ read_name(struct layout2 *l, uint64_t id)
 		return layout2_blame(l,
 		    "%s/%s has no name for stream %" PRIu64 ".", l->dir,
 		    DATA_STREAMS, id);
-	return explain(l, LAYOUT2_STREAMS, r);
+	return explain_error(l, LAYOUT2_STREAMS, r);
 }
 
 enum err
@@ -429,10 +429,10 @@ layout2_read_event(
 
 	if (tbl_number_read(row->key, &position) != ERR_OK ||
 	    event_key_read(row->value, &out->stream_id, &out->number) != ERR_OK)
-		return explain(l, LAYOUT2_ALL, DB_VERIFY_BAD);
+		return explain_error(l, LAYOUT2_ALL, DB_VERIFY_BAD);
 	r = get_row(l->db[LAYOUT2_EVENTS], row->value, &out->event);
 	if (r != 0 && r != DB_NOTFOUND)
-		return explain(l, LAYOUT2_EVENTS, r);
+		return explain_error(l, LAYOUT2_EVENTS, r);
 	if (r != 0 || event_decode(&ev, out->event) != ERR_OK ||
 	    ev.position != position)
 		return layout2_blame(l,

@@ -12,7 +12,7 @@
 #include "lib/mutex.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/segments/block_reader.h"
-#include "store/bdb/tables/open_segment.h"
+#include "store/bdb/segments/open_segment.h"
 #include "store/bdb/tables/segments.h"
 #include "store/events/block.h"
 

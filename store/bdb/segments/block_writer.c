@@ -5,7 +5,7 @@
 #include "store/bdb/handles.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/block_writer.h"
-#include "store/bdb/tables/open_segment.h"
+#include "store/bdb/segments/open_segment.h"
 #include "store/bdb/tables/segments.h"
 #include "store/events/block.h"
 

@@ -115,8 +115,8 @@ enum err segment_file_read(struct segment_file *, const struct segment_block *,
     struct buf *packed, const struct segment_user *);
 
 /*
- * Whether the segment may have an event with this id.  That is true for one
- * other id in a hundred, and if the filter cannot be read.
+ * For tests: whether the segment may have an event with this id.  That is true
+ * for one other id in a hundred, and if the filter cannot be read.
  */
 bool segment_file_may_have_id(struct segment_file *, const struct guid *);
 

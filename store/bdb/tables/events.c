@@ -225,7 +225,8 @@ advance_within(const struct positions_row *row, struct all_row *at)
 
 /* As tbl_events_next(), but it need not look past this stream and number. */
 static enum err
-advance(struct txn *tx, struct all_row *at, uint64_t last_stream, int64_t last)
+advance_until(
+    struct txn *tx, struct all_row *at, uint64_t last_stream, int64_t last)
 {
 	struct positions_row *row;
 	enum err e = tbl_positions_get(tx, at->stream_id, at->number, &row);
@@ -253,7 +254,7 @@ tbl_events_next(struct txn *tx, struct all_row *at)
 {
 	if (at->stream_id == 0)
 		*at = (struct all_row){.stream_id = 1};
-	return advance(tx, at, UINT64_MAX, INT64_MAX);
+	return advance_until(tx, at, UINT64_MAX, INT64_MAX);
 }
 
 static enum err
@@ -281,7 +282,8 @@ tbl_events_read(
 	enum err e;
 
 	assert(range->from >= 0 && range->from <= range->to);
-	while ((e = advance(tx, &at, range->stream_id, range->to)) == ERR_OK &&
+	while ((e = advance_until(tx, &at, range->stream_id, range->to)) ==
+		   ERR_OK &&
 	       at.stream_id == range->stream_id && at.number <= range->to &&
 	       (e = add_entry(tx, pg, &at)) == ERR_OK && at.number < range->to)
 		at.number++;

@@ -1,7 +1,7 @@
 /*
  * tbl - one call on one table, with the error translated and faults injected.
  *
- * Only the files of this folder use it.
+ * Only the modules that know a table's rows use it.
  */
 #ifndef STORE_BDB_TABLES_TBL_H
 #define STORE_BDB_TABLES_TBL_H

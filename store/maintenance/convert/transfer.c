@@ -216,7 +216,7 @@ trim_log(struct env *env, uint64_t max_bytes)
 }
 
 static enum err
-advance(struct job *j)
+advance_job(struct job *j)
 {
 	struct transfer *t = j->t;
 	const struct step *step = &steps[j->done.step];
@@ -246,7 +246,7 @@ transfer_run(struct transfer *t)
 	enum err e = resume(&j);
 
 	while (e == ERR_OK && j.done.step < ARRAY_SIZE(steps))
-		e = advance(&j);
+		e = advance_job(&j);
 	buf_fini(&j.after);
 	buf_fini(&j.last_key);
 	buf_fini(&j.rows);

@@ -269,20 +269,6 @@ add_pid(struct tally_living *living, pid_t pid)
 	living->pids[living->npids++] = pid;
 }
 
-uint64_t
-tally_requests(struct tally *t)
-{
-	struct tally_sums sums;
-	uint64_t n = 0;
-	size_t i, k;
-
-	tally_sum(t, &sums);
-	for (i = 0; i < TALLY_METHODS; i++)
-		for (k = 0; k < TALLY_CLASSES; k++)
-			n += sums.requests[i][k];
-	return n;
-}
-
 static void
 add_extension(struct tally_living *living, struct extension *x)
 {

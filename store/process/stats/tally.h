@@ -138,9 +138,6 @@ void tally_peak(struct tally *, enum tally_peak, uint64_t value, int64_t at_us);
 /* Since the data folder was made. */
 void tally_sum(struct tally *, struct tally_sums *);
 
-/* How many requests were answered since then. */
-uint64_t tally_requests(struct tally *);
-
 /* Of the processes that live; asks the system about each slot. */
 void tally_look(struct tally *, struct tally_living *);
 

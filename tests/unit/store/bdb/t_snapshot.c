@@ -14,6 +14,7 @@
 #include "store/bdb/undo_log.h"
 #include "tests/unit/fixtures/store.h"
 
+#define TEXT_SIZE 64
 #define ACCOUNTS  50
 #define TRANSFERS 20000
 #define READERS   3
@@ -58,7 +59,7 @@ struct interleaving {
 	txn_body_f *write;
 	const char *scripts[3]; /* each is a transaction; NULL ends them */
 	unsigned int tries;     /* of the read */
-	char scanned[64], looked_up[64];
+	char scanned[TEXT_SIZE], looked_up[TEXT_SIZE];
 };
 
 static void *
@@ -78,7 +79,10 @@ write_all(void *arg)
 static enum err
 print_row(void *text, struct slice key, struct slice value)
 {
-	sprintf((char *)text + strlen(text), "%c=%c ", key.p[0], value.p[0]);
+	const size_t n = strlen(text);
+
+	snprintf(
+	    (char *)text + n, TEXT_SIZE - n, "%c=%c ", key.p[0], value.p[0]);
 	return ERR_OK;
 }
 
@@ -107,7 +111,7 @@ read_around_writes(struct txn *tx, void *arg)
 	    .from = slice_str("a"),
 	    .each = print_row,
 	    .arg = in->scanned};
-	char unused[64] = "";
+	char unused[TEXT_SIZE] = "";
 	pthread_t writer;
 	enum err e = look_up_all(tx, unused);
 
@@ -193,33 +197,6 @@ a_read_that_writers_keep_overtaking_ends_by_keeping_them_out(void **state)
 				.scripts = {"a=2"}},
 		"a=2 "),
 	    3);
-}
-
-static enum err
-wipe(struct txn *tx, void *script)
-{
-	enum err e = run_script(tx, script);
-
-	undo_log_wipe(tx->env->undo_log);
-	return e;
-}
-
-static void
-a_wipe_leaves_no_key_and_no_wrong_answer(void **state)
-{
-	struct fixture *f = *state;
-	char rows[] = "q=1 q=2";
-
-	assert_int_equal(fixture_run(f, TXN_WRITE, run_script, rows), ERR_OK);
-	assert_non_null(
-	    memmem(f->env->undo_log, UNDO_LOG_BYTES, "q\0\0\0\0\0\0\0", 8));
-	expect_snapshot(
-	    (struct interleaving){
-		.fixture = f, .write = wipe, .scripts = {"q=3"}},
-	    "q=3 ");
-	assert_null(
-	    memmem((char *)f->env->undo_log + 8 * UNDO_LOG_BUCKETS + 128,
-		UNDO_LOG_RING_BYTES, "q\0\0\0\0\0\0\0", 8));
 }
 
 /* Accounts whose balances add up to 0.  One without a row has 0. */
@@ -336,7 +313,6 @@ main(void)
 	    FIXTURE_TEST(an_aborted_write_is_never_seen),
 	    FIXTURE_TEST(
 		a_read_that_writers_keep_overtaking_ends_by_keeping_them_out),
-	    FIXTURE_TEST(a_wipe_leaves_no_key_and_no_wrong_answer),
 	    FIXTURE_TEST(concurrent_readers_never_see_half_a_transaction),
 	};
 

@@ -6,7 +6,7 @@
 #include "lib/log.h"
 #include "store/bdb/segments/block_writer.h"
 #include "store/bdb/segments/event_log.h"
-#include "store/bdb/tables/open_segment.h"
+#include "store/bdb/segments/open_segment.h"
 #include "store/bdb/tables/segments.h"
 #include "store/bdb/tables/tbl.h"
 #include "tests/unit/fixtures/model.h"

@@ -148,7 +148,6 @@ requests_and_times_are_sorted(void **state)
 	tally_sum(t, &s);
 	assert_int_equal(s.requests[TALLY_POST][TALLY_SUCCESS], 1);
 	assert_int_equal(s.requests[TALLY_OTHER][TALLY_SERVER_ERROR], 1);
-	assert_int_equal(tally_requests(t), 2);
 	assert_int_equal(s.buckets[TALLY_READ][0], 1);
 	assert_int_equal(s.buckets[TALLY_READ][1], 1);
 	assert_int_equal(s.timed_us[TALLY_READ], 201);

@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-#include "store/bdb/tables/open_segment.h"
+#include "store/bdb/segments/open_segment.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/events/block.h"
 #include "store/events/event_record.h"

@@ -11,8 +11,8 @@
  *
  * The table is a node's own, and is not replicated.
  */
-#ifndef STORE_BDB_TABLES_OPEN_SEGMENT_H
-#define STORE_BDB_TABLES_OPEN_SEGMENT_H
+#ifndef STORE_BDB_SEGMENTS_OPEN_SEGMENT_H
+#define STORE_BDB_SEGMENTS_OPEN_SEGMENT_H
 
 #include <stdint.h>
 
