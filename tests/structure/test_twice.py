@@ -95,9 +95,9 @@ def test_of_a_suite_only_the_test_that_failed_is_run_again(run):
 
 @pytest.mark.parametrize("end", ["exit 124", "kill -9 $$", "echo 'Bail out!'"])
 def test_a_suite_that_was_ended_is_run_as_a_whole(run, end):
-    _, again, runs = run(PASSES, once(SUITE.replace("exit 1", end), PASSES))
-    assert runs == ["./tests/http.t "]
-    assert again.stdout.startswith("FLAKY: tests/http.t\n")
+    _, again, runs = run(PASSES, once(SUITE.replace("exit 1", end), PASSES), "tcp.t")
+    assert runs == ["./tests/tcp.t "]
+    assert again.stdout.startswith("FLAKY: tests/tcp.t\n")
 
 
 @pytest.mark.parametrize("suite", ["cluster.t", "crash.t", "simulation/t_simulation",
