@@ -290,8 +290,10 @@ refuse_older_version(struct channel *c)
 		log_warn("copy",
 		    "a node with an older version of Rill needs a copy of the "
 		    "store, which it could not open; upgrade that node");
-	e = channel_send(c, (struct frame){kind, buf_slice(&reply)},
-	    clock_mono_ms() + SILENT_MS);
+	e = buf_failed(&reply)
+		? ERR_NO_MEMORY
+		: channel_send(c, (struct frame){kind, buf_slice(&reply)},
+		      clock_mono_ms() + SILENT_MS);
 	buf_fini(&reply);
 	return e;
 }

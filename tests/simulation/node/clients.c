@@ -85,7 +85,7 @@ append_event(struct txn *tx, void *result)
 	expect_ok(tbl_put(tx, HEAD_TABLE, HEAD_KEY, slice(id, sizeof(id))));
 	expect_ok(tbl_counters_put(tx, &counters));
 	*(struct write **)result = w;
-	return tbl_put(tx, TABLE_EVENTS, slice_str("data"), choose_data());
+	return tbl_put(tx, TABLE_GROUPS, slice_str("data"), choose_data());
 }
 
 static void

@@ -7,6 +7,7 @@
 #include "store/bdb/disk_space.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/interrupt.h"
+#include "store/bdb/undo_log.h"
 #include "tests/simulation/node/database.h"
 #include "tests/simulation/node/store_files.h"
 #include "tests/simulation/world/file_calls.h"
@@ -162,13 +163,29 @@ delete_row(DB *db, DB_TXN *handle, DBT *key, uint32_t flags)
 
 /* Cursors. */
 
+/* A bulk read that brings one row. */
+static int
+copy_out_bulk(DBT *to, const struct written_row *row)
+{
+	void *next, *key, *value;
+
+	DB_MULTIPLE_WRITE_INIT(next, to);
+	DB_MULTIPLE_KEY_RESERVE_NEXT(
+	    next, to, key, (uint32_t)row->key.n, value, (uint32_t)row->value.n);
+	if (key == NULL)
+		return DB_BUFFER_SMALL;
+	memcpy(key, row->key.p, row->key.n);
+	memcpy(value, row->value.p, row->value.n);
+	return 0;
+}
+
 static int
 move_cursor(DBC *handle, DBT *key, DBT *value, uint32_t flags)
 {
 	struct cursor *c = (struct cursor *)handle;
 	const enum table t = table_of(handle->dbp);
 
-	if (flags == DB_SET_RANGE)
+	if ((flags & ~(uint32_t)DB_MULTIPLE_KEY) == DB_SET_RANGE)
 		c->at = row_set_seek(c->rows, t, bytes_of(key));
 	else if (flags == DB_LAST)
 		c->at = row_set_seek(c->rows, t + 1, slice_str("")) - 1;
@@ -180,6 +197,8 @@ move_cursor(DBC *handle, DBT *key, DBT *value, uint32_t flags)
 		trace_fail("database.c lacks the cursor's flags %#x", flags);
 	if (c->at >= c->rows->n || c->rows->sorted[c->at]->table != t)
 		return DB_NOTFOUND;
+	if ((flags & DB_MULTIPLE_KEY) != 0)
+		return copy_out_bulk(value, c->rows->sorted[c->at]);
 	copy_out(key, c->rows->sorted[c->at]->key);
 	return copy_out(value, c->rows->sorted[c->at]->value);
 }
@@ -231,6 +250,7 @@ database_open(struct file *log)
 		    .cursor = open_cursor,
 		    .get_mpf = get_pages};
 	d->env.handle = &d->handle;
+	d->env.undo_log = xcalloc(1, UNDO_LOG_BYTES);
 	d->handle.app_private = d;
 	d->handle.txn_begin = begin_transaction;
 	d->log = log;

@@ -12,7 +12,7 @@
 #define MAX_ROWS 12
 
 /* The row whose value is the id of the store's last write. */
-#define HEAD_TABLE TABLE_EVENT_IDS
+#define HEAD_TABLE TABLE_INDEXES
 #define HEAD_KEY   slice_str("head")
 
 struct row_set {
