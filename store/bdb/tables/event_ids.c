@@ -81,7 +81,9 @@ tbl_event_ids_get(
 {
 	struct id_row row = {.stream_id = stream_id, .id = *id};
 	bool is_in_table = false;
-	enum err e = find_id(tx, &row, &is_in_table);
+	/* A stream that has never been written has the id 0. */
+	enum err e =
+	    stream_id == 0 ? ERR_NO_EVENT : find_id(tx, &row, &is_in_table);
 
 	/* A read may have seen a write move the ids, which has aborted since.
 	 */
