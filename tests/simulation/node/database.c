@@ -26,7 +26,6 @@ struct database {
 struct transaction {
 	DB_TXN handle;
 	struct database *database;
-	bool writes;
 	struct row_set rows;
 };
 
@@ -66,8 +65,7 @@ end_transaction(DB_TXN *handle)
 {
 	struct transaction *t = (struct transaction *)handle;
 
-	if (t->writes)
-		pthread_mutex_unlock(&t->database->write_lock);
+	pthread_mutex_unlock(&t->database->write_lock);
 	free(t);
 	return 0;
 }
@@ -77,8 +75,7 @@ commit_transaction(DB_TXN *handle, uint32_t flags)
 {
 	struct transaction *t = (struct transaction *)handle;
 
-	if (t->writes)
-		store_files_commit(t->database->log, &t->rows);
+	store_files_commit(t->database->log, &t->rows);
 	return end_transaction(handle);
 }
 
@@ -111,8 +108,7 @@ begin_transaction(DB_ENV *env, DB_TXN *parent, DB_TXN **out, uint32_t flags)
 	t->handle.abort = end_transaction;
 	t->handle.commit = commit_transaction;
 	t->database = env->app_private;
-	if ((t->writes = !(flags & DB_TXN_SNAPSHOT)))
-		pthread_mutex_lock(&t->database->write_lock);
+	pthread_mutex_lock(&t->database->write_lock);
 	t->rows = *store_files_read(t->database->log);
 	*out = &t->handle;
 	return 0;
@@ -125,6 +121,8 @@ copy_out(DBT *to, struct slice s)
 {
 	to->size =
 	    (uint32_t)(to->flags & DB_DBT_PARTIAL ? MIN(s.n, to->dlen) : s.n);
+	if ((to->flags & DB_DBT_MALLOC) != 0)
+		to->data = xmalloc((to->ulen = to->size) + 1);
 	if (to->size > to->ulen)
 		return DB_BUFFER_SMALL;
 	if (to->size > 0)
@@ -146,7 +144,7 @@ put_row(DB *db, DB_TXN *handle, DBT *key, DBT *value, uint32_t flags)
 {
 	struct transaction *t = (struct transaction *)handle;
 
-	assert(t->writes && (flags == 0 || flags == DB_NOOVERWRITE));
+	assert(flags == 0 || flags == DB_NOOVERWRITE);
 	row_set_put(&t->rows, table_of(db), bytes_of(key), bytes_of(value));
 	return 0;
 }
@@ -223,19 +221,20 @@ open_cursor(DB *db, DB_TXN *handle, DBC **out, uint32_t flags)
 
 /* The environment. */
 
+/* A transaction has had the write lock since it began. */
 static int
-pin_nothing(
-    DB_MPOOLFILE *f, db_pgno_t *n, DB_TXN *t, uint32_t flags, void *page)
+grant_lock(DB_ENV *env, uint32_t locker, uint32_t flags, DBT *object,
+    db_lockmode_t mode, DB_LOCK *lock)
 {
 	return 0;
 }
 
-static DB_MPOOLFILE *
-get_pages(DB *db)
+/* Among them would be that of a panic. */
+static int
+get_no_flags(DB_ENV *env, uint32_t *flags)
 {
-	static DB_MPOOLFILE pages = {.get = pin_nothing};
-
-	return &pages;
+	*flags = 0;
+	return 0;
 }
 
 struct env *
@@ -247,12 +246,13 @@ database_open(struct file *log)
 		tables[t] = (DB){.get = get_row,
 		    .put = put_row,
 		    .del = delete_row,
-		    .cursor = open_cursor,
-		    .get_mpf = get_pages};
+		    .cursor = open_cursor};
 	d->env.handle = &d->handle;
 	d->env.undo_log = xcalloc(1, UNDO_LOG_BYTES);
 	d->handle.app_private = d;
 	d->handle.txn_begin = begin_transaction;
+	d->handle.lock_get = grant_lock;
+	d->handle.get_flags = get_no_flags;
 	d->log = log;
 	return &d->env;
 }
