@@ -3,8 +3,8 @@
 Disk reads the record up to a point and keeps, for each file, what was flushed
 and what was not.  fail() writes the folder as it may be then: all that was
 flushed, and of the rest each block in some state that it has had since.  Names
-that were made, changed or removed since the last flush of a file concerned may
-or may not be so, in their order, as in a file system's journal.
+that were made, changed or removed since the last flush of a file concerned, or
+of the folder, may or may not be so, in their order, as in a file system's journal.
 """
 
 import collections
@@ -116,8 +116,10 @@ class Disk:
         elif record.done == UNLINK:
             path = bytes(record.bytes).decode()
             self.name(self.names.get(path), path, None)
+        elif record.done == FLUSH_BEGIN and record.file not in self.live:  # the folder
+            self.flushes[record.number] = (File(), 0, len(self.steps))
         else:
-            self.change(record, self.live[record.file])
+            self.change(record, self.live.get(record.file))
 
     def open(self, record):
         path = bytes(record.bytes).decode()

@@ -317,12 +317,9 @@ put_record(struct record r, const void *p, size_t n)
 	errno = saved;
 }
 
-/* Only undoing knows when a folder was flushed. */
 static void
 put_change(enum done done, int fd, uint64_t number)
 {
-	if (files[fd].is_folder && undo == NULL)
-		return;
 	put_record(
 	    (struct record){
 		.done = done, .file = files[fd].file, .number = number},
