@@ -49,7 +49,7 @@ struct segment_checker {
 	int64_t round_ms;  /* when it began, or begins */
 	int64_t noted_ms;  /* when the position was last written down */
 	struct loop loop;
-	TAILQ_HEAD(, damaged) damaged;
+	TAILQ_HEAD(damaged_list, damaged) damaged;
 };
 
 /* The check of one file. */

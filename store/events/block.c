@@ -137,7 +137,8 @@ block_unpack(struct buf *records, struct slice packed)
 	    ((context = take_context(&unpackers)) == NULL &&
 		(context = ZSTD_createDCtx()) == NULL))
 		return ERR_NO_MEMORY;
-	n = ZSTD_decompressDCtx(context, room, (size_t)size, packed.p, packed.n);
+	n = ZSTD_decompressDCtx(
+	    context, room, (size_t)size, packed.p, packed.n);
 	if (!keep_context(&unpackers, context))
 		ZSTD_freeDCtx(context);
 	if (ZSTD_getErrorCode(n) == ZSTD_error_memory_allocation)

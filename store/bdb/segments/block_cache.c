@@ -27,8 +27,10 @@ struct cached_block {
 };
 
 static struct mutex mutex = {.lock = PTHREAD_MUTEX_INITIALIZER};
-static LIST_HEAD(chain, cached_block) chains[CHAINS];
-static TAILQ_HEAD(, cached_block) by_age = TAILQ_HEAD_INITIALIZER(by_age);
+LIST_HEAD(chain, cached_block);
+static struct chain chains[CHAINS];
+TAILQ_HEAD(block_list, cached_block);
+static struct block_list by_age = TAILQ_HEAD_INITIALIZER(by_age);
 static uint64_t bytes, max_bytes;
 
 static struct chain *
