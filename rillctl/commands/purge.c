@@ -86,12 +86,13 @@ add_set_aside(json_t *rows, const json_t *node)
 {
 	const long long more = ctl_text_number(node, "moreSetAside");
 	const char *url = ctl_text_of(node, "url");
-	json_t *name;
+	const json_t *names = json_object_get(node, "setAside");
 	size_t i;
 
-	json_array_foreach(json_object_get(node, "setAside"), i, name)
+	for (i = 0; i < json_array_size(names); i++)
 		json_array_append_new(
-		    rows, json_pack("{s:s, s:O}", "url", url, "name", name));
+		    rows, json_pack("{s:s, s:O}", "url", url, "name",
+			      json_array_get(names, i)));
 	if (more > 0)
 		json_array_append_new(
 		    rows, json_pack("{s:s, s:o}", "url", url, "name",
