@@ -6,7 +6,7 @@ import resource
 import signal
 
 from clients import ADMIN
-from node import BUILD, START_SECONDS, children, wait_until
+from node import BUILD, START_SECONDS, children, noise, wait_until
 
 RECOVERY_SECONDS = 60
 
@@ -26,7 +26,7 @@ def read_numbers(node, stream):
 def append_until_refused(node, stream):
     """How many were acknowledged, and the refusal."""
     for n in range(4000):
-        answer = node.append(stream, {"n": n, "ballast": "x" * 50000})
+        answer = node.append(stream, {"n": n, "ballast": noise(50000)})
         if answer.status != 201:
             return n, answer
     raise AssertionError("the disk does not fill up")

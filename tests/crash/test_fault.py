@@ -21,7 +21,7 @@ from cases import SEED, Case, choose, try_each
 from events import JSON, event, get, path, post, set_metadata
 from fault import CALLS, FOR_EVER, SHORT_WRITE, Fault, started_with
 from kept import is_alive
-from node import wait_until
+from node import noise, wait_until
 from parts import Parts
 
 USABLE_SECONDS = 60
@@ -98,7 +98,7 @@ class Faulty:
     def append(self):
         """True if it was acknowledged; else it was refused or cut off."""
         self.count += 1
-        data = {"n": self.count, "ballast": "x" * (self.count % 7 * 5000)}
+        data = {"n": self.count, "ballast": noise(self.count % 7 * 5000)}
         try:
             answer = self.node.append("faulty", data)
         except (OSError, http.client.HTTPException):
@@ -152,7 +152,7 @@ class Faulty:
 
     def append_to_cut(self, count, size):
         """To a stream that shows only its last event; whether it was taken."""
-        batch = [event("x" * size) for _ in range(count)]
+        batch = [event(noise(size)) for _ in range(count)]
         try:
             answer = post(self.node, path("cut"), batch)
         except (OSError, http.client.HTTPException):

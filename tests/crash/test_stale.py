@@ -12,7 +12,7 @@ import uuid
 import pytest
 
 from clients import BATCH_JSON
-from node import BUILD, START_SECONDS, Node, wait_until
+from node import BUILD, START_SECONDS, Node, noise, wait_until
 
 RECOVERY_SECONDS = 60
 PATIENCE_SECONDS = 15  # a worker gives up a request well before
@@ -38,9 +38,8 @@ BATCH, BATCHES = 700, 6  # of 10 kB events: about 40 MB, more than a log file
 
 
 def append_batch(node, stream):
-    ballast = {"ballast": "x" * 10000}
     events = [{"eventId": str(uuid.uuid4()), "eventType": "heavy",
-               "data": ballast} for _ in range(BATCH)]
+               "data": {"ballast": noise(10000)}} for _ in range(BATCH)]
     answer = node.request("POST", f"/streams/{stream}", json.dumps(events),
                           {"Content-Type": BATCH_JSON})
     assert answer.status == 201, answer.body
