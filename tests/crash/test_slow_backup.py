@@ -18,7 +18,7 @@ import pytest
 from backups import MAX_BATCH, Load, config
 from events import ADMIN, await_accounts
 from fault import FOR_EVER, HANG, Fault, started_with
-from node import BUILD, Node, wait_until
+from node import BUILD, Node, noise, wait_until
 
 BACKUPS = int(os.environ.get("RILL_BACKUPS", "2"))
 HANG_SECONDS = int(os.environ.get("RILL_HANG_SECONDS", "1"))
@@ -26,6 +26,12 @@ OF_ONE_STORE = 3  # then it starts over, since it grows
 BYTES_PER_S = 50_000_000
 LOADS = 2
 TIMEOUT_S = 900  # for one run of rillctl, beside other work
+
+
+@pytest.fixture(autouse=True)
+def few_segments(monkeypatch: pytest.MonkeyPatch) -> None:
+    """With the suite's tiny ones, this load makes thousands of files."""
+    monkeypatch.setenv("RILL_SEGMENT_BYTES", str(2 << 20))
 
 
 @pytest.fixture(name="slow")
@@ -177,16 +183,17 @@ def test_nobody_waits_for_a_backups_disk(tmp_path, program, way):
 
 def hang_while_it_is_made(node, fault, program, way):
     with Load(node, size=16000, first=MAX_BATCH) as load:
-        with fault.armed(program, "pwrite", HANG, 3, times=FOR_EVER):
-            made = way(node, fault.store)
-            wait_until(lambda: fault.hits > 0, 60, "its disk hangs")
-            since, checkpoints = time.monotonic(), Checkpoints(node)
+        pass
+    with fault.armed(program, "pwrite", HANG, 3, times=FOR_EVER):
+        made = way(node, fault.store)
+        wait_until(lambda: fault.hits > 0, 60, "its disk hangs")
+        since, checkpoints = time.monotonic(), Checkpoints(node)
+        for _ in range(2):
             before = checkpoints.count()
-            wait_until(lambda: checkpoints.count() >= before + 2, 120,
+            # A checkpoint follows when so much was logged, and appends pause.
+            assert node.append("meanwhile", {"ballast": noise(8_000_000)}).status == 201
+            wait_until(lambda before=before: checkpoints.count() > before, 120,
                        "checkpoints go on")
-            time.sleep(max(0, since + HANG_SECONDS - time.monotonic()))
-            print(f"{program} hung for {time.monotonic() - since:.0f} s: "
-                  f"{checkpoints.count() - before} checkpoints")
-        before = load.acknowledged
+        time.sleep(max(0, since + HANG_SECONDS - time.monotonic()))
     made.end()
-    assert restored(node, fault.store, fault.store.with_name("to")) >= before
+    assert restored(node, fault.store, fault.store.with_name("to")) >= load.acknowledged

@@ -62,8 +62,6 @@ TOLD_OTHERWISE = {
     ("store/process/writer/submit.c", "ask_for_status", "reply"): "exchange()",
     ("store/bdb/segments/block_writer.c", "pack_tail", "keys"): "read_tail()",
     ("store/bdb/tables/tbl.c", "roll_back_to_snapshot", "old"): "isolation_find()",
-    ("cluster-agent/membership/store_copy.c", "refuse_older_version", "reply"):
-        "a message is cut short",
     ("store/process/ipc/agent_link.c", "agent_link_propose", "reply"): "read_outcome()",
     ("store/maintenance/backup/backup.c", "look_at_cluster", "packed"): "tbl_cluster_get()",
 }

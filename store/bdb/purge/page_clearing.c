@@ -9,6 +9,8 @@
 #include "store/bdb/isolation.h"
 #include "store/bdb/purge/page_clearing.h"
 
+#define LOCK_WAIT_US 1000000
+
 /* A process recovers one environment at a time. */
 static struct {
 	uint8_t ids[TABLES_MAX][DB_FILE_ID_LEN];
@@ -91,7 +93,12 @@ struct opening {
 	int result; /* the library's */
 };
 
-/* A txn_body_f.  Only who has the write lock makes pages. */
+/*
+ * A txn_body_f.  Only who has the write lock makes pages.  A writer that keeps
+ * it for long is waiting for the cluster or the disk, or has died, and a
+ * process that is starting cannot be interrupted: so the tables are opened
+ * regardless.
+ */
 static enum err
 open_tables(struct txn *tx, void *arg)
 {
@@ -99,9 +106,11 @@ open_tables(struct txn *tx, void *arg)
 	uint8_t id[DB_FILE_ID_LEN];
 	enum table t;
 	DB *db;
-	enum err e = isolation_enter(tx);
+	enum err e = env_err(tx->handle->set_timeout(
+	    tx->handle, LOCK_WAIT_US, DB_SET_LOCK_TIMEOUT));
 
-	if (e != ERR_OK)
+	if (e != ERR_OK ||
+	    ((e = isolation_enter(tx)) != ERR_OK && e != ERR_DEADLOCK))
 		return e;
 	o->result = env_tables_open(tx->env, o->create);
 	for (t = 0; o->result == 0 && t < tables_count(); t++)

@@ -25,7 +25,7 @@ struct env;
  */
 int page_clearing_follow_recovery(struct env *);
 
-/* As env_tables_open().  It waits for the write lock. */
+/* As env_tables_open().  It waits up to a second for the write lock. */
 int page_clearing_open_tables(struct env *, bool create);
 
 #endif
