@@ -443,9 +443,10 @@ take_turn(struct segment_checker *c, int64_t now, struct damaged *copy)
 	struct damaged *d;
 
 	mutex_lock(&c->loop.mutex);
-	TAILQ_FOREACH(d, &c->damaged, link)
-	if (d->mend_ms <= now && (c->cluster != NULL || !d->has_lost_events))
-		break;
+	d = TAILQ_FIRST(&c->damaged);
+	while (d != NULL &&
+	       (d->mend_ms > now || (c->cluster == NULL && d->has_lost_events)))
+		d = TAILQ_NEXT(d, link);
 	if (d != NULL) {
 		d->retry_ms =
 		    MIN(MAX(2 * d->retry_ms, FIRST_RETRY_MS), MAX_RETRY_MS);

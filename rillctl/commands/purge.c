@@ -104,11 +104,12 @@ print_set_aside(const json_t *report)
 {
 	struct ctl_table table = {.columns = {{"NODE", "url", CTL_TABLE_TEXT},
 				      {"SET ASIDE", "name", CTL_TABLE_TEXT}}};
-	json_t *rows = json_array(), *node;
+	const json_t *nodes = json_object_get(report, "nodes");
+	json_t *rows = json_array();
 	size_t i;
 
-	json_array_foreach(json_object_get(report, "nodes"), i, node)
-		add_set_aside(rows, node);
+	for (i = 0; i < json_array_size(nodes); i++)
+		add_set_aside(rows, json_array_get(nodes, i));
 	if (json_array_size(rows) > 0) {
 		putchar('\n');
 		ctl_table_print(&table, rows);
