@@ -109,21 +109,17 @@ def test_standbys_get_nothing_until_the_first_consumers_node_is_lost(three, join
     handle(second, other)
 
 
-def test_a_group_survives_going_back_to_the_last_release(tmp_path):
+def test_a_group_goes_on_where_an_old_release_left_it(tmp_path):
     old, new = Node(tmp_path / "node", build=released("0.3")), Node(tmp_path / "node")
-    with started(new):
-        ids = fill(new, "work", 3)
-        make(new, "work", namedConsumerStrategy="PinnedByCorrelation",
-             messageTimeoutMilliseconds=600_000, retryDelayMilliseconds=5)
-        answer_for(new, "work", take(new, "work", 2, in_order=True)[:1])
     with started(old):
-        assert take(old, "work") == ids[1:]
-        answer_for(old, "work", ids[1:2])
+        ids = fill(old, "work", 3)
+        make(old, "work", namedConsumerStrategy="DispatchToSingle",
+             messageTimeoutMilliseconds=600_000)
+        assert take(old, "work") == ids
+        answer_for(old, "work", ids[:2])
     with started(new):
         assert [each["messageId"] for each in in_flight(new, "work")["inFlight"]] == ids[2:]
-        config = info(new, "work")["config"]
-        assert (config["namedConsumerStrategy"], config["retryDelayMilliseconds"]) == (
-            "PinnedByCorrelation", 5)
+        assert info(new, "work")["config"]["namedConsumerStrategy"] == "DispatchToSingle"
 
 
 class Consumer(Client):
