@@ -174,7 +174,7 @@ find_first(struct undo_log *log, uint64_t from, struct undo_key row,
 {
 	uint64_t link = atomic_load(bucket_of(log, row.key));
 	enum undo_state state = UNDO_UNCHANGED;
-	struct match m;
+	struct match m = {0};
 
 	for (; link > from; link = m.header.previous) {
 		m.at = link - 1;
@@ -192,7 +192,7 @@ find_first(struct undo_log *log, uint64_t from, struct undo_key row,
 bool
 undo_log_has(struct undo_log *log, uint64_t from, struct undo_key row)
 {
-	struct match m;
+	struct match m = {0};
 	const enum undo_state state = find_first(log, from, row, &m);
 
 	return state == UNDO_FOUND || state == UNDO_ABSENT;

@@ -264,7 +264,7 @@ enum err
 tbl_event_ids_forget(
     struct txn *tx, uint64_t stream_id, int64_t keep, size_t *n)
 {
-	struct id_row rows[FORGOTTEN_AT_ONCE];
+	struct id_row rows[FORGOTTEN_AT_ONCE] = {0};
 	struct id_list list = {
 	    .stream_id = stream_id, .rows = rows, .max = FORGOTTEN_AT_ONCE};
 	const size_t want = *n;
