@@ -211,6 +211,8 @@ static void
 open_gate(struct store *st)
 {
 	mutex_lock(&st->mutex);
+	/* An outage can end before seems_lost() has looked again. */
+	atomic_store(&st->lost_since, 0);
 	atomic_store(&st->shut, false);
 	pthread_cond_broadcast(&st->opened);
 	mutex_unlock(&st->mutex);
