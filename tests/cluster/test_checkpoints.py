@@ -114,12 +114,22 @@ def assert_served_after(node: ClusterNode, at: Checkpoint, repair: Callable[[], 
     assert resume_all(node, at, repair_late) == {each.__name__: SERVED for each in READERS}
 
 
-def test_a_replica_that_takes_itself_for_current_refuses_nothing(healed: Lab) -> None:
-    stream, master, replica = begin_stream(healed), healed.master, healed.followers[0]
+def freeze_replica(lab: Lab) -> tuple[ClusterNode, Checkpoint]:
+    """A replica whose agent stands still, and a checkpoint that it lacks."""
+    stream, master, replica = begin_stream(lab), lab.master, lab.followers[0]
     replica.signal("agent", signal.SIGSTOP)  # or it would replace its child
     replica.signal("custodian", signal.SIGSTOP)
-    assert_served_after(replica, write_past_checkpoint(master, stream),
-                        lambda: replica.machine.signal_all(signal.SIGCONT))
+    return replica, write_past_checkpoint(master, stream)
+
+
+def test_a_replica_that_takes_itself_for_current_refuses_nothing(healed: Lab) -> None:
+    replica, at = freeze_replica(healed)
+    assert_served_after(replica, at, lambda: replica.machine.signal_all(signal.SIGCONT))
+
+
+def test_a_long_poll_is_answered_though_its_question_to_the_master_is_not(healed: Lab) -> None:
+    """Among other readers it is chance which of them asks."""
+    assert by_long_poll(*freeze_replica(healed)) is LATER
 
 
 def test_a_deposed_master_refuses_nothing(healed: Lab) -> None:

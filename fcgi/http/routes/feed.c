@@ -373,18 +373,20 @@ redirect_to_start(const struct feed_page *p)
 
 /*
  * Whether a place behind all events is lost.  It may be one that the stream is
- * about to reach: then the request waits, as long as events come.
+ * about to reach: then the request waits, as long as events come.  The master
+ * is asked once at most, since each try can take a whole timeout.
  */
 static bool
 is_given_up(struct request *r, const struct subscriber *f)
 {
+	const bool has_rested = r->wait.due == DUE_TIME;
 	int64_t seconds = f->options.poll_s;
 
-	if (r->wait.due == DUE_TIME && subscriber_is_lost(r, f))
+	if (has_rested && subscriber_is_lost(r, f))
 		return true;
 	if (seconds < SUBSCRIBER_TIMEOUT_S)
 		seconds = SUBSCRIBER_TIMEOUT_S;
-	return !poll_wait_or_look(r, seconds, REST_MS) &&
+	return !poll_wait_or_look(r, seconds, REST_MS) && !has_rested &&
 	       subscriber_is_lost(r, f);
 }
 
