@@ -273,6 +273,7 @@ open_all(struct env *env, const struct env_options *o)
 	if (r != 0)
 		return r;
 	env->undo_log = (void *)((char *)env->shared + ENV_SHARED_BYTES);
+	env->row_cache = row_cache_new(&env->shared->changes);
 	if (in_files && (r = regions_reserve(&env->regions, o->dir)) != 0)
 		return r;
 	return o->without_tables ? 0
@@ -340,6 +341,7 @@ close_all(struct env *env)
 	env_io_end();
 	regions_end();
 	env_tables_free(&env->tables);
+	row_cache_free(&env->row_cache);
 	env->handle = NULL;
 	env->shared = NULL;
 	env->undo_log = NULL;
@@ -420,6 +422,7 @@ env_abandon(struct env **envp)
 	regions_end();
 	regions_unmap(&env->regions);
 	env_tables_free(&env->tables);
+	row_cache_free(&env->row_cache);
 	/* Not freed: the library's handles, which point back at env. */
 	*envp = NULL;
 }

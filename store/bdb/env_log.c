@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
@@ -24,6 +25,12 @@
  */
 #define SPARE_FROM (ENV_LOG_FILE_BYTES / 4)
 #define SPARE_ROOM 4
+
+/*
+ * Zeros spare each flush an update of the file's metadata, but they double what
+ * is written.  That does not pay when a flush has so many bytes.
+ */
+#define BULK_FLUSH_BYTES ((uint64_t)64 << 10)
 
 #define PIECE_BYTES ((size_t)256 << 10)
 
@@ -218,16 +225,21 @@ read_log_stat(struct env *env, DB_LOG_STAT **stat)
 }
 
 static bool
-is_time(struct env *env)
+wants_spare(struct env *env)
 {
+	const struct env_log_totals before = env->log_totals;
+	struct env_log_totals *now = &env->log_totals;
 	DB_LOG_STAT *stat;
-	bool is;
+	bool is_time;
 
 	if (read_log_stat(env, &stat) != 0)
 		return false;
-	is = stat->st_cur_offset >= SPARE_FROM;
+	is_time = stat->st_cur_offset >= SPARE_FROM;
+	now->bytes = ((uint64_t)stat->st_w_mbytes << 20) + stat->st_w_bytes;
+	now->flushes = stat->st_scount;
 	free(stat);
-	return is;
+	return is_time && (now->bytes - before.bytes) / BULK_FLUSH_BYTES <
+			      MAX(now->flushes - before.flushes, 1);
 }
 
 enum err
@@ -236,7 +248,7 @@ env_prepare_log(struct env *env)
 	const char *dir = env->dir;
 	int r;
 
-	if (files_have(dir, DATA_SPARE_LOG) || !is_time(env) ||
+	if (!wants_spare(env) || files_have(dir, DATA_SPARE_LOG) ||
 	    !disk_space_has(env, (uint64_t)SPARE_ROOM * ENV_LOG_FILE_BYTES))
 		return ERR_OK;
 	if ((r = env_make_spare_log(dir, DATA_SPARE_LOG, ENV_LOG_FILE_BYTES)) ==

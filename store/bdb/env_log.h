@@ -34,7 +34,8 @@ enum err env_remove_logs(
 
 /*
  * Make the next log file if it will soon be needed and there is room; this
- * takes a while.  Only one thread may call it.
+ * takes a while.  None is made if the flushes since the last call were large.
+ * Only one thread may call it.
  *
  * ERR_DISK_FULL, ERR_IO: the log says so, and the library will make the file
  * itself.

@@ -14,6 +14,7 @@
 #include "lib/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/regions.h"
+#include "store/bdb/row_cache.h"
 #include "store/bdb/txn.h"
 
 /* The start of the region that is Rill's own.  The undo log follows. */
@@ -21,8 +22,14 @@ struct env_shared {
 	_Atomic uint64_t segments_epoch; /* see block_reader_invalidate() */
 	_Atomic uint64_t truncations;    /* see block_writer_truncate() */
 	_Atomic uint64_t failed_read;    /* 1 + its position; 0: none */
+	_Alignas(64) struct table_changes changes;
 };
 #define ENV_SHARED_BYTES 4096
+
+/* What all processes have written to the log, at some moment. */
+struct env_log_totals {
+	uint64_t bytes, flushes;
+};
 
 struct env {
 	char *dir;
@@ -32,6 +39,7 @@ struct env {
 	struct env_tables *tables;
 	struct env_shared *shared;
 	struct undo_log *undo_log;
+	struct row_cache *row_cache;
 	txn_propose_f *propose; /* NULL: the node is alone */
 	void *propose_arg;
 	atomic_bool is_pipelined; /* as the agent said last */
@@ -42,7 +50,8 @@ struct env {
 	bool is_recovering;         /* this process, just now */
 	struct log_burst messages;
 	struct regions regions;
-	atomic_uint fault_in; /* 0: no fault is wanted */
+	struct env_log_totals log_totals; /* at the last env_prepare_log() */
+	atomic_uint fault_in;             /* 0: no fault is wanted */
 	int fault;
 };
 

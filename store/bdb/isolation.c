@@ -40,6 +40,8 @@ isolation_enter(struct txn *tx)
 			return e;
 		undo_log_publish(log, undo_log_end(log));
 	}
+	if (tx->kind != TXN_READ)
+		tx->ticket = row_cache_begin(tx->env->row_cache);
 	tx->snapshot = undo_log_snapshot(log);
 	tx->has_snapshot = true;
 	return ERR_OK;

@@ -81,8 +81,10 @@ txn_commit(struct txn *tx, void *arg)
 	r = tx->handle->commit(tx->handle,
 	    tx->kind == TXN_WRITE_LATER ? DB_TXN_NOSYNC : DB_TXN_WRITE_NOSYNC);
 	/* Only now: what a snapshot shows must be covered by the next flush. */
-	if (r == 0 && tx->has_snapshot)
+	if (r == 0 && tx->has_snapshot) {
 		undo_log_publish(tx->env->undo_log, undo_end);
+		row_cache_commit(tx->env->row_cache, tx->ticket);
+	}
 	if (r == 0 && tx->committed != NULL)
 		tx->committed(arg);
 	if (r == 0 && tx->kind == TXN_WRITE && tx->env->syncs)

@@ -20,7 +20,7 @@
  * A segment is full at this part of the store, within bounds.  The open one
  * keeps its file's size when it is closed, so a small store has small segments.
  */
-#define SEGMENTS_PER_STORE 16
+#define SEGMENTS_PER_STORE 64
 #define MIN_SEGMENT_BYTES  ((uint64_t)16 << 20)
 #define MAX_SEGMENT_BYTES  ((uint64_t)128 << 20)
 

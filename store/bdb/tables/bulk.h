@@ -20,7 +20,7 @@ struct tbl_bulk {
 	uint32_t memory[TBL_BULK_BYTES / sizeof(uint32_t)];
 };
 
-/* The table has no versions. */
+/* The table has no versions, and the transaction has the write lock. */
 void tbl_bulk_begin(struct tbl_bulk *, struct txn *, enum table);
 
 /* As tbl_put(), but the row may not be in the table until the end. */

@@ -49,7 +49,8 @@ struct table_kind {
 	 * table while requests wait, so it must stay small.
 	 */
 	bool holds_event_data;
-	bool is_later; /* added after layout 2: may be missing */
+	bool is_cached; /* for writes: see store/bdb/row_cache.h */
+	bool is_later;  /* added after layout 2: may be missing */
 };
 
 unsigned int tables_count(void);

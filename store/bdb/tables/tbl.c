@@ -19,14 +19,40 @@ find_table(struct env *env, enum table t, DB **db)
 	return *db == NULL ? ERR_UNAVAILABLE : env_err(env_fault(env));
 }
 
-/* The same for a transaction, which is about to use it. */
+static bool
+is_cached(const struct txn *tx, enum table t)
+{
+	return tx->kind != TXN_READ && tables_kind(t)->is_cached;
+}
+
+/* The same as find_table() for a transaction, which is about to use it. */
 static enum err
 enter_table(struct txn *tx, enum table t, DB **db)
 {
 	enum err e = find_table(tx->env, t, db);
 
-	return e == ERR_OK && tables_kind(t)->has_versions ? isolation_enter(tx)
-							   : e;
+	if (e == ERR_OK && (tables_kind(t)->has_versions || is_cached(tx, t)))
+		return isolation_enter(tx);
+	return e;
+}
+
+/* A row to write. */
+struct row {
+	struct slice key, value;
+};
+
+/* Tell the cache what a table now has; NULL: it has changed in another way. */
+static void
+update_cache(const struct txn *tx, enum table t, const struct row *row)
+{
+	if (!is_cached(tx, t))
+		return;
+	assert(tx->has_snapshot);
+	if (row != NULL)
+		row_cache_put(tx->env->row_cache,
+		    &(struct cached_row){t, row->key, row->value});
+	else
+		row_cache_invalidate(tx->env->row_cache, t);
 }
 
 static bool
@@ -100,6 +126,7 @@ enum err
 tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
 {
 	const struct undo_key row = {t, key};
+	struct cached_row cached = {.table = t, .key = key};
 	struct slice found;
 	DB *db;
 	enum err e;
@@ -109,7 +136,10 @@ tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
 		return e;
 	if (tx->overlay != NULL && overlay_get(tx->overlay, t, key, &found))
 		return copy_value(v, found);
-	e = read_row(tx, db, key, v);
+	if (is_cached(tx, t) && row_cache_get(tx->env->row_cache, &cached))
+		e = copy_value(v, cached.value);
+	else
+		e = read_row(tx, db, key, v);
 	if (!tables_kind(t)->has_versions ||
 	    (e != ERR_OK && e != ERR_NO_EVENT && e != ERR_TOO_LARGE))
 		return e;
@@ -152,11 +182,6 @@ log_before_change(struct txn *tx, DB *db, struct undo_key row, bool is_delete)
 	return ERR_OK;
 }
 
-/* A row to write. */
-struct row {
-	struct slice key, value;
-};
-
 static enum err
 write_row(struct txn *tx, enum table t, struct row row, uint32_t flags)
 {
@@ -171,8 +196,10 @@ write_row(struct txn *tx, enum table t, struct row row, uint32_t flags)
 		!overlay_put(tx->overlay, t, row.key, row.value)) &&
 	    (e = overlay_flush(tx, t)) == ERR_OK &&
 	    (e = log_before_change(
-		 tx, db, (struct undo_key){t, row.key}, false)) == ERR_OK)
+		 tx, db, (struct undo_key){t, row.key}, false)) == ERR_OK) {
 		e = env_err(db->put(db, tx->handle, &key, &value, flags));
+		update_cache(tx, t, e == ERR_OK ? &row : NULL);
+	}
 	if (e == ERR_OK && is_recorded(tx, t))
 		write_set_put(tx->writes, t, row.key, row.value);
 	return e;
@@ -217,6 +244,8 @@ tbl_bulk_end(struct tbl_bulk *b)
 	    (b->error = find_table(b->tx->env, b->table, &db)) == ERR_OK)
 		b->error = env_err(db->put(
 		    db, b->tx->handle, &b->rows, &unused, DB_MULTIPLE_KEY));
+	if (b->error != ERR_OK)
+		update_cache(b->tx, b->table, NULL);
 	DB_MULTIPLE_WRITE_INIT(b->next, &b->rows);
 	return b->error;
 }
@@ -236,6 +265,7 @@ tbl_bulk_put(struct tbl_bulk *b, struct slice key, struct slice value)
 	}
 	memcpy(k, key.p, key.n);
 	memcpy(v, value.p, value.n);
+	update_cache(b->tx, b->table, &(struct row){key, value});
 	if (is_recorded(b->tx, b->table))
 		write_set_put(b->tx->writes, b->table, key, value);
 }
@@ -253,6 +283,8 @@ tbl_delete(struct txn *tx, enum table t, struct slice key)
 		ERR_OK)
 		return e;
 	e = env_err(db->del(db, tx->handle, &k, 0));
+	if (e != ERR_NO_EVENT)
+		update_cache(tx, t, NULL);
 	if (e == ERR_OK && is_recorded(tx, t))
 		write_set_delete(tx->writes, t, key);
 	return e;
@@ -375,6 +407,7 @@ tbl_cursor_delete(struct tbl_cursor *c)
 	assert(!tables_kind(c->table)->has_versions);
 	if ((r = env_fault(c->tx->env)) == 0)
 		r = c->dbc->del(c->dbc, 0);
+	update_cache(c->tx, c->table, NULL);
 	if (r == 0 && is_recorded(c->tx, c->table))
 		write_set_delete(c->tx->writes, c->table, tbl_cursor_key(c));
 	return env_err(r);

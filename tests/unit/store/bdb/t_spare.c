@@ -154,7 +154,7 @@ it_is_taken_for_a_log_file_that_is_not_there(void **state)
 }
 
 static void
-it_is_made_when_a_log_file_fills(void **state)
+it_is_made_when_a_log_file_fills_and_large_flushes_end(void **state)
 {
 	struct fixture *f = *state;
 	struct stat spare, st;
@@ -162,6 +162,8 @@ it_is_made_when_a_log_file_fills(void **state)
 	assert_int_equal(env_prepare_log(f->env), ERR_OK);
 	assert_false(files_have(f->dir, DATA_SPARE_LOG));
 	fixture_fill(f, "s", SOME_EVENTS, LARGE_BYTES);
+	assert_int_equal(env_prepare_log(f->env), ERR_OK);
+	assert_false(files_have(f->dir, DATA_SPARE_LOG));
 	assert_int_equal(env_prepare_log(f->env), ERR_OK);
 	assert_true(look(f, "spare-log", &spare));
 	assert_int_equal(env_prepare_log(f->env), ERR_OK);
@@ -228,6 +230,15 @@ recovery_clears_what_lies_behind_the_end_and_no_more(void **state)
 	free(path);
 }
 
+/* The first call finds the large flushes, and the second that they have ended.
+ */
+static enum err
+prepare_after_filling(struct fixture *f)
+{
+	assert_int_equal(env_prepare_log(f->env), ERR_OK);
+	return env_prepare_log(f->env);
+}
+
 /* Nobody may write to a file that a power failure takes away. */
 static void
 a_name_that_is_not_flushed_ends_it(void **state)
@@ -236,7 +247,7 @@ a_name_that_is_not_flushed_ends_it(void **state)
 	struct append a;
 
 	fixture_fill(f, "s", SOME_EVENTS, LARGE_BYTES);
-	assert_int_equal(env_prepare_log(f->env), ERR_OK);
+	assert_int_equal(prepare_after_filling(f), ERR_OK);
 	assert_true(files_have(f->dir, DATA_SPARE_LOG));
 	sync_error = EIO;
 	a = fixture_fill(f, "s", MANY_EVENTS, LARGE_BYTES);
@@ -254,7 +265,7 @@ a_failed_write_is_no_reason_to_stop(void **state)
 
 	fixture_fill(f, "s", SOME_EVENTS, LARGE_BYTES);
 	write_error = ENOSPC;
-	assert_int_equal(env_prepare_log(f->env), ERR_DISK_FULL);
+	assert_int_equal(prepare_after_filling(f), ERR_DISK_FULL);
 	assert_false(files_have(f->dir, DATA_SPARE_LOG));
 	fixture_fill(f, "s", MANY_EVENTS, LARGE_BYTES);
 	assert_int_equal(f->failure, ERR_OK);
@@ -320,7 +331,8 @@ main(void)
 	    cmocka_unit_test(a_spare_is_whole),
 	    cmocka_unit_test(what_is_not_whole_is_no_spare),
 	    cmocka_unit_test(it_is_taken_for_a_log_file_that_is_not_there),
-	    cmocka_unit_test(it_is_made_when_a_log_file_fills),
+	    cmocka_unit_test(
+		it_is_made_when_a_log_file_fills_and_large_flushes_end),
 	    cmocka_unit_test(what_is_in_it_is_recovered),
 	    cmocka_unit_test(
 		recovery_clears_what_lies_behind_the_end_and_no_more),
