@@ -15,11 +15,12 @@
 #define MIN_CACHE_BYTES  ((uint64_t)4 << 20)
 #define MAX_CACHE_BYTES  ((uint64_t)256 << 20)
 #define MAX_BLOCK_BYTES  ((size_t)128 << 10)
-#define CHAINS           8192
+#define CHAINS           32768
 
 struct cached_block {
 	struct block_key key;
 	atomic_uint users; /* the cache is one of them */
+	bool was_found;    /* since it last went to the end of by_age */
 	LIST_ENTRY(cached_block) in_chain;
 	TAILQ_ENTRY(cached_block) by_age;
 	size_t n;
@@ -51,13 +52,13 @@ block_cache_find(const struct block_key *key)
 		b = LIST_NEXT(b, in_chain);
 	if (b != NULL) {
 		atomic_fetch_add(&b->users, 1);
-		TAILQ_REMOVE(&by_age, b, by_age);
-		TAILQ_INSERT_TAIL(&by_age, b, by_age);
+		b->was_found = true;
 	}
 	mutex_unlock(&mutex);
 	return b;
 }
 
+/* A block that was found gets a second chance, which is cheaper than LRU. */
 static void
 evict_down_to(uint64_t limit)
 {
@@ -65,6 +66,11 @@ evict_down_to(uint64_t limit)
 
 	while (bytes > limit && (oldest = TAILQ_FIRST(&by_age)) != NULL) {
 		TAILQ_REMOVE(&by_age, oldest, by_age);
+		if (oldest->was_found) {
+			oldest->was_found = false;
+			TAILQ_INSERT_TAIL(&by_age, oldest, by_age);
+			continue;
+		}
 		LIST_REMOVE(oldest, in_chain);
 		bytes -= sizeof(*oldest) + oldest->n;
 		block_cache_release(&oldest);
@@ -82,6 +88,7 @@ block_cache_add(const struct block_key *key, const struct buf *records)
 		return NULL;
 	b->key = *key;
 	b->n = records->n;
+	b->was_found = false;
 	atomic_init(&b->users, 2);
 	memcpy(b->records, records->p, records->n);
 	mutex_lock(&mutex);
