@@ -24,7 +24,7 @@
 #define ROWS_AT_ONCE 2000
 
 /* How many times all events, or about as many rows, are walked over. */
-#define WALKS 4
+#define WALKS 5
 
 /* How often a part that looks damaged is looked at. */
 #define LOOKS 4

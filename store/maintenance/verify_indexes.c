@@ -20,6 +20,9 @@
 #define ROWS_AT_ONCE   2000
 #define BLOCKS_AT_ONCE 200
 
+/* For the progress: a category, a type, a correlation id, and perhaps more. */
+#define ENTRIES_PER_EVENT 4
+
 /* How many entries, and a sum over them that does not depend on their order. */
 struct sum {
 	uint64_t n, hash;
@@ -46,6 +49,7 @@ struct check {
 	unsigned int n; /* of the last block's entries */
 	bool ends_with_gap;
 	size_t scanned;
+	uint64_t entries; /* of those blocks */
 };
 
 /* FNV-1a, and mixed so that sums of them are hard to meet by chance. */
@@ -238,6 +242,23 @@ check_not_erased(const struct check *c, const struct index_rule *rule,
 }
 
 /*
+ * The event at an entry's position.  Entries come in no order of positions, so
+ * the streams' lists are asked first: that unpacks no block.
+ */
+static enum err
+find_event(struct txn *tx, const struct index_entry *entry, struct all_row *row)
+{
+	enum err e;
+
+	*row = (struct all_row){0, entry->stream_id, entry->number};
+	e = tbl_events_position(
+	    tx, row->stream_id, row->number, &row->position);
+	if (e == ERR_OK ? row->position != entry->position : e == ERR_NO_EVENT)
+		return tbl_all_get(tx, entry->position, row);
+	return e;
+}
+
+/*
  * Entries whose events were removed stay, and count for nothing.  Nor do those
  * of a rule that has been replaced.
  */
@@ -256,7 +277,7 @@ count_entry(
 	    entry->position >= c->end)
 		return ERR_OK;
 	if ((e = check_not_erased(c, &c->rules.rules[i], entry)) == ERR_OK)
-		e = tbl_all_get(c->tx, entry->position, &row);
+		e = find_event(c->tx, entry, &row);
 	if (e == ERR_OK && is_checked(c, entry,
 			       entry->stream_id == row.stream_id &&
 				   entry->number == row.number))
@@ -284,6 +305,7 @@ inspect_block(void *arg, const struct index_key *k, const struct index_block *b)
 	c->key = *k;
 	c->number = b->number;
 	c->n = b->n;
+	c->entries += b->n;
 	c->ends_with_gap = index_entry_is_gap(&entries[b->n - 1]);
 	return ++c->scanned < BLOCKS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
 }
@@ -300,7 +322,7 @@ inspect_blocks(struct txn *tx, void *arg)
 	enum err e;
 
 	c->tx = tx;
-	c->scanned = 0;
+	c->entries = c->scanned = 0;
 	e = tbl_indexes_each(tx, &walk);
 	if (e == ERR_OK || e == ERR_TOO_LARGE)
 		return ERR_OK;
@@ -351,9 +373,10 @@ count_both(struct check *c)
 	}
 	if (e != ERR_OK || c->end == 0)
 		return e;
-	do
+	do {
 		e = verify_run(c->v, inspect_blocks, c);
-	while (e == ERR_OK && c->scanned == BLOCKS_AT_ONCE);
+		verify_add(c->v, c->entries / ENTRIES_PER_EVENT);
+	} while (e == ERR_OK && c->scanned == BLOCKS_AT_ONCE);
 	if (e == ERR_CORRUPT) {
 		verify_fault(c->v, "A row of the indexes is damaged.");
 		return ERR_OK;

@@ -12,6 +12,7 @@
 #include "lib/files/files.h"
 #include "lib/hex.h"
 #include "lib/log.h"
+#include "lib/memory_limit.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/layout2/layout2.h"
 #include "store/bdb/repmgr_store.h"
@@ -272,9 +273,22 @@ layout2_recover(struct layout2 *l, size_t cache_bytes, bool is_backup)
 	return e;
 }
 
-enum err
-layout2_check_pages(struct layout2 *l, enum layout2_table t)
+static void
+on_feedback(DB *db, int operation, int percent)
 {
+	const struct layout2_progress *progress = db->app_private;
+
+	(void)operation;
+	progress->report(progress->arg, percent / 100.0);
+}
+
+enum err
+layout2_check_pages(
+    struct layout2 *l, enum layout2_table t, struct layout2_progress progress)
+{
+	/* With less, the library's notes on the pages spill to a file. */
+	const size_t cache_bytes =
+	    env_automatic_cache_bytes(memory_limit(), false);
 	char *path;
 	DB *db;
 	int r;
@@ -282,8 +296,13 @@ layout2_check_pages(struct layout2 *l, enum layout2_table t)
 	if (!files_have(l->dir, files[t]))
 		return ERR_OK;
 	path = xasprintf("%s/%s", l->dir, files[t]);
-	if ((r = new_handle(&db)) == 0)
+	if ((r = new_handle(&db)) == 0) {
+		db->set_cachesize(db, (uint32_t)(cache_bytes >> 30),
+		    (uint32_t)(cache_bytes % (1u << 30)), 1);
+		db->app_private = &progress;
+		db->set_feedback(db, on_feedback);
 		r = db->verify(db, path, NULL, NULL, 0); /* closes it, too */
+	}
 	free(path);
 	return explain_error(l, t, r == DB_NOTFOUND ? DB_VERIFY_BAD : r);
 }

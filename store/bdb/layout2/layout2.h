@@ -65,8 +65,15 @@ void layout2_free(struct layout2 **);
  */
 enum err layout2_recover(struct layout2 *, size_t cache_bytes, bool is_backup);
 
+/* Called often, with the part of the work that is done, from 0 to 1. */
+struct layout2_progress {
+	void (*report)(void *arg, double done);
+	void *arg;
+};
+
 /* Check that the pages of a table's file fit together. */
-enum err layout2_check_pages(struct layout2 *, enum layout2_table);
+enum err layout2_check_pages(
+    struct layout2 *, enum layout2_table, struct layout2_progress);
 
 /*
  * Open the tables of a recovered store, for the functions below.  One that the

@@ -155,19 +155,35 @@ fail_old(struct work *w, enum err e)
 	return e == ERR_OK ? e : FAIL(w->c, e, "%s", layout2_why(w->old));
 }
 
+struct page_check {
+	struct work *work;
+	uint64_t checked_bytes,
+	    table_bytes; /* of the earlier tables; this one */
+};
+
+static void
+report_pages(void *arg, double done)
+{
+	const struct page_check *c = arg;
+
+	convert_progress_report(&c->work->progress, PHASE_PAGES,
+	    ((double)c->checked_bytes + done * (double)c->table_bytes) /
+		(double)(c->work->old_bytes + 1));
+}
+
 /* On a damaged page the library might loop, or leave rows out. */
 static enum err
 check_pages(struct work *w)
 {
+	struct page_check c = {.work = w};
 	enum layout2_table t;
 	enum err e = ERR_OK;
-	uint64_t bytes = 0;
 
 	for (t = 0; t < LAYOUT2_TABLES && e == ERR_OK; t++) {
-		convert_progress_report(&w->progress, PHASE_PAGES,
-		    (double)bytes / (double)(w->old_bytes + 1));
-		e = layout2_check_pages(w->old, t);
-		bytes += layout2_bytes(w->old, t);
+		c.table_bytes = layout2_bytes(w->old, t);
+		e = layout2_check_pages(
+		    w->old, t, (struct layout2_progress){report_pages, &c});
+		c.checked_bytes += c.table_bytes;
 	}
 	return fail_old(w, e);
 }

@@ -13,14 +13,14 @@ static const struct {
 	const char *doing;
 	unsigned int percent; /* of the time */
 } phases[PHASES] = {
-    [PHASE_PAGES] = {"checking the old files", 10},
-    [PHASE_STREAMS] = {"copying the streams", 3},
+    [PHASE_PAGES] = {"checking the old files", 25},
+    [PHASE_STREAMS] = {"copying the streams", 2},
     [PHASE_EVENTS] = {"copying the events", 35},
-    [PHASE_GAPS] = {"counting the events", 3},
-    [PHASE_IDS] = {"copying the event ids", 12},
-    [PHASE_INDEXES] = {"copying the indexes", 6},
+    [PHASE_GAPS] = {"counting the events", 1},
+    [PHASE_IDS] = {"copying the event ids", 5},
+    [PHASE_INDEXES] = {"copying the indexes", 2},
     [PHASE_REST] = {"copying the groups", 1},
-    [PHASE_VERIFY] = {"verifying the new store", 30},
+    [PHASE_VERIFY] = {"verifying the new store", 29},
 };
 
 static double
