@@ -25,7 +25,7 @@
  * A block ends with the record that makes it this long.  Longer ones pack
  * better, but a stream's events lie in as many blocks, and each is unpacked.
  */
-#define BLOCK_BYTES ((size_t)10 << 10)
+#define BLOCK_BYTES ((size_t)24 << 10)
 
 /* No block is longer, packed or not: it has room for the largest event. */
 #define BLOCK_MAX_BYTES ((size_t)160 << 20)

@@ -10,12 +10,14 @@
 #include "lib/memory_limit.h"
 #include "lib/mutex.h"
 #include "store/bdb/segments/block_cache.h"
+#include "store/events/block.h"
 
 #define MEMORY_PER_CACHE 64
 #define MIN_CACHE_BYTES  ((uint64_t)4 << 20)
 #define MAX_CACHE_BYTES  ((uint64_t)256 << 20)
 #define MAX_BLOCK_BYTES  ((size_t)128 << 10)
-#define CHAINS           32768
+#define SHORTCUTS        8
+#define CHAINS           16384
 
 struct cached_block {
 	struct block_key key;
@@ -23,6 +25,10 @@ struct cached_block {
 	bool was_found;    /* since it last went to the end of by_age */
 	LIST_ENTRY(cached_block) in_chain;
 	TAILQ_ENTRY(cached_block) by_age;
+	/* Some records, evenly spread, so that a reader need not pass all. */
+	uint64_t positions[SHORTCUTS];
+	uint32_t offsets[SHORTCUTS];
+	size_t nshortcuts;
 	size_t n;
 	char records[];
 };
@@ -77,6 +83,22 @@ evict_down_to(uint64_t limit)
 	}
 }
 
+static void
+find_shortcuts(struct cached_block *b)
+{
+	struct slice rest = block_cache_records(b);
+	struct block_record r;
+	size_t at;
+
+	b->nshortcuts = 0;
+	for (at = 0; b->nshortcuts < SHORTCUTS && block_next(&rest, &r);
+	     at = b->n - rest.n)
+		if (at >= (b->nshortcuts + 1) * b->n / (SHORTCUTS + 1)) {
+			b->positions[b->nshortcuts] = block_record_position(&r);
+			b->offsets[b->nshortcuts++] = (uint32_t)at;
+		}
+}
+
 /* If two threads add the same block, the older copy ages out. */
 struct cached_block *
 block_cache_add(const struct block_key *key, const struct buf *records)
@@ -91,6 +113,7 @@ block_cache_add(const struct block_key *key, const struct buf *records)
 	b->was_found = false;
 	atomic_init(&b->users, 2);
 	memcpy(b->records, records->p, records->n);
+	find_shortcuts(b);
 	mutex_lock(&mutex);
 	if (max_bytes == 0) {
 		max_bytes = memory_limit() / MEMORY_PER_CACHE;
@@ -109,6 +132,17 @@ struct slice
 block_cache_records(const struct cached_block *b)
 {
 	return slice(b->records, b->n);
+}
+
+struct slice
+block_cache_records_near(const struct cached_block *b, uint64_t position)
+{
+	size_t i = b->nshortcuts;
+
+	while (i > 0 && b->positions[i - 1] > position)
+		i--;
+	return slice_from(
+	    block_cache_records(b), i > 0 ? b->offsets[i - 1] : 0);
 }
 
 void

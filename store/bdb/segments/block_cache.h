@@ -31,6 +31,10 @@ struct cached_block *block_cache_add(
 
 struct slice block_cache_records(const struct cached_block *);
 
+/* The same without most of those that are below a position. */
+struct slice block_cache_records_near(
+    const struct cached_block *, uint64_t position);
+
 /* Accepts NULL inside. */
 void block_cache_release(struct cached_block **);
 

@@ -214,7 +214,9 @@ load_block(struct txn *tx, struct event_log *log, uint64_t position)
 	} while (e != ERR_OK && block_reader_is_stale(tx, &log->block));
 	log->has_block = e == ERR_OK;
 	log->rest = log->records;
-	log->rest_from = key->first;
+	if (log->cached != NULL)
+		log->rest = block_cache_records_near(log->cached, position);
+	log->rest_from = position;
 	return e;
 }
 
