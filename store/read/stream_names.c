@@ -8,7 +8,7 @@
 #include "store/bdb/txn.h"
 #include "store/read/stream_names.h"
 
-#define SLOTS    8192
+#define SLOTS    32768
 #define NAME_MAX 110 /* a slot has 128 bytes; longer names are not kept */
 
 /* Ids are given out in order, so streams of about one age share no slot. */

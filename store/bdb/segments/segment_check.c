@@ -275,7 +275,7 @@ segment_file_check(
 		report_damage(&c, s->first, s->end,
 		    xasprintf("%s: %s, so the events from position %" PRIu64
 			      " to %" PRIu64 " cannot be read.",
-			c.parts.path, db_strerror(r), s->first, s->end - 1));
+			c.parts.path, strerror(r), s->first, s->end - 1));
 	buf_fini(&c.packed);
 	buf_fini(&c.records);
 	segment_parts_close(&c.parts);

@@ -67,7 +67,7 @@ load(struct segment_file *f, const char *dir, const struct segment *s,
 		      : r == ENOMEM ? ERR_NO_MEMORY
 				    : ERR_IO;
 		if (should_log(err, user))
-			log_error("store", "%s: %s", p->path, db_strerror(r));
+			log_error("store", "%s: %s", p->path, strerror(r));
 		return err;
 	}
 	if (segment_parts_load_header(p, 0, s) != ERR_OK &&

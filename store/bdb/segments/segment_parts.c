@@ -2,52 +2,49 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <sys/uio.h>
+#include <unistd.h>
 
 #include "lib/alloc.h"
 #include "lib/be.h"
-#include "lib/files/files.h"
 #include "store/bdb/segments/segment_parts.h"
 #include "store/events/block.h"
 
-/* The system caches the file.  A reader needs one page, for a moment. */
-#define POOL_BYTES (32 * SEGMENT_PAGE_BYTES)
+#define PAGES_PER_READ 32
+
+_Static_assert(SEGMENT_FIELD_BYTES +
+		       SEGMENT_PIECE_BLOCKS * SEGMENT_ENTRY_BYTES +
+		       SEGMENT_CRC_BYTES <=
+		   SEGMENT_RECORD_BYTES,
+    "a piece of the directory and its checksum fit in a record");
 
 int
 segment_parts_open(
     struct segment_parts *p, const char *dir, const struct segment *s)
 {
-	const uint32_t private =
-	    DB_CREATE | DB_INIT_MPOOL | DB_PRIVATE | DB_THREAD;
 	char name[SEGMENT_NAME_SIZE];
-	uint64_t size;
-	int r;
+	struct stat st;
 
 	segment_file_name(name, s);
 	*p = (struct segment_parts){.path = xasprintf("%s/%s", dir, name)};
-	if ((r = files_size(p->path, &size)) != 0 ||
-	    (r = db_env_create(&p->env, 0)) != 0)
-		return r;
-	p->records =
-	    size < SEGMENT_PAGE_BYTES ? 0 : size / SEGMENT_PAGE_BYTES - 1;
-	p->env->set_errfile(p->env, NULL);
-	if ((r = p->env->set_cachesize(p->env, 0, POOL_BYTES, 1)) != 0 ||
-	    (r = p->env->open(p->env, NULL, private, 0)) != 0 ||
-	    (r = p->env->memp_fcreate(p->env, &p->pool, 0)) != 0)
-		return r;
-	/* A mapping would raise SIGBUS once the file is cut short. */
-	return p->pool->open(p->pool, p->path,
-	    DB_RDONLY | DB_NOMMAP | DB_ODDFILESIZE, 0, SEGMENT_PAGE_BYTES);
+	if ((p->fd = open(p->path, O_RDONLY | O_CLOEXEC)) < 0 ||
+	    fstat(p->fd, &st) != 0)
+		return errno;
+	if (st.st_size >= SEGMENT_PAGE_BYTES)
+		p->records = (uint64_t)st.st_size / SEGMENT_PAGE_BYTES - 1;
+	return 0;
 }
 
 void
 segment_parts_close(struct segment_parts *p)
 {
-	if (p->pool != NULL)
-		p->pool->close(p->pool, 0);
-	if (p->env != NULL)
-		p->env->close(p->env, 0);
+	if (p->path != NULL && p->fd >= 0)
+		close(p->fd);
 	free(p->top);
 	free(p->path);
 }
@@ -65,44 +62,62 @@ is_in_file(const struct segment_parts *p, uint64_t offset, uint64_t n)
 	return offset + n <= p->records * SEGMENT_RECORD_BYTES;
 }
 
-static enum err
-read_bytes(const struct segment_parts *p, uint64_t offset, char *out, size_t n)
+/*
+ * Read the start of a range in one call, without the headers of its pages.
+ * Returns how many bytes that is; 0: the file has been cut short; -1: see
+ * errno. A mapping would be faster, but raises SIGBUS in the last two cases.
+ */
+static ssize_t
+read_some(int fd, uint64_t offset, char *out, size_t n)
 {
-	db_pgno_t number;
-	size_t at, step;
-	char *page;
-	int r;
+	struct iovec pieces[2 * PAGES_PER_READ];
+	char header[SEGMENT_RECORD_AT];
+	size_t i, step, wanted = 0;
+	ssize_t got;
 
-	if (!is_in_file(p, offset, n))
-		return ERR_CORRUPT;
-	for (; n > 0; offset += step, out += step, n -= step) {
-		number = (db_pgno_t)(offset / SEGMENT_RECORD_BYTES + 1);
-		at = offset % SEGMENT_RECORD_BYTES;
-		step = n < SEGMENT_RECORD_BYTES - at
-			   ? n
-			   : SEGMENT_RECORD_BYTES - at;
-		if ((r = p->pool->get(p->pool, &number, NULL, 0, &page)) != 0)
-			return r == DB_PAGE_NOTFOUND ? ERR_CORRUPT
-			       : r == ENOMEM         ? ERR_NO_MEMORY
-						     : ERR_IO;
-		memcpy(out, page + SEGMENT_RECORD_AT + at, step);
-		if (p->pool->put(p->pool, page, DB_PRIORITY_UNCHANGED, 0) != 0)
-			return ERR_IO;
+	for (i = 0; i < PAGES_PER_READ && wanted < n; i++, wanted += step) {
+		step = SEGMENT_RECORD_BYTES -
+		       (offset + wanted) % SEGMENT_RECORD_BYTES;
+		step = MIN(step, n - wanted);
+		pieces[2 * i] = (struct iovec){out + wanted, step};
+		pieces[2 * i + 1] = (struct iovec){header, sizeof(header)};
 	}
-	return ERR_OK;
+	do
+		got = preadv(fd, pieces, (int)(2 * i - 1),
+		    (off_t)segment_parts_file_offset(offset));
+	while (got < 0 && errno == EINTR);
+	if (got < 0)
+		return -1;
+	return (size_t)got == wanted + (i - 1) * sizeof(header)
+		   ? (ssize_t)wanted
+		   : 0;
 }
 
 static enum err
+read_bytes(const struct segment_parts *p, uint64_t offset, char *out, size_t n)
+{
+	size_t done = 0;
+	ssize_t step;
+
+	if (!is_in_file(p, offset, n))
+		return ERR_CORRUPT;
+	for (; done < n; done += (size_t)step)
+		if ((step = read_some(
+			 p->fd, offset + done, out + done, n - done)) <= 0)
+			return step == 0 ? ERR_CORRUPT : ERR_IO;
+	return ERR_OK;
+}
+
+/* out has room for the part's checksum too, which follows its n bytes. */
+static enum err
 read_part(const struct segment_parts *p, uint64_t offset, void *out, size_t n)
 {
-	unsigned char crc[SEGMENT_CRC_BYTES];
-	enum err err;
+	const enum err err = read_bytes(p, offset, out, n + SEGMENT_CRC_BYTES);
 
-	if ((err = read_bytes(p, offset, out, n)) != ERR_OK ||
-	    (err = read_bytes(p, offset + n, (char *)crc, sizeof(crc))) !=
-		ERR_OK)
+	if (err != ERR_OK)
 		return err;
-	return be_get32(crc) == segment_part_crc(offset, slice(out, n))
+	return be_get32((unsigned char *)out + n) ==
+		       segment_part_crc(offset, slice(out, n))
 		   ? ERR_OK
 		   : ERR_CORRUPT;
 }
@@ -123,7 +138,7 @@ enum err
 segment_parts_load_header(
     struct segment_parts *p, int copy, const struct segment *expected)
 {
-	unsigned char header[SEGMENT_HEADER_BYTES];
+	unsigned char header[SEGMENT_HEADER_BYTES + SEGMENT_CRC_BYTES];
 	struct segment_layout layout;
 	uint64_t at;
 	enum err err;
@@ -132,7 +147,7 @@ segment_parts_load_header(
 	if (p->records == 0)
 		return ERR_CORRUPT;
 	at = copy == 0 ? 0 : (p->records - 1) * SEGMENT_RECORD_BYTES;
-	if ((err = read_part(p, at, header, sizeof(header))) != ERR_OK)
+	if ((err = read_part(p, at, header, SEGMENT_HEADER_BYTES)) != ERR_OK)
 		return err;
 	if (!segment_layout_decode(&layout, header) ||
 	    (expected != NULL &&
@@ -169,7 +184,7 @@ segment_parts_load_top(struct segment_parts *p, int copy)
 
 	if (!is_in_file(p, l->top_at[copy], n))
 		return ERR_CORRUPT;
-	raw = malloc(n + 1);
+	raw = malloc(n + SEGMENT_CRC_BYTES);
 	top = calloc(l->pieces + 1, sizeof(*top));
 	if (raw != NULL && top != NULL &&
 	    (err = read_part(p, l->top_at[copy], raw, n)) == ERR_OK &&
@@ -245,7 +260,7 @@ segment_parts_read_block(const struct segment_parts *p,
 
 	assert(block->bytes > 0 && block->bytes <= BLOCK_MAX_BYTES);
 	buf_reset(packed);
-	if ((room = buf_room(packed, block->bytes)) == NULL)
+	if ((room = buf_room(packed, block->bytes + SEGMENT_CRC_BYTES)) == NULL)
 		return ERR_NO_MEMORY;
 	if ((err = read_part(p, block->offset, room, block->bytes)) == ERR_OK)
 		buf_end(packed, room + block->bytes);
@@ -256,7 +271,13 @@ enum err
 segment_parts_read_filter(const struct segment_parts *p, uint64_t index,
     unsigned char page[SEGMENT_FILTER_BYTES])
 {
+	unsigned char raw[SEGMENT_RECORD_BYTES];
+	enum err err;
+
 	assert(index < p->layout.filter_pages);
-	return read_part(p, p->layout.filter_at + index * SEGMENT_RECORD_BYTES,
-	    page, SEGMENT_FILTER_BYTES);
+	err = read_part(p, p->layout.filter_at + index * SEGMENT_RECORD_BYTES,
+	    raw, SEGMENT_FILTER_BYTES);
+	if (err == ERR_OK)
+		memcpy(page, raw, SEGMENT_FILTER_BYTES);
+	return err;
 }

@@ -1,9 +1,9 @@
 /*
  * segment_parts - reading the parts of a segment's file (segment_format.h).
  *
- * The pages come through a small memory pool of the library, and not through a
- * database handle.  That would refuse a record, or the whole file, for one
- * wrong bit in the library's own fields, which no checksum covers.
+ * The file is read directly, and the system caches it.  A database handle would
+ * refuse a record, or the whole file, for one wrong bit in the library's own
+ * fields, which no checksum covers.
  *
  * A part is returned only if its checksum is right and its numbers are
  * possible. Errors are ERR_CORRUPT, ERR_NO_MEMORY and ERR_IO, and none is
@@ -12,14 +12,11 @@
 #ifndef STORE_BDB_SEGMENTS_SEGMENT_PARTS_H
 #define STORE_BDB_SEGMENTS_SEGMENT_PARTS_H
 
-#include <db.h>
-
 #include "store/bdb/segments/segment_format.h"
 
 struct segment_parts {
 	char *path;
-	DB_ENV *env;
-	DB_MPOOLFILE *pool;
+	int fd;
 	uint64_t records;             /* in the file when it was opened */
 	struct segment_layout layout; /* once a header is loaded */
 	uint64_t *top; /* once that is: layout.pieces positions */
@@ -33,7 +30,7 @@ struct segment_piece {
 	uint64_t offsets[SEGMENT_PIECE_BLOCKS + 1];
 };
 
-/* Returns 0, an errno or the library's error.  Close it in either case. */
+/* Returns 0, or errno.  Close it in either case. */
 int segment_parts_open(
     struct segment_parts *, const char *dir, const struct segment *);
 void segment_parts_close(struct segment_parts *);
