@@ -58,10 +58,14 @@ def new_node(bench: "Bench", build: pathlib.Path = BUILD) -> Iterator[Node]:
         yield node
 
 
+def command(node: Node, workload: Workload, start: int, end: int) -> list[str]:
+    """It appends the events from start up to, but not including, end."""
+    return calls.command(node.port, workload.mode, 1, workload.in_flight, 0, workload.streams,
+                         f"{start}..{end}", workload.event_bytes)
+
+
 def fill(node: Node, workload: Workload, start: int, end: int) -> Filled:
-    """Append the events from start up to, but not including, end."""
-    said = run(*calls.command(node.port, workload.mode, 1, workload.in_flight, 0,
-                              workload.streams, f"{start}..{end}", workload.event_bytes))
+    said = run(*command(node, workload, start, end))
     millions = [json.loads(line) for line in said.splitlines()]
     return Filled(rate=(end - start) / sum(each["seconds"] for each in millions),
                   p999_ms=max(each["appended_us"][3] for each in millions) / 1000,

@@ -235,6 +235,10 @@ def kill_amid_appends(node, streams, seconds):
     with wrk_load(node.base, CLIENTS, *append_arguments(streams)):
         time.sleep(seconds)
         signal_all(pids, signal.SIGSTOP)  # or wrk would see failures
+    kill_all(node, pids)
+
+
+def kill_all(node, pids):
     signal_all(pids, signal.SIGKILL)
     node.process.wait()
     wait_until(lambda: not any(pathlib.Path(f"/proc/{p}/exe").exists()

@@ -1,11 +1,14 @@
 """The load of a business application, with default settings.
 
 Its first million events are appended and read in each round, beside the release.  Then
-one store grows to --millions, for the later rates, the size of its files, and what it
-writes to the disk.
+one store grows to --millions, for the later rates, the size of its files, what it writes
+to the disk, and how long it takes to recover.
 """
 
 import pathlib
+import statistics
+import subprocess
+import time
 from typing import TYPE_CHECKING
 
 import release_build
@@ -13,7 +16,8 @@ import workloads
 from load import Missing
 from node import BUILD, Node
 from parts import calls
-from processes import written_bytes
+from parts.growth import kill_all, restart
+from processes import family, written_bytes
 from results import BRIEF_WARM_SECONDS, Part, Row, alternately
 from targets import Target
 from workloads import RELEASE, Filled, span
@@ -26,6 +30,8 @@ MIN_APPENDS, MIN_ALL, MIN_CATEGORY, MIN_RECENT, MIN_ANY = 3, 3, 3, 1, 0.6  # of 
 MIN_TENTH, MIN_LATER = 0.7, 0.5  # of the first million's rate
 MAX_FILES = 0.5  # of data and metadata
 MAX_WRITTEN_BYTES, WRITTEN_MILLIONS = 3000, 20
+KILL_SECONDS = (9, 14, 19, 24)  # of appends: different moments between checkpoints
+MAX_RECOVERY_MS = 10_000
 LOGS = ("log.[0-9]*", "spare-log")
 
 
@@ -89,12 +95,31 @@ def grow(bench: "Bench", part: Part) -> None:
             add_step(part, span(start, start + step), fills[-1], (written[-1] - written[-2]) / step)
         node.stop()  # writes what is only in the cache
         stored = file_bytes(node.data / "store")
+        recoveries = time_recoveries(node, bench.options.scale, len(fills) * step)
     aim_at_rate(part, fills[:10], step, MIN_TENTH)
     if len(fills) > 10:
         aim_at_rate(part, fills, step, MIN_LATER)
     aim_at_files(part, stored, sum(each.sent_bytes for each in fills), len(fills) * step)
+    part.targets.append(Target(
+        "serving again after a kill amid appends", recoveries, MAX_RECOVERY_MS, is_limit=True,
+        unit=" ms", figures=(f"{statistics.median(recoveries):,.0f} ms", "")))
     counted = min(len(fills), WRITTEN_MILLIONS)
     aim_at_writes(part, written[counted] - written[0], counted * step)
+
+
+def time_recoveries(node: Node, scale: float, start: int) -> list[float]:
+    """Milliseconds.  Each load has streams of its own, and more events than it has time for."""
+    shop, step, found = workloads.shop(scale), 3 * workloads.million(scale), []
+    node.start()
+    node.append("load-1", {})  # which restart() reads
+    for seconds in KILL_SECONDS:
+        with subprocess.Popen(workloads.command(node, shop, start, start + step),
+                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
+            time.sleep(seconds * scale)
+            kill_all(node, family(node.process.pid))
+        found.append(1000 * restart(node))
+        start += step
+    return found
 
 
 def add_step(part: Part, label: str, filled: Filled, written: float) -> None:

@@ -45,7 +45,7 @@ def test_each_target_gets_a_verdict_and_is_kept(
     assert goals["events 4,501 to 5,000, against the first"] == 0.7
     assert goals["events 5,001 to 5,500, against the first"] == 0.5
     # A file system in memory counts no writes.
-    assert len(goals) + len(parts["shop"]["missing"]) == 9
+    assert len(goals) + len(parts["shop"]["missing"]) == 10
     table = (tmp_path / "out/speed.md").read_text().partition("## Targets")[2].splitlines()
     for target in parts["shop"]["targets"] + worst["targets"]:
         assert min(target["values"]) > 0
