@@ -111,6 +111,14 @@ could_lead(const Pb__NodeStatus *node, const Pb__Cluster *c)
 	       node->is_caught_up && !node->is_disk_full && node->votes;
 }
 
+/* Room for appends counts for more than any priority. */
+static bool
+outranks(const Pb__NodeStatus *a, const Pb__NodeStatus *b)
+{
+	return a->is_in_reserve != b->is_in_reserve ? !a->is_in_reserve
+						    : a->priority > b->priority;
+}
+
 /* For a member: all of the advice but whether it serves. */
 static struct consensus_advice
 make_advice(const struct cluster_view *s)
@@ -123,12 +131,13 @@ make_advice(const struct cluster_view *s)
 		if (!could_lead(node = s->nodes[i].status, self->cluster))
 			continue;
 		/* The leader is the one that an election would replace. */
-		if (node->priority > self->priority && !node->is_leader)
+		if (outranks(node, self) && !node->is_leader)
 			a.is_outranked = true;
+		if (self->is_in_reserve && !node->is_in_reserve)
+			a.lacks_room = true;
 		for (at = a.nsuccessors++;
 		     at > 0 &&
-		     cluster_view_find(s, a.successors[at - 1])->priority <
-			 node->priority;
+		     outranks(node, cluster_view_find(s, a.successors[at - 1]));
 		     at--)
 			a.successors[at] = a.successors[at - 1];
 		a.successors[at] = node->id;

@@ -624,7 +624,7 @@ find_trouble(struct consensus *c, int64_t now)
 		l->watched = raft_log_last(c->log);
 		l->watched_ms = now;
 	}
-	if (!c->advice.is_disk_full)
+	if (!c->advice.is_disk_full && !c->advice.lacks_room)
 		l->had_space_ms = now;
 	/* Those that could take over must be a majority without this node. */
 	if (c->advice.nsuccessors <= count_voting(c) / 2)

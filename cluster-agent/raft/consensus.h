@@ -79,6 +79,7 @@ struct consensus_status consensus_status(struct consensus *);
 struct consensus_advice {
 	bool serves;       /* clients may be sent here */
 	bool is_disk_full; /* so take no rows, and campaign last */
+	bool lacks_room; /* for appends, which a successor has: so hand over */
 	bool is_copying; /* so take no entries: the copy may replace the log */
 	bool is_outranked; /* so let a higher priority campaign first */
 	/* The voters that could take over, the preferred one first. */

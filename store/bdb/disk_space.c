@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -21,6 +22,16 @@
  * be written at any moment.
  */
 #define MIN_FREE_BYTES ENV_LOG_BUFFER_BYTES
+
+/* What upkeep leaves free for the log. */
+#define UPKEEP_BYTES (2 * (uint64_t)ENV_LOG_FILE_BYTES)
+
+/*
+ * What the disk may still lose once appends are refused: the rest of a log
+ * file, the start of the next, and the pages that a checkpoint has yet to
+ * write.
+ */
+#define LATE_BYTES (2 * (uint64_t)ENV_LOG_FILE_BYTES)
 
 uint64_t
 disk_space_free(struct env *env)
@@ -41,7 +52,60 @@ disk_space_has(struct env *env, uint64_t bytes)
 bool
 disk_space_allows_upkeep(struct env *env, uint64_t bytes)
 {
-	return disk_space_has(env, bytes + 2 * (uint64_t)ENV_LOG_FILE_BYTES);
+	return disk_space_has(env, bytes + UPKEEP_BYTES);
+}
+
+/*
+ * The open segment's table does not shrink when it is closed.  So its new file
+ * takes room for good, and the log of that or the next rewrite comes on top.
+ */
+static uint64_t
+reserve_bytes(struct env *env)
+{
+	uint64_t open, largest;
+
+	env_pin(env);
+	open = atomic_load(&env->shared->open_bytes);
+	largest = atomic_load(&env->shared->largest_bytes);
+	env_unpin(env);
+	return open + MAX(open, largest) + UPKEEP_BYTES + LATE_BYTES;
+}
+
+bool
+disk_space_is_in_reserve(struct env *env)
+{
+	struct statvfs disk;
+
+	return statvfs(env->dir, &disk) == 0 &&
+	       disk.f_bavail < disk.f_blocks / 2 &&
+	       (uint64_t)disk.f_bavail * disk.f_frsize < reserve_bytes(env);
+}
+
+void
+disk_space_note_open(struct env *env, uint64_t bytes)
+{
+	env_pin(env);
+	atomic_store(&env->shared->open_bytes, bytes);
+	env_unpin(env);
+}
+
+void
+disk_space_note_largest(struct env *env, uint64_t bytes)
+{
+	env_pin(env);
+	atomic_store(&env->shared->largest_bytes, bytes);
+	env_unpin(env);
+}
+
+bool
+disk_space_knows_largest(struct env *env)
+{
+	bool knows;
+
+	env_pin(env);
+	knows = atomic_load(&env->shared->largest_bytes) > 0;
+	env_unpin(env);
+	return knows;
 }
 
 /* The limit on the size of a file (ulimit -f) that this process has. */

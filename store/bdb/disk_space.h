@@ -23,6 +23,21 @@ bool disk_space_has(struct env *, uint64_t bytes);
 bool disk_space_allows_upkeep(struct env *, uint64_t bytes);
 
 /*
+ * The *reserve* is the space that scavenging and a purge need: to close the
+ * open segment, to rewrite the largest closed one, and for their log.  It is
+ * half of the disk at most.  Only appends of ordinary events keep out of it.
+ */
+bool disk_space_is_in_reserve(struct env *);
+
+/*
+ * Tell all processes the bytes of those two segments.  Both are 0 whenever the
+ * environment has been recovered or reopened.
+ */
+void disk_space_note_open(struct env *, uint64_t bytes);
+void disk_space_note_largest(struct env *, uint64_t bytes);
+bool disk_space_knows_largest(struct env *);
+
+/*
  * Whether the disk is as good as full, or a table as large as this process may
  * make it (ulimit -f).  The cache then fills with pages that cannot be written,
  * and the library fails with other errors than ENOSPC.

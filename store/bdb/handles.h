@@ -22,6 +22,7 @@ struct env_shared {
 	_Atomic uint64_t segments_epoch; /* see block_reader_invalidate() */
 	_Atomic uint64_t truncations;    /* see block_writer_truncate() */
 	_Atomic uint64_t failed_read;    /* 1 + its position; 0: none */
+	_Atomic uint64_t open_bytes, largest_bytes; /* see disk_space.h */
 	_Alignas(64) struct table_changes changes;
 };
 #define ENV_SHARED_BYTES 4096

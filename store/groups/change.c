@@ -1,8 +1,10 @@
 #include "config.h"
 
+#include "store/events/name.h"
 #include "store/groups/change.h"
 #include "store/write/condition.h"
 #include "store/write/erasure.h"
+#include "store/write/rows.h"
 
 /* What the tasks allow for the appends beside them. */
 static enum err
@@ -63,6 +65,18 @@ apply_several(const struct change *c, struct append_batch *batch)
 	return e;
 }
 
+/* Metadata, erasures and scavenges, which free space, go to system streams. */
+static bool
+adds_ordinary_events(const struct change *c)
+{
+	const struct append *a;
+
+	for (a = c->appends; a != NULL; a = a->next)
+		if (a->kind == APPEND_EVENTS && !name_is_system(a->stream))
+			return true;
+	return false;
+}
+
 enum err
 change_apply(const struct change *c, struct append_batch *batch)
 {
@@ -72,6 +86,8 @@ change_apply(const struct change *c, struct append_batch *batch)
 		c->appends->outcome = ERR_UNAVAILABLE;
 		return ERR_OK;
 	}
+	if (batch->rows->tx->is_in_reserve && adds_ordinary_events(c))
+		return ERR_DISK_FULL;
 	if (c->erasure != NULL)
 		return erasure_apply(c->erasure, c->appends, batch);
 	if (c->appends->next == NULL && c->tasks == NULL &&

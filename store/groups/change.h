@@ -30,7 +30,8 @@ struct change {
 
 /*
  * Execute it in a transaction.  Each append and task has its outcome then.
- * Returns as append_apply() does.
+ * Returns as append_apply() does, and ERR_DISK_FULL if ordinary events would
+ * take the disk's reserve: see store/bdb/disk_space.h.
  */
 enum err change_apply(const struct change *, struct append_batch *);
 

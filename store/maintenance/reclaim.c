@@ -41,7 +41,7 @@ struct open_segment {
 /* The closed segments, in order. */
 struct segment_list {
 	struct buf all;
-	uint64_t bytes;
+	uint64_t bytes, largest_bytes;
 };
 
 /* A txn_body_f.  In a write, the list is a committed one. */
@@ -54,11 +54,12 @@ list_segments(struct txn *tx, void *arg)
 	enum err e = tbl_counters_get(tx, &counters);
 
 	buf_reset(&list->all);
-	list->bytes = 0;
+	list->bytes = list->largest_bytes = 0;
 	while (
 	    e == ERR_OK && (e = tbl_segments_find(tx, s.end, &s)) == ERR_OK) {
 		buf_add(&list->all, &s, sizeof(s));
 		list->bytes += s.bytes;
+		list->largest_bytes = MAX(list->largest_bytes, s.bytes);
 	}
 	return e == ERR_NO_EVENT ? buf_error(&list->all) : e;
 }
@@ -125,6 +126,24 @@ measure_open(struct txn *tx, void *arg)
 		o->events += last.events;
 	}
 	return ERR_OK;
+}
+
+/* Tell the writers how much of the disk they must leave to this module. */
+static enum err
+update_reserve(struct env *env, bool has_new_segment)
+{
+	struct open_segment o = {.seals = false};
+	struct segment_list list = {0};
+	enum err e = txn_run_once(env, TXN_READ, measure_open, &o);
+
+	if (e != ERR_OK)
+		return e;
+	if ((has_new_segment || !disk_space_knows_largest(env)) &&
+	    (e = txn_run_once(env, TXN_READ, list_segments, &list)) == ERR_OK)
+		disk_space_note_largest(env, list.largest_bytes);
+	disk_space_note_open(env, o.bytes);
+	buf_fini(&list.all);
+	return e;
 }
 
 /* A txn_body_f: delete some rows that a closed segment has taken over. */
@@ -215,7 +234,8 @@ replace(struct env *env, struct reclaim *r, struct rewrite *w, uint64_t bytes)
 	if (e == ERR_OK &&
 	    (e = install(env, (struct installation){&w->segment,
 				  r->truncations})) == ERR_OK &&
-	    (e = finish_closing(env)) == ERR_OK)
+	    (e = finish_closing(env)) == ERR_OK &&
+	    (e = update_reserve(env, true)) == ERR_OK)
 		e = rewrite_delete_removals(env, w);
 	r->segments += e == ERR_OK;
 	rewrite_fini(w);
@@ -381,6 +401,8 @@ reclaim_run(struct env *env, struct reclaim *r)
 	/* Each plan is made after a write, which waits for a truncation to end.
 	 */
 	r->truncations = block_writer_truncations(env);
+	if ((e = update_reserve(env, false)) != ERR_OK)
+		return e;
 	if (r->scope == RECLAIM_FULL_SEGMENT)
 		return close_while_full(env, r);
 	if ((e = finish_closing(env)) != ERR_OK ||

@@ -6,8 +6,9 @@
  * open segment is the same work, and so is merging small neighbours.
  *
  * Each node does this for itself, in one thread, while it serves.  It needs
- * room for one segment.  A new file is on the disk before the table of segments
- * names it, so a crash leaves at most a file that nothing names.
+ * room for one segment, and each run has that kept in reserve (disk_space.h).
+ * A new file is on the disk before the table of segments names it, so a crash
+ * leaves at most a file that nothing names.
  */
 #ifndef STORE_MAINTENANCE_RECLAIM_H
 #define STORE_MAINTENANCE_RECLAIM_H

@@ -60,6 +60,8 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 		 * first.
 		 */
 		tx.end = kind == TXN_READ ? role_acked(role) : 0;
+		tx.is_in_reserve =
+		    kind != TXN_READ && disk_space_is_in_reserve(env);
 		/* Within the library a write to a full disk fails halfway. */
 		if (kind != TXN_READ && disk_space_is_low(env))
 			e = ERR_DISK_FULL;

@@ -96,6 +96,18 @@ def test_where_all_disks_are_full_the_master_stays(make_lab, tmp_path):
     assert lab.master is old
 
 
+def test_the_node_that_has_room_for_appends_becomes_master(make_lab, tmp_path):
+    """Those that have only their reserve left still store what it writes."""
+    lab = make_lab()
+    faults = start_with_faults(lab, tmp_path)
+    old, (tight, roomy) = lab.master, lab.followers
+    for node in tight, old:
+        faults[node].arm("", "statvfs", "EDQUOT", 1, times=FOR_EVER)
+    wait_until(lambda: lab.find_master() is roomy, START_SECONDS,
+               "the node with room is master")
+    roomy.store_event("kept", {})
+
+
 def test_a_master_whose_disk_hangs_is_replaced(make_lab, tmp_path):
     lab = make_lab()
     faults = start_with_faults(lab, tmp_path)

@@ -4,6 +4,9 @@ import json
 import os
 import resource
 import signal
+import uuid
+
+import pytest
 
 from clients import ADMIN
 from node import BUILD, START_SECONDS, children, noise, wait_until
@@ -15,7 +18,7 @@ def read_numbers(node, stream):
     """What append_until_refused() has put there; a disk may be full before it
     begins, since the agent makes the next log file ahead."""
     answer = node.request("GET", f"/streams/{stream}/0/forward/4096?embed=body",
-                          headers={"Accept": "application/json"})
+                          headers={**ADMIN, "Accept": "application/json"})
     if answer.status == 404:
         return []
     assert answer.status == 200, answer.body
@@ -26,7 +29,7 @@ def read_numbers(node, stream):
 def append_until_refused(node, stream):
     """How many were acknowledged, and the refusal."""
     for n in range(4000):
-        answer = node.append(stream, {"n": n, "ballast": noise(50000)})
+        answer = node.append(stream, {"n": n, "ballast": noise(50000)}, headers=ADMIN)
         if answer.status != 201:
             return n, answer
     raise AssertionError("the disk does not fill up")
@@ -72,19 +75,20 @@ def test_a_full_disk_is_told_and_loses_nothing(boxed):
     assert "retry-after" in refusal.headers
     # Reading goes on.
     stored = read_numbers(node, "ballast")
-    assert stored == list(range(count)), node.output
+    assert count > 0 and stored == list(range(count)), node.output
 
 
 def test_a_node_works_again_once_there_is_room(boxed):
+    """A system stream may use up the reserve too."""
     node = boxed(megabytes=180)
     node.start()
     node.box.fill(spare_bytes=8 << 20)
-    count, refusal = append_until_refused(node, "ballast")
+    count, refusal = append_until_refused(node, "$ballast")
     assert refusal.status == 503, (refusal.status, refusal.body, node.output)
     node.box.make_room()
     wait_until(lambda: takes_appends(node), RECOVERY_SECONDS,
                "appends are taken again:\n" + node.output)
-    assert read_numbers(node, "ballast") == list(range(count))
+    assert read_numbers(node, "$ballast") == list(range(count))
     check_whole(node)
     assert node.stop() == 0, node.output
     check_whole(node)
@@ -104,7 +108,7 @@ def test_a_node_started_on_a_full_disk_waits_for_room(boxed):
 
 
 def test_where_regions_are_files_an_agent_waits_for_their_room(boxed):
-    node = boxed(megabytes=180)
+    node = boxed(megabytes=300)
     (node.box.inside / "data/store").mkdir(parents=True)
     (node.box.inside / "data/store/regions-in-files").touch()
     node.box.fill(spare_bytes=1 << 20)
@@ -137,6 +141,74 @@ def test_scavenging_a_full_disk_is_refused_and_reads_go_on(boxed):
     node.box.make_room()
     wait_until(lambda: takes_appends(node), RECOVERY_SECONDS,
                "appends are taken:\n" + node.output)
+
+
+def administer(node, *arguments):
+    status, said = node.box.run(BUILD / "store/rillctl", "--config",
+                                node.data / "run/rill.json", *arguments)
+    assert status == 0, said + node.output
+    return said
+
+
+def segment_sizes(node):
+    return [path.stat().st_size for path in node.box.inside.glob("data/store/segment-*.db")]
+
+
+def append_megabytes(node, stream, count):
+    """The status of the first append that is refused, or 201."""
+    for _ in range(count):
+        answer = node.request("POST", f"/streams/{stream}", os.urandom(1 << 20), {
+            "Content-Type": "application/octet-stream", "ES-EventType": "large",
+            "ES-EventId": str(uuid.uuid4())})
+        if answer.status != 201:
+            assert b"disk is full" in answer.body, (answer.body, node.output)
+            return answer.status
+    return 201
+
+
+@pytest.mark.parametrize("closed, still_open", [([], 80), ([80], 0), ([45, 45, 45], 0)],
+                         ids=["open", "closed", "too-many-to-merge"])
+def test_appends_leave_room_to_purge_large_segments(boxed, monkeypatch, closed, still_open):
+    """Their megabytes are more than what the reserve has to spare for the log."""
+    monkeypatch.setenv("RILL_SEGMENT_BYTES", str(200 << 20))
+    monkeypatch.setenv("RILL_PASSWORD", "changeit")
+    node = boxed(megabytes=700)
+    node.start()
+    for megabytes in closed:
+        assert append_megabytes(node, "kept", megabytes) == 201
+        assert append_megabytes(node, "gone", 4) == 201
+        administer(node, "purge")
+    assert len(segment_sizes(node)) == len(closed)
+    assert append_megabytes(node, "kept", still_open) == 201
+    assert append_megabytes(node, "person", 1) == 201
+    # The next agent has to measure the segments anew.
+    assert node.stop() == 0
+    node.start()
+    wait_until(lambda: takes_appends(node), RECOVERY_SECONDS, "appends are taken")
+
+    def is_refused():
+        node.box.fill(spare_bytes=node.box.free_bytes() - (4 << 20))
+        return not takes_appends(node)
+
+    wait_until(is_refused, RECOVERY_SECONDS, "appends are refused")
+    assert node.request("DELETE", "/streams/gone", headers=ADMIN).status == 204
+    administer(node, "--user", "admin", "erase", "person", "--all")
+    assert "complete" in administer(node, "purge")
+    kept = sum(closed) + still_open
+    assert sum(segment_sizes(node)) >> 20 in (kept, kept + 1)
+    assert "must be recovered" not in node.output, node.output
+    check_whole(node)
+
+
+def test_appends_resume_when_a_scavenge_has_made_room(boxed):
+    node = boxed(megabytes=300)
+    node.start()
+    assert append_megabytes(node, "gone", 300) == 503
+    assert node.request("DELETE", "/streams/gone", headers=ADMIN).status == 204
+    administer(node, "scavenge")
+    wait_until(lambda: append_megabytes(node, "later", 1) == 201, RECOVERY_SECONDS,
+               "appends are taken again")
+    assert append_megabytes(node, "later", 20) == 201
 
 
 def test_a_crash_on_a_full_disk_does_not_take_reads_down(boxed):

@@ -35,6 +35,9 @@
 #define MAX_FD 4096
 #define NS     1000000000
 
+/* Free space that is enough for upkeep, but not for appends. */
+#define NEARLY_FULL_BYTES (100 << 20)
+
 /* No error: the call is not carried out before control names another first. */
 #define HANG 0xffffffffU
 
@@ -51,7 +54,7 @@ enum call {
 	CALL_FTRUNCATE,
 	CALL_UNLINK,  /* also by unlinkat and remove */
 	CALL_ALLOC,   /* malloc, calloc and realloc */
-	CALL_STATVFS, /* says that the disk is full */
+	CALL_STATVFS, /* says that the disk is full; with EDQUOT, nearly */
 	CALLS
 };
 
@@ -476,8 +479,12 @@ statvfs(const char *path, struct statvfs *disk)
 
 	be_ready();
 	r = real_statvfs(path, disk);
-	if (r == 0 && in_folder(path) &&
-	    (fails(CALL_STATVFS) || (control != NULL && control->is_full)))
+	if (r != 0 || !in_folder(path))
+		return r;
+	if (fails(CALL_STATVFS))
+		disk->f_bavail =
+		    errno == EDQUOT ? NEARLY_FULL_BYTES / disk->f_frsize : 0;
+	if (control != NULL && control->is_full)
 		disk->f_bavail = 0;
 	return r;
 }

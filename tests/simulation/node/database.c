@@ -280,6 +280,13 @@ is_disk_full(struct env *env)
 REPLACE(disk_space_is_low, is_disk_full);
 
 static bool
+is_in_reserve(struct env *env)
+{
+	return is_disk_full(env);
+}
+REPLACE(disk_space_is_in_reserve, is_in_reserve);
+
+static bool
 has_space(struct env *env, uint64_t bytes)
 {
 	return !is_disk_full(env);
