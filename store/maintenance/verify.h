@@ -1,7 +1,7 @@
 /*
  * verify - whether what is in the tables fits together.
  *
- * Checked are: the closed segments match their checksums; every position below
+ * Checked are: the segments match their checksums; every position below
  * the end has an event, but for as many as scavenging says it removed; its
  * stream lists the event under its number, and its id leads back to it; no
  * number is before the stream's first or beyond its last; the stream's id leads

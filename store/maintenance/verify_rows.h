@@ -26,7 +26,7 @@ enum err verify_gaps(struct verify *, uint64_t *in_gaps);
 
 /*
  * Read each closed segment from the disk, and compare it with its checksums.
- * In verify_segments.c.
+ * Unpack each block of the open one.  In verify_segments.c.
  */
 enum err verify_segments(struct verify *);
 

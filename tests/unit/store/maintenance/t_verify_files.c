@@ -161,6 +161,26 @@ lose_block(struct txn *tx, void *arg)
 	return tbl_open_segment_delete(tx, 3);
 }
 
+static void
+a_damaged_block_of_the_open_segment_is_named(void **state)
+{
+	log_init("test", LOG_LEVEL_ERROR + 1);
+	assert_int_equal(
+	    fixture_run(*state, TXN_WRITE, garble_block, NULL), ERR_OK);
+	assert_true(finds(*state,
+	    "/open_segment.db is damaged: the block with positions 0 to 2 "));
+}
+
+static void
+a_lost_row_of_the_open_segment_is_named(void **state)
+{
+	log_init("test", LOG_LEVEL_ERROR + 1);
+	assert_int_equal(
+	    fixture_run(*state, TXN_WRITE, lose_block, NULL), ERR_OK);
+	assert_true(finds(
+	    *state, "/open_segment.db is damaged: the row with position 3 "));
+}
+
 static enum err
 garble_removal(struct txn *tx, void *arg)
 {
@@ -180,8 +200,7 @@ garble_positions(struct txn *tx, void *arg)
 static void
 a_row_that_cannot_be_read_ends_the_check(void **state)
 {
-	static txn_body_f *const bodies[] = {
-	    garble_block, lose_block, garble_removal, garble_positions};
+	static txn_body_f *const bodies[] = {garble_removal, garble_positions};
 	struct verify v = {.is_alone = true};
 	struct fixture *f;
 	size_t i;
@@ -205,6 +224,12 @@ main(void)
 	    cmocka_unit_test_setup_teardown(
 		a_closed_segment_that_is_cut_short_or_missing_is_named,
 		fill_store, fixture_env_teardown),
+	    cmocka_unit_test_setup_teardown(
+		a_damaged_block_of_the_open_segment_is_named, fill_store,
+		fixture_env_teardown),
+	    cmocka_unit_test_setup_teardown(
+		a_lost_row_of_the_open_segment_is_named, fill_store,
+		fixture_env_teardown),
 	    cmocka_unit_test(a_row_that_cannot_be_read_ends_the_check),
 	};
 
