@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -321,36 +322,18 @@ close_early(struct env *env, struct reclaim *r, uint64_t full_bytes)
 
 /* Neighbours that are to become one segment. */
 struct run {
-	struct segment merged; /* its bytes are a guess */
+	const struct segment *segments;
 	size_t n;
+	struct segment merged; /* its bytes are a guess */
 	bool has_garbage;
 	uint64_t full_bytes;
 };
 
-/* Damage to one segment does not keep the others from being rewritten. */
+/* Add the next segment.  ERR_NO_EVENT: it does not belong in the run. */
 static enum err
-end_run(struct env *env, struct reclaim *r, struct run *run)
+extend_run(struct env *env, const struct reclaim *r, struct run *run)
 {
-	struct rewrite w = {.segment = run->merged};
-	const bool is_due = run->has_garbage || run->n >= MIN_SMALL_ONES;
-	enum err e = is_due ? replace(env, r, &w, run->merged.bytes) : ERR_OK;
-
-	if (e == ERR_CORRUPT) {
-		r->damaged += run->has_garbage;
-		e = ERR_OK;
-	}
-	*run = (struct run){.full_bytes = run->full_bytes};
-	if (is_due && e == ERR_OK &&
-	    (e = close_while_full(env, r)) == ERR_DISK_FULL)
-		return ERR_OK;
-	return e;
-}
-
-static enum err
-visit_segment(struct env *env, struct reclaim *r, struct run *run,
-    const struct segment *s)
-{
-	const uint64_t full_bytes = run->full_bytes;
+	const struct segment *s = &run->segments[run->n];
 	struct garbage g = {.first = s->first, .end = s->end};
 	enum err e = txn_run_once(env, TXN_READ, count_garbage, &g);
 	const bool has_garbage = is_worthwhile(r, g.removals, s->events);
@@ -361,11 +344,9 @@ visit_segment(struct env *env, struct reclaim *r, struct run *run,
 
 	if (e != ERR_OK)
 		return e;
-	if (!has_garbage && s->bytes >= full_bytes / SMALL_PART)
-		return end_run(env, r, run);
-	if (run->merged.bytes + bytes > full_bytes &&
-	    (e = end_run(env, r, run)) != ERR_OK)
-		return e;
+	if ((!has_garbage && s->bytes >= run->full_bytes / SMALL_PART) ||
+	    (run->n > 0 && run->merged.bytes + bytes > run->full_bytes))
+		return ERR_NO_EVENT;
 	if (run->n++ == 0)
 		run->merged.first = s->first;
 	run->merged.end = s->end;
@@ -376,19 +357,78 @@ visit_segment(struct env *env, struct reclaim *r, struct run *run,
 }
 
 static enum err
+plan_run(struct env *env, const struct reclaim *r, struct run *run, size_t max)
+{
+	enum err e = ERR_OK;
+
+	while (e == ERR_OK && run->n < max)
+		e = r->proceed == NULL || r->proceed(r->arg)
+			? extend_run(env, r, run)
+			: ERR_UNAVAILABLE;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* How many segments come before the damaged one; 1 if it is the first. */
+static size_t
+count_before_damage(const struct run *run, uint64_t position)
+{
+	size_t n = 1;
+
+	while (n + 1 < run->n && run->segments[n].end <= position)
+		n++;
+	return n;
+}
+
+/*
+ * Neither damage to one segment nor a lack of room for all keeps the others
+ * from being rewritten: *fewer then gets how many to try instead, and else 0.
+ */
+static enum err
+rewrite_run(
+    struct env *env, struct reclaim *r, const struct run *run, size_t *fewer)
+{
+	struct rewrite w = {.segment = run->merged};
+	enum err e;
+
+	*fewer = 0;
+	if (!run->has_garbage && run->n < MIN_SMALL_ONES)
+		return ERR_OK;
+	e = replace(env, r, &w, run->merged.bytes);
+	if (run->n > 1 && !w.is_written &&
+	    (e == ERR_CORRUPT || e == ERR_DISK_FULL)) {
+		*fewer = e == ERR_CORRUPT ? count_before_damage(run, w.reached)
+					  : run->n / 2;
+		assert(*fewer > 0 && *fewer < run->n);
+		return ERR_OK;
+	}
+	if (e == ERR_CORRUPT)
+		r->damaged += run->has_garbage;
+	else if (e != ERR_OK)
+		return e;
+	e = close_while_full(env, r);
+	return e == ERR_DISK_FULL ? ERR_OK : e;
+}
+
+static enum err
 rewrite_closed(struct env *env, struct reclaim *r, uint64_t full_bytes)
 {
 	struct segment_list list = {0};
-	struct run run = {.full_bytes = full_bytes};
 	enum err e = txn_run_once(env, TXN_READ, list_segments, &list);
-	size_t i;
+	size_t i = 0, fewer = 0;
+	struct run run;
 
-	for (i = 0; e == ERR_OK && i < count_segments(&list); i++)
-		e = r->proceed == NULL || r->proceed(r->arg)
-			? visit_segment(env, r, &run, segment_at(&list, i))
-			: ERR_UNAVAILABLE;
+	while (e == ERR_OK && i < count_segments(&list)) {
+		run = (struct run){
+		    .segments = segment_at(&list, i), .full_bytes = full_bytes};
+		e = plan_run(env, r, &run,
+		    fewer > 0 ? fewer : count_segments(&list) - i);
+		if (e == ERR_OK)
+			e = rewrite_run(env, r, &run, &fewer);
+		if (fewer == 0)
+			i += MAX(run.n, 1);
+	}
 	buf_fini(&list.all);
-	return e == ERR_OK ? end_run(env, r, &run) : e;
+	return e;
 }
 
 enum err

@@ -226,6 +226,8 @@ rewrite_segment(struct env *env, struct rewrite *w)
 	assert(w->segment.first < w->segment.end);
 	if (e == ERR_OK && (e = copy_blocks(&c)) == ERR_OK)
 		e = segment_writer_finish(c.writer, &w->segment);
+	w->reached = c.next;
+	w->is_written = e == ERR_OK;
 	segment_writer_free(&c.writer);
 	buf_fini(&c.block.bytes);
 	buf_fini(&c.records);

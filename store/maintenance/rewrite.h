@@ -25,6 +25,8 @@ struct rewrite {
 	uint64_t truncations; /* see block_writer_truncations() */
 	bool (*proceed)(void *arg); /* or NULL */
 	void *arg;
+	uint64_t reached; /* out: the position below which it has copied all */
+	bool is_written;  /* out: the file is complete */
 	struct buf applied; /* private: the removals that it has taken in */
 };
 

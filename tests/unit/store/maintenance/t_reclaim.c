@@ -331,26 +331,83 @@ a_reader_of_a_replaced_block_sees_no_removed_event(void **state)
 	expect_no_garbage(d.f, &m);
 }
 
-static void
-a_damaged_segment_does_not_keep_others_from_being_rewritten(void **state)
+/* A txn_body_f: the one that has its first position. */
+static enum err
+find_segment(struct txn *tx, void *arg)
 {
-	struct reclaim r = {.scope = RECLAIM_EVERYTHING, .segment_bytes = TINY};
-	char name[SEGMENT_NAME_SIZE], *path;
-	struct fixture *f = *state;
-	static struct model m;
-	struct census c;
+	struct segment *s = arg;
 
-	close_segments(f, &m, 2);
-	model_commit_change(f, &m, 9, 11, MODEL_REMOVED);
-	c = census(f);
-	segment_file_name(name, &c.first);
+	return tbl_segments_find(tx, s->first, s);
+}
+
+static void
+damage_segment(struct fixture *f, uint64_t position)
+{
+	struct segment s = {.first = position};
+	char name[SEGMENT_NAME_SIZE], *path;
+
+	assert_int_equal(fixture_run(f, TXN_READ, find_segment, &s), ERR_OK);
+	segment_file_name(name, &s);
 	path = xasprintf("%s/%s", f->dir, name);
 	assert_int_equal(truncate(path, 4096), 0);
 	free(path);
 	log_init("test", LOG_LEVEL_ERROR + 1);
+}
+
+static void
+a_damaged_segment_does_not_keep_others_from_being_rewritten(void **state)
+{
+	struct reclaim r = {.scope = RECLAIM_EVERYTHING, .segment_bytes = TINY};
+	struct fixture *f = *state;
+	static struct model m;
+
+	close_segments(f, &m, 2);
+	model_commit_change(f, &m, 9, 11, MODEL_REMOVED);
+	damage_segment(f, 0);
 	assert_int_equal(reclaim_run(f->env, &r), ERR_OK);
 	assert_true(r.damaged == 1 && r.segments == 1);
 	assert_int_equal(census(f).removals, 1);
+}
+
+/* All seven would become one.  The first, the fourth and the last are damaged.
+ */
+static void
+the_neighbours_of_damaged_segments_are_merged_without_them(void **state)
+{
+	struct reclaim r = {
+	    .scope = RECLAIM_EVERYTHING, .segment_bytes = ROOMY};
+	struct fixture *f = *state;
+	static struct model m;
+	uint64_t at;
+
+	close_segments(f, &m, 7);
+	for (at = 0; at < m.end; at += 10)
+		model_commit_change(f, &m, at, at + 1, MODEL_REMOVED);
+	for (at = 0; at < m.end; at += 30)
+		damage_segment(f, at);
+	assert_int_equal(reclaim_run(f->env, &r), ERR_OK);
+	assert_int_equal(r.damaged, 3);
+	assert_int_equal(r.segments, 2);
+	assert_int_equal(census(f).segments, 5);
+	assert_int_equal(census(f).removals, 3);
+}
+
+/* A purge can complete then. */
+static void
+a_damaged_neighbour_without_garbage_leaves_no_removal(void **state)
+{
+	struct reclaim r = {
+	    .scope = RECLAIM_EVERYTHING, .segment_bytes = ROOMY};
+	struct fixture *f = *state;
+	static struct model m;
+
+	close_segments(f, &m, 3);
+	model_commit_change(f, &m, 0, 1, MODEL_REMOVED);
+	model_commit_change(f, &m, 20, 21, MODEL_ERASED);
+	damage_segment(f, 10);
+	assert_int_equal(reclaim_run(f->env, &r), ERR_OK);
+	assert_int_equal(r.damaged, 0);
+	assert_int_equal(census(f).removals, 0);
 }
 
 /* Two closed segments to be merged, and a block and a tail to be closed. */
@@ -410,6 +467,9 @@ main(void)
 	    FIXTURE_TEST(a_reader_of_a_replaced_block_sees_no_removed_event),
 	    FIXTURE_TEST(
 		a_damaged_segment_does_not_keep_others_from_being_rewritten),
+	    FIXTURE_TEST(
+		the_neighbours_of_damaged_segments_are_merged_without_them),
+	    FIXTURE_TEST(a_damaged_neighbour_without_garbage_leaves_no_removal),
 	    FIXTURE_TEST(
 		a_failure_at_any_step_loses_nothing_and_is_made_up_for),
 	};
