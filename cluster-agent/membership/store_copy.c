@@ -464,12 +464,6 @@ store_copy_fetch(const char *dir, struct channel *c,
 	return error == 0 ? ERR_OK : ERR_IO;
 }
 
-/* A walk over a folder's store files, which are moved, or removed. */
-struct sweep {
-	const char *from, *to; /* to NULL: remove */
-	int error;
-};
-
 static int
 move_file(
     const char *from, const char *name, const char *to, const char *new_name)
@@ -483,32 +477,6 @@ move_file(
 	return error;
 }
 
-/* A files_each_f. */
-static bool
-sweep_file(void *arg, const char *name)
-{
-	struct sweep *s = arg;
-
-	if (data_files_is_stored(name))
-		s->error = s->to == NULL
-			       ? files_remove(s->from, name)
-			       : move_file(s->from, name, s->to, name);
-	return s->error == 0;
-}
-
-static int
-sweep_store(const char *from, const char *to)
-{
-	struct sweep s = {from, to, 0};
-	int error;
-
-	if ((error = files_each(from, sweep_file, &s)) != 0 ||
-	    (error = s.error) != 0 ||
-	    (to != NULL && (error = files_flush_names(to)) != 0))
-		return error;
-	return files_flush_names(from);
-}
-
 static int
 replace_store(const char *dir, const char *folder)
 {
@@ -519,11 +487,13 @@ replace_store(const char *dir, const char *folder)
 			return EIO;
 		/* The sender may not have purged as far as this node had. */
 		if ((error = files_remove(dir, DATA_PURGED)) == 0 &&
-		    (error = sweep_store(dir, NULL)) == 0 &&
+		    (error = files_sweep(dir, NULL, data_files_is_stored)) ==
+			0 &&
 		    (error = move_file(folder, COMPLETE, folder, MOVING)) == 0)
 			error = files_flush_names(folder);
 	}
-	return error == 0 ? sweep_store(folder, dir) : error;
+	return error == 0 ? files_sweep(folder, dir, data_files_is_stored)
+			  : error;
 }
 
 static enum err
@@ -535,26 +505,13 @@ end_installing(char *folder, int error)
 	return error == 0 ? ERR_OK : ERR_IO;
 }
 
-/* A files_each_f. */
-static bool
-remove_unless_stored(void *arg, const char *name)
-{
-	struct sweep *s = arg;
-
-	if (!data_files_is_stored(name))
-		s->error = files_remove(s->from, name);
-	return s->error == 0;
-}
-
 enum err
 store_copy_adopt(const char *dir, const char *subfolder)
 {
 	char *folder = xasprintf("%s/%s", dir, subfolder);
-	struct sweep s = {.from = folder};
 	int error;
 
-	if ((error = files_each(folder, remove_unless_stored, &s)) == 0 &&
-	    (error = s.error) == 0 &&
+	if ((error = files_sweep(folder, NULL, data_files_is_other)) == 0 &&
 	    (error = files_write(folder, COMPLETE, "")) == 0 &&
 	    (error = move_file(dir, subfolder, dir, DATA_COPY_FOLDER)) == 0)
 		error = files_flush_names(dir);
@@ -576,7 +533,7 @@ store_copy_install(const char *dir, bool *is_copy)
 	if (error == 0 && repmgr_store_is_partial(dir)) {
 		log_info(
 		    "copy", "removing the incomplete copy of an older version");
-		if ((error = sweep_store(dir, NULL)) == 0)
+		if ((error = files_sweep(dir, NULL, data_files_is_stored)) == 0)
 			error = repmgr_store_clear(dir);
 	}
 	return end_installing(folder, error);

@@ -518,3 +518,34 @@ files_each(const char *dir, files_each_f *each, void *arg)
 	closedir(d);
 	return 0;
 }
+
+struct sweep {
+	const char *from, *to;
+	files_filter_f *selects;
+	int error;
+};
+
+/* A files_each_f. */
+static bool
+sweep_file(void *arg, const char *name)
+{
+	struct sweep *s = arg;
+
+	if (s->selects(name))
+		s->error = s->to == NULL ? files_remove(s->from, name)
+					 : files_move(s->from, s->to, name);
+	return s->error == 0;
+}
+
+int
+files_sweep(const char *from, const char *to, files_filter_f *selects)
+{
+	struct sweep s = {.from = from, .to = to, .selects = selects};
+	int error;
+
+	if ((error = files_each(from, sweep_file, &s)) != 0 ||
+	    (error = s.error) != 0 ||
+	    (to != NULL && (error = files_flush_names(to)) != 0))
+		return error;
+	return files_flush_names(from);
+}

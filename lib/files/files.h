@@ -117,6 +117,12 @@ int files_give(const char *dir);
 typedef bool files_filter_f(const char *name);
 int files_remove_dir(const char *dir, files_filter_f *may_go);
 
+/*
+ * Move the files that a filter selects to another folder, or remove them if
+ * that is NULL.  The names in both are then on the disk.
+ */
+int files_sweep(const char *from, const char *to, files_filter_f *selects);
+
 /* Told of each name in a folder but . and ..; returning false ends the walk. */
 typedef bool files_each_f(void *arg, const char *name);
 int files_each(const char *dir, files_each_f *, void *arg);

@@ -36,3 +36,9 @@ data_files_is_stored(const char *name)
 	return data_files_is_table(name) || data_files_is_log(name) ||
 	       segment_file_is_named(name);
 }
+
+bool
+data_files_is_other(const char *name)
+{
+	return !data_files_is_stored(name);
+}

@@ -15,4 +15,7 @@ bool data_files_is_log(const char *name);
 /* One of those, or a closed segment. */
 bool data_files_is_stored(const char *name);
 
+/* The opposite. */
+bool data_files_is_other(const char *name);
+
 #endif

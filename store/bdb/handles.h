@@ -59,6 +59,15 @@ struct env {
 /* What an error of the library, a DB_* code or an errno, means in store/. */
 enum err env_err(int db_error);
 
+/* For set_errcall() of a database that is opened outside the environment. */
+static inline void
+log_library_message(const DB_ENV *handle, const char *prefix, const char *text)
+{
+	(void)handle;
+	(void)prefix;
+	log_warn("library", "%s", text);
+}
+
 /*
  * Keep env_reopen() from closing the handles, or wait until it has opened new
  * ones.  Needed around every use of them in the agent, unless the keeper's logs

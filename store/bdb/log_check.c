@@ -31,28 +31,20 @@
 /* A record holds a few pages at most, unless it is padding. */
 #define WINDOW_BYTES ((size_t)256 << 10)
 
-static uint32_t
-head_field(const unsigned char *head, size_t at)
-{
-	uint32_t n;
-
-	memcpy(&n, head + at, sizeof(n));
-	return n;
-}
-
 /* The checksum that the bytes behind this head must have. */
 static uint32_t
 expected_sum(const unsigned char *head)
 {
-	return head_field(head, RECORD_SUM) ^ head_field(head, RECORD_BEFORE) ^
-	       head_field(head, RECORD_LENGTH);
+	return checksum_field(head, RECORD_SUM) ^
+	       checksum_field(head, RECORD_BEFORE) ^
+	       checksum_field(head, RECORD_LENGTH);
 }
 
 static bool
 begin_record(struct log_check *l)
 {
-	const uint32_t before = head_field(l->head, RECORD_BEFORE);
-	const uint32_t length = head_field(l->head, RECORD_LENGTH);
+	const uint32_t before = checksum_field(l->head, RECORD_BEFORE);
+	const uint32_t length = checksum_field(l->head, RECORD_LENGTH);
 
 	l->is_over = before == 0 && length == 0 && l->head[RECORD_SUM] == 0;
 	if (l->is_over)
@@ -71,7 +63,7 @@ end_record(struct log_check *l)
 		return false;
 	l->has_last = true;
 	l->last = (uint32_t)l->end;
-	l->end += head_field(l->head, RECORD_LENGTH);
+	l->end += checksum_field(l->head, RECORD_LENGTH);
 	l->nhead = 0;
 	return true;
 }
@@ -116,7 +108,7 @@ is_valid_record(const struct log_window *w, size_t at)
 
 	if (w->n - at < HEAD_BYTES)
 		return false;
-	length = head_field(head, RECORD_LENGTH);
+	length = checksum_field(head, RECORD_LENGTH);
 	return length > HEAD_BYTES && length <= w->n - at &&
 	       checksum_add(0, head + HEAD_BYTES, length - HEAD_BYTES) ==
 		   expected_sum(head);
@@ -154,7 +146,8 @@ struct mends {
 static bool
 follows_last(const struct log_window *w, const struct log_check *l)
 {
-	return !l->has_last || head_field(w->bytes, RECORD_BEFORE) == l->last;
+	return !l->has_last ||
+	       checksum_field(w->bytes, RECORD_BEFORE) == l->last;
 }
 
 static void
@@ -180,7 +173,8 @@ find_mends_in_head(struct log_window *w, struct mends *m)
 static void
 find_mends_in_body(const struct log_window *w, struct mends *m)
 {
-	size_t at = w->n < HEAD_BYTES ? 0 : head_field(w->bytes, RECORD_LENGTH);
+	size_t at =
+	    w->n < HEAD_BYTES ? 0 : checksum_field(w->bytes, RECORD_LENGTH);
 	uint32_t lack, weight = 1;
 	unsigned int bit;
 
@@ -217,7 +211,7 @@ is_followed_by_record(const struct log_window *w)
 	for (at = 1; at + HEAD_BYTES <= w->n; at++) {
 		if ((w->at + at) % SECTOR_BYTES == 0 && w->bytes[at - 1] == 0)
 			return false;
-		if (head_field(w->bytes + at, RECORD_BEFORE) - w->at < at &&
+		if (checksum_field(w->bytes + at, RECORD_BEFORE) - w->at < at &&
 		    is_valid_record(w, at))
 			return true;
 	}

@@ -36,15 +36,6 @@
 #define REREADS     10 /* within a second: a writer may be preempted */
 #define NOTE_SIZE   128
 
-static uint32_t
-page_field(const unsigned char *page, size_t at)
-{
-	uint32_t n;
-
-	memcpy(&n, page + at, sizeof(n));
-	return n;
-}
-
 /* The checksum is of the bytes with zeros in its own place. */
 static bool
 matches_sum(const unsigned char *page, size_t at, size_t n)
@@ -54,7 +45,7 @@ matches_sum(const unsigned char *page, size_t at, size_t n)
 
 	sum = checksum_add(sum, zeros, SUM_BYTES);
 	sum = checksum_add(sum, page + at + SUM_BYTES, n - at - SUM_BYTES);
-	return sum == page_field(page, at);
+	return sum == checksum_field(page, at);
 }
 
 enum page_state
@@ -65,7 +56,7 @@ page_check(const void *bytes, uint64_t number)
 
 	if (number > 0 && memcmp(page, unwritten, sizeof(unwritten)) == 0)
 		return PAGE_UNWRITTEN;
-	if (page_field(page, AT_NUMBER) != number)
+	if (checksum_field(page, AT_NUMBER) != number)
 		return PAGE_DAMAGED;
 	if (number == 0)
 		return (page[META_AT_FLAGS] & META_HAS_SUMS) != 0 &&
@@ -83,7 +74,7 @@ page_check_applies(const void *first_page)
 	const unsigned char *page = first_page;
 
 	return (page[META_AT_FLAGS] & META_HAS_SUMS) != 0 ||
-	       page_field(page, META_AT_SUM) != 0;
+	       checksum_field(page, META_AT_SUM) != 0;
 }
 
 static bool

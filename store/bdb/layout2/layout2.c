@@ -50,14 +50,6 @@ layout2_file(enum layout2_table t)
 	return files[t];
 }
 
-static void
-on_message(const DB_ENV *handle, const char *prefix, const char *text)
-{
-	(void)handle;
-	(void)prefix;
-	log_warn("library", "%s", text);
-}
-
 static int
 new_handle(DB **db)
 {
@@ -65,7 +57,7 @@ new_handle(DB **db)
 
 	if (r != 0)
 		return r;
-	(*db)->set_errcall(*db, on_message);
+	(*db)->set_errcall(*db, log_library_message);
 	(*db)->set_cachesize(*db, 0, CACHE_BYTES, 1);
 	return 0;
 }

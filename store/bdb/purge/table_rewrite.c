@@ -14,14 +14,6 @@
 
 #define DRAFT "table-draft"
 
-static void
-on_message(const DB_ENV *handle, const char *prefix, const char *text)
-{
-	(void)handle;
-	(void)prefix;
-	log_warn("library", "%s", text);
-}
-
 /* Outside the environment.  The caller closes *db, also after an error. */
 static int
 open_file(DB **db, const char *path, uint32_t flags)
@@ -30,7 +22,7 @@ open_file(DB **db, const char *path, uint32_t flags)
 
 	if ((r = db_create(db, NULL, 0)) != 0)
 		return r;
-	(*db)->set_errcall(*db, on_message);
+	(*db)->set_errcall(*db, log_library_message);
 	if ((r = (*db)->set_pagesize(*db, ENV_PAGE_BYTES)) != 0 ||
 	    (r = (*db)->set_flags(*db, DB_CHKSUM)) != 0)
 		return r;

@@ -99,21 +99,17 @@ draft_is_current(const char *dir)
 	       name_source(dir, source) == 0 && files_have(dir, source);
 }
 
-/* A walk over the files of a folder that a filter selects. */
-struct sweep {
-	const char *from;
-	const char *to; /* NULL: they are removed */
-	files_filter_f *selects;
+struct folder_size {
+	const char *folder;
 	uint64_t bytes;
-	int error;
 };
 
 /* A files_each_f. */
 static bool
 add_size(void *arg, const char *name)
 {
-	struct sweep *s = arg;
-	char *path = xasprintf("%s/%s", s->from, name);
+	struct folder_size *s = arg;
+	char *path = xasprintf("%s/%s", s->folder, name);
 	uint64_t n = 0;
 
 	files_size(path, &n);
@@ -126,43 +122,11 @@ uint64_t
 draft_bytes(const char *dir)
 {
 	char *folder = xasprintf("%s/" DATA_CONVERT_FOLDER, dir);
-	struct sweep s = {.from = folder};
+	struct folder_size s = {.folder = folder};
 
 	files_each(folder, add_size, &s);
 	free(folder);
 	return s.bytes;
-}
-
-/* A files_each_f. */
-static bool
-sweep_file(void *arg, const char *name)
-{
-	struct sweep *s = arg;
-
-	if (s->selects(name))
-		s->error = s->to == NULL ? files_remove(s->from, name)
-					 : files_move(s->from, s->to, name);
-	return s->error == 0;
-}
-
-static int
-sweep_folder(const char *from, const char *to, files_filter_f *selects)
-{
-	struct sweep s = {.from = from, .to = to, .selects = selects};
-	int error;
-
-	if ((error = files_each(from, sweep_file, &s)) != 0 ||
-	    (error = s.error) != 0 ||
-	    (to != NULL && (error = files_flush_names(to)) != 0))
-		return error;
-	return files_flush_names(from);
-}
-
-/* A files_filter_f. */
-static bool
-is_not_stored(const char *name)
-{
-	return !data_files_is_stored(name);
 }
 
 /* A files_filter_f. */
@@ -180,7 +144,7 @@ draft_remove(const char *dir)
 	int error = 0;
 
 	if (files_may_exist(folder) &&
-	    (error = sweep_folder(folder, NULL, is_not_stored)) == 0 &&
+	    (error = files_sweep(folder, NULL, data_files_is_other)) == 0 &&
 	    (error = files_remove_dir(folder, data_files_is_stored)) == 0)
 		error = files_flush_names(dir);
 	free(folder);
@@ -216,9 +180,8 @@ move_old_files(const char *dir, const char *to)
 {
 	int error = to == NULL ? 0 : make_pending_folder(dir, to);
 
-	if (error == 0 &&
-	    (error = sweep_folder(dir, to, is_first_table)) == 0 &&
-	    (error = sweep_folder(dir, to, data_files_is_stored)) == 0)
+	if (error == 0 && (error = files_sweep(dir, to, is_first_table)) == 0 &&
+	    (error = files_sweep(dir, to, data_files_is_stored)) == 0)
 		error = files_remove(dir, DATA_TIDIED);
 	return error;
 }
@@ -262,7 +225,7 @@ draft_install(const char *dir, bool keeps_old)
 	    files_have(dir, PENDING))
 		error = name_kept_folder(dir, pending);
 	if (error == 0 &&
-	    (error = sweep_folder(folder, dir, data_files_is_stored)) == 0)
+	    (error = files_sweep(folder, dir, data_files_is_stored)) == 0)
 		error = draft_remove(dir);
 	free(pending);
 	free(folder);
