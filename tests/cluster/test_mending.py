@@ -17,6 +17,7 @@ from stores import assert_sound
 
 SEGMENT_BYTES = 30_000
 EVENTS = 150  # of about 1 KB when packed, so that several segments close
+BLOCK_EVENTS = 13  # at most, in a block of 24 KiB
 PAGE = 4096
 IN_HEADER = PAGE + 40
 IN_FIRST_BLOCK = 2 * PAGE + 100
@@ -89,7 +90,7 @@ def test_a_lone_node_reports_damage_until_the_file_is_replaced(
     assert "from a backup" in node.rillctl("status")[1]
 
     failures = [got for got, text in zip(read_texts(node), texts) if got != text]
-    assert set(failures) == {500} and len(failures) <= 10
+    assert set(failures) == {500} and len(failures) <= BLOCK_EVENTS
     node.store_event("other", {})
 
     node.stop()

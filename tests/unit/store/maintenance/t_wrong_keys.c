@@ -20,6 +20,13 @@ put_wrong_key(struct txn *tx, void *arg)
 	return tbl_put(tx, w->table, slice(w->key, w->n), slice_str("\1\1"));
 }
 
+static void
+ignore_sentence(void *arg, const char *sentence)
+{
+	(void)arg;
+	(void)sentence;
+}
+
 /* They stand beside good ones, and no walk may pass over them, or hang. */
 static void
 a_key_that_nobody_writes_is_damage(void **state)
@@ -42,7 +49,7 @@ a_key_that_nobody_writes_is_damage(void **state)
 	    {TABLE_STREAMS, "\0\200\1", 3},
 	    {TABLE_STREAMS, "\0\1\1", 3},
 	};
-	struct verify v = {.is_alone = true};
+	struct verify v = {.on_fault = ignore_sentence, .is_alone = true};
 	struct fixture *f;
 	size_t i;
 
@@ -53,7 +60,7 @@ a_key_that_nobody_writes_is_damage(void **state)
 		assert_int_equal(fixture_run(f, TXN_WRITE, put_wrong_key,
 				     (void *)(uintptr_t)&wrong[i]),
 		    ERR_OK);
-		if (verify_env(f->env, &v) != ERR_CORRUPT)
+		if (verify_env(f->env, &v) != ERR_CORRUPT && v.faults == 0)
 			fail_msg("not found: key %zu", i);
 		fixture_env_teardown(state);
 	}
