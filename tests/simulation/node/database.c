@@ -19,6 +19,7 @@
 struct database {
 	struct env env;
 	DB_ENV handle;
+	struct table_changes changes;
 	struct file *log;
 	pthread_mutex_t write_lock;
 };
@@ -249,6 +250,7 @@ database_open(struct file *log)
 		    .cursor = open_cursor};
 	d->env.handle = &d->handle;
 	d->env.undo_log = xcalloc(1, UNDO_LOG_BYTES);
+	d->env.row_cache = row_cache_new(&d->changes);
 	d->handle.app_private = d;
 	d->handle.txn_begin = begin_transaction;
 	d->handle.lock_get = grant_lock;
