@@ -71,7 +71,7 @@ static ssize_t
 read_some(int fd, uint64_t offset, char *out, size_t n)
 {
 	struct iovec pieces[2 * PAGES_PER_READ];
-	char header[SEGMENT_RECORD_AT];
+	char header[SEGMENT_RECORD_AT] = {0};
 	size_t i, step, wanted = 0;
 	ssize_t got;
 
@@ -138,7 +138,7 @@ enum err
 segment_parts_load_header(
     struct segment_parts *p, int copy, const struct segment *expected)
 {
-	unsigned char header[SEGMENT_HEADER_BYTES + SEGMENT_CRC_BYTES];
+	unsigned char header[SEGMENT_HEADER_BYTES + SEGMENT_CRC_BYTES] = {0};
 	struct segment_layout layout;
 	uint64_t at;
 	enum err err;
@@ -184,7 +184,7 @@ segment_parts_load_top(struct segment_parts *p, int copy)
 
 	if (!is_in_file(p, l->top_at[copy], n))
 		return ERR_CORRUPT;
-	raw = malloc(n + SEGMENT_CRC_BYTES);
+	raw = calloc(1, n + SEGMENT_CRC_BYTES);
 	top = calloc(l->pieces + 1, sizeof(*top));
 	if (raw != NULL && top != NULL &&
 	    (err = read_part(p, l->top_at[copy], raw, n)) == ERR_OK &&
@@ -223,7 +223,7 @@ enum err
 segment_parts_read_piece(const struct segment_parts *p, int copy,
     uint64_t index, struct segment_piece *piece)
 {
-	unsigned char raw[SEGMENT_RECORD_BYTES];
+	unsigned char raw[SEGMENT_RECORD_BYTES] = {0};
 	const unsigned char *entry = raw + SEGMENT_FIELD_BYTES;
 	struct segment_block b;
 	enum err err;
@@ -271,7 +271,7 @@ enum err
 segment_parts_read_filter(const struct segment_parts *p, uint64_t index,
     unsigned char page[SEGMENT_FILTER_BYTES])
 {
-	unsigned char raw[SEGMENT_RECORD_BYTES];
+	unsigned char raw[SEGMENT_RECORD_BYTES] = {0};
 	enum err err;
 
 	assert(index < p->layout.filter_pages);
