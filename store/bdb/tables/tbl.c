@@ -214,7 +214,8 @@ tbl_put(struct txn *tx, enum table t, struct slice key, struct slice value)
 enum err
 tbl_insert(struct txn *tx, enum table t, struct slice key, struct slice value)
 {
-	struct tbl_value none = {.is_head = true};
+	char unused;
+	struct tbl_value none = {.value = &unused, .is_head = true};
 	enum err e;
 
 	if (tx->overlay != NULL &&
