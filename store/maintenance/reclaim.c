@@ -458,6 +458,8 @@ reclaim_run(struct env *env, struct reclaim *r)
 }
 
 struct deletion {
+	struct env *env;
+	enum err flushed;
 	const char *dir;
 	char (*used)[SEGMENT_NAME_SIZE]; /* sorted */
 	size_t nused;
@@ -471,7 +473,9 @@ compare_names(const void *a, const void *b)
 	return strcmp(a, b);
 }
 
-/* A files_each_f.  A process that has the file open must not keep its blocks.
+/*
+ * A files_each_f.  The flush keeps a power failure from bringing back a table
+ * that names the file.  A process that has it open must not keep its blocks.
  */
 static bool
 delete_if_unused(void *arg, const char *name)
@@ -484,6 +488,8 @@ delete_if_unused(void *arg, const char *name)
 		bsearch(name, d->used, d->nused, sizeof(*d->used),
 		    compare_names) != NULL))
 		return true;
+	if (d->deleted == 0 && (d->flushed = env_flush(d->env)) != ERR_OK)
+		return false;
 	path = xasprintf("%s/%s", d->dir, name);
 	if ((d->error = files_remove_while_open(path)) != 0)
 		log_warn("store", "removing %s: %s", path, strerror(d->error));
@@ -492,12 +498,11 @@ delete_if_unused(void *arg, const char *name)
 	return d->error == 0;
 }
 
-/* The flush keeps a power failure from bringing back a table that names one. */
 enum err
 reclaim_delete_unused(struct env *env)
 {
 	struct segment_list list = {0};
-	struct deletion d = {.dir = env_dir(env)};
+	struct deletion d = {.env = env, .dir = env_dir(env)};
 	enum err e = txn_run_once(env, TXN_WRITE_LOCAL, list_segments, &list);
 	size_t i;
 
@@ -506,11 +511,11 @@ reclaim_delete_unused(struct env *env)
 	for (i = 0; i < d.nused; i++)
 		segment_file_name(d.used[i], segment_at(&list, i));
 	qsort(d.used, d.nused, sizeof(*d.used), compare_names);
-	if (e == ERR_OK && (e = env_flush(env)) == ERR_OK &&
+	if (e == ERR_OK &&
 	    (files_each(d.dir, delete_if_unused, &d) != 0 || d.error != 0 ||
 		(d.deleted > 0 && files_flush_names(d.dir) != 0)))
 		e = ERR_IO;
 	free(d.used);
 	buf_fini(&list.all);
-	return e;
+	return d.flushed != ERR_OK ? d.flushed : e;
 }
