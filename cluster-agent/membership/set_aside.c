@@ -101,35 +101,6 @@ is_reason_draft(const char *name)
 	return slice_starts(slice_str(name), SET_ASIDE_REASON);
 }
 
-struct transfer {
-	const char *from, *to;
-	files_filter_f *selects;
-	int error;
-};
-
-/* A files_each_f.  Either folder may be a link to another disk. */
-static bool
-transfer_file(void *arg, const char *name)
-{
-	struct transfer *t = arg;
-
-	if (t->selects(name))
-		t->error = files_move(t->from, t->to, name);
-	return t->error == 0;
-}
-
-static int
-transfer_files(const char *from, const char *to, files_filter_f *selects)
-{
-	struct transfer t = {from, to, selects, 0};
-	int error;
-
-	if ((error = files_each(from, transfer_file, &t)) != 0 ||
-	    (error = t.error) != 0 || (error = files_flush_names(to)) != 0)
-		return error;
-	return files_flush_names(from);
-}
-
 static int
 transfer_raft_log(const struct aside_move *m)
 {
@@ -139,7 +110,7 @@ transfer_raft_log(const struct aside_move *m)
 
 	if (files_may_exist(from) && (error = files_make_dir(to)) == 0 &&
 	    (error = files_flush_names(m->pending)) == 0)
-		error = transfer_files(from, to, is_raft_segment);
+		error = files_sweep(from, to, is_raft_segment);
 	free(from);
 	free(to);
 	return error;
@@ -158,7 +129,7 @@ transfer_store(const struct aside_move *m)
 	if (!files_have(m->dir, MOVE_STAGING) &&
 	    (error = move_state_set(m->dir, MOVE_STAGED, false)) != 0)
 		return error;
-	return transfer_files(m->dir, m->pending, belongs_to_store);
+	return files_sweep(m->dir, m->pending, belongs_to_store);
 }
 
 static void

@@ -315,8 +315,8 @@ files_remove(const char *dir, const char *name)
 	return r;
 }
 
-int
-files_move(const char *from, const char *to, const char *name)
+static int
+move_file(const char *from, const char *to, const char *name)
 {
 	char *old_path = xasprintf("%s/%s", from, name);
 	char *new_path = xasprintf("%s/%s", to, name);
@@ -533,7 +533,7 @@ sweep_file(void *arg, const char *name)
 
 	if (s->selects(name))
 		s->error = s->to == NULL ? files_remove(s->from, name)
-					 : files_move(s->from, s->to, name);
+					 : move_file(s->from, s->to, name);
 	return s->error == 0;
 }
 

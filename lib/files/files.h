@@ -83,12 +83,6 @@ int files_write(const char *dir, const char *name, const char *text);
 int files_remove(const char *dir, const char *name);
 
 /*
- * Move a file to another folder, which may be on another disk.  The caller
- * flushes the names in both.
- */
-int files_move(const char *from, const char *to, const char *name);
-
-/*
  * Remove a large file, and free its blocks piece by piece.  Where the file
  * system discards them, other flushes would wait for all of them at once.  A
  * file that is open elsewhere, or has another name, stays whole.
@@ -118,8 +112,9 @@ typedef bool files_filter_f(const char *name);
 int files_remove_dir(const char *dir, files_filter_f *may_go);
 
 /*
- * Move the files that a filter selects to another folder, or remove them if
- * that is NULL.  The names in both are then on the disk.
+ * Move the files that a filter selects to another folder, which may be on
+ * another disk, or remove them if that is NULL.  The names in both are then on
+ * the disk.
  */
 int files_sweep(const char *from, const char *to, files_filter_f *selects);
 
