@@ -1,11 +1,13 @@
 """Load for a server: wrk, and clients that fill a store fast."""
 
+import base64
 import contextlib
 import functools
 import http.client
 import json
 import os
 import pathlib
+import random
 import re
 import shutil
 import signal
@@ -24,6 +26,7 @@ EVENT_BYTES = 300
 PAD = "x" * (EVENT_BYTES - len('{"p":""}'))
 FILLERS = 4
 LOG_MB = 32
+BALLAST_BYTES = 16 << 10
 SPARE_SECONDS = 0.6  # for the agent to make the next log file
 ENDLESS_SECONDS = 600  # of a load that is ended by whoever started it
 REQUESTS_A_NUL = 8  # of counted.lua
@@ -155,12 +158,20 @@ def answer_bytes(port, where, headers=None):
 
 
 def pass_first_log(node):
-    """Fill a new store's first log file, the only one that is not preallocated."""
-    for n in range(LOG_MB + 1):
-        answer = node.append(f"ballast-{n}", {"p": "x" * (1 << 20)})
+    """Fill a new store's first log file, the only one that is not preallocated.
+
+    The events do not compress, and are too small for a bulk load, whose log is not
+    preallocated either.
+    """
+    per_mb = (1 << 20) // BALLAST_BYTES
+    for n in range((LOG_MB + 1) * per_mb):
+        if any(node.data.rglob("log.0000000002")):
+            return
+        noise = base64.b85encode(random.randbytes(BALLAST_BYTES)).decode()
+        answer = node.append(f"ballast-{n // per_mb}", {"p": noise})
         if answer.status != 201:
             raise RuntimeError(f"{answer.status}: {answer.body!r}")
-        if n == LOG_MB // 3:
+        if n == LOG_MB // 4 * per_mb:
             time.sleep(SPARE_SECONDS)
 
 
