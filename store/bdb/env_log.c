@@ -45,21 +45,24 @@
 
 #define RENEW_TRIES 10
 
-/* Each piece is flushed, so that others who flush files wait little. */
+/*
+ * Each piece is flushed, so that others who flush files wait little.  Pages are
+ * written singly: Linux caches a long write as one folio, and would go through
+ * all of it for each commit that is written there later.
+ */
 static int
 fill_with_zeros(struct files_draft *f, size_t bytes)
 {
-	char *zeros = xcalloc(1, PIECE_BYTES);
+	static const char zeros[ENV_PAGE_BYTES];
 	size_t left;
 	int r = 0;
 
 	while (r == 0 && (left = bytes - (size_t)f->n) > 0) {
-		r = files_add(
-		    f, zeros, left < PIECE_BYTES ? left : PIECE_BYTES);
-		if (r == 0 && fdatasync(f->fd) != 0)
+		r = files_add(f, zeros, MIN(left, sizeof(zeros)));
+		if (r == 0 && (size_t)f->n % PIECE_BYTES == 0 &&
+		    fdatasync(f->fd) != 0)
 			r = errno;
 	}
-	free(zeros);
 	return r;
 }
 
