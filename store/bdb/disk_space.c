@@ -121,19 +121,23 @@ max_file_size(void)
 }
 
 bool
-disk_space_is_low(struct env *env)
+disk_space_is_at_file_limit(struct env *env)
 {
 	uint64_t max = max_file_size();
 	enum table t;
 
-	/*
-	 * Whether a table could soon reach that limit.  Pages count that are
-	 * not in its file yet: the next checkpoint writes them.
-	 */
+	/* Pages count that the next checkpoint will add to a file. */
 	for (t = 0; max != UINT64_MAX && t < TABLES; t++)
 		if (env_table_bytes(env, t) + ENV_LOG_FILE_BYTES > max)
 			return true;
-	return !disk_space_has(env, MIN_FREE_BYTES);
+	return false;
+}
+
+bool
+disk_space_is_low(struct env *env)
+{
+	return disk_space_is_at_file_limit(env) ||
+	       !disk_space_has(env, MIN_FREE_BYTES);
 }
 
 /* Whether files may be as large as the smallest store has them. */

@@ -37,10 +37,13 @@ void disk_space_note_open(struct env *, uint64_t bytes);
 void disk_space_note_largest(struct env *, uint64_t bytes);
 bool disk_space_knows_largest(struct env *);
 
+/* Whether a table is nearly as large as the process may make it (ulimit -f). */
+bool disk_space_is_at_file_limit(struct env *);
+
 /*
- * Whether the disk is as good as full, or a table as large as this process may
- * make it (ulimit -f).  The cache then fills with pages that cannot be written,
- * and the library fails with other errors than ENOSPC.
+ * Whether that is so, or the disk is as good as full, which is well within the
+ * reserve.  The cache then fills with pages that cannot be written, and the
+ * library fails with other errors than ENOSPC.
  */
 bool disk_space_is_low(struct env *);
 

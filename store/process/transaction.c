@@ -36,6 +36,18 @@ await_durable(struct store *st, const struct txn *tx, int64_t deadline)
 	return ERR_OK;
 }
 
+/*
+ * False: the write must not begin, since within the library it would fail
+ * halfway.  The disk is asked once if it has room: that is 2 % of an append.
+ */
+static bool
+check_space(struct txn *tx)
+{
+	tx->is_in_reserve = disk_space_is_in_reserve(tx->env);
+	return tx->is_in_reserve ? !disk_space_is_low(tx->env)
+				 : !disk_space_is_at_file_limit(tx->env);
+}
+
 static enum err
 run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 {
@@ -60,10 +72,7 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 		 * first.
 		 */
 		tx.end = kind == TXN_READ ? role_acked(role) : 0;
-		tx.is_in_reserve =
-		    kind != TXN_READ && disk_space_is_in_reserve(env);
-		/* Within the library a write to a full disk fails halfway. */
-		if (kind != TXN_READ && disk_space_is_low(env))
+		if (kind != TXN_READ && !check_space(&tx))
 			e = ERR_DISK_FULL;
 		else
 			e = txn_repeat(&tx, body, arg);
