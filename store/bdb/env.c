@@ -23,6 +23,7 @@
 #include "store/bdb/purge/table_rewrite.h"
 #include "store/bdb/regions.h"
 #include "store/bdb/segments/block_reader.h"
+#include "store/bdb/caches/snapshot_cache.h"
 #include "store/bdb/undo_log.h"
 
 #define OWN_REGION_BYTES (ENV_SHARED_BYTES + UNDO_LOG_BYTES)
@@ -274,6 +275,7 @@ open_all(struct env *env, const struct env_options *o)
 		return r;
 	env->undo_log = (void *)((char *)env->shared + ENV_SHARED_BYTES);
 	env->row_cache = row_cache_new(&env->shared->changes);
+	env->snapshot_cache = snapshot_cache_new(env->undo_log);
 	if (in_files && (r = regions_reserve(&env->regions, o->dir)) != 0)
 		return r;
 	return o->without_tables ? 0
@@ -342,6 +344,7 @@ close_all(struct env *env)
 	regions_end();
 	env_tables_free(&env->tables);
 	row_cache_free(&env->row_cache);
+	snapshot_cache_free(&env->snapshot_cache);
 	env->handle = NULL;
 	env->shared = NULL;
 	env->undo_log = NULL;
@@ -423,6 +426,7 @@ env_abandon(struct env **envp)
 	regions_unmap(&env->regions);
 	env_tables_free(&env->tables);
 	row_cache_free(&env->row_cache);
+	snapshot_cache_free(&env->snapshot_cache);
 	/* Not freed: the library's handles, which point back at env. */
 	*envp = NULL;
 }

@@ -444,12 +444,19 @@ report_size(const char *path, int fd, uint32_t *mbytes, uint32_t *bytes,
 
 /*
  * The library copies whole pages from memory that it has only partly filled,
- * and old contents of the heap must not reach a file.
+ * and old contents of the heap must not reach a file.  It allocates each
+ * record of the log, and glibc's calloc() takes a lock where malloc() does not.
  */
 static void *
 allocate_zeros(size_t n)
 {
-	return calloc(1, n);
+	void *p;
+
+	if (n > ENV_PAGE_BYTES)
+		return calloc(1, n);
+	if ((p = malloc(n)) != NULL)
+		explicit_bzero(p, n); /* memset() would be made a calloc() */
+	return p;
 }
 
 static void *

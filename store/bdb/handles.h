@@ -14,7 +14,7 @@
 #include "lib/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/regions.h"
-#include "store/bdb/row_cache.h"
+#include "store/bdb/caches/row_cache.h"
 #include "store/bdb/txn.h"
 
 /* The start of the region that is Rill's own.  The undo log follows. */
@@ -41,7 +41,8 @@ struct env {
 	struct env_shared *shared;
 	struct undo_log *undo_log;
 	struct row_cache *row_cache;
-	txn_propose_f *propose; /* NULL: the node is alone */
+	struct snapshot_cache *snapshot_cache; /* may be NULL */
+	txn_propose_f *propose;                /* NULL: the node is alone */
 	void *propose_arg;
 	atomic_bool is_pipelined; /* as the agent said last */
 	bool syncs;               /* a commit waits for the disk */

@@ -198,6 +198,15 @@ undo_log_has(struct undo_log *log, uint64_t from, struct undo_key row)
 	return state == UNDO_FOUND || state == UNDO_ABSENT;
 }
 
+bool
+undo_log_is_unchanged(
+    struct undo_log *log, uint64_t snapshot, struct undo_key row)
+{
+	struct match m = {0};
+
+	return find_first(log, snapshot, row, &m) == UNDO_UNCHANGED;
+}
+
 enum undo_state
 undo_log_find(struct undo_log *log, uint64_t snapshot, struct undo_key row,
     struct buf *value)

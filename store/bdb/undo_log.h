@@ -77,6 +77,10 @@ enum undo_state {
 enum undo_state undo_log_find(
     struct undo_log *, uint64_t snapshot, struct undo_key, struct buf *value);
 
+/* Whether that would be UNDO_UNCHANGED. */
+bool undo_log_is_unchanged(
+    struct undo_log *, uint64_t snapshot, struct undo_key);
+
 /*
  * Find the least key, from the given one on, of a row that has been deleted
  * since the snapshot, and put it in the buf as above.  UNDO_UNCHANGED: there is

@@ -5,6 +5,7 @@
 #include <zstd.h>
 #include <zstd_errors.h>
 
+#include "lib/be.h"
 #include "lib/mutex.h"
 #include "lib/varint.h"
 #include "store/events/block.h"
@@ -114,6 +115,23 @@ block_pack(struct buf *packed, struct slice records)
 	return ERR_OK;
 }
 
+uint64_t
+block_unpacked_bytes(struct slice packed)
+{
+	return ZSTD_getFrameContentSize(packed.p, packed.n);
+}
+
+/* A frame ends with its checksum. */
+uint64_t
+block_digest(struct slice packed)
+{
+	const size_t n = sizeof(uint64_t);
+
+	return packed.n < n
+		   ? 0
+		   : be_get64((const unsigned char *)packed.p + packed.n - n);
+}
+
 /* The bit of a frame's header that announces its checksum (RFC 8878). */
 static bool
 has_checksum(struct slice frame)
@@ -124,8 +142,7 @@ has_checksum(struct slice frame)
 enum err
 block_unpack(struct buf *records, struct slice packed)
 {
-	const unsigned long long size =
-	    ZSTD_getFrameContentSize(packed.p, packed.n);
+	const uint64_t size = block_unpacked_bytes(packed);
 	ZSTD_DCtx *context;
 	char *room;
 	size_t n;

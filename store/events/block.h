@@ -51,6 +51,12 @@ bool block_next(struct slice *rest, struct block_record *);
 /* Add the packed form of some records to a buf.  ERR_NO_MEMORY. */
 enum err block_pack(struct buf *packed, struct slice records);
 
+/* How long a packed block says that its records are, which may be anything. */
+uint64_t block_unpacked_bytes(struct slice packed);
+
+/* Bits that tell a packed block from others with the same positions. */
+uint64_t block_digest(struct slice packed);
+
 /*
  * Replace the contents of a buf by a block's records.  ERR_CORRUPT: the frame
  * is damaged.  ERR_NO_MEMORY.

@@ -194,6 +194,28 @@ trim_number(struct slice s)
 	return s;
 }
 
+/* What follows the first CORRELATION in a text; its p is NULL without one. */
+static struct slice
+skip_to_correlation(struct slice text)
+{
+	while ((text = slice_from(text, slice_find(text, '$'))).n > 0) {
+		if (slice_starts(text, CORRELATION))
+			return slice_from(text, strlen(CORRELATION));
+		text = slice_from(text, 1);
+	}
+	return slice(NULL, 0);
+}
+
+bool
+index_rule_may_lack_quotes(struct slice metadata)
+{
+	while ((metadata = skip_to_correlation(metadata)).p != NULL)
+		if (!slice_starts(metadata, "\":\"") &&
+		    !slice_starts(metadata, "\": \""))
+			return true;
+	return false;
+}
+
 /* Most metadata has none, and need not be parsed to know that. */
 bool
 index_rule_correlation(
@@ -203,8 +225,8 @@ index_rule_correlation(
 	    r->id == 0 ? slice_str(CORRELATION) : slice(r->text, r->n);
 	struct json_value value;
 
-	if (metadata.n == 0 || (r->id == 0 && memmem(metadata.p, metadata.n,
-						  member.p, member.n) == NULL))
+	if (metadata.n == 0 ||
+	    (r->id == 0 && skip_to_correlation(metadata).p == NULL))
 		return false;
 	value = find_member(metadata, member);
 	if (value.kind == JSON_KIND_STRING)

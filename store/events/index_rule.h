@@ -53,4 +53,7 @@ struct slice index_rule_category(
 bool index_rule_correlation(
     const struct index_rule *, struct slice metadata, struct buf *out);
 
+/* False: by the default rule that returns false, which is quick to know. */
+bool index_rule_may_lack_quotes(struct slice metadata);
+
 #endif

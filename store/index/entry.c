@@ -35,7 +35,8 @@ index_entry_needs_flag(struct slice stream, const struct event *ev)
 	static const struct index_rule rule = {.kind = INDEX_CORRELATION};
 	struct buf id = {0};
 	bool needs = is_notice(stream, ev) ||
-		     index_rule_correlation(&rule, ev->metadata, &id) ||
+		     (index_rule_may_lack_quotes(ev->metadata) &&
+			 index_rule_correlation(&rule, ev->metadata, &id)) ||
 		     buf_failed(&id); /* a flag too many does no harm */
 
 	buf_fini(&id);

@@ -23,6 +23,9 @@
 /* Indexes that are remembered after a transaction: 2 KiB each. */
 #define MAX_HEADS 2048
 
+/* Heads that are kept for reuse, since malloc() is slow at their size. */
+#define MAX_SPARE_HEADS 512
+
 /* The newest block of an index. */
 struct head {
 	struct head *next;       /* of its chain */
@@ -37,6 +40,8 @@ struct indexing {
 	struct head *chains[CHAINS];
 	size_t nheads;
 	struct head *dirty;
+	struct head *spare; /* a chain */
+	size_t nspare;
 	struct txn *tx;
 	bool is_on;        /* the table was complete when it began */
 	bool is_confirmed; /* the heads are those at position */
@@ -55,6 +60,30 @@ indexing_new(void)
 	return xcalloc(1, sizeof(struct indexing));
 }
 
+static struct head *
+new_head(struct indexing *ix)
+{
+	struct head *h = ix->spare;
+
+	if (h == NULL)
+		return xmalloc(sizeof(*h));
+	ix->spare = h->next;
+	ix->nspare--;
+	return h;
+}
+
+static void
+free_head(struct indexing *ix, struct head *h)
+{
+	if (ix->nspare == MAX_SPARE_HEADS) {
+		free(h);
+		return;
+	}
+	h->next = ix->spare;
+	ix->spare = h;
+	ix->nspare++;
+}
+
 static void
 forget(struct indexing *ix)
 {
@@ -65,7 +94,7 @@ forget(struct indexing *ix)
 		while ((h = ix->chains[i]) != NULL) {
 			ix->chains[i] = h->next;
 			ix->nheads--;
-			free(h);
+			free_head(ix, h);
 		}
 	ix->dirty = NULL;
 }
@@ -78,6 +107,8 @@ indexing_free(struct indexing **ixp)
 	if (ix == NULL)
 		return;
 	forget(ix);
+	while (ix->spare != NULL)
+		free(new_head(ix));
 	buf_fini(&ix->text);
 	free(ix);
 	*ixp = NULL;
@@ -158,10 +189,10 @@ find_head(struct indexing *ix, const struct index_key *k, struct head **hp)
 			*hp = h;
 			return ERR_OK;
 		}
-	h = xmalloc(sizeof(*h));
+	h = new_head(ix);
 	h->key = *k;
 	if ((e = read_head(ix, h)) != ERR_OK) {
-		free(h);
+		free_head(ix, h);
 		return e;
 	}
 	h->next = *chain;
@@ -435,9 +466,31 @@ indexing_flush(struct indexing *ix)
 	return e;
 }
 
+/*
+ * Most indexes that fit one block are those of an order or a customer, and will
+ * not be written again soon.  Their heads would only make the others slow.
+ */
+static void
+forget_short_ones(struct indexing *ix, struct head *written)
+{
+	struct head *h, **at;
+
+	while ((h = written) != NULL) {
+		written = h->next_dirty;
+		if (h->block.number > 0)
+			continue;
+		for (at = chain_of(ix, &h->key); *at != h; at = &(*at)->next)
+			continue;
+		*at = h->next;
+		ix->nheads--;
+		free_head(ix, h);
+	}
+}
+
 enum err
 indexing_end(struct indexing *ix, uint64_t position)
 {
+	struct head *written = ix->dirty;
 	size_t i;
 	enum err e;
 
@@ -446,6 +499,7 @@ indexing_end(struct indexing *ix, uint64_t position)
 		return ERR_OK;
 	ix->position = position;
 	e = indexing_write(ix);
+	forget_short_ones(ix, written);
 	/* Default rules backfill together, and the supplement with tags. */
 	for (i = INDEX_DEFAULT_RULES - 1; i < ix->rules.n && e == ERR_OK; i++)
 		if (!index_entry_is_supplement(&ix->rules.rules[i]))

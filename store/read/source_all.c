@@ -305,7 +305,7 @@ static enum err
 find_event(struct walk *w, const struct all_row *row, struct found *f)
 {
 	struct view_source *s;
-	enum err e = view_source(&w->view, row->stream_id, &s);
+	enum err e = view_source(&w->view, row, &s);
 
 	if (e != ERR_OK)
 		return e;

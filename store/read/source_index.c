@@ -19,7 +19,6 @@
 #include "store/index/settings.h"
 #include "store/read/show_hidden.h"
 #include "store/read/source_kind.h"
-#include "store/read/stream_names.h"
 #include "store/read/view.h"
 
 #define STREAM_TYPE "$@"
@@ -157,7 +156,7 @@ check_stream_id(struct visibility_search *s, uint64_t id)
 			return ERR_DENIED;
 	if (s->ndenied == VISIBILITY_MAX_STREAMS)
 		return ERR_OK;
-	if ((e = stream_names_get(s->tx, id, raw, &n)) != ERR_OK)
+	if ((e = tbl_streams_name(s->tx, id, raw, &n)) != ERR_OK)
 		return e;
 	name = slice(raw, n);
 	e = access_lookup(s->tx, s->source->who,
@@ -306,7 +305,9 @@ describe_cause(struct buf *b, const struct event *ev)
 	struct buf correlation = {0};
 
 	guid_print(id, &ev->id);
-	buf_printf(b, "\"$causedBy\":\"%s\",", id);
+	buf_add_str(b, "\"$causedBy\":\"");
+	buf_add(b, id, GUID_TEXT_LEN);
+	buf_add_str(b, "\",");
 	index_rule_correlation(&rule, ev->metadata, &correlation);
 	if (correlation.n > 0) {
 		buf_add_str(b, "\"$correlationId\":");
@@ -403,7 +404,7 @@ find_link(struct walk *w, const struct index_entry *entry, struct found *f)
 	enum err e = tbl_all_get(w->view.tx, entry->position, &row);
 
 	if (e == ERR_OK)
-		e = view_source(&w->links, row.stream_id, &s);
+		e = view_source(&w->links, &row, &s);
 	if (e == ERR_OK)
 		e = view_event(&w->links, s, &row, &f->via);
 	if (e == ERR_OK)
@@ -419,7 +420,7 @@ find_event(struct walk *w, const struct index_entry *entry, struct found *f)
 	enum index_kind kind = w->source->index.kind;
 	struct all_row row = {entry->position, entry->stream_id, entry->number};
 	struct view_source *s;
-	enum err e = view_source(&w->view, entry->stream_id, &s);
+	enum err e = view_source(&w->view, &row, &s);
 
 	if (e != ERR_OK)
 		return e;

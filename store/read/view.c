@@ -1,13 +1,16 @@
 #include "config.h"
 
+#include <string.h>
+
 #include "store/access/access.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/read/content_filter.h"
 #include "store/read/show_hidden.h"
 #include "store/read/source.h"
-#include "store/read/stream_names.h"
 #include "store/read/view.h"
 
 static void
@@ -75,12 +78,29 @@ match_stream(struct view *v, struct slice name)
 	return e;
 }
 
+/*
+ * An event has its stream's name, which saves a lookup.  But if events are
+ * being passed over, this one may not have to be read at all.
+ */
 static enum err
-load_source(struct view *v, struct view_source *s)
+find_name(struct view *v, const struct all_row *row, char *name, size_t *n)
+{
+	struct block_record r;
+
+	if (v->passed > 0 ||
+	    event_log_get(v->tx, row->position, &r) != ERR_OK ||
+	    r.stream_id != row->stream_id || r.stream.n > STREAM_MAX_META_NAME)
+		return tbl_streams_name(v->tx, row->stream_id, name, n);
+	memcpy(name, r.stream.p, *n = r.stream.n);
+	return ERR_OK;
+}
+
+static enum err
+load_source(struct view *v, const struct all_row *row, struct view_source *s)
 {
 	char raw[STREAM_MAX_META_NAME];
 	size_t n;
-	enum err e = stream_names_get(v->tx, s->id, raw, &n);
+	enum err e = find_name(v, row, raw, &n);
 
 	s->is_shown = false;
 	if (e != ERR_OK)
@@ -104,14 +124,14 @@ view_needs_right(struct slice name)
 }
 
 enum err
-view_source(struct view *v, uint64_t id, struct view_source **sp)
+view_source(struct view *v, const struct all_row *row, struct view_source **sp)
 {
-	struct view_source *s = &v->sources[id % VIEW_SOURCES];
+	struct view_source *s = &v->sources[row->stream_id % VIEW_SOURCES];
 	enum err e = ERR_OK;
 
-	if (s->id != id) {
-		s->id = id;
-		e = load_source(v, s);
+	if (s->id != row->stream_id) {
+		s->id = row->stream_id;
+		e = load_source(v, row, s);
 	}
 	*sp = s;
 	return e;

@@ -57,8 +57,9 @@ struct view {
  */
 bool view_needs_right(struct slice name);
 
-/* What holds of a stream, until the next call. */
-enum err view_source(struct view *, uint64_t id, struct view_source **);
+/* What holds of a row's stream, until the next call. */
+enum err view_source(
+    struct view *, const struct all_row *, struct view_source **);
 
 /*
  * Read an event into the page's memory, without adding an entry.  ERR_NO_EVENT:

@@ -15,14 +15,21 @@
 #define MEMORY_PER_CACHE 64
 #define MIN_CACHE_BYTES  ((uint64_t)4 << 20)
 #define MAX_CACHE_BYTES  ((uint64_t)256 << 20)
-#define MAX_BLOCK_BYTES  ((size_t)128 << 10)
 #define SHORTCUTS        8
 #define CHAINS           16384
+
+/*
+ * Nearly all blocks fit a *slot* of this size, and slots are reused.  Else each
+ * of malloc()'s arenas would in turn grow to the size of the cache.
+ */
+#define SLOT_BYTES (BLOCK_BYTES + BLOCK_BYTES / 8)
 
 struct cached_block {
 	struct block_key key;
 	atomic_uint users; /* the cache is one of them */
 	bool was_found;    /* since it last went to the end of by_age */
+	bool is_listed;
+	uint64_t walk_end;
 	LIST_ENTRY(cached_block) in_chain;
 	TAILQ_ENTRY(cached_block) by_age;
 	/* Some records, evenly spread, so that a reader need not pass all. */
@@ -38,7 +45,36 @@ LIST_HEAD(chain, cached_block);
 static struct chain chains[CHAINS];
 TAILQ_HEAD(block_list, cached_block);
 static struct block_list by_age = TAILQ_HEAD_INITIALIZER(by_age);
+static struct chain free_slots;
 static uint64_t bytes, max_bytes;
+
+static size_t
+size_for(size_t n)
+{
+	return sizeof(struct cached_block) + MAX(n, SLOT_BYTES);
+}
+
+/* With the mutex.  NULL: there is none, or it would be too small. */
+static struct cached_block *
+take_free_slot(size_t n)
+{
+	struct cached_block *b =
+	    n <= SLOT_BYTES ? LIST_FIRST(&free_slots) : NULL;
+
+	if (b != NULL)
+		LIST_REMOVE(b, in_chain);
+	return b;
+}
+
+/* With the mutex. */
+static void
+free_block(struct cached_block *b)
+{
+	if (b->n <= SLOT_BYTES)
+		LIST_INSERT_HEAD(&free_slots, b, in_chain);
+	else
+		free(b);
+}
 
 static struct chain *
 chain_of(const struct block_key *key)
@@ -47,8 +83,9 @@ chain_of(const struct block_key *key)
 		       CHAINS];
 }
 
-struct cached_block *
-block_cache_find(const struct block_key *key)
+/* The digest does not choose the chain, so it can be changed in place. */
+static struct cached_block *
+find_and_rename(const struct block_key *key, uint64_t new_digest)
 {
 	struct cached_block *b;
 
@@ -59,9 +96,53 @@ block_cache_find(const struct block_key *key)
 	if (b != NULL) {
 		atomic_fetch_add(&b->users, 1);
 		b->was_found = true;
+		b->key.digest = new_digest;
 	}
 	mutex_unlock(&mutex);
 	return b;
+}
+
+struct cached_block *
+block_cache_find(const struct block_key *key)
+{
+	return find_and_rename(key, key->digest);
+}
+
+struct cached_block *
+block_cache_find_moved(const struct block_key *key, uint64_t own_digest)
+{
+	return find_and_rename(
+	    &(struct block_key){key->first, key->last, own_digest},
+	    key->digest);
+}
+
+static void
+unlist_block(struct cached_block *b)
+{
+	assert(mutex_is_held(&mutex) && b->is_listed);
+	TAILQ_REMOVE(&by_age, b, by_age);
+	LIST_REMOVE(b, in_chain);
+	b->is_listed = false;
+	bytes -= size_for(b->n);
+	if (atomic_fetch_sub(&b->users, 1) == 1)
+		free_block(b);
+}
+
+void
+block_cache_pass(struct cached_block *b)
+{
+	if (b->walk_end == 0)
+		return;
+	mutex_lock(&mutex);
+	if (b->is_listed)
+		unlist_block(b);
+	mutex_unlock(&mutex);
+}
+
+uint64_t
+block_cache_walk_end(const struct cached_block *b)
+{
+	return b->walk_end;
 }
 
 /* A block that was found gets a second chance, which is cheaper than LRU. */
@@ -71,15 +152,13 @@ evict_down_to(uint64_t limit)
 	struct cached_block *oldest;
 
 	while (bytes > limit && (oldest = TAILQ_FIRST(&by_age)) != NULL) {
-		TAILQ_REMOVE(&by_age, oldest, by_age);
-		if (oldest->was_found) {
-			oldest->was_found = false;
-			TAILQ_INSERT_TAIL(&by_age, oldest, by_age);
+		if (!oldest->was_found) {
+			unlist_block(oldest);
 			continue;
 		}
-		LIST_REMOVE(oldest, in_chain);
-		bytes -= sizeof(*oldest) + oldest->n;
-		block_cache_release(&oldest);
+		oldest->was_found = false;
+		TAILQ_REMOVE(&by_age, oldest, by_age);
+		TAILQ_INSERT_TAIL(&by_age, oldest, by_age);
 	}
 }
 
@@ -99,31 +178,49 @@ find_shortcuts(struct cached_block *b)
 		}
 }
 
+/* Make room for a block.  Free slots count as room, so a long one frees some.
+ */
+static struct cached_block *
+allocate_block(size_t n)
+{
+	struct cached_block *b;
+	size_t freed;
+
+	mutex_lock(&mutex);
+	if (max_bytes == 0)
+		max_bytes =
+		    MIN(MAX(memory_limit() / MEMORY_PER_CACHE, MIN_CACHE_BYTES),
+			MAX_CACHE_BYTES);
+	evict_down_to(max_bytes - size_for(n));
+	for (freed = 0; n > SLOT_BYTES && freed < n; freed += SLOT_BYTES)
+		free(take_free_slot(0));
+	b = take_free_slot(n);
+	mutex_unlock(&mutex);
+	return b != NULL ? b : malloc(size_for(n));
+}
+
 /* If two threads add the same block, the older copy ages out. */
 struct cached_block *
-block_cache_add(const struct block_key *key, const struct buf *records)
+block_cache_add(
+    const struct block_key *key, struct slice records, uint64_t walk_end)
 {
 	struct cached_block *b;
 
-	if (records->n == 0 || records->n > MAX_BLOCK_BYTES ||
-	    (b = malloc(sizeof(*b) + records->n)) == NULL)
+	if (records.n == 0 || records.n > BLOCK_CACHE_MAX_BLOCK_BYTES ||
+	    (b = allocate_block(records.n)) == NULL)
 		return NULL;
 	b->key = *key;
-	b->n = records->n;
+	b->n = records.n;
 	b->was_found = false;
-	atomic_init(&b->users, 2);
-	memcpy(b->records, records->p, records->n);
+	b->is_listed = true;
+	b->walk_end = walk_end;
+	atomic_store(&b->users, 2);
+	memcpy(b->records, records.p, records.n);
 	find_shortcuts(b);
 	mutex_lock(&mutex);
-	if (max_bytes == 0) {
-		max_bytes = memory_limit() / MEMORY_PER_CACHE;
-		max_bytes =
-		    MIN(MAX(max_bytes, MIN_CACHE_BYTES), MAX_CACHE_BYTES);
-	}
-	evict_down_to(max_bytes - MAX_BLOCK_BYTES);
 	LIST_INSERT_HEAD(chain_of(key), b, in_chain);
 	TAILQ_INSERT_TAIL(&by_age, b, by_age);
-	bytes += sizeof(*b) + b->n;
+	bytes += size_for(b->n);
 	mutex_unlock(&mutex);
 	return b;
 }
@@ -148,15 +245,22 @@ block_cache_records_near(const struct cached_block *b, uint64_t position)
 void
 block_cache_release(struct cached_block **bp)
 {
-	if (*bp != NULL && atomic_fetch_sub(&(*bp)->users, 1) == 1)
-		free(*bp);
+	if (*bp != NULL && atomic_fetch_sub(&(*bp)->users, 1) == 1) {
+		mutex_lock(&mutex);
+		free_block(*bp);
+		mutex_unlock(&mutex);
+	}
 	*bp = NULL;
 }
 
 void
 block_cache_clear(void)
 {
+	struct cached_block *b;
+
 	mutex_lock(&mutex);
 	evict_down_to(0);
+	while ((b = take_free_slot(0)) != NULL)
+		free(b);
 	mutex_unlock(&mutex);
 }

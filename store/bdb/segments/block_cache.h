@@ -1,17 +1,22 @@
 /*
- * block_cache - the blocks that this process has unpacked lately.
+ * block_cache - the blocks that this process has packed or unpacked lately.
  *
  * A block is known by its contents, so none is ever out of date.  The cache
  * takes a 64th of the node's memory, between 4 and 256 MiB, as it fills.  Any
  * thread may call.
+ *
+ * A *walk* reads one block after the other, and would push all else out.  So
+ * the blocks that are added for one are *transient*: they go once it has passed
+ * them.
  */
 #ifndef STORE_BDB_SEGMENTS_BLOCK_CACHE_H
 #define STORE_BDB_SEGMENTS_BLOCK_CACHE_H
 
 #include <stdint.h>
 
-#include "lib/buf.h"
 #include "lib/slice.h"
+
+#define BLOCK_CACHE_MAX_BLOCK_BYTES ((size_t)128 << 10)
 
 struct block_key {
 	uint64_t first, last; /* the positions that it covers */
@@ -24,10 +29,25 @@ struct cached_block;
 /* NULL: it is not there. */
 struct cached_block *block_cache_find(const struct block_key *);
 
-/* Add a copy of the records.  NULL: they are too long, or memory has run out.
+/*
+ * The same for a block that may have come to a closed segment since it was
+ * added with its own digest.  From now on it has the key.
+ */
+struct cached_block *block_cache_find_moved(
+    const struct block_key *, uint64_t own_digest);
+
+/*
+ * Add a copy of the records.  Unless walk_end is 0, the block is transient, and
+ * its walk has blocks up to that position.  NULL: the records are too long, or
+ * memory has run out.
  */
 struct cached_block *block_cache_add(
-    const struct block_key *, const struct buf *records);
+    const struct block_key *, struct slice records, uint64_t walk_end);
+
+uint64_t block_cache_walk_end(const struct cached_block *);
+
+/* A walk has left the block behind.  It must still be released. */
+void block_cache_pass(struct cached_block *);
 
 struct slice block_cache_records(const struct cached_block *);
 

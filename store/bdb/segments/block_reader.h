@@ -2,7 +2,6 @@
  * block_reader - the block that covers a position, as it is stored: in the open
  * segment or in a closed one, and with the events that were removed since.
  *
- * The process keeps the files of the segments that it has read lately open.
  * Errors are those of event_log.h.
  */
 #ifndef STORE_BDB_SEGMENTS_BLOCK_READER_H
@@ -15,20 +14,18 @@
 #include "store/bdb/segments/segment_file.h"
 #include "store/bdb/txn.h"
 
-#define BLOCK_READER_MAX_FILES 128
-
 struct open_file;
 
 /* All zero at first.  The caller frees bytes in the end. */
 struct stored_block {
 	struct block_key key;
 	bool is_packed; /* else it is a row of the tail, or has no records */
-	struct slice stored; /* in bytes, once it has been unpacked */
+	struct slice stored; /* in bytes, once it has been read */
 	struct buf bytes;
+	struct open_file *file; /* until the release; NULL: it is in none */
 
 	/* Private. */
 	uint64_t epoch;
-	struct open_file *file;
 	struct segment_block place;
 };
 
@@ -39,7 +36,10 @@ struct stored_block {
 enum err block_reader_find(
     struct txn *, uint64_t position, struct stored_block *);
 
-/* Before the release: put its records in place of what the buf has. */
+/* Before the release: read it as it is stored, unless that has been done. */
+enum err block_reader_read(struct txn *, struct stored_block *);
+
+/* The same, and put its records in place of what the buf has. */
 enum err block_reader_unpack(
     struct txn *, struct stored_block *, struct buf *records);
 

@@ -10,11 +10,23 @@
 
 #include "store/bdb/txn.h"
 
+struct block_writer;
+
 /*
- * Add records of store/events/block.h, in the order of their positions.
+ * Begin to add records of store/events/block.h, in the order of their
+ * positions.  Their blocks are packed in the background, and with is_cached
+ * also put in the cache.  The records and the open segment must stay as they
+ * are until the writer is freed, which is needed after an error too.
  * ERR_TAKEN: the first is not above all that the log has had.
  */
-enum err block_writer_append(struct txn *, struct slice records);
+enum err block_writer_begin(
+    struct block_writer **, struct txn *, struct slice records, bool is_cached);
+
+/* Pack what is left, and write the rows. */
+enum err block_writer_finish(struct block_writer *);
+
+/* Accepts NULL inside. */
+void block_writer_free(struct block_writer **);
 
 /* Pack the tail, however short it is. */
 enum err block_writer_seal(struct txn *);

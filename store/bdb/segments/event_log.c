@@ -10,6 +10,7 @@
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/block_writer.h"
 #include "store/bdb/segments/event_log.h"
+#include "store/bdb/segments/read_ahead.h"
 #include "store/bdb/tables/segments.h"
 
 /* More than a pipelined write has: it is aborted, and should pack nothing. */
@@ -17,11 +18,15 @@
 
 #define NO_REMOVAL UINT64_MAX
 
+/* So many steps from a block to the next show that a walk will go on. */
+#define LONG_WALK 3
+
 /* A transaction's place in the log. */
 struct event_log {
 	struct buf pending; /* records that are still to be written */
 	uint64_t pending_last;
-	bool has_removed; /* events, since the last append */
+	struct block_writer *writer; /* that has begun with them; or NULL */
+	bool has_removed;            /* events, since the last append */
 
 	/* The block that was read last, and where to go on in it. */
 	bool has_block;
@@ -30,6 +35,7 @@ struct event_log {
 	struct buf unpacked;
 	struct slice records, rest;
 	uint64_t rest_from; /* the records before the rest are below it */
+	size_t steps;       /* of the walk that has led there: block_cache.h */
 
 	/* The first removal from a position on.  None is known if from > at. */
 	uint64_t removal_from, removal_at;
@@ -63,6 +69,7 @@ event_log_forget(struct txn *tx)
 	if (log == NULL)
 		return;
 	drop_block(log);
+	block_writer_free(&log->writer);
 	buf_fini(&log->pending);
 	buf_fini(&log->block.bytes);
 	buf_fini(&log->unpacked);
@@ -71,15 +78,37 @@ event_log_forget(struct txn *tx)
 	tx->event_log = NULL;
 }
 
+/* A pipelined write is aborted, so it packs nothing. */
 enum err
-event_log_flush(struct txn *tx)
+event_log_begin_flush(struct txn *tx)
 {
 	struct event_log *log = tx->event_log;
 	enum err e;
 
+	if (log == NULL || log->pending.n == 0 || log->writer != NULL ||
+	    tx->overlay != NULL)
+		return ERR_OK;
+	e = block_writer_begin(
+	    &log->writer, tx, buf_slice(&log->pending), true);
+	if (e != ERR_OK)
+		block_writer_free(&log->writer);
+	return e;
+}
+
+enum err
+event_log_flush(struct txn *tx)
+{
+	struct event_log *log = tx->event_log;
+	enum err e = ERR_OK;
+
 	if (log == NULL || log->pending.n == 0)
 		return ERR_OK;
-	e = block_writer_append(tx, buf_slice(&log->pending));
+	if (log->writer == NULL)
+		e = block_writer_begin(
+		    &log->writer, tx, buf_slice(&log->pending), false);
+	if (e == ERR_OK)
+		e = block_writer_finish(log->writer);
+	block_writer_free(&log->writer);
 	buf_reset(&log->pending);
 	return e;
 }
@@ -117,7 +146,7 @@ event_log_append(struct txn *tx, const struct block_record *r)
 	struct event_log *log;
 	enum err e = enter_log(tx, &log);
 
-	assert(tx->kind != TXN_READ);
+	assert(tx->kind != TXN_READ && log->writer == NULL);
 	if (e != ERR_OK || (log->has_removed && (e = truncate_if_empty(tx, log,
 						     position)) != ERR_OK))
 		return e;
@@ -149,24 +178,58 @@ event_log_remove(
 	return e;
 }
 
-/* A walk through the log would push all else out of the cache. */
+/* *cached is NULL if the cache lacks the packed block. */
 static enum err
-unpack_block(struct txn *tx, struct event_log *log, bool is_walking)
+find_cached(
+    struct txn *tx, struct stored_block *b, struct cached_block **cached)
 {
-	struct stored_block *b = &log->block;
 	enum err e;
 
-	if (b->is_packed && (log->cached = block_cache_find(&b->key)) != NULL) {
-		log->records = block_cache_records(log->cached);
+	if ((*cached = block_cache_find(&b->key)) != NULL || b->file == NULL ||
+	    (read_ahead_await(b->key.first) &&
+		(*cached = block_cache_find(&b->key)) != NULL))
 		return ERR_OK;
-	}
-	if ((e = block_reader_unpack(tx, b, &log->unpacked)) != ERR_OK)
-		return e;
-	if (b->is_packed && !is_walking)
-		log->cached = block_cache_add(&b->key, &log->unpacked);
+	if ((e = block_reader_read(tx, b)) == ERR_OK)
+		*cached =
+		    block_cache_find_moved(&b->key, block_digest(b->stored));
+	return e;
+}
+
+static enum err
+unpack_block(struct txn *tx, struct event_log *log)
+{
+	struct stored_block *b = &log->block;
+	enum err e = b->is_packed ? find_cached(tx, b, &log->cached) : ERR_OK;
+
+	if (e == ERR_OK && log->cached == NULL &&
+	    (e = block_reader_unpack(tx, b, &log->unpacked)) == ERR_OK &&
+	    b->is_packed)
+		log->cached =
+		    block_cache_add(&b->key, buf_slice(&log->unpacked),
+			log->steps > 0 ? b->key.last + 1 : 0);
 	log->records = log->cached != NULL ? block_cache_records(log->cached)
 					   : buf_slice(&log->unpacked);
-	return ERR_OK;
+	return e;
+}
+
+/*
+ * A long read takes a transaction for each page.  The transient block that it
+ * begins with is where the one before it ended.
+ */
+static void
+look_ahead(struct event_log *log, bool is_forward)
+{
+	uint64_t walk_end;
+
+	if (log->cached == NULL)
+		return;
+	walk_end = block_cache_walk_end(log->cached);
+	if (log->steps == 0 && walk_end > 0)
+		log->steps = LONG_WALK;
+	else if (log->steps >= LONG_WALK && is_forward &&
+		 log->block.file != NULL)
+		read_ahead_start(
+		    log->block.file, MAX(walk_end, log->block.key.last + 1));
 }
 
 static bool
@@ -192,24 +255,39 @@ find_block(struct txn *tx, struct event_log *log, uint64_t position)
 	return e;
 }
 
-/* Go to the block that covers a position.  ERR_NO_EVENT: the log ends before.
- */
+/* A step to a neighbouring block begins a walk, or continues it. */
+static void
+count_step(struct event_log *log, const struct block_key *from)
+{
+	const struct block_key *to = &log->block.key;
+
+	if (!log->has_block ||
+	    (to->first != from->last + 1 && to->last + 1 != from->first)) {
+		log->steps = 0;
+		return;
+	}
+	log->steps++;
+	if (log->cached != NULL)
+		block_cache_pass(log->cached);
+}
+
+/* Go to the block that covers a position.  ERR_NO_EVENT: there is none yet. */
 static enum err
 load_block(struct txn *tx, struct event_log *log, uint64_t position)
 {
 	const struct block_key *key = &log->block.key, before = *key;
-	const bool had_block = log->has_block;
 	enum err e;
 
-	if (had_block && position >= key->first && position <= key->last)
+	if (log->has_block && position >= key->first && position <= key->last)
 		return ERR_OK;
 	do {
+		if ((e = find_block(tx, log, position)) == ERR_OK)
+			count_step(log, &before);
 		drop_block(log);
-		if ((e = find_block(tx, log, position)) != ERR_OK)
+		if (e != ERR_OK)
 			return e;
-		e = unpack_block(tx, log,
-		    had_block && (key->first == before.last + 1 ||
-				     key->last + 1 == before.first));
+		if ((e = unpack_block(tx, log)) == ERR_OK)
+			look_ahead(log, key->first > before.first);
 		block_reader_release(&log->block);
 	} while (e != ERR_OK && block_reader_is_stale(tx, &log->block));
 	log->has_block = e == ERR_OK;

@@ -26,6 +26,13 @@ enum err event_log_next(struct txn *, uint64_t from, struct block_record *);
 /* The last event below a position.  ERR_NO_EVENT: there is none. */
 enum err event_log_previous(struct txn *, uint64_t end, struct block_record *);
 
+/*
+ * A write has added its last event, and has other rows to write.  Pack the
+ * events meanwhile, and keep them in the cache for this process's readers.  The
+ * errors of event_log_flush().
+ */
+enum err event_log_begin_flush(struct txn *);
+
 /* The rest is for store/bdb, which keeps the other tables in step. */
 
 /*

@@ -23,8 +23,19 @@
 #define MAX_ROWS_OF_WRITE 2048
 #define MAX_ROWS_OF_READ  16
 
+#define ROWS_PER_SLAB 20
+
+/* Rows are allocated together: singly, that took a twentieth of an append. */
+struct slab {
+	struct slab *next;
+	size_t used;
+	struct positions_row rows[ROWS_PER_SLAB];
+};
+
 /* The rows that a transaction has looked at. */
 struct positions_cache {
+	struct slab *slabs;
+	struct positions_row *spare; /* a list of those that were evicted */
 	struct positions_row *chains[CHAINS];
 	struct positions_row *latest; /* of the last call; it is not evicted */
 	size_t n;
@@ -186,6 +197,32 @@ add_to_cache(struct positions_cache *cache, struct positions_row *row)
 	cache->n++;
 }
 
+static struct positions_row *
+allocate_row(struct positions_cache *cache)
+{
+	struct positions_row *row = cache->spare;
+	struct slab *slab = cache->slabs;
+
+	if (row != NULL) {
+		cache->spare = row->next;
+		return row;
+	}
+	if (slab == NULL || slab->used == ROWS_PER_SLAB) {
+		slab = xmalloc(sizeof(*slab));
+		slab->next = cache->slabs;
+		slab->used = 0;
+		cache->slabs = slab;
+	}
+	return &slab->rows[slab->used++];
+}
+
+static void
+free_row(struct positions_cache *cache, struct positions_row *row)
+{
+	row->next = cache->spare;
+	cache->spare = row;
+}
+
 /* Free all rows but the latest, which may be NULL. */
 static void
 evict_rows(struct positions_cache *cache)
@@ -198,7 +235,7 @@ evict_rows(struct positions_cache *cache)
 			cache->chains[chain] = row->next;
 			cache->n--;
 			if (row != cache->latest)
-				free(row);
+				free_row(cache, row);
 		}
 	if (cache->latest != NULL)
 		add_to_cache(cache, cache->latest);
@@ -207,10 +244,14 @@ evict_rows(struct positions_cache *cache)
 void
 tbl_positions_forget(struct txn *tx)
 {
+	struct slab *slab;
+
 	if (tx->positions == NULL)
 		return;
-	tx->positions->latest = NULL;
-	evict_rows(tx->positions);
+	while ((slab = tx->positions->slabs) != NULL) {
+		tx->positions->slabs = slab->next;
+		free(slab);
+	}
 	free(tx->positions);
 	tx->positions = NULL;
 }
@@ -250,13 +291,13 @@ tbl_positions_get(struct txn *tx, uint64_t stream_id, int64_t number,
 	if (row == NULL) {
 		if ((e = make_room(tx)) != ERR_OK)
 			return e;
-		row = xmalloc(sizeof(*row));
+		row = allocate_row(tx->positions);
 		row->stream_id = stream_id;
 		row->index = index;
 		/* The keys with stream id 0 are those of gaps. */
 		if ((e = stream_id == 0 ? ERR_CORRUPT : load_row(tx, row)) !=
 		    ERR_OK) {
-			free(row);
+			free_row(tx->positions, row);
 			return e;
 		}
 		add_to_cache(tx->positions, row);

@@ -49,7 +49,7 @@ struct table_kind {
 	 * table while requests wait, so it must stay small.
 	 */
 	bool holds_event_data;
-	bool is_cached; /* for writes: see store/bdb/row_cache.h */
+	bool is_cached; /* by each process: see store/bdb/caches */
 	bool is_later;  /* added after layout 2: may be missing */
 };
 

@@ -7,6 +7,7 @@
 #include "store/bdb/handles.h"
 #include "store/bdb/isolation.h"
 #include "store/bdb/overlay.h"
+#include "store/bdb/caches/snapshot_cache.h"
 #include "store/bdb/tables/bulk.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
@@ -50,7 +51,7 @@ update_cache(const struct txn *tx, enum table t, const struct row *row)
 	assert(tx->has_snapshot);
 	if (row != NULL)
 		row_cache_put(tx->env->row_cache,
-		    &(struct cached_row){t, row->key, row->value});
+		    &(struct cached_row){t, row->key, row->value, false});
 	else
 		row_cache_invalidate(tx->env->row_cache, t);
 }
@@ -107,6 +108,42 @@ roll_back_to_snapshot(
 	return e;
 }
 
+/* For a read of a table with versions. */
+static enum err
+read_snapshot(struct txn *tx, DB *db, struct undo_key name, struct tbl_value *v)
+{
+	struct snapshot_cache *cache =
+	    tables_kind(name.table)->is_cached ? tx->env->snapshot_cache : NULL;
+	struct snapshot_row row = {.snapshot = tx->snapshot, .name = name};
+	char memory[SNAPSHOT_CACHE_MAX_ROW_BYTES];
+	enum err e;
+
+	if (snapshot_cache_get(cache, &row, memory))
+		return row.exists ? copy_value(v, row.value) : ERR_NO_EVENT;
+	e = read_row(tx, db, name.key, v);
+	if (e == ERR_OK || e == ERR_NO_EVENT || e == ERR_TOO_LARGE)
+		e = roll_back_to_snapshot(tx, name, v, e);
+	if ((row.exists = e == ERR_OK))
+		row.value = slice(v->value, v->n);
+	if (e == ERR_NO_EVENT || (e == ERR_OK && !v->is_head))
+		snapshot_cache_put(cache, &row);
+	return e;
+}
+
+/* For a write. */
+static enum err
+read_cached(struct txn *tx, DB *db, struct undo_key name, struct tbl_value *v)
+{
+	struct cached_row row = {.table = name.table, .key = name.key};
+	enum err e;
+
+	if (row_cache_get(tx->env->row_cache, &row))
+		return row.is_absent ? ERR_NO_EVENT : copy_value(v, row.value);
+	if ((e = read_row(tx, db, name.key, v)) == ERR_NO_EVENT)
+		row_cache_note_absent(tx->env->row_cache, name.table, name.key);
+	return e;
+}
+
 /* Log a row that was read for an update, so that it need not be read again. */
 static void
 log_if_whole(
@@ -117,8 +154,7 @@ log_if_whole(
 	    .existed = e == ERR_OK,
 	    .value = slice(v->value, e == ERR_OK ? v->n : 0)};
 
-	if (e != ERR_TOO_LARGE && !v->is_head &&
-	    !undo_log_has(log, tx->snapshot, row))
+	if (!v->is_head && !undo_log_has(log, tx->snapshot, row))
 		undo_log_add(log, &record);
 }
 
@@ -126,7 +162,6 @@ enum err
 tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
 {
 	const struct undo_key row = {t, key};
-	struct cached_row cached = {.table = t, .key = key};
 	struct slice found;
 	DB *db;
 	enum err e;
@@ -134,18 +169,14 @@ tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
 	assert(!v->for_update || tx->kind != TXN_READ);
 	if ((e = enter_table(tx, t, &db)) != ERR_OK)
 		return e;
+	if (tx->kind == TXN_READ && tables_kind(t)->has_versions)
+		return read_snapshot(tx, db, row, v);
 	if (tx->overlay != NULL && overlay_get(tx->overlay, t, key, &found))
 		return copy_value(v, found);
-	if (is_cached(tx, t) && row_cache_get(tx->env->row_cache, &cached))
-		e = copy_value(v, cached.value);
-	else
-		e = read_row(tx, db, key, v);
-	if (!tables_kind(t)->has_versions ||
-	    (e != ERR_OK && e != ERR_NO_EVENT && e != ERR_TOO_LARGE))
-		return e;
-	if (tx->kind == TXN_READ)
-		return roll_back_to_snapshot(tx, row, v, e);
-	if (v->for_update && tx->overlay == NULL)
+	e = is_cached(tx, t) ? read_cached(tx, db, row, v)
+			     : read_row(tx, db, key, v);
+	if (tables_kind(t)->has_versions && v->for_update &&
+	    tx->overlay == NULL && (e == ERR_OK || e == ERR_NO_EVENT))
 		log_if_whole(tx, row, v, e);
 	return e;
 }

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "lib/clock.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/txn.h"
 #include "store/groups/change.h"
 #include "store/index/indexing.h"
@@ -196,6 +197,8 @@ apply_changes(struct txn *tx, void *arg)
 	    a->end == a->begin && may_be_lost(a) ? TXN_WRITE_HELD : TXN_WRITE;
 	if (a->end == a->begin)
 		return ERR_OK;
+	if ((e = event_log_begin_flush(tx)) != ERR_OK)
+		return e;
 	announce(a);
 	return rows_end(&rows);
 }

@@ -6,15 +6,16 @@
 
 #include "lib/alloc.h"
 #include "lib/mutex.h"
-#include "store/bdb/row_cache.h"
+#include "store/bdb/caches/row_cache.h"
 
-#define BUCKETS 65536
+#define BUCKETS 262144
 
 /* In the ring, followed by the key and the value.  It never wraps around. */
 struct header {
 	uint64_t previous; /* link: in the same bucket */
 	uint16_t key_len, value_len;
 	uint8_t table;
+	bool is_absent;
 };
 
 /*
@@ -104,6 +105,7 @@ find_row(const struct row_cache *c, struct cached_row *row)
 		if (h.table == row->table &&
 		    slice_eq(slice(p, h.key_len), row->key)) {
 			row->value = slice(p + h.key_len, h.value_len);
+			row->is_absent = h.is_absent;
 			return true;
 		}
 	}
@@ -138,7 +140,7 @@ add_row(struct row_cache *c, const struct cached_row *row)
 {
 	uint64_t *bucket = bucket_of(c, row->key);
 	const struct header h = {*bucket, (uint16_t)row->key.n,
-	    (uint16_t)row->value.n, (uint8_t)row->table};
+	    (uint16_t)row->value.n, (uint8_t)row->table, row->is_absent};
 	const size_t bytes = sizeof(h) + row->key.n + row->value.n,
 		     room = ROW_CACHE_BYTES - c->end % ROW_CACHE_BYTES;
 	char *p;
@@ -154,11 +156,13 @@ add_row(struct row_cache *c, const struct cached_row *row)
 	c->end += bytes;
 }
 
-void
-row_cache_put(struct row_cache *c, const struct cached_row *row)
+/* The row is the table's after so many changes, 0 or 1, which are counted. */
+static void
+keep_row(struct row_cache *c, const struct cached_row *row, uint64_t changes)
 {
 	const enum table t = row->table;
-	const uint64_t count = atomic_fetch_add(&c->changes->counts[t], 1);
+	const uint64_t count =
+	    atomic_fetch_add(&c->changes->counts[t], changes);
 
 	if (row->key.n + row->value.n > ROW_CACHE_MAX_ROW_BYTES)
 		return;
@@ -166,10 +170,22 @@ row_cache_put(struct row_cache *c, const struct cached_row *row)
 	if (has_memory(c)) {
 		if (c->seen[t] != count)
 			c->start[t] = c->end;
-		c->seen[t] = count + 1;
+		c->seen[t] = count + changes;
 		add_row(c, row);
 	}
 	mutex_unlock(&c->mutex);
+}
+
+void
+row_cache_note_absent(struct row_cache *c, enum table t, struct slice key)
+{
+	keep_row(c, &(struct cached_row){t, key, .is_absent = true}, 0);
+}
+
+void
+row_cache_put(struct row_cache *c, const struct cached_row *row)
+{
+	keep_row(c, row, 1);
 }
 
 void

@@ -12,8 +12,8 @@
  * Except where it says otherwise, the caller holds the write lock
  * (isolation.h). Private to bdb.
  */
-#ifndef STORE_BDB_ROW_CACHE_H
-#define STORE_BDB_ROW_CACHE_H
+#ifndef STORE_BDB_CACHES_ROW_CACHE_H
+#define STORE_BDB_CACHES_ROW_CACHE_H
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -39,6 +39,7 @@ struct table_changes {
 struct cached_row {
 	enum table table;
 	struct slice key, value;
+	bool is_absent; /* from the table; the value is then empty */
 };
 
 /* The counts must outlive it.  Memory for rows is taken as they come. */
@@ -61,6 +62,9 @@ void row_cache_commit(struct row_cache *, uint64_t ticket);
 
 /* Set the value, which is valid until the next call.  False: ask the table. */
 bool row_cache_get(struct row_cache *, struct cached_row *);
+
+/* The table lacks this row.  Each write asks for some that are rarely there. */
+void row_cache_note_absent(struct row_cache *, enum table, struct slice key);
 
 /* Every change of a cached table is reported by one of these two. */
 void row_cache_put(struct row_cache *, const struct cached_row *);

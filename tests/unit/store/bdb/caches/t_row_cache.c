@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
-#include "store/bdb/row_cache.h"
+#include "store/bdb/caches/row_cache.h"
 #include "store/bdb/tables/tbl.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -46,8 +46,8 @@ put(struct row_cache *c, enum table t, const char *key, const char *value)
 {
 	const uint64_t ticket = row_cache_begin(c);
 
-	row_cache_put(
-	    c, &(struct cached_row){t, slice_str(key), slice_str(value)});
+	row_cache_put(c,
+	    &(struct cached_row){t, slice_str(key), slice_str(value), false});
 	return ticket;
 }
 
@@ -65,7 +65,8 @@ expect(struct row_cache *c, enum table t, const char *key, const char *value)
 
 	row_cache_begin(c);
 	assert_int_equal(row_cache_get(c, &row), value != NULL);
-	assert_true(value == NULL || slice_is(row.value, value));
+	assert_true(
+	    value == NULL || (!row.is_absent && slice_is(row.value, value)));
 }
 
 static void
@@ -219,6 +220,21 @@ a_write_does_not_see_a_deleted_row(void **state)
 	}
 }
 
+static void
+a_row_is_absent_until_any_process_writes_it(void **state)
+{
+	struct cached_row row = {.table = TABLE_STREAMS, .key = slice_str("a")};
+	struct processes *p = *state;
+	const uint64_t ticket = row_cache_begin(p->mine);
+
+	row_cache_note_absent(p->mine, row.table, row.key);
+	row_cache_commit(p->mine, ticket);
+	row_cache_begin(p->mine);
+	assert_true(row_cache_get(p->mine, &row) && row.is_absent);
+	store(p->other, TABLE_STREAMS, "a", "1");
+	expect(p->mine, TABLE_STREAMS, "a", NULL);
+}
+
 #define CACHE_TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
 int
@@ -229,6 +245,7 @@ main(void)
 	    CACHE_TEST(another_process_drops_the_table_that_it_changes),
 	    CACHE_TEST(a_commit_that_is_reported_late_confirms_no_later_rows),
 	    CACHE_TEST(a_row_that_is_too_long_hides_its_old_value),
+	    CACHE_TEST(a_row_is_absent_until_any_process_writes_it),
 	    CACHE_TEST(a_full_cache_forgets_the_oldest_rows),
 	    FIXTURE_TEST(a_write_does_not_see_one_that_was_aborted),
 	    FIXTURE_TEST(a_write_does_not_see_a_deleted_row),
