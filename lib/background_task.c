@@ -4,15 +4,14 @@
 #include <signal.h>
 
 #include "lib/background_task.h"
-#include "lib/clock.h"
 #include "lib/mutex.h"
 
-#define IDLE_MS 1000
-
 static struct mutex mutex = {.lock = PTHREAD_MUTEX_INITIALIZER};
-static pthread_cond_t has_task, is_done = PTHREAD_COND_INITIALIZER;
+static pthread_cond_t has_task = PTHREAD_COND_INITIALIZER;
+static pthread_cond_t is_done = PTHREAD_COND_INITIALIZER;
 static struct background_task *queued, *running; /* one of them at most */
-static bool has_thread;
+static enum { THREAD_ABSENT, THREAD_READY, THREAD_STOPPING } state;
+static pthread_t thread;
 
 static void *
 run_tasks(void *unused)
@@ -21,11 +20,11 @@ run_tasks(void *unused)
 
 	(void)unused;
 	mutex_lock(&mutex);
-	while (queued != NULL ||
-	       mutex_wait_until(&mutex, &has_task, clock_mono_ms() + IDLE_MS) ||
-	       queued != NULL) {
-		if ((task = running = queued) == NULL)
+	while (queued != NULL || state != THREAD_STOPPING) {
+		if ((task = running = queued) == NULL) {
+			mutex_wait(&mutex, &has_task);
 			continue;
+		}
 		queued = NULL;
 		mutex_unlock(&mutex);
 		task->run(task->arg);
@@ -33,30 +32,21 @@ run_tasks(void *unused)
 		running = NULL;
 		pthread_cond_broadcast(&is_done);
 	}
-	pthread_cond_destroy(&has_task);
-	has_thread = false;
 	mutex_unlock(&mutex);
 	return NULL;
 }
 
 /* It must not take the signals that other threads wait for. */
-static bool
+static void
 start_thread(void)
 {
 	sigset_t all, before;
-	pthread_t thread;
-	int r;
 
-	clock_cond_init(&has_task);
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	r = pthread_create(&thread, NULL, run_tasks, NULL);
+	if (pthread_create(&thread, NULL, run_tasks, NULL) == 0)
+		state = THREAD_READY;
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
-	if (r == 0)
-		pthread_detach(thread);
-	else
-		pthread_cond_destroy(&has_task);
-	return r == 0;
 }
 
 bool
@@ -65,9 +55,9 @@ background_task_start(struct background_task *task)
 	bool is_taken;
 
 	mutex_lock(&mutex);
-	if (!has_thread)
-		has_thread = start_thread();
-	is_taken = has_thread && queued == NULL && running == NULL;
+	if (state == THREAD_ABSENT)
+		start_thread();
+	is_taken = state == THREAD_READY && queued == NULL && running == NULL;
 	if (is_taken) {
 		queued = task;
 		pthread_cond_signal(&has_task);
@@ -89,4 +79,19 @@ background_task_finish(struct background_task *task)
 	mutex_unlock(&mutex);
 	if (is_left)
 		task->run(task->arg);
+}
+
+void
+background_task_stop_thread(void)
+{
+	mutex_lock(&mutex);
+	if (state == THREAD_READY) {
+		state = THREAD_STOPPING;
+		pthread_cond_signal(&has_task);
+		mutex_unlock(&mutex);
+		pthread_join(thread, NULL);
+		mutex_lock(&mutex);
+		state = THREAD_ABSENT;
+	}
+	mutex_unlock(&mutex);
 }

@@ -2,9 +2,9 @@
  * background_task - work that a second processor may do while its owner goes
  * on.
  *
- * The process has one thread for it, which takes one task at a time, and ends
- * when it has had none for a second.  Nothing depends on that thread: whoever
- * needs the result of a task that has not begun runs it on the spot.
+ * The process has one thread for it, which is made when it is first needed, and
+ * takes one task at a time.  Nothing depends on that thread: a task that has
+ * not begun when its result is needed runs on the spot.
  */
 #ifndef LIB_BACKGROUND_TASK_H
 #define LIB_BACKGROUND_TASK_H
@@ -27,5 +27,8 @@ bool background_task_start(struct background_task *);
  * Does nothing if it is not under way.
  */
 void background_task_finish(struct background_task *);
+
+/* End the thread, once it has finished its task.  The next task makes one. */
+void background_task_stop_thread(void);
 
 #endif

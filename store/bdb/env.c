@@ -12,6 +12,7 @@
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "lib/memory_limit.h"
+#include "store/bdb/caches/snapshot_cache.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_io.h"
@@ -23,7 +24,6 @@
 #include "store/bdb/purge/table_rewrite.h"
 #include "store/bdb/regions.h"
 #include "store/bdb/segments/block_reader.h"
-#include "store/bdb/caches/snapshot_cache.h"
 #include "store/bdb/undo_log.h"
 
 #define OWN_REGION_BYTES (ENV_SHARED_BYTES + UNDO_LOG_BYTES)

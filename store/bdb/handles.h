@@ -12,9 +12,9 @@
 #include <stdint.h>
 
 #include "lib/log.h"
+#include "store/bdb/caches/row_cache.h"
 #include "store/bdb/env.h"
 #include "store/bdb/regions.h"
-#include "store/bdb/caches/row_cache.h"
 #include "store/bdb/txn.h"
 
 /* The start of the region that is Rill's own.  The undo log follows. */

@@ -10,7 +10,7 @@
  * not seen, and all rows when a transaction that stored some did not commit.
  *
  * Except where it says otherwise, the caller holds the write lock
- * (isolation.h). Private to bdb.
+ * (isolation.h).  Private to bdb.
  */
 #ifndef STORE_BDB_CACHES_ROW_CACHE_H
 #define STORE_BDB_CACHES_ROW_CACHE_H

@@ -54,22 +54,23 @@ size_for(size_t n)
 	return sizeof(struct cached_block) + MAX(n, SLOT_BYTES);
 }
 
-/* With the mutex.  NULL: there is none, or it would be too small. */
+/* NULL: there is none, or it would be too small. */
 static struct cached_block *
 take_free_slot(size_t n)
 {
 	struct cached_block *b =
 	    n <= SLOT_BYTES ? LIST_FIRST(&free_slots) : NULL;
 
+	assert(mutex_is_held(&mutex));
 	if (b != NULL)
 		LIST_REMOVE(b, in_chain);
 	return b;
 }
 
-/* With the mutex. */
 static void
 free_block(struct cached_block *b)
 {
+	assert(mutex_is_held(&mutex));
 	if (b->n <= SLOT_BYTES)
 		LIST_INSERT_HEAD(&free_slots, b, in_chain);
 	else
@@ -178,8 +179,7 @@ find_shortcuts(struct cached_block *b)
 		}
 }
 
-/* Make room for a block.  Free slots count as room, so a long one frees some.
- */
+/* Free slots count as room, so a long block gives some back. */
 static struct cached_block *
 allocate_block(size_t n)
 {

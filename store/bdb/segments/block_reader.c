@@ -3,12 +3,12 @@
 #include <assert.h>
 #include <inttypes.h>
 
+#include "lib/background_task.h"
 #include "lib/log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/open_files.h"
 #include "store/bdb/segments/open_segment.h"
-#include "store/bdb/segments/read_ahead.h"
 #include "store/bdb/tables/segments.h"
 #include "store/events/block.h"
 
@@ -56,7 +56,7 @@ block_reader_take_failure(struct env *env, uint64_t *position)
 void
 block_reader_close_all(void)
 {
-	read_ahead_finish();
+	background_task_stop_thread();
 	open_files_close(0, UINT64_MAX);
 	block_cache_clear();
 }

@@ -66,7 +66,10 @@ enum err block_reader_end(struct txn *, uint64_t *position);
  */
 void block_reader_invalidate(struct env *);
 
-/* When the environment is closed: close all files, and empty the cache. */
+/*
+ * When the environment is closed: end the thread that reads ahead, close all
+ * files, and empty the cache.
+ */
 void block_reader_close_all(void);
 
 #endif

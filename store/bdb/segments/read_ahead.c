@@ -115,12 +115,6 @@ read_ahead_await(uint64_t position)
 {
 	if (position < batch.first || position >= batch.end)
 		return false;
-	read_ahead_finish();
-	return true;
-}
-
-void
-read_ahead_finish(void)
-{
 	background_task_finish(&batch.task);
+	return true;
 }

@@ -22,7 +22,4 @@ void read_ahead_start(struct open_file *, uint64_t position);
 /* Wait for the batch that is under way.  False: it lacks this position. */
 bool read_ahead_await(uint64_t position);
 
-/* Wait for it in any case. */
-void read_ahead_finish(void);
-
 #endif

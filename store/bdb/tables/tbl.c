@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "store/bdb/caches/snapshot_cache.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/isolation.h"
 #include "store/bdb/overlay.h"
-#include "store/bdb/caches/snapshot_cache.h"
 #include "store/bdb/tables/bulk.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"

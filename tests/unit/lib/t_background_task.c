@@ -98,6 +98,20 @@ a_task_runs_once_whoever_gets_to_it_first(void **state)
 	}
 }
 
+static void
+the_thread_runs_its_task_before_it_stops(void **state)
+{
+	unsigned int i, runs = 0;
+	struct background_task task = {count, &runs};
+
+	(void)state;
+	for (i = 1; i <= 100; i++) {
+		assert_true(background_task_start(&task));
+		background_task_stop_thread();
+		assert_int_equal(runs, i);
+	}
+}
+
 int
 main(void)
 {
@@ -105,6 +119,7 @@ main(void)
 	    cmocka_unit_test(a_task_runs_in_another_thread),
 	    cmocka_unit_test(a_busy_thread_takes_no_other_task),
 	    cmocka_unit_test(a_task_runs_once_whoever_gets_to_it_first),
+	    cmocka_unit_test(the_thread_runs_its_task_before_it_stops),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

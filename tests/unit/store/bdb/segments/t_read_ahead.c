@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/background_task.h"
 #include "lib/log.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/event_log.h"
@@ -40,7 +41,7 @@ read_events(struct txn *tx, void *arg)
 	while (w->position < w->end &&
 	       (e = event_log_get(tx, w->position, &r)) == ERR_OK)
 		w->position += w->stride;
-	read_ahead_finish();
+	background_task_stop_thread();
 	return e;
 }
 
