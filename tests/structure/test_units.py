@@ -19,6 +19,7 @@ APART = {
     "gateway/tcp/transactions": "call.c uses it too, by requests.h",
     "lib/config/choices": "all layers use it, by conf.h",
     "migrate/preflight": "several steps use it, by migration.h",
+    "store/bdb/segments/read_ahead": "it runs in another thread, outside any transaction",
 }
 
 # What a program's main() begins is in a library, where tests can call it.

@@ -140,8 +140,10 @@ find_once(struct txn *tx, struct stored_block *b, uint64_t position)
 		return ERR_CORRUPT;
 	}
 	if (e == ERR_OK)
-		e = open_files_get(&b->file, env_dir(tx->env), &segment,
-		    b->epoch, USER_OF(tx, b));
+		e = open_files_get(&b->file,
+		    &(struct named_segment){
+			env_dir(tx->env), segment, b->epoch},
+		    USER_OF(tx, b));
 	return e == ERR_OK ? find_in_file(tx, b, position) : e;
 }
 

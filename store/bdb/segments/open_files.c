@@ -108,21 +108,22 @@ open_files_find(uint64_t position, uint64_t epoch)
 }
 
 enum err
-open_files_get(struct open_file **out, const char *dir, const struct segment *s,
-    uint64_t epoch, const struct segment_user *user)
+open_files_get(struct open_file **out, const struct named_segment *named,
+    const struct segment_user *user)
 {
+	const struct segment *s = &named->segment;
 	struct open_file *f, *oldest = NULL;
 	enum err e;
 
-	if ((*out = find_file(s->first, s, epoch)) != NULL)
+	if ((*out = find_file(s->first, s, named->epoch)) != NULL)
 		return ERR_OK;
 	f = xcalloc(1, sizeof(*f));
-	if ((e = segment_file_open(&f->file, dir, s, user)) != ERR_OK) {
+	if ((e = segment_file_open(&f->file, named->dir, s, user)) != ERR_OK) {
 		free(f);
 		return e;
 	}
 	f->segment = *s;
-	f->epoch = epoch;
+	f->epoch = named->epoch;
 	atomic_init(&f->users, 2);
 	open_files_close(s->first, s->end);
 	mutex_lock(&files.mutex);

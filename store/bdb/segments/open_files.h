@@ -33,8 +33,13 @@ struct open_file *open_files_find(uint64_t position, uint64_t epoch);
  * The file of a segment that the table names in this epoch, which is opened if
  * need be.  The errors of segment_file_open().
  */
-enum err open_files_get(struct open_file **, const char *dir,
-    const struct segment *, uint64_t epoch, const struct segment_user *);
+struct named_segment {
+	const char *dir;
+	struct segment segment;
+	uint64_t epoch;
+};
+enum err open_files_get(struct open_file **, const struct named_segment *,
+    const struct segment_user *);
 
 /* Close the files that have any of these positions, when nobody uses them. */
 void open_files_close(uint64_t first, uint64_t end);
