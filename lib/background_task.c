@@ -36,6 +36,36 @@ run_tasks(void *unused)
 	return NULL;
 }
 
+static void
+lock_without_thread(void)
+{
+	mutex_lock(&mutex);
+	while (state == THREAD_STOPPING)
+		mutex_wait(&mutex, &is_done);
+	if (state == THREAD_ABSENT)
+		return;
+	state = THREAD_STOPPING;
+	pthread_cond_signal(&has_task);
+	mutex_unlock(&mutex);
+	pthread_join(thread, NULL);
+	mutex_lock(&mutex);
+	state = THREAD_ABSENT;
+	pthread_cond_broadcast(&is_done);
+}
+
+static void
+unlock(void)
+{
+	mutex_unlock(&mutex);
+}
+
+/* A child would otherwise wait for a thread that only its parent has. */
+__attribute__((constructor)) static void
+stop_before_forks(void)
+{
+	pthread_atfork(lock_without_thread, unlock, unlock);
+}
+
 /* It must not take the signals that other threads wait for. */
 static void
 start_thread(void)
@@ -84,14 +114,6 @@ background_task_finish(struct background_task *task)
 void
 background_task_stop_thread(void)
 {
-	mutex_lock(&mutex);
-	if (state == THREAD_READY) {
-		state = THREAD_STOPPING;
-		pthread_cond_signal(&has_task);
-		mutex_unlock(&mutex);
-		pthread_join(thread, NULL);
-		mutex_lock(&mutex);
-		state = THREAD_ABSENT;
-	}
-	mutex_unlock(&mutex);
+	lock_without_thread();
+	unlock();
 }

@@ -28,7 +28,10 @@ bool background_task_start(struct background_task *);
  */
 void background_task_finish(struct background_task *);
 
-/* End the thread, once it has finished its task.  The next task makes one. */
+/*
+ * End the thread, once it has finished its task; fork() does so too.  The next
+ * task makes a new one.
+ */
 void background_task_stop_thread(void);
 
 #endif

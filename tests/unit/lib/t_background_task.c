@@ -6,12 +6,15 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
 #include "lib/background_task.h"
+#include "tests/unit/fixtures/child.h"
 
-#define ROUNDS 10000
+#define ROUNDS     10000
+#define DEADLINE_S 60
 
 /* A task that tells when it has begun, and ends when it is told to. */
 struct held {
@@ -112,6 +115,33 @@ the_thread_runs_its_task_before_it_stops(void **state)
 	}
 }
 
+static int
+run_one_task(struct child *self, void *unused)
+{
+	unsigned int runs = 0;
+	struct background_task task = {count, &runs};
+
+	(void)self;
+	(void)unused;
+	alarm(DEADLINE_S);
+	background_task_start(&task);
+	background_task_stop_thread();
+	return (int)runs;
+}
+
+static void
+a_forked_process_has_a_thread_of_its_own(void **state)
+{
+	struct child child;
+	struct held h;
+
+	(void)state;
+	begin_held(&h);
+	end_held(&h);
+	child = child_start(run_one_task, NULL);
+	assert_int_equal(child_end(&child), 1);
+}
+
 int
 main(void)
 {
@@ -120,6 +150,7 @@ main(void)
 	    cmocka_unit_test(a_busy_thread_takes_no_other_task),
 	    cmocka_unit_test(a_task_runs_once_whoever_gets_to_it_first),
 	    cmocka_unit_test(the_thread_runs_its_task_before_it_stops),
+	    cmocka_unit_test(a_forked_process_has_a_thread_of_its_own),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
