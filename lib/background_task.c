@@ -54,7 +54,7 @@ lock_without_thread(void)
 }
 
 static void
-unlock(void)
+unlock_tasks(void)
 {
 	mutex_unlock(&mutex);
 }
@@ -63,7 +63,7 @@ unlock(void)
 __attribute__((constructor)) static void
 stop_before_forks(void)
 {
-	pthread_atfork(lock_without_thread, unlock, unlock);
+	pthread_atfork(lock_without_thread, unlock_tasks, unlock_tasks);
 }
 
 /* It must not take the signals that other threads wait for. */
@@ -115,5 +115,5 @@ void
 background_task_stop_thread(void)
 {
 	lock_without_thread();
-	unlock();
+	unlock_tasks();
 }

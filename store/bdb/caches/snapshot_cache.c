@@ -48,7 +48,7 @@ snapshot_cache_free(struct snapshot_cache **cp)
 
 /* NULL: another thread has it. */
 static struct set *
-try_lock(struct snapshot_cache *c, struct slice key)
+try_lock_set(struct snapshot_cache *c, struct slice key)
 {
 	struct set *set;
 
@@ -62,7 +62,7 @@ try_lock(struct snapshot_cache *c, struct slice key)
 }
 
 static void
-unlock(struct set *set)
+unlock_set(struct set *set)
 {
 	atomic_store_explicit(&set->is_busy, false, memory_order_release);
 }
@@ -91,7 +91,7 @@ bool
 snapshot_cache_get(struct snapshot_cache *c, struct snapshot_row *row,
     char memory[SNAPSHOT_CACHE_MAX_ROW_BYTES])
 {
-	struct set *set = try_lock(c, row->name.key);
+	struct set *set = try_lock_set(c, row->name.key);
 	struct slot *s;
 	bool is_found;
 
@@ -107,7 +107,7 @@ snapshot_cache_get(struct snapshot_cache *c, struct snapshot_row *row,
 		    slice(memcpy(memory, s->bytes + s->key_len, s->value_len),
 			s->value_len);
 	}
-	unlock(set);
+	unlock_set(set);
 	return is_found;
 }
 
@@ -119,7 +119,7 @@ snapshot_cache_put(struct snapshot_cache *c, const struct snapshot_row *row)
 	struct slot *s;
 
 	if (key.n + row->value.n > SNAPSHOT_CACHE_MAX_ROW_BYTES ||
-	    (set = try_lock(c, key)) == NULL)
+	    (set = try_lock_set(c, key)) == NULL)
 		return;
 	if ((s = find_slot(set, row->name)) == NULL)
 		s = &set->slots[set->victim];
@@ -131,5 +131,5 @@ snapshot_cache_put(struct snapshot_cache *c, const struct snapshot_row *row)
 	memcpy(s->bytes, key.p, key.n);
 	if (row->value.n > 0)
 		memcpy(s->bytes + key.n, row->value.p, row->value.n);
-	unlock(set);
+	unlock_set(set);
 }
