@@ -59,11 +59,22 @@ unlock_tasks(void)
 	mutex_unlock(&mutex);
 }
 
-/* A child would otherwise wait for a thread that only its parent has. */
-__attribute__((constructor)) static void
-stop_before_forks(void)
+static void
+add_fork_handlers(void)
 {
 	pthread_atfork(lock_without_thread, unlock_tasks, unlock_tasks);
+}
+
+/*
+ * A child would otherwise wait for a thread that only its parent has.  This is
+ * no constructor, since tests/simulation forks before it can lock a mutex.
+ */
+static void
+stop_before_forks(void)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	pthread_once(&once, add_fork_handlers);
 }
 
 /* It must not take the signals that other threads wait for. */
@@ -84,6 +95,7 @@ background_task_start(struct background_task *task)
 {
 	bool is_taken;
 
+	stop_before_forks();
 	mutex_lock(&mutex);
 	if (state == THREAD_ABSENT)
 		start_thread();
@@ -114,6 +126,7 @@ background_task_finish(struct background_task *task)
 void
 background_task_stop_thread(void)
 {
+	stop_before_forks();
 	lock_without_thread();
 	unlock_tasks();
 }
