@@ -10,6 +10,7 @@
 
 #include "lib/alloc.h"
 #include "store/bdb/caches/row_cache.h"
+#include "store/bdb/tables/bulk.h"
 #include "store/bdb/tables/tbl.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -220,6 +221,35 @@ a_write_does_not_see_a_deleted_row(void **state)
 	}
 }
 
+static enum err
+write_in_bulk(struct txn *tx, void *value)
+{
+	static struct tbl_bulk bulk;
+	char old;
+
+	assert_int_equal(read_value(tx, &old), ERR_OK);
+	tbl_bulk_begin(&bulk, tx, TABLE_INDEXES);
+	tbl_bulk_put(&bulk, KEY, slice(value, 1));
+	return tbl_bulk_end(&bulk);
+}
+
+static void
+a_write_sees_a_row_that_was_replaced_in_bulk(void **state)
+{
+	char value;
+
+	assert_int_equal(
+	    fixture_run(*state, TXN_WRITE, write_value, &(char){'a'}), ERR_OK);
+	assert_int_equal(
+	    fixture_run(*state, TXN_WRITE, write_in_bulk, &(char){'b'}),
+	    ERR_OK);
+	assert_int_equal(
+	    fixture_run(*state, TXN_WRITE, read_value, &value), ERR_OK);
+	assert_int_equal(value, 'b');
+	assert_int_equal(
+	    fixture_run(*state, TXN_WRITE, delete_by_key, NULL), ERR_OK);
+}
+
 static void
 a_row_is_absent_until_any_process_writes_it(void **state)
 {
@@ -249,6 +279,7 @@ main(void)
 	    CACHE_TEST(a_full_cache_forgets_the_oldest_rows),
 	    FIXTURE_TEST(a_write_does_not_see_one_that_was_aborted),
 	    FIXTURE_TEST(a_write_does_not_see_a_deleted_row),
+	    FIXTURE_TEST(a_write_sees_a_row_that_was_replaced_in_bulk),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "lib/log.h"
+#include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/block_writer.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/segments/open_segment.h"
@@ -92,6 +93,48 @@ the_largest_event_has_a_block_of_its_own(void **state)
 	assert_int_equal(
 	    model_reclaim(*state, RECLAIM_FULL_SEGMENT, 1 << 20), 1);
 	model_expect(*state, &m);
+}
+
+/* Read the first event, and give the key of its block. */
+static enum err
+read_first_block(struct txn *tx, void *key)
+{
+	struct stored_block b = {0};
+	struct block_record r;
+
+	assert_int_equal(event_log_get(tx, 0, &r), ERR_OK);
+	assert_int_equal(block_reader_find(tx, 0, &b), ERR_OK);
+	*(struct block_key *)key = b.key;
+	block_reader_release(&b);
+	buf_fini(&b.bytes);
+	return ERR_OK;
+}
+
+static bool
+is_cached(const struct block_key *key)
+{
+	struct cached_block *cached = block_cache_find(key);
+	const bool is_found = cached != NULL;
+
+	block_cache_release(&cached);
+	return is_found;
+}
+
+static void
+a_cached_block_follows_its_segment_when_that_closes(void **state)
+{
+	static struct model m;
+	struct block_key open, closed;
+
+	model_commit_append(*state, &m, (struct model_batch){1, 40, 900});
+	assert_int_equal(
+	    fixture_run(*state, TXN_READ, read_first_block, &open), ERR_OK);
+	assert_true(is_cached(&open));
+	assert_int_equal(model_reclaim(*state, RECLAIM_FULL_SEGMENT, 1), 1);
+	assert_int_equal(
+	    fixture_run(*state, TXN_READ, read_first_block, &closed), ERR_OK);
+	assert_true(is_cached(&closed));
+	assert_false(is_cached(&open));
 }
 
 static void
@@ -306,6 +349,7 @@ main(void)
 	    FIXTURE_TEST(an_empty_log_has_no_event),
 	    FIXTURE_TEST(the_write_that_fills_the_tail_packs_it),
 	    FIXTURE_TEST(the_largest_event_has_a_block_of_its_own),
+	    FIXTURE_TEST(a_cached_block_follows_its_segment_when_that_closes),
 	    FIXTURE_TEST(positions_without_an_event_are_passed_over),
 	    FIXTURE_TEST(removed_and_erased_events_are_read_as_such),
 	    FIXTURE_TEST(a_write_reads_its_own_changes),
