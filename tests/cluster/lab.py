@@ -4,6 +4,7 @@ Each node is an agent, a lighttpd with its workers, and a gateway, as on a serve
 of its own; the test plays systemd, which starts again what dies.
 """
 
+import contextlib
 import http.client
 import json
 import os
@@ -16,7 +17,7 @@ from events import await_accounts
 from kept import BIND, LIGHTTPD, Kept, gateway_before
 from netns import PRIVATE, PUBLIC, Networks
 from node import (BUILD, SOURCE, START_SECONDS, STOP_SECONDS, children,
-                  rillctl, wait_until)
+                  program_of, rillctl, wait_until)
 from patient import PatientNode
 from releases import version_of
 from wallclock import WallClock
@@ -185,6 +186,12 @@ class ClusterNode(PatientNode):
         programs = list(filter(None, [self.agent, self.front, self.gateway]))
         for kept in programs:
             kept.stopping.set()
+        # The kills come one by one.  The agent goes first, or it could still tell the
+        # cluster that the gateway has crashed, which has other effects than a lost node.
+        for pid in self.machine.pids():
+            if program_of(pid) == "rill-agent":
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGKILL)
         self.machine.kill_all()
         for kept in programs:
             kept.stop(signal.SIGKILL)
