@@ -44,6 +44,16 @@ class Parts(Node):
         self.start_front()
         wait_until(self.answers, START_SECONDS, "the node answers")
 
+    def await_workers_inside(self):
+        """The agent watches a worker only once that has opened the store.  One that
+        answers does not show that the others have."""
+        def are_inside():
+            pids, output = self.worker_pids(), self.output
+            return len(pids) == self.workers and all(
+                f"rill.fcgi[{pid}] info store: open" in output for pid in pids)
+
+        wait_until(are_inside, START_SECONDS, "all workers have opened the store")
+
     def start_agent(self):
         self.agent = self.keep(BUILD / "cluster-agent/rill-agent",
                                "--config", self.config)

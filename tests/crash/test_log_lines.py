@@ -18,6 +18,7 @@ def test_a_death_and_an_agent_that_is_restarted_alarm_nobody(parts):
     there is nothing to recover."""
     parts.start()
     assert parts.append("some", {}).status == 201
+    parts.await_workers_inside()
     before = opened(parts)
     os.kill(parts.worker_pids()[0], signal.SIGKILL)
     wait_until(lambda: opened(parts) >= before + 2, START_SECONDS,

@@ -17,6 +17,7 @@ def takes_appends(node):
 def test_who_stands_still_is_ended(parts, program):
     parts.start()
     wait_until(lambda: takes_appends(parts), START_SECONDS, "it takes appends")
+    parts.await_workers_inside()
     pids = (parts.custodian_pids() if program == "custodian"
             else parts.worker_pids())
     os.kill(pids[0], signal.SIGSTOP)

@@ -87,6 +87,7 @@ def test_an_append_through_one_worker_wakes_the_readers_of_both(node_factory):
 def test_an_agent_stops_though_a_worker_hangs(parts):
     parts.start()
     assert parts.append("kept", {}).status == 201
+    parts.await_workers_inside()
     hung = parts.worker_pids()[0]
     os.kill(hung, signal.SIGSTOP)
     try:
