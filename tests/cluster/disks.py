@@ -18,32 +18,17 @@ import sys
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../crash"))
 from fault import CONTROL, FOR_EVER, HANG, Fault  # noqa: E402
-from power import (FLUSH_BEGIN, FLUSH_END, MAGIC, PAGE, RECORD,  # noqa: E402
-                   SECTOR, Record)
+from power import FLUSH_BEGIN, FLUSH_END, PAGE, SECTOR, read_records  # noqa: E402
 
 # As in fault.c.
 CREATE, WRITE, TRUNCATE, RENAME, UNLINK = range(16, 21)
 OLD = struct.Struct("=QQ")
 FLUSH_MS, IS_FULL = CONTROL.size, CONTROL.size + 4
-MARK = struct.pack("=I", MAGIC)
 
 # size: of the file before.  old: the count bytes at offset; zeros may be left out.
 Change = collections.namedtuple("Change", "at done offset size count old")
 # A change of names; replaced: the inode that a renaming took the place of, or 0.
 Step = collections.namedtuple("Step", "at done file replaced paths")
-
-
-def read_records(data):
-    """One that was torn by a kill is left out: its change was never made."""
-    at = 0
-    while 0 <= at <= len(data) - RECORD.size:
-        _, done, file, number, n = RECORD.unpack_from(data, at)
-        end = at + RECORD.size + n
-        if end == len(data) or data[end:end + len(MARK)] == MARK:
-            yield Record(done, file, number, data[at + RECORD.size:end])
-            at = end
-        else:
-            at = data.find(MARK, at + 1)
 
 
 class Unflushed:
@@ -155,7 +140,7 @@ class Disk(Fault):
         paths = {inode(path): path for path in
                  [*self.removed.iterdir(), self.store, *self.store.rglob("*")]}
         folders = {number: str(path) for number, path in paths.items() if path.is_dir()}
-        unflushed = Unflushed(read_records(self.record.read_bytes()), folders)
+        unflushed = Unflushed(read_records(self.record), folders)
         hit = []
         for file, changes in unflushed.changes.items():
             if changes and file in paths:

@@ -14,6 +14,7 @@ import struct
 
 RECORD = struct.Struct("=IIQQQ")
 MAGIC = 0x72696C6C
+MARK = struct.pack("=I", MAGIC)
 (OPEN, WRITE, TRUNCATE, FLUSH_BEGIN, FLUSH_END, RENAME, UNLINK,
  ACKNOWLEDGED) = range(1, 9)
 
@@ -25,14 +26,16 @@ Record = collections.namedtuple("Record", "done file number bytes")
 
 
 def read_records(path):
-    data = memoryview(path.read_bytes())
-    at, found = 0, []
-    while at < len(data):
-        magic, done, file, number, n = RECORD.unpack_from(data, at)
-        assert magic == MAGIC, f"the record is broken at {at}"
-        at += RECORD.size
-        found.append(Record(done, file, number, data[at:at + n]))
-        at += n
+    """One that was torn is left out: SIGKILL ends a write at a page's boundary."""
+    data, at, found = path.read_bytes(), 0, []
+    while 0 <= at <= len(data) - RECORD.size:
+        _, done, file, number, n = RECORD.unpack_from(data, at)
+        end = at + RECORD.size + n
+        if end == len(data) or data[end:end + len(MARK)] == MARK:
+            found.append(Record(done, file, number, data[at + RECORD.size:end]))
+            at = end
+        else:
+            at = data.find(MARK, at + 1)
     return found
 
 

@@ -130,6 +130,16 @@ def choose_moments(records, dice):
                    *dice.sample(answers, FAILURES - 1)])
 
 
+def test_a_record_that_a_kill_has_torn_hides_no_other(tmp_path):
+    path = tmp_path / "record"
+    path.touch()
+    note_acknowledged(path, "before")
+    note_acknowledged(path, "x" * 5000)
+    os.truncate(path, 4096)
+    note_acknowledged(path, "after")
+    assert [each.bytes for each in read_records(path)] == [b"before", b"after"]
+
+
 @pytest.mark.fault_run
 def test_what_was_acknowledged_survives_a_power_failure(tmp_path):
     print("RILL_SEED=" + SEED)
