@@ -46,6 +46,7 @@
 #define DATA_TALLY   "tally.2"
 #define DATA_CLIENTS "clients.1"
 #define DATA_HISTORY "history.1"
+#define DATA_JOBS    "jobs.1"
 
 /* How far long jobs have come. */
 #define DATA_BACKED_UP   "backed_up"

@@ -15,6 +15,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/slice.h"
+#include "rillctl/client/jobs.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/report.h"
@@ -155,6 +156,7 @@ print_table(const json_t *all)
 	printf("tables      %.1f MiB\n", ctl_report_mib(all, "tableBytes"));
 	printf("log         %.1f MiB\n", ctl_report_mib(all, "logBytes"));
 	printf("shared      %.1f MiB\n", ctl_report_mib(all, "sharedBytes"));
+	ctl_jobs_print(json_object_get(all, "jobs"));
 	if (json_object_get(all, "position") == NULL)
 		return;
 	printf("position    %lld\n", ctl_text_number(all, "position"));
@@ -185,6 +187,7 @@ ctl_status(const struct ctl_args *args)
 		     "sharedBytes", (json_int_t)regions_held(conf->data)));
 	files_each(conf->data, add_size, all);
 	ctl_report_local_problems(conf->data, all);
+	json_object_set_new(all, "jobs", ctl_jobs_in_folder(conf->data));
 	if (alive)
 		e = add_positions(all, conf);
 	if (args->json)
@@ -201,8 +204,10 @@ ctl_status(const struct ctl_args *args)
 static void
 show_scavenging(void *arg, const json_t *line)
 {
-	(void)arg;
+	const struct control_call *call = arg;
+
 	ctl_report_scavenging(line);
+	ctl_jobs_draw(job_progress_read(call->dir, JOB_SCAVENGE));
 }
 
 int
@@ -214,7 +219,8 @@ ctl_scavenge(const struct ctl_args *args)
 	struct control_call call = {.dir = args->conf->data,
 	    .request = request,
 	    .patience_ms = SCAVENGE_TIMEOUT_MS,
-	    .on_progress = terminal ? show_scavenging : NULL};
+	    .on_progress = terminal ? show_scavenging : NULL,
+	    .arg = &call};
 	enum err e = control_ask(&call);
 
 	json_decref(request);

@@ -11,6 +11,7 @@
 
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "rillctl/client/jobs.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
@@ -149,6 +150,21 @@ time_requested(const json_t *report)
 		   : 0;
 }
 
+static void
+draw_state(const struct watch *w, size_t waiting, size_t purging)
+{
+	const enum job_kind kind = waiting > 0 ? JOB_SCAVENGE : JOB_PURGE;
+	const struct job_status job =
+	    w->remote != NULL ? ctl_jobs_ask(w->remote, kind)
+			      : job_progress_read(w->args->conf->data, kind);
+
+	if (waiting > 0)
+		fputs("\rscavenging \033[K", stderr);
+	else
+		fprintf(stderr, "\rnodes still purging: %zu \033[K", purging);
+	ctl_jobs_draw(job);
+}
+
 /* Until each node is complete or away.  A later request includes ours. */
 static int
 await_nodes(struct watch *w)
@@ -163,11 +179,8 @@ await_nodes(struct watch *w)
 		purging = count_nodes(w->report, "purging");
 		if (waiting + purging == 0)
 			break;
-		if (is_terminal && waiting > 0)
-			fputs("\rscavenging \033[K", stderr);
-		else if (is_terminal)
-			fprintf(stderr, "\rnodes still purging: %zu \033[K",
-			    purging);
+		if (is_terminal)
+			draw_state(w, waiting, purging);
 		clock_sleep_ms(POLL_MS);
 		status = fetch_report(w, false, TIMEOUT_MS);
 	}

@@ -16,6 +16,7 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/clock.h"
+#include "rillctl/client/jobs.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
@@ -124,6 +125,20 @@ print_status(const json_t *all)
 		else if (json_object_get(all, f->member) != NULL)
 			printf("%-11s %lld\n", f->title,
 			    ctl_text_number(all, f->member));
+	ctl_jobs_print(json_object_get(all, "jobs"));
+}
+
+/* A node that does not serve may be moving in, or copying the store. */
+static void
+explain_unavailable(struct ctl_remote *r)
+{
+	json_t *jobs;
+
+	ask_for_problems(r);
+	jobs = ctl_jobs_in_metrics(buf_slice(&r->text));
+	if (!r->args->json)
+		ctl_jobs_print(jobs);
+	json_decref(jobs);
 }
 
 static int
@@ -143,7 +158,7 @@ ctl_status_remote(struct ctl_remote *r)
 	json_t *all;
 
 	if (r->call.status == 503)
-		ask_for_problems(r);
+		explain_unavailable(r);
 	if (status != EX_OK)
 		return status == EX_NOINPUT ? EX_UNAVAILABLE : status;
 	if (json_object_get(r->document, "rillVersion") == NULL)
@@ -157,6 +172,8 @@ ctl_status_remote(struct ctl_remote *r)
 	status = ctl_remote_get(r, "/metrics");
 	if (status == EX_OK)
 		report_problems(buf_slice(&r->text), all);
+	json_object_set_new(
+	    all, "jobs", ctl_jobs_in_metrics(buf_slice(&r->text)));
 	for (metrics = buf_slice(&r->text); metrics.n > 0;)
 		add_figure(all, slice_take(&metrics, '\n'));
 	if (r->args->json)
@@ -265,7 +282,7 @@ ctl_cluster_remote(struct ctl_remote *r)
 struct task {
 	const char *name, *path;
 	const char *key; /* the member that tells one from the next */
-	void (*show)(struct ctl_progress *, const json_t *running);
+	void (*show)(struct ctl_progress *, const struct ctl_remote *);
 };
 
 static json_t *
@@ -286,7 +303,7 @@ await_task(struct ctl_remote *r, const struct task *t)
 
 	while (status == EX_OK &&
 	       json_equal(key, json_object_get(running_task(r), t->key))) {
-		t->show(&progress, running_task(r));
+		t->show(&progress, r);
 		clock_sleep_ms(POLL_MS);
 		r->timeout_ms = TIMEOUT_MS;
 		status = ctl_remote_get(r, t->path);
@@ -351,8 +368,9 @@ run_task(struct ctl_remote *r, const struct task *t, const char *start)
 }
 
 static void
-show_copying(struct ctl_progress *progress, const json_t *running)
+show_copying(struct ctl_progress *progress, const struct ctl_remote *r)
 {
+	const json_t *running = running_task(r);
 	uint64_t bytes = (uint64_t)ctl_text_number(running, "bytes");
 
 	ctl_progress_show(progress, bytes,
@@ -390,10 +408,15 @@ ctl_backup_remote(struct ctl_remote *r)
 }
 
 static void
-show_removing(struct ctl_progress *progress, const json_t *running)
+show_removing(struct ctl_progress *progress, const struct ctl_remote *r)
 {
-	if ((progress->is_drawn = isatty(STDERR_FILENO) == 1))
-		ctl_report_scavenging(running);
+	struct job_status job;
+
+	if (!(progress->is_drawn = isatty(STDERR_FILENO) == 1))
+		return;
+	job = ctl_jobs_ask(r, JOB_SCAVENGE);
+	ctl_report_scavenging(running_task(r));
+	ctl_jobs_draw(job);
 }
 
 /* A node of version 0.2 can start one, but cannot report on it. */

@@ -33,15 +33,19 @@ void
 ctl_progress_show(
     struct ctl_progress *p, uint64_t done, uint64_t all, uint64_t count)
 {
+	char left[TIME_LEFT_TEXT_SIZE] = "";
 	int64_t now = clock_mono_ms();
 
 	if (now < p->next_ms)
 		return;
+	if (done < all)
+		time_left_print(left, time_left_update(&p->estimate,
+					  (double)done / (double)all, now));
 	if (isatty(STDERR_FILENO) != 1) {
 		if (p->is_logged && p->next_ms != 0 && done + 1 < all)
-			ctl_text_fail(0, "%d%%, %llu %s",
+			ctl_text_fail(0, "%d%%, %llu %s%s",
 			    (int)((double)done / (double)all * 100),
-			    (unsigned long long)count, p->what);
+			    (unsigned long long)count, p->what, left);
 		p->next_ms = now + LOG_EVERY_MS;
 		return;
 	}
@@ -50,7 +54,8 @@ ctl_progress_show(
 	fputc('\r', stderr);
 	if (all > 0)
 		draw_bar(done, all);
-	fprintf(stderr, "%llu %s\033[K", (unsigned long long)count, p->what);
+	fprintf(stderr, "%llu %s%s\033[K", (unsigned long long)count, p->what,
+	    left);
 }
 
 void

@@ -1,13 +1,15 @@
 /*
  * progress - what whoever waits for a command sees, and can do.
  *
- * Standard error has a bar, or nothing if that is no terminal.
+ * Standard error has a bar and the time left, or nothing if it is no terminal.
  */
 #ifndef RILLCTL_TERMINAL_PROGRESS_H
 #define RILLCTL_TERMINAL_PROGRESS_H
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "lib/time_left.h"
 
 struct ctl_progress {
 	const char *what; /* is counted: a plural */
@@ -16,6 +18,7 @@ struct ctl_progress {
 	/* Zero at first. */
 	int64_t next_ms; /* when it may be drawn again */
 	bool is_drawn;
+	struct time_left estimate;
 };
 
 /* done of all, or 0 if nobody knows how many, and the count. */

@@ -19,6 +19,7 @@
 #include "lib/config/conf.h"
 #include "lib/identity.h"
 #include "lib/prometheus.h"
+#include "store/process/job_progress.h"
 #include "store/process/problems.h"
 #include "store/process/store.h"
 
@@ -107,6 +108,30 @@ print_problems(struct prometheus *p, const struct server *server)
 		    labels, sizeof(labels), "kind=\"%s\"", problem_name(i));
 		prometheus_int(p, labels, found.has[i]);
 	}
+}
+
+static void
+print_jobs(struct prometheus *p, const char *dir)
+{
+	char labels[JOB_KINDS][LABELS_SIZE];
+	struct job_status jobs[JOB_KINDS];
+	enum job_kind k;
+
+	prometheus_gauge(
+	    p, "job_progress_ratio", "How much of each running job is done.");
+	for (k = 0; k < JOB_KINDS; k++) {
+		jobs[k] = job_progress_read(dir, k);
+		snprintf(labels[k], LABELS_SIZE, "kind=\"%s\"",
+		    job_progress_name(k));
+		if (jobs[k].is_running)
+			prometheus_real(p, labels[k], jobs[k].ratio);
+	}
+	prometheus_gauge(p, "job_remaining_seconds",
+	    "Estimated time until each running job ends.");
+	for (k = 0; k < JOB_KINDS; k++)
+		if (jobs[k].seconds_left >= 0)
+			prometheus_int(
+			    p, labels[k], (uint64_t)jobs[k].seconds_left);
 }
 
 static void
@@ -287,6 +312,7 @@ metrics(struct request *r)
 	snapshot_take(&s, r->server);
 	print_state(&p, &s);
 	print_problems(&p, r->server);
+	print_jobs(&p, r->server->conf->data);
 	if (is_verified)
 		print_statistics(&p, r, &s);
 	r->http->content_type = PROMETHEUS_TYPE;

@@ -21,6 +21,7 @@
 #include "store/maintenance/convert/progress.h"
 #include "store/maintenance/convert/transfer.h"
 #include "store/maintenance/verify.h"
+#include "store/process/job_progress.h"
 
 /* The log between two checkpoints is this part of the old store, in bounds. */
 #define STORE_PER_LOG 64
@@ -311,8 +312,11 @@ make_draft(struct convert *c)
 		.sync = true}};
 	enum err e;
 
+	if (c->mode != CONVERT_TRIAL)
+		w.progress.job = job_progress_begin(c->dir, JOB_CONVERT);
 	if ((e = prepare(&w)) == ERR_OK && (e = build(&w)) == ERR_OK)
 		e = check_draft(&w);
+	job_progress_end(&w.progress.job);
 	layout2_free(&w.old);
 	free(folder);
 	return e;

@@ -5,8 +5,10 @@
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "store/maintenance/convert/progress.h"
+#include "store/process/job_progress.h"
 
 #define LOG_EVERY_MS 5000
+#define JOB_STEPS    1000000
 
 /* The shares are those of a store with many short streams. */
 static const struct {
@@ -39,16 +41,15 @@ convert_progress_report(
 {
 	const int64_t now = clock_mono_ms();
 	const double at = overall(phase, done);
-	double left_s;
+	const int64_t left_s = time_left_update(&p->estimate, at, now);
+	char left[TIME_LEFT_TEXT_SIZE];
 
-	if (p->began_ms == 0)
-		*p = (struct convert_progress){now, now, at};
-	if (now - p->logged_ms < LOG_EVERY_MS || at <= p->began_at)
+	job_progress_update(p->job, (uint64_t)(at * JOB_STEPS), JOB_STEPS);
+	if (p->logged_ms == 0)
+		p->logged_ms = now;
+	if (now - p->logged_ms < LOG_EVERY_MS || left_s == TIME_LEFT_UNKNOWN)
 		return;
 	p->logged_ms = now;
-	left_s =
-	    (double)(now - p->began_ms) / 1000 * (1 - at) / (at - p->began_at);
-	log_info("convert", "%s; %d %% done, about %.0f %s left",
-	    phases[phase].doing, (int)(100 * at),
-	    left_s < 120 ? left_s : left_s / 60, left_s < 120 ? "s" : "min");
+	log_info("convert", "%s; %d %% done%s", phases[phase].doing,
+	    (int)(100 * at), time_left_print(left, left_s));
 }

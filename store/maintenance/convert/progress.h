@@ -7,6 +7,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/time_left.h"
+
+struct job_progress;
+
 enum convert_phase {
 	PHASE_PAGES,
 	PHASE_STREAMS,
@@ -19,10 +23,12 @@ enum convert_phase {
 	PHASES
 };
 
-/* All zero at first. */
 struct convert_progress {
-	int64_t began_ms, logged_ms;
-	double began_at; /* the part of all work that was done by then */
+	struct job_progress *job; /* is told too; may be NULL */
+
+	/* Zero at first. */
+	int64_t logged_ms;
+	struct time_left estimate;
 };
 
 /* Say that so much of a phase, from 0 to 1, is done.  Logs only now and then.

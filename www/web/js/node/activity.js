@@ -60,11 +60,12 @@ export function activity() {
     /**
      * What /metrics says; undefined: it is not for everybody.
      * @param {number | null} behind events that the master has and this node lacks; null: the node is alone
+     * @param {Promise<import("./metrics.js").Metrics>} scrape
      */
-    async refresh(behind) {
+    async refresh(behind, scrape) {
       graphs[GRAPHS.length - 2].element.hidden = behind !== null;
       graphs[GRAPHS.length - 1].element.hidden = behind === null;
-      const now = await present().catch((error) => {
+      const now = await present(scrape).catch((error) => {
         if (error.status !== 401) throw error;
       });
       box.hidden = range.hidden = now === undefined;

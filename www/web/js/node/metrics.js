@@ -4,10 +4,12 @@ import { text } from "../api.js";
 
 const LINE = /^rill_(\w+)(?:\{(.*)\})? (\S+)$/;
 
+/** @typedef {{ get: (name: string) => number, has: (name: string) => boolean }} Metrics */
+
 /**
  * The sums of all lines of a name, and of those with a label: "role{master}".
  * @param {AbortSignal} [signal]
- * @returns {Promise<{ get: (name: string) => number }>}
+ * @returns {Promise<Metrics>}
  */
 export async function metrics(signal) {
   const sums = new Map();
@@ -18,5 +20,5 @@ export async function metrics(signal) {
     add(name, Number(value));
     for (const [, label] of (labels ?? "").matchAll(/"([^"]*)"/g)) add(`${name}{${label}}`, Number(value));
   }
-  return { get: (name) => sums.get(name) ?? 0 };
+  return { get: (name) => sums.get(name) ?? 0, has: (name) => sums.has(name) };
 }

@@ -5,8 +5,10 @@ import { isIn, json } from "../api.js";
 import { warningList, warnings } from "./warnings.js";
 import { clientList } from "./clients.js";
 import { fill, h } from "../dom.js";
+import { jobList } from "./jobs.js";
 import { maintenance } from "./maintenance.js";
 import { lagOf, memberTable, roleOf } from "./members.js";
+import { metrics } from "./metrics.js";
 import { bytes } from "../widgets/size.js";
 
 const EVERY_MS = 2000;
@@ -27,12 +29,13 @@ export async function nodeView({ main, signal }) {
   const facts = h("dl", { class: "facts" });
   const members = memberTable();
   const figures = activity();
+  const jobs = jobList();
   const attention = h("div", { role: "status" });
   const isOperator = isIn("$admins") || isIn("$ops");
   const clients = isOperator ? clientList() : null;
   const upkeep = isOperator ? maintenance() : null;
   let looks = 0;
-  fill(main, h("div", { class: "title" }, h("h1", null, "Node")), attention,
+  fill(main, h("div", { class: "title" }, h("h1", null, "Node")), attention, jobs.element,
     h("div", { class: "node" }, h("section", { class: "card" }, h("h2", null, "This node"), facts), figures.element),
     h("section", { class: "card" }, h("h2", null, "Members"), members.element),
     clients?.element, upkeep?.element);
@@ -44,7 +47,9 @@ export async function nodeView({ main, signal }) {
 
   async function look() {
     const [info, gossip] = await Promise.all([json("/info"), json("/gossip"), clients?.refresh(), upkeep?.look(), looks++ % CONCERNS_EVERY === 0 ? attend() : null]);
-    fill(facts, factList(info, await figures.refresh(gossip.members.length === 1 ? null : lagOf(gossip))));
+    const scrape = metrics();
+    await jobs.refresh(scrape);
+    fill(facts, factList(info, await figures.refresh(gossip.members.length === 1 ? null : lagOf(gossip), scrape)));
     members.show(gossip);
   }
 

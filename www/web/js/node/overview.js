@@ -4,6 +4,8 @@ import { isIn, json, user } from "../api.js";
 import { warningList, housekeeping } from "./warnings.js";
 import { fill, h, onChange } from "../dom.js";
 import { poll } from "../groups/groups.js";
+import { jobList } from "./jobs.js";
+import { metrics } from "./metrics.js";
 import { activityPanel, diskPanel, groupsPanel, membersPanel, projectionsPanel, streamsPanel } from "./panels.js";
 import { present } from "./samples.js";
 
@@ -60,7 +62,7 @@ function summary(found, hasWarnings) {
 export async function overviewView({ main, signal }) {
   document.title = "Overview · Rill";
   const upper = [activityPanel(), membersPanel(), diskPanel()].map(card), lower = [groupsPanel(), projectionsPanel(), streamsPanel()].map(card);
-  const statusText = h("p", { role: "status" }), chores = h("div");
+  const statusText = h("p", { role: "status" }), chores = h("div"), jobs = jobList();
   const showSummary = onChange((/** @type {[string, string]} */ [sentence, kind]) => {
     statusText.className = `verdict ${kind}`;
     fill(statusText, sentence);
@@ -77,14 +79,15 @@ export async function overviewView({ main, signal }) {
     // A node that hangs must not go on looking well.
     const limit = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]);
     const read = (/** @type {string} */ path) => json(path, { signal: limit });
-    const sources = { read, gossip: read("/gossip"), now: present(limit) };
+    const scrape = metrics(limit);
+    const sources = { read, gossip: read("/gossip"), now: present(scrape) };
     const [found] = await Promise.all([Promise.all([...upper, ...lower].map(async (each) => ({ title: each.title, outcome: await each.refresh(sources) }))),
-      refreshes++ % HOUSEKEEPING_EVERY === 0 && showChores(limit)]);
+      jobs.refresh(scrape), refreshes++ % HOUSEKEEPING_EVERY === 0 && showChores(limit)]);
     showSummary(summary(found, chores.hasChildNodes()));
     return found;
   }
 
-  fill(main, h("div", { class: "title" }, h("h1", null, "Overview"), statusText), chores,
+  fill(main, h("div", { class: "title" }, h("h1", null, "Overview"), statusText), chores, jobs.element,
     h("div", { class: "overview" }, upper.map((each) => each.element), lower.map((each) => each.element)),
     user() ? null : h("p", { class: "dim center" }, "Only what is public is shown. ", h("a", { href: "#/sign-in" }, "Sign in"), " to see the rest."));
   // Where sign-in is required, even the streams are refused, and the refusal is the page.

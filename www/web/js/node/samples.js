@@ -1,7 +1,6 @@
 // How the node did and does: what /stats/history remembers, and /metrics says now.
 
 import { json } from "../api.js";
-import { metrics } from "./metrics.js";
 
 /**
  * Counters since the data folder was made, and sizes.
@@ -15,9 +14,9 @@ export async function past(path, signal) {
   return samples.map((values) => Object.fromEntries(columns.map((name, i) => [name, values[i]])));
 }
 
-/** @param {AbortSignal} [signal] @returns {Promise<{ sample: Sample, get: (name: string) => number }>} */
-export async function present(signal) {
-  const { get } = await metrics(signal);
+/** @param {Promise<import("./metrics.js").Metrics>} scrape @returns {Promise<{ sample: Sample, get: (name: string) => number }>} */
+export async function present(scrape) {
+  const { get } = await scrape;
   if (get("up") === 0 && get("disk_bytes") === 0) throw new Error("The store is not open.");
   return { get, sample: {
     time: Date.now() / 1000,

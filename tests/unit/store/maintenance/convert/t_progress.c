@@ -16,11 +16,12 @@ report(enum convert_phase phase, double done)
 {
 	static char text[256];
 	const int64_t began = clock_mono_ms() - HOUR_MS;
-	struct convert_progress p = {began, began, 0};
+	struct convert_progress p = {.logged_ms = began};
 	const int saved = dup(STDERR_FILENO);
 	FILE *file = tmpfile();
 
 	assert_non_null(file);
+	time_left_update(&p.estimate, 0, began);
 	log_init("test", LOG_LEVEL_INFO);
 	dup2(fileno(file), STDERR_FILENO);
 	convert_progress_report(&p, phase, done);
