@@ -63,6 +63,21 @@ export const overseeing = {
     await v.shot("overview");
   },
 
+  async "a long job shows its progress and the time left, until it ends"(v) {
+    let jobs = 'rill_job_progress_ratio{kind="copy"} 0.425\nrill_job_remaining_seconds{kind="copy"} 170\nrill_job_progress_ratio{kind="verify"} 0\n';
+    await change(v, /\/metrics$/, (text) => text + jobs);
+    await v.go();
+    await panel(v, "In progress").getByText("42%, about 3 min left").waitFor();
+    await panel(v, "In progress").getByRole("progressbar", { name: "Verifying" }).waitFor();
+    assert.deepEqual(await v.hindrances(), []);
+    await v.shot("jobs");
+    await panel(v, "Disk").getByRole("link", { name: "Disk" }).click();
+    await v.page.getByRole("heading", { name: "This node" }).waitFor();
+    await panel(v, "In progress").getByText("42%, about 3 min left").waitFor();
+    jobs = "";
+    await panel(v, "In progress").waitFor({ state: "detached" });
+  },
+
   async "the first page says when there is no master"(v) {
     await calm(v);
     await cluster(v, { state: "Unknown" }, { state: "Unknown" });
