@@ -17,6 +17,7 @@
 #include "cluster-agent/supervisor.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/files/ballast.h"
 #include "lib/log.h"
 #include "store/process/custody.h"
 
@@ -89,6 +90,7 @@ become_custodian(struct supervisor *s, pid_t parent)
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != parent)
 		_exit(EX_TEMPFAIL); /* it died before the line above */
+	ballast_release(s->conf->data, BALLAST_START_BYTES, 0);
 	_exit(custodian_run(s->conf));
 }
 

@@ -16,6 +16,7 @@
 #include "launcher/data_folder.h"
 #include "launcher/plan.h"
 #include "launcher/temporary_folder.h"
+#include "lib/files/ballast.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
@@ -317,6 +318,7 @@ data_folder_prepare(struct plan *p)
 	become_owner(p);
 	if (p->is_temporary)
 		p->data = p->store = temporary_folder_make(PATH_MAX);
+	ballast_release(p->store, BALLAST_START_BYTES, 0);
 	if (!make_path(p->data))
 		console_die("cannot create the data folder %s as user %u: %m; "
 			    "choose another: %s",

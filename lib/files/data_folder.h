@@ -25,6 +25,9 @@
 #define DATA_DAMAGED_PAGE     "damaged-page" /* see store/bdb/page_check.h */
 #define DATA_REPMGR_GROUP     "group"        /* see store/bdb/repmgr_store.h */
 
+/* Disk space that is held in reserve: see ballast.h. */
+#define DATA_BALLAST "ballast"
+
 /* How the node's processes find and exclude each other. */
 #define DATA_AGENT_LOCK       "agent.lock"
 #define DATA_ENV_LOCK         "env.lock"

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include "lib/files/ballast.h"
 #include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "lib/slice.h"
@@ -33,6 +34,14 @@
  */
 #define LATE_BYTES (2 * (uint64_t)ENV_LOG_FILE_BYTES)
 
+/* For deletions, once something else has taken all but the ballast. */
+#define DELETE_BYTES ((uint64_t)ENV_LOG_FILE_BYTES)
+
+/* With this much free beyond the reserve, ballast would only waste space. */
+#define AMPLE_BYTES ((uint64_t)1 << 30)
+
+#define MIB (1 << 20)
+
 uint64_t
 disk_space_free(struct env *env)
 {
@@ -52,7 +61,12 @@ disk_space_has(struct env *env, uint64_t bytes)
 bool
 disk_space_allows_upkeep(struct env *env, uint64_t bytes)
 {
-	return disk_space_has(env, bytes + UPKEEP_BYTES);
+	const uint64_t need = bytes + UPKEEP_BYTES;
+	const uint64_t available = disk_space_free(env);
+
+	return available >= need ||
+	       (available + ballast_bytes(env->dir) >= need &&
+		   ballast_release(env->dir, need, 0));
 }
 
 /*
@@ -68,17 +82,76 @@ reserve_bytes(struct env *env)
 	open = atomic_load(&env->shared->open_bytes);
 	largest = atomic_load(&env->shared->largest_bytes);
 	env_unpin(env);
-	return open + MAX(open, largest) + UPKEEP_BYTES + LATE_BYTES;
+	return open + MAX(open, largest) + UPKEEP_BYTES + LATE_BYTES +
+	       DELETE_BYTES;
+}
+
+/* In bytes.  The reserve is 0 on a disk of unknown size. */
+struct disk_budget {
+	uint64_t free, reserve;
+	uint64_t ballast; /* how much of the reserve it should hold */
+};
+
+static struct disk_budget
+measure_disk(struct env *env)
+{
+	struct disk_budget b = {0};
+	struct statvfs disk;
+
+	if (statvfs(env->dir, &disk) != 0)
+		return b;
+	b.free = (uint64_t)disk.f_bavail * disk.f_frsize;
+	b.reserve = reserve_bytes(env);
+	b.reserve = MIN(b.reserve, (uint64_t)disk.f_blocks / 2 * disk.f_frsize);
+	/* A scavenge or a purge may be running, and must keep its room. */
+	b.ballast = b.reserve - MIN(UPKEEP_BYTES, b.reserve / 4 * 3);
+	return b;
 }
 
 bool
 disk_space_is_in_reserve(struct env *env)
 {
-	struct statvfs disk;
+	const struct disk_budget b = measure_disk(env);
 
-	return statvfs(env->dir, &disk) == 0 &&
-	       disk.f_bavail < disk.f_blocks / 2 &&
-	       (uint64_t)disk.f_bavail * disk.f_frsize < reserve_bytes(env);
+	return b.free < b.reserve &&
+	       (b.free + b.ballast < b.reserve ||
+		   b.free + ballast_bytes(env->dir) < b.reserve);
+}
+
+void
+disk_space_hold_reserve(struct env *env)
+{
+	const struct disk_budget b = measure_disk(env);
+	const uint64_t held = ballast_bytes(env->dir);
+	const uint64_t spare = b.free - MIN(b.free, b.reserve - b.ballast);
+	uint64_t wanted = MIN(b.ballast, held + spare) / MIB * MIB;
+
+	if (b.free >= b.reserve + AMPLE_BYTES)
+		wanted = 0;
+	if (wanted != held)
+		ballast_resize(env->dir, wanted);
+}
+
+bool
+disk_space_make_room(struct env *env, enum disk_space_need need)
+{
+	uint64_t min = BALLAST_START_BYTES, whole;
+
+	if (!disk_space_is_low(env))
+		return true;
+	whole = measure_disk(env).ballast;
+	if (need == DISK_SPACE_TO_DELETE && whole > min + DELETE_BYTES)
+		min = whole - DELETE_BYTES;
+	ballast_release(env->dir, 2 * (uint64_t)MIN_FREE_BYTES, min);
+	return !disk_space_is_low(env);
+}
+
+/* Every write has room for a small one, so the disk is not asked for that. */
+bool
+disk_space_fits_events(struct env *env, uint64_t bytes)
+{
+	return 2 * bytes < MIN_FREE_BYTES ||
+	       disk_space_has(env, 2 * bytes + MIN_FREE_BYTES);
 }
 
 void
@@ -196,6 +269,8 @@ disk_space_check_recovery(const char *dir, uint64_t region_bytes)
 
 	if (!allows_files(dir))
 		return EFBIG;
+	if (need > space)
+		ballast_release(dir, need - space, 0);
 	if (statvfs(dir, &disk) != 0)
 		return errno;
 	space += (uint64_t)disk.f_bavail * disk.f_frsize;
@@ -203,8 +278,9 @@ disk_space_check_recovery(const char *dir, uint64_t region_bytes)
 		return 0;
 	log_error("store",
 	    "%s: the disk is full: %llu MiB are free, %llu MiB needed; free "
-	    "some space, or lower cache_mb",
+	    "some space%s",
 	    dir, (unsigned long long)(space >> 20),
-	    (unsigned long long)(need >> 20));
+	    (unsigned long long)howmany(need + BALLAST_START_BYTES, MIB),
+	    region_bytes > 0 ? ", or lower cache_mb" : "");
 	return ENOSPC;
 }

@@ -18,7 +18,8 @@ bool disk_space_has(struct env *, uint64_t bytes);
 /*
  * Whether it has room for work that can wait, and for so many bytes that this
  * adds.  All such work writes to the log, and a log that finds the disk full
- * stops the store, so it must end long before that.
+ * stops the store, so it must end long before that.  The ballast is released
+ * for it, if that is enough.
  */
 bool disk_space_allows_upkeep(struct env *, uint64_t bytes);
 
@@ -28,6 +29,24 @@ bool disk_space_allows_upkeep(struct env *, uint64_t bytes);
  * half of the disk at most.  Only appends of ordinary events keep out of it.
  */
 bool disk_space_is_in_reserve(struct env *);
+
+/*
+ * On a disk that is getting full, hold most of the reserve as ballast
+ * (lib/files/ballast.h).  Call this regularly, but not while a segment is being
+ * written: it would take that segment's room.
+ */
+void disk_space_hold_reserve(struct env *);
+
+enum disk_space_need {
+	DISK_SPACE_TO_DELETE,   /* leaves the ballast that a scavenge needs */
+	DISK_SPACE_TO_REPLICATE /* leaves only what a start needs */
+};
+
+/* Release ballast for a small write.  False: disk_space_is_low() even so. */
+bool disk_space_make_room(struct env *, enum disk_space_need);
+
+/* Whether the log and the tables have room for so many bytes of events. */
+bool disk_space_fits_events(struct env *, uint64_t bytes);
 
 /*
  * Tell all processes the bytes of those two segments.  Both are 0 whenever the

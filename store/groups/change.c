@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include "store/bdb/disk_space.h"
 #include "store/events/name.h"
 #include "store/groups/change.h"
 #include "store/write/condition.h"
@@ -77,6 +78,36 @@ adds_ordinary_events(const struct change *c)
 	return false;
 }
 
+bool
+change_frees_space(const struct change *c)
+{
+	const struct append *a = c->appends;
+
+	return c->erasure != NULL || (a != NULL && a->next == NULL &&
+					 (a->kind == APPEND_SOFT_DELETE ||
+					     a->kind == APPEND_HARD_DELETE ||
+					     name_is_meta(a->stream)));
+}
+
+size_t
+change_record_bytes(const struct change *c)
+{
+	const struct append *a;
+	size_t i, n = 0;
+
+	for (a = c->appends; a != NULL; a = a->next)
+		for (i = 0; i < a->n; i++)
+			n += a->events[i].record_len;
+	return n;
+}
+
+static bool
+has_room(const struct change *c, const struct txn *tx)
+{
+	return !(tx->is_in_reserve && adds_ordinary_events(c)) &&
+	       disk_space_fits_events(tx->env, change_record_bytes(c));
+}
+
 enum err
 change_apply(const struct change *c, struct append_batch *batch)
 {
@@ -86,7 +117,7 @@ change_apply(const struct change *c, struct append_batch *batch)
 		c->appends->outcome = ERR_UNAVAILABLE;
 		return ERR_OK;
 	}
-	if (batch->rows->tx->is_in_reserve && adds_ordinary_events(c))
+	if (!has_room(c, batch->rows->tx))
 		return ERR_DISK_FULL;
 	if (c->erasure != NULL)
 		return erasure_apply(c->erasure, c->appends, batch);

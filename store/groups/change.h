@@ -31,9 +31,15 @@ struct change {
 /*
  * Execute it in a transaction.  Each append and task has its outcome then.
  * Returns as append_apply() does, and ERR_DISK_FULL if ordinary events would
- * take the disk's reserve: see store/bdb/disk_space.h.
+ * take the disk's reserve, or any would not fit: see store/bdb/disk_space.h.
  */
 enum err change_apply(const struct change *, struct append_batch *);
+
+/* Whether it deletes, erases or sets metadata, and adds no other events. */
+bool change_frees_space(const struct change *);
+
+/* What the records of its events take. */
+size_t change_record_bytes(const struct change *);
 
 /* The overall outcome: ERR_OK if all was written. */
 enum err change_outcome(const struct change *);

@@ -22,9 +22,9 @@ def boxed(tmp_path):
     """make(megabytes) gives a node on a small disk; the test starts it."""
     made = []
 
-    def make(megabytes):
+    def make(megabytes, **options):
         box = Box(tmp_path / "box", megabytes)
-        node = BoxedNode(box, log=tmp_path / "node.log", cache_mb=8)
+        node = BoxedNode(box, log=tmp_path / "node.log", cache_mb=8, **options)
         made.append(node)
         return node
 

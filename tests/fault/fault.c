@@ -36,7 +36,7 @@
 #define NS     1000000000
 
 /* Free space that is enough for upkeep, but not for appends. */
-#define NEARLY_FULL_BYTES (100 << 20)
+#define NEARLY_FULL_BYTES (64 << 20) /* leaves nothing for ballast */
 
 /* No error: the call is not carried out before control names another first. */
 #define HANG 0xffffffffU

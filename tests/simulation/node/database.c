@@ -289,6 +289,13 @@ is_in_reserve(struct env *env)
 REPLACE(disk_space_is_in_reserve, is_in_reserve);
 
 static bool
+make_room(struct env *env, enum disk_space_need need)
+{
+	return !is_disk_full(env);
+}
+REPLACE(disk_space_make_room, make_room);
+
+static bool
 has_space(struct env *env, uint64_t bytes)
 {
 	return !is_disk_full(env);
