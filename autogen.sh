@@ -24,9 +24,10 @@ browser_packages="chromium-headless-shell"
 front_packages="nginx apache2-bin libapache2-mod-fcgid lighttpd-mod-openssl
     haproxy openssl"
 # Only --enable-fuzz, `make format-check`, `make check-valgrind`, `make cppcheck`,
-# `make lint` and `make deb` use these.
+# `make lint` and `make deb` use these, and .ci/run, whose builds of older releases
+# need http-parser.
 dev_packages="clang clang-format cppcheck libclang-rt-dev valgrind shellcheck
-    pyflakes3 debhelper mmdebstrap python3-pip"
+    pyflakes3 debhelper mmdebstrap python3-pip libhttp-parser-dev"
 
 # What `make deb` needs: debian/control has the same libraries.
 deb_packages="debhelper dpkg-dev fakeroot"
