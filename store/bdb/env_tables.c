@@ -157,6 +157,9 @@ env_table_bytes(struct env *env, enum table t)
 	return n;
 }
 
+/* With the default of 256 KiB, the library's work tables spill to a file. */
+#define VERIFY_CACHE_BYTES (32 << 20)
+
 enum err
 env_verify_file(const char *dir, enum table t)
 {
@@ -168,6 +171,7 @@ env_verify_file(const char *dir, enum table t)
 	if (page_check_file(path, false, &page) == ERR_CORRUPT)
 		log_warn("store", PAGE_CHECK_DAMAGE, path, page);
 	else if ((r = db_create(&db, NULL, 0)) != 0 ||
+		 (r = db->set_cachesize(db, 0, VERIFY_CACHE_BYTES, 1)) != 0 ||
 		 /* That closes it, too. */
 		 (r = db->verify(db, path, NULL, NULL, 0)) != 0)
 		log_warn("store", "%s: %s", path, db_strerror(r));
