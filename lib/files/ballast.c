@@ -14,6 +14,8 @@
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
 
+#define STEP_BYTES ((uint64_t)1 << 20)
+
 /* A copy of the file may be sparse, and then holds less than its size. */
 uint64_t
 ballast_bytes(const char *dir)
@@ -82,7 +84,7 @@ ballast_release(const char *dir, uint64_t free_bytes, uint64_t min_bytes)
 	bytes = ballast_bytes(dir);
 	while ((missing = missing_bytes(dir, free_bytes)) > 0 &&
 	       bytes > min_bytes) {
-		bytes -= MIN(bytes - min_bytes, roundup(missing, 1 << 20));
+		bytes -= MIN(bytes - min_bytes, roundup(missing, STEP_BYTES));
 		if (ftruncate(fd, (off_t)bytes) != 0 || fsync(fd) != 0)
 			break;
 	}

@@ -118,6 +118,14 @@ disk_space_is_in_reserve(struct env *env)
 		   b.free + ballast_bytes(env->dir) < b.reserve);
 }
 
+bool
+disk_space_is_exhausted(struct env *env)
+{
+	const struct disk_budget b = measure_disk(env);
+
+	return b.free + ballast_bytes(env->dir) < b.ballast;
+}
+
 void
 disk_space_hold_reserve(struct env *env)
 {
@@ -135,13 +143,15 @@ disk_space_hold_reserve(struct env *env)
 bool
 disk_space_make_room(struct env *env, enum disk_space_need need)
 {
-	uint64_t min = BALLAST_START_BYTES, whole;
+	uint64_t min = BALLAST_START_BYTES;
 
 	if (!disk_space_is_low(env))
 		return true;
-	whole = measure_disk(env).ballast;
-	if (need == DISK_SPACE_TO_DELETE && whole > min + DELETE_BYTES)
-		min = whole - DELETE_BYTES;
+	if (need == DISK_SPACE_TO_DELETE) {
+		env_pin(env);
+		min = UPKEEP_BYTES + atomic_load(&env->shared->largest_bytes);
+		env_unpin(env);
+	}
 	ballast_release(env->dir, 2 * (uint64_t)MIN_FREE_BYTES, min);
 	return !disk_space_is_low(env);
 }

@@ -26,9 +26,15 @@ bool disk_space_allows_upkeep(struct env *, uint64_t bytes);
 /*
  * The *reserve* is the space that scavenging and a purge need: to close the
  * open segment, to rewrite the largest closed one, and for their log.  It is
- * half of the disk at most.  Only appends of ordinary events keep out of it.
+ * half of the disk at most.  Appends of ordinary events keep out of it.
  */
 bool disk_space_is_in_reserve(struct env *);
+
+/*
+ * Whether only that part of the reserve is left which the ballast should hold.
+ * Then no events are added but those that free space.
+ */
+bool disk_space_is_exhausted(struct env *);
 
 /*
  * On a disk that is getting full, hold most of the reserve as ballast

@@ -83,10 +83,12 @@ change_frees_space(const struct change *c)
 {
 	const struct append *a = c->appends;
 
-	return c->erasure != NULL || (a != NULL && a->next == NULL &&
-					 (a->kind == APPEND_SOFT_DELETE ||
-					     a->kind == APPEND_HARD_DELETE ||
-					     name_is_meta(a->stream)));
+	return c->erasure != NULL ||
+	       (a != NULL && a->next == NULL &&
+		   (a->kind == APPEND_SOFT_DELETE ||
+		       a->kind == APPEND_HARD_DELETE ||
+		       name_is_meta(a->stream) ||
+		       slice_starts(a->stream, "$scavenges")));
 }
 
 size_t
@@ -104,8 +106,12 @@ change_record_bytes(const struct change *c)
 static bool
 has_room(const struct change *c, const struct txn *tx)
 {
-	return !(tx->is_in_reserve && adds_ordinary_events(c)) &&
-	       disk_space_fits_events(tx->env, change_record_bytes(c));
+	if (!disk_space_fits_events(tx->env, change_record_bytes(c)))
+		return false;
+	if (!tx->is_in_reserve)
+		return true;
+	return !adds_ordinary_events(c) &&
+	       (change_frees_space(c) || !disk_space_is_exhausted(tx->env));
 }
 
 enum err

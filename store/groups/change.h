@@ -35,7 +35,7 @@ struct change {
  */
 enum err change_apply(const struct change *, struct append_batch *);
 
-/* Whether it deletes, erases or sets metadata, and adds no other events. */
+/* Whether it only deletes, erases, sets metadata, or records a scavenge. */
 bool change_frees_space(const struct change *);
 
 /* What the records of its events take. */

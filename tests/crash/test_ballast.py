@@ -29,7 +29,7 @@ def await_ballast(node: BoxedNode) -> None:
 
 @pytest.fixture(name="tight")
 def a_node_with_ballast(boxed: Callable) -> BoxedNode:
-    node = boxed(megabytes=512, tcp=True)
+    node = boxed(megabytes=768, tcp=True)
     node.start()
     await_accounts(node)
     assert node.append("kept", {"n": 0}).status == 201
@@ -55,11 +55,12 @@ def test_it_deletes_and_scavenges_its_way_out(tight: BoxedNode, restarts: bool) 
     check_whole(tight)
 
 
-def test_system_streams_do_not_take_the_ballast(tight: BoxedNode) -> None:
+def test_system_streams_leave_room_to_scavenge(tight: BoxedNode) -> None:
     tight.box.fill(spare_bytes=5 << 20)
     _, refusal = append_until_refused(tight, "$flood")
     assert b"disk is full" in refusal.body
-    await_ballast(tight)
+    assert tight.request("DELETE", "/streams/$flood", headers=ADMIN).status == 204
+    administer(tight, "scavenge")
 
 
 def test_there_is_ballast_only_while_the_disk_is_getting_full(tight: BoxedNode) -> None:
@@ -89,5 +90,5 @@ def test_every_client_is_told_why(tight: BoxedNode) -> None:
     # With details that it knows, Python's client does not show the message.
     assert "disk is full" in error.message and error.details.type_url == EMPTY
     with tcp.Connection(tight.tcp_port) as connection:
-        assert b"disk is full" in connection.refusal(
+        assert "disk is full" in connection.refusal(
             tcp.APPEND, tcp.appending("refused", tcp.event()))
