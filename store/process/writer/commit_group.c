@@ -11,6 +11,7 @@
 #include "store/process/transaction.h"
 #include "store/process/wakeup.h"
 #include "store/process/writer/commit_group.h"
+#include "store/process/writer/prefetch.h"
 #include "store/write/condition.h"
 #include "store/write/erasure.h"
 #include "store/write/rows.h"
@@ -203,6 +204,38 @@ apply_changes(struct txn *tx, void *arg)
 	return rows_end(&rows);
 }
 
+/* Returns how many pages came from the disk. */
+static uint64_t
+prefetch_if_cold(const struct commit_group *g)
+{
+	struct env *env;
+	uint64_t pages;
+
+	if (!atomic_load(g->is_cold) || !store_is_open(g->store) ||
+	    store_enter(g->store, clock_mono_ms(), &env) != ERR_OK)
+		return 0;
+	pages = prefetch_rows(env, g);
+	store_exit(g->store, ERR_OK);
+	return pages;
+}
+
+static enum err
+run_transaction(struct attempt *a)
+{
+	const struct commit_group *g = a->group;
+	uint64_t pages, before;
+	enum err e;
+
+	if (g->is_cold == NULL || g->events < PREFETCH_MIN_EVENTS)
+		return transaction_write(g->store, apply_changes, a);
+	pages = prefetch_if_cold(g);
+	before = prefetch_own_pages();
+	e = transaction_write(g->store, apply_changes, a);
+	pages += prefetch_own_pages() - before;
+	atomic_store(g->is_cold, prefetch_pays(g->events, pages));
+	return e;
+}
+
 enum err
 commit_group_write(struct commit_group *g)
 {
@@ -214,7 +247,7 @@ commit_group_write(struct commit_group *g)
 	g->is_early = false;
 	if (role_has_peers(role) && !role_is_master(role, NULL))
 		return ERR_NOT_MASTER;
-	e = transaction_write(g->store, apply_changes, &a);
+	e = run_transaction(&a);
 	store_stop_if_lost(g->store);
 	if (e != ERR_OK)
 		return e;

@@ -42,6 +42,8 @@ struct commit_group {
 	struct indexing *indexing;
 	struct job **jobs; /* the caller's memory */
 	size_t n, events, bytes, conditions;
+	/* Whether to prefetch, as each group tells the next.  NULL: never. */
+	atomic_bool *is_cold;
 	/*
 	 * Called when commit_group_write() has committed, before the flush; may
 	 * be NULL. From then on, another commit group may use the indexing.

@@ -55,6 +55,7 @@ struct writer {
 	 */
 	_Atomic uint32_t ended[FUTEXES];
 	atomic_uint waiting; /* threads in writer_write() */
+	atomic_bool is_cold; /* see struct commit_group */
 	bool has_leader;  /* a caller's thread is carrying out its own change */
 	bool is_applying; /* a group is uncommitted: no other may begin */
 	bool is_pipelined; /* the latest group is */
@@ -136,6 +137,7 @@ fill_group(struct lane *l)
 	l->group = (struct commit_group){.store = w->store,
 	    .indexing = w->indexing,
 	    .jobs = l->jobs,
+	    .is_cold = &w->is_cold,
 	    .committed = end_applying,
 	    .submitted = continue_pipeline,
 	    .arg = l,
@@ -481,8 +483,12 @@ enum err
 writer_write(struct writer *w, const struct change *c)
 {
 	struct job j = commit_group_job(c), *alone = &j;
-	struct commit_group group = {
-	    .store = w->store, .indexing = w->indexing, .jobs = &alone, .n = 1};
+	struct commit_group group = {.store = w->store,
+	    .indexing = w->indexing,
+	    .jobs = &alone,
+	    .n = 1,
+	    .events = j.events,
+	    .is_cold = &w->is_cold};
 
 	if (may_lead(w)) {
 		commit_group_complete(&group, commit_group_write(&group));
