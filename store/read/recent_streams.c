@@ -5,6 +5,7 @@
 
 #include "lib/alloc.h"
 #include "store/bdb/tables/all.h"
+#include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
@@ -107,23 +108,19 @@ choose_index(struct walk *w)
 
 /*
  * The entry of a link in its category names the event that it leads to: see
- * which event stands at its position.
+ * which event stands at its position.  The stream's own row tells that for all
+ * but links, and spares a block for each entry.
  */
 static enum err
-find_written(struct walk *w, size_t n)
+find_written(struct txn *tx, struct all_row *row)
 {
-	struct all_row row;
-	size_t i;
-	enum err e;
+	uint64_t position;
+	enum err e =
+	    tbl_events_position(tx, row->stream_id, row->number, &position);
 
-	for (i = 0; i < n; i++) {
-		e = tbl_all_get(w->tx, w->rows[i].position, &row);
-		if (e == ERR_OK)
-			w->rows[i] = row;
-		else if (e != ERR_NO_EVENT)
-			return e;
-	}
-	return ERR_OK;
+	if (e == ERR_NO_EVENT || (e == ERR_OK && position != row->position))
+		e = tbl_all_get(tx, row->position, row);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 static enum err
@@ -140,7 +137,7 @@ read_rows(struct walk *w, size_t *n)
 	else
 		e = tbl_all_read_back(w->tx, r.at, r.rows, &r.n);
 	*n = r.n;
-	return e == ERR_OK && w->of_category ? find_written(w, r.n) : e;
+	return e;
 }
 
 static enum err
@@ -156,7 +153,10 @@ scan_rows(struct walk *w)
 			if (page_count(w->page) == asked->n ||
 			    w->nseen == RECENT_MAX_STREAMS)
 				return ERR_OK;
-			if (is_first_visit(w, w->rows[i].stream_id))
+			if (w->of_category)
+				e = find_written(w->tx, &w->rows[i]);
+			if (e == ERR_OK &&
+			    is_first_visit(w, w->rows[i].stream_id))
 				e = show_stream(w, &w->rows[i]);
 			asked->next = w->rows[i].position;
 		}

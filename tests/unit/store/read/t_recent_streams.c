@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "lib/array_size.h"
+#include "store/bdb/env.h"
 #include "store/read/recent_streams.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -89,6 +90,36 @@ a_link_is_an_event_of_its_own_stream(void **state)
 	look_at(f, &l, " c-4 c-3 c-2 c-1");
 }
 
+static uint64_t
+count_page_visits(struct fixture *f)
+{
+	struct env_stat stat;
+
+	assert_int_equal(env_stat(f->env, &stat), ERR_OK);
+	return stat.cache_hits + stat.cache_misses;
+}
+
+/* Each of its events lies in another block. */
+static void
+a_rare_category_is_listed_without_reading_its_events(void **state)
+{
+	enum { EVENTS = 200 };
+	struct fixture *f = *state;
+	struct probe l = {.recent = {.prefix = slice_str("rare-"), .n = 9}};
+	uint64_t before;
+	int i;
+
+	for (i = 0; i < EVENTS; i++) {
+		fixture_fill(f, "rare-1", 1, 10);
+		fixture_fill(f, "busy-1", 1, 30000);
+	}
+	fixture_env_close(f);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+	before = count_page_visits(f);
+	look_at(f, &l, " rare-1");
+	assert_in_range(count_page_visits(f) - before, 1, EVENTS);
+}
+
 int
 main(void)
 {
@@ -96,6 +127,7 @@ main(void)
 	    FIXTURE_TEST(each_stream_comes_once_by_its_newest_event),
 	    FIXTURE_TEST(one_call_looks_at_so_many_events),
 	    FIXTURE_TEST(a_link_is_an_event_of_its_own_stream),
+	    FIXTURE_TEST(a_rare_category_is_listed_without_reading_its_events),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
