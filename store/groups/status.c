@@ -7,6 +7,7 @@
 #include "lib/identity.h"
 #include "store/access/access.h"
 #include "store/bdb/tables/all.h"
+#include "store/bdb/tables/counters.h"
 #include "store/events/page.h"
 #include "store/groups/feed.h"
 #include "store/groups/group.h"
@@ -18,6 +19,8 @@
 #define COUNTED 100 /* messages that are read */
 #define SAMPLE  64  /* rows at each end of a span */
 #define SPANS   32
+
+#define MAX_SAMPLED (4 * SPANS * SAMPLE) /* rows of all spans, split or not */
 
 struct walk {
 	const struct status_query *query;
@@ -76,7 +79,7 @@ find_largest(struct span *spans, size_t n)
  * span again and again finds the jumps that matter.
  */
 static enum err
-estimate_rows(struct txn *tx, int64_t from, int64_t end, uint64_t *rows)
+sample_rows(struct txn *tx, int64_t from, int64_t end, uint64_t *rows)
 {
 	struct span spans[SPANS] = {{(uint64_t)from, (uint64_t)end, 0}}, *s;
 	size_t n = 1;
@@ -95,6 +98,28 @@ estimate_rows(struct txn *tx, int64_t from, int64_t end, uint64_t *rows)
 	while (n-- > 0)
 		*rows += (uint64_t)spans[n].rows;
 	return e;
+}
+
+/*
+ * Sampling reads hundreds of blocks.  The distance is as good, if the positions
+ * without an event in the whole store are at most a hundredth of it.
+ */
+static enum err
+estimate_rows(struct txn *tx, int64_t from, int64_t end, uint64_t *rows)
+{
+	struct counters counters;
+	uint64_t skipped;
+	enum err e;
+
+	if (end - from <= MAX_SAMPLED)
+		return sample_rows(tx, from, end, rows);
+	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK ||
+	    (e = tbl_counters_get_skipped(tx, &skipped)) != ERR_OK)
+		return e;
+	*rows = (uint64_t)(end - from);
+	return counters.removed + skipped <= *rows / 100
+		   ? ERR_OK
+		   : sample_rows(tx, from, end, rows);
 }
 
 /* Of *n places that may hold a message, keep the share that the first do. */
