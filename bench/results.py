@@ -22,6 +22,8 @@ END = "<!-- up to here written by make bench -->"
 # Of the parts that have figures outside the table of targets.
 TITLES = {
     "shop": "A shop: a stream for each order, events of 880 bytes",
+    "umadb": "Compared with UmaDB, events of 256 bytes",
+    "tephra": "Compared with Tephra, events of 256 bytes",
     "reads": "Reads per second, 32 clients",
     "appends": "Durable appends of 300-byte events, in events per second",
     "calls": "gRPC compared with HTTP",

@@ -39,15 +39,16 @@ from load import Missing, fill  # noqa: E402
 from node import SOURCE, Node  # noqa: E402
 from parts import appends, calls, cluster, dialogues, fronts, gateway, groups, growth, \
     indexes, live, moving, packages, polls, projection_starts, projections, reads, \
-    release, shop, sizes, tags, umadb, worst  # noqa: E402
+    release, rivals, shop, sizes, tags, worst  # noqa: E402
 
 MEASURES = {
     "shop": shop.measure, "worst": worst.measure, "batch": release.measure_batch,
-    "release": release.measure, "umadb": umadb.measure, "gateway": gateway.measure_share,
+    "release": release.measure, "umadb": rivals.measure_umadb, "gateway": gateway.measure_share,
     "tls": gateway.measure_tls, "port": gateway.measure_port,
     "tags-condition": tags.measure_condition, "large": growth.measure_large,
     "cluster": cluster.measure, "failover": cluster.measure_failover,
     "long-links": cluster.measure_long_links,
+    "tephra": rivals.measure_tephra,
     "reads": reads.measure, "appends": appends.measure,
     "calls": calls.measure, "dialogues": dialogues.measure,
     "tcp": packages.measure,

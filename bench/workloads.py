@@ -65,9 +65,13 @@ def command(node: Node, workload: Workload, start: int, end: int) -> list[str]:
 
 
 def fill(node: Node, workload: Workload, start: int, end: int) -> Filled:
-    said = run(*command(node, workload, start, end))
+    return parse_fill(run(*command(node, workload, start, end)))
+
+
+def parse_fill(said: str) -> Filled:
     millions = [json.loads(line) for line in said.splitlines()]
-    return Filled(rate=(end - start) / sum(each["seconds"] for each in millions),
+    return Filled(rate=sum(each["events"] for each in millions) /
+                  sum(each["seconds"] for each in millions),
                   p999_ms=max(each["appended_us"][3] for each in millions) / 1000,
                   slowest_ms=max(each["appended_us"][4] for each in millions) / 1000,
                   sent_bytes=sum(each["sent_bytes"] for each in millions))

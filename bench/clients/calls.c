@@ -16,11 +16,12 @@
  *            whenever the one before has been both answered and seen
  *   expect   an event of 256 bytes with an expected version; each writer has a
  *            stream to itself, and begins a new one after COUNT events
+ *   bulk     COUNT such events in one append, each time to a new stream
  *   fill     COUNT such events in one append to each of the streams; it ends
  *            when all have them, whatever SECONDS is
  *
- * uma-expect, uma-fill and uma-read do the same at UmaDB, with a tag for each
- * stream.
+ * uma-expect, uma-bulk, uma-fill and uma-read do the same at UmaDB, with a tag
+ * for each stream.
  *
  * Four modes append the events of workload.h by one BatchAppend, with CALLS in
  * flight, whatever SECONDS is.  COUNT may be FROM..TO, which leaves out TO:
@@ -30,10 +31,13 @@
  *   text       BYTES of JSON, to load-1 to load-STREAMS in turn
  *   random     BYTES random bytes, likewise
  *
- * Two modes read what shop has written, with links resolved:
+ * SIGUSR1 ends them early, with their report.
+ *
+ * Three modes use what shop has written; reads resolve links:
  *
  *   shop-streams   a whole stream, at random among those that lie in FROM..TO
  *   shop-category  the first COUNT events of $ce-order
+ *   shop-delete    deletes every tenth of the streams numbered FROM..TO
  *
  * Prints what came of them as a JSON object, with times in microseconds as
  * times.h has them.  A workload gets a line for each million events.  The first
@@ -54,6 +58,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -166,7 +171,8 @@ call_resume(struct call *c)
 struct call *
 call_new(const struct mode *mode, struct connection *to)
 {
-	size_t size = REQUEST_BYTES + WORKLOAD_SHOP_BYTES + run.event_bytes;
+	size_t size = REQUEST_BYTES + WORKLOAD_SHOP_BYTES + run.event_bytes +
+		      MIN(run.count, REQUEST_MAX_EVENTS) * REQUEST_EVENT_BYTES;
 	struct call *c = calloc(1, sizeof(*c) + size);
 
 	if (c == NULL)

@@ -3,6 +3,7 @@
  */
 #include "config.h"
 
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +11,7 @@
 
 #define READ   "/event_store.client.streams.Streams/Read"
 #define APPEND "/event_store.client.streams.Streams/Append"
+#define DELETE "/event_store.client.streams.Streams/Delete"
 #define BATCH  "/event_store.client.streams.Streams/BatchAppend"
 
 #define CONSUME                                         \
@@ -207,6 +209,36 @@ build_uma_expecting(struct call *c)
 }
 
 static void
+choose_bulk_stream(struct call *c)
+{
+	if (run.count < 1 || run.count > REQUEST_MAX_EVENTS)
+		calls_fail(c->mode->name, "COUNT must be from 1 to 1024");
+	request_new_stream(&c->stream);
+}
+
+static void
+build_bulk(struct call *c)
+{
+	choose_bulk_stream(c);
+	request_expecting(&c->request, &c->stream, run.count);
+}
+
+static void
+build_uma_bulk(struct call *c)
+{
+	choose_bulk_stream(c);
+	request_uma_expecting(&c->request, &c->stream, run.count);
+}
+
+/* The response has counted as one event. */
+static void
+end_bulk(struct call *c)
+{
+	run.events += run.count - 1;
+	begin_again(c);
+}
+
+static void
 build_filling(struct call *c)
 {
 	request_name_stream(&c->stream, ++run.filled);
@@ -290,6 +322,15 @@ static struct {
 	} * sent;
 } fill;
 
+static volatile sig_atomic_t ends_early;
+
+static void
+end_early(int number)
+{
+	(void)number;
+	ends_early = 1;
+}
+
 static void
 begin_fill(const struct call *c)
 {
@@ -303,6 +344,7 @@ begin_fill(const struct call *c)
 	fill.sent = calloc(run.at_once, sizeof(*fill.sent));
 	if (fill.event.data == NULL || fill.sent == NULL)
 		abort();
+	signal(SIGUSR1, end_early);
 }
 
 static void
@@ -319,6 +361,8 @@ build_next_event(struct call *c, workload_f *make)
 	fill.sent[fill.next % run.at_once] =
 	    (struct sent){times_now_us(), e->data_len + strlen(e->metadata)};
 	c->in_flight++;
+	if (ends_early)
+		run.count = fill.next + 1;
 	/* The last event ends the run, and the clock does not. */
 	run.end_us = ++fill.next < run.count ? INT64_MAX : 0;
 }
@@ -426,6 +470,27 @@ build_category(struct call *c)
 	request_read_resolved(&c->request, "$ce-order", run.count);
 }
 
+#define DELETE_EVERY 10
+
+static void
+build_delete(struct call *c)
+{
+	if (run.from >= run.count)
+		calls_fail(c->mode->name, "there are more CALLS than streams");
+	workload_shop_stream(c->stream.name, run.from);
+	request_delete(&c->request, c->stream.name);
+	run.from += DELETE_EVERY;
+}
+
+static void
+delete_next(struct call *c)
+{
+	if (run.from < run.count)
+		call_begin(c);
+	else
+		run.under_way--;
+}
+
 static const struct mode modes[] = {
     {"append", APPEND, build_append, count_append, begin_again, false, false},
     {"batch", BATCH, build_batched, count_batched, begin_again, false, true},
@@ -436,6 +501,7 @@ static const struct mode modes[] = {
     {"follow", READ, build_subscription, follow, end_subscription, true, false},
     {"expect", APPEND, build_expecting, count_append, begin_again, false,
 	false},
+    {"bulk", APPEND, build_bulk, count_append, end_bulk, false, false},
     {"fill", APPEND, build_filling, count_append, fill_next, false, false},
     {"shop", BATCH, build_shop, count_filled, end_fill, false, true},
     {"scattered", BATCH, build_scattered, count_filled, end_fill, false, true},
@@ -444,6 +510,10 @@ static const struct mode modes[] = {
     {"shop-streams", READ, build_shop_stream, count_stream_event,
 	end_shop_stream, false, false},
     {"shop-category", READ, build_category, count_event, begin_again, true,
+	false},
+    {"shop-delete", DELETE, build_delete, count_event, delete_next, false,
+	false},
+    {"uma-bulk", UMA_APPEND, build_uma_bulk, count_uma_append, end_bulk, false,
 	false},
     {"uma-expect", UMA_APPEND, build_uma_expecting, count_uma_append,
 	begin_again, false, false},

@@ -63,13 +63,19 @@ put_nothing(struct request *m, unsigned int field)
 	wrap(m, field, m->at);
 }
 
-/* Make a message of it: a zero, since it is not compressed, and its length. */
 static void
-put_head(struct request *m, size_t end)
+put_length(struct request *m, size_t end)
 {
 	uint32_t n = htonl((uint32_t)(end - m->at));
 
 	put(m, &n, sizeof(n));
+}
+
+/* Make a message of it: a zero, since it is not compressed, and its length. */
+static void
+put_head(struct request *m, size_t end)
+{
+	put_length(m, end);
 	put(m, "", 1);
 }
 
@@ -213,6 +219,14 @@ request_batched_event(struct request *m, const struct workload_event *e)
 	put_head(m, m->size);
 }
 
+void
+request_delete(struct request *m, const char *name)
+{
+	m->at = m->size;
+	put_expecting(m, 1, name, WORKLOAD_ANY_REVISION);
+	put_head(m, m->size);
+}
+
 /* What all reads end with: ids as text, no filter. */
 static void
 begin_read(struct request *m)
@@ -340,7 +354,7 @@ put_binary(struct request *m, unsigned int field)
 static const char *
 make_type(char type[TYPE_BYTES], uint64_t number)
 {
-	snprintf(type, TYPE_BYTES, "test-%" PRIu64, number);
+	snprintf(type, TYPE_BYTES, "test-%" PRIu64, number % 10);
 	return type;
 }
 
@@ -373,26 +387,29 @@ request_expecting(
 	put_head(m, end);
 }
 
+/* The field of a query that has its items. */
+enum query_items { UMA_ITEMS = 1, TEPHRA_ITEMS = 2 };
+
 /* A query of one item with one tag. */
 static void
-put_uma_query(struct request *m, const char *tag)
+put_query(struct request *m, enum query_items items, const char *tag)
 {
 	size_t end = m->at;
 
 	put_text(m, 2, tag);
-	wrap(m, 1, end);
+	wrap(m, items, end);
 	wrap(m, 1, end);
 }
 
-void
-request_uma_expecting(
-    struct request *m, const struct request_stream *s, uint64_t count)
+static void
+put_tagged_append(struct request *m, enum query_items items,
+    const struct request_stream *s, uint64_t count)
 {
 	char type[TYPE_BYTES];
 	size_t end = m->at = m->size;
 
 	put_number(m, 2, s->position);
-	put_uma_query(m, s->name);
+	put_query(m, items, s->name);
 	wrap(m, 2, end);
 	while (count > 0) {
 		end = m->at;
@@ -401,6 +418,13 @@ request_uma_expecting(
 		put_text(m, 1, make_type(type, s->events + --count));
 		wrap(m, 1, end);
 	}
+}
+
+void
+request_uma_expecting(
+    struct request *m, const struct request_stream *s, uint64_t count)
+{
+	put_tagged_append(m, UMA_ITEMS, s, count);
 	put_head(m, m->size);
 }
 
@@ -410,6 +434,43 @@ request_uma_read(
 {
 	m->at = m->size;
 	put_number(m, 4, count);
-	put_uma_query(m, s->name);
+	put_query(m, UMA_ITEMS, s->name);
 	put_head(m, m->size);
+}
+
+/* Make all that was put this field of a request, which has a new id. */
+static void
+end_tephra(struct request *m, unsigned int field)
+{
+	static uint64_t id;
+
+	wrap(m, field, m->size);
+	put_number(m, 1, ++id);
+	put_length(m, m->size);
+}
+
+void
+request_tephra_hello(struct request *m)
+{
+	m->at = m->size;
+	put_number(m, 1, 1); /* the protocol's version */
+	end_tephra(m, 7);
+}
+
+void
+request_tephra_expecting(
+    struct request *m, const struct request_stream *s, uint64_t count)
+{
+	put_tagged_append(m, TEPHRA_ITEMS, s, count);
+	end_tephra(m, 2);
+}
+
+void
+request_tephra_read(
+    struct request *m, const struct request_stream *s, uint64_t count)
+{
+	m->at = m->size;
+	put_number(m, 3, count);
+	put_query(m, TEPHRA_ITEMS, s->name);
+	end_tephra(m, 3);
 }

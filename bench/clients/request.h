@@ -13,6 +13,10 @@
 /* Enough for any request, apart from the data of a workload's event. */
 #define REQUEST_BYTES 4096
 
+/* What each event of request_expecting() and its like adds, at most. */
+#define REQUEST_EVENT_BYTES 400
+#define REQUEST_MAX_EVENTS  1024
+
 #define REQUEST_ID_LEN 36
 
 /*
@@ -41,6 +45,9 @@ void request_read_resolved(struct request *, const char *name, uint64_t count);
  */
 void request_read(struct request *, long n, uint64_t count);
 
+/* A soft delete, whatever version the stream has. */
+void request_delete(struct request *, const char *name);
+
 /* What comes to $all from now on. */
 void request_subscription(struct request *);
 
@@ -66,8 +73,8 @@ void request_new_stream(struct request_stream *);
 void request_name_stream(struct request_stream *, long n);
 
 /*
- * So many events of 256 bytes, at most ten, provided that nobody else has
- * appended to the stream.  An event's type tells its number.
+ * So many events of 256 bytes, provided that nobody else has
+ * appended to the stream.  An event's type tells the last digit of its number.
  */
 void request_expecting(
     struct request *, const struct request_stream *, uint64_t count);
@@ -76,6 +83,14 @@ void request_uma_expecting(
 
 /* The stream's first so many events. */
 void request_uma_read(
+    struct request *, const struct request_stream *, uint64_t count);
+
+/* The first message of a connection to Tephra, and the last two above for it.
+ */
+void request_tephra_hello(struct request *);
+void request_tephra_expecting(
+    struct request *, const struct request_stream *, uint64_t count);
+void request_tephra_read(
     struct request *, const struct request_stream *, uint64_t count);
 
 #endif

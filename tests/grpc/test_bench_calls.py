@@ -176,3 +176,19 @@ def test_a_category_is_read_with_its_links_resolved(new_node: Callable) -> None:
 def test_bad_arguments_are_refused(node: Node, arguments: str, complaint: str) -> None:
     done = run(node, arguments)
     assert done.returncode != 0 and complaint in done.stderr
+
+
+def test_bulk_appends_count_each_of_their_events(new_node: Callable[[], Node]) -> None:
+    node = new_node()
+    report, = reports(node, "bulk 2 1 0 0 512")
+    assert report["events"] == 1024
+    assert list(collections.Counter(each.stream for each in stored(node)).values()) == [512, 512]
+
+
+def test_a_tenth_of_the_shop_is_deleted(new_node: Callable[[], Node]) -> None:
+    node = new_node()
+    reports(node, f"shop 1 16 0 {OPEN} {OPEN}")
+    streams = [each.stream for each in stored(node)]
+    reports(node, f"shop-delete 1 2 0 0 3..{OPEN}")
+    assert [name for name in streams
+            if node.request("GET", f"/streams/{name}").status == 404] == streams[3::10]
