@@ -232,7 +232,8 @@ static enum err
 check_segment(struct segment_checker *c, uint64_t position, uint64_t *end)
 {
 	struct inspection in = {.checker = c, .start_ms = clock_mono_ms()};
-	const struct segment_check check = {on_damage, keep_pace, &in};
+	const struct segment_check check = {
+	    .on_damage = on_damage, .proceed = keep_pace, .arg = &in};
 	struct segment *s = &in.found.segment, named;
 	enum err e = find_segment(c, position, s);
 

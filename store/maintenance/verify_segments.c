@@ -55,7 +55,8 @@ show_progress(void *arg, uint64_t bytes)
 static enum err
 check_segment(struct check *c)
 {
-	const struct segment_check how = {note_damage, show_progress, c};
+	const struct segment_check how = {
+	    .on_damage = note_damage, .proceed = show_progress, .arg = c};
 	const struct segment checked = c->segment;
 	size_t at;
 	enum err e;

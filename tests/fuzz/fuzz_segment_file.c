@@ -122,6 +122,7 @@ read_blocks(bool is_sealed)
 {
 	const struct segment_user user = {.is_current = keep_quiet};
 	struct segment_block block;
+	struct id_candidates candidates = {0};
 	struct segment_file *f;
 	struct buf packed = {0};
 	uint64_t i, found = 0;
@@ -137,7 +138,9 @@ read_blocks(bool is_sealed)
 		       slice_eq(buf_slice(&packed), buf_slice(&blocks[i])));
 		found++;
 	}
-	assert(segment_file_may_have_id(f, &(struct guid){{0}}) || is_sealed);
+	segment_file_find_id(scratch, &layout.segment, &candidates, &user);
+	assert(candidates.ranges.n > 0 || is_sealed);
+	buf_fini(&candidates.ranges);
 	segment_file_close(&f);
 	buf_fini(&packed);
 	return found == BLOCKS;

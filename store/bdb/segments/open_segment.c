@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "store/bdb/segments/block_ids.h"
 #include "store/bdb/segments/open_segment.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/events/block.h"
@@ -27,6 +28,7 @@ decode_row(const struct tbl_cursor *c, struct open_row *row, bool is_whole)
 	    (is_whole && rest.n != row->bytes))
 		return ERR_CORRUPT;
 	row->records = is_whole ? rest : slice("", 0);
+	row->unpacked = slice("", 0);
 	return ERR_OK;
 }
 
@@ -93,13 +95,15 @@ tbl_open_segment_put(struct txn *tx, const struct open_row *row)
 		e = tbl_put(tx, TABLE_OPEN_SEGMENT, tbl_number(key, row->last),
 		    buf_slice(&value));
 	buf_fini(&value);
-	return e;
+	return e == ERR_OK ? tbl_block_ids_put(tx, row) : e;
 }
 
 enum err
 tbl_open_segment_delete(struct txn *tx, uint64_t last)
 {
 	unsigned char key[VARINT_MOST];
+	const enum err e =
+	    tbl_delete(tx, TABLE_OPEN_SEGMENT, tbl_number(key, last));
 
-	return tbl_delete(tx, TABLE_OPEN_SEGMENT, tbl_number(key, last));
+	return e == ERR_OK ? tbl_block_ids_delete(tx, last) : e;
 }

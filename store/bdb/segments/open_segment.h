@@ -27,6 +27,7 @@ struct open_row {
 	uint64_t tail_first; /* the first position of the tail */
 	uint64_t bytes;      /* of its records as they are stored */
 	struct slice records;
+	struct slice unpacked; /* only to put a packed one: see block_ids.h */
 };
 
 /*

@@ -3,12 +3,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <nettle/sha2.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "store/bdb/segments/segment_hash.h"
 #include "store/bdb/segments/segment_parts.h"
 #include "store/events/block.h"
 
@@ -17,7 +17,7 @@ struct checker {
 	const struct segment_check *check;
 	struct segment_parts parts;
 	struct buf packed, records;
-	struct sha256_ctx sha;
+	struct segment_hash hash;
 	uint64_t bytes_read;
 	bool is_damaged, has_lost_events;
 
@@ -109,23 +109,33 @@ fits_block(struct slice records, const struct segment_block *block)
 }
 
 static enum err
+hash_block(struct checker *c, const struct segment_block *block)
+{
+	const enum err err = block_unpack(&c->records, buf_slice(&c->packed));
+
+	if (err != ERR_OK)
+		return err;
+	if (!fits_block(buf_slice(&c->records), block))
+		return ERR_CORRUPT;
+	segment_hash_add(&c->hash, buf_slice(&c->records));
+	return ERR_OK;
+}
+
+static enum err
 check_block(struct checker *c, const struct segment_block *block)
 {
 	enum err err = segment_parts_read_block(&c->parts, block, &c->packed);
 
-	if (err == ERR_OK)
-		err = block_unpack(&c->records, buf_slice(&c->packed));
+	if (err == ERR_OK && !c->check->skips_hash)
+		err = hash_block(c, block);
 	if (err == ERR_NO_MEMORY)
 		return err;
-	if (err == ERR_OK && fits_block(buf_slice(&c->records), block)) {
+	if (err == ERR_OK)
 		report_run(c);
-		sha256_update(
-		    &c->sha, c->records.n, (const uint8_t *)c->records.p);
-	} else if (c->run.bytes == 0) {
+	else if (c->run.bytes == 0)
 		c->run = *block;
-	} else {
+	else
 		c->run.last = block->last;
-	}
 	return may_proceed(c, block->bytes) ? ERR_OK : ERR_UNAVAILABLE;
 }
 
@@ -193,7 +203,7 @@ check_hash(struct checker *c)
 {
 	unsigned char hash[SEGMENT_HASH_SIZE];
 
-	sha256_digest(&c->sha, sizeof(hash), hash);
+	segment_hash_finish(&c->hash, hash);
 	if (!c->has_lost_events &&
 	    memcmp(hash, c->segment->hash, sizeof(hash)) != 0)
 		report_damage(c, c->segment->first, c->segment->end,
@@ -254,7 +264,8 @@ check_file(struct checker *c)
 	if (err != ERR_OK)
 		return err;
 	report_run(c);
-	check_hash(c);
+	if (!c->check->skips_hash)
+		check_hash(c);
 	return check_filter(c);
 }
 
@@ -266,7 +277,7 @@ segment_file_check(
 	const int r = segment_parts_open(&c.parts, dir, s);
 	enum err err = ERR_OK;
 
-	sha256_init(&c.sha);
+	segment_hash_init(&c.hash);
 	if (r == 0)
 		err = check_file(&c);
 	else if (r == ENOMEM || r == EMFILE || r == ENFILE)

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,7 +56,7 @@ log_failure(const struct segment_file *f, enum err err, struct place place,
 }
 
 static enum err
-load(struct segment_file *f, const char *dir, const struct segment *s,
+load_header(struct segment_file *f, const char *dir, const struct segment *s,
     const struct segment_user *user)
 {
 	struct segment_parts *p = &f->parts;
@@ -73,6 +74,15 @@ load(struct segment_file *f, const char *dir, const struct segment *s,
 	if (segment_parts_load_header(p, 0, s) != ERR_OK &&
 	    (err = segment_parts_load_header(p, 1, s)) != ERR_OK)
 		return log_failure(f, err, (struct place){"header", 0}, user);
+	return ERR_OK;
+}
+
+static enum err
+load_top(struct segment_file *f, const struct segment_user *user)
+{
+	struct segment_parts *p = &f->parts;
+	enum err err;
+
 	if (segment_parts_load_top(p, 0) != ERR_OK &&
 	    (err = segment_parts_load_top(p, 1)) != ERR_OK)
 		return log_failure(f, err,
@@ -88,7 +98,8 @@ segment_file_open(struct segment_file **out, const char *dir,
 	enum err err;
 
 	*out = xcalloc(1, sizeof(**out));
-	if ((err = load(*out, dir, s, user)) != ERR_OK)
+	if ((err = load_header(*out, dir, s, user)) != ERR_OK ||
+	    (err = load_top(*out, user)) != ERR_OK)
 		segment_file_close(out);
 	return err;
 }
@@ -198,14 +209,42 @@ segment_file_read(struct segment_file *f, const struct segment_block *block,
 	    (struct place){"block", block->offset}, user);
 }
 
-bool
-segment_file_may_have_id(struct segment_file *f, const struct guid *id)
+static enum err
+add_candidates(struct segment_file *f, struct id_candidates *c,
+    const struct segment_user *user)
 {
-	const uint64_t n = f->parts.layout.filter_pages;
-	const uint64_t hash = segment_filter_hash(id);
+	const struct segment_parts *p = &f->parts;
+	const uint64_t index = segment_filter_page(
+	    segment_filter_key(&c->id, 0), p->layout.filter_pages);
 	unsigned char page[SEGMENT_FILTER_BYTES];
+	struct position_range range;
+	uint64_t i, key;
+	enum err err;
 
-	return n > 0 && (segment_parts_read_filter(&f->parts, hash % n, page) !=
-				ERR_OK ||
-			    segment_filter_has(page, hash));
+	if (segment_parts_read_filter(p, index, page) != ERR_OK)
+		memset(page, UCHAR_MAX, sizeof(page));
+	for (i = 0; i < p->layout.pieces; i++) {
+		key = segment_filter_key(&c->id, i * SEGMENT_PIECE_BLOCKS);
+		if (!segment_filter_has(page, key))
+			continue;
+		if (p->top == NULL && (err = load_top(f, user)) != ERR_OK)
+			return err;
+		range.first = segment_parts_piece_first(p, i);
+		range.end = segment_parts_piece_first(p, i + 1);
+		buf_add(&c->ranges, &range, sizeof(range));
+	}
+	return buf_error(&c->ranges);
+}
+
+enum err
+segment_file_find_id(const char *dir, const struct segment *s,
+    struct id_candidates *c, const struct segment_user *user)
+{
+	struct segment_file *f = xcalloc(1, sizeof(*f));
+	enum err err = load_header(f, dir, s, user);
+
+	if (err == ERR_OK && s->events > 0)
+		err = add_candidates(f, c, user);
+	segment_file_close(&f);
+	return err;
 }

@@ -27,7 +27,7 @@ struct segment {
 	uint64_t bytes; /* of its packed blocks */
 	int64_t min_time,
 	    max_time; /* of its events, in ticks; 0 if it has none */
-	unsigned char hash[SEGMENT_HASH_SIZE]; /* SHA-256 of all its records */
+	unsigned char hash[SEGMENT_HASH_SIZE]; /* see segment_hash.h */
 };
 
 /* Whether both are the same generation of the same segment. */
@@ -114,11 +114,23 @@ enum err segment_file_find(struct segment_file *, uint64_t position,
 enum err segment_file_read(struct segment_file *, const struct segment_block *,
     struct buf *packed, const struct segment_user *);
 
+struct position_range {
+	uint64_t first, end; /* end is not in it */
+};
+
+/* Where events with an id may be.  The caller frees ranges. */
+struct id_candidates {
+	struct guid id;
+	struct buf ranges; /* each a struct position_range, ascending */
+};
+
 /*
- * For tests: whether the segment may have an event with this id.  That is true
- * for one other id in a hundred, and if the filter cannot be read.
+ * Add the ranges of a segment that may have the id, which mostly takes two
+ * reads.  One in 5,000 of those without it is added too, and all are if the
+ * filter is damaged.  The errors of segment_file_open().
  */
-bool segment_file_may_have_id(struct segment_file *, const struct guid *);
+enum err segment_file_find_id(const char *dir, const struct segment *,
+    struct id_candidates *, const struct segment_user *);
 
 /*
  * Read a whole file from the disk, and compare all of it with its checksums
@@ -136,6 +148,7 @@ struct segment_check {
 	void (*on_damage)(void *arg, const struct segment_damage *);
 	bool (*proceed)(void *arg, uint64_t bytes_read); /* or NULL */
 	void *arg;
+	bool skips_hash; /* only the checksums: no block is unpacked */
 };
 enum err segment_file_check(
     const char *dir, const struct segment *, const struct segment_check *);

@@ -8,16 +8,20 @@
 #include <zlib.h>
 
 #include "lib/be.h"
+#include "lib/hash.h"
 #include "store/bdb/segments/segment_format.h"
 
-#define FORMAT 1
+#define FORMAT 2
 
 /* Far above any real segment, and low enough that no offset overflows. */
 #define MAX_COUNT (UINT64_C(1) << 40)
 
 #define FILTER_BITS        ((uint64_t)SEGMENT_FILTER_BYTES * 8)
-#define FILTER_BITS_PER_ID 10
-#define FILTER_PROBES      7
+#define FILTER_BITS_PER_ID 18
+#define FILTER_PROBES      12
+
+/* The low bits of a key of the filter are the number of a piece. */
+#define KEY_PIECES (UINT64_C(1) << 16)
 
 /* # is a hexadecimal digit. */
 #define NAME_FORM  "segment-############-############-################.db"
@@ -187,45 +191,44 @@ segment_part_crc(uint64_t offset, struct slice part)
 	return (uint32_t)crc;
 }
 
-/* One step of SplitMix64.  Clients choose ids, and some just count. */
-static uint64_t
-mix(uint64_t x)
+/* Clients choose ids, and some just count. */
+uint64_t
+segment_filter_key(const struct guid *id, uint64_t block)
 {
-	x += UINT64_C(0x9e3779b97f4a7c15);
-	x = (x ^ x >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
-	x = (x ^ x >> 27) * UINT64_C(0x94d049bb133111eb);
-	return x ^ x >> 31;
+	const uint64_t hash =
+	    hash_mix(hash_mix(be_get64(id->b)) ^ be_get64(id->b + 8));
+
+	return hash * KEY_PIECES + block / SEGMENT_PIECE_BLOCKS % KEY_PIECES;
 }
 
 uint64_t
-segment_filter_hash(const struct guid *id)
+segment_filter_page(uint64_t key, uint64_t pages)
 {
-	return mix(mix(be_get64(id->b)) ^ be_get64(id->b + 8));
+	return key / KEY_PIECES % pages;
 }
 
 void
-segment_filter_add(unsigned char page[SEGMENT_FILTER_BYTES], uint64_t hash)
+segment_filter_add(unsigned char page[SEGMENT_FILTER_BYTES], uint64_t key)
 {
 	uint64_t bit;
 	int i;
 
 	for (i = 0; i < FILTER_PROBES; i++) {
-		hash = mix(hash);
-		bit = hash % FILTER_BITS;
+		key = hash_mix(key);
+		bit = key % FILTER_BITS;
 		page[bit / 8] |= (unsigned char)(1U << bit % 8);
 	}
 }
 
 bool
-segment_filter_has(
-    const unsigned char page[SEGMENT_FILTER_BYTES], uint64_t hash)
+segment_filter_has(const unsigned char page[SEGMENT_FILTER_BYTES], uint64_t key)
 {
 	uint64_t bit;
 	int i;
 
 	for (i = 0; i < FILTER_PROBES; i++) {
-		hash = mix(hash);
-		bit = hash % FILTER_BITS;
+		key = hash_mix(key);
+		bit = key % FILTER_BITS;
 		if ((page[bit / 8] & 1U << bit % 8) == 0)
 			return false;
 	}

@@ -4,18 +4,20 @@
  * The file is a queue database with one record on each page.  Its records make
  * up one stream of bytes, which has these *parts*:
  *
- *   header      format 4 | first 8 | end 8 | generation 8 | events 8 | bytes 8
- * | min time 8 | max time 8 | blocks 8 | hash 32 blocks      packed, back to
- * back directory   pieces, each: offset of its first block 6, and for each
- * block last position 6 | offset of its end 6 top         the last position of
- * each piece 6 filter      pages of a Bloom filter; all bits of an id are on
- * one of them directory, top and header once more
+ *   header      format 4 | first 8 | end 8 | generation 8 | events 8 |
+ *               bytes 8 | min time 8 | max time 8 | blocks 8 | hash 32
+ *   blocks      packed, back to back
+ *   directory   pieces, each: offset of its first block 6, and for each block
+ *               last position 6 | offset of its end 6
+ *   top         the last position of each piece 6
+ *   filter      pages of a Bloom filter of each event's id and piece
+ *   directory, top and header once more
  *
  * Integers are big-endian.  Every part is followed by a CRC-32 of its offset
  * and its bytes.  All but blocks begin a record, so no page has both copies of
  * one.
  *
- * Private to the files that implement segment_file.h.
+ * Private to the files that implement segment_file.h and block_ids.h.
  */
 #ifndef STORE_BDB_SEGMENTS_SEGMENT_FORMAT_H
 #define STORE_BDB_SEGMENTS_SEGMENT_FORMAT_H
@@ -70,12 +72,15 @@ size_t segment_layout_piece_blocks(
 
 uint32_t segment_part_crc(uint64_t offset, struct slice part);
 
-/* The page of the filter for an id is this hash modulo their number. */
-uint64_t segment_filter_hash(const struct guid *);
-void segment_filter_add(
-    unsigned char page[SEGMENT_FILTER_BYTES], uint64_t hash);
+/* What the filter has for an id in the piece of the block with this index. */
+uint64_t segment_filter_key(const struct guid *, uint64_t block);
+
+/* All keys of an id are on one page, so one read tells its pieces. */
+uint64_t segment_filter_page(uint64_t key, uint64_t pages);
+
+void segment_filter_add(unsigned char page[SEGMENT_FILTER_BYTES], uint64_t key);
 bool segment_filter_has(
-    const unsigned char page[SEGMENT_FILTER_BYTES], uint64_t hash);
+    const unsigned char page[SEGMENT_FILTER_BYTES], uint64_t key);
 
 /* Fill in what a name tells: first, end, and the start of the hash. */
 void segment_parse_name(struct segment *, const char *name);

@@ -119,7 +119,8 @@ keep_checking(void *arg, uint64_t bytes_read)
 static enum err
 check_source(struct segment_transfer *t)
 {
-	const struct segment_check check = {note_damage, keep_checking, t};
+	const struct segment_check check = {
+	    .on_damage = note_damage, .proceed = keep_checking, .arg = t};
 	struct backup *b = t->b;
 	struct segment s;
 	enum err e;

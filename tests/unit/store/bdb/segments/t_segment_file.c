@@ -346,40 +346,52 @@ the_library_takes_it_for_a_database(void **state)
 	assert_int_equal(db->verify(db, s->path, NULL, NULL, 0), 0);
 }
 
+/* Whether the filter leads to a position by its id; counts the other ranges. */
+static bool
+leads_to(struct sample *s, uint64_t position, size_t *others)
+{
+	struct id_candidates c = {.id = id_at(position)};
+	const struct position_range *range;
+	bool is_found = false;
+	size_t i;
+
+	assert_int_equal(
+	    segment_file_find_id(s->fixture.dir, &s->segment, &c, NULL),
+	    ERR_OK);
+	range = (const void *)c.ranges.p;
+	for (i = 0; i < c.ranges.n / sizeof(*range); i++)
+		if (position >= range[i].first && position < range[i].end)
+			is_found = true;
+		else
+			++*others;
+	buf_fini(&c.ranges);
+	return is_found;
+}
+
 static void
 the_filter_has_every_id_and_few_others(void **state)
 {
 	struct sample *s = *state;
-	struct segment_file *f;
 	size_t i, others = 0;
-	struct guid id;
 
-	write_sample(s, 4800, 0); /* three pages, nearly full */
-	f = open_sample(s);
-	for (i = 0; i < s->blocks * STRIDE; i++) {
-		id = id_at(FIRST + i);
-		if (i % STRIDE != 1)
-			assert_true(segment_file_may_have_id(f, &id));
-		else
-			others += segment_file_may_have_id(f, &id);
-	}
-	assert_in_range(others, 1, s->blocks / 50);
-	segment_file_close(&f);
+	write_sample(s, 2700, 0); /* eight pieces; three pages, nearly full */
+	for (i = 0; i < s->blocks * STRIDE; i++)
+		assert_true(leads_to(s, FIRST + i, &others) || i % STRIDE == 1);
+	assert_in_range(others, 1, s->blocks * STRIDE * 7 / 2500);
 }
 
 static void
 expect_flip_to_cost_at_most_a_block(
     struct sample *s, off_t at, unsigned int bit)
 {
-	const struct guid id = id_at(FIRST);
 	struct segment_file *f;
 	struct findings found;
-	size_t lost;
+	size_t lost, others = 0;
 
 	flip(s, at, bit);
 	f = open_sample(s);
 	assert_in_range(lost = read_blocks(s, f), 0, 1);
-	assert_true(segment_file_may_have_id(f, &id));
+	assert_true(leads_to(s, FIRST, &others));
 	segment_file_close(&f);
 	found = check(s);
 	assert_int_equal(found.end - found.first, lost * STRIDE);
