@@ -230,6 +230,7 @@ put_block(struct block_writer *w, const struct new_block *b)
 	struct open_row row = b->row;
 
 	row.bytes_before = w->next.bytes_before;
+	row.unpacked = b->row.records;
 	row.records = buf_slice(&b->packed);
 	w->next.bytes_before += b->packed.n;
 	return b->error == ERR_OK ? tbl_open_segment_put(w->tx, &row)

@@ -4,7 +4,6 @@
 #include <db.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <nettle/sha2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +16,7 @@
 #include "lib/log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/segments/segment_format.h"
+#include "store/bdb/segments/segment_hash.h"
 #include "store/events/block.h"
 #include "store/events/event_record.h"
 
@@ -41,7 +41,7 @@ struct segment_writer {
 
 	struct segment_layout layout;
 	uint64_t first_position, last_position; /* if it has events */
-	struct sha256_ctx sha;
+	struct segment_hash hash;
 	struct buf entries;   /* of the directory */
 	struct buf id_hashes; /* 8 bytes each */
 };
@@ -160,7 +160,7 @@ segment_writer_new(struct segment_writer **out, const char *dir)
 
 	w->dir = xstrdup(dir);
 	w->offset = SEGMENT_RECORD_BYTES; /* the header is written last */
-	sha256_init(&w->sha);
+	segment_hash_init(&w->hash);
 	if ((w->error = create_draft(w)) == 0)
 		w->error = put_record(w);
 	if ((err = log_outcome(w)) != ERR_OK)
@@ -187,7 +187,7 @@ count_event(struct segment_writer *w, const struct block_record *record)
 	w->last_position = e.position;
 	s->min_time = e.created < s->min_time ? e.created : s->min_time;
 	s->max_time = e.created > s->max_time ? e.created : s->max_time;
-	be_put64(hash, segment_filter_hash(&e.id));
+	be_put64(hash, segment_filter_key(&e.id, w->layout.blocks));
 	buf_add(&w->id_hashes, hash, sizeof(hash));
 	return true;
 }
@@ -205,7 +205,7 @@ segment_writer_add(
 		if (!block_next(&rest, &record) || !count_event(w, &record))
 			return ERR_CORRUPT;
 	} while (rest.n > 0);
-	sha256_update(&w->sha, records.n, (const uint8_t *)records.p);
+	segment_hash_add(&w->hash, records);
 	add_part(w, packed);
 	w->layout.blocks++;
 	w->layout.segment.bytes += packed.n;
@@ -262,7 +262,7 @@ add_filter(struct segment_writer *w)
 	}
 	for (i = 0; i < w->id_hashes.n; i += sizeof(hash)) {
 		hash = be_get64((const unsigned char *)w->id_hashes.p + i);
-		segment_filter_add(pages[hash % n], hash);
+		segment_filter_add(pages[segment_filter_page(hash, n)], hash);
 	}
 	for (i = 0; i < n; i++)
 		add_part(w, slice(pages[i], sizeof(pages[i])));
@@ -319,7 +319,7 @@ segment_writer_finish(struct segment_writer *w, struct segment *out)
 	s->first = out->first;
 	s->end = out->end;
 	s->generation = out->generation;
-	sha256_digest(&w->sha, sizeof(s->hash), s->hash);
+	segment_hash_finish(&w->hash, s->hash);
 	segment_layout_derive(&w->layout);
 	end_record(w);
 	add_directory(w);
