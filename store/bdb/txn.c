@@ -137,13 +137,16 @@ run_body(struct txn *tx, txn_body_f *body, void *arg)
 	return e;
 }
 
-/* Write the events that wait in memory; first those that positions lead to. */
+/* Write what waits in memory; first the events that positions lead to. */
 static enum err
 write_deferred(struct txn *tx)
 {
 	enum err e = event_log_flush(tx);
 
-	return e == ERR_OK ? tbl_positions_flush(tx) : e;
+	if (e != ERR_OK || (e = tbl_positions_flush(tx)) != ERR_OK ||
+	    (e = overlay_flush_all(tx)) != ERR_OK)
+		return e;
+	return event_log_finish_segment(tx);
 }
 
 /* One try of a write in a cluster. */
@@ -208,15 +211,11 @@ static enum err
 commit_in_cluster(struct replicated_write *w)
 {
 	enum err e;
-	unsigned int t;
 
 	assert(!w->has_pending); /* the tables hold only committed entries */
 	w->tx->kind = TXN_WRITE_LOCAL;
 	if ((e = write_deferred(w->tx)) != ERR_OK)
 		return e;
-	for (t = 0; t < tables_count(); t++)
-		if ((e = overlay_flush(w->tx, t)) != ERR_OK)
-			return e;
 	if ((e = read_base(w)) != ERR_OK ||
 	    (e = ask_cluster(w, TXN_STEP_COMMIT)) != ERR_OK || w->rows.n == 0)
 		return e;
@@ -282,7 +281,6 @@ run_replicated(struct txn *tx, txn_body_f *body, void *arg)
 		e = commit_pipelined(&w);
 	else
 		e = txn_end(tx, commit_in_cluster(&w), arg);
-	overlay_free(&tx->overlay);
 	buf_fini(&w.rows);
 	return e;
 }
@@ -303,6 +301,7 @@ try_body(struct txn *tx, txn_body_f *body, void *arg)
 			e = write_deferred(tx);
 		e = txn_end(tx, e, arg);
 	}
+	overlay_free(&tx->overlay);
 	event_log_forget(tx);
 	tbl_positions_forget(tx);
 	tx->kind = kind;

@@ -12,6 +12,7 @@
 #include "store/bdb/env.h"
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"
+#include "store/bdb/segments/segment_loader.h"
 #include "store/bdb/tables/move.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/maintenance/reclaim.h"
@@ -242,7 +243,9 @@ keeper_delete_segments(struct keeper *k)
 	enum err e;
 
 	pthread_mutex_lock(&k->removal);
-	e = k->holds > 0 ? ERR_TAKEN : reclaim_delete_unused(k->env);
+	e = k->holds > 0
+		? ERR_TAKEN
+		: segment_loader_exclude(k->env, reclaim_delete_unused);
 	pthread_mutex_unlock(&k->removal);
 	return e;
 }

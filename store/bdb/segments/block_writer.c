@@ -13,9 +13,6 @@
 #include "store/bdb/tables/segments.h"
 #include "store/events/block.h"
 
-/* A longer event has a block of its own, or its neighbours would be slow. */
-#define MAX_SHARED_BYTES (4 * BLOCK_BYTES)
-
 /* What is left after full blocks is packed too, if it is at least this long. */
 #define MIN_REST_BYTES (BLOCK_BYTES / 2)
 
@@ -115,7 +112,7 @@ cut_block(struct block_writer *w, size_t bytes)
 	struct block_record r;
 
 	while (bytes < BLOCK_BYTES && block_next(&after, &r) &&
-	       (bytes == 0 || r.event.n <= MAX_SHARED_BYTES)) {
+	       (bytes == 0 || r.event.n <= BLOCK_WRITER_MAX_SHARED_BYTES)) {
 		bytes += w->rest.n - after.n;
 		w->rest = after;
 	}
@@ -299,20 +296,38 @@ block_writer_seal(struct txn *tx)
 	return e;
 }
 
-enum err
-block_writer_truncate(struct txn *tx)
+static enum err
+delete_rows(struct txn *tx)
 {
 	struct open_row row;
 	enum err e;
 
-	atomic_fetch_add(&tx->env->shared->truncations, 1);
 	while ((e = tbl_open_segment_last(tx, &row)) == ERR_OK)
 		if ((e = tbl_open_segment_delete(tx, row.last)) != ERR_OK)
 			return e;
-	if (e == ERR_NO_EVENT)
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+block_writer_truncate(struct txn *tx)
+{
+	enum err e;
+
+	atomic_fetch_add(&tx->env->shared->truncations, 1);
+	if ((e = delete_rows(tx)) == ERR_OK)
 		e = tbl_segments_clear(tx);
 	block_reader_invalidate(tx->env);
 	return e;
+}
+
+enum err
+block_writer_replace(struct txn *tx, const struct segment *s)
+{
+	enum err e;
+
+	atomic_fetch_add(&tx->env->shared->truncations, 1);
+	e = tbl_segments_put(tx, s);
+	return e == ERR_OK ? delete_rows(tx) : e;
 }
 
 uint64_t

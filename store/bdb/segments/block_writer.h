@@ -9,8 +9,13 @@
 #define STORE_BDB_SEGMENTS_BLOCK_WRITER_H
 
 #include "store/bdb/txn.h"
+#include "store/events/block.h"
+
+/* A longer event has a block of its own, or its neighbours would be slow. */
+#define BLOCK_WRITER_MAX_SHARED_BYTES (4 * BLOCK_BYTES)
 
 struct block_writer;
+struct segment;
 
 /*
  * Begin to add records of store/events/block.h, in the order of their
@@ -37,7 +42,10 @@ enum err block_writer_seal(struct txn *);
  */
 enum err block_writer_truncate(struct txn *);
 
-/* A number that changes with that.  A segment from before must not be used. */
+/* Put a closed segment in place of the open one, all of whose events it has. */
+enum err block_writer_replace(struct txn *, const struct segment *);
+
+/* Both change this number.  A segment planned before must not be used. */
 uint64_t block_writer_truncations(struct env *);
 
 #endif

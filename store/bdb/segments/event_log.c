@@ -11,6 +11,7 @@
 #include "store/bdb/segments/block_writer.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/segments/read_ahead.h"
+#include "store/bdb/segments/segment_loader.h"
 #include "store/bdb/tables/segments.h"
 
 /* More than a pipelined write has: it is aborted, and should pack nothing. */
@@ -25,8 +26,9 @@
 struct event_log {
 	struct buf pending; /* records that are still to be written */
 	uint64_t pending_last;
-	struct block_writer *writer; /* that has begun with them; or NULL */
-	bool has_removed;            /* events, since the last append */
+	struct block_writer *writer;   /* that has begun with them; or NULL */
+	struct segment_loader *loader; /* takes them instead; or NULL */
+	bool has_removed;              /* events, since the last append */
 
 	/* The block that was read last, and where to go on in it. */
 	bool has_block;
@@ -69,6 +71,7 @@ event_log_forget(struct txn *tx)
 	if (log == NULL)
 		return;
 	drop_block(log);
+	segment_loader_free(&log->loader);
 	block_writer_free(&log->writer);
 	buf_fini(&log->pending);
 	buf_fini(&log->block.bytes);
@@ -113,6 +116,29 @@ event_log_flush(struct txn *tx)
 	return e;
 }
 
+enum err
+event_log_begin_segment(struct txn *tx)
+{
+	struct event_log *log;
+	const enum err e = enter_log(tx, &log);
+
+	assert(
+	    tx->writes == NULL && log->pending.n == 0 && log->loader == NULL);
+	if (e == ERR_OK)
+		log->loader = segment_loader_new(tx);
+	return e;
+}
+
+enum err
+event_log_finish_segment(struct txn *tx)
+{
+	const struct event_log *log = tx->event_log;
+
+	return log == NULL || log->loader == NULL
+		   ? ERR_OK
+		   : segment_loader_finish(log->loader);
+}
+
 static void
 forget_removals(struct event_log *log)
 {
@@ -150,6 +176,8 @@ event_log_append(struct txn *tx, const struct block_record *r)
 	if (e != ERR_OK || (log->has_removed && (e = truncate_if_empty(tx, log,
 						     position)) != ERR_OK))
 		return e;
+	if (log->loader != NULL)
+		return segment_loader_add(log->loader, r);
 	if (log->pending.n > 0 && position <= log->pending_last)
 		return ERR_TAKEN;
 	block_add(&log->pending, r);
@@ -247,7 +275,8 @@ find_block(struct txn *tx, struct event_log *log, uint64_t position)
 {
 	enum err e = is_pending(log, position) ? event_log_flush(tx) : ERR_OK;
 
-	if (e == ERR_OK)
+	if (e == ERR_OK && (e = segment_loader_find(log->loader, position,
+				&log->block)) == ERR_NO_EVENT)
 		e = block_reader_find(tx, position, &log->block);
 	if (e == ERR_NO_EVENT && log->pending.n > 0 &&
 	    (e = event_log_flush(tx)) == ERR_OK)
@@ -431,7 +460,7 @@ load_block_below(struct txn *tx, struct event_log *log, uint64_t *end)
 	while (*end > 0 &&
 	       (e = load_block(tx, log, *end - 1)) == ERR_NO_EVENT &&
 	       (e = block_reader_end(tx, &log_end)) == ERR_OK)
-		*end = MIN(*end, log_end);
+		*end = MIN(*end, MAX(log_end, segment_loader_end(log->loader)));
 	return e == ERR_OK && *end == 0 ? ERR_NO_EVENT : e;
 }
 

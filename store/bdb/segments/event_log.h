@@ -51,4 +51,14 @@ enum err event_log_remove(
 /* At the end of each try. */
 void event_log_forget(struct txn *);
 
+/*
+ * Have the events of this try go to a closed segment of their own, if that is
+ * possible: see segment_loader.h.  None may have been appended yet, and the
+ * transaction is not replicated.
+ */
+enum err event_log_begin_segment(struct txn *);
+
+/* The last step before any commit.  Also the errors of a segment_writer. */
+enum err event_log_finish_segment(struct txn *);
+
 #endif

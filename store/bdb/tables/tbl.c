@@ -87,6 +87,8 @@ read_row(const struct txn *tx, DB *db, struct slice key, struct tbl_value *v)
 	}
 	if (tx->kind == TXN_READ)
 		r = db->get(db, NULL, &k, &d, DB_READ_UNCOMMITTED);
+	else if (overlay_is_bulk(tx)) /* it would hold too many locks */
+		r = db->get(db, tx->handle, &k, &d, DB_READ_COMMITTED);
 	else
 		r = db->get(db, tx->handle, &k, &d, v->for_update ? DB_RMW : 0);
 	v->n = d.size;
@@ -225,7 +227,7 @@ write_row(struct txn *tx, enum table t, struct row row, uint32_t flags)
 		return e;
 	if ((tx->overlay == NULL ||
 		!overlay_put(tx->overlay, t, row.key, row.value)) &&
-	    (e = overlay_flush(tx, t)) == ERR_OK &&
+	    (e = overlay_flush(tx, t, row.key)) == ERR_OK &&
 	    (e = log_before_change(
 		 tx, db, (struct undo_key){t, row.key}, false)) == ERR_OK) {
 		e = env_err(db->put(db, tx->handle, &key, &value, flags));
@@ -310,7 +312,7 @@ tbl_delete(struct txn *tx, enum table t, struct slice key)
 	enum err e;
 
 	if ((e = enter_table(tx, t, &db)) != ERR_OK ||
-	    (e = overlay_flush(tx, t)) != ERR_OK ||
+	    (e = overlay_flush(tx, t, key)) != ERR_OK ||
 	    (e = log_before_change(tx, db, (struct undo_key){t, key}, true)) !=
 		ERR_OK)
 		return e;
@@ -339,11 +341,13 @@ tbl_cursor_open(
 	c->table = t;
 	c->dbc = NULL;
 	if ((e = enter_table(tx, t, &db)) != ERR_OK ||
-	    (e = overlay_flush(tx, t)) != ERR_OK)
+	    (e = overlay_flush(tx, t, from)) != ERR_OK)
 		return e;
 	if (tx->kind == TXN_READ) {
 		txn = NULL;
 		flags |= DB_READ_UNCOMMITTED;
+	} else if (overlay_is_bulk(tx)) {
+		flags |= DB_READ_COMMITTED;
 	}
 	return env_err(db->cursor(db, txn, &c->dbc, flags));
 }
