@@ -70,7 +70,7 @@ event_diff_record(
 	struct stream *s = find_stream(c, ev->line.stream);
 
 	/* The last page of earlier runs continues into this one. */
-	if (is_past && number >= s->since)
+	if (is_past && s->since != INT64_MAX && number >= s->since)
 		return;
 	if (!is_past && number < s->since)
 		s->since = number;
