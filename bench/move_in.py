@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""How fast a KurrentDB data folder moves in, and in how much memory.
+"""How fast a KurrentDB data folder moves in, and with how much disk and memory.
 
-Writes a folder of each size, with JSON events of 300 bytes and random ids, and moves
-it into a new node.  The time includes the check before copying.  Memory is the peak
-of rillctl and the agent together, without the store's cache.  For comparison, it
-measures BatchAppend on another new node.  First run `make tests/bench/calls`.
+Writes a folder of each size, and times `rill --db FOLDER` until it serves.  The events
+are the shop's, about 1 KB each in the folder; first run `make tests/bench/shop_log`.
+With --streams they are JSON events of 300 bytes, to random ones of so many streams.
+Disk and memory are the peaks of all processes together, the store's cache included.
 
-usage: move_in.py [--events N,N] [--streams N] [--links] [--keep FOLDER] BUILD
+usage: move_in.py [--events N,N] [--streams N [--links]] [--keep FOLDER] [--json] BUILD
 """
 
 import argparse
@@ -15,6 +15,8 @@ import json
 import pathlib
 import random
 import re
+import resource
+import shutil
 import struct
 import subprocess
 import sys
@@ -24,15 +26,13 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
 
 import chunks  # noqa: E402
-from events import await_accounts  # noqa: E402
 from load import EVENT_BYTES, run  # noqa: E402
-from node import Node, children  # noqa: E402
-from parts.dialogues import IN_FLIGHT  # noqa: E402
+from node import children, free_port  # noqa: E402
 
 SINGLE = chunks.DATA | chunks.FIRST | chunks.LAST | chunks.COMMITTED
 HEAD = struct.Struct("<iBBqHqiq")
 LENGTH = struct.Struct("<i")
-SAMPLE_SECONDS = 0.1
+SAMPLE_SECONDS = 0.2
 
 
 class FastLog(chunks.Log):
@@ -81,27 +81,34 @@ def write_folder(path, count, options):
     run("sync", *path.iterdir())
 
 
+def write_shop_folder(path: pathlib.Path, count: int, build: pathlib.Path) -> None:
+    log, written = FastLog(path), 0
+    log.epoch()
+    while True:
+        room = log.chunk_size - len(log.records)
+        part = subprocess.run(
+            [build / "tests/bench/shop_log", *map(str, (written, count, log.position, room))],
+            capture_output=True, check=True)
+        log.records += part.stdout
+        if (written := int(part.stderr)) == count:
+            break
+        log.complete_chunk()
+    log.flush()
+    run("sync", *path.iterdir())
+
+
 @contextlib.contextmanager
 def source_folder(count, options):
     with tempfile.TemporaryDirectory(prefix="rill-bench.") as scratch:
-        name = f"{count}-in-{options.streams}" + "-linked" * options.links
-        path = pathlib.Path(options.keep or scratch) / name
-        if not (path / "writer.chk").exists():
+        name = f"{count}-in-{options.streams or 'shop'}" + "-linked" * options.links
+        path = pathlib.Path(options.keep or scratch).resolve() / name
+        if (path / "writer.chk").exists():
+            shutil.rmtree(path / "rill", ignore_errors=True)
+        elif options.streams:
             write_folder(path, count, options)
+        else:
+            write_shop_folder(path, count, options.build)
         yield path
-
-
-@contextlib.contextmanager
-def new_node(options):
-    with tempfile.TemporaryDirectory(prefix="rill-bench.") as scratch:
-        node = Node(pathlib.Path(scratch) / "node", build=options.build,
-                    cache_mb=options.cache_mb)
-        try:
-            node.start()
-            await_accounts(node)
-            yield node
-        finally:
-            node.stop()
 
 
 def status_of(pid):
@@ -114,68 +121,96 @@ def status_of(pid):
     return kib.get("Anon", 0) + kib.get("File", 0), kib.get("Shmem", 0)
 
 
-def kib_beside_cache(pids, cache_mb):
+def family_of(pid: int) -> list[int]:
+    with contextlib.suppress(OSError):
+        return [pid] + [each for child in children(pid) for each in family_of(child)]
+    return [pid]
+
+
+def memory_bytes(pids: list[int]) -> int:
     """Berkeley DB's regions are shared, so they count once."""
     own, shared = zip(*map(status_of, pids))
-    return sum(own) + max(max(shared) - cache_mb * 1024, 0)
+    return (sum(own) + max(shared)) * 1024
 
 
-def move(node, folder, count, cache_mb):
-    """Returns the seconds, and the peak memory in MB."""
-    agent = node.pid_of("rill-agent")
-    pids, peak, begun = [agent, *children(agent)], 0, time.monotonic()
-    with subprocess.Popen(
-            [node.build / "store/rillctl", "--config", node.data / "run/rill.json",
-             "migrate", folder, "--json"],
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as migration:
-        while migration.returncode is None:
-            peak = max(peak, kib_beside_cache([migration.pid, *pids], cache_mb))
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                report, errors = migration.communicate(timeout=SAMPLE_SECONDS)
-    if migration.returncode != 0 or json.loads(report)["written"] < count:
-        sys.exit(f"the move failed:\n{errors}{report}")
-    return time.monotonic() - begun, peak * 1024 / 1e6
+def disk_bytes(folder: pathlib.Path, pids: list[int]) -> int:
+    """With the temporary files that these processes have open there."""
+    total = 0
+    with contextlib.suppress(OSError):
+        for path in folder.rglob("*"):
+            total += path.lstat().st_blocks * 512
+        for pid in pids:
+            for link in pathlib.Path(f"/proc/{pid}/fd").iterdir():
+                if link.readlink().is_relative_to(folder) and link.stat().st_nlink == 0:
+                    total += link.stat().st_blocks * 512
+    return total
 
 
-def batch_append_rate(options):
-    with new_node(options) as node:
-        result = json.loads(run(options.build / "tests/bench/calls", node.port, "batch", 1,
-                                IN_FLIGHT, options.seconds, options.streams, 0))
-    return result["events"] / result["seconds"]
+def children_cpu_seconds() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def move(build: pathlib.Path, folder: pathlib.Path, count: int) -> dict[str, float]:
+    folder_bytes, disk, memory = disk_bytes(folder, []), 0, 0
+    begun, cpu = time.monotonic(), children_cpu_seconds()
+    with tempfile.NamedTemporaryFile() as output, subprocess.Popen(
+            [build / "launcher/rill", "--db", folder, "--insecure", "--port", str(free_port())],
+            stdout=output, stderr=output) as rill:
+        try:
+            while "rill: serving" not in (said := pathlib.Path(output.name).read_text()):
+                if rill.poll() is not None:
+                    sys.exit(f"the move failed:\n{said}")
+                pids = family_of(rill.pid)
+                disk = max(disk, disk_bytes(folder / "rill", pids))
+                memory = max(memory, memory_bytes(pids))
+                time.sleep(SAMPLE_SECONDS)
+            seconds = time.monotonic() - begun
+        finally:
+            rill.terminate()
+    if f"{count} events written" not in said:
+        sys.exit(f"the move has left events out:\n{said}")
+    return {"events": count, "seconds": seconds, "cpu_seconds": children_cpu_seconds() - cpu,
+            "folder_bytes": folder_bytes, "peak_disk_bytes": disk, "peak_memory_bytes": memory}
+
+
+def describe(result: dict[str, float]) -> str:
+    count = result["events"]
+    return (f"{count:,} events: {result['seconds']:.1f} s, {count / result['seconds']:,.0f}/s, "
+            f"{result['cpu_seconds'] / count * 1e6:.1f} µs of processor time each; "
+            f"disk {result['peak_disk_bytes'] / result['folder_bytes']:.2f} times the folder's "
+            f"{result['folder_bytes'] / 1e6:,.0f} MB; "
+            f"memory {result['peak_memory_bytes'] / 1e6:,.0f} MB")
 
 
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--events", default="1000000,10000000", metavar="N,N",
                         type=lambda text: [int(n) for n in text.split(",")])
-    parser.add_argument("--streams", type=int, default=1000)
+    parser.add_argument("--streams", type=int, help="small events instead of the shop's")
     parser.add_argument("--links", action="store_true",
                         help="add the standard projections' links, which are not counted")
     parser.add_argument("--keep", metavar="FOLDER", help="keep the folders here for reuse")
-    parser.add_argument("--cache-mb", type=int, default=64)
-    parser.add_argument("--seconds", type=int, default=10, help="of BatchAppend; 0 skips it")
+    parser.add_argument("--json", action="store_true", help="print a line of JSON for each size")
     parser.add_argument("build", metavar="BUILD", type=lambda p: pathlib.Path(p).resolve())
     options = parser.parse_args()
-    if options.seconds and not (options.build / "tests/bench/calls").exists():
-        parser.error(f"first run: make -C {options.build} tests/bench/calls")
+    if options.links and not options.streams:
+        parser.error("--links needs --streams")
+    if not options.streams and not (options.build / "tests/bench/shop_log").exists():
+        parser.error(f"first run: make -C {options.build} tests/bench/shop_log")
     return options
 
 
 def main():
-    options, rates = parse_options(), []
+    options, costs = parse_options(), []
     for count in options.events:
-        with source_folder(count, options) as folder, new_node(options) as node:
-            seconds, peak = move(node, folder, count, options.cache_mb)
-        rates.append(count / seconds)
-        print(f"{count:,} events: {seconds:.1f} s, {rates[-1]:,.0f}/s, "
-              f"{peak:.0f} MB beside the cache", flush=True)
-    if len(rates) > 1:
-        print(f"an event of the last folder costs {rates[0] / rates[-1]:.2f} times "
+        with source_folder(count, options) as folder:
+            result = move(options.build, folder, count)
+        costs.append(result["seconds"] / count)
+        print(json.dumps(result) if options.json else describe(result), flush=True)
+    if len(costs) > 1 and not options.json:
+        print(f"an event of the last folder costs {costs[-1] / costs[0]:.2f} times "
               "one of the first")
-    if options.seconds:
-        rate = batch_append_rate(options)
-        print(f"BatchAppend: {rate:,.0f}/s; the last folder moves in at "
-              f"{rates[-1] / rate:.2f} times that")
 
 
 if __name__ == "__main__":
