@@ -6,15 +6,18 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/log.h"
+#include "lib/memory_limit.h"
+#include "migrate/backfill.h"
 #include "migrate/default_acl.h"
 #include "migrate/groups/copy.h"
-#include "migrate/id_backfill.h"
 #include "migrate/migration.h"
 #include "migrate/numbering/rule_history.h"
+#include "migrate/progress.h"
 #include "migrate/projections/definitions.h"
 #include "migrate/sources/requests.h"
 #include "migrate/sources/source.h"
@@ -26,6 +29,8 @@
 #include "store/maintenance/import/batch.h"
 #include "store/maintenance/import/first_events.h"
 #include "store/maintenance/import/positions.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
 #include "store/process/transaction.h"
 #include "store/write/erasure.h"
 
@@ -36,6 +41,12 @@
  * a position there.  New events start a whole chunk further on.
  */
 #define END_MARGIN (UINT64_C(256) << 20)
+
+/* A batch that is written in bulk takes this part of the memory, at most. */
+#define MEMORY_PER_BATCH 16
+#define MAX_LOAD_BYTES   ((uint64_t)128 << 20)
+
+#define PROGRESS_STEPS 10000
 
 /* Whether to name one more event that does not come as it was. */
 static bool
@@ -86,6 +97,9 @@ show_progress(struct migration *m)
 	ctl_progress_show(&m->progress,
 	    migrate_source_offset(m->checkpoint.cursor),
 	    migrate_source_end(m->source), m->read);
+	migrate_progress_update(m->job, PHASE_COPY, m->preflight.first_commit,
+	    migrate_source_offset(m->checkpoint.cursor),
+	    migrate_source_end(m->source));
 }
 
 /* The line gets a list that closes, instead of one that cannot be used. */
@@ -124,12 +138,31 @@ report_refusals(struct migration *m)
 		}
 }
 
+/* Tests make segments tiny with RILL_SEGMENT_BYTES. */
+static void
+plan_load(struct migration *m)
+{
+	const char *bytes = getenv("RILL_SEGMENT_BYTES");
+
+	if (!m->defers_ids || m->context.folder == NULL ||
+	    role_has_peers(store_role(m->context.store)))
+		return;
+	m->defers_correlation = true;
+	m->load_bytes =
+	    (size_t)MIN(bytes != NULL ? strtoull(bytes, NULL, 10)
+				      : memory_limit() / MEMORY_PER_BATCH,
+		MAX_LOAD_BYTES);
+}
+
 static void
 begin_batch(struct migration *m)
 {
 	m->batch = import_batch_new(true);
 	if (m->defers_ids)
 		import_batch_defer_ids(m->batch);
+	if (m->load_bytes > 0)
+		import_batch_load(
+		    m->batch, m->load_bytes, m->defers_correlation);
 }
 
 /* Have the batch preserve numbers, and record how far the move has come. */
@@ -219,6 +252,55 @@ write_batch(struct migration *m)
 	return e;
 }
 
+static bool
+may_backfill(void *arg, double done, uint64_t rows)
+{
+	struct migration *m = arg;
+	const uint64_t steps = (uint64_t)(done * PROGRESS_STEPS);
+
+	ctl_progress_show(&m->progress, steps, PROGRESS_STEPS, rows);
+	if (m->source == NULL) /* else the copy goes on afterwards */
+		migrate_progress_update(
+		    m->job, PHASE_BACKFILL, 0, steps, PROGRESS_STEPS);
+	m->is_interrupted = ctl_progress_is_to_stop() && !m->args->follow;
+	return !m->is_interrupted;
+}
+
+static enum err
+run_backfill(struct migration *m, bool with_ids)
+{
+	const struct backfill_request request = {.store = m->context.store,
+	    .dir = m->args->conf->data,
+	    .with_ids = with_ids,
+	    .proceed = may_backfill,
+	    .arg = m};
+	enum err e;
+
+	m->progress.what = "ids indexed";
+	e = backfill_run(&request);
+	ctl_progress_end(&m->progress);
+	if (e != ERR_OK)
+		ctl_text_fail(0, "ids cannot be indexed: %s", err_text(e));
+	return e;
+}
+
+enum err
+migration_backfill(struct migration *m)
+{
+	return run_backfill(m, true);
+}
+
+/* Write the batch, and let the indexes of correlation ids catch up. */
+static enum err
+complete_indexes(struct migration *m)
+{
+	enum err e = write_batch(m);
+
+	if (e == ERR_OK)
+		e = run_backfill(m, false);
+	return e == ERR_OK && m->is_interrupted ? ERR_UNAVAILABLE : e;
+}
+
 /*
  * Whether the line gets other data, which text may hold: so that nothing opens,
  * and no projection runs before all is here.
@@ -263,7 +345,7 @@ follow_rule_change(struct migration *m, const struct migrate_event *ev)
 		return ERR_OK;
 	/* Even an empty batch waits until the indexes are complete. */
 	m->has_unwritten = m->has_unwritten || m->links.move.end > 0;
-	if ((e = write_batch(m)) != ERR_OK)
+	if ((e = complete_indexes(m)) != ERR_OK)
 		return e;
 	return rule_history_apply(&m->rules, &m->context, ev);
 }
@@ -375,7 +457,14 @@ process_event(struct migration *m, const struct migrate_event *ev)
 	enum err e = ERR_OK;
 
 	rule_history_record(&m->rules, ev);
-	if (m->context.is_preserving && ev->omitted.n > 0)
+	/* The source's links are compared with the entries as they come. */
+	if (m->defers_correlation &&
+	    slice_starts(ev->omitted, index_name_prefix(INDEX_CORRELATION))) {
+		e = complete_indexes(m);
+		m->defers_correlation = false;
+		import_batch_load(m->batch, m->load_bytes, false);
+	}
+	if (e == ERR_OK && m->context.is_preserving && ev->omitted.n > 0)
 		e = migrate_links_add(&m->links, ev, m->batch);
 	if (ev->at.commit > m->checkpoint.end &&
 	    ev->at.commit < EVENT_POSITION_END / 2)
@@ -586,29 +675,13 @@ should_continue(
 	return m->end == 0 || offset < m->end;
 }
 
-/* An id_backfill_progress_f. */
-static bool
-may_backfill(void *arg, uint64_t ids)
+/* It compares the pages up to the checkpoint later, and others as they come. */
+static void
+begin_verifying(struct migration *m)
 {
-	struct migration *m = arg;
-
-	ctl_progress_show(&m->progress, ids, m->counts.written, ids);
-	m->is_interrupted = ctl_progress_is_to_stop() && !m->args->follow;
-	return !m->is_interrupted;
-}
-
-enum err
-migration_backfill(struct migration *m)
-{
-	enum err e;
-
-	m->progress.what = "event ids indexed";
-	e = id_backfill_run(m->context.store, may_backfill, m);
-	ctl_progress_end(&m->progress);
-	if (e != ERR_OK)
-		ctl_text_fail(
-		    0, "event ids cannot be written: %s", err_text(e));
-	return e;
+	if (m->args->verify && m->context.store != NULL)
+		m->verifier = verifier_new(
+		    &m->context, &m->selection, m->checkpoint.cursor);
 }
 
 enum err
@@ -622,11 +695,14 @@ migration_copy(struct migration *m)
 	m->links.selection = &m->selection;
 	if (m->context.store != NULL && (e = refresh_links(m)) != ERR_OK)
 		return e;
+	plan_load(m);
+	if (m->context.store != NULL && !m->defers_correlation &&
+	    ((e = run_backfill(m, false)) != ERR_OK || m->is_interrupted))
+		return e;
 	if (copies_indexes(m) && (e = fetch_indexes(m)) != ERR_OK)
 		return e;
-	if (m->args->verify && m->context.store != NULL)
-		m->verifier = verifier_new(
-		    &m->context, &m->selection, m->checkpoint.cursor);
+	if (m->load_bytes == 0)
+		begin_verifying(m);
 	m->source = migrate_context_open(&m->context, m->checkpoint.cursor,
 	    follows, m->context.store == NULL);
 	m->context.is_rill = migrate_source_is_rill(m->source);
@@ -658,6 +734,9 @@ migration_copy(struct migration *m)
 		puts("A Rill before 0.4 does not list the $et- and $bc- "
 		     "indexes whose events were all\nscavenged.  If it has "
 		     "any, they start again at 0 here.");
+	/* To compare each page at once would keep the batches small. */
+	if (e == ERR_OK && m->load_bytes > 0)
+		begin_verifying(m);
 	rule_history_fini(&m->rules);
 	rill_indexes_fini(&m->indexes);
 	ctl_progress_end(&m->progress);

@@ -48,6 +48,7 @@ struct migration {
 	struct import_batch *batch; /* waits to be written */
 	struct batch_in_flight flight;
 
+	struct job_progress *job; /* NULL: a dry run */
 	struct ctl_progress progress;
 	char rate[60]; /* in the bar */
 	int64_t begun_ms;
@@ -65,7 +66,8 @@ struct migration {
 	uint64_t end;      /* the offset to stop at; 0: where events end */
 	bool is_stopping;  /* it has followed, and goes to that end */
 	bool has_old_page; /* the next was fetched before the stop request */
-	bool defers_ids;
+	bool defers_ids, defers_correlation;
+	size_t load_bytes; /* of a batch that is written in bulk; 0: none is */
 	bool is_complete;
 	bool has_unwritten;  /* the batch, or the checkpoint */
 	bool is_interrupted; /* it was interrupted before the end */
@@ -84,7 +86,7 @@ enum err migration_plan(struct migration *);
  */
 enum err migration_copy(struct migration *);
 
-/* Write the ids that any run has deferred.  As transaction_write(). */
+/* Write the rows that any run has deferred.  As transaction_write(). */
 enum err migration_backfill(struct migration *);
 
 #endif

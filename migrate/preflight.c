@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "migrate/preflight.h"
+#include "migrate/progress.h"
 #include "migrate/selection.h"
 #include "migrate/sources/source.h"
 #include "rillctl/terminal/progress.h"
@@ -77,6 +78,8 @@ preflight_run(struct preflight *p, const struct selection *selection,
 		offset = migrate_source_offset(page->next);
 		n += page->n;
 		ctl_progress_show(progress, offset, all, n);
+		migrate_progress_update(
+		    p->job, PHASE_CHECK, p->first_commit, offset, all);
 	}
 	ctl_progress_end(progress);
 	return e;

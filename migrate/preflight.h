@@ -22,6 +22,8 @@ struct migrate_source;
 
 /* All zero at first.  It describes the events that are yet to be copied. */
 struct preflight {
+	struct job_progress *job; /* in: the migration's, or NULL */
+
 	struct event_counts rejects;
 	struct unsupported unsupported;
 	struct rule_history rules;

@@ -145,7 +145,8 @@ migration_plan(struct migration *m)
 	c->is_preserving = m->checkpoint.is_in_move && t.move.renumbered == 0 &&
 			   (t.is_empty || t.counters.floor != 0 || !has_more);
 	m->defers_ids = !m->args->follow && c->is_preserving &&
-			(t.is_empty || t.move.backfill.is_due);
+			(t.is_empty || t.move.backfill.is_due ||
+			    (c->folder != NULL && t.counters.floor != 0));
 	/* A run that continues a renumbering has nothing new to report. */
 	if (!has_more || (m->checkpoint.exists && m->checkpoint.was_renumbered))
 		return ERR_OK;

@@ -27,6 +27,7 @@
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/text.h"
 #include "store/process/custody.h"
+#include "store/process/job_progress.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
 
@@ -292,8 +293,12 @@ run_migration(struct migration *m)
 	if (e == ERR_OK && m->context.folder == NULL)
 		e = handshake_open(
 		    &m->context.http, &m->address, choose_timeout(m));
+	if (e == ERR_OK && m->context.store != NULL && !m->args->follow)
+		m->job = m->preflight.job =
+		    job_progress_begin(m->args->conf->data, JOB_MOVE);
 	if (e == ERR_OK)
 		e = migrate(m);
+	job_progress_end(&m->job);
 	ctl_http_close(&m->context.http);
 	verifier_free(&m->verifier);
 	if (m->context.store != NULL)

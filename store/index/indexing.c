@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/buf.h"
@@ -9,6 +10,7 @@
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/indexes.h"
+#include "store/bdb/tables/move.h"
 #include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/event_record.h"
@@ -25,6 +27,9 @@
 
 /* Heads that are kept for reuse, since malloc() is slow at their size. */
 #define MAX_SPARE_HEADS 512
+
+/* Its place among the default rules. */
+#define CORRELATION_RULE (INDEX_CORRELATION - INDEX_CATEGORY)
 
 /* The newest block of an index. */
 struct head {
@@ -47,6 +52,8 @@ struct indexing {
 	bool is_confirmed; /* the heads are those at position */
 	bool is_stale;     /* the rules must be read again */
 	bool is_erasing;   /* this transaction has read all_rules */
+	bool may_defer;    /* the indexes of correlation ids */
+	bool has_deferred; /* they are behind, and get no entries */
 	uint64_t position, revision;
 	uint64_t opening;         /* of the tables that they were read from */
 	struct index_rules rules; /* those whose indexes get entries */
@@ -121,6 +128,7 @@ keep_complete_rules(struct indexing *ix)
 	struct index_rules *all = &ix->rules;
 	size_t i, n = INDEX_DEFAULT_RULES;
 
+	ix->has_deferred = all->filled[CORRELATION_RULE] < all->filled[0];
 	for (i = n; i < all->n; i++)
 		if (all->filled[i] == ix->position)
 			all->rules[n++] = all->rules[i];
@@ -135,7 +143,7 @@ indexing_begin(struct indexing *ix, struct txn *tx, uint64_t position)
 	enum err e = tbl_indexes_get_revision(tx, &revision);
 
 	ix->tx = tx;
-	ix->is_erasing = false;
+	ix->is_erasing = ix->may_defer = false;
 	if (e != ERR_OK && e != ERR_UNAVAILABLE && e != ERR_CORRUPT)
 		return e;
 	if (ix->is_confirmed && ix->position == position &&
@@ -239,6 +247,34 @@ add_entry(struct indexing *ix, struct head *h, const struct index_entry *entry)
 	return e;
 }
 
+enum err
+indexing_add_sorted(struct indexing *ix, const struct index_key *k,
+    const struct index_entry *entry)
+{
+	struct head *h = ix->dirty;
+	enum err e = ERR_OK;
+
+	if (h == NULL || index_key_order(&h->key, k) != 0) {
+		if (ix->nheads >= MAX_SPARE_HEADS)
+			e = indexing_flush(ix);
+		if (e != ERR_OK || (e = find_head(ix, k, &h)) != ERR_OK)
+			return e;
+	}
+	return add_entry(ix, h, entry);
+}
+
+void
+indexing_defer_correlation(struct indexing *ix)
+{
+	ix->may_defer = true;
+}
+
+static bool
+is_deferred(const struct indexing *ix, const struct index_rule *rule)
+{
+	return ix->has_deferred && index_settings_is_deferrable(rule);
+}
+
 static enum err
 add_by_rule(struct indexing *ix, const struct index_rule *rule,
     const struct indexing_event *ie)
@@ -250,6 +286,10 @@ add_by_rule(struct indexing *ix, const struct index_rule *rule,
 
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (ix->may_defer && index_settings_is_deferrable(rule)) {
+		ix->has_deferred = true;
+		return tbl_move_put_correlated(ix->tx, p.entry.position);
+	}
 	do {
 		if ((e = find_head(ix, &p.key, &h)) == ERR_OK)
 			e = add_entry(ix, h, &p.entry);
@@ -271,7 +311,8 @@ indexing_add(struct indexing *ix, const struct indexing_event *ie)
 	if (index_settings_are_in(ie->stream) || defaults_are_in(ie->stream))
 		ix->is_stale = true;
 	for (i = 0; i < ix->rules.n && e == ERR_OK; i++)
-		e = add_by_rule(ix, &ix->rules.rules[i], ie);
+		if (!is_deferred(ix, &ix->rules.rules[i]))
+			e = add_by_rule(ix, &ix->rules.rules[i], ie);
 	if (e == ERR_CORRUPT)
 		ix->is_on = false;
 	return e == ERR_CORRUPT ? ERR_OK : e;
@@ -378,7 +419,8 @@ find_named_head(struct indexing *ix, struct index_name name, struct head **hp)
 	index_key_make(&key, &name);
 	for (i = 0; i < ix->rules.n && ix->is_on; i++)
 		if (ix->rules.rules[i].kind == name.kind &&
-		    ix->rules.rules[i].id == name.rule)
+		    ix->rules.rules[i].id == name.rule &&
+		    !is_deferred(ix, &ix->rules.rules[i]))
 			return find_head(ix, &key, hp);
 	return ERR_BEHIND;
 }
@@ -513,7 +555,7 @@ indexing_confirm(struct indexing *ix)
 {
 	if (ix->nheads > MAX_HEADS)
 		forget(ix);
-	ix->is_confirmed = indexing_is_complete(ix);
+	ix->is_confirmed = indexing_is_complete(ix) && !ix->has_deferred;
 }
 
 /* An event that is damaged is left out: verifying reports it. */
@@ -565,8 +607,14 @@ enum err
 indexing_catch_up(struct txn *tx, const struct all_row *rows, size_t n)
 {
 	struct index_rules rules;
+	uint64_t unused;
+	const enum err e = tbl_move_get_correlated(tx, &unused);
 
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
 	index_settings_default(&rules);
+	if (e == ERR_OK) /* that rule is left to indexing_rebuild() */
+		rules.rules[CORRELATION_RULE] = rules.rules[--rules.n];
 	return add_rows(tx, &rules, rows, n);
 }
 
@@ -577,6 +625,14 @@ read_rules_below(struct txn *tx, uint64_t position, struct index_rules *all)
 	size_t i, n = 0;
 	enum err e = index_settings_read(tx, all);
 
+	/* A move that is still loading will fill it much faster. */
+	if (e == ERR_OK &&
+	    all->filled[CORRELATION_RULE] < MIN(all->filled[0], position) &&
+	    (e = tbl_move_require_loading(tx, NULL)) == ERR_NO_EVENT) {
+		all->filled[n] = all->filled[CORRELATION_RULE];
+		all->rules[n++] = all->rules[CORRELATION_RULE];
+		e = ERR_OK;
+	}
 	for (i = INDEX_DEFAULT_RULES; i < all->n; i++)
 		if (all->filled[i] < position) {
 			all->filled[n] = all->filled[i];
@@ -616,6 +672,9 @@ indexing_put_rebuilt(struct txn *tx, uint64_t position)
 	enum err e = read_rules_below(tx, position, &behind);
 
 	for (i = 0; i < behind.n && e == ERR_OK; i++)
-		e = tbl_indexes_put_backfill(tx, &behind.rules[i], position);
+		e = index_settings_is_deferrable(&behind.rules[i])
+			? tbl_move_raise_correlated(tx, position)
+			: tbl_indexes_put_backfill(
+			      tx, &behind.rules[i], position);
 	return e;
 }

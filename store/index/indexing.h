@@ -62,7 +62,20 @@ enum err indexing_newest(
 /* Write the newest blocks, so that the transaction can read the table. */
 enum err indexing_write(struct indexing *);
 
-/* Whether the indexes of all rules have every event so far. */
+/*
+ * After indexing_begin(): leave the indexes of correlation ids behind, from the
+ * first event on that has one.  See settings.h.
+ */
+void indexing_defer_correlation(struct indexing *);
+
+/*
+ * After indexing_begin(): add an entry to an index that is behind, unless it
+ * has it.  Entries come sorted by key and position.  End with indexing_write().
+ */
+enum err indexing_add_sorted(
+    struct indexing *, const struct index_key *, const struct index_entry *);
+
+/* Whether all indexes that are not deferred have every event so far. */
 bool indexing_is_complete(const struct indexing *);
 
 /* Write and forget the newest blocks, so that the caller may change them. */

@@ -6,6 +6,7 @@
 #include "lib/json/string.h"
 #include "store/access/defaults.h"
 #include "store/bdb/tables/indexes.h"
+#include "store/bdb/tables/move.h"
 #include "store/events/page.h"
 #include "store/events/tag.h"
 #include "store/index/entry.h"
@@ -91,6 +92,17 @@ index_settings_rule(
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
+/* Lower the default rules' backfill position to this rule's own, if any. */
+static enum err
+heed_deferral(struct txn *tx, const struct index_rule *rule, uint64_t *filled)
+{
+	const enum err e = index_settings_is_deferrable(rule)
+			       ? tbl_move_get_correlated(tx, filled)
+			       : ERR_OK;
+
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
 /* The end is read first, so what is written meanwhile is complete. */
 static enum err
 check_complete(struct txn *tx, const struct index_rule *rule)
@@ -100,7 +112,8 @@ check_complete(struct txn *tx, const struct index_rule *rule)
 
 	if ((e = stream_end(tx, &end)) != ERR_OK)
 		return e;
-	e = tbl_indexes_get_backfill(tx, rule, &filled);
+	if ((e = tbl_indexes_get_backfill(tx, rule, &filled)) == ERR_OK)
+		e = heed_deferral(tx, rule, &filled);
 	if (e != ERR_OK && e != ERR_UNAVAILABLE)
 		return e;
 	return filled < end ? ERR_BEHIND : ERR_OK;
@@ -211,7 +224,9 @@ index_settings_read(struct txn *tx, struct index_rules *all)
 	for (i = 0; i < INDEX_DEFAULT_RULES && e == ERR_OK; i++) {
 		all->filled[i] = all->filled[0];
 		rule = &all->rules[all->n];
-		e = index_settings_rule(tx, all->rules[i].kind, rule);
+		e = heed_deferral(tx, &all->rules[i], &all->filled[i]);
+		if (e == ERR_OK)
+			e = index_settings_rule(tx, all->rules[i].kind, rule);
 		if (e == ERR_OK && rule->id != 0)
 			e = tbl_indexes_get_backfill(
 			    tx, rule, &all->filled[all->n++]);

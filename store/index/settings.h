@@ -11,6 +11,10 @@
  * are behind until the agent has filled them (upgrade.h).  The rows of a rule
  * that was replaced stay, and continue with their numbers if it is set again.
  *
+ * Of the default rules, only that of correlation ids can be behind the others:
+ * a move defers it (store/bdb/tables/move.h), and fills it at its end.  If an
+ * application appends before that, the agent does.
+ *
  * Tags have a rule for each key that $settings has tag rules for; its indexes
  * have the explicit tags of that key too.  So a new tag rule puts only the
  * indexes of its own key behind.  The default rule has all explicit tags.
@@ -36,6 +40,12 @@ struct txn;
 #define INDEX_SETTINGS_NAME_SIZE 40
 struct slice index_settings_stream(
     char out[INDEX_SETTINGS_NAME_SIZE], enum index_kind);
+
+static inline bool
+index_settings_is_deferrable(const struct index_rule *rule)
+{
+	return rule->kind == INDEX_CORRELATION && rule->id == 0;
+}
 
 /* Whether a write to this stream may change a rule. */
 bool index_settings_are_in(struct slice stream);

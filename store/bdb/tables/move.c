@@ -3,11 +3,13 @@
 #include <string.h>
 
 #include "lib/be.h"
+#include "store/bdb/tables/backfill.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/move.h"
 #include "store/bdb/tables/tbl.h"
 
-#define KEY "move"
+#define KEY            "move"
+#define CORRELATED_KEY slice("\0\3", 2)
 
 #define AT_END        0
 #define AT_DISPLACED  8
@@ -77,9 +79,42 @@ tbl_move_put(struct txn *tx, const struct move *m)
 	    slice(raw, AT_CHECKPOINT + checkpoint_size + n));
 }
 
-/* A txn_body_f.  ERR_NO_EVENT: it is not loading. */
-static enum err
-require_loading(struct txn *tx, void *unused)
+enum err
+tbl_move_get_correlated(struct txn *tx, uint64_t *position)
+{
+	unsigned char raw[VARINT_MOST];
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	const enum err e = tbl_get(tx, TABLE_INDEXES, CORRELATED_KEY, &v);
+
+	return e == ERR_OK ? tbl_number_read(slice(raw, v.n), position) : e;
+}
+
+enum err
+tbl_move_put_correlated(struct txn *tx, uint64_t position)
+{
+	unsigned char raw[VARINT_MOST];
+
+	return tbl_put(
+	    tx, TABLE_INDEXES, CORRELATED_KEY, tbl_number(raw, position));
+}
+
+enum err
+tbl_move_raise_correlated(struct txn *tx, uint64_t position)
+{
+	uint64_t before, others;
+	enum err e;
+
+	if ((e = tbl_move_get_correlated(tx, &before)) != ERR_OK ||
+	    (e = tbl_backfill_get(tx, TABLE_INDEXES, &others)) != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (position >= others)
+		return tbl_delete(tx, TABLE_INDEXES, CORRELATED_KEY);
+	return position > before ? tbl_move_put_correlated(tx, position)
+				 : ERR_OK;
+}
+
+enum err
+tbl_move_require_loading(struct txn *tx, void *unused)
 {
 	struct counters counters;
 	struct move move;
@@ -95,5 +130,6 @@ require_loading(struct txn *tx, void *unused)
 bool
 tbl_move_is_loading(struct env *env)
 {
-	return txn_run_once(env, TXN_READ, require_loading, NULL) == ERR_OK;
+	return txn_run_once(env, TXN_READ, tbl_move_require_loading, NULL) ==
+	       ERR_OK;
 }

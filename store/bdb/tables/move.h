@@ -7,6 +7,9 @@
  *   key     "move"
  *   value   the numbers of struct move, 8 bytes each | selection 16 |
  *           has_offsets 1 | checkpoint | NUL | source
+ *
+ * While a move has left the indexes of correlation ids behind the other default
+ * ones, the row NUL | 3 of the indexes' table has their backfill position v.
  */
 #ifndef STORE_BDB_TABLES_MOVE_H
 #define STORE_BDB_TABLES_MOVE_H
@@ -21,7 +24,7 @@
 
 #define MOVE_CHECKPOINT_SIZE 64
 
-/* Whether events still lack their ids, and from where: see id_backfill.c. */
+/* Whether rows are deferred, and ids from where on: see migrate/backfill.c. */
 struct move_backfill {
 	bool is_due;
 	uint64_t stream_id;
@@ -48,10 +51,23 @@ struct move {
 enum err tbl_move_get(struct txn *, struct move *);
 enum err tbl_move_put(struct txn *, const struct move *);
 
+/* That position.  ERR_NO_EVENT: they are not behind, and it is left as it is.
+ */
+enum err tbl_move_get_correlated(struct txn *, uint64_t *position);
+
+/* Leave them behind from here on.  They are complete up to here. */
+enum err tbl_move_put_correlated(struct txn *, uint64_t position);
+
+/* If they are behind: they now have every event below this position. */
+enum err tbl_move_raise_correlated(struct txn *, uint64_t position);
+
 /*
  * Whether a move is loading events in bulk, and no application has appended
  * yet. It runs a transaction of its own; false if that fails.
  */
 bool tbl_move_is_loading(struct env *);
+
+/* The same as a txn_body_f.  ERR_NO_EVENT: it is not. */
+enum err tbl_move_require_loading(struct txn *, void *unused);
 
 #endif

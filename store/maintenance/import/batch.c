@@ -11,6 +11,8 @@
 #include "lib/json/string.h"
 #include "lib/log.h"
 #include "store/access/login_conflict.h"
+#include "store/bdb/overlay.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/txn.h"
@@ -52,6 +54,9 @@
 #define BULK_BYTES   ((size_t)24 << 20)
 #define BULK_STREAMS (TARGET_CACHE_SLOTS / 3)
 
+/* A batch that is loaded, and has this part of its limit, writes segments. */
+#define SEGMENT_PART 8
+
 struct item {
 	uint64_t line;
 	struct slice stream; /* allocated */
@@ -75,7 +80,13 @@ struct import_batch {
 	bool leaves_out; /* what contradicts the store */
 	bool appends;
 	bool preserves;
+	bool defers_correlation;
+	size_t max_loaded_bytes; /* 0: it is not written in bulk */
 	struct import_positions preserving;
+
+	/* What its transactions have committed. */
+	size_t done; /* items */
+	struct import_counts committed;
 
 	/* The state of the transaction; each try begins anew. */
 	struct wakeup *wakeup;
@@ -83,6 +94,7 @@ struct import_batch {
 	struct target_cache targets;
 	struct target *target; /* the one that is written to */
 	struct page *page;     /* for reading an event that exists */
+	size_t next;           /* item */
 	struct import_counts counts;
 	const struct item *bad; /* NULL: all fit */
 	char fault[IMPORT_WHY_SIZE];
@@ -175,6 +187,13 @@ import_batch_defer_ids(struct import_batch *b)
 }
 
 void
+import_batch_load(struct import_batch *b, size_t bytes, bool defers_correlation)
+{
+	b->defers_correlation = defers_correlation;
+	b->max_loaded_bytes = bytes;
+}
+
+void
 import_batch_append(struct import_batch *b)
 {
 	b->appends = true;
@@ -189,6 +208,9 @@ import_batch_count(const struct import_batch *b)
 bool
 import_batch_is_full(const struct import_batch *b)
 {
+	if (b->max_loaded_bytes > 0)
+		return b->bytes + b->n * sizeof(*b->items) >=
+		       b->max_loaded_bytes;
 	if (b->preserving.defers_ids)
 		return b->n + b->links >= BULK_ITEMS ||
 		       b->bytes >= BULK_BYTES || b->streams >= BULK_STREAMS;
@@ -321,8 +343,11 @@ add_event(struct import_batch *b, struct item *it, bool is_double)
 	if ((e = save_consulted(b, it)) != ERR_OK ||
 	    (e = check_login_conflict(b, it)) != ERR_OK)
 		return e;
-	if (defers_id(b, it))
+	if (defers_id(b, it)) {
 		rows_defer_id(b->target, it->number);
+		if (b->preserving.first_deferred == NO_POSITION)
+			b->preserving.first_deferred = b->rows.next.position;
+	}
 	/* An account that replaces the store's own counts as present. */
 	if (it->position < b->preserving.vacated &&
 	    first_events_are_in(it->stream))
@@ -692,31 +717,54 @@ position_to_vacate(const struct import_batch *b)
 }
 
 static enum err
+begin_transaction(struct import_batch *b, struct txn *tx)
+{
+	enum err e;
+
+	target_cache_clear(&b->targets);
+	b->next = b->done;
+	b->counts = b->committed;
+	b->bad = NULL;
+	if (b->preserving.defers_ids)
+		tx->kind = TXN_WRITE_HELD;
+	if (b->max_loaded_bytes > 0 && b->preserves)
+		overlay_begin_bulk(tx);
+	if ((e = rows_begin(&b->rows, tx)) != ERR_OK)
+		return e;
+	if (overlay_is_bulk(tx) &&
+	    b->bytes >= b->max_loaded_bytes / SEGMENT_PART)
+		e = event_log_begin_segment(tx);
+	if (e == ERR_OK && b->preserves)
+		e = import_positions_begin(
+		    &b->preserving, &b->rows, position_to_vacate(b));
+	if (b->defers_correlation && b->rows.is_preserving)
+		indexing_defer_correlation(b->rows.indexing);
+	return e;
+}
+
+static bool
+has_more_items(const struct import_batch *b)
+{
+	return b->next < b->n && b->bad == NULL;
+}
+
+static enum err
 write_items(struct txn *tx, void *arg)
 {
 	struct import_batch *b = arg;
 	size_t i;
-	enum err e;
+	enum err e = begin_transaction(b, tx);
 
-	target_cache_clear(&b->targets);
-	b->counts = (struct import_counts){0};
-	b->bad = NULL;
-	if (b->preserving.defers_ids)
-		tx->kind = TXN_WRITE_HELD;
-	if ((e = rows_begin(&b->rows, tx)) != ERR_OK)
-		return e;
-	if (b->preserves)
-		e = import_positions_begin(
-		    &b->preserving, &b->rows, position_to_vacate(b));
-	for (i = 0; i < b->n && e == ERR_OK && b->bad == NULL; i++)
-		e = apply_or_leave_out(b, &b->items[i]);
+	while (e == ERR_OK && has_more_items(b) && !overlay_is_full(tx))
+		e = apply_or_leave_out(b, &b->items[b->next++]);
 	if (b->bad != NULL) /* the lines after it will need their positions */
 		b->preserving.wanted.move.end = 0;
 	if (e == ERR_OK)
 		e = target_cache_save_all(&b->targets, &b->rows);
 	if (e == ERR_OK && b->preserves)
-		e = import_positions_end(&b->preserving, &b->rows);
-	for (i = 0; i < b->n && e == ERR_OK; i++)
+		e = import_positions_end(
+		    &b->preserving, &b->rows, !has_more_items(b));
+	for (i = b->done; i < b->next && e == ERR_OK; i++)
 		wakeup_announce(
 		    b->wakeup, b->items[i].stream, b->rows.next.position);
 	return e == ERR_OK ? rows_end(&b->rows) : e;
@@ -729,9 +777,15 @@ import_batch_write(struct import_batch *b, struct store *st,
 	enum err e;
 
 	b->wakeup = store_wakeup(st);
-	if ((e = transaction_write(st, write_items, b)) == ERR_OK) {
+	while ((e = transaction_write(st, write_items, b)) == ERR_OK) {
 		indexing_confirm(b->rows.indexing);
-		report_login_conflicts(b);
+		if (!b->preserves || b->preserving.is_last) {
+			report_login_conflicts(b);
+			break;
+		}
+		b->done = b->next;
+		b->preserving.links_done = b->preserving.next_link;
+		b->committed = b->counts;
 	}
 	*counts = b->counts;
 	counts->end = b->rows.next.position;

@@ -46,9 +46,18 @@ enum err import_batch_add_link(
 
 /*
  * Let a batch that preserves grow larger, and be written without its ids and
- * without a flush.  The caller must finish with id_backfill.h.
+ * without a flush.  The caller must finish with migrate/backfill.h.
  */
 void import_batch_defer_ids(struct import_batch *);
+
+/*
+ * On a node without peers: let a batch that defers its ids grow to so many
+ * bytes, and be written in bulk (store/bdb/overlay.h).  That may take several
+ * transactions.  A large one writes a closed segment of its own.  With
+ * defers_correlation, $bc- is left to the backfill too, and gets no links.
+ */
+void import_batch_load(
+    struct import_batch *, size_t bytes, bool defers_correlation);
 
 /*
  * Give each event the next number of its stream, unless that knows its id.

@@ -2,13 +2,17 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "store/bdb/overlay.h"
 #include "store/events/page.h"
 #include "store/index/indexing.h"
 #include "store/index/numbering.h"
 #include "store/maintenance/import/first_events.h"
 #include "store/maintenance/import/positions.h"
 #include "store/write/rows.h"
+
+#define LINKS_AT_ONCE 2048 /* in a bulk transaction, which may fill up */
 
 /* A tbl_streams_each_f. */
 static enum err
@@ -71,6 +75,8 @@ import_positions_begin(
 		return ERR_BEHIND;
 	p->min_end = rs->next.position;
 	p->vacated = 0;
+	p->next_link = p->links_done;
+	p->first_deferred = UINT64_MAX;
 	if (!is_first || first_position >= rs->next.position)
 		return ERR_OK;
 	e = first_events_remove(rs);
@@ -108,15 +114,24 @@ static enum err
 apply_links(struct import_positions *p, struct rows *rs)
 {
 	struct index_link *links = (void *)p->links.p;
-	size_t n = p->links.n / sizeof(*links);
+	const size_t n = p->links.n / sizeof(*links),
+		     max = overlay_is_bulk(rs->tx) ? LINKS_AT_ONCE : n;
+	size_t part;
 	enum err e;
 
 	if (n == 0)
 		return ERR_OK;
-	qsort(links, n, sizeof(*links), compare_links);
-	if ((e = indexing_flush(rs->indexing)) != ERR_OK)
-		return e;
-	return index_numbering_apply(rs, &p->move, links, n);
+	if (p->links_done == 0)
+		qsort(links, n, sizeof(*links), compare_links);
+	e = indexing_flush(rs->indexing);
+	while (e == ERR_OK && p->next_link < n && !overlay_is_full(rs->tx)) {
+		part = MIN(n - p->next_link, max);
+		e = index_numbering_apply(
+		    rs, &p->move, links + p->next_link, part);
+		p->next_link += part;
+	}
+	p->is_last = p->next_link == n;
+	return e;
 }
 
 /*
@@ -129,33 +144,52 @@ advance_move(struct import_positions *p, struct rows *rs)
 {
 	const struct move *wanted = &p->wanted.move;
 	uint64_t end = rs->next.position;
+	enum err e = ERR_OK;
 
 	raise_to(&end, p->min_end);
-	raise_to(&end, wanted->end);
+	if (p->is_last)
+		raise_to(&end, wanted->end);
 	rows_seek(rs, end);
 	raise_to(&rs->next.floor, end > 0 ? end : 1);
 	raise_to(&rs->next.floor, p->wanted.floor);
-	raise_to(&p->move.end, wanted->end);
 	raise_to(&p->move.irregular_end, wanted->irregular_end);
 	raise_to(&p->move.unindexed_end, wanted->unindexed_end);
 	p->move.has_offsets = p->move.has_offsets || wanted->has_offsets;
-	return apply_links(p, rs);
+	if (p->is_last && (e = apply_links(p, rs)) == ERR_OK && p->is_last)
+		raise_to(&p->move.end, wanted->end);
+	return e;
+}
+
+/* The backfill begins at the first event that lacks its id, or at the end. */
+static void
+schedule_backfill(struct import_positions *p, const struct rows *rs)
+{
+	struct move_backfill *b = &p->move.backfill;
+
+	if (!b->is_due ||
+	    (b->stream_id == 0 && (uint64_t)b->number >= p->min_end))
+		*b = (struct move_backfill){.is_due = true,
+		    .number =
+			(int64_t)MIN(p->first_deferred, rs->next.position)};
 }
 
 enum err
-import_positions_end(struct import_positions *p, struct rows *rs)
+import_positions_end(
+    struct import_positions *p, struct rows *rs, bool has_all_events)
 {
 	const struct move *wanted = &p->wanted.move;
 	enum err e;
 
+	p->is_last = has_all_events;
 	if (rs->is_preserving && (e = advance_move(p, rs)) != ERR_OK)
 		return e;
 	if (p->defers_ids)
-		p->move.backfill = (struct move_backfill){.is_due = true};
+		schedule_backfill(p, rs);
 	if (wanted->source[0] != '\0') {
 		p->move.selection = wanted->selection;
-		memcpy(p->move.checkpoint, wanted->checkpoint,
-		    sizeof(wanted->checkpoint));
+		if (p->is_last)
+			memcpy(p->move.checkpoint, wanted->checkpoint,
+			    sizeof(wanted->checkpoint));
 		memcpy(p->move.source, wanted->source, sizeof(wanted->source));
 	}
 	return tbl_move_put(rs->tx, &p->move);

@@ -34,14 +34,18 @@ enum err import_positions_check_empty(struct txn *);
 /* All zero at first. */
 struct import_positions {
 	struct import_move wanted;
-	bool defers_ids;    /* see id_backfill.h */
+	bool defers_ids;    /* see migrate/backfill.h */
 	struct buf links;   /* of struct index_link */
 	struct page *names; /* of their targets */
+	size_t links_done;  /* by the transactions that have committed */
 
 	/* Each try of the transaction sets these. */
 	struct move move;
+	size_t next_link;
+	bool is_last; /* of the batch's transactions */
 	uint64_t min_end;
-	uint64_t vacated; /* how many first events made way */
+	uint64_t vacated;        /* how many first events made way */
+	uint64_t first_deferred; /* of an event without its id; or UINT64_MAX */
 };
 void import_positions_fini(struct import_positions *);
 
@@ -62,7 +66,12 @@ enum err import_positions_begin(
 bool import_positions_seek(struct import_positions *, struct rows *,
     struct slice stream, uint64_t position);
 
-/* Call it before rows_end(), when all streams are saved.  As txn.h. */
-enum err import_positions_end(struct import_positions *, struct rows *);
+/*
+ * Call it before rows_end(), when all streams are saved.  Links wait for the
+ * batch's last event, and may take further transactions if these are bulk ones.
+ * The checkpoint waits for the last link.  As txn.h.
+ */
+enum err import_positions_end(
+    struct import_positions *, struct rows *, bool has_all_events);
 
 #endif
