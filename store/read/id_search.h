@@ -1,8 +1,8 @@
 /*
  * id_search - the events that have an id, in whichever stream.
  *
- * Ids are kept by stream, so each stream is asked, the newest first.  That
- * costs appends nothing, and far less than reading every event.
+ * The segments say where they are (store/bdb/segments/id_scan.h).  Each is
+ * shown if the caller could read it from its stream, the newest first.
  */
 #ifndef STORE_READ_ID_SEARCH_H
 #define STORE_READ_ID_SEARCH_H
@@ -12,10 +12,6 @@
 #include "lib/err.h"
 #include "lib/guid.h"
 
-/* One step ends after so many streams, or events found. */
-#define ID_SEARCH_STREAMS 50000
-#define ID_SEARCH_EVENTS  4
-
 struct identity;
 struct page;
 struct txn;
@@ -23,11 +19,12 @@ struct txn;
 struct id_search {
 	const struct identity *who;
 	struct guid id;
-	uint64_t from;     /* the stream id to begin with; 0: the newest */
+	uint64_t from;     /* search below this position; 0: everywhere */
 	struct page *page; /* gets the events that the caller is shown */
 
-	uint64_t streams; /* out: how many the store has */
-	uint64_t next;    /* out: the next step's from; 0: it is over */
+	uint64_t streams;  /* out: how many the store has */
+	uint64_t searched; /* out: the progress, from 0 to streams */
+	uint64_t next;     /* out: the next step's from; 0: it is over */
 };
 
 /* One step: a transaction_f on a struct id_search.  Fails as source_read(). */

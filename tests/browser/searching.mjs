@@ -87,7 +87,7 @@ export const searching = {
     await v.page.route(`**/events/${id}?from=10`, (route) => route.fulfill({ json: { events: [], searched: 20, streams: 30, from: 20 } }));
     await v.page.route(`**/events/${id}?from=20`, (route) => waiting.push(route));
     await Promise.all([v.page.waitForRequest(/from=20/), find(v, id)]);
-    await v.sees("Searched 20 of 30 streams…");
+    await v.sees("Searched 66% of the store…");
     await waiting[0].fulfill({ json: await (await http("GET", `/events/${id}`)).json() });
     await heading(v, `event 0 in ${name}`);
   },

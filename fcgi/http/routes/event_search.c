@@ -45,7 +45,7 @@ serve_search(struct request *r)
 	json_out_open(&o, '{');
 	json_out_name(&o, "events");
 	json_line_print_array(o.buf, r->page);
-	json_out_int_member(&o, "searched", (int64_t)(s.streams - s.next));
+	json_out_int_member(&o, "searched", (int64_t)s.searched);
 	json_out_int_member(&o, "streams", (int64_t)s.streams);
 	if (s.next > 0)
 		json_out_int_member(&o, "from", (int64_t)s.next);

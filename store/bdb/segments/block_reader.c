@@ -6,6 +6,7 @@
 #include "lib/background_task.h"
 #include "lib/log.h"
 #include "store/bdb/handles.h"
+#include "store/bdb/segments/block_ids.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/open_files.h"
 #include "store/bdb/segments/open_segment.h"
@@ -204,6 +205,41 @@ void
 block_reader_release(struct stored_block *b)
 {
 	open_file_release(&b->file);
+}
+
+static enum err
+find_id_once(struct txn *tx, struct position_range *range,
+    struct id_candidates *c, const struct segment_user *user)
+{
+	struct segment closed;
+	enum err e = tbl_segments_end(tx, &range->first);
+
+	buf_reset(&c->ranges);
+	if (e != ERR_OK)
+		return e;
+	if (range->first < range->end)
+		return tbl_block_ids_find(tx, *range, c);
+	if ((e = tbl_segments_find(tx, range->end - 1, &closed)) != ERR_OK)
+		return e;
+	range->first = closed.first;
+	return segment_file_find_id(env_dir(tx->env), &closed, c, user);
+}
+
+/* It passes by open_files.h, from which a search would push out all others. */
+enum err
+block_reader_find_id(
+    struct txn *tx, struct position_range *segment, struct id_candidates *c)
+{
+	struct stored_block b = {0};
+	enum err e;
+
+	assert(segment->end > 0);
+	do {
+		b.epoch = epoch_now(tx->env);
+		e = find_id_once(tx, segment, c, USER_OF(tx, &b));
+	} while (
+	    (e == ERR_CORRUPT || e == ERR_IO) && block_reader_is_stale(tx, &b));
+	return note_failure(tx, &b, segment->end - 1, e);
 }
 
 enum err

@@ -57,6 +57,14 @@ bool block_reader_is_stale(const struct txn *, const struct stored_block *);
  */
 bool block_reader_take_failure(struct env *, uint64_t *position);
 
+/*
+ * Replace the candidates' ranges by those of the segment, open or closed, that
+ * has the position before segment->end; they may reach beyond that.
+ * segment->first gets its first position.
+ */
+enum err block_reader_find_id(
+    struct txn *, struct position_range *segment, struct id_candidates *);
+
 /* The position after the last block. */
 enum err block_reader_end(struct txn *, uint64_t *position);
 

@@ -1,7 +1,7 @@
 // What a UUID stands for: the ID of an event, a correlation ID, or both.
 
 import { json } from "../api.js";
-import { eventLink, fill, h, several, streamLink } from "../dom.js";
+import { eventLink, fill, h, streamLink } from "../dom.js";
 import { scan } from "./scan.js";
 import { indexesNamed } from "./search.js";
 
@@ -31,7 +31,7 @@ export async function lookupView({ main, signal, args: [id] }) {
   }
 
   showFound();
-  const progress = () => `Searched ${page.searched.toLocaleString()} of ${several(page.streams, "stream")}`;
+  const progress = () => `Searched ${Math.floor(100 * (page.searched / page.streams || 0))}% of the store`;
   fill(main, h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, "ID "), id)),
     h("section", { class: "card" }, scan({ step, isDone, progress }, signal), list, none));
 }
