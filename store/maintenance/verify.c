@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/files/files.h"
@@ -17,14 +18,17 @@
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/txn.h"
 #include "store/events/page.h"
+#include "store/index/entry.h"
 #include "store/maintenance/verify.h"
 #include "store/maintenance/verify_rows.h"
+#include "store/maintenance/verify_summary.h"
+#include "store/process/job_progress.h"
 #include "store/process/transaction.h"
 
 #define ROWS_AT_ONCE 2000
 
-/* How many times all events, or about as many rows, are walked over. */
-#define WALKS 5
+/* For the progress: a category, a type, and a correlation id. */
+#define ENTRIES_PER_EVENT 3
 
 /* How often a part that looks damaged is looked at. */
 #define LOOKS 4
@@ -40,6 +44,8 @@ struct sums {
 
 struct check {
 	struct verify *v;
+	struct verify_segments *segments;
+	struct verify_indexes *indexes;
 	uint64_t end;     /* the next position */
 	uint64_t next_id; /* the next stream's */
 	uint64_t removed; /* events, by scavenging, when the check began */
@@ -48,10 +54,14 @@ struct check {
 	bool are_sums_exact; /* nothing was written while they were added up */
 	struct txn *tx;      /* while the streams are summed up */
 	uint64_t from;       /* the next position to look at */
+	uint64_t sound_end;  /* no segment is damaged below this position */
+	bool is_second_pass; /* for the events that the summary suspects */
 
 	/* One look at a part of a table. */
-	bool is_sure;  /* the last look: a fault is believed */
+	bool is_sure; /* the last look: a fault is believed */
+	bool may_have_gaps;
 	bool in_doubt; /* something looks damaged */
+	uint64_t next; /* the position after it */
 	uint64_t looked_at, gaps, weight;
 };
 
@@ -76,9 +86,13 @@ verify_run(struct verify *v, txn_body_f *body, void *arg)
 }
 
 void
-verify_add(struct verify *v, uint64_t rows)
+verify_add(struct verify *v, uint64_t work)
 {
-	v->rows += rows;
+	v->work = MIN(v->work + work, v->all_work);
+	if (v->work > 0)
+		v->rows = (uint64_t)((double)v->work / (double)v->all_work *
+				     (double)v->all);
+	job_progress_update(v->job, v->work, v->all_work);
 	if (v->on_progress != NULL)
 		v->on_progress(v->arg, v);
 }
@@ -102,13 +116,30 @@ weigh(uint64_t stream_id, uint64_t bytes)
 	return (stream_id * UINT64_C(0x9e3779b97f4a7c15) | 1) * bytes;
 }
 
+static enum err
+check_name(struct check *c, struct slice name, const struct stream_record *s)
+{
+	char quoted[LOG_QUOTE_SIZE], back[STREAM_MAX_META_NAME];
+	size_t n;
+	enum err e;
+
+	if ((e = tbl_streams_name(c->tx, s->id, back, &n)) != ERR_OK &&
+	    e != ERR_CORRUPT)
+		return e;
+	if (e == ERR_CORRUPT || !slice_eq(slice(back, n), name))
+		verify_fault(c->v,
+		    "The id %" PRIu64
+		    " of stream %s does not map back to that stream.",
+		    s->id, log_quote(quoted, name));
+	return ERR_OK;
+}
+
 /* A tbl_streams_each_f.  ERR_TOO_LARGE: enough streams for one snapshot. */
 static enum err
 add_stream(void *arg, struct slice name, const struct stream_record *s)
 {
 	struct check *c = arg;
-	char quoted[LOG_QUOTE_SIZE], back[STREAM_MAX_META_NAME];
-	size_t n;
+	char quoted[LOG_QUOTE_SIZE];
 	enum err e;
 
 	if (name.n > sizeof(c->sums.last))
@@ -118,14 +149,9 @@ add_stream(void *arg, struct slice name, const struct stream_record *s)
 		    "Stream %s has the id %" PRIu64
 		    ", which was never assigned.",
 		    log_quote(quoted, name), s->id);
-	if ((e = tbl_streams_name(c->tx, s->id, back, &n)) != ERR_OK &&
-	    e != ERR_CORRUPT)
+	if (!verify_summary_add_record(c->v->summary, name, s) &&
+	    (e = check_name(c, name, s)) != ERR_OK)
 		return e;
-	if (e == ERR_CORRUPT || !slice_eq(slice(back, n), name))
-		verify_fault(c->v,
-		    "The id %" PRIu64
-		    " of stream %s does not map back to that stream.",
-		    s->id, log_quote(quoted, name));
 	c->sums.streams++;
 	c->sums.ids +=
 	    (uint64_t)(s->last + 1) - s->forgotten + (s->is_deleted ? 1 : 0);
@@ -181,7 +207,10 @@ check_sums(struct check *c)
 	do {
 		c->sums.faults = c->v->faults;
 		c->before = c->sums;
-	} while ((e = verify_run(c->v, add_streams, c)) == ERR_TOO_LARGE);
+		e = verify_run(c->v, add_streams, c);
+		verify_add(c->v,
+		    (c->sums.streams - c->before.streams) * VERIFY_COST_STREAM);
+	} while (e == ERR_TOO_LARGE);
 	return e;
 }
 
@@ -226,23 +255,13 @@ check_listed(struct txn *tx, struct check *c, const struct all_row *row)
 	return ERR_OK;
 }
 
-/* Check that the event can be decoded, and has an id that leads to it. */
 static enum err
-check_event(struct txn *tx, struct check *c, const struct all_row *row,
-    struct slice record)
+check_id(struct txn *tx, struct check *c, const struct all_row *row,
+    const struct guid *id)
 {
-	struct event ev;
 	int64_t number;
-	enum err e;
+	const enum err e = tbl_event_ids_get(tx, row->stream_id, id, &number);
 
-	if (event_decode(&ev, record) != ERR_OK) {
-		if (is_fault(c))
-			verify_fault(c->v,
-			    "Position %" PRIu64 " has a damaged event.",
-			    row->position);
-		return ERR_OK;
-	}
-	e = tbl_event_ids_get(tx, row->stream_id, &ev.id, &number);
 	if (e == ERR_OK && number < row->number)
 		return check_double(tx, c, row, number);
 	if (e == ERR_NO_EVENT && is_fault(c))
@@ -305,7 +324,8 @@ static void
 add_gap(struct check *c, uint64_t from, uint64_t end)
 {
 	c->gaps += end - from;
-	if (c->removed + c->skipped > 0 || from == end || !is_fault(c))
+	if (c->is_second_pass || c->may_have_gaps || from == end ||
+	    !is_fault(c))
 		return;
 	if (end == c->end)
 		verify_fault(c->v,
@@ -318,86 +338,149 @@ add_gap(struct check *c, uint64_t from, uint64_t end)
 
 /* The record is used up by the last check, which may read other events. */
 static enum err
-check_record(struct txn *tx, struct check *c, const struct block_record *r)
+look_up_record(struct txn *tx, struct check *c, const struct block_record *r)
 {
 	const struct all_row row = {
 	    block_record_position(r), r->stream_id, r->number};
-	enum err e = check_listed(tx, c, &row);
+	struct event ev;
+	enum err e;
 
+	if ((e = check_listed(tx, c, &row)) != ERR_OK ||
+	    (!c->is_second_pass &&
+		(e = check_stream(tx, c, &row, r->stream)) != ERR_OK))
+		return e;
+	if (event_decode(&ev, r->event) == ERR_OK)
+		return check_id(tx, c, &row, &ev.id);
+	if (is_fault(c))
+		verify_fault(c->v, "Position %" PRIu64 " has a damaged event.",
+		    row.position);
+	return ERR_OK;
+}
+
+/* An event is looked up in one pass at most. */
+static enum err
+check_record(struct txn *tx, struct check *c, const struct block_record *r)
+{
+	struct verify_summary *summary = c->v->summary;
+	const struct all_row row = {
+	    block_record_position(r), r->stream_id, r->number};
+	struct event ev;
+	const bool is_whole = event_decode(&ev, r->event) == ERR_OK;
+	const bool is_known = is_whole && verify_summary_has_stream(
+					      summary, r->stream_id, r->stream);
+	enum err e = ERR_OK;
+
+	if (c->is_second_pass)
+		return is_known && verify_summary_suspects(summary, &row)
+			   ? look_up_record(tx, c, r)
+			   : ERR_OK;
+	verify_segments_add(c->segments, r);
 	c->weight += weigh(r->stream_id, r->event.n);
-	if (e == ERR_OK)
-		e = check_stream(tx, c, &row, r->stream);
-	return e == ERR_OK ? check_event(tx, c, &row, r->event) : e;
+	ev.number = r->number;
+	if (is_whole)
+		e = verify_indexes_expect(c->indexes,
+		    &(struct indexing_event){r->stream, r->stream_id, &ev});
+	if (e != ERR_OK ||
+	    (is_known && verify_summary_add_event(summary, &row, &ev.id)))
+		return e;
+	return look_up_record(tx, c, r);
 }
 
 static enum err
 check_each(struct txn *tx, struct check *c)
 {
-	uint64_t next = c->from, position;
+	const uint64_t end = MIN(c->end, c->sound_end);
 	struct block_record r;
+	uint64_t position;
 	enum err e = ERR_OK;
 
+	c->next = c->from;
 	c->looked_at = c->gaps = c->weight = 0;
-	for (; e == ERR_OK && c->looked_at < ROWS_AT_ONCE; c->looked_at++) {
-		if ((e = event_log_next(tx, next, &r)) != ERR_OK &&
+	while (e == ERR_OK && c->looked_at < ROWS_AT_ONCE && c->next < end) {
+		if ((e = event_log_next(tx, c->next, &r)) != ERR_OK &&
 		    e != ERR_NO_EVENT)
 			return e;
 		if (e == ERR_NO_EVENT ||
 		    (position = block_record_position(&r)) >= c->end) {
-			add_gap(c, next, c->end);
-			c->from = c->end;
+			add_gap(c, c->next, c->end);
+			c->next = c->end;
 			return ERR_OK;
 		}
-		add_gap(c, next, position);
-		next = position + 1;
+		add_gap(c, c->next, position);
+		c->next = position + 1;
+		c->looked_at++;
 		e = check_record(tx, c, &r);
 	}
-	c->from = e == ERR_OK ? next : c->from;
 	return e;
 }
 
-/* Look at a part that seems damaged again, from the same position on. */
+/* A part that seems damaged is looked at again, from the same position on. */
 static enum err
-settle(struct txn *tx, struct check *c, uint64_t from)
+check_rows(struct txn *tx, void *arg)
 {
-	if (!c->in_doubt || c->is_sure)
-		return ERR_OK;
-	c->from = from;
+	struct check *c = arg;
+	struct counters now;
+	enum err e = tbl_counters_get(tx, &now);
+
+	if (e != ERR_OK)
+		return e;
+	c->may_have_gaps = now.removed + c->skipped > 0;
+	c->in_doubt = false;
+	verify_summary_begin(c->v->summary);
+	verify_indexes_begin(c->indexes, tx);
+	if ((e = check_each(tx, c)) != ERR_OK || !c->in_doubt || c->is_sure)
+		return e;
 	c->is_sure = tx->tries + 1 >= LOOKS;
 	return ERR_DEADLOCK;
 }
 
 static enum err
-check_rows(struct txn *tx, void *arg)
+check_next_rows(struct check *c)
 {
-	struct check *c = arg;
-	const uint64_t from = c->from;
-	enum err e;
+	enum err e = verify_segments_advance(
+	    c->segments, MIN(c->from + ROWS_AT_ONCE, c->end), &c->sound_end);
 
-	c->in_doubt = false;
-	return (e = check_each(tx, c)) == ERR_OK ? settle(tx, c, from) : e;
+	c->is_sure = false;
+	if (e != ERR_OK || (e = verify_run(c->v, check_rows, c)) != ERR_OK)
+		return e;
+	c->from = c->next;
+	verify_add(c->v, c->looked_at * VERIFY_COST_EVENT);
+	verify_indexes_commit(c->indexes);
+	return verify_summary_commit(c->v->summary);
 }
 
 static enum err
 check_all_rows(struct check *c)
 {
 	uint64_t gaps = 0, weight = 0;
-	enum err e = ERR_OK;
+	enum err e = verify_indexes_start(&c->indexes, c->v, c->end);
 
-	while (c->from < c->end && e == ERR_OK) {
-		c->is_sure = false;
-		if ((e = verify_run(c->v, check_rows, c)) == ERR_OK) {
-			c->v->events += c->looked_at;
-			verify_add(c->v, c->looked_at);
-			gaps += c->gaps;
-			weight += c->weight;
-		}
+	while (e == ERR_OK && c->from < c->end &&
+	       (e = check_next_rows(c)) == ERR_OK) {
+		c->v->events += c->looked_at;
+		gaps += c->gaps;
+		weight += c->weight;
 	}
 	c->gaps = gaps;
 	if (e == ERR_OK && c->v->is_alone && weight != c->sums.weight)
 		verify_fault(c->v,
 		    "The events of some stream do not have the bytes that its "
 		    "record says.");
+	return e;
+}
+
+/* Not only a fault leads here: so do a scavenge, and two events with one id. */
+static enum err
+check_suspects(struct check *c)
+{
+	enum err e = ERR_OK;
+
+	if (verify_summary_is_balanced(c->v->summary))
+		return ERR_OK;
+	c->v->all_work += c->v->events * VERIFY_COST_EVENT;
+	c->is_second_pass = true;
+	for (c->from = 0; e == ERR_OK && c->from < c->end;)
+		e = check_next_rows(c);
 	return e;
 }
 
@@ -477,17 +560,84 @@ check_missing(struct check *c)
 
 /* Each event of the segments is listed, so any more in the lists are lost. */
 static enum err
-check_listings(struct check *c)
+check_events(struct check *c)
 {
-	uint64_t n;
-	enum err e = verify_events(c->v, &n);
+	uint64_t listed;
+	enum err e;
 
-	if (e == ERR_OK && c->v->is_alone && n != c->v->events)
+	if ((e = check_ids(c)) != ERR_OK ||
+	    (e = verify_events(c->v, &listed)) != ERR_OK ||
+	    (e = check_all_rows(c)) != ERR_OK ||
+	    (e = check_gaps(c)) != ERR_OK || (e = check_suspects(c)) != ERR_OK)
+		return e;
+	if (c->v->is_alone && listed != c->v->events)
 		verify_fault(c->v,
 		    "The streams list %" PRIu64
 		    " events, but the segments have %" PRIu64 ".",
-		    n, c->v->events);
-	return e;
+		    listed, c->v->events);
+	return ERR_OK;
+}
+
+static enum err
+check_tables(struct check *c)
+{
+	struct verify *v = c->v;
+	enum err e;
+
+	if ((e = verify_collect_names(v)) != ERR_OK ||
+	    (e = check_sums(c)) != ERR_OK)
+		return e;
+	v->streams = c->sums.streams;
+	/* The ids of removed events stay. */
+	v->all_work +=
+	    (c->sums.ids - MIN(c->sums.ids, v->all)) * VERIFY_COST_ROW;
+	if (c->are_sums_exact)
+		check_totals(c);
+	if ((e = check_events(c)) != ERR_OK ||
+	    (e = verify_names(v)) != ERR_OK ||
+	    (e = verify_counters(v)) != ERR_OK ||
+	    (e = check_missing(c)) != ERR_OK ||
+	    (e = verify_indexes_compare(c->indexes)) != ERR_OK)
+		return e;
+	return verify_subscriptions(v);
+}
+
+/* A damaged block ends the other checks, but not that of the segments. */
+static enum err
+check_store(struct check *c)
+{
+	const enum err e = check_tables(c);
+	enum err rest;
+
+	if (e != ERR_OK && e != ERR_CORRUPT && e != ERR_IO)
+		return e;
+	rest = verify_segments_finish(c->segments, c->end);
+	return rest != ERR_OK || verify_segments_are_damaged(c->segments) ? rest
+									  : e;
+}
+
+/* A txn_body_f. */
+static enum err
+begin_progress(struct txn *tx, void *arg)
+{
+	struct check *c = arg;
+	struct verify *v = c->v;
+	struct counters now;
+	enum err e;
+
+	if ((e = tbl_counters_get(tx, &now)) != ERR_OK ||
+	    (e = tbl_counters_get_skipped(tx, &c->skipped)) != ERR_OK)
+		return e;
+	c->end = now.position;
+	c->next_id = now.stream_id;
+	if (v->store != NULL && v->job == NULL)
+		v->job = job_progress_begin(env_dir(tx->env), JOB_VERIFY);
+	v->all = now.position - MIN(now.position, now.removed + c->skipped);
+	v->all_work =
+	    now.stream_id * (2 * VERIFY_COST_NAME + VERIFY_COST_STREAM) +
+	    v->all * (2 * VERIFY_COST_ROW + VERIFY_COST_EVENT +
+			 ENTRIES_PER_EVENT * VERIFY_COST_ENTRY);
+	return ERR_OK;
 }
 
 static enum err
@@ -496,26 +646,17 @@ run_checks(struct verify *v)
 	struct check c = {.v = v};
 	enum err e;
 
-	v->events = v->streams = v->faults = 0;
-	/* The other checks would only stumble over a damaged block. */
-	if ((e = verify_segments(v)) != ERR_OK || v->faults > 0 ||
-	    (e = check_sums(&c)) != ERR_OK)
-		return e;
-	v->streams = c.sums.streams;
-	v->all = WALKS * c.end;
-	if (c.are_sums_exact)
-		check_totals(&c);
-	if ((e = check_all_rows(&c)) != ERR_OK ||
-	    (e = check_gaps(&c)) != ERR_OK || (e = check_ids(&c)) != ERR_OK)
-		return e;
-	/* From here on, rows that should not be there. */
-	if ((e = verify_names(v)) != ERR_OK ||
-	    (e = verify_counters(v)) != ERR_OK ||
-	    (e = check_listings(&c)) != ERR_OK ||
-	    (e = check_missing(&c)) != ERR_OK ||
-	    (e = verify_indexes(v)) != ERR_OK)
-		return e;
-	return verify_subscriptions(v);
+	v->events = v->streams = v->faults = v->work = 0;
+	if ((e = verify_run(v, begin_progress, &c)) == ERR_OK &&
+	    (e = verify_summary_new(&v->summary, c.next_id, v->all)) ==
+		ERR_OK &&
+	    (e = verify_segments_start(&c.segments, v)) == ERR_OK)
+		e = check_store(&c);
+	verify_indexes_free(&c.indexes);
+	verify_segments_free(&c.segments);
+	verify_summary_free(&v->summary);
+	job_progress_end(&v->job);
+	return e;
 }
 
 enum err

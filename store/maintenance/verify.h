@@ -12,6 +12,8 @@
  * that it was brought without, and every one of them is in $all exactly once.
  * The indexes have exactly the events that belong there.  Consumer groups count
  * their messages right.  And no table has a row beside those: verify_rows.h.
+ *
+ * Each table is read in its own order: verify_summary.h.
  */
 #ifndef STORE_MAINTENANCE_VERIFY_H
 #define STORE_MAINTENANCE_VERIFY_H
@@ -23,7 +25,9 @@
 
 struct env;
 struct env_options;
+struct job_progress;
 struct store;
+struct verify_summary;
 
 /* Called with each fault, as a sentence. */
 typedef void verify_fault_f(void *arg, const char *sentence);
@@ -40,11 +44,14 @@ struct verify {
 	uint64_t events;   /* events looked at */
 	uint64_t streams;
 	uint64_t faults;
-	uint64_t rows, all; /* rows looked at, and about how many there are */
+	uint64_t rows, all; /* the progress, scaled to the store's events */
 
 	/* What is checked; for verify alone. */
 	struct store *store;
 	struct env *env; /* if store is NULL */
+	struct job_progress *job;
+	struct verify_summary *summary;
+	uint64_t work, all_work; /* see verify_add() */
 };
 
 /*
@@ -72,9 +79,8 @@ enum err verify_files(const char *dir, struct verify *);
  */
 enum err verify_closed(const struct env_options *, struct verify *);
 
-/* For the checks: report a fault, in a sentence, and count rows looked at. */
+/* For the checks: report a fault, in a sentence. */
 void verify_fault(struct verify *, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
-void verify_add(struct verify *, uint64_t rows);
 
 #endif

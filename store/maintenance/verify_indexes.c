@@ -2,33 +2,35 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/buf.h"
+#include "lib/hash.h"
+#include "lib/memory_limit.h"
+#include "lib/number_set.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/move.h"
 #include "store/bdb/tables/retired.h"
-#include "store/bdb/tables/streams.h"
+#include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/index/entry.h"
 #include "store/index/settings.h"
 #include "store/maintenance/verify_rows.h"
 
-#define ROWS_AT_ONCE   2000
-#define BLOCKS_AT_ONCE 200
+#define BLOCKS_AT_ONCE 500
 
-/* For the progress: a category, a type, a correlation id, and perhaps more. */
-#define ENTRIES_PER_EVENT 4
+#define MEMORY_SHARE 4 /* that the sets of positions may take */
 
 /* How many entries, and a sum over them that does not depend on their order. */
 struct sum {
 	uint64_t n, hash;
 };
 
-struct check {
+struct verify_indexes {
 	struct verify *v;
 	struct txn *tx;
 	struct index_rules rules;
@@ -39,11 +41,15 @@ struct check {
 	struct sum expected[INDEX_MAX_RULES], found[INDEX_MAX_RULES];
 
 	/* Events. */
-	uint64_t from;
-	struct page *page;
+	struct sum pending[INDEX_MAX_RULES]; /* expected, with this try */
+	struct number_set present;           /* their positions */
+	struct number_set special; /* of those that is_special() is true of */
+	uint64_t known_end;        /* the sets have all below this position */
+	uint64_t max_set_bytes;
 	struct buf text;
 
 	/* Blocks. */
+	bool is_recount;
 	struct index_key key;
 	uint64_t number;
 	unsigned int n; /* of the last block's entries */
@@ -52,28 +58,27 @@ struct check {
 	uint64_t entries; /* of those blocks */
 };
 
-/* FNV-1a, and mixed so that sums of them are hard to meet by chance. */
-static void
-add_to_sum(
-    struct sum *s, const struct index_key *k, const struct index_entry *e)
+static uint64_t
+hash_key(const struct index_key *k)
 {
-	uint64_t sum = UINT64_C(14695981039346656037);
-	size_t i;
+	return hash_bytes(0, slice(k->raw, k->n));
+}
 
-	for (i = 0; i < k->n; i++)
-		sum = (sum ^ k->raw[i]) * UINT64_C(1099511628211);
-	sum = (sum ^ e->position) * UINT64_C(0x9e3779b97f4a7c15);
-	sum = (sum ^ sum >> 29 ^ e->stream_id) * UINT64_C(0xbf58476d1ce4e5b9);
-	sum = (sum ^ sum >> 32 ^ (uint64_t)e->number) *
-	      UINT64_C(0x94d049bb133111eb);
-	s->hash += sum ^ sum >> 31;
+/* Mixed so that sums of them are hard to meet by chance. */
+static void
+add_to_sum(struct sum *s, uint64_t key_hash, const struct index_entry *e)
+{
+	const uint64_t hash =
+	    hash_mix(hash_mix(key_hash ^ e->position) ^ e->stream_id);
+
+	s->hash += hash_mix(hash ^ (uint64_t)e->number);
 	s->n++;
 }
 
 static enum err
 find_end(struct txn *tx, void *arg)
 {
-	struct check *c = arg;
+	struct verify_indexes *c = arg;
 	struct counters counters;
 	size_t i;
 	enum err e;
@@ -107,8 +112,8 @@ find_end(struct txn *tx, void *arg)
  * position.
  */
 static bool
-is_checked(
-    const struct check *c, const struct index_entry *entry, bool is_direct)
+is_checked(const struct verify_indexes *c, const struct index_entry *entry,
+    bool is_direct)
 {
 	if (index_entry_is_gap(entry) ||
 	    entry->position < c->move.irregular_end)
@@ -119,7 +124,7 @@ is_checked(
 }
 
 static enum err
-expect_entries(struct check *c, const struct indexing_event *ie)
+expect_entries(struct verify_indexes *c, const struct indexing_event *ie)
 {
 	struct index_placing p = {
 	    .text = &c->text, .tag_rules = &c->rules.tag_rules};
@@ -137,62 +142,63 @@ expect_entries(struct check *c, const struct indexing_event *ie)
 					   p.entry.number == ie->event->number))
 			continue;
 		do
-			add_to_sum(&c->expected[i], &p.key, &p.entry);
+			add_to_sum(&c->pending[i], hash_key(&p.key), &p.entry);
 		while (index_entry_next(&c->rules.rules[i], &p));
 	}
 	return ERR_OK;
 }
 
-/* Damaged events are reported elsewhere. */
-static enum err
-expect_event(struct check *c, const struct all_row *row)
+/* Whether it takes a lookup to tell if an entry at its position counts. */
+static bool
+is_special(const struct verify_indexes *c, const struct event *ev)
 {
-	char name[STREAM_MAX_META_NAME];
-	struct event ev = {.number = row->number};
-	struct indexing_event ie = {.stream_id = row->stream_id, .event = &ev};
-	size_t n;
-	enum err e;
-
-	page_reset(c->page);
-	e = tbl_streams_name(c->tx, row->stream_id, name, &n);
-	if (e == ERR_OK)
-		e = tbl_events_get_at(c->tx, c->page, row, &ev);
-	if (e != ERR_OK)
-		return e == ERR_NO_EVENT || e == ERR_CORRUPT ? ERR_OK : e;
-	ie.stream = slice(name, n);
-	ev.position = row->position;
-	return expect_entries(c, &ie);
+	return (ev->flags & EVENT_ERASED) != 0 ||
+	       (ev->position < MAX(c->move.end, c->move.displaced_end) &&
+		   slice_is(ev->type, LINK_TYPE));
 }
 
 static enum err
-expect_events(struct txn *tx, void *arg)
+note_position(struct verify_indexes *c, const struct event *ev)
 {
-	struct check *c = arg;
-	struct all_row *rows = xmalloc(ROWS_AT_ONCE * sizeof(*rows));
-	struct sum before[INDEX_MAX_RULES];
-	size_t i, n = ROWS_AT_ONCE;
 	enum err e;
 
-	memcpy(before, c->expected, sizeof(before));
-	c->tx = tx;
-	e = tbl_all_read(tx, c->from, rows, &n);
-	for (i = 0; i < n && e == ERR_OK && rows[i].position < c->end; i++)
-		e = expect_event(c, &rows[i]);
-	if (e == ERR_OK) {
-		c->from = i == ROWS_AT_ONCE ? rows[i - 1].position + 1 : c->end;
-		c->scanned = i;
-	} else {
-		memcpy(c->expected, before, sizeof(before));
+	if (number_set_bytes(&c->present) + number_set_bytes(&c->special) >
+	    c->max_set_bytes) {
+		c->known_end = MIN(c->known_end, ev->position);
+		return ERR_OK;
 	}
-	free(rows);
+	if ((e = number_set_add(&c->present, ev->position)) == ERR_OK &&
+	    is_special(c, ev))
+		e = number_set_add(&c->special, ev->position);
 	return e;
+}
+
+void
+verify_indexes_begin(struct verify_indexes *c, struct txn *tx)
+{
+	c->tx = tx;
+	memcpy(c->pending, c->expected, sizeof(c->pending));
+}
+
+enum err
+verify_indexes_expect(struct verify_indexes *c, const struct indexing_event *ie)
+{
+	const enum err e = note_position(c, ie->event);
+
+	return e == ERR_OK ? expect_entries(c, ie) : e;
+}
+
+void
+verify_indexes_commit(struct verify_indexes *c)
+{
+	memcpy(c->expected, c->pending, sizeof(c->expected));
 }
 
 /* Find out whether events or entries have been removed since the start. */
 static enum err
 find_changes(struct txn *tx, void *arg)
 {
-	struct check *c = arg;
+	struct verify_indexes *c = arg;
 	struct counters now;
 	uint64_t revision;
 	enum err e;
@@ -207,7 +213,8 @@ find_changes(struct txn *tx, void *arg)
 
 /* The block before it in its index, if there is one, must be full. */
 static enum err
-check_order(struct check *c, const struct index_key *k, uint64_t number)
+check_order(
+    struct verify_indexes *c, const struct index_key *k, uint64_t number)
 {
 	bool continues =
 	    slice_eq(slice(c->key.raw, c->key.n), slice(k->raw, k->n));
@@ -227,7 +234,7 @@ check_order(struct check *c, const struct index_key *k, uint64_t number)
 
 /* ERR_NO_EVENT: its event may have been erased while the rule was not set. */
 static enum err
-check_not_erased(const struct check *c, const struct index_rule *rule,
+check_not_erased(const struct verify_indexes *c, const struct index_rule *rule,
     const struct index_entry *entry)
 {
 	unsigned int flags;
@@ -259,30 +266,55 @@ find_event(struct txn *tx, const struct index_entry *entry, struct all_row *row)
 }
 
 /*
- * Entries whose events were removed stay, and count for nothing.  Nor do those
- * of a rule that has been replaced.
+ * ERR_NO_EVENT: the entry counts for nothing, as when its event was removed.
+ * One at the position of an ordinary event is taken to name that event; if it
+ * does not, the sums differ.
  */
 static enum err
-count_entry(
-    struct check *c, const struct index_key *k, const struct index_entry *entry)
+check_counts(const struct verify_indexes *c, const struct index_rule *rule,
+    const struct index_entry *entry)
 {
 	struct all_row row;
+	enum err e;
+
+	if (!is_checked(c, entry, true))
+		return ERR_NO_EVENT;
+	if (entry->position < c->known_end &&
+	    !number_set_has(&c->special, entry->position))
+		return number_set_has(&c->present, entry->position)
+			   ? ERR_OK
+			   : ERR_NO_EVENT;
+	if ((e = check_not_erased(c, rule, entry)) != ERR_OK ||
+	    (e = find_event(c->tx, entry, &row)) != ERR_OK)
+		return e;
+	return is_checked(c, entry,
+		   entry->stream_id == row.stream_id &&
+		       entry->number == row.number)
+		   ? ERR_OK
+		   : ERR_NO_EVENT;
+}
+
+/* Those of a rule that has been replaced stay, and are not counted. */
+static enum err
+count_entries(struct verify_indexes *c, const struct index_key *k,
+    const struct index_entry *entry, size_t n)
+{
+	const uint64_t key_hash = hash_key(k);
 	size_t i = 0;
 	enum err e;
 
 	while (
 	    i < c->rules.n && !tbl_indexes_key_has_rule(k, &c->rules.rules[i]))
 		i++;
-	if (i == c->rules.n || entry->position >= c->rules.filled[i] ||
-	    entry->position >= c->end)
-		return ERR_OK;
-	if ((e = check_not_erased(c, &c->rules.rules[i], entry)) == ERR_OK)
-		e = find_event(c->tx, entry, &row);
-	if (e == ERR_OK && is_checked(c, entry,
-			       entry->stream_id == row.stream_id &&
-				   entry->number == row.number))
-		add_to_sum(&c->found[i], k, entry);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	for (; i < c->rules.n && n > 0; n--, entry++) {
+		if (entry->position >= MIN(c->rules.filled[i], c->end))
+			continue;
+		if ((e = check_counts(c, &c->rules.rules[i], entry)) == ERR_OK)
+			add_to_sum(&c->found[i], key_hash, entry);
+		else if (e != ERR_NO_EVENT)
+			return e;
+	}
+	return ERR_OK;
 }
 
 /* A tbl_indexes_each_f.  ERR_TOO_LARGE ends the scan. */
@@ -290,17 +322,14 @@ static enum err
 inspect_block(void *arg, const struct index_key *k, const struct index_block *b)
 {
 	struct index_entry entries[INDEX_BLOCK];
-	struct check *c = arg;
-	unsigned int i;
+	struct verify_indexes *c = arg;
 	enum err e;
 
 	if (!tbl_indexes_key_has_kind(k))
 		return ERR_CORRUPT;
-	e = check_order(c, k, b->number);
+	e = c->is_recount ? ERR_OK : check_order(c, k, b->number);
 	index_block_read(b, entries);
-	for (i = 0; i < b->n && e == ERR_OK; i++)
-		e = count_entry(c, k, &entries[i]);
-	if (e != ERR_OK)
+	if (e != ERR_OK || (e = count_entries(c, k, entries, b->n)) != ERR_OK)
 		return e;
 	c->key = *k;
 	c->number = b->number;
@@ -313,7 +342,7 @@ inspect_block(void *arg, const struct index_key *k, const struct index_block *b)
 static enum err
 inspect_blocks(struct txn *tx, void *arg)
 {
-	struct check *c = arg, before = *c;
+	struct verify_indexes *c = arg, before = *c;
 	struct tbl_indexes_walk walk = {.key = c->key,
 	    .number = c->number,
 	    .each = inspect_block,
@@ -332,7 +361,7 @@ inspect_blocks(struct txn *tx, void *arg)
 }
 
 static void
-compare_sums(struct check *c)
+compare_sums(struct verify_indexes *c)
 {
 	static const char *const names[INDEX_KINDS] = {
 	    [INDEX_CATEGORY] = "$ce-",
@@ -362,42 +391,69 @@ compare_sums(struct check *c)
 	}
 }
 
+/* *do_differ is false also if the sums cannot be compared. */
 static enum err
-count_both(struct check *c)
+count_all_entries(struct verify_indexes *c, bool *do_differ)
 {
-	enum err e = ERR_OK;
+	enum err e;
 
-	while (e == ERR_OK && c->from < c->end) {
-		e = verify_run(c->v, expect_events, c);
-		verify_add(c->v, c->scanned);
-	}
-	if (e != ERR_OK || c->end == 0)
-		return e;
+	memset(c->found, 0, sizeof(c->found));
+	c->key.n = 0;
 	do {
 		e = verify_run(c->v, inspect_blocks, c);
-		verify_add(c->v, c->entries / ENTRIES_PER_EVENT);
+		verify_add(c->v, c->entries * VERIFY_COST_ENTRY);
 	} while (e == ERR_OK && c->scanned == BLOCKS_AT_ONCE);
-	if (e == ERR_CORRUPT) {
-		verify_fault(c->v, "A row of the indexes is damaged.");
-		return ERR_OK;
-	}
 	if (e == ERR_OK)
 		e = verify_run(c->v, find_changes, c);
-	if (e == ERR_OK && !c->is_scavenged && !c->is_revised)
-		compare_sums(c);
+	*do_differ = e == ERR_OK && !c->is_scavenged && !c->is_revised &&
+		     memcmp(c->found, c->expected, sizeof(c->found)) != 0;
 	return e;
 }
 
+/* After a move an entry may name another event, which only a lookup shows. */
 enum err
-verify_indexes(struct verify *v)
+verify_indexes_compare(struct verify_indexes *c)
 {
-	struct check c = {.v = v};
-	enum err e = verify_run(v, find_end, &c);
+	bool do_differ = false;
+	enum err e = c->end == 0 ? ERR_OK : count_all_entries(c, &do_differ);
 
-	c.page = page_new();
-	if (e == ERR_OK)
-		e = count_both(&c);
-	page_free(&c.page);
-	buf_fini(&c.text);
+	if (do_differ && MAX(c->move.end, c->move.displaced_end) > 0) {
+		c->is_recount = true;
+		c->known_end = 0;
+		e = count_all_entries(c, &do_differ);
+	}
+	if (do_differ)
+		compare_sums(c);
+	if (e != ERR_CORRUPT)
+		return e;
+	verify_fault(c->v, "A row of the indexes is damaged.");
+	return ERR_OK;
+}
+
+enum err
+verify_indexes_start(
+    struct verify_indexes **out, struct verify *v, uint64_t end)
+{
+	struct verify_indexes *c = *out = xcalloc(1, sizeof(*c));
+	enum err e;
+
+	c->v = v;
+	c->max_set_bytes = memory_limit() / MEMORY_SHARE;
+	e = verify_run(v, find_end, c);
+	c->known_end = c->end = MIN(c->end, end);
 	return e;
+}
+
+void
+verify_indexes_free(struct verify_indexes **cp)
+{
+	struct verify_indexes *c = *cp;
+
+	if (c == NULL)
+		return;
+	*cp = NULL;
+	number_set_fini(&c->present);
+	number_set_fini(&c->special);
+	buf_fini(&c->text);
+	free(c);
 }

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
@@ -14,6 +15,7 @@
 #include "store/bdb/tables/messages.h"
 #include "store/bdb/tables/streams.h"
 #include "store/maintenance/verify_rows.h"
+#include "store/maintenance/verify_summary.h"
 
 #define ROWS_AT_ONCE 2000
 
@@ -37,6 +39,7 @@ struct id_count {
 	uint64_t stream_id; /* 0: no stream yet */
 	int64_t last; /* ids of later events are not counted; -1: none is */
 	bool is_deleted;
+	uint64_t forgotten;
 	uint64_t most; /* that there may be */
 	uint64_t n;
 };
@@ -46,16 +49,19 @@ struct search {
 	struct row doubts[ROWS_AT_ONCE];
 	size_t ndoubts;
 	size_t looked_at;
-	uint64_t rows;   /* that were looked at so far */
-	struct row last; /* the last row that was looked at */
+	uint64_t rows;     /* that were looked at so far */
+	struct row last;   /* the last row that was looked at */
+	struct row before; /* the same, before this snapshot */
 
 	/* The stream of the last row. */
 	uint64_t stream_id;
 	struct stream_record stream;
-	enum err found; /* ERR_NO_STREAM: there is none */
-	struct id_count ids;
+	enum err found;       /* ERR_NO_STREAM: there is none */
+	bool is_from_summary; /* and so older than the snapshot */
+	struct id_count ids, ids_before;
 	uint64_t next_id; /* no stream has that, or a later one */
 
+	tbl_streams_each_name_f *on_name;
 	struct txn *tx;
 	bool is_explained; /* the row in question has been explained */
 };
@@ -83,9 +89,19 @@ has_number(const struct stream_record *s, int64_t number, int64_t first)
 
 /* r->found tells whether there is such a stream; other errors are returned. */
 static enum err
-go_to_stream(struct search *r, uint64_t stream_id)
+go_to_stream(struct search *r, uint64_t stream_id, int64_t number)
 {
-	r->stream_id = stream_id;
+	const bool is_new = stream_id != r->stream_id;
+
+	if (is_new) {
+		r->stream_id = stream_id;
+		r->found = ERR_OK;
+		r->is_from_summary =
+		    verify_summary_get(r->v->summary, stream_id, &r->stream);
+	}
+	if (r->is_from_summary ? has_number(&r->stream, number, 0) : !is_new)
+		return ERR_OK;
+	r->is_from_summary = false;
 	r->found = find_stream_by_id(r->tx, stream_id, &r->stream);
 	return r->found == ERR_NO_STREAM ? ERR_OK : r->found;
 }
@@ -93,10 +109,9 @@ go_to_stream(struct search *r, uint64_t stream_id)
 static enum err
 look_at_event(struct search *r, const struct all_row *row)
 {
-	enum err e = row->stream_id == r->stream_id
-			 ? ERR_OK
-			 : go_to_stream(r, row->stream_id);
+	const enum err e = go_to_stream(r, row->stream_id, row->number);
 
+	verify_summary_subtract_position(r->v->summary, row);
 	r->last =
 	    (struct row){.stream_id = row->stream_id, .number = row->number};
 	if (e == ERR_OK &&
@@ -115,6 +130,7 @@ begin(struct search *r, struct txn *tx)
 
 	r->tx = tx;
 	r->ndoubts = r->looked_at = 0;
+	verify_summary_begin(r->v->summary);
 	return tbl_counters_get(tx, &counters);
 }
 
@@ -123,22 +139,19 @@ static enum err
 look_at_events(struct txn *tx, void *arg)
 {
 	struct search *r = arg;
-	const struct row last = r->last;
-	struct all_row row = {
-	    .stream_id = last.stream_id, .number = last.number};
+	const bool is_tomb = r->before.number == EVENT_NUMBER_TOMB;
+	const struct all_row from = {.stream_id = r->before.stream_id + is_tomb,
+	    .number = is_tomb ? 0 : r->before.number + 1};
+	struct all_row *rows = xmalloc(ROWS_AT_ONCE * sizeof(*rows));
+	size_t i, n = ROWS_AT_ONCE;
 	enum err e = begin(r, tx);
 
 	r->stream_id = 0; /* the record is from an older snapshot */
-	while (e == ERR_OK && r->looked_at < ROWS_AT_ONCE) {
-		row.stream_id += row.number == EVENT_NUMBER_TOMB;
-		row.number =
-		    row.number == EVENT_NUMBER_TOMB ? 0 : row.number + 1;
-		if ((e = tbl_events_next(tx, &row)) == ERR_OK)
-			e = look_at_event(r, &row);
-	}
-	if (e == ERR_OK || e == ERR_NO_EVENT)
-		return ERR_OK;
-	r->last = last;
+	if (e == ERR_OK)
+		e = tbl_events_list(tx, from, rows, &n);
+	for (i = 0; e == ERR_OK && i < n; i++)
+		e = look_at_event(r, &rows[i]);
+	free(rows);
 	return e;
 }
 
@@ -226,11 +239,15 @@ walk_over_rows(struct search *r, const struct walk *walk)
 	enum err e;
 
 	do {
+		r->before = r->last;
+		r->ids_before = r->ids;
 		e = verify_run(r->v, walk->look, r);
+		if (e == ERR_OK)
+			e = verify_summary_commit(r->v->summary);
 		if (e == ERR_OK)
 			e = settle_doubts(r, walk->look_again, walk->what);
 		r->rows += r->looked_at;
-		verify_add(r->v, r->looked_at);
+		verify_add(r->v, r->looked_at * VERIFY_COST_ROW);
 	} while (e == ERR_OK && r->looked_at == ROWS_AT_ONCE);
 	return e;
 }
@@ -289,6 +306,7 @@ begin_count(struct search *r)
 	if (r->found == ERR_OK) {
 		r->ids.last = s->last;
 		r->ids.is_deleted = s->is_deleted;
+		r->ids.forgotten = s->forgotten;
 		r->ids.most =
 		    (uint64_t)s->last + 1 - s->forgotten + s->is_deleted;
 	} else if (r->stream_id < r->next_id) {
@@ -299,22 +317,32 @@ begin_count(struct search *r)
 	}
 }
 
-/* Compare the count with what must be; scavenging may have removed some ids. */
+/*
+ * Compare the count with what must be.  Since the record was read, scavenging
+ * may have removed some ids, and a move may have added those that it deferred.
+ */
 static enum err
 end_count(struct search *r)
 {
 	const struct id_count *ids = &r->ids;
-	struct stream_record s = {0};
-	uint64_t least;
+	const uint64_t numbers = (uint64_t)ids->last + 1 + ids->is_deleted;
+	struct stream_record s;
+	uint64_t least, most = ids->most;
 	enum err e;
 
-	if (ids->stream_id == 0)
+	if (ids->stream_id == 0 || ids->n == most)
 		return ERR_OK;
+	tbl_streams_init(&s);
 	e = find_stream_by_id(r->tx, ids->stream_id, &s);
 	if (e != ERR_OK && e != ERR_NO_STREAM)
 		return e;
-	least = (uint64_t)ids->last + 1 - s.forgotten + ids->is_deleted;
-	if (ids->n < least || ids->n > ids->most)
+	least = numbers - s.forgotten;
+	if (s.last != ids->last || s.forgotten != ids->forgotten) {
+		least =
+		    numbers - MIN(numbers, MAX(s.forgotten, ids->forgotten));
+		most = numbers;
+	}
+	if (ids->n < least || ids->n > most)
 		verify_fault(r->v,
 		    "Stream %" PRIu64 " has %" PRIu64
 		    " event ids, but there should be %" PRIu64 ".",
@@ -325,10 +353,9 @@ end_count(struct search *r)
 static enum err
 look_at_id(struct search *r, const struct id_row *row)
 {
-	enum err e = ERR_OK;
+	enum err e = go_to_stream(r, row->stream_id, row->number);
 
-	if (row->stream_id != r->stream_id)
-		e = go_to_stream(r, row->stream_id);
+	verify_summary_subtract_id(r->v->summary, row);
 	if (e == ERR_OK && row->stream_id != r->ids.stream_id &&
 	    (e = end_count(r)) == ERR_OK)
 		begin_count(r);
@@ -349,12 +376,12 @@ look_at_ids(struct txn *tx, void *arg)
 {
 	struct search *r = arg;
 	struct id_row *rows = xmalloc(ROWS_AT_ONCE * sizeof(*rows));
-	struct id_row last = {r->last.stream_id, r->last.id, 0};
-	struct id_count ids = r->ids;
+	struct id_row last = {r->before.stream_id, r->before.id, 0};
 	size_t i, n = ROWS_AT_ONCE;
 	enum err e = begin(r, tx);
 
 	r->stream_id = 0;
+	r->ids = r->ids_before;
 	if (e == ERR_OK)
 		e = tbl_event_ids_read(tx, &last, rows, &n);
 	for (i = 0; e == ERR_OK && i < n; i++)
@@ -364,8 +391,6 @@ look_at_ids(struct txn *tx, void *arg)
 	if (e == ERR_OK) {
 		r->last = (struct row){last.stream_id, 0, last.id};
 		r->looked_at = n;
-	} else {
-		r->ids = ids;
 	}
 	free(rows);
 	return e;
@@ -388,13 +413,16 @@ verify_ids(struct verify *v, uint64_t next_id, uint64_t *n)
 
 /* A tbl_streams_each_name_f. */
 static enum err
-look_at_name(void *arg, uint64_t id, struct slice name)
+check_name(void *arg, uint64_t id, struct slice name)
 {
 	struct search *r = arg;
 	char quoted[LOG_QUOTE_SIZE];
 	struct stream_record s;
-	enum err e = tbl_streams_get(r->tx, name, &s);
+	enum err e;
 
+	if (verify_summary_has_stream(r->v->summary, id, name))
+		return ERR_OK;
+	e = tbl_streams_get(r->tx, name, &s);
 	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_CORRUPT)
 		return e;
 	if (e != ERR_OK || s.id != id)
@@ -402,6 +430,28 @@ look_at_name(void *arg, uint64_t id, struct slice name)
 		    "The id %" PRIu64 " maps to the name %s, but no stream "
 		    "with that name has this id.",
 		    id, log_quote(quoted, name));
+	return ERR_OK;
+}
+
+/* A tbl_streams_each_name_f. */
+static enum err
+collect_name(void *arg, uint64_t id, struct slice name)
+{
+	const struct search *r = arg;
+
+	verify_summary_add_name(r->v->summary, id, name);
+	return ERR_OK;
+}
+
+/* A tbl_streams_each_name_f.  ERR_TOO_LARGE: enough for one snapshot. */
+static enum err
+look_at_name(void *arg, uint64_t id, struct slice name)
+{
+	struct search *r = arg;
+	const enum err e = r->on_name(r, id, name);
+
+	if (e != ERR_OK)
+		return e;
 	r->last.stream_id = id;
 	return ++r->looked_at < ROWS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
 }
@@ -424,17 +474,34 @@ look_at_names(struct txn *tx, void *arg)
 	return e;
 }
 
-enum err
-verify_names(struct verify *v)
+static enum err
+walk_over_names(struct verify *v, tbl_streams_each_name_f *on_name)
 {
 	struct search *r = search_new(v);
 	enum err e;
 
-	do
+	r->on_name = on_name;
+	do {
 		e = verify_run(v, look_at_names, r);
-	while (e == ERR_OK && r->looked_at == ROWS_AT_ONCE);
+		verify_add(v, r->looked_at * VERIFY_COST_NAME);
+	} while (e == ERR_OK && r->looked_at == ROWS_AT_ONCE);
 	free(r);
 	return e;
+}
+
+/* A damaged row is left to the checks, which can name its stream. */
+enum err
+verify_collect_names(struct verify *v)
+{
+	const enum err e = walk_over_names(v, collect_name);
+
+	return e == ERR_CORRUPT ? ERR_OK : e;
+}
+
+enum err
+verify_names(struct verify *v)
+{
+	return walk_over_names(v, check_name);
 }
 
 /* What the ends of tables say. */
@@ -555,7 +622,7 @@ check_groups(struct txn *tx, void *arg)
 	enum err e;
 
 	while ((e = tbl_groups_next(tx, slice("", 0), &k, &s)) == ERR_OK) {
-		verify_add(v, 1);
+		verify_add(v, 0);
 		if ((e = add_up(tx, &k, &sum)) != ERR_OK ||
 		    (v->is_alone && s.has_consumers &&
 			(e = check_roster(tx, &k)) != ERR_OK))

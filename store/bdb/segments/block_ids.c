@@ -1,7 +1,9 @@
 #include "config.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "lib/alloc.h"
 #include "lib/be.h"
 #include "store/bdb/segments/block_ids.h"
 #include "store/bdb/segments/segment_format.h"
@@ -27,29 +29,53 @@ make_key(unsigned char raw[KEY_SIZE], uint64_t last)
 	return slice(raw, 1 + tbl_number(raw + 1, last).n);
 }
 
-enum err
-tbl_block_ids_put(struct txn *tx, const struct open_row *row)
+static enum err
+make_value(struct buf *value, const struct open_row *row)
 {
-	unsigned char raw[KEY_SIZE], hash[sizeof(uint64_t)];
+	unsigned char first[VARINT_MOST], hash[sizeof(uint64_t)];
 	struct slice rest = row->unpacked;
-	struct buf value = {0};
 	struct block_record r;
 	struct event ev;
-	enum err e;
 
-	if (rest.n == 0)
-		return ERR_OK;
-	buf_add_slice(&value, tbl_number(raw, row->first));
+	buf_add_slice(value, tbl_number(first, row->first));
 	while (block_next(&rest, &r))
 		if (event_decode(&ev, r.event) == ERR_OK) {
 			be_put64(hash, segment_filter_key(&ev.id, 0));
-			buf_add(&value, hash, HASH_BYTES);
+			buf_add(value, hash, HASH_BYTES);
 		}
-	if ((e = buf_error(&value)) == ERR_OK)
-		e = tbl_put(tx, TABLE_SEGMENTS, make_key(raw, row->last),
+	return buf_error(value);
+}
+
+enum err
+tbl_block_ids_put(struct txn *tx, const struct open_row *row)
+{
+	unsigned char key[KEY_SIZE];
+	struct buf value = {0};
+	enum err e = ERR_OK;
+
+	if (row->unpacked.n > 0 && (e = make_value(&value, row)) == ERR_OK)
+		e = tbl_put(tx, TABLE_SEGMENTS, make_key(key, row->last),
 		    buf_slice(&value));
 	buf_fini(&value);
 	return e;
+}
+
+enum err
+tbl_block_ids_check(struct txn *tx, const struct open_row *row)
+{
+	unsigned char key[KEY_SIZE];
+	struct buf expected = {0};
+	enum err e = make_value(&expected, row);
+	struct tbl_value v = {
+	    .value = xmalloc(expected.n + 1), .size = expected.n};
+
+	if (e == ERR_OK)
+		e = tbl_get(tx, TABLE_SEGMENTS, make_key(key, row->last), &v);
+	if (e == ERR_OK && !slice_eq(slice(v.value, v.n), buf_slice(&expected)))
+		e = ERR_CORRUPT;
+	free(v.value);
+	buf_fini(&expected);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 enum err

@@ -18,6 +18,12 @@
 enum err tbl_block_ids_put(struct txn *, const struct open_row *);
 enum err tbl_block_ids_delete(struct txn *, uint64_t last);
 
+/*
+ * For verify: ERR_CORRUPT if a block has a row that does not fit its first,
+ * last and unpacked.
+ */
+enum err tbl_block_ids_check(struct txn *, const struct open_row *);
+
 /* Add the parts of a range that may have the id. */
 enum err tbl_block_ids_find(
     struct txn *, struct position_range, struct id_candidates *);

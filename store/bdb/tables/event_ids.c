@@ -197,6 +197,7 @@ struct id_list {
 	const struct guid *after; /* NULL: from the first */
 	struct id_row *rows;
 	size_t n, max;
+	struct txn *tx; /* for list_stream() */
 };
 
 static int
@@ -285,6 +286,23 @@ tbl_event_ids_forget(
 }
 
 /* Each stream that has ids has a first row of positions. */
+static enum err
+list_stream(void *arg, const struct positions_row *row)
+{
+	struct id_list *list = arg;
+	enum err e = ERR_OK;
+
+	if (row->index > 0)
+		return ERR_OK;
+	list->stream_id = row->stream_id;
+	list->after = NULL;
+	if (row->are_ids_in_table)
+		e = list_ids(list->tx, list);
+	else
+		list_from_row(list, row);
+	return e == ERR_OK && list->n == list->max ? ERR_NO_EVENT : e;
+}
+
 enum err
 tbl_event_ids_read(
     struct txn *tx, struct id_row *last, struct id_row *rows, size_t *n)
@@ -292,19 +310,18 @@ tbl_event_ids_read(
 	struct id_list list = {.stream_id = last->stream_id,
 	    .after = &last->id,
 	    .rows = rows,
-	    .max = *n};
-	struct positions_row *next;
+	    .max = *n,
+	    .tx = tx};
+	const struct tbl_positions_walk later = {
+	    .stream_id = last->stream_id + 1,
+	    .each = list_stream,
+	    .arg = &list};
 	enum err e = ERR_OK;
 
 	if (list.stream_id != 0 && list.max > 0)
 		e = list_ids(tx, &list);
-	while (e == ERR_OK && list.n < list.max &&
-	       (e = tbl_positions_next(tx, list.stream_id + 1, 0, &next)) ==
-		   ERR_OK) {
-		list.stream_id = next->stream_id;
-		list.after = NULL;
-		e = list_ids(tx, &list);
-	}
+	if (e == ERR_OK && list.n < list.max)
+		e = tbl_positions_each(tx, later);
 	if ((*n = list.n) > 0)
 		*last = rows[list.n - 1];
 	return e == ERR_NO_EVENT ? ERR_OK : e;

@@ -223,7 +223,7 @@ advance_within(const struct positions_row *row, struct all_row *at)
 	return true;
 }
 
-/* As tbl_events_next(), but it need not look past this stream and number. */
+/* Go to the first event from there on, as far as this stream and number. */
 static enum err
 advance_until(
     struct txn *tx, struct all_row *at, uint64_t last_stream, int64_t last)
@@ -249,12 +249,40 @@ advance_until(
 	return e;
 }
 
-enum err
-tbl_events_next(struct txn *tx, struct all_row *at)
+struct listing {
+	struct all_row from, *rows;
+	size_t n, max;
+};
+
+static enum err
+list_row(void *arg, const struct positions_row *row)
 {
-	if (at->stream_id == 0)
-		*at = (struct all_row){.stream_id = 1};
-	return advance_until(tx, at, UINT64_MAX, INT64_MAX);
+	const int64_t first = (int64_t)row->index * POSITIONS_PER_ROW;
+	struct listing *l = arg;
+	unsigned int slot = 0;
+
+	if (row->stream_id == l->from.stream_id && first < l->from.number)
+		slot = positions_slot(l->from.number);
+	for (; slot < POSITIONS_PER_ROW && l->n < l->max; slot++)
+		if (row->has_position >> slot & 1)
+			l->rows[l->n++] = (struct all_row){
+			    row->positions[slot], row->stream_id, first + slot};
+	return l->n < l->max ? ERR_OK : ERR_NO_EVENT;
+}
+
+enum err
+tbl_events_list(
+    struct txn *tx, struct all_row from, struct all_row *rows, size_t *n)
+{
+	struct listing l = {.from = from, .rows = rows, .max = *n};
+	enum err e;
+
+	if (from.stream_id == 0)
+		l.from = (struct all_row){.stream_id = 1};
+	e = tbl_positions_each(tx, (struct tbl_positions_walk){l.from.stream_id,
+				       l.from.number, list_row, &l});
+	*n = l.n;
+	return e;
 }
 
 static enum err

@@ -81,10 +81,11 @@ enum err tbl_events_read(
     struct txn *, struct page *, const struct events_range *);
 
 /*
- * Go to the first event from the row's stream and number on, by stream and then
- * by number, and fill the row in.  ERR_NO_EVENT: there is none.
+ * List at most *n events from a row's stream and number on, by stream and then
+ * by number; *n gets how many, and must not be 0.  That unpacks no block.
  */
-enum err tbl_events_next(struct txn *, struct all_row *);
+enum err tbl_events_list(
+    struct txn *, struct all_row from, struct all_row *rows, size_t *n);
 
 /* Numbers that no event has, both included; an event has the one behind. */
 struct events_gap {

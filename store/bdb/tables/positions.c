@@ -8,6 +8,7 @@
 #include "store/bdb/isolation.h"
 #include "store/bdb/tables/bulk.h"
 #include "store/bdb/tables/positions.h"
+#include "store/bdb/tables/scan.h"
 #include "store/events/event_record.h"
 
 #define IDS_IN_TABLE 1
@@ -328,4 +329,36 @@ tbl_positions_next(struct txn *tx, uint64_t stream_id, int64_t number,
 	return e == ERR_OK ? tbl_positions_get(
 				 tx, stream_id, index * POSITIONS_PER_ROW, out)
 			   : e;
+}
+
+/* A tbl_scan_f. */
+static enum err
+visit_row(void *arg, struct slice key, struct slice value)
+{
+	const struct tbl_positions_walk *walk = arg;
+	struct positions_row row = {.is_stored = true};
+	int64_t index;
+
+	if (event_key_read(key, &row.stream_id, &index) != ERR_OK ||
+	    index > INT64_MAX / POSITIONS_PER_ROW || value.n > VALUE_SIZE ||
+	    decode_row(&row, value) != ERR_OK)
+		return ERR_CORRUPT;
+	row.index = (uint64_t)index;
+	return walk->each(walk->arg, &row);
+}
+
+enum err
+tbl_positions_each(struct txn *tx, struct tbl_positions_walk walk)
+{
+	unsigned char key[EVENT_KEY_MOST];
+	const struct tbl_scan scan = {.table = TABLE_POSITIONS,
+	    .from = make_key(
+		key, walk.stream_id, (uint64_t)walk.number / POSITIONS_PER_ROW),
+	    .each = visit_row,
+	    .arg = &walk};
+	enum err e = isolation_enter(tx);
+
+	if (e == ERR_OK)
+		e = tbl_positions_flush(tx);
+	return e == ERR_OK ? tbl_scan(tx, &scan) : e;
 }

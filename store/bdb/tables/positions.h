@@ -69,6 +69,18 @@ enum err tbl_positions_get(
 enum err tbl_positions_next(
     struct txn *, uint64_t stream_id, int64_t number, struct positions_row **);
 
+/*
+ * Call a function for each stored row from there on, as tbl_scan() does.  They
+ * are read in bulk, and the transaction does not keep them.
+ */
+struct tbl_positions_walk {
+	uint64_t stream_id; /* not 0 */
+	int64_t number;
+	enum err (*each)(void *arg, const struct positions_row *);
+	void *arg;
+};
+enum err tbl_positions_each(struct txn *, struct tbl_positions_walk);
+
 /* Write the rows that are dirty; before the commit at the latest. */
 enum err tbl_positions_flush(struct txn *);
 

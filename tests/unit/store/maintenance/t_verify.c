@@ -496,6 +496,15 @@ change_bytes(struct txn *tx, void *arg)
 	return e == ERR_OK ? tbl_streams_put(tx, slice_str("one"), &r) : e;
 }
 
+/* The row of block_ids.h for positions 0 to 2. */
+static enum err
+add_block_ids(struct txn *tx, void *arg)
+{
+	(void)arg;
+	return tbl_put(
+	    tx, TABLE_SEGMENTS, slice("i\2", 2), slice("\0xxyyzz", 7));
+}
+
 /* What is done to the store, and a fault that is found then. */
 static const struct damage {
 	txn_body_f *body;
@@ -558,6 +567,7 @@ static const struct damage {
 	"The id 2 of stream \"four\" does not map back to that stream."},
     {change_bytes, "The events of some stream do not have the bytes that its "
 		   "record says."},
+    {add_block_ids, "A search by id may miss the events at positions 0 to 2."},
     {remove_counters, "The streams have 6 events, but there are 0 positions."},
 };
 

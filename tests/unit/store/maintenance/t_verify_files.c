@@ -1,6 +1,7 @@
 /* What a check makes of files and rows that cannot be read. */
 #include "config.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,9 +9,11 @@
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/be.h"
 #include "lib/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/segments/event_log.h"
+#include "store/bdb/segments/segment_parts.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
@@ -138,6 +141,40 @@ a_closed_segment_that_is_cut_short_or_missing_is_named(void **state)
 	free(path);
 }
 
+/* Both copies of the header get another hash, which keeps the file's name. */
+static void
+a_segment_with_right_checksums_and_a_wrong_hash_is_named(void **state)
+{
+	struct fixture *f = *state;
+	char name[SEGMENT_NAME_SIZE], *path = close_segment(f, name);
+	unsigned char header[SEGMENT_HEADER_BYTES + SEGMENT_CRC_BYTES];
+	const int fd = open(path, O_WRONLY | O_CLOEXEC);
+	struct segment_parts parts;
+	struct segment s;
+	uint64_t at;
+	int copy;
+
+	fixture_run(f, TXN_READ, find_first_segment, &s);
+	assert_int_equal(segment_parts_open(&parts, f->dir, &s), 0);
+	assert_int_equal(segment_parts_load_header(&parts, 0, &s), ERR_OK);
+	parts.layout.segment.hash[SEGMENT_HASH_SIZE - 1] ^= 1;
+	segment_layout_encode(header, &parts.layout);
+	for (copy = 0; copy < SEGMENT_COPIES; copy++) {
+		at = parts.layout.header_at[copy];
+		be_put32(header + SEGMENT_HEADER_BYTES,
+		    segment_part_crc(at, slice(header, SEGMENT_HEADER_BYTES)));
+		assert_int_equal(pwrite(fd, header, sizeof(header),
+				     (off_t)segment_parts_file_offset(at)),
+		    sizeof(header));
+	}
+	assert_int_equal(
+	    reclaim_install(f->env, &parts.layout.segment), ERR_OK);
+	assert_true(finds(f, "its events are not those that were written."));
+	segment_parts_close(&parts);
+	close(fd);
+	free(path);
+}
+
 /* Say that the first row, which is of the tail, is packed. */
 static enum err
 garble_block(struct txn *tx, void *arg)
@@ -220,6 +257,9 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup_teardown(
+		a_segment_with_right_checksums_and_a_wrong_hash_is_named,
+		fill_store, fixture_env_teardown),
 	    cmocka_unit_test(a_damaged_page_of_each_table_is_found),
 	    cmocka_unit_test_setup_teardown(
 		a_closed_segment_that_is_cut_short_or_missing_is_named,

@@ -144,15 +144,17 @@ static enum err
 walk_many_rows(struct txn *tx, void *unused)
 {
 	struct all_row at = {0};
+	size_t n = 1;
 	uint64_t i;
 
 	(void)unused;
 	for (i = 0; i < MANY_ROWS; i++, at.number++) {
-		assert_int_equal(tbl_events_next(tx, &at), ERR_OK);
+		assert_int_equal(tbl_events_list(tx, at, &at, &n), ERR_OK);
 		assert_int_equal(at.position, i);
 		assert_int_equal(at.number, i * POSITIONS_PER_ROW);
 	}
-	return tbl_events_next(tx, &at);
+	assert_int_equal(tbl_events_list(tx, at, &at, &n), ERR_OK);
+	return n == 0 ? ERR_NO_EVENT : ERR_OK;
 }
 
 static void
