@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <zlib.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
@@ -21,9 +23,13 @@
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/backup/segment_copy.h"
+#include "store/process/job_progress.h"
 #include "store/process/move_state.h"
 
 #define PIECE_BYTES ((size_t)1 << 20)
+
+/* Reading a table back is about so many times faster than copying it. */
+#define READ_BACK_SPEEDUP 4
 
 #define OTHER_FILES                                                           \
 	"the previous backup is of another node, or this one has copied the " \
@@ -123,6 +129,8 @@ struct work {
 	uint64_t table_bytes[TABLES_MAX]; /* 0: the store lacks it */
 	json_t *needed;        /* the names in the table of segments */
 	struct sha256_ctx sum; /* of the file that is being copied */
+	uLong crc;             /* likewise */
+	json_t *crcs;          /* of those that have been, by name */
 };
 
 /* Say in a sentence why it fails; e is the result. */
@@ -176,6 +184,39 @@ visit_store(struct work *w, visit_f *read)
 		   : FAIL(w, e, "The store cannot be copied: %s.", err_text(e));
 }
 
+bool
+backup_advance(struct backup *b, uint64_t bytes)
+{
+	b->done = MIN(b->done + bytes, b->total);
+	job_progress_update(b->job, b->done, b->total);
+	return b->on_progress == NULL || b->on_progress(b->arg, b);
+}
+
+static void
+begin_sums(struct work *w)
+{
+	sha256_init(&w->sum);
+	w->crc = 0;
+}
+
+/* A files_step_f. */
+static bool
+sum_up(void *arg, const void *bytes, size_t n)
+{
+	struct work *w = arg;
+
+	sha256_update(&w->sum, n, bytes);
+	w->crc = crc32_z(w->crc, bytes, n);
+	return true;
+}
+
+static void
+end_sums(struct work *w, const char *file)
+{
+	manifest_set_sum(&w->next, file, &w->sum);
+	json_object_set_new(w->crcs, file, json_integer((json_int_t)w->crc));
+}
+
 /* A files_step_f. */
 static bool
 count_copied(void *arg, const void *bytes, size_t n)
@@ -183,9 +224,9 @@ count_copied(void *arg, const void *bytes, size_t n)
 	struct work *w = arg;
 	struct backup *b = w->b;
 
-	sha256_update(&w->sum, n, bytes);
+	sum_up(w, bytes, n);
 	b->bytes += n;
-	return b->on_progress == NULL || b->on_progress(b->arg, b);
+	return backup_advance(b, n);
 }
 
 /* A files_step_f. */
@@ -197,7 +238,7 @@ count_checked(void *arg, const void *bytes, size_t n)
 
 	(void)bytes;
 	b->checked += n;
-	return b->on_progress == NULL || b->on_progress(b->arg, b);
+	return backup_advance(b, n / READ_BACK_SPEEDUP);
 }
 
 static enum err
@@ -245,7 +286,7 @@ copy_table(struct work *w, enum table t)
 
 	w->pages.table = t;
 	w->pages.end = 0;
-	sha256_init(&w->sum);
+	begin_sums(w);
 	if ((e = end_file(w, path, files_begin(&f))) == ERR_OK) {
 		e = copy_pages(w, &f);
 		r = files_end(&f, e == ERR_OK);
@@ -253,7 +294,7 @@ copy_table(struct work *w, enum table t)
 			e = end_file(w, path, r);
 	}
 	manifest_set_length(&w->next.tables, tables_kind(t)->file, f.n);
-	manifest_set_sum(&w->next, tables_kind(t)->file, &w->sum);
+	end_sums(w, tables_kind(t)->file);
 	free(path);
 	return e;
 }
@@ -282,16 +323,6 @@ log_path(const char *dir, uint32_t file)
 	return xasprintf("%s/%s", dir, name);
 }
 
-/* A files_step_f. */
-static bool
-sum_up(void *arg, const void *bytes, size_t n)
-{
-	struct work *w = arg;
-
-	sha256_update(&w->sum, n, bytes);
-	return true;
-}
-
 /* The part that the backup has already is read as well, for the checksum. */
 static int
 copy_rest(struct work *w, struct files_part *part)
@@ -300,7 +331,7 @@ copy_rest(struct work *w, struct files_part *part)
 	    .from = part->from, .end = part->at, .step = sum_up, .arg = w};
 	int r;
 
-	sha256_init(&w->sum);
+	begin_sums(w);
 	if ((r = files_read(&there)) != 0)
 		return r;
 	return files_copy(part);
@@ -335,7 +366,7 @@ copy_log(struct work *w, uint32_t file, uint64_t at)
 		    from);
 	else
 		e = end_file(w, part.fault, r);
-	manifest_set_sum(&w->next, strrchr(to, '/') + 1, &w->sum);
+	end_sums(w, strrchr(to, '/') + 1);
 	free(from);
 	free(to);
 	return e;
@@ -391,6 +422,14 @@ copy_segments(struct work *w)
 	return e == ERR_UNAVAILABLE ? fail_stopped(w) : e;
 }
 
+/* Of tables or logs. */
+static void
+expect_bytes(struct backup *b, uint64_t n)
+{
+	b->all += n;
+	b->total += n + n / READ_BACK_SPEEDUP;
+}
+
 /*
  * Copy the log from byte at of file first on, up to its present end, and the
  * segments that it names.
@@ -401,6 +440,10 @@ copy_logs(struct work *w, uint32_t first, uint64_t at)
 	uint32_t file;
 	enum err e = visit_store(w, find_log_end);
 
+	if (e == ERR_OK)
+		expect_bytes(w->b,
+		    (uint64_t)(w->next.last_log - first) * ENV_LOG_FILE_BYTES +
+			w->next.last_bytes - at);
 	for (file = first; e == ERR_OK && file <= w->next.last_log; file++)
 		e = copy_log(w, file, file == first ? at : 0);
 	return e == ERR_OK ? copy_segments(w) : e;
@@ -417,6 +460,7 @@ check_copy(struct work *w, uint32_t from_log)
 	    .manifest = &w->next,
 	    .from_log = from_log,
 	    .skips_segments = true,
+	    .crcs = w->crcs,
 	    .step = count_checked,
 	    .arg = w};
 	enum err e;
@@ -517,9 +561,9 @@ copy_all(struct work *w)
 	int r;
 
 	w->b->is_increment = false;
-	w->b->all = segment_copy_estimate(&w->segments);
+	segment_copy_estimate(&w->segments);
 	for (t = 0; t < tables_count(); t++)
-		w->b->all += w->table_bytes[t];
+		expect_bytes(w->b, w->table_bytes[t]);
 	m->folder = w->has_old ? w->old.folder % 1000000 + 1 : 1;
 	w->folder = manifest_folder(m, w->b->dir);
 	r = tidy_dir(w->b->dir, w->has_old ? &w->old : NULL);
@@ -581,7 +625,7 @@ has_last_log(struct work *w, const char *path)
 	struct files_part part = {
 	    .from = path, .end = w->old.last_bytes, .step = sum_up, .arg = w};
 
-	sha256_init(&w->sum);
+	begin_sums(w);
 	if (files_read(&part) == 0 &&
 	    manifest_has_sum(&w->old, strrchr(path, '/') + 1, &w->sum))
 		return true;
@@ -669,6 +713,7 @@ copy_since(struct work *w)
 		return copy_all(w);
 	}
 	continue_manifest(&w->next, &w->old);
+	segment_copy_estimate(&w->segments);
 	e = copy_logs(w, w->old.last_log, w->old.last_bytes);
 	if (e == ERR_OK && (e = check_copy(w, w->old.last_log)) == ERR_OK)
 		e = finish_backup(w);
@@ -708,10 +753,11 @@ open_dir(struct work *w)
 enum err
 backup_run(struct backup *b)
 {
-	struct work w = {.b = b, .needed = json_array()};
+	struct work w = {.b = b, .needed = json_array(), .crcs = json_object()};
 	enum err e;
 
-	b->bytes = b->all = b->checked = 0;
+	b->bytes = b->all = b->checked = b->done = b->total = 0;
+	b->job = job_progress_begin(b->data, JOB_BACKUP);
 	b->is_increment = false;
 	b->why[0] = '\0';
 	if ((e = open_dir(&w)) == ERR_OK &&
@@ -719,9 +765,11 @@ backup_run(struct backup *b)
 		e = w.has_old && !b->full ? copy_since(&w) : copy_all(&w);
 	if (e == ERR_OK)
 		snprintf(b->why, sizeof(b->why), "%s", w.reason);
+	job_progress_end(&b->job);
 	manifest_fini(&w.old);
 	manifest_fini(&w.next);
 	json_decref(w.needed);
+	json_decref(w.crcs);
 	free(w.folder);
 	return e;
 }

@@ -29,6 +29,7 @@
 
 struct backup;
 struct env;
+struct job_progress;
 
 /* Open the store for a moment, and leave it again. */
 typedef enum err backup_enter_f(void *arg, struct env **);
@@ -49,9 +50,12 @@ struct backup {
 
 	/* How far it is, and what came of it. */
 	bool is_increment;
-	uint64_t bytes, all; /* copied, and about how many there are */
-	uint64_t checked;    /* read again */
+	uint64_t bytes, all;  /* copied, and about how many there are */
+	uint64_t checked;     /* read again */
+	uint64_t done, total; /* all the work, even in time; total 0: unknown */
 	char why[BACKUP_WHY_SIZE];
+
+	struct job_progress *job; /* private */
 };
 
 /*
@@ -65,5 +69,8 @@ struct backup {
  * ERR_DISK_FULL, ERR_RECOVERY, ERR_IO, ERR_CORRUPT.
  */
 enum err backup_run(struct backup *);
+
+/* For segment_copy.c: add to done, and report the progress.  False: stop. */
+bool backup_advance(struct backup *, uint64_t bytes);
 
 #endif

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include <zlib.h>
 
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
@@ -95,6 +96,8 @@ struct reading {
 	enum { READING_TABLE, READING_SEGMENT, READING_LOG } kind;
 	bool is_damaged; /* the file that is being read */
 	struct sha256_ctx sum;
+	const json_t *known_crc; /* NULL: the sum is compared */
+	uLong crc;
 };
 
 /* A files_step_f. */
@@ -107,7 +110,10 @@ check_bytes(void *arg, const void *bytes, size_t n)
 		r->is_damaged = !log_check_records(&r->log, bytes, n);
 	else if (r->kind == READING_TABLE)
 		r->is_damaged = !check_pages(&r->table, bytes, n);
-	sha256_update(&r->sum, n, bytes);
+	if (r->known_crc != NULL)
+		r->crc = crc32_z(r->crc, bytes, n);
+	else
+		sha256_update(&r->sum, n, bytes);
 	return !r->is_damaged &&
 	       (r->b->step == NULL || r->b->step(r->b->arg, bytes, n));
 }
@@ -159,12 +165,18 @@ read_file(struct reading *r, const char *name, uint64_t n)
 	enum err e = ERR_OK;
 
 	r->is_damaged = false;
+	r->known_crc = json_object_get(r->b->crcs, name);
+	r->crc = 0;
 	sha256_init(&r->sum);
 	if (error == 0)
 		error = to == NULL ? files_read(&part) : files_copy(&part);
 	if (error != 0)
 		e = fail_part(r, &part, error);
-	else if (!manifest_has_sum(r->b->manifest, name, &r->sum))
+	else if (r->crc != (uLong)json_integer_value(r->known_crc))
+		e = FAIL(r->b, ERR_CORRUPT, "%s differs from what was written.",
+		    from);
+	else if (r->known_crc == NULL &&
+		 !manifest_has_sum(r->b->manifest, name, &r->sum))
 		e = FAIL(r->b, ERR_CORRUPT,
 		    "%s has changed: its SHA-256 does not match.", from);
 	free(from);

@@ -19,6 +19,7 @@
 
 #define RESTORE_WHY_SIZE 1024
 
+struct json_t;
 struct manifest;
 struct restore;
 struct verify;
@@ -34,6 +35,8 @@ struct restore_reading {
 	const struct manifest *manifest;
 	uint32_t from_log; /* only the log, from this file on; 0: everything */
 	bool skips_segments;
+	/* CRC-32s by file, to compare instead of the slow SHA-256; or NULL. */
+	const struct json_t *crcs;
 	const char *to; /* a folder that gets copies of the files, or NULL */
 	files_step_f *step; /* or NULL */
 	void *arg;

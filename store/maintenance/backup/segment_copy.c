@@ -3,13 +3,16 @@
 #include <errno.h>
 #include <jansson.h>
 #include <nettle/sha2.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
+#include <zlib.h>
 
 #include "lib/alloc.h"
+#include "lib/background_task.h"
 #include "lib/files/files.h"
-#include "store/bdb/segments/segment_file.h"
+#include "store/bdb/segments/check_ahead.h"
 #include "store/maintenance/backup/backup.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/segment_copy.h"
@@ -25,15 +28,16 @@ struct segment_transfer {
 	char *from, *to;
 	uint64_t bytes;
 	uint64_t checked; /* bytes of it, when progress was last reported */
-	struct sha256_ctx sum;
+	struct segment segment;
 	char *damage; /* the first that was found; or NULL */
-};
+	uLong copy_crc;
 
-static bool
-report_progress(struct backup *b)
-{
-	return b->on_progress == NULL || b->on_progress(b->arg, b);
-}
+	/* Of the source, while hash_source() runs. */
+	struct sha256_ctx sum;
+	uLong crc;
+	int hash_error;
+	atomic_bool is_abandoned;
+};
 
 /* A files_step_f. */
 static bool
@@ -42,17 +46,50 @@ sum_read(void *arg, const void *bytes, size_t n)
 	struct segment_transfer *t = arg;
 
 	sha256_update(&t->sum, n, bytes);
-	return report_progress(t->b);
+	return backup_advance(t->b, n);
 }
 
 /* A files_step_f. */
 static bool
-sum_copied(void *arg, const void *bytes, size_t n)
+count_copied(void *arg, const void *bytes, size_t n)
 {
 	struct segment_transfer *t = arg;
 
+	(void)bytes;
 	t->b->bytes += n;
-	return sum_read(t, bytes, n);
+	return backup_advance(t->b, n);
+}
+
+/* A files_step_f. */
+static bool
+sum_copy(void *arg, const void *bytes, size_t n)
+{
+	struct segment_transfer *t = arg;
+
+	t->copy_crc = crc32_z(t->copy_crc, bytes, n);
+	return backup_advance(t->b, 0);
+}
+
+/* A files_step_f. */
+static bool
+sum_source(void *arg, const void *bytes, size_t n)
+{
+	struct segment_transfer *t = arg;
+
+	sha256_update(&t->sum, n, bytes);
+	t->crc = crc32_z(t->crc, bytes, n);
+	return !atomic_load(&t->is_abandoned);
+}
+
+static void
+hash_source(void *arg)
+{
+	struct segment_transfer *t = arg;
+	struct files_part part = {
+	    .from = t->from, .end = t->bytes, .step = sum_source, .arg = t};
+
+	sha256_init(&t->sum);
+	t->hash_error = files_read(&part);
 }
 
 /* Read the backup's file.  EBADMSG: it is not what the manifest says. */
@@ -110,23 +147,17 @@ keep_checking(void *arg, uint64_t bytes_read)
 {
 	struct segment_transfer *t = arg;
 
-	if (bytes_read - t->checked < CHECK_STEP_BYTES)
+	if (bytes_read > 0 && bytes_read - t->checked < CHECK_STEP_BYTES)
 		return true;
 	t->checked = bytes_read;
-	return report_progress(t->b);
+	return backup_advance(t->b, 0);
 }
 
 static enum err
-check_source(struct segment_transfer *t)
+explain_check(struct segment_transfer *t, enum err e)
 {
-	const struct segment_check check = {
-	    .on_damage = note_damage, .proceed = keep_checking, .arg = t};
 	struct backup *b = t->b;
-	struct segment s;
-	enum err e;
 
-	if ((e = segment_file_describe(b->data, t->name, &s)) == ERR_OK)
-		e = segment_file_check(b->data, &s, &check);
 	if (t->damage != NULL)
 		snprintf(b->why, sizeof(b->why), "The store is damaged: %s",
 		    t->damage);
@@ -142,26 +173,63 @@ check_source(struct segment_transfer *t)
 }
 
 static enum err
-copy_segment(struct segment_transfer *t, struct manifest *next)
+write_and_read_back(struct segment_transfer *t)
 {
 	struct files_part part = {.from = t->from,
 	    .to = t->to,
-	    .step = sum_copied,
-	    .arg = t,
-	    .fault = t->from};
+	    .end = t->bytes,
+	    .step = count_copied,
+	    .arg = t};
+	int r = files_copy(&part);
+
+	if (r == 0) {
+		part = (struct files_part){
+		    .from = t->to, .end = t->bytes, .step = sum_copy, .arg = t};
+		r = files_read(&part);
+	}
+	return r == 0
+		   ? ERR_OK
+		   : files_explain(t->b->why, sizeof(t->b->why), part.fault, r);
+}
+
+static enum err
+copy_and_check(struct segment_transfer *t)
+{
+	const struct segment_check how = {
+	    .on_damage = note_damage, .proceed = keep_checking, .arg = t};
+	const struct planned_check plan = {.segment = t->segment};
+	struct check_ahead *check = check_ahead_start(t->b->data, &plan, 1);
+	struct background_task hashing = {hash_source, t};
+	enum err e;
+
+	if (!background_task_start(&hashing))
+		hash_source(t);
+	if ((e = write_and_read_back(t)) == ERR_OK)
+		e = explain_check(
+		    t, check_ahead_take(check, &t->segment, &how));
+	atomic_store(&t->is_abandoned, e != ERR_OK);
+	background_task_finish(&hashing);
+	check_ahead_free(&check);
+	return e;
+}
+
+static enum err
+copy_segment(struct segment_transfer *t, struct manifest *next)
+{
 	struct backup *b = t->b;
+	enum err e = segment_file_describe(b->data, t->name, &t->segment);
 	int r;
 
-	sha256_init(&t->sum);
-	if ((r = files_size(t->from, &part.end)) != 0 ||
-	    (r = files_copy(&part)) != 0)
-		return files_explain(b->why, sizeof(b->why), part.fault, r);
-	t->bytes = part.end;
+	if (e != ERR_OK)
+		return explain_check(t, e);
+	if ((r = files_size(t->from, &t->bytes)) == 0 &&
+	    (e = copy_and_check(t)) != ERR_OK)
+		return e;
+	if (r != 0 || (r = t->hash_error) != 0)
+		return files_explain(b->why, sizeof(b->why), t->from, r);
 	manifest_set_sum(next, t->name, &t->sum);
-	if ((r = read_back(t, next)) == 0)
+	if (t->copy_crc == t->crc)
 		return ERR_OK;
-	if (r != EBADMSG)
-		return files_explain(b->why, sizeof(b->why), t->to, r);
 	snprintf(b->why, sizeof(b->why),
 	    "The copy failed verification: %s differs from what was written.",
 	    t->to);
@@ -182,7 +250,7 @@ segment_copy_one(const struct segment_copy *c, const char *name)
 	t.to = xasprintf("%s/%s", folder, name);
 	if (reuse_old(c, &t))
 		manifest_copy_sum(c->next, c->old, name);
-	else if ((e = check_source(&t)) == ERR_OK)
+	else
 		e = copy_segment(&t, c->next);
 	if (e == ERR_OK)
 		manifest_set_length(&c->next->segments, name, t.bytes);
@@ -220,28 +288,30 @@ segment_copy_all(const struct segment_copy *c)
 	return e;
 }
 
-uint64_t
+void
 segment_copy_estimate(const struct segment_copy *c)
 {
+	struct backup *b = c->backup;
 	json_t *names = json_array();
-	uint64_t all = 0, n;
 	const char *name;
+	bool is_new;
+	uint64_t n;
 	char *path;
 	size_t i;
 
-	files_each(c->backup->data, list_segment, names);
+	files_each(b->data, list_segment, names);
 	for (i = 0; i < json_array_size(names); i++) {
 		name = json_string_value(json_array_get(names, i));
-		if (c->old != NULL &&
-		    manifest_length(c->old->segments, name) > 0)
-			continue;
-		path = xasprintf("%s/%s", c->backup->data, name);
-		if (files_size(path, &n) == 0)
-			all += n;
+		is_new = c->old == NULL ||
+			 manifest_length(c->old->segments, name) == 0;
+		path = xasprintf("%s/%s", b->data, name);
+		if ((is_new || !b->is_increment) && files_size(path, &n) == 0) {
+			b->all += is_new ? n : 0;
+			b->total += n;
+		}
 		free(path);
 	}
 	json_decref(names);
-	return all;
 }
 
 int

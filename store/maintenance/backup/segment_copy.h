@@ -2,8 +2,8 @@
  * segment_copy - brings a store's closed segments into a backup.
  *
  * A segment's name has the hash of its events, so one that the previous backup
- * has is not copied again.  Any other is checked before it is copied, and the
- * copy is read back from the disk.
+ * has is not copied again.  Any other is checked and hashed on other threads
+ * while it is copied, and the copy is read back from the disk.
  */
 #ifndef STORE_MAINTENANCE_BACKUP_SEGMENT_COPY_H
 #define STORE_MAINTENANCE_BACKUP_SEGMENT_COPY_H
@@ -30,8 +30,8 @@ struct segment_copy {
 enum err segment_copy_one(const struct segment_copy *, const char *name);
 enum err segment_copy_all(const struct segment_copy *);
 
-/* About how many bytes segment_copy_all() will copy. */
-uint64_t segment_copy_estimate(const struct segment_copy *);
+/* Add what segment_copy_all() will do to the backup's all and total. */
+void segment_copy_estimate(const struct segment_copy *);
 
 /*
  * Once next is the backup: remove the segments in its folder that it does not
