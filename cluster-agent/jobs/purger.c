@@ -21,13 +21,16 @@
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/purge.h"
-#include "store/maintenance/erasure/index_sweep.h"
 #include "store/maintenance/erasure/partition_sweep.h"
+#include "store/process/job_progress.h"
 
 #define WAIT_MS 100 /* between checks of a backup, or of the Raft log */
 
 /* Of a report, so that it fits a line of the control socket. */
 #define MAX_REPORT_BYTES (CONTROL_MAX_LINE - 64)
+
+/* Of a part's time, about so much goes into segments. */
+#define SEGMENTS_PERMILLE 950
 
 #define TICKS_PER_HOUR ((int64_t)3600 * 10000000)
 
@@ -47,6 +50,7 @@ struct purger {
 	struct purge_removal removal; /* the last that is due */
 	enum purge_step step;
 	int64_t begun_ms;
+	struct job_progress *progress;
 };
 
 static int64_t
@@ -235,10 +239,8 @@ enum err
 purger_prepare(
     struct purger *p, int64_t request, purger_proceed_f *proceed, void *arg)
 {
-	enum err e = index_sweep_run(p->env, proceed, arg);
+	enum err e = partition_sweep_run(p->env, proceed, arg);
 
-	if (e == ERR_OK)
-		e = partition_sweep_run(p->env, proceed, arg);
 	return e == ERR_OK
 		   ? txn_run_once(p->env, TXN_WRITE, put_ready, &request)
 		   : e;
@@ -279,11 +281,29 @@ begin_part(struct txn *tx, void *arg)
 	return ERR_OK;
 }
 
+struct rewriting {
+	const struct purger *purger;
+	purger_proceed_f *proceed;
+	void *arg;
+};
+
+static bool
+show_rewriting(void *arg)
+{
+	const struct rewriting *r = arg;
+	const double ratio = reclaimer_ratio(r->purger->renewal.reclaimer);
+
+	job_progress_update(
+	    r->purger->progress, (uint64_t)(SEGMENTS_PERMILLE * ratio), 1000);
+	return r->proceed(r->arg);
+}
+
 static enum err
 purge_segments(struct purger *p, purger_proceed_f *proceed, void *arg)
 {
-	const enum err e = reclaimer_run(
-	    p->renewal.reclaimer, RECLAIM_EVERYTHING, proceed, arg);
+	const enum err e =
+	    reclaimer_run(p->renewal.reclaimer, RECLAIM_EVERYTHING,
+		show_rewriting, &(struct rewriting){p, proceed, arg});
 
 	if (e == ERR_CORRUPT)
 		log_error("purge",
@@ -382,9 +402,13 @@ purger_run(struct purger *p, purger_proceed_f *proceed, void *arg)
 		return e;
 	/* Asked for now, the Raft log is usually gone when its turn comes. */
 	cluster_drop_log(p->cluster, p->applied);
-	for (; p->step <= PURGE_RAFT_LOG; p->step++)
-		if ((e = steps[p->step](p, proceed, arg)) != ERR_OK)
-			return e;
+	p->progress = job_progress_begin(p->conf->data, JOB_PURGE);
+	while (p->step <= PURGE_RAFT_LOG &&
+	       (e = steps[p->step](p, proceed, arg)) == ERR_OK)
+		p->step++;
+	job_progress_end(&p->progress);
+	if (e != ERR_OK)
+		return e;
 	remove_set_aside(p);
 	end_part(p);
 	return ERR_OK;

@@ -61,8 +61,8 @@ int64_t purger_waiting(struct purger *);
 bool purger_is_due(struct purger *);
 
 /*
- * A scavenge that began after the request is over: sweep the indexes, and let
- * the nodes begin.
+ * A scavenge that began after the request is over: sweep the partitions, and
+ * let the nodes begin.
  */
 enum err purger_prepare(
     struct purger *, int64_t request, purger_proceed_f *, void *arg);

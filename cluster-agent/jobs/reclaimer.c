@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <assert.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
@@ -10,6 +11,7 @@
 #include "lib/log.h"
 #include "lib/thread_loop.h"
 #include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/retired.h"
 #include "store/maintenance/checkpoint_keeper.h"
 
 #define LOOK_EVERY_MS 200
@@ -27,9 +29,10 @@ struct reclaimer {
 
 	struct mutex writing; /* held while segments are written or deleted */
 	bool has_unused;      /* files; guarded by it */
+	struct reclaim work;  /* the latest; likewise */
 
 	/* The thread's own. */
-	uint64_t removed;  /* events in all, at the last look */
+	uint64_t removals; /* count_removals() at the last look */
 	int64_t due_ms;    /* when to rewrite; 0: nothing was removed since */
 	enum err reported; /* the last outcome */
 };
@@ -72,20 +75,29 @@ static enum err
 run_job(struct job *job, enum reclaim_scope scope)
 {
 	struct reclaimer *r = job->reclaimer;
-	struct reclaim work = {.scope = scope,
+	enum err e;
+
+	mutex_lock(&r->writing);
+	r->work = (struct reclaim){.scope = scope,
 	    .segment_bytes = r->segment_bytes,
 	    .proceed = may_proceed,
 	    .replaced = on_replaced,
 	    .arg = job};
-	enum err e;
-
-	mutex_lock(&r->writing);
 	if (r->has_unused)
 		delete_unused(r);
-	e = reclaim_run(r->env, &work);
+	e = reclaim_run(r->env, &r->work);
 	r->has_unused = r->has_unused || e != ERR_OK;
+	if (e == ERR_OK && r->work.damaged > 0)
+		e = ERR_CORRUPT;
 	mutex_unlock(&r->writing);
-	return e == ERR_OK && work.damaged > 0 ? ERR_CORRUPT : e;
+	return e;
+}
+
+double
+reclaimer_ratio(struct reclaimer *r)
+{
+	assert(mutex_is_held(&r->writing));
+	return r->work.ratio;
 }
 
 enum err
@@ -119,15 +131,29 @@ has_no_callers(void *reclaimer)
 	return atomic_load(&((struct reclaimer *)reclaimer)->callers) == 0;
 }
 
+/* A txn_body_f: a number that rises with each scavenge and each erasure. */
+static enum err
+count_removals(struct txn *tx, void *count)
+{
+	struct counters counters = {.removed = 0};
+	uint64_t revision = 0;
+	enum err e = tbl_counters_get(tx, &counters);
+
+	if (e == ERR_OK)
+		e = tbl_indexes_get_revision(tx, &revision);
+	*(uint64_t *)count = counters.removed + revision;
+	return e == ERR_UNAVAILABLE ? ERR_OK : e;
+}
+
 /* A replica learns of the master's scavenge only by its removals. */
 static bool
 is_rewrite_due(struct reclaimer *r)
 {
-	struct counters now;
+	uint64_t now;
 
-	if (txn_run_once(r->env, TXN_READ, tbl_counters_read, &now) == ERR_OK &&
-	    now.removed != r->removed) {
-		r->removed = now.removed;
+	if (txn_run_once(r->env, TXN_READ, count_removals, &now) == ERR_OK &&
+	    now != r->removals) {
+		r->removals = now;
 		r->due_ms = clock_mono_ms() + QUIET_MS;
 	}
 	return r->due_ms != 0 && clock_mono_ms() >= r->due_ms;
@@ -144,7 +170,8 @@ look(struct reclaimer *r)
 
 	if (rewrites && (e == ERR_OK || e == ERR_CORRUPT))
 		r->due_ms = 0;
-	if (e == ERR_OK || e == ERR_UNAVAILABLE || e == ERR_RECOVERY) {
+	if (e == ERR_OK || e == ERR_UNAVAILABLE || e == ERR_RECOVERY ||
+	    e == ERR_BUSY) {
 		r->reported = ERR_OK;
 		return LOOK_EVERY_MS;
 	}

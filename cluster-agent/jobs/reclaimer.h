@@ -39,6 +39,9 @@ void reclaimer_stop(struct reclaimer **);
 enum err reclaimer_run(struct reclaimer *, enum reclaim_scope,
     bool (*proceed)(void *arg), void *arg);
 
+/* For that proceed: how far the run is, from 0 to 1. */
+double reclaimer_ratio(struct reclaimer *);
+
 /*
  * Delete the files that were replaced, and then call a function while no
  * segment is being written.  ERR_TAKEN: a backup or a copy of the store holds

@@ -20,14 +20,22 @@
 #include "lib/thread_loop.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/tables/counters.h"
+#include "store/maintenance/erasure/index_sweep.h"
+#include "store/maintenance/index_trim.h"
 #include "store/maintenance/scavenge_schedule.h"
 #include "store/maintenance/upgrade.h"
+#include "store/process/job_progress.h"
 #include "store/process/role.h"
 
 #define LOOK_EVERY_MS 1000 /* whether it is time for a pass */
 
 #define MIN_WORK_US    10000 /* between two rests of a throttled pass */
 #define PURGE_AGAIN_MS 60000 /* after a purge has failed */
+
+/* About how the time of a large scavenge is divided; sweeping has the rest. */
+#define REMOVING_PPM   650000
+#define COMPACTING_PPM 250000
+#define ALL_PPM        1000000
 
 enum pass_kind {
 	PASS_SCHEDULED, /* rewrites the segments with enough garbage */
@@ -40,11 +48,12 @@ struct scavenger {
 	const char *dir; /* the data folder */
 	unsigned int every_hours;
 	bool yields_to_schedule;
-	struct scavenge earlier; /* what the pass did before this round */
-	int64_t resumed_us;      /* when a throttled pass last went on */
-	int64_t first_ms;        /* no pass is due before, in clock_mono_ms() */
-	struct role *role;       /* or NULL */
-	struct store *history;   /* or NULL */
+	struct scavenge earlier;       /* what the pass did before this round */
+	struct job_progress *progress; /* of the round, until it purges */
+	int64_t resumed_us;            /* when a throttled pass last went on */
+	int64_t first_ms;      /* no pass is due before, in clock_mono_ms() */
+	struct role *role;     /* or NULL */
+	struct store *history; /* or NULL */
 	unsigned history_days;
 	enum err recorded;     /* what the last write to it ended with */
 	struct purger *purger; /* or NULL */
@@ -328,12 +337,25 @@ add_rounds(const struct scavenge *earlier, const struct scavenge *round)
 	return sum;
 }
 
+static double
+count_ppm(struct scavenger *sc, const struct scavenge *s)
+{
+	if (s->phase == SCAVENGE_REMOVING)
+		return REMOVING_PPM * s->ratio;
+	if (s->phase == SCAVENGE_COMPACTING)
+		return REMOVING_PPM +
+		       COMPACTING_PPM * reclaimer_ratio(sc->reclaimer);
+	return REMOVING_PPM + COMPACTING_PPM;
+}
+
 static bool
 show_progress(void *arg, const struct scavenge *so_far)
 {
 	struct scavenger *sc = arg;
 	bool go_on;
 
+	job_progress_update(
+	    sc->progress, (uint64_t)count_ppm(sc, so_far), ALL_PPM);
 	mutex_lock(&sc->loop.mutex);
 	sc->pass.did = add_rounds(&sc->earlier, so_far);
 	throttle(sc);
@@ -387,12 +409,27 @@ compact_segments(struct scavenger *sc, struct scavenge *s)
 	    show_phase, s);
 }
 
+/* The indexes hold no event data, so their damage must not stop a purge. */
+static enum err
+sweep_indexes(struct scavenger *sc, struct scavenge *s)
+{
+	enum err trimmed, e;
+
+	s->phase = SCAVENGE_SWEEPING;
+	e = trimmed = index_trim_run(sc->env, show_phase, s);
+	if (e == ERR_OK || e == ERR_CORRUPT)
+		e = index_sweep_run(sc->env, show_phase, s);
+	if (e == ERR_CORRUPT || trimmed == ERR_CORRUPT)
+		log_warn("scavenge", "some indexes were skipped because of "
+				     "damage; see `rillctl verify`");
+	return e == ERR_CORRUPT ? ERR_OK : e;
+}
+
 static enum err
 purge(struct scavenger *sc, struct scavenge *s, int64_t request)
 {
 	enum err e;
 
-	s->phase = SCAVENGE_SWEEPING;
 	if ((e = purger_prepare(sc->purger, request, show_phase, s)) != ERR_OK)
 		return e;
 	s->phase = SCAVENGE_PURGING;
@@ -405,6 +442,7 @@ run_phases(struct scavenger *sc, struct scavenge *s, int64_t request)
 	const int64_t start = clock_mono_ms();
 	enum err e = ERR_OK;
 
+	sc->progress = job_progress_begin(sc->dir, JOB_SCAVENGE);
 	if (sc->kind == PASS_SYNC)
 		s->bytes_before = scavenge_count_bytes(sc->env);
 	else
@@ -413,6 +451,9 @@ run_phases(struct scavenger *sc, struct scavenge *s, int64_t request)
 	if (e == ERR_OK && (e = compact_segments(sc, s)) == ERR_CORRUPT &&
 	    sc->kind == PASS_PURGE && sc->purger != NULL)
 		e = ERR_OK;
+	if (e == ERR_OK && sc->kind != PASS_SYNC)
+		e = sweep_indexes(sc, s);
+	job_progress_end(&sc->progress);
 	s->bytes_after = scavenge_count_bytes(sc->env);
 	if (e == ERR_OK && sc->kind == PASS_PURGE && sc->purger != NULL)
 		e = purge(sc, s, request);
@@ -426,7 +467,9 @@ make_round(struct scavenger *sc)
 {
 	const bool purges = sc->kind == PASS_PURGE && sc->purger != NULL;
 	const int64_t request = purges ? purger_waiting(sc->purger) : 0;
-	struct scavenge s = {.go_on = show_progress, .arg = sc};
+	struct scavenge s = {.go_on = show_progress,
+	    .arg = sc,
+	    .visits_all = sc->kind == PASS_SCHEDULED};
 	const enum err e = run_phases(sc, &s, request);
 	bool is_cancelled;
 

@@ -535,6 +535,16 @@ defaults_add_retention(struct txn *tx, struct slice stream, struct settings *s)
 	return e;
 }
 
+enum err
+defaults_get_retention(struct txn *tx, const struct retention **retention)
+{
+	const struct defaults *d;
+	enum err e = defaults_get(tx, &d);
+
+	*retention = e == ERR_OK && d != NULL ? d->retention : NULL;
+	return e;
+}
+
 bool
 defaults_are_in(struct slice stream)
 {

@@ -67,6 +67,10 @@ enum err defaults_get_tag_rules(struct txn *, const struct tag_rules **);
 enum err defaults_add_retention(
     struct txn *, struct slice stream, struct settings *);
 
+/* The limits of all categories; NULL: none.  Else as defaults_get(). */
+struct retention;
+enum err defaults_get_retention(struct txn *, const struct retention **);
+
 /* Whether a write to this stream may change them. */
 bool defaults_are_in(struct slice stream);
 

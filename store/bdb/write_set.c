@@ -108,6 +108,8 @@ apply_row(struct txn *tx, const struct written_row *row)
 		return tbl_streams_apply(tx, row);
 	if (row->table == TABLE_EVENT_IDS)
 		return apply_id(tx, row);
+	if (row->is_delete && row->table == TABLE_INDEXES)
+		return tbl_indexes_apply_delete(tx, key);
 	if (row->is_delete)
 		return tbl_delete(tx, row->table, key);
 	if (row->table == TABLE_COUNTERS)

@@ -61,8 +61,13 @@ find_block(struct index_cursor *c, uint64_t position)
 enum err
 index_cursor_locate(struct index_cursor *c, uint64_t position)
 {
-	enum err e = find_block(c, position);
+	enum err e;
 
+	/* A block that is dropped meanwhile no longer reaches the position. */
+	do
+		e = find_block(c, position);
+	while (e == ERR_OK && c->block.last < position &&
+	       c->block.number < c->last_block);
 	for (c->i = 0; e == ERR_OK && c->i < c->block.n; c->i++)
 		if (c->entries[c->i].position >= position)
 			break;

@@ -426,6 +426,7 @@ rewrite_closed(struct env *env, struct reclaim *r, uint64_t full_bytes)
 			e = rewrite_run(env, r, &run, &fewer);
 		if (fewer == 0)
 			i += MAX(run.n, 1);
+		r->ratio = (double)i / (double)count_segments(&list);
 	}
 	buf_fini(&list.all);
 	return e;
@@ -438,6 +439,7 @@ reclaim_run(struct env *env, struct reclaim *r)
 	enum err e, closed;
 
 	r->segments = r->damaged = 0;
+	r->ratio = 0;
 	/* Each plan is made after a write, which waits for a truncation to end.
 	 */
 	r->truncations = block_writer_truncations(env);

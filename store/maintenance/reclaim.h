@@ -42,6 +42,7 @@ struct reclaim {
 	void *arg;
 
 	/* What it did. */
+	double ratio;      /* of the closed segments, from 0 to 1 */
 	uint64_t segments; /* written */
 	uint64_t damaged;  /* left as they are: see the log */
 

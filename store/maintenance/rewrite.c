@@ -9,6 +9,7 @@
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/segments.h"
 #include "store/events/block.h"
+#include "store/maintenance/pace.h"
 #include "store/maintenance/rewrite.h"
 
 /* In one transaction, for which appends wait. */
@@ -34,16 +35,32 @@ struct copier {
 	struct buf packed;
 
 	/* The next removals, each followed by its replacement. */
-	struct buf queue, replacement;
-	size_t queue_at;
+	struct buf queue;
+	size_t queue_at, queued;
 	uint64_t queue_from, queue_end; /* it has all that lie between */
 };
 
 static struct removal
-describe_removal(uint64_t position, const struct buf *replacement)
+describe_removal(uint64_t position, struct slice replacement)
 {
-	return (struct removal){position, (uint32_t)replacement->n,
-	    slice_hash(buf_slice(replacement))};
+	return (struct removal){
+	    position, (uint32_t)replacement.n, slice_hash(replacement)};
+}
+
+/* A tbl_segments_removal_f. */
+static enum err
+queue_removal(void *arg, uint64_t position, struct slice replacement)
+{
+	const struct removal removal = describe_removal(position, replacement);
+	struct copier *c = arg;
+
+	if (position >= c->queue_end || c->queued++ == REMOVALS_AT_ONCE) {
+		c->queue_end = MIN(c->queue_end, position);
+		return ERR_NO_EVENT;
+	}
+	buf_add(&c->queue, &removal, sizeof(removal));
+	buf_add_slice(&c->queue, replacement);
+	return buf_error(&c->queue);
 }
 
 /*
@@ -54,27 +71,15 @@ static enum err
 fill_queue(struct txn *tx, void *arg)
 {
 	struct copier *c = arg;
-	const uint64_t end = c->rewrite->segment.end;
 	struct counters counters;
-	struct removal removal;
-	unsigned int n;
 	enum err e = tbl_counters_get(tx, &counters);
 
+	if (e != ERR_OK)
+		return e;
 	buf_reset(&c->queue);
-	c->queue_at = 0;
-	c->queue_end = c->queue_from;
-	for (n = 0; e == ERR_OK && n < REMOVALS_AT_ONCE; n++) {
-		e = tbl_segments_next_removal(
-		    tx, &c->queue_end, &c->replacement);
-		if (e == ERR_NO_EVENT || (e == ERR_OK && c->queue_end >= end)) {
-			c->queue_end = end;
-			return buf_error(&c->queue);
-		}
-		removal = describe_removal(c->queue_end++, &c->replacement);
-		buf_add(&c->queue, &removal, sizeof(removal));
-		buf_add_slice(&c->queue, buf_slice(&c->replacement));
-	}
-	return e == ERR_OK ? buf_error(&c->queue) : e;
+	c->queue_at = c->queued = 0;
+	c->queue_end = c->rewrite->segment.end;
+	return tbl_segments_each_removal(tx, c->queue_from, queue_removal, c);
 }
 
 /*
@@ -234,7 +239,6 @@ rewrite_segment(struct env *env, struct rewrite *w)
 	buf_fini(&c.kept);
 	buf_fini(&c.packed);
 	buf_fini(&c.queue);
-	buf_fini(&c.replacement);
 	/* The blocks of a log that has started again only seem damaged. */
 	return e == ERR_CORRUPT &&
 		       w->truncations != block_writer_truncations(env)
@@ -255,11 +259,10 @@ delete_removals(struct txn *tx, void *arg)
 {
 	struct deletion *d = arg;
 	const struct removal *applied;
-	struct counters counters;
 	struct removal now;
-	enum err e = tbl_counters_get(tx, &counters);
+	enum err e = ERR_OK;
 
-	if (e == ERR_OK && d->truncations != block_writer_truncations(tx->env))
+	if (d->truncations != block_writer_truncations(tx->env))
 		return ERR_BUSY;
 	for (applied = d->removals; e == ERR_OK && applied < d->removals + d->n;
 	     applied++) {
@@ -270,7 +273,8 @@ delete_removals(struct txn *tx, void *arg)
 			break;
 		if (applied->bytes == 0)
 			buf_reset(&d->replacement);
-		now = describe_removal(now.position, &d->replacement);
+		now =
+		    describe_removal(now.position, buf_slice(&d->replacement));
 		if (memcmp(&now, applied, sizeof(now)) == 0)
 			e = tbl_segments_delete_removal(tx, now.position);
 	}
@@ -282,12 +286,13 @@ rewrite_delete_removals(struct env *env, struct rewrite *w)
 {
 	struct deletion d = {.truncations = w->truncations,
 	    .removals = (const void *)w->applied.p};
+	struct pace pace = {.env = env, .is_local = true};
 	size_t left = w->applied.n / sizeof(*d.removals);
 	enum err e = ERR_OK;
 
 	for (; e == ERR_OK && left > 0; left -= d.n, d.removals += d.n) {
 		d.n = MIN(left, REMOVALS_AT_ONCE);
-		e = txn_run_once(env, TXN_WRITE_LOCAL, delete_removals, &d);
+		e = pace_write(&pace, delete_removals, &d);
 	}
 	buf_fini(&d.replacement);
 	return e;

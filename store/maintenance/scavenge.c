@@ -2,96 +2,38 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/log.h"
-#include "store/access/defaults.h"
 #include "store/bdb/disk_space.h"
-#include "store/bdb/env.h"
-#include "store/bdb/tables/counters.h"
-#include "store/bdb/tables/events.h"
-#include "store/bdb/tables/streams.h"
-#include "store/bdb/txn.h"
-#include "store/events/name.h"
-#include "store/events/page.h"
+#include "store/maintenance/pace.h"
 #include "store/maintenance/reclaim.h"
 #include "store/maintenance/scavenge.h"
-#include "store/write/rows.h"
-#include "store/write/target.h"
+#include "store/maintenance/scavenge_batch.h"
+#include "store/maintenance/scavenge_walk.h"
 
-#define STREAMS_AT_ONCE 500 /* looked at in one snapshot */
-#define EVENTS_AT_ONCE  100 /* removed in one transaction */
-#define BYTES_AT_ONCE \
-	(1u << 20) /* bytes of these events, unless a single one has more */
+#define STREAMS_AT_ONCE  500    /* looked at in one snapshot */
+#define STREAMS_PER_PLAN 100000 /* at most, so that progress shows */
 
-/*
- * While others append, each transaction is followed by a pause that is so many
- * times as long.  So appends have to wait, or to share the processors, for a
- * tenth of the time at most.
- */
-#define REST_FACTOR  9
-#define LEAST_REST   5 /* ms */
-#define LONGEST_REST 200
-
-/* A stream that may have something to remove. */
-struct candidate {
-	struct slice name; /* in pass->names */
-	uint64_t id;
-	int64_t first, last;
-	size_t mean_bytes;
-	bool is_gone; /* it or its base stream is deleted for good */
-	bool has_ids; /* it is gone, but not all of its ids are */
-};
-
-struct victim {
-	int64_t number;
-	int64_t created;
-	size_t bytes;
-};
-
-/* Some of the events of one stream that are to be removed together. */
-struct group {
-	const struct candidate *stream;
-	int64_t first;
-	size_t at, n; /* in pass->victims */
-};
+/* Of a batch's events, unless a single one has more. */
+#define BATCH_MAX_BYTES ((size_t)1 << 20)
 
 struct pass {
 	struct scavenge *s;
-	struct env *env;
-	struct page *page;
+	struct pace pace;
 
-	/* What was found when some streams were looked at in one snapshot. */
+	struct scavenge_walk walk;
 	struct txn *tx;
-	struct buf names;
-	struct candidate streams[STREAMS_AT_ONCE];
-	size_t nstreams;
-	size_t looked_at;
-	char last_name[STREAM_MAX_META_NAME];
-	size_t last_name_len;
+	size_t looked_at; /* in this snapshot */
+	bool has_seen_all;
 
-	/* The search for events of one stream that can be removed. */
-	struct candidate *stream;
-	size_t want;
-	bool is_over; /* it has no more */
-
-	/* What the next transaction will remove. */
-	struct victim victims[EVENTS_AT_ONCE];
-	size_t nvictims;
-	size_t victim_bytes;
-	struct group groups[EVENTS_AT_ONCE];
-	size_t ngroups;
-
-	const struct candidate *gone; /* whose ids the next one forgets */
-
-	/* What the last transaction did. */
-	uint64_t removed, removed_bytes;
-	size_t forgotten;
-	uint64_t position;      /* the next position then */
-	int64_t begun;          /* when it had its first lock */
-	uint64_t last_position; /* the same at the transaction before */
+	struct scavenge_plan plan;
+	struct buf names; /* of its streams */
+	struct scavenge_batch batch;
+	size_t batch_rows, batch_bytes;
 };
 
 /* Whether it, or the stream whose metastream it is, is deleted for good. */
@@ -110,29 +52,15 @@ find_whether_gone(struct txn *tx, struct slice name,
 	return e == ERR_NO_STREAM ? ERR_OK : e;
 }
 
-/* Find what of the stream is to stay. */
-static enum err
-find_limits(struct txn *tx, const struct candidate *c,
-    const struct stream_record *r, struct settings_limits *limits)
-{
-	struct settings s =
-	    name_is_meta(c->name) ? settings_of_metastream : r->settings;
-	enum err e = defaults_add_retention(tx, c->name, &s);
-
-	*limits = c->is_gone ? (struct settings_limits){INT64_MAX, INT64_MAX}
-			     : settings_limits(&s, r->last, clock_now_ticks());
-	return e;
-}
-
 static void
 add_candidate(struct pass *p, struct candidate c)
 {
 	buf_add_slice(&p->names, c.name);
 	c.name.p = p->names.p + p->names.n - c.name.n;
-	p->streams[p->nstreams++] = c;
+	p->plan.streams[p->plan.nstreams++] = c;
 }
 
-/* A tbl_streams_each_f.  ERR_TOO_LARGE: enough streams for one snapshot. */
+/* A tbl_streams_each_f.  ERR_TOO_LARGE: enough streams for now. */
 static enum err
 look_at_stream(void *arg, struct slice name, const struct stream_record *r)
 {
@@ -142,343 +70,197 @@ look_at_stream(void *arg, struct slice name, const struct stream_record *r)
 	    .id = r->id,
 	    .first = r->first,
 	    .last = r->last,
+	    .has_tombstone = r->is_deleted,
 	    .mean_bytes = n <= 0 ? 0 : (size_t)(r->bytes / (uint64_t)n)};
-	struct settings_limits limits;
-	enum err e = find_whether_gone(p->tx, name, r, &c.is_gone);
+	enum err e;
 
-	if (e != ERR_OK || (e = find_limits(p->tx, &c, r, &limits)) != ERR_OK)
+	if (p->looked_at++ == STREAMS_AT_ONCE ||
+	    p->plan.nstreams == PLAN_MAX_STREAMS)
+		return ERR_TOO_LARGE;
+	if ((e = find_whether_gone(p->tx, name, r, &c.is_gone)) != ERR_OK ||
+	    (e = scavenge_plan_limits(p->tx, &c, r, &c.limits)) != ERR_OK)
 		return e;
-	c.has_ids = c.is_gone && r->forgotten < (uint64_t)(r->last + 1);
+	if (c.is_gone && r->forgotten < (uint64_t)(r->last + 1))
+		c.ids = (uint64_t)(r->last + 1) - r->forgotten;
 	/* The age of events is looked at later. */
-	if (c.has_ids || (c.first <= c.last && (limits.first > c.first ||
-						   limits.oldest > INT64_MIN)))
+	if (c.ids > 0 || (n > 0 && (c.limits.first > c.first ||
+				       c.limits.oldest > INT64_MIN)))
 		add_candidate(p, c);
-	memcpy(p->last_name, name.p, name.n);
-	p->last_name_len = name.n;
-	return ++p->looked_at < STREAMS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
+	p->s->streams++;
+	return ERR_OK;
 }
 
 static enum err
 look_at_streams(struct txn *tx, void *arg)
 {
 	struct pass *p = arg;
-	char after[STREAM_MAX_META_NAME];
-	struct tbl_streams_walk walk = {.each = look_at_stream, .arg = p};
 	enum err e;
 
-	memcpy(after, p->last_name, p->last_name_len);
-	walk.after = slice(after, p->last_name_len);
 	p->tx = tx;
-	p->nstreams = p->looked_at = 0;
-	buf_reset(&p->names);
-	/* With room for all, so that none of them moves. */
-	if (!buf_reserve(&p->names, STREAMS_AT_ONCE * STREAM_MAX_META_NAME))
-		return ERR_NO_MEMORY;
-	if ((e = tbl_streams_each(tx, &walk)) == ERR_TOO_LARGE)
-		e = ERR_OK;
-	if (e != ERR_OK) { /* the next look begins here again */
-		memcpy(p->last_name, after, walk.after.n);
-		p->last_name_len = walk.after.n;
-	}
-	return e;
+	p->looked_at = 0;
+	e = scavenge_walk_continue(tx, &p->walk);
+	p->has_seen_all = e == ERR_OK;
+	return e == ERR_TOO_LARGE ? ERR_OK : e;
 }
 
-/* Whether the limits hide the event. */
-static bool
-is_hidden(const struct settings_limits *l, int64_t number, int64_t created)
-{
-	return number < l->first || created < l->oldest;
-}
-
-/* How many more events of this stream the next transaction can take. */
-static size_t
-room_for(const struct pass *p, const struct candidate *c)
-{
-	size_t n = EVENTS_AT_ONCE - p->nvictims, fit;
-
-	if (p->victim_bytes >= BYTES_AT_ONCE)
-		return 0;
-	fit = (BYTES_AT_ONCE - p->victim_bytes) / (c->mean_bytes + 1) + 1;
-	return n < fit ? n : fit;
-}
-
-/* Whether an event with this number follows, or one behind a gap. */
+/* ERR_UNAVAILABLE: stop. */
 static enum err
-check_succession(
-    struct txn *tx, const struct pass *p, int64_t next, int64_t number)
+ask_to_go_on(const struct pass *p)
 {
-	struct events_gap gap;
-	enum err e;
-
-	if (number == next)
-		return ERR_OK;
-	e = tbl_events_find_gap(tx, p->stream->id, next, &gap);
-	return e == ERR_OK && gap.to + 1 != number ? ERR_NO_EVENT : e;
-}
-
-static enum err
-add_victims(
-    struct txn *tx, struct pass *p, const struct settings_limits *limits)
-{
-	struct candidate *c = p->stream;
-	struct group *g = &p->groups[p->ngroups];
-	int64_t next = c->first;
-	size_t i;
-	enum err e = ERR_OK;
-
-	*g = (struct group){.stream = c, .first = c->first, .at = p->nvictims};
-	for (i = 0; i < page_count(p->page); i++) {
-		const struct event *ev = &page_entry(p->page, i)->event;
-
-		if (!is_hidden(limits, ev->number, ev->created) ||
-		    (e = check_succession(tx, p, next, ev->number)) != ERR_OK)
-			break;
-		p->victims[g->at + g->n++] = (struct victim){
-		    ev->number, ev->created, event_record_size(ev)};
-		next = ev->number + 1;
-	}
-	p->is_over = g->n == 0 || i < page_count(p->page);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
-static enum err
-make_plan(struct txn *tx, void *arg)
-{
-	struct pass *p = arg;
-	const struct candidate *c = p->stream;
-	struct events_range range = {.stream_id = c->id, .from = c->first};
-	struct events_gap gap;
-	struct stream_record r;
-	struct settings_limits limits;
-	enum err e;
-
-	page_reset(p->page);
-	if ((e = tbl_streams_get(tx, c->name, &r)) != ERR_OK ||
-	    (e = find_limits(tx, c, &r, &limits)) != ERR_OK)
-		return e;
-	e = tbl_events_find_gap(tx, c->id, c->first, &gap);
-	if (e != ERR_OK && e != ERR_NO_EVENT)
-		return e;
-	if (e == ERR_OK)
-		range.from = gap.to + 1;
-	e = ERR_OK;
-	range.to = range.from + (int64_t)p->want - 1;
-	if (range.to > r.last)
-		range.to = r.last;
-	if (range.to >= range.from)
-		e = tbl_events_read(tx, p->page, &range);
-	/* The events are long: go on with those that fit. */
-	if (e != ERR_OK && (e != ERR_TOO_LARGE || page_count(p->page) == 0))
-		return e;
-	return add_victims(tx, p, &limits);
-}
-
-/*
- * Remove events of one stream.  Its settings may have changed since they were
- * found, so that it shows them again; then they stay.
- */
-static enum err
-remove_group(struct pass *p, struct rows *rs, const struct group *g)
-{
-	struct slice name = g->stream->name;
-	struct settings_limits limits;
-	struct target t;
-	size_t i;
-	enum err e = target_load(rs->tx, &t, name);
-
-	if (e != ERR_OK)
-		return e;
-	if (t.record.id != g->stream->id || t.record.first != g->first)
-		return ERR_CORRUPT;
-	if ((e = find_limits(rs->tx, g->stream, &t.record, &limits)) != ERR_OK)
-		return e;
-	for (i = 0; i < g->n; i++) {
-		const struct victim *v = &p->victims[g->at + i];
-
-		if (!is_hidden(&limits, v->number, v->created))
-			break;
-		if (v->number != t.record.first &&
-		    (e = rows_remove_gap(rs, &t)) != ERR_OK)
-			return e;
-		e = rows_remove_first(rs, &t, v->bytes);
-		if (e != ERR_OK)
-			return e;
-		p->removed_bytes += v->bytes;
-	}
-	p->removed += i;
-	return i == 0 ? ERR_OK : rows_save(rs, &t);
-}
-
-/* Begin the transaction.  From here on appends wait for its end. */
-static enum err
-begin_removing(struct txn *tx, struct pass *p, struct rows *rs)
-{
-	enum err e = rows_begin(rs, tx);
-
-	p->begun = clock_mono_ms();
-	p->position = rs->next.position;
-	return e;
-}
-
-static enum err
-remove_groups(struct txn *tx, void *arg)
-{
-	struct pass *p = arg;
-	struct rows rows = {.indexing = NULL};
-	size_t i;
-	enum err e;
-
-	p->removed = p->removed_bytes = 0;
-	if ((e = begin_removing(tx, p, &rows)) != ERR_OK)
-		return e;
-	for (i = 0; i < p->ngroups; i++)
-		if ((e = remove_group(p, &rows, &p->groups[i])) != ERR_OK)
-			return e;
-	return rows_end(&rows);
-}
-
-/* Pause if others appended meanwhile.  ERR_UNAVAILABLE: stop. */
-static enum err
-rest_if_others_append(struct pass *p, int64_t took_ms)
-{
-	int64_t ms = REST_FACTOR * took_ms + LEAST_REST;
-
-	if (p->position != p->last_position)
-		clock_sleep_ms(ms < LONGEST_REST ? ms : LONGEST_REST);
-	p->last_position = p->position;
 	return p->s->go_on == NULL || p->s->go_on(p->s->arg, p->s)
 		   ? ERR_OK
 		   : ERR_UNAVAILABLE;
 }
 
-/* Log it if the stream is damaged, and go on; return other errors. */
 static enum err
-pass_over_damage(struct pass *p, const struct candidate *c, enum err e)
+find_candidates(struct pass *p)
 {
-	char quoted[LOG_QUOTE_SIZE];
+	const uint64_t end = p->s->streams + STREAMS_PER_PLAN;
+	enum err e;
 
-	if (e != ERR_CORRUPT && e != ERR_NO_STREAM && e != ERR_TOO_LARGE)
+	buf_reset(&p->names);
+	/* With room for all, so that none of them moves. */
+	if (!buf_reserve(&p->names, PLAN_MAX_STREAMS * STREAM_MAX_META_NAME))
+		return ERR_NO_MEMORY;
+	do {
+		e = txn_run_once(p->pace.env, TXN_READ, look_at_streams, p);
+		if (e == ERR_OK)
+			e = ask_to_go_on(p);
+	} while (e == ERR_OK && !p->has_seen_all && p->s->streams < end &&
+		 p->plan.nstreams < PLAN_MAX_STREAMS);
+	return e;
+}
+
+/* A damaged stream is taken out, so that it does not keep the others. */
+static enum err
+write_batch(struct pass *p)
+{
+	struct scavenge_batch *b = &p->batch;
+	struct batch_part *failed;
+	enum err e;
+
+	if (b->nparts == 0)
+		return ERR_OK;
+	b->revision = p->plan.revision;
+	while ((e = pace_write(&p->pace, scavenge_batch_write, b)) != ERR_OK) {
+		if (e != ERR_CORRUPT || b->parts_done >= b->nparts)
+			return e;
+		failed = &b->parts[b->parts_done];
+		failed->stream->damage = e;
+		memmove(failed, failed + 1,
+		    (--b->nparts - b->parts_done) * sizeof(*failed));
+	}
+	p->s->events += b->events;
+	p->s->bytes += b->bytes;
+	p->s->ids += b->ids;
+	b->nparts = p->batch_rows = p->batch_bytes = 0;
+	return ask_to_go_on(p);
+}
+
+static enum err
+add_part(struct pass *p, struct batch_part part)
+{
+	const size_t rows = part.nvictims + part.max_ids,
+		     bytes = part.nvictims * part.stream->mean_bytes;
+	enum err e;
+
+	if ((p->batch_rows + rows > BATCH_MAX_ROWS ||
+		p->batch_bytes + bytes > BATCH_MAX_BYTES) &&
+	    (e = write_batch(p)) != ERR_OK)
 		return e;
-	log_warn("scavenge", "stream=%s skipped: %s",
-	    log_quote_data(quoted, c->name), err_text(e));
-	p->s->damaged++;
+	p->batch.parts[p->batch.nparts++] = part;
+	p->batch_rows += rows;
+	p->batch_bytes += bytes;
 	return ERR_OK;
 }
 
-/* Run a transaction that writes, if the disk has room for it. */
+/* Its victims, and after the last of its events its ids. */
 static enum err
-write_in_store(struct pass *p, txn_body_f *body)
+add_stream(struct pass *p, struct candidate *c)
 {
-	if (!disk_space_allows_upkeep(p->env, 0))
-		return ERR_DISK_FULL;
-	return txn_run_once(p->env, TXN_WRITE_LATER, body, p);
-}
+	const size_t fit =
+	    MIN(BATCH_MAX_BYTES / (c->mean_bytes + 1) + 1, BATCH_MAX_ROWS);
+	struct batch_part part = {.stream = c, .victims = c->victims};
+	size_t left = c->nvictims;
+	enum err e = ERR_OK;
 
-static enum err
-remove_batch(struct pass *p)
-{
-	enum err e;
-
-	if (p->ngroups == 0)
-		return ERR_OK;
-	e = write_in_store(p, remove_groups);
-	if (e == ERR_OK) {
-		p->s->events += p->removed;
-		p->s->bytes += p->removed_bytes;
-	} else {
-		e = pass_over_damage(p, p->groups[0].stream, e);
+	while (e == ERR_OK && c->damage == ERR_OK &&
+	       (left > 0 || (c->is_over && c->ids > 0))) {
+		part.nvictims = MIN(left, fit);
+		left -= part.nvictims;
+		if (left == 0 && c->is_over)
+			part.max_ids =
+			    (size_t)MIN(c->ids, BATCH_MAX_ROWS - part.nvictims);
+		c->ids -= part.max_ids;
+		e = add_part(p, part);
+		part.victims += part.nvictims;
 	}
-	p->nvictims = p->victim_bytes = p->ngroups = 0;
-	return e == ERR_OK
-		   ? rest_if_others_append(p, clock_mono_ms() - p->begun)
-		   : e;
+	return e;
 }
 
-/* Add the events that were found to the next transaction. */
 static void
-accept_plan(struct pass *p, struct candidate *c)
+keep_unfinished(struct pass *p)
 {
-	const struct group *g = &p->groups[p->ngroups];
-	size_t i;
+	struct scavenge_plan *plan = &p->plan;
+	char quoted[LOG_QUOTE_SIZE];
+	struct candidate *c;
+	size_t n = 0;
 
-	for (i = 0; i < g->n; i++)
-		p->victim_bytes += p->victims[g->at + i].bytes;
-	p->nvictims += g->n;
-	if (g->n == 0)
-		return;
-	c->first = p->victims[p->nvictims - 1].number + 1;
-	p->ngroups++;
-}
-
-static enum err
-scavenge_events(struct pass *p, struct candidate *c)
-{
-	enum err e = ERR_OK;
-
-	p->stream = c;
-	p->is_over = false;
-	while (e == ERR_OK && !p->is_over && c->first <= c->last) {
-		if ((p->want = room_for(p, c)) == 0) {
-			e = remove_batch(p);
-			continue;
+	for (c = plan->streams; c < plan->streams + plan->nstreams; c++)
+		if (c->damage != ERR_OK) {
+			log_warn("scavenge", "stream=%s skipped: %s",
+			    log_quote_data(quoted, c->name),
+			    err_text(c->damage));
+			p->s->damaged++;
+		} else if (!c->is_over) {
+			c->first = c->victims[c->nvictims - 1].number + 1;
+			plan->streams[n++] = *c;
 		}
-		e = txn_run_once(p->env, TXN_READ, make_plan, p);
-		if (e == ERR_OK)
-			accept_plan(p, c);
-		else if ((e = pass_over_damage(p, c, e)) == ERR_OK)
-			return ERR_OK;
-	}
-	return e;
+	plan->nstreams = n;
 }
 
 static enum err
-forget_ids(struct txn *tx, void *arg)
+run_plan(struct pass *p)
 {
-	struct pass *p = arg;
-	struct rows rows = {.indexing = NULL};
-	struct target t;
-	enum err e;
-
-	p->forgotten = EVENTS_AT_ONCE;
-	if ((e = begin_removing(tx, p, &rows)) != ERR_OK ||
-	    (e = target_load(tx, &t, p->gone->name)) != ERR_OK ||
-	    (e = rows_forget_ids(&rows, &t, &p->forgotten)) != ERR_OK)
-		return e;
-	return p->forgotten == 0 ? ERR_OK : rows_save(&rows, &t);
-}
-
-static enum err
-scavenge_ids(struct pass *p, const struct candidate *c)
-{
-	enum err e;
-
-	/* Events are removed before their ids. */
-	if ((e = remove_batch(p)) != ERR_OK)
-		return e;
-	p->gone = c;
-	do {
-		e = write_in_store(p, forget_ids);
-		if (e != ERR_OK)
-			return pass_over_damage(p, c, e);
-		p->s->ids += p->forgotten;
-		e = rest_if_others_append(p, clock_mono_ms() - p->begun);
-	} while (e == ERR_OK && p->forgotten == EVENTS_AT_ONCE);
-	return e;
-}
-
-static enum err
-scavenge_streams(struct pass *p)
-{
+	enum err e = scavenge_plan_make(p->pace.env, &p->plan);
 	size_t i;
-	enum err e = ERR_OK;
 
-	for (i = 0; i < p->nstreams && e == ERR_OK; i++) {
-		e = scavenge_events(p, &p->streams[i]);
-		if (e == ERR_OK && p->streams[i].has_ids)
-			e = scavenge_ids(p, &p->streams[i]);
+	for (i = 0; i < p->plan.nstreams && e == ERR_OK; i++)
+		e = add_stream(p, &p->plan.streams[i]);
+	if (e == ERR_OK && (e = write_batch(p)) == ERR_OK)
+		keep_unfinished(p);
+	return e;
+}
+
+/* An estimate: by age, any of their events may go. */
+static double
+count_left(const struct scavenge_plan *plan)
+{
+	const struct candidate *c;
+	double n = 0;
+
+	for (c = plan->streams; c < plan->streams + plan->nstreams; c++)
+		n += (double)(c->last - c->first) + 2;
+	return n;
+}
+
+/* The streams that were looked at count as done as their candidates shrink. */
+static enum err
+scavenge_next(struct pass *p)
+{
+	const double from = p->s->ratio;
+	enum err e = find_candidates(p);
+	const double events = count_left(&p->plan),
+		     to = MIN(
+			 (double)p->s->streams / (double)(p->walk.expected + 1),
+			 1);
+
+	while (e == ERR_OK && p->plan.nstreams > 0) {
+		e = run_plan(p);
+		p->s->ratio = to - (to - from) * count_left(&p->plan) / events;
 	}
-	/* The next look overwrites what these groups point to. */
-	return e == ERR_OK ? remove_batch(p) : e;
+	p->s->ratio = to;
+	return e;
 }
 
 static enum err
@@ -486,15 +268,12 @@ remove_hidden(struct pass *p)
 {
 	enum err e;
 
-	do {
-		e = txn_run_once(p->env, TXN_READ, look_at_streams, p);
-		if (e == ERR_OK)
-			e = scavenge_streams(p);
-		if (e == ERR_OK)
-			p->s->streams += p->looked_at;
-		if (e == ERR_OK)
-			e = rest_if_others_append(p, 0);
-	} while (e == ERR_OK && p->looked_at == STREAMS_AT_ONCE);
+	p->walk = (struct scavenge_walk){
+	    .each = look_at_stream, .arg = p, .visits_all = p->s->visits_all};
+	e = txn_run_once(p->pace.env, TXN_READ, scavenge_walk_begin, &p->walk);
+	while (e == ERR_OK && !p->has_seen_all)
+		e = scavenge_next(p);
+	scavenge_walk_fini(&p->walk);
 	return e;
 }
 
@@ -518,15 +297,14 @@ scavenge_run(struct env *env, struct scavenge *s)
 	enum err e;
 
 	p->s = s;
-	p->env = env;
-	p->page = page_new();
+	p->pace.env = env;
 	*s = (struct scavenge){.go_on = s->go_on,
 	    .arg = s->arg,
+	    .visits_all = s->visits_all,
 	    .bytes_before = scavenge_count_bytes(env)};
 	e = disk_space_allows_upkeep(env, 0) ? remove_hidden(p) : ERR_DISK_FULL;
 	s->bytes_after = scavenge_count_bytes(env);
 	s->ms = clock_mono_ms() - start;
-	page_free(&p->page);
 	buf_fini(&p->names);
 	free(p);
 	return e;

@@ -16,7 +16,7 @@
  * Every transaction is small, and begins as an append's does, so that they
  * queue and do not deadlock; it need not wait for the disk, since what is
  * lost of it is only to be done again.  When appends come meanwhile, it rests
- * between transactions.  A pass may be broken off after any of them.
+ * between transactions (pace.h).  A pass may be broken off after any of them.
  */
 #ifndef STORE_MAINTENANCE_SCAVENGE_H
 #define STORE_MAINTENANCE_SCAVENGE_H
@@ -42,9 +42,11 @@ enum scavenge_phase {
 struct scavenge {
 	scavenge_go_on_f *go_on;
 	void *arg;
+	bool visits_all; /* streams, even if that is slower: scavenge_walk.h */
 
 	/* What it did. */
 	enum scavenge_phase phase;
+	double ratio;          /* of the removing that is done, 0 to 1 */
 	uint64_t streams;      /* looked at */
 	uint64_t events;       /* events removed */
 	uint64_t bytes;        /* bytes of their records */
@@ -56,7 +58,7 @@ struct scavenge {
 };
 
 /*
- * Make one pass over all streams.  Whatever is
+ * Make one pass over the streams.  Whatever is
  * returned, what was done is in *s, and can be done again.
  * ERR_UNAVAILABLE: told to stop.  ERR_RECOVERY, ERR_DISK_FULL, ERR_BUSY,
  * ERR_NO_MEMORY, ERR_IO.

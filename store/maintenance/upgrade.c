@@ -8,6 +8,7 @@
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/backfill.h"
 #include "store/maintenance/upgrade.h"
+#include "store/process/job_progress.h"
 #include "store/write/rows.h"
 
 #define EVENTS_AT_ONCE 500 /* takes some milliseconds */
@@ -19,6 +20,7 @@
 struct work {
 	struct upgrade *u;
 	const struct upgrade_step *step;
+	struct job_progress *progress; /* once one write has not been enough */
 	size_t n;
 	int64_t begun; /* ms: when it got its first lock */
 	struct all_row rows[EVENTS_AT_ONCE];
@@ -93,6 +95,10 @@ run_step(struct env *env, struct work *w)
 		if (e != ERR_OK)
 			return e;
 		u->events += w->n;
+		if (w->progress == NULL && u->position < u->end)
+			w->progress =
+			    job_progress_begin(env_dir(env), JOB_INDEX);
+		job_progress_update(w->progress, u->position, u->end);
 		if (!u->proceed(u->arg, u))
 			return ERR_UNAVAILABLE;
 		yield_to_appends(w, last_end);
@@ -125,7 +131,9 @@ upgrade_run(struct env *env, struct upgrade *u)
 
 	u->events = 0;
 	for (w.step = upgrade_steps; w.step->add != NULL && e == ERR_OK;
-	     w.step++)
+	     w.step++) {
 		e = run_step(env, &w);
+		job_progress_end(&w.progress);
+	}
 	return e;
 }

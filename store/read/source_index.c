@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
@@ -573,6 +575,27 @@ show_number(struct walk *w, int64_t number)
 			      : ERR_DEADLOCK;
 }
 
+/* A block of nothing but gaps may be one of millions, which it jumps over. */
+static enum err
+step(struct walk *w, struct source_walk *a)
+{
+	const struct stream *s = &w->source->stream;
+	int64_t number;
+	enum err e;
+
+	a->next += a->is_back ? -1 : 1;
+	if (w->block.n < INDEX_BLOCK || !index_entry_is_gap(&w->entries[0]) ||
+	    w->entries[0].position != w->block.last)
+		return ERR_OK;
+	e = index_merge_find(
+	    w->view.tx, &w->key, w->block.last + !a->is_back, &number);
+	if (e == ERR_OK && a->is_back)
+		a->next = MAX(MIN(a->next, number), s->first - 1);
+	else if (e == ERR_OK)
+		a->next = MIN(MAX(a->next, number), s->last + 1);
+	return e;
+}
+
 static enum err
 read_index(
     struct txn *tx, struct source *s, struct source_walk *a, struct page *pg)
@@ -589,7 +612,7 @@ read_index(
 	while (e == ERR_OK && source_walk_is_within(s, a) &&
 	       page_count(pg) - before < a->n && w.view.passed <= a->max_hidden)
 		if ((e = show_number(&w, a->next)) == ERR_OK)
-			a->next += a->is_back ? -1 : 1;
+			e = step(&w, a);
 	a->is_full = page_count(pg) - before == a->n;
 	a->is_whole = w.view.passed == 0;
 	if (a->is_back)

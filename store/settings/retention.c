@@ -137,6 +137,14 @@ retention_free(struct retention *r)
 	free(r);
 }
 
+bool
+retention_category(const struct retention *r, size_t i, struct slice *name)
+{
+	if (i < r->n)
+		*name = r->categories[i].name;
+	return i < r->n;
+}
+
 /* The last one of this name; NULL: there is none. */
 static const struct category *
 find_category(const struct retention *r, struct slice name)

@@ -34,6 +34,9 @@ enum err retention_read(struct json_value, struct retention **out);
 /* Accepts NULL. */
 void retention_free(struct retention *);
 
+/* The name of its ith category, which is borrowed.  False: it has fewer. */
+bool retention_category(const struct retention *, size_t i, struct slice *name);
+
 /* Give the settings each limit of the category that they do not have. */
 void retention_apply(
     const struct retention *, struct slice category, struct settings *);

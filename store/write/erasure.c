@@ -6,6 +6,7 @@
 #include "store/events/link_format.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
+#include "store/index/removal.h"
 #include "store/write/append.h"
 #include "store/write/erasure.h"
 #include "store/write/rows.h"
@@ -85,6 +86,18 @@ erase_reason(struct rows *rs, struct target *t, const struct event *before)
 }
 
 static enum err
+queue_indexes(struct txn *tx, const struct target *t, const struct event *ev)
+{
+	const struct indexing_event ie = {t->name, t->record.id, ev};
+	struct index_rules rules;
+	enum err e = index_settings_read(tx, &rules);
+
+	if (e == ERR_OK)
+		e = index_removal_queue(tx, &rules, &ie);
+	return e == ERR_UNAVAILABLE ? ERR_OK : e;
+}
+
+static enum err
 erase_event(struct rows *rs, struct target *t, int64_t number, struct page *pg)
 {
 	struct event before = {.number = number}, after;
@@ -98,7 +111,8 @@ erase_event(struct rows *rs, struct target *t, int64_t number, struct page *pg)
 		return erase_reason(rs, t, &before);
 	after = before;
 	erasure_blank(t->name, &after);
-	return rows_replace(rs, t, &before, &after);
+	e = rows_replace(rs, t, &before, &after);
+	return e == ERR_OK ? queue_indexes(rs->tx, t, &before) : e;
 }
 
 /* Erase the items from *i on that are of one stream, and move *i past them. */

@@ -6,7 +6,8 @@ from collections.abc import Callable
 
 import pytest
 
-from events import ADMIN, ATOM, assert_refused, fill, get, path, stored_ids
+from events import (ADMIN, ATOM, assert_refused, event, fill, get, path, set_metadata, stored_ids,
+                    write)
 from lab import CALM, ClusterNode, Lab
 from members import address, await_log
 from releases import released
@@ -145,6 +146,21 @@ def test_an_older_replica_follows_a_purge_that_removes_stores(old: Lab) -> None:
     fill(master, "s", 3)
     assert rillctl(master, "purge", "--remove-set-aside")[1].count("complete") == 3
     assert [rillctl(node, "verify")[0] for node in old.nodes] == [0] * 3
+
+
+def test_an_older_replica_reads_the_indexes_that_a_scavenge_has_trimmed(old: Lab) -> None:
+    upgrade(master := old.followers[0])
+    make_master(master)
+    set_metadata(master, "a-1", {"$maxCount": 1})
+    write(master, "a-1", [event(metadata={"$tags": "x"}) for _ in range(641)])
+    assert rillctl(master, "purge", "--remove-set-aside")[1].count("complete") == 3
+    for node in old.nodes:
+        for index in "$ce-a", "$tag-x":
+            page = get(node, path(index, 0, "forward", 100) + "?rules=kurrentdb", headers=ADMIN)
+            assert len(page.json()["entries"]) == 65
+        assert rillctl(node, "verify")[0] == 0
+    upgrade(old.followers[0])
+    assert_sound(old)
 
 
 @pytest.mark.parametrize("misses_election", [False, True])

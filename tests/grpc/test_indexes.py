@@ -9,7 +9,7 @@ import pytest
 from calls import Client, event, events_of, pb, read_request, trailers
 from events import ADMIN, get, links, path, set_metadata
 from group_calls import GroupClient
-from node import rillctl
+from node import Node, rillctl
 from projection_calls import SIGNED_IN
 from tcp import Connection
 
@@ -61,6 +61,47 @@ def test_every_index_keeps_a_stream_that_was_deleted_and_scavenged(node, client,
     assert entries(client, f"$et-{word}") == [f"0@{word}-1"]
     assert entries(client, f"$bc-{word}") == [f"0@{word}-1"]
     assert entries(client, f"$category-{word}") == [f"{word}-1"]
+
+
+EXPIRED = 200 * 64  # more entries than a page passes over
+LEFT = list(range(EXPIRED - 64, EXPIRED + 1))
+
+
+@pytest.fixture(scope="module")
+def trimmed(node: Node, client: Client) -> str:
+    """The index of a category whose events are scavenged, but for the last."""
+    category = uuid.uuid4().hex
+    set_metadata(node, f"{category}-1", {"$maxCount": 1})
+    for count in [EXPIRED // 10] * 10 + [1]:
+        client.append(f"{category}-1", *(event() for _ in range(count)))
+    assert rillctl(node.data / "run/rill.json", "scavenge")[0] == 0
+    return f"$ce-{category}"
+
+
+def test_a_trimmed_index_has_its_newest_links_in_both_directions(
+        client: Client, trimmed: str) -> None:
+    forward = events(client.read(trimmed, count=100))
+    back = events(client.read(trimmed, back=True, start="end", count=100))
+    assert [each.event.number for each in forward] == LEFT
+    assert [each.event.number for each in back] == LEFT[::-1]
+
+
+def test_a_subscriber_resumes_from_an_entry_that_was_trimmed(client: Client, trimmed: str) -> None:
+    call = client.call_read(read_request(trimmed, start=100))
+    assert next(each.event.event.number for each in call if each.HasField("event")) == LEFT[0]
+    call.cancel()
+
+
+def test_a_group_passes_over_the_trimmed_entries(node: Node, trimmed: str) -> None:
+    with GroupClient(f"{node.host}:{node.port}") as groups:
+        groups.create(trimmed, headers=SIGNED_IN)
+        with groups.consume(trimmed, headers=SIGNED_IN) as consumer:
+            assert consumer.take()[0].event.number == LEFT[0]
+
+
+def test_the_first_tcp_page_of_a_trimmed_index_has_links(node: Node, trimmed: str) -> None:
+    with Connection(node.tcp_port) as connection:
+        assert connection.read(trimmed).events[0].event.data.startswith(b"%d@" % LEFT[0])
 
 
 @pytest.mark.parametrize("method,link", [("Delete", "0@$${}"), ("Tombstone", f"{TOMB}@{{}}")])

@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import json
+import pathlib
 import signal
 import subprocess
 import types
@@ -262,7 +263,22 @@ def test_a_later_run_counts_events_that_came_and_went_meanwhile(former, node):
     scavenge(former)
     place(former, "order-2")
     migrate(node, address(former), "--verify")
+    for each in former, node:
+        place(each, "order-2")
+    scavenge(node)  # it still has links that the source has dropped since the first run
     assert numbering(node) == numbering(former)
+
+
+def test_trimmed_indexes_keep_them_through_a_move_and_an_export(
+        former: Node, node: Node, tmp_path: pathlib.Path) -> None:
+    place(former, "order-3", 600)
+    scavenge(former)
+    assert len(read(former, "$ce-order")) < 600
+    migrate(node, address(former), "--verify")
+    with new_node(tmp_path / "third") as third:
+        import_lines(third, run(node, "export"))
+        assert numbering(third) == numbering(node) == numbering(former)
+        run(third, "verify")
 
 
 def test_an_export_with_many_emptied_streams_keeps_dense_positions(former, node, tmp_path):

@@ -8,6 +8,7 @@
 #include "store/bdb/tables/backfill.h"
 #include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/retired.h"
+#include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
 
@@ -15,6 +16,7 @@
 #define CONCEALED   254 /* likewise */
 #define HAS_RULE    128 /* added to the kind */
 #define DIGEST_SIZE 16
+#define GET_TRIES   3
 #define KEY_MAX     INDEX_ROW_KEY_MAX
 
 #define REVISION_KEY slice("\0\176", 2)
@@ -59,8 +61,16 @@ is_digest(unsigned char length)
 	return length == HASHED || length == CONCEALED;
 }
 
-static bool
-is_concealed(const struct index_key *k)
+enum index_kind
+tbl_indexes_key_kind(const struct index_key *k)
+{
+	return k->raw[0] == supplement[0]
+		   ? INDEX_SUPPLEMENT_KIND
+		   : (enum index_kind)(k->raw[0] % HAS_RULE);
+}
+
+bool
+tbl_indexes_key_is_concealed(const struct index_key *k)
 {
 	return k->raw[prefix_size(k->raw[0])] == CONCEALED;
 }
@@ -114,7 +124,7 @@ index_key_set_rule(struct index_key *k, const struct index_rule *rule)
 bool
 tbl_indexes_key_retired(const struct index_key *k, struct index_key *out)
 {
-	if (!is_concealed(k))
+	if (!tbl_indexes_key_is_concealed(k))
 		return false;
 	*out = *k;
 	out->raw[prefix_size(k->raw[0])] = HASHED;
@@ -189,7 +199,7 @@ tbl_indexes_key_reveal(
 bool
 tbl_indexes_key_lacks_name(const struct index_key *k)
 {
-	return is_concealed(k) && k->name_len == 0;
+	return tbl_indexes_key_is_concealed(k) && k->name_len == 0;
 }
 
 bool
@@ -353,12 +363,23 @@ read_block(
 	return e == ERR_OK ? check_block(b) : e;
 }
 
-/* Make up a block of gaps, if it is one of those that are not stored. */
+static bool
+ends_with_gap(const struct index_block *b)
+{
+	struct index_entry entries[INDEX_BLOCK];
+
+	index_block_read(b, entries);
+	return index_entry_is_gap(&entries[b->n - 1]);
+}
+
+/*
+ * Make up a block of gaps, if it is one of those that are not stored.
+ * ERR_TAKEN: the index goes on, so the block should be stored.
+ */
 static enum err
 find_gap(struct txn *tx, const struct index_key *k, uint64_t number,
     struct index_block *b)
 {
-	struct index_entry entries[INDEX_BLOCK];
 	unsigned char key[KEY_MAX];
 	struct index_key before;
 	struct tbl_cursor c;
@@ -369,35 +390,52 @@ find_gap(struct txn *tx, const struct index_key *k, uint64_t number,
 	if (e == ERR_OK &&
 	    !slice_begins(tbl_cursor_key(&c), slice(k->raw, k->n)))
 		e = ERR_NO_EVENT;
+	if (e == ERR_OK &&
+	    slice_eq(tbl_cursor_key(&c), make_key(key, k, number)))
+		e = ERR_TAKEN;
 	if (e == ERR_OK && (e = tbl_cursor_get(&c, DB_PREV)) == ERR_OK)
 		e = read_block(&c, &before, b);
 	tbl_cursor_close(&c);
 	if (e != ERR_OK)
 		return e;
-	index_block_read(b, entries);
-	if (index_key_order(&before, k) != 0 ||
-	    !index_entry_is_gap(&entries[b->n - 1]))
-		return ERR_NO_EVENT;
+	if (index_key_order(&before, k) != 0 || !ends_with_gap(b))
+		return ERR_TAKEN;
 	index_block_begin(b, number);
 	index_block_pad(b, INDEX_BLOCK);
 	return ERR_OK;
 }
 
-enum err
-tbl_indexes_get(struct txn *tx, const struct index_key *k, uint64_t number,
+static enum err
+get_stored(struct txn *tx, const struct index_key *k, uint64_t number,
     struct index_block *b)
 {
 	struct tbl_value v = {.value = b->raw, .size = sizeof(b->raw)};
 	unsigned char key[KEY_MAX];
 	enum err e = tbl_get(tx, TABLE_INDEXES, make_key(key, k, number), &v);
 
-	if (e == ERR_NO_EVENT && number > 0)
-		return find_gap(tx, k, number, b);
 	if (e != ERR_OK)
 		return e;
 	b->number = number;
 	b->len = v.n;
 	return check_block(b);
+}
+
+/*
+ * Between two calls of a read, the write that has dropped a block may abort,
+ * and then be applied after all.
+ */
+enum err
+tbl_indexes_get(struct txn *tx, const struct index_key *k, uint64_t number,
+    struct index_block *b)
+{
+	enum err e = ERR_TAKEN;
+	int tries;
+
+	for (tries = 0; tries < GET_TRIES && e == ERR_TAKEN; tries++)
+		if ((e = get_stored(tx, k, number, b)) == ERR_NO_EVENT &&
+		    number > 0)
+			e = find_gap(tx, k, number, b);
+	return e == ERR_TAKEN ? ERR_NO_EVENT : e;
 }
 
 enum err
@@ -432,6 +470,63 @@ tbl_indexes_delete(struct txn *tx, const struct index_key *k, uint64_t number)
 		write_set_delete(
 		    writes, TABLE_INDEXES, make_replicated_key(key, k, number));
 	return e;
+}
+
+/*
+ * Where a retired index came back, a replica that ran release 0.4 meanwhile
+ * still has entries in the block before.  So that block stays, as gaps.
+ */
+enum err
+tbl_indexes_drop(struct txn *tx, const struct index_key *k, uint64_t number)
+{
+	struct index_entry entries[INDEX_BLOCK];
+	struct index_block b;
+	enum err e = get_stored(tx, k, number, &b);
+
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	index_block_read(&b, entries);
+	if (number > 0 && !(tbl_indexes_key_is_concealed(k) &&
+			      index_entry_is_gap(&entries[0]))) {
+		if ((e = tbl_indexes_get(tx, k, number - 1, &b)) != ERR_OK)
+			return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
+		if (ends_with_gap(&b))
+			return tbl_indexes_delete(tx, k, number);
+	}
+	b.last = entries[0].position;
+	index_block_begin(&b, number);
+	index_block_pad(&b, INDEX_BLOCK);
+	return tbl_indexes_put(tx, k, &b);
+}
+
+struct orphans {
+	struct txn *tx;
+	const struct index_key *key;
+};
+
+/* A tbl_indexes_each_f, for an index that has lost its first block. */
+static enum err
+delete_orphan(void *arg, const struct index_key *k, const struct index_block *b)
+{
+	const struct orphans *o = arg;
+
+	return index_key_order(k, o->key) == 0
+		   ? tbl_indexes_delete(o->tx, k, b->number)
+		   : ERR_NO_EVENT;
+}
+
+enum err
+tbl_indexes_apply_delete(struct txn *tx, struct slice key)
+{
+	struct tbl_indexes_walk walk = {.each = delete_orphan};
+	struct orphans orphans = {tx, &walk.key};
+	enum err e = tbl_delete(tx, TABLE_INDEXES, key);
+
+	if (e != ERR_OK || read_key(key, &walk.key, &walk.number) != ERR_OK ||
+	    walk.number > 0 || !tbl_indexes_key_is_concealed(&walk.key))
+		return e;
+	walk.arg = &orphans;
+	return tbl_indexes_each(tx, &walk);
 }
 
 /* The last block goes first, so that no reader finds it without block 0. */
@@ -597,43 +692,37 @@ tbl_indexes_next(
 								 : e;
 }
 
-/* A key after this index, and after its like if it could not be retired. */
-static struct slice
-make_key_after(unsigned char raw[KEY_MAX], const struct index_key *k)
+/* A tbl_scan_f. */
+static enum err
+visit_row(void *walk, struct slice key, struct slice value)
 {
-	struct index_key last = *k;
-	const size_t at = is_of_content(k->raw[0]) ? prefix_size(k->raw[0]) : 1;
+	const struct tbl_indexes_walk *w = walk;
+	struct index_block b;
+	struct index_key k;
+	enum err e = read_key(key, &k, &b.number);
 
-	if (!is_of_content(k->raw[0]) || k->raw[at] == HASHED) {
-		last.n = sizeof(last.raw);
-		memset(last.raw + at, UINT8_MAX, last.n - at);
-	}
-	return make_key(raw, &last, UINT64_MAX);
+	if (e != ERR_OK)
+		return e;
+	if (b.number == UINT64_MAX || value.n == 0 || value.n > sizeof(b.raw))
+		return ERR_CORRUPT;
+	memcpy(b.raw, value.p, b.len = value.n);
+	return (e = check_block(&b)) == ERR_OK ? w->each(w->arg, &k, &b) : e;
 }
 
-enum err
-tbl_indexes_next_named(struct txn *tx, struct index_key *k)
+static enum err
+scan_blocks(struct txn *tx, struct tbl_indexes_walk w)
 {
 	unsigned char key[KEY_MAX];
-	struct tbl_cursor c;
-	uint64_t number;
-	enum err e;
+	const struct tbl_scan scan = {.table = TABLE_INDEXES,
+	    .from = w.key.n > 0 ? make_key(key, &w.key, w.number + 1)
+				: slice(supplement, sizeof(supplement)),
+	    .each = visit_row,
+	    .arg = &w};
 
-	if (k->n == 0)
-		*k = (struct index_key){.n = 1};
-	do {
-		c.value = (DBT){.flags = DB_DBT_USERMEM | DB_DBT_PARTIAL};
-		e = tbl_cursor_begin(
-		    &c, tx, TABLE_INDEXES, make_key_after(key, k));
-		if (e == ERR_OK)
-			e = read_key(tbl_cursor_key(&c), k, &number);
-		tbl_cursor_close(&c);
-		if (e == ERR_OK && number == UINT64_MAX)
-			return ERR_CORRUPT;
-	} while (e == ERR_OK && !is_concealed(k));
-	return e;
+	return tbl_scan(tx, &scan);
 }
 
+/* In a write the callback may change the table, so rows are read singly. */
 enum err
 tbl_indexes_each(struct txn *tx, const struct tbl_indexes_walk *w)
 {
@@ -643,6 +732,8 @@ tbl_indexes_each(struct txn *tx, const struct tbl_indexes_walk *w)
 	struct tbl_cursor c;
 	enum err e;
 
+	if (tx->kind == TXN_READ)
+		return scan_blocks(tx, *w);
 	k = w->key;
 	b.number = w->number;
 	do {

@@ -157,36 +157,57 @@ tbl_segments_next_removal(
 	return e;
 }
 
-struct count {
-	uint64_t end, n;
+struct removal_walk {
+	tbl_segments_removal_f *each;
+	void *arg;
 };
 
 /* A tbl_scan_f. */
 static enum err
-count_removal(void *arg, struct slice key, struct slice value)
+visit_removal(void *arg, struct slice key, struct slice value)
 {
-	struct count *count = arg;
+	const struct removal_walk *w = arg;
 	uint64_t position;
 	enum err e = read_key(key, REMOVAL, &position);
 
-	(void)value;
-	if (e != ERR_OK || position >= count->end)
-		return e == ERR_OK ? ERR_NO_EVENT : e;
-	count->n++;
-	return ERR_OK;
+	return e == ERR_OK ? w->each(w->arg, position, value) : e;
+}
+
+enum err
+tbl_segments_each_removal(
+    struct txn *tx, uint64_t from, tbl_segments_removal_f *each, void *arg)
+{
+	unsigned char key[KEY_SIZE];
+	const struct tbl_scan scan = {.table = TABLE_SEGMENTS,
+	    .from = make_key(key, REMOVAL, from),
+	    .each = visit_removal,
+	    .arg = &(struct removal_walk){each, arg}};
+
+	return tbl_scan(tx, &scan);
+}
+
+struct count {
+	uint64_t end, n;
+};
+
+/* A tbl_segments_removal_f. */
+static enum err
+count_removal(void *arg, uint64_t position, struct slice replacement)
+{
+	struct count *count = arg;
+
+	(void)replacement;
+	count->n += position < count->end;
+	return position < count->end ? ERR_OK : ERR_NO_EVENT;
 }
 
 enum err
 tbl_segments_count_removals(
     struct txn *tx, uint64_t first, uint64_t end, uint64_t *n)
 {
-	unsigned char key[KEY_SIZE];
 	struct count count = {.end = end};
-	const struct tbl_scan scan = {.table = TABLE_SEGMENTS,
-	    .from = make_key(key, REMOVAL, first),
-	    .each = count_removal,
-	    .arg = &count};
-	enum err e = tbl_scan(tx, &scan);
+	enum err e =
+	    tbl_segments_each_removal(tx, first, count_removal, &count);
 
 	*n = count.n;
 	return e;

@@ -47,6 +47,15 @@ enum err tbl_segments_put_removal(
 enum err tbl_segments_next_removal(
     struct txn *, uint64_t *position, struct buf *replacement);
 
+/*
+ * Call a function for each removal from a position on.  Its error ends the walk
+ * and is returned, except ERR_NO_EVENT.  ERR_NO_MEMORY, ERR_CORRUPT.
+ */
+typedef enum err tbl_segments_removal_f(
+    void *arg, uint64_t position, struct slice replacement);
+enum err tbl_segments_each_removal(
+    struct txn *, uint64_t from, tbl_segments_removal_f *, void *arg);
+
 /* How many removals there are from first on, and below end. */
 enum err tbl_segments_count_removals(
     struct txn *, uint64_t first, uint64_t end, uint64_t *n);

@@ -5,6 +5,7 @@
 
 #include "lib/array_size.h"
 #include "store/bdb/tables/scan.h"
+#include "store/bdb/tables/upkeep/scavenge_list.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
@@ -59,30 +60,6 @@ put_name_row(struct txn *tx, struct slice key, struct slice name)
 		   : e;
 }
 
-/* The write set gets the row as it was given, whatever the tables get. */
-enum err
-tbl_streams_apply(struct txn *tx, const struct written_row *row)
-{
-	struct buf *writes = tx->writes;
-	enum err e;
-
-	tx->writes = NULL;
-	if (row->is_delete)
-		e = tbl_delete(tx, table_of(row->key), row->key);
-	else if (row->key.n > 0 && row->key.p[0] == '\0')
-		e = put_name_row(tx, row->key, row->value);
-	else
-		e = tbl_put(tx, table_of(row->key), row->key, row->value);
-	tx->writes = writes;
-	if (e != ERR_OK || writes == NULL)
-		return e;
-	if (row->is_delete)
-		write_set_delete(writes, TABLE_STREAMS, row->key);
-	else
-		write_set_put(writes, TABLE_STREAMS, row->key, row->value);
-	return ERR_OK;
-}
-
 static enum err
 decode_record(struct stream_record *s, size_t n)
 {
@@ -100,6 +77,44 @@ decode_record(struct stream_record *s, size_t n)
 	s->last = (int64_t)(next - 1);
 	s->first = (int64_t)first;
 	return settings_decode(&s->settings, rest);
+}
+
+static enum err
+put_record_row(struct txn *tx, struct slice name, struct slice value)
+{
+	struct stream_record s;
+	enum err e = tbl_put(tx, table_of(name), name, value);
+
+	if (e != ERR_OK || value.n == 0 || value.n > sizeof(s.raw))
+		return e;
+	memcpy(s.raw, value.p, value.n);
+	return decode_record(&s, value.n) == ERR_OK
+		   ? tbl_scavenge_list_update(tx, name, &s)
+		   : ERR_OK;
+}
+
+/* The write set gets the row as it was given, whatever the tables get. */
+enum err
+tbl_streams_apply(struct txn *tx, const struct written_row *row)
+{
+	struct buf *writes = tx->writes;
+	enum err e;
+
+	tx->writes = NULL;
+	if (row->is_delete)
+		e = tbl_delete(tx, table_of(row->key), row->key);
+	else if (row->key.n > 0 && row->key.p[0] == '\0')
+		e = put_name_row(tx, row->key, row->value);
+	else
+		e = put_record_row(tx, row->key, row->value);
+	tx->writes = writes;
+	if (e != ERR_OK || writes == NULL)
+		return e;
+	if (row->is_delete)
+		write_set_delete(writes, TABLE_STREAMS, row->key);
+	else
+		write_set_put(writes, TABLE_STREAMS, row->key, row->value);
+	return ERR_OK;
 }
 
 static size_t

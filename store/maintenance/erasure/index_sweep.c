@@ -1,40 +1,50 @@
 #include "config.h"
 
-#include <sys/param.h>
-
-#include "lib/clock.h"
-#include "store/bdb/disk_space.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/retired.h"
+#include "store/bdb/tables/upkeep/sweep_queue.h"
 #include "store/events/event_record.h"
 #include "store/maintenance/erasure/index_sweep.h"
+#include "store/maintenance/pace.h"
 
 #define INDEXES_AT_ONCE 100  /* retired in one transaction */
 #define READS_AT_ONCE   1000 /* of blocks and events, in one transaction */
 
-/* While others append, a write is followed by a pause so many times as long. */
-#define PAUSE_FACTOR 4
-#define MAX_PAUSE    200 /* ms */
-
 /* How far the sweep has come.  A transaction works on a copy. */
 struct progress {
-	struct index_key key; /* of the index that is being inspected */
-	uint64_t blocks_left; /* of that index, from the newest down */
-	bool is_done;
+	size_t inspected;      /* of sweep->queued */
+	uint64_t blocks_left;  /* of the next of them, from the newest down */
 	size_t found, retired; /* in sweep->unused */
 	size_t reads;          /* in this transaction */
 };
 
 struct sweep {
 	struct txn *tx;
+	struct pace pace;
 	struct progress committed, now;
+	struct queued_index after, queued[INDEXES_AT_ONCE];
+	size_t nqueued;
 	struct index_key unused[INDEXES_AT_ONCE];
 	uint64_t last_block; /* of the index that is being retired */
-	uint64_t position;   /* the next one, at the last write */
-	int64_t locked_at;   /* ms */
 };
+
+/* A txn_body_f.  Under the write lock, no erasure is half done. */
+static enum err
+read_queue(struct txn *tx, void *arg)
+{
+	struct sweep *s = arg;
+	struct queued_index q = s->after;
+	struct counters counters;
+	enum err e = tbl_counters_get(tx, &counters);
+
+	s->nqueued = 0;
+	while (e == ERR_OK && s->nqueued < INDEXES_AT_ONCE &&
+	       (e = tbl_sweep_queue_next(tx, &q)) == ERR_OK)
+		s->queued[s->nqueued++] = q;
+	return e == ERR_NO_EVENT || e == ERR_UNAVAILABLE ? ERR_OK : e;
+}
 
 static void
 begin_attempt(struct sweep *s, struct txn *tx)
@@ -74,22 +84,18 @@ static enum err
 inspect_block(struct sweep *s)
 {
 	struct progress *p = &s->now;
+	const struct index_key *key = &s->queued[p->inspected].key;
 	struct index_block b;
-	enum err e;
+	enum err e = p->blocks_left > 0
+			 ? tbl_indexes_get(s->tx, key, p->blocks_left - 1, &b)
+			 : tbl_indexes_last(s->tx, key, &b);
 
-	if (p->blocks_left > 0) {
-		e = tbl_indexes_get(s->tx, &p->key, p->blocks_left - 1, &b);
-	} else if ((e = tbl_indexes_next_named(s->tx, &p->key)) == ERR_OK) {
-		e = tbl_indexes_last(s->tx, &p->key, &b);
-	} else {
-		p->is_done = true; /* or the table has not been made yet */
-		return e == ERR_NO_EVENT || e == ERR_UNAVAILABLE ? ERR_OK : e;
-	}
 	if (e == ERR_OK)
 		e = check_unused(s, &b);
 	p->blocks_left = e == ERR_OK ? b.number : 0;
 	if (e == ERR_OK && b.number == 0)
-		s->unused[p->found++] = p->key;
+		s->unused[p->found++] = *key;
+	p->inspected += p->blocks_left == 0;
 	return e == ERR_TAKEN || e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -101,7 +107,7 @@ find_unused(struct txn *tx, void *arg)
 	enum err e = ERR_OK;
 
 	begin_attempt(s, tx);
-	while (e == ERR_OK && !p->is_done && p->found < INDEXES_AT_ONCE &&
+	while (e == ERR_OK && p->inspected < s->nqueued &&
 	       p->reads < READS_AT_ONCE)
 		e = inspect_block(s);
 	return e;
@@ -115,7 +121,7 @@ find_unused(struct txn *tx, void *arg)
 static enum err
 drop_block(void *arg, const struct index_key *k, const struct index_block *b)
 {
-	struct index_block gaps = {.number = 0};
+	struct index_block gaps = {.number = b->number, .last = b->last};
 	struct sweep *s = arg;
 	enum err e;
 
@@ -126,10 +132,12 @@ drop_block(void *arg, const struct index_key *k, const struct index_block *b)
 		return ERR_TOO_LARGE;
 	if ((e = check_unused(s, b)) != ERR_OK)
 		return e;
-	if (b->number > 0)
+	/* A new event may end it here: see tbl_indexes_drop() on replicas. */
+	if (b->number > 0 && s->now.reads < READS_AT_ONCE)
 		return tbl_indexes_delete(s->tx, k, b->number);
 	index_block_pad(&gaps, INDEX_BLOCK);
-	return tbl_indexes_put(s->tx, k, &gaps);
+	e = tbl_indexes_put(s->tx, k, &gaps);
+	return e == ERR_OK && b->number > 0 ? ERR_TOO_LARGE : e;
 }
 
 /*
@@ -159,57 +167,55 @@ retire_unused(struct txn *tx, void *arg)
 {
 	struct sweep *s = arg;
 	struct progress *p = &s->now;
-	struct counters counters;
+	size_t i;
 	enum err e;
 
 	begin_attempt(s, tx);
-	if ((e = tbl_counters_get_for_update(tx, &counters)) != ERR_OK ||
-	    (e = tbl_indexes_revise(tx)) != ERR_OK)
+	if (p->found > 0 && (e = tbl_indexes_revise(tx)) != ERR_OK)
 		return e;
-	s->position = counters.position;
-	s->locked_at = clock_mono_ms();
 	for (; p->retired < p->found && p->reads < READS_AT_ONCE;
 	     p->retired++) {
 		e = retire_index(s, &s->unused[p->retired]);
 		if (e != ERR_OK && e != ERR_TAKEN && e != ERR_NO_EVENT)
 			return e == ERR_TOO_LARGE ? ERR_OK : e;
 	}
-	if (p->retired == p->found)
-		p->retired = p->found = 0;
+	for (i = 0; p->retired == p->found && i < s->nqueued; i++)
+		if ((e = tbl_sweep_queue_remove(tx, &s->queued[i])) != ERR_OK)
+			return e;
 	return ERR_OK;
 }
 
 static enum err
-write_and_pause(struct env *env, struct sweep *s)
+sweep_queued(struct sweep *s, bool (*proceed)(void *), void *arg)
 {
-	const uint64_t position = s->position;
-	int64_t ms;
+	const struct progress *p = &s->committed;
+	bool writes;
 	enum err e;
 
-	if (!disk_space_allows_upkeep(env, 0))
-		return ERR_DISK_FULL;
-	e = txn_run_once(env, TXN_WRITE_LATER, retire_unused, s);
-	ms = PAUSE_FACTOR * (clock_mono_ms() - s->locked_at + 1);
-	if (e == ERR_OK && s->position != position)
-		clock_sleep_ms(MIN(ms, MAX_PAUSE));
+	s->committed = (struct progress){.inspected = 0};
+	s->after = s->queued[s->nqueued - 1];
+	do {
+		if (!proceed(arg))
+			return ERR_UNAVAILABLE;
+		writes = p->inspected == s->nqueued;
+		e = writes
+			? pace_write(&s->pace, retire_unused, s)
+			: txn_run_once(s->pace.env, TXN_READ, find_unused, s);
+		s->committed = s->now;
+	} while (e == ERR_OK && (!writes || p->retired < p->found));
 	return e;
 }
 
 enum err
 index_sweep_run(struct env *env, bool (*proceed)(void *), void *arg)
 {
-	struct sweep s = {.tx = NULL};
-	const struct progress *p = &s.committed;
-	enum err e = ERR_OK;
+	struct sweep s = {.pace.env = env};
+	enum err e;
 
-	while (e == ERR_OK && (!p->is_done || p->found > 0)) {
-		if (!proceed(arg))
-			return ERR_UNAVAILABLE;
-		if (p->is_done || p->found == INDEXES_AT_ONCE)
-			e = write_and_pause(env, &s);
-		else
-			e = txn_run_once(env, TXN_READ, find_unused, &s);
-		s.committed = s.now;
-	}
+	do {
+		e = txn_run_once(env, TXN_WRITE_LOCAL, read_queue, &s);
+		if (e == ERR_OK && s.nqueued > 0)
+			e = sweep_queued(&s, proceed, arg);
+	} while (e == ERR_OK && s.nqueued == INDEXES_AT_ONCE);
 	return e;
 }

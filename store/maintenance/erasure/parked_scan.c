@@ -28,7 +28,7 @@ struct progress {
 
 /*
  * Replace an entry of an index by its event.  ERR_DELETED: the event has left
- * the index of a tag or a correlation id, as an erased one does.
+ * the index, as an erased or a scavenged one does.
  */
 static enum err
 resolve_entry(struct txn *tx, struct page *pg, struct erasure_item *at)
@@ -54,8 +54,9 @@ resolve_entry(struct txn *tx, struct page *pg, struct erasure_item *at)
 	else if (e != ERR_NO_EVENT)
 		return e;
 	if (index_entry_is_gap(entry))
-		return index_is_of_content(index.kind) ? ERR_DELETED
-						       : ERR_NO_EVENT;
+		return e == ERR_OK || index_is_of_content(index.kind)
+			   ? ERR_DELETED
+			   : ERR_NO_EVENT;
 	at->number = entry->number;
 	e = tbl_streams_name(tx, entry->stream_id, name, &n);
 	return e == ERR_OK ? page_copy(pg, slice(name, n), &at->stream) : e;

@@ -19,6 +19,7 @@
 #include "store/index/indexing.h"
 #include "store/maintenance/erasure/index_sweep.h"
 #include "store/maintenance/export/numbering.h"
+#include "store/maintenance/index_trim.h"
 #include "store/maintenance/scavenge.h"
 #include "store/write/rows.h"
 #include "tests/unit/fixtures/store.h"
@@ -207,6 +208,7 @@ count_down(void *arg)
 static void
 sweep(struct fixture *f)
 {
+	assert_int_equal(index_trim_run(f->env, always, NULL), ERR_OK);
 	assert_int_equal(index_sweep_run(f->env, always, NULL), ERR_OK);
 }
 
@@ -220,15 +222,18 @@ scavenge(struct fixture *f, const char *stream)
 }
 
 static enum err
+count_block(void *count, const struct index_key *k, const struct index_block *b)
+{
+	*(size_t *)count += b->number == 0 && tbl_indexes_key_is_concealed(k);
+	return ERR_OK;
+}
+
+static enum err
 count_concealed(struct txn *tx, void *count)
 {
-	struct index_key key = {.n = 0};
-	size_t *n = count;
-	enum err e;
-
-	for (*n = 0; (e = tbl_indexes_next_named(tx, &key)) == ERR_OK; ++*n)
-		continue;
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	*(size_t *)count = 0;
+	return tbl_indexes_each(
+	    tx, &(struct tbl_indexes_walk){.each = count_block, .arg = count});
 }
 
 /* How many indexes of tags and correlation ids are not retired. */
@@ -531,6 +536,7 @@ an_index_that_is_used_during_the_sweep_stays(void **state)
 
 	put_event(l.f, "a", "{}", TAGS("x"));
 	erase(l.f, "a", 0);
+	assert_int_equal(index_trim_run(l.f->env, always, NULL), ERR_OK);
 	assert_int_equal(
 	    index_sweep_run(l.f->env, append_meanwhile, &l), ERR_OK);
 	assert_string_equal(numbers(l.f, "$tag-x"), "1");

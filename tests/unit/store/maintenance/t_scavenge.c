@@ -530,7 +530,7 @@ a_pass_can_be_stopped_anywhere_and_made_again(void **state)
 		assert_int_equal(strlen(shown(f, "s")), 100);
 	} while (e == ERR_UNAVAILABLE);
 	assert_int_equal(e, ERR_OK);
-	assert_true(nth > 5);
+	assert_true(nth > 3);
 	assert_int_equal(events, 800 + 500);
 	assert_int_equal(removed(f), 0);
 }

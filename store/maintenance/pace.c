@@ -1,0 +1,48 @@
+#include "config.h"
+
+#include <sys/param.h>
+
+#include "lib/clock.h"
+#include "store/bdb/disk_space.h"
+#include "store/bdb/tables/counters.h"
+#include "store/maintenance/pace.h"
+
+#define PAUSE_FACTOR 2
+#define MAX_PAUSE_MS 500
+
+struct paced_write {
+	txn_body_f *body;
+	void *arg;
+	struct counters counters;
+	int64_t locked_us;
+};
+
+static enum err
+lock_and_write(struct txn *tx, void *arg)
+{
+	struct paced_write *w = arg;
+	enum err e = tbl_counters_get_for_update(tx, &w->counters);
+
+	w->locked_us = clock_mono_us();
+	return e == ERR_OK ? w->body(tx, w->arg) : e;
+}
+
+enum err
+pace_write(struct pace *p, txn_body_f *body, void *arg)
+{
+	struct paced_write w = {.body = body, .arg = arg};
+	int64_t ms;
+	enum err e;
+
+	if (!p->is_local && !disk_space_allows_upkeep(p->env, 0))
+		return ERR_DISK_FULL;
+	e = txn_run_once(p->env,
+	    p->is_local ? TXN_WRITE_LOCAL : TXN_WRITE_LATER, lock_and_write,
+	    &w);
+	if (e != ERR_OK || w.counters.position == p->position)
+		return e;
+	p->position = w.counters.position;
+	ms = PAUSE_FACTOR * (clock_mono_us() - w.locked_us) / 1000 + 1;
+	clock_sleep_ms(MIN(ms, MAX_PAUSE_MS));
+	return ERR_OK;
+}

@@ -1,0 +1,28 @@
+/*
+ * pace - the writes of a background job, which share the writer with appends.
+ *
+ * While others append, each write is followed by a pause that is twice as long.
+ * So appends keep two thirds of the time, and a job that takes half as long for
+ * an event as its append did can keep up with them at full load.
+ */
+#ifndef STORE_MAINTENANCE_PACE_H
+#define STORE_MAINTENANCE_PACE_H
+
+#include <stdint.h>
+
+#include "store/bdb/txn.h"
+
+struct pace {
+	struct env *env;
+	bool is_local; /* see TXN_WRITE_LOCAL; the caller checks for disk space
+			*/
+	uint64_t position; /* the next one, at the last write; 0 at first */
+};
+
+/*
+ * Run the body under the write lock, and pause.  A crash may lose the write.
+ * ERR_DISK_FULL, and the errors of txn_run_once().
+ */
+enum err pace_write(struct pace *, txn_body_f *, void *arg);
+
+#endif
