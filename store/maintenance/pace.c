@@ -7,7 +7,10 @@
 #include "store/bdb/tables/counters.h"
 #include "store/maintenance/pace.h"
 
-#define PAUSE_FACTOR 2
+/* Of a write's time.  One that is not local also empties the row caches. */
+#define PAUSE_PERCENT       150
+#define LOCAL_PAUSE_PERCENT 100
+
 #define MAX_PAUSE_MS 500
 
 struct paced_write {
@@ -31,6 +34,7 @@ enum err
 pace_write(struct pace *p, txn_body_f *body, void *arg)
 {
 	struct paced_write w = {.body = body, .arg = arg};
+	const int percent = p->is_local ? LOCAL_PAUSE_PERCENT : PAUSE_PERCENT;
 	int64_t ms;
 	enum err e;
 
@@ -42,7 +46,7 @@ pace_write(struct pace *p, txn_body_f *body, void *arg)
 	if (e != ERR_OK || w.counters.position == p->position)
 		return e;
 	p->position = w.counters.position;
-	ms = PAUSE_FACTOR * (clock_mono_us() - w.locked_us) / 1000 + 1;
+	ms = (clock_mono_us() - w.locked_us) * percent / 100 / 1000 + 1;
 	clock_sleep_ms(MIN(ms, MAX_PAUSE_MS));
 	return ERR_OK;
 }

@@ -1,9 +1,8 @@
 /*
  * pace - the writes of a background job, which share the writer with appends.
  *
- * While others append, each write is followed by a pause that is twice as long.
- * So appends keep two thirds of the time, and a job that takes half as long for
- * an event as its append did can keep up with them at full load.
+ * While others append, each write is followed by a longer pause.  So appends
+ * keep more than half of the writer's time.
  */
 #ifndef STORE_MAINTENANCE_PACE_H
 #define STORE_MAINTENANCE_PACE_H

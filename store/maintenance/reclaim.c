@@ -29,6 +29,9 @@
 #define SMALL_PART     16
 #define MIN_SMALL_ONES 8
 
+/* A run ends once it has so many, since its rewrite keeps them in memory. */
+#define ENOUGH_REMOVALS 500000
+
 /* Rows of the open segment that one transaction deletes; appends wait for it.
  */
 #define DELETED_AT_ONCE 64
@@ -326,7 +329,7 @@ struct run {
 	size_t n;
 	struct segment merged; /* its bytes are a guess */
 	bool has_garbage;
-	uint64_t full_bytes;
+	uint64_t full_bytes, removals;
 };
 
 /* Add the next segment.  ERR_NO_EVENT: it does not belong in the run. */
@@ -351,6 +354,7 @@ extend_run(struct env *env, const struct reclaim *r, struct run *run)
 		run->merged.first = s->first;
 	run->merged.end = s->end;
 	run->merged.bytes += bytes;
+	run->removals += g.removals;
 	run->merged.generation = MAX(run->merged.generation, s->generation + 1);
 	run->has_garbage = run->has_garbage || has_garbage;
 	return ERR_OK;
@@ -361,7 +365,7 @@ plan_run(struct env *env, const struct reclaim *r, struct run *run, size_t max)
 {
 	enum err e = ERR_OK;
 
-	while (e == ERR_OK && run->n < max)
+	while (e == ERR_OK && run->n < max && run->removals < ENOUGH_REMOVALS)
 		e = r->proceed == NULL || r->proceed(r->arg)
 			? extend_run(env, r, run)
 			: ERR_UNAVAILABLE;
