@@ -686,6 +686,7 @@ track_members(struct coordinator *c)
 	progress_update(&c->progress, &c->view);
 	c->trimmer.needed_nearby = c->progress.needed_nearby;
 	c->trimmer.needed = c->progress.needed;
+	c->trimmer.caught_up = c->progress.caught_up;
 }
 
 /* Whether its cluster has no leader, and too few voters to elect one. */

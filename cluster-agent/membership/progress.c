@@ -9,16 +9,17 @@
 
 #define AWAY_MS 10000 /* of silence, then a purge keeps no entry for it */
 
-static uint64_t
-last_applied(const struct cluster_view *s, uint64_t id)
+/* However old it is.  NULL: it has not been heard as a member. */
+static const Pb__NodeStatus *
+last_status(const struct cluster_view *s, uint64_t id)
 {
 	size_t i;
 
 	for (i = 0; i < s->n; i++)
 		if (s->nodes[i].status->id == id &&
 		    s->nodes[i].status->cluster != NULL)
-			return s->nodes[i].status->applied;
-	return 0;
+			return s->nodes[i].status;
+	return NULL;
 }
 
 static void
@@ -26,7 +27,8 @@ update_member(struct member_progress *p, const Pb__ClusterMember *m,
     const struct cluster_view *s)
 {
 	const Pb__NodeStatus *node = cluster_view_find(s, m->id);
-	const uint64_t applied = last_applied(s, m->id);
+	const Pb__NodeStatus *last = last_status(s, m->id);
+	const uint64_t applied = last == NULL ? 0 : last->applied;
 	const bool was_stalled = p->is_stalled;
 
 	if (p->id != m->id || p->applied != applied ||
@@ -47,7 +49,9 @@ void
 progress_update(struct progress *p, const struct cluster_view *s)
 {
 	const Pb__NodeStatus *self = cluster_view_self(s);
+	const Pb__NodeStatus *node;
 	struct member_progress *m;
+	bool has_lagging = false;
 	size_t i;
 
 	p->needed = p->needed_nearby = UINT64_MAX;
@@ -58,5 +62,8 @@ progress_update(struct progress *p, const struct cluster_view *s)
 		p->needed = MIN(p->needed, m->applied);
 		if (cluster_view_silence_ms(s, m->id) < AWAY_MS)
 			p->needed_nearby = MIN(p->needed_nearby, m->applied);
+		node = last_status(s, m->id);
+		has_lagging |= node == NULL || !node->is_caught_up;
 	}
+	p->caught_up = has_lagging ? 0 : p->needed;
 }

@@ -17,7 +17,8 @@ struct progress {
 	} members[CLUSTER_MAX_MEMBERS];
 	/* The first entry that a member may lack, and one that is not away. */
 	uint64_t needed, needed_nearby;
-	bool has_stalled; /* a member other than this node */
+	uint64_t caught_up; /* `needed` if all have caught up, or else 0 */
+	bool has_stalled;   /* a member other than this node */
 };
 
 /* Update it from a member's view.  A member that begins to stall is logged. */

@@ -25,10 +25,11 @@ index_behind_copy(struct trimmer *t)
 {
 	struct cluster_node *node = t->node;
 
-	if (t->needed > node->copied_index)
+	if (t->caught_up > node->copied_index)
 		node->copy_kept_ms = 0;
 	return clock_mono_ms() < node->copy_kept_ms &&
-		       disk_space_has(t->env, SPARE_BYTES)
+		       disk_space_has(t->env, SPARE_BYTES) &&
+		       !disk_space_is_in_reserve(t->env)
 		   ? node->copied_index
 		   : UINT64_MAX;
 }

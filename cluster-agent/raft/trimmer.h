@@ -13,6 +13,7 @@ struct trimmer {
 	struct env *env;
 	_Atomic uint64_t needed; /* the first entry that a member may lack */
 	_Atomic uint64_t needed_nearby; /* the same, of those not away */
+	_Atomic uint64_t caught_up;     /* `needed`, or 0 while a member lags */
 	struct loop loop;
 };
 
