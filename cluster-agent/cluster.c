@@ -193,7 +193,7 @@ purge_of_member(const struct cluster *c, const struct cluster_view *s,
 		}
 	/* This node's own status may be a moment old. */
 	if (m->id == cluster_view_self(s)->id) {
-		p.purged = c->node.purged;
+		p.purged = cluster_node_purged(&c->node);
 		aside_folder_list(c->node.conf->data, &p.aside);
 	}
 	snprintf(p.url, sizeof(p.url), "%s", url);

@@ -92,6 +92,8 @@ leave_cluster(struct custodian *c)
 
 	if (has_log || repmgr_store_exists(dir))
 		log_info("cluster", "this node now runs without a cluster");
+	if (!c->was_copied && store_copy_cancel(dir) != ERR_OK)
+		return ERR_IO;
 	if ((e = migrated_store_finish(c->conf)) != ERR_OK ||
 	    (has_log && (e = cluster_leave(dir, c->env)) != ERR_OK) ||
 	    (e = txn_run_once(c->env, TXN_WRITE, tbl_cluster_delete, NULL)) !=
@@ -219,6 +221,8 @@ recover_store(struct custodian *c)
 		c->is_refused = e == ERR_INVALID;
 		return e;
 	}
+	if (c->was_copied && (e = store_copy_splice(c->env)) != ERR_OK)
+		return e;
 	/* With a checkpoint, what was recovered need not be recovered again. */
 	if ((c->cluster == NULL && (e = leave_cluster(c)) != ERR_OK) ||
 	    (e = tbl_counters_check(c->env, &c->end)) != ERR_OK ||

@@ -5,6 +5,7 @@
 
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/cluster_node.h"
+#include "cluster-agent/copy/fetch.h"
 #include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/master_file.h"
 #include "cluster-agent/membership/affiliation.h"
@@ -28,6 +29,8 @@
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
 #include "lib/files/aside_folder.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
 #include "lib/log.h"
 #include "lib/thread_loop.h"
 #include "store/process/custody.h"
@@ -64,6 +67,7 @@ struct coordinator {
 	struct cluster_view view;
 	int64_t started_ms, polled_ms, copy_due_ms;
 	uint64_t unproven; /* the cluster that could not prove its ancestry */
+	struct recipient replicas[CLUSTER_MAX_NODES]; /* that a copy may ask */
 
 	/* While it is no member. */
 	enum bootstrap_step step;
@@ -149,7 +153,7 @@ make_advice(const struct cluster_view *s)
 static void
 describe_purge(Pb__NodeStatus *s, struct coordinator *c)
 {
-	const int64_t purged = c->node->purged;
+	const int64_t purged = cluster_node_purged(c->node);
 	size_t i;
 
 	if (c->polled_ms >= c->aside_due_ms || purged != c->purged) {
@@ -348,7 +352,7 @@ obey_commands(struct coordinator *c)
 
 /* Copying the store. */
 
-/* A store_copy_proceed_f.  A member may get its entries from a new leader. */
+/* A member may get its entries from a new leader. */
 static bool
 keep_copying(void *arg)
 {
@@ -367,12 +371,42 @@ keep_copying(void *arg)
 	return loop_sleep(&c->loop, 0) && refresh_view(c) == ERR_OK;
 }
 
+/* Those that do not vote may be far away. */
+static size_t
+list_replicas(struct coordinator *c, const Pb__NodeStatus *leader)
+{
+	const Pb__NodeStatus *node;
+	size_t i, n = 0;
+
+	for (i = 1; i < c->view.nheard; i++)
+		if ((node = c->view.nodes[i].status) != leader &&
+		    could_lead(node, leader->cluster))
+			c->replicas[n++] =
+			    (struct recipient){node->id, leader->cluster->id};
+	return n;
+}
+
+static bool
+dial_replica(void *arg, size_t i, struct channel *channel)
+{
+	const struct coordinator *c = arg;
+
+	return peer_request_dial(c->node->peers, c->replicas[i], channel) ==
+	       ERR_OK;
+}
+
 /* The view, and with it the leader, is replaced meanwhile. */
 static enum err
 copy_store(struct coordinator *c, const Pb__NodeStatus *leader,
     struct channel *channel)
 {
 	const enum node_state before = c->state;
+	const struct copy_fetch fetch = {.dir = c->join.dir,
+	    .master = channel,
+	    .nreplicas = list_replicas(c, leader),
+	    .dial = dial_replica,
+	    .proceed = keep_copying,
+	    .arg = c};
 	enum err e;
 
 	if (c->join.log == NULL &&
@@ -385,7 +419,8 @@ copy_store(struct coordinator *c, const Pb__NodeStatus *leader,
 		consensus_advise(c->node->consensus, &c->advice);
 	}
 	publish_flags(c);
-	e = store_copy_fetch(c->join.dir, channel, keep_copying, c);
+	c->node->has_partial_copy = true;
+	e = store_copy_fetch(&fetch);
 	enter_state(c, before);
 	c->able_ms = c->agreed_ms = c->polled_ms;
 	return e == ERR_OK ? ERR_RECOVERY : ERR_OK;
@@ -938,7 +973,11 @@ poll_as_member(struct coordinator *c)
 	    leader->id == v.leader &&
 	    node_state_may_become(c->state, NODE_COPYING))
 		return fetch_store(c, leader);
-	return ERR_OK;
+	if (!c->node->has_partial_copy || !v.is_caught_up || v.needs_copy)
+		return ERR_OK;
+	if ((e = store_copy_cancel(c->join.dir)) == ERR_OK)
+		c->node->has_partial_copy = false;
+	return e;
 }
 
 static enum err
@@ -999,6 +1038,8 @@ coordinator_new(struct coordinator **out, struct cluster_node *node,
 	    .env = o->env,
 	    .skips_flushes = node->conf->durability != CONF_DISK};
 	c->state = NODE_STARTING;
+	node->has_partial_copy =
+	    !o->was_copied && files_have(c->join.dir, DATA_COPY_FOLDER);
 	c->trimmer.node = node;
 	c->trimmer.env = o->env;
 	c->started_ms = c->able_ms = c->moved_ms = c->agreed_ms =

@@ -122,9 +122,8 @@ transfer_store(const struct aside_move *m)
 {
 	int error;
 
-	if ((error = store_copy_cancel(m->dir)) != 0)
-		return error;
-	if (repmgr_store_forget(m->dir) != ERR_OK)
+	if (store_copy_cancel(m->dir) != ERR_OK ||
+	    repmgr_store_forget(m->dir) != ERR_OK)
 		return EIO;
 	if (!files_have(m->dir, MOVE_STAGING) &&
 	    (error = move_state_set(m->dir, MOVE_STAGED, false)) != 0)

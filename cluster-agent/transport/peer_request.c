@@ -9,7 +9,7 @@
 #include "protocol/requests.pb-c.h"
 #include "store/events/protobuf.h"
 
-#ifdef HAVE_RAFT /* store_copy.c needs the rest in any build */
+#ifdef HAVE_RAFT /* copy/receiver.c needs the rest in any build */
 enum err
 peer_request_dial(struct peers *peers, struct recipient to, struct channel *c)
 {

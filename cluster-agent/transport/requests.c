@@ -4,11 +4,11 @@
 #include <pthread.h>
 
 #include "cluster-agent/cluster_node.h"
+#include "cluster-agent/copy/sender.h"
 #include "cluster-agent/membership/ancestry.h"
 #include "cluster-agent/membership/commands.h"
 #include "cluster-agent/membership/event_copy.h"
 #include "cluster-agent/membership/peers.h"
-#include "cluster-agent/membership/store_copy.h"
 #include "cluster-agent/raft/consensus.h"
 #include "cluster-agent/transport/forwarder.h"
 #include "cluster-agent/transport/peer_request.h"
@@ -153,9 +153,8 @@ serve_request(struct conversation *c, struct frame f)
 		return scavenge_call_serve(c->node, c->channel, f.bytes);
 	if (f.kind == FRAME_FORWARD && consensus != NULL)
 		return send_reply(c, serve_forwarded(c, f.bytes));
-	if (f.kind == FRAME_COPY && consensus != NULL &&
-	    consensus_leads(consensus))
-		return store_copy_send(c->node, c->channel, f.bytes);
+	if (f.kind == FRAME_COPY && consensus != NULL)
+		return copy_sender_serve(c->node, c->channel, f.bytes);
 	return send_failure(c, "The node that was asked is not the master.");
 }
 

@@ -9,6 +9,7 @@
 #include "store/bdb/env.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/custody.h"
+#include "store/process/job_progress.h"
 #include "store/process/store.h"
 #include "store/process/wakeup.h"
 #include "tests/simulation/node/agent.h"
@@ -153,6 +154,13 @@ ignore_keeper(struct keeper *keeper)
 }
 REPLACE(keeper_hold_logs, ignore_keeper);
 REPLACE(keeper_release_logs, ignore_keeper);
+
+static struct job_progress *
+show_no_job(const char *dir, enum job_kind kind)
+{
+	return NULL;
+}
+REPLACE(job_progress_begin, show_no_job);
 
 static enum err
 accept_no_worker(struct listener listener, const char *dir)

@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "cluster-agent/copy/fetch.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "lib/alloc.h"
 #include "lib/array_size.h"
@@ -27,11 +28,11 @@
 #define SEGMENT(hash) \
 	"segment-000000000000-000000000020-000000000000000" hash ".db"
 
-/* Either may be of either layout. */
+/* The new ones all come in the first reply, like a store of layout 2. */
 static const char *const old_files[] = {"streams.db", "events.db", "indexes.db",
     "segments.db", SEGMENT("a"), "log.0000000001", "log.0000000007", "group",
     "__db.rep.system"};
-static const char *const new_files[] = {SEGMENT("b"), "streams.db", "all.db",
+static const char *const new_files[] = {"events.db", "streams.db", "all.db",
     "positions.db", "log.0000000006", "log.0000000007"};
 
 static int steps_left; /* the process ends in place of the last; 0: never */
@@ -164,7 +165,10 @@ fetch(const struct fixture *f, struct sender s)
 	assert_int_equal(write(fds[1], wire.p, wire.n), wire.n);
 	shutdown(fds[1], SHUT_WR);
 	c.fd = fds[0];
-	e = store_copy_fetch(f->dir, &c, proceed, &is_wanted);
+	e = store_copy_fetch(&(struct copy_fetch){.dir = f->dir,
+	    .master = &c,
+	    .proceed = proceed,
+	    .arg = &is_wanted});
 	channel_close(&c);
 	close(fds[1]);
 	buf_fini(&wire);
@@ -204,7 +208,8 @@ a_failed_fetch_leaves_nothing(void **state)
 	static const struct sender senders[] = {{.hangs_up = true},
 	    {.is_unwanted = true}, {.omits_file = true},
 	    {.extra_file = "../all.db"}, {.extra_file = "complete"},
-	    {.extra_file = "log.1"}, {.extra_file = SEGMENT("/")}};
+	    {.extra_file = "log.1"}, {.extra_file = SEGMENT("/")},
+	    {.extra_file = SEGMENT("b")}};
 	struct fixture f;
 	size_t i;
 

@@ -1,0 +1,364 @@
+#include "config.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cluster-agent/cluster_node.h"
+#include "cluster-agent/copy/sender.h"
+#include "cluster-agent/raft/consensus.h"
+#include "cluster-agent/transport/peer_request.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "lib/files/files.h"
+#include "lib/log.h"
+#include "protocol/requests.pb-c.h"
+#include "store/bdb/env_copy.h"
+#include "store/bdb/segments/segment_array.h"
+#include "store/bdb/tables/cluster.h"
+#include "store/bdb/tables/counters.h"
+#include "store/events/protobuf.h"
+#include "store/maintenance/checkpoint_keeper.h"
+#include "store/process/store.h"
+
+#define CATCH_UP_FACTOR 20 /* times as long as the files were held */
+
+struct copy_sender {
+	struct cluster_node *node;
+	int64_t began_ms;
+	struct channel *channel;
+	const char *name; /* of the file */
+	Pb__CopyEnd end;
+	struct env_pages pages;
+	uint32_t first_log, last_log;
+	uint64_t last_bytes;
+};
+
+static enum err
+send_piece(struct copy_sender *s, const void *bytes, size_t n)
+{
+	Pb__CopyPiece piece = PB__COPY_PIECE__INIT;
+
+	piece.file = (char *)(uintptr_t)s->name;
+	piece.data = protobuf_bytes(slice(bytes, n));
+	s->end.bytes += n;
+	return peer_request_send(s->channel, FRAME_FILE, &piece.base,
+	    clock_mono_ms() + COPY_SILENT_MS);
+}
+
+/* Keep the Raft log for the node: see cluster-agent/raft/trimmer.c. */
+static void
+extend_pin(struct copy_sender *s)
+{
+	const int64_t now = clock_mono_ms();
+	const int64_t until =
+	    now + COPY_SILENT_MS + CATCH_UP_FACTOR * (now - s->began_ms);
+
+	if (until > s->node->copy_kept_ms)
+		s->node->copy_kept_ms = until;
+}
+
+/*
+ * A txn_body_f.  The copy will have this entry, and its node needs those that
+ * follow once it has recovered, however many they are by then.
+ */
+static enum err
+record_copied(struct txn *tx, void *arg)
+{
+	struct copy_sender *s = arg;
+	struct log_point applied;
+	enum err e = tbl_cluster_get_applied(tx, &applied);
+
+	if (clock_mono_ms() >= s->node->copy_kept_ms)
+		s->node->copied_index = applied.index;
+	extend_pin(s);
+	return e;
+}
+
+/* The store is only entered for moments: the network may take its time. */
+enum copy_step { FIND_FIRST_LOG, READ_PAGES, FIND_LOG_END };
+
+static enum err
+visit_for_copy(struct copy_sender *s, enum copy_step step)
+{
+	struct env *env;
+	enum err e = store_enter(s->node->store, 0, &env);
+
+	if (e != ERR_OK)
+		return e;
+	if (step == FIND_FIRST_LOG)
+		e = env_copy_first_log(env, &s->first_log);
+	else if (step == READ_PAGES)
+		e = env_copy_pages(env, &s->pages);
+	else if ((e = txn_run_once(env, TXN_READ, record_copied, s)) == ERR_OK)
+		e = env_copy_log_end(env, &s->last_log, &s->last_bytes);
+	store_exit(s->node->store, e);
+	return e;
+}
+
+static enum err
+send_table(struct copy_sender *s, enum table t)
+{
+	struct env_pages *p = &s->pages;
+	enum err e;
+
+	s->name = tables_kind(t)->file;
+	p->table = t;
+	p->at = p->end = 0;
+	do {
+		if ((e = visit_for_copy(s, READ_PAGES)) == ERR_OK)
+			e = send_piece(s, p->bytes, p->n);
+		p->at += p->n;
+	} while (e == ERR_OK && p->at < p->end);
+	return e;
+}
+
+/*
+ * Send a file of the data folder, up to byte end.  ERR_NO_EVENT: it was deleted
+ * or replaced, before or meanwhile, so what was sent may be only a part.
+ */
+static enum err
+send_file(struct copy_sender *s, const char *name, uint64_t end)
+{
+	char *path = xasprintf("%s/%s", s->node->conf->data, name);
+	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+	enum err e = fd >= 0 ? ERR_OK : errno == ENOENT ? ERR_NO_EVENT : ERR_IO;
+	uint64_t at = 0;
+	struct stat st;
+	ssize_t n = 1;
+
+	s->name = name;
+	for (; e == ERR_OK && n > 0 && at < end; at += (uint64_t)n) {
+		n = pread(fd, s->pages.bytes, MIN(end - at, COPY_PIECE_BYTES),
+		    (off_t)at);
+		e = n < 0 ? ERR_IO : send_piece(s, s->pages.bytes, (size_t)n);
+	}
+	if (e == ERR_OK && segment_file_is_named(name) &&
+	    (fstat(fd, &st) != 0 || st.st_nlink == 0))
+		e = ERR_NO_EVENT;
+	if (fd >= 0)
+		close(fd);
+	free(path);
+	s->name = NULL;
+	return e;
+}
+
+static enum err
+send_log(struct copy_sender *s, uint32_t file)
+{
+	char name[ENV_LOG_NAME_SIZE];
+	enum err e;
+
+	env_copy_log_name(name, file);
+	e = send_file(
+	    s, name, file == s->last_log ? s->last_bytes : UINT64_MAX);
+	/* A held file is removed only for lack of space. */
+	return e == ERR_NO_EVENT ? ERR_DISK_FULL : e;
+}
+
+static enum err
+send_end(struct copy_sender *s)
+{
+	const Pb__CopyEnd end = s->end;
+
+	pb__copy_end__init(&s->end);
+	return peer_request_send(s->channel, FRAME_REPLY, &end.base,
+	    clock_mono_ms() + COPY_SILENT_MS);
+}
+
+static enum err
+send_refusal(struct copy_sender *s, const char *sentence)
+{
+	Pb__RequestFailure m = PB__REQUEST_FAILURE__INIT;
+
+	pb__copy_end__init(&s->end);
+	m.reason = (char *)(uintptr_t)sentence;
+	return peer_request_send(s->channel, FRAME_FAILURE, &m.base,
+	    clock_mono_ms() + COPY_SILENT_MS);
+}
+
+static enum err
+send_segment(struct copy_sender *s, const Pb__CopyRequest *request)
+{
+	enum err e;
+
+	if (request == NULL ||
+	    request->part != PB__COPY_REQUEST__PART__SEGMENT ||
+	    !segment_file_is_named(request->file))
+		return ERR_INVALID;
+	if ((e = send_file(s, request->file, UINT64_MAX)) == ERR_NO_EVENT)
+		return send_refusal(s,
+		    "The other node no longer has a segment that it listed.");
+	return e == ERR_OK ? send_end(s) : e;
+}
+
+static enum err
+send_listed(struct copy_sender *s, const struct segment *segment)
+{
+	Pb__ListedSegment m = PB__LISTED_SEGMENT__INIT;
+	Pb__CopyPiece piece = PB__COPY_PIECE__INIT;
+
+	m.first = segment->first;
+	m.end = segment->end;
+	m.events = segment->events;
+	m.bytes = segment->bytes;
+	m.hash = protobuf_bytes(slice(segment->hash, sizeof(segment->hash)));
+	piece.segment = &m;
+	return peer_request_send(s->channel, FRAME_FILE, &piece.base,
+	    clock_mono_ms() + COPY_SILENT_MS);
+}
+
+static uint64_t
+measure_tables(const char *dir)
+{
+	uint64_t sum = 0, bytes;
+	enum table t;
+	char *path;
+
+	for (t = 0; t < tables_count(); t++) {
+		path = xasprintf("%s/%s", dir, tables_kind(t)->file);
+		if (files_size(path, &bytes) == 0)
+			sum += bytes;
+		free(path);
+	}
+	return sum;
+}
+
+static enum err
+send_list(struct copy_sender *s)
+{
+	const char *dir = s->node->conf->data;
+	struct segment_array list = {0};
+	enum err e = segment_array_scan(&list, dir);
+	size_t i;
+
+	for (i = 0; e == ERR_OK && i < list.n; i++)
+		e = send_listed(s, &list.items[i]);
+	segment_array_fini(&list);
+	s->end.table_bytes = measure_tables(dir);
+	return e == ERR_OK ? send_end(s) : e;
+}
+
+/* Until the node hangs up. */
+static enum err
+send_last_segments(struct copy_sender *s)
+{
+	Pb__CopyRequest *m;
+	struct frame f;
+	enum err e;
+
+	do {
+		e = channel_receive(
+		    s->channel, &f, clock_mono_ms() + COPY_SILENT_MS);
+		if (e != ERR_OK && e != ERR_UNAVAILABLE)
+			return e;
+		extend_pin(s);
+		if (e == ERR_UNAVAILABLE)
+			return ERR_OK;
+		if (f.kind != FRAME_COPY)
+			return ERR_INVALID;
+		m = peer_request_unpack(&pb__copy_request__descriptor, f.bytes);
+		e = send_segment(s, m);
+		peer_request_free(m);
+	} while (e == ERR_OK);
+	return e;
+}
+
+/*
+ * The log comes after the tables, so that it has all that changed them
+ * meanwhile.  The folder then has every segment that the log names.
+ */
+static enum err
+send_files(struct copy_sender *s)
+{
+	enum err e = visit_for_copy(s, FIND_FIRST_LOG);
+	uint32_t file;
+	enum table t;
+
+	for (t = 0; e == ERR_OK && t < tables_count(); t++)
+		e = send_table(s, t);
+	if (e == ERR_OK)
+		e = visit_for_copy(s, FIND_LOG_END);
+	for (file = s->first_log; e == ERR_OK && file <= s->last_log; file++)
+		e = send_log(s, file);
+	return e == ERR_OK ? send_list(s) : e;
+}
+
+/* The keeper is there for as long as the store lets anybody in. */
+static enum err
+send_while_held(struct copy_sender *s)
+{
+	struct cluster_node *node = s->node;
+	struct env *env;
+	enum err e;
+
+	if ((e = store_enter(node->store, 0, &env)) != ERR_OK)
+		return e;
+	keeper_hold_logs(node->keeper);
+	store_exit(node->store, ERR_OK);
+	s->began_ms = clock_mono_ms();
+	if ((e = send_files(s)) == ERR_OK)
+		e = send_last_segments(s);
+	if (store_enter(node->store, 0, &env) == ERR_OK) {
+		keeper_release_logs(node->keeper);
+		store_exit(node->store, ERR_OK);
+	}
+	return e;
+}
+
+/* The node that asked logs the sentence too. */
+static enum err
+refuse_older_version(struct copy_sender *s)
+{
+	static struct log_burst refusals = {.mutex = PTHREAD_MUTEX_INITIALIZER,
+	    .topic = "copy",
+	    .what = "requests of older versions for the store",
+	    .period_ms = 60000,
+	    .most = 1};
+
+	if (log_burst_admit(&refusals, clock_mono_ms()))
+		log_warn("copy",
+		    "a node with an older version of Rill needs a copy of the "
+		    "store, which it could not open; upgrade that node");
+	return send_refusal(s,
+	    "This node's version of Rill cannot open the master's store: "
+	    "upgrade this node to " PACKAGE_VERSION ".");
+}
+
+static enum err
+send_part(struct copy_sender *s, const Pb__CopyRequest *request)
+{
+	if (MAX(request->layout, 2) < COUNTERS_LAYOUT)
+		return refuse_older_version(s);
+	if (request->part == PB__COPY_REQUEST__PART__LIST)
+		return send_list(s);
+	if (request->part != PB__COPY_REQUEST__PART__TABLES)
+		return send_segment(s, request);
+	return consensus_leads(s->node->consensus)
+		   ? send_while_held(s)
+		   : send_refusal(
+			 s, "The node that was asked is not the master.");
+}
+
+enum err
+copy_sender_serve(
+    struct cluster_node *node, struct channel *c, struct slice request)
+{
+	Pb__CopyRequest *m =
+	    peer_request_unpack(&pb__copy_request__descriptor, request);
+	struct copy_sender s = {.node = node,
+	    .channel = c,
+	    .end = PB__COPY_END__INIT,
+	    .pages = {
+		.bytes = xmalloc(COPY_PIECE_BYTES), .size = COPY_PIECE_BYTES}};
+	const enum err e = m == NULL ? ERR_INVALID : send_part(&s, m);
+
+	if (e != ERR_OK)
+		log_warn("copy", "sending the store: %s", err_text(e));
+	free(s.pages.bytes);
+	peer_request_free(m);
+	return e;
+}
