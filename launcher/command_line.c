@@ -40,6 +40,8 @@ static const char help[] =
     "  --insecure        on loopback, give gRPC and TCP clients full access;\n"
     "                    on other addresses, give it to ALL clients\n"
     "  --no-projector    do not run JavaScript projections\n"
+    "  --move-ahead      copy the closed chunks of the KurrentDB that runs on\n"
+    "                    DATA, and exit; the first start copies only the rest\n"
     "  --default-data FOLDER\n"
     "                    for images: used if no other volume is mounted\n"
     "  --health-check    exit with 0 if the node in this container is live\n"
@@ -173,6 +175,8 @@ parse_argument(struct parser *p, const char *word, const char *next)
 		}
 	if (strcmp(word, "--no-projector") == 0)
 		p->plan->wants_projector = false;
+	else if (strcmp(word, "--move-ahead") == 0)
+		p->plan->move.is_ahead = true;
 	else if (*word == '-' || is_dashless_flag(word))
 		return overrides_add_flag(p->overrides, word, next);
 	else if (p->plan->named_data != NULL)

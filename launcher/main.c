@@ -134,12 +134,19 @@ main(int argc, char **argv)
 	if (overrides_bool(&overrides, "WhatIf", false))
 		return print_what_if(&plan);
 
+	if (plan.move.is_ahead && !plan.move.has_kurrentdbs_data)
+		console_die("--move-ahead needs KurrentDB's data folder, the "
+			    "one that contains writer.chk");
 	plan_find_programs(&plan.programs);
 	data_folder_prepare(&plan);
 	if (!run_lock_take(plan.run))
 		console_die("another %s, or a process that it left behind, "
 			    "still uses %s",
 		    plan.is_make_run ? "make run" : "rill", plan.data);
+	if (plan.move.is_ahead) {
+		move_plan_prepare_ahead(&plan);
+		return supervisor_move_ahead(&plan);
+	}
 	choose_ports(&plan);
 	if (plan.is_dev)
 		dev_certificate_provide(&plan);

@@ -35,6 +35,7 @@ struct plan_move {
 	bool has_kurrentdbs_data; /* moved in, or still to be */
 	const char *source; /* KurrentDB's folder; NULL: there are no chunks */
 	struct move_record record;
+	bool is_ahead;    /* --move-ahead: no node is run */
 	bool is_outdated; /* the log has changed since the store was made */
 };
 

@@ -413,6 +413,16 @@ stop_if_running(struct supervisor *s, const struct child *c)
 	child_remove_pid_file(c);
 }
 
+static void
+stop_move(struct supervisor *s, struct move_copy *copy)
+{
+	s->copy = copy;
+	stop_if_running(s, copy->rillctl);
+	s->copy = NULL;
+	stop_if_running(s, copy->agent);
+	move_copy_fini(copy);
+}
+
 /* The ports are open meanwhile, for probes, but the workers have no store. */
 static void
 await_move(struct supervisor *s)
@@ -431,10 +441,34 @@ await_move(struct supervisor *s)
 	}
 	if (s->is_stopping && copy.step != COPY_IDLE)
 		console_print("the next start resumes the move");
-	s->copy = &copy;
-	stop_if_running(s, copy.rillctl);
-	s->copy = NULL;
-	stop_if_running(s, copy.agent);
+	stop_move(s, &copy);
+}
+
+int
+supervisor_move_ahead(const struct plan *p)
+{
+	struct supervisor s = {.plan = p,
+	    .health = {-1, -1},
+	    .children = {[RILLCTL].name = "rillctl",
+		[STAGING_AGENT].name = "staging-agent"}};
+	struct move_copy copy = {.plan = p,
+	    .agent = &s.children[STAGING_AGENT],
+	    .rillctl = &s.children[RILLCTL]};
+
+	if (chdir(p->run) != 0)
+		console_die("cannot enter %s: %m", p->run);
+	take_over_signals(&s);
+	move_copy_init(&copy);
+	while (keeps_running(&s) && !move_copy_is_done(&copy)) {
+		s.has_failed = !move_copy_advance(&copy);
+		await_events(&s, TICK_MS);
+	}
+	stop_move(&s, &copy);
+	if (move_copy_is_done(&copy))
+		return EXIT_SUCCESS;
+	if (s.is_stopping)
+		console_print("interrupted; the next run resumes from here");
+	return EXIT_FAILURE;
 }
 
 int

@@ -14,4 +14,7 @@ struct plan;
 /* Run until SIGTERM or SIGINT.  Returns rill's exit status. */
 int supervisor_run_node(const struct plan *);
 
+/* Run only the programs of --move-ahead, to their end.  An exit status. */
+int supervisor_move_ahead(const struct plan *);
+
 #endif

@@ -8,6 +8,7 @@
 
 #include "migrate/sources/source.h"
 
+struct ahead_pass;
 struct store;
 
 struct migrate_context {
@@ -16,6 +17,9 @@ struct migrate_context {
 	struct store *store;   /* NULL: a dry run */
 	bool is_preserving;    /* positions and index numbers stay the same */
 	bool is_rill;          /* the source is another Rill */
+
+	struct ahead_pass *pass; /* NULL: the folder is not copied ahead */
+	struct folder_reading reading;
 };
 
 /* Read the source from a cursor on; see source.h. */
@@ -23,9 +27,9 @@ static inline struct migrate_source *
 migrate_context_open(const struct migrate_context *c, const char *cursor,
     bool waits, bool verifies)
 {
-	return c->folder != NULL
-		   ? migrate_source_open_folder(c->folder, cursor, verifies)
-		   : migrate_source_open(c->http, cursor, waits);
+	return c->folder != NULL ? migrate_source_open_folder(
+				       c->folder, cursor, verifies, &c->reading)
+				 : migrate_source_open(c->http, cursor, waits);
 }
 
 #endif

@@ -1,10 +1,12 @@
 #include "config.h"
 
 #include <errno.h>
+#include <math.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/wait.h>
 #include <sysexits.h>
@@ -19,18 +21,22 @@
 #include "launcher/temporary_folder.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "migrate/kurrentdb/folder.h"
 #include "migrate/projections/copy.h"
 #include "store/process/custody.h"
+#include "store/process/job_progress.h"
 
 #define MIB             (1 << 20)
 #define MAX_EVENT_BYTES (64 * MIB) /* the maximum that rill.json allows */
 
-/* What a store takes on the disk. */
-#define BYTES_FACTOR    1.5 /* for pages that are not full */
-#define BYTES_PER_EVENT 400
-#define PAGE_BYTES      4096
-#define OVERFLOW_BYTES  900 /* a larger event gets whole pages of its own */
-#define SPARE_MIB       384 /* for the transaction log and the cache */
+/* What a store takes for each byte of the log: JSON, and random bytes. */
+#define USUAL_SHARE 0.45
+#define WORST_SHARE 1.1
+#define SPARE_MIB   128 /* for the transaction log */
+#define RESERVE_MIB 256 /* what the node keeps free, roughly */
+
+/* What a running KurrentDB is left: its next chunk, and one for a scavenge. */
+#define SERVER_MIB 512
 
 #define END ((const char *)NULL) /* for child_add() */
 
@@ -58,6 +64,12 @@ move_copy_init(struct move_copy *m)
 	m->results = open_pipe(&m->rillctl->output);
 	m->messages = open_pipe(&m->rillctl->errors);
 	child_add(m->agent, p->programs.agent, "--config", m->config, END);
+}
+
+void
+move_copy_fini(struct move_copy *m)
+{
+	job_progress_end(&m->progress);
 }
 
 static bool
@@ -117,7 +129,6 @@ append_to_report(const struct move_copy *m, struct slice lines)
 	return check_written(m->report, error);
 }
 
-/* The copy repeats what the dry run says, so that goes only into the report. */
 static void
 log_lines(struct move_copy *m, struct slice lines)
 {
@@ -125,8 +136,7 @@ log_lines(struct move_copy *m, struct slice lines)
 
 	while (lines.n > 0) {
 		line = slice_take(&lines, '\n');
-		if (m->step != COPY_MEASURING || is_progress(line))
-			fprintf(stderr, "%.*s\n", (int)line.n, line.p);
+		fprintf(stderr, "%.*s\n", (int)line.n, line.p);
 		if (slice_starts(line, MIGRATE_PROJECTIONS_ENABLED))
 			m->has_enabled_projections = true;
 	}
@@ -155,18 +165,24 @@ move_copy_relay(struct move_copy *m)
 	return true;
 }
 
-static void
-start_rillctl(struct move_copy *m, enum move_copy_step step)
+/* The last pass starts groups and projections, which no later one can undo. */
+static bool
+start_rillctl(struct move_copy *m)
 {
+	const struct plan *p = m->plan;
 	struct child *c = m->rillctl;
 
+	if (!check_written(m->folder,
+		move_state_set(p->store, MOVE_AHEAD, p->move.is_ahead)))
+		return false;
 	memset(c->arguments, 0, sizeof(c->arguments));
 	c->narguments = 0;
-	child_add(c, m->plan->programs.rillctl, "--config", m->config,
-	    "migrate", m->plan->move.source, "--json",
-	    step == COPY_MEASURING ? "--dry-run" : END, END);
+	child_add(c, p->programs.rillctl, "--config", m->config, "migrate",
+	    p->move.source, "--json", p->move.is_ahead ? "--ahead" : END, END);
+	m->progress = job_progress_begin(p->store, JOB_MOVE);
 	child_start(c);
-	m->step = step;
+	m->step = COPY_RUNNING;
+	return true;
 }
 
 /* What rillctl has printed, or NULL.  The caller releases it. */
@@ -201,64 +217,94 @@ check_complete(const struct move_copy *m, const json_t *result)
 	       json_is_true(json_object_get(result, "complete"));
 }
 
-/* Only the events' mean size is known. */
+/* For the move.  Some network file systems report no size. */
 static double
-estimate_store_bytes(const json_t *result)
+available_mib(const struct move_copy *m)
 {
-	const double bytes = (double)result_number(result, "bytes");
-	const double events = (double)result_number(result, "written");
-
-	if (bytes > events * OVERFLOW_BYTES)
-		return bytes + events * (PAGE_BYTES + BYTES_PER_EVENT);
-	return bytes * BYTES_FACTOR + events * BYTES_PER_EVENT;
-}
-
-static bool
-check_space(const struct move_copy *m, const json_t *result)
-{
-	const double needed = estimate_store_bytes(result) / MIB + SPARE_MIB;
+	struct stat own, source;
 	struct statvfs disk;
-	double available;
+	double mib;
 
-	/* Some network file systems report no size. */
 	if (statvfs(m->folder, &disk) != 0 || disk.f_blocks == 0)
-		return true;
-	available = (double)disk.f_bavail * (double)disk.f_frsize / MIB;
-	console_print("the store needs about %.0f MiB, and %.0f MiB are free",
-	    needed, available);
-	if (available < needed)
-		console_warn("there is not enough room; enlarge the volume, or "
-			     "mount another one at %s",
-		    m->plan->store);
-	return available >= needed;
+		return INFINITY;
+	mib = (double)disk.f_bavail * (double)disk.f_frsize / MIB;
+	if (m->plan->move.is_ahead && stat(m->folder, &own) == 0 &&
+	    stat(m->plan->move.source, &source) == 0 &&
+	    own.st_dev == source.st_dev)
+		mib -= SERVER_MIB;
+	return mib;
 }
 
 static bool
-open_staging(struct move_copy *m)
+refuse_for_space(const struct move_copy *m)
 {
-	if (!check_written(m->staging, files_make_dir(m->staging)))
-		return false;
-	child_start(m->agent);
-	m->step = COPY_OPENING;
+	console_warn("there is not enough room%s; enlarge the volume, or mount "
+		     "another one at %s",
+	    m->plan->move.is_ahead ? " beside what KurrentDB needs to go on"
+				   : "",
+	    m->plan->store);
+	return false;
+}
+
+/* Of its records.  rillctl reports a folder that cannot be read. */
+static double
+measure_log_mib(const char *path)
+{
+	struct folder_error ignored;
+	struct folder f;
+	uint64_t bytes = 0;
+	size_t i;
+
+	if (folder_open_running(&f, path, UINT64_MAX, &ignored))
+		for (i = 0; i < f.n; i++)
+			bytes += f.chunks[i].records_end;
+	folder_close(&f);
+	return (double)bytes / MIB;
+}
+
+/* A full disk only interrupts the move, so the worst case is not required. */
+static bool
+check_space(const struct move_copy *m)
+{
+	const double log = measure_log_mib(m->plan->move.source);
+	const double usual = log * USUAL_SHARE + SPARE_MIB;
+	const double worst = log * WORST_SHARE + SPARE_MIB + RESERVE_MIB;
+	const double available = available_mib(m);
+
+	if (isinf(available))
+		return true;
+	console_print("the move needs at least %.0f MiB, and %.0f MiB are free",
+	    usual, MAX(available, 0));
+	if (available < usual)
+		return refuse_for_space(m);
+	if (available < worst)
+		console_warn("WARNING: with its reserve, and events that do "
+			     "not compress, the node may need %.0f MiB",
+		    worst);
 	return true;
 }
 
-/* A staging store exists only once the log has been measured. */
+/* A staging store exists only once the space has been checked. */
 static bool
 begin_steps(struct move_copy *m)
 {
+	const struct plan *p = m->plan;
 	const bool is_begun = access(m->staging, F_OK) == 0;
 
-	console_print("%s KurrentDB's data from %s into %s; the node is not "
-		      "ready until that is done",
-	    is_begun ? "resuming the move of" : "moving", m->plan->move.source,
-	    m->plan->store);
-	if (!write_staging_config(m))
+	if (p->move.is_ahead)
+		console_print("copying the closed chunks of %s into %s; "
+			      "KurrentDB can keep running",
+		    p->move.source, p->store);
+	else
+		console_print("%s KurrentDB's data from %s into %s; the node "
+			      "is not ready until that is done",
+		    is_begun ? "resuming the move of" : "moving",
+		    p->move.source, p->store);
+	if (!write_staging_config(m) || (!is_begun && !check_space(m)) ||
+	    !check_written(m->staging, files_make_dir(m->staging)))
 		return false;
-	if (is_begun)
-		return open_staging(m);
-	unlink(m->report);
-	start_rillctl(m, COPY_MEASURING);
+	child_start(m->agent);
+	m->step = COPY_OPENING;
 	return true;
 }
 
@@ -275,29 +321,46 @@ is_staging_open(const struct move_copy *m)
 	return is_open;
 }
 
+/* rillctl shows its progress in the staging store, where nobody looks. */
+static bool
+watch_rillctl(struct move_copy *m)
+{
+	const struct job_status job = job_progress_read(m->staging, JOB_MOVE);
+
+	if (job.is_running)
+		job_progress_update(m->progress,
+		    (uint64_t)(job.ratio * UINT32_MAX), UINT32_MAX);
+	return available_mib(m) >= 0 || refuse_for_space(m);
+}
+
 static bool
 end_rillctl(struct move_copy *m)
 {
 	json_t *result = read_result(m);
-	bool is_ok = check_complete(m, result);
 
-	if (is_ok && m->step == COPY_MEASURING) {
-		unlink(m->report);
-		is_ok = check_space(m, result) && open_staging(m);
-	} else if (m->step == COPY_MEASURING) {
-		if (access(m->report, R_OK) == 0)
-			fputs(arena_read_file(m->report).p, stderr);
-	} else if (is_ok) {
+	job_progress_end(&m->progress);
+	if (json_is_true(json_object_get(result, "diverged"))) {
+		console_print(
+		    "Rill has served nothing yet, so the move starts over");
+		m->step = COPY_CANCELING;
+	} else if (check_complete(m, result)) {
 		child_signal(m->agent, SIGTERM);
 		m->step = COPY_CLOSING;
 	}
 	json_decref(result);
-	return is_ok;
+	return m->step != COPY_RUNNING;
 }
 
 static bool
 end_steps(struct move_copy *m)
 {
+	if (m->plan->move.is_ahead) {
+		console_print(
+		    "done. Run this again to catch up; to switch, stop "
+		    "KurrentDB and start rill without --move-ahead");
+		m->step = COPY_AHEAD_DONE;
+		return true;
+	}
 	m->step = COPY_IDLE;
 	if (!move_plan_is_current(m->plan)) {
 		console_warn("KurrentDB's log has changed during the move; "
@@ -318,6 +381,8 @@ end_steps(struct move_copy *m)
 static bool
 is_copy_wanted(const struct plan *p)
 {
+	if (p->move.is_ahead)
+		return true;
 	return move_state_has(p->store, MOVE_PENDING) &&
 	       !move_state_has(p->store, MOVE_STAGED) &&
 	       (!plan_has_cluster(p) || move_state_has(p->store, MOVE_CHOSEN));
@@ -337,6 +402,7 @@ cancel_steps(struct move_copy *m)
 		return true;
 	}
 	json_decref(read_result(m));
+	job_progress_end(&m->progress);
 	unlink(m->report);
 	m->step = COPY_IDLE;
 	return check_written(m->staging, temporary_folder_remove(m->staging));
@@ -349,16 +415,17 @@ run_step(struct move_copy *m)
 		return m->step == COPY_IDLE || cancel_steps(m);
 	if (m->step == COPY_IDLE)
 		return begin_steps(m);
-	if (m->step != COPY_MEASURING && !m->agent->is_running) {
+	if (!m->agent->is_running) {
 		if (m->step == COPY_CLOSING && m->agent->status == 0)
 			return end_steps(m);
 		console_warn("%s exited unexpectedly", m->agent->name);
 		return false;
 	}
 	if (m->step == COPY_OPENING && is_staging_open(m))
-		start_rillctl(m, COPY_RUNNING);
-	else if (m->step == COPY_MEASURING || m->step == COPY_RUNNING)
-		return m->rillctl->is_running || end_rillctl(m);
+		return start_rillctl(m);
+	if (m->step == COPY_RUNNING)
+		return m->rillctl->is_running ? watch_rillctl(m)
+					      : end_rillctl(m);
 	return true;
 }
 
@@ -370,7 +437,7 @@ move_copy_advance(struct move_copy *m)
 			     "unchanged, and the next start tries again");
 		return false;
 	}
-	if (m->step != COPY_IDLE ||
+	if (m->step != COPY_IDLE || m->plan->move.is_ahead ||
 	    move_state_has(m->plan->store, MOVE_UNREADY))
 		return true;
 	return check_written(m->folder, temporary_folder_remove(m->folder));
@@ -379,5 +446,6 @@ move_copy_advance(struct move_copy *m)
 bool
 move_copy_is_done(const struct move_copy *m)
 {
-	return m->step == COPY_IDLE && access(m->folder, F_OK) != 0;
+	return m->step == COPY_AHEAD_DONE ||
+	       (m->step == COPY_IDLE && access(m->folder, F_OK) != 0);
 }

@@ -1,10 +1,10 @@
 /*
  * copy - fills the staging store of store/process/move_state.h.
  *
- * A dry run of `rillctl migrate` measures the log.  If there is space, a lone
- * agent opens the staging store, and rillctl copies the events.  What rillctl
- * prints goes to the log and to the report file; of a dry run that succeeds,
- * only the progress is kept.
+ * If there is space, a lone agent opens the staging store, and `rillctl
+ * migrate` copies the events.  What rillctl prints goes to the log and to the
+ * report file.  With --move-ahead the store is left unfinished, for a later
+ * run.  If the log has diverged from it by then, that run starts over.
  */
 #ifndef LAUNCHER_MOVE_COPY_H
 #define LAUNCHER_MOVE_COPY_H
@@ -13,15 +13,16 @@
 #include <stddef.h>
 
 struct child;
+struct job_progress;
 struct plan;
 
 enum move_copy_step {
 	COPY_IDLE,
-	COPY_MEASURING,
 	COPY_OPENING,
 	COPY_RUNNING,
 	COPY_CLOSING,
-	COPY_CANCELING
+	COPY_CANCELING,
+	COPY_AHEAD_DONE
 };
 
 struct move_copy {
@@ -35,10 +36,12 @@ struct move_copy {
 	char unsent[16384];    /* messages, up to an unfinished line */
 	size_t nunsent;
 	bool has_enabled_projections;
+	struct job_progress *progress; /* NULL: rillctl is not running */
 };
 
 /* Fill in the rest.  Dies if it cannot. */
 void move_copy_init(struct move_copy *);
+void move_copy_fini(struct move_copy *);
 
 /*
  * Call this regularly until the node is ready; it does not wait.  False: the
@@ -49,7 +52,7 @@ bool move_copy_advance(struct move_copy *);
 /* Only relay what rillctl has printed, so it can exit.  False: as above. */
 bool move_copy_relay(struct move_copy *);
 
-/* Whether it has no programs running, and has cleared away its files. */
+/* Whether it has no programs running, and nothing left to do. */
 bool move_copy_is_done(const struct move_copy *);
 
 #endif

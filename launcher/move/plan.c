@@ -39,7 +39,7 @@ struct epoch_search {
 void
 move_plan_set_defaults(struct plan *p)
 {
-	if (!p->move.has_kurrentdbs_data || p->as_kurrentdb)
+	if (!p->move.has_kurrentdbs_data || p->as_kurrentdb || p->move.is_ahead)
 		return;
 	if (json_object_get(p->settings, "sign_in") == NULL)
 		console_print(
@@ -184,6 +184,27 @@ describe_log(const char *folder, bool needs_epochs, struct move_record *r)
 	free(s);
 }
 
+/* What was copied ahead stays: rillctl compares it with the log. */
+static int
+clear_staging(const char *dir)
+{
+	int error = move_state_set(dir, MOVE_STAGED, false);
+
+	if (error != 0 || move_state_has(dir, MOVE_AHEAD))
+		return error;
+	error = temporary_folder_remove(arena_printf("%s/" MOVE_STAGING, dir));
+	return error != 0 ? error : files_remove(dir, DATA_MOVE_REPORT);
+}
+
+/* Whether the agent has installed a store, or is about to. */
+static bool
+is_moved_in(const char *dir)
+{
+	return !move_state_has(dir, MOVE_PENDING) ||
+	       files_have(dir, DATA_COPY_FOLDER "/complete") ||
+	       files_have(dir, DATA_COPY_FOLDER "/moving");
+}
+
 /* The record comes last: until it is written, the next start begins again. */
 static void
 begin_move(struct plan *p)
@@ -195,10 +216,7 @@ begin_move(struct plan *p)
 	json_decref(r->fingerprint);
 	describe_log(p->move.source, plan_has_cluster(p), r);
 	r->fingerprint = log_fingerprint_take(p->move.source, r->end);
-	if ((error = move_state_set(dir, MOVE_STAGED, false)) == 0)
-		error = temporary_folder_remove(
-		    arena_printf("%s/" MOVE_STAGING, dir));
-	if (error != 0 || (error = files_remove(dir, DATA_MOVE_REPORT)) != 0 ||
+	if ((error = clear_staging(dir)) != 0 ||
 	    (error = move_state_set(dir, MOVE_CHOSEN, false)) != 0 ||
 	    (error = move_state_set(dir, MOVE_UNREADY, r->end > 0)) != 0 ||
 	    (error = move_state_set(dir, MOVE_PENDING, r->end > 0)) != 0 ||
@@ -214,17 +232,17 @@ check_begun_move(struct plan *p)
 	const struct move_record *r = &p->move.record;
 	char *changed;
 
-	/* DATA/copy has a store that the agent is about to install. */
-	if (!move_state_has(p->store, MOVE_PENDING) ||
-	    files_have(p->store, DATA_COPY_FOLDER)) {
+	if (is_moved_in(p->store)) {
 		changed = log_fingerprint_find_change(
 		    r->fingerprint, p->move.source, r->end);
 		p->move.is_outdated = changed != NULL;
 		free(changed);
 	} else if (!move_plan_is_current(p)) {
-		console_print("KurrentDB's log has grown or changed since the "
-			      "move began. Rill has served nothing yet, so the "
-			      "move starts over");
+		if (!move_state_has(p->store, MOVE_AHEAD))
+			console_print(
+			    "KurrentDB's log has grown or changed since the "
+			    "move began. Rill has served nothing yet, so the "
+			    "move starts over");
 		begin_move(p);
 	} else if (plan_has_cluster(p) && r->epochs == 0) {
 		begin_move(p); /* it was begun by a lone node */
@@ -261,4 +279,24 @@ move_plan_prepare(struct plan *p)
 		    "folder",
 		    dir, error == EBADMSG ? "damaged" : strerror(error), dir,
 		    dir);
+}
+
+void
+move_plan_prepare_ahead(struct plan *p)
+{
+	const char *dir = p->store;
+	int error;
+
+	if ((p->move.source = move_state_source(dir)) == NULL)
+		console_die("there are no chunks of KurrentDB beside %s", dir);
+	if (is_moved_in(dir) &&
+	    (files_have(dir, DATA_MOVE_RECORD) || node_folder_has_tables(dir)))
+		console_die(
+		    "there is a store in %s already, which may have taken "
+		    "appends. To move in again, first run `mv -T %s %s.old`",
+		    dir, dir, dir);
+	if ((error = clear_staging(dir)) != 0 ||
+	    (error = move_state_set(dir, MOVE_AHEAD, true)) != 0)
+		console_die(
+		    "cannot begin the move in %s: %s", dir, strerror(error));
 }

@@ -19,6 +19,9 @@ void move_plan_set_defaults(struct plan *);
  */
 void move_plan_prepare(struct plan *);
 
+/* The same for --move-ahead.  Dies if the node has a store already. */
+void move_plan_prepare_ahead(struct plan *);
+
 /* Whether all files of the log are still as they were when the move began. */
 bool move_plan_is_current(const struct plan *);
 

@@ -174,6 +174,8 @@ decode_footer(struct chunk *c, const unsigned char *footer, uint64_t at)
 	if (records < 0 || map < 0)
 		return false;
 	c->has_checksum = true;
+	memcpy(c->checksum, footer + FOOTER_SIZE - sizeof(c->checksum),
+	    sizeof(c->checksum));
 	c->records_end = CHUNK_HEADER + (uint64_t)records;
 	c->map_entry_size = sizeof(int32_t) + width;
 	c->map_count = (uint64_t)map / c->map_entry_size;

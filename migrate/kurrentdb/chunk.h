@@ -60,6 +60,7 @@ struct chunk {
 	size_t map_entry_size;
 	bool is_scavenged;
 	bool has_checksum;
+	unsigned char checksum[16]; /* as its footer has it; else zeros */
 };
 
 /*

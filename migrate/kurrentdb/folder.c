@@ -27,6 +27,10 @@
 #define LOCK_TRIES   10
 #define LOCK_WAIT_MS 20
 
+/* A listing that is made while files are renamed may lack some of them. */
+#define LIST_TRIES   10
+#define LIST_WAIT_MS 20
+
 struct chunk_name {
 	unsigned int number, version;
 };
@@ -116,7 +120,8 @@ check_unlocked(const struct folder_file *file)
 	}
 	return folder_error_set(file->error, ERR_UNAVAILABLE,
 	    "%s is locked, so its server is still running; stop it, or migrate "
-	    "from its address",
+	    "from its address. To copy its closed chunks meanwhile, use `rill "
+	    "--move-ahead` or `rillctl migrate --ahead`",
 	    file->path);
 }
 
@@ -139,7 +144,7 @@ read_checkpoint(const struct folder *f, const char *name, int64_t *position,
 	ok = folder_file_open(&file, path, error);
 	if (ok && (file.size > 0 || strcmp(name, CHASER) != 0)) {
 		ok = folder_file_read(&file, 0, bytes, sizeof(bytes)) &&
-		     (!is_writer || check_unlocked(&file));
+		     (!is_writer || f->is_running || check_unlocked(&file));
 		if (ok)
 			*position = log_record_int64(bytes);
 	}
@@ -161,7 +166,7 @@ find_log_end(struct folder *f, struct folder_error *error)
 		return false;
 	f->is_truncated = cut >= 0 && cut <= f->writer;
 	f->end = (uint64_t)(f->is_truncated ? cut : f->writer);
-	if (f->chaser > f->writer && !f->is_truncated)
+	if (f->chaser > f->writer && !f->is_truncated && !f->is_running)
 		return folder_error_set(error, ERR_INVALID,
 		    "%s/" WRITER " is damaged or out of date: it ends the log "
 		    "at %" PRId64 ", but " CHASER " has reached %" PRId64,
@@ -308,6 +313,58 @@ folder_open(struct folder *f, const char *path, struct folder_error *error)
 	return ok;
 }
 
+/* The checkpoints come first: the files then have all that lies below them. */
+static bool
+list_running(struct folder *f, uint64_t limit, struct folder_error *error)
+{
+	struct buf names = {0};
+	bool ok;
+
+	if (!files_have(f->path, WRITER) && access(f->path, X_OK) == 0)
+		return refuse_folder(f->path, error);
+	if (!find_log_end(f, error))
+		return false;
+	f->is_truncated = true;
+	f->end = MIN(f->end, limit);
+	ok = list_chunks(f->path, &names, error) &&
+	     (!buf_failed(&names) || fail_listing(f, error)) &&
+	     load_chunks(f, buf_slice(&names), error);
+	buf_fini(&names);
+	return ok;
+}
+
+bool
+folder_open_running(struct folder *f, const char *path, uint64_t limit,
+    struct folder_error *error)
+{
+	int tries = LIST_TRIES;
+
+	for (;;) {
+		*f = (struct folder){.path = xstrdup(path), .is_running = true};
+		error->code = ERR_OK;
+		if (list_running(f, limit, error))
+			return true;
+		if (--tries == 0)
+			return false;
+		folder_close(f);
+		clock_sleep_ms(LIST_WAIT_MS);
+	}
+}
+
+bool
+folder_keeps_chunks(const struct folder *f, const struct folder *later)
+{
+	const struct chunk *a = f->chunks, *b = later->chunks;
+	size_t i;
+
+	for (i = 0; i < f->n; i++)
+		if (i == later->n || strcmp(a[i].path, b[i].path) != 0 ||
+		    (a[i].has_checksum && memcmp(a[i].checksum, b[i].checksum,
+					      sizeof(a->checksum)) != 0))
+			return false;
+	return true;
+}
+
 void
 folder_close(struct folder *f)
 {
@@ -338,6 +395,8 @@ folder_check_unchanged(const struct folder *f, struct folder_error *error)
 {
 	int64_t writer;
 
+	if (f->is_running)
+		return true;
 	if (!read_checkpoint(f, WRITER, &writer, error))
 		return false;
 	return writer == f->writer ||

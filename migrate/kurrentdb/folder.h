@@ -22,11 +22,12 @@
 
 struct folder {
 	char *path;
-	int64_t writer;      /* what writer.chk says */
-	int64_t chaser;      /* what chaser.chk says; -1: nothing */
-	uint64_t end;        /* of the log */
-	uint64_t torn_bytes; /* after the end, which hold no whole record */
-	bool is_truncated;
+	int64_t writer;       /* what writer.chk says */
+	int64_t chaser;       /* what chaser.chk says; -1: nothing */
+	uint64_t end;         /* of the log */
+	uint64_t torn_bytes;  /* after the end, which hold no whole record */
+	bool is_truncated;    /* the files may go on after the end */
+	bool is_running;      /* its server may be */
 	struct chunk *chunks; /* cover all positions below end, in order */
 	size_t n;
 };
@@ -39,10 +40,21 @@ struct folder {
 bool folder_open(struct folder *, const char *path, struct folder_error *);
 void folder_close(struct folder *);
 
+/*
+ * The same while its server may run.  It takes no lock.  The log ends no later
+ * than the limit, which must not be inside a record.
+ * The server may delete any of the files afterwards.
+ */
+bool folder_open_running(
+    struct folder *, const char *path, uint64_t limit, struct folder_error *);
+
+/* Whether a later listing still begins with the same chunk files. */
+bool folder_keeps_chunks(const struct folder *, const struct folder *later);
+
 /* The index of the chunk that covers a position; n if there is none. */
 size_t folder_find(const struct folder *, uint64_t position);
 
-/* ERR_UNAVAILABLE: a server has written to it since it was opened. */
+/* ERR_UNAVAILABLE: a server has written to it since folder_open(). */
 bool folder_check_unchanged(const struct folder *, struct folder_error *);
 
 #endif

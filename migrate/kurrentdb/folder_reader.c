@@ -31,6 +31,7 @@ struct folder_reader {
 	const struct folder *folder;
 	struct folder_error *error;
 	struct log_position from;
+	struct folder_hints hints;
 	atomic_bool is_cancelled;
 
 	struct chunk_cursor log;
@@ -91,6 +92,10 @@ enter_next_chunk(struct folder_reader *r)
 
 	if (!chunk_cursor_open(&r->log, &r->folder->chunks[i], r->error))
 		return false;
+	if (r->hints.is_checked && r->log.chunk->start <= r->from.commit) {
+		r->next_check = r->next_chunk;
+		return chunk_cursor_seek(&r->log, r->from.commit);
+	}
 	if (!r->verifies)
 		return true;
 	while (r->next_check < i + CHECKS && r->next_check < r->folder->n)
@@ -146,6 +151,13 @@ folder_reader_new(const struct folder *folder, struct log_position from,
 	r->next_chunk = r->next_check = folder_find(folder, from.commit);
 	r->incomplete = find_incomplete(folder, &r->log);
 	return r;
+}
+
+void
+folder_reader_hint(struct folder_reader *r, struct folder_hints hints)
+{
+	r->hints = hints;
+	r->is_before_20 = hints.is_before_20;
 }
 
 void
@@ -234,6 +246,15 @@ adapt_record(struct migrate_event *ev, const struct chunk_cursor *c)
 	return !buf_failed(&ev->memory) || fail_for_memory(c->file.error);
 }
 
+/* Whether adapt_record() would only set its flags, by parsing its JSON. */
+static bool
+is_plain(const struct log_record *record)
+{
+	return record->version > 0 && record->event.data.n > 0 &&
+	       (record->flags & PREPARE_PROPERTIES) == 0 &&
+	       !slice_starts(record->stream, "$");
+}
+
 /* Add the cursor's prepare, which the log's record commits, if it is wanted. */
 static bool
 add_prepare(
@@ -254,7 +275,8 @@ add_prepare(
 		return folder_file_refuse(&c->file, c->offset,
 		    "the record is damaged: its event number is out of range");
 	keep_record(page, ev, c);
-	if (!adapt_record(ev, c))
+	if (!(r->hints.skips_flags && is_plain(&c->record)) &&
+	    !adapt_record(ev, c))
 		return false;
 	r->page_bytes +=
 	    page->memory.n - before + ev->fetched.n + ev->memory.size;

@@ -26,6 +26,14 @@ struct folder_reader *folder_reader_new(const struct folder *,
     struct log_position from, bool verifies, struct folder_error *);
 void folder_reader_free(struct folder_reader **);
 
+/* What a caller may know.  Give it before the first page. */
+struct folder_hints {
+	bool is_checked;   /* the start was a record's, in a verified chunk */
+	bool is_before_20; /* the last epoch before the start */
+	bool skips_flags;  /* applications' events that have data need none */
+};
+void folder_reader_hint(struct folder_reader *, struct folder_hints);
+
 /*
  * The next page, which the caller frees; an empty one is the end.  After a
  * failure the page is empty, and the reader can only be freed.

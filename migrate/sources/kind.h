@@ -40,7 +40,7 @@ struct migrate_source_kind {
 	/* Explain why the last try has failed. */
 	void (*explain)(const struct migrate_source *, struct ctl_call *);
 
-	/* Optional: report on a fetch, once the caller gets to it. */
+	/* Optional: finish a fetch and report on it, in the caller's thread. */
 	void (*report)(struct migrate_source *);
 
 	/* Optional: end the fetch that is running, and free the kind's data. */

@@ -31,17 +31,29 @@ struct migrate_source;
 struct migrate_source *migrate_source_open(
     const struct ctl_http *, const char *cursor, bool waits);
 
+/* All zero, except in the passes of migrate/ahead/pass.h. */
+struct folder_reading {
+	bool is_running;   /* chunks that are replaced meanwhile are followed */
+	uint64_t limit;    /* then: see folder_open_running() */
+	uint64_t checked;  /* the commit of a cursor in a verified chunk */
+	bool is_before_20; /* the server that wrote the log there */
+
+	/* Sees each page before the caller does, and reports its failures. */
+	enum err (*on_page)(void *arg, const struct event_page *);
+	void *arg;
+};
+
 /*
- * The same for the data folder of a stopped KurrentDB, which is only read.  It
+ * The same for the data folder of a KurrentDB, which is only read.  It
  * gives the pages and cursors that gRPC would, and also the events that $all
  * hides.  migrate_source_end() is the end of its log.
  *
  * Failures come from migrate_source_next(), as folder_open() describes them.
  * With "verifies" it checks each chunk from the cursor on, and reports what it
- * skips at the end of the log.
+ * skips at the end of the log; applications' events may then lack their flags.
  */
-struct migrate_source *migrate_source_open_folder(
-    const char *path, const char *cursor, bool verifies);
+struct migrate_source *migrate_source_open_folder(const char *path,
+    const char *cursor, bool verifies, const struct folder_reading *);
 void migrate_source_close(struct migrate_source **);
 
 /*

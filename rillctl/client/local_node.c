@@ -75,12 +75,16 @@ find_settings(const char *folder)
 	return NULL;
 }
 
-/* The agent's lock file is still there when tables are missing. */
+/*
+ * The agent's lock file is still there when tables are missing.  A store that
+ * is copied ahead has only its progress to show.
+ */
 static bool
 has_had_store(const char *folder)
 {
 	return node_folder_is_used(folder) ||
-	       files_have(folder, DATA_AGENT_LOCK);
+	       files_have(folder, DATA_AGENT_LOCK) ||
+	       files_have(folder, DATA_JOBS);
 }
 
 static void

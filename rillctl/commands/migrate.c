@@ -10,6 +10,7 @@
 
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "migrate/ahead/pass.h"
 #include "migrate/default_acl.h"
 #include "migrate/groups/copy.h"
 #include "migrate/migration.h"
@@ -101,10 +102,10 @@ print_comparison(struct migration *m)
 	if (e != ERR_OK || m->is_interrupted)
 		return e;
 	e = verifier_print(m->verifier, &m->differ);
-	if (e == ERR_OK)
+	if (e == ERR_OK && !m->args->ahead)
 		e = migrate_groups_compare(
 		    &m->context, copies_groups(m), &m->differ);
-	if (e == ERR_OK && m->args->nstreams == 0)
+	if (e == ERR_OK && m->args->nstreams == 0 && !m->args->ahead)
 		e = migrate_projections_compare(&m->context, &m->differ);
 	if (e == ERR_OK)
 		e = rill_indexes_compare(
@@ -206,24 +207,28 @@ preview_plan(struct migration *m)
 
 /*
  * A store that takes only some streams keeps its own accounts.  A folder's
- * version is known only to the run that reads it from the start.
+ * version is known only to the run that reads it from the start, and to the
+ * passes of a copy ahead.
  */
 static bool
 may_set_case(const struct migration *m)
 {
 	return m->args->nstreams == 0 &&
 	       (m->context.folder == NULL ||
-		   (!m->checkpoint.exists && !m->preflight.is_before_20));
+		   ((!m->checkpoint.exists || m->context.pass != NULL) &&
+		       !m->preflight.is_before_20));
 }
 
 static enum err
 migrate(struct migration *m)
 {
-	enum err e = ERR_OK;
+	enum err e;
 
 	if (m->args->reader != NULL)
 		return print_reader(m);
-	if (m->context.store != NULL && (e = check_source(m)) != ERR_OK)
+	if ((e = ahead_pass_begin(m)) != ERR_OK ||
+	    (m->context.store != NULL && (e = check_source(m)) != ERR_OK) ||
+	    (e = ahead_pass_record(m)) != ERR_OK)
 		return e;
 	m->closes_acls =
 	    m->args->closed && (m->context.folder != NULL ||
@@ -242,8 +247,11 @@ migrate(struct migration *m)
 		e = migration_backfill(m);
 	print_counts(m);
 	if (e == ERR_OK && !m->is_interrupted)
+		e = ahead_pass_finish(m);
+	if (e == ERR_OK && !m->is_interrupted && !m->args->ahead)
 		e = migrate_rest(m);
-	if (e == ERR_OK && !m->is_interrupted && m->args->nstreams == 0)
+	if (e == ERR_OK && !m->is_interrupted && !m->args->ahead &&
+	    m->args->nstreams == 0)
 		e = migrate_projections_end(&m->context);
 	m->is_complete = e == ERR_OK && !m->is_interrupted;
 	if (e == ERR_OK && !m->is_interrupted && m->verifier != NULL)
@@ -339,6 +347,10 @@ read_arguments(struct migration *m)
 	/* First, since a password may stand there for others to see. */
 	if (!read_source(m, args->words[0]))
 		return EX_DATAERR;
+	if (args->ahead && m->context.folder == NULL)
+		return ctl_text_fail(EX_DATAERR,
+		    "--ahead needs a data folder; with an address, "
+		    "use --follow");
 	if (args->dry_run && args->reader != NULL)
 		return EX_USAGE;
 	if (!selection_read(&m->selection, args))
@@ -361,13 +373,14 @@ print_json(int fd, const struct migration *m, int status)
 		    ",\"missing\":%" PRIu64 ",\"withoutData\":%" PRIu64
 		    ",\"refused\":%" PRIu64 ",\"differingStreams\":%" PRIu64
 		    ",\"complete\":%s,\"preserved\":%s,\"displaced\":%" PRIu64
-		    ",\"bytes\":%" PRIu64 ",\"largestEvent\":%" PRIu64 "}\n",
+		    ",\"bytes\":%" PRIu64 ",\"largestEvent\":%" PRIu64 "%s}\n",
 		    status == EX_OK ? "true" : "false", m->counts.written,
 		    m->counts.skipped, m->left, m->counts.missing, m->hidden,
 		    m->refused, m->differ, m->is_complete ? "true" : "false",
 		    m->context.is_preserving ? "true" : "false",
 		    m->counts.displaced, m->preflight.bytes,
-		    m->preflight.largest);
+		    m->preflight.largest,
+		    ahead_pass_has_diverged(m) ? ",\"diverged\":true" : "");
 	else if (status == EX_OK)
 		dprintf(fd, "{\"number\":%" PRId64 "}\n", m->number);
 }
@@ -401,6 +414,7 @@ ctl_migrate(const struct ctl_args *args)
 		import_heed(ctl_progress_is_to_stop);
 		status = args->json ? run_for_script(&m) : run_migration(&m);
 	}
+	ahead_pass_free(&m);
 	preflight_fini(&m.preflight);
 	event_counts_fini(&m.omitted);
 	event_counts_fini(&m.rejects);

@@ -110,6 +110,9 @@ const struct ctl_option ctl_args_options[] = {
 	"also copy consumer groups, with their progress"},
     {"closed", NULL, FLAG(closed), TAKES_CHOICE,
 	"require an account for streams without an access list"},
+    {"ahead", NULL, FLAG(ahead), TAKES_CHOICE,
+	"copy the closed chunks of a folder whose server still\n"
+	"runs; a last run without this option copies the rest"},
     {"skip-oversized", NULL, FLAG(skip_oversized), TAKES_CHOICE,
 	"leave out events over max_event_bytes instead of stopping"},
     {"reader", "STREAM/N", TEXT(reader), TAKES_CHOICE,

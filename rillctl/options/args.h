@@ -76,6 +76,7 @@ struct ctl_args {
 	int64_t from, count; /* -1: not given */
 	bool full, lines, json, bytes, backwards, follow, verify, dry_run;
 	bool with_copies, with_groups, closed, skip_oversized, help, version;
+	bool ahead;
 	bool hard, all, emit, track, once, disabled, with_streams, no_vote;
 	bool remove, force, append, remove_set_aside;
 	bool works_offline; /* the command needs no running node */

@@ -10,7 +10,8 @@
 #include "store/process/log_fingerprint.h"
 #include "store/process/move_state.h"
 
-static const char *const flag_files[] = {[MOVE_UNREADY] = "unready",
+static const char *const flag_files[] = {[MOVE_AHEAD] = "ahead",
+    [MOVE_UNREADY] = "unready",
     [MOVE_PENDING] = "pending",
     [MOVE_CHOSEN] = "chosen",
     [MOVE_STAGED] = "staged"};

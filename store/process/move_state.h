@@ -22,6 +22,7 @@
 #define MOVE_STAGING     DATA_MOVE_FOLDER "/store"
 
 enum move_flag {
+	MOVE_AHEAD,   /* only `migrate --ahead` has filled the staging store */
 	MOVE_UNREADY, /* the node has not served since it learned of a move */
 	MOVE_PENDING, /* it has a log, and no store was installed yet */
 	MOVE_CHOSEN,  /* from the agent: that log is the cluster's source */

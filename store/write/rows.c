@@ -330,6 +330,47 @@ rows_leave_gap(struct rows *rs, struct target *t, int64_t next)
 	return tbl_events_insert_gap(rs->tx, t->record.id, &gap);
 }
 
+/* Extend a gap over the one that has this number, if there is one. */
+static enum err
+absorb_gap(
+    struct txn *tx, uint64_t stream_id, int64_t number, struct events_gap *gap)
+{
+	struct events_gap other;
+	const enum err e = tbl_events_find_gap(tx, stream_id, number, &other);
+
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	gap->from = MIN(gap->from, other.from);
+	gap->to = MAX(gap->to, other.to);
+	return tbl_events_delete(tx, stream_id, other.to);
+}
+
+enum err
+rows_remove(struct rows *rs, struct target *t, const struct event *ev)
+{
+	struct stream_record *r = &t->record;
+	struct events_gap gap = {ev->number, ev->number};
+	enum err e;
+
+	assert(ev->number >= r->first && ev->number <= r->last);
+	if (ev->number > r->first && (e = rows_remove_gap(rs, t)) != ERR_OK &&
+	    e != ERR_NO_EVENT)
+		return e;
+	if (ev->number == r->last && ev->number > r->first)
+		return ERR_TAKEN;
+	if ((e = tbl_events_delete(rs->tx, r->id, ev->number)) != ERR_OK ||
+	    (e = absorb_gap(rs->tx, r->id, ev->number + 1, &gap)) != ERR_OK)
+		return e;
+	r->bytes -= event_record_size(ev);
+	rs->next.removed++;
+	if (ev->number == r->first)
+		r->first = gap.to + 1;
+	else if ((e = absorb_gap(rs->tx, r->id, ev->number - 1, &gap)) ==
+		 ERR_OK)
+		e = tbl_events_insert_gap(rs->tx, r->id, &gap);
+	return e;
+}
+
 enum err
 rows_remove_gap(struct rows *rs, struct target *t)
 {

@@ -124,6 +124,12 @@ enum err rows_leave_gap(struct rows *, struct target *, int64_t next);
 enum err rows_remove_first(struct rows *, struct target *, size_t bytes);
 
 /*
+ * Remove any event but a tombstone.  If older ones stay, it leaves a gap.
+ * ERR_TAKEN: the stream would end with that gap, so the event stays.
+ */
+enum err rows_remove(struct rows *, struct target *, const struct event *);
+
+/*
  * Remove the gap that the stream begins with, all before it being removed.
  * ERR_NO_EVENT: it begins with none.
  */

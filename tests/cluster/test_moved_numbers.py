@@ -2,10 +2,12 @@
 
 import json
 import uuid
+from pathlib import Path
 
 from calls import Client
 from chunks import Event, Folder, link
-from node import START_SECONDS, wait_until
+from lab import Lab
+from node import START_SECONDS, Node, wait_until
 
 FAR, FLOOR = 2**40, 2**41
 
@@ -64,4 +66,28 @@ def test_a_folder_moves_into_a_running_cluster(lab, tmp_path):
     for node in lab.followers:
         wait_until(lambda node=node: entries(node) == [(e.number, e.commit - 1) for e in moved],
                    START_SECONDS, "the node has the numbers")
+        assert node.rillctl("verify")[0] == 0
+
+
+def test_a_cluster_that_was_filled_ahead_finishes_under_another_master(lab: Lab,
+                                                                       tmp_path: Path) -> None:
+    def orders(node: Node) -> list[tuple[int, int, bytes]]:
+        with Client(f"{node.host}:{node.port}", START_SECONDS) as client:
+            events = [m.event.event for m in client.read("order-1") if m.HasField("event")]
+        return [(e.number, e.commit, e.data) for e in events]
+
+    folder = Folder(tmp_path / "db", chunk_size=4096)
+    old = [folder.append("order-1", Event(data=n))[0] for n in range(200)]
+    master, others = lab.master, lab.followers
+    with folder.running():
+        status, output = master.rillctl("migrate", folder.path, "--ahead")
+    assert status == 0, output
+    folder.scavenge(0, 1, {old[n].prepare for n in (0, 1, 5, 6)})
+    folder.redact(old[9])
+    master.stop()
+    status, output = lab.master.rillctl("migrate", folder.path)
+    assert status == 0 and "comparing 1 chunk file " in output, output
+    expected = [(e.number, e.commit, e.data) for e in folder.events]
+    for node in others:
+        wait_until(lambda node=node: orders(node) == expected, START_SECONDS, "it has the log")
         assert node.rillctl("verify")[0] == 0

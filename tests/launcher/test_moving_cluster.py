@@ -1,12 +1,14 @@
 """Three nodes, each on its own volume of a KurrentDB cluster."""
 
 import json
+from collections.abc import Callable
+from pathlib import Path
 
 import pytest
 
 from chunks import Volume
 from node import START_SECONDS, free_port, rillctl, wait_until
-from volumes import MOVING, await_ready, history_of, is_ready, kill
+from volumes import MOVING, await_ready, history_of, is_ready, kill, move_ahead
 
 pytestmark = pytest.mark.cluster
 
@@ -47,6 +49,16 @@ def test_the_longest_log_of_the_last_epoch_is_the_source(start, dbs):
     assert [MOVING in node.output for node in nodes] == [True, False, False]
     assert "never reached a majority" in nodes[1].output
     assert nodes[1].append("log", "e").status == 201
+
+
+def test_what_a_deposed_leader_has_copied_ahead_is_not_served(start: Callable,
+                                                              dbs: list[Path]) -> None:
+    for db, tail in zip(dbs, ("X" * 100, "|b", "|bc")):
+        move_ahead(Volume(db, chunk_size=4096).live("a" * 100 + tail))
+    nodes = [start(n) for n in range(3)]
+    await_history(nodes, "a" * 100 + "bc")
+    assert "resuming the move" in nodes[2].output
+    assert not any((db / "rill/moving").exists() for db in dbs)
 
 
 def test_a_short_log_and_an_empty_volume_wait_for_the_third_node(start, dbs):

@@ -5,12 +5,25 @@ import hashlib
 import json
 import os
 import signal
+import subprocess
+from collections.abc import Sequence
 
 from calls import Client
-from node import START_SECONDS, children, wait_until
+from chunks import Volume
+from node import BUILD, START_SECONDS, children, wait_until
 
 SERVING = "rill: serving"
 MOVING = "moving KurrentDB's data"
+
+
+def move_ahead(volume: Volume, status: int = 0, under: Sequence[object] = ()) -> str:
+    """Returns all that rill said."""
+    with volume.running():
+        done = subprocess.run([*under, BUILD / "launcher/rill", "--move-ahead", volume.path],
+                              text=True, check=False, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, timeout=START_SECONDS)
+    assert done.returncode == status, done.stdout
+    return done.stdout
 
 
 def log_of(node):

@@ -5,17 +5,22 @@
         folder.delete("order-2")
     folder.events  # what its $all shows
 
-A folder can be written to again after the block; flush() then saves it.
+A folder can be written to again after the block; flush() then saves it.  Files
+change in the order that a running server keeps, so they can be read meanwhile.
 """
 
 import collections
+import contextlib
 import dataclasses
+import fcntl
 import hashlib
 import json
 import pathlib
 import struct
 import time
 import uuid
+from collections.abc import Iterator
+from typing import BinaryIO
 
 DATA, FIRST, LAST, TOMBSTONE, COMMITTED = 1, 2, 4, 8, 0x20
 JSON, REDACTED, PROPERTIES = 0x100, 0x200, 0x400
@@ -71,6 +76,12 @@ def framed(record):
     return length + record + length
 
 
+def overwrite(path: pathlib.Path) -> BinaryIO:
+    """Open a file for writing, without emptying it."""
+    path.touch()
+    return open(path, "r+b")
+
+
 @dataclasses.dataclass
 class Transaction:
     stream: str
@@ -104,7 +115,17 @@ class Log:
         return self.path / f"chunk-{number:06}.{version:06}"
 
     def checkpoint(self, name, position):
-        (self.path / f"{name}.chk").write_bytes(struct.pack("<q", position))
+        with overwrite(self.path / f"{name}.chk") as file:
+            file.write(struct.pack("<q", position))
+            file.truncate()
+
+    @contextlib.contextmanager
+    def running(self) -> Iterator[None]:
+        """Save the folder, and hold the lock of a running server."""
+        self.flush()
+        with open(self.path / "writer.chk", "rb") as file:
+            fcntl.flock(file, fcntl.LOCK_SH)
+            yield
 
     def reserve(self, size):
         """The position of the next record, which has this size when framed."""
@@ -138,11 +159,12 @@ class Log:
                              len(records), logical_size, len(entries))
         padding = bytes(self.padding(len(records) + len(entries)))
         md5 = hashlib.md5()
-        with open(path, "wb") as file:
+        with overwrite(path) as file:
             for part in header, records, entries, padding, footer.ljust(FOOTER - 16, b"\0"):
                 md5.update(part)
                 file.write(part)
             file.write(md5.digest())
+            file.truncate()
 
     def complete_chunk(self):
         self.write_completed(self.file(self.chunk), self.header(self.chunk, self.chunk, 0),
@@ -152,9 +174,10 @@ class Log:
 
     def flush(self):
         """Leave the folder as a clean stop does."""
-        with open(self.file(self.chunk), "wb") as file:
+        with overwrite(self.file(self.chunk)) as file:
             file.write(self.header(self.chunk, self.chunk, 0))
             file.write(self.records)
+            file.truncate()
             file.truncate(HEADER + self.chunk_size + self.padding(self.chunk_size) + FOOTER)
         for name, position in (("writer", self.position), ("chaser", self.position),
                                ("epoch", -1), ("truncate", -1)):
@@ -173,10 +196,31 @@ class Log:
                                            len(records), local)
                     records += record
                     end = local + len(record)
+        draft = self.path / f"{uuid.uuid4()}.scavenge.tmp"
+        self.write_completed(draft, self.header(first, last, 1), records, end, entries)
+        return self.switch_in(draft, old)
+
+    def switch_in(self, draft: pathlib.Path, old: list[pathlib.Path]) -> pathlib.Path:
+        """Make a file the next version of the first chunk, and then delete the old ones."""
+        new = draft.rename(old[0].with_suffix(f".{int(old[0].suffix[1:]) + 1:06}"))
+        for path in old:
             path.unlink()
-        path = self.file(first, int(old[0].suffix[1:]) + 1)
-        self.write_completed(path, self.header(first, last, 1), records, end, entries)
-        return path
+        return new
+
+    def file_at(self, position: int) -> pathlib.Path:
+        last = self.file(position // self.chunk_size, 999999)
+        return max(path for path in self.path.glob("chunk-*") if path <= last)
+
+    def truncate(self, position: int) -> None:
+        """Reopen the log at a record of a chunk that is not scavenged."""
+        self.flush()
+        self.checkpoint("truncate", position)
+        self.chunk, length = divmod(position, self.chunk_size)
+        for path in sorted(self.path.glob("chunk-*"), reverse=True):
+            if path > self.file(self.chunk):
+                path.unlink()
+        self.records = bytearray(self.file(self.chunk).read_bytes()[HEADER:HEADER + length])
+        self.flush()
 
 
 def records_of(path):
@@ -279,6 +323,26 @@ class Folder(Log):
         self.events = [e for e in self.events
                        if e.prepare not in drop and e.commit not in drop]
         return super().scavenge(first, last, drop)
+
+    def redact(self, event: Recorded) -> None:
+        """Blank an event's data in a completed chunk, which keeps its header."""
+        old = self.file_at(event.prepare)
+        record = dict(records_of(old))[event.prepare]
+        blank = bytearray(record)
+        struct.pack_into("<H", blank, 14, struct.unpack_from("<H", record, 14)[0] | REDACTED)
+        end = len(record) - 8 - len(event.metadata)
+        blank[end - len(event.data):end] = b"\xff" * len(event.data)
+        content = old.read_bytes()[:-16].replace(record, blank)
+        draft = self.path / "redacted.tmp"
+        draft.write_bytes(content + hashlib.md5(content).digest())
+        self.switch_in(draft, [old])
+        self.events[self.events.index(event)] = event._replace(data=b"")
+
+    def truncate(self, position: int) -> None:
+        while self.events and self.events[-1].commit >= position:
+            event = self.events.pop()
+            self.next_number[event.stream] = event.number
+        super().truncate(position)
 
 
 class Volume(Folder):
