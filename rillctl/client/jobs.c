@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/time_left.h"
+#include "store/process/time_left.h"
 #include "rillctl/client/jobs.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/terminal/text.h"

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/time_left.h"
+#include "store/process/time_left.h"
 
 struct ctl_progress {
 	const char *what; /* is counted: a plural */

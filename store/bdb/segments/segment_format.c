@@ -8,7 +8,7 @@
 #include <zlib.h>
 
 #include "lib/be.h"
-#include "lib/hash.h"
+#include "lib/sets/hash.h"
 #include "store/bdb/segments/segment_format.h"
 
 #define FORMAT 2

@@ -3,8 +3,8 @@
  *
  * Segments store the results of hash_mix(), so it must never change.
  */
-#ifndef LIB_HASH_H
-#define LIB_HASH_H
+#ifndef LIB_SETS_HASH_H
+#define LIB_SETS_HASH_H
 
 #include <stdint.h>
 #include <string.h>

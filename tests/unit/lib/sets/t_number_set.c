@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "lib/array_size.h"
-#include "lib/number_set.h"
+#include "lib/sets/number_set.h"
 
 #define FIRST ((UINT64_C(1) << 40) - 1000)
 #define SPAN  300000

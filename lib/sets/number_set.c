@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/number_set.h"
+#include "lib/sets/number_set.h"
 
 #define RANGE        65536
 #define WORD_BITS    16

@@ -5,8 +5,8 @@
  * a number takes one bit where they are dense, two bytes where they are sparse,
  * and 18 if it is alone in its range.
  */
-#ifndef LIB_NUMBER_SET_H
-#define LIB_NUMBER_SET_H
+#ifndef LIB_SETS_NUMBER_SET_H
+#define LIB_SETS_NUMBER_SET_H
 
 #include <stdbool.h>
 #include <stddef.h>
