@@ -227,7 +227,7 @@ int
 ctl_verify(const struct ctl_args *args)
 {
 	const struct conf *conf = args->conf;
-	struct findings found = {.progress.what = "rows"};
+	struct findings found = {.progress.what = "events"};
 	struct verify v = {
 	    .on_fault = print_fault, .on_progress = show_rows, .arg = &found};
 	struct custody *c;
@@ -293,8 +293,7 @@ show_backup(void *arg, const struct backup *b)
 	uint64_t done = checks ? b->checked : b->bytes;
 
 	m->progress.what = checks ? "MiB checked" : "MiB";
-	ctl_progress_show(
-	    &m->progress, done, checks ? b->bytes : b->all, done >> 20);
+	ctl_progress_show(&m->progress, b->done, b->total, done >> 20);
 	return control_is_held(m->hold) && store_is_open(m->store) &&
 	       store_vouched(m->store);
 }
