@@ -4,12 +4,15 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/jobs/reclaimer.h"
 #include "cluster-agent/jobs/segment_checker.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "lib/thread_loop.h"
+#include "store/bdb/disk_space.h"
+#include "store/bdb/env.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/retired.h"
 #include "store/maintenance/checkpoint_keeper.h"
@@ -17,6 +20,8 @@
 #define LOOK_EVERY_MS 200
 #define QUIET_MS      2000  /* without removals, until segments are rewritten */
 #define RETRY_MS      10000 /* after a failure */
+
+#define MIN_FREE_BYTES (32 << 20) /* for work that nobody has asked for */
 
 struct reclaimer {
 	struct env *env;
@@ -87,6 +92,8 @@ run_job(struct job *job, enum reclaim_scope scope)
 		delete_unused(r);
 	e = reclaim_run(r->env, &r->work);
 	r->has_unused = r->has_unused || e != ERR_OK;
+	if (!migrated_store_is_staging(env_dir(r->env)))
+		disk_space_hold_reserve(r->env);
 	if (e == ERR_OK && r->work.damaged > 0)
 		e = ERR_CORRUPT;
 	mutex_unlock(&r->writing);
@@ -159,11 +166,23 @@ is_rewrite_due(struct reclaimer *r)
 	return r->due_ms != 0 && clock_mono_ms() >= r->due_ms;
 }
 
+/*
+ * While something else is filling the disk, it would take whatever ballast a
+ * rewrite releases.  So only a scavenge or a purge goes on then.
+ */
+static bool
+may_work_unasked(void *reclaimer)
+{
+	struct reclaimer *r = reclaimer;
+
+	return has_no_callers(r) && disk_space_has(r->env, MIN_FREE_BYTES);
+}
+
 /* Returns how long to sleep. */
 static int64_t
 look(struct reclaimer *r)
 {
-	struct job job = {r, has_no_callers, r};
+	struct job job = {r, may_work_unasked, r};
 	const bool rewrites = is_rewrite_due(r);
 	const enum err e =
 	    run_job(&job, rewrites ? RECLAIM_WORTHWHILE : RECLAIM_FULL_SEGMENT);

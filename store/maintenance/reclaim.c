@@ -229,6 +229,8 @@ replace(struct env *env, struct reclaim *r, struct rewrite *w, uint64_t bytes)
 {
 	enum err e = ERR_DISK_FULL;
 
+	if (r->proceed != NULL && !r->proceed(r->arg))
+		return ERR_UNAVAILABLE;
 	w->truncations = r->truncations;
 	w->proceed = r->proceed;
 	w->arg = r->arg;

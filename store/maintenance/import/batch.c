@@ -11,6 +11,7 @@
 #include "lib/json/string.h"
 #include "lib/log.h"
 #include "store/access/login_conflict.h"
+#include "store/bdb/disk_space.h"
 #include "store/bdb/overlay.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/event_ids.h"
@@ -753,8 +754,11 @@ write_items(struct txn *tx, void *arg)
 {
 	struct import_batch *b = arg;
 	size_t i;
-	enum err e = begin_transaction(b, tx);
+	enum err e;
 
+	if (tx->is_in_reserve && disk_space_is_exhausted(tx->env))
+		return ERR_DISK_FULL;
+	e = begin_transaction(b, tx);
 	while (e == ERR_OK && has_more_items(b) && !overlay_is_full(tx))
 		e = apply_or_leave_out(b, &b->items[b->next++]);
 	if (b->bad != NULL) /* the lines after it will need their positions */

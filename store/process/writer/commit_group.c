@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "lib/clock.h"
+#include "store/bdb/disk_space.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/txn.h"
 #include "store/groups/change.h"
@@ -27,23 +28,11 @@ struct attempt {
 	uint64_t skipped;    /* positions between those that got no event */
 };
 
-/* What the records of a change take. */
-static size_t
-record_bytes(const struct change *c)
-{
-	const struct append *a;
-	size_t i, n = 0;
-
-	for (a = c->appends; a != NULL; a = a->next)
-		for (i = 0; i < a->n; i++)
-			n += a->events[i].record_len;
-	return n;
-}
-
 struct job
 commit_group_job(const struct change *c)
 {
-	struct job j = {.change = c, .bytes = sizeof(j) + record_bytes(c)};
+	struct job j = {
+	    .change = c, .bytes = sizeof(j) + change_record_bytes(c)};
 	const struct append *a;
 	const struct task *t;
 
@@ -86,7 +75,7 @@ count_written(const struct attempt *a, int64_t since_us)
 		    change_outcome(g->jobs[i]->change) != ERR_OK)
 			continue;
 		granted++;
-		bytes += record_bytes(g->jobs[i]->change);
+		bytes += change_record_bytes(g->jobs[i]->change);
 	}
 	tally_add(t, TALLY_APPENDS, granted);
 	tally_add(t, TALLY_EVENT_BYTES, bytes);
@@ -332,6 +321,21 @@ complete_job(struct job *j)
 	}
 }
 
+/* Whether a change that found the disk full may try again, on the ballast. */
+static bool
+gets_room(struct store *st, const struct change *c)
+{
+	struct env *env;
+	bool has_room;
+
+	if (!change_frees_space(c) ||
+	    store_enter(st, store_deadline(st), &env) != ERR_OK)
+		return false;
+	has_room = disk_space_make_room(env, DISK_SPACE_TO_DELETE);
+	store_exit(st, ERR_OK);
+	return has_room;
+}
+
 void
 commit_group_complete(struct commit_group *g, enum err e)
 {
@@ -343,6 +347,9 @@ commit_group_complete(struct commit_group *g, enum err e)
 	for (j = g->jobs; j < end; j++) {
 		alone.jobs = j;
 		(*j)->result = is_split ? commit_group_write(&alone) : e;
+		if ((*j)->result == ERR_DISK_FULL &&
+		    gets_room(g->store, (*j)->change))
+			(*j)->result = commit_group_write(&alone);
 	}
 	wake_readers(g);
 	for (j = g->jobs; j < end; j++)
