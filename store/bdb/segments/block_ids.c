@@ -29,7 +29,7 @@ make_key(unsigned char raw[KEY_SIZE], uint64_t last)
 	return slice(raw, 1 + tbl_number(raw + 1, last).n);
 }
 
-static enum err
+static void
 make_value(struct buf *value, const struct open_row *row)
 {
 	unsigned char first[VARINT_MOST], hash[sizeof(uint64_t)];
@@ -43,7 +43,6 @@ make_value(struct buf *value, const struct open_row *row)
 			be_put64(hash, segment_filter_key(&ev.id, 0));
 			buf_add(value, hash, HASH_BYTES);
 		}
-	return buf_error(value);
 }
 
 enum err
@@ -51,9 +50,12 @@ tbl_block_ids_put(struct txn *tx, const struct open_row *row)
 {
 	unsigned char key[KEY_SIZE];
 	struct buf value = {0};
-	enum err e = ERR_OK;
+	enum err e;
 
-	if (row->unpacked.n > 0 && (e = make_value(&value, row)) == ERR_OK)
+	if (row->unpacked.n == 0)
+		return ERR_OK;
+	make_value(&value, row);
+	if ((e = buf_error(&value)) == ERR_OK)
 		e = tbl_put(tx, TABLE_SEGMENTS, make_key(key, row->last),
 		    buf_slice(&value));
 	buf_fini(&value);
@@ -65,11 +67,13 @@ tbl_block_ids_check(struct txn *tx, const struct open_row *row)
 {
 	unsigned char key[KEY_SIZE];
 	struct buf expected = {0};
-	enum err e = make_value(&expected, row);
-	struct tbl_value v = {
-	    .value = xmalloc(expected.n + 1), .size = expected.n};
+	struct tbl_value v = {0};
+	enum err e;
 
-	if (e == ERR_OK)
+	make_value(&expected, row);
+	v.size = expected.n;
+	v.value = xmalloc(v.size + 1);
+	if ((e = buf_error(&expected)) == ERR_OK)
 		e = tbl_get(tx, TABLE_SEGMENTS, make_key(key, row->last), &v);
 	if (e == ERR_OK && !slice_eq(slice(v.value, v.n), buf_slice(&expected)))
 		e = ERR_CORRUPT;
