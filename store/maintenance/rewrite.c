@@ -13,7 +13,7 @@
 #include "store/maintenance/rewrite.h"
 
 /* In one transaction, for which appends wait. */
-#define REMOVALS_AT_ONCE 256
+#define REMOVALS_AT_ONCE 2048
 
 /* Shorter blocks are joined with their neighbours. */
 #define MIN_COPIED_BYTES (BLOCK_BYTES / 2)

@@ -11,7 +11,8 @@
 
 #include "store/maintenance/scavenge_plan.h"
 
-#define BATCH_MAX_ROWS 256 /* events and ids */
+/* Events and ids.  More than a commit group has, with which it takes turns. */
+#define BATCH_MAX_ROWS 1024
 
 /* Of one stream: some of its victims, and then at most so many ids. */
 struct batch_part {

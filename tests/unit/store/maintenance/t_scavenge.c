@@ -518,8 +518,8 @@ a_pass_can_be_stopped_anywhere_and_made_again(void **state)
 	enum err e;
 
 	fixture_describe(f, "s", "{\"$maxCount\":100}");
-	fixture_fill(f, "s", 900, 300);
-	fixture_fill(f, "gone", 500, 300);
+	fixture_fill(f, "s", 3300, 100);
+	fixture_fill(f, "gone", 2000, 100);
 	fixture_delete(f, "gone", APPEND_HARD_DELETE, EXPECT_ANY);
 	s.arg = &left;
 	do {
@@ -531,7 +531,7 @@ a_pass_can_be_stopped_anywhere_and_made_again(void **state)
 	} while (e == ERR_UNAVAILABLE);
 	assert_int_equal(e, ERR_OK);
 	assert_true(nth > 3);
-	assert_int_equal(events, 800 + 500);
+	assert_int_equal(events, 3200 + 2000);
 	assert_int_equal(removed(f), 0);
 }
 

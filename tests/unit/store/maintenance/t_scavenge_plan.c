@@ -13,6 +13,7 @@
 #include "store/bdb/tables/upkeep/sweep_queue.h"
 #include "store/maintenance/reclaim.h"
 #include "store/maintenance/scavenge.h"
+#include "store/maintenance/scavenge_batch.h"
 #include "store/maintenance/scavenge_walk.h"
 #include "store/write/erasure.h"
 #include "tests/unit/fixtures/store.h"
@@ -63,7 +64,7 @@ scavenge_despite(struct fixture *f, void (*act)(struct fixture *))
 {
 	struct scavenge s = {.go_on = meddle, .arg = &(struct meddler){f, act}};
 
-	fixture_fill(f, "earlier", 1000, 10);
+	fixture_fill(f, "earlier", BATCH_MAX_ROWS, 10);
 	fixture_delete(f, "earlier", APPEND_SOFT_DELETE, EXPECT_ANY);
 	assert_int_equal(
 	    fixture_run(f, TXN_WRITE, stop_queueing, NULL), ERR_OK);
@@ -104,16 +105,16 @@ a_tombstone_that_comes_meanwhile_keeps_its_bytes(void **state)
 static void
 lift_limit(struct fixture *f)
 {
-	fixture_describe(f, "s", "{\"$maxCount\":990}");
+	fixture_describe(f, "s", "{\"$maxCount\":2000}");
 }
 
 static void
 events_that_are_shown_again_meanwhile_stay(void **state)
 {
-	fixture_fill(*state, "s", 1000, 10);
+	fixture_fill(*state, "s", 2 * BATCH_MAX_ROWS, 10);
 	fixture_describe(*state, "s", "{\"$maxCount\":1}");
 	scavenge_despite(*state, lift_limit);
-	assert_int_equal(strlen(shown(*state, "s")), 990);
+	assert_int_equal(strlen(shown(*state, "s")), 2000);
 }
 
 static void

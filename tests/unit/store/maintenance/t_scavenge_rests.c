@@ -5,7 +5,7 @@
 #include "store/maintenance/scavenge.h"
 #include "tests/unit/fixtures/store.h"
 
-#define HIDDEN 1000 /* events, for several transactions */
+#define HIDDEN 5000 /* events, for several transactions */
 
 /* How often a pass asked whether to continue, and how often it slept before. */
 struct course {
