@@ -10,6 +10,7 @@
 #include "lib/json/string.h"
 #include "lib/json/syntax_error.h"
 #include "lib/log.h"
+#include "store/events/link_format.h"
 #include "store/events/name.h"
 #include "store/maintenance/export/event_line.h"
 #include "store/write/erasure.h"
@@ -502,4 +503,18 @@ event_line_parse(struct event_line *l, struct slice line, struct buf *memory,
 	if (!buf_reserve(memory, 2 * line.n))
 		return REFUSE(f, "out of memory");
 	return read_members(&r, v, line.p, f) && complete_line(&r, f);
+}
+
+bool
+event_line_is_tied_to_store(struct slice stream, const struct event *ev)
+{
+	struct json_value metadata;
+	struct json_fault fault;
+
+	return name_is_system(
+		   name_is_meta(stream) ? name_base(stream) : stream) ||
+	       slice_is(ev->type, LINK_TYPE) ||
+	       (json_parse(&metadata, ev->metadata, &fault) &&
+		   metadata.kind == JSON_KIND_OBJECT &&
+		   json_member(metadata, "$projection").kind != JSON_KIND_NULL);
 }

@@ -85,4 +85,10 @@ struct event_line_fault {
 bool event_line_parse(struct event_line *, struct slice line,
     struct buf *memory, struct event_line_fault *);
 
+/*
+ * Whether an event means nothing in another store: it is in a system stream, is
+ * a link, or was written by a projection.
+ */
+bool event_line_is_tied_to_store(struct slice stream, const struct event *);
+
 #endif

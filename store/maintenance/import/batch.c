@@ -586,20 +586,6 @@ skip_or_refuse(struct import_batch *b, struct item *it)
 	    it->number);
 }
 
-static bool
-is_tied_to_its_store(struct slice stream, const struct event *ev)
-{
-	struct json_value metadata;
-	struct json_fault fault;
-
-	return name_is_system(
-		   name_is_meta(stream) ? name_base(stream) : stream) ||
-	       slice_is(ev->type, LINK_TYPE) ||
-	       (json_parse(&metadata, ev->metadata, &fault) &&
-		   metadata.kind == JSON_KIND_OBJECT &&
-		   json_member(metadata, "$projection").kind != JSON_KIND_NULL);
-}
-
 /* Leaving it out could open the events that follow to everybody. */
 static enum err
 append_metadata(struct import_batch *b, struct item *it, const struct event *ev)
@@ -644,7 +630,7 @@ append_item(struct import_batch *b, struct item *it)
 	if ((e = event_decode(&ev, slice(it->ne.record, it->ne.record_len))) !=
 	    ERR_OK)
 		return e;
-	if (is_tied_to_its_store(it->stream, &ev)) {
+	if (event_line_is_tied_to_store(it->stream, &ev)) {
 		b->counts.left_out++;
 		return ERR_OK;
 	}
