@@ -157,6 +157,13 @@ write_batch(struct pass *p)
 	return ask_to_go_on(p);
 }
 
+/* After a slow batch, the next one is likely to be slow too. */
+static size_t
+max_rows(const struct pass *p)
+{
+	return p->batch.used_plan ? BATCH_MAX_ROWS : BATCH_MAX_ROWS / 4;
+}
+
 static enum err
 add_part(struct pass *p, struct batch_part part)
 {
@@ -164,7 +171,7 @@ add_part(struct pass *p, struct batch_part part)
 		     bytes = part.nvictims * part.stream->mean_bytes;
 	enum err e;
 
-	if ((p->batch_rows + rows > BATCH_MAX_ROWS ||
+	if ((p->batch_rows + rows > max_rows(p) ||
 		p->batch_bytes + bytes > BATCH_MAX_BYTES) &&
 	    (e = write_batch(p)) != ERR_OK)
 		return e;
@@ -178,15 +185,14 @@ add_part(struct pass *p, struct batch_part part)
 static enum err
 add_stream(struct pass *p, struct candidate *c)
 {
-	const size_t fit =
-	    MIN(BATCH_MAX_BYTES / (c->mean_bytes + 1) + 1, BATCH_MAX_ROWS);
+	const size_t fit = BATCH_MAX_BYTES / (c->mean_bytes + 1) + 1;
 	struct batch_part part = {.stream = c, .victims = c->victims};
 	size_t left = c->nvictims;
 	enum err e = ERR_OK;
 
 	while (e == ERR_OK && c->damage == ERR_OK &&
 	       (left > 0 || (c->is_over && c->ids > 0))) {
-		part.nvictims = MIN(left, fit);
+		part.nvictims = MIN(MIN(left, fit), max_rows(p));
 		left -= part.nvictims;
 		if (left == 0 && c->is_over)
 			part.max_ids =

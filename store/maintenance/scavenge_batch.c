@@ -139,6 +139,7 @@ scavenge_batch_write(struct txn *tx, void *batch)
 	while (e == ERR_OK && b->parts_done < b->nparts &&
 	       (e = write_part(&w, &b->parts[b->parts_done])) == ERR_OK)
 		b->parts_done++;
+	b->used_plan = w.knows_sizes && !w.queues;
 	page_free(&w.page);
 	return e == ERR_OK ? rows_end(&w.rows) : e;
 }

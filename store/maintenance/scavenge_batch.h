@@ -29,6 +29,7 @@ struct scavenge_batch {
 	/* What it did. */
 	size_t parts_done; /* after an error, the next one has failed */
 	uint64_t events, bytes, ids;
+	bool used_plan; /* false: it had to read the events, which is slow */
 };
 
 /* A txn_body_f.  ERR_CORRUPT: a stream is damaged. */
