@@ -217,6 +217,37 @@ cluster_list_purges(
 	return n;
 }
 
+/* The status of release 0.4 has no state. */
+static bool
+is_member_upgraded(const struct cluster_view *s, uint64_t id)
+{
+	size_t i;
+
+	for (i = 0; i < s->n; i++)
+		if (s->nodes[i].status->id == id)
+			return s->nodes[i].status->state != 0;
+	return false;
+}
+
+bool
+cluster_is_upgraded(struct cluster *c)
+{
+	struct cluster_view s = {0};
+	const Pb__Cluster *cluster;
+	bool is_upgraded;
+	size_t i;
+
+	if (c == NULL)
+		return true;
+	peers_view(c->node.peers, &s);
+	cluster = cluster_view_self(&s)->cluster;
+	is_upgraded = cluster != NULL;
+	for (i = 0; is_upgraded && i < cluster->n_members; i++)
+		is_upgraded = is_member_upgraded(&s, cluster->members[i]->id);
+	cluster_view_fini(&s);
+	return is_upgraded;
+}
+
 void
 cluster_note_purged(struct cluster *c, int64_t request)
 {

@@ -113,6 +113,9 @@ size_t cluster_list_purges(
 
 /* The rest accept NULL. */
 
+/* Whether every member has been heard to run a later release than 0.4. */
+bool cluster_is_upgraded(struct cluster *);
+
 /* Tell the others the last request for which this node has purged. */
 void cluster_note_purged(struct cluster *, int64_t request);
 

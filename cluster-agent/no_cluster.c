@@ -85,6 +85,12 @@ cluster_list_purges(
 	abort();
 }
 
+bool
+cluster_is_upgraded(struct cluster *c)
+{
+	return c == NULL;
+}
+
 void
 cluster_note_purged(struct cluster *c, int64_t request)
 {

@@ -287,7 +287,8 @@ start_services(struct custodian *c)
 	    .yields_to_schedule = c->conf->auto_scavenge,
 	    .grace_ms = SCAVENGE_GRACE_MS,
 	    .history_days = c->conf->scavenge_history_days,
-	    .history = store};
+	    .history = store,
+	    .cluster = c->cluster};
 	struct store_renewal renewal = {.conf = c->conf,
 	    .env = c->env,
 	    .keeper = c->keeper,

@@ -45,6 +45,7 @@ enum pass_kind {
 
 struct scavenger {
 	struct env *env;
+	struct cluster *cluster;
 	const char *dir; /* the data folder */
 	unsigned int every_hours;
 	bool yields_to_schedule;
@@ -416,7 +417,8 @@ sweep_indexes(struct scavenger *sc, struct scavenge *s)
 	enum err trimmed, e;
 
 	s->phase = SCAVENGE_SWEEPING;
-	e = trimmed = index_trim_run(sc->env, show_phase, s);
+	e = trimmed = index_trim_run(
+	    sc->env, cluster_is_upgraded(sc->cluster), show_phase, s);
 	if (e == ERR_OK || e == ERR_CORRUPT)
 		e = index_sweep_run(sc->env, show_phase, s);
 	if (e == ERR_CORRUPT || trimmed == ERR_CORRUPT)
@@ -576,6 +578,7 @@ scavenger_start(struct env *env, const char *dir, struct scavenger_plan plan,
 	sc->first_ms = clock_mono_ms() + plan.grace_ms;
 	sc->role = role;
 	sc->history = plan.history;
+	sc->cluster = plan.cluster;
 	sc->history_days = plan.history_days;
 	sc->purger = plan.purger;
 	sc->reclaimer = plan.reclaimer;

@@ -19,6 +19,7 @@
 #include "lib/guid.h"
 #include "store/maintenance/scavenge.h"
 
+struct cluster;
 struct env;
 struct json_t; /* jansson's */
 struct purger;
@@ -36,6 +37,7 @@ struct scavenger_plan {
 	struct reclaimer *reclaimer; /* NULL: no segment is rewritten */
 	struct store *history;       /* see scavenge_history.h; NULL: nowhere */
 	struct purger *purger;       /* NULL: nothing is purged */
+	struct cluster *cluster;     /* NULL: the node is alone */
 };
 
 /* Only a master scavenges; without a role it is one.  All must stay. */

@@ -43,6 +43,7 @@ struct trim {
 	struct txn *tx;
 	struct counters counters; /* at the start */
 	struct index_rules rules;
+	bool drops;
 	uint64_t limit;
 	size_t rows; /* of this transaction */
 
@@ -204,7 +205,7 @@ measure_index(struct trim *t, struct index_key key)
 static bool
 may_drop(const struct trim *t, uint64_t block)
 {
-	return block + KEPT_BLOCKS <= t->last_block &&
+	return t->drops && block + KEPT_BLOCKS <= t->last_block &&
 	       !tbl_indexes_key_lacks_name(&t->measured) &&
 	       t->counters.floor == 0;
 }
@@ -329,13 +330,14 @@ trim_all(struct trim *t, bool (*proceed)(void *), void *arg)
 }
 
 enum err
-index_trim_run(struct env *env, bool (*proceed)(void *), void *arg)
+index_trim_run(struct env *env, bool drops, bool (*proceed)(void *), void *arg)
 {
 	const uint64_t bytes = env_table_bytes(env, TABLE_INDEXES);
 	struct trim *t = xcalloc(1, sizeof(*t));
 	enum err e = txn_run_once(env, TXN_READ, read_start, t);
 
 	t->pace.env = env;
+	t->drops = drops;
 	if (e == ERR_UNAVAILABLE) {
 		e = ERR_OK; /* the table has not been made yet */
 	} else if (e == ERR_OK && (bytes < SMALL_TABLE_BYTES ||

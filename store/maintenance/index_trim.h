@@ -21,10 +21,14 @@
 struct env;
 
 /*
- * Scan, if that is due.  proceed is called between transactions.
+ * Scan, if that is due.  Without drops, indexes are only queued: a reader of
+ * release 0.4 could skip events when a block goes.
+ *
+ * proceed is called between transactions.
  * ERR_UNAVAILABLE: it returned false.  ERR_CORRUPT: a row is damaged.
  * ERR_NO_MEMORY, and the errors of pace_write().
  */
-enum err index_trim_run(struct env *, bool (*proceed)(void *), void *arg);
+enum err index_trim_run(
+    struct env *, bool drops, bool (*proceed)(void *), void *arg);
 
 #endif

@@ -148,18 +148,21 @@ def test_an_older_replica_follows_a_purge_that_removes_stores(old: Lab) -> None:
     assert [rillctl(node, "verify")[0] for node in old.nodes] == [0] * 3
 
 
-def test_an_older_replica_reads_the_indexes_that_a_scavenge_has_trimmed(old: Lab) -> None:
+def test_indexes_are_trimmed_only_when_all_members_are_upgraded(old: Lab) -> None:
+    def entries_after_a_purge() -> set[int]:
+        assert rillctl(old.master, "purge", "--remove-set-aside")[1].count("complete") == 3
+        return {len(get(node, path(index, 0, "forward", 100) + "?rules=kurrentdb",
+                        headers=ADMIN).json()["entries"])
+                for node in old.nodes for index in ("$ce-a", "$tag-x")}
+
     upgrade(master := old.followers[0])
     make_master(master)
     set_metadata(master, "a-1", {"$maxCount": 1})
     write(master, "a-1", [event(metadata={"$tags": "x"}) for _ in range(641)])
-    assert rillctl(master, "purge", "--remove-set-aside")[1].count("complete") == 3
-    for node in old.nodes:
-        for index in "$ce-a", "$tag-x":
-            page = get(node, path(index, 0, "forward", 100) + "?rules=kurrentdb", headers=ADMIN)
-            assert len(page.json()["entries"]) == 65
-        assert rillctl(node, "verify")[0] == 0
-    upgrade(old.followers[0])
+    assert entries_after_a_purge() == {100}
+    for node in old.followers:
+        upgrade(node)
+    assert entries_after_a_purge() == {65}
     assert_sound(old)
 
 

@@ -208,7 +208,7 @@ count_down(void *arg)
 static void
 sweep(struct fixture *f)
 {
-	assert_int_equal(index_trim_run(f->env, always, NULL), ERR_OK);
+	assert_int_equal(index_trim_run(f->env, true, always, NULL), ERR_OK);
 	assert_int_equal(index_sweep_run(f->env, always, NULL), ERR_OK);
 }
 
@@ -536,7 +536,7 @@ an_index_that_is_used_during_the_sweep_stays(void **state)
 
 	put_event(l.f, "a", "{}", TAGS("x"));
 	erase(l.f, "a", 0);
-	assert_int_equal(index_trim_run(l.f->env, always, NULL), ERR_OK);
+	assert_int_equal(index_trim_run(l.f->env, true, always, NULL), ERR_OK);
 	assert_int_equal(
 	    index_sweep_run(l.f->env, append_meanwhile, &l), ERR_OK);
 	assert_string_equal(numbers(l.f, "$tag-x"), "1");

@@ -51,7 +51,7 @@ static void
 expire_and_trim(struct fixture *f, const char *stream)
 {
 	expire(f, stream);
-	assert_int_equal(index_trim_run(f->env, always, NULL), ERR_OK);
+	assert_int_equal(index_trim_run(f->env, true, always, NULL), ERR_OK);
 	assert_int_equal(index_sweep_run(f->env, always, NULL), ERR_OK);
 	assert_int_equal(fixture_faults(f), 0);
 }
