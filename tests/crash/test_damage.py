@@ -111,5 +111,5 @@ def test_a_bar_is_drawn_on_a_terminal(copy):
     os.close(theirs)
     shown = os.read(ours, 4096)
     os.close(ours)
-    assert b"rows" in shown and b"] " in shown
+    assert b"events" in shown and b"] " in shown
     assert done.stdout.count("\n") == 1

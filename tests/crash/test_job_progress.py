@@ -16,7 +16,7 @@ from node import BUILD, Node, noise, wait_until
 
 
 def status(node: Node, is_remote: bool, *options: str) -> str:
-    where = ["--url", node.url] if is_remote else ["--config", config(node)]
+    where = ["--url", node.base] if is_remote else ["--config", config(node)]
     return subprocess.run([BUILD / "store/rillctl", *where, "status", *options],
                           capture_output=True, text=True, check=True, timeout=60).stdout
 

@@ -203,13 +203,13 @@ each_position_has_a_segment_at_every_step_of_a_merge(void **state)
 	assert_int_equal(census(*state).segments, 1);
 }
 
-/* The first block has been copied by the second call. */
+/* The first block has been copied by the third call. */
 static bool
 remove_copied_events(void *arg)
 {
 	struct meddler *d = arg;
 
-	if (++d->calls == 2)
+	if (++d->calls == 3)
 		model_commit_change(d->f, d->m, 0, 5, MODEL_REMOVED);
 	return true;
 }
@@ -264,7 +264,7 @@ a_segment_of_a_log_that_has_started_again_is_dropped(void **state)
 	struct reclaim r = {
 	    RECLAIM_EVERYTHING, TINY, start_again_at_nth_call, .arg = &d};
 
-	for (d.nth = 1; d.nth <= 2; d.nth++) {
+	for (d.nth = 1; d.nth <= 3; d.nth++) {
 		assert_int_equal(model_run(d.f, &m, empty_log, NULL), ERR_OK);
 		d.calls = 0;
 		append(d.f, &m, 20);
