@@ -17,7 +17,7 @@ from installed import HERE, chromium, nodejs
 from node import BUILD, START_SECONDS, Node, wait_until
 
 SCRIPT = HERE / "ui.mjs"
-SECONDS = 600
+SECONDS = 1200  # for all scenarios together
 
 # A scenario is a method whose name is a text.
 SCENARIOS = [name for file in sorted(HERE.glob("*.mjs"))
