@@ -5,7 +5,7 @@ import { fill, h } from "../dom.js";
 /** By the names of store/process/job_progress.h. */
 const TITLES = {
   move: "Moving in",
-  copy: "Copying the store from the cluster",
+  copy: "Copying the store",
   scavenge: "Scavenging",
   purge: "Purging",
   verify: "Verifying",
