@@ -5,7 +5,7 @@ import os
 import re
 import signal
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
@@ -24,6 +24,12 @@ def status(node: Node, is_remote: bool, *options: str) -> str:
 def backups_of(node: Node, is_remote: bool) -> list[dict]:
     jobs = json.loads(status(node, is_remote, "--json"))["jobs"]
     return [job for job in jobs if job["kind"] == "backup"]
+
+
+@pytest.fixture(name="node")
+def a_node_of_its_own(node_factory: Callable) -> Node:
+    """The kill forces a recovery, which the test counts."""
+    return node_factory()
 
 
 @pytest.fixture(name="backup")
