@@ -17,8 +17,11 @@ from node import BUILD, Node, noise, wait_until
 
 def status(node: Node, is_remote: bool, *options: str) -> str:
     where = ["--url", node.base] if is_remote else ["--config", config(node)]
-    return subprocess.run([BUILD / "store/rillctl", *where, "status", *options],
-                          capture_output=True, text=True, check=True, timeout=60).stdout
+    done = subprocess.run([BUILD / "store/rillctl", *where, "status", *options],
+                          capture_output=True, text=True, check=False, timeout=60)
+    # It waits only three seconds for the store, and lists the jobs without that too.
+    assert done.returncode in (0, os.EX_UNAVAILABLE), done.stdout + done.stderr + node.output
+    return done.stdout
 
 
 def backups_of(node: Node, is_remote: bool) -> list[dict]:
@@ -51,6 +54,7 @@ def test_status_has_the_time_left_until_the_job_is_gone(
                                  status(node, is_remote), re.M), 60, "there is an estimate")
     [job] = backups_of(node, is_remote)
     assert set(job) == {"kind", "percent", "secondsLeft"}
+    assert node.output.count("recovered in") == 1, node.output
     backup.send_signal(signal.SIGKILL)
     backup.wait()
     wait_until(lambda: node.output.count("recovered in") > 1 and node.append("after", {}).status == 201,
