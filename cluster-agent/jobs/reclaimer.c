@@ -21,8 +21,6 @@
 #define QUIET_MS      2000  /* without removals, until segments are rewritten */
 #define RETRY_MS      10000 /* after a failure */
 
-#define MIN_FREE_BYTES (32 << 20) /* for work that nobody has asked for */
-
 struct reclaimer {
 	struct env *env;
 	struct keeper *keeper;
@@ -39,6 +37,7 @@ struct reclaimer {
 	/* The thread's own. */
 	uint64_t removals; /* count_removals() at the last look */
 	int64_t due_ms;    /* when to rewrite; 0: nothing was removed since */
+	bool has_garbage;  /* that rewrite is due because of removals */
 	enum err reported; /* the last outcome */
 };
 
@@ -161,21 +160,20 @@ is_rewrite_due(struct reclaimer *r)
 	if (txn_run_once(r->env, TXN_READ, count_removals, &now) == ERR_OK &&
 	    now != r->removals) {
 		r->removals = now;
+		r->has_garbage = true;
 		r->due_ms = clock_mono_ms() + QUIET_MS;
 	}
 	return r->due_ms != 0 && clock_mono_ms() >= r->due_ms;
 }
 
-/*
- * While something else is filling the disk, it would take whatever ballast a
- * rewrite releases.  So only a scavenge or a purge goes on then.
- */
+/* A replica has no other way to get the space of removed events back. */
 static bool
 may_work_unasked(void *reclaimer)
 {
 	struct reclaimer *r = reclaimer;
 
-	return has_no_callers(r) && disk_space_has(r->env, MIN_FREE_BYTES);
+	return has_no_callers(r) &&
+	       (r->has_garbage || disk_space_allows_routine(r->env));
 }
 
 /* Returns how long to sleep. */
@@ -187,8 +185,10 @@ look(struct reclaimer *r)
 	const enum err e =
 	    run_job(&job, rewrites ? RECLAIM_WORTHWHILE : RECLAIM_FULL_SEGMENT);
 
-	if (rewrites && (e == ERR_OK || e == ERR_CORRUPT))
+	if (rewrites && (e == ERR_OK || e == ERR_CORRUPT)) {
 		r->due_ms = 0;
+		r->has_garbage = false;
+	}
 	if (e == ERR_OK || e == ERR_UNAVAILABLE || e == ERR_RECOVERY ||
 	    e == ERR_BUSY) {
 		r->reported = ERR_OK;

@@ -14,7 +14,7 @@
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
 
-#define STEP_BYTES ((uint64_t)1 << 20)
+#define STEP_BYTES ((uint64_t)2 << 20)
 
 /* A copy of the file may be sparse, and then holds less than its size. */
 uint64_t
@@ -41,10 +41,14 @@ open_locked(const char *dir, int flags)
 	return fd;
 }
 
-/* Not posix_fallocate(): a file system may compress the zeros it writes. */
+/*
+ * Not posix_fallocate(): a file system may compress the zeros it writes.  Only
+ * the new part is allocated, since tmpfs frees the whole range if that fails.
+ */
 void
 ballast_resize(const char *dir, uint64_t bytes)
 {
+	uint64_t held;
 	int fd;
 
 	if (bytes == 0) {
@@ -53,41 +57,53 @@ ballast_resize(const char *dir, uint64_t bytes)
 	}
 	if ((fd = open_locked(dir, O_CREAT)) < 0)
 		return;
-	if (ftruncate(fd, (off_t)MIN(bytes, ballast_bytes(dir))) == 0)
-		fallocate(fd, 0, 0, (off_t)bytes);
+	held = ballast_bytes(dir);
+	if (ftruncate(fd, (off_t)MIN(bytes, held)) == 0 && bytes > held)
+		fallocate(fd, 0, (off_t)held, (off_t)(bytes - held));
 	close(fd);
 }
 
-static uint64_t
-missing_bytes(const char *dir, uint64_t free_bytes)
+struct shortage {
+	uint64_t missing; /* of the bytes that should be free */
+	uint64_t unused;  /* bytes, with those that are kept for root */
+};
+
+static struct shortage
+measure_shortage(const char *dir, uint64_t free_bytes)
 {
 	struct statvfs disk;
+	uint64_t available;
 
 	if (statvfs(dir, &disk) != 0)
-		return 0;
-	return free_bytes -
-	       MIN(free_bytes, (uint64_t)disk.f_bavail * disk.f_frsize);
+		return (struct shortage){0, 0};
+	available = (uint64_t)disk.f_bavail * disk.f_frsize;
+	return (struct shortage){free_bytes - MIN(free_bytes, available),
+	    (uint64_t)disk.f_bfree * disk.f_frsize};
 }
 
 /*
  * One step may not be enough: freed blocks first refill those that the file
- * system keeps for root.  Ext4 lets nobody use them before its next commit.
+ * system keeps for root.  But if something takes them as fast as they come, it
+ * gets no more.  Ext4 lets nobody use them before the flush.
  */
 bool
 ballast_release(const char *dir, uint64_t free_bytes, uint64_t min_bytes)
 {
-	uint64_t missing = missing_bytes(dir, free_bytes), bytes;
+	struct shortage now = measure_shortage(dir, free_bytes);
+	uint64_t bytes, step, expected = 0;
 	int fd;
 
-	if (missing == 0 || (fd = open_locked(dir, 0)) < 0)
-		return missing == 0;
+	if (now.missing == 0 || (fd = open_locked(dir, 0)) < 0)
+		return now.missing == 0;
 	bytes = ballast_bytes(dir);
-	while ((missing = missing_bytes(dir, free_bytes)) > 0 &&
-	       bytes > min_bytes) {
-		bytes -= MIN(bytes - min_bytes, roundup(missing, STEP_BYTES));
+	while ((now = measure_shortage(dir, free_bytes)).missing > 0 &&
+	       now.unused >= expected && bytes > min_bytes) {
+		step = MIN(bytes - min_bytes, roundup(now.missing, STEP_BYTES));
+		bytes -= step;
+		expected = now.unused + step / 2;
 		if (ftruncate(fd, (off_t)bytes) != 0 || fsync(fd) != 0)
 			break;
 	}
 	close(fd);
-	return missing == 0;
+	return now.missing == 0;
 }

@@ -34,8 +34,11 @@
  */
 #define LATE_BYTES (2 * (uint64_t)ENV_LOG_FILE_BYTES)
 
-/* For deletions, once something else has taken all but the ballast. */
-#define DELETE_BYTES ((uint64_t)ENV_LOG_FILE_BYTES)
+/*
+ * Once something else has taken all but the ballast: for a start, which fills
+ * the rest of a log file, and for deletions.
+ */
+#define RESCUE_BYTES (2 * (uint64_t)ENV_LOG_FILE_BYTES)
 
 /* With this much free beyond the reserve, ballast would only waste space. */
 #define AMPLE_BYTES ((uint64_t)1 << 30)
@@ -62,11 +65,17 @@ bool
 disk_space_allows_upkeep(struct env *env, uint64_t bytes)
 {
 	const uint64_t need = bytes + UPKEEP_BYTES;
-	const uint64_t available = disk_space_free(env);
+	const uint64_t held = ballast_bytes(env->dir);
 
-	return available >= need ||
-	       (available + ballast_bytes(env->dir) >= need &&
-		   ballast_release(env->dir, need, 0));
+	return disk_space_has(env, need - MIN(need, held)) &&
+	       (held == 0 || ballast_release(env->dir, need, 0));
+}
+
+/* Beside the ballast, UPKEEP_BYTES are free when appends stop. */
+bool
+disk_space_allows_routine(struct env *env)
+{
+	return disk_space_has(env, UPKEEP_BYTES - MIN_FREE_BYTES);
 }
 
 /*
@@ -83,7 +92,7 @@ reserve_bytes(struct env *env)
 	largest = atomic_load(&env->shared->largest_bytes);
 	env_unpin(env);
 	return open + MAX(open, largest) + UPKEEP_BYTES + LATE_BYTES +
-	       DELETE_BYTES;
+	       RESCUE_BYTES;
 }
 
 /* In bytes.  The reserve is 0 on a disk of unknown size. */
@@ -280,7 +289,7 @@ disk_space_check_recovery(const char *dir, uint64_t region_bytes)
 	if (!allows_files(dir))
 		return EFBIG;
 	if (need > space)
-		ballast_release(dir, need - space, 0);
+		ballast_release(dir, need - space + BALLAST_START_BYTES, 0);
 	if (statvfs(dir, &disk) != 0)
 		return errno;
 	space += (uint64_t)disk.f_bavail * disk.f_frsize;

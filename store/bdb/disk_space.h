@@ -24,6 +24,12 @@ bool disk_space_has(struct env *, uint64_t bytes);
 bool disk_space_allows_upkeep(struct env *, uint64_t bytes);
 
 /*
+ * Whether such work may go on if it frees no space.  Ask this first: whatever
+ * is filling the disk would take the ballast that is released for it.
+ */
+bool disk_space_allows_routine(struct env *);
+
+/*
  * The *reserve* is the space that scavenging and a purge need: to close the
  * open segment, to rewrite the largest closed one, and for their log.  It is
  * half of the disk at most.  Appends of ordinary events keep out of it.

@@ -88,7 +88,7 @@ run_step(struct env *env, struct work *w)
 	u->end = 0;
 	do {
 		last_end = u->end;
-		if (!disk_space_allows_upkeep(env, 0))
+		if (!disk_space_allows_routine(env))
 			return ERR_DISK_FULL;
 		/* If a crash loses the transaction, it is just done again. */
 		e = txn_run_once(env, TXN_WRITE_LATER, advance, w);

@@ -24,7 +24,7 @@ def ballast_megabytes(node: BoxedNode) -> int:
 
 
 def await_ballast(node: BoxedNode) -> None:
-    wait_until(lambda: ballast_megabytes(node) >= 96, RECOVERY_SECONDS, "the reserve is held")
+    wait_until(lambda: ballast_megabytes(node) >= 128, RECOVERY_SECONDS, "the reserve is held")
 
 
 @pytest.fixture(name="tight")
