@@ -20,7 +20,13 @@
 
 #define FIRST_LOG    "log.0000000001"
 #define SECTOR_BYTES 512
-#define TAIL_BYTES   2048 /* of the log, in which bits are flipped */
+
+/* Of the log, in which bits are flipped. */
+#ifdef __SANITIZE_THREAD__
+#define TAIL_BYTES (SECTOR_BYTES / 2) /* it takes minutes otherwise */
+#else
+#define TAIL_BYTES 2048
+#endif
 
 struct file_image {
 	int fd;
