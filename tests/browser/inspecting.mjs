@@ -27,7 +27,7 @@ export const inspecting = {
   async "a parked event is in $all once, and its link only with the system events"(v) {
     const name = fresh("parked"), type = fresh("failed"), group = `/subscriptions/${name}/billing`;
     await write(name, [type, "{}"]);
-    await http("PUT", group, { who: ADMIN, type: "application/json", body: `{"maxRetryCount": 0}` });
+    await http("PUT", group, { who: ADMIN, type: "application/json", body: `{"maxRetryCount": 0, "messageTimeoutMilliseconds": 0}` });
     await http("POST", (await take(name, "billing", 1))[0].nack);
     await v.enter();
     await v.go(ALL);

@@ -35,6 +35,8 @@ export const sharing = {
     await v.page.getByRole("button", { name: "Create" }).click();
     await v.page.locator(".columns > div", { has: v.page.getByLabel("Maximum retries") }).getByText(`"maxRetryCount" must be an integer`).waitFor();
     await v.page.getByLabel("Maximum retries").fill("0");
+    // Two messages stay in flight throughout, and a timeout would park them.
+    await v.page.getByLabel("Message timeout (ms)").fill("0");
     await v.page.getByRole("button", { name: "Create" }).click();
     await v.page.getByRole("heading", { name: "Group billing" }).waitFor();
     await says(v, "Backlog", "5");
@@ -64,7 +66,7 @@ export const sharing = {
     const name = fresh("parked"), group = `/subscriptions/${name}/billing`;
     const button = (label) => v.page.getByRole("button", { name: label, exact: true }), row = (n) => v.page.getByRole("row", { name: `counted ${n}@${name}` });
     await fill(name, 22);
-    await http("PUT", group, { who: ADMIN, type: "application/json", body: "{}" });
+    await http("PUT", group, { who: ADMIN, type: "application/json", body: `{"messageTimeoutMilliseconds": 0}` });
     for (const { nack } of (await take(name, "billing", 22)).reverse()) await http("POST", `${nack}?action=park`);
     await v.enter();
     await v.go(`#/groups/${name}/billing`);
@@ -104,7 +106,7 @@ export const sharing = {
   async "who is no administrator sees how a group gets on"(v) {
     const name = fresh("shared");
     await fill(name, 3);
-    await http("PUT", `/subscriptions/${name}/seen`, { who: ADMIN, type: "application/json", body: `{"namedConsumerStrategy": "Pinned"}` });
+    await http("PUT", `/subscriptions/${name}/seen`, { who: ADMIN, type: "application/json", body: `{"namedConsumerStrategy": "Pinned", "messageTimeoutMilliseconds": 0}` });
     // The others are stuck behind this one, and still count.
     await take(name, "seen", 1);
     await v.go(`#/groups/${name}/seen`);
