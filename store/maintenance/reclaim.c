@@ -223,7 +223,7 @@ reclaim_install(struct env *env, const struct segment *s)
 	    env, (struct installation){s, block_writer_truncations(env)});
 }
 
-/* The positions of w get a new segment, which takes about so many bytes. */
+/* The positions of w get a new segment, if about so many bytes are free. */
 static enum err
 replace(struct env *env, struct reclaim *r, struct rewrite *w, uint64_t bytes)
 {
@@ -234,8 +234,7 @@ replace(struct env *env, struct reclaim *r, struct rewrite *w, uint64_t bytes)
 	w->truncations = r->truncations;
 	w->proceed = r->proceed;
 	w->arg = r->arg;
-	/* As much again is logged when the open segment's rows are deleted. */
-	if (disk_space_allows_upkeep(env, w->max_bytes > 0 ? 2 * bytes : bytes))
+	if (disk_space_allows_upkeep(env, bytes))
 		e = rewrite_segment(env, w);
 	if (e == ERR_OK &&
 	    (e = install(env, (struct installation){&w->segment,
@@ -258,7 +257,8 @@ close_open(struct env *env, struct reclaim *r, struct open_segment *o,
 	struct rewrite w = {
 	    .segment = {.first = o->first, .end = o->end, .generation = 1},
 	    .max_bytes = full_bytes};
-	enum err e = replace(env, r, &w, MIN(o->bytes, full_bytes));
+	/* As much again is logged when the open segment's rows are deleted. */
+	enum err e = replace(env, r, &w, 2 * MIN(o->bytes, full_bytes));
 
 	o->first = w.segment.end;
 	return e;
