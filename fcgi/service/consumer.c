@@ -245,7 +245,7 @@ leave_group(struct consumer *c)
 
 	role_look(store_role(c->server->store), &role);
 	if (c->ack_count == 0 &&
-	    (role.kind == ROLE_NONE || !store_is_open(c->server->store)))
+	    (role.kind == ROLE_NONE || !store_is_in_service(c->server->store)))
 		return;
 	if (submit_change(c->server->store, &change) != ERR_DENIED)
 		return;

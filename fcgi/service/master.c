@@ -15,7 +15,7 @@ master_is_elsewhere(const struct request *r, struct role_view *v)
 	struct store *st = r->server->store;
 	struct role_view now;
 
-	if (!store_is_open(st) || !role_has_peers(store_role(st)))
+	if (!store_is_in_service(st) || !role_has_peers(store_role(st)))
 		return false;
 	role_look(store_role(st), &now);
 	if (v != NULL)

@@ -104,15 +104,15 @@ describe_alone(struct member *m, const struct request *r)
 {
 	const struct server *server = r->server;
 	struct slice url = slice_str(server->conf->url);
-	bool is_open = store_is_open(server->store);
+	bool serves = store_is_in_service(server->store);
 	uint64_t end = 0;
 	enum err e =
-	    is_open ? transaction_read_end(server->store, &end) : ERR_OK;
+	    serves ? transaction_read_end(server->store, &end) : ERR_OK;
 
 	*m = (struct member){.listen = slice_str(""),
 	    .url = url,
 	    .tcp = tcp_as_configured(r, url),
-	    .state = is_open ? MEMBER_MASTER : MEMBER_UNKNOWN,
+	    .state = serves ? MEMBER_MASTER : MEMBER_UNKNOWN,
 	    .is_alive = true,
 	    .seen = clock_now_ticks(),
 	    .position = e == ERR_OK ? (int64_t)end - 1 : -1};

@@ -34,7 +34,7 @@ node_info_state(const struct server *s)
 	const struct conf_cluster *cluster = s->conf->cluster;
 	struct role_view v = {.kind = ROLE_NONE};
 
-	if (store_is_open(s->store))
+	if (store_is_in_service(s->store))
 		role_look(store_role(s->store), &v);
 	if (v.kind == ROLE_NONE)
 		return MEMBER_UNKNOWN;

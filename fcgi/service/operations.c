@@ -172,7 +172,7 @@ operations_resign(struct request *r)
 
 	if (!operations_check_right(r))
 		return false;
-	if (r->server->conf->cluster == NULL || !store_is_open(st) ||
+	if (r->server->conf->cluster == NULL || !store_is_in_service(st) ||
 	    !role_is_master(store_role(st), NULL))
 		return true;
 	return ask_agent(r, json_pack("{s:s}", "command", "step_down"));

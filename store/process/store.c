@@ -62,7 +62,8 @@ struct store {
 	/* Held for reading by whoever works inside; env changes under it. */
 	pthread_rwlock_t gate;
 	struct env *env;
-	atomic_bool shut; /* nobody may come through the gate */
+	atomic_bool shut;      /* nobody may come through the gate */
+	atomic_bool is_paused; /* it was last shut for a reopening */
 
 	struct mutex mutex; /* of the condition */
 	pthread_cond_t opened;
@@ -143,6 +144,13 @@ store_is_open(struct store *st)
 	return !atomic_load(&st->shut);
 }
 
+bool
+store_is_in_service(struct store *st)
+{
+	return store_is_open(st) ||
+	       (atomic_load(&st->is_paused) && store_vouched(st));
+}
+
 /*
  * Whether a thread hangs in the library, on a lock of a process that died.  The
  * agent is about to end this process then, so requests that can be answered are
@@ -202,6 +210,8 @@ store_enter(struct store *st, int64_t deadline, struct env **env)
 void
 store_exit(struct store *st, enum err e)
 {
+	if (e == ERR_RECOVERY)
+		atomic_store(&st->is_paused, false);
 	if (e == ERR_RECOVERY && !atomic_exchange(&st->shut, true))
 		custody_report(st->custody, env_panicked(st->env));
 	pthread_rwlock_unlock(&st->gate);
@@ -285,6 +295,7 @@ shut_gate(struct store *st)
 	    recovers && role_has_peers(st->role) ? HANGS_MS : DRAIN_MS;
 	const int64_t finish_ms = recovers ? FINISH_MS : total_ms - UNWIND_MS;
 
+	atomic_store(&st->is_paused, is_reopening(st));
 	atomic_store(&st->shut, true);
 	if (drain(st, finish_ms))
 		return;
@@ -353,6 +364,7 @@ go_inside(struct store *st)
 		return e;
 	atomic_store(&st->inside, true);
 	if ((e = env_open(&st->env, &o)) != ERR_OK) {
+		atomic_store(&st->is_paused, false);
 		if (lacks_regions(st)) {
 			custody_report(st->custody, false);
 			sleep_while_vouched(st, RECOVERY_MS);

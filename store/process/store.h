@@ -66,6 +66,9 @@ void store_close(struct store **);
 /* Whether an operation would run now, without waiting. */
 bool store_is_open(struct store *);
 
+/* Whether it is open, or closed only for the moment that a purge needs. */
+bool store_is_in_service(struct store *);
+
 /* When an operation that begins now gives up, in clock_mono_ms(). */
 int64_t store_deadline(const struct store *);
 

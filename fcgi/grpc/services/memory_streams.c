@@ -94,7 +94,7 @@ next_number(const struct request *r, const struct read_call *c)
 {
 	struct role_view role = {0};
 
-	if (store_is_open(r->server->store))
+	if (store_is_in_service(r->server->store))
 		role_look(store_role(r->server->store), &role);
 	return c->has_begun && c->sent >= (int64_t)role.tenure
 		   ? c->sent + 1

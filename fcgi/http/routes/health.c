@@ -55,7 +55,7 @@ is_live(struct server *s)
 	role_look(role, &now);
 	if (now.kind == ROLE_NONE)
 		return awaits_others(s, role);
-	return store_is_open(s->store) && store_vouched(s->store) &&
+	return store_is_in_service(s->store) && store_vouched(s->store) &&
 	       atomic_load(&s->has_accounts);
 }
 

@@ -168,10 +168,11 @@ add_all_due(struct wait_list *list, struct request *first, enum due why)
 }
 
 static void
-add_due(struct wait_list *list, struct request *r, enum due why)
+add_due(struct request *r, enum due why)
 {
 	r->next = NULL;
-	add_all_due(list, r, why);
+	r->wait.patience = store_deadline(r->server->store);
+	add_all_due(list_of(r), r, why);
 }
 
 /* Whether the web server has closed the connection, and so nobody reads on. */
@@ -196,7 +197,7 @@ suspension_add(struct request *r)
 	streaming_unreserve(r);
 	request_step(r, REQUEST_SUSPENDED);
 	if (r->wait.gives_way && !streaming_has_backlog(r))
-		add_due(list_of(r), r, DUE_TURN);
+		add_due(r, DUE_TURN);
 	else
 		watcher_add(r->server->suspension->watcher, r);
 }
@@ -230,14 +231,7 @@ suspension_wake(struct request *r, enum wait_kind kind)
 void
 suspension_abandon(struct request *r)
 {
-	add_due(list_of(r), r, DUE_LOST);
-}
-
-static void
-on_found(struct request *r, enum due why)
-{
-	r->wait.patience = store_deadline(r->server->store);
-	add_due(list_of(r), r, why);
+	add_due(r, DUE_LOST);
 }
 
 /*
@@ -380,7 +374,7 @@ suspension_new(struct suspension **out, struct server *server,
 		list_init(p, k, &rules[k]);
 		slots += rules[k].slots + rules[k].reserve;
 	}
-	if (watcher_new(&p->watcher, server, slots, on_found) != ERR_OK) {
+	if (watcher_new(&p->watcher, server, slots, add_due) != ERR_OK) {
 		suspension_free(&p);
 		return ERR_IO;
 	}
