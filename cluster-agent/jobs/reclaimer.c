@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/jobs/reclaimer.h"
@@ -33,6 +34,7 @@ struct reclaimer {
 	struct mutex writing; /* held while segments are written or deleted */
 	bool has_unused;      /* files; guarded by it */
 	struct reclaim work;  /* the latest; likewise */
+	int ballast_error;    /* the last that was logged; likewise */
 
 	/* The thread's own. */
 	uint64_t removals; /* count_removals() at the last look */
@@ -75,6 +77,20 @@ may_proceed(void *arg)
 	       (job->proceed == NULL || job->proceed(job->arg));
 }
 
+static void
+hold_reserve(struct reclaimer *r)
+{
+	const int error = disk_space_hold_reserve(r->env);
+
+	if (error == 0 || error == r->ballast_error)
+		return;
+	log_warn("store",
+	    "cannot allocate the ballast, so other programs may use up the "
+	    "reserve: %s",
+	    strerror(error));
+	r->ballast_error = error;
+}
+
 static enum err
 run_job(struct job *job, enum reclaim_scope scope)
 {
@@ -92,7 +108,7 @@ run_job(struct job *job, enum reclaim_scope scope)
 	e = reclaim_run(r->env, &r->work);
 	r->has_unused = r->has_unused || e != ERR_OK;
 	if (!migrated_store_is_staging(env_dir(r->env)))
-		disk_space_hold_reserve(r->env);
+		hold_reserve(r);
 	if (e == ERR_OK && r->work.damaged > 0)
 		e = ERR_CORRUPT;
 	mutex_unlock(&r->writing);

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -45,22 +46,23 @@ open_locked(const char *dir, int flags)
  * Not posix_fallocate(): a file system may compress the zeros it writes.  Only
  * the new part is allocated, since tmpfs frees the whole range if that fails.
  */
-void
+int
 ballast_resize(const char *dir, uint64_t bytes)
 {
 	uint64_t held;
-	int fd;
+	int fd, r = 0;
 
-	if (bytes == 0) {
-		files_remove(dir, DATA_BALLAST);
-		return;
-	}
+	if (bytes == 0)
+		return files_remove(dir, DATA_BALLAST);
 	if ((fd = open_locked(dir, O_CREAT)) < 0)
-		return;
+		return errno;
 	held = ballast_bytes(dir);
-	if (ftruncate(fd, (off_t)MIN(bytes, held)) == 0 && bytes > held)
-		fallocate(fd, 0, (off_t)held, (off_t)(bytes - held));
+	if (ftruncate(fd, (off_t)MIN(bytes, held)) != 0 ||
+	    (bytes > held &&
+		fallocate(fd, 0, (off_t)held, (off_t)(bytes - held)) != 0))
+		r = errno;
 	close(fd);
+	return r;
 }
 
 struct shortage {

@@ -17,8 +17,8 @@
 /* What it holds; 0: there is none. */
 uint64_t ballast_bytes(const char *dir);
 
-/* Create, grow or shrink it.  0 removes it. */
-void ballast_resize(const char *dir, uint64_t bytes);
+/* Create, grow or shrink it.  0 removes it.  Returns 0, or errno. */
+int ballast_resize(const char *dir, uint64_t bytes);
 
 /*
  * Shrink it until the disk has so many bytes free, but not below min_bytes.

@@ -135,7 +135,7 @@ disk_space_is_exhausted(struct env *env)
 	return b.free + ballast_bytes(env->dir) < b.ballast;
 }
 
-void
+int
 disk_space_hold_reserve(struct env *env)
 {
 	const struct disk_budget b = measure_disk(env);
@@ -145,8 +145,7 @@ disk_space_hold_reserve(struct env *env)
 
 	if (b.free >= b.reserve + AMPLE_BYTES)
 		wanted = 0;
-	if (wanted != held)
-		ballast_resize(env->dir, wanted);
+	return wanted != held ? ballast_resize(env->dir, wanted) : 0;
 }
 
 bool

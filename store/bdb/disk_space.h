@@ -45,9 +45,9 @@ bool disk_space_is_exhausted(struct env *);
 /*
  * On a disk that is getting full, hold most of the reserve as ballast
  * (lib/files/ballast.h).  Call this regularly, but not while a segment is being
- * written: it would take that segment's room.
+ * written: it would take that segment's room.  Returns 0, or errno.
  */
-void disk_space_hold_reserve(struct env *);
+int disk_space_hold_reserve(struct env *);
 
 enum disk_space_need {
 	DISK_SPACE_TO_DELETE,   /* leaves the ballast that a scavenge needs */

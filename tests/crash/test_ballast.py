@@ -69,6 +69,16 @@ def test_there_is_ballast_only_while_the_disk_is_getting_full(tight: BoxedNode) 
     wait_until(lambda: ballast_megabytes(tight) == 0, RECOVERY_SECONDS, "the ballast is gone")
 
 
+def test_the_log_says_if_there_can_be_no_ballast(tight: BoxedNode) -> None:
+    assert tight.stop() == 0
+    ballast = tight.box.inside / "data/store/ballast"
+    ballast.unlink()
+    ballast.mkdir()
+    tight.start()
+    wait_until(lambda: "cannot allocate the ballast" in tight.output, RECOVERY_SECONDS, "it warns")
+    assert takes_appends(tight)
+
+
 def test_a_large_append_that_does_not_fit_stops_nothing(tight: BoxedNode) -> None:
     tight.box.fill(spare_bytes=72 << 20)
     assert takes_appends(tight)
