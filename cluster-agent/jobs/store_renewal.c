@@ -8,8 +8,10 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/log.h"
+#include "lib/thread_loop.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_log.h"
+#include "store/bdb/tables/counters.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/custody.h"
 #include "store/process/role.h"
@@ -17,6 +19,16 @@
 
 #define LEAVE_MS 2000 /* for workers to finish what they do, and leave */
 #define LOOK_MS  1
+
+/*
+ * The pause copies the open segment and writes the cache's changed pages.  Both
+ * are drained before it, in at most so many rounds.
+ */
+#define MAX_ROUNDS          4
+#define SHORT_CHECKPOINT_MS 200
+
+#define THROTTLE_LOCKED_MS 100
+#define THROTTLE_FREE_MS   20
 
 /* One that has died keeps its slot, so the custodian notices it. */
 static enum err
@@ -60,10 +72,75 @@ reopen_alone(const struct store_renewal *r)
 	return e;
 }
 
+/* Each round has only what was appended during the one before. */
+static enum err
+drain_open_segment(struct env *env)
+{
+	struct reclaim r = {.scope = RECLAIM_OPEN_SEGMENT};
+	unsigned int round = 0;
+	enum err e;
+
+	do
+		e = reclaim_run(env, &r);
+	while (e == ERR_OK && r.segments > 0 && ++round < MAX_ROUNDS);
+	return e == ERR_DISK_FULL ? ERR_OK : e;
+}
+
+struct throttle {
+	struct env *env;
+	struct loop loop;
+};
+
+/* A txn_body_f. */
+static enum err
+hold_write_lock(struct txn *tx, void *loop)
+{
+	struct counters unused;
+	const enum err e = tbl_counters_get_for_update(tx, &unused);
+
+	if (e == ERR_OK)
+		loop_sleep(loop, THROTTLE_LOCKED_MS);
+	return e;
+}
+
+static void *
+throttle_writes(void *throttle)
+{
+	struct throttle *t = throttle;
+
+	while (loop_sleep(&t->loop, THROTTLE_FREE_MS))
+		txn_run_once(
+		    t->env, TXN_WRITE_LOCAL, hold_write_lock, &t->loop);
+	return NULL;
+}
+
+/*
+ * Appends to a large store change pages about as fast as a checkpoint writes
+ * them, so checkpoints get shorter only while writes are throttled.
+ */
+static enum err
+drain_cache(struct env *env)
+{
+	struct throttle t = {.env = env};
+	unsigned int round = 0;
+	int64_t start;
+	enum err e;
+
+	if (loop_begin(&t.loop, throttle_writes, &t) != 0)
+		return ERR_NO_MEMORY;
+	do {
+		start = clock_mono_ms();
+		e = env_checkpoint(env, 0);
+	} while (e == ERR_OK && clock_mono_ms() - start > SHORT_CHECKPOINT_MS &&
+		 ++round < MAX_ROUNDS);
+	loop_stop(&t.loop);
+	return e;
+}
+
 /*
  * The log is renewed twice.  The first time keeps a backup from continuing
- * across the new files, also after a crash, and leaves little for the
- * checkpoint in the pause.  The second removes images of the old files' pages.
+ * across the new files, also after a crash.  The second removes images of the
+ * old files' pages.
  */
 static enum err
 renew(void *arg)
@@ -72,6 +149,8 @@ renew(void *arg)
 	enum err e;
 
 	if ((e = env_renew_log(r->env)) != ERR_OK ||
+	    (e = drain_open_segment(r->env)) != ERR_OK ||
+	    (e = drain_cache(r->env)) != ERR_OK ||
 	    (e = reopen_alone(r)) != ERR_OK)
 		return e;
 	return env_renew_log(r->env);

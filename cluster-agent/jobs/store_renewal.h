@@ -4,7 +4,8 @@
  *
  * The library cannot wipe its cache.  So the workers are asked to leave, and
  * the environment is closed, and opened again (env_reopen()).  Requests wait
- * meanwhile.  Raft goes on, and a master stays the master.
+ * meanwhile, and writes are slowed down just before, which keeps that pause
+ * short.  Raft goes on, and a master stays the master.
  */
 #ifndef CLUSTER_AGENT_JOBS_STORE_RENEWAL_H
 #define CLUSTER_AGENT_JOBS_STORE_RENEWAL_H
@@ -34,8 +35,9 @@ struct store_renewal {
  *
  * ERR_TAKEN: a backup or a copy of the store is being made.  ERR_UNAVAILABLE:
  * the workers have not been let in yet.  ERR_BUSY: one did not leave in time.
- * The errors of env_renew_log() and env_reopen().  If the environment cannot be
- * opened again, the process ends, and the next one recovers it.
+ * The errors of env_renew_log(), reclaim_run() and env_reopen().  If the
+ * environment cannot be opened again, the process ends, and the next one
+ * recovers it.
  */
 enum err store_renewal_run(struct store_renewal *);
 

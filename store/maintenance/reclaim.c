@@ -276,6 +276,7 @@ close_while_full(struct env *env, struct reclaim *r)
 	       o.bytes >= (r->segment_bytes > 0 ? r->segment_bytes
 						: MIN_SEGMENT_BYTES) &&
 	       (e = find_full_size(env, r, &full_bytes)) == ERR_OK &&
+	       o.bytes >= full_bytes &&
 	       (e = txn_run_once(env, TXN_WRITE_LOCAL, measure_open, &o)) ==
 		   ERR_OK &&
 	       o.bytes >= full_bytes)
@@ -304,6 +305,16 @@ is_worthwhile(const struct reclaim *r, uint64_t removals, uint64_t events)
 		   100 * removals >= RECLAIM_MIN_GARBAGE_PERCENT * events);
 }
 
+static bool
+closes_early(
+    const struct reclaim *r, const struct open_segment *o, uint64_t removals)
+{
+	if (r->scope == RECLAIM_OPEN_SEGMENT)
+		return o->bytes >= RECLAIM_MIN_OPEN_BYTES;
+	return r->scope == RECLAIM_EVERYTHING ||
+	       is_worthwhile(r, removals, o->events);
+}
+
 /* Close what the open segment has now, if the scope asks for that. */
 static enum err
 close_early(struct env *env, struct reclaim *r, uint64_t full_bytes)
@@ -315,8 +326,7 @@ close_early(struct env *env, struct reclaim *r, uint64_t full_bytes)
 	g.first = o.first;
 	if (e != ERR_OK ||
 	    (e = txn_run_once(env, TXN_READ, count_garbage, &g)) != ERR_OK ||
-	    (r->scope != RECLAIM_EVERYTHING &&
-		!is_worthwhile(r, g.removals, o.events)))
+	    !closes_early(r, &o, g.removals))
 		return e;
 	o.seals = true;
 	e = txn_run_once(env, TXN_WRITE_LOCAL, measure_open, &o);
@@ -458,6 +468,8 @@ reclaim_run(struct env *env, struct reclaim *r)
 		return e;
 	if ((closed = close_while_full(env, r)) == ERR_OK)
 		closed = close_early(env, r, full_bytes);
+	if (r->scope == RECLAIM_OPEN_SEGMENT)
+		return closed;
 	/* Without room to close a segment, rewriting others may make some. */
 	if (closed != ERR_OK && closed != ERR_DISK_FULL)
 		return closed;

@@ -24,8 +24,11 @@ struct segment;
 /* A segment is rewritten unasked once so much of it has been removed. */
 #define RECLAIM_MIN_GARBAGE_PERCENT 20
 
+#define RECLAIM_MIN_OPEN_BYTES ((uint64_t)2 << 20)
+
 enum reclaim_scope {
 	RECLAIM_FULL_SEGMENT, /* only close the open segment, if it is full */
+	RECLAIM_OPEN_SEGMENT, /* or if it has RECLAIM_MIN_OPEN_BYTES */
 	RECLAIM_WORTHWHILE,   /* also rewrite those with that much garbage */
 	/*
 	 * Afterwards no segment that the table names has what was removed or

@@ -15,9 +15,12 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "store/bdb/tables/purge.h"
+#include "store/bdb/tables/retired.h"
+#include "store/bdb/tables/segments.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/custody.h"
 #include "store/process/store.h"
+#include "tests/unit/fixtures/model.h"
 #include "tests/unit/fixtures/store.h"
 
 #define WAIT_MS        60000
@@ -257,6 +260,71 @@ nor_by_the_purge_of_a_master_that_knows_no_removals(void **state)
 	close_agent(&a);
 }
 
+static enum err
+read_first_segment(struct txn *tx, void *segment)
+{
+	return tbl_segments_find(tx, 0, segment);
+}
+
+static struct segment
+first_segment(struct fixture *f)
+{
+	struct segment s;
+
+	assert_int_equal(
+	    fixture_run(f, TXN_READ, read_first_segment, &s), ERR_OK);
+	return s;
+}
+
+static void
+appends_during_a_purge_are_closed_before_its_pause(void **state)
+{
+	static struct model m;
+	struct agent a;
+
+	open_agent(&a, *state, 0);
+	model_commit_append(*state, &m,
+	    (struct model_batch){1, 200, RECLAIM_MIN_OPEN_BYTES / 100});
+	assert_int_equal(store_renewal_run(&a.parts), ERR_OK);
+	close_agent(&a);
+	assert_int_equal(first_segment(*state).events, m.end);
+	model_expect(*state, &m);
+}
+
+/* A model_body_f. */
+static enum err
+erase_event(struct txn *tx, struct model *m, void *position)
+{
+	const enum err e = tbl_indexes_revise(tx);
+
+	return e == ERR_OK
+		   ? model_change(tx, m, *(uint64_t *)position, MODEL_ERASED)
+		   : e;
+}
+
+/* Twice, since an agent that has just started looks at all segments anyway. */
+static void
+erasing_much_of_a_segment_has_it_rewritten_without_a_purge(void **state)
+{
+	static struct model m;
+	const int64_t deadline = clock_mono_ms() + WAIT_MS;
+	struct agent a;
+	uint64_t at;
+
+	model_commit_append(*state, &m, (struct model_batch){1, 3, 100});
+	model_reclaim(*state, RECLAIM_EVERYTHING, 0);
+	open_agent(&a, *state, 0);
+	for (at = 0; at < 2; at++) {
+		assert_int_equal(
+		    model_run(*state, &m, erase_event, &at), ERR_OK);
+		while (first_segment(*state).generation < at + 2 &&
+		       clock_mono_ms() < deadline)
+			clock_sleep_ms(20);
+	}
+	close_agent(&a);
+	assert_int_equal(first_segment(*state).generation, 3);
+}
+
 int
 main(void)
 {
@@ -270,6 +338,9 @@ main(void)
 	    FIXTURE_TEST(
 		a_removal_that_was_withdrawn_is_not_made_by_the_next_purge),
 	    FIXTURE_TEST(nor_by_the_purge_of_a_master_that_knows_no_removals),
+	    FIXTURE_TEST(appends_during_a_purge_are_closed_before_its_pause),
+	    FIXTURE_TEST(
+		erasing_much_of_a_segment_has_it_rewritten_without_a_purge),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

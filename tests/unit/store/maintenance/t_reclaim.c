@@ -12,6 +12,7 @@
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/block_writer.h"
 #include "store/bdb/segments/event_log.h"
+#include "store/bdb/segments/segment_loader.h"
 #include "store/bdb/tables/segments.h"
 #include "store/bdb/tables/tbl.h"
 #include "tests/unit/fixtures/model.h"
@@ -106,6 +107,53 @@ the_open_segment_is_closed_only_when_it_is_full(void **state)
 	assert_int_equal(census(*state).events, 30);
 	assert_int_equal(census(*state).open_rows, 1);
 	model_expect(*state, &m);
+}
+
+static void
+a_nearly_empty_open_segment_is_not_closed_early(void **state)
+{
+	static struct model m;
+
+	append(*state, &m, 31);
+	assert_int_equal(model_reclaim(*state, RECLAIM_OPEN_SEGMENT, ROOMY), 0);
+	append(*state, &m, 2 * RECLAIM_MIN_OPEN_BYTES / EVENT_BYTES);
+	assert_int_equal(model_reclaim(*state, RECLAIM_OPEN_SEGMENT, ROOMY), 1);
+	expect_no_garbage(*state, &m);
+}
+
+static enum err
+refuse_call(struct env *env)
+{
+	(void)env;
+	return ERR_INVALID;
+}
+
+/* A model_body_f. */
+static enum err
+load_and_exclude(struct txn *tx, struct model *m, void *outcome)
+{
+	enum err e = event_log_begin_segment(tx);
+
+	if (e == ERR_OK)
+		e = model_append(
+		    tx, m, (struct model_batch){1, 30, EVENT_BYTES});
+	*(enum err *)outcome = segment_loader_exclude(tx->env, refuse_call);
+	return e;
+}
+
+static void
+no_file_is_deleted_while_a_move_writes_a_segment(void **state)
+{
+	static struct model m;
+	struct fixture *f = *state;
+	enum err meanwhile;
+
+	assert_int_equal(
+	    model_run(f, &m, load_and_exclude, &meanwhile), ERR_OK);
+	assert_int_equal(meanwhile, ERR_TAKEN);
+	assert_int_equal(
+	    segment_loader_exclude(f->env, reclaim_delete_unused), ERR_OK);
+	expect_no_garbage(f, &m);
 }
 
 static void
@@ -457,6 +505,8 @@ main(void)
 	    FIXTURE_TEST(the_open_segment_is_closed_only_when_it_is_full),
 	    FIXTURE_TEST(
 		a_segment_is_rewritten_unasked_once_a_fifth_is_garbage),
+	    FIXTURE_TEST(a_nearly_empty_open_segment_is_not_closed_early),
+	    FIXTURE_TEST(no_file_is_deleted_while_a_move_writes_a_segment),
 	    FIXTURE_TEST(reclaiming_everything_leaves_no_removal),
 	    FIXTURE_TEST(a_segment_may_lose_all_its_events),
 	    FIXTURE_TEST(eight_small_neighbours_become_one_segment),

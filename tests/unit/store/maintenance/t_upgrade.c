@@ -19,6 +19,7 @@
 #include "store/events/event_record.h"
 #include "store/maintenance/scavenge.h"
 #include "store/maintenance/upgrade.h"
+#include "store/process/job_progress.h"
 #include "tests/unit/fixtures/child.h"
 #include "tests/unit/fixtures/store.h"
 #include "tests/unit/fixtures/table.h"
@@ -154,6 +155,23 @@ a_table_that_came_later_is_filled_once(void **state)
 	assert_true(is_complete(f));
 	assert_int_equal(upgrade(f, &events), ERR_OK);
 	assert_int_equal(events, 0);
+}
+
+static bool
+stop_once_listed(void *dir, const struct upgrade *so_far)
+{
+	(void)so_far;
+	return !job_progress_read(dir, JOB_INDEX).is_running;
+}
+
+static void
+it_is_listed_as_a_job_until_it_stops(void **state)
+{
+	struct fixture *f = *state;
+	struct upgrade u = {.proceed = stop_once_listed, .arg = f->dir};
+
+	assert_int_equal(upgrade_run(f->env, &u), ERR_UNAVAILABLE);
+	assert_false(job_progress_read(f->dir, JOB_INDEX).is_running);
 }
 
 static void
@@ -346,6 +364,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    TEST(a_table_that_came_later_is_filled_once),
+	    TEST(it_is_listed_as_a_job_until_it_stops),
 	    TEST(what_was_removed_is_passed_over),
 	    TEST(what_was_written_without_it_is_caught_up),
 	    TEST(told_to_stop_it_resumes_from_there),
