@@ -14,8 +14,10 @@ import collections
 import contextlib
 import http.client
 import json
+import os
 import pathlib
 import re
+import shutil
 import signal
 import sys
 import tempfile
@@ -154,10 +156,24 @@ def fill_alone(node, options):
           f"{time.monotonic() - begun:.0f} s")
 
 
+def copy_store(store: pathlib.Path, node: ClusterNode) -> None:
+    """Segments never change, so they are linked.  Nothing stays in the kernel's cache."""
+    node.store.mkdir(mode=0o700, parents=True)
+    for file in [*store.glob("*.db"), *store.glob("log.*")]:
+        copy = node.store / file.name
+        (os.link if file.name.startswith("segment-") else shutil.copy)(file, copy)
+        with copy.open("rb") as opened:
+            os.fsync(opened.fileno())
+            os.posix_fadvise(opened.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def measure(lab: Lab, options: argparse.Namespace) -> tuple[float, int]:
     """The seconds of the first join, and the most MiB that an agent had."""
     first, *others = lab.nodes
-    fill_alone(first, options)
+    if options.store:
+        copy_store(options.store, first)
+    else:
+        fill_alone(first, options)
     configure(first, [first], options.cache_mb)
     peaks, seconds = Peaks(lab.nodes, options.cache_mb or MAX_DEFAULT_CACHE_MB), []
     with repeating(peaks.sample, SAMPLE_SECONDS):
@@ -173,6 +189,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--events", type=int, default=10_000_000)
+    parser.add_argument("--store", type=pathlib.Path, metavar="FOLDER",
+                        help="begin with a copy of this stopped store, which has --events")
     parser.add_argument("--cache-mb", type=int)
     parser.add_argument("--clients", type=int, default=CLIENTS, help="that append meanwhile")
     parser.add_argument("--json", action="store_true",

@@ -6,11 +6,12 @@ are the shop's, about 1 KB each in the folder; first run `make tests/bench/shop_
 With --streams they are JSON events of 300 bytes, to random ones of so many streams.
 Disk and memory are the peaks of all processes together, the store's cache included.
 
-usage: move_in.py [--events N,N] [--streams N [--links]] [--keep FOLDER] [--json] BUILD
+usage: move_in.py [--events N,N] [--streams N [--links]] [--ahead] [--keep FOLDER] [--json] BUILD
 """
 
 import argparse
 import contextlib
+import dataclasses
 import json
 import pathlib
 import random
@@ -32,6 +33,7 @@ from node import children, free_port  # noqa: E402
 SINGLE = chunks.DATA | chunks.FIRST | chunks.LAST | chunks.COMMITTED
 HEAD = struct.Struct("<iBBqHqiq")
 LENGTH = struct.Struct("<i")
+CHUNK_BYTES = 256 << 20
 SAMPLE_SECONDS = 0.2
 
 
@@ -39,7 +41,7 @@ class FastLog(chunks.Log):
     """Appends single events, and remembers only each stream's count."""
 
     def __init__(self, path):
-        super().__init__(path, chunk_size=256 << 20)
+        super().__init__(path, chunk_size=CHUNK_BYTES)
         self.counts = {}
         self.ticks = struct.pack("<q", time.time_ns() // 100 + chunks.TICKS_TO_1970)
 
@@ -151,33 +153,57 @@ def children_cpu_seconds() -> float:
     return usage.ru_utime + usage.ru_stime
 
 
-def move(build: pathlib.Path, folder: pathlib.Path, count: int) -> dict[str, float]:
-    folder_bytes, disk, memory = disk_bytes(folder, []), 0, 0
-    begun, cpu = time.monotonic(), children_cpu_seconds()
-    with tempfile.NamedTemporaryFile() as output, subprocess.Popen(
-            [build / "launcher/rill", "--db", folder, "--insecure", "--port", str(free_port())],
-            stdout=output, stderr=output) as rill:
-        try:
-            while "rill: serving" not in (said := pathlib.Path(output.name).read_text()):
-                if rill.poll() is not None:
-                    sys.exit(f"the move failed:\n{said}")
-                pids = family_of(rill.pid)
-                disk = max(disk, disk_bytes(folder / "rill", pids))
-                memory = max(memory, memory_bytes(pids))
-                time.sleep(SAMPLE_SECONDS)
-            seconds = time.monotonic() - begun
-        finally:
-            rill.terminate()
-    if f"{count} events written" not in said:
-        sys.exit(f"the move has left events out:\n{said}")
-    return {"events": count, "seconds": seconds, "cpu_seconds": children_cpu_seconds() - cpu,
-            "folder_bytes": folder_bytes, "peak_disk_bytes": disk, "peak_memory_bytes": memory}
+@dataclasses.dataclass
+class Move:
+    """One or two runs of `rill` on a folder."""
+
+    build: pathlib.Path
+    folder: pathlib.Path
+    events: int = 0
+    peak_disk_bytes: int = 0
+    peak_memory_bytes: int = 0
+
+    def run(self, *arguments: object) -> float:
+        """The seconds until it serves, or has ended."""
+        begun = time.monotonic()
+        with tempfile.NamedTemporaryFile() as output, subprocess.Popen(
+                [self.build / "launcher/rill", *map(str, arguments)],
+                stdout=output, stderr=output) as rill:
+            read_output = pathlib.Path(output.name).read_text
+            try:
+                while rill.poll() is None and "rill: serving" not in read_output():
+                    self.sample(family_of(rill.pid))
+                    time.sleep(SAMPLE_SECONDS)
+                if rill.returncode:
+                    sys.exit(f"the move failed:\n{read_output()}")
+                self.events += sum(map(int, re.findall(r"(\d+) events? written", read_output())))
+                return time.monotonic() - begun
+            finally:
+                rill.terminate()
+
+    def sample(self, pids: list[int]) -> None:
+        self.peak_disk_bytes = max(self.peak_disk_bytes, disk_bytes(self.folder / "rill", pids))
+        self.peak_memory_bytes = max(self.peak_memory_bytes, memory_bytes(pids))
+
+
+def measure(folder: pathlib.Path, count: int, options: argparse.Namespace) -> dict[str, float]:
+    folder_bytes, cpu, move = disk_bytes(folder, []), children_cpu_seconds(), Move(options.build, folder)
+    ahead = move.run("--move-ahead", folder) if options.ahead else 0
+    switch = move.run("--db", folder, "--insecure", "--port", free_port())
+    if move.events != count:
+        sys.exit(f"the move has written {move.events} of {count} events")
+    end = int.from_bytes((folder / "writer.chk").read_bytes(), "little")
+    return {"events": count, "seconds": ahead + switch, "switch_seconds": switch,
+            "open_chunk_bytes": end % CHUNK_BYTES, "cpu_seconds": children_cpu_seconds() - cpu,
+            "folder_bytes": folder_bytes, "peak_disk_bytes": move.peak_disk_bytes,
+            "peak_memory_bytes": move.peak_memory_bytes}
 
 
 def describe(result: dict[str, float]) -> str:
     count = result["events"]
     return (f"{count:,} events: {result['seconds']:.1f} s, {count / result['seconds']:,.0f}/s, "
             f"{result['cpu_seconds'] / count * 1e6:.1f} µs of processor time each; "
+            f"clients wait {result['switch_seconds']:.1f} s; "
             f"disk {result['peak_disk_bytes'] / result['folder_bytes']:.2f} times the folder's "
             f"{result['folder_bytes'] / 1e6:,.0f} MB; "
             f"memory {result['peak_memory_bytes'] / 1e6:,.0f} MB")
@@ -190,6 +216,7 @@ def parse_options():
     parser.add_argument("--streams", type=int, help="small events instead of the shop's")
     parser.add_argument("--links", action="store_true",
                         help="add the standard projections' links, which are not counted")
+    parser.add_argument("--ahead", action="store_true", help="first run `rill --move-ahead`")
     parser.add_argument("--keep", metavar="FOLDER", help="keep the folders here for reuse")
     parser.add_argument("--json", action="store_true", help="print a line of JSON for each size")
     parser.add_argument("build", metavar="BUILD", type=lambda p: pathlib.Path(p).resolve())
@@ -205,7 +232,7 @@ def main():
     options, costs = parse_options(), []
     for count in options.events:
         with source_folder(count, options) as folder:
-            result = move(options.build, folder, count)
+            result = measure(folder, count, options)
         costs.append(result["seconds"] / count)
         print(json.dumps(result) if options.json else describe(result), flush=True)
     if len(costs) > 1 and not options.json:

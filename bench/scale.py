@@ -42,8 +42,8 @@ PARTS = {"appends": writing.measure_appends, "reads": reading.measure_reads,
          "move": whole_store.measure_move, "member": whole_store.measure_member,
          "start": writing.measure_start, "erase": writing.measure_erase,
          "scavenge": writing.measure_scavenge}
-WITH_OWN_STORES = {"move", "member"}
-WITH_TWO_COPIES = {"backup", *WITH_OWN_STORES}
+WITH_OWN_STORES = {"move"}
+WITH_TWO_COPIES = {"backup", "member", *WITH_OWN_STORES}
 
 
 def plan(options: argparse.Namespace) -> list[tuple[int, str]]:

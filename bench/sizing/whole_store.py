@@ -35,19 +35,25 @@ def measure_backup(store: ShopStore) -> Iterator[Figure]:
         yield time_rillctl(store, "a full backup", "backup", folder)
 
 
-def run_script(store: ShopStore, label: str, script: str, *arguments: object) -> Figure:
-    """It makes stores of its own, and has the memory limit to itself."""
+def run_script(store: ShopStore, script: str, *arguments: object) -> dict:
+    """It runs nodes of its own, which have the memory limit to themselves."""
     store.stop()
     said = run(*store.limited, sys.executable, HERE / script, "--json", *arguments,
                env={**os.environ, "TMPDIR": str(store.folder)})
-    result = json.loads(said.splitlines()[-1])
-    print(f"  {result}")
-    return rate(label, result["events"], result["seconds"])
+    return json.loads(said.splitlines()[-1])
 
 
 def measure_move(store: ShopStore, events: int) -> Iterator[Figure]:
-    yield run_script(store, "moving in from a folder", "move_in.py", "--events", events, BUILD)
+    result = run_script(store, "move_in.py", "--ahead", "--events", events, BUILD)
+    yield rate("moving in from a folder", events, result["seconds"])
+    yield Figure("its peak on the disk, against the folder",
+                 result["peak_disk_bytes"] / result["folder_bytes"], at_most=1)
+    yield Figure("the switch, after copying ahead", result["switch_seconds"], " s")
+    yield Figure("the open chunk, which it copies", result["open_chunk_bytes"] / (1 << 20), " MiB")
 
 
-def measure_member(store: ShopStore, events: int) -> Iterator[Figure]:
-    yield run_script(store, "a new member", "join.py", "--events", events, "--folder", store.folder)
+def measure_member(store: ShopStore) -> Iterator[Figure]:
+    events = store.count_events()
+    result = run_script(store, "join.py", "--events", events, "--store", store.data / "store",
+                        "--folder", store.folder)
+    yield rate("a new member", events, result["seconds"])
