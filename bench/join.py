@@ -158,7 +158,6 @@ def fill_alone(node, options):
 
 def copy_store(store: pathlib.Path, node: ClusterNode) -> None:
     """Segments never change, so they are linked.  Nothing stays in the kernel's cache."""
-    node.store.mkdir(mode=0o700, parents=True)
     for file in [*store.glob("*.db"), *store.glob("log.*")]:
         copy = node.store / file.name
         (os.link if file.name.startswith("segment-") else shutil.copy)(file, copy)

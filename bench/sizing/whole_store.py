@@ -31,6 +31,7 @@ def measure_verify(store: ShopStore) -> Iterator[Figure]:
 
 
 def measure_backup(store: ShopStore) -> Iterator[Figure]:
+    yield Figure("events in the store that is copied", store.count_events())
     with tempfile.TemporaryDirectory(dir=store.folder, prefix="backup.") as folder:
         yield time_rillctl(store, "a full backup", "backup", folder)
 
