@@ -12,11 +12,11 @@
 struct check_ahead {
 	const char *dir;
 	const struct planned_check *plan;
-	size_t n;    /* 0: there is no thread */
-	size_t next; /* the caller has passed those before it */
+	size_t n; /* 0: there is no thread */
 
-	struct loop loop;
-	size_t done; /* under its mutex; so many results are final */
+	struct loop loop; /* the next two change under its mutex */
+	size_t next;      /* the caller has passed those before it */
+	size_t done;      /* so many results are final */
 	bool *is_sound;
 };
 
@@ -40,6 +40,20 @@ is_wanted(void *arg, uint64_t bytes_read)
 	return !is_stopping;
 }
 
+/* False: it is time to stop. */
+static bool
+await_caller(struct check_ahead *a)
+{
+	bool is_stopping;
+
+	mutex_lock(&a->loop.mutex);
+	while (!(is_stopping = a->loop.stopping) &&
+	       a->done > a->next + CHECK_AHEAD_SEGMENTS)
+		mutex_wait(&a->loop.mutex, &a->loop.changed);
+	mutex_unlock(&a->loop.mutex);
+	return !is_stopping;
+}
+
 static void *
 check_all(void *arg)
 {
@@ -48,7 +62,7 @@ check_all(void *arg)
 	    .on_damage = ignore_damage, .proceed = is_wanted, .arg = a};
 	size_t i;
 
-	for (i = 0; i < a->n && is_wanted(a, 0); i++) {
+	for (i = 0; i < a->n && await_caller(a); i++) {
 		check.skips_hash = a->plan[i].skips_hash;
 		a->is_sound[i] = segment_file_check(a->dir, &a->plan[i].segment,
 				     &check) == ERR_OK;
@@ -91,8 +105,12 @@ enum err
 check_ahead_take(struct check_ahead *a, const struct segment *s,
     const struct segment_check *check)
 {
-	while (a->next < a->n && a->plan[a->next].segment.first < s->first)
+	while (a->next < a->n && a->plan[a->next].segment.first < s->first) {
+		mutex_lock(&a->loop.mutex);
 		a->next++;
+		pthread_cond_broadcast(&a->loop.changed);
+		mutex_unlock(&a->loop.mutex);
+	}
 	if (a->next == a->n || !segment_eq(&a->plan[a->next].segment, s) ||
 	    a->plan[a->next].skips_hash != check->skips_hash)
 		return segment_file_check(a->dir, s, check);

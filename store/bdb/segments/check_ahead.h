@@ -12,6 +12,9 @@
 
 #include "store/bdb/segments/segment_file.h"
 
+/* No further, so that the caller still finds them in the kernel's cache. */
+#define CHECK_AHEAD_SEGMENTS 2
+
 struct check_ahead;
 
 struct planned_check {
