@@ -79,8 +79,9 @@ class ShopStore(Node):
             self.save_progress()
 
     def grow(self, millions: int) -> None:
+        """The events that measurements have added count too."""
         progress = self.progress
-        while progress.millions < millions:
+        while progress.millions == 0 or self.count_events() < millions * self.million:
             start, has_retries = progress.millions * self.million, progress.is_growing
             progress.is_growing = True
             self.save_progress()
