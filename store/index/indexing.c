@@ -281,7 +281,7 @@ add_by_rule(struct indexing *ix, const struct index_rule *rule,
 {
 	struct index_placing p = {
 	    .text = &ix->text, .tag_rules = &ix->rules.tag_rules};
-	struct head *h;
+	struct head *h = NULL;
 	enum err e = index_entry_find(ix->tx, rule, ie, &p);
 
 	if (e != ERR_OK)

@@ -95,12 +95,13 @@ enum err
 segment_file_open(struct segment_file **out, const char *dir,
     const struct segment *s, const struct segment_user *user)
 {
+	struct segment_file *f = xcalloc(1, sizeof(*f));
 	enum err err;
 
-	*out = xcalloc(1, sizeof(**out));
-	if ((err = load_header(*out, dir, s, user)) != ERR_OK ||
-	    (err = load_top(*out, user)) != ERR_OK)
-		segment_file_close(out);
+	if ((err = load_header(f, dir, s, user)) != ERR_OK ||
+	    (err = load_top(f, user)) != ERR_OK)
+		segment_file_close(&f);
+	*out = f;
 	return err;
 }
 
