@@ -33,6 +33,7 @@ class Progress:
     first_rate: float | None = None  # of the first million
     extra_loads: int = 0
     deleted_tenths: int = 0
+    scavenged: int = 0  # events
 
 
 @dataclasses.dataclass(frozen=True)
@@ -147,8 +148,8 @@ class ShopStore(Node):
         return self.get(path(stream, *page) + "?embed=body").json()["entries"]
 
     def count_events(self) -> int:
-        """That were ever appended."""
-        return json.loads(self.rillctl("status", "--json"))["position"]
+        """That the store still has."""
+        return json.loads(self.rillctl("status", "--json"))["position"] - self.progress.scavenged
 
     def count_entries(self, index: str) -> int:
         return self.read(index, "head", "backward", 1)[0]["positionEventNumber"] + 1

@@ -93,6 +93,8 @@ def measure_scavenge(store: ShopStore) -> Iterator[Figure]:
     def scavenge() -> None:
         report = json.loads(store.rillctl("scavenge", "--json"))
         assert report["events"] > 0, report
+        progress.scavenged += report["events"]
+        store.save_progress()
 
     return amid_appends(store, {
         "deleting a tenth of the streams": lambda: calls.make(
