@@ -282,7 +282,10 @@ def test_an_old_worker_of_a_lone_node_writes_nothing_once_that_is_in_a_cluster(
     node.agent = None
     for each in lab.nodes:
         each.configure([n.member for n in lab.nodes])
-    launch_upgraded(*lab.nodes)
+    # While it converts its store, the empty nodes would found a cluster without it.
+    launch_upgraded(node)
+    await_agent(node)
+    launch_upgraded(*others)
     wait_until(lambda: others[0].role, START_SECONDS, "the cluster serves")
     ids += fill(others[0], "s", 1)
     assert node.once.append("s", {}).status == 503
