@@ -81,7 +81,11 @@ def test_events_can_be_read_on_the_wire_only_after_a_warning(make_lab, tmp_path,
     copied, appended = secrets.token_hex(8), secrets.token_hex(8)
     write_alone(holder, copied)
     with recording(replica) as packets:
-        form(nodes, **protection(tmp_path / "keys"))
+        section = protection(tmp_path / "keys")
+        launch([holder], among=nodes, **section)
+        await_log(holder, "waiting for the other nodes")
+        launch(nodes[1:], among=nodes, **section)
+        await_cluster(nodes)
         replica.store_event("private", {"text": appended * 20})
         await_stream([replica], copied)
     is_open = protection is no_protection
