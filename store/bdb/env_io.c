@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -29,6 +30,8 @@
 #define MEGABYTE       (1 << 20)
 #define PACE_PAGES     32
 #define SCAN_BYTES     ((size_t)64 << 10)
+
+#define RUSAGE_BLOCK_BYTES 512
 
 /* With a higher descriptor, only the library checks a table's pages. */
 #define MAX_CHECKED_FDS (1 << 20)
@@ -254,6 +257,16 @@ write_at(int fd, const void *p, size_t n, off_t offset)
 	env_panic(env);
 	errno = error;
 	return -1;
+}
+
+uint64_t
+env_io_own_pages(void)
+{
+	struct rusage usage;
+
+	if (getrusage(RUSAGE_THREAD, &usage) != 0)
+		return 0;
+	return (uint64_t)usage.ru_inblock * RUSAGE_BLOCK_BYTES / ENV_PAGE_BYTES;
 }
 
 static atomic_uint opens;

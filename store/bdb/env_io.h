@@ -43,6 +43,9 @@ int env_io_set_strict(bool on);
  */
 void env_io_pace(unsigned int pages);
 
+/* How many pages the calling thread has read from the disk so far. */
+uint64_t env_io_own_pages(void);
+
 /* How often the library has opened a file in this process; it wraps. */
 unsigned int env_io_opens(void);
 

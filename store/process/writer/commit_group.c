@@ -2,6 +2,7 @@
 
 #include "lib/clock.h"
 #include "store/bdb/disk_space.h"
+#include "store/bdb/env_io.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/txn.h"
 #include "store/groups/change.h"
@@ -218,9 +219,9 @@ run_transaction(struct attempt *a)
 	if (g->is_cold == NULL || g->events < PREFETCH_MIN_EVENTS)
 		return transaction_write(g->store, apply_changes, a);
 	pages = prefetch_if_cold(g);
-	before = prefetch_own_pages();
+	before = env_io_own_pages();
 	e = transaction_write(g->store, apply_changes, a);
-	pages += prefetch_own_pages() - before;
+	pages += env_io_own_pages() - before;
 	atomic_store(g->is_cold, prefetch_pays(g->events, pages));
 	return e;
 }

@@ -3,10 +3,9 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <sys/param.h>
-#include <sys/resource.h>
 
 #include "lib/buf.h"
-#include "store/bdb/env_tables.h"
+#include "store/bdb/env_io.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
@@ -23,8 +22,6 @@
  */
 #define EVENTS_PER_PAGE 8
 
-#define RUSAGE_BLOCK_BYTES 512
-
 /* One of the threads.  Of every `stride` events, it takes the one at `offset`.
  */
 struct fetcher {
@@ -36,16 +33,6 @@ struct fetcher {
 	struct buf text;
 	uint64_t pages;
 };
-
-uint64_t
-prefetch_own_pages(void)
-{
-	struct rusage usage;
-
-	if (getrusage(RUSAGE_THREAD, &usage) != 0)
-		return 0;
-	return (uint64_t)usage.ru_inblock * RUSAGE_BLOCK_BYTES / ENV_PAGE_BYTES;
-}
 
 bool
 prefetch_pays(size_t events, uint64_t pages)
@@ -142,7 +129,7 @@ run_fetcher(void *fetcher)
 
 	txn_run_once(f->env, TXN_READ, fetch_share, f);
 	buf_fini(&f->text);
-	f->pages = prefetch_own_pages();
+	f->pages = env_io_own_pages();
 	return NULL;
 }
 

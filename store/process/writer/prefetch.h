@@ -29,9 +29,6 @@ struct env;
  */
 uint64_t prefetch_rows(struct env *, const struct commit_group *);
 
-/* How many pages the calling thread has read from the disk so far. */
-uint64_t prefetch_own_pages(void);
-
 /* Whether it saves time, if so many events need so many pages from the disk. */
 bool prefetch_pays(size_t events, uint64_t pages);
 
