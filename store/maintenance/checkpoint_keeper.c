@@ -21,6 +21,9 @@
 #define LOOK_EVERY_MS 100
 #define REMOVE_LOOKS  10
 
+/* Counting dirty pages walks the whole cache: about 2 ms for each GiB. */
+#define COUNT_EVERY_MS 1000
+
 /*
  * How often to look whether a log file is to be prepared; a busy store fills
  * one in two seconds.  After a failure there is a longer pause.
@@ -65,7 +68,8 @@ struct keeper {
 	/* Only the thread that writes checkpoints uses these. */
 	uint64_t log_bytes;     /* since the last one, at the last look */
 	uint64_t written_pages; /* by the cache in all, at the last one */
-	int64_t checkpoint_ms, logged_ms; /* when each last happened */
+	uint64_t pages;         /* changed since then, at the last count */
+	int64_t checkpoint_ms, logged_ms, counted_ms; /* the latest of each */
 };
 
 bool
@@ -80,21 +84,34 @@ keeper_is_due(const struct keeper_backlog *b)
 		   b->log_bytes >= b->free_bytes / FREE_BYTES_PER_LOG_BYTE);
 }
 
-/* The pages are not counted for a little log: that walks the whole cache. */
+static enum err
+count_pages(struct keeper *k, int64_t now)
+{
+	struct env_stat cache;
+	enum err e;
+
+	if (now - k->counted_ms < COUNT_EVERY_MS)
+		return ERR_OK;
+	if ((e = env_stat(k->env, &cache)) != ERR_OK)
+		return e;
+	k->pages = cache.dirty_pages + cache.written_pages - k->written_pages;
+	k->counted_ms = now;
+	return ERR_OK;
+}
+
 static enum err
 measure_backlog(struct keeper *k, struct keeper_backlog *b)
 {
 	const int64_t now = clock_mono_ms();
-	struct env_stat cache;
 	enum err e = env_log_since_checkpoint(k->env, &b->log_bytes);
 
 	if (e != ERR_OK || b->log_bytes < MIN_LOG_BYTES ||
-	    (e = env_stat(k->env, &cache)) != ERR_OK)
+	    (e = count_pages(k, now)) != ERR_OK)
 		return e;
 	if (b->log_bytes != k->log_bytes)
 		k->logged_ms = now;
 	k->log_bytes = b->log_bytes;
-	b->pages = cache.dirty_pages + cache.written_pages - k->written_pages;
+	b->pages = k->pages;
 	b->age_ms = now - k->checkpoint_ms;
 	b->idle_ms = now - k->logged_ms;
 	b->free_bytes = disk_space_free(k->env);
@@ -116,6 +133,7 @@ write_checkpoint(struct keeper *k)
 	    (long long)(k->checkpoint_ms - start),
 	    (unsigned long long)(cache.written_pages - k->written_pages));
 	k->written_pages = cache.written_pages;
+	k->pages = cache.dirty_pages;
 	return ERR_OK;
 }
 
