@@ -29,6 +29,7 @@ TIMEOUT_SECONDS = 600
 class Progress:
     scale: float
     millions: int = 0  # that the store has grown by
+    size: int = 0  # the most millions that it was asked to have
     is_growing: bool = False  # it may have a part of the next million
     first_rate: float | None = None  # of the first million
     extra_loads: int = 0
@@ -82,6 +83,8 @@ class ShopStore(Node):
     def grow(self, millions: int) -> None:
         """The events that measurements have added count too."""
         progress = self.progress
+        progress.size = max(progress.size, millions)
+        self.save_progress()
         while progress.millions == 0 or self.count_events() < millions * self.million:
             start, has_retries = progress.millions * self.million, progress.is_growing
             progress.is_growing = True
