@@ -6,6 +6,7 @@
 
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/block_writer.h"
+#include "store/bdb/segments/pack_queue.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/segments.h"
 #include "store/events/block.h"
@@ -27,12 +28,12 @@ struct copier {
 	struct env *env;
 	struct rewrite *rewrite;
 	struct segment_writer *writer;
-	uint64_t next, written; /* a position, and bytes */
+	struct pack_queue *output; /* in front of the writer */
+	uint64_t next;             /* position */
 
 	struct stored_block block;
 	struct buf records; /* of that block */
 	struct buf kept;    /* records that wait for their block to fill */
-	struct buf packed;
 
 	/* The next removals, each followed by its replacement. */
 	struct buf queue;
@@ -123,11 +124,10 @@ write_kept(struct copier *c, size_t n)
 
 	if (e != ERR_OK || n == 0)
 		return e;
-	buf_reset(&c->packed);
-	if ((e = block_pack(&c->packed, records)) == ERR_OK)
-		e = segment_writer_add(
-		    c->writer, records, buf_slice(&c->packed));
-	c->written += c->packed.n;
+	e = pack_queue_add(c->output, records, slice("", 0));
+	/* A limit on the size needs an exact count of what is written. */
+	if (e == ERR_OK && c->rewrite->max_bytes > 0)
+		e = pack_queue_flush(c->output);
 	memmove(c->kept.p, c->kept.p + n, c->kept.n - n);
 	c->kept.n -= n;
 	return e;
@@ -195,9 +195,8 @@ copy_block(struct copier *c)
 	c->kept.n = waiting;
 	if ((e = write_kept(c, waiting)) != ERR_OK)
 		return e;
-	c->written += c->block.stored.n;
-	return segment_writer_add(
-	    c->writer, buf_slice(&c->records), c->block.stored);
+	return pack_queue_add(
+	    c->output, buf_slice(&c->records), c->block.stored);
 }
 
 static enum err
@@ -207,11 +206,13 @@ copy_blocks(struct copier *c)
 	struct slice unused;
 	enum err e = ERR_OK;
 
-	while (e == ERR_OK && c->next < w->segment.end &&
-	       (w->max_bytes == 0 || c->written < w->max_bytes))
+	while (
+	    e == ERR_OK && c->next < w->segment.end &&
+	    (w->max_bytes == 0 || pack_queue_written(c->output) < w->max_bytes))
 		e = w->proceed == NULL || w->proceed(w->arg) ? copy_block(c)
 							     : ERR_UNAVAILABLE;
-	if (e != ERR_OK || (e = write_kept(c, c->kept.n)) != ERR_OK)
+	if (e != ERR_OK || (e = write_kept(c, c->kept.n)) != ERR_OK ||
+	    (e = pack_queue_flush(c->output)) != ERR_OK)
 		return e;
 	w->segment.end = c->next;
 	/* Those of events that a rewrite dropped just before a crash. */
@@ -229,15 +230,16 @@ rewrite_segment(struct env *env, struct rewrite *w)
 	enum err e = segment_writer_new(&c.writer, env_dir(env));
 
 	assert(w->segment.first < w->segment.end);
+	c.output = pack_queue_new(c.writer);
 	if (e == ERR_OK && (e = copy_blocks(&c)) == ERR_OK)
 		e = segment_writer_finish(c.writer, &w->segment);
 	w->reached = c.next;
 	w->is_written = e == ERR_OK;
+	pack_queue_free(&c.output);
 	segment_writer_free(&c.writer);
 	buf_fini(&c.block.bytes);
 	buf_fini(&c.records);
 	buf_fini(&c.kept);
-	buf_fini(&c.packed);
 	buf_fini(&c.queue);
 	/* The blocks of a log that has started again only seem damaged. */
 	return e == ERR_CORRUPT &&
