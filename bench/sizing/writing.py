@@ -16,7 +16,7 @@ from sizing.shop_store import TIMEOUT_SECONDS, ShopStore
 from sizing.table import Figure
 
 SHORT_RUNS = 10  # of 10,000 appends
-KILL_SECONDS = (9, 19)  # of appends: different moments between checkpoints
+KILL_SECONDS = (9, 14, 19, 29)  # of appends: different moments between checkpoints
 ALONE_SECONDS = 15
 DELETERS = 32
 DELETED_DIGITS = (3, 8, 1, 6, 4, 9)  # in which the numbers of all streams but orders end

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
@@ -154,6 +155,22 @@ env_table_bytes(struct env *env, enum table t)
 	if (r != 0)
 		log_warn(
 		    "store", "%s: %s", tables_kind(t)->file, db_strerror(r));
+	return n;
+}
+
+uint64_t
+env_tables_file_bytes(const char *dir)
+{
+	uint64_t n = 0;
+	struct stat st;
+	enum table t;
+	char *path;
+
+	for (t = 0; t < tables_count(); t++) {
+		path = xasprintf("%s/%s", dir, tables_kind(t)->file);
+		n += stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
+		free(path);
+	}
 	return n;
 }
 

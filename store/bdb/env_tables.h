@@ -42,4 +42,7 @@ enum err env_verify_file(const char *dir, enum table);
 /* How long a table's file is once all of it is written; 0: unknown, or none. */
 uint64_t env_table_bytes(struct env *, enum table);
 
+/* The size of all tables' files in dir.  It needs no environment or lock. */
+uint64_t env_tables_file_bytes(const char *dir);
+
 #endif

@@ -7,6 +7,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/log.h"
+#include "lib/memory_limit.h"
 #include "lib/thread_loop.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/env.h"
@@ -36,9 +37,10 @@
  * complete checkpoint began, so it may have to redo nearly two intervals.  It
  * reads their log, and reads and writes each page that they changed.
  */
-#define RECOVERY_MS      10000
-#define LOG_BYTES_PER_MS (64 << 10)
-#define PAGES_PER_MS     64
+#define RECOVERY_MS       10000
+#define LOG_BYTES_PER_MS  (64 << 10)
+#define PAGES_PER_MS      64
+#define COLD_PAGES_PER_MS 16 /* the library reads them one at a time */
 
 /* No checkpoint for less log than this; with more, after so long at most. */
 #define MIN_LOG_BYTES ((uint64_t)4 << 20)
@@ -69,6 +71,7 @@ struct keeper {
 	uint64_t log_bytes;     /* since the last one, at the last look */
 	uint64_t written_pages; /* by the cache in all, at the last one */
 	uint64_t pages;         /* changed since then, at the last count */
+	bool is_cold;           /* see struct keeper_backlog */
 	int64_t checkpoint_ms, logged_ms, counted_ms; /* the latest of each */
 };
 
@@ -76,7 +79,8 @@ bool
 keeper_is_due(const struct keeper_backlog *b)
 {
 	const uint64_t recovery_ms =
-	    b->log_bytes / LOG_BYTES_PER_MS + b->pages / PAGES_PER_MS;
+	    b->log_bytes / LOG_BYTES_PER_MS +
+	    b->pages / (b->is_cold ? COLD_PAGES_PER_MS : PAGES_PER_MS);
 
 	return b->log_bytes >= MIN_LOG_BYTES &&
 	       (recovery_ms >= RECOVERY_MS / 2 || b->idle_ms >= MAX_IDLE_MS ||
@@ -95,6 +99,7 @@ count_pages(struct keeper *k, int64_t now)
 	if ((e = env_stat(k->env, &cache)) != ERR_OK)
 		return e;
 	k->pages = cache.dirty_pages + cache.written_pages - k->written_pages;
+	k->is_cold = env_tables_file_bytes(env_dir(k->env)) > memory_limit();
 	k->counted_ms = now;
 	return ERR_OK;
 }
@@ -112,6 +117,7 @@ measure_backlog(struct keeper *k, struct keeper_backlog *b)
 		k->logged_ms = now;
 	k->log_bytes = b->log_bytes;
 	b->pages = k->pages;
+	b->is_cold = k->is_cold;
 	b->age_ms = now - k->checkpoint_ms;
 	b->idle_ms = now - k->logged_ms;
 	b->free_bytes = disk_space_free(k->env);

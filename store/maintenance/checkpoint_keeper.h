@@ -46,6 +46,7 @@ struct keeper_backlog {
 	int64_t age_ms;      /* since the checkpoint */
 	int64_t idle_ms;     /* since the log last grew */
 	uint64_t free_bytes; /* on the disk */
+	bool is_cold;        /* the tables have outgrown memory */
 };
 
 /*

@@ -34,6 +34,18 @@ many_pages_make_it_due_even_if_the_log_is_short(void **state)
 }
 
 static void
+fewer_pages_make_it_due_once_the_tables_outgrow_memory(void **state)
+{
+	struct keeper_backlog b = {
+	    .log_bytes = 128 * MIB, .pages = 60000, .free_bytes = UINT64_MAX};
+
+	(void)state;
+	assert_false(keeper_is_due(&b));
+	b.is_cold = true;
+	assert_true(keeper_is_due(&b));
+}
+
+static void
 it_is_due_early_when_writes_pause_or_trickle(void **state)
 {
 	struct keeper_backlog b = {
@@ -91,6 +103,8 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_long_log_makes_it_due_even_if_few_pages_change),
 	    cmocka_unit_test(many_pages_make_it_due_even_if_the_log_is_short),
+	    cmocka_unit_test(
+		fewer_pages_make_it_due_once_the_tables_outgrow_memory),
 	    cmocka_unit_test(it_is_due_early_when_writes_pause_or_trickle),
 	    cmocka_unit_test(it_is_due_early_on_a_small_disk),
 	    cmocka_unit_test(it_is_never_due_for_a_little_log),
