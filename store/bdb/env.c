@@ -159,12 +159,25 @@ env_automatic_cache_bytes(uint64_t memory_bytes, bool in_files)
 	    part, in_files ? CACHE_BYTES_IN_FILES : MAX_CACHE_BYTES);
 }
 
+/*
+ * Each page on a bucket's chain costs a miss in the processor's cache.  But
+ * buckets take their memory at once, so only existing pages get one each.
+ */
+static size_t
+count_buckets(size_t cache_pages, const char *dir)
+{
+	const uint64_t pages = env_tables_file_bytes(dir) / ENV_PAGE_BYTES;
+
+	return (size_t)MAX(
+	    cache_pages / PAGES_PER_BUCKET, MIN(cache_pages, pages));
+}
+
 /* regions.c knows how many bytes they take. */
 static int
-set_limits(DB_ENV *h, size_t cache_bytes)
+set_limits(DB_ENV *h, size_t cache_bytes, const char *dir)
 {
 	const size_t pages = cache_bytes / ENV_PAGE_BYTES;
-	const size_t buckets = pages / PAGES_PER_BUCKET;
+	const size_t buckets = count_buckets(pages, dir);
 	/* The library makes a small cache larger by a quarter. */
 	const size_t mutexes = pages + pages / 4 + OTHER_MUTEXES;
 	int r;
@@ -201,7 +214,7 @@ configure_handle(
 	env->syncs = o->sync;
 	if (!o->sync && (r = h->set_flags(h, DB_TXN_WRITE_NOSYNC, 1)) != 0)
 		return r;
-	return set_limits(h, cache_bytes);
+	return set_limits(h, cache_bytes, o->dir);
 }
 
 static int
