@@ -53,6 +53,7 @@ struct txn {
 	unsigned int expiries; /* how often its snapshot has expired */
 	bool has_snapshot;     /* this try has called isolation_enter() */
 	bool is_in_reserve;    /* of a write: see disk_space.h */
+	bool is_prefetch; /* a read that only fills caches: rows may be wrong */
 	uint64_t snapshot; /* in the undo log; a write's records begin there */
 	uint64_t ticket;   /* of row_cache_begin(), for a write */
 	uint64_t end;  /* of a read: all below it is committed; 0: unknown */

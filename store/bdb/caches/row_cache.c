@@ -125,6 +125,20 @@ row_cache_get(struct row_cache *c, struct cached_row *row)
 	return is_found;
 }
 
+bool
+row_cache_peek(
+    struct row_cache *c, struct cached_row *row, void *memory, size_t size)
+{
+	bool is_found;
+
+	mutex_lock(&c->mutex);
+	is_found = c->ring != NULL && find_row(c, row) && row->value.n <= size;
+	if (is_found && row->value.n > 0)
+		row->value.p = memcpy(memory, row->value.p, row->value.n);
+	mutex_unlock(&c->mutex);
+	return is_found;
+}
+
 static bool
 has_memory(struct row_cache *c)
 {

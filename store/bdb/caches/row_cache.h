@@ -63,6 +63,13 @@ void row_cache_commit(struct row_cache *, uint64_t ticket);
 /* Set the value, which is valid until the next call.  False: ask the table. */
 bool row_cache_get(struct row_cache *, struct cached_row *);
 
+/*
+ * The same without the write lock: the value is copied to memory of that size.
+ * It may be outdated, or never be committed.  False also if it does not fit.
+ */
+bool row_cache_peek(
+    struct row_cache *, struct cached_row *, void *memory, size_t size);
+
 /* The table lacks this row.  Each write asks for some that are rarely there. */
 void row_cache_note_absent(struct row_cache *, enum table, struct slice key);
 

@@ -164,6 +164,7 @@ enum err
 tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
 {
 	const struct undo_key row = {t, key};
+	struct cached_row recent = {.table = t, .key = key};
 	struct slice found;
 	DB *db;
 	enum err e;
@@ -171,6 +172,12 @@ tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
 	assert(!v->for_update || tx->kind != TXN_READ);
 	if ((e = enter_table(tx, t, &db)) != ERR_OK)
 		return e;
+	/* The page of a row that was just written is still in the cache. */
+	if (tx->is_prefetch &&
+	    row_cache_peek(tx->env->row_cache, &recent, v->value, v->size)) {
+		v->n = recent.value.n;
+		return recent.is_absent ? ERR_NO_EVENT : ERR_OK;
+	}
 	if (tx->kind == TXN_READ && tables_kind(t)->has_versions)
 		return read_snapshot(tx, db, row, v);
 	if (tx->overlay != NULL && overlay_get(tx->overlay, t, key, &found))

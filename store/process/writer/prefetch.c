@@ -109,6 +109,7 @@ fetch_share(struct txn *tx, void *fetcher)
 	size_t job, i = f->offset;
 	enum err e = ERR_OK;
 
+	tx->is_prefetch = true;
 	for (job = 0; job < g->n; job++)
 		for (a = g->jobs[job]->change->appends; a != NULL;
 		     a = a->next) {

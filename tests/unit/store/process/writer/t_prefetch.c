@@ -111,6 +111,37 @@ appends_find_their_pages_in_the_cache(void **state)
 	assert_in_range(write_cold(f, true), 0, MAX_UNFORESEEN);
 }
 
+static uint64_t
+count_lookups(struct fixture *f, const struct commit_group *group)
+{
+	struct env_stat before, after;
+
+	assert_int_equal(env_stat(f->env, &before), ERR_OK);
+	prefetch_rows(f->env, group);
+	assert_int_equal(env_stat(f->env, &after), ERR_OK);
+	return after.cache_hits - before.cache_hits;
+}
+
+static void
+rows_that_were_just_written_are_not_looked_up(void **state)
+{
+	struct fixture *f = *state;
+	struct order earlier, orders[APPENDS];
+	struct job *jobs[APPENDS];
+	struct commit_group group = {.jobs = jobs};
+	int i;
+
+	for (i = 0; i < APPENDS; i++) {
+		make_order(&earlier, i);
+		write_order(f, &earlier);
+		make_order(&orders[i], i);
+		assert_true(commit_group_add(&group, &orders[i].job));
+	}
+	assert_in_range(count_lookups(f, &group), 0, APPENDS);
+	for (i = 0; i < APPENDS; i++)
+		write_order(f, &orders[i]);
+}
+
 static void
 a_stray_read_does_not_turn_it_on(void **state)
 {
@@ -124,6 +155,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    FIXTURE_TEST(appends_find_their_pages_in_the_cache),
+	    FIXTURE_TEST(rows_that_were_just_written_are_not_looked_up),
 	    cmocka_unit_test(a_stray_read_does_not_turn_it_on),
 	};
 
