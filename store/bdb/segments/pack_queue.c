@@ -27,6 +27,7 @@ struct batch {
 struct pack_queue {
 	struct segment_writer *writer;
 	struct batch batches[2], *filling, *packing;
+	size_t packed_run; /* the latest blocks that came packed */
 	uint64_t written;
 };
 
@@ -97,10 +98,10 @@ advance(struct pack_queue *q)
 	return e;
 }
 
-static bool
-is_empty(const struct pack_queue *q)
+static size_t
+count_queued(const struct pack_queue *q)
 {
-	return q->filling->n == 0 && q->packing->n == 0;
+	return q->filling->n + q->packing->n;
 }
 
 enum err
@@ -108,7 +109,7 @@ pack_queue_flush(struct pack_queue *q)
 {
 	enum err e = ERR_OK;
 
-	while (e == ERR_OK && !is_empty(q))
+	while (e == ERR_OK && count_queued(q) > 0)
 		e = advance(q);
 	return e;
 }
@@ -120,7 +121,9 @@ pack_queue_add(struct pack_queue *q, struct slice records, struct slice packed)
 	enum err e;
 
 	assert(records.n > 0);
-	if (records.n > MAX_QUEUED_BYTES || (packed.n > 0 && is_empty(q))) {
+	q->packed_run = packed.n > 0 ? q->packed_run + 1 : 0;
+	/* With nothing left to pack, the copies would be wasted. */
+	if (records.n > MAX_QUEUED_BYTES || q->packed_run > count_queued(q)) {
 		e = pack_queue_flush(q);
 		return e == ERR_OK ? write_block(q, records, packed) : e;
 	}
