@@ -11,6 +11,7 @@
 #include "lib/thread_loop.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_log.h"
+#include "store/bdb/purge/old_files.h"
 #include "store/bdb/tables/counters.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/custody.h"
@@ -146,14 +147,17 @@ static enum err
 renew(void *arg)
 {
 	const struct store_renewal *r = arg;
+	struct old_files old;
 	enum err e;
 
 	if ((e = env_renew_log(r->env)) != ERR_OK ||
-	    (e = drain_open_segment(r->env)) != ERR_OK ||
-	    (e = drain_cache(r->env)) != ERR_OK ||
-	    (e = reopen_alone(r)) != ERR_OK)
+	    (e = drain_open_segment(r->env)) != ERR_OK)
 		return e;
-	return env_renew_log(r->env);
+	old_files_open(&old, r->env);
+	if ((e = drain_cache(r->env)) == ERR_OK)
+		e = reopen_alone(r);
+	old_files_close(&old);
+	return e == ERR_OK ? env_renew_log(r->env) : e;
 }
 
 static enum err

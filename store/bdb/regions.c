@@ -243,6 +243,17 @@ regions_end(void)
 	held.is_wanted = false;
 }
 
+size_t
+regions_dup_memory(int fds[REGIONS_MAX])
+{
+	size_t i, n = 0;
+
+	for (i = 0; i < held.n; i++)
+		if ((fds[n] = fcntl(held.fds[i], F_DUPFD_CLOEXEC, 0)) >= 0)
+			n++;
+	return n;
+}
+
 /* Whether there is such memory here, and a link in dir leads to it. */
 static bool
 is_possible(const char *dir)

@@ -66,6 +66,12 @@ void *regions_map_own(const char *dir, size_t bytes, bool create);
  */
 void regions_end(void);
 
+/*
+ * Duplicate the descriptors of the memory that this process holds, as far as
+ * possible, and return how many the caller must close.
+ */
+size_t regions_dup_memory(int fds[REGIONS_MAX]);
+
 /* Whether the regions in dir are in memory that this process cannot reach. */
 bool regions_are_out_of_reach(const char *dir);
 
