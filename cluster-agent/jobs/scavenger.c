@@ -33,8 +33,8 @@
 #define PURGE_AGAIN_MS 60000 /* after a purge has failed */
 
 /* About how the time of a large scavenge is divided; sweeping has the rest. */
-#define REMOVING_PPM   650000
-#define COMPACTING_PPM 250000
+#define REMOVING_PPM   450000
+#define COMPACTING_PPM 450000
 #define ALL_PPM        1000000
 
 enum pass_kind {

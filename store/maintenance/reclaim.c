@@ -425,6 +425,17 @@ rewrite_run(
 	return e == ERR_DISK_FULL ? ERR_OK : e;
 }
 
+/* By their bytes, since the segments of a store grow with it. */
+static double
+share_of_first(const struct segment_list *list, size_t n)
+{
+	uint64_t bytes = 0;
+
+	while (n > 0)
+		bytes += segment_at(list, --n)->bytes;
+	return list->bytes == 0 ? 1 : (double)bytes / (double)list->bytes;
+}
+
 static enum err
 rewrite_closed(struct env *env, struct reclaim *r, uint64_t full_bytes)
 {
@@ -440,9 +451,9 @@ rewrite_closed(struct env *env, struct reclaim *r, uint64_t full_bytes)
 		    fewer > 0 ? fewer : count_segments(&list) - i);
 		if (e == ERR_OK)
 			e = rewrite_run(env, r, &run, &fewer);
-		if (fewer == 0)
+		if (e == ERR_OK && fewer == 0)
 			i += MAX(run.n, 1);
-		r->ratio = (double)i / (double)count_segments(&list);
+		r->ratio = share_of_first(&list, i);
 	}
 	buf_fini(&list.all);
 	return e;

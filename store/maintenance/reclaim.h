@@ -45,7 +45,7 @@ struct reclaim {
 	void *arg;
 
 	/* What it did. */
-	double ratio;      /* of the closed segments, from 0 to 1 */
+	double ratio;      /* of the closed segments' bytes, from 0 to 1 */
 	uint64_t segments; /* written */
 	uint64_t damaged;  /* left as they are: see the log */
 

@@ -498,6 +498,31 @@ a_failure_at_any_step_loses_nothing_and_is_made_up_for(void **state)
 	assert_true(nth > 100);
 }
 
+/* It stops the run once that has finished with a segment. */
+static bool
+has_no_progress(void *reclaim)
+{
+	return ((struct reclaim *)reclaim)->ratio <= 0;
+}
+
+static void
+progress_is_measured_in_bytes(void **state)
+{
+	static struct model m;
+	struct fixture *f = *state;
+	struct reclaim r = {.scope = RECLAIM_WORTHWHILE,
+	    .segment_bytes = TINY,
+	    .proceed = has_no_progress,
+	    .arg = &r};
+
+	close_segments(f, &m, 1);
+	append(f, &m, 90);
+	model_reclaim(f, RECLAIM_EVERYTHING, ROOMY);
+	assert_int_equal(census(f).segments, 2);
+	assert_int_equal(reclaim_run(f->env, &r), ERR_UNAVAILABLE);
+	assert_in_range((int)(100 * r.ratio), 5, 15);
+}
+
 int
 main(void)
 {
@@ -522,6 +547,7 @@ main(void)
 	    FIXTURE_TEST(a_damaged_neighbour_without_garbage_leaves_no_removal),
 	    FIXTURE_TEST(
 		a_failure_at_any_step_loses_nothing_and_is_made_up_for),
+	    FIXTURE_TEST(progress_is_measured_in_bytes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
