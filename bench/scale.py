@@ -67,7 +67,7 @@ def measure_all(store: ShopStore, table: Table, options: argparse.Namespace) -> 
     for millions, part in plan(options):
         events = millions * store.million
         title = f"{part} at {events:,} events"
-        if millions < store.progress.size and (
+        if millions < max(store.progress.millions, store.progress.size) and (
                 part not in WITH_OWN_STORES or table.has(part, events)):
             print(f"{title}: passed over, since the store is larger")
             continue

@@ -29,7 +29,7 @@ TIMEOUT_SECONDS = 600
 class Progress:
     scale: float
     millions: int = 0  # that the store has grown by
-    size: int = 0  # the most millions that it was asked to have
+    size: int = 0  # the largest that it has reached, in millions, extra loads included
     is_growing: bool = False  # it may have a part of the next million
     first_rate: float | None = None  # of the first million
     extra_loads: int = 0
@@ -83,8 +83,6 @@ class ShopStore(Node):
     def grow(self, millions: int) -> None:
         """The events that measurements have added count too."""
         progress = self.progress
-        progress.size = max(progress.size, millions)
-        self.save_progress()
         while progress.millions == 0 or self.count_events() < millions * self.million:
             start, has_retries = progress.millions * self.million, progress.is_growing
             progress.is_growing = True
@@ -97,6 +95,8 @@ class ShopStore(Node):
             self.save_progress()
             print(f"  {workloads.span(start, start + self.million)}: {filled.rate:,.0f}/s, "
                   f"slowest {filled.slowest_ms:,.0f} ms")
+        progress.size = max(progress.size, millions)
+        self.save_progress()
 
     def reserve_events(self) -> range:
         """Numbers of events whose streams nothing else has used."""
