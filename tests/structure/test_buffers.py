@@ -34,6 +34,7 @@ TOLD_OTHERWISE = {
     ("store/maintenance/splice.c", "read_span", "packed"): "segment_file_read()",
     ("store/maintenance/splice.c", "read_span", "records"): "block_unpack()",
     ("store/maintenance/splice.c", "write_records", "repacked"): "block_pack()",
+    ("store/bdb/segments/pack_queue.c", "write_block", "room"): "block_pack()",
     ("cluster-agent/jobs/segment_checker.c", "review_damaged", "changed"): "the rest comes next time",
     ("store/accounts/account.c", "account_write", "document"): "own_event_write_json()",
     ("store/accounts/users.c", "notify", "document"): "own_event_write_json()",
