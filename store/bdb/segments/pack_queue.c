@@ -76,7 +76,7 @@ write_block(struct pack_queue *q, struct slice records, struct slice packed)
 
 /* Finish the older batch, and write it while the newer one is being packed. */
 static enum err
-advance(struct pack_queue *q)
+swap_batches(struct pack_queue *q)
 {
 	struct batch *older = q->packing;
 	const struct queued_block *b;
@@ -110,7 +110,7 @@ pack_queue_flush(struct pack_queue *q)
 	enum err e = ERR_OK;
 
 	while (e == ERR_OK && count_queued(q) > 0)
-		e = advance(q);
+		e = swap_batches(q);
 	return e;
 }
 
@@ -133,7 +133,8 @@ pack_queue_add(struct pack_queue *q, struct slice records, struct slice packed)
 	buf_add_slice(&b->packed, packed);
 	if (buf_failed(&b->records) || buf_failed(&b->packed))
 		return ERR_NO_MEMORY;
-	return ++q->filling->n < PACK_QUEUE_BATCH_BLOCKS ? ERR_OK : advance(q);
+	return ++q->filling->n < PACK_QUEUE_BATCH_BLOCKS ? ERR_OK
+							 : swap_batches(q);
 }
 
 uint64_t
