@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/files.h"
 #include "lib/log.h"
 #include "lib/mutex.h"
 #include "store/bdb/env_tables.h"
@@ -161,14 +161,14 @@ env_table_bytes(struct env *env, enum table t)
 uint64_t
 env_tables_file_bytes(const char *dir)
 {
-	uint64_t n = 0;
-	struct stat st;
+	uint64_t n = 0, bytes;
 	enum table t;
 	char *path;
 
 	for (t = 0; t < tables_count(); t++) {
 		path = xasprintf("%s/%s", dir, tables_kind(t)->file);
-		n += stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
+		if (files_size(path, &bytes) == 0)
+			n += bytes;
 		free(path);
 	}
 	return n;
