@@ -4,6 +4,7 @@ import { randomBytes } from "node:crypto";
 import { closeSync, fsyncSync, linkSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
+const KEY_FILE = "projector.key";
 const VALID_KEY = /^[0-9a-f]{64}$/;
 
 /** Make it durable. @param {string} path of a file or a folder */
@@ -41,7 +42,7 @@ function linkNew(draft, path) {
  * @returns {string} Throws when it can be neither read nor written.
  */
 export function readKey(folder, report) {
-  const path = join(folder, "projector.key");
+  const path = join(folder, KEY_FILE);
   const found = readText(path);
   if (found !== null && VALID_KEY.test(found)) return found;
   const draft = `${path}.${process.pid}`;
@@ -56,4 +57,16 @@ export function readKey(folder, report) {
   }
   if (found !== null) report(`${path} held an incomplete key, possibly after a power failure; created a new one`);
   return readText(path) ?? "";
+}
+
+/**
+ * @param {string} folder @param {string} key that was read there
+ * @returns {boolean} whether the folder now has another key, or none; false if it cannot be read
+ */
+export function isKeyReplaced(folder, key) {
+  try {
+    return readText(join(folder, KEY_FILE)) !== key;
+  } catch {
+    return false;
+  }
 }

@@ -9,7 +9,7 @@ import { parseArgs } from "node:util";
 import { setFlagsFromString } from "node:v8";
 
 import { MAX_LIMIT, defaultLimits, isLimit } from "./engine/limits.mjs";
-import { readKey } from "./key.mjs";
+import { isKeyReplaced, readKey } from "./key.mjs";
 import { allowEventData, log } from "./log.mjs";
 import { Node, pause } from "./node.mjs";
 import { Projections } from "./projections.mjs";
@@ -129,10 +129,10 @@ function keyIn(folder) {
 // What a node reports with "state_names": "leader".
 const ROLES = new Map([["leader", "master"], ["follower", "slave"], ["readonlyreplica", "slave"]]);
 
-/** @param {Node} node @returns {Promise<string>} master or slave; else nobody knows just now */
+/** @param {Node} node @returns {Promise<string>} master, slave, or denied for a wrong key; else nobody knows just now */
 async function roleOf(node) {
   const response = await node.request("GET", "/info").catch(() => null);
-  if (response?.status !== 200) return "";
+  if (response?.status !== 200) return response?.status === 401 ? "denied" : "";
   const { state, projectionsMode } = JSON.parse(response.body.toString());
   // A node of version 0.2 always says None: it would not know for whom this acts, and is about to be replaced.
   return projectionsMode === "None" ? "" : ROLES.get(state) ?? state;
@@ -155,7 +155,8 @@ Object.assign(defaultLimits, options.limits);
 for (const flag of [...SMALL, ...OPTIMIZE_LATER]) setFlagsFromString(flag);
 process.umask(0o077);
 const config = readConfig(options.config ?? (process.env.RILL_CONFIG || "/etc/rill/rill.json"));
-const node = new Node(options.url ?? config.url, keyIn(config.data), config.trust);
+const key = keyIn(config.data);
+const node = new Node(options.url ?? config.url, key, config.trust);
 // Whatever it waits for: what has not been written yet is computed again, and the engines end with this process.
 for (const signal of ["SIGTERM", "SIGINT"]) process.on(signal, () => process.exit());
 // Without waiting for the node, which may have no master for a long time.
@@ -166,6 +167,8 @@ let projections = null;
 let isServing = false;
 for (;;) {
   const role = await roleOf(node);
+  // A new key alone would not do: the states in memory belong to the old store.
+  if (role !== "" && isKeyReplaced(config.data, key)) fail(`${config.data} was replaced, as by a restore; exiting to be restarted`);
   if (role === "master" && !projections) {
     projections = new Projections(node, options.queryExpiry);
     await projections.started;
