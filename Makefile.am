@@ -49,7 +49,7 @@ bin_PROGRAMS = store/rillctl
 include rillctl/files.am
 store_rillctl_SOURCES = $(rillctl_files)
 store_rillctl_LDADD = migrate/libmigrate.a $(store_libs) protocol/libprotocol.a \
-	$(CRYPT_LIBS) $(LIBCURL_LIBS) $(OPENSSL_LIBS) $(PROTOBUF_LIBS)
+	$(CRYPT_LIBS) $(LIBCURL_LIBS) $(OPENSSL_LIBS) $(PROTOBUF_LIBS) $(XML_LIBS)
 
 dist_man_MANS += rillctl/rillctl.1
 EXTRA_DIST += rillctl/rillctl.bash
@@ -63,7 +63,7 @@ cluster_agent_libagent_a_SOURCES = $(cluster_agent_files)
 sbin_PROGRAMS = cluster-agent/rill-agent
 cluster_agent_rill_agent_SOURCES = cluster-agent/main.c
 cluster_agent_rill_agent_LDADD = cluster-agent/libagent.a $(store_libs) $(OPENSSL_LIBS) \
-	protocol/libprotocol.a $(LIBCURL_LIBS) $(PROTOBUF_LIBS) $(RAFT_LIBS)
+	protocol/libprotocol.a $(LIBCURL_LIBS) $(PROTOBUF_LIBS) $(RAFT_LIBS) $(XML_LIBS)
 # No other program uses libraft.
 cluster-agent/%.o tests/unit/%.o: agent_cflags = $(RAFT_CFLAGS)
 

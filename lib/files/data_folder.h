@@ -66,6 +66,13 @@
 /* Where a store of an older layout is converted. */
 #define DATA_CONVERT_FOLDER "converting"
 
+/* A continuous backup. */
+#define DATA_JOURNAL_FOLDER  "journal"
+#define DATA_CACHE_FOLDER    "cache"
+#define DATA_DOWNLOAD_FOLDER "download"
+#define DATA_RESTORE_FOLDER  "self-restore"
+#define DATA_BACKUP_STATUS   "shipping.1"
+
 /* A cluster. */
 #define DATA_COPY_FOLDER      "copy"
 #define DATA_SET_ASIDE_FOLDER "set-aside"

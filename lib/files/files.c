@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/buf.h"
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
 
@@ -548,4 +549,24 @@ files_sweep(const char *from, const char *to, files_filter_f *selects)
 	    (to != NULL && (error = files_flush_names(to)) != 0))
 		return error;
 	return files_flush_names(from);
+}
+
+int
+files_load(const char *path, struct buf *b)
+{
+	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+	char bytes[32768];
+	ssize_t n;
+	int error;
+
+	buf_reset(b);
+	if (fd < 0)
+		return errno;
+	while ((n = read(fd, bytes, sizeof(bytes))) > 0 && !buf_failed(b))
+		buf_add(b, bytes, (size_t)n);
+	error = n < 0 ? errno : 0;
+	close(fd);
+	if (buf_failed(b))
+		return buf_error(b) == ERR_TOO_LARGE ? EFBIG : ENOMEM;
+	return error;
 }

@@ -76,6 +76,10 @@ struct flock files_range(short type, off_t at, off_t n);
 /* ENOENT: it is not there. */
 int files_size(const char *path, uint64_t *n);
 
+/* Replace a buf's contents by a file's.  EFBIG: they exceed its limit. */
+struct buf;
+int files_load(const char *path, struct buf *);
+
 /* Put this text into a file in place of what is there, all or nothing. */
 int files_write(const char *dir, const char *name, const char *text);
 

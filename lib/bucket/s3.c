@@ -1,0 +1,220 @@
+/*
+ * The calls are GetObject, PutObject, ListObjectsV2, ListObjectVersions and
+ * DeleteObjects.  There is no multipart upload, whose parts could outlive a
+ * purge, so an object has at most 5 GB.
+ */
+#include "config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/alloc.h"
+#include "lib/bucket/driver.h"
+#include "lib/bucket/s3_client.h"
+
+/* The etag loses its quotes, which older versions of Ceph do not match. */
+static enum err
+get_object(struct bucket *b, const char *key, struct buf *out, char *etag)
+{
+	const struct s3_client *c = b->state;
+	const enum err e = s3_client_send(b,
+	    &(struct s3_request){.method = "GET", .key = key, .response = out});
+	const char *text;
+
+	if (e != ERR_OK || etag == NULL)
+		return e;
+	text = http_call_header(c->curl, "ETag");
+	text += text[0] == '"';
+	snprintf(
+	    etag, BUCKET_ETAG_SIZE, "%.*s", (int)strcspn(text, "\""), text);
+	return etag[0] != '\0'
+		   ? ERR_OK
+		   : bucket_fail(
+			 b, ERR_IO, "The server sent %s without an ETag.", key);
+}
+
+static enum err
+put_object(struct bucket *b, const char *key, struct slice bytes,
+    const char *condition)
+{
+	const enum err e =
+	    s3_client_send(b, &(struct s3_request){.method = "PUT",
+				  .key = key,
+				  .body = bytes,
+				  .condition = condition});
+
+	return e == ERR_NO_EVENT ? ERR_TAKEN : e; /* If-Match, and it is gone */
+}
+
+static void
+add_parameter(struct buf *query, const char *name, const char *value)
+{
+	if (value[0] == '\0')
+		return;
+	buf_printf(query, "%s%s=", query->n > 0 ? "&" : "", name);
+	http_call_escape(query, value, "");
+}
+
+/* For the page after this one, which is NULL at first. */
+static void
+print_query(struct buf *query, const char *prefix, enum bucket_scope scope,
+    const xmlNode *page)
+{
+	buf_reset(query);
+	if (scope == BUCKET_VERSIONS) {
+		add_parameter(
+		    query, "key-marker", xml_child_text(page, "NextKeyMarker"));
+		add_parameter(query, "prefix", prefix);
+		add_parameter(query, "version-id-marker",
+		    xml_child_text(page, "NextVersionIdMarker"));
+		buf_add_str(query, "&versions=");
+		return;
+	}
+	add_parameter(query, "continuation-token",
+	    xml_child_text(page, "NextContinuationToken"));
+	add_parameter(query, "list-type", "2");
+	add_parameter(query, "max-keys", scope == BUCKET_FIRST ? "10" : "");
+	add_parameter(query, "prefix", prefix);
+}
+
+/* Returns whether another page is needed, as it may be after an empty one. */
+static bool
+read_page(struct bucket_listing *l, const char *prefix, const xmlNode *page)
+{
+	const char *key, *version;
+	const xmlNode *node;
+
+	for (node = page->children; node != NULL; node = node->next) {
+		if (!xml_is(node, "Contents") && !xml_is(node, "Version") &&
+		    !xml_is(node, "DeleteMarker"))
+			continue;
+		key = xml_child_text(node, "Key");
+		version = xml_child_text(node, "VersionId");
+		if (slice_starts(slice_str(key), prefix))
+			bucket_listing_add(l,
+			    key + strlen(prefix) - strlen(l->prefix),
+			    version[0] == '\0' ? NULL : version);
+	}
+	return strcmp(xml_child_text(page, "IsTruncated"), "true") == 0 &&
+	       (l->scope != BUCKET_FIRST || l->entries.n == 0);
+}
+
+static enum err
+list_pages(struct bucket *b, struct bucket_listing *l, enum bucket_scope scope)
+{
+	const struct s3_client *c = b->state;
+	char *prefix = xasprintf("%s%s", c->prefix, l->prefix);
+	struct s3_request r = {.method = "GET",
+	    .root = scope == BUCKET_VERSIONS ? "ListVersionsResult"
+					     : "ListBucketResult"};
+	struct buf query = {0}, next = {0};
+	bool has_more = true;
+	enum err e = ERR_OK;
+
+	print_query(&next, prefix, scope, NULL);
+	while (e == ERR_OK && has_more) {
+		buf_reset(&query);
+		buf_add_slice(&query, buf_slice(&next));
+		buf_fail_with(&query, &next);
+		r.query = buf_slice(&query);
+		if ((e = buf_error(&query)) != ERR_OK ||
+		    (e = s3_client_send(b, &r)) != ERR_OK)
+			break;
+		has_more =
+		    read_page(l, prefix, xmlDocGetRootElement(r.document));
+		print_query(
+		    &next, prefix, scope, xmlDocGetRootElement(r.document));
+		xmlFreeDoc(r.document);
+		if (has_more && slice_eq(buf_slice(&next), r.query))
+			e = bucket_fail(b, ERR_IO,
+			    "The server's listing of %s does not advance.",
+			    prefix);
+	}
+	buf_fini(&query);
+	buf_fini(&next);
+	free(prefix);
+	return e;
+}
+
+/* A server that cannot list versions keeps none. */
+static enum err
+list_objects(struct bucket *b, struct bucket_listing *l)
+{
+	const enum err e = list_pages(b, l, l->scope);
+
+	return e == ERR_UNSUPPORTED && l->scope == BUCKET_VERSIONS
+		   ? list_pages(b, l, BUCKET_CURRENT)
+		   : e;
+}
+
+static void
+add_xml_text(struct buf *xml, const char *text)
+{
+	for (; *text != '\0'; text++)
+		if (strchr("<>&", *text) != NULL)
+			buf_printf(xml, "&#%d;", *text);
+		else
+			buf_add_char(xml, *text);
+}
+
+static void
+print_entry(
+    struct buf *xml, const char *prefix, const struct bucket_entry *entry)
+{
+	buf_add_str(xml, "<Object><Key>");
+	add_xml_text(xml, prefix);
+	add_xml_text(xml, entry->key);
+	buf_add_str(xml, "</Key>");
+	if (entry->version != NULL) {
+		buf_add_str(xml, "<VersionId>");
+		add_xml_text(xml, entry->version);
+		buf_add_str(xml, "</VersionId>");
+	}
+	buf_add_str(xml, "</Object>");
+}
+
+/* The status is 200 even if no object could be deleted. */
+static enum err
+check_deleted(struct bucket *b, const xmlNode *result)
+{
+	const xmlNode *node;
+
+	for (node = result->children; node != NULL; node = node->next)
+		if (xml_is(node, "Error") &&
+		    !slice_starts(
+			slice_str(xml_child_text(node, "Code")), "NoSuch"))
+			return bucket_fail(b, ERR_DENIED,
+			    "The bucket refuses to delete %s: %s: %s",
+			    xml_child_text(node, "Key"),
+			    xml_child_text(node, "Code"),
+			    xml_child_text(node, "Message"));
+	return ERR_OK;
+}
+
+static enum err
+delete_objects(struct bucket *b, const struct bucket_entry *entries, size_t n)
+{
+	const struct s3_client *c = b->state;
+	struct s3_request r = {.method = "POST",
+	    .query = slice_str("delete="),
+	    .root = "DeleteResult"};
+	struct buf xml = {0};
+	enum err e;
+	size_t i;
+
+	buf_add_str(&xml, "<Delete><Quiet>true</Quiet>");
+	for (i = 0; i < n; i++)
+		print_entry(&xml, c->prefix, &entries[i]);
+	buf_add_str(&xml, "</Delete>");
+	r.body = buf_slice(&xml);
+	if ((e = buf_error(&xml)) == ERR_OK &&
+	    (e = s3_client_send(b, &r)) == ERR_OK)
+		e = check_deleted(b, xmlDocGetRootElement(r.document));
+	xmlFreeDoc(r.document);
+	buf_fini(&xml);
+	return e;
+}
+
+const struct bucket_driver bucket_s3_driver = {s3_client_open, s3_client_close,
+    get_object, put_object, list_objects, delete_objects};
