@@ -30,6 +30,8 @@ enum err {
 	ERR_RECOVERY,    /* inside store/: leave the environment, come back */
 	ERR_BEHIND,      /* the indexes do not reach to the end yet */
 	ERR_TOO_COMPLEX, /* a regular expression takes too long to match */
+	ERR_OFFLOADED,   /* events are only in the bucket, and have not come */
+	ERR_PAST_END,    /* a position is past the end, or a restore lost it */
 
 	/* Only workers raise these; the store never returns them. */
 	ERR_UNAUTHENTICATED, /* the credentials are wrong */
@@ -40,8 +42,7 @@ enum err {
 	ERR_UNSUPPORTED,    /* a content type, an encoding or a kind of call */
 	ERR_NOT_ACCEPTABLE, /* no type of response suits the client */
 	ERR_REDIRECT,       /* the client must ask the master, which is known */
-	ERR_LAGGING,  /* this node has not reached the client's position */
-	ERR_PAST_END, /* a subscriber's position lies beyond the last event */
+	ERR_LAGGING, /* this node has not reached the client's position */
 	ERR_DUPLICATE_EVENT, /* the stream has another event with this id */
 	ERR_NO_EVENT_TYPE,
 	ERR_EVENT_TOO_LARGE,  /* beyond max_event_bytes */

@@ -47,6 +47,7 @@ static const struct grpc_error {
     [ERR_BUSY] = {.code = UNAVAILABLE},
     [ERR_NOT_MASTER] = {.code = UNAVAILABLE},
     [ERR_LAGGING] = {.code = UNAVAILABLE},
+    [ERR_OFFLOADED] = {.code = UNAVAILABLE},
     [ERR_BEHIND] = {.code = UNAVAILABLE},
     [ERR_DISK_FULL] = {.code = UNAVAILABLE},
     [ERR_NO_MEMORY] = {.code = UNAVAILABLE},

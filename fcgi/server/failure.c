@@ -51,6 +51,11 @@ static const struct {
 	"The server does not have enough memory for a request of this size.",
 	true},
     [ERR_BEHIND] = {NOT_READY, "The indexes are being built.", true},
+    [ERR_OFFLOADED] = {NOT_READY,
+	"These events are only in the bucket, and cannot be fetched just now.",
+	true},
+    [ERR_PAST_END] = {NULL, "This position was lost when a backup was "
+			    "restored. Read again from the start."},
     [ERR_LAGGING] = {NOT_READY,
 	"This node has not yet reached the position in ES-MinimumPosition; "
 	"retry, or use another node.",

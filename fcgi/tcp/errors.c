@@ -30,6 +30,7 @@ static const struct tcp_results results[ERR_COUNT] = {
     [ERR_BUSY] = {WRITE(TIMED_OUT)},
     [ERR_OVER_LIMIT] = {WRITE(TIMED_OUT)},
     [ERR_NO_MEMORY] = {WRITE(TIMED_OUT)},
+    [ERR_OFFLOADED] = {WRITE(TIMED_OUT)},
     [ERR_BEHIND] = {WRITE(TIMED_OUT)},
 
     [ERR_NO_GROUP] = {GROUP(MISTAKEN), DROP(NOT_FOUND)},

@@ -400,7 +400,7 @@ run_feed_read(struct request *r, struct tcp_read *t)
 		    : read_page_within(r, &read, PAGE_BYTES)))
 		return false;
 	e = t->outcome = read.outcome;
-	return e == ERR_OK ||
+	return e == ERR_OK || e == ERR_PAST_END ||
 	       (e != ERR_INVALID && tcp_results_of(e)->event != 0) ||
 	       read_fail(r, e);
 }
@@ -424,7 +424,11 @@ check_position(struct request *r, struct tcp_read *t)
 {
 	if (is_beyond(t) && !(read_confirm_end(r) && run_feed_read(r, t)))
 		return false;
-	if (is_beyond(t)) {
+	if (t->outcome == ERR_PAST_END) {
+		t->outcome = ERR_INVALID;
+		snprintf(t->why, sizeof(t->why),
+		    "This position was lost when a backup was restored.");
+	} else if (is_beyond(t)) {
 		t->outcome = ERR_INVALID;
 		snprintf(t->why, sizeof(t->why),
 		    "This position is past the end of $all. To translate a "

@@ -25,7 +25,7 @@
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
 #define PEERS \
 	"an array of at most 100 users or IP addresses, as in [\"www-data\"]"
-#define MEMBERS 48       /* rows of members[] */
+#define MEMBERS 54       /* rows of members[] */
 #define A_YEAR  31536000 /* seconds */
 
 /* A file while it is read. */
@@ -95,6 +95,15 @@ static bool
 is_route_prefix(const char *text)
 {
 	return text[0] == '/' && text[strlen(text) - 1] != '/';
+}
+
+static bool
+is_backup_url(const char *text)
+{
+	if (slice_starts(slice_str(text), "s3://"))
+		return strchr(text, '@') == NULL;
+	return slice_starts(slice_str(text), "file:///") ||
+	       strstr(text, ":/") == NULL;
 }
 
 static bool
@@ -185,6 +194,15 @@ static const struct conf_member members[MEMBERS] = {
     {FIELD(log_event_data), .read = conf_read_bool, .must = "true or false"},
     NUMBER(backup_log_mb, 0, 1048576),
     {FIELD(backup_folder), .read = conf_read_text, .must = FOLDER},
+    {FIELD(backup_url), .read = conf_read_text, .fits = is_backup_url,
+	.must =
+	    "the path of a folder, or s3://BUCKET/PREFIX without credentials"},
+    {FIELD(backup_key_file), .read = conf_read_text,
+	.must = "the path of a file"},
+    NUMBER(backup_days, 1, 3650),
+    NUMBER(backup_journal_mb, 1, 1048576),
+    {FIELD(backup_restore), .read = conf_read_bool, .must = "true or false"},
+    NUMBER(local_segments_mb, 0, INT32_MAX),
     NUMBER(password_cost, 1, 11),
     {FIELD(trusted_auth), .read = read_addresses, .must = ADDRESSES,
 	.max = 100},
@@ -250,6 +268,9 @@ static const struct conf defaults = {.tcp_port = 1113,
     .http_cache_seconds = A_YEAR,
     .scavenge_history_days = 30,
     .anonymous_gossip = true,
+    .backup_days = 7,
+    .backup_journal_mb = 1024,
+    .backup_restore = true,
     .password_cost = 5,
     .stats_public = true};
 
@@ -337,6 +358,10 @@ check_whole(struct file *f, const char *end)
 	    (c->tls == NULL || c->tls->ca_file == NULL))
 		return conf_refuse(&f->fault, find_seen(f, "cluster"),
 		    "\"use_tls\" needs a \"tls\" section with a \"ca_file\"");
+	if (c->local_segments_mb > 0 && c->backup_url == NULL)
+		return conf_refuse(&f->fault, find_seen(f, "local_segments_mb"),
+		    "\"local_segments_mb\" needs a \"backup_url\", which keeps "
+		    "the other segments");
 	if (c->profile == CONF_PROFILE_KURRENTDB)
 		apply_profile(f);
 	complete_sizes(&f->conf);
@@ -412,22 +437,37 @@ place_certificates(struct file *f, struct conf_tls *t)
 
 /* A backup in the data folder would be lost with it. */
 static enum err
+place_backup(struct file *f, const char *name, char **path)
+{
+	const size_t n = strlen(f->conf.data);
+	const enum err e = place_folder(f, path);
+
+	if (e != ERR_OK || *path == NULL ||
+	    strncmp(*path, f->conf.data, n) != 0 ||
+	    ((*path)[n] != '/' && (*path)[n] != '\0'))
+		return e;
+	return conf_refuse(&f->fault, find_seen(f, name),
+	    "\"%s\" must not be inside the \"data\" folder", name);
+}
+
+static enum err
 place_folders(struct file *f)
 {
+	const size_t scheme = strlen("file://");
 	struct conf *c = &f->conf;
-	size_t n;
+	char *url = c->backup_url;
 	enum err e;
 
 	if ((e = place_folder(f, &c->data)) != ERR_OK ||
-	    (e = place_folder(f, &c->backup_folder)) != ERR_OK)
+	    (e = place_backup(f, "backup_folder", &c->backup_folder)) !=
+		ERR_OK ||
+	    (e = place_backup(f, "backup_key_file", &c->backup_key_file)) !=
+		ERR_OK ||
+	    url == NULL || slice_starts(slice_str(url), "s3://"))
 		return e;
-	n = strlen(c->data);
-	if (c->backup_folder == NULL ||
-	    strncmp(c->backup_folder, c->data, n) != 0 ||
-	    (c->backup_folder[n] != '/' && c->backup_folder[n] != '\0'))
-		return ERR_OK;
-	return conf_refuse(&f->fault, find_seen(f, "backup_folder"),
-	    "\"backup_folder\" must not be inside the \"data\" folder");
+	if (slice_starts(slice_str(url), "file://"))
+		memmove(url, url + scheme, strlen(url + scheme) + 1);
+	return place_backup(f, "backup_url", &c->backup_url);
 }
 
 /* bytes has room for one byte more than a file may have. */
@@ -482,6 +522,8 @@ free_members(struct conf *c)
 	free(c->data);
 	free(c->url);
 	free(c->backup_folder);
+	free(c->backup_url);
+	free(c->backup_key_file);
 	free_names(
 	    (struct conf_names){c->disabled_routes, c->ndisabled_routes});
 	free_names((struct conf_names){c->hosts, c->nhosts});

@@ -60,8 +60,14 @@ struct conf {
 	bool auto_scavenge;              /* see scavenge_schedule.h; true */
 	bool log_event_data;             /* see log_quote_data(); false */
 	unsigned backup_log_mb;          /* 0 to 1048576; 0; see rill.json(5) */
-	char *backup_folder;    /* absolute, outside of data; NULL: none */
-	unsigned password_cost; /* 1 to 11, see crypt(5); 5 */
+	char *backup_folder;        /* absolute, outside of data; NULL: none */
+	char *backup_url;           /* s3://..., or such a folder; NULL: none */
+	char *backup_key_file;      /* absolute; NULL: no encryption */
+	unsigned backup_days;       /* 1 to 3650; 7 */
+	unsigned backup_journal_mb; /* 1 to 1048576; 1024 */
+	bool backup_restore;        /* an empty node restores itself; true */
+	unsigned local_segments_mb; /* 0, the default: no limit */
+	unsigned password_cost;     /* 1 to 11, see crypt(5); 5 */
 	/* Whose ES-TrustedAuth, and whose X-Forwarded-For, is believed; of
 	 * these at most 100 each, and none if the file does not say. */
 	struct address_list trusted_auth;

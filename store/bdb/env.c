@@ -288,6 +288,7 @@ open_all(struct env *env, const struct env_options *o)
 		return r;
 	env->undo_log = (void *)((char *)env->shared + ENV_SHARED_BYTES);
 	env->row_cache = row_cache_new(&env->shared->changes);
+	env->journal = journal_open(o->dir);
 	env->snapshot_cache = snapshot_cache_new(env->undo_log);
 	if (in_files && (r = regions_reserve(&env->regions, o->dir)) != 0)
 		return r;
@@ -358,6 +359,7 @@ close_all(struct env *env)
 	env_tables_free(&env->tables);
 	row_cache_free(&env->row_cache);
 	snapshot_cache_free(&env->snapshot_cache);
+	journal_close(&env->journal);
 	env->handle = NULL;
 	env->shared = NULL;
 	env->undo_log = NULL;
@@ -440,6 +442,7 @@ env_abandon(struct env **envp)
 	env_tables_free(&env->tables);
 	row_cache_free(&env->row_cache);
 	snapshot_cache_free(&env->snapshot_cache);
+	journal_close(&env->journal);
 	/* Not freed: the library's handles, which point back at env. */
 	*envp = NULL;
 }

@@ -14,6 +14,7 @@
 #include "lib/log.h"
 #include "store/bdb/caches/row_cache.h"
 #include "store/bdb/env.h"
+#include "store/bdb/journal/journal.h"
 #include "store/bdb/regions.h"
 #include "store/bdb/txn.h"
 
@@ -23,6 +24,7 @@ struct env_shared {
 	_Atomic uint64_t truncations;    /* see block_writer_truncate() */
 	_Atomic uint64_t failed_read;    /* 1 + its position; 0: none */
 	_Atomic uint64_t open_bytes, largest_bytes; /* see disk_space.h */
+	_Alignas(64) struct journal_end journal;
 	_Alignas(64) struct table_changes changes;
 };
 #define ENV_SHARED_BYTES 4096
@@ -41,6 +43,7 @@ struct env {
 	struct env_shared *shared;
 	struct undo_log *undo_log;
 	struct row_cache *row_cache;
+	struct journal *journal;               /* may be NULL */
 	struct snapshot_cache *snapshot_cache; /* may be NULL */
 	txn_propose_f *propose;                /* NULL: the node is alone */
 	void *propose_arg;

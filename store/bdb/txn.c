@@ -10,7 +10,9 @@
 #include "store/bdb/handles.h"
 #include "store/bdb/interrupt.h"
 #include "store/bdb/isolation.h"
+#include "store/bdb/journal/commit_mark.h"
 #include "store/bdb/overlay.h"
+#include "store/bdb/segments/chunk_cache.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/positions.h"
@@ -44,7 +46,7 @@ txn_begin(struct txn *tx)
 	enum err e = env_err(env_fault(tx->env));
 
 	tx->handle = NULL;
-	tx->has_snapshot = false;
+	tx->has_snapshot = tx->lacks_chunk = false;
 	if (e != ERR_OK ||
 	    (tx->kind == TXN_READ && tx->expiries < MAX_EXPIRIES))
 		return e;
@@ -149,6 +151,32 @@ write_deferred(struct txn *tx)
 	return event_log_finish_segment(tx);
 }
 
+/* Run the body of a write, and collect its write set. */
+static enum err
+record_body(struct txn *tx, txn_body_f *body, void *arg, struct buf *rows)
+{
+	enum err e;
+
+	tx->writes = rows;
+	if ((e = run_body(tx, body, arg)) == ERR_OK &&
+	    (rows->n > 0 || tx->needs_mark))
+		e = commit_mark_advance(tx, NULL);
+	tx->writes = NULL;
+	return e == ERR_OK ? buf_error(rows) : e;
+}
+
+static enum err
+run_journaled(struct txn *tx, txn_body_f *body, void *arg)
+{
+	struct buf rows = {0};
+	const enum err e = record_body(tx, body, arg, &rows);
+
+	if (e == ERR_OK)
+		journal_add(tx, buf_slice(&rows));
+	buf_fini(&rows);
+	return e;
+}
+
 /* One try of a write in a cluster. */
 struct replicated_write {
 	struct txn *tx;
@@ -219,6 +247,7 @@ commit_in_cluster(struct replicated_write *w)
 	if ((e = read_base(w)) != ERR_OK ||
 	    (e = ask_cluster(w, TXN_STEP_COMMIT)) != ERR_OK || w->rows.n == 0)
 		return e;
+	journal_add(w->tx, buf_slice(&w->rows));
 	/* The entry is committed.  If this fails, the agent applies it. */
 	e = tbl_cluster_put_applied(w->tx, &w->proposal.entry);
 	return e == ERR_OK ? e : ERR_NOT_ACKED;
@@ -271,10 +300,8 @@ run_replicated(struct txn *tx, txn_body_f *body, void *arg)
 	if (atomic_load(&tx->env->is_pipelined))
 		e = write_pending_rows(&w);
 	buf_fini(&w.proposal.pending);
-	tx->writes = &w.rows;
-	if (e == ERR_OK && (e = run_body(tx, body, arg)) == ERR_OK)
-		e = buf_error(&w.rows);
-	tx->writes = NULL;
+	if (e == ERR_OK)
+		e = record_body(tx, body, arg, &w.rows);
 	if (e != ERR_OK)
 		e = abort_replicated(&w, e);
 	else if (is_pipelined(&w))
@@ -289,15 +316,18 @@ static enum err
 try_body(struct txn *tx, txn_body_f *body, void *arg)
 {
 	const enum txn_kind kind = tx->kind;
+	const bool is_recorded = kind != TXN_READ && kind != TXN_WRITE_LOCAL;
 	enum err e;
 
 	if ((e = txn_begin(tx)) != ERR_OK)
 		return e;
-	if (tx->env->propose != NULL && kind != TXN_READ &&
-	    kind != TXN_WRITE_LOCAL) {
+	if (tx->env->propose != NULL && is_recorded) {
 		e = run_replicated(tx, body, arg);
 	} else {
-		if ((e = run_body(tx, body, arg)) == ERR_OK)
+		e = is_recorded && tx->env->journal != NULL
+			? run_journaled(tx, body, arg)
+			: run_body(tx, body, arg);
+		if (e == ERR_OK)
 			e = write_deferred(tx);
 		e = txn_end(tx, e, arg);
 	}
@@ -341,6 +371,8 @@ repeat_body(struct txn *tx, txn_body_f *body, void *arg)
 		tx->result_cache = NULL;
 		if (e != ERR_DEADLOCK)
 			return e;
+		if (tx->lacks_chunk)
+			return ERR_OFFLOADED;
 	}
 	log_warn("txn", "gave up after %d deadlocks", TRIES);
 	return ERR_BUSY;
@@ -361,6 +393,15 @@ enum err
 txn_run_once(struct env *env, enum txn_kind kind, txn_body_f *body, void *arg)
 {
 	struct txn tx = {.kind = kind, .env = env};
+	int64_t deadline = 0;
+	enum err e;
 
-	return txn_repeat(&tx, body, arg);
+	while ((e = txn_repeat(&tx, body, arg)) == ERR_OFFLOADED &&
+	       !tx.is_prefetch) {
+		if (deadline == 0)
+			deadline = clock_mono_ms() + CHUNK_CACHE_TIMEOUT_MS;
+		if (chunk_cache_await(env->dir, deadline) != ERR_OK)
+			break;
+	}
+	return e;
 }

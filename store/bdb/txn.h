@@ -45,7 +45,7 @@ struct txn {
 	enum txn_kind kind; /* the body of a write may change it to another */
 	struct env *env;
 	struct __db_txn *handle; /* NULL: a read that keeps nobody waiting */
-	struct buf *writes;      /* the write set; NULL: it is not replicated */
+	struct buf *writes;      /* the write set; NULL: none is kept */
 	struct overlay *overlay; /* of a pipelined write; else NULL */
 	struct event_log *event_log;       /* of this try; may be NULL */
 	struct positions_cache *positions; /* likewise */
@@ -54,6 +54,9 @@ struct txn {
 	bool has_snapshot;     /* this try has called isolation_enter() */
 	bool is_in_reserve;    /* of a write: see disk_space.h */
 	bool is_prefetch; /* a read that only fills caches: rows may be wrong */
+	bool lacks_chunk; /* this try has failed on an offloaded block */
+	bool needs_mark;  /* see commit_mark_touch() */
+	int64_t time;     /* of a write's first event, in ticks; 0: now */
 	uint64_t snapshot; /* in the undo log; a write's records begin there */
 	uint64_t ticket;   /* of row_cache_begin(), for a write */
 	uint64_t end;  /* of a read: all below it is committed; 0: unknown */
@@ -88,12 +91,13 @@ typedef enum err txn_body_f(struct txn *, void *arg);
  * random pauses.
  *
  * ERR_BUSY: deadlocked too often.  ERR_RECOVERY: the store must be recovered.
+ * ERR_OFFLOADED: a block that it waited for, between two tries, did not come.
  * In a cluster, a write also has the errors of txn_propose_f.  Else the result
  * of body.
  */
 enum err txn_run_once(struct env *, enum txn_kind, txn_body_f *, void *arg);
 
-/* The same for a caller that has set kind, env and end. */
+/* The same for a caller that has set kind, env and end.  It awaits no block. */
 enum err txn_repeat(struct txn *, txn_body_f *, void *arg);
 
 /* An entry of the cluster's Raft log.  All zero: none. */

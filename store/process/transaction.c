@@ -2,6 +2,7 @@
 
 #include "lib/clock.h"
 #include "store/bdb/disk_space.h"
+#include "store/bdb/segments/chunk_cache.h"
 #include "store/bdb/txn.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/role.h"
@@ -98,13 +99,27 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 enum err
 transaction_read(struct store *st, transaction_f *body, void *arg)
 {
-	return run_txn(st, TXN_READ, body, arg);
+	enum err e = run_txn(st, TXN_READ, body, arg);
+	int64_t deadline;
+
+	if (e != ERR_OFFLOADED || !store_begin_bucket_wait(st))
+		return e;
+	deadline = clock_mono_ms() + CHUNK_CACHE_TIMEOUT_MS;
+	while (e == ERR_OFFLOADED &&
+	       chunk_cache_await(store_dir(st), deadline) == ERR_OK)
+		e = run_txn(st, TXN_READ, body, arg);
+	store_end_bucket_wait(st);
+	return e;
 }
 
 enum err
 transaction_write(struct store *st, transaction_f *body, void *arg)
 {
-	return run_txn(st, TXN_WRITE, body, arg);
+	const enum err e = run_txn(st, TXN_WRITE, body, arg);
+
+	if (e == ERR_OFFLOADED)
+		chunk_cache_request(store_dir(st), NULL);
+	return e;
 }
 
 static enum err

@@ -26,6 +26,9 @@ typedef enum err transaction_f(struct txn *, void *arg);
  * write on a replica.  ERR_NOT_ACKED: the cluster may or may not have committed
  * it.  ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO, ERR_CORRUPT: logged.  Else what
  * body returned.
+ *
+ * ERR_OFFLOADED: it needs a block from the bucket.  A read has waited for that
+ * in vain.  A write has only requested it, since appends share its thread.
  */
 enum err transaction_read(struct store *, transaction_f *body, void *arg);
 enum err transaction_write(struct store *, transaction_f *body, void *arg);

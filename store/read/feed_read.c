@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/events/page.h"
 #include "store/read/feed_read.h"
 
@@ -35,6 +36,9 @@ feed_read_run(struct txn *tx, void *arg)
 		return e;
 	if (r->is_from_atom && s->offsets_end > 0)
 		w->from--;
+	if (s->is_all && !r->is_back && !r->at_end &&
+	    (e = tbl_backup_check_position(tx, w->from - 1, s->end)) != ERR_OK)
+		return e;
 	if (r->at_end)
 		w->from = s->stream.last + !r->is_back;
 	if (r->resumes && r->is_back && w->from > s->stream.last)

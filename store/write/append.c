@@ -273,7 +273,6 @@ check_shown(struct work *w, int64_t number)
 	struct settings s =
 	    name_is_meta(w->stream.name) ? settings_of_metastream : r->settings;
 	struct settings_limits limits;
-	int64_t created;
 	enum err e = defaults_add_retention(w->tx, w->stream.name, &s);
 
 	if (e != ERR_OK)
@@ -281,8 +280,7 @@ check_shown(struct work *w, int64_t number)
 	limits = settings_limits(&s, r->last, w->batch->now);
 	if (number < limits.first)
 		return ERR_NO_EVENT;
-	e = tbl_events_created(w->tx, r->id, number, &created);
-	return e == ERR_OK && created < limits.oldest ? ERR_NO_EVENT : e;
+	return tbl_events_check_age(w->tx, r->id, number, limits.oldest);
 }
 
 /*

@@ -7,6 +7,7 @@
 #include "store/access/defaults.h"
 #include "store/access/queries.h"
 #include "store/bdb/tables/all.h"
+#include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/events/link_format.h"
 #include "store/events/query.h"
 #include "store/events/tag_rule.h"
@@ -234,8 +235,12 @@ try_condition(struct trial *t)
 		return ERR_BUSY;
 	if ((e = query_access_check(t->rows->tx, t->who, c->query)) != ERR_OK)
 		return e;
-	if (is_beyond_end(c->after, &t->rows->next))
+	e = tbl_backup_check_position(
+	    t->rows->tx, c->after, t->rows->next.position);
+	if (e == ERR_PAST_END || is_beyond_end(c->after, &t->rows->next))
 		return ERR_INVALID;
+	if (e != ERR_OK)
+		return e;
 	if (t->rows->indexing == NULL)
 		return ERR_BEHIND;
 	for (i = 0; i < c->query->n && e == ERR_OK; i++)

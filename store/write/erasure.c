@@ -97,8 +97,9 @@ queue_indexes(struct txn *tx, const struct target *t, const struct event *ev)
 	return e == ERR_UNAVAILABLE ? ERR_OK : e;
 }
 
-static enum err
-erase_event(struct rows *rs, struct target *t, int64_t number, struct page *pg)
+enum err
+erasure_erase_event(
+    struct rows *rs, struct target *t, int64_t number, struct page *pg)
 {
 	struct event before = {.number = number}, after;
 	enum err e;
@@ -129,7 +130,7 @@ erase_in_stream(
 	}
 	while (
 	    e == ERR_OK && *i < er->n && slice_eq(er->items[*i].stream, t.name))
-		e = erase_event(rs, &t, er->items[(*i)++].number, pg);
+		e = erasure_erase_event(rs, &t, er->items[(*i)++].number, pg);
 	return e == ERR_OK ? rows_save(rs, &t) : e;
 }
 

@@ -18,6 +18,9 @@
 struct append;
 struct append_batch;
 struct event;
+struct page;
+struct rows;
+struct target;
 
 #define ERASURE_STREAM     "$erasures"
 #define ERASURE_METADATA   "{\"$erased\":true}"
@@ -52,6 +55,13 @@ void erasure_blank(struct slice stream, struct event *);
  * and is not marked: a replay needs its other metadata.
  */
 bool erasure_is_done(struct slice stream, const struct event *);
+
+/*
+ * Erase one that is allowed, unless it is gone or erased.  The page is reset,
+ * and the caller saves the target.  The errors of rows_replace().
+ */
+enum err erasure_erase_event(
+    struct rows *, struct target *, int64_t number, struct page *);
 
 /*
  * Execute an append and, if it is written, erase these events, which must be

@@ -7,6 +7,7 @@
 #include "store/access/defaults.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/events/event_record.h"
 #include "store/events/link_format.h"
 #include "store/events/name.h"
@@ -121,7 +122,7 @@ leads_to_event(
 {
 	struct stream s;
 	struct slice name;
-	int64_t number, created = 0;
+	int64_t number;
 	enum err e;
 
 	*does = false;
@@ -131,8 +132,8 @@ leads_to_event(
 	if (e == ERR_OK && (number < s.first || number > s.last))
 		return ERR_OK;
 	if (e == ERR_OK)
-		e = tbl_events_created(rs->tx, s.id, number, &created);
-	*does = e == ERR_OK && created >= s.oldest;
+		e = tbl_events_check_age(rs->tx, s.id, number, s.oldest);
+	*does = e == ERR_OK;
 	return e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_NO_EVENT
 		   ? ERR_OK
 		   : e;
@@ -220,7 +221,8 @@ rows_replace(struct rows *rs, struct target *t, const struct event *before,
 	e = tbl_events_replace(rs->tx, &record);
 	r->bytes = r->bytes - event_record_size(before) + ne.record_len;
 	new_event_fini(&ne);
-	if (e != ERR_OK)
+	if (e != ERR_OK ||
+	    (e = tbl_backup_add_erasure(rs->tx, after)) != ERR_OK)
 		return e;
 	return indexing_erase(rs->indexing,
 	    &(struct indexing_event){t->name, r->id, before},
@@ -397,6 +399,58 @@ rows_remove_first(struct rows *rs, struct target *t, size_t bytes)
 	r->bytes -= bytes;
 	rs->next.removed++;
 	return ERR_OK;
+}
+
+static enum err
+undo_id(struct rows *rs, struct target *t, const struct event *ev)
+{
+	struct stream_record *r = &t->record;
+	int64_t number;
+	enum err e = tbl_event_ids_get(rs->tx, r->id, &ev->id, &number);
+
+	if (e == ERR_NO_EVENT || (e == ERR_OK && number != ev->number)) {
+		r->forgotten--;
+		return ERR_OK;
+	}
+	return e == ERR_OK ? tbl_event_ids_remove(rs->tx, r->id, &ev->id) : e;
+}
+
+/* No stream ends with a gap. */
+static enum err
+undo_gap(struct rows *rs, struct stream_record *r)
+{
+	struct events_gap gap;
+	uint64_t n;
+	const enum err e = r->last < r->first ? ERR_NO_EVENT
+					      : tbl_events_find_gap(rs->tx,
+						    r->id, r->last, &gap);
+
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	n = (uint64_t)(gap.to - gap.from + 1);
+	r->last = gap.from - 1;
+	r->forgotten -= n;
+	rs->next.removed -= n;
+	rs->skipped += n;
+	return tbl_events_delete(rs->tx, r->id, gap.to);
+}
+
+enum err
+rows_undo(struct rows *rs, struct target *t, const struct event *ev)
+{
+	struct stream_record *r = &t->record;
+	enum err e;
+
+	if (ev->number != (r->is_deleted ? EVENT_NUMBER_TOMB : r->last))
+		return ERR_CORRUPT;
+	if ((e = undo_id(rs, t, ev)) != ERR_OK ||
+	    (e = tbl_events_delete(rs->tx, r->id, ev->number)) != ERR_OK)
+		return e;
+	r->bytes -= event_record_size(ev);
+	r->last -= !r->is_deleted;
+	r->is_deleted = false;
+	rs->skipped++;
+	return undo_gap(rs, r);
 }
 
 enum err

@@ -136,6 +136,13 @@ enum err rows_remove(struct rows *, struct target *, const struct event *);
 enum err rows_remove_gap(struct rows *, struct target *);
 
 /*
+ * Take back the stream's last event or its tombstone, so that its number and id
+ * are free again.  The caller sees to the indexes, and to an older event
+ * with that id.  ERR_CORRUPT: it is neither.
+ */
+enum err rows_undo(struct rows *, struct target *, const struct event *);
+
+/*
  * Forget at most *n ids of a stream that nobody writes to any more, but not its
  * tombstone's; *n gets how many.
  */

@@ -51,6 +51,7 @@ static const struct kind kinds[ERR_COUNT] = {
     [ERR_UNAVAILABLE] = TIMEOUT,
     [ERR_NO_MASTER] = NOT_READY,
     [ERR_NOT_MASTER] = NOT_READY,
+    [ERR_OFFLOADED] = NOT_READY,
     [ERR_BEHIND] = NOT_READY,
     [ERR_BUSY] = BUSY,
     [ERR_OVER_LIMIT] = BUSY,

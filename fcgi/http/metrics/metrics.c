@@ -21,6 +21,7 @@
 #include "lib/prometheus.h"
 #include "store/process/job_progress.h"
 #include "store/process/problems.h"
+#include "store/process/stats/backup_status.h"
 #include "store/process/store.h"
 
 #define LABELS_SIZE 64
@@ -108,6 +109,45 @@ print_problems(struct prometheus *p, const struct server *server)
 		    labels, sizeof(labels), "kind=\"%s\"", problem_name(i));
 		prometheus_int(p, labels, found.has[i]);
 	}
+}
+
+static void
+print_age(
+    struct prometheus *p, const char *name, const char *help, int64_t time)
+{
+	prometheus_gauge(p, name, help);
+	if (time > 0)
+		prometheus_real(p, "", backup_status_age(time));
+}
+
+static void
+print_backup(struct prometheus *p, const char *dir)
+{
+	struct backup_status s;
+	const bool is_on = backup_status_read(dir, &s);
+
+	print_age(p, "backup_lag_seconds",
+	    "How far back a restore of the continuous backup would end.",
+	    s.is_shipper ? s.safe_time : 0);
+	print_age(p, "backup_commit_age_seconds",
+	    "Age of the newest commit that was shipped.",
+	    s.is_shipper ? s.commit_time : 0);
+	prometheus_gauge(
+	    p, "backup_failing", "1 while a task of the backup keeps failing.");
+	if (is_on)
+		prometheus_int(p, "", s.is_failing);
+	prometheus_counter(
+	    p, "backup_restarts", "Times that the backup had to start anew.");
+	if (is_on)
+		prometheus_int(p, "", s.restarts);
+	prometheus_gauge(p, "backup_journal_bytes",
+	    "Size of the commits that are kept for shipping.");
+	if (is_on)
+		prometheus_int(p, "", s.journal_bytes);
+	prometheus_gauge(p, "offloaded_bytes",
+	    "Size of the segments that only the bucket has.");
+	if (is_on)
+		prometheus_int(p, "", s.offloaded_bytes);
 }
 
 static void
@@ -313,6 +353,7 @@ metrics(struct request *r)
 	print_state(&p, &s);
 	print_problems(&p, r->server);
 	print_jobs(&p, r->server->conf->data);
+	print_backup(&p, r->server->conf->data);
 	if (is_verified)
 		print_statistics(&p, r, &s);
 	r->http->content_type = PROMETHEUS_TYPE;

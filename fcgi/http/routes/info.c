@@ -179,6 +179,18 @@ static const struct option {
 	"Log kept for incremental backups, in MiB."),
     OPTION(backup_folder, TEXT, "store",
 	"Folder for backups requested over HTTP."),
+    OPTION(backup_url, TEXT, "store",
+	"Folder or S3 bucket of the continuous backup."),
+    OPTION(backup_key_file, TEXT, "store",
+	"File with the key that encrypts that backup."),
+    OPTION(
+	backup_days, NUMBER, "store", "Days of history that can be restored."),
+    OPTION(backup_journal_mb, NUMBER, "store",
+	"Commits kept while the bucket is unreachable, in MiB."),
+    OPTION(backup_restore, FLAG, "store",
+	"Whether an empty node restores itself from the backup."),
+    OPTION(local_segments_mb, NUMBER, "store",
+	"Closed segments kept on the disk, in MiB; 0: all."),
     {"durability", "store",
 	"Whether an append is acknowledged once it is on disk or once the "
 	"operating system has it.",

@@ -170,6 +170,9 @@ block_reader_read(struct txn *tx, struct stored_block *b)
 		return ERR_OK;
 	e = segment_file_read(
 	    b->file->file, &b->place, &b->bytes, USER_OF(tx, b));
+	/* Every body passes this error on, so the wait holds no lock. */
+	if ((tx->lacks_chunk = e == ERR_OFFLOADED))
+		return ERR_DEADLOCK;
 	if (e != ERR_OK)
 		return note_failure(tx, b, b->key.first, give_up_file(b, e));
 	b->stored = buf_slice(&b->bytes);

@@ -10,6 +10,7 @@
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/block_writer.h"
 #include "store/bdb/segments/event_log.h"
+#include "store/bdb/segments/open_files.h"
 #include "store/bdb/segments/read_ahead.h"
 #include "store/bdb/segments/segment_loader.h"
 #include "store/bdb/tables/segments.h"
@@ -438,10 +439,36 @@ find_first(struct txn *tx, uint64_t from, uint64_t last, struct block_record *r)
 	return e == ERR_OK ? ERR_NO_EVENT : e;
 }
 
+/* The block is offloaded.  ERR_DEADLOCK: its stub lacks the event too. */
+static enum err
+find_resident(struct txn *tx, uint64_t position, struct block_record *r)
+{
+	struct event_log *log = tx->event_log;
+	enum err e = block_reader_find(tx, position, &log->block);
+
+	assert(!log->has_block);
+	if (e != ERR_OK || log->block.file == NULL)
+		return ERR_DEADLOCK;
+	e = segment_file_read_residents(
+	    log->block.file->file, position, &log->unpacked);
+	block_reader_release(&log->block);
+	log->records = buf_slice(&log->unpacked);
+	if (e != ERR_OK || seek_back(log, position, r) != ERR_OK ||
+	    block_record_position(r) != position)
+		return ERR_DEADLOCK;
+	tx->lacks_chunk = false;
+	e = apply_removal(tx, log, r);
+	return e == ERR_BEHIND ? ERR_DEADLOCK : e;
+}
+
 enum err
 event_log_get(struct txn *tx, uint64_t position, struct block_record *r)
 {
-	return find_first(tx, position, position, r);
+	const enum err e = find_first(tx, position, position, r);
+
+	return e == ERR_DEADLOCK && tx->lacks_chunk
+		   ? find_resident(tx, position, r)
+		   : e;
 }
 
 enum err

@@ -90,7 +90,8 @@ find_file(uint64_t position, const struct segment *named, uint64_t epoch)
 	for (i = 0; i < files.n && found == NULL; i++) {
 		f = files.all[i];
 		if (position < f->segment.first || position >= f->segment.end ||
-		    (named != NULL ? !segment_eq(&f->segment, named)
+		    (named != NULL ? !segment_eq(&f->segment, named) ||
+					 segment_file_is_replaced(f->file)
 				   : f->epoch != epoch))
 			continue;
 		f->epoch = epoch;

@@ -20,6 +20,7 @@ struct checker {
 	struct segment_hash hash;
 	uint64_t bytes_read;
 	bool is_damaged, has_lost_events;
+	bool is_replaced; /* and cut short, which is no damage */
 
 	/* Damaged blocks in a row, which are reported as one.  None: bytes is
 	 * 0. */
@@ -34,7 +35,9 @@ report_damage(struct checker *c, uint64_t first, uint64_t end, char *sentence)
 
 	c->is_damaged = true;
 	c->has_lost_events |= first < end;
-	c->check->on_damage(c->check->arg, &damage);
+	c->is_replaced |= segment_parts_is_replaced(&c->parts);
+	if (!c->is_replaced)
+		c->check->on_damage(c->check->arg, &damage);
 	free(sentence);
 }
 
@@ -166,6 +169,8 @@ check_piece(struct checker *c, uint64_t index)
 			.offset = at[0]});
 		return ERR_OK;
 	}
+	if (c->parts.stub.blob[0] != '\0')
+		return err;
 	piece = &copies[errs[0] == ERR_OK ? 0 : 1];
 	for (i = 0; err == ERR_OK && i < piece->n; i++) {
 		block = segment_piece_block(piece, i);
@@ -264,7 +269,9 @@ check_file(struct checker *c)
 	if (err != ERR_OK)
 		return err;
 	report_run(c);
-	if (!c->check->skips_hash)
+	if (segment_stub_check(c->parts.fd, &c->parts.stub) == ERR_CORRUPT)
+		report_redundant(c, "copy of system events", 0);
+	if (!c->check->skips_hash && c->parts.stub.blob[0] == '\0')
 		check_hash(c);
 	return check_filter(c);
 }
@@ -290,5 +297,7 @@ segment_file_check(
 	buf_fini(&c.packed);
 	buf_fini(&c.records);
 	segment_parts_close(&c.parts);
+	if (c.is_replaced)
+		return segment_file_check(dir, s, check);
 	return err == ERR_OK && c.is_damaged ? ERR_CORRUPT : err;
 }

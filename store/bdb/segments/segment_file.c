@@ -35,7 +35,7 @@ static struct log_burst failures = {.mutex = PTHREAD_MUTEX_INITIALIZER,
 static bool
 should_log(enum err err, const struct segment_user *user)
 {
-	if (err == ERR_OK || err == ERR_NO_MEMORY)
+	if (err == ERR_OK || err == ERR_NO_MEMORY || err == ERR_OFFLOADED)
 		return false;
 	if (user != NULL && user->is_current != NULL &&
 	    !user->is_current(user->arg))
@@ -208,6 +208,20 @@ segment_file_read(struct segment_file *f, const struct segment_block *block,
 	return log_failure(f,
 	    segment_parts_read_block(&f->parts, block, packed),
 	    (struct place){"block", block->offset}, user);
+}
+
+enum err
+segment_file_read_residents(
+    struct segment_file *f, uint64_t position, struct buf *records)
+{
+	return segment_stub_residents(
+	    f->parts.fd, &f->parts.stub, position, records);
+}
+
+bool
+segment_file_is_replaced(const struct segment_file *f)
+{
+	return segment_parts_is_replaced(&f->parts);
 }
 
 static enum err

@@ -110,9 +110,19 @@ struct segment_block {
 enum err segment_file_find(struct segment_file *, uint64_t position,
     struct segment_block *, const struct segment_user *);
 
-/* Replace the contents of a buf by the packed block, its checksum verified. */
+/*
+ * Replace the contents of a buf by the packed block, its checksum verified.
+ * ERR_OFFLOADED: see chunk_cache_await().
+ */
 enum err segment_file_read(struct segment_file *, const struct segment_block *,
     struct buf *packed, const struct segment_user *);
+
+/* As segment_stub_residents().  A whole file has none. */
+enum err segment_file_read_residents(
+    struct segment_file *, uint64_t position, struct buf *records);
+
+/* Whether its name now leads to another file, such as a stub. */
+bool segment_file_is_replaced(const struct segment_file *);
 
 struct position_range {
 	uint64_t first, end; /* end is not in it */

@@ -31,10 +31,13 @@ segment_parts_open(
 	struct stat st;
 
 	segment_file_name(name, s);
-	*p = (struct segment_parts){.path = xasprintf("%s/%s", dir, name)};
+	*p = (struct segment_parts){
+	    .dir = xstrdup(dir), .path = xasprintf("%s/%s", dir, name)};
 	if ((p->fd = open(p->path, O_RDONLY | O_CLOEXEC)) < 0 ||
 	    fstat(p->fd, &st) != 0)
 		return errno;
+	if (segment_stub_read(p->fd, &p->stub))
+		st.st_size = (off_t)p->stub.file_bytes;
 	if (st.st_size >= SEGMENT_PAGE_BYTES)
 		p->records = (uint64_t)st.st_size / SEGMENT_PAGE_BYTES - 1;
 	return 0;
@@ -46,7 +49,17 @@ segment_parts_close(struct segment_parts *p)
 	if (p->path != NULL && p->fd >= 0)
 		close(p->fd);
 	free(p->top);
+	free(p->dir);
 	free(p->path);
+}
+
+bool
+segment_parts_is_replaced(const struct segment_parts *p)
+{
+	struct stat opened, named;
+
+	return p->fd >= 0 && fstat(p->fd, &opened) == 0 &&
+	       stat(p->path, &named) == 0 && opened.st_ino != named.st_ino;
 }
 
 uint64_t
@@ -68,8 +81,10 @@ is_in_file(const struct segment_parts *p, uint64_t offset, uint64_t n)
  * errno. A mapping would be faster, but raises SIGBUS in the last two cases.
  */
 static ssize_t
-read_some(int fd, uint64_t offset, char *out, size_t n)
+read_some(int fd, uint64_t file_offset, char *out, size_t n)
 {
+	const size_t offset =
+	    file_offset % SEGMENT_PAGE_BYTES - SEGMENT_RECORD_AT;
 	struct iovec pieces[2 * PAGES_PER_READ];
 	char header[SEGMENT_RECORD_AT] = {0};
 	size_t i, step, wanted = 0;
@@ -83,14 +98,55 @@ read_some(int fd, uint64_t offset, char *out, size_t n)
 		pieces[2 * i + 1] = (struct iovec){header, sizeof(header)};
 	}
 	do
-		got = preadv(fd, pieces, (int)(2 * i - 1),
-		    (off_t)segment_parts_file_offset(offset));
+		got = preadv(fd, pieces, (int)(2 * i - 1), (off_t)file_offset);
 	while (got < 0 && errno == EINTR);
 	if (got < 0)
 		return -1;
 	return (size_t)got == wanted + (i - 1) * sizeof(header)
 		   ? (ssize_t)wanted
 		   : 0;
+}
+
+/*
+ * The same from the chunk that has the start; EAGAIN: it is not in the cache.
+ * Few reads touch the first page of a chunk, but every walk does.
+ */
+static ssize_t
+read_offloaded(
+    const struct segment_parts *p, uint64_t file_offset, char *out, size_t n)
+{
+	const size_t at = file_offset % CHUNK_BYTES, left = CHUNK_BYTES - at;
+	struct chunk_name c = {.index = file_offset / CHUNK_BYTES};
+	ssize_t got;
+	int fd;
+
+	memcpy(c.blob, p->stub.blob, sizeof(p->stub.blob));
+	if (at < SEGMENT_PAGE_BYTES) {
+		chunk_cache_request(p->dir, &c);
+		segment_stub_read_ahead(p->dir, &p->stub, c.index);
+	}
+	if ((fd = chunk_cache_open(p->dir, &c)) < 0) {
+		errno = errno == ENOENT ? EAGAIN : errno;
+		return -1;
+	}
+	got = read_some(fd, at, out,
+	    MIN(n, left - left / SEGMENT_PAGE_BYTES * SEGMENT_RECORD_AT));
+	close(fd);
+	return got;
+}
+
+static ssize_t
+read_anywhere(
+    const struct segment_parts *p, uint64_t offset, char *out, size_t n)
+{
+	const uint64_t at = segment_parts_file_offset(offset);
+
+	if (p->stub.blob[0] == '\0' || offset == 0)
+		return read_some(p->fd, at, out, n);
+	if (at < p->stub.tail_at)
+		return read_offloaded(p, at, out, n);
+	return read_some(
+	    p->fd, at - p->stub.tail_at + 2 * SEGMENT_PAGE_BYTES, out, n);
 }
 
 static enum err
@@ -101,10 +157,13 @@ read_bytes(const struct segment_parts *p, uint64_t offset, char *out, size_t n)
 
 	if (!is_in_file(p, offset, n))
 		return ERR_CORRUPT;
-	for (; done < n; done += (size_t)step)
-		if ((step = read_some(
-			 p->fd, offset + done, out + done, n - done)) <= 0)
-			return step == 0 ? ERR_CORRUPT : ERR_IO;
+	for (; done < n; done += (size_t)step) {
+		step = read_anywhere(p, offset + done, out + done, n - done);
+		if (step < 0)
+			return errno == EAGAIN ? ERR_OFFLOADED : ERR_IO;
+		if (step == 0)
+			return ERR_CORRUPT;
+	}
 	return ERR_OK;
 }
 

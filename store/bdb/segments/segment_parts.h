@@ -7,17 +7,21 @@
  *
  * A part is returned only if its checksum is right and its numbers are
  * possible. Errors are ERR_CORRUPT, ERR_NO_MEMORY and ERR_IO, and none is
- * logged.  Private to the files that implement segment_file.h.
+ * logged.  A stub's block may also be ERR_OFFLOADED.  Private to the files that
+ * implement segment_file.h.
  */
 #ifndef STORE_BDB_SEGMENTS_SEGMENT_PARTS_H
 #define STORE_BDB_SEGMENTS_SEGMENT_PARTS_H
 
 #include "store/bdb/segments/segment_format.h"
+#include "store/bdb/segments/segment_stub.h"
 
 struct segment_parts {
-	char *path;
+	char *dir, *path;
 	int fd;
-	uint64_t records;             /* in the file when it was opened */
+	struct segment_stub
+	    stub;         /* offsets are still those of the whole file */
+	uint64_t records; /* in the file when it was opened */
 	struct segment_layout layout; /* once a header is loaded */
 	uint64_t *top; /* once that is: layout.pieces positions */
 };
@@ -34,6 +38,9 @@ struct segment_piece {
 int segment_parts_open(
     struct segment_parts *, const char *dir, const struct segment *);
 void segment_parts_close(struct segment_parts *);
+
+/* Whether its name now leads to another file. */
+bool segment_parts_is_replaced(const struct segment_parts *);
 
 /*
  * Each reads one copy, and needs what the one before has loaded.  A failure

@@ -197,6 +197,20 @@ tbl_events_created(
 }
 
 enum err
+tbl_events_check_age(
+    struct txn *tx, uint64_t stream_id, int64_t number, int64_t oldest)
+{
+	uint64_t position;
+	int64_t created;
+	enum err e;
+
+	if (oldest <= 0)
+		return tbl_events_position(tx, stream_id, number, &position);
+	e = tbl_events_created(tx, stream_id, number, &created);
+	return e == ERR_OK && created < oldest ? ERR_NO_EVENT : e;
+}
+
+enum err
 tbl_events_flags(
     struct txn *tx, uint64_t stream_id, int64_t number, unsigned int *flags)
 {

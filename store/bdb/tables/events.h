@@ -64,6 +64,13 @@ enum err tbl_events_position(
 enum err tbl_events_created(
     struct txn *, uint64_t stream_id, int64_t number, int64_t *created);
 
+/*
+ * ERR_NO_EVENT: it is missing, or was created before oldest.  Unless that is
+ * positive, no block is read.
+ */
+enum err tbl_events_check_age(
+    struct txn *, uint64_t stream_id, int64_t number, int64_t oldest);
+
 /* Only its flags. */
 enum err tbl_events_flags(
     struct txn *, uint64_t stream_id, int64_t number, unsigned int *flags);

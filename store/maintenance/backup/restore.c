@@ -276,17 +276,17 @@ look_for_store(void *arg, const char *name)
 	return !*found;
 }
 
-/* Make sure that the folder has no store, and lock it against all others. */
-static enum err
-open_data(struct restore *r, struct custody **c)
+enum err
+restore_begin(struct restore *r, struct custody **c, bool may_resume)
 {
+	const bool resumes = may_resume && restore_is_unfinished(r->data);
 	bool found = false;
 	int error;
 
 	if ((error = files_make_dir(r->data)) != 0 ||
 	    (error = files_each(r->data, look_for_store, &found)) != 0)
 		return fail_file(r, r->data, error);
-	if (found)
+	if (found && !resumes)
 		return FAIL(r, ERR_TAKEN,
 		    "%s already holds a store: restore into a new or empty "
 		    "folder.",
@@ -298,7 +298,7 @@ open_data(struct restore *r, struct custody **c)
 		    "An agent is running on %s: stop it first.", r->data);
 	if (custody_seize(*c, GRACE_MS) != ERR_OK)
 		return fail_file(r, r->data, errno);
-	if ((error = files_write(r->data, DATA_RESTORING, "")) != 0)
+	if (!resumes && (error = files_write(r->data, DATA_RESTORING, "")) != 0)
 		return fail_file(r, r->data, error);
 	return ERR_OK;
 }
@@ -417,8 +417,8 @@ remove_group_file(void *arg, const char *name)
 	return true;
 }
 
-static enum err
-open_to_agents(struct restore *r)
+enum err
+restore_finish(struct restore *r)
 {
 	char *mark = xasprintf("%s/" DATA_RESTORING, r->data);
 	int error = files_each(r->data, remove_group_file, r);
@@ -450,10 +450,10 @@ restore_run(struct restore *r)
 	if (e != ERR_OK)
 		return FAIL(r, e, "%s: %s", r->dir, why);
 	r->at = m.at;
-	if ((e = open_data(r, &c)) == ERR_OK &&
+	if ((e = restore_begin(r, &c, false)) == ERR_OK &&
 	    (e = copy_all(r, &m)) == ERR_OK &&
 	    (e = make_store(r, &m)) == ERR_OK)
-		e = open_to_agents(r);
+		e = restore_finish(r);
 	manifest_fini(&m);
 	custody_close(&c);
 	return e;

@@ -19,6 +19,7 @@
 
 #define RESTORE_WHY_SIZE 1024
 
+struct custody;
 struct json_t;
 struct manifest;
 struct restore;
@@ -70,6 +71,14 @@ struct restore {
  * ERR_IO.
  */
 enum err restore_run(struct restore *);
+
+/*
+ * Its first and last step, with the same errors: lock and mark a folder that
+ * has no store, and open it to agents.  The caller closes the custody in any
+ * case.
+ */
+enum err restore_begin(struct restore *, struct custody **, bool may_resume);
+enum err restore_finish(struct restore *);
 
 /* For the agent: whether a restore into data was begun and not finished. */
 bool restore_is_unfinished(const char *data);

@@ -13,6 +13,7 @@
 #include "lib/background_task.h"
 #include "lib/files/files.h"
 #include "store/bdb/segments/check_ahead.h"
+#include "store/bdb/segments/segment_stub.h"
 #include "store/maintenance/backup/backup.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/segment_copy.h"
@@ -31,6 +32,8 @@ struct segment_transfer {
 	struct segment segment;
 	char *damage; /* the first that was found; or NULL */
 	uLong copy_crc;
+	struct files_draft expanded; /* the copy of an offloaded one */
+	int write_error;
 
 	/* Of the source, while hash_source() runs. */
 	struct sha256_ctx sum;
@@ -213,15 +216,57 @@ copy_and_check(struct segment_transfer *t)
 	return e;
 }
 
+/* A files_step_f. */
+static bool
+write_expanded(void *arg, const void *bytes, size_t n)
+{
+	struct segment_transfer *t = arg;
+
+	sha256_update(&t->sum, n, bytes);
+	t->write_error = files_add(&t->expanded, bytes, n);
+	return t->write_error == 0 && count_copied(t, bytes, n);
+}
+
+/* A backup must not depend on the bucket. */
+static enum err
+copy_offloaded(struct segment_transfer *t, const struct segment_stub *stub,
+    struct manifest *next)
+{
+	const struct segment_check how = {
+	    .on_damage = note_damage, .proceed = keep_checking, .arg = t};
+	enum err e = ERR_OK;
+	char *folder;
+	int r;
+
+	t->bytes = stub->file_bytes;
+	t->expanded.path = t->to;
+	sha256_init(&t->sum);
+	if ((r = files_begin(&t->expanded)) == 0) {
+		e = segment_stub_expand(t->b->data, stub, write_expanded, t);
+		r = files_end(&t->expanded, e == ERR_OK);
+	}
+	if (r != 0 || (r = t->write_error) != 0)
+		return files_explain(t->b->why, sizeof(t->b->why), t->to, r);
+	manifest_set_sum(next, t->name, &t->sum);
+	folder = manifest_folder(next, t->b->dir);
+	if (e == ERR_OK)
+		e = segment_file_check(folder, &t->segment, &how);
+	free(folder);
+	return explain_check(t, e);
+}
+
 static enum err
 copy_segment(struct segment_transfer *t, struct manifest *next)
 {
 	struct backup *b = t->b;
 	enum err e = segment_file_describe(b->data, t->name, &t->segment);
+	struct segment_stub stub;
 	int r;
 
 	if (e != ERR_OK)
 		return explain_check(t, e);
+	if (segment_stub_find(b->data, &t->segment, &stub))
+		return copy_offloaded(t, &stub, next);
 	if ((r = files_size(t->from, &t->bytes)) == 0 &&
 	    (e = copy_and_check(t)) != ERR_OK)
 		return e;

@@ -176,7 +176,7 @@ apply_changes(struct txn *tx, void *arg)
 	if ((e = rows_begin(&rows, tx)) != ERR_OK)
 		return e;
 	/* Another process may have written while this one waited. */
-	shared.now = clock_now_ticks();
+	tx->time = shared.now = clock_now_ticks();
 	a->begin = rows.next.position;
 	for (i = 0; i < g->n; i++)
 		if ((e = change_apply(g->jobs[i]->change, &shared)) != ERR_OK)
@@ -255,7 +255,7 @@ worth_splitting(enum err e)
 {
 	return e == ERR_NO_MEMORY || e == ERR_CORRUPT || e == ERR_BUSY ||
 	       e == ERR_IO || e == ERR_DISK_FULL || e == ERR_TAKEN ||
-	       e == ERR_TOO_LARGE || e == ERR_TOO_COMPLEX;
+	       e == ERR_TOO_LARGE || e == ERR_TOO_COMPLEX || e == ERR_OFFLOADED;
 }
 
 /* Streams whose readers are to be woken, as many at a time. */

@@ -17,6 +17,8 @@
 #include "store/read/stream.h"
 #include "store/write/refusal.h"
 
+#define OFFLOADED_PAUSE_MS 10
+
 #define POLL_MS 10
 
 /*
@@ -185,17 +187,33 @@ submit_start_now(struct store *st)
 	    role_acked(store_role(st)), store_write_deadline(st)};
 }
 
-enum err
-submit_change(struct store *st, const struct change *c)
+static enum err
+submit_once(struct store *st, const struct change *c)
 {
 	struct submit_start began;
 
-	if (!prepare(c))
-		return ERR_INVALID;
 	if (!role_has_peers(store_role(st)))
 		return writer_write(store_writer(st), c);
 	began = submit_start_now(st);
 	return write_in_cluster(st, c, &began, false);
+}
+
+/* Each try that lacks an offloaded block splits a commit group, so back off. */
+enum err
+submit_change(struct store *st, const struct change *c)
+{
+	enum err e = prepare(c) ? submit_once(st, c) : ERR_INVALID;
+	int64_t deadline, pause_ms = 0;
+
+	if (e != ERR_OFFLOADED || !store_begin_bucket_wait(st))
+		return e;
+	deadline = store_deadline(st);
+	while (e == ERR_OFFLOADED && clock_mono_ms() < deadline) {
+		clock_sleep_ms(pause_ms += OFFLOADED_PAUSE_MS);
+		e = submit_once(st, c);
+	}
+	store_end_bucket_wait(st);
+	return e;
 }
 
 enum err

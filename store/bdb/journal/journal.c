@@ -1,0 +1,263 @@
+#include "config.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#include "lib/alloc.h"
+#include "lib/be.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
+#include "lib/files/owner.h"
+#include "lib/log.h"
+#include "store/bdb/checksum.h"
+#include "store/bdb/handles.h"
+#include "store/bdb/journal/commit_mark.h"
+#include "store/bdb/journal/journal.h"
+
+#define FILE_BYTES  ((uint64_t)4 << 20)
+#define NAME_DIGITS 16
+
+/* The write lock guards it. */
+struct journal {
+	int fd;
+	uint64_t files_begun; /* when that was opened */
+	int logged_error;
+};
+
+struct journal *
+journal_open(const char *dir)
+{
+	struct journal *j;
+
+	if (!files_have(dir, DATA_JOURNAL_FOLDER))
+		return NULL;
+	j = xcalloc(1, sizeof(*j));
+	j->fd = -1;
+	return j;
+}
+
+void
+journal_close(struct journal **jp)
+{
+	if (*jp != NULL && (*jp)->fd >= 0)
+		close((*jp)->fd);
+	free(*jp);
+	*jp = NULL;
+}
+
+char *
+journal_path(const char *dir, uint64_t first)
+{
+	return xasprintf("%s/" DATA_JOURNAL_FOLDER "/%016" PRIx64, dir, first);
+}
+
+static bool
+is_journal_file(const char *name)
+{
+	return strspn(name, "0123456789abcdef") == NAME_DIGITS &&
+	       name[NAME_DIGITS] == '\0';
+}
+
+/* A files_each_f. */
+static bool
+list_file(void *arg, const char *name)
+{
+	struct journal_files *f = arg;
+
+	if (is_journal_file(name)) {
+		f->firsts =
+		    xrealloc(f->firsts, (f->n + 1) * sizeof(*f->firsts));
+		f->firsts[f->n++] = strtoull(name, NULL, 16);
+	}
+	return true;
+}
+
+static int
+compare_sequences(const void *first, const void *second)
+{
+	const uint64_t *a = first, *b = second;
+
+	return (*a > *b) - (*a < *b);
+}
+
+int
+journal_list(const char *dir, struct journal_files *f)
+{
+	char *folder = xasprintf("%s/" DATA_JOURNAL_FOLDER, dir);
+	int error;
+
+	*f = (struct journal_files){0};
+	error = files_each(folder, list_file, f);
+	if (f->n > 1)
+		qsort(f->firsts, f->n, sizeof(*f->firsts), compare_sequences);
+	free(folder);
+	return error;
+}
+
+/* A process that still has it open must not keep its data. */
+static int
+remove_file(const char *dir, uint64_t first)
+{
+	char *path = journal_path(dir, first);
+	const int fd = open(path, O_WRONLY | O_CLOEXEC);
+	const int error =
+	    fd >= 0 && unlink(path) == 0 && ftruncate(fd, 0) == 0 ? 0 : errno;
+
+	if (fd >= 0)
+		close(fd);
+	free(path);
+	return error == ENOENT ? 0 : error;
+}
+
+static int
+remove_superseded(const char *dir, uint64_t sequence)
+{
+	struct journal_files f;
+	int error = journal_list(dir, &f);
+
+	while (error == 0 && f.n > 0 && f.firsts[--f.n] >= sequence)
+		error = remove_file(dir, f.firsts[f.n]);
+	free(f.firsts);
+	return error;
+}
+
+static int
+open_current(struct env *env)
+{
+	const struct journal_end *end = &env->shared->journal;
+	struct journal *j = env->journal;
+	char *path;
+	int error;
+
+	if (j->fd >= 0 && j->files_begun == end->files_begun)
+		return 0;
+	if (j->fd >= 0)
+		close(j->fd);
+	path = journal_path(env->dir, end->file);
+	j->fd = file_owner_open(path, O_WRONLY | O_CREAT, 0600);
+	j->files_begun = end->files_begun;
+	error = j->fd < 0 ? errno : 0;
+	free(path);
+	return error;
+}
+
+static int
+begin_file(struct env *env, uint64_t sequence)
+{
+	struct journal_end *end = &env->shared->journal;
+	const int error =
+	    end->next == sequence ? 0 : remove_superseded(env->dir, sequence);
+
+	if (error != 0)
+		return error;
+	end->next = end->file = sequence;
+	end->offset = 0;
+	end->files_begun++;
+	return open_current(env);
+}
+
+static int
+add_commit(struct env *env, const struct marked_commit *c)
+{
+	struct journal_end *end = &env->shared->journal;
+	unsigned char head[JOURNAL_HEAD_SIZE];
+	const struct iovec parts[] = {
+	    {head, sizeof(head)}, {(void *)(uintptr_t)c->rows.p, c->rows.n}};
+	const int error =
+	    end->next != c->mark.sequence || end->offset >= FILE_BYTES
+		? begin_file(env, c->mark.sequence)
+		: open_current(env);
+	ssize_t n;
+
+	if (error != 0) {
+		end->next = 0;
+		return error;
+	}
+	be_put32(head, (uint32_t)c->rows.n);
+	be_put32(head + 4, checksum_add(0, c->rows.p, c->rows.n));
+	/* Even if it fails, or a full disk would get a file per commit. */
+	end->next++;
+	if ((n = pwritev(env->journal->fd, parts, 2, (off_t)end->offset)) < 0)
+		return errno;
+	if ((size_t)n < sizeof(head) + c->rows.n)
+		return ENOSPC;
+	end->offset += (size_t)n;
+	return 0;
+}
+
+void
+journal_add(struct txn *tx, struct slice rows)
+{
+	struct journal *j = tx->env->journal;
+	struct marked_commit c;
+	int error;
+
+	while (j != NULL && commit_mark_next(&rows, &c)) {
+		assert(tx->kind != TXN_READ && tx->has_snapshot);
+		if ((error = add_commit(tx->env, &c)) != 0 &&
+		    error != j->logged_error)
+			log_warn("backup", "writing the journal: %s",
+			    strerror(error));
+		j->logged_error = error;
+	}
+}
+
+enum err
+journal_rotate(struct txn *tx, void *mark)
+{
+	const struct commit_mark *m = mark;
+	const enum err e = commit_mark_get(tx, mark);
+
+	assert(tx->kind == TXN_WRITE_LOCAL);
+	if (e != ERR_OK)
+		return e;
+	return tx->env->journal != NULL &&
+		       begin_file(tx->env, m->sequence + 1) == 0
+		   ? ERR_OK
+		   : ERR_IO;
+}
+
+void
+journal_note_shipped(struct env *env, uint64_t sequence)
+{
+	env_pin(env);
+	atomic_store(&env->shared->journal.shipped, sequence);
+	env_unpin(env);
+}
+
+int
+journal_trim(const char *dir, uint64_t sequence, uint64_t *bytes)
+{
+	struct journal_files f;
+	int error = journal_list(dir, &f);
+	uint64_t size;
+	size_t i = 0;
+	char *path;
+
+	while (error == 0 && i + 1 < f.n && f.firsts[i + 1] <= sequence + 1)
+		error = remove_file(dir, f.firsts[i++]);
+	for (*bytes = 0; i < f.n; i++) {
+		path = journal_path(dir, f.firsts[i]);
+		if (files_size(path, &size) == 0)
+			*bytes += size;
+		free(path);
+	}
+	free(f.firsts);
+	return error;
+}
+
+int
+journal_remove(const char *dir)
+{
+	char *folder = xasprintf("%s/" DATA_JOURNAL_FOLDER, dir);
+	const int error = files_remove_dir(folder, is_journal_file);
+
+	free(folder);
+	return error;
+}
