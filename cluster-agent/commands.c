@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cluster-agent/backup/continuous.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
 #include "cluster-agent/jobs/backup_archivist.h"
@@ -51,6 +52,16 @@ shut_down(struct control_client *cl, const json_t *request, void *arg)
 	supervisor_shut_down();
 }
 
+static json_t *
+report_backups(const struct commands *c)
+{
+	json_t *report = archivist_report(c->archivist);
+
+	json_object_set_new(
+	    report, "continuous", continuous_backup_report(c->backup));
+	return report;
+}
+
 static void
 back_up(struct control_client *cl, const json_t *request, void *arg)
 {
@@ -77,7 +88,7 @@ back_up(struct control_client *cl, const json_t *request, void *arg)
 	else if (e == ERR_BUSY)
 		control_refuse(cl, e, "rillctl is already making a backup.");
 	else
-		control_result(cl, archivist_report(c->archivist));
+		control_result(cl, report_backups(c));
 }
 
 /* rillctl has made a backup, while it held the logs. */

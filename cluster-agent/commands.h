@@ -8,7 +8,7 @@
  *   backup     what archivist_report() says.  With {"begin": "increment"}, or
  *              "full", a backup is begun first, unless one is being made.
  *              Refused as "busy": rillctl makes one; as "invalid": no
- *              folder is configured.
+ *              folder is configured.  With a "backup_url" it has "continuous".
  *   note_backup  {}: who held the logs has made a backup, which was begun at
  *              {"begun": TICKS}, and has "bytes" and "isIncrement".
  *   scavenge   begin a pass; {"pass": N, "id", "isNew"}.  With {"wait": true}
@@ -34,7 +34,8 @@
  *              names in "setAside", and counts in "moreSetAside" those that do
  *              not fit.  With {"begin": true} a purge is requested first, which
  *              with {"removeSetAside": true} removes them.  Refused as "not
- *              master", or as "scavenge" is, but never as "taken".
+ *              master", or as "scavenge" is, but never as "taken".  With a
+ *              "backup_url" it has "backup": see docs/erasure.md.
  *   group_history  {"stepSeconds": N}.  Before that, the samples of the
  *              request's "stream" and "group" from "sinceMs" (since 1970) on
  *              come as progress, oldest first: {"samples": [[seconds since
@@ -93,6 +94,7 @@ struct commands {
 	const struct conf *conf;
 	struct keeper *keeper;
 	struct archivist *archivist;
+	struct continuous_backup *backup; /* may be NULL */
 	struct group_history *group_history;
 	atomic_uint holders;
 	atomic_uint waiters; /* for a pass, on behalf of replicas */

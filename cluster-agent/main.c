@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sysexits.h>
 
+#include "cluster-agent/backup/self_restore.h"
 #include "cluster-agent/supervisor.h"
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
@@ -25,13 +26,14 @@ static const char usage[] =
 
 static const struct option options[] = {
     {"config", required_argument, NULL, 'c'},
+    {"stage-restore", no_argument, NULL, 's'}, /* for the agent itself */
     {"help", no_argument, NULL, 'h'},
     {"version", no_argument, NULL, 'v'},
     {NULL, 0, NULL, 0},
 };
 
 static int
-run_agent(const char *path)
+run_agent(const char *path, bool stages_restore)
 {
 	char why[CONF_WHY_SIZE];
 	struct conf *conf;
@@ -42,7 +44,10 @@ run_agent(const char *path)
 		return EX_CONFIG;
 	}
 	log_allow_event_data(conf->log_event_data);
-	status = supervisor_run(conf);
+	if (path != NULL)
+		setenv("RILL_CONFIG", path, 1); /* see self_restore.h */
+	status =
+	    stages_restore ? self_restore_stage(conf) : supervisor_run(conf);
 	conf_free(&conf);
 	return status;
 }
@@ -51,6 +56,7 @@ int
 main(int argc, char **argv)
 {
 	const char *path = NULL;
+	bool stages_restore = false;
 	int c;
 
 	alloc_prepare();
@@ -59,6 +65,9 @@ main(int argc, char **argv)
 		switch (c) {
 		case 'c':
 			option_set(&path, "config", optarg);
+			break;
+		case 's':
+			stages_restore = true;
 			break;
 		case 'h':
 			fputs(usage, stdout);
@@ -76,5 +85,5 @@ main(int argc, char **argv)
 	}
 	/* jansson 2.14 leaves out a byte that it has no memory for. */
 	json_set_alloc_funcs(xmalloc, free);
-	return run_agent(path);
+	return run_agent(path, stages_restore);
 }

@@ -7,6 +7,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cluster-agent/backup/continuous.h"
+#include "cluster-agent/backup/self_restore.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
 #include "cluster-agent/control.h"
@@ -69,7 +71,8 @@ struct custodian {
 	struct scavenge_timer *scavenge_timer;
 	struct scavenger *scavenger;
 	struct archivist *archivist;
-	struct stats_history *history; /* NULL: there is no history */
+	struct continuous_backup *backup; /* may be NULL */
+	struct stats_history *history;    /* NULL: there is no history */
 	struct group_timer *group_timer;
 	struct group_history *group_history;
 	struct control *control;
@@ -208,12 +211,19 @@ recover_store(struct custodian *c)
 
 	if ((e = set_aside_finish(o.dir)) != ERR_OK)
 		return e;
-	e = migrated_store_install(c->conf, &c->was_copied);
+	if (c->cluster == NULL &&
+	    (e = self_restore_if_empty(c->conf)) == ERR_UNAVAILABLE)
+		_exit(EX_OK); /* told to stop; the next start goes on */
+	if (e == ERR_OK)
+		e = migrated_store_install(c->conf, &c->was_copied);
 	o.from_backup = c->was_copied;
 	if (e == ERR_OK && (e = convert_old_store(c, o.cache_bytes)) != ERR_OK)
 		return e;
 	if (e == ERR_OK)
 		e = check_tables_exist(o.dir);
+	if (e == ERR_OK)
+		e = continuous_backup_prepare(
+		    &c->backup, c->conf, c->was_copied);
 	if (e == ERR_OK && (e = env_open(&c->env, &o)) != ERR_OK)
 		return e;
 	if (e != ERR_OK ||
@@ -244,6 +254,8 @@ reign(struct custodian *c)
 	    .program = "rill-agent", .conf = c->conf, .patience_ms = WRITE_MS};
 	enum err e;
 
+	if ((e = continuous_backup_mark_gap(c->backup, c->env)) != ERR_OK)
+		return e;
 	role_reset(c->role, false);
 	role_assume(c->role, ROLE_MASTER, c->conf->url);
 	role_set_lease(c->role, ROLE_FOR_EVER);
@@ -273,7 +285,8 @@ check_restore(const char *dir)
 	if (!restore_is_unfinished(dir))
 		return ERR_OK;
 	log_error("agent",
-	    "%s: a restore did not finish; empty the folder and restore again",
+	    "%s: a restore did not finish; empty the folder and restore again, "
+	    "or repeat the command if the backup is a continuous one",
 	    dir);
 	return ERR_INVALID;
 }
@@ -293,7 +306,8 @@ start_services(struct custodian *c)
 	    .env = c->env,
 	    .keeper = c->keeper,
 	    .custody = c->custody,
-	    .store = store};
+	    .store = store,
+	    .backup = c->backup};
 
 	plan.reclaimer = c->reclaimer =
 	    reclaimer_start(c->env, c->keeper, c->cluster);
@@ -305,12 +319,15 @@ start_services(struct custodian *c)
 		    scavenge_timer_start(c->scavenger, c->env, store);
 	c->archivist = archivist_start(c->conf, c->env,
 	    c->cluster == NULL ? NULL : cluster_store(c->cluster), c->keeper);
+	continuous_backup_start(c->backup,
+	    &(struct backup_services){c->env, c->keeper, c->role, c->cluster});
 	c->history = stats_history_start(c->conf->data, c->tally, c->role);
 	c->group_timer = group_timer_start(store, c->conf->data, c->cluster);
 	c->group_history = group_history_start(store, GROUP_HISTORY_STEP_MS);
 	c->commands = (struct commands){.scavenger = c->scavenger,
 	    .purger = c->purger,
 	    .archivist = c->archivist,
+	    .backup = c->backup,
 	    .group_history = c->group_history,
 	    .keeper = c->keeper,
 	    .cluster = c->cluster,
@@ -423,6 +440,7 @@ retire(struct custodian *c)
 	alarm(RETIRE_S);
 	cluster_hand_over(c->cluster);
 	control_stop(&c->control);
+	continuous_backup_stop(c->backup);
 	group_history_stop(&c->group_history);
 	scavenge_timer_stop(&c->scavenge_timer);
 	scavenger_stop(&c->scavenger);

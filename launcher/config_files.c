@@ -72,6 +72,15 @@ replace_path(json_t *section, const char *key, const char *path)
 		console_die("the path of \"%s\" is not UTF-8", key);
 }
 
+static void
+anchor_backup(json_t *settings, const char *key)
+{
+	const char *path = json_string_value(json_object_get(settings, key));
+
+	if (path != NULL && path[0] != '\0' && strstr(path, ":/") == NULL)
+		replace_path(settings, key, arena_absolute(path));
+}
+
 /* Take the paths as conf_read() has resolved them: absolute, and relocated. */
 static void
 replace_paths(json_t *settings, const struct conf *c)
@@ -81,6 +90,8 @@ replace_paths(json_t *settings, const struct conf *c)
 
 	replace_path(settings, "data", c->data);
 	replace_path(settings, "backup_folder", c->backup_folder);
+	replace_path(settings, "backup_url", c->backup_url);
+	replace_path(settings, "backup_key_file", c->backup_key_file);
 	if (c->tls != NULL) {
 		replace_path(tls, "certificate_file", c->tls->certificate_file);
 		replace_path(tls, "key_file", c->tls->key_file);
@@ -165,6 +176,8 @@ complete_settings(struct plan *p)
 	    0)
 		console_die("the path of the data folder is not UTF-8");
 	anchor_certificates(p->settings);
+	anchor_backup(p->settings, "backup_url");
+	anchor_backup(p->settings, "backup_key_file");
 	/* A file's list of nodes has this one's URL. */
 	if (p->given_config == NULL || cluster == NULL)
 		plan_default(

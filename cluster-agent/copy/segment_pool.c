@@ -11,6 +11,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
+#include "store/bdb/segments/segment_stub.h"
 #include "store/maintenance/splice.h"
 #include "store/process/move_state.h"
 
@@ -21,7 +22,7 @@ struct candidate {
 	const char *origin; /* another store's folder that has it, or NULL */
 	enum soundness soundness;
 	bool is_staged; /* it is in the copy's folder */
-	bool is_fetched, is_pinned;
+	bool is_fetched, is_pinned, is_stub;
 };
 
 struct segment_pool {
@@ -57,16 +58,19 @@ find_or_add(struct segment_pool *p, const struct segment *s)
 	return &p->candidates[p->n++];
 }
 
-/* What cannot be read here is fetched instead. */
+/* What cannot be read here is fetched instead, and so is an old stub. */
 static void
 add_folder(struct segment_pool *p, const char *folder)
 {
 	struct segment_array found = {0};
+	struct segment_stub stub;
 	struct candidate *c;
 	size_t i;
 
 	segment_array_scan(&found, folder);
 	for (i = 0; i < found.n; i++) {
+		if (segment_stub_find(folder, &found.items[i], &stub))
+			continue;
 		c = find_or_add(p, &found.items[i]);
 		if (folder == p->folder)
 			c->is_staged = true;
@@ -194,6 +198,7 @@ find_source(const struct segment_pool *p, const struct segment *target,
 		s = &p->candidates[i].segment;
 		if (s->first <= position && position < s->end &&
 		    p->candidates[i].soundness != UNUSABLE &&
+		    !p->candidates[i].is_stub &&
 		    (s->first != target->first || s->end != target->end))
 			return s;
 	}
@@ -265,11 +270,14 @@ int
 segment_pool_add(struct segment_pool *p, const struct segment *s)
 {
 	struct candidate *c = find_or_add(p, s);
+	struct segment_stub stub;
 	int error;
 
 	assert(!c->is_pinned);
-	*c = (struct candidate){
-	    .segment = *s, .is_staged = true, .is_fetched = true};
+	*c = (struct candidate){.segment = *s,
+	    .is_staged = true,
+	    .is_fetched = true,
+	    .is_stub = segment_stub_find(p->folder, s, &stub)};
 	error = stage_candidate(p, c);
 	return error == ENOENT ? EBADMSG : error;
 }

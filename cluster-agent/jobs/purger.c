@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "cluster-agent/backup/continuous.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/jobs/reclaimer.h"
@@ -21,6 +22,7 @@
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/purge.h"
+#include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/maintenance/erasure/partition_sweep.h"
 #include "store/process/job_progress.h"
 
@@ -32,10 +34,12 @@
 /* Of a part's time, about so much goes into segments. */
 #define SEGMENTS_PERMILLE 950
 
+#define JOURNAL_WAIT_MS 5000
+
 #define TICKS_PER_HOUR ((int64_t)3600 * 10000000)
 
 /* What is next in a node's part. */
-enum purge_step { PURGE_SEGMENTS, PURGE_TABLES, PURGE_RAFT_LOG };
+enum purge_step { PURGE_SEGMENTS, PURGE_TABLES, PURGE_RAFT_LOG, PURGE_JOURNAL };
 
 struct purger {
 	const struct conf *conf;
@@ -91,6 +95,7 @@ purger_new(const struct store_renewal *renewal, struct cluster *cluster)
 	p->cluster = cluster;
 	p->purged = read_purged(p->conf->data);
 	cluster_note_purged(cluster, p->purged);
+	continuous_backup_note_purged(renewal->backup, p->purged);
 	return p;
 }
 
@@ -122,7 +127,7 @@ due_removal(const struct purge_removals *r, const struct purge_row *row)
 
 struct new_request {
 	const struct purger *purger;
-	enum purger_aside aside;
+	enum purger_reach reach;
 	int64_t now; /* in ticks */
 	int64_t id;
 };
@@ -136,15 +141,29 @@ update_removals(struct txn *tx, const struct purge_row *row,
 	enum err e = tbl_purge_get_removals(tx, &r);
 
 	if (e != ERR_OK ||
-	    (request->aside == PURGER_KEEP_ASIDE && r.waiting.request == 0))
+	    (request->reach != PURGER_REMOVE_ASIDE && r.waiting.request == 0))
 		return e;
 	r.due = due_removal(&r, row);
-	if (request->aside == PURGER_REMOVE_ASIDE)
+	if (request->reach == PURGER_REMOVE_ASIDE)
 		r.waiting = (struct purge_removal){request->id, request->now};
 	else if (r.carrier != row->requested || row->requested == row->ready)
 		r.waiting = (struct purge_removal){0};
 	r.carrier = request->id;
 	return tbl_purge_put_removals(tx, &r);
+}
+
+/* A backup that is turned off is purged if it is turned on again. */
+static enum err
+request_of_backup(struct txn *tx, const struct new_request *request)
+{
+	struct backup_state state;
+	const enum err e = tbl_backup_get(tx, &state);
+
+	if (e != ERR_OK || request->reach == PURGER_KEEP_BACKUP ||
+	    (state.store == 0 && request->purger->renewal.backup == NULL))
+		return e;
+	state.purge_requested = request->id;
+	return tbl_backup_put(tx, &state);
 }
 
 /* A txn_body_f.  Requests rise, whatever the masters' clocks say. */
@@ -159,20 +178,21 @@ put_request(struct txn *tx, void *arg)
 	if (e != ERR_OK)
 		return e;
 	request->id = MAX(request->now, MAX(purged, row.requested) + 1);
-	if ((e = update_removals(tx, &row, request)) != ERR_OK)
+	if ((e = update_removals(tx, &row, request)) != ERR_OK ||
+	    (e = request_of_backup(tx, request)) != ERR_OK)
 		return e;
 	row.requested = request->id;
 	return tbl_purge_put(tx, &row);
 }
 
 enum err
-purger_request(struct purger *p, enum purger_aside aside)
+purger_request(struct purger *p, enum purger_reach reach)
 {
 	struct new_request request = {
-	    .purger = p, .aside = aside, .now = clock_now_ticks()};
+	    .purger = p, .reach = reach, .now = clock_now_ticks()};
 	enum err e = txn_run_once(p->env, TXN_WRITE, put_request, &request);
 
-	if (e == ERR_OK && aside == PURGER_REMOVE_ASIDE)
+	if (e == ERR_OK && reach == PURGER_REMOVE_ASIDE)
 		log_warn("purge", "on request, every node will remove the "
 				  "stores that it has set aside by now");
 	return e;
@@ -182,13 +202,19 @@ purger_request(struct purger *p, enum purger_aside aside)
 static enum err
 put_withdrawal(struct txn *tx, void *request)
 {
+	struct backup_state state;
 	struct purge_row row;
 	enum err e = lock_row(tx, &row);
 
-	if (e != ERR_OK || row.requested != *(int64_t *)request)
+	if (e != ERR_OK || row.requested != *(int64_t *)request ||
+	    (e = tbl_backup_get(tx, &state)) != ERR_OK)
 		return e;
+	if (state.purge_requested > row.ready) {
+		state.purge_requested = state.purged;
+		e = tbl_backup_put(tx, &state);
+	}
 	row.requested = row.ready;
-	return tbl_purge_put(tx, &row);
+	return e == ERR_OK ? tbl_purge_put(tx, &row) : e;
 }
 
 enum err
@@ -208,16 +234,35 @@ purger_waiting(struct purger *p)
 		   : 0;
 }
 
+struct requests {
+	struct purge_row row;
+	struct backup_state backup;
+};
+
+static enum err
+read_requests(struct txn *tx, void *arg)
+{
+	struct requests *r = arg;
+	const enum err e = tbl_purge_get(tx, &r->row);
+
+	return e == ERR_OK ? tbl_backup_get(tx, &r->backup) : e;
+}
+
+/* Frequent scavenges must not keep the backup from ever being purged. */
 bool
 purger_is_due(struct purger *p)
 {
 	const int64_t hours = p->conf->purge_hours;
-	struct purge_row row;
+	struct requests r;
+	int64_t last;
 
-	return hours > 0 &&
-	       txn_run_once(p->env, TXN_READ, tbl_purge_get, &row) == ERR_OK &&
-	       row.requested == row.ready &&
-	       clock_now_ticks() - row.requested >= hours * TICKS_PER_HOUR;
+	if (hours == 0 ||
+	    txn_run_once(p->env, TXN_READ, read_requests, &r) != ERR_OK)
+		return false;
+	last = p->renewal.backup != NULL ? r.backup.purge_requested
+					 : r.row.requested;
+	return r.row.requested == r.row.ready &&
+	       clock_now_ticks() - last >= hours * TICKS_PER_HOUR;
 }
 
 /* A txn_body_f.  With 0 it writes the row as it is. */
@@ -345,6 +390,20 @@ purge_raft_log(struct purger *p, purger_proceed_f *proceed, void *arg)
 	return ERR_OK;
 }
 
+/* A bucket that is away must not keep a scavenge from ending. */
+static enum err
+await_journal(struct purger *p, purger_proceed_f *proceed, void *arg)
+{
+	const int64_t deadline = clock_mono_ms() + JOURNAL_WAIT_MS;
+
+	while (!continuous_backup_purge(p->renewal.backup, p->request) &&
+	       clock_mono_ms() < deadline && proceed(arg)) {
+		supply_entry(p);
+		clock_sleep_ms(WAIT_MS);
+	}
+	return ERR_OK;
+}
+
 /*
  * A node makes each removal once.  By a clock that is behind the master's, a
  * store that was set aside after the request could pass for an earlier one.
@@ -388,7 +447,8 @@ purger_run(struct purger *p, purger_proceed_f *proceed, void *arg)
 	static enum err (*const steps[])(struct purger *, purger_proceed_f *,
 	    void *) = {[PURGE_SEGMENTS] = purge_segments,
 	    [PURGE_TABLES] = purge_tables,
-	    [PURGE_RAFT_LOG] = purge_raft_log};
+	    [PURGE_RAFT_LOG] = purge_raft_log,
+	    [PURGE_JOURNAL] = await_journal};
 	struct purge_row row;
 	enum err e = txn_run_once(p->env, TXN_READ, tbl_purge_get, &row);
 
@@ -403,11 +463,12 @@ purger_run(struct purger *p, purger_proceed_f *proceed, void *arg)
 	/* Asked for now, the Raft log is usually gone when its turn comes. */
 	cluster_drop_log(p->cluster, p->applied);
 	p->progress = job_progress_begin(p->conf->data, JOB_PURGE);
-	while (p->step <= PURGE_RAFT_LOG &&
+	while (p->step <= PURGE_JOURNAL &&
 	       (e = steps[p->step](p, proceed, arg)) == ERR_OK)
 		p->step++;
 	job_progress_end(&p->progress);
-	if (e != ERR_OK)
+	if (e != ERR_OK ||
+	    !continuous_backup_purge(p->renewal.backup, p->request))
 		return e;
 	remove_set_aside(p);
 	end_part(p);
@@ -470,24 +531,50 @@ list_nodes(struct purger *p, struct cluster_purge nodes[CLUSTER_MAX_MEMBERS])
 	return 1;
 }
 
+static void
+add_backup(json_t *report, const struct purger *p, const struct requests *r,
+    bool have_nodes_purged)
+{
+	const int64_t request = r->backup.purge_requested;
+	const char *state = request == r->row.requested ? "complete" : "kept";
+	json_t *error = NULL;
+
+	if (request > r->backup.purged) {
+		error = continuous_backup_obstacle(p->renewal.backup, request);
+		state = error != NULL       ? "blocked"
+			: have_nodes_purged ? "purging"
+					    : "waiting";
+		json_object_set_new(report, "isComplete", json_false());
+	}
+	json_object_set_new(report, "backup",
+	    json_pack("{s:s, s:s, s:o*}", "url", p->conf->backup_url, "state",
+		state, "error", error));
+}
+
 enum err
 purger_report(struct purger *p, json_t **out)
 {
-	size_t n, max_names = SET_ASIDE_MAX_NAMES;
+	size_t i, n, max_names = SET_ASIDE_MAX_NAMES;
 	struct cluster_purge *nodes;
-	struct purge_row row;
-	enum err e = txn_run_once(p->env, TXN_READ, tbl_purge_get, &row);
+	bool have_purged = true;
+	struct requests r;
+	enum err e = txn_run_once(p->env, TXN_READ, read_requests, &r);
 
 	if (e != ERR_OK)
 		return e;
 	nodes = xcalloc(CLUSTER_MAX_MEMBERS, sizeof(*nodes));
 	n = list_nodes(p, nodes);
-	*out = describe_purge(nodes, n, &row, max_names);
-	while (max_names > 0 &&
-	       json_dumpb(*out, NULL, 0, JSON_COMPACT) > MAX_REPORT_BYTES) {
+	for (i = 0; i < n; i++)
+		have_purged &= nodes[i].is_heard &&
+			       nodes[i].purged >= r.backup.purge_requested;
+	*out = NULL;
+	do {
 		json_decref(*out);
-		*out = describe_purge(nodes, n, &row, --max_names);
-	}
+		*out = describe_purge(nodes, n, &r.row, max_names);
+		if (p->renewal.backup != NULL)
+			add_backup(*out, p, &r, have_purged);
+	} while (max_names-- > 0 &&
+		 json_dumpb(*out, NULL, 0, JSON_COMPACT) > MAX_REPORT_BYTES);
 	free(nodes);
 	return ERR_OK;
 }

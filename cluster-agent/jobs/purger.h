@@ -42,14 +42,18 @@ typedef bool purger_proceed_f(void *arg);
 
 /* For the master. */
 
-/* What it does with stores that are set aside by then, on any node. */
-enum purger_aside { PURGER_KEEP_ASIDE, PURGER_REMOVE_ASIDE };
+/* What it reaches besides the nodes' stores. */
+enum purger_reach {
+	PURGER_KEEP_BACKUP, /* nothing, so that a scavenge can be undone */
+	PURGER_KEEP_ASIDE,  /* the continuous backup */
+	PURGER_REMOVE_ASIDE /* that, and the stores set aside by then */
+};
 
 /*
  * Request a purge of all that is hidden or erased by now.  If it replaces one
  * that is not ready yet, it also removes what that would have.  Any thread.
  */
-enum err purger_request(struct purger *, enum purger_aside);
+enum err purger_request(struct purger *, enum purger_reach);
 
 /* Take back the request that is not ready yet, if it is this one. */
 enum err purger_withdraw(struct purger *, int64_t request);
@@ -72,7 +76,8 @@ enum err purger_prepare(
 /*
  * Do this node's part, unless it is done.  That waits for a running backup,
  * and in a cluster for the master.  To be called every second or so: the
- * master also helps the others to drop their logs.
+ * master also helps the others to drop their logs.  If the bucket is slow to
+ * take the journal, this returns ERR_OK, and a later call ends the part.
  */
 enum err purger_run(struct purger *, purger_proceed_f *, void *arg);
 

@@ -504,7 +504,7 @@ repeat_round(struct scavenger *sc)
 	sc->pass.is_sync_only = false;
 	mutex_unlock(&sc->loop.mutex);
 	if (sc->purger != NULL)
-		e = purger_request(sc->purger, PURGER_KEEP_ASIDE);
+		e = purger_request(sc->purger, PURGER_KEEP_BACKUP);
 	if (e == ERR_OK)
 		e = make_round(sc);
 	mutex_lock(&sc->loop.mutex);
@@ -604,7 +604,7 @@ scavenger_stop(struct scavenger **scp)
  * outlives this agent.  The mutex is unlocked meanwhile.
  */
 static enum err
-request_purge(struct scavenger *sc, bool removes_aside)
+request_purge(struct scavenger *sc, const struct scavenger_pass *pass)
 {
 	enum err e;
 
@@ -612,8 +612,9 @@ request_purge(struct scavenger *sc, bool removes_aside)
 		return ERR_OK;
 	sc->askers++;
 	mutex_unlock(&sc->loop.mutex);
-	e = purger_request(sc->purger,
-	    removes_aside ? PURGER_REMOVE_ASIDE : PURGER_KEEP_ASIDE);
+	e = purger_request(sc->purger, pass->removes_aside ? PURGER_REMOVE_ASIDE
+				       : pass->must_purge  ? PURGER_KEEP_ASIDE
+							  : PURGER_KEEP_BACKUP);
 	mutex_lock(&sc->loop.mutex);
 	sc->askers--;
 	return e;
@@ -650,7 +651,7 @@ scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
 		 !(may_join && is_joinable(sc, pass->asker)) &&
 		 (sc->pass.is_over || sc->kind != PASS_PURGE ||
 		     pass->must_purge))
-		e = request_purge(sc, pass->removes_aside);
+		e = request_purge(sc, pass);
 	if (e == ERR_OK && !sc->pass.is_over)
 		e = ERR_TAKEN;
 	joins = e == ERR_TAKEN && may_join && is_joinable(sc, pass->asker);

@@ -27,6 +27,7 @@ struct store_renewal {
 	struct reclaimer *reclaimer;
 	struct custody *custody;
 	struct store *store;
+	struct continuous_backup *backup; /* for the purger; may be NULL */
 };
 
 /*

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cluster-agent/backup/self_restore.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/cluster_node.h"
 #include "cluster-agent/copy/fetch.h"
@@ -71,6 +72,7 @@ struct coordinator {
 
 	/* While it is no member. */
 	enum bootstrap_step step;
+	struct self_restore restore;
 	int64_t step_ms; /* since when it is the same */
 	bool has_complained;
 	uint64_t wants;
@@ -509,12 +511,36 @@ explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 		    "that has KurrentDB's data, or else all nodes");
 }
 
-/* ERR_RECOVERY: the move is done, and the agent has to restart. */
+/*
+ * A node that is not heard may have a newer store than the backup.  So the
+ * restore begins with a majority, but counts only once all nodes are empty.
+ */
+static enum err
+restore_as_founder(struct coordinator *c)
+{
+	const bool was_staged = c->restore.state == SELF_RESTORE_STAGED;
+
+	self_restore_poll(&c->restore);
+	if (c->restore.state != SELF_RESTORE_STAGED)
+		return ERR_OK;
+	if (c->step == BOOTSTRAP_NOW)
+		return restart_after(self_restore_adopt(c->node->conf));
+	if (!was_staged)
+		log_info("cluster", "waiting for all nodes: the restored "
+				    "backup is used only if none has a store");
+	return ERR_OK;
+}
+
+/* ERR_RECOVERY: a move or a restore is done, and the agent has to restart. */
 static enum err
 bootstrap_cluster(struct coordinator *c)
 {
 	struct join *j = &c->join;
 
+	if (self_restore_is_enabled(c->node->conf) && j->row.position == 0 &&
+	    !bootstrap_hears_of_data(&c->view) &&
+	    c->restore.state != SELF_RESTORE_NO_BACKUP)
+		return restore_as_founder(c);
 	if (!move_state_has(j->dir, MOVE_PENDING)) {
 		j->store.has_quorum =
 		    bootstrap_has_log_quorum(&c->view, c->conf);
@@ -641,6 +667,8 @@ poll_as_nonmember(struct coordinator *c)
 		return e;
 	if (peers_twin(c->node->peers) != PEERS_NO_TWIN)
 		return join_start_over(&c->join);
+	if (c->step == BOOTSTRAP_NOT_BEST || leader != NULL)
+		self_restore_cancel(&c->restore, c->node->conf);
 	if (c->step == BOOTSTRAP_NOW ||
 	    (c->step == BOOTSTRAP_SOON && waited_ms >= MAJORITY_MS))
 		return bootstrap_cluster(c);

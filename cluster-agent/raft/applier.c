@@ -10,6 +10,7 @@
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "store/bdb/disk_space.h"
+#include "store/bdb/journal/journal.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/consumers.h"
 #include "store/bdb/tables/counters.h"
@@ -129,6 +130,7 @@ apply_batch(struct txn *tx, void *arg)
 	if (e != ERR_OK || (e = write_set_apply(tx, rows)) != ERR_OK ||
 	    (e = tbl_counters_get(tx, &counters)) != ERR_OK)
 		return e;
+	journal_add(tx, rows);
 	a->end = counters.position;
 	while (a->wakeup != NULL && next_stream(&rows, &name))
 		wakeup_announce(a->wakeup, name, a->end);

@@ -21,7 +21,7 @@ add_product() { # NAME USER ID
 
 add_product eventstore eventstore 1000
 add_product kurrentdb kurrent 1001
-add_folders rill /var/lib/rill /run/rill
+add_folders rill /var/lib/rill /run/rill /backup
 
 install "$(dirname "$0")/kurrentd" /opt/kurrentdb
 for name in kurrentdb/KurrentDB kurrentdb/eventstored eventstore/eventstored \
