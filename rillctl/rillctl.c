@@ -96,13 +96,23 @@ warn_of_other_url(const struct ctl_command *c, const struct conf *conf)
 static enum ctl_data_need
 need_of(const struct ctl_command *c)
 {
-	if (c->run == ctl_restore)
+	if (c->takes & TAKES_BACKUP)
 		return CTL_DATA_NOTHING;
 	if (c->run == ctl_status || c->run == ctl_verify ||
 	    c->run == ctl_backup || c->run == ctl_export ||
 	    c->run == ctl_set_aside)
 		return CTL_DATA_STORE;
 	return CTL_DATA_SETTINGS;
+}
+
+static bool
+needs_no_node(const struct ctl_command *c, const struct ctl_args *args)
+{
+	if (c->run == ctl_restore)
+		return args->to != NULL || args->dry_run;
+	return (c->takes & TAKES_BACKUP) &&
+	       args->nwords >
+		   (c->run == ctl_backup_forget ? 1U : 0U); /* a URL */
 }
 
 static int
@@ -112,7 +122,8 @@ run_locally(const struct ctl_command *c, struct ctl_args *args)
 	int status;
 	enum err e;
 
-	args->works_offline = c->run == ctl_verify || c->run == ctl_restore;
+	args->works_offline = c->run == ctl_verify || (c->takes & TAKES_BACKUP);
+	args->needs_no_node = needs_no_node(c, args);
 	e = ctl_local_node_read(&conf, args, need_of(c));
 	if (e == ERR_UNAVAILABLE && c->run_remote != NULL)
 		ctl_text_fail(0, "for a node on another machine, add --url "
@@ -120,7 +131,8 @@ run_locally(const struct ctl_command *c, struct ctl_args *args)
 	if (e != ERR_OK)
 		return EX_CONFIG;
 	warn_of_other_url(c, conf);
-	file_owner_adopt(args->to != NULL ? args->to : conf->data);
+	if (c->run != ctl_backup_drill)
+		file_owner_adopt(args->to != NULL ? args->to : conf->data);
 	args->conf = conf;
 	status = c->run(args);
 	conf_free(&conf);

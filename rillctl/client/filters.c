@@ -111,8 +111,8 @@ check_zone(int64_t ticks, const char *name, const char *text)
 	    minutes % 60, text);
 }
 
-static bool
-parse_time(int64_t *ticks, const char *name, const char *text)
+bool
+ctl_filters_parse_time(int64_t *ticks, const char *name, const char *text)
 {
 	size_t n = strlen(text);
 
@@ -155,7 +155,7 @@ add_time(
 
 	if (value == NULL || value[0] == '\0')
 		return add_text(s, name, value);
-	if (!parse_time(ticks, name, value))
+	if (!ctl_filters_parse_time(ticks, name, value))
 		return EX_DATAERR;
 	clock_print(text, *ticks);
 	return add_text(s, name, text);

@@ -4,6 +4,7 @@
 #ifndef RILLCTL_CLIENT_FILTERS_H
 #define RILLCTL_CLIENT_FILTERS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct ctl_args;
@@ -19,5 +20,9 @@ struct ctl_filters {
  * query either way.
  */
 int ctl_filters_read(struct ctl_filters *, const struct ctl_args *);
+
+/* Read the time of an option.  False: standard error says what is wrong. */
+bool ctl_filters_parse_time(
+    int64_t *ticks, const char *option, const char *value);
 
 #endif

@@ -370,10 +370,10 @@ ctl_local_node_read(
 		*out = read_folder_config(args->data, need);
 		return *out != NULL ? ERR_OK : ERR_INVALID;
 	}
-	if (args->to != NULL && args->config == NULL) {
+	if (args->needs_no_node && args->config == NULL) {
 		/* A restore needs no node, but a larger cache speeds it up. */
 		if (conf_read(out, conf_path(NULL), why) != ERR_OK)
-			*out = conf_default(args->to);
+			*out = conf_default(args->to != NULL ? args->to : ".");
 		return ERR_OK;
 	}
 	if ((path = find_local_config(args)) == NULL)

@@ -118,6 +118,12 @@ int ctl_backup_remote(struct ctl_remote *);
 /* EX_DATAERR: the backup is damaged. */
 int ctl_restore(const struct ctl_args *);
 
+/* For a continuous backup.  EX_NOPERM: wrong credentials, or a wrong key. */
+int ctl_restore_moment(const struct ctl_args *, const char *data);
+int ctl_backup_list(const struct ctl_args *);
+int ctl_backup_drill(const struct ctl_args *);
+int ctl_backup_forget(const struct ctl_args *);
+
 /* A file is there when it is whole. */
 int ctl_export(const struct ctl_args *);
 int ctl_import(const struct ctl_args *);

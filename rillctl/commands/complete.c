@@ -278,6 +278,19 @@ takes_of_all(const struct ctl_command *first)
 	return takes;
 }
 
+/* Whether what is typed may become an action, rather than an argument. */
+static bool
+begins_action(const struct ctl_command *first, const char *typed)
+{
+	const struct ctl_command *row = first;
+
+	for (; row->name != NULL && strcmp(row->name, first->name) == 0; row++)
+		if (row->action != NULL &&
+		    slice_starts(slice_str(row->action), typed))
+			return true;
+	return first->action != NULL;
+}
+
 static void
 offer_next(struct completion *c)
 {
@@ -297,10 +310,10 @@ offer_next(struct completion *c)
 	if ((command = ctl_syntax_find(args->words[0], args->words[1])) == NULL)
 		return;
 	own = command->action == NULL ? 1 : 2;
-	takes = args->nwords < own ? takes_of_all(command) : command->takes;
+	takes = args->nwords == 1 ? takes_of_all(command) : command->takes;
 	if (is_option) {
 		offer_options(c, takes);
-	} else if (args->nwords < own) {
+	} else if (args->nwords == 1 && begins_action(command, c->line.last)) {
 		offer_commands(c, command->name);
 	} else {
 		args->words += own;

@@ -81,6 +81,14 @@ count_nodes(const json_t *report, const char *state)
 	return n;
 }
 
+/* Of the continuous backup, if there is one. */
+static bool
+is_backup(const json_t *report, const char *state)
+{
+	return strcmp(ctl_text_of(json_object_get(report, "backup"), "state"),
+		   state) == 0;
+}
+
 /* A row for each store of a node, and one for those without a name. */
 static void
 add_set_aside(json_t *rows, const json_t *node)
@@ -124,6 +132,7 @@ print_report(const struct watch *w)
 	struct ctl_table table = {.columns = {{"NODE", "url", CTL_TABLE_TEXT},
 				      {"PURGE", "state", CTL_TABLE_TEXT}}};
 	const char *requested = ctl_text_of(w->report, "requested");
+	json_t *rows;
 
 	if (w->args->json) {
 		ctl_text_print_document(w->report);
@@ -135,7 +144,10 @@ print_report(const struct watch *w)
 		fputs("requested at ", stdout);
 		ctl_text_print(stdout, slice_str(requested));
 		putchar('\n');
-		ctl_table_print(&table, json_object_get(w->report, "nodes"));
+		rows = json_copy(json_object_get(w->report, "nodes"));
+		json_array_append(rows, json_object_get(w->report, "backup"));
+		ctl_table_print(&table, rows);
+		json_decref(rows);
 	}
 	print_set_aside(w->report);
 }
@@ -160,6 +172,8 @@ draw_state(const struct watch *w, size_t waiting, size_t purging)
 
 	if (waiting > 0)
 		fputs("\rscavenging \033[K", stderr);
+	else if (purging == 0)
+		fputs("\rpurging the backup \033[K", stderr);
 	else
 		fprintf(stderr, "\rnodes still purging: %zu \033[K", purging);
 	ctl_jobs_draw(job);
@@ -177,7 +191,9 @@ await_nodes(struct watch *w)
 	while (status == EX_OK && time_requested(w->report) >= requested) {
 		waiting = count_nodes(w->report, "waiting");
 		purging = count_nodes(w->report, "purging");
-		if (waiting + purging == 0)
+		if (waiting == 0 &&
+		    (is_backup(w->report, "blocked") ||
+			(purging == 0 && !is_backup(w->report, "purging"))))
 			break;
 		if (is_terminal)
 			draw_state(w, waiting, purging);
@@ -216,6 +232,16 @@ run_purge(struct watch *w, bool begins)
 		status = ctl_text_fail(EX_TEMPFAIL,
 		    "the purge is not complete: a node is away, and will purge "
 		    "when it returns; see `rillctl purge-status`");
+	if (status == EX_OK && (begins || !w->args->json) &&
+	    is_backup(w->report, "blocked"))
+		status = ctl_text_fail(begins ? EX_TEMPFAIL : EX_OK,
+		    "the purge is not complete, and keeps trying the backup: "
+		    "%s",
+		    ctl_text_of(json_object_get(w->report, "backup"), "error"));
+	if (status == EX_OK && begins && is_backup(w->report, "waiting"))
+		status = ctl_text_fail(EX_TEMPFAIL,
+		    "the purge is not complete: the backup waits "
+		    "for a node that is away");
 	json_decref(w->report);
 	return status;
 }

@@ -4,11 +4,13 @@
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/files/files.h"
 #include "lib/spelling.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/commands/syntax.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/text.h"
+#include "store/maintenance/backup/manifest.h"
 
 #define REMOTE (TAKES_URL | TAKES_JSON)
 #define LOCAL  (TAKES_CONFIG | TAKES_JSON)
@@ -126,6 +128,12 @@ const struct ctl_command ctl_syntax_commands[] = {
 	ctl_purge_status, ctl_purge_status_remote},
     {"backup", NULL, "[DIR]", "back up the running store", EITHER | TAKES_FULL,
 	ctl_backup, ctl_backup_remote},
+    {"backup", "list", "[URL]", "show what a continuous backup can restore",
+	LOCAL | TAKES_BACKUP, ctl_backup_list, NULL},
+    {"backup", "drill", "[URL]", "restore it to a scratch folder, and verify",
+	LOCAL | TAKES_BACKUP | TAKES_MOMENT | TAKES_TO, ctl_backup_drill, NULL},
+    {"backup", "forget", "TIMELINE [URL]", "delete one of its timelines",
+	LOCAL | TAKES_BACKUP | TAKES_FORCE, ctl_backup_forget, NULL},
     {"user", "list", "", "list accounts", EITHER, ctl_user, ctl_user_remote},
     {"user", "add", "LOGIN", "create an account", EITHER | TAKES_ACCOUNT,
 	ctl_user, ctl_user_remote},
@@ -155,8 +163,8 @@ const struct ctl_command ctl_syntax_commands[] = {
 	LOCAL, ctl_forget, NULL},
     {"verify", NULL, "", "check the store, running or not", LOCAL, ctl_verify,
 	NULL},
-    {"restore", NULL, "DIR", "restore a backup", LOCAL | TAKES_TO, ctl_restore,
-	NULL},
+    {"restore", NULL, "DIR", "restore a backup, from a folder or a URL",
+	LOCAL | TAKES_TO | TAKES_BACKUP | TAKES_MOMENT, ctl_restore, NULL},
     {"export", NULL, "[FILE]", "write events as lines of JSON",
 	LOCAL | TAKES_STREAM, ctl_export, NULL},
     {"import", NULL, "[FILE]", "load the events of an export",
@@ -205,6 +213,19 @@ find_action(const struct ctl_command *first, const char *action)
 	return NULL;
 }
 
+/* Of a command that also works without an action.  A backup's folder wins. */
+static const struct ctl_command *
+find_variant(const struct ctl_command *plain, const char *word)
+{
+	const struct ctl_command *c = plain + 1;
+
+	for (; c->name != NULL && strcmp(c->name, plain->name) == 0; c++)
+		if (strcmp(c->action, word) == 0 &&
+		    !files_have(word, MANIFEST_FILE))
+			return c;
+	return plain;
+}
+
 const struct ctl_command *
 ctl_syntax_find(const char *name, const char *action)
 {
@@ -213,9 +234,9 @@ ctl_syntax_find(const char *name, const char *action)
 
 	for (c = ctl_syntax_commands; c->name != NULL; c++) {
 		if (strcmp(c->name, name) == 0)
-			return c->action == NULL || action == NULL
-				   ? c
-				   : find_action(c, action);
+			return action == NULL      ? c
+			       : c->action == NULL ? find_variant(c, action)
+						   : find_action(c, action);
 		if (c->about != NULL)
 			consider_command(&spelling, c->name);
 	}

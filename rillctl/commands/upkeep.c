@@ -18,6 +18,7 @@
 #include "rillctl/client/http.h"
 #include "rillctl/client/store.h"
 #include "rillctl/commands/commands.h"
+#include "rillctl/commands/findings.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/progress.h"
 #include "rillctl/terminal/report.h"
@@ -27,10 +28,12 @@
 #include "store/bdb/page_check.h"
 #include "store/events/name.h"
 #include "store/maintenance/backup/backup.h"
+#include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/convert/convert.h"
 #include "store/maintenance/export/export.h"
 #include "store/maintenance/import/import.h"
+#include "store/maintenance/repository/fetcher.h"
 #include "store/maintenance/verify.h"
 #include "store/process/custody.h"
 #include "store/process/ipc/control.h"
@@ -38,60 +41,12 @@
 
 #define GRACE_MS    1000
 #define PATIENCE_MS 2000
-#define MOST_LISTED 1000 /* faults in the JSON; all are counted */
-
-/* What a verification has found. */
-struct findings {
-	struct ctl_progress progress;
-	json_t *messages; /* with --json; else NULL: they are printed at once */
-};
-
-/* The faults go to standard output, and a bar to the terminal. */
-static void
-print_fault(void *arg, const char *sentence)
-{
-	struct findings *f = arg;
-
-	if (f->messages == NULL) {
-		ctl_progress_end(&f->progress);
-		puts(sentence);
-	} else if (json_array_size(f->messages) < MOST_LISTED) {
-		json_array_append_new(f->messages, json_string(sentence));
-	}
-}
-
-/*
- * Say how many there are; returns an exit status.  remark goes into the text,
- * and more, which is freed, into the JSON.
- */
-static int
-print_faults(const struct verify *v, const char *remark, json_t *more)
-{
-	const struct findings *f = v->arg;
-	json_t *all = json_pack("{s:I, s:I, s:I, s:O?}", "events",
-	    (json_int_t)v->events, "streams", (json_int_t)v->streams, "faults",
-	    (json_int_t)v->faults, "messages", f->messages);
-
-	json_object_update_new(all, more);
-	if (f->messages != NULL)
-		ctl_text_print_document(all);
-	else if (v->faults == 0)
-		printf("%" PRIu64 " events in %" PRIu64
-		       " streams%s: no faults\n",
-		    v->events, v->streams, remark);
-	else
-		printf("%" PRIu64 " events in %" PRIu64 " streams%s: %" PRIu64
-		       " fault(s)\n",
-		    v->events, v->streams, remark, v->faults);
-	json_decref(all);
-	return v->faults == 0 ? EX_OK : EX_DATAERR;
-}
 
 /* A verify_progress_f. */
 static void
 show_rows(void *arg, const struct verify *v)
 {
-	struct findings *f = arg;
+	struct ctl_findings *f = arg;
 
 	ctl_progress_show(&f->progress, v->rows, v->all, v->rows);
 }
@@ -197,6 +152,25 @@ verify_old_store(const struct env_options *o, struct verify *v)
 	return ERR_OK;
 }
 
+/* In the agent's place, this process fetches offloaded events. */
+static enum err
+verify_with_backup(
+    const struct conf *conf, const struct env_options *o, struct verify *v)
+{
+	struct repository r = {.bucket.url = conf->backup_url};
+	struct fetcher *fetcher = NULL;
+	enum err e;
+
+	if (conf->backup_url != NULL &&
+	    (repository_open(&r, conf->backup_key_file) != ERR_OK ||
+		fetcher_start(&fetcher, &r, conf->data, conf) != ERR_OK))
+		ctl_text_complain(r.bucket.why);
+	e = verify_closed(o, v);
+	fetcher_stop(&fetcher);
+	repository_close(&r);
+	return e;
+}
+
 /* No agent runs: take its place while the store is checked. */
 static enum err
 verify_alone(const struct conf *conf, struct custody *c, struct verify *v)
@@ -215,7 +189,7 @@ verify_alone(const struct conf *conf, struct custody *c, struct verify *v)
 	check_log_end(conf->data, v);
 	if (advise_on_damage(conf, v) || !verify_tables_exist(conf->data, v))
 		return ERR_OK;
-	e = verify_closed(&o, v);
+	e = verify_with_backup(conf, &o, v);
 	return blame_store(v, e,
 	    v->is_recovered
 		? "A table cannot be read to its end."
@@ -227,9 +201,10 @@ int
 ctl_verify(const struct ctl_args *args)
 {
 	const struct conf *conf = args->conf;
-	struct findings found = {.progress.what = "events"};
-	struct verify v = {
-	    .on_fault = print_fault, .on_progress = show_rows, .arg = &found};
+	struct ctl_findings found = {.progress.what = "events"};
+	struct verify v = {.on_fault = ctl_findings_add,
+	    .on_progress = show_rows,
+	    .arg = &found};
 	struct custody *c;
 	bool alone;
 	int status;
@@ -247,7 +222,7 @@ ctl_verify(const struct ctl_args *args)
 		status = ctl_text_fail(
 		    EX_UNAVAILABLE, "cannot verify the store: %s", err_text(e));
 	else
-		status = print_faults(&v,
+		status = ctl_findings_print(&v,
 		    alone ? " and the pages of all tables" : "",
 		    json_pack("{s:b}", "hasCheckedPages", alone));
 	json_decref(found.messages);
@@ -299,20 +274,6 @@ show_backup(void *arg, const struct backup *b)
 }
 
 static int
-status_of(enum err e)
-{
-	if (e == ERR_OK)
-		return EX_OK;
-	if (e == ERR_WRONG_VERSION)
-		return EX_CANTCREAT;
-	if (e == ERR_INVALID || e == ERR_TAKEN || e == ERR_CORRUPT)
-		return EX_DATAERR;
-	if (e == ERR_NO_EVENT)
-		return EX_NOINPUT;
-	return e == ERR_UNAVAILABLE ? EX_UNAVAILABLE : EX_IOERR;
-}
-
-static int
 report_backup(struct making *m, enum err e)
 {
 	const struct backup *b = &m->b;
@@ -320,7 +281,7 @@ report_backup(struct making *m, enum err e)
 
 	ctl_progress_end(&m->progress);
 	if (e != ERR_OK)
-		return ctl_text_fail(status_of(e), "%s", b->why);
+		return ctl_text_fail(ctl_backup_exit(e), "%s", b->why);
 	result =
 	    json_pack("{s:b, s:I, s:o*, s:o*}", "isIncrement", b->is_increment,
 		"bytes", (json_int_t)b->bytes, "folder", json_string(b->dir),
@@ -383,25 +344,16 @@ ctl_backup(const struct ctl_args *args)
 	return status;
 }
 
-/* A restore_progress_f. */
-static void
-show_restore(void *arg, const struct restore *r)
+static int
+restore_folder(const struct ctl_args *args, const char *data)
 {
-	struct findings *f = arg;
-
-	ctl_progress_show(&f->progress, r->bytes, r->all, r->bytes >> 20);
-}
-
-int
-ctl_restore(const struct ctl_args *args)
-{
-	struct findings found = {.progress.what = "MiB",
+	struct ctl_findings found = {.progress.what = "MiB",
 	    .messages = args->json ? json_array() : NULL};
-	struct verify v = {.on_fault = print_fault, .arg = &found};
+	struct verify v = {.on_fault = ctl_findings_add, .arg = &found};
 	struct restore r = {.dir = args->words[0],
-	    .data = args->to != NULL ? args->to : args->conf->data,
+	    .data = data,
 	    .cache_bytes = (size_t)args->conf->cache_mb << 20,
-	    .on_progress = show_restore,
+	    .on_progress = ctl_findings_show_restore,
 	    .verify = &v,
 	    .arg = &found};
 	enum err e = restore_run(&r);
@@ -412,13 +364,33 @@ ctl_restore(const struct ctl_args *args)
 	if (e == ERR_OK) {
 		clock_print(at, r.at);
 		snprintf(remark, sizeof(remark), ", as of %s", at);
-		status =
-		    print_faults(&v, remark, json_pack("{s:s}", "asOf", at));
+		status = ctl_findings_print(
+		    &v, remark, json_pack("{s:s}", "asOf", at));
 	} else {
-		status = ctl_text_fail(status_of(e), "%s", r.why);
+		status = ctl_text_fail(ctl_backup_exit(e), "%s", r.why);
 	}
 	json_decref(found.messages);
 	return status;
+}
+
+int
+ctl_restore(const struct ctl_args *args)
+{
+	const char *data = args->to != NULL ? args->to : args->conf->data;
+	const char *from = args->words[0];
+	const bool names_moment =
+	    args->until != NULL || args->timeline != NULL || args->dry_run;
+
+	if (!files_have(from, MANIFEST_FILE) &&
+	    (names_moment || strstr(from, "://") != NULL ||
+		files_have(from, REPOSITORY_CATALOG)))
+		return ctl_restore_moment(args, data);
+	if (names_moment)
+		return ctl_text_fail(EX_USAGE,
+		    "%s has only one moment; --until, --timeline and --dry-run "
+		    "are for a continuous backup",
+		    from);
+	return restore_folder(args, data);
 }
 
 /* An export, and where it goes. */

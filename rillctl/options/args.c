@@ -32,8 +32,9 @@ const struct ctl_option ctl_args_options[] = {
 	"trust the certificate authorities in FILE"},
     {"cert", "FILE", TEXT(cert), TAKES_URL | TAKES_LOGIN,
 	"sign in with the PEM certificate in FILE"},
-    {"key", "FILE", TEXT(key), TAKES_URL | TAKES_LOGIN,
-	"its private key (default: in the certificate's file)"},
+    {"key", "FILE", TEXT(key), TAKES_URL | TAKES_LOGIN | TAKES_BACKUP,
+	"the certificate's private key (default: in its file);\n"
+	"a continuous backup's key (default: backup_key_file)"},
     {"config", "FILE", TEXT(config), TAKES_CONFIG | TAKES_URL,
 	"the local node's rill.json (default: $RILL_CONFIG, the\n"
 	"installed one, or that of rill or \"make run\")"},
@@ -97,8 +98,9 @@ const struct ctl_option ctl_args_options[] = {
 	"only events from this time on: 2026-01-31 (UTC) or\n"
 	"2026-01-31T08:00+01:00; except for migrate, also today,\n"
 	"yesterday, or an age such as 90s, 15m, 2h or 7d"},
-    {"until", "TIME", TEXT(until), TAKES_FILTER,
-	"only events from before this time"},
+    {"until", "TIME", TEXT(until), TAKES_FILTER | TAKES_MOMENT,
+	"only events from before this time; a restore includes\n"
+	"it, and also takes a position"},
     {"contains", "TEXT", TEXT(contains), TAKES_FILTER,
 	"only events whose data contains this text"},
     {"where", "/PATH=VALUE", TEXT(where), TAKES_FILTER,
@@ -118,10 +120,14 @@ const struct ctl_option ctl_args_options[] = {
     {"reader", "STREAM/N", TEXT(reader), TAKES_CHOICE,
 	"copy nothing; translate an event number on the source,\n"
 	"such as '$ce-order/1234' or '$all/56789', to this node's"},
-    {"dry-run", NULL, FLAG(dry_run), TAKES_CHOICE | TAKES_ERASURE,
-	"write nothing; report what would be erased, or what\n"
-	"migrate could not copy"},
-    {"to", "DIR", TEXT(to), TAKES_TO, "restore into this data folder"},
+    {"dry-run", NULL, FLAG(dry_run),
+	TAKES_CHOICE | TAKES_ERASURE | TAKES_MOMENT,
+	"write nothing; report what would be erased or restored,\n"
+	"or what migrate could not copy"},
+    {"to", "DIR", TEXT(to), TAKES_TO,
+	"restore into this data folder; drill below it"},
+    {"timeline", "N", TEXT(timeline), TAKES_MOMENT,
+	"restore this one (default: the one written last)"},
     {"no-vote", NULL, FLAG(no_vote), TAKES_VOTE,
 	"the node serves as a replica, but does not vote and\n"
 	"never becomes master"},

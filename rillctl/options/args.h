@@ -41,6 +41,8 @@
 #define TAKES_FORCE     (1u << 26)
 #define TAKES_APPEND    (1u << 27)
 #define TAKES_PURGE     (1u << 28)
+#define TAKES_BACKUP    (1u << 29) /* it reads a continuous one */
+#define TAKES_MOMENT    (1u << 30)
 
 #define CTL_ARGS_STREAMS 256 /* how often --stream can be given */
 
@@ -71,7 +73,7 @@ struct ctl_args {
 	const char *config, *full_name, *to, *partition, *cert, *key;
 	const char *url, *user, *passfile, *cacert, *type, *id, *since, *reader;
 	const char *until, *contains, *where, *tag, *reason, *everywhere, *data;
-	const char *export;
+	const char *export, *timeline;
 	int64_t expect;      /* -2: any version */
 	int64_t from, count; /* -1: not given */
 	bool full, lines, json, bytes, backwards, follow, verify, dry_run;
@@ -80,6 +82,7 @@ struct ctl_args {
 	bool hard, all, emit, track, once, disabled, with_streams, no_vote;
 	bool remove, force, append, remove_set_aside;
 	bool works_offline; /* the command needs no running node */
+	bool needs_no_node; /* nor any node's settings */
 	bool is_completing; /* be quick, and ask for no password */
 };
 

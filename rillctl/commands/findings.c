@@ -1,0 +1,74 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <sysexits.h>
+
+#include "rillctl/commands/findings.h"
+#include "rillctl/terminal/text.h"
+#include "store/maintenance/backup/restore.h"
+#include "store/maintenance/verify.h"
+
+#define MOST_LISTED 1000 /* faults in the JSON; all are counted */
+
+void
+ctl_findings_add(void *arg, const char *sentence)
+{
+	struct ctl_findings *f = arg;
+
+	if (f->messages == NULL) {
+		ctl_progress_end(&f->progress);
+		puts(sentence);
+	} else if (json_array_size(f->messages) < MOST_LISTED) {
+		json_array_append_new(f->messages, json_string(sentence));
+	}
+}
+
+void
+ctl_findings_show_restore(void *arg, const struct restore *r)
+{
+	struct ctl_findings *f = arg;
+
+	ctl_progress_show(&f->progress, r->bytes, r->all, r->bytes >> 20);
+}
+
+int
+ctl_findings_print(const struct verify *v, const char *remark, json_t *more)
+{
+	const struct ctl_findings *f = v->arg;
+	json_t *all = json_pack("{s:I, s:I, s:I, s:O?}", "events",
+	    (json_int_t)v->events, "streams", (json_int_t)v->streams, "faults",
+	    (json_int_t)v->faults, "messages", f->messages);
+
+	json_object_update_new(all, more);
+	if (f->messages != NULL)
+		ctl_text_print_document(all);
+	else if (v->faults == 0)
+		printf("%" PRIu64 " events in %" PRIu64
+		       " streams%s: no faults\n",
+		    v->events, v->streams, remark);
+	else
+		printf("%" PRIu64 " events in %" PRIu64 " streams%s: %" PRIu64
+		       " fault(s)\n",
+		    v->events, v->streams, remark, v->faults);
+	json_decref(all);
+	return v->faults == 0 ? EX_OK : EX_DATAERR;
+}
+
+int
+ctl_backup_exit(enum err e)
+{
+	if (e == ERR_OK)
+		return EX_OK;
+	if (e == ERR_WRONG_VERSION)
+		return EX_CANTCREAT;
+	if (e == ERR_INVALID || e == ERR_TAKEN || e == ERR_CORRUPT)
+		return EX_DATAERR;
+	if (e == ERR_NO_EVENT)
+		return EX_NOINPUT;
+	if (e == ERR_DENIED)
+		return EX_NOPERM;
+	return e == ERR_UNAVAILABLE || e == ERR_BUSY ? EX_UNAVAILABLE
+						     : EX_IOERR;
+}
