@@ -76,6 +76,24 @@ groups:
             Node {{ $labels.instance }} has a damaged file with events. The agent's log says which.
             A cluster mends it from another member, and a lone node needs the file from a backup.
 
+      - alert: RillBackupLate
+        expr: rill_backup_lag_seconds > 60
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The continuous backup of {{ $labels.instance }} is more than a minute behind.
+            Unless it is uploading its first snapshot, the agent's log says why.
+
+      - alert: RillBackupFailing
+        expr: rill_backup_failing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A task of the continuous backup keeps failing on {{ $labels.instance }}.
+            GET /admin/backup has the error.
+
       - alert: RillDiskNearlyFull
         expr: rill_disk_free_bytes < 2^30 or rill_disk_free_bytes < rill_disk_bytes / 10
         for: 5m

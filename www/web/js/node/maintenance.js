@@ -34,16 +34,20 @@ export function maintenance() {
     h("button", { type: "button", onclick: () => begin(query) }, name));
   const facts = h("dl", { class: "facts" }, h("dt", null, "Folder"), folder, h("dt", null, "Last backup"), last);
   const without = h("p", { class: "dim" }, "Set ", h("code", null, "backup_folder"), " in rill.json to start backups from this page.");
+  const shipping = h("p");
   const purge = purgePanel();
   const element = h("section", { class: "card" }, h("h2", null, "Maintenance"),
     h("div", { class: "columns upkeep" },
-      h("div", null, h("h3", null, "Backup"), without, facts, progress, h("div", { class: "actions" }, buttons)),
+      h("div", null, h("h3", null, "Backup"), shipping, without, facts, progress, h("div", { class: "actions" }, buttons)),
       h("div", null, h("h3", null, "Scavenging"), h("p", { class: "dim" }, "Removes deleted and expired events from the disk."),
         h("div", { class: "actions" }, h("button", { type: "button", onclick: scavenge }, "Scavenge…"))),
       purge.element));
 
   function show(state) {
-    const { running } = state;
+    const { running, continuous } = state;
+    shipping.hidden = !continuous;
+    if (continuous) fill(shipping, "Continuous, to ", h("code", null, continuous.url),
+      continuous.since === null ? ". The first snapshot is not complete." : [". Any moment since ", when(continuous.since), " can be restored."]);
     without.hidden = state.folder !== null;
     facts.hidden = state.folder === null;
     fill(folder, state.folder ?? "");

@@ -114,10 +114,13 @@ export function membersPanel() {
 export function diskPanel() {
   const body = h("div");
   return { title: "Disk", href: "#/node", body, async refresh({ now }) {
-    const { get } = await now, free = get("disk_free_bytes"), all = get("disk_bytes"), isFull = isNearlyFull(free, all);
+    const { get, has } = await now, free = get("disk_free_bytes"), all = get("disk_bytes"), isFull = isNearlyFull(free, all);
     fill(body, h("p", { class: "big" }, h("strong", null, bytes(free)), h("span", { class: "dim" }, ` free of ${bytes(all)}`)),
       h("progress", { max: all, value: all - free, "aria-label": "Disk space in use" }),
       note(`Store ${bytes(get("table_bytes"))}, log ${bytes(get("log_bytes"))}`),
+      get("offloaded_bytes") > 0 && note(`${bytes(get("offloaded_bytes"))} more only in the bucket`),
+      has("backup_commit_age_seconds") && note(`Backup ${Math.round(get("backup_lag_seconds"))} s behind, `
+        + `newest commit ${Math.round(get("backup_commit_age_seconds"))} s old`),
       isFull && h("p", { class: "fault" }, "Appends fail when the disk is full. Free up space, or scavenge to remove deleted and expired events."));
     return isFull ? "urgent" : "well";
   } };

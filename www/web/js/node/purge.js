@@ -5,9 +5,9 @@ import { confirmed, fill, h, notify } from "../dom.js";
 import { when } from "../widgets/time.js";
 
 /** @typedef {{ url: string, state: string, setAside?: string[], moreSetAside?: number }} NodePurge */
-/** @typedef {{ requested: string | null, isComplete: boolean, nodes: NodePurge[] }} Purge */
+/** @typedef {{ requested: string | null, isComplete: boolean, nodes: NodePurge[], backup?: NodePurge & { error?: string } }} Purge */
 
-const STYLES = new Map([["complete", "good"], ["waiting", "idle"], ["away", "warn"], ["set-aside", "warn"]]);
+const STYLES = new Map([["complete", "good"], ["waiting", "idle"], ["away", "warn"], ["set-aside", "warn"], ["kept", "idle"], ["blocked", "warn"]]);
 
 /** @param {boolean} [removesSetAside] */
 export async function startPurge(removesSetAside = false) {
@@ -22,14 +22,14 @@ function listSetAside(nodes) {
 }
 
 /** @param {Purge} purge */
-function describe({ requested, isComplete, nodes }) {
+function describe({ requested, isComplete, nodes, backup }) {
   const stores = listSetAside(nodes);
   const aside = stores.length === 0 ? [] : [h("p", null, "Stores that are set aside may still hold the data:"),
     h("ul", { class: "purges", "aria-label": "Set aside" }, stores)];
   if (requested === null) return [h("p", null, "No purge has been requested yet."), ...aside];
   return [h("p", null, "Requested ", when(requested), isComplete ? ", and complete." : ", and not complete yet."),
-    h("ul", { class: "purges" }, nodes.map(({ url, state }) => h("li", null, h("span", { class: `tag ${STYLES.get(state) ?? ""}` }, state), url))),
-    ...aside];
+    h("ul", { class: "purges" }, nodes.concat(backup ?? []).map(({ url, state }) => h("li", null, h("span", { class: `tag ${STYLES.get(state) ?? ""}` }, state), url))),
+    ...(backup?.error ? [h("p", { class: "fault" }, backup.error)] : []), ...aside];
 }
 
 /** For the Node page; refresh() brings it up to date. */
@@ -43,7 +43,7 @@ export function purgePanel() {
     h("div", { class: "actions" }, h("button", { type: "button", onclick: begin }, "Purge…"), remove));
 
   async function begin() {
-    if (!(await confirmed("Purge the store?", "Deleted and expired events are permanently removed. Then each node clears them, and erased data, from its files. Appends continue while it runs.", "Purge"))) return;
+    if (!(await confirmed("Purge the store?", "Deleted and expired events are permanently removed, also from a continuous backup. Then each node clears them, and erased data, from its files. Appends continue while it runs.", "Purge"))) return;
     await startPurge().then(refresh, (error) => notify(error.message, "fault"));
   }
 

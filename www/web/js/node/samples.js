@@ -14,11 +14,11 @@ export async function past(path, signal) {
   return samples.map((values) => Object.fromEntries(columns.map((name, i) => [name, values[i]])));
 }
 
-/** @param {Promise<import("./metrics.js").Metrics>} scrape @returns {Promise<{ sample: Sample, get: (name: string) => number }>} */
+/** @param {Promise<import("./metrics.js").Metrics>} scrape @returns {Promise<{ sample: Sample } & import("./metrics.js").Metrics>} */
 export async function present(scrape) {
-  const { get } = await scrape;
+  const { get, has } = await scrape;
   if (get("up") === 0 && get("disk_bytes") === 0) throw new Error("The store is not open.");
-  return { get, sample: {
+  return { get, has, sample: {
     time: Date.now() / 1000,
     requests: get("requests_total"), failures: get("requests_total{5xx}"),
     appends: get("appends_total"), events: get("events_written_total"),

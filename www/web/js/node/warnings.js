@@ -12,6 +12,7 @@ const DAY_MS = 86400000;
 const WEEK_MS = 7 * DAY_MS;
 const MIN_FREE_BYTES = 2 ** 30;
 const MIN_FREE_PART = 0.1;
+const MAX_BACKUP_LAG_S = 60;
 const MAX_NAMED = 3; // faulted projections
 
 /**
@@ -33,10 +34,19 @@ async function begunAt(signal) {
   return entries.length === 0 ? Date.now() : Date.parse(entries[0].updated);
 }
 
+/** @param {string | null} error @param {AbortSignal} [signal] @returns {Promise<Warning[]>} */
+async function shipping(error, signal) {
+  const lag = (await metrics(signal)).get("backup_lag_seconds"), isLate = lag > MAX_BACKUP_LAG_S;
+  if (!isLate && error === null) return [];
+  return [{ isUrgent: isLate, what: isLate ? `The continuous backup is ${Math.floor(lag / 60)} min behind.` : "The continuous backup is failing.",
+    todo: [error?.replace(/\.$/, "") ?? "It may still be uploading a snapshot"] }];
+}
+
 /** @param {AbortSignal} [signal] @returns {Promise<Warning[]>} */
 async function backup(signal) {
   if (!isIn("$admins")) return [];
-  const { folder, last } = await json("/admin/backup", { signal });
+  const { folder, last, continuous } = await json("/admin/backup", { signal });
+  if (continuous) return shipping(continuous.error, signal);
   const made = last === null || last.error !== null ? 0 : Date.parse(last.endedAt);
   if (Date.now() - Math.max(made, await begunAt(signal)) < WEEK_MS) return [];
   const since = made === 0 ? (last === null ? "This node has never been backed up" : "The last backup of this node failed")
