@@ -50,6 +50,21 @@ def test_a_restored_node_has_the_backups_events_and_its_projection_resumes(docke
     assert "the pages of all tables: no faults" in docker(verify_old)
 
 
+def test_a_container_without_its_volume_restores_itself(docker):
+    start, drill = printed(PAGE, "Continuous backup")
+    docker(start)
+    docker.append("rill", "kept", '"shipped"')
+    wait_until(lambda: '"safeUntil":"' in docker("docker exec rill curl -s http://127.0.0.1:2113/admin/backup")
+               .replace(" ", ""), START_SECONDS, "there is a snapshot")
+    assert "no faults" in docker(drill)
+    stop, remove, restore, *_ = printed(PAGE, "Restoring a backup")
+    docker(stop)
+    docker(remove)
+    assert "no faults" in docker(f"{restore} --until 0s")
+    docker(start.replace("-v rill:", "-v new:"))
+    assert "shipped" in docker("docker exec rill rillctl read kept")
+
+
 def test_an_erased_customer_is_in_no_file_of_the_volume(docker):
     docker(FIRST_RUN)
     docker.append("rill", "customer-7", json.dumps({"mail": "ann@example.com", "note": MARK}))

@@ -14,6 +14,7 @@ from events import ADMIN, fill, get, new_name, path, set_metadata, started
 from groups import answer_for, group, make, take
 from metrics import Scrape, parse_labels
 from node import SOURCE, Node, wait_until
+from shipping import await_shipped
 from users import make_user
 
 SECONDS = 60
@@ -50,6 +51,14 @@ def a_node_that_nothing_else_uses(tmp_path_factory):
     with started(Node(tmp_path_factory.mktemp("metrics") / "node", projector=True, tcp=True,
                       password_cost=1)) as node:
         make(node, "orders")
+        yield node
+
+
+@pytest.fixture(name="shipper", scope="module")
+def a_node_with_a_continuous_backup(tmp_path_factory):
+    top = tmp_path_factory.mktemp("shipper")
+    with started(Node(top / "node", backup_url=str(top / "bucket"))) as node:
+        await_shipped(node)
         yield node
 
 
@@ -225,8 +234,8 @@ def test_stats_show_that_the_node_works(node, name):
 
 
 @pytest.mark.parametrize("query,text", QUERIES)
-def test_shipped_queries_select_series_and_labels_that_exist(node, query, text):
-    now, known = Scrape(node), {"job", "instance"}
+def test_shipped_queries_select_series_and_labels_that_exist(node, shipper, query, text):
+    now, known = Scrape(shipper if "rill_backup_" in query else node), {"job", "instance"}
     selectors = re.findall(r"\b(rill_\w+)(\{[^}]*\})?", query)
     assert selectors
     for metric, matchers in selectors:

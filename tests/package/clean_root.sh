@@ -355,6 +355,24 @@ try_backup() {
     claim "nothing has failed" nothing_failed
 }
 
+try_continuous_backup() {
+    local moment events
+    echo "== continuous backup, as docs/continuous-backup.md and restoring.md have it"
+    do_as_shown continuous-backup.md "Turning it on"
+    claim "a snapshot is taken" within 60 inside rillctl restore /backup/continuous --dry-run
+    do_as_shown continuous-backup.md "Checking that it works"
+    events=$(inside rillctl read first | wc -l)
+    moment=$(date --utc +%FT%T.%NZ)
+    claim "a mistake is made" writes
+    type_as_root "moment=$moment
+$(sed -n '/^```sh$/,/^```$/{ /^```/!p; }' "$pages/restoring.md")"
+    claim "the node serves" reads
+    claim "the mistake is undone" test "$(inside rillctl read first | wc -l)" = "$events"
+    claim "another is written" writes
+    claim "the projection has resumed" within 60 has_counted "$((events + 1))"
+    claim "nothing has failed" nothing_failed
+}
+
 try_erasure() {
     local steps event
     echo "== erasing a customer, as docs/erasure.md has it"
@@ -539,7 +557,9 @@ try_gateway_config
 try_trust
 try_cluster
 try_backup
+try_continuous_backup
 try_erasure
+inside sed -i /backup_url/d /etc/rill/rill.json
 try_by_hand
 [[ -z $only_first ]] || exit 0
 try_other_fronts

@@ -308,6 +308,22 @@ try_alone() {
     claim "nothing has failed" nothing_failed
 }
 
+blocks_of() { # PAGE
+    sed -n 's| /etc/rill/| /usr/local/etc/rill/|; /^```sh$/,/^```$/{ /^```/!p; }' "${page%/*}/$1"
+}
+
+# The cluster is then founded from the restored store.
+try_backup() {
+    echo "== continuous backup ($SECONDS s)"
+    type_in "$(blocks_of continuous-backup.md | grep -v rillctl)"
+    claim "the drill passes" within 60 type_in "$(blocks_of continuous-backup.md | grep rillctl)"
+    type_in "moment=0s; $(blocks_of restoring.md)"
+    claim "the event is restored" within 30 has_event 127.0.0.1 0 'one node'
+    claim "nothing has failed" nothing_failed
+    inside rm -r /var/lib/rill.mistake /etc/systemd/system/rill-agent.service.d
+    inside systemctl daemon-reload
+}
+
 join_cluster() {
     follow "Three nodes.2" "s/^me=.*/me=10.0.0.${machine##*.}/"
 }
@@ -414,6 +430,7 @@ try_removal() {
 try_server() {
     trap remove_machines EXIT
     try_alone
+    [[ $server != lighttpd ]] || try_backup
     try_three
     try_tls
     try_removal

@@ -12,6 +12,8 @@ NAME = re.compile(r"(\w+)(?:\s*=\s*(?:\{[^}]*\}|[^,{]+))?(?:,\s*|$)")
 TOLD_OTHERWISE = {
     ("lib/tls/bundle.c", "bundle_read", "bytes"): "read_open_file()",
     ("lib/tls/certificates.c", "certificates_load", "line"): "read_open_file()",
+    ("lib/bucket/s3.c", "list_pages", "next"): "the query fails with it",
+    ("store/bdb/txn.c", "run_journaled", "rows"): "record_body()",
     ("launcher/banner.c", "read_chain", "line"): "bundle_read_password()",
     ("cluster-agent/membership/cluster_row.c", "cluster_row_read", "packed"): "tbl_cluster_get()",
     ("cluster-agent/raft/log.c", "copy_first_segment", "data"): "raft_log_read()",

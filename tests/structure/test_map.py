@@ -51,7 +51,7 @@ def test_make_can_make_what_people_are_told_to():
     text = source.text("HACKING.md")
     told = " ".join(re.findall(r"(?:`|\n)make ([^`#\n]+)", text)).split()
     goals = {word for word in told if re.fullmatch("[a-z][a-z-]+", word)}
-    goals |= set(re.findall(r"\bcheck-[a-z]+", text))
+    goals |= set(re.findall(r"\bcheck-\w+", text))
     rules = "".join(map(source.text, ["Makefile.am", *source.files(".am", folders=["tests", "bench"])]))
     assert goals - set(re.findall(r"[\w-]+", rules)) == set()
 

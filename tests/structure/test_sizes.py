@@ -29,6 +29,7 @@ CALLED_BY_A_LIBRARY = {
     ("gateway/http2/session.c", "on_data"),
     ("gateway/http2/session.c", "on_header"),
     ("gateway/tls/context.c", "on_alpn"),
+    ("lib/bucket/http_call.c", "on_progress"),
     ("store/bdb/env_copy.c", "on_write"),
     ("store/bdb/env_io.c", "report_size"),
     ("rillctl/client/http.c", "on_progress"),
