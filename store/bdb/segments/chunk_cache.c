@@ -10,11 +10,11 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
+#include "lib/net/unix_socket.h"
 #include "store/bdb/segments/chunk_cache.h"
 
-#define POLL_MS 1
-#define REPEAT_MS \
-	100 /* the pipe may have been full, or the fetcher restarted */
+#define POLL_MS   1
+#define REPEAT_MS 100 /* a busy or restarted fetcher loses requests */
 
 static _Thread_local struct chunk_name missed;
 
@@ -48,27 +48,20 @@ has_file(const char *dir, const struct chunk_name *c, const char *suffix)
 	return has;
 }
 
-/*
- * False: nobody reads the pipe.  The second descriptor prevents a SIGPIPE if
- * the fetcher ends just now.
- */
+/* False: no fetcher runs. */
 static bool
 send_request(const char *dir, const struct chunk_name *c)
 {
-	char *path =
-	    xasprintf("%s/" DATA_CACHE_FOLDER "/" CHUNK_CACHE_PIPE, dir);
-	const int out = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
-	const int in =
-	    out < 0 ? -1 : open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-	const bool is_heard =
-	    in >= 0 && (write(out, c, sizeof(*c)) > 0 || errno == EAGAIN);
+	char *folder = xasprintf("%s/" DATA_CACHE_FOLDER, dir);
+	const int fd = unix_socket_connect(
+	    folder, CHUNK_CACHE_SOCKET, UNIX_SOCKET_NONBLOCKING);
 
-	if (out >= 0)
-		close(out);
-	if (in >= 0)
-		close(in);
-	free(path);
-	return is_heard;
+	free(folder);
+	if (fd < 0)
+		return fd == -EAGAIN;
+	unix_socket_send(fd, slice((const char *)c, sizeof(*c)));
+	close(fd);
+	return true;
 }
 
 void

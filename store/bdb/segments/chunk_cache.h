@@ -2,7 +2,7 @@
  * chunk_cache - the readers' side of DATA/cache, which has chunks of offloaded
  * segments as files.
  *
- * A reader that misses one writes its name to a pipe there.  The fetcher
+ * A reader that misses one sends its name to a socket there.  The fetcher
  * (store/maintenance/repository/fetcher.h) answers with the file, or with an
  * empty NAME.failed.  So only that process needs the bucket's credentials.
  */
@@ -16,7 +16,7 @@
 #define BLOB_ID_SIZE 25 /* hexadecimal, with the NUL */
 #define CHUNK_BYTES  ((size_t)2 << 20)
 
-#define CHUNK_CACHE_PIPE   "requests"
+#define CHUNK_CACHE_SOCKET "requests"
 #define CHUNK_CACHE_FAILED ".failed"
 
 #define CHUNK_READ_AHEAD 4 /* chunks */
@@ -24,7 +24,7 @@
 /* For all the chunks that one operation needs. */
 #define CHUNK_CACHE_TIMEOUT_MS 60000
 
-/* This is also what goes through the pipe. */
+/* This is also what goes through the socket, one per connection. */
 struct chunk_name {
 	char blob[32];
 	uint64_t index;

@@ -1,13 +1,14 @@
 #include "config.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <sys/stat.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
@@ -17,6 +18,7 @@
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "lib/mutex.h"
+#include "lib/net/unix_socket.h"
 #include "store/maintenance/repository/blob.h"
 #include "store/maintenance/repository/fetcher.h"
 
@@ -25,6 +27,7 @@
 #define SHARE      4 /* a quarter */
 #define MIN_CHUNKS 16
 #define MAX_CHUNKS 4096
+#define REQUEST_MS 100 /* for a reader to send it */
 
 struct cache_slot {
 	struct chunk_name name; /* empty: it is free */
@@ -158,6 +161,25 @@ is_running(void *fetcher)
 	return !atomic_load(&((struct fetcher *)fetcher)->is_stopping);
 }
 
+static bool
+receive_request(struct fetcher *f, struct chunk_name *name)
+{
+	struct pollfd p = {.fd = accept4(f->requests, NULL, NULL, SOCK_CLOEXEC),
+	    .events = POLLIN};
+	bool is_whole;
+
+	if (p.fd < 0) {
+		if (is_running(f))
+			clock_sleep_ms(
+			    REQUEST_MS); /* descriptors have run out */
+		return false;
+	}
+	is_whole = poll(&p, 1, REQUEST_MS) == 1 &&
+		   read(p.fd, name, sizeof(*name)) == sizeof(*name);
+	close(p.fd);
+	return is_whole;
+}
+
 static void *
 serve_requests(void *arg)
 {
@@ -167,7 +189,7 @@ serve_requests(void *arg)
 	struct cache_slot *s;
 
 	while (is_running(f)) {
-		if (read(f->requests, &name, sizeof(name)) != sizeof(name) ||
+		if (!receive_request(f, &name) ||
 		    name.blob[BLOB_ID_SIZE - 1] != '\0' ||
 		    strspn(name.blob, "0123456789abcdef") != BLOB_ID_SIZE - 1)
 			continue;
@@ -185,7 +207,7 @@ static bool
 is_cache_file(const char *name)
 {
 	return strspn(name, "0123456789abcdef") == BLOB_ID_SIZE - 1 ||
-	       strcmp(name, CHUNK_CACHE_PIPE) == 0;
+	       strcmp(name, CHUNK_CACHE_SOCKET) == 0;
 }
 
 int
@@ -199,19 +221,17 @@ fetcher_remove_cache(const char *dir)
 }
 
 static int
-open_pipe(struct fetcher *f)
+open_socket(struct fetcher *f)
 {
 	char *folder = xasprintf("%s/" DATA_CACHE_FOLDER, f->dir);
-	char *path = xasprintf("%s/" CHUNK_CACHE_PIPE, folder);
 	int error;
 
 	if ((error = fetcher_remove_cache(f->dir)) == 0 &&
 	    (error = files_make_dir(folder)) == 0 &&
-	    (mkfifo(path, 0600) != 0 ||
-		(f->requests = open(path, O_RDWR | O_CLOEXEC)) < 0))
-		error = errno;
+	    (f->requests = unix_socket_listen(folder, CHUNK_CACHE_SOCKET, 0)) <
+		0)
+		error = -f->requests;
 	free(folder);
-	free(path);
 	return error;
 }
 
@@ -248,7 +268,7 @@ fetcher_start(struct fetcher **out, struct repository *r, const char *dir,
 	f->requests = -1;
 	f->nslots = MAX(bytes / CHUNK_BYTES, MIN_CHUNKS);
 	mutex_init(&f->mutex);
-	error = open_pipe(f);
+	error = open_socket(f);
 	while (error == 0 && f->nthreads < THREADS)
 		error = start_thread(f, r);
 	if (error != 0)
@@ -279,8 +299,8 @@ fetcher_stop(struct fetcher **fp)
 	if (f == NULL)
 		return;
 	atomic_store(&f->is_stopping, true);
-	for (i = 0; i < f->nthreads; i++) /* to wake them */
-		chunk_cache_request(f->dir, &(struct chunk_name){0});
+	if (f->requests >= 0)
+		shutdown(f->requests, SHUT_RDWR); /* it ends accept() */
 	for (i = 0; i < f->nthreads; i++) {
 		pthread_join(f->threads[i].thread, NULL);
 		repository_close(&f->threads[i].repository);
