@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <jansson.h>
 #include <signal.h>
 #include <spawn.h>
 #include <stdlib.h>
@@ -187,6 +188,25 @@ log_progress(void *arg, const struct restore *r)
 	    r->all >> 20);
 }
 
+/*
+ * rill(1) requires sign-in for a store that came from KurrentDB, but it has
+ * started the members on empty folders.  A lone node just starts again.
+ */
+static bool
+would_open_cluster(const struct conf *conf, const char *staged)
+{
+	json_t *settings;
+	bool is_chosen;
+
+	if (conf->cluster == NULL || conf->sign_in != CONF_SIGN_IN_OPTIONAL ||
+	    !files_have(staged, DATA_MOVE_RECORD))
+		return false;
+	settings = json_load_file(conf_path(NULL), 0, NULL);
+	is_chosen = json_object_get(settings, "sign_in") != NULL;
+	json_decref(settings);
+	return !is_chosen;
+}
+
 static enum err
 stage_plan(struct repository *r, const struct restore_plan *plan,
     const struct conf *conf)
@@ -218,6 +238,10 @@ stage_plan(struct repository *r, const struct restore_plan *plan,
 		e = bucket_fail(&r->bucket, ERR_INVALID,
 		    "The restored store has faults; to use it anyway, run "
 		    "`rillctl restore`.");
+	if (e == ERR_OK && would_open_cluster(conf, folder))
+		e = bucket_fail(&r->bucket, ERR_INVALID,
+		    "The store came from KurrentDB, and would now admit "
+		    "anonymous clients; set \"sign_in\" on all members.");
 	if (e == ERR_OK)
 		log_info(TOPIC,
 		    "restored %" PRIu64 " events in %" PRIu64 " streams",

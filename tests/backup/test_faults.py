@@ -17,8 +17,8 @@ import uuid
 import pytest
 
 from node import Node, children, noise, wait_until
-from shipping import (SECONDS, Site, await_log, await_master, await_shipped, crash, lose_disk, read, values,
-                      write)
+from shipping import (SECONDS, Site, await_log, await_master, await_shipped, crash, ctl, lose_disk, read,
+                      succeeded, values, write)
 
 FAULTS = int(os.environ.get("RILL_FAULTS", 4))
 RESTORES = int(os.environ.get("RILL_RESTORES", 4))
@@ -127,3 +127,18 @@ def test_a_majority_of_empty_nodes_waits_for_the_last_one(site: Site) -> None:
     write(master := await_master(nodes), "cart-1", 2)
     await_shipped(master)
     assert values(master, "cart-1") == [1, 2] and len(site.timelines()) == 2
+
+
+def test_a_cluster_does_not_open_a_store_from_kurrentdb_to_anonymous_clients(site: Site) -> None:
+    node = site.shipper()
+    (node.data / "store/move.json").write_text("{}")
+    write(node, "cart-1", 1)
+    succeeded(ctl(node, "purge"))  # for a new snapshot
+    lose_disk(node)
+    nodes = site.launch_cluster()
+    await_log(nodes[0], 'set "sign_in" on all members')
+    for each in nodes:
+        crash(each)
+    master = await_master(site.cluster(sign_in="required"))
+    assert values(master, "cart-1") == [1]
+    assert master.request("GET", "/streams/cart-1").status == 401

@@ -186,12 +186,16 @@ class Site:
         await_shipped(node)
         return node
 
-    def cluster(self, **settings) -> list[Node]:
+    def launch_cluster(self, **settings) -> list[Node]:
         nodes = [self.new_node(backup_url=self.bucket.url, **settings) for _ in range(3)]
         members = [{"listen": f"127.0.0.1:{free_port()}", "url": node.base} for node in nodes]
         for node, member in zip(nodes, members):
             node.settings["cluster"] = {"listen": member["listen"], "nodes": members}
             node.launch()
+        return nodes
+
+    def cluster(self, **settings) -> list[Node]:
+        nodes = self.launch_cluster(**settings)
         await_shipped(await_master(nodes))
         return nodes
 
