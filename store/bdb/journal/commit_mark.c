@@ -64,16 +64,17 @@ commit_mark_touch(struct txn *tx, void *unused)
 enum err
 commit_mark_advance(struct txn *tx, void *unused)
 {
-	const uint64_t shipped = atomic_load(&tx->env->shared->journal.shipped);
 	unsigned char raw[COMMIT_MARK_SIZE];
 	struct counters counters;
 	struct commit_mark m;
 	enum err e = commit_mark_get(tx, &m);
+	uint64_t shipped;
 
 	(void)unused;
 	if (e != ERR_OK || (m.sequence == 0 && !tx->needs_mark) ||
 	    (e = tbl_counters_get(tx, &counters)) != ERR_OK)
 		return e;
+	shipped = atomic_load(&tx->env->shared->journal.shipped);
 	m.shipped = MIN(MAX(m.shipped, shipped), m.sequence);
 	m.sequence++;
 	m.previous_time = m.time;
