@@ -54,8 +54,10 @@ static const struct {
     [ERR_OFFLOADED] = {NOT_READY,
 	"These events are only in the bucket, and cannot be fetched just now.",
 	true},
-    [ERR_PAST_END] = {NULL, "This position was lost when a backup was "
-			    "restored. Read again from the start."},
+    [ERR_PAST_END] = {NULL,
+	"This position was lost when a backup was "
+	"restored. Read again from the start.",
+	false},
     [ERR_LAGGING] = {NOT_READY,
 	"This node has not yet reached the position in ES-MinimumPosition; "
 	"retry, or use another node.",
