@@ -56,11 +56,29 @@ add_parameter(struct buf *query, const char *name, const char *value)
 	http_call_escape(query, value, "");
 }
 
-/* For the page after this one, which is NULL at first. */
+/* Empty: the page has none. */
+static const char *
+last_key(const xmlNode *page)
+{
+	const xmlNode *node, *last = NULL;
+
+	for (node = xml_child(page, "Contents"); node != NULL;
+	     node = node->next)
+		if (xml_is(node, "Contents"))
+			last = node;
+	return xml_child_text(last, "Key");
+}
+
+/*
+ * For the page after this one, which is NULL at first.  A token is used only
+ * after an empty page: it may have a plus sign, which curl 8.14 signs wrongly.
+ */
 static void
 print_query(struct buf *query, const char *prefix, enum bucket_scope scope,
     const xmlNode *page)
 {
+	const char *after = last_key(page);
+
 	buf_reset(query);
 	if (scope == BUCKET_VERSIONS) {
 		add_parameter(
@@ -71,11 +89,13 @@ print_query(struct buf *query, const char *prefix, enum bucket_scope scope,
 		buf_add_str(query, "&versions=");
 		return;
 	}
-	add_parameter(query, "continuation-token",
-	    xml_child_text(page, "NextContinuationToken"));
+	if (after[0] == '\0')
+		add_parameter(query, "continuation-token",
+		    xml_child_text(page, "NextContinuationToken"));
 	add_parameter(query, "list-type", "2");
 	add_parameter(query, "max-keys", scope == BUCKET_FIRST ? "10" : "");
 	add_parameter(query, "prefix", prefix);
+	add_parameter(query, "start-after", after);
 }
 
 /* Returns whether another page is needed, as it may be after an empty one. */

@@ -38,6 +38,14 @@ def test_a_purge_goes_through_all_pages_and_leaves_other_objects(site: Site) -> 
     assert site.keys_with_mark() == ["blobs/notes.txt"]
 
 
+def test_forgetting_a_timeline_goes_through_all_pages(site: Site) -> None:
+    node, bucket = site.shipper(), site.bucket
+    node.stop()
+    bucket.weed.call("PUT", f"{bucket.name}/{urllib.parse.quote(bucket.PREFIX)}/blobs/{'0' * 24}/[0-1009]", b"x")
+    succeeded(ctl(node, "backup", "forget", 1, "--force"))
+    assert b"/blobs/" not in bucket.weed.call("GET", bucket.name)
+
+
 def test_a_purge_says_that_object_lock_forbids_it(site: Site) -> None:
     site.bucket.weed.call(
         "PUT", f"{site.bucket.name}?object-lock=",
