@@ -7,6 +7,8 @@ import concurrent.futures
 import http.client
 import signal
 import subprocess
+import time
+from datetime import datetime
 
 import pytest
 
@@ -157,14 +159,14 @@ def test_a_clock_that_jumps_changes_the_time_of_events(alone):
     if not node.has_clock:
         skips.machine_cannot("give a node a clock of its own (libfaketime)")
 
-    def year():
+    def days_ahead():
         assert node.append("clock", {}).status == 201
-        return node.request("GET", "/streams/clock/head").json()["updated"][:4]
+        updated = node.request("GET", "/streams/clock/head").json()["updated"]
+        return round((datetime.fromisoformat(updated).timestamp() - time.time()) / 86400)
 
-    now = year()
-    for seconds, expected in ((2 * 365 * 86400, int(now) + 2), (0, int(now))):
-        node.clock.set(seconds)
-        wait_until(lambda: int(year()) in (expected, expected + 1),
+    for days in (730, 0):
+        node.clock.set(days * 86400)
+        wait_until(lambda: days_ahead() == days,
                    START_SECONDS, "events have the new time")
 
 
