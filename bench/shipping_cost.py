@@ -4,7 +4,8 @@
   appends     nodes without a backup, with a folder and with S3 take turns, so that all of
               them meet the same noise.  The S3 server gets only idle CPU time, since
               it would not share the node's cores in production
-  offloaded   reads $all from the disk, and again with room for a tenth of the segments
+  offloaded   reads $all from the disk, and again with room for a tenth of the segments.
+              Then it restores the whole store
 
 Run tests/s3/install.sh first, and make tests/bench/calls.  RILL_BUILDDIR names the build.
 """
@@ -25,7 +26,7 @@ import seaweed
 import shipping
 import workloads
 from load import run
-from node import Node, wait_until
+from node import BUILD, Node, wait_until
 from parts.shop import read_once
 from sizing.shop_store import ShopStore
 
@@ -40,6 +41,8 @@ def measure_appends(top: pathlib.Path, backup: dict, millions: float) -> None:
         for node in nodes.values():
             stack.callback(node.stop)
             node.start()
+            if node.settings:
+                shipping.await_shipped(node)
         for start in range(0, int(millions * 10**6), TURN_EVENTS):
             for name, node in nodes.items():
                 rates[name].append(workloads.fill(node, workloads.shop(1), start, start + TURN_EVENTS).rate)
@@ -56,6 +59,19 @@ def segment_mb(node: Node) -> int:
     return sum(file.stat().st_size for file in shipping.segments(node)) >> 20
 
 
+def measure_restore(store: ShopStore) -> None:
+    """It has a million events to replay after the snapshot."""
+    start = store.reserve_events().start
+    workloads.fill(store, store.shop, start, start + store.million)
+    shipping.await_shipped(store)
+    events = store.count_events()
+    store.stop()
+    began = time.monotonic()
+    print(run(BUILD / "store/rillctl", "restore", store.settings["backup_url"],
+              "--key", store.settings["backup_key_file"], "--to", store.folder / "restored"))
+    print(f"{events:,} events restored and verified in {time.monotonic() - began:.0f} s")
+
+
 def measure_offloaded(top: pathlib.Path, backup: dict, millions: float) -> None:
     store = ShopStore(top, 1, [])
     with contextlib.ExitStack() as stack:
@@ -63,16 +79,22 @@ def measure_offloaded(top: pathlib.Path, backup: dict, millions: float) -> None:
         store.serve()
         store.grow(int(millions))
         events, limit = store.count_events(), segment_mb(store) // 10
-        store.empty_caches()
-        print(f"{events:,} events, {segment_mb(store):,} MiB of segments: {read_once(store, 'all', events):,.0f}/s")
-        store.settings.update(backup, local_segments_mb=limit)
+        store.settings.update(backup)
         store.empty_caches()
         began = time.monotonic()
         shipping.await_shipped(store)
-        wait_until(lambda: segment_mb(store) <= limit, shipping.SECONDS, "the rest is offloaded")
-        print(f"uploaded and offloaded in {time.monotonic() - began:.0f} s")
+        print(f"{events:,} events uploaded in {time.monotonic() - began:.0f} s")
+        print(f"with the caches as the upload left them: {read_once(store, 'all', events):,.0f}/s")
         store.empty_caches()
         print(f"with {segment_mb(store):,} MiB on the disk: {read_once(store, 'all', events):,.0f}/s")
+        store.settings.update(local_segments_mb=limit)
+        store.empty_caches()
+        began = time.monotonic()
+        wait_until(lambda: segment_mb(store) <= limit, shipping.SECONDS, "the rest is offloaded")
+        print(f"offloaded in {time.monotonic() - began:.0f} s")
+        store.empty_caches()
+        print(f"with {segment_mb(store):,} MiB on the disk: {read_once(store, 'all', events):,.0f}/s")
+        measure_restore(store)
 
 
 def main() -> None:
