@@ -29,6 +29,9 @@
  */
 #define MAX_EXPIRIES 2
 
+/* Most write sets fit, and so are not copied as they grow. */
+#define WRITE_SET_ROOM ((size_t)256 << 10)
+
 static enum err
 begin_handle(struct txn *tx)
 {
@@ -157,6 +160,7 @@ record_body(struct txn *tx, txn_body_f *body, void *arg, struct buf *rows)
 {
 	enum err e;
 
+	buf_reserve(rows, WRITE_SET_ROOM);
 	tx->writes = rows;
 	if ((e = run_body(tx, body, arg)) == ERR_OK &&
 	    (rows->n > 0 || tx->needs_mark))

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <nettle/umac.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/uio.h>
@@ -15,7 +16,6 @@
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
 #include "lib/log.h"
-#include "store/bdb/checksum.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/journal/commit_mark.h"
 #include "store/bdb/journal/journal.h"
@@ -162,6 +162,20 @@ begin_file(struct env *env, uint64_t sequence)
 	return open_current(env);
 }
 
+/* UMAC is used for its speed under the write lock.  The key is no secret. */
+uint32_t
+journal_checksum(struct slice rows)
+{
+	static const uint8_t key[UMAC_KEY_SIZE];
+	uint8_t digest[UMAC32_DIGEST_SIZE];
+	struct umac32_ctx umac;
+
+	umac32_set_key(&umac, key);
+	umac32_update(&umac, rows.n, (const uint8_t *)rows.p);
+	umac32_digest(&umac, sizeof(digest), digest);
+	return be_get32(digest);
+}
+
 static int
 add_commit(struct env *env, const struct marked_commit *c)
 {
@@ -180,7 +194,7 @@ add_commit(struct env *env, const struct marked_commit *c)
 		return error;
 	}
 	be_put32(head, (uint32_t)c->rows.n);
-	be_put32(head + 4, checksum_add(0, c->rows.p, c->rows.n));
+	be_put32(head + 4, journal_checksum(c->rows));
 	/* Even if it fails, or a full disk would get a file per commit. */
 	end->next++;
 	if ((n = pwritev(env->journal->fd, parts, 2, (off_t)end->offset)) < 0)

@@ -34,6 +34,9 @@ struct journal_end {
 struct journal *journal_open(const char *dir);
 void journal_close(struct journal **);
 
+/* The checksum that a record with this write set has. */
+uint32_t journal_checksum(struct slice rows);
+
 /* Add the marked commits among some write sets, if there is a journal. */
 void journal_add(struct txn *, struct slice rows);
 

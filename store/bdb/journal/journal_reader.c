@@ -7,7 +7,6 @@
 #include <sys/stat.h>
 
 #include "lib/be.h"
-#include "store/bdb/checksum.h"
 #include "store/bdb/journal/journal.h"
 #include "store/bdb/journal/journal_reader.h"
 
@@ -38,7 +37,7 @@ read_record(
 		return ERR_NO_MEMORY;
 	rest = slice(room, n);
 	if (fread(room, n, 1, file) != 1 ||
-	    checksum_add(0, room, n) != be_get32(head + 4) ||
+	    journal_checksum(rest) != be_get32(head + 4) ||
 	    !commit_mark_next(&rest, c) || rest.n > 0)
 		return ERR_NO_EVENT;
 	return ERR_OK;

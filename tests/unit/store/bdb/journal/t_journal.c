@@ -1,6 +1,7 @@
 /* The journal gives committed write sets, and never any others. */
 #include "config.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -96,6 +97,37 @@ it_is_a_gap_if_the_superseding_file_is_lost(void **state)
 }
 
 static void
+flip_bit(int fd, off_t offset)
+{
+	unsigned char byte;
+
+	assert_int_equal(pread(fd, &byte, 1, offset), 1);
+	byte ^= 1;
+	assert_int_equal(pwrite(fd, &byte, 1, offset), 1);
+}
+
+static void
+damage_in_any_byte_is_a_gap(void **state)
+{
+	struct fixture *f = *state;
+	struct journal_reader r = begin_journal(f);
+	const struct commit_mark end = commit(f);
+	char *path = journal_path(f->dir, r.last.sequence);
+	const int fd = open(path, O_RDWR);
+	off_t offset = lseek(fd, 0, SEEK_END);
+
+	assert_true(offset > JOURNAL_HEAD_SIZE);
+	while (offset-- > 0) {
+		flip_bit(fd, offset);
+		assert_int_equal(read_until(&r, end, ERR_NO_EVENT), 0);
+		flip_bit(fd, offset);
+	}
+	assert_int_equal(read_until(&r, end, ERR_OK), 1);
+	close(fd);
+	free(path);
+}
+
+static void
 a_commit_of_another_copy_is_a_fork(void **state)
 {
 	struct fixture *f = *state;
@@ -129,6 +161,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    FIXTURE_TEST(an_aborted_record_is_superseded),
 	    FIXTURE_TEST(it_is_a_gap_if_the_superseding_file_is_lost),
+	    FIXTURE_TEST(damage_in_any_byte_is_a_gap),
 	    FIXTURE_TEST(a_commit_of_another_copy_is_a_fork),
 	    FIXTURE_TEST(trimming_keeps_every_commit_that_is_not_shipped),
 	};
