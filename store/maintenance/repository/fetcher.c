@@ -169,9 +169,8 @@ receive_request(struct fetcher *f, struct chunk_name *name)
 	bool is_whole;
 
 	if (p.fd < 0) {
-		if (is_running(f))
-			clock_sleep_ms(
-			    REQUEST_MS); /* descriptors have run out */
+		if (is_running(f)) /* descriptors have run out */
+			clock_sleep_ms(REQUEST_MS);
 		return false;
 	}
 	is_whole = poll(&p, 1, REQUEST_MS) == 1 &&

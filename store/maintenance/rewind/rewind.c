@@ -231,9 +231,9 @@ visit_some(struct txn *tx, void *arg)
 	enum err e;
 	size_t n;
 
+	/* Otherwise restore_ids() would run out of locks. */
 	if (w->step == undo_event)
-		overlay_begin_bulk(
-		    tx); /* restore_ids() would run out of locks */
+		overlay_begin_bulk(tx);
 	e = rows_begin(&w->rows, tx);
 	w->reached = w->from;
 	w->projections = 0;
