@@ -22,11 +22,11 @@
 
 /*
  * Besides the daily one, a snapshot is due when a restore would have this much
- * to replay.  An event's write set is some fifteen times its rows in the
+ * to replay.  An event's packed write set is some eight times its rows in the
  * tables.
  */
-#define MIN_REPLAY_BYTES  ((uint64_t)4 << 30)
-#define REPLAY_PER_TABLES 4
+#define MIN_REPLAY_BYTES  ((uint64_t)2 << 30)
+#define REPLAY_PER_TABLES 2
 
 #define SHIP_WAIT_MS 30000
 #define LOOK_MS      10

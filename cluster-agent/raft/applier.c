@@ -128,9 +128,9 @@ apply_batch(struct txn *tx, void *arg)
 	a->has_more = index < a->last;
 	rows = slice(a->rows.p, a->whole);
 	if (e != ERR_OK || (e = write_set_apply(tx, rows)) != ERR_OK ||
-	    (e = tbl_counters_get(tx, &counters)) != ERR_OK)
+	    (e = tbl_counters_get(tx, &counters)) != ERR_OK ||
+	    (e = journal_add(tx, rows)) != ERR_OK)
 		return e;
-	journal_add(tx, rows);
 	a->end = counters.position;
 	while (a->wakeup != NULL && next_stream(&rows, &name))
 		wakeup_announce(a->wakeup, name, a->end);

@@ -173,10 +173,10 @@ static enum err
 run_journaled(struct txn *tx, txn_body_f *body, void *arg)
 {
 	struct buf rows = {0};
-	const enum err e = record_body(tx, body, arg, &rows);
+	enum err e = record_body(tx, body, arg, &rows);
 
 	if (e == ERR_OK)
-		journal_add(tx, buf_slice(&rows));
+		e = journal_add(tx, buf_slice(&rows));
 	buf_fini(&rows);
 	return e;
 }
@@ -251,9 +251,9 @@ commit_in_cluster(struct replicated_write *w)
 	if ((e = read_base(w)) != ERR_OK ||
 	    (e = ask_cluster(w, TXN_STEP_COMMIT)) != ERR_OK || w->rows.n == 0)
 		return e;
-	journal_add(w->tx, buf_slice(&w->rows));
 	/* The entry is committed.  If this fails, the agent applies it. */
-	e = tbl_cluster_put_applied(w->tx, &w->proposal.entry);
+	if ((e = journal_add(w->tx, buf_slice(&w->rows))) == ERR_OK)
+		e = tbl_cluster_put_applied(w->tx, &w->proposal.entry);
 	return e == ERR_OK ? e : ERR_NOT_ACKED;
 }
 

@@ -37,6 +37,12 @@ struct block_record {
 	struct slice event;  /* at least EVENT_LEAST_HEAD bytes */
 };
 
+/* A block in both of its forms, which are borrowed. */
+struct packed_block {
+	uint64_t first; /* the position of its first record */
+	struct slice records, packed;
+};
+
 uint64_t block_record_position(const struct block_record *);
 
 /* Add a record to an unpacked block.  The buf remembers if memory runs out. */

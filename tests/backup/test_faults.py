@@ -34,8 +34,9 @@ class Load:
     def append_on(self) -> None:
         while not self.is_over.wait(0.01):
             event_id = str(uuid.uuid4())
+            length = 30_000 if random.random() < 0.03 else 200  # the journal packs whole blocks
             with contextlib.suppress(OSError, http.client.HTTPException):
-                if random.choice(self.nodes).append(f"order-{random.randrange(50)}", {"v": noise(200)},
+                if random.choice(self.nodes).append(f"order-{random.randrange(50)}", {"v": noise(length)},
                                                     event_id=event_id).status == 201:
                     self.acked[event_id] = time.time()
 

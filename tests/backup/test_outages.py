@@ -35,7 +35,7 @@ def test_a_journal_that_overflows_loses_neither_a_moment_nor_an_erasure(site: Si
     site.bucket.set_reachable(False)
     erase(node, stream="cart-1", number=0)
     during = write(node, "cart-1", 3)
-    fill(node, "bulk", 5000)
+    fill(node, "bulk", 8000)  # packed, it takes two files
     await_log(node, "unshipped commits")
     assert len(list((node.data / "store/journal").iterdir())) == 1
     site.bucket.set_reachable(True)

@@ -14,8 +14,8 @@ import projections
 from events import ADMIN, path
 from node import BUILD, SOURCE, wait_until
 from residue import MARK
-from shipping import (SECONDS, Site, await_log, await_shipped, ctl, fill, lose_disk, read, run_rillctl,
-                      segments, succeeded, values, write)
+from shipping import (SECONDS, Site, await_log, await_master, await_shipped, ctl, fill, lose_disk, read,
+                      run_rillctl, segments, succeeded, values, write)
 
 COUNTER = "fromAll().when({tested: (s) => ({n: (s.n || 0) + 1})})"
 
@@ -29,6 +29,25 @@ def test_a_restore_ends_with_the_event_of_a_time_or_a_position(site: Site) -> No
     assert read(site.restore()) == read(node)
     assert values(site.restore("--until", read(node, "cart-1")[0]["updated"]), "cart-1") == [1]
     assert values(site.restore("--until", last - 1), "cart-1") == [1, 2, 3]
+
+
+@pytest.mark.parametrize("is_cluster", [False, True])
+def test_large_commits_are_packed_in_the_journal_and_restored_exactly(site: Site, is_cluster: bool) -> None:
+    nodes = site.cluster() if is_cluster else [site.shipper()]
+    master, texts = await_master(nodes), [f"{n:04}" * 250 for n in range(300)]
+    site.bucket.set_reachable(False)
+    write(master, "cart-1", "in the first block, but of another commit")
+    last = write(master, "cart-1", *texts)
+    for node in nodes:
+        wait_until(lambda node=node: len(read(node, "cart-1")) == 301, SECONDS, "the member has them")
+        assert 0 < sum(file.stat().st_size for file in (node.data / "store/journal").iterdir()) < 150_000
+    if is_cluster:
+        lose_disk(master)
+        master = await_master(nodes)
+    site.bucket.set_reachable(True)
+    await_shipped(master)
+    assert read(site.restore()) == read(master)
+    assert values(site.restore("--until", last - 150), "cart-1")[1:] == texts[:150]
 
 
 def test_a_dry_run_says_what_it_would_get_and_a_drill_leaves_nothing(site: Site) -> None:

@@ -19,6 +19,8 @@
 #include "store/bdb/handles.h"
 #include "store/bdb/journal/commit_mark.h"
 #include "store/bdb/journal/journal.h"
+#include "store/bdb/journal/packed_rows.h"
+#include "store/bdb/segments/event_log.h"
 
 #define FILE_BYTES  ((uint64_t)4 << 20)
 #define NAME_DIGITS 16
@@ -205,21 +207,47 @@ add_commit(struct env *env, const struct marked_commit *c)
 	return 0;
 }
 
-void
+/* Without memory to pack them, the plain rows will do. */
+static int
+add_packed(struct env *env, struct marked_commit c, const struct buf *blocks)
+{
+	struct buf packed = {0};
+	int error;
+
+	if (blocks->n > 0 && buf_reserve(&packed, c.rows.n))
+		packed_rows_pack(&packed, c.rows, (const void *)blocks->p,
+		    blocks->n / sizeof(struct packed_block));
+	if (packed.n > 0 && !buf_failed(&packed))
+		c.rows = buf_slice(&packed);
+	error = add_commit(env, &c);
+	buf_fini(&packed);
+	return error;
+}
+
+enum err
 journal_add(struct txn *tx, struct slice rows)
 {
 	struct journal *j = tx->env->journal;
+	struct buf blocks = {0};
 	struct marked_commit c;
+	enum err e = ERR_OK;
 	int error;
 
-	while (j != NULL && commit_mark_next(&rows, &c)) {
+	if (j == NULL || (e = event_log_flush(tx)) != ERR_OK)
+		return e;
+	event_log_list_flushed(tx, &blocks);
+	if (buf_failed(&blocks))
+		buf_reset(&blocks);
+	while (commit_mark_next(&rows, &c)) {
 		assert(tx->kind != TXN_READ && tx->has_snapshot);
-		if ((error = add_commit(tx->env, &c)) != 0 &&
+		if ((error = add_packed(tx->env, c, &blocks)) != 0 &&
 		    error != j->logged_error)
 			log_warn("backup", "writing the journal: %s",
 			    strerror(error));
 		j->logged_error = error;
 	}
+	buf_fini(&blocks);
+	return ERR_OK;
 }
 
 enum err

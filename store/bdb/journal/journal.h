@@ -4,7 +4,7 @@
  * A store has a journal if DATA/journal exists when it is opened.  A file there
  * is named for the sequence of its first commit, and has records of
  *
- *   length 4 | checksum 4 | write set
+ *   length 4 | checksum 4 | write set, as packed_rows.h has it
  *
  * A record is added under the write lock, before its commit.  If that never
  * happens, the number's next user begins a new file, which supersedes the rest.
@@ -37,8 +37,11 @@ void journal_close(struct journal **);
 /* The checksum that a record with this write set has. */
 uint32_t journal_checksum(struct slice rows);
 
-/* Add the marked commits among some write sets, if there is a journal. */
-void journal_add(struct txn *, struct slice rows);
+/*
+ * Add the marked commits among some write sets, if there is a journal.  It
+ * calls event_log_flush() first, and returns only that call's errors.
+ */
+enum err journal_add(struct txn *, struct slice rows);
 
 /*
  * A txn_body_f for a local write: end the current file, so that it can be

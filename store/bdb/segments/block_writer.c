@@ -266,6 +266,22 @@ block_writer_finish(struct block_writer *w)
 }
 
 void
+block_writer_list(const struct block_writer *w, struct buf *blocks)
+{
+	struct packed_block b;
+	struct block_record r;
+	struct slice rest;
+	size_t i;
+
+	for (i = 0; i < count_blocks(w); i++) {
+		rest = b.records = block_at(w, i)->row.records;
+		b.packed = buf_slice(&block_at(w, i)->packed);
+		b.first = block_next(&rest, &r) ? block_record_position(&r) : 0;
+		buf_add(blocks, &b, sizeof(b));
+	}
+}
+
+void
 block_writer_free(struct block_writer **wp)
 {
 	struct block_writer *w = *wp;

@@ -30,6 +30,9 @@ enum err block_writer_begin(
 /* Pack what is left, and write the rows. */
 enum err block_writer_finish(struct block_writer *);
 
+/* After that, add a struct packed_block to a buf for each block it packed. */
+void block_writer_list(const struct block_writer *, struct buf *);
+
 /* Accepts NULL inside. */
 void block_writer_free(struct block_writer **);
 

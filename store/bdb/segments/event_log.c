@@ -28,6 +28,7 @@ struct event_log {
 	struct buf pending; /* records that are still to be written */
 	uint64_t pending_last;
 	struct block_writer *writer;   /* that has begun with them; or NULL */
+	struct block_writer *flushed;  /* it points into pending; or NULL */
 	struct segment_loader *loader; /* takes them instead; or NULL */
 	bool has_removed;              /* events, since the last append */
 
@@ -74,6 +75,7 @@ event_log_forget(struct txn *tx)
 	drop_block(log);
 	segment_loader_free(&log->loader);
 	block_writer_free(&log->writer);
+	block_writer_free(&log->flushed);
 	buf_fini(&log->pending);
 	buf_fini(&log->block.bytes);
 	buf_fini(&log->unpacked);
@@ -110,11 +112,21 @@ event_log_flush(struct txn *tx)
 	if (log->writer == NULL)
 		e = block_writer_begin(
 		    &log->writer, tx, buf_slice(&log->pending), false);
-	if (e == ERR_OK)
-		e = block_writer_finish(log->writer);
+	if (e == ERR_OK && (e = block_writer_finish(log->writer)) == ERR_OK) {
+		assert(log->flushed == NULL);
+		log->flushed = log->writer;
+		log->writer = NULL;
+	}
 	block_writer_free(&log->writer);
 	buf_reset(&log->pending);
 	return e;
+}
+
+void
+event_log_list_flushed(const struct txn *tx, struct buf *blocks)
+{
+	if (tx->event_log != NULL && tx->event_log->flushed != NULL)
+		block_writer_list(tx->event_log->flushed, blocks);
 }
 
 enum err
@@ -181,6 +193,7 @@ event_log_append(struct txn *tx, const struct block_record *r)
 		return segment_loader_add(log->loader, r);
 	if (log->pending.n > 0 && position <= log->pending_last)
 		return ERR_TAKEN;
+	block_writer_free(&log->flushed);
 	block_add(&log->pending, r);
 	log->pending_last = position;
 	if ((e = buf_error(&log->pending)) != ERR_OK)

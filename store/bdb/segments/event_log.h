@@ -44,6 +44,12 @@ enum err event_log_begin_flush(struct txn *);
 enum err event_log_append(struct txn *, const struct block_record *);
 enum err event_log_flush(struct txn *);
 
+/*
+ * Add a struct packed_block to a buf for each block that the last flush has
+ * packed.  They are borrowed until the next append, which forgets them.
+ */
+void event_log_list_flushed(const struct txn *, struct buf *);
+
 /* Hide the event at a position, or, unless it is NULL, show this instead. */
 enum err event_log_remove(
     struct txn *, uint64_t position, const struct block_record *replacement);

@@ -1,7 +1,7 @@
 /*
  * batch - the commits that were shipped together.
  *
- *   chain 8 | the mark of its last commit | write sets
+ *   chain 8 | the mark of its last commit | write sets, as in the journal
  *
  * A timeline's batches are numbered without gaps, and each is written only if
  * its number is free.  That is all the fencing there is: a deposed master has

@@ -1,10 +1,12 @@
 #include "config.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "lib/be.h"
+#include "store/bdb/journal/packed_rows.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/bdb/write_set.h"
@@ -28,30 +30,7 @@ name_batch(void *arg, uint64_t number, char key[REPOSITORY_KEY_SIZE])
 static enum err
 apply_rows(struct txn *tx, void *rows)
 {
-	return write_set_apply(tx, *(struct slice *)rows);
-}
-
-/* Consume the commits for one transaction.  False: the chain is broken. */
-static bool
-take_commits(struct replay *r, struct slice *rest, struct slice *rows)
-{
-	struct marked_commit c;
-
-	*rows = slice(rest->p, 0);
-	while (rest->n > 0 && rows->n < TRANSACTION_BYTES &&
-	       r->mark.sequence < r->plan->last.sequence) {
-		if (!commit_mark_next(rest, &c))
-			return false;
-		if (c.mark.sequence <= r->mark.sequence && rows->n == 0) {
-			rows->p = rest->p;
-			continue;
-		}
-		if (!commit_mark_follows(&c.mark, &r->mark))
-			return false;
-		rows->n += c.rows.n;
-		r->mark = c.mark;
-	}
-	return true;
+	return write_set_apply(tx, buf_slice(rows));
 }
 
 static enum err
@@ -63,26 +42,53 @@ fail_broken(struct replay *r)
 	    r->mark.sequence + 1);
 }
 
+/* Consume the commits for one transaction, and fill a buf with their rows. */
+static enum err
+take_commits(struct replay *r, struct slice *rest, struct buf *rows)
+{
+	struct marked_commit c;
+	enum err e = ERR_OK;
+
+	buf_reset(rows);
+	while (e == ERR_OK && rest->n > 0 && rows->n < TRANSACTION_BYTES &&
+	       r->mark.sequence < r->plan->last.sequence) {
+		if (!commit_mark_next(rest, &c))
+			return fail_broken(r);
+		if (c.mark.sequence <= r->mark.sequence && rows->n == 0)
+			continue;
+		if (!commit_mark_follows(&c.mark, &r->mark))
+			return fail_broken(r);
+		e = packed_rows_unpack(rows, c.rows);
+		r->mark = c.mark;
+	}
+	return e == ERR_OK ? e
+			   : bucket_fail(&r->repository->bucket, e,
+				 "Commit %" PRIu64 " cannot be unpacked: %s.",
+				 r->mark.sequence, err_text(e));
+}
+
 static enum err
 apply_batch(void *arg, uint64_t number, struct slice batch)
 {
-	struct slice rows,
-	    rest = slice_from(batch, MIN(batch.n, BATCH_HEAD_SIZE));
+	struct slice rest = slice_from(batch, MIN(batch.n, BATCH_HEAD_SIZE));
+	struct reclaim full = {.scope = RECLAIM_FULL_SEGMENT};
+	struct buf rows = {.limit = BATCH_MAX_BYTES};
 	struct replay *r = arg;
-	enum err e;
+	enum err e = ERR_OK;
 
 	(void)number;
-	do {
-		if (!take_commits(r, &rest, &rows))
-			return fail_broken(r);
-		e = rows.n > 0
-			? txn_run_once(
-			      r->env, TXN_WRITE_LOCAL, apply_rows, &rows)
-			: reclaim_run(r->env,
-			      &(struct reclaim){.scope = RECLAIM_FULL_SEGMENT});
-	} while (e == ERR_OK && rows.n > 0);
+	while (e == ERR_OK && (e = take_commits(r, &rest, &rows)) == ERR_OK &&
+	       rows.n > 0) {
+		assert(!buf_failed(&rows));
+		e = repository_blame_store(r->repository,
+		    txn_run_once(r->env, TXN_WRITE_LOCAL, apply_rows, &rows));
+	}
+	buf_fini(&rows);
+	if (e != ERR_OK)
+		return e;
 	r->on_batch(r->arg, batch.n);
-	return repository_blame_store(r->repository, e);
+	return repository_blame_store(
+	    r->repository, reclaim_run(r->env, &full));
 }
 
 enum err
