@@ -81,7 +81,7 @@ def test_haproxy_does_tls_as_the_page_says(node, tmp_path):
                          "-keyout", "-"]))
     (tmp_path / "haproxy.cfg").write_text(
         PRINTED["haproxy"].replace(" :1115", f" 127.0.0.1:{port}")
-        .replace(":1113", f":{node.tcp_port}").replace("/etc/haproxy/rill.pem", str(pair)))
+        .replace(":1113 ", f":{node.tcp_port} ").replace("/etc/haproxy/rill.pem", str(pair)))
     with subprocess.Popen([program("haproxy", "/usr/sbin/haproxy"), "-db", "-f",
                            tmp_path / "haproxy.cfg"]) as proxy:
         try:
