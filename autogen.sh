@@ -8,13 +8,13 @@ cd "$(dirname "$0")"
 build_packages="build-essential autoconf automake pkg-config libdb5.3-dev
     libfcgi-dev libjansson-dev libnghttp2-dev libpcre2-dev libprotobuf-c-dev
     protobuf-c-compiler libuv1-dev libxml2-dev nettle-dev uuid-dev libcrypt-dev
-    libcurl4-openssl-dev libssl-dev libsystemd-dev libyaml-dev
+    libcurl4-openssl-dev libssl-dev libsystemd-dev libyaml-dev libcjose-dev
     libzstd-dev zlib1g-dev lighttpd curl"
 check_packages="libcmocka-dev python3 python3-pytest python3-pytest-xdist
     python3-feedparser python3-grpcio python3-h2 python3-hypothesis
     python3-protobuf python3-seccomp systemd universal-ctags mandoc iproute2
     libfaketime nodejs db5.3-util procps openssl python3-yaml
-    python3-zstandard"
+    python3-zstandard python3-jwt python3-cryptography"
 # Clusters need this libraft, or a later one: see install_raft.
 raft_version=0.22
 # The web UI's tests, which are skipped without them; npm brings

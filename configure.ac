@@ -33,6 +33,8 @@ AC_DEFUN([RILL_WANT_PROGRAM], [
 
 # The libraries.
 
+PKG_CHECK_MODULES([CJOSE], [cjose >= 0.6.2], [],
+    [RILL_NEED([the library cjose], [libcjose-dev])])
 PKG_CHECK_MODULES([JANSSON], [jansson >= 2.10], [],
     [RILL_NEED([the library jansson], [libjansson-dev])])
 PKG_CHECK_MODULES([LIBCURL], [libcurl >= 7.85], [],
@@ -194,7 +196,7 @@ AS_IF([test -z "$PYTHON"],
     [RILL_WANT([python3-pytest])])
 # As they are imported, and as Debian calls them.
 for rill_try in feedparser xdist:pytest-xdist hypothesis seccomp grpc:grpcio h2 \
-    google.protobuf:protobuf yaml; do
+    google.protobuf:protobuf yaml jwt cryptography; do
     rill_package=${rill_try#*:}
     AS_IF([test -n "$PYTHON" &&
         ! "$PYTHON" -c "import ${rill_try%:*}" >/dev/null 2>&1],

@@ -64,10 +64,19 @@ imitates(struct slice group, const char *built_in)
 	       !slice_is(group, built_in);
 }
 
+bool
+identity_is_token_name(struct slice name)
+{
+	const struct slice prefix = slice_str(IDENTITY_TOKEN);
+
+	return name.n >= prefix.n &&
+	       is_in_any_case(slice(name.p, prefix.n), prefix);
+}
+
 static bool
 is_left_out(const struct identity_parts *parts, struct slice group)
 {
-	return group.n == 0 ||
+	return group.n == 0 || identity_is_token_name(group) ||
 	       (parts->is_exact && (imitates(group, IDENTITY_ADMINS) ||
 				       imitates(group, IDENTITY_OPS)));
 }
@@ -204,6 +213,17 @@ identity_has_role(const struct identity *id, struct slice role)
 
 	while (take_role(&rest, &own))
 		if (is_in_any_case(own, role))
+			return true;
+	return false;
+}
+
+bool
+identity_has_exact_role(const struct identity *id, struct slice role)
+{
+	struct slice rest = roles_of(id), own;
+
+	while (take_role(&rest, &own))
+		if (slice_eq(own, role))
 			return true;
 	return false;
 }

@@ -25,6 +25,13 @@
 #define IDENTITY_INSECURE "$insecure"
 /* Its members may look after the server. */
 #define IDENTITY_OPS "$ops"
+/* The login of rill-projector, when it acts for itself. */
+#define IDENTITY_PROJECTOR "$projector"
+/*
+ * The login of a token begins with this, so it is no account's and no proxy's.
+ * No group does: identity_new() leaves such a one out.
+ */
+#define IDENTITY_TOKEN "$token:"
 
 struct identity;
 
@@ -71,6 +78,10 @@ bool identity_role(const struct identity *, size_t i, struct slice *role);
 
 /* Whether it has the role.  False for NULL and the server. */
 bool identity_has_role(const struct identity *, struct slice role);
+bool identity_has_exact_role(const struct identity *, struct slice role);
+
+/* Whether a name begins with IDENTITY_TOKEN, in any case. */
+bool identity_is_token_name(struct slice);
 
 /* Whether it may do everything, or look after the server. */
 bool identity_is_admin(const struct identity *);

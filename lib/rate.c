@@ -39,3 +39,15 @@ rate_per_second(struct rate_sample s)
 {
 	return 1000 * (double)s.count / (double)MAX(s.ms, 1000);
 }
+
+bool
+rate_limit_admit(struct rate_limit *l, int64_t now)
+{
+	const int64_t empty_ms =
+	    (l->empty_ms > now ? l->empty_ms : now) + l->interval_ms;
+
+	if (empty_ms - now > l->burst * l->interval_ms)
+		return false;
+	l->empty_ms = empty_ms;
+	return true;
+}

@@ -58,6 +58,13 @@ enum conf_compression {
 /* Whose rules apply where Rill's allow what KurrentDB's refuse. */
 enum conf_permissions { CONF_PERMISSIONS_RILL, CONF_PERMISSIONS_KURRENTDB };
 
+/* What protects streams until an event chooses: see store/access/policies.h. */
+enum conf_policy_type {
+	CONF_POLICY_AUTO,
+	CONF_POLICY_ACL,
+	CONF_POLICY_STREAMS
+};
+
 /* The default limits, which are KurrentDB's. */
 #define CONF_EVENT_BYTES  ((size_t)16 << 20)
 #define CONF_APPEND_BYTES ((size_t)256 << 20)

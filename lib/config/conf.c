@@ -25,7 +25,7 @@
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
 #define PEERS \
 	"an array of at most 100 users or IP addresses, as in [\"www-data\"]"
-#define MEMBERS 54       /* rows of members[] */
+#define MEMBERS 58       /* rows of members[] */
 #define A_YEAR  31536000 /* seconds */
 
 /* A file while it is read. */
@@ -54,24 +54,12 @@ static bool
 read_texts(
     char ***texts, size_t *n, const struct conf_member *m, struct json_value v)
 {
-	struct json_value item;
-	struct json_iter it;
+	struct conf_names names = {NULL, 0};
+	const bool fits = conf_read_names(&names, m, v);
 
-	if (!is_short_array(m, v))
-		return false;
-	*texts = xcalloc((size_t)m->max, sizeof(**texts));
-	for (json_iter_init(&it, v); json_iter_next(&it, &item); ++*n)
-		if (!conf_read_text(&(*texts)[*n], m, item))
-			return false;
-	return true;
-}
-
-static bool
-read_names(void *field, const struct conf_member *m, struct json_value v)
-{
-	struct conf_names *names = field;
-
-	return read_texts(&names->items, &names->n, m, v);
+	*texts = names.items;
+	*n = names.n;
+	return fits;
 }
 
 /* This and the next set two fields, so they get the whole struct. */
@@ -157,6 +145,15 @@ read_tls(void *file, const struct conf_member *m, struct json_value v)
 	return conf_tls_read(&f->conf.tls, v, &f->fault) == ERR_OK;
 }
 
+static bool
+read_issuers(void *file, const struct conf_member *m, struct json_value v)
+{
+	struct file *f = file;
+
+	(void)m;
+	return conf_issuers_read(&f->conf.issuers, v, &f->fault) == ERR_OK;
+}
+
 #define FIELD(key) .name = #key, .field = offsetof(struct conf, key)
 #define NUMBER(n, least, most)                                      \
 	{                                                           \
@@ -208,8 +205,10 @@ static const struct conf_member members[MEMBERS] = {
 	.max = 100},
     {FIELD(trusted_proxies), .read = read_addresses, .must = ADDRESSES,
 	.max = 100},
-    {FIELD(trusted_web_servers), .read = read_names, .must = PEERS, .max = 100},
-    {FIELD(trusted_gateways), .read = read_names, .must = PEERS, .max = 100},
+    {FIELD(trusted_web_servers), .read = conf_read_names, .must = PEERS,
+	.max = 100},
+    {FIELD(trusted_gateways), .read = conf_read_names, .must = PEERS,
+	.max = 100},
     {FIELD(profile), .read = conf_read_word,
 	.must = "\"rill\" or \"kurrentdb\"", .words = {"rill", "kurrentdb"}},
     {FIELD(sign_in), .read = conf_read_word,
@@ -220,6 +219,12 @@ static const struct conf_member members[MEMBERS] = {
 	.words = {"none", "streams", "endpoints", "both"}},
     {FIELD(permissions), .read = conf_read_word,
 	.must = "\"rill\" or \"kurrentdb\"", .words = {"rill", "kurrentdb"}},
+    {.name = "issuers", .read = read_issuers},
+    {FIELD(passwords), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(audit), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(default_policy_type), .read = conf_read_word,
+	.must = "\"auto\", \"acl\" or \"streampolicy\"",
+	.words = {"auto", "acl", "streampolicy"}},
     {.name = "stats",
 	.field = offsetof(struct conf, stats_public),
 	.read = read_stats,
@@ -272,6 +277,7 @@ static const struct conf defaults = {.tcp_port = 1113,
     .backup_journal_mb = 1024,
     .backup_restore = true,
     .password_cost = 5,
+    .passwords = true,
     .stats_public = true};
 
 /* Where a member stands; NULL: it does not. */
@@ -362,6 +368,8 @@ check_whole(struct file *f, const char *end)
 		return conf_refuse(&f->fault, find_seen(f, "local_segments_mb"),
 		    "\"local_segments_mb\" needs a \"backup_url\", which keeps "
 		    "the other segments");
+	if (find_seen(f, "audit") == NULL)
+		f->conf.audit = c->issuers.n > 0;
 	if (c->profile == CONF_PROFILE_KURRENTDB)
 		apply_profile(f);
 	complete_sizes(&f->conf);
@@ -435,6 +443,20 @@ place_certificates(struct file *f, struct conf_tls *t)
 	return place_folder(f, &t->ca_file);
 }
 
+static enum err
+place_issuer_files(struct file *f)
+{
+	struct conf_issuers *all = &f->conf.issuers;
+	enum err e = ERR_OK;
+	size_t i, j;
+
+	for (i = 0; i < all->n; i++)
+		for (j = 0; j < CONF_ISSUER_PATHS && e == ERR_OK; j++)
+			e = place_folder(
+			    f, conf_issuer_path(&all->items[i], j));
+	return e;
+}
+
 /* A backup in the data folder would be lost with it. */
 static enum err
 place_backup(struct file *f, const char *name, char **path)
@@ -459,6 +481,7 @@ place_folders(struct file *f)
 	enum err e;
 
 	if ((e = place_folder(f, &c->data)) != ERR_OK ||
+	    (e = place_issuer_files(f)) != ERR_OK ||
 	    (e = place_backup(f, "backup_folder", &c->backup_folder)) !=
 		ERR_OK ||
 	    (e = place_backup(f, "backup_key_file", &c->backup_key_file)) !=
@@ -509,14 +532,6 @@ set_url(struct conf *c)
 }
 
 static void
-free_names(struct conf_names names)
-{
-	while (names.n > 0)
-		free(names.items[--names.n]);
-	free(names.items);
-}
-
-static void
 free_members(struct conf *c)
 {
 	free(c->data);
@@ -524,13 +539,14 @@ free_members(struct conf *c)
 	free(c->backup_folder);
 	free(c->backup_url);
 	free(c->backup_key_file);
-	free_names(
+	conf_names_free(
 	    (struct conf_names){c->disabled_routes, c->ndisabled_routes});
-	free_names((struct conf_names){c->hosts, c->nhosts});
-	free_names(c->trusted_web_servers);
-	free_names(c->trusted_gateways);
+	conf_names_free((struct conf_names){c->hosts, c->nhosts});
+	conf_names_free(c->trusted_web_servers);
+	conf_names_free(c->trusted_gateways);
 	free(c->trusted_auth.items);
 	free(c->trusted_proxies.items);
+	conf_issuers_fini(&c->issuers);
 	conf_tls_free(&c->tls);
 	conf_cluster_free(&c->cluster);
 }

@@ -10,6 +10,7 @@
 #include <stddef.h>
 
 #include "lib/config/choices.h"
+#include "lib/config/issuers.h"
 #include "lib/config/text.h"
 #include "lib/err.h"
 #include "lib/net/address.h"
@@ -24,11 +25,6 @@
 
 /* Set for the workers of rill(1), whose lighttpd leads their process group. */
 #define CONF_LAUNCHED "RILL_LAUNCHED"
-
-struct conf_names {
-	char **items;
-	size_t n;
-};
 
 struct conf_cluster;
 struct conf_tls;
@@ -78,6 +74,10 @@ struct conf {
 	enum conf_sign_in sign_in;            /* "optional" */
 	enum conf_anonymous anonymous_access; /* "none" */
 	enum conf_permissions permissions; /* "rill" (default), "kurrentdb" */
+	struct conf_issuers issuers;       /* none */
+	bool passwords;                    /* they sign accounts in; true */
+	bool audit;                        /* true if there are issuers */
+	enum conf_policy_type default_policy_type; /* "auto" */
 	bool stats_public;   /* "stats" is "all", the default, not "ops" */
 	bool strict_leader;  /* replicas refuse what KurrentDB's do; false */
 	bool strict_schemas; /* KurrentDB's rules for records; false */

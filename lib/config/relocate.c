@@ -40,6 +40,12 @@ rebase_path(char **path, const char *from, const char *to)
 static void
 rebase_paths(struct conf *c, const char *from, const char *to)
 {
+	size_t i, j;
+
+	for (i = 0; i < c->issuers.n; i++)
+		for (j = 0; j < CONF_ISSUER_PATHS; j++)
+			rebase_path(conf_issuer_path(&c->issuers.items[i], j),
+			    from, to);
 	rebase_path(&c->backup_folder, from, to);
 	rebase_path(&c->backup_url, from, to);
 	rebase_path(&c->backup_key_file, from, to);

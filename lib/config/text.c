@@ -344,3 +344,26 @@ conf_read_members(const struct conf_object *o, struct json_value object,
 		e = read_member(o, name, v, fault);
 	return e;
 }
+
+bool
+conf_read_names(void *field, const struct conf_member *m, struct json_value v)
+{
+	struct conf_names *names = field;
+	struct json_value item;
+	struct json_iter it;
+
+	names->items = xcalloc((size_t)m->max, sizeof(*names->items));
+	for (json_iter_init(&it, v); json_iter_next(&it, &item); names->n++)
+		if (names->n == (size_t)m->max ||
+		    !conf_read_text(&names->items[names->n], m, item))
+			return false;
+	return v.kind == JSON_KIND_ARRAY;
+}
+
+void
+conf_names_free(struct conf_names names)
+{
+	while (names.n > 0)
+		free(names.items[--names.n]);
+	free(names.items);
+}

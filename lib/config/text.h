@@ -49,6 +49,15 @@ bool conf_read_unsigned(void *, const struct conf_member *, struct json_value);
 bool conf_read_size(void *, const struct conf_member *, struct json_value);
 bool conf_read_word(void *, const struct conf_member *, struct json_value);
 
+struct conf_names {
+	char **items;
+	size_t n;
+};
+
+/* An array of at most max such texts.  The caller frees it in any case. */
+bool conf_read_names(void *, const struct conf_member *, struct json_value);
+void conf_names_free(struct conf_names);
+
 #define CONF_MUST_ADDRESS                                                   \
 	"the host and port at which the other nodes reach this one, as in " \
 	"\"10.0.0.1:7001\""

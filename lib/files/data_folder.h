@@ -73,6 +73,10 @@
 #define DATA_RESTORE_FOLDER  "self-restore"
 #define DATA_BACKUP_STATUS   "shipping.1"
 
+/* The keys of identity providers, and records that wait for the audit log. */
+#define DATA_ISSUERS_FOLDER "issuers"
+#define DATA_AUDIT_FOLDER   "audit"
+
 /* A cluster. */
 #define DATA_COPY_FOLDER      "copy"
 #define DATA_SET_ASIDE_FOLDER "set-aside"

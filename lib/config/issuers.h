@@ -1,0 +1,71 @@
+/*
+ * issuers - "issuers" in rill.json: whose bearer tokens the node accepts.
+ *
+ * docs/tokens.md describes each member.
+ */
+#ifndef LIB_CONFIG_ISSUERS_H
+#define LIB_CONFIG_ISSUERS_H
+
+#include <stdbool.h>
+
+#include "lib/config/text.h"
+
+#define CONF_MAX_ISSUERS 16
+
+/* The variable with the client secret of an issuer that is as_kurrentdb. */
+#define CONF_CLIENT_SECRET "RILL_CLIENT_SECRET"
+
+struct conf_role {
+	char *name;
+	struct conf_names groups;
+};
+
+/* A text that is not set is NULL.  conf_read() makes the paths absolute. */
+struct conf_issuer {
+	char *name;                 /* letters, digits, - and _; required */
+	char *issuer;               /* required */
+	struct conf_names audience; /* required */
+
+	/* Where the keys are: at most one of these three. */
+	char *discovery_url, *keys_url, *keys_file;
+	char *ca_file, *bearer_file;
+	struct conf_names endpoint_prefixes;
+	bool insecure;
+	unsigned refresh_seconds; /* 1 to 86400; 300 */
+
+	struct conf_names algorithms; /* none: all that are known */
+	char *token_type;
+	unsigned leeway_seconds; /* 0, the default, to 3600 */
+	bool check_issuer;       /* true; if not, it is the only issuer */
+	bool as_kurrentdb;
+
+	struct conf_names name_claim, roles_claim; /* neither is empty */
+	struct conf_role *roles; /* "groups"; NULL: each role is a group */
+	size_t nroles;
+
+	/* For the web UI. */
+	char *client_id, *client_secret_file, *scope;
+};
+
+struct conf_issuers {
+	struct conf_issuer *items;
+	size_t n;
+};
+
+/*
+ * Read the array into an empty list, which the caller frees in any case.
+ * ERR_INVALID: the fault says what is wrong.
+ */
+enum err conf_issuers_read(
+    struct conf_issuers *, struct json_value, struct conf_fault *);
+void conf_issuers_fini(struct conf_issuers *);
+
+/* The members that are paths: their names, and where the ith one is. */
+#define CONF_ISSUER_PATHS 4
+extern const char *const conf_issuer_path_names[CONF_ISSUER_PATHS];
+char **conf_issuer_path(struct conf_issuer *, size_t i);
+
+/* Whether a URL is https, or http to this machine or to an insecure issuer. */
+bool conf_issuer_allows_url(const struct conf_issuer *, const char *url);
+
+#endif
