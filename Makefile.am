@@ -9,7 +9,7 @@ AM_CFLAGS = -std=c11 $(WARN_CFLAGS) $(SAN_CFLAGS) -pthread \
 	$(LIBCURL_CFLAGS) $(JANSSON_CFLAGS) $(NETTLE_CFLAGS) $(NGHTTP2_CFLAGS) \
 	$(PCRE2_CFLAGS) $(PROTOBUF_CFLAGS) $(UUID_CFLAGS) $(UV_CFLAGS) $(XML_CFLAGS) \
 	$(OPENSSL_CFLAGS) $(SYSTEMD_CFLAGS) $(YAML_CFLAGS) $(ZLIB_CFLAGS) \
-	$(ZSTD_CFLAGS) \
+	$(ZSTD_CFLAGS) $(CJOSE_CFLAGS) \
 	$(agent_cflags)
 AM_LDFLAGS = $(SAN_CFLAGS) $(SAN_LDFLAGS) -pthread
 
@@ -116,7 +116,8 @@ EXTRA_DIST += fcgi/openapi.json
 rillexec_PROGRAMS = fcgi/rill.fcgi
 fcgi_rill_fcgi_SOURCES = fcgi/worker/main.c
 fcgi_rill_fcgi_LDADD = fcgi/libworker.a $(store_libs) protocol/libprotocol.a \
-	$(FCGI_LIBS) $(CRYPT_LIBS) $(PROTOBUF_LIBS) $(XML_LIBS) $(ZLIB_LIBS)
+	$(FCGI_LIBS) $(CRYPT_LIBS) $(PROTOBUF_LIBS) $(XML_LIBS) $(ZLIB_LIBS) \
+	$(CJOSE_LIBS) $(LIBCURL_LIBS) $(OPENSSL_LIBS)
 
 dist_man_MANS += fcgi/rill.fcgi.8
 

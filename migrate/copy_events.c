@@ -408,7 +408,8 @@ copy_event(struct migration *m, struct migrate_event *ev)
 		 (l.event.number > 0 || text != NULL ||
 		     (m->args->closed && !name_is_account(l.stream)));
 	yields = yields || migrate_groups_wants(l.stream) ||
-		 slice_is(l.stream, ERASURE_STREAM);
+		 slice_is(l.stream, ERASURE_STREAM) ||
+		 slice_is(l.stream, NAME_OF_AUDIT_LOG);
 	e = import_batch_add(m->batch, &l, 0, yields);
 	free(text);
 	return e;

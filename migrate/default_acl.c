@@ -180,12 +180,12 @@ check_open(struct txn *tx, void *is_open)
 }
 
 static enum err
-find_policies(struct txn *tx, void *are_on)
+find_policies(struct txn *tx, void *is_undecided)
 {
 	struct policies *policies;
 	enum err e = policies_read(tx, &policies);
 
-	*(bool *)are_on = policies != NULL;
+	*(bool *)is_undecided = policies != NULL && policies->keeps_acls;
 	policies_free(&policies);
 	return e;
 }
@@ -193,9 +193,10 @@ find_policies(struct txn *tx, void *are_on)
 void
 default_acl_warn_policies(struct store *st)
 {
-	bool are_on;
+	bool is_undecided;
 
-	if (transaction_read(st, find_policies, &are_on) == ERR_OK && are_on)
+	if (transaction_read(st, find_policies, &is_undecided) == ERR_OK &&
+	    is_undecided)
 		puts("WARNING: " POLICIES_NOTICE);
 }
 

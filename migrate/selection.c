@@ -244,6 +244,7 @@ selection_shares(struct slice stream)
 {
 	return selection_yields(stream) || migrate_groups_wants(stream) ||
 	       slice_is(stream, ERASURE_STREAM) ||
+	       slice_is(stream, NAME_OF_AUDIT_LOG) ||
 	       slice_starts(stream, "$projection-") ||
 	       slice_starts(stream, "$projected-");
 }

@@ -167,29 +167,27 @@ unsupported_record(struct unsupported *u, const struct migrate_event *ev)
 static void
 print_policies(const struct unsupported *u)
 {
-	printf("  stream policies%s: %s\n",
+	printf("  stream policies%s: --stream leaves them out, so the streams "
+	       "that they restrict WILL BE OPEN. "
+	       "Set ACLs first, or add --stream '" POLICIES_STREAM
+	       "," POLICIES_MODE_STREAM "'\n",
 	    u->mode == POLICIES_UNSET ? ", which a setting may have turned on"
-				      : "",
-	    u->omits_policies
-		? "--stream leaves them out, so the streams that they restrict "
-		  "WILL BE OPEN. "
-		  "Set ACLs first, or add --stream '" POLICIES_STREAM
-		  "," POLICIES_MODE_STREAM "'"
-		: "once they are copied, the streams that they restrict are "
-		  "closed to all but $admins");
+				      : "");
 }
 
 void
 unsupported_print(const struct unsupported *u)
 {
-	const bool has_policies =
-	    u->mode == POLICIES_UNSET ? u->has_policy : u->mode != POLICIES_OFF;
+	const bool loses_policies =
+	    u->omits_policies &&
+	    (u->mode == POLICIES_UNSET ? u->has_policy
+				       : u->mode != POLICIES_OFF);
 	void *it;
 
-	if (!has_policies && json_object_size(u->lines) == 0)
+	if (!loses_policies && json_object_size(u->lines) == 0)
 		return;
 	puts("will not work here:");
-	if (has_policies)
+	if (loses_policies)
 		print_policies(u);
 	for (it = json_object_iter(u->lines); it != NULL;
 	     it = json_object_iter_next(u->lines, it))

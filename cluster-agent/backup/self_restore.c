@@ -19,6 +19,8 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/log.h"
+#include "store/audit/record.h"
+#include "store/audit/spool.h"
 #include "store/maintenance/repository/point_in_time.h"
 #include "store/maintenance/verify.h"
 #include "store/process/move_state.h"
@@ -246,6 +248,9 @@ stage_plan(struct repository *r, const struct restore_plan *plan,
 		log_info(TOPIC,
 		    "restored %" PRIu64 " events in %" PRIu64 " streams",
 		    v.events, v.streams);
+	if (e == ERR_OK && conf->audit)
+		audit_spool_add(conf->data, "StoreRestored",
+		    slice_str(AUDIT_NODE), json_pack("{ss}", "until", at));
 	free(folder);
 	return e;
 }

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <jansson.h>
 #include <string.h>
 
 #include "cluster-agent/cluster_node.h"
@@ -9,7 +10,10 @@
 #include "cluster-agent/membership/bootstrap.h"
 #include "cluster-agent/raft/consensus.h"
 #include "lib/config/cluster.h"
+#include "lib/config/conf.h"
 #include "lib/log.h"
+#include "store/audit/record.h"
+#include "store/audit/spool.h"
 
 static size_t
 count_voters(const Pb__Cluster *c, bool counts_future)
@@ -258,5 +262,11 @@ reconfiguration_begin(struct cluster_node *node, const struct cluster_view *s,
 		return false;
 	log_info("cluster", "%s the member %016" PRIx64 " at %s",
 	    describe_change(self->cluster, change), m->id, m->listen);
+	if (node->conf->audit)
+		audit_spool_add(node->conf->data, "MemberChanged",
+		    slice_str(AUDIT_NODE),
+		    json_pack("{ss sb sb}", "member", m->listen, "removed",
+			change->is_removed, "votes",
+			m->is_voter && !change->is_removed));
 	return true;
 }

@@ -7,9 +7,12 @@
 #include "fcgi/auth/auth.h"
 #include "fcgi/auth/credentials.h"
 #include "fcgi/auth/cross_site.h"
+#include "fcgi/auth/failed_sign_in.h"
 #include "fcgi/auth/password_checks.h"
 #include "fcgi/auth/projector.h"
 #include "fcgi/auth/throttle.h"
+#include "fcgi/auth/tokens/bearer.h"
+#include "fcgi/auth/tokens/tokens.h"
 #include "fcgi/auth/trusted.h"
 #include "fcgi/server/client_address.h"
 #include "fcgi/server/header.h"
@@ -21,8 +24,9 @@
 #include "lib/identity.h"
 #include "lib/log.h"
 #include "store/accounts/account.h"
-#include "store/process/stats/tally.h"
 #include "store/process/store.h"
+
+#define NO_PASSWORDS "This node accepts no passwords; sign in with a token."
 
 struct auth {
 	struct credentials *credentials;
@@ -302,7 +306,8 @@ check_login(struct sign_in *l)
 {
 	enum err e;
 
-	if (!account_password_is_valid(l->basic.password))
+	if (!l->request->server->conf->passwords ||
+	    !account_password_is_valid(l->basic.password))
 		return ERR_DENIED;
 	credentials_digest(l->request->server->auth->credentials,
 	    l->basic.login, l->basic.password, &l->credential);
@@ -417,7 +422,7 @@ check_credentials(struct sign_in *l)
 {
 	if (!take_credentials(l))
 		return ERR_DENIED;
-	if (!slice_is(l->basic.login, PROJECTOR_LOGIN))
+	if (!slice_is(l->basic.login, IDENTITY_PROJECTOR))
 		return check_login(l);
 	return request_has(l->request, HEADER_ES_TRUSTED_AUTH) ? ERR_UNAVAILABLE
 							       : ERR_DENIED;
@@ -431,6 +436,10 @@ check_basic(struct request *r)
 
 	r->has_non_ascii_login =
 	    !is_ascii(l.basic.login) || !is_ascii(l.basic.password);
+	if (is_failure(e))
+		failed_sign_in_record(
+		    r, &(struct failed_sign_in){
+			   .method = "password", .login = l.basic.login});
 	leave_credentials(&l, e == ERR_OK);
 	if (e == ERR_OK)
 		return true;
@@ -440,11 +449,10 @@ check_basic(struct request *r)
 		r->who = identity_keep(identity_barred());
 		return true;
 	}
-	if (is_failure(e))
-		tally_add(
-		    store_tally(r->server->store), TALLY_FAILED_LOGINS, 1);
 	if (l.wait_ms > 0)
 		refuse_early(r, l.wait_ms);
+	else if (!r->server->conf->passwords)
+		fail_because(r, ERR_UNAUTHENTICATED, NO_PASSWORDS);
 	else
 		refuse_login(r, e);
 	return false;
@@ -485,7 +493,8 @@ check_certificate(struct request *r)
 	e = find_certified(&(struct sign_in){r, .basic.login = login});
 	if (!is_failure(e) && e != ERR_NO_STREAM)
 		return e == ERR_OK || fail_with(r, e);
-	tally_add(store_tally(r->server->store), TALLY_FAILED_LOGINS, 1);
+	failed_sign_in_record(r,
+	    &(struct failed_sign_in){.method = "certificate", .login = login});
 	return fail_because(r, ERR_UNAUTHENTICATED,
 	    "The client certificate names no account, or a disabled one.");
 }
@@ -508,6 +517,8 @@ check_again(struct request *r)
 {
 	enum err e;
 
+	if (r->token.expires != 0)
+		return bearer_holds(r);
 	if (r->account.number == EVENT_NUMBER_NONE)
 		return true;
 	e = account_is_current(
@@ -574,8 +585,11 @@ confirm_rights(struct request *r)
 bool
 auth_is_revoked(struct request *r)
 {
+	struct token_refusal unused;
 	enum err e = confirm_rights(r);
 
+	if (r->token.expires != 0)
+		return !tokens_confirm(r->server->tokens, &r->token, &unused);
 	return e == ERR_WRONG_VERSION || e == ERR_DENIED;
 }
 
@@ -584,6 +598,8 @@ auth_holds(struct request *r)
 {
 	enum err e = confirm_rights(r);
 
+	if (r->token.expires != 0)
+		return bearer_holds(r);
 	if (e == ERR_WRONG_VERSION)
 		fail_because(r, ERR_UNAVAILABLE,
 		    "Your account changed during this request; retry it.");
@@ -657,6 +673,8 @@ auth_check(struct request *r)
 		return trusted_sign_in(r);
 	if (!request_has(r, HEADER_AUTHORIZATION))
 		return check_certificate(r);
+	if (bearer_is_sent(r)) /* which no browser adds by itself */
+		return bearer_sign_in(r);
 	if (is_sent_by_another_site(r))
 		return fail_because(r, ERR_INVALID,
 		    "A page on another site sent this request with "
@@ -673,6 +691,8 @@ auth_enter(struct request *r, struct slice login)
 	struct auth *auth = r->server->auth;
 	int64_t wait_ms = login.n > 0 ? throttle_wait(auth->throttle, &at) : 0;
 
+	if (login.n > 0 && !r->server->conf->passwords)
+		return fail_because(r, ERR_UNAUTHENTICATED, NO_PASSWORDS);
 	if (wait_ms > 0)
 		return refuse_early(r, wait_ms);
 	return checks_enter(auth->checks, NULL) == CHECKS_OPEN ||
@@ -688,6 +708,9 @@ auth_leave(struct request *r, struct slice login, enum auth_outcome outcome)
 	checks_leave(auth->checks, NULL);
 	if (outcome == AUTH_PASSED)
 		throttle_passed(auth->throttle, &at);
-	else if (outcome == AUTH_FAILED)
-		throttle_failed(auth->throttle, &at);
+	if (outcome != AUTH_FAILED)
+		return;
+	throttle_failed(auth->throttle, &at);
+	failed_sign_in_record(
+	    r, &(struct failed_sign_in){.method = "password", .login = login});
 }

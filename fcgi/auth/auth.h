@@ -1,5 +1,6 @@
 /*
- * auth - who asks: an account, by its password or else a client certificate.
+ * auth - who asks: an account, by its password or else a client certificate;
+ * or the bearer of a token.
  *
  * A bad login is refused even where anybody may read, and before it is looked
  * whether the path exists.
@@ -29,8 +30,8 @@ bool auth_check(struct request *);
 /*
  * Call this after a read, which may show what was written since auth_check(),
  * and before a write whose body may have been slow to arrive.
- * Fails with ERR_UNAUTHENTICATED if the account has been disabled since, and
- * with ERR_UNAVAILABLE if its rights have changed.
+ * Fails with ERR_UNAUTHENTICATED if the account has been disabled since or the
+ * token has expired, and with ERR_UNAVAILABLE if its rights have changed.
  */
 bool auth_holds(struct request *);
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <nettle/hmac.h>
 #include <nettle/memops.h>
+#include <nettle/umac.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -33,6 +34,7 @@ enum kind { GOOD, BAD, KINDS };
 struct credentials {
 	struct mutex mutex;
 	struct hmac_sha256_ctx keyed;
+	struct umac128_ctx for_tokens;
 	struct entry entries[KINDS][SETS][WAYS];
 };
 
@@ -129,6 +131,8 @@ credentials_new(void)
 	mutex_init(&c->mutex);
 	secret_random(key, sizeof(key));
 	hmac_sha256_set_key(&c->keyed, sizeof(key), key);
+	secret_random(key, UMAC_KEY_SIZE);
+	umac128_set_key(&c->for_tokens, key);
 	explicit_bzero(key, sizeof(key));
 	return c;
 }
@@ -169,6 +173,22 @@ credentials_digest(const struct credentials *c, struct slice login,
 	hmac_sha256_update(&ctx, login.n, (const uint8_t *)login.p);
 	hmac_sha256_update(&ctx, password.n, (const uint8_t *)password.p);
 	hmac_sha256_digest(&ctx, sizeof(out->digest), out->digest);
+	explicit_bzero(&ctx, sizeof(ctx));
+}
+
+/*
+ * A token is too long to run through SHA-256 on every call.  UMAC needs no
+ * fresh nonce here, since no digest ever leaves the process.
+ */
+void
+credentials_digest_token(
+    const struct credentials *c, struct slice token, struct credential *out)
+{
+	struct umac128_ctx ctx = c->for_tokens;
+
+	*out = (struct credential){{0}};
+	umac128_update(&ctx, token.n, (const uint8_t *)token.p);
+	umac128_digest(&ctx, UMAC128_DIGEST_SIZE, out->digest);
 	explicit_bzero(&ctx, sizeof(ctx));
 }
 

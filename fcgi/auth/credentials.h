@@ -23,6 +23,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "fcgi/server/token_mark.h"
 #include "lib/slice.h"
 #include "store/accounts/account.h"
 
@@ -69,7 +70,8 @@ struct credential {
 
 struct credential_memory {
 	struct account_mark mark;
-	struct identity *who; /* NULL: the password was wrong */
+	struct identity *who;    /* NULL: the password was wrong */
+	struct token_mark token; /* of a bearer token, instead of mark */
 };
 
 struct credentials *credentials_new(void);
@@ -79,6 +81,8 @@ void credentials_free(struct credentials **);
 
 void credentials_digest(const struct credentials *, struct slice login,
     struct slice password, struct credential *);
+void credentials_digest_token(
+    const struct credentials *, struct slice token, struct credential *);
 
 /*
  * Encrypt n bytes in place, or decrypt them again, with a key that nobody else

@@ -88,6 +88,7 @@ read_parts(struct parts *p, struct slice text)
 	/* Other names that begin with $ are the system's groups. */
 	return p->n == 0 || p->roles[0].n == 0 ||
 		       (p->roles[0].p[0] == '$' &&
+			   !identity_is_token_name(p->roles[0]) &&
 			   !slice_is(p->roles[0], IDENTITY_INSECURE))
 		   ? ERR_INVALID
 		   : ERR_OK;

@@ -11,7 +11,8 @@
  *                             older definitions do not say which of the two
  *   $anybody                  nobody in particular
  *
- * Clients of a gateway that is --insecure are trusted as well.
+ * Bearers of tokens, and clients of a gateway that is --insecure, are trusted
+ * too.
  */
 #ifndef FCGI_AUTH_PROJECTION_OWNER_H
 #define FCGI_AUTH_PROJECTION_OWNER_H

@@ -78,7 +78,7 @@ projector_find_owner(struct request *r)
 	const struct identity_parts parts = {
 	    .login = owner, .groups = &admins, .ngroups = 1};
 
-	if (!slice_is(owner, PROJECTOR_LOGIN))
+	if (!slice_is(owner, IDENTITY_PROJECTOR))
 		return sign_in_for(r, owner);
 	identity_free(&r->who);
 	return identity_new(&r->who, &parts);

@@ -5,8 +5,8 @@
  *
  * KEY is the text of a file in the data folder, which the projector creates and
  * only the node's user can read.  OWNER is as in projection_owner.h, and their
- * current rights apply; or PROJECTOR_LOGIN, for the projector's own work.  Both
- * are in one header, so that no proxy passes on one without the other.
+ * current rights apply; or IDENTITY_PROJECTOR, for the projector's own work.
+ * Both are in one header, so that no proxy passes on one without the other.
  */
 #ifndef FCGI_AUTH_PROJECTOR_H
 #define FCGI_AUTH_PROJECTOR_H
@@ -18,7 +18,6 @@
 struct request;
 
 #define PROJECTOR_SCHEME  "Rill-Projector "
-#define PROJECTOR_LOGIN   "$projector"
 #define PROJECTOR_KEY_LEN 64 /* bytes; a line end may follow */
 
 /* Whether the request's credentials can only be the projector's. */

@@ -6,6 +6,8 @@
 #include "fcgi/http/redirect.h"
 #include "fcgi/http/response.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "lib/config/conf.h"
 
 struct status_line {
 	int status;
@@ -76,9 +78,16 @@ add_challenge(struct request *r)
 	bool is_web_ui =
 	    slice_is(request_header(r, HEADER_REQUESTED_WITH), "rill-web");
 
-	reply_header(&r->reply, "WWW-Authenticate", "%s realm=\"ES\"%s",
-	    is_web_ui ? "X-Basic" : "Basic",
-	    r->has_non_ascii_login ? ", charset=\"UTF-8\"" : "");
+	if (r->failure.is_about_token && r->server->tokens != NULL)
+		reply_header(&r->reply, "WWW-Authenticate",
+		    "Bearer realm=\"ES\", error=\"invalid_token\"");
+	else if (r->token.expires != 0 || !r->server->conf->passwords)
+		reply_header(
+		    &r->reply, "WWW-Authenticate", "Bearer realm=\"ES\"");
+	else
+		reply_header(&r->reply, "WWW-Authenticate", "%s realm=\"ES\"%s",
+		    is_web_ui ? "X-Basic" : "Basic",
+		    r->has_non_ascii_login ? ", charset=\"UTF-8\"" : "");
 }
 
 void

@@ -31,6 +31,7 @@ struct failure {
 	int64_t expected, actual; /* versions of the stream */
 	size_t size, limit;       /* in bytes */
 	int64_t retry_after_s;    /* 0: the protocol decides */
+	bool is_about_token;      /* a new bearer token may help */
 	char *master_url;         /* with ERR_REDIRECT; owned */
 };
 

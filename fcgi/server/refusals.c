@@ -9,7 +9,7 @@
 #include "lib/clock.h"
 #include "lib/log.h"
 
-#define KINDS      16
+#define KINDS      64
 #define TOLD_BYTES 56 /* by which the kinds are known */
 
 struct kind {

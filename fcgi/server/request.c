@@ -247,6 +247,7 @@ greet(struct request *r)
 		meter_note_wait(r);
 	r->wait = (struct waiting){0};
 	r->poll = (struct polling){0};
+	r->token.expires = 0;
 	r->front_level = front_trust_check(r);
 	choose_id(r);
 }

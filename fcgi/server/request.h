@@ -18,6 +18,7 @@
 #include "fcgi/server/meter.h"
 #include "fcgi/server/protocol.h"
 #include "fcgi/server/response_cache.h"
+#include "fcgi/server/token_mark.h"
 #include "fcgi/server/uri.h"
 #include "fcgi/server/waiting/duplex.h"
 #include "fcgi/server/waiting/poll.h"
@@ -64,6 +65,7 @@ struct request {
 	struct params_info notes;      /* on them */
 	enum front_level front_level;
 	struct account_mark account; /* of who asks; number -1: none */
+	struct token_mark token;     /* likewise */
 	struct identity *who;        /* asks; NULL: anybody */
 	bool has_non_ascii_login;    /* or such a password */
 	struct uri uri;

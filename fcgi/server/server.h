@@ -21,12 +21,14 @@ struct suspension;
 struct pending_writes;
 struct refusals;
 struct store;
+struct tokens;
 
 struct server {
 	const struct conf *conf;
 	int64_t started; /* ticks since 1970 */
 	struct store *store;
 	struct auth *auth;
+	struct tokens *tokens;         /* NULL: no issuer is configured */
 	struct clients *clients;       /* callers; NULL: none is recorded */
 	int consumer_locks;            /* see consumer_locks.h; may be -1 */
 	atomic_bool has_freed_much;    /* since the worker gave back memory */

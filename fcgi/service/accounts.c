@@ -10,8 +10,9 @@
 static struct users
 users_of(struct request *r)
 {
-	return (struct users){
-	    .store = r->server->store, .cost = r->server->conf->password_cost};
+	return (struct users){.store = r->server->store,
+	    .cost = r->server->conf->password_cost,
+	    .actor = identity_login(r->who)};
 }
 
 /* Turn the store's error into the result. */

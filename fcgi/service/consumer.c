@@ -516,7 +516,7 @@ end_call(struct request *r)
 	page_free(&pg);
 	if (is_revoked)
 		forget_acks(c);
-	if (atomic_load(&c->server->stopping))
+	if (atomic_load(&c->server->stopping) || r->failure.is_about_token)
 		c->is_cut_off = true;
 	if (!has_store) /* the next agent's sweep finds its lock free */
 		c->member.slot = 0;

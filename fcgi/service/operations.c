@@ -5,6 +5,7 @@
 
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/audit.h"
 #include "fcgi/service/members.h"
 #include "fcgi/service/operations.h"
 #include "lib/config/conf.h"
@@ -55,6 +56,7 @@ operations_scavenge_with(
 
 	if (!operations_check_right(r))
 		return false;
+	audit_request(r, "ScavengeRequested", NULL);
 	e = members_ask(r, &call,
 	    json_pack("{s:s, s:o*, s:o*, s:o*}", "command", "scavenge",
 		"record", pass == NULL ? NULL : json_true(), "syncOnly",
@@ -147,12 +149,14 @@ operations_own_scavenge(
 
 /* The request is freed. */
 static bool
-ask_agent(struct request *r, json_t *request)
+ask_agent(struct request *r, const char *action, json_t *request)
 {
 	struct control_call call = {
 	    .patience_ms = OPERATIONS_CLUSTER_TIMEOUT_MS};
-	enum err e = members_ask(r, &call, request);
+	enum err e;
 
+	audit_request(r, action, json_copy(request));
+	e = members_ask(r, &call, request);
 	json_decref(call.result);
 	return e == ERR_OK || e == ERR_NOT_MASTER ||
 	       operations_refuse(r, call.why);
@@ -162,7 +166,8 @@ bool
 operations_shut_down(struct request *r)
 {
 	return operations_check_right(r) &&
-	       ask_agent(r, json_pack("{s:s}", "command", "shutdown"));
+	       ask_agent(r, "ShutdownRequested",
+		   json_pack("{s:s}", "command", "shutdown"));
 }
 
 bool
@@ -175,7 +180,8 @@ operations_resign(struct request *r)
 	if (r->server->conf->cluster == NULL || !store_is_in_service(st) ||
 	    !role_is_master(store_role(st), NULL))
 		return true;
-	return ask_agent(r, json_pack("{s:s}", "command", "step_down"));
+	return ask_agent(r, "ClusterChangeRequested",
+	    json_pack("{s:s}", "command", "step_down"));
 }
 
 bool
@@ -185,6 +191,7 @@ operations_set_priority(struct request *r, int32_t priority)
 		return false;
 	if (r->server->conf->cluster == NULL)
 		return true;
-	return ask_agent(r, json_pack("{s:s, s:i}", "command", "priority",
-				"priority", (int)priority));
+	return ask_agent(r, "ClusterChangeRequested",
+	    json_pack("{s:s, s:i}", "command", "priority", "priority",
+		(int)priority));
 }

@@ -37,7 +37,8 @@ static const struct resource call_resources[] = {
 
 /* Probes, the way to the UI, and what a client asks before it signs in. */
 static const char *const always_open[] = {"/", "/web", "/ping", "/info",
-    "/health/live", "/openapi.json",
+    "/health/live", "/openapi.json", "/oauth/providers", "/oauth/codechallenge",
+    "/oauth/callback", "/oauth/token",
     GRPC "server_features.ServerFeatures/GetSupportedMethods", NULL};
 static const char *const gossip_routes[] = {
     "/gossip", GRPC "gossip.Gossip/Read", NULL};

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "fcgi/auth/auth.h"
+#include "fcgi/auth/tokens/tokens.h"
 #include "fcgi/server/fastcgi/connections.h"
 #include "fcgi/server/fastcgi/front_trust.h"
 #include "fcgi/server/limits/open_files.h"
@@ -24,6 +25,7 @@
 #include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
 #include "fcgi/server/waiting/suspension.h"
+#include "fcgi/service/audit.h"
 #include "fcgi/service/members.h"
 #include "fcgi/service/pending_write.h"
 #include "fcgi/service/stats/statistics.h"
@@ -115,7 +117,7 @@ bootstrap(struct server *server)
 				log_warn("users",
 				    "INSECURE: sign_in is off, so "
 				    "every client has all rights");
-			else
+			else if (server->conf->passwords)
 				users_warn_of_default(server->store);
 			break;
 		}
@@ -402,6 +404,7 @@ serve_until_signal(struct worker *w, int listen_fd)
 static enum err
 run_threads(struct worker *w, int listen_fd)
 {
+	struct audit_writer *audit;
 	pthread_t accounts;
 	enum err e;
 	int r = pthread_create(&accounts, NULL, write_own_events, &w->server);
@@ -410,7 +413,11 @@ run_threads(struct worker *w, int listen_fd)
 		log_error("worker", "starting a thread: %s", strerror(r));
 		return ERR_IO;
 	}
+	w->server.tokens = tokens_new(w->server.conf);
+	audit = audit_writer_start(&w->server);
 	e = serve_until_signal(w, listen_fd);
+	audit_writer_stop(&audit);
+	tokens_free(&w->server.tokens);
 	pthread_join(accounts, NULL);
 	return e;
 }

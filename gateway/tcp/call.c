@@ -345,6 +345,19 @@ add_credentials(struct buf *b, struct slice who)
 }
 
 static void
+add_token(struct buf *b, struct slice token)
+{
+	static const char scheme[] = "Bearer ";
+	const size_t n = strlen(scheme) + token.n;
+	char *value = xmalloc(n);
+
+	memcpy(mempcpy(value, scheme, strlen(scheme)), token.p, token.n);
+	fastcgi_add_pair(b, slice_str("HTTP_AUTHORIZATION"), slice(value, n));
+	explicit_bzero(value, n);
+	free(value);
+}
+
+static void
 add_parameters(struct buf *b, const struct tcp_call *c)
 {
 	static const char *const paths[] = {[TCP_CALL_UNARY] = RELAY_ASK,
@@ -368,8 +381,10 @@ add_parameters(struct buf *b, const struct tcp_call *c)
 	if (s->name.n > 0)
 		fastcgi_add_pair(
 		    b, slice_str("HTTP_CONNECTION_NAME"), buf_slice(&s->name));
-	if (c->who.n > 0)
+	if (slice_find(buf_slice(&c->who), ':') < c->who.n)
 		add_credentials(b, buf_slice(&c->who));
+	else if (c->who.n > 0)
+		add_token(b, buf_slice(&c->who));
 }
 
 /* A duplex call's body follows the response's head: see http2/call.h. */

@@ -36,25 +36,33 @@ parse_text(struct slice *rest, struct slice *text)
 }
 
 /*
- * A token stands behind its length, negated, in two bytes.  That looks like a
- * login which begins with a letter beyond ASCII, so a login is tried first.
+ * A token stands behind its length, negated, in two bytes.  A login that begins
+ * with a letter beyond ASCII looks the same, but its next byte is not ASCII.
  */
+static bool
+parse_token(struct slice *rest, struct slice *token)
+{
+	const unsigned char *p = (const unsigned char *)rest->p;
+	size_t n;
+
+	if (rest->n < 3 || p[1] < 0x80 || p[2] >= 0x80 ||
+	    (n = 0x10000 - (size_t)(p[1] << 8 | p[0])) > rest->n - 2)
+		return false;
+	*token = slice(p + 2, n);
+	*rest = slice_from(*rest, 2 + n);
+	return true;
+}
+
 static enum package_found
 parse_credentials(struct package *p)
 {
-	struct slice rest = p->payload;
-
 	p->has_credentials = true;
-	if (parse_text(&rest, &p->login) && parse_text(&rest, &p->password)) {
-		p->payload = rest;
+	if (parse_token(&p->payload, &p->token) ||
+	    (parse_text(&p->payload, &p->login) &&
+		parse_text(&p->payload, &p->password)))
 		return PACKAGE_WHOLE;
-	}
-	if (p->payload.n < 2 || (unsigned char)p->payload.p[1] < 0x80)
-		return fail_package(
-		    p, "The package ends in the middle of its credentials.");
-	p->has_token = true;
-	p->login = p->password = p->payload = slice("", 0);
-	return PACKAGE_WHOLE;
+	return fail_package(
+	    p, "The package ends in the middle of its credentials.");
 }
 
 enum package_found

@@ -4,7 +4,8 @@
  *   length 4 | command 1 | flags 1 | correlation id 16 | credentials | payload
  *
  * The length is that of the rest, little-endian.  Credentials are there if the
- * flags say so: a login and a password, each behind a byte with its length.
+ * flags say so: a login and a password, each behind a byte with its length,
+ * or a bearer token.
  */
 #ifndef GATEWAY_TCP_FRAME_H
 #define GATEWAY_TCP_FRAME_H
@@ -26,8 +27,8 @@ struct package {
 	unsigned int command; /* see protocol/relay.h */
 	struct correlation id;
 	bool has_credentials;
-	bool has_token; /* in place of login and password, which are empty */
 	struct slice login, password;
+	struct slice token; /* instead of those, unless it is empty */
 	struct slice payload;
 };
 

@@ -55,6 +55,8 @@ copy_who(char **to, const struct tcp_requests *all, const struct package *p)
 
 	if (!p->has_credentials)
 		return copy_part(to, buf_slice(&all->who));
+	if (p->token.n > 0)
+		return copy_part(to, p->token);
 	copy_part(to, p->login);
 	copy_part(to, slice_str(":"));
 	copy_part(to, p->password);
@@ -66,8 +68,9 @@ static struct tcp_request *
 make_request(
     struct tcp_requests *all, const struct package *p, struct slice parts)
 {
-	size_t who =
-	    p->has_credentials ? p->login.n + 1 + p->password.n : all->who.n;
+	size_t who = p->has_credentials
+			 ? p->token.n + p->login.n + 1 + p->password.n
+			 : all->who.n;
 	size_t cost = sizeof(struct tcp_request) + who + p->payload.n + parts.n;
 	struct tcp_request *q = buf_failed(&all->who) ? NULL : malloc(cost);
 	char *to;
@@ -179,8 +182,10 @@ handle_sign_in(struct tcp_requests *all, const struct package *p)
 		return;
 	}
 	wipe_who(&all->who);
+	buf_add_slice(&all->who, p->token);
 	buf_add_slice(&all->who, p->login);
-	buf_add_char(&all->who, ':');
+	if (p->token.n == 0)
+		buf_add_char(&all->who, ':');
 	buf_add_slice(&all->who, p->password);
 	handle_unary(all, p);
 }
@@ -322,6 +327,15 @@ static const struct known_command {
     {TCP_AUTHENTICATE, handle_sign_in, MAX_REQUEST},
 };
 
+/* A request's who is "login:password", or without a colon it is a token. */
+static bool
+can_relay_credentials(const struct package *p)
+{
+	return slice_find(p->login, ':') == p->login.n &&
+	       slice_find(p->token, ':') == p->token.n &&
+	       slice_find(p->token, '\0') == p->token.n;
+}
+
 void
 tcp_requests_handle(struct tcp_requests *all, const struct package *p)
 {
@@ -340,10 +354,10 @@ tcp_requests_handle(struct tcp_requests *all, const struct package *p)
 		    "The message has %zu bytes; the limit is %zu.",
 		    p->payload.n, known->max);
 		tcp_send_bad_request(all->session, &p->id, slice_str(why));
-	} else if (p->has_token || slice_find(p->login, ':') < p->login.n) {
+	} else if (!can_relay_credentials(p)) {
 		tcp_send(all->session, TCP_NOT_AUTHENTICATED, &p->id,
 		    slice_str("Sign in with a login (without a colon) and a "
-			      "password; tokens are not supported."));
+			      "password, or with a JSON Web Token."));
 	} else {
 		known->handle(all, p);
 	}

@@ -431,7 +431,7 @@ definitions_fetch(const struct migrate_context *context, const char *name)
 	    c.before.number == EVENT_NUMBER_NONE) {
 		set_members(d, &c);
 		projection_new_run(d);
-		projection_create(context->store, c.name, d);
+		projection_create(context->store, c.name, d, slice("", 0));
 	}
 	projection_fini(&c.before);
 	json_decref(d);

@@ -1,5 +1,8 @@
 #include "config.h"
 
+#include <jansson.h>
+#include <stdlib.h>
+
 #include "lib/buf.h"
 #include "lib/identity.h"
 #include "lib/json/json.h"
@@ -15,6 +18,7 @@
 #include "store/events/page.h"
 #include "store/events/tag.h"
 #include "store/events/tag_rule.h"
+#include "store/index/settings.h"
 #include "store/read/stream.h"
 #include "store/settings/acl.h"
 
@@ -31,12 +35,10 @@ struct rule {
 	const char *otherwise;  /* if there is no list: the only role that has
 				   the right */
 	enum access_source source;
-	bool is_under_policy; /* only for those of policies_include() */
 	struct slice tag; /* if set, rule_apply() has yet to find the list */
+	bool is_under_policy; /* the policy must admit a caller, too */
+	struct policy_match policy;
 };
-
-static const struct rule closed_by_policy = {
-    .otherwise = IDENTITY_ADMINS, .source = ACCESS_OF_POLICY};
 
 void
 access_follow_kurrentdb(bool follows)
@@ -98,6 +100,12 @@ find_rule_of_index(struct rule *rule, struct txn *tx,
 	return e;
 }
 
+static bool
+is_trusted(struct slice base)
+{
+	return name_is_trusted(base) || slice_is(base, CASE_SENSITIVITY_STREAM);
+}
+
 /*
  * The defaults in $settings open neither $all nor what the server trusts: who
  * may read or write all system streams could read what other streams close to
@@ -106,8 +114,7 @@ find_rule_of_index(struct rule *rule, struct txn *tx,
 static bool
 has_no_defaults(struct slice base)
 {
-	return name_is_trusted(base) ||
-	       slice_is(base, CASE_SENSITIVITY_STREAM) ||
+	return is_trusted(base) || policies_are_in(base) ||
 	       (slice_is(base, EVERYTHING) && !follows_kurrentdb);
 }
 
@@ -126,20 +133,46 @@ find_default(
 	return e;
 }
 
+/*
+ * A policy replaces the lists, but opens nothing that the server trusts.  Like
+ * a key's member of $tagAcl, a rule that names the key of a tag decides alone.
+ */
 static enum err
 apply_policies(
     struct rule *rule, struct txn *tx, struct slice base, const char *right)
 {
 	const struct policies *policies;
+	struct policy_match match;
 	enum err e = defaults_get_policies(tx, &policies);
 
-	if (policies == NULL || rule->source == ACCESS_NOBODY)
+	if (policies == NULL || rule->source >= ACCESS_SERVER)
 		return e;
-	if (policies_leave_open(policies, base, right))
-		rule->is_under_policy = true;
-	else
-		*rule = closed_by_policy;
+	match = policy_rules_match(policies->rules, base, right);
+	if (!policies->keeps_acls && is_trusted(base))
+		*rule = (struct rule){.otherwise = IDENTITY_ADMINS};
+	else if (!policies->keeps_acls)
+		*rule = (struct rule){.otherwise = EVERYBODY,
+		    .source = ACCESS_OF_POLICY,
+		    .tag = match.prefix.n > strlen(index_name_prefix(INDEX_TAG))
+			       ? slice("", 0)
+			       : rule->tag};
+	rule->is_under_policy = true;
+	rule->policy = match;
 	return ERR_OK;
+}
+
+/* The list in a stream's own $acl, unless policies replace it. */
+static enum err
+find_own_list(
+    struct rule *rule, struct txn *tx, struct slice acl, const char *right)
+{
+	const struct policies *policies;
+	enum err e = defaults_get_policies(tx, &policies);
+
+	if ((policies == NULL || policies->keeps_acls) &&
+	    acl_find(acl, right, &rule->list))
+		rule->source = ACCESS_OF_STREAM;
+	return e;
 }
 
 /*
@@ -162,15 +195,17 @@ rule_init(struct rule *rule, struct txn *tx, const struct access_subject *s,
 	    .otherwise = name_is_system(base) ? IDENTITY_ADMINS : EVERYBODY};
 	if ((e = look_for_index(tx, base, &index, &is_index)) != ERR_OK)
 		return e;
-	if (name == NULL || (right != ACCESS_READ && !is_meta &&
-				(is_index || slice_is(base, EVERYTHING))))
+	if (slice_is(base, NAME_OF_AUDIT_LOG))
+		rule->source =
+		    right == ACCESS_READ ? ACCESS_BUILT_IN : ACCESS_SERVER;
+	else if (name == NULL || (right != ACCESS_READ && !is_meta &&
+				     (is_index || slice_is(base, EVERYTHING))))
 		rule->source = ACCESS_NOBODY;
-	else if (acl_find(s->acl, name, &rule->list))
-		rule->source = ACCESS_OF_STREAM;
-	else if (is_index && right == ACCESS_READ)
-		e = find_rule_of_index(rule, tx, &index, name);
-	else
-		e = find_default(rule, tx, base, name);
+	else if ((e = find_own_list(rule, tx, s->acl, name)) == ERR_OK &&
+		 rule->source != ACCESS_OF_STREAM)
+		e = is_index && right == ACCESS_READ
+			? find_rule_of_index(rule, tx, &index, name)
+			: find_default(rule, tx, base, name);
 	return e == ERR_OK ? apply_policies(rule, tx, base, name) : e;
 }
 
@@ -216,6 +251,7 @@ struct comparison {
 	bool (*says)(struct slice raw, struct slice role);
 };
 
+/* To an issuer, names that differ in case are different users. */
 static bool
 is_of(const void *arg, struct slice raw)
 {
@@ -226,7 +262,8 @@ is_of(const void *arg, struct slice raw)
 	if (identity_is_signed_in(c->who) && c->says(raw, slice_str(SIGNED_IN)))
 		return true;
 	for (i = 0; identity_role(c->who, i, &role); i++)
-		if (c->says(raw, role))
+		if (identity_is_token_name(role) ? json_says(raw, role)
+						 : c->says(raw, role))
 			return true;
 	return false;
 }
@@ -246,9 +283,11 @@ rule_check(const struct rule *rule, struct txn *tx, const struct identity *who)
 
 	if (rule->source == ACCESS_NOBODY || identity_is_barred(who))
 		return ERR_DENIED;
+	if (rule->source == ACCESS_SERVER && !identity_is_server(who))
+		return ERR_DENIED;
 	if (identity_is_server(who) || identity_is_admin(who))
 		return ERR_OK;
-	if (rule->is_under_policy && !policies_include(who))
+	if (rule->is_under_policy && !policy_admits(&rule->policy, who))
 		return ERR_DENIED;
 	if (any_role(rule, is_everybody, NULL) ||
 	    any_role(rule, is_of, &(struct comparison){who, json_says}))
@@ -264,9 +303,10 @@ rule_check(const struct rule *rule, struct txn *tx, const struct identity *who)
 struct requirements {
 	struct txn *tx;
 	const struct identity *who;
-	const struct defaults *defaults;
+	const struct defaults *defaults; /* NULL where policies replace them */
 	const struct policies *policies;
-	struct rule strictest; /* one that denies, else a non-public one */
+	struct slice separator; /* that follows a category in a name */
+	struct rule strictest;  /* one that denies, else a non-public one */
 };
 
 static enum err
@@ -282,6 +322,29 @@ require_list(
 	return e;
 }
 
+static enum err
+require_policy(struct requirements *r, struct slice category)
+{
+	char prefix[STREAM_MAX_NAME + INDEX_RULE_MAX_TEXT];
+	struct rule rule = {.otherwise = EVERYBODY,
+	    .source = ACCESS_OF_POLICY,
+	    .is_under_policy = true};
+	size_t n = 0;
+	enum err e;
+
+	if (category.n > 0) {
+		n = category.n + r->separator.n;
+		assert(n <= sizeof(prefix));
+		memcpy(mempcpy(prefix, category.p, category.n), r->separator.p,
+		    r->separator.n);
+	}
+	rule.policy = policy_rules_match_prefix(
+	    r->policies->rules, slice(prefix, n), r->who);
+	if ((e = rule_check(&rule, r->tx, r->who)) == ERR_DENIED)
+		r->strictest = rule;
+	return e;
+}
+
 /* The default for reading the streams of a category; empty: of every one. */
 static enum err
 require_category(struct requirements *r, struct slice category)
@@ -291,11 +354,8 @@ require_category(struct requirements *r, struct slice category)
 	struct slice name;
 	enum err e = ERR_OK;
 
-	if (r->policies != NULL &&
-	    !policies_leave_readable(r->policies, category)) {
-		r->strictest = closed_by_policy;
-		return rule_check(&r->strictest, r->tx, r->who);
-	}
+	if (r->policies != NULL && (e = require_policy(r, category)) != ERR_OK)
+		return e;
 	if (defaults_find_of_category(r->defaults,
 		slice(category.p, slice_find(category, '-')), "$r", &list))
 		return require_list(r, list, ACCESS_OF_CATEGORY);
@@ -336,12 +396,15 @@ requirements_init(
 {
 	enum err e;
 
-	*r = (struct requirements){
-	    .tx = tx, .who = who, .strictest.otherwise = EVERYBODY};
+	*r = (struct requirements){.tx = tx,
+	    .who = who,
+	    .separator = slice_str("-"),
+	    .strictest.otherwise = EVERYBODY};
 	if ((e = defaults_get(tx, &r->defaults)) != ERR_OK ||
 	    (e = defaults_get_policies(tx, &r->policies)) != ERR_OK)
 		return e;
-	r->strictest.is_under_policy = r->policies != NULL;
+	if (r->policies != NULL && !r->policies->keeps_acls)
+		r->defaults = NULL;
 	return rule_check(&r->strictest, tx, who);
 }
 
@@ -350,12 +413,13 @@ static enum err
 rule_apply(struct rule *rule, struct txn *tx, const struct identity *who)
 {
 	struct requirements r;
-	enum err e;
+	enum err e = rule_check(rule, tx, who);
 
-	if (rule->tag.n == 0)
-		return rule_check(rule, tx, who);
-	if ((e = requirements_init(&r, tx, who)) == ERR_OK)
-		e = require_tag_key(&r, tag_key(rule->tag));
+	if (e != ERR_OK || rule->tag.n == 0 ||
+	    (e = requirements_init(&r, tx, who)) != ERR_OK)
+		return e;
+	r.strictest = *rule;
+	e = require_tag_key(&r, tag_key(rule->tag));
 	*rule = r.strictest;
 	return e;
 }
@@ -387,32 +451,6 @@ access_check(struct txn *tx, const struct access_subject *s,
 	return result_access_check(tx, who, &stream);
 }
 
-static enum err
-explain(struct txn *tx, const struct access_subject *s,
-    const struct identity *who, struct access_reason *reason)
-{
-	struct rule rule;
-	enum err e;
-
-	if ((e = rule_init(&rule, tx, s, reason->right)) != ERR_OK)
-		return e;
-	if ((e = rule_apply(&rule, tx, who)) == ERR_OK)
-		e = access_check(tx, s, who, reason->right);
-	if (e != ERR_OK && e != ERR_DENIED)
-		return e;
-	reason->source = rule.source;
-	reason->is_granted = e == ERR_OK;
-	reason->roles = rule.list.text;
-	if (rule.source == ACCESS_NOBODY)
-		reason->roles = slice("", 0);
-	else if (rule.source == ACCESS_BUILT_IN ||
-		 rule.source == ACCESS_OF_POLICY)
-		reason->roles = strcmp(rule.otherwise, EVERYBODY) == 0
-				    ? slice_str("\"" EVERYBODY "\"")
-				    : slice_str("\"" IDENTITY_ADMINS "\"");
-	return ERR_OK;
-}
-
 enum err
 access_read(struct txn *tx, const struct identity *who, struct stream *s)
 {
@@ -432,10 +470,16 @@ enum err
 access_read_chosen(struct txn *tx, const struct identity *who, struct stream *s)
 {
 	struct rule rule = {.otherwise = EVERYBODY};
+	const struct policies *policies;
+	enum err e;
 
 	if (follows_kurrentdb)
 		return access_read(tx, who, s);
-	acl_find(s->settings.acl, "$r", &rule.list);
+	if ((e = defaults_get_policies(tx, &policies)) != ERR_OK ||
+	    (e = find_own_list(&rule, tx, s->settings.acl, "$r")) != ERR_OK)
+		return e;
+	if (policies != NULL)
+		rule.otherwise = SIGNED_IN;
 	s->is_public = rule_is_public(&rule);
 	return rule_check(&rule, tx, who);
 }
@@ -444,7 +488,7 @@ enum err
 access_check_alone(
     struct txn *tx, const struct access_subject *s, const struct identity *who)
 {
-	struct rule rule = {.otherwise = EVERYBODY};
+	struct rule rule = {.otherwise = EVERYBODY}, policy = rule;
 	const bool is_meta = name_is_meta(s->name);
 	enum err e;
 
@@ -452,8 +496,10 @@ access_check_alone(
 		rule.otherwise = IDENTITY_ADMINS;
 	else
 		acl_find(s->acl, "$r", &rule.list);
-	e = apply_policies(&rule, tx, is_meta ? name_base(s->name) : s->name,
+	e = apply_policies(&policy, tx, is_meta ? name_base(s->name) : s->name,
 	    is_meta ? "$mr" : "$r");
+	if (e == ERR_OK)
+		e = rule_check(&policy, tx, who);
 	return e == ERR_OK ? rule_check(&rule, tx, who) : e;
 }
 
@@ -462,8 +508,14 @@ access_check_defaults(
     struct txn *tx, const struct identity *who, struct slice category)
 {
 	struct requirements r;
+	struct index_rule by_category;
 	enum err e = requirements_init(&r, tx, who);
 
+	if (e == ERR_OK && r.policies != NULL &&
+	    (e = index_settings_rule(tx, INDEX_CATEGORY, &by_category)) ==
+		ERR_OK &&
+	    by_category.n > 0)
+		r.separator = slice(by_category.text, by_category.n);
 	return e == ERR_OK ? require_category(&r, category) : e;
 }
 
@@ -498,6 +550,39 @@ const char *const rights_names[RIGHTS] = {"$r", "$w", "$d", "$mr", "$mw"};
 static const enum access_right rights[RIGHTS] = {
     ACCESS_READ, ACCESS_WRITE, ACCESS_DELETE, ACCESS_READ, ACCESS_WRITE};
 
+static enum err
+explain_policy(
+    struct access_reason *reason, const struct policy_match *m, struct page *pg)
+{
+	char *roles = json_dumps(m->roles, JSON_COMPACT);
+	enum err e = page_copy(
+	    pg, slice_str(roles != NULL ? roles : "[]"), &reason->roles);
+
+	free(roles);
+	reason->source = ACCESS_OF_POLICY;
+	if (e == ERR_OK &&
+	    (e = page_copy(pg, m->name, &reason->policy)) == ERR_OK)
+		e = page_copy(pg, m->prefix, &reason->prefix);
+	return e;
+}
+
+static enum err
+explain_rule(struct access_reason *reason, const struct rule *rule,
+    const struct identity *who, struct page *pg)
+{
+	if (rule->source == ACCESS_OF_POLICY ||
+	    (rule->is_under_policy && !reason->is_granted &&
+		!policy_admits(&rule->policy, who)))
+		return explain_policy(reason, &rule->policy, pg);
+	reason->source = rule->source;
+	if (rule->source != ACCESS_BUILT_IN)
+		return page_copy(pg, rule->list.text, &reason->roles);
+	reason->roles = strcmp(rule->otherwise, EVERYBODY) == 0
+			    ? slice_str("\"" EVERYBODY "\"")
+			    : slice_str("\"" IDENTITY_ADMINS "\"");
+	return ERR_OK;
+}
+
 enum err
 rights_read(struct txn *tx, struct rights *r, struct page *pg)
 {
@@ -505,6 +590,7 @@ rights_read(struct txn *tx, struct rights *r, struct page *pg)
 	struct stream s;
 	struct access_subject subject;
 	struct access_reason *reason;
+	struct rule rule;
 	enum err e = stream_lookup(tx, r->stream, &s);
 	int i;
 
@@ -515,12 +601,15 @@ rights_read(struct txn *tx, struct rights *r, struct page *pg)
 		reason = &r->reasons[i];
 		if (i == RIGHTS_READ_METADATA)
 			subject.name = name_meta(meta, r->stream);
-		reason->right = rights[i];
-		e = explain(tx, &subject, r->who, reason);
-		if (e == ERR_OK)
-			e = page_copy(pg, reason->roles, &reason->roles);
+		*reason = (struct access_reason){.right = rights[i]};
+		if ((e = rule_init(&rule, tx, &subject, rights[i])) == ERR_OK &&
+		    (e = rule_apply(&rule, tx, r->who)) == ERR_OK) {
+			e = access_check(tx, &subject, r->who, rights[i]);
+			reason->lacks_sources = e == ERR_DENIED;
+		}
+		reason->is_granted = e == ERR_OK;
+		if (e == ERR_OK || e == ERR_DENIED)
+			e = explain_rule(reason, &rule, r->who, pg);
 	}
-	if (e == ERR_OK && !r->reasons[RIGHTS_READ_METADATA].is_granted)
-		return ERR_DENIED;
 	return e;
 }

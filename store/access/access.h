@@ -4,7 +4,7 @@
  * Each right is decided by one list of roles: the one in the stream's $acl,
  * else the one in $settings, else a built-in one.  A question that is asked
  * inside a transaction is answered by what that transaction sees.
- * Stream policies can take a right away: see policies.h.
+ * Stream policies replace these lists: see policies.h.
  *
  * The index of a tag whose key has no list needs several: those of all
  * categories that the key's rules take tags from.
@@ -100,14 +100,17 @@ enum access_source {
 	ACCESS_OF_CATEGORY, /* its $categoryAcl */
 	ACCESS_OF_TAG_KEY,  /* its $tagAcl */
 	ACCESS_OF_STREAM,   /* the stream's own $acl */
-	ACCESS_OF_POLICY,   /* a stream policy leaves it to $admins */
+	ACCESS_OF_POLICY,   /* a stream policy */
+	ACCESS_SERVER,      /* only the server has it; no text */
 	ACCESS_NOBODY       /* nobody has it, whatever lists say; no text */
 };
 struct access_reason {
 	enum access_right right; /* that is asked for */
 	enum access_source source;
 	struct slice roles;
+	struct slice policy, prefix; /* as in struct policy_match */
 	bool is_granted;
+	bool lacks_sources; /* the list grants it, but see result_streams.h */
 };
 
 enum {
@@ -130,7 +133,7 @@ struct rights {
 						 page's memory */
 };
 
-/* ERR_DENIED: who asks may not read the stream's metadata. */
+/* The caller shows the lists only to those who may read the metadata. */
 enum err rights_read(struct txn *, struct rights *, struct page *);
 
 #endif

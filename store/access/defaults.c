@@ -505,7 +505,8 @@ defaults_get_policies(struct txn *tx, const struct policies **p)
 		e = policies_read(tx, &tx->policies);
 	tx->knows_policies = e == ERR_OK;
 	*p = tx->policies;
-	if (*p != NULL && !atomic_exchange(&is_logged, true))
+	if (*p != NULL && (*p)->keeps_acls &&
+	    !atomic_exchange(&is_logged, true))
 		log_warn("policies", POLICIES_NOTICE);
 	return e;
 }

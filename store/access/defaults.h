@@ -52,7 +52,7 @@ bool defaults_have_effect(
  */
 enum err defaults_get(struct txn *, const struct defaults **);
 
-/* The same for the stream policies of policies.h.  It logs that they are on. */
+/* The same for the stream policies of policies.h. */
 enum err defaults_get_policies(struct txn *, const struct policies **);
 
 /* The same for the tag rules alone. */

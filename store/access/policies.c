@@ -1,56 +1,79 @@
 #include "config.h"
 
-#include <jansson.h>
+#include <inttypes.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "lib/alloc.h"
-#include "lib/array_size.h"
-#include "lib/identity.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
+#include "lib/log.h"
 #include "store/access/policies.h"
 #include "store/read/stream.h"
 
-/* Each transaction reads them.  Beyond either limit, nothing is open. */
-#define MAX_EVENTS 64 /* searched for a valid one */
-#define MAX_BYTES  ((size_t)1 << 20)
+/* Searched for a valid one; beyond that, nothing is open. */
+#define MAX_EVENTS 64
 
-struct policies {
+#define RIGHTS(readers, writers)                           \
+	"{\"$r\":[\"" readers "\"],\"$w\":[\"" writers     \
+	"\"],\"$d\":[\"" writers "\"],\"$mr\":[\"" readers \
+	"\"],\"$mw\":[\"" writers "\"]}"
+#define INDEX(prefix) \
+	"{\"startsWith\":\"" prefix "\",\"policy\":\"projectionsDefault\"}"
+
+/* Scripts that edit KurrentDB's default rely on these names. */
+/* clang-format off */
+static const char default_policy[] =
+    "{\"streamPolicies\":{"
+    "\"publicDefault\":" RIGHTS("$all", "$all") ","
+    "\"adminsDefault\":" RIGHTS("$admins", "$admins") ","
+    "\"projectionsDefault\":" RIGHTS("$all", "$admins") "},"
+    "\"streamRules\":[" INDEX("$et-") "," INDEX("$ce-") "," INDEX("$bc-") ","
+    INDEX("$category-") "," INDEX("$streams") "],"
+    "\"defaultStreamRules\":{\"userStreams\":\"publicDefault\","
+    "\"systemStreams\":\"adminsDefault\"}}";
+/* clang-format on */
+
+static _Atomic enum conf_policy_type default_type;
+
+/* What the two streams say. */
+struct search {
 	enum policies_mode mode;
-	json_t *document; /* valid; NULL leaves nothing open */
+	bool has_policy; /* valid or not */
+	struct policy_rules *rules;
+	bool was_written; /* ever: the stream that was searched last */
 };
 
-static json_t *
-parse_event(const struct event *ev, const char *type)
+void
+policies_set_default(enum conf_policy_type type)
 {
-	if (!slice_is(ev->type, type) || ev->data.n > MAX_BYTES)
-		return NULL;
-	return json_loadb(ev->data.p, ev->data.n,
-	    JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, NULL);
-}
-
-static struct slice
-string_of(const json_t *value)
-{
-	return json_is_string(value)
-		   ? slice(json_string_value(value), json_string_length(value))
-		   : slice("", 0);
+	atomic_store(&default_type, type);
 }
 
 enum policies_mode
 policies_mode_of(const struct event *ev)
 {
-	json_t *document = parse_event(ev, POLICIES_MODE_TYPE);
-	const struct slice type =
-	    string_of(json_object_get(document, "streamAccessPolicyType"));
-	enum policies_mode mode = POLICIES_UNSET;
+	struct slice name, type = slice("", 0);
+	struct json_value v;
+	struct json_iter it;
 
-	if (slice_is(type, "acl"))
-		mode = POLICIES_OFF;
-	else if (slice_is(type, "streampolicy"))
-		mode = POLICIES_ON;
-	else if (slice_is(type, "system-fallback") || ev->data.n > MAX_BYTES)
-		mode = POLICIES_ADMINS_ONLY;
-	json_decref(document);
-	return mode;
+	if (ev->data.n > POLICY_RULES_MAX_BYTES)
+		return POLICIES_ADMINS_ONLY;
+	if (!slice_is(ev->type, POLICIES_MODE_TYPE) ||
+	    !json_parse(&v, ev->data, NULL))
+		return POLICIES_UNSET;
+	for (json_iter_init(&it, v); json_iter_member(&it, &name, &v);)
+		if (json_says(name, slice_str("streamAccessPolicyType")))
+			type = v.kind == JSON_KIND_STRING
+				   ? slice(v.text.p + 1, v.text.n - 2)
+				   : slice("", 0);
+	if (json_says(type, slice_str("acl")))
+		return POLICIES_OFF;
+	if (json_says(type, slice_str("streampolicy")))
+		return POLICIES_ON;
+	return json_says(type, slice_str("system-fallback"))
+		   ? POLICIES_ADMINS_ONLY
+		   : POLICIES_UNSET;
 }
 
 bool
@@ -63,74 +86,47 @@ policies_are_in(struct slice stream)
 	       slice_is(base, POLICIES_MODE_STREAM);
 }
 
-static const json_t *
-find_policy(const json_t *document, const json_t *rule, const char *member)
+const char *
+policies_find_fault(struct slice stream, const struct event *ev)
 {
-	const struct slice name = string_of(json_object_get(rule, member));
+	struct policy_rules *rules;
+	const char *why;
 
-	return name.n == 0 ? NULL
-			   : json_object_getn(
-				 json_object_get(document, "streamPolicies"),
-				 name.p, name.n);
+	if (slice_is(stream, POLICIES_MODE_STREAM) &&
+	    policies_mode_of(ev) == POLICIES_UNSET)
+		return "the type must be " POLICIES_MODE_TYPE
+		       ", and \"streamAccessPolicyType\" must be "
+		       "\"streampolicy\" or \"acl\"";
+	if (!slice_is(stream, POLICIES_STREAM) ||
+	    !slice_is(ev->type, POLICIES_TYPE))
+		return NULL;
+	if ((rules = policy_rules_parse(ev->data, &why)) == NULL)
+		return why;
+	policy_rules_free(&rules);
+	return NULL;
 }
 
-static const json_t *
-default_policy(const json_t *document, bool is_system)
+/* Every transaction meets it, but it is logged once. */
+static void
+log_invalid(const char *stream, const struct event *ev)
 {
-	return find_policy(document,
-	    json_object_get(document, "defaultStreamRules"),
-	    is_system ? "systemStreams" : "userStreams");
-}
+	static _Atomic uint64_t logged_end;
+	const char *why;
 
-static struct slice
-prefix_of(const json_t *rule)
-{
-	return string_of(json_object_get(rule, "startsWith"));
-}
-
-static bool
-is_valid_policy(const json_t *policy)
-{
-	static const char *const rights[] = {"$r", "$w", "$d", "$mr", "$mw"};
-	const json_t *roles, *role;
-	size_t i, j;
-
-	for (i = 0; i < ARRAY_SIZE(rights); i++) {
-		roles = json_object_get(policy, rights[i]);
-		if (!json_is_array(roles))
-			return false;
-		json_array_foreach(roles, j, role)
-			if (!json_is_string(role) && !json_is_null(role))
-				return false;
-	}
-	return true;
-}
-
-static bool
-is_valid_document(const json_t *document)
-{
-	json_t *rules = json_object_get(document, "streamRules"), *each;
-	const char *name;
-	size_t i;
-
-	json_object_foreach(
-	    json_object_get(document, "streamPolicies"), name, each)
-		if (!is_valid_policy(each))
-			return false;
-	json_array_foreach(rules, i, each)
-		if (prefix_of(each).n == 0 ||
-		    find_policy(document, each, "policy") == NULL)
-			return false;
-	return json_is_array(rules) &&
-	       default_policy(document, false) != NULL &&
-	       default_policy(document, true) != NULL;
+	if (ev->position < atomic_load(&logged_end))
+		return;
+	atomic_store(&logged_end, ev->position + 1);
+	why = policies_find_fault(slice_str(stream), ev);
+	log_warn("policies", "event %" PRId64 " of %s is ignored: %s",
+	    ev->number, stream,
+	    why != NULL ? why : "its type is not " POLICIES_TYPE);
 }
 
 /* Returns whether the event decides, so that older ones do not count. */
-typedef bool apply_f(struct policies *, const struct event *);
+typedef bool apply_f(struct search *, const struct event *);
 
 static bool
-apply_mode(struct policies *p, const struct event *ev)
+apply_mode(struct search *p, const struct event *ev)
 {
 	const enum policies_mode mode = policies_mode_of(ev);
 
@@ -138,41 +134,40 @@ apply_mode(struct policies *p, const struct event *ev)
 	return mode != POLICIES_UNSET;
 }
 
+/* One that is too large may be valid, and stricter than those before it. */
 static bool
-apply_document(struct policies *p, const struct event *ev)
+apply_document(struct search *p, const struct event *ev)
 {
-	json_t *document;
+	const char *why;
 
 	if (!slice_is(ev->type, POLICIES_TYPE))
 		return false;
-	p->mode = POLICIES_ON;
-	document = parse_event(ev, POLICIES_TYPE);
-	if (is_valid_document(document))
-		p->document = document;
-	else
-		json_decref(document);
-	return p->document != NULL || ev->data.n > MAX_BYTES;
+	p->has_policy = true;
+	p->rules = policy_rules_parse(ev->data, &why);
+	return p->rules != NULL || ev->data.n > POLICY_RULES_MAX_BYTES;
 }
 
 static enum err
 apply_newest(
-    struct txn *tx, const char *stream, apply_f *apply, struct policies *p)
+    struct txn *tx, const char *stream, apply_f *apply, struct search *p)
 {
 	struct stream s;
 	struct page *pg;
 	int64_t number;
 	enum err e = stream_lookup(tx, slice_str(stream), &s);
 
+	p->was_written = e != ERR_NO_STREAM || s.last != EVENT_NUMBER_NONE;
 	if (e != ERR_OK)
 		return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 	pg = page_new();
 	for (number = s.last; number >= s.first && s.last - number < MAX_EVENTS;
 	     number--) {
 		page_reset(pg);
-		e = stream_event(tx, &s, number, pg);
-		if (e == ERR_OK ? apply(p, &page_entry(pg, 0)->event)
-				: e != ERR_NO_EVENT)
+		if ((e = stream_event(tx, &s, number, pg)) == ERR_NO_EVENT)
+			continue;
+		if (e != ERR_OK || apply(p, &page_entry(pg, 0)->event))
 			break;
+		log_invalid(stream, &page_entry(pg, 0)->event);
 	}
 	page_free(&pg);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
@@ -181,86 +176,52 @@ apply_newest(
 enum err
 policies_read(struct txn *tx, struct policies **out)
 {
-	struct policies p = {.mode = POLICIES_UNSET};
-	enum err e = apply_newest(tx, POLICIES_MODE_STREAM, apply_mode, &p);
+	const enum conf_policy_type type = atomic_load(&default_type);
+	struct search s = {.mode = POLICIES_UNSET};
+	enum err e = apply_newest(tx, POLICIES_MODE_STREAM, apply_mode, &s);
+	const bool is_unset = s.mode == POLICIES_UNSET;
+	const bool is_undecided = is_unset && type == CONF_POLICY_AUTO;
+	const char *why;
 
 	*out = NULL;
-	if (e == ERR_OK && (p.mode == POLICIES_UNSET || p.mode == POLICIES_ON))
-		e = apply_newest(tx, POLICIES_STREAM, apply_document, &p);
-	if (e == ERR_OK && p.mode != POLICIES_UNSET && p.mode != POLICIES_OFF) {
-		*out = xmalloc(sizeof(p));
-		**out = p;
-	}
-	return e;
+	if (e != ERR_OK || s.mode == POLICIES_OFF ||
+	    (is_unset && type == CONF_POLICY_ACL))
+		return e;
+	if (s.mode != POLICIES_ADMINS_ONLY)
+		e = apply_newest(tx, POLICIES_STREAM, apply_document, &s);
+	if (e != ERR_OK || (is_undecided && !s.has_policy))
+		return e;
+	/* Not written: a move may still bring that stream's first event. */
+	if (is_unset && !s.was_written)
+		s.rules = policy_rules_parse(slice_str(default_policy), &why);
+	*out = xmalloc(sizeof(**out));
+	**out = (struct policies){s.rules, is_undecided};
+	return ERR_OK;
 }
 
 void
 policies_free(struct policies **p)
 {
 	if (*p != NULL)
-		json_decref((*p)->document);
+		policy_rules_free(&(*p)->rules);
 	free(*p);
 	*p = NULL;
 }
 
-static bool
-grants_to_all(const json_t *policy, const char *right)
+enum err
+policies_find_missing(struct txn *tx, struct event *ev)
 {
-	const json_t *roles = json_object_get(policy, right), *role;
-	size_t i;
+	struct search s = {.mode = POLICIES_UNSET};
+	enum err e = apply_newest(tx, POLICIES_MODE_STREAM, apply_mode, &s);
 
-	json_array_foreach(roles, i, role)
-		if (slice_is(string_of(role), "$all"))
-			return true;
-	return false;
-}
-
-bool
-policies_leave_open(
-    const struct policies *p, struct slice stream, const char *right)
-{
-	const json_t *rules = json_object_get(p->document, "streamRules"),
-		     *rule;
-	size_t i;
-
-	json_array_foreach(rules, i, rule)
-		if (slice_begins(stream, prefix_of(rule)))
-			return grants_to_all(
-			    find_policy(p->document, rule, "policy"), right);
-	return grants_to_all(
-	    default_policy(p->document, name_is_system(stream)), right);
-}
-
-bool
-policies_leave_readable(const struct policies *p, struct slice prefix)
-{
-	const json_t *rules = json_object_get(p->document, "streamRules"),
-		     *rule;
-	size_t i;
-
-	json_array_foreach(rules, i, rule) {
-		const struct slice start = prefix_of(rule);
-
-		if (slice_begins(prefix, start))
-			break;
-		if (!name_is_system(start) && slice_begins(start, prefix) &&
-		    !grants_to_all(
-			find_policy(p->document, rule, "policy"), "$r"))
-			return false;
-	}
-	return policies_leave_open(p, prefix, "$r");
-}
-
-bool
-policies_include(const struct identity *who)
-{
-	struct slice group;
-	size_t i;
-
-	if (!identity_is_signed_in(who))
-		return false;
-	for (i = 1; identity_role(who, i, &group); i++)
-		if (!slice_is(group, IDENTITY_OPS))
-			return true;
-	return i == 1;
+	if (e == ERR_OK)
+		e = apply_newest(tx, POLICIES_STREAM, apply_document, &s);
+	policy_rules_free(&s.rules);
+	*ev = (struct event){.type = slice_str(POLICIES_TYPE),
+	    .data = slice_str(default_policy),
+	    .flags = EVENT_DATA_IS_JSON};
+	guid_random(&ev->id);
+	return e == ERR_OK && (s.mode != POLICIES_ON || s.was_written)
+		   ? ERR_NO_EVENT
+		   : e;
 }

@@ -1,26 +1,22 @@
 /*
- * policies - what KurrentDB's stream policies leave open: see docs/policies.md.
+ * policies - which stream policies are in force: see docs/policies.md.
  *
- * A policy gives rights by the prefix of a stream's name.  Rill does not match
- * its roles: a right that it does not give to "$all" is for $admins alone.  The
- * ACLs apply as well, so a policy never opens anything.
- *
- * The newest valid event of POLICIES_MODE_STREAM turns policies on or off.
- * While that stream is empty, a setting of KurrentDB decided, which its log
- * does not record.  They then count as on if POLICIES_STREAM has a policy,
- * since KurrentDB writes one whenever it turns them on.
+ * The newest valid event of POLICIES_MODE_STREAM turns them on or off.  While
+ * that stream is empty, a setting decides, which KurrentDB's log does not
+ * record.  If Rill was not given it, but POLICIES_STREAM has a policy, either
+ * that or the ACLs may have protected the store, so both apply.
  */
 #ifndef STORE_ACCESS_POLICIES_H
 #define STORE_ACCESS_POLICIES_H
 
 #include <stdbool.h>
 
+#include "lib/config/choices.h"
 #include "lib/err.h"
 #include "lib/slice.h"
+#include "store/access/policy_rules.h"
 
 struct event;
-struct identity;
-struct policies;
 struct txn;
 
 #define POLICIES_STREAM      "$policies"
@@ -29,11 +25,10 @@ struct txn;
 #define POLICIES_MODE_TYPE   "$authorization-policy-changed"
 
 /* For logs and reports. */
-#define POLICIES_NOTICE                                                       \
-	"Rill does not enforce stream policies, so the streams that they "    \
-	"restrict are closed to all but $admins. To open them, set ACLs in "  \
-	"their place, then append {\"streamAccessPolicyType\":\"acl\"} with " \
-	"the type " POLICIES_MODE_TYPE " to " POLICIES_MODE_STREAM
+#define POLICIES_NOTICE                                                        \
+	"the store has a stream policy that is turned neither on nor off, so " \
+	"callers need the permission of both the policy and the ACLs. To "     \
+	"choose one, set default_policy_type to \"streampolicy\" or \"acl\""
 
 enum policies_mode {
 	POLICIES_UNSET,
@@ -42,6 +37,14 @@ enum policies_mode {
 	POLICIES_ADMINS_ONLY
 };
 
+struct policies {
+	struct policy_rules *rules; /* NULL: only $admins have rights */
+	bool keeps_acls;            /* they must admit a caller too */
+};
+
+/* The setting "default_policy_type" of this process. */
+void policies_set_default(enum conf_policy_type);
+
 /* What an event of POLICIES_MODE_STREAM sets; POLICIES_UNSET if invalid. */
 enum policies_mode policies_mode_of(const struct event *);
 
@@ -49,20 +52,19 @@ enum policies_mode policies_mode_of(const struct event *);
 bool policies_are_in(struct slice stream);
 
 /*
- * Read the policies, which the caller frees; NULL if they are off.  If they are
- * on but none is usable, they leave nothing open.  Returns the errors of txn.h.
+ * Why an event that is meant to change them would not, as a static phrase.
+ * NULL for a valid one, and for all other events.
  */
+const char *policies_find_fault(struct slice stream, const struct event *);
+
+/* The caller frees them; NULL if they are off.  Returns the errors of txn.h. */
 enum err policies_read(struct txn *, struct policies **);
 void policies_free(struct policies **);
 
-/* Whether "$all" has a right, such as "$r", to a stream (no metastream). */
-bool policies_leave_open(
-    const struct policies *, struct slice stream, const char *right);
-
-/* Whether "$all" may read every ordinary stream that has this prefix. */
-bool policies_leave_readable(const struct policies *, struct slice prefix);
-
-/* Whether "$all" includes a caller: not if anonymous, or only in $ops. */
-bool policies_include(const struct identity *);
+/*
+ * The default policy, to be appended if an event has turned policies on and
+ * there has never been one.  ERR_NO_EVENT: that is not so.
+ */
+enum err policies_find_missing(struct txn *, struct event *);
 
 #endif

@@ -8,6 +8,8 @@
 #include "lib/identity.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
+#include "store/access/defaults.h"
+#include "store/access/policies.h"
 #include "store/access/projections.h"
 #include "store/access/result_streams.h"
 #include "store/access/stream_sets.h"
@@ -470,6 +472,25 @@ may_hold_results(struct slice name, const struct settings *s)
 	return false;
 }
 
+/*
+ * ERR_NO_EVENT: no rule of a policy singles the stream out.  One that covers
+ * all projections does not count.
+ */
+static enum err
+find_own_rule(struct txn *tx, struct slice name)
+{
+	const struct policies *p;
+	const enum err e = defaults_get_policies(tx, &p);
+
+	if (e != ERR_OK)
+		return e;
+	return p == NULL || p->keeps_acls ||
+		       slice_begins(slice_str(NAME_OF_OUTPUT),
+			   policy_rules_match(p->rules, name, "$r").prefix)
+		   ? ERR_NO_EVENT
+		   : ERR_OK;
+}
+
 enum err
 result_access_check(
     struct txn *tx, const struct identity *who, struct stream *s)
@@ -487,6 +508,8 @@ result_access_check(
 	if ((c.reads_all && !s->is_public) ||
 	    !may_hold_results(c.stream, settings))
 		return ERR_OK;
+	if ((e = find_own_rule(tx, c.stream)) != ERR_NO_EVENT)
+		return e;
 	pg = page_new();
 	c.scratch = page_new();
 	e = check_ends(&c, pg);

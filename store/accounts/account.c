@@ -344,6 +344,7 @@ account_write(struct store *st, const struct account *a, bool is_new)
 	struct own_event own = {.stream = account_stream(name, a->login),
 	    .expected = a->mark.number,
 	    .must_live = !is_new,
+	    .audit = a->audit,
 	    .type = is_new ? "$UserCreated" : "$UserUpdated"};
 	struct buf document = {0};
 

@@ -52,6 +52,7 @@ struct account {
 	bool is_disabled;
 	bool has_exact_names; /* its store has: see case_sensitivity.h */
 	struct account_mark mark;
+	struct slice audit; /* a record for account_write(); may be empty */
 };
 
 /* The name of an account's stream, in out; the login is short enough. */

@@ -18,6 +18,7 @@ own_event_write(struct store *st, const struct own_event *own)
 	    .stream = own->stream,
 	    .expected = own->expected,
 	    .must_live = own->must_live,
+	    .audit = own->audit,
 	    .who = identity_server(),
 	    .events = &ne,
 	    .n = 1};

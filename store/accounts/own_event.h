@@ -20,8 +20,9 @@ struct own_event {
 	const char *type;
 	struct slice data;
 	bool is_json;
-	bool must_live; /* ERR_DELETED if the stream is soft-deleted */
-	struct guid id; /* all zero: a random one */
+	bool must_live;     /* ERR_DELETED if the stream is soft-deleted */
+	struct guid id;     /* all zero: a random one */
+	struct slice audit; /* as in append.h */
 };
 
 /* Append it, whoever may write there.  Returns what submit_change() does. */

@@ -1,6 +1,8 @@
 #include "config.h"
 
+#include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "lib/array_size.h"
 #include "lib/buf.h"
@@ -12,6 +14,7 @@
 #include "store/accounts/account.h"
 #include "store/accounts/own_event.h"
 #include "store/accounts/users.h"
+#include "store/audit/record.h"
 #include "store/process/transaction.h"
 #include "store/process/writer/submit.h"
 #include "store/read/stream.h"
@@ -194,6 +197,34 @@ write_acl(struct store *st, struct slice login)
 	return own_event_write(st, &own);
 }
 
+static struct slice
+prepare_record(char **storage, const struct users *u, const char *action,
+    const struct account *a)
+{
+	json_t *groups = a->groups != NULL ? json_array() : NULL;
+	size_t i;
+
+	for (i = 0; groups != NULL && i < a->ngroups; i++)
+		json_array_append_new(groups, audit_text(a->groups[i]));
+	return audit_prepare(storage, u->actor.p != NULL ? action : NULL,
+	    u->actor,
+	    json_pack(
+		"{so so*}", "account", audit_text(a->login), "groups", groups));
+}
+
+static enum err
+write_audited(
+    const struct users *u, struct account *a, const char *action, bool is_new)
+{
+	char *record;
+	enum err e;
+
+	a->audit = prepare_record(&record, u, action, a);
+	e = account_write(u->store, a, is_new);
+	free(record);
+	return e;
+}
+
 static enum err
 write_account(const struct users *u, const struct user_wish *w, int64_t last)
 {
@@ -206,7 +237,7 @@ write_account(const struct users *u, const struct user_wish *w, int64_t last)
 	enum err e = account_hash(hash, w->password, u->cost);
 
 	a.hash = slice_str(hash);
-	return e == ERR_OK ? account_write(u->store, &a, true) : e;
+	return e == ERR_OK ? write_audited(u, &a, "AccountCreated", true) : e;
 }
 
 /*
@@ -307,6 +338,17 @@ change_password(
 	return e;
 }
 
+static const char *
+action_of_edit(const struct edit *c)
+{
+	if (c->password != NULL)
+		return c->password->current.p != NULL ? "PasswordChanged"
+						      : "PasswordReset";
+	if (c->is_disabled != NULL)
+		return *c->is_disabled ? "AccountDisabled" : "AccountEnabled";
+	return "AccountChanged";
+}
+
 static enum err
 update_account(
     const struct users *u, const struct account *a, const struct edit *c)
@@ -330,19 +372,24 @@ update_account(
 		a->hash.p == changed.hash.p && a->groups == changed.groups &&
 		a->full_name.p == changed.full_name.p))
 		return e;
-	return account_write(u->store, &changed, false);
+	return write_audited(u, &changed, action_of_edit(c), false);
 }
 
 static enum err
-delete_account(struct store *st, struct slice login, int64_t expected)
+delete_account(const struct users *u, struct slice login, int64_t expected)
 {
-	char name[NAME_MAX_ACCOUNT];
+	char name[NAME_MAX_ACCOUNT], *record;
 	struct append a = {.kind = APPEND_SOFT_DELETE,
 	    .stream = account_stream(name, login),
 	    .expected = expected,
-	    .who = identity_server()};
+	    .who = identity_server(),
+	    .audit = prepare_record(&record, u, "AccountDeleted",
+		&(struct account){.login = login})};
+	const enum err e =
+	    submit_change(u->store, &(struct change){.appends = &a});
 
-	return submit_change(st, &(struct change){.appends = &a});
+	free(record);
+	return e;
 }
 
 static enum err
@@ -354,9 +401,9 @@ change_once(const struct users *u, struct slice login, const struct edit *c)
 	if (e == ERR_OK && !c->deletes)
 		e = update_account(u, a, c);
 	else if (e == ERR_OK)
-		e = delete_account(u->store, login, a->mark.number);
+		e = delete_account(u, login, a->mark.number);
 	else if (e == ERR_CORRUPT && c->deletes)
-		e = delete_account(u->store, login, EXPECT_ANY);
+		e = delete_account(u, login, EXPECT_ANY);
 	account_free(&a);
 	return e == ERR_DELETED ? ERR_NO_STREAM : e;
 }

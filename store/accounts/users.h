@@ -27,7 +27,8 @@ struct store;
 
 struct users {
 	struct store *store;
-	unsigned int cost; /* of a password's hash, see account.h */
+	unsigned int cost;  /* of a password's hash, see account.h */
+	struct slice actor; /* for the audit log; p NULL: nothing is recorded */
 	/* For users_begin(); a password that is NULL is "changeit". */
 	bool as_kurrentdb;
 	const char *admin_password, *ops_password;

@@ -38,7 +38,7 @@ is_list_of_emitted(struct slice name)
 bool
 name_is_trusted(struct slice name)
 {
-	return name_is_account(name) ||
+	return name_is_account(name) || slice_is(name, NAME_OF_AUDIT_LOG) ||
 	       slice_starts(name, NAME_OF_PROJECTIONS) ||
 	       slice_starts(name, NAME_OF_STATES) || is_list_of_emitted(name);
 }
@@ -47,7 +47,7 @@ name_is_trusted(struct slice name)
 bool
 name_is_reserved(struct slice name)
 {
-	static const char *const names[] = {"$all",
+	static const char *const names[] = {"$all", "$audit-log",
 	    "$authorization-policy-settings", "$case-sensitive",
 	    "$epoch-information", "$erasures", "$persistentSubscriptionConfig",
 	    "$policies", "$scavenges", "$server-info", "$settings", "$streams",

@@ -58,4 +58,7 @@ struct slice name_category(struct slice name);
 /* The metastream's name, in out, which has STREAM_MAX_META_NAME bytes. */
 struct slice name_meta(char *out, struct slice name);
 
+/* Only the server writes it, and only $admins read it. */
+#define NAME_OF_AUDIT_LOG "$audit-log"
+
 #endif

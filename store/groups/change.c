@@ -1,8 +1,10 @@
 #include "config.h"
 
+#include "store/access/policies.h"
 #include "store/bdb/disk_space.h"
 #include "store/events/name.h"
 #include "store/groups/change.h"
+#include "store/groups/change_audit.h"
 #include "store/write/condition.h"
 #include "store/write/erasure.h"
 #include "store/write/rows.h"
@@ -114,8 +116,8 @@ has_room(const struct change *c, const struct txn *tx)
 	       (change_frees_space(c) || !disk_space_is_exhausted(tx->env));
 }
 
-enum err
-change_apply(const struct change *c, struct append_batch *batch)
+static enum err
+apply_parts(const struct change *c, struct append_batch *batch)
 {
 	if (c->appends == NULL)
 		return task_apply(c->tasks, batch, false);
@@ -131,6 +133,37 @@ change_apply(const struct change *c, struct append_batch *batch)
 	    c->condition == NULL)
 		return append_apply(c->appends, batch);
 	return apply_several(c, batch);
+}
+
+/* As in KurrentDB, turning stream policies on writes the first of them. */
+static enum err
+complete_policies(const struct append *a, struct append_batch *batch)
+{
+	struct event ev;
+	enum err e, outcome;
+
+	while (a != NULL && !slice_is(a->stream, POLICIES_MODE_STREAM))
+		a = a->next;
+	if (a == NULL ||
+	    (e = policies_find_missing(batch->rows->tx, &ev)) == ERR_NO_EVENT)
+		return ERR_OK;
+	return e == ERR_OK ? append_as_server(batch, slice_str(POLICIES_STREAM),
+				 &ev, &outcome)
+			   : e;
+}
+
+enum err
+change_apply(const struct change *c, struct append_batch *batch)
+{
+	const uint64_t before = batch->rows->next.position;
+	enum err e = apply_parts(c, batch);
+	const bool is_retry =
+	    c->appends != NULL && batch->rows->next.position == before;
+
+	if (e != ERR_OK || is_retry || change_outcome(c) != ERR_OK ||
+	    (e = complete_policies(c->appends, batch)) != ERR_OK)
+		return e;
+	return change_is_audited(c) ? change_audit_write(c, batch) : ERR_OK;
 }
 
 /*
@@ -173,4 +206,6 @@ change_each_stream(const struct change *c, change_stream_f *each, void *arg)
 		each(arg, c->erasure->items[i].stream);
 	for (t = c->tasks; t != NULL; t = t->next)
 		task_each_woken(t, each, arg);
+	if (change_is_audited(c))
+		each(arg, slice_str(NAME_OF_AUDIT_LOG));
 }

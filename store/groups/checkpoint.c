@@ -8,6 +8,7 @@
 #include "store/events/protobuf.h"
 #include "store/groups/checkpoint.h"
 #include "store/groups/group.h"
+#include "store/write/append.h"
 
 struct slice
 checkpoint_stream(char out[STREAM_MAX_NAME], const struct group_key *k)
@@ -84,7 +85,7 @@ append_json(struct open_group *g, struct slice stream, const char *type,
 
 	guid_random(&ev.id);
 	g->task->wrote_checkpoint = true;
-	return group_append(g, stream, &ev, &unused);
+	return append_as_server(g->batch, stream, &ev, &unused);
 }
 
 enum err

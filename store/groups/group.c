@@ -187,27 +187,6 @@ group_count_held(const struct open_group *g)
 }
 
 enum err
-group_append(struct open_group *g, struct slice stream, const struct event *ev,
-    enum err *outcome)
-{
-	struct new_event ne;
-	struct append a = {.kind = APPEND_EVENTS,
-	    .stream = stream,
-	    .expected = EXPECT_ANY,
-	    .who = identity_server(),
-	    .events = &ne,
-	    .n = 1};
-	enum err e;
-
-	if ((e = new_event_init(&ne, ev)) != ERR_OK)
-		return e;
-	e = append_apply(&a, g->batch);
-	new_event_fini(&ne);
-	*outcome = a.outcome;
-	return e;
-}
-
-enum err
 group_delete_stream(struct open_group *g, struct slice stream)
 {
 	struct append a = {.kind = APPEND_SOFT_DELETE,

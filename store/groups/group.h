@@ -81,11 +81,7 @@ typedef enum err group_visit_f(
 enum err group_visit(struct open_group *, group_visit_f *, uint64_t held);
 uint64_t group_count_held(const struct open_group *);
 
-/*
- * Write to one of the group's streams, as the server.  *outcome: see append.h.
- */
-enum err group_append(struct open_group *, struct slice stream,
-    const struct event *, enum err *outcome);
+/* Delete one of the group's streams, as the server. */
 enum err group_delete_stream(struct open_group *, struct slice stream);
 
 /* Add a message to its block.  ERR_TAKEN: there is one at its place. */

@@ -18,6 +18,8 @@
 #include "lib/log.h"
 #include "lib/mutex.h"
 #include "store/access/access.h"
+#include "store/access/policies.h"
+#include "store/audit/record.h"
 #include "store/bdb/env.h"
 #include "store/bdb/interrupt.h"
 #include "store/bdb/regions.h"
@@ -514,6 +516,8 @@ make_store(struct store **out, const struct store_options *o)
 	st->options = *o;
 	access_follow_kurrentdb(
 	    o->conf->permissions == CONF_PERMISSIONS_KURRENTDB);
+	policies_set_default(o->conf->default_policy_type);
+	audit_enable(o->conf->audit);
 	st->agent_link = agent_link_new(dir);
 	sigaction(SIGUSR2, &nudge, NULL);
 	/* A write beyond the limit on a file's size fails, and kills nobody. */

@@ -206,22 +206,24 @@ write_with_copy(struct store *st, struct version *v, struct slice name,
 }
 
 static enum err
-write_definition(
-    struct store *st, struct slice name, json_t *definition, int64_t expected)
+write_definition(struct store *st, struct slice name,
+    const struct projection *p, struct slice audit)
 {
 	char stream[STREAM_MAX_NAME];
 	struct version v;
 	enum err e =
 	    make_version(&v, stream_of(stream, PROJECTION_STREAM, name),
-		json_incref(definition), NULL);
+		json_incref(p->definition), NULL);
 
 	if (e != ERR_OK)
 		return e;
-	v.append.expected = expected;
-	if (slice_is(projection_text(definition, "mode"), "Transient"))
+	v.append.expected = p->number;
+	if (slice_is(projection_text(p->definition, "mode"), "Transient")) {
 		e = submit_change(st, &(struct change){.appends = &v.append});
-	else
-		e = write_with_copy(st, &v, name, definition);
+	} else {
+		v.append.audit = audit;
+		e = write_with_copy(st, &v, name, p->definition);
+	}
 	new_event_fini(&v.event);
 	return e;
 }
@@ -265,7 +267,8 @@ add_former_run(json_t *definition, const json_t *from)
 }
 
 enum err
-projection_create(struct store *st, struct slice name, json_t *definition)
+projection_create(
+    struct store *st, struct slice name, json_t *definition, struct slice audit)
 {
 	int64_t expected = EXPECT_NO_STREAM;
 	struct projection p;
@@ -282,34 +285,36 @@ projection_create(struct store *st, struct slice name, json_t *definition)
 	}
 	if (e != ERR_OK && e != ERR_NO_STREAM)
 		return e;
-	e = write_definition(st, name, definition, expected);
+	e = write_definition(st, name,
+	    &(struct projection){.definition = definition, .number = expected},
+	    audit);
 	return e == ERR_WRONG_VERSION ? ERR_TAKEN : e;
 }
 
 static enum err
 change_once(
-    struct store *st, struct slice name, projection_change_f *change, void *arg)
+    struct store *st, struct slice name, const struct projection_edit *edit)
 {
 	struct projection p;
 	enum err e;
 
 	if ((e = projection_read(st, name, &p)) != ERR_OK)
 		return e;
-	if ((e = change(p.definition, arg)) == ERR_OK)
-		e = write_definition(st, name, p.definition, p.number);
+	if ((e = edit->make(p.definition, edit->arg)) == ERR_OK)
+		e = write_definition(st, name, &p, edit->audit);
 	projection_fini(&p);
 	return e;
 }
 
 enum err
 projection_change(
-    struct store *st, struct slice name, projection_change_f *change, void *arg)
+    struct store *st, struct slice name, const struct projection_edit *edit)
 {
 	enum err e;
 	int i;
 
 	for (i = 0; i < TRIES; i++) {
-		e = change_once(st, name, change, arg);
+		e = change_once(st, name, edit);
 		if (e != ERR_WRONG_VERSION)
 			return e;
 		clock_sleep_ms(PAUSE_MS);

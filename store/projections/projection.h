@@ -96,11 +96,12 @@ enum err projection_progress(
     struct store *, const struct projection *, struct json_t **progress);
 
 /*
- * Write a new definition, where there is none; it stays the caller's.
+ * Write a new definition, where there is none; it stays the caller's.  The
+ * audit record, unless it is empty, is written with any but a transient one.
  * ERR_TAKEN: there is one.  Else as submit_change().
  */
-enum err projection_create(
-    struct store *, struct slice name, struct json_t *definition);
+enum err projection_create(struct store *, struct slice name,
+    struct json_t *definition, struct slice audit);
 
 /*
  * Change a definition.  make works on a copy of what was read, and may be
@@ -109,8 +110,13 @@ enum err projection_create(
  * projection_read() and submit_change().
  */
 typedef enum err projection_change_f(struct json_t *definition, void *arg);
+struct projection_edit {
+	projection_change_f *make;
+	void *arg;
+	struct slice audit; /* as above */
+};
 enum err projection_change(
-    struct store *, struct slice name, projection_change_f *change, void *arg);
+    struct store *, struct slice name, const struct projection_edit *);
 
 /*
  * Write a definition that was read and changed, without a copy.  As

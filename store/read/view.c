@@ -126,7 +126,8 @@ load_source(struct view *v, const struct all_row *row, struct view_source *s)
 bool
 view_needs_right(struct slice name)
 {
-	return name_is_account(name_is_meta(name) ? name_base(name) : name);
+	return name_is_account(name_is_meta(name) ? name_base(name) : name) ||
+	       slice_is(name, NAME_OF_AUDIT_LOG);
 }
 
 enum err

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "lib/buf.h"
+#include "lib/identity.h"
 #include "lib/json/json.h"
 #include "store/access/defaults.h"
 #include "store/bdb/tables/events.h"
@@ -348,6 +349,27 @@ append_apply(struct append *a, struct append_batch *batch)
 	assert((a->kind == APPEND_EVENTS) == (a->n > 0));
 	e = judge_work(&w, &j);
 	return e == ERR_OK && j == JUDGE_WRITE ? write_work(&w) : e;
+}
+
+enum err
+append_as_server(struct append_batch *batch, struct slice stream,
+    const struct event *ev, enum err *outcome)
+{
+	struct new_event ne;
+	struct append a = {.kind = APPEND_EVENTS,
+	    .stream = stream,
+	    .expected = EXPECT_ANY,
+	    .who = identity_server(),
+	    .events = &ne,
+	    .n = 1};
+	enum err e;
+
+	if ((e = new_event_init(&ne, ev)) != ERR_OK)
+		return e;
+	e = append_apply(&a, batch);
+	new_event_fini(&ne);
+	*outcome = a.outcome;
+	return e;
 }
 
 /*

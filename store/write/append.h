@@ -53,6 +53,7 @@ struct append {
 	bool has_deletion;    /* who asks has chosen that id */
 	bool was_allowed;     /* who had the right when this was tried before */
 	bool is_in_doubt;     /* it was sent before, and nobody answered */
+	struct slice audit;   /* a record to write with it; may be empty */
 	struct append *next;  /* of the same request; NULL: none */
 
 	/* What came of it. */
@@ -93,6 +94,10 @@ struct append_batch {
  * These return ERR_OK, or the error that makes the whole transaction fail.
  */
 enum err append_apply(struct append *, struct append_batch *);
+
+/* The same for one event of the server's own, at any version. */
+enum err append_as_server(struct append_batch *, struct slice stream,
+    const struct event *, enum err *outcome);
 
 enum judgement {
 	JUDGE_WRITE,

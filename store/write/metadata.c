@@ -5,6 +5,7 @@
 #include "lib/json/json.h"
 #include "lib/json/line_column.h"
 #include "store/access/defaults.h"
+#include "store/access/policies.h"
 #include "store/events/event_record.h"
 #include "store/events/name.h"
 #include "store/settings/stream.h"
@@ -89,12 +90,25 @@ meets_demand(struct slice stream, const struct new_event *ne,
 	       has_effect(stream, &ev, demand, error);
 }
 
+/* NULL: it may be written.  KurrentDB stores and ignores an invalid policy. */
+static const char *
+find_policy_fault(const struct append *a, size_t i)
+{
+	struct event ev;
+
+	if (a->as_kurrentdb || !policies_are_in(a->stream))
+		return NULL;
+	ev = event_of(&a->events[i]);
+	return policies_find_fault(a->stream, &ev);
+}
+
 bool
 metadata_fits(const struct append *a, size_t i)
 {
 	struct json_fault error;
 
-	return meets_demand(a->stream, &a->events[i], demand_of(a), &error);
+	return find_policy_fault(a, i) == NULL &&
+	       meets_demand(a->stream, &a->events[i], demand_of(a), &error);
 }
 
 bool
@@ -130,5 +144,10 @@ metadata_explain(
 void
 metadata_explain_unfit(struct buf *out, const struct append *a, size_t i)
 {
-	explain_error(out, a->stream, &a->events[i], demand_of(a));
+	const char *why = find_policy_fault(a, i);
+
+	if (why != NULL)
+		buf_printf(out, "the event's data: %s", why);
+	else
+		explain_error(out, a->stream, &a->events[i], demand_of(a));
 }

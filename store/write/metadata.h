@@ -7,7 +7,8 @@
  * neither by an append nor by an import; nor by an append one that has such a
  * list without effect, as under "$ACL".  Stores from before hold such.
  *
- * Other errors in metadata are refused only by Rill's own rules for appends.
+ * Other errors in metadata, and invalid stream policies, are refused only by
+ * Rill's own rules for appends.
  */
 #ifndef STORE_WRITE_METADATA_H
 #define STORE_WRITE_METADATA_H

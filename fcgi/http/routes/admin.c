@@ -14,6 +14,7 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/audit.h"
 #include "fcgi/service/members.h"
 #include "fcgi/service/operations.h"
 #include "lib/config/conf.h"
@@ -217,6 +218,8 @@ purge(struct request *r)
 		    json_pack("{s:s, s:b, s:o*}", "command", "purge", "begin",
 			1, "removeSetAside", removes ? json_true() : NULL),
 		    202);
+	if (r->failure.err == ERR_OK)
+		audit_request(r, "PurgeRequested", NULL);
 }
 
 static void

@@ -9,6 +9,7 @@
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/audit.h"
 #include "fcgi/service/operations.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
@@ -60,10 +61,12 @@ begin_json(struct request *r)
 static void
 confirm_change(struct request *r, enum err e)
 {
-	if (e == ERR_OK)
-		buf_add_str(begin_json(r), "{}");
-	else
+	if (e != ERR_OK) {
 		fail_with(r, e == ERR_WRONG_VERSION ? ERR_BUSY : e);
+		return;
+	}
+	audit_request(r, "ScavengeScheduleChanged", NULL);
+	buf_add_str(begin_json(r), "{}");
 }
 
 static void
@@ -185,13 +188,15 @@ pause_or_resume(struct request *r)
 			? ERR_OK
 			: scavenge_schedule_record(r->server->store, &a, step);
 	} while (e == ERR_WRONG_VERSION && ++tries < MAX_TRIES);
-	if (e != ERR_OK || step != SCHEDULE_PAUSING)
+	if (e != ERR_OK || step != SCHEDULE_PAUSING) {
 		confirm_change(r, e);
-	else if (pauses)
+	} else if (pauses) {
+		audit_request(r, "ScavengeScheduleChanged", NULL);
 		http_set_status(r, 202, "Accepted");
-	else
+	} else {
 		fail_because(r, ERR_INVALID,
 		    "The scavenge is still pausing: resume when it is Paused.");
+	}
 }
 
 const struct resource http_auto_scavenge_routes[] = {

@@ -13,6 +13,7 @@
 #include "fcgi/http/formats/json_out.h"
 #include "fcgi/http/media.h"
 #include "fcgi/http/response.h"
+#include "fcgi/http/routes/oauth.h"
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -68,22 +69,30 @@ add_state(struct json_out *o, const struct server *s)
 
 /* The built-in projections cannot be turned off. */
 static void
-add_kurrentdb_members(struct json_out *o, const struct conf *c)
+add_kurrentdb_members(struct json_out *o, const struct server *s)
 {
+	const struct conf *c = s->conf;
 	bool has_accounts = c->sign_in != CONF_SIGN_IN_OFF;
 
 	json_out_string_member(
 	    o, "dbVersion", slice_str(NODE_KURRENTDB_VERSION));
 	json_out_open_member(o, "features", '{');
 	json_out_bool_member(o, "projections", true);
-	json_out_bool_member(o, "userManagement", has_accounts);
+	json_out_bool_member(o, "userManagement", has_accounts && c->passwords);
 	json_out_bool_member(o, "atomPub", !conf_disables_route(c, "/streams"));
 	json_out_close(o, '}');
 	json_out_open_member(o, "authentication", '{');
-	json_out_string_member(
-	    o, "type", slice_str(has_accounts ? "internal" : "insecure"));
-	json_out_open_member(o, "properties", '[');
-	json_out_close(o, ']');
+	if (has_accounts && !c->passwords && s->tokens != NULL) {
+		json_out_string_member(o, "type", slice_str("oauth"));
+		json_out_open_member(o, "properties", '{');
+		oauth_print_properties(o, s, 0);
+		json_out_close(o, '}');
+	} else {
+		json_out_string_member(o, "type",
+		    slice_str(has_accounts ? "internal" : "insecure"));
+		json_out_open_member(o, "properties", '[');
+		json_out_close(o, ']');
+	}
 	json_out_close(o, '}');
 }
 
@@ -116,7 +125,7 @@ info(struct request *r)
 	if (r->http->wanted.type == MEDIA_JSON ||
 	    c->state_names == CONF_STATES_LEADER) {
 		add_own_members(&o, c->cluster);
-		add_kurrentdb_members(&o, c);
+		add_kurrentdb_members(&o, r->server);
 	}
 	json_out_close(&o, '}');
 }
@@ -124,6 +133,7 @@ info(struct request *r)
 static const char *const durabilities[] = {"disk", "os", NULL};
 static const char *const sign_ins[] = {"optional", "required", "off", NULL};
 static const char *const rule_sets[] = {"rill", "kurrentdb", NULL};
+static const char *const policy_types[] = {"auto", "acl", "streampolicy", NULL};
 static const char *const readers[] = {"all", "ops", NULL};
 static const char *const anonymous[] = {
     "none", "streams", "endpoints", "both", NULL};
@@ -145,6 +155,7 @@ enum kind {
 	NODES,
 	WORD,
 	READERS,
+	ISSUERS,
 	TLS
 };
 
@@ -265,6 +276,13 @@ static const struct option {
 	"Whose rules apply to $all, and to anonymous use of groups and "
 	"projections.",
 	WORD, offsetof(struct conf, permissions), rule_sets},
+    OPTION(issuers, ISSUERS, "access", "Whose bearer tokens are accepted."),
+    OPTION(passwords, FLAG, "access", "Whether passwords sign accounts in."),
+    OPTION(
+	audit, FLAG, "access", "Whether changes are recorded in $audit-log."),
+    {"default_policy_type", "access",
+	"Whether ACLs or stream policies apply until an event chooses.", WORD,
+	offsetof(struct conf, default_policy_type), policy_types},
     {"stats", "access", "Who can read the statistics.", READERS, 0, readers},
     OPTION(cluster, NODES, "cluster",
 	"The nodes of the cluster; empty for a single node."),
@@ -322,6 +340,7 @@ add_value(struct buf *b, const struct option *o, const struct request *r)
 	const struct conf *c = r->server->conf;
 	const void *p = (const char *)c + o->at;
 	const char *text;
+	size_t i;
 
 	switch (o->kind) {
 	case TEXT:
@@ -358,6 +377,10 @@ add_value(struct buf *b, const struct option *o, const struct request *r)
 		break;
 	case TLS:
 		buf_add_str(b, c->tls == NULL ? "" : c->tls->certificate_file);
+		break;
+	case ISSUERS:
+		for (i = 0; i < c->issuers.n; i++)
+			add_to_list(b, c->issuers.items[i].issuer);
 		break;
 	case READERS:
 		buf_add_str(b, readers[!c->stats_public]);

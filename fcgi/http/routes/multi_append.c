@@ -376,7 +376,7 @@ is_of_older_projector(const struct request *r)
 {
 	const struct append *a = r->pending->change.appends;
 
-	if (!slice_is(identity_login(r->who), PROJECTOR_LOGIN))
+	if (!slice_is(identity_login(r->who), IDENTITY_PROJECTOR))
 		return false;
 	while (a != NULL &&
 	       (a->kind != APPEND_EVENTS || is_of_projections(a->stream)))

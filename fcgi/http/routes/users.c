@@ -197,27 +197,6 @@ list_accounts(struct request *r)
 	caching_never(r);
 }
 
-/* The one that the path names, or of who asks: that is /users/$current. */
-static void
-show_account(struct request *r)
-{
-	struct slice login = r->args[0];
-	bool is_own = login.p == NULL;
-	struct document d;
-	struct account *a = NULL;
-
-	if (!accounts_read(r, is_own ? identity_login(r->who) : login, &a)) {
-		answer_outcome(r, &details, slice(NULL, 0));
-		return;
-	}
-	d = begin_document(r);
-	json_out_name(&d.out, "data");
-	add_account(&d, a, is_own);
-	end_document(&d, is_own ? &current : &details, "Success");
-	caching_never(r);
-	account_free(&a);
-}
-
 /* Who the caller is, even without an account; groups are its other roles. */
 static void
 show_login(struct request *r)
@@ -243,6 +222,31 @@ show_login(struct request *r)
 	json_out_bool_member(&d.out, "disabled", false);
 	json_out_close(&d.out, '}');
 	end_document(&d, &current, "Success");
+}
+
+/* The one that the path names, or of who asks: that is /users/$current. */
+static void
+show_account(struct request *r)
+{
+	struct slice login = r->args[0];
+	bool is_own = login.p == NULL;
+	struct document d;
+	struct account *a = NULL;
+
+	if (is_own && r->token.expires != 0) {
+		show_login(r);
+		return;
+	}
+	if (!accounts_read(r, is_own ? identity_login(r->who) : login, &a)) {
+		answer_outcome(r, &details, slice(NULL, 0));
+		return;
+	}
+	d = begin_document(r);
+	json_out_name(&d.out, "data");
+	add_account(&d, a, is_own);
+	end_document(&d, is_own ? &current : &details, "Success");
+	caching_never(r);
+	account_free(&a);
 }
 
 /*

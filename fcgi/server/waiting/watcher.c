@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "fcgi/server/waiting/watcher.h"
@@ -96,6 +97,20 @@ slot_for_backlog(struct request *r)
 	return p;
 }
 
+/* A request runs again when its token expires, to be refused. */
+static int64_t
+deadline_of(const struct request *r)
+{
+	int64_t left_ms;
+
+	if (r->token.expires == 0 || r->wait.owes_answers)
+		return r->wait.deadline;
+	left_ms =
+	    (r->token.expires - clock_now_ticks()) / (CLOCK_TICKS_PER_S / 1000);
+	/* Both clocks were rounded down. */
+	return MIN(r->wait.deadline, clock_mono_ms() + left_ms + 2);
+}
+
 static struct slot
 slot_of(struct request *r)
 {
@@ -105,14 +120,14 @@ slot_of(struct request *r)
 	    .for_input = w->hears,
 	    .for_results = w->owes_answers,
 	    .has_urgent_mark = w->has_urgent_mark && w->nmarks > 0,
-	    .deadline = w->deadline,
+	    .deadline = deadline_of(r),
 	    .rests_until = w->rests_until};
 
 	if (streaming_has_backlog(r))
 		return slot_for_backlog(r);
 	if (r->streaming.awaits_memory)
 		return (struct slot){
-		    .request = r, .for_memory = true, .deadline = w->deadline};
+		    .request = r, .for_memory = true, .deadline = p.deadline};
 	memcpy(p.marks, w->marks, sizeof(p.marks));
 	return p;
 }

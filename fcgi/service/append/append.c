@@ -67,7 +67,6 @@ append_await_replica(struct request *r, const struct append *a)
 		transaction_await_end(st, end);
 }
 
-/* Indexes are the only streams that administrators cannot write to. */
 static bool
 is_admin_writing_index(const struct request *r, const struct append *a)
 {
@@ -96,6 +95,8 @@ append_fail(struct request *r, const struct append *a, enum err e)
 	else if (e == ERR_DENIED && is_admin_writing_index(r, a))
 		fail_because(
 		    r, e, "An index is read-only: the server maintains it.");
+	else if (e == ERR_DENIED && slice_is(a->stream, NAME_OF_AUDIT_LOG))
+		fail_because(r, e, "Nobody can change the audit log.");
 	else if (e == ERR_WRONG_VERSION && is_duplicate(a))
 		fail_titled(r, ERR_DUPLICATE_EVENT, "Known event id", NULL);
 	else if (e == ERR_INVALID || e == ERR_TOO_LARGE)

@@ -1,16 +1,19 @@
 #include "config.h"
 
 #include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/audit.h"
 #include "fcgi/service/projections/owner.h"
 #include "fcgi/service/projections/projections.h"
 #include "fcgi/service/projections/projector.h"
 #include "fcgi/service/projections/status.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
+#include "store/audit/record.h"
 #include "store/projections/built_in.h"
 #include "store/projections/projection.h"
 
@@ -198,17 +201,27 @@ check_created(struct request *r, struct slice name, enum err e)
 	return e == ERR_OK || fail_with(r, e);
 }
 
+static json_t *
+audit_details(struct slice name)
+{
+	return json_pack("{so}", "projection", audit_text(name));
+}
+
 bool
 projections_create(struct request *r, const struct projection_spec *w)
 {
 	json_t *d = make_definition(r, w);
 	bool is_created = false;
+	char *record;
+	const struct slice audit = audit_prepare(&record, "ProjectionCreated",
+	    identity_login(r->who), audit_details(w->name));
 
 	if (d == NULL)
 		fail_with(r, ERR_NO_MEMORY);
 	else if (put_source(r, d, &w->source))
 		is_created = check_created(r, w->name,
-		    projection_create(r->server->store, w->name, d));
+		    projection_create(r->server->store, w->name, d, audit));
+	free(record);
 	json_decref(d);
 	return is_created;
 }
@@ -313,12 +326,16 @@ refuse_change(struct request *r, struct slice name, enum err e)
 }
 
 static bool
-change_projection(struct edit *c)
+change_projection(struct edit *c, const char *action)
 {
 	struct request *r = c->request;
-	enum err e =
-	    projection_change(r->server->store, c->name, make_change, c);
+	char *record;
+	const struct projection_edit edit = {make_change, c,
+	    audit_prepare(&record, action, identity_login(r->who),
+		audit_details(c->name))};
+	enum err e = projection_change(r->server->store, c->name, &edit);
 
+	free(record);
 	return e == ERR_OK || refuse_change(r, c->name, e);
 }
 
@@ -382,12 +399,14 @@ replace_source(struct edit *c, const struct projection *p,
 	c->resets =
 	    end.is_completed && strcmp(dialect, PROJECTION_EVENTSTORE4) != 0;
 	json_object_set_new(c->members, "dialect", json_string(dialect));
-	return put_source(c->request, c->members, s) && change_projection(c);
+	return put_source(c->request, c->members, s) &&
+	       change_projection(c, "ProjectionChanged");
 }
 
 /* A program that sets this as it starts reads the indexes right afterwards. */
 static bool
-set_builtin_source(struct request *r, enum index_kind kind, struct slice source)
+set_builtin_source(struct request *r, struct slice name, enum index_kind kind,
+    struct slice source)
 {
 	struct built_in_change c = {.kind = kind, .query = source};
 	struct index_rule rule;
@@ -395,8 +414,10 @@ set_builtin_source(struct request *r, enum index_kind kind, struct slice source)
 
 	if (e == ERR_INVALID)
 		return fail_because(r, ERR_INVALID, c.why);
-	if (c.is_changed)
+	if (c.is_changed) {
+		audit_request(r, "ProjectionChanged", audit_details(name));
 		built_in_await(r->server->store, kind, REBUILD_MS, &rule);
+	}
 	return e == ERR_OK || fail_with(r, e);
 }
 
@@ -411,7 +432,8 @@ projections_set_source(struct request *r, struct slice name,
 	bool is_done;
 
 	if (index_rule_kind(name, &kind))
-		return check_admin(r) && set_builtin_source(r, kind, s->text);
+		return check_admin(r) &&
+		       set_builtin_source(r, name, kind, s->text);
 	if (!read_for_change(r, name, &p))
 		return false;
 	c.members = json_object();
@@ -439,7 +461,7 @@ projections_configure(struct request *r, struct slice name, json_t *settings)
 	    .settings = settings,
 	    .must_be_stopped = true};
 
-	return change_projection(&c);
+	return change_projection(&c, "ProjectionConfigured");
 }
 
 /* Any new version of the definition clears a fault of a handler. */
@@ -459,7 +481,7 @@ start(struct edit *c, const struct projection *p)
 		return false;
 	c->enabled = d;
 	c->reloads = c->adopts = true;
-	return change_projection(c);
+	return change_projection(c, "ProjectionEnabled");
 }
 
 /* Only what runs can be aborted. */
@@ -473,7 +495,7 @@ stop(struct edit *c, const json_t *definition, bool aborts)
 	    (aborts || !is_aborted))
 		return true;
 	c->members = json_pack("{s:b, s:b}", "enabled", 0, "aborted", aborts);
-	is_done = change_projection(c);
+	is_done = change_projection(c, "ProjectionDisabled");
 	json_decref(c->members);
 	return is_done;
 }
@@ -489,7 +511,7 @@ run_command(struct request *r, struct slice name, enum projection_command c,
 	if (c != PROJECTION_RESET)
 		return stop(&edit, p->definition, c == PROJECTION_ABORT);
 	edit.resets = edit.reloads = true;
-	return change_projection(&edit);
+	return change_projection(&edit, "ProjectionReset");
 }
 
 /* An index is what a reset would make of it. */
@@ -505,6 +527,11 @@ switch_builtin(struct request *r, struct slice name, enum projection_command c)
 		? ERR_OK
 		: built_in_set_state(r->server->store, name, states[c]);
 
+	if (e == ERR_OK && c != PROJECTION_RESET)
+		audit_request(r,
+		    c == PROJECTION_ENABLE ? "ProjectionEnabled"
+					   : "ProjectionDisabled",
+		    audit_details(name));
 	return e == ERR_OK || fail_with(r, e);
 }
 
@@ -553,7 +580,8 @@ restart_one(void *arg, struct slice name, const struct projection *p)
 	if (all->outcome != ERR_OK ||
 	    !json_is_true(json_object_get(p->definition, "enabled")))
 		return;
-	e = projection_change(all->store, name, count_start, NULL);
+	e = projection_change(
+	    all->store, name, &(struct projection_edit){.make = count_start});
 	all->outcome = e == ERR_NO_STREAM ? ERR_OK : e;
 }
 
@@ -565,6 +593,8 @@ projections_restart(struct request *r)
 
 	if (e == ERR_OK)
 		e = all.outcome;
+	if (e == ERR_OK)
+		audit_request(r, "ProjectionsRestarted", NULL);
 	return e == ERR_OK || fail_with(r, e);
 }
 
@@ -585,7 +615,7 @@ projections_delete(struct request *r, struct slice name, bool with_emitted)
 		    c.members, "deleteEmitted", projection_caller(r));
 	is_done = projection_find_end(r, &p, &end);
 	c.must_be_stopped = !end.is_faulted;
-	is_done = is_done && change_projection(&c);
+	is_done = is_done && change_projection(&c, "ProjectionDeleted");
 	json_decref(c.members);
 	projection_fini(&p);
 	return is_done;

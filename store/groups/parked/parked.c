@@ -130,7 +130,7 @@ write_link(struct open_group *g, const struct event *ev)
 	enum err outcome = ERR_OK, e = limit_truncation(g, name);
 
 	if (e == ERR_OK)
-		e = group_append(g, name, ev, &outcome);
+		e = append_as_server(g->batch, name, ev, &outcome);
 	g->task->wakes = true;
 	if (e == ERR_OK && outcome != ERR_OK)
 		log_warn("subscription", "%s: cannot park a message: %s",
@@ -318,9 +318,9 @@ record_removed(struct open_group *g, const struct stream *s,
 	guid_random(&ev.id);
 	removed_print(&document, removed, before);
 	ev.data = buf_slice(&document);
-	e = buf_failed(&document)
-		? ERR_NO_MEMORY
-		: group_append(g, name_meta(raw, s->name), &ev, &outcome);
+	e = buf_failed(&document) ? ERR_NO_MEMORY
+				  : append_as_server(g->batch,
+					name_meta(raw, s->name), &ev, &outcome);
 	g->task->wakes = true;
 	buf_fini(&document);
 	return e == ERR_OK ? outcome : e;

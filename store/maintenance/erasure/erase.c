@@ -1,12 +1,14 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdlib.h>
 
 #include "lib/alloc.h"
 #include "lib/buf.h"
 #include "lib/identity.h"
 #include "lib/json/json.h"
+#include "store/audit/record.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/derived_name.h"
@@ -267,6 +269,18 @@ make_record(struct new_event *ne, const char *type, const struct buf *data)
 	return buf_failed(data) ? ERR_NO_MEMORY : new_event_init(ne, &ev);
 }
 
+/* The reason is free text, which must not go where nothing can remove it. */
+static struct slice
+prepare_audit(char **storage, const char *type, const struct buf *data)
+{
+	json_t *details = json_loadb(data->p, data->n, JSON_ALLOW_NUL, NULL);
+	const char *user = json_string_value(json_object_get(details, "user"));
+
+	json_object_del(details, "reason");
+	return audit_prepare(
+	    storage, type + 1, slice_str(user != NULL ? user : ""), details);
+}
+
 /* Erase p->next, with a record unless the type is NULL. */
 static enum err
 submit_erasure(struct progress *p, const char *type, const struct buf *data)
@@ -276,6 +290,7 @@ submit_erasure(struct progress *p, const char *type, const struct buf *data)
 	    .stream = slice_str(ERASURE_STREAM),
 	    .expected = EXPECT_ANY,
 	    .who = identity_server()};
+	char *audit = NULL;
 	enum err e;
 
 	if (type != NULL) {
@@ -284,10 +299,12 @@ submit_erasure(struct progress *p, const char *type, const struct buf *data)
 		a.kind = APPEND_EVENTS;
 		a.events = &record;
 		a.n = 1;
+		a.audit = prepare_audit(&audit, type, data);
 	}
 	e = submit_change(
 	    p->store, &(struct change){.appends = &a, .erasure = &p->next});
 	new_event_fini(&record);
+	free(audit);
 	p->has_started = true;
 	if (e == ERR_OK && a.has_position)
 		p->end = a.position + 1;

@@ -11,6 +11,7 @@
 #include "lib/encoding.h"
 #include "lib/json/line_column.h"
 #include "lib/log.h"
+#include "store/events/name.h"
 #include "store/groups/export.h"
 #include "store/maintenance/export/event_line.h"
 #include "store/maintenance/export/numbering.h"
@@ -390,7 +391,8 @@ add_parsed(struct import_batch *b, struct input *in, const struct event_line *l)
 	if (l->event.data.n + l->event.metadata.n > im->max_event_bytes)
 		return refuse_line(im, im->lines,
 		    "its data and metadata exceed max_event_bytes");
-	return import_batch_add(b, l, im->lines, false);
+	return import_batch_add(
+	    b, l, im->lines, slice_is(l->stream, NAME_OF_AUDIT_LOG));
 }
 
 static enum err

@@ -39,6 +39,8 @@ add_append(struct buf *b, const struct append *a, const struct identity *who)
 	m.as_kurrentdb = a->as_kurrentdb;
 	m.must_have_existed = a->must_have_existed;
 	m.is_in_doubt = a->is_in_doubt;
+	if (a->audit.n > 0)
+		m.audit = protobuf_bytes(a->audit);
 	m.records = calloc(a->n + 1, sizeof(*m.records));
 	m.ranks = calloc(a->n + 1, sizeof(*m.ranks));
 	if (m.records == NULL || m.ranks == NULL)
@@ -237,7 +239,8 @@ read_append(struct forward_request *f, const Pb__Forward__Append *m)
 	    .must_live = m->must_live,
 	    .as_kurrentdb = m->as_kurrentdb,
 	    .must_have_existed = m->must_have_existed,
-	    .is_in_doubt = m->is_in_doubt};
+	    .is_in_doubt = m->is_in_doubt,
+	    .audit = field_slice(m->audit)};
 	if (a->events == NULL || !name_check(a->stream, &why) ||
 	    !field_read_id(&a->deletion, m->deletion) ||
 	    !read_who(f, &a->who, m->who))
