@@ -14,6 +14,7 @@
 #include "lib/log.h"
 #include "rillctl/client/local_node.h"
 #include "rillctl/client/remote.h"
+#include "rillctl/commands/audit.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/commands/syntax.h"
 #include "rillctl/options/args.h"
@@ -57,6 +58,7 @@ is_remote(const struct ctl_command *c, const struct ctl_args *args)
 	return args->url != NULL || args->user != NULL ||
 	       args->passfile != NULL || args->cacert != NULL ||
 	       args->cert != NULL || args->key != NULL ||
+	       args->token_file != NULL || args->token_command != NULL ||
 	       (ctl_args_or_variable(NULL, "RILL_URL") != NULL &&
 		   !ctl_local_node_is_configured(args));
 }
@@ -134,7 +136,7 @@ run_locally(const struct ctl_command *c, struct ctl_args *args)
 	if (c->run != ctl_backup_drill)
 		file_owner_adopt(args->to != NULL ? args->to : conf->data);
 	args->conf = conf;
-	status = c->run(args);
+	status = ctl_audit_run(c, args);
 	conf_free(&conf);
 	return status;
 }

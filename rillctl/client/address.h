@@ -27,6 +27,7 @@ struct ctl_address {
 	char *authorities;       /* a file: what they have signed is trusted */
 	char *certificate, *key; /* files: the client's own */
 	char *login, *password;
+	bool has_token;           /* instead: see token.h */
 	const struct conf *local; /* borrowed, or NULL: see tls.h */
 };
 

@@ -19,6 +19,7 @@
 #include "rillctl/client/http.h"
 #include "rillctl/client/refusal.h"
 #include "rillctl/client/tls.h"
+#include "rillctl/client/token.h"
 #include "rillctl/terminal/progress.h"
 #include "rillctl/terminal/text.h"
 
@@ -43,7 +44,7 @@ struct ctl_http {
 	char *urls[CTL_ADDRESS_NODES]; /* without a slash at their ends */
 	size_t n, at;                  /* which of them is asked */
 	size_t untried;                /* since the last wait */
-	bool is_grpc, has_tls, has_login, is_guess;
+	bool is_grpc, has_tls, has_login, has_token, is_guess;
 	struct ctl_progress progress;
 	int64_t failing_since; /* clock_mono_ms(); 0: the last call went well */
 	int64_t wait_ms;       /* before the next try */
@@ -142,7 +143,8 @@ ctl_http_open(const struct ctl_address *a)
 	curl_easy_setopt(h->easy, CURLOPT_LOW_SPEED_TIME, SILENCE_SECONDS);
 	curl_easy_setopt(
 	    h->easy, CURLOPT_USERAGENT, "rillctl/" PACKAGE_VERSION);
-	h->has_login = a->login != NULL;
+	h->has_token = a->has_token;
+	h->has_login = a->login != NULL || a->has_token;
 	ctl_tls_configure(h->easy, a);
 	watch_progress(h);
 	return h;
@@ -159,6 +161,7 @@ ctl_http_copy(const struct ctl_http *h)
 	copy->is_grpc = h->is_grpc;
 	copy->has_tls = h->has_tls;
 	copy->has_login = h->has_login;
+	copy->has_token = h->has_token;
 	if ((copy->easy = curl_easy_duphandle(h->easy)) == NULL)
 		exit(ctl_text_fail(EX_OSERR, NO_CURL));
 	watch_progress(copy);
@@ -170,7 +173,8 @@ ctl_http_copy_anonymous(const struct ctl_http *h)
 {
 	struct ctl_http *copy = ctl_http_copy(h);
 
-	copy->has_login = false;
+	copy->has_login = copy->has_token = false;
+	curl_easy_setopt(copy->easy, CURLOPT_XOAUTH2_BEARER, NULL);
 	curl_easy_setopt(copy->easy, CURLOPT_USERNAME, NULL);
 	curl_easy_setopt(copy->easy, CURLOPT_PASSWORD, NULL);
 	curl_easy_setopt(copy->easy, CURLOPT_SSLCERT, NULL);
@@ -556,8 +560,8 @@ explain_refusal(struct exchange *x)
 	return err_of_status(x->http, call->status);
 }
 
-enum err
-ctl_http_call(struct ctl_http *h, struct ctl_call *call)
+static enum err
+call_once(struct ctl_http *h, struct ctl_call *call)
 {
 	struct exchange x = {.http = h, .call = call};
 	CURLcode code;
@@ -582,6 +586,42 @@ ctl_http_call(struct ctl_http *h, struct ctl_call *call)
 		e = call->check(h, call, e);
 	if (e == ERR_OK)
 		ctl_http_record_success(h);
+	return e;
+}
+
+static bool
+was_token_refused(struct ctl_http *h, const struct ctl_call *call)
+{
+	const char *challenge = ctl_http_header(h, "WWW-Authenticate");
+
+	return call->status == 401 && challenge != NULL &&
+	       strstr(challenge, "invalid_token") != NULL;
+}
+
+/* libcurl sends the token to no other host after a redirect. */
+static enum err
+call_with_token(struct ctl_http *h, struct ctl_call *call, const char *token)
+{
+	curl_easy_setopt(h->easy, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+	curl_easy_setopt(h->easy, CURLOPT_XOAUTH2_BEARER, token);
+	return call_once(h, call);
+}
+
+enum err
+ctl_http_call(struct ctl_http *h, struct ctl_call *call)
+{
+	char *token, *renewed = NULL;
+	enum err e;
+
+	if (!h->has_token)
+		return call_once(h, call);
+	token = ctl_token_get(NULL);
+	e = call_with_token(h, call, token);
+	if (was_token_refused(h, call) &&
+	    strcmp(renewed = ctl_token_get(token), token) != 0)
+		e = call_with_token(h, call, renewed);
+	free(renewed);
+	free(token);
 	return e;
 }
 

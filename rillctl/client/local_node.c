@@ -21,6 +21,7 @@
 #include "rillctl/client/local_node.h"
 #include "rillctl/client/running_nodes.h"
 #include "rillctl/client/store.h"
+#include "rillctl/client/token.h"
 #include "rillctl/options/args.h"
 #include "rillctl/options/quoting.h"
 #include "rillctl/terminal/text.h"
@@ -441,7 +442,8 @@ find_by_data(struct search *s)
 		return EX_UNAVAILABLE;
 	}
 	if (s->node->is_own ||
-	    ctl_args_or_variable(args->user, "RILL_USER") == NULL)
+	    (ctl_args_or_variable(args->user, "RILL_USER") == NULL &&
+		!ctl_token_is_given(args)))
 		return EX_OK;
 	return ctl_text_fail(EX_NOPERM,
 	    "another user controls the files in %s, so they do not decide "

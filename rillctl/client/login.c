@@ -18,6 +18,7 @@
 #include "rillctl/client/http.h"
 #include "rillctl/client/local_node.h"
 #include "rillctl/client/login.h"
+#include "rillctl/client/token.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/text.h"
 #include "store/accounts/users.h"
@@ -254,6 +255,17 @@ ctl_login_complete(struct ctl_address *a, const struct ctl_args *args)
 				: ctl_args_or_variable(args->user, "RILL_USER");
 	char password[CTL_LOGIN_PASSWORD] = "";
 
+	if (args->token_file != NULL || args->token_command != NULL) {
+		if (a->login != NULL || args->user != NULL)
+			return ctl_text_fail(false,
+			    "sign in with a login or with a token, not "
+			    "with both");
+		login = NULL;
+	}
+	a->has_token = a->login == NULL && login == NULL &&
+		       args->cert == NULL && ctl_token_is_given(args);
+	if (a->has_token && !ctl_token_begin(args))
+		return false;
 	if (args->is_completing && args->passfile == NULL &&
 	    getenv("RILL_PASSWORD") == NULL)
 		login = NULL;

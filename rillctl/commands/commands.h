@@ -135,4 +135,7 @@ int ctl_migrate(const struct ctl_args *);
 int ctl_user(const struct ctl_args *);
 int ctl_user_remote(struct ctl_remote *);
 
+/* EX_NOPERM: the action that was named is refused. */
+int ctl_access(struct ctl_remote *);
+
 #endif

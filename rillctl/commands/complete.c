@@ -450,7 +450,8 @@ complete_line(struct completion *c)
 {
 	const struct ctl_option *open = find_open_option(&c->line);
 	const char **paths[] = {&c->args.passfile, &c->args.data,
-	    &c->args.config, &c->args.cacert, &c->args.cert, &c->args.key};
+	    &c->args.config, &c->args.cacert, &c->args.cert, &c->args.key,
+	    &c->args.token_file};
 	char *expanded[ARRAY_SIZE(paths)];
 	bool is_joined = has_joined_value(c->line.last);
 	size_t i;

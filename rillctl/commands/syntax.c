@@ -35,6 +35,9 @@ const struct ctl_command ctl_syntax_commands[] = {
 	REMOTE | TAKES_EXPECT | TAKES_HARD, NULL, ctl_delete},
     {"erase", NULL, "[STREAM] [NUMBER]", "erase the data of events for good",
 	REMOTE | TAKES_ALL | TAKES_ERASURE, NULL, ctl_erase},
+    {"access", NULL, "STREAM [ACTION]",
+	"explain why access is allowed or refused", REMOTE | TAKES_SUBJECT,
+	NULL, ctl_access},
 
     {"metadata", "show", "STREAM", "print a stream's metadata", REMOTE, NULL,
 	ctl_metadata_show},
@@ -181,7 +184,8 @@ static const char *const synonyms[][2] = {{"ls", "list"}, {"get", "show"},
     {"remove", "delete"}, {"update", "change"}, {"edit", "change"},
     {"start", "enable"}, {"stop", "disable"}, {"delete", "discard"},
     {"subscriptions", "groups"}, {"write", "append"}, {"cat", "read"},
-    {"rewind", "seek"}, {"skip", "seek"}, {"search", "find"}, {"grep", "find"}};
+    {"rewind", "seek"}, {"skip", "seek"}, {"search", "find"}, {"grep", "find"},
+    {"why", "access"}};
 
 static void
 consider_command(struct spelling *s, const char *known)

@@ -10,6 +10,7 @@
 #include "rillctl/client/refusal.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/client/store.h"
+#include "rillctl/commands/audit.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/table.h"
@@ -158,7 +159,9 @@ run_on_store(struct work *w, const struct action *a)
 		return report_change(w, e);
 	w->users.cost = conf->password_cost;
 	w->users.as_kurrentdb = conf->kurrentdb_accounts;
-	if ((e = users_begin(&w->users)) == ERR_OK)
+	e = users_begin(&w->users);
+	w->users.actor = ctl_audit_user();
+	if (e == ERR_OK)
 		e = a->run != NULL ? a->run(w)
 				   : a->change(&w->users, w->wish.login);
 	store_close(&w->users.store);

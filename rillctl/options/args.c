@@ -28,6 +28,12 @@ const struct ctl_option ctl_args_options[] = {
     {"passfile", "FILE", TEXT(passfile), TAKES_URL | TAKES_LOGIN,
 	"read the password from the first line of FILE\n"
 	"(default: $RILL_PASSWORD, or prompt for it)"},
+    {"token-file", "FILE", TEXT(token_file), TAKES_URL | TAKES_LOGIN,
+	"sign in with the bearer token in FILE (default:\n"
+	"$RILL_TOKEN_FILE, or the token in $RILL_TOKEN)"},
+    {"token-command", "CMD", TEXT(token_command), TAKES_URL | TAKES_LOGIN,
+	"sign in with the token that a shell command prints\n"
+	"(default: $RILL_TOKEN_COMMAND)"},
     {"cacert", "FILE", TEXT(cacert), TAKES_URL | TAKES_LOGIN,
 	"trust the certificate authorities in FILE"},
     {"cert", "FILE", TEXT(cert), TAKES_URL | TAKES_LOGIN,
@@ -90,6 +96,10 @@ const struct ctl_option ctl_args_options[] = {
 	"the full name of the new account"},
     {"group", "GROUP", CTL_GROUP, 0, TAKES_ACCOUNT,
 	"add the new account to GROUP; may be repeated"},
+    {"as", "LOGIN", TEXT(of_account), TAKES_SUBJECT,
+	"explain this account's rights instead of your own"},
+    {"as-token", "FILE", TEXT(of_token), TAKES_SUBJECT,
+	"the same for the token in FILE, or - for standard input"},
     {"full", NULL, FLAG(full), TAKES_FULL,
 	"make a full backup instead of an incremental one"},
     {"stream", "NAME", CTL_STREAM, 0, TAKES_STREAM,

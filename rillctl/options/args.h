@@ -43,6 +43,7 @@
 #define TAKES_PURGE     (1u << 28)
 #define TAKES_BACKUP    (1u << 29) /* it reads a continuous one */
 #define TAKES_MOMENT    (1u << 30)
+#define TAKES_SUBJECT   (1u << 31) /* whose rights are explained */
 
 #define CTL_ARGS_STREAMS 256 /* how often --stream can be given */
 
@@ -74,6 +75,7 @@ struct ctl_args {
 	const char *url, *user, *passfile, *cacert, *type, *id, *since, *reader;
 	const char *until, *contains, *where, *tag, *reason, *everywhere, *data;
 	const char *export, *timeline;
+	const char *token_file, *token_command, *of_account, *of_token;
 	int64_t expect;      /* -2: any version */
 	int64_t from, count; /* -1: not given */
 	bool full, lines, json, bytes, backwards, follow, verify, dry_run;
