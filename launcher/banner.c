@@ -188,6 +188,12 @@ has_own_password(const struct plan *p)
 	       p->move.has_kurrentdbs_data;
 }
 
+static bool
+takes_passwords(const struct plan *p)
+{
+	return !json_is_false(json_object_get(p->settings, "passwords"));
+}
+
 /* Trying changeit would count as a failed sign-in once it has been changed. */
 static const char *
 admin_login(const struct plan *p)
@@ -220,7 +226,8 @@ print_grpc(const struct plan *p, struct target target)
 		return;
 	}
 	if (plan_has_tls(p)) {
-		login = arena_printf("%s@", admin_login(p));
+		if (takes_passwords(p))
+			login = arena_printf("%s@", admin_login(p));
 		query = "tls=true";
 	}
 	if (target.authority != NULL)
@@ -311,9 +318,11 @@ curl_command(const struct plan *p, struct target target)
 		curl = arena_printf("%s --connect-to %s", curl,
 		    shell_quoted(
 			arena_printf("::%s", network_join(p->local, p->port))));
-	if (plan_sets(p, "sign_in", "required"))
-		curl = arena_printf("%s -u %s", curl, admin_login(p));
-	return curl;
+	if (!plan_sets(p, "sign_in", "required"))
+		return curl;
+	return takes_passwords(p)
+		   ? arena_printf("%s -u %s", curl, admin_login(p))
+		   : arena_printf("%s --oauth2-bearer TOKEN", curl);
 }
 
 static void
@@ -325,7 +334,8 @@ print_first_steps(const struct plan *p, const char *url, const char *curl)
 	guid_random(&random);
 	guid_print(id, &random);
 	printf("The web UI is at %s/web/.", url);
-	if (!plan_sets(p, "sign_in", "off") && !has_own_password(p))
+	if (!plan_sets(p, "sign_in", "off") && !has_own_password(p) &&
+	    takes_passwords(p))
 		printf(" Sign in as admin; a new store's password is changeit. "
 		       "Change it there, or with\n"
 		       "  %s --data %s user passwd admin",

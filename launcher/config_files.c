@@ -73,12 +73,23 @@ replace_path(json_t *section, const char *key, const char *path)
 }
 
 static void
-anchor_backup(json_t *settings, const char *key)
+anchor_path(json_t *settings, const char *key)
 {
 	const char *path = json_string_value(json_object_get(settings, key));
 
 	if (path != NULL && path[0] != '\0' && strstr(path, ":/") == NULL)
 		replace_path(settings, key, arena_absolute(path));
+}
+
+static void
+anchor_issuer_files(json_t *settings)
+{
+	json_t *issuer;
+	size_t i, j;
+
+	json_array_foreach(json_object_get(settings, "issuers"), i, issuer)
+		for (j = 0; j < CONF_ISSUER_PATHS; j++)
+			anchor_path(issuer, conf_issuer_path_names[j]);
 }
 
 /* Take the paths as conf_read() has resolved them: absolute, and relocated. */
@@ -87,7 +98,14 @@ replace_paths(json_t *settings, const struct conf *c)
 {
 	json_t *tls = json_object_get(settings, "tls");
 	json_t *cluster = json_object_get(settings, "cluster");
+	json_t *issuers = json_object_get(settings, "issuers");
+	size_t i, j;
 
+	for (i = 0; i < c->issuers.n; i++)
+		for (j = 0; j < CONF_ISSUER_PATHS; j++)
+			replace_path(json_array_get(issuers, i),
+			    conf_issuer_path_names[j],
+			    *conf_issuer_path(&c->issuers.items[i], j));
 	replace_path(settings, "data", c->data);
 	replace_path(settings, "backup_folder", c->backup_folder);
 	replace_path(settings, "backup_url", c->backup_url);
@@ -176,8 +194,9 @@ complete_settings(struct plan *p)
 	    0)
 		console_die("the path of the data folder is not UTF-8");
 	anchor_certificates(p->settings);
-	anchor_backup(p->settings, "backup_url");
-	anchor_backup(p->settings, "backup_key_file");
+	anchor_issuer_files(p->settings);
+	anchor_path(p->settings, "backup_url");
+	anchor_path(p->settings, "backup_key_file");
 	/* A file's list of nodes has this one's URL. */
 	if (p->given_config == NULL || cluster == NULL)
 		plan_default(

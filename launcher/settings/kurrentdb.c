@@ -13,6 +13,7 @@
 #include "launcher/settings/env_overrides.h"
 #include "launcher/settings/json_file.h"
 #include "launcher/settings/kurrentdb.h"
+#include "launcher/settings/kurrentdb_auth.h"
 #include "launcher/settings/kurrentdb_network.h"
 #include "launcher/settings/yaml_file.h"
 #include "lib/array_size.h"
@@ -405,6 +406,7 @@ kurrentdb_apply(struct plan *p, struct overrides *o)
 		yaml_file_read(o);
 		json_file_read_all(o);
 	}
+	kurrentdb_auth_read_file(o);
 	overrides_finish(o);
 	p->is_insecure = is_only_rills_insecure(p, o);
 	if (p->is_insecure || overrides_count_known(o) == 0) {
@@ -418,6 +420,7 @@ kurrentdb_apply(struct plan *p, struct overrides *o)
 			   !overrides_have_source(o, FROM_KURRENTDB);
 	apply_version(p, o);
 	apply_access(p, o);
+	kurrentdb_auth_apply(p, o);
 	apply_http(p, o);
 	apply_compression(p, o);
 	apply_storage(p, o);

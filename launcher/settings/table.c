@@ -112,12 +112,22 @@ static const struct setting table[] = {
     {SETTING_NUMBER,
 	.names = "ReplicationHeartbeatTimeout IntTcpHeartbeatTimeout"},
 
-    {SETTING_REFUSED, "AuthenticationType AuthorizationType",
-	"Rill has only its own accounts and ACLs", .harmless = "internal"},
-    {SETTING_REFUSED, "Authorization:DefaultPolicyType",
-	"Rill has ACLs, but no stream policies; without this setting, it "
-	"closes the streams that they restrict to all but $admins",
-	.harmless = "acl"},
+    {SETTING_TEXT, .names = "AuthenticationType"},
+    {SETTING_TEXT, .names = "AuthenticationConfig"},
+    {SETTING_TEXT, .names = "OAuth:Issuer"},
+    {SETTING_TEXT, .names = "OAuth:Audience"},
+    {SETTING_OPTIONAL, .names = "OAuth:Idp"},
+    {SETTING_OPTIONAL, .names = "OAuth:ClientId"},
+    {SETTING_SECRET, .names = "OAuth:ClientSecret"},
+    {SETTING_LIST, .names = "OAuth:AdditionalEndpointBaseAddresses"},
+    {SETTING_BOOL, .names = "OAuth:DisableIssuerValidation"},
+    {SETTING_BOOL, .names = "OAuth:Insecure"},
+    {SETTING_IGNORED, "OAuth:DisableCodeChallengeMethodsSupportedValidation",
+	.note = "Rill always uses S256, whatever the provider lists"},
+    {SETTING_TEXT, .names = "Authorization:DefaultPolicyType"},
+
+    {SETTING_REFUSED, "AuthorizationType",
+	"Rill has only ACLs and stream policies", .harmless = "internal"},
     {SETTING_REFUSED, "Transform", "Rill does not encrypt its files",
 	.harmless = "identity"},
     {SETTING_REFUSED, "EncryptionAtRest:Enabled",
@@ -198,7 +208,7 @@ static const struct setting table[] = {
     {SETTING_IGNORED,
 	"WorkerThreads ReaderThreadsCount InitializationThreads "
 	"EnableHistograms RemoveDevCerts "
-	"AuthenticationConfig AuthorizationConfig CertificateStoreLocation "
+	"AuthorizationConfig CertificateStoreLocation "
 	"CertificateStoreName TrustedRootCertificateStoreLocation "
 	"TrustedRootCertificateStoreName MonoMinThreadpoolSize* Defines* "
 	"Force*",

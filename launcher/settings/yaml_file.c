@@ -19,7 +19,8 @@
 struct yaml_file {
 	struct overrides *overrides;
 	const char *path;
-	const char *hint; /* at a likely cause of a syntax error */
+	const char *prefix; /* of the names that are wanted */
+	const char *hint;   /* at a likely cause of a syntax error */
 	yaml_document_t document;
 	int visited, depth;
 	bool has_settings; /* an earlier document had */
@@ -84,6 +85,8 @@ add_leaf(struct yaml_file *f, const char *name, const yaml_node_t *node)
 	    .name = setting_table_strip_root(name), .value = "unread"};
 	const struct setting *row = setting_table_find(o.name).row;
 
+	if (strncasecmp(o.name, f->prefix, strlen(f->prefix)) != 0)
+		return;
 	o.label = arena_printf(
 	    "%s:%zu: %s", f->path, node->start_mark.line + 1, o.name);
 	if (f->has_settings) {
@@ -235,10 +238,11 @@ check_limits(const char *path, struct slice text)
 	yaml_parser_delete(&parser);
 }
 
-static void
-add_file(struct overrides *all, const char *path)
+void
+yaml_file_read_section(
+    struct overrides *all, const char *path, const char *prefix)
 {
-	struct yaml_file f = {.overrides = all, .path = path};
+	struct yaml_file f = {.overrides = all, .path = path, .prefix = prefix};
 	struct slice text = arena_read_file(path);
 	yaml_parser_t parser;
 
@@ -264,5 +268,5 @@ yaml_file_read(struct overrides *all)
 		if (access(defaults[i], F_OK) == 0)
 			path = defaults[i];
 	if (path != NULL)
-		add_file(all, path);
+		yaml_file_read_section(all, path, "");
 }

@@ -13,4 +13,8 @@ struct overrides;
  */
 void yaml_file_read(struct overrides *);
 
+/* The same for the names in another file that begin with a prefix. */
+void yaml_file_read_section(
+    struct overrides *, const char *path, const char *prefix);
+
 #endif
