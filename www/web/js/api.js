@@ -39,11 +39,56 @@ function basic(login, password) {
   return "Basic " + btoa(Array.from(bytes, (b) => String.fromCharCode(b)).join(""));
 }
 
-export async function signIn(login, password) {
-  const authorization = basic(login, password);
+export function signIn(login, password) {
+  return beginSession(basic(login, password));
+}
+
+/** @param {string} authorization @param {session.Grant} [grant] */
+export async function beginSession(authorization, grant) {
   const answer = await send("/users/$current", { headers: { Authorization: authorization, Accept: "application/json" } });
   const { data } = await answer.json();
-  session.keep({ authorization, user: { login: data.loginName, name: data.fullName, groups: data.groups ?? [] } });
+  session.keep({ authorization, grant, user: { login: data.loginName, name: data.fullName, groups: data.groups ?? [] } });
+}
+
+/**
+ * Have the node trade a code or a refresh token for a token.
+ * @param {string} provider @param {Record<string, string>} fields
+ * @returns {Promise<[string, session.Grant]>}
+ */
+export async function redeem(provider, fields) {
+  const answer = await send("/oauth/token", { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ provider, ...fields }) });
+  const { token, expires_in: seconds, refresh_token: refreshToken } = await answer.json();
+  const renewAt = Date.now() + 1000 * (seconds - Math.min(30, seconds / 2));
+  return [`Bearer ${token}`, { provider, refreshToken: refreshToken || fields.refresh_token || "", renewAt }];
+}
+
+function dueGrant() {
+  const grant = session.current()?.grant;
+  return grant?.refreshToken && Date.now() >= grant.renewAt ? grant : undefined;
+}
+
+async function renewToken() {
+  const grant = dueGrant();
+  if (grant === undefined) return;
+  try {
+    const renewed = await redeem(grant.provider, { refresh_token: grant.refreshToken });
+    if (session.current()?.grant === grant) session.change(...renewed);
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 401) grant.refreshToken = "";
+    grant.renewAt = Date.now() + 5000;
+  }
+}
+
+/** @type {Promise<unknown> | undefined} */
+let renewal;
+
+// A refresh token may be good only once, so requests and tabs take turns.
+async function currentAuthorization() {
+  if (dueGrant()) {
+    renewal ??= (navigator.locks?.request("rill.renewal", renewToken) ?? renewToken()).finally(() => (renewal = undefined));
+    await renewal;
+  }
+  return session.current()?.authorization;
 }
 
 // The same account with its new password.
@@ -56,9 +101,10 @@ export function reSign(password) {
 // keep the browser's password dialog away.
 /** @param {string} path @param {{ method?: string, headers?: object, body?: string, signal?: AbortSignal }} [options] */
 export async function send(path, { method = "GET", headers = {}, body, signal } = {}) {
+  /** @type {Record<string, string>} */
   const all = { "X-Requested-With": "rill-web", ...headers };
-  const { authorization } = session.current() ?? {};
-  if (authorization && !all.Authorization) all.Authorization = authorization;
+  const authorization = all.Authorization || path.startsWith("/oauth/") ? undefined : await currentAuthorization();
+  if (authorization) all.Authorization = authorization;
   let answer;
   try {
     answer = await fetch(BASE + path, { method, headers: all, body, signal, credentials: "omit", cache: "no-cache" });
@@ -67,6 +113,8 @@ export async function send(path, { method = "GET", headers = {}, body, signal } 
     throw new ApiError(0, "The node cannot be reached.");
   }
   if (answer.ok) return answer;
+  const isExpired = answer.headers.get("WWW-Authenticate")?.includes("invalid_token");
+  if (isExpired && authorization && authorization === session.current()?.authorization) session.expire();
   throw new ApiError(answer.status, (await answer.text()).trim().slice(0, 400));
 }
 

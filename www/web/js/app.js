@@ -4,6 +4,7 @@
 import { address, currentPage } from "./address.js";
 import { ApiError, BASE, detectInsecure, isIn, isInsecure, user } from "./api.js";
 import { fill, h } from "./dom.js";
+import { checkAccessView } from "./check_access.js";
 import { appendView } from "./streams/append.js";
 import { categoriesView } from "./streams/categories.js";
 import { eventView } from "./streams/event.js";
@@ -43,6 +44,7 @@ const routes = [
   [/^users$/, "users", usersView],
   [/^users\/new$/, "users", newUserView],
   [/^users\/edit\/([^/]+)$/, "users", userView],
+  [/^access$/, "users", checkAccessView],
   [/^node$/, "node", nodeView],
   [/^sign-in$/, "", signInView],
 ];
@@ -86,7 +88,9 @@ function sayWho() {
     fill(who, h("a", { href: "#/sign-in", class: "button" }, "Sign in"));
     return;
   }
-  fill(who, h("a", { href: `#/users/edit/${encodeURIComponent(user().login)}`, title: "Your account" }, user().login),
+  const { login } = user(), subject = /^\$token:[^:]+:(.*)/.exec(login)?.[1];
+  fill(who, subject === undefined ? h("a", { href: `#/users/edit/${encodeURIComponent(login)}`, title: "Your account" }, login)
+    : h("a", { href: "#/access", title: login }, subject),
     h("button", { type: "button", class: "plain", onclick: leave }, "Sign out"));
 }
 
@@ -104,6 +108,7 @@ function explain(place, error, [stream]) {
   fill(place, h("section", { class: "card narrow" }, h("h1", null, title), h("p", null, error.message.replace(/^Not Found\. /, "")),
     denied ? h("a", { class: "button", href: "#/sign-in", onclick: remember }, user() ? "Use another account" : "Sign in")
       : h("button", { type: "button", onclick: show }, "Try again"), " ",
+    denied && stream && user() ? [h("a", { class: "button", href: address(["access"], { stream }) }, "Why was I refused?"), " "] : null,
     error.status === 404 && stream ? h("a", { class: "button", href: address(["streams", stream]) }, `Go to ${stream}`)
       : h("a", { class: "button", href: "#/streams" }, "All streams")));
   if (!(error instanceof ApiError)) console.error(error);

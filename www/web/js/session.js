@@ -7,7 +7,8 @@ const TIMEOUT_MS = 120;
 
 /**
  * @typedef {{ login: string, name: string, groups: string[] }} User
- * @typedef {{ authorization: string, user: User }} Session
+ * @typedef {{ provider: string, refreshToken: string, renewAt: number }} Grant what a session with a token needs to go on
+ * @typedef {{ authorization: string, user: User, grant?: Grant }} Session
  * @typedef {{ is: "question" } | { is: "answer" | "change", session: Session } | { is: "end", login: string }} Message
  */
 
@@ -31,10 +32,10 @@ function broadcast(message) {
   others?.postMessage(message);
 }
 
-/** The same account with other credentials: its other tabs go on as well. @param {string} authorization */
-export function change(authorization) {
+/** The same account with other credentials: its other tabs go on as well. @param {string} authorization @param {Grant} [grant] */
+export function change(authorization, grant) {
   if (session === null) return;
-  keep({ ...session, authorization });
+  keep({ ...session, authorization, grant });
   broadcast({ is: "change", session });
 }
 
@@ -42,6 +43,12 @@ export function change(authorization) {
 export function end() {
   if (session !== null) broadcast({ is: "end", login: session.user.login });
   keep(null);
+}
+
+/** The node no longer accepts its token. */
+export function expire() {
+  end();
+  hasChanged();
 }
 
 /** @param {Message} message */
@@ -61,10 +68,10 @@ function receive(message) {
  * @param {string} base the path where the node lies @param {() => void} changed somebody has signed out elsewhere
  */
 export async function share(base, changed) {
+  hasChanged = changed;
   if (base !== "" || !("BroadcastChannel" in window)) return;
   const channel = new BroadcastChannel(STORAGE_KEY);
   others = channel;
-  hasChanged = changed;
   channel.addEventListener("message", ({ data }) => receive(data));
   if (session !== null) return;
   await new Promise((resolve) => {

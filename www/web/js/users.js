@@ -18,12 +18,15 @@ async function attempt(what, done, fault) {
 
 export async function usersView({ main }) {
   document.title = "Users · Rill";
-  const { data } = await json("/users/");
+  /** @type {[any, { name: string, value: string }[]]} */
+  const [{ data }, options] = await Promise.all([json("/users/"), json("/info/options").catch(() => [])]);
+  const isAudited = options.some(({ name, value }) => name === "audit" && value === "true");
   const rows = data.map((u) => h("tr", { class: u.disabled ? "off" : null },
     h("td", { class: "name" }, h("a", { href: `#/users/edit/${encodeURIComponent(u.loginName)}` }, u.loginName),
       u.disabled ? [" ", h("span", { class: "tag warn" }, "disabled")] : null),
     h("td", null, u.fullName), h("td", null, (u.groups ?? []).map((g) => h("span", { class: "tag" }, g)))));
-  fill(main, h("div", { class: "title" }, h("h1", null, "Users"), h("a", { class: "button primary", href: "#/users/new" }, "New user")),
+  fill(main, h("div", { class: "title" }, h("h1", null, "Users"), h("a", { class: "button", href: "#/access" }, "Check access"),
+    isAudited ? h("a", { class: "button", href: "#/streams/%24audit-log" }, "Audit log") : null, h("a", { class: "button primary", href: "#/users/new" }, "New user")),
     h("section", { class: "card" }, h("div", { class: "scroll" }, h("table", null,
       h("thead", null, h("tr", null, ["Login", "Name", "Groups"].map((t) => h("th", { scope: "col" }, t)))), h("tbody", null, rows)))));
 }

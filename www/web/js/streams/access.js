@@ -5,7 +5,7 @@ import { json, streamPath } from "../api.js";
 import { h, namesIn } from "../dom.js";
 
 /**
- * @typedef {{ right: string, roles: string | string[], from: string, isYours: boolean }} Right
+ * @typedef {{ right: string, roles: string | string[], from: string, isYours: boolean, policy?: string, startsWith?: string }} Right
  * @typedef {Record<string, string | string[]>} Acl
  */
 
@@ -21,27 +21,27 @@ const RIGHTS = new Map([
 /** @type {Record<string, string>} */
 const GROUPS = { $all: "everyone", $admins: "administrators" };
 
-/** @param {string | string[]} roles */
-function people(roles) {
-  const list = [roles].flat();
+/** @param {Right} right */
+function people({ roles, from }) {
+  const list = [roles].flat().map((role) => (role === "$all" && from === "$policies" ? "signed-in users" : role));
   return list.length === 0 ? "administrators only" : list.map((role) => GROUPS[role] ?? role).join(", ");
 }
 
 /** Which list says so. @param {Right} right */
-function reason({ from }) {
+function reason({ from, policy, startsWith }) {
   const settings = h("a", { href: address(["streams", "$settings"]) }, "$settings");
   if (from === "$acl") return "set on this stream";
   if (from === "$categoryAcl") return ["set for its category in ", settings];
   if (from === "$tagAcl") return ["set for its tag's key in ", settings];
   if (from === "$settings") return ["set in ", settings];
-  if (from === "$policies") return "closed by a stream policy";
+  if (from === "$policies") return policy ? `stream policy ${policy}${startsWith ? `, for ${startsWith}…` : ""}` : "no valid stream policy";
   return "default";
 }
 
 /** @param {Right} right */
 function now(right) {
   if (right.from === "server") return h("span", { class: "dim" }, "no one (managed by the server)");
-  return [h("strong", null, people(right.roles)), h("span", { class: "dim" }, " (", reason(right), ") "),
+  return [h("strong", null, people(right)), h("span", { class: "dim" }, " (", reason(right), ") "),
     right.isYours ? null : h("span", { class: "tag warn" }, "not you")];
 }
 
@@ -79,7 +79,9 @@ export async function accessTable(stream, acl) {
   const rows = rights.map((right) => row(right, acl));
   return {
     fields: rows,
-    element: h("table", { class: "rights" }, h("thead", null, h("tr", null, h("th", { scope: "col" }, "Override"), h("th", { scope: "col" }, "Permission"), h("th", { scope: "col" }, "Granted to"))),
+    element: h("table", { class: "rights" },
+      rights.some(({ from }) => from === "$policies") ? h("caption", { class: "dim" }, "Stream policies decide here. What you override applies once they are turned off.") : null,
+      h("thead", null, h("tr", null, h("th", { scope: "col" }, "Override"), h("th", { scope: "col" }, "Permission"), h("th", { scope: "col" }, "Granted to"))),
       h("tbody", null, rows.map((r) => r.element))),
     /** @returns {Acl} */
     acl: () => Object.fromEntries(rows.flatMap((r) => {

@@ -116,15 +116,16 @@ function item(text, what, kind) {
 /** @param {string} name @param {string} path of what is shown @param {string} query @param {boolean} exists */
 function head(name, path, query, exists) {
   const isOwn = name !== "$all" && !isIndex(name);
+  const isChangeable = exists && name !== "$audit-log";
   const category = /^\$ce-(.*)/.exec(name)?.[1], type = /^\$et-(.*)/.exec(name)?.[1], tag = /^\$tag-(.+)/.exec(name)?.[1];
   return h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, name === "$all" ? "All events " : isOwn ? "Stream " : "Index "), name),
-    isOwn && exists ? h("a", { class: "button primary", href: address(["append", name]) }, "Append") : null,
+    isOwn && isChangeable ? h("a", { class: "button primary", href: address(["append", name]) }, "Append") : null,
     category || type ? h("a", { class: "button", href: address(["streams"], category ? { prefix: `${category}-` } : { type }) }, "Streams") : null,
     h("a", { class: "button", href: address(["streams", name, "metadata"]) }, "Metadata and access"),
     exists && menu("Download…", item("This page", () => savePage(name, path + (query && `?${query}`))),
       item(query === "" ? "All events" : "All matching events", () => saveAll(name, streamPath(name), query))),
-    exists && eraseButton(tag === undefined ? { stream: name } : { tag }),
-    isOwn && exists ? menu("Delete…", item("Delete", () => remove(name)), item("Delete permanently", () => removeForGood(name), "danger")) : null);
+    isChangeable && eraseButton(tag === undefined ? { stream: name } : { tag }),
+    isOwn && isChangeable ? menu("Delete…", item("Delete", () => remove(name)), item("Delete permanently", () => removeForGood(name), "danger")) : null);
 }
 
 /**
