@@ -88,6 +88,8 @@ export const STREAM_EXISTS: number;
  * @typedef {object} ClientOptions
  * @property {string} [user]
  * @property {string} [password]
+ * @property {string | (() => string | Promise<string>)} [token] A bearer token, or a function that returns one. The
+ *   function is called again shortly before its token expires, and if the server refuses it.
  * @property {boolean} [requireMaster] Have the cluster's master serve every request.
  * @property {number} [timeoutMs] How long to wait for a silent node. Default: 10,000.
  * @property {number} [retryForMs] How long to retry a request. Default: 30,000.
@@ -471,6 +473,11 @@ export type Filter = {
 export type ClientOptions = {
     user?: string | undefined;
     password?: string | undefined;
+    /**
+     * A bearer token, or a function that returns one. The
+     * function is called again shortly before its token expires, and if the server refuses it.
+     */
+    token?: string | (() => string | Promise<string>) | undefined;
     /**
      * Have the cluster's master serve every request.
      */

@@ -103,6 +103,8 @@ const LINES = { Accept: "application/x-ndjson" };
  * @typedef {object} ClientOptions
  * @property {string} [user]
  * @property {string} [password]
+ * @property {string | (() => string | Promise<string>)} [token] A bearer token, or a function that returns one. The
+ *   function is called again shortly before its token expires, and if the server refuses it.
  * @property {boolean} [requireMaster] Have the cluster's master serve every request.
  * @property {number} [timeoutMs] How long to wait for a silent node. Default: 10,000.
  * @property {number} [retryForMs] How long to retry a request. Default: 30,000.
@@ -636,18 +638,51 @@ function successors(message, rest) {
   return orderKeys.has(message) ? rest.filter((each) => orderKeys.get(each) === orderKeys.get(message)) : [];
 }
 
+/** The current bearer token. Concurrent requests share one call for the next. */
+class Token {
+  value = "";
+  renewAt = -Infinity;
+  /** @type {Promise<void> | undefined} */
+  renewal;
+
+  /** @param {string | (() => string | Promise<string>)} source */
+  constructor(source) {
+    this.source = source;
+  }
+
+  /** @param {string} [refused] */
+  async get(refused) {
+    if (this.value === refused || Date.now() >= this.renewAt) await (this.renewal ??= this.renew().finally(() => (this.renewal = undefined)));
+    return this.value;
+  }
+
+  async renew() {
+    const value = typeof this.source === "function" ? await this.source() : this.source;
+    if (typeof value !== "string" || !/^\s*[\w.~+/=-]+\s*$/.test(value)) throw new RillError("The token must be a string with nothing but a bearer token.");
+    this.value = value.trim();
+    try {
+      const now = Date.now(), expires = 1000 * JSON.parse(atob(value.split(".")[1].replaceAll("-", "+").replaceAll("_", "/"))).exp;
+      this.renewAt = Math.max(now + 1000, expires - Math.min(30_000, (expires - now) / 2));
+    } catch {
+      this.renewAt = Infinity; // It is no JWT, which the server will say.
+    }
+  }
+}
+
 /** Sends requests to the current node, and moves on to the next one when that fails. */
 class Nodes {
   seen = { position: -1, until: -Infinity }; // the newest position written or matched, and when that expires
 
   /** @param {string[]} urls @param {ClientOptions} options */
-  constructor(urls, { user, password = "", requireMaster, timeoutMs = 10_000, retryForMs = 30_000, ...unknown }) {
+  constructor(urls, { user, password = "", token, requireMaster, timeoutMs = 10_000, retryForMs = 30_000, ...unknown }) {
     refuseOptions(unknown);
     if (!urls.length || !urls.every((url) => /^https?:\/\/[^\s/@?#]+(\/[^\s?#]*)?$/.test(url))) {
       throw new TypeError("A node's URL must look like http://host:2113 or https://host/path. Pass credentials as user and password.");
     }
     this.urls = urls.map((url) => url.replace(/\/+$/, ""));
     this.current = this.urls[0];
+    if (user !== undefined && token !== undefined) throw new TypeError("Pass either user or token, not both.");
+    this.token = token === undefined ? undefined : new Token(token);
     this.timeoutMs = timeoutMs;
     this.retryForMs = retryForMs;
     /** @type {Record<string, string>} */
@@ -686,11 +721,15 @@ class Nodes {
     if (method !== "GET") headers["Content-Type"] = "application/json";
     const minimum = Math.max(minimumPosition, performance.now() < this.seen.until ? this.seen.position : -1);
     if ((method === "GET" || path === "/query") && minimum >= 0) headers["ES-MinimumPosition"] = String(minimum);
+    /** @type {string | undefined} */
+    let refused;
     for (let attempts = 1; ; attempts++) {
       const url = this.current;
       const watchdog = new Watchdog(this.timeoutMs + waitMs, signal);
       let problem, status;
       try {
+        const token = this.token && (await watchdog.guard(this.token.get(refused)));
+        if (token) headers.Authorization = `Bearer ${token}`;
         const response = await watchdog.guard(
           fetch(url + path, { method, headers, body, redirect: "manual", credentials: "omit", signal: watchdog.signal }),
         );
@@ -698,6 +737,11 @@ class Nodes {
         if (!streaming || !response.ok) for await (const chunk of watchdog.read(response)) text += chunk;
         if (response.ok) return { url, headers: response.headers, text, response };
         status = response.status;
+        // A page on another site cannot read WWW-Authenticate.
+        if (token && !refused && status === 401 && text.includes("The token was refused")) {
+          refused = token;
+          continue;
+        }
         problem = this.checkRetryable(response, text);
       } catch (/** @type {any} */ error) {
         if (error instanceof RillError) throw error;

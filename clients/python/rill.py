@@ -187,16 +187,24 @@ class Client:
     `timeout` limits how long the client waits for a silent node, and `retry_for` how
     long it retries a request. With `require_master`, the master serves every request.
     The client only ever connects to the `urls` you list, even when it is redirected.
+
+    `token` is a bearer token, or a function that returns one. The function is called
+    again shortly before its token expires, and if the server refuses it.
     """
 
     def __init__(self, urls: str | Sequence[str] = "http://127.0.0.1:2113", *,
                  user: str | None = None, password: str = "", require_master: bool = False,
                  timeout: float = 10, retry_for: float = 30,
-                 ssl_context: ssl.SSLContext | None = None) -> None:
+                 ssl_context: ssl.SSLContext | None = None,
+                 token: str | Callable[[], str] | None = None) -> None:
+        if user is not None and token is not None:
+            raise ValueError("Pass either user or token, not both.")
         headers = {"ES-RequireMaster": "True"} if require_master else {}
         if user is not None:
             headers["Authorization"] = "Basic " + _base64(f"{user}:{password}".encode())
         self._nodes = _Nodes(_names(urls), headers, timeout, retry_for, ssl_context)
+        if token is not None:
+            self._nodes.token = _Token(token)
 
     def __enter__(self) -> Client:
         return self
@@ -646,6 +654,26 @@ class _Response:
     stream: tuple[socket.socket, http.client.HTTPResponse] | None = None
 
 
+class _Token:
+    """The current bearer token. Threads share it, and only one fetches the next."""
+
+    def __init__(self, source: str | Callable[[], str]) -> None:
+        self.source, self.value, self.renew_at = source, "", -math.inf
+        self.lock = threading.Lock()
+
+    def get(self, refused: str | None) -> str:
+        with self.lock:
+            if self.value == refused or time.time() >= self.renew_at:
+                value = self.source() if callable(self.source) else self.source
+                if not isinstance(value, str) or not re.fullmatch(r"\s*[\w.~+/=-]+\s*", value, re.A):
+                    raise ValueError("The token must be a string with nothing but a bearer token.")
+                self.value, self.renew_at, now = value.strip(), math.inf, time.time()
+                with contextlib.suppress(ValueError, LookupError, TypeError):
+                    expires = json.loads(base64.urlsafe_b64decode(value.split(".")[1] + "=="))["exp"]
+                    self.renew_at = max(now + 1, expires - min(30, (expires - now) / 2))
+            return self.value
+
+
 class _Nodes:
     """Sends requests to the current node, and moves on to the next one when that fails."""
 
@@ -658,6 +686,7 @@ class _Nodes:
         self.current = self.urls[0]
         self.headers = {"Accept": "application/json", **headers}
         self.timeout, self.retry_for, self.ssl_context = timeout, retry_for, ssl_context
+        self.token: _Token | None = None
         self.seen = -1, -math.inf  # the newest position written or matched, and when that expires
         # By process too, so that a forked child never uses its parent's connections.
         self.idle: dict[tuple[int, str], list[http.client.HTTPConnection]] = {}
@@ -681,10 +710,13 @@ class _Nodes:
     def request(self, request: _Request) -> _Response:
         """Return a 2xx response, or raise RillError."""
         deadline = time.monotonic() + request.wait + self.retry_for
-        attempts = 0
+        attempts, token, refused = 0, None, None
         while True:
             url, status = self.current, None
             try:
+                if self.token:
+                    token = self.token.get(refused)
+                    request.headers = {**request.headers, "Authorization": f"Bearer {token}"}
                 response = self.send(url, request)
             except ssl.SSLCertVerificationError as error:
                 raise RillError(f"{url}: {error}") from error
@@ -694,6 +726,9 @@ class _Nodes:
                 status = response.status
                 if status < 300:
                     return response
+                if token and not refused and "invalid_token" in response.headers.get("WWW-Authenticate", ""):
+                    refused = token
+                    continue
                 if status == 307:
                     self.current = self.listed(response.headers.get("Location", ""))
                 elif status < 500 and status not in (408, 429):
