@@ -1,5 +1,6 @@
 -- wrk: append events to random streams.
--- arguments: PATH (N in it becomes a random number), streams, events, bytes
+-- arguments: PATH (N in it becomes a random number), streams, events, bytes,
+-- and headers, name and value in turn
 local bench = dofile(debug.getinfo(1, "S").source:match("^@(.*)post.lua$") ..
     "bench.lua")
 local headers = {["Content-Type"] = "application/vnd.eventstore.events+json"}
@@ -9,6 +10,7 @@ function init(args)
   bench.seed()
   path, streams = args[1], tonumber(args[2])
   events, bytes = tonumber(args[3]), tonumber(args[4])
+  for i = 5, #args, 2 do headers[args[i]] = args[i + 1] end
 end
 
 function request()

@@ -39,6 +39,8 @@
  *   shop-category  the first COUNT events of $ce-order
  *   shop-delete    deletes every tenth of the streams numbered FROM..TO
  *
+ * $RILL_AUTHORIZATION, if it is set, is sent with every call.
+ *
  * Prints what came of them as a JSON object, with times in microseconds as
  * times.h has them.  A workload gets a line for each million events.  The first
  * call that fails is the last: exit status 1.
@@ -143,12 +145,15 @@ on_send(nghttp2_session *h2, int32_t id, uint8_t *to, size_t size,
 void
 call_begin(struct call *c)
 {
+	const char *authorization = getenv("RILL_AUTHORIZATION");
 	const nghttp2_nv headers[] = {header(":method", "POST"),
 	    header(":scheme", "http"), header(":path", c->mode->path),
 	    header(":authority", "localhost"),
 	    header("content-type", "application/grpc"),
 	    header("te", "trailers"),
-	    header("authorization", "Basic YWRtaW46Y2hhbmdlaXQ=")};
+	    header("authorization", authorization != NULL
+					? authorization
+					: "Basic YWRtaW46Y2hhbmdlaXQ=")};
 	const nghttp2_data_provider body = {{.ptr = c}, on_send};
 	size_t n = sizeof(headers) / sizeof(headers[0]);
 
@@ -157,7 +162,7 @@ call_begin(struct call *c)
 	c->mode->build(c);
 	c->began_us = times_now_us();
 	c->id = nghttp2_submit_request(c->connection->h2, NULL, headers,
-	    c->mode->is_of_all ? n : n - 1, &body, c);
+	    c->mode->is_of_all || authorization != NULL ? n : n - 1, &body, c);
 	if (c->id < 0)
 		abort();
 }

@@ -7,6 +7,8 @@ client in its folder, in about a hundred lines.  An error is {"error": ..., "tex
 "wrong version", "no stream", "tombstone", "denied", "check failed", or the name that the
 client has for it.
 
+With $TOKEN_FILE, Go's and Node's sign in with the bearer token in that file.
+
 install.sh gets the clients; a language that is not here is skipped.
 """
 

@@ -98,12 +98,12 @@ def test_half_a_package_is_a_bad_request_when_the_time_is_up(make_gateway):
     assert last.command == tcp.BAD_REQUEST and "Timed out" in last.message
 
 
-def test_an_unknown_command_or_a_token_is_refused_and_the_connection_stays(connection):
+def test_an_unknown_command_or_a_malformed_token_is_refused_and_the_connection_stays(connection):
     assert connection.refusal(0x8c) == "Unknown command 0x8C."
     assert "the limit is 65000" in connection.refusal(tcp.READ, bytes(65001))
     connection.socket.sendall(
-        struct.pack("<IBB", 25, tcp.AUTHENTICATE, 1) + ID + struct.pack("<h", -5) + b"token")
-    assert "tokens" in connection.expect(tcp.NOT_AUTHENTICATED, ID)
+        struct.pack("<IBB", 25, tcp.AUTHENTICATE, 1) + ID + struct.pack("<h", -5) + b"to:en")
+    assert "JSON Web Token" in connection.expect(tcp.NOT_AUTHENTICATED, ID)
     assert connection.ask(tcp.PING).command == tcp.PONG
 
 

@@ -57,7 +57,8 @@ def test_every_setting_is_logged_but_no_password(what_if):
 @pytest.mark.parametrize("name, value, cause", [
     ("AUTHENTICATION_TYPE", "ldaps", "only its own accounts"),
     ("ENCRYPTION_AT_REST__ENABLED", "true", "does not encrypt"),
-    ("AUTHORIZATION__DEFAULT_POLICY_TYPE", "streampolicy", "no stream policies"),
+    ("AUTHORIZATION__DEFAULT_POLICY_TYPE", "prefixes", "acl or streampolicy"),
+    ("AUTHENTICATION_TYPE", "oauth", "needs OAuth:Issuer and OAuth:Audience"),
     ("INSECURE", "yes", "true or false"),
     ("NODE_PORT", "70000", "a port"),
     ("NODE_IP", "192.0.2.1", "no such address"),

@@ -11,6 +11,7 @@ from migration import migrate
 from node import Node, rillctl
 from recorded import Log, Recorded
 from stream_policies import OFF, ON, PAYROLL
+from users import make_user
 
 PAID = "payroll-1", "paid", {}
 
@@ -42,10 +43,11 @@ def from_server(node: Node, events: list, *options: str) -> str:
     (from_folder, [ON, PAYROLL, PAID], []),
     (from_server, [PAYROLL, PAID], []),
     (from_folder, [ON, PAYROLL, PAID], ["--since", "2099-01-01"])])
-def test_policies_are_kept_and_close_their_streams(node: Node, move: Callable, events: list, options: list) -> None:
+def test_policies_are_kept_and_protect_their_streams(node: Node, move: Callable, events: list, options: list) -> None:
     said = move(node, events, *options)
-    assert "will not work here:\n  stream policies" in said and "WARNING: Rill does not enforce" in said
-    assert get(node, path("payroll-1")).status == 401
+    assert "will not work" not in said and ("turned neither on nor off" in said) == (ON not in events)
+    assert get(node, path("payroll-1"), headers=make_user(node)[1]).status == 401
+    assert get(node, path("payroll-1"), headers=make_user(node, "hr")[1]).status != 401
     assert get(node, path("$policies", 0), "application/json", ADMIN).json() == PAYROLL[2]
 
 

@@ -39,6 +39,7 @@ TOLD_OTHERWISE = {
     ("store/bdb/segments/pack_queue.c", "write_block", "room"): "block_pack()",
     ("cluster-agent/jobs/segment_checker.c", "review_damaged", "changed"): "the rest comes next time",
     ("store/accounts/account.c", "account_write", "document"): "own_event_write_json()",
+    ("fcgi/service/audit.c", "append_spooled", "data"): "own_event_write_json()",
     ("store/accounts/users.c", "notify", "document"): "own_event_write_json()",
     ("store/accounts/users.c", "write_first_account", "account"): "print_admin()",
     ("lib/config/text.c", "quote", "said"): "a message is cut short",

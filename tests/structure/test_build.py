@@ -38,7 +38,7 @@ def test_only_the_agent_needs_the_libraries_of_a_cluster(program):
     needed = set(re.findall(r"\(NEEDED\).*\[lib([\w-]+)", dynamic))
     assert "c" in needed
     assert "raft" not in needed
-    assert program != "fcgi/rill.fcgi" or needed & {"ssl", "crypto"} == set()
+    assert program != "fcgi/rill.fcgi" or "ssl" not in needed  # tokens need libcrypto
 
 
 def test_the_debian_package_has_the_version_of_the_programs():

@@ -13,7 +13,7 @@ MAX_FILES = 40
 # Layers from the bottom up, each with its folders.  A subfolder that is not named belongs
 # to its parent's layer.
 STACKS = {
-    "store": ["lib", "store/events", "store/settings", "store/bdb",
+    "store": ["lib", "store/events", "store/audit", "store/settings", "store/bdb",
               "store/access store/index store/read store/write", "store/groups",
               "store/process", "store/accounts", "store/projections", "store/maintenance"],
     "fcgi": ["fcgi/server", "fcgi/auth", "fcgi/service", "fcgi/http", "fcgi/grpc", "fcgi/tcp",

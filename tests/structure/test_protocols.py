@@ -49,7 +49,8 @@ def test_the_service_layer_takes_values_and_not_headers_or_paths():
 
 def test_only_http_has_http_statuses():
     assert matches(HTTP_STATUS, ["fcgi/http"]) != []
-    assert matches(HTTP_STATUS, [*NEUTRAL, "fcgi/grpc", "fcgi/tcp", "fcgi/worker"]) == []
+    clients = ["fcgi/auth/tokens/provider.c"]  # reads the identity provider's statuses
+    assert matches(HTTP_STATUS, [*NEUTRAL, "fcgi/grpc", "fcgi/tcp", "fcgi/worker"], clients) == []
 
 
 def test_only_the_table_of_grpc_writes_trailers():

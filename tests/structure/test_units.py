@@ -19,7 +19,7 @@ APART = {
     "cluster-agent/transport/node_certificate": "rules that are tested without a connection",
     "fcgi/auth/password_checks": "a lock that knows nothing of passwords",
     "gateway/tcp/transactions": "call.c uses it too, by requests.h",
-    "lib/config/choices": "all layers use it, by conf.h",
+    "launcher/settings/kurrentdb_auth": "one section of the options, like kurrentdb_network",
     "migrate/preflight": "several steps use it, by migration.h",
     "store/bdb/segments/read_ahead": "it runs in another thread, outside any transaction",
 }

@@ -42,7 +42,10 @@ Package = collections.namedtuple("Package", "command id message")
 def package(command, message=b"", correlation=NOBODY, who=None):
     if not isinstance(message, bytes):
         message = message.SerializeToString()
-    credentials = b"".join(bytes([len(each)]) + each for each in map(str.encode, who or ()))
+    if isinstance(who, str):  # a token
+        credentials = struct.pack("<h", -len(who)) + who.encode()
+    else:
+        credentials = b"".join(bytes([len(each)]) + each for each in map(str.encode, who or ()))
     rest = bytes([command, who is not None]) + correlation + credentials + message
     return struct.pack("<I", len(rest)) + rest
 

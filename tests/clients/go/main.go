@@ -349,6 +349,12 @@ func main() {
 	if err != nil {
 		panic(err)
 	}
+	if path := os.Getenv("TOKEN_FILE"); path != "" {
+		settings.CredentialsProvider = func(context.Context) (*kurrentdb.Credentials, error) {
+			token, err := os.ReadFile(path)
+			return &kurrentdb.Credentials{BearerToken: string(token)}, err
+		}
+	}
 	client, err := kurrentdb.NewClient(settings)
 	if err != nil {
 		panic(err)

@@ -4,6 +4,7 @@
 //
 // PACKAGE is @kurrent/kurrentdb-client, or @eventstore/db-client, which came before it.
 
+import { readFile } from "node:fs/promises";
 import { createInterface } from "node:readline/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -11,6 +12,7 @@ const [packageName, connection] = process.argv.slice(2);
 const library = await import(packageName);
 const { ANY, BACKWARDS, END, FORWARDS, NO_STREAM, START, STREAM_EXISTS } = library;
 const client = (library.KurrentDBClient ?? library.EventStoreDBClient).connectionString(connection);
+if (process.env.TOKEN_FILE) client.setCredentialsProvider(async () => ({ bearerToken: await readFile(process.env.TOKEN_FILE, "utf8") }));
 
 const states = { any: ANY, none: NO_STREAM, exists: STREAM_EXISTS };
 const errors = {
