@@ -202,6 +202,7 @@ on_closed(uv_handle_t *tcp)
 
 	output_buffer_fini(&s->output);
 	nghttp2_session_del(s->h2);
+	huffman_cache_fini(&s->tokens);
 	buf_fini(&s->parameters);
 	free(s);
 	transport_free(tcp);
@@ -226,11 +227,17 @@ close_session(void *owner)
 static void
 handle_bytes(struct session *s, struct slice bytes)
 {
-	const uint8_t *p = (const uint8_t *)bytes.p;
+	bool is_usable = !s->has_failed;
+	struct slice part;
 
-	if (!s->has_failed &&
-	    http2_succeeded(
-		s, 0, nghttp2_session_mem_recv(s->h2, p, bytes.n), "receiving"))
+	while (is_usable && bytes.n > 0) {
+		part = huffman_cache_take(&s->tokens, &bytes);
+		is_usable = http2_succeeded(s, 0,
+		    nghttp2_session_mem_recv(
+			s->h2, (const uint8_t *)part.p, part.n),
+		    "receiving");
+	}
+	if (is_usable)
 		output_buffer_flush(&s->output);
 	else
 		close_session(s);
@@ -390,6 +397,7 @@ http2_session_begin(struct gateway *g, uv_tcp_t *tcp,
 	s->ends = *ends;
 	keep_alive_reset(&s->keep_alive, (int64_t)uv_now(&g->loop));
 	tcp->data = s;
+	huffman_cache_init(&s->tokens);
 	LIST_INIT(&s->calls);
 	TAILQ_INIT(&s->due);
 	s->connection = (struct connection){.ops = &ops, .owner = s};
