@@ -112,14 +112,29 @@ import_jwk(struct public_key *k, const char *text)
 	return false;
 }
 
+/* NULL: it is not Base64, and cjose would abort on a misplaced "=". */
+static json_t *
+copy_key_number(const json_t *jwk, const char *member)
+{
+	struct slice text = slice_str(jwt_text(jwk, member));
+	struct buf bytes = {0};
+	bool is_valid;
+
+	while (text.n > 0 && text.p[text.n - 1] == '=')
+		text.n--;
+	is_valid = jwt_base64_decode(&bytes, text) && !buf_failed(&bytes);
+	buf_fini(&bytes);
+	return is_valid ? json_stringn(text.p, text.n) : NULL;
+}
+
 /* Only the members that define the key.  The caller frees it; may be NULL. */
 static char *
 print_public_part(const json_t *jwk)
 {
-	json_t *part = json_pack("{ss ss ss ss ss ss}", "kty",
+	json_t *part = json_pack("{ss ss so so so so}", "kty",
 	    jwt_text(jwk, "kty"), "crv", jwt_text(jwk, "crv"), "n",
-	    jwt_text(jwk, "n"), "e", jwt_text(jwk, "e"), "x",
-	    jwt_text(jwk, "x"), "y", jwt_text(jwk, "y"));
+	    copy_key_number(jwk, "n"), "e", copy_key_number(jwk, "e"), "x",
+	    copy_key_number(jwk, "x"), "y", copy_key_number(jwk, "y"));
 	char *text = json_dumps(part, JSON_COMPACT);
 
 	json_decref(part);

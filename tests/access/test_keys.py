@@ -113,3 +113,13 @@ def test_kubernetes_service_accounts(node_factory: Callable, tmp_path: pathlib.P
         assert (user.json()["data"]["loginName"], user.json()["data"]["groups"]) == (f"$token:k8s:{subject}", ["shop"])
         assert status_of(node, key.sign()) == 503  # without ca_file, the certificate is not trusted
         assert {header for _, header in server.requests} == {"Bearer the-pods-own"}
+
+
+def test_a_malformed_key_is_skipped_and_a_padded_one_is_used(node_factory: Callable) -> None:
+    malformed, padded = Key("RS256"), Key()
+    malformed.jwk["e"] = "A=AB"
+    padded.jwk["x"] += "="
+    with KeyServer(malformed, padded) as server:
+        node = node_factory(issuers=[issuer(discovery_url=server.url)])
+        await_log(node, "using 1 of its 2")
+        assert (status_of(node, malformed.sign()), status_of(node, padded.sign())) == (401, 200)
