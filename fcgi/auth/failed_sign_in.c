@@ -91,7 +91,7 @@ failed_sign_in_flush(const char *data, bool is_last)
 		pending.omitted = 0;
 	}
 	mutex_unlock(&pending.mutex);
-	json_array_foreach(records, i, details)
+	for (i = 0; (details = json_array_get(records, i)) != NULL; i++)
 		audit_spool_add(
 		    data, "SignInFailed", slice("", 0), json_incref(details));
 	json_decref(records);

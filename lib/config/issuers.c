@@ -20,7 +20,7 @@ is_issuer_name(const char *text)
 	const size_t n = strspn(text, "0123456789abcdefghijklmnopqrstuvwxyz-_"
 				      "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
 
-	return text[n] == '\0' && n <= MAX_NAME;
+	return n <= MAX_NAME && text[n] == '\0';
 }
 
 static bool

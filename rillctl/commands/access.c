@@ -70,7 +70,7 @@ print_decisions(json_t *decisions)
 	json_t *each;
 	size_t i;
 
-	json_array_foreach(decisions, i, each)
+	for (i = 0; (each = json_array_get(decisions, i)) != NULL; i++)
 		json_object_set_new(each, "result",
 		    json_string(is_allowed(each) ? "allowed" : "refused"));
 	ctl_table_print(&table, decisions);
