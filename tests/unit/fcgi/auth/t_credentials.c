@@ -49,7 +49,7 @@ remember(const char *password, int64_t now, struct identity *who)
 {
 	struct credential cr = credential("ann", password);
 	struct credential_memory m = {
-	    {.stream_id = 7, .number = 3, .updated = 99}, who};
+	    .mark = {.stream_id = 7, .number = 3, .updated = 99}, .who = who};
 
 	credentials_remember(remembered, &cr, now, &m);
 }
