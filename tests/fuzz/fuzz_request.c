@@ -8,6 +8,7 @@
 #include "fcgi/http/errors.h"
 #include "fcgi/http/formats/xml/parse.h"
 #include "fcgi/http/response.h"
+#include "fcgi/server/refusals.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
@@ -49,6 +50,7 @@ close_server(void)
 	request_free(&request);
 	store_close(&server.store);
 	auth_free(&server.auth);
+	refusals_free(&server.refusals);
 	response_cache_free(&server.responses);
 	fixture_remove_dir(&fixture);
 }
@@ -77,6 +79,7 @@ LLVMFuzzerInitialize(int *argc, char ***argv)
 	fixture_make_dir(&fixture);
 	server.conf = &conf;
 	server.auth = auth_new(&conf);
+	server.refusals = refusals_new();
 	server.responses = response_cache_new();
 	server.stopping = true; /* nobody is suspended in a long poll */
 	assert(store_open(&server.store, &o) == ERR_OK);
