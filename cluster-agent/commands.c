@@ -175,6 +175,17 @@ ask_cluster(struct control_client *cl, const json_t *request, void *arg)
 		    cl, call.result == NULL ? json_object() : call.result);
 }
 
+/* Such a change may restart this very agent, which waits for the reply. */
+static void
+change_membership(struct control_client *cl, const json_t *request, void *arg)
+{
+	struct commands *c = arg;
+
+	atomic_fetch_add(&c->membership_changes, 1);
+	ask_cluster(cl, request, arg);
+	atomic_fetch_sub(&c->membership_changes, 1);
+}
+
 static void
 list_members(struct control_client *cl, const json_t *request, void *arg)
 {
@@ -196,7 +207,7 @@ rebuild(struct control_client *cl, const json_t *request, void *arg)
 	const json_t *force = json_object_get(request, "force");
 
 	if (json_object_size(request) == 1U + json_is_boolean(force))
-		ask_cluster(cl, request, arg);
+		change_membership(cl, request, arg);
 	else
 		control_refuse(cl, ERR_INVALID,
 		    "This command takes \"force\", true or false.");
@@ -206,7 +217,7 @@ static void
 rejoin(struct control_client *cl, const json_t *request, void *arg)
 {
 	if (has_no_arguments(cl, request))
-		ask_cluster(cl, request, arg);
+		change_membership(cl, request, arg);
 }
 
 static void
@@ -290,7 +301,7 @@ const struct control_command commands_table[] = {
     {"add", ask_cluster},
     {"backup", back_up},
     {"cluster", list_members},
-    {"forget", ask_cluster},
+    {"forget", change_membership},
     {"group_history", show_group_history},
     {"hold", hold_back},
     {"note_backup", note_backup},
@@ -299,8 +310,8 @@ const struct control_command commands_table[] = {
     {"purge", scavenge_commands_purge},
     {"rebuild", rebuild},
     {"rejoin", rejoin},
-    {"remove", ask_cluster},
-    {"replace", ask_cluster},
+    {"remove", change_membership},
+    {"replace", change_membership},
     {"scavenge", scavenge_commands_start},
     {"scavenging", scavenge_commands_show},
     {"shutdown", shut_down},

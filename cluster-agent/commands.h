@@ -97,7 +97,8 @@ struct commands {
 	struct continuous_backup *backup; /* may be NULL */
 	struct group_history *group_history;
 	atomic_uint holders;
-	atomic_uint waiters; /* for a pass, on behalf of replicas */
+	atomic_uint waiters;            /* for a pass, on behalf of replicas */
+	atomic_uint membership_changes; /* that have not been answered yet */
 };
 
 extern const struct control_command commands_table[];

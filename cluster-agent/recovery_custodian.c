@@ -52,6 +52,7 @@
 #define REST_MS  1000 /* for them to finish what they do there */
 #define RETIRE_S 20   /* for all of a stop */
 #define WRITE_MS 2000 /* for the store to take an event of the agent's own */
+#define REPLY_MS 5000 /* for a membership change to be answered */
 #define LEAVE_MS 3000 /* for workers to leave when the agent stops */
 
 /*
@@ -408,6 +409,17 @@ watch_workers(struct custodian *c)
 	return true;
 }
 
+/* A node may hear of its own removal before the master confirms the command. */
+static void
+await_membership_replies(struct custodian *c)
+{
+	const int64_t deadline = clock_mono_ms() + REPLY_MS;
+
+	while (atomic_load(&c->commands.membership_changes) > 0 &&
+	       clock_mono_ms() < deadline)
+		clock_sleep_ms(LOOK_MS);
+}
+
 /*
  * Drop everything as it is: the next process recovers it.  The threads go on
  * until this one ends.  They cannot be joined: one of them may wait in the
@@ -426,6 +438,7 @@ begin_anew(struct custodian *c)
 	if (!env_panicked(c->env))
 		custody_await_survivors(c->custody);
 	env_panic(c->env);
+	await_membership_replies(c);
 	return EX_TEMPFAIL;
 }
 

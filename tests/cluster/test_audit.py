@@ -6,7 +6,7 @@ from collections.abc import Callable
 from audit_log import await_record, records
 from events import set_metadata
 from lab import CALM
-from members import address
+from members import address, command
 from tokens import Key, bearer, issuer, key_set
 from users import create
 
@@ -23,6 +23,6 @@ def test_the_master_records_what_was_done_at_a_replica(make_lab: Callable, tmp_p
     set_metadata(replica, "payroll", {"$acl": {"$r": "hr"}}, who)
     assert [each["action"] for each in records(master, user="$token:corp:ann")] == ["AccountCreated", "MetadataChanged"]
 
-    replica.rillctl("remove-node", address(replica))  # its agent may restart before it replies
+    command(replica, "remove-node", address(replica))
     await_record(master, action="MemberChanged", member=address(replica), removed=True)
     assert await_record(master, command="remove-node", node=replica.base)["user"].startswith("$local:")

@@ -101,6 +101,17 @@ def test_the_master_is_removed_and_stays_out_until_it_is_added_again(make_lab):
     appender.check(nodes)
 
 
+def test_a_node_that_removes_itself_replies_before_it_restarts(make_lab):
+    nodes = make_lab().nodes
+    form(nodes)
+    for removed in nodes:
+        two = [node for node in nodes if node is not removed]
+        assert "is no longer a member" in command(removed, "remove-node", address(removed))
+        await_log(removed, "this node was removed")
+        command(await_cluster(two), "add-node", address(removed))
+        await_cluster(nodes)
+
+
 def test_a_removed_node_no_longer_counts_towards_a_majority(make_lab):
     *three, dead = make_lab(count=4).nodes
     form([*three, dead])
