@@ -93,7 +93,7 @@ continuous_backup_prepare(
 	b->conf = conf;
 	mutex_init(&b->mutex);
 	if (!backup_status_read(dir, &b->status))
-		b->status.safe_time = clock_now_ticks();
+		b->status.lag_start = clock_now_ticks();
 	return open_backup(b);
 }
 
@@ -167,12 +167,12 @@ write_status(
 	s->is_failing = find_failure(b) != NULL;
 	s->is_shipper = role.kind == ROLE_MASTER;
 	if (role.kind == ROLE_REPLICA)
-		s->safe_time = MAX(s->safe_time, shipped_time);
+		s->lag_start = MAX(s->lag_start, shipped_time);
 	if (b->head.number > 0)
 		s->commit_time = b->head.last.time;
 	if (b->caught_up > 0 && b->snapshot_timeline == b->head.timeline &&
 	    b->snapshot_sequence >= b->head.chain)
-		s->safe_time = b->caught_up;
+		s->lag_start = s->safe_time = b->caught_up;
 	copy = *s;
 	mutex_unlock(&b->mutex);
 	backup_status_write(b->conf->data, &copy);

@@ -57,6 +57,20 @@ def test_what_was_written_while_the_backup_was_off_is_not_missed(site: Site) -> 
     assert values(site.restore(), "cart-1") == [0, 1]
 
 
+def test_a_backup_that_is_turned_on_again_is_not_called_safe_before_its_snapshot(site: Site) -> None:
+    node = site.shipper()
+    node.stop()
+    del node.settings["backup_url"]
+    node.start()
+    write(node, "cart-1", "in the gap")
+    node.stop()
+    node.settings["backup_url"] = site.bucket.url
+    node.start()
+    wait_until(lambda: report(node).get("safeUntil"), SECONDS, "the backup is called safe")
+    crash(node)
+    assert values(site.restore(), "cart-1") == ["in the gap"]
+
+
 def test_a_disk_that_goes_back_in_time_gets_a_new_timeline(site: Site) -> None:
     node = site.shipper()
     node.stop()

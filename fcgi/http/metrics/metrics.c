@@ -128,7 +128,7 @@ print_backup(struct prometheus *p, const char *dir)
 
 	print_age(p, "backup_lag_seconds",
 	    "How far back a restore of the continuous backup would end.",
-	    s.is_shipper ? s.safe_time : 0);
+	    s.is_shipper ? s.lag_start : 0);
 	print_age(p, "backup_commit_age_seconds",
 	    "Age of the newest commit that was shipped.",
 	    s.is_shipper ? s.commit_time : 0);

@@ -20,6 +20,12 @@ struct backup_status {
 	uint64_t timeline;   /* its number */
 	uint64_t restarts;   /* how often a gap or a fork made it start anew */
 	uint64_t journal_bytes, offloaded_bytes;
+
+	/*
+	 * The lag counts from here: safe_time, or an estimate on a node that is
+	 * new to the backup or was a replica.  It promises nothing.
+	 */
+	int64_t lag_start;
 };
 
 /* False: there is none, and it is all zero. */
