@@ -108,6 +108,14 @@ def test_messages_in_flight_are_listed_with_their_consumers(node, stream):
     assert info(node, stream, ADMIN)["oldestInFlight"]["since"] == found[1]["since"]
 
 
+def test_a_consumer_is_not_mistaken_for_an_earlier_one_with_the_same_hash(node, stream):
+    fill(node, stream, 2)
+    make(node, stream)
+    answer_for(node, stream, take(node, stream, 1, {"Connection-Name": "9d71cd"}), "ack")
+    take(node, stream, 1, {"Connection-Name": "494e71"})
+    assert info(node, stream, ADMIN)["oldestInFlight"]["consumer"]["connectionName"] == "494e71"
+
+
 def test_the_list_hides_events_and_consumers_from_an_anonymous_caller(node, stream):
     fill(node, stream, 1)
     set_metadata(node, stream, {"$acl": {"$r": "$admins"}})

@@ -214,7 +214,10 @@ fetch_connected(struct open_group *g)
 	return tbl_consumers_put(g->tx, &g->key, c->slot, &g->consumer);
 }
 
-/* An HTTP consumer gets a row only to be listed with its messages. */
+/*
+ * An HTTP consumer gets a row only to be listed with its messages.  If two hash
+ * to the same row, the later one takes it: the other has probably gone.
+ */
 static enum err
 fetch_by_http(struct open_group *g)
 {
@@ -230,9 +233,11 @@ fetch_by_http(struct open_group *g)
 		return e;
 	record.profile.token = assignee;
 	e = tbl_consumers_get(g->tx, &g->key, assignee, &g->consumer);
-	return e == ERR_NO_EVENT
-		   ? tbl_consumers_put(g->tx, &g->key, assignee, &record)
-		   : e;
+	if (e == ERR_NO_EVENT ||
+	    (e == ERR_OK &&
+		strcmp(g->consumer.profile.name, record.profile.name) != 0))
+		e = tbl_consumers_put(g->tx, &g->key, assignee, &record);
+	return e;
 }
 
 bool
