@@ -9,7 +9,7 @@ AM_CFLAGS = -std=c11 $(WARN_CFLAGS) $(SAN_CFLAGS) -pthread \
 	$(LIBCURL_CFLAGS) $(JANSSON_CFLAGS) $(NETTLE_CFLAGS) $(NGHTTP2_CFLAGS) \
 	$(PCRE2_CFLAGS) $(PROTOBUF_CFLAGS) $(UUID_CFLAGS) $(UV_CFLAGS) $(XML_CFLAGS) \
 	$(OPENSSL_CFLAGS) $(SYSTEMD_CFLAGS) $(YAML_CFLAGS) $(ZLIB_CFLAGS) \
-	$(ZSTD_CFLAGS) $(CJOSE_CFLAGS) \
+	$(ZSTD_CFLAGS) $(CJOSE_CFLAGS) $(LIBPQ_CFLAGS) $(LIBRDKAFKA_CFLAGS) \
 	$(agent_cflags)
 AM_LDFLAGS = $(SAN_CFLAGS) $(SAN_LDFLAGS) -pthread
 
@@ -105,9 +105,9 @@ include fcgi/files.am
 fcgi_libworker_a_SOURCES = $(fcgi_files)
 
 # The bytes of a C array.
+embed = $(AM_V_GEN)$(MKDIR_P) $(@D) && od -An -v -tx1 $< | $(SED) 's/ \(..\)/0x\1,/g' >$@
 fcgi/openapi.inc: $(srcdir)/fcgi/openapi.json Makefile
-	$(AM_V_GEN)$(MKDIR_P) $(@D) && od -An -v -tx1 \
-	    $(srcdir)/fcgi/openapi.json | $(SED) 's/ \(..\)/0x\1,/g' >$@
+	$(embed)
 $(fcgi_libworker_a_OBJECTS): | fcgi/openapi.inc $(protocol_made)
 BUILT_SOURCES += fcgi/openapi.inc
 CLEANFILES += fcgi/openapi.inc
@@ -126,6 +126,23 @@ dist_man_MANS += fcgi/rill.fcgi.8
 include projector/files.am
 EXTRA_DIST += $(projector_modules)
 dist_man_MANS += projector/rill-projector.8
+
+# connector: delivers events to webhooks, PostgreSQL and Kafka.
+
+sbin_PROGRAMS += connector/rill-connector
+include connector/files.am
+connector_rill_connector_SOURCES = $(connector_files)
+connector_rill_connector_LDADD = store/librill.a $(base_libs) $(JANSSON_LIBS) \
+	$(LIBCURL_LIBS) $(LIBPQ_LIBS) $(LIBRDKAFKA_LIBS) $(OPENSSL_LIBS) $(PCRE2_LIBS) \
+	$(UUID_LIBS) $(ZSTD_LIBS)
+connector/sandbox.inc: $(srcdir)/connector/sandbox.mjs Makefile
+	$(embed)
+connector/script.$(OBJEXT): connector/sandbox.inc
+BUILT_SOURCES += connector/sandbox.inc
+CLEANFILES += connector/sandbox.inc
+EXTRA_DIST += connector/sandbox.mjs
+
+dist_man_MANS += connector/rill-connector.8
 
 # launcher: rill, which starts and watches the other programs.
 

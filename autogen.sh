@@ -9,7 +9,7 @@ build_packages="build-essential autoconf automake pkg-config libdb5.3-dev
     libfcgi-dev libjansson-dev libnghttp2-dev libpcre2-dev libprotobuf-c-dev
     protobuf-c-compiler libuv1-dev libxml2-dev nettle-dev uuid-dev libcrypt-dev
     libcurl4-openssl-dev libssl-dev libsystemd-dev libyaml-dev libcjose-dev
-    libzstd-dev zlib1g-dev lighttpd curl"
+    libzstd-dev zlib1g-dev libpq-dev librdkafka-dev lighttpd curl"
 check_packages="libcmocka-dev python3 python3-pytest python3-pytest-xdist
     python3-feedparser python3-grpcio python3-h2 python3-hypothesis
     python3-protobuf python3-seccomp systemd universal-ctags mandoc iproute2
@@ -23,6 +23,8 @@ browser_packages="chromium-headless-shell"
 # The tests of the other web servers that Rill stands behind, skipped likewise.
 front_packages="nginx apache2-bin libapache2-mod-fcgid lighttpd-mod-openssl
     haproxy openssl"
+# The destinations of `make check-sinks`; tests/sinks/install.sh gets Kafka.
+sink_packages="postgresql kcat"
 # Only --enable-fuzz, `make format-check`, `make check-valgrind`, `make cppcheck`,
 # `make lint` and `make deb` use these, and .ci/run, whose builds of older releases
 # need http-parser.
@@ -171,7 +173,7 @@ for option; do
     --install-deps=deb) packages="$build_packages $deb_packages" ;;
     --install-deps=dev)
         packages="$build_packages $check_packages $browser_packages
-            $front_packages $dev_packages"
+            $front_packages $sink_packages $dev_packages"
         for_developers=yes ;;
     --install-deps=bench) packages="$build_packages $bench_packages" ;;
     --help | -h) usage && exit ;;

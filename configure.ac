@@ -110,6 +110,21 @@ AS_IF([test "$with_raft" = yes && test $have_raft = no],
     [AC_MSG_ERROR([--with-raft: a library is missing or too old.
   $rill_raft_advice])])
 
+# What only some connectors need, and so only rill-connector.
+
+# RILL_OPTIONAL(VARIABLE, LIBRARY, MODULE, DESTINATION): HAVE_VARIABLE becomes 0 or 1.
+AC_DEFUN([RILL_OPTIONAL], [
+    AC_ARG_WITH([$2], [AS_HELP_STRING([--without-$2], [build without connectors to $4])])
+    have_$2=0
+    AS_IF([test "$with_$2" != no], [PKG_CHECK_MODULES([$1], [$3], [have_$2=1], [:])])
+    AS_IF([test $have_$2 = 0], [$1_CFLAGS= $1_LIBS=
+        AS_IF([test "$with_$2" = yes], [RILL_NEED([the library $2], [$2-dev])])
+        AC_MSG_NOTICE([connectors to $4 are left out; they need $2-dev])])
+    AC_DEFINE_UNQUOTED([HAVE_$1], [$have_$2], [1 if connectors can deliver to $4, else 0.])
+    AM_CONDITIONAL([HAVE_$1], [test $have_$2 = 1])])
+RILL_OPTIONAL([LIBPQ], [libpq], [libpq >= 14], [PostgreSQL])
+RILL_OPTIONAL([LIBRDKAFKA], [librdkafka], [rdkafka >= 2], [Kafka])
+
 # The kinds of build.
 
 AC_DEFUN([RILL_ENABLE], [AC_ARG_ENABLE([$1],

@@ -40,6 +40,7 @@ static const char help[] =
     "  --insecure        on loopback, give gRPC and TCP clients full access;\n"
     "                    on other addresses, give it to ALL clients\n"
     "  --no-projector    do not run JavaScript projections\n"
+    "  --no-connector    do not run connectors\n"
     "  --move-ahead      copy the closed chunks of the KurrentDB that runs on\n"
     "                    DATA, and exit; the first start copies only the rest\n"
     "  --default-data FOLDER\n"
@@ -175,6 +176,8 @@ parse_argument(struct parser *p, const char *word, const char *next)
 		}
 	if (strcmp(word, "--no-projector") == 0)
 		p->plan->wants_projector = false;
+	else if (strcmp(word, "--no-connector") == 0)
+		p->plan->wants_connector = false;
 	else if (strcmp(word, "--move-ahead") == 0)
 		p->plan->move.is_ahead = true;
 	else if (*word == '-' || is_dashless_flag(word))
@@ -224,6 +227,7 @@ command_line_read(struct plan *plan, struct overrides *o, char **arguments)
 	    .proxies = "",
 	    .tcp.proxies = "",
 	    .wants_projector = true,
+	    .wants_connector = true,
 	    .settings = json_object()};
 	while (*arguments != NULL)
 		arguments += parse_argument(&p, arguments[0], arguments[1]);

@@ -110,6 +110,7 @@ replace_paths(json_t *settings, const struct conf *c)
 	replace_path(settings, "backup_folder", c->backup_folder);
 	replace_path(settings, "backup_url", c->backup_url);
 	replace_path(settings, "backup_key_file", c->backup_key_file);
+	replace_path(settings, "connector_key_file", c->connector_key_file);
 	if (c->tls != NULL) {
 		replace_path(tls, "certificate_file", c->tls->certificate_file);
 		replace_path(tls, "key_file", c->tls->key_file);
@@ -197,6 +198,7 @@ complete_settings(struct plan *p)
 	anchor_issuer_files(p->settings);
 	anchor_path(p->settings, "backup_url");
 	anchor_path(p->settings, "backup_key_file");
+	anchor_path(p->settings, "connector_key_file");
 	/* A file's list of nodes has this one's URL. */
 	if (p->given_config == NULL || cluster == NULL)
 		plan_default(

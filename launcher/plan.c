@@ -59,6 +59,7 @@ plan_find_programs(struct programs *p)
 
 	*p = (struct programs){.agent = RILL_SBINDIR "/rill-agent",
 	    .gateway = RILL_SBINDIR "/rill-gateway",
+	    .connector = RILL_SBINDIR "/rill-connector",
 	    .worker = RILL_LIBEXECDIR "/rill.fcgi",
 	    .worker_script = RILL_LIBEXECDIR "/worker.sh",
 	    .rillctl = RILL_BINDIR "/rillctl",
@@ -69,6 +70,8 @@ plan_find_programs(struct programs *p)
 			.p;
 		p->agent = arena_printf("%s/cluster-agent/rill-agent", build);
 		p->gateway = arena_printf("%s/gateway/rill-gateway", build);
+		p->connector =
+		    arena_printf("%s/connector/rill-connector", build);
 		p->worker = arena_printf("%s/fcgi/rill.fcgi", build);
 		p->worker_script = arena_printf("%s/www/worker.sh", share);
 		p->rillctl = arena_printf("%s/store/rillctl", build);

@@ -19,6 +19,7 @@
 /* Absolute paths: a child is started without searching $PATH. */
 struct programs {
 	const char *agent, *gateway, *worker, *worker_script, *rillctl;
+	const char *connector;
 	const char *lighttpd, *lighttpd_template, *web;
 	const char *projector, *nodejs; /* NULL: not installed */
 };
@@ -56,7 +57,7 @@ struct plan {
 	bool is_dev;                 /* make a certificate */
 	const char *dev_certificate; /* DevCertPath, or NULL */
 	int workers;
-	bool wants_projector;
+	bool wants_projector, wants_connector;
 
 	const char *named_data;   /* the argument DATA, or NULL */
 	const char *default_data; /* --default-data, or NULL */

@@ -26,7 +26,7 @@
 #define TICK_MS       100
 #define QUICK_TICK_MS 5 /* while starting or stopping */
 #define SLOW_START_MS 5000
-#define RESTART_MS    2000  /* between two starts of the projector */
+#define RESTART_MS    2000  /* between two starts of a sidecar */
 #define RELOAD_MS     15000 /* for lighttpd to come back with its workers */
 #define DRAIN_MS      1000  /* for requests, before long polls are ended */
 
@@ -34,7 +34,16 @@
 
 #define END ((const char *)NULL) /* for child_add() */
 
-enum { GATEWAY, LIGHTTPD, AGENT, PROJECTOR, RILLCTL, STAGING_AGENT, CHILDREN };
+enum {
+	GATEWAY,
+	LIGHTTPD,
+	AGENT,
+	PROJECTOR,
+	CONNECTOR,
+	RILLCTL,
+	STAGING_AGENT,
+	CHILDREN
+};
 
 struct supervisor {
 	const struct plan *plan;
@@ -109,6 +118,14 @@ describe_projector(struct child *c, const struct plan *p)
 	/* Requests wait until the projector's socket replaces this file. */
 	if ((fd = files_open(p->store, DATA_PROJECTOR_SOCKET)) >= 0)
 		close(fd);
+}
+
+static void
+describe_connector(struct child *c, const struct plan *p)
+{
+	if (p->wants_connector)
+		child_add(c, p->programs.connector, "--config", p->config,
+		    "--url", plan_url(p, p->local, p->port), END);
 }
 
 static void
@@ -239,15 +256,14 @@ restore_workers(struct supervisor *s)
 }
 
 static void
-restore_projector(struct child *c)
+restore_sidecar(struct child *c)
 {
 	if (c->narguments == 0 || c->is_running)
 		return;
 	if (c->started_ms != 0 && clock_mono_ms() - c->started_ms < RESTART_MS)
 		return;
 	if (c->started_ms != 0)
-		console_warn(
-		    "rill-projector exited unexpectedly; restarting it");
+		console_warn("%s exited unexpectedly; restarting it", c->name);
 	child_start(c);
 }
 
@@ -320,7 +336,8 @@ watch_programs(struct supervisor *s)
 	sd_notify(0, "READY=1");
 	while (keeps_running(s)) {
 		restore_workers(s);
-		restore_projector(&s->children[PROJECTOR]);
+		restore_sidecar(&s->children[PROJECTOR]);
+		restore_sidecar(&s->children[CONNECTOR]);
 		if (s->plan->as_kurrentdb)
 			banner_announce_role(&announcer, s->plan);
 		await_events(s, TICK_MS);
@@ -394,7 +411,9 @@ stop_programs(struct supervisor *s)
 {
 	sd_notify(0, "STOPPING=1");
 	child_signal(&s->children[PROJECTOR], SIGTERM);
+	child_signal(&s->children[CONNECTOR], SIGTERM);
 	await_exit(s, &s->children[PROJECTOR]);
+	await_exit(s, &s->children[CONNECTOR]);
 	child_signal(&s->children[GATEWAY], SIGTERM);
 	stop_lighttpd(s);
 	await_exit(s, &s->children[GATEWAY]);
@@ -480,6 +499,7 @@ supervisor_run_node(const struct plan *p)
 		[LIGHTTPD].name = "lighttpd",
 		[AGENT].name = "rill-agent",
 		[PROJECTOR].name = "rill-projector",
+		[CONNECTOR].name = "rill-connector",
 		[RILLCTL].name = "rillctl",
 		[STAGING_AGENT].name = "staging-agent"}};
 	const struct child *dead;
@@ -492,6 +512,7 @@ supervisor_run_node(const struct plan *p)
 	    p->lighttpd_config, END);
 	describe_gateway(&s.children[GATEWAY], p);
 	describe_projector(&s.children[PROJECTOR], p);
+	describe_connector(&s.children[CONNECTOR], p);
 	take_over_signals(&s);
 	if (p->move.is_outdated)
 		return refuse_outdated_store(&s);

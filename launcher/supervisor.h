@@ -1,10 +1,11 @@
 /*
  * supervisor - starts the node's programs, watches them and stops them.
  *
- * The projector and the workers are restarted.  If the agent, lighttpd or the
- * gateway exits, the rest is stopped too, for whatever restarts rill.  Orphans
- * are adopted and reaped, so rill can be process 1.  A move from KurrentDB's
- * folder (launcher/move/copy.h) runs between opening the ports and the banner.
+ * The projector, the connector and the workers are restarted.  If the agent,
+ * lighttpd or the gateway exits, the rest is stopped too, for whatever restarts
+ * rill.  Orphans are adopted and reaped, so rill can be process 1.  A move from
+ * KurrentDB's folder (launcher/move/copy.h) runs between opening the ports and
+ * the banner.
  */
 #ifndef LAUNCHER_SUPERVISOR_H
 #define LAUNCHER_SUPERVISOR_H

@@ -68,6 +68,9 @@ enum err {
 	ERR_NEVER_RAN,    /* no source of the projection could be run */
 	ERR_PROJECTION_REFUSED, /* gRPC clients know why by the title alone */
 	ERR_NO_SCAVENGE,        /* none with this id is running */
+	ERR_NO_CONNECTOR,
+	ERR_CONNECTOR_EXISTS,
+	ERR_CONNECTOR_STATE, /* it is running, or lacks a secret */
 	ERR_COUNT
 };
 

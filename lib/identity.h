@@ -25,7 +25,7 @@
 #define IDENTITY_INSECURE "$insecure"
 /* Its members may look after the server. */
 #define IDENTITY_OPS "$ops"
-/* The login of rill-projector, when it acts for itself. */
+/* The login of rill-projector and rill-connector, for their own work. */
 #define IDENTITY_PROJECTOR "$projector"
 /*
  * The login of a token begins with this, so it is no account's and no proxy's.

@@ -16,6 +16,7 @@
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/text.h"
 #include "store/access/policies.h"
+#include "store/connectors/connector.h"
 #include "store/events/index_name.h"
 #include "store/events/name.h"
 #include "store/write/erasure.h"
@@ -28,6 +29,9 @@ static const struct {
     {"$projections-*", "bookkeeping of projections ($projections-)"},
     {"$persistentsubscription*",
 	"bookkeeping of groups ($persistentsubscription)"},
+    {CONNECTOR_DEFINITIONS "*", "the connectors of another Rill"},
+    {CONNECTOR_PROGRESS "*", "the connectors of another Rill"},
+    {CONNECTOR_CHANGES, "the connectors of another Rill"},
     {"$stats-*:[0-9]*", "statistics ($stats-)"},
     {"$scavenges", "the history of scavenges ($scavenges)"},
     {"$scavenges-*-*-*-*-*", "the history of scavenges ($scavenges)"},

@@ -5,9 +5,12 @@
 
 #include "lib/array_size.h"
 #include "lib/log.h"
+#include "migrate/connectors.h"
 #include "migrate/default_acl.h"
 #include "migrate/kurrentdb/event_page.h"
 #include "migrate/unsupported.h"
+#include "rillctl/terminal/text.h"
+#include "store/connectors/settings.h"
 #include "store/events/name.h"
 #include "store/index/settings.h"
 #include "store/projections/projection.h"
@@ -17,14 +20,11 @@
 /* What KurrentDB defines in separate streams, named by a prefix and an id. */
 static const struct feature {
 	const char *kind, *prefix, *deleted_type, *why;
-	bool has_substreams; /* their names continue with a slash */
 } features[] = {
-    {"connector", "$connectors/", "$conn-mngt-connector-deleted",
-	"Rill has no connectors", true},
     {"user-defined index", "$UserIndex-", "$IndexDeleted",
-	"Rill has no user-defined indexes", false},
+	"Rill has no user-defined indexes"},
     {"schema", "$registry/schemas/", "$registry-schema-deleted",
-	"Rill has no schema registry", false},
+	"Rill has no schema registry"},
 };
 
 struct finding {
@@ -66,9 +66,28 @@ record_feature(struct unsupported *u, const struct feature *f,
 	    slice_is(ev->line.event.type, f->deleted_type) ||
 	    ev->line.event.number == EVENT_NUMBER_TOMB;
 
-	if (!f->has_substreams || slice_find(id, '/') == id.n)
+	set_line(u, stream,
+	    (struct finding){f->kind, id, is_deleted ? NULL : f->why});
+}
+
+static void
+record_connector(struct unsupported *u, const struct migrate_event *ev)
+{
+	const struct slice stream = event_page_stream(ev),
+			   id =
+			       slice_from(stream, strlen(KURRENTDB_CONNECTORS));
+	char why[CONNECTOR_WHY_SIZE];
+	json_t *settings;
+
+	if (slice_find(id, '/') < id.n)
+		return;
+	settings = migrate_connector_settings(ev->line.event.data, why);
+	if (settings != NULL || *why != '\0' ||
+	    slice_is(ev->line.event.type, "$conn-mngt-connector-deleted"))
 		set_line(u, stream,
-		    (struct finding){f->kind, id, is_deleted ? NULL : f->why});
+		    (struct finding){
+			"connector", id, *why != '\0' ? why : NULL});
+	json_decref(settings);
 }
 
 static void
@@ -160,7 +179,9 @@ unsupported_record(struct unsupported *u, const struct migrate_event *ev)
 		}
 	if (policies_are_in(stream))
 		record_policies(u, ev);
-	if (!ev->lacks_data && !ev->line.is_next)
+	if (slice_starts(stream, KURRENTDB_CONNECTORS))
+		record_connector(u, ev);
+	else if (!ev->lacks_data && !ev->line.is_next)
 		record_document(u, ev);
 }
 
@@ -190,8 +211,11 @@ unsupported_print(const struct unsupported *u)
 	if (loses_policies)
 		print_policies(u);
 	for (it = json_object_iter(u->lines); it != NULL;
-	     it = json_object_iter_next(u->lines, it))
-		printf("  %s\n", json_string_value(json_object_iter_value(it)));
+	     it = json_object_iter_next(u->lines, it)) {
+		fputs("  ", stdout);
+		ctl_text_print_lines(stdout,
+		    slice_str(json_string_value(json_object_iter_value(it))));
+	}
 	if (u->is_truncated)
 		puts("  and more");
 }

@@ -137,6 +137,20 @@ groups:
         annotations:
           summary: Projection {{ $labels.projection }} has stopped with an error.
 
+      - alert: RillConnectorFailing
+        expr: max by (job, connector) (rill_connector_failing) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Connector {{ $labels.connector }} cannot deliver; "rillctl connectors show" says why.
+
+      - alert: RillConnectorLagging
+        expr: max by (job, connector) (rill_connector_lag_seconds * rill_connector_enabled) > 900
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Connector {{ $labels.connector }} has yet to deliver an event from {{ $value | humanizeDuration }} ago.
+
       - alert: RillSeriesOmitted
         expr: max by (job, what) (rill_omitted) > 0
         for: 15m

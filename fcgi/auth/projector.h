@@ -7,6 +7,8 @@
  * only the node's user can read.  OWNER is as in projection_owner.h, and their
  * current rights apply; or IDENTITY_PROJECTOR, for the projector's own work.
  * Both are in one header, so that no proxy passes on one without the other.
+ *
+ * rill-connector signs in the same way, with the same key.
  */
 #ifndef FCGI_AUTH_PROJECTOR_H
 #define FCGI_AUTH_PROJECTOR_H

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "fcgi/grpc/errors.h"
+#include "fcgi/grpc/services/services.h"
 #include "fcgi/grpc/status_details.h"
 #include "fcgi/server/request.h"
 #include "fcgi/service/members.h"
@@ -99,6 +100,9 @@ static const struct grpc_error {
     [ERR_NEVER_RAN] = {.code = DEADLINE_EXCEEDED},
     [ERR_PROJECTION_REFUSED] = {.code = UNKNOWN},
     [ERR_NO_PROJECTOR] = {.code = UNIMPLEMENTED},
+    [ERR_NO_CONNECTOR] = {.code = NOT_FOUND},
+    [ERR_CONNECTOR_EXISTS] = {.code = ALREADY_EXISTS},
+    [ERR_CONNECTOR_STATE] = {.code = FAILED_PRECONDITION},
     [ERR_CONFLICT] = {.code = FAILED_PRECONDITION},
 };
 
@@ -287,7 +291,9 @@ grpc_report(struct request *r)
 	if (e->exception != NULL)
 		add_trailer(b, "exception", slice_str(e->exception));
 	add_facts(r, b);
-	if (is_v2)
+	if (is_v2 ||
+	    (r->failure.err == ERR_INVALID &&
+		slice_starts(request_header(r, HEADER_URI), GRPC_CONNECTORS)))
 		status_details_add_common(b, status, r);
 	buf_fini_part(&message, b);
 }

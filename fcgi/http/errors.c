@@ -19,6 +19,7 @@ struct status_line {
  */
 static const struct status_line statuses[ERR_COUNT] = {
     [ERR_REDIRECT] = {307, "Temporary Redirect"},
+    [ERR_CONNECTOR_STATE] = {400, "Bad Request"},
     [ERR_DENIED] = {401, "Unauthorized"},
     [ERR_UNAUTHENTICATED] = {401, "Unauthorized"},
     [ERR_NO_OWNER] = {403, "Forbidden"},
@@ -30,6 +31,7 @@ static const struct status_line statuses[ERR_COUNT] = {
     [ERR_NO_INDEX] = {404, "Not Found"},
     [ERR_NO_SCAVENGE] = {404, "Not Found"},
     [ERR_NO_PROJECTION] = {404, "Not Found"},
+    [ERR_NO_CONNECTOR] = {404, "Not Found"},
     [ERR_BAD_METHOD] = {405, "Method Not Allowed"},
     [ERR_NOT_ACCEPTABLE] = {406, "Not Acceptable"},
     [ERR_CONFLICT] = {409, "Conflict"},
@@ -38,6 +40,7 @@ static const struct status_line statuses[ERR_COUNT] = {
     [ERR_ACCOUNT_EXISTS] = {409, "Conflict"},
     [ERR_LOGIN_CLASH] = {409, "Conflict"},
     [ERR_PROJECTION_EXISTS] = {409, "Conflict"},
+    [ERR_CONNECTOR_EXISTS] = {409, "Conflict"},
     [ERR_DELETED] = {410, "Gone"},
     [ERR_TOO_LARGE] = {413, "Request Entity Too Large"},
     [ERR_EVENT_TOO_LARGE] = {413, "Request Entity Too Large"},

@@ -368,6 +368,22 @@ apply_projections(struct plan *p, const struct overrides *o)
 }
 
 static void
+apply_connectors(struct plan *p, const struct overrides *o)
+{
+	const char *token =
+	    overrides_text(o, "Connectors:DataProtection:Token", NULL);
+	const char *file =
+	    overrides_text(o, "Connectors:DataProtection:TokenFile", NULL);
+
+	if (!overrides_bool(o, "Connectors:Enabled", true))
+		p->wants_connector = false;
+	if (token != NULL)
+		setenv(CONF_CONNECTOR_KEY, token, 1);
+	if (file != NULL)
+		plan_default(p, "connector_key_file", json_string(file));
+}
+
+static void
 apply_version(struct plan *p, const struct overrides *o)
 {
 	if (overrides_are_v5(o)) {
@@ -426,5 +442,6 @@ kurrentdb_apply(struct plan *p, struct overrides *o)
 	apply_storage(p, o);
 	apply_statistics(p, o);
 	apply_projections(p, o);
+	apply_connectors(p, o);
 	kurrentdb_network_apply(p, o);
 }

@@ -114,6 +114,9 @@ static const struct setting table[] = {
 
     {SETTING_TEXT, .names = "AuthenticationType"},
     {SETTING_TEXT, .names = "AuthenticationConfig"},
+    {SETTING_BOOL, .names = "Connectors:Enabled"},
+    {SETTING_SECRET, .names = "Connectors:DataProtection:Token"},
+    {SETTING_OPTIONAL, .names = "Connectors:DataProtection:TokenFile"},
     {SETTING_TEXT, .names = "OAuth:Issuer"},
     {SETTING_TEXT, .names = "OAuth:Audience"},
     {SETTING_OPTIONAL, .names = "OAuth:Idp"},
@@ -165,8 +168,6 @@ static const struct setting table[] = {
 	"a slow client is paused, so no queue grows", .warns = true},
     {SETTING_IGNORED, "EnableTrustedAuth",
 	.note = "name the proxy's address with --set trusted_auth",
-	.harmless = "false", .warns = true},
-    {SETTING_IGNORED, "Connectors:Enabled", .note = "there are no connectors",
 	.harmless = "false", .warns = true},
     {SETTING_IGNORED, "TelemetryOptout", .note = "there is no telemetry"},
     {SETTING_IGNORED, "Index", .note = "indexes are part of the store"},

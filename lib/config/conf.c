@@ -15,6 +15,7 @@
 #include "lib/json/line_column.h"
 #include "lib/json/string.h"
 #include "lib/json/syntax_error.h"
+#include "lib/net/egress.h"
 
 #define MIB 1048576
 
@@ -25,7 +26,7 @@
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
 #define PEERS \
 	"an array of at most 100 users or IP addresses, as in [\"www-data\"]"
-#define MEMBERS 58       /* rows of members[] */
+#define MEMBERS 60       /* rows of members[] */
 #define A_YEAR  31536000 /* seconds */
 
 /* A file while it is read. */
@@ -254,6 +255,12 @@ static const struct conf_member members[MEMBERS] = {
     {FIELD(grpc_compression), .read = conf_read_word,
 	.must = "\"auto\", \"off\", \"fastest\", \"optimal\" or \"smallest\"",
 	.words = {"auto", "off", "fastest", "optimal", "smallest"}},
+    {FIELD(connector_hosts), .read = conf_read_names, .fits = egress_is_entry,
+	.must = "an array of at most 100 hosts or networks without ports, as "
+		"in [\"*.example.com\", \"10.0.0.0/8\"]",
+	.max = 100},
+    {FIELD(connector_key_file), .read = conf_read_text,
+	.must = "the path of a file"},
     NUMBER(tcp_port, 0, 65535),
     NUMBER(secure_tcp_port, 0, 65535),
     {.name = "tls", .read = read_tls},
@@ -481,6 +488,7 @@ place_folders(struct file *f)
 	enum err e;
 
 	if ((e = place_folder(f, &c->data)) != ERR_OK ||
+	    (e = place_folder(f, &c->connector_key_file)) != ERR_OK ||
 	    (e = place_issuer_files(f)) != ERR_OK ||
 	    (e = place_backup(f, "backup_folder", &c->backup_folder)) !=
 		ERR_OK ||
@@ -539,6 +547,8 @@ free_members(struct conf *c)
 	free(c->backup_folder);
 	free(c->backup_url);
 	free(c->backup_key_file);
+	free(c->connector_key_file);
+	conf_names_free(c->connector_hosts);
 	conf_names_free(
 	    (struct conf_names){c->disabled_routes, c->ndisabled_routes});
 	conf_names_free((struct conf_names){c->hosts, c->nhosts});

@@ -17,11 +17,14 @@
 
 #define CONF_DEFAULT_PATH RILL_SYSCONFDIR "/rill.json"
 #define CONF_FILE_MAX     65536 /* bytes of the file */
-#define CONF_WHY_SIZE     1024
+#define CONF_WHY_SIZE     2048
 
 /* Variables with the passwords that replace "changeit". */
 #define CONF_ADMIN_PASSWORD "RILL_ADMIN_PASSWORD"
 #define CONF_OPS_PASSWORD   "RILL_OPS_PASSWORD"
+
+/* A variable that can stand in for connector_key_file. */
+#define CONF_CONNECTOR_KEY "RILL_CONNECTOR_KEY"
 
 /* Set for the workers of rill(1), whose lighttpd leads their process group. */
 #define CONF_LAUNCHED "RILL_LAUNCHED"
@@ -93,6 +96,8 @@ struct conf {
 	unsigned stats_stream_seconds;          /* 0: none is written */
 	unsigned scavenge_history_days;         /* 30 */
 	enum conf_compression grpc_compression; /* "auto" */
+	struct conf_names connector_hosts;      /* see lib/net/egress.h */
+	char *connector_key_file;               /* absolute; NULL: none */
 	struct conf_tls *tls;         /* NULL: the gateway does not encrypt */
 	struct conf_cluster *cluster; /* NULL: a lone node */
 	bool is_relocated;            /* not a setting: see relocate.h */

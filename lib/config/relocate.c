@@ -49,6 +49,7 @@ rebase_paths(struct conf *c, const char *from, const char *to)
 	rebase_path(&c->backup_folder, from, to);
 	rebase_path(&c->backup_url, from, to);
 	rebase_path(&c->backup_key_file, from, to);
+	rebase_path(&c->connector_key_file, from, to);
 	if (c->tls != NULL) {
 		rebase_path(&c->tls->certificate_file, from, to);
 		rebase_path(&c->tls->key_file, from, to);

@@ -283,7 +283,7 @@ static enum err
 refuse_name(
     struct conf_fault *fault, const struct conf_object *o, struct slice name)
 {
-	char out[LOG_QUOTE_SIZE], known[900] = "";
+	char out[LOG_QUOTE_SIZE], known[1200] = "";
 	size_t i, n = 0;
 
 	if (o->name != NULL)

@@ -16,7 +16,7 @@
 /* Where a text is wrong, and how. */
 struct conf_fault {
 	const char *at; /* in the text that was read */
-	char why[1000]; /* a line for the operator */
+	char why[1500]; /* a line for the operator */
 };
 
 struct conf_member;

@@ -40,6 +40,11 @@
 #define DATA_CLUSTER_SOCKET   "cluster.socket"
 #define DATA_PROJECTOR_SOCKET "projector.socket"
 #define DATA_PROJECTOR_KEY    "projector.key"
+#define DATA_CONNECTOR_SOCKET "connector.socket"
+#define DATA_CONNECTOR_LOCK   "connector.lock"
+
+/* It encrypts the secrets of a single node's connectors. */
+#define DATA_CONNECTOR_KEY "connector.key"
 
 /*
  * Shared memory.  The number is the format's, so that versions that would

@@ -219,7 +219,7 @@ pattern_new(struct pattern **pp, struct slice text, char why[PATTERN_WHY_SIZE])
 {
 	struct pattern *p = *pp = xcalloc(1, sizeof(*p));
 
-	p->found = pcre2_match_data_create(1, NULL);
+	p->found = pcre2_match_data_create(2, NULL);
 	p->limits = pcre2_match_context_create(NULL);
 	if (p->found == NULL || p->limits == NULL) {
 		snprintf(why, PATTERN_WHY_SIZE, "The server is out of memory.");
@@ -350,4 +350,21 @@ pattern_match(struct pattern *p, struct slice text, size_t *cost)
 				 : match_utf8(p, buf_slice(&decoded), cost);
 	buf_fini(&decoded);
 	return e;
+}
+
+struct slice
+pattern_extract(struct pattern *p, struct slice text)
+{
+	const PCRE2_SIZE *span = pcre2_get_ovector_pointer(p->found);
+	uint32_t groups = 0;
+	size_t cost = 0;
+
+	if (!json_utf8_valid(text) || match_utf8(p, text, &cost) != ERR_OK)
+		return slice("", 0);
+	pcre2_pattern_info(
+	    p->parts[p->nparts - 1], PCRE2_INFO_CAPTURECOUNT, &groups);
+	if (groups > 0 && span[2] != PCRE2_UNSET)
+		span += 2;
+	return slice(
+	    text.p + span[0], span[1] > span[0] ? span[1] - span[0] : 0);
 }

@@ -41,4 +41,7 @@ void pattern_free(struct pattern **);
  */
 enum err pattern_match(struct pattern *, struct slice text, size_t *cost);
 
+/* What its first group matches, or else all of it; empty without a match. */
+struct slice pattern_extract(struct pattern *, struct slice text);
+
 #endif

@@ -28,7 +28,7 @@ struct ctl_address {
 	char *certificate, *key; /* files: the client's own */
 	char *login, *password;
 	bool has_token;           /* instead: see token.h */
-	const struct conf *local; /* borrowed, or NULL: see tls.h */
+	const struct conf *local; /* borrowed, or NULL: see local_node.h */
 };
 
 /*

@@ -15,10 +15,10 @@
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/tls/local_node.h"
 #include "rillctl/client/address.h"
 #include "rillctl/client/http.h"
 #include "rillctl/client/refusal.h"
-#include "rillctl/client/tls.h"
 #include "rillctl/client/token.h"
 #include "rillctl/terminal/progress.h"
 #include "rillctl/terminal/text.h"
@@ -116,6 +116,26 @@ set_nodes(struct ctl_http *h, const struct ctl_address *a)
 		    "http%s://%s", a->has_tls ? "s" : "", a->nodes[h->n]);
 }
 
+static void
+configure_tls(CURL *easy, const struct ctl_address *a)
+{
+	if (a->login != NULL) {
+		curl_easy_setopt(easy, CURLOPT_HTTPAUTH, CURLAUTH_BASIC);
+		curl_easy_setopt(easy, CURLOPT_USERNAME, a->login);
+		curl_easy_setopt(easy, CURLOPT_PASSWORD, a->password);
+	}
+	if (a->authorities != NULL)
+		curl_easy_setopt(easy, CURLOPT_CAINFO, a->authorities);
+	else if (a->local != NULL && a->local->tls != NULL)
+		local_node_trust(easy, a->local);
+	if (a->trusts_any) {
+		curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 0L);
+		curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
+	}
+	curl_easy_setopt(easy, CURLOPT_SSLCERT, a->certificate);
+	curl_easy_setopt(easy, CURLOPT_SSLKEY, a->key);
+}
+
 struct ctl_http *
 ctl_http_open(const struct ctl_address *a)
 {
@@ -145,7 +165,7 @@ ctl_http_open(const struct ctl_address *a)
 	    h->easy, CURLOPT_USERAGENT, "rillctl/" PACKAGE_VERSION);
 	h->has_token = a->has_token;
 	h->has_login = a->login != NULL || a->has_token;
-	ctl_tls_configure(h->easy, a);
+	configure_tls(h->easy, a);
 	watch_progress(h);
 	return h;
 }

@@ -63,6 +63,15 @@ int ctl_projections_set(struct ctl_remote *);
 int ctl_projections_control(struct ctl_remote *); /* enable, disable, reset */
 int ctl_projections_delete(struct ctl_remote *);
 
+int ctl_connectors_list(struct ctl_remote *);
+int ctl_connectors_show(struct ctl_remote *);
+int ctl_connectors_create(struct ctl_remote *);
+int ctl_connectors_set(struct ctl_remote *);
+int ctl_connectors_start(struct ctl_remote *);
+int ctl_connectors_stop(struct ctl_remote *); /* and restart, reset */
+int ctl_connectors_test(struct ctl_remote *);
+int ctl_connectors_delete(struct ctl_remote *);
+
 /* EX_OK: the store can be used. */
 int ctl_status(const struct ctl_args *);
 int ctl_status_remote(struct ctl_remote *);

@@ -24,6 +24,7 @@
 #include "rillctl/options/quoting.h"
 #include "rillctl/options/settings.h"
 #include "rillctl/terminal/text.h"
+#include "store/connectors/settings.h"
 #include "store/process/ipc/control.h"
 
 #define MAX_NAMES  "200"
@@ -158,6 +159,8 @@ offer_settings(const struct completion *c, const struct ctl_command *command)
 		known = ctl_settings_of_group;
 	else if (strcmp(command->name, "projections") == 0)
 		known = ctl_settings_of_projection;
+	else if (strcmp(command->name, "connectors") == 0)
+		known = connector_setting_name;
 	for (i = 0; known(i) != NULL; i++)
 		offer_with(c, "", known(i), "=");
 }
@@ -203,6 +206,8 @@ offer_existing(
 		offer_listed(c, "/subscriptions/*", NULL, "groupName");
 	else if (slice_is(kind, "PROJECTION"))
 		offer_listed(c, "/projections/any", "projections", "name");
+	else if (slice_is(kind, "ID"))
+		offer_listed(c, "/connectors", "items", "connectorId");
 	else if (slice_is(kind, "STREAM"))
 		offer_listed(c, "/subscriptions", NULL, "eventStreamId");
 	else if (slice_is(kind, "LOGIN") && c->args.url != NULL &&
@@ -240,6 +245,7 @@ offer_argument(struct completion *c, const struct ctl_command *command)
 {
 	struct slice kind = ctl_syntax_word(command, c->args.nwords);
 	bool creates = command->run_remote == ctl_groups_create ||
+		       command->run_remote == ctl_connectors_create ||
 		       command->run_remote == ctl_projections_create;
 	bool has_groups = !creates && (strcmp(command->name, "groups") == 0 ||
 					  strcmp(command->name, "parked") == 0);

@@ -112,6 +112,12 @@ print_leftovers(const json_t *result, bool with_copies)
 	json_array_foreach(json_object_get(result, "parked"), i, each) {
 		print_copy("parked reason", each);
 	}
+	json_array_foreach(json_object_get(result, "connectors"), i, each) {
+		printf(LABEL, "connector");
+		ctl_text_print(stdout,
+		    slice(json_string_value(each), json_string_length(each)));
+		puts("; erase what it sent at its destination");
+	}
 	if (json_is_true(json_object_get(result, "moreCopies")))
 		puts("There may be more copies than these.");
 	if (json_array_size(json_object_get(result, "projections")) > 0 ||

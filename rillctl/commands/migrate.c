@@ -11,6 +11,7 @@
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "migrate/ahead/pass.h"
+#include "migrate/connectors.h"
 #include "migrate/default_acl.h"
 #include "migrate/groups/copy.h"
 #include "migrate/migration.h"
@@ -251,8 +252,9 @@ migrate(struct migration *m)
 	if (e == ERR_OK && !m->is_interrupted && !m->args->ahead)
 		e = migrate_rest(m);
 	if (e == ERR_OK && !m->is_interrupted && !m->args->ahead &&
-	    m->args->nstreams == 0)
-		e = migrate_projections_end(&m->context);
+	    m->args->nstreams == 0 &&
+	    (e = migrate_projections_end(&m->context)) == ERR_OK)
+		e = migrate_connectors_end(&m->context);
 	m->is_complete = e == ERR_OK && !m->is_interrupted;
 	if (e == ERR_OK && !m->is_interrupted && m->verifier != NULL)
 		e = print_comparison(m);

@@ -112,6 +112,27 @@ const struct ctl_command ctl_syntax_commands[] = {
 	REMOTE, NULL, ctl_projections_control},
     {"projections", "delete", "PROJECTION", "delete it, once it is disabled",
 	REMOTE | TAKES_EMITTED, NULL, ctl_projections_delete},
+    {"connectors", "list", "", "list connectors, their lag and errors", REMOTE,
+	NULL, ctl_connectors_list},
+    {"connectors", "show", "ID", "print its status and settings", REMOTE, NULL,
+	ctl_connectors_show},
+    {"connectors", "create", "ID TYPE SETTING=VALUE...",
+	"create an http-, sql- or kafka-sink", REMOTE, NULL,
+	ctl_connectors_create},
+    {"connectors", "set", "ID SETTING=VALUE...",
+	"change settings; @FILE reads a value", REMOTE, NULL,
+	ctl_connectors_set},
+    {"connectors", "test", "ID", "try its destination", REMOTE, NULL,
+	ctl_connectors_test},
+    {"connectors", "start", "ID [POSITION]", "start or resume it", REMOTE, NULL,
+	ctl_connectors_start},
+    {"connectors", "stop", "ID", "stop it", REMOTE, NULL, ctl_connectors_stop},
+    {"connectors", "restart", "ID [POSITION]", "stop it and start it again",
+	REMOTE, NULL, ctl_connectors_stop},
+    {"connectors", "reset", "ID", "start over from the first event", REMOTE,
+	NULL, ctl_connectors_stop},
+    {"connectors", "delete", "ID", "delete it, once it is stopped", REMOTE,
+	NULL, ctl_connectors_delete},
 
     {"help", NULL, "[COMMAND]...", "describe a command and its options", 0,
 	ctl_help, NULL},
@@ -318,6 +339,8 @@ ctl_syntax_subject(const struct ctl_command *c, const struct ctl_args *args)
 		return xasprintf("stream \"%s\"", args->words[0]);
 	if (slice_is(first, "PROJECTION"))
 		return xasprintf("projection \"%s\"", args->words[0]);
+	if (strcmp(c->name, "connectors") == 0)
+		return xasprintf("connector \"%s\"", args->words[0]);
 	if (slice_is(first, "LOGIN"))
 		return xasprintf("account \"%s\"", args->words[0]);
 	return NULL;

@@ -39,6 +39,7 @@ bool
 name_is_trusted(struct slice name)
 {
 	return name_is_account(name) || slice_is(name, NAME_OF_AUDIT_LOG) ||
+	       slice_starts(name, NAME_OF_CONNECTORS) ||
 	       slice_starts(name, NAME_OF_PROJECTIONS) ||
 	       slice_starts(name, NAME_OF_STATES) || is_list_of_emitted(name);
 }

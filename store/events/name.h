@@ -21,6 +21,9 @@
 #define NAME_OF_STATES      "$projected-"
 #define NAME_OF_OUTPUT      "$projections-"
 
+/* All streams about connectors start so, KurrentDB's too. */
+#define NAME_OF_CONNECTORS "$connectors"
+
 #define NAME_MAX_LOGIN   200 /* bytes */
 #define NAME_MAX_ACCOUNT (sizeof(NAME_OF_ACCOUNTS) - 1 + NAME_MAX_LOGIN)
 
@@ -42,7 +45,8 @@ bool name_is_account(struct slice name);
 /*
  * Whether the server does for others what stands there: whoever may write it
  * has the rights of any account.  That is an account, a projection's definition
- * or state, or the list of streams that are deleted with it.
+ * or state, the list of streams that are deleted with it, or what defines a
+ * connector.
  */
 bool name_is_trusted(struct slice name);
 

@@ -37,6 +37,7 @@ class PinnedNode(Node):
         command = super().command()
         return ["env", *self.environment, f"RILL_SWEEP_FILE={self.sweep_file}",
                 *command[:-1], "--tcp", str(self.tcp_port),
+                *["--no-connector"] * (self.build / "connector").exists(),
                 *["--no-projector"] * (not self.projector), command[-1]]
 
     def await_document(self, where, claim):

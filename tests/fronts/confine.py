@@ -37,7 +37,7 @@ PROGRAMS_AT = "/srv/rill"
 ELSEWHERE = {"AmbientCapabilities", "EnvironmentFile", "ExecReload",
              "ExecStartPost", "ExecStartPre", "FileDescriptorStoreMax", "Group",
              "KillSignal", "NotifyAccess",
-             "Restart", "RestartPreventExitStatus", "RestartSec",
+             "Restart", "RestartPreventExitStatus", "RestartSec", "KillMode",
              "RuntimeDirectory", "RuntimeDirectoryMode", "StandardError", "StandardInput",
              "StandardOutput", "StateDirectoryMode", "SuccessExitStatus",
              "SupplementaryGroups", "TimeoutStopSec", "Type"}

@@ -16,6 +16,7 @@ import pytest
 
 import confine
 import front
+from connectors import Connector, Receiver, transformer
 from events import ADMIN, BYTES, JSON, await_accounts, event, fill, get, path, write
 from kept import Kept
 from node import BUILD, SOURCE, START_SECONDS, children, wait_until
@@ -23,6 +24,7 @@ from skips import machine_cannot
 
 UNITS = {"rill-agent": SOURCE / "cluster-agent/rill-agent.service.in",
          "rill.fcgi": SOURCE / "fcgi/rill-fcgi.service.in"}
+CONNECTOR_UNIT = SOURCE / "connector/rill-connector.service.in"
 PROJECTOR_UNIT = SOURCE / "projector/rill-projector.service.in"
 # These two are tried in test_lighttpds.py.
 LIGHTTPD_UNIT = SOURCE / "www/rill-lighttpd.service.in"
@@ -56,7 +58,7 @@ class Confined(front.Backend):
 
     def keep(self, program, stdin, *arguments):
         unit = self.folder / f"{program}.service"
-        template = UNITS.get(program, PROJECTOR_UNIT)
+        template = {**UNITS, "rill-connector": CONNECTOR_UNIT}.get(program, PROJECTOR_UNIT)
         unit.write_text(self.change(confine.filled_in(template)))
         return Kept([sys.executable, confine.__file__, unit,
                      self.folder / "root", front.other_user().pw_uid,
@@ -194,6 +196,24 @@ def test_projections_run_under_all_that_their_unit_forbids(confined):
         server.stop()
 
 
+def test_connectors_run_under_all_that_their_unit_forbids(confined):
+    backend = confined()
+    server = Plain(backend)
+    server.start()
+    await_accounts(server)
+    shutil.copy(BUILD / "connector/rill-connector", backend.folder / "srv")
+    program = backend.keep("rill-connector", subprocess.DEVNULL, "--url", server.base)
+    try:
+        with Receiver() as receiver:
+            connector = Connector(server).create({**receiver.settings, **transformer("transform = (r) => r.value.push(2)")})
+            connector.start().append([1])
+            connector.await_status(delivered=1)
+            assert receiver.data(1) == [[1, 2]]
+    finally:
+        program.stop(signal.SIGTERM)
+        server.stop()
+
+
 def test_a_call_that_a_unit_does_not_allow_ends_the_program(confined):
     """Else the test above would show nothing."""
     backend = confined(lambda unit: unit.replace(
@@ -203,7 +223,7 @@ def test_a_call_that_a_unit_does_not_allow_ends_the_program(confined):
 
 
 @pytest.mark.parametrize(
-    "unit", [*UNITS.values(), LIGHTTPD_UNIT, GATEWAY_UNIT, PROJECTOR_UNIT],
+    "unit", [*UNITS.values(), LIGHTTPD_UNIT, GATEWAY_UNIT, PROJECTOR_UNIT, CONNECTOR_UNIT],
     ids=lambda unit: unit.name)
 def test_a_unit_says_nothing_that_is_not_tried_here(unit):
     assert confine.unknown(confine.service(confine.filled_in(unit))) == []

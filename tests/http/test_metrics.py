@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 import projections
+from connectors import Connector
 from events import ADMIN, fill, get, new_name, path, set_metadata, started
 from groups import answer_for, group, make, take
 from metrics import Scrape, parse_labels
@@ -51,6 +52,7 @@ def a_node_that_nothing_else_uses(tmp_path_factory):
     with started(Node(tmp_path_factory.mktemp("metrics") / "node", projector=True, tcp=True,
                       password_cost=1)) as node:
         make(node, "orders")
+        Connector(node, "idle").do("POST", "", {"settings": {"instanceTypeName": "http-sink", "url": node.base}})
         yield node
 
 

@@ -5,6 +5,7 @@ import re
 
 import pytest
 
+from connectors import Connector
 from events import ADMIN, basic, event, new_id, new_name, write
 from groups import answer_for, take
 from node import SOURCE
@@ -186,7 +187,9 @@ def fill_in(node, path):
         node.request("PUT", path + "/billing", "{}", {"Content-Type": "application/json", **ADMIN})
     if "{parked}" in path or "viewparked" in path:
         answer_for(node, stream, take(node, stream), "nack", action="park")
-    values = {"stream": stream, "consumers": "billing", "login": login, "guid": new_id(), "event": 0,
+    if "{connector}" in path:
+        Connector(node, login).create({"instanceTypeName": "http-sink", "url": node.base + "/ping"})
+    values = {"connector": login, "logPosition": 0, "stream": stream, "consumers": "billing", "login": login, "guid": new_id(), "event": 0,
               "count": 1, "position": 32 * "0", "group": "es", "group2": "queue",
               "group3": "writer", "projection": "%24by_category",
               "command": "enable", "parked": 0, "priority": 0}

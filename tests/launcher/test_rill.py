@@ -35,7 +35,7 @@ def place():
 def rill(place):
     """The program, with all that it starts beside it."""
     for program in ("launcher/rill", "cluster-agent/rill-agent", "gateway/rill-gateway",
-                    "fcgi/rill.fcgi"):
+                    "fcgi/rill.fcgi", "connector/rill-connector"):
         (place / program).parent.mkdir()
         shutil.copy(BUILD / program, place / program)
     shutil.copytree(SOURCE / "www", place / "www", ignore=shutil.ignore_patterns("codemirror"))

@@ -189,7 +189,7 @@ def test_the_compression_level_is_a_name_or_a_number(what_if: Callable, level: s
 
 
 def test_a_connection_beyond_kestrels_limit_waits_for_another_to_end(launch: Callable, tmp_path: Path) -> None:
-    node = launch(f"--db={tmp_path}/db", "--insecure", Kestrel__Limits__MaxConcurrentConnections=1)
+    node = launch(f"--db={tmp_path}/db", "--insecure", "--no-connector", Kestrel__Limits__MaxConcurrentConnections=1)
     with client_of(node) as first:
         assert first.gossip().members
         second = socket.create_connection((node.host, node.port), START_SECONDS)

@@ -114,7 +114,7 @@ def remarks(files):
         yield from client_types()
     # What a source runs beside has no types: it takes whatever it is given.
     yield from types(IN_NODE, [name for name in kinds["javascript"]
-                               if name.startswith(("projector/", "clients/javascript/example"))
+                               if name.startswith(("connector/", "projector/", "clients/javascript/example"))
                                and not name.endswith(("/projection_api.js", "/engine/events.js"))])
     yield from types(IN_BROWSER, [name for name in kinds["javascript"]
                                   if name.startswith("www/web/")])

@@ -85,6 +85,16 @@ counts() { # EVENTS
         within 60 has_counted "$1" || ! cat "$machine/log" >&2
 }
 
+# A webhook that posts the stream first to another stream of the same node.
+delivers() {
+    local connectors=(inside env RILL_PASSWORD=changeit rillctl --user admin connectors)
+    "${connectors[@]}" create echo http-sink "url=$base/streams/echoed" format=cloudEvents \
+        subscription:filter:expression=^first "signature:secret=whsec_$(printf %032d 0)" &&
+        "${connectors[@]}" start echo 0 &&
+        within 60 inside curl -sf -o /dev/null "$base/streams/echoed/0" &&
+        "${connectors[@]}" stop echo
+}
+
 is_on() { # UNIT
     inside systemctl is-active --quiet "$1" &&
         inside systemctl is-enabled --quiet "$1"
@@ -152,6 +162,7 @@ try_installation() {
     claim "the data are the user's alone" test \
         "$(inside stat -c '%U %G %a' /var/lib/rill)" = 'rill rill 750'
     claim "a projection counts" counts 1
+    claim "a connector delivers" delivers
     claim "rillctl finds the store whole" inside setpriv --reuid rill \
         --regid rill --clear-groups rillctl verify
     claim "nothing has failed" nothing_failed

@@ -69,7 +69,8 @@ def test_what_is_left_behind_is_named_unless_deleted(node: Node, move: Callable,
             ("$connectors/", "$conn-mngt-connector-created", "$conn-mngt-connector-deleted"),
             ("$UserIndex-", "$IndexCreated", "$IndexDeleted"),
             ("$registry/schemas/", "$registry-schema-created", "$registry-schema-deleted")]:
-        events += [(prefix + "used", created, {}), (prefix + "gone", created, {}), (prefix + "gone", deleted, {})]
+        data = {"settings": {"instanceTypeName": "pulsar-sink"}}
+        events += [(prefix + "used", created, data), (prefix + "gone", created, data), (prefix + "gone", deleted, {})]
     report = move(node, events, *options).partition("will not work here:\n")[2]
     assert [line.partition(":")[0].strip() for line in report.splitlines() if line.startswith("  ")] == [
         'projection "native"', 'the document in "$$wide"', 'connector "used"',

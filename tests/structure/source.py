@@ -13,7 +13,7 @@ CPPFLAGS = shlex.split(os.environ.get("RILL_CPPFLAGS", ""))
 CTAGS = os.environ.get("RILL_CTAGS", "ctags")
 MANDOC = os.environ.get("RILL_MANDOC", "mandoc")
 
-PROGRAM_FOLDERS = ("cluster-agent", "fcgi", "gateway", "launcher", "lib", "migrate", "rillctl",
+PROGRAM_FOLDERS = ("cluster-agent", "connector", "fcgi", "gateway", "launcher", "lib", "migrate", "rillctl",
                    "store")
 
 LITERAL = re.compile(r'"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'')

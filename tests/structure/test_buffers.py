@@ -56,7 +56,7 @@ TOLD_OTHERWISE = {
     ("migrate/sources/grpc_call.c", "rpc_send", "text"): "ctl_http_call()",
     ("migrate/checkpoint.c", "read_cursor", "data"): "own_event_read()",
     ("migrate/sources/grpc_read.c", "rpc_read_get", "text"): "rpc_read_try()",
-    ("rillctl/client/tls.c", "is_in_certificate_file", "line"): "bundle_read_password()",
+    ("lib/tls/local_node.c", "is_in_certificate_file", "line"): "bundle_read_password()",
     ("store/events/tag.c", "tag_list_sort", "sorted"): "it becomes the caller's list",
     ("store/events/tag_rule.c", "read_field", "text"): "its room is checked first",
     ("store/read/content_filter.c", "content_filter_add_tags", "list"): "find_tags()",

@@ -10,6 +10,7 @@ ALLOWED = {
     "lib": {"lib"},
     "store": {"lib", "protocol", "store"},
     "cluster-agent": {"cluster-agent", "lib", "protocol", "store"},
+    "connector": {"connector", "lib", "store"},
     "fcgi": {"fcgi", "lib", "protocol", "store"},
     "gateway": {"gateway", "lib", "protocol"},
     "launcher": {"launcher", "lib", "migrate", "store"},
@@ -42,6 +43,8 @@ def sees(header):
 
 @pytest.mark.parametrize("header,folder", [("db.h", "store/bdb/"),
                                            ("fcgiapp.h", "fcgi/"),
+                                           ("libpq-fe.h", "connector/postgres/"),
+                                           ("librdkafka/rdkafka.h", "connector/kafka.c"),
                                            ("nghttp2/nghttp2.h", "gateway/"),
                                            ("openssl/ssl.h", ("cluster-agent/", "gateway/",
                                                               "lib/tls/", "rillctl/")),

@@ -11,6 +11,7 @@ import source
 PAGES = {
     "cluster-agent/rill-agent": "cluster-agent/rill-agent.8",
     "fcgi/rill.fcgi": "fcgi/rill.fcgi.8",
+    "connector/rill-connector": "connector/rill-connector.8",
     "gateway/rill-gateway": "gateway/rill-gateway.8",
     "store/rillctl": "rillctl/rillctl.1",
 }

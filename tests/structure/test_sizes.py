@@ -25,6 +25,7 @@ STATE_MACHINES = {"cluster-agent/membership/coordinator.c", "cluster-agent/raft/
 # Whose parameters are the library's to choose.
 CALLED_BY_A_LIBRARY = {
     ("cluster-agent/transport/tls.c", "offer_key"),
+    ("connector/kafka.c", "on_connect"),
     ("fcgi/auth/tokens/provider.c", "on_progress"),
     ("gateway/http2/response.c", "read_out"),
     ("gateway/http2/session.c", "on_data"),

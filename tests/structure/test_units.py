@@ -18,6 +18,7 @@ APART = {
     "cluster-agent/raft/log_progress": "a file of its own, with its own format",
     "cluster-agent/transport/node_certificate": "rules that are tested without a connection",
     "fcgi/auth/password_checks": "a lock that knows nothing of passwords",
+    "fcgi/http/metrics/connectors": "one family of metrics, like its neighbors",
     "gateway/tcp/transactions": "call.c uses it too, by requests.h",
     "launcher/settings/kurrentdb_auth": "one section of the options, like kurrentdb_network",
     "migrate/preflight": "several steps use it, by migration.h",
@@ -25,7 +26,7 @@ APART = {
 }
 
 # What a program's main() begins is in a library, where tests can call it.
-MAINS = {"cluster-agent/main", "fcgi/worker/main", "gateway/main", "launcher/main"}
+MAINS = {"cluster-agent/main", "connector/main", "fcgi/worker/main", "gateway/main", "launcher/main"}
 
 
 def lines(path):

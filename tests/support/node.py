@@ -124,16 +124,17 @@ class Node:
     """
 
     host = "127.0.0.1"
+    connector = False  # whether it runs connectors
     usual_settings = {}  # of this build's nodes, unless a node has its own
 
     def __init__(self, data, port=None, workers=1, log=None, build=BUILD,
-                 projector=False, tcp=False, **settings):
+                 projector=False, tcp=False, connector=False, **settings):
         self.data, self.build = pathlib.Path(data), pathlib.Path(build)
         self.log = pathlib.Path(log or f"{data}.log")
         self.port = port or free_port()
         self.tcp_port = free_port() if tcp else None
         self.workers = workers
-        self.projector = projector
+        self.projector, self.connector = projector, connector
         self.settings = settings
         self.process = None
 
@@ -153,6 +154,8 @@ class Node:
             command += ["--tcp", str(self.tcp_port or "off")]
         if self.build == BUILD and not self.projector:
             command += ["--no-projector"]
+        if self.build == BUILD and not self.connector:
+            command += ["--no-connector"]
         usual = self.usual_settings if self.build == BUILD else {}
         for key, value in {**usual, **self.settings}.items():
             command += ["--set", f"{key}={json.dumps(value)}"]

@@ -20,7 +20,7 @@
 	"persistentsubscriptions/"
 
 #define MAX_EMPTY 1024 /* bytes of an empty request */
-#define MAX_CALLS 64   /* of all tables */
+#define MAX_CALLS 80   /* of all tables */
 
 /* What some calls can do that they could not in the server's first versions. */
 static char all[] = "all", deadline[] = "deadline_duration",

@@ -18,6 +18,8 @@ struct read_options;
 	"/event_store.client.persistent_subscriptions." \
 	"PersistentSubscriptions/"
 
+#define GRPC_CONNECTORS "/eventstore.connectors.v1.Connectors"
+
 struct grpc_method {
 	const char *path; /* see uri_match(); NULL ends a table */
 	void (*handle)(struct request *);
@@ -27,7 +29,7 @@ struct grpc_method {
 
 /* All tables.  The first two hold the duplex calls. */
 #define GRPC_DUPLEX_SERVICES 2
-#define GRPC_SERVICES        12
+#define GRPC_SERVICES        13
 extern const struct grpc_method *const grpc_services[GRPC_SERVICES];
 
 /*

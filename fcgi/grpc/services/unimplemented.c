@@ -27,14 +27,6 @@ refuse_registry(struct request *r)
 }
 
 static void
-refuse_connectors(struct request *r)
-{
-	fail_titled(r, ERR_NO_ROUTE, "Rill has no Connectors",
-	    "To send events to another system, run a consumer of a persistent "
-	    "subscription.");
-}
-
-static void
 refuse_redaction(struct request *r)
 {
 	fail_titled(r, ERR_NO_ROUTE, "Rill has no Redaction service",
@@ -55,10 +47,6 @@ const struct grpc_method grpc_unimplemented_methods[] = {
     {"/kurrentdb.protocol.v2.indexes.IndexesService/*", refuse_indexes,
 	HANDLER_READS, false},
     {"/kurrentdb.protocol.registry.v2.SchemaRegistryService/*", refuse_registry,
-	HANDLER_READS, false},
-    {"/eventstore.connectors.v1.ConnectorsCommandService/*", refuse_connectors,
-	HANDLER_READS, false},
-    {"/eventstore.connectors.v1.ConnectorsQueryService/*", refuse_connectors,
 	HANDLER_READS, false},
     {"/kurrent.client.redaction.Redaction/*", refuse_redaction, HANDLER_READS,
 	false},

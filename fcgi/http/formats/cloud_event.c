@@ -4,8 +4,6 @@
 
 #include "fcgi/http/formats/append_body.h"
 #include "fcgi/http/formats/cloud_event.h"
-#include "fcgi/http/formats/json_out.h"
-#include "fcgi/server/header.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/json/json.h"
@@ -13,38 +11,8 @@
 #include "lib/json/string.h"
 #include "store/events/page.h"
 
-#define BINARY "data_base64" /* kept of those whose data came so */
-#define TYPE   "datacontenttype"
-#define DATA   "data" /* kept of those whose data is an empty text */
-
 #define SECONDS "0000-00-00T00:00:00"
 #define ZONE    "+00:00"
-
-/* The member of an event's metadata that keeps a CloudEvent's attributes. */
-#define KEPT "cloudEvent"
-
-/*
- * Begin with the attributes that an event's metadata keeps.  False: it was not
- * written as a CloudEvent.
- */
-static bool
-find_kept(const struct event *ev, struct json_iter *it)
-{
-	struct json_value v;
-	struct json_iter members;
-	struct slice name;
-
-	if (!event_metadata_is_json(ev) || !json_parse(&v, ev->metadata, NULL))
-		return false;
-	json_iter_init(&members, v);
-	while (json_iter_member(&members, &name, &v))
-		if (json_says(name, slice_str(KEPT)) &&
-		    v.kind == JSON_KIND_OBJECT) {
-			json_iter_init(it, v);
-			return true;
-		}
-	return false;
-}
 
 static bool
 is_guid(struct guid *g, struct slice id)
@@ -93,7 +61,7 @@ cloud_name_print(struct buf *b, const struct event *ev)
 	struct json_iter it;
 	struct slice name;
 
-	if (!find_kept(ev, &it))
+	if (!cloud_find_kept(ev, &it))
 		return;
 	while (json_iter_member(&it, &name, &v))
 		if (v.kind == JSON_KIND_STRING && slice_is(name, "source"))
@@ -103,143 +71,6 @@ cloud_name_print(struct buf *b, const struct event *ev)
 	print_name(b, buf_slice(&source), buf_slice(&id));
 	buf_fini_part(&source, b);
 	buf_fini_part(&id, b);
-}
-
-/* Whether a media type is one of JSON; empty: it is. */
-static bool
-is_json_type(struct slice type)
-{
-	type = header_trim(slice_take(&type, ';'));
-	return type.n == 0 ||
-	       (type.n > 5 &&
-		   (header_is(slice_from(type, type.n - 5), "/json") ||
-		       header_is(slice_from(type, type.n - 5), "+json")));
-}
-
-/* What is known of an event that is printed. */
-struct printer {
-	struct buf *buf;
-	const struct entry *entry;
-	struct buf content_type;
-	bool is_kept, is_binary, is_empty_text;
-	bool has_id, has_source, has_subject, has_time;
-};
-
-static void
-record_attribute(struct printer *p, struct slice name)
-{
-	p->has_id = p->has_id || slice_is(name, "id");
-	p->has_source = p->has_source || slice_is(name, "source");
-	p->has_subject = p->has_subject || slice_is(name, "subject");
-	p->has_time = p->has_time || slice_is(name, "time");
-}
-
-/* An object, but for its end. */
-static void
-add_member(struct buf *b, struct slice name, struct slice value)
-{
-	buf_add_char(b, b->n == 0 ? '{' : ',');
-	buf_add_char(b, '"');
-	buf_add_slice(b, name);
-	buf_add_str(b, "\":");
-	buf_add_slice(b, value);
-}
-
-/* Older versions kept it twice, if it was sent twice: the last one counts. */
-static void
-print_content_type(struct printer *p, struct slice value)
-{
-	if (value.n == 0)
-		return;
-	json_unescape(&p->content_type, value);
-	add_member(p->buf, slice_str(TYPE), value);
-}
-
-static void
-print_kept(struct printer *p)
-{
-	struct json_iter it;
-	struct json_value v;
-	struct slice name, content_type = slice("", 0);
-
-	p->is_kept = find_kept(entry_subject(p->entry), &it);
-	while (p->is_kept && json_iter_member(&it, &name, &v)) {
-		p->is_binary = p->is_binary || slice_is(name, BINARY);
-		p->is_empty_text = p->is_empty_text || slice_is(name, DATA);
-		if (slice_is(name, BINARY) || slice_is(name, DATA))
-			continue;
-		if (slice_is(name, TYPE) && v.kind == JSON_KIND_STRING) {
-			content_type = v.text;
-			continue;
-		}
-		record_attribute(p, name);
-		add_member(p->buf, name, v.text);
-	}
-	print_content_type(p, content_type);
-}
-
-static void
-print_text(struct buf *b, const char *name, struct slice text)
-{
-	buf_add_str(b, name);
-	json_quote(b, text);
-}
-
-static void
-print_others(struct printer *p, struct slice source)
-{
-	const struct event *ev = entry_subject(p->entry);
-	char id[GUID_TEXT_LEN + 1], created[CLOCK_TEXT_SIZE];
-
-	guid_print(id, &ev->id);
-	clock_print(created, ev->created);
-	if (!p->has_id)
-		print_text(p->buf, ",\"id\":", slice_str(id));
-	if (!p->has_source)
-		print_text(p->buf, ",\"source\":", source);
-	if (!p->has_subject)
-		print_text(
-		    p->buf, ",\"subject\":", entry_subject_stream(p->entry));
-	if (!p->has_time)
-		print_text(p->buf, ",\"time\":", slice_str(created));
-	if ((ev->flags & EVENT_ERASED) != 0)
-		buf_add_str(p->buf, ",\"isredacted\":true");
-}
-
-static void
-print_data(struct printer *p)
-{
-	const struct event *ev = entry_subject(p->entry);
-	bool is_json = p->is_kept ? is_json_type(buf_slice(&p->content_type))
-				  : event_data_is_json(ev);
-
-	if (ev->data.n == 0 && !p->is_binary && !p->is_empty_text)
-		return;
-	if (!p->is_binary && is_json) {
-		buf_add_str(p->buf, ",\"data\":");
-		buf_add_slice(p->buf, ev->data);
-	} else if (!p->is_binary && p->is_kept && json_utf8_valid(ev->data)) {
-		print_text(p->buf, ",\"data\":", ev->data);
-	} else {
-		buf_add_str(p->buf, ",\"" BINARY "\":");
-		json_out_base64(p->buf, ev->data);
-	}
-}
-
-void
-cloud_event_print(
-    struct buf *b, const struct entry *e, struct slice source, bool with_data)
-{
-	struct printer p = {.buf = b, .entry = e};
-
-	print_text(
-	    b, "{\"specversion\":\"1.0\",\"type\":", entry_subject(e)->type);
-	print_kept(&p);
-	print_others(&p, source);
-	if (with_data)
-		print_data(&p);
-	buf_add_char(b, '}');
-	buf_fini_part(&p.content_type, b);
 }
 
 static size_t
@@ -310,7 +141,7 @@ buffer_for(struct cloud_event *c, struct slice name)
 		return &c->source;
 	if (slice_is(name, "type"))
 		return &c->type;
-	return slice_is(name, TYPE) ? &c->content_type : NULL;
+	return slice_is(name, CLOUD_TYPE) ? &c->content_type : NULL;
 }
 
 static enum err
@@ -372,11 +203,12 @@ read_attribute(struct new_events *b, struct cloud_event *c, struct slice name,
 	if (e != ERR_OK)
 		return e;
 	if (buffer != &c->type)
-		add_member(&c->kept, name, v.text);
+		cloud_add_member(&c->kept, name, v.text);
 	if (slice_is(name, "correlationid"))
-		add_member(&c->links, slice_str("$correlationId"), v.text);
+		cloud_add_member(
+		    &c->links, slice_str("$correlationId"), v.text);
 	if (slice_is(name, "causationid"))
-		add_member(&c->links, slice_str("$causationId"), v.text);
+		cloud_add_member(&c->links, slice_str("$causationId"), v.text);
 	return ERR_OK;
 }
 
@@ -405,12 +237,12 @@ read_data(struct new_events *b, struct cloud_event *c, struct slice name,
 		    "\"data_base64\", once.",
 		    b->n);
 	c->has_data = c->has_data || v.kind != JSON_KIND_NULL;
-	if (slice_is(name, BINARY) && v.kind == JSON_KIND_NULL)
+	if (slice_is(name, CLOUD_BINARY) && v.kind == JSON_KIND_NULL)
 		return ERR_OK;
-	if (slice_is(name, BINARY)) {
+	if (slice_is(name, CLOUD_BINARY)) {
 		c->is_binary = true;
 		buf_reset(&c->data);
-		return body_read_base64(b, BINARY, &v, &c->data);
+		return body_read_base64(b, CLOUD_BINARY, &v, &c->data);
 	}
 	if (v.kind != JSON_KIND_NULL || c->payload.n == 0)
 		c->payload = v.text;
@@ -421,7 +253,7 @@ enum err
 cloud_event_set(struct new_events *b, struct cloud_event *c, struct slice name,
     struct json_value v)
 {
-	if (slice_is(name, DATA) || slice_is(name, BINARY))
+	if (slice_is(name, CLOUD_DATA) || slice_is(name, CLOUD_BINARY))
 		return read_data(b, c, name, v);
 	if (v.kind == JSON_KIND_NULL)
 		return ERR_OK;
@@ -437,16 +269,18 @@ decode_data(struct new_events *b, struct cloud_event *c)
 	struct json_value v;
 
 	if (c->is_binary) {
-		add_member(&c->kept, slice_str(BINARY), slice_str("true"));
+		cloud_add_member(
+		    &c->kept, slice_str(CLOUD_BINARY), slice_str("true"));
 		c->payload = buf_slice(&c->data);
 		return ERR_OK;
 	}
 	if (c->is_raw && c->content_type.n == 0) { /* its type is not given */
-		add_member(&c->kept, slice_str(BINARY), slice_str("true"));
+		cloud_add_member(
+		    &c->kept, slice_str(CLOUD_BINARY), slice_str("true"));
 		return ERR_OK;
 	}
 	c->is_json =
-	    c->payload.n > 0 && is_json_type(buf_slice(&c->content_type));
+	    c->payload.n > 0 && cloud_is_json_type(buf_slice(&c->content_type));
 	if (c->is_raw && c->is_json)
 		return body_parse(b, &c->payload, &v);
 	if (c->is_raw || c->is_json || c->payload.n == 0)
@@ -463,7 +297,8 @@ decode_data(struct new_events *b, struct cloud_event *c)
 	json_unescape(&c->data, c->payload);
 	c->payload = buf_slice(&c->data);
 	if (c->payload.n == 0)
-		add_member(&c->kept, slice_str(DATA), slice_str("\"\""));
+		cloud_add_member(
+		    &c->kept, slice_str(CLOUD_DATA), slice_str("\"\""));
 	return ERR_OK;
 }
 
@@ -491,7 +326,7 @@ any_failed(const struct cloud_event *c)
 static void
 print_metadata(struct buf *b, const struct cloud_event *c)
 {
-	add_member(b, slice_str(KEPT), buf_slice(&c->kept));
+	cloud_add_member(b, slice_str(CLOUD_KEPT), buf_slice(&c->kept));
 	if (c->links.n > 0) {
 		buf_add_char(b, ',');
 		buf_add_slice(b, slice_from(buf_slice(&c->links), 1));

@@ -14,14 +14,11 @@
 #include "lib/err.h"
 #include "lib/guid.h"
 #include "lib/json/json.h"
+#include "store/events/cloud_json.h"
 
 struct new_events;
 struct entry;
 struct event;
-
-/* As a JSON object; source is that of events that have none of their own. */
-void cloud_event_print(
-    struct buf *, const struct entry *, struct slice source, bool with_data);
 
 /* Read one object, or an array of them, perhaps none.  As body_read_batch(). */
 enum err cloud_event_read(struct new_events *, struct slice text);

@@ -189,6 +189,8 @@ json_line_print_message(struct buf *b, const struct entry *e, int64_t number)
 	guid_print(id, &e->answer);
 	print_members(b, e, number, true);
 	print_text(b, ",\"messageId\":", slice_str(id));
+	if (e->retries > 0)
+		print_int(b, ",\"retryCount\":", e->retries);
 	if (e->order_key != 0)
 		buf_printf(b, ",\"orderKey\":\"%016llx\"",
 		    (unsigned long long)e->order_key);

@@ -1,9 +1,9 @@
 #include "config.h"
 
 #include <assert.h>
-#include <nettle/base64.h>
 
 #include "fcgi/http/formats/json_out.h"
+#include "lib/json/base64.h"
 #include "lib/json/json.h"
 
 #define LINE_SIZE (1 + 2 * JSON_OUT_MAX_DEPTH)
@@ -99,13 +99,7 @@ json_out_plain(struct json_out *o, struct slice s)
 void
 json_out_base64(struct buf *b, struct slice bytes)
 {
-	size_t n = BASE64_ENCODE_RAW_LENGTH(bytes.n);
-	char *p = buf_room(b, n + 2);
-
-	if (p == NULL)
-		return;
-	*p = '"';
-	base64_encode_raw(p + 1, bytes.n, (const uint8_t *)bytes.p);
-	p[1 + n] = '"';
-	buf_end(b, p + n + 2);
+	buf_add_char(b, '"');
+	base64_add(b, bytes);
+	buf_add_char(b, '"');
 }

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "fcgi/http/caching.h"
+#include "fcgi/http/metrics/connectors.h"
 #include "fcgi/http/metrics/kurrentdb_names.h"
 #include "fcgi/http/response.h"
 #include "fcgi/http/routes/routes.h"
@@ -327,6 +328,8 @@ print_statistics(
 		print_store(p, s);
 	if (s->is_open && inventory_read(&inventory, r) == ERR_OK)
 		print_inventory(p, inventory);
+	if (s->is_open)
+		connectors_print_metrics(p, r);
 	print_machine(p, s);
 	kurrentdb_names_print(r, s, inventory);
 	free(inventory);

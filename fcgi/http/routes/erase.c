@@ -18,6 +18,7 @@
 #include "lib/alloc.h"
 #include "lib/identity.h"
 #include "lib/log.h"
+#include "store/connectors/senders.h"
 #include "store/events/tag.h"
 #include "store/maintenance/erasure/erase.h"
 #include "store/maintenance/erasure/parked_scan.h"
@@ -33,6 +34,7 @@ struct findings {
 	struct traces traces;
 	struct partition_scan partitions;
 	struct parked_scan parked;
+	struct senders senders;
 };
 
 /* Returns what is wrong with the member, or NULL. */
@@ -222,6 +224,20 @@ print_parked(struct json_out *o, const struct parked_scan *s)
 }
 
 static void
+print_senders(struct json_out *o, const struct senders *s)
+{
+	const char *id;
+	json_t *unused;
+
+	json_out_open_member(o, "connectors", '[');
+	json_object_foreach(s->ids, id, unused) {
+		json_out_item(o);
+		json_out_string(o, slice_str(id));
+	}
+	json_out_close(o, ']');
+}
+
+static void
 print_result(
     struct request *r, const struct erase *er, const struct findings *f)
 {
@@ -238,6 +254,7 @@ print_result(
 	print_traces(&o, er, &f->traces);
 	print_partitions(&o, &f->partitions);
 	print_parked(&o, &f->parked);
+	print_senders(&o, &f->senders);
 	json_out_bool_member(&o, "moreCopies",
 	    f->traces.has_more || f->partitions.has_more ||
 		f->parked.n == PARKED_SCAN_MAX);
@@ -250,6 +267,7 @@ record_event(void *arg, const struct entry *e)
 {
 	struct findings *f = arg;
 
+	senders_add(&f->senders, e);
 	traces_add(&f->traces, e);
 	if (f->traces.readers.n > 0)
 		partition_scan_add(&f->partitions, e);
@@ -313,11 +331,14 @@ run_erasure(struct request *r, struct erase er)
 
 	er.each = record_event;
 	er.arg = &f;
+	if (e == ERR_OK)
+		e = senders_init(&f.senders, st);
 	if (e == ERR_OK && (e = erase_run(st, &er)) == ERR_OK &&
 	    (e = follow_up(st, &f)) == ERR_OK)
 		print_result(r, &er, &f);
 	else
 		fail_erasure(r, &er, e);
+	senders_fini(&f.senders);
 	parked_scan_fini(&f.parked);
 	partition_scan_fini(&f.partitions);
 	traces_fini(&f.traces);

@@ -20,10 +20,11 @@
 #include "fcgi/service/members.h"
 #include "fcgi/service/node_info.h"
 #include "fcgi/service/operations.h"
-#include "fcgi/service/projections/projector.h"
+#include "fcgi/service/sidecar.h"
 #include "lib/array_size.h"
 #include "lib/config/conf.h"
 #include "lib/config/tls.h"
+#include "lib/files/data_folder.h"
 #include "lib/identity.h"
 #include "lib/net/address.h"
 
@@ -121,7 +122,9 @@ info(struct request *r)
 	add_state(&o, r->server);
 	/* The reference's own projections write what are indexes here. */
 	json_out_string_member(&o, "projectionsMode",
-	    slice_str(projector_is_running(c->data) ? "All" : "System"));
+	    slice_str(sidecar_is_running(c->data, DATA_PROJECTOR_SOCKET)
+			  ? "All"
+			  : "System"));
 	if (r->http->wanted.type == MEDIA_JSON ||
 	    c->state_names == CONF_STATES_LEADER) {
 		add_own_members(&o, c->cluster);
@@ -267,6 +270,10 @@ static const struct option {
 	"Users and addresses that may report a client's address."),
     OPTION(trusted_gateways, NAMES, "access",
 	"Users and addresses that may also sign clients in."),
+    OPTION(connector_hosts, NAMES, "access",
+	"Hosts that connectors may reach, if it is set."),
+    OPTION(connector_key_file, TEXT, "access",
+	"File with the key that encrypts connectors' secrets."),
     {"sign_in", "access", "Whether callers must sign in.", WORD,
 	offsetof(struct conf, sign_in), sign_ins},
     {"anonymous_access", "access",
@@ -446,7 +453,8 @@ show_options(struct request *r)
 static void
 subsystems(struct request *r)
 {
-	bool projects = projector_is_running(r->server->conf->data);
+	bool projects =
+	    sidecar_is_running(r->server->conf->data, DATA_PROJECTOR_SOCKET);
 
 	buf_add_str(&r->reply.body, projects ? "[\"Projections\"]" : "[]");
 }

@@ -11,7 +11,9 @@
 #include "fcgi/service/projections/projections.h"
 #include "fcgi/service/projections/projector.h"
 #include "fcgi/service/projections/status.h"
+#include "fcgi/service/sidecar.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/identity.h"
 #include "store/audit/record.h"
 #include "store/projections/built_in.h"
@@ -65,7 +67,8 @@ json_t *
 projections_ask(struct request *r, json_t *request, const char *wanted)
 {
 	json_t *response = NULL, *found;
-	enum err e = projector_ask(r->server->conf->data, request, &response);
+	enum err e = sidecar_ask(
+	    r->server->conf->data, DATA_PROJECTOR_SOCKET, request, &response);
 
 	found = json_incref(json_object_get(response, wanted));
 	if (found == NULL)
@@ -93,7 +96,7 @@ check_source(
 {
 	struct slice source = projection_text(definition, "query");
 	json_t *response = NULL, *found, *fault;
-	enum err e = projector_ask(r->server->conf->data,
+	enum err e = sidecar_ask(r->server->conf->data, DATA_PROJECTOR_SOCKET,
 	    json_pack("{s:O, s:O?, s:O?}", "check",
 		json_object_get(definition, "query"), "dialect",
 		json_object_get(definition, "dialect"), "as", author),

@@ -9,9 +9,11 @@
 #include "fcgi/service/projections/owner.h"
 #include "fcgi/service/projections/projector.h"
 #include "fcgi/service/projections/status.h"
+#include "fcgi/service/sidecar.h"
 #include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "store/process/transaction.h"
 #include "store/projections/built_in.h"
 #include "store/projections/migrated.h"
@@ -235,7 +237,9 @@ projection_status(struct request *r, const struct projection_view *s,
     const struct projection_visitor *t)
 {
 	return report_status(r, s,
-	    s->is_builtin || projector_is_running(r->server->conf->data), t);
+	    s->is_builtin || sidecar_is_running(
+				 r->server->conf->data, DATA_PROJECTOR_SOCKET),
+	    t);
 }
 
 struct list_context {
@@ -292,7 +296,8 @@ projections_each(struct request *r, enum projections_kind which,
 	};
 	struct list_context a = {.visitor = t,
 	    .request = r,
-	    .has_projector = projector_is_running(r->server->conf->data)};
+	    .has_projector = sidecar_is_running(
+		r->server->conf->data, DATA_PROJECTOR_SOCKET)};
 	enum err e = lists[which].has_builtin ? add_builtin(r, t) : ERR_OK;
 	size_t mode;
 
@@ -342,7 +347,7 @@ projection_touch(const struct request *r, const struct projection_view *s)
 {
 	if (slice_is(
 		projection_text(s->projection.definition, "mode"), "Transient"))
-		projector_notify(r->server->conf->data,
+		sidecar_notify(r->server->conf->data, DATA_PROJECTOR_SOCKET,
 		    json_pack("{s:s%}", "used", s->name.p, s->name.n));
 }
 

@@ -7,6 +7,8 @@ import { fill, h } from "./dom.js";
 import { checkAccessView } from "./check_access.js";
 import { appendView } from "./streams/append.js";
 import { categoriesView } from "./streams/categories.js";
+import { connectorView, connectorsView } from "./connectors/connectors.js";
+import { newConnectorView } from "./connectors/settings.js";
 import { eventView } from "./streams/event.js";
 import { groupView, newGroupView } from "./groups/group.js";
 import { groupsView } from "./groups/groups.js";
@@ -40,6 +42,9 @@ const routes = [
   [/^projections$/, "projections", projectionsView],
   [/^projections\/new$/, "projections", newProjectionView],
   [/^projection\/([^/]+)$/, "projections", projectionView],
+  [/^connectors$/, "connectors", connectorsView],
+  [/^connectors\/new$/, "connectors", newConnectorView],
+  [/^connector\/([^/]+)$/, "connectors", connectorView],
   [/^append(?:\/([^/]+))?$/, "streams", appendView],
   [/^users$/, "users", usersView],
   [/^users\/new$/, "users", newUserView],
@@ -130,6 +135,7 @@ async function show() {
     if (link.dataset.nav === name) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
     if (link.dataset.nav === "users") link.hidden = isInsecure() || !isIn("$admins");
+    if (link.getAttribute("data-nav") === "connectors") link.toggleAttribute("hidden", !isIn("$admins"));
   }
   sayWho();
   document.title = "Rill";

@@ -313,7 +313,8 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 	    "strict_url, state_names, http_cache_seconds, "
 	    "dashboard_metrics, disabled_routes, anonymous_gossip, "
 	    "kurrentdb_limits, stats_stream_seconds, "
-	    "scavenge_history_days, grpc_compression, "
+	    "scavenge_history_days, grpc_compression, connector_hosts, "
+	    "connector_key_file, "
 	    "tcp_port, "
 	    "secure_tcp_port, tls, "
 	    "cluster";
@@ -518,7 +519,8 @@ what_editors_add_is_read_over(void **state)
 	    "strict_url, state_names, http_cache_seconds, "
 	    "dashboard_metrics, disabled_routes, anonymous_gossip, "
 	    "kurrentdb_limits, stats_stream_seconds, "
-	    "scavenge_history_days, grpc_compression, "
+	    "scavenge_history_days, grpc_compression, connector_hosts, "
+	    "connector_key_file, "
 	    "tcp_port, "
 	    "secure_tcp_port, tls, "
 	    "cluster");

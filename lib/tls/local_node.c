@@ -10,8 +10,7 @@
 #include "lib/config/conf.h"
 #include "lib/tls/bundle.h"
 #include "lib/tls/certificates.h"
-#include "rillctl/client/address.h"
-#include "rillctl/client/tls.h"
+#include "lib/tls/local_node.h"
 
 static const struct conf *local;
 /* The node serves it for a while after the file was replaced. */
@@ -140,9 +139,8 @@ install_verifier(CURL *easy, void *context, void *unused)
 	return CURLE_OK;
 }
 
-/* A libcurl with another TLS library keeps its own checks. */
-static void
-trust_local_node(CURL *easy, const struct conf *conf)
+void
+local_node_trust(CURL *easy, const struct conf *conf)
 {
 	const char *library = curl_version_info(CURLVERSION_NOW)->ssl_version;
 
@@ -154,24 +152,4 @@ trust_local_node(CURL *easy, const struct conf *conf)
 	curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
 	/* libcurl fails if its file of roots is missing, as in a container. */
 	curl_easy_setopt(easy, CURLOPT_CAINFO, NULL);
-}
-
-void
-ctl_tls_configure(CURL *easy, const struct ctl_address *a)
-{
-	if (a->login != NULL) {
-		curl_easy_setopt(easy, CURLOPT_HTTPAUTH, CURLAUTH_BASIC);
-		curl_easy_setopt(easy, CURLOPT_USERNAME, a->login);
-		curl_easy_setopt(easy, CURLOPT_PASSWORD, a->password);
-	}
-	if (a->authorities != NULL)
-		curl_easy_setopt(easy, CURLOPT_CAINFO, a->authorities);
-	else if (a->local != NULL && a->local->tls != NULL)
-		trust_local_node(easy, a->local);
-	if (a->trusts_any) {
-		curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 0L);
-		curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
-	}
-	curl_easy_setopt(easy, CURLOPT_SSLCERT, a->certificate);
-	curl_easy_setopt(easy, CURLOPT_SSLKEY, a->key);
 }

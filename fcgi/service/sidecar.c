@@ -7,9 +7,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "fcgi/service/projections/projector.h"
+#include "fcgi/service/sidecar.h"
 #include "lib/buf.h"
-#include "lib/files/data_folder.h"
 #include "lib/net/unix_socket.h"
 
 #define TIMEOUT_S    15
@@ -18,17 +17,10 @@
 #define POLL_MS      50
 #define MAX_RESPONSE 1048576 /* bytes */
 
-/* A connected socket, or minus the errno. */
-static int
-open_connection(const char *folder)
-{
-	return unix_socket_connect(folder, DATA_PROJECTOR_SOCKET, TIMEOUT_S);
-}
-
 bool
-projector_is_running(const char *folder)
+sidecar_is_running(const char *folder, const char *name)
 {
-	int fd = open_connection(folder);
+	int fd = unix_socket_connect(folder, name, TIMEOUT_S);
 
 	if (fd >= 0)
 		close(fd);
@@ -43,10 +35,11 @@ send_line(int fd, const char *text)
 }
 
 void
-projector_notify(const char *folder, json_t *notice)
+sidecar_notify(const char *folder, const char *name, json_t *notice)
 {
 	char *text = json_dumps(notice, JSON_COMPACT);
-	int fd = text != NULL ? open_connection(folder) : -1;
+	int fd =
+	    text != NULL ? unix_socket_connect(folder, name, TIMEOUT_S) : -1;
 
 	if (fd >= 0) {
 		send_line(fd, text);
@@ -89,31 +82,32 @@ exchange(int fd, json_t *request, json_t **response)
 	return e;
 }
 
-/* As open_connection(), also where the node has been started just now. */
+/* As unix_socket_connect(), also where the node has been started just now. */
 static int
-await_connection(const char *folder)
+await_connection(const char *folder, const char *name)
 {
-	int fd = open_connection(folder);
+	int fd = unix_socket_connect(folder, name, TIMEOUT_S);
 	int waited;
 
 	for (waited = 0; (fd == -ENOENT && waited < UNKNOWN_MS) ||
 			 (fd == -ECONNREFUSED && waited < START_MS);
 	     waited += POLL_MS) {
 		poll(NULL, 0, POLL_MS);
-		fd = open_connection(folder);
+		fd = unix_socket_connect(folder, name, TIMEOUT_S);
 	}
 	return fd;
 }
 
 enum err
-projector_ask(const char *folder, json_t *request, json_t **response)
+sidecar_ask(
+    const char *folder, const char *name, json_t *request, json_t **response)
 {
 	int fd;
 	enum err e;
 
 	if (request == NULL)
 		return ERR_INVALID;
-	fd = await_connection(folder);
+	fd = await_connection(folder, name);
 	if (fd >= 0) {
 		e = exchange(fd, request, response);
 		close(fd);

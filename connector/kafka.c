@@ -1,0 +1,403 @@
+/*
+ * kafka - a sink that is an idempotent producer.
+ *
+ * A page counts as written up to the first message that the brokers have not
+ * acknowledged.
+ *
+ * Idempotence alone does not keep the order: if a broker refuses a producer's
+ * first batch, it accepts the second.  So no more is in flight than fits into
+ * one batch, and nothing is sent before a flush.
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <librdkafka/rdkafka.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "connector/sink.h"
+#include "lib/alloc.h"
+#include "lib/array_size.h"
+#include "lib/config/conf.h"
+#include "lib/json/string.h"
+#include "lib/net/egress.h"
+#include "lib/regex/pattern.h"
+
+#define EXTRACTION  "partitionKeyExtraction:"
+#define METADATA_MS 1000       /* for one try */
+#define SCRAM_FIXED 0x02060100 /* earlier versions send their nonce twice */
+#define POLL_MS     100
+
+/*
+ * In bytes: the default of batch.size, and upper bounds of what framing adds.
+ */
+#define BATCH_BYTES      1000000
+#define REQUEST_OVERHEAD 500
+#define MESSAGE_OVERHEAD 50
+#define HEADER_OVERHEAD  7
+
+struct producer {
+	struct run *run;
+	rd_kafka_t *kafka;
+	rd_kafka_topic_t *topic;
+	enum { KEY_STREAM, KEY_MATCH, KEY_SUFFIX, KEY_HEADERS } key_source;
+	const char *expression;
+	struct pattern *pattern;
+	struct buf key;
+	bool with_system_headers;
+
+	const char *_Atomic refusal; /* set by a broker's thread */
+	char last_error[CONNECTOR_WHY_SIZE];
+	bool is_locked_out; /* by a password or a certificate */
+	size_t pending, pending_bytes, batch_bytes;
+	struct record *failed; /* the page's first failure, or its end */
+	rd_kafka_resp_err_t failure;
+};
+
+/* It also covers the brokers that others advertise.  id is HOST:PORT. */
+static int
+on_connect(
+    int fd, const struct sockaddr *to, int length, const char *id, void *arg)
+{
+	struct producer *p = arg;
+	const char *colon = strrchr(id, ':'), *refusal;
+	char *host =
+	    xstrndup(id, colon != NULL ? (size_t)(colon - id) : strlen(id));
+
+	refusal =
+	    egress_check(&p->run->call.node->conf->connector_hosts, host, to);
+	free(host);
+	if (refusal == NULL)
+		return connect(fd, to, (socklen_t)length) == 0 ||
+			       errno == EINPROGRESS
+			   ? 0
+			   : errno;
+	p->refusal = refusal;
+	return EACCES;
+}
+
+static void
+on_error(rd_kafka_t *kafka, int error, const char *reason, void *arg)
+{
+	struct producer *p = arg;
+
+	(void)kafka;
+	if (error != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN && !p->is_locked_out)
+		connector_refuse(p->last_error, "%s", reason);
+	p->is_locked_out |= error == RD_KAFKA_RESP_ERR__AUTHENTICATION ||
+			    error == RD_KAFKA_RESP_ERR__SSL;
+}
+
+static void
+record_failure(struct producer *p, struct record *r, rd_kafka_resp_err_t e)
+{
+	if (r < p->failed) {
+		p->failed = r;
+		p->failure = e;
+	}
+}
+
+/* _private is the documented place of a message's opaque. */
+static void
+on_delivery(rd_kafka_t *kafka, const rd_kafka_message_t *m, void *arg)
+{
+	struct producer *p = arg;
+
+	(void)kafka;
+	p->pending--;
+	if (m->err != RD_KAFKA_RESP_ERR_NO_ERROR)
+		record_failure(p, m->_private, m->err);
+}
+
+static bool
+explain_error(const struct producer *p, rd_kafka_resp_err_t e)
+{
+	const char *refusal = p->refusal;
+
+	if (strstr(p->last_error, "SCRAM") != NULL &&
+	    rd_kafka_version() < SCRAM_FIXED)
+		return connector_refuse(p->run->why,
+		    "Kafka: %s. With Kafka 4, SCRAM needs librdkafka 2.6.1; "
+		    "this is %s.",
+		    p->last_error, rd_kafka_version_str());
+	if (refusal != NULL)
+		return connector_refuse(p->run->why,
+		    "A Kafka broker may not be reached: %s. %s", refusal,
+		    p->last_error);
+	return connector_refuse(
+	    p->run->why, "Kafka: %s. %s", rd_kafka_err2str(e), p->last_error);
+}
+
+static const char *
+protocol_of(json_t *s)
+{
+	const char *key = "authentication:securityProtocol";
+
+	if (setting_is(s, key, "saslSsl"))
+		return "sasl_ssl";
+	return setting_is(s, key, "saslPlaintext") ? "sasl_plaintext"
+						   : setting_text(s, key);
+}
+
+static const char *
+mechanism_of(json_t *s)
+{
+	const char *key = "authentication:saslMechanism";
+
+	if (setting_is(s, key, "plain"))
+		return "PLAIN";
+	return setting_is(s, key, "scramSha256") ? "SCRAM-SHA-256"
+						 : "SCRAM-SHA-512";
+}
+
+/*
+ * The partitioner is librdkafka's default, as in KurrentDB: a move keeps keys
+ * in place.
+ */
+static bool
+set_properties(rd_kafka_conf_t *conf, struct run *r)
+{
+	json_t *s = r->settings;
+	char timeout[BUF_INT_SIZE + 1] = "";
+	const char *const properties[][2] = {
+	    {"bootstrap.servers", setting_text(s, "bootstrapServers")},
+	    {"client.id", r->id},
+	    {"enable.idempotence", "true"},
+	    {"enable.gapless.guarantee", "true"},
+	    {"linger.ms", "900"},
+	    {"message.timeout.ms", timeout},
+	    {"message.max.bytes", setting_text(s, "maxMessageBytes")},
+	    {"compression.type", setting_text(s, "compression:type")},
+	    {"compression.level", setting_text(s, "compression:level")},
+	    {"socket.nagle.disable", "true"},
+	    {"reconnect.backoff.max.ms", "1000"},
+	    {"security.protocol", protocol_of(s)},
+	    {"sasl.mechanisms", mechanism_of(s)},
+	    {"sasl.username", setting_text(s, "authentication:username")},
+	    {"sasl.password", setting_text(s, "authentication:password")},
+	    {"ssl.ca.pem", setting_text(s, "tls:ca")},
+	};
+	size_t i;
+
+	buf_print_int(
+	    timeout, 1000 * setting_number(s, "resilience:commandTimeout"));
+	for (i = 0; i < ARRAY_SIZE(properties); i++)
+		if (*properties[i][1] != '\0' &&
+		    rd_kafka_conf_set(conf, properties[i][0], properties[i][1],
+			r->why, sizeof(r->why)) != RD_KAFKA_CONF_OK)
+			return false;
+	return true;
+}
+
+static bool
+create_producer(struct producer *p)
+{
+	rd_kafka_conf_t *conf = rd_kafka_conf_new();
+	struct run *r = p->run;
+
+	rd_kafka_conf_set_opaque(conf, p);
+	rd_kafka_conf_set_log_cb(conf, NULL);
+	rd_kafka_conf_set_connect_cb(conf, on_connect);
+	rd_kafka_conf_set_error_cb(conf, on_error);
+	rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
+	if (!set_properties(conf, r) ||
+	    (p->kafka = rd_kafka_new(
+		 RD_KAFKA_PRODUCER, conf, r->why, sizeof(r->why))) == NULL) {
+		rd_kafka_conf_destroy(conf);
+		return connector_refuse(r->why, "Kafka: %s", r->why);
+	}
+	p->topic = rd_kafka_topic_new(
+	    p->kafka, setting_text(r->settings, "topic"), NULL);
+	return p->topic != NULL || explain_error(p, rd_kafka_last_error());
+}
+
+/* Without this, a wrong password would only show when messages time out. */
+static bool
+await_broker(struct producer *p)
+{
+	int64_t tries =
+	    setting_number(p->run->settings, "resilience:connectionTimeout");
+	const struct rd_kafka_metadata *unused;
+	rd_kafka_resp_err_t e;
+
+	if (p->run->is_test)
+		tries = MIN(tries, 5);
+	do {
+		e = rd_kafka_metadata(
+		    p->kafka, 0, p->topic, &unused, METADATA_MS);
+		rd_kafka_poll(p->kafka, 0);
+	} while (e != RD_KAFKA_RESP_ERR_NO_ERROR && --tries > 0 &&
+		 !p->is_locked_out && !run_is_stopping);
+	if (e != RD_KAFKA_RESP_ERR_NO_ERROR)
+		return explain_error(p, e);
+	rd_kafka_metadata_destroy(unused);
+	return true;
+}
+
+static bool
+choose_key_source(struct producer *p, json_t *s)
+{
+	p->expression = setting_text(s, EXTRACTION "expression");
+	if (setting_is(s, EXTRACTION "enabled", "false"))
+		p->key_source = KEY_STREAM;
+	else if (setting_is(s, EXTRACTION "source", "streamSuffix"))
+		p->key_source = KEY_SUFFIX;
+	else if (setting_is(s, EXTRACTION "source", "headers"))
+		p->key_source = KEY_HEADERS;
+	else if (setting_is(s, EXTRACTION "source", "stream") &&
+		 *p->expression != '\0')
+		p->key_source = KEY_MATCH;
+	return p->key_source != KEY_MATCH ||
+	       pattern_new(&p->pattern, slice_str(p->expression), p->run->why);
+}
+
+static void
+close_producer(void *arg)
+{
+	struct producer *p = arg;
+
+	if (p->topic != NULL)
+		rd_kafka_topic_destroy(p->topic);
+	if (p->kafka != NULL)
+		rd_kafka_destroy(p->kafka);
+	pattern_free(&p->pattern);
+	buf_fini(&p->key);
+	free(p);
+}
+
+static void *
+open_producer(struct run *r)
+{
+	struct producer *p = xcalloc(1, sizeof(*p));
+
+	p->run = r;
+	p->batch_bytes = (size_t)MIN(
+	    BATCH_BYTES, setting_number(r->settings, "maxMessageBytes"));
+	p->with_system_headers =
+	    setting_is(r->settings, "headers:ignoreSystem", "false");
+	if (choose_key_source(p, r->settings) && create_producer(p) &&
+	    await_broker(p))
+		return p;
+	close_producer(p);
+	return NULL;
+}
+
+static struct slice
+join_headers(struct producer *p, struct record *r)
+{
+	struct slice names = slice_str(p->expression);
+	struct json_value v;
+
+	buf_reset(&p->key);
+	while (names.n > 0) {
+		v = json_member(record_metadata(r),
+		    record_keep(r, slice_trim(slice_take(&names, ','))).p);
+		if (v.kind == JSON_KIND_NULL)
+			continue;
+		buf_add(&p->key, "-", p->key.n > 0);
+		buf_add_slice(&p->key, record_text(r, v));
+	}
+	return buf_slice(&p->key);
+}
+
+/* Where nothing can be extracted, it is the stream. */
+static struct slice
+key_of(struct producer *p, struct record *r)
+{
+	struct slice key = r->stream, rest = r->stream;
+
+	if (p->key_source == KEY_MATCH)
+		key = pattern_extract(p->pattern, r->stream);
+	else if (p->key_source == KEY_HEADERS)
+		key = join_headers(p, r);
+	while (p->key_source == KEY_SUFFIX && rest.p != NULL)
+		key = slice_take(&rest, '-');
+	return key.n > 0 ? key : r->stream;
+}
+
+static void
+add_header(void *headers, struct slice name, struct slice value)
+{
+	rd_kafka_header_add(
+	    headers, name.p, (ssize_t)name.n, value.p, (ssize_t)value.n);
+}
+
+static size_t
+size_of_headers(const rd_kafka_headers_t *headers)
+{
+	size_t i, n, sum = 0;
+	const void *value;
+	const char *name;
+
+	for (i = 0; rd_kafka_header_get_all(headers, i, &name, &value, &n) ==
+		    RD_KAFKA_RESP_ERR_NO_ERROR;
+	     i++)
+		sum += strlen(name) + n + HEADER_OVERHEAD;
+	return sum;
+}
+
+static void
+await_acknowledgements(struct producer *p)
+{
+	while (p->pending > 0)
+		rd_kafka_flush(p->kafka, POLL_MS);
+	p->pending_bytes = 0;
+}
+
+static void
+produce(struct producer *p, struct record *r, const rd_kafka_headers_t *shared)
+{
+	rd_kafka_headers_t *headers = rd_kafka_headers_copy(shared);
+	const struct slice key = key_of(p, r), data = r->event.data;
+	rd_kafka_resp_err_t e = RD_KAFKA_RESP_ERR__CRIT_SYS_RESOURCE;
+	size_t size;
+
+	record_add_headers(r, &(struct header_visitor){
+				  add_header, headers, p->with_system_headers});
+	size = key.n + data.n + size_of_headers(headers) + MESSAGE_OVERHEAD;
+	if (p->pending_bytes + size + REQUEST_OVERHEAD > p->batch_bytes)
+		await_acknowledgements(p);
+	if (r < p->failed && !buf_failed(&p->key))
+		e = rd_kafka_producev(p->kafka, RD_KAFKA_V_RKT(p->topic),
+		    RD_KAFKA_V_KEY(key.p, key.n),
+		    RD_KAFKA_V_VALUE((void *)(uintptr_t)data.p, data.n),
+		    RD_KAFKA_V_HEADERS(headers), RD_KAFKA_V_OPAQUE(r),
+		    RD_KAFKA_V_END);
+	if (e != RD_KAFKA_RESP_ERR_NO_ERROR) {
+		rd_kafka_headers_destroy(headers);
+		record_failure(p, r, e);
+		return;
+	}
+	p->pending++;
+	p->pending_bytes += size;
+}
+
+static size_t
+write_messages(void *arg, struct record *records, size_t n)
+{
+	rd_kafka_headers_t *shared = rd_kafka_headers_new(8);
+	struct producer *p = arg;
+	struct record *r;
+
+	p->last_error[0] = '\0';
+	p->refusal = NULL;
+	p->is_locked_out = false;
+	p->failed = records + n;
+	run_add_headers(
+	    p->run, &(struct header_visitor){.add = add_header, .arg = shared});
+	for (r = records; r < p->failed; r++)
+		produce(p, r, shared);
+	rd_kafka_headers_destroy(shared);
+	await_acknowledgements(p);
+	if (p->failed == records + n)
+		return n;
+	explain_error(p, p->failure);
+	if (p->failure == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE ||
+	    p->failure == RD_KAFKA_RESP_ERR_INVALID_RECORD)
+		run_blame_event(p->run, p->failed);
+	return (size_t)(p->failed - records);
+}
+
+const struct sink kafka_sink = {open_producer, write_messages, close_producer};

@@ -1,0 +1,217 @@
+#include "config.h"
+
+#include <endian.h>
+#include <stdlib.h>
+
+#include "connector/postgres/table.h"
+#include "lib/alloc.h"
+
+#define COLUMNS                                                         \
+	"position, stream, number, type, id, created, data, metadata, " \
+	"raw_data, raw_metadata"
+#define NCOLUMNS 10
+
+#define EPOCH_2000_US INT64_C(946684800000000)
+#define JSONB_VERSION 1
+#define SEND_BYTES    65536
+
+/* Which parts of an event go as bytes although they are JSON. */
+enum { RAW_DATA = 1, RAW_METADATA = 2 };
+
+/* SCHEMA.TABLE, or rill_ and the connector's id. */
+char *
+table_name(const struct run *r)
+{
+	const char *given = setting_text(r->settings, "table"),
+		   *p = *given != '\0' ? given : r->id;
+	char *name = xmalloc(3 * strlen(p) + sizeof("\"rill_\""));
+	char *end = mempcpy(name, "\"rill_", *given != '\0' ? 1 : 6);
+
+	for (; *p != '\0'; p++)
+		if (*p == '.')
+			end = mempcpy(end, "\".\"", 3);
+		else if (*p == '"')
+			end = mempcpy(end, "\"\"", 2);
+		else
+			*end++ = *p == '-' && *given == '\0' ? '_' : *p;
+	memcpy(end, "\"", 2);
+	return name;
+}
+
+bool
+table_prepare(struct database *db, const char *name)
+{
+	return database_ensure_table(db, name,
+		   "position bigint PRIMARY KEY, stream text NOT NULL, number "
+		   "bigint NOT NULL, type text NOT NULL, id uuid NOT NULL, "
+		   "created timestamptz NOT NULL, data jsonb, metadata jsonb, "
+		   "raw_data bytea, raw_metadata bytea") &&
+	       database_run(db, "SELECT " COLUMNS " FROM %s LIMIT 0", name);
+}
+
+/* These print COPY's binary format, in which nothing needs an escape. */
+static void
+add_length(struct buf *b, size_t n)
+{
+	const uint32_t length = htobe32((uint32_t)n);
+
+	buf_add(b, &length, sizeof(length));
+}
+
+static void
+add_field(struct buf *b, struct slice bytes)
+{
+	add_length(b, bytes.n);
+	buf_add_slice(b, bytes);
+}
+
+static void
+add_int64(struct buf *b, int64_t n)
+{
+	const uint64_t bytes = htobe64((uint64_t)n);
+
+	add_field(b, slice(&bytes, sizeof(bytes)));
+}
+
+static void
+add_content(struct buf *b, struct slice bytes, bool is_here, bool as_jsonb)
+{
+	if (!is_here || bytes.n == 0) {
+		add_length(b, UINT32_MAX); /* NULL */
+		return;
+	}
+	add_length(b, bytes.n + as_jsonb);
+	if (as_jsonb)
+		buf_add_char(b, JSONB_VERSION);
+	buf_add_slice(b, bytes);
+}
+
+static void
+add_row(struct buf *b, struct record *r, unsigned int raw)
+{
+	const struct event *ev = &r->event;
+	const bool has_data =
+	    (raw & RAW_DATA) == 0 && (ev->flags & EVENT_DATA_IS_JSON) != 0;
+	const bool has_metadata = (raw & RAW_METADATA) == 0 &&
+				  record_metadata(r).kind != JSON_KIND_NULL;
+
+	buf_add(b, (char[]){0, NCOLUMNS}, 2);
+	add_int64(b, record_position(r));
+	add_field(b, database_text(r, r->stream));
+	add_int64(b, ev->number);
+	add_field(b, database_text(r, ev->type));
+	add_field(b, slice(ev->id.b, sizeof(ev->id.b)));
+	add_int64(b, ev->created / 10 - EPOCH_2000_US);
+	add_content(b, ev->data, has_data, true);
+	add_content(b, ev->metadata, has_metadata, true);
+	add_content(b, ev->data, !has_data, false);
+	add_content(b, ev->metadata, !has_metadata, false);
+}
+
+struct table_copy {
+	struct database *db;
+	const char *name;
+	bool can_retry; /* the rows were refused, and the transaction goes on */
+};
+
+static bool
+send_rows(
+    PGconn *connection, struct record *records, size_t n, unsigned int raw)
+{
+	struct buf rows = {0};
+	bool is_sent = true;
+	size_t i;
+
+	buf_add(&rows, "PGCOPY\n\377\r\n\0\0\0\0\0\0\0\0", 19);
+	for (i = 0; i < n && is_sent; i++) {
+		add_row(&rows, &records[i], raw);
+		if (i + 1 == n)
+			buf_add_str(&rows, "\377\377");
+		else if (rows.n < SEND_BYTES)
+			continue;
+		is_sent = !buf_failed(&rows) &&
+			  PQputCopyData(connection, rows.p, (int)rows.n) == 1;
+		buf_reset(&rows);
+	}
+	buf_fini(&rows);
+	return is_sent;
+}
+
+/*
+ * The classes of SQLSTATE: bad data, a violated constraint, an exceeded limit.
+ */
+static bool
+copy_rows(
+    struct table_copy *c, struct record *records, size_t n, unsigned int raw)
+{
+	struct database *db = c->db;
+	bool is_ok;
+
+	c->can_retry = false;
+	if (!database_run(db,
+		"SAVEPOINT page; COPY %s (" COLUMNS
+		") FROM STDIN (FORMAT binary)",
+		c->name))
+		return false;
+	PQputCopyEnd(db->connection, send_rows(db->connection, records, n, raw)
+					 ? NULL
+					 : "the rows could not be sent");
+	is_ok = database_finish(db, PQgetResult(db->connection));
+	PQclear(PQgetResult(db->connection));
+	c->can_retry = !is_ok &&
+		       (strncmp(db->state, "22", 2) == 0 ||
+			   strncmp(db->state, "23", 2) == 0 ||
+			   strncmp(db->state, "54", 2) == 0) &&
+		       database_run(db, "ROLLBACK TO page; RELEASE page");
+	return is_ok;
+}
+
+/* It is, after a start from an earlier position. */
+static bool
+is_there(const struct table_copy *c, const struct record *r)
+{
+	char position[BUF_INT_SIZE + 1] = "", id[GUID_TEXT_LEN + 1];
+	char *sql = xasprintf(
+	    "SELECT FROM %s WHERE position = $1 AND id = $2", c->name);
+	PGresult *found;
+	bool is;
+
+	buf_print_int(position, record_position(r));
+	guid_print(id, &r->event.id);
+	found = PQexecParams(c->db->connection, sql, 2, NULL,
+	    (const char *[]){position, id}, NULL, NULL, 0);
+	is = PQntuples(found) > 0;
+	PQclear(found);
+	free(sql);
+	return is;
+}
+
+static bool
+copy_alone(struct table_copy *c, struct record *r)
+{
+	unsigned int raw = 0;
+
+	if (is_there(c, r))
+		return true;
+	while (!copy_rows(c, r, 1, raw))
+		if (!c->can_retry || strncmp(c->db->state, "23", 2) == 0 ||
+		    ++raw > (RAW_DATA | RAW_METADATA))
+			return run_blame_event(c->db->run, r);
+	return database_run(c->db, "RELEASE page");
+}
+
+size_t
+table_write(
+    struct database *db, const char *name, struct record *records, size_t n)
+{
+	struct table_copy c = {.db = db, .name = name};
+	size_t i = 0;
+
+	if (copy_rows(&c, records, n, 0))
+		return n;
+	if (!c.can_retry)
+		return 0;
+	while (i < n && copy_alone(&c, &records[i]))
+		i++;
+	return i;
+}

@@ -1,0 +1,79 @@
+/*
+ * run - what the process of one connector knows, whatever its destination.
+ *
+ * Here and in the sinks, a function that fails leaves a sentence in why.
+ */
+#ifndef CONNECTOR_RUN_H
+#define CONNECTOR_RUN_H
+
+#include <signal.h>
+
+#include "connector/node.h"
+#include "connector/record.h"
+#include "connector/script.h"
+#include "store/connectors/filter.h"
+#include "store/connectors/settings.h"
+
+/* See store/connectors/connector.h. */
+struct checkpoint {
+	int64_t position, last;
+	char last_id[GUID_TEXT_LEN + 1];
+};
+
+struct run {
+	struct node_call call; /* for requests that it waits for */
+	const char *id;
+	bool is_test;
+	json_t *definition, *progress; /* as they were at its start */
+	json_t *settings;              /* with the secrets in the clear */
+	const char *owner;
+	struct connector_filter filter;
+	struct script script;
+
+	struct checkpoint checkpoint;
+	int64_t delivered;
+	int64_t unreported; /* events handled since the last report */
+	int64_t reported_ms, reported_position, interval_ms, threshold;
+
+	char why[CONNECTOR_WHY_SIZE];
+	bool quotes_event; /* why does, so it stays out of the log */
+	bool is_fatal;     /* retrying will not help */
+	bool is_nodes_fault;
+	char last_error[CONNECTOR_WHY_SIZE];
+	int64_t last_error_time;
+	bool is_failing, has_new_error;
+	int64_t backoff_ms;
+};
+
+/* SIGTERM sets it. */
+extern volatile sig_atomic_t run_is_stopping;
+
+/* The first three members are set.  Always call run_fini(). */
+bool run_load(struct run *);
+void run_fini(struct run *);
+
+/* Whether it was given a position, and has not begun there yet. */
+bool run_is_new(const struct run *);
+
+/* Filter a record, and transform it.  ERR_NO_EVENT: skip it.  ERR_INVALID. */
+enum err run_prepare(struct run *, struct record *);
+
+/* Add the headers that do not depend on the event. */
+void run_add_headers(const struct run *, const struct header_visitor *);
+
+/* Both return false.  The second adds which event the sentence is about. */
+bool run_blame_node(struct run *, const struct node_call *);
+bool run_blame_event(struct run *, const struct record *);
+
+/* Record why as the current error; or that deliveries work again. */
+void run_note_failure(struct run *);
+void run_note_success(struct run *);
+
+/* The next delay of the backoff, in ms. */
+int64_t run_next_delay(struct run *);
+
+/* Store the checkpoint and the error at the node; state may be NULL. */
+bool run_report(struct run *, const char *state);
+bool run_report_if_due(struct run *);
+
+#endif

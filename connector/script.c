@@ -1,0 +1,192 @@
+#include "config.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "connector/record.h"
+#include "connector/script.h"
+#include "lib/net/unix_socket.h"
+#include "store/connectors/settings.h"
+#include "store/connectors/sql_mapping.h"
+
+#define TIMEOUT_S  10 /* for one record */
+#define MAX_LINE   ((size_t)256 << 20)
+#define MAX_MEMORY ((rlim_t)768 << 20)
+#define NOT_FOUND  127 /* an exit status */
+
+static char sandbox[] = {
+#include "connector/sandbox.inc"
+    '\0'};
+
+static void
+exec_node(int fd)
+{
+	char *const arguments[] = {"node", "--no-warnings", "--single-threaded",
+	    "--max-old-space-size=256",
+	    "--disallow-code-generation-from-strings", "--input-type=module",
+	    "--eval", sandbox, NULL};
+	char *const no_variables[] = {NULL};
+
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+	dup2(fd, STDIN_FILENO);
+	dup2(fd, STDOUT_FILENO);
+	closefrom(STDERR_FILENO); /* a crash would print events there */
+	execvpe("nodejs", arguments, no_variables);
+	execvpe("node", arguments, no_variables);
+	_exit(NOT_FOUND);
+}
+
+/* Returns its status, as from waitpid(2). */
+static int
+end_process(struct script *s)
+{
+	int status = 0;
+
+	if (s->pid > 0) {
+		kill(s->pid, SIGKILL);
+		waitpid(s->pid, &status, 0);
+		close(s->fd);
+	}
+	s->pid = 0;
+	return status;
+}
+
+static bool
+explain_end(struct script *s, bool is_late, char *why)
+{
+	if (end_process(s) == W_EXITCODE(NOT_FOUND, 0))
+		return connector_refuse(why, "Transformations and extractors "
+					     "need Node.js; install nodejs.");
+	if (is_late)
+		return connector_refuse(why,
+		    "The JavaScript took more than %d seconds.", TIMEOUT_S);
+	return connector_refuse(why,
+	    "The JavaScript's process has ended, probably for lack of memory.");
+}
+
+/* Send the line, and replace it by the reply. */
+static bool
+exchange_line(struct script *s, char *why)
+{
+	struct json_value v;
+	char part[65536];
+	ssize_t n;
+
+	if (buf_failed(&s->line) ||
+	    !unix_socket_send(s->fd, buf_slice(&s->line)))
+		return explain_end(s, false, why);
+	buf_reset(&s->line);
+	do {
+		n = TEMP_FAILURE_RETRY(read(s->fd, part, sizeof(part)));
+		if (n <= 0 || !buf_reserve(&s->line, (size_t)n))
+			return explain_end(s, n < 0 && errno == EAGAIN, why);
+		buf_add(&s->line, part, (size_t)n);
+	} while (part[n - 1] != '\n');
+	if (s->line.p[0] == '!')
+		return connector_refuse(why, "The JavaScript failed: %.*s",
+		    (int)s->line.n - 1, s->line.p + 1);
+	return json_parse(&v, buf_slice(&s->line), NULL) ||
+	       connector_refuse(
+		   why, "The JavaScript's result is nested too deeply.");
+}
+
+static bool
+confine(pid_t pid)
+{
+	const struct rlimit none = {0, 0}, memory = {MAX_MEMORY, MAX_MEMORY};
+
+	return prlimit(pid, RLIMIT_NOFILE, &none, NULL) == 0 &&
+	       prlimit(pid, RLIMIT_NPROC, &none, NULL) == 0 &&
+	       prlimit(pid, RLIMIT_FSIZE, &none, NULL) == 0 &&
+	       prlimit(pid, RLIMIT_CORE, &none, NULL) == 0 &&
+	       prlimit(pid, RLIMIT_DATA, &memory, NULL) == 0;
+}
+
+/* It is confined once it has started up, and only then gets the sources. */
+static bool
+load_sources(struct script *s, char *why)
+{
+	char *text;
+
+	buf_reset(&s->line);
+	if (!exchange_line(s, why))
+		return false;
+	if (!confine(s->pid) ||
+	    (text = json_dumps(s->sources, JSON_COMPACT)) == NULL)
+		return connector_refuse(why, "Node.js cannot be confined: %m.");
+	buf_reset(&s->line);
+	buf_printf(&s->line, "%s\n", text);
+	free(text);
+	return exchange_line(s, why);
+}
+
+static bool
+start_process(struct script *s, char *why)
+{
+	const struct timeval timeout = {.tv_sec = TIMEOUT_S};
+	int ends[2];
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+		return connector_refuse(why, "Node.js cannot be started: %m.");
+	if ((s->pid = fork()) == 0)
+		exec_node(ends[1]);
+	close(ends[1]);
+	s->fd = ends[0];
+	setsockopt(s->fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
+	if (s->pid < 0) {
+		connector_refuse(why, "Node.js cannot be started: %m.");
+		close(s->fd);
+	}
+	if (s->pid < 0 || !load_sources(s, why))
+		end_process(s);
+	return s->pid > 0;
+}
+
+bool
+script_init(struct script *s, json_t *settings, char *why)
+{
+	json_t *mapping = sql_mapping_read(settings, why),
+	       *extractors = json_object_get(mapping, "extractors");
+	const bool transforms =
+	    setting_is(settings, "transformer:enabled", "true");
+	const bool is_needed = transforms || json_object_size(extractors) > 0;
+
+	*s = (struct script){.line.limit = MAX_LINE};
+	if (is_needed)
+		s->sources = json_pack("{ss sO?}", "transformer",
+		    transforms ? setting_text(settings, "transformer:function")
+			       : "",
+		    "extractors", extractors);
+	json_decref(mapping);
+	return !is_needed || start_process(s, why);
+}
+
+void
+script_fini(struct script *s)
+{
+	end_process(s);
+	json_decref(s->sources);
+	buf_fini(&s->line);
+}
+
+bool
+script_apply(struct script *s, struct record *r, char *why)
+{
+	if (s->sources == NULL || (r->event.flags & EVENT_ERASED) != 0)
+		return true;
+	if (s->pid == 0 && !start_process(s, why))
+		return false;
+	buf_reset(&s->line);
+	record_print(&s->line, r);
+	if (!exchange_line(s, why))
+		return false;
+	record_read(r, record_keep(r, slice_trim(buf_slice(&s->line))));
+	return true;
+}

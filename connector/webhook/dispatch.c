@@ -1,0 +1,487 @@
+#include "config.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "connector/webhook/dispatch.h"
+#include "connector/webhook/group.h"
+#include "connector/webhook/request.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+
+#define MAX_HELD        2000 /* messages; a pinned group allows 5,000 */
+#define MAX_HELD_BYTES  ((size_t)64 << 20)
+#define MAX_BATCH_BYTES ((size_t)1 << 20)
+#define TICK_MS         250
+#define ACK_MS          20 /* for which acknowledgements are collected */
+#define EARLY_ACKS      80 /* are sent at once, before the list is full */
+#define EMPTY_FETCH_MS  50 /* between fetches that return nothing at once */
+#define REVIEW_MS       1000
+#define DRAIN_MS        3000 /* for open requests, at a stop */
+/* Reviews go on for longer than a dead process's long poll can last. */
+#define VIGIL_MS 15000
+
+struct message {
+	struct record record;
+	struct message *next;     /* chain, in a queue or a delivery */
+	struct message *follower; /* in its chain */
+	int64_t fetched_ms;
+	int64_t failed_at; /* run->delivered when it last failed, or -1 */
+	enum err verdict;  /* of run_prepare(); ERR_BUSY: none yet */
+	bool is_sent;
+	bool goes_alone; /* so that it cannot spoil a batch */
+};
+
+struct delivery {
+	struct webhook_request request;
+	struct message *chains;
+	size_t n; /* messages that were sent */
+};
+
+struct dispatcher {
+	struct run *run;
+	struct endpoint endpoint;
+	char consumer[GUID_TEXT_LEN + 1];
+	struct node_call fetch, acking;
+	struct message *queue; /* chains, by position unless they have failed */
+	size_t held, held_bytes;
+	struct delivery *deliveries;
+	size_t concurrency, open;
+	struct answers acks, releases;
+	int64_t max_retries;
+	bool is_probing, has_failed;
+	int64_t paused_until, ack_ms, fetch_ms, review_ms, vigil_until;
+};
+
+static size_t
+size_of(const struct message *m)
+{
+	return m->record.event.data.n + m->record.event.metadata.n;
+}
+
+/*
+ * Answer for a message, and forget it.  After a failure nothing
+ * more is answered: the next dispatcher releases the rest.  Returns its
+ * follower.
+ */
+static struct message *
+settle(struct dispatcher *d, struct message *m, struct answers *answers)
+{
+	struct message *follower = m->follower;
+
+	d->has_failed =
+	    d->has_failed || !answers_add(answers, m->record.message_id);
+	d->held--;
+	d->held_bytes -= size_of(m);
+	record_fini(&m->record);
+	free(m);
+	return follower;
+}
+
+static void
+release_chain(struct dispatcher *d, struct message *m)
+{
+	while (m != NULL)
+		m = settle(d, m, &d->releases);
+}
+
+static void
+flush_answers(struct dispatcher *d)
+{
+	d->has_failed = d->has_failed || !answers_flush(&d->acks) ||
+			!answers_flush(&d->releases);
+	d->ack_ms = clock_mono_ms() + ACK_MS;
+}
+
+/* Have the group retry a message later, or park it for the run's last error. */
+static void
+reject_message(struct dispatcher *d, struct message *m)
+{
+	char *reason = url_escape(slice_str(d->run->last_error));
+	char *answer = m->record.retries < d->max_retries
+			   ? xstrdup(GROUP_RETRY)
+			   : xasprintf("nack?action=park&reason=%s&", reason);
+	struct answers one = {d->run, &d->run->call, .answer = answer};
+
+	m = settle(d, m, &one);
+	d->has_failed = d->has_failed || !answers_flush(&one);
+	release_chain(d, m);
+	free(answer);
+	free(reason);
+}
+
+static void
+queue_chain(struct dispatcher *d, struct message *m, bool goes_last)
+{
+	struct message **link = &d->queue;
+
+	while (*link != NULL && (goes_last || (*link)->record.event.position <
+						  m->record.event.position))
+		link = &(*link)->next;
+	m->next = *link;
+	*link = m;
+}
+
+static struct message *
+hold_message(struct dispatcher *d, struct slice line)
+{
+	struct message *m = xmalloc(sizeof(*m));
+
+	*m = (struct message){.fetched_ms = clock_mono_ms(),
+	    .failed_at = -1,
+	    .verdict = ERR_BUSY};
+	record_read(&m->record, record_keep(&m->record, line));
+	m->goes_alone = m->record.retries > 0;
+	d->held++;
+	d->held_bytes += size_of(m);
+	return m;
+}
+
+static void
+take_messages(struct dispatcher *d)
+{
+	struct slice lines = buf_slice(&d->fetch.response);
+	struct message *tails[GROUP_FETCH], *m;
+	size_t i, n = 0;
+
+	if (!node_succeeded(&d->fetch)) {
+		d->has_failed = !run_blame_node(d->run, &d->fetch);
+		return;
+	}
+	if (lines.n > 0)
+		d->fetch_ms = 0;
+	while (lines.n > 0 && n < GROUP_FETCH) {
+		m = hold_message(d, slice_take(&lines, '\n'));
+		for (i = 0; i < n && !slice_eq(tails[i]->record.order_key,
+					 m->record.order_key);)
+			i++;
+		if (i < n)
+			tails[i]->follower = m;
+		else
+			queue_chain(d, m, true);
+		n += i == n;
+		tails[i] = m;
+	}
+	transfer_reset(d->fetch.node, &d->fetch.transfer);
+	d->vigil_until = MAX(d->vigil_until, clock_mono_ms() + 2 * REVIEW_MS);
+}
+
+/* With one request at a time, fetching ahead would upset the order of $all. */
+static bool
+wants_messages(const struct dispatcher *d, int64_t now)
+{
+	const size_t enough =
+	    MIN(2 * GROUP_FETCH + 2 * d->concurrency * d->endpoint.batch_size,
+		MAX_HELD);
+
+	if (d->fetch.transfer.state != TRANSFER_IDLE || now < d->fetch_ms ||
+	    d->paused_until > now + GROUP_HOLD_MS)
+		return false;
+	if (d->concurrency == 1)
+		return d->held == 0;
+	return d->held_bytes < MAX_HELD_BYTES &&
+	       (d->held < enough || (d->queue == NULL && d->held < MAX_HELD));
+}
+
+/* Filter and transform it, once.  Returns as run_prepare(). */
+static enum err
+prepare_message(struct dispatcher *d, struct message *m)
+{
+	if (m->verdict == ERR_BUSY) {
+		d->held_bytes -= size_of(m);
+		m->verdict = run_prepare(d->run, &m->record);
+		d->held_bytes += size_of(m);
+		if (m->verdict == ERR_INVALID)
+			run_note_failure(d->run);
+	}
+	return m->verdict;
+}
+
+/* The first chain in the queue whose head can be sent, or NULL. */
+static struct message *
+find_ready(struct dispatcher *d)
+{
+	struct message *m;
+	bool is_stale;
+
+	while ((m = d->queue) != NULL && !d->has_failed && !run_is_stopping) {
+		is_stale = clock_mono_ms() - m->fetched_ms > GROUP_HOLD_MS;
+		if (!is_stale && prepare_message(d, m) == ERR_OK)
+			return m;
+		d->queue = m->next;
+		if (is_stale || run_is_stopping)
+			release_chain(d, m);
+		else if (m->verdict == ERR_INVALID)
+			reject_message(d, m);
+		else if ((m = settle(d, m, &d->acks)) != NULL)
+			queue_chain(d, m, false);
+	}
+	return NULL;
+}
+
+static void
+start_delivery(struct dispatcher *d, struct delivery *y)
+{
+	size_t room = d->endpoint.batch_size, bytes = 0;
+	struct record *records[GROUP_FETCH];
+	struct message *m;
+
+	for (y->n = 0; y->n < room && (m = find_ready(d)) != NULL &&
+		       (y->n == 0 || !m->goes_alone);) {
+		d->queue = m->next;
+		m->next = y->chains;
+		y->chains = m;
+		do {
+			m->is_sent = true;
+			records[y->n++] = &m->record;
+			if (m->goes_alone ||
+			    (bytes += size_of(m)) >= MAX_BATCH_BYTES)
+				room = y->n;
+		} while (y->n < room && (m = m->follower) != NULL &&
+			 !m->goes_alone && prepare_message(d, m) == ERR_OK);
+	}
+	if (y->n == 0)
+		return;
+	d->has_failed =
+	    d->has_failed || !request_start(&y->request, records, y->n);
+	d->open++;
+}
+
+static void
+accept_chain(struct dispatcher *d, struct message *m)
+{
+	while (m != NULL && m->is_sent)
+		m = settle(d, m, &d->acks);
+	if (m != NULL)
+		queue_chain(d, m, false);
+}
+
+/* The next probe takes another stream, in case this one is the cause. */
+static void
+requeue_chain(
+    struct dispatcher *d, struct message *head, enum request_outcome outcome)
+{
+	struct message *m;
+
+	for (m = head; m != NULL && m->is_sent; m = m->follower) {
+		m->is_sent = false;
+		m->goes_alone |= outcome != REQUEST_DEFERRED;
+		m->failed_at =
+		    outcome == REQUEST_FAILED ? d->run->delivered : -1;
+	}
+	queue_chain(d, head, outcome != REQUEST_REJECTED && d->concurrency > 1);
+}
+
+/* A failure is the event's own if the receiver took others in between. */
+static bool
+is_to_blame(const struct dispatcher *d, const struct message *m)
+{
+	return m->record.retries > 0 ||
+	       (m->failed_at >= 0 && m->failed_at < d->run->delivered);
+}
+
+static void
+record_outcome(struct dispatcher *d, const struct delivery *y,
+    enum request_outcome outcome)
+{
+	const int64_t now = clock_mono_ms();
+	struct run *r = d->run;
+
+	if (outcome == REQUEST_ACCEPTED) {
+		r->delivered += (int64_t)y->n;
+		r->unreported = MAX(r->unreported, 1);
+		run_note_success(r);
+	} else if (outcome == REQUEST_GONE) {
+		r->is_fatal = true;
+	} else {
+		if (outcome == REQUEST_REJECTED && y->n == 1)
+			run_blame_event(r, &y->chains->record);
+		run_note_failure(r);
+	}
+	d->is_probing = outcome > REQUEST_REJECTED;
+	if (d->is_probing && d->paused_until <= now)
+		d->paused_until = now + run_next_delay(r);
+}
+
+static void
+finish_delivery(struct dispatcher *d, struct delivery *y)
+{
+	int64_t pause_ms;
+	enum request_outcome outcome = request_finish(&y->request, &pause_ms);
+	struct message *m;
+
+	if (outcome == REQUEST_FAILED && y->n == 1 && is_to_blame(d, y->chains))
+		outcome = REQUEST_REJECTED;
+	if (pause_ms > 0)
+		d->paused_until =
+		    MAX(d->paused_until, clock_mono_ms() + pause_ms + 1);
+	record_outcome(d, y, outcome);
+	while ((m = y->chains) != NULL) {
+		y->chains = m->next;
+		if (outcome == REQUEST_ACCEPTED)
+			accept_chain(d, m);
+		else if (outcome == REQUEST_REJECTED && y->n == 1)
+			reject_message(d, m);
+		else
+			requeue_chain(d, m, outcome);
+	}
+	d->open--;
+}
+
+static bool
+is_healthy(const struct dispatcher *d)
+{
+	return !d->has_failed && !d->run->is_fatal;
+}
+
+static void
+advance_deliveries(struct dispatcher *d)
+{
+	struct delivery *y, *end = d->deliveries + d->concurrency;
+
+	for (y = d->deliveries; y < end && is_healthy(d); y++)
+		if (y->request.transfer.state == TRANSFER_DONE)
+			finish_delivery(d, y);
+	if (clock_mono_ms() < d->paused_until)
+		return;
+	for (y = d->deliveries;
+	     y < end && is_healthy(d) && !(d->is_probing && d->open > 0); y++)
+		if (y->chains == NULL)
+			start_delivery(d, y);
+}
+
+/* Fetching them again also picks up an erasure. */
+static void
+release_older(struct dispatcher *d, struct message **link, int64_t fetched_ms)
+{
+	while (*link != NULL) {
+		struct message *m = *link;
+
+		if (m->fetched_ms < fetched_ms) {
+			*link = m->next;
+			release_chain(d, m);
+		} else {
+			link = &m->next;
+		}
+	}
+}
+
+static void
+review_progress(struct dispatcher *d, int64_t now)
+{
+	bool is_drained = false;
+
+	release_older(d, &d->queue, now - GROUP_HOLD_MS);
+	flush_answers(d);
+	d->has_failed =
+	    d->has_failed || !group_review(d->run, d->consumer, &is_drained);
+	if (is_drained && d->review_ms != 0)
+		run_note_success(d->run);
+	d->has_failed = d->has_failed || !run_report_if_due(d->run);
+	d->review_ms = now + MIN(REVIEW_MS, MAX(d->run->interval_ms, ACK_MS));
+}
+
+static int
+time_to_wait(const struct dispatcher *d, int64_t now)
+{
+	int64_t until = now + TICK_MS;
+
+	if (d->acks.n + d->releases.n > 0)
+		until = MIN(until, d->ack_ms);
+	if (d->paused_until >= now)
+		until = MIN(until, d->paused_until);
+	if (d->fetch.transfer.state == TRANSFER_IDLE && d->fetch_ms > now)
+		until = MIN(until, d->fetch_ms);
+	return (int)MAX(until - now, 0);
+}
+
+/* Deliveries go on while acknowledgements are being stored. */
+static void
+answer_if_due(struct dispatcher *d, int64_t now)
+{
+	if (d->held == 0 || (d->releases.n > 0 && now >= d->ack_ms)) {
+		flush_answers(d);
+	} else if (d->acks.n >= EARLY_ACKS || now >= d->ack_ms) {
+		d->has_failed = !answers_send(&d->acks);
+		d->ack_ms = now + ACK_MS;
+	}
+}
+
+static void
+take_turn(struct dispatcher *d)
+{
+	const struct run *r = d->run;
+	const int64_t now = clock_mono_ms();
+
+	if (now >= d->review_ms && (now < d->vigil_until || d->held > 0 ||
+				       r->unreported > 0 || r->has_new_error))
+		review_progress(d, now);
+	else
+		answer_if_due(d, now);
+	if (d->has_failed)
+		return;
+	if (wants_messages(d, now)) {
+		group_begin_fetch(r, &d->fetch);
+		d->fetch_ms = now + EMPTY_FETCH_MS;
+	}
+	node_wait(d->fetch.node, time_to_wait(d, now));
+	if (d->fetch.transfer.state == TRANSFER_DONE)
+		take_messages(d);
+	advance_deliveries(d);
+}
+
+/* So that a stop causes no duplicates. */
+static void
+wind_down(struct dispatcher *d)
+{
+	const int64_t deadline = clock_mono_ms() + DRAIN_MS;
+	bool unused;
+	size_t i;
+
+	node_call_fini(&d->fetch);
+	while (d->open > 0 && is_healthy(d) && clock_mono_ms() < deadline) {
+		node_wait(d->fetch.node, TICK_MS);
+		advance_deliveries(d);
+	}
+	for (i = 0; i < d->concurrency; i++) {
+		request_fini(&d->deliveries[i].request);
+		release_older(d, &d->deliveries[i].chains, INT64_MAX);
+	}
+	release_older(d, &d->queue, INT64_MAX);
+	flush_answers(d);
+	if (!d->has_failed)
+		group_review(d->run, NULL, &unused);
+}
+
+bool
+dispatch_messages(struct run *r)
+{
+	struct dispatcher d = {.run = r,
+	    .fetch = {.node = r->call.node,
+		.owner = r->owner,
+		.consumer = d.consumer},
+	    .acking.node = r->call.node,
+	    .acks = {r, &d.acking, .answer = GROUP_ACK},
+	    .releases = {r, &r->call, .answer = GROUP_RELEASE},
+	    .concurrency = (size_t)setting_number(r->settings, "concurrency"),
+	    .vigil_until = clock_mono_ms() + VIGIL_MS};
+	struct guid name;
+	size_t i;
+
+	guid_random(&name);
+	guid_print(d.consumer, &name);
+	if (setting_is(r->settings, "resilience:enabled", "true"))
+		d.max_retries =
+		    setting_number(r->settings, "resilience:maxRetries");
+	d.has_failed = !endpoint_init(&d.endpoint, r);
+	d.deliveries = xcalloc(d.concurrency, sizeof(*d.deliveries));
+	for (i = 0; i < d.concurrency; i++)
+		request_init(&d.deliveries[i].request, &d.endpoint);
+	while (is_healthy(&d) && !run_is_stopping)
+		take_turn(&d);
+	wind_down(&d);
+	node_call_fini(&d.acking);
+	free(d.deliveries);
+	endpoint_fini(&d.endpoint);
+	return is_healthy(&d);
+}

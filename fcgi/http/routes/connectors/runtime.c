@@ -1,0 +1,273 @@
+/*
+ * runtime - /connector-runtime: what only rill-connector may ask of its node.
+ *
+ * Only the master assigns work, serves events and accepts reports.  That is why
+ * a connector runs once in a cluster.
+ */
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "fcgi/auth/projector.h"
+#include "fcgi/http/filtering.h"
+#include "fcgi/http/formats/json_line.h"
+#include "fcgi/http/response.h"
+#include "fcgi/http/routes/connectors/documents.h"
+#include "fcgi/http/routes/routes.h"
+#include "fcgi/server/header.h"
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "fcgi/service/master.h"
+#include "fcgi/service/subscriber.h"
+#include "lib/clock.h"
+#include "lib/json/object.h"
+#include "store/accounts/own_event.h"
+#include "store/connectors/connector.h"
+#include "store/events/filter.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
+
+#define POLL_S        20
+#define ROLE_CHECK_MS 100 /* a change of role wakes no request */
+#define PAGE_EVENTS   1024
+#define PAGE_BYTES    (4 << 20)
+#define VERSION_SIZE  48
+
+static bool
+check_caller(struct request *r)
+{
+	return projector_is_caller(r) ||
+	       fail_because(r, ERR_DENIED,
+		   "This path is only for rill-connector; see /connectors.");
+}
+
+/* NULL: nothing is to be done for it. */
+static const char *
+task_of(const struct connector *c)
+{
+	const enum connector_state state = connector_state_of(c);
+
+	if (state != CONNECTOR_STOPPED)
+		return state == CONNECTOR_DEACTIVATING ? "stop" : "run";
+	return !connector_exists(c) &&
+		       !object_has_text(c->progress, "state", "removed")
+		   ? "remove"
+		   : NULL;
+}
+
+/* A connector_each_f. */
+static enum err
+add_task(void *tasks, struct connector *c)
+{
+	if (task_of(c) != NULL &&
+	    json_object_set_new(tasks, c->id,
+		json_pack("{ss sI}", "task", task_of(c), "activation",
+		    (json_int_t)object_int(c->definition, "activation"))) != 0)
+		return ERR_NO_MEMORY;
+	return ERR_OK;
+}
+
+/* It changes with the tasks, and is "none" unless this node is the master. */
+static enum err
+read_version(struct store *st, char version[VERSION_SIZE])
+{
+	int64_t number = EVENT_NUMBER_NONE;
+	struct buf unused = {0};
+	uint64_t tenure;
+	enum err e;
+
+	snprintf(version, VERSION_SIZE, "none");
+	if (!role_is_master(store_role(st), &tenure))
+		return ERR_OK;
+	e = own_event_read(st, slice_str(CONNECTOR_CHANGES), &unused, &number);
+	snprintf(version, VERSION_SIZE, "%" PRIu64 ".%" PRId64, tenure, number);
+	if (e == ERR_NO_STREAM)
+		e = buf_error(&unused);
+	buf_fini(&unused);
+	return e;
+}
+
+/* It waits while ?version is current. */
+static void
+list_tasks(struct request *r)
+{
+	struct store *st = r->server->store;
+	char version[VERSION_SIZE];
+	json_t *tasks;
+	enum err e;
+
+	if (!check_caller(r))
+		return;
+	poll_look(r, slice_str(CONNECTOR_CHANGES));
+	if ((e = read_version(st, version)) == ERR_OK &&
+	    slice_is(request_query(r, "version"), version) &&
+	    poll_wait_or_look(r, POLL_S,
+		role_has_peers(store_role(st)) || strcmp(version, "none") == 0
+		    ? ROLE_CHECK_MS
+		    : POLL_S * 1000))
+		return;
+	tasks = json_object();
+	if (e == ERR_OK && strcmp(version, "none") != 0)
+		e = connector_list(st, CONNECTOR_DEFINITIONS, add_task, tasks);
+	if (e == ERR_OK)
+		document_reply(r,
+		    json_pack("{ss sO}", "version", version, "tasks", tasks));
+	else
+		fail_with(r, e);
+	json_decref(tasks);
+}
+
+static void
+show_stored(struct request *r)
+{
+	struct connector c;
+	enum err e;
+
+	if (!check_caller(r))
+		return;
+	if ((e = connector_read(r->server->store, r->args[0], &c)) == ERR_OK)
+		document_reply(r, json_pack("{sO sO}", "definition",
+				      c.definition, "progress", c.progress));
+	else
+		fail_with(r, e);
+	connector_fini(&c);
+}
+
+/* A process that is being replaced may still report its last checkpoint. */
+static bool
+is_outdated(const struct connector *c, const json_t *report)
+{
+	const int64_t activation = object_int(report, "activation");
+
+	if (json_object_get(report, "state") == NULL)
+		return activation != object_int(c->progress, "activation") ||
+		       !object_has_text(c->progress, "state", "running");
+	return activation != object_int(c->definition, "activation") ||
+	       (object_has_text(report, "state", "running") &&
+		   !object_flag(c->definition, "enabled"));
+}
+
+static void
+stamp_change(json_t *progress, const json_t *before, const char *member,
+    const char *time)
+{
+	const json_t *now = json_object_get(progress, member);
+
+	if (now != NULL && !json_equal(now, json_object_get(before, member)))
+		object_set_int(progress, time, clock_now_ticks());
+}
+
+/* False: it changes nothing.  Old errors go, since they may quote events. */
+static bool
+merge_report(json_t *progress, json_t *report)
+{
+	json_t *before = json_copy(progress);
+	bool is_changed;
+
+	if (object_int(report, "activation") !=
+		object_int(before, "activation") ||
+	    object_has_text(report, "state", "removed")) {
+		json_object_del(progress, "error");
+		json_object_del(progress, "lastError");
+		json_object_del(progress, "lastErrorTime");
+	}
+	json_object_update(progress, report);
+	stamp_change(progress, before, "state", "stateTime");
+	stamp_change(progress, before, "position", "positionTime");
+	is_changed = !json_equal(progress, before);
+	json_decref(before);
+	return is_changed;
+}
+
+static enum err
+store_report(struct store *st, struct slice id, json_t *report)
+{
+	struct connector c;
+	enum err e = connector_read(st, id, &c);
+	uint64_t end;
+
+	if (e == ERR_OK && is_outdated(&c, report))
+		e = ERR_CONFLICT;
+	if (e == ERR_OK && merge_report(c.progress, report) &&
+	    (e = transaction_read_end(st, &end)) == ERR_OK) {
+		if (!object_has_text(report, "state", "removed") ||
+		    json_object_get(c.progress, "end") == NULL)
+			object_set_int(c.progress, "end", (int64_t)end);
+		e = connector_write_progress(st, &c);
+	}
+	connector_fini(&c);
+	return e;
+}
+
+static void
+accept_report(struct request *r)
+{
+	struct store *st = r->server->store;
+	json_t *report = check_caller(r) ? document_read(r) : NULL;
+	enum err e = ERR_CONFLICT;
+
+	if (report == NULL)
+		return;
+	/* A stop and the last checkpoint often meet. */
+	if (role_is_master(store_role(st), NULL) &&
+	    (e = store_report(st, r->args[0], report)) == ERR_WRONG_VERSION)
+		e = store_report(st, r->args[0], report);
+	if (e == ERR_CONFLICT || e == ERR_WRONG_VERSION)
+		fail_because(r, ERR_CONFLICT,
+		    "The connector or the master has changed.");
+	else if (e != ERR_OK)
+		fail_with(r, e);
+	json_decref(report);
+}
+
+/* ES-Position says where to go on, also if the filter has passed everything. */
+static void
+reply_events(struct request *r, const struct filter *filter, int64_t from)
+{
+	struct subscriber s = {.stream = slice_str("$all"),
+	    .filter = filter,
+	    .options = {.require_master = true, .min_position = -1},
+	    .max_events = PAGE_EVENTS,
+	    .max_bytes = PAGE_BYTES,
+	    .after = from - 1,
+	    .is_confirmed = true};
+	const struct entry *e;
+	size_t i;
+
+	if (!subscriber_read(r, &s) || (s.after < from && poll_wait(r, POLL_S)))
+		return;
+	r->http->content_type = "application/x-ndjson";
+	reply_header(&r->reply, "Cache-Control", "no-store");
+	reply_header(&r->reply, "ES-Position", "%" PRId64, s.after + 1);
+	for (i = 0; i < page_count(r->page); i++) {
+		e = page_entry(r->page, i);
+		json_line_print(
+		    &r->reply.body, e, (int64_t)e->event.position, true);
+		buf_add_char(&r->reply.body, '\n');
+	}
+}
+
+/* The filter is given as for /streams/$all/filtered. */
+static void
+serve_events(struct request *r)
+{
+	struct filter filter;
+	int64_t from;
+
+	if (!check_caller(r) || !filtering_read_expression(r, &filter))
+		return;
+	if (header_number(request_query(r, "from"), &from))
+		reply_events(r, &filter, from);
+	else
+		fail_because(r, ERR_INVALID, "from must be a position.");
+	filter_fini(&filter);
+}
+
+const struct resource http_connector_runtime_routes[] = {
+    {"/connector-runtime", "GET, OPTIONS", {GET(NULL, list_tasks)}},
+    {"/connector-runtime/*", "GET, PUT, OPTIONS",
+	{GET(NULL, show_stored), PUT(NULL, NULL, accept_report)}},
+    {"/connector-runtime/*/events", "GET, OPTIONS", {GET(NULL, serve_events)}},
+    {.path = NULL},
+};

@@ -1,0 +1,318 @@
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "fcgi/auth/projection_owner.h"
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "fcgi/service/audit.h"
+#include "fcgi/service/connectors/commands.h"
+#include "fcgi/service/projections/owner.h"
+#include "fcgi/service/sidecar.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
+#include "lib/identity.h"
+#include "lib/json/json.h"
+#include "lib/json/object.h"
+#include "store/audit/record.h"
+#include "store/connectors/connector.h"
+#include "store/connectors/secrets.h"
+#include "store/connectors/settings.h"
+#include "store/process/transaction.h"
+#include "store/process/writer/submit.h"
+
+#define MAX_NAME     200 /* bytes */
+#define MAX_TRIES    10  /* while others change it too */
+#define STOP_MS      5000
+#define STOP_POLL_MS 20
+
+bool
+connectors_check_right(struct request *r)
+{
+	return identity_is_admin(r->who) ||
+	       fail_because(r, ERR_DENIED,
+		   "Only members of $admins can see and manage connectors.");
+}
+
+static bool
+read_current(
+    struct request *r, struct slice id, struct connector *c, bool must_exist)
+{
+	enum err e = submit_catch_up(r->server->store);
+
+	*c = (struct connector){.definition = NULL};
+	if (e == ERR_OK)
+		e = connector_read(r->server->store, id, c);
+	if (e == ERR_INVALID)
+		fail_format(r, e,
+		    "A connector's id must be 1 to %d letters, digits, hyphens "
+		    "and underscores.",
+		    CONNECTOR_MAX_ID);
+	else if (e != ERR_OK)
+		fail_with(r, e);
+	else if (connector_exists(c) == must_exist)
+		return true;
+	else if (must_exist)
+		fail_format(r, ERR_NO_CONNECTOR,
+		    "There is no connector \"%s\".", c->id);
+	else
+		fail_format(r, ERR_CONNECTOR_EXISTS,
+		    "The connector \"%s\" already exists.", c->id);
+	connector_fini(c);
+	return false;
+}
+
+bool
+connectors_find(struct request *r, struct slice id, struct connector *c)
+{
+	return read_current(r, id, c, true);
+}
+
+static void
+set_owner(const struct request *r, json_t *definition)
+{
+	json_object_set_new(definition, "owner", projection_caller(r));
+	json_object_set_new(
+	    definition, "login", audit_text(identity_login(r->who)));
+}
+
+static bool
+has_owner(const struct request *r, const json_t *definition)
+{
+	struct projection_owner owner;
+	const enum err e = projection_owner_find(
+	    &owner, r->server, slice_str(object_text(definition, "owner")));
+
+	identity_free(&owner.who);
+	return e != ERR_NO_STREAM && e != ERR_INVALID;
+}
+
+/* The functions of the verbs change the definition, or fail the request. */
+static bool
+apply_settings(struct request *r, const struct connector_command *command,
+    struct connector *c)
+{
+	char why[CONNECTOR_WHY_SIZE];
+	json_t *old = json_object_get(c->definition, "settings"),
+	       *settings = connector_settings_flatten(command->settings, why);
+	bool is_valid = settings != NULL && secrets_keep(settings, old, why) &&
+			connector_settings_check(settings, why) &&
+			secrets_seal(settings, c->id, r->server->conf, why);
+
+	if (is_valid && json_is_object(old) &&
+	    connector_type_of(old) != connector_type_of(settings))
+		is_valid =
+		    connector_refuse(why, "A connector's type cannot change; "
+					  "create a new connector.");
+	json_object_set_new(c->definition, "settings", settings);
+	object_set_int(c->definition, "configured", clock_now_ticks());
+	return is_valid || fail_because(r, ERR_INVALID, why);
+}
+
+static bool
+apply_name(struct request *r, const struct connector_command *command,
+    struct connector *c)
+{
+	const struct slice name = slice_trim(command->name);
+
+	if (name.n == 0 || name.n > MAX_NAME ||
+	    slice_find(name, '\0') < name.n || !json_utf8_valid(name))
+		return fail_format(r, ERR_INVALID,
+		    "A connector's name must be 1 to %d bytes of UTF-8.",
+		    MAX_NAME);
+	json_object_set_new(
+	    c->definition, "name", json_stringn(name.p, name.n));
+	return true;
+}
+
+static bool
+apply_creation(struct request *r, const struct connector_command *command,
+    struct connector *c)
+{
+	connector_define(c, c->id, json_null());
+	set_owner(r, c->definition);
+	return (slice_trim(command->name).n == 0 ||
+		   apply_name(r, command, c)) &&
+	       apply_settings(r, command, c);
+}
+
+static bool
+check_stopped(struct request *r, const struct connector *c)
+{
+	return connector_state_of(c) >= CONNECTOR_DEACTIVATING ||
+	       fail_format(r, ERR_CONNECTOR_STATE,
+		   "The connector \"%s\" is already running; stop it first.",
+		   c->id);
+}
+
+static bool
+check_secrets(struct request *r, const struct connector *c)
+{
+	json_t *settings =
+	    json_copy(json_object_get(c->definition, "settings"));
+	char why[CONNECTOR_WHY_SIZE];
+	const bool are_readable =
+	    secrets_open(settings, c->id, r->server->conf, why);
+
+	json_decref(settings);
+	return are_readable || fail_because(r, ERR_CONNECTOR_STATE, why);
+}
+
+static bool
+choose_position(struct request *r, const struct connector_command *command,
+    struct connector *c)
+{
+	const bool is_first = connector_position(c) < 0;
+	uint64_t end;
+	const enum err e = transaction_read_end(r->server->store, &end);
+
+	if (e != ERR_OK)
+		return fail_with(r, e);
+	if (command->position > end)
+		return fail_format(r, ERR_INVALID,
+		    "The position is past the end of $all, which is at %llu.",
+		    (unsigned long long)end);
+	if (command->verb == CONNECTOR_RESET && command->position == 0)
+		connector_begin_run(c, 0, "reset");
+	else if (command->has_position)
+		connector_begin_run(
+		    c, (int64_t)command->position, is_first ? "first" : "seek");
+	else if (object_has_text(c->definition, "cause", "lost"))
+		return fail_because(r, ERR_CONNECTOR_STATE,
+		    "The move could not keep this connector's position. Start "
+		    "it from a position, or reset it.");
+	else if (is_first)
+		connector_begin_run(c,
+		    setting_is(json_object_get(c->definition, "settings"),
+			"subscription:initialPosition", "earliest")
+			? 0
+			: (int64_t)end,
+		    "first");
+	return true;
+}
+
+static bool
+apply_start(struct request *r, const struct connector_command *command,
+    struct connector *c)
+{
+	if (!check_stopped(r, c) || !check_secrets(r, c) ||
+	    !choose_position(r, command, c))
+		return false;
+	if (!has_owner(r, c->definition))
+		set_owner(r, c->definition);
+	connector_enable(c);
+	return true;
+}
+
+/* A deletion keeps nothing of the settings but the type. */
+static bool
+apply_stop(struct request *r, const struct connector_command *command,
+    struct connector *c)
+{
+	json_t *d = c->definition;
+
+	if (command->verb == CONNECTOR_DELETE) {
+		if (!check_stopped(r, c))
+			return false;
+		json_object_set_new(d, "settings",
+		    json_pack("{ss}", "instanceTypeName",
+			setting_text(json_object_get(d, "settings"),
+			    "instanceTypeName")));
+		object_set_int(d, "deleted", clock_now_ticks());
+	}
+	if (object_flag(d, "enabled"))
+		object_set_int(d, "switched", clock_now_ticks());
+	json_object_del(d, "enabled");
+	json_object_del(d, "active");
+	return true;
+}
+
+static const struct {
+	const char *action; /* in the audit log */
+	bool (*apply)(struct request *, const struct connector_command *,
+	    struct connector *);
+} verbs[] = {
+    [CONNECTOR_CREATE] = {"ConnectorCreated", apply_creation},
+    [CONNECTOR_RECONFIGURE] = {"ConnectorReconfigured", apply_settings},
+    [CONNECTOR_RENAME] = {"ConnectorRenamed", apply_name},
+    [CONNECTOR_START] = {"ConnectorStarted", apply_start},
+    [CONNECTOR_RESET] = {"ConnectorReset", apply_start},
+    [CONNECTOR_STOP] = {"ConnectorStopped", apply_stop},
+    [CONNECTOR_DELETE] = {"ConnectorDeleted", apply_stop},
+};
+
+/* True: the command was valid, and *e is the outcome of writing it. */
+static bool
+try_command(
+    struct request *r, const struct connector_command *command, enum err *e)
+{
+	char *record = NULL;
+	struct connector c;
+	bool is_valid;
+
+	if (!read_current(
+		r, command->id, &c, command->verb != CONNECTOR_CREATE))
+		return false;
+	if (command->verb != CONNECTOR_RECONFIGURE &&
+	    command->verb != CONNECTOR_RENAME)
+		json_object_del(c.definition, "followsSource");
+	json_object_del(c.definition, "isMoved");
+	if ((is_valid = verbs[command->verb].apply(r, command, &c)))
+		*e = connector_write_definition(r->server->store, &c,
+		    audit_prepare(&record, verbs[command->verb].action,
+			identity_login(r->who),
+			json_pack("{ss}", "connector", c.id)));
+	free(record);
+	connector_fini(&c);
+	return is_valid;
+}
+
+static void
+await_stop(struct store *st, struct slice id)
+{
+	const int64_t deadline = clock_mono_ms() + STOP_MS;
+	struct connector c;
+
+	while (connector_read(st, id, &c) == ERR_OK &&
+	       connector_state_of(&c) == CONNECTOR_DEACTIVATING &&
+	       clock_mono_ms() < deadline) {
+		connector_fini(&c);
+		clock_sleep_ms(STOP_POLL_MS);
+	}
+	connector_fini(&c);
+}
+
+bool
+connectors_execute(struct request *r, const struct connector_command *command)
+{
+	enum err e = ERR_WRONG_VERSION;
+	int tries;
+
+	for (tries = 0; e == ERR_WRONG_VERSION && tries < MAX_TRIES; tries++)
+		if (!try_command(r, command, &e))
+			return false;
+	if (e != ERR_OK)
+		return fail_with(r, e == ERR_WRONG_VERSION ? ERR_BUSY : e);
+	if (command->verb == CONNECTOR_STOP &&
+	    submit_catch_up(r->server->store) == ERR_OK)
+		await_stop(r->server->store, command->id);
+	return true;
+}
+
+json_t *
+connectors_test(struct request *r, struct slice id)
+{
+	json_t *result = NULL;
+	struct connector c;
+
+	if (!connectors_find(r, id, &c))
+		return NULL;
+	audit_request(
+	    r, "ConnectorTested", json_pack("{ss}", "connector", c.id));
+	if (sidecar_ask(r->server->conf->data, DATA_CONNECTOR_SOCKET,
+		json_pack("{ss}", "test", c.id), &result) != ERR_OK)
+		fail_because(r, ERR_UNAVAILABLE, CONNECTOR_MISSING);
+	connector_fini(&c);
+	return result;
+}

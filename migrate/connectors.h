@@ -1,0 +1,35 @@
+/*
+ * connectors - KurrentDB's connectors, once the events that define them are
+ * here.
+ *
+ * Each is rebuilt from $connectors/ID and its checkpoints.  One that was
+ * running is started only if the source is a folder: a server may still be
+ * running it.
+ */
+#ifndef MIGRATE_CONNECTORS_H
+#define MIGRATE_CONNECTORS_H
+
+#include <jansson.h>
+
+#include "lib/err.h"
+#include "lib/slice.h"
+
+#define KURRENTDB_CONNECTORS "$connectors/" /* and an id */
+
+struct migrate_context;
+
+/*
+ * The settings in one of its events, as Rill stores them; the caller drops
+ * them. NULL: why says why they will not work here, or is "" if the event has
+ * none.
+ */
+json_t *migrate_connector_settings(struct slice data, char *why);
+
+/*
+ * Define them, and print what is left to do.  It can be repeated, and keeps
+ * what has been changed here.  Fails as connector_write_definition(), and
+ * reports that.
+ */
+enum err migrate_connectors_end(const struct migrate_context *);
+
+#endif

@@ -1,0 +1,334 @@
+#include "config.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "lib/clock.h"
+#include "lib/identity.h"
+#include "lib/json/object.h"
+#include "store/accounts/own_event.h"
+#include "store/connectors/connector.h"
+#include "store/connectors/filter.h"
+#include "store/process/transaction.h"
+#include "store/process/writer/submit.h"
+#include "store/read/stream.h"
+#include "store/read/stream_list.h"
+
+#define NAME_SIZE   100 /* of its streams */
+#define PAGE_NAMES  100
+#define MAX_FILTERS 20
+
+static bool
+is_valid_id(struct slice id)
+{
+	size_t i = 0;
+
+	while (i < id.n && (isalnum((unsigned char)id.p[i]) || id.p[i] == '-' ||
+			       id.p[i] == '_'))
+		i++;
+	return i == id.n && i > 0 && i <= CONNECTOR_MAX_ID;
+}
+
+static struct slice
+stream_of(char name[NAME_SIZE], const char *prefix, const struct connector *c)
+{
+	snprintf(name, NAME_SIZE, "%s%s", prefix, c->id);
+	return slice_str(name);
+}
+
+/* An event that is no object counts as an empty one. */
+static enum err
+read_object(
+    struct store *st, struct slice stream, json_t *object, int64_t *number)
+{
+	struct buf data = {0};
+	const enum err e = own_event_read(st, stream, &data, number);
+
+	if (e == ERR_OK && !buf_failed(&data))
+		json_object_update_new(
+		    object, json_loadb(data.p, data.n, 0, NULL));
+	buf_fini(&data);
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+enum err
+connector_read(struct store *st, struct slice id, struct connector *c)
+{
+	char name[NAME_SIZE];
+	enum err e;
+
+	*c = (struct connector){"", json_object(), json_object(),
+	    EXPECT_NO_STREAM, EXPECT_NO_STREAM};
+	if (!is_valid_id(id))
+		return ERR_INVALID;
+	memcpy(c->id, id.p, id.n);
+	e = read_object(st, stream_of(name, CONNECTOR_DEFINITIONS, c),
+	    c->definition, &c->definition_number);
+	if (e != ERR_OK)
+		return e;
+	return read_object(st, stream_of(name, CONNECTOR_PROGRESS, c),
+	    c->progress, &c->progress_number);
+}
+
+void
+connector_fini(struct connector *c)
+{
+	json_decref(c->definition);
+	json_decref(c->progress);
+	c->definition = c->progress = NULL;
+}
+
+bool
+connector_exists(const struct connector *c)
+{
+	return object_int(c->definition, "created") != 0 &&
+	       object_int(c->definition, "deleted") == 0;
+}
+
+struct connector_names {
+	struct page *page;
+	struct stream_list list;
+};
+
+static enum err
+read_names(struct txn *tx, void *arg)
+{
+	struct connector_names *names = arg;
+
+	page_reset(names->page);
+	return stream_list_read(tx, &names->list, names->page);
+}
+
+static enum err
+visit_connector(
+    struct store *st, struct slice id, connector_each_f *each, void *arg)
+{
+	struct connector c;
+	enum err e;
+
+	if (!is_valid_id(id))
+		return ERR_OK;
+	if ((e = connector_read(st, id, &c)) == ERR_OK)
+		e = each(arg, &c);
+	connector_fini(&c);
+	return e;
+}
+
+enum err
+connector_list(
+    struct store *st, const char *prefix, connector_each_f *each, void *arg)
+{
+	struct connector_names names = {
+	    page_new(), {.who = identity_server(),
+			    .prefix = slice_str(prefix),
+			    .n = PAGE_NAMES}};
+	char after[STREAM_MAX_META_NAME];
+	enum err e;
+	size_t i;
+
+	while ((e = transaction_read(st, read_names, &names)) == ERR_OK) {
+		for (i = 0; e == ERR_OK && i < page_count(names.page); i++)
+			e = visit_connector(st,
+			    slice_from(page_entry(names.page, i)->stream,
+				strlen(prefix)),
+			    each, arg);
+		if (e != ERR_OK || names.list.next.n == 0)
+			break;
+		memcpy(after, names.list.next.p, names.list.next.n);
+		names.list.after = slice(after, names.list.next.n);
+	}
+	page_free(&names.page);
+	return e;
+}
+
+/* So that a scavenge removes old secrets, and errors that quote events. */
+static enum err
+keep_only_newest(struct store *st, struct slice stream)
+{
+	char name[STREAM_MAX_META_NAME];
+	const enum err e = own_event_write(
+	    st, &(struct own_event){.stream = name_meta(name, stream),
+		    .expected = EXPECT_NO_STREAM,
+		    .type = "$metadata",
+		    .data = slice_str("{\"$maxCount\":1}"),
+		    .is_json = true});
+
+	return e == ERR_WRONG_VERSION ? ERR_OK : e;
+}
+
+static enum err
+make_event(struct new_event *made, const char *type, const json_t *data)
+{
+	char *text = json_dumps(data, JSON_COMPACT | JSON_ENCODE_ANY);
+	struct event ev = {
+	    .type = slice_str(type), .flags = EVENT_DATA_IS_JSON};
+	enum err e = ERR_NO_MEMORY;
+
+	if (text != NULL) {
+		ev.data = slice_str(text);
+		guid_random(&ev.id);
+		e = new_event_init(made, &ev);
+	}
+	free(text);
+	return e;
+}
+
+/* Submit an append of one event, and those that follow it in its list. */
+static enum err
+write_object(
+    struct store *st, struct append a, const char *type, const json_t *object)
+{
+	struct new_event ev;
+	enum err e = ERR_OK;
+
+	if (a.expected == EXPECT_NO_STREAM)
+		e = keep_only_newest(st, a.stream);
+	if (e != ERR_OK || (e = make_event(&ev, type, object)) != ERR_OK)
+		return e;
+	a.who = identity_server();
+	a.events = &ev;
+	a.n = 1;
+	e = submit_change(st, &(struct change){.appends = &a});
+	new_event_fini(&ev);
+	return e;
+}
+
+enum err
+connector_write_definition(
+    struct store *st, const struct connector *c, struct slice audit)
+{
+	char name[NAME_SIZE];
+	struct new_event ev;
+	struct append notice = {.stream = slice_str(CONNECTOR_CHANGES),
+	    .expected = EXPECT_ANY,
+	    .who = identity_server(),
+	    .events = &ev,
+	    .n = 1};
+	enum err e = make_event(
+	    &ev, "$ConnectorChanged", json_object_get(c->definition, "id"));
+
+	if (e != ERR_OK)
+		return e;
+	object_set_int(c->definition, "updated", clock_now_ticks());
+	e = write_object(st,
+	    (struct append){.stream = stream_of(name, CONNECTOR_DEFINITIONS, c),
+		.expected = c->definition_number,
+		.audit = audit,
+		.next = &notice},
+	    "$ConnectorDefined", c->definition);
+	new_event_fini(&ev);
+	return e;
+}
+
+enum err
+connector_write_progress(struct store *st, const struct connector *c)
+{
+	char name[NAME_SIZE], other[NAME_SIZE];
+	struct append unchanged = {.kind = APPEND_CONDITION,
+	    .stream = stream_of(other, CONNECTOR_DEFINITIONS, c),
+	    .expected = c->definition_number,
+	    .who = identity_server()};
+
+	return write_object(st,
+	    (struct append){.stream = stream_of(name, CONNECTOR_PROGRESS, c),
+		.expected = c->progress_number,
+		.next = &unchanged},
+	    "$ConnectorProgress", c->progress);
+}
+
+enum connector_state
+connector_state_of(const struct connector *c)
+{
+	const bool runs = object_has_text(c->progress, "state", "running");
+
+	if (!object_flag(c->definition, "enabled"))
+		return runs ? CONNECTOR_DEACTIVATING : CONNECTOR_STOPPED;
+	if (object_int(c->progress, "activation") !=
+	    object_int(c->definition, "activation"))
+		return CONNECTOR_ACTIVATING;
+	return runs ? CONNECTOR_RUNNING : CONNECTOR_STOPPED;
+}
+
+int64_t
+connector_position(const struct connector *c)
+{
+	const int64_t run = object_int(c->definition, "run");
+
+	if (run == 0)
+		return -1;
+	return object_int(c->progress, "run") == run
+		   ? object_int(c->progress, "position")
+		   : object_int(c->definition, "from");
+}
+
+/* The filters of a deleted namesake stay, for erasures. */
+void
+connector_define(struct connector *c, const char *name, json_t *settings)
+{
+	const json_int_t now = clock_now_ticks();
+	json_t *old = c->definition;
+
+	c->definition = json_pack("{ss ss sO sI sO* sI sI sI}", "id", c->id,
+	    "name", name, "settings", settings, "activation",
+	    (json_int_t)MAX(object_int(old, "activation"),
+		object_int(c->progress, "activation")) +
+		1,
+	    "filters", json_object_get(old, "filters"), "created", now,
+	    "configured", now, "switched", now);
+	json_decref(old);
+}
+
+/* It is a time, so that it also rises across a deletion or a restore. */
+void
+connector_begin_run(struct connector *c, int64_t from, const char *cause)
+{
+	const int64_t now = clock_now_ticks(),
+		      before = MAX(object_int(c->definition, "run"),
+			  object_int(c->progress, "run"));
+
+	object_set_int(c->definition, "run", MAX(now, before + 1));
+	object_set_int(c->definition, "from", from);
+	json_object_set_new(c->definition, "cause", json_string(cause));
+}
+
+void
+connector_enable(struct connector *c)
+{
+	json_t *d = c->definition;
+
+	json_object_set(d, "active", json_object_get(d, "settings"));
+	json_object_set_new(d, "enabled", json_true());
+	object_set_int(d, "activation", object_int(d, "activation") + 1);
+	object_set_int(d, "switched", clock_now_ticks());
+	connector_record_filter(c, connector_position(c));
+}
+
+void
+connector_record_filter(struct connector *c, int64_t from)
+{
+	json_t *filter = connector_filter_settings(
+		   json_object_get(c->definition, "settings")),
+	       *all, *each;
+	size_t i;
+
+	if (json_object_get(c->definition, "filters") == NULL)
+		json_object_set_new(c->definition, "filters", json_array());
+	all = json_object_get(c->definition, "filters");
+	for (i = 0; (each = json_array_get(all, i)) != NULL; i++)
+		if (json_equal(json_object_get(each, "settings"), filter)) {
+			from = MIN(from, object_int(each, "from"));
+			json_array_remove(all, i);
+			break;
+		}
+	json_array_append_new(all,
+	    json_pack("{so sI}", "settings", filter, "from", (json_int_t)from));
+	/* The two oldest give way to one that selects everything. */
+	if (json_array_size(all) > MAX_FILTERS) {
+		json_array_remove(all, 0);
+		json_array_set_new(all, 0,
+		    json_pack("{s{ss}}", "settings",
+			"subscription:filter:scope", "stream"));
+	}
+}

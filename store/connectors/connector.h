@@ -1,0 +1,110 @@
+/*
+ * connector - what the store keeps of a connector: two JSON objects, each the
+ * newest event of its stream.  Times are in ticks.  A position is that of the
+ * next event to read, which is also gRPC's position of the one before.
+ *
+ * $connectors-definition/ID is what administrators have asked for:
+ *
+ *   id, name      as KurrentDB has them
+ *   settings      see settings.h
+ *   active        the settings with which it was last started
+ *   owner, login  see fcgi/auth/projection_owner.h; the same for people
+ *   enabled       whether it is to run
+ *   activation    counts its starts
+ *   run           rises whenever it is given a position to start from
+ *   from, cause   that position; "first", "reset", "seek", or "lost" by a move
+ *   filters       each filter that it has run with, and from where
+ *   isMoved       a later run of the move may replace its settings
+ *   followsSource likewise its position, since nobody has started it here
+ *   created, updated, configured, switched, deleted    times
+ *
+ * $connectors-progress/ID is what rill-connector has reported:
+ *
+ *   activation, run   which of them this is about
+ *   state             "running", "stopped", "failed" or "removed"
+ *   position          everything before it is done
+ *   last, lastId      gRPC's position and the id of the last event sent
+ *   delivered         events, since it was created or reset
+ *   error, lastError  why it fails now, or ""; why it last did
+ *   end               the end of $all when this was written
+ *   stateTime, positionTime, lastErrorTime
+ */
+#ifndef STORE_CONNECTORS_CONNECTOR_H
+#define STORE_CONNECTORS_CONNECTOR_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+#include "store/events/name.h"
+
+#define CONNECTOR_MAX_ID 50 /* bytes */
+
+#define CONNECTOR_DEFINITIONS NAME_OF_CONNECTORS "-definition/"
+#define CONNECTOR_PROGRESS    NAME_OF_CONNECTORS "-progress/"
+/* It gets an event with each change of any definition. */
+#define CONNECTOR_CHANGES NAME_OF_CONNECTORS "-changes"
+
+/* With its id: the consumer group on $all from which a webhook is fed. */
+#define CONNECTOR_GROUP "$connector-"
+
+struct store;
+
+/* The numbers are KurrentDB's. */
+enum connector_state {
+	CONNECTOR_ACTIVATING = 1,
+	CONNECTOR_RUNNING,
+	CONNECTOR_DEACTIVATING,
+	CONNECTOR_STOPPED
+};
+
+struct connector {
+	char id[CONNECTOR_MAX_ID + 1];
+	json_t *definition, *progress;              /* empty if there is none */
+	int64_t definition_number, progress_number; /* of their events */
+};
+
+/*
+ * Read one, also if it is deleted or has never existed.  Always call
+ * connector_fini().  ERR_INVALID: no connector can have this id.  Else as
+ * own_event_read().
+ */
+enum err connector_read(struct store *, struct slice id, struct connector *);
+void connector_fini(struct connector *);
+
+/* Whether it has been created, and not deleted. */
+bool connector_exists(const struct connector *);
+
+/*
+ * Visit those whose id follows this prefix in the name of a stream, in order.
+ * An error of the visitor ends that, and is returned.  Else as above.
+ */
+typedef enum err connector_each_f(void *arg, struct connector *);
+enum err connector_list(
+    struct store *, const char *prefix, connector_each_f *, void *arg);
+
+/*
+ * Write what has been read and changed.  audit is as in append.h.
+ * ERR_WRONG_VERSION: somebody else was faster.  Else as submit_change().
+ */
+enum err connector_write_definition(
+    struct store *, const struct connector *, struct slice audit);
+enum err connector_write_progress(struct store *, const struct connector *);
+
+enum connector_state connector_state_of(const struct connector *);
+
+/* Where it resumes; -1: it has never been started. */
+int64_t connector_position(const struct connector *);
+
+/* Changes of the definition, which the caller then writes. */
+void connector_define(struct connector *, const char *name, json_t *settings);
+void connector_begin_run(struct connector *, int64_t from, const char *cause);
+void connector_enable(struct connector *);
+
+/*
+ * Record that it sends events with its current filter, from this position on.
+ */
+void connector_record_filter(struct connector *, int64_t from);
+
+#endif

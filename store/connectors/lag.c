@@ -1,0 +1,140 @@
+#include "config.h"
+
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "lib/clock.h"
+#include "lib/identity.h"
+#include "lib/json/object.h"
+#include "store/connectors/connector.h"
+#include "store/connectors/filter.h"
+#include "store/connectors/lag.h"
+#include "store/connectors/settings.h"
+#include "store/groups/status.h"
+#include "store/process/transaction.h"
+#include "store/read/feed_read.h"
+
+#define SAMPLE_EVENTS 256
+#define SAMPLE_BYTES  (4 << 20)
+
+struct lag_reading {
+	struct connector_lag *lag;
+	struct connector_filter filter;
+	int64_t position;
+	bool has_group;
+};
+
+/* A status_each_f. */
+static enum err
+take_status(void *arg, const struct status *s)
+{
+	struct lag_reading *r = arg;
+
+	r->has_group = true;
+	r->position = MAX(r->position, s->processed + 1);
+	r->lag->events = status_backlog(s) + s->in_flight;
+	r->lag->parked = s->parked;
+	return ERR_OK;
+}
+
+static void
+forget_status(void *arg)
+{
+	((struct lag_reading *)arg)->has_group = false;
+}
+
+static enum err
+read_group(struct store *st, const struct connector *c, struct lag_reading *r)
+{
+	char name[sizeof(CONNECTOR_GROUP) + CONNECTOR_MAX_ID];
+	enum err e;
+
+	snprintf(name, sizeof(name), CONNECTOR_GROUP "%s", c->id);
+	e = transaction_read(st, status_read,
+	    &(struct status_query){.stream = slice_str("$all"),
+		.name = slice_str(name),
+		.who = identity_server(),
+		.begin = forget_status,
+		.each = take_status,
+		.arg = r});
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * The rest of $all is assumed to be like the part that was read.  False: the
+ * filter passed nothing in that part, and much is left.
+ */
+static bool
+extrapolate(struct lag_reading *r, const struct feed_read *rd)
+{
+	const int64_t sampled = rd->walk.next - r->position,
+		      all = rd->source.stream.last + 1 - r->position;
+	const struct entry *e;
+	size_t i, n = 0;
+
+	for (i = 0; i < page_count(rd->page); i++) {
+		e = page_entry(rd->page, i);
+		if ((rd->source.filter == NULL ||
+			connector_filter_accepts(
+			    &r->filter, e->stream, &e->event)) &&
+		    n++ == 0)
+			r->lag->seconds =
+			    (double)(clock_now_ticks() - e->event.created) /
+			    CLOCK_TICKS_PER_S;
+	}
+	if (!r->has_group && sampled > 0)
+		r->lag->events =
+		    n * (uint64_t)MAX(all, sampled) / (uint64_t)sampled;
+	return n > 0 || sampled >= all || all < SOURCE_MAX_HIDDEN;
+}
+
+/*
+ * Where the sample shows nothing, all events count: the connector must pass
+ * them.
+ */
+static enum err
+read_sample(
+    struct store *st, struct lag_reading *r, const struct filter *filter)
+{
+	struct feed_read rd = {.source = {.name = slice_str("$all"),
+				   .who = identity_server(),
+				   .filter = filter},
+	    .from = r->position,
+	    .n = SAMPLE_EVENTS,
+	    .resumes = true,
+	    .page = page_new()};
+	enum err e;
+
+	page_limit(rd.page, SAMPLE_BYTES);
+	if ((e = transaction_read(st, feed_read_run, &rd)) == ERR_TOO_LARGE) {
+		rd.n = 1;
+		page_limit(rd.page, PAGE_MAX_BYTES);
+		e = transaction_read(st, feed_read_run, &rd);
+	}
+	if (e == ERR_OK && !extrapolate(r, &rd) && filter != NULL)
+		e = read_sample(st, r, NULL);
+	page_free(&rd.page);
+	return e;
+}
+
+enum err
+connector_lag_read(
+    struct store *st, const struct connector *c, struct connector_lag *lag)
+{
+	json_t *settings = json_object_get(c->definition,
+	    object_flag(c->definition, "enabled") ? "active" : "settings");
+	struct lag_reading r = {.lag = lag, .position = connector_position(c)};
+	char why[CONNECTOR_WHY_SIZE];
+	enum err e = ERR_OK;
+
+	*lag = (struct connector_lag){.events = 0};
+	if (r.position < 0 || !connector_exists(c) ||
+	    !connector_filter_init(&r.filter, settings, why))
+		return ERR_OK;
+	if (object_int(c->progress, "run") == object_int(c->definition, "run"))
+		e = read_group(st, c, &r);
+	if (e == ERR_OK && (!r.has_group || lag->events > 0))
+		e = read_sample(st, &r, &r.filter.compiled);
+	connector_filter_fini(&r.filter);
+	return e;
+}
