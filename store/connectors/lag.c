@@ -74,7 +74,7 @@ extrapolate(struct lag_reading *r, const struct feed_read *rd)
 
 	for (i = 0; i < page_count(rd->page); i++) {
 		e = page_entry(rd->page, i);
-		if ((rd->source.filter == NULL ||
+		if ((rd->source.filter != &r->filter.compiled ||
 			connector_filter_accepts(
 			    &r->filter, e->stream, &e->event)) &&
 		    n++ == 0)
