@@ -8,7 +8,7 @@ import { bytes } from "../widgets/size.js";
 /**
  * @typedef {{ stream: string, number?: number } | { tag: string }} Choice
  * @typedef {{ stream: string, number: number, projection: string | null }} Copy
- * @typedef {{ events: number, bytes: number, streams: number, alreadyErased: number, projections: string[], connectors: string[], copies: Copy[], parked: object[], moreCopies: boolean }} Result
+ * @typedef {{ events: number, bytes: number, streams: number, alreadyErased: number, projections: string[], connectors?: string[], copies: Copy[], parked: object[], moreCopies: boolean }} Result
  */
 
 /** @param {Choice} choice @param {{ dryRun?: boolean, reason?: string }} options @returns {Promise<Result>} */
@@ -21,7 +21,7 @@ function confirmation(choice) {
 }
 
 /** What may still hold the data. @param {Result} result */
-function leftovers({ projections, connectors, copies, moreCopies }) {
+function leftovers({ projections, connectors = [], copies, moreCopies }) {
   return [
     connectors.length > 0 && h("p", null, `These connectors may have sent the data, so erase it at their destinations too: ${connectors.join(", ")}.`),
     projections.length > 0 && h("p", null, `These projections may keep some of the data in their state: ${projections.join(", ")}.`),
