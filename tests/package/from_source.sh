@@ -96,7 +96,7 @@ install_build() {
     block "Build and install.1" | diff - <(printf '%s\n' './autogen.sh --install-deps=run' \
         ./configure 'make -j"$(nproc)"' 'sudo make install')
     make_there install
-    ldd "$machine"/root/usr/local/{bin/*,sbin/rill-{agent,gateway},libexec/rill/rill.fcgi} |
+    ldd "$machine"/root/usr/local/{bin/*,sbin/rill-{agent,connector,gateway},libexec/rill/rill.fcgi} |
         awk '$2 == "=>" { print $3 }' | sort -u | while read -r library; do
         [[ -e $machine/root$library ]] || cp -L "$library" "$machine/root$library"
     done
