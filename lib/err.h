@@ -32,6 +32,9 @@ enum err {
 	ERR_TOO_COMPLEX, /* a regular expression takes too long to match */
 	ERR_OFFLOADED,   /* events are only in the bucket, and have not come */
 	ERR_PAST_END,    /* a position is past the end, or a restore lost it */
+	ERR_NO_INDEX,    /* no secondary index has this name */
+	ERR_INDEX_VALUE, /* it has no such field, or none of this type */
+	ERR_CONFLICT,    /* the thing's current state does not allow it */
 
 	/* Only workers raise these; the store never returns them. */
 	ERR_UNAUTHENTICATED, /* the credentials are wrong */
@@ -60,12 +63,11 @@ enum err {
 	ERR_NO_ACCOUNT,
 	ERR_ACCOUNT_EXISTS,
 	ERR_LOGIN_CLASH, /* another login differs only in case */
-	ERR_NO_INDEX,    /* no secondary index has this name */
+	ERR_INDEX_EXISTS,
 	ERR_NO_PROJECTION,
 	ERR_PROJECTION_EXISTS,
-	ERR_NO_PROJECTOR, /* rill-projector has never run on this node */
-	ERR_CONFLICT,     /* the thing's current state does not allow it */
-	ERR_NEVER_RAN,    /* no source of the projection could be run */
+	ERR_NO_PROJECTOR,       /* rill-projector has never run on this node */
+	ERR_NEVER_RAN,          /* no source of the projection could be run */
 	ERR_PROJECTION_REFUSED, /* gRPC clients know why by the title alone */
 	ERR_NO_SCAVENGE,        /* none with this id is running */
 	ERR_NO_CONNECTOR,

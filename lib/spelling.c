@@ -161,3 +161,17 @@ spelling_check(struct json_value object, const struct spelling_name *names,
 		}
 	return true;
 }
+
+bool
+spelling_contains(struct slice all, struct slice text)
+{
+	size_t at, i = 0;
+
+	for (at = 0; i < text.n && at + text.n <= all.n; at++)
+		for (i = 0;
+		     i < text.n && tolower((unsigned char)all.p[at + i]) ==
+				       tolower((unsigned char)text.p[i]);
+		     i++)
+			continue;
+	return i == text.n;
+}

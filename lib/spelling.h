@@ -64,4 +64,7 @@ const char *spelling_find(
 bool spelling_check(struct json_value object, const struct spelling_name *names,
     size_t n, struct json_fault *fault);
 
+/* Whether a text is a part of all, in any case of ASCII. */
+bool spelling_contains(struct slice all, struct slice text);
+
 #endif

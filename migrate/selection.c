@@ -170,6 +170,7 @@ is_rule(struct slice stream)
 {
 	return name_is_meta(stream) || name_is_account(stream) ||
 	       policies_are_in(stream) || slice_is(stream, "$users") ||
+	       slice_is(stream, NAME_OF_ALL_INDEXES) ||
 	       slice_is(stream, "$settings");
 }
 

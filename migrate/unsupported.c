@@ -21,8 +21,6 @@
 static const struct feature {
 	const char *kind, *prefix, *deleted_type, *why;
 } features[] = {
-    {"user-defined index", "$UserIndex-", "$IndexDeleted",
-	"Rill has no user-defined indexes"},
     {"schema", "$registry/schemas/", "$registry-schema-deleted",
 	"Rill has no schema registry"},
 };

@@ -4,7 +4,7 @@
 const MAX_NAME = 1000; // bytes
 
 // As in name_is_reserved() of store/events/name.c.
-const RESERVED_NAMES = ["$all", "$audit-log", "$authorization-policy-settings", "$case-sensitive", "$epoch-information",
+const RESERVED_NAMES = ["$all", "$all-indexes", "$audit-log", "$authorization-policy-settings", "$case-sensitive", "$epoch-information",
   "$erasures", "$persistentSubscriptionConfig", "$policies", "$scavenges", "$server-info", "$settings", "$streams", "$users",
   "$users-password-notifications"];
 const RESERVED_PREFIXES = ["$$", "$auto-scavenge", "$bc-", "$category-", "$ce-", "$connectors", "$et-", "$idx-", "$mem-", "$migration-",

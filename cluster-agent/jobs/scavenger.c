@@ -24,6 +24,7 @@
 #include "store/maintenance/index_trim.h"
 #include "store/maintenance/scavenge_schedule.h"
 #include "store/maintenance/upgrade.h"
+#include "store/maintenance/user_indexes/backfill.h"
 #include "store/process/job_progress.h"
 #include "store/process/role.h"
 
@@ -181,12 +182,18 @@ is_between_passes(void *arg)
 	return may;
 }
 
+static bool
+may_index(void *sc)
+{
+	return is_between_passes(sc) && scavenger_is_master(sc);
+}
+
 /* An upgrade_proceed_f. */
 static bool
 may_upgrade(void *arg, const struct upgrade *so_far)
 {
 	(void)so_far;
-	return is_between_passes(arg) && scavenger_is_master(arg);
+	return may_index(arg);
 }
 
 /* What keeps it from going on is told once. */
@@ -196,6 +203,9 @@ upgrade(struct scavenger *sc)
 	struct upgrade u = {.proceed = may_upgrade, .arg = sc};
 	enum err e = upgrade_run(sc->env, &u);
 
+	if (e == ERR_OK)
+		e = user_index_backfill(
+		    sc->env, cluster_is_upgraded(sc->cluster), may_index, sc);
 	if (e != sc->upgraded && e != ERR_OK && e != ERR_UNAVAILABLE &&
 	    e != ERR_RECOVERY && e != ERR_NOT_MASTER && e != ERR_NOT_ACKED)
 		log_warn("upgrade", "table=%s stopped at position %llu: %s",

@@ -54,7 +54,11 @@ static const struct grpc_error {
     [ERR_NO_MEMORY] = {.code = UNAVAILABLE},
 
     [ERR_NO_STREAM] = {NOT_FOUND, .exception = "stream-not-found"},
-    [ERR_NO_INDEX] = {NOT_FOUND, .exception = "index-not-found"},
+    [ERR_NO_INDEX] = {NOT_FOUND, "index-not-found", NULL,
+	{NOT_FOUND, "INDEX_NOT_FOUND", "IndexNotFound"}},
+    [ERR_INDEX_EXISTS] = {.v2 = {ALREADY_EXISTS, "INDEX_ALREADY_EXISTS",
+			      "IndexAlreadyExists"}},
+    [ERR_INDEX_VALUE] = {.code = INVALID_ARGUMENT},
     [ERR_NO_EVENT] = {.code = NOT_FOUND},
     [ERR_PAST_END] = {.code = OUT_OF_RANGE},
     [ERR_DELETED] = {FAILED_PRECONDITION, "stream-deleted", NULL,

@@ -9,8 +9,8 @@
 #include "protocol/records.pb-c.h"
 #include "store/events/protobuf.h"
 
-#define STREAMS_PACKAGE "kurrentdb.protocol.v2.streams"
-#define TYPE_SIZE       128
+#define PACKAGE_V2 "kurrentdb.protocol.v2."
+#define TYPE_SIZE  128
 
 #define RETRY_AFTER_S 1 /* unless the failure says otherwise */
 
@@ -25,7 +25,7 @@ bool
 status_details_required(const struct request *r)
 {
 	return slice_starts(request_header(r, HEADER_URI),
-	    "/" STREAMS_PACKAGE ".StreamsService/Append");
+	    "/" PACKAGE_V2 "streams.StreamsService/Append");
 }
 
 static Pb__Any
@@ -85,13 +85,16 @@ void
 status_details_add(struct buf *b, struct status_details s,
     struct status_reason why, const ProtobufCMessage *facts)
 {
+	const char *domain = slice_starts(slice_str(why.reason), "INDEX_")
+				 ? "indexes"
+				 : "streams";
 	char type[TYPE_SIZE - sizeof("type.googleapis.com/")] = "";
 
 	if (facts != NULL)
 		snprintf(type, sizeof(type),
-		    STREAMS_PACKAGE ".errors.%sErrorDetails", why.type);
+		    PACKAGE_V2 "%s.errors.%sErrorDetails", domain, why.type);
 	add_trailer(
-	    b, s, (struct named_error){"streams", why.reason, type, facts});
+	    b, s, (struct named_error){domain, why.reason, type, facts});
 }
 
 static void

@@ -27,7 +27,7 @@ struct status_details {
 /* Whether the request is a call of protocol v2's streams service. */
 bool status_details_required(const struct request *);
 
-/* How that service names one of its own errors. */
+/* How that service, or that of indexes, names one of its own errors. */
 struct status_reason {
 	const char *reason;
 	const char *type; /* of its facts, without package and ErrorDetails */

@@ -40,6 +40,7 @@ static const struct status_line statuses[ERR_COUNT] = {
     [ERR_ACCOUNT_EXISTS] = {409, "Conflict"},
     [ERR_LOGIN_CLASH] = {409, "Conflict"},
     [ERR_PROJECTION_EXISTS] = {409, "Conflict"},
+    [ERR_INDEX_EXISTS] = {409, "Conflict"},
     [ERR_CONNECTOR_EXISTS] = {409, "Conflict"},
     [ERR_DELETED] = {410, "Gone"},
     [ERR_TOO_LARGE] = {413, "Request Entity Too Large"},

@@ -9,10 +9,12 @@
 #include "fcgi/server/uri.h"
 #include "lib/array_size.h"
 #include "lib/clock.h"
-#include "lib/json/pointer.h"
+#include "lib/json/json.h"
+#include "store/events/comparison.h"
 #include "store/events/filter.h"
 #include "store/events/filter_expression.h"
 #include "store/events/query.h"
+#include "store/events/secondary_index.h"
 
 #define MAX_TIME 64
 
@@ -69,22 +71,47 @@ read_time(struct request *r, const char *name, int64_t *ticks)
 }
 
 static bool
+read_conditions(
+    struct request *r, const char *name, struct filter_conditions *c)
+{
+	struct slice rest = r->uri.query, text;
+
+	for (c->n = 0; uri_query_next(&r->uri, &rest, name, &text);) {
+		if (text.n == 0)
+			continue;
+		if (c->n == FILTER_MAX_CONDITIONS)
+			return fail_format(r, ERR_INVALID,
+			    "%s can be given at most %d times.", name,
+			    FILTER_MAX_CONDITIONS);
+		if (strcmp(name, "where") == 0 && !comparison_is_valid(text))
+			return fail_because(r, ERR_INVALID,
+			    "where must be " COMPARISON_SYNTAX ".");
+		c->texts[c->n++] = text;
+	}
+	return true;
+}
+
+static bool
+read_user_index(struct request *r, struct filter *f)
+{
+	f->user_index = user_index_strip_prefix(request_query(r, "index"));
+	return f->user_index.n == 0 ||
+	       (r->uri.nsegments > 1 && slice_is(r->uri.segments[1], "$all")) ||
+	       fail_because(r, ERR_INVALID, "index applies only to $all.");
+}
+
+static bool
 read_content(struct request *r, struct filter *f)
 {
-	struct slice value, with_tags = request_query(r, "withTags");
+	struct slice with_tags = request_query(r, "withTags");
 
-	f->contains = request_query(r, "contains");
-	f->where = value = request_query(r, "where");
 	f->shows_tags = header_is(with_tags, "true");
 	if (with_tags.n > 0 && !f->shows_tags && !header_is(with_tags, "false"))
 		return fail_because(
 		    r, ERR_INVALID, "withTags must be true or false.");
-	if (value.n > 0 && (!json_pointer_is_valid(slice_take(&value, '=')) ||
-			       value.p == NULL))
-		return fail_because(r, ERR_INVALID,
-		    "where must be a JSON Pointer, an equals sign and a value, "
-		    "such as /customer/id=17.");
-	if (!read_time(r, "until", &f->until))
+	if (!read_conditions(r, "contains", &f->contains) ||
+	    !read_conditions(r, "where", &f->where) || !read_user_index(r, f) ||
+	    !read_time(r, "until", &f->until))
 		return false;
 	/* 0 means no limit, so the epoch itself becomes the tick after it. */
 	f->until += f->until == 0 && request_query(r, "until").n > 0;
@@ -165,6 +192,8 @@ add_names(struct filter_list *l, struct slice rest, bool are_prefixes)
 {
 	struct filter_name name = {.is_prefix = are_prefixes};
 
+	if (slice_starts(rest, USER_INDEX_PREFIX)) /* a value may have commas */
+		return filter_add(l, &(struct filter_name){rest, are_prefixes});
 	while (rest.n > 0) {
 		name.text = slice_take(&rest, ',');
 		if (name.text.n > 0 && !filter_add(l, &name))
@@ -295,6 +324,8 @@ print_time(struct buf *b, const char *name, int64_t ticks, char separator)
 void
 filtering_print(struct buf *b, const struct filter *f, char separator)
 {
+	size_t i;
+
 	separator = print_list(b, "type", &f->types, separator);
 	separator = print_list(b, "stream", &f->streams, separator);
 	if (f->keeps_links) {
@@ -308,8 +339,13 @@ filtering_print(struct buf *b, const struct filter *f, char separator)
 	}
 	separator = print_time(b, "since", f->since, separator);
 	separator = print_time(b, "until", f->until, separator);
-	separator = print_value(b, "contains", f->contains, separator);
-	separator = print_value(b, "where", f->where, separator);
+	for (i = 0; i < f->contains.n; i++)
+		separator =
+		    print_value(b, "contains", f->contains.texts[i], separator);
+	for (i = 0; i < f->where.n; i++)
+		separator =
+		    print_value(b, "where", f->where.texts[i], separator);
+	separator = print_value(b, "index", f->user_index, separator);
 	if (f->query != NULL)
 		print_value(b, "query", f->query->json, separator);
 	else if (f->shows_tags)
@@ -337,6 +373,9 @@ filtering_mix(struct etag *tag, const struct filter *f, struct page *pg)
 		mix_text(tag, filter_list_text(&f->types));
 		mix_text(tag, filter_list_text(&f->streams));
 	}
+	/* Its events can change although $all does not. */
+	for (i = 0; filter_user_index(f).n > 0 && i < page_count(pg); i++)
+		etag_mix(tag, (int64_t)page_entry(pg, i)->event.position);
 	if (f->since != 0)
 		etag_mix(tag, f->since);
 	if (f->keeps_links)

@@ -22,7 +22,12 @@ static const struct {
     [ERR_NO_STREAM] = {NULL, "There is no such stream.", false},
     [ERR_NO_EVENT] = {NULL, "There is no such event.", false},
     [ERR_NO_GROUP] = {NULL, "The stream has no such consumer group.", false},
-    [ERR_NO_INDEX] = {NULL, "There is no index with this name.", false},
+    [ERR_NO_INDEX] = {NULL,
+	"There is no index with this name, or it is stopped.", false},
+    [ERR_INDEX_VALUE] = {NULL,
+	"The values do not fit the index's fields. Write NAME:VALUE if it has "
+	"one field, or NAME:a=\"text\";b=1.5.",
+	false},
     [ERR_NO_SCAVENGE] = {NULL, "No scavenge with this id is running.", false},
     [ERR_NO_PROJECTION] = {NULL, "There is no projection with this name.",
 	false},

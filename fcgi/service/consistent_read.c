@@ -79,6 +79,9 @@ read_consistently(struct request *r, struct consistent_read *read)
 		return master_redirect(r);
 	if (read->outcome == ERR_OK && read->body == feed_read_run)
 		count_read(r, read->arg);
+	if (read->outcome == ERR_NO_INDEX && read->body == feed_read_run)
+		r->failure.stream = filter_secondary_index(
+		    ((struct feed_read *)read->arg)->source.filter);
 	return auth_holds(r);
 }
 

@@ -164,16 +164,20 @@ add_time(
 int
 ctl_filters_read(struct ctl_filters *s, const struct ctl_args *args)
 {
-	int64_t since = -1;
 	int status;
+	size_t i;
 
-	*s = (struct ctl_filters){.until = -1};
+	*s = (struct ctl_filters){.since = -1, .until = -1};
 	if ((status = add_text(s, "type", args->type)) != EX_OK ||
-	    (status = add_time(s, "since", args->since, &since)) != EX_OK ||
+	    (status = add_time(s, "since", args->since, &s->since)) != EX_OK ||
 	    (status = add_time(s, "until", args->until, &s->until)) != EX_OK ||
-	    (status = add_text(s, "contains", args->contains)) != EX_OK)
+	    (status = add_text(s, "index", args->index)) != EX_OK)
 		return status;
-	if (s->until >= 0 && since > s->until)
+	if (s->until >= 0 && s->since > s->until)
 		ctl_text_fail(0, "--since is later than --until");
-	return add_text(s, "where", args->where);
+	for (i = 0; i < args->contains.n && status == EX_OK; i++)
+		status = add_text(s, "contains", args->contains.texts[i].p);
+	for (i = 0; i < args->where.n && status == EX_OK; i++)
+		status = add_text(s, "where", args->where.texts[i].p);
+	return status;
 }

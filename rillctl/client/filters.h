@@ -10,8 +10,8 @@
 struct ctl_args;
 
 struct ctl_filters {
-	char *query;   /* "?type=a&since=...", percent-encoded; or NULL */
-	int64_t until; /* in ticks; -1: not given */
+	char *query; /* "?type=a&since=...", percent-encoded; or NULL */
+	int64_t since, until; /* in ticks; -1: not given */
 };
 
 /*

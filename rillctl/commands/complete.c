@@ -68,7 +68,7 @@ offer_commands(const struct completion *c, const char *name)
 }
 
 static void
-offer_options(const struct completion *c, unsigned int takes)
+offer_options(const struct completion *c, uint64_t takes)
 {
 	const struct ctl_option *o;
 
@@ -273,11 +273,11 @@ offer_argument(struct completion *c, const struct ctl_command *command)
 }
 
 /* What the actions of a command take between them. */
-static unsigned int
+static uint64_t
 takes_of_all(const struct ctl_command *first)
 {
 	const struct ctl_command *row = first;
-	unsigned int takes = 0;
+	uint64_t takes = 0;
 
 	for (; row->name != NULL && strcmp(row->name, first->name) == 0; row++)
 		takes |= row->takes;
@@ -303,7 +303,7 @@ offer_next(struct completion *c)
 	struct ctl_args *args = &c->args;
 	bool is_option = c->line.last[0] == '-';
 	const struct ctl_command *command;
-	unsigned int takes;
+	uint64_t takes;
 	size_t own;
 
 	if (args->nwords == 0) {

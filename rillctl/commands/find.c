@@ -14,6 +14,7 @@
 
 #include "lib/alloc.h"
 #include "lib/guid.h"
+#include "lib/json/object.h"
 #include "lib/json/string.h"
 #include "rillctl/client/filters.h"
 #include "rillctl/client/login.h"
@@ -27,8 +28,10 @@
 #include "rillctl/terminal/progress.h"
 #include "rillctl/terminal/text.h"
 #include "store/events/name.h"
+#include "store/read/search/search.h"
 
-#define TIMEOUT_MS 10000
+#define TIMEOUT_MS  10000
+#define MAX_SIMILAR SEARCH_MAX_PARTIAL
 
 struct search {
 	const struct ctl_args *args;
@@ -215,6 +218,21 @@ read_id_response(struct search *s, const struct buf *text)
 	return int_member(response, "from");
 }
 
+static enum err
+fetch_json(struct search *s, struct ctl_call *call)
+{
+	enum err e;
+
+	call->type = "application/json";
+	do {
+		buf_reset(call->text);
+		e = ctl_http_call(s->http, call);
+	} while (e != ERR_OK && ctl_http_retry(s->http, call, TIMEOUT_MS));
+	if (buf_failed(call->text))
+		s->status = ctl_text_fail(EX_OSERR, "out of memory");
+	return e;
+}
+
 static int64_t
 fetch_by_id(struct search *s, const char *id, int64_t from)
 {
@@ -222,15 +240,9 @@ fetch_by_id(struct search *s, const char *id, int64_t from)
 			 ? xasprintf("/events/%s", id)
 			 : xasprintf("/events/%s?from=%" PRId64, id, from);
 	struct buf text = {0};
-	struct ctl_call call = {
-	    .path = path, .type = "application/json", .text = &text};
-	enum err e;
+	struct ctl_call call = {.path = path, .text = &text};
+	const enum err e = fetch_json(s, &call);
 
-	do
-		e = ctl_http_call(s->http, &call);
-	while (e != ERR_OK && ctl_http_retry(s->http, &call, TIMEOUT_MS));
-	if (buf_failed(&text))
-		s->status = ctl_text_fail(EX_OSERR, "out of memory");
 	from = e == ERR_OK && !is_over(s) ? read_id_response(s, &text) : 0;
 	if (from == 0)
 		record_outcome(s, e, &call, id);
@@ -374,9 +386,9 @@ scan_feed(struct search *s, const char *name)
 
 /* prefix: that of an index, or none. */
 static void
-find_in_feed(struct search *s, const char *prefix)
+find_in_feed(struct search *s, const char *prefix, const char *rest)
 {
-	char *name = xasprintf("%s%s", prefix, s->what);
+	char *name = xasprintf("%s%s", prefix, rest);
 	const char *why;
 
 	if (!s->is_only_feed && s->found > 0) {
@@ -389,6 +401,121 @@ find_in_feed(struct search *s, const char *prefix)
 	free(name);
 }
 
+/* NULL: the node is of a version without this path, or it has failed. */
+static json_t *
+fetch_document(struct search *s, const char *path)
+{
+	struct buf text = {0};
+	struct ctl_call call = {.path = path, .text = &text};
+	const enum err e = fetch_json(s, &call);
+	json_t *document =
+	    e == ERR_OK ? json_loadb(text.p, text.n, 0, NULL) : NULL;
+
+	record_outcome(s, e, &call, s->what);
+	buf_fini(&text);
+	return document;
+}
+
+static void
+find_in_index(struct search *s, const char *lookup)
+{
+	char *filter = s->filter, *escaped = ctl_http_escape(slice_str(lookup));
+
+	s->filter = xasprintf("%s%cindex=%s", filter == NULL ? "" : filter,
+	    filter == NULL ? '?' : '&', escaped);
+	find_in_feed(s, "", "$all");
+	free(s->filter);
+	free(escaped);
+	s->filter = filter;
+}
+
+/* The feeds that have the text as their whole name have been read. */
+static void
+find_in_results(struct search *s, const json_t *results)
+{
+	const json_t *result;
+	const char *name;
+	size_t i;
+
+	json_array_foreach(results, i, result) {
+		name = object_text(result, "streamId");
+		if (object_has_text(result, "kind", "index"))
+			find_in_index(s, object_text(result, "index"));
+		else if (object_flag(result, "exact") &&
+			 strcmp(name + (!object_has_text(
+					    result, "kind", "stream") &&
+						   strchr(name, '-') != NULL
+					       ? strcspn(name, "-") + 1
+					       : 0),
+			     s->what) != 0)
+			find_in_feed(s, "", name);
+	}
+}
+
+static bool
+has_no_lead(const struct search *s)
+{
+	return !s->has_feed && s->found == 0 && s->refusal == ERR_OK &&
+	       !is_over(s);
+}
+
+static void
+find_in_similar(struct search *s, const json_t *streams)
+{
+	const json_t *stream;
+	size_t i;
+
+	if (json_array_size(streams) > 0)
+		ctl_text_fail(0,
+		    "no exact match; showing up to %d streams whose names "
+		    "contain \"%s\"",
+		    MAX_SIMILAR, s->what);
+	json_array_foreach(streams, i, stream)
+		find_in_feed(s, "", object_text(stream, "streamId"));
+}
+
+/* Up to the first page that has any. */
+static void
+scan_names(struct search *s, const char *escaped)
+{
+	char *path = xasprintf(
+	    "/streams?system=false&count=%d&contains=%s", MAX_SIMILAR, escaped);
+	const char *next;
+	json_t *page;
+
+	while (path != NULL && has_no_lead(s) && !ctl_progress_is_to_stop()) {
+		page = fetch_document(s, path);
+		find_in_similar(s, json_object_get(page, "streams"));
+		next = strstr(
+		    object_text(
+			json_array_get(json_object_get(page, "links"), 1),
+			"uri"),
+		    "/streams?");
+		free(path);
+		path = next != NULL ? xstrdup(next) : NULL;
+		json_decref(page);
+	}
+	free(path);
+}
+
+/* The id in a stream's name, a tag's or field's value; else part of a name. */
+static void
+find_related(struct search *s)
+{
+	char *escaped = ctl_http_escape(slice_str(s->what)),
+	     *path = xasprintf("/search?q=%s", escaped);
+	json_t *found = is_over(s) ? NULL : fetch_document(s, path);
+
+	find_in_results(s, json_object_get(found, "results"));
+	if (has_no_lead(s))
+		find_in_similar(s, json_object_get(found, "results"));
+	if (found != NULL)
+		scan_names(s, escaped);
+	json_decref(found);
+	free(escaped);
+	free(path);
+}
+
 static int
 report_nothing(const struct search *s)
 {
@@ -397,7 +524,7 @@ report_nothing(const struct search *s)
 	if (s->has_feed || s->filter != NULL)
 		return ctl_text_fail(EX_NOINPUT, "no event of \"%s\" matches%s",
 		    s->what,
-		    s->args->contains == NULL || s->args->nwords > 0
+		    s->args->contains.n == 0 || s->args->nwords > 0
 			? ""
 			: "; --everywhere also searches metadata, names, "
 			  "hidden events and system streams");
@@ -415,10 +542,11 @@ search_everywhere(struct search *s)
 		find_by_number(s);
 		find_by_id(s);
 	}
-	find_in_feed(s, "");
+	find_in_feed(s, "", s->what);
 	if (!s->is_only_feed) {
-		find_in_feed(s, "$tag-");
-		find_in_feed(s, "$bc-");
+		find_in_feed(s, "$tag-", s->what);
+		find_in_feed(s, "$bc-", s->what);
+		find_related(s);
 	}
 	return is_over(s) || s->found > 0 ? s->status : report_nothing(s);
 }

@@ -1,12 +1,12 @@
 #include "config.h"
 
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <sysexits.h>
 
 #include "lib/alloc.h"
 #include "lib/json/string.h"
+#include "lib/spelling.h"
 #include "rillctl/client/http.h"
 #include "rillctl/client/login.h"
 #include "rillctl/client/refusal.h"
@@ -30,20 +30,6 @@ struct search {
 };
 
 typedef void search_line_f(struct search *, struct slice line);
-
-static bool
-has_in_any_case(struct slice all, struct slice text)
-{
-	size_t at, i = 0;
-
-	for (at = 0; i < text.n && at + text.n <= all.n; at++)
-		for (i = 0;
-		     i < text.n && tolower((unsigned char)all.p[at + i]) ==
-				       tolower((unsigned char)text.p[i]);
-		     i++)
-			continue;
-	return i == text.n;
-}
 
 /* The length of the escapes of JSON with which a text starts. */
 static size_t
@@ -86,7 +72,7 @@ static bool
 holds_text(struct search *s, struct slice bytes)
 {
 	struct buf levels[MAX_QUOTINGS] = {{0}};
-	bool does = has_in_any_case(bytes, s->text);
+	bool does = spelling_contains(bytes, s->text);
 	size_t n;
 
 	for (n = 0;
@@ -96,7 +82,7 @@ holds_text(struct search *s, struct slice bytes)
 		if (buf_failed(&levels[n]))
 			s->status = ctl_text_fail(EX_OSERR, "out of memory");
 		bytes = buf_slice(&levels[n]);
-		does = has_in_any_case(bytes, s->text);
+		does = spelling_contains(bytes, s->text);
 	}
 	while (n > 0)
 		buf_fini(&levels[--n]);

@@ -45,7 +45,7 @@ print_command(const struct ctl_command *c)
 
 /* takes ~0u: all of them. */
 static void
-print_options(unsigned int takes)
+print_options(uint64_t takes)
 {
 	const struct ctl_option *o;
 
@@ -92,7 +92,7 @@ ctl_help(const struct ctl_args *args)
 {
 	const char *action = args->nwords > 1 ? args->words[1] : NULL;
 	const struct ctl_command *first, *c;
-	unsigned int takes = 0;
+	uint64_t takes = 0;
 
 	if (args->nwords == 0) {
 		print_overview();

@@ -20,7 +20,7 @@ struct ctl_command {
 	const char *action; /* its second word; NULL: it has none */
 	const char *words;  /* such as "STREAM [FILE]..." */
 	const char *about;  /* NULL: help and completion leave it out */
-	unsigned int takes; /* TAKES_* */
+	uint64_t takes;     /* TAKES_* */
 	/* With both, it works on the local store or over HTTP. */
 	int (*run)(const struct ctl_args *);
 	int (*run_remote)(struct ctl_remote *);

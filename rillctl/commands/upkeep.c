@@ -31,7 +31,6 @@
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/convert/convert.h"
-#include "store/maintenance/export/export.h"
 #include "store/maintenance/import/import.h"
 #include "store/maintenance/repository/fetcher.h"
 #include "store/maintenance/verify.h"
@@ -391,124 +390,6 @@ ctl_restore(const struct ctl_args *args)
 		    "are for a continuous backup",
 		    from);
 	return restore_folder(args, data);
-}
-
-/* An export, and where it goes. */
-struct output {
-	struct export x;
-	struct ctl_progress progress;
-	struct control_hold *hold;
-	const char *path; /* NULL: standard output */
-	char *draft;      /* what it is called until it is whole */
-	int fd;
-	int error;
-};
-
-/* An export_write_f. */
-static enum err
-write_lines(void *arg, struct slice lines)
-{
-	struct output *o = arg;
-	ssize_t n;
-
-	while (lines.n > 0) {
-		if ((n = write(o->fd, lines.p, lines.n)) < 0) {
-			o->error = errno;
-			return ERR_IO;
-		}
-		lines = slice_from(lines, (size_t)n);
-	}
-	ctl_progress_show(&o->progress, o->x.position, o->x.end, o->x.events);
-	/* Without the hold, events may have been removed meanwhile. */
-	return control_is_held(o->hold) ? ERR_OK : ERR_UNAVAILABLE;
-}
-
-static bool
-open_output(struct output *o)
-{
-	o->fd = STDOUT_FILENO;
-	if (o->path == NULL)
-		return true;
-	o->draft = xasprintf("%s.part", o->path);
-	o->fd = open(o->draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	return o->fd >= 0;
-}
-
-static void
-close_output(struct output *o)
-{
-	if (o->path != NULL && o->fd >= 0)
-		close(o->fd);
-	if (o->draft != NULL)
-		unlink(o->draft);
-	free(o->draft);
-}
-
-static int
-fail_file(const char *path, int error)
-{
-	return ctl_text_fail(EX_IOERR, "%s: %s",
-	    path == NULL ? "standard output" : path, strerror(error));
-}
-
-static int
-report_export(struct output *o, enum err e)
-{
-	ctl_progress_end(&o->progress);
-	/* Only what is whole, and on the disk, gets its name. */
-	if (e == ERR_OK && o->path != NULL &&
-	    (fsync(o->fd) != 0 || rename(o->draft, o->path) != 0))
-		o->error = errno;
-	if (o->error != 0)
-		return fail_file(o->path, o->error);
-	if (e == ERR_OK)
-		return EX_OK;
-	if (e == ERR_NO_STREAM)
-		return ctl_text_fail(EX_DATAERR,
-		    "stream \"%.*s\" does not exist", (int)o->x.stream.n,
-		    o->x.stream.p);
-	return ctl_text_fail(
-	    EX_UNAVAILABLE, "the export failed: %s", err_text(e));
-}
-
-static int
-export_store(struct output *o, const struct conf *conf)
-{
-	struct store *st;
-	enum err e;
-
-	if (!open_output(o))
-		return fail_file(o->draft, errno);
-	if ((e = ctl_store_open(&st, conf)) == ERR_OK) {
-		e = export_run(st, &o->x);
-		store_close(&st);
-	}
-	return report_export(o, e);
-}
-
-int
-ctl_export(const struct ctl_args *args)
-{
-	struct output o = {.x = {.write = write_lines, .arg = &o},
-	    .progress.what = "events",
-	    .fd = -1,
-	    .path = args->nwords > 0 ? args->words[0] : NULL};
-	const char *why;
-	int status = EX_UNAVAILABLE;
-
-	if (args->nstreams > 1)
-		return ctl_text_fail(EX_USAGE,
-		    "export takes one --stream; run it once for each");
-	if (args->nstreams == 1) {
-		o.x.stream = slice_str(args->streams[0]);
-		if (!name_check(o.x.stream, &why))
-			return ctl_text_fail(EX_DATAERR, "%s", why);
-	}
-	if (ctl_store_hold(&o.hold, args->conf, "scavenging") == ERR_OK)
-		status = export_store(&o, args->conf);
-	close_output(&o);
-	control_release(&o.hold);
-	return status;
 }
 
 struct intake {

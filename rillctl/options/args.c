@@ -13,9 +13,10 @@
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/text.h"
 
-#define FLAG(member)   CTL_FLAG, offsetof(struct ctl_args, member)
-#define TEXT(member)   CTL_TEXT, offsetof(struct ctl_args, member)
-#define NUMBER(member) CTL_NUMBER, offsetof(struct ctl_args, member)
+#define FLAG(member)      CTL_FLAG, offsetof(struct ctl_args, member)
+#define TEXT(member)      CTL_TEXT, offsetof(struct ctl_args, member)
+#define NUMBER(member)    CTL_NUMBER, offsetof(struct ctl_args, member)
+#define CONDITION(member) CTL_CONDITION, offsetof(struct ctl_args, member)
 
 const struct ctl_option ctl_args_options[] = {
     {"url", "URL", TEXT(url), TAKES_URL,
@@ -111,11 +112,19 @@ const struct ctl_option ctl_args_options[] = {
     {"until", "TIME", TEXT(until), TAKES_FILTER | TAKES_MOMENT,
 	"only events from before this time; a restore includes\n"
 	"it, and also takes a position"},
-    {"contains", "TEXT", TEXT(contains), TAKES_FILTER,
+    {"contains", "TEXT", CONDITION(contains), TAKES_FILTER,
 	"only events whose data contains this text"},
-    {"where", "/PATH=VALUE", TEXT(where), TAKES_FILTER,
+    {"where", "/PATH=VALUE", CONDITION(where), TAKES_FILTER,
 	"only events whose data has this value at this JSON\n"
-	"Pointer, such as /customer/id=17"},
+	"Pointer, such as /customer/id=17; also with !=, or with\n"
+	"< <= > >= and a number or a time; may be repeated"},
+    {"index", "NAME[:VALUE]", TEXT(index), TAKES_FILTER,
+	"only the events of $all in this user-defined index"},
+    {"rows", NULL, FLAG(rows), TAKES_ROWS,
+	"write flat rows for SQL, which the filters select from;\n"
+	"--from is then the first log_position"},
+    {"category", "NAME", TEXT(category), TAKES_ROWS,
+	"with --rows: only the streams of this category"},
     {"verify", NULL, FLAG(verify), TAKES_CHOICE,
 	"afterwards, compare every stream with the source"},
     {"groups", NULL, FLAG(with_groups), TAKES_CHOICE,
@@ -196,12 +205,23 @@ add_stream(struct ctl_args *args, const char *stream)
 	return true;
 }
 
+static bool
+add_condition(struct filter_conditions *c, const char *option, const char *text)
+{
+	if (c->n == FILTER_MAX_CONDITIONS)
+		return ctl_text_fail(false,
+		    "--%s can be given at most %d times", option,
+		    FILTER_MAX_CONDITIONS);
+	c->texts[c->n++] = slice_str(text);
+	return true;
+}
+
 /* An alias may name a node and an account, which its user then overrides. */
 static bool
 accept_repeat(const struct ctl_option *r, const char *before, const char *value)
 {
 	if (r->kind == CTL_GROUP || r->kind == CTL_STREAM ||
-	    strcmp(before, value) == 0)
+	    r->kind == CTL_CONDITION || strcmp(before, value) == 0)
 		return true;
 	if ((r->takes & (TAKES_URL | TAKES_CONFIG)) != 0)
 		return ctl_text_fail(
@@ -231,6 +251,8 @@ parse_option(struct ctl_args *args, size_t row, const char *value)
 		return add_group(args, value);
 	case CTL_STREAM:
 		return add_stream(args, value);
+	case CTL_CONDITION:
+		return add_condition(member, r->name, value);
 	}
 	return false;
 }
@@ -282,11 +304,11 @@ refuse_option(int found, const char *word)
 /* Abbreviations that were unambiguous once, and so must keep working. */
 static const struct {
 	const char *typed, *option;
-} abbreviations[] = {{"a", "all"}, {"con", "config"}, {"d", "dry-run"},
-    {"e", "expect"}, {"ex", "expect"}, {"exp", "expect"}, {"fo", "follow"},
-    {"h", "help"}, {"i", "id"}, {"p", "passfile"}, {"pa", "passfile"},
-    {"r", "reader"}, {"re", "reader"}, {"rea", "reader"},
-    {"w", "with-streams"}};
+} abbreviations[] = {{"a", "all"}, {"ca", "cacert"}, {"con", "config"},
+    {"d", "dry-run"}, {"e", "expect"}, {"ex", "expect"}, {"exp", "expect"},
+    {"fo", "follow"}, {"h", "help"}, {"i", "id"}, {"in", "including-copies"},
+    {"p", "passfile"}, {"pa", "passfile"}, {"r", "reader"}, {"re", "reader"},
+    {"rea", "reader"}, {"w", "with-streams"}};
 
 #define ABBREVIATIONS ARRAY_SIZE(abbreviations)
 
@@ -346,7 +368,7 @@ ctl_args_has(const struct ctl_args *args, const char *option)
 }
 
 const char *
-ctl_args_misfit(const struct ctl_args *args, unsigned int takes)
+ctl_args_misfit(const struct ctl_args *args, uint64_t takes)
 {
 	const struct ctl_option *o;
 

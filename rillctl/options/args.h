@@ -10,6 +10,7 @@
 
 #include "lib/slice.h"
 #include "store/accounts/users.h"
+#include "store/events/filter.h"
 
 /* What a command may be given. */
 #define TAKES_ACCOUNT   1u /* details of a new one */
@@ -44,6 +45,7 @@
 #define TAKES_BACKUP    (1u << 29) /* it reads a continuous one */
 #define TAKES_MOMENT    (1u << 30)
 #define TAKES_SUBJECT   (1u << 31) /* whose rights are explained */
+#define TAKES_ROWS      (UINT64_C(1) << 32)
 
 #define CTL_ARGS_STREAMS 256 /* how often --stream can be given */
 
@@ -52,9 +54,16 @@ struct conf;
 struct ctl_option {
 	const char *name;  /* NULL: the end of the table */
 	const char *value; /* NULL: it takes none */
-	enum { CTL_FLAG, CTL_TEXT, CTL_NUMBER, CTL_GROUP, CTL_STREAM } kind;
+	enum {
+		CTL_FLAG,
+		CTL_TEXT,
+		CTL_NUMBER,
+		CTL_GROUP,
+		CTL_STREAM,
+		CTL_CONDITION
+	} kind;
 	size_t place;
-	unsigned int takes; /* 0: goes with every command */
+	uint64_t takes; /* 0: goes with every command */
 	const char *about;
 };
 extern const struct ctl_option ctl_args_options[];
@@ -69,18 +78,19 @@ struct ctl_args {
 	struct slice groups[USERS_MAX_GROUPS];
 	size_t ngroups; /* of --group */
 	const char *streams[CTL_ARGS_STREAMS];
-	size_t nstreams; /* of --stream */
+	size_t nstreams;                          /* of --stream */
+	struct filter_conditions contains, where; /* each ends with a NUL */
 	/* NULL: not given. */
 	const char *config, *full_name, *to, *partition, *cert, *key;
 	const char *url, *user, *passfile, *cacert, *type, *id, *since, *reader;
-	const char *until, *contains, *where, *tag, *reason, *everywhere, *data;
+	const char *until, *index, *category, *tag, *reason, *everywhere, *data;
 	const char *export, *timeline;
 	const char *token_file, *token_command, *of_account, *of_token;
 	int64_t expect;      /* -2: any version */
 	int64_t from, count; /* -1: not given */
 	bool full, lines, json, bytes, backwards, follow, verify, dry_run;
 	bool with_copies, with_groups, closed, skip_oversized, help, version;
-	bool ahead;
+	bool ahead, rows;
 	bool hard, all, emit, track, once, disabled, with_streams, no_vote;
 	bool remove, force, append, remove_set_aside;
 	bool works_offline; /* the command needs no running node */
@@ -91,8 +101,9 @@ struct ctl_args {
 /*
  * Read it; it is reordered, and all points into it.  False: something in it is
  * wrong, and standard error says what.  A second, different value for an option
- * is wrong, but for --group and --stream, which add up, and for those that name
- * the node and the account: there the last one counts, with a notice.
+ * is wrong, but for --group, --stream, --contains and --where, which add up,
+ * and for those that name the node and the account: there the last one counts,
+ * with a notice.
  */
 bool ctl_args_read(struct ctl_args *, int argc, char **argv);
 
@@ -102,6 +113,6 @@ const char *ctl_args_or_variable(const char *option, const char *variable);
 bool ctl_args_has(const struct ctl_args *, const char *option);
 
 /* An option that was given, but that a command does not take; or NULL. */
-const char *ctl_args_misfit(const struct ctl_args *, unsigned int takes);
+const char *ctl_args_misfit(const struct ctl_args *, uint64_t takes);
 
 #endif

@@ -1,5 +1,8 @@
 #include "config.h"
 
+#include <jansson.h>
+#include <stdlib.h>
+
 #include "store/accounts/own_event.h"
 #include "lib/identity.h"
 #include "store/process/transaction.h"
@@ -44,6 +47,23 @@ own_event_write_json(
 	if (!buf_failed(document))
 		e = own_event_write(st, own);
 	buf_fini(document);
+	return e;
+}
+
+enum err
+own_event_encode(struct new_event *made, const char *type, const json_t *data)
+{
+	char *text = json_dumps(data, JSON_COMPACT | JSON_ENCODE_ANY);
+	struct event ev = {
+	    .type = slice_str(type), .flags = EVENT_DATA_IS_JSON};
+	enum err e = ERR_NO_MEMORY;
+
+	if (text != NULL) {
+		ev.data = slice_str(text);
+		guid_random(&ev.id);
+		e = new_event_init(made, &ev);
+	}
+	free(text);
 	return e;
 }
 

@@ -12,6 +12,8 @@
 #include "lib/guid.h"
 #include "lib/slice.h"
 
+struct json_t;
+struct new_event;
 struct store;
 
 struct own_event {
@@ -39,5 +41,9 @@ enum err own_event_write_json(
  */
 enum err own_event_read(
     struct store *, struct slice stream, struct buf *data, int64_t *number);
+
+/* Make one with a random id, for a change of several.  ERR_NO_MEMORY. */
+enum err own_event_encode(
+    struct new_event *, const char *type, const struct json_t *data);
 
 #endif

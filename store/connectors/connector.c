@@ -158,23 +158,6 @@ keep_only_newest(struct store *st, struct slice stream)
 	return e == ERR_WRONG_VERSION ? ERR_OK : e;
 }
 
-static enum err
-make_event(struct new_event *made, const char *type, const json_t *data)
-{
-	char *text = json_dumps(data, JSON_COMPACT | JSON_ENCODE_ANY);
-	struct event ev = {
-	    .type = slice_str(type), .flags = EVENT_DATA_IS_JSON};
-	enum err e = ERR_NO_MEMORY;
-
-	if (text != NULL) {
-		ev.data = slice_str(text);
-		guid_random(&ev.id);
-		e = new_event_init(made, &ev);
-	}
-	free(text);
-	return e;
-}
-
 /* Submit an append of one event, and those that follow it in its list. */
 static enum err
 write_object(
@@ -185,7 +168,7 @@ write_object(
 
 	if (a.expected == EXPECT_NO_STREAM)
 		e = keep_only_newest(st, a.stream);
-	if (e != ERR_OK || (e = make_event(&ev, type, object)) != ERR_OK)
+	if (e != ERR_OK || (e = own_event_encode(&ev, type, object)) != ERR_OK)
 		return e;
 	a.who = identity_server();
 	a.events = &ev;
@@ -206,7 +189,7 @@ connector_write_definition(
 	    .who = identity_server(),
 	    .events = &ev,
 	    .n = 1};
-	enum err e = make_event(
+	enum err e = own_event_encode(
 	    &ev, "$ConnectorChanged", json_object_get(c->definition, "id"));
 
 	if (e != ERR_OK)

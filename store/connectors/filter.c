@@ -8,6 +8,7 @@
 #include "store/connectors/settings.h"
 #include "store/events/filter_expression.h"
 #include "store/events/name.h"
+#include "store/events/secondary_index.h"
 
 #define SCOPE      "subscription:filter:scope"
 #define TYPE       "subscription:filter:filterType"
@@ -57,6 +58,10 @@ print_regex(struct buf *regex, struct connector_filter *f, json_t *settings)
 	f->by_type = !f->with_system || setting_is(settings, SCOPE, "record");
 	if (text.n == 0 || f->path != NULL) {
 		buf_add_str(regex, f->with_system ? EVERYTHING : "^[^$]");
+	} else if (slice_starts(text, USER_INDEX_PREFIX)) {
+		f->by_type = false;
+		buf_add_char(regex, '^');
+		filter_expression_quote(regex, text);
 	} else if (setting_is(settings, TYPE, "streamId")) {
 		f->by_type = false;
 		buf_add_char(regex, '^');
@@ -76,7 +81,8 @@ names_index(struct slice text)
 {
 	return slice_starts(text, "$ce-") || slice_starts(text, "$et-") ||
 	       slice_starts(text, "$bc-") || slice_starts(text, "$tag-") ||
-	       slice_starts(text, "$idx-");
+	       (slice_starts(text, "$idx-") &&
+		   !slice_starts(text, USER_INDEX_PREFIX));
 }
 
 bool
@@ -90,8 +96,9 @@ connector_filter_init(struct connector_filter *f, json_t *settings, char *why)
 	*f = (struct connector_filter){.regex = NULL};
 	if (names_index(text))
 		return connector_refuse(why,
-		    "A connector reads $all, not an index. Filter by the "
-		    "prefix of a stream's name, or by event type.");
+		    "A connector reads $all, not an index such as this. "
+		    "Filter by the prefix of a stream's name, by event "
+		    "type, or by $idx-user-NAME.");
 	if (text.n > MAX_BYTES)
 		return connector_refuse(
 		    why, "A filter can have at most %d bytes.", MAX_BYTES);

@@ -98,7 +98,8 @@ read_sample(
 {
 	struct feed_read rd = {.source = {.name = slice_str("$all"),
 				   .who = identity_server(),
-				   .filter = filter},
+				   .filter = filter,
+				   .is_shared = true},
 	    .from = r->position,
 	    .n = SAMPLE_EVENTS,
 	    .resumes = true,

@@ -132,7 +132,7 @@ filter_is_selective(const struct filter *f)
 {
 	return f->types.n > 0 || f->streams.n > 0 || f->type_pattern != NULL ||
 	       f->stream_pattern != NULL || f->until != 0 || f->query != NULL ||
-	       f->contains.n > 0 || f->where.n > 0;
+	       f->contains.n > 0 || f->where.n > 0 || f->user_index.n > 0;
 }
 
 void
@@ -188,6 +188,16 @@ filter_secondary_index(const struct filter *f)
 	return slice("", 0);
 }
 
+struct slice
+filter_user_index(const struct filter *f)
+{
+	const struct slice name = filter_secondary_index(f);
+
+	return slice_starts(name, USER_INDEX_PREFIX)
+		   ? slice_from(name, strlen(USER_INDEX_PREFIX))
+		   : f->user_index;
+}
+
 enum err
 filter_check_indexes(const struct filter *f, const char **why)
 {
@@ -196,9 +206,12 @@ filter_check_indexes(const struct filter *f, const char **why)
 	struct filter_name name;
 
 	*why = "The only secondary indexes are $idx-all, $idx-ce-CATEGORY, "
-	       "$idx-et-TYPE and $idx-tag-TAG.";
+	       "$idx-et-TYPE, $idx-tag-TAG and $idx-user-NAME.";
 	if (index.n > 0)
-		return secondary_index_exists(index) ? ERR_OK : ERR_NO_INDEX;
+		return secondary_index_exists(index) ||
+			       filter_user_index(f).n > 0
+			   ? ERR_OK
+			   : ERR_NO_INDEX;
 	*why = "The name of a secondary index must be the only prefix of the "
 	       "filter.";
 	while (f->with_system && filter_next(&rest, &name))

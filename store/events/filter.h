@@ -32,6 +32,14 @@ struct filter_list {
 	char *longer; /* the text, if it does not fit above; else NULL */
 };
 
+#define FILTER_MAX_CONDITIONS 8 /* of each kind */
+
+/* Borrowed.  All must hold. */
+struct filter_conditions {
+	struct slice texts[FILTER_MAX_CONDITIONS];
+	size_t n;
+};
+
 struct filter {
 	struct filter_list types, streams;
 	struct pattern *type_pattern, *stream_pattern; /* NULL: there is none */
@@ -39,14 +47,15 @@ struct filter {
 	bool with_system;  /* it is an expression: see filter_expression.h */
 	bool keeps_links;  /* of an index: see struct source */
 	bool shows_hidden; /* see store/read/show_hidden.h */
-	uint64_t hidden_since; /* a position */
+	uint64_t hidden_since;   /* a position */
+	struct slice user_index; /* borrowed; see filter_user_index() */
 
 	/* What store/read/content_filter.h checks. */
-	int64_t until;         /* ticks: only what is older; 0: all */
-	struct query *query;   /* NULL: there is none */
-	struct slice contains; /* a text in the data; borrowed */
-	struct slice where; /* a valid JSON Pointer, =, and the value there */
-	bool shows_tags;    /* entries get their tags */
+	int64_t until;       /* ticks: only what is older; 0: all */
+	struct query *query; /* NULL: there is none */
+	struct filter_conditions contains; /* texts in the data */
+	struct filter_conditions where;    /* valid ones of comparison.h */
+	bool shows_tags;                   /* entries get their tags */
 };
 
 /*
@@ -85,6 +94,12 @@ enum err filter_accepts_stream(
  * replaces it: see secondary_index.h.  Empty: it asks for none.
  */
 struct slice filter_secondary_index(const struct filter *);
+
+/*
+ * The user-defined index that it asks for, in either way, with the values to
+ * look up: see store/index/user/lookup.h.  Empty: it asks for none.
+ */
+struct slice filter_user_index(const struct filter *);
 
 /*
  * Whether $all can have what an expression asks for.  ERR_NO_INDEX: it names an

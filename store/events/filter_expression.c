@@ -5,6 +5,7 @@
 #include "lib/buf.h"
 #include "store/events/filter.h"
 #include "store/events/filter_expression.h"
+#include "store/events/secondary_index.h"
 
 static bool
 skip_prefix(struct slice *rest, const char *text)
@@ -109,6 +110,15 @@ add_regex(struct filter_list *l, struct pattern **p, struct slice regex,
 		    FILTER_MAX_REGEX);
 		return false;
 	}
+	/*
+	 * The Java client 1.1 sends a prefix as a regular expression, without
+	 * quoting it.  Read that way, an index's name would never match.
+	 */
+	if (slice_starts(regex, USER_INDEX_PREFIX) &&
+	    memchr(regex.p, '|', regex.n) == NULL &&
+	    filter_add(
+		l, &(struct filter_name){.text = regex, .is_prefix = true}))
+		return true;
 	if (read_names(l, regex, false) || read_names(l, regex, true))
 		return true;
 	l->n = 0;

@@ -39,6 +39,7 @@ bool
 name_is_trusted(struct slice name)
 {
 	return name_is_account(name) || slice_is(name, NAME_OF_AUDIT_LOG) ||
+	       slice_is(name, NAME_OF_ALL_INDEXES) ||
 	       slice_starts(name, NAME_OF_CONNECTORS) ||
 	       slice_starts(name, NAME_OF_PROJECTIONS) ||
 	       slice_starts(name, NAME_OF_STATES) || is_list_of_emitted(name);
@@ -48,8 +49,8 @@ name_is_trusted(struct slice name)
 bool
 name_is_reserved(struct slice name)
 {
-	static const char *const names[] = {"$all", "$audit-log",
-	    "$authorization-policy-settings", "$case-sensitive",
+	static const char *const names[] = {"$all", "$all-indexes",
+	    "$audit-log", "$authorization-policy-settings", "$case-sensitive",
 	    "$epoch-information", "$erasures", "$persistentSubscriptionConfig",
 	    "$policies", "$scavenges", "$server-info", "$settings", "$streams",
 	    "$users", "$users-password-notifications"};

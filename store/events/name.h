@@ -24,6 +24,10 @@
 /* All streams about connectors start so, KurrentDB's too. */
 #define NAME_OF_CONNECTORS "$connectors"
 
+/* What defines all user-defined indexes, and each by its name. */
+#define NAME_OF_ALL_INDEXES  "$all-indexes"
+#define NAME_OF_USER_INDEXES "$UserIndex-"
+
 #define NAME_MAX_LOGIN   200 /* bytes */
 #define NAME_MAX_ACCOUNT (sizeof(NAME_OF_ACCOUNTS) - 1 + NAME_MAX_LOGIN)
 

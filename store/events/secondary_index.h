@@ -16,6 +16,7 @@
 #include "store/events/index_name.h"
 
 #define SECONDARY_INDEX_PREFIX "$idx-"
+#define USER_INDEX_PREFIX      SECONDARY_INDEX_PREFIX "user-" /* see filter.h */
 
 /* Whether there is one of this name. */
 bool secondary_index_exists(struct slice name);
@@ -32,5 +33,15 @@ bool secondary_index_has_type(struct slice name, struct slice type);
  * like the category; it borrows from the name.  False: there is none.
  */
 bool secondary_index_source(struct slice name, struct index_name *);
+
+/* People give the name of a user-defined index with its prefix, or without. */
+static inline struct slice
+user_index_strip_prefix(struct slice name)
+{
+	return slice_starts(name, USER_INDEX_PREFIX) &&
+		       name.n > strlen(USER_INDEX_PREFIX)
+		   ? slice_from(name, strlen(USER_INDEX_PREFIX))
+		   : name;
+}
 
 #endif

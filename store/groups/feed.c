@@ -173,17 +173,34 @@ group_feed_read(
 	return e;
 }
 
+/* A message stays one, also if its index has been stopped or replaced. */
+static enum err
+read_without_index(struct group_feed *f, int64_t place, struct page *pg)
+{
+	struct source all = f->source;
+	enum err e;
+
+	all.by_user_index = false;
+	all.stream.last = (int64_t)all.end - 1;
+	e = source_event(f->tx, &all, place, pg);
+	f->source.stream.is_public = all.stream.is_public;
+	return e;
+}
+
 enum err
 group_feed_read_one(struct group_feed *f, int64_t place, struct page *pg)
 {
 	size_t before = page_count(pg);
 	enum err e;
 
-	if (place > f->last)
-		return ERR_NO_EVENT;
-	e = f->has_tombstone && place == f->last
-		? stream_tombstone(f->tx, f->name, pg)
-		: source_event(f->tx, &f->source, place, pg);
+	if (f->source.by_user_index)
+		e = read_without_index(f, place, pg);
+	else if (place > f->last)
+		e = ERR_NO_EVENT;
+	else if (f->has_tombstone && place == f->last)
+		e = stream_tombstone(f->tx, f->name, pg);
+	else
+		e = source_event(f->tx, &f->source, place, pg);
 	if (e == ERR_OK)
 		set_ack_ids(f, pg, before);
 	return e;
@@ -308,6 +325,8 @@ group_feed_end(const struct group_feed *f)
 {
 	int64_t last = f->has_tombstone ? f->last : f->source.stream.last;
 
+	if (f->source.by_user_index)
+		return (int64_t)f->source.end;
 	return last == EVENT_NUMBER_TOMB ? last : last + 1;
 }
 

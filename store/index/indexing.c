@@ -8,6 +8,7 @@
 #include "store/access/defaults.h"
 #include "store/bdb/env_tables.h"
 #include "store/bdb/tables/all.h"
+#include "store/bdb/tables/backfill.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/move.h"
@@ -19,6 +20,7 @@
 #include "store/index/cursor.h"
 #include "store/index/indexing.h"
 #include "store/index/settings.h"
+#include "store/index/user/live.h"
 
 #define CHAINS 1024 /* a power of two */
 
@@ -58,6 +60,7 @@ struct indexing {
 	uint64_t opening;         /* of the tables that they were read from */
 	struct index_rules rules; /* those whose indexes get entries */
 	struct index_rules all_rules; /* with those that are behind */
+	struct live_indexes live;
 	struct buf text;
 };
 
@@ -116,6 +119,7 @@ indexing_free(struct indexing **ixp)
 	forget(ix);
 	while (ix->spare != NULL)
 		free(new_head(ix));
+	live_indexes_reset(&ix->live);
 	buf_fini(&ix->text);
 	free(ix);
 	*ixp = NULL;
@@ -148,8 +152,9 @@ indexing_begin(struct indexing *ix, struct txn *tx, uint64_t position)
 		return e;
 	if (ix->is_confirmed && ix->position == position &&
 	    ix->revision == revision && ix->opening == opening)
-		return ERR_OK;
+		return live_indexes_begin(&ix->live, tx, position);
 	forget(ix);
+	live_indexes_reset(&ix->live);
 	ix->is_confirmed = false;
 	ix->opening = opening;
 	ix->position = position;
@@ -157,6 +162,8 @@ indexing_begin(struct indexing *ix, struct txn *tx, uint64_t position)
 	e = index_settings_read(tx, &ix->rules);
 	ix->is_on = e == ERR_OK && ix->rules.filled[0] == position;
 	keep_complete_rules(ix);
+	if (ix->is_on)
+		e = live_indexes_begin(&ix->live, tx, position);
 	return e == ERR_UNAVAILABLE || e == ERR_CORRUPT ? ERR_OK : e;
 }
 
@@ -299,6 +306,27 @@ add_by_rule(struct indexing *ix, const struct index_rule *rule,
 	return e;
 }
 
+static enum err
+add_postings(struct indexing *ix, const struct indexing_event *ie)
+{
+	const struct posting *p;
+	struct index_key key;
+	struct head *h = NULL;
+	size_t i;
+	enum err e = ERR_OK;
+
+	live_indexes_evaluate(&ix->live, ie);
+	for (i = 0; i < postings_count(&ix->live.postings) && e == ERR_OK;
+	     i++) {
+		p = postings_at(&ix->live.postings, i);
+		index_key_make_user(&key, p->term.index, p->term.digest);
+		if ((e = find_head(ix, &key, &h)) == ERR_OK &&
+		    (e = add_entry(ix, h, &p->entry)) == ERR_OK)
+			e = limit_heads(ix);
+	}
+	return e;
+}
+
 enum err
 indexing_add(struct indexing *ix, const struct indexing_event *ie)
 {
@@ -313,6 +341,8 @@ indexing_add(struct indexing *ix, const struct indexing_event *ie)
 	for (i = 0; i < ix->rules.n && e == ERR_OK; i++)
 		if (!is_deferred(ix, &ix->rules.rules[i]))
 			e = add_by_rule(ix, &ix->rules.rules[i], ie);
+	if (e == ERR_OK)
+		e = add_postings(ix, ie);
 	if (e == ERR_CORRUPT)
 		ix->is_on = false;
 	return e == ERR_CORRUPT ? ERR_OK : e;
@@ -547,7 +577,7 @@ indexing_end(struct indexing *ix, uint64_t position)
 		if (!index_entry_is_supplement(&ix->rules.rules[i]))
 			e = tbl_indexes_put_backfill(
 			    ix->tx, &ix->rules.rules[i], position);
-	return e;
+	return e == ERR_OK ? live_indexes_end(&ix->live, ix->tx, position) : e;
 }
 
 void
@@ -555,7 +585,8 @@ indexing_confirm(struct indexing *ix)
 {
 	if (ix->nheads > MAX_HEADS)
 		forget(ix);
-	ix->is_confirmed = indexing_is_complete(ix) && !ix->has_deferred;
+	ix->is_confirmed = indexing_is_complete(ix) && !ix->has_deferred &&
+			   !ix->live.is_outdated;
 }
 
 /* An event that is damaged is left out: verifying reports it. */
@@ -603,13 +634,31 @@ add_rows(struct txn *tx, const struct index_rules *rules,
 	return e;
 }
 
+/* A table that is built again has lost the user-defined indexes too. */
+static enum err
+reset_progress_if_new(struct txn *tx)
+{
+	struct index_progress progress;
+	uint64_t filled;
+	enum err e = tbl_backfill_get(tx, TABLE_INDEXES, &filled);
+
+	if (e != ERR_OK || filled > 0 ||
+	    (e = tbl_index_progress_get(tx, &progress)) != ERR_OK ||
+	    progress.n == 0)
+		return e;
+	progress.n = 0;
+	return tbl_index_progress_put(tx, &progress);
+}
+
 enum err
 indexing_catch_up(struct txn *tx, const struct all_row *rows, size_t n)
 {
 	struct index_rules rules;
 	uint64_t unused;
-	const enum err e = tbl_move_get_correlated(tx, &unused);
+	enum err e = reset_progress_if_new(tx);
 
+	if (e == ERR_OK)
+		e = tbl_move_get_correlated(tx, &unused);
 	if (e != ERR_OK && e != ERR_NO_EVENT)
 		return e;
 	index_settings_default(&rules);

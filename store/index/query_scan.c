@@ -135,6 +135,28 @@ is_indexed(const struct query_scan *s)
 	return true;
 }
 
+static enum err
+plan_intersection(struct query_scan *s, const struct index_key *keys, size_t n)
+{
+	struct index_cursor *c;
+	enum err e = ERR_OK;
+
+	s->cursors = xcalloc(n, sizeof(*s->cursors));
+	s->terms = xcalloc(n, sizeof(*s->terms));
+	s->items = xmalloc(sizeof(*s->items));
+	s->items[s->nitems++] =
+	    (struct item_scan){.terms = s->terms, .n = n, .place = s->begin};
+	for (c = s->cursors; c < s->cursors + n && e == ERR_OK; c++) {
+		c->tx = s->tx;
+		c->key = *keys++;
+		c->is_back = s->range.is_back;
+		e = index_cursor_open(c);
+		s->terms[s->nterms++] = (struct term){c, 1, c->length};
+	}
+	qsort(s->terms, n, sizeof(*s->terms), compare_terms);
+	return e;
+}
+
 enum err
 query_scan_new(
     struct query_scan **sp, struct txn *tx, const struct query_range *range)
@@ -150,6 +172,8 @@ query_scan_new(
 	s->end = range->is_back ? -range->first : range->last;
 	if (e != ERR_OK && e != ERR_NO_EVENT)
 		return e;
+	if (q == NULL)
+		return plan_intersection(s, range->keys, range->nkeys);
 	s->has_types = (uint64_t)range->first >= move.unindexed_end;
 	if (!is_indexed(s))
 		return ERR_OK;

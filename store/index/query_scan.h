@@ -15,6 +15,7 @@
 #include "lib/err.h"
 
 struct all_row;
+struct index_key;
 struct query;
 struct query_scan;
 struct tag_rules;
@@ -25,6 +26,9 @@ struct query_range {
 	const struct tag_rules *rules; /* may be NULL */
 	int64_t first, last; /* positions, both included; first >= 0 */
 	bool is_back;
+	/* Without a query: exactly the events that are in all these indexes. */
+	const struct index_key *keys;
+	size_t nkeys;
 };
 
 /*

@@ -19,9 +19,15 @@
 #include "store/events/page.h"
 #include "store/index/entry.h"
 #include "store/index/settings.h"
+#include "store/index/user/postings.h"
+#include "store/index/user/registry.h"
 #include "store/maintenance/verify_rows.h"
 
 #define BLOCKS_AT_ONCE 500
+
+/* Each rule has a sum, and the compiled user-defined indexes share one. */
+#define USER_SUM INDEX_MAX_RULES
+#define SUMS     (USER_SUM + 1)
 
 #define MEMORY_SHARE 4 /* that the sets of positions may take */
 
@@ -34,15 +40,16 @@ struct verify_indexes {
 	struct verify *v;
 	struct txn *tx;
 	struct index_rules rules;
+	struct user_index_state user;
 	uint64_t end; /* the greatest of their backfill positions */
 	uint64_t removed, revision;
 	bool is_scavenged, is_revised; /* since the start */
 	struct move move;
-	struct sum expected[INDEX_MAX_RULES], found[INDEX_MAX_RULES];
+	struct sum expected[SUMS], found[SUMS];
 
 	/* Events. */
-	struct sum pending[INDEX_MAX_RULES]; /* expected, with this try */
-	struct number_set present;           /* their positions */
+	struct sum pending[SUMS];  /* expected, with this try */
+	struct number_set present; /* their positions */
 	struct number_set special; /* of those that is_special() is true of */
 	uint64_t known_end;        /* the sets have all below this position */
 	uint64_t max_set_bytes;
@@ -83,7 +90,9 @@ find_end(struct txn *tx, void *arg)
 	size_t i;
 	enum err e;
 
-	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK)
+	if ((e = user_index_state_read(tx, &c->user)) == ERR_CORRUPT)
+		e = ERR_OK; /* the check of the events reports that */
+	if (e != ERR_OK || (e = tbl_counters_get(tx, &counters)) != ERR_OK)
 		return e;
 	if ((e = tbl_move_get(tx, &c->move)) != ERR_OK && e != ERR_NO_EVENT)
 		return e;
@@ -148,6 +157,46 @@ expect_entries(struct verify_indexes *c, const struct indexing_event *ie)
 	return ERR_OK;
 }
 
+/* The position below which a user-defined index can be checked. */
+static uint64_t
+find_user_end(struct verify_indexes *c, uint64_t id)
+{
+	const struct user_index *x = user_indexes_find_id(c->user.indexes, id);
+
+	return x != NULL && x->is_compiled
+		   ? MIN(index_progress_of(&c->user.progress, id), c->end)
+		   : 0;
+}
+
+static enum err
+expect_postings(struct verify_indexes *c, const struct indexing_event *ie)
+{
+	const struct index_progress *all = &c->user.progress;
+	struct index_record record;
+	const struct posting *p;
+	struct index_key key;
+	size_t i;
+
+	if (all->n == 0 || !index_record_init(&record, ie))
+		return ERR_OK;
+	buf_reset(&c->text);
+	for (i = 0; i < all->n; i++)
+		if (ie->event->position < find_user_end(c, all->slots[i].id))
+			postings_add(&c->text,
+			    user_indexes_find_id(
+				c->user.indexes, all->slots[i].id),
+			    &record);
+	index_record_fini(&record);
+	for (i = 0; i < postings_count(&c->text); i++) {
+		p = postings_at(&c->text, i);
+		index_key_make_user(&key, p->term.index, p->term.digest);
+		if (is_checked(c, &p->entry, true))
+			add_to_sum(
+			    &c->pending[USER_SUM], hash_key(&key), &p->entry);
+	}
+	return buf_error(&c->text);
+}
+
 /* Whether it takes a lookup to tell if an entry at its position counts. */
 static bool
 is_special(const struct verify_indexes *c, const struct event *ev)
@@ -183,8 +232,10 @@ verify_indexes_begin(struct verify_indexes *c, struct txn *tx)
 enum err
 verify_indexes_expect(struct verify_indexes *c, const struct indexing_event *ie)
 {
-	const enum err e = note_position(c, ie->event);
+	enum err e = note_position(c, ie->event);
 
+	if (e == ERR_OK)
+		e = expect_postings(c, ie);
 	return e == ERR_OK ? expect_entries(c, ie) : e;
 }
 
@@ -199,6 +250,7 @@ static enum err
 find_changes(struct txn *tx, void *arg)
 {
 	struct verify_indexes *c = arg;
+	struct user_indexes *user;
 	struct counters now;
 	uint64_t revision;
 	enum err e;
@@ -207,8 +259,11 @@ find_changes(struct txn *tx, void *arg)
 	    (e = tbl_indexes_get_revision(tx, &revision)) != ERR_OK)
 		return e;
 	c->is_scavenged = now.removed != c->removed;
-	c->is_revised = revision != c->revision;
-	return ERR_OK;
+	e = user_indexes_get(tx, &user);
+	c->is_revised = revision != c->revision ||
+			user->version != c->user.indexes->version;
+	user_indexes_release(&user);
+	return e;
 }
 
 /* The block before it in its index, if there is one, must be full. */
@@ -299,22 +354,43 @@ static enum err
 count_entries(struct verify_indexes *c, const struct index_key *k,
     const struct index_entry *entry, size_t n)
 {
+	const struct index_rule user = {.kind = INDEX_TAG,
+				    .id = index_key_user_id(k)},
+				*rule = &user;
 	const uint64_t key_hash = hash_key(k);
+	uint64_t end;
 	size_t i = 0;
 	enum err e;
 
 	while (
 	    i < c->rules.n && !tbl_indexes_key_has_rule(k, &c->rules.rules[i]))
 		i++;
-	for (; i < c->rules.n && n > 0; n--, entry++) {
-		if (entry->position >= MIN(c->rules.filled[i], c->end))
+	if (i < c->rules.n) {
+		rule = &c->rules.rules[i];
+		end = MIN(c->rules.filled[i], c->end);
+	} else {
+		i = USER_SUM;
+		end = find_user_end(c, user.id);
+	}
+	for (; n > 0; n--, entry++) {
+		if (entry->position >= end)
 			continue;
-		if ((e = check_counts(c, &c->rules.rules[i], entry)) == ERR_OK)
+		if ((e = check_counts(c, rule, entry)) == ERR_OK)
 			add_to_sum(&c->found[i], key_hash, entry);
 		else if (e != ERR_NO_EVENT)
 			return e;
 	}
 	return ERR_OK;
+}
+
+/* The rows of a deleted index go from the first on. */
+static bool
+may_be_dropped(struct verify_indexes *c, const struct index_key *k)
+{
+	const uint64_t id = index_key_user_id(k);
+
+	return id != 0 && (user_indexes_find_id(c->user.indexes, id) == NULL ||
+			      index_progress_of(&c->user.progress, id) == 0);
 }
 
 /* A tbl_indexes_each_f.  ERR_TOO_LARGE ends the scan. */
@@ -327,7 +403,9 @@ inspect_block(void *arg, const struct index_key *k, const struct index_block *b)
 
 	if (!tbl_indexes_key_has_kind(k))
 		return ERR_CORRUPT;
-	e = c->is_recount ? ERR_OK : check_order(c, k, b->number);
+	e = c->is_recount || may_be_dropped(c, k)
+		? ERR_OK
+		: check_order(c, k, b->number);
 	index_block_read(b, entries);
 	if (e != ERR_OK || (e = count_entries(c, k, entries, b->n)) != ERR_OK)
 		return e;
@@ -373,7 +451,7 @@ compare_sums(struct verify_indexes *c)
 	const struct sum *expected, *found;
 	size_t i;
 
-	for (i = 0; i < c->rules.n; i++) {
+	for (i = 0; i < SUMS; i++) {
 		expected = &c->expected[i];
 		found = &c->found[i];
 		if (expected->n == found->n && expected->hash == found->hash)
@@ -381,7 +459,8 @@ compare_sums(struct verify_indexes *c)
 		verify_fault(c->v,
 		    "The %s indexes have %" PRIu64
 		    " entries for existing events, but %s %" PRIu64 ".",
-		    index_entry_is_supplement(&c->rules.rules[i])
+		    i == USER_SUM ? "user-defined"
+		    : index_entry_is_supplement(&c->rules.rules[i])
 			? "supplementary"
 			: names[c->rules.rules[i].kind],
 		    found->n,
@@ -454,6 +533,7 @@ verify_indexes_free(struct verify_indexes **cp)
 	*cp = NULL;
 	number_set_fini(&c->present);
 	number_set_fini(&c->special);
+	user_indexes_release(&c->user.indexes);
 	buf_fini(&c->text);
 	free(c);
 }

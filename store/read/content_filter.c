@@ -1,8 +1,8 @@
 #include "config.h"
 
-#include "lib/json/pointer.h"
 #include "lib/json/string.h"
 #include "store/access/defaults.h"
+#include "store/events/comparison.h"
 #include "store/events/filter.h"
 #include "store/events/link_format.h"
 #include "store/events/name.h"
@@ -59,31 +59,16 @@ match_contains(struct slice data, struct slice text)
 	return e;
 }
 
-struct wanted_value {
-	struct slice text;
-	bool is_found;
-};
-
-/* A json_pointer_each_f. */
-static void
-compare_value(void *arg, struct slice text)
-{
-	struct wanted_value *w = arg;
-
-	w->is_found = w->is_found || slice_eq(text, w->text);
-}
-
 static enum err
-match_where(struct slice data, struct slice where)
+match_where(struct slice data, const struct filter_conditions *where)
 {
-	struct slice pointer = slice_take(&where, '=');
-	struct wanted_value w = {.text = where};
 	struct json_value document;
+	enum err e = json_parse(&document, data, NULL) ? ERR_OK : ERR_NO_EVENT;
+	size_t i;
 
-	if (json_parse(&document, data, NULL) &&
-	    !json_pointer_each(document, pointer, compare_value, &w))
-		return ERR_NO_MEMORY;
-	return w.is_found ? ERR_OK : ERR_NO_EVENT;
+	for (i = 0; i < where->n && e == ERR_OK; i++)
+		e = comparison_test(where->texts[i], document);
+	return e;
 }
 
 static enum err
@@ -127,13 +112,16 @@ content_filter_matches(struct txn *tx, const struct filter *f,
     struct slice stream, const struct event *ev)
 {
 	enum err e = ERR_OK;
+	size_t i;
 
+	if ((ev->flags & EVENT_ERASED) != 0 && filter_user_index(f).n > 0)
+		return ERR_NO_EVENT;
 	if (f->until != 0 && ev->created >= f->until)
 		return ERR_NO_EVENT;
-	if (f->contains.n > 0)
-		e = match_contains(ev->data, f->contains);
+	for (i = 0; i < f->contains.n && e == ERR_OK; i++)
+		e = match_contains(ev->data, f->contains.texts[i]);
 	if (e == ERR_OK && f->where.n > 0)
-		e = match_where(ev->data, f->where);
+		e = match_where(ev->data, &f->where);
 	return e == ERR_OK ? match_tags(tx, f, stream, ev) : e;
 }
 

@@ -40,7 +40,9 @@ feed_read_run(struct txn *tx, void *arg)
 	    (e = tbl_backup_check_position(tx, w->from - 1, s->end)) != ERR_OK)
 		return e;
 	if (r->at_end)
-		w->from = s->stream.last + !r->is_back;
+		w->from = s->by_user_index && !r->is_back
+			      ? (int64_t)s->end
+			      : s->stream.last + !r->is_back;
 	if (r->resumes && r->is_back && w->from > s->stream.last)
 		w->from = s->stream.last;
 	if (r->resumes && !r->is_back && w->from < s->stream.first &&

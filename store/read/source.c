@@ -64,7 +64,7 @@ source_open(struct txn *tx, struct source *s)
 	enum err found, access;
 	size_t i = 0;
 
-	s->was_denied = s->is_deleted = false;
+	s->was_denied = s->is_deleted = s->by_user_index = false;
 	s->offsets_end = 0;
 	s->in_time.n = 0;
 	if (s->filter == NULL)

@@ -53,7 +53,8 @@ struct source {
 	struct stream_range range;
 
 	const struct source_kind *kind;
-	bool is_all; /* places are positions */
+	bool is_all;        /* places are positions */
+	bool by_user_index; /* $all, up to where that index has come */
 	bool is_own; /* its events are its own, not those of other streams */
 	/* Its places; is_public: so far, everybody would see the same. */
 	struct stream stream;
@@ -78,6 +79,7 @@ struct source {
  * Look it up.  ERR_NO_STREAM, ERR_DELETED: there are no places, but what the
  * look-up found can be asked for.  ERR_DENIED: the reader may not read it, or
  * use its filter.  ERR_BEHIND: it is an index that is not complete.
+ * ERR_NO_INDEX, ERR_INDEX_VALUE: see store/index/user/lookup.h.
  */
 enum err source_open(struct txn *, struct source *);
 

@@ -17,6 +17,7 @@
 #include "store/index/merge.h"
 #include "store/index/query_scan.h"
 #include "store/index/settings.h"
+#include "store/index/user/lookup.h"
 #include "store/read/index_links.h"
 #include "store/read/source_kind.h"
 #include "store/read/view.h"
@@ -27,8 +28,10 @@
 struct walk {
 	const struct source *source;
 	struct view view;
-	struct index_merge indexes; /* none: all rows are scanned */
-	struct index_links *links;  /* NULL: the filter names none */
+	struct index_merge indexes;  /* none: all rows are scanned */
+	struct index_links *links;   /* NULL: the filter names none */
+	struct query_scan *scan;     /* of a query, or else NULL */
+	struct index_lookup *lookup; /* likewise, in a user-defined index */
 	bool with_system;
 	bool with_supplement; /* among the indexes */
 	struct all_row rows[ROWS];
@@ -117,7 +120,7 @@ require_indexes(struct txn *tx, const struct query *q)
  * otherwise.
  */
 static enum err
-open_all(struct txn *tx, struct source *s, enum err found)
+open_log(struct txn *tx, struct source *s, enum err found)
 {
 	struct stream *st = &s->stream;
 	enum err e;
@@ -145,6 +148,33 @@ open_all(struct txn *tx, struct source *s, enum err found)
 	return e == ERR_OK && s->filter->query != NULL
 		   ? require_indexes(tx, s->filter->query)
 		   : e;
+}
+
+/* The feed ends where the index does.  A group waits for a missing index. */
+static enum err
+open_user_index(struct txn *tx, struct source *s)
+{
+	struct index_lookup lookup;
+	enum err e =
+	    index_lookup_open(&lookup, tx, filter_user_index(s->filter));
+
+	s->stream.last =
+	    MIN(s->stream.last, e == ERR_OK ? (int64_t)lookup.end - 1 : -1);
+	if (e == ERR_OK && lookup.index->is_restricted)
+		e = access_read(tx, s->who, &s->stream);
+	index_lookup_close(&lookup);
+	return s->is_shared && (e == ERR_NO_INDEX || e == ERR_INDEX_VALUE)
+		   ? ERR_OK
+		   : e;
+}
+
+static enum err
+open_all(struct txn *tx, struct source *s, enum err found)
+{
+	const enum err e = open_log(tx, s, found);
+
+	s->by_user_index = filter_user_index(s->filter).n > 0;
+	return e == ERR_OK && s->by_user_index ? open_user_index(tx, s) : e;
 }
 
 static void
@@ -417,14 +447,16 @@ walk_filter(struct walk *w, struct source_walk *a, size_t max)
 }
 
 static enum err
-walk_candidates(
-    struct walk *w, struct source_walk *a, struct query_scan *scan, size_t max)
+walk_candidates(struct walk *w, struct source_walk *a, size_t max)
 {
 	struct all_row row;
 	enum err e;
 
 	do {
-		e = query_scan_next(scan, &row, &w->view.passed, a->max_hidden);
+		e = w->lookup != NULL ? index_lookup_next(w->lookup, &row,
+					    &w->view.passed, a->max_hidden)
+				      : query_scan_next(w->scan, &row,
+					    &w->view.passed, a->max_hidden);
 		if (e == ERR_NO_EVENT) {
 			a->next = behind_all(w->source, a);
 			return ERR_OK;
@@ -442,6 +474,25 @@ walk_candidates(
 }
 
 static enum err
+walk_user_index(struct walk *w, struct source_walk *a,
+    const struct query_range *range, size_t max)
+{
+	struct index_lookup lookup;
+	enum err e = index_lookup_open(
+	    &lookup, w->view.tx, filter_user_index(w->source->filter));
+
+	if (e == ERR_OK) {
+		index_lookup_begin(w->lookup = &lookup, range);
+		e = walk_candidates(w, a, max);
+	}
+	w->lookup = NULL;
+	if (w->view.passed <= a->max_hidden)
+		w->view.passed = 0; /* it counts matches in closed streams */
+	index_lookup_close(&lookup);
+	return e;
+}
+
+static enum err
 walk_query(struct walk *w, struct source_walk *a, size_t max)
 {
 	const struct source *s = w->source;
@@ -449,15 +500,16 @@ walk_query(struct walk *w, struct source_walk *a, size_t max)
 	    .first = a->is_back ? s->stream.first : a->next,
 	    .last = a->is_back ? a->next : s->stream.last,
 	    .is_back = a->is_back};
-	struct query_scan *scan = NULL;
 	enum err e;
 
 	if (!source_walk_is_within(s, a) || a->n == 0)
 		return ERR_OK;
+	if (s->by_user_index)
+		return walk_user_index(w, a, &range, max);
 	if ((e = defaults_get_tag_rules(w->view.tx, &range.rules)) == ERR_OK &&
-	    (e = query_scan_new(&scan, w->view.tx, &range)) == ERR_OK)
-		e = walk_candidates(w, a, scan, max);
-	query_scan_free(&scan);
+	    (e = query_scan_new(&w->scan, w->view.tx, &range)) == ERR_OK)
+		e = walk_candidates(w, a, max);
+	query_scan_free(&w->scan);
 	return e;
 }
 
@@ -475,8 +527,9 @@ read_chosen(
 		s->filter->with_system || filter_names_system(s->filter)};
 	size_t max = page_count(pg) + a->n;
 	int64_t begin = a->next;
-	enum err e =
-	    (s->filter->query != NULL ? walk_query : walk_filter)(&w, a, max);
+	enum err e = (s->filter->query != NULL || s->by_user_index
+			  ? walk_query
+			  : walk_filter)(&w, a, max);
 
 	/* The names of streams that were passed over may fill the page. */
 	if (e == ERR_TOO_LARGE && s->filter->with_system && a->next != begin)

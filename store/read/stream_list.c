@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include "lib/spelling.h"
 #include "store/access/access.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
@@ -10,6 +11,9 @@
 
 #define BATCH 64
 
+/* So many names that lack the wanted part count as one that is scanned. */
+#define MISSES_PER_SCANNED 32
+
 /* Behind all metastreams, and all system streams: no name has such a byte. */
 #define AFTER_META   "$$\xff"
 #define AFTER_SYSTEM "$\xff"
@@ -17,7 +21,8 @@
 /* Names that were found together. */
 struct batch {
 	struct page *page;
-	struct slice prefix;
+	struct slice prefix, contains;
+	size_t misses;
 	bool without_system;
 	struct slice names[BATCH]; /* in the page's memory */
 	size_t n;
@@ -45,6 +50,9 @@ add_name(void *arg, struct slice name, const struct stream_record *record)
 		b->at = slice_str(AFTER_META);
 		return ERR_TOO_LARGE;
 	}
+	if (!spelling_contains(name, b->contains) &&
+	    ++b->misses % MISSES_PER_SCANNED != 0)
+		return ERR_OK;
 	if ((e = page_copy(b->page, name, &b->at)) == ERR_OK)
 		b->names[b->n++] = b->at;
 	return e;
@@ -133,6 +141,7 @@ stream_list_read(struct txn *tx, struct stream_list *l, struct page *pg)
 {
 	struct batch b = {.page = pg,
 	    .prefix = l->prefix,
+	    .contains = l->contains,
 	    .without_system = l->without_system};
 	char token[PAGE_TOKEN_MAX];
 	size_t i = 0, scanned = 0;
@@ -144,9 +153,11 @@ stream_list_read(struct txn *tx, struct stream_list *l, struct page *pg)
 	       scanned < STREAM_LIST_MAX_SCANNED) {
 		e = read_batch(tx, &b);
 		for (i = 0; i < b.n && e == ERR_OK && !l->has_more; i++)
-			e = page_count(pg) < l->n
-				? stream_list_show(tx, l->who, b.names[i], pg)
-				: look_ahead(tx, l, b.names[i]);
+			if (spelling_contains(b.names[i], l->contains))
+				e = page_count(pg) < l->n
+					? stream_list_show(
+					      tx, l->who, b.names[i], pg)
+					: look_ahead(tx, l, b.names[i]);
 		scanned += i;
 	}
 	if (l->has_more)

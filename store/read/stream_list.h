@@ -23,11 +23,12 @@ struct txn;
 
 struct stream_list {
 	const struct identity *who;
-	struct slice prefix; /* that names begin with */
-	struct slice after;  /* only names behind this one; empty: all */
-	bool without_system; /* none whose names begin with $ */
-	struct slice token;  /* instead of after: see page_token.h */
-	size_t n;            /* streams at most */
+	struct slice prefix;   /* that names begin with */
+	struct slice contains; /* a part of them, in any case of ASCII */
+	struct slice after;    /* only names behind this one; empty: all */
+	bool without_system;   /* none whose names begin with $ */
+	struct slice token;    /* instead of after: see page_token.h */
+	size_t n;              /* streams at most */
 
 	/* Out, in the page's memory: */
 	struct slice next;       /* the name to continue after */

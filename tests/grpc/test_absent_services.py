@@ -22,7 +22,6 @@ def test_the_version_is_the_first_that_has_all_its_calls(client):
 
 
 @pytest.mark.parametrize("path,service", [
-    ("/kurrentdb.protocol.v2.indexes.IndexesService/Create", "IndexesService"),
     ("/kurrentdb.protocol.registry.v2.SchemaRegistryService/GetSchema", "SchemaRegistryService"),
     ("/arrow.flight.protocol.FlightService/GetFlightInfo", "Arrow Flight")])
 def test_the_error_names_the_service(client, path, service):

@@ -215,4 +215,4 @@ def test_no_group_is_made_on_an_unknown_one(node, word):
     with GroupClient(f"{node.host}:{node.port}") as client, \
             pytest.raises(grpc.RpcError) as caught:
         client.create(None, word, SIGNED_IN, wanted=wanted)
-    assert "only secondary indexes" in caught.value.details()
+    assert "no index with this name" in caught.value.details()

@@ -9,6 +9,7 @@ from connectors import Connector
 from events import ADMIN, basic, event, new_id, new_name, write
 from groups import answer_for, take
 from node import SOURCE
+from user_indexes import Index
 
 DOCUMENT = json.loads((SOURCE / "fcgi/openapi.json").read_text("ascii"))
 METHODS = ("get", "post", "put", "delete")
@@ -189,7 +190,11 @@ def fill_in(node, path):
         answer_for(node, stream, take(node, stream), "nack", action="park")
     if "{connector}" in path:
         Connector(node, login).create({"instanceTypeName": "http-sink", "url": node.base + "/ping"})
-    values = {"connector": login, "logPosition": 0, "stream": stream, "consumers": "billing", "login": login, "guid": new_id(), "event": 0,
+    if "{index}" in path:
+        Index(node, login).do("POST", "", {"filter": "rec => false", "start": False})
+    if path == "/search":
+        path += "?q=a"
+    values = {"connector": login, "index": login, "logPosition": 0, "stream": stream, "consumers": "billing", "login": login, "guid": new_id(), "event": 0,
               "count": 1, "position": 32 * "0", "group": "es", "group2": "queue",
               "group3": "writer", "projection": "%24by_category",
               "command": "enable", "parked": 0, "priority": 0}

@@ -74,4 +74,4 @@ def test_what_is_left_behind_is_named_unless_deleted(node: Node, move: Callable,
     report = move(node, events, *options).partition("will not work here:\n")[2]
     assert [line.partition(":")[0].strip() for line in report.splitlines() if line.startswith("  ")] == [
         'projection "native"', 'the document in "$$wide"', 'connector "used"',
-        'user-defined index "used"', 'schema "used"']
+        'schema "used"']

@@ -10,6 +10,13 @@ NAME = re.compile(r"(\w+)(?:\s*=\s*(?:\{[^}]*\}|[^,{]+))?(?:,\s*|$)")
 
 # What is filled by somebody who returns an error then; or why it is no matter.
 TOLD_OTHERWISE = {
+    ("fcgi/service/user_indexes.c", "has_existed", "unused"): "own_event_read()",
+    ("lib/javascript/conversion.c", "js_to_primitive", "text"): "js_take_string()",
+    ("lib/javascript/value.c", "copy_unescaped", "b"): "js_take_string()",
+    ("rillctl/commands/find.c", "fetch_by_id", "text"): "fetch_json()",
+    ("rillctl/commands/find.c", "fetch_document", "text"): "fetch_json()",
+    ("store/index/user/lookup.c", "take_value", "unquoted"): "take_quoted()",
+    ("store/read/search/search.c", "probe_tag_keys", "keys"): "tag_keys_read()",
     ("lib/tls/bundle.c", "bundle_read", "bytes"): "read_open_file()",
     ("lib/tls/certificates.c", "certificates_load", "line"): "read_open_file()",
     ("lib/bucket/s3.c", "list_pages", "next"): "the query fails with it",

@@ -4,6 +4,7 @@
 
 #include "fcgi/grpc/messages/group_settings.h"
 #include "fcgi/server/request.h"
+#include "fcgi/service/consistent_read.h"
 #include "fcgi/service/groups.h"
 #include "lib/array_size.h"
 #include "lib/buf.h"
@@ -14,6 +15,7 @@
 #include "store/events/filter_json.h"
 #include "store/events/protobuf.h"
 #include "store/groups/task.h"
+#include "store/read/source.h"
 
 #define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
 
@@ -207,9 +209,20 @@ check_filter(struct request *r, const struct group_settings *s)
 	if (s->filter_len == 0 ||
 	    !filter_json_read(&f, group_settings_filter(s), unused))
 		return true;
-	e = filter_check_indexes(&f, &why);
+	if (filter_check_indexes(&f, &why) != ERR_OK)
+		fail_because(r, ERR_INVALID, why);
+	else if (filter_user_index(&f).n > 0 &&
+		 ((e = read_source(
+		       r, &(struct source){.name = slice_str("$all"),
+			      .who = r->who,
+			      .filter = &f})) == ERR_NO_INDEX ||
+		     e == ERR_INDEX_VALUE))
+		fail_because(r, ERR_INVALID,
+		    e == ERR_NO_INDEX
+			? "There is no index with this name, or it is stopped."
+			: "The values do not fit the index's fields.");
 	filter_fini(&f);
-	return e == ERR_OK || fail_because(r, ERR_INVALID, why);
+	return r->failure.err == ERR_OK;
 }
 
 bool

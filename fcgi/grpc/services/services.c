@@ -13,14 +13,15 @@ extern const struct grpc_method grpc_batch_append_methods[],
     grpc_discovery_methods[], grpc_operations_methods[],
     grpc_projections_methods[], grpc_read_methods[],
     grpc_append_records_methods[], grpc_users_methods[], grpc_append_methods[],
-    grpc_connectors_methods[], grpc_unimplemented_methods[];
+    grpc_connectors_methods[], grpc_indexes_methods[],
+    grpc_unimplemented_methods[];
 
 const struct grpc_method *const grpc_services[GRPC_SERVICES] = {
     grpc_batch_append_methods, grpc_consumer_methods, grpc_export_methods,
     grpc_groups_methods, grpc_discovery_methods, grpc_operations_methods,
     grpc_projections_methods, grpc_read_methods, grpc_append_records_methods,
     grpc_users_methods, grpc_append_methods, grpc_connectors_methods,
-    grpc_unimplemented_methods};
+    grpc_indexes_methods, grpc_unimplemented_methods};
 
 const struct grpc_method *
 grpc_find_method(struct request *r, const struct grpc_method *m)

@@ -29,7 +29,7 @@ struct grpc_method {
 
 /* All tables.  The first two hold the duplex calls. */
 #define GRPC_DUPLEX_SERVICES 2
-#define GRPC_SERVICES        13
+#define GRPC_SERVICES        14
 extern const struct grpc_method *const grpc_services[GRPC_SERVICES];
 
 /*

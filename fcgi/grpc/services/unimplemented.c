@@ -8,17 +8,6 @@
 #include "fcgi/server/request.h"
 
 static void
-refuse_indexes(struct request *r)
-{
-	fail_titled(r, ERR_NO_ROUTE, "Rill has no IndexesService",
-	    "User-defined indexes are not supported. The indexes by category "
-	    "and "
-	    "event type are built in; for others, write a projection that "
-	    "calls "
-	    "linkTo().");
-}
-
-static void
 refuse_registry(struct request *r)
 {
 	fail_titled(r, ERR_NO_ROUTE, "Rill has no SchemaRegistryService",
@@ -38,14 +27,11 @@ static void
 refuse_flight(struct request *r)
 {
 	fail_titled(r, ERR_NO_ROUTE, "Rill has no Arrow Flight SQL service",
-	    "To query events with SQL, load the output of rillctl export into "
-	    "a "
-	    "database.");
+	    "To query events with SQL, load the output of rillctl export "
+	    "--rows into DuckDB or another database.");
 }
 
 const struct grpc_method grpc_unimplemented_methods[] = {
-    {"/kurrentdb.protocol.v2.indexes.IndexesService/*", refuse_indexes,
-	HANDLER_READS, false},
     {"/kurrentdb.protocol.registry.v2.SchemaRegistryService/*", refuse_registry,
 	HANDLER_READS, false},
     {"/kurrent.client.redaction.Redaction/*", refuse_redaction, HANDLER_READS,

@@ -86,6 +86,7 @@ read_query(struct context *s)
 
 	l->token = request_query(r, "place");
 	if (!read_name(r, "prefix", &l->prefix) ||
+	    !read_name(r, "contains", &l->contains) ||
 	    !read_name(r, "after", &l->after) ||
 	    (l->token.n > PAGE_TOKEN_MAX_TEXT && !refuse_token(r)) ||
 	    !feed_query_count(r, &l->n) ||
@@ -93,6 +94,9 @@ read_query(struct context *s)
 	    !read_choice(r, system, &l->without_system) ||
 	    !read_recent(r, &s->recent))
 		return false;
+	if (s->is_recent && l->contains.n > 0)
+		return fail_because(
+		    r, ERR_INVALID, "contains needs order=name.");
 	s->recent.n = l->n;
 	s->recent.who = l->who;
 	s->recent.prefix = l->prefix;
@@ -146,6 +150,10 @@ print_link(struct json_out *o, const struct context *s, bool is_next)
 	buf_add_slice(o->buf, buf_slice(&s->request->base));
 	buf_add_str(o->buf, "/streams?prefix=");
 	uri_escape(o->buf, s->listing.prefix);
+	if (s->listing.contains.n > 0) {
+		buf_add_str(o->buf, "&contains=");
+		uri_escape(o->buf, s->listing.contains);
+	}
 	print_token(o->buf, s, is_next);
 	if (s->listing.without_system)
 		buf_add_str(o->buf, "&system=false");

@@ -525,3 +525,14 @@ event_log_previous(struct txn *tx, uint64_t end, struct block_record *r)
 	}
 	return e;
 }
+
+enum err
+event_log_get_local(struct txn *tx, uint64_t position, struct block_record *r)
+{
+	const enum err e = event_log_get(tx, position, r);
+
+	if (e == ERR_OK || !tx->lacks_chunk)
+		return e;
+	tx->lacks_chunk = false;
+	return ERR_NO_EVENT;
+}

@@ -20,6 +20,10 @@
 /* The event at a position.  ERR_NO_EVENT: it has none. */
 enum err event_log_get(struct txn *, uint64_t position, struct block_record *);
 
+/* The same, but ERR_NO_EVENT also if it is only in the bucket. */
+enum err event_log_get_local(
+    struct txn *, uint64_t position, struct block_record *);
+
 /* The first event from a position on.  ERR_NO_EVENT: there is none. */
 enum err event_log_next(struct txn *, uint64_t from, struct block_record *);
 

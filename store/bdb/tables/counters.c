@@ -10,6 +10,7 @@
 #include "store/bdb/tables/move.h"
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/tbl.h"
+#include "store/bdb/tables/upkeep/index_progress.h"
 #include "store/bdb/write_set.h"
 
 #define KEY         "next"
@@ -148,6 +149,7 @@ tbl_counters_count(struct txn *tx, uint64_t *n)
 	    .from = slice("", 1),
 	    .each = count_row,
 	    .arg = n};
+	struct index_progress progress;
 	struct conversion conversion;
 	struct move move;
 	uint64_t skipped, of_cluster = 0;
@@ -161,6 +163,9 @@ tbl_counters_count(struct txn *tx, uint64_t *n)
 	    (e = tbl_counters_get_skipped(tx, &skipped)) == ERR_OK &&
 	    skipped > 0)
 		--*n;
+	if (e == ERR_OK &&
+	    (e = tbl_index_progress_get(tx, &progress)) == ERR_OK)
+		*n -= progress.n > 0;
 	if (e == ERR_OK && (e = tbl_move_get(tx, &move)) == ERR_OK)
 		--*n;
 	if ((e == ERR_OK || e == ERR_NO_EVENT) &&

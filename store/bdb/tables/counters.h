@@ -5,7 +5,8 @@
  * events removed 8.  layout is a number for how all tables are laid out.
  * Whoever writes reads it first.  That takes the write lock (isolation.h), so
  * writers of several processes, and scavenging, queue instead of deadlocking.
- * In a cluster the table also has the rows of cluster.h.
+ * In a cluster the table also has the rows of cluster.h, and it may have that
+ * of upkeep/index_progress.h.
  *
  * Once positions have been skipped, by an empty append or a move, there is also
  * the row with the key "skipped", and the value: such positions 8.  A move can

@@ -10,12 +10,13 @@
 #include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/tbl.h"
+#include "store/bdb/tables/upkeep/user_keys.h"
 #include "store/bdb/write_set.h"
 
 #define HASHED      255 /* in place of the length */
 #define CONCEALED   254 /* likewise */
 #define HAS_RULE    128 /* added to the kind */
-#define DIGEST_SIZE 16
+#define DIGEST_SIZE INDEX_DIGEST_SIZE
 #define GET_TRIES   3
 #define KEY_MAX     INDEX_ROW_KEY_MAX
 
@@ -107,6 +108,28 @@ index_key_make(struct index_key *k, const struct index_name *name)
 {
 	put_prefix(k->raw, name->kind, name->rule);
 	put_name(k, name->of);
+}
+
+void
+index_key_make_user(struct index_key *k, uint64_t id,
+    const unsigned char digest[INDEX_DIGEST_SIZE])
+{
+	const size_t at = put_prefix(k->raw, INDEX_TAG, id);
+
+	assert(id > 0 && id % 2 == 0);
+	k->raw[at] = HASHED;
+	memcpy(k->raw + at + 1, digest, DIGEST_SIZE);
+	k->n = at + 1 + DIGEST_SIZE;
+	k->name_len = 0;
+}
+
+uint64_t
+index_key_user_id(const struct index_key *k)
+{
+	const uint64_t id =
+	    k->raw[0] == HAS_RULE + INDEX_TAG ? be_get64(k->raw + 1) : 0;
+
+	return id % 2 == 0 ? id : 0;
 }
 
 void

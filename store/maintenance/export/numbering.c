@@ -12,6 +12,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/streams.h"
+#include "store/bdb/tables/upkeep/user_keys.h"
 #include "store/events/page.h"
 #include "store/index/entry.h"
 #include "store/index/key_name.h"
@@ -169,13 +170,15 @@ numbering_parse_cursor(struct numbering_cursor *c, struct slice text)
 				  parse_place(text, &c->block));
 }
 
+/* No reader has a number in these, so they are simply built again. */
 static bool
-is_supplement(const struct index_key *key)
+is_unnumbered(const struct index_key *key)
 {
 	static const struct index_rule rule = {
 	    .kind = INDEX_SUPPLEMENT_KIND, .id = INDEX_SUPPLEMENT_ID};
 
-	return tbl_indexes_key_has_rule(key, &rule);
+	return tbl_indexes_key_has_rule(key, &rule) ||
+	       index_key_user_id(key) != 0;
 }
 
 void
@@ -285,7 +288,7 @@ numbering_print_block(struct txn *tx, struct buf *b,
 	unsigned int i;
 	enum err e;
 
-	if (is_supplement(&c->key))
+	if (is_unnumbered(&c->key))
 		return ERR_OK;
 	if ((e = tbl_indexes_get(tx, &c->key, c->block, &block)) != ERR_OK ||
 	    (e = trim_block(tx, &c->key, &block, end)) != ERR_OK ||
@@ -319,7 +322,7 @@ parse_index(
 		index_key_make(key, &name);
 		return true;
 	}
-	if (!parse_key(key, without_quotes(v)) || is_supplement(key))
+	if (!parse_key(key, without_quotes(v)) || is_unnumbered(key))
 		return false;
 	return !slice_is(json_member(document, "isConcealed").text, "true") ||
 	       tbl_indexes_key_revive(key);

@@ -12,6 +12,8 @@
 #include "store/groups/change.h"
 #include "store/index/entry.h"
 #include "store/index/settings.h"
+#include "store/index/user/postings.h"
+#include "store/index/user/registry.h"
 #include "store/process/writer/commit_group.h"
 #include "store/process/writer/prefetch.h"
 
@@ -27,7 +29,8 @@
 struct fetcher {
 	struct env *env;
 	const struct commit_group *group;
-	const struct index_rules *rules;
+	struct index_rules *rules;
+	struct user_indexes *user;
 	size_t offset, stride;
 	pthread_t thread;
 	struct buf text;
@@ -80,6 +83,32 @@ fetch_indexes(struct txn *tx, struct fetcher *f, const struct index_rule *rule,
 	return e;
 }
 
+static enum err
+fetch_postings(
+    struct txn *tx, struct fetcher *f, const struct indexing_event *ie)
+{
+	const struct index_term *term;
+	struct index_record record;
+	struct index_block newest;
+	struct index_key key;
+	enum err e = ERR_OK;
+	size_t i;
+
+	if (!index_record_init(&record, ie))
+		return ERR_OK;
+	buf_reset(&f->text);
+	for (i = 0; i < f->user->n; i++)
+		if (f->user->all[i].is_compiled && f->user->all[i].is_started)
+			postings_add(&f->text, &f->user->all[i], &record);
+	index_record_fini(&record);
+	for (i = 0; i < postings_count(&f->text) && e == ERR_OK; i++) {
+		term = &postings_at(&f->text, i)->term;
+		index_key_make_user(&key, term->index, term->digest);
+		e = allow_absent(tbl_indexes_last(tx, &key, &newest));
+	}
+	return e;
+}
+
 /* The indexes of categories and types are few, and their ends stay cached. */
 static enum err
 fetch_event(struct txn *tx, struct fetcher *f, struct slice stream,
@@ -96,7 +125,7 @@ fetch_event(struct txn *tx, struct fetcher *f, struct slice stream,
 	for (i = 0; i < f->rules->n && e == ERR_OK; i++)
 		if (index_is_of_content(rules[i].kind))
 			e = fetch_indexes(tx, f, &rules[i], &ie);
-	return e;
+	return e == ERR_OK ? fetch_postings(tx, f, &ie) : e;
 }
 
 /* A txn_body_f. */
@@ -136,9 +165,13 @@ run_fetcher(void *fetcher)
 
 /* A txn_body_f. */
 static enum err
-read_rules(struct txn *tx, void *rules)
+read_rules(struct txn *tx, void *fetcher)
 {
-	return index_settings_read(tx, rules);
+	struct fetcher *f = fetcher;
+	const enum err e = index_settings_read(tx, f->rules);
+
+	user_indexes_release(&f->user);
+	return e == ERR_OK ? user_indexes_get(tx, &f->user) : e;
 }
 
 /* A thread costs less to make than one read, so none is kept. */
@@ -167,15 +200,16 @@ uint64_t
 prefetch_rows(struct env *env, const struct commit_group *g)
 {
 	struct index_rules *rules = malloc(sizeof(*rules));
-	const struct fetcher model = {.env = env,
+	struct fetcher model = {.env = env,
 	    .group = g,
 	    .rules = rules,
 	    .stride = MIN(g->events / EVENTS_PER_THREAD, MAX_THREADS)};
 	uint64_t pages = 0;
 
 	if (rules != NULL &&
-	    txn_run_once(env, TXN_READ, read_rules, rules) == ERR_OK)
+	    txn_run_once(env, TXN_READ, read_rules, &model) == ERR_OK)
 		pages = run_fetchers(&model);
+	user_indexes_release(&model.user);
 	free(rules);
 	return pages;
 }

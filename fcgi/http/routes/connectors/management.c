@@ -3,8 +3,8 @@
  */
 #include "config.h"
 
+#include "fcgi/http/formats/document.h"
 #include "fcgi/http/media.h"
-#include "fcgi/http/routes/connectors/documents.h"
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
@@ -37,7 +37,9 @@ settings_in(json_t *body)
 static void
 run_with_body(struct request *r, enum connector_verb verb)
 {
-	json_t *body = connectors_check_right(r) ? document_read(r) : NULL;
+	json_t *body = connectors_check_right(r)
+			   ? document_read(r, CONNECTOR_MAX_SETTINGS)
+			   : NULL;
 
 	if (body != NULL)
 		run_command(

@@ -11,9 +11,9 @@
 
 #include "fcgi/auth/projector.h"
 #include "fcgi/http/filtering.h"
+#include "fcgi/http/formats/document.h"
 #include "fcgi/http/formats/json_line.h"
 #include "fcgi/http/response.h"
-#include "fcgi/http/routes/connectors/documents.h"
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
@@ -24,6 +24,7 @@
 #include "lib/json/object.h"
 #include "store/accounts/own_event.h"
 #include "store/connectors/connector.h"
+#include "store/connectors/settings.h"
 #include "store/events/filter.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
@@ -204,7 +205,8 @@ static void
 accept_report(struct request *r)
 {
 	struct store *st = r->server->store;
-	json_t *report = check_caller(r) ? document_read(r) : NULL;
+	json_t *report =
+	    check_caller(r) ? document_read(r, CONNECTOR_MAX_SETTINGS) : NULL;
 	enum err e = ERR_CONFLICT;
 
 	if (report == NULL)

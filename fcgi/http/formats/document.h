@@ -1,15 +1,15 @@
 /*
- * documents - the JSON bodies of requests about connectors, and of responses.
+ * document - the bodies of requests and responses, as jansson's values.
  */
-#ifndef FCGI_HTTP_ROUTES_CONNECTORS_DOCUMENTS_H
-#define FCGI_HTTP_ROUTES_CONNECTORS_DOCUMENTS_H
+#ifndef FCGI_HTTP_FORMATS_DOCUMENT_H
+#define FCGI_HTTP_FORMATS_DOCUMENT_H
 
 #include <jansson.h>
 
 struct request;
 
 /* An object, which the caller drops.  NULL: the request has failed. */
-json_t *document_read(struct request *);
+json_t *document_read(struct request *, size_t max_bytes);
 
 /* Drops it.  NULL stands for a failure, which may have been recorded. */
 void document_reply(struct request *, json_t *);

@@ -2,20 +2,19 @@
 
 #include <stdlib.h>
 
+#include "fcgi/http/formats/document.h"
 #include "fcgi/http/formats/json_body_syntax.h"
 #include "fcgi/http/response.h"
-#include "fcgi/http/routes/connectors/documents.h"
 #include "fcgi/server/request.h"
 #include "lib/encoding.h"
-#include "store/connectors/settings.h"
 
 json_t *
-document_read(struct request *r)
+document_read(struct request *r, size_t max_bytes)
 {
 	struct slice text;
 	json_t *body;
 
-	if (!http_read_body(r, CONNECTOR_MAX_SETTINGS) || !json_body_check(r))
+	if (!http_read_body(r, max_bytes) || !json_body_check(r))
 		return NULL;
 	text = encoding_skip_bom(buf_slice(&r->body));
 	body = json_loadb(text.p, text.n, JSON_REJECT_DUPLICATES, NULL);

@@ -1,0 +1,63 @@
+/*
+ * postings - the entries that an event has in a user-defined index.
+ *
+ * Such an index is stored as the tags of a rule: one that all its events have,
+ * and one for each value of each field.  Only their digests are ever written.
+ *
+ * An erasure leaves the entries, since only the projector could find those of a
+ * computed index.  Readers skip them.
+ */
+#ifndef STORE_INDEX_USER_POSTINGS_H
+#define STORE_INDEX_USER_POSTINGS_H
+
+#include "store/bdb/tables/upkeep/user_keys.h"
+#include "store/index/user/definition.h"
+#include "store/index/user/record.h"
+
+/* A string with more code units than this cannot be looked up. */
+#define POSTING_MAX_STRING 2048
+
+struct index_term {
+	uint64_t index;                          /* its id */
+	unsigned char digest[INDEX_DIGEST_SIZE]; /* all zero: the whole index */
+};
+
+struct posting {
+	struct index_term term;
+	struct index_entry entry;
+};
+
+/*
+ * Add a struct posting to a buf for each entry in a compiled index.  The buf
+ * fails if memory runs out.
+ */
+void postings_add(
+    struct buf *, const struct user_index *, struct index_record *);
+
+/*
+ * The same for a line from projector/engine/index_api.js.  False: it is
+ * malformed.
+ */
+bool postings_add_computed(
+    struct buf *, const struct user_index *, struct slice line);
+
+/* By key and position, as indexing_add_sorted() takes them. */
+void postings_sort(struct buf *);
+
+static inline size_t
+postings_count(const struct buf *b)
+{
+	return b->n / sizeof(struct posting);
+}
+
+static inline const struct posting *
+postings_at(const struct buf *b, size_t i)
+{
+	return (const struct posting *)(const void *)b->p + i;
+}
+
+/* The term for a reader's value.  False: the field cannot have that value. */
+bool index_term_parse(struct index_term *, const struct user_index *,
+    size_t field, struct slice text);
+
+#endif
