@@ -5,6 +5,7 @@ import { randomUUID } from "node:crypto";
 
 import { keepSpare } from "./engine/pool.mjs";
 import { Feed } from "./feed.mjs";
+import { DEFINITIONS, Indexes } from "./indexes/indexes.mjs";
 import { Limiter } from "./limiter.mjs";
 import { log } from "./log.mjs";
 import { History } from "./migrated/history.mjs";
@@ -29,6 +30,8 @@ export class Projections {
   #checks = new Limiter({ perOwner: 4, total: 8 });
   #node;
   #queryExpiry;
+  /** Their definitions come by the same feed, which saves a connection. */
+  #indexes;
   /** @type {Map<string, { number: number, runner: Runner | null, busy: Promise<void>, expiry?: NodeJS.Timeout }>} */
   #known = new Map();
   /** @type {Feed | null} */
@@ -42,15 +45,17 @@ export class Projections {
   constructor(node, queryExpiry) {
     this.#queryExpiry = queryExpiry;
     this.#node = node;
+    this.#indexes = new Indexes(node);
     keepSpare();
     this.started = this.#start();
   }
 
   async #start() {
     // From before they are listed, so that no change is missed in between.
-    const feed = new Feed(this.#node, { path: `/streams/%24all?stream=${encodeURIComponent(`${PREFIX}*`)}` }, "end");
+    const feed = new Feed(this.#node, { path: `/streams/%24all?stream=${[`${PREFIX}*`, DEFINITIONS].map(encodeURIComponent)}` }, "end");
     this.#feed = feed;
     while (!feed.isLive && feed.isEmpty && !this.#isStopped) await feed.fetch(0);
+    this.#indexes.refresh();
     for await (const stream of this.#node.streams(PREFIX)) {
       const found = await this.#node.newest(stream);
       if (found) await this.#restore(stream, found.number, found.data);
@@ -64,7 +69,8 @@ export class Projections {
       try {
         for (const line of (await feed.fetch(1000)).lines) {
           const { streamId, eventNumber, data } = JSON.parse(line);
-          this.#change(streamId.slice(PREFIX.length), eventNumber, data);
+          if (streamId === DEFINITIONS) this.#indexes.refresh();
+          else this.#change(streamId.slice(PREFIX.length), eventNumber, data);
         }
       } catch (error) {
         log(`definitions cannot be read: ${/** @type {Error} */ (error).message}`);
@@ -224,6 +230,7 @@ export class Projections {
   async stop() {
     this.#isStopped = true;
     this.#feed?.close();
+    this.#indexes.stop();
     for (const { expiry } of this.#known.values()) clearTimeout(expiry);
     await Promise.all([...this.#known.values()].map(({ runner }) => runner?.stop()));
   }

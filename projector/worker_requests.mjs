@@ -5,6 +5,7 @@ import net from "node:net";
 
 import { runDry } from "./dry_run.mjs";
 import { Ended, Engine } from "./engine/engine.mjs";
+import { checkIndex } from "./indexes/evaluator.mjs";
 import { Limiter } from "./limiter.mjs";
 import { formatFault } from "./log.mjs";
 import { readEvents } from "./read_events.mjs";
@@ -78,6 +79,7 @@ function replyTo(node, request) {
   const owner = request.as ?? null;
   if ("try" in request) return limited(dryRuns, owner, () => dryRun(node, request));
   if ("read" in request) return limited(dryRuns, owner, () => readEvents(node, request));
+  if ("index" in request) return limited(checks, owner, () => checkIndex(request.index));
   return limited(checks, owner, () => check(request));
 }
 

@@ -25,8 +25,8 @@ const MAX_REALMS = 256;
 const MEMORY_MB = 256; // for objects
 const MAX_DATA = (MEMORY_MB + 256) << 20; // bytes that node itself, and buffers, take as well
 const TICKS = 100; // of /proc/PID/stat, a second
-// For V8: a small young generation, and no threads that would each have memory of their own.
-const SMALL = ["--max-semi-space-size=1", "--single-threaded", "--expose-gc"];
+// For V8: no threads that would each have memory of their own.
+const SMALL = ["--single-threaded", "--expose-gc"];
 /** It collects its garbage when it has had no request for so long, after so many bytes of them. */
 const GC_IDLE_MS = 1000;
 const GC_BYTES = 256 << 10;
@@ -93,9 +93,10 @@ export class SandboxProcess {
   /** @type {NodeJS.Timeout | undefined} */
   #watchdog;
 
-  constructor() {
+  /** @param {number} semiSpaceMb the limit of V8's young generation, which trades memory for speed */
+  constructor(semiSpaceMb = 1) {
     const node = [...permissions(), "--no-warnings", "--disallow-code-generation-from-strings",
-      "--no-flush-bytecode", `--max-old-space-size=${MEMORY_MB}`, ...SMALL, PROGRAM];
+      "--no-flush-bytecode", `--max-old-space-size=${MEMORY_MB}`, `--max-semi-space-size=${semiSpaceMb}`, ...SMALL, PROGRAM];
     this.#child = spawn("setpriv", ["--no-new-privs", "--pdeathsig", "KILL", process.execPath, ...node],
       { cwd: "/", env: {}, stdio: ["pipe", "pipe", "ignore"] });
     // Only the watchdog keeps the projector alive, while a reply is due.

@@ -62,24 +62,31 @@ function compile(source) {
 
 // The source does not get gc().
 setFlagsFromString("--no-expose-gc");
-const [POLYFILLS, EVENTS, API] = ["polyfills.js", "events.js", "projection_api.js"].map((filename) =>
+const [POLYFILLS, EVENTS, API, INDEX_API] = ["polyfills.js", "events.js", "projection_api.js", "index_api.js"].map((filename) =>
   new vm.Script(readFileSync(new URL(filename, import.meta.url), "utf8"), { filename }));
 
 /** @type {Map<number, (text: string, error?: unknown) => string>} */
 const realms = new Map();
 
-/** A realm that no source has run in. @param {boolean} hasBuiltins */
-function createRealm(hasBuiltins) {
+/** @param {boolean} hasBuiltins */
+function createContext(hasBuiltins) {
   const context = vm.createContext(Object.create(null), { codeGeneration: { strings: false, wasm: false } });
   if (hasBuiltins) POLYFILLS.runInContext(context);
+  return context;
+}
+
+/** A realm that no source has run in. @param {boolean} hasBuiltins */
+function createRealm(hasBuiltins) {
+  const context = createContext(hasBuiltins);
   return { context, dispatch: API.runInContext(context)(EVENTS.runInContext(context)) };
 }
 
 /** Created after a reply, while the other side is busy with that. @type {ReturnType<typeof createRealm> | null} */
 let spare = null;
 
-/** @param {number} realm @param {{ source: string, how: { dialect: string } }} request @returns {string} */
-function load(realm, { source, how }) {
+/** @param {number} realm @param {{ source: string, how: { dialect: string }, index?: any }} request @returns {string} */
+function load(realm, { source, how, index }) {
+  if (index) return loadIndex(realm, index);
   const { context, dispatch } = how.dialect === "eventstore4" ? createRealm(false) : spare ?? createRealm(true);
   if (context === spare?.context) spare = null;
   realms.set(realm, dispatch);
@@ -93,6 +100,28 @@ function load(realm, { source, how }) {
     return dispatch("describe", error);
   }
   return dispatch(JSON.stringify({ do: "define", tookMs: Date.now() - startedAt }));
+}
+
+/** @param {vm.Context} context @param {string} source @returns {Function | string} or else what is wrong */
+function loadFunction(context, source) {
+  const { script, fault } = compile(`"use strict"; (${source.replace(/;\s*$/, "")}\n)`);
+  try {
+    const value = script?.runInContext(context);
+    return typeof value === "function" && value.length === 1 ? value : Object(fault).message ?? "it is something else";
+  } catch {
+    return "it throws an exception";
+  }
+}
+
+/** @param {number} realm @param {import("../indexes/evaluator.mjs").Definition} definition @returns {string} */
+function loadIndex(realm, { filter, fields }) {
+  const context = createContext(true), bind = INDEX_API.runInContext(context);
+  const functions = [filter || "_ => true", ...fields.map((field) => field.selector)].map((source) => loadFunction(context, source));
+  const bad = functions.findIndex((each) => typeof each === "string");
+  const subject = bad > 0 ? `The selector of ${fields[bad - 1].name}` : "The filter";
+  if (bad >= 0) return JSON.stringify({ fault: `${subject} must be a JavaScript function of one argument: ${functions[bad]}.` });
+  realms.set(realm, bind(...functions));
+  return "{}";
 }
 
 /** It waits without an event loop, so V8 never does this by itself.  The second time frees what the first has emptied. */
