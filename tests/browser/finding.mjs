@@ -103,7 +103,7 @@ export const finding = {
     await field.fill(`${word}-unknown`);
     await v.page.getByText("No stream, category or type starts with this.").waitFor();
     await field.press("Enter");
-    await v.sees(`No stream name starts with ${word}-unknown.`);
+    await v.sees("No event that you can read has this ID");
   },
 
   async "categories and types are counted"(v) {

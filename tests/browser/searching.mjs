@@ -7,20 +7,20 @@ import { MARKUP, fill, fresh, http, stream, write, writeEvent } from "./visit.mj
 const heading = (v, name) => v.page.getByRole("heading", { name }).waitFor();
 const press = (v, name) => v.page.getByRole("button", { name, exact: true }).click();
 
-async function find(v, text) {
+export async function find(v, text) {
   await v.go();
   await v.page.locator("#content h1").waitFor();
   await v.page.locator("#go-name").fill(text);
   await v.page.keyboard.press("Enter");
 }
 
-async function narrow(v, label, text) {
+export async function narrow(v, label, text) {
   await v.page.getByLabel(label).fill(text);
   await v.page.getByLabel(label).press("Enter");
 }
 
 /** Wait until the events with these numbers are shown, and no others. */
-function shows(v, wanted) {
+export function shows(v, wanted) {
   return v.page.waitForFunction((text) => [...document.querySelectorAll(".events tbody .number")].map((n) => n.textContent).join() === text, wanted.join());
 }
 

@@ -17,6 +17,7 @@ import { inspecting } from "./inspecting.mjs";
 import { overseeing } from "./overseeing.mjs";
 import { permitting } from "./permitting.mjs";
 import { searching } from "./searching.mjs";
+import { telling } from "./telling.mjs";
 import { sharing } from "./sharing.mjs";
 import { staying } from "./staying.mjs";
 import { steering } from "./steering.mjs";
@@ -494,7 +495,7 @@ const scenarios = {
 };
 
 const dark = new Set(["a stream is read page by page"]);
-const all = { ...finding, ...watching, ...tending, ...permitting, ...staying, ...sharing, ...steering, ...searching, ...tagging, ...erasing, ...inspecting, ...overseeing, ...scenarios, ...computing };
+const all = { ...finding, ...watching, ...tending, ...permitting, ...staying, ...sharing, ...steering, ...searching, ...telling, ...tagging, ...erasing, ...inspecting, ...overseeing, ...scenarios, ...computing };
 
 async function run(browser, name, scenario) {
   const context = await browser.newContext({ viewport: { width: 1180, height: 780 }, colorScheme: dark.has(name) ? "dark" : "light" });

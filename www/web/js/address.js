@@ -1,12 +1,16 @@
 // Addresses of the UI's pages: a path behind #, and what is asked for behind ?.
 
-/**
- * @param {(string | number)[]} parts names as they are
- * @param {Record<string, string | number | null | undefined>} [query] what is empty is left out
- */
+/** @typedef {Record<string, string | string[] | number | null | undefined>} Query what is empty is left out; a list is repeated */
+
+/** @param {Query} query */
+export function queryString(query) {
+  const pairs = Object.entries(query).flatMap(([name, values]) => [values].flat().map((value) => [name, String(value ?? "")]));
+  return new URLSearchParams(pairs.filter(([, value]) => value !== "")).toString();
+}
+
+/** @param {(string | number)[]} parts names as they are @param {Query} [query] */
 export function address(parts, query = {}) {
-  const parameters = Object.entries(query).filter(([, value]) => value !== "" && value !== null && value !== undefined);
-  const text = new URLSearchParams(parameters.map(([name, value]) => [name, String(value)])).toString();
+  const text = queryString(query);
   return `#/${parts.map(encodeURIComponent).join("/")}${text === "" ? "" : `?${text}`}`;
 }
 

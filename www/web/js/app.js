@@ -21,6 +21,7 @@ import { projectionsView } from "./projections/projections.js";
 import { search } from "./streams/search.js";
 import { end, share } from "./session.js";
 import { signInView } from "./signin.js";
+import { sizesView } from "./streams/sizes.js";
 import { streamView } from "./streams/stream.js";
 import { streamsView } from "./streams/streams.js";
 import { watchTimes } from "./widgets/time.js";
@@ -36,6 +37,7 @@ const routes = [
   [/^streams\/([^/]+)\/([0-9A-Fa-f]+|head)\/(forward|backward)\/(\d+)$/, "streams", streamView],
   [/^id\/([^/]+)$/, "", lookupView],
   [/^categories$/, "categories", categoriesView],
+  [/^sizes$/, "categories", sizesView],
   [/^groups$/, "groups", groupsView],
   [/^groups\/new$/, "groups", newGroupView],
   [/^groups\/([^/]+)\/([^/]+)$/, "groups", groupView],

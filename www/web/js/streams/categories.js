@@ -4,6 +4,7 @@ import { address } from "../address.js";
 import { json, pathOf } from "../api.js";
 import { fill, h, streamLink } from "../dom.js";
 import { rulesCard } from "./tag_rules.js";
+import { userIndexesCard } from "./user_indexes.js";
 import { table } from "../widgets/table.js";
 import { when } from "../widgets/time.js";
 
@@ -82,7 +83,8 @@ async function projections(signal) {
 /** @param {{ main: Element, signal: AbortSignal }} view */
 export async function categoriesView({ main, signal }) {
   document.title = "Categories and types · Rill";
-  const [categories, types, rules, server] = await Promise.all([indexes("Categories", "categories", [name, streams, events, written], signal),
-    indexes("Types", "types", [name, events, written], signal), rulesCard(signal), projections(signal)]);
-  fill(main, h("div", { class: "title" }, h("h1", null, "Categories and types")), h("div", { class: "grid" }, categories, types), rules, server);
+  const [categories, types, own, rules, server] = await Promise.all([indexes("Categories", "categories", [name, streams, events, written], signal),
+    indexes("Types", "types", [name, events, written], signal), userIndexesCard(signal), rulesCard(signal), projections(signal)]);
+  fill(main, h("div", { class: "title" }, h("h1", null, "Categories and types"), h("a", { class: "button", href: "#/sizes" }, "Sizes")),
+    h("div", { class: "grid" }, categories, types), own, rules, server);
 }

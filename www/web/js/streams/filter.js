@@ -1,22 +1,26 @@
 // A part of a feed: by type, by stream, by time, by a value in the data.  It stands
 // in the page's address as the node's own parameters.  $all also has a switch for system
-// events, which is made of those.
+// events, which is made of those.  The members that are shown as columns travel with it.
 
-import { address } from "../address.js";
+import { address, queryString } from "../address.js";
 import { json } from "../api.js";
 import { fill, h } from "../dom.js";
+import { isCondition } from "./matches.js";
 import { localTime } from "../widgets/time.js";
 
-/** @typedef {{ type: string, stream: string, since: string, until: string, where: string, contains: string, system: string }} Filter */
+/** @typedef {{ type: string, stream: string, since: string, until: string, where: string[], contains: string[], index: string,
+ *   system: string, column: string[] }} Filter */
 
 /** @param {URLSearchParams} query @returns {Filter} */
 export function readFilter(query) {
   const get = (/** @type {string} */ name) => query.get(name) ?? "";
-  return { type: get("type"), stream: get("stream"), since: get("since"), until: get("until"), where: get("where"), contains: get("contains"), system: get("system") };
+  const all = (/** @type {string} */ name) => query.getAll(name).filter((value) => value !== "");
+  return { type: get("type"), stream: get("stream"), since: get("since"), until: get("until"), where: all("where"), contains: all("contains"),
+    index: get("index"), system: get("system"), column: all("column") };
 }
 
 /** Whether a field is filled in. @param {Filter} filter */
-export const isFiltered = (filter) => Object.values({ ...filter, system: "" }).some((value) => value !== "");
+export const isFiltered = (filter) => queryString({ ...filter, system: "", column: [] }) !== "";
 
 /**
  * Through any filter but since, the node leaves system events and links out of $all, unless
@@ -31,8 +35,7 @@ function ofAll(filter, mayReadAll) {
 
 /** The query string, without the ?; empty: for everything. @param {string} feed @param {Filter} filter */
 export function queryOf(feed, filter, mayReadAll = true) {
-  const parameters = { ...filter, ...(feed === "$all" && ofAll(filter, mayReadAll)), system: "" };
-  return new URLSearchParams(Object.entries(parameters).filter(([, value]) => value !== "")).toString();
+  return queryString({ ...filter, ...(feed === "$all" && ofAll(filter, mayReadAll)), system: "", column: [] });
 }
 
 /** A time of the node as the field has it: where the person is. @param {string} since */
@@ -52,10 +55,11 @@ function timeOf(field, was) {
   return field.value === toLocal(was) ? was : toUtc(field.value);
 }
 
-/** /pointer=value asks for a value at that pointer, anything else for a text. @param {string} text @param {Filter} was */
-function valueOf(text, { where, contains }) {
-  if (text === (where || contains)) return { where, contains };
-  return /^\/.*=/.test(text.trim()) ? { where: text.trim() } : { contains: text.trim() };
+/** /pointer=value or /pointer>5 asks for a value there, anything else for a text. @param {string[]} texts @param {Filter} was */
+function conditionsOf(texts, { where, contains }) {
+  const all = texts.map((text) => (where.includes(text) || contains.includes(text) ? text : text.trim()));
+  const isText = (/** @type {string} */ text) => contains.includes(text) || !isCondition(text);
+  return { contains: all.filter(isText), where: all.filter((text) => !isText(text)).map((text) => (where.includes(text) ? text : text.replace(/ *([<>!]?=) */, "$1"))) };
 }
 
 /**
@@ -68,7 +72,9 @@ export function filterForm(feed, filter, hasStreams) {
   const stream = h("input", { id: "by-stream", value: filter.stream, placeholder: "e.g. order-*", autocomplete: "off", spellcheck: "false" });
   const since = h("input", { id: "by-since", type: "datetime-local", value: toLocal(filter.since) });
   const until = h("input", { id: "by-until", type: "datetime-local", value: toLocal(filter.until) });
-  const value = h("input", { id: "by-value", value: filter.where || filter.contains, placeholder: "text or /pointer=value", autocomplete: "off", spellcheck: "false" });
+  const index = h("input", { id: "by-index", value: filter.index, placeholder: "name:value", autocomplete: "off", spellcheck: "false" });
+  const values = [...filter.where, ...filter.contains, ""].map((value, i) =>
+    h("input", { id: `by-value-${i}`, value, placeholder: "text, /id=17 or /total>100", autocomplete: "off", spellcheck: "false" }));
   const system = h("input", { id: "by-system", type: "checkbox", checked: filter.system !== "" });
   type.addEventListener("focus", async () => {
     const found = await json("/indexes/types?count=500").catch(() => ({ indexes: [] }));
@@ -77,10 +83,11 @@ export function filterForm(feed, filter, hasStreams) {
 
   function go() {
     location.hash = address(["streams", feed], { type: type.value.trim(), stream: stream.value.trim(),
-      since: timeOf(since, filter.since), until: timeOf(until, filter.until), ...valueOf(value.value, filter), system: system.checked ? "yes" : "" });
+      since: timeOf(since, filter.since), until: timeOf(until, filter.until), ...conditionsOf(values.map(({ value }) => value), filter),
+      index: index.value.trim(), system: system.checked ? "yes" : "", column: filter.column });
   }
-  for (const field of [type, stream, since, until, value, system]) field.addEventListener("change", go);
-  const all = isFiltered(filter) ? h("a", { class: "button", href: address(["streams", feed], { system: filter.system }) }, "Clear") : null;
+  for (const field of [type, stream, since, until, index, ...values, system]) field.addEventListener("change", go);
+  const all = isFiltered(filter) ? h("a", { class: "button", href: address(["streams", feed], { system: filter.system, column: filter.column }) }, "Clear") : null;
   return h("form", { class: "filters", onsubmit: (/** @type {Event} */ event) => {
     event.preventDefault();
     go();
@@ -88,6 +95,7 @@ export function filterForm(feed, filter, hasStreams) {
   hasStreams ? h("label", { for: "by-stream" }, h("span", null, "Stream"), stream) : null,
   h("label", { for: "by-since" }, h("span", null, "Since"), since),
   h("label", { for: "by-until" }, h("span", null, "Until"), until),
-  h("label", { for: "by-value" }, h("span", null, "Contains"), value),
+  filter.index === "" ? null : h("label", { for: "by-index" }, h("span", null, "Index"), index),
+  values.map((input, i) => h("label", { for: input.id }, h("span", null, i === 0 ? "Contains" : "And"), input)),
   feed === "$all" ? h("label", { class: "switch", for: "by-system" }, system, "System events and links") : null, all);
 }

@@ -1,11 +1,10 @@
 // Events in a table.
 
-import { address } from "../address.js";
 import { shown, stored } from "./bytes.js";
 import { eventLink, fill, h, streamLink } from "../dom.js";
 import { isJson, members } from "../widgets/json.js";
 import { when } from "../widgets/time.js";
-import { excerpt, viewer } from "../widgets/viewer.js";
+import { viewer } from "../widgets/viewer.js";
 
 /** An entry of a feed, from embed=body on. @typedef {Record<string, any>} Entry */
 
@@ -58,13 +57,18 @@ export function opener(label, contents) {
   return button;
 }
 
-/** @param {Entry} entry */
-function data(entry) {
+/** @param {Entry} entry @param {HTMLElement} summary */
+function data(entry, summary) {
   if (entry.eventType === undefined) return h("span", { class: "dim" }, "The event is gone, or you may not read it.");
   if (entry.isRedacted) return h("span", { class: "tag idle" }, "erased");
   if (isTombstone(entry)) return h("span", { class: "dim" }, "The stream was permanently deleted.");
   if (entry.data === undefined) return opener("not JSON", async () => shown((await stored(streamOf(entry), numberOf(entry), entry)).data));
-  return opener(h("code", null, excerpt(entry.data)), () => viewer(entry.data));
+  const button = opener("", () => viewer(entry.data));
+  button.setAttribute("aria-label", "Show the data");
+  summary.addEventListener("click", (event) => {
+    if (!(/** @type {Element} */ (event.target).closest("a")) && getSelection()?.isCollapsed) button.click();
+  });
+  return h("div", { class: "summarized" }, button, summary);
 }
 
 /** A link is shown at its own place, and names its target. @param {Entry} entry @param {string} feed */
@@ -79,15 +83,17 @@ function locations(entry, feed) {
  * @param {Entry} entry
  * @param {string} feed that it is shown in
  * @param {boolean} withStream whether that has events of many streams
+ * @param {import("./summary.js").Summaries} summaries
  */
-export function row(entry, feed, withStream) {
+export function row(entry, feed, withStream, summaries) {
   const type = entry.eventType, { stream, number, note } = locations(entry, feed);
+  const { summary, cells } = summaries.add(streamOf(entry), entry.data ?? "");
   return h("tr", null,
     h("td", { class: "number" }, stream === undefined || number === undefined ? "—" : eventLink(stream, number, String(number))),
     withStream ? h("td", { class: "name" }, stream === undefined ? "—" : streamLink(stream)) : null,
-    h("td", { class: "type" }, type && h("a", { class: "quiet", href: address(["streams", feed], { type }), title: "Show only this type" }, type),
+    h("td", { class: "type" }, type && h("a", { class: "quiet", href: summaries.addressWith({ type }), title: "Show only this type" }, type),
       note && [" ", h("small", { class: "dim" }, note)]),
-    h("td", { class: "data" }, data(entry)),
+    cells, h("td", { class: "data" }, data(entry, summary)),
     h("td", { class: "right" }, when(entry.updated)));
 }
 

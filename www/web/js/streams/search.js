@@ -1,14 +1,15 @@
 // The field in the bar: suggests streams, categories, types, tags and events as one types.
 
 import { address } from "../address.js";
-import { feed, json, send, streamPath } from "../api.js";
+import { json, send, streamPath } from "../api.js";
 import { fill, h, several } from "../dom.js";
 
 const TYPING_MS = 120;
-const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
+const MAX_SUGGESTIONS = 8; // of what the node has found
+export const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
 /**
- * @typedef {{ href: string, name: string, about: string }} Suggestion
+ * @typedef {{ href: string, name: string, about: string, isExact?: boolean }} Suggestion about: empty for a stream
  * @typedef {{ name: string, streamId: string, events: number }} Index
  */
 
@@ -19,35 +20,28 @@ async function indexes(kind, about, query, signal) {
     href: address(["streams", streamId]), name, about: `${about} · ${several(events, "event")}` }));
 }
 
-/** @param {string} query @param {AbortSignal} signal @returns {Promise<Suggestion[]>} */
-async function streams(query, signal) {
-  const found = await json(`/streams?${query}&count=8`, { signal });
-  return found.streams.map((/** @type {{ streamId: string }} */ { streamId }) => ({
-    href: address(["streams", streamId]), name: streamId, about: "" }));
+/** @type {Record<string, string>} */
+const KINDS = { stream: "", tag: "tag", correlationId: "correlation ID", index: "indexed value" };
+
+/** The streams, tags and indexes that a text may stand for. @param {string} text @param {AbortSignal} signal @returns {Promise<Suggestion[]>} */
+export async function meanings(text, signal) {
+  const { results } = await json(`/search?${new URLSearchParams({ q: text })}`, { signal });
+  return results.map((/** @type {{ kind: string, streamId?: string, index?: string, exact: boolean }} */ { kind, streamId = "$all", index, exact }) => ({
+    href: address(["streams", streamId], { index }), name: index ?? (kind === "stream" ? streamId : streamId.replace(/^.*?-/, "")), about: KINDS[kind], isExact: exact }));
 }
 
-/** Also while a rule is being filled: the index's page says so. @param {string} index @param {AbortSignal} signal */
-const hasEvents = (index, signal) => feed(streamPath(index, "head", "backward", 1), { signal }).then((page) => page.entries.length > 0, (error) => error.status === 503);
-
-/** The indexes of the tag and the correlation ID that are exactly this text. @param {string} text @param {AbortSignal} signal */
-export async function indexesNamed(text, signal) {
-  const kinds = [{ index: `$tag-${text}`, about: "tag" }, { index: `$bc-${text}`, about: "correlation ID" }];
-  const has = await Promise.all(kinds.map(({ index }) => hasEvents(index, signal)));
-  return kinds.filter((_, i) => has[i]);
-}
-
-/** What a text names as a whole. @param {string} name @param {AbortSignal} signal @returns {Promise<Suggestion[]>} */
-async function named(name, signal) {
-  if (UUID.test(name)) return [{ href: address(["id", name]), name, about: "event or correlation ID" }];
-  const found = (await indexesNamed(name, signal)).map(({ index, about }) => ({ href: address(["streams", index]), name, about }));
+/** The event that a text may name. @param {string} name @returns {Suggestion[]} */
+function events(name) {
+  if (UUID.test(name)) return [{ href: address(["id", name]), name, about: "all with this ID" }];
   const [, number, stream] = /^(\d+)@(.+)$/.exec(name) ?? [];
-  return stream === undefined ? found : [...found, { href: address(["streams", stream, number]), name, about: "event" }];
+  return stream === undefined ? [] : [{ href: address(["streams", stream, number]), name, about: "event" }];
 }
 
 /** What begins with a text, or is named by it.  A kind that cannot be had is left out. @param {string} text @param {AbortSignal} signal */
 async function suggest(text, signal) {
   const query = new URLSearchParams({ prefix: text }).toString();
-  const found = await Promise.allSettled([indexes("categories", "category", query, signal), indexes("types", "type", query, signal), streams(query, signal), named(text, signal)]);
+  const found = await Promise.allSettled([indexes("categories", "category", query, signal), indexes("types", "type", query, signal),
+    meanings(text, signal).then((all) => all.slice(0, MAX_SUGGESTIONS)), events(text)]);
   return found.flatMap((each) => (each.status === "fulfilled" ? each.value : []));
 }
 
@@ -56,12 +50,16 @@ const exists = (name) => send(streamPath(name, "head", "backward", 1), { headers
 
 /**
  * Where Enter leads: to the stream, category, type, tag, correlation or event of exactly
- * this name, or else to the streams whose names start with it.
+ * this name, or to the streams whose names start with it, or else to all that it stands for.
  * @param {string} name @param {AbortSignal} signal
  */
 async function destination(name, signal) {
   const [isStream, found] = await Promise.all([exists(name), suggest(name, signal)]);
-  return isStream ? address(["streams", name]) : found.find((each) => each.name === name)?.href ?? address(["streams"], { prefix: name });
+  const named = UUID.test(name) ? undefined : found.find((each) => each.name === name);
+  if (isStream) return address(["streams", name]);
+  if (named) return named.href;
+  const isPrefix = !found.some((each) => each.isExact) && found.some((each) => each.about === "" && each.name.startsWith(name));
+  return isPrefix ? address(["streams"], { prefix: name }) : address(["id", name]);
 }
 
 /** @param {HTMLFormElement} form */
@@ -108,7 +106,7 @@ export function search(form) {
       onmousedown: (/** @type {Event} */ event) => event.preventDefault(), onclick: () => go(href) },
     h("span", null, name), h("small", { class: "dim" }, about))));
     list.hidden = found.length === 0;
-    fill(none, list.hidden && text !== "" ? "No stream, category or type starts with this." : null);
+    fill(none, list.hidden && text !== "" ? "No stream, category or type starts with this. Press Enter to search inside all names." : null);
     input.setAttribute("aria-expanded", String(!list.hidden));
     choose(-1);
   }

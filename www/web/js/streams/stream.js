@@ -10,6 +10,7 @@ import { isFiltered, filterForm, queryOf, readFilter } from "./filter.js";
 import { follow } from "./live.js";
 import { entryOf, isIndex, row } from "./rows.js";
 import { scan } from "./scan.js";
+import { Summaries } from "./summary.js";
 
 const PAGE = 50;
 const MOST_LIVE = 200;
@@ -233,9 +234,11 @@ export async function streamView({ main, signal, args, query }) {
   const filter = readFilter(query);
   const path = streamPath(name, ...(isHead ? ["head", "backward", PAGE] : [from, direction, count]));
   document.title = `${name} · Rill`;
-  let exists = true;
+  let exists = true, fault = "";
   const { page, asked } = await open(name, path, filter, signal).catch((error) => {
-    if (!(error instanceof ApiError) || error.status !== 404 || !isHead) throw error;
+    // The fields stay, so that the filter can be corrected.
+    if (isFiltered(filter) && (error.status === 400 || (error.status === 404 && filter.index !== ""))) fault = error.message;
+    else if (!(error instanceof ApiError) || error.status !== 404 || !isHead) throw error;
     exists = false;
     return { page: /** @type {Page} */ ({ entries: [], link: {} }), asked: queryOf(name, filter) };
   });
@@ -243,26 +246,29 @@ export async function streamView({ main, signal, args, query }) {
     location.replace(address(["streams", name], filter));
     return;
   }
-  const body = h("tbody", null, page.entries.map((entry) => row(entry, name, withStream)));
+  // Another column keeps the place in the feed; another filter starts from its head.
+  const summaries = new Summaries(filter, (changes) => address(["streams", ...(changes.column ? args : [name])], { ...filter, ...changes }));
+  const body = h("tbody", null, page.entries.map((entry) => row(entry, name, withStream, summaries)));
   const table = h("table", { class: withStream ? "events many" : "events" },
     h("thead", null, h("tr", null, h("th", { scope: "col", class: "right" }, "No."), withStream ? h("th", { scope: "col" }, "Stream") : null,
-      h("th", { scope: "col" }, "Type"), h("th", { scope: "col" }, "Data"), h("th", { scope: "col", class: "right" }, "Written"))), body);
-  const none = h("p", { class: "empty" }, nothing(name, filter, exists));
+      h("th", { scope: "col" }, "Type"), summaries.heads(), h("th", { scope: "col" }, "Data"), h("th", { scope: "col", class: "right" }, "Written"))), body);
+  const none = h("p", { class: fault ? "fault" : "empty" }, fault || nothing(name, filter, exists));
   const title = head(name, path, asked, exists);
-  const live = isHead ? arrivals({ path: streamPath(name), query: asked, after: newestOf(name, page), signal, max: MOST_LIVE + 1, show }) : null;
+  const live = isHead && !fault ? arrivals({ path: streamPath(name), query: asked, after: newestOf(name, page), signal, max: MOST_LIVE + 1, show }) : null;
   const search = asked === "" ? null : filling(page, path, add), pages = h("div", null, pager(page, isHead, filter));
   fill(main, title, h("section", { class: "card" }, h("div", { class: "above" }, filterForm(name, filter, withStream), live),
     search && !search.isDone() ? scan(search, signal) : null, h("div", { class: "scroll" }, table), none), pages);
   look();
 
   function look() {
+    summaries.draw(body);
     table.hidden = body.rows.length === 0;
     none.hidden = !table.hidden || search?.isDone() === false;
   }
 
   /** @param {Entry[]} entries */
   function add(entries) {
-    body[direction === "forward" ? "prepend" : "append"](...entries.map((entry) => row(entry, name, withStream)));
+    body[direction === "forward" ? "prepend" : "append"](...entries.map((entry) => row(entry, name, withStream, summaries)));
     fill(pages, pager(page, isHead, filter));
     look();
   }
@@ -270,7 +276,7 @@ export async function streamView({ main, signal, args, query }) {
   /** The newest stand above.  One more than fit tells that older ones are left out. @param {import("./live.js").Message[]} events */
   function show(events) {
     for (const { id, data } of events.slice(-MOST_LIVE - 1)) {
-      const added = row(entryOf(data), name, withStream);
+      const added = row(entryOf(data), name, withStream, summaries);
       added.classList.add("new");
       added.dataset.place = id;
       body.prepend(added);

@@ -30,7 +30,7 @@ export async function watchRules(first, signal, show) {
   }
 }
 
-/** @param {Filling} rule */
+/** @param {{ complete: boolean, percent: number }} rule */
 export function ruleState({ complete, percent }) {
   return h("span", { class: complete ? "tag" : "tag warn" }, complete ? "ready" : `indexing, ${percent}%`);
 }

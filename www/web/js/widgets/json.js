@@ -23,6 +23,31 @@ export function members(text) {
   return found;
 }
 
+/**
+ * @typedef {{ pointer: string, name: string, text: string, at: number, value: string }} Leaf a value that contains no other.
+ *   name and text: as they are written; name: empty in an array; at: the offset of the text; value: a string without its escapes
+ */
+
+/** Those of an object or array in valid JSON that begin within its first characters. @param {string} json @param {number} max */
+export function leaves(json, max) {
+  /** @type {Leaf[]} */
+  const found = [];
+  /** @type {(string | number)[]} */
+  const path = [];
+  let name = "";
+  for (const { 0: text, 1: string, 2: colon, index: at = 0 } of json.matchAll(TOKEN)) {
+    const last = path.at(-1);
+    if (at > max) break;
+    if (colon !== undefined) path[path.length - 1] = JSON.parse(name = string).replaceAll("~", "~0").replaceAll("/", "~1");
+    else if (text === "{" || text === "[") path.push(text === "[" ? 0 : "");
+    else if (text === "}" || text === "]") path.pop();
+    else if (text === "," && typeof last === "number") path[path.length - 1] = last + 1;
+    else if (text !== "," && text.trim() !== "")
+      found.push({ pointer: `/${path.join("/")}`, name: typeof last === "number" ? "" : name, text, at, value: string ? JSON.parse(string) : text });
+  }
+  return found;
+}
+
 /** @param {string} text */
 export function isJson(text) {
   try {

@@ -1,0 +1,93 @@
+// Telling rows apart: members that differ, columns, combined filters and marks; indexes and sizes.
+
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { ADMIN, MARKUP, fresh, http, write, writeEvent } from "./visit.mjs";
+import { find, narrow, shows } from "./searching.mjs";
+
+const texts = (v, selector) => v.page.locator(`.events tbody ${selector}`).allTextContents();
+
+/** The data of its events starts with the same 100 characters.  Returns its id. */
+async function order() {
+  const id = randomUUID(), customerId = randomUUID();
+  await write(`order-${id}`, ...["Created", "ItemAdded", "AddressChanged", "Closed"].map((verb, n) => [`order${verb}`,
+    JSON.stringify({ id, customerId, occurredAt: `2026-01-0${n + 1}T08:00:00Z`, total: n < 1 ? 9 : 120, address: { street: n < 2 ? "oak river" : MARKUP } })]));
+  return id;
+}
+
+export const telling = {
+  async "an order's id leads to the event in which its address changed, in three actions"(v) {
+    await find(v, await order());
+    await v.page.getByRole("row", { name: /orderAddressChanged/ }).getByRole("button", { name: "Show the data" }).click();
+    assert.match(await v.page.locator(".opened").textContent(), /2026-01-03.*<img/s);
+    assert.deepEqual([await v.hindrances(), await v.unreadable()], [[], []]);
+    await v.shot("order");
+  },
+
+  async "a row starts with what has changed, and leaves out what all rows share"(v) {
+    const id = await order();
+    await v.go(`#/streams/order-${id}`);
+    await shows(v, [3, 2, 1, 0]);
+    assert.deepEqual(await texts(v, ".member:first-child"), ["occurredAt 2026-01-04T08:00:00Z", `address.street ${MARKUP}`, "total 120", "total 9"]);
+    assert.doesNotMatch((await texts(v, ".summary")).join(), /customerId/);
+  },
+
+  async "columns and combined filters are in the address, and their matches are marked"(v) {
+    await v.go(`#/streams/order-${await order()}`);
+    await v.page.getByRole("link", { name: "total" }).first().click();
+    await v.page.locator("td.column").getByRole("link", { name: "120" }).first().click();
+    await shows(v, [3, 2, 1]);
+    for (const [n, text, numbers] of [[1, "/occurredAt <= 2026-01-04", [2, 1]], [2, "oak", [1]]]) {
+      await v.page.locator(`#by-value-${n}`).fill(text);
+      await v.page.keyboard.press("Enter");
+      await shows(v, numbers);
+    }
+    await v.page.reload();
+    await shows(v, [1]);
+    assert.deepEqual(await texts(v, "mark"), ["120", "2026-01-02T08:00:00Z", "oak"]);
+    assert.deepEqual(await v.unreadable(), []);
+    await v.page.getByRole("link", { name: "Remove the column total" }).click();
+    await v.page.locator(".member", { hasText: "total 120" }).waitFor();
+  },
+
+  async "a filter that the node refuses can be corrected"(v) {
+    await v.go(`#/streams/order-${await order()}`);
+    await narrow(v, "Contains", "/total>many");
+    await v.sees("a number or a time");
+    await narrow(v, "Contains", "/total<10");
+    await shows(v, [0]);
+  },
+
+  async "the search box finds a tag by its value, and a stream by any part of its name"(v) {
+    const value = fresh("ann"), name = `x${randomUUID()}`;
+    await writeEvent(name, {}, { $tags: [`pupil:${value}`] });
+    for (const [text, heading] of [[value, `$tag-pupil:${value}`], [name.slice(4, 20), `Stream ${name}`]]) {
+      await find(v, text);
+      await v.page.getByRole("heading", { name: heading }).waitFor();
+    }
+  },
+
+  async "a user-defined index shows its progress and its events"(v) {
+    const name = fresh("totals"), fields = [{ name: "total", selector: "rec => rec.value.total", type: "INT_32" }];
+    const body = JSON.stringify({ filter: `rec => rec.value.id == '${await order()}'`, fields });
+    await http("POST", `/v2/indexes/${name}`, { who: ADMIN, type: "application/json", body });
+    await v.enter();
+    await v.open("Categories");
+    await v.page.getByRole("row", { name: new RegExp(`${name}.*compiled ready`) }).getByRole("link").click();
+    await shows(v, [3, 2, 1, 0]);
+    await narrow(v, "Index", `${name}:9`);
+    await shows(v, [0]);
+    await http("DELETE", `/v2/indexes/${name}`, { who: ADMIN });
+  },
+
+  async "the sizes of categories, types and streams are shown"(v) {
+    const name = `heavy${randomUUID().slice(0, 8)}`;
+    await write(`${name}-1`, [name, `"${"x".repeat(1 << 20)}"`]);
+    await v.enter();
+    await v.open("Categories");
+    await v.page.getByRole("link", { name: "Sizes" }).click();
+    for (const table of ["Categories", "Largest streams", "Types"])
+      await v.page.getByRole("region", { name: table }).getByRole("row", { name: new RegExp(`${name}.* 1 1 MiB`) }).waitFor();
+    assert.deepEqual(await v.hindrances(), []);
+  },
+};
