@@ -26,6 +26,7 @@ from node import Answer, Node
 from record_calls import NONE, append_records, record
 from sse import Feed
 from tagged import LINES, item, post_json
+from user_indexes import Index, field
 
 SEED = os.environ.get("RILL_SEED", "1")
 STORES = int(os.environ.get("RILL_STORES", "2"))
@@ -34,7 +35,8 @@ TAGS = [f"{key}:{value}" for key in KEYS for value in VALUES]
 INDEXES = ["$streams", "$et-$deleted", "$et-$metadata", *(f"$tag-{tag}" for tag in TAGS),
            *(kind + each for kind in ("$ce-", "$category-") for each in CATEGORIES),
            *(kind + each for kind in ("$et-", "$bc-") for each in VALUES)]
-PREFIXES = [*STREAMS, "$idx-all", *(f"$idx-tag-{tag}" for tag in TAGS),
+PREFIXES = [*STREAMS, "$idx-all", "$idx-user-own", *(f"$idx-user-own:{each}" for each in VALUES),
+            *(f"$idx-tag-{tag}" for tag in TAGS),
             *(f"$idx-et-{each}" for each in VALUES), *(f"$idx-ce-{each}" for each in CATEGORIES)]
 CLOCKS = r"\d{4}-\d\d-\d\dT[\d:.]+Z|\"1\d{16}\"|(created|created_ms|seconds|nanos): \d+"
 COUNTS = r'"(events|streams|searched)": \d+'
@@ -117,6 +119,9 @@ def http_searches(caller: Caller) -> Responses:
     for query in caller.queries():
         for options in {"limit": 1}, {"backwards": True}:
             yield (query, options), caller.post("/query", {"query": query, **options})
+    for text in *VALUES, *STREAMS, *CATEGORIES, "1":
+        for route in "/search?q=", "/streams?count=2&contains=":
+            yield route + text, caller.whole(caller.get(route + text))
     for number in range(50):
         yield number, caller.whole(caller.get(f"/events/{event_id(number)}"))
 
@@ -226,6 +231,8 @@ def callers(request: pytest.FixtureRequest,
     with started(Node(folder / "few", tcp=True)) as few, \
             started(Node(folder / "many", tcp=True)) as many:
         fill_stores([few, many], acls, seed)
+        for index in [Index(node, "own").create("", field("value")) for node in (few, many)]:
+            index.filled()
         yield [Caller(node, acls, is_signed_in, seed) for node in (few, many)]
 
 

@@ -9,6 +9,7 @@ import base64
 import concurrent.futures
 import importlib
 import json
+import re
 import sys
 import time
 import uuid
@@ -142,7 +143,7 @@ def group(client, name, stream=None, prefixes=()):
     else:
         client.create_subscription_to_all(
             name, from_end=True, filter_by_stream_name=True,
-            filter_include=[f"{prefix}.*" for prefix in prefixes])
+            filter_include=[f"{re.escape(prefix)}.*" for prefix in prefixes])
     return {}
 
 
@@ -171,7 +172,7 @@ def subscribe(client, stream, after, prefixes):
     if stream:
         return client.subscribe_to_stream(stream, stream_position=after, include_caught_up=True)
     return client.subscribe_to_all(
-        filter_include=[f"{prefix}.*" for prefix in prefixes], filter_by_stream_name=True,
+        filter_include=[f"{re.escape(prefix)}.*" for prefix in prefixes], filter_by_stream_name=True,
         commit_position=after, include_checkpoints=True, include_caught_up=True)
 
 
