@@ -232,9 +232,11 @@ parse_call(struct parser *p, struct js_node *step)
 static bool
 is_plain_member(struct slice name)
 {
+	if (name.n == 0)
+		return true;
 	return !is_listed(inherited, name) && !slice_starts(name, "__") &&
-	       slice_find(name, '\xed') == name.n &&
-	       slice_find(name, '\xef') == name.n;
+	       memchr(name.p, 0xed, name.n) == NULL &&
+	       memchr(name.p, 0xef, name.n) == NULL;
 }
 
 /* NULL: the path has ended. */

@@ -470,8 +470,9 @@ find_in_similar(struct search *s, const json_t *streams)
 		    "no exact match; showing up to %d streams whose names "
 		    "contain \"%s\"",
 		    MAX_SIMILAR, s->what);
-	json_array_foreach(streams, i, stream)
+	json_array_foreach(streams, i, stream) {
 		find_in_feed(s, "", object_text(stream, "streamId"));
+	}
 }
 
 /* Up to the first page that has any. */
