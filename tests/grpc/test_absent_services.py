@@ -18,7 +18,8 @@ def test_the_version_is_the_first_that_has_all_its_calls(client):
     features = client.features()
     assert features.server_version == "26.1.0"
     assert {"appendsession", "appendrecords"} <= {each.method for each in features.methods}
-    assert not [each for each in features.methods if "indexes" in each.service]
+    assert {each.method for each in features.methods if "indexes" in each.service} == {
+        "create", "start", "stop", "delete", "list", "get"}
 
 
 @pytest.mark.parametrize("path,service", [
