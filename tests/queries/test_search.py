@@ -30,6 +30,8 @@ def crowded(node: Node) -> Node:
     for first in range(0, 1000, 25):
         names = [name for n in range(first, first + 25) for name in (new_id(), f"order-{new_id()}", f"bill-{n}", f"user{n}")]
         assert post_json(node, "/streams", {"append": [{"stream": name, "events": [event()]} for name in names]}).status == 201
+    for start in "db0", "acca", "caa":  # ids that sort right before a category
+        write(node, start + new_id()[len(start):], [event()])
     return node
 
 

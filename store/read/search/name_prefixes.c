@@ -57,8 +57,8 @@ skip_behind(struct skip_scan *s, size_t n)
 }
 
 /*
- * Words such as "cart" and "account" sort among the ids.  So only those are
- * skipped that start with the same few letters.
+ * Words such as "cart", "account" and "db1" sort among the ids.  So only those
+ * are skipped that start with the same few characters.
  */
 static void
 skip_ids(struct skip_scan *s, size_t begin)
@@ -70,7 +70,7 @@ skip_ids(struct skip_scan *s, size_t begin)
 		at++;
 	if (!isdigit((unsigned char)s->name[at]))
 		s->name[at] = s->name[at] >= 'a' ? 'f' : 'F';
-	else
+	else if (begin > 0 || at != strlen("db"))
 		s->name[at] = '9';
 	skip_behind(s, at + 1);
 }
