@@ -30,7 +30,8 @@ ENV RILL_CONFIG=/run/rill/rill.json
 
 # There is no USER, because volumes of Rill, Event Store and KurrentDB have different
 # owners. rill switches from root to the owner of its data folder.
-VOLUME /var/lib/rill
+# Compose passes an anonymous volume on to a new image only if that declares its path.
+VOLUME /var/lib/kurrentdb /var/lib/eventstore /var/lib/rill
 EXPOSE 1112 1113 2113
 # The check fails for as long as a node moves in, and Swarm replaces a container that is
 # unhealthy. The start period ends with the first success.

@@ -14,6 +14,8 @@
 #include "cluster-agent/supervisor.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "store/bdb/env.h"
+#include "store/bdb/regions.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/ipc/control.h"
 
@@ -39,6 +41,23 @@ ping(struct control_client *cl, const json_t *request, void *arg)
 	(void)arg;
 	if (has_no_arguments(cl, request))
 		control_result(cl, json_pack("{s:i}", "pid", (int)getpid()));
+}
+
+static void
+share_regions(struct control_client *cl, const json_t *request, void *arg)
+{
+	const struct commands *c = arg;
+	int fds[REGIONS_MAX];
+	size_t n;
+
+	if (!has_no_arguments(cl, request))
+		return;
+	n = env_dup_regions(c->env, fds);
+	while (n-- > 0) {
+		control_send_fd(cl, fds[n]);
+		close(fds[n]);
+	}
+	control_result(cl, json_object());
 }
 
 /* The answer comes first: the client could not get it afterwards. */
@@ -309,6 +328,7 @@ const struct control_command commands_table[] = {
     {"priority", ask_cluster},
     {"purge", scavenge_commands_purge},
     {"rebuild", rebuild},
+    {"regions", share_regions},
     {"rejoin", rejoin},
     {"remove", change_membership},
     {"replace", change_membership},

@@ -69,6 +69,7 @@
  *              stays connected.  {"held": true} is told as progress when it is
  *              so.  Refused as "busy": too many hold something; as "taken":
  *              somebody else holds the logs.
+ *   regions    {}, after the descriptors of the shared memory.
  *   shutdown   {}: the agent is about to stop; see supervisor_shut_down().
  */
 #ifndef CLUSTER_AGENT_COMMANDS_H
@@ -81,6 +82,7 @@
 struct archivist;
 struct cluster;
 struct conf;
+struct env;
 struct group_history;
 struct keeper;
 struct purger;
@@ -92,6 +94,7 @@ struct commands {
 	struct purger *purger;
 	struct cluster *cluster; /* NULL: the node is alone */
 	const struct conf *conf;
+	struct env *env;
 	struct keeper *keeper;
 	struct archivist *archivist;
 	struct continuous_backup *backup; /* may be NULL */

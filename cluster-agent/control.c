@@ -62,6 +62,13 @@ write_line(struct control_client *cl, const char *is, json_t *line)
 }
 
 void
+control_send_fd(struct control_client *cl, int fd)
+{
+	if (!unix_socket_send_fd(cl->fd, ' ', fd))
+		atomic_store(&cl->is_gone, true);
+}
+
+void
 control_progress(struct control_client *cl, json_t *members)
 {
 	write_line(cl, "progress", members);

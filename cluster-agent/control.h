@@ -47,6 +47,9 @@ void control_stop(struct control **);
 /* False: the client has gone, or the agent stops. */
 bool control_wanted(struct control_client *);
 
+/* Before the answer's lines: a blank that carries a copy of a descriptor. */
+void control_send_fd(struct control_client *, int fd);
+
 /*
  * The lines of an answer; members, see json_pack(), is freed.  Nothing follows
  * a result or a refusal.

@@ -43,7 +43,7 @@ run_agent(const char *path, bool stages_restore)
 		log_error("conf", "%s", why);
 		return EX_CONFIG;
 	}
-	log_allow_event_data(conf->log_event_data);
+	log_configure(conf);
 	if (path != NULL)
 		setenv("RILL_CONFIG", path, 1); /* see self_restore.h */
 	status =

@@ -330,6 +330,7 @@ start_services(struct custodian *c)
 	    .archivist = c->archivist,
 	    .backup = c->backup,
 	    .group_history = c->group_history,
+	    .env = c->env,
 	    .keeper = c->keeper,
 	    .cluster = c->cluster,
 	    .conf = c->conf};

@@ -47,9 +47,12 @@ refuse_folder(const char *dir, const char *how, int error)
 	struct stat st;
 
 	log_error("agent", "%s cannot be %s: %s", dir, how, strerror(error));
-	if (error == EROFS)
+	if (error == ENOSPC || error == EDQUOT)
+		log_error("agent", "free some space, or enlarge the volume");
+	else if (error == EROFS)
 		log_error("agent",
-		    "the systemd units can only write under /var/lib/rill: add "
+		    "if its volume is read-only, mount it for writing. The "
+		    "systemd units can only write under /var/lib/rill: add "
 		    "%s to ReadWritePaths= with `systemctl edit rill-agent "
 		    "rill-fcgi`",
 		    dir);
@@ -78,6 +81,7 @@ claim_folder(struct supervisor *s)
 		    "agent", "another rill-agent is already managing %s", dir);
 		return EX_TEMPFAIL;
 	}
+	log_keep_recent(s->conf, true);
 	return EX_OK;
 }
 

@@ -111,6 +111,8 @@ main(int argc, char **argv)
 		log_error("config", "%s", why);
 		return EX_CONFIG;
 	}
+	log_configure(conf);
+	log_keep_recent(conf, false);
 	status = serve_node(&o, conf);
 	conf_free(&conf);
 	return status;

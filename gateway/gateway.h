@@ -29,6 +29,7 @@ struct gateway {
 	uv_loop_t loop;
 	const struct options *options;
 	uv_tcp_t *listeners; /* one for each of options->ports */
+	uv_pipe_t *metrics_sockets;
 	uv_signal_t signals[3];
 	struct tls_context *tls; /* NULL: no port has TLS */
 	uv_timer_t tick;

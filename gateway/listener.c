@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sysexits.h>
 
 #include "gateway/gateway.h"
@@ -17,6 +18,7 @@
 #include "gateway/transport.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/net/unix_socket.h"
 
 #define KEEPALIVE_S 60
 
@@ -243,6 +245,59 @@ start_in_background(struct gateway *g)
 	uv_unref((uv_handle_t *)&g->signals[2]);
 }
 
+static void
+free_pipe(uv_handle_t *pipe)
+{
+	free(pipe);
+}
+
+/* The text fits into the socket's buffer. */
+static void
+send_metrics(uv_stream_t *listener, int status)
+{
+	const struct gateway *g = listener->loop->data;
+	struct buf text = {0};
+	uv_pipe_t *client;
+	uv_buf_t whole;
+
+	if (status != 0)
+		return;
+	client = xmalloc(sizeof(*client));
+	uv_pipe_init(listener->loop, client, 0);
+	metrics_print(&text, &g->metrics);
+	whole = uv_buf_init(text.p, (unsigned int)text.n);
+	if (uv_accept(listener, (uv_stream_t *)client) == 0 &&
+	    !buf_failed(&text))
+		uv_try_write((uv_stream_t *)client, &whole, 1);
+	uv_close((uv_handle_t *)client, free_pipe);
+	buf_fini(&text);
+}
+
+/*
+ * Workers fetch the gateway's metrics, which are public, from the companions of
+ * their sockets.  Of two gateways, the first gets the name.
+ */
+static uv_pipe_t *
+open_metrics_sockets(struct gateway *g)
+{
+	uv_pipe_t *all = xcalloc(g->options->nworkers, sizeof(*all));
+	char name[UNIX_SOCKET_MAX_PATH];
+	size_t i;
+	int fd;
+
+	for (i = 0; i < g->options->nworkers; i++) {
+		if (!unix_socket_companion(name, g->options->workers[i]) ||
+		    (fd = unix_socket_listen(
+			 unix_socket_abstract, name, SOCK_NONBLOCK)) < 0)
+			continue;
+		uv_pipe_init(&g->loop, &all[i], 0);
+		uv_pipe_open(&all[i], fd);
+		uv_listen((uv_stream_t *)&all[i], SOMAXCONN, send_metrics);
+		uv_unref((uv_handle_t *)&all[i]);
+	}
+	return all;
+}
+
 static struct gateway *
 make_gateway(const struct options *o)
 {
@@ -309,6 +364,7 @@ free_gateway(struct gateway *g)
 	tls_context_free(g->tls);
 	buf_fini(&g->message);
 	free(g->listeners);
+	free(g->metrics_sockets);
 	free(g);
 }
 
@@ -327,6 +383,7 @@ listener_run(const struct options *o)
 	}
 	listens = listen_socket_open_all(g, on_connection);
 	if (listens) {
+		g->metrics_sockets = open_metrics_sockets(g);
 		log_info("start", "version=" PACKAGE_VERSION " workers=%zu",
 		    o->nworkers);
 		if (o->is_insecure)

@@ -6,7 +6,22 @@
 #include "gateway/listener.h"
 #include "gateway/options.h"
 #include "lib/alloc.h"
+#include "lib/config/conf.h"
 #include "lib/log.h"
+
+/* tls_context_new() reports a file that cannot be read. */
+static void
+configure_log(const char *path)
+{
+	char why[CONF_WHY_SIZE];
+	struct conf *conf;
+
+	if (path == NULL || conf_read(&conf, path, why) != ERR_OK)
+		return;
+	log_configure(conf);
+	log_keep_recent(conf, false);
+	conf_free(&conf);
+}
 
 static int
 run_action(enum options_action action, const struct options *o)
@@ -23,6 +38,7 @@ run_action(enum options_action action, const struct options *o)
 	case OPTIONS_RUN:
 		break;
 	}
+	configure_log(o->config);
 	return listener_run(o);
 }
 

@@ -50,6 +50,21 @@ print_tls(struct prometheus *p, const struct tls_metrics *m)
 	print_count(p, "outcome", "failed", m->failed_reloads);
 }
 
+/* fcgi/service/stats/snapshot.c reads these by name. */
+static void
+print_tcp_bytes(struct prometheus *p, const struct metrics *m)
+{
+	prometheus_counter(p, "tcp_received_bytes", "Bytes from TCP clients.");
+	prometheus_int(p, "", m->tcp_received);
+	prometheus_counter(p, "tcp_sent_bytes", "Bytes to TCP clients.");
+	prometheus_int(p, "", m->tcp_sent);
+	print_gauge(p, "tcp_pending_request_bytes",
+	    "Bytes of TCP requests that are not answered yet.",
+	    m->tcp_request_bytes);
+	print_gauge(p, "tcp_pending_response_bytes",
+	    "Bytes that TCP clients have not read yet.", m->tcp_response_bytes);
+}
+
 void
 metrics_print(struct buf *b, const struct metrics *c)
 {
@@ -76,6 +91,7 @@ metrics_print(struct buf *b, const struct metrics *c)
 	prometheus_counter(p, "tcp_answers",
 	    "Responses and events from workers for TCP clients.");
 	prometheus_int(p, "", c->tcp_responses);
+	print_tcp_bytes(p, c);
 	prometheus_counter(
 	    p, "limited", "Refusals, by the limit that was reached.");
 	for (i = 0; i < LIMITS; i++)

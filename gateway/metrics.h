@@ -45,6 +45,8 @@ struct metrics {
 	uint64_t calls;           /* under way */
 	uint64_t request_bytes;   /* that workers have not read */
 	uint64_t response_bytes;  /* that clients have not read */
+	uint64_t tcp_received, tcp_sent;                /* bytes */
+	uint64_t tcp_request_bytes, tcp_response_bytes; /* parts of the above */
 	uint64_t ended[OUTCOMES];
 	uint64_t refused[LIMITS];
 	struct tls_metrics tls;

@@ -7,6 +7,7 @@
 #include "gateway/options.h"
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/memory_limit.h"
 #include "lib/option.h"
 
 #define NUMBER_DIGITS 9
@@ -317,7 +318,7 @@ options_read(struct options *o, int argc, char **argv)
 
 	*o = (struct options){.max_connections = 16384,
 	    .max_calls = 1000,
-	    .max_unread_mib = 256,
+	    .max_unread_mib = memory_limit_budget(256, 8),
 	    .silence_ms = 60000,
 	    .ping.timeout_ms = 20000,
 	    .request_ms = 120000,

@@ -81,6 +81,8 @@ write_bytes(struct output_buffer *o, struct buf *bytes)
 	int n = buf_failed(bytes) ? UV_ENOMEM : uv_try_write(o->to, &all, 1);
 
 	o->total += bytes->n;
+	if (o->counter != NULL)
+		*o->counter += bytes->n;
 	if (n == UV_EAGAIN)
 		n = 0;
 	if (n < 0)

@@ -43,7 +43,8 @@ struct output_buffer {
 	struct buf sending; /* the system takes it when it has space */
 	uv_write_t request;
 	struct output_queue *all;
-	uint64_t total; /* bytes that have ever left out */
+	uint64_t total;    /* bytes that have ever left out */
+	uint64_t *counter; /* grows with that; may be NULL */
 	/*
 	 * At the last output_buffer_is_draining(): how many of those had been
 	 * sent, and whether others were waiting.

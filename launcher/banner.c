@@ -328,25 +328,32 @@ curl_command(const struct plan *p, struct target target)
 static void
 print_first_steps(const struct plan *p, const char *url, const char *curl)
 {
-	char id[GUID_TEXT_LEN + 1];
+	char id[GUID_TEXT_LEN + 1], *text;
+	const char *sign_in = "";
 	struct guid random;
 
 	guid_random(&random);
 	guid_print(id, &random);
-	printf("The web UI is at %s/web/.", url);
 	if (!plan_sets(p, "sign_in", "off") && !has_own_password(p) &&
 	    takes_passwords(p))
-		printf(" Sign in as admin; a new store's password is changeit. "
-		       "Change it there, or with\n"
-		       "  %s --data %s user passwd admin",
+		sign_in = arena_printf(
+		    " Sign in as admin; a new store's password is changeit. "
+		    "Change it there, or with\n"
+		    "  %s --data %s user passwd admin",
 		    p->programs.rillctl, shell_quoted(p->data));
-	printf("\nWrite an event and read it back:\n"
-	       "  %s %s/streams/greetings -H 'Content-Type: application/json' "
-	       "-H 'ES-EventType: greeting' -H 'ES-EventId: %s' -d "
-	       "'{\"hello\": \"world\"}'\n"
-	       "  %s %s/streams/greetings/0\n",
-	    curl, url, id, curl, url);
-	fflush(stdout);
+	text = arena_printf(
+	    "The web UI is at %s/web/.%s\n"
+	    "Write an event and read it back:\n"
+	    "  %s %s/streams/greetings -H 'Content-Type: application/json' "
+	    "-H 'ES-EventType: greeting' -H 'ES-EventId: %s' -d "
+	    "'{\"hello\": \"world\"}'\n"
+	    "  %s %s/streams/greetings/0",
+	    url, sign_in, curl, url, id, curl, url);
+	if (console_is_for_person())
+		dprintf(STDOUT_FILENO, "%s\n", text);
+	else
+		while (text != NULL)
+			console_print("%s", strsep(&text, "\n"));
 }
 
 void

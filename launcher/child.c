@@ -13,6 +13,11 @@
 #include "launcher/child.h"
 #include "launcher/console.h"
 #include "lib/clock.h"
+#include "lib/json/object.h"
+#include "lib/slice.h"
+
+/* At a time: a flood of lines must not keep rill from its signals. */
+#define MAX_READS 64
 
 #define CANNOT_RUN 127
 
@@ -45,12 +50,14 @@ execute(const struct child *c, pid_t parent)
 		dup2(c->output, STDOUT_FILENO);
 	if (c->errors != 0)
 		dup2(c->errors, STDERR_FILENO);
+	if (c->log != 0 && dup2(c->log, CHILD_LOG_FD) >= 0)
+		fcntl(CHILD_LOG_FD, F_SETFD, 0);
 	unsetenv("NOTIFY_SOCKET"); /* rill speaks for the whole node */
 	signal(SIGPIPE, SIG_DFL);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	execv(c->arguments[0], (char *const *)(uintptr_t)c->arguments);
-	console_warn("cannot run %s: %m", c->arguments[0]);
+	console_error("cannot run %s: %m", c->arguments[0]);
 	_exit(CANNOT_RUN);
 }
 
@@ -67,7 +74,7 @@ child_start(struct child *c)
 	c->is_running = pid > 0;
 	c->status = W_EXITCODE(CANNOT_RUN, 0);
 	if (pid < 0) {
-		console_warn("cannot start %s: %m", c->name);
+		console_error("cannot start %s: %m", c->name);
 		return;
 	}
 	c->pid = pid;
@@ -98,6 +105,90 @@ child_remove_pid_file(const struct child *c)
 
 	snprintf(path, sizeof(path), "%s.pid", c->name);
 	unlink(path);
+}
+
+void
+child_log_open(struct child_log *r)
+{
+	int ends[2];
+
+	if (pipe2(ends, O_CLOEXEC) != 0 ||
+	    fcntl(ends[0], F_SETFL, O_NONBLOCK) != 0)
+		console_die("cannot create a pipe: %m");
+	*r = (struct child_log){.input = ends[1], .output = ends[0]};
+}
+
+/* "2027-01-31 08:00:00: (server.c.1704) TEXT", which has no level. */
+static void
+parse_lighttpd(struct log_line *r)
+{
+	int n = 0;
+
+	if (sscanf(r->message, "%*[0-9-] %*[0-9:.] (%*[^)]) %n", &n) != 0 ||
+	    n == 0)
+		return;
+	r->message += n;
+	r->topic = "http";
+	if (slice_starts(slice_str(r->message), "server st") ||
+	    slice_starts(slice_str(r->message), "[note]"))
+		r->level = LOG_LEVEL_INFO;
+}
+
+/* See projector/log.mjs. */
+static void
+parse_json(struct log_line *r, const json_t *line)
+{
+	enum log_level level;
+
+	r->message = object_text(line, "@mt");
+	r->topic = object_has_text(line, "SourceContext", r->program)
+		       ? r->program
+		       : "projections";
+	for (level = 0; log_json_level_names[level] != NULL; level++)
+		if (object_has_text(line, "@l", log_json_level_names[level]))
+			r->level = level;
+}
+
+static void
+relay_line(const char *text, const struct child *from)
+{
+	json_t *line = json_loads(text, 0, NULL);
+	struct log_line r = {.time = clock_now_ticks(),
+	    .program = from->name,
+	    .pid = from->pid,
+	    .level = LOG_LEVEL_WARN,
+	    .topic = "stderr",
+	    .message = text};
+
+	if (json_is_string(json_object_get(line, "@mt")))
+		parse_json(&r, line);
+	else
+		parse_lighttpd(&r);
+	if (*text != '\0')
+		console_relay(&r);
+	json_decref(line);
+}
+
+void
+child_log_drain(struct child_log *r, const struct child *from)
+{
+	const size_t max = sizeof(r->unread) - 1;
+	int reads = 0;
+	ssize_t got;
+	char *end;
+
+	while (reads++ < MAX_READS &&
+	       (got = read(r->output, r->unread + r->n, max - r->n)) > 0) {
+		r->n += (size_t)got;
+		if (r->n == max && memchr(r->unread, '\n', max) == NULL)
+			r->unread[r->n++] = '\n';
+		while ((end = memchr(r->unread, '\n', r->n)) != NULL) {
+			*end++ = '\0';
+			relay_line(r->unread, from);
+			r->n -= (size_t)(end - r->unread);
+			memmove(r->unread, end, r->n);
+		}
+	}
 }
 
 int

@@ -12,14 +12,18 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "lib/logging/line.h"
+
 #define CHILD_STOP_MS       30000 /* after which it is killed */
 #define CHILD_MAX_ARGUMENTS 128
+#define CHILD_LOG_FD        63
 
 struct child {
 	const char *name;
 	const char *arguments[CHILD_MAX_ARGUMENTS];
 	size_t narguments;
 	int output, errors; /* its descriptors 1 and 2; 0: the same as rill's */
+	int log;            /* its CHILD_LOG_FD; 0: none */
 	pid_t pid;          /* and its process group; 0: never started */
 	bool is_running;
 	int status; /* from waitpid(2), once it has exited */
@@ -43,5 +47,19 @@ void child_remove_pid_file(const struct child *);
 /* The pids of a process's children, and their number.  -1: /proc cannot say. */
 #define CHILD_LIST_MAX 256
 int child_list(pid_t parent, pid_t pids[CHILD_LIST_MAX]);
+
+/* Brings the lines of lighttpd or Node.js into the node's log. */
+struct child_log {
+	int input,
+	    output; /* the ends of a pipe, to write to and to read from */
+	size_t n;
+	char unread[LOG_LINE_SIZE];
+};
+
+/* Dies if there is no pipe. */
+void child_log_open(struct child_log *);
+
+/* Log the complete lines that have come, without waiting for more. */
+void child_log_drain(struct child_log *, const struct child *from);
 
 #endif

@@ -10,6 +10,8 @@
 #include "launcher/network.h"
 #include "launcher/plan.h"
 #include "launcher/settings/env_overrides.h"
+#include "launcher/settings/sources.h"
+#include "lib/config/conf.h"
 #include "lib/encoding.h"
 
 #define DIGITS "0123456789"
@@ -53,6 +55,11 @@ static const char help[] =
     "too; --what-if shows their effect without starting a node.\n"
     "`make run` accepts LISTEN=, PORT=, TCP=, WORKERS=, INSECURE=1 and "
     "DATA=.\n";
+
+/* The .NET client's test fixtures look for the second line. */
+static const char version[] = "rill " PACKAGE_VERSION "\n"
+			      "KurrentDB version " CONF_KURRENTDB_VERSION
+			      " is what Rill is compatible with";
 
 static const char *const with_value[] = {"--listen", "--port", "--tcp",
     "--proxy", "--tcp-proxy", "--workers", "--config", "--set",
@@ -144,7 +151,7 @@ exit_if_asked(const char *word)
 	if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0)
 		exit(fputs(help, stdout) < 0);
 	if (strcmp(word, "--version") == 0)
-		exit(puts("rill " PACKAGE_VERSION) < 0);
+		exit(puts(version) < 0);
 	if (strcmp(word, "--health-check") == 0)
 		exit(health_check() ? EXIT_SUCCESS : EXIT_FAILURE);
 }
@@ -228,7 +235,9 @@ command_line_read(struct plan *plan, struct overrides *o, char **arguments)
 	    .tcp.proxies = "",
 	    .wants_projector = true,
 	    .wants_connector = true,
-	    .settings = json_object()};
+	    .settings = json_object(),
+	    .sources = json_object()};
+	console_init(plan->settings, plan->is_make_run);
 	while (*arguments != NULL)
 		arguments += parse_argument(&p, arguments[0], arguments[1]);
 	listen = last_value(&p, "--listen", "127.0.0.1");
@@ -245,5 +254,6 @@ command_line_read(struct plan *plan, struct overrides *o, char **arguments)
 	plan->default_data = last_value(&p, "--default-data", NULL);
 	if ((config = last_value(&p, "--config", NULL)) != NULL)
 		parse_config(&p, config);
+	sources_note_all(plan, "--set");
 	json_decref(p.given);
 }

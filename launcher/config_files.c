@@ -5,13 +5,16 @@
 #include <unistd.h>
 
 #include "launcher/arena.h"
+#include "launcher/child.h"
 #include "launcher/config_files.h"
 #include "launcher/console.h"
 #include "launcher/plan.h"
+#include "launcher/settings/sources.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
 #include "lib/config/tls.h"
 #include "lib/encoding.h"
+#include "lib/files/data_folder.h"
 
 /* An image's RILL_CONFIG names this link, so that rillctl finds the node. */
 #define CONFIG_LINK "/run/rill/rill.json"
@@ -108,6 +111,7 @@ replace_paths(json_t *settings, const struct conf *c)
 			    *conf_issuer_path(&c->issuers.items[i], j));
 	replace_path(settings, "data", c->data);
 	replace_path(settings, "backup_folder", c->backup_folder);
+	replace_path(settings, "log_folder", c->log_folder);
 	replace_path(settings, "backup_url", c->backup_url);
 	replace_path(settings, "backup_key_file", c->backup_key_file);
 	replace_path(settings, "connector_key_file", c->connector_key_file);
@@ -145,6 +149,7 @@ config_files_read(struct plan *p)
 	replace_paths(given, conf);
 	p->named_data = arena_printf("%s", conf->data);
 	json_object_update_missing(p->settings, given);
+	sources_note_all(p, arena_absolute(p->given_config));
 	json_decref(given);
 	conf_free(&conf);
 }
@@ -177,6 +182,19 @@ generate(const struct plan *p, const char *name, const char *text)
 	return path;
 }
 
+static const char *
+generate_json(const struct plan *p, const char *name, const json_t *json)
+{
+	char *text = json_dumps(json, JSON_INDENT(2));
+	const char *path;
+
+	if (text == NULL)
+		console_die("cannot write %s: out of memory", name);
+	path = generate(p, name, text);
+	free(text);
+	return path;
+}
+
 static bool
 replace_link(const char *target, const char *link)
 {
@@ -196,6 +214,7 @@ complete_settings(struct plan *p)
 		console_die("the path of the data folder is not UTF-8");
 	anchor_certificates(p->settings);
 	anchor_issuer_files(p->settings);
+	anchor_path(p->settings, "log_folder");
 	anchor_path(p->settings, "backup_url");
 	anchor_path(p->settings, "backup_key_file");
 	anchor_path(p->settings, "connector_key_file");
@@ -222,13 +241,11 @@ write_lighttpd_config(struct plan *p)
 	if (!replace_link(
 		p->programs.worker_script, arena_printf("%s/worker", p->run)))
 		console_die("cannot create a link in %s: %m", p->run);
-	if (p->is_make_run) {
+	if (p->is_make_run)
 		p->error_log = arena_printf("%s/lighttpd.log", p->run);
-		text = arena_replace(text, "@errorlog@", p->error_log);
-	} else {
-		text =
-		    arena_replace(text, "server.errorlog = \"@errorlog@\"", "");
-	}
+	text = arena_replace(text, "@errorlog@",
+	    p->is_make_run ? p->error_log
+			   : arena_printf("/proc/self/fd/%d", CHILD_LOG_FD));
 	text = arena_replace(text, "\"127.0.0.1\"",
 	    arena_printf("\"%s\"\n" BEHIND_GATEWAY, p->web_socket));
 	text = arena_replace(text, "@port@", arena_printf("%d", p->port));
@@ -251,14 +268,13 @@ void
 config_files_write(struct plan *p)
 {
 	struct conf *checked;
-	char *text;
 
 	complete_settings(p);
-	if ((text = json_dumps(p->settings, JSON_INDENT(2))) == NULL)
-		console_die("cannot write rill.json: out of memory");
-	p->config = generate(p, "rill.json", text);
-	free(text);
+	sources_note_all(p, "chosen by rill");
+	p->config = generate_json(p, "rill.json", p->settings);
+	generate_json(p, DATA_RUN_SOURCES, p->sources);
 	checked = read_or_die(p->config);
+	console_open(checked);
 	conf_free(&checked);
 	/* For rillctl: the setting url may not be reachable from here. */
 	generate(p, "url", plan_url(p, p->local, p->port));

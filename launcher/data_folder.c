@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <grp.h>
 #include <libgen.h>
 #include <limits.h>
@@ -16,6 +17,7 @@
 #include "launcher/data_folder.h"
 #include "launcher/plan.h"
 #include "launcher/temporary_folder.h"
+#include "launcher/volume.h"
 #include "lib/files/ballast.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
@@ -67,17 +69,19 @@ find_chunks(const char *const *folders)
 	return found;
 }
 
-static bool
-is_mount_point(const char *folder)
+/* The first of those that are most likely to outlive the container, or NULL. */
+static const char *
+find_best_mount(const char *const *folders)
 {
-	struct statx here, above;
+	enum volume_kind best = VOLUME_NONE, kind;
+	const char *found = NULL;
 
-	if (statx(AT_FDCWD, folder, 0, 0, &here) != 0 ||
-	    statx(AT_FDCWD, parent_folder(folder), 0, 0, &above) != 0)
-		return false;
-	return (here.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 ||
-	       here.stx_dev_major != above.stx_dev_major ||
-	       here.stx_dev_minor != above.stx_dev_minor;
+	for (; *folders != NULL; folders++)
+		if ((kind = volume_at(*folders)) > best) {
+			best = kind;
+			found = *folders;
+		}
+	return found;
 }
 
 /* An image has all three folders, so what counts is which one is in use. */
@@ -89,7 +93,7 @@ find_volume(const struct plan *p)
 	const char *second =
 	    p->has_old_names ? KURRENTDB_FOLDER : EVENTSTORE_FOLDER;
 	const char *const folders[] = {first, second, p->default_data, NULL};
-	const char *used = NULL;
+	const char *used = NULL, *mounted = find_best_mount(folders);
 	size_t i;
 
 	for (i = 0; folders[i] != NULL; i++) {
@@ -102,16 +106,18 @@ find_volume(const struct plan *p)
 			    used, folders[i]);
 		used = folders[i];
 	}
-	if (used != NULL && used == p->default_data &&
-	    (is_mount_point(first) || is_mount_point(second)))
-		console_warn("WARNING: the store is in %s, not in the volume "
-			     "that is mounted for KurrentDB",
-		    used);
 	if (used == NULL)
 		used = find_chunks(folders);
-	for (i = 0; used == NULL && folders[i] != NULL; i++)
-		if (is_mount_point(folders[i]))
-			used = folders[i];
+	if (used == NULL && p->default_data != NULL && mounted != NULL &&
+	    volume_at(mounted) == VOLUME_ANONYMOUS &&
+	    volume_at(p->default_data) != VOLUME_NONE)
+		return p->default_data;
+	if (used == NULL)
+		used = mounted;
+	else if (mounted != NULL && volume_at(used) < volume_at(mounted))
+		console_warn("WARNING: the store is in %s, not in the volume "
+			     "that is mounted at %s",
+		    used, mounted);
 	if (used != NULL || !p->as_kurrentdb)
 		return used != NULL ? used : p->default_data;
 	return access(first, F_OK) != 0 && access(second, F_OK) == 0 ? second
@@ -172,6 +178,35 @@ is_migration_source(const char *folder)
 	return true;
 }
 
+/* Dies if one of an image's folders has data that a new store would ignore. */
+static void
+refuse_stray_data(const struct plan *p, const char *folder)
+{
+	glob_t found;
+
+	if (log_fingerprint_has_chunks(folder) ||
+	    node_folder_has_tables(below(folder, MOVE_DATA_FOLDER)))
+		console_die("%s has no store, but there is data in %s; use it "
+			    "with KURRENTDB_DB=%s, or unmount it",
+		    p->data, folder, folder);
+	if (p->db == NULL &&
+	    glob(below(folder, "*/writer.chk"), 0, NULL, &found) == 0)
+		console_die("%s has no store, but there is data of KurrentDB "
+			    "in %s; name the folder to use with KURRENTDB_DB",
+		    p->data, parent_folder(found.gl_pathv[0]));
+}
+
+static void
+check_new_store(const struct plan *p)
+{
+	if (p->default_data == NULL || p->named_data != NULL ||
+	    p->move.has_kurrentdbs_data || node_folder_has_tables(p->store))
+		return;
+	refuse_stray_data(p, KURRENTDB_FOLDER);
+	refuse_stray_data(p, EVENTSTORE_FOLDER);
+	refuse_stray_data(p, p->default_data);
+}
+
 void
 data_folder_choose(struct plan *p)
 {
@@ -195,6 +230,7 @@ data_folder_choose(struct plan *p)
 	p->move.has_kurrentdbs_data = is_migrated;
 	p->store =
 	    p->given_config != NULL || is_migrated ? p->data : choose_store(p);
+	check_new_store(p);
 }
 
 static bool
@@ -273,6 +309,20 @@ become_owner(const struct plan *p)
 	prctl(PR_SET_DUMPABLE, 1); /* run_lock.c looks into /proc */
 }
 
+/* Dies if errno has a cause that no change of owner would remove. */
+static void
+check_file_system(const char *folder)
+{
+	if (errno == EROFS)
+		console_die("cannot write to %s: its volume is read-only; "
+			    "mount it for writing, without :ro or readOnly",
+		    folder);
+	if (errno == ENOSPC || errno == EDQUOT)
+		console_die("cannot write to %s: %m; free some space, or "
+			    "enlarge the volume",
+		    folder);
+}
+
 static void
 refuse_unwritable(const struct plan *p)
 {
@@ -316,18 +366,27 @@ void
 data_folder_prepare(struct plan *p)
 {
 	become_owner(p);
+	/* With a read-only root, the other choice is a /dev/shm of 64 MiB. */
+	if (p->is_temporary && p->default_data != NULL &&
+	    access("/tmp", W_OK) != 0 &&
+	    volume_at(p->default_data) == VOLUME_ANONYMOUS)
+		setenv("TMPDIR", p->default_data, 0);
 	if (p->is_temporary)
 		p->data = p->store = temporary_folder_make(PATH_MAX);
 	ballast_release(p->store, BALLAST_START_BYTES, 0);
-	if (!make_path(p->data))
+	if (!make_path(p->data)) {
+		check_file_system(p->data);
 		console_die("cannot create the data folder %s as user %u: %m; "
 			    "choose another: %s",
 		    p->data, geteuid(), plan_hint(p, "data", "..."));
+	}
 	p->data = real_folder(p->data);
 	p->run = below(p->data, DATA_RUN_FOLDER);
 	if (!make_path(p->run) || !make_path(p->store) ||
-	    access(p->run, W_OK) != 0)
+	    access(p->run, W_OK) != 0) {
+		check_file_system(p->data);
 		refuse_unwritable(p);
+	}
 	p->store = real_store(p);
 	p->is_new_store = !node_folder_has_tables(p->store);
 	p->sockets = strlen(p->run) > MAX_SOCKET_FOLDER

@@ -88,9 +88,9 @@ health_check(void)
 			continue;
 		if (health_probe(web_socket, "/health/live"))
 			return true;
-		console_warn("the node is not live");
+		fputs("rill: the node is not live\n", stderr);
 		return false;
 	}
-	console_warn("no node is serving here");
+	fputs("rill: no node is serving here\n", stderr);
 	return false;
 }

@@ -16,9 +16,12 @@
 #include "launcher/move/plan.h"
 #include "launcher/network.h"
 #include "launcher/plan.h"
+#include "launcher/resources.h"
 #include "launcher/run_lock.h"
 #include "launcher/settings/env_overrides.h"
 #include "launcher/settings/kurrentdb.h"
+#include "launcher/settings/kurrentdb_telemetry.h"
+#include "launcher/settings/sources.h"
 #include "launcher/supervisor.h"
 #include "lib/config/text.h"
 
@@ -128,7 +131,10 @@ main(int argc, char **argv)
 		config_files_read(&plan);
 	kurrentdb_apply(&plan, &overrides);
 	config_files_read_default(&plan);
+	console_flush();
+	kurrentdb_telemetry_apply_otlp(&plan, &overrides);
 	plan_apply_profile(&plan);
+	sources_note_all(&plan, "profile");
 	data_folder_choose(&plan);
 	move_plan_set_defaults(&plan);
 	if (overrides_bool(&overrides, "WhatIf", false))
@@ -138,6 +144,8 @@ main(int argc, char **argv)
 		console_die("--move-ahead needs KurrentDB's data folder, the "
 			    "one that contains writer.chk");
 	plan_find_programs(&plan.programs);
+	if (!plan.move.is_ahead)
+		resources_fit(&plan);
 	data_folder_prepare(&plan);
 	if (!run_lock_take(plan.run))
 		console_die("another %s, or a process that it left behind, "

@@ -57,6 +57,7 @@ struct plan {
 	bool is_dev;                 /* make a certificate */
 	const char *dev_certificate; /* DevCertPath, or NULL */
 	int workers;
+	bool has_few_tasks; /* under its container's limit */
 	bool wants_projector, wants_connector;
 
 	const char *named_data;   /* the argument DATA, or NULL */
@@ -72,9 +73,10 @@ struct plan {
 
 	const char *given_config;   /* a rill.json to start from, or NULL */
 	json_t *settings;           /* the members of the generated rill.json */
+	json_t *sources;            /* see settings/sources.h */
 	const char *cluster_secret; /* or NULL */
 	const char *config, *lighttpd_config, *web_socket, *worker_socket;
-	const char *error_log; /* lighttpd's; NULL: standard error */
+	const char *error_log; /* lighttpd's; NULL: the node's log */
 };
 
 /* Installed, or in a build folder.  Dies if the node lacks one it needs. */

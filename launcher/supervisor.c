@@ -17,11 +17,13 @@
 #include "launcher/move/copy.h"
 #include "launcher/network.h"
 #include "launcher/plan.h"
+#include "launcher/resources.h"
 #include "launcher/supervisor.h"
 #include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/memory_limit.h"
 
 #define TICK_MS       100
 #define QUICK_TICK_MS 5 /* while starting or stopping */
@@ -29,6 +31,11 @@
 #define RESTART_MS    2000  /* between two starts of a sidecar */
 #define RELOAD_MS     15000 /* for lighttpd to come back with its workers */
 #define DRAIN_MS      1000  /* for requests, before long polls are ended */
+
+#define OOM_CHECK_MS 500
+
+/* With less memory, the projector starts a process only when it needs one. */
+#define SPARE_ENGINE_BYTES (256 << 20)
 
 #define AGENT_SHUT_DOWN 3 /* its exit status after /admin/shutdown */
 
@@ -51,6 +58,8 @@ struct supervisor {
 	struct move_copy *copy; /* NULL unless its programs are being stopped */
 	int signals, health[HEALTH_LISTENERS];
 	bool is_serving, is_stopping, has_failed;
+	struct child_log lighttpd_log, projector_log;
+	struct oom_watch oom;
 	bool had_workers;
 	int64_t reloading_until; /* 0: lighttpd has all its workers */
 };
@@ -88,8 +97,7 @@ describe_gateway(struct child *c, const struct plan *p)
 		    arena_printf(
 			"%s%s", network_join(tcp->address, tcp->port), suffix),
 		    END);
-	if (plan_has_tls(p))
-		child_add(c, "--config", p->config, END);
+	child_add(c, "--config", p->config, END);
 	if (p->is_insecure)
 		child_add(c, "--insecure", END);
 	add_options(c, p->gateway_options);
@@ -111,9 +119,16 @@ describe_projector(struct child *c, const struct plan *p)
 		    "install nodejs and restart");
 		return;
 	}
+	child_add(c, p->programs.nodejs, END);
+	if (p->has_few_tasks) {
+		child_add(c, "--v8-pool-size=1", END);
+		setenv("UV_THREADPOOL_SIZE", "1", 1);
+	}
 	/* Not the setting url: a public address may be unreachable here. */
-	child_add(c, p->programs.nodejs, p->programs.projector, "--config",
+	child_add(c, p->programs.projector, "--log-format", "json", "--config",
 	    p->config, "--url", plan_url(p, p->local, p->port), END);
+	if (p->has_few_tasks || memory_limit() < SPARE_ENGINE_BYTES)
+		child_add(c, "--no-spare", END);
 	add_options(c, p->projector_options);
 	/* Requests wait until the projector's socket replaces this file. */
 	if ((fd = files_open(p->store, DATA_PROJECTOR_SOCKET)) >= 0)
@@ -150,12 +165,22 @@ take_over_signals(struct supervisor *s)
 }
 
 static void
+relay_logs(struct supervisor *s)
+{
+	child_log_open(&s->lighttpd_log);
+	child_log_open(&s->projector_log);
+	s->children[LIGHTTPD].log = s->lighttpd_log.input;
+	s->children[PROJECTOR].errors = s->projector_log.input;
+}
+
+static void
 reap_children(struct supervisor *s)
 {
 	struct child *c;
 	pid_t pid;
 	int status;
 
+	resources_report_kills(&s->oom);
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
 		for (c = s->children; c < s->children + CHILDREN; c++)
 			if (c->is_running && c->pid == pid) {
@@ -176,17 +201,22 @@ reloads_on_hangup(const struct plan *p)
 static void
 await_events(struct supervisor *s, int ms)
 {
-	struct pollfd fds[1 + HEALTH_LISTENERS] = {
-	    {.fd = s->signals, .events = POLLIN}};
+	struct pollfd fds[HEALTH_LISTENERS + 3] = {
+	    [HEALTH_LISTENERS] = {.fd = s->signals, .events = POLLIN},
+	    {.fd = s->lighttpd_log.output, .events = POLLIN},
+	    {.fd = s->projector_log.output, .events = POLLIN}};
 	struct signalfd_siginfo info;
 	int i;
 
 	for (i = 0; i < HEALTH_LISTENERS; i++)
-		fds[1 + i] =
-		    (struct pollfd){.fd = s->health[i], .events = POLLIN};
-	poll(fds, 1 + HEALTH_LISTENERS, ms);
+		fds[i] = (struct pollfd){.fd = s->health[i], .events = POLLIN};
+	poll(fds, ARRAY_SIZE(fds), ms);
+	child_log_drain(&s->lighttpd_log, &s->children[LIGHTTPD]);
+	child_log_drain(&s->projector_log, &s->children[PROJECTOR]);
+	if (clock_mono_ms() - s->oom.checked_ms >= OOM_CHECK_MS)
+		resources_report_kills(&s->oom);
 	for (i = 0; i < HEALTH_LISTENERS; i++)
-		if (fds[1 + i].revents != 0)
+		if (fds[i].revents != 0)
 			health_reply(s->health[i], s->plan->web_socket);
 	while (read(s->signals, &info, sizeof(info)) == sizeof(info))
 		if (info.ssi_signo == SIGCHLD)
@@ -353,10 +383,10 @@ report_exit(struct supervisor *s, const struct child *c)
 		return;
 	}
 	if (WIFSIGNALED(c->status))
-		console_warn("%s exited unexpectedly (SIG%s); stopping",
+		console_error("%s exited unexpectedly (SIG%s); stopping",
 		    c->name, sigabbrev_np(WTERMSIG(c->status)));
 	else
-		console_warn("%s exited unexpectedly (status %d); stopping",
+		console_error("%s exited unexpectedly (status %d); stopping",
 		    c->name, WEXITSTATUS(c->status));
 	if (c == &s->children[LIGHTTPD] && s->plan->error_log != NULL)
 		console_warn("its log is %s", s->plan->error_log);
@@ -477,6 +507,7 @@ supervisor_move_ahead(const struct plan *p)
 	if (chdir(p->run) != 0)
 		console_die("cannot enter %s: %m", p->run);
 	take_over_signals(&s);
+	relay_logs(&s);
 	move_copy_init(&copy);
 	while (keeps_running(&s) && !move_copy_is_done(&copy)) {
 		s.has_failed = !move_copy_advance(&copy);
@@ -514,6 +545,7 @@ supervisor_run_node(const struct plan *p)
 	describe_projector(&s.children[PROJECTOR], p);
 	describe_connector(&s.children[CONNECTOR], p);
 	take_over_signals(&s);
+	relay_logs(&s);
 	if (p->move.is_outdated)
 		return refuse_outdated_store(&s);
 	start_programs(&s);

@@ -7,10 +7,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
 #include "lib/log.h"
+#include "lib/memory_limit.h"
+#include "lib/system/cgroup.h"
 
 /*
  * A block of so many bytes is mapped by itself, and so many free ones may stay
@@ -22,16 +25,18 @@
 
 /* An arena takes 64 MiB of addresses, and keeps what its threads have freed. */
 #define LEAST_ARENAS   4
+#define MOST_ARENAS    32
 #define ARENAS_PER_CPU 2
 
 void
 alloc_prepare(void)
 {
-	long n = sysconf(_SC_NPROCESSORS_ONLN) * ARENAS_PER_CPU;
+	const size_t n = (size_t)cgroup_processors() * ARENAS_PER_CPU;
+	const size_t max = memory_limit_scale(MOST_ARENAS);
 
-	mallopt(M_MMAP_THRESHOLD, LARGE_BYTES);
-	mallopt(M_TRIM_THRESHOLD, UNUSED_BYTES);
-	mallopt(M_ARENA_MAX, n > LEAST_ARENAS ? (int)n : LEAST_ARENAS);
+	mallopt(M_MMAP_THRESHOLD, (int)memory_limit_scale(LARGE_BYTES));
+	mallopt(M_TRIM_THRESHOLD, (int)memory_limit_scale(UNUSED_BYTES));
+	mallopt(M_ARENA_MAX, (int)MIN(MAX(n, LEAST_ARENAS), max));
 }
 
 void

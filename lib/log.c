@@ -1,69 +1,171 @@
 #include "config.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include "lib/clock.h"
+#include "lib/config/conf.h"
 #include "lib/log.h"
+#include "lib/logging/recent.h"
+
+#define FOLDER_MODE 0755 /* a shipper runs as another user */
 
 static struct {
 	const char *program;
 	enum log_level level;
-	bool has_event_data;
-} self = {"rill", LOG_LEVEL_INFO, false};
+	bool has_event_data, is_json, has_journal;
+	struct rolling_file file; /* its folder is NULL: there is none */
+	atomic_int file_error;    /* the last errno that was reported */
+	struct recent_log *recent;
+} self = {.program = "rill", .level = LOG_LEVEL_INFO};
 
-static _Thread_local const char *about;
+static _Thread_local struct request_ids {
+	const char *request, *trace;
+} about;
 
-static const char *const level_names[] = {"debug", "info", "warn", "error"};
+/* A child inherits the variable even if its output is redirected. */
+static bool
+writes_to_journal(void)
+{
+	const char *stream = getenv("JOURNAL_STREAM");
+	struct stat st;
+	char own[48];
+
+	if (stream == NULL || fstat(STDERR_FILENO, &st) != 0)
+		return false;
+	snprintf(own, sizeof(own), "%ju:%ju", (uintmax_t)st.st_dev,
+	    (uintmax_t)st.st_ino);
+	return strcmp(own, stream) == 0;
+}
 
 void
 log_init(const char *program, enum log_level level)
 {
 	self.program = program;
 	self.level = level;
+	self.has_journal = writes_to_journal();
 }
 
 void
-log_about(const char *id)
+log_use_json(bool is_json)
 {
-	about = id;
+	self.is_json = is_json;
 }
 
-/* The line's head, with the time in milliseconds; returns its length. */
-static size_t
-print_head(char *line, size_t size, enum log_level level, const char *topic)
+/* A failure shows when the first line is written. */
+static void
+make_folders(char *path)
 {
-	char now[CLOCK_TEXT_SIZE];
-	int n;
+	char *slash = strrchr(path, '/');
 
-	clock_print_whole(now, clock_now_ticks());
-	n = snprintf(line, size, "%.23sZ %s[%ld] %s %s: %s%s%s", now,
-	    self.program, (long)getpid(), level_names[level], topic,
-	    about == NULL ? "" : "id=", about == NULL ? "" : about,
-	    about == NULL ? "" : " ");
-	return n < 0 ? 0 : (size_t)n;
+	if (slash != NULL && slash > path && access(path, F_OK) != 0) {
+		*slash = '\0';
+		make_folders(path);
+		*slash = '/';
+	}
+	if (mkdir(path, FOLDER_MODE) == 0)
+		chmod(path, FOLDER_MODE);
+}
+
+void
+log_configure(const struct conf *c)
+{
+	static char folder[PATH_MAX];
+
+	self.level = c->log_level;
+	self.is_json = c->log_format == CONF_LOG_JSON;
+	self.has_event_data = c->log_event_data;
+	if (c->log_folder == NULL)
+		return;
+	snprintf(folder, sizeof(folder), "%s", c->log_folder);
+	make_folders(folder);
+	self.file = (struct rolling_file){folder, "log", c->log_file_interval,
+	    c->log_file_bytes, c->log_file_count};
+}
+
+void
+log_keep_recent(const struct conf *c, bool may_create)
+{
+	recent_log_close(&self.recent);
+	if (!c->log_event_data)
+		self.recent = recent_log_open(c->data, may_create);
+}
+
+void
+log_about(const char *request_id, const char *trace_id)
+{
+	about.request = request_id;
+	about.trace = trace_id != NULL && *trace_id != '\0' ? trace_id : NULL;
+}
+
+void
+log_print(int fd, const struct log_line *r)
+{
+	static const char *const priorities[] = {
+	    SD_DEBUG, SD_INFO, SD_WARNING, SD_ERR};
+	char line[LOG_LINE_SIZE];
+	size_t n = 0;
+
+	if (r->level < self.level)
+		return;
+	if (self.has_journal)
+		n = (size_t)snprintf(
+		    line, sizeof(line), "%s", priorities[r->level]);
+	n += (self.is_json ? log_line_json : log_line_text)(
+	    line + n, sizeof(line) - n, r);
+	while (write(fd, line, n) < 0 && errno == EINTR)
+		continue;
+}
+
+/* As in KurrentDB, errors also have files of their own. */
+static void
+append_to_files(const struct log_line *r)
+{
+	char text[LOG_LINE_SIZE];
+	const struct slice line = {text, log_line_json(text, sizeof(text), r)};
+	const int error = rolling_file_append(&self.file, r->time, line);
+	struct rolling_file errors = self.file;
+
+	errors.prefix = "log-err";
+	if (r->level == LOG_LEVEL_ERROR)
+		rolling_file_append(&errors, r->time, line);
+	if (atomic_exchange(&self.file_error, error) != error && error != 0)
+		log_warn("log", "cannot write to %s: %s", self.file.folder,
+		    strerror(error));
+}
+
+void
+log_store(const struct log_line *r)
+{
+	if (r->level < self.level)
+		return;
+	if (self.recent != NULL)
+		recent_log_add(self.recent, r);
+	if (self.file.folder != NULL)
+		append_to_files(r);
 }
 
 static void
 print_line(enum log_level level, const char *topic, const char *fmt, va_list ap)
 {
-	char line[1024];
-	size_t len;
-	int n, saved = errno;
+	char message[LOG_MESSAGE_SIZE];
+	const int saved = errno;
+	struct log_line r;
 
 	if (level < self.level)
 		return;
-	len = print_head(line, sizeof(line) - 1, level, topic);
-	n = vsnprintf(line + len, sizeof(line) - 1 - len, fmt, ap);
-	if (n > 0)
-		len += (size_t)n;
-	if (len > sizeof(line) - 2)
-		len = sizeof(line) - 2;
-	line[len++] = '\n';
-	if (write(STDERR_FILENO, line, len) < 0)
-		errno = saved; /* there is nowhere else to say it */
+	vsnprintf(message, sizeof(message), fmt, ap);
+	r = (struct log_line){clock_now_ticks(), self.program, getpid(), level,
+	    topic, message, about.request, about.trace};
+	log_print(STDERR_FILENO, &r);
+	log_store(&r);
 	errno = saved;
 }
 
@@ -86,12 +188,12 @@ LOG_FUNCTION(log_error, LOG_LEVEL_ERROR)
 static void
 tell_sum(const struct log_burst *b)
 {
-	const char *id = about;
+	const struct request_ids ids = about;
 
-	about = NULL;
+	log_about(NULL, NULL);
 	log_warn(b->topic, "%u more in %lld s: %s", b->held_back,
 	    (long long)b->period_ms / 1000, b->what);
-	about = id;
+	about = ids;
 }
 
 static void
@@ -155,10 +257,4 @@ log_quote_data(char out[LOG_QUOTE_SIZE], struct slice s)
 {
 	return log_quote(
 	    out, self.has_event_data ? s : slice_str("[redacted]"));
-}
-
-void
-log_allow_event_data(bool is_allowed)
-{
-	self.has_event_data = is_allowed;
 }

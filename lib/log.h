@@ -1,5 +1,5 @@
 /*
- * log - one line an occurrence, on standard error.
+ * log - one line an occurrence, on standard error and in log_folder.
  *
  * A line is
  *   2026-11-22T04:30:00.123Z rill-agent[123] info topic: key=value ...
@@ -15,23 +15,33 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/logging/line.h"
 #include "lib/slice.h"
 
-enum log_level {
-	LOG_LEVEL_DEBUG,
-	LOG_LEVEL_INFO,
-	LOG_LEVEL_WARN,
-	LOG_LEVEL_ERROR
-};
+struct conf;
 
 /*
- * Lines of this thread begin with id=ID behind their topic, until it is NULL
- * again; borrowed.  It is one word of printable ASCII.
+ * Lines of this thread have these ids, until they are NULL again.  Both are
+ * borrowed words that JSON need not escape; an empty trace_id is none.
  */
-void log_about(const char *id);
+void log_about(const char *request_id, const char *trace_id);
 
 /* Name the program; the string must stay.  Lines below level are dropped. */
 void log_init(const char *program, enum log_level level);
+void log_use_json(bool);
+
+/* Apply the settings log_*, before any thread begins.  Creates log_folder. */
+void log_configure(const struct conf *);
+
+/*
+ * Likewise: add lines to the data folder's recent log, if this process can open
+ * it.  No purge reaches that, so it does nothing with log_event_data.
+ */
+void log_keep_recent(const struct conf *, bool may_create);
+
+/* The two halves of logging a line: to a descriptor, and to the files. */
+void log_print(int fd, const struct log_line *);
+void log_store(const struct log_line *);
 
 void log_debug(const char *topic, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
@@ -79,6 +89,5 @@ const char *log_quote(char out[LOG_QUOTE_SIZE], struct slice s);
  * was allowed, before any thread began, by the setting log_event_data.
  */
 const char *log_quote_data(char out[LOG_QUOTE_SIZE], struct slice s);
-void log_allow_event_data(bool is_allowed);
 
 #endif

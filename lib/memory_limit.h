@@ -2,6 +2,7 @@
 #ifndef LIB_MEMORY_LIMIT_H
 #define LIB_MEMORY_LIMIT_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 /*
@@ -12,9 +13,15 @@
 uint64_t memory_limit(void);
 
 /*
- * Only that of the control groups, of version 1 or 2, with proc and sys below
- * the folder root.  UINT64_MAX: there is none, or it cannot be read.
+ * The size of a cache that has n in a control group of 1 GiB or more.  It is
+ * halved with each halving of the limit, down to a sixteenth.
  */
-uint64_t memory_limit_of_cgroup(const char *root);
+size_t memory_limit_scale(size_t n);
+
+/*
+ * The default for what clients can make a process hold: mib, or one of so many
+ * parts of what its control group has to spare, but at least 8 MiB.
+ */
+unsigned int memory_limit_budget(unsigned int mib, unsigned int parts);
 
 #endif

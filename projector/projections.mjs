@@ -133,7 +133,7 @@ export class Projections {
   /** @param {string} name @param {number} number @param {Stored} stored */
   async #expire(name, number, stored) {
     if (await this.#replace(PREFIX + name, number, { ...stored, enabled: false, deleted: true }))
-      log(`${name}: deleted, since nobody has used it for ${this.#queryExpiry} ms`);
+      log(`${name}: deleted, since nobody has used it for ${this.#queryExpiry} ms`, "info");
   }
 
   /** Check the source of one that rillctl has enabled. @param {string} name @param {number} number @param {Stored} stored */

@@ -9,8 +9,9 @@ import { parseArgs } from "node:util";
 import { setFlagsFromString } from "node:v8";
 
 import { MAX_LIMIT, defaultLimits, isLimit } from "./engine/limits.mjs";
+import { disableSpare } from "./engine/pool.mjs";
 import { isKeyReplaced, readKey } from "./key.mjs";
-import { allowEventData, log } from "./log.mjs";
+import { PROGRAM, allowEventData, configureLog, log } from "./log.mjs";
 import { Node, pause } from "./node.mjs";
 import { Projections } from "./projections.mjs";
 import { Trust } from "./trust.mjs";
@@ -31,6 +32,8 @@ Runs this node's user-defined projections while the node is master.
   --config FILE  the node's rill.json; default $RILL_CONFIG, or else
                  /etc/rill/rill.json
   --url URL      the node's address; default: the url setting in that file
+  --log-format text|json  default: the log_format setting
+  --no-spare     keep no process ready for the next projection
 
 Limits of a projection:
   --execution-timeout MS    CPU time for a call of a handler; default ${defaultLimits.executionTimeout}
@@ -42,7 +45,7 @@ Limits of a projection:
 
 /** @param {string} why @returns {never} */
 function fail(why) {
-  log(why);
+  log(why, "error");
   process.exit(1);
 }
 
@@ -68,15 +71,20 @@ function readOptions() {
       "compilation-timeout": { type: "string", multiple: true },
       "max-state-size": { type: "string", multiple: true },
       "query-expiry": { type: "string", multiple: true },
+      "log-format": { type: "string" },
+      "no-spare": { type: "boolean" },
       help: { type: "boolean", short: "h" },
     } });
+    configureLog(values["log-format"]);
+    if (values["no-spare"]) disableSpare();
     const limits = {
       executionTimeout: readLimit(values, "execution-timeout", defaultLimits.executionTimeout),
       compilationTimeout: readLimit(values, "compilation-timeout", defaultLimits.compilationTimeout),
       maxStateSize: readLimit(values, "max-state-size", defaultLimits.maxStateSize),
     };
     const queryExpiry = values["query-expiry"] && readLimit(values, "query-expiry", 0);
-    return { config: lastOf("config", values.config), url: lastOf("url", values.url), limits, queryExpiry, help: values.help };
+    return { config: lastOf("config", values.config), url: lastOf("url", values.url), limits, queryExpiry, help: values.help,
+      logFormat: values["log-format"] };
   } catch (error) {
     return fail(`${/** @type {Error} */ (error).message}; see --help`);
   }
@@ -107,6 +115,7 @@ function readConfig(path) {
   try {
     const settings = JSON.parse(readFileSync(path, "utf8"));
     const { data, tls, url = `${tls ? "https" : "http"}://127.0.0.1:2113` } = settings;
+    configureLog(options.logFormat ?? settings.log_format, settings.log_level);
     allowEventData(settings.log_event_data === true);
     if (isRelocated(path, resolve(dirname(path), data))) {
       fail(`${path} was written for the node in ${data}; start rill on the folder where it is now`);
@@ -179,7 +188,7 @@ for (;;) {
   if ((role === "master" || role === "slave") && !isServing) {
     await serveWorkers(config.data, node, (name) => projections?.recordUse(name));
     isServing = true;
-    log(`serves ${options.url ?? config.url}`);
+    log(`serves ${options.url ?? config.url}`, "info", PROGRAM);
   }
   await pause(isServing ? POLL_MS : FIRST_POLL_MS);
 }

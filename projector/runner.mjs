@@ -222,7 +222,7 @@ export class Runner {
       if (this.#abort.signal.aborted || !isFault || !(error instanceof Error)) throw error;
       if (error instanceof Unreadable) await this.#flush();
       await this.#writeFault(error);
-      log(`projection ${JSON.stringify(this.#name)} stopped, and its status says why: ${redact(error.message)}`);
+      log(`projection ${JSON.stringify(this.#name)} stopped, and its status says why: ${redact(error.message)}`, "error");
     }
   }
 

@@ -45,7 +45,6 @@ while [[ -z $stopping ]]; do
     await_child
     child=
     [[ -z $stopping ]] || break
-    printf 'rill: a worker ended with status %d; starting another\n' \
-        "$status" >&2
+    export RILL_LAST_STATUS=$status # the next worker logs it
     pause
 done

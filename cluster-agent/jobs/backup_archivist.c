@@ -125,6 +125,19 @@ log_backup(const struct backup *b, enum err e)
 		log_warn("backup", "aborted: %s", b->why);
 }
 
+/* For /metrics: a failure must not hide how old the last good backup is. */
+static void
+keep_last_success(struct archivist *a, json_t *failure)
+{
+	bool had_failed;
+
+	mutex_lock(&a->loop.mutex);
+	had_failed = json_is_string(json_object_get(a->last, "error"));
+	json_object_set(failure, "lastSuccessAt",
+	    json_object_get(a->last, had_failed ? "lastSuccessAt" : "endedAt"));
+	mutex_unlock(&a->loop.mutex);
+}
+
 /*
  * A backup has ended now, our own or another's, which may do so while ours goes
  * on.  Takes why over: null, or a sentence.
@@ -138,6 +151,8 @@ conclude(struct archivist *a, const struct archivist_note *n, json_t *why,
 	    "isIncrement", n->is_increment, "bytes", (json_int_t)n->bytes,
 	    "error", why);
 
+	if (json_is_string(why))
+		keep_last_success(a, last);
 	mark_note(a->conf->data, DATA_BACKED_UP, json_incref(last), "backup");
 	mutex_lock(&a->loop.mutex);
 	json_decref(a->last);

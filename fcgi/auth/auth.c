@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "fcgi/auth/auth.h"
@@ -23,6 +24,8 @@
 #include "lib/config/conf.h"
 #include "lib/identity.h"
 #include "lib/log.h"
+#include "lib/memory_limit.h"
+#include "lib/system/cgroup.h"
 #include "store/accounts/account.h"
 #include "store/process/store.h"
 
@@ -43,12 +46,16 @@ struct sign_in {
 	int64_t wait_ms; /* if it came too early */
 };
 
+/* Checking a password takes 16 MiB at the default cost. */
+#define MEMORY_PER_CHECK (256 << 20)
+
 struct auth *
 auth_new(const struct conf *conf)
 {
 	struct auth *a = xcalloc(1, sizeof(*a));
-	long processors = sysconf(_SC_NPROCESSORS_ONLN);
-	unsigned int slots = processors > 1 ? (unsigned int)processors / 2 : 1;
+	const uint64_t half = cgroup_processors() / 2,
+		       affordable = memory_limit() / MEMORY_PER_CHECK;
+	const unsigned int slots = (unsigned int)MAX(1, MIN(half, affordable));
 
 	a->credentials = credentials_new();
 	a->throttle = throttle_new();

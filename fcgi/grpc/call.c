@@ -321,25 +321,22 @@ print_trailers(const struct request *r, struct buf *out)
 	print_status(&r->reply, out);
 }
 
-/* Successful calls of the service Streams are timed. */
 static void
 count_call(const struct request *r)
 {
 	enum tally_class class = TALLY_SUCCESS;
-	enum tally_timed timed = TALLY_TIMED;
 
 	if (r->reply.trailers.n > 0 && r->failure.err == ERR_REDIRECT)
 		class = TALLY_REDIRECT;
 	else if (r->reply.trailers.n > 0)
 		class = failure_is_servers(r->failure.err) ? TALLY_SERVER_ERROR
 							   : TALLY_CLIENT_ERROR;
-	else if (r->uri.nsegments == 2 &&
-		 slice_is(
-		     r->uri.segments[0], "event_store.client.streams.Streams"))
-		timed = slice_is(r->uri.segments[1], "Read") ? TALLY_READ
-							     : TALLY_APPEND;
 	callers_record(r);
-	meter_note(r, class, timed);
+	meter_note(r, class,
+	    r->uri.nsegments == 2 &&
+		slice_is(
+		    r->uri.segments[0], "event_store.client.streams.Streams") &&
+		slice_is(r->uri.segments[1], "Read"));
 }
 
 static struct answer

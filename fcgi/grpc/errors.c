@@ -250,6 +250,7 @@ add_status(struct request *r, enum grpc_code code, const struct buf *message)
 
 	r->failure.is_reported = true;
 	r->meter.end = counted_as(code);
+	r->meter.status = (int)code;
 	buf_reset(&r->reply.body);
 	buf_reset(b);
 	buf_add_str(b, "grpc-status: ");

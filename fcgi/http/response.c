@@ -197,20 +197,12 @@ print_head(const struct request *r, struct buf *out, bool has_length)
 	buf_add_str(out, "\r\n");
 }
 
-/* Successful reads and writes below /streams are timed. */
-static enum tally_timed
-timed_as(const struct request *r)
+static bool
+is_stream_read(const struct request *r)
 {
-	struct slice method = request_header(r, HEADER_METHOD);
-
-	if (r->http->status >= 300 || r->uri.nsegments == 0 ||
-	    !slice_is(r->uri.segments[0], "streams"))
-		return TALLY_TIMED;
-	if (slice_is(method, "GET"))
-		return TALLY_READ;
-	return slice_is(method, "POST") || slice_is(method, "DELETE")
-		   ? TALLY_APPEND
-		   : TALLY_TIMED;
+	return r->uri.nsegments > 0 &&
+	       slice_is(r->uri.segments[0], "streams") &&
+	       slice_is(request_header(r, HEADER_METHOD), "GET");
 }
 
 static struct answer
@@ -231,8 +223,8 @@ print_response(struct request *r)
 	} else if (has_body && !http_is_head(r)) {
 		a.body = buf_slice(&r->reply.body);
 	}
-	meter_note(
-	    r, (enum tally_class)(r->http->status / 100 - 2), timed_as(r));
+	meter_note(r, (enum tally_class)(r->http->status / 100 - 2),
+	    is_stream_read(r));
 	return a;
 }
 
@@ -246,3 +238,11 @@ may_wait(const struct request *r)
 
 const struct protocol http_protocol = {
     .finish = finish_response, .print = print_response, .may_wait = may_wait};
+
+int
+http_final_status(const struct request *r)
+{
+	return r->protocol->is_rpc && r->failure.err != ERR_OK
+		   ? http_status_of(r->failure.err)
+		   : r->http->status;
+}

@@ -43,4 +43,7 @@ void http_set_status(struct request *, int status, const char *reason);
  */
 bool http_read_body(struct request *, size_t max);
 
+/* Of a finished reply.  A failed call has the one that HTTP would give. */
+int http_final_status(const struct request *);
+
 #endif

@@ -22,8 +22,8 @@ meter_method_name(enum tally_method m)
 	return method_names[m];
 }
 
-static enum tally_method
-method_of(const struct request *r)
+enum tally_method
+meter_method(const struct request *r)
 {
 	struct slice name = request_header(r, HEADER_METHOD);
 	enum tally_method m = 0;
@@ -34,16 +34,14 @@ method_of(const struct request *r)
 }
 
 void
-meter_note(
-    const struct request *r, enum tally_class class, enum tally_timed timed)
+meter_note(const struct request *r, enum tally_class class, bool is_read)
 {
 	struct tally *tally = store_tally(r->server->store);
 
-	tally_request(tally, method_of(r), class);
-	if (timed != TALLY_TIMED && class == TALLY_SUCCESS &&
-	    r->poll.waited == 0)
-		tally_time(
-		    tally, timed, (uint64_t)(clock_mono_us() - r->came_us));
+	tally_request(tally, meter_method(r), class);
+	if (is_read && class == TALLY_SUCCESS && r->poll.waited == 0)
+		tally_time(tally, TALLY_READ,
+		    (uint64_t)(clock_mono_us() - r->came_us));
 }
 
 void
@@ -80,10 +78,37 @@ meter_end_call(struct request *r)
 	r->meter.is_open = false;
 }
 
-void
-meter_note_append(const struct request *r, int64_t since_us, bool failed)
+static enum tally_result
+result_of(enum err e)
 {
+	if (e == ERR_OK)
+		return TALLY_WRITTEN;
+	if (e == ERR_WRONG_VERSION)
+		return TALLY_CONFLICT;
+	return failure_is_servers(e) ? TALLY_FAILED : TALLY_REJECTED;
+}
+
+/* ERR_NOT_MASTER sends the client to the master, which counts the append. */
+void
+meter_note_append(const struct request *r, int64_t since_us, enum err e)
+{
+	struct tally *tally = store_tally(r->server->store);
+	const uint64_t us = (uint64_t)(clock_mono_us() - since_us);
+
 	if (r->meter.is_open)
-		tally_time_call(store_tally(r->server->store), TALLY_APPEND,
-		    failed, (uint64_t)(clock_mono_us() - since_us));
+		tally_time_call(tally, TALLY_APPEND, e != ERR_OK, us);
+	if (e != ERR_NOT_MASTER)
+		tally_append(tally, r->append.protocol, result_of(e), us);
+}
+
+void
+meter_end_append(const struct request *r)
+{
+	const struct meter_append *a = &r->append;
+	const enum err e = a->has_result ? a->result : r->failure.err;
+
+	if (a->is_append && r->failure.err != ERR_REDIRECT &&
+	    (a->has_result || e != ERR_OK))
+		tally_append(store_tally(r->server->store), r->append.protocol,
+		    result_of(e), (uint64_t)(clock_mono_us() - r->came_us));
 }

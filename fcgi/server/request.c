@@ -250,6 +250,7 @@ greet(struct request *r)
 	r->token.expires = 0;
 	r->front_level = front_trust_check(r);
 	choose_id(r);
+	r->trace = trace_context_parse(request_header(r, HEADER_TRACEPARENT));
 }
 
 void
@@ -285,7 +286,7 @@ void
 request_resume(struct request *r)
 {
 	request_step(r, REQUEST_RUNNING);
-	log_about(r->id);
+	log_about(r->id, r->trace.trace_id);
 }
 
 static bool
@@ -402,7 +403,7 @@ request_end(struct request *r)
 	give_back_large(r, &r->reply.body);
 	suspension_free_slot(r);
 	request_step(r, REQUEST_EMPTY);
-	log_about(NULL);
+	log_about(NULL, NULL);
 }
 
 bool

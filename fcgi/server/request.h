@@ -25,6 +25,7 @@
 #include "fcgi/server/waiting/streaming.h"
 #include "fcgi/server/waiting/suspension.h"
 #include "fcgi/server/waiting/waiting.h"
+#include "lib/logging/trace_context.h"
 #include "store/accounts/account.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
@@ -84,6 +85,7 @@ struct request {
 	struct waiting wait;
 	struct polling poll;
 	struct meter_call meter;
+	struct meter_append append;
 	uint32_t caller; /* of callers_begin(); 0: there is none */
 
 	/*
@@ -99,8 +101,9 @@ struct request {
 	int answering_ms; /* how long nothing of the answer may be taken */
 	int64_t came_us;  /* in clock_mono_us() */
 	char id[REQUEST_ID_SIZE]; /* in the log */
-	struct buf room;          /* of the decoded URI */
-	struct buf out;           /* the answer's headers */
+	struct trace_context trace;
+	struct buf room; /* of the decoded URI */
+	struct buf out;  /* the answer's headers */
 };
 
 /* Change the state; request.c has the steps that there are. */

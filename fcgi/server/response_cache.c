@@ -8,6 +8,7 @@
 #include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
 #include "lib/alloc.h"
+#include "lib/memory_limit.h"
 #include "lib/mutex.h"
 #include "store/process/stats/tally.h"
 #include "store/process/store.h"
@@ -48,6 +49,7 @@ struct settings_age {
 };
 
 struct response_cache {
+	size_t max_bytes;
 	struct mutex mutex;
 	size_t bytes;
 	size_t hand;      /* the next slot to evict */
@@ -62,6 +64,7 @@ response_cache_new(void)
 	struct response_cache *a = xcalloc(1, sizeof(*a));
 
 	mutex_init(&a->mutex);
+	a->max_bytes = memory_limit_scale(MOST_BYTES);
 	return a;
 }
 
@@ -269,7 +272,7 @@ put_into_slot(struct response_cache *a, struct slot *s, struct kept *k)
 	s->kept = k;
 	atomic_store(&s->key, k->basis.key);
 	a->bytes += bytes_of(k);
-	while (a->bytes > MOST_BYTES) {
+	while (a->bytes > a->max_bytes) {
 		a->hand = (a->hand + 1) % SLOTS;
 		if (&a->slots[a->hand] != s)
 			empty_slot(a, &a->slots[a->hand]);

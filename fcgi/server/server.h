@@ -16,6 +16,7 @@ struct clients;
 struct conf;
 struct connections;
 struct front_trust;
+struct otlp_exporter;
 struct output_budget;
 struct suspension;
 struct pending_writes;
@@ -45,6 +46,8 @@ struct server {
 	struct open_files files;
 	struct refusals *refusals;
 	struct front_trust *front_trust; /* NULL: nobody is trusted */
+	struct otlp_exporter *otlp;      /* may be NULL */
+	int listen_fd;
 };
 
 #endif

@@ -10,7 +10,7 @@
 struct server;
 
 /* The releases whose protocols Rill speaks.  Clients pick features by them. */
-#define NODE_KURRENTDB_VERSION  "26.1.0"
+#define NODE_KURRENTDB_VERSION  CONF_KURRENTDB_VERSION
 #define NODE_EVENTSTORE_VERSION "4.1.1.0"
 
 /* esVersion: the one of the two that has these names for its states. */

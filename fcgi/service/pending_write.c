@@ -166,7 +166,7 @@ hand_over(struct request *r)
 	enum err e;
 
 	request_step(r, REQUEST_SUSPENDED);
-	log_about(NULL);
+	log_about(NULL, NULL);
 	p->start = submit_start_now(st);
 	mutex_lock(&all->mutex);
 	p->request = r;
@@ -206,6 +206,14 @@ suspend_request(struct request *r)
 	return other;
 }
 
+static void
+reply_with(struct request *r, enum err e)
+{
+	r->append.has_result = true;
+	r->append.result = e;
+	r->pending->reply(r, e);
+}
+
 struct request *
 pending_execute(struct request *r)
 {
@@ -217,8 +225,7 @@ pending_execute(struct request *r)
 	}
 	if ((other = suspend_request(r)) != NULL)
 		return other;
-	r->pending->reply(
-	    r, submit_change(r->server->store, &r->pending->change));
+	reply_with(r, submit_change(r->server->store, &r->pending->change));
 	pending_forget(r);
 	return NULL;
 }
@@ -236,7 +243,7 @@ pending_reply(struct request *r)
 	if (needs_next_master(p->result))
 		p->result = submit_change_again(
 		    r->server->store, &p->change, &p->start, p->result);
-	p->reply(r, p->result);
+	reply_with(r, p->result);
 	pending_forget(r);
 }
 

@@ -22,6 +22,8 @@
 #include "lib/net/unix_socket.h"
 #include "lib/option.h"
 
+#define KILLED_BY 128 /* plus the signal, as shells report it */
+
 static const char usage[] =
     "usage: rill.fcgi [--config FILE] [--listen PATH]\n"
     "\n"
@@ -118,11 +120,32 @@ read_conf(struct conf **conf, const char *path)
 	char why[CONF_WHY_SIZE];
 	enum err e;
 
-	if ((e = conf_read(conf, conf_path(path), why)) != ERR_OK)
+	if ((e = conf_read(conf, conf_path(path), why)) != ERR_OK) {
 		log_error("conf", "%s", why);
+		return e;
+	}
+	log_configure(*conf);
+	log_keep_recent(*conf, true);
+	return ERR_OK;
+}
+
+/* For www/worker.sh, which does not know the log's format. */
+static void
+report_predecessor(void)
+{
+	const char *text = getenv("RILL_LAST_STATUS"), *name;
+	int status;
+
+	if (text == NULL)
+		return;
+	status = (int)strtol(text, NULL, 10);
+	if (status > KILLED_BY &&
+	    (name = sigabbrev_np(status - KILLED_BY)) != NULL)
+		log_warn(
+		    "worker", "the previous worker was killed by SIG%s", name);
 	else
-		log_allow_event_data((*conf)->log_event_data);
-	return e;
+		log_warn("worker", "the previous worker ended with status %d",
+		    status);
 }
 
 static int
@@ -142,6 +165,7 @@ run_worker(const char *config, const char *path)
 	xml_parse_init();
 	if (read_conf(&conf, config) != ERR_OK)
 		return EX_CONFIG;
+	report_predecessor();
 	if (FCGX_Init() == 0 && (fd = open_listener(path)) >= 0) {
 		status = worker_run(conf, fd) == ERR_OK ? EX_OK : EX_OSERR;
 		if (path != NULL)

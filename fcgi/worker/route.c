@@ -14,6 +14,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/tcp/commands.h"
+#include "fcgi/worker/otlp/exporter.h"
 #include "fcgi/worker/route.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
@@ -103,6 +104,23 @@ path_of(const struct route *to)
 	return to->resource != NULL ? to->resource->path : "";
 }
 
+static enum tally_protocol
+protocol_of(const struct request *r)
+{
+	if (slice_starts(slice_str(r->route), RELAY_SERVICE))
+		return TALLY_TCP;
+	return r->protocol->is_rpc ? TALLY_GRPC : TALLY_HTTP;
+}
+
+static bool
+is_append(const struct route *to)
+{
+	return to->method != NULL &&
+	       (to->method->need == HANDLER_APPENDS ||
+		   (strcmp(to->method->name, "DELETE") == 0 &&
+		       strcmp(path_of(to), "/streams/*") == 0));
+}
+
 struct route
 route_begin(struct request *r)
 {
@@ -119,6 +137,8 @@ route_begin(struct request *r)
 		to.method = routes_find_method(
 		    to.resource, request_header(r, HEADER_METHOD));
 	r->route = path_of(&to);
+	r->append = (struct meter_append){
+	    .protocol = protocol_of(r), .is_append = is_append(&to)};
 	r->as_kurrentdb =
 	    to.call != NULL ||
 	    (to.resource != NULL &&
@@ -333,6 +353,15 @@ log_failure(struct request *r)
 	buf_fini(&text);
 }
 
+static void
+log_request(const struct request *r)
+{
+	(r->server->conf->log_requests ? log_info : log_debug)("request",
+	    "status=%d method=\"%s\" path=\"%s\" ms=%lld", http_final_status(r),
+	    meter_method_name(meter_method(r)), r->route,
+	    (long long)(clock_mono_us() - r->came_us) / 1000);
+}
+
 void
 route_end(struct request *r)
 {
@@ -348,5 +377,9 @@ route_end(struct request *r)
 	}
 	if (failure_is_servers(r->failure.err))
 		log_failure(r);
+	else
+		log_request(r);
+	meter_end_append(r);
+	otlp_exporter_record(r);
 	request_end(r);
 }

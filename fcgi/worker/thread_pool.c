@@ -24,6 +24,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/log.h"
+#include "lib/system/cgroup.h"
 #include "store/process/store.h"
 
 #define MAX_QUEUED_US (THREAD_POOL_TIMEOUT_MS * INT64_C(1000))
@@ -262,9 +263,9 @@ start_thread(struct thread_pool *c, void *(*run)(void *))
 static unsigned int
 count_turns(void)
 {
-	long n = sysconf(_SC_NPROCESSORS_ONLN);
+	const unsigned int n = cgroup_processors();
 
-	return n > MIN_TURNS ? (unsigned int)n : MIN_TURNS;
+	return n > MIN_TURNS ? n : MIN_TURNS;
 }
 
 enum err

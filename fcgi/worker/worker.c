@@ -29,6 +29,7 @@
 #include "fcgi/service/members.h"
 #include "fcgi/service/pending_write.h"
 #include "fcgi/service/stats/statistics.h"
+#include "fcgi/worker/otlp/exporter.h"
 #include "fcgi/worker/route.h"
 #include "fcgi/worker/thread_pool.h"
 #include "fcgi/worker/worker.h"
@@ -415,7 +416,9 @@ run_threads(struct worker *w, int listen_fd)
 	}
 	w->server.tokens = tokens_new(w->server.conf);
 	audit = audit_writer_start(&w->server);
+	w->server.otlp = otlp_exporter_start(&w->server);
 	e = serve_until_signal(w, listen_fd);
+	otlp_exporter_stop(&w->server.otlp);
 	audit_writer_stop(&audit);
 	tokens_free(&w->server.tokens);
 	pthread_join(accounts, NULL);
@@ -439,6 +442,7 @@ worker_run(const struct conf *conf, int listen_fd)
 {
 	struct worker w = {.server = {.conf = conf,
 			       .started = clock_now_ticks(),
+			       .listen_fd = listen_fd,
 			       .writes = pending_writes_new()}};
 	struct store_options o = {.program = "rill.fcgi",
 	    .conf = conf,

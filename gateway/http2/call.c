@@ -204,9 +204,9 @@ log_failure(struct call *c, const char *why)
 
 	if (!log_burst_admit(&g->failures, clock_mono_ms()))
 		return;
-	log_about(c->request.id);
+	log_about(c->request.id, c->request.trace.trace_id);
 	log_warn("call", "%s", why);
-	log_about(NULL);
+	log_about(NULL, NULL);
 }
 
 static void

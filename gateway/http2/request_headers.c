@@ -149,6 +149,12 @@ parse_id(struct request *r, struct slice id)
 	r->id[id.n] = '\0';
 }
 
+static void
+parse_trace(struct request *r, struct slice value)
+{
+	r->trace = trace_context_parse(value);
+}
+
 /* Fields that are not HTTP_NAME, or that the gateway heeds as well. */
 static const struct known_field {
 	const char *name;
@@ -166,6 +172,7 @@ static const struct known_field {
     {"grpc-timeout", "HTTP_GRPC_TIMEOUT", parse_timeout},
     {"origin", "HTTP_ORIGIN", flag_foreign},
     {"sec-fetch-site", "HTTP_SEC_FETCH_SITE", flag_foreign},
+    {"traceparent", "HTTP_TRACEPARENT", parse_trace},
     {"x-forwarded-for", "HTTP_X_FORWARDED_FOR", flag_foreign},
     {"x-forwarded-server", "HTTP_X_FORWARDED_SERVER", parse_proxy_name},
     {"x-request-id", NULL, parse_id},

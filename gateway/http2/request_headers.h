@@ -11,6 +11,7 @@
 #include <stdbool.h>
 
 #include "lib/buf.h"
+#include "lib/logging/trace_context.h"
 
 #define REQUEST_HEAD_MAX   32768 /* bytes of names and values */
 #define REQUEST_FIELDS_MAX 128
@@ -33,6 +34,7 @@ struct request {
 	int64_t length;     /* of the body, as declared; -1: it is not */
 	int64_t timeout_ms; /* by which it must be answered; -1: any time */
 	char id[REQUEST_ID_SIZE]; /* "": the client gave none that will do */
+	struct trace_context trace;
 };
 
 extern const struct request request_empty;

@@ -54,7 +54,9 @@ tcp_count_unread(struct tcp_session *s)
 			  left - responses;
 
 	m->request_bytes += requests - s->request_bytes; /* or less */
+	m->tcp_request_bytes += requests - s->request_bytes;
 	m->response_bytes += responses - s->response_bytes;
+	m->tcp_response_bytes += responses - s->response_bytes;
 	s->request_bytes = requests;
 	s->response_bytes = responses;
 }

@@ -57,7 +57,9 @@ close_session(void *owner)
 	tcp_calls_release(s);
 	tcp_calls_admit(s->gateway);
 	s->gateway->metrics.request_bytes -= s->request_bytes;
+	s->gateway->metrics.tcp_request_bytes -= s->request_bytes;
 	s->gateway->metrics.response_bytes -= s->response_bytes;
+	s->gateway->metrics.tcp_response_bytes -= s->response_bytes;
 	TAILQ_REMOVE(&s->gateway->connections, &s->connection, link);
 	s->gateway->metrics.connections--;
 	s->gateway->metrics.tcp_connections--;
@@ -246,6 +248,8 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 {
 	struct tcp_session *s = tcp->data;
 
+	if (n > 0)
+		s->gateway->metrics.tcp_received += (uint64_t)n;
 	if (n == UV_EOF)
 		handle_end(s);
 	else if (n < 0)
@@ -403,6 +407,8 @@ tcp_session_begin(struct gateway *g, uv_tcp_t *tcp,
 	g->metrics.tcp_connections++;
 	output_buffer_init(
 	    &s->output, &g->outputs, (uv_stream_t *)tcp, &output_events);
+	s->output.counter = &g->metrics.tcp_sent;
+	g->metrics.tcp_received += first.n;
 	tcp_requests_init(&s->requests, s);
 	endpoint_print(host, &s->ends.server);
 	fastcgi_add_string(&s->parameters, "HTTP_HOST", host);

@@ -19,8 +19,10 @@
 #include "launcher/move/plan.h"
 #include "launcher/plan.h"
 #include "launcher/temporary_folder.h"
+#include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/log.h"
 #include "migrate/kurrentdb/folder.h"
 #include "migrate/projections/copy.h"
 #include "store/process/custody.h"
@@ -87,10 +89,12 @@ check_written(const char *path, int error)
 static bool
 write_staging_config(const struct move_copy *m)
 {
-	json_t *settings = json_pack("{ss si si si sO* ss ss}", "data",
+	json_t *settings = json_pack("{ss si si si sO* sO* sO* ss ss}", "data",
 	    m->staging, "max_event_bytes", MAX_EVENT_BYTES, "max_body_bytes",
 	    MAX_EVENT_BYTES, "scavenge_hours", 0, "cache_mb",
-	    json_object_get(m->plan->settings, "cache_mb"), "sign_in",
+	    json_object_get(m->plan->settings, "cache_mb"), "log_level",
+	    json_object_get(m->plan->settings, "log_level"), "log_format",
+	    json_object_get(m->plan->settings, "log_format"), "sign_in",
 	    "required", "url",
 	    plan_url(m->plan, m->plan->local, m->plan->port));
 	char *text = json_dumps(settings, 0);
@@ -129,6 +133,25 @@ append_to_report(const struct move_copy *m, struct slice lines)
 	return check_written(m->report, error);
 }
 
+/* It may name streams, so it stays out of the log's files. */
+static void
+print_report_line(const struct move_copy *m, struct slice line)
+{
+	char text[LOG_LINE_SIZE];
+
+	snprintf(text, sizeof(text), "%.*s", (int)line.n, line.p);
+	if (console_is_for_person())
+		fprintf(stderr, "%s\n", text);
+	else if (line.n > 0)
+		log_print(
+		    STDERR_FILENO, &(struct log_line){.time = clock_now_ticks(),
+				       .program = m->rillctl->name,
+				       .pid = m->rillctl->pid,
+				       .level = LOG_LEVEL_INFO,
+				       .topic = "move",
+				       .message = text});
+}
+
 static void
 log_lines(struct move_copy *m, struct slice lines)
 {
@@ -136,7 +159,7 @@ log_lines(struct move_copy *m, struct slice lines)
 
 	while (lines.n > 0) {
 		line = slice_take(&lines, '\n');
-		fprintf(stderr, "%.*s\n", (int)line.n, line.p);
+		print_report_line(m, line);
 		if (slice_starts(line, MIGRATE_PROJECTIONS_ENABLED))
 			m->has_enabled_projections = true;
 	}
@@ -433,8 +456,8 @@ bool
 move_copy_advance(struct move_copy *m)
 {
 	if (!move_copy_relay(m) || !run_step(m)) {
-		console_warn("the move has failed. KurrentDB's files are "
-			     "unchanged, and the next start tries again");
+		console_error("the move has failed. KurrentDB's files are "
+			      "unchanged, and the next start tries again");
 		return false;
 	}
 	if (m->step != COPY_IDLE || m->plan->move.is_ahead ||

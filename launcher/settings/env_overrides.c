@@ -206,7 +206,9 @@ override_is_kurrentdbs(const struct override *o)
 {
 	return o->match.row != NULL &&
 	       (o->source == FROM_FLAG ||
-		   !slice_starts(slice_str(o->match.row->names), "Kestrel:"));
+		   (!slice_starts(slice_str(o->match.row->names), "Kestrel:") &&
+		       !slice_starts(
+			   slice_str(o->match.row->names), "OpenTelemetry:")));
 }
 
 size_t
@@ -347,7 +349,7 @@ report_known(const struct overrides *all, const struct override *o)
 	assert(winner != NULL);
 	problem = winner == o ? check_value(o) : NULL;
 	if (problem != NULL)
-		console_warn("%s=%s: %s", o->label, shown_value(o), problem);
+		console_error("%s=%s: %s", o->label, shown_value(o), problem);
 	else if (winner != o)
 		console_print(
 		    "%s is overridden by %s", o->label, winner->label);
@@ -372,13 +374,13 @@ report_unknown(const struct override *o, bool is_allowed)
 		console_warn(
 		    "%s has no meaning in Rill, and is ignored", o->label);
 	else if (similar != NULL)
-		console_warn(
+		console_error(
 		    "unknown option %s; did you mean %s?", o->label, similar);
 	else if (o->source == FROM_FLAG)
-		console_warn("unknown option %s; see --help", o->label);
+		console_error("unknown option %s; see --help", o->label);
 	else
-		console_warn("unknown option %s; remove it, or set "
-			     "KURRENTDB_ALLOW_UNKNOWN_OPTIONS=true",
+		console_error("unknown option %s; remove it, or set "
+			      "KURRENTDB_ALLOW_UNKNOWN_OPTIONS=true",
 		    o->label);
 	return is_allowed;
 }
@@ -390,7 +392,7 @@ is_dangerous_typo(const struct override *o)
 	const struct setting *row =
 	    similar != NULL ? setting_table_find(similar).row : NULL;
 
-	return row != NULL && row->kind != SETTING_IGNORED;
+	return row != NULL && row->kind != SETTING_IGNORED && !row->is_minor;
 }
 
 /* KurrentDB does not check sections, and up to 21 it checked no variables. */

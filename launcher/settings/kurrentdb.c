@@ -15,6 +15,8 @@
 #include "launcher/settings/kurrentdb.h"
 #include "launcher/settings/kurrentdb_auth.h"
 #include "launcher/settings/kurrentdb_network.h"
+#include "launcher/settings/kurrentdb_telemetry.h"
+#include "launcher/settings/sources.h"
 #include "launcher/settings/yaml_file.h"
 #include "lib/array_size.h"
 #include "lib/config/conf.h"
@@ -424,6 +426,7 @@ kurrentdb_apply(struct plan *p, struct overrides *o)
 	}
 	kurrentdb_auth_read_file(o);
 	overrides_finish(o);
+	kurrentdb_telemetry_apply_console(p, o);
 	p->is_insecure = is_only_rills_insecure(p, o);
 	if (p->is_insecure || overrides_count_known(o) == 0) {
 		overrides_check_strays(o);
@@ -444,4 +447,6 @@ kurrentdb_apply(struct plan *p, struct overrides *o)
 	apply_projections(p, o);
 	apply_connectors(p, o);
 	kurrentdb_network_apply(p, o);
+	kurrentdb_telemetry_apply_files(p, o);
+	sources_note_overrides(p, o);
 }

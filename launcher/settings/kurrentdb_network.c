@@ -186,6 +186,7 @@ check_lone_node(const struct overrides *o)
 {
 	json_t *seeds = list_seeds(o);
 	size_t n = json_array_size(seeds);
+	const struct override *internal = overrides_get(o, "IntHttpPort");
 
 	json_decref(seeds);
 	if (n > 1)
@@ -194,6 +195,10 @@ check_lone_node(const struct overrides *o)
 	if (overrides_bool(o, "ReadOnlyReplica", false))
 		overrides_refuse(
 		    o, "ReadOnlyReplica", "this needs a ClusterSize above 1");
+	if (internal != NULL)
+		console_warn("WARNING: %s has no effect on a single node; send "
+			     "requests to the port for clients",
+		    internal->label);
 }
 
 /* A lone node that advertises nothing replies with the request's address. */

@@ -129,6 +129,27 @@ static const struct setting table[] = {
 	.note = "Rill always uses S256, whatever the provider lists"},
     {SETTING_TEXT, .names = "Authorization:DefaultPolicyType"},
 
+    {SETTING_TEXT, .names = "Log", .is_minor = true},
+    {SETTING_TEXT, .names = "LogLevel", .is_minor = true},
+    {SETTING_TEXT, .names = "LogConsoleFormat", .is_minor = true},
+    {SETTING_TEXT, .names = "LogFileSize", .is_minor = true},
+    {SETTING_TEXT, .names = "LogFileInterval", .is_minor = true},
+    {SETTING_TEXT, .names = "LogFileRetentionCount", .is_minor = true},
+    {SETTING_BOOL, .names = "DisableLogFile", .is_minor = true},
+    {SETTING_BOOL, .names = "LogHttpRequests", .is_minor = true},
+    {SETTING_TEXT,
+	.names =
+	    "OpenTelemetry:Metrics:Otlp:Endpoint OpenTelemetry:Otlp:Endpoint",
+	.is_minor = true},
+    {SETTING_TEXT,
+	.names =
+	    "OpenTelemetry:Metrics:Otlp:Protocol OpenTelemetry:Otlp:Protocol",
+	.is_minor = true},
+    {SETTING_SECRET,
+	.names =
+	    "OpenTelemetry:Metrics:Otlp:Headers OpenTelemetry:Otlp:Headers",
+	.is_minor = true},
+
     {SETTING_REFUSED, "AuthorizationType",
 	"Rill has only ACLs and stream policies", .harmless = "internal"},
     {SETTING_REFUSED, "Transform", "Rill does not encrypt its files",
@@ -173,11 +194,11 @@ static const struct setting table[] = {
     {SETTING_IGNORED, "Index", .note = "indexes are part of the store"},
     {SETTING_IGNORED, "UnsafeIgnoreHardDelete",
 	.note = "a tombstone is permanent", .harmless = "false", .warns = true},
-    {SETTING_IGNORED,
-	"Log LogConfig LogLevel LogConsoleFormat LogFileSize LogFileInterval "
-	"LogFileRetentionCount DisableLogFile LogHttpRequests "
-	"LogFailedAuthenticationAttempts StructuredLog*",
-	.note = "there is one log, on standard error", .warns = true},
+    {SETTING_IGNORED, "LogConfig StructuredLog*",
+	.note = "LogLevel and LogConsoleFormat apply to the whole log",
+	.warns = true},
+    {SETTING_IGNORED, "LogFailedAuthenticationAttempts",
+	"the audit log records them: --set audit=true", "false", .warns = true},
     {SETTING_IGNORED,
 	"GossipIntervalMs GossipAllowedDifferenceMs GossipTimeoutMs "
 	"LeaderElectionTimeoutMs "

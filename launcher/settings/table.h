@@ -34,6 +34,7 @@ struct setting {
 	const char *note;
 	const char *harmless; /* NULL: no value is */
 	bool warns;           /* it is ignored, and users may notice */
+	bool is_minor;        /* it acts, but a typo in its name does no harm */
 };
 
 struct setting_match {

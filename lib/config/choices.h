@@ -71,4 +71,12 @@ enum conf_policy_type {
 
 #define CONF_MAX_HISTORY_DAYS 24000 /* in seconds, it fits 31 bits */
 
+/* The one whose behaviour Rill follows. */
+#define CONF_KURRENTDB_VERSION "26.1.0"
+
+#define CONF_THREADS 32 /* of a worker, by default */
+
+enum conf_log_format { CONF_LOG_TEXT, CONF_LOG_JSON };
+enum conf_otlp_protocol { CONF_OTLP_HTTP, CONF_OTLP_GRPC };
+
 #endif

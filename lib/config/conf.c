@@ -15,19 +15,25 @@
 #include "lib/json/line_column.h"
 #include "lib/json/string.h"
 #include "lib/json/syntax_error.h"
+#include "lib/memory_limit.h"
 #include "lib/net/egress.h"
 
 #define MIB 1048576
 
 /* A worker's budget, in largest appends: one is held twice while it arrives. */
 #define INPUT_TIMES 3
+#define UNSENT_MIB  256
+
+/* For memory_limit_budget(). */
+#define INPUT_PARTS  4
+#define UNSENT_PARTS 8
+
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
 #define PEERS \
 	"an array of at most 100 users or IP addresses, as in [\"www-data\"]"
-#define MEMBERS 60       /* rows of members[] */
-#define A_YEAR  31536000 /* seconds */
+#define A_YEAR 31536000 /* seconds */
 
 /* A file while it is read. */
 struct file {
@@ -36,7 +42,7 @@ struct file {
 	struct slice text;
 	char *why;
 	struct conf_fault fault;
-	const char *seen[MEMBERS];
+	const char *seen[CONF_MEMBERS];
 };
 
 static bool
@@ -162,7 +168,7 @@ read_issuers(void *file, const struct conf_member *m, struct json_value v)
 			  .max = most                               \
 	}
 
-static const struct conf_member members[MEMBERS] = {
+static const struct conf_member members[CONF_MEMBERS] = {
     {FIELD(data), .read = conf_read_text, .must = FOLDER},
     {FIELD(url), .read = conf_read_text, .fits = conf_is_url,
 	.must = CONF_MUST_URL "\"http://127.0.0.1:2113\""},
@@ -261,6 +267,26 @@ static const struct conf_member members[MEMBERS] = {
 	.max = 100},
     {FIELD(connector_key_file), .read = conf_read_text,
 	.must = "the path of a file"},
+    {FIELD(log_level), .read = conf_read_word,
+	.must = "\"debug\", \"info\", \"warn\" or \"error\"",
+	.words = {"debug", "info", "warn", "error"}},
+    {FIELD(log_format), .read = conf_read_word, .must = "\"text\" or \"json\"",
+	.words = {"text", "json"}},
+    {FIELD(log_requests), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(log_folder), .read = conf_read_text, .must = FOLDER},
+    {FIELD(log_file_interval), .read = conf_read_word,
+	.must =
+	    "\"never\", \"year\", \"month\", \"day\", \"hour\" or \"minute\"",
+	.words = {"never", "year", "month", "day", "hour", "minute"}},
+    {FIELD(log_file_bytes), .read = conf_read_size, .min = 1, .max = INT32_MAX},
+    NUMBER(log_file_count, 1, INT32_MAX),
+    {FIELD(otlp_endpoint), .read = conf_read_text, .fits = conf_is_url,
+	.must = CONF_MUST_URL "\"http://127.0.0.1:4318\""},
+    {FIELD(otlp_protocol), .read = conf_read_word,
+	.must = "\"http/protobuf\" or \"grpc\"",
+	.words = {"http/protobuf", "grpc"}},
+    NUMBER(otlp_seconds, 0, 86400),
+    {FIELD(otlp_traces), .read = conf_read_bool, .must = "true or false"},
     NUMBER(tcp_port, 0, 65535),
     NUMBER(secure_tcp_port, 0, 65535),
     {.name = "tls", .read = read_tls},
@@ -268,11 +294,10 @@ static const struct conf_member members[MEMBERS] = {
 };
 
 static const struct conf defaults = {.tcp_port = 1113,
-    .threads = 32,
+    .threads = CONF_THREADS,
     .max_waiting = 1000,
     .max_feeds = 1000,
     .max_queued = 1000,
-    .max_unsent_mb = 256,
     .stall_seconds = 20,
     .durability = CONF_DISK,
     .auto_scavenge = true,
@@ -285,17 +310,35 @@ static const struct conf defaults = {.tcp_port = 1113,
     .backup_restore = true,
     .password_cost = 5,
     .passwords = true,
+    .log_level = LOG_LEVEL_INFO,
+    .log_file_interval = ROLLING_DAY,
+    .log_file_bytes = 1024 * MIB,
+    .log_file_count = 31,
+    .otlp_seconds = 15,
+    .otlp_traces = true,
     .stats_public = true};
 
-/* Where a member stands; NULL: it does not. */
-static const char *
-find_seen(const struct file *f, const char *name)
+static size_t
+member_index(const char *name)
 {
 	size_t i = 0;
 
 	while (strcmp(members[i].name, name) != 0)
 		i++;
-	return f->seen[i];
+	return i;
+}
+
+/* Where a member stands; NULL: it does not. */
+static const char *
+find_seen(const struct file *f, const char *name)
+{
+	return f->seen[member_index(name)];
+}
+
+bool
+conf_is_given(const struct conf *c, const char *key)
+{
+	return c->is_given[member_index(key)];
 }
 
 /* What the file says itself wins, before or after "profile". */
@@ -307,7 +350,7 @@ apply_profile(struct file *f)
 	struct json_value v;
 	size_t i;
 
-	for (i = 0; i < MEMBERS; i++) {
+	for (i = 0; i < CONF_MEMBERS; i++) {
 		v = json_member(profile, members[i].name);
 		if (f->seen[i] == NULL && v.kind != JSON_KIND_NULL)
 			members[i].read((char *)&f->conf + members[i].field,
@@ -335,7 +378,11 @@ complete_sizes(struct conf *c)
 	largest =
 	    MAX(CONF_APPEND_BYTES, MAX(c->max_body_bytes, c->max_append_bytes));
 	if (c->max_input_mb == 0)
-		c->max_input_mb = (unsigned int)(INPUT_TIMES * largest / MIB);
+		c->max_input_mb = memory_limit_budget(
+		    (unsigned int)(INPUT_TIMES * largest / MIB), INPUT_PARTS);
+	if (c->max_unsent_mb == 0)
+		c->max_unsent_mb =
+		    memory_limit_budget(UNSENT_MIB, UNSENT_PARTS);
 }
 
 static enum err
@@ -358,7 +405,10 @@ check_whole(struct file *f, const char *end)
 {
 	const struct conf *c = &f->conf;
 	enum err e;
+	size_t i;
 
+	for (i = 0; i < CONF_MEMBERS; i++)
+		f->conf.is_given[i] = f->seen[i] != NULL;
 	if (c->data == NULL)
 		return conf_refuse(
 		    &f->fault, end, "\"data\" is missing; it must be " FOLDER);
@@ -403,7 +453,7 @@ read_document(struct file *f)
 		return conf_refuse(&f->fault, document.text.p,
 		    "the file must contain one JSON object");
 	e = conf_read_members(&(struct conf_object){.members = members,
-				  .n = MEMBERS,
+				  .n = CONF_MEMBERS,
 				  .out = f,
 				  .seen = f->seen,
 				  .file = f->text},
@@ -489,6 +539,7 @@ place_folders(struct file *f)
 
 	if ((e = place_folder(f, &c->data)) != ERR_OK ||
 	    (e = place_folder(f, &c->connector_key_file)) != ERR_OK ||
+	    (e = place_folder(f, &c->log_folder)) != ERR_OK ||
 	    (e = place_issuer_files(f)) != ERR_OK ||
 	    (e = place_backup(f, "backup_folder", &c->backup_folder)) !=
 		ERR_OK ||
@@ -544,6 +595,9 @@ free_members(struct conf *c)
 {
 	free(c->data);
 	free(c->url);
+	free(c->path);
+	free(c->log_folder);
+	free(c->otlp_endpoint);
 	free(c->backup_folder);
 	free(c->backup_url);
 	free(c->backup_key_file);
@@ -575,6 +629,7 @@ conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
 	if (e == ERR_OK) {
 		conf_relocate_generated(&f.conf, path);
 		set_url(&f.conf);
+		f.conf.path = xstrdup(path);
 		*conf = xmalloc(sizeof(**conf));
 		**conf = f.conf;
 	} else {

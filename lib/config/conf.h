@@ -13,10 +13,13 @@
 #include "lib/config/issuers.h"
 #include "lib/config/text.h"
 #include "lib/err.h"
+#include "lib/logging/line.h"
+#include "lib/logging/rolling_file.h"
 #include "lib/net/address.h"
 
 #define CONF_DEFAULT_PATH RILL_SYSCONFDIR "/rill.json"
 #define CONF_FILE_MAX     65536 /* bytes of the file */
+#define CONF_MEMBERS      71
 #define CONF_WHY_SIZE     2048
 
 /* Variables with the passwords that replace "changeit". */
@@ -25,6 +28,9 @@
 
 /* A variable that can stand in for connector_key_file. */
 #define CONF_CONNECTOR_KEY "RILL_CONNECTOR_KEY"
+
+/* OpenTelemetry's variable with the collector's credentials. */
+#define CONF_OTLP_HEADERS "OTEL_EXPORTER_OTLP_HEADERS"
 
 /* Set for the workers of rill(1), whose lighttpd leads their process group. */
 #define CONF_LAUNCHED "RILL_LAUNCHED"
@@ -91,16 +97,29 @@ struct conf {
 	enum conf_dashboard_metrics dashboard_metrics; /* "kurrentdb" */
 	char **disabled_routes; /* prefixes of HTTP routes */
 	size_t ndisabled_routes;
-	bool anonymous_gossip;                  /* true */
-	bool kurrentdb_limits;                  /* see rill.json(5); false */
-	unsigned stats_stream_seconds;          /* 0: none is written */
-	unsigned scavenge_history_days;         /* 30 */
-	enum conf_compression grpc_compression; /* "auto" */
-	struct conf_names connector_hosts;      /* see lib/net/egress.h */
-	char *connector_key_file;               /* absolute; NULL: none */
+	bool anonymous_gossip;                   /* true */
+	bool kurrentdb_limits;                   /* see rill.json(5); false */
+	unsigned stats_stream_seconds;           /* 0: none is written */
+	unsigned scavenge_history_days;          /* 30 */
+	enum conf_compression grpc_compression;  /* "auto" */
+	struct conf_names connector_hosts;       /* see lib/net/egress.h */
+	char *connector_key_file;                /* absolute; NULL: none */
+	enum log_level log_level;                /* "info" */
+	enum conf_log_format log_format;         /* "text" */
+	bool log_requests;                       /* false */
+	char *log_folder;                        /* absolute; NULL: no files */
+	enum rolling_interval log_file_interval; /* "day" */
+	size_t log_file_bytes;                   /* 1 GiB */
+	unsigned log_file_count;                 /* 31 */
+	char *otlp_endpoint;                     /* a URL; NULL: none */
+	enum conf_otlp_protocol otlp_protocol;   /* "http/protobuf" */
+	unsigned otlp_seconds;                   /* 0: no metrics; 15 */
+	bool otlp_traces;                        /* true */
 	struct conf_tls *tls;         /* NULL: the gateway does not encrypt */
 	struct conf_cluster *cluster; /* NULL: a lone node */
 	bool is_relocated;            /* not a setting: see relocate.h */
+	char *path;                   /* of the file; NULL: there is none */
+	bool is_given[CONF_MEMBERS];  /* see conf_is_given() */
 };
 
 /*
@@ -125,6 +144,9 @@ enum err conf_read(
 
 /* All defaults, with this data folder as it is given.  The caller frees it. */
 struct conf *conf_default(const char *data);
+
+/* Whether the file has this key, which must be a valid one. */
+bool conf_is_given(const struct conf *, const char *key);
 
 /* Clears the pointer; accepts NULL inside. */
 void conf_free(struct conf **);

@@ -32,7 +32,7 @@ struct conf_member {
 	size_t field;         /* offset in the struct that is filled in */
 	const char *must;     /* what it must be; NULL: within min and max */
 	int64_t min, max;     /* max of an array: how long it may be */
-	const char *words[6]; /* for conf_read_word(); NULL after the last */
+	const char *words[7]; /* for conf_read_word(); NULL after the last */
 	bool (*fits)(const char *); /* for conf_read_text(); NULL: anything */
 };
 

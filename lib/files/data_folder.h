@@ -33,6 +33,7 @@
 #define DATA_ENV_LOCK         "env.lock"
 #define DATA_CONSUMERS_LOCK   "consumers.lock"
 #define DATA_STATS_LOCK       "stats.lock"
+#define DATA_OTLP_LOCK        "otlp.lock"
 #define DATA_WORKERS          "workers"
 #define DATA_ROLE             "role"
 #define DATA_MASTER           "master"
@@ -50,11 +51,12 @@
  * Shared memory.  The number is the format's, so that versions that would
  * misread each other have different files.
  */
-#define DATA_WAKEUP  "wakeup.3"
-#define DATA_TALLY   "tally.2"
-#define DATA_CLIENTS "clients.1"
-#define DATA_HISTORY "history.1"
-#define DATA_JOBS    "jobs.1"
+#define DATA_WAKEUP     "wakeup.3"
+#define DATA_TALLY      "tally.2"
+#define DATA_CLIENTS    "clients.1"
+#define DATA_HISTORY    "history.1"
+#define DATA_JOBS       "jobs.1"
+#define DATA_RECENT_LOG "recent_log.1"
 
 /* How far long jobs have come. */
 #define DATA_BACKED_UP   "backed_up"
@@ -95,5 +97,6 @@
 #define DATA_CERTIFICATES "certificates"
 #define DATA_RUN_FOLDER   "run"
 #define DATA_RUN_CONFIG   DATA_RUN_FOLDER "/rill.json"
+#define DATA_RUN_SOURCES  "sources.json" /* beside that */
 
 #endif

@@ -115,3 +115,66 @@ unix_socket_send(int fd, struct slice bytes)
 	}
 	return true;
 }
+
+/* One byte, with room for one descriptor. */
+struct fd_message {
+	struct msghdr header;
+	struct iovec data;
+	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(int))];
+};
+
+static void
+init_message(struct fd_message *m, char *byte)
+{
+	*m = (struct fd_message){.data = {byte, 1}};
+	m->header = (struct msghdr){.msg_iov = &m->data,
+	    .msg_iovlen = 1,
+	    .msg_control = m->control,
+	    .msg_controllen = sizeof(m->control)};
+}
+
+bool
+unix_socket_send_fd(int fd, char byte, int passed)
+{
+	const struct cmsghdr rights = {.cmsg_len = CMSG_LEN(sizeof(passed)),
+	    .cmsg_level = SOL_SOCKET,
+	    .cmsg_type = SCM_RIGHTS};
+	struct fd_message m;
+
+	init_message(&m, &byte);
+	memcpy(m.control, &rights, sizeof(rights));
+	memcpy(m.control + CMSG_LEN(0), &passed, sizeof(passed));
+	return sendmsg(fd, &m.header, MSG_NOSIGNAL) == 1;
+}
+
+int
+unix_socket_receive_fd(int fd)
+{
+	const struct cmsghdr *rights;
+	struct fd_message m;
+	int passed = -1;
+	char byte = 0;
+
+	init_message(&m, &byte);
+	if (recvmsg(fd, &m.header, MSG_CMSG_CLOEXEC) == 1 &&
+	    (rights = CMSG_FIRSTHDR(&m.header)) != NULL &&
+	    rights->cmsg_type == SCM_RIGHTS)
+		memcpy(&passed, CMSG_DATA(rights), sizeof(passed));
+	return passed;
+}
+
+bool
+unix_socket_companion(char name[UNIX_SOCKET_MAX_PATH], const char *path)
+{
+	const char *file = basename(path);
+	char folder[UNIX_SOCKET_MAX_PATH + 2];
+	struct stat st;
+
+	snprintf(folder, sizeof(folder), "%.*s.", (int)(file - path), path);
+	if (stat(folder, &st) != 0)
+		return false;
+	snprintf(name, UNIX_SOCKET_MAX_PATH, "rill-companion-%jx-%jx-%jx",
+	    (uintmax_t)st.st_dev, (uintmax_t)st.st_ino,
+	    (uintmax_t)slice_hash(slice_str(file)));
+	return true;
+}

@@ -36,4 +36,16 @@ int unix_socket_listen(const char *folder, const char *name, int flags);
 /* Send all bytes.  False: the peer is gone, or the timeout has passed. */
 bool unix_socket_send(int fd, struct slice);
 
+/* Send one byte, with a copy of a descriptor.  False: as above. */
+bool unix_socket_send_fd(int fd, char byte, int passed);
+
+/* Receive one byte, and return the descriptor that came with it, or -1. */
+int unix_socket_receive_fd(int fd);
+
+/*
+ * An abstract name that belongs to the socket at path, however a process
+ * reaches its folder.  False: there is no such folder.
+ */
+bool unix_socket_companion(char name[UNIX_SOCKET_MAX_PATH], const char *path);
+
 #endif

@@ -15,11 +15,17 @@ const shared = new Map();
 let spare = null;
 /** @type {NodeJS.Timeout | undefined} */
 let replacing;
+let allowsSpare = true;
+
+/** For a node that is short of memory or tasks. */
+export function disableSpare() {
+  allowsSpare = false;
+}
 
 /** From now on, have a process ready for whoever needs one next. */
 export function keepSpare() {
   replacing = undefined;
-  spare ??= new SandboxProcess();
+  if (allowsSpare) spare ??= new SandboxProcess();
 }
 
 function unusedProcess() {

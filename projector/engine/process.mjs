@@ -26,7 +26,7 @@ const MEMORY_MB = 256; // for objects
 const MAX_DATA = (MEMORY_MB + 256) << 20; // bytes that node itself, and buffers, take as well
 const TICKS = 100; // of /proc/PID/stat, a second
 // For V8: no threads that would each have memory of their own.
-const SMALL = ["--single-threaded", "--expose-gc"];
+const SMALL = ["--single-threaded", "--v8-pool-size=1", "--expose-gc"];
 /** It collects its garbage when it has had no request for so long, after so many bytes of them. */
 const GC_IDLE_MS = 1000;
 const GC_BYTES = 256 << 10;
@@ -98,7 +98,7 @@ export class SandboxProcess {
     const node = [...permissions(), "--no-warnings", "--disallow-code-generation-from-strings",
       "--no-flush-bytecode", `--max-old-space-size=${MEMORY_MB}`, `--max-semi-space-size=${semiSpaceMb}`, ...SMALL, PROGRAM];
     this.#child = spawn("setpriv", ["--no-new-privs", "--pdeathsig", "KILL", process.execPath, ...node],
-      { cwd: "/", env: {}, stdio: ["pipe", "pipe", "ignore"] });
+      { cwd: "/", env: { UV_THREADPOOL_SIZE: "1" }, stdio: ["pipe", "pipe", "ignore"] });
     // Only the watchdog keeps the projector alive, while a reply is due.
     for (const handle of /** @type {any[]} */ ([this.#child, this.#child.stdin, this.#child.stdout])) handle?.unref();
     const fail = (/** @type {Error} */ error) => this.kill(new Ended(`the engine cannot be started: ${error.message}`));

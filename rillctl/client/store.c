@@ -7,12 +7,10 @@
 #include "lib/config/conf.h"
 #include "rillctl/client/store.h"
 #include "rillctl/terminal/text.h"
-#include "store/bdb/regions.h"
 #include "store/process/custody.h"
 #include "store/process/ipc/control.h"
 #include "store/process/store.h"
 
-#define PATIENCE_MS   10000
 #define LOOK_AGAIN_MS 20
 
 bool
@@ -33,37 +31,16 @@ ctl_store_has_agent(const struct conf *conf)
 	return alive;
 }
 
-/*
- * A process that cannot reach the shared memory has the agent restart with
- * files in its place.  That would end a hold, so it must happen first.
- */
-static enum err
-reach_regions(const struct conf *conf)
-{
-	struct store *st;
-	enum err e;
-
-	if (!regions_are_out_of_reach(conf->data))
-		return ERR_OK;
-	if ((e = ctl_store_open(&st, conf)) == ERR_OK) {
-		e = store_await(st, store_deadline(st));
-		store_close(&st);
-	}
-	if (e != ERR_OK)
-		ctl_text_fail(0, "%s", err_text(e));
-	return e;
-}
-
 /* The agent lets others in a moment before it listens, so it is asked again. */
 enum err
 ctl_store_hold(
     struct control_hold **out, const struct conf *conf, const char *what)
 {
-	int64_t deadline = clock_mono_ms() + PATIENCE_MS;
+	int64_t deadline = clock_mono_ms() + CTL_STORE_TIMEOUT_MS;
 	char why[CONTROL_WHY_SIZE];
 	enum err e;
 
-	if (!ctl_store_has_agent(conf) || reach_regions(conf) != ERR_OK)
+	if (!ctl_store_has_agent(conf))
 		return ERR_UNAVAILABLE;
 	while (
 	    (e = control_hold(out, conf->data, what, why)) == ERR_UNAVAILABLE &&
@@ -77,8 +54,9 @@ ctl_store_hold(
 enum err
 ctl_store_open(struct store **out, const struct conf *conf)
 {
-	struct store_options o = {
-	    .program = "rillctl", .conf = conf, .patience_ms = PATIENCE_MS};
+	struct store_options o = {.program = "rillctl",
+	    .conf = conf,
+	    .patience_ms = CTL_STORE_TIMEOUT_MS};
 
 	return store_open(out, &o);
 }

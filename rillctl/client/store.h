@@ -11,6 +11,8 @@
 struct conf;
 struct store;
 
+#define CTL_STORE_TIMEOUT_MS 10000 /* for an agent that is starting */
+
 /* Whether an agent runs; if not, that is said on standard error. */
 bool ctl_store_has_agent(const struct conf *);
 
@@ -22,7 +24,7 @@ struct control_hold;
 enum err ctl_store_hold(
     struct control_hold **, const struct conf *, const char *what);
 
-/* Open it as a worker does. */
+/* Open it as a worker does, to write; see also store_reader.h. */
 enum err ctl_store_open(struct store **, const struct conf *);
 
 #endif

@@ -9,6 +9,7 @@
 #include "rillctl/client/stopped_store.h"
 #include "rillctl/client/store.h"
 #include "rillctl/client/store_diff.h"
+#include "rillctl/client/store_reader.h"
 #include "rillctl/terminal/progress.h"
 #include "rillctl/terminal/text.h"
 #include "store/events/page.h"
@@ -155,7 +156,8 @@ compare_with_node(struct diff_run *r)
 	enum err e, reading = ERR_OK;
 	uint64_t compared = 0;
 
-	if ((e = ctl_store_open(&st, r->diff->conf)) == ERR_OK &&
+	if ((e = ctl_reader_open(&st, r->diff->conf, CTL_STORE_TIMEOUT_MS)) ==
+		ERR_OK &&
 	    (e = store_await(st, store_deadline(st))) == ERR_OK)
 		e = submit_catch_up(st);
 	while (e == ERR_OK && reading == ERR_OK) {
@@ -165,7 +167,7 @@ compare_with_node(struct diff_run *r)
 		ctl_progress_show(&progress, compared, 0, compared);
 	}
 	ctl_progress_end(&progress);
-	store_close(&st);
+	ctl_reader_close(&st);
 	if (e != ERR_OK)
 		return ctl_text_fail(EX_UNAVAILABLE,
 		    "cannot compare with this node's store: %s; the node must "

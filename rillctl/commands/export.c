@@ -14,6 +14,7 @@
 #include "lib/alloc.h"
 #include "rillctl/client/filters.h"
 #include "rillctl/client/store.h"
+#include "rillctl/client/store_reader.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/progress.h"
@@ -112,10 +113,10 @@ export_store(struct output *o, const struct conf *conf)
 
 	if (!open_output(o))
 		return fail_file(o->draft, errno);
-	if ((e = ctl_store_open(&st, conf)) == ERR_OK) {
+	if ((e = ctl_reader_open(&st, conf, CTL_STORE_TIMEOUT_MS)) == ERR_OK) {
 		e = o->rows != NULL ? table_rows_export(st, &o->x, o->rows)
 				    : export_run(st, &o->x);
-		store_close(&st);
+		ctl_reader_close(&st);
 	}
 	return report_export(o, e);
 }

@@ -16,6 +16,7 @@
 #include "lib/files/files.h"
 #include "lib/slice.h"
 #include "rillctl/client/jobs.h"
+#include "rillctl/client/store_reader.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/report.h"
@@ -94,16 +95,14 @@ add_members(json_t *all, struct custody *c)
 static enum err
 add_positions(json_t *all, const struct conf *conf)
 {
-	struct store_options o = {
-	    .program = "rillctl", .conf = conf, .patience_ms = OPEN_TIMEOUT_MS};
 	struct counters counters;
 	struct store *st;
 	enum err e;
 
-	if ((e = store_open(&st, &o)) != ERR_OK)
+	if ((e = ctl_reader_open(&st, conf, OPEN_TIMEOUT_MS)) != ERR_OK)
 		return e;
 	e = transaction_read(st, tbl_counters_read, &counters);
-	store_close(&st);
+	ctl_reader_close(&st);
 	if (e != ERR_OK)
 		return e;
 	json_object_set_new(

@@ -17,6 +17,7 @@
 #include "lib/config/conf.h"
 #include "rillctl/client/http.h"
 #include "rillctl/client/store.h"
+#include "rillctl/client/store_reader.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/commands/findings.h"
 #include "rillctl/options/args.h"
@@ -108,9 +109,9 @@ verify_in_use(const struct conf *conf, struct verify *v)
 	check_checksums(conf->data, true, v);
 	if (advise_on_damage(conf, v))
 		return ERR_OK;
-	if ((e = ctl_store_open(&st, conf)) == ERR_OK) {
+	if ((e = ctl_reader_open(&st, conf, CTL_STORE_TIMEOUT_MS)) == ERR_OK) {
 		e = verify_store(st, v);
-		store_close(&st);
+		ctl_reader_close(&st);
 	}
 	if (e != ERR_UNAVAILABLE || v->rows > 0)
 		return e;
@@ -309,12 +310,12 @@ static int
 back_up(struct making *m, const struct conf *conf)
 {
 	int64_t begun = clock_now_ticks();
-	enum err e = ctl_store_open(&m->store, conf);
+	enum err e = ctl_reader_open(&m->store, conf, CTL_STORE_TIMEOUT_MS);
 
 	if (e != ERR_OK)
 		return ctl_text_fail(EX_UNAVAILABLE, "%s", err_text(e));
 	e = backup_run(&m->b);
-	store_close(&m->store);
+	ctl_reader_close(&m->store);
 	if (e == ERR_OK)
 		tell_agent(m, conf, begun);
 	return report_backup(m, e);

@@ -10,6 +10,7 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "lib/memory_limit.h"
 #include "store/bdb/caches/snapshot_cache.h"
@@ -46,9 +47,13 @@
  * space from the start, and the kernel keeps writing it back.
  */
 #define MEMORY_PER_CACHE     4
-#define MIN_CACHE_BYTES      ((uint64_t)16 << 20)
+#define MIN_CACHE_BYTES      ((uint64_t)4 << 20)
 #define MAX_CACHE_BYTES      ((uint64_t)1 << 30)
 #define CACHE_BYTES_IN_FILES ((uint64_t)64 << 20)
+
+/* In a small container, it is at most this part of what the rest leaves. */
+#define SPARE_PER_CACHE 3
+#define OTHER_BYTES     ((uint64_t)128 << 20)
 
 /*
  * The library would set up a latch for each page and each hash bucket at once,
@@ -152,8 +157,10 @@ on_event(DB_ENV *handle, uint32_t event, void *info)
 size_t
 env_automatic_cache_bytes(uint64_t memory_bytes, bool in_files)
 {
+	const uint64_t spare = memory_bytes - MIN(memory_bytes, OTHER_BYTES);
 	const uint64_t part =
-	    MAX(memory_bytes / MEMORY_PER_CACHE, MIN_CACHE_BYTES);
+	    MAX(MIN(memory_bytes / MEMORY_PER_CACHE, spare / SPARE_PER_CACHE),
+		MIN_CACHE_BYTES);
 
 	return (size_t)MIN(
 	    part, in_files ? CACHE_BYTES_IN_FILES : MAX_CACHE_BYTES);
@@ -265,7 +272,8 @@ open_all(struct env *env, const struct env_options *o)
 	if (in_files)
 		log_info("store",
 		    "%s: shared regions are kept in files instead of memory, "
-		    "which is slower",
+		    "which is slower; if it has a file " DATA_REGIONS_IN_FILES
+		    ", remove that and restart",
 		    o->dir);
 	/* Without memory, 5.3.28 crashes, freeing what it has not made yet. */
 	if ((r = env_io_set_strict(true)) == 0)
@@ -548,4 +556,15 @@ env_fault(struct env *env)
 	if (atomic_load_explicit(&env->fault_in, memory_order_relaxed) == 0)
 		return 0;
 	return atomic_fetch_sub(&env->fault_in, 1) == 1 ? env->fault : 0;
+}
+
+size_t
+env_dup_regions(struct env *env, int *fds)
+{
+	size_t n;
+
+	env_pin(env);
+	n = regions_dup_memory(fds);
+	env_unpin(env);
+	return n;
 }

@@ -105,4 +105,7 @@ void env_set_fault(struct env *, unsigned int nth, int db_error);
 /* Before each call on a table: 0, or an error of that or of interrupt.h. */
 int env_fault(struct env *);
 
+/* regions_dup_memory(), for a thread that may run during env_reopen(). */
+size_t env_dup_regions(struct env *, int *fds);
+
 #endif

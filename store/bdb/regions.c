@@ -37,6 +37,11 @@ static struct {
 	char *links[REGIONS_MAX];
 } held;
 
+static _Thread_local struct {
+	const int *fds;
+	size_t n;
+} borrowed;
+
 static char *
 path_of(const char *dir, unsigned int number)
 {
@@ -124,6 +129,16 @@ follow_link(const char *link)
 	return file_owner_open_existing(target, O_PATH);
 }
 
+/* Unlike a duplicate, it has an offset of its own. */
+static int
+reopen_fd(int fd, int flags)
+{
+	char self[32];
+
+	snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
+	return open(self, flags | O_CLOEXEC);
+}
+
 /*
  * A link's target is identified before it is opened: it may be a stranger's
  * pipe or device, which an open would disturb.
@@ -131,16 +146,18 @@ follow_link(const char *link)
 static int
 open_there(const char *path, int flags)
 {
-	char self[32];
 	int found, fd = -1, error = EXDEV;
+	size_t i;
 
+	for (i = 0; i < borrowed.n; i++)
+		if (is_memory_of(borrowed.fds[i], path))
+			return reopen_fd(borrowed.fds[i], flags);
 	if (!is_link(path))
 		return open(path, flags | O_CLOEXEC | O_NOFOLLOW);
 	if ((found = follow_link(path)) < 0)
 		return -1;
 	if (is_memory_of(found, path)) {
-		snprintf(self, sizeof(self), "/proc/self/fd/%d", found);
-		fd = open(self, flags | O_CLOEXEC);
+		fd = reopen_fd(found, flags);
 		error = errno;
 	}
 	close(found);
@@ -298,10 +315,11 @@ regions_are_out_of_reach(const char *dir)
 	return is;
 }
 
-int
-regions_refuse_memory(const char *dir)
+void
+regions_borrow(const int *fds, size_t n)
 {
-	return files_write(dir, DATA_REGIONS_IN_FILES, "");
+	borrowed.fds = fds;
+	borrowed.n = n;
 }
 
 /*

@@ -15,7 +15,7 @@
  * only this module follows the links.
  *
  * A process that cannot follow the links, in another container for example,
- * asks for files: then they are made by the next recovery, and all that follow.
+ * gets the descriptors from the agent.
  */
 #ifndef STORE_BDB_REGIONS_H
 #define STORE_BDB_REGIONS_H
@@ -75,8 +75,8 @@ size_t regions_dup_memory(int fds[REGIONS_MAX]);
 /* Whether the regions in dir are in memory that this process cannot reach. */
 bool regions_are_out_of_reach(const char *dir);
 
-/* Have the next recovery make files.  Returns 0, or errno. */
-int regions_refuse_memory(const char *dir);
+/* Have this thread use these descriptors instead of the links, until n is 0. */
+void regions_borrow(const int *fds, size_t n);
 
 /* Find where the library has mapped the regions of the environment in dir. */
 void regions_find(struct regions *, const char *dir);

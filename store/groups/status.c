@@ -8,6 +8,7 @@
 #include "store/access/access.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/counters.h"
+#include "store/bdb/txn.h"
 #include "store/events/page.h"
 #include "store/groups/feed.h"
 #include "store/groups/group.h"
@@ -208,6 +209,28 @@ find_processed(struct open_group *g, struct status *st)
 	return e;
 }
 
+/* An event in the bucket or a damaged one must not fail the whole list. */
+static enum err
+find_pending_since(struct walk *w, struct status *st, struct page *pg)
+{
+	struct group_feed_walk first = {.n = 1};
+	enum err e;
+
+	if (!w->query->wants_pending_since ||
+	    status_backlog(st) + st->in_flight == 0)
+		return ERR_OK;
+	if ((e = checkpoint_find(&w->g, &first.from)) == ERR_OK)
+		e = group_feed_read(&w->g.feed, &first, pg);
+	st->pending_since = e == ERR_OK && page_count(pg) > 0
+				? page_entry(pg, 0)->event.created
+				: -1;
+	page_reset(pg);
+	if (e == ERR_DEADLOCK && w->g.tx->lacks_chunk)
+		e = ERR_OFFLOADED;
+	w->g.tx->lacks_chunk = false;
+	return e == ERR_DEADLOCK || e == ERR_RECOVERY ? e : ERR_OK;
+}
+
 /* A group that began at the end needs no clock to know what is new. */
 static enum err
 count_live(struct walk *w, struct status *st)
@@ -298,6 +321,7 @@ report_group(struct walk *w)
 	w->found++;
 	if ((e = count_backlog(&g->feed, s->next, &st.behind)) == ERR_OK &&
 	    (e = find_processed(g, &st)) == ERR_OK &&
+	    (e = find_pending_since(w, &st, pg)) == ERR_OK &&
 	    (e = count_live(w, &st)) == ERR_OK &&
 	    (e = count_parked(w, &st)) == ERR_OK &&
 	    (e = in_flight_read(g, w->query, &st, pg)) == ERR_OK)

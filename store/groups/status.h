@@ -53,6 +53,11 @@ struct status {
 	 * or not, up to its live buffer size.  Estimated as behind is.
 	 */
 	uint32_t live;
+	/*
+	 * If the query wants it: when the oldest event that is not done was
+	 * written, in ticks.  0: there is none; -1: unknown.
+	 */
+	int64_t pending_since;
 	/* These three if the query wants the parked history. */
 	int64_t parked_since; /* when the oldest was, in ticks; 0: none is */
 	uint64_t ever_parked;
@@ -110,6 +115,7 @@ struct status_query {
 	bool wants_oldest;
 	bool wants_parked_history;
 	bool wants_live;
+	bool wants_pending_since;
 	void (*begin)(void *arg); /* called before, and again if what was read
 				     does not count: forget it */
 	status_each_f *each;

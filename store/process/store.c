@@ -26,6 +26,7 @@
 #include "store/bdb/txn.h"
 #include "store/process/custody.h"
 #include "store/process/ipc/agent_link.h"
+#include "store/process/ipc/control.h"
 #include "store/process/role.h"
 #include "store/process/stats/tally.h"
 #include "store/process/store.h"
@@ -43,9 +44,7 @@
 #define UNWIND_MS       100  /* of these, after all is interrupted */
 #define REST_MS         1000 /* for those of other processes */
 #define LOOK_REST_MS    2
-#define NUDGE_EVERY_MS  2    /* until the resident thread has ended */
-#define RECOVERY_MS     2000 /* for the agent to begin anew */
-#define LOOK_AGAIN_MS   10   /* whether the agent has begun anew */
+#define NUDGE_EVERY_MS  2 /* until the resident thread has ended */
 
 struct store {
 	atomic_uint bucket_waiters;
@@ -57,6 +56,8 @@ struct store {
 	struct writer *writer;
 	struct agent_link *agent_link;
 	pthread_t resident;
+	bool has_resident;
+	atomic_bool is_detached;
 	bool is_adopted; /* env is the agent's */
 	atomic_bool inside;
 	atomic_llong lost_since; /* in clock_mono_ms(); 0: it is not */
@@ -204,6 +205,8 @@ store_await(struct store *st, int64_t deadline)
 
 	if (store_is_open(st))
 		return ERR_OK;
+	for (; atomic_load(&st->is_detached); deadline = store_deadline(st))
+		clock_sleep_ms(RETRY_MS);
 	mutex_lock(&st->mutex);
 	while (!store_is_open(st) && !seems_lost(st) &&
 	       clock_mono_ms() < deadline) {
@@ -333,19 +336,6 @@ shut_gate(struct store *st)
 		end_process(st);
 }
 
-/*
- * Ends early when the agent dismisses us or dies: the next agent kills a
- * process that is slow to detach.
- */
-static void
-sleep_while_vouched(struct store *st, int64_t ms)
-{
-	int64_t deadline = clock_mono_ms() + ms;
-
-	while (custody_vouched(st->custody) && clock_mono_ms() < deadline)
-		clock_sleep_ms(LOOK_AGAIN_MS);
-}
-
 static void
 leave_custody(struct store *st)
 {
@@ -353,27 +343,24 @@ leave_custody(struct store *st)
 	custody_leave(st->custody);
 }
 
-/*
- * Whether the regions are in memory that only the agent reaches, as from
- * another container: then it is asked for files.  An agent that has just ended
- * looks the same for a moment.
- */
-static bool
-lacks_regions(struct store *st)
+/* Only in custody, so that no recovery replaces the regions meanwhile. */
+static enum err
+join_environment(struct store *st, const struct env_options *o)
 {
-	const char *dir = st->options.conf->data;
-	int error;
+	int fds[REGIONS_MAX];
+	size_t n;
+	enum err e;
 
-	if (!regions_are_out_of_reach(dir))
-		return false;
-	sleep_while_vouched(st, RETRY_FAILED_MS);
-	if (!custody_vouched(st->custody) || !regions_are_out_of_reach(dir))
-		return false;
-	log_warn("store", "cannot access the agent's shared memory; asking the "
-			  "agent to use files instead");
-	if ((error = regions_refuse_memory(dir)) != 0)
-		log_error("store", "%s: %s", dir, strerror(error));
-	return error == 0;
+	if (!regions_are_out_of_reach(o->dir))
+		return env_open(&st->env, o);
+	if ((n = control_get_regions(o->dir, fds, REGIONS_MAX)) == 0)
+		return ERR_UNAVAILABLE;
+	regions_borrow(fds, n);
+	e = env_open(&st->env, o);
+	regions_borrow(NULL, 0);
+	while (n-- > 0)
+		close(fds[n]);
+	return e;
 }
 
 static enum err
@@ -388,12 +375,8 @@ go_inside(struct store *st)
 	if ((e = custody_enter(st->custody, st->options.program)) != ERR_OK)
 		return e;
 	atomic_store(&st->inside, true);
-	if ((e = env_open(&st->env, &o)) != ERR_OK) {
+	if ((e = join_environment(st, &o)) != ERR_OK) {
 		atomic_store(&st->is_paused, false);
-		if (lacks_regions(st)) {
-			custody_report(st->custody, false);
-			sleep_while_vouched(st, RECOVERY_MS);
-		}
 		leave_custody(st);
 		return e;
 	}
@@ -539,6 +522,18 @@ make_store(struct store **out, const struct store_options *o)
 	return e;
 }
 
+bool
+store_attach(struct store *st)
+{
+	assert(!st->has_resident && !st->is_adopted);
+	atomic_store(&st->stopping, false);
+	atomic_store(&st->is_detached, false);
+	st->has_resident = pthread_create(&st->resident, NULL, reside, st) == 0;
+	if (!st->has_resident)
+		log_error("store", "cannot start a thread");
+	return st->has_resident;
+}
+
 enum err
 store_open(struct store **out, const struct store_options *o)
 {
@@ -548,11 +543,10 @@ store_open(struct store **out, const struct store_options *o)
 	if ((e = make_store(&st, o)) != ERR_OK)
 		return e;
 	st->writer = writer_new(st);
-	if (pthread_create(&st->resident, NULL, reside, st) == 0) {
+	if (store_attach(st)) {
 		*out = st;
 		return ERR_OK;
 	}
-	log_error("store", "cannot start a thread");
 	writer_free(&st->writer);
 	free_store(st);
 	return ERR_IO;
@@ -587,11 +581,24 @@ store_shut(struct store *st, int64_t ms)
 static void
 end_resident(struct store *st)
 {
+	if (!st->has_resident)
+		return;
+	st->has_resident = false;
 	atomic_store(&st->stopping, true);
 	while (pthread_tryjoin_np(st->resident, NULL) == EBUSY) {
 		pthread_kill(st->resident, SIGUSR2);
 		clock_sleep_ms(NUDGE_EVERY_MS);
 	}
+}
+
+/* Unlike shut_gate(), it lets long transactions finish. */
+void
+store_detach(struct store *st)
+{
+	atomic_store(&st->is_detached, true);
+	atomic_store(&st->shut, true);
+	drain(st, st->options.patience_ms);
+	end_resident(st);
 }
 
 void
@@ -602,8 +609,7 @@ store_close(struct store **stp)
 	if (st == NULL)
 		return;
 	writer_free(&st->writer);
-	if (!st->is_adopted)
-		end_resident(st);
+	end_resident(st);
 	free_store(st);
 	*stp = NULL;
 }

@@ -136,4 +136,11 @@ struct writer *store_writer(struct store *);
 /* This process's connections to its agent, in a cluster. */
 struct agent_link *store_agent_link(struct store *);
 
+/*
+ * Leave the environment, and join it again.  In between, the process may be
+ * suspended or killed, and other threads' operations wait.  False: logged.
+ */
+void store_detach(struct store *);
+bool store_attach(struct store *);
+
 #endif

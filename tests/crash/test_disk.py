@@ -265,7 +265,7 @@ def test_make_run_refuses_data_it_cannot_write(boxed):
     make_read_only(node, True)
     node.launch()
     assert node.process.wait(START_SECONDS) == 1
-    assert "cannot create the data folder" in node.output
+    assert "its volume is read-only" in node.output
     make_read_only(node, False)
     node.start()
     assert takes_appends(node)

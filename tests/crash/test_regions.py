@@ -2,7 +2,7 @@
 
 import subprocess
 
-from node import BUILD, START_SECONDS, wait_until
+from node import BUILD, START_SECONDS
 
 
 def regions_of(node):
@@ -29,13 +29,10 @@ def test_a_node_that_stops_leaves_none_of_it(node_factory):
     assert regions_of(node) == []
 
 
-def test_who_cannot_reach_it_gets_files(node_factory):
+def test_who_cannot_follow_the_links_gets_it_from_the_agent(node_factory):
     node = node_factory()
     assert node.append("kept", {}).status == 201
     done = rillctl_elsewhere(node, "verify")
     assert done.returncode == 0, done.stdout
-    assert "asking the agent to use files" in done.stdout
-    assert not any(region.is_symlink() for region in regions_of(node))
-    wait_until(lambda: node.append("kept", {}).status == 201, START_SECONDS,
-               "the worker is inside again")
-    assert "asking" not in rillctl_elsewhere(node, "verify").stdout
+    assert all(region.is_symlink() for region in regions_of(node))
+    assert node.output.count("recovered in") == 1

@@ -102,7 +102,7 @@ LEFTOVERS = {
 }
 # Those that hold nothing which must survive.
 PASSING = ["master", "master.new", "agent.lock", "env.lock", "workers",
-           "wakeup.3", "tally.2", "history.1", "clients.1", "consumers.lock",
+           "recent_log.1", "wakeup.3", "tally.2", "history.1", "clients.1", "consumers.lock",
            "__db.001", "__db.002", "__db.003",
            "__db.register"]
 

@@ -54,7 +54,7 @@ class Container:
     def mount_arguments(self, hosts):
         for target, source in self.image.borrowed.items():
             yield from (source, target, "ro")
-        mounts = [Mount(self.folder / f"volume{n}", path, is_volume=True)
+        mounts = [Mount(self.folder / f"{n:064x}/_data", path, is_volume=True)
                   for n, path in enumerate(self.image.volumes)]
         mounts += [Mount(hosts, "/etc/hosts", "ro"), *self.service.mounts]
         for target, mount in sorted({each.target: each for each in mounts}.items()):

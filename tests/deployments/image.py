@@ -40,7 +40,7 @@ class Image:
         self.entrypoint = json.loads(stage["ENTRYPOINT"][0])
         self.health_check = json.loads(stage["HEALTHCHECK"][0].partition("CMD")[2])
         self.environment = dict(line.split("=", 1) for line in stage["ENV"])
-        self.volumes = stage["VOLUME"]
+        self.volumes = " ".join(stage["VOLUME"]).split()
         self.borrowed = {}  # {a folder in containers, read-only: its source, for enter_root.sh}
         self.root = pathlib.Path(os.environ.get("RILL_IMAGE_ROOT", folder / "root"))
         if "RILL_IMAGE_ROOT" not in os.environ:

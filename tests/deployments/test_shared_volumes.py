@@ -47,8 +47,6 @@ def test_checking_a_killed_nodes_volume_leaves_the_running_node_alone(docker, tw
 def test_the_agent_does_not_kill_by_another_containers_process_id(docker):
     docker(f"{RUN} --name a -v a:/var/lib/rill rill")
     node = docker.deployment["a"]
-    # This has the node keep its regions in files, so that the import gets in at once.
-    docker("docker run --rm -v a:/other --entrypoint rillctl rill verify --data /other")
     gateway = int((docker.volumes / "a/run/rill-gateway.pid").read_text())
     with subprocess.Popen(
             ["nsenter", f"--target={node.pid}", "--mount", "--root", "--wdns=/",
@@ -64,3 +62,13 @@ def test_the_agent_does_not_kill_by_another_containers_process_id(docker):
             other.kill()
     assert f"rillctl pid={gateway} in another container did not detach" in node.output
     wait_until(node.is_healthy, START_SECONDS, "the node serves again")
+
+
+def test_a_second_container_disturbs_nothing(docker):
+    docker(f"{RUN} --name a -v a:/var/lib/kurrentdb rill")
+    for command in "status", "verify", "export", "backup /backup":
+        docker("docker run --rm -v a:/data -v backup:/backup --entrypoint rillctl rill "
+               f"--data /data {command}")
+    docker.append("a", "later", "{}")
+    assert docker.deployment["a"].output.count("recovered in") == 1
+    assert {path.lstat().st_uid for path in (docker.volumes / "a").rglob("*")} == {1001}

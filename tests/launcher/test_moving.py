@@ -6,6 +6,7 @@ RILL_KILLS is how many moves are killed at a random moment; RILL_SEED chooses th
 import base64
 import fcntl
 import hashlib
+import json
 import os
 import random
 import shutil
@@ -62,6 +63,13 @@ def test_events_keep_their_positions_and_kurrentdb_its_files(start, db):
     again = start()
     assert history_of(again) == LONG[:100] + "!" and MOVING not in again.output
     assert files_of(db) == before and not (db / "rill/moving").exists()
+
+
+def test_a_move_keeps_to_the_logs_format(start, db):
+    Volume(db).live(LONG[:10])
+    node = start("--log-console-format=Json")
+    node.stop()
+    assert "rillctl" in {json.loads(line)["Program"] for line in node.output.splitlines()}
 
 
 def test_a_real_folder_moves_in(launch, db):

@@ -40,7 +40,7 @@ def test_the_start_copies_only_what_the_passes_have_left(start: Callable, volume
     move_ahead(volume)
     volume.live("xyz")
     node = start()
-    assert "\n3 events written, 0 already present" in node.output
+    assert "move: 3 events written, 0 already present" in node.output
     assert history_of(node) == OLD + OLD + "xyz"
     assert node.append("log", "!").status == 201
     assert not (volume.path / "rill/moving").exists()
@@ -88,7 +88,7 @@ def test_a_start_that_comes_too_early_keeps_the_copy(start: Callable, volume: Vo
     with volume.running():
         assert start(until="still running").process.wait(START_SECONDS) == 1
     volume.live("x")
-    assert "\n1 events written" in start().output
+    assert "move: 1 events written" in start().output
 
 
 def test_a_store_that_has_served_is_left_alone(start: Callable, volume: Volume) -> None:

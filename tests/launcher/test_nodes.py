@@ -120,7 +120,7 @@ def test_the_printed_dev_certificate_is_trusted_and_lasts(launch, db):
     first = launch(db, "--dev")
     with open(re.search(r"tlsCaFile=(\S+)", first.output)[1], "rb") as file:
         authority = file.read()
-    for command in re.findall(r"^  (curl .*)$", first.output, re.M):
+    for command in re.findall(r"rill:   (curl .*)$", first.output, re.M):
         subprocess.run(command + " --fail", shell=True, check=True, capture_output=True)
     assert first.stop() == 0
     again = launch(db, "--dev")
@@ -150,7 +150,7 @@ def test_the_printed_commands_fit_an_own_certificate(launch, tmp_path, is_self_s
     assert ("send clients to https://a.other.example (" in node.output) == is_self_signed
     read = [subprocess.run(command + " --fail --noproxy '*'", shell=True, check=True,
                            capture_output=True).stdout
-            for command in re.findall(r"^  (curl .*)$", node.output, re.M)]
+            for command in re.findall(r"rill:   (curl .*)$", node.output, re.M)]
     assert b"world" in read[1]
 
 

@@ -247,4 +247,5 @@ def test_its_page_has_the_options_that_it_has(rill):
 def test_it_tells_the_version_that_a_node_has(rill, node):
     said = subprocess.run([rill, "--version"], capture_output=True, text=True,
                           check=True).stdout
-    assert said == f"rill {node.request('GET', '/info').json()['rillVersion']}\n"
+    assert said.splitlines() == [f"rill {node.request('GET', '/info').json()['rillVersion']}",
+                                 "KurrentDB version 26.1.0 is what Rill is compatible with"]

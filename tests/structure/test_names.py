@@ -43,4 +43,6 @@ def test_no_program_defines_a_function_of_the_c_library():
     library = ctypes.CDLL("libc.so.6")
     defined = matches(r"^(?!static\b)\w[\w *]*\n(\w+)\(")
     assert "main" in defined
-    assert {name: files for name, files in defined.items() if hasattr(library, name)} == {}
+    assert {name: files for name, files in defined.items() if hasattr(library, name)} == {
+        # These must reach Berkeley DB: the file says why.
+        f"pthread_rwlock_{kind}lock": {"store/bdb/shared_latch.c"} for kind in ("rd", "wr")}

@@ -4,7 +4,10 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/connectors/queries.h"
+#include "fcgi/service/sidecar.h"
 #include "lib/array_size.h"
+#include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/identity.h"
 #include "lib/json/object.h"
 #include "lib/prometheus.h"
@@ -80,6 +83,10 @@ connectors_print_metrics(struct prometheus *p, const struct request *r)
 	struct connector_figures f = {.request = r, .by_id = json_object()};
 	size_t i;
 
+	prometheus_gauge(p, "connector_service_up",
+	    "1 if rill-connector runs on this node.");
+	prometheus_int(p, "",
+	    sidecar_is_running(r->server->conf->data, DATA_CONNECTOR_SOCKET));
 	if (connector_list(r->server->store, CONNECTOR_DEFINITIONS, add_figures,
 		&f) == ERR_OK) {
 		prometheus_gauge(p, "connectors_failing",

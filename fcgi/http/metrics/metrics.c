@@ -1,14 +1,13 @@
-/*
- * metrics - /metrics: Rill's own names, and then kurrentdb_names.h.
- */
 #include "config.h"
 
+#include <openssl/err.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "fcgi/http/caching.h"
 #include "fcgi/http/metrics/connectors.h"
 #include "fcgi/http/metrics/kurrentdb_names.h"
+#include "fcgi/http/metrics/metrics.h"
 #include "fcgi/http/response.h"
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/meter.h"
@@ -17,9 +16,15 @@
 #include "fcgi/service/stats/inventory.h"
 #include "fcgi/service/stats/snapshot.h"
 #include "fcgi/service/stats/statistics.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/config/cluster.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/identity.h"
+#include "lib/json/object.h"
 #include "lib/prometheus.h"
+#include "lib/tls/bundle.h"
 #include "store/process/job_progress.h"
 #include "store/process/problems.h"
 #include "store/process/stats/backup_status.h"
@@ -66,6 +71,28 @@ print_requests(struct prometheus *p, const struct tally_sums *sums)
 	    sums->timed_us[TALLY_READ]);
 	prometheus_buckets(p, "what=\"append\"", sums->buckets[TALLY_APPEND],
 	    sums->timed_us[TALLY_APPEND]);
+}
+
+static void
+print_appends(struct prometheus *p, const struct tally_sums *sums)
+{
+	static const char *const protocols[] = {"http", "grpc", "tcp"};
+	static const char *const results[] = {
+	    "written", "conflict", "rejected", "failed"};
+	const struct tally_times *t;
+	char labels[LABELS_SIZE];
+	size_t i, k;
+
+	prometheus_histogram(p, "append_seconds",
+	    "Time from an append's arrival at the worker to its result.");
+	for (i = 0; i < TALLY_PROTOCOLS; i++)
+		for (k = 0; k < TALLY_RESULTS; k++) {
+			t = &sums->appends[i][k];
+			snprintf(labels, sizeof(labels),
+			    "protocol=\"%s\",result=\"%s\"", protocols[i],
+			    results[k]);
+			prometheus_buckets(p, labels, t->buckets, t->us);
+		}
 }
 
 static void
@@ -149,6 +176,55 @@ print_backup(struct prometheus *p, const char *dir)
 	    "Size of the segments that only the bucket has.");
 	if (is_on)
 		prometheus_int(p, "", s.offloaded_bytes);
+}
+
+/* cluster-agent/jobs/backup_archivist.c writes the file. */
+static void
+print_last_backup(struct prometheus *p, const char *dir)
+{
+	char *path = xasprintf("%s/" DATA_BACKED_UP, dir);
+	json_t *last = json_load_file(path, 0, NULL);
+	const bool has_failed = json_is_string(json_object_get(last, "error"));
+	const char *time =
+	    object_text(last, has_failed ? "lastSuccessAt" : "endedAt");
+	int64_t ticks;
+
+	prometheus_gauge(p, "backup_last_success_timestamp_seconds",
+	    "When the last successful backup to a folder ended.");
+	if (clock_parse(&ticks, slice_str(time)))
+		prometheus_int(p, "", (uint64_t)ticks / CLOCK_TICKS_PER_S);
+	prometheus_gauge(p, "backup_last_failed",
+	    "1 if the last backup was requested over HTTP, and failed.");
+	if (last != NULL)
+		prometheus_int(p, "", has_failed);
+	json_decref(last);
+	free(path);
+}
+
+static void
+print_expiry(struct prometheus *p, const char *path)
+{
+	struct bundle b = {0};
+	struct tm expiry;
+
+	prometheus_gauge(p, "cluster_certificate_expiry_timestamp_seconds",
+	    "When the certificate in the cluster section expires.");
+	if (bundle_read(&b, path) == NULL && sk_X509_num(b.certificates) > 0 &&
+	    ASN1_TIME_to_tm(
+		X509_get0_notAfter(sk_X509_value(b.certificates, 0)),
+		&expiry) == 1)
+		prometheus_int(p, "", (uint64_t)timegm(&expiry));
+	bundle_fini(&b);
+	ERR_clear_error();
+}
+
+/* What an operator must renew in time. */
+static void
+print_renewals(struct prometheus *p, const struct conf *c)
+{
+	print_last_backup(p, c->data);
+	if (c->cluster != NULL && c->cluster->certificate_file != NULL)
+		print_expiry(p, c->cluster->certificate_file);
 }
 
 static void
@@ -268,6 +344,8 @@ print_machine(struct prometheus *p, const struct snapshot *s)
 static const struct inventory_family of_groups[] = {
     {"group_lag_messages", prometheus_gauge, INVENTORY_LAG,
 	"Messages that the group has yet to deliver, including retries."},
+    {"group_lag_seconds", prometheus_gauge, INVENTORY_LAG_AGE,
+	"Age of the oldest event that is neither acknowledged nor parked."},
     {"group_in_flight_messages", prometheus_gauge, INVENTORY_IN_FLIGHT,
 	"Messages delivered but not yet acknowledged."},
     {"group_parked_messages", prometheus_gauge, INVENTORY_PARKED,
@@ -284,6 +362,8 @@ static const struct inventory_family of_groups[] = {
 static const struct inventory_family of_projections[] = {
     {"projection_progress_ratio", prometheus_gauge, INVENTORY_PROGRESS,
 	"How much of its source the projection has handled."},
+    {"projection_stalled", prometheus_gauge, INVENTORY_STALLED,
+	"1 if the projection is enabled, but no projector runs it."},
     {"projection_events", prometheus_counter, INVENTORY_HANDLED,
 	"Events handled since the projection was last started."},
     {.name = NULL},
@@ -322,6 +402,7 @@ print_statistics(
 	struct inventory *inventory = NULL;
 
 	print_requests(p, &s->sums);
+	print_appends(p, &s->sums);
 	print_counts(p, s);
 	print_backlogs(p, s);
 	if (s->is_open)
@@ -335,30 +416,34 @@ print_statistics(
 	free(inventory);
 }
 
-/*
- * A failing store does not fail the scrape: that is when it is needed most.
- * The caller is barred if the accounts could not be read: see worker/route.c.
- */
-static void
-metrics(struct request *r)
+/* The caller is barred if the accounts could not be read: see route.c. */
+void
+metrics_scrape(struct request *r)
 {
 	struct prometheus p = {.buf = &r->reply.body,
 	    .prefix = "rill_",
 	    .total = "_total",
 	    .limits_us = tally_limits_us,
 	    .nlimits = TALLY_LIMITS};
-	const bool is_verified = !identity_is_barred(r->who);
 	struct snapshot s;
 
-	if (is_verified && !statistics_may_read(r))
-		return;
 	snapshot_take(&s, r->server);
 	print_state(&p, &s);
 	print_problems(&p, r->server);
 	print_jobs(&p, r->server->conf->data);
 	print_backup(&p, r->server->conf->data);
-	if (is_verified)
+	print_renewals(&p, r->server->conf);
+	buf_add_str(p.buf, s.gateway.text);
+	if (!identity_is_barred(r->who))
 		print_statistics(&p, r, &s);
+}
+
+static void
+metrics(struct request *r)
+{
+	if (!identity_is_barred(r->who) && !statistics_may_read(r))
+		return;
+	metrics_scrape(r);
 	r->http->content_type = PROMETHEUS_TYPE;
 	caching_for_metrics(r);
 }

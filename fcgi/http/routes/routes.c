@@ -7,11 +7,12 @@
 #include "lib/array_size.h"
 #include "lib/log.h"
 
-extern const struct resource http_info_routes[], http_indexes_routes[],
-    http_projections_routes[], http_stats_routes[], http_metrics_routes[],
-    http_admin_routes[], http_gossip_routes[], http_clients_routes[],
-    http_export_routes[], http_access_routes[], http_all_routes[],
-    http_stream_routes[], http_parked_routes[], http_group_control_routes[],
+extern const struct resource http_info_routes[], http_options_routes[],
+    http_log_routes[], http_indexes_routes[], http_projections_routes[],
+    http_stats_routes[], http_metrics_routes[], http_admin_routes[],
+    http_gossip_routes[], http_clients_routes[], http_export_routes[],
+    http_access_routes[], http_all_routes[], http_stream_routes[],
+    http_parked_routes[], http_group_control_routes[],
     http_group_history_routes[], http_groups_routes[], http_users_routes[],
     http_health_routes[], http_query_routes[], http_event_search_routes[],
     http_tag_rules_routes[], http_erase_routes[], http_auto_scavenge_routes[],
@@ -24,16 +25,17 @@ extern const struct resource http_info_routes[], http_indexes_routes[],
  * before a group's count, which can be any word.
  */
 static const struct resource *const tables[] = {http_info_routes,
-    http_indexes_routes, http_projections_routes, http_stats_routes,
-    http_metrics_routes, http_admin_routes, http_gossip_routes,
-    http_clients_routes, http_export_routes, http_access_routes,
-    http_all_routes, http_stream_routes, http_parked_routes,
-    http_group_control_routes, http_group_history_routes, http_groups_routes,
-    http_users_routes, http_health_routes, http_query_routes,
-    http_event_search_routes, http_tag_rules_routes, http_auto_scavenge_routes,
-    http_erase_routes, http_oauth_routes, http_connectors_routes,
-    http_connector_runtime_routes, http_user_indexes_routes,
-    http_index_runtime_routes, http_search_routes, http_sizes_routes};
+    http_options_routes, http_log_routes, http_indexes_routes,
+    http_projections_routes, http_stats_routes, http_metrics_routes,
+    http_admin_routes, http_gossip_routes, http_clients_routes,
+    http_export_routes, http_access_routes, http_all_routes, http_stream_routes,
+    http_parked_routes, http_group_control_routes, http_group_history_routes,
+    http_groups_routes, http_users_routes, http_health_routes,
+    http_query_routes, http_event_search_routes, http_tag_rules_routes,
+    http_auto_scavenge_routes, http_erase_routes, http_oauth_routes,
+    http_connectors_routes, http_connector_runtime_routes,
+    http_user_indexes_routes, http_index_runtime_routes, http_search_routes,
+    http_sizes_routes};
 
 /* For paths that may only look as if they named an event. */
 #define ABOUT_SLASHES " Write a slash in a stream name as %2F."

@@ -236,3 +236,13 @@ front_trust_filter(struct request *r)
 		r->headers[HEADER_REMOTE_PORT] = absent;
 	}
 }
+
+bool
+front_trust_is_gateway(struct front_trust *t, int fd)
+{
+	const struct front_peer peer = front_peer_of(fd);
+
+	return t != NULL &&
+	       (granted_level(t, &peer) == FRONT_GATEWAY ||
+		   own_level(t, &peer, FRONT_GATEWAY) == FRONT_GATEWAY);
+}

@@ -51,4 +51,7 @@ enum front_level front_trust_check(const struct request *);
 /* Remove the parameters that request->front_level does not allow. */
 void front_trust_filter(struct request *);
 
+/* Whether a socket's other end may speak as the gateway.  Accepts NULL. */
+bool front_trust_is_gateway(struct front_trust *, int fd);
+
 #endif

@@ -297,7 +297,7 @@ streaming_cut_off(struct request *r)
 	if (all.n - p->sent <= OUTPUT_SMALL && p->has_ended) {
 		buf_add_slice(&rest, slice_from(all, p->sent));
 	} else {
-		log_about(r->id);
+		log_about(r->id, r->trace.trace_id);
 		log_warn("request",
 		    "ended: its client has read nothing for %u s while others "
 		    "wait for memory (stall_seconds, max_unsent_mb)",

@@ -188,7 +188,7 @@ void
 suspension_add(struct request *r)
 {
 	assert(r->wait.has_slot);
-	log_about(NULL);
+	log_about(NULL, NULL);
 	if (r->streaming.is_broken || is_disconnected(r)) {
 		request_free(&r);
 		return;

@@ -626,7 +626,7 @@ reply_append(struct batch_call *b, struct batch_append *a)
 	b->codec->reply(b->request, a);
 	a->has_reply = true;
 	callers_move(b->request, 1, 0);
-	meter_note_append(b->request, a->arrived_us, e != ERR_OK);
+	meter_note_append(b->request, a->arrived_us, e);
 }
 
 /* Append the results that there are to the reply's body. */

@@ -23,10 +23,11 @@
 #define FCGI_SERVICE_PROJECTIONS_PROJECTOR_H
 
 /* The error text when it does not answer. */
-#define PROJECTOR_MISSING                                                      \
-	"rill-projector is not running on this node. With rill or the image, " \
-	"add --run-projections=All; it needs nodejs. With systemd, see "       \
-	"\"systemctl status rill-projector\", or install the package "         \
+#define PROJECTOR_MISSING                                                  \
+	"rill-projector is not running on this node, or cannot reach it. " \
+	"With rill or the image, "                                         \
+	"add --run-projections=All; it needs nodejs. With systemd, see "   \
+	"\"systemctl status rill-projector\", or install the package "     \
 	"rill-projections."
 
 #endif

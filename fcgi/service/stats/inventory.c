@@ -91,12 +91,19 @@ set_places(double *f, const struct status *s)
 	}
 }
 
+static double
+seconds_since(int64_t ticks)
+{
+	const int64_t age = clock_now_ticks() - ticks;
+
+	return ticks > 0 && age > 0 ? (double)age / CLOCK_TICKS_PER_S : 0;
+}
+
 static enum err
 add_group(void *arg, const struct status *s)
 {
 	struct walk *w = arg;
 	double *f = add_item(w, &w->inventory->groups, s->name, s->stream);
-	int64_t age = clock_now_ticks() - s->parked_since;
 
 	if (w->sums)
 		add_to_sums(&w->inventory->sums, s);
@@ -105,9 +112,10 @@ add_group(void *arg, const struct status *s)
 	f[INVENTORY_LAG] = (double)status_backlog(s);
 	f[INVENTORY_IN_FLIGHT] = s->in_flight;
 	f[INVENTORY_PARKED] = (double)s->parked;
-	f[INVENTORY_PARKED_AGE] = s->parked_since > 0 && age > 0
-				      ? (double)age / CLOCK_TICKS_PER_S
-				      : 0;
+	f[INVENTORY_PARKED_AGE] = seconds_since(s->parked_since);
+	f[INVENTORY_LAG_AGE] = s->pending_since < 0
+				   ? (double)NAN
+				   : seconds_since(s->pending_since);
 	f[INVENTORY_EVER_PARKED] = (double)s->ever_parked;
 	f[INVENTORY_UNPARKINGS] = (double)s->unparkings;
 	f[INVENTORY_CONSUMERS] = (double)s->nconsumers;
@@ -121,6 +129,7 @@ walk_groups(struct walk *w, const struct identity *who)
 {
 	struct status_query all = {.who = who,
 	    .wants_parked_history = w->lists,
+	    .wants_pending_since = w->lists,
 	    .begin = forget_groups,
 	    .each = add_group,
 	    .arg = w};
@@ -158,6 +167,7 @@ add_projection(void *arg, const struct projection_status *p)
 	f[INVENTORY_RUNNING] = is_running;
 	f[INVENTORY_FAULTED] = is_faulted;
 	f[INVENTORY_STOPPED] = !is_running && !is_faulted;
+	f[INVENTORY_STALLED] = slice_is(p->status, "Stopped (Enabled)");
 	f[INVENTORY_PROGRESS] = p->progress > 0 ? p->progress / 100 : 0;
 	f[INVENTORY_HANDLED] = (double)p->handled_since;
 	f[INVENTORY_STATE_SIZE] = (double)p->state_size;

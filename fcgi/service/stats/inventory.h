@@ -21,7 +21,8 @@ struct request;
 #define INVENTORY_MAX 1000 /* in each list */
 
 enum inventory_group_figure {
-	INVENTORY_LAG, /* messages that consumers have yet to get */
+	INVENTORY_LAG,     /* messages that consumers have yet to get */
+	INVENTORY_LAG_AGE, /* in seconds */
 	INVENTORY_IN_FLIGHT,
 	INVENTORY_PARKED,
 	INVENTORY_PARKED_AGE, /* of the oldest, in seconds */
@@ -42,6 +43,7 @@ enum inventory_projection_figure {
 	INVENTORY_RUNNING, /* one of these three is 1 */
 	INVENTORY_STOPPED,
 	INVENTORY_FAULTED,
+	INVENTORY_STALLED,  /* stopped, although it is enabled */
 	INVENTORY_PROGRESS, /* 0 to 1 */
 	INVENTORY_HANDLED,  /* events since it was started */
 	INVENTORY_STATE_SIZE

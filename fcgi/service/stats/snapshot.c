@@ -1,15 +1,24 @@
 #include "config.h"
 
+#include <stdlib.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
+#include "fcgi/server/fastcgi/front_trust.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/members.h"
 #include "fcgi/service/stats/snapshot.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/mutex.h"
+#include "lib/net/unix_socket.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
+
+#define GATEWAY_TIMEOUT_S 1
+#define SERIES(name)      "\nrill_gateway_tcp_" name " "
 
 #define SAMPLE_MS 1000
 
@@ -23,6 +32,7 @@ static struct {
 	struct procfs_processes processes;
 	struct procfs_machine machine;
 	struct tally_sums sums;
+	uint64_t tcp_received, tcp_sent;
 	struct snapshot_sampled result;
 } last = {.mutex.lock = PTHREAD_MUTEX_INITIALIZER};
 
@@ -48,6 +58,10 @@ find_rates(const struct snapshot *s, int64_t now_ms)
 	    100 * rate_of((double)(m->cpu_ticks - m->idle_ticks),
 		      (double)(old->cpu_ticks - old->idle_ticks),
 		      (double)m->cpu_ticks - (double)old->cpu_ticks);
+	out->seconds = seconds;
+	out->tcp_received =
+	    s->gateway.received - MIN(s->gateway.received, last.tcp_received);
+	out->tcp_sent = s->gateway.sent - MIN(s->gateway.sent, last.tcp_sent);
 	if (last.at_ms == 0)
 		return; /* the tally is older than the processes */
 	out->appends_per_s = rate_of(
@@ -101,9 +115,52 @@ take_sample(struct snapshot *s, const struct conf *c)
 		last.processes = s->processes;
 		last.machine = s->machine;
 		last.sums = s->sums;
+		last.tcp_received = s->gateway.received;
+		last.tcp_sent = s->gateway.sent;
 	}
 	s->sampled = last.result;
 	mutex_unlock(&last.mutex);
+}
+
+static int
+connect_gateway(int listen_fd)
+{
+	struct sockaddr_un own = {0};
+	socklen_t size = sizeof(own) - 1;
+	char name[UNIX_SOCKET_MAX_PATH];
+
+	if (getsockname(listen_fd, (struct sockaddr *)&own, &size) != 0 ||
+	    own.sun_family != AF_UNIX ||
+	    !unix_socket_companion(name, own.sun_path))
+		return -1;
+	return unix_socket_connect(
+	    unix_socket_abstract, name, GATEWAY_TIMEOUT_S);
+}
+
+static uint64_t
+find_value(const char *text, const char *series)
+{
+	const char *at = strstr(text, series);
+
+	return at != NULL ? strtoull(at + strlen(series), NULL, 10) : 0;
+}
+
+/* Any user could have taken the socket's name. */
+static void
+read_gateway(struct gateway_metrics *m, const struct server *server)
+{
+	const int fd = connect_gateway(server->listen_fd);
+	ssize_t n = 0;
+
+	if (fd >= 0 && front_trust_is_gateway(server->front_trust, fd))
+		n = recv(fd, m->text, sizeof(m->text) - 1, MSG_WAITALL);
+	if (fd >= 0)
+		close(fd);
+	m->text[n > 0 && m->text[n - 1] == '\n' ? n : 0] = '\0';
+	m->received = find_value(m->text, SERIES("received_bytes_total"));
+	m->sent = find_value(m->text, SERIES("sent_bytes_total"));
+	m->unanswered = find_value(m->text, SERIES("pending_request_bytes"));
+	m->unsent = find_value(m->text, SERIES("pending_response_bytes"));
 }
 
 void
@@ -121,5 +178,6 @@ snapshot_take(struct snapshot *s, struct server *server)
 	for (i = 0; i < s->living.npids; i++)
 		procfs_add_process(&s->processes, s->living.pids[i]);
 	procfs_read_machine(&s->machine);
+	read_gateway(&s->gateway, server);
 	take_sample(s, server->conf);
 }

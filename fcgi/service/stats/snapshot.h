@@ -25,8 +25,18 @@ struct snapshot_sampled {
 	double cpu; /* of the node's processes, in percent of one processor */
 	double machine_cpu; /* in percent of all processors */
 	double appends_per_s;
-	double writer_busy; /* percent of the time */
+	double seconds;                  /* since then */
+	uint64_t tcp_received, tcp_sent; /* bytes in that time */
+	double writer_busy;              /* percent of the time */
 	uint64_t http_connections, tcp_connections;
+};
+
+/* Empty unless a trusted gateway in this network namespace has answered. */
+struct gateway_metrics {
+	char text[8192]; /* in the format of Prometheus */
+
+	/* Bytes of the TCP protocol. */
+	uint64_t received, sent, unanswered, unsent;
 };
 
 struct snapshot {
@@ -38,6 +48,7 @@ struct snapshot {
 	uint64_t end;                      /* the next event's position */
 	struct procfs_processes processes; /* the agent and the workers */
 	struct procfs_machine machine;
+	struct gateway_metrics gateway;
 	struct snapshot_sampled sampled;
 
 	/* Of the process that answers. */

@@ -10,6 +10,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
+#include "lib/system/cgroup.h"
 
 bool
 statistics_may_read(struct request *r)
@@ -70,6 +71,37 @@ add_disk_traffic(struct statistics *s, const struct procfs_processes *p)
 }
 
 static void
+add_tcp(struct statistics *s, const struct snapshot *now)
+{
+	const struct gateway_metrics *g = &now->gateway;
+	const struct snapshot_sampled *lately = &now->sampled;
+	const uint64_t ms = (uint64_t)(lately->seconds * 1000);
+
+	add_number(s, "proc-tcp-connections", "Connections of TCP clients",
+	    now->sampled.tcp_connections);
+	add_real(s, "proc-tcp-receivingSpeed", "Received (bytes a second)",
+	    1000 * ratio(lately->tcp_received, ms));
+	add_real(s, "proc-tcp-sendingSpeed", "Sent (bytes a second)",
+	    1000 * ratio(lately->tcp_sent, ms));
+	add_number(s, "proc-tcp-pendingReceived", "Unanswered requests (bytes)",
+	    g->unanswered);
+	add_number(
+	    s, "proc-tcp-pendingSend", "Unread responses (bytes)", g->unsent);
+	add_number(s, "proc-tcp-inSend", "Unread responses (bytes)", g->unsent);
+	add_number(
+	    s, "proc-tcp-receivedBytesTotal", "Received (bytes)", g->received);
+	add_number(s, "proc-tcp-sentBytesTotal", "Sent (bytes)", g->sent);
+	add_number(s, "proc-tcp-receivedBytesSinceLastRun",
+	    "Received in the last interval (bytes)", lately->tcp_received);
+	add_number(s, "proc-tcp-sentBytesSinceLastRun",
+	    "Sent in the last interval (bytes)", lately->tcp_sent);
+	snprintf(add_statistic(s, "proc-tcp-measureTime",
+		     "Length of that interval", true),
+	    STATISTIC_SIZE, "%02u:%02u:%010.7f", (unsigned int)(ms / 3600000),
+	    (unsigned int)(ms / 60000 % 60), (double)(ms % 60000) / 1000);
+}
+
+static void
 add_processes(struct statistics *s, const struct snapshot *now)
 {
 	char started[CLOCK_TEXT_SIZE];
@@ -87,9 +119,10 @@ add_processes(struct statistics *s, const struct snapshot *now)
 	    now->processes.open_files);
 	add_real(s, "proc-cpu", "CPU use of all processes (% of one processor)",
 	    now->sampled.cpu);
+	add_real(s, "proc-cpuScaled", "CPU use (% of all processors)",
+	    now->sampled.cpu / cgroup_processors());
 	add_disk_traffic(s, &now->processes);
-	add_number(s, "proc-tcp-connections", "Connections of TCP clients",
-	    now->sampled.tcp_connections);
+	add_tcp(s, now);
 }
 
 static void
@@ -141,10 +174,25 @@ add_queues(struct statistics *s, const struct snapshot *now)
 	add_number(s, "es-queue-writer-lengthCurrentTryPeak",
 	    "Most appends in a recent commit",
 	    now->living.peaks[TALLY_PEAK_COMMIT_APPENDS]);
+	add_number(s, "es-queue-writer-lengthLifetimePeak",
+	    "Most appends in any commit", now->living.most_appends);
 	add_text(s, "es-queue-longPolls-queueName", "Name", "longPolls");
 	add_text(s, "es-queue-longPolls-groupName", "Group", "");
 	add_number(s, "es-queue-longPolls-length", "Waiting requests",
 	    (uint64_t)now->living.gauges[TALLY_WAITING]);
+}
+
+static void
+add_flushes(struct statistics *s, const struct tally_living *t)
+{
+	add_number(s, "es-writer-lastFlushSize", "Last commit size (bytes)",
+	    t->last_commit_bytes);
+	add_real(s, "es-writer-lastFlushDelayMs", "Last commit time (ms)",
+	    ratio(t->last_commit_us, 1000));
+	add_number(s, "es-writer-maxFlushSize", "Largest recent commit (bytes)",
+	    t->peaks[TALLY_PEAK_COMMIT_BYTES]);
+	add_real(s, "es-writer-maxFlushDelayMs", "Slowest recent commit (ms)",
+	    ratio(t->peaks[TALLY_PEAK_COMMIT_US], 1000));
 }
 
 static void
@@ -159,6 +207,7 @@ add_store(struct statistics *s, const struct snapshot *now)
 		    "Position of the next event", now->end);
 	}
 	add_queues(s, now);
+	add_flushes(s, &now->living);
 	add_real(s, "es-writer-meanFlushSize", "Mean commit size (bytes)",
 	    ratio(n[TALLY_EVENT_BYTES], n[TALLY_COMMITS]));
 	add_real(s, "es-writer-meanFlushDelayMs", "Mean commit time (ms)",

@@ -15,7 +15,7 @@ struct request;
 struct server;
 
 #define STATISTIC_SIZE 48
-#define STATISTICS_MAX 64
+#define STATISTICS_MAX 80
 
 struct statistic {
 	const char *key, *title; /* static */

@@ -5,10 +5,11 @@
 #include <sys/param.h>
 
 #include "lib/alloc.h"
+#include "lib/memory_limit.h"
 #include "lib/mutex.h"
 #include "store/bdb/caches/row_cache.h"
 
-#define BUCKETS 262144
+#define BYTES_PER_BUCKET 64
 
 /* In the ring, followed by the key and the value.  It never wraps around. */
 struct header {
@@ -32,6 +33,7 @@ struct row_cache {
 	uint64_t committed; /* the entries from here on are not known to be */
 	uint64_t *buckets;  /* links, by a key's hash */
 	char *ring;         /* NULL until a row comes, or without memory */
+	size_t size;        /* of the ring; a power of 2 */
 };
 
 struct row_cache *
@@ -41,6 +43,7 @@ row_cache_new(struct table_changes *changes)
 
 	mutex_init(&c->mutex);
 	c->changes = changes;
+	c->size = memory_limit_scale(ROW_CACHE_BYTES);
 	return c;
 }
 
@@ -86,20 +89,20 @@ row_cache_commit(struct row_cache *c, uint64_t ticket)
 static uint64_t *
 bucket_of(const struct row_cache *c, struct slice key)
 {
-	return &c->buckets[slice_hash(key) % BUCKETS];
+	return &c->buckets[slice_hash(key) & (c->size / BYTES_PER_BUCKET - 1)];
 }
 
 static bool
 find_row(const struct row_cache *c, struct cached_row *row)
 {
 	const uint64_t start =
-	    MAX(c->start[row->table], c->end - MIN(c->end, ROW_CACHE_BYTES));
+	    MAX(c->start[row->table], c->end - MIN(c->end, c->size));
 	const char *p;
 	struct header h;
 	uint64_t link;
 
 	for (link = *bucket_of(c, row->key); link > start; link = h.previous) {
-		p = c->ring + (link - 1) % ROW_CACHE_BYTES;
+		p = c->ring + ((link - 1) & (c->size - 1));
 		memcpy(&h, p, sizeof(h));
 		p += sizeof(h);
 		if (h.table == row->table &&
@@ -143,9 +146,10 @@ static bool
 has_memory(struct row_cache *c)
 {
 	if (c->buckets == NULL)
-		c->buckets = calloc(BUCKETS, sizeof(*c->buckets));
+		c->buckets =
+		    calloc(c->size / BYTES_PER_BUCKET, sizeof(*c->buckets));
 	if (c->buckets != NULL && c->ring == NULL)
-		c->ring = malloc(ROW_CACHE_BYTES);
+		c->ring = malloc(c->size);
 	return c->ring != NULL;
 }
 
@@ -156,12 +160,12 @@ add_row(struct row_cache *c, const struct cached_row *row)
 	const struct header h = {*bucket, (uint16_t)row->key.n,
 	    (uint16_t)row->value.n, (uint8_t)row->table, row->is_absent};
 	const size_t bytes = sizeof(h) + row->key.n + row->value.n,
-		     room = ROW_CACHE_BYTES - c->end % ROW_CACHE_BYTES;
+		     room = c->size - (c->end & (c->size - 1));
 	char *p;
 
 	if (bytes > room)
 		c->end += room;
-	p = c->ring + c->end % ROW_CACHE_BYTES;
+	p = c->ring + (c->end & (c->size - 1));
 	memcpy(p, &h, sizeof(h));
 	memcpy(p + sizeof(h), row->key.p, row->key.n);
 	if (row->value.n > 0)

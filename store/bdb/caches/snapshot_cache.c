@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "lib/memory_limit.h"
 #include "store/bdb/caches/snapshot_cache.h"
 
 #define SETS 32768
@@ -26,16 +27,21 @@ struct set {
 
 struct snapshot_cache {
 	struct undo_log *log;
-	struct set sets[SETS];
+	size_t nsets; /* a power of 2 */
+	struct set sets[];
 };
 
 struct snapshot_cache *
 snapshot_cache_new(struct undo_log *log)
 {
-	struct snapshot_cache *c = calloc(1, sizeof(*c));
+	const size_t n = memory_limit_scale(SETS);
+	struct snapshot_cache *c =
+	    calloc(1, sizeof(*c) + n * sizeof(struct set));
 
-	if (c != NULL)
-		c->log = log;
+	if (c == NULL)
+		return NULL;
+	c->log = log;
+	c->nsets = n;
 	return c;
 }
 
@@ -54,7 +60,7 @@ try_lock_set(struct snapshot_cache *c, struct slice key)
 
 	if (c == NULL || key.n == 0)
 		return NULL;
-	set = &c->sets[slice_hash(key) % SETS];
+	set = &c->sets[slice_hash(key) & (c->nsets - 1)];
 	return atomic_exchange_explicit(
 		   &set->is_busy, true, memory_order_acquire)
 		   ? NULL

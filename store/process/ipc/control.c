@@ -63,6 +63,8 @@ error_of(const char *word)
 #define HOLD_PATIENCE_MS 30000
 #define RELEASE_MS       2000
 
+#define REGIONS_TIMEOUT_S 1
+
 struct control_hold {
 	struct control_reader reader;
 };
@@ -307,4 +309,21 @@ control_release(struct control_hold **hp)
 		end_hold(&h->reader);
 	free(h);
 	*hp = NULL;
+}
+
+size_t
+control_get_regions(const char *dir, int *fds, size_t max)
+{
+	const int fd =
+	    unix_socket_connect(dir, DATA_AGENT_SOCKET, REGIONS_TIMEOUT_S);
+	size_t n = 0;
+
+	if (fd < 0)
+		return 0;
+	if (control_write(fd, json_pack("{ss}", "command", "regions")) ==
+	    ERR_OK)
+		while (n < max && (fds[n] = unix_socket_receive_fd(fd)) >= 0)
+			n++;
+	close(fd);
+	return n;
 }

@@ -69,6 +69,12 @@ bool control_is_held(const struct control_hold *);
 /* End the hold; waits until the agent knows.  Accepts NULL inside. */
 void control_release(struct control_hold **);
 
+/*
+ * Ask for the descriptors of the shared memory: see store/bdb/regions.h.
+ * Returns how many the caller must close; 0: the agent did not answer.
+ */
+size_t control_get_regions(const char *dir, int *fds, size_t max);
+
 /* For both sides. */
 
 /* What comes in on a socket, line by line.  Starts as {.fd = fd}. */

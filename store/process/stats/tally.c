@@ -18,7 +18,8 @@
 #define WORDS      (sizeof(struct tally_sums) / sizeof(uint64_t))
 #define WORD(name) (offsetof(struct tally_sums, name) / sizeof(uint64_t))
 
-#define SLOT_WORDS WORD(events_read)
+#define SLOT_WORDS  WORD(events_read)
+#define OLDER_WORDS WORD(appends) /* of a slot and its extension */
 
 /*
  * A peak has a word for each of the latest periods: the value, and above it the
@@ -39,7 +40,7 @@ struct slot {
 _Static_assert(SLOT_WORDS == 68 && TALLY_GAUGES == 2, "a slot is as in 0.3");
 
 struct extension {
-	_Alignas(128) _Atomic uint64_t words[WORDS - SLOT_WORDS];
+	_Alignas(128) _Atomic uint64_t words[OLDER_WORDS - SLOT_WORDS];
 	_Atomic int64_t open_calls;
 	_Atomic uint64_t peaks[TALLY_PEAKS][PERIODS];
 	_Atomic int64_t pid; /* not the slot's, if a process of 0.3 has that */
@@ -48,6 +49,8 @@ struct extension {
 struct layout {
 	struct slot slots[TALLY_SLOTS];
 	struct extension extensions[TALLY_SLOTS];
+	_Atomic uint64_t appends[TALLY_SLOTS][WORDS - OLDER_WORDS];
+	_Atomic uint64_t last_commit_bytes, last_commit_us, most_appends;
 };
 
 struct tally {
@@ -123,17 +126,21 @@ tally_close(struct tally **tp)
 }
 
 static _Atomic uint64_t *
-find_word(struct slot *s, struct extension *x, size_t word)
+find_word(struct layout *file, size_t slot, size_t word)
 {
-	return word < SLOT_WORDS ? &s->words[word]
-				 : &x->words[word - SLOT_WORDS];
+	if (word < SLOT_WORDS)
+		return &file->slots[slot].words[word];
+	if (word < OLDER_WORDS)
+		return &file->extensions[slot].words[word - SLOT_WORDS];
+	return &file->appends[slot][word - OLDER_WORDS];
 }
 
 static void
 add_to(struct tally *t, size_t word, uint64_t n)
 {
 	atomic_fetch_add_explicit(
-	    find_word(t->own, t->extension, word), n, memory_order_relaxed);
+	    find_word(t->file, (size_t)(t->own - t->file->slots), word), n,
+	    memory_order_relaxed);
 }
 
 void
@@ -196,16 +203,40 @@ tally_end_call(struct tally *t, enum tally_call end)
 		add_to(t, WORD(calls) + end, 1);
 }
 
+/* To one of an array of struct tally_times that begins at a word. */
+static void
+add_time(struct tally *t, size_t word, size_t index, uint64_t us)
+{
+	word += index * sizeof(struct tally_times) / sizeof(uint64_t);
+	add_to(t, word + bucket_of(us), 1);
+	add_to(
+	    t, word + offsetof(struct tally_times, us) / sizeof(uint64_t), us);
+}
+
 void
 tally_time_call(
     struct tally *t, enum tally_timed timed, bool failed, uint64_t us)
 {
-	size_t word = failed ? WORD(failed_calls) : WORD(good_calls);
+	add_time(t, failed ? WORD(failed_calls) : WORD(good_calls), timed, us);
+}
 
-	word += timed * sizeof(struct tally_times) / sizeof(uint64_t);
-	add_to(t, word + bucket_of(us), 1);
-	add_to(
-	    t, word + offsetof(struct tally_times, us) / sizeof(uint64_t), us);
+void
+tally_append(struct tally *t, enum tally_protocol protocol,
+    enum tally_result result, uint64_t us)
+{
+	add_time(t, WORD(appends), protocol * TALLY_RESULTS + result, us);
+	if (result == TALLY_WRITTEN)
+		tally_time(t, TALLY_APPEND, us);
+}
+
+void
+tally_last_commit(
+    struct tally *t, uint64_t appends, uint64_t bytes, uint64_t us)
+{
+	atomic_store(&t->file->last_commit_bytes, bytes);
+	atomic_store(&t->file->last_commit_us, us);
+	if (appends > atomic_load(&t->file->most_appends))
+		atomic_store(&t->file->most_appends, appends);
 }
 
 /* 0 if the word is from another period. */
@@ -240,9 +271,7 @@ tally_sum(struct tally *t, struct tally_sums *sums)
 	for (i = 0; i < TALLY_SLOTS; i++)
 		for (k = 0; k < WORDS; k++)
 			words[k] += atomic_load_explicit(
-			    find_word(
-				&t->file->slots[i], &t->file->extensions[i], k),
-			    memory_order_relaxed);
+			    find_word(t->file, i, k), memory_order_relaxed);
 	memcpy(sums, words, sizeof(words));
 }
 
@@ -294,7 +323,10 @@ tally_look(struct tally *t, struct tally_living *living)
 	struct slot *s;
 	size_t i, k;
 
-	*living = (struct tally_living){.npids = 0};
+	*living = (struct tally_living){
+	    .last_commit_bytes = atomic_load(&t->file->last_commit_bytes),
+	    .last_commit_us = atomic_load(&t->file->last_commit_us),
+	    .most_appends = atomic_load(&t->file->most_appends)};
 	for (i = 0; i < TALLY_SLOTS; i++) {
 		s = &t->file->slots[i];
 		if (!is_alive(t, i))

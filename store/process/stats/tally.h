@@ -10,6 +10,7 @@
  * There is nothing in it but numbers: no stream's name, no user's.  Processes
  * of 0.3 may share the file, so its slots must not change.  Each has an
  * extension behind them all, for what is in tally_sums from events_read on.
+ * Those of 0.4 know that, so appends has a third part.
  */
 #ifndef STORE_PROCESS_STATS_TALLY_H
 #define STORE_PROCESS_STATS_TALLY_H
@@ -90,6 +91,17 @@ struct tally_times {
 	uint64_t us;
 };
 
+enum tally_protocol { TALLY_HTTP, TALLY_GRPC, TALLY_TCP, TALLY_PROTOCOLS };
+
+/* How an append ended. */
+enum tally_result {
+	TALLY_WRITTEN,
+	TALLY_CONFLICT, /* its expected version or condition did not hold */
+	TALLY_REJECTED, /* for another fault of the client */
+	TALLY_FAILED,
+	TALLY_RESULTS
+};
+
 struct tally_sums {
 	uint64_t counts[TALLY_COUNTS];
 	uint64_t requests[TALLY_METHODS][TALLY_CLASSES];
@@ -99,6 +111,8 @@ struct tally_sums {
 	uint64_t events_read, bytes_read;
 	uint64_t calls[TALLY_CALL_ENDS];
 	struct tally_times good_calls[TALLY_TIMED], failed_calls[TALLY_TIMED];
+
+	struct tally_times appends[TALLY_PROTOCOLS][TALLY_RESULTS];
 };
 
 #define TALLY_SLOTS 64
@@ -107,6 +121,8 @@ struct tally_living {
 	int64_t gauges[TALLY_GAUGES];
 	int64_t open_calls;
 	uint64_t peaks[TALLY_PEAKS];
+	uint64_t last_commit_bytes, last_commit_us;
+	uint64_t most_appends; /* in any commit so far */
 	pid_t pids[TALLY_SLOTS];
 	size_t npids;
 };
@@ -126,6 +142,11 @@ void tally_move(struct tally *, enum tally_gauge, int64_t by);
 void tally_request(struct tally *, enum tally_method, enum tally_class);
 void tally_time(struct tally *, enum tally_timed, uint64_t us);
 void tally_read(struct tally *, uint64_t events, uint64_t bytes);
+
+void tally_append(
+    struct tally *, enum tally_protocol, enum tally_result, uint64_t us);
+void tally_last_commit(
+    struct tally *, uint64_t appends, uint64_t bytes, uint64_t us);
 
 void tally_begin_call(struct tally *);
 void tally_end_call(struct tally *, enum tally_call);

@@ -86,6 +86,7 @@ count_written(const struct attempt *a, int64_t since_us)
 	tally_peak(t, TALLY_PEAK_COMMIT_US, (uint64_t)(now - since_us), now);
 	tally_peak(t, TALLY_PEAK_COMMIT_BYTES, bytes, now);
 	tally_peak(t, TALLY_PEAK_COMMIT_APPENDS, granted, now);
+	tally_last_commit(t, granted, bytes, (uint64_t)(now - since_us));
 }
 
 /* A change_stream_f. */

@@ -79,9 +79,9 @@ a_line_says_what_request_it_is_about(void **state)
 {
 	const char *line;
 
-	log_about("r-1");
+	log_about("r-1", NULL);
 	log_info("topic", "a=1");
-	log_about(NULL);
+	log_about(NULL, NULL);
 	log_info("topic", "b=2");
 	line = captured(*state);
 	assert_non_null(strstr(line, " info topic: id=r-1 a=1\n"));
@@ -150,13 +150,13 @@ of_a_burst_some_are_admitted_and_the_others_told(void **state)
 	assert_int_equal(burst(&b, 9, 14999), 1);
 	log_burst_settle(&b, 14999);
 	assert_string_equal(captured(*state), "");
-	log_about("r-1");
+	log_about("r-1", NULL);
 	assert_int_equal(burst(&b, 1, 15000), 1);
 	assert_non_null(
 	    strstr(captured(*state), " warn t: 8 more in 10 s: drops\n"));
 	log_info("t", "mine");
 	assert_non_null(strstr(captured(*state), " info t: id=r-1 mine\n"));
-	log_about(NULL);
+	log_about(NULL, NULL);
 	log_burst_settle(&b, 25000);
 	assert_int_equal(lines_of(captured(*state)), 2);
 }

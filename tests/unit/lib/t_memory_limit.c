@@ -8,6 +8,7 @@
 #include "lib/alloc.h"
 #include "lib/files/files.h"
 #include "lib/memory_limit.h"
+#include "lib/system/cgroup.h"
 #include "tests/unit/fixtures/store.h"
 
 struct file {
@@ -31,7 +32,7 @@ write_file(const char *root, const struct file *file)
 
 /* The list ends with a path that is NULL. */
 static uint64_t
-limit_with(const struct file *files)
+read_with(const struct file *files, enum cgroup_value value)
 {
 	struct fixture f;
 	uint64_t bytes;
@@ -39,7 +40,7 @@ limit_with(const struct file *files)
 	fixture_make_dir(&f);
 	for (; files->path != NULL; files++)
 		write_file(f.dir, files);
-	bytes = memory_limit_of_cgroup(f.dir);
+	bytes = cgroup_read(f.dir, value);
 	fixture_remove_dir(&f);
 	return bytes;
 }
@@ -52,7 +53,7 @@ a_container_has_its_limit_at_the_top(void **state)
 	    {"sys/fs/cgroup/memory.high", "max\n"}, {NULL, NULL}};
 
 	(void)state;
-	assert_int_equal(limit_with(files), 2147483648);
+	assert_int_equal(read_with(files, CGROUP_MEMORY), 2147483648);
 }
 
 static void
@@ -65,7 +66,7 @@ the_least_limit_above_a_unit_counts(void **state)
 	    {"sys/fs/cgroup/other.slice/memory.max", "1000\n"}, {NULL, NULL}};
 
 	(void)state;
-	assert_int_equal(limit_with(files), 5000);
+	assert_int_equal(read_with(files, CGROUP_MEMORY), 5000);
 }
 
 static void
@@ -77,7 +78,7 @@ version_1_names_a_group_that_a_container_cannot_see(void **state)
 	    {NULL, NULL}};
 
 	(void)state;
-	assert_int_equal(limit_with(files), 134217728);
+	assert_int_equal(read_with(files, CGROUP_MEMORY), 134217728);
 }
 
 static void
@@ -88,8 +89,25 @@ without_a_readable_number_there_is_no_limit(void **state)
 	    {"sys/fs/cgroup/memory.max", ""}, {NULL, NULL}};
 
 	(void)state;
-	assert_true(limit_with(files) == UINT64_MAX);
-	assert_true(limit_with(files + 3) == UINT64_MAX);
+	assert_true(read_with(files, CGROUP_MEMORY) == UINT64_MAX);
+	assert_true(read_with(files + 3, CGROUP_MEMORY) == UINT64_MAX);
+}
+
+static void
+version_2_has_tasks_processors_and_kills(void **state)
+{
+	static const struct file files[] = {{"proc/self/cgroup", "0::/a\n"},
+	    {"sys/fs/cgroup/pids.max", "100\n"},
+	    {"sys/fs/cgroup/a/pids.max", "max\n"},
+	    {"sys/fs/cgroup/cpu.max", "max 100000\n"},
+	    {"sys/fs/cgroup/a/cpu.max", "75000 50000\n"},
+	    {"sys/fs/cgroup/a/memory.events", "max 9\noom 5\noom_kill 3\n"},
+	    {NULL, NULL}};
+
+	(void)state;
+	assert_int_equal(read_with(files, CGROUP_TASKS), 100);
+	assert_int_equal(read_with(files, CGROUP_CPUS), 2);
+	assert_int_equal(read_with(files, CGROUP_OOM_KILLS), 3);
 }
 
 int
@@ -101,6 +119,7 @@ main(void)
 	    cmocka_unit_test(
 		version_1_names_a_group_that_a_container_cannot_see),
 	    cmocka_unit_test(without_a_readable_number_there_is_no_limit),
+	    cmocka_unit_test(version_2_has_tasks_processors_and_kills),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,6 +6,8 @@
 #include <unistd.h>
 
 #include "lib/array_size.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
@@ -53,7 +55,7 @@ static void
 reopen_in_files(struct fixture *f)
 {
 	env_close(&f->env);
-	assert_int_equal(regions_refuse_memory(f->dir), 0);
+	assert_int_equal(files_write(f->dir, DATA_REGIONS_IN_FILES, ""), 0);
 	assert_int_equal(reopen(f, true), ERR_OK);
 }
 
@@ -250,12 +252,12 @@ the_automatic_cache_is_a_quarter_of_the_memory_within_bounds(void **state)
 	const uint64_t mib = 1 << 20;
 
 	(void)state;
-	assert_int_equal(env_automatic_cache_bytes(0, false), 16 * mib);
+	assert_int_equal(env_automatic_cache_bytes(0, false), 4 * mib);
 	assert_int_equal(
 	    env_automatic_cache_bytes(1024 * mib, false), 256 * mib);
 	assert_int_equal(
 	    env_automatic_cache_bytes(UINT64_MAX, false), 1024 * mib);
-	assert_int_equal(env_automatic_cache_bytes(128 * mib, true), 32 * mib);
+	assert_int_equal(env_automatic_cache_bytes(224 * mib, true), 32 * mib);
 	assert_int_equal(env_automatic_cache_bytes(1024 * mib, true), 64 * mib);
 }
 

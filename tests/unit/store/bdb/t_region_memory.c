@@ -15,6 +15,8 @@
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
 #include "store/bdb/regions.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -158,7 +160,7 @@ who_refuses_gets_files(void **state)
 	struct fixture *f = *state;
 	char *path = path_in(f, "__db.001");
 
-	assert_int_equal(regions_refuse_memory(f->dir), 0);
+	assert_int_equal(files_write(f->dir, DATA_REGIONS_IN_FILES, ""), 0);
 	assert_false(regions_begin(f->dir));
 	close(regions_open(path, CREATE, 0600));
 	assert_true(is_file(path));

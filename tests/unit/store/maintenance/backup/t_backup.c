@@ -14,6 +14,8 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/regions.h"
@@ -305,7 +307,7 @@ a_store_without_a_later_table_is_used_and_then_finds_it(void **state)
 
 	/* In files, the regions outlast the environment. */
 	env_close(&c->f->env);
-	assert_int_equal(regions_refuse_memory(c->f->dir), 0);
+	assert_int_equal(files_write(c->f->dir, DATA_REGIONS_IN_FILES, ""), 0);
 	assert_int_equal(fixture_env_open(c->f), ERR_OK);
 	append(c, MORE);
 	env_close(&c->f->env);
