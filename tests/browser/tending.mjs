@@ -8,6 +8,30 @@ const concerns = (v) => v.page.locator(".concerns li");
 const daysAgo = (days) => new Date(Date.now() - days * 86400000).toISOString();
 
 export const tending = {
+  async "the settings say where each came from"(v) {
+    await v.enter();
+    await v.go("#/node");
+    await v.page.getByRole("link", { name: "Settings" }).click();
+    await v.page.getByRole("row", { name: /^backup_days .* 7 default$/ }).waitFor();
+    await v.page.getByLabel("Show").selectOption("Without defaults");
+    await v.page.getByRole("row", { name: /^backup_log_mb .* 64 --set$/ }).waitFor();
+    assert.equal(await v.page.getByRole("row", { name: /^backup_days/ }).count(), 0);
+    await v.shot("node-settings");
+  },
+
+  async "the recent log is text, and can be filtered by level"(v) {
+    await change(v, /\/admin\/log/, inJson((d) => d.lines.push({ ...d.lines[0], "@l": "Error", "@mt": MARKUP })));
+    await v.enter();
+    await v.go("#/node");
+    await v.page.getByRole("link", { name: "Recent log" }).click();
+    const lines = v.page.getByRole("list", { name: "Recent log" }).getByRole("listitem");
+    await lines.getByText("Information").first().waitFor();
+    await v.shot("node-log");
+    await v.page.getByLabel("Lowest level").selectOption("Error");
+    assert.equal(await lines.getByText("Information").count(), 0);
+    assert.equal(await lines.first().locator("code").textContent(), MARKUP);
+  },
+
   async "what a node did before is drawn at once"(v) {
     await fill(fresh("past"), 1);
     while ((await (await http("GET", "/stats/history")).json()).samples.length < 1) await new Promise((resolve) => setTimeout(resolve, 250));

@@ -12,6 +12,7 @@ import { newConnectorView } from "./connectors/settings.js";
 import { eventView } from "./streams/event.js";
 import { groupView, newGroupView } from "./groups/group.js";
 import { groupsView } from "./groups/groups.js";
+import { logView } from "./node/log.js";
 import { lookupView } from "./streams/lookup.js";
 import { metadataView } from "./streams/metadata.js";
 import { nodeView } from "./node/node.js";
@@ -20,6 +21,7 @@ import { newProjectionView, projectionView } from "./projections/projection.js";
 import { projectionsView } from "./projections/projections.js";
 import { search } from "./streams/search.js";
 import { end, share } from "./session.js";
+import { settingsView } from "./node/settings.js";
 import { signInView } from "./signin.js";
 import { sizesView } from "./streams/sizes.js";
 import { streamView } from "./streams/stream.js";
@@ -53,6 +55,8 @@ const routes = [
   [/^users\/edit\/([^/]+)$/, "users", userView],
   [/^access$/, "users", checkAccessView],
   [/^node$/, "node", nodeView],
+  [/^node\/log$/, "node", logView],
+  [/^node\/settings$/, "node", settingsView],
   [/^sign-in$/, "", signInView],
 ];
 
