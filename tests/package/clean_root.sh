@@ -220,6 +220,43 @@ try_readiness() {
     claim "nothing has failed" nothing_failed
 }
 
+# Each request has a connection of its own, and prints how it ended.
+# shellcheck disable=SC2016 # the inner shell has them
+client='until [ -e /run/upgraded ]; do
+    curl -sSL -o /dev/null -w "%{http_code}\n" -H "ES-EventType: tried" --json {} "$@" 2>&1
+done'
+
+invocation_of() { # UNIT
+    inside systemctl show -P InvocationID "$1"
+}
+
+try_upgrade_under_load() {
+    local how clients=() socket worker
+    socket=$(invocation_of rill-fcgi.socket) worker=$(invocation_of rill-fcgi)
+    echo "== an upgrade while clients append"
+    for how in --http1.1 --http1.1 --http2-prior-knowledge; do
+        inside sh -c "$client" client "$how" "$base/streams/upgrade/incoming/$(</proc/sys/kernel/random/uuid)" \
+            >>"$machine/answers" &
+        clients+=($!)
+    done
+    install_inside --reinstall /root/next.deb
+    inside touch /run/upgraded
+    wait "${clients[@]}"
+    claim "the worker is a new one" test "$(invocation_of rill-fcgi)" != "$worker"
+    claim "its socket has stayed open" test "$(invocation_of rill-fcgi.socket)" = "$socket"
+    claim "clients were answered" grep -qx 201 "$machine/answers"
+    claim "and none failed" not grep -vx 201 "$machine/answers"
+}
+
+try_journal() {
+    echo "== the journal and the metrics"
+    claim "a warning has its priority" \
+        grep -q ' warn users: ' <(inside journalctl -u rill-fcgi -p warning)
+    claim "and so has the rest" not grep ' info ' <(inside journalctl -u 'rill-*' -p warning)
+    claim "one scrape has the gateway's series" \
+        grep -q ^rill_gateway_calls <(inside curl -s "$base/metrics")
+}
+
 try_socket_unit() {
     echo "== the gateway behind a socket unit"
     inside systemctl stop rill-gateway
@@ -563,6 +600,8 @@ trap remove_machine EXIT
 make_bootable_base "$release" "$folder/$release"
 try_installation
 try_readiness
+try_journal
+try_upgrade_under_load
 try_socket_unit
 try_gateway_config
 try_trust
