@@ -16,7 +16,7 @@ AM_LDFLAGS = $(SAN_CFLAGS) $(SAN_LDFLAGS) -pthread
 BUILT_SOURCES =
 CLEANFILES =
 DISTCLEANFILES =
-EXTRA_DIST = LICENSE autogen.sh .ci .clang-format .editorconfig .dockerignore \
+EXTRA_DIST = LICENSE autogen.sh .ci .github .clang-format .editorconfig .dockerignore \
 	CHANGES.md Containerfile HACKING.md docs
 
 # lib: what knows nothing of events.
@@ -232,7 +232,7 @@ endif
 clean-local:
 	rm -rf deb
 distclean-local:
-	rm -rf dist
+	rm -rf dist release
 EXTRA_DIST += debian/changelog debian/control debian/copyright debian/make-repository \
 	debian/rill.docs debian/rill.postinst debian/rill.postrm debian/rill.preset \
 	debian/rules debian/source/format

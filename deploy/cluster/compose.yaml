@@ -46,7 +46,7 @@ services:
       - 127.0.0.1:2111:2113
     volumes:
       - data1:/var/lib/rill
-      - ./certs/ca:/certs/ca:ro
+      - ./certs/ca/ca.crt:/certs/ca/ca.crt:ro
       - ./certs/node1:/certs/node:ro
 
   node2:
@@ -60,7 +60,7 @@ services:
       - 127.0.0.1:2112:2113
     volumes:
       - data2:/var/lib/rill
-      - ./certs/ca:/certs/ca:ro
+      - ./certs/ca/ca.crt:/certs/ca/ca.crt:ro
       - ./certs/node2:/certs/node:ro
 
   node3:
@@ -74,7 +74,7 @@ services:
       - 127.0.0.1:2113:2113
     volumes:
       - data3:/var/lib/rill
-      - ./certs/ca:/certs/ca:ro
+      - ./certs/ca/ca.crt:/certs/ca/ca.crt:ro
       - ./certs/node3:/certs/node:ro
 
 volumes:

@@ -15,7 +15,7 @@ class StatefulSet:
 
     def __init__(self, path, secrets):
         self.folder, self.secrets = path.parent, secrets
-        found = {each["kind"]: each for each in yaml.safe_load_all(path.read_text())}
+        found = {each["kind"]: each for each in yaml.safe_load_all(path.read_text()) if each}
         self.name = found["StatefulSet"]["metadata"]["name"]
         self.spec = found["StatefulSet"]["spec"]
         self.pod = self.spec["template"]["spec"]
@@ -43,6 +43,7 @@ class StatefulSet:
         return Service(
             name=name,
             environment=self.environment(name),
+            arguments=self.container.get("args", []),
             health_check=["curl", "--fail", "--insecure", probe],
             user="{runAsUser}:{runAsGroup}".format(**self.ids),
             drops_capabilities="ALL" in security["capabilities"]["drop"],
@@ -53,11 +54,15 @@ class StatefulSet:
     def environment(self, pod):
         fields = {"metadata.name": pod, "metadata.namespace": NAMESPACE}
         values = {}
+        for source in self.container.get("envFrom", []):
+            values |= self.secrets[source["secretRef"]["name"]]
         for variable in self.container["env"]:
             source = variable.get("valueFrom", {})
             if field := source.get("fieldRef"):
                 value = fields[field["fieldPath"]]
             elif secret := source.get("secretKeyRef"):
+                if secret.get("optional") and secret["key"] not in self.secrets.get(secret["name"], ()):
+                    continue
                 value = self.secrets[secret["name"]][secret["key"]]
             else:
                 value = re.sub(r"\$\((\w+)\)", lambda use: values[use[1]], variable["value"])

@@ -36,6 +36,7 @@ def test_the_compose_file_for_three_nodes(deploy, shipped):
     connection = connection_in(path).replace("PASSWORD", "first-secret") + RETRIES
     deployment = deploy(compose_file.read(path, passwords), path.parent).up()
     assert deployment.client(connection, "append", "project") == PROJECTED
+    assert deployment["node1"].execute("ls", "/certs/ca").stdout == "ca.crt\n"
     deployment.down()
     deployment.up().assert_serves(connection, earlier=1)
 

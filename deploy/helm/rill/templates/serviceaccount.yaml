@@ -1,0 +1,7 @@
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ include "rill.name" . }}
+  labels: {{ include "rill.labels" . }}
+  annotations: {{ toJson .Values.serviceAccountAnnotations }}
+automountServiceAccountToken: false
