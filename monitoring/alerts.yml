@@ -8,6 +8,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook: docs/alerts.md#rillnodedown
           summary: Node {{ $labels.instance }} does not answer scrapes.
 
       - alert: RillStoreUnavailable
@@ -15,6 +16,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook: docs/alerts.md#rillstoreunavailable
           summary: The store on {{ $labels.instance }} is not open. See the agent's log.
 
       - alert: RillNoMaster
@@ -22,6 +24,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook: docs/alerts.md#rillnomaster
           summary: Cluster {{ $labels.job }} has no master, so appends fail.
 
       - alert: RillNodeWithoutRole
@@ -29,6 +32,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook: docs/alerts.md#rillnodewithoutrole
           summary: Node {{ $labels.instance }} is neither master nor replica.
 
       - alert: RillReplicaBehind
@@ -36,12 +40,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook: docs/alerts.md#rillreplicabehind
           summary: Node {{ $labels.instance }} is {{ $value }} events behind its master.
 
       - alert: RillHistoryConflict
         expr: max by (job) (rill_problem{kind="conflict"}) == 1
         labels: {severity: critical}
         annotations:
+          runbook: docs/alerts.md#rillhistoryconflict
           summary: >-
             Nodes of {{ $labels.job }} hold different histories. On the node that does not serve,
             `rillctl rebuild-cluster --force` keeps its store, and `rillctl rejoin` that of the others.
@@ -51,6 +57,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook: docs/alerts.md#rillnodestalled
           summary: Node {{ $labels.instance }} is behind its master and makes no progress.
 
       - alert: RillMemberStalled
@@ -58,12 +65,14 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook: docs/alerts.md#rillmemberstalled
           summary: A member of {{ $labels.job }} makes no progress. See `rillctl cluster`.
 
       - alert: RillStoreSetAside
         expr: rill_problem{kind="set_aside"} == 1
         labels: {severity: warning}
         annotations:
+          runbook: docs/alerts.md#rillstoresetaside
           summary: >-
             Node {{ $labels.instance }} has set aside data that the cluster may not have,
             or its files from before an upgrade. Run `rillctl set-aside` there.
@@ -72,6 +81,7 @@ groups:
         expr: rill_problem{kind="damaged"} == 1
         labels: {severity: critical}
         annotations:
+          runbook: docs/alerts.md#rillsegmentdamaged
           summary: >-
             Node {{ $labels.instance }} has a damaged file with events. The agent's log says which.
             A cluster mends it from another member, and a lone node needs the file from a backup.
@@ -81,24 +91,53 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
+          runbook: docs/alerts.md#rillbackuplate
           summary: >-
             The continuous backup of {{ $labels.instance }} is more than a minute behind.
             Unless it is uploading its first snapshot, the agent's log says why.
 
       - alert: RillBackupFailing
-        expr: rill_backup_failing == 1
+        expr: rill_backup_failing == 1 or rill_backup_last_failed == 1
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook: docs/alerts.md#rillbackupfailing
           summary: >-
-            A task of the continuous backup keeps failing on {{ $labels.instance }}.
+            A backup is failing on {{ $labels.instance }}.
             GET /admin/backup has the error.
+
+      - alert: RillBackupOverdue
+        expr: time() - max by (job) (rill_backup_last_success_timestamp_seconds) > 26 * 3600
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/alerts.md#rillbackupoverdue
+          summary: The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old.
+
+      - alert: RillCertificateExpiring
+        expr: >-
+          rill_gateway_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          or rill_cluster_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillcertificateexpiring
+          summary: The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
+
+      - alert: RillDiskWillFill
+        expr: predict_linear(rill_disk_free_bytes[1h], 86400) < 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rilldiskwillfill
+          summary: At this rate, the disk of {{ $labels.instance }} is full within a day.
 
       - alert: RillDiskNearlyFull
         expr: rill_disk_free_bytes < 2^30 or rill_disk_free_bytes < rill_disk_bytes / 10
         for: 5m
         labels: {severity: critical}
         annotations:
+          runbook: docs/alerts.md#rilldisknearlyfull
           summary: Node {{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left.
 
       - alert: RillRequestsFailing
@@ -108,12 +147,34 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook: docs/alerts.md#rillrequestsfailing
           summary: Node {{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests.
+
+      - alert: RillAppendsFailing
+        expr: >-
+          sum by (job, instance, protocol) (rate(rill_append_seconds_count{result="failed"}[5m]))
+          / sum by (job, instance, protocol) (rate(rill_append_seconds_count[5m])) > 0.05
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/alerts.md#rillappendsfailing
+          summary: Node {{ $labels.instance }} fails {{ $value | humanizePercentage }} of its appends by {{ $labels.protocol }}.
+
+      - alert: RillAppendsSlow
+        expr: >-
+          histogram_quantile(0.99,
+          sum by (job, instance, le) (rate(rill_append_seconds_bucket{result="written"}[5m]))) > 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillappendsslow
+          summary: One in a hundred appends on {{ $labels.instance }} takes more than a second.
 
       - alert: RillCrashLooping
         expr: increase(rill_recoveries_total[30m]) > 3
         labels: {severity: warning}
         annotations:
+          runbook: docs/alerts.md#rillcrashlooping
           summary: Node {{ $labels.instance }} keeps recovering its store.
 
       - alert: RillGroupBehind
@@ -121,6 +182,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook: docs/alerts.md#rillgroupbehind
           summary: Group {{ $labels.group }} on {{ $labels.stream }} is {{ $value }} messages behind.
 
       - alert: RillMessagesParked
@@ -128,6 +190,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook: docs/alerts.md#rillmessagesparked
           summary: Group {{ $labels.group }} on {{ $labels.stream }} has {{ $value }} parked messages.
 
       - alert: RillProjectionFaulted
@@ -135,20 +198,41 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          runbook: docs/alerts.md#rillprojectionfaulted
           summary: Projection {{ $labels.projection }} has stopped with an error.
+
+      - alert: RillProjectionStalled
+        expr: rill_projection_stalled == 1 and on (job, instance) rill_role{role="master"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillprojectionstalled
+          summary: Projection {{ $labels.projection }} is enabled, but {{ $labels.instance }} runs no projector.
 
       - alert: RillConnectorFailing
         expr: max by (job, connector) (rill_connector_failing) == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Connector {{ $labels.connector }} cannot deliver; "rillctl connectors show" says why.
+          runbook: docs/alerts.md#rillconnectorfailing
+          summary: Connector {{ $labels.connector }} cannot deliver; "rillctl connectors show {{ $labels.connector }}" says why.
+
+      - alert: RillConnectorStalled
+        expr: >-
+          rill_connector_enabled == 1 and on (job, instance) rill_connector_service_up == 0
+          and on (job, instance) rill_role{role="master"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillconnectorstalled
+          summary: Connector {{ $labels.connector }} is started, but {{ $labels.instance }} does not run rill-connector.
 
       - alert: RillConnectorLagging
         expr: max by (job, connector) (rill_connector_lag_seconds * rill_connector_enabled) > 900
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook: docs/alerts.md#rillconnectorlagging
           summary: Connector {{ $labels.connector }} has yet to deliver an event from {{ $value | humanizeDuration }} ago.
 
       - alert: RillSeriesOmitted
@@ -156,4 +240,5 @@ groups:
         for: 15m
         labels: {severity: info}
         annotations:
+          runbook: docs/alerts.md#rillseriesomitted
           summary: The alerts miss {{ $value }} {{ $labels.what }}, which have no series.

@@ -14,7 +14,7 @@ from connectors import Connector
 from events import ADMIN, fill, get, new_name, path, set_metadata, started
 from groups import answer_for, group, make, take
 from metrics import Scrape, parse_labels
-from node import SOURCE, Node, wait_until
+from node import SOURCE, Node, rillctl, wait_until
 from shipping import await_shipped
 from users import make_user
 
@@ -44,7 +44,8 @@ RULES = yaml.safe_load((SOURCE / "monitoring/alerts.yml").read_text())["groups"]
 # Each query, and the text in which its labels are used.
 QUERIES = [pytest.param(target["expr"], target["legendFormat"], id=panel["title"])
            for panel in PANELS for target in panel.get("targets", [])] + [
-    pytest.param(rule["expr"], str(rule["annotations"]), id=rule["alert"]) for rule in RULES]
+    pytest.param(rule["expr"], str(rule["annotations"]), id=rule["alert"]) for rule in RULES
+    if "certificate" not in rule["expr"]]  # tests/operations has nodes with TLS
 
 
 @pytest.fixture(name="node", scope="module")
@@ -61,6 +62,7 @@ def a_node_with_a_continuous_backup(tmp_path_factory):
     top = tmp_path_factory.mktemp("shipper")
     with started(Node(top / "node", backup_url=str(top / "bucket"))) as node:
         await_shipped(node)
+        assert rillctl(node.data / "run/rill.json", "backup", top / "backup")[0] == 0
         yield node
 
 
