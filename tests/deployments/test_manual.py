@@ -35,12 +35,13 @@ def test_status_leaves_the_node_on_its_shared_memory(docker):
 
 @pytest.mark.parametrize("folder", ["/var/lib/rill", "/var/lib/kurrentdb", "/var/lib/eventstore"])
 def test_a_restored_node_has_the_backups_events_and_its_projection_resumes(docker, folder):
-    start, back_up, *restore, verify_old = (
+    start, back_up, back_up_beside, *restore, verify_old = (
         line.replace("/var/lib/rill", folder).replace(" -e ", " -e KURRENTDB_RUN_PROJECTIONS=All -e ")
         for line in printed(PAGE, "Backing up") + printed(PAGE, "Restoring a backup"))
     docker(start)
     assert docker.deployment.client(PLAIN, "append", "project")["project"] == {"n": 1}
     assert "a full backup" in docker(back_up)
+    docker(back_up_beside)
     docker.deployment.assert_serves(PLAIN, earlier=1)
     for line in restore:
         docker(line)
