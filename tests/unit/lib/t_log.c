@@ -111,7 +111,7 @@ a_long_line_is_cut_and_still_ends(void **state)
 	log_info("t", "%s", text);
 	log_info("t", "next");
 	line = captured(*state);
-	assert_true(strchr(line, '\n') - line < 1024);
+	assert_true(strchr(line, '\n') - line < LOG_MESSAGE_SIZE + 100);
 	assert_non_null(strstr(line, "x\n2"));
 	assert_non_null(strstr(line, " info t: next\n"));
 }

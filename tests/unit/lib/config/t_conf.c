@@ -314,7 +314,9 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 	    "dashboard_metrics, disabled_routes, anonymous_gossip, "
 	    "kurrentdb_limits, stats_stream_seconds, "
 	    "scavenge_history_days, grpc_compression, connector_hosts, "
-	    "connector_key_file, "
+	    "connector_key_file, log_level, log_format, log_requests, "
+	    "log_folder, log_file_interval, log_file_bytes, log_file_count, "
+	    "otlp_endpoint, otlp_protocol, otlp_seconds, otlp_traces, "
 	    "tcp_port, "
 	    "secure_tcp_port, tls, "
 	    "cluster";
@@ -520,7 +522,9 @@ what_editors_add_is_read_over(void **state)
 	    "dashboard_metrics, disabled_routes, anonymous_gossip, "
 	    "kurrentdb_limits, stats_stream_seconds, "
 	    "scavenge_history_days, grpc_compression, connector_hosts, "
-	    "connector_key_file, "
+	    "connector_key_file, log_level, log_format, log_requests, "
+	    "log_folder, log_file_interval, log_file_bytes, log_file_count, "
+	    "otlp_endpoint, otlp_protocol, otlp_seconds, otlp_traces, "
 	    "tcp_port, "
 	    "secure_tcp_port, tls, "
 	    "cluster");
