@@ -412,6 +412,8 @@ print_statistics(
 	if (s->is_open)
 		connectors_print_metrics(p, r);
 	print_machine(p, s);
+	print_renewals(p, r->server->conf);
+	buf_add_str(p->buf, s->gateway.text);
 	kurrentdb_names_print(r, s, inventory);
 	free(inventory);
 }
@@ -432,8 +434,6 @@ metrics_scrape(struct request *r)
 	print_problems(&p, r->server);
 	print_jobs(&p, r->server->conf->data);
 	print_backup(&p, r->server->conf->data);
-	print_renewals(&p, r->server->conf);
-	buf_add_str(p.buf, s.gateway.text);
 	if (!identity_is_barred(r->who))
 		print_statistics(&p, r, &s);
 }
