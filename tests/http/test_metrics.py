@@ -215,7 +215,7 @@ def test_open_connections_are_counted(node):
     with contextlib.ExitStack() as stack:
         for port in [node.tcp_port] * 3 + [node.port] * 30:
             stack.enter_context(socket.create_connection((node.host, port)))
-        wait_until(lambda: get(node, "/stats/proc/tcp").json() == {"connections": 3} and
+        wait_until(lambda: get(node, "/stats/proc/tcp").json()["connections"] == 3 and
                    Scrape(node).value("kurrentdb_kestrel_connections") > 30, SECONDS, "all count")
 
 
