@@ -14,7 +14,7 @@ import groups
 import projections
 import tcp
 from audit_log import STREAM, await_record, records
-from events import ADMIN, basic, event, get, link, new_id, path, post, set_metadata, started, write
+from events import ADMIN, await_accounts, basic, event, get, link, new_id, path, post, set_metadata, started, write
 from node import Node, wait_until
 from rillctl_client import RILLCTL, rillctl
 from sse import Feed, live_path
@@ -147,6 +147,7 @@ def test_failed_sign_ins_are_bounded_and_all_counted(node_factory: Callable) -> 
 
 def test_a_restore_keeps_the_log_and_joins_it(node_factory: Callable, tmp_path: pathlib.Path) -> None:
     node = node_factory(audit=True)
+    await_accounts(node)  # /ping responds before the agent runs
     as_ann("user", "add", "bob", "--data", node.data, text="secret\n")
     as_ann("backup", tmp_path / "backup", "--data", node.data)
     as_ann("restore", tmp_path / "backup", "--to", tmp_path / "restored")

@@ -10,7 +10,7 @@ import pytest
 
 import tcp
 from calls import Client, event
-from events import ADMIN, get, new_name, started
+from events import ADMIN, await_accounts, get, new_name, started
 from node import Node, rillctl
 
 JSON, BYTES = b"application/json", b"application/octet-stream"
@@ -95,6 +95,7 @@ def source(tmp_path_factory):
 
 def test_export_and_import_keep_the_content_type(source, node_factory, tmp_path):
     target = node_factory(password_cost=1)
+    await_accounts(target)
     lines = rillctl(source[0].data / "run/rill.json", "export", "--stream", source[1])[1]
     import_lines(target, tmp_path / "lines", "\n".join(
         line for line in lines.splitlines() if line.startswith("{")))
@@ -105,6 +106,7 @@ def test_export_and_import_keep_the_content_type(source, node_factory, tmp_path)
 @pytest.mark.parametrize("scheme", ["http://{}", "kurrentdb://{}?tls=false"])
 def test_migrate_keeps_the_content_type(source, node_factory, tmp_path, scheme):
     (old, stream), target = source, node_factory(password_cost=1)
+    await_accounts(target)
     (tmp_path / "password").write_text("changeit\n")
     status, output = rillctl(
         target.data / "run/rill.json", "migrate", scheme.format(f"{old.host}:{old.port}"),
