@@ -15,11 +15,12 @@ import pytest
 
 import skips
 from events import new_name, started
-from node import Node, wait_until
+from node import SOURCE, Node, wait_until
 from patient import PatientNode
 
 TAP = os.environ.get("RILL_TAP") == "1"
 SLOW_SECONDS = 5  # who takes longer is told of, since make check is to be quick
+SLOW_TESTS = set((SOURCE / "tests/slow.txt").read_text().splitlines())
 NO_RETRY = "no second try"  # .ci/twice looks for this comment
 
 # At the default cost, hashing passwords takes a tenth of the suites' time.
@@ -94,6 +95,8 @@ def pytest_configure(config):
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
+    if SLOW_TESTS & {item.nodeid.partition("::")[0], item.nodeid.partition("[")[0]}:
+        item.add_marker("slow")
     if item.get_closest_marker("cluster") or item.get_closest_marker("fault_run"):
         item.user_properties.append((NO_RETRY, True))
 
