@@ -34,12 +34,13 @@ Runs this node's user-defined projections while the node is master.
   --url URL      the node's address; default: the url setting in that file
   --log-format text|json  default: the log_format setting
   --no-spare     keep no process ready for the next projection
+  --help         show this help and exit
 
 Limits of a projection:
   --execution-timeout MS    CPU time for a call of a handler; default ${defaultLimits.executionTimeout}
   --compilation-timeout MS  CPU time for loading the source; default ${defaultLimits.compilationTimeout}
   --max-state-size N        characters of a state; default ${defaultLimits.maxStateSize}
-  --query-expiry MS         time for which an unused transient one is kept;
+  --query-expiry MS         how long an unused transient projection is kept;
                             default: until this program exits
 `;
 

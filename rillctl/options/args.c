@@ -48,8 +48,8 @@ const struct ctl_option ctl_args_options[] = {
     {"json", NULL, FLAG(json), TAKES_JSON,
 	"print one line of JSON per event, row or result"},
     {"type", "TYPE", TEXT(type), TAKES_EVENT | TAKES_FILTER,
-	"append: the event type (default: \"event\");\n"
-	"otherwise: only these types, as placed,paid or 'order-*'"},
+	"for append, the event type (default: \"event\");\n"
+	"otherwise only these types, as placed,paid or 'order-*'"},
     {"expect", "VERSION", NUMBER(expect), TAKES_EXPECT,
 	"fail unless the stream's last event has this number;\n"
 	"-1: the stream must not exist; -2: do not check"},
@@ -64,14 +64,14 @@ const struct ctl_option ctl_args_options[] = {
 	"store the data as bytes, even if it looks like JSON"},
     {"from", "NUMBER", NUMBER(from), TAKES_FROM, "start at this number"},
     {"backwards", NULL, FLAG(backwards), TAKES_ORDER, "print the newest first"},
-    {"count", "N", NUMBER(count), TAKES_COUNT, "or -n N: print at most N"},
+    {"count", "N", NUMBER(count), TAKES_COUNT, "print at most N; also -n N"},
     {"follow", NULL, FLAG(follow), TAKES_FOLLOW,
-	"or -f: continue with new events as they are written"},
+	"continue with new events as they are written; also -f"},
     {"hard", NULL, FLAG(hard), TAKES_HARD,
 	"delete permanently; the name can never be used again"},
     {"all", NULL, FLAG(all), TAKES_ALL,
-	"parked: all of the group's parked messages;\n"
-	"erase: all events of the stream"},
+	"all of the group's parked messages;\n"
+	"for erase, all events of the stream"},
     {"tag", "TAG", TEXT(tag), TAKES_ERASURE,
 	"erase all events with this tag, in any stream"},
     {"reason", "TEXT", TEXT(reason), TAKES_ERASURE,
@@ -158,8 +158,8 @@ const struct ctl_option ctl_args_options[] = {
 	"every node deletes the stores that it has set aside,\n"
 	"even if they have events that the cluster lacks"},
     {"force", NULL, FLAG(force), TAKES_FORCE,
-	"rebuild-cluster: make this node's store the cluster's;\n"
-	"set-aside: remove it even if events are lost with it"},
+	"for rebuild-cluster, make this store the cluster's;\n"
+	"otherwise delete it even if events are lost with it"},
     {"append", NULL, FLAG(append), TAKES_APPEND,
 	"give each event the next number of its stream"},
     {"help", NULL, FLAG(help), 0, "print this help and exit"},

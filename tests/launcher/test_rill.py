@@ -233,17 +233,6 @@ def test_the_agent_does_so_too(rill, place, user):
         assert f"{cure} {place}/{folder}`" in done.stderr
 
 
-def test_its_page_has_the_options_that_it_has(rill):
-    said = subprocess.run([rill, "--help"], capture_output=True, text=True,
-                          check=True).stdout
-    page = SOURCE / "launcher/rill.1"
-    assert (set(re.findall(r"^  --([a-z]+)", said, re.M))
-            == set(re.findall(r"^\.It Fl -([a-z]+)", page.read_text(), re.M)))
-    lint = subprocess.run(["mandoc", "-Tlint", "-Wwarning", page],
-                          capture_output=True, text=True, check=False)
-    assert lint.stdout + lint.stderr == ""
-
-
 def test_it_tells_the_version_that_a_node_has(rill, node):
     said = subprocess.run([rill, "--version"], capture_output=True, text=True,
                           check=True).stdout

@@ -2,19 +2,15 @@
 
 import json
 import re
+import runpy
 import subprocess
 
 import pytest
 
 import source
 
-PAGES = {
-    "cluster-agent/rill-agent": "cluster-agent/rill-agent.8",
-    "fcgi/rill.fcgi": "fcgi/rill.fcgi.8",
-    "connector/rill-connector": "connector/rill-connector.8",
-    "gateway/rill-gateway": "gateway/rill-gateway.8",
-    "store/rillctl": "rillctl/rillctl.1",
-}
+man_options = runpy.run_path(str(source.TOP / "tests/lint/man_options.py"))
+PAGES = man_options["PAGES"]
 CONF_PAGE = "lib/config/rill.json.5"
 
 
@@ -27,24 +23,25 @@ def help_of(program):
     return printed_by(program, "--help")
 
 
-def long_options(help_text):
-    return set(re.findall(r"--([a-z][a-z-]*)", help_text))
-
-
-def listed_options(page):
-    """The options that have an entry of their own: .It Fl -config Ar file"""
-    return set(re.findall(r"^\.It Fl -([a-z-]+)", page, re.M))
-
-
 def listed_keys(page):
     return set(re.findall(r"^\.It Cm ([a-z_]+)", page, re.M))
 
 
 @pytest.mark.parametrize("program", PAGES)
-def test_every_option_is_in_the_page_and_no_other(program):
-    options = long_options(help_of(program))
-    assert "version" in options
-    assert options == listed_options(source.text(PAGES[program]))
+def test_a_page_has_the_options_of_its_programs_help(program: str) -> None:
+    page = source.text(PAGES[program])
+    assert ".It Fl -help\n" in page
+    assert page == man_options["updated"](program, source.BUILD), "run make man-options"
+
+
+def test_a_description_may_begin_on_the_next_line() -> None:
+    assert man_options["as_mdoc"]("usage\n  --to DIR\n      one. Two\n      more\n  --all  rest\n") == (
+        ".It Fl -to Ar DIR\nOne.\nTwo more.\n.It Fl -all\nRest.\n")
+
+
+def test_an_option_that_cannot_be_parsed_is_not_left_out() -> None:
+    with pytest.raises(ValueError, match="two spaces"):
+        man_options["as_mdoc"]("usage\n  --to DIR restore there\n")
 
 
 def test_every_command_of_rillctl_is_in_its_page():
@@ -55,7 +52,7 @@ def test_every_command_of_rillctl_is_in_its_page():
     assert all(re.search(rf"\b{command}\b", printed) for command in commands)
 
 
-@pytest.mark.parametrize("program", PAGES)
+@pytest.mark.parametrize("program", [each for each in PAGES if not each.endswith(".mjs")])
 def test_version_is_the_one_configured(program):
     config = (source.BUILD / "config.h").read_text()
     version = re.search(r'#define PACKAGE_VERSION "(.*)"', config).group(1)
