@@ -94,7 +94,7 @@ def test_an_operation_is_well_formed(path, method):
     assert method in METHODS
     operation = DOCUMENT["paths"][path][method]
     check_keys(operation, "operationId responses tags summary",
-               "parameters requestBody")
+               "description parameters requestBody")
     assert set(operation["tags"]) <= {t["name"] for t in DOCUMENT["tags"]}
     in_path, seen = [], set()
     for p in map(resolve, operation.get("parameters", [])):
