@@ -75,8 +75,12 @@ def draw(groups):
             y += ROW
     parts += [text(x_of(n * STEP), y + 16, f"{n * STEP:g}", text_anchor="middle")
               for n in range(steps + 1)]
+    return document(TITLE, WIDTH, y + 28, parts)
+
+
+def document(title: str, width: int, height: int, parts: list[str]) -> str:
     return "\n".join([
-        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {y + 28}" '
-        'font-family="sans-serif" font-size="12" role="img">', f"<title>{TITLE}</title>", STYLE,
-        f'<rect width="{WIDTH}" height="{y + 28}" rx="6" class="ground"/>',
-        text(10, 20, TITLE, font_weight="bold", font_size=14), *parts, "</svg>", ""])
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" '
+        'font-family="sans-serif" font-size="12" role="img">', f"<title>{title}</title>", STYLE,
+        f'<rect width="{width}" height="{height}" rx="6" class="ground"/>',
+        text(10, 20, title, font_weight="bold", font_size=14), *parts, "</svg>", ""])

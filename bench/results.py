@@ -259,13 +259,13 @@ def all_tables(parts):
         "# All benchmark results", "",
         "Written by `make bench`. Each figure is the median of the rounds, ± half their range. "
         "Each ratio is the median of the rounds' ratios. Compare figures only within one row. "
-        "The method is in `docs/benchmarks.md`.")
+        "The method is in `bench/README.md`.")
     for name, title in TITLES.items():
         if name in parts:
             yield from ("", f"## {title}", "", f"{origin(parts[name])}.{others([parts[name]])}")
             yield from print_part(parts[name])
     if any(name in parts for name in targets.PARTS):
-        yield from ("", "## Targets", "")
+        yield from ("", "## Targets", "", "![Measured ratios and their targets](targets.svg)", "")
         yield from targets_table(parts)
 
 

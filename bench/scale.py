@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""How each operation fares as a store of the shop's events grows: the table of docs/sizing.md.
+"""How each operation fares as a store of the shop's events grows: the figures for docs/sizing.md.
 
 One node with default settings grows to each size in turn, under a memory limit.  Each figure
 is printed and saved at once.  A hundred million events take hours, 70 GB of disk, and a
@@ -113,7 +113,7 @@ def read_options() -> argparse.Namespace:
                         help="for the numbers of events and streams")
     parser.add_argument("--keep", type=pathlib.Path, metavar="FOLDER",
                         help="for the store, and the figures in figures.json")
-    parser.add_argument("--publish", action="store_true", help="write the table into docs/sizing.md")
+    parser.add_argument("--publish", action="store_true", help="write the table into bench/results/scale.md")
     options = parser.parse_args()
     for part in set(options.parts) - {"table", *PARTS}:
         parser.error(f"there is no part {part}")
@@ -149,7 +149,7 @@ def main() -> None:
     text = "\n".join(table.lines(list(PARTS))) + "\n"
     print("\n" + text, end="")
     if options.publish and table.cells:
-        results.put_into(SOURCE / "docs/sizing.md", text)
+        results.put_into(SOURCE / "bench/results/scale.md", text)
     if failed:
         sys.exit("failed: " + ", ".join(failed))
 

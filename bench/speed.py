@@ -3,12 +3,12 @@
 
 Starts everything itself, in a folder of its own; what is compared runs in
 turn, --rounds times.  Prints each target as met or missed, and writes speed.md,
-speed.json and the chart targets.svg to --out.  --publish writes them where
-docs/benchmarks.md links to them, and the table of targets into that page.  All
+speed.json and the chart targets.svg to --out.  --publish writes them to
+bench/results, and the comparison with Event Store into docs/benchmarks.md.  All
 parts take an hour and a half, 15 GB of disk, and a machine that does nothing else:
 
     make bench BENCH="--publish --rounds 5 --growth 7"
-    make bench BENCH="--publish --keep --rounds 5 --growth 7 targets"     only that table
+    make bench BENCH="--publish --keep --rounds 5 --growth 7 targets"     only the targets
     make bench BENCH="--rounds 1 --seconds 1 --scale 0.002 shop worst"    a quick trial
 
 Needs wrk.  What is absent is left out, and the table says why.
@@ -31,6 +31,7 @@ sys.path[:0] = [str(HERE), *(str(HERE.parent / "tests" / part)
                              for part in ("support", "fronts", "cluster"))]
 
 import chart  # noqa: E402
+import event_store  # noqa: E402
 import release_build  # noqa: E402
 import results  # noqa: E402
 import targets  # noqa: E402
@@ -159,10 +160,18 @@ def write_results(options, measured):
     (out / "speed.md").write_text("\n".join(results.all_tables(parts)) + "\n")
     (out / "targets.svg").write_text(chart.draw(results.ratio_groups(parts)))
     print("\n" + "\n".join(results.all_tables(measured)))
-    if options.publish:
-        results.put_into(SOURCE / "docs/benchmarks.md", "\n".join([
-            f"![{chart.TITLE}](../bench/results/targets.svg)", "",
-            *results.targets_table(parts), ""]))
+    if options.publish and "shop" in parts:
+        publish_comparison(parts["shop"], out)
+
+
+def publish_comparison(shop: results.Part, out: pathlib.Path) -> None:
+    comparison = event_store.compare(shop.targets)
+    if not comparison:
+        sys.exit("docs/benchmarks.md is unchanged: the shop was not measured beside 0.4.0")
+    (out / "event-store.svg").write_text(event_store.draw(comparison))
+    results.put_into(SOURCE / "docs/benchmarks.md", "\n".join([
+        f"![{event_store.TITLE}](../bench/results/event-store.svg)", "",
+        *event_store.table(comparison), "", f"{results.origin(shop)}.", ""]))
 
 
 def read_options():
