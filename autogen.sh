@@ -29,7 +29,7 @@ sink_packages="postgresql kcat"
 # `make lint` and `make deb` use these, and .ci/run, whose builds of older releases
 # need http-parser.
 dev_packages="clang clang-format cppcheck libclang-rt-dev valgrind shellcheck
-    pyflakes3 debhelper mmdebstrap python3-pip libhttp-parser-dev"
+    pyflakes3 debhelper mmdebstrap python3-pip python3-venv libhttp-parser-dev"
 
 # What `make deb` needs: debian/control has the same libraries.
 deb_packages="debhelper dpkg-dev fakeroot"

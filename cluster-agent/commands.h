@@ -35,7 +35,7 @@
  *              not fit.  With {"begin": true} a purge is requested first, which
  *              with {"removeSetAside": true} removes them.  Refused as "not
  *              master", or as "scavenge" is, but never as "taken".  With a
- *              "backup_url" it has "backup": see docs/erasure.md.
+ *              "backup_url" it has "backup": see fcgi/openapi.json.
  *   group_history  {"stepSeconds": N}.  Before that, the samples of the
  *              request's "stream" and "group" from "sinceMs" (since 1970) on
  *              come as progress, oldest first: {"samples": [[seconds since

@@ -23,7 +23,7 @@ struct requirement {
 	uint64_t mib, tasks;
 };
 
-/* docs/containers.md has these.  They leave room for a probe and rillctl. */
+/* docs/sizing.md has these.  They leave room for a probe and rillctl. */
 static const struct requirement for_node = {96, 60}, for_worker = {32, 24},
 				for_projector = {32, 20},
 				for_cluster = {64, 40}, for_backup = {64, 16};

@@ -1,4 +1,4 @@
-# A tag such as v0.5.0 publishes that version: see docs/releasing.md.
+# A tag such as v0.5.0 publishes that version: see HACKING.md.
 name: release
 
 on:

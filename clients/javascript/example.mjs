@@ -1,7 +1,7 @@
 // Wallets: a tour of rill.mjs. Start a node with `make run`, then: node example.mjs [URL]
 
 import { randomUUID } from "node:crypto";
-import { Client, NO_STREAM, STREAM_EXISTS, WrongVersionError } from "./rill.mjs";
+import { Client, NO_STREAM, STREAM_EXISTS, WrongVersionError } from "rill-event-store";
 
 const url = process.argv[2] ?? "http://127.0.0.1:2113";
 const run = randomUUID().slice(0, 8); // New stream names each time, so that you can run this again.

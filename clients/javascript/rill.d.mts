@@ -3,7 +3,7 @@
  * A client for the Rill event store: one ES module for Node.js 18 or later and for browsers,
  * with no dependencies.
  *
- *     import { Client } from "./rill.mjs";
+ *     import { Client } from "rill-event-store";
  *
  *     const client = new Client("http://127.0.0.1:2113");
  *     await client.append("basket-7", { type: "item-added", data: { item: "tea" } });
@@ -294,7 +294,7 @@ export class Group {
     /** Deletes the group and its parked messages, if it exists, as an administrator. */
     delete(): Promise<void>;
     /**
-     * Returns the settings and counters that docs/groups.md describes.
+     * Returns the settings and counters that /openapi.json describes.
      * @returns {Promise<Record<string, any>>}
      */
     info(): Promise<Record<string, any>>;

@@ -528,7 +528,7 @@ class Group:
             self._nodes.request(_Request("DELETE", self._path))
 
     def info(self) -> dict[str, Any]:
-        """Return the settings and counters that docs/groups.md describes."""
+        """Return the settings and counters that /openapi.json describes."""
         return dict(json.loads(self._nodes.request(_Request("GET", self._path + "/info")).body))
 
     def receive(self, count: int = 1, *, wait: float = 0) -> list[Message]:

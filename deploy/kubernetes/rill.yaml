@@ -1,4 +1,4 @@
-# Three nodes with TLS and accounts. docs/containers.md shows how to make the two secrets,
+# Three nodes with TLS and accounts. docs/kubernetes.md shows how to make the two secrets,
 # rill-tls and rill-passwords.
 apiVersion: v1
 kind: Service

@@ -1,7 +1,7 @@
 /*
  * caching - what caches may do with an answer.
  *
- * See docs/api/conventions.md, "Caching".
+ * See docs/http-api.md, "Caching".
  */
 #ifndef FCGI_HTTP_CACHING_H
 #define FCGI_HTTP_CACHING_H

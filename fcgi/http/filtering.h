@@ -1,6 +1,6 @@
 /*
  * filtering - a request's filter on events: type=, tag= and the like in its
- * query, or the parameters of /streams/$all/filtered.  See docs/api/filters.md.
+ * query, or the parameters of /streams/$all/filtered.  See fcgi/openapi.json.
  */
 #ifndef FCGI_HTTP_FILTERING_H
 #define FCGI_HTTP_FILTERING_H

@@ -1,7 +1,7 @@
 /*
  * media - the content types that Rill speaks, and the choice among them.
  *
- * Header values in, a type out; see docs/api/conventions.md.  Some
+ * Header values in, a type out; see fcgi/openapi.json.  Some
  * types have two names, since KurrentDB renamed application/vnd.eventstore.* to
  * application/vnd.kurrent.*.
  */

@@ -1,7 +1,7 @@
 /*
  * options - the ES- headers of a request, checked.
  *
- * docs/api/conventions.md, "Request headers", lists them.
+ * fcgi/openapi.json lists them.
  */
 #ifndef FCGI_HTTP_OPTIONS_H
 #define FCGI_HTTP_OPTIONS_H

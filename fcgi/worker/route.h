@@ -1,7 +1,7 @@
 /*
  * route - from a request to its protocol and handler, and back to its reply.
  *
- * docs/api/conventions.md, "Errors", has the order of the checks.
+ * fcgi/openapi.json has the order of the checks.
  */
 #ifndef FCGI_WORKER_ROUTE_H
 #define FCGI_WORKER_ROUTE_H

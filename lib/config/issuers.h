@@ -1,7 +1,7 @@
 /*
  * issuers - "issuers" in rill.json: whose bearer tokens the node accepts.
  *
- * docs/tokens.md describes each member.
+ * rill.json(5) describes each member.
  */
 #ifndef LIB_CONFIG_ISSUERS_H
 #define LIB_CONFIG_ISSUERS_H

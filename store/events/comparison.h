@@ -1,7 +1,7 @@
 /*
  * comparison - a condition on a value in an event's data, such as /total>=100.
  *
- * docs/api/filters.md has the rules, and www/web/js/streams/matches.js follows
+ * docs/search.md has the rules, and www/web/js/streams/matches.js follows
  * them.
  */
 #ifndef STORE_EVENTS_COMPARISON_H

@@ -4,7 +4,7 @@
  * The caller fills in what it wants; the writer runs append_apply(), which
  * fills in what came of it.  A batch is written whole or not at all, and a
  * request that is repeated succeeds without writing anything.
- * docs/api/appending.md has the rules: Rill's own, and KurrentDB's.
+ * fcgi/openapi.json has the rules: Rill's own, and KurrentDB's.
  *
  * Of a list of appends, to streams that differ, and of conditions on others,
  * all is written or nothing: "Several streams" there.

@@ -1,7 +1,7 @@
 /*
  * expected_version - whether an append is written, is a retry, or is refused.
  *
- * Private to append.  The rules are those of docs/api/appending.md and
+ * Private to append.  The rules are those of fcgi/openapi.json and
  * docs/access.md.
  */
 #ifndef STORE_WRITE_EXPECTED_VERSION_H

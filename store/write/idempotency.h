@@ -3,7 +3,7 @@
  * was written before, or that it contradicts the stream.
  *
  * Private to expected_version.c.  There are two sets of rules, both in
- * docs/api/appending.md.  By Rill's own, a stream has an id once, and a soft
+ * fcgi/openapi.json.  By Rill's own, a stream has an id once, and a soft
  * deletion frees the ids of its events.  By KurrentDB's, a deletion frees none,
  * and an append is a retry only if its first event is one.
  *

@@ -73,8 +73,7 @@ def test_a_program_runs_as_printed(write, node, tmp_path):
 
 def test_what_was_written_since_a_move_can_be_brought_back(node, tmp_path):
     """By the program in docs/moving-in.md, to a node that stands for the old server."""
-    page = (SOURCE / "docs/moving-in.md").read_text()
-    command = python(tmp_path, re.search(r"```python\n(# back_grpc.*?)```", page, re.S)[1])
+    command = python(tmp_path, (SOURCE / "docs/examples/back_grpc.py").read_text())
     stream = new_name("order")
     with started(ReachedNode(tmp_path / "old")) as old, \
             Client(f"127.0.0.1:{node.port}") as new, Client(f"127.0.0.1:{old.port}") as back:

@@ -1,7 +1,7 @@
 """A model of a node: what every write leaves behind, and what reads find.
 
 It knows nothing of HTTP; shapes.py says how what is found looks.  Its facts
-are those of docs/api/: judge() is the table in "Event ids and retries",
+are those of fcgi/openapi.json: judge() is its table of retries,
 delete() is "Deleting", the pages are those of "Pages" and "$all", and
 settings_of() is "Metadata".
 """

@@ -2,7 +2,7 @@
 
 A document is what json.loads() makes of the server's, with a Learned where
 only the server knows; difference() compares the two.  See "Documents" in
-docs/api/reading.md.
+fcgi/openapi.json.
 """
 
 import json

@@ -376,7 +376,7 @@ def test_all_takes_no_events(node):
     assert_refused(answer, 401)
 
 
-# Repeats and expected versions: the table in docs/api/appending.md.  A stream holds
+# Repeats and expected versions: the table in fcgi/openapi.json.  A stream holds
 # the events a, b and c; of each request stands what was expected, its events, and
 # then the number of the first if it is taken; None if it is refused for its
 # version, or the event that is known already, where the version would do.

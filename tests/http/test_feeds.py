@@ -1,6 +1,6 @@
 """Feeds: what they hold, how they are linked, laid out and cached.
 
-The expected documents are made here, as docs/api/reading.md describes them, and
+The expected documents are made here, as fcgi/openapi.json describes them, and
 compared byte for byte.
 """
 

@@ -1,5 +1,6 @@
 """The examples, and the code of docs/libraries.md and docs/workers.md, run as printed."""
 
+import importlib.util
 import json
 import os
 import pathlib
@@ -8,15 +9,16 @@ import shutil
 import signal
 import subprocess
 import sys
+from collections.abc import Callable
 
 import pytest
 import rill
 
-from node import SOURCE, wait_until
+from node import SOURCE, Node, wait_until
 from skips import machine_cannot
 
 SECONDS = 60
-LANGUAGES = [("python3", "python", "py"), ("node", "javascript", "mjs")]
+LANGUAGES = [(".venv/bin/python3", "python", "py"), ("node", "javascript", "mjs")]
 TOUR = """\
 opened with 100
 already open
@@ -43,26 +45,29 @@ def blocks(page, node):
     return lambda part: next(block for block in found if part in block)
 
 
-@pytest.mark.parametrize("runner, language, suffix", LANGUAGES)
-def test_the_example_runs(node, program, runner, language, suffix):
-    folder = SOURCE / "clients" / language
-    assert run([program(runner), f"example.{suffix}", node.base], folder) == TOUR
+@pytest.fixture(scope="module")
+def project(node: Node, program: Callable[[str], str], tmp_path_factory: pytest.TempPathFactory) -> "Shop":
+    """After step 1 of workers.md, which installs both clients."""
+    program("npm")
+    if not importlib.util.find_spec("ensurepip"):
+        machine_cannot("make a virtual environment without python3-venv")
+    reader = Shop(node, tmp_path_factory.mktemp("home"))
+    reader.type("mkdir")
+    return reader
 
 
 @pytest.mark.parametrize("runner, language, suffix", LANGUAGES)
-def test_the_first_program_runs(node, program, tmp_path, runner, language, suffix):
-    block, name = blocks("libraries.md", node), f"basket.{suffix}"
-    shutil.copy(SOURCE / "clients" / language / f"rill.{suffix}", tmp_path)
-    (tmp_path / name).write_text(block(name))
-    assert run([program(runner), name], tmp_path) == block("0 tea")
+def test_the_example_runs(node, project, runner, language, suffix):
+    example = shutil.copy(SOURCE / "clients" / language / f"example.{suffix}", project.folder)
+    assert run([runner, example, node.base], project.folder, env=project.environment) == TOUR
 
 
+@pytest.mark.parametrize("stem, output", [("basket", "0 tea"), ("seats", "cy: full")])
 @pytest.mark.parametrize("runner, language, suffix", LANGUAGES)
-def test_the_program_that_decides_runs(node, program, tmp_path, runner, language, suffix):
-    block, name = blocks("libraries.md", node), f"seats.{suffix}"
-    shutil.copy(SOURCE / "clients" / language / f"rill.{suffix}", tmp_path)
-    (tmp_path / name).write_text(block(name))
-    assert run([program(runner), name], tmp_path) == block("cy: full")
+def test_a_program_runs_as_printed(node, project, runner, language, suffix, stem, output):
+    block, name = blocks("libraries.md", node), f"{stem}.{suffix}"
+    (project.folder / name).write_text(block(name))
+    assert run([runner, name], project.folder, env=project.environment) == block(output)
 
 
 class Shop:
@@ -70,7 +75,8 @@ class Shop:
 
     def __init__(self, node, home):
         self.block, self.folder = blocks("workers.md", node), home / "shop"
-        self.environment = {**os.environ, "HOME": str(home),
+        self.environment = {**os.environ, "HOME": str(home), "PYTHONPATH": "",
+                            "PIP_NO_INDEX": "1", "npm_config_offline": "true",
                             "PATH": f"{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}"}
         self.workers, self.purchases = {}, 0
 
@@ -97,12 +103,10 @@ class Shop:
 
 
 @pytest.fixture(scope="module")
-def shop(node, program, tmp_path_factory):
+def shop(project):
     """After step 4, with every purchase shipped."""
-    program("node")
-    reader = Shop(node, tmp_path_factory.mktemp("home"))
+    reader = project
     try:
-        reader.type("mkdir")
         assert '"result": "Success"' in reader.type("-X PUT")
         for runner, _, suffix in LANGUAGES:
             reader.start(runner, f"worker.{suffix}")

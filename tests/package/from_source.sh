@@ -53,12 +53,9 @@ on_each() { # COMMAND...
     on 1
 }
 
-# In the user's one shell: what a block sets, the next one has.
 type_in() { # COMMANDS
-    inside runuser -u user -- env HOME=/home/user bash -euo pipefail -c "
-        cd ~/rill; . ~/variables
-        $1
-        declare -p site server >~/variables 2>/dev/null || true" >"$machine/log" 2>&1 || {
+    inside runuser -u user -- env HOME=/home/user bash -euo pipefail -c "cd ~/rill
+        $1" >"$machine/log" 2>&1 || {
         cat "$machine/log" >&2
         return 1
     }
@@ -148,7 +145,7 @@ prepare_machines() {
         sudo openssl apache2 lighttpd lighttpd-mod-openssl nodejs' >"$machine/log" 2>&1 ||
         { tail -n 20 "$machine/log" >&2 && return 1; }
     with_root useradd --create-home user
-    with_root runuser -u user -- sh -c 'cd /home/user && mkdir rill && touch variables'
+    with_root runuser -u user -- mkdir /home/user/rill
     echo 'user ALL=(ALL) NOPASSWD: ALL' >"$machine/root/etc/sudoers.d/user"
     echo machine >"$machine/root/etc/hostname"
     echo "127.0.0.1 localhost machine $(hostname)" >"$machine/root/etc/hosts"
@@ -277,18 +274,42 @@ answers_tcp() { # HOST:PORT
         od -An -tx1 | grep -q ' 04$'
 }
 
+set_up() {
+    follow "Start the node.1" "s/apache/${server%2}/"
+}
+
+# rill-setup has waited for the node, so the first request must succeed.
 install_node() {
-    local -A section=([apache2]=Apache [lighttpd]=lighttpd)
-    new_machine
-    old_site_works && follow "Start the services.1" &&
-        follow "Add Rill to your web server.1" && follow "${section[$server]}.1" &&
-        within 30 gives . http://127.0.0.1:2113/ping && old_site_works
+    old_site_works && set_up && gives '^HTTP/1.1 204' http://127.0.0.1:2113/health/live &&
+        old_site_works
+}
+
+is_refused() { # TEXT
+    ! set_up 2>/dev/null && grep -q "$1" "$machine/log" && old_site_works &&
+        ! inside id rill 2>/dev/null && ! inside sh -c 'ls /etc/*/*-enabled/*rill*' 2>/dev/null
+}
+
+try_refusals() {
+    local sites=(/etc/apache2/sites-available/rill.conf /etc/lighttpd/conf-available/50-rill.conf)
+    inside systemd-run -q --unit taken --socket-property ListenStream=2113 true
+    claim "rill-setup refuses a port that is taken" is_refused 'listens on port 2113'
+    inside systemctl stop taken.socket
+    inside tee "${sites[@]}" <<<nonsense >/dev/null
+    claim "and a site that the server rejects" is_refused 'is not enabled'
+    inside rm "${sites[@]}"
+}
+
+let_clients_in() {
+    follow "Let clients in.${choice[$server]}" && follow "Let clients in.3"
 }
 
 try_alone() {
     echo "== one node behind $server ($SECONDS s)"
     on 1
+    new_machine
+    try_refusals
     claim "it is installed beside a site" install_node
+    claim "rill-setup can be repeated" install_node
     follow "Check the node.1" 's/^curl /curl -sS /'
     claim "an event is appended and read" printed "Check the node.1"
     claim "by that web server" grep -q "\"$server\"" <(inside ss -Hltnp 'sport = 2113')
@@ -337,6 +358,7 @@ form_cluster() {
     local number
     for number in 2 3; do
         on "$number"
+        new_machine
         claim "machine $number is installed" install_node
     done
     connect_machines
@@ -355,7 +377,7 @@ try_three() {
     form_cluster
     master=$(grep -w master "$machine/log" | grep -o 'http://[0-9.]*')
     claim "the ports are closed" not gives . http://10.0.0.2:2113/ping
-    claim "until clients are let in" on_each follow "Let clients in.1"
+    claim "until clients are let in" on_each let_clients_in
     claim "the old sites work" on_each old_site_works
     claim "the first node's event is on the third" within 30 has_event 10.0.0.3 0 'one node'
     follow "What a cluster's clients see.1" 's/^curl /curl -sS /'

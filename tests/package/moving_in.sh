@@ -66,7 +66,7 @@ try_alone() {
     write_folder "$db"
     claim "beside the package's node, it names that" \
         grep -q 'in use.*rill-gateway' <(inside timeout 60 sh -c "exec $in_place" 2>&1)
-    type_printed docs/moving-volume.md 'sudo systemctl disable'
+    type_printed docs/moving-in.md 'sudo systemctl disable'
     start_unit alone "$in_place"
     claim "without that node, it serves the event" has_event https://localhost:2113
     claim "rillctl finds the store" grep -q KurrentDB <(inside rillctl export --data "$db")
@@ -118,7 +118,7 @@ try_copying_folder() {
     echo "== from the folder into the package's node"
     start_empty_node
     claim "the manual's commands succeed" \
-        type_printed docs/moving-folder.md 'sudo rillctl migrate'
+        type_printed docs/moving-in.md 'sudo rillctl migrate'
     claim "the node serves the event" has_event http://127.0.0.1:2113
 }
 

@@ -528,8 +528,7 @@ def test_projections_of_a_rill_wait_until_all_is_here(node, tmp_path):
 def test_what_was_written_since_the_switch_can_be_brought_back(
         node, old, former):
     """By the program in docs/moving-in.md, to a node that stands for it."""
-    page = (SOURCE / "docs/moving-in.md").read_text()
-    program = re.search(r"```python\n(# back.py.*?)```", page, re.S)[1]
+    program = (SOURCE / "docs/examples/back.py").read_text()
     position = re.search(r"next position here is (\d+)", migrate(node, old))[1]
     for n in range(2):
         node.append("order/ü", {"n": n})

@@ -6,7 +6,6 @@ name is that of its projection and of its category, and it emits to NAME.out.
 """
 
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -481,7 +480,7 @@ def test_verify_compares_the_states_of_stopped_ones(tmp_path):
 
 
 def test_the_way_back_leaves_out_what_was_emitted(tmp_path):
-    program = re.search(r"```python\n(# back.py.*?)```", (SOURCE / "docs/moving-in.md").read_text(), re.S)[1]
+    program = (SOURCE / "docs/examples/back.py").read_text()
     log = ProjectionLog()
     Projection(log, "p", query("p", action=f"{EMIT}; linkTo('p.out', e)"), projectionSubsystemVersion=None)
     with Recorded(log) as old, new_node(tmp_path / "new") as node, new_node(tmp_path / "back", False) as back:

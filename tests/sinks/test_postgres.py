@@ -166,14 +166,12 @@ def test_the_manuals_commands_give_a_read_model(tmp_path: pathlib.Path, postgres
     """The node stands for the first of the five, which is the README's."""
     page = (SOURCE / "docs/postgresql.md").read_text()
     sql, commands, printed = (re.search(rf"```{kind}\n(.*?)```", page, re.S)[1] for kind in ("sql", "sh", "text"))
-    assert sql == (SOURCE / "docs/orders.sql").read_text()
+    (tmp_path / "orders.sql").write_text(sql)
     with started(Node(tmp_path / "node", connector=True)) as node:
         def run(line: str) -> str:
-            return output_of("bash", "-c", line.replace("store/rillctl", f"{BUILD}/store/rillctl").replace("2113", str(node.port)), cwd=SOURCE,
+            return output_of("bash", "-c", line.replace("rillctl", f"{BUILD}/store/rillctl"), cwd=tmp_path,
                              env={**os.environ, "DATABASE_URL": postgres.url, "RILL_URL": node.base, "RILL_PASSWORD": "changeit"})
         *before, query = commands.splitlines()
-        assert len(before) == 3
-        for line in before:
-            run(line)
+        run("\n".join(["set -e", *before]))
         wait_until(lambda: postgres.rows("SELECT to_regclass('orders')") == ["orders"] and run(query).split() == printed.split(),
                    SECONDS, "the row is there")

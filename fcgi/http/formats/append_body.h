@@ -2,7 +2,7 @@
  * append_body - the events in a request's body.
  *
  * It is scanned in place: data and metadata are stored byte for byte as they
- * were sent.  docs/api/appending.md has the formats.
+ * were sent.  fcgi/openapi.json has the formats.
  */
 #ifndef FCGI_HTTP_FORMATS_APPEND_BODY_H
 #define FCGI_HTTP_FORMATS_APPEND_BODY_H

@@ -1,7 +1,7 @@
 /*
  * append_list - the document of a request that appends to several streams.
  *
- * docs/api/several-streams.md has its members.
+ * fcgi/openapi.json has its members.
  */
 #ifndef FCGI_HTTP_FORMATS_APPEND_LIST_H
 #define FCGI_HTTP_FORMATS_APPEND_LIST_H

@@ -2,7 +2,7 @@
  * description - the document that says what a stream can be asked for.
  *
  * It is sent only to who asks for its type by name; see
- * docs/api/conventions.md, "Media types".
+ * fcgi/openapi.json.
  */
 #ifndef FCGI_HTTP_FORMATS_DESCRIPTION_H
 #define FCGI_HTTP_FORMATS_DESCRIPTION_H

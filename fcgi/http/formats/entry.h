@@ -1,7 +1,7 @@
 /*
  * entry - what an entry of a feed shows of an event, as JSON or XML.
  *
- * docs/api/reading.md has the members in their order.
+ * fcgi/openapi.json has the members in their order.
  * entry_json.c and entry_xml.c print them.
  */
 #ifndef FCGI_HTTP_FORMATS_ENTRY_H

@@ -53,7 +53,7 @@ void feed_add_page(
  */
 void feed_add_url(struct buf *, const struct feed *, const struct feed_link *);
 
-/* docs/api/reading.md has the members in their order. */
+/* fcgi/openapi.json has the members in their order. */
 void feed_json_print(struct buf *, const struct feed *);
 
 /* RFC 4287, with the elements in the order that the reference has. */

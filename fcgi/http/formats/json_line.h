@@ -1,7 +1,7 @@
 /*
  * json_line - an event as one line of JSON.
  *
- * See docs/api/reading.md.  Data and metadata that are JSON appear as they were
+ * See fcgi/openapi.json.  Data and metadata that are JSON appear as they were
  * sent, except that line breaks between tokens become blanks.  Bytes that are
  * not text appear as Base64, under another name.
  */

@@ -1,7 +1,7 @@
 /*
  * feed - pages of a stream as Atom feeds.
  *
- * See docs/api/reading.md, and "Caching" in docs/api/conventions.md.
+ * See "Reading" and "Caching" in docs/http-api.md.
  */
 #ifndef FCGI_HTTP_ROUTES_FEED_H
 #define FCGI_HTTP_ROUTES_FEED_H

@@ -1,6 +1,6 @@
 /*
  * query - POST /query: the events that match a query, with the position that a
- * condition needs.  See docs/api/queries.md.
+ * condition needs.  See fcgi/openapi.json.
  */
 #include "config.h"
 

@@ -2,9 +2,9 @@
  * routes - HTTP's paths, their methods and media types, and their handlers.
  *
  * Each file of handlers ends with a table of resources, which routes.c lists.
- * To add a path, add a row there, and describe it in docs/http-api.md and
- * fcgi/openapi.json.  A handler returns with a complete response or a failure
- * (see failure.h), or with a deferred write or a wait.
+ * To add a path, add a row there, and describe it in fcgi/openapi.json.  A
+ * handler returns with a complete response or a failure (see failure.h), or
+ * with a deferred write or a wait.
  */
 #ifndef FCGI_HTTP_ROUTES_ROUTES_H
 #define FCGI_HTTP_ROUTES_ROUTES_H

@@ -56,7 +56,7 @@ head_feed(struct request *r)
 		feed_serve(r, &q);
 }
 
-/* One event as a document: see docs/api/reading.md, "One event". */
+/* One event as a document: see fcgi/openapi.json. */
 struct serving {
 	struct request *request;
 	const struct feed_query *query;

@@ -1,5 +1,5 @@
 /*
- * stream_list - the list of streams.  See docs/api/streams.md.
+ * stream_list - the list of streams.  See fcgi/openapi.json.
  */
 #ifndef FCGI_HTTP_ROUTES_STREAM_LIST_H
 #define FCGI_HTTP_ROUTES_STREAM_LIST_H

@@ -1,6 +1,6 @@
 /*
  * queries - connectors as clients see them: KurrentDB's messages in their JSON
- * form, with Rill's additions (docs/api/connectors.md).  Secrets are masked.
+ * form, with Rill's additions (fcgi/openapi.json).  Secrets are masked.
  *
  * The caller drops each result.  NULL: the request has failed, as in
  * commands.h.

@@ -4,7 +4,7 @@
 {{- /* Scaled to 1, a member would take writes on its own, without those that it has missed. */}}
 {{- $installed := dig "metadata" "annotations" "rill/cluster-size" $size (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) }}
 {{- if ne $installed $size }}
-{{- fail (printf "replicas must stay %s; see \"Changing the size\" in docs/kubernetes.md" $installed) }}
+{{- fail (printf "replicas must stay %s; see \"Upgrading and resizing\" in docs/kubernetes.md" $installed) }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet

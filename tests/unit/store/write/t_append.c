@@ -10,7 +10,7 @@
 #include "tests/unit/fixtures/store.h"
 
 /*
- * The table of ids and versions in docs/api/appending.md, written out: for a
+ * The table of ids and versions in fcgi/openapi.json, written out: for a
  * stream in each state, one row per expected version, one letter per batch.
  */
 #define WRITTEN 'W'

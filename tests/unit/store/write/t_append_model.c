@@ -8,7 +8,7 @@
 #include "tests/unit/fixtures/store.h"
 
 /*
- * append_apply() beside a model of what docs/api/appending.md says, which
+ * append_apply() beside a model of what fcgi/openapi.json says, which
  * shares no code with it, on the same random requests.  RILL_SEED chooses
  * others.
  */
