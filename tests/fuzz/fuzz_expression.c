@@ -42,7 +42,9 @@ check(const struct filter_expression *x, struct slice name)
 	e = filter_accepts_stream(&f, name, &cost);
 	assert(e == ERR_OK || e == ERR_NO_EVENT || e == ERR_TOO_COMPLEX);
 	assert(e != ERR_TOO_COMPLEX || f.stream_pattern != NULL);
-	if (f.stream_pattern == NULL && x->regex.n > 0)
+	/* An index's name selects its events, not the streams of that name. */
+	if (f.stream_pattern == NULL && x->regex.n > 0 &&
+	    filter_secondary_index(&f).n == 0)
 		check_list(x->regex, name, e);
 	filter_fini(&f);
 }
