@@ -1,9 +1,8 @@
 """A model of a node: what every write leaves behind, and what reads find.
 
 It knows nothing of HTTP; shapes.py says how what is found looks.  Its facts
-are those of fcgi/openapi.json: judge() is its table of retries,
-delete() is "Deleting", the pages are those of "Pages" and "$all", and
-settings_of() is "Metadata".
+are those of docs/http-api.md, and judge() is the table of retries in
+fcgi/openapi.json.
 """
 
 import json

@@ -1,7 +1,7 @@
 """What the documents look like that show what a model holds.
 
 A document is what json.loads() makes of the server's, with a Learned where
-only the server knows; difference() compares the two.  See "Documents" in
+only the server knows; difference() compares the two.  See the tag "Streams" in
 fcgi/openapi.json.
 """
 

@@ -105,16 +105,15 @@ class Shop:
 @pytest.fixture(scope="module")
 def shop(project):
     """After step 4, with every purchase shipped."""
-    reader = project
     try:
-        assert '"result": "Success"' in reader.type("-X PUT")
+        assert '"result": "Success"' in project.type("-X PUT")
         for runner, _, suffix in LANGUAGES:
-            reader.start(runner, f"worker.{suffix}")
-        wait_until(lambda: all(reader.printed("is waiting")), SECONDS, "the workers run")
-        wait_until(reader.purchase, SECONDS, "the workers share the purchases")
-        yield reader
+            project.start(runner, f"worker.{suffix}")
+        wait_until(lambda: all(project.printed("is waiting")), SECONDS, "the workers run")
+        wait_until(project.purchase, SECONDS, "the workers share the purchases")
+        yield project
     finally:
-        for worker in reader.workers.values():
+        for worker in project.workers.values():
             worker.kill()
             worker.wait()
 
