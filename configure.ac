@@ -1,5 +1,5 @@
 AC_PREREQ([2.69])
-AC_INIT([rill], [0.5.0])
+AC_INIT([rill], [0.6.0])
 AC_CONFIG_SRCDIR([lib/err.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_HEADERS([config.h])

@@ -37,7 +37,7 @@ from datetime import datetime, timezone
 from typing import Any, Literal, TypeVar
 from urllib.parse import quote, urlsplit
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 # Expected versions, in addition to the number of a stream's last event.
 ANY = -2

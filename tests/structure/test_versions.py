@@ -13,7 +13,7 @@ PAGES = [str(path) for path in source.files(".md", folders=("docs",)) if str(pat
 MINOR = int(re.search(r"AC_INIT\(\[\w+\], *\[0\.(\d+)", source.text("configure.ac"))[1])
 EARLIER = "|".join(map(str, range(1, MINOR)))
 # Not a part of an address or of another number, and not a duration such as "0.3 s".
-OLD_RELEASE = re.compile(rf"(?<![\w.])(?<!sleep )0\.(?:{EARLIER})(?:\.\d+)?(?!\.?\d|\s+m?s\b)")
+OLD_RELEASE = re.compile(rf"(?<![\w.])(?<!sleep[ (])0\.(?:{EARLIER})(?:\.\d+)?(?!\.?\d|\s+m?s\b)")
 OLD_PORT = re.compile(r"\b2114\b")
 
 
