@@ -1,9 +1,12 @@
 """Stopping a node: what is in hand is answered; and nothing can block it."""
 
 import concurrent.futures
+import contextlib
+import http.client
 import json
 import os
 import signal
+import threading
 import time
 import uuid
 
@@ -24,11 +27,15 @@ def poll(node, stream, number):
                         seconds=POLL_SECONDS + 30)
 
 
-def append_batch(node, stream):
+def append_batch(node, stream, sent):
     events = [{"eventId": str(uuid.uuid4()), "eventType": "many",
                "data": {"ballast": "x" * 200}} for _ in range(BATCH)]
-    return node.request("POST", f"/streams/{stream}", json.dumps(events),
-                        {"Content-Type": BATCH_JSON})
+    with contextlib.closing(http.client.HTTPConnection(node.host, node.port, timeout=30)) as connection:
+        try:
+            connection.request("POST", f"/streams/{stream}", json.dumps(events), {"Content-Type": BATCH_JSON})
+        finally:
+            sent.release()
+        return connection.getresponse().status
 
 
 def await_in_hand(node):
@@ -38,33 +45,25 @@ def await_in_hand(node):
         assert node.request("GET", "/ping").status == 200
 
 
-def is_written(batch):
-    """Or else it never was in hand: nobody listened any more."""
-    try:
-        assert batch.result().status == 201
-    except ConnectionRefusedError:
-        return False
-    return True
-
-
 def test_what_is_in_hand_is_answered(node_factory):
     node = node_factory(workers=2)
     with concurrent.futures.ThreadPoolExecutor(POLLS + 4) as pool:
         polls = [pool.submit(poll, node, "quiet", 0) for _ in range(POLLS)]
         await_in_hand(node)
-        batches = [pool.submit(append_batch, node, f"busy-{i}")
+        sent = threading.Semaphore(0)
+        batches = [pool.submit(append_batch, node, f"busy-{i}", sent)
                    for i in range(4)]
-        wait_until(lambda: batches[0].done() or batches[1].done(), 30,
-                   "the first batch is answered")
+        # The kernel resets a connection that is only queued when the listener closes.
+        assert all(sent.acquire(timeout=30) for _ in batches)
+        await_in_hand(node)
         started = time.monotonic()
         assert node.stop() == 0, node.output
         assert time.monotonic() - started < STOP_SECONDS
         # There is no such stream.
         assert [p.result().status for p in polls] == [404] * POLLS
-        written = [i for i, b in enumerate(batches) if is_written(b)]
-        assert written
+        assert [b.result() for b in batches] == [201] * 4
     node.start()
-    for i in written:
+    for i in range(4):
         answer = node.request("GET", f"/streams/busy-{i}/{BATCH - 1}")
         assert answer.status == 200
 
