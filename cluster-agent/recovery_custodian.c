@@ -32,14 +32,17 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/node_folder.h"
 #include "lib/log.h"
 #include "store/bdb/env.h"
+#include "store/bdb/recovery/flush_mark.h"
 #include "store/bdb/repmgr_store.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/maintenance/convert/convert.h"
+#include "store/maintenance/stray_segments.h"
 #include "store/process/custody.h"
 #include "store/process/role.h"
 #include "store/process/stats/tally.h"
@@ -109,7 +112,7 @@ leave_cluster(struct custodian *c)
 /*
  * Whether a table that is missing has existed.  Tables are created in order,
  * and "scavenged" after them, so a first start that was interrupted lacks only
- * the last ones.
+ * the last ones, and has neither a segment nor a flush mark.
  */
 static bool
 is_table_lost(const char *dir, enum table missing)
@@ -117,6 +120,8 @@ is_table_lost(const char *dir, enum table missing)
 	bool has_any = false;
 	enum table t;
 
+	if (node_folder_has_segments(dir) || flush_mark_read(dir) != 0)
+		return true;
 	for (t = 0; t < tables_count(); t++)
 		if (files_have(dir, tables_kind(t)->file)) {
 			if (t > missing)
@@ -136,8 +141,10 @@ check_tables_exist(const char *dir)
 	for (t = 0; t < tables_count(); t++)
 		if (!files_have(dir, tables_kind(t)->file) &&
 		    is_table_lost(dir, t)) {
-			log_error("store", "%s/%s is missing", dir,
-			    tables_kind(t)->file);
+			log_error("store",
+			    "%s/%s is missing, and this folder has held a "
+			    "store; if the file was moved, put it back",
+			    dir, tables_kind(t)->file);
 			return ERR_RECOVERY;
 		}
 	return ERR_OK;
@@ -199,6 +206,25 @@ convert_old_store(struct custodian *c, size_t cache_bytes)
 	return e;
 }
 
+/* Bring a copy's segments in line with its table, or compare a store's own. */
+static enum err
+settle_segments(struct custodian *c)
+{
+	char why[STRAY_WHY_SIZE];
+	enum err e;
+
+	if (c->was_copied)
+		return store_copy_splice(c->env);
+	if ((e = tbl_counters_check(c->env, &c->end)) != ERR_OK)
+		return e;
+	if (migrated_store_is_staging(c->conf->data))
+		return stray_segments_discard(c->env, PERMIT_STAGED);
+	if ((e = stray_segments_check(c->env, why)) != ERR_CORRUPT)
+		return e;
+	log_error("store", "%s", why);
+	return ERR_RECOVERY;
+}
+
 /* Recover, and make what a new store lacks.  Nobody else is inside. */
 static enum err
 recover_store(struct custodian *c)
@@ -232,7 +258,7 @@ recover_store(struct custodian *c)
 		c->is_refused = e == ERR_INVALID;
 		return e;
 	}
-	if (c->was_copied && (e = store_copy_splice(c->env)) != ERR_OK)
+	if ((e = settle_segments(c)) != ERR_OK)
 		return e;
 	/* With a checkpoint, what was recovered need not be recovered again. */
 	if ((c->cluster == NULL && (e = leave_cluster(c)) != ERR_OK) ||
@@ -489,7 +515,8 @@ advise(const struct conf *conf)
 		log_error("agent",
 		    "the store cannot be recovered; if this persists, stop the "
 		    "agent, run `mv %s %s.failed`, and restore a backup with "
-		    "`rillctl restore FOLDER`",
+		    "`rillctl restore FOLDER`. Keep that folder: it may have "
+		    "events that the backup lacks",
 		    conf->data, conf->data);
 	else
 		log_error("agent",

@@ -130,11 +130,11 @@ choose_store(const struct plan *p)
 {
 	const char *inner = below(p->data, DATA_STORE_FOLDER);
 
-	if (!node_folder_has_tables(inner))
-		return p->is_make_run && !node_folder_has_tables(p->data)
+	if (!node_folder_has_store(inner))
+		return p->is_make_run && !node_folder_has_store(p->data)
 			   ? inner
 			   : p->data;
-	if (!p->is_make_run && node_folder_has_tables(p->data))
+	if (!p->is_make_run && node_folder_has_store(p->data))
 		console_die("there are two stores, in %s and in %s; move one "
 			    "of them to another folder",
 		    p->data, inner);
@@ -171,7 +171,7 @@ is_migration_source(const char *folder)
 		return true;
 	if (!files_have(folder, "writer.chk"))
 		return false;
-	if (!node_folder_has_tables(below(folder, MOVE_DATA_FOLDER)))
+	if (!node_folder_has_store(below(folder, MOVE_DATA_FOLDER)))
 		console_die("%s has KurrentDB's writer.chk, but none of its "
 			    "chunks; put them back, or choose an empty folder",
 		    folder);
@@ -185,7 +185,7 @@ refuse_stray_data(const struct plan *p, const char *folder)
 	glob_t found;
 
 	if (log_fingerprint_has_chunks(folder) ||
-	    node_folder_has_tables(below(folder, MOVE_DATA_FOLDER)))
+	    node_folder_has_store(below(folder, MOVE_DATA_FOLDER)))
 		console_die("%s has no store, but there is data in %s; use it "
 			    "with KURRENTDB_DB=%s, or unmount it",
 		    p->data, folder, folder);
@@ -200,7 +200,7 @@ static void
 check_new_store(const struct plan *p)
 {
 	if (p->default_data == NULL || p->named_data != NULL ||
-	    p->move.has_kurrentdbs_data || node_folder_has_tables(p->store))
+	    p->move.has_kurrentdbs_data || node_folder_has_store(p->store))
 		return;
 	refuse_stray_data(p, KURRENTDB_FOLDER);
 	refuse_stray_data(p, EVENTSTORE_FOLDER);
@@ -388,7 +388,7 @@ data_folder_prepare(struct plan *p)
 		refuse_unwritable(p);
 	}
 	p->store = real_store(p);
-	p->is_new_store = !node_folder_has_tables(p->store);
+	p->is_new_store = !node_folder_has_store(p->store);
 	p->sockets = strlen(p->run) > MAX_SOCKET_FOLDER
 			 ? temporary_folder_make(MAX_SOCKET_FOLDER)
 			 : p->run;

@@ -16,17 +16,22 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 
-#define PREFIX "/rill-temporary."
+#define PREFIX "/" DATA_TEMPORARY_PREFIX
 
 static int
 remove_entry(
     const char *path, const struct stat *st, int type, struct FTW *walk)
 {
 	(void)st;
-	(void)type;
 	(void)walk;
-	remove(path);
+	if (type == FTW_DP)
+		rmdir(path);
+	else
+		disposal_remove(path, strstr(path, PREFIX) != NULL
+					  ? PERMIT_TEMPORARY
+					  : PERMIT_STAGED);
 	return 0;
 }
 
@@ -41,14 +46,14 @@ remove_tree(int status, void *folder)
 int
 temporary_folder_remove(const char *folder)
 {
-	char *doomed = xasprintf("%s.removed", folder);
+	char *doomed = xasprintf("%s" DATA_REMOVED_SUFFIX, folder);
 	int error;
 
 	remove_tree(0, doomed);
-	error = rename(folder, doomed) == 0 || errno == ENOENT ? 0 : errno;
+	error = disposal_replace(folder, doomed, PERMIT_NONE);
 	remove_tree(0, doomed);
 	free(doomed);
-	return error;
+	return error == ENOENT ? 0 : error;
 }
 
 static void

@@ -74,7 +74,7 @@ groups:
         annotations:
           runbook: docs/alerts.md#rillstoresetaside
           summary: >-
-            Node {{ $labels.instance }} has set aside data that the cluster may not have,
+            Node {{ $labels.instance }} has set aside data that its store may not have,
             or its files from before an upgrade. Run `rillctl set-aside` there.
 
       - alert: RillSegmentDamaged

@@ -8,6 +8,7 @@
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "store/bdb/segments/segment_stub.h"
+#include "store/bdb/tables/segments.h"
 #include "store/maintenance/repository/expiry.h"
 #include "store/maintenance/repository/segment_transfer.h"
 #include "store/process/role.h"
@@ -148,11 +149,11 @@ read_store(struct uploader *u)
 		e = txn_run_once(
 		    u->env, TXN_WRITE_LOCAL, tbl_backup_get, &u->state);
 	if (e == ERR_OK &&
-	    (e = txn_run_once(u->env, TXN_READ, segment_transfer_list, &now)) ==
+	    (e = txn_run_once(u->env, TXN_READ, tbl_segments_list, &now)) ==
 		ERR_OK &&
 	    !has_same_segments(&now, &u->segments) &&
-	    (e = txn_run_once(u->env, TXN_WRITE_LOCAL, segment_transfer_list,
-		 &now)) == ERR_OK &&
+	    (e = txn_run_once(
+		 u->env, TXN_WRITE_LOCAL, tbl_segments_list, &now)) == ERR_OK &&
 	    (e = env_flush(u->env)) == ERR_OK)
 		uploader_set_segments(u, &now);
 	segment_array_fini(&now);

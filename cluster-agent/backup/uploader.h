@@ -45,7 +45,7 @@ void *uploader_run(void *backup);
 /* A catalog_edit_f: have this node hold the segments that it needs. */
 enum err uploader_hold(struct catalog *, void *uploader);
 
-/* Take an array that segment_transfer_list() has filled as the store's. */
+/* Take an array that tbl_segments_list() has filled as the store's. */
 void uploader_set_segments(struct uploader *, struct segment_array *);
 
 /* Update the catalog, and keep it. */

@@ -190,8 +190,8 @@ stage_segment(struct fetcher *f, const struct segment *s)
 	    (error = ask_replicas(f, s, fetch_equivalent)) != ENOENT)
 		return error;
 	error = fetch_segment(f, &f->master, s);
-	if (error == ENOMSG && !has_tables(f))
-		return 0; /* the next list has what replaced it */
+	if (error == ENOMSG) /* it was replaced meanwhile, or it is lost */
+		return 0;
 	if (error != EBADMSG)
 		return error;
 	error = ask_replicas(f, s, fetch_overlapping);
@@ -238,6 +238,22 @@ run_rounds(struct fetcher *f)
 	return run_round(f, TABLES);
 }
 
+/*
+ * Whether the copy lacks sound files for positions that the old store has.  A
+ * master of 0.5 leaves a lost segment out of its list, which shows as a gap.
+ */
+static bool
+lacks_own_events(const struct fetcher *f)
+{
+	const struct segment_array *list = &f->master.segments;
+	uint64_t end = 0;
+	size_t i;
+
+	for (i = 0; i < list->n; i++)
+		end = MAX(end, list->items[i].end);
+	return segment_pool_sound_end(f->pool) < MIN(end, f->options->own_end);
+}
+
 static void
 log_copy(const struct fetcher *f, int error)
 {
@@ -257,7 +273,7 @@ log_copy(const struct fetcher *f, int error)
 }
 
 int
-copy_fetch_run(const struct copy_fetch *o)
+copy_fetch_run(const struct copy_fetch *o, bool *is_lacking)
 {
 	char *folder = xasprintf("%s/" DATA_COPY_FOLDER, o->dir);
 	struct fetcher f = {.options = o,
@@ -274,6 +290,7 @@ copy_fetch_run(const struct copy_fetch *o)
 
 	f.pool = segment_pool_new(o->dir, report_and_proceed, &f);
 	error = run_rounds(&f);
+	*is_lacking = lacks_own_events(&f);
 	log_copy(&f, error);
 	for (i = 0; i < o->nreplicas; i++) {
 		if (f.replicas[i].is_connected)

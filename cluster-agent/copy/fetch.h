@@ -15,11 +15,13 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 struct channel;
 
 struct copy_fetch {
-	const char *dir; /* the data folder */
+	const char *dir;  /* the data folder */
+	uint64_t own_end; /* the next position of its store; 0: it is empty */
 	/* Of peer_request_dial().  To close it ends the master's hold. */
 	struct channel *master;
 	size_t nreplicas;
@@ -33,8 +35,9 @@ struct copy_fetch {
 /*
  * Fill DATA/copy, which has no tables and no log yet.  The files are then on
  * the disk, but their names may not be.  Returns 0 or an errno; both are
- * logged.
+ * logged.  *is_lacking: no member has sent some events that the node's own
+ * store may have.
  */
-int copy_fetch_run(const struct copy_fetch *);
+int copy_fetch_run(const struct copy_fetch *, bool *is_lacking);
 
 #endif

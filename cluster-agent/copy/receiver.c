@@ -11,6 +11,7 @@
 #include "cluster-agent/transport/peer_request.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "store/bdb/data_files.h"
 #include "store/bdb/tables/counters.h"
@@ -184,7 +185,7 @@ name_draft(const char *folder, const char *name)
 {
 	char *from = xasprintf("%s/" COPY_DRAFT, folder);
 	char *to = xasprintf("%s/%s", folder, name);
-	const int error = rename(from, to) == 0 ? 0 : errno;
+	const int error = disposal_replace(from, to, PERMIT_STAGED);
 
 	free(from);
 	free(to);

@@ -4,11 +4,13 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "cluster-agent/copy/segment_pool.h"
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/segments/segment_stub.h"
@@ -22,7 +24,7 @@ struct candidate {
 	const char *origin; /* another store's folder that has it, or NULL */
 	enum soundness soundness;
 	bool is_staged; /* it is in the copy's folder */
-	bool is_fetched, is_pinned, is_stub;
+	bool is_fetched, is_pinned, is_stub, is_damaged;
 };
 
 struct segment_pool {
@@ -32,6 +34,7 @@ struct segment_pool {
 	/* Later ones are newer, and so more likely to match the master's. */
 	struct candidate *candidates;
 	size_t n;
+	uint64_t sound_end;
 };
 
 static struct candidate *
@@ -112,10 +115,11 @@ segment_pool_free(struct segment_pool **pp)
 static int
 unstage(const struct segment_pool *p, const struct segment *s)
 {
-	char name[SEGMENT_NAME_SIZE];
+	char *path = segment_file_path(p->folder, s);
+	const int error = disposal_remove(path, PERMIT_STAGED);
 
-	segment_file_name(name, s);
-	return files_remove(p->folder, name);
+	free(path);
+	return error;
 }
 
 /* It fails if the old store has rewritten the file, or without hard links. */
@@ -259,11 +263,22 @@ int
 segment_pool_pin(struct segment_pool *p, const struct segment *target)
 {
 	struct candidate *same = find_candidate(p, target);
-	const int error = stage_candidate(p, same);
+	int error = stage_candidate(p, same);
+	const bool is_damaged = error == 0 && same->is_damaged;
 
 	if (error == 0)
 		same->is_pinned = true;
-	return error == ENOENT ? pin_sources(p, target) : error;
+	else if (error == ENOENT)
+		error = pin_sources(p, target);
+	if (error == 0 && !is_damaged && target->first <= p->sound_end)
+		p->sound_end = MAX(p->sound_end, target->end);
+	return error;
+}
+
+uint64_t
+segment_pool_sound_end(const struct segment_pool *p)
+{
+	return p->sound_end;
 }
 
 int
@@ -289,6 +304,7 @@ segment_pool_accept_damage(struct segment_pool *p, const struct segment *s)
 
 	assert(c != NULL && c->is_staged);
 	c->soundness = USABLE;
+	c->is_damaged = true;
 }
 
 void
@@ -298,6 +314,7 @@ segment_pool_unpin_all(struct segment_pool *p)
 
 	for (i = 0; i < p->n; i++)
 		p->candidates[i].is_pinned = false;
+	p->sound_end = 0;
 }
 
 int

@@ -30,6 +30,12 @@ void segment_pool_free(struct segment_pool **);
  */
 int segment_pool_pin(struct segment_pool *, const struct segment *);
 
+/*
+ * The first position that has no sound file pinned, provided that segments are
+ * pinned in the order of their first positions.
+ */
+uint64_t segment_pool_sound_end(const struct segment_pool *);
+
 /* Add a file that was fetched into that folder.  EBADMSG: damaged; logged. */
 int segment_pool_add(struct segment_pool *, const struct segment *);
 

@@ -20,6 +20,7 @@
 #include "store/bdb/segments/segment_array.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/segments.h"
 #include "store/events/protobuf.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/store.h"
@@ -117,8 +118,9 @@ send_table(struct copy_sender *s, enum table t)
 }
 
 /*
- * Send a file of the data folder, up to byte end.  ERR_NO_EVENT: it was deleted
- * or replaced, before or meanwhile, so what was sent may be only a part.
+ * Send a file of the data folder, up to byte end.  ERR_NO_EVENT: it was
+ * deleted, emptied or replaced, before or meanwhile, so what was sent may be
+ * only a part.
  */
 static enum err
 send_file(struct copy_sender *s, const char *name, uint64_t end)
@@ -137,7 +139,7 @@ send_file(struct copy_sender *s, const char *name, uint64_t end)
 		e = n < 0 ? ERR_IO : send_piece(s, s->pages.bytes, (size_t)n);
 	}
 	if (e == ERR_OK && segment_file_is_named(name) &&
-	    (fstat(fd, &st) != 0 || st.st_nlink == 0))
+	    (fstat(fd, &st) != 0 || st.st_nlink == 0 || at == 0))
 		e = ERR_NO_EVENT;
 	if (fd >= 0)
 		close(fd);
@@ -227,14 +229,44 @@ measure_tables(const char *dir)
 	return sum;
 }
 
+/*
+ * The node must also hear of the segments whose files this one has lost: it may
+ * have their last copy.
+ */
+static enum err
+add_lost_segments(struct copy_sender *s, struct segment_array *list)
+{
+	struct segment_array named = {0};
+	char name[SEGMENT_NAME_SIZE];
+	struct segment found = {0};
+	struct env *env;
+	enum err e = store_enter(s->node->store, 0, &env);
+	size_t i;
+
+	if (e != ERR_OK)
+		return e;
+	e = txn_run_once(env, TXN_READ, tbl_segments_list, &named);
+	store_exit(s->node->store, e);
+	for (i = 0; e == ERR_OK && i < named.n; i++) {
+		segment_file_name(name, &named.items[i]);
+		if (segment_file_describe(s->node->conf->data, name, &found) ==
+		    ERR_CORRUPT)
+			segment_array_add(list, &named.items[i]);
+	}
+	segment_array_fini(&named);
+	return e;
+}
+
 static enum err
 send_list(struct copy_sender *s)
 {
 	const char *dir = s->node->conf->data;
 	struct segment_array list = {0};
-	enum err e = segment_array_scan(&list, dir);
+	enum err e = add_lost_segments(s, &list);
 	size_t i;
 
+	if (e == ERR_OK)
+		e = segment_array_scan(&list, dir);
 	for (i = 0; e == ERR_OK && i < list.n; i++)
 		e = send_listed(s, &list.items[i]);
 	segment_array_fini(&list);

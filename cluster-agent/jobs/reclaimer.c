@@ -17,10 +17,12 @@
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/retired.h"
 #include "store/maintenance/checkpoint_keeper.h"
+#include "store/maintenance/stray_segments.h"
 
 #define LOOK_EVERY_MS 200
 #define QUIET_MS      2000  /* without removals, until segments are rewritten */
 #define RETRY_MS      10000 /* after a failure */
+#define SWEEP_MS      60000 /* for segments that others have added */
 
 struct reclaimer {
 	struct env *env;
@@ -33,6 +35,7 @@ struct reclaimer {
 
 	struct mutex writing; /* held while segments are written or deleted */
 	bool has_unused;      /* files; guarded by it */
+	int64_t swept_ms;     /* likewise */
 	struct reclaim work;  /* the latest; likewise */
 	int ballast_error;    /* the last that was logged; likewise */
 
@@ -55,9 +58,10 @@ static enum err
 delete_unused(struct reclaimer *r)
 {
 	enum err e = r->keeper != NULL ? keeper_delete_segments(r->keeper)
-				       : reclaim_delete_unused(r->env);
+				       : stray_segments_sweep(r->env);
 
 	r->has_unused = e != ERR_OK;
+	r->swept_ms = clock_mono_ms();
 	return e;
 }
 
@@ -103,7 +107,7 @@ run_job(struct job *job, enum reclaim_scope scope)
 	    .proceed = may_proceed,
 	    .replaced = on_replaced,
 	    .arg = job};
-	if (r->has_unused)
+	if (r->has_unused || clock_mono_ms() - r->swept_ms >= SWEEP_MS)
 		delete_unused(r);
 	e = reclaim_run(r->env, &r->work);
 	r->has_unused = r->has_unused || e != ERR_OK;

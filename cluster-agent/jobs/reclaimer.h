@@ -45,7 +45,7 @@ double reclaimer_ratio(struct reclaimer *);
 /*
  * Delete the files that were replaced, and then call a function while no
  * segment is being written.  ERR_TAKEN: a backup or a copy of the store holds
- * the files. The errors of reclaim_delete_unused(), or the function's result.
+ * the files. The errors of stray_segments_sweep(), or the function's result.
  */
 enum err reclaimer_pause(
     struct reclaimer *, enum err (*meanwhile)(void *arg), void *arg);

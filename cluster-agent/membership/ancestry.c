@@ -11,21 +11,36 @@
 
 #define REPLY_MS 5000
 
-enum err
-ancestry_ask(struct channel *c, const Pb__StoreVersion *v)
+/*
+ * A store of 0.2 or 0.3 is proved by its last event, as a lone one is.  The old
+ * files of its conversion are no substitute: their owner is told to remove
+ * them.
+ */
+static Pb__StoreVersion
+choose_question(Pb__StoreVersion v)
 {
+	if (v.kind == PB__STORE_VERSION__KIND__REPMGR && v.digest != 0) {
+		v.kind = PB__STORE_VERSION__KIND__LONE;
+		v.commit = 0;
+	}
+	return v;
+}
+
+enum err
+ancestry_ask(struct channel *c, const Pb__StoreVersion *store)
+{
+	const Pb__StoreVersion v = choose_question(*store);
 	const int64_t deadline = clock_mono_ms() + REPLY_MS;
 	char why[CONTROL_WHY_SIZE] = "It did not answer.";
 	Pb__Ancestry *reply = NULL;
 	struct frame f;
 	enum err e;
 
-	if (v->kind != PB__STORE_VERSION__KIND__RAFT &&
-	    v->kind != PB__STORE_VERSION__KIND__LONE)
+	if (v.kind != PB__STORE_VERSION__KIND__RAFT &&
+	    v.kind != PB__STORE_VERSION__KIND__LONE)
 		return ERR_OK;
 	c->max_bytes = PEER_REQUEST_MAX_BYTES;
-	if (peer_request_send(c, FRAME_ANCESTRY, &v->base, deadline) ==
-		ERR_OK &&
+	if (peer_request_send(c, FRAME_ANCESTRY, &v.base, deadline) == ERR_OK &&
 	    channel_receive(c, &f, deadline) == ERR_OK) {
 		if (f.kind == FRAME_REPLY)
 			reply = peer_request_unpack(

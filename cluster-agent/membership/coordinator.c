@@ -404,6 +404,7 @@ copy_store(struct coordinator *c, const Pb__NodeStatus *leader,
 {
 	const enum node_state before = c->state;
 	const struct copy_fetch fetch = {.dir = c->join.dir,
+	    .own_end = c->join.row.is_pristine ? 0 : c->join.row.position,
 	    .master = channel,
 	    .nreplicas = list_replicas(c, leader),
 	    .dial = dial_replica,
@@ -453,7 +454,7 @@ fetch_store(struct coordinator *c, const Pb__NodeStatus *leader)
 	else if (proof == ERR_DENIED &&
 		 (j->log != NULL
 			 ? leader->role == ROLE_MASTER
-			 : j->store.kind == PB__STORE_VERSION__KIND__RAFT))
+			 : j->store.kind != PB__STORE_VERSION__KIND__LONE))
 		e = give_way(c, leader);
 	channel_close(&channel);
 	c->copy_due_ms = clock_mono_ms() + COPY_RETRY_MS;

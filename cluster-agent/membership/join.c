@@ -14,6 +14,7 @@
 #include "cluster-agent/raft/log.h"
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/repmgr_store.h"
@@ -491,8 +492,9 @@ join_run_alone(const char *dir, struct env *env)
 	    (e = join_depart(&j, LEFT)) == ERR_OK &&
 	    (e = join_start_over(&j)) == ERR_OK)
 		e = join_drop_log(&j, 0);
-	if (e == ERR_OK && (files_remove_dir(j.folder, is_any_file) != 0 ||
-			       files_flush_names(dir) != 0))
+	if (e == ERR_OK &&
+	    (disposal_remove_dir(j.folder, is_any_file, PERMIT_NONE) != 0 ||
+		files_flush_names(dir) != 0))
 		e = ERR_IO;
 	term_and_vote_close(&j.state);
 	cluster_row_fini(&j.row);

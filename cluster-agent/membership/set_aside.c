@@ -4,13 +4,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "cluster-agent/membership/set_aside.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "lib/alloc.h"
-#include "lib/clock.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/files/aside_folder.h"
 #include "lib/log.h"
@@ -19,26 +18,33 @@
 #include "store/bdb/repmgr_store.h"
 #include "store/process/move_state.h"
 
+/* What is moved; set_aside_finish() takes them in this order. */
+enum aside_part { PART_LOG, PART_REPLACED, PART_ALL, PARTS };
+
 /* A move is requested once its folder has the file with the reason. */
-#define PENDING_STORE SET_ASIDE_PENDING "store"
-#define PENDING_LOG   SET_ASIDE_PENDING "log"
+static const char *const pending_names[PARTS] = {
+    [PART_LOG] = SET_ASIDE_PENDING "log",
+    [PART_REPLACED] = SET_ASIDE_PENDING "replaced",
+    [PART_ALL] = SET_ASIDE_PENDING "store",
+};
 
 #define DIGITS "0123456789"
 
 struct aside_move {
 	const char *dir;
 	char *parent, *pending;
-	bool has_store; /* and not only the Raft log */
+	bool has_store, has_log;
 };
 
 static struct aside_move
-begin_aside_move(const char *dir, bool has_store)
+begin_aside_move(const char *dir, enum aside_part part)
 {
 	return (struct aside_move){.dir = dir,
 	    .parent = xasprintf("%s/" DATA_SET_ASIDE_FOLDER, dir),
-	    .pending = xasprintf("%s/" DATA_SET_ASIDE_FOLDER "/%s", dir,
-		has_store ? PENDING_STORE : PENDING_LOG),
-	    .has_store = has_store};
+	    .pending = xasprintf(
+		"%s/" DATA_SET_ASIDE_FOLDER "/%s", dir, pending_names[part]),
+	    .has_store = part != PART_LOG,
+	    .has_log = part != PART_REPLACED};
 }
 
 static enum err
@@ -82,6 +88,7 @@ belongs_to_store(const char *name)
 	       strcmp(name, DATA_CHECKED) == 0 ||
 	       strcmp(name, DATA_DAMAGED) == 0 ||
 	       strcmp(name, DATA_DAMAGED_PAGE) == 0 ||
+	       strcmp(name, DATA_FLUSHED) == 0 ||
 	       strcmp(name, DATA_PURGED) == 0 ||
 	       strcmp(name, DATA_SCAVENGED) == 0 ||
 	       strcmp(name, DATA_TIDIED) == 0;
@@ -122,7 +129,7 @@ transfer_store(const struct aside_move *m)
 {
 	int error;
 
-	if (store_copy_cancel(m->dir) != ERR_OK ||
+	if ((m->has_log && store_copy_cancel(m->dir) != ERR_OK) ||
 	    repmgr_store_forget(m->dir) != ERR_OK)
 		return EIO;
 	if (!files_have(m->dir, MOVE_STAGING) &&
@@ -131,29 +138,16 @@ transfer_store(const struct aside_move *m)
 	return files_sweep(m->dir, m->pending, belongs_to_store);
 }
 
-static void
-choose_unused_name(const char *parent, char name[SET_ASIDE_NAME_SIZE])
-{
-	const time_t now = (time_t)(clock_now_ticks() / CLOCK_TICKS_PER_S);
-	struct tm utc;
-	const size_t n = strftime(
-	    name, SET_ASIDE_NAME_SIZE, SET_ASIDE_TIME, gmtime_r(&now, &utc));
-	unsigned int i;
-
-	for (i = 2; files_have(parent, name); i++)
-		snprintf(name + n, SET_ASIDE_NAME_SIZE - n, "-%u", i);
-}
-
 static int
 name_folder(const struct aside_move *m)
 {
 	char name[SET_ASIDE_NAME_SIZE], *path;
 	int error;
 
-	choose_unused_name(m->parent, name);
+	aside_folder_choose_name(m->parent, name);
 	path = xasprintf("%s/%s", m->parent, name);
-	error = rename(m->pending, path) == 0 ? files_flush_names(m->parent)
-					      : errno;
+	if ((error = disposal_replace(m->pending, path, PERMIT_NONE)) == 0)
+		error = files_flush_names(m->parent);
 	if (error == 0 && m->has_store)
 		log_error("cluster",
 		    "this node's store was set aside in %s; to see the events "
@@ -179,11 +173,12 @@ complete_aside_move(const struct aside_move *m)
 	free(reason);
 	if (!is_requested)
 		return files_may_exist(m->pending)
-			   ? files_remove_dir(m->pending, is_reason_draft)
+			   ? disposal_remove_dir(
+				 m->pending, is_reason_draft, PERMIT_NONE)
 			   : 0;
 	/* Whoever wrote the reason may have died before flushing its name. */
 	if ((error = files_flush_names(m->pending)) != 0 ||
-	    (error = transfer_raft_log(m)) != 0 ||
+	    (m->has_log && (error = transfer_raft_log(m)) != 0) ||
 	    (m->has_store && (error = transfer_store(m)) != 0))
 		return error;
 	return name_folder(m);
@@ -192,7 +187,7 @@ complete_aside_move(const struct aside_move *m)
 enum err
 set_aside_request(const char *dir, const char *reason)
 {
-	struct aside_move m = begin_aside_move(dir, true);
+	struct aside_move m = begin_aside_move(dir, PART_ALL);
 
 	return end_aside_move(&m, record_reason(&m, reason));
 }
@@ -210,7 +205,7 @@ find_raft_segment(void *arg, const char *name)
 enum err
 set_aside_log(const char *dir, const char *reason)
 {
-	struct aside_move m = begin_aside_move(dir, false);
+	struct aside_move m = begin_aside_move(dir, PART_LOG);
 	char *raft = xasprintf("%s/" DATA_RAFT_FOLDER, dir);
 	bool has_log = false;
 	int error = files_may_exist(raft)
@@ -224,16 +219,29 @@ set_aside_log(const char *dir, const char *reason)
 }
 
 enum err
+set_aside_replaced(const char *dir, const char *reason)
+{
+	struct aside_move m = begin_aside_move(dir, PART_REPLACED);
+	int error = 0;
+
+	if (files_have_any(dir, data_files_is_stored) &&
+	    (error = record_reason(&m, reason)) == 0)
+		error = complete_aside_move(&m);
+	return end_aside_move(&m, error);
+}
+
+enum err
 set_aside_finish(const char *dir)
 {
-	struct aside_move m = begin_aside_move(dir, false);
-	int error = files_may_exist(m.parent) ? files_flush_names(m.parent) : 0;
+	struct aside_move m = begin_aside_move(dir, PART_LOG);
+	/* This flush keeps a finished move from coming back as a request. */
+	enum err e = end_aside_move(
+	    &m, files_may_exist(m.parent) ? files_flush_names(m.parent) : 0);
+	enum aside_part part;
 
-	/* That flush keeps a finished move from coming back as a request. */
-	if (error == 0)
-		error = complete_aside_move(&m);
-	if (end_aside_move(&m, error) != ERR_OK)
-		return ERR_IO;
-	m = begin_aside_move(dir, true);
-	return end_aside_move(&m, complete_aside_move(&m));
+	for (part = 0; e == ERR_OK && part < PARTS; part++) {
+		m = begin_aside_move(dir, part);
+		e = end_aside_move(&m, complete_aside_move(&m));
+	}
+	return e;
 }

@@ -26,6 +26,12 @@ enum err set_aside_request(const char *dir, const char *reason);
 enum err set_aside_log(const char *dir, const char *reason);
 
 /*
+ * Move only the store, which is closed, at once, to make way for a complete
+ * copy.  Does nothing if there is none.
+ */
+enum err set_aside_replaced(const char *dir, const char *reason);
+
+/*
  * Do what was requested or interrupted, if anything.  Call it at each start,
  * before store_copy_install(), while nobody has the environment open.
  */

@@ -7,9 +7,11 @@
 
 #include "cluster-agent/copy/fetch.h"
 #include "cluster-agent/copy/receiver.h"
+#include "cluster-agent/membership/set_aside.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "lib/slice.h"
@@ -17,18 +19,19 @@
 #include "store/bdb/env.h"
 #include "store/bdb/repmgr_store.h"
 #include "store/maintenance/splice.h"
+#include "store/maintenance/stray_segments.h"
 
-/* Empty files there: all of it has come; the old store is gone. */
-#define COMPLETE "complete"
-#define MOVING   "moving"
+/* An empty file there: the old store may have events that the copy lacks. */
+#define LACKING "lacking"
 
 /* A files_filter_f: what the next attempt cannot use. */
 static bool
 is_transient_file(const char *name)
 {
 	return data_files_is_table(name) || data_files_is_log(name) ||
-	       slice_starts(slice_str(name), COMPLETE) ||
-	       strcmp(name, MOVING) == 0 || strcmp(name, COPY_DRAFT) == 0;
+	       slice_starts(slice_str(name), DATA_COPY_COMPLETE) ||
+	       strcmp(name, DATA_COPY_MOVING) == 0 ||
+	       strcmp(name, LACKING) == 0 || strcmp(name, COPY_DRAFT) == 0;
 }
 
 /* A files_filter_f. */
@@ -47,11 +50,11 @@ clear_staging(const char *folder, files_filter_f *selects)
 
 	if (!files_may_exist(folder))
 		return 0;
-	if ((error = files_remove(folder, COMPLETE)) == 0 &&
-	    (error = files_remove(folder, MOVING)) == 0 &&
+	if ((error = files_remove(folder, DATA_COPY_COMPLETE)) == 0 &&
+	    (error = files_remove(folder, DATA_COPY_MOVING)) == 0 &&
 	    (error = files_flush_names(folder)) == 0 &&
-	    (error = files_sweep(folder, NULL, selects)) == 0)
-		error = files_remove_dir(folder, selects);
+	    (error = disposal_clear(folder, selects, PERMIT_STAGED)) == 0)
+		error = disposal_remove_dir(folder, selects, PERMIT_STAGED);
 	return error == ENOTEMPTY ? 0 : error;
 }
 
@@ -60,13 +63,15 @@ store_copy_fetch(const struct copy_fetch *f)
 {
 	char *folder = xasprintf("%s/" DATA_COPY_FOLDER, f->dir);
 	int error, fetch_error = 0;
+	bool is_lacking = false;
 
 	if ((error = clear_staging(folder, is_transient_file)) == 0 &&
 	    (error = files_make_dir(folder)) == 0 &&
 	    (error = files_flush_names(f->dir)) == 0 &&
-	    (error = fetch_error = copy_fetch_run(f)) == 0 &&
+	    (error = fetch_error = copy_fetch_run(f, &is_lacking)) == 0 &&
+	    (!is_lacking || (error = files_mark(folder, LACKING)) == 0) &&
 	    (error = files_flush_names(folder)) == 0)
-		error = files_write(folder, COMPLETE, "");
+		error = files_write(folder, DATA_COPY_COMPLETE, "");
 	if (error != fetch_error)
 		log_warn("copy", "copying the store: %s", strerror(error));
 	/* The old store needs some room too. */
@@ -84,7 +89,7 @@ move_file(
 {
 	char *old_path = xasprintf("%s/%s", from, name);
 	char *new_path = xasprintf("%s/%s", to, new_name);
-	int error = rename(old_path, new_path) == 0 ? 0 : errno;
+	int error = disposal_replace(old_path, new_path, PERMIT_NONE);
 
 	free(old_path);
 	free(new_path);
@@ -96,14 +101,19 @@ replace_store(const char *dir, const char *folder)
 {
 	int error = 0;
 
-	if (files_have(folder, COMPLETE)) {
-		if (repmgr_store_forget(dir) != ERR_OK)
+	if (files_have(folder, DATA_COPY_COMPLETE)) {
+		if (repmgr_store_forget(dir) != ERR_OK ||
+		    (files_have(folder, LACKING) &&
+			set_aside_replaced(dir,
+			    "the master's store, which replaced it, had lost a "
+			    "segment or had a damaged one") != ERR_OK))
 			return EIO;
 		/* The sender may not have purged as far as this node had. */
 		if ((error = files_remove(dir, DATA_PURGED)) == 0 &&
-		    (error = files_sweep(dir, NULL, data_files_is_stored)) ==
-			0 &&
-		    (error = move_file(folder, COMPLETE, folder, MOVING)) == 0)
+		    (error = disposal_clear(
+			 dir, data_files_is_stored, PERMIT_COPIED)) == 0 &&
+		    (error = move_file(folder, DATA_COPY_COMPLETE, folder,
+			 DATA_COPY_MOVING)) == 0)
 			error = files_flush_names(folder);
 	}
 	return error == 0 ? files_sweep(folder, dir, data_files_is_stored)
@@ -128,8 +138,9 @@ store_copy_adopt(const char *dir, const char *subfolder)
 	if (store_copy_cancel(dir) != ERR_OK)
 		return ERR_IO;
 	folder = xasprintf("%s/%s", dir, subfolder);
-	if ((error = files_sweep(folder, NULL, data_files_is_other)) == 0 &&
-	    (error = files_write(folder, COMPLETE, "")) == 0 &&
+	if ((error = disposal_clear(
+		 folder, data_files_is_other, PERMIT_NONE)) == 0 &&
+	    (error = files_write(folder, DATA_COPY_COMPLETE, "")) == 0 &&
 	    (error = move_file(dir, subfolder, dir, DATA_COPY_FOLDER)) == 0)
 		error = files_flush_names(dir);
 	return end_installing(folder, error);
@@ -141,14 +152,16 @@ store_copy_install(const char *dir, bool *is_copy)
 	char *folder = xasprintf("%s/" DATA_COPY_FOLDER, dir);
 	int error;
 
-	*is_copy = files_have(folder, COMPLETE) || files_have(folder, MOVING);
+	*is_copy = files_have(folder, DATA_COPY_COMPLETE) ||
+		   files_have(folder, DATA_COPY_MOVING);
 	if (*is_copy)
 		return end_installing(folder, replace_store(dir, folder));
 	error = clear_staging(folder, is_transient_file);
 	if (error == 0 && repmgr_store_is_partial(dir)) {
 		log_info(
 		    "copy", "removing the incomplete copy of an older version");
-		if ((error = files_sweep(dir, NULL, data_files_is_stored)) == 0)
+		if ((error = disposal_clear(
+			 dir, data_files_is_stored, PERMIT_PARTIAL_COPY)) == 0)
 			error = repmgr_store_clear(dir);
 	}
 	return end_installing(folder, error);
@@ -158,8 +171,10 @@ enum err
 store_copy_splice(struct env *env)
 {
 	char *folder = xasprintf("%s/" DATA_COPY_FOLDER, env_dir(env));
-	const enum err e = splice_apply(env, folder);
+	enum err e = splice_apply(env, folder);
 
+	if (e == ERR_OK)
+		e = stray_segments_discard(env, PERMIT_INSTALLING);
 	if (e != ERR_OK)
 		log_error("copy",
 		    "putting this node's segments into the copy: %s",
@@ -172,7 +187,7 @@ enum err
 store_copy_finish(const char *dir)
 {
 	char *folder = xasprintf("%s/" DATA_COPY_FOLDER, dir);
-	int error = files_remove_dir(folder, is_staged_file);
+	int error = disposal_remove_dir(folder, is_staged_file, PERMIT_STAGED);
 
 	return end_installing(
 	    folder, error == 0 ? files_flush_names(dir) : error);

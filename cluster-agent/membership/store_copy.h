@@ -5,7 +5,8 @@
  * one state of them.  cluster-agent/copy stages it in DATA/copy, beside the old
  * store.  When it is complete the agent restarts, puts it in place while nobody
  * is inside, and recovers it.  A crash at any moment leaves the old store or
- * the new one.
+ * the new one.  If the copy lacks a sound segment for events that the old store
+ * may have, that one is set aside instead of deleted.
  *
  * The segments of an incomplete copy stay for the next attempt.  No purge
  * reaches them, so a node that no longer needs a copy must cancel it.

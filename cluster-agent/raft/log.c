@@ -15,6 +15,7 @@
 #include "cluster-agent/raft/log_record.h"
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/env_log.h"
@@ -371,9 +372,8 @@ remove_damage(struct raft_log *l)
 	    (error = files_begin(&copy)) == 0) {
 		error = copy_first_segment(l, &copy);
 		end = files_end(&copy, error == 0);
-		if (error == 0 && (error = end) == 0 &&
-		    rename(spare, path) != 0)
-			error = errno;
+		if (error == 0 && (error = end) == 0)
+			error = disposal_replace(spare, path, PERMIT_REWRITTEN);
 	}
 	free(spare);
 	free(path);
@@ -381,6 +381,19 @@ remove_damage(struct raft_log *l)
 		return fail_log(l, error);
 	raft_log_remove_files(l->folder, l->first);
 	return ERR_OK;
+}
+
+/* End the last segment's file with the log's last entry. */
+static int
+cut_last_segment(struct raft_log *l)
+{
+	const struct segment *s = last_segment(l);
+	char *path = segment_path(l->folder, s->first);
+	const int error =
+	    disposal_truncate(l->fd, path, s->bytes, PERMIT_UNCOMMITTED);
+
+	free(path);
+	return error;
 }
 
 /*
@@ -394,8 +407,8 @@ prepare_to_append(struct raft_log *l, bool is_torn)
 
 	/* After a power failure it may be a segment that lost its new name. */
 	files_remove(l->folder, DATA_RAFT_SPARE);
-	if (is_torn && ftruncate(l->fd, last_segment(l)->bytes) != 0)
-		return fail_log(l, errno);
+	if (is_torn && (error = cut_last_segment(l)) != 0)
+		return fail_log(l, error);
 	if (l->saved.commit > raft_log_last(l))
 		error = log_progress_remove(l->folder);
 	if (error != 0 || (error = flush_now(l)) != 0)
@@ -436,10 +449,10 @@ raft_log_recover(struct raft_log **out, const char *folder, uint64_t applied)
 }
 
 static int
-remove_segment(const char *folder, uint64_t first)
+remove_segment(const char *folder, uint64_t first, enum permit permit)
 {
 	char *path = segment_path(folder, first);
-	int error = files_remove_gradually(path);
+	int error = disposal_remove_gradually(path, permit);
 
 	free(path);
 	return error;
@@ -453,7 +466,8 @@ raft_log_remove_files(const char *folder, uint64_t first)
 	size_t i;
 
 	for (i = 0; i < l->nsegments && l->segments[i].first < first; i++)
-		if (remove_segment(folder, l->segments[i].first) != 0 ||
+		if (remove_segment(
+			folder, l->segments[i].first, PERMIT_APPLIED) != 0 ||
 		    files_flush_names(folder) != 0)
 			break;
 	raft_log_close(&l);
@@ -578,8 +592,8 @@ begin_segment(struct raft_log *l)
 	char *path = segment_path(l->folder, first);
 	int fd, error = l->durable < raft_log_last(l) ? flush_now(l) : 0;
 
-	l->is_allocated =
-	    error == 0 && l->has_spare && rename(spare, path) == 0;
+	l->is_allocated = error == 0 && l->has_spare &&
+			  disposal_replace(spare, path, PERMIT_NONE) == 0;
 	l->has_spare = false;
 	free(spare);
 	free(path);
@@ -627,8 +641,8 @@ raft_log_truncate(struct raft_log *l, uint64_t index)
 	assert(!l->is_damaged);
 	l->saved = (struct log_progress){0};
 	for (; error == 0 && last_segment(l) != s; l->nsegments--)
-		if ((error = remove_segment(
-			 l->folder, last_segment(l)->first)) == 0)
+		if ((error = remove_segment(l->folder, last_segment(l)->first,
+			 PERMIT_UNCOMMITTED)) == 0)
 			error = files_flush_names(l->folder);
 	if (error != 0)
 		return fail_log(l, error);
@@ -642,7 +656,8 @@ raft_log_truncate(struct raft_log *l, uint64_t index)
 	l->durable = MIN(l->durable, index - 1);
 	l->flush_last = MIN(l->flush_last, index - 1);
 	l->commit = MIN(l->commit, index - 1);
-	error = ftruncate(fd, s->bytes) != 0 ? errno : flush_now(l);
+	if ((error = cut_last_segment(l)) == 0)
+		error = flush_now(l);
 	return error == 0 ? ERR_OK : fail_log(l, error);
 }
 

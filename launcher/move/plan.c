@@ -201,8 +201,8 @@ static bool
 is_moved_in(const char *dir)
 {
 	return !move_state_has(dir, MOVE_PENDING) ||
-	       files_have(dir, DATA_COPY_FOLDER "/complete") ||
-	       files_have(dir, DATA_COPY_FOLDER "/moving");
+	       files_have(dir, DATA_COPY_FOLDER "/" DATA_COPY_COMPLETE) ||
+	       files_have(dir, DATA_COPY_FOLDER "/" DATA_COPY_MOVING);
 }
 
 /* The record comes last: until it is written, the next start begins again. */
@@ -267,7 +267,7 @@ move_plan_prepare(struct plan *p)
 	}
 	if ((error = move_state_read(dir, &p->move.record)) == 0)
 		check_begun_move(p);
-	else if (error == ENOENT && !node_folder_has_tables(dir))
+	else if (error == ENOENT && !node_folder_has_store(dir))
 		begin_move(p);
 	else
 		console_die(
@@ -290,7 +290,7 @@ move_plan_prepare_ahead(struct plan *p)
 	if ((p->move.source = move_state_source(dir)) == NULL)
 		console_die("there are no chunks of KurrentDB beside %s", dir);
 	if (is_moved_in(dir) &&
-	    (files_have(dir, DATA_MOVE_RECORD) || node_folder_has_tables(dir)))
+	    (files_have(dir, DATA_MOVE_RECORD) || node_folder_has_store(dir)))
 		console_die(
 		    "there is a store in %s already, which may have taken "
 		    "appends. To move in again, first run `mv -T %s %s.old`",

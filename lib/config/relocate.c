@@ -74,8 +74,8 @@ is_store_inner(const char *folder, const char *inner, bool was_inner)
 {
 	struct stat st;
 
-	if (node_folder_has_tables(folder))
-		return was_inner && node_folder_has_tables(inner);
+	if (node_folder_has_store(folder))
+		return was_inner && node_folder_has_store(inner);
 	return lstat(inner, &st) == 0 ||
 	       (was_inner && !files_have(folder, DATA_AGENT_LOCK));
 }

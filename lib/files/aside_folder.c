@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -11,7 +12,9 @@
 #include "lib/clock.h"
 #include "lib/files/aside_folder.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
+#include "lib/files/node_folder.h"
 #include "lib/log.h"
 
 #define NS_PER_TICK 100
@@ -27,7 +30,8 @@ aside_folder_is_store(const char *subfolder)
 {
 	return files_have(subfolder, SET_ASIDE_REASON) ||
 	       files_have(subfolder, SET_ASIDE_RAFT_LOG) ||
-	       files_have(subfolder, DATA_STREAMS);
+	       files_have(subfolder, DATA_STREAMS) ||
+	       node_folder_has_segments(subfolder);
 }
 
 static bool
@@ -91,6 +95,39 @@ aside_folder_count(const char *data)
 	return list.count;
 }
 
+void
+aside_folder_choose_name(const char *parent, char name[SET_ASIDE_NAME_SIZE])
+{
+	const time_t now = (time_t)(clock_now_ticks() / CLOCK_TICKS_PER_S);
+	struct tm utc;
+	const size_t n = strftime(
+	    name, SET_ASIDE_NAME_SIZE, SET_ASIDE_TIME, gmtime_r(&now, &utc));
+	unsigned int i;
+
+	for (i = 2; files_have(parent, name); i++)
+		snprintf(name + n, SET_ASIDE_NAME_SIZE - n, "-%u", i);
+}
+
+int
+aside_folder_make(const char *data, const char *reason, char **folder)
+{
+	char *parent = xasprintf("%s/" DATA_SET_ASIDE_FOLDER, data);
+	char name[SET_ASIDE_NAME_SIZE], *line = xasprintf("%s\n", reason);
+	int error;
+
+	aside_folder_choose_name(parent, name);
+	*folder = xasprintf("%s/%s", parent, name);
+	if ((error = files_make_dir(parent)) == 0 &&
+	    (error = files_flush_names(data)) == 0 &&
+	    (error = files_make_dir(*folder)) == 0 &&
+	    (error = files_flush_names(parent)) == 0 &&
+	    (error = files_write(*folder, SET_ASIDE_REASON, line)) != 0)
+		aside_folder_remove(*folder);
+	free(line);
+	free(parent);
+	return error;
+}
+
 /* A files_filter_f. */
 static bool
 is_not_reason(const char *name)
@@ -121,13 +158,14 @@ int
 aside_folder_remove(const char *folder)
 {
 	char *log = xasprintf("%s/" SET_ASIDE_RAFT_LOG, folder);
-	int error = is_symlink(folder) || is_symlink(log)
-			? ENOTDIR
-			: files_remove_dir(log, is_not_reason);
+	int error =
+	    is_symlink(folder) || is_symlink(log)
+		? ENOTDIR
+		: disposal_remove_dir(log, is_not_reason, PERMIT_GIVEN_UP);
 
 	free(log);
-	if (error != 0 ||
-	    (error = files_remove_dir(folder, is_not_reason)) != ENOTEMPTY)
+	if (error != 0 || (error = disposal_remove_dir(folder, is_not_reason,
+			       PERMIT_GIVEN_UP)) != ENOTEMPTY)
 		return error;
 	files_each(folder, find_leftover, &error);
 	if (error != 0 || (error = files_flush_names(folder)) != 0 ||

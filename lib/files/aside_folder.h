@@ -1,5 +1,6 @@
 /*
- * aside_folder - the stores and Raft logs in DATA/set-aside, a subfolder each.
+ * aside_folder - the subfolders of DATA/set-aside.  Each has a store, a Raft
+ * log, or segments that the store does not know.
  *
  * What returns an int returns 0 or an errno.
  */
@@ -25,6 +26,13 @@
 
 /* Whether a path in DATA/set-aside is such a subfolder. */
 bool aside_folder_is_store(const char *subfolder);
+
+/* A name that DATA/set-aside, which is the parent, does not have yet. */
+void aside_folder_choose_name(
+    const char *parent, char name[SET_ASIDE_NAME_SIZE]);
+
+/* Make an empty subfolder.  The caller frees its path, also after an error. */
+int aside_folder_make(const char *data, const char *reason, char **folder);
 
 /* What a node has set aside.  Starts as {0}. */
 struct aside_list {

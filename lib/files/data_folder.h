@@ -24,6 +24,12 @@
 #define DATA_REGIONS_IN_FILES "regions-in-files"
 #define DATA_DAMAGED_PAGE     "damaged-page" /* see store/bdb/page_check.h */
 #define DATA_REPMGR_GROUP     "group"        /* see store/bdb/repmgr_store.h */
+#define DATA_REPMGR_INIT      "__db.rep.init"
+#define DATA_FLUSHED          "flushed" /* see flush_mark.h */
+
+/* Closed segments: see store/maintenance/stray_segments.h. */
+#define DATA_SEGMENT_PATTERN "segment-*-*-*.db"
+#define DATA_PENDING_SUFFIX  ".pending"
 
 /* Disk space that is held in reserve: see ballast.h. */
 #define DATA_BALLAST "ballast"
@@ -71,10 +77,12 @@
 #define DATA_MOVE_FOLDER "moving"
 
 /* Where a store of an older layout is converted. */
-#define DATA_CONVERT_FOLDER "converting"
+#define DATA_CONVERT_FOLDER   "converting"
+#define DATA_CONVERT_VERIFIED "verified" /* in it: the old files may go */
 
 /* A continuous backup. */
 #define DATA_JOURNAL_FOLDER  "journal"
+#define DATA_JOURNAL_GAP     "journal-gap"
 #define DATA_CACHE_FOLDER    "cache"
 #define DATA_DOWNLOAD_FOLDER "download"
 #define DATA_RESTORE_FOLDER  "self-restore"
@@ -86,6 +94,8 @@
 
 /* A cluster. */
 #define DATA_COPY_FOLDER      "copy"
+#define DATA_COPY_COMPLETE    "complete" /* in it: all has come */
+#define DATA_COPY_MOVING      "moving"   /* in it: the old store is gone */
 #define DATA_SET_ASIDE_FOLDER "set-aside"
 #define DATA_RAFT_FOLDER      "raft"
 #define DATA_RAFT_STATE       "state"    /* in that folder */
@@ -98,5 +108,11 @@
 #define DATA_RUN_FOLDER   "run"
 #define DATA_RUN_CONFIG   DATA_RUN_FOLDER "/rill.json"
 #define DATA_RUN_SOURCES  "sources.json" /* beside that */
+
+/* Other folders with a store's files. */
+#define DATA_BACKUP_DISPOSABLE "disposable" /* see backup/generations.h */
+#define DATA_DRILL_PREFIX      "rill-drill-"
+#define DATA_TEMPORARY_PREFIX  "rill-temporary."
+#define DATA_REMOVED_SUFFIX    ".removed"
 
 #endif

@@ -3,8 +3,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +12,7 @@
 
 #include "lib/alloc.h"
 #include "lib/buf.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
 
@@ -310,14 +309,14 @@ int
 files_remove(const char *dir, const char *name)
 {
 	char *path = xasprintf("%s/%s", dir, name);
-	int r = unlink(path) == 0 || errno == ENOENT ? 0 : errno;
+	int r = disposal_remove(path, PERMIT_NONE);
 
 	free(path);
 	return r;
 }
 
-static int
-move_file(const char *from, const char *to, const char *name)
+int
+files_move(const char *from, const char *to, const char *name)
 {
 	char *old_path = xasprintf("%s/%s", from, name);
 	char *new_path = xasprintf("%s/%s", to, name);
@@ -329,57 +328,10 @@ move_file(const char *from, const char *to, const char *name)
 	/* rename(2) also leaves the old name if a power failure kept both. */
 	if (r == 0 && files_have(from, name) &&
 	    (r = files_flush_names(to)) == 0)
-		r = files_remove(from, name);
+		r = unlink(old_path) == 0 ? 0 : errno;
 	free(old_path);
 	free(new_path);
 	return r;
-}
-
-/* A write lease is given only to the sole opener.  SIGIO would kill. */
-static bool
-is_sole_opener(int fd)
-{
-	return fcntl(fd, F_SETSIG, SIGURG) == 0 &&
-	       fcntl(fd, F_SETLEASE, F_WRLCK) == 0 &&
-	       fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
-}
-
-static int
-remove_in_steps(const char *path, bool spares_readers)
-{
-	int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
-	int r = remove(path) == 0 ? 0 : errno;
-	struct stat st;
-	char *copy;
-	off_t size;
-
-	if (fd < 0)
-		return r;
-	copy = xstrdup(path);
-	/* A power failure must not bring the name back with half a file. */
-	if (r == 0 && fstat(fd, &st) == 0 && st.st_nlink == 0 &&
-	    (!spares_readers || is_sole_opener(fd)) &&
-	    files_flush_names(dirname(copy)) == 0)
-		for (size = st.st_size; size > 0;) {
-			size -= MIN(size, (off_t)STEP_BYTES);
-			if (ftruncate(fd, size) != 0)
-				break;
-		}
-	free(copy);
-	close(fd);
-	return r;
-}
-
-int
-files_remove_gradually(const char *path)
-{
-	return remove_in_steps(path, true);
-}
-
-int
-files_remove_while_open(const char *path)
-{
-	return remove_in_steps(path, false);
 }
 
 int
@@ -470,39 +422,6 @@ files_give(const char *dir)
 	return r == 0 ? g.error : r;
 }
 
-struct removal {
-	const char *dir;
-	files_filter_f *may_go;
-};
-
-static bool
-remove_file(void *arg, const char *name)
-{
-	const struct removal *rm = arg;
-	char *path;
-
-	if (rm->may_go(name)) {
-		path = xasprintf("%s/%s", rm->dir, name);
-		unlink(path);
-		free(path);
-	}
-	return true;
-}
-
-/* What could not be removed keeps the folder from being empty. */
-int
-files_remove_dir(const char *dir, files_filter_f *may_go)
-{
-	struct removal rm = {dir, may_go};
-	int r = files_each(dir, remove_file, &rm);
-
-	if (r == ENOENT)
-		return 0;
-	if (r == 0 && rmdir(dir) != 0)
-		r = errno;
-	return r;
-}
-
 int
 files_each(const char *dir, files_each_f *each, void *arg)
 {
@@ -520,6 +439,41 @@ files_each(const char *dir, files_each_f *each, void *arg)
 	return 0;
 }
 
+struct name_search {
+	files_filter_f *selects;
+	bool is_found;
+};
+
+/* A files_each_f. */
+static bool
+match_name(void *arg, const char *name)
+{
+	struct name_search *s = arg;
+
+	s->is_found = s->selects(name);
+	return !s->is_found;
+}
+
+bool
+files_have_any(const char *dir, files_filter_f *selects)
+{
+	struct name_search s = {.selects = selects};
+
+	files_each(dir, match_name, &s);
+	return s.is_found;
+}
+
+int
+files_mark(const char *dir, const char *name)
+{
+	const int fd = files_open(dir, name);
+
+	if (fd < 0)
+		return errno;
+	close(fd);
+	return files_flush_names(dir);
+}
+
 struct sweep {
 	const char *from, *to;
 	files_filter_f *selects;
@@ -533,8 +487,7 @@ sweep_file(void *arg, const char *name)
 	struct sweep *s = arg;
 
 	if (s->selects(name))
-		s->error = s->to == NULL ? files_remove(s->from, name)
-					 : move_file(s->from, s->to, name);
+		s->error = files_move(s->from, s->to, name);
 	return s->error == 0;
 }
 
@@ -545,8 +498,7 @@ files_sweep(const char *from, const char *to, files_filter_f *selects)
 	int error;
 
 	if ((error = files_each(from, sweep_file, &s)) != 0 ||
-	    (error = s.error) != 0 ||
-	    (to != NULL && (error = files_flush_names(to)) != 0))
+	    (error = s.error) != 0 || (error = files_flush_names(to)) != 0)
 		return error;
 	return files_flush_names(from);
 }

@@ -83,18 +83,11 @@ int files_load(const char *path, struct buf *);
 /* Put this text into a file in place of what is there, all or nothing. */
 int files_write(const char *dir, const char *name, const char *text);
 
-/* Remove a file from a folder, if it is there. */
+/* Make an empty file whose name is on the disk.  It may be there already. */
+int files_mark(const char *dir, const char *name);
+
+/* Remove a file, if it is there.  EPERM: it holds events; see disposal.h. */
 int files_remove(const char *dir, const char *name);
-
-/*
- * Remove a large file, and free its blocks piece by piece.  Where the file
- * system discards them, other flushes would wait for all of them at once.  A
- * file that is open elsewhere, or has another name, stays whole.
- */
-int files_remove_gradually(const char *path);
-
-/* The same, but whoever still has it open finds it empty. */
-int files_remove_while_open(const char *path);
 
 /* Make the names in a folder as durable as the files. */
 int files_flush_names(const char *dir);
@@ -108,18 +101,14 @@ int files_make_dir(const char *dir);
 /* Give the files in a folder that are root's to whom the folder belongs. */
 int files_give(const char *dir);
 
-/*
- * Remove a folder, and the files in it whose names may be; one with another
- * file in it stays: ENOTEMPTY.  There need not be such a folder.
- */
+/* Whether a folder that can be read has a name that the filter selects. */
 typedef bool files_filter_f(const char *name);
-int files_remove_dir(const char *dir, files_filter_f *may_go);
+bool files_have_any(const char *dir, files_filter_f *selects);
 
-/*
- * Move the files that a filter selects to another folder, which may be on
- * another disk, or remove them if that is NULL.  The names in both are then on
- * the disk.
- */
+/* Move a file to another folder, which may be on another disk. */
+int files_move(const char *from, const char *to, const char *name);
+
+/* The same for all that a filter selects; both folders are then flushed. */
 int files_sweep(const char *from, const char *to, files_filter_f *selects);
 
 /* Told of each name in a folder but . and ..; returning false ends the walk. */

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <fnmatch.h>
 #include <libgen.h>
 #include <stdlib.h>
 
@@ -8,20 +9,35 @@
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
 
+/* A files_filter_f. */
+static bool
+is_segment_name(const char *name)
+{
+	return fnmatch(DATA_SEGMENT_PATTERN, name, 0) == 0;
+}
+
 bool
-node_folder_has_tables(const char *folder)
+node_folder_has_segments(const char *folder)
+{
+	return files_have_any(folder, is_segment_name);
+}
+
+bool
+node_folder_has_store(const char *folder)
 {
 	return (files_have(folder, DATA_COUNTERS) &&
 		   files_have(folder, DATA_STREAMS)) ||
-	       files_have(folder, DATA_CONVERT_FOLDER);
+	       files_have(folder, DATA_CONVERT_FOLDER) ||
+	       files_have(folder, DATA_FLUSHED) ||
+	       node_folder_has_segments(folder);
 }
 
 bool
 node_folder_is_used(const char *folder)
 {
 	char *inner = xasprintf("%s/" DATA_STORE_FOLDER, folder);
-	const bool is_used = node_folder_has_tables(folder) ||
-			     node_folder_has_tables(inner) ||
+	const bool is_used = node_folder_has_store(folder) ||
+			     node_folder_has_store(inner) ||
 			     files_have(folder, DATA_RUN_CONFIG);
 
 	free(inner);

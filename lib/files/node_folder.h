@@ -9,8 +9,10 @@
 
 #include <stdbool.h>
 
-/* Whether a store's tables are directly in this folder, or on their way. */
-bool node_folder_has_tables(const char *folder);
+bool node_folder_has_segments(const char *folder);
+
+/* Whether a store is directly in this folder: whole, in part, or on its way. */
+bool node_folder_has_store(const char *folder);
 
 /*
  * Whether the folder has a store in either place, or settings.  A node that is

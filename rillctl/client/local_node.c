@@ -138,7 +138,7 @@ default_settings(const char *folder)
 {
 	char *inner = xasprintf("%s/" DATA_STORE_FOLDER, folder);
 	const bool is_inner =
-	    !node_folder_has_tables(folder) && node_folder_has_tables(inner);
+	    !node_folder_has_store(folder) && node_folder_has_store(inner);
 	struct conf *conf = conf_default(is_inner ? inner : folder);
 
 	free(inner);

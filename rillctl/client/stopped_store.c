@@ -17,6 +17,7 @@
 #include "store/events/block.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/export/event_line.h"
+#include "store/maintenance/stray_segments.h"
 #include "store/maintenance/verify.h"
 #include "store/process/custody.h"
 #include "store/read/stream.h"
@@ -112,6 +113,7 @@ pipe_store(const char *dir, FILE *out)
 	    .recover = true,
 	    .sync = true};
 	struct verify check = {.on_fault = report_missing_table};
+	char why[STRAY_WHY_SIZE];
 	struct env *env = NULL;
 	uint64_t end;
 	enum err e;
@@ -119,7 +121,10 @@ pipe_store(const char *dir, FILE *out)
 	if (!verify_tables_exist(dir, &check))
 		return false;
 	if ((e = env_open(&env, &options)) == ERR_OK &&
-	    (e = tbl_counters_check(env, &end)) == ERR_OK)
+	    (e = tbl_counters_check(env, &end)) == ERR_OK &&
+	    (e = stray_segments_check(env, why)) == ERR_CORRUPT)
+		ctl_text_fail(0, "%s", why);
+	if (e == ERR_OK)
 		e = pipe_all_events(env, out);
 	env_close(&env);
 	if (e != ERR_OK && !ferror(out))

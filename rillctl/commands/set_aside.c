@@ -18,11 +18,13 @@
 #include "lib/files/aside_folder.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/node_folder.h"
 #include "rillctl/client/store_diff.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/table.h"
 #include "rillctl/terminal/text.h"
+#include "store/bdb/segments/segment_file.h"
 #include "store/process/move_state.h"
 
 #define MAX_REASON_BYTES 1000
@@ -194,15 +196,49 @@ export_diff(struct ctl_store_diff *d, const char *path)
 	return status;
 }
 
+/* The names of a folder's segments, in order.  NULL: it has none. */
+static json_t *
+list_segment_names(const char *folder)
+{
+	struct dirent **entries = NULL;
+	const int n = scandir(folder, &entries, NULL, alphasort);
+	json_t *names = node_folder_has_segments(folder) ? json_array() : NULL;
+	int i;
+
+	for (i = 0; i < n; i++) {
+		if (segment_file_is_named(entries[i]->d_name))
+			json_array_append_new(
+			    names, json_string(entries[i]->d_name));
+		free(entries[i]);
+	}
+	free(entries);
+	return names;
+}
+
+static void
+print_contents(const json_t *segments)
+{
+	size_t i;
+
+	printf("it holds only %s, which cannot be compared\n",
+	    segments != NULL ? "these segments" : "a Raft log");
+	for (i = 0; i < json_array_size(segments); i++)
+		puts(json_string_value(json_array_get(segments, i)));
+	if (segments != NULL)
+		puts("if `rillctl verify` finds a segment missing or damaged, "
+		     "these may have the last copy of its events");
+}
+
 /* A store that cannot be compared is still named.  The name may be NULL. */
 static int
 show_store(const struct ctl_args *args, const char *name, const char *folder)
 {
 	struct ctl_store_diff d = {.conf = args->conf, .dir = folder};
 	const bool has_store = holds_store(folder);
-	json_t *report = json_pack("{s:o*, s:o*, s:o*, s:b}", "name",
+	json_t *report = json_pack("{s:o*, s:o*, s:o*, s:b, s:o*}", "name",
 	    json_string(name), "folder", json_string(folder), "reason",
-	    read_reason(folder), "hasStore", has_store);
+	    read_reason(folder), "hasStore", has_store, "segments",
+	    has_store ? NULL : list_segment_names(folder));
 	int status = EX_OK;
 
 	if (!args->json) {
@@ -210,16 +246,16 @@ show_store(const struct ctl_args *args, const char *name, const char *folder)
 		print_member(report, "folder");
 		print_member(report, "reason");
 		if (!has_store)
-			puts("it holds only a Raft log, which cannot be "
-			     "compared");
+			print_contents(json_object_get(report, "segments"));
 		fflush(stdout);
 	}
 	if (has_store)
 		status = args->export == NULL ? ctl_store_diff_run(&d)
 					      : export_diff(&d, args->export);
 	else if (args->export != NULL)
-		status =
-		    ctl_text_fail(EX_DATAERR, "a Raft log cannot be exported");
+		status = ctl_text_fail(EX_DATAERR, "%s cannot be exported",
+		    node_folder_has_segments(folder) ? "segments without tables"
+						     : "a Raft log");
 	if (has_store && status == EX_OK)
 		add_diff(report, &d);
 	if (args->json)
@@ -282,8 +318,12 @@ static int
 check_removal(const struct conf *conf, const char *folder)
 {
 	struct ctl_store_diff d = {.conf = conf, .dir = folder};
-	const int status =
-	    holds_store(folder) ? ctl_store_diff_run(&d) : EX_DATAERR;
+	/* Tables of layout 2 know of no segments. */
+	const bool has_strays =
+	    files_have(folder, DATA_EVENTS) && node_folder_has_segments(folder);
+	const int status = holds_store(folder) && !has_strays
+			       ? ctl_store_diff_run(&d)
+			       : EX_DATAERR;
 	const uint64_t n =
 	    d.counts[PRESENCE_MISSING] + d.counts[PRESENCE_UNKNOWN];
 

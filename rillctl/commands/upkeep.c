@@ -25,7 +25,7 @@
 #include "rillctl/terminal/report.h"
 #include "rillctl/terminal/text.h"
 #include "store/bdb/env.h"
-#include "store/bdb/log_check.h"
+#include "store/bdb/recovery/log_check.h"
 #include "store/bdb/page_check.h"
 #include "store/events/name.h"
 #include "store/maintenance/backup/backup.h"
@@ -77,7 +77,7 @@ check_log_end(const char *dir, struct verify *v)
 {
 	char why[LOG_CHECK_WHY_SIZE];
 
-	if (log_check_end(dir, why) == ERR_CORRUPT)
+	if (log_check_whole(dir, why) == ERR_CORRUPT)
 		verify_fault(v, "%s.", why);
 }
 
@@ -287,6 +287,9 @@ report_backup(struct making *m, enum err e)
 		"bytes", (json_int_t)b->bytes, "folder", json_string(b->dir),
 		"reason", b->why[0] == '\0' ? NULL : json_string(b->why));
 	ctl_report_backup(result, m->as_json);
+	/* A cron job discards the other output. */
+	if (b->has_kept && !isatty(STDOUT_FILENO))
+		ctl_text_fail(0, "%s", b->why);
 	json_decref(result);
 	return EX_OK;
 }

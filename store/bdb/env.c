@@ -11,6 +11,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/files.h"
 #include "lib/log.h"
 #include "lib/memory_limit.h"
 #include "store/bdb/caches/snapshot_cache.h"
@@ -19,10 +20,12 @@
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
-#include "store/bdb/log_check.h"
+#include "store/bdb/recovery/flush_mark.h"
+#include "store/bdb/recovery/log_check.h"
 #include "store/bdb/page_check.h"
 #include "store/bdb/purge/page_clearing.h"
 #include "store/bdb/purge/table_rewrite.h"
+#include "store/bdb/recovery/rollback.h"
 #include "store/bdb/regions.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/undo_log.h"
@@ -247,11 +250,19 @@ open_environment(struct env *env, const struct env_options *o)
 
 /* Recovery would overlook such damage, and lose rows or events to it. */
 static int
-check_before_recovery(const char *dir)
+check_before_recovery(const struct env_options *o)
 {
+	const bool has_own_log = !o->from_backup && !o->without_tables;
+	const char *dir = o->dir;
 	char why[LOG_CHECK_WHY_SIZE];
-	const enum err e = log_check_end(dir, why);
+	enum err e;
+	int r;
 
+	if (!has_own_log && files_have(dir, DATA_FLUSHED) &&
+	    ((r = files_remove(dir, DATA_FLUSHED)) != 0 ||
+		(r = files_flush_names(dir)) != 0))
+		return r;
+	e = has_own_log ? log_check_whole(dir, why) : log_check_end(dir, why);
 	if (e != ERR_OK)
 		log_error("store", "%s", why);
 	if (e == ERR_IO)
@@ -285,7 +296,7 @@ open_all(struct env *env, const struct env_options *o)
 	    ((r = disk_space_check_recovery(
 		  o->dir, in_files ? regions_bytes(cache_bytes) : 0)) != 0 ||
 		(r = env_io_flush_logs(o->dir)) != 0 ||
-		(r = check_before_recovery(o->dir)) != 0))
+		(r = check_before_recovery(o)) != 0))
 		return r;
 	if ((r = open_environment(env, o)) != 0)
 		return r;
@@ -300,8 +311,10 @@ open_all(struct env *env, const struct env_options *o)
 	env->snapshot_cache = snapshot_cache_new(env->undo_log);
 	if (in_files && (r = regions_reserve(&env->regions, o->dir)) != 0)
 		return r;
-	return o->without_tables ? 0
-				 : page_clearing_open_tables(env, o->recover);
+	if (!o->without_tables &&
+	    (r = page_clearing_open_tables(env, o->recover)) == 0)
+		env->flush_mark = flush_mark_open(o->dir);
+	return r;
 }
 
 /* The library that runs must be the one we were compiled for. */
@@ -368,6 +381,7 @@ close_all(struct env *env)
 	row_cache_free(&env->row_cache);
 	snapshot_cache_free(&env->snapshot_cache);
 	journal_close(&env->journal);
+	flush_mark_close(&env->flush_mark);
 	env->handle = NULL;
 	env->shared = NULL;
 	env->undo_log = NULL;
@@ -451,6 +465,7 @@ env_abandon(struct env **envp)
 	row_cache_free(&env->row_cache);
 	snapshot_cache_free(&env->snapshot_cache);
 	journal_close(&env->journal);
+	flush_mark_close(&env->flush_mark);
 	/* Not freed: the library's handles, which point back at env. */
 	*envp = NULL;
 }
@@ -485,11 +500,16 @@ env_is_sound(struct env *env)
 enum err
 env_checkpoint(struct env *env, uint32_t kbytes)
 {
+	uint64_t events;
 	int r;
 
 	env_pin(env);
-	r = env->handle->txn_checkpoint(
-	    env->handle, kbytes, 0, kbytes == 0 ? DB_FORCE : 0);
+	events = env->flush_mark != NULL ? rollback_count_events(env) : 0;
+	if ((r = flush_mark_flush(env)) == 0)
+		r = env->handle->txn_checkpoint(
+		    env->handle, kbytes, 0, kbytes == 0 ? DB_FORCE : 0);
+	if (r == 0 && events > flush_mark_events(env))
+		flush_mark_set_events(env, events);
 	env_unpin(env);
 	return env_err(r);
 }
@@ -500,7 +520,7 @@ env_flush(struct env *env)
 	int r;
 
 	env_pin(env);
-	r = env->handle->log_flush(env->handle, NULL);
+	r = flush_mark_flush(env);
 	env_unpin(env);
 	return env_err(r);
 }

@@ -10,6 +10,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/disk_space.h"
@@ -80,10 +81,10 @@ env_make_spare_log(const char *dir, const char *name, size_t bytes)
 		end = files_end(&f, r == 0);
 		r = r == 0 ? end : r;
 	}
-	if (r == 0 && rename(undone, path) != 0)
-		r = errno;
+	if (r == 0)
+		r = disposal_replace(undone, path, PERMIT_NONE);
 	if (r != 0)
-		unlink(undone);
+		disposal_remove(undone, PERMIT_NONE);
 	free(undone);
 	free(path);
 	return r;
@@ -100,7 +101,7 @@ env_take_spare_log(const char *path)
 	/* If there is no spare, the library makes the file itself. */
 	end = strrchr(path, '/');
 	spare = xasprintf("%.*s/" DATA_SPARE_LOG, (int)(end - path), path);
-	rename(spare, path);
+	disposal_replace(spare, path, PERMIT_NONE);
 	free(spare);
 	return true;
 }
@@ -129,7 +130,8 @@ remove_unneeded(char **names, unsigned int n, const struct env_log_need *need)
 		bytes = (uint64_t)(n - i) * ENV_LOG_FILE_BYTES;
 		if (bytes <= need->backup_bytes)
 			break;
-		if ((r = files_remove_gradually(names[i])) != 0) {
+		if ((r = disposal_remove_gradually(
+			 names[i], PERMIT_CHECKPOINTED)) != 0) {
 			log_warn(
 			    "store", "removing %s: %s", names[i], strerror(r));
 			break;

@@ -45,6 +45,8 @@ struct env {
 	struct row_cache *row_cache;
 	struct journal *journal;               /* may be NULL */
 	struct snapshot_cache *snapshot_cache; /* may be NULL */
+	struct flush_mark *flush_mark;         /* may be NULL */
+	_Atomic uint64_t logged_mark;          /* by this process, last */
 	txn_propose_f *propose;                /* NULL: the node is alone */
 	void *propose_arg;
 	atomic_bool is_pipelined; /* as the agent said last */

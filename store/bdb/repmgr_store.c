@@ -18,7 +18,6 @@
 #include "store/bdb/tables/tbl.h"
 
 #define SYSTEM_FILE "__db.rep.system"
-#define INIT_FILE   "__db.rep.init"
 
 /* A generation and a commit, in decimal. */
 #define PROGRESS_FILE "group-progress"
@@ -38,8 +37,8 @@
 
 /* GROUP_FILE goes last: while it is there, the others may be, too. */
 static const char *const repmgr_files[] = {"__db.rep.gen", "__db.rep.egen",
-    "__db.rep.db", "__db.reppg.db", "__db.spare-log", INIT_FILE, "settled",
-    "whole", PROGRESS_FILE, SYSTEM_FILE, DATA_REPMGR_GROUP, NULL};
+    "__db.rep.db", "__db.reppg.db", "__db.spare-log", DATA_REPMGR_INIT,
+    "settled", "whole", PROGRESS_FILE, SYSTEM_FILE, DATA_REPMGR_GROUP, NULL};
 
 bool
 repmgr_store_exists(const char *dir)
@@ -50,7 +49,7 @@ repmgr_store_exists(const char *dir)
 bool
 repmgr_store_is_partial(const char *dir)
 {
-	return repmgr_store_exists(dir) && files_have(dir, INIT_FILE);
+	return repmgr_store_exists(dir) && files_have(dir, DATA_REPMGR_INIT);
 }
 
 int
@@ -59,7 +58,7 @@ repmgr_store_clear(const char *dir)
 	int error = files_remove(dir, SYSTEM_FILE);
 
 	if (error == 0 && (error = files_remove(dir, PROGRESS_FILE)) == 0 &&
-	    (error = files_remove(dir, INIT_FILE)) == 0)
+	    (error = files_remove(dir, DATA_REPMGR_INIT)) == 0)
 		error = files_flush_names(dir);
 	return error;
 }

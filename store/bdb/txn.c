@@ -12,6 +12,7 @@
 #include "store/bdb/isolation.h"
 #include "store/bdb/journal/commit_mark.h"
 #include "store/bdb/overlay.h"
+#include "store/bdb/recovery/flush_mark.h"
 #include "store/bdb/segments/chunk_cache.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/cluster.h"
@@ -77,12 +78,12 @@ txn_replicate(struct env *env, txn_propose_f *propose, void *arg)
 static enum err
 txn_commit(struct txn *tx, void *arg)
 {
-	DB_ENV *h = tx->env->handle;
 	const uint64_t undo_end = undo_log_end(tx->env->undo_log);
 	enum err e;
 	int r;
 
 	interrupt_unregister();
+	flush_mark_log(tx->env);
 	r = tx->handle->commit(tx->handle,
 	    tx->kind == TXN_WRITE_LATER ? DB_TXN_NOSYNC : DB_TXN_WRITE_NOSYNC);
 	/* Only now: what a snapshot shows must be covered by the next flush. */
@@ -93,7 +94,7 @@ txn_commit(struct txn *tx, void *arg)
 	if (r == 0 && tx->committed != NULL)
 		tx->committed(arg);
 	if (r == 0 && tx->kind == TXN_WRITE && tx->env->syncs)
-		r = h->log_flush(h, NULL);
+		r = flush_mark_flush(tx->env);
 	e = env_err(r);
 	if (e == ERR_OK || e == ERR_DEADLOCK || e == ERR_RECOVERY)
 		return e;

@@ -16,7 +16,7 @@
 #include "store/bdb/segments/segment_loader.h"
 #include "store/bdb/tables/move.h"
 #include "store/maintenance/checkpoint_keeper.h"
-#include "store/maintenance/reclaim.h"
+#include "store/maintenance/stray_segments.h"
 
 /* How often to look whether a checkpoint is due, and whether logs may go. */
 #define LOOK_EVERY_MS 100
@@ -267,9 +267,8 @@ keeper_delete_segments(struct keeper *k)
 	enum err e;
 
 	pthread_mutex_lock(&k->removal);
-	e = k->holds > 0
-		? ERR_TAKEN
-		: segment_loader_exclude(k->env, reclaim_delete_unused);
+	e = k->holds > 0 ? ERR_TAKEN
+			 : segment_loader_exclude(k->env, stray_segments_sweep);
 	pthread_mutex_unlock(&k->removal);
 	return e;
 }

@@ -33,7 +33,7 @@ void keeper_release_logs(struct keeper *);
 enum err keeper_run_unless_held(
     struct keeper *, enum err (*run)(void *arg), void *arg);
 
-/* As reclaim_delete_unused().  ERR_TAKEN: they are held with the log. */
+/* As stray_segments_sweep().  ERR_TAKEN: they are held with the log. */
 enum err keeper_delete_segments(struct keeper *);
 
 /* Write a last checkpoint and end the threads. */

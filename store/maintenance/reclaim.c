@@ -1,13 +1,8 @@
 #include "config.h"
 
 #include <assert.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/param.h>
 
-#include "lib/alloc.h"
-#include "lib/files/files.h"
-#include "lib/log.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/block_writer.h"
@@ -16,6 +11,7 @@
 #include "store/bdb/tables/segments.h"
 #include "store/maintenance/reclaim.h"
 #include "store/maintenance/rewrite.h"
+#include "store/maintenance/stray_segments.h"
 
 /*
  * A segment is full at this part of the store, within bounds.  The open one
@@ -213,7 +209,7 @@ install(struct env *env, struct installation in)
 	enum err e = txn_run_once(env, TXN_WRITE_LOCAL, put_segment, &in);
 
 	block_reader_invalidate(env);
-	return e;
+	return e == ERR_OK ? stray_segments_confirm(env, in.segment) : e;
 }
 
 enum err
@@ -486,67 +482,4 @@ reclaim_run(struct env *env, struct reclaim *r)
 		return closed;
 	e = rewrite_closed(env, r, full_bytes);
 	return e == ERR_OK ? closed : e;
-}
-
-struct deletion {
-	struct env *env;
-	enum err flushed;
-	const char *dir;
-	char (*used)[SEGMENT_NAME_SIZE]; /* sorted */
-	size_t nused;
-	unsigned int deleted;
-	int error;
-};
-
-static int
-compare_names(const void *a, const void *b)
-{
-	return strcmp(a, b);
-}
-
-/*
- * A files_each_f.  The flush keeps a power failure from bringing back a table
- * that names the file.  A process that has it open must not keep its blocks.
- */
-static bool
-delete_if_unused(void *arg, const char *name)
-{
-	struct deletion *d = arg;
-	char *path;
-
-	if (!segment_file_is_draft(name) &&
-	    (!segment_file_is_named(name) ||
-		bsearch(name, d->used, d->nused, sizeof(*d->used),
-		    compare_names) != NULL))
-		return true;
-	if (d->deleted == 0 && (d->flushed = env_flush(d->env)) != ERR_OK)
-		return false;
-	path = xasprintf("%s/%s", d->dir, name);
-	if ((d->error = files_remove_while_open(path)) != 0)
-		log_warn("store", "removing %s: %s", path, strerror(d->error));
-	d->deleted++;
-	free(path);
-	return d->error == 0;
-}
-
-enum err
-reclaim_delete_unused(struct env *env)
-{
-	struct segment_list list = {0};
-	struct deletion d = {.env = env, .dir = env_dir(env)};
-	enum err e = txn_run_once(env, TXN_WRITE_LOCAL, list_segments, &list);
-	size_t i;
-
-	d.nused = count_segments(&list);
-	d.used = xcalloc(d.nused + 1, sizeof(*d.used));
-	for (i = 0; i < d.nused; i++)
-		segment_file_name(d.used[i], segment_at(&list, i));
-	qsort(d.used, d.nused, sizeof(*d.used), compare_names);
-	if (e == ERR_OK &&
-	    (files_each(d.dir, delete_if_unused, &d) != 0 || d.error != 0 ||
-		(d.deleted > 0 && files_flush_names(d.dir) != 0)))
-		e = ERR_IO;
-	free(d.used);
-	buf_fini(&list.all);
-	return d.flushed != ERR_OK ? d.flushed : e;
 }

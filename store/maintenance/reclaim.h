@@ -8,7 +8,7 @@
  * Each node does this for itself, in one thread, while it serves.  It needs
  * room for one segment, and each run has that kept in reserve (disk_space.h).
  * A new file is on the disk before the table of segments names it, so a crash
- * leaves at most a file that nothing names.
+ * leaves at most a pending file (stray_segments.h).
  */
 #ifndef STORE_MAINTENANCE_RECLAIM_H
 #define STORE_MAINTENANCE_RECLAIM_H
@@ -67,12 +67,5 @@ enum err reclaim_count_bytes(struct env *, uint64_t *bytes);
  * positions.  ERR_RECOVERY, ERR_BUSY, ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO.
  */
 enum err reclaim_install(struct env *, const struct segment *);
-
-/*
- * Delete the segment files that the table does not name, and drafts.  Not
- * while a backup or a copy of the store is being made, or a segment written.
- * The same errors.
- */
-enum err reclaim_delete_unused(struct env *);
 
 #endif

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "lib/alloc.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/env.h"
@@ -318,20 +319,21 @@ put_segments(struct txn *tx, void *arg)
 	return e;
 }
 
-/* Makes room for the next cuts.  If it fails, the reclaimer does it later. */
+/* Makes room for the next cuts.  If it fails, the next sweep does it. */
 static void
 remove_if_spent(const struct splice_plan *p, size_t i)
 {
 	const struct segment *source = &p->spans[i].source;
-	char name[SEGMENT_NAME_SIZE];
+	char *path;
 
 	if (is_whole_source(&p->spans[i]))
 		return;
 	while (++i < p->n && p->spans[i].first < source->end)
 		if (segment_is_equivalent(&p->spans[i].source, source))
 			return;
-	segment_file_name(name, source);
-	files_remove(p->splice.dir, name);
+	path = segment_file_path(p->splice.dir, source);
+	disposal_remove(path, PERMIT_INSTALLING);
+	free(path);
 }
 
 /* Spans without a gap, which together replace whole targets. */
@@ -346,14 +348,14 @@ apply_run(const struct splice_plan *p, size_t from, size_t to)
 	for (i = from; e == ERR_OK && i < to; i++)
 		if ((e = cut_span(p->splice.dir, &p->spans[i], &s)) == ERR_OK)
 			segment_array_add(&segments, &s);
-	if (e == ERR_CORRUPT)
-		e = leave_to_mending(
-		    p->spans[from].first, p->spans[to - 1].end);
-	else if (e == ERR_OK && (e = txn_run_once(p->env, TXN_WRITE_LOCAL,
-				     put_segments, &segments)) == ERR_OK)
+	if (e == ERR_OK && (e = txn_run_once(p->env, TXN_WRITE_LOCAL,
+				put_segments, &segments)) == ERR_OK)
 		e = env_flush(p->env);
 	for (i = from; e == ERR_OK && i < to; i++)
 		remove_if_spent(p, i);
+	if (e == ERR_CORRUPT)
+		e = leave_to_mending(
+		    p->spans[from].first, p->spans[to - 1].end);
 	segment_array_fini(&segments);
 	return e;
 }

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "lib/alloc.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/env.h"
@@ -19,6 +20,7 @@
 #include "store/bdb/txn.h"
 #include "store/events/page.h"
 #include "store/index/entry.h"
+#include "store/maintenance/stray_segments.h"
 #include "store/maintenance/verify.h"
 #include "store/maintenance/verify_rows.h"
 #include "store/maintenance/verify_summary.h"
@@ -713,6 +715,21 @@ verify_files(const char *dir, struct verify *v)
 	return e;
 }
 
+/* A copy of a store in use comes with segments that it does not need. */
+static enum err
+check_strays(struct env *env, struct verify *v)
+{
+	char why[STRAY_WHY_SIZE];
+	enum err e;
+
+	if (files_have(env_dir(env), DATA_RESTORING))
+		return stray_segments_discard(env, PERMIT_RESTORING);
+	if ((e = stray_segments_check(env, why)) != ERR_CORRUPT)
+		return e;
+	verify_fault(v, "%s.", why);
+	return ERR_OK;
+}
+
 static enum err
 visit(const struct env_options *o, struct verify *v, bool is_walked)
 {
@@ -722,8 +739,8 @@ visit(const struct env_options *o, struct verify *v, bool is_walked)
 	if ((e = env_open(&env, o)) != ERR_OK)
 		return e;
 	v->is_recovered = true;
-	if (is_walked)
-		e = verify_env(env, v);
+	if (is_walked && (e = verify_env(env, v)) == ERR_OK)
+		e = check_strays(env, v);
 	if (e == ERR_OK)
 		e = env_checkpoint(env, 0);
 	if (env_panicked(env))

@@ -75,7 +75,8 @@ enum err verify_files(const char *dir, struct verify *);
 /*
  * Recover a store that nobody has open, with these options.  Then check the
  * pages of its files and, unless one is damaged, the rows.  Returns the error
- * of env_open(), or of the check; v->is_recovered tells which.
+ * of env_open(), or of the check; v->is_recovered tells which.  During a
+ * restore, it also deletes the segments that the store does not use.
  */
 enum err verify_closed(const struct env_options *, struct verify *);
 

@@ -21,7 +21,7 @@ static const struct {
 	"another member is behind the master and makes no progress; "
 	"`rillctl cluster` shows which"},
     [PROBLEM_SET_ASIDE] = {"set_aside",
-	"this node has set aside data that the cluster may not have, or its "
+	"this node has set aside data that its store may not have, or its "
 	"files from before an upgrade; `rillctl set-aside` shows it"},
     [PROBLEM_DAMAGED] = {"damaged",
 	"a file with events is damaged, and the agent's log says which; in a "

@@ -1,6 +1,7 @@
 """A node that copies the store fetches only the segments that it lacks."""
 
 import collections
+import json
 import pathlib
 import random
 import re
@@ -10,12 +11,12 @@ from collections.abc import Callable
 import pytest
 
 from disk_faults import FOR_EVER, HANG, add_faults
-from events import ADMIN, event, write
+from events import ADMIN, event, stored_ids, write
 from lab import CALM, ClusterNode, Lab
 from members import await_log, command
 from node import START_SECONDS, wait_until
 from residue import files_with_mark, has_mark, marked_event
-from stores import append_mib, assert_sound, await_master_among
+from stores import append_mib, assert_sound, await_master_among, rillctl
 from test_mending import IN_FIRST_BLOCK, flip, segments
 from test_purge import erase
 
@@ -202,3 +203,43 @@ def test_a_node_may_be_killed_while_it_puts_its_segments_into_the_copy(lab: Lab)
     crash_in(node, "fsync", "segment-", nth=2)
     crash_in(node, "unlink", "moving")
     assert rejoin(node).reused > 0
+
+
+def lose_early_segments(*nodes: ClusterNode) -> None:
+    """All that have one position, which is far from the accounts."""
+    for node in nodes:
+        for file in segments(node):
+            first, end = (int(part, 16) for part in file.name.split("-")[1:3])
+            if first <= 200 < end:
+                file.unlink()
+
+
+def test_a_node_with_the_last_copy_of_a_segment_keeps_it_for_the_others(lab: Lab) -> None:
+    ids = stored_ids(lab.master, "s")
+    node = leave_behind(lab)
+    lose_early_segments(*set(lab.nodes) - {node})
+    node.launch()
+    await_log(node, "copied the store")
+    lab.await_whole()
+    assert stored_ids(node, "s") == ids and not (node.store / "set-aside").exists()
+
+
+def test_a_store_is_set_aside_if_the_copy_lacks_events_that_it_cannot_supply(lab: Lab) -> None:
+    """One damaged block keeps its file out of the copy, but its other blocks are the last."""
+    node = leave_behind(lab)
+    lose_early_segments(*set(lab.nodes) - {node})
+    own = segments(node)
+    for file in own[2:-2]:
+        flip(file, IN_FIRST_BLOCK)
+    node.launch()
+    await_log(node, "store was set aside")
+    lab.await_whole()
+    assert {file.name for file in node.store.glob("set-aside/*/segment-*")} >= {file.name for file in own}
+
+
+def test_events_that_the_node_cannot_read_count_as_missing(lab: Lab, tmp_path: pathlib.Path) -> None:
+    node = lab.followers[0]
+    node.stop()
+    copy = shutil.copytree(node.store, tmp_path / "copy", ignore=shutil.ignore_patterns("raft", "*.socket", "__db.*"))
+    lose_early_segments(*set(lab.nodes) - {node})
+    assert json.loads(rillctl(lab.master, "set-aside", copy, "--json")[1])["onlyHere"] > 0

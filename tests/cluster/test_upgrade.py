@@ -233,6 +233,8 @@ def test_what_a_deposed_master_wrote_alone_gives_way_to_its_successors_events(
     launch_upgraded(deposed, witness)
     assert stored_ids(await_master_among([deposed, witness]), "contested") == ids
     await_events(deposed, "contested", ids)
+    kept = map(json.loads, rillctl(deposed, "set-aside", "--json")[1].splitlines())
+    assert [store["onlyHere"] for store in kept if store["name"] != "layout-2"] == [unacknowledged]
     launch_upgraded(successor)
     belongings.assert_kept()
 

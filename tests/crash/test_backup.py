@@ -67,7 +67,7 @@ def check_other_stores(node, copy, folder):
     copy.stop()
     assert "--full" in backup(node, folder, status=73)
     files = {path.name for path in folder.iterdir()}
-    assert len(files) == 2 and "backup.json" in files
+    assert files == {"backup.json", "store-2", "kept-1"}
     for path in folder.rglob("*"):
         assert stat.S_IMODE(path.stat().st_mode) == (
             0o700 if path.is_dir() else 0o600)

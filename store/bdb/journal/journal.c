@@ -13,6 +13,7 @@
 #include "lib/alloc.h"
 #include "lib/be.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
 #include "lib/log.h"
@@ -108,9 +109,10 @@ remove_file(const char *dir, uint64_t first)
 {
 	char *path = journal_path(dir, first);
 	const int fd = open(path, O_WRONLY | O_CLOEXEC);
-	const int error =
-	    fd >= 0 && unlink(path) == 0 && ftruncate(fd, 0) == 0 ? 0 : errno;
+	int error = fd >= 0 ? disposal_remove(path, PERMIT_JOURNAL) : errno;
 
+	if (error == 0)
+		error = disposal_truncate(fd, path, 0, PERMIT_JOURNAL);
 	if (fd >= 0)
 		close(fd);
 	free(path);
@@ -298,7 +300,8 @@ int
 journal_remove(const char *dir)
 {
 	char *folder = xasprintf("%s/" DATA_JOURNAL_FOLDER, dir);
-	const int error = files_remove_dir(folder, is_journal_file);
+	const int error =
+	    disposal_remove_dir(folder, is_journal_file, PERMIT_JOURNAL);
 
 	free(folder);
 	return error;

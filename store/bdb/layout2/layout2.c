@@ -9,6 +9,7 @@
 #include "lib/alloc.h"
 #include "lib/be.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/hex.h"
 #include "lib/log.h"
@@ -138,11 +139,15 @@ layout2_remove_strays(const char *dir)
 {
 	enum layout2_table t;
 	int error = 0;
+	uint64_t bytes;
+	char *path;
 
-	for (t = LAYOUT2_EVENTS; t <= LAYOUT2_ALL && error == 0; t++)
-		if (files_have(dir, files[t]) &&
-		    file_bytes(dir, t) <= EMPTY_TABLE_BYTES)
-			error = files_remove(dir, files[t]);
+	for (t = LAYOUT2_EVENTS; t <= LAYOUT2_ALL && error == 0; t++) {
+		path = xasprintf("%s/%s", dir, files[t]);
+		if (files_size(path, &bytes) == 0 && bytes <= EMPTY_TABLE_BYTES)
+			error = disposal_remove(path, PERMIT_EMPTY);
+		free(path);
+	}
 	return error;
 }
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/handles.h"
@@ -52,8 +53,8 @@ write_draft(const char *path, const char *draft)
 	DB *from = NULL, *to = NULL;
 	int r, closed = 0;
 
-	if (unlink(draft) != 0 && errno != ENOENT)
-		return errno;
+	if ((r = disposal_remove(draft, PERMIT_NONE)) != 0)
+		return r;
 	if ((r = open_file(&from, path, DB_RDONLY | DB_NOMMAP)) == 0 &&
 	    (r = open_file(&to, draft, DB_CREATE | DB_EXCL)) == 0 &&
 	    (r = copy_rows(from, to)) == 0)
@@ -73,10 +74,10 @@ table_rewrite(const char *dir, enum table t)
 	int r = write_draft(path, draft);
 	enum err e = ERR_OK;
 
-	if (r == 0 && rename(draft, path) != 0)
-		r = errno;
+	if (r == 0)
+		r = disposal_replace(draft, path, PERMIT_REWRITTEN);
 	if (r != 0) {
-		unlink(draft);
+		disposal_remove(draft, PERMIT_NONE);
 		e = r == DB_RUNRECOVERY ? ERR_CORRUPT : env_err(r);
 	} else if ((r = files_flush_names(dir)) != 0) {
 		e = ERR_RECOVERY;

@@ -37,6 +37,9 @@ bool segment_eq(const struct segment *, const struct segment *);
 #define SEGMENT_NAME_SIZE 56 /* with the NUL */
 void segment_file_name(char name[SEGMENT_NAME_SIZE], const struct segment *);
 
+/* That name in a folder.  The caller frees it. */
+char *segment_file_path(const char *dir, const struct segment *);
+
 /* Whether a name is of that form: the file is complete.  A files_filter_f. */
 bool segment_file_is_named(const char *name);
 
@@ -60,7 +63,7 @@ enum err segment_writer_add(
 /*
  * The caller sets first, end and generation, and the rest is filled in.  The
  * file is then on the disk under its name, in place of any other with that
- * name. It may have no block.
+ * name, and marked pending (stray_segments.h).  It may have no block.
  */
 enum err segment_writer_finish(struct segment_writer *, struct segment *);
 

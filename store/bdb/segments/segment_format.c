@@ -7,6 +7,7 @@
 #include <string.h>
 #include <zlib.h>
 
+#include "lib/alloc.h"
 #include "lib/be.h"
 #include "lib/sets/hash.h"
 #include "store/bdb/segments/segment_format.h"
@@ -47,6 +48,15 @@ segment_file_name(char name[SEGMENT_NAME_SIZE], const struct segment *s)
 	snprintf(name, SEGMENT_NAME_SIZE,
 	    "segment-%012" PRIx64 "-%012" PRIx64 "-%016" PRIx64 ".db", s->first,
 	    s->end, be_get64(s->hash));
+}
+
+char *
+segment_file_path(const char *dir, const struct segment *s)
+{
+	char name[SEGMENT_NAME_SIZE];
+
+	segment_file_name(name, s);
+	return xasprintf("%s/%s", dir, name);
 }
 
 void

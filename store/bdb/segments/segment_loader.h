@@ -5,7 +5,7 @@
  * They pass through neither the open segment nor the transaction log.  One
  * thread packs their blocks and another writes them, while the transaction goes
  * on.  The file is on the disk before the transaction names it, so a crash
- * leaves at most a file that nothing names.
+ * leaves at most a pending file (store/maintenance/stray_segments.h).
  *
  * Segments leave no gap, so the new one begins with what the open segment has.
  * Errors are those of event_log.h and of a segment_writer; after one, only

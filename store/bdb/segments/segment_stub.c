@@ -11,6 +11,7 @@
 #include "lib/alloc.h"
 #include "lib/be.h"
 #include "lib/clock.h"
+#include "lib/files/disposal.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/segments/segment_parts.h"
 #include "store/bdb/segments/segment_stub.h"
@@ -280,10 +281,10 @@ segment_stub_make(const char *dir, const struct segment *s, const char *blob)
 	    (e = env_err(files_begin(&w.draft))) == ERR_OK) {
 		e = write_stub(&w);
 		closed = env_err(files_end(&w.draft, e == ERR_OK));
-		if (e == ERR_OK && (e = closed) == ERR_OK &&
-		    rename(path, w.source.path) != 0)
-			e = env_err(errno);
-		unlink(path);
+		if (e == ERR_OK && (e = closed) == ERR_OK)
+			e = env_err(disposal_replace(
+			    path, w.source.path, PERMIT_REWRITTEN));
+		disposal_remove(path, PERMIT_NONE);
 	}
 	segment_parts_close(&w.source);
 	buf_fini(&w.packed);

@@ -11,6 +11,8 @@
 
 #include "lib/alloc.h"
 #include "lib/be.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
 #include "lib/log.h"
@@ -284,6 +286,17 @@ add_headers(struct segment_writer *w)
 	}
 }
 
+/* A file that has the name already is not this writer's to give up. */
+static int
+mark_pending(const char *dir, const char *name)
+{
+	char *mark = xasprintf("%s" DATA_PENDING_SUFFIX, name);
+	const int error = files_have(dir, name) ? 0 : files_mark(dir, mark);
+
+	free(mark);
+	return error;
+}
+
 /* Flush the draft, and give it its name. */
 static int
 publish(struct segment_writer *w)
@@ -299,7 +312,8 @@ publish(struct segment_writer *w)
 		return errno;
 	segment_file_name(name, &w->layout.segment);
 	path = xasprintf("%s/%s", w->dir, name);
-	r = rename(w->draft, path) == 0 ? 0 : errno;
+	if ((r = mark_pending(w->dir, name)) == 0)
+		r = disposal_replace(w->draft, path, PERMIT_REWRITTEN);
 	free(path);
 	if (r != 0)
 		return r;
@@ -344,7 +358,7 @@ segment_writer_free(struct segment_writer **wp)
 	if (w->fd >= 0)
 		close(w->fd);
 	if (w->draft != NULL)
-		files_remove_gradually(w->draft);
+		disposal_remove_gradually(w->draft, PERMIT_NONE);
 	buf_fini(&w->entries);
 	buf_fini(&w->id_hashes);
 	free(w->draft);

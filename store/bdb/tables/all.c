@@ -1,7 +1,10 @@
 #include "config.h"
 
+#include <zlib.h>
+
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/all.h"
+#include "store/bdb/tables/events.h"
 
 static struct all_row
 row_of(const struct block_record *r)
@@ -45,5 +48,23 @@ tbl_all_read_back(struct txn *tx, uint64_t end, struct all_row *rows, size_t *n)
 	     *n < want && (e = event_log_previous(tx, end, &r)) == ERR_OK;
 	     end = rows[(*n)++].position)
 		rows[*n] = row_of(&r);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+tbl_all_stamp_last(struct txn *tx, uint64_t end, struct event_stamp *stamp)
+{
+	struct block_record last;
+	struct event ev;
+	enum err e = event_log_previous(tx, end, &last);
+
+	*stamp = (struct event_stamp){0};
+	if (e == ERR_OK && (e = event_decode(&ev, last.event)) == ERR_OK)
+		*stamp = (struct event_stamp){.end = ev.position + 1,
+		    .created = ev.created,
+		    .id = ev.id,
+		    .stream_id = last.stream_id,
+		    .stream_crc = crc32_z(
+			0, (const Bytef *)last.stream.p, last.stream.n)};
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }

@@ -11,6 +11,7 @@
 
 #include <stdint.h>
 
+#include "lib/guid.h"
 #include "store/bdb/txn.h"
 
 struct all_row {
@@ -32,5 +33,16 @@ enum err tbl_all_read(
 /* The same downwards, from the last position below end. */
 enum err tbl_all_read_back(
     struct txn *, uint64_t end, struct all_row *rows, size_t *n);
+
+/* What tells an event from one that a diverged copy has at its position. */
+struct event_stamp {
+	uint64_t end;    /* its position, plus 1 */
+	int64_t created; /* in ticks */
+	struct guid id;
+	uint64_t stream_id, stream_crc; /* the CRC-32 of its name */
+};
+
+/* That of the last event below end.  All zero: there is none, or an error. */
+enum err tbl_all_stamp_last(struct txn *, uint64_t end, struct event_stamp *);
 
 #endif

@@ -2,15 +2,19 @@
 
 #include <assert.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/be.h"
+#include "store/bdb/segments/segment_array.h"
+#include "store/bdb/segments/segment_format.h"
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/segments.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/events/block.h"
 
-#define REMOVAL 'r'
-#define SEGMENT 's'
+#define REPLACED 'd'
+#define REMOVAL  'r'
+#define SEGMENT  's'
 
 #define KEY_SIZE    (1 + VARINT_MOST)
 #define FIXED_BYTES (8 + 8 + SEGMENT_HASH_SIZE)
@@ -92,6 +96,74 @@ tbl_segments_end(struct txn *tx, uint64_t *position)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
+enum err
+tbl_segments_list(struct txn *tx, void *segments)
+{
+	struct segment_array *all = segments;
+	struct segment s = {0};
+	enum err e;
+
+	all->n = 0;
+	while ((e = tbl_segments_find(tx, s.end, &s)) == ERR_OK)
+		segment_array_add(all, &s);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+static struct slice
+make_replaced_key(char raw[1 + SEGMENT_NAME_SIZE], const struct segment *s)
+{
+	raw[0] = REPLACED;
+	segment_file_name(raw + 1, s);
+	return slice_str(raw);
+}
+
+static enum err
+put_replaced(struct txn *tx, const struct segment *s)
+{
+	char key[1 + SEGMENT_NAME_SIZE];
+
+	return tbl_put(
+	    tx, TABLE_SEGMENTS, make_replaced_key(key, s), slice("", 0));
+}
+
+/* A tbl_scan_f. */
+static enum err
+add_replaced(void *segments, struct slice key, struct slice value)
+{
+	char name[SEGMENT_NAME_SIZE] = "";
+	struct segment s = {0};
+
+	(void)value;
+	if (key.n == 0 || key.p[0] != REPLACED)
+		return ERR_NO_EVENT;
+	memcpy(name, key.p + 1, MIN(key.n, sizeof(name)) - 1);
+	if (!segment_file_is_named(name))
+		return ERR_CORRUPT;
+	segment_parse_name(&s, name);
+	segment_array_add(segments, &s);
+	return ERR_OK;
+}
+
+enum err
+tbl_segments_list_replaced(struct txn *tx, struct segment_array *segments)
+{
+	static const char kind = REPLACED;
+
+	segments->n = 0;
+	return tbl_scan(tx, &(struct tbl_scan){.table = TABLE_SEGMENTS,
+				.from = slice(&kind, 1),
+				.each = add_replaced,
+				.arg = segments});
+}
+
+enum err
+tbl_segments_forget_replaced(struct txn *tx, const struct segment *s)
+{
+	char key[1 + SEGMENT_NAME_SIZE];
+
+	return tbl_delete(tx, TABLE_SEGMENTS, make_replaced_key(key, s));
+}
+
 static enum err
 put_row(struct txn *tx, const struct segment *s)
 {
@@ -122,10 +194,14 @@ tbl_segments_put(struct txn *tx, const struct segment *s)
 	assert(s->first < s->end);
 	if (e == ERR_NO_EVENT)
 		e = tbl_segments_end(tx, &old.first);
+	else if (e == ERR_OK && old.end == s->end &&
+		 !segment_is_equivalent(&old, s))
+		e = put_replaced(tx, &old);
 	if (e == ERR_OK)
 		e = put_row(tx, s);
 	while (e == ERR_OK && old.first > s->first &&
-	       (e = tbl_segments_find(tx, old.first - 1, &old)) == ERR_OK)
+	       (e = tbl_segments_find(tx, old.first - 1, &old)) == ERR_OK &&
+	       (e = put_replaced(tx, &old)) == ERR_OK)
 		e = tbl_delete(
 		    tx, TABLE_SEGMENTS, make_key(key, SEGMENT, old.end));
 	return e;
@@ -224,11 +300,19 @@ tbl_segments_delete_removal(struct txn *tx, uint64_t position)
 enum err
 tbl_segments_clear(struct txn *tx)
 {
+	struct segment s = {0};
 	struct tbl_cursor c;
-	enum err e = tbl_cursor_open(&c, tx, TABLE_SEGMENTS, slice("", 0));
+	enum err e;
 
+	while ((e = tbl_segments_find(tx, s.end, &s)) == ERR_OK &&
+	       (e = put_replaced(tx, &s)) == ERR_OK)
+		continue;
+	if (e != ERR_NO_EVENT)
+		return e;
+	e = tbl_cursor_open(&c, tx, TABLE_SEGMENTS, slice("", 0));
 	c.value = (DBT){.flags = DB_DBT_USERMEM | DB_DBT_PARTIAL};
-	while (e == ERR_OK && (e = tbl_cursor_get(&c, DB_LAST)) == ERR_OK)
+	while (e == ERR_OK && (e = tbl_cursor_get(&c, DB_LAST)) == ERR_OK &&
+	       c.raw[0] != REPLACED)
 		e = tbl_cursor_delete(&c);
 	return tbl_cursor_end(&c, e);
 }

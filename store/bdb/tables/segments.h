@@ -14,6 +14,10 @@
  * is a *removal*: the event at that position is gone, or what an erasure has
  * left of it is here.  It stays until the segment has been written anew.
  *
+ *   key     'd' | a segment's file name
+ *
+ * records that the segment was *replaced*, until its file has been deleted.
+ *
  * The table is a node's own, and is not replicated.
  */
 #ifndef STORE_BDB_TABLES_SEGMENTS_H
@@ -24,6 +28,8 @@
 #include "store/bdb/segments/segment_file.h"
 #include "store/bdb/txn.h"
 
+struct segment_array;
+
 /*
  * The closed segment that has a position; to list them, start with 0 and go on
  * with each one's end.  ERR_NO_EVENT: the open one has it.  ERR_CORRUPT.
@@ -33,8 +39,17 @@ enum err tbl_segments_find(struct txn *, uint64_t position, struct segment *);
 /* The first position of the open segment. */
 enum err tbl_segments_end(struct txn *, uint64_t *position);
 
-/* Put a segment in place of those with its positions. */
+/* A txn_body_f: fill a struct segment_array with all closed segments. */
+enum err tbl_segments_list(struct txn *, void *segments);
+
+/* Put a segment in place of those with its positions, which are replaced. */
 enum err tbl_segments_put(struct txn *, const struct segment *);
+
+/* Fill an array with what the names of replaced segments say, in order. */
+enum err tbl_segments_list_replaced(struct txn *, struct segment_array *);
+
+/* Delete that record.  ERR_NO_EVENT: there is none. */
+enum err tbl_segments_forget_replaced(struct txn *, const struct segment *);
 
 /* replacement is empty if the event is gone. */
 enum err tbl_segments_put_removal(
@@ -63,7 +78,7 @@ enum err tbl_segments_count_removals(
 /* ERR_NO_EVENT: there is none. */
 enum err tbl_segments_delete_removal(struct txn *, uint64_t position);
 
-/* Delete all rows: the segments first, then their removals. */
+/* Record all segments as replaced, and delete them and then their removals. */
 enum err tbl_segments_clear(struct txn *);
 
 #endif

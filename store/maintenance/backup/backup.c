@@ -18,8 +18,11 @@
 #include "store/bdb/env_copy.h"
 #include "store/bdb/page_check.h"
 #include "store/bdb/tables/cluster.h"
+#include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/segments.h"
 #include "store/maintenance/backup/backup.h"
+#include "store/maintenance/backup/divergence.h"
+#include "store/maintenance/backup/generations.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/backup/segment_copy.h"
@@ -35,92 +38,15 @@
 	"the previous backup is of another node, or this one has copied the " \
 	"store since"
 
-/* A look at the names in the folder of backups. */
-struct look {
-	const char *dir;
-	const char *keep; /* the folder that stays */
-	bool remove;
-	bool has_others;
-	int error;
-};
-
-/* Whether a backup that was replaced or broken off has left it. */
-static bool
-is_ours(const char *name)
-{
-	const size_t n = sizeof(MANIFEST_FOLDER) - 1;
-
-	if (strcmp(name, MANIFEST_FILE ".new") == 0)
-		return true;
-	return strncmp(name, MANIFEST_FOLDER, n) == 0 &&
-	       name[n + strspn(name + n, "0123456789")] == '\0';
-}
-
-/* A files_filter_f. */
-static bool
-is_copied(const char *name)
-{
-	const char *end = strrchr(name, '.');
-
-	return slice_starts(slice_str(name), DATA_LOG_PREFIX) ||
-	       (end != NULL && strcmp(end, DATA_TABLE_SUFFIX) == 0);
-}
-
-static int
-remove_left(const char *dir, const char *name)
-{
-	char *path = xasprintf("%s/%s", dir, name);
-	int r;
-
-	if (strcmp(name, MANIFEST_FILE ".new") == 0)
-		r = remove(path) == 0 ? 0 : errno;
-	else
-		r = files_remove_dir(path, is_copied);
-	free(path);
-	return r;
-}
-
-/* A files_each_f. */
-static bool
-look_at_name(void *arg, const char *name)
-{
-	struct look *l = arg;
-
-	if (strcmp(name, MANIFEST_FILE) == 0 || strcmp(name, l->keep) == 0)
-		return true;
-	if (!is_ours(name))
-		l->has_others = true;
-	else if (l->remove)
-		l->error = remove_left(l->dir, name);
-	return l->error == 0;
-}
-
-/*
- * Remove what broken-off and replaced backups have left.  kept is the backup
- * that stays, or NULL.  Files that are no backup's are never removed:
- * ENOTEMPTY.
- */
-static int
-tidy_dir(const char *dir, const struct manifest *kept)
-{
-	char keep[32] = "";
-	struct look l = {.dir = dir, .keep = keep, .remove = true};
-	int r;
-
-	if (kept != NULL)
-		snprintf(
-		    keep, sizeof(keep), MANIFEST_FOLDER "%u", kept->folder);
-	r = files_each(dir, look_at_name, &l);
-	return r == 0 ? l.error : r;
-}
-
 struct work {
 	struct backup *b;
 	struct manifest old, next;
 	bool has_old;
 	bool continues_old; /* the same cluster as that backup, and no older */
-	char *folder;       /* of next */
-	char reason[400];   /* why an increment does not fit */
+	bool keeps_old; /* that backup may have events that the store lacks */
+	unsigned int unknown; /* see generations_tidy() */
+	char *folder;         /* of next */
+	char reason[400];     /* why an increment does not fit */
 	struct segment_copy segments;
 
 	/* What visits to the store read, and from which environment. */
@@ -372,9 +298,26 @@ copy_log(struct work *w, uint32_t file, uint64_t at)
 	return e;
 }
 
+/* A txn_body_f.  A damaged segment is reported when it is copied. */
+static enum err
+stamp_last_event(struct txn *tx, void *stamp)
+{
+	struct counters c;
+	enum err e = tbl_counters_get(tx, &c);
+
+	if (e == ERR_OK)
+		e = tbl_all_stamp_last(tx, c.position, stamp);
+	return e == ERR_CORRUPT ? ERR_OK : e;
+}
+
 static enum err
 find_log_end(struct work *w, struct env *env)
 {
+	const enum err e =
+	    txn_run_once(env, TXN_READ, stamp_last_event, &w->next.last);
+
+	if (e != ERR_OK)
+		return e;
 	w->next.at = clock_now_ticks();
 	return env_copy_log_end(env, &w->next.last_log, &w->next.last_bytes);
 }
@@ -483,6 +426,9 @@ finish_backup(struct work *w)
 	int r;
 
 	w->next.move = move_state_export(w->b->data);
+	if (w->has_old && !w->b->is_increment &&
+	    (r = generations_retire(dir, &w->old, w->keeps_old)) != 0)
+		return end_file(w, dir, r);
 	if ((e = end_file(w, w->folder, files_give(w->folder))) != ERR_OK ||
 	    (e = end_file(w, w->folder, files_flush_names(w->folder))) !=
 		ERR_OK ||
@@ -491,7 +437,8 @@ finish_backup(struct work *w)
 		return e;
 	if ((r = segment_copy_drop_others(&w->segments)) != 0)
 		return end_file(w, w->folder, r);
-	return end_file(w, dir, tidy_dir(dir, &w->next));
+	return end_file(
+	    w, dir, generations_tidy(dir, w->next.folder, &w->unknown));
 }
 
 /*
@@ -548,6 +495,19 @@ find_first_log(struct work *w, struct env *env)
 	return env_copy_first_log(env, &w->next.first_log);
 }
 
+static enum err
+compare_with_old(struct work *w, struct env *env)
+{
+	const struct divergence d = {.old = &w->old,
+	    .dir = w->b->dir,
+	    .has_same_id = strcmp(w->old.id, w->next.id) == 0,
+	    .continues_cluster = w->continues_old};
+	const enum err e = divergence_check(env, d);
+
+	w->keeps_old = e == ERR_WRONG_VERSION;
+	return w->keeps_old ? ERR_OK : e;
+}
+
 /*
  * Make a full backup.  The log is copied after the tables, so that it has all
  * changes that were made to them meanwhile.
@@ -564,13 +524,14 @@ copy_all(struct work *w)
 	segment_copy_estimate(&w->segments);
 	for (t = 0; t < tables_count(); t++)
 		expect_bytes(w->b, w->table_bytes[t]);
-	m->folder = w->has_old ? w->old.folder % 1000000 + 1 : 1;
+	m->folder = w->has_old ? w->old.folder : 0;
+	if ((r = generations_tidy(w->b->dir, m->folder, &w->unknown)) == 0)
+		r = generations_begin(w->b->dir, m);
 	w->folder = manifest_folder(m, w->b->dir);
-	r = tidy_dir(w->b->dir, w->has_old ? &w->old : NULL);
 	if (r != 0)
 		return end_file(w, w->b->dir, r);
-	if ((r = files_make_dir(w->folder)) != 0)
-		return end_file(w, w->folder, r);
+	if (w->has_old && (e = visit_store(w, compare_with_old)) != ERR_OK)
+		return e;
 	if ((e = copy_segments(w)) != ERR_OK ||
 	    (e = visit_store(w, find_first_log)) != ERR_OK ||
 	    (e = copy_tables(w)) != ERR_OK)
@@ -725,12 +686,9 @@ open_dir(struct work *w)
 {
 	const char *dir = w->b->dir;
 	char why[MANIFEST_WHY_SIZE];
-	struct look l = {.dir = dir, .keep = ""};
-	int r = files_make_dir(dir);
+	const int r = files_make_dir(dir);
 	enum err e;
 
-	if (r == 0)
-		r = files_each(dir, look_at_name, &l);
 	if (r != 0)
 		return end_file(w, dir, r);
 	e = manifest_read(&w->old, dir, why);
@@ -742,12 +700,34 @@ open_dir(struct work *w)
 		    "%s: %s If you no longer need that backup, remove the "
 		    "file.",
 		    dir, why);
-	if (!w->has_old && l.has_others)
+	if (!w->has_old && files_have_any(dir, generations_is_foreign))
 		return FAIL(w, ERR_INVALID,
 		    "%s contains other files and no backup: choose a new or "
 		    "empty folder.",
 		    dir);
 	return ERR_OK;
+}
+
+static void
+explain_result(const struct work *w)
+{
+	const char *joint = w->reason[0] != '\0' ? "; " : "";
+	struct backup *b = w->b;
+
+	b->has_kept = w->keeps_old || w->unknown != 0;
+	if (w->keeps_old)
+		snprintf(b->why, sizeof(b->why),
+		    "%s%sthe previous backup may have events that the store "
+		    "lacks, so it is kept in %s/" GENERATIONS_KEPT
+		    "%u until you remove it",
+		    w->reason, joint, b->dir, w->old.folder);
+	else if (w->unknown != 0)
+		snprintf(b->why, sizeof(b->why),
+		    "%s%s%s/" MANIFEST_FOLDER "%u is not part of this backup, "
+		    "and is kept until you remove it",
+		    w->reason, joint, b->dir, w->unknown);
+	else
+		snprintf(b->why, sizeof(b->why), "%s", w->reason);
 }
 
 enum err
@@ -764,7 +744,7 @@ backup_run(struct backup *b)
 	    (e = visit_store(&w, look_at_store)) == ERR_OK)
 		e = w.has_old && !b->full ? copy_since(&w) : copy_all(&w);
 	if (e == ERR_OK)
-		snprintf(b->why, sizeof(b->why), "%s", w.reason);
+		explain_result(&w);
 	job_progress_end(&b->job);
 	manifest_fini(&w.old);
 	manifest_fini(&w.next);

@@ -50,6 +50,7 @@ struct backup {
 
 	/* How far it is, and what came of it. */
 	bool is_increment;
+	bool has_kept;        /* an earlier backup stays, and why says where */
 	uint64_t bytes, all;  /* copied, and about how many there are */
 	uint64_t checked;     /* read again */
 	uint64_t done, total; /* all the work, even in time; total 0: unknown */
@@ -61,7 +62,8 @@ struct backup {
 /*
  * Make a backup.  If the folder holds none, it is a full one.  Else it is an
  * increment, or a full one if an increment does not fit, and then why says the
- * reason.  The old backup stays valid until the new one is complete.
+ * reason.  The old backup stays valid until the new one is complete, and for
+ * good if the store lacks its last event: see generations.h.
  *
  * On an error why is a sentence for the user.  ERR_WRONG_VERSION: the folder
  * has the backup of another store.  ERR_INVALID: the folder has other files.

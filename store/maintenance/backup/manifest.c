@@ -124,6 +124,17 @@ sum_members(char text[MANIFEST_SUM_SIZE], const json_t *o)
 	free(dump);
 }
 
+static json_t *
+print_stamp(const struct event_stamp *s)
+{
+	char id[GUID_TEXT_LEN + 1];
+
+	guid_print(id, &s->id);
+	return json_pack("{s:I, s:I, s:s, s:I, s:I}", "end", (json_int_t)s->end,
+	    "created", (json_int_t)s->created, "id", id, "stream",
+	    (json_int_t)s->stream_id, "streamCrc", (json_int_t)s->stream_crc);
+}
+
 int
 manifest_write(const struct manifest *m, const char *dir)
 {
@@ -146,6 +157,8 @@ manifest_write(const struct manifest *m, const char *dir)
 		json_object_update_new(o,
 		    json_pack("{s:I, s:I}", "cluster", (json_int_t)m->cluster,
 			"applied", (json_int_t)m->applied));
+	if (m->last.end != 0)
+		json_object_set_new(o, "lastEvent", print_stamp(&m->last));
 	sum_members(sum, o);
 	json_object_set_new(o, OWN_SUM, json_string(sum));
 	text = json_dumps(o, JSON_INDENT(2));
@@ -168,6 +181,18 @@ read_number(const json_t *o, const char *name, uint64_t least, uint64_t *out)
 		return false;
 	*out = (uint64_t)json_integer_value(n);
 	return *out >= least;
+}
+
+static bool
+read_stamp(struct event_stamp *s, const json_t *o)
+{
+	const char *id = json_string_value(json_object_get(o, "id"));
+
+	s->created = json_integer_value(json_object_get(o, "created"));
+	return id != NULL && guid_parse(&s->id, slice_str(id)) &&
+	       read_number(o, "end", 1, &s->end) &&
+	       read_number(o, "stream", 0, &s->stream_id) &&
+	       read_number(o, "streamCrc", 0, &s->stream_crc);
 }
 
 static bool
@@ -206,6 +231,8 @@ read_files(struct manifest *m, const json_t *o)
 	if (!read_number(o, "cluster", 1, &m->cluster) ||
 	    !read_number(o, "applied", 1, &m->applied))
 		m->cluster = m->applied = 0;
+	if (!read_stamp(&m->last, json_object_get(o, "lastEvent")))
+		m->last = (struct event_stamp){0};
 	m->folder = (unsigned int)folder;
 	m->first_log = (uint32_t)first;
 	m->last_log = (uint32_t)last;

@@ -26,6 +26,7 @@
 
 #include "lib/err.h"
 #include "store/bdb/env_copy.h"
+#include "store/bdb/tables/all.h"
 
 #define MANIFEST_FILE     "backup.json"
 #define MANIFEST_FOLDER   "store-" /* and its number */
@@ -41,8 +42,9 @@ struct manifest {
 	char id[ENV_ID_SIZE]; /* of the store */
 	/* A cluster's id, and the last entry that is surely in it; else 0. */
 	uint64_t cluster, applied;
-	int64_t full_at; /* ticks: when the tables had been copied */
-	int64_t at;      /* ticks: what was committed then is in it */
+	struct event_stamp last; /* its last event; all zero before 0.6 */
+	int64_t full_at;         /* ticks: when the tables had been copied */
+	int64_t at;              /* ticks: what was committed then is in it */
 	uint32_t first_log, last_log;
 	uint64_t last_bytes;              /* of the last log file */
 	struct json_t *tables, *segments; /* lengths by names; or NULL */

@@ -16,7 +16,7 @@
 #include "lib/slice.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_copy.h"
-#include "store/bdb/log_check.h"
+#include "store/bdb/recovery/log_check.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/convert/convert.h"
@@ -409,29 +409,28 @@ static bool
 remove_group_file(void *arg, const char *name)
 {
 	const struct restore *r = arg;
-	char *path = xasprintf("%s/%s", r->data, name);
 
 	if (strncmp(name, "__db.rep", 8) == 0)
-		unlink(path);
-	free(path);
+		files_remove(r->data, name);
 	return true;
 }
 
 enum err
 restore_finish(struct restore *r)
 {
-	char *mark = xasprintf("%s/" DATA_RESTORING, r->data);
 	int error = files_each(r->data, remove_group_file, r);
 
+	/* A rewind has taken events back. */
+	if (error == 0)
+		error = files_remove(r->data, DATA_FLUSHED);
 	if (error == 0)
 		error = files_give(r->data);
 	if (error == 0)
 		error = files_flush_names(r->data);
-	if (error == 0 && unlink(mark) != 0)
-		error = errno;
+	if (error == 0)
+		error = files_remove(r->data, DATA_RESTORING);
 	if (error == 0)
 		error = files_flush_names(r->data);
-	free(mark);
 	return error == 0 ? ERR_OK : fail_file(r, r->data, error);
 }
 

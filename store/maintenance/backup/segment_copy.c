@@ -11,6 +11,7 @@
 
 #include "lib/alloc.h"
 #include "lib/background_task.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "store/bdb/segments/check_ahead.h"
 #include "store/bdb/segments/segment_stub.h"
@@ -130,7 +131,7 @@ reuse_old(const struct segment_copy *c, struct segment_transfer *t)
 	path = xasprintf("%s/%s", folder, t->name);
 	is_reused = link(path, t->to) == 0 && read_back(t, c->old) == 0;
 	if (!is_reused)
-		unlink(t->to);
+		disposal_remove(t->to, PERMIT_DISPOSABLE);
 	free(path);
 	free(folder);
 	return is_reused;
@@ -366,12 +367,15 @@ segment_copy_drop_others(const struct segment_copy *c)
 	json_t *names = json_array();
 	int r = files_each(folder, list_segment, names);
 	const char *name;
+	char *path;
 	size_t i;
 
 	for (i = 0; r == 0 && i < json_array_size(names); i++) {
 		name = json_string_value(json_array_get(names, i));
+		path = xasprintf("%s/%s", folder, name);
 		if (manifest_length(c->next->segments, name) == 0)
-			r = files_remove(folder, name);
+			r = disposal_remove(path, PERMIT_INCREMENT);
+		free(path);
 	}
 	json_decref(names);
 	free(folder);

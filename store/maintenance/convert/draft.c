@@ -9,6 +9,7 @@
 #include "lib/alloc.h"
 #include "lib/files/aside_folder.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
 #include "lib/hex.h"
@@ -22,9 +23,8 @@
  * Empty files say how far a draft is.  The first is followed by a digest of the
  * old store's newest log file, which changes whenever that store is opened.
  */
-#define SOURCE   DATA_CONVERT_FOLDER "/source-"
-#define VERIFIED "verified"  /* the old files may go */
-#define MOVING   "moving-in" /* they are gone */
+#define SOURCE DATA_CONVERT_FOLDER "/source-"
+#define MOVING "moving-in" /* the old files are gone */
 
 #define KEPT_NAME "layout-2"
 #define PENDING   DATA_SET_ASIDE_FOLDER "/" SET_ASIDE_PENDING KEPT_NAME
@@ -144,8 +144,10 @@ draft_remove(const char *dir)
 	int error = 0;
 
 	if (files_may_exist(folder) &&
-	    (error = files_sweep(folder, NULL, data_files_is_other)) == 0 &&
-	    (error = files_remove_dir(folder, data_files_is_stored)) == 0)
+	    (error = disposal_clear(
+		 folder, data_files_is_other, PERMIT_STAGED)) == 0 &&
+	    (error = disposal_remove_dir(
+		 folder, data_files_is_stored, PERMIT_STAGED)) == 0)
 		error = files_flush_names(dir);
 	free(folder);
 	return error;
@@ -155,7 +157,8 @@ bool
 draft_is_installing(const char *dir)
 {
 	return files_have(dir, DATA_CONVERT_FOLDER "/" MOVING) ||
-	       (files_have(dir, DATA_CONVERT_FOLDER "/" VERIFIED) &&
+	       (files_have(
+		    dir, DATA_CONVERT_FOLDER "/" DATA_CONVERT_VERIFIED) &&
 		   !files_have(dir, DATA_STREAMS));
 }
 
@@ -174,14 +177,22 @@ make_pending_folder(const char *dir, const char *pending)
 	return error;
 }
 
+/* Move some of the old files to a folder, or delete them if that is NULL. */
+static int
+take_out(const char *dir, const char *to, files_filter_f *selects)
+{
+	return to != NULL ? files_sweep(dir, to, selects)
+			  : disposal_clear(dir, selects, PERMIT_CONVERTED);
+}
+
 /* Once the first table is gone, there is no way back but through set-aside. */
 static int
 move_old_files(const char *dir, const char *to)
 {
 	int error = to == NULL ? 0 : make_pending_folder(dir, to);
 
-	if (error == 0 && (error = files_sweep(dir, to, is_first_table)) == 0 &&
-	    (error = files_sweep(dir, to, data_files_is_stored)) == 0)
+	if (error == 0 && (error = take_out(dir, to, is_first_table)) == 0 &&
+	    (error = take_out(dir, to, data_files_is_stored)) == 0)
 		error = files_remove(dir, DATA_TIDIED);
 	return error;
 }
@@ -197,7 +208,8 @@ name_kept_folder(const char *dir, const char *pending)
 	for (i = 2; files_have(parent, name); i++)
 		snprintf(name, sizeof(name), KEPT_NAME "-%u", i);
 	path = xasprintf("%s/%s", parent, name);
-	error = rename(pending, path) == 0 ? files_flush_names(parent) : errno;
+	if ((error = disposal_replace(pending, path, PERMIT_NONE)) == 0)
+		error = files_flush_names(parent);
 	if (error == 0)
 		log_warn("convert",
 		    "the store's old files are in %s; once you are sure not to "
@@ -217,7 +229,7 @@ draft_install(const char *dir, bool keeps_old)
 	int error = 0;
 
 	if (!files_have(folder, MOVING) &&
-	    (error = files_write(folder, VERIFIED, "")) == 0 &&
+	    (error = files_write(folder, DATA_CONVERT_VERIFIED, "")) == 0 &&
 	    (error = move_old_files(dir, keeps_old ? pending : NULL)) == 0)
 		error = files_write(folder, MOVING, "");
 	/* Whoever wrote that mark may have died before flushing its name. */

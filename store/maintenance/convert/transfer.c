@@ -16,6 +16,7 @@
 #include "store/maintenance/convert/progress.h"
 #include "store/maintenance/convert/transfer.h"
 #include "store/maintenance/reclaim.h"
+#include "store/maintenance/stray_segments.h"
 
 /* A transaction ends with the row that takes it to either. */
 #define BATCH_ROWS  5000
@@ -195,7 +196,7 @@ resume(struct job *j)
 		return ERR_OK;
 	}
 	if (e != ERR_OK || (e = reclaim_run(env, &unfinished)) != ERR_OK ||
-	    (e = reclaim_delete_unused(env)) != ERR_OK)
+	    (e = stray_segments_discard(env, PERMIT_STAGED)) != ERR_OK)
 		return e;
 	return j->done.rows > 0 && j->done.step < ARRAY_SIZE(steps)
 		   ? skip_done_rows(j)

@@ -88,8 +88,14 @@ comparison_look_up(struct txn *tx, const struct event_line *l,
 	*out = (struct comparison){.presence = PRESENCE_MISSING};
 	if (e == ERR_OK)
 		e = find_counterpart(&c, ev, &out->presence);
+	/* An event that the store cannot read is missing too. */
+	if (e == ERR_CORRUPT)
+		*out = (struct comparison){.presence = PRESENCE_MISSING};
 	if (e != ERR_OK)
-		return e == ERR_NO_STREAM || e == ERR_NO_EVENT ? ERR_OK : e;
+		return e == ERR_CORRUPT || e == ERR_NO_STREAM ||
+			       e == ERR_NO_EVENT
+			   ? ERR_OK
+			   : e;
 	if (!has_same_content(&c.event, ev)) {
 		out->presence = PRESENCE_MISSING;
 		return ERR_OK;

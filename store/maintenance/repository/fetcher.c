@@ -15,6 +15,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "lib/mutex.h"
@@ -213,7 +214,8 @@ int
 fetcher_remove_cache(const char *dir)
 {
 	char *folder = xasprintf("%s/" DATA_CACHE_FOLDER, dir);
-	const int error = files_remove_dir(folder, is_cache_file);
+	const int error =
+	    disposal_remove_dir(folder, is_cache_file, PERMIT_NONE);
 
 	free(folder);
 	return error == ENOTEMPTY ? 0 : error;

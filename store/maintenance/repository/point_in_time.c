@@ -11,18 +11,20 @@
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "store/bdb/data_files.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/segments.h"
 #include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/maintenance/checkpoint_keeper.h"
-#include "store/maintenance/reclaim.h"
 #include "store/maintenance/repository/fetcher.h"
 #include "store/maintenance/repository/point_in_time.h"
 #include "store/maintenance/repository/replay.h"
 #include "store/maintenance/repository/segment_transfer.h"
 #include "store/maintenance/repository/snapshot.h"
 #include "store/maintenance/rewind/rewind.h"
+#include "store/maintenance/stray_segments.h"
 #include "store/maintenance/verify.h"
 #include "store/process/custody.h"
 
@@ -107,8 +109,8 @@ open_folder(struct restorer *r)
 	r->chunks = 0;
 	if ((e = save_progress(r)) != ERR_OK)
 		return e;
-	return repository_blame_file(
-	    r->repository, r->dir, files_sweep(r->dir, NULL, is_of_snapshot));
+	return repository_blame_file(r->repository, r->dir,
+	    disposal_clear(r->dir, is_of_snapshot, PERMIT_RESTORING));
 }
 
 static void
@@ -196,14 +198,13 @@ static enum err
 fetch_segments(struct restorer *r)
 {
 	struct segment_array all = {0};
-	enum err e =
-	    txn_run_once(r->env, TXN_READ, segment_transfer_list, &all);
+	enum err e = txn_run_once(r->env, TXN_READ, tbl_segments_list, &all);
 	const size_t excess = segment_transfer_count_excess(
 	    &all, r->request->conf->local_segments_mb);
 	size_t i;
 
-	e = repository_blame_store(
-	    r->repository, e == ERR_OK ? reclaim_delete_unused(r->env) : e);
+	e = repository_blame_store(r->repository,
+	    e == ERR_OK ? stray_segments_discard(r->env, PERMIT_RESTORING) : e);
 	for (i = 0; e == ERR_OK && i < all.n; i++)
 		e = fetch_segment(r, &all.items[i], i < excess);
 	segment_array_fini(&all);
@@ -327,5 +328,5 @@ point_in_time_discard(const char *dir)
 	    (error = fetcher_remove_cache(dir)) != 0 ||
 	    (error = segment_transfer_clear(dir)) != 0)
 		return error;
-	return files_remove_dir(dir, is_any_file);
+	return disposal_remove_dir(dir, is_any_file, PERMIT_STAGED);
 }

@@ -9,25 +9,13 @@
 
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/segment_stub.h"
 #include "store/bdb/tables/segments.h"
 #include "store/maintenance/repository/fetcher.h"
 #include "store/maintenance/repository/segment_transfer.h"
-
-enum err
-segment_transfer_list(struct txn *tx, void *segments)
-{
-	struct segment_array *all = segments;
-	struct segment s = {0};
-	enum err e;
-
-	all->n = 0;
-	while ((e = tbl_segments_find(tx, s.end, &s)) == ERR_OK)
-		segment_array_add(all, &s);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
 
 /* The newest always stays: a node reads its last event before it serves. */
 size_t
@@ -190,7 +178,7 @@ segment_transfer_download(const struct segment_transfer *t)
 	if (e == ERR_OK)
 		e = check_file(t, folder);
 	if (e != ERR_OK)
-		unlink(path);
+		disposal_remove(path, PERMIT_STAGED);
 	free(path);
 	free(folder);
 	return e;
@@ -202,14 +190,15 @@ segment_transfer_install(const struct segment_transfer *t, struct env *env)
 {
 	char *from = path_in(t, DATA_DOWNLOAD_FOLDER "/"), *to = path_in(t, "");
 	const int old = open(to, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
-	int error = rename(from, to) == 0 ? files_flush_names(t->dir) : errno;
+	int error = disposal_replace(from, to, PERMIT_REWRITTEN);
 	struct stat st;
 	enum err e;
 
+	if (error == 0)
+		error = files_flush_names(t->dir);
 	block_reader_invalidate(env);
-	if (error == 0 && old >= 0 && fstat(old, &st) == 0 &&
-	    st.st_nlink == 0 && ftruncate(old, 0) != 0)
-		error = errno;
+	if (error == 0 && old >= 0 && fstat(old, &st) == 0 && st.st_nlink == 0)
+		error = disposal_truncate(old, to, 0, PERMIT_REWRITTEN);
 	if (old >= 0)
 		close(old);
 	e = repository_blame_file(t->repository, to, error);
@@ -229,7 +218,8 @@ int
 segment_transfer_clear(const char *dir)
 {
 	char *folder = xasprintf("%s/" DATA_DOWNLOAD_FOLDER, dir);
-	const int error = files_remove_dir(folder, is_download);
+	const int error =
+	    disposal_remove_dir(folder, is_download, PERMIT_STAGED);
 
 	free(folder);
 	return error;

@@ -11,9 +11,6 @@
 #include "store/bdb/txn.h"
 #include "store/maintenance/repository/blob.h"
 
-/* A txn_body_f: fill a struct segment_array with the store's, in order. */
-enum err segment_transfer_list(struct txn *, void *segments);
-
 /* How many of them, from the oldest on, exceed "local_segments_mb". */
 size_t segment_transfer_count_excess(
     const struct segment_array *, unsigned int limit_mb);

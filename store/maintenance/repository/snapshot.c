@@ -14,6 +14,7 @@
 #include "store/bdb/data_files.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/journal/commit_mark.h"
+#include "store/bdb/tables/segments.h"
 #include "store/maintenance/repository/segment_transfer.h"
 #include "store/maintenance/repository/snapshot.h"
 
@@ -93,7 +94,7 @@ find_end(struct txn *tx, void *arg)
 	enum err e;
 
 	if ((e = commit_mark_get(tx, &mark)) != ERR_OK ||
-	    (e = segment_transfer_list(tx, w->segments)) != ERR_OK)
+	    (e = tbl_segments_list(tx, w->segments)) != ERR_OK)
 		return e;
 	w->snapshot->sequence = mark.sequence;
 	w->snapshot->position = mark.position;

@@ -292,6 +292,7 @@ the_incomplete_copy_of_an_older_version_is_removed(void **state)
 
 	(void)state;
 	make_old_store(&f);
+	fixture_lose_file(&f, SEGMENT("a")); /* those versions had none */
 	close(files_open(f.dir, "__db.rep.init"));
 	assert_false(install(&f));
 	assert_false(files_have(f.dir, "events.db"));

@@ -14,7 +14,8 @@
 #include "lib/files/files.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_copy.h"
-#include "store/bdb/log_check.h"
+#include "store/bdb/recovery/flush_mark.h"
+#include "store/bdb/recovery/log_check.h"
 #include "store/bdb/page_check.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -71,19 +72,27 @@ close_file(struct file_image *file)
 	free(file->bytes);
 }
 
-/* The log of some appends.  The environment is left as by a crash. */
+/*
+ * The log of some appends.  The environment is left as by a power failure,
+ * during the last flush.
+ */
 static struct file_image
 crash_with_log(struct fixture *f)
 {
+	struct file_image log;
 	uint64_t bytes;
 	uint32_t file;
 	size_t i;
 
 	for (i = 0; i < 12; i++)
-		fixture_fill(f, "s", 2, 10 + 30 * i);
+		fixture_fill(f, "s", 2, i < 11 ? 10 + 30 * i : TAIL_BYTES);
 	assert_int_equal(env_copy_log_end(f->env, &file, &bytes), ERR_OK);
 	env_abandon(&f->env);
-	return load_file(f, FIRST_LOG, bytes);
+	fixture_lose_file(f, DATA_FLUSHED);
+	log = load_file(f, FIRST_LOG, bytes);
+	/* Or each of thousands of checks would read all of its zeros. */
+	assert_int_equal(ftruncate(log.fd, (off_t)(2 * bytes)), 0);
+	return log;
 }
 
 static enum err
@@ -91,7 +100,7 @@ check_log(const struct fixture *f)
 {
 	char why[LOG_CHECK_WHY_SIZE];
 
-	return log_check_end(f->dir, why);
+	return log_check_whole(f->dir, why);
 }
 
 /*
@@ -153,6 +162,90 @@ a_torn_write_is_the_end_of_the_log(void **state)
 		assert_int_equal(check_log(f), ERR_OK);
 		overwrite(&log, at, log.bytes + at, log.n - at);
 	}
+	close_file(&log);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+}
+
+static void
+a_lost_sector_before_a_later_commit_is_a_hole(void **state)
+{
+	static const char zeros[SECTOR_BYTES];
+	struct fixture *f = *state;
+	struct file_image log = crash_with_log(f);
+	size_t at;
+
+	for (at = 0; at < log.n / 2; at += SECTOR_BYTES) {
+		if (memcmp(log.bytes + at, zeros, sizeof(zeros)) == 0)
+			continue;
+		overwrite(&log, at, zeros, sizeof(zeros));
+		assert_int_equal(check_log(f), ERR_CORRUPT);
+		put_back(&log);
+	}
+	close_file(&log);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+}
+
+/* As in a log of 0.5, no commit says how far the log was flushed. */
+static void
+a_lost_sector_before_a_checkpoint_is_a_hole(void **state)
+{
+	static const char zeros[SECTOR_BYTES];
+	struct fixture *f = *state;
+	struct file_image log;
+	size_t at;
+
+	assert_int_equal(env_flush(f->env), ERR_OK);
+	at = ((size_t)LSN_OFFSET(flush_mark_read(f->dir)) / SECTOR_BYTES + 1) *
+	     SECTOR_BYTES;
+	fixture_fill(f, "s", 20, 1000);
+	assert_int_equal(env_checkpoint(f->env, 0), ERR_OK);
+	env_abandon(&f->env);
+	fixture_lose_file(f, DATA_FLUSHED);
+	log = load_file(f, FIRST_LOG, at + sizeof(zeros));
+	overwrite(&log, at, zeros, sizeof(zeros));
+	assert_int_equal(check_log(f), ERR_CORRUPT);
+	close_file(&log);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+}
+
+static void
+no_flipped_bit_raises_the_flush_mark(void **state)
+{
+	struct fixture *f = *state;
+	struct file_image mark;
+	uint64_t lsn;
+	size_t bit;
+
+	fixture_post(f, "s", -1, "abc");
+	env_abandon(&f->env);
+	assert_true((lsn = flush_mark_read(f->dir)) > 0);
+	mark = load_file(f, DATA_FLUSHED, 2 * sizeof(uint64_t));
+	for (bit = 0; bit < 8 * mark.n; bit++) {
+		flip(&mark, bit / 8, bit % 8);
+		assert_in_range(flush_mark_read(f->dir), 0, lsn);
+		put_back(&mark);
+	}
+	close_file(&mark);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+}
+
+/* Without a checkpoint, recovery needs both files. */
+static void
+an_earlier_file_that_recovery_needs_must_be_whole(void **state)
+{
+	struct fixture *f = *state;
+	struct file_image log;
+
+	while (LSN_FILE(flush_mark_read(f->dir)) < 2)
+		fixture_fill(f, "s", 4, (size_t)512 << 10);
+	env_abandon(&f->env);
+	log = load_file(f, FIRST_LOG, ENV_LOG_FILE_BYTES - 1);
+	assert_int_equal(ftruncate(log.fd, ENV_LOG_FILE_BYTES / 2), 0);
+	assert_int_equal(check_log(f), ERR_CORRUPT);
+	close(log.fd);
+	fixture_lose_file(f, FIRST_LOG);
+	assert_int_equal(check_log(f), ERR_CORRUPT);
+	log.fd = files_open(f->dir, FIRST_LOG);
 	close_file(&log);
 	assert_int_equal(fixture_env_open(f), ERR_OK);
 }
@@ -248,6 +341,10 @@ main(void)
 	    WITH_SYNC(a_flipped_bit_is_not_the_end_of_the_log),
 	    WITH_SYNC(nor_are_several_wrong_bytes),
 	    WITH_SYNC(a_torn_write_is_the_end_of_the_log),
+	    WITH_SYNC(a_lost_sector_before_a_later_commit_is_a_hole),
+	    WITH_SYNC(a_lost_sector_before_a_checkpoint_is_a_hole),
+	    WITH_SYNC(no_flipped_bit_raises_the_flush_mark),
+	    WITH_SYNC(an_earlier_file_that_recovery_needs_must_be_whole),
 	    WITH_SYNC(every_bit_of_a_page_counts),
 	    WITH_SYNC(a_table_that_lost_its_checksum_flag_is_refused),
 	    WITH_SYNC(a_page_of_zeros_stops_the_store_until_it_is_back),

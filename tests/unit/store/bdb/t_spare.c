@@ -17,6 +17,7 @@
 
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_log.h"
@@ -288,7 +289,8 @@ size_after_removal(const struct fixture *f, int flags)
 	int fd = open(path, flags);
 	struct stat st;
 
-	assert_int_equal(files_remove_gradually(path), 0);
+	assert_int_equal(
+	    disposal_remove_gradually(path, PERMIT_CHECKPOINTED), 0);
 	assert_false(look(f, "old", &st));
 	assert_int_equal(fstat(fd, &st), 0);
 	close(fd);
@@ -317,7 +319,8 @@ an_old_file_stays_whole_under_another_name(void **state)
 	struct stat st;
 
 	assert_int_equal(link(path, other), 0);
-	assert_int_equal(files_remove_gradually(path), 0);
+	assert_int_equal(
+	    disposal_remove_gradually(path, PERMIT_CHECKPOINTED), 0);
 	assert_true(look(f, "other", &st));
 	assert_int_equal(st.st_size, 4 * LARGE_BYTES);
 	free(path);

@@ -66,7 +66,7 @@ lose_segment(struct fixture *f)
 	s.answer = (struct mend_page){.end = s.segment.end, .needed = earlier};
 	assert_int_equal(mend_read_page(f->env, &s.answer), ERR_OK);
 	segment_file_name(name, &s.segment);
-	assert_int_equal(files_remove(f->dir, name), 0);
+	fixture_lose_file(f, name);
 	return s;
 }
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/files/aside_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/segments/block_reader.h"
@@ -15,6 +16,7 @@
 #include "store/bdb/segments/segment_loader.h"
 #include "store/bdb/tables/segments.h"
 #include "store/bdb/tables/tbl.h"
+#include "store/maintenance/stray_segments.h"
 #include "tests/unit/fixtures/model.h"
 
 /* Ten such events fill a block, and a block fills such a segment. */
@@ -92,6 +94,7 @@ expect_no_garbage(struct fixture *f, struct model *m)
 	assert_int_equal(c.removals, 0);
 	assert_int_equal(c.open_rows, 0);
 	assert_int_equal(c.files, c.segments);
+	assert_int_equal(aside_folder_count(f->dir), 0);
 	model_expect(f, m);
 }
 
@@ -152,7 +155,7 @@ no_file_is_deleted_while_a_move_writes_a_segment(void **state)
 	    model_run(f, &m, load_and_exclude, &meanwhile), ERR_OK);
 	assert_int_equal(meanwhile, ERR_TAKEN);
 	assert_int_equal(
-	    segment_loader_exclude(f->env, reclaim_delete_unused), ERR_OK);
+	    segment_loader_exclude(f->env, stray_segments_sweep), ERR_OK);
 	expect_no_garbage(f, &m);
 }
 
@@ -469,6 +472,25 @@ make_garbage(struct fixture *f, struct model *m)
 	model_commit_change(f, m, 25, 26, MODEL_REMOVED);
 }
 
+static void
+a_replaced_segment_is_kept_if_its_successor_is_lost(void **state)
+{
+	struct reclaim r = {.scope = RECLAIM_EVERYTHING, .segment_bytes = TINY};
+	char name[SEGMENT_NAME_SIZE];
+	struct fixture *f = *state;
+	static struct model m;
+	struct census c;
+
+	close_segments(f, &m, 1);
+	model_commit_change(f, &m, 0, 1, MODEL_REMOVED);
+	assert_int_equal(reclaim_run(f->env, &r), ERR_OK);
+	c = census(f);
+	segment_file_name(name, &c.first);
+	fixture_lose_file(f, name);
+	assert_int_equal(stray_segments_sweep(f->env), ERR_OK);
+	assert_int_equal(aside_folder_count(f->dir), 1);
+}
+
 /* It stands for a crash too: each step is a transaction, or a whole file. */
 static void
 a_failure_at_any_step_loses_nothing_and_is_made_up_for(void **state)
@@ -486,10 +508,10 @@ a_failure_at_any_step_loses_nothing_and_is_made_up_for(void **state)
 		make_garbage(f, &m);
 		env_set_fault(f->env, ++nth, EIO);
 		if ((e = reclaim_run(f->env, &r)) == ERR_OK)
-			e = reclaim_delete_unused(f->env);
+			e = stray_segments_sweep(f->env);
 		env_set_fault(f->env, 0, 0);
 		assert_true(e == ERR_OK || e == ERR_IO);
-		assert_int_equal(reclaim_delete_unused(f->env), ERR_OK);
+		assert_int_equal(stray_segments_sweep(f->env), ERR_OK);
 		block_reader_close_all();
 		model_expect(f, &m);
 		model_reclaim(f, RECLAIM_EVERYTHING, ROOMY);
@@ -547,6 +569,7 @@ main(void)
 	    FIXTURE_TEST(a_damaged_neighbour_without_garbage_leaves_no_removal),
 	    FIXTURE_TEST(
 		a_failure_at_any_step_loses_nothing_and_is_made_up_for),
+	    FIXTURE_TEST(a_replaced_segment_is_kept_if_its_successor_is_lost),
 	    FIXTURE_TEST(progress_is_measured_in_bytes),
 	};
 

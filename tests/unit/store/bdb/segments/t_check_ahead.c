@@ -49,7 +49,7 @@ a_distant_segment_is_not_read_until_the_caller_nears_it(void **state)
 	assert_int_equal(check_ahead_take(a, &plan[0].segment, &how), ERR_OK);
 	model_expect(f, &m);
 	segment_file_name(name, last);
-	assert_int_equal(files_remove(f->dir, name), 0);
+	fixture_lose_file(f, name);
 	assert_int_equal(check_ahead_take(a, last, &how), ERR_CORRUPT);
 	assert_int_equal(damaged, 1);
 	check_ahead_free(&a);

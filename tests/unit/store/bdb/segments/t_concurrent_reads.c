@@ -14,6 +14,7 @@
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/positions.h"
+#include "store/maintenance/stray_segments.h"
 #include "tests/unit/fixtures/model.h"
 
 #define READERS  3
@@ -173,9 +174,8 @@ reclaim_on(void *arg)
 		r.scope = n % 3 == 2 ? RECLAIM_EVERYTHING : RECLAIM_WORTHWHILE;
 		r.segment_bytes = (n % 4 == 3 ? 30 : 2) * BLOCK_BYTES;
 		if ((e = reclaim_run(crowd->f->env, &r)) == ERR_OK)
-			e = r.damaged > 0
-				? ERR_CORRUPT
-				: reclaim_delete_unused(crowd->f->env);
+			e = r.damaged > 0 ? ERR_CORRUPT
+					  : stray_segments_sweep(crowd->f->env);
 		atomic_fetch_add(&crowd->reclaims, 1);
 	}
 	return end_with(crowd, e);

@@ -17,6 +17,7 @@
 
 #include "lib/array_size.h"
 #include "lib/be.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "store/bdb/segments/segment_file.h"
 #include "store/events/block.h"
@@ -270,6 +271,8 @@ count_name(void *arg, const char *name)
 {
 	size_t *counts = arg;
 
+	if (strstr(name, DATA_PENDING_SUFFIX) != NULL)
+		return true;
 	counts[segment_file_is_named(name) ? 0 : 1]++;
 	assert_true(segment_file_is_named(name) != segment_file_is_draft(name));
 	return true;

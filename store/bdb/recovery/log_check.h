@@ -10,11 +10,12 @@
  * A log file starts out as zeros, and a disk writes each sector whole.  So a
  * torn write leaves a sector that ends in zeros where a record should be. Valid
  * records may follow, since sectors reach the disk in any order.  A single
- * flipped bit is recognized by the checksum.  Wider damage passes for a torn
- * write if a sector of the first bad record ends in a zero, or nothing follows.
+ * flipped bit is recognized by the checksum.  Wider damage is recognized if
+ * the log was once flushed beyond it, which a later record or the flush mark
+ * shows (flush_mark.h).
  */
-#ifndef STORE_BDB_LOG_CHECK_H
-#define STORE_BDB_LOG_CHECK_H
+#ifndef STORE_BDB_RECOVERY_LOG_CHECK_H
+#define STORE_BDB_RECOVERY_LOG_CHECK_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,19 +23,24 @@
 
 #include "lib/err.h"
 
-#define LOG_CHECK_HEAD_BYTES 12 /* of a record */
-#define LOG_CHECK_WHY_SIZE   600
+#define LOG_CHECK_HEAD_BYTES  12 /* of a record */
+#define LOG_CHECK_START_BYTES 24
+#define LOG_CHECK_WHY_SIZE    600
 
 /* All zero before the first file; keep has_last and last for the next one. */
 struct log_check {
-	bool has_last; /* a record has been seen */
-	uint32_t last; /* where the last one begins */
-	uint64_t end;  /* behind it; 0: this file has none yet */
-	bool is_over;  /* nothing more is in this file */
+	bool has_last;         /* a record has been seen */
+	uint32_t last;         /* where the last one begins */
+	uint64_t end;          /* behind it; 0: this file has none yet */
+	bool is_over;          /* nothing more is in this file */
+	uint32_t before_first; /* where the file before has its last record */
+	uint32_t
+	    needed_file; /* the oldest, by the last checkpoint; 0: none seen */
 
 	/* The record that is being looked at. */
 	unsigned char head[LOG_CHECK_HEAD_BYTES];
 	size_t nhead;
+	unsigned char start[LOG_CHECK_START_BYTES]; /* of its body */
 	uint32_t left; /* bytes of it that are to come */
 	uint32_t sum;
 };
@@ -52,5 +58,11 @@ bool log_check_records(struct log_check *, const void *bytes, size_t n);
  * without a full stop.
  */
 enum err log_check_end(const char *dir, char why[LOG_CHECK_WHY_SIZE]);
+
+/*
+ * The same for a log that was written in this folder.  It must also reach the
+ * flush mark, and have no gap since its last checkpoint.
+ */
+enum err log_check_whole(const char *dir, char why[LOG_CHECK_WHY_SIZE]);
 
 #endif

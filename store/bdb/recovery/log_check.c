@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -15,7 +16,8 @@
 #include "store/bdb/data_files.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/env_log.h"
-#include "store/bdb/log_check.h"
+#include "store/bdb/recovery/flush_mark.h"
+#include "store/bdb/recovery/log_check.h"
 
 /*
  * Offsets in a record's head.  Numbers are in the machine's byte order.  The
@@ -26,10 +28,25 @@
 #define RECORD_SUM    8
 #define HEAD_BYTES    LOG_CHECK_HEAD_BYTES
 
+/* A record's body begins with its type.  Its numbers are little-endian. */
+#define CHECKPOINT_RECORD 11 /* 5.3.28, txn/txn.src */
+#define ROW_RECORD        41 /* db/db.src: addrem */
+#define DEBUG_RECORD      47
+#define CHECKPOINT_AT_LSN 16 /* where recovery has to begin */
+
 #define SECTOR_BYTES 512
 
 /* A record holds a few pages at most, unless it is padding. */
 #define WINDOW_BYTES ((size_t)256 << 10)
+
+/* Those that prove a flush are shorter. */
+#define SHORT_RECORD_BYTES 256
+
+static uint32_t
+body_field(const unsigned char *body, size_t at)
+{
+	return le32toh(checksum_field(body, at));
+}
 
 /* The checksum that the bytes behind this head must have. */
 static uint32_t
@@ -56,11 +73,27 @@ begin_record(struct log_check *l)
 	return true;
 }
 
+static void
+add_to_body(struct log_check *l, const unsigned char *bytes, size_t n)
+{
+	const size_t at =
+	    checksum_field(l->head, RECORD_LENGTH) - HEAD_BYTES - l->left;
+
+	if (at < sizeof(l->start))
+		memcpy(l->start + at, bytes, MIN(n, sizeof(l->start) - at));
+	l->sum = checksum_add(l->sum, bytes, n);
+	l->left -= (uint32_t)n;
+}
+
 static bool
 end_record(struct log_check *l)
 {
 	if (l->sum != expected_sum(l->head))
 		return false;
+	if (l->end == 0)
+		l->before_first = checksum_field(l->head, RECORD_BEFORE);
+	else if (body_field(l->start, 0) == CHECKPOINT_RECORD)
+		l->needed_file = body_field(l->start, CHECKPOINT_AT_LSN);
 	l->has_last = true;
 	l->last = (uint32_t)l->end;
 	l->end += checksum_field(l->head, RECORD_LENGTH);
@@ -83,8 +116,7 @@ log_check_records(struct log_check *l, const void *bytes, size_t n)
 				return false;
 		} else {
 			some = MIN(l->left, (size_t)(end - p));
-			l->sum = checksum_add(l->sum, p, some);
-			l->left -= (uint32_t)some;
+			add_to_body(l, p, some);
 			if (l->left == 0 && !end_record(l))
 				return false;
 		}
@@ -231,25 +263,84 @@ read_window(int fd, struct log_window *w, uint64_t at)
 	return 0;
 }
 
-/* *end is behind the last valid record.  EBADMSG: damage follows it. */
+/* One file of the log. */
+struct log_file {
+	const char *dir;
+	uint32_t number;
+	struct log_check records; /* up to the first that is not valid */
+	uint64_t row_lsn; /* of the first change to a page after those; or 0 */
+	char *why;
+};
+
+/*
+ * Whether a record after the valid ones shows that the log was flushed
+ * beyond them.  A checkpoint writes every page that was changed before it
+ * began, and the library flushes a page's records first.
+ */
+static bool
+proves_flush(struct log_file *f, const struct log_window *w, size_t at)
+{
+	const unsigned char *head = w->bytes + at, *body = head + HEAD_BYTES;
+	const uint32_t length = checksum_field(head, RECORD_LENGTH);
+	const uint64_t own = LSN(f->number, w->at + at);
+	uint64_t lsn = 0;
+
+	if (length < HEAD_BYTES + LOG_CHECK_START_BYTES ||
+	    length > SHORT_RECORD_BYTES ||
+	    w->at + at - checksum_field(head, RECORD_BEFORE) > WINDOW_BYTES ||
+	    !is_valid_record(w, at))
+		return false;
+	if (body_field(body, 0) == ROW_RECORD && f->row_lsn == 0)
+		f->row_lsn = own;
+	else if (body_field(body, 0) == DEBUG_RECORD)
+		lsn = flush_mark_parse(slice(body, length - HEAD_BYTES));
+	else if (body_field(body, 0) == CHECKPOINT_RECORD &&
+		 LSN(body_field(body, CHECKPOINT_AT_LSN),
+		     body_field(body, CHECKPOINT_AT_LSN + 4)) > f->row_lsn)
+		lsn = f->row_lsn;
+	return lsn > LSN(f->number, f->records.end) && lsn <= own;
+}
+
+/* Look at all that follows the valid records.  EBADMSG: they end at a hole. */
 static int
-find_end(const char *path, uint64_t *end)
+search_tail(int fd, struct log_window *w, struct log_file *f)
+{
+	uint64_t from = f->records.end;
+	size_t at;
+	int r;
+
+	for (; (r = read_window(fd, w, from)) == 0 && w->n > 0;
+	     from += WINDOW_BYTES - SHORT_RECORD_BYTES) {
+		if (w->bytes[0] == 0 &&
+		    memcmp(w->bytes, w->bytes + 1, w->n - 1) == 0)
+			continue;
+		for (at = 0; at + HEAD_BYTES <= w->n; at++)
+			if (proves_flush(f, w, at))
+				return EBADMSG;
+	}
+	return r;
+}
+
+/* EBADMSG: damage follows the valid records. */
+static int
+read_records(const char *path, struct log_file *f)
 {
 	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+	struct log_check *l = &f->records;
 	struct log_window w = {0};
-	struct log_check l = {0};
 	int r;
 
 	if (fd < 0)
 		return errno;
 	w.bytes = xmalloc(WINDOW_BYTES);
 	while ((r = read_window(fd, &w, w.at + w.n)) == 0 && w.n > 0 &&
-	       log_check_records(&l, w.bytes, w.n) && !l.is_over)
+	       log_check_records(l, w.bytes, w.n) && !l->is_over)
 		continue;
-	*end = l.end;
-	if (r == 0 && !l.is_over && (r = read_window(fd, &w, l.end)) == 0 &&
-	    (has_flipped_bit(&w, &l) || is_followed_by_record(&w)))
+	if (r == 0 && !l->is_over && (r = read_window(fd, &w, l->end)) == 0 &&
+	    (has_flipped_bit(&w, l) || is_followed_by_record(&w)))
 		r = EBADMSG;
+	if (r == 0)
+		r = search_tail(fd, &w, f);
 	free(w.bytes);
 	close(fd);
 	return r;
@@ -267,40 +358,102 @@ find_last_file(void *arg, const char *name)
 }
 
 static enum err
-check_log_file(
-    const char *dir, uint32_t file, uint64_t *end, char why[LOG_CHECK_WHY_SIZE])
+blame_log_file(const struct log_file *f)
+{
+	char name[ENV_LOG_NAME_SIZE];
+
+	env_copy_log_name(name, f->number);
+	if (files_have(f->dir, name))
+		snprintf(f->why, LOG_CHECK_WHY_SIZE,
+		    "%s/%s is damaged: the record at byte %" PRIu64
+		    " is not as it was written, and recovery would lose the "
+		    "events from there on",
+		    f->dir, name, f->records.end);
+	else
+		snprintf(f->why, LOG_CHECK_WHY_SIZE,
+		    "%s/%s is missing, and recovery would lose its events",
+		    f->dir, name);
+	return ERR_CORRUPT;
+}
+
+/* Go on to the file with this number.  One that is missing has no records. */
+static enum err
+read_log_file(struct log_file *f, uint32_t number)
 {
 	char name[ENV_LOG_NAME_SIZE], *path;
 	int r;
 
-	env_copy_log_name(name, file);
-	path = xasprintf("%s/%s", dir, name);
-	if ((r = find_end(path, end)) == EBADMSG)
-		snprintf(why, LOG_CHECK_WHY_SIZE,
-		    "%s is damaged: the record at byte %" PRIu64
-		    " is not as it was written, and recovery would lose the "
-		    "events from there on",
-		    path, *end);
-	else if (r != 0)
-		snprintf(why, LOG_CHECK_WHY_SIZE, "%s: %s", path, strerror(r));
+	*f = (struct log_file){.dir = f->dir, .number = number, .why = f->why};
+	env_copy_log_name(name, number);
+	path = xasprintf("%s/%s", f->dir, name);
+	if ((r = read_records(path, f)) != 0)
+		snprintf(
+		    f->why, LOG_CHECK_WHY_SIZE, "%s: %s", path, strerror(r));
 	free(path);
 	if (r == 0 || r == ENOENT)
 		return ERR_OK;
-	return r == EBADMSG ? ERR_CORRUPT : ERR_IO;
+	return r == EBADMSG ? blame_log_file(f) : ERR_IO;
 }
 
 /* If the last file has no record yet, the log ends in the one before. */
+static enum err
+read_last_file(struct log_file *f)
+{
+	uint32_t last = 0;
+	const int r = files_each(f->dir, find_last_file, &last);
+	enum err e;
+
+	if (r != 0) {
+		snprintf(
+		    f->why, LOG_CHECK_WHY_SIZE, "%s: %s", f->dir, strerror(r));
+		return ERR_IO;
+	}
+	if (last == 0)
+		return ERR_OK;
+	if ((e = read_log_file(f, last)) != ERR_OK || f->records.end > 0)
+		return e;
+	return read_log_file(f, last - 1);
+}
+
 enum err
 log_check_end(const char *dir, char why[LOG_CHECK_WHY_SIZE])
 {
-	uint32_t last = 0;
-	uint64_t end = 0;
+	return read_last_file(&(struct log_file){.dir = dir, .why = why});
+}
+
+/* The library would begin after a missing file, and skip the rest of a cut one.
+ */
+static enum err
+check_earlier_files(struct log_file *f)
+{
+	uint32_t needed = f->records.needed_file, last;
 	enum err e;
 
-	files_each(dir, find_last_file, &last);
-	if (last == 0)
-		return ERR_OK;
-	if ((e = check_log_file(dir, last, &end, why)) != ERR_OK || end > 0)
+	while (f->number > MAX(needed, 1)) {
+		last = f->records.before_first;
+		if ((e = read_log_file(f, f->number - 1)) != ERR_OK)
+			return e;
+		if (f->records.end <= last)
+			return blame_log_file(f);
+		if (needed == 0)
+			needed = f->records.needed_file;
+	}
+	return ERR_OK;
+}
+
+enum err
+log_check_whole(const char *dir, char why[LOG_CHECK_WHY_SIZE])
+{
+	const uint64_t flushed = flush_mark_read(dir);
+	struct log_file f = {.dir = dir, .why = why};
+	const enum err e = read_last_file(&f);
+
+	if (e != ERR_OK)
 		return e;
-	return check_log_file(dir, last - 1, &end, why);
+	if (LSN(f.number, f.records.end) >= flushed)
+		return check_earlier_files(&f);
+	if (f.number < LSN_FILE(flushed))
+		f = (struct log_file){
+		    .dir = dir, .number = LSN_FILE(flushed), .why = why};
+	return blame_log_file(&f);
 }
