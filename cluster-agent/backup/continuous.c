@@ -10,6 +10,7 @@
 #include "cluster-agent/backup/shipper.h"
 #include "cluster-agent/backup/task.h"
 #include "cluster-agent/backup/uploader.h"
+#include "cluster-agent/mark.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
@@ -17,6 +18,7 @@
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/disk_space.h"
+#include "store/bdb/env.h"
 #include "store/bdb/journal/journal.h"
 #include "store/maintenance/repository/fetcher.h"
 #include "store/maintenance/repository/segment_transfer.h"
@@ -84,6 +86,8 @@ continuous_backup_prepare(
 	segment_transfer_clear(dir);
 	if (conf->backup_url == NULL || was_copied)
 		journal_remove(dir);
+	if (conf->cluster != NULL || was_copied)
+		files_remove(dir, DATA_JOURNAL_GAP);
 	if (conf->backup_url == NULL) {
 		fetcher_remove_cache(dir);
 		files_remove(dir, DATA_BACKUP_STATUS);
@@ -100,9 +104,19 @@ continuous_backup_prepare(
 enum err
 continuous_backup_mark_gap(struct continuous_backup *b, struct env *env)
 {
-	return b != NULL && b->had_journal ? ERR_OK
-					   : txn_run_once(env, TXN_WRITE_LOCAL,
-						 commit_mark_advance, NULL);
+	struct commit_mark last;
+	enum err e;
+
+	if (b != NULL && b->had_journal)
+		return ERR_OK;
+	if ((e = txn_run_once(env, TXN_READ, commit_mark_get, &last)) != ERR_OK)
+		return e;
+	/* For the shipper: this store has shipped no later commit. */
+	if (last.sequence > 0 && !files_have(env_dir(env), DATA_JOURNAL_GAP))
+		mark_note(env_dir(env), DATA_JOURNAL_GAP,
+		    json_pack("{s:I}", "after", (json_int_t)last.sequence),
+		    BACKUP_TOPIC);
+	return txn_run_once(env, TXN_WRITE_LOCAL, commit_mark_advance, NULL);
 }
 
 static bool

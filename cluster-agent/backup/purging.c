@@ -18,6 +18,7 @@
 #include "store/bdb/journal/journal.h"
 #include "store/maintenance/repository/expiry.h"
 #include "store/maintenance/repository/fetcher.h"
+#include "store/maintenance/repository/lineage.h"
 #include "store/maintenance/repository/sweep.h"
 
 #define REPLICA_POLL_MS 250
@@ -89,23 +90,22 @@ have_nodes_purged(const struct uploader *u)
 	return have;
 }
 
-/* A timeline that stopped before this one began is the store's own past. */
+/* Each must hold nothing of its own, and have stopped before this one began. */
 static enum err
 check_other_timelines(const struct uploader *u, const struct catalog *c)
 {
 	const struct timeline *own = catalog_timeline(c, u->state.timeline), *t;
-	struct batch head;
+	struct lineage l = {.catalog = c, .survivor = own->id};
 	enum err e;
 
 	for (t = c->timelines; t < c->timelines + c->ntimelines; t++) {
 		if (t == own)
 			continue;
-		if ((e = batch_get_newest(u->repository, t->id, &head)) !=
-		    ERR_OK)
+		l.timeline = t;
+		if ((e = lineage_permit_drop(u->repository, &l)) != ERR_OK)
 			return e;
 		if (t->number > own->number || t->active > own->began ||
-		    head.last.time > own->began ||
-		    expiry_has_offloaded(c, t->id))
+		    l.head.last.time > own->began)
 			return bucket_fail(&u->repository->bucket, ERR_CONFLICT,
 			    "Another store may still need timeline %" PRIu64
 			    ". If that store is gone for good, run `rillctl "

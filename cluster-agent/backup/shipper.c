@@ -1,6 +1,8 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <jansson.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cluster-agent/backup/shipper.h"
@@ -8,9 +10,12 @@
 #include "cluster-agent/cluster.h"
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/journal/journal.h"
 #include "store/bdb/journal/journal_reader.h"
+#include "store/bdb/tables/all.h"
 #include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/maintenance/repository/expiry.h"
 #include "store/process/role.h"
@@ -19,14 +24,19 @@
 #define BATCH_BYTES ((size_t)8 << 20)
 #define CONFLICTS   3 /* in a row, before one counts as a failure */
 
+/* A commit has its first event's time, and each further event is a tick later.
+ */
+#define COMMIT_TICKS 1000000
+
 struct shipper {
 	struct continuous_backup *backup;
 	struct repository *repository;
 	struct env *env;
 	struct backup_state state;
-	struct commit_mark mark; /* the store's, committed and durable */
-	struct batch head;       /* its number is 0 until it has attached */
-	uint64_t tenure;         /* in which it has */
+	struct position_range lost; /* by the store's last restore */
+	struct commit_mark mark;    /* the store's, committed and durable */
+	struct batch head;          /* its number is 0 until it has attached */
+	uint64_t tenure;            /* in which it has */
 	bool has_probed;
 	struct journal_reader reader;
 	struct buf rows;
@@ -96,6 +106,7 @@ add_timeline(struct catalog *c, void *arg)
 {
 	const struct shipper *s = arg;
 	const struct timeline *parent = catalog_timeline(c, s->state.parent);
+	struct timeline *own = catalog_timeline(c, s->state.timeline);
 	const int64_t now = clock_now_ticks(),
 		      purged = parent != NULL ? parent->purged : 0;
 	size_t i;
@@ -105,7 +116,11 @@ add_timeline(struct catalog *c, void *arg)
 		    "%s holds the backup of another store: restore that, or "
 		    "choose another \"backup_url\".",
 		    s->repository->bucket.url);
-	if (catalog_timeline(c, s->state.timeline) != NULL)
+	if (own != NULL && own->lost_end == 0) { /* 0.5 has written it */
+		own->lost_first = s->lost.first;
+		own->lost_end = s->lost.end;
+	}
+	if (own != NULL)
 		return ERR_OK;
 	for (i = 0; i < c->nholders; i++)
 		if (!c->holders[i].offloads)
@@ -117,7 +132,9 @@ add_timeline(struct catalog *c, void *arg)
 	    .active = now,
 	    .since = s->mark.time,
 	    .since_position = s->mark.position,
-	    .purged = purged};
+	    .purged = purged,
+	    .lost_first = s->lost.first,
+	    .lost_end = s->lost.end};
 	return ERR_OK;
 }
 
@@ -144,7 +161,8 @@ find_timeline(struct shipper *s, struct catalog *c)
 		e = run_txn(s, TXN_WRITE, claim_timeline, &s->state);
 	if (e == ERR_OK && is_new)
 		e = catalog_create(r, c, s->state.store);
-	if (e == ERR_OK)
+	if (e == ERR_OK && (e = run_txn(s, TXN_READ, tbl_backup_last_lost,
+				&s->lost)) == ERR_OK)
 		e = read_mark(s);
 	return e == ERR_OK ? catalog_update(r, c, add_timeline, s) : e;
 }
@@ -178,9 +196,14 @@ begin_chain(struct shipper *s)
 {
 	const enum err e = begin_batch(s);
 
+	files_remove(s->reader.dir, DATA_JOURNAL_GAP);
 	return e == ERR_OK ? put_batch(s, s->mark.sequence, s->mark) : e;
 }
 
+/*
+ * The uploader hears of the head only once the store has proved to continue it.
+ * An older copy would otherwise release what the timeline's own store holds.
+ */
 static enum err
 attach(struct shipper *s)
 {
@@ -190,7 +213,7 @@ attach(struct shipper *s)
 
 	if (e == ERR_OK && (e = batch_get_newest(s->repository,
 				s->state.timeline, &head)) == ERR_OK) {
-		set_head(s, head, 0);
+		s->head = head;
 		if (head.number == 0)
 			e = begin_chain(s);
 	}
@@ -277,6 +300,42 @@ fork_timeline(struct shipper *s)
 	    "The store has diverged from its backup.");
 }
 
+/* The last commit before the store ran without a journal; or UINT64_MAX. */
+static uint64_t
+read_gap(const char *dir)
+{
+	char *path = xasprintf("%s/" DATA_JOURNAL_GAP, dir);
+	json_t *gap = json_load_file(path, 0, NULL);
+	const json_int_t after =
+	    json_integer_value(json_object_get(gap, "after"));
+
+	json_decref(gap);
+	free(path);
+	return after > 0 ? (uint64_t)after : UINT64_MAX;
+}
+
+/*
+ * A txn_body_f, for a gap in the journal.  ERR_WRONG_VERSION: the last shipped
+ * commit is not this store's.  If the journal has overflowed, that shows only
+ * by a position that the store lacks, or has given to a later event.
+ */
+static enum err
+check_history(struct txn *tx, void *arg)
+{
+	const struct shipper *s = arg;
+	const struct commit_mark *shipped = &s->head.last;
+	struct event_stamp last;
+	const enum err e = tbl_all_stamp_last(tx, shipped->position, &last);
+
+	if (e != ERR_OK && e != ERR_CORRUPT)
+		return e;
+	return shipped->sequence > read_gap(s->reader.dir) ||
+		       s->mark.position < shipped->position ||
+		       last.created > shipped->time + COMMIT_TICKS
+		   ? ERR_WRONG_VERSION
+		   : ERR_OK;
+}
+
 static enum err
 ship_batch(struct shipper *s)
 {
@@ -292,7 +351,10 @@ ship_batch(struct shipper *s)
 		return fork_timeline(s);
 	if (e == ERR_OK)
 		return put_batch(s, s->head.chain, s->reader.last);
-	if (e != ERR_NO_EVENT)
+	if (e == ERR_NO_EVENT && (e = txn_run_once(s->env, TXN_READ,
+				      check_history, s)) == ERR_WRONG_VERSION)
+		return fork_timeline(s);
+	if (e != ERR_OK)
 		return repository_blame_store(s->repository, e);
 	if ((e = begin_chain(s)) != ERR_OK)
 		return e;
@@ -321,8 +383,8 @@ catch_up(struct shipper *s)
 	while (e == ERR_OK && !is_shipped(s, &s->mark) &&
 	       (e = ship_batch(s)) == ERR_OK)
 		journal_note_shipped(s->env, s->head.last.sequence);
-	if (e == ERR_TAKEN)
-		set_head(s, (struct batch){0}, 0);
+	if (e == ERR_OK || e == ERR_TAKEN)
+		set_head(s, e == ERR_OK ? s->head : (struct batch){0}, 0);
 	return e;
 }
 
@@ -334,7 +396,9 @@ ship_round(struct shipper *s)
 	const int64_t now = clock_now_ticks();
 	struct commit_mark mark;
 	enum err e = run_txn(s, TXN_READ, commit_mark_get, &mark);
-	const bool has_work = e == ERR_OK && !is_shipped(s, &mark);
+	const bool has_work =
+	    e == ERR_OK &&
+	    (!is_shipped(s, &mark) || backup_task_head(b).number == 0);
 	int conflicts = 0;
 
 	while (has_work && (e = catch_up(s)) == ERR_TAKEN &&

@@ -15,6 +15,7 @@
 #include "lib/log.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/maintenance/repository/expiry.h"
+#include "store/maintenance/repository/lineage.h"
 #include "store/maintenance/repository/snapshot.h"
 #include "store/maintenance/repository/sweep.h"
 
@@ -63,11 +64,60 @@ count_entries(const struct catalog *c)
 	return c->ntimelines + c->nsnapshots + c->nsegments + c->nerasures;
 }
 
+enum timeline_fate { TIMELINE_STAYS, TIMELINE_LOSES_SNAPSHOTS, TIMELINE_GOES };
+
+/* One that cannot be read stays, and must not hold up this store's snapshots.
+ */
+static enum timeline_fate
+decide_fate(struct uploader *u, struct lineage l, int64_t since)
+{
+	static struct log_burst reminders = {.mutex = PTHREAD_MUTEX_INITIALIZER,
+	    .topic = BACKUP_TOPIC,
+	    .what = "timelines that are kept",
+	    .period_ms = 86400000,
+	    .most = 3};
+	enum err e;
+
+	if (l.timeline->id == l.survivor ||
+	    lineage_last_active(&l) >= since - EXPIRY_HEARTBEAT_TICKS)
+		return TIMELINE_STAYS;
+	if ((e = lineage_permit_drop(u->repository, &l)) == ERR_OK)
+		return TIMELINE_GOES;
+	if (log_burst_admit(&reminders, clock_mono_ms()))
+		log_warn(BACKUP_TOPIC,
+		    "keeping a timeline beyond backup_days: %s",
+		    u->repository->bucket.why);
+	return e == ERR_CONFLICT && !l.has_own_events ? TIMELINE_LOSES_SNAPSHOTS
+						      : TIMELINE_STAYS;
+}
+
+/* All are judged before the first one goes. */
+static void
+expire_timelines(struct uploader *u, struct catalog *c, int64_t since)
+{
+	enum timeline_fate *fates = xcalloc(c->ntimelines + 1, sizeof(*fates));
+	struct lineage l = {.catalog = c, .survivor = u->state.timeline};
+	size_t i;
+
+	for (i = 0; i < c->ntimelines; i++) {
+		l.timeline = &c->timelines[i];
+		fates[i] = decide_fate(u, l, since);
+	}
+	while (i-- > 0)
+		if (fates[i] == TIMELINE_GOES)
+			expiry_drop_timeline(c, c->timelines[i].id);
+		else if (fates[i] == TIMELINE_LOSES_SNAPSHOTS)
+			expiry_drop_snapshots(c, c->timelines[i].id);
+	free(fates);
+}
+
 enum err
 uploader_expire(struct catalog *c, void *uploader)
 {
 	struct uploader *u = uploader;
 	const size_t before = count_entries(c);
+	const int64_t since =
+	    clock_now_ticks() - u->conf->backup_days * DAY_TICKS;
 	size_t i;
 
 	if (!u->ships || catalog_newest(c, u->state.timeline) == NULL)
@@ -76,18 +126,21 @@ uploader_expire(struct catalog *c, void *uploader)
 		if (c->holders[i].timeline == u->state.timeline &&
 		    !is_member(u, c->holders[i].url))
 			expiry_release(c, i);
-	expiry_apply_window(c, u->state.timeline,
-	    clock_now_ticks() - u->conf->backup_days * DAY_TICKS);
+	expire_timelines(u, c, since);
+	expiry_apply_window(c, u->state.timeline, since);
 	u->has_garbage |= count_entries(c) < before;
 	return ERR_OK;
 }
 
+/* A catalog that lacks an offloaded segment is old: its blob is no garbage. */
 enum err
 uploader_sweep(struct uploader *u)
 {
+	const size_t missing = u->has_garbage ? uploader_find_missing(u) : 0;
 	enum err e;
 
-	if (!u->ships || !u->has_garbage)
+	if (!u->ships || !u->has_garbage ||
+	    (missing < u->segments.n && u->is_offloaded[missing]))
 		return ERR_OK;
 	e = sweep_repository(u->repository, &u->catalog, BUCKET_CURRENT);
 	u->has_garbage = e != ERR_OK;

@@ -16,6 +16,7 @@
 
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "rillctl/client/filters.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/commands/findings.h"
@@ -23,6 +24,7 @@
 #include "rillctl/terminal/table.h"
 #include "rillctl/terminal/text.h"
 #include "store/maintenance/repository/expiry.h"
+#include "store/maintenance/repository/lineage.h"
 #include "store/maintenance/repository/point_in_time.h"
 #include "store/maintenance/repository/sweep.h"
 #include "store/maintenance/verify.h"
@@ -149,12 +151,27 @@ parse_number(int64_t *n, const char *text)
 	return digits > 0 && text[digits] == '\0' && *n < INT64_MAX;
 }
 
-/* A catalog_edit_f. */
+struct forgetting {
+	struct repository *repository;
+	uint64_t id;
+	uint64_t survivor; /* 0: it is forced */
+};
+
+/* A catalog_edit_f.  Its store may begin to offload at any moment. */
 static enum err
-drop_timeline(struct catalog *c, void *id)
+drop_timeline(struct catalog *c, void *arg)
 {
-	expiry_drop_timeline(c, *(uint64_t *)id);
-	return ERR_OK;
+	const struct forgetting *f = arg;
+	struct lineage l = {.catalog = c,
+	    .timeline = catalog_timeline(c, f->id),
+	    .survivor = f->survivor};
+	const enum err e = l.timeline != NULL && l.survivor != 0
+			       ? lineage_permit_drop(f->repository, &l)
+			       : ERR_OK;
+
+	if (e == ERR_OK)
+		expiry_drop_timeline(c, f->id);
+	return e == ERR_CONFLICT ? ERR_INVALID : e;
 }
 
 static enum err
@@ -162,7 +179,7 @@ forget_numbered(struct repository *r, struct restore_plan *latest,
     uint64_t number, bool is_forced)
 {
 	const struct timeline *t = catalog_numbered(&latest->catalog, number);
-	uint64_t id;
+	struct forgetting f = {.repository = r};
 	enum err e;
 
 	if (t == NULL)
@@ -173,8 +190,9 @@ forget_numbered(struct repository *r, struct restore_plan *latest,
 		    "Timeline %" PRIu64 " is the one that was written last; to "
 		    "delete it anyway, add --force.",
 		    number);
-	id = t->id;
-	e = catalog_update(r, &latest->catalog, drop_timeline, &id);
+	f.id = t->id;
+	f.survivor = is_forced ? 0 : latest->timeline->id;
+	e = catalog_update(r, &latest->catalog, drop_timeline, &f);
 	return e == ERR_OK
 		   ? sweep_repository(r, &latest->catalog, BUCKET_CURRENT)
 		   : e;
@@ -347,7 +365,7 @@ int
 ctl_backup_drill(const struct ctl_args *args)
 {
 	const char *parent = ctl_args_or_variable(args->to, "TMPDIR");
-	char *dir = xasprintf("%s/rill-drill-%08x",
+	char *dir = xasprintf("%s/" DATA_DRILL_PREFIX "%08x",
 	    parent != NULL ? parent : "/var/tmp", arc4random());
 	int error = mkdir(dir, 0700) == 0 ? 0 : errno, status = EX_OK;
 

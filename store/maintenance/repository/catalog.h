@@ -22,6 +22,8 @@ struct timeline {
 	int64_t since;
 	uint64_t since_position;
 	int64_t purged; /* the last request that its snapshots are later than */
+	/* What the last restore before it began has lost; 0: not recorded. */
+	uint64_t lost_first, lost_end;
 };
 
 /* A copy of the tables: see snapshot.h.  They are in the order of their age. */

@@ -14,19 +14,24 @@
 struct field {
 	const char *name; /* NULL ends a table; size is then the struct's */
 	size_t offset, size;
+	bool is_optional; /* a number that 0.5 neither writes nor keeps */
 };
 
-#define FIELD(type, name, member)                         \
-	{                                                 \
-		name, offsetof(struct type, member),      \
-		    sizeof(((struct type *)NULL)->member) \
+#define FIELD(type, name, member)                                \
+	{                                                        \
+		name, offsetof(struct type, member),             \
+		    sizeof(((struct type *)NULL)->member), false \
+	}
+#define OPTIONAL(type, name, member)                                        \
+	{                                                                   \
+		name, offsetof(struct type, member), sizeof(uint64_t), true \
 	}
 #define BLOB(type)                                                        \
 	FIELD(type, "blob", blob.id), FIELD(type, "chunks", blob.chunks), \
 	    FIELD(type, "bytes", blob.bytes)
-#define END(type)                            \
-	{                                    \
-		NULL, 0, sizeof(struct type) \
+#define END(type)                                   \
+	{                                           \
+		NULL, 0, sizeof(struct type), false \
 	}
 
 static const struct field catalog_fields[] = {
@@ -46,6 +51,8 @@ static const struct field timeline_fields[] = {
     FIELD(timeline, "since", since),
     FIELD(timeline, "sincePosition", since_position),
     FIELD(timeline, "purged", purged),
+    OPTIONAL(timeline, "lostFirst", lost_first),
+    OPTIONAL(timeline, "lostEnd", lost_end),
     END(timeline),
 };
 
@@ -149,7 +156,8 @@ read_field(const struct field *f, char *item, const json_t *v)
 
 	if (f->size == sizeof(number)) {
 		memcpy(item + f->offset, &number, sizeof(number));
-		return json_is_integer(v) && number >= 0;
+		return v == NULL ? f->is_optional
+				 : json_is_integer(v) && number >= 0;
 	}
 	if (!json_is_string(v) || n >= f->size)
 		return false;

@@ -110,6 +110,14 @@ drop_unneeded(struct catalog *c)
 }
 
 void
+expiry_drop_snapshots(struct catalog *c, uint64_t id)
+{
+	size_t i;
+
+	REMOVE_IF(c, snapshots, i, c->snapshots[i].timeline == id);
+}
+
+void
 expiry_drop_timeline(struct catalog *c, uint64_t id)
 {
 	const struct timeline *gone = catalog_timeline(c, id);
@@ -119,6 +127,9 @@ expiry_drop_timeline(struct catalog *c, uint64_t id)
 	for (i = 0; gone != NULL && i < c->ntimelines; i++)
 		if ((t = &c->timelines[i])->parent == id) {
 			t->parent = gone->parent;
+			/* Not 0, or its store would fill in its own range. */
+			t->lost_end = MAX(gone->lost_end, 1);
+			t->lost_first = gone->lost_first;
 			t->since = MIN(t->since, gone->since);
 			t->since_position =
 			    MIN(t->since_position, gone->since_position);
@@ -126,7 +137,7 @@ expiry_drop_timeline(struct catalog *c, uint64_t id)
 	for (i = 0; i < c->nholders; i++)
 		if (c->holders[i].timeline == id)
 			expiry_release(c, i);
-	REMOVE_IF(c, snapshots, i, c->snapshots[i].timeline == id);
+	expiry_drop_snapshots(c, id);
 	REMOVE_IF(c, timelines, i, c->timelines[i].id == id);
 }
 
@@ -147,10 +158,6 @@ expiry_apply_window(struct catalog *c, uint64_t id, int64_t since)
 	struct timeline *t;
 	size_t i;
 
-	for (i = c->ntimelines; i-- > 0;)
-		if (c->timelines[i].id != id &&
-		    c->timelines[i].active < since - EXPIRY_HEARTBEAT_TICKS)
-			expiry_drop_timeline(c, c->timelines[i].id);
 	for (i = 0; i < c->nsnapshots; i++)
 		if (c->snapshots[i].timeline == id &&
 		    c->snapshots[i].time <= since)

@@ -28,10 +28,15 @@ void expiry_release(struct catalog *, size_t slot);
 bool expiry_has_offloaded(const struct catalog *, uint64_t timeline);
 
 /*
- * Drop what a timeline does not need to restore any moment from a time on, and
- * the timelines that have been silent since.  It must have a snapshot.
+ * Drop what a timeline does not need to restore any moment from a time on.
+ * It must have a snapshot.
  */
 void expiry_apply_window(struct catalog *, uint64_t timeline, int64_t since);
+
+/* The rest need the consent of lineage.h, for each timeline that they drop. */
+
+/* Drop what restores a timeline, but not what its nodes hold. */
+void expiry_drop_snapshots(struct catalog *, uint64_t timeline);
 
 /* Drop a timeline.  Its children can then be rewound as far as it reached. */
 void expiry_drop_timeline(struct catalog *, uint64_t timeline);

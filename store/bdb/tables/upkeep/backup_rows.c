@@ -148,3 +148,28 @@ tbl_backup_check_position(struct txn *tx, int64_t position, uint64_t end)
 				.each = check_range,
 				.arg = &at});
 }
+
+/* A tbl_scan_f. */
+static enum err
+take_range(void *arg, struct slice key, struct slice value)
+{
+	struct position_range *lost = arg;
+
+	if (!slice_begins(key, LOST))
+		return ERR_NO_EVENT;
+	if (key.n != KEY_SIZE || value.n != sizeof(uint64_t))
+		return ERR_CORRUPT;
+	lost->first = be_get64((const unsigned char *)value.p);
+	lost->end = be_get64((const unsigned char *)key.p + LOST.n);
+	return ERR_OK;
+}
+
+enum err
+tbl_backup_last_lost(struct txn *tx, void *range)
+{
+	*(struct position_range *)range = (struct position_range){0};
+	return tbl_scan(tx, &(struct tbl_scan){.table = TABLE_INDEXES,
+				.from = LOST,
+				.each = take_range,
+				.arg = range});
+}

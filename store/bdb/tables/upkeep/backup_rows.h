@@ -51,6 +51,9 @@ enum err tbl_backup_delete_erasures(struct txn *, void *records);
 
 enum err tbl_backup_add_lost(struct txn *, struct position_range);
 
+/* A txn_body_f: get the last restore's range, or zeros if there was none. */
+enum err tbl_backup_last_lost(struct txn *, void *range);
+
 /*
  * ERR_PAST_END: a restore has lost this position.  end is the next event's, and
  * saves the lookup for recent ones.

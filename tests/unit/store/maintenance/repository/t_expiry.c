@@ -75,23 +75,6 @@ every_snapshot_of_the_window_keeps_its_segments(void **state)
 	catalog_fini(&c);
 }
 
-static void
-only_a_silent_timeline_expires(void **state)
-{
-	struct catalog c = {0};
-
-	(void)state;
-	*CATALOG_ADD(&c, timelines) = (struct timeline){.id = 1, .active = DAY};
-	*CATALOG_ADD(&c, timelines) = (struct timeline){
-	    .id = 2, .active = 3 * DAY - EXPIRY_HEARTBEAT_TICKS};
-	*CATALOG_ADD(&c, timelines) = (struct timeline){.id = 3};
-	*CATALOG_ADD(&c, snapshots) = (struct snapshot){.timeline = 3};
-	expiry_apply_window(&c, 3, 3 * DAY);
-	assert_null(catalog_timeline(&c, 1));
-	assert_int_equal(c.ntimelines, 2);
-	catalog_fini(&c);
-}
-
 struct race {
 	struct repository repository;
 	struct blob blob;
@@ -154,7 +137,6 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(every_snapshot_of_the_window_keeps_its_segments),
-	    cmocka_unit_test(only_a_silent_timeline_expires),
 	    FIXTURE_TEST(a_blob_that_a_sweep_has_deleted_is_not_admitted),
 	    FIXTURE_TEST(blobs_without_a_catalog_are_not_taken_for_garbage),
 	};
