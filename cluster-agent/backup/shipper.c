@@ -325,12 +325,18 @@ check_history(struct txn *tx, void *arg)
 	const struct shipper *s = arg;
 	const struct commit_mark *shipped = &s->head.last;
 	struct event_stamp last;
-	const enum err e = tbl_all_stamp_last(tx, shipped->position, &last);
+	const uint64_t gap = read_gap(s->reader.dir);
+	enum err e;
 
+	if (gap != UINT64_MAX)
+		return shipped->sequence > gap ||
+			       s->mark.position < shipped->position
+			   ? ERR_WRONG_VERSION
+			   : ERR_OK;
+	e = tbl_all_stamp_last(tx, shipped->position, &last);
 	if (e != ERR_OK && e != ERR_CORRUPT)
 		return e;
-	return shipped->sequence > read_gap(s->reader.dir) ||
-		       s->mark.position < shipped->position ||
+	return s->mark.position < shipped->position ||
 		       last.created > shipped->time + COMMIT_TICKS
 		   ? ERR_WRONG_VERSION
 		   : ERR_OK;

@@ -27,7 +27,7 @@ find_scavenged(struct txn *tx, const struct event_stamp *s)
 	    (e = tbl_streams_name(tx, s->stream_id, name, &n)) != ERR_OK ||
 	    (e = tbl_streams_get(tx, slice(name, n), &stream)) != ERR_OK)
 		return e;
-	return stream.forgotten > 0 &&
+	return stream.is_deleted && stream.forgotten > 0 &&
 		       crc32_z(0, (const Bytef *)name, n) == s->stream_crc
 		   ? ERR_OK
 		   : ERR_NO_EVENT;
