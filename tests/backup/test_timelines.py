@@ -6,9 +6,13 @@ import shutil
 
 import pytest
 
+from events import ADMIN
 from node import Node, wait_until
 from shipping import (SECONDS, Site, await_log, await_shipped, ctl, fill, lose_disk, metric, read, succeeded,
                       values, write)
+
+JSON = {"Content-Type": "application/json"}
+MESSAGES = {"Accept": "application/vnd.eventstore.competingatom+json"}
 
 
 def numbers(site: Site) -> list[int]:
@@ -83,6 +87,26 @@ def test_they_outlast_the_window_and_a_lost_disk(site: Site) -> None:
     node.stop()
     assert_purge_waits_for_timeline_1(start_shipping(node))
     assert values(site.restore("--timeline", 1), "paid") == [1, 2, 3]
+
+
+def test_a_clock_that_was_once_ahead_is_no_sign_of_a_rollback(site: Site) -> None:
+    """The last commit that is shipped has no event, and so is older than the last event."""
+    node = site.shipper()
+    restart_a_month_later(node)
+    write(node, "cart", 1)
+    assert node.request("PUT", "/subscriptions/cart/billing", '{"startFrom": 0}', {**ADMIN, **JSON}).status == 201
+    node.stop()
+    node.start()
+    assert node.request("GET", "/subscriptions/cart/billing/1", headers={**ADMIN, **MESSAGES}).json()["entries"]
+    await_shipped(node)
+    node.stop()
+    url = node.settings.pop("backup_url")
+    node.start()
+    write(node, "cart", 2)
+    node.stop()
+    node.settings["backup_url"] = url
+    start_shipping(node)
+    assert numbers(site) == [1]
 
 
 @pytest.mark.parametrize("tries", [1, 2])

@@ -154,6 +154,9 @@ def test_a_kill_amid_a_rewrite_leaves_nothing_to_do(node: Node, tmp_path: pathli
 @pytest.mark.parametrize("mistake", ["rolled back", "rolled back and scavenged", "emptied"])
 def test_a_full_backup_keeps_one_with_events_that_the_store_lacks(
         node: Node, tmp_path: pathlib.Path, mistake: str) -> None:
+    # A stream that begins with a later number has forgotten ids, like one that is deleted for good.
+    (tmp_path / "export").write_text('{"stream": "paid", "nextNumber": 10}\n')
+    succeeded(ctl(node, "import", tmp_path / "export"))
     snapshot, store, backup = take_snapshot(node), node.data / "store", tmp_path / "backup"
     write(node, "paid", 1)
     succeeded(ctl(node, "backup", backup))
