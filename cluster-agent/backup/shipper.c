@@ -24,8 +24,7 @@
 #define BATCH_BYTES ((size_t)8 << 20)
 #define CONFLICTS   3 /* in a row, before one counts as a failure */
 
-/* A commit has its first event's time, and each further event is a tick later.
- */
+/* A commit has its first event's time; each further event is a tick later. */
 #define COMMIT_TICKS 1000000
 
 struct shipper {

@@ -66,8 +66,7 @@ count_entries(const struct catalog *c)
 
 enum timeline_fate { TIMELINE_STAYS, TIMELINE_LOSES_SNAPSHOTS, TIMELINE_GOES };
 
-/* One that cannot be read stays, and must not hold up this store's snapshots.
- */
+/* A timeline that cannot be read stays, and holds up no snapshot. */
 static enum timeline_fate
 decide_fate(struct uploader *u, struct lineage l, int64_t since)
 {

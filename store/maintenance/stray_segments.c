@@ -185,8 +185,7 @@ set_stray_aside(struct inventory *v, const struct segment *stray)
 	}
 	log_error("store",
 	    "%s was set aside in %s: the store does not use it, and may lack "
-	    "its "
-	    "events; see `rillctl set-aside`",
+	    "its events; see `rillctl set-aside`",
 	    name, v->aside);
 	return files_flush_names(v->aside);
 }

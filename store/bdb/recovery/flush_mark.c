@@ -99,8 +99,7 @@ flush_mark_flush(struct env *env)
 	return 0;
 }
 
-/* A log that is flushed to its end gets no record, or it would never be idle.
- */
+/* A log that is flushed to its end gets no record, or it would never idle. */
 void
 flush_mark_log(struct env *env)
 {

@@ -421,8 +421,7 @@ log_check_end(const char *dir, char why[LOG_CHECK_WHY_SIZE])
 	return read_last_file(&(struct log_file){.dir = dir, .why = why});
 }
 
-/* The library would begin after a missing file, and skip the rest of a cut one.
- */
+/* Recovery would begin after a missing file, and skip the end of a cut one. */
 static enum err
 check_earlier_files(struct log_file *f)
 {

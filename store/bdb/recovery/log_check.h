@@ -34,8 +34,7 @@ struct log_check {
 	uint64_t end;          /* behind it; 0: this file has none yet */
 	bool is_over;          /* nothing more is in this file */
 	uint32_t before_first; /* where the file before has its last record */
-	uint32_t
-	    needed_file; /* the oldest, by the last checkpoint; 0: none seen */
+	uint32_t needed_file;  /* the oldest that recovery needs; 0: unknown */
 
 	/* The record that is being looked at. */
 	unsigned char head[LOG_CHECK_HEAD_BYTES];

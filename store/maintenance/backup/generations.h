@@ -5,7 +5,7 @@
  * Another is deleted only if it has the empty file "disposable": it is not
  * finished, or a backup of the same history supersedes it.  One with events
  * that the store lacks moves to kept-N with its manifest, where it can be
- * restored. Any other stays as it is, since the manifest may be missing or old.
+ * restored.  Any other stays, since the manifest may be missing or old.
  *
  * dir is the backup's folder.  What returns an int returns 0 or an errno.
  */
@@ -21,8 +21,7 @@ struct manifest;
 /* Whether no backup would have made a file of that name.  A files_filter_f. */
 bool generations_is_foreign(const char *name);
 
-/* Make the folder of a new one, whose number is above the manifest's, and set
- * that. */
+/* Raise the manifest's number to an unused one, and make that folder. */
 int generations_begin(const char *dir, struct manifest *);
 
 /* Record what becomes of the current one, once another manifest is written. */

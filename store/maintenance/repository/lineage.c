@@ -111,11 +111,9 @@ lineage_permit_drop(struct repository *r, struct lineage *l)
 		    number, until, number);
 	return bucket_fail(&r->bucket, ERR_CONFLICT,
 	    "Timeline %" PRIu64 ", last written at %s, may have events that no "
-	    "other timeline has%s. "
-	    "`rillctl restore --timeline %" PRIu64
-	    " --to FOLDER URL` saves them. If "
-	    "its store is gone for good, `rillctl backup forget %" PRIu64
-	    " --force` gives them up.",
+	    "other timeline has%s. `rillctl restore --timeline %" PRIu64
+	    " --to FOLDER URL` saves them. If its store is gone for good, "
+	    "`rillctl backup forget %" PRIu64 " --force` gives them up.",
 	    number, until,
 	    l->has_offloaded ? ", and its store has offloaded events" : "",
 	    number, number);
