@@ -114,7 +114,8 @@ continuous_backup_mark_gap(struct continuous_backup *b, struct env *env)
 	/* For the shipper: this store has shipped no later commit. */
 	if (last.sequence > 0 && !files_have(env_dir(env), DATA_JOURNAL_GAP))
 		mark_note(env_dir(env), DATA_JOURNAL_GAP,
-		    json_pack("{s:I}", "after", (json_int_t)last.sequence),
+		    json_pack("{s:I, s:I}", "after", (json_int_t)last.sequence,
+			"time", (json_int_t)last.time),
 		    BACKUP_TOPIC);
 	return txn_run_once(env, TXN_WRITE_LOCAL, commit_mark_advance, NULL);
 }

@@ -299,46 +299,49 @@ fork_timeline(struct shipper *s)
 	    "The store has diverged from its backup.");
 }
 
-/* The last commit before the store ran without a journal; or UINT64_MAX. */
-static uint64_t
+/* The last commit before the store ran without a journal, or all zero. */
+static struct commit_mark
 read_gap(const char *dir)
 {
 	char *path = xasprintf("%s/" DATA_JOURNAL_GAP, dir);
 	json_t *gap = json_load_file(path, 0, NULL);
-	const json_int_t after =
-	    json_integer_value(json_object_get(gap, "after"));
+	const struct commit_mark before = {
+	    .sequence =
+		(uint64_t)json_integer_value(json_object_get(gap, "after")),
+	    .time = json_integer_value(json_object_get(gap, "time"))};
 
 	json_decref(gap);
 	free(path);
-	return after > 0 ? (uint64_t)after : UINT64_MAX;
+	return before;
 }
 
 /*
  * A txn_body_f, for a gap in the journal.  ERR_WRONG_VERSION: the last shipped
- * commit is not this store's.  If the journal has overflowed, that shows only
- * by a position that the store lacks, or has given to a later event.
+ * commit is not this store's.  If the gap begins with commits that were never
+ * shipped, that shows only by a position that the store lacks, or has given to
+ * a later event.
  */
 static enum err
 check_history(struct txn *tx, void *arg)
 {
 	const struct shipper *s = arg;
 	const struct commit_mark *shipped = &s->head.last;
+	const struct commit_mark gap = read_gap(s->reader.dir);
 	struct event_stamp last;
-	const uint64_t gap = read_gap(s->reader.dir);
 	enum err e;
 
-	if (gap != UINT64_MAX)
-		return shipped->sequence > gap ||
-			       s->mark.position < shipped->position
-			   ? ERR_WRONG_VERSION
-			   : ERR_OK;
+	if (s->mark.position < shipped->position)
+		return ERR_WRONG_VERSION;
+	if (gap.sequence > 0 && shipped->sequence >= gap.sequence)
+		return shipped->sequence == gap.sequence &&
+			       shipped->time == gap.time
+			   ? ERR_OK
+			   : ERR_WRONG_VERSION;
 	e = tbl_all_stamp_last(tx, shipped->position, &last);
 	if (e != ERR_OK && e != ERR_CORRUPT)
 		return e;
-	return s->mark.position < shipped->position ||
-		       last.created > shipped->time + COMMIT_TICKS
-		   ? ERR_WRONG_VERSION
-		   : ERR_OK;
+	return last.created > shipped->time + COMMIT_TICKS ? ERR_WRONG_VERSION
+							   : ERR_OK;
 }
 
 static enum err

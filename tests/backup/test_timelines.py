@@ -78,6 +78,18 @@ def test_they_stay_although_the_disk_went_on_without_its_backup(site: Site) -> N
     assert_purge_waits_for_timeline_1(start_shipping(node))
 
 
+def test_they_stay_although_the_disk_lost_its_journal_before_it_reached_the_backup(site: Site) -> None:
+    node = roll_back(site)
+    url, node.settings["backup_url"] = node.settings["backup_url"], "file:///dev/null/not-mounted"
+    node.start()
+    for n in range(20):
+        write(node, "other", n)
+    node.stop()
+    shutil.rmtree(node.data / "store/journal")
+    node.settings["backup_url"] = url
+    assert_purge_waits_for_timeline_1(start_shipping(node))
+
+
 def test_they_outlast_the_window_and_a_lost_disk(site: Site) -> None:
     node = start_shipping(roll_back(site))
     lose_disk(node)
