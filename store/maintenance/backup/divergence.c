@@ -13,7 +13,10 @@
 #include "store/maintenance/backup/divergence.h"
 #include "store/maintenance/backup/manifest.h"
 
-/* A scavenge keeps an event's id, unless its stream is deleted for good. */
+/*
+ * A scavenge keeps an event's id, unless its stream is deleted for good, or the
+ * stream that it is metadata of.
+ */
 static enum err
 find_scavenged(struct txn *tx, const struct event_stamp *s)
 {
@@ -27,10 +30,12 @@ find_scavenged(struct txn *tx, const struct event_stamp *s)
 	    (e = tbl_streams_name(tx, s->stream_id, name, &n)) != ERR_OK ||
 	    (e = tbl_streams_get(tx, slice(name, n), &stream)) != ERR_OK)
 		return e;
-	return stream.is_deleted && stream.forgotten > 0 &&
-		       crc32_z(0, (const Bytef *)name, n) == s->stream_crc
-		   ? ERR_OK
-		   : ERR_NO_EVENT;
+	if (stream.forgotten == 0 ||
+	    crc32_z(0, (const Bytef *)name, n) != s->stream_crc)
+		return ERR_NO_EVENT;
+	if (name_is_meta(slice(name, n)))
+		e = tbl_streams_get(tx, name_base(slice(name, n)), &stream);
+	return e == ERR_OK && !stream.is_deleted ? ERR_NO_EVENT : e;
 }
 
 /* A txn_body_f. */
@@ -79,18 +84,12 @@ has_same_log(const char *data, const struct divergence *d)
 enum err
 divergence_check(struct env *env, struct divergence d)
 {
-	uint32_t first_log;
-	enum err e;
-
 	if (d.old->last.end != 0)
 		return txn_run_once(env, TXN_READ, find_last_event, &d);
 	if (d.continues_cluster ||
 	    (d.has_same_id && manifest_is_layout_2(d.old)))
 		return ERR_OK;
-	if ((e = env_copy_first_log(env, &first_log)) != ERR_OK)
-		return e;
-	return d.has_same_id && (d.old->last_log < first_log ||
-				    has_same_log(env_dir(env), &d))
+	return d.has_same_id && has_same_log(env_dir(env), &d)
 		   ? ERR_OK
 		   : ERR_WRONG_VERSION;
 }
