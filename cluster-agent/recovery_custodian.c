@@ -36,6 +36,7 @@
 #include "lib/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/recovery/flush_mark.h"
+#include "store/bdb/recovery/log_check.h"
 #include "store/bdb/repmgr_store.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
@@ -112,7 +113,7 @@ leave_cluster(struct custodian *c)
 /*
  * Whether a table that is missing has existed.  Tables are created in order,
  * and "scavenged" after them, so a first start that was interrupted lacks only
- * the last ones, and has neither a segment nor a flush mark.
+ * the last ones, and has no segment, no flush mark and no row in its log.
  */
 static bool
 is_table_lost(const char *dir, enum table missing)
@@ -128,7 +129,9 @@ is_table_lost(const char *dir, enum table missing)
 				return true;
 			has_any = true;
 		}
-	return has_any && files_have(dir, DATA_SCAVENGED) &&
+	if (!has_any)
+		return log_check_is_used(dir);
+	return files_have(dir, DATA_SCAVENGED) &&
 	       !tables_kind(missing)->is_later;
 }
 

@@ -13,6 +13,7 @@
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
+#include "store/bdb/data_files.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_copy.h"
@@ -193,6 +194,39 @@ pad_log(DB_ENV *h, uint32_t *file)
 	return r;
 }
 
+struct log_removal {
+	const char *dir;
+	uint32_t first; /* the oldest file that recovery may need */
+	int error;
+};
+
+/* A files_each_f. */
+static bool
+remove_if_checkpointed(void *arg, const char *name)
+{
+	struct log_removal *r = arg;
+	char *path;
+
+	if (!data_files_is_log(name) || env_log_number(name) >= r->first)
+		return true;
+	path = xasprintf("%s/%s", r->dir, name);
+	r->error = disposal_remove_gradually(path, PERMIT_CHECKPOINTED);
+	free(path);
+	return r->error == 0;
+}
+
+/* A folder that was copied twice has old files before a gap. */
+static enum err
+remove_logs_before(const char *dir, uint32_t first)
+{
+	struct log_removal r = {.dir = dir, .first = first};
+	int error = files_each(dir, remove_if_checkpointed, &r);
+
+	if (error == 0 && (error = r.error) == 0)
+		error = files_flush_names(dir);
+	return env_err(error);
+}
+
 /* A checkpoint reaches back to where the oldest open transaction began. */
 enum err
 env_renew_log(struct env *env)
@@ -212,7 +246,7 @@ env_renew_log(struct env *env)
 		    (e = env_remove_logs(env, &nothing, &removed)) != ERR_OK)
 			return e;
 		if (!files_have(dir, name))
-			return env_err(files_flush_names(dir));
+			return remove_logs_before(dir, file);
 		clock_sleep_ms(1 << try);
 	}
 	return ERR_BUSY;

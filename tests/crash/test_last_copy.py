@@ -4,14 +4,16 @@ import json
 import os
 import pathlib
 import shutil
+import subprocess
 from collections.abc import Callable, Iterator
 
 import pytest
 
 from erasing import erase
-from events import ADMIN
+from events import ADMIN, set_metadata
 from fault import FOR_EVER, HANG, Fault, started_with
 from node import Node, wait_until
+from releases import released
 from residue import MARK, files_with_mark
 from shipping import SECONDS, await_log, crash, ctl, fill, run_rillctl, segments, succeeded, values, write
 
@@ -69,6 +71,35 @@ def test_a_folder_with_only_segments_is_no_new_store(node: Node) -> None:
     shutil.copytree(away, store, dirs_exist_ok=True)
     node.start()
     assert values(node, "customer") == [MARK, "kept"]
+
+
+def test_a_folder_with_only_a_log_is_no_new_store(tmp_path: pathlib.Path) -> None:
+    """Neither 0.5 nor a restore leaves a flush mark."""
+    node = Node(tmp_path / "small", cache_mb=16, password_cost=1)
+    node.start()
+    write(node, "paid", 1)
+    node.stop()
+    for file in (node.data / "store").iterdir():
+        if file.is_file() and not file.name.startswith("log."):
+            file.unlink()
+    node.log.write_text("")
+    node.launch()
+    try:
+        await_log(node, "streams.db is missing, and this folder has held a store")
+    finally:
+        crash(node)
+    assert not list(node.data.glob("store/*.db"))
+
+
+def test_a_purge_removes_a_log_file_that_an_earlier_copy_has_left(node: Node) -> None:
+    write(node, "again", MARK)
+    log = max(node.data.glob("store/log.*"))
+    old = log.read_bytes()
+    for stream in "customer", "again":
+        delete_and_purge(node, stream, is_hard=True)
+    log.write_bytes(old)
+    succeeded(ctl(node, "purge"))
+    assert files_with_mark(node.data / "store") == []
 
 
 @pytest.mark.parametrize("change", ["append", "erase"])
@@ -178,9 +209,30 @@ def test_a_full_backup_keeps_one_with_events_that_the_store_lacks(
     assert values(node, "paid") == [1]
 
 
-@pytest.mark.parametrize("is_hard", [False, True])
-def test_a_backup_whose_last_event_was_scavenged_is_replaced(node: Node, tmp_path: pathlib.Path, is_hard: bool) -> None:
+def test_a_backup_of_an_older_release_is_kept_if_no_log_proves_its_history(node: Node, tmp_path: pathlib.Path) -> None:
+    backup = tmp_path / "backup"
+    old = Node(tmp_path / "old", build=released("0.5"), cache_mb=16, password_cost=1)
+    old.start()
+    try:
+        write(old, "paid", 1)
+        subprocess.run([old.build / "store/rillctl", "--data", old.data / "store", "backup", backup], check=True)
+    finally:
+        old.stop()
+    node.stop()
+    shutil.rmtree(node.data / "store")
+    (old.data / "store").rename(node.data / "store")
+    node.start()
+    write(node, "paid", 2)
+    succeeded(ctl(node, "purge"))
+    assert "kept-1" in succeeded(ctl(node, "backup", backup))
+
+
+@pytest.mark.parametrize("last, is_hard", [("event", False), ("event", True), ("metadata", True)])
+def test_a_backup_whose_last_event_was_scavenged_is_replaced(
+        node: Node, tmp_path: pathlib.Path, last: str, is_hard: bool) -> None:
     write(node, "customer", "last")
+    if last == "metadata":
+        set_metadata(node, "customer", {"$maxCount": 10})
     succeeded(ctl(node, "backup", tmp_path / "backup"))
     delete_and_purge(node, "customer", is_hard)
     succeeded(ctl(node, "backup", tmp_path / "backup"))

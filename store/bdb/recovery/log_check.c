@@ -94,6 +94,8 @@ end_record(struct log_check *l)
 		l->before_first = checksum_field(l->head, RECORD_BEFORE);
 	else if (body_field(l->start, 0) == CHECKPOINT_RECORD)
 		l->needed_file = body_field(l->start, CHECKPOINT_AT_LSN);
+	else if (body_field(l->start, 0) == ROW_RECORD)
+		l->has_rows = true;
 	l->has_last = true;
 	l->last = (uint32_t)l->end;
 	l->end += checksum_field(l->head, RECORD_LENGTH);
@@ -419,6 +421,16 @@ enum err
 log_check_end(const char *dir, char why[LOG_CHECK_WHY_SIZE])
 {
 	return read_last_file(&(struct log_file){.dir = dir, .why = why});
+}
+
+bool
+log_check_is_used(const char *dir)
+{
+	char why[LOG_CHECK_WHY_SIZE];
+	struct log_file f = {.dir = dir, .why = why};
+
+	return read_last_file(&f) != ERR_OK || f.number > 1 ||
+	       f.records.has_rows;
 }
 
 /* Recovery would begin after a missing file, and skip the end of a cut one. */

@@ -32,6 +32,7 @@ struct log_check {
 	bool has_last;         /* a record has been seen */
 	uint32_t last;         /* where the last one begins */
 	uint64_t end;          /* behind it; 0: this file has none yet */
+	bool has_rows;         /* one of its records adds or removes a row */
 	bool is_over;          /* nothing more is in this file */
 	uint32_t before_first; /* where the file before has its last record */
 	uint32_t needed_file;  /* the oldest that recovery needs; 0: unknown */
@@ -63,5 +64,11 @@ enum err log_check_end(const char *dir, char why[LOG_CHECK_WHY_SIZE]);
  * flush mark, and have no gap since its last checkpoint.
  */
 enum err log_check_whole(const char *dir, char why[LOG_CHECK_WHY_SIZE]);
+
+/*
+ * Whether the log in dir has been used for more than creating tables.  One that
+ * cannot be read counts as used.
+ */
+bool log_check_is_used(const char *dir);
 
 #endif
