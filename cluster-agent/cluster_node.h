@@ -27,7 +27,7 @@ struct cluster_node {
 	_Atomic uint64_t drop_index;
 	_Atomic int64_t drop_ms; /* in clock_mono_ms() */
 	_Atomic int64_t purged;  /* see cluster_note_purged() */
-	atomic_bool has_partial_copy;
+	atomic_bool has_partial_copy, has_events_in_doubt;
 	/* Polls that the coordinator has begun.  A hung disk stops it. */
 	atomic_ullong polls;
 	atomic_bool is_election_stuck; /* although a majority is up */
@@ -42,11 +42,13 @@ cluster_node_drops_log(const struct cluster_node *node)
 	return node->drop_index != 0 && node->log_first <= node->drop_index;
 }
 
-/* No purge counts while a part of a copy may still hold the data. */
+/* No purge counts while a partial copy or events in doubt may hold the data. */
 static inline int64_t
 cluster_node_purged(const struct cluster_node *node)
 {
-	return node->has_partial_copy ? 0 : node->purged;
+	return node->has_partial_copy || node->has_events_in_doubt
+		   ? 0
+		   : node->purged;
 }
 
 #endif

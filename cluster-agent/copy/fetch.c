@@ -238,20 +238,19 @@ run_rounds(struct fetcher *f)
 	return run_round(f, TABLES);
 }
 
-/*
- * Whether the copy lacks sound files for positions that the old store has.  A
- * master of 0.5 leaves a lost segment out of its list, which shows as a gap.
- */
-static bool
-lacks_own_events(const struct fetcher *f)
+static enum copy_coverage
+find_coverage(const struct fetcher *f)
 {
 	const struct segment_array *list = &f->master.segments;
-	uint64_t end = 0;
+	const uint64_t sound_end = segment_pool_sound_end(f->pool);
 	size_t i;
 
+	if (sound_end >= f->options->own_end)
+		return COPY_COVERS;
 	for (i = 0; i < list->n; i++)
-		end = MAX(end, list->items[i].end);
-	return segment_pool_sound_end(f->pool) < MIN(end, f->options->own_end);
+		if (list->items[i].end > sound_end)
+			return COPY_LACKS;
+	return COPY_MAY_LACK;
 }
 
 static void
@@ -273,7 +272,7 @@ log_copy(const struct fetcher *f, int error)
 }
 
 int
-copy_fetch_run(const struct copy_fetch *o, bool *is_lacking)
+copy_fetch_run(const struct copy_fetch *o, enum copy_coverage *coverage)
 {
 	char *folder = xasprintf("%s/" DATA_COPY_FOLDER, o->dir);
 	struct fetcher f = {.options = o,
@@ -290,7 +289,7 @@ copy_fetch_run(const struct copy_fetch *o, bool *is_lacking)
 
 	f.pool = segment_pool_new(o->dir, report_and_proceed, &f);
 	error = run_rounds(&f);
-	*is_lacking = lacks_own_events(&f);
+	*coverage = find_coverage(&f);
 	log_copy(&f, error);
 	for (i = 0; i < o->nreplicas; i++) {
 		if (f.replicas[i].is_connected)

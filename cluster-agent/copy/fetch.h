@@ -32,12 +32,22 @@ struct copy_fetch {
 	void *arg;
 };
 
+/* Whether a copy has sound files for the events of the node's own store. */
+enum copy_coverage {
+	COPY_COVERS,
+	COPY_LACKS,
+	/*
+	 * Some are beyond the master's last segment, and should be in its
+	 * tables. But a master of 0.5 does not list a segment that it has lost.
+	 */
+	COPY_MAY_LACK
+};
+
 /*
  * Fill DATA/copy, which has no tables and no log yet.  The files are then on
  * the disk, but their names may not be.  Returns 0 or an errno; both are
- * logged.  *is_lacking: no member has sent some events that the node's own
- * store may have.
+ * logged.
  */
-int copy_fetch_run(const struct copy_fetch *, bool *is_lacking);
+int copy_fetch_run(const struct copy_fetch *, enum copy_coverage *);
 
 #endif

@@ -14,6 +14,7 @@
 #include "cluster-agent/membership/auto_reconfiguration.h"
 #include "cluster-agent/membership/bootstrap.h"
 #include "cluster-agent/membership/coordinator.h"
+#include "cluster-agent/membership/in_doubt.h"
 #include "cluster-agent/membership/join.h"
 #include "cluster-agent/membership/node_state.h"
 #include "cluster-agent/membership/node_status.h"
@@ -1009,6 +1010,28 @@ poll_as_member(struct coordinator *c)
 	return e;
 }
 
+/* Before the view is refreshed: a purge counts what this sets aside. */
+static enum err
+settle_doubts(struct coordinator *c)
+{
+	struct consensus *consensus = c->node->consensus;
+	const struct join *j = &c->join;
+	struct in_doubt d = {.dir = j->dir,
+	    .env = j->env,
+	    .cluster = j->row.cluster != NULL ? j->row.cluster->id : 0};
+	enum err e;
+
+	if (!c->node->has_events_in_doubt)
+		return ERR_OK;
+	d.is_current =
+	    consensus != NULL && consensus_status(consensus).is_caught_up;
+	if ((e = in_doubt_settle(&d)) == ERR_OK && !d.has_more) {
+		c->aside_due_ms = 0;
+		c->node->has_events_in_doubt = false;
+	}
+	return e;
+}
+
 static enum err
 poll_cluster(struct coordinator *c)
 {
@@ -1016,8 +1039,8 @@ poll_cluster(struct coordinator *c)
 
 	if (c->state == NODE_STARTING && c->join.log == NULL)
 		enter_state(c, NODE_WAITING);
-	if (e != ERR_OK || (e = refresh_view(c)) != ERR_OK ||
-	    (e = obey_commands(c)) != ERR_OK)
+	if (e != ERR_OK || (e = settle_doubts(c)) != ERR_OK ||
+	    (e = refresh_view(c)) != ERR_OK || (e = obey_commands(c)) != ERR_OK)
 		return e;
 	if (c->node->consensus != NULL)
 		e = poll_as_member(c);
@@ -1069,6 +1092,7 @@ coordinator_new(struct coordinator **out, struct cluster_node *node,
 	c->state = NODE_STARTING;
 	node->has_partial_copy =
 	    !o->was_copied && files_have(c->join.dir, DATA_COPY_FOLDER);
+	node->has_events_in_doubt = true; /* until it has looked */
 	c->trimmer.node = node;
 	c->trimmer.env = o->env;
 	c->started_ms = c->able_ms = c->moved_ms = c->agreed_ms =
@@ -1077,6 +1101,7 @@ coordinator_new(struct coordinator **out, struct cluster_node *node,
 	if ((e = join_open(&c->join, o->was_copied)) == ERR_OK &&
 	    (!o->was_copied ||
 		(e = store_copy_finish(node->conf->data)) == ERR_OK) &&
+	    (e = settle_doubts(c)) == ERR_OK &&
 	    (e = start_if_member(c)) == ERR_OK)
 		e = refresh_view(c);
 	if (e != ERR_OK)

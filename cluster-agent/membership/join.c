@@ -8,6 +8,7 @@
 
 #include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/membership/bootstrap.h"
+#include "cluster-agent/membership/in_doubt.h"
 #include "cluster-agent/membership/join.h"
 #include "cluster-agent/membership/set_aside.h"
 #include "cluster-agent/raft/applier.h"
@@ -104,6 +105,20 @@ log_fits(const struct join *j, const struct raft_log *log)
 		   (struct log_point){applied.index, head.term, head.digest});
 }
 
+/* ERR_CORRUPT: as raft_log_recover().  Nothing has changed the log yet. */
+static enum err
+recover_log(struct join *j)
+{
+	const enum err e =
+	    raft_log_recover(&j->log, j->folder, j->row.applied.index);
+
+	if (j->log == NULL || !log_fits(j, j->log) ||
+	    in_doubt_save(j->dir, j->log, &j->row) == ERR_OK)
+		return e;
+	raft_log_close(&j->log);
+	return ERR_IO;
+}
+
 /* Open the log, if the node is a member of the tables' cluster and has it. */
 static enum err
 open_log(struct join *j, bool was_copied)
@@ -115,7 +130,7 @@ open_log(struct join *j, bool was_copied)
 	if (!j->state.is_member || j->row.cluster == NULL ||
 	    j->row.cluster->id != j->state.cluster)
 		return ERR_OK;
-	e = raft_log_recover(&j->log, j->folder, applied);
+	e = recover_log(j);
 	if (e != ERR_CORRUPT && (e != ERR_OK || log_fits(j, j->log)))
 		return e;
 	/* Tables that are ahead of the log hold all its committed entries. */
@@ -492,6 +507,9 @@ join_run_alone(const char *dir, struct env *env)
 	    (e = join_depart(&j, LEFT)) == ERR_OK &&
 	    (e = join_start_over(&j)) == ERR_OK)
 		e = join_drop_log(&j, 0);
+	if (e == ERR_OK)
+		e = in_doubt_settle(&(struct in_doubt){
+		    .dir = dir, .env = env, .is_current = true});
 	if (e == ERR_OK &&
 	    (disposal_remove_dir(j.folder, is_any_file, PERMIT_NONE) != 0 ||
 		files_flush_names(dir) != 0))

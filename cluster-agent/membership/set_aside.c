@@ -19,21 +19,36 @@
 #include "store/process/move_state.h"
 
 /* What is moved; set_aside_finish() takes them in this order. */
-enum aside_part { PART_LOG, PART_REPLACED, PART_ALL, PARTS };
+enum aside_part { PART_EVENTS, PART_LOG, PART_PREVIOUS, PART_ALL, PARTS };
 
-/* A move is requested once its folder has the file with the reason. */
-static const char *const pending_names[PARTS] = {
-    [PART_LOG] = SET_ASIDE_PENDING "log",
-    [PART_REPLACED] = SET_ASIDE_PENDING "replaced",
-    [PART_ALL] = SET_ASIDE_PENDING "store",
+/* A files_filter_f. */
+static bool
+is_events_file(const char *name)
+{
+	return strcmp(name, SET_ASIDE_EVENTS) == 0;
+}
+
+/* A move is requested once its pending folder has the file with the reason. */
+static const struct {
+	const char *pending, *noun;
+	/* For a part that is just some files of a subfolder; else NULL. */
+	const char *subfolder;
+	files_filter_f *selects;
+} parts[PARTS] = {
+    [PART_EVENTS] = {SET_ASIDE_PENDING "events", "last events",
+	DATA_RAFT_FOLDER, is_events_file},
+    [PART_LOG] = {SET_ASIDE_PENDING "log", "Raft log", NULL, NULL},
+    [PART_PREVIOUS] = {SET_ASIDE_PENDING "previous", "store",
+	DATA_COPY_FOLDER "/" DATA_COPY_PREVIOUS, data_files_is_stored},
+    [PART_ALL] = {SET_ASIDE_PENDING "store", "store", NULL, NULL},
 };
 
 #define DIGITS "0123456789"
 
 struct aside_move {
 	const char *dir;
-	char *parent, *pending;
-	bool has_store, has_log;
+	char *source, *parent, *pending;
+	enum aside_part part;
 };
 
 static struct aside_move
@@ -42,9 +57,10 @@ begin_aside_move(const char *dir, enum aside_part part)
 	return (struct aside_move){.dir = dir,
 	    .parent = xasprintf("%s/" DATA_SET_ASIDE_FOLDER, dir),
 	    .pending = xasprintf(
-		"%s/" DATA_SET_ASIDE_FOLDER "/%s", dir, pending_names[part]),
-	    .has_store = part != PART_LOG,
-	    .has_log = part != PART_REPLACED};
+		"%s/" DATA_SET_ASIDE_FOLDER "/%s", dir, parts[part].pending),
+	    .source = xasprintf("%s/%s", dir,
+		parts[part].subfolder != NULL ? parts[part].subfolder : "."),
+	    .part = part};
 }
 
 static enum err
@@ -52,10 +68,10 @@ end_aside_move(struct aside_move *m, int error)
 {
 	if (error != 0)
 		log_error("cluster", "cannot move the %s into %s: %s",
-		    m->has_store ? "store" : "Raft log", m->parent,
-		    strerror(error));
+		    parts[m->part].noun, m->parent, strerror(error));
 	free(m->parent);
 	free(m->pending);
+	free(m->source);
 	return error == 0 ? ERR_OK : ERR_IO;
 }
 
@@ -71,7 +87,7 @@ record_reason(const struct aside_move *m, const char *reason)
 	    (error = files_flush_names(m->parent)) == 0 &&
 	    (error = files_write(m->pending, SET_ASIDE_REASON, line)) == 0)
 		log_warn("cluster", "setting the %s aside: %s",
-		    m->has_store ? "store" : "Raft log", reason);
+		    parts[m->part].noun, reason);
 	free(line);
 	return error;
 }
@@ -129,13 +145,27 @@ transfer_store(const struct aside_move *m)
 {
 	int error;
 
-	if ((m->has_log && store_copy_cancel(m->dir) != ERR_OK) ||
+	if (store_copy_cancel(m->dir) != ERR_OK ||
 	    repmgr_store_forget(m->dir) != ERR_OK)
 		return EIO;
 	if (!files_have(m->dir, MOVE_STAGING) &&
 	    (error = move_state_set(m->dir, MOVE_STAGED, false)) != 0)
 		return error;
 	return files_sweep(m->dir, m->pending, belongs_to_store);
+}
+
+static int
+transfer_part(const struct aside_move *m)
+{
+	int error;
+
+	if (parts[m->part].selects != NULL)
+		return files_may_exist(m->source)
+			   ? files_sweep(
+				 m->source, m->pending, parts[m->part].selects)
+			   : 0;
+	error = transfer_raft_log(m);
+	return error == 0 && m->part == PART_ALL ? transfer_store(m) : error;
 }
 
 static int
@@ -148,7 +178,12 @@ name_folder(const struct aside_move *m)
 	path = xasprintf("%s/%s", m->parent, name);
 	if ((error = disposal_replace(m->pending, path, PERMIT_NONE)) == 0)
 		error = files_flush_names(m->parent);
-	if (error == 0 && m->has_store)
+	if (error == 0 && m->part == PART_EVENTS)
+		log_error("cluster",
+		    "this node's last events were set aside in %s; see "
+		    "`rillctl set-aside %s`",
+		    path, name);
+	else if (error == 0 && m->part != PART_LOG)
 		log_error("cluster",
 		    "this node's store was set aside in %s; to see the events "
 		    "that only it has, run `rillctl set-aside %s` once the "
@@ -178,8 +213,7 @@ complete_aside_move(const struct aside_move *m)
 			   : 0;
 	/* Whoever wrote the reason may have died before flushing its name. */
 	if ((error = files_flush_names(m->pending)) != 0 ||
-	    (m->has_log && (error = transfer_raft_log(m)) != 0) ||
-	    (m->has_store && (error = transfer_store(m)) != 0))
+	    (error = transfer_part(m)) != 0)
 		return error;
 	return name_folder(m);
 }
@@ -218,16 +252,28 @@ set_aside_log(const char *dir, const char *reason)
 	return end_aside_move(&m, error);
 }
 
-enum err
-set_aside_replaced(const char *dir, const char *reason)
+static enum err
+move_files_aside(const char *dir, enum aside_part part, const char *reason)
 {
-	struct aside_move m = begin_aside_move(dir, PART_REPLACED);
+	struct aside_move m = begin_aside_move(dir, part);
 	int error = 0;
 
-	if (files_have_any(dir, data_files_is_stored) &&
+	if (files_have_any(m.source, parts[part].selects) &&
 	    (error = record_reason(&m, reason)) == 0)
 		error = complete_aside_move(&m);
 	return end_aside_move(&m, error);
+}
+
+enum err
+set_aside_previous(const char *dir, const char *reason)
+{
+	return move_files_aside(dir, PART_PREVIOUS, reason);
+}
+
+enum err
+set_aside_events(const char *dir, const char *reason)
+{
+	return move_files_aside(dir, PART_EVENTS, reason);
 }
 
 enum err

@@ -26,10 +26,13 @@ enum err set_aside_request(const char *dir, const char *reason);
 enum err set_aside_log(const char *dir, const char *reason);
 
 /*
- * Move only the store, which is closed, at once, to make way for a complete
- * copy.  Does nothing if there is none.
+ * Move only the store that a copy has replaced, at once: see store_copy.h. Does
+ * nothing if there is none.
  */
-enum err set_aside_replaced(const char *dir, const char *reason);
+enum err set_aside_previous(const char *dir, const char *reason);
+
+/* Likewise the file SET_ASIDE_EVENTS in Raft's folder: see in_doubt.h. */
+enum err set_aside_events(const char *dir, const char *reason);
 
 /*
  * Do what was requested or interrupted, if anything.  Call it at each start,

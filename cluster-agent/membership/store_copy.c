@@ -18,11 +18,15 @@
 #include "store/bdb/data_files.h"
 #include "store/bdb/env.h"
 #include "store/bdb/repmgr_store.h"
+#include "store/bdb/tables/segments.h"
 #include "store/maintenance/splice.h"
 #include "store/maintenance/stray_segments.h"
 
-/* An empty file there: the old store may have events that the copy lacks. */
-#define LACKING "lacking"
+/* Empty files in the copy's folder, for its enum copy_coverage. */
+#define LACKS    "lacks"
+#define MAY_LACK "may-lack"
+
+#define PREVIOUS_FOLDER DATA_COPY_FOLDER "/" DATA_COPY_PREVIOUS
 
 /* A files_filter_f: what the next attempt cannot use. */
 static bool
@@ -31,7 +35,8 @@ is_transient_file(const char *name)
 	return data_files_is_table(name) || data_files_is_log(name) ||
 	       slice_starts(slice_str(name), DATA_COPY_COMPLETE) ||
 	       strcmp(name, DATA_COPY_MOVING) == 0 ||
-	       strcmp(name, LACKING) == 0 || strcmp(name, COPY_DRAFT) == 0;
+	       strcmp(name, LACKS) == 0 || strcmp(name, MAY_LACK) == 0 ||
+	       strcmp(name, COPY_DRAFT) == 0;
 }
 
 /* A files_filter_f. */
@@ -62,14 +67,16 @@ enum err
 store_copy_fetch(const struct copy_fetch *f)
 {
 	char *folder = xasprintf("%s/" DATA_COPY_FOLDER, f->dir);
+	enum copy_coverage coverage = COPY_COVERS;
 	int error, fetch_error = 0;
-	bool is_lacking = false;
 
 	if ((error = clear_staging(folder, is_transient_file)) == 0 &&
 	    (error = files_make_dir(folder)) == 0 &&
 	    (error = files_flush_names(f->dir)) == 0 &&
-	    (error = fetch_error = copy_fetch_run(f, &is_lacking)) == 0 &&
-	    (!is_lacking || (error = files_mark(folder, LACKING)) == 0) &&
+	    (error = fetch_error = copy_fetch_run(f, &coverage)) == 0 &&
+	    (coverage == COPY_COVERS ||
+		(error = files_mark(folder,
+		     coverage == COPY_LACKS ? LACKS : MAY_LACK)) == 0) &&
 	    (error = files_flush_names(folder)) == 0)
 		error = files_write(folder, DATA_COPY_COMPLETE, "");
 	if (error != fetch_error)
@@ -96,22 +103,36 @@ move_file(
 	return error;
 }
 
+/* The old store waits there until the copy's own table shows what it lacks. */
+static int
+keep_previous(const char *dir, const char *folder)
+{
+	char *previous = xasprintf("%s/" PREVIOUS_FOLDER, dir);
+	int error;
+
+	if ((error = files_make_dir(previous)) == 0 &&
+	    (error = files_flush_names(folder)) == 0)
+		error = files_sweep(dir, previous, data_files_is_stored);
+	free(previous);
+	return error;
+}
+
 static int
 replace_store(const char *dir, const char *folder)
 {
 	int error = 0;
 
 	if (files_have(folder, DATA_COPY_COMPLETE)) {
-		if (repmgr_store_forget(dir) != ERR_OK ||
-		    (files_have(folder, LACKING) &&
-			set_aside_replaced(dir,
-			    "the master's store, which replaced it, had lost a "
-			    "segment or had a damaged one") != ERR_OK))
+		if (repmgr_store_forget(dir) != ERR_OK)
 			return EIO;
+		error =
+		    files_have(folder, LACKS) || files_have(folder, MAY_LACK)
+			? keep_previous(dir, folder)
+			: disposal_clear(
+			      dir, data_files_is_stored, PERMIT_COPIED);
 		/* The sender may not have purged as far as this node had. */
-		if ((error = files_remove(dir, DATA_PURGED)) == 0 &&
-		    (error = disposal_clear(
-			 dir, data_files_is_stored, PERMIT_COPIED)) == 0 &&
+		if (error == 0 &&
+		    (error = files_remove(dir, DATA_PURGED)) == 0 &&
 		    (error = move_file(folder, DATA_COPY_COMPLETE, folder,
 			 DATA_COPY_MOVING)) == 0)
 			error = files_flush_names(folder);
@@ -127,6 +148,20 @@ end_installing(char *folder, int error)
 		log_error("copy", "%s: %s", folder, strerror(error));
 	free(folder);
 	return error == 0 ? ERR_OK : ERR_IO;
+}
+
+/* Set the old store aside for a reason, or else remove it.  Its folder goes. */
+static enum err
+clear_previous(const char *dir, const char *reason)
+{
+	char *previous;
+
+	if (reason != NULL && set_aside_previous(dir, reason) != ERR_OK)
+		return ERR_IO;
+	previous = xasprintf("%s/" PREVIOUS_FOLDER, dir);
+	return end_installing(
+	    previous, disposal_remove_dir(
+			  previous, data_files_is_stored, PERMIT_COVERED));
 }
 
 enum err
@@ -156,7 +191,12 @@ store_copy_install(const char *dir, bool *is_copy)
 		   files_have(folder, DATA_COPY_MOVING);
 	if (*is_copy)
 		return end_installing(folder, replace_store(dir, folder));
-	error = clear_staging(folder, is_transient_file);
+	error =
+	    clear_previous(dir,
+		"an older version has finished the copy that replaced it") ==
+		    ERR_OK
+		? clear_staging(folder, is_transient_file)
+		: EIO;
 	if (error == 0 && repmgr_store_is_partial(dir)) {
 		log_info(
 		    "copy", "removing the incomplete copy of an older version");
@@ -165,6 +205,40 @@ store_copy_install(const char *dir, bool *is_copy)
 			error = repmgr_store_clear(dir);
 	}
 	return end_installing(folder, error);
+}
+
+/* ERR_NO_EVENT: the table names a segment whose file is missing. */
+static enum err
+find_all_segments(struct env *env)
+{
+	struct segment_array named = {0};
+	char name[SEGMENT_NAME_SIZE];
+	enum err e = txn_run_once(env, TXN_READ, tbl_segments_list, &named);
+	size_t i;
+
+	for (i = 0; e == ERR_OK && i < named.n; i++) {
+		segment_file_name(name, &named.items[i]);
+		if (!files_have(env_dir(env), name))
+			e = ERR_NO_EVENT;
+	}
+	segment_array_fini(&named);
+	return e;
+}
+
+/* Set the old store aside if the copy lacks a segment, and else remove it. */
+static enum err
+settle_previous(struct env *env, const char *folder)
+{
+	enum err e;
+
+	if (!files_have(folder, DATA_COPY_PREVIOUS))
+		return ERR_OK;
+	e = files_have(folder, LACKS) ? ERR_NO_EVENT : find_all_segments(env);
+	if (e == ERR_NO_EVENT)
+		return clear_previous(env_dir(env),
+		    "the master's store, which replaced it, had lost a "
+		    "segment or had a damaged one");
+	return e == ERR_OK ? clear_previous(env_dir(env), NULL) : e;
 }
 
 enum err
@@ -179,6 +253,8 @@ store_copy_splice(struct env *env)
 		log_error("copy",
 		    "putting this node's segments into the copy: %s",
 		    err_text(e));
+	else
+		e = settle_previous(env, folder);
 	free(folder);
 	return e;
 }

@@ -5,8 +5,9 @@
  * one state of them.  cluster-agent/copy stages it in DATA/copy, beside the old
  * store.  When it is complete the agent restarts, puts it in place while nobody
  * is inside, and recovers it.  A crash at any moment leaves the old store or
- * the new one.  If the copy lacks a sound segment for events that the old store
- * may have, that one is set aside instead of deleted.
+ * the new one.  If the copy may lack a sound segment for events of the old
+ * store, that one stays until the copy is recovered.  If it does, it is set
+ * aside.
  *
  * The segments of an incomplete copy stay for the next attempt.  No purge
  * reaches them, so a node that no longer needs a copy must cancel it.

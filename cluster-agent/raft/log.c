@@ -13,6 +13,7 @@
 #include "cluster-agent/raft/log.h"
 #include "cluster-agent/raft/log_progress.h"
 #include "cluster-agent/raft/log_record.h"
+#include "cluster-agent/raft/log_witness.h"
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
@@ -58,6 +59,8 @@ struct raft_log {
 	uint64_t commit;
 	struct log_progress saved;
 	bool has_appended; /* since raft_log_save_commit() */
+	int witness_fd;    /* -1: the log is only being read */
+	uint64_t boot, last_in_doubt;
 	struct buf record;
 
 	/* The flush that is under way. */
@@ -212,7 +215,8 @@ list_segments(const char *folder)
 
 	l->folder = folder;
 	l->segment_bytes = RAFT_LOG_SEGMENT_BYTES;
-	l->fd = l->flush_fd = -1;
+	l->boot = log_witness_boot();
+	l->fd = l->flush_fd = l->witness_fd = -1;
 	files_each(folder, collect_segment, l);
 	if (l->nsegments > 0)
 		qsort(l->segments, l->nsegments, sizeof(*l->segments),
@@ -229,6 +233,8 @@ raft_log_close(struct raft_log **lp)
 		return;
 	if (l->fd >= 0)
 		close(l->fd);
+	if (l->witness_fd >= 0)
+		close(l->witness_fd);
 	buf_fini(&l->record);
 	free(l->segments);
 	free(l->slots);
@@ -254,6 +260,35 @@ read_segment(int fd, struct buf *b)
 	       (n = pread(fd, b->p + b->n, size - b->n, (off_t)b->n)) > 0)
 		b->n += (size_t)n;
 	return n < 0 ? errno : 0;
+}
+
+/* What the witness has to say, if nothing was lost. */
+static struct log_witness
+describe_end(const struct raft_log *l)
+{
+	const uint64_t last = raft_log_last(l);
+
+	return (struct log_witness){
+	    raft_log_head(l, last).digest, last, l->commit, l->boot};
+}
+
+static uint64_t
+find_last_in_doubt(const struct raft_log *l)
+{
+	const struct log_witness w = log_witness_read(l->folder),
+				 end = describe_end(l);
+
+	return w.index == end.index && w.digest == end.digest &&
+		       w.boot == end.boot
+		   ? MIN(w.commit, end.index)
+		   : end.index;
+}
+
+static void
+update_witness(const struct raft_log *l)
+{
+	if (l->witness_fd >= 0)
+		log_witness_write(l->witness_fd, describe_end(l));
 }
 
 /* While scanning: forget the entries so far, which the tables have. */
@@ -322,6 +357,7 @@ scan_segments(struct raft_log *l, uint64_t applied, enum log_scan_result *end)
 	l->saved = log_progress_read(l->folder);
 	raft_log_set_commit(l, l->saved.commit);
 	l->flushed = raft_log_last(l);
+	l->last_in_doubt = find_last_in_doubt(l);
 	l->is_damaged =
 	    *end == LOG_SCAN_DAMAGED || l->saved.flushed > raft_log_last(l);
 	if (!l->is_damaged)
@@ -413,6 +449,7 @@ prepare_to_append(struct raft_log *l, bool is_torn)
 		error = log_progress_remove(l->folder);
 	if (error != 0 || (error = flush_now(l)) != 0)
 		return fail_log(l, error);
+	l->witness_fd = files_open(l->folder, DATA_RAFT_WITNESS);
 	return ERR_OK;
 }
 
@@ -535,8 +572,16 @@ raft_log_read(
 void
 raft_log_set_commit(struct raft_log *l, uint64_t index)
 {
-	if (index > l->commit)
-		l->commit = MIN(index, raft_log_last(l));
+	if (index <= l->commit)
+		return;
+	l->commit = MIN(index, raft_log_last(l));
+	update_witness(l);
+}
+
+uint64_t
+raft_log_last_in_doubt(const struct raft_log *l)
+{
+	return MIN(l->last_in_doubt, raft_log_last(l));
 }
 
 uint64_t
@@ -628,6 +673,7 @@ raft_log_append(struct raft_log *l, const struct log_entry *entry)
 	if ((n = pwrite(l->fd, b->p, b->n, (off_t)r.offset)) != (ssize_t)b->n)
 		return fail_log(l, n < 0 ? errno : ENOSPC);
 	add_slot(l, last_segment(l), &r);
+	update_witness(l);
 	l->has_appended = true;
 	return ERR_OK;
 }

@@ -81,6 +81,12 @@ void raft_log_set_commit(struct raft_log *, uint64_t index);
 uint64_t raft_log_commit(const struct raft_log *);
 
 /*
+ * The last entry that the node may have known to be committed before the log
+ * was opened.  After a reboot or a power failure, that is the last one then.
+ */
+uint64_t raft_log_last_in_doubt(const struct raft_log *);
+
+/*
  * Call it at short intervals.  Once entries have stopped coming, it writes down
  * how far they are committed and flushed, without waiting for the disk.
  */

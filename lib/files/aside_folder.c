@@ -30,6 +30,7 @@ aside_folder_is_store(const char *subfolder)
 {
 	return files_have(subfolder, SET_ASIDE_REASON) ||
 	       files_have(subfolder, SET_ASIDE_RAFT_LOG) ||
+	       files_have(subfolder, SET_ASIDE_EVENTS) ||
 	       files_have(subfolder, DATA_STREAMS) ||
 	       node_folder_has_segments(subfolder);
 }

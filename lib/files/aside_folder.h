@@ -1,6 +1,6 @@
 /*
  * aside_folder - the subfolders of DATA/set-aside.  Each has a store, a Raft
- * log, or segments that the store does not know.
+ * log, segments that the store does not know, or an export of some events.
  *
  * What returns an int returns 0 or an errno.
  */
@@ -11,9 +11,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/files/data_folder.h"
+
 /* In each subfolder, beside the tables if it has any. */
 #define SET_ASIDE_REASON   "reason"
 #define SET_ASIDE_RAFT_LOG "raft-log"
+#define SET_ASIDE_EVENTS   DATA_IN_DOUBT_PREFIX DATA_IN_DOUBT_SUFFIX
 
 /* How the name of a subfolder starts while the agent is filling it. */
 #define SET_ASIDE_PENDING "pending-"

@@ -95,12 +95,18 @@
 /* A cluster. */
 #define DATA_COPY_FOLDER      "copy"
 #define DATA_COPY_COMPLETE    "complete" /* in it: all has come */
-#define DATA_COPY_MOVING      "moving"   /* in it: the old store is gone */
+#define DATA_COPY_MOVING      "moving"   /* in it: the old store has made way */
+#define DATA_COPY_PREVIOUS    "previous" /* in it: that store, for a while */
 #define DATA_SET_ASIDE_FOLDER "set-aside"
 #define DATA_RAFT_FOLDER      "raft"
 #define DATA_RAFT_STATE       "state"    /* in that folder */
 #define DATA_RAFT_SPARE       "spare"    /* likewise */
 #define DATA_RAFT_PROGRESS    "progress" /* likewise */
+#define DATA_RAFT_WITNESS     "witness"  /* likewise */
+
+/* Events that may have been acknowledged: see membership/in_doubt.h. */
+#define DATA_IN_DOUBT_PREFIX "in-doubt"
+#define DATA_IN_DOUBT_SUFFIX ".ndjson"
 
 /* Subfolders that rill(1) makes: see node_folder.h. */
 #define DATA_STORE_FOLDER "store"

@@ -26,8 +26,9 @@ enum file_kind {
 	LOG = 4,
 	RAFT_LOG = 8,
 	JOURNAL = 16,
+	IN_DOUBT = 32,
 	STORE = SEGMENT | TABLE | LOG,
-	ANY = STORE | RAFT_LOG | JOURNAL
+	ANY = STORE | RAFT_LOG | JOURNAL | IN_DOUBT
 };
 
 /* Patterns are those of fnmatch(3), with FNM_EXTMATCH.  The first one wins. */
@@ -40,6 +41,7 @@ static const struct {
     {"*", DATA_LOG_PREFIX "+([0-9])", LOG},
     {"*", "+([0-9]).log", RAFT_LOG},
     {"*/" DATA_JOURNAL_FOLDER, "+([0-9a-f])", JOURNAL},
+    {"*", DATA_IN_DOUBT_PREFIX "*" DATA_IN_DOUBT_SUFFIX, IN_DOUBT},
 };
 
 #define STAGING_FOLDERS                                                       \
@@ -62,8 +64,11 @@ static const struct permit_terms {
     [PERMIT_JOURNAL] = {.kinds = JOURNAL},
     [PERMIT_APPLIED] = {.kinds = RAFT_LOG},
     [PERMIT_UNCOMMITTED] = {.kinds = RAFT_LOG},
+    [PERMIT_SETTLED] = {.kinds = IN_DOUBT},
     [PERMIT_COPIED] = {.kinds = STORE,
 	.record = DATA_COPY_FOLDER "/" DATA_COPY_COMPLETE},
+    [PERMIT_COVERED] = {.kinds = STORE,
+	.folder = "*/" DATA_COPY_FOLDER "/" DATA_COPY_PREVIOUS},
     [PERMIT_CONVERTED] = {.kinds = TABLE | LOG,
 	.record = DATA_CONVERT_FOLDER "/" DATA_CONVERT_VERIFIED},
     [PERMIT_STAGED] = {.kinds = ANY, .folder = STAGING_FOLDERS},

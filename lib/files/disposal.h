@@ -30,9 +30,11 @@ enum permit {
 	/* Raft's log. */
 	PERMIT_APPLIED,     /* the tables, or the leader's, have its entries */
 	PERMIT_UNCOMMITTED, /* a torn write, or what a leader overwrites */
+	PERMIT_SETTLED,     /* events in doubt, which the tables have */
 
 	/* Another store takes the place of this one. */
 	PERMIT_COPIED,    /* a complete copy of the master's is staged */
+	PERMIT_COVERED,   /* that copy is in place, and lacks no segment */
 	PERMIT_CONVERTED, /* its conversion has been verified */
 
 	/* These are being copied from an original, which stays. */

@@ -8,6 +8,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "lib/alloc.h"
+#include "lib/files/aside_folder.h"
+#include "lib/files/files.h"
 #include "lib/files/owner.h"
 #include "rillctl/client/stopped_store.h"
 #include "rillctl/terminal/text.h"
@@ -60,10 +63,11 @@ pipe_record(FILE *out, const struct block_record *r)
 	return ferror(out) ? ERR_IO : ERR_OK;
 }
 
+/* An event_line_f, for a FILE. */
 static enum err
-pipe_entry(struct folder_reader *r, const struct entry *entry)
+pipe_event(void *out, const struct event_line *l)
 {
-	const struct event *ev = &entry->event;
+	const struct event *ev = &l->event;
 	struct new_event encoded;
 	enum err e = new_event_init(&encoded, ev);
 
@@ -71,12 +75,19 @@ pipe_entry(struct folder_reader *r, const struct entry *entry)
 		return e;
 	new_event_place(&encoded, ev->position, ev->created);
 	e = pipe_record(
-	    r->pipe, &(struct block_record){.number = ev->number,
-			 .stream = entry->stream,
-			 .event = slice(encoded.record, encoded.record_len)});
+	    out, &(struct block_record){.number = ev->number,
+		     .stream = l->stream,
+		     .event = slice(encoded.record, encoded.record_len)});
 	new_event_fini(&encoded);
-	r->position = ev->position + 1;
 	return e;
+}
+
+static enum err
+pipe_entry(struct folder_reader *r, const struct entry *entry)
+{
+	r->position = entry->event.position + 1;
+	return pipe_event(r->pipe, &(struct event_line){.stream = entry->stream,
+				       .event = entry->event});
 }
 
 static enum err
@@ -154,6 +165,25 @@ pipe_old_store(const char *dir, FILE *out)
 	return e == ERR_NO_EVENT;
 }
 
+/* Those that a member has set aside after a power failure. */
+static bool
+pipe_lone_events(const char *dir, FILE *out)
+{
+	char *path = xasprintf("%s/" SET_ASIDE_EVENTS, dir);
+	struct buf lines = {0};
+	const int error = files_load(path, &lines);
+	const enum err e =
+	    error == 0 ? event_line_each(buf_slice(&lines), pipe_event, out)
+		       : ERR_IO;
+
+	if (e != ERR_OK && !ferror(out))
+		ctl_text_fail(0, "cannot read %s: %s", path,
+		    error != 0 ? strerror(error) : err_text(e));
+	buf_fini(&lines);
+	free(path);
+	return e == ERR_OK && fflush(out) == 0;
+}
+
 /* The child's work.  Its exit releases the locks. */
 static bool
 pipe_folder(const char *dir, FILE *out)
@@ -161,6 +191,8 @@ pipe_folder(const char *dir, FILE *out)
 	struct custody *custody;
 	enum err e;
 
+	if (files_have(dir, SET_ASIDE_EVENTS))
+		return pipe_lone_events(dir, out);
 	if (restore_is_unfinished(dir))
 		return ctl_text_fail(
 		    false, "%s: a restore did not finish", dir);

@@ -40,10 +40,12 @@ static const struct {
     [PRESENCE_UNKNOWN] = {
 	"unknown", "unknown, since the node has forgotten their streams' ids"}};
 
+/* Events that were in doubt count as one: they can be compared and exported. */
 static bool
 holds_store(const char *folder)
 {
 	return files_have(folder, DATA_STREAMS) ||
+	       files_have(folder, SET_ASIDE_EVENTS) ||
 	       files_have(folder, DATA_COUNTERS);
 }
 

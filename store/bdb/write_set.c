@@ -66,6 +66,65 @@ write_set_next(struct slice *rest, struct written_row *row)
 	return true;
 }
 
+struct named_id {
+	uint64_t id;
+	struct slice name;
+};
+
+static int
+compare_named_ids(const void *first, const void *second)
+{
+	const struct named_id *a = first, *b = second;
+
+	return (a->id > b->id) - (a->id < b->id);
+}
+
+/* Fill a buf with a struct named_id for each record of a stream, by id. */
+static enum err
+list_named_ids(struct slice rows, struct buf *list)
+{
+	struct written_row row;
+	struct named_id named;
+
+	while (write_set_next(&rows, &row)) {
+		named = (struct named_id){tbl_streams_row_id(&row), row.key};
+		if (named.id != 0)
+			buf_add(list, &named, sizeof(named));
+	}
+	if (list->n > 0)
+		qsort(list->p, list->n / sizeof(named), sizeof(named),
+		    compare_named_ids);
+	return rows.n > 0 ? ERR_CORRUPT : buf_error(list);
+}
+
+enum err
+write_set_each_event(struct slice rows, write_set_event_f *each, void *arg)
+{
+	const struct named_id *named;
+	struct written_row row;
+	struct block_record r;
+	struct buf list = {0};
+	struct event ev;
+	enum err e = list_named_ids(rows, &list);
+
+	while (e == ERR_OK && list.n > 0 && write_set_next(&rows, &row)) {
+		if (row.table != WRITE_SET_EVENTS || row.is_delete ||
+		    event_key_read(row.key, &r.stream_id, &r.number) !=
+			ERR_OK ||
+		    event_decode(&ev, row.value) != ERR_OK)
+			continue;
+		named = bsearch(&(struct named_id){.id = r.stream_id}, list.p,
+		    list.n / sizeof(*named), sizeof(*named), compare_named_ids);
+		if (named == NULL)
+			continue;
+		r.stream = named->name;
+		r.event = row.value;
+		e = each(arg, &r);
+	}
+	buf_fini(&list);
+	return e;
+}
+
 /* A write set that is being applied. */
 struct application {
 	struct txn *tx;

@@ -42,6 +42,16 @@ void write_set_delete(struct buf *, enum table, struct slice key);
 bool write_set_next(struct slice *rest, struct written_row *);
 
 /*
+ * Call a function for each event that the rows append, until it fails.  No
+ * table is needed: an append also writes its stream's record, which has the
+ * name. ERR_CORRUPT: the rows are malformed.  ERR_NO_MEMORY.
+ */
+struct block_record;
+typedef enum err write_set_event_f(void *arg, const struct block_record *);
+enum err write_set_each_event(
+    struct slice rows, write_set_event_f *, void *arg);
+
+/*
  * Write the rows to the tables.  ERR_CORRUPT: they are malformed, or name a
  * table that this version lacks.  Else as tbl_put().
  */

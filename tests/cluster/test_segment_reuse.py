@@ -14,7 +14,8 @@ from disk_faults import FOR_EVER, HANG, add_faults
 from events import ADMIN, event, stored_ids, write
 from lab import CALM, ClusterNode, Lab
 from members import await_log, command
-from node import START_SECONDS, wait_until
+from node import BUILD, START_SECONDS, wait_until
+from releases import released
 from residue import files_with_mark, has_mark, marked_event
 from stores import append_mib, assert_sound, await_master_among, rillctl
 from test_mending import IN_FIRST_BLOCK, flip, segments
@@ -30,10 +31,12 @@ Copied = collections.namedtuple("Copied", "fetched fetched_bytes table_bytes reu
 
 
 @pytest.fixture
-def lab(make_lab: Callable, tmp_path: pathlib.Path) -> Lab:
-    """All nodes have the same events, in different segments."""
+def lab(make_lab: Callable, tmp_path: pathlib.Path, request: pytest.FixtureRequest) -> Lab:
+    """All nodes have the same events, in different segments.  A parameter names their release."""
     lab, dice = make_lab(log_keep_mb=LOG_KEEP_MB, **CALM), random.Random(1)
     lab.faults = add_faults(lab, tmp_path)
+    for node in lab.nodes if hasattr(request, "param") else ():
+        node.use(released(request.param))
     for node, size in zip(lab.nodes, SEGMENT_BYTES):
         node.more_environment["RILL_SEGMENT_BYTES"] = str(size)
     lab.start()
@@ -235,6 +238,22 @@ def test_a_store_is_set_aside_if_the_copy_lacks_events_that_it_cannot_supply(lab
     await_log(node, "store was set aside")
     lab.await_whole()
     assert {file.name for file in node.store.glob("set-aside/*/segment-*")} >= {file.name for file in own}
+
+
+@pytest.mark.parametrize("lab", ["0.5"], indirect=True)
+def test_a_store_is_set_aside_if_an_older_master_does_not_list_its_lost_segments(lab: Lab) -> None:
+    """They are the newest, so that the list has no gap."""
+    node = leave_behind(lab)
+    own = {file.name for file in segments(node)}
+    for other in set(lab.nodes) - {node}:
+        await_closed(other, FILLED_BYTES // 1000)
+        for file in segments(other):
+            if int(file.name.split("-")[2], 16) > 200:
+                file.unlink()
+    node.use(BUILD)
+    node.launch()
+    await_log(node, "store was set aside")
+    assert {file.name for file in node.store.glob("set-aside/*/segment-*")} == own
 
 
 def test_events_that_the_node_cannot_read_count_as_missing(lab: Lab, tmp_path: pathlib.Path) -> None:

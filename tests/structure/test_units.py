@@ -17,6 +17,7 @@ APART = {
     "cluster-agent/membership/node_status": "it decides nothing, unlike the coordinator",
     "cluster-agent/membership/progress": "about the other members, not this node's state",
     "cluster-agent/raft/log_progress": "a file of its own, with its own format",
+    "cluster-agent/raft/log_witness": "likewise",
     "cluster-agent/transport/node_certificate": "rules that are tested without a connection",
     "fcgi/auth/password_checks": "a lock that knows nothing of passwords",
     "store/maintenance/user_indexes/scanner": "it runs in threads of its own",

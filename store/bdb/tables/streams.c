@@ -117,6 +117,18 @@ tbl_streams_apply(struct txn *tx, const struct written_row *row)
 	return ERR_OK;
 }
 
+uint64_t
+tbl_streams_row_id(const struct written_row *row)
+{
+	struct stream_record s;
+
+	if (row->table != TABLE_STREAMS || row->is_delete || row->key.n == 0 ||
+	    row->key.p[0] == '\0' || row->value.n > sizeof(s.raw))
+		return 0;
+	memcpy(s.raw, row->value.p, row->value.n);
+	return decode_record(&s, row->value.n) == ERR_OK ? s.id : 0;
+}
+
 static size_t
 encode_record(
     unsigned char out[STREAM_RECORD_SIZE], const struct stream_record *s)

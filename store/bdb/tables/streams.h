@@ -64,6 +64,9 @@ enum err tbl_streams_put(
 struct written_row;
 enum err tbl_streams_apply(struct txn *, const struct written_row *);
 
+/* The id in such a row; 0: it does not put a stream's record. */
+uint64_t tbl_streams_row_id(const struct written_row *);
+
 /* Write the row that leads from a new stream's id to its name. */
 enum err tbl_streams_put_name(struct txn *, uint64_t id, struct slice name);
 

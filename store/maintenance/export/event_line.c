@@ -505,6 +505,24 @@ event_line_parse(struct event_line *l, struct slice line, struct buf *memory,
 	return read_members(&r, v, line.p, f) && complete_line(&r, f);
 }
 
+enum err
+event_line_each(struct slice lines, event_line_f *each, void *arg)
+{
+	struct event_line_fault fault;
+	struct event_line l = {0};
+	struct buf memory = {0};
+	enum err e = ERR_OK;
+
+	while (e == ERR_OK && lines.n > 0)
+		e = event_line_parse(
+			&l, slice_take(&lines, '\n'), &memory, &fault) &&
+			    !l.is_next
+			? each(arg, &l)
+			: ERR_CORRUPT;
+	buf_fini(&memory);
+	return e;
+}
+
 bool
 event_line_is_tied_to_store(struct slice stream, const struct event *ev)
 {

@@ -86,6 +86,13 @@ bool event_line_parse(struct event_line *, struct slice line,
     struct buf *memory, struct event_line_fault *);
 
 /*
+ * Call a function for each of some lines that event_line_print() wrote, until
+ * it fails.  ERR_CORRUPT: one cannot be read.
+ */
+typedef enum err event_line_f(void *arg, const struct event_line *);
+enum err event_line_each(struct slice lines, event_line_f *, void *arg);
+
+/*
  * Whether an event means nothing in another store: it is in a system stream, is
  * a link, or was written by a projection.
  */

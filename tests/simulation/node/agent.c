@@ -4,6 +4,7 @@
 #include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/master_file.h"
 #include "cluster-agent/membership/set_aside.h"
+#include "cluster-agent/membership/store_copy.h"
 #include "cluster-agent/transport/transport.h"
 #include "lib/config/conf.h"
 #include "store/bdb/env.h"
@@ -52,6 +53,9 @@ start_agent(struct node *n)
 	invariants_check_start(n);
 	n->last_store = p->store;
 	options.env = p->env = database_open(p->store);
+	if (options.was_copied)
+		require(
+		    store_copy_splice(p->env), "put its segments into a copy");
 	env_flush(p->env);
 	require(cluster_new(&cluster, conf), "use its settings");
 	require(cluster_start(cluster, &options), "start");

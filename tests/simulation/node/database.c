@@ -7,6 +7,7 @@
 #include "store/bdb/disk_space.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/interrupt.h"
+#include "store/bdb/segments/block_reader.h"
 #include "store/bdb/undo_log.h"
 #include "tests/simulation/node/database.h"
 #include "tests/simulation/node/store_files.h"
@@ -249,6 +250,7 @@ database_open(struct file *log)
 		    .del = delete_row,
 		    .cursor = open_cursor};
 	d->env.handle = &d->handle;
+	d->env.dir = xstrdup(DISK_MOUNT);
 	d->env.undo_log = xcalloc(1, UNDO_LOG_BYTES);
 	d->env.row_cache = row_cache_new(&d->changes);
 	d->handle.app_private = d;
@@ -273,6 +275,13 @@ sim_flush(struct env *env)
 	return ERR_OK;
 }
 REPLACE(env_flush, sim_flush);
+
+/* The model has no segments. */
+static void
+invalidate_no_block(struct env *env)
+{
+}
+REPLACE(block_reader_invalidate, invalidate_no_block);
 
 static bool
 is_disk_full(struct env *env)

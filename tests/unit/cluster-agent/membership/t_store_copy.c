@@ -13,6 +13,7 @@
 #include "cluster-agent/membership/store_copy.h"
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/files/aside_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "protocol/requests.pb-c.h"
@@ -268,6 +269,33 @@ a_crash_at_any_step_leaves_the_old_store_or_the_new(void **state)
 	    c.step > (int)(ARRAY_SIZE(old_files) + ARRAY_SIZE(new_files)));
 }
 
+/* Release 0.5 finishes such a copy without looking into that folder. */
+static void
+an_old_store_that_was_left_behind_is_set_aside(void **state)
+{
+	struct aside_list list;
+	struct fixture f;
+	char *copy, *previous, *aside;
+
+	(void)state;
+	make_old_store(&f);
+	copy = xasprintf("%s/copy", f.dir);
+	previous = xasprintf("%s/previous", copy);
+	assert_int_equal(files_make_dir(copy), 0);
+	assert_int_equal(files_make_dir(previous), 0);
+	close(files_open(previous, SEGMENT("b")));
+	assert_false(install(&f));
+	expect_old_store(&f);
+	aside_folder_list(f.dir, &list);
+	assert_int_equal(list.count, 1);
+	aside = xasprintf("%s/set-aside/%s", f.dir, list.names[0]);
+	assert_true(files_have(aside, SEGMENT("b")));
+	free(copy);
+	free(previous);
+	free(aside);
+	fixture_remove_dir(&f);
+}
+
 static void
 somebody_elses_folder_of_that_name_stays(void **state)
 {
@@ -310,6 +338,7 @@ main(void)
 	    cmocka_unit_test(a_failed_fetch_leaves_nothing),
 	    cmocka_unit_test(
 		a_crash_at_any_step_leaves_the_old_store_or_the_new),
+	    cmocka_unit_test(an_old_store_that_was_left_behind_is_set_aside),
 	    cmocka_unit_test(somebody_elses_folder_of_that_name_stays),
 	    cmocka_unit_test(
 		the_incomplete_copy_of_an_older_version_is_removed),

@@ -10,6 +10,7 @@
 
 #include "cluster-agent/raft/log.h"
 #include "cluster-agent/raft/log_record.h"
+#include "cluster-agent/raft/log_witness.h"
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/files/files.h"
@@ -377,6 +378,55 @@ the_commit_index_is_saved_with_an_entry_or_when_idle(void **state)
 }
 
 static void
+after_a_kill_only_committed_entries_are_in_doubt(void **state)
+{
+	struct disk *d = *state;
+
+	append(d, "abc");
+	raft_log_set_commit(d->log, FIRST + 1);
+	assert_int_equal(reopen(d), ERR_OK);
+	assert_int_equal(raft_log_last_in_doubt(d->log), FIRST + 1);
+}
+
+static void
+expect_all_in_doubt(struct disk *d, struct log_witness on_disk)
+{
+	const int fd = files_open(d->f.dir, "witness");
+
+	log_witness_write(fd, on_disk);
+	close(fd);
+	assert_int_equal(reopen(d), ERR_OK);
+	assert_int_equal(raft_log_last_in_doubt(d->log), raft_log_last(d->log));
+}
+
+/* The witness may have been written out before the last entry's commit. */
+static void
+after_a_reboot_all_entries_are_in_doubt(void **state)
+{
+	struct disk *d = *state;
+	struct log_witness on_disk;
+
+	append(d, "abc");
+	on_disk = log_witness_read(d->f.dir);
+	on_disk.boot++;
+	expect_all_in_doubt(d, on_disk);
+}
+
+/* The witness on the disk is of another entry at the same index. */
+static void
+after_a_power_failure_all_entries_are_in_doubt(void **state)
+{
+	struct disk *d = *state;
+	struct log_witness on_disk;
+
+	append(d, "abc");
+	on_disk = log_witness_read(d->f.dir);
+	assert_int_equal(raft_log_truncate(d->log, FIRST + 2), ERR_OK);
+	append(d, "d");
+	expect_all_in_doubt(d, on_disk);
+}
+
+static void
 an_entry_in_the_place_of_a_torn_one_is_not_committed(void **state)
 {
 	struct disk *d = *state;
@@ -604,6 +654,9 @@ main(void)
 	    LOG_TEST(an_idle_log_misses_its_last_entry),
 	    LOG_TEST(entries_that_were_removed_on_purpose_are_not_missed),
 	    LOG_TEST(the_commit_index_is_saved_with_an_entry_or_when_idle),
+	    LOG_TEST(after_a_kill_only_committed_entries_are_in_doubt),
+	    LOG_TEST(after_a_reboot_all_entries_are_in_doubt),
+	    LOG_TEST(after_a_power_failure_all_entries_are_in_doubt),
 	    LOG_TEST(an_entry_in_the_place_of_a_torn_one_is_not_committed),
 	    LOG_TEST(a_bad_entry_in_an_earlier_segment_is_damage),
 	    LOG_TEST(a_missing_segment_is_damage),

@@ -1,0 +1,56 @@
+#include "config.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <systemd/sd-id128.h>
+#include <unistd.h>
+
+#include "cluster-agent/raft/log_witness.h"
+#include "lib/alloc.h"
+#include "lib/be.h"
+#include "lib/files/data_folder.h"
+
+#define AT_INDEX  8
+#define AT_COMMIT 16
+#define AT_BOOT   24
+#define FILE_SIZE 32
+
+uint64_t
+log_witness_boot(void)
+{
+	sd_id128_t id;
+
+	return sd_id128_get_boot(&id) < 0 ? 0 : be_get64(id.bytes);
+}
+
+struct log_witness
+log_witness_read(const char *folder)
+{
+	char *path = xasprintf("%s/" DATA_RAFT_WITNESS, folder);
+	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+	struct log_witness w = {0};
+	unsigned char raw[FILE_SIZE];
+
+	free(path);
+	if (fd < 0)
+		return w;
+	if (pread(fd, raw, sizeof(raw), 0) == FILE_SIZE)
+		w = (struct log_witness){be_get64(raw),
+		    be_get64(raw + AT_INDEX), be_get64(raw + AT_COMMIT),
+		    be_get64(raw + AT_BOOT)};
+	close(fd);
+	return w;
+}
+
+void
+log_witness_write(int fd, struct log_witness w)
+{
+	unsigned char raw[FILE_SIZE];
+
+	be_put64(raw, w.digest);
+	be_put64(raw + AT_INDEX, w.index);
+	be_put64(raw + AT_COMMIT, w.commit);
+	be_put64(raw + AT_BOOT, w.boot);
+	if (pwrite(fd, raw, sizeof(raw), 0) != FILE_SIZE)
+		return; /* the next start assumes a power failure */
+}
