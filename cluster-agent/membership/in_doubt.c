@@ -25,10 +25,10 @@
 #include "store/maintenance/export/comparison.h"
 #include "store/maintenance/export/event_line.h"
 
-#define REASON                                                        \
-	"the cluster went on without these events, from just before " \
-	"a power failure, reboot or upgrade; they were never "        \
-	"acknowledged, unless another member has lost writes too"
+#define REASON                                                               \
+	"the cluster lacks events that this node wrote just before a power " \
+	"failure or its upgrade; those were never acknowledged, unless "     \
+	"another member has lost writes too"
 
 #define NAME_SIZE 96
 

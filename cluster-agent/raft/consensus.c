@@ -1350,6 +1350,8 @@ void
 consensus_halt(struct consensus *c)
 {
 	mutex_lock(&c->mutex);
+	if (!c->is_halted)
+		raft_log_note_stop(c->log);
 	c->is_halted = true;
 	core_finish_steps(c);
 	mutex_unlock(&c->mutex);

@@ -279,7 +279,7 @@ find_last_in_doubt(const struct raft_log *l)
 				 end = describe_end(l);
 
 	return w.index == end.index && w.digest == end.digest &&
-		       w.boot == end.boot
+		       (w.boot == end.boot || w.boot == LOG_WITNESS_FINAL)
 		   ? MIN(w.commit, end.index)
 		   : end.index;
 }
@@ -575,6 +575,13 @@ raft_log_set_commit(struct raft_log *l, uint64_t index)
 	if (index <= l->commit)
 		return;
 	l->commit = MIN(index, raft_log_last(l));
+	update_witness(l);
+}
+
+void
+raft_log_note_stop(struct raft_log *l)
+{
+	l->boot = LOG_WITNESS_FINAL;
 	update_witness(l);
 }
 

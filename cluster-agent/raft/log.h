@@ -82,9 +82,12 @@ uint64_t raft_log_commit(const struct raft_log *);
 
 /*
  * The last entry that the node may have known to be committed before the log
- * was opened.  After a reboot or a power failure, that is the last one then.
+ * was opened.  If the machine went down under it, that is the log's last one.
  */
 uint64_t raft_log_last_in_doubt(const struct raft_log *);
+
+/* Note that nothing more is appended or committed until the log is reopened. */
+void raft_log_note_stop(struct raft_log *);
 
 /*
  * Call it at short intervals.  Once entries have stopped coming, it writes down

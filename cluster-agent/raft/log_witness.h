@@ -9,8 +9,9 @@
  *   digest 8 | index 8 of the last entry | commit 8 | boot 8
  *
  * The kernel may have written it out between an entry and its commit, so after
- * a reboot it proves nothing.  Within one boot, it shows a disk that was
- * detached.  A failure to write it, like damage, looks like a power failure.
+ * a reboot it proves nothing, unless the node had stopped.  Within one boot, it
+ * shows a disk that was detached.  A failure to write it, like damage, looks
+ * like a power failure.
  */
 #ifndef CLUSTER_AGENT_RAFT_LOG_WITNESS_H
 #define CLUSTER_AGENT_RAFT_LOG_WITNESS_H
@@ -20,8 +21,11 @@
 struct log_witness {
 	uint64_t digest, index; /* of the log's last entry */
 	uint64_t commit;
-	uint64_t boot; /* from log_witness_boot() */
+	uint64_t boot; /* from log_witness_boot(), or else: */
 };
+
+/* The node has stopped, so this witness is final, and holds in any boot. */
+#define LOG_WITNESS_FINAL UINT64_MAX
 
 /* A number that is new at each boot of the machine; 0 if /proc is hidden. */
 uint64_t log_witness_boot(void);

@@ -412,6 +412,21 @@ after_a_reboot_all_entries_are_in_doubt(void **state)
 	expect_all_in_doubt(d, on_disk);
 }
 
+static void
+a_stop_leaves_a_witness_that_holds_in_any_boot(void **state)
+{
+	struct disk *d = *state;
+
+	append(d, "abc");
+	raft_log_set_commit(d->log, FIRST + 1);
+	raft_log_note_stop(d->log);
+	assert_int_equal(log_witness_read(d->f.dir).boot, LOG_WITNESS_FINAL);
+	assert_int_equal(reopen(d), ERR_OK);
+	assert_int_equal(raft_log_last_in_doubt(d->log), FIRST + 1);
+	append(d, "d");
+	assert_int_equal(log_witness_read(d->f.dir).boot, log_witness_boot());
+}
+
 /* The witness on the disk is of another entry at the same index. */
 static void
 after_a_power_failure_all_entries_are_in_doubt(void **state)
@@ -656,6 +671,7 @@ main(void)
 	    LOG_TEST(the_commit_index_is_saved_with_an_entry_or_when_idle),
 	    LOG_TEST(after_a_kill_only_committed_entries_are_in_doubt),
 	    LOG_TEST(after_a_reboot_all_entries_are_in_doubt),
+	    LOG_TEST(a_stop_leaves_a_witness_that_holds_in_any_boot),
 	    LOG_TEST(after_a_power_failure_all_entries_are_in_doubt),
 	    LOG_TEST(an_entry_in_the_place_of_a_torn_one_is_not_committed),
 	    LOG_TEST(a_bad_entry_in_an_earlier_segment_is_damage),
