@@ -2,7 +2,8 @@
 killed; and what is left of their answers when the power fails.
 
 Nobody is told that an answer was heard.  But who has room for one message gets the
-next only when the one before is answered for, or its time is up.
+next only when the one before is answered for, or its time is up.  That proves
+nothing for a message that was redelivered: its earlier holder may answer late.
 
 RILL_KILLS, RILL_MESSAGES and RILL_SEED are as in test_groups.py.
 """
@@ -64,17 +65,19 @@ class Consumer(Client):
     def consume(self, consumer):
         self.last = None  # the message answered for, if that is not heard yet
         since = time.monotonic()  # the next message is handed out after that
+        own_until = 0  # until then, only this consumer's answer frees its last one
         while not self.stopping.is_set():
             message, = consumer.take()
             now = time.monotonic()
-            self.heard(now, now - since < TIMEOUT_SECONDS)
+            self.heard(now, now < own_until)
             key = (message.event.stream.name.decode(), message.event.number)
             self.times.append(now)
             self.readings.append(Reading(since, now, [key]))
+            own_until = since + TIMEOUT_SECONDS if message.retries == 0 else 0
             if not self.answer(consumer, message, key):
                 return
-            if time.monotonic() - since < TIMEOUT_SECONDS:
-                since = time.monotonic()
+            if now < own_until:
+                since = now
 
     def heard(self, now, is_certain):
         """The answer before this message."""
