@@ -272,25 +272,6 @@ describe_end(const struct raft_log *l)
 	    raft_log_head(l, last).digest, last, l->commit, l->boot};
 }
 
-static uint64_t
-find_last_in_doubt(const struct raft_log *l)
-{
-	const struct log_witness w = log_witness_read(l->folder),
-				 end = describe_end(l);
-
-	return w.index == end.index && w.digest == end.digest &&
-		       (w.boot == end.boot || w.boot == LOG_WITNESS_FINAL)
-		   ? MIN(w.commit, end.index)
-		   : end.index;
-}
-
-static void
-update_witness(const struct raft_log *l)
-{
-	if (l->witness_fd >= 0)
-		log_witness_write(l->witness_fd, describe_end(l));
-}
-
 /* While scanning: forget the entries so far, which the tables have. */
 static void
 restart_at(struct raft_log *l, uint64_t index)
@@ -357,7 +338,8 @@ scan_segments(struct raft_log *l, uint64_t applied, enum log_scan_result *end)
 	l->saved = log_progress_read(l->folder);
 	raft_log_set_commit(l, l->saved.commit);
 	l->flushed = raft_log_last(l);
-	l->last_in_doubt = find_last_in_doubt(l);
+	l->last_in_doubt =
+	    log_witness_last_in_doubt(l->folder, describe_end(l));
 	l->is_damaged =
 	    *end == LOG_SCAN_DAMAGED || l->saved.flushed > raft_log_last(l);
 	if (!l->is_damaged)
@@ -575,14 +557,14 @@ raft_log_set_commit(struct raft_log *l, uint64_t index)
 	if (index <= l->commit)
 		return;
 	l->commit = MIN(index, raft_log_last(l));
-	update_witness(l);
+	log_witness_write(l->witness_fd, describe_end(l));
 }
 
 void
 raft_log_note_stop(struct raft_log *l)
 {
 	l->boot = LOG_WITNESS_FINAL;
-	update_witness(l);
+	log_witness_write(l->witness_fd, describe_end(l));
 }
 
 uint64_t
@@ -680,7 +662,7 @@ raft_log_append(struct raft_log *l, const struct log_entry *entry)
 	if ((n = pwrite(l->fd, b->p, b->n, (off_t)r.offset)) != (ssize_t)b->n)
 		return fail_log(l, n < 0 ? errno : ENOSPC);
 	add_slot(l, last_segment(l), &r);
-	update_witness(l);
+	log_witness_write(l->witness_fd, describe_end(l));
 	l->has_appended = true;
 	return ERR_OK;
 }

@@ -1,7 +1,9 @@
 #include "config.h"
 
 #include <fcntl.h>
+#include <stdbool.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <systemd/sd-id128.h>
 #include <unistd.h>
 
@@ -42,6 +44,17 @@ log_witness_read(const char *folder)
 	return w;
 }
 
+uint64_t
+log_witness_last_in_doubt(const char *folder, struct log_witness end)
+{
+	const struct log_witness w = log_witness_read(folder);
+	const bool is_intact =
+	    w.index == end.index && w.digest == end.digest &&
+	    (w.boot == end.boot || w.boot == LOG_WITNESS_FINAL);
+
+	return is_intact ? MIN(w.commit, end.index) : end.index;
+}
+
 void
 log_witness_write(int fd, struct log_witness w)
 {
@@ -51,6 +64,6 @@ log_witness_write(int fd, struct log_witness w)
 	be_put64(raw + AT_INDEX, w.index);
 	be_put64(raw + AT_COMMIT, w.commit);
 	be_put64(raw + AT_BOOT, w.boot);
-	if (pwrite(fd, raw, sizeof(raw), 0) != FILE_SIZE)
+	if (fd >= 0 && pwrite(fd, raw, sizeof(raw), 0) != FILE_SIZE)
 		return; /* the next start assumes a power failure */
 }

@@ -33,7 +33,13 @@ uint64_t log_witness_boot(void);
 /* All zero if the file is missing or short. */
 struct log_witness log_witness_read(const char *folder);
 
-/* Write to the open file. */
+/*
+ * The last entry that may have been known to be committed, in a log that ends
+ * as this says.
+ */
+uint64_t log_witness_last_in_doubt(const char *folder, struct log_witness end);
+
+/* Write to the open file, unless fd is -1. */
 void log_witness_write(int fd, struct log_witness);
 
 #endif
