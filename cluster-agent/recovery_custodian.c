@@ -43,6 +43,7 @@
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/maintenance/convert/convert.h"
+#include "store/maintenance/repair/install.h"
 #include "store/maintenance/stray_segments.h"
 #include "store/process/custody.h"
 #include "store/process/role.h"
@@ -228,6 +229,23 @@ settle_segments(struct custodian *c)
 	return ERR_RECOVERY;
 }
 
+static enum err
+finish_repair(const char *dir)
+{
+	char aside[SET_ASIDE_NAME_SIZE];
+	const int error = repair_install_finish(dir, aside);
+
+	if (error != 0)
+		log_error("store", "%s: cannot finish a repair: %s", dir,
+		    strerror(error));
+	else if (aside[0] != '\0')
+		log_warn("store",
+		    "finished a repair that was interrupted; see "
+		    "%s/" DATA_SET_ASIDE_FOLDER "/%s/" REPAIR_REPORT_FILE,
+		    dir, aside);
+	return error == 0 ? ERR_OK : ERR_IO;
+}
+
 /* Recover, and make what a new store lacks.  Nobody else is inside. */
 static enum err
 recover_store(struct custodian *c)
@@ -239,7 +257,8 @@ recover_store(struct custodian *c)
 	int64_t start = clock_mono_ms();
 	enum err e;
 
-	if ((e = set_aside_finish(o.dir)) != ERR_OK)
+	if ((e = finish_repair(o.dir)) != ERR_OK ||
+	    (e = set_aside_finish(o.dir)) != ERR_OK)
 		return e;
 	if (c->cluster == NULL &&
 	    (e = self_restore_if_empty(c->conf)) == ERR_UNAVAILABLE)
@@ -517,17 +536,17 @@ advise(const struct conf *conf)
 	if (conf->cluster == NULL)
 		log_error("agent",
 		    "the store cannot be recovered; if this persists, stop the "
-		    "agent, run `mv %s %s.failed`, and restore a backup with "
-		    "`rillctl restore FOLDER`. Keep that folder: it may have "
-		    "events that the backup lacks",
-		    conf->data, conf->data);
+		    "node and run `rillctl repair --data %s`, which says what "
+		    "is lost before it changes anything",
+		    conf->data);
 	else
 		log_error("agent",
 		    "the store cannot be recovered; if this persists and all "
 		    "other nodes are up and in the cluster, stop the agent, "
 		    "run `mv %s %s.failed`, and start it again: it will copy "
-		    "the store from them",
-		    conf->data, conf->data);
+		    "the store from them. If no other node has the events, run "
+		    "`rillctl repair --data %s`",
+		    conf->data, conf->data, conf->data);
 }
 
 int

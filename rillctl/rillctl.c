@@ -102,7 +102,7 @@ need_of(const struct ctl_command *c)
 		return CTL_DATA_NOTHING;
 	if (c->run == ctl_status || c->run == ctl_verify ||
 	    c->run == ctl_backup || c->run == ctl_export ||
-	    c->run == ctl_set_aside)
+	    c->run == ctl_set_aside || c->run == ctl_repair)
 		return CTL_DATA_STORE;
 	return CTL_DATA_SETTINGS;
 }
@@ -124,7 +124,8 @@ run_locally(const struct ctl_command *c, struct ctl_args *args)
 	int status;
 	enum err e;
 
-	args->works_offline = c->run == ctl_verify || (c->takes & TAKES_BACKUP);
+	args->works_offline = c->run == ctl_verify || c->run == ctl_repair ||
+			      (c->takes & TAKES_BACKUP);
 	args->needs_no_node = needs_no_node(c, args);
 	e = ctl_local_node_read(&conf, args, need_of(c));
 	if (e == ERR_UNAVAILABLE && c->run_remote != NULL)

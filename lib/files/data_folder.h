@@ -80,6 +80,9 @@
 #define DATA_CONVERT_FOLDER   "converting"
 #define DATA_CONVERT_VERIFIED "verified" /* in it: the old files may go */
 
+/* Where a damaged store is repaired. */
+#define DATA_REPAIR_FOLDER "repairing"
+
 /* A continuous backup. */
 #define DATA_JOURNAL_FOLDER  "journal"
 #define DATA_JOURNAL_GAP     "journal-gap"

@@ -47,7 +47,8 @@ static const struct {
 #define STAGING_FOLDERS                                                       \
 	"*/@(" DATA_COPY_FOLDER "|" DATA_CONVERT_FOLDER                       \
 	"|" DATA_DOWNLOAD_FOLDER "|" DATA_RESTORE_FOLDER "|" DATA_MOVE_FOLDER \
-	"?(" DATA_REMOVED_SUFFIX ")/*|" DATA_DRILL_PREFIX "*)"
+	"?(" DATA_REMOVED_SUFFIX ")/*|" DATA_REPAIR_FOLDER                    \
+	"/*|" DATA_DRILL_PREFIX "*)"
 
 /* What a permit covers.  A condition that is NULL always holds. */
 static const struct permit_terms {

@@ -28,6 +28,7 @@ node_folder_has_store(const char *folder)
 	return (files_have(folder, DATA_COUNTERS) &&
 		   files_have(folder, DATA_STREAMS)) ||
 	       files_have(folder, DATA_CONVERT_FOLDER) ||
+	       files_have(folder, DATA_REPAIR_FOLDER) ||
 	       files_have(folder, DATA_FLUSHED) ||
 	       node_folder_has_segments(folder);
 }

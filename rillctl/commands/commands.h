@@ -125,6 +125,7 @@ int ctl_backup(const struct ctl_args *);
 int ctl_backup_remote(struct ctl_remote *);
 
 /* EX_DATAERR: the backup is damaged. */
+int ctl_repair(const struct ctl_args *);
 int ctl_restore(const struct ctl_args *);
 
 /* For a continuous backup.  EX_NOPERM: wrong credentials, or a wrong key. */

@@ -187,6 +187,8 @@ const struct ctl_command ctl_syntax_commands[] = {
 	LOCAL, ctl_forget, NULL},
     {"verify", NULL, "", "check the store, running or not", LOCAL, ctl_verify,
 	NULL},
+    {"repair", NULL, "[BACKUP]...", "save what a damaged store still has",
+	LOCAL | TAKES_REPAIR | TAKES_FORCE, ctl_repair, NULL},
     {"restore", NULL, "DIR", "restore a backup, from a folder or a URL",
 	LOCAL | TAKES_TO | TAKES_BACKUP | TAKES_MOMENT, ctl_restore, NULL},
     {"export", NULL, "[FILE]", "write events as JSON, or --rows for SQL",

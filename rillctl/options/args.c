@@ -39,7 +39,8 @@ const struct ctl_option ctl_args_options[] = {
 	"trust the certificate authorities in FILE"},
     {"cert", "FILE", TEXT(cert), TAKES_URL | TAKES_LOGIN,
 	"sign in with the PEM certificate in FILE"},
-    {"key", "FILE", TEXT(key), TAKES_URL | TAKES_LOGIN | TAKES_BACKUP,
+    {"key", "FILE", TEXT(key),
+	TAKES_URL | TAKES_LOGIN | TAKES_BACKUP | TAKES_REPAIR,
 	"the certificate's private key (default: in its file);\n"
 	"a continuous backup's key (default: backup_key_file)"},
     {"config", "FILE", TEXT(config), TAKES_CONFIG | TAKES_URL,
@@ -140,9 +141,9 @@ const struct ctl_option ctl_args_options[] = {
 	"copy nothing; translate an event number on the source,\n"
 	"such as '$ce-order/1234' or '$all/56789', to this node's"},
     {"dry-run", NULL, FLAG(dry_run),
-	TAKES_CHOICE | TAKES_ERASURE | TAKES_MOMENT,
+	TAKES_CHOICE | TAKES_ERASURE | TAKES_MOMENT | TAKES_REPAIR,
 	"write nothing; report what would be erased or restored,\n"
-	"or what migrate could not copy"},
+	"or what migrate could not copy, or repair not save"},
     {"to", "DIR", TEXT(to), TAKES_TO,
 	"restore into this data folder; drill below it"},
     {"timeline", "N", TEXT(timeline), TAKES_MOMENT,
@@ -159,7 +160,7 @@ const struct ctl_option ctl_args_options[] = {
 	"even if they have events that the cluster lacks"},
     {"force", NULL, FLAG(force), TAKES_FORCE,
 	"for rebuild-cluster, make this store the cluster's;\n"
-	"otherwise delete it even if events are lost with it"},
+	"otherwise go on even if events are lost"},
     {"append", NULL, FLAG(append), TAKES_APPEND,
 	"give each event the next number of its stream"},
     {"help", NULL, FLAG(help), 0, "print this help and exit"},

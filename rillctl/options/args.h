@@ -46,6 +46,7 @@
 #define TAKES_MOMENT    (1u << 30)
 #define TAKES_SUBJECT   (1u << 31) /* whose rights are explained */
 #define TAKES_ROWS      (UINT64_C(1) << 32)
+#define TAKES_REPAIR    (UINT64_C(1) << 33)
 
 #define CTL_ARGS_STREAMS 256 /* how often --stream can be given */
 

@@ -57,7 +57,7 @@ policies_mode_of(const struct event *ev)
 	struct json_value v;
 	struct json_iter it;
 
-	if (ev->data.n > POLICY_RULES_MAX_BYTES)
+	if (ev->data.n > POLICY_RULES_MAX_BYTES || (ev->flags & EVENT_LOST))
 		return POLICIES_ADMINS_ONLY;
 	if (!slice_is(ev->type, POLICIES_MODE_TYPE) ||
 	    !json_parse(&v, ev->data, NULL))
@@ -134,17 +134,19 @@ apply_mode(struct search *p, const struct event *ev)
 	return mode != POLICIES_UNSET;
 }
 
-/* One that is too large may be valid, and stricter than those before it. */
+/* One that is lost or too large may be stricter than those before it. */
 static bool
 apply_document(struct search *p, const struct event *ev)
 {
+	const bool is_lost = (ev->flags & EVENT_LOST) != 0;
 	const char *why;
 
-	if (!slice_is(ev->type, POLICIES_TYPE))
+	if (!slice_is(ev->type, POLICIES_TYPE) && !is_lost)
 		return false;
 	p->has_policy = true;
 	p->rules = policy_rules_parse(ev->data, &why);
-	return p->rules != NULL || ev->data.n > POLICY_RULES_MAX_BYTES;
+	return p->rules != NULL || is_lost ||
+	       ev->data.n > POLICY_RULES_MAX_BYTES;
 }
 
 static enum err

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <pthread.h>
 #include <zstd.h>
 #include <zstd_errors.h>
@@ -113,6 +114,25 @@ block_pack(struct buf *packed, struct slice records)
 		return ERR_NO_MEMORY;
 	buf_end(packed, room + n);
 	return ERR_OK;
+}
+
+bool
+block_find_packed(struct slice bytes, struct slice *packed)
+{
+	const uint32_t magic = htole32(ZSTD_MAGICNUMBER);
+	const char *at;
+	size_t n;
+
+	while ((at = memmem(bytes.p, bytes.n, &magic, sizeof(magic))) != NULL) {
+		bytes = slice_from(bytes, (size_t)(at - bytes.p));
+		n = ZSTD_findFrameCompressedSize(bytes.p, bytes.n);
+		if (!ZSTD_isError(n)) {
+			*packed = slice(at, n);
+			return true;
+		}
+		bytes = slice_from(bytes, 1);
+	}
+	return false;
 }
 
 uint64_t

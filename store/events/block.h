@@ -57,6 +57,9 @@ bool block_next(struct slice *rest, struct block_record *);
 /* Add the packed form of some records to a buf.  ERR_NO_MEMORY. */
 enum err block_pack(struct buf *packed, struct slice records);
 
+/* Find the first of some bytes that look like a packed block.  False: none. */
+bool block_find_packed(struct slice bytes, struct slice *packed);
+
 /* How long a packed block says that its records are, which may be anything. */
 uint64_t block_unpacked_bytes(struct slice packed);
 

@@ -58,6 +58,9 @@ struct buf;
 /* Its data and metadata are gone: see store/write/erasure.h. */
 #define EVENT_ERASED 64u
 
+/* It stands for events that a repair has given up, and has no data. */
+#define EVENT_LOST 128u
+
 struct event {
 	int64_t number;
 	uint64_t position;

@@ -51,7 +51,8 @@ struct verify_indexes {
 	struct sum pending[SUMS];  /* expected, with this try */
 	struct number_set present; /* their positions */
 	struct number_set special; /* of those that is_special() is true of */
-	uint64_t known_end;        /* the sets have all below this position */
+	struct number_set lost; /* of markers, whose entries are not checked */
+	uint64_t known_end;     /* the sets have all below this position */
 	uint64_t max_set_bytes;
 	struct buf text;
 
@@ -232,9 +233,11 @@ verify_indexes_begin(struct verify_indexes *c, struct txn *tx)
 enum err
 verify_indexes_expect(struct verify_indexes *c, const struct indexing_event *ie)
 {
-	enum err e = note_position(c, ie->event);
+	enum err e;
 
-	if (e == ERR_OK)
+	if (ie->event->flags & EVENT_LOST)
+		return number_set_add(&c->lost, ie->event->position);
+	if ((e = note_position(c, ie->event)) == ERR_OK)
 		e = expect_postings(c, ie);
 	return e == ERR_OK ? expect_entries(c, ie) : e;
 }
@@ -332,7 +335,8 @@ check_counts(const struct verify_indexes *c, const struct index_rule *rule,
 	struct all_row row;
 	enum err e;
 
-	if (!is_checked(c, entry, true))
+	if (!is_checked(c, entry, true) ||
+	    number_set_has(&c->lost, entry->position))
 		return ERR_NO_EVENT;
 	if (entry->position < c->known_end &&
 	    !number_set_has(&c->special, entry->position))
@@ -533,6 +537,7 @@ verify_indexes_free(struct verify_indexes **cp)
 	*cp = NULL;
 	number_set_fini(&c->present);
 	number_set_fini(&c->special);
+	number_set_fini(&c->lost);
 	user_indexes_release(&c->user.indexes);
 	buf_fini(&c->text);
 	free(c);

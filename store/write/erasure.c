@@ -61,7 +61,7 @@ erasure_is_done(struct slice stream, const struct event *ev)
 	struct slice reason;
 
 	if (!derived_name_is_parked(stream))
-		return (ev->flags & EVENT_ERASED) != 0;
+		return (ev->flags & (EVENT_ERASED | EVENT_LOST)) != 0;
 	reason = find_reason(ev);
 	return reason.n == 0 || slice_is(reason, "\"" ERASURE_REASON "\"");
 }

@@ -5,6 +5,7 @@
 
 #include "lib/clock.h"
 #include "store/access/defaults.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/upkeep/backup_rows.h"
@@ -345,6 +346,81 @@ absorb_gap(
 	gap->from = MIN(gap->from, other.from);
 	gap->to = MAX(gap->to, other.to);
 	return tbl_events_delete(tx, stream_id, other.to);
+}
+
+/* Give a gap these numbers, if there are any, and those of the gap behind. */
+static enum err
+insert_gap(struct txn *tx, uint64_t stream_id, struct events_gap gap)
+{
+	enum err e;
+
+	if (gap.from > gap.to)
+		return ERR_OK;
+	e = absorb_gap(tx, stream_id, gap.to + 1, &gap);
+	return e == ERR_OK ? tbl_events_insert_gap(tx, stream_id, &gap) : e;
+}
+
+static enum err
+make_room_for(struct txn *tx, struct stream_record *r, int64_t number)
+{
+	struct events_gap around = {r->last + 1, number};
+	enum err e;
+
+	if (number > r->last) {
+		r->forgotten += (uint64_t)(number - r->last);
+		r->last = number;
+	} else if (number < r->first) {
+		around = (struct events_gap){number, r->first - 1};
+		r->first = number;
+	} else if ((e = tbl_events_find_gap(tx, r->id, number, &around)) !=
+		       ERR_OK ||
+		   (e = tbl_events_delete(tx, r->id, around.to)) != ERR_OK) {
+		return e == ERR_NO_EVENT ? ERR_TAKEN : e;
+	}
+	e = insert_gap(tx, r->id, (struct events_gap){around.from, number - 1});
+	return e == ERR_OK ? insert_gap(tx, r->id,
+				 (struct events_gap){number + 1, around.to})
+			   : e;
+}
+
+enum err
+rows_relist(struct rows *rs, struct target *t, const struct event *ev)
+{
+	struct stream_record *r = &t->record;
+	struct new_event id = {.id = ev->id};
+	enum err e = ERR_OK;
+
+	if (ev->number == EVENT_NUMBER_TOMB) {
+		r->is_deleted = true;
+	} else {
+		e = make_room_for(rs->tx, r, ev->number);
+		r->forgotten--;
+	}
+	r->bytes += event_record_size(ev);
+	if (e == ERR_OK)
+		e = tbl_events_relist(
+		    rs->tx, &(struct all_row){ev->position, r->id, ev->number});
+	return e == ERR_OK ? add_id(rs->tx, r,
+				 &(struct rows_event){
+				     .event = &id, .number = ev->number})
+			   : e;
+}
+
+enum err
+rows_reindex_next(struct rows *rs)
+{
+	struct block_record r;
+	struct event ev;
+	enum err e = event_log_next(rs->tx, rs->next.position, &r);
+
+	if (e != ERR_OK || (e = event_decode(&ev, r.event)) != ERR_OK)
+		return e;
+	ev.number = r.number;
+	if (rs->has_times)
+		time_runs_add(&rs->times, ev.position, ev.created);
+	rs->next.position = ev.position + 1;
+	return indexing_add(
+	    rs->indexing, &(struct indexing_event){r.stream, r.stream_id, &ev});
 }
 
 enum err

@@ -78,6 +78,19 @@ struct rows_event {
 enum err rows_add(struct rows *, struct target *, const struct rows_event *);
 
 /*
+ * For a repair: make an event that is in $all a part of its stream, which lacks
+ * its number.  Other numbers that the stream then lacks are gaps.  Neither the
+ * counters nor the indexes change.
+ */
+enum err rows_relist(struct rows *, struct target *, const struct event *);
+
+/*
+ * Likewise: index the first event from the next position on, as if it were
+ * being added.  ERR_NO_EVENT: there is none.
+ */
+enum err rows_reindex_next(struct rows *);
+
+/*
  * Write what is left of an event that is erased, and take it out of the indexes
  * that its data and metadata had put it in; indexing is set.  ERR_NO_MEMORY,
  * ERR_CORRUPT.

@@ -112,19 +112,38 @@ flush_mark_log(struct env *env)
 	env->handle->log_printf(env->handle, NULL, PREFIX "%016" PRIx64, lsn);
 }
 
+#define WORDS (sizeof(struct flush_mark) / sizeof(uint64_t))
+
+/* They stay as they are if the file cannot be read. */
+static void
+load_words(const char *dir, uint64_t words[WORDS])
+{
+	char *path = xasprintf("%s/" DATA_FLUSHED, dir);
+	struct buf file = {.limit = sizeof(struct flush_mark)};
+
+	if (files_load(path, &file) == 0 && !buf_failed(&file) &&
+	    file.n == file.limit)
+		memcpy(words, file.p, file.n);
+	buf_fini(&file);
+	free(path);
+}
+
 uint64_t
 flush_mark_read(const char *dir)
 {
-	char *path = xasprintf("%s/" DATA_FLUSHED, dir);
-	uint64_t words[sizeof(struct flush_mark) / sizeof(uint64_t)] = {0};
-	struct buf file = {.limit = sizeof(words)};
+	uint64_t words[WORDS] = {0};
 
-	if (files_load(path, &file) == 0 && !buf_failed(&file) &&
-	    file.n == sizeof(words))
-		memcpy(words, file.p, sizeof(words));
-	buf_fini(&file);
-	free(path);
+	load_words(dir, words);
 	return lower_lsn(words[0], words[1]);
+}
+
+uint64_t
+flush_mark_read_events(const char *dir)
+{
+	uint64_t words[WORDS] = {0};
+
+	load_words(dir, words);
+	return words[3] == ~words[2] ? words[2] : 0;
 }
 
 uint64_t

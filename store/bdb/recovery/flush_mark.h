@@ -47,6 +47,9 @@ void flush_mark_log(struct env *);
 /* The LSN in the file; 0 if that is missing or damaged. */
 uint64_t flush_mark_read(const char *dir);
 
+/* Likewise its count of events: see below. */
+uint64_t flush_mark_read_events(const char *dir);
+
 /* The LSN in the body of one of the log's debug records; 0 if it has none. */
 uint64_t flush_mark_parse(struct slice record);
 

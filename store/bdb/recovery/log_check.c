@@ -134,18 +134,37 @@ struct log_window {
 	size_t n;
 };
 
+/* Whether a valid record begins these n bytes. */
+static bool
+begins_with_record(const unsigned char *head, size_t n)
+{
+	const uint32_t length =
+	    n < HEAD_BYTES ? 0 : checksum_field(head, RECORD_LENGTH);
+
+	return length > HEAD_BYTES && length <= n &&
+	       checksum_add(0, head + HEAD_BYTES, length - HEAD_BYTES) ==
+		   expected_sum(head);
+}
+
 static bool
 is_valid_record(const struct log_window *w, size_t at)
 {
-	const unsigned char *head = w->bytes + at;
-	uint32_t length;
+	return begins_with_record(w->bytes + at, w->n - at);
+}
 
-	if (w->n - at < HEAD_BYTES)
-		return false;
-	length = checksum_field(head, RECORD_LENGTH);
-	return length > HEAD_BYTES && length <= w->n - at &&
-	       checksum_add(0, head + HEAD_BYTES, length - HEAD_BYTES) ==
-		   expected_sum(head);
+/* A file's first record names the last one of the file before. */
+size_t
+log_check_record_bytes(struct slice file, size_t at)
+{
+	const unsigned char *head = (const unsigned char *)file.p + at;
+	const size_t n = MIN(file.n - at, WINDOW_BYTES);
+	const uint32_t before =
+	    n < HEAD_BYTES ? 0 : checksum_field(head, RECORD_BEFORE);
+
+	if (at > 0 && (before >= at || at - before > WINDOW_BYTES))
+		return 0;
+	return begins_with_record(head, n) ? checksum_field(head, RECORD_LENGTH)
+					   : 0;
 }
 
 /* Whether there are only zeros from this byte to the end of its sector. */

@@ -22,6 +22,7 @@
 #include <stdint.h>
 
 #include "lib/err.h"
+#include "lib/slice.h"
 
 #define LOG_CHECK_HEAD_BYTES  12 /* of a record */
 #define LOG_CHECK_START_BYTES 24
@@ -51,6 +52,9 @@ struct log_check {
  * next file's first record shows it; for the last file, compare end.
  */
 bool log_check_records(struct log_check *, const void *bytes, size_t n);
+
+/* The length of a valid record at this offset of a file; 0: none is there. */
+size_t log_check_record_bytes(struct slice file, size_t at);
 
 /*
  * Check that the log in dir, which nobody is writing, ends with its last record

@@ -37,7 +37,7 @@ enum err event_log_previous(struct txn *, uint64_t end, struct block_record *);
  */
 enum err event_log_begin_flush(struct txn *);
 
-/* The rest is for store/bdb, which keeps the other tables in step. */
+/* The rest is for those who keep the other tables in step. */
 
 /*
  * Add a copy of an event at the end.  It is written with those that follow it,

@@ -12,23 +12,36 @@
 #define MAX_HEAD_BYTES (FIELDS * VARINT_MOST)
 
 static enum err
-decode_row(const struct tbl_cursor *c, struct open_row *row, bool is_whole)
+decode_value(struct open_row *row, struct slice rest, bool is_whole)
 {
 	uint64_t *const fields[FIELDS] = {&row->first, &row->bytes_before,
 	    &row->events_before, &row->events, &row->tail_bytes,
 	    &row->tail_first, &row->bytes};
-	struct slice rest = tbl_cursor_value(c);
 	size_t i;
 
 	for (i = 0; i < FIELDS; i++)
 		if (!varint_take(&rest, fields[i]))
 			return ERR_CORRUPT;
-	if (tbl_number_read(tbl_cursor_key(c), &row->last) != ERR_OK ||
-	    row->first > row->last || row->last >= EVENT_POSITION_END ||
-	    (is_whole && rest.n != row->bytes))
+	if (is_whole && rest.n != row->bytes)
 		return ERR_CORRUPT;
 	row->records = is_whole ? rest : slice("", 0);
 	row->unpacked = slice("", 0);
+	return ERR_OK;
+}
+
+enum err
+tbl_open_segment_decode(struct open_row *row, struct slice value)
+{
+	return decode_value(row, value, true);
+}
+
+static enum err
+decode_row(const struct tbl_cursor *c, struct open_row *row, bool is_whole)
+{
+	if (decode_value(row, tbl_cursor_value(c), is_whole) != ERR_OK ||
+	    tbl_number_read(tbl_cursor_key(c), &row->last) != ERR_OK ||
+	    row->first > row->last || row->last >= EVENT_POSITION_END)
+		return ERR_CORRUPT;
 	return ERR_OK;
 }
 

@@ -41,6 +41,9 @@ enum err tbl_open_segment_find(
 /* The same for the last row, without its records. */
 enum err tbl_open_segment_last(struct txn *, struct open_row *);
 
+/* All but last, from a row's value, into which it points.  ERR_CORRUPT. */
+enum err tbl_open_segment_decode(struct open_row *, struct slice value);
+
 /* Its member bytes is ignored.  ERR_NO_MEMORY. */
 enum err tbl_open_segment_put(struct txn *, const struct open_row *);
 

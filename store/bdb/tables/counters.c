@@ -26,6 +26,30 @@
 #define SIZE         36
 
 static enum err
+decode_counters(struct counters *c, const unsigned char *raw, size_t n)
+{
+	if ((n != AT_FLOOR && n != SIZE) ||
+	    be_get32(raw + AT_LAYOUT) != COUNTERS_LAYOUT)
+		return ERR_CORRUPT;
+	c->position = be_get64(raw + AT_POSITION);
+	c->stream_id = be_get64(raw + AT_STREAM_ID);
+	c->removed = be_get64(raw + AT_REMOVED);
+	c->floor = n == SIZE ? be_get64(raw + AT_FLOOR) : 0;
+	return ERR_OK;
+}
+
+enum err
+tbl_counters_decode(
+    struct counters *c, uint64_t *skipped, struct slice key, struct slice value)
+{
+	const unsigned char *raw = (const unsigned char *)value.p;
+
+	if (slice_is(key, SKIPPED_KEY) && value.n == sizeof(*skipped))
+		*skipped = be_get64(raw);
+	return slice_is(key, KEY) ? decode_counters(c, raw, value.n) : ERR_OK;
+}
+
+static enum err
 read_row(struct txn *tx, struct counters *c, bool for_update)
 {
 	unsigned char raw[SIZE];
@@ -36,16 +60,7 @@ read_row(struct txn *tx, struct counters *c, bool for_update)
 	*c = (struct counters){.position = 0, .stream_id = 1};
 	if (e == ERR_NO_EVENT)
 		return ERR_OK;
-	if (e != ERR_OK)
-		return e;
-	if ((v.n != AT_FLOOR && v.n != SIZE) ||
-	    be_get32(raw + AT_LAYOUT) != COUNTERS_LAYOUT)
-		return ERR_CORRUPT;
-	c->position = be_get64(raw + AT_POSITION);
-	c->stream_id = be_get64(raw + AT_STREAM_ID);
-	c->removed = be_get64(raw + AT_REMOVED);
-	c->floor = v.n == SIZE ? be_get64(raw + AT_FLOOR) : 0;
-	return ERR_OK;
+	return e == ERR_OK ? decode_counters(c, raw, v.n) : e;
 }
 
 enum err

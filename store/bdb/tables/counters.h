@@ -52,6 +52,13 @@ enum err tbl_counters_get_for_update(struct txn *, struct counters *);
 enum err tbl_counters_get_skipped(struct txn *, uint64_t *n);
 enum err tbl_counters_put_skipped(struct txn *, uint64_t n);
 
+/*
+ * Take what a stored row says of the counters or of that number, if anything.
+ * ERR_CORRUPT.
+ */
+enum err tbl_counters_decode(
+    struct counters *, uint64_t *skipped, struct slice key, struct slice value);
+
 /* How many rows the table has, not counting the optional ones. */
 enum err tbl_counters_count(struct txn *, uint64_t *n);
 

@@ -11,19 +11,37 @@
 #include "store/bdb/write_set.h"
 #include "store/events/event_record.h"
 
-#define GAP_KEY_SIZE (1 + EVENT_KEY_MOST)
-
 static struct slice
 make_key(unsigned char raw[EVENT_KEY_MOST], uint64_t stream_id, int64_t number)
 {
 	return slice(raw, event_key_put(raw, stream_id, number));
 }
 
-static struct slice
-make_gap_key(unsigned char raw[GAP_KEY_SIZE], uint64_t stream_id, int64_t last)
+struct slice
+tbl_events_gap_key(
+    unsigned char raw[EVENTS_GAP_KEY_SIZE], uint64_t stream_id, int64_t last)
 {
 	raw[0] = '\0';
 	return slice(raw, 1 + event_key_put(raw + 1, stream_id, last));
+}
+
+enum err
+tbl_events_relist(struct txn *tx, const struct all_row *at)
+{
+	struct positions_row *row;
+	enum err e = tbl_positions_get(tx, at->stream_id, at->number, &row);
+
+	if (e != ERR_OK)
+		return e;
+	if (row->has_position & positions_bit(at->number))
+		return ERR_TAKEN;
+	if (row->index > 0 && row->has_position == 0 &&
+	    (e = tbl_event_ids_move_to_table(tx, at->stream_id)) != ERR_OK)
+		return e;
+	row->positions[positions_slot(at->number)] = at->position;
+	row->has_position |= positions_bit(at->number);
+	row->is_dirty = true;
+	return ERR_OK;
 }
 
 enum err
@@ -31,24 +49,13 @@ tbl_events_insert(struct txn *tx, const struct block_record *r)
 {
 	const uint64_t position = block_record_position(r);
 	unsigned char raw[EVENT_KEY_MOST], number[VARINT_MOST];
-	struct positions_row *row;
 	struct slice key;
-	enum err e = tbl_positions_get(tx, r->stream_id, r->number, &row);
+	enum err e = tbl_events_relist(
+	    tx, &(struct all_row){position, r->stream_id, r->number});
 
-	if (e != ERR_OK)
+	if (e != ERR_OK || (e = event_log_append(tx, r)) != ERR_OK ||
+	    tx->writes == NULL)
 		return e;
-	if (row->has_position & positions_bit(r->number))
-		return ERR_TAKEN;
-	if ((row->index > 0 && row->has_position == 0 &&
-		(e = tbl_event_ids_move_to_table(tx, r->stream_id)) !=
-		    ERR_OK) ||
-	    (e = event_log_append(tx, r)) != ERR_OK)
-		return e;
-	row->positions[positions_slot(r->number)] = position;
-	row->has_position |= positions_bit(r->number);
-	row->is_dirty = true;
-	if (tx->writes == NULL)
-		return ERR_OK;
 	key = make_key(raw, r->stream_id, r->number);
 	write_set_put(tx->writes, WRITE_SET_EVENTS, key, r->event);
 	write_set_put(
@@ -91,7 +98,7 @@ delete_event(struct txn *tx, struct positions_row *row, int64_t number)
 enum err
 tbl_events_delete(struct txn *tx, uint64_t stream_id, int64_t number)
 {
-	unsigned char key[GAP_KEY_SIZE];
+	unsigned char key[EVENTS_GAP_KEY_SIZE];
 	struct positions_row *row;
 	enum err e = tbl_positions_get(tx, stream_id, number, &row);
 
@@ -99,7 +106,7 @@ tbl_events_delete(struct txn *tx, uint64_t stream_id, int64_t number)
 		e = row->has_position & positions_bit(number)
 			? delete_event(tx, row, number)
 			: tbl_delete(tx, TABLE_POSITIONS,
-			      make_gap_key(key, stream_id, number));
+			      tbl_events_gap_key(key, stream_id, number));
 	if (e == ERR_OK && tx->writes != NULL)
 		write_set_delete(tx->writes, WRITE_SET_EVENTS,
 		    make_key(key, stream_id, number));
@@ -336,13 +343,13 @@ enum err
 tbl_events_insert_gap(
     struct txn *tx, uint64_t stream_id, const struct events_gap *gap)
 {
-	unsigned char key[GAP_KEY_SIZE], raw[VARINT_MOST];
+	unsigned char key[EVENTS_GAP_KEY_SIZE], raw[VARINT_MOST];
 	const struct slice value = tbl_number(raw, (uint64_t)gap->from);
 	enum err e;
 
 	assert(gap->from <= gap->to);
-	e = tbl_put(
-	    tx, TABLE_POSITIONS, make_gap_key(key, stream_id, gap->to), value);
+	e = tbl_put(tx, TABLE_POSITIONS,
+	    tbl_events_gap_key(key, stream_id, gap->to), value);
 	if (e == ERR_OK && tx->writes != NULL)
 		write_set_put(tx->writes, WRITE_SET_EVENTS,
 		    make_key(key, stream_id, gap->to), value);
@@ -353,7 +360,7 @@ enum err
 tbl_events_next_gap(
     struct txn *tx, uint64_t *stream_id, int64_t number, struct events_gap *gap)
 {
-	unsigned char key[GAP_KEY_SIZE], raw[VARINT_MOST];
+	unsigned char key[EVENTS_GAP_KEY_SIZE], raw[VARINT_MOST];
 	struct tbl_cursor c;
 	struct slice value;
 	enum err e;
@@ -362,8 +369,8 @@ tbl_events_next_gap(
 	c.value = tbl_dbt(raw, sizeof(raw));
 	c.value.flags |= DB_DBT_PARTIAL;
 	c.value.dlen = sizeof(raw);
-	e = tbl_cursor_begin(
-	    &c, tx, TABLE_POSITIONS, make_gap_key(key, *stream_id, number));
+	e = tbl_cursor_begin(&c, tx, TABLE_POSITIONS,
+	    tbl_events_gap_key(key, *stream_id, number));
 	tbl_cursor_close(&c);
 	if (e != ERR_OK || c.raw[0] != '\0')
 		return e == ERR_OK ? ERR_NO_EVENT : e;

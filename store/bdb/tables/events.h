@@ -32,6 +32,9 @@
  */
 enum err tbl_events_insert(struct txn *, const struct block_record *);
 
+/* The same for one that is in $all already, unknown to its stream. */
+enum err tbl_events_relist(struct txn *, const struct all_row *);
+
 /*
  * Write an event in place of the one that has its number and its position.
  * ERR_NO_EVENT: there is none.
@@ -100,6 +103,11 @@ struct events_gap {
 };
 enum err tbl_events_insert_gap(
     struct txn *, uint64_t stream_id, const struct events_gap *);
+
+/* The key of a gap's row in the table of positions, written to raw. */
+#define EVENTS_GAP_KEY_SIZE (1 + EVENT_KEY_MOST)
+struct slice tbl_events_gap_key(
+    unsigned char raw[EVENTS_GAP_KEY_SIZE], uint64_t stream_id, int64_t last);
 
 /*
  * Find the gap that a number stands in.  ERR_NO_EVENT: it stands in none, and

@@ -331,20 +331,32 @@ tbl_positions_next(struct txn *tx, uint64_t stream_id, int64_t number,
 			   : e;
 }
 
+enum err
+tbl_positions_decode(
+    struct positions_row *row, struct slice key, struct slice value)
+{
+	int64_t index;
+
+	if (key.n > 0 && key.p[0] == '\0')
+		return ERR_NO_EVENT;
+	*row = (struct positions_row){.is_stored = true};
+	if (event_key_read(key, &row->stream_id, &index) != ERR_OK ||
+	    index > INT64_MAX / POSITIONS_PER_ROW || value.n > VALUE_SIZE)
+		return ERR_CORRUPT;
+	row->index = (uint64_t)index;
+	return decode_row(row, value);
+}
+
 /* A tbl_scan_f. */
 static enum err
 visit_row(void *arg, struct slice key, struct slice value)
 {
 	const struct tbl_positions_walk *walk = arg;
-	struct positions_row row = {.is_stored = true};
-	int64_t index;
+	struct positions_row row;
 
-	if (event_key_read(key, &row.stream_id, &index) != ERR_OK ||
-	    index > INT64_MAX / POSITIONS_PER_ROW || value.n > VALUE_SIZE ||
-	    decode_row(&row, value) != ERR_OK)
-		return ERR_CORRUPT;
-	row.index = (uint64_t)index;
-	return walk->each(walk->arg, &row);
+	return tbl_positions_decode(&row, key, value) == ERR_OK
+		   ? walk->each(walk->arg, &row)
+		   : ERR_CORRUPT;
 }
 
 enum err

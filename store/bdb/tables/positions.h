@@ -16,7 +16,7 @@
  *   value   its first number v
  *
  * The table is a node's own, and is not replicated.  Only the files of this
- * folder, and txn.c, use it.  Errors are those of any call on a table,
+ * folder, txn.c and a repair use it.  Errors are those of any call on a table,
  * ERR_CORRUPT and ERR_NO_MEMORY.
  */
 #ifndef STORE_BDB_TABLES_POSITIONS_H
@@ -80,6 +80,10 @@ struct tbl_positions_walk {
 	void *arg;
 };
 enum err tbl_positions_each(struct txn *, struct tbl_positions_walk);
+
+/* Decode a stored row.  ERR_NO_EVENT: it is that of a gap. */
+enum err tbl_positions_decode(
+    struct positions_row *, struct slice key, struct slice value);
 
 /* Write the rows that are dirty; before the commit at the latest. */
 enum err tbl_positions_flush(struct txn *);

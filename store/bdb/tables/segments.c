@@ -36,11 +36,17 @@ read_key(struct slice key, char kind, uint64_t *position)
 	return tbl_number_read(slice_from(key, 1), position);
 }
 
-static enum err
-decode_segment(const struct tbl_cursor *c, struct segment *s)
+enum err
+tbl_segments_decode_removal(uint64_t *position, struct slice key)
 {
-	struct slice rest = tbl_cursor_value(c);
-	enum err e = read_key(tbl_cursor_key(c), SEGMENT, &s->end);
+	return read_key(key, REMOVAL, position);
+}
+
+enum err
+tbl_segments_decode(struct segment *s, struct slice key, struct slice value)
+{
+	struct slice rest = value;
+	enum err e = read_key(key, SEGMENT, &s->end);
 
 	if (e != ERR_OK)
 		return e;
@@ -68,7 +74,8 @@ read_segment(
 	c.value.flags |= DB_DBT_PARTIAL;
 	c.value.dlen = sizeof(value);
 	if (e == ERR_OK && (e = tbl_cursor_get(&c, flags)) == ERR_OK)
-		e = decode_segment(&c, s);
+		e = tbl_segments_decode(
+		    s, tbl_cursor_key(&c), tbl_cursor_value(&c));
 	tbl_cursor_close(&c);
 	return e;
 }

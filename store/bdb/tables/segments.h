@@ -36,6 +36,11 @@ struct segment_array;
  */
 enum err tbl_segments_find(struct txn *, uint64_t position, struct segment *);
 
+/* Decode a stored row.  ERR_NO_EVENT: it is of another kind.  ERR_CORRUPT. */
+enum err tbl_segments_decode(
+    struct segment *, struct slice key, struct slice value);
+enum err tbl_segments_decode_removal(uint64_t *position, struct slice key);
+
 /* The first position of the open segment. */
 enum err tbl_segments_end(struct txn *, uint64_t *position);
 

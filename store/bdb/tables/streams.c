@@ -38,8 +38,8 @@ range_of(struct slice name)
 	return i;
 }
 
-static enum table
-table_of(struct slice name)
+enum table
+tbl_streams_table(struct slice name)
 {
 	return ranges[range_of(name)].table;
 }
@@ -49,7 +49,7 @@ put_name_row(struct txn *tx, struct slice key, struct slice name)
 {
 	enum err e = ERR_OK;
 
-	if (table_of(name) == TABLE_PROJECTION_STREAMS) {
+	if (tbl_streams_table(name) == TABLE_PROJECTION_STREAMS) {
 		e = tbl_put(tx, TABLE_PROJECTION_STREAMS, key, name);
 		name.n = 0;
 	} else if (slice_starts(name, DERIVED_RETIRED_PREFIX)) {
@@ -79,18 +79,28 @@ decode_record(struct stream_record *s, size_t n)
 	return settings_decode(&s->settings, rest);
 }
 
+enum err
+tbl_streams_decode(
+    struct stream_record *s, struct slice key, struct slice value)
+{
+	if (key.n == 0 || key.p[0] == '\0')
+		return ERR_NO_EVENT;
+	if (key.n > STREAM_MAX_META_NAME || value.n == 0 ||
+	    value.n > sizeof(s->raw))
+		return ERR_CORRUPT;
+	memcpy(s->raw, value.p, value.n);
+	return decode_record(s, value.n);
+}
+
 static enum err
 put_record_row(struct txn *tx, struct slice name, struct slice value)
 {
 	struct stream_record s;
-	enum err e = tbl_put(tx, table_of(name), name, value);
+	enum err e = tbl_put(tx, tbl_streams_table(name), name, value);
 
-	if (e != ERR_OK || value.n == 0 || value.n > sizeof(s.raw))
-		return e;
-	memcpy(s.raw, value.p, value.n);
-	return decode_record(&s, value.n) == ERR_OK
+	return e == ERR_OK && tbl_streams_decode(&s, name, value) == ERR_OK
 		   ? tbl_scavenge_list_update(tx, name, &s)
-		   : ERR_OK;
+		   : e;
 }
 
 /* The write set gets the row as it was given, whatever the tables get. */
@@ -102,7 +112,7 @@ tbl_streams_apply(struct txn *tx, const struct written_row *row)
 
 	tx->writes = NULL;
 	if (row->is_delete)
-		e = tbl_delete(tx, table_of(row->key), row->key);
+		e = tbl_delete(tx, tbl_streams_table(row->key), row->key);
 	else if (row->key.n > 0 && row->key.p[0] == '\0')
 		e = put_name_row(tx, row->key, row->value);
 	else
@@ -122,11 +132,10 @@ tbl_streams_row_id(const struct written_row *row)
 {
 	struct stream_record s;
 
-	if (row->table != TABLE_STREAMS || row->is_delete || row->key.n == 0 ||
-	    row->key.p[0] == '\0' || row->value.n > sizeof(s.raw))
+	if (row->table != TABLE_STREAMS || row->is_delete)
 		return 0;
-	memcpy(s.raw, row->value.p, row->value.n);
-	return decode_record(&s, row->value.n) == ERR_OK ? s.id : 0;
+	return tbl_streams_decode(&s, row->key, row->value) == ERR_OK ? s.id
+								      : 0;
 }
 
 static size_t
@@ -162,7 +171,7 @@ read_record(
 {
 	struct tbl_value v = {
 	    .value = s->raw, .size = sizeof(s->raw), .for_update = for_update};
-	enum err e = tbl_get(tx, table_of(name), name, &v);
+	enum err e = tbl_get(tx, tbl_streams_table(name), name, &v);
 
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_NO_STREAM : e;
@@ -254,10 +263,7 @@ visit_stream(void *arg, struct slice name, struct slice value)
 
 	if (range_of(name) != r->range)
 		return ERR_NO_EVENT;
-	if (value.n == 0 || value.n > sizeof(s.raw))
-		return ERR_CORRUPT;
-	memcpy(s.raw, value.p, value.n);
-	if ((e = decode_record(&s, value.n)) != ERR_OK)
+	if ((e = tbl_streams_decode(&s, name, value)) != ERR_OK)
 		return e;
 	return r->result = r->walk->each(r->walk->arg, name, &s);
 }

@@ -64,6 +64,13 @@ enum err tbl_streams_put(
 struct written_row;
 enum err tbl_streams_apply(struct txn *, const struct written_row *);
 
+/* The one of the two tables that has a stream's record. */
+enum table tbl_streams_table(struct slice name);
+
+/* Decode a stored row.  ERR_NO_EVENT: it is of another kind.  ERR_CORRUPT. */
+enum err tbl_streams_decode(
+    struct stream_record *, struct slice key, struct slice value);
+
 /* The id in such a row; 0: it does not put a stream's record. */
 uint64_t tbl_streams_row_id(const struct written_row *);
 

@@ -9,8 +9,7 @@
 #include "store/events/event_record.h"
 
 #define PREFIX_SIZE 2
-#define STATE_KEY   slice("\0\152", PREFIX_SIZE)
-#define LOST        slice("\0\154", PREFIX_SIZE)
+#define LOST        BACKUP_LOST_KEY
 #define ERASED      slice("\0\155", PREFIX_SIZE)
 #define KEY_SIZE    (PREFIX_SIZE + 8)
 #define STATE_SIZE  40
@@ -30,7 +29,7 @@ tbl_backup_get(struct txn *tx, void *state)
 {
 	unsigned char raw[STATE_SIZE] = {0};
 	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
-	const enum err e = tbl_get(tx, TABLE_INDEXES, STATE_KEY, &v);
+	const enum err e = tbl_get(tx, TABLE_INDEXES, BACKUP_STATE_KEY, &v);
 
 	*(struct backup_state *)state =
 	    (struct backup_state){be_get64(raw), be_get64(raw + 8),
@@ -52,7 +51,8 @@ tbl_backup_put(struct txn *tx, void *state)
 	be_put64(raw + 16, s->parent);
 	be_put64(raw + 24, (uint64_t)s->purge_requested);
 	be_put64(raw + 32, (uint64_t)s->purged);
-	return tbl_put(tx, TABLE_INDEXES, STATE_KEY, slice(raw, sizeof(raw)));
+	return tbl_put(
+	    tx, TABLE_INDEXES, BACKUP_STATE_KEY, slice(raw, sizeof(raw)));
 }
 
 enum err
@@ -150,10 +150,10 @@ tbl_backup_check_position(struct txn *tx, int64_t position, uint64_t end)
 }
 
 /* A tbl_scan_f. */
-static enum err
-take_range(void *arg, struct slice key, struct slice value)
+enum err
+tbl_backup_decode_lost(void *range, struct slice key, struct slice value)
 {
-	struct position_range *lost = arg;
+	struct position_range *lost = range;
 
 	if (!slice_begins(key, LOST))
 		return ERR_NO_EVENT;
@@ -170,6 +170,6 @@ tbl_backup_last_lost(struct txn *tx, void *range)
 	*(struct position_range *)range = (struct position_range){0};
 	return tbl_scan(tx, &(struct tbl_scan){.table = TABLE_INDEXES,
 				.from = LOST,
-				.each = take_range,
+				.each = tbl_backup_decode_lost,
 				.arg = range});
 }

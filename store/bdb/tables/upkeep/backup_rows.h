@@ -28,6 +28,10 @@ struct backup_state {
 	int64_t purge_requested, purged;
 };
 
+/* The keys of that row and of the first lost range, for a repair. */
+#define BACKUP_STATE_KEY slice("\0\152", 2)
+#define BACKUP_LOST_KEY  slice("\0\154", 2)
+
 /* Each is a txn_body_f. */
 enum err tbl_backup_get(struct txn *, void *state);
 enum err tbl_backup_put(struct txn *, void *state);
@@ -50,6 +54,10 @@ enum err tbl_backup_delete_erasures(struct txn *, void *records);
 #define BACKUP_JUMP (UINT64_C(1) << 32)
 
 enum err tbl_backup_add_lost(struct txn *, struct position_range);
+
+/* Decode a stored row.  ERR_NO_EVENT: it is of another kind. */
+enum err tbl_backup_decode_lost(
+    void *range, struct slice key, struct slice value);
 
 /* A txn_body_f: get the last restore's range, or zeros if there was none. */
 enum err tbl_backup_last_lost(struct txn *, void *range);

@@ -1,0 +1,449 @@
+/*
+ * The steps of rebuild.h that keep a repair from showing what was hidden.
+ *
+ * Until its segment is written anew, an erased event is hidden only by a row.
+ * That row may be lost, and a backup or the log may have an older copy.
+ */
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/array_size.h"
+#include "lib/clock.h"
+#include "lib/json/string.h"
+#include "store/access/defaults.h"
+#include "store/access/policies.h"
+#include "store/bdb/tables/events.h"
+#include "store/events/page.h"
+#include "store/index/cursor.h"
+#include "store/index/entry.h"
+#include "store/index/settings.h"
+#include "store/maintenance/repair/rebuild.h"
+#include "store/maintenance/rewind/derived.h"
+#include "store/write/erasure.h"
+
+/* A stream's events from a number on, of which some are to be erased. */
+struct erasure_walk {
+	uint64_t stream_id;
+	int64_t number;
+	uint64_t end;   /* only those below this position */
+	int64_t events; /* at most so many */
+	uint64_t
+	    bytes; /* or by the tags' indexes, until the stream has so few */
+};
+
+struct erasure_records {
+	int64_t number;     /* of the next one in $erasures */
+	uint64_t announced; /* events that they say were erased */
+	struct buf walks;   /* each a struct erasure_walk */
+};
+
+static int64_t
+count_in(struct json_value record, const char *member, int64_t otherwise)
+{
+	int64_t n;
+
+	return json_int(json_member(record, member).text, &n) ? n : otherwise;
+}
+
+static enum err
+plan_erasure(struct rebuild *rb, struct erasure_records *all,
+    struct json_value record, uint64_t position)
+{
+	const struct json_value stream = json_member(record, "stream");
+	struct erasure_walk w = {.number = count_in(record, "number", 0),
+	    .end = position,
+	    .events = count_in(record, "events", 0) +
+		      count_in(record, "alreadyErased", 0)};
+	struct stream_record r;
+	struct buf name = {0};
+	enum err e = ERR_NO_STREAM;
+
+	all->announced += (uint64_t)count_in(record, "events", 0);
+	if (stream.kind == JSON_KIND_STRING)
+		json_unescape(&name, stream.text);
+	if (buf_failed(&name))
+		e = ERR_NO_MEMORY;
+	else if (name.n > 0 && name.n <= STREAM_MAX_NAME)
+		e = tbl_streams_get(rb->rows.tx, buf_slice(&name), &r);
+	buf_fini(&name);
+	if (e != ERR_OK || (count_in(record, "number", r.first) < r.first))
+		return e == ERR_NO_STREAM ? ERR_OK : e;
+	w.stream_id = r.id;
+	buf_add(&all->walks, &w, sizeof(w));
+	return buf_error(&all->walks);
+}
+
+/*
+ * Read a stream's next event from a number on, and leave the number as it is.
+ * ERR_NO_EVENT: there is none.
+ */
+static enum err
+read_from(struct rebuild *rb, const struct stream_record *r, int64_t number,
+    struct event *ev)
+{
+	struct events_gap gap;
+	enum err e;
+
+	ev->number = number < r->first ? r->first : number;
+	if (ev->number > r->last)
+		return ERR_NO_EVENT;
+	if ((e = tbl_events_get(rb->rows.tx, rb->page, r->id, ev)) !=
+		ERR_NO_EVENT ||
+	    (e = tbl_events_find_gap(rb->rows.tx, r->id, ev->number, &gap)) !=
+		ERR_OK)
+		return e;
+	ev->number = gap.to + 1;
+	return tbl_events_get(rb->rows.tx, rb->page, r->id, ev);
+}
+
+/* A rebuild_step_f.  erase.h says what the records are. */
+static enum err
+read_next_record(struct rebuild *rb, void *arg)
+{
+	struct erasure_records *all = arg;
+	struct json_value record;
+	struct stream_record r;
+	struct event ev;
+	enum err e =
+	    tbl_streams_get(rb->rows.tx, slice_str(ERASURE_STREAM), &r);
+
+	if (e != ERR_OK || (e = read_from(rb, &r, all->number, &ev)) != ERR_OK)
+		return (rb->is_done = e == ERR_NO_STREAM || e == ERR_NO_EVENT)
+			   ? ERR_OK
+			   : e;
+	all->number = ev.number + 1;
+	return json_parse(&record, ev.data, NULL)
+		   ? plan_erasure(rb, all, record, ev.position)
+		   : ERR_OK;
+}
+
+static enum err
+erase_again(struct rebuild *rb, struct target *t, const struct event *ev)
+{
+	enum err e;
+
+	if (erasure_is_done(t->name, ev) ||
+	    !erasure_is_allowed(&(struct erasure_item){t->name, ev->number}))
+		return ERR_OK;
+	if ((e = erasure_erase_event(&rb->rows, t, ev->number, rb->page)) !=
+	    ERR_OK)
+		return e;
+	rb->erased++;
+	return rows_save(&rb->rows, t);
+}
+
+/* A rebuild_step_f. */
+static enum err
+erase_next_of_stream(struct rebuild *rb, void *arg)
+{
+	struct erasure_walk *w = arg;
+	struct named_target t;
+	struct event ev;
+	enum err e = rebuild_load(rb, w->stream_id, &t);
+
+	if (e == ERR_OK)
+		e = read_from(rb, &t.target.record, w->number, &ev);
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	if ((rb->is_done =
+		    e != ERR_OK || ev.position >= w->end || w->events <= 0))
+		return ERR_OK;
+	w->number = ev.number + 1;
+	w->events--;
+	return erase_again(rb, &t.target, &ev);
+}
+
+/* ERR_TAKEN: the index of the event's first tag by this rule lacks it. */
+static enum err
+check_tag_listed(struct rebuild *rb, const struct index_rules *rules, size_t i,
+    const struct indexing_event *ie)
+{
+	struct buf text = {0};
+	struct index_placing p = {
+	    .text = &text, .tag_rules = &rules->tag_rules};
+	struct index_cursor c = {.tx = rb->rows.tx};
+	enum err e = index_entry_find(c.tx, &rules->rules[i], ie, &p);
+
+	c.key = p.key;
+	if (e == ERR_OK && (e = index_cursor_open(&c)) == ERR_OK &&
+	    (e = index_cursor_seek(&c, p.entry.position)) == ERR_OK &&
+	    (c.is_done || index_cursor_entry(&c)->position != p.entry.position))
+		e = ERR_TAKEN;
+	if (buf_failed(&text))
+		e = ERR_NO_MEMORY;
+	buf_fini(&text);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * A rebuild_step_f.  No record has the value of an erased tag, but only an
+ * erasure takes an existing event out of a tag's index.
+ */
+static enum err
+erase_next_if_unlisted(struct rebuild *rb, void *arg)
+{
+	struct erasure_walk *w = arg;
+	struct index_rules rules;
+	struct named_target t;
+	struct event ev;
+	size_t i;
+	enum err e = rebuild_load(rb, w->stream_id, &t);
+
+	if (e == ERR_OK)
+		e = t.target.record.bytes > w->bytes
+			? read_from(rb, &t.target.record, w->number, &ev)
+			: ERR_NO_EVENT;
+	if (e != ERR_OK ||
+	    (e = index_settings_read(rb->rows.tx, &rules)) != ERR_OK)
+		return (rb->is_done = e == ERR_NO_EVENT) ? ERR_OK : e;
+	w->number = ev.number + 1;
+	for (i = 0; e == ERR_OK && i < rules.n; i++)
+		if (rules.rules[i].kind == INDEX_TAG &&
+		    ev.position < rules.filled[i])
+			e = check_tag_listed(rb, &rules, i,
+			    &(struct indexing_event){
+				t.target.name, w->stream_id, &ev});
+	return e == ERR_TAKEN ? erase_again(rb, &t.target, &ev) : e;
+}
+
+/* A rebuild_step_f. */
+static enum err
+report_if_excess(struct rebuild *rb, void *arg)
+{
+	const struct erasure_walk *w = arg;
+	struct named_target t;
+	const enum err e = rebuild_load(rb, w->stream_id, &t);
+
+	rb->is_done = true;
+	if (e == ERR_OK && t.target.record.bytes > w->bytes)
+		repair_report_add(rb->repair->report.losses,
+		    "Erased events of %.*s may be back: repeat the erasure.",
+		    (int)t.target.name.n, t.name);
+	return e;
+}
+
+static enum err
+erase_excess(struct rebuild *rb, const struct stream_excess *stream)
+{
+	struct erasure_walk w = {
+	    .stream_id = stream->id, .bytes = stream->old_bytes};
+	const enum err e = rb->keeps_indexes && repair_source_trusts(
+						    rb->sources, TABLE_INDEXES)
+			       ? rebuild_write(rb, erase_next_if_unlisted, &w)
+			       : ERR_OK;
+
+	return e == ERR_OK ? rebuild_write(rb, report_if_excess, &w) : e;
+}
+
+static enum err
+repeat_erasures(struct rebuild *rb, struct erasure_records *all)
+{
+	const struct stream_excess *excess = (const void *)rb->excess_streams.p;
+	struct erasure_walk *walks = (void *)all->walks.p;
+	const uint64_t before = rb->erased;
+	enum err e = ERR_OK;
+	size_t i;
+
+	for (i = 0; e == ERR_OK && i < all->walks.n / sizeof(*walks); i++)
+		e = rebuild_write(rb, erase_next_of_stream, &walks[i]);
+	for (i = 0; e == ERR_OK && i < rb->excess_streams.n / sizeof(*excess);
+	     i++)
+		e = erase_excess(rb, &excess[i]);
+	if (rb->erased > before)
+		repair_report_add(rb->repair->report.notes,
+		    "%" PRIu64 " event(s) were erased again. Their data is in "
+		    "the files until the next `rillctl purge`.",
+		    rb->erased - before);
+	if (!rb->has_all_streams && rb->erased < all->announced)
+		repair_report_add(rb->repair->report.losses,
+		    "Up to %" PRIu64
+		    " erased event(s) may be back, unless they "
+		    "were scavenged. Repeat the erasures that " ERASURE_STREAM
+		    " records without a stream: it does not keep their tags.",
+		    all->announced - rb->erased);
+	return e;
+}
+
+enum err
+protection_repeat_erasures(struct rebuild *rb)
+{
+	struct erasure_records all = {0};
+	enum err e;
+
+	if (rb->excess_streams.n == 0 && !rb->gathering->has_old_copies &&
+	    repair_source_trusts(rb->sources, TABLE_SEGMENTS))
+		return ERR_OK;
+	if ((e = rebuild_write(rb, read_next_record, &all)) == ERR_OK &&
+	    rb->erased < all.announced)
+		e = repeat_erasures(rb, &all);
+	buf_fini(&all.walks);
+	return e;
+}
+
+static void
+print_settings(struct buf *out, const struct settings *s)
+{
+	const struct {
+		const char *name;
+		int64_t value;
+	} numbers[] = {{"$maxCount", s->max_count}, {"$maxAge", s->max_age},
+	    {"$tb", s->truncate_before}, {"$cacheControl", s->cache_control}};
+	size_t i;
+
+	buf_add_char(out, '{');
+	for (i = 0; i < ARRAY_SIZE(numbers); i++)
+		if (numbers[i].value > 0)
+			buf_printf(out, "%s\"%s\":%" PRId64,
+			    out->n > 1 ? "," : "", numbers[i].name,
+			    numbers[i].value);
+	if (s->acl.n > 0)
+		buf_printf(out, "%s\"$acl\":%.*s", out->n > 1 ? "," : "",
+		    (int)s->acl.n, s->acl.p);
+	buf_add_char(out, '}');
+}
+
+/* Not an append, which would bring a deleted stream back. */
+static enum err
+write_metadata(struct rebuild *rb, struct target *meta, struct target *base)
+{
+	struct event ev = {
+	    .type = slice_str("$metadata"), .flags = EVENT_DATA_IS_JSON};
+	struct new_event ne = {0};
+	struct buf document = {0};
+	enum err e;
+
+	print_settings(&document, &base->record.settings);
+	ev.data = buf_slice(&document);
+	guid_random(&ev.id);
+	if ((e = buf_error(&document)) == ERR_OK &&
+	    (e = new_event_init(&ne, &ev)) == ERR_OK &&
+	    (e = rows_add(&rb->rows, meta,
+		 &(struct rows_event){.event = &ne,
+		     .number = meta->record.last + 1,
+		     .created = clock_now_ticks(),
+		     .is_apart = true})) == ERR_OK &&
+	    (e = rows_save(&rb->rows, meta)) == ERR_OK)
+		e = rows_save(&rb->rows, base);
+	new_event_fini(&ne);
+	buf_fini(&document);
+	return e;
+}
+
+/* A stream's old record has a copy of its settings.  ERR_NO_STREAM: it is lost.
+ */
+static enum err
+find_old_settings(
+    struct rebuild *rb, const struct target *meta, struct stream_record *old)
+{
+	const enum err e = repair_source_stream(rb->sources, meta->name, old);
+
+	if (e != ERR_OK || old->last != meta->record.last)
+		return e == ERR_OK ? ERR_NO_STREAM : e;
+	return repair_source_stream(rb->sources, name_base(meta->name), old);
+}
+
+/* Limits that may have been lifted are not kept: a scavenge would act on them.
+ */
+static enum err
+replace_metadata(struct rebuild *rb, struct target *meta)
+{
+	static const char admins_only[] =
+	    "{\"$r\":\"$admins\",\"$w\":\"$admins\",\"$d\":\"$admins\","
+	    "\"$mr\":\"$admins\",\"$mw\":\"$admins\"}";
+	const struct repair_report *report = &rb->repair->report;
+	const struct slice name = name_base(meta->name);
+	struct stream_record old;
+	struct target base;
+	enum err e = target_load(rb->rows.tx, &base, name);
+
+	if (e != ERR_OK || base.record.is_deleted || name_is_meta(name))
+		return e;
+	if ((e = find_old_settings(rb, meta, &old)) == ERR_OK) {
+		base.record.settings = old.settings;
+		repair_report_add(report->notes,
+		    "The metadata of %.*s was written again, with its access "
+		    "list and its limits, but without your own members.",
+		    (int)name.n, name.p);
+	} else if (e == ERR_NO_STREAM) {
+		base.record.settings =
+		    (struct settings){.acl = slice_str(admins_only)};
+		repair_report_add(report->losses,
+		    "Lost: the metadata of %.*s. Only $admins can use the "
+		    "stream "
+		    "until you write it again, and see all that it has, even "
+		    "if "
+		    "it was deleted.",
+		    (int)name.n, name.p);
+	} else {
+		return e;
+	}
+	return write_metadata(rb, meta, &base);
+}
+
+static enum err
+close_headless(struct rebuild *rb, struct target *t)
+{
+	struct json_t *losses = rb->repair->report.losses;
+	const int n = (int)t->name.n;
+	enum err e;
+
+	if (name_is_meta(t->name))
+		return replace_metadata(rb, t);
+	if (slice_is(t->name, DEFAULTS_STREAM) || policies_are_in(t->name))
+		repair_report_add(losses,
+		    "Until you write %.*s again, only $admins have the rights "
+		    "that it decides.",
+		    n, t->name.p);
+	else if (name_is_account(t->name))
+		repair_report_add(losses,
+		    "The account of %.*s is closed until you set its password "
+		    "and its groups again with `rillctl user`.",
+		    n, t->name.p);
+	if (!slice_starts(t->name, NAME_OF_STATES))
+		return ERR_OK;
+	if ((e = rewind_projection(&rb->rows, t->name)) == ERR_OK)
+		repair_report_add(losses,
+		    "The projection that keeps a state in %.*s starts over.", n,
+		    t->name.p);
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+static int
+compare_stream_ids(const void *a, const void *b)
+{
+	const uint64_t *x = a, *y = b;
+
+	return (*x > *y) - (*x < *y);
+}
+
+/* A rebuild_step_f.  The list may have a stream twice. */
+static enum err
+close_next_stream(struct rebuild *rb, void *index)
+{
+	const uint64_t *ids = (const void *)rb->headless.p;
+	struct named_target t;
+	size_t *i = index;
+	enum err e = ERR_OK;
+
+	if ((rb->is_done = *i == rb->headless.n / sizeof(*ids)))
+		return ERR_OK;
+	if ((*i == 0 || ids[*i] != ids[*i - 1]) &&
+	    (e = rebuild_load(rb, ids[*i], &t)) == ERR_OK)
+		e = close_headless(rb, &t.target);
+	*i += e == ERR_OK;
+	return e;
+}
+
+enum err
+protection_close_streams(struct rebuild *rb)
+{
+	size_t i = 0;
+
+	if (rb->headless.n > 0)
+		qsort(rb->headless.p, rb->headless.n / sizeof(uint64_t),
+		    sizeof(uint64_t), compare_stream_ids);
+	return rebuild_write(rb, close_next_stream, &i);
+}
