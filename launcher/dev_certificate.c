@@ -129,6 +129,7 @@ is_still_valid(const char *path, const char *host)
 	    file != NULL ? PEM_read_bio_X509(file, NULL, NULL, NULL) : NULL;
 	time_t soon = time(NULL) + 30 * DAY_S;
 	bool is = c != NULL &&
+		  X509_cmp_current_time(X509_get0_notBefore(c)) < 0 &&
 		  X509_cmp_time(X509_get0_notAfter(c), &soon) > 0 &&
 		  (X509_check_ip_asc(c, host, 0) == 1 ||
 		      X509_check_host(c, host, 0, 0, NULL) == 1);

@@ -5,6 +5,8 @@
 
 #include "lib/clock.h"
 
+#define MAX_SKEW_TICKS ((int64_t)60 * CLOCK_TICKS_PER_S)
+
 static int64_t
 read_ticks(clockid_t clock)
 {
@@ -24,6 +26,18 @@ int64_t
 clock_recent_ticks(void)
 {
 	return read_ticks(CLOCK_REALTIME_COARSE);
+}
+
+bool
+clock_is_ahead(int64_t time)
+{
+	return time > clock_now_ticks() + MAX_SKEW_TICKS;
+}
+
+bool
+clock_has_elapsed(int64_t since, int64_t ticks)
+{
+	return since <= clock_now_ticks() - ticks || clock_is_ahead(since);
 }
 
 static int64_t

@@ -23,6 +23,18 @@ int64_t clock_now_ticks(void);
 /* The same, up to some milliseconds old, at a fifth of the cost. */
 int64_t clock_recent_ticks(void);
 
+/*
+ * Whether a stored time, in ticks, is further ahead than the clocks of nodes
+ * differ.  Then the clock was wrong when it was stored, or is wrong now.
+ */
+bool clock_is_ahead(int64_t time);
+
+/*
+ * Whether so many ticks have passed since a stored time.  Also true if that is
+ * ahead, since waiting for it could stop a schedule for years.
+ */
+bool clock_has_elapsed(int64_t since, int64_t ticks);
+
 /* Milliseconds of a clock that never jumps, from an arbitrary start. */
 int64_t clock_mono_ms(void);
 

@@ -38,7 +38,7 @@ async function readBack(node, { path: feed, accepts }, as, limits) {
   const lines = [];
   let path = /** @type {string | null} */ (`${stream}/head/backward/${accepts ? FILTERED_PAGE : PAGE}?${query}`);
   for (let pages = 0; path !== null && lines.length < MAX_EVENTS; pages++) {
-    if (pages === MAX_PAGES || limits.bytes < 0 || Date.now() > limits.end) break;
+    if (pages === MAX_PAGES || limits.bytes < 0 || performance.now() > limits.end) break;
     const response = await node.request("GET", path, { headers: { Accept: "application/x-ndjson" }, as });
     if (response.status === 404) break; // nobody has written to it
     if (response.status !== 200) throw new Unreadable(`${decodeURIComponent(stream)}: ${response.body.toString().trim()}`, response.status);
@@ -54,7 +54,7 @@ async function readBack(node, { path: feed, accepts }, as, limits) {
  * @param {import("./node.mjs").Node} node @param {import("./source.mjs").Source} source @param {string | null} as for whom
  */
 async function readNewest(node, source, as) {
-  const end = Date.now() + READ_TIMEOUT_MS;
+  const end = performance.now() + READ_TIMEOUT_MS;
   const { parts } = source;
   if (!parts) return (await readBack(node, source, as, { end, bytes: MAX_BYTES })).slice(0, MAX_EVENTS).reverse();
   const pages = await Promise.all(parts.map((part) =>

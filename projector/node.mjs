@@ -113,9 +113,9 @@ export class Node {
   /** Log once why the node cannot be reached: behind https at once, since a certificate will not get better.
    * @param {NodeJS.ErrnoException} error */
   #logOutage(error) {
-    this.#silentSince ??= Date.now();
+    this.#silentSince ??= performance.now();
     const mayBeStarting = !this.#isTls || error.code === "ECONNREFUSED";
-    if (this.#hasLogged || (mayBeStarting && Date.now() - this.#silentSince < STARTING_MS)) return;
+    if (this.#hasLogged || (mayBeStarting && performance.now() - this.#silentSince < STARTING_MS)) return;
     this.#hasLogged = true;
     const local = `${this.#trust ? "https" : "http"}://127.0.0.1:PORT`;
     const hint = this.#isTls ? `; you can give the node's local address with --url ${local}` : "";

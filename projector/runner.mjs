@@ -100,7 +100,7 @@ export class Runner {
   /** The same without what is still being written. @type {Progress | null} */
   #committed = null;
   #writing = Promise.resolve();
-  #newest = { id: 0, polledAt: 0 };
+  #newest = { id: 0, polledAt: -Infinity };
   #after = -1;
   /** Events that are still to be handled one by one, since one of them is at fault; or, to find out which these are,
    * not together with those before. */
@@ -112,7 +112,7 @@ export class Runner {
   #slot = null;
   #hasCaughtUp = false; // and its status shows it
   #hasKept = false; // since it was started
-  #writtenAt = 0;
+  #writtenAt = -Infinity;
   /** @type {number | null} events that had been handled when it was started */
   #handledBefore = null;
   #busyMs = 0; // since then
@@ -391,13 +391,13 @@ export class Runner {
     this.#kept = NONE_KEPT;
     this.#cached = outcome.cached ?? 0;
     if (handled > 0) await this.#write(outcome, { id, last: Math.max(last, this.#progress?.last ?? -1) }, handled);
-    this.#writtenAt = Date.now();
+    this.#writtenAt = performance.now();
   }
 
   /** Whether the output of events may wait for that of the next ones, which are about to come. */
   get #mayKeep() {
     const isLast = this.#feed?.isLive && this.#feed.isEmpty;
-    return !isLast && Date.now() - this.#writtenAt < MAX_KEPT_MS && this.#singleSteps === 0 && this.#unbuffered === 0;
+    return !isLast && performance.now() - this.#writtenAt < MAX_KEPT_MS && this.#singleSteps === 0 && this.#unbuffered === 0;
   }
 
   /** @param {string[]} lines @param {(string | null)[]} links @param {boolean} mayKeep @param {number[]} [ids] */
@@ -495,12 +495,12 @@ export class Runner {
   /** @param {number} id @returns {Promise<number>} */
   async #percent(id) {
     if (this.#feed?.isLive && this.#feed.isEmpty) return 100;
-    if (Date.now() - this.#newest.polledAt > POLL_MS) {
+    if (performance.now() - this.#newest.polledAt > POLL_MS) {
       const response = await this.#node.requestWithRetry("GET", this.#feedOf.path, {
         headers: { Accept: "application/x-ndjson" }, as: this.#stored.runAs, signal: this.#abort.signal });
       const line = response.status === 200 ? response.body.toString().split("\n")[0] : "";
       const newest = line === "" ? {} : JSON.parse(line);
-      this.#newest = { id: (this.#feedOf.stream === "$all" ? newest.position : newest.number) ?? 0, polledAt: Date.now() };
+      this.#newest = { id: (this.#feedOf.stream === "$all" ? newest.position : newest.number) ?? 0, polledAt: performance.now() };
     }
     return Math.min(99.9, Math.round((1000 * (id + 1)) / (this.#newest.id + 1)) / 10);
   }

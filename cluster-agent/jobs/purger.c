@@ -181,6 +181,10 @@ put_request(struct txn *tx, void *arg)
 	if ((e = update_removals(tx, &row, request)) != ERR_OK ||
 	    (e = request_of_backup(tx, request)) != ERR_OK)
 		return e;
+	if ((request->reach != PURGER_KEEP_BACKUP ||
+		request->purger->renewal.backup == NULL) &&
+	    (e = tbl_purge_put_time(tx, request->now)) != ERR_OK)
+		return e;
 	row.requested = request->id;
 	return tbl_purge_put(tx, &row);
 }
@@ -237,14 +241,17 @@ purger_waiting(struct purger *p)
 struct requests {
 	struct purge_row row;
 	struct backup_state backup;
+	int64_t time;
 };
 
 static enum err
 read_requests(struct txn *tx, void *arg)
 {
 	struct requests *r = arg;
-	const enum err e = tbl_purge_get(tx, &r->row);
+	enum err e = tbl_purge_get(tx, &r->row);
 
+	if (e == ERR_OK)
+		e = tbl_purge_get_time(tx, &r->time);
 	return e == ERR_OK ? tbl_backup_get(tx, &r->backup) : e;
 }
 
@@ -262,7 +269,8 @@ purger_is_due(struct purger *p)
 	last = p->renewal.backup != NULL ? r.backup.purge_requested
 					 : r.row.requested;
 	return r.row.requested == r.row.ready &&
-	       clock_now_ticks() - last >= hours * TICKS_PER_HOUR;
+	       clock_has_elapsed(clock_is_ahead(last) ? r.time : last,
+		   hours * TICKS_PER_HOUR);
 }
 
 /* A txn_body_f.  With 0 it writes the row as it is. */

@@ -157,6 +157,10 @@ is_due(const struct scavenger *sc)
 	else
 		mark_note(sc->dir, DATA_SCAVENGED, json_object(), "scavenge");
 	free(path);
+	/* After a wrong clock.  But a file server's may stay ahead. */
+	if (age < 0 && clock_is_ahead(st.st_mtime * CLOCK_TICKS_PER_S))
+		age = sc->last.is_over ? (clock_mono_ms() - sc->ended_ms) / 1000
+				       : INT64_MAX;
 	return hours > 0 && age >= hours * 3600 &&
 	       clock_mono_ms() >= sc->first_ms && scavenger_may_schedule(sc) &&
 	       goes_by_hours(sc);

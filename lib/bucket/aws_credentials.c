@@ -16,7 +16,8 @@
 
 #define MAX_RESPONSE_BYTES ((size_t)64 << 10)
 #define MAX_ROLE_CHAIN     4
-#define REREAD_MS          60000 /* a file's keys may be rotated */
+#define REREAD_MS          60000  /* a file's keys may be rotated */
+#define MAX_KEPT_MS        900000 /* in case the clock is behind */
 #define RETRY_MS           10000
 #define TICKS_PER_MS       (CLOCK_TICKS_PER_S / 1000)
 
@@ -380,6 +381,7 @@ aws_credentials_refresh(
 	if (e != ERR_OK)
 		left_ms = MIN(left_ms, 2 * RETRY_MS);
 	c->refresh_ms =
-	    clock_boot_ms() + (c->expires == 0 ? REREAD_MS : left_ms / 2);
+	    clock_boot_ms() +
+	    (c->expires == 0 ? REREAD_MS : MIN(left_ms / 2, MAX_KEPT_MS));
 	return ERR_OK;
 }

@@ -303,8 +303,8 @@ struct edit {
 static bool
 was_just_changed(const struct account *a)
 {
-	return clock_now_ticks() - a->mark.updated <
-	       REPEAT_S * CLOCK_TICKS_PER_S;
+	return !clock_has_elapsed(
+	    a->mark.updated, REPEAT_S * CLOCK_TICKS_PER_S);
 }
 
 /* Both are tried whatever comes of it, so that it always takes as long. */

@@ -79,7 +79,8 @@ extrapolate(struct lag_reading *r, const struct feed_read *rd)
 			    &r->filter, e->stream, &e->event)) &&
 		    n++ == 0)
 			r->lag->seconds =
-			    (double)(clock_now_ticks() - e->event.created) /
+			    (double)MAX(
+				clock_now_ticks() - e->event.created, 0) /
 			    CLOCK_TICKS_PER_S;
 	}
 	if (!r->has_group && sampled > 0)

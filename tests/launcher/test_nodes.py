@@ -1,5 +1,6 @@
 """Nodes that rill runs by KurrentDB's settings, or by a rill.json."""
 
+import glob
 import json
 import os
 import re
@@ -128,6 +129,16 @@ def test_the_printed_dev_certificate_is_trusted_and_lasts(launch, db):
     with Client(f"localhost:{again.port}", certificate=authority) as client:
         read = client.read("greetings", headers=[("authorization", "Basic YWRtaW46Y2hhbmdlaXQ=")])
     assert events_of(read) == [b'{"hello": "world"}']
+
+
+def test_a_dev_certificate_of_a_clock_that_was_ahead_is_replaced(launch, db) -> None:
+    assert launch(db, "--dev", LD_PRELOAD=glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0], FAKETIME="+365d",
+                  FAKETIME_DONT_FAKE_MONOTONIC="1", FAKETIME_FORCE_MONOTONIC_FIX="0").stop() == 0
+    node = launch(db, "--dev")
+    with open(re.search(r"tlsCaFile=(\S+)", node.output)[1], "rb") as file:
+        authority = file.read()
+    with Client(f"localhost:{node.port}", certificate=authority) as client:
+        assert client.read("none", headers=[("authorization", "Basic YWRtaW46Y2hhbmdlaXQ=")])
 
 
 @pytest.mark.parametrize("is_self_signed", [True, False])

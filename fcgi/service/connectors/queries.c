@@ -37,15 +37,15 @@ connector_state_number(struct slice name)
 const char *
 connector_error(const struct connector *c)
 {
-	const int64_t waited =
-	    clock_now_ticks() - object_int(c->definition, "switched");
+	const bool is_late =
+	    clock_has_elapsed(object_int(c->definition, "switched"),
+		(int64_t)SLOW_START_S * CLOCK_TICKS_PER_S);
 
 	if (!object_flag(c->definition, "enabled"))
 		return "";
 	if (connector_state_of(c) != CONNECTOR_ACTIVATING)
 		return object_text(c->progress, "error");
-	return waited / CLOCK_TICKS_PER_S >= SLOW_START_S ? CONNECTOR_MISSING
-							  : "";
+	return is_late ? CONNECTOR_MISSING : "";
 }
 
 static void

@@ -7,6 +7,8 @@
 #define KEY        slice("\0\177", 2)
 #define VALUE_SIZE 16
 
+#define TIME_KEY slice("\0\170", 2)
+
 #define REMOVALS_KEY  slice("\0\173", 2)
 #define REMOVALS_SIZE 40
 
@@ -39,6 +41,28 @@ tbl_purge_put(struct txn *tx, const struct purge_row *row)
 	be_put64(raw, (uint64_t)row->requested);
 	be_put64(raw + 8, (uint64_t)row->ready);
 	return tbl_put(tx, TABLE_INDEXES, KEY, slice(raw, sizeof(raw)));
+}
+
+enum err
+tbl_purge_get_time(struct txn *tx, int64_t *ticks)
+{
+	unsigned char raw[sizeof(*ticks)] = {0};
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	enum err e = tbl_get(tx, TABLE_INDEXES, TIME_KEY, &v);
+
+	if (e == ERR_OK && v.n != sizeof(raw))
+		return ERR_CORRUPT;
+	*ticks = get_ticks(raw);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+tbl_purge_put_time(struct txn *tx, int64_t ticks)
+{
+	unsigned char raw[sizeof(ticks)];
+
+	be_put64(raw, (uint64_t)ticks);
+	return tbl_put(tx, TABLE_INDEXES, TIME_KEY, slice(raw, sizeof(raw)));
 }
 
 enum err

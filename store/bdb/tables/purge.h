@@ -13,6 +13,11 @@
  *
  *   key     NUL, 123
  *   value   waiting: request 8 | before 8; carrier 8; due: request 8 | before 8
+ *
+ * So has the time from which the hours until the next purge count.
+ *
+ *   key     NUL, 120
+ *   value   ticks 8
  */
 #ifndef STORE_BDB_TABLES_PURGE_H
 #define STORE_BDB_TABLES_PURGE_H
@@ -30,6 +35,13 @@ struct purge_row {
 /* A txn_body_f, whose arg is the row.  ERR_CORRUPT. */
 enum err tbl_purge_get(struct txn *, void *row);
 enum err tbl_purge_put(struct txn *, const struct purge_row *);
+
+/*
+ * The master's clock at the last request.  The names of requests rise, so they
+ * stay ahead once the clock was.  0: unknown.  ERR_CORRUPT.
+ */
+enum err tbl_purge_get_time(struct txn *, int64_t *ticks);
+enum err tbl_purge_put_time(struct txn *, int64_t ticks);
 
 /* Of the stores that are set aside.  All 0: there is none. */
 struct purge_removal {

@@ -617,8 +617,7 @@ merge_clients(struct clients_list *l)
 static void
 attach_calls(struct clients_list *l)
 {
-	int64_t idle =
-	    clock_now_ticks() - CLIENTS_IDLE_S * (int64_t)CLOCK_TICKS_PER_S;
+	const int64_t idle = CLIENTS_IDLE_S * (int64_t)CLOCK_TICKS_PER_S;
 	struct clients_client *c;
 	size_t i, n = 0, call = 0;
 
@@ -629,7 +628,7 @@ attach_calls(struct clients_list *l)
 		       compare_who(&c->who, &l->calls[call].who) == 0)
 			call++;
 		c->nopen = call - c->first_open;
-		if (c->nopen > 0 || c->last > idle)
+		if (c->nopen > 0 || !clock_has_elapsed(c->last, idle))
 			l->clients[n++] = *c;
 	}
 	l->nclients = n;

@@ -122,6 +122,19 @@ now_is_after_this_was_written(void **state)
 }
 
 static void
+nobody_waits_for_a_time_that_is_far_ahead(void **state)
+{
+	const int64_t now = clock_now_ticks(), second = CLOCK_TICKS_PER_S,
+		      hour = 3600 * second;
+
+	(void)state;
+	assert_true(clock_has_elapsed(now - 2 * hour, hour));
+	assert_false(clock_has_elapsed(now - hour / 2, hour));
+	assert_false(clock_has_elapsed(now + 5 * second, hour));
+	assert_true(clock_has_elapsed(now + hour / 2, hour));
+}
+
+static void
 the_other_clock_never_goes_back(void **state)
 {
 	int64_t before = clock_mono_ms();
@@ -140,6 +153,7 @@ main(void)
 	    cmocka_unit_test(whole_times_come_back),
 	    cmocka_unit_test(times_are_read_as_people_write_them),
 	    cmocka_unit_test(now_is_after_this_was_written),
+	    cmocka_unit_test(nobody_waits_for_a_time_that_is_far_ahead),
 	    cmocka_unit_test(the_other_clock_never_goes_back),
 	};
 

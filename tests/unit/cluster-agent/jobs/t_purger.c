@@ -113,6 +113,40 @@ a_purge_is_due_when_its_hours_have_passed(void **state)
 	close_agent(&a);
 }
 
+/* A txn_body_f: the last request is ready, and was made so many ticks ago. */
+static enum err
+age_request(struct txn *tx, void *ticks)
+{
+	struct purge_row row;
+	int64_t time;
+	enum err e;
+
+	if ((e = tbl_purge_get(tx, &row)) != ERR_OK ||
+	    (e = tbl_purge_get_time(tx, &time)) != ERR_OK ||
+	    (e = tbl_purge_put_time(tx, time - *(int64_t *)ticks)) != ERR_OK)
+		return e;
+	row.ready = row.requested;
+	return tbl_purge_put(tx, &row);
+}
+
+static void
+the_hours_go_on_after_a_clock_that_was_ahead(void **state)
+{
+	struct fixture *f = *state;
+	int64_t step = 3 * TICKS_PER_HOUR;
+	struct agent a;
+
+	open_agent(&a, f, 5);
+	set_last_request(f, INT64_C(-365) * 24);
+	assert_true(purger_is_due(a.purger));
+	assert_int_equal(purger_request(a.purger, PURGER_KEEP_ASIDE), ERR_OK);
+	assert_int_equal(fixture_run(f, TXN_WRITE, age_request, &step), ERR_OK);
+	assert_false(purger_is_due(a.purger));
+	assert_int_equal(fixture_run(f, TXN_WRITE, age_request, &step), ERR_OK);
+	assert_true(purger_is_due(a.purger));
+	close_agent(&a);
+}
+
 static void
 the_scavenger_makes_a_purge_that_is_due(void **state)
 {
@@ -330,6 +364,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    FIXTURE_TEST(a_purge_is_due_when_its_hours_have_passed),
+	    FIXTURE_TEST(the_hours_go_on_after_a_clock_that_was_ahead),
 	    FIXTURE_TEST(the_scavenger_makes_a_purge_that_is_due),
 	    FIXTURE_TEST(a_withdrawal_leaves_a_later_request_alone),
 	    FIXTURE_TEST(a_request_during_a_scavenge_waits_for_the_next),

@@ -156,6 +156,19 @@ it_is_made_when_the_last_one_is_long_ago(void **state)
 }
 
 static void
+one_is_made_if_the_last_is_dated_in_the_future(void **state)
+{
+	struct fixture *f = *state;
+	struct scavenger *sc;
+
+	hide_events(f, "s", 10);
+	set_age(f, INT64_C(-365) * 24 * 3600);
+	sc = start(f, 2);
+	wait_for_pass(f, 10);
+	scavenger_stop(&sc);
+}
+
+static void
 one_that_is_overdue_is_made_after_the_grace(void **state)
 {
 	struct fixture *f = *state;
@@ -293,6 +306,7 @@ main(void)
 	    FIXTURE_TEST(it_is_not_made_before),
 	    FIXTURE_TEST(after_a_move_it_waits_for_an_append),
 	    FIXTURE_TEST(a_pause_holds_back_the_pass_that_is_due),
+	    FIXTURE_TEST(one_is_made_if_the_last_is_dated_in_the_future),
 	    FIXTURE_TEST(a_new_stores_clock_begins_to_run),
 	};
 
