@@ -4,8 +4,8 @@
 
 #include "lib/rate.h"
 
-static void
-advance(struct rate *r, int64_t now)
+void
+rate_advance(struct rate *r, int64_t now)
 {
 	int64_t window = now / RATE_WINDOW_MS;
 
@@ -19,7 +19,7 @@ advance(struct rate *r, int64_t now)
 void
 rate_add(struct rate *r, int64_t now)
 {
-	advance(r, now);
+	rate_advance(r, now);
 	r->current++;
 }
 
@@ -28,7 +28,7 @@ rate_read(struct rate r, int64_t began, int64_t now)
 {
 	int64_t ms = RATE_WINDOW_MS + now % RATE_WINDOW_MS;
 
-	advance(&r, now);
+	rate_advance(&r, now);
 	if (began <= now && now - began < ms)
 		ms = now - began;
 	return (struct rate_sample){r.previous + r.current, ms};

@@ -19,6 +19,9 @@ struct rate {
 	int64_t current, previous; /* counts: in it, and in the one before */
 };
 
+/* Go to the window of a time, even an earlier one. */
+void rate_advance(struct rate *, int64_t now);
+
 /* Count one. */
 void rate_add(struct rate *, int64_t now);
 

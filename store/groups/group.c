@@ -53,6 +53,8 @@ group_save(struct open_group *g)
 		return e;
 	if (group_count_held(g) == 0)
 		g->rec.expires = INT64_MAX;
+	if (g->now / RATE_WINDOW_MS > g->rec.rate.window)
+		rate_advance(&g->rec.rate, g->now); /* for timeouts.c */
 	g->rec.has_consumers = g->list.n > 0;
 	if (g->rec.has_consumers)
 		e = tbl_consumer_list_put(g->tx, &g->key, &g->list);

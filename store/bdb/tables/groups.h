@@ -77,7 +77,7 @@ struct group_record {
 	int64_t checkpoint;    /* the place after the last checkpoint, */
 	int64_t checkpoint_ms; /* when it was written, */
 	int64_t finished;      /* and the messages that are done since */
-	struct rate rate;      /* of deliveries */
+	struct rate rate;      /* of deliveries; its window dates the record */
 };
 
 /*

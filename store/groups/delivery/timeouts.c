@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "store/groups/delivery/timeouts.h"
 #include "store/groups/delivery/retry.h"
 #include "store/groups/group.h"
@@ -35,12 +37,49 @@ has_timed_out(const struct open_group *g, int64_t due)
 	       (due <= g->now || due - g->now > timeout + CLOCK_SKEW_MS);
 }
 
+/* By how many ms the clock is at least behind the group's record; or 0. */
+static int64_t
+step_back(const struct open_group *g)
+{
+	const int64_t ms = g->rec.rate.window * RATE_WINDOW_MS - g->now;
+
+	return ms > CLOCK_SKEW_MS ? ms : 0;
+}
+
+/* A group_visit_f.  has_timed_out() takes care of those that can time out. */
+static enum err
+move_back(struct open_group *g, struct message *m, bool *stays)
+{
+	*stays = true;
+	if (m->due > MESSAGE_AT_ONCE && m->due != INT64_MAX &&
+	    (m->state == MESSAGE_WAITING || timeouts_ms(g) == 0))
+		m->due = MAX(m->due - step_back(g), MESSAGE_AT_ONCE);
+	return ERR_OK;
+}
+
+/* Move the stored times with the clock, so that delays keep their length. */
+static enum err
+follow_clock(struct open_group *g)
+{
+	const enum err e = group_visit(g, move_back, UINT64_MAX);
+	size_t i;
+
+	for (i = 0; i < g->list.n; i++)
+		g->list.slots[i].collect_by =
+		    MAX(g->list.slots[i].collect_by - step_back(g), 0);
+	g->rec.scan_at = 0;
+	g->task->wakes = true;
+	rate_advance(&g->rec.rate, g->now);
+	return e;
+}
+
 bool
 timeouts_are_due(const struct open_group *g)
 {
 	const struct group_record *s = &g->rec;
 
-	if (s->in_flight > 0 && has_timed_out(g, s->expires))
+	if (step_back(g) > 0 ||
+	    (s->in_flight > 0 && has_timed_out(g, s->expires)))
 		return true;
 	return s->expires <= g->now && (s->in_flight > 0 || s->has_consumers);
 }
@@ -76,9 +115,12 @@ timeouts_run(struct open_group *g)
 	uint64_t held;
 	struct consumer_slot *s;
 	size_t i;
+	enum err e;
 
 	if (!timeouts_are_due(g))
 		return ERR_OK;
+	if (step_back(g) > 0 && (e = follow_clock(g)) != ERR_OK)
+		return e;
 	held = group_count_held(g);
 	for (i = 0; i < g->list.n; i++) {
 		s = &g->list.slots[i];

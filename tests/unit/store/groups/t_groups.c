@@ -225,6 +225,29 @@ a_clock_that_was_set_back_keeps_nothing_away(void **state)
 }
 
 static void
+delays_keep_their_length_when_the_clock_is_set_back(void **state)
+{
+	const int64_t year = INT64_C(365) * 24 * 3600 * 1000;
+	struct fixture *f = *state;
+
+	post(f, "s", "ab");
+	make(f, "{\"retryDelayMilliseconds\": 20000}");
+	at(f, year);
+	fetch(f, 2);
+	acknowledge(f, ACK_RETRY, "a");
+	acknowledge(f, ACK_LATER, "b");
+	at(f, 0);
+	assert_string_equal(fetch(f, 2), "");
+	at(f, 500);
+	assert_string_equal(fetch(f, 2), "b");
+	acknowledge(f, ACK_DONE, "b");
+	at(f, 19999);
+	assert_string_equal(fetch(f, 2), "");
+	at(f, 20000);
+	assert_string_equal(fetch(f, 2), "a");
+}
+
+static void
 what_was_refused_comes_before_what_is_new_and_in_order(void **state)
 {
 	struct fixture *f = *state;
@@ -669,6 +692,7 @@ main(void)
 	    IN_STORE(a_late_ack_counts),
 	    IN_STORE(an_ack_counts_though_the_hand_out_was_forgotten),
 	    IN_STORE(a_clock_that_was_set_back_keeps_nothing_away),
+	    IN_STORE(delays_keep_their_length_when_the_clock_is_set_back),
 	    IN_STORE(what_was_refused_comes_before_what_is_new_and_in_order),
 	    IN_STORE(what_is_put_off_comes_then_and_is_no_retry),
 	    IN_STORE(after_the_last_retry_it_is_parked),
