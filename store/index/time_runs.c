@@ -5,7 +5,11 @@
 
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/segments.h"
 #include "store/index/time_runs.h"
+
+/* Events that an age_search looks at one by one, in a call. */
+#define MAX_SCANNED 256
 
 /* A run and the one after it, as one. */
 static struct time_run
@@ -156,6 +160,186 @@ time_runs_find(
 	add_range(
 	    found, (struct stream_range){(int64_t)t.end, (int64_t)end - 1});
 	return ERR_OK;
+}
+
+/* ERR_NO_EVENT: the runs do not reach that far. */
+static enum err
+find_run(struct txn *tx, uint64_t position, struct time_runs *t, size_t *i)
+{
+	const enum err e = tbl_time_runs_get(tx, t);
+
+	if (e != ERR_OK && e != ERR_UNAVAILABLE)
+		return e;
+	if (position >= t->end || t->n == 0 || position < t->runs[0].position)
+		return ERR_NO_EVENT;
+	for (*i = t->n - 1; t->runs[*i].position > position;)
+		--*i;
+	return ERR_OK;
+}
+
+/* An event of a stream. */
+struct probe {
+	int64_t number;
+	uint64_t position;
+	int64_t created;
+};
+
+/* Read the one with its number, or behind the gap.  ERR_NO_EVENT: removed. */
+static enum err
+read_probe(struct txn *tx, uint64_t stream_id, struct probe *p)
+{
+	const enum err e =
+	    tbl_events_locate(tx, stream_id, &p->number, &p->position);
+
+	return e == ERR_OK
+		   ? tbl_events_created(tx, stream_id, p->number, &p->created)
+		   : e;
+}
+
+/* Move from past an event of the range that is older than ticks, if any. */
+static enum err
+bisect_stream(struct txn *tx, struct events_range *r, int64_t ticks)
+{
+	int64_t high = r->to + 1, middle;
+	struct probe p;
+	enum err e;
+
+	while (r->from < high) {
+		p.number = middle = r->from + (high - r->from) / 2;
+		if ((e = read_probe(tx, r->stream_id, &p)) != ERR_OK)
+			return e;
+		if (p.number > r->to || p.created >= ticks)
+			high = middle;
+		else
+			r->from = p.number + 1;
+	}
+	return ERR_OK;
+}
+
+/*
+ * Move past what has surely expired in the run that has this position.  *last
+ * becomes the stream's last number in it.
+ */
+static enum err
+skip_in_run(
+    struct txn *tx, struct age_search *s, uint64_t position, int64_t *last)
+{
+	struct events_range r = s->range;
+	const struct time_run *run;
+	struct time_runs t;
+	uint64_t end;
+	size_t i;
+	enum err e = find_run(tx, position, &t, &i);
+
+	*last = r.to;
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	run = &t.runs[i];
+	end = i + 1 < t.n ? run[1].position : t.end;
+	if ((e = tbl_events_find_position(tx, r, end, last)) != ERR_OK)
+		return e;
+	r.to = --*last;
+	if (run->max < s->oldest)
+		r.from = r.to + 1;
+	else if (s->oldest > run->min + run->skew)
+		e = bisect_stream(tx, &r, s->oldest - run->skew);
+	s->range.from = r.from;
+	return e;
+}
+
+enum err
+time_runs_skip_expired(struct txn *tx, struct age_search *s)
+{
+	struct events_range *r = &s->range;
+	int64_t last_of_run = -1;
+	enum err e = ERR_OK;
+	struct probe p;
+	size_t n;
+
+	for (n = 0; n < MAX_SCANNED && r->from <= r->to && e == ERR_OK; n++) {
+		p.number = r->from;
+		if ((e = read_probe(tx, r->stream_id, &p)) != ERR_OK ||
+		    p.created >= s->oldest)
+			break;
+		r->from = MIN(p.number, r->to) + 1;
+		if (p.number > last_of_run)
+			e = skip_in_run(tx, s, p.position, &last_of_run);
+	}
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * Find a time that the event has at least, if possible without unpacking its
+ * block, and the position up to which that holds for others too.
+ */
+static enum err
+bound_time(
+    struct txn *tx, const struct age_search *s, struct probe *p, uint64_t *end)
+{
+	struct segment segment;
+	const enum err e = tbl_segments_find(tx, p->position, &segment);
+
+	if (e == ERR_OK && segment.min_time >= s->oldest) {
+		p->created = segment.min_time;
+		*end = segment.end;
+		return ERR_OK;
+	}
+	*end = p->position + 1;
+	return e == ERR_OK || e == ERR_NO_EVENT
+		   ? tbl_events_created(
+			 tx, s->range.stream_id, p->number, &p->created)
+		   : e;
+}
+
+/*
+ * Move past the event at from, and the live ones that surely follow it.
+ * ERR_TAKEN: it has expired.  ERR_NO_EVENT: no later one has.
+ */
+static enum err
+pass_live(struct txn *tx, struct age_search *s)
+{
+	struct events_range *r = &s->range;
+	struct probe p = {.number = r->from, .created = s->oldest};
+	struct time_runs t;
+	uint64_t next = 0;
+	size_t i;
+	enum err e =
+	    tbl_events_locate(tx, r->stream_id, &p.number, &p.position);
+
+	if (e != ERR_OK || (e = find_run(tx, p.position, &t, &i)) != ERR_OK)
+		return e;
+	if (t.runs[i].min < s->oldest && (!s->is_live || t.runs[i].skew > 0) &&
+	    (e = bound_time(tx, s, &p, &next)) != ERR_OK)
+		return e;
+	r->from = p.number;
+	s->is_live = false;
+	if (p.created < s->oldest)
+		return ERR_TAKEN;
+	if (next == 0 || p.created - t.runs[i].skew >= s->oldest) {
+		while (++i < t.n && t.runs[i].min >= s->oldest)
+			continue;
+		if (i == t.n)
+			return ERR_NO_EVENT;
+		next = t.runs[i].position;
+	}
+	r->from++;
+	return next > p.position + 1
+		   ? tbl_events_find_position(tx, *r, next, &r->from)
+		   : ERR_OK;
+}
+
+enum err
+time_runs_find_expired(struct txn *tx, struct age_search *s)
+{
+	enum err e = ERR_OK;
+	size_t n;
+
+	for (n = 0; n < MAX_SCANNED && e == ERR_OK; n++)
+		e = s->range.from <= s->range.to ? pass_live(tx, s)
+						 : ERR_NO_EVENT;
+	if (e == ERR_TAKEN)
+		return ERR_OK;
+	return e == ERR_OK ? ERR_TOO_LARGE : e;
 }
 
 enum err

@@ -12,6 +12,7 @@
 #ifndef STORE_INDEX_TIME_RUNS_H
 #define STORE_INDEX_TIME_RUNS_H
 
+#include "store/bdb/tables/events.h"
 #include "store/bdb/tables/time_runs.h"
 #include "store/read/stream.h"
 
@@ -37,6 +38,27 @@ void time_runs_add(struct time_runs *, uint64_t position, int64_t created);
  */
 enum err time_runs_find(
     struct txn *, const struct time_window *, struct time_ranges *);
+
+/* A search in one stream for events that $maxAge hides, or does not. */
+struct age_search {
+	struct events_range range; /* from moves up */
+	int64_t oldest;            /* ticks: events before are expired */
+	bool is_live;              /* the event at from is known not to be */
+};
+
+/*
+ * Move past the expired events.  Where times are badly out of order, or events
+ * are removed meanwhile, it may stop early, but it passes no live one.
+ * ERR_CORRUPT.
+ */
+enum err time_runs_skip_expired(struct txn *, struct age_search *);
+
+/*
+ * Move to the next expired event.  ERR_NO_EVENT: there is none, as far as the
+ * runs reach.  ERR_TOO_LARGE: enough for one transaction; call it again.
+ * ERR_CORRUPT.
+ */
+enum err time_runs_find_expired(struct txn *, struct age_search *);
 
 /* A struct upgrade_step, for the events that an older version wrote. */
 enum err time_runs_catch_up(struct txn *, const struct all_row *, size_t n);

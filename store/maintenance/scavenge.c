@@ -219,7 +219,7 @@ keep_unfinished(struct pass *p)
 			    err_text(c->damage));
 			p->s->damaged++;
 		} else if (!c->is_over) {
-			c->first = c->victims[c->nvictims - 1].number + 1;
+			scavenge_plan_advance(c);
 			plan->streams[n++] = *c;
 		}
 	plan->nstreams = n;

@@ -4,8 +4,8 @@
  * Removed are, from a stream's lowest number on, the events that $maxCount,
  * $maxAge (by the clock of now) and $tb hide, all but the newest of a
  * metastream, and all but the tombstone of a stream that is deleted for good,
- * with its metastream's.  A hidden event behind one that is shown, which only
- * a clock that was set back can bring about, goes when that one goes.  Their
+ * with its metastream's.  After a wrong clock, an expired event may stand
+ * behind one that is shown.  It goes too, unless it is the stream's last. Their
  * space comes back when their segments are rewritten: see reclaim.h.
  *
  * Event ids stay known, so that a late repeat is still recognised; except

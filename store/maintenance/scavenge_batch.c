@@ -108,6 +108,36 @@ remove_events(struct work *w, struct target *t, const struct batch_part *p)
 	return e;
 }
 
+/* Of a stream in which an earlier event stays. */
+static enum err
+remove_behind(struct work *w, struct target *t, const struct batch_part *p)
+{
+	struct txn *tx = w->rows.tx;
+	struct settings_limits limits;
+	struct event ev;
+	const struct indexing_event ie = {t->name, t->record.id, &ev};
+	enum err e = scavenge_plan_limits(tx, p->stream, &t->record, &limits);
+	size_t i;
+
+	for (i = 0; i < p->nvictims && e == ERR_OK; i++) {
+		ev.number = p->victims[i].number;
+		if (ev.number < t->record.first ||
+		    ev.number == t->record.last ||
+		    !victim_is_hidden(&p->victims[i], &limits))
+			continue;
+		page_reset(w->page);
+		if ((e = tbl_events_get(tx, w->page, t->record.id, &ev)) !=
+			ERR_OK ||
+		    (e = rows_remove(&w->rows, t, &ev)) != ERR_OK)
+			break;
+		w->batch->events++;
+		w->batch->bytes += event_record_size(&ev);
+		if (w->queues)
+			e = index_removal_queue(tx, &w->rules, &ie);
+	}
+	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
+}
+
 static enum err
 write_part(struct work *w, const struct batch_part *p)
 {
@@ -119,7 +149,7 @@ write_part(struct work *w, const struct batch_part *p)
 		return e;
 	if (t.record.id != p->stream->id)
 		return ERR_CORRUPT;
-	e = remove_events(w, &t, p);
+	e = (p->stream->is_behind ? remove_behind : remove_events)(w, &t, p);
 	if (e == ERR_OK && ids > 0 && t.record.first > t.record.last &&
 	    (e = rows_forget_ids(&w->rows, &t, &ids)) == ERR_OK)
 		w->batch->ids += ids;

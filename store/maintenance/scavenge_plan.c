@@ -11,6 +11,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/segments.h"
+#include "store/index/time_runs.h"
 #include "store/maintenance/scavenge_plan.h"
 
 /* In one transaction. */
@@ -33,6 +34,8 @@ struct planner {
 	struct segment segment; /* of the last victim */
 	struct wanted wanted[PLAN_MAX_EVENTS];
 	size_t nwanted, nread;
+	size_t searched;          /* streams, behind their live events */
+	struct age_search search; /* in the next; its stream_id is 0 before */
 };
 
 enum err
@@ -58,21 +61,6 @@ read_revision(struct txn *tx, void *revision)
 	if (e == ERR_OK)
 		e = tbl_indexes_get_revision(tx, revision);
 	return e == ERR_UNAVAILABLE || e == ERR_CORRUPT ? ERR_OK : e;
-}
-
-/* Move the victim past a gap, if it is in one, and find its position. */
-static enum err
-locate(struct txn *tx, uint64_t stream_id, struct victim *v)
-{
-	struct events_gap gap;
-	enum err e =
-	    tbl_events_position(tx, stream_id, v->number, &v->position);
-
-	if (e != ERR_NO_EVENT ||
-	    (e = tbl_events_find_gap(tx, stream_id, v->number, &gap)) != ERR_OK)
-		return e;
-	v->number = gap.to + 1;
-	return tbl_events_position(tx, stream_id, v->number, &v->position);
 }
 
 /* ERR_NO_EVENT: its whole segment is too young. */
@@ -104,7 +92,8 @@ list_victims(struct txn *tx, struct planner *p, struct candidate *c)
 
 	for (; v.number <= c->last && c->nvictims < p->quota; v.number++) {
 		v.created = INT64_MAX;
-		if ((e = locate(tx, c->id, &v)) == ERR_OK &&
+		if ((e = tbl_events_locate(
+			 tx, c->id, &v.number, &v.position)) == ERR_OK &&
 		    v.number >= c->limits.first)
 			e = estimate_age(tx, &p->segment, c->limits.oldest, &v);
 		if (e != ERR_OK)
@@ -135,7 +124,8 @@ static enum err
 measure_tombstone(struct txn *tx, struct candidate *c)
 {
 	struct victim tombstone = {.number = EVENT_NUMBER_TOMB};
-	enum err e = locate(tx, c->id, &tombstone);
+	enum err e = tbl_events_position(
+	    tx, c->id, tombstone.number, &tombstone.position);
 
 	if (e == ERR_OK)
 		e = read_victim(tx, c->id, &tombstone);
@@ -173,6 +163,7 @@ list_stream(struct txn *tx, struct planner *p, struct candidate *c)
 
 	c->victims = p->plan->victims + p->listed * p->quota;
 	c->nvictims = 0;
+	c->resume = 0;
 	if (c->has_tombstone && c->first <= c->last)
 		e = measure_tombstone(tx, c);
 	if (e == ERR_OK)
@@ -243,6 +234,52 @@ read_wanted(struct txn *tx, void *arg)
 	return ERR_OK;
 }
 
+static int64_t
+behind_victims(const struct candidate *c)
+{
+	return c->nvictims > 0 ? c->victims[c->nvictims - 1].number + 1
+			       : c->first;
+}
+
+/* The last event is left out: no stream can end with a gap. */
+static enum err
+search_stream(struct txn *tx, struct planner *p, struct candidate *c)
+{
+	enum err e;
+
+	if (!c->is_over || c->damage != ERR_OK || c->limits.oldest == INT64_MIN)
+		return ERR_OK;
+	if (p->search.range.stream_id != c->id)
+		p->search = (struct age_search){
+		    .range = {c->id, behind_victims(c), c->last - 1},
+		    .oldest = c->limits.oldest,
+		    .is_live = true};
+	if ((e = time_runs_find_expired(tx, &p->search)) == ERR_OK) {
+		c->resume = p->search.range.from;
+		c->is_over = false;
+	} else if (e == ERR_CORRUPT) {
+		c->damage = e;
+	}
+	return e == ERR_NO_EVENT || e == ERR_CORRUPT ? ERR_OK : e;
+}
+
+static enum err
+search_streams(struct txn *tx, void *arg)
+{
+	struct planner *p = arg;
+	enum err e;
+	size_t n;
+
+	for (n = 0; n < STREAMS_AT_ONCE && p->searched < p->plan->nstreams;
+	     n++) {
+		e = search_stream(tx, p, &p->plan->streams[p->searched]);
+		if (e != ERR_OK)
+			return e == ERR_TOO_LARGE ? ERR_OK : e;
+		p->searched++;
+	}
+	return ERR_OK;
+}
+
 enum err
 scavenge_plan_make(struct env *env, struct scavenge_plan *plan)
 {
@@ -258,6 +295,15 @@ scavenge_plan_make(struct env *env, struct scavenge_plan *plan)
 	qsort(p->wanted, p->nwanted, sizeof(*p->wanted), compare_positions);
 	while (e == ERR_OK && p->nread < p->nwanted)
 		e = txn_run_once(env, TXN_READ, read_wanted, p);
+	while (e == ERR_OK && p->searched < plan->nstreams)
+		e = txn_run_once(env, TXN_READ, search_streams, p);
 	free(p);
 	return e;
+}
+
+void
+scavenge_plan_advance(struct candidate *c)
+{
+	c->is_behind = c->is_behind || c->resume > 0;
+	c->first = c->resume > 0 ? c->resume : behind_victims(c);
 }

@@ -5,6 +5,9 @@
  * the age of events from their segments where it can, reads no event of a short
  * stream that loses them all, and reads the others in the order of $all.
  *
+ * After a wrong clock, expired events may stand behind a live one.  The next
+ * plan then resumes with them, and they leave a gap.
+ *
  * Only scavenge.c uses it.
  */
 #ifndef STORE_MAINTENANCE_SCAVENGE_PLAN_H
@@ -37,12 +40,14 @@ struct candidate {
 	bool is_gone;       /* it or its base stream is deleted for good */
 	bool has_tombstone; /* it is so itself */
 	uint64_t ids;       /* that are still to be forgotten, if it is gone */
+	bool is_behind;     /* first is behind an event that stays */
 
 	/* Set by each plan. */
 	struct victim
 	    *victims; /* from first on, with nothing but gaps between */
 	size_t nvictims;
 	size_t tombstone_bytes;
+	int64_t resume;  /* an expired event behind a live one; 0: none */
 	bool is_over;    /* nothing after them is hidden */
 	enum err damage; /* why not all could be read; else ERR_OK */
 };
@@ -69,5 +74,8 @@ enum err scavenge_plan_limits(struct txn *, const struct candidate *,
  * errors of txn_run_once().
  */
 enum err scavenge_plan_make(struct env *, struct scavenge_plan *);
+
+/* Move a stream that is not over past its victims, for the next plan. */
+void scavenge_plan_advance(struct candidate *);
 
 #endif

@@ -10,7 +10,7 @@ skip_hidden(struct txn *tx, struct feed_read *r)
 {
 	struct source *s = &r->source;
 	int64_t begin;
-	enum err e = source_begin(tx, s, r->page, &begin);
+	enum err e = source_begin(tx, s, r->walk.next, &begin);
 
 	if (e == ERR_OK && begin > r->walk.next)
 		r->walk.next = begin;
@@ -49,7 +49,7 @@ feed_read_run(struct txn *tx, void *arg)
 	    s->stream.first <= s->stream.last)
 		w->from = s->stream.first;
 	if (!r->resumes || r->is_back)
-		e = source_begin(tx, s, r->page, &r->begin);
+		e = source_begin(tx, s, 0, &r->begin);
 	if (e == ERR_OK)
 		e = source_read(tx, s, w, r->page);
 	if (e == ERR_OK && r->resumes && !r->is_back &&

@@ -25,22 +25,11 @@ static enum err
 find_last(struct txn *tx, const struct stream_record *r, uint64_t position,
     int64_t *last)
 {
-	int64_t low = r->first, high = r->last + 1, middle;
-	uint64_t found;
-	enum err e;
+	const enum err e = tbl_events_find_position(tx,
+	    (struct events_range){r->id, r->first, r->last}, position, last);
 
-	while (low < high) {
-		middle = low + (high - low) / 2;
-		e = tbl_events_position(tx, r->id, middle, &found);
-		if (e != ERR_OK && e != ERR_NO_EVENT)
-			return e;
-		if (e == ERR_OK && found >= position)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	*last = low - 1;
-	return ERR_OK;
+	--*last;
+	return e;
 }
 
 static enum err

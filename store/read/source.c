@@ -1,6 +1,6 @@
 #include "config.h"
 
-#include <assert.h>
+#include <sys/param.h>
 
 #include "store/access/access.h"
 #include "store/access/queries.h"
@@ -247,52 +247,22 @@ source_newest(struct txn *tx, struct source *s, struct page *pg)
 	return e == ERR_OK && page_count(pg) == 0 ? ERR_NO_EVENT : e;
 }
 
-/*
- * Whether the stream shows the event at this number.  In a gap, which has one
- * behind it, *at moves to that one.
- */
-static enum err
-probe_number(
-    struct txn *tx, const struct stream *s, struct page *pg, int64_t *at)
-{
-	int64_t number = *at;
-	enum err e = stream_event(tx, s, *at, pg);
-
-	page_reset(pg);
-	if (e != ERR_NO_EVENT)
-		return e;
-	e = stream_pass_gap(tx, s, at, false);
-	if (e != ERR_OK || *at == number)
-		return e == ERR_OK ? ERR_NO_EVENT : e;
-	e = stream_event(tx, s, *at, pg);
-	page_reset(pg);
-	return e;
-}
-
 enum err
-source_begin(struct txn *tx, const struct source *source, struct page *pg,
-    int64_t *place)
+source_begin(
+    struct txn *tx, const struct source *source, int64_t from, int64_t *place)
 {
 	const struct stream *s = &source->stream;
-	/* Nothing before low is shown; high is, or is one behind the last. */
-	int64_t low = s->first, high = s->last + 1, middle, at;
-	enum err e;
+	struct age_search search = {
+	    .range = {s->id, MAX(from, s->first), s->last},
+	    .oldest = s->oldest};
+	enum err e = ERR_OK;
 
-	assert(page_count(pg) == 0);
-	if (!source->is_own || (s->oldest == INT64_MIN && low < high))
-		high = low;
-	else if (s->oldest != 0 && s->oldest == source->filter->since)
-		high = low = first_in_time(source);
-	for (middle = low; low < high; middle = low + (high - low) / 2) {
-		at = middle;
-		e = probe_number(tx, s, pg, &at);
-		if (e != ERR_OK && e != ERR_NO_EVENT)
-			return e;
-		if (e == ERR_OK)
-			high = middle;
-		else
-			low = at + 1;
-	}
-	*place = high;
-	return ERR_OK;
+	if (source->is_own && s->oldest != 0 &&
+	    s->oldest == source->filter->since)
+		search.range.from = MAX(from, first_in_time(source));
+	else if (source->is_own && s->oldest != INT64_MIN)
+		e = time_runs_skip_expired(tx, &search);
+	*place = source->is_own ? MIN(search.range.from, s->last + 1)
+				: search.range.from;
+	return e;
 }

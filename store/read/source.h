@@ -123,15 +123,12 @@ enum err source_follow(struct txn *, struct source *, struct page *);
 void source_unfollow(struct page *, size_t first);
 
 /*
- * The first place that shows an event; behind the last if none does.  The page
- * is memory to read into: empty before and afterwards.
- *
- * Events that $maxAge hides are skipped by a binary search, as if a higher
- * number always meant a later time.  Where the clock was set back, events that
- * are about to be hidden may stand before the place that is found.
+ * The first place from one on that shows an event; behind the last if none
+ * does.  Where times are badly out of order (time_runs.h) it may be an earlier
+ * place, but never a later one.
  */
 enum err source_begin(
-    struct txn *, const struct source *, struct page *, int64_t *place);
+    struct txn *, const struct source *, int64_t from, int64_t *place);
 
 /*
  * Of the metadata of an index: the document that it has before anybody writes

@@ -254,39 +254,15 @@ read_stream(
 	    tx, s, w, pg);
 }
 
-/* In a gap, that of the event behind it.  ERR_NO_EVENT: it was removed. */
-static enum err
-position_at(
-    struct txn *tx, const struct stream *st, int64_t number, uint64_t *position)
-{
-	enum err e = tbl_events_position(tx, st->id, number, position);
-
-	if (e != ERR_NO_EVENT ||
-	    (e = stream_pass_gap(tx, st, &number, false)) != ERR_OK)
-		return e;
-	return tbl_events_position(tx, st->id, number, position);
-}
-
 static enum err
 find_place_in_stream(
     struct txn *tx, const struct source *s, uint64_t position, int64_t *place)
 {
-	int64_t low = s->stream.first, middle;
-	uint64_t found;
-	enum err e;
+	const struct stream *st = &s->stream;
 
-	*place = s->stream.last + 1;
-	while (low < *place) {
-		middle = low + (*place - low) / 2;
-		e = position_at(tx, &s->stream, middle, &found);
-		if (e != ERR_OK && e != ERR_NO_EVENT)
-			return e;
-		if (e == ERR_OK && found >= position)
-			*place = middle;
-		else
-			low = middle + 1;
-	}
-	return ERR_OK;
+	return tbl_events_find_position(tx,
+	    (struct events_range){st->id, st->first, st->last}, position,
+	    place);
 }
 
 const struct source_kind source_stream = {

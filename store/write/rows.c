@@ -16,6 +16,8 @@
 #include "store/read/stream.h"
 #include "store/write/rows.h"
 
+#define IDS_AT_ONCE 128
+
 enum err
 rows_begin(struct rows *rs, struct txn *tx)
 {
@@ -334,7 +336,7 @@ rows_leave_gap(struct rows *rs, struct target *t, int64_t next)
 
 /* Extend a gap over the one that has this number, if there is one. */
 static enum err
-absorb_gap(
+extend_gap(
     struct txn *tx, uint64_t stream_id, int64_t number, struct events_gap *gap)
 {
 	struct events_gap other;
@@ -344,33 +346,46 @@ absorb_gap(
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	gap->from = MIN(gap->from, other.from);
 	gap->to = MAX(gap->to, other.to);
-	return tbl_events_delete(tx, stream_id, other.to);
+	return ERR_OK;
+}
+
+/* Readers take no lock, so the event goes last, and the new gap comes first. */
+static enum err
+replace_by_gap(struct txn *tx, uint64_t stream_id, int64_t number)
+{
+	struct events_gap gap = {number, number};
+	enum err e;
+
+	if ((e = extend_gap(tx, stream_id, number + 1, &gap)) != ERR_OK ||
+	    (e = extend_gap(tx, stream_id, number - 1, &gap)) != ERR_OK ||
+	    (e = tbl_events_insert_gap(tx, stream_id, &gap)) != ERR_OK)
+		return e;
+	if (gap.from < number)
+		e = tbl_events_delete(tx, stream_id, number - 1);
+	return e == ERR_OK ? tbl_events_delete(tx, stream_id, number) : e;
 }
 
 enum err
 rows_remove(struct rows *rs, struct target *t, const struct event *ev)
 {
 	struct stream_record *r = &t->record;
-	struct events_gap gap = {ev->number, ev->number};
 	enum err e;
 
 	assert(ev->number >= r->first && ev->number <= r->last);
 	if (ev->number > r->first && (e = rows_remove_gap(rs, t)) != ERR_OK &&
 	    e != ERR_NO_EVENT)
 		return e;
-	if (ev->number == r->last && ev->number > r->first)
+	if (ev->number == r->first) {
+		if ((e = rows_remove_first(rs, t, event_record_size(ev))) ==
+		    ERR_OK)
+			e = rows_remove_gap(rs, t);
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	}
+	if (ev->number == r->last)
 		return ERR_TAKEN;
-	if ((e = tbl_events_delete(rs->tx, r->id, ev->number)) != ERR_OK ||
-	    (e = absorb_gap(rs->tx, r->id, ev->number + 1, &gap)) != ERR_OK)
-		return e;
 	r->bytes -= event_record_size(ev);
 	rs->next.removed++;
-	if (ev->number == r->first)
-		r->first = gap.to + 1;
-	else if ((e = absorb_gap(rs->tx, r->id, ev->number - 1, &gap)) ==
-		 ERR_OK)
-		e = tbl_events_insert_gap(rs->tx, r->id, &gap);
-	return e;
+	return replace_by_gap(rs->tx, r->id, ev->number);
 }
 
 enum err
@@ -415,18 +430,41 @@ undo_id(struct rows *rs, struct target *t, const struct event *ev)
 	return e == ERR_OK ? tbl_event_ids_remove(rs->tx, r->id, &ev->id) : e;
 }
 
+/* A gap that a scavenge has left still has the ids of its events. */
+static enum err
+forget_ids_from(struct txn *tx, struct stream_record *r, int64_t number)
+{
+	struct id_row at = {.stream_id = r->id}, rows[IDS_AT_ONCE];
+	size_t i, n = IDS_AT_ONCE;
+	enum err e = ERR_OK;
+
+	while (e == ERR_OK && n == IDS_AT_ONCE && at.stream_id == r->id) {
+		e = tbl_event_ids_read(tx, &at, rows, &n);
+		for (i = 0; i < n && e == ERR_OK; i++) {
+			if (rows[i].stream_id != r->id ||
+			    rows[i].number < number)
+				continue;
+			e = tbl_event_ids_remove(tx, r->id, &rows[i].id);
+			r->forgotten++;
+		}
+	}
+	return e;
+}
+
 /* No stream ends with a gap. */
 static enum err
 undo_gap(struct rows *rs, struct stream_record *r)
 {
 	struct events_gap gap;
 	uint64_t n;
-	const enum err e = r->last < r->first ? ERR_NO_EVENT
-					      : tbl_events_find_gap(rs->tx,
-						    r->id, r->last, &gap);
+	enum err e = r->last < r->first
+			 ? ERR_NO_EVENT
+			 : tbl_events_find_gap(rs->tx, r->id, r->last, &gap);
 
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if ((e = forget_ids_from(rs->tx, r, gap.from)) != ERR_OK)
+		return e;
 	n = (uint64_t)(gap.to - gap.from + 1);
 	r->last = gap.from - 1;
 	r->forgotten -= n;

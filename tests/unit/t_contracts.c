@@ -341,19 +341,6 @@ write_where_one_reads(void *arg)
 }
 
 static void
-search_with_a_page_that_has_events(void *arg)
-{
-	struct source s = {.stream = {.last = -1}};
-	struct page *pg = page_new();
-	struct entry *entry;
-	int64_t place;
-
-	(void)arg;
-	if (page_add(pg, &entry) == ERR_OK)
-		source_begin(NULL, &s, pg, &place);
-}
-
-static void
 copy_half_a_page(void *arg)
 {
 	struct fixture *f = arg;
@@ -410,7 +397,6 @@ static const struct {
     VIOLATION(respond_with_the_error_that_is_none),
     VIOLATION(begin_a_transaction_in_another),
     VIOLATION(write_where_one_reads),
-    VIOLATION(search_with_a_page_that_has_events),
     VIOLATION(copy_half_a_page),
     VIOLATION(release_logs_that_nobody_holds),
 };

@@ -387,3 +387,44 @@ tbl_events_find_gap(
 		return ERR_NO_EVENT;
 	return e;
 }
+
+/* A scavenge may extend the gap meanwhile. */
+enum err
+tbl_events_locate(
+    struct txn *tx, uint64_t stream_id, int64_t *number, uint64_t *position)
+{
+	struct events_gap gap;
+	enum err e;
+
+	while (
+	    (e = tbl_events_position(tx, stream_id, *number, position)) ==
+		ERR_NO_EVENT &&
+	    (e = tbl_events_find_gap(tx, stream_id, *number, &gap)) == ERR_OK) {
+		if (gap.to == EVENT_NUMBER_TOMB)
+			return ERR_CORRUPT;
+		*number = gap.to + 1;
+	}
+	return e;
+}
+
+enum err
+tbl_events_find_position(
+    struct txn *tx, struct events_range r, uint64_t position, int64_t *number)
+{
+	int64_t middle, at;
+	uint64_t found;
+	enum err e;
+
+	*number = r.to + 1;
+	while (r.from < *number) {
+		at = middle = r.from + (*number - r.from) / 2;
+		e = tbl_events_locate(tx, r.stream_id, &at, &found);
+		if (e != ERR_OK && e != ERR_NO_EVENT)
+			return e;
+		if (e == ERR_OK && found >= position)
+			*number = middle;
+		else
+			r.from = middle + 1;
+	}
+	return ERR_OK;
+}

@@ -7,9 +7,10 @@
  *   WRITE_SET_EVENTS   stream id v | number v  ->  the event's record
  *   WRITE_SET_ALL      position v              ->  stream id v | number v
  *
- * A stream that was brought from elsewhere may lack numbers between its events.
- * To all that reads events, nothing stands there.  In a write set such a gap is
- * the row of its last number, with its first number v in place of a record.
+ * A stream may lack numbers between its events, if it was brought from
+ * elsewhere or they expired out of order.  To all that reads events, nothing
+ * stands there. In a write set such a gap is the row of its last number, with
+ * its first number v in place of a record.
  *
  * Besides what each says, all calls have the errors of any call on a table,
  * ERR_NO_MEMORY, and ERR_CORRUPT, for which the log names the file.
@@ -93,6 +94,21 @@ enum err tbl_events_read(
  */
 enum err tbl_events_list(
     struct txn *, struct all_row from, struct all_row *rows, size_t *n);
+
+/*
+ * As tbl_events_position(), but a number in a gap moves to the event behind it.
+ * ERR_NO_EVENT: it was removed from the start of its stream, or is lost.
+ */
+enum err tbl_events_locate(
+    struct txn *, uint64_t stream_id, int64_t *number, uint64_t *position);
+
+/*
+ * The first number of a range, which may be empty, whose event has this
+ * position or a later one; else the one behind the range.  A gap counts as the
+ * event behind it.  That unpacks no block.
+ */
+enum err tbl_events_find_position(
+    struct txn *, struct events_range, uint64_t position, int64_t *number);
 
 /* Numbers that no event has, both included; an event has the one behind. */
 struct events_gap {

@@ -19,7 +19,7 @@ visit(
 	int64_t number;
 	enum err e;
 
-	if ((e = source_begin(tx, s, pg, &number)) != ERR_OK ||
+	if ((e = source_begin(tx, s, 0, &number)) != ERR_OK ||
 	    (e = parked_load_removed(tx, &s->stream, &removed)) != ERR_OK)
 		return e;
 	number = removed_skip(&removed, MAX(number, list->from));

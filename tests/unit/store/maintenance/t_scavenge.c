@@ -255,7 +255,7 @@ all_of_a_stream_may_be_too_old(void **state)
 
 /* The clock was set back: b is hidden behind a. */
 static void
-a_hidden_event_goes_when_those_before_it_go(void **state)
+a_hidden_event_goes_although_one_before_it_stays(void **state)
 {
 	struct fixture *f = *state;
 
@@ -265,11 +265,10 @@ a_hidden_event_goes_when_those_before_it_go(void **state)
 	f->now = 0;
 	fixture_post(f, "s", EXPECT_ANY, "c");
 	fixture_describe(f, "s", "{\"$maxAge\":3600}");
-	assert_string_equal(shown(f, "s"), "ac");
-	assert_int_equal(removed(f), 0);
-	assert_string_equal(shown(f, "s"), "ac");
+	assert_int_equal(removed(f), 1);
+	assert_stored(f, "s", "ac", 3);
 	fixture_describe(f, "s", "{\"$maxAge\":3600,\"$tb\":1}");
-	assert_int_equal(removed(f), 3);
+	assert_int_equal(removed(f), 2);
 	assert_stored(f, "s", "c", 3);
 }
 
@@ -636,7 +635,7 @@ main(void)
 	    FIXTURE_TEST(what_tb_hides_goes),
 	    FIXTURE_TEST(what_max_age_hides_goes_by_the_clock_of_the_pass),
 	    FIXTURE_TEST(all_of_a_stream_may_be_too_old),
-	    FIXTURE_TEST(a_hidden_event_goes_when_those_before_it_go),
+	    FIXTURE_TEST(a_hidden_event_goes_although_one_before_it_stays),
 	    FIXTURE_TEST(the_newest_metadata_stays),
 	    FIXTURE_TEST(of_a_stream_deleted_for_good_the_tombstone_stays),
 	    FIXTURE_TEST(a_stream_deleted_before_it_was_written_has_nothing),
