@@ -183,6 +183,8 @@ write_status(
 	s->is_shipper = role.kind == ROLE_MASTER;
 	if (role.kind == ROLE_REPLICA)
 		s->lag_start = MAX(s->lag_start, shipped_time);
+	if (clock_is_ahead(s->lag_start))
+		s->lag_start = clock_now_ticks();
 	if (b->head.number > 0)
 		s->commit_time = b->head.last.time;
 	if (b->caught_up > 0 && b->snapshot_timeline == b->head.timeline &&

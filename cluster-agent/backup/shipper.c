@@ -16,16 +16,17 @@
 #include "store/bdb/journal/journal.h"
 #include "store/bdb/journal/journal_reader.h"
 #include "store/bdb/tables/all.h"
+#include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/upkeep/backup_rows.h"
+#include "store/bdb/write_set.h"
+#include "store/events/block.h"
+#include "store/events/event_record.h"
 #include "store/maintenance/repository/expiry.h"
 #include "store/process/role.h"
 
 #define INTERVAL_MS 1000
 #define BATCH_BYTES ((size_t)8 << 20)
 #define CONFLICTS   3 /* in a row, before one counts as a failure */
-
-/* A commit has its first event's time; each further event is a tick later. */
-#define COMMIT_TICKS 1000000
 
 struct shipper {
 	struct continuous_backup *backup;
@@ -315,19 +316,86 @@ read_gap(const char *dir)
 	return before;
 }
 
+/* The last event of some commits. */
+struct shipped_event {
+	struct id_row row; /* its stream_id is 0 if they have none */
+	uint64_t position;
+	int64_t created;
+};
+
+/* A write_set_event_f.  An erasure writes an old event again. */
+static enum err
+note_event(void *arg, const struct block_record *r)
+{
+	struct shipped_event *last = arg;
+	struct event ev;
+	const enum err e = event_decode(&ev, r->event);
+
+	if (e == ERR_OK && ev.position >= last->position)
+		*last = (struct shipped_event){
+		    {r->stream_id, ev.id, r->number}, ev.position, ev.created};
+	return e;
+}
+
 /*
- * A txn_body_f, for a gap in the journal.  ERR_WRONG_VERSION: the last shipped
- * commit is not this store's.  If the gap begins with commits that were never
- * shipped, that shows only by a position that the store lacks, or has given to
- * a later event.
+ * Of the newest batch with events that the store does not remember shipping.
+ * ERR_CORRUPT: a batch is gone, so the store is far behind.
  */
 static enum err
-check_history(struct txn *tx, void *arg)
+find_shipped_event(struct shipper *s, struct shipped_event *last)
 {
-	const struct shipper *s = arg;
+	struct batch b = s->head;
+	struct buf contents = {0};
+	enum err e = ERR_OK;
+
+	while (e == ERR_OK && b.number > 0 && last->row.stream_id == 0 &&
+	       b.last.sequence > s->mark.shipped) {
+		buf_reset(&contents);
+		if ((e = batch_get(s->repository, &b, &contents)) == ERR_OK &&
+		    (e = buf_error(&contents)) == ERR_OK &&
+		    b.last.sequence > s->mark.shipped)
+			e = write_set_each_event(
+			    slice_from(buf_slice(&contents), BATCH_HEAD_SIZE),
+			    note_event, last);
+		b.number--;
+	}
+	buf_fini(&contents);
+	return e;
+}
+
+/* A txn_body_f.  ERR_WRONG_VERSION: the store never had the event. */
+static enum err
+check_event(struct txn *tx, void *arg)
+{
+	const struct shipped_event *shipped = arg;
+	const struct id_row *row = &shipped->row;
+	struct event_stamp own;
+	int64_t number;
+	enum err e = tbl_all_stamp_last(tx, shipped->position + 1, &own);
+
+	if (e != ERR_OK && e != ERR_CORRUPT)
+		return e;
+	if (own.end == shipped->position + 1)
+		return own.created == shipped->created &&
+			       guid_cmp(&own.id, &row->id) == 0
+			   ? ERR_OK
+			   : ERR_WRONG_VERSION;
+	/* A scavenge leaves its id. */
+	e = tbl_event_ids_get(tx, row->stream_id, &row->id, &number);
+	return e == ERR_NO_EVENT ? ERR_WRONG_VERSION : e;
+}
+
+/*
+ * For a gap in the journal.  ERR_WRONG_VERSION: the last shipped commit is not
+ * this store's.  If the gap begins with commits that were never shipped, that
+ * shows only by a shipped event that the store does not know.
+ */
+static enum err
+check_history(struct shipper *s)
+{
 	const struct commit_mark *shipped = &s->head.last;
 	const struct commit_mark gap = read_gap(s->reader.dir);
-	struct event_stamp last;
+	struct shipped_event last = {.position = 0};
 	enum err e;
 
 	if (s->mark.position < shipped->position)
@@ -337,11 +405,13 @@ check_history(struct txn *tx, void *arg)
 			       shipped->time == gap.time
 			   ? ERR_OK
 			   : ERR_WRONG_VERSION;
-	e = tbl_all_stamp_last(tx, shipped->position, &last);
-	if (e != ERR_OK && e != ERR_CORRUPT)
-		return e;
-	return last.created > shipped->time + COMMIT_TICKS ? ERR_WRONG_VERSION
-							   : ERR_OK;
+	if ((e = find_shipped_event(s, &last)) != ERR_OK ||
+	    last.row.stream_id == 0)
+		return e == ERR_CORRUPT ? ERR_WRONG_VERSION : e;
+	e = txn_run_once(s->env, TXN_READ, check_event, &last);
+	return e == ERR_WRONG_VERSION
+		   ? e
+		   : repository_blame_store(s->repository, e);
 }
 
 static enum err
@@ -359,12 +429,11 @@ ship_batch(struct shipper *s)
 		return fork_timeline(s);
 	if (e == ERR_OK)
 		return put_batch(s, s->head.chain, s->reader.last);
-	if (e == ERR_NO_EVENT && (e = txn_run_once(s->env, TXN_READ,
-				      check_history, s)) == ERR_WRONG_VERSION)
-		return fork_timeline(s);
-	if (e != ERR_OK)
+	if (e != ERR_NO_EVENT)
 		return repository_blame_store(s->repository, e);
-	if ((e = begin_chain(s)) != ERR_OK)
+	if ((e = check_history(s)) == ERR_WRONG_VERSION)
+		return fork_timeline(s);
+	if (e != ERR_OK || (e = begin_chain(s)) != ERR_OK)
 		return e;
 	log_warn(BACKUP_TOPIC,
 	    "the journal lacks commit %" PRIu64

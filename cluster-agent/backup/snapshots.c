@@ -251,7 +251,7 @@ is_snapshot_due(const struct uploader *u)
 	bytes = u->backup->shipped_bytes;
 	mutex_unlock(&u->backup->mutex);
 	return s->sequence < u->head.last.sequence &&
-	       (clock_now_ticks() - s->time >= DAY_TICKS ||
+	       (clock_has_elapsed(s->time, DAY_TICKS) ||
 		   bytes >= MAX(MIN_REPLAY_BYTES,
 				REPLAY_PER_TABLES * s->blob.bytes));
 }

@@ -66,7 +66,7 @@ uploader_hold(struct catalog *c, void *uploader)
 		return bucket_fail(&u->repository->bucket, ERR_NO_EVENT,
 		    "The backup does not have this store's timeline.");
 	/* A newer timeline's purge must see that this one goes on. */
-	if (now - t->active >= EXPIRY_HEARTBEAT_TICKS ||
+	if (clock_has_elapsed(t->active, EXPIRY_HEARTBEAT_TICKS) ||
 	    t->active < c->timelines[c->ntimelines - 1].began)
 		t->active = now;
 	snprintf(h.url, sizeof(h.url), "%s", u->conf->url);

@@ -154,14 +154,20 @@ drop_older_snapshots(struct catalog *c, struct snapshot first)
 void
 expiry_apply_window(struct catalog *c, uint64_t id, int64_t since)
 {
-	const struct snapshot *first = NULL;
+	const struct snapshot *first = NULL, *s;
+	int64_t latest = 0;
 	struct timeline *t;
-	size_t i;
 
-	for (i = 0; i < c->nsnapshots; i++)
-		if (c->snapshots[i].timeline == id &&
-		    c->snapshots[i].time <= since)
-			first = &c->snapshots[i];
+	/* One that seems older than an earlier one had a clock that was behind.
+	 */
+	for (s = c->snapshots; s < c->snapshots + c->nsnapshots; s++) {
+		if (s->timeline != id || clock_is_ahead(s->time) ||
+		    s->time < latest)
+			continue;
+		latest = s->time;
+		if (s->time <= since)
+			first = s;
+	}
 	if (first != NULL && (t = catalog_timeline(c, id)) != NULL) {
 		t->since = first->time;
 		t->since_position = first->position;

@@ -29,7 +29,7 @@ bool expiry_has_offloaded(const struct catalog *, uint64_t timeline);
 
 /*
  * Drop what a timeline does not need to restore any moment from a time on.
- * It must have a snapshot.
+ * It must have a snapshot.  One whose time is out of order displaces no other.
  */
 void expiry_apply_window(struct catalog *, uint64_t timeline, int64_t since);
 

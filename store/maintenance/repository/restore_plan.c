@@ -137,6 +137,14 @@ follow_chain(struct repository *r, struct restore_plan *p)
 		   : take_part_of_batch(r, p, &beyond);
 }
 
+/* Its clock was behind, so it may have commits from after the target's time. */
+static bool
+is_backdated(const struct restore_plan *p, const struct snapshot *s)
+{
+	return p->target.kind == RESTORE_TIME && p->snapshot != NULL &&
+	       s->time < p->snapshot->time;
+}
+
 static enum err
 choose_commits(struct repository *r, struct restore_plan *p)
 {
@@ -149,7 +157,7 @@ choose_commits(struct repository *r, struct restore_plan *p)
 		if (s->timeline == p->timeline->id &&
 		    is_past(&p->target, s->time, s->position))
 			later = s;
-		else if (s->timeline == p->timeline->id)
+		else if (s->timeline == p->timeline->id && !is_backdated(p, s))
 			start_from(p, s);
 	if (p->snapshot != NULL && (e = follow_chain(r, p)) != ERR_OK)
 		return e;

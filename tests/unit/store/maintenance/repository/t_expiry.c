@@ -75,6 +75,41 @@ every_snapshot_of_the_window_keeps_its_segments(void **state)
 	catalog_fini(&c);
 }
 
+/* The first snapshot that stays in the window, of five of these ages in days.
+ */
+static uint64_t
+first_kept(const int ages[5])
+{
+	const int64_t now = clock_now_ticks();
+	struct catalog c = {0};
+	uint64_t i;
+
+	*CATALOG_ADD(&c, timelines) = (struct timeline){.id = 1};
+	for (i = 0; i < 5; i++)
+		*CATALOG_ADD(&c, snapshots) = (struct snapshot){
+		    .timeline = 1, .sequence = i, .time = now - ages[i] * DAY};
+	expiry_apply_window(&c, 1, now - WINDOW * DAY);
+	i = c.snapshots[0].sequence;
+	catalog_fini(&c);
+	return i;
+}
+
+static void
+a_snapshot_of_a_clock_that_was_behind_displaces_none(void **state)
+{
+	(void)state;
+	assert_int_equal(first_kept((int[]){9, 8, 3, 365, 1}), 1);
+	assert_int_equal(first_kept((int[]){9, 8, 365, 2, 1}), 1);
+	assert_int_equal(first_kept((int[]){20, 365, 9, 8, 1}), 3);
+}
+
+static void
+one_of_a_clock_that_was_ahead_expires_with_its_neighbours(void **state)
+{
+	(void)state;
+	assert_int_equal(first_kept((int[]){20, -365, 9, 8, 1}), 3);
+}
+
 struct race {
 	struct repository repository;
 	struct blob blob;
@@ -137,6 +172,10 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(every_snapshot_of_the_window_keeps_its_segments),
+	    cmocka_unit_test(
+		a_snapshot_of_a_clock_that_was_behind_displaces_none),
+	    cmocka_unit_test(
+		one_of_a_clock_that_was_ahead_expires_with_its_neighbours),
 	    FIXTURE_TEST(a_blob_that_a_sweep_has_deleted_is_not_admitted),
 	    FIXTURE_TEST(blobs_without_a_catalog_are_not_taken_for_garbage),
 	};
