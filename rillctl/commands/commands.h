@@ -124,8 +124,10 @@ int ctl_backup(const struct ctl_args *);
 /* Waits for its end.  EX_TEMPFAIL: one is running already. */
 int ctl_backup_remote(struct ctl_remote *);
 
-/* EX_DATAERR: the backup is damaged. */
+/* EX_DATAERR: it would give something up, and lacks --force. */
 int ctl_repair(const struct ctl_args *);
+
+/* EX_DATAERR: the backup is damaged. */
 int ctl_restore(const struct ctl_args *);
 
 /* For a continuous backup.  EX_NOPERM: wrong credentials, or a wrong key. */

@@ -374,7 +374,7 @@ insert_gap(struct txn *tx, uint64_t stream_id, struct events_gap gap)
 
 	if (gap.from > gap.to)
 		return ERR_OK;
-	e = absorb_gap(tx, stream_id, gap.to + 1, &gap);
+	e = extend_gap(tx, stream_id, gap.to + 1, &gap);
 	return e == ERR_OK ? tbl_events_insert_gap(tx, stream_id, &gap) : e;
 }
 

@@ -259,8 +259,9 @@ block_salvage_open_segment(
 #define ROW_RECORD      41
 #define OVERFLOW_RECORD 43
 
-/* The low byte of an operation. */
-#define COMMIT       1
+#define COMMIT 1
+
+/* The low byte of these operations is the page's type. */
 #define ADD_ITEM     1
 #define ADD_OVERFLOW 3
 
@@ -324,7 +325,7 @@ take_record(struct log_scan *s, struct slice body)
 {
 	const uint32_t type = record_field(body, 0);
 	const uint32_t transaction = record_field(body, AT_TRANSACTION);
-	const uint32_t operation = record_field(body, AT_OPERATION) & UINT8_MAX;
+	const uint32_t operation = record_field(body, AT_OPERATION);
 	const struct slice item = record_item(body, AT_ITEM);
 	enum err e = ERR_OK;
 
@@ -336,9 +337,9 @@ take_record(struct log_scan *s, struct slice body)
 		e = end_transaction(s, false);
 		s->transaction = transaction;
 	}
-	if (type == OVERFLOW_RECORD && operation == ADD_OVERFLOW)
+	if (type == OVERFLOW_RECORD && operation >> 8 == ADD_OVERFLOW)
 		add_value(s, item, record_field(body, AT_PAGE_BEFORE) != 0);
-	else if (type == ROW_RECORD && operation == ADD_ITEM)
+	else if (type == ROW_RECORD && operation >> 8 == ADD_ITEM)
 		add_value(s,
 		    record_item(body, AT_ITEM + sizeof(uint32_t) + item.n),
 		    false);

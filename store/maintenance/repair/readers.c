@@ -315,7 +315,7 @@ report_lost_groups(struct txn *tx, void *rebuild)
 		.arg = &s});
 
 	repair_report_add(s.rb->repair->report.losses,
-	    "Lost: any consumer group that `rillctl groups` no longer "
+	    "Lost: any consumer group that `rillctl groups list` no longer "
 	    "shows, since " DATA_GROUPS " is damaged or missing.");
 	return e == ERR_NO_STREAM ? ERR_OK : e;
 }

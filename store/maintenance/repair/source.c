@@ -173,21 +173,32 @@ try_recovery(struct opener *o, bool with_damaged)
 	return e == ERR_OK ? e : ERR_RECOVERY;
 }
 
-/* Returns whether any table has a damaged page. */
+static bool
+has_damaged_page(const char *dir, enum table t)
+{
+	char *path = xasprintf("%s/%s", dir, tables_kind(t)->file);
+	uint64_t page;
+	const enum err e = page_check_file(path, false, &page);
+
+	free(path);
+	return e != ERR_OK;
+}
+
+/* Returns whether there is any.  A file that is cut short has sound pages. */
 static bool
 find_damaged_tables(struct opener *o)
 {
+	const char *dir = o->source->dir;
+	struct table_salvage *rows;
 	bool has_any = false;
-	uint64_t page;
 	enum table t;
-	char *path;
 
 	for (t = 0; t < TABLES; t++) {
-		path = xasprintf("%s/%s", o->source->dir, tables_kind(t)->file);
 		o->is_damaged[t] =
-		    page_check_file(path, false, &page) != ERR_OK;
+		    table_salvage_open(&rows, dir, t) != ERR_OK ||
+		    !table_salvage_is_whole(rows) || has_damaged_page(dir, t);
 		has_any |= o->is_damaged[t];
-		free(path);
+		table_salvage_close(&rows);
 	}
 	return has_any;
 }
@@ -197,7 +208,6 @@ static enum err
 recover_tables(struct opener *o)
 {
 	struct repair_source *s = o->source;
-	const bool has_damaged = find_damaged_tables(o);
 	char why[LOG_CHECK_WHY_SIZE];
 	enum err e;
 
@@ -208,7 +218,8 @@ recover_tables(struct opener *o)
 		 files_make_dir(s->scratch))) != ERR_OK ||
 	    !s->has_whole_log)
 		return e;
-	if ((e = try_recovery(o, true)) == ERR_RECOVERY && has_damaged)
+	if ((e = try_recovery(o, true)) == ERR_RECOVERY &&
+	    find_damaged_tables(o))
 		e = try_recovery(o, false);
 	return e == ERR_RECOVERY ? ERR_OK : e;
 }
@@ -282,7 +293,7 @@ seems_sound(const struct opener *o)
 	enum table t;
 
 	for (t = 0; t < TABLES; t++)
-		if (!s->is_recovered[t] || o->is_damaged[t] ||
+		if (!s->is_recovered[t] || has_damaged_page(s->dir, t) ||
 		    !files_have(s->dir, tables_kind(t)->file))
 			return false;
 	return true;
