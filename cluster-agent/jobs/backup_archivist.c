@@ -122,7 +122,15 @@ log_backup(const struct backup *b, enum err e)
 		    (unsigned long long)b->bytes, b->why[0] == '\0' ? "" : ": ",
 		    b->why);
 	else
-		log_warn("backup", "aborted: %s", b->why);
+		log_warn(
+		    "backup", "%s%s", b->is_damaged ? "" : "aborted: ", b->why);
+}
+
+static void
+log_damage(void *arg, const char *sentence)
+{
+	(void)arg;
+	log_error("backup", "%s", sentence);
 }
 
 /* For /metrics: a failure must not hide how old the last good backup is. */
@@ -171,6 +179,7 @@ make_backup(struct archivist *a)
 	    .full = a->full,
 	    .may_replace = true,
 	    .on_progress = show_progress,
+	    .on_damage = log_damage,
 	    .arg = a};
 	json_t *why = json_null();
 	enum err e;

@@ -34,6 +34,8 @@
 /* Reading a table back is about so many times faster than copying it. */
 #define READ_BACK_SPEEDUP 4
 
+#define NEXT_STEP "Stop the node, and run `rillctl repair`."
+
 #define OTHER_FILES                                                           \
 	"the previous backup is of another node, or this one has copied the " \
 	"store since"
@@ -46,7 +48,7 @@ struct work {
 	bool keeps_old; /* that backup may have events that the store lacks */
 	unsigned int unknown; /* see generations_tidy() */
 	char *folder;         /* of next */
-	char reason[400];     /* why an increment does not fit */
+	char reason[640];     /* why an increment does not fit */
 	struct segment_copy segments;
 
 	/* What visits to the store read, and from which environment. */
@@ -197,7 +199,9 @@ copy_pages(struct work *w, struct files_draft *f)
 	} while (e == ERR_OK && f->n < w->pages.end);
 	if (e != ERR_CORRUPT)
 		return e;
-	return FAIL(w, e, "The store's file " PAGE_CHECK_DAMAGE ".",
+	return FAIL(w, e,
+	    "The store's file " PAGE_CHECK_DAMAGE
+	    ", so no backup was made. " NEXT_STEP,
 	    tables_kind(w->pages.table)->file,
 	    (w->pages.at + w->pages.n) / ENV_PAGE_BYTES);
 }
@@ -307,7 +311,7 @@ stamp_last_event(struct txn *tx, void *stamp)
 
 	if (e == ERR_OK)
 		e = tbl_all_stamp_last(tx, c.position, stamp);
-	return e == ERR_CORRUPT ? ERR_OK : e;
+	return e == ERR_CORRUPT || e == ERR_IO ? ERR_OK : e;
 }
 
 static enum err
@@ -426,6 +430,7 @@ finish_backup(struct work *w)
 	int r;
 
 	w->next.move = move_state_export(w->b->data);
+	w->keeps_old |= segment_copy_has_new_damage(&w->segments);
 	if (w->has_old && !w->b->is_increment &&
 	    (r = generations_retire(dir, &w->old, w->keeps_old)) != 0)
 		return end_file(w, dir, r);
@@ -543,40 +548,36 @@ copy_all(struct work *w)
 	return e;
 }
 
-/* Whether the backup's file exists and has at least so many bytes. */
+/* A files_step_f. */
 static bool
-has_file(struct work *w, const char *name, uint64_t least)
+count_read(void *backup, const void *bytes, size_t n)
 {
-	char *path = xasprintf("%s/%s", w->folder, name);
-	uint64_t n = 0;
-	int r = files_size(path, &n);
-
-	if (r != 0 || n < least)
-		snprintf(w->reason, sizeof(w->reason),
-		    "%s in the previous backup %s", path,
-		    r == 0 ? "is too short" : "cannot be read");
-	free(path);
-	return r == 0 && n >= least;
+	(void)bytes;
+	return backup_advance(backup, n);
 }
 
-static bool
-has_all_files(struct work *w)
+/* If the previous backup is damaged, w->reason says where. */
+static enum err
+read_old(struct work *w)
 {
+	struct restore_reading r = {.dir = w->b->dir,
+	    .manifest = &w->old,
+	    .step = count_read,
+	    .arg = w->b};
 	const struct manifest *m = &w->old;
-	char name[ENV_LOG_NAME_SIZE];
-	const char *table;
-	uint32_t file;
-	json_t *n;
+	enum err e;
 
-	json_object_foreach(m->tables, table, n)
-		if (!has_file(w, table, (uint64_t)json_integer_value(n)))
-			return false;
-	for (file = m->first_log; file <= m->last_log; file++) {
-		env_copy_log_name(name, file);
-		if (!has_file(w, name, file == m->last_log ? m->last_bytes : 1))
-			return false;
-	}
-	return true;
+	w->b->total +=
+	    manifest_total(m->tables) + manifest_total(m->segments) +
+	    (uint64_t)(m->last_log - m->first_log) * ENV_LOG_FILE_BYTES +
+	    m->last_bytes;
+	if ((e = restore_read(&r)) == ERR_UNAVAILABLE)
+		return fail_stopped(w);
+	if (e != ERR_OK)
+		snprintf(w->reason, sizeof(w->reason),
+		    "the previous backup is damaged: %.*s",
+		    (int)strlen(r.why) - 1, r.why);
+	return ERR_OK;
 }
 
 /* Whether the backup's last log file is unchanged. */
@@ -649,6 +650,25 @@ continue_manifest(struct manifest *next, const struct manifest *old)
 			manifest_copy_sum(next, old, name);
 }
 
+/* If damage stands in its way, w->reason says so, and a full one is needed. */
+static enum err
+add_increment(struct work *w)
+{
+	enum err e;
+
+	segment_copy_estimate(&w->segments);
+	if ((e = read_old(w)) != ERR_OK || w->reason[0] != '\0')
+		return e;
+	continue_manifest(&w->next, &w->old);
+	e = copy_logs(w, w->old.last_log, w->old.last_bytes);
+	if (e == ERR_OK && (e = check_copy(w, w->old.last_log)) == ERR_OK)
+		return finish_backup(w);
+	if (w->next.damaged == NULL)
+		return e;
+	snprintf(w->reason, sizeof(w->reason), "a new segment is damaged");
+	return ERR_OK;
+}
+
 static enum err
 copy_since(struct work *w)
 {
@@ -667,18 +687,19 @@ copy_since(struct work *w)
 		snprintf(w->reason, sizeof(w->reason),
 		    "the previous backup is from before the store was "
 		    "converted");
-	else if (has_all_files(w) && (e = find_reason(w)) != ERR_OK)
+	else if ((e = find_reason(w)) != ERR_OK)
 		return e;
-	if (w->reason[0] != '\0') {
-		free(w->folder);
-		return copy_all(w);
-	}
-	continue_manifest(&w->next, &w->old);
-	segment_copy_estimate(&w->segments);
-	e = copy_logs(w, w->old.last_log, w->old.last_bytes);
-	if (e == ERR_OK && (e = check_copy(w, w->old.last_log)) == ERR_OK)
-		e = finish_backup(w);
-	return e;
+	if (w->reason[0] == '\0' && w->old.damaged != NULL)
+		snprintf(w->reason, sizeof(w->reason),
+		    "the previous backup is of a damaged store");
+	if (w->reason[0] == '\0' &&
+	    ((e = add_increment(w)) != ERR_OK || w->reason[0] == '\0'))
+		return e;
+	free(w->folder);
+	manifest_fini(&w->next);
+	w->b->bytes = w->b->all = 0;
+	w->b->total = w->b->done;
+	return copy_all(w);
 }
 
 static enum err
@@ -730,6 +751,27 @@ explain_result(const struct work *w)
 		snprintf(b->why, sizeof(b->why), "%s", w->reason);
 }
 
+static enum err
+report_damage(const struct work *w)
+{
+	struct backup *b = w->b;
+	const char *name;
+	json_t *sentence;
+	char *kept = xstrdup(b->why);
+
+	json_object_foreach(w->next.damaged, name, sentence)
+		if (b->on_damage != NULL)
+			b->on_damage(b->arg, json_string_value(sentence));
+	snprintf(b->why, sizeof(b->why),
+	    "The store has %zu damaged segment(s), and the backup has all that "
+	    "can still be read. " NEXT_STEP "%s%s%s",
+	    json_object_size(w->next.damaged), b->has_kept ? " Note: " : "",
+	    b->has_kept ? kept : "", b->has_kept ? "." : "");
+	free(kept);
+	b->is_damaged = true;
+	return ERR_CORRUPT;
+}
+
 enum err
 backup_run(struct backup *b)
 {
@@ -738,13 +780,15 @@ backup_run(struct backup *b)
 
 	b->bytes = b->all = b->checked = b->done = b->total = 0;
 	b->job = job_progress_begin(b->data, JOB_BACKUP);
-	b->is_increment = false;
+	b->is_increment = b->is_damaged = false;
 	b->why[0] = '\0';
 	if ((e = open_dir(&w)) == ERR_OK &&
 	    (e = visit_store(&w, look_at_store)) == ERR_OK)
 		e = w.has_old && !b->full ? copy_since(&w) : copy_all(&w);
 	if (e == ERR_OK)
 		explain_result(&w);
+	if (e == ERR_OK && w.next.damaged != NULL)
+		e = report_damage(&w);
 	job_progress_end(&b->job);
 	manifest_fini(&w.old);
 	manifest_fini(&w.next);

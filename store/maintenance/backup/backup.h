@@ -8,7 +8,10 @@
  * before on; recovery makes one state of them: that of when the log was copied.
  * Last come the segments that were written meanwhile.  An increment adds the
  * log and the segments since, and drops the segments that the store no longer
- * has.
+ * has.  It first reads all of the previous backup, and builds on no damage.
+ *
+ * Of a segment that is damaged in the store, a backup takes the previous one's
+ * sound copy, or else what is left.
  *
  * What was copied is read again, from the disk, before the backup counts.  The
  * agent must keep its log files and segments meanwhile, see control_hold(), and
@@ -46,11 +49,14 @@ struct backup {
 	bool full;        /* make a full one even if an increment would do */
 	bool may_replace; /* also one from before the store was restored */
 	backup_progress_f *on_progress;
+	/* Gets a sentence for each damaged segment that it has; or NULL. */
+	void (*on_damage)(void *arg, const char *sentence);
 	void *arg;
 
 	/* How far it is, and what came of it. */
 	bool is_increment;
 	bool has_kept;        /* an earlier backup stays, and why says where */
+	bool is_damaged;      /* it was made, with ERR_CORRUPT */
 	uint64_t bytes, all;  /* copied, and about how many there are */
 	uint64_t checked;     /* read again */
 	uint64_t done, total; /* all the work, even in time; total 0: unknown */
@@ -63,7 +69,7 @@ struct backup {
  * Make a backup.  If the folder holds none, it is a full one.  Else it is an
  * increment, or a full one if an increment does not fit, and then why says the
  * reason.  The old backup stays valid until the new one is complete, and for
- * good if the store lacks its last event: see generations.h.
+ * good if the store lacks its last event or has new damage: see generations.h.
  *
  * On an error why is a sentence for the user.  ERR_WRONG_VERSION: the folder
  * has the backup of another store.  ERR_INVALID: the folder has other files.

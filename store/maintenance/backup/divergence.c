@@ -50,7 +50,7 @@ find_last_event(struct txn *tx, void *arg)
 
 	if ((e = tbl_counters_get(tx, &c)) != ERR_OK ||
 	    (e = tbl_all_stamp_last(tx, last->end, &found)) != ERR_OK)
-		return e == ERR_CORRUPT ? ERR_WRONG_VERSION : e;
+		return e == ERR_CORRUPT || e == ERR_IO ? ERR_WRONG_VERSION : e;
 	if (found.end == last->end)
 		return found.created == last->created ? ERR_OK
 						      : ERR_WRONG_VERSION;

@@ -31,7 +31,8 @@ manifest_fini(struct manifest *m)
 	json_decref(m->move);
 	json_decref(m->tables);
 	json_decref(m->segments);
-	m->sums = m->move = m->tables = m->segments = NULL;
+	json_decref(m->damaged);
+	m->sums = m->move = m->tables = m->segments = m->damaged = NULL;
 }
 
 uint64_t
@@ -159,6 +160,8 @@ manifest_write(const struct manifest *m, const char *dir)
 			"applied", (json_int_t)m->applied));
 	if (m->last.end != 0)
 		json_object_set_new(o, "lastEvent", print_stamp(&m->last));
+	if (m->damaged != NULL)
+		json_object_set(o, "damaged", m->damaged);
 	sum_members(sum, o);
 	json_object_set_new(o, OWN_SUM, json_string(sum));
 	text = json_dumps(o, JSON_INDENT(2));
@@ -297,6 +300,7 @@ read_all(struct manifest *m, json_t *o, char why[MANIFEST_WHY_SIZE])
 	m->segments = json_incref(segments);
 	if (json_is_object(sums))
 		m->sums = json_incref(sums);
+	m->damaged = json_incref(json_object_get(o, "damaged"));
 	m->move = json_incref(json_object_get(o, "move"));
 	return ERR_OK;
 }

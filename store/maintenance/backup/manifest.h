@@ -15,6 +15,9 @@
  * A table that it does not name is one that the store did not have yet.
  * Backups of releases up to 0.4 have the tables of layout 2, and no segments.
  *
+ * "damaged" names the segments that were so in the store already, each with a
+ * sentence.  What was left of them is listed like any other segment.
+ *
  * It also carries the record of a move from KurrentDB's folder, since that is
  * how rill(1) knows to require sign-in for the restored store.
  */
@@ -49,6 +52,7 @@ struct manifest {
 	uint64_t last_bytes;              /* of the last log file */
 	struct json_t *tables, *segments; /* lengths by names; or NULL */
 	struct json_t *sums;              /* by the names of files; or NULL */
+	struct json_t *damaged;           /* sentences by names; or NULL */
 	struct json_t *move;              /* the node's move.json; or NULL */
 };
 

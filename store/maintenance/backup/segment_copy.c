@@ -1,11 +1,14 @@
 #include "config.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <jansson.h>
 #include <nettle/sha2.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 #include <zlib.h>
 
@@ -23,6 +26,8 @@
 	((uint64_t)1 << 20) /* between calls of on_progress \
 			     */
 
+#define SECTOR_BYTES 4096 /* what a disk fails to read at once */
+
 /* One segment on its way. */
 struct segment_transfer {
 	struct backup *b;
@@ -35,6 +40,7 @@ struct segment_transfer {
 	uLong copy_crc;
 	struct files_draft expanded; /* the copy of an offloaded one */
 	int write_error;
+	bool is_offloaded;
 
 	/* Of the source, while hash_source() runs. */
 	struct sha256_ctx sum;
@@ -111,9 +117,8 @@ read_back(struct segment_transfer *t, const struct manifest *m)
 }
 
 /*
- * Whether the previous backup's file serves.  An increment trusts its length,
- * as with the tables.  A full backup links it into the new folder, and reads
- * it.
+ * Whether the previous backup's file serves.  An increment has read it already.
+ * A full backup links it into the new folder, and reads it.
  */
 static bool
 reuse_old(const struct segment_copy *c, struct segment_transfer *t)
@@ -122,7 +127,9 @@ reuse_old(const struct segment_copy *c, struct segment_transfer *t)
 	bool is_reused;
 	uint64_t n;
 
+	/* A file that was damaged may have been mended since. */
 	if (c->old == NULL ||
+	    json_object_get(c->old->damaged, t->name) != NULL ||
 	    (t->bytes = manifest_length(c->old->segments, t->name)) == 0)
 		return false;
 	if (c->old->folder == c->next->folder)
@@ -160,20 +167,24 @@ keep_checking(void *arg, uint64_t bytes_read)
 static enum err
 explain_check(struct segment_transfer *t, enum err e)
 {
-	struct backup *b = t->b;
-
-	if (t->damage != NULL)
-		snprintf(b->why, sizeof(b->why), "The store is damaged: %s",
-		    t->damage);
-	else if (e == ERR_CORRUPT)
-		snprintf(b->why, sizeof(b->why),
-		    "The store is damaged: %s is missing, or has no valid "
-		    "header.",
-		    t->from);
-	else if (e != ERR_OK)
-		snprintf(b->why, sizeof(b->why), "%s cannot be checked: %s.",
-		    t->from, err_text(e));
+	if (e == ERR_CORRUPT && t->damage == NULL)
+		t->damage = xasprintf("%s is missing or damaged.", t->from);
+	if (e != ERR_OK && e != ERR_CORRUPT)
+		snprintf(t->b->why, sizeof(t->b->why),
+		    "%s cannot be checked: %s.", t->from, err_text(e));
 	return e;
+}
+
+/* A failure of the store's disk is damage. */
+static enum err
+explain_file(struct segment_transfer *t, const char *path, int error)
+{
+	if (path != t->from ||
+	    (error != EIO && error != ENODATA && error != ENOENT))
+		return files_explain(t->b->why, sizeof(t->b->why), path, error);
+	if (t->damage == NULL)
+		t->damage = xasprintf("%s: %s.", path, strerror(error));
+	return ERR_CORRUPT;
 }
 
 static enum err
@@ -191,9 +202,7 @@ write_and_read_back(struct segment_transfer *t)
 		    .from = t->to, .end = t->bytes, .step = sum_copy, .arg = t};
 		r = files_read(&part);
 	}
-	return r == 0
-		   ? ERR_OK
-		   : files_explain(t->b->why, sizeof(t->b->why), part.fault, r);
+	return r == 0 ? ERR_OK : explain_file(t, part.fault, r);
 }
 
 static enum err
@@ -239,6 +248,7 @@ copy_offloaded(struct segment_transfer *t, const struct segment_stub *stub,
 	char *folder;
 	int r;
 
+	t->is_offloaded = true;
 	t->bytes = stub->file_bytes;
 	t->expanded.path = t->to;
 	sha256_init(&t->sum);
@@ -265,14 +275,14 @@ copy_segment(struct segment_transfer *t, struct manifest *next)
 	int r;
 
 	if (e != ERR_OK)
-		return explain_check(t, e);
+		return explain_check(t, e == ERR_IO ? ERR_CORRUPT : e);
 	if (segment_stub_find(b->data, &t->segment, &stub))
 		return copy_offloaded(t, &stub, next);
 	if ((r = files_size(t->from, &t->bytes)) == 0 &&
 	    (e = copy_and_check(t)) != ERR_OK)
 		return e;
 	if (r != 0 || (r = t->hash_error) != 0)
-		return files_explain(b->why, sizeof(b->why), t->from, r);
+		return explain_file(t, t->from, r);
 	manifest_set_sum(next, t->name, &t->sum);
 	if (t->copy_crc == t->crc)
 		return ERR_OK;
@@ -282,6 +292,79 @@ copy_segment(struct segment_transfer *t, struct manifest *next)
 	return ERR_CORRUPT;
 }
 
+/* What the disk cannot read becomes zeros, so that the rest keeps its place. */
+static int
+add_readable(struct segment_transfer *t, int from, struct files_draft *f)
+{
+	char sector[SECTOR_BYTES];
+	size_t n;
+	int r = 0;
+
+	while (r == 0 && f->n < t->bytes) {
+		n = MIN(sizeof(sector), t->bytes - f->n);
+		if (pread(from, sector, n, (off_t)f->n) != (ssize_t)n)
+			memset(sector, 0, n);
+		if ((r = files_add(f, sector, n)) == 0 &&
+		    f->n % CHECK_STEP_BYTES == 0 && !backup_advance(t->b, 0))
+			r = ECANCELED;
+	}
+	return r;
+}
+
+static enum err
+copy_readable(struct segment_transfer *t)
+{
+	const int from = open(t->from, O_RDONLY | O_CLOEXEC);
+	struct files_draft f = {.path = t->to};
+	int r, ended;
+	enum err e;
+
+	if (from < 0) {
+		e = explain_file(t, t->from, errno);
+		return e == ERR_CORRUPT ? ERR_OK : e;
+	}
+	if (files_size(t->from, &t->bytes) != 0)
+		t->bytes = 0;
+	if ((r = files_begin(&f)) == 0) {
+		r = add_readable(t, from, &f);
+		ended = files_end(&f, r == 0);
+		r = r == 0 ? ended : r;
+	}
+	close(from);
+	return r == 0 ? ERR_OK : explain_file(t, t->to, r);
+}
+
+/* Of an offloaded one, the copy has what the bucket gave. */
+static enum err
+copy_remains(struct segment_transfer *t, struct manifest *next)
+{
+	struct files_part part = {.from = t->to, .step = sum_read, .arg = t};
+	const enum err e = t->is_offloaded ? ERR_OK : copy_readable(t);
+	int r;
+
+	t->bytes = 0;
+	if (e != ERR_OK || files_size(t->to, &t->bytes) != 0 || t->bytes == 0)
+		return e;
+	part.end = t->bytes;
+	sha256_init(&t->sum);
+	if ((r = files_read(&part)) != 0)
+		return explain_file(t, t->to, r);
+	manifest_set_sum(next, t->name, &t->sum);
+	return ERR_OK;
+}
+
+static enum err
+pass_damage(const struct segment_copy *c, struct segment_transfer *t)
+{
+	json_t *sentence = json_string(t->damage);
+
+	if (c->next->damaged == NULL)
+		c->next->damaged = json_object();
+	json_object_set_new(c->next->damaged, t->name,
+	    sentence != NULL ? sentence : json_string(t->name));
+	return t->b->is_increment ? ERR_CORRUPT : copy_remains(t, c->next);
+}
+
 enum err
 segment_copy_one(const struct segment_copy *c, const char *name)
 {
@@ -289,22 +372,43 @@ segment_copy_one(const struct segment_copy *c, const char *name)
 	enum err e = ERR_OK;
 	char *folder;
 
-	if (manifest_length(c->next->segments, name) > 0)
+	if (manifest_length(c->next->segments, name) > 0 ||
+	    json_object_get(c->next->damaged, name) != NULL)
 		return ERR_OK;
 	folder = manifest_folder(c->next, t.b->dir);
 	t.from = xasprintf("%s/%s", t.b->data, name);
 	t.to = xasprintf("%s/%s", folder, name);
 	if (reuse_old(c, &t))
 		manifest_copy_sum(c->next, c->old, name);
-	else
-		e = copy_segment(&t, c->next);
-	if (e == ERR_OK)
+	else if ((e = copy_segment(&t, c->next)) == ERR_CORRUPT &&
+		 t.damage != NULL)
+		e = pass_damage(c, &t);
+	if (e == ERR_OK && t.bytes > 0)
 		manifest_set_length(&c->next->segments, name, t.bytes);
 	free(t.damage);
 	free(t.from);
 	free(t.to);
 	free(folder);
 	return e;
+}
+
+bool
+segment_copy_has_new_damage(const struct segment_copy *c)
+{
+	const json_t *before, *now;
+	const char *name;
+	json_t *sentence;
+
+	if (c->old == NULL)
+		return false;
+	json_object_foreach(c->next->damaged, name, sentence) {
+		before = json_object_get(c->old->sums, name);
+		now = json_object_get(c->next->sums, name);
+		if (json_object_get(c->old->damaged, name) == NULL ||
+		    (before != NULL && !json_equal(before, now)))
+			return true;
+	}
+	return false;
 }
 
 /* A files_each_f. */

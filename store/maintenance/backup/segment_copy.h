@@ -8,6 +8,7 @@
 #ifndef STORE_MAINTENANCE_BACKUP_SEGMENT_COPY_H
 #define STORE_MAINTENANCE_BACKUP_SEGMENT_COPY_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/err.h"
@@ -24,11 +25,16 @@ struct segment_copy {
 /*
  * Add a segment, or all in the data folder, unless next has it already.
  *
- * ERR_CORRUPT: it is damaged or missing.  ERR_UNAVAILABLE: on_progress said
- * stop.  ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO.
+ * One that is damaged or missing is noted in next.  A full backup takes what is
+ * left of it, and an increment ends with ERR_CORRUPT.  That also means that a
+ * copy failed verification.  ERR_UNAVAILABLE: on_progress said stop.
+ * ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO.
  */
 enum err segment_copy_one(const struct segment_copy *, const char *name);
 enum err segment_copy_all(const struct segment_copy *);
+
+/* Whether next has damage that old lacks, so that old may have more events. */
+bool segment_copy_has_new_damage(const struct segment_copy *);
 
 /* Add what segment_copy_all() will do to the backup's all and total. */
 void segment_copy_estimate(const struct segment_copy *);
