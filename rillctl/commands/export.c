@@ -4,7 +4,8 @@
 #include "config.h"
 
 #include <errno.h>
-#include <fcntl.h>
+#include <inttypes.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -17,13 +18,17 @@
 #include "rillctl/client/store_reader.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
+#include "rillctl/terminal/output_file.h"
 #include "rillctl/terminal/progress.h"
 #include "rillctl/terminal/text.h"
 #include "store/events/comparison.h"
+#include "store/events/page.h"
 #include "store/events/secondary_index.h"
 #include "store/maintenance/export/table_rows.h"
 #include "store/process/ipc/control.h"
 #include "store/process/store.h"
+
+#define MOST_LISTED 1000 /* streams that lack events */
 
 /* An export, and where it goes. */
 struct output {
@@ -32,9 +37,10 @@ struct output {
 	struct ctl_progress progress;
 	struct control_hold *hold;
 	const char *path; /* NULL: standard output */
-	char *draft;      /* what it is called until it is whole */
-	int fd;
+	struct ctl_output file;
 	int error;
+	json_t *lost; /* by stream: how many events, and their numbers */
+	uint64_t first_lost, last_lost; /* positions */
 };
 
 /* An export_write_f. */
@@ -45,7 +51,7 @@ write_lines(void *arg, struct slice lines)
 	ssize_t n;
 
 	while (lines.n > 0) {
-		if ((n = write(o->fd, lines.p, lines.n)) < 0) {
+		if ((n = write(o->file.fd, lines.p, lines.n)) < 0) {
 			o->error = errno;
 			return ERR_IO;
 		}
@@ -57,46 +63,113 @@ write_lines(void *arg, struct slice lines)
 							   : ERR_UNAVAILABLE;
 }
 
-static bool
-open_output(struct output *o)
-{
-	o->fd = STDOUT_FILENO;
-	if (o->path == NULL)
-		return true;
-	o->draft = xasprintf("%s.part", o->path);
-	o->fd = open(o->draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	return o->fd >= 0;
-}
-
 static void
 close_output(struct output *o)
 {
-	if (o->path != NULL && o->fd >= 0)
-		close(o->fd);
-	if (o->draft != NULL)
-		unlink(o->draft);
-	free(o->draft);
+	ctl_output_close(&o->file);
+	json_decref(o->lost);
 }
 
 static int
-fail_file(const char *path, int error)
+fail_file(const struct output *o, int error)
 {
+	if (error == EEXIST)
+		return ctl_text_fail(EX_IOERR,
+		    "%s%s is in the way, and is not replaced", o->file.name,
+		    o->file.draft == NULL ? ".part" : "");
 	return ctl_text_fail(EX_IOERR, "%s: %s",
-	    path == NULL ? "standard output" : path, strerror(error));
+	    o->path == NULL ? "standard output" : o->path, strerror(error));
+}
+
+static void
+note_lost(void *arg, const struct entry *entry)
+{
+	const json_int_t number = entry->event.number;
+	const struct slice name = entry->stream;
+	struct output *o = arg;
+	json_t *row;
+
+	if (o->lost == NULL) {
+		o->lost = json_object();
+		o->first_lost = entry->event.position;
+	}
+	o->last_lost = entry->event.position;
+	if ((row = json_object_getn(o->lost, name.p, name.n)) != NULL)
+		json_object_update_new(row,
+		    json_pack("{s:I, s:I}", "events",
+			ctl_text_number(row, "events") + 1, "last", number));
+	else if (json_object_size(o->lost) < MOST_LISTED)
+		json_object_setn_new_nocheck(o->lost, name.p, name.n,
+		    json_pack("{s:i, s:I, s:I}", "events", 1, "first", number,
+			"last", number));
+}
+
+static void
+list_lost(const struct output *o)
+{
+	uint64_t rest = o->x.lost_events;
+	const char *name;
+	json_t *row;
+
+	json_object_foreach(o->lost, name, row) {
+		ctl_text_fail(0,
+		    "stream \"%s\": %lld event(s) with numbers from %lld to "
+		    "%lld cannot be read",
+		    name, ctl_text_number(row, "events"),
+		    ctl_text_number(row, "first"),
+		    ctl_text_number(row, "last"));
+		rest -= (uint64_t)ctl_text_number(row, "events");
+	}
+	if (rest > 0)
+		ctl_text_fail(0, "and %" PRIu64 " in further streams", rest);
+	ctl_text_fail(0,
+	    "the export lacks %" PRIu64 " event(s) at positions from %" PRIu64
+	    " to %" PRIu64 "%s",
+	    o->x.lost_events, o->first_lost, o->last_lost,
+	    o->rows != NULL ? "" : "; their lines have \"lost\":true");
+}
+
+/* An earlier export may have the last copy of what this one lacks. */
+static int
+finish_incomplete(struct output *o)
+{
+	const bool is_beside = ctl_output_spare(&o->file, ".incomplete");
+
+	if (o->x.lost_events > 0)
+		list_lost(o);
+	if (o->x.lost_groups > 0)
+		ctl_text_fail(0,
+		    "the export lacks %" PRIu64 " consumer group(s)",
+		    o->x.lost_groups);
+	if (o->x.lost_blocks > 0)
+		ctl_text_fail(0, "the export lacks some index numbers");
+	if ((o->error = ctl_output_finish(&o->file)) != 0)
+		return fail_file(o, o->error);
+	if (is_beside)
+		ctl_text_fail(0, "%s stays as it was, and the new export is %s",
+		    o->path, o->file.name);
+	return ctl_text_fail(EX_DATAERR,
+	    "all else was exported.  The store is damaged: stop the node, and "
+	    "run `rillctl repair`");
 }
 
 static int
 report_export(struct output *o, enum err e)
 {
 	ctl_progress_end(&o->progress);
-	/* Only what is whole, and on the disk, gets its name. */
-	if (e == ERR_OK && o->path != NULL &&
-	    (fsync(o->fd) != 0 || rename(o->draft, o->path) != 0))
-		o->error = errno;
+	if (e == ERR_OK &&
+	    o->x.lost_events + o->x.lost_groups + o->x.lost_blocks > 0)
+		return finish_incomplete(o);
+	if (e == ERR_OK)
+		o->error = ctl_output_finish(&o->file);
 	if (o->error != 0)
-		return fail_file(o->path, o->error);
+		return fail_file(o, o->error);
 	if (e == ERR_OK)
 		return EX_OK;
+	if (e == ERR_CORRUPT)
+		return ctl_text_fail(EX_DATAERR,
+		    "the export failed, because the store is damaged: stop the "
+		    "node, and run `rillctl repair`");
 	if (e == ERR_NO_STREAM)
 		return ctl_text_fail(EX_DATAERR,
 		    "stream \"%.*s\" does not exist", (int)o->x.stream.n,
@@ -111,8 +184,8 @@ export_store(struct output *o, const struct conf *conf)
 	struct store *st;
 	enum err e;
 
-	if (!open_output(o))
-		return fail_file(o->draft, errno);
+	if ((o->error = ctl_output_open(&o->file, o->path)) != 0)
+		return fail_file(o, o->error);
 	if ((e = ctl_reader_open(&st, conf, CTL_STORE_TIMEOUT_MS)) == ERR_OK) {
 		e = o->rows != NULL ? table_rows_export(st, &o->x, o->rows)
 				    : export_run(st, &o->x);
@@ -197,9 +270,10 @@ export_rows(struct output *o, const struct ctl_args *args)
 int
 ctl_export(const struct ctl_args *args)
 {
-	struct output o = {.x = {.write = write_lines, .arg = &o},
+	struct output o = {
+	    .x = {.write = write_lines, .on_lost = note_lost, .arg = &o},
 	    .progress.what = "events",
-	    .fd = -1,
+	    .file.fd = -1,
 	    .path = args->nwords > 0 ? args->words[0] : NULL};
 	const char *why;
 	int status = EX_UNAVAILABLE;

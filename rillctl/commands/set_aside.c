@@ -22,6 +22,7 @@
 #include "rillctl/client/store_diff.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
+#include "rillctl/terminal/output_file.h"
 #include "rillctl/terminal/table.h"
 #include "rillctl/terminal/text.h"
 #include "store/bdb/segments/segment_file.h"
@@ -172,29 +173,26 @@ add_diff(json_t *report, const struct ctl_store_diff *d)
 	    report, "unlisted", json_integer((json_int_t)d->unlisted));
 }
 
-/* The file gets its name only when it is complete and on the disk. */
 static int
 export_diff(struct ctl_store_diff *d, const char *path)
 {
-	char *draft = xasprintf("%s.XXXXXX", path);
-	const int fd = mkostemp(draft, O_CLOEXEC);
-	int status;
+	struct ctl_output file;
+	int status, error = ctl_output_open(&file, path);
 
-	if (fd < 0 || (d->export = fdopen(fd, "w")) == NULL)
-		status = ctl_text_fail(
-		    EX_CANTCREAT, "%s: %s", path, strerror(errno));
+	if (error != 0 || (d->export = fdopen(file.fd, "w")) == NULL)
+		status = ctl_text_fail(EX_CANTCREAT, "%s: %s", path,
+		    strerror(error != 0 ? error : errno));
 	else if ((status = ctl_store_diff_run(d)) == EX_OK &&
-		 (fflush(d->export) != 0 || ferror(d->export) ||
-		     fsync(fd) != 0 || rename(draft, path) != 0))
+		 (error = fflush(d->export) != 0 || ferror(d->export)
+			      ? (errno != 0 ? errno : EIO)
+			      : ctl_output_finish(&file)) != 0)
 		status =
-		    ctl_text_fail(EX_IOERR, "%s: %s", path, strerror(errno));
-	if (d->export != NULL)
+		    ctl_text_fail(EX_IOERR, "%s: %s", path, strerror(error));
+	if (d->export != NULL) {
 		fclose(d->export);
-	else if (fd >= 0)
-		close(fd);
-	if (fd >= 0 && status != EX_OK)
-		unlink(draft);
-	free(draft);
+		file.fd = -1;
+	}
+	ctl_output_close(&file);
 	return status;
 }
 

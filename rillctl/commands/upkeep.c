@@ -273,6 +273,15 @@ show_backup(void *arg, const struct backup *b)
 	       store_vouched(m->store);
 }
 
+static void
+print_damage(void *arg, const char *sentence)
+{
+	struct making *m = arg;
+
+	ctl_progress_end(&m->progress);
+	ctl_text_fail(0, "%s", sentence);
+}
+
 static int
 report_backup(struct making *m, enum err e)
 {
@@ -333,6 +342,7 @@ ctl_backup(const struct ctl_args *args)
 			       .data = conf->data,
 			       .full = args->full,
 			       .on_progress = show_backup,
+			       .on_damage = print_damage,
 			       .arg = &m},
 	    .as_json = args->json};
 	int status = EX_UNAVAILABLE;
@@ -369,6 +379,12 @@ restore_folder(const struct ctl_args *args, const char *data)
 		snprintf(remark, sizeof(remark), ", as of %s", at);
 		status = ctl_findings_print(
 		    &v, remark, json_pack("{s:s}", "asOf", at));
+		if (v.faults > 0)
+			ctl_text_fail(0,
+			    "the restored store is damaged: run `rillctl "
+			    "repair "
+			    "--data %s`",
+			    data);
 	} else {
 		status = ctl_text_fail(ctl_backup_exit(e), "%s", r.why);
 	}
@@ -419,6 +435,13 @@ print_warning(const char *sentence)
 }
 
 static void
+print_if_any(const char *member, uint64_t n)
+{
+	if (n > 0)
+		printf(",\"%s\":%" PRIu64, member, n);
+}
+
+static void
 print_imported(const struct intake *in)
 {
 	uint64_t written = in->im.counts.written,
@@ -431,6 +454,10 @@ print_imported(const struct intake *in)
 		    written, skipped, missing);
 		if (in->im.appends)
 			printf(",\"leftOut\":%" PRIu64, in->im.counts.left_out);
+		print_if_any("lost", in->im.counts.lost);
+		print_if_any("damaged", in->im.counts.damaged);
+		print_if_any("erased", in->im.counts.erased);
+		print_if_any("removed", in->im.counts.removed);
 		puts("}");
 		return;
 	}
@@ -444,6 +471,13 @@ print_imported(const struct intake *in)
 		printf("%" PRIu64 " left out: system events, links, or written "
 		       "by projections\n",
 		    in->im.counts.left_out);
+	if (in->im.counts.removed > 0)
+		printf("%" PRIu64 " events were removed, as in the export\n",
+		    in->im.counts.removed);
+	if (in->im.counts.erased > 0)
+		printf("%" PRIu64 " events were erased, as in the export; run "
+		       "`rillctl purge`\n",
+		    in->im.counts.erased);
 	if (in->im.counts.displaced > 0)
 		printf("%" PRIu64
 		       " events have a later position than in the export\n",

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "lib/array_size.h"
 #include "lib/buf.h"
@@ -17,7 +18,8 @@
 #include "store/groups/group.h"
 #include "store/index/merge.h"
 
-#define BEGINNING "{\"group\":"
+#define BEGINNING  "{\"group\":"
+#define FROM_START "start" /* as "next" */
 
 /* Bytes of a group up to the end of its acl, behind which no line breaks. */
 #define MAX_BROKEN 8192
@@ -50,10 +52,18 @@ print_place(struct buf *b, const char *prefix, const struct group_feed *f,
 	return ERR_OK;
 }
 
-static enum err
-print_next(struct open_group *g, struct buf *b, struct page *pg)
+static bool
+is_damage(enum err e)
 {
-	struct group_feed_walk w = {.from = g->rec.next, .n = 1};
+	return e == ERR_CORRUPT || e == ERR_IO;
+}
+
+/* ERR_NO_EVENT: there is none from there on, and nothing is printed. */
+static enum err
+print_first_from(
+    struct open_group *g, struct buf *b, struct page *pg, int64_t from)
+{
+	struct group_feed_walk w = {.from = from, .n = 1};
 	enum err e;
 
 	for (; w.from <= g->feed.last; w.from = w.next) {
@@ -66,12 +76,31 @@ print_next(struct open_group *g, struct buf *b, struct page *pg)
 		if (e != ERR_NO_EVENT)
 			return e;
 	}
-	if (!group_feed_has_ack_ids(&g->feed))
-		buf_printf(b, ",\"next\":\"%" PRId64 "\"", g->rec.next);
-	return ERR_OK;
+	return ERR_NO_EVENT;
 }
 
-/* Those whose events have gone are left out. */
+/* A damaged event cannot be named.  To go back repeats some, and skips none. */
+static enum err
+print_next(struct open_group *g, struct buf *b, struct page *pg)
+{
+	int64_t from = g->rec.next;
+	enum err e = print_first_from(g, b, pg, from);
+
+	if (!group_feed_has_ack_ids(&g->feed) &&
+	    (e == ERR_NO_EVENT || is_damage(e))) {
+		buf_printf(b, ",\"next\":\"%" PRId64 "\"", from);
+		return ERR_OK;
+	}
+	while (is_damage(e) && from > 0) {
+		from -= MIN(from, g->rec.next - from + 1);
+		e = print_first_from(g, b, pg, from);
+	}
+	if (is_damage(e))
+		buf_add_str(b, ",\"next\":\"" FROM_START "\"");
+	return e == ERR_NO_EVENT || is_damage(e) ? ERR_OK : e;
+}
+
+/* Those whose events have gone, or cannot be read, are left out. */
 static enum err
 print_unacked(struct open_group *g, struct buf *b, struct page *pg)
 {
@@ -90,7 +119,7 @@ print_unacked(struct open_group *g, struct buf *b, struct page *pg)
 			if (e == ERR_OK)
 				e = print_place(
 				    b, before, &g->feed, page_entry(pg, 0));
-			if (e == ERR_NO_EVENT)
+			if (e == ERR_NO_EVENT || is_damage(e))
 				continue;
 			if (e != ERR_OK)
 				return e;
@@ -275,7 +304,9 @@ restore_group(struct open_group *g, const struct line *l)
 
 	g->key.is_filtered = g->rec.settings.filter_len > 0;
 	g->rec.next = group_feed_end(&g->feed);
-	if (l->next.kind == JSON_KIND_STRING)
+	if (slice_is(l->next.text, "\"" FROM_START "\""))
+		g->rec.next = 0;
+	else if (l->next.kind == JSON_KIND_STRING)
 		e = find_place(g, l->next, &g->rec.next);
 	g->rec.start = g->rec.next;
 	g->rec.has_progress =

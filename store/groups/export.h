@@ -10,7 +10,8 @@
  * yet to come; unanswered are those that were, and that nobody has
  * acknowledged.  Of a stream they are numbers.  Of an index or $all, whose
  * places may be others in another store, they are events, such as
- * "17@order-42".  A paused group also has "paused":true.
+ * "17@order-42".  If such an event cannot be read, next is an earlier one, or
+ * "start".  A paused group also has "paused":true.
  */
 #ifndef STORE_GROUPS_EXPORT_H
 #define STORE_GROUPS_EXPORT_H

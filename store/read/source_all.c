@@ -408,7 +408,12 @@ walk_rows(struct walk *w, struct source_walk *a, size_t max)
 	const struct source *s = w->source;
 	size_t i, n;
 	enum err e = read_rows(w, a, &n);
+	/* Damage fails only the walk that gets there. */
+	const bool is_cut =
+	    (e == ERR_CORRUPT || e == ERR_IO) && w->indexes.n == 0 && n > 0;
 
+	if (is_cut)
+		e = ERR_OK;
 	for (i = 0;
 	     i < n && e == ERR_OK && is_within(s, w->rows[i].position) &&
 	     page_count(w->view.page) < max && w->view.passed <= a->max_hidden;
@@ -424,7 +429,7 @@ walk_rows(struct walk *w, struct source_walk *a, size_t max)
 	    page_count(w->view.page) == max)
 		return e;
 	if (e == ERR_OK &&
-	    (i < n ? !is_within(s, w->rows[i].position) : n < ROWS))
+	    (i < n ? !is_within(s, w->rows[i].position) : n < ROWS && !is_cut))
 		a->next = behind_all(s, a);
 	return e;
 }

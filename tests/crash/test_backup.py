@@ -258,7 +258,8 @@ def test_a_segment_is_copied_only_once(
 
 
 @pytest.mark.parametrize("damage,options", [
-    (pathlib.Path.unlink, ()), (lambda path: flip(path, .5), ("--full",))])
+    (pathlib.Path.unlink, ()), (lambda path: flip(path, .5), ()),
+    (lambda path: flip(path, .5), ("--full",))])
 def test_a_segment_that_a_backup_has_lost_is_copied_again(
         settled: Node, tmp_path: pathlib.Path, damage, options: tuple[str, ...]) -> None:
     backup(settled, tmp_path / "backup")
@@ -285,13 +286,42 @@ def test_an_increment_drops_the_segments_that_the_store_no_longer_has(
 
 
 @pytest.mark.parametrize("damage", [
-    pathlib.Path.unlink, lambda path: flip_at(path, 2 * 4096 + 100)])
-def test_a_store_with_a_bad_segment_is_not_backed_up(
+    pathlib.Path.unlink, lambda path: flip_at(path, 2 * 4096 + 100),
+    lambda path: os.truncate(path, path.stat().st_size // 2)], ids=["gone", "flipped", "cut"])
+def test_a_backup_goes_past_a_bad_segment_and_fails(
         settled: Node, tmp_path: pathlib.Path, damage) -> None:
-    path = first_segment(settled.data)
+    path, to = first_segment(settled.data), tmp_path / "restored"
     damage(path)
-    assert path.name in backup(settled, tmp_path / "backup", status=65)
-    assert not (tmp_path / "backup/backup.json").exists()
+    output = backup(settled, tmp_path / "backup", status=65)
+    assert path.name in output and "rillctl repair" in output
+    to.mkdir()
+    status, output = rillctl(config(settled), "restore", tmp_path / "backup", "--to", to / "store")
+    assert status == 65 and path.name in output and "rillctl repair" in output
+    assert not path.exists() or (to / "store" / path.name).read_bytes() == path.read_bytes()
+    copy = Node(to, scavenge_hours=0)
+    copy.start()
+    try:
+        assert count(copy, "second") == 4 * MAX_BATCH
+    finally:
+        copy.stop()
+
+
+def test_new_damage_keeps_the_previous_backup_once(settled: Node, tmp_path: pathlib.Path) -> None:
+    folder = tmp_path / "backup"
+    backup(settled, folder)
+    known = segments(folder)
+    for _ in range(3):
+        batch(settled, "since")
+    await_segments(settled, more_than=len(known))
+    path = next(path for name, path in segments(settled.data).items() if name not in known)
+    flip_at(path, 2 * 4096 + 100)
+    assert "kept-1" in backup(settled, folder, status=65)
+    assert path.name in backup(settled, folder, status=65)
+    assert [kept.name for kept in folder.glob("kept-*")] == ["kept-1"]
+    restore(settled, folder / "kept-1", tmp_path / "before")
+    flip_at(path, 2 * 4096 + 100)  # mends it
+    assert "a full backup" in backup(settled, folder)
+    restore(settled, folder, tmp_path / "after")
 
 
 def test_a_backup_keeps_its_good_copy_of_a_segment(settled: Node, tmp_path: pathlib.Path) -> None:
@@ -321,6 +351,7 @@ def test_a_backup_without_sums_is_restored_and_goes_on(kept, tmp_path):
 
 @pytest.mark.parametrize("damage,named", [
     (lambda b: (b / "store-1/positions.db").unlink(), "positions.db"),
+    (lambda b: flip(b / "store-1/streams.db", .7), "streams.db"),
     (lambda b: flip(logs(b)[-1], .1), "was modified")])
 def test_what_somebody_has_touched_is_replaced(kept, tmp_path, damage, named):
     folder = tmp_path / "backup"

@@ -12,6 +12,7 @@ SMALL_LINES = 150  # of a .c file that is not worth a module with one user
 # Small ones that only one file of their folder includes, and why they stay apart.
 APART = {
     "store/maintenance/backup/divergence": "it compares histories, and copies nothing",
+    "store/maintenance/import/overlap": "it compares one event, and knows nothing of batches",
     "store/maintenance/scavenge_batch": "all that a scavenge does under the write lock",
     "store/maintenance/scavenge_walk": "an iterator, which knows nothing of removing",
     "cluster-agent/membership/node_status": "it decides nothing, unlike the coordinator",

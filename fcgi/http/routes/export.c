@@ -14,6 +14,7 @@
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
 #include "fcgi/server/uri.h"
 #include "fcgi/service/consistent_read.h"
 #include "fcgi/service/export.h"
@@ -21,6 +22,7 @@
 #include "store/maintenance/export/event_line.h"
 #include "store/maintenance/export/export.h"
 #include "store/maintenance/export/numbering.h"
+#include "store/maintenance/export/stand_ins.h"
 
 #define EVENTS_AT_ONCE 2000
 #define BYTES_AT_ONCE  ((size_t)8 << 20) /* of lines, unless one has more */
@@ -31,6 +33,8 @@ struct context {
 	int64_t from;
 	uint64_t end;
 	size_t want;
+	bool is_cut;  /* the page ends at damage */
+	bool is_lost; /* it has stand-ins */
 };
 
 static enum err
@@ -48,7 +52,48 @@ read_events(struct txn *tx, void *arg)
 		e = stream_all(tx, (uint64_t)s->from, s->want, pg);
 		s->want /= 2;
 	} while (e == ERR_TOO_LARGE && s->want > 0);
-	return e;
+	s->is_cut = stand_ins_are_needed(e);
+	return s->is_cut ? ERR_OK : e;
+}
+
+/* Fill the page with stand-ins, or move past damage that has cost no event. */
+static bool
+pass_damage(struct context *s, struct stand_ins *stand_ins)
+{
+	struct request *r = s->request;
+	uint64_t next = (uint64_t)s->from;
+	enum err e;
+
+	if (stand_ins->store == NULL)
+		*stand_ins = (struct stand_ins){.store = r->server->store,
+		    .end = s->end,
+		    .window = EVENTS_AT_ONCE};
+	if ((e = stand_ins_read(stand_ins, &next, r->page)) != ERR_OK)
+		return fail_with(r, e);
+	s->from = (int64_t)next;
+	s->is_lost = page_count(r->page) > 0;
+	if (!s->is_lost || slice_is(request_query(r, "lost"), "marked"))
+		return true;
+	return fail_format(r, ERR_CORRUPT,
+	    "The event at position %" PRIu64 " is damaged.  Add lost=marked "
+	    "to go past it, or stop the node and run `rillctl repair`.",
+	    page_entry(r->page, 0)->event.position);
+}
+
+/* As read_consistently(). */
+static bool
+read_page(struct context *s, struct consistent_read *read)
+{
+	struct stand_ins stand_ins = {.store = NULL};
+	bool has_run;
+
+	while ((has_run = read_consistently(s->request, read)) &&
+	       read->outcome == ERR_OK && s->is_cut &&
+	       page_count(s->request->page) == 0)
+		if (!(has_run = pass_damage(s, &stand_ins)) || s->is_lost)
+			break;
+	buf_fini(&stand_ins.rows);
+	return has_run;
 }
 
 static void
@@ -85,7 +130,7 @@ static void
 print_events(struct context *s)
 {
 	struct request *r = s->request;
-	struct event_line l = {.is_next = false};
+	struct event_line l = {.is_lost = s->is_lost};
 	const unsigned int known = known_flags(r);
 	const struct entry *entry = NULL;
 	char next[BUF_INT_SIZE];
@@ -120,7 +165,7 @@ events(struct request *r)
 		    "The position must be a number, 0 or more.");
 		return;
 	}
-	if (!read_consistently(r, &read))
+	if (!read_page(&s, &read))
 		return;
 	if (read.outcome == ERR_OK && page_count(r->page) == 0 &&
 	    poll_wait(r, s.options.poll_s))

@@ -101,7 +101,7 @@ print_bytes(struct buf *b, const char *name, struct slice bytes)
 }
 
 static void
-print_event(struct buf *b, const struct event *ev)
+print_event(struct buf *b, const struct event *ev, bool is_lost)
 {
 	char text[CLOCK_TEXT_SIZE], id[GUID_TEXT_LEN + 1];
 
@@ -125,6 +125,8 @@ print_event(struct buf *b, const struct event *ev)
 		buf_add_str(b, ",\"ignored\":true");
 	if ((ev->flags & EVENT_ERASED) != 0)
 		buf_add_str(b, ",\"erased\":true");
+	if (is_lost)
+		buf_add_str(b, ",\"lost\":true");
 	print_bytes(b, "metadata", ev->metadata);
 	print_bytes(b, "data", ev->data);
 }
@@ -138,7 +140,7 @@ event_line_print(struct buf *b, const struct event_line *l)
 		buf_add_str(b, ",\"nextNumber\":");
 		buf_add_int(b, l->event.number);
 	} else {
-		print_event(b, &l->event);
+		print_event(b, &l->event, l->is_lost);
 	}
 	buf_add_str(b, "}\n");
 }
@@ -180,7 +182,8 @@ enum {
 	SEEN_IN_CATEGORY = 2048,
 	SEEN_SENT_AS = 4096,
 	SEEN_IGNORED = 8192,
-	SEEN_ERASED = 16384
+	SEEN_ERASED = 16384,
+	SEEN_LOST = 32768
 };
 
 #define NEEDED         (SEEN_STREAM | SEEN_NUMBER | SEEN_ID | SEEN_TYPE)
@@ -303,6 +306,13 @@ read_in_category(struct reading *r, void *out)
 	return r->value.kind == JSON_KIND_BOOL;
 }
 
+static bool
+read_bool(struct reading *r, void *out)
+{
+	*(bool *)out = r->value.text.p[0] == 't';
+	return r->value.kind == JSON_KIND_BOOL;
+}
+
 #define PLACE(member) offsetof(struct event_line, member)
 
 static const struct member members[] = {
@@ -336,6 +346,8 @@ static const struct member members[] = {
 	"\"ignored\" must be true or false"},
     {"erased", SEEN_ERASED, read_flag, PLACE(event.flags), EVENT_ERASED,
 	"\"erased\" must be true or false"},
+    {"lost", SEEN_LOST, read_bool, PLACE(is_lost), 0,
+	"\"lost\" must be true or false"},
     {"metadata", SEEN_METADATA, read_value, PLACE(event.metadata),
 	EVENT_METADATA_IS_JSON, ""},
     {"metadataText", SEEN_METADATA, read_text, PLACE(event.metadata), 0,

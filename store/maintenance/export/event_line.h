@@ -18,6 +18,7 @@
  *                     link with an entry in its category; else it is not there
  *   "ignored"         true, of metadata that has EVENT_IGNORED; likewise
  *   "erased"          true, of an event that has EVENT_ERASED; likewise
+ *   "lost"            true, of a stand-in (stand_ins.h); likewise
  *   "metadata"        not there if it has no bytes
  *   "data"            likewise
  *
@@ -57,6 +58,7 @@ struct event_line {
 	struct slice stream;
 	bool is_next;      /* the line has only the next number: event.number */
 	bool is_apart;     /* a link without an entry in its category */
+	bool is_lost;      /* the event is a stand-in */
 	bool has_position; /* event.position is the source's */
 	struct event event; /* its data and metadata may be empty */
 };

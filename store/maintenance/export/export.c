@@ -10,6 +10,7 @@
 #include "store/maintenance/export/event_line.h"
 #include "store/maintenance/export/export.h"
 #include "store/maintenance/export/numbering.h"
+#include "store/maintenance/export/stand_ins.h"
 #include "store/process/transaction.h"
 #include "store/read/stream.h"
 
@@ -24,6 +25,8 @@ struct work {
 	struct buf lines;
 	struct page *page;
 	size_t want; /* events at once; fewer if they are long */
+	bool is_cut; /* the page ends at damage */
+	struct stand_ins stand_ins;
 
 	struct group_key group; /* the last one that was printed */
 
@@ -88,22 +91,29 @@ export_empty_streams(struct txn *tx, void *names)
 }
 
 static void
-add_event(struct work *w, struct slice stream, const struct event *ev)
+add_event(struct work *w, const struct entry *entry, bool is_lost)
 {
-	struct event_line l = {.stream = stream, .event = *ev};
+	const struct event_line l = {
+	    .stream = entry->stream, .is_lost = is_lost, .event = entry->event};
 
 	event_line_print(&w->lines, &l);
 	w->x->events++;
-	w->x->position = ev->position + 1;
+	w->x->position = entry->event.position + 1;
+	w->x->lost_events += is_lost;
+	if (is_lost)
+		w->x->on_lost(w->x->arg, entry);
 }
 
 static enum err
 read_all(struct txn *tx, void *arg)
 {
 	struct work *w = arg;
+	enum err e;
 
 	page_reset(w->page);
-	return stream_all(tx, w->x->position, w->want, w->page);
+	e = stream_all(tx, w->x->position, w->want, w->page);
+	w->is_cut = stand_ins_are_needed(e);
+	return w->is_cut ? ERR_OK : e;
 }
 
 /* A tbl_indexes_each_f.  ERR_TOO_LARGE: enough blocks for one snapshot. */
@@ -162,6 +172,11 @@ print_block(struct txn *tx, void *arg)
 
 	buf_reset(&w->document);
 	e = numbering_print_block(tx, &w->document, &w->cursor, w->x->end);
+	if (stand_ins_are_needed(e)) {
+		buf_reset(&w->document);
+		w->x->lost_blocks++;
+		return ERR_OK;
+	}
 	return e == ERR_NO_EVENT && w->document.n == 0 ? ERR_OK : e;
 }
 
@@ -189,7 +204,7 @@ add_blocks(struct work *w, uint64_t end)
 }
 
 static enum err
-add_page(struct work *w)
+add_page(struct work *w, bool is_lost)
 {
 	size_t i, n = page_count(w->page);
 	struct entry *entry;
@@ -201,11 +216,22 @@ add_page(struct work *w)
 			break;
 		if ((e = add_blocks(w, entry->event.position)) != ERR_OK)
 			return e;
-		add_event(w, entry->stream, &entry->event);
+		add_event(w, entry, is_lost);
 	}
-	if (i < n || n < w->want)
+	if (i < n || (n < w->want && !w->is_cut))
 		w->x->position = w->x->end;
 	return write_lines(w);
+}
+
+static enum err
+pass_damage(struct work *w)
+{
+	uint64_t next = w->x->position;
+	enum err e = stand_ins_read(&w->stand_ins, &next, w->page);
+
+	if (e == ERR_OK && (e = add_page(w, true)) == ERR_OK)
+		w->x->position = next;
+	return e;
 }
 
 /* Go on until at least so many events are written, or all. */
@@ -221,7 +247,9 @@ export_events(struct work *w, uint64_t count)
 			w->want /= 2;
 			e = ERR_OK;
 		} else if (e == ERR_OK) {
-			e = add_page(w);
+			e = w->is_cut && page_count(w->page) == 0
+				? pass_damage(w)
+				: add_page(w, false);
 		}
 	}
 	return e;
@@ -272,14 +300,24 @@ export_moved(struct work *w)
 }
 
 static enum err
+read_header(struct txn *tx, void *arg)
+{
+	struct numbering_header *h = arg;
+	const enum err e = numbering_read_header(tx, h);
+
+	return stand_ins_are_needed(e) && h->floor > 0 ? ERR_OK : e;
+}
+
+static enum err
 export_all(struct work *w)
 {
-	enum err e =
-	    transaction_read(w->store, numbering_read_header, &w->header);
+	enum err e = transaction_read(w->store, read_header, &w->header);
 
 	if (e != ERR_OK)
 		return e;
 	w->x->end = w->header.end;
+	w->stand_ins = (struct stand_ins){
+	    .store = w->store, .end = w->x->end, .window = EXPORT_WINDOW};
 	if (w->header.is_migrated && w->x->end > 0)
 		return export_moved(w);
 	e = export_emptied(w);
@@ -294,7 +332,24 @@ struct source {
 	size_t at;         /* in the page */
 	int64_t next;      /* the number to read from */
 	bool is_exhausted; /* no events follow those of the page */
+	bool is_lost;      /* the page has a stand-in */
 };
+
+/* For the first event from this number on, which cannot be read. */
+static enum err
+add_stand_in(struct txn *tx, struct source *s, int64_t number)
+{
+	struct all_row row = {.stream_id = s->record.id, .number = number};
+	size_t n = 1;
+	const enum err e = tbl_events_list(tx, row, &row, &n);
+
+	if (e != ERR_OK)
+		return e;
+	s->is_lost = true;
+	return n == 1 && row.stream_id == s->record.id
+		   ? stand_ins_add(tx, &row, s->page)
+		   : ERR_CORRUPT;
+}
 
 static enum err
 add_tombstone(struct txn *tx, struct source *s)
@@ -304,7 +359,10 @@ add_tombstone(struct txn *tx, struct source *s)
 	enum err e;
 
 	s->is_exhausted = true;
-	if ((e = tbl_events_get(tx, s->page, s->record.id, &ev)) != ERR_OK)
+	e = tbl_events_get(tx, s->page, s->record.id, &ev);
+	if (stand_ins_are_needed(e))
+		return add_stand_in(tx, s, EVENT_NUMBER_TOMB);
+	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
 	if ((e = page_add(s->page, &entry)) == ERR_OK)
 		entry->event = ev;
@@ -333,6 +391,7 @@ read_source(struct txn *tx, void *arg)
 
 	page_reset(s->page);
 	s->at = 0;
+	s->is_lost = false;
 	e = tbl_streams_get(tx, s->name, &s->record);
 	s->is_exhausted = e == ERR_NO_STREAM;
 	if (e != ERR_OK)
@@ -352,6 +411,9 @@ read_source(struct txn *tx, void *arg)
 	e = tbl_events_read(tx, s->page, &range);
 	if (e == ERR_OK && page_count(s->page) == 0)
 		return pass_gap(tx, s);
+	if (stand_ins_are_needed(e))
+		return page_count(s->page) > 0 ? ERR_OK
+					       : add_stand_in(tx, s, s->next);
 	/* The events are long: go on with those that fit. */
 	return e == ERR_TOO_LARGE && page_count(s->page) > 0 ? ERR_OK : e;
 }
@@ -376,7 +438,10 @@ find_next(struct work *w, struct source *s, const struct event **ev)
 static void
 add_next_event(struct work *w, struct source *s, const struct event *ev)
 {
-	add_event(w, s->name, ev);
+	struct entry *entry = page_entry(s->page, s->at);
+
+	entry->stream = s->name;
+	add_event(w, entry, s->is_lost);
 	s->next = ev->number;
 	s->next += ev->number < EVENT_NUMBER_TOMB;
 	s->at++;
@@ -436,6 +501,12 @@ look_at_group(struct txn *tx, void *arg)
 
 	buf_reset(&w->lines);
 	e = group_export_next(tx, w->x->stream, &key, &w->lines);
+	if (stand_ins_are_needed(e) &&
+	    !slice_eq(slice(key.raw, key.n), slice(w->group.raw, w->group.n))) {
+		buf_reset(&w->lines);
+		w->x->lost_groups++;
+		e = ERR_OK;
+	}
 	if (e == ERR_OK)
 		w->group = key;
 	return e;
@@ -464,6 +535,7 @@ export_run(struct store *st, struct export *x)
 	enum err e;
 
 	x->events = x->position = 0;
+	x->lost_events = x->lost_groups = x->lost_blocks = 0;
 	if ((e = transaction_read_end(st, &x->end)) == ERR_OK)
 		e = x->stream.n > 0 ? export_stream(&w) : export_all(&w);
 	if (e == ERR_OK)
@@ -471,6 +543,7 @@ export_run(struct store *st, struct export *x)
 	buf_fini(&w.lines);
 	buf_fini(&w.document);
 	buf_fini(&w.cursors);
+	buf_fini(&w.stand_ins.rows);
 	buf_fini(&w.queue.slots);
 	page_free(&w.page);
 	return e;

@@ -9,6 +9,8 @@
  *
  * The whole export of a store that was moved in also has the lines of
  * numbering.h among its events.
+ *
+ * It goes past damage, with the stand-ins of stand_ins.h.
  */
 #ifndef STORE_MAINTENANCE_EXPORT_EXPORT_H
 #define STORE_MAINTENANCE_EXPORT_EXPORT_H
@@ -22,6 +24,7 @@
 #include "store/events/name.h"
 
 struct buf;
+struct entry;
 struct store;
 struct txn;
 
@@ -46,6 +49,8 @@ typedef enum err export_write_f(void *arg, struct slice lines);
 struct export
 {
 	export_write_f *write;
+	/* Gets the stand-in for each event that cannot be read. */
+	void (*on_lost)(void *arg, const struct entry *);
 	void *arg;
 	struct slice stream; /* and its metastream; empty: everything */
 
@@ -53,7 +58,13 @@ struct export
 	uint64_t events;   /* events written */
 	uint64_t position; /* of the next one to look at */
 	uint64_t end;      /* events from this position on are left out */
+
+	/* What damage has cost; the export is complete if all are 0. */
+	uint64_t lost_events, lost_groups;
+	uint64_t lost_blocks; /* of numbering.h */
 };
+
+#define EXPORT_WINDOW ((size_t)1 << 19) /* for a struct stand_ins */
 
 /*
  * Export.  ERR_NO_STREAM: neither the stream nor its metastream was ever

@@ -57,12 +57,14 @@ numbering_read_header(struct txn *tx, void *header)
 	    .has_offsets = move.has_offsets};
 	if ((e != ERR_OK && e != ERR_NO_EVENT) ||
 	    (e = stream_end(tx, &h->end)) != ERR_OK ||
-	    (e = tbl_counters_get(tx, &counters)) != ERR_OK ||
-	    (e = tbl_all_read_back(tx, h->end, &last, &n)) != ERR_OK)
+	    (e = tbl_counters_get(tx, &counters)) != ERR_OK)
 		return e;
-	h->events_end = n > 0 ? last.position + 1 : 0;
 	h->floor = MAX(counters.floor, h->end);
-	return identify_store(tx, &h->store);
+	h->events_end = h->end;
+	if ((e = identify_store(tx, &h->store)) == ERR_OK &&
+	    (e = tbl_all_read_back(tx, h->end, &last, &n)) == ERR_OK)
+		h->events_end = n > 0 ? last.position + 1 : 0;
+	return e;
 }
 
 void

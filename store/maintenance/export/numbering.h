@@ -53,7 +53,10 @@ struct numbering_header {
 	bool is_migrated; /* not printed */
 };
 
-/* A body of transaction_read(), with a struct numbering_header. */
+/*
+ * A body of transaction_read(), with a struct numbering_header.  If it fails at
+ * the first or the last event, the floor is set and the header can be used.
+ */
 enum err numbering_read_header(struct txn *, void *header);
 void numbering_print_header(struct buf *, const struct numbering_header *);
 bool numbering_parse_header(struct numbering_header *, struct slice);

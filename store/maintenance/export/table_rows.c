@@ -6,6 +6,7 @@
 #include "lib/json/base64.h"
 #include "lib/json/string.h"
 #include "store/index/user/record.h"
+#include "store/maintenance/export/stand_ins.h"
 #include "store/maintenance/export/table_rows.h"
 #include "store/process/transaction.h"
 #include "store/read/feed_read.h"
@@ -82,11 +83,32 @@ read_page(struct store *st, struct feed_read *rd)
 	for (rd->n = EVENTS_AT_ONCE;; rd->n /= 4) {
 		page_limit(
 		    rd->page, rd->n > 1 ? BYTES_AT_ONCE : PAGE_MAX_BYTES);
-		if ((e = transaction_read(st, feed_read_run, rd)) !=
-			ERR_TOO_LARGE ||
+		e = transaction_read(st, feed_read_run, rd);
+		if ((e != ERR_TOO_LARGE && !stand_ins_are_needed(e)) ||
 		    rd->n == 1)
 			return e;
 	}
+}
+
+/*
+ * No row comes before the next damage.  Nobody knows which of the events there
+ * the filter would select, so all count.  ERR_CORRUPT: there are none.
+ */
+static enum err
+pass_damage(struct stand_ins *s, struct export *x, struct page *pg)
+{
+	enum err e;
+	size_t i;
+
+	do
+		e = stand_ins_read(s, &x->position, pg);
+	while (e == ERR_OK && page_count(pg) == 0 && x->position < x->end);
+	if (e != ERR_OK)
+		return e;
+	for (i = 0; i < page_count(pg); i++)
+		x->on_lost(x->arg, page_entry(pg, i));
+	x->lost_events += i;
+	return i > 0 ? ERR_OK : ERR_CORRUPT;
 }
 
 enum err
@@ -101,13 +123,24 @@ table_rows_export(
 	    .from = (int64_t)x->position,
 	    .resumes = true,
 	    .page = page_new()};
+	struct stand_ins stand_ins = {
+	    .store = st, .window = EXPORT_WINDOW, .passes_readable = true};
 	struct buf lines = {0};
 	bool is_done = false;
 	size_t i;
 	enum err e = transaction_read_end(st, &x->end);
 
 	rd.source.range.to = (int64_t)x->end - 1;
-	while (e == ERR_OK && !is_done && (e = read_page(st, &rd)) == ERR_OK) {
+	stand_ins.end = x->end;
+	while (e == ERR_OK && !is_done) {
+		if (stand_ins_are_needed(e = read_page(st, &rd))) {
+			e = pass_damage(&stand_ins, x, rd.page);
+			rd.from = (int64_t)x->position;
+			is_done = x->position >= x->end;
+			continue;
+		}
+		if (e != ERR_OK)
+			break;
 		buf_reset(&lines);
 		for (i = 0; i < page_count(rd.page); i++)
 			print_row(&lines, page_entry(rd.page, i));
@@ -120,6 +153,7 @@ table_rows_export(
 			e = x->write(x->arg, buf_slice(&lines));
 	}
 	buf_fini(&lines);
+	buf_fini(&stand_ins.rows);
 	page_free(&rd.page);
 	return e;
 }

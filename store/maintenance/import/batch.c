@@ -24,8 +24,10 @@
 #include "store/index/numbering.h"
 #include "store/maintenance/export/event_line.h"
 #include "store/maintenance/import/batch.h"
+#include "store/maintenance/import/emptied.h"
 #include "store/maintenance/import/first_events.h"
 #include "store/maintenance/import/import.h"
+#include "store/maintenance/import/overlap.h"
 #include "store/maintenance/import/positions.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
@@ -62,9 +64,9 @@ struct item {
 	uint64_t line;
 	struct slice stream; /* allocated */
 	bool is_next;
-	bool yields;           /* its number, if another event has that */
-	bool is_apart;         /* see event_line.h */
-	int64_t given, number; /* each try of the transaction finds number */
+	bool yields;            /* its number, if another event has that */
+	bool is_apart, is_lost; /* see event_line.h */
+	int64_t given, number;  /* each try of the transaction finds number */
 	int64_t created;
 	uint64_t position;   /* the source's, or NO_POSITION */
 	struct new_event ne; /* without a record if is_next */
@@ -79,7 +81,7 @@ struct import_batch {
 	size_t streams; /* an estimate: how many slots their names have hit */
 	bool is_hit[TARGET_CACHE_SLOTS];
 	bool leaves_out; /* what contradicts the store */
-	bool appends;
+	bool is_export, appends;
 	bool preserves;
 	bool defers_correlation;
 	size_t max_loaded_bytes; /* 0: it is not written in bulk */
@@ -151,6 +153,7 @@ import_batch_add(struct import_batch *b, const struct event_line *l,
 	    .yields = yields,
 	    .is_next = l->is_next,
 	    .is_apart = l->is_apart,
+	    .is_lost = l->is_lost,
 	    .given = l->event.number,
 	    .position = l->has_position ? l->event.position : NO_POSITION,
 	    .created = l->event.created};
@@ -195,9 +198,10 @@ import_batch_load(struct import_batch *b, size_t bytes, bool defers_correlation)
 }
 
 void
-import_batch_append(struct import_batch *b)
+import_batch_of_export(struct import_batch *b, bool appends)
 {
-	b->appends = true;
+	b->is_export = true;
+	b->appends = appends;
 }
 
 size_t
@@ -332,6 +336,17 @@ defers_id(const struct import_batch *b, const struct item *it)
 	       !name_is_system(it->stream) && it->number != EVENT_NUMBER_TOMB;
 }
 
+/* The histories have parted at the first event that is not in its place. */
+static void
+note_place(struct import_batch *b, const struct item *it, bool is_in_place)
+{
+	if (b->counts.has_parted || it->position == NO_POSITION)
+		return;
+	b->counts.has_parted = !is_in_place;
+	b->counts.is_related |= is_in_place;
+	b->counts.shared_end = it->position;
+}
+
 /* It changes a copy of the event, since the transaction may run again. */
 static enum err
 add_event(struct import_batch *b, struct item *it, bool is_double)
@@ -349,6 +364,8 @@ add_event(struct import_batch *b, struct item *it, bool is_double)
 		if (b->preserving.first_deferred == NO_POSITION)
 			b->preserving.first_deferred = b->rows.next.position;
 	}
+	note_place(b, it, false);
+	b->counts.lost += it->is_lost;
 	/* An account that replaces the store's own counts as present. */
 	if (it->position < b->preserving.vacated &&
 	    first_events_are_in(it->stream))
@@ -394,51 +411,39 @@ skip_item(struct import_batch *b)
 	return ERR_OK;
 }
 
-/*
- * Whether an event that was removed here was this one.  Only its id may be
- * left, and that may lead to another event that had it: see rows_add().
- */
+/* Compare an item with what has its number here, and count what is found. */
 static enum err
-was_same(struct import_batch *b, const struct item *it, bool *same)
+compare_item(struct import_batch *b, struct item *it, enum overlap_kind *kind)
 {
-	const struct stream_record *r = &b->target->record;
-	int64_t known = EVENT_NUMBER_NONE;
-	enum err e = tbl_event_ids_get(b->rows.tx, r->id, &it->ne.id, &known);
+	struct overlap o = {
+	    .rows = &b->rows, .target = b->target, .page = b->page};
+	struct event ev;
+	enum err e = event_decode(&ev, slice(it->ne.record, it->ne.record_len));
 
-	*same = known == it->number || r->forgotten > 0;
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	ev.number = it->number;
+	ev.position = it->position;
+	ev.created = it->created;
+	if (e != ERR_OK || (e = overlap_compare(&o, &ev)) != ERR_OK)
+		return e;
+	*kind = o.kind;
+	if (!b->is_export)
+		return o.kind == OVERLAP_DAMAGED ? ERR_CORRUPT : ERR_OK;
+	return overlap_count(&o, &ev, it->is_lost, &b->counts);
 }
 
-/* Whether the event that has, or had, this number here is that of the line. */
+/* The stream knows the item's id, by the number that the item now has. */
 static enum err
-is_same(struct import_batch *b, const struct item *it, bool *same)
+skip_known(struct import_batch *b, struct item *it)
 {
-	const struct stream_record *r = &b->target->record;
-	struct event ev = {.number = it->number};
-	enum err e;
+	enum overlap_kind kind = OVERLAP_SAME;
+	const enum err e = b->is_export ? compare_item(b, it, &kind) : ERR_OK;
 
-	if (it->number < r->first)
-		return was_same(b, it, same);
-	page_reset(b->page);
-	e = tbl_events_get(b->rows.tx, b->page, r->id, &ev);
-	*same = e == ERR_OK && guid_cmp(&ev.id, &it->ne.id) == 0;
-	return e;
-}
-
-/* There is no event with the item's number, which is not the stream's next. */
-static enum err
-refuse_late(struct import_batch *b, const struct item *it)
-{
-	struct events_gap gap;
-	enum err e = tbl_events_find_gap(
-	    b->rows.tx, b->target->record.id, it->number, &gap);
-
-	if (e != ERR_OK)
-		return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
-	return refuse_item(b, it,
-	    "is already past number %" PRId64
-	    ", which was missing; lines must be in event number order.",
-	    it->number);
+	if (e == ERR_DEADLOCK && b->rows.tx->lacks_chunk)
+		b->rows.tx->lacks_chunk = false; /* the bucket has it */
+	else if (e != ERR_OK)
+		return e;
+	b->counts.damaged += kind == OVERLAP_GAP;
+	return skip_item(b);
 }
 
 static enum err
@@ -508,38 +513,23 @@ place_event(struct import_batch *b, struct item *it)
 	return e == ERR_OK && b->bad == NULL ? adopt_settings(b, it) : e;
 }
 
-/* Do what the source's scavenger has done since these events were copied. */
-static enum err
-remove_events(struct import_batch *b)
-{
-	const struct stream_record *r = &b->target->record;
-	struct event ev;
-	enum err e = ERR_OK;
-
-	while (e == ERR_OK && r->first <= r->last) {
-		ev.number = r->first;
-		page_reset(b->page);
-		e = tbl_events_get(b->rows.tx, b->page, r->id, &ev);
-		if (e == ERR_OK)
-			e = rows_remove_first(
-			    &b->rows, b->target, event_record_size(&ev));
-		else if (e == ERR_NO_EVENT)
-			e = rows_remove_gap(&b->rows, b->target);
-	}
-	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
-}
-
 static enum err
 place_next(struct import_batch *b, const struct item *it)
 {
 	const struct stream_record *r = &b->target->record;
 	enum err e;
 
-	if (r->last >= it->number - 1 || r->is_deleted)
+	if (r->last >= it->number || r->is_deleted)
+		return skip_item(b);
+	b->counts.postponed += r->last >= r->first;
+	if (r->last == it->number - 1)
 		return skip_item(b);
 	if (b->rows.is_preserving && !name_is_system(it->stream) &&
-	    (e = remove_events(b)) != ERR_OK)
+	    (e = emptied_remove_all(&b->rows, b->target, b->page)) != ERR_OK)
 		return e;
+	if (r->last >= r->first && b->is_export &&
+	    (uint64_t)it->number <= MOST_POSITIONS)
+		return ERR_OK;
 	if (r->last >= r->first)
 		return refuse_item(b, it,
 		    "ends at number %" PRId64 " and cannot continue at %" PRId64
@@ -558,7 +548,7 @@ place_last(struct import_batch *b, struct item *it)
 		e = tbl_event_ids_get(
 		    b->rows.tx, r->id, &it->ne.id, &it->number);
 	if (e != ERR_NO_EVENT)
-		return e == ERR_OK ? skip_item(b) : e;
+		return e == ERR_OK ? skip_known(b, it) : e;
 	it->number = r->last + 1;
 	return place_event(b, it);
 }
@@ -567,17 +557,22 @@ place_last(struct import_batch *b, struct item *it)
 static enum err
 skip_or_refuse(struct import_batch *b, struct item *it)
 {
-	bool same;
-	enum err e = is_same(b, it, &same);
+	enum overlap_kind kind = OVERLAP_OTHER;
+	const enum err e = compare_item(b, it, &kind);
 
-	if (e != ERR_OK && e != ERR_NO_EVENT)
+	if (e != ERR_OK)
 		return e;
-	if (e == ERR_OK && same)
+	if (kind == OVERLAP_SAME || kind == OVERLAP_IN_PLACE)
+		note_place(b, it, kind == OVERLAP_IN_PLACE);
+	if (it->is_lost || (kind != OVERLAP_OTHER && kind != OVERLAP_GAP))
 		return skip_item(b);
 	if (it->yields)
 		return place_last(b, it);
-	if (e == ERR_NO_EVENT)
-		return refuse_late(b, it);
+	if (kind == OVERLAP_GAP)
+		return refuse_item(b, it,
+		    "is already past number %" PRId64
+		    ", which was missing; lines must be in event number order.",
+		    it->number);
 	if (it->number == EVENT_NUMBER_TOMB)
 		return refuse_item(
 		    b, it, "was deleted in this store by a different event.");
@@ -619,14 +614,17 @@ append_item(struct import_batch *b, struct item *it)
 {
 	const struct stream_record *r = &b->target->record;
 	struct event ev;
-	int64_t known;
 	enum err e;
 
 	if (it->is_next || (it->given == EVENT_NUMBER_TOMB && r->is_deleted))
 		return skip_item(b);
-	e = tbl_event_ids_get(b->rows.tx, r->id, &it->ne.id, &known);
+	if (it->is_lost) { /* it would only keep a number, and none is kept */
+		b->counts.lost++;
+		return ERR_OK;
+	}
+	e = tbl_event_ids_get(b->rows.tx, r->id, &it->ne.id, &it->number);
 	if (e != ERR_NO_EVENT)
-		return e == ERR_OK ? skip_item(b) : e;
+		return e == ERR_OK ? skip_known(b, it) : e;
 	if ((e = event_decode(&ev, slice(it->ne.record, it->ne.record_len))) !=
 	    ERR_OK)
 		return e;
@@ -664,8 +662,8 @@ place_item(struct import_batch *b, struct item *it)
 		return place_last(b, it);
 	if (it->is_next)
 		return place_next(b, it);
-	if (b->preserves && !is_tomb && r->last != EVENT_NUMBER_NONE &&
-	    first_events_are_in(it->stream))
+	if (b->preserves && !is_tomb && !it->is_lost &&
+	    r->last != EVENT_NUMBER_NONE && first_events_are_in(it->stream))
 		return place_last(b, it);
 	if (is_tomb ? r->is_deleted : it->number <= r->last)
 		return skip_or_refuse(b, it);
@@ -697,7 +695,8 @@ position_to_vacate(const struct import_batch *b)
 		it = &b->items[i];
 		if (it->position < first)
 			first = it->position;
-		if (!it->is_next && slice_is(it->stream, "$user-admin"))
+		if (!it->is_next && !it->is_lost &&
+		    slice_is(it->stream, "$user-admin"))
 			return first;
 	}
 	return NO_POSITION;

@@ -60,12 +60,16 @@ void import_batch_load(
     struct import_batch *, size_t bytes, bool defers_correlation);
 
 /*
- * Give each event the next number of its stream, unless that knows its id.
+ * The lines are those of an export.  Its erasures are repeated here, and damage
+ * is counted.  A line for a stream of emptied.h is left to the caller.
+ *
+ * With appends, each event gets the next number of its stream, unless that
+ * knows its id.
  * System streams, links and projections' output are left out: they refer to the
  * other store's numbers and accounts.  A line that could hide this store's
  * events, or replace its metadata, counts as contradicting it.
  */
-void import_batch_append(struct import_batch *);
+void import_batch_of_export(struct import_batch *, bool appends);
 
 /* Of lines. */
 size_t import_batch_count(const struct import_batch *);

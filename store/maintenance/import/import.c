@@ -6,16 +6,19 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/encoding.h"
 #include "lib/json/line_column.h"
 #include "lib/log.h"
+#include "store/events/derived_name.h"
 #include "store/events/name.h"
 #include "store/groups/export.h"
 #include "store/maintenance/export/event_line.h"
 #include "store/maintenance/export/numbering.h"
 #include "store/maintenance/import/batch.h"
+#include "store/maintenance/import/emptied.h"
 #include "store/maintenance/import/first_events.h"
 #include "store/maintenance/import/import.h"
 #include "store/maintenance/import/positions.h"
@@ -23,6 +26,7 @@
 #include "store/process/store.h"
 #include "store/process/transaction.h"
 #include "store/process/wakeup.h"
+#include "store/write/erasure.h"
 #include "store/write/rows.h"
 
 #define TELL_AFTER  4 /* pauses */
@@ -106,6 +110,15 @@ import_write(struct store *st, struct import_batch *b,
 	counts->missing += now.missing;
 	counts->left_out += now.left_out;
 	counts->displaced += now.displaced;
+	counts->lost += now.lost;
+	counts->damaged += now.damaged;
+	counts->erased += now.erased;
+	counts->postponed += now.postponed;
+	if (!counts->has_parted && (now.is_related || now.has_parted)) {
+		counts->is_related |= now.is_related;
+		counts->has_parted = now.has_parted;
+		counts->shared_end = now.shared_end;
+	}
 	if (fault == NULL)
 		return ERR_OK;
 	snprintf(why, IMPORT_WHY_SIZE, "%s", fault);
@@ -165,6 +178,7 @@ struct input {
 	struct numbering_header header;
 	struct numbering_block block;
 	struct import_move move;
+	struct emptied emptied;
 };
 
 static enum err
@@ -374,6 +388,32 @@ add_links(struct import_batch *b, struct input *in, const struct event *ev)
 	return e;
 }
 
+/* A node writes these by itself, so the store may have gone on with them. */
+static bool
+is_nodes_record(struct slice stream)
+{
+	static const char *const names[] = {NAME_OF_AUDIT_LOG, ERASURE_STREAM,
+	    "$scavenges", "$$$scavenges", "$auto-scavenges"};
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(names); i++)
+		if (slice_is(stream, names[i]))
+			return true;
+	return false;
+}
+
+/* A purge forgets the name of a partition, whose numbers then begin anew. */
+static bool
+is_of_partition(struct slice stream)
+{
+	const struct slice base =
+	    name_is_meta(stream) ? name_base(stream) : stream;
+
+	return derived_name_subject(base).n > 0 ||
+	       (slice_starts(base, NAME_OF_STATES) &&
+		   slice_find(base, '/') < base.n);
+}
+
 /* The numbering is never stored as events, and counts only after a header. */
 static enum err
 add_parsed(struct import_batch *b, struct input *in, const struct event_line *l)
@@ -391,8 +431,11 @@ add_parsed(struct import_batch *b, struct input *in, const struct event_line *l)
 	if (l->event.data.n + l->event.metadata.n > im->max_event_bytes)
 		return refuse_line(im, im->lines,
 		    "its data and metadata exceed max_event_bytes");
-	return import_batch_add(
-	    b, l, im->lines, slice_is(l->stream, NAME_OF_AUDIT_LOG));
+	if (l->is_next &&
+	    emptied_add(&in->emptied, l->stream, l->event.number) != ERR_OK)
+		return ERR_NO_MEMORY;
+	return import_batch_add(b, l, im->lines,
+	    is_nodes_record(l->stream) || is_of_partition(l->stream));
 }
 
 static enum err
@@ -444,12 +487,15 @@ copy_batches(struct input *in)
 {
 	struct import *im = in->im;
 	struct import_batch *b;
+	uint64_t postponed;
+	size_t listed;
 	enum err e, written;
 
 	do {
 		b = import_batch_new(false);
-		if (im->appends)
-			import_batch_append(b);
+		import_batch_of_export(b, im->appends);
+		postponed = im->counts.postponed;
+		listed = in->emptied.streams.n;
 		e = fill_batch(b, in);
 		written = ERR_OK;
 		if (in->preserves)
@@ -458,6 +504,8 @@ copy_batches(struct input *in)
 		    (in->preserves && in->move.move.end > 0))
 			written =
 			    import_write(im->store, b, &im->counts, im->why);
+		if (im->counts.postponed == postponed)
+			in->emptied.streams.n = listed;
 		if (im->on_progress != NULL)
 			im->on_progress(im->arg, im);
 		import_batch_free(&b);
@@ -485,6 +533,55 @@ make_groups(struct import *im)
 	return e;
 }
 
+static enum err
+empty_streams(struct import *im, struct emptied *em)
+{
+	enum err e;
+
+	em->shared_end = im->counts.is_related ? im->counts.shared_end : 0;
+	e = emptied_apply(em, im->store);
+	im->counts.removed = em->removed;
+	return e == ERR_OK ? e : fail_writing(im->store, e, im->why);
+}
+
+/* All that could be written is.  ERR_INVALID: that is not all. */
+static enum err
+report_rest(struct import *im, const struct emptied *em)
+{
+	char quoted[LOG_QUOTE_SIZE];
+	struct buf why = {0};
+
+	if (im->counts.damaged > 0)
+		buf_printf(&why,
+		    "%" PRIu64 " skipped events are damaged or lost here, so "
+		    "keep this export.  Stop the node, and run `rillctl "
+		    "repair`.  ",
+		    im->counts.damaged);
+	if (im->counts.lost > 0)
+		buf_printf(&why,
+		    "The export is of a damaged store, and lacks %" PRIu64
+		    " events%s: see its lines with \"lost\":true.  `rillctl "
+		    "repair --from BACKUP` may bring them back to that store. "
+		    " ",
+		    im->counts.lost,
+		    im->appends ? "" : ", whose numbers now have stand-ins");
+	if (em->kept > 0)
+		buf_printf(&why,
+		    "%" PRIu64
+		    " streams, such as %s, have events here and none "
+		    "in the export, where their numbers are higher.  They stay "
+		    "as they are: delete them and import again, or remove "
+		    "their "
+		    "lines with \"nextNumber\".  ",
+		    em->kept, log_quote(quoted, em->first_kept));
+	buf_add_str(&why, "All else was imported.");
+	buf_add_char(&why, '\0');
+	snprintf(im->why, sizeof(im->why), "%s",
+	    buf_failed(&why) ? "Not all could be imported." : why.p);
+	buf_fini(&why);
+	return ERR_INVALID;
+}
+
 enum err
 import_run(struct import *im)
 {
@@ -501,8 +598,13 @@ import_run(struct import *im)
 	if (e == ERR_OK && im->group.n > 0)
 		e = fail_reading(im, ERR_INVALID,
 		    "its last line, a consumer group, is incomplete");
-	if (e == ERR_OK && !im->appends)
+	if (e == ERR_OK && !im->appends &&
+	    (e = empty_streams(im, &in.emptied)) == ERR_OK)
 		e = make_groups(im);
+	if (e == ERR_OK &&
+	    im->counts.lost + im->counts.damaged + in.emptied.kept > 0)
+		e = report_rest(im, &in.emptied);
+	buf_fini(&in.emptied.streams);
 	buf_fini(&im->groups);
 	buf_fini(&im->group);
 	buf_fini(&in.bytes);

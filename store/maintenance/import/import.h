@@ -17,6 +17,9 @@
  * as if scavenging had removed those before; their ids are not known.  Numbers
  * that are missing between events stay missing.  Of two events of a stream with
  * the same id both are written, and the first is known by it.
+ *
+ * The store may be an older state of the export's.  It then also repeats that
+ * one's erasures, and the scavenges that have emptied a stream (emptied.h).
  */
 #ifndef STORE_MAINTENANCE_IMPORT_IMPORT_H
 #define STORE_MAINTENANCE_IMPORT_IMPORT_H
@@ -40,8 +43,17 @@ struct import_counts {
 	uint64_t skipped;   /* lines whose event was there already */
 	uint64_t missing;   /* numbers between events, which no line has */
 	uint64_t displaced; /* applications' events that lost their position */
-	uint64_t left_out;  /* see import_batch_append() */
+	uint64_t left_out;  /* see import_batch_of_export() */
+	uint64_t lost;      /* stand-ins for events that the store lacks too */
+	uint64_t damaged;   /* skipped lines whose event cannot be read here */
+	uint64_t erased;    /* events of the store, as the lines were */
+	uint64_t removed;   /* events of the streams of emptied.h */
+	uint64_t postponed; /* lines for those streams */
 	uint64_t end;       /* the position behind the last event */
+
+	/* Whether the store and the export begin alike, and up to where. */
+	bool is_related, has_parted;
+	uint64_t shared_end;
 };
 
 /* Called after each batch that was written. */
@@ -51,7 +63,7 @@ struct import {
 	struct store *store;
 	int fd;                 /* to read from */
 	size_t max_event_bytes; /* data and metadata of an event */
-	bool appends;           /* see import_batch_append() */
+	bool appends;           /* see import_batch_of_export() */
 	import_progress_f *on_progress;
 	void (*on_warning)(const char *sentence); /* before any write */
 	void *arg;
@@ -70,7 +82,9 @@ struct import {
  * sentence for the user, and all before the faulty line is written.
  *
  * ERR_INVALID: a line cannot be understood, or contradicts what is in the
- * store.  ERR_IO: the lines cannot be read.  Else the errors of txn.h.
+ * store; or all else is written, but events are lost or damaged, or a stream
+ * cannot be emptied.  ERR_IO: the lines cannot be read.  Else the errors of
+ * txn.h.
  */
 enum err import_run(struct import *);
 

@@ -1,0 +1,100 @@
+#include "config.h"
+
+#include "store/bdb/tables/event_ids.h"
+#include "store/bdb/tables/events.h"
+#include "store/maintenance/export/stand_ins.h"
+#include "store/maintenance/import/import.h"
+#include "store/maintenance/import/overlap.h"
+#include "store/write/erasure.h"
+#include "store/write/rows.h"
+
+/*
+ * Only the id is left to compare, and that may be forgotten, or lead to another
+ * event that had it: see rows_add().
+ */
+static enum err
+compare_ids(struct overlap *o, const struct event *ev)
+{
+	const struct stream_record *r = &o->target->record;
+	int64_t known = EVENT_NUMBER_NONE;
+	const enum err e =
+	    tbl_event_ids_get(o->rows->tx, r->id, &ev->id, &known);
+
+	o->kind = known == ev->number || r->forgotten > 0 ? OVERLAP_REMOVED
+							  : OVERLAP_OTHER;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+overlap_compare(struct overlap *o, const struct event *ev)
+{
+	const struct stream_record *r = &o->target->record;
+	struct event stored = {.number = ev->number};
+	struct events_gap gap;
+	bool has_same_id;
+	enum err e;
+
+	if (ev->number < r->first)
+		return compare_ids(o, ev);
+	page_reset(o->page);
+	e = tbl_events_get(o->rows->tx, o->page, r->id, &stored);
+	if (stand_ins_are_needed(e)) {
+		o->kind = OVERLAP_DAMAGED;
+		return ERR_OK;
+	}
+	if (e == ERR_NO_EVENT) {
+		o->kind = OVERLAP_GAP;
+		e = tbl_events_find_gap(o->rows->tx, r->id, ev->number, &gap);
+		return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
+	}
+	if (e != ERR_OK)
+		return e;
+	has_same_id = guid_cmp(&stored.id, &ev->id) == 0;
+	if (slice_is(stored.type, STAND_INS_TYPE) &&
+	    !(has_same_id && slice_eq(stored.type, ev->type)))
+		o->kind = OVERLAP_DAMAGED;
+	else if (!has_same_id)
+		o->kind = OVERLAP_OTHER;
+	else if (stored.position == ev->position &&
+		 stored.created == ev->created)
+		o->kind = OVERLAP_IN_PLACE;
+	else
+		o->kind = OVERLAP_SAME;
+	return ERR_OK;
+}
+
+static enum err
+repeat_erasure(struct overlap *o, const struct event *ev, uint64_t *erased)
+{
+	struct target *t = o->target;
+	struct event stored = {.number = ev->number};
+	enum err e;
+
+	if (!erasure_is_allowed(&(struct erasure_item){t->name, ev->number}) ||
+	    !erasure_is_done(t->name, ev))
+		return ERR_OK;
+	page_reset(o->page);
+	e = tbl_events_get(o->rows->tx, o->page, t->record.id, &stored);
+	if (e != ERR_OK || erasure_is_done(t->name, &stored))
+		return e;
+	++*erased;
+	return erasure_erase_event(o->rows, t, ev->number, o->page);
+}
+
+enum err
+overlap_count(struct overlap *o, const struct event *ev, bool is_lost,
+    struct import_counts *counts)
+{
+	const bool is_same =
+	    o->kind == OVERLAP_SAME || o->kind == OVERLAP_IN_PLACE;
+
+	/* If the store has the event itself, the stand-in is not needed. */
+	if (is_lost)
+		counts->lost +=
+		    o->kind != OVERLAP_OTHER && o->kind != OVERLAP_REMOVED;
+	else if (o->kind == OVERLAP_DAMAGED)
+		counts->damaged++;
+	else if (is_same)
+		return repeat_erasure(o, ev, &counts->erased);
+	return ERR_OK;
+}
