@@ -10,9 +10,6 @@
 #include "lib/json/string.h"
 #include "store/audit/record.h"
 #include "store/events/derived_name.h"
-#include "store/events/index_name.h"
-#include "store/events/name.h"
-#include "store/events/tag.h"
 
 static atomic_bool is_enabled;
 
@@ -45,14 +42,8 @@ audit_text(struct slice bytes)
 json_t *
 audit_stream_name(struct slice name)
 {
-	struct index_name index;
-	size_t n = name.n;
+	const size_t n = derived_name_value_at(name);
 
-	if (derived_name_is_result(name) ||
-	    slice_starts(name, NAME_OF_STATES) || slice_starts(name, "$bc-"))
-		n = slice_find(name, '-') + 1;
-	else if (index_name_parse(name, &index) && index.kind == INDEX_TAG)
-		n = slice_find(name, ':') + 1;
 	return n < name.n ? json_pack("s%+", name.p, n, "*") : audit_text(name);
 }
 

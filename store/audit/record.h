@@ -36,7 +36,7 @@ struct slice audit_prepare(char **storage, const char *action,
 /* A JSON string of any bytes. */
 struct json_t *audit_text(struct slice);
 
-/* The same for a stream's name, without a tag's value or a partition in it. */
+/* The same for a stream's name, without a value from an event in it. */
 struct json_t *audit_stream_name(struct slice);
 
 /*

@@ -405,13 +405,9 @@ env_close(struct env **envp)
 static enum err
 rewrite_and_open(struct env *env, const struct env_options *o)
 {
-	enum table t;
-	enum err e = ERR_OK;
+	const enum err e = table_rewrite_all(o->dir);
 	int r;
 
-	for (t = 0; e == ERR_OK && t < tables_count(); t++)
-		if (tables_kind(t)->holds_event_data)
-			e = table_rewrite(o->dir, t);
 	if (e == ERR_RECOVERY)
 		return e;
 	env->tables = env_tables_new();

@@ -14,7 +14,7 @@
 /* What the names of all streams of projections start with. */
 #define DERIVED_PROJECTION_PREFIX "$project"
 
-/* What replaces the name of a partition's stream.  No list shows it. */
+/* What replaces the name of a stream that held a value.  No list shows it. */
 #define DERIVED_RETIRED_PREFIX "$$$retired-"
 
 /* Whether it holds a group's parked messages, with their reasons. */
@@ -29,5 +29,12 @@ bool derived_name_is_result(struct slice name);
  * built-in projections.  It points into the name.
  */
 struct slice derived_name_subject(struct slice name);
+
+/*
+ * Where a value from an event may begin in a name: a tag's, a correlation id,
+ * an indexed value or a partition, also in the streams of a group that reads
+ * one, and in metastreams.  The name's length: nowhere.
+ */
+size_t derived_name_value_at(struct slice name);
 
 #endif

@@ -11,7 +11,8 @@ import time
 
 import pytest
 
-from events import ADMIN, JSON, get, path, set_metadata, write
+import groups
+from events import ADMIN, JSON, event, get, path, set_metadata, write
 from lab import Lab
 from members import Appender, await_cluster, update_settings
 from node import START_SECONDS, wait_until
@@ -174,6 +175,17 @@ def test_a_node_that_was_away_purges_when_it_returns(healed):
     away.launch()
     await_purge(healed)
     assert files_with_mark(away.store) == []
+    assert_sound(healed)
+
+
+def test_a_deleted_group_leaves_its_tag_on_no_node(healed: Lab) -> None:
+    master, tag = healed.master, f"mail:{MARK}"
+    write(master, "tagged-1", [event(metadata={"$tags": [tag]})])
+    groups.make(master, f"$tag-{tag}")
+    assert master.request("DELETE", groups.group(f"$tag-{tag}"), headers=ADMIN).status == 200
+    erase(master, tag=tag)
+    assert rillctl(master, "purge")[0] == 0
+    assert [files_with_mark(node.store) for node in healed.nodes] == [[]] * len(healed.nodes)
     assert_sound(healed)
 
 

@@ -9,14 +9,23 @@
 #define STORE_BDB_PURGE_TABLE_REWRITE_H
 
 #include "lib/err.h"
+#include "lib/slice.h"
 #include "store/bdb/tables/schema.h"
 
 /*
- * Copy the table in dir, and put the copy in its place.  Whatever happens, the
- * table is whole; a crash may leave a draft, which the next call removes.
- * ERR_DISK_FULL, ERR_NO_MEMORY, ERR_CORRUPT, ERR_IO: the log says why.
- * ERR_RECOVERY: a power failure may still bring the old file back.
+ * The table of streams is large, so it is rewritten only after it has lost a
+ * name.  A row with this key in TABLE_PROJECTION_STREAMS says so, and is left
+ * out when that table is rewritten in turn.
  */
-enum err table_rewrite(const char *dir, enum table);
+#define TABLE_REWRITE_MARK slice("\0", 1)
+
+/*
+ * Copy each table in dir that may hold event data, and put the copy in its
+ * place.  Whatever happens, the tables are whole; a crash may leave a draft,
+ * which the next call removes.
+ * ERR_DISK_FULL, ERR_NO_MEMORY, ERR_CORRUPT, ERR_IO: the log says why.
+ * ERR_RECOVERY: a power failure may still bring an old file back.
+ */
+enum err table_rewrite_all(const char *dir);
 
 #endif

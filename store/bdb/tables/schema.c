@@ -11,7 +11,7 @@ static const struct table_kind kinds[TABLES] = {
     [TABLE_EVENT_IDS] = {DATA_EVENT_IDS, .is_local = true},
     [TABLE_COUNTERS] = {DATA_COUNTERS, .has_versions = true, .is_cached = true},
     [TABLE_INDEXES] = {DATA_INDEXES, .is_cached = true, .is_later = true},
-    [TABLE_GROUPS] = {DATA_GROUPS, .is_later = true},
+    [TABLE_GROUPS] = {DATA_GROUPS, .holds_event_data = true, .is_later = true},
     [TABLE_SEGMENTS] = {DATA_SEGMENTS, .is_local = true,
 	.holds_event_data = true},
     [TABLE_PROJECTION_STREAMS] = {DATA_PROJECTIONS, .has_versions = true,

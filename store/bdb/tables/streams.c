@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/array_size.h"
+#include "store/bdb/purge/table_rewrite.h"
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/upkeep/scavenge_list.h"
 #include "store/bdb/tables/streams.h"
@@ -61,6 +62,17 @@ put_name_row(struct txn *tx, struct slice key, struct slice name)
 }
 
 static enum err
+delete_record_row(struct txn *tx, struct slice name)
+{
+	const enum err e = tbl_delete(tx, table_of(name), name);
+
+	if (e != ERR_OK || table_of(name) != TABLE_STREAMS)
+		return e;
+	return tbl_put(
+	    tx, TABLE_PROJECTION_STREAMS, TABLE_REWRITE_MARK, slice("", 0));
+}
+
+static enum err
 decode_record(struct stream_record *s, size_t n)
 {
 	struct slice rest = slice(s->raw, n);
@@ -102,7 +114,7 @@ tbl_streams_apply(struct txn *tx, const struct written_row *row)
 
 	tx->writes = NULL;
 	if (row->is_delete)
-		e = tbl_delete(tx, table_of(row->key), row->key);
+		e = delete_record_row(tx, row->key);
 	else if (row->key.n > 0 && row->key.p[0] == '\0')
 		e = put_name_row(tx, row->key, row->value);
 	else

@@ -2,13 +2,18 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/groups.h"
+#include "store/bdb/tables/indexes.h"
 #include "store/events/derived_name.h"
+#include "store/groups/parked/parked.h"
+#include "store/index/settings.h"
 #include "store/maintenance/erasure/partition_sweep.h"
 #include "store/write/rows.h"
 #include "store/write/target.h"
@@ -23,6 +28,7 @@ struct stream_name {
 };
 
 struct sweep {
+	const char *prefix; /* of the names that are being visited */
 	struct stream_name after, last; /* before and after a snapshot */
 	struct stream_name found[MAX_RENAMES];
 	size_t nfound, reads;
@@ -71,10 +77,10 @@ visit_stream(void *arg, struct slice name, const struct stream_record *r)
 {
 	struct sweep *s = arg;
 
-	if (!slice_starts(name, DERIVED_PROJECTION_PREFIX))
+	if (!slice_starts(name, s->prefix))
 		return ERR_TAKEN;
 	set_name(&s->last, name);
-	if (is_unused(r))
+	if (is_unused(r) && derived_name_value_at(name) < name.n)
 		set_name(&s->found[s->nfound++], name);
 	s->is_done = ++s->reads < MAX_READS && s->nfound < MAX_RENAMES;
 	return s->is_done ? ERR_OK : ERR_TAKEN;
@@ -112,6 +118,60 @@ check_no_group(struct txn *tx, struct slice stream)
 	if (e == ERR_NO_EVENT || e == ERR_UNAVAILABLE)
 		return ERR_OK;
 	return e == ERR_OK ? ERR_TAKEN : e;
+}
+
+/* ERR_TAKEN: one of the index's newest events is there, and not erased. */
+static enum err
+check_value_is_gone(struct txn *tx, struct index_name name)
+{
+	struct index_entry entries[INDEX_BLOCK];
+	struct index_block last;
+	struct index_key key;
+	unsigned int i, flags;
+	enum err e = index_settings_resolve(tx, &name);
+
+	index_key_make(&key, &name);
+	if (e != ERR_OK || (e = tbl_indexes_last(tx, &key, &last)) != ERR_OK)
+		return e == ERR_NO_EVENT || e == ERR_UNAVAILABLE ? ERR_OK : e;
+	index_block_read(&last, entries);
+	for (i = last.n; i-- > 0 && (e == ERR_OK || e == ERR_NO_EVENT);)
+		if (!index_entry_is_gap(&entries[i]) &&
+		    (e = tbl_events_flags(tx, entries[i].stream_id,
+			 entries[i].number, &flags)) == ERR_OK &&
+		    (flags & EVENT_ERASED) == 0)
+			return ERR_TAKEN;
+	return e == ERR_NO_EVENT || e == ERR_CORRUPT ? ERR_OK : e;
+}
+
+/*
+ * Whether a stream is one of a deleted group, and should lose its name.  That
+ * costs a rewrite of the table, so it waits while events still have the value.
+ */
+static enum err
+covers_group_stream(struct txn *tx, struct slice stream, bool *covers)
+{
+	struct group_record unused;
+	struct group_key key = {.n = 0};
+	struct index_name index;
+	const char *end;
+	enum err e = ERR_OK;
+
+	*covers = false;
+	if (parked_parse(stream, &key) ||
+	    parked_parse_sibling(stream, "-checkpoint", &key))
+		e = tbl_groups_get(tx, &key, &unused);
+	if (e != ERR_NO_EVENT && e != ERR_UNAVAILABLE)
+		return e;
+	e = ERR_OK;
+	/* Only without another colon after it is this the separator for sure.
+	 */
+	end = memmem(key.raw, key.n, "::", 2);
+	if (end != NULL &&
+	    memchr(end + 2, ':', key.n - (size_t)(end + 2 - key.raw)) == NULL &&
+	    index_name_parse(slice(key.raw, (size_t)(end - key.raw)), &index))
+		e = check_value_is_gone(tx, index);
+	*covers = e == ERR_OK;
+	return e == ERR_TAKEN ? ERR_OK : e;
 }
 
 /* The scavenge has left one event, unless more were written since. */
@@ -153,7 +213,9 @@ retire_stream(struct rows *rs, struct slice name, struct page *pg)
 	char raw[STREAM_MAX_META_NAME];
 	struct target stream, meta;
 	bool is_covered;
-	enum err e = partition_sweep_covers(rs->tx, name, &is_covered);
+	enum err e = slice_starts(name, DERIVED_GROUP_PREFIX)
+			 ? covers_group_stream(rs->tx, name, &is_covered)
+			 : partition_sweep_covers(rs->tx, name, &is_covered);
 
 	if (e != ERR_OK || !is_covered ||
 	    (e = target_load(rs->tx, &stream, name)) != ERR_OK ||
@@ -203,13 +265,19 @@ sweep_next(struct env *env, struct sweep *s)
 enum err
 partition_sweep_run(struct env *env, bool (*proceed)(void *), void *arg)
 {
+	static const char *const prefixes[] = {
+	    DERIVED_GROUP_PREFIX "$", DERIVED_PROJECTION_PREFIX};
 	struct sweep *s = xcalloc(1, sizeof(*s));
 	enum err e = ERR_OK;
+	size_t i;
 
 	s->page = page_new();
-	set_name(&s->after, slice_str(DERIVED_PROJECTION_PREFIX));
-	while (e == ERR_OK && !s->is_done)
-		e = proceed(arg) ? sweep_next(env, s) : ERR_UNAVAILABLE;
+	for (i = 0; i < ARRAY_SIZE(prefixes); i++) {
+		s->prefix = prefixes[i];
+		set_name(&s->after, slice_str(s->prefix));
+		for (s->is_done = false; e == ERR_OK && !s->is_done;)
+			e = proceed(arg) ? sweep_next(env, s) : ERR_UNAVAILABLE;
+	}
 	page_free(&s->page);
 	free(s);
 	return e;

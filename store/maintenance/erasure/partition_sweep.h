@@ -1,12 +1,14 @@
 /*
- * partition_sweep - remove the names of partitions from the table of streams.
+ * partition_sweep - remove values from the names in the table of streams.
  *
- * Projections name streams after partitions, which are values from events.
+ * Projections name streams after partitions, which are values from events.  So
+ * does a consumer group that reads a tag, a correlation id or a partition.
  * Once such a stream is soft-deleted and scavenged, its last metadata is
  * removed, and it and its metastream get random names.  Their records have to
  * stay: counters add them up, and index entries lead to their ids.  If the old
- * name is written to again, its numbers start at 0; so a stream that has a
- * consumer group keeps its name.
+ * name is written to again, its numbers start at 0; so a stream keeps its name
+ * while a consumer group reads or writes it.  Those of a deleted group keep
+ * theirs until the value is gone from the events.
  *
  * Only the master can sweep.  A sweep may be stopped after any transaction.
  */

@@ -90,10 +90,15 @@ fill_row(_Atomic uint64_t *row, const void *from, size_t nwords)
 	atomic_store(row, version + 1);
 }
 
+/* The name of its stream may hold a value that is erased later. */
 static void
-empty_row(_Atomic uint64_t *row)
+empty_call(_Atomic uint64_t *row)
 {
+	size_t i;
+
 	atomic_store(row, atomic_load(row) | 1);
+	for (i = 0; i < WORDS(struct clients_call); i++)
+		atomic_store_explicit(&row[1 + i], 0, memory_order_release);
 }
 
 /* False: the row is empty. */
@@ -136,7 +141,7 @@ static enum err
 claim_part(struct part **out, int fd)
 {
 	struct part *part;
-	size_t i = 0;
+	size_t i = 0, call;
 
 	while (i < PARTS && !lock_byte(fd, i))
 		i++;
@@ -146,6 +151,10 @@ claim_part(struct part **out, int fd)
 	if (part == NULL)
 		return ERR_IO;
 	*out = part;
+	for (call = 0;
+	     call < CLIENTS_MAX_CALLS && call < atomic_load(&part->ncalls);
+	     call++)
+		empty_call(part->calls[call]);
 	atomic_store(&part->nclients, 0);
 	atomic_store(&part->ncalls, 0);
 	return lock_byte(fd, PARTS + i) ? ERR_OK : ERR_IO;
@@ -457,7 +466,7 @@ clients_end(struct clients *c, uint32_t call)
 	if (call == 0)
 		return;
 	mutex_lock(&c->lock);
-	empty_row(c->part->calls[call - 1]);
+	empty_call(c->part->calls[call - 1]);
 	c->known[c->callers[call - 1]].open--;
 	c->callers[call - 1] = c->free_call;
 	c->free_call = call;
