@@ -37,9 +37,10 @@ int
 ctl_findings_print(const struct verify *v, const char *remark, json_t *more)
 {
 	const struct ctl_findings *f = v->arg;
-	json_t *all = json_pack("{s:I, s:I, s:I, s:O?}", "events",
+	json_t *all = json_pack("{s:I, s:I, s:I, s:b, s:O?}", "events",
 	    (json_int_t)v->events, "streams", (json_int_t)v->streams, "faults",
-	    (json_int_t)v->faults, "messages", f->messages);
+	    (json_int_t)v->faults, "isComplete", v->is_complete, "messages",
+	    f->messages);
 
 	json_object_update_new(all, more);
 	if (f->messages != NULL)
@@ -48,6 +49,11 @@ ctl_findings_print(const struct verify *v, const char *remark, json_t *more)
 		printf("%" PRIu64 " events in %" PRIu64
 		       " streams%s: no faults\n",
 		    v->events, v->streams, remark);
+	else if (!v->is_complete)
+		printf(
+		    "The damage has kept the rest from being checked: %" PRIu64
+		    " fault(s)\n",
+		    v->faults);
 	else
 		printf("%" PRIu64 " events in %" PRIu64 " streams%s: %" PRIu64
 		       " fault(s)\n",

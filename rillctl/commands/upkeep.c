@@ -81,23 +81,21 @@ check_log_end(const char *dir, struct verify *v)
 		verify_fault(v, "%s.", why);
 }
 
-/* If a file was found damaged, say what to do, and return true. */
-static bool
-advise_on_damage(const struct conf *conf, const struct verify *v)
+static void
+advise_on_damage(const struct conf *conf)
 {
-	if (v->faults == 0)
-		return false;
-	ctl_text_fail(0,
-	    conf->cluster == NULL
-		? "to recover, stop the node, run `mv %s %s.failed`, and "
-		  "restore "
-		  "a backup with `rillctl restore FOLDER`"
-		: "to recover, make sure that all other nodes are up and in "
-		  "the "
-		  "cluster, stop this one, run `mv %s %s.failed`, and start it "
-		  "again: it will copy the store from them",
-	    conf->data, conf->data);
-	return true;
+	fflush(stdout);
+	if (conf->cluster == NULL)
+		ctl_text_fail(
+		    0, "to recover, stop the node and run `rillctl repair`");
+	else
+		ctl_text_fail(0,
+		    "to recover, make sure that all other nodes are up and in "
+		    "the cluster, stop this one, run `mv %s %s.failed`, and "
+		    "start it again: it will copy the store from them. If no "
+		    "other node has a sound store, stop this one and run "
+		    "`rillctl repair`",
+		    conf->data, conf->data);
 }
 
 static enum err
@@ -107,7 +105,7 @@ verify_in_use(const struct conf *conf, struct verify *v)
 	enum err e;
 
 	check_checksums(conf->data, true, v);
-	if (advise_on_damage(conf, v))
+	if (v->faults > 0)
 		return ERR_OK;
 	if ((e = ctl_reader_open(&st, conf, CTL_STORE_TIMEOUT_MS)) == ERR_OK) {
 		e = verify_store(st, v);
@@ -117,7 +115,7 @@ verify_in_use(const struct conf *conf, struct verify *v)
 		return e;
 	/* The agent may be refusing to recover the store. */
 	check_log_end(conf->data, v);
-	return advise_on_damage(conf, v) ? ERR_OK : e;
+	return v->faults > 0 ? ERR_OK : e;
 }
 
 /*
@@ -187,7 +185,7 @@ verify_alone(const struct conf *conf, struct custody *c, struct verify *v)
 		return verify_old_store(&o, v);
 	check_checksums(conf->data, false, v);
 	check_log_end(conf->data, v);
-	if (advise_on_damage(conf, v) || !verify_tables_exist(conf->data, v))
+	if (v->faults > 0 || !verify_tables_exist(conf->data, v))
 		return ERR_OK;
 	e = verify_with_backup(conf, &o, v);
 	return blame_store(v, e,
@@ -225,6 +223,8 @@ ctl_verify(const struct ctl_args *args)
 		status = ctl_findings_print(&v,
 		    alone ? " and the pages of all tables" : "",
 		    json_pack("{s:b}", "hasCheckedPages", alone));
+	if (v.faults > 0)
+		advise_on_damage(conf);
 	json_decref(found.messages);
 	return status;
 }

@@ -1,8 +1,6 @@
 #include "config.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -16,6 +14,7 @@
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/move.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/txn.h"
 #include "store/events/page.h"
@@ -32,14 +31,10 @@
 /* For the progress: a category, a type, and a correlation id. */
 #define ENTRIES_PER_EVENT 3
 
-/* How often a part that looks damaged is looked at. */
-#define LOOKS 4
-
 /* Of the streams up to one. */
 struct sums {
 	uint64_t streams, events, removed, ids;
 	uint64_t weight; /* see weigh() */
-	uint64_t faults;
 	char last[STREAM_MAX_META_NAME];
 	size_t last_len;
 };
@@ -60,32 +55,10 @@ struct check {
 	bool is_second_pass; /* for the events that the summary suspects */
 
 	/* One look at a part of a table. */
-	bool is_sure; /* the last look: a fault is believed */
 	bool may_have_gaps;
-	bool in_doubt; /* something looks damaged */
 	uint64_t next; /* the position after it */
 	uint64_t looked_at, gaps, weight;
 };
-
-void
-verify_fault(struct verify *v, const char *fmt, ...)
-{
-	char sentence[512];
-	va_list ap;
-
-	va_start(ap, fmt);
-	vsnprintf(sentence, sizeof(sentence), fmt, ap);
-	va_end(ap);
-	v->faults++;
-	v->on_fault(v->arg, sentence);
-}
-
-enum err
-verify_run(struct verify *v, txn_body_f *body, void *arg)
-{
-	return v->store != NULL ? transaction_read(v->store, body, arg)
-				: txn_run_once(v->env, TXN_READ, body, arg);
-}
 
 void
 verify_add(struct verify *v, uint64_t work)
@@ -97,18 +70,6 @@ verify_add(struct verify *v, uint64_t work)
 	job_progress_update(v->job, v->work, v->all_work);
 	if (v->on_progress != NULL)
 		v->on_progress(v->arg, v);
-}
-
-/*
- * Whether what looks damaged is a fault.  These tables are read as they are at
- * the moment, and scavenging may just be removing the rows that belong
- * together.  So a part that looks damaged is looked at again first.
- */
-static bool
-is_fault(struct check *c)
-{
-	c->in_doubt = true;
-	return c->is_sure;
 }
 
 /* Two sums of this differ if any stream has other bytes in them. */
@@ -185,7 +146,6 @@ add_streams(struct txn *tx, void *arg)
 	enum err e;
 
 	c->sums = c->before;
-	c->v->faults = c->before.faults;
 	c->tx = tx;
 	if ((e = tbl_counters_get(tx, &now)) != ERR_OK ||
 	    (e = tbl_counters_get_skipped(tx, &skipped)) != ERR_OK)
@@ -207,7 +167,6 @@ check_sums(struct check *c)
 	enum err e;
 
 	do {
-		c->sums.faults = c->v->faults;
 		c->before = c->sums;
 		e = verify_run(c->v, add_streams, c);
 		verify_add(c->v,
@@ -230,7 +189,7 @@ check_double(
 
 	if (e == ERR_OK)
 		e = tbl_events_get(tx, pg, row->stream_id, &first);
-	if (e == ERR_OK && guid_cmp(&ev.id, &first.id) != 0 && is_fault(c))
+	if (e == ERR_OK && guid_cmp(&ev.id, &first.id) != 0)
 		verify_fault(c->v,
 		    "The id of the event at position %" PRIu64
 		    " does not map back to that event.",
@@ -249,7 +208,7 @@ check_listed(struct txn *tx, struct check *c, const struct all_row *row)
 
 	if (e != ERR_OK && e != ERR_NO_EVENT)
 		return e;
-	if ((e == ERR_NO_EVENT || position != row->position) && is_fault(c))
+	if (e == ERR_NO_EVENT || position != row->position)
 		verify_fault(c->v,
 		    "The event at position %" PRIu64
 		    " is not listed there by its stream.",
@@ -261,12 +220,17 @@ static enum err
 check_id(struct txn *tx, struct check *c, const struct all_row *row,
     const struct guid *id)
 {
+	struct move move;
 	int64_t number;
-	const enum err e = tbl_event_ids_get(tx, row->stream_id, id, &number);
+	enum err e = tbl_event_ids_get(tx, row->stream_id, id, &number);
 
 	if (e == ERR_OK && number < row->number)
 		return check_double(tx, c, row, number);
-	if (e == ERR_NO_EVENT && is_fault(c))
+	if (e != ERR_NO_EVENT)
+		return e;
+	/* A move writes most ids after the events. */
+	if ((e = tbl_move_get(tx, &move)) == ERR_NO_EVENT ||
+	    (e == ERR_OK && !move.backfill.is_due))
 		verify_fault(c->v,
 		    "The id of the event at position %" PRIu64
 		    " does not map back to that event.",
@@ -280,12 +244,12 @@ check_number(
 {
 	if (s->is_deleted && row->number == EVENT_NUMBER_TOMB)
 		return;
-	if (row->number > s->last && is_fault(c))
+	if (row->number > s->last)
 		verify_fault(c->v,
 		    "Position %" PRIu64 " has number %" PRId64
 		    ", but its stream ends at %" PRId64 ".",
 		    row->position, row->number, s->last);
-	if (row->number < s->first && is_fault(c))
+	if (row->number < s->first)
 		verify_fault(c->v,
 		    "Position %" PRIu64 " has number %" PRId64
 		    ", but its stream begins at %" PRId64 ".",
@@ -300,16 +264,15 @@ check_stream(struct txn *tx, struct check *c, const struct all_row *row,
 	enum err e = tbl_streams_get(tx, name, &s);
 
 	if (e == ERR_NO_STREAM || e == ERR_CORRUPT) {
-		if (is_fault(c))
-			verify_fault(c->v,
-			    "Position %" PRIu64
-			    " refers to a stream that does not exist.",
-			    row->position);
+		verify_fault(c->v,
+		    "Position %" PRIu64
+		    " refers to a stream that does not exist.",
+		    row->position);
 		return ERR_OK;
 	}
 	if (e != ERR_OK)
 		return e;
-	if (s.id != row->stream_id && is_fault(c))
+	if (s.id != row->stream_id)
 		verify_fault(c->v,
 		    "Position %" PRIu64 " belongs to stream %" PRIu64
 		    ", whose name maps to stream %" PRIu64 ".",
@@ -326,8 +289,7 @@ static void
 add_gap(struct check *c, uint64_t from, uint64_t end)
 {
 	c->gaps += end - from;
-	if (c->is_second_pass || c->may_have_gaps || from == end ||
-	    !is_fault(c))
+	if (c->is_second_pass || c->may_have_gaps || from == end)
 		return;
 	if (end == c->end)
 		verify_fault(c->v,
@@ -353,9 +315,8 @@ look_up_record(struct txn *tx, struct check *c, const struct block_record *r)
 		return e;
 	if (event_decode(&ev, r->event) == ERR_OK)
 		return check_id(tx, c, &row, &ev.id);
-	if (is_fault(c))
-		verify_fault(c->v, "Position %" PRIu64 " has a damaged event.",
-		    row.position);
+	verify_fault(
+	    c->v, "Position %" PRIu64 " has a damaged event.", row.position);
 	return ERR_OK;
 }
 
@@ -416,7 +377,6 @@ check_each(struct txn *tx, struct check *c)
 	return e;
 }
 
-/* A part that seems damaged is looked at again, from the same position on. */
 static enum err
 check_rows(struct txn *tx, void *arg)
 {
@@ -427,13 +387,9 @@ check_rows(struct txn *tx, void *arg)
 	if (e != ERR_OK)
 		return e;
 	c->may_have_gaps = now.removed + c->skipped > 0;
-	c->in_doubt = false;
 	verify_summary_begin(c->v->summary);
 	verify_indexes_begin(c->indexes, tx);
-	if ((e = check_each(tx, c)) != ERR_OK || !c->in_doubt || c->is_sure)
-		return e;
-	c->is_sure = tx->tries + 1 >= LOOKS;
-	return ERR_DEADLOCK;
+	return check_each(tx, c);
 }
 
 static enum err
@@ -442,7 +398,6 @@ check_next_rows(struct check *c)
 	enum err e = verify_segments_advance(
 	    c->segments, MIN(c->from + ROWS_AT_ONCE, c->end), &c->sound_end);
 
-	c->is_sure = false;
 	if (e != ERR_OK || (e = verify_run(c->v, check_rows, c)) != ERR_OK)
 		return e;
 	c->from = c->next;
@@ -509,12 +464,13 @@ static enum err
 check_gaps(struct check *c)
 {
 	struct counters now;
-	enum err e = verify_run(c->v, tbl_counters_read, &now);
+	enum err e = verify_run_locked(c->v, tbl_counters_read, &now);
 
 	if (e != ERR_OK || now.removed + c->skipped == 0)
 		return e;
-	if (c->gaps < c->removed + c->skipped ||
-	    c->gaps > now.removed + c->skipped)
+	if ((c->gaps < c->removed + c->skipped ||
+		c->gaps > now.removed + c->skipped) &&
+	    verify_believe_totals(c->v))
 		verify_fault(c->v,
 		    "%" PRIu64 " positions have no event, but %" PRIu64
 		    " events were removed.",
@@ -543,14 +499,15 @@ check_totals(const struct check *c)
  * count as such; they can only be compared if nothing was removed meanwhile.
  */
 static enum err
-check_missing(struct check *c)
+check_missing(struct txn *tx, void *arg)
 {
-	struct counters now = {.removed = c->removed};
+	const struct check *c = arg;
+	struct counters now;
 	uint64_t in_gaps;
-	enum err e = verify_gaps(c->v, &in_gaps);
+	enum err e = tbl_counters_get(tx, &now);
 
-	if (e == ERR_OK && in_gaps > 0)
-		e = verify_run(c->v, tbl_counters_read, &now);
+	if (e == ERR_OK)
+		e = verify_sum_gaps(tx, &in_gaps);
 	if (e == ERR_OK && c->are_sums_exact && now.removed == c->removed &&
 	    c->sums.removed + in_gaps != now.removed)
 		verify_fault(c->v,
@@ -598,7 +555,7 @@ check_tables(struct check *c)
 	if ((e = check_events(c)) != ERR_OK ||
 	    (e = verify_names(v)) != ERR_OK ||
 	    (e = verify_counters(v)) != ERR_OK ||
-	    (e = check_missing(c)) != ERR_OK ||
+	    (e = verify_run(v, check_missing, c)) != ERR_OK ||
 	    (e = verify_indexes_compare(c->indexes)) != ERR_OK)
 		return e;
 	return verify_subscriptions(v);
@@ -613,6 +570,7 @@ check_store(struct check *c)
 
 	if (e != ERR_OK && e != ERR_CORRUPT && e != ERR_IO)
 		return e;
+	c->v->is_complete = e == ERR_OK;
 	rest = verify_segments_finish(c->segments, c->end);
 	return rest != ERR_OK || verify_segments_are_damaged(c->segments) ? rest
 									  : e;
@@ -643,12 +601,13 @@ begin_progress(struct txn *tx, void *arg)
 }
 
 static enum err
-run_checks(struct verify *v)
+run_checks_once(struct verify *v)
 {
 	struct check c = {.v = v};
 	enum err e;
 
 	v->events = v->streams = v->faults = v->work = 0;
+	v->is_complete = v->has_doubt = false;
 	if ((e = verify_run(v, begin_progress, &c)) == ERR_OK &&
 	    (e = verify_summary_new(&v->summary, c.next_id, v->all)) ==
 		ERR_OK &&
@@ -659,6 +618,17 @@ run_checks(struct verify *v)
 	verify_summary_free(&v->summary);
 	job_progress_end(&v->job);
 	return e;
+}
+
+static enum err
+run_checks(struct verify *v)
+{
+	enum err e;
+
+	v->is_repeated = false;
+	e = run_checks_once(v);
+	v->is_repeated = e == ERR_OK && v->has_doubt && v->faults == 0;
+	return v->is_repeated ? run_checks_once(v) : e;
 }
 
 enum err

@@ -23,6 +23,7 @@
 
 #include "lib/err.h"
 
+struct buf;
 struct env;
 struct env_options;
 struct job_progress;
@@ -41,6 +42,7 @@ struct verify {
 	void *arg;
 	bool is_alone; /* nobody else uses the store, so rows can be counted */
 	bool is_recovered; /* set by verify_closed() */
+	bool is_complete;  /* no damage has ended the check early */
 	uint64_t events;   /* events looked at */
 	uint64_t streams;
 	uint64_t faults;
@@ -52,10 +54,13 @@ struct verify {
 	struct job_progress *job;
 	struct verify_summary *summary;
 	uint64_t work, all_work; /* see verify_add() */
+	struct buf *unconfirmed; /* faults of a running transaction, or NULL */
+	bool has_doubt, is_repeated; /* see verify_believe_totals() */
 };
 
 /*
- * Check a store in use, on snapshots of some thousand events each.
+ * Check a store in use, on snapshots of some thousand events each.  Writers
+ * wait while one that seems to have a fault is looked at again.
  * ERR_UNAVAILABLE and the other errors of txn.h: the check was not finished.
  */
 enum err verify_store(struct store *, struct verify *);

@@ -15,6 +15,8 @@
 #include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/move.h"
 #include "store/bdb/tables/retired.h"
+#include "store/bdb/tables/streams.h"
+#include "store/events/derived_name.h"
 #include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/index/entry.h"
@@ -36,6 +38,14 @@ struct sum {
 	uint64_t n, hash;
 };
 
+/* How far the scan of the blocks has come. */
+struct scanned {
+	struct index_key key; /* of the last block */
+	uint64_t number;
+	bool is_full, ends_with_gap;
+	struct sum found[SUMS];
+};
+
 struct verify_indexes {
 	struct verify *v;
 	struct txn *tx;
@@ -45,7 +55,7 @@ struct verify_indexes {
 	uint64_t removed, revision;
 	bool is_scavenged, is_revised; /* since the start */
 	struct move move;
-	struct sum expected[SUMS], found[SUMS];
+	struct sum expected[SUMS];
 
 	/* Events. */
 	struct sum pending[SUMS];  /* expected, with this try */
@@ -57,10 +67,7 @@ struct verify_indexes {
 
 	/* Blocks. */
 	bool is_recount;
-	struct index_key key;
-	uint64_t number;
-	unsigned int n; /* of the last block's entries */
-	bool ends_with_gap;
+	struct scanned now, before; /* the latter: without this try */
 	size_t scanned;
 	uint64_t entries; /* of those blocks */
 };
@@ -132,6 +139,20 @@ is_checked(const struct verify_indexes *c, const struct index_entry *entry,
 	       (is_direct && !index_entry_is_notice(entry));
 }
 
+/*
+ * A link's entry has the id of the stream that it names.  A purge may since
+ * have taken that name away, and then nothing tells whether the entry is right.
+ */
+static bool
+may_lose_target(const struct event *ev)
+{
+	struct slice target;
+	int64_t number;
+
+	return link_parse(ev, &number, &target) &&
+	       derived_name_value_at(target) < target.n;
+}
+
 static enum err
 expect_entries(struct verify_indexes *c, const struct indexing_event *ie)
 {
@@ -146,6 +167,9 @@ expect_entries(struct verify_indexes *c, const struct indexing_event *ie)
 		e = index_entry_find(c->tx, &c->rules.rules[i], ie, &p);
 		if (e != ERR_OK && e != ERR_NO_EVENT)
 			return e;
+		if (e == ERR_OK && p.entry.stream_id != ie->stream_id &&
+		    may_lose_target(ie->event))
+			continue;
 		if (e != ERR_OK || !is_checked(c, &p.entry,
 				       p.entry.stream_id == ie->stream_id &&
 					   p.entry.number == ie->event->number))
@@ -201,7 +225,7 @@ expect_postings(struct verify_indexes *c, const struct indexing_event *ie)
 static bool
 is_special(const struct verify_indexes *c, const struct event *ev)
 {
-	return (ev->flags & EVENT_ERASED) != 0 ||
+	return (ev->flags & EVENT_ERASED) != 0 || may_lose_target(ev) ||
 	       (ev->position < MAX(c->move.end, c->move.displaced_end) &&
 		   slice_is(ev->type, LINK_TYPE));
 }
@@ -271,12 +295,13 @@ static enum err
 check_order(
     struct verify_indexes *c, const struct index_key *k, uint64_t number)
 {
+	const struct scanned *last = &c->now;
 	bool continues =
-	    slice_eq(slice(c->key.raw, c->key.n), slice(k->raw, k->n));
+	    slice_eq(slice(last->key.raw, last->key.n), slice(k->raw, k->n));
 	enum err e;
 
-	if (continues ? c->n == INDEX_BLOCK &&
-			    (number == c->number + 1 || c->ends_with_gap)
+	if (continues ? last->is_full &&
+			    (number == last->number + 1 || last->ends_with_gap)
 		      : number == 0)
 		return ERR_OK;
 	if ((e = find_changes(c->tx, c)) == ERR_OK && !c->is_revised)
@@ -320,6 +345,22 @@ find_event(struct txn *tx, const struct index_entry *entry, struct all_row *row)
 	return e;
 }
 
+/* ERR_NO_EVENT: may_lose_target() is true of a link to this stream. */
+static enum err
+check_lasting_name(struct txn *tx, uint64_t stream_id)
+{
+	char raw[STREAM_MAX_META_NAME];
+	struct slice name = {.p = raw};
+	const enum err e = tbl_streams_name(tx, stream_id, raw, &name.n);
+
+	if (e != ERR_OK)
+		return e == ERR_CORRUPT ? ERR_OK : e; /* the sums will differ */
+	return slice_starts(name, DERIVED_RETIRED_PREFIX) ||
+		       derived_name_value_at(name) < name.n
+		   ? ERR_NO_EVENT
+		   : ERR_OK;
+}
+
 /*
  * ERR_NO_EVENT: the entry counts for nothing, as when its event was removed.
  * One at the position of an ordinary event is taken to name that event; if it
@@ -341,6 +382,9 @@ check_counts(const struct verify_indexes *c, const struct index_rule *rule,
 			   : ERR_NO_EVENT;
 	if ((e = check_not_erased(c, rule, entry)) != ERR_OK ||
 	    (e = find_event(c->tx, entry, &row)) != ERR_OK)
+		return e;
+	if (entry->stream_id != row.stream_id &&
+	    (e = check_lasting_name(c->tx, entry->stream_id)) != ERR_OK)
 		return e;
 	return is_checked(c, entry,
 		   entry->stream_id == row.stream_id &&
@@ -376,7 +420,7 @@ count_entries(struct verify_indexes *c, const struct index_key *k,
 		if (entry->position >= end)
 			continue;
 		if ((e = check_counts(c, rule, entry)) == ERR_OK)
-			add_to_sum(&c->found[i], key_hash, entry);
+			add_to_sum(&c->now.found[i], key_hash, entry);
 		else if (e != ERR_NO_EVENT)
 			return e;
 	}
@@ -391,6 +435,31 @@ may_be_dropped(struct verify_indexes *c, const struct index_key *k)
 
 	return id != 0 && (user_indexes_find_id(c->user.indexes, id) == NULL ||
 			      index_progress_of(&c->user.progress, id) == 0);
+}
+
+static void
+note_end(struct scanned *s, const struct index_entry *entries, unsigned int n)
+{
+	s->is_full = n == INDEX_BLOCK;
+	s->ends_with_gap = index_entry_is_gap(&entries[n - 1]);
+}
+
+/* Appends may have filled the last block since, and begun the next. */
+static enum err
+reread_last_block(struct verify_indexes *c)
+{
+	struct index_entry entries[INDEX_BLOCK];
+	struct index_block b;
+	enum err e;
+
+	if (c->now.key.n == 0 || c->v->is_alone)
+		return ERR_OK;
+	if ((e = tbl_indexes_get(c->tx, &c->now.key, c->now.number, &b)) ==
+	    ERR_OK) {
+		index_block_read(&b, entries);
+		note_end(&c->now, entries, b.n);
+	}
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 /* A tbl_indexes_each_f.  ERR_TOO_LARGE ends the scan. */
@@ -409,33 +478,29 @@ inspect_block(void *arg, const struct index_key *k, const struct index_block *b)
 	index_block_read(b, entries);
 	if (e != ERR_OK || (e = count_entries(c, k, entries, b->n)) != ERR_OK)
 		return e;
-	c->key = *k;
-	c->number = b->number;
-	c->n = b->n;
+	c->now.key = *k;
+	c->now.number = b->number;
+	note_end(&c->now, entries, b->n);
 	c->entries += b->n;
-	c->ends_with_gap = index_entry_is_gap(&entries[b->n - 1]);
 	return ++c->scanned < BLOCKS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
 }
 
 static enum err
 inspect_blocks(struct txn *tx, void *arg)
 {
-	struct verify_indexes *c = arg, before = *c;
-	struct tbl_indexes_walk walk = {.key = c->key,
-	    .number = c->number,
+	struct verify_indexes *c = arg;
+	const struct tbl_indexes_walk walk = {.key = c->before.key,
+	    .number = c->before.number,
 	    .each = inspect_block,
 	    .arg = c};
-	uint64_t errors = c->v->faults;
 	enum err e;
 
 	c->tx = tx;
+	c->now = c->before;
 	c->entries = c->scanned = 0;
-	e = tbl_indexes_each(tx, &walk);
-	if (e == ERR_OK || e == ERR_TOO_LARGE)
-		return ERR_OK;
-	*c = before;
-	c->v->faults = errors;
-	return e;
+	if ((e = reread_last_block(c)) == ERR_OK)
+		e = tbl_indexes_each(tx, &walk);
+	return e == ERR_TOO_LARGE ? ERR_OK : e;
 }
 
 static void
@@ -453,7 +518,7 @@ compare_sums(struct verify_indexes *c)
 
 	for (i = 0; i < SUMS; i++) {
 		expected = &c->expected[i];
-		found = &c->found[i];
+		found = &c->now.found[i];
 		if (expected->n == found->n && expected->hash == found->hash)
 			continue;
 		verify_fault(c->v,
@@ -476,16 +541,17 @@ count_all_entries(struct verify_indexes *c, bool *do_differ)
 {
 	enum err e;
 
-	memset(c->found, 0, sizeof(c->found));
-	c->key.n = 0;
+	c->now = (struct scanned){.number = 0};
 	do {
+		c->before = c->now;
 		e = verify_run(c->v, inspect_blocks, c);
 		verify_add(c->v, c->entries * VERIFY_COST_ENTRY);
 	} while (e == ERR_OK && c->scanned == BLOCKS_AT_ONCE);
 	if (e == ERR_OK)
-		e = verify_run(c->v, find_changes, c);
-	*do_differ = e == ERR_OK && !c->is_scavenged && !c->is_revised &&
-		     memcmp(c->found, c->expected, sizeof(c->found)) != 0;
+		e = verify_run_locked(c->v, find_changes, c);
+	*do_differ =
+	    e == ERR_OK && !c->is_scavenged && !c->is_revised &&
+	    memcmp(c->now.found, c->expected, sizeof(c->expected)) != 0;
 	return e;
 }
 
@@ -501,7 +567,7 @@ verify_indexes_compare(struct verify_indexes *c)
 		c->known_end = 0;
 		e = count_all_entries(c, &do_differ);
 	}
-	if (do_differ)
+	if (do_differ && verify_believe_totals(c->v))
 		compare_sums(c);
 	if (e != ERR_CORRUPT)
 		return e;
@@ -518,7 +584,7 @@ verify_indexes_start(
 
 	c->v = v;
 	c->max_set_bytes = memory_limit() / MEMORY_SHARE;
-	e = verify_run(v, find_end, c);
+	e = verify_run_locked(v, find_end, c);
 	c->known_end = c->end = MIN(c->end, end);
 	return e;
 }

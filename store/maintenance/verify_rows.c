@@ -1,11 +1,13 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "lib/alloc.h"
-#include "lib/clock.h"
 #include "lib/log.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/consumers.h"
@@ -16,18 +18,11 @@
 #include "store/bdb/tables/streams.h"
 #include "store/maintenance/verify_rows.h"
 #include "store/maintenance/verify_summary.h"
+#include "store/process/transaction.h"
 
 #define ROWS_AT_ONCE 2000
 
-/*
- * A row may be newer than the snapshot, which then does not explain it.  A
- * later snapshot does, or the row is gone.  If it is still unexplained after so
- * many looks, it is a fault.
- */
-#define LOOKS      5
-#define LOOK_AGAIN 20 /* ms */
-
-/* A row that is not explained yet. */
+/* A row that the snapshot does not explain, perhaps because it is newer. */
 struct row {
 	uint64_t stream_id;
 	int64_t number;
@@ -63,8 +58,105 @@ struct search {
 
 	tbl_streams_each_name_f *on_name;
 	struct txn *tx;
-	bool is_explained; /* the row in question has been explained */
+	const struct row *doubt; /* that is looked at again */
 };
+
+void
+verify_fault(struct verify *v, const char *fmt, ...)
+{
+	char sentence[512];
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(sentence, sizeof(sentence), fmt, ap);
+	va_end(ap);
+	if (v->unconfirmed != NULL) {
+		buf_add(v->unconfirmed, sentence, strlen(sentence) + 1);
+		return;
+	}
+	v->faults++;
+	v->on_fault(v->arg, sentence);
+}
+
+bool
+verify_believe_totals(struct verify *v)
+{
+	if (v->is_alone || v->faults > 0 || v->is_repeated)
+		return true;
+	v->has_doubt = true;
+	return false;
+}
+
+struct look {
+	struct verify *v;
+	txn_body_f *body;
+	void *arg;
+	bool is_locked; /* it is to keep writers out */
+	struct buf sentences;
+};
+
+/* A txn_body_f.  A read gets the lock once its snapshot has expired a few
+ * times. */
+static enum err
+try_look(struct txn *tx, void *arg)
+{
+	struct look *l = arg;
+	struct counters unused;
+	enum err e = ERR_OK;
+
+	buf_reset(&l->sentences);
+	if (l->is_locked && tx->handle == NULL) {
+		tx->expiries++;
+		return ERR_DEADLOCK;
+	}
+	if (l->is_locked)
+		e = tbl_counters_get(tx, &unused); /* takes the lock */
+	if (e == ERR_OK)
+		e = l->body(tx, l->arg);
+	if (e != ERR_DEADLOCK && !l->is_locked && !l->v->is_alone &&
+	    (l->sentences.n > 0 || e == ERR_CORRUPT)) {
+		l->is_locked = true;
+		tx->expiries++;
+		e = ERR_DEADLOCK;
+	}
+	if (e == ERR_DEADLOCK)
+		buf_reset(&l->sentences);
+	return e;
+}
+
+static enum err
+run_look(struct look l)
+{
+	struct verify *v = l.v;
+	const char *sentence;
+	size_t at;
+	enum err e;
+
+	v->unconfirmed = &l.sentences;
+	e = v->store != NULL ? transaction_read(v->store, try_look, &l)
+			     : txn_run_once(v->env, TXN_READ, try_look, &l);
+	v->unconfirmed = NULL;
+	if (buf_failed(&l.sentences))
+		e = ERR_NO_MEMORY;
+	for (at = 0; e != ERR_NO_MEMORY && at < l.sentences.n;
+	     at += strlen(sentence) + 1)
+		verify_fault(v, "%s", sentence = l.sentences.p + at);
+	buf_fini(&l.sentences);
+	return e;
+}
+
+enum err
+verify_run(struct verify *v, txn_body_f *body, void *arg)
+{
+	return run_look((struct look){.v = v, .body = body, .arg = arg});
+}
+
+enum err
+verify_run_locked(struct verify *v, txn_body_f *body, void *arg)
+{
+	return run_look((struct look){
+	    .v = v, .body = body, .arg = arg, .is_locked = !v->is_alone});
+}
 
 /* ERR_NO_STREAM: the id leads to no name, or the name to no record. */
 static enum err
@@ -155,11 +247,20 @@ look_at_events(struct txn *tx, void *arg)
 	return e;
 }
 
+static void
+report_doubt(const struct search *r, const char *what)
+{
+	verify_fault(r->v,
+	    "There is %s with number %" PRId64 " in stream %" PRIu64
+	    ", but the stream has no such number.",
+	    what, r->doubt->number, r->doubt->stream_id);
+}
+
 static enum err
 look_at_event_again(struct txn *tx, void *arg)
 {
-	struct search *r = arg;
-	const struct row *row = &r->last;
+	const struct search *r = arg;
+	const struct row *row = r->doubt;
 	struct stream_record s = {.first = 0};
 	uint64_t position;
 	enum err e;
@@ -167,8 +268,9 @@ look_at_event_again(struct txn *tx, void *arg)
 	e = tbl_events_position(tx, row->stream_id, row->number, &position);
 	if (e == ERR_OK)
 		e = find_stream_by_id(tx, row->stream_id, &s);
-	r->is_explained = e == ERR_NO_EVENT ||
-			  (e == ERR_OK && has_number(&s, row->number, s.first));
+	if (e == ERR_NO_STREAM || e == ERR_CORRUPT ||
+	    (e == ERR_OK && !has_number(&s, row->number, s.first)))
+		report_doubt(r, "an event");
 	return e == ERR_NO_EVENT || e == ERR_NO_STREAM || e == ERR_CORRUPT
 		   ? ERR_OK
 		   : e;
@@ -177,65 +279,28 @@ look_at_event_again(struct txn *tx, void *arg)
 static enum err
 look_at_id_again(struct txn *tx, void *arg)
 {
-	struct search *r = arg;
-	const struct row *row = &r->last;
+	const struct search *r = arg;
+	const struct row *row = r->doubt;
 	struct stream_record s;
 	int64_t number;
 	enum err e = tbl_event_ids_get(tx, row->stream_id, &row->id, &number);
 
 	if (e == ERR_OK)
 		e = find_stream_by_id(tx, row->stream_id, &s);
-	r->is_explained =
-	    e == ERR_NO_EVENT || (e == ERR_OK && has_number(&s, number, 0));
+	if (e == ERR_NO_STREAM || (e == ERR_OK && !has_number(&s, number, 0)))
+		report_doubt(r, "an event id");
 	return e == ERR_NO_EVENT || e == ERR_NO_STREAM ? ERR_OK : e;
-}
-
-/* Look at the row r->last again until it is explained, or is a fault. */
-static enum err
-await_explanation(struct search *r, txn_body_f *again)
-{
-	int looks = r->v->is_alone ? 1 : LOOKS;
-	enum err e;
-
-	for (;;) {
-		e = verify_run(r->v, again, r);
-		if (e != ERR_OK || r->is_explained || --looks == 0)
-			return e;
-		clock_sleep_ms(LOOK_AGAIN);
-	}
-}
-
-/* Look again at the rows that the last snapshot did not explain. */
-static enum err
-settle_doubts(struct search *r, txn_body_f *again, const char *what)
-{
-	struct row last = r->last;
-	enum err e = ERR_OK;
-	size_t i;
-
-	for (i = 0; i < r->ndoubts && e == ERR_OK; i++) {
-		r->last = r->doubts[i];
-		e = await_explanation(r, again);
-		if (e == ERR_OK && !r->is_explained)
-			verify_fault(r->v,
-			    "There is %s with number %" PRId64
-			    " in stream %" PRIu64
-			    ", but the stream has no such number.",
-			    what, r->last.number, r->last.stream_id);
-	}
-	r->last = last;
-	return e;
 }
 
 /* Look at all rows, some in each snapshot. */
 struct walk {
 	txn_body_f *look, *look_again;
-	const char *what; /* stands in a row */
 };
 
 static enum err
 walk_over_rows(struct search *r, const struct walk *walk)
 {
+	size_t i;
 	enum err e;
 
 	do {
@@ -244,8 +309,10 @@ walk_over_rows(struct search *r, const struct walk *walk)
 		e = verify_run(r->v, walk->look, r);
 		if (e == ERR_OK)
 			e = verify_summary_commit(r->v->summary);
-		if (e == ERR_OK)
-			e = settle_doubts(r, walk->look_again, walk->what);
+		for (i = 0; e == ERR_OK && i < r->ndoubts; i++) {
+			r->doubt = &r->doubts[i];
+			e = verify_run(r->v, walk->look_again, r);
+		}
 		r->rows += r->looked_at;
 		verify_add(r->v, r->looked_at * VERIFY_COST_ROW);
 	} while (e == ERR_OK && r->looked_at == ROWS_AT_ONCE);
@@ -264,8 +331,7 @@ search_new(struct verify *v)
 enum err
 verify_events(struct verify *v, uint64_t *n)
 {
-	static const struct walk walk = {
-	    look_at_events, look_at_event_again, "an event"};
+	static const struct walk walk = {look_at_events, look_at_event_again};
 	struct search *r = search_new(v);
 	enum err e = walk_over_rows(r, &walk);
 
@@ -274,11 +340,11 @@ verify_events(struct verify *v, uint64_t *n)
 	return e;
 }
 
-static enum err
-sum_gaps(struct txn *tx, void *sum)
+enum err
+verify_sum_gaps(struct txn *tx, uint64_t *n)
 {
 	struct events_gap gap = {.to = -1};
-	uint64_t stream_id = 0, *n = sum;
+	uint64_t stream_id = 0;
 	enum err e;
 
 	for (*n = 0; (e = tbl_events_next_gap(
@@ -288,12 +354,6 @@ sum_gaps(struct txn *tx, void *sum)
 		*n += (uint64_t)(gap.to - gap.from) + 1;
 	}
 	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
-enum err
-verify_gaps(struct verify *v, uint64_t *in_gaps)
-{
-	return verify_run(v, sum_gaps, in_gaps);
 }
 
 /* Find out how many ids the stream that is looked at must have. */
@@ -399,8 +459,7 @@ look_at_ids(struct txn *tx, void *arg)
 enum err
 verify_ids(struct verify *v, uint64_t next_id, uint64_t *n)
 {
-	static const struct walk walk = {
-	    look_at_ids, look_at_id_again, "an event id"};
+	static const struct walk walk = {look_at_ids, look_at_id_again};
 	struct search *r = search_new(v);
 	enum err e;
 
@@ -460,18 +519,13 @@ static enum err
 look_at_names(struct txn *tx, void *arg)
 {
 	struct search *r = arg;
-	uint64_t last = r->last.stream_id, faults = r->v->faults;
 	struct tbl_streams_name_walk walk = {
-	    .after = last, .each = look_at_name, .arg = r};
+	    .after = r->before.stream_id, .each = look_at_name, .arg = r};
 	enum err e = begin(r, tx);
 
 	if (e == ERR_OK)
 		e = tbl_streams_each_name(tx, &walk);
-	if (e == ERR_OK || e == ERR_TOO_LARGE)
-		return ERR_OK;
-	r->last.stream_id = last;
-	r->v->faults = faults;
-	return e;
+	return e == ERR_TOO_LARGE ? ERR_OK : e;
 }
 
 static enum err
@@ -482,6 +536,7 @@ walk_over_names(struct verify *v, tbl_streams_each_name_f *on_name)
 
 	r->on_name = on_name;
 	do {
+		r->before = r->last;
 		e = verify_run(v, look_at_names, r);
 		verify_add(v, r->looked_at * VERIFY_COST_NAME);
 	} while (e == ERR_OK && r->looked_at == ROWS_AT_ONCE);
@@ -622,7 +677,9 @@ check_groups(struct txn *tx, void *arg)
 	enum err e;
 
 	while ((e = tbl_groups_next(tx, slice("", 0), &k, &s)) == ERR_OK) {
-		verify_add(v, 0);
+		if (tx->handle ==
+		    NULL) /* writers must not wait for a terminal */
+			verify_add(v, 0);
 		if ((e = add_up(tx, &k, &sum)) != ERR_OK ||
 		    (v->is_alone && s.has_consumers &&
 			(e = check_roster(tx, &k)) != ERR_OK))

@@ -27,8 +27,23 @@ enum verify_cost {
 /* Count work that is done, in those units, and report the progress. */
 void verify_add(struct verify *, uint64_t work);
 
-/* Run a body, as transaction_read() does, in the store that is checked. */
+/*
+ * Run a body, as transaction_read() does, in the store that is checked.
+ *
+ * A read sees rows that are not committed.  So if the body finds a fault or
+ * returns ERR_CORRUPT, it runs again while writers are kept out.  Only the
+ * faults of its last try are reported, after the transaction.
+ */
 enum err verify_run(struct verify *, txn_body_f *body, void *arg);
+
+/* The same, but writers are kept out from the first try on. */
+enum err verify_run_locked(struct verify *, txn_body_f *body, void *arg);
+
+/*
+ * Totals over many snapshots differ: whether to report that.  They may include
+ * a write that was aborted, so a store in use is checked a second time first.
+ */
+bool verify_believe_totals(struct verify *);
 
 /*
  * Check that every event that the table of positions lists has a number of its
@@ -37,7 +52,7 @@ enum err verify_run(struct verify *, txn_body_f *body, void *arg);
 enum err verify_events(struct verify *, uint64_t *n);
 
 /* Count the numbers that stand in gaps: see store/bdb/tables/events.h. */
-enum err verify_gaps(struct verify *, uint64_t *in_gaps);
+enum err verify_sum_gaps(struct txn *, uint64_t *in_gaps);
 
 /*
  * Read each closed segment from the disk, and compare it with its checksums.

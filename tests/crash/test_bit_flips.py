@@ -194,7 +194,7 @@ def test_a_bit_in_the_last_record_of_the_log_is_not_taken_for_its_end(image: Ima
     assert not answers_rightly(image, "a flip")
     assert f"{name} is damaged: the record at byte" in image.node.output
     status, output = verify(image.node)
-    assert status == 65 and f"{name} is damaged" in output and "rillctl restore" in output
+    assert status == 65 and f"{name} is damaged" in output and "rillctl repair" in output
 
 
 def test_a_node_stays_down_until_its_damaged_page_is_whole_again(image: Image) -> None:

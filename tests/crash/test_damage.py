@@ -53,7 +53,8 @@ def assert_found(folder):
     status, output = verify(folder)
     assert status == 65, output
     lines = output.splitlines()
-    assert lines[-1].endswith("fault(s)") and len(lines) > 1, output
+    assert lines[-2].endswith("fault(s)") and len(lines) > 2, output
+    assert not lines[-2].startswith("0 events") and "`rillctl repair`" in lines[-1], output
 
 
 def change(path, at, how):
