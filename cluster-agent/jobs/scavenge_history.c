@@ -170,5 +170,5 @@ scavenge_history_close(struct store *st, const struct scavenger_pass *pass)
 	if (e == ERR_OK && slice_starts(buf_slice(&link), "0@" HISTORY "-"))
 		e = complete_record(st, slice(link.p + 2, link.n - 2), pass);
 	buf_fini(&link);
-	return e == ERR_NO_STREAM ? ERR_OK : e;
+	return e == ERR_NO_STREAM || e == ERR_CORRUPT ? ERR_OK : e;
 }

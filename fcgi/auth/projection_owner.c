@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "fcgi/auth/projection_owner.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
@@ -127,6 +129,8 @@ find_successor(struct txn *tx, struct search *s, bool *is)
 	if (e != ERR_OK)
 		return e;
 	range = (struct stream_range){st.first, st.last};
+	if (slice_is(s->parts->kind, ACCOUNT) && s->parts->since >= range.from)
+		range.from = MIN(s->parts->since, range.to) + 1;
 	if (range.to - range.from >= PAGE_MAX_EVENTS)
 		range.from = range.to - PAGE_MAX_EVENTS + 1;
 	pg = page_new();

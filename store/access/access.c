@@ -38,6 +38,7 @@ struct rule {
 	struct slice tag; /* if set, rule_apply() has yet to find the list */
 	bool is_under_policy; /* the policy must admit a caller, too */
 	struct policy_match policy;
+	bool is_unknown; /* an event that it depends on is damaged */
 };
 
 void
@@ -175,6 +176,19 @@ find_own_list(
 	return e;
 }
 
+/* Pass on the outcome of finding a rule; after damage it admits only $admins.
+ */
+static enum err
+note_damage(struct rule *rule, enum err e)
+{
+	if (e != ERR_CORRUPT)
+		return e;
+	if (rule->source < ACCESS_SERVER)
+		*rule = (struct rule){
+		    .otherwise = IDENTITY_ADMINS, .is_unknown = true};
+	return ERR_OK;
+}
+
 /*
  * Who may read or write a metastream is decided by its base stream's lists for
  * the metadata.
@@ -206,7 +220,8 @@ rule_init(struct rule *rule, struct txn *tx, const struct access_subject *s,
 		e = is_index && right == ACCESS_READ
 			? find_rule_of_index(rule, tx, &index, name)
 			: find_default(rule, tx, base, name);
-	return e == ERR_OK ? apply_policies(rule, tx, base, name) : e;
+	return note_damage(
+	    rule, e == ERR_OK ? apply_policies(rule, tx, base, name) : e);
 }
 
 /*
@@ -287,6 +302,8 @@ rule_check(const struct rule *rule, struct txn *tx, const struct identity *who)
 		return ERR_DENIED;
 	if (identity_is_server(who) || identity_is_admin(who))
 		return ERR_OK;
+	if (rule->is_unknown)
+		return ERR_CORRUPT;
 	if (rule->is_under_policy && !policy_admits(&rule->policy, who))
 		return ERR_DENIED;
 	if (any_role(rule, is_everybody, NULL) ||
@@ -400,8 +417,9 @@ requirements_init(
 	    .who = who,
 	    .separator = slice_str("-"),
 	    .strictest.otherwise = EVERYBODY};
-	if ((e = defaults_get(tx, &r->defaults)) != ERR_OK ||
-	    (e = defaults_get_policies(tx, &r->policies)) != ERR_OK)
+	if ((e = defaults_get(tx, &r->defaults)) == ERR_OK)
+		e = defaults_get_policies(tx, &r->policies);
+	if ((e = note_damage(&r->strictest, e)) != ERR_OK)
 		return e;
 	if (r->policies != NULL && !r->policies->keeps_acls)
 		r->defaults = NULL;
@@ -418,8 +436,10 @@ rule_apply(struct rule *rule, struct txn *tx, const struct identity *who)
 	if (e != ERR_OK || rule->tag.n == 0 ||
 	    (e = requirements_init(&r, tx, who)) != ERR_OK)
 		return e;
-	r.strictest = *rule;
-	e = require_tag_key(&r, tag_key(rule->tag));
+	if (!r.strictest.is_unknown) {
+		r.strictest = *rule;
+		e = require_tag_key(&r, tag_key(rule->tag));
+	}
 	*rule = r.strictest;
 	return e;
 }
@@ -475,11 +495,12 @@ access_read_chosen(struct txn *tx, const struct identity *who, struct stream *s)
 
 	if (follows_kurrentdb)
 		return access_read(tx, who, s);
-	if ((e = defaults_get_policies(tx, &policies)) != ERR_OK ||
-	    (e = find_own_list(&rule, tx, s->settings.acl, "$r")) != ERR_OK)
-		return e;
+	if ((e = defaults_get_policies(tx, &policies)) == ERR_OK)
+		e = find_own_list(&rule, tx, s->settings.acl, "$r");
 	if (policies != NULL)
 		rule.otherwise = SIGNED_IN;
+	if ((e = note_damage(&rule, e)) != ERR_OK)
+		return e;
 	s->is_public = rule_is_public(&rule);
 	return rule_check(&rule, tx, who);
 }
@@ -498,7 +519,7 @@ access_check_alone(
 		acl_find(s->acl, "$r", &rule.list);
 	e = apply_policies(&policy, tx, is_meta ? name_base(s->name) : s->name,
 	    is_meta ? "$mr" : "$r");
-	if (e == ERR_OK)
+	if ((e = note_damage(&policy, e)) == ERR_OK)
 		e = rule_check(&policy, tx, who);
 	return e == ERR_OK ? rule_check(&rule, tx, who) : e;
 }

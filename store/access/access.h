@@ -40,8 +40,8 @@ void access_follow_kurrentdb(bool);
 
 /*
  * Check that somebody has the right; who is NULL for a user who has not signed
- * in.  ERR_DENIED: he has not.  Else the error that reading the defaults ended
- * with.
+ * in.  ERR_DENIED: he has not.  ERR_CORRUPT: he is no administrator, and what
+ * decides is damaged.  Else the error that reading the defaults ended with.
  */
 enum err access_check(struct txn *, const struct access_subject *,
     const struct identity *who, enum access_right);

@@ -16,6 +16,7 @@
 #include "lib/spelling.h"
 #include "store/access/defaults.h"
 #include "store/access/policies.h"
+#include "store/access/system_damage.h"
 #include "store/bdb/env.h"
 #include "store/bdb/txn.h"
 #include "store/events/name.h"
@@ -438,7 +439,8 @@ static enum err
 read_newest(struct txn *tx, const struct stream *s, struct defaults **d)
 {
 	struct page *pg = page_new();
-	enum err e = stream_event(tx, s, s->last, pg);
+	enum err e =
+	    system_damage_check(s->name, stream_event(tx, s, s->last, pg));
 
 	if (e == ERR_OK)
 		e = read_defaults(tx, &page_entry(pg, 0)->event, d);

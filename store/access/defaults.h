@@ -48,7 +48,7 @@ bool defaults_have_effect(
 /*
  * The defaults that a transaction sees, borrowed until its end; NULL if there
  * are none.  Only the first call in a transaction reads the tables; returns its
- * error.
+ * error.  ERR_CORRUPT: see system_damage.h.
  */
 enum err defaults_get(struct txn *, const struct defaults **);
 

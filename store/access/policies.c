@@ -9,6 +9,7 @@
 #include "lib/json/string.h"
 #include "lib/log.h"
 #include "store/access/policies.h"
+#include "store/access/system_damage.h"
 #include "store/read/stream.h"
 
 /* Searched for a valid one; beyond that, nothing is open. */
@@ -170,7 +171,7 @@ apply_newest(
 		log_invalid(stream, &page_entry(pg, 0)->event);
 	}
 	page_free(&pg);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	return e == ERR_NO_EVENT ? ERR_OK : system_damage_check(s.name, e);
 }
 
 enum err
@@ -216,6 +217,8 @@ policies_find_missing(struct txn *tx, struct event *ev)
 
 	if (e == ERR_OK)
 		e = apply_newest(tx, POLICIES_STREAM, apply_document, &s);
+	if (e == ERR_CORRUPT && s.was_written)
+		e = ERR_OK;
 	policy_rules_free(&s.rules);
 	*ev = (struct event){.type = slice_str(POLICIES_TYPE),
 	    .data = slice_str(default_policy),

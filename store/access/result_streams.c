@@ -207,7 +207,7 @@ check_same_account(const struct check *c, uint64_t position)
 			e = ERR_DENIED;
 	}
 	page_free(&pg);
-	return e == ERR_NO_EVENT ? ERR_DENIED : e;
+	return e == ERR_NO_EVENT || e == ERR_CORRUPT ? ERR_DENIED : e;
 }
 
 static bool
@@ -523,5 +523,6 @@ result_access_check(
 	s->holds_results = c.is_result;
 	if ((c.is_result && who != NULL) || e != ERR_OK)
 		s->is_public = false;
-	return e == ERR_DENIED && c.reads_all ? ERR_OK : e;
+	return (e == ERR_DENIED || e == ERR_CORRUPT) && c.reads_all ? ERR_OK
+								    : e;
 }

@@ -8,6 +8,7 @@
 #include <nettle/sha1.h>
 #include <stdlib.h>
 
+#include "store/access/system_damage.h"
 #include "store/accounts/account.h"
 #include "lib/alloc.h"
 #include "lib/identity.h"
@@ -15,6 +16,7 @@
 #include "lib/json/string.h"
 #include "store/access/case_sensitivity.h"
 #include "store/accounts/own_event.h"
+#include "store/bdb/tables/streams.h"
 #include "store/bdb/txn.h"
 #include "store/process/transaction.h"
 #include "store/read/stream.h"
@@ -210,7 +212,8 @@ account_lookup(struct txn *tx, struct slice login, struct account **out)
 		(*out)->has_exact_names = are_exact;
 	}
 	page_free(&pg);
-	return e == ERR_NO_EVENT ? ERR_NO_STREAM : e;
+	return e == ERR_NO_EVENT ? ERR_NO_STREAM
+				 : system_damage_check(s.name, e);
 }
 
 struct lookup {
@@ -251,7 +254,8 @@ static enum err
 compare_event(struct txn *tx, const struct stream *s, int64_t created)
 {
 	struct page *pg = page_new();
-	enum err e = stream_event(tx, s, s->last, pg);
+	enum err e =
+	    system_damage_check(s->name, stream_event(tx, s, s->last, pg));
 
 	if (e == ERR_NO_EVENT ||
 	    (e == ERR_OK && page_entry(pg, 0)->event.created != created))
@@ -557,6 +561,33 @@ add_page(struct logins *l)
 	return e;
 }
 
+/* A tbl_streams_each_f.  ERR_NO_EVENT ends the walk. */
+static enum err
+add_login_of_stream(void *l, struct slice name, const struct stream_record *r)
+{
+	(void)r;
+	return slice_starts(name, NAME_OF_ACCOUNTS)
+		   ? add_login(l, slice_from(name, strlen(NAME_OF_ACCOUNTS)))
+		   : ERR_NO_EVENT;
+}
+
+/* For when $users is damaged.  It replaces the logins that were found. */
+static enum err
+scan_account_streams(struct txn *tx, void *arg)
+{
+	struct logins *l = arg;
+	const struct tbl_streams_walk walk = {
+	    .after = slice_str(NAME_OF_ACCOUNTS),
+	    .each = add_login_of_stream,
+	    .arg = l};
+	enum err e;
+
+	while (l->n > 0)
+		free(l->logins[--l->n]);
+	e = tbl_streams_each(tx, &walk);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
 static int
 compare_logins(const void *a, const void *b)
 {
@@ -573,6 +604,8 @@ read_logins(struct logins *l, struct store *st)
 		if (e == ERR_OK)
 			e = add_page(l);
 	} while (e == ERR_OK && l->next <= l->last);
+	if (e == ERR_CORRUPT || e == ERR_IO)
+		e = transaction_read(st, scan_account_streams, l);
 	if (l->n > 0)
 		qsort(l->logins, l->n, sizeof(*l->logins), compare_logins);
 	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "store/access/system_damage.h"
 #include "store/accounts/own_event.h"
 #include "lib/identity.h"
 #include "store/process/transaction.h"
@@ -89,17 +90,18 @@ read_newest(struct txn *tx, void *arg)
 	if ((e = stream_event(tx, &s, s.last, pg)) == ERR_OK)
 		buf_add_slice(r->data, page_entry(pg, 0)->event.data);
 	page_free(&pg);
-	return e;
+	return system_damage_check(r->stream, e);
 }
 
 enum err
 own_event_read(
     struct store *st, struct slice stream, struct buf *data, int64_t *number)
 {
-	struct reading r = {.stream = stream, .data = data};
+	struct reading r = {
+	    .stream = stream, .data = data, .number = EVENT_NUMBER_NONE};
 	enum err e = transaction_read(st, read_newest, &r);
 
-	if (number != NULL && e == ERR_OK)
+	if (number != NULL && (e == ERR_OK || e == ERR_CORRUPT))
 		*number = r.number;
 	if (e == ERR_DELETED || e == ERR_NO_EVENT)
 		return ERR_NO_STREAM;

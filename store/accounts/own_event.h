@@ -36,8 +36,9 @@ enum err own_event_write_json(
 
 /*
  * Put the data of a stream's newest event into a buf, and its number, unless
- * NULL.  ERR_NO_STREAM: there is none, and the number stays.  Else what
- * transaction_read() returns, or ERR_NO_MEMORY.
+ * NULL.  ERR_NO_STREAM: there is none, and the number stays.  ERR_CORRUPT: it
+ * is damaged, and only the number is set.  Else what transaction_read()
+ * returns, or ERR_NO_MEMORY.
  */
 enum err own_event_read(
     struct store *, struct slice stream, struct buf *data, int64_t *number);

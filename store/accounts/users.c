@@ -36,6 +36,14 @@
 	"\"$mw\":\"$admins\"}}"
 #define NOTIFICATIONS_METADATA "{\"$maxAge\":3600}"
 
+struct first_account {
+	const char *login, *full_name, *group;
+};
+static const struct first_account first_admin = {
+    ACCOUNT_ADMIN, "Event Store Administrator", IDENTITY_ADMINS};
+static const struct first_account first_ops = {
+    ACCOUNT_OPS, "Event Store Operations", IDENTITY_OPS};
+
 /* Say in a sentence why a wish does not fit; false. */
 #define REFUSE(why, ...) (snprintf(why, USERS_WHY_SIZE, __VA_ARGS__), false)
 
@@ -157,7 +165,7 @@ notify(struct store *st, struct slice login)
 /* Where an account stands, or would. */
 struct place {
 	struct slice login;
-	struct account *account; /* NULL: there is none */
+	struct account *account; /* NULL: none, or a damaged one */
 	int64_t last;            /* its stream's last number */
 	bool has_acl;            /* the stream has metadata with an $acl */
 	char *why;               /* a sentence, if there cannot be an account */
@@ -173,7 +181,7 @@ find_place(struct txn *tx, void *arg)
 
 	account_free(&p->account);
 	e = account_lookup(tx, p->login, &p->account);
-	if (e != ERR_NO_STREAM)
+	if (e != ERR_NO_STREAM && e != ERR_CORRUPT)
 		return e;
 	e = stream_lookup(tx, account_stream(name, p->login), &s);
 	p->last = s.last;
@@ -392,6 +400,26 @@ delete_account(const struct users *u, struct slice login, int64_t expected)
 	return e;
 }
 
+/* The node's operator must have a way in, so admin starts over as it began. */
+static enum err
+replace_admin(const struct users *u, const struct edit *c)
+{
+	const struct slice group = slice_str(first_admin.group);
+	struct account a = {.login = slice_str(first_admin.login),
+	    .full_name = slice_str(first_admin.full_name),
+	    .groups = &group,
+	    .ngroups = 1};
+	char why[USERS_WHY_SIZE];
+	struct place p = {.login = a.login, .why = why};
+	enum err e = transaction_read(u->store, find_place, &p);
+
+	if (p.account != NULL)
+		e = ERR_WRONG_VERSION; /* it can be read by now */
+	account_free(&p.account);
+	a.mark.number = p.last;
+	return e == ERR_OK ? update_account(u, &a, c) : e;
+}
+
 static enum err
 change_once(const struct users *u, struct slice login, const struct edit *c)
 {
@@ -404,6 +432,9 @@ change_once(const struct users *u, struct slice login, const struct edit *c)
 		e = delete_account(u, login, a->mark.number);
 	else if (e == ERR_CORRUPT && c->deletes)
 		e = delete_account(u, login, EXPECT_ANY);
+	else if (e == ERR_CORRUPT && slice_is(login, ACCOUNT_ADMIN) &&
+		 c->password != NULL && c->password->current.p == NULL)
+		e = replace_admin(u, c);
 	account_free(&a);
 	return e == ERR_DELETED ? ERR_NO_STREAM : e;
 }
@@ -490,14 +521,6 @@ write_first(struct store *st, struct own_event *own)
 		guid_from_name(&own->id, own->stream);
 	return own_event_write(st, own);
 }
-
-struct first_account {
-	const char *login, *full_name, *group;
-};
-static const struct first_account first_admin = {
-    ACCOUNT_ADMIN, "Event Store Administrator", IDENTITY_ADMINS};
-static const struct first_account first_ops = {
-    ACCOUNT_OPS, "Event Store Operations", IDENTITY_OPS};
 
 static enum err
 print_first_account(struct buf *b, const struct first_account *first,
@@ -644,7 +667,9 @@ replace_default(const struct users *u, const char *login, const char *password)
 		e = users_reset_password(
 		    u, slice_str(login), slice_str(password));
 	account_free(&a);
-	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
+	return e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_CORRUPT
+		   ? ERR_OK
+		   : e;
 }
 
 enum err

@@ -81,7 +81,8 @@ void users_warn_of_default(struct store *);
  */
 
 /*
- * Make an account; what it is to be fits.  ERR_TAKEN: there is one with
+ * Make an account, or replace a damaged one; the wish fits.
+ * ERR_TAKEN: there is one with
  * another password; with the same one, this is a repeat and nothing changes.
  * Or there is one whose login differs in capitals alone, and why is a sentence,
  * which else is empty.  ERR_DELETED: its stream was deleted for good.
@@ -98,6 +99,7 @@ enum err users_enable(const struct users *, struct slice login);
 /* A soft deletion: the login can be used again. */
 enum err users_delete(const struct users *, struct slice login);
 
+/* If the account admin is damaged, this replaces it by one in $admins. */
 enum err users_reset_password(
     const struct users *, struct slice login, struct slice password);
 

@@ -112,6 +112,8 @@ visit_connector(
 		return ERR_OK;
 	if ((e = connector_read(st, id, &c)) == ERR_OK)
 		e = each(arg, &c);
+	else if (e == ERR_CORRUPT) /* it must not stop the others */
+		e = ERR_OK;
 	connector_fini(&c);
 	return e;
 }

@@ -78,7 +78,8 @@ bool connector_exists(const struct connector *);
 
 /*
  * Visit those whose id follows this prefix in the name of a stream, in order.
- * An error of the visitor ends that, and is returned.  Else as above.
+ * Damaged ones are left out.  An error of the visitor ends that, and is
+ * returned.  Else as above.
  */
 typedef enum err connector_each_f(void *arg, struct connector *);
 enum err connector_list(

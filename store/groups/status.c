@@ -247,7 +247,8 @@ count_live(struct walk *w, struct status *st)
 		return ERR_OK;
 	if (s->settings.numbers[GROUP_START] >= 0)
 		e = reposition_find(&w->g.feed, &creation, &first);
-	if (e == ERR_OK)
+	if (e == ERR_OK ||
+	    e == ERR_CORRUPT) /* the search met some damaged event */
 		e = count_backlog(&w->g.feed, MAX(first, s->start), &n);
 	st->live = (uint32_t)MIN(n, maximum);
 	return e;
@@ -291,13 +292,17 @@ count_parked(struct walk *w, struct status *st)
 	struct stream s;
 	enum err e = stream_lookup(g->tx, parked_stream(name, &g->key), &s);
 
+	/* Damage there must not hide the other groups from a list. */
 	if (e == ERR_OK &&
-	    (e = parked_load_removed(g->tx, &s, &removed)) == ERR_OK)
+	    ((e = parked_load_removed(g->tx, &s, &removed)) == ERR_OK ||
+		e == ERR_CORRUPT))
 		st->parked = removed_remaining(&removed);
 	if (e == ERR_OK && w->query->wants_parked_history)
 		e = read_parked_history(
 		    g->tx, &s, removed_skip(&removed, s.first), st);
-	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
+	return e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_CORRUPT
+		   ? ERR_OK
+		   : e;
 }
 
 static enum err

@@ -5,6 +5,7 @@
 #include "lib/buf.h"
 #include "lib/json/string.h"
 #include "store/access/defaults.h"
+#include "store/access/system_damage.h"
 #include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/move.h"
 #include "store/events/page.h"
@@ -48,7 +49,7 @@ read_query(struct txn *tx, enum index_kind kind, struct buf *query)
 		return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_NO_EVENT
 							      : e;
 	pg = page_new();
-	e = stream_event(tx, &s, s.last, pg);
+	e = system_damage_check(s.name, stream_event(tx, &s, s.last, pg));
 	if (e == ERR_OK &&
 	    json_parse(&all, page_entry(pg, 0)->event.data, NULL))
 		text = json_member(all, "query");

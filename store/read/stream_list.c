@@ -90,7 +90,8 @@ stream_list_show(struct txn *tx, const struct identity *who, struct slice name,
 	entry->stream = name;
 	entry->event.number = s.last;
 	e = tbl_events_created(tx, s.id, s.last, &entry->event.created);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	return e == ERR_NO_EVENT || e == ERR_CORRUPT || e == ERR_IO ? ERR_OK
+								    : e;
 }
 
 /* Where the next call begins, after the last name that was scanned. */

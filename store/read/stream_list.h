@@ -39,7 +39,7 @@ struct stream_list {
 /*
  * Add an entry for each to the page, which is empty.  Of an entry its stream is
  * set, and number and time of its event: those of the stream's newest one.  The
- * time is 0 where that event was removed.  ERR_INVALID: a bad token.
+ * time is 0 where that event is removed or damaged.  ERR_INVALID: a bad token.
  */
 enum err stream_list_read(struct txn *, struct stream_list *, struct page *);
 

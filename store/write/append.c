@@ -90,6 +90,15 @@ put_metadata(
 	return e == ERR_OK ? rows_save(b->rows, t->stream) : e;
 }
 
+/* A deletion is how an account or a group with damaged metadata is replaced. */
+static bool
+is_deletion_of_damage(const struct hiding *t, enum err e)
+{
+	return (e == ERR_CORRUPT || e == ERR_IO) &&
+	       t->from == SETTINGS_SOFT_DELETED &&
+	       name_is_system(t->stream->name);
+}
+
 /*
  * Write the metadata event by which the server hides a stream's events, and the
  * records of both streams.
@@ -105,11 +114,13 @@ write_hiding(struct append_batch *b, const struct hiding *t)
 	struct slice document;
 	enum err e = ERR_OK;
 
-	if (t->keeps_only_acl)
-		settings_print_deleted(&out, &t->stream->record.settings);
-	else if ((e = last_document(b->rows->tx, t->meta, pg, &document)) ==
-		 ERR_OK)
+	if (!t->keeps_only_acl &&
+	    (e = last_document(b->rows->tx, t->meta, pg, &document)) == ERR_OK)
 		settings_print_truncated(&out, document, t->from);
+	if (t->keeps_only_acl || is_deletion_of_damage(t, e)) {
+		settings_print_deleted(&out, &t->stream->record.settings);
+		e = ERR_OK;
+	}
 	if (e == ERR_OK) {
 		ev.data = buf_slice(&out);
 		e = buf_failed(&out) ? ERR_NO_MEMORY : put_metadata(b, t, &ev);

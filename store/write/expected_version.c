@@ -103,6 +103,8 @@ check_tag_counts(const struct work *w, size_t *i)
 	const struct tagged_event te = {.stream = w->stream.name, .event = &ev};
 	enum err e = defaults_get_tag_rules(w->tx, &rules);
 
+	if (e == ERR_CORRUPT) /* as for events that are older than a rule */
+		return ERR_OK;
 	for (*i = 0; e == ERR_OK && rules != NULL && *i < w->a->n; (*i)++) {
 		ne = &w->a->events[*i];
 		if ((e = event_decode(

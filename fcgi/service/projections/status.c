@@ -206,6 +206,22 @@ report_fault(
 			       "projection's sources.");
 }
 
+static void
+report_damage(
+    const struct projection_view *s, const struct projection_visitor *t)
+{
+	struct projection_status now = {.name = s->name,
+	    .is_builtin = s->is_builtin,
+	    .mode = projection_text(s->projection.definition, "mode"),
+	    .status = slice_str("Faulted"),
+	    .reason = slice_str("An event that it depends on is damaged; the "
+				"node's log says what to do."),
+	    .position = slice("", 0)};
+
+	fill_figures(&now, s->projection.definition, NULL);
+	t->visit(t->arg, &now);
+}
+
 static enum err
 report_status(struct request *r, const struct projection_view *s, bool runs,
     const struct projection_visitor *t)
@@ -219,6 +235,10 @@ report_status(struct request *r, const struct projection_view *s, bool runs,
 			 ? read_builtin_status(r->server->store, s, &progress)
 			 : projection_progress(r->server->store, p, &progress);
 
+	if (e == ERR_CORRUPT) {
+		report_damage(s, t);
+		return ERR_OK;
+	}
 	if (e != ERR_OK)
 		return e;
 	now.status = slice_str(status_of(p, progress, runs));
@@ -275,6 +295,10 @@ add_builtin(struct request *r, const struct projection_visitor *t)
 	for (i = 0; i < BUILTINS && e == ERR_OK; i++) {
 		if ((e = make_builtin(r, &s, own[i])) == ERR_OK)
 			e = projection_status(r, &s, t);
+		if (e == ERR_CORRUPT) {
+			report_damage(&s, t);
+			e = ERR_OK;
+		}
 		projection_fini(&s.projection);
 	}
 	return e;

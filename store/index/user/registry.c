@@ -6,6 +6,7 @@
 #include "lib/be.h"
 #include "lib/json/object.h"
 #include "lib/mutex.h"
+#include "store/access/system_damage.h"
 #include "store/bdb/tables/backfill.h"
 #include "store/index/user/registry.h"
 #include "store/read/stream.h"
@@ -188,7 +189,7 @@ user_indexes_get(struct txn *tx, struct user_indexes **out)
 	if (e != ERR_OK)
 		return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 	pg = page_new();
-	e = load_indexes(tx, &s, pg, out);
+	e = system_damage_check(s.name, load_indexes(tx, &s, pg, out));
 	page_free(&pg);
 	return e;
 }

@@ -83,7 +83,7 @@ read_version(struct store *st, char version[VERSION_SIZE])
 		return ERR_OK;
 	e = own_event_read(st, slice_str(CONNECTOR_CHANGES), &unused, &number);
 	snprintf(version, VERSION_SIZE, "%" PRIu64 ".%" PRId64, tenure, number);
-	if (e == ERR_NO_STREAM)
+	if (e == ERR_NO_STREAM || e == ERR_CORRUPT)
 		e = buf_error(&unused);
 	buf_fini(&unused);
 	return e;

@@ -365,7 +365,10 @@ what_is_no_account_can_be_deleted_and_made_anew(void **state)
 
 	guid_random(&ev.id);
 	fixture_put(&n->f, "$user-ann", &ev);
-	assert_int_equal(users_create(&u, &w, conflict), ERR_CORRUPT);
+	assert_int_equal(users_create(&u, &w, conflict), ERR_OK);
+	assert_true(has_password(&u, "first"));
+	guid_random(&ev.id);
+	fixture_put(&n->f, "$user-ann", &ev);
 	assert_int_equal(users_delete(&u, w.login), ERR_OK);
 	create_ann(&u);
 	assert_true(has_password(&u, "first"));
