@@ -9,6 +9,7 @@
 #include "lib/json/string.h"
 #include "lib/log.h"
 #include "store/access/policies.h"
+#include "store/access/system_damage.h"
 #include "store/read/stream.h"
 
 /* Searched for a valid one; beyond that, nothing is open. */
@@ -57,7 +58,7 @@ policies_mode_of(const struct event *ev)
 	struct json_value v;
 	struct json_iter it;
 
-	if (ev->data.n > POLICY_RULES_MAX_BYTES || (ev->flags & EVENT_LOST))
+	if (ev->data.n > POLICY_RULES_MAX_BYTES)
 		return POLICIES_ADMINS_ONLY;
 	if (!slice_is(ev->type, POLICIES_MODE_TYPE) ||
 	    !json_parse(&v, ev->data, NULL))
@@ -134,19 +135,17 @@ apply_mode(struct search *p, const struct event *ev)
 	return mode != POLICIES_UNSET;
 }
 
-/* One that is lost or too large may be stricter than those before it. */
+/* One that is too large may be valid, and stricter than those before it. */
 static bool
 apply_document(struct search *p, const struct event *ev)
 {
-	const bool is_lost = (ev->flags & EVENT_LOST) != 0;
 	const char *why;
 
-	if (!slice_is(ev->type, POLICIES_TYPE) && !is_lost)
+	if (!slice_is(ev->type, POLICIES_TYPE))
 		return false;
 	p->has_policy = true;
 	p->rules = policy_rules_parse(ev->data, &why);
-	return p->rules != NULL || is_lost ||
-	       ev->data.n > POLICY_RULES_MAX_BYTES;
+	return p->rules != NULL || ev->data.n > POLICY_RULES_MAX_BYTES;
 }
 
 static enum err
@@ -172,7 +171,7 @@ apply_newest(
 		log_invalid(stream, &page_entry(pg, 0)->event);
 	}
 	page_free(&pg);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	return e == ERR_NO_EVENT ? ERR_OK : system_damage_check(s.name, e);
 }
 
 enum err
@@ -218,6 +217,8 @@ policies_find_missing(struct txn *tx, struct event *ev)
 
 	if (e == ERR_OK)
 		e = apply_newest(tx, POLICIES_STREAM, apply_document, &s);
+	if (e == ERR_CORRUPT && s.was_written)
+		e = ERR_OK;
 	policy_rules_free(&s.rules);
 	*ev = (struct event){.type = slice_str(POLICIES_TYPE),
 	    .data = slice_str(default_policy),
