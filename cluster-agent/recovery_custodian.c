@@ -564,9 +564,15 @@ custodian_run(const struct conf *conf)
 			return EX_CONFIG;
 		if (e == ERR_RECOVERY)
 			advise(conf);
+		else if (e == ERR_IO || e == ERR_CORRUPT)
+			log_error("agent",
+			    "cannot start: see the error above; if a file of "
+			    "the "
+			    "store is damaged, stop the node and run `rillctl "
+			    "repair --data %s`",
+			    conf->data);
 		else
-			log_error("agent", "cannot start: %s",
-			    e == ERR_IO ? "see the error above" : err_text(e));
+			log_error("agent", "cannot start: %s", err_text(e));
 		return EX_UNAVAILABLE;
 	}
 	return watch_workers(c) ? retire(c) : begin_anew(c);

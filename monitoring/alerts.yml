@@ -84,7 +84,7 @@ groups:
           runbook: docs/alerts.md#rillsegmentdamaged
           summary: >-
             Node {{ $labels.instance }} has a damaged file with events. The agent's log says which.
-            A cluster mends it from another member, and a lone node needs the file from a backup.
+            A cluster mends it from another member. Stop a lone node and run rillctl repair.
 
       - alert: RillBackupLate
         expr: rill_backup_lag_seconds > 60

@@ -204,7 +204,7 @@ record_damage(struct segment_checker *c, const struct inspection *in)
 	if (in->found.has_lost_events && c->cluster == NULL)
 		log_error(TOPIC,
 		    "to recover, replace %s with the file of that name from a "
-		    "backup; if no backup has it, restore a backup",
+		    "backup, or else stop the node and run `rillctl repair`",
 		    name);
 	forget_damaged(c, s->first, s->end);
 	add_damaged(c, &in->found);

@@ -52,7 +52,7 @@ void env_close(struct env **);
  *
  * ERR_RECOVERY: it is not open, and the process must end.  After other errors
  * it is.  ERR_BUSY: a thread did not finish its call in time.  The errors of
- * env_checkpoint() and table_rewrite().
+ * env_checkpoint() and table_rewrite_all().
  */
 enum err env_reopen(struct env *, const struct env_options *);
 

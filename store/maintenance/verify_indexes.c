@@ -61,8 +61,9 @@ struct verify_indexes {
 	struct sum pending[SUMS];  /* expected, with this try */
 	struct number_set present; /* their positions */
 	struct number_set special; /* of those that is_special() is true of */
-	struct number_set lost; /* of markers, whose entries are not checked */
-	uint64_t known_end;     /* the sets have all below this position */
+	struct number_set
+	    lost;           /* of stand-ins, whose entries are not checked */
+	uint64_t known_end; /* the sets have all below this position */
 	uint64_t max_set_bytes;
 	struct buf text;
 

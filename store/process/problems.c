@@ -25,8 +25,8 @@ static const struct {
 	"files from before an upgrade; `rillctl set-aside` shows it"},
     [PROBLEM_DAMAGED] = {"damaged",
 	"a file with events is damaged, and the agent's log says which; in a "
-	"cluster it is mended once another member can be reached, and a lone "
-	"node needs that file from a backup"},
+	"cluster it is mended once another member can be reached; stop a lone "
+	"node and run `rillctl repair`"},
 };
 
 struct problems

@@ -27,15 +27,16 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 import groups
 from erasing import erase
 from events import ADMIN, await_accounts, path, set_metadata
-from node import Node, noise, wait_until
+from node import BUILD, Node, noise, wait_until
 from residue import FRAME, queue_records, unpack
 from shipping import SECONDS, crash, ctl, succeeded, write
 
 ORDERS = [f"order-{n}" for n in range(8)]
 STREAMS = [*ORDERS, "closed-1", "short-1", "soft-1", "hard-1", "again-1", "person-1", "person-2"]
 TOKEN = re.compile(rb"token\d{5}")
-REFUSAL = "the store cannot be recovered"
+REFUSAL = "run `rillctl repair --data"  # from an agent that does not start
 ERROR = "an error"
+SEGMENT_BYTES = 64 << 10
 
 Line = tuple[str, int, int, str, str | None]  # stream, number, position, type, token
 View = dict[str, list[Line] | int | str]      # by stream: its events, a status, or ERROR
@@ -264,10 +265,14 @@ def run(used: UsedStore, seed: int) -> Outcome:
         assert digests(store / "set-aside" / report["setAside"] if "setAside" in report else store) == files
         node.log.write_text("")
         node.start()
+        if "rillctl user passwd admin" in " ".join(report["losses"]):
+            assert node.request("GET", path("$users"), headers=ADMIN).status != 200
+            subprocess.run([BUILD / "store/rillctl", "--data", node.data, "user", "passwd", "admin"],
+                           input=b"changeit\n", capture_output=True, check=True)
         lost = check_repaired(node, used.views[state], report)
         assert len(lost - excused) <= slack, f"readable events are lost: {sorted(lost - excused)}"
     except AssertionError as error:
-        raise AssertionError(f"seed {seed}, {state}, {name} {how}: {error}\n{node.output[-1500:]}") from error
+        raise AssertionError(f"seed {seed}, {state}, {name} {how}: {error}\n{node.output[-600:]}") from error
     finally:
         if node.process.poll() is None:
             crash(node)
@@ -280,7 +285,7 @@ def main() -> None:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--verbose", action="store_true")
     options = parser.parse_args()
-    os.environ["RILL_SEGMENT_BYTES"] = str(64 << 10)
+    os.environ["RILL_SEGMENT_BYTES"] = str(SEGMENT_BYTES)
     counts: collections.Counter[str] = collections.Counter()
     with tempfile.TemporaryDirectory() as top:
         used = UsedStore(pathlib.Path(top))

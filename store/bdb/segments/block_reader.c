@@ -10,6 +10,7 @@
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/open_files.h"
 #include "store/bdb/segments/open_segment.h"
+#include "store/bdb/segments/segment_format.h"
 #include "store/bdb/tables/segments.h"
 #include "store/events/block.h"
 
@@ -136,7 +137,8 @@ find_once(struct txn *tx, struct stored_block *b, uint64_t position)
 		return open;
 	e = tbl_segments_find(tx, position, &segment);
 	if (e == ERR_NO_EVENT && open == ERR_OK) {
-		log_error("store", "%s: no row has position %" PRIu64,
+		log_error("store",
+		    "%s: no row has position %" PRIu64 SEGMENT_ADVICE,
 		    tables_kind(TABLE_OPEN_SEGMENT)->file, position);
 		return ERR_CORRUPT;
 	}
@@ -198,7 +200,7 @@ block_reader_unpack(struct txn *tx, struct stored_block *b, struct buf *records)
 		segment_file_name(name, &b->file->segment);
 	log_error("store",
 	    "%s: the block with positions %" PRIu64 " to %" PRIu64
-	    " is damaged",
+	    " is damaged" SEGMENT_ADVICE,
 	    b->file != NULL ? name : tables_kind(TABLE_OPEN_SEGMENT)->file,
 	    b->key.first, b->key.last);
 	return e;

@@ -48,7 +48,8 @@ log_failure(const struct segment_file *f, enum err err, struct place place,
     const struct segment_user *user)
 {
 	if (should_log(err, user))
-		log_error("store", "%s: the %s at byte %" PRIu64 " %s",
+		log_error("store",
+		    "%s: the %s at byte %" PRIu64 " %s" SEGMENT_ADVICE,
 		    f->parts.path, place.part,
 		    segment_parts_file_offset(place.offset),
 		    err == ERR_CORRUPT ? "is damaged" : "cannot be read");
@@ -68,7 +69,8 @@ load_header(struct segment_file *f, const char *dir, const struct segment *s,
 		      : r == ENOMEM ? ERR_NO_MEMORY
 				    : ERR_IO;
 		if (should_log(err, user))
-			log_error("store", "%s: %s", p->path, strerror(r));
+			log_error("store", "%s: %s" SEGMENT_ADVICE, p->path,
+			    strerror(r));
 		return err;
 	}
 	if (segment_parts_load_header(p, 0, s) != ERR_OK &&

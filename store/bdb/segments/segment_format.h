@@ -36,6 +36,10 @@
 #define SEGMENT_RECORD_AT    29
 #define SEGMENT_RECORD_BYTES (SEGMENT_PAGE_BYTES - SEGMENT_RECORD_AT)
 
+/* How a line of the log ends that says that events cannot be read. */
+#define SEGMENT_ADVICE \
+	"; unless the node mends it, stop it and run `rillctl repair`"
+
 #define SEGMENT_COPIES       2
 #define SEGMENT_CRC_BYTES    4
 #define SEGMENT_HEADER_BYTES (68 + SEGMENT_HASH_SIZE)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "lib/be.h"
+#include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "store/bdb/layout2/conversion.h"
 #include "store/bdb/tables/cluster.h"
@@ -201,7 +202,8 @@ tbl_counters_check(struct env *env, uint64_t *end)
 		    "the data folder was created by another version of Rill, "
 		    "and this version (layout %d) cannot read its tables; "
 		    "export the events with that version (rillctl export) and "
-		    "import them into a new data folder (rillctl import)",
+		    "import them into a new data folder (rillctl import). If "
+		    "this version did create it, " DATA_COUNTERS " is damaged",
 		    COUNTERS_LAYOUT);
 	return e;
 }

@@ -37,17 +37,9 @@ static const struct {
 	"\"systemStreams\":\"lost\"}}"},
 };
 
-static enum err
-print_settings(struct txn *tx, struct slice stream, struct buf *b)
+void
+stand_ins_print_settings(struct buf *b, const struct settings *s)
 {
-	struct stream_record r;
-	const struct settings *s = &r.settings;
-	const enum err e = tbl_streams_get(tx, stream, &r);
-
-	if (e == ERR_NO_STREAM)
-		tbl_streams_init(&r);
-	else if (e != ERR_OK)
-		return e;
 	buf_printf(b, "{\"" STAND_INS_TYPE "\":true");
 	if (s->max_count > 0)
 		buf_printf(b, ",\"$maxCount\":%" PRId64, s->max_count);
@@ -62,29 +54,40 @@ print_settings(struct txn *tx, struct slice stream, struct buf *b)
 		buf_add_slice(b, s->acl);
 	}
 	buf_add_char(b, '}');
-	return ERR_OK;
+}
+
+void
+stand_ins_describe(struct slice stream, struct event *ev)
+{
+	const bool is_tombstone = ev->number == EVENT_NUMBER_TOMB;
+	size_t i;
+
+	ev->type = slice_str(is_tombstone ? "$streamDeleted" : STAND_INS_TYPE);
+	for (i = 0; i < ARRAY_SIZE(closing) && !is_tombstone; i++)
+		if (slice_is(stream, closing[i].stream)) {
+			ev->type = slice_str(closing[i].type);
+			ev->data = slice_str(closing[i].data);
+			ev->flags |= EVENT_DATA_IS_JSON;
+		}
 }
 
 static enum err
 make_content(struct txn *tx, struct entry *entry, struct buf *data)
 {
 	struct event *ev = &entry->event;
-	size_t i;
+	struct stream_record r;
+	enum err e;
 
-	if (ev->number == EVENT_NUMBER_TOMB) {
-		ev->type = slice_str("$streamDeleted");
+	stand_ins_describe(entry->stream, ev);
+	if (!name_is_meta(entry->stream) || ev->number == EVENT_NUMBER_TOMB)
 		return ERR_OK;
-	}
-	if (name_is_meta(entry->stream)) {
-		ev->type = slice_str("$metadata");
-		return print_settings(tx, name_base(entry->stream), data);
-	}
-	ev->type = slice_str(STAND_INS_TYPE);
-	for (i = 0; i < ARRAY_SIZE(closing); i++)
-		if (slice_is(entry->stream, closing[i].stream)) {
-			ev->type = slice_str(closing[i].type);
-			buf_add_str(data, closing[i].data);
-		}
+	ev->type = slice_str("$metadata");
+	e = tbl_streams_get(tx, name_base(entry->stream), &r);
+	if (e == ERR_NO_STREAM)
+		tbl_streams_init(&r);
+	else if (e != ERR_OK)
+		return e;
+	stand_ins_print_settings(data, &r.settings);
 	return ERR_OK;
 }
 

@@ -21,7 +21,9 @@
 #define STAND_INS_TYPE "$lost"
 
 struct all_row;
+struct event;
 struct page;
+struct settings;
 struct store;
 struct txn;
 
@@ -31,6 +33,12 @@ stand_ins_are_needed(enum err e)
 {
 	return e == ERR_CORRUPT || e == ERR_IO;
 }
+
+/* Set the type, the data and its flag, by the number and a stream's name. */
+void stand_ins_describe(struct slice stream, struct event *);
+
+/* Add the metadata that sets these again, in place of a lost document. */
+void stand_ins_print_settings(struct buf *, const struct settings *);
 
 /* Add an event's stand-in to a page.  The errors of txn.h and page_add(). */
 enum err stand_ins_add(struct txn *, const struct all_row *, struct page *);

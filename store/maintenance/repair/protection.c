@@ -10,19 +10,22 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/json/string.h"
 #include "store/access/defaults.h"
 #include "store/access/policies.h"
+#include "store/accounts/account.h"
 #include "store/bdb/tables/events.h"
 #include "store/events/page.h"
 #include "store/index/cursor.h"
 #include "store/index/entry.h"
 #include "store/index/settings.h"
+#include "store/maintenance/export/stand_ins.h"
 #include "store/maintenance/repair/rebuild.h"
 #include "store/maintenance/rewind/derived.h"
 #include "store/write/erasure.h"
+
+#define ADMIN_STREAM NAME_OF_ACCOUNTS ACCOUNT_ADMIN
 
 /* A stream's events from a number on, of which some are to be erased. */
 struct erasure_walk {
@@ -283,53 +286,39 @@ protection_repeat_erasures(struct rebuild *rb)
 	return e;
 }
 
-static void
-print_settings(struct buf *out, const struct settings *s)
+/* Not an append, which would bring a deleted stream back. */
+static enum err
+add_own_event(struct rebuild *rb, struct target *t, struct event ev)
 {
-	const struct {
-		const char *name;
-		int64_t value;
-	} numbers[] = {{"$maxCount", s->max_count}, {"$maxAge", s->max_age},
-	    {"$tb", s->truncate_before}, {"$cacheControl", s->cache_control}};
-	size_t i;
+	struct new_event ne = {0};
+	const struct rows_event re = {.event = &ne,
+	    .number = t->record.last + 1,
+	    .created = clock_now_ticks(),
+	    .is_apart = true};
+	enum err e;
 
-	buf_add_char(out, '{');
-	for (i = 0; i < ARRAY_SIZE(numbers); i++)
-		if (numbers[i].value > 0)
-			buf_printf(out, "%s\"%s\":%" PRId64,
-			    out->n > 1 ? "," : "", numbers[i].name,
-			    numbers[i].value);
-	if (s->acl.n > 0)
-		buf_printf(out, "%s\"$acl\":%.*s", out->n > 1 ? "," : "",
-		    (int)s->acl.n, s->acl.p);
-	buf_add_char(out, '}');
+	guid_random(&ev.id);
+	if ((e = new_event_init(&ne, &ev)) == ERR_OK &&
+	    (e = rows_add(&rb->rows, t, &re)) == ERR_OK)
+		e = rows_save(&rb->rows, t);
+	new_event_fini(&ne);
+	return e;
 }
 
-/* Not an append, which would bring a deleted stream back. */
 static enum err
 write_metadata(struct rebuild *rb, struct target *meta, struct target *base)
 {
-	struct event ev = {
-	    .type = slice_str("$metadata"), .flags = EVENT_DATA_IS_JSON};
-	struct new_event ne = {0};
 	struct buf document = {0};
 	enum err e;
 
-	print_settings(&document, &base->record.settings);
-	ev.data = buf_slice(&document);
-	guid_random(&ev.id);
-	if ((e = buf_error(&document)) == ERR_OK &&
-	    (e = new_event_init(&ne, &ev)) == ERR_OK &&
-	    (e = rows_add(&rb->rows, meta,
-		 &(struct rows_event){.event = &ne,
-		     .number = meta->record.last + 1,
-		     .created = clock_now_ticks(),
-		     .is_apart = true})) == ERR_OK &&
-	    (e = rows_save(&rb->rows, meta)) == ERR_OK)
-		e = rows_save(&rb->rows, base);
-	new_event_fini(&ne);
+	stand_ins_print_settings(&document, &base->record.settings);
+	if ((e = buf_error(&document)) == ERR_OK)
+		e = add_own_event(rb, meta,
+		    (struct event){.type = slice_str("$metadata"),
+			.flags = EVENT_DATA_IS_JSON,
+			.data = buf_slice(&document)});
 	buf_fini(&document);
-	return e;
+	return e == ERR_OK ? rows_save(&rb->rows, base) : e;
 }
 
 /* A stream's old record has a copy of its settings.  ERR_NO_STREAM: it is lost.
@@ -399,9 +388,12 @@ close_headless(struct rebuild *rb, struct target *t)
 		    n, t->name.p);
 	else if (name_is_account(t->name))
 		repair_report_add(losses,
-		    "The account of %.*s is closed until you set its password "
-		    "and its groups again with `rillctl user`.",
-		    n, t->name.p);
+		    "Lost: the account in %.*s. Nobody can sign in with it "
+		    "until "
+		    "you run `rillctl user %s`.",
+		    n, t->name.p,
+		    slice_is(t->name, ADMIN_STREAM) ? "passwd " ACCOUNT_ADMIN
+						    : "add");
 	if (!slice_starts(t->name, NAME_OF_STATES))
 		return ERR_OK;
 	if ((e = rewind_projection(&rb->rows, t->name)) == ERR_OK)
@@ -437,13 +429,35 @@ close_next_stream(struct rebuild *rb, void *index)
 	return e;
 }
 
+/* A rebuild_step_f.  Without its stream, admin would get the default password.
+ */
+static enum err
+close_admin_if_lost(struct rebuild *rb, void *unused)
+{
+	struct event ev = {.flags = EVENT_LOST};
+	struct target t;
+	enum err e = target_load(rb->rows.tx, &t, slice_str(ADMIN_STREAM));
+
+	(void)unused;
+	rb->is_done = true;
+	if (e != ERR_OK || t.record.last >= 0 || t.record.is_deleted)
+		return e;
+	stand_ins_describe(t.name, &ev);
+	e = add_own_event(rb, &t, ev);
+	return e == ERR_OK ? close_headless(rb, &t) : e;
+}
+
 enum err
 protection_close_streams(struct rebuild *rb)
 {
 	size_t i = 0;
+	enum err e;
 
 	if (rb->headless.n > 0)
 		qsort(rb->headless.p, rb->headless.n / sizeof(uint64_t),
 		    sizeof(uint64_t), compare_stream_ids);
-	return rebuild_write(rb, close_next_stream, &i);
+	e = rebuild_write(rb, close_next_stream, &i);
+	return e == ERR_OK && !rb->has_all_numbers
+		   ? rebuild_write(rb, close_admin_if_lost, NULL)
+		   : e;
 }

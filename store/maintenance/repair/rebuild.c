@@ -198,7 +198,7 @@ put_empty_segment(struct rebuild *rb, uint64_t first, uint64_t end)
 	return e;
 }
 
-/* A rebuild_step_f.  Each hole gets a segment of its own, for its markers. */
+/* A rebuild_step_f.  Each hole gets a segment of its own, for its stand-ins. */
 static enum err
 name_next_segment(struct rebuild *rb, void *index)
 {
@@ -398,7 +398,7 @@ run_steps(struct rebuild *rb)
 
 	if ((e = name_segments(rb)) != ERR_OK ||
 	    (e = relist_streams(rb)) != ERR_OK ||
-	    (e = markers_place(rb)) != ERR_OK ||
+	    (e = losses_mark(rb)) != ERR_OK ||
 	    (e = relist_old_ids(rb)) != ERR_OK ||
 	    (e = txn_run_once(rb->env, TXN_READ, count_totals, &totals)) !=
 		ERR_OK)
@@ -406,9 +406,9 @@ run_steps(struct rebuild *rb)
 	if (!(rb->has_all_numbers = has_all_numbers(rb, totals.numbers)))
 		report_unknown_losses(rb);
 	rb->renumbers_indexes = totals.numbers > rb->events ||
-				rb->erased + rb->markers + rb->nameless > 0 ||
+				rb->erased + rb->stand_ins + rb->nameless > 0 ||
 				(count_holes(rb) > 0 && !rb->has_all_numbers);
-	rb->repair->events = rb->events - rb->markers;
+	rb->repair->events = rb->events - rb->stand_ins;
 	rb->repair->streams = totals.streams - rb->nameless;
 	if ((e = readers_restore_indexes(rb)) != ERR_OK ||
 	    (e = rebuild_write(rb, jump_ahead, &totals)) != ERR_OK ||

@@ -47,7 +47,7 @@ struct rebuild {
 	struct buf holes;
 	uint64_t end;       /* of the segments */
 	uint64_t known_ids; /* the next stream id, before any was given out */
-	uint64_t events, erased, markers; /* that the streams have */
+	uint64_t events, erased, stand_ins; /* that the streams have */
 	uint64_t nameless; /* ids of streams of which nothing is known */
 	bool has_all_streams, has_all_numbers;
 	bool keeps_indexes, renumbers_indexes;
@@ -98,10 +98,10 @@ enum err relist_settings(struct rebuild *);
 enum err relist_old_ids(struct rebuild *);
 
 /*
- * markers.c: put an event of type $lost in place of each that is known to be
+ * losses.c: put an event of type $lost in place of each that is known to be
  * lost, and name it in the report.  It calls relist_settings() on the way.
  */
-enum err markers_place(struct rebuild *);
+enum err losses_mark(struct rebuild *);
 
 /* readers.c: the indexes, up to the end; then the consumer groups. */
 enum err readers_restore_indexes(struct rebuild *);

@@ -44,8 +44,8 @@ struct repair {
 
 	/* What came of it. */
 	enum repair_outcome outcome;
-	struct repair_report report;     /* the caller frees it in any case */
-	uint64_t events, streams;        /* in the new store, without markers */
+	struct repair_report report; /* the caller frees it in any case */
+	uint64_t events, streams;    /* in the new store, without stand-ins */
 	char aside[SET_ASIDE_NAME_SIZE]; /* that has the old files */
 	char why[REPAIR_WHY_SIZE];       /* after an error, a sentence */
 };

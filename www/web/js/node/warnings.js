@@ -86,7 +86,7 @@ async function problems(signal) {
     member_stalled: { isUrgent: true, what: "Another member is behind the master and makes no progress.", todo: ["Run ", h("code", null, "rillctl cluster"), " to see which"] },
     set_aside: { isUrgent: false, what: "This node has set aside data that its store may not have, or its files from before an upgrade.", todo: ["Run ", h("code", null, "rillctl set-aside"), " to see it"] },
     damaged: { isUrgent: true, what: "A file with events is damaged, and the agent's log says which.",
-      todo: ["In a cluster, make sure that another member can be reached. On a lone node, take the file from a backup"] },
+      todo: ["In a cluster, make sure that another member can be reached. Stop a lone node and run ", h("code", null, "rillctl repair")] },
   }).filter(([kind]) => get(`problem{${kind}}`) > 0).map(([, warning]) => warning);
 }
 

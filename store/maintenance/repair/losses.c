@@ -2,9 +2,9 @@
  * The step of rebuild.h that marks lost events.
  *
  * A reader passes a gap in a stream without a word, so each loss gets an event.
- * Where the old table of positions still lists a lost event, its marker has its
- * number and its position.  Of any other run of lost numbers, the last one gets
- * a marker, at a free position between the stream's neighbouring events.
+ * Where the old table of positions still lists a lost event, its stand-in has
+ * its number and its position.  Of any other run of lost numbers, the last one
+ * gets a stand-in, at a free position between the stream's neighbouring events.
  */
 #include "config.h"
 
@@ -20,21 +20,21 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/positions.h"
 #include "store/bdb/tables/segments.h"
+#include "store/maintenance/export/stand_ins.h"
 #include "store/maintenance/repair/rebuild.h"
 
-#define MARKER_TYPE   "$lost"
 #define METADATA_SIZE 80
 
-struct marker {
+struct stand_in {
 	uint64_t position, stream_id;
 	struct events_gap numbers; /* the last one is its own */
 	struct guid id;
 };
 
 struct marking {
-	struct buf markers;  /* each a struct marker */
-	size_t sorted;       /* so many, from the first on, by position */
-	uint64_t *free_from; /* for each hole */
+	struct buf stand_ins; /* each a struct stand_in */
+	size_t sorted;        /* so many, from the first on, by position */
+	uint64_t *free_from;  /* for each hole */
 
 	/* How far a step is. */
 	struct salvage_cursor cursor;
@@ -43,54 +43,56 @@ struct marking {
 	int64_t number;
 };
 
-static struct marker *
-all_markers(const struct marking *m, size_t *n)
+static struct stand_in *
+all_stand_ins(const struct marking *m, size_t *n)
 {
-	*n = m->markers.n / sizeof(struct marker);
-	return (void *)m->markers.p;
+	*n = m->stand_ins.n / sizeof(struct stand_in);
+	return (void *)m->stand_ins.p;
 }
 
 static int
-compare_markers(const void *a, const void *b)
+compare_stand_ins(const void *a, const void *b)
 {
-	const struct marker *x = a, *y = b;
+	const struct stand_in *x = a, *y = b;
 
 	return (x->position > y->position) - (x->position < y->position);
 }
 
 static void
-sort_markers(struct marking *m)
+sort_stand_ins(struct marking *m)
 {
-	struct marker *markers = all_markers(m, &m->sorted);
+	struct stand_in *stand_ins = all_stand_ins(m, &m->sorted);
 
 	if (m->sorted > 0)
-		qsort(markers, m->sorted, sizeof(*markers), compare_markers);
+		qsort(stand_ins, m->sorted, sizeof(*stand_ins),
+		    compare_stand_ins);
 }
 
-/* A tombstone has nothing to lose, and readers know it by its type. */
+/* A tombstone has nothing to lose. */
 static struct event
-describe_marker(const struct marker *m, char metadata[METADATA_SIZE])
+describe_stand_in(
+    const struct stand_in *m, struct slice stream, char metadata[METADATA_SIZE])
 {
 	struct event ev = {.number = m->numbers.to,
 	    .position = m->position,
 	    .id = m->id,
-	    .flags = EVENT_LOST,
-	    .type = slice_str("$streamDeleted")};
+	    .flags = EVENT_LOST};
 
+	stand_ins_describe(stream, &ev);
 	if (ev.number == EVENT_NUMBER_TOMB)
 		return ev;
 	snprintf(metadata, METADATA_SIZE,
-	    "{\"" MARKER_TYPE "\":{\"from\":%" PRId64 ",\"to\":%" PRId64 "}}",
+	    "{\"" STAND_INS_TYPE "\":{\"from\":%" PRId64 ",\"to\":%" PRId64
+	    "}}",
 	    m->numbers.from, m->numbers.to);
 	ev.flags |= EVENT_METADATA_IS_JSON;
-	ev.type = slice_str(MARKER_TYPE);
 	ev.metadata = slice_str(metadata);
 	return ev;
 }
 
 static enum err
-add_marker(
-    struct rebuild *rb, struct marking *m, struct target *t, struct marker new)
+add_stand_in(struct rebuild *rb, struct marking *m, struct target *t,
+    struct stand_in new)
 {
 	char metadata[METADATA_SIZE];
 	struct event ev;
@@ -98,14 +100,14 @@ add_marker(
 
 	new.stream_id = t->record.id;
 	guid_random(&new.id);
-	ev = describe_marker(&new, metadata);
-	buf_add(&m->markers, &new, sizeof(new));
+	ev = describe_stand_in(&new, t->name, metadata);
+	buf_add(&m->stand_ins, &new, sizeof(new));
 	rb->events++;
-	rb->markers++;
+	rb->stand_ins++;
 	if (ev.number != EVENT_NUMBER_TOMB)
 		repair_report_events(&rb->repair->report, t->name,
 		    new.numbers.from, new.numbers.to);
-	if ((e = buf_error(&m->markers)) == ERR_OK &&
+	if ((e = buf_error(&m->stand_ins)) == ERR_OK &&
 	    (e = rows_relist(&rb->rows, t, &ev)) == ERR_OK)
 		e = rows_save(&rb->rows, t);
 	return e;
@@ -128,8 +130,8 @@ mark_listed_event(struct rebuild *rb, struct marking *m, struct all_row listed)
 	e = repair_source_stream(rb->sources, t.target.name, &old);
 	if (e == ERR_OK ? listed.number < old.first : e != ERR_NO_STREAM)
 		return e;
-	return add_marker(rb, m, &t.target,
-	    (struct marker){.position = listed.position,
+	return add_stand_in(rb, m, &t.target,
+	    (struct stand_in){.position = listed.position,
 		.numbers = {listed.number, listed.number}});
 }
 
@@ -161,8 +163,9 @@ static bool
 is_position_taken(const struct marking *m, uint64_t position)
 {
 	return m->sorted > 0 &&
-	       bsearch(&(struct marker){.position = position}, m->markers.p,
-		   m->sorted, sizeof(struct marker), compare_markers) != NULL;
+	       bsearch(&(struct stand_in){.position = position}, m->stand_ins.p,
+		   m->sorted, sizeof(struct stand_in),
+		   compare_stand_ins) != NULL;
 }
 
 /*
@@ -216,14 +219,14 @@ static enum err
 mark_run(struct rebuild *rb, struct marking *m, struct target *t,
     struct events_gap run)
 {
-	struct marker new = {.numbers = run};
+	struct stand_in new = {.numbers = run};
 	struct position_range between;
 	enum err e = find_neighbours(rb, &t->record, run, &between);
 
 	if (e != ERR_OK)
 		return e;
 	if ((e = take_position(rb, m, between, &new.position)) == ERR_OK)
-		return add_marker(rb, m, t, new);
+		return add_stand_in(rb, m, t, new);
 	if (e == ERR_TAKEN)
 		repair_report_events(
 		    &rb->repair->report, t->name, run.from, run.to);
@@ -286,7 +289,8 @@ mark_next_beginning(struct rebuild *rb, void *arg)
 	return mark_run(rb, m, &t.target, (struct events_gap){0, r->first - 1});
 }
 
-/* No stream ends with a gap, so one with events needs a marker in any case. */
+/* No stream ends with a gap, so one with events needs a stand-in in any case.
+ */
 static enum err
 reach_old_end(struct rebuild *rb, struct marking *m, struct target *t,
     const struct stream_end *old)
@@ -325,7 +329,7 @@ mark_next_end(struct rebuild *rb, void *arg)
 	    (struct events_gap){EVENT_NUMBER_TOMB, EVENT_NUMBER_TOMB});
 }
 
-/* That of the nearest event, so that retention treats markers like it. */
+/* That of the nearest event, so that retention treats stand-ins like it. */
 static enum err
 find_time_near(struct rebuild *rb, uint64_t position, int64_t *created)
 {
@@ -340,17 +344,19 @@ find_time_near(struct rebuild *rb, uint64_t position, int64_t *created)
 }
 
 static enum err
-encode_marker(struct rebuild *rb, const struct marker *m, int64_t created,
+encode_stand_in(struct rebuild *rb, const struct stand_in *m, int64_t created,
     struct buf *records)
 {
 	char metadata[METADATA_SIZE];
-	const struct event ev = describe_marker(m, metadata);
 	struct named_target t;
 	struct new_event ne;
-	enum err e;
+	struct event ev;
+	enum err e = rebuild_load(rb, m->stream_id, &t);
 
-	if ((e = rebuild_load(rb, m->stream_id, &t)) != ERR_OK ||
-	    (e = new_event_init(&ne, &ev)) != ERR_OK)
+	if (e != ERR_OK)
+		return e;
+	ev = describe_stand_in(m, t.target.name, metadata);
+	if ((e = new_event_init(&ne, &ev)) != ERR_OK)
 		return e;
 	new_event_place(&ne, m->position, created);
 	block_add(records, &(struct block_record){m->stream_id, ev.number,
@@ -361,25 +367,25 @@ encode_marker(struct rebuild *rb, const struct marker *m, int64_t created,
 	return buf_failed(&rb->headless) ? ERR_NO_MEMORY : buf_error(records);
 }
 
-/* Give a writer the next markers, which are those of this segment. */
+/* Give a writer the next stand-ins, which are those of this segment. */
 static enum err
-write_markers(struct rebuild *rb, struct marking *m, struct segment *s,
+write_stand_ins(struct rebuild *rb, struct marking *m, struct segment *s,
     struct segment_writer *writer)
 {
 	struct buf records = {0}, packed = {0};
 	size_t n;
-	const struct marker *markers = all_markers(m, &n);
+	const struct stand_in *stand_ins = all_stand_ins(m, &n);
 	int64_t created;
 	enum err e = find_time_near(rb, s->first, &created);
 
 	while (e == ERR_OK && m->index < n &&
-	       markers[m->index].position < s->end) {
+	       stand_ins[m->index].position < s->end) {
 		buf_reset(&records);
 		buf_reset(&packed);
 		while (e == ERR_OK && records.n < BLOCK_BYTES && m->index < n &&
-		       markers[m->index].position < s->end)
-			e = encode_marker(
-			    rb, &markers[m->index++], created, &records);
+		       stand_ins[m->index].position < s->end)
+			e = encode_stand_in(
+			    rb, &stand_ins[m->index++], created, &records);
 		if (e == ERR_OK &&
 		    (e = block_pack(&packed, buf_slice(&records))) == ERR_OK)
 			e = segment_writer_add(
@@ -390,7 +396,7 @@ write_markers(struct rebuild *rb, struct marking *m, struct segment *s,
 	return e;
 }
 
-/* A rebuild_step_f: write the segment of the next hole that has markers. */
+/* A rebuild_step_f: write the segment of the next hole that has stand-ins. */
 static enum err
 write_next_segment(struct rebuild *rb, void *arg)
 {
@@ -398,20 +404,20 @@ write_next_segment(struct rebuild *rb, void *arg)
 	struct segment_writer *writer;
 	struct segment s;
 	size_t n;
-	const struct marker *markers = all_markers(m, &n);
+	const struct stand_in *stand_ins = all_stand_ins(m, &n);
 	enum err e;
 
 	if ((rb->is_done = m->index == n))
 		return ERR_OK;
-	e = tbl_segments_find(rb->rows.tx, markers[m->index].position, &s);
+	e = tbl_segments_find(rb->rows.tx, stand_ins[m->index].position, &s);
 	if (e == ERR_NO_EVENT)
 		s = (struct segment){
-		    .first = rb->end, .end = markers[n - 1].position + 1};
+		    .first = rb->end, .end = stand_ins[n - 1].position + 1};
 	else if (e != ERR_OK)
 		return e;
 	s.generation = rb->gathering->generation + 2;
 	if ((e = segment_writer_new(&writer, rb->gathering->dir)) == ERR_OK &&
-	    (e = write_markers(rb, m, &s, writer)) == ERR_OK &&
+	    (e = write_stand_ins(rb, m, &s, writer)) == ERR_OK &&
 	    (e = segment_writer_finish(writer, &s)) == ERR_OK) {
 		rb->rows.next.position = rb->end = MAX(rb->end, s.end);
 		e = tbl_segments_put(rb->rows.tx, &s);
@@ -429,35 +435,35 @@ run_from_start(struct rebuild *rb, rebuild_step_f *step, struct marking *m)
 }
 
 static enum err
-place_all_markers(struct rebuild *rb, struct marking *m)
+place_all_stand_ins(struct rebuild *rb, struct marking *m)
 {
 	const bool has_holes = rb->holes.n > sizeof(struct position_range);
 	enum err e = rebuild_write(rb, mark_listed_events, m);
 
-	sort_markers(m);
+	sort_stand_ins(m);
 	if (e != ERR_OK || (e = relist_settings(rb)) != ERR_OK ||
 	    (e = run_from_start(rb, mark_next_gap, m)) != ERR_OK ||
 	    (has_holes && !rb->has_all_streams &&
 		(e = run_from_start(rb, mark_next_beginning, m)) != ERR_OK) ||
 	    (e = run_from_start(rb, mark_next_end, m)) != ERR_OK)
 		return e;
-	sort_markers(m);
+	sort_stand_ins(m);
 	e = run_from_start(rb, write_next_segment, m);
 	block_reader_invalidate(rb->env);
 	return e;
 }
 
 enum err
-markers_place(struct rebuild *rb)
+losses_mark(struct rebuild *rb)
 {
 	struct marking m = {
 	    .cursor.table = rb->sources->tables[TABLE_POSITIONS],
 	    .free_from = xcalloc(
 		rb->holes.n / sizeof(struct position_range), sizeof(uint64_t))};
-	const enum err e = place_all_markers(rb, &m);
+	const enum err e = place_all_stand_ins(rb, &m);
 
 	salvage_cursor_fini(&m.cursor);
-	buf_fini(&m.markers);
+	buf_fini(&m.stand_ins);
 	free(m.free_from);
 	return e;
 }

@@ -1,0 +1,348 @@
+"""rillctl repair: what it saves, what it says is lost, and what it leaves alone."""
+
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+from collections.abc import Iterator
+
+import pytest
+
+import damage_runs
+import groups
+from erasing import erase
+from events import ADMIN, await_accounts, event, path, post, set_metadata
+from fault import HANG, Fault
+from node import BUILD, Node, wait_until
+from shipping import SECONDS, crash, ctl, fill, read, segments, succeeded, values, write
+
+PAGE = 4096
+TABLES = ["streams.db", "projection_streams.db", "positions.db", "event_ids.db", "open_segment.db",
+          "segments.db", "counters.db", "indexes.db", "subscriptions.db"]
+
+
+def start_node(folder: pathlib.Path) -> Node:
+    node = Node(folder, cache_mb=8, password_cost=1)
+    node.start()
+    await_accounts(node)
+    return node
+
+
+@pytest.fixture
+def node(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Node]:
+    """It closes a segment only when it purges."""
+    monkeypatch.delenv("RILL_SEGMENT_BYTES", raising=False)
+    node = start_node(tmp_path / "node")
+    yield node
+    if node.process.poll() is None:
+        crash(node)
+    print(node.output[-3000:])
+
+
+def close_segment(node: Node) -> None:
+    """Afterwards the log does not have its events either."""
+    succeeded(ctl(node, "purge"))
+
+
+def remove(node: Node, *patterns: str) -> None:
+    for pattern in patterns:
+        for file in (node.data / "store").glob(pattern):
+            file.unlink()
+
+
+def flip(file: pathlib.Path, at: int) -> None:
+    data = bytearray(file.read_bytes())
+    data[at] ^= 4
+    file.write_bytes(data)
+
+
+def stored(folder: pathlib.Path) -> dict[str, bytes]:
+    return {file.name: file.read_bytes() for pattern in ("*.db", "log.*") for file in folder.glob(pattern)}
+
+
+def repair(node: Node, *words: object) -> dict:
+    report = json.loads(succeeded(ctl(node, "repair", "--json", *words)))
+    assert report["outcome"] == "repaired"
+    node.start()
+    return report
+
+
+def numbers_lost(report: dict, stream: str) -> list[int]:
+    return [number for run in report["lostEvents"] if run["stream"] == stream
+            for number in range(run["from"], run["to"] + 1)]
+
+
+def fill_with_hole(node: Node) -> list[dict]:
+    """The stream has events before and after a damaged block, and the node is stopped."""
+    fill(node, "order-1", 100)
+    close_segment(node)
+    events = read(node, "order-1")
+    node.stop()
+    flip(segments(node)[0], 10 * PAGE + 100)
+    return events
+
+
+def test_a_sound_store_is_left_alone(node: Node) -> None:
+    write(node, "order-1", 1)
+    crash(node)
+    before = stored(node.data / "store")
+    assert "needs no repair" in succeeded(ctl(node, "repair", "--force"))
+    assert stored(node.data / "store") == before
+    assert not (node.data / "store/repairing").exists()
+
+
+def test_a_running_node_is_refused(node: Node) -> None:
+    done = ctl(node, "repair")
+    assert done.returncode == os.EX_DATAERR and "stop it first" in done.stderr
+
+
+@pytest.mark.parametrize("table", [table for table in TABLES if table != "subscriptions.db"])
+def test_one_lost_table_costs_nothing_and_needs_no_force(node: Node, table: str) -> None:
+    sent = [event({"v": n}) for n in range(40)]
+    assert post(node, path("order-1"), sent).status == 201
+    close_segment(node)
+    write(node, "order-2", "open")
+    before = read(node, "order-1"), read(node, "order-2"), read(node, "$ce-order")
+    crash(node)
+    remove(node, table)
+    assert repair(node)["losses"] == []
+    assert post(node, path("order-1"), sent, {"ES-ExpectedVersion": "-1"}).status == 201
+    assert (read(node, "order-1"), read(node, "order-2"), read(node, "$ce-order")) == before
+
+
+def test_segments_alone_keep_numbers_positions_and_protection(node: Node) -> None:
+    set_metadata(node, "closed-1", {"$acl": {"$r": "$admins"}}, ADMIN)
+    set_metadata(node, "short-1", {"$maxCount": 2}, ADMIN)
+    for stream in "closed-1", "short-1", "soft-1", "hard-1", "person-1":
+        write(node, stream, 0, 1, 2)
+    for stream in "soft-1", "hard-1":
+        node.request("DELETE", path(stream), headers={"ES-HardDelete": str(stream == "hard-1")})
+    erase(node, stream="person-1")
+    close_segment(node)
+    before = {stream: read(node, stream) for stream in ("closed-1", "short-1", "person-1")}
+    last = write(node, "unclosed-1", 1)
+    node.stop()
+    remove(node, *TABLES, "log.*", "flushed")
+    assert "will recur" in " ".join(repair(node, "--force")["losses"])
+    assert {stream: read(node, stream) for stream in before} == before
+    assert [node.request("GET", path(each)).status for each in ("closed-1", "soft-1", "hard-1")] == [401, 404, 410]
+    assert write(node, "short-1", 3) > last
+    assert [line["eventNumber"] for line in read(node, "short-1")] == [2, 3]
+
+
+@pytest.mark.parametrize("words,status", [([], os.EX_DATAERR), (["--dry-run"], 0), (["--dry-run", "--force"], 0)])
+def test_nothing_is_given_up_without_force(node: Node, words: list[str], status: int) -> None:
+    fill_with_hole(node)
+    before = stored(node.data / "store")
+    done = ctl(node, "repair", *words)
+    assert done.returncode == status and " of order-1\n" in done.stdout
+    assert stored(node.data / "store") == before
+
+
+def test_a_lost_event_keeps_its_number_and_position(node: Node) -> None:
+    before = fill_with_hole(node)
+    originals = stored(node.data / "store")
+    report = repair(node, "--force")
+    lost, after = numbers_lost(report, "order-1"), read(node, "order-1")
+    assert 0 < len(lost) < 30 and report["losses"] == []
+    assert [line["eventNumber"] for line in after if line["eventType"] == "$lost"] == lost
+    assert [line["position"] for line in after] == [line["position"] for line in before]
+    assert [line for line in after if line["eventNumber"] not in lost] == [
+        line for line in before if line["eventNumber"] not in lost]
+    assert len(read(node, "$et-tested")) == len(before)
+    assert stored(node.data / "store/set-aside" / report["setAside"]) == originals
+
+
+def test_a_lost_run_is_marked_without_the_tables(node: Node) -> None:
+    fill_with_hole(node)
+    remove(node, *TABLES, "log.*")
+    lost = numbers_lost(repair(node, "--force"), "order-1")
+    assert [line["metadata"] for line in read(node, "order-1") if line["eventType"] == "$lost"] == [
+        {"$lost": {"from": lost[0], "to": lost[-1]}}]
+
+
+def test_a_cut_segment_keeps_its_first_blocks(node: Node) -> None:
+    fill(node, "order-1", 100)
+    close_segment(node)
+    node.stop()
+    os.truncate(segments(node)[0], 12 * PAGE)
+    lost = numbers_lost(repair(node, "--force"), "order-1")
+    assert lost[0] > 20 and lost[-1] == 99
+
+
+def test_the_store_is_whole_again_afterwards(node: Node, tmp_path: pathlib.Path) -> None:
+    fill_with_hole(node)
+    report = repair(node, "--force")
+    succeeded(ctl(node, "set-aside", report["setAside"], "--remove", "--force"))
+    for words in ["purge"], ["verify"], ["backup", tmp_path / "backup"], ["export", tmp_path / "export"]:
+        succeeded(ctl(node, *words))
+
+
+def test_a_backup_fills_a_hole_although_its_files_have_other_names(node: Node, tmp_path: pathlib.Path) -> None:
+    write(node, "person-1", "secret")
+    fill(node, "order-1", 100)
+    succeeded(ctl(node, "backup", tmp_path / "backup"))
+    erase(node, stream="person-1")
+    close_segment(node)
+    before = read(node, "order-1")
+    node.stop()
+    remove(node, "segment-*")
+    report = repair(node, "--force", tmp_path / "backup")
+    assert read(node, "order-1") == before and numbers_lost(report, "order-1") == []
+    assert "Erased events of person-1 may be back" in " ".join(report["losses"])
+
+
+def test_an_erasure_is_repeated_on_a_backups_events(node: Node, tmp_path: pathlib.Path) -> None:
+    write(node, "person-1", "secret")
+    fill(node, "order-1", 100)
+    succeeded(ctl(node, "backup", tmp_path / "backup"))
+    erase(node, stream="person-1")
+    close_segment(node)
+    node.stop()
+    flip(segments(node)[0], 2 * PAGE + 100)
+    repair(node, tmp_path / "backup")
+    assert values(node, "person-1") == [None]
+
+
+def test_another_stores_backup_is_refused(node: Node, tmp_path: pathlib.Path) -> None:
+    other = start_node(tmp_path / "other")
+    fill(other, "order-1", 100)
+    succeeded(ctl(other, "backup", tmp_path / "backup"))
+    other.stop()
+    fill_with_hole(node)
+    done = ctl(node, "repair", "--force", tmp_path / "backup")
+    assert done.returncode == os.EX_DATAERR and "another store" in done.stderr
+
+
+def test_what_was_erased_stays_so_without_the_table_that_hid_it(node: Node) -> None:
+    write(node, "person-1", "a", "b")
+    write(node, "order-1", "ann", **{"$tags": ["who:ann"]})
+    write(node, "order-1", "bob", **{"$tags": ["who:bob"]})
+    erase(node, stream="person-1", number=1)
+    erase(node, tag="who:ann")
+    node.stop()
+    remove(node, "segments.db")
+    repair(node)
+    assert (values(node, "person-1"), values(node, "order-1")) == (["a", None], [None, "bob"])
+
+
+def lose_newest_metadata(node: Node) -> None:
+    """An older document of secret-1 survives.  The newest closes it, and is alone in a damaged block."""
+    set_metadata(node, "secret-1", {"$maxCount": 1}, ADMIN)
+    write(node, "secret-1", 0, 1)
+    fill(node, "order-1", 60)
+    set_metadata(node, "secret-1", {"$acl": {"$r": "$admins"}, "note": "n" * 100_000}, ADMIN)
+    fill(node, "order-1", 60)
+    close_segment(node)
+    node.stop()
+    segment = segments(node)[0]
+    data = segment.read_bytes()
+    flip(segment, data.rindex(b"$$secret-1"))
+
+
+def test_lost_metadata_comes_back_from_the_streams_record(node: Node) -> None:
+    lose_newest_metadata(node)
+    assert "written again" in " ".join(repair(node, "--force")["notes"])
+    assert node.request("GET", path("secret-1")).status == 401
+    assert node.append("secret-1", {"v": 2}).status == 201
+
+
+def test_a_stream_whose_access_list_is_lost_is_closed(node: Node) -> None:
+    lose_newest_metadata(node)
+    remove(node, "streams.db")
+    assert "the metadata of secret-1" in " ".join(repair(node, "--force")["losses"])
+    assert node.request("GET", path("secret-1")).status == node.append("secret-1", {}).status == 401
+    assert values(node, "secret-1") == [0, 1]
+
+
+def test_a_lost_admin_does_not_get_the_default_password(node: Node) -> None:
+    fill(node, "order-1", 100)
+    close_segment(node)
+    node.stop()
+    flip(segments(node)[0], 2 * PAGE + 100)
+    remove(node, *TABLES, "log.*")
+    assert "rillctl user passwd admin" in " ".join(repair(node, "--force")["losses"])
+    assert node.request("GET", path("$all"), headers=ADMIN).status != 200
+    subprocess.run([BUILD / "store/rillctl", "--data", node.data, "user", "passwd", "admin"],
+                   input=b"changeit\n", check=True)
+    wait_until(lambda: node.request("GET", path("$all"), headers=ADMIN).status == 200, SECONDS, "admin signs in")
+
+
+def test_groups_and_index_numbers_outlast_the_other_tables(node: Node) -> None:
+    write(node, "order-0", "gone")
+    node.request("DELETE", path("order-0"), headers={"ES-HardDelete": "True"})
+    write(node, "order-1", 0, 1, 2)
+    close_segment(node)
+    groups.make(node, "$ce-order")
+    groups.answer_for(node, "$ce-order", groups.take(node, "$ce-order", 2, ADMIN)[:1], headers=ADMIN)
+    before = read(node, "$ce-order"), groups.info(node, "$ce-order", ADMIN)["totalInFlightMessages"]
+    node.stop()
+    remove(node, "positions.db", "event_ids.db", "segments.db")
+    repair(node)
+    assert (read(node, "$ce-order"), groups.info(node, "$ce-order", ADMIN)["totalInFlightMessages"]) == before
+
+
+def test_a_group_on_a_renumbered_index_is_paused(node: Node) -> None:
+    set_metadata(node, "order-1", {"$maxCount": 1}, ADMIN)
+    write(node, "order-1", 0, 1, 2)
+    close_segment(node)
+    groups.make(node, "$ce-order")
+    assert groups.take(node, "$ce-order", headers=ADMIN)
+    node.stop()
+    remove(node, "indexes.db")
+    assert ctl(node, "repair").returncode == os.EX_DATAERR
+    assert "group $ce-order::billing" in " ".join(repair(node, "--force")["losses"])
+    assert groups.take(node, "$ce-order", headers=ADMIN) == []
+    assert groups.control(node, "$ce-order", "resume").status == 200
+    assert len(groups.take(node, "$ce-order", headers=ADMIN)) == 1
+
+
+def test_events_after_a_hole_in_the_log_come_back(node: Node) -> None:
+    for n in range(60):
+        write(node, "order-1", f"number-{n}-")
+    crash(node)
+    log = max(node.data.glob("store/log.*"))
+    flip(log, log.read_bytes().index(b"number-30-"))
+    remove(node, "open_segment.db")
+    assert numbers_lost(repair(node, "--force"), "order-1") == [30]
+    assert len(read(node, "order-1")) == 60
+
+
+def test_a_repair_can_be_killed_at_any_step(node: Node, tmp_path: pathlib.Path) -> None:
+    """The next repair or start goes on from there."""
+    write(node, "order-1", 1, 2)
+    close_segment(node)
+    node.stop()
+    remove(node, "streams.db")
+    store = node.data / "store"
+    damaged = shutil.copytree(store, tmp_path / "damaged", symlinks=True)
+    fault = Fault(tmp_path, store)
+    for nth in range(1, 100, 3):
+        shutil.rmtree(store)
+        shutil.copytree(damaged, store, symlinks=True)
+        with fault.armed("rillctl", "rename", HANG, nth):
+            process = subprocess.Popen([BUILD / "store/rillctl", "--data", node.data, "repair"],
+                                       env={**os.environ, **fault.environment()})
+            wait_until(lambda: fault.hits or process.poll() is not None, SECONDS, "it hangs or ends")
+            process.kill()
+            has_ended = process.wait() == 0
+        if not (store / "repairing/decided").exists():
+            assert has_ended or stored(store) == stored(damaged)
+            wait_until(lambda: ctl(node, "repair").returncode == 0, SECONDS, "its child has ended")
+        node.start()
+        assert values(node, "order-1") == [1, 2] and not (store / "repairing").exists()
+        node.stop()
+        assert [stored(folder) for folder in store.glob("set-aside/*")] == [stored(damaged)]
+        if has_ended:
+            break
+    assert has_ended and nth > 20
+
+
+@pytest.mark.fault_run
+def test_any_damage_is_named_and_repaired(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """RILL_DAMAGES runs, from RILL_SEED on."""
+    monkeypatch.setenv("RILL_SEGMENT_BYTES", str(damage_runs.SEGMENT_BYTES))
+    used, first = damage_runs.UsedStore(tmp_path), int(os.environ.get("RILL_SEED", "1"))
+    for seed in range(first, first + int(os.environ.get("RILL_DAMAGES", "12"))):
+        damage_runs.run(used, seed)
