@@ -118,7 +118,8 @@ env_log_number(const char *path)
 /*
  * Remove files from the oldest on, and stop at the first that must stay or
  * cannot be removed.  The library does not find files before a gap, so they
- * would stay for ever.
+ * would stay for ever.  An idle worker still has the file open that it wrote to
+ * last, and must not keep its blocks; but a backup may be reading one.
  */
 static unsigned int
 remove_unneeded(char **names, unsigned int n, const struct env_log_need *need)
@@ -131,8 +132,11 @@ remove_unneeded(char **names, unsigned int n, const struct env_log_need *need)
 		bytes = (uint64_t)(n - i) * ENV_LOG_FILE_BYTES;
 		if (bytes <= need->backup_bytes)
 			break;
-		if ((r = disposal_remove_gradually(
-			 names[i], PERMIT_CHECKPOINTED)) != 0) {
+		r = need->is_held ? disposal_remove_gradually(
+					names[i], PERMIT_CHECKPOINTED)
+				  : disposal_remove_while_open(
+					names[i], PERMIT_CHECKPOINTED);
+		if (r != 0) {
 			log_warn(
 			    "store", "removing %s: %s", names[i], strerror(r));
 			break;
