@@ -23,6 +23,7 @@
 #include "cluster-agent/jobs/stats_history.h"
 #include "cluster-agent/jobs/store_renewal.h"
 #include "cluster-agent/master_file.h"
+#include "cluster-agent/membership/make_room.h"
 #include "cluster-agent/membership/set_aside.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "cluster-agent/raft/log.h"
@@ -239,7 +240,8 @@ recover_store(struct custodian *c)
 	int64_t start = clock_mono_ms();
 	enum err e;
 
-	if ((e = set_aside_finish(o.dir)) != ERR_OK)
+	if ((e = make_room_finish(o.dir)) != ERR_OK ||
+	    (e = set_aside_finish(o.dir)) != ERR_OK)
 		return e;
 	if (c->cluster == NULL &&
 	    (e = self_restore_if_empty(c->conf)) == ERR_UNAVAILABLE)

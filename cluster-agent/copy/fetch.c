@@ -11,6 +11,7 @@
 #include "cluster-agent/copy/segment_pool.h"
 #include "cluster-agent/copy/sender.h"
 #include "lib/alloc.h"
+#include "lib/files/ballast.h"
 #include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "store/process/ipc/channel.h"
@@ -287,6 +288,9 @@ copy_fetch_run(const struct copy_fetch *o, enum copy_coverage *coverage)
 	int error;
 	size_t i;
 
+	/* The reclaimer leaves it at that while the job is listed. */
+	if (ballast_bytes(o->dir) > BALLAST_START_BYTES)
+		ballast_resize(o->dir, BALLAST_START_BYTES);
 	f.pool = segment_pool_new(o->dir, report_and_proceed, &f);
 	error = run_rounds(&f);
 	*coverage = find_coverage(&f);

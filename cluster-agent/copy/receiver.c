@@ -29,6 +29,7 @@ struct copy_receiver {
 	char *path;                      /* NULL: no file is open */
 	struct files_draft file;
 	uint64_t bytes;
+	bool is_check;
 };
 
 static int
@@ -121,13 +122,14 @@ take_piece(struct copy_receiver *r, struct slice frame)
 {
 	Pb__CopyPiece *m =
 	    pb__copy_piece__unpack(NULL, frame.n, (const uint8_t *)frame.p);
-	int error;
+	int error = 0;
 
 	if (m == NULL)
 		return refuse_reply(r, "a malformed message");
-	error = m->segment != NULL
-		    ? add_to_list(r, m->segment)
-		    : write_piece(r, m->file, protobuf_text(m->data));
+	if (m->segment != NULL)
+		error = add_to_list(r, m->segment);
+	else if (!r->is_check || m->data.len > 0)
+		error = write_piece(r, m->file, protobuf_text(m->data));
 	peer_request_free(m);
 	return error;
 }
@@ -173,7 +175,8 @@ exchange_frames(struct copy_receiver *r, const Pb__CopyRequest *request)
 			continue;
 		if (frame.kind != FRAME_FILE)
 			return take_end(r, frame,
-			    request->part != PB__COPY_REQUEST__PART__LIST);
+			    request->part != PB__COPY_REQUEST__PART__LIST &&
+				!r->is_check);
 		error = take_piece(r, frame.bytes);
 		deadline = clock_mono_ms() + s->timeout_ms;
 	}
@@ -197,7 +200,8 @@ copy_receiver_ask(struct copy_source *s, Pb__CopyRequest__Part part,
     const struct segment *segment)
 {
 	Pb__CopyRequest request = PB__COPY_REQUEST__INIT;
-	struct copy_receiver r = {.source = s};
+	struct copy_receiver r = {
+	    .source = s, .is_check = part == PB__COPY_REQUEST__PART__CHECK};
 	int error;
 
 	if (segment != NULL)
@@ -208,6 +212,8 @@ copy_receiver_ask(struct copy_source *s, Pb__CopyRequest__Part part,
 	request.layout = COUNTERS_LAYOUT;
 	request.part = part;
 	request.file = r.segment;
+	request.min_bytes = s->min_bytes;
+	request.max_bytes = s->max_bytes;
 	error = exchange_frames(&r, &request);
 	end_staged_file(&r, false);
 	return error == 0 && segment != NULL ? name_draft(s->folder, r.segment)

@@ -14,10 +14,11 @@
 /* A member that is asked. */
 struct copy_source {
 	struct channel *channel;
-	const char *folder;         /* that the files go to */
-	bool sends_tables;          /* or else they are refused */
-	int64_t timeout_ms;         /* of silence */
-	bool (*proceed)(void *arg); /* asked several times a second */
+	const char *folder;            /* that the files go to */
+	bool sends_tables;             /* or else they are refused */
+	uint64_t min_bytes, max_bytes; /* for a CHECK */
+	int64_t timeout_ms;            /* of silence */
+	bool (*proceed)(void *arg);    /* asked several times a second */
 	void *arg;
 
 	/* What it has sent. */

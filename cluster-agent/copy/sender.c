@@ -1,6 +1,8 @@
 #include "config.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/stat.h>
@@ -16,16 +18,20 @@
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "protocol/requests.pb-c.h"
+#include "store/bdb/data_files.h"
 #include "store/bdb/env_copy.h"
+#include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/segment_array.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/segments.h"
 #include "store/events/protobuf.h"
 #include "store/maintenance/checkpoint_keeper.h"
+#include "store/process/ipc/control.h"
 #include "store/process/store.h"
 
-#define CATCH_UP_FACTOR 20 /* times as long as the files were held */
+#define CATCH_UP_FACTOR 20   /* times as long as the files were held */
+#define ALIVE_MS        1000 /* between two signs of life during a check */
 
 struct copy_sender {
 	struct cluster_node *node;
@@ -36,6 +42,7 @@ struct copy_sender {
 	struct env_pages pages;
 	uint32_t first_log, last_log;
 	uint64_t last_bytes;
+	int64_t alive_ms; /* when a check last sent a sign of life */
 };
 
 static enum err
@@ -100,8 +107,20 @@ visit_for_copy(struct copy_sender *s, enum copy_step step)
 	return e;
 }
 
+/* In place of what a check has read.  It also shows that the node has left. */
 static enum err
-send_table(struct copy_sender *s, enum table t)
+send_sign_of_life(struct copy_sender *s)
+{
+	if (clock_mono_ms() - s->alive_ms < ALIVE_MS)
+		return ERR_OK;
+	s->alive_ms = clock_mono_ms();
+	s->name = "";
+	return send_piece(s, "", 0);
+}
+
+/* Its pages are compared with their checksums as they are read. */
+static enum err
+read_table(struct copy_sender *s, enum table t, bool sends)
 {
 	struct env_pages *p = &s->pages;
 	enum err e;
@@ -111,7 +130,8 @@ send_table(struct copy_sender *s, enum table t)
 	p->at = p->end = 0;
 	do {
 		if ((e = visit_for_copy(s, READ_PAGES)) == ERR_OK)
-			e = send_piece(s, p->bytes, p->n);
+			e = sends ? send_piece(s, p->bytes, p->n)
+				  : send_sign_of_life(s);
 		p->at += p->n;
 	} while (e == ERR_OK && p->at < p->end);
 	return e;
@@ -311,7 +331,7 @@ send_files(struct copy_sender *s)
 	enum table t;
 
 	for (t = 0; e == ERR_OK && t < tables_count(); t++)
-		e = send_table(s, t);
+		e = read_table(s, t, true);
 	if (e == ERR_OK)
 		e = visit_for_copy(s, FIND_LOG_END);
 	for (file = s->first_log; e == ERR_OK && file <= s->last_log; file++)
@@ -341,6 +361,123 @@ send_while_held(struct copy_sender *s)
 	return e;
 }
 
+struct segment_lookup {
+	uint64_t position;
+	struct segment *found;
+};
+
+static enum err
+look_up_segment(struct txn *tx, void *arg)
+{
+	const struct segment_lookup *l = arg;
+
+	return tbl_segments_find(tx, l->position, l->found);
+}
+
+/* ERR_NO_EVENT: no closed segment has the position. */
+static enum err
+find_segment(struct copy_sender *s, uint64_t position, struct segment *found)
+{
+	struct env *env;
+	enum err e = store_enter(s->node->store, 0, &env);
+
+	if (e != ERR_OK)
+		return e;
+	e = txn_run_once(env, TXN_READ, look_up_segment,
+	    &(struct segment_lookup){position, found});
+	store_exit(s->node->store, e);
+	return e;
+}
+
+/* The file may only have been replaced.  Damage is for the checker to log. */
+static void
+ignore_damage(void *sender, const struct segment_damage *damage)
+{
+	(void)sender, (void)damage;
+}
+
+/* Have the segment checker look at it, and mend it.  Returns ERR_CORRUPT. */
+static enum err
+report_damage(struct copy_sender *s, uint64_t position)
+{
+	struct env *env;
+
+	if (store_enter(s->node->store, 0, &env) == ERR_OK) {
+		block_reader_put_failure(env, position);
+		store_exit(s->node->store, ERR_OK);
+	}
+	return ERR_CORRUPT;
+}
+
+static bool
+keep_checking(void *sender, uint64_t bytes_read)
+{
+	(void)bytes_read;
+	return send_sign_of_life(sender) == ERR_OK;
+}
+
+/* No file is held for this, so one that is rewritten meanwhile is read again.
+ */
+static enum err
+check_segments(struct copy_sender *s)
+{
+	const struct segment_check check = {.on_damage = ignore_damage,
+	    .proceed = keep_checking,
+	    .arg = s,
+	    .skips_hash = true};
+	struct segment named, failed = {0};
+	uint64_t position = 0;
+	enum err e;
+
+	while ((e = find_segment(s, position, &named)) == ERR_OK) {
+		if (segment_eq(&named, &failed))
+			return report_damage(s, position);
+		e = segment_file_check(s->node->conf->data, &named, &check);
+		if (e == ERR_OK)
+			position = named.end;
+		else if (e == ERR_CORRUPT)
+			failed = named;
+		else
+			return e;
+	}
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+static enum err
+send_verdict(struct copy_sender *s, const Pb__CopyRequest *request)
+{
+	const char *dir = s->node->conf->data;
+	const uint64_t bytes = data_files_measure(dir, data_files_is_table) +
+			       data_files_measure(dir, segment_file_is_named);
+	char why[CONTROL_WHY_SIZE];
+	enum err e = ERR_OK;
+	enum table t;
+
+	if (bytes < request->min_bytes)
+		return send_refusal(
+		    s, "The master's store should fit beside it now.");
+	if (bytes > request->max_bytes) {
+		snprintf(why, sizeof(why),
+		    "The master's store has %" PRIu64
+		    " MiB, and may have %" PRIu64
+		    " at most: delete streams and scavenge, or enlarge this "
+		    "node's disk.",
+		    bytes >> 20, request->max_bytes >> 20);
+		return send_refusal(s, why);
+	}
+	for (t = 0; e == ERR_OK && t < tables_count(); t++)
+		e = read_table(s, t, false);
+	if (e == ERR_OK)
+		e = check_segments(s);
+	if (e == ERR_CORRUPT)
+		return send_refusal(s,
+		    "The master's store is damaged, and this one may have the "
+		    "last copy of some events. Run `rillctl verify` there, and "
+		    "replace the file that it names by a sound one, or run "
+		    "`rillctl repair`.");
+	return e == ERR_OK ? send_end(s) : e;
+}
+
 /* The node that asked logs the sentence too. */
 static enum err
 refuse_older_version(struct copy_sender *s)
@@ -367,12 +504,15 @@ send_part(struct copy_sender *s, const Pb__CopyRequest *request)
 		return refuse_older_version(s);
 	if (request->part == PB__COPY_REQUEST__PART__LIST)
 		return send_list(s);
-	if (request->part != PB__COPY_REQUEST__PART__TABLES)
+	if (request->part != PB__COPY_REQUEST__PART__TABLES &&
+	    request->part != PB__COPY_REQUEST__PART__CHECK)
 		return send_segment(s, request);
-	return consensus_leads(s->node->consensus)
-		   ? send_while_held(s)
-		   : send_refusal(
-			 s, "The node that was asked is not the master.");
+	if (!consensus_leads(s->node->consensus))
+		return send_refusal(
+		    s, "The node that was asked is not the master.");
+	return request->part == PB__COPY_REQUEST__PART__CHECK
+		   ? send_verdict(s, request)
+		   : send_while_held(s);
 }
 
 enum err

@@ -2,8 +2,9 @@
  * sender - a member's answers to a node that copies the store.
  *
  * Any member lists and sends its segments.  Only the leader sends the tables,
- * since it must keep the Raft entries that follow them.  A node that could not
- * open this version's store is refused.
+ * since it must keep the Raft entries that follow them.  It also checks all of
+ * its store for a node that has to make room.  A node that could not open this
+ * version's store is refused.
  */
 #ifndef CLUSTER_AGENT_COPY_SENDER_H
 #define CLUSTER_AGENT_COPY_SENDER_H

@@ -4,25 +4,37 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/jobs/reclaimer.h"
 #include "cluster-agent/jobs/segment_checker.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
 #include "lib/log.h"
 #include "lib/thread_loop.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/env.h"
+#include "store/bdb/env_log.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/retired.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/maintenance/stray_segments.h"
+#include "store/process/job_progress.h"
 
 #define LOOK_EVERY_MS 200
 #define QUIET_MS      2000  /* without removals, until segments are rewritten */
 #define RETRY_MS      10000 /* after a failure */
 #define SWEEP_MS      60000 /* for segments that others have added */
+
+/*
+ * Removals may take this much of the disk in any case, and half as much as they
+ * leave to spare: the rest is for the log.
+ */
+#define MIN_REMOVAL_BYTES      ((uint64_t)1 << 20)
+#define SPARE_PER_REMOVAL_BYTE 2
 
 struct reclaimer {
 	struct env *env;
@@ -32,6 +44,8 @@ struct reclaimer {
 	struct loop loop;
 	atomic_bool is_stopping;
 	atomic_uint callers; /* of reclaimer_run(), for whom the thread stops */
+	_Atomic uint64_t reusable_bytes; /* of the table of segments */
+	_Atomic uint64_t damaged_at;     /* see reclaimer_damaged_at() */
 
 	struct mutex writing; /* held while segments are written or deleted */
 	bool has_unused;      /* files; guarded by it */
@@ -51,6 +65,7 @@ struct job {
 	struct reclaimer *reclaimer;
 	bool (*proceed)(void *);
 	void *arg;
+	bool is_urgent; /* it may renew the log to get room */
 };
 
 /* With the mutex. */
@@ -96,6 +111,43 @@ hold_reserve(struct reclaimer *r)
 }
 
 static enum err
+renew_log(void *env)
+{
+	return env_renew_log(env);
+}
+
+/* With the mutex.  It costs the next backup its increment, as a purge does. */
+static void
+shrink_log(struct reclaimer *r)
+{
+	if (r->keeper != NULL && disk_space_gains_by_new_log(r->env))
+		keeper_run_unless_held(r->keeper, renew_log, r->env);
+}
+
+/* With the mutex.  Each segment that is rewritten makes room for others. */
+static enum err
+reclaim_while_gaining(struct reclaimer *r, const struct job *job)
+{
+	enum err e = reclaim_run(r->env, &r->work);
+
+	if (e != ERR_DISK_FULL || !job->is_urgent)
+		return e;
+	do {
+		shrink_log(r);
+		e = reclaim_run(r->env, &r->work);
+	} while (e == ERR_DISK_FULL && r->work.has_cleared);
+	return e;
+}
+
+/* A move or a copy that is being staged needs the ballast's room. */
+static bool
+is_staging(const char *dir)
+{
+	return migrated_store_is_staging(dir) ||
+	       job_progress_read(dir, JOB_COPY).is_running;
+}
+
+static enum err
 run_job(struct job *job, enum reclaim_scope scope)
 {
 	struct reclaimer *r = job->reclaimer;
@@ -109,12 +161,15 @@ run_job(struct job *job, enum reclaim_scope scope)
 	    .arg = job};
 	if (r->has_unused || clock_mono_ms() - r->swept_ms >= SWEEP_MS)
 		delete_unused(r);
-	e = reclaim_run(r->env, &r->work);
+	e = reclaim_while_gaining(r, job);
 	r->has_unused = r->has_unused || e != ERR_OK;
-	if (!migrated_store_is_staging(env_dir(r->env)))
+	if (!is_staging(env_dir(r->env)))
 		hold_reserve(r);
 	if (e == ERR_OK && r->work.damaged > 0)
 		e = ERR_CORRUPT;
+	if (scope == RECLAIM_EVERYTHING)
+		r->damaged_at =
+		    r->work.damaged > 0 ? r->work.damaged_at : UINT64_MAX;
 	mutex_unlock(&r->writing);
 	return e;
 }
@@ -130,13 +185,87 @@ enum err
 reclaimer_run(struct reclaimer *r, enum reclaim_scope scope,
     bool (*proceed)(void *), void *arg)
 {
-	struct job job = {r, proceed, arg};
+	struct job job = {r, proceed, arg, true};
 	enum err e;
 
 	atomic_fetch_add(&r->callers, 1);
 	e = run_job(&job, scope);
 	atomic_fetch_sub(&r->callers, 1);
 	return e;
+}
+
+uint64_t
+reclaimer_damaged_at(struct reclaimer *r)
+{
+	return r->damaged_at;
+}
+
+unsigned int
+reclaimer_count_mended(struct reclaimer *r)
+{
+	return segment_checker_count_mended(r->checker);
+}
+
+/*
+ * By the table's file, which takes no lock.  It lacks only the pages since the
+ * last checkpoint, and those come early when room is short.
+ */
+static bool
+is_far_below(const struct reclaimer *r, uint64_t max)
+{
+	char *path = xasprintf("%s/" DATA_SEGMENTS, env_dir(r->env));
+	uint64_t bytes;
+	const int error = files_size(path, &bytes);
+
+	free(path);
+	return error == 0 && bytes + ENV_LOG_FILE_BYTES < max / 2;
+}
+
+/*
+ * Whether removals are taking the room that is needed to get rid of them.  The
+ * table reuses the pages of earlier ones, until a purge makes it small again.
+ */
+static bool
+is_cramped(struct reclaimer *r)
+{
+	const uint64_t max =
+	    disk_space_beyond_rewrite(r->env) / SPARE_PER_REMOVAL_BYTE;
+	const uint64_t bytes =
+	    is_far_below(r, max) ? 0 : env_table_bytes(r->env, TABLE_SEGMENTS);
+
+	if (bytes < r->reusable_bytes)
+		r->reusable_bytes = 0;
+	return bytes > MAX(r->reusable_bytes, MIN_REMOVAL_BYTES) && bytes > max;
+}
+
+/* After a failure too, it is only tried again once the table has grown. */
+static enum err
+clear_removals(struct job *job)
+{
+	struct reclaimer *r = job->reclaimer;
+	enum err e;
+
+	log_info("segments", "rewriting segments now, since the disk is short "
+			     "of room for more removals");
+	if ((e = run_job(job, RECLAIM_EVERYTHING)) != ERR_UNAVAILABLE)
+		r->reusable_bytes = env_table_bytes(r->env, TABLE_SEGMENTS);
+	return e;
+}
+
+void
+reclaimer_keep_room(struct reclaimer *r, bool (*proceed)(void *), void *arg)
+{
+	if (!is_cramped(r) &&
+	    disk_space_allows_upkeep(r->env, ENV_LOG_BUFFER_BYTES))
+		return;
+	atomic_fetch_add(&r->callers, 1);
+	if (is_cramped(r))
+		clear_removals(&(struct job){r, proceed, arg, true});
+	mutex_lock(&r->writing);
+	if (!disk_space_allows_upkeep(r->env, ENV_LOG_BUFFER_BYTES))
+		shrink_log(r);
+	mutex_unlock(&r->writing);
+	atomic_fetch_sub(&r->callers, 1);
 }
 
 enum err
@@ -200,11 +329,14 @@ may_work_unasked(void *reclaimer)
 static int64_t
 look(struct reclaimer *r)
 {
-	struct job job = {r, may_work_unasked, r};
+	struct job job = {r, may_work_unasked, r, false};
 	const bool rewrites = is_rewrite_due(r);
-	const enum err e =
-	    run_job(&job, rewrites ? RECLAIM_WORTHWHILE : RECLAIM_FULL_SEGMENT);
+	enum err e;
 
+	/* On a replica, the removals may come without a pause. */
+	if (is_cramped(r))
+		clear_removals(&(struct job){r, has_no_callers, r, true});
+	e = run_job(&job, rewrites ? RECLAIM_WORTHWHILE : RECLAIM_FULL_SEGMENT);
 	if (rewrites && (e == ERR_OK || e == ERR_CORRUPT)) {
 		r->due_ms = 0;
 		r->has_garbage = false;

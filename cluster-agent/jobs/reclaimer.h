@@ -1,7 +1,8 @@
 /*
  * reclaimer - the agent's thread for segments: it closes the open one when that
  * is full, and rewrites those with enough garbage once removals have stopped
- * coming.  Each node does so for itself: see store/maintenance/reclaim.h.
+ * coming, or as soon as the disk is short of room for more of them.  Each node
+ * does so for itself: see store/maintenance/reclaim.h.
  * It also starts segment_checker.h, and mends what that finds.
  *
  * RILL_SEGMENT_BYTES in the environment sets the size of a full segment.  It is
@@ -11,6 +12,7 @@
 #define CLUSTER_AGENT_JOBS_RECLAIMER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "store/maintenance/reclaim.h"
 
@@ -34,12 +36,30 @@ void reclaimer_stop(struct reclaimer **);
  * Reclaim in the caller's thread, once the reclaimer's own has made way, and
  * delete the files that were replaced unless a backup holds them.  proceed may
  * be NULL.  ERR_CORRUPT: a segment with removals is damaged, and the log says
- * where; the others were rewritten.  Else as reclaim_run().
+ * where; the others were rewritten.  Else as reclaim_run().  If the disk lacks
+ * room, the log is renewed.
  */
 enum err reclaimer_run(struct reclaimer *, enum reclaim_scope,
     bool (*proceed)(void *arg), void *arg);
 
-/* For that proceed: how far the run is, from 0 to 1. */
+/*
+ * For whoever removes rows, between transactions.  Each removal takes room
+ * until its segment is rewritten.  So if room is short, this rewrites them now,
+ * or renews the log.  What fails here fails again in the caller's own work.
+ */
+void reclaimer_keep_room(
+    struct reclaimer *, bool (*proceed)(void *), void *arg);
+
+/*
+ * A position of the first damaged segment that the last RECLAIM_EVERYTHING has
+ * left; UINT64_MAX: it left none.  Any thread.
+ */
+uint64_t reclaimer_damaged_at(struct reclaimer *);
+
+/* As segment_checker_count_mended(). */
+unsigned int reclaimer_count_mended(struct reclaimer *);
+
+/* For a proceed: how far the run is, from 0 to 1. */
 double reclaimer_ratio(struct reclaimer *);
 
 /*

@@ -408,6 +408,26 @@ show_phase(void *arg)
 	return show_progress(s->arg, s);
 }
 
+/* A scavenge_go_on_f, for the phases that remove rows. */
+static bool
+keep_room(void *arg, const struct scavenge *so_far)
+{
+	struct scavenger *sc = arg;
+	struct scavenge copy = *so_far;
+
+	if (sc->reclaimer != NULL)
+		reclaimer_keep_room(sc->reclaimer, show_phase, &copy);
+	return show_progress(sc, so_far);
+}
+
+static bool
+keep_room_in_phase(void *arg)
+{
+	const struct scavenge *s = arg;
+
+	return keep_room(s->arg, s);
+}
+
 static enum err
 compact_segments(struct scavenger *sc, struct scavenge *s)
 {
@@ -479,7 +499,7 @@ make_round(struct scavenger *sc)
 {
 	const bool purges = sc->kind == PASS_PURGE && sc->purger != NULL;
 	const int64_t request = purges ? purger_waiting(sc->purger) : 0;
-	struct scavenge s = {.go_on = show_progress,
+	struct scavenge s = {.go_on = keep_room,
 	    .arg = sc,
 	    .visits_all = sc->kind == PASS_SCHEDULED};
 	const enum err e = run_phases(sc, &s, request);

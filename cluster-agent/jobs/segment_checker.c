@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <jansson.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/queue.h>
@@ -48,6 +49,7 @@ struct segment_checker {
 	uint64_t position; /* of the round */
 	int64_t round_ms;  /* when it began, or begins */
 	int64_t noted_ms;  /* when the position was last written down */
+	atomic_uint mended;
 	struct loop loop;
 	TAILQ_HEAD(damaged_list, damaged) damaged;
 };
@@ -218,6 +220,7 @@ record_health(struct segment_checker *c, const struct segment *s)
 
 	if (!forget_damaged(c, s->first, s->end))
 		return;
+	atomic_fetch_add(&c->mended, 1);
 	segment_file_name(name, s);
 	log_info(TOPIC, "%s is sound", name);
 	note_damaged(c);
@@ -408,6 +411,12 @@ segment_checker_stop(struct segment_checker **cp)
 	}
 	free(c);
 	*cp = NULL;
+}
+
+unsigned int
+segment_checker_count_mended(struct segment_checker *c)
+{
+	return atomic_load(&c->mended);
 }
 
 /* The mending of one segment. */

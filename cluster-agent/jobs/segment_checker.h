@@ -27,6 +27,9 @@ struct segment_checker *segment_checker_start(struct env *, struct cluster *);
 bool segment_checker_mend(
     struct segment_checker *, bool (*proceed)(void *arg), void *arg);
 
+/* How often a damaged one was found sound again, by whoever.  Any thread. */
+unsigned int segment_checker_count_mended(struct segment_checker *);
+
 /* Nobody may be mending.  Accepts NULL inside. */
 void segment_checker_stop(struct segment_checker **);
 

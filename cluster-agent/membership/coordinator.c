@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cluster-agent/backup/self_restore.h"
 #include "cluster-agent/cluster.h"
@@ -16,6 +17,7 @@
 #include "cluster-agent/membership/coordinator.h"
 #include "cluster-agent/membership/in_doubt.h"
 #include "cluster-agent/membership/join.h"
+#include "cluster-agent/membership/make_room.h"
 #include "cluster-agent/membership/node_state.h"
 #include "cluster-agent/membership/node_status.h"
 #include "cluster-agent/membership/peers.h"
@@ -46,6 +48,7 @@
 #define LEADERLESS_MS 2000  /* then a node that lags serves reads anyway */
 #define COMPLAIN_MS   1000  /* a reason to wait that lasts so long is logged */
 #define COPY_RETRY_MS 1000
+#define ROOM_RETRY_MS 2000 /* and ten times as long as the try took */
 #define DUPLICATE_MS  2000
 #define UNFORMED_MS   10000 /* without a leader, before the first write */
 #define ELECTION_MS   10000 /* then a majority counts as unable to elect */
@@ -69,6 +72,8 @@ struct coordinator {
 	struct cluster_view view;
 	int64_t started_ms, polled_ms, copy_due_ms;
 	uint64_t unproven; /* the cluster that could not prove its ancestry */
+	bool lacks_room;   /* the last copy has filled the disk */
+	int64_t room_due_ms;
 	struct recipient replicas[CLUSTER_MAX_NODES]; /* that a copy may ask */
 
 	/* While it is no member. */
@@ -355,6 +360,16 @@ obey_commands(struct coordinator *c)
 
 /* Copying the store. */
 
+/* In place of the polls, while the coordinator waits for another node. */
+static bool
+keep_in_touch(struct coordinator *c)
+{
+	if (clock_mono_ms() - c->polled_ms < POLL_MS)
+		return true;
+	write_master_file(c);
+	return loop_sleep(&c->loop, 0) && refresh_view(c) == ERR_OK;
+}
+
 /* A member may get its entries from a new leader. */
 static bool
 keep_copying(void *arg)
@@ -368,10 +383,15 @@ keep_copying(void *arg)
 		if (v.applied > c->applied || (v.is_verified && !v.needs_copy))
 			return false;
 	}
-	if (clock_mono_ms() - c->polled_ms < POLL_MS)
-		return true;
-	write_master_file(c);
-	return loop_sleep(&c->loop, 0) && refresh_view(c) == ERR_OK;
+	return keep_in_touch(c);
+}
+
+static bool
+is_still_full(void *arg)
+{
+	struct coordinator *c = arg;
+
+	return keep_in_touch(c) && cluster_view_self(&c->view)->is_disk_full;
 }
 
 /* Those that do not vote may be far away. */
@@ -427,21 +447,70 @@ copy_store(struct coordinator *c, const Pb__NodeStatus *leader,
 	e = store_copy_fetch(&fetch);
 	enter_state(c, before);
 	c->able_ms = c->agreed_ms = c->polled_ms;
+	c->lacks_room = e == ERR_DISK_FULL;
 	return e == ERR_OK ? ERR_RECOVERY : ERR_OK;
+}
+
+/* Whether the master has a majority of current voters without this node. */
+static bool
+is_dispensable(void *arg)
+{
+	const struct coordinator *c = arg;
+	const Pb__NodeStatus *leader =
+	    cluster_view_leader(&c->view, c->join.row.cluster->id);
+	size_t i, voters = 0, current = 0;
+
+	if (leader == NULL || leader->role != ROLE_MASTER)
+		return false;
+	for (i = 0; i < leader->cluster->n_members; i++)
+		voters += leader->cluster->members[i]->is_voter != 0;
+	for (i = 1; i < c->view.nheard; i++)
+		current += could_lead(c->view.nodes[i].status, leader->cluster);
+	return 2 * current > voters;
+}
+
+/*
+ * After a copy has filled the disk, or the node's own store has.  A failure may
+ * have cost the master a reading of all its files, hence the pause.
+ */
+static enum err
+make_room(struct coordinator *c, struct channel *channel)
+{
+	const int64_t start = clock_mono_ms();
+	const struct room_request request = {.env = c->join.env,
+	    .master = channel,
+	    .needs_smaller = !c->lacks_room,
+	    .proceed = c->lacks_room ? keep_copying : is_still_full,
+	    .is_dispensable = is_dispensable,
+	    .arg = c};
+	const bool has_made =
+	    c->join.store.kind == PB__STORE_VERSION__KIND__RAFT &&
+	    make_room_request(&request);
+
+	c->lacks_room = false;
+	c->room_due_ms =
+	    clock_mono_ms() + ROOM_RETRY_MS + 10 * (clock_mono_ms() - start);
+	if (!has_made)
+		return ERR_OK;
+	if (c->node->consensus != NULL)
+		consensus_halt(c->node->consensus);
+	return ERR_RECOVERY;
 }
 
 /*
  * ERR_RECOVERY: the agent has to restart, with the copy or without its store.
  * A member gives way only to a master: a mere leader may be the odd one out.
+ * One that is_full has no room for the entries that the leader still has.
  */
 static enum err
-fetch_store(struct coordinator *c, const Pb__NodeStatus *leader)
+fetch_store(struct coordinator *c, const Pb__NodeStatus *leader, bool is_full)
 {
 	struct join *j = &c->join;
 	struct channel channel;
 	enum err e, proof;
 
-	if (leader == NULL || clock_mono_ms() < c->copy_due_ms)
+	if (leader == NULL ||
+	    clock_mono_ms() < MAX(c->copy_due_ms, c->room_due_ms))
 		return ERR_OK;
 	if ((e = join_describe_store(j)) != ERR_OK ||
 	    peer_request_dial(c->node->peers,
@@ -450,9 +519,12 @@ fetch_store(struct coordinator *c, const Pb__NodeStatus *leader)
 		return e;
 	proof = ancestry_ask(&channel, &j->store);
 	c->unproven = proof == ERR_DENIED ? leader->cluster->id : 0;
-	if (proof == ERR_OK)
+	c->lacks_room = c->lacks_room && !is_full;
+	if (proof == ERR_OK && (c->lacks_room || is_full))
+		e = make_room(c, &channel);
+	else if (proof == ERR_OK)
 		e = copy_store(c, leader, &channel);
-	else if (proof == ERR_DENIED &&
+	else if (proof == ERR_DENIED && !is_full &&
 		 (j->log != NULL
 			 ? leader->role == ROLE_MASTER
 			 : j->store.kind != PB__STORE_VERSION__KIND__LONE))
@@ -654,7 +726,7 @@ join_leader(struct coordinator *c, const Pb__NodeStatus *leader)
 	if (cluster_view_member(leader->cluster, j->state.id)->is_voter)
 		return join_start_over(j);
 	return join_needs_copy(j, leader->cluster)
-		   ? fetch_store(c, leader)
+		   ? fetch_store(c, leader, false)
 		   : join_cluster(j, leader->cluster);
 }
 
@@ -999,10 +1071,11 @@ poll_as_member(struct coordinator *c)
 	assess_member(c, &v, leader);
 	if (v.is_leader && reconfiguration_plan(&c->view, c->conf, &change))
 		reconfiguration_begin(c->node, &c->view, &change);
-	if (v.needs_copy && leader != NULL && leader->term == v.term &&
+	if ((v.needs_copy || (self->is_disk_full && self->is_stalled)) &&
+	    leader != NULL && leader->term == v.term &&
 	    leader->id == v.leader &&
 	    node_state_may_become(c->state, NODE_COPYING))
-		return fetch_store(c, leader);
+		return fetch_store(c, leader, !v.needs_copy);
 	if (!c->node->has_partial_copy || !v.is_caught_up || v.needs_copy)
 		return ERR_OK;
 	if ((e = store_copy_cancel(c->join.dir)) == ERR_OK)

@@ -81,7 +81,7 @@ node_status_announce(Pb__NodeStatus s, const struct cluster_node *node,
 	for (; s.n_known + 1 < view->nheard; s.n_known++)
 		known[s.n_known] = view->nodes[s.n_known + 1].status->listen;
 	s.store = &store;
-	s.is_disk_full = disk_space_is_low(j->env);
+	s.is_disk_full = disk_space_is_full_for_member(j->env);
 	s.is_in_reserve = disk_space_is_in_reserve(j->env);
 	s.role = role.kind;
 	s.is_untouched = j->row.is_pristine;

@@ -93,11 +93,11 @@ record_reason(const struct aside_move *m, const char *reason)
 }
 
 /*
- * A files_filter_f.  move.json is not among them: it describes KurrentDB's
+ * move.json is not among them: it describes KurrentDB's
  * chunks, which rill(1) would move in again without it.
  */
-static bool
-belongs_to_store(const char *name)
+bool
+set_aside_is_of_store(const char *name)
 {
 	return data_files_is_stored(name) ||
 	       strcmp(name, DATA_BACKED_UP) == 0 ||
@@ -151,7 +151,7 @@ transfer_store(const struct aside_move *m)
 	if (!files_have(m->dir, MOVE_STAGING) &&
 	    (error = move_state_set(m->dir, MOVE_STAGED, false)) != 0)
 		return error;
-	return files_sweep(m->dir, m->pending, belongs_to_store);
+	return files_sweep(m->dir, m->pending, set_aside_is_of_store);
 }
 
 static int

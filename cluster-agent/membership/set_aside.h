@@ -11,7 +11,12 @@
 #ifndef CLUSTER_AGENT_MEMBERSHIP_SET_ASIDE_H
 #define CLUSTER_AGENT_MEMBERSHIP_SET_ASIDE_H
 
+#include <stdbool.h>
+
 #include "lib/err.h"
+
+/* A files_filter_f: the files of a store, and those that describe it. */
+bool set_aside_is_of_store(const char *name);
 
 /*
  * Have the next set_aside_finish() move the store and the Raft log, and discard

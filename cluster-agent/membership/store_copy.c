@@ -10,6 +10,7 @@
 #include "cluster-agent/membership/set_aside.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "lib/alloc.h"
+#include "lib/files/ballast.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
@@ -25,6 +26,9 @@
 /* Empty files in the copy's folder, for its enum copy_coverage. */
 #define LACKS    "lacks"
 #define MAY_LACK "may-lack"
+
+/* With less room, the old store may not start beside an incomplete copy. */
+#define RECOVERY_BYTES (ENV_LOG_FILE_BYTES + BALLAST_START_BYTES)
 
 #define PREVIOUS_FOLDER DATA_COPY_FOLDER "/" DATA_COPY_PREVIOUS
 
@@ -87,7 +91,7 @@ store_copy_fetch(const struct copy_fetch *f)
 	else if (error != 0)
 		clear_staging(folder, is_transient_file);
 	free(folder);
-	return error == 0 ? ERR_OK : ERR_IO;
+	return error == 0 ? ERR_OK : error == ENOSPC ? ERR_DISK_FULL : ERR_IO;
 }
 
 static int
@@ -195,7 +199,10 @@ store_copy_install(const char *dir, bool *is_copy)
 	    clear_previous(dir,
 		"an older version has finished the copy that replaced it") ==
 		    ERR_OK
-		? clear_staging(folder, is_transient_file)
+		? clear_staging(
+		      folder, ballast_with_free_bytes(dir) < RECOVERY_BYTES
+				  ? is_staged_file
+				  : is_transient_file)
 		: EIO;
 	if (error == 0 && repmgr_store_is_partial(dir)) {
 		log_info(

@@ -23,8 +23,8 @@ struct copy_fetch;
 struct env;
 
 /*
- * Stage a complete copy.  ERR_IO: logged; if the disk was full, nothing of the
- * copy is left.
+ * Stage a complete copy.  Errors are logged.  ERR_DISK_FULL: nothing of the
+ * copy is left; see make_room.h.  ERR_IO.
  */
 enum err store_copy_fetch(const struct copy_fetch *);
 

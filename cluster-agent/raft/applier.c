@@ -162,7 +162,7 @@ apply_in_store(struct applier *a, struct cluster_node *node)
 	if ((e = store_enter(node->store, 0, &env)) != ERR_OK)
 		return e;
 	/* Within the library a write to a full disk fails halfway. */
-	e = disk_space_make_room(env, DISK_SPACE_TO_REPLICATE)
+	e = disk_space_make_room_to_replicate(env)
 		? txn_run_once(env, TXN_WRITE_LOCAL, apply_batch, a)
 		: ERR_DISK_FULL;
 	store_exit(node->store, e);

@@ -42,6 +42,21 @@ open_locked(const char *dir, int flags)
 	return fd;
 }
 
+uint64_t
+ballast_with_free_bytes(const char *dir)
+{
+	const int fd = open_locked(dir, 0);
+	uint64_t bytes = UINT64_MAX;
+	struct statvfs disk;
+
+	if (statvfs(dir, &disk) == 0)
+		bytes = (uint64_t)disk.f_bavail * disk.f_frsize +
+			ballast_bytes(dir);
+	if (fd >= 0)
+		close(fd);
+	return bytes;
+}
+
 /*
  * Not posix_fallocate(): a file system may compress the zeros it writes.  Only
  * the new part is allocated, since tmpfs frees the whole range if that fails.

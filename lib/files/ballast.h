@@ -17,6 +17,12 @@
 /* What it holds; 0: there is none. */
 uint64_t ballast_bytes(const char *dir);
 
+/*
+ * That and the disk's free bytes, while it is neither growing nor shrinking.
+ * UINT64_MAX: unknown.
+ */
+uint64_t ballast_with_free_bytes(const char *dir);
+
 /* Create, grow or shrink it.  0 removes it.  Returns 0, or errno. */
 int ballast_resize(const char *dir, uint64_t bytes);
 

@@ -96,6 +96,7 @@
 #define DATA_COPY_FOLDER      "copy"
 #define DATA_COPY_COMPLETE    "complete" /* in it: all has come */
 #define DATA_COPY_MOVING      "moving"   /* in it: the old store has made way */
+#define DATA_COPY_VOUCHED     "vouched"  /* in it: the old store may go first */
 #define DATA_COPY_PREVIOUS    "previous" /* in it: that store, for a while */
 #define DATA_SET_ASIDE_FOLDER "set-aside"
 #define DATA_RAFT_FOLDER      "raft"

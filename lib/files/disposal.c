@@ -67,6 +67,8 @@ static const struct permit_terms {
     [PERMIT_SETTLED] = {.kinds = IN_DOUBT},
     [PERMIT_COPIED] = {.kinds = STORE,
 	.record = DATA_COPY_FOLDER "/" DATA_COPY_COMPLETE},
+    [PERMIT_VOUCHED] = {.kinds = TABLE | LOG,
+	.record = DATA_COPY_FOLDER "/" DATA_COPY_VOUCHED},
     [PERMIT_COVERED] = {.kinds = STORE,
 	.folder = "*/" DATA_COPY_FOLDER "/" DATA_COPY_PREVIOUS},
     [PERMIT_CONVERTED] = {.kinds = TABLE | LOG,

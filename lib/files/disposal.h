@@ -34,6 +34,7 @@ enum permit {
 
 	/* Another store takes the place of this one. */
 	PERMIT_COPIED,    /* a complete copy of the master's is staged */
+	PERMIT_VOUCHED,   /* the master has checked all of its own */
 	PERMIT_COVERED,   /* that copy is in place, and lacks no segment */
 	PERMIT_CONVERTED, /* its conversion has been verified */
 

@@ -8,6 +8,7 @@
 #define STORE_BDB_DATA_FILES_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 bool data_files_is_table(const char *name);
 bool data_files_is_log(const char *name);
@@ -17,5 +18,8 @@ bool data_files_is_stored(const char *name);
 
 /* The opposite. */
 bool data_files_is_other(const char *name);
+
+/* The disk space of the files that a filter selects, as far as it is known. */
+uint64_t data_files_measure(const char *dir, bool (*selects)(const char *name));
 
 #endif

@@ -9,10 +9,12 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include "lib/clock.h"
 #include "lib/files/ballast.h"
 #include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "lib/slice.h"
+#include "store/bdb/data_files.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/env_tables.h"
 #include "store/bdb/handles.h"
@@ -40,8 +42,25 @@
  */
 #define RESCUE_BYTES (2 * (uint64_t)ENV_LOG_FILE_BYTES)
 
+/*
+ * What a member leaves free: for the entries and pages that are under way when
+ * it stops, and for its next start, which fills the rest of a log file.
+ */
+#define REPLICATING_BYTES \
+	(ENV_LOG_FILE_BYTES + 4 * (uint64_t)ENV_LOG_BUFFER_BYTES)
+
 /* With this much free beyond the reserve, ballast would only waste space. */
 #define AMPLE_BYTES ((uint64_t)1 << 30)
+
+/* Work that only deletes rows goes on with so much, or else waits so long. */
+#define DELETING_BYTES (4 * (uint64_t)ENV_LOG_BUFFER_BYTES)
+#define LOG_WAIT_MS    10000
+#define LOG_LOOK_MS    50
+
+/* A log that has just been renewed takes less. */
+#define SHORT_LOG_BYTES (3 * (uint64_t)ENV_LOG_BUFFER_BYTES)
+
+#define RELEASE_TRIES 3
 
 #define MIB (1 << 20)
 
@@ -61,14 +80,18 @@ disk_space_has(struct env *env, uint64_t bytes)
 	return disk_space_free(env) >= bytes;
 }
 
+/* A release gives up if space goes meanwhile, which the log may have taken. */
 bool
 disk_space_allows_upkeep(struct env *env, uint64_t bytes)
 {
 	const uint64_t need = bytes + UPKEEP_BYTES;
-	const uint64_t held = ballast_bytes(env->dir);
+	bool has = disk_space_has(env, need);
+	unsigned int tries = 0;
 
-	return disk_space_has(env, need - MIN(need, held)) &&
-	       (held == 0 || ballast_release(env->dir, need, 0));
+	while (!has && tries++ < RELEASE_TRIES &&
+	       ballast_with_free_bytes(env->dir) >= need)
+		has = ballast_release(env->dir, need, 0);
+	return has;
 }
 
 /* Beside the ballast, UPKEEP_BYTES are free when appends stop. */
@@ -78,12 +101,35 @@ disk_space_allows_routine(struct env *env)
 	return disk_space_has(env, UPKEEP_BYTES - MIN_FREE_BYTES);
 }
 
+bool
+disk_space_await_deleting(struct env *env)
+{
+	const int64_t deadline = clock_mono_ms() + LOG_WAIT_MS;
+
+	while (!ballast_release(env->dir, UPKEEP_BYTES, 0) &&
+	       !disk_space_has(env, DELETING_BYTES)) {
+		if (clock_mono_ms() >= deadline)
+			return false;
+		clock_sleep_ms(LOG_LOOK_MS);
+	}
+	return true;
+}
+
+bool
+disk_space_gains_by_new_log(struct env *env)
+{
+	return data_files_measure(env->dir, data_files_is_log) >=
+		   SHORT_LOG_BYTES &&
+	       ballast_release(
+		   env->dir, ENV_LOG_FILE_BYTES + SHORT_LOG_BYTES, 0);
+}
+
 /*
  * The open segment's table does not shrink when it is closed.  So its new file
  * takes room for good, and the log of that or the next rewrite comes on top.
  */
 static uint64_t
-reserve_bytes(struct env *env)
+rewrite_bytes(struct env *env)
 {
 	uint64_t open, largest;
 
@@ -91,8 +137,16 @@ reserve_bytes(struct env *env)
 	open = atomic_load(&env->shared->open_bytes);
 	largest = atomic_load(&env->shared->largest_bytes);
 	env_unpin(env);
-	return open + MAX(open, largest) + UPKEEP_BYTES + LATE_BYTES +
-	       RESCUE_BYTES;
+	return open + MAX(open, largest) + UPKEEP_BYTES;
+}
+
+uint64_t
+disk_space_beyond_rewrite(struct env *env)
+{
+	const uint64_t need = rewrite_bytes(env);
+	const uint64_t room = ballast_with_free_bytes(env->dir);
+
+	return room - MIN(room, need);
 }
 
 /* In bytes.  The reserve is 0 on a disk of unknown size. */
@@ -110,7 +164,7 @@ measure_disk(struct env *env)
 	if (statvfs(env->dir, &disk) != 0)
 		return b;
 	b.free = (uint64_t)disk.f_bavail * disk.f_frsize;
-	b.reserve = reserve_bytes(env);
+	b.reserve = rewrite_bytes(env) + LATE_BYTES + RESCUE_BYTES;
 	b.reserve = MIN(b.reserve, (uint64_t)disk.f_blocks / 2 * disk.f_frsize);
 	/* A scavenge or a purge may be running, and must keep its room. */
 	b.ballast = b.reserve - MIN(UPKEEP_BYTES, b.reserve / 4 * 3);
@@ -149,19 +203,35 @@ disk_space_hold_reserve(struct env *env)
 }
 
 bool
-disk_space_make_room(struct env *env, enum disk_space_need need)
+disk_space_make_room_to_delete(struct env *env)
 {
-	uint64_t min = BALLAST_START_BYTES;
+	uint64_t min;
 
 	if (!disk_space_is_low(env))
 		return true;
-	if (need == DISK_SPACE_TO_DELETE) {
-		env_pin(env);
-		min = UPKEEP_BYTES + atomic_load(&env->shared->largest_bytes);
-		env_unpin(env);
-	}
+	env_pin(env);
+	min = UPKEEP_BYTES + atomic_load(&env->shared->largest_bytes);
+	env_unpin(env);
 	ballast_release(env->dir, 2 * (uint64_t)MIN_FREE_BYTES, min);
 	return !disk_space_is_low(env);
+}
+
+bool
+disk_space_make_room_to_replicate(struct env *env)
+{
+	return ballast_release(
+		   env->dir, REPLICATING_BYTES, BALLAST_START_BYTES) &&
+	       !disk_space_is_at_file_limit(env);
+}
+
+bool
+disk_space_is_full_for_member(struct env *env)
+{
+	const uint64_t need = REPLICATING_BYTES + BALLAST_START_BYTES;
+
+	return disk_space_is_low(env) ||
+	       (!disk_space_has(env, need) &&
+		   ballast_with_free_bytes(env->dir) < need);
 }
 
 /* Every write has room for a small one, so the disk is not asked for that. */

@@ -30,6 +30,25 @@ bool disk_space_allows_upkeep(struct env *, uint64_t bytes);
 bool disk_space_allows_routine(struct env *);
 
 /*
+ * Work that only deletes rows may write the log faster than its old files go.
+ * Release ballast for its next transaction, or wait for them for some seconds.
+ * False: there is still no room.
+ */
+bool disk_space_await_deleting(struct env *);
+
+/*
+ * Whether env_renew_log() would free space, and has room to do so.  The ballast
+ * is released for it.
+ */
+bool disk_space_gains_by_new_log(struct env *);
+
+/*
+ * The bytes that are free or ballast, less what it takes to close the open
+ * segment and to rewrite the largest one.
+ */
+uint64_t disk_space_beyond_rewrite(struct env *);
+
+/*
  * The *reserve* is the space that scavenging and a purge need: to close the
  * open segment, to rewrite the largest closed one, and for their log.  It is
  * half of the disk at most.  Appends of ordinary events keep out of it.
@@ -49,13 +68,20 @@ bool disk_space_is_exhausted(struct env *);
  */
 int disk_space_hold_reserve(struct env *);
 
-enum disk_space_need {
-	DISK_SPACE_TO_DELETE,   /* leaves the ballast that a scavenge needs */
-	DISK_SPACE_TO_REPLICATE /* leaves only what a start needs */
-};
+/*
+ * Release ballast for a small write, but not what a scavenge needs.  False:
+ * disk_space_is_low() even so.
+ */
+bool disk_space_make_room_to_delete(struct env *);
 
-/* Release ballast for a small write.  False: disk_space_is_low() even so. */
-bool disk_space_make_room(struct env *, enum disk_space_need);
+/*
+ * Release ballast for rows from the master.  False: the member must not write
+ * them, or it might not be able to start again.
+ */
+bool disk_space_make_room_to_replicate(struct env *);
+
+/* Whether that is so, or disk_space_is_low().  Nothing is released. */
+bool disk_space_is_full_for_member(struct env *);
 
 /* Whether the log and the tables have room for so many bytes of events. */
 bool disk_space_fits_events(struct env *, uint64_t bytes);

@@ -236,12 +236,15 @@ replace(struct env *env, struct reclaim *r, struct rewrite *w, uint64_t bytes)
 	    (e = install(env, (struct installation){&w->segment,
 				  r->truncations})) == ERR_OK &&
 	    (e = finish_closing(env)) == ERR_OK &&
-	    (e = update_reserve(env, true)) == ERR_OK)
+	    (e = update_reserve(env, true)) == ERR_OK) {
+		/* The old files go first: what follows writes much log. */
+		if (r->replaced != NULL)
+			r->replaced(r->arg);
 		e = rewrite_delete_removals(env, w);
+	}
 	r->segments += e == ERR_OK;
+	r->has_cleared |= e == ERR_OK && w->applied.n > 0;
 	rewrite_fini(w);
-	if (e == ERR_OK && r->replaced != NULL)
-		r->replaced(r->arg);
 	return e;
 }
 
@@ -392,8 +395,8 @@ count_before_damage(const struct run *run, uint64_t position)
 }
 
 /*
- * Neither damage to one segment nor a lack of room for all keeps the others
- * from being rewritten: *fewer then gets how many to try instead, and else 0.
+ * Neither damage to one segment nor a lack of room for it keeps the others from
+ * being rewritten.  *fewer gets how many to try in place of the run, or 0.
  */
 static enum err
 rewrite_run(
@@ -413,9 +416,11 @@ rewrite_run(
 		assert(*fewer > 0 && *fewer < run->n);
 		return ERR_OK;
 	}
-	if (e == ERR_CORRUPT)
-		r->damaged += run->has_garbage;
-	else if (e != ERR_OK)
+	if (e == ERR_CORRUPT && run->has_garbage && r->damaged++ == 0)
+		r->damaged_at = run->merged.first;
+	if (e == ERR_DISK_FULL && !w.is_written)
+		r->lacks_room = true;
+	else if (e != ERR_OK && e != ERR_CORRUPT)
 		return e;
 	e = close_while_full(env, r);
 	return e == ERR_DISK_FULL ? ERR_OK : e;
@@ -462,6 +467,7 @@ reclaim_run(struct env *env, struct reclaim *r)
 	enum err e, closed;
 
 	r->segments = r->damaged = 0;
+	r->has_cleared = r->lacks_room = false;
 	r->ratio = 0;
 	/* Each plan is made after a write, which waits for a truncation to end.
 	 */
@@ -480,6 +486,7 @@ reclaim_run(struct env *env, struct reclaim *r)
 	/* Without room to close a segment, rewriting others may make some. */
 	if (closed != ERR_OK && closed != ERR_DISK_FULL)
 		return closed;
-	e = rewrite_closed(env, r, full_bytes);
-	return e == ERR_OK ? closed : e;
+	if ((e = rewrite_closed(env, r, full_bytes)) != ERR_OK)
+		return e;
+	return r->lacks_room ? ERR_DISK_FULL : closed;
 }

@@ -45,17 +45,22 @@ struct reclaim {
 	void *arg;
 
 	/* What it did. */
-	double ratio;      /* of the closed segments' bytes, from 0 to 1 */
-	uint64_t segments; /* written */
-	uint64_t damaged;  /* left as they are: see the log */
+	double ratio;        /* of the closed segments' bytes, from 0 to 1 */
+	uint64_t segments;   /* written */
+	uint64_t damaged;    /* left as they are: see the log */
+	uint64_t damaged_at; /* a position of the first of those */
+	bool has_cleared;    /* it has deleted removals */
 
-	uint64_t truncations; /* private */
+	/* Private. */
+	uint64_t truncations;
+	bool lacks_room;
 };
 
 /*
  * What was done stays, whatever is returned.  ERR_UNAVAILABLE: told to stop.
- * ERR_CORRUPT: the open segment is damaged.  ERR_DISK_FULL, ERR_RECOVERY,
- * ERR_BUSY, ERR_NO_MEMORY, ERR_IO.
+ * ERR_CORRUPT: the open segment is damaged.  ERR_DISK_FULL: some segment had no
+ * room; the others were tried, and may have made some.  ERR_RECOVERY, ERR_BUSY,
+ * ERR_NO_MEMORY, ERR_IO.
  */
 enum err reclaim_run(struct env *, struct reclaim *);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "store/bdb/disk_space.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/block_writer.h"
 #include "store/bdb/segments/pack_queue.h"
@@ -294,7 +295,9 @@ rewrite_delete_removals(struct env *env, struct rewrite *w)
 
 	for (; e == ERR_OK && left > 0; left -= d.n, d.removals += d.n) {
 		d.n = MIN(left, REMOVALS_AT_ONCE);
-		e = pace_write(&pace, delete_removals, &d);
+		e = disk_space_await_deleting(env)
+			? pace_write(&pace, delete_removals, &d)
+			: ERR_DISK_FULL;
 	}
 	buf_fini(&d.replacement);
 	return e;

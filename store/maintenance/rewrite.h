@@ -36,7 +36,10 @@ struct rewrite {
  */
 enum err rewrite_segment(struct env *, struct rewrite *);
 
-/* Once readers know only the new segment: delete the removals that it has. */
+/*
+ * Once readers know only the new segment: delete the removals that it has.
+ * Those that an error leaves go with the next rewrite.
+ */
 enum err rewrite_delete_removals(struct env *, struct rewrite *);
 
 void rewrite_fini(struct rewrite *);

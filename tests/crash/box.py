@@ -5,6 +5,7 @@ nothing is left behind and no privileges are needed.
 """
 
 import errno
+import fcntl
 import os
 import pathlib
 import signal
@@ -63,6 +64,18 @@ class Box:
                 except OSError as error:
                     if error.errno != errno.ENOSPC:
                         raise
+
+    def room(self, store: str = "data/store") -> int:
+        """The bytes that are free, or ballast.  Under its lock, the ballast stays as it is."""
+        with open(self.inside / store / "ballast", "ab") as ballast:
+            fcntl.flock(ballast, fcntl.LOCK_EX)
+            return self.free_bytes() + os.fstat(ballast.fileno()).st_size
+
+    def leave_only(self, spare_bytes: int, store: str = "data/store") -> None:
+        """Use up the ballast too.  The node takes what is free while the filler grows."""
+        while self.room(store) > spare_bytes:
+            os.truncate(self.inside / store / "ballast", 0)
+            self.fill(spare_bytes)
 
     def make_room(self):
         (self.inside / "filler").unlink()

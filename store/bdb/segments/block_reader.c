@@ -42,6 +42,14 @@ note_failure(const struct txn *tx, const struct stored_block *b,
 	return e;
 }
 
+void
+block_reader_put_failure(struct env *env, uint64_t position)
+{
+	env_pin(env);
+	atomic_store(&env->shared->failed_read, position + 1);
+	env_unpin(env);
+}
+
 bool
 block_reader_take_failure(struct env *env, uint64_t *position)
 {

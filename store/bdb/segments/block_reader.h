@@ -57,6 +57,9 @@ bool block_reader_is_stale(const struct txn *, const struct stored_block *);
  */
 bool block_reader_take_failure(struct env *, uint64_t *position);
 
+/* Note one for whoever has found damage by other means. */
+void block_reader_put_failure(struct env *, uint64_t position);
+
 /*
  * Replace the candidates' ranges by those of the segment, open or closed, that
  * has the position before segment->end; they may reach beyond that.

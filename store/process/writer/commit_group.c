@@ -333,7 +333,7 @@ gets_room(struct store *st, const struct change *c)
 	if (!change_frees_space(c) ||
 	    store_enter(st, store_deadline(st), &env) != ERR_OK)
 		return false;
-	has_room = disk_space_make_room(env, DISK_SPACE_TO_DELETE);
+	has_room = disk_space_make_room_to_delete(env);
 	store_exit(st, ERR_OK);
 	return has_room;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "cluster-agent/membership/make_room.h"
 #include "lib/alloc.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/handles.h"
@@ -289,6 +290,7 @@ is_disk_full(struct env *env)
 	return now < this_machine()->full_disk_until;
 }
 REPLACE(disk_space_is_low, is_disk_full);
+REPLACE(disk_space_is_full_for_member, is_disk_full);
 
 static bool
 is_in_reserve(struct env *env)
@@ -298,11 +300,20 @@ is_in_reserve(struct env *env)
 REPLACE(disk_space_is_in_reserve, is_in_reserve);
 
 static bool
-make_room(struct env *env, enum disk_space_need need)
+make_room(struct env *env)
 {
 	return !is_disk_full(env);
 }
-REPLACE(disk_space_make_room, make_room);
+REPLACE(disk_space_make_room_to_delete, make_room);
+REPLACE(disk_space_make_room_to_replicate, make_room);
+
+/* It is not the model's stores that fill its disks. */
+static bool
+keep_store(const struct room_request *request)
+{
+	return false;
+}
+REPLACE(make_room_request, keep_store);
 
 static bool
 has_space(struct env *env, uint64_t bytes)

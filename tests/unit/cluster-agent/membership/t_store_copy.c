@@ -7,9 +7,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "cluster-agent/copy/fetch.h"
+#include "cluster-agent/membership/make_room.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "lib/alloc.h"
 #include "lib/array_size.h"
@@ -330,6 +333,72 @@ the_incomplete_copy_of_an_older_version_is_removed(void **state)
 	fixture_remove_dir(&f);
 }
 
+/* As make_room_request() does once the master has vouched for its store. */
+static void
+request_room(const struct fixture *f, time_t seconds_ago)
+{
+	const struct timespec then = {.tv_sec = time(NULL) - seconds_ago};
+	char *folder = xasprintf("%s/copy", f->dir);
+	int fd;
+
+	assert_int_equal(files_make_dir(folder), 0);
+	fd = files_open(folder, "room-requested");
+	assert_int_equal(futimens(fd, (struct timespec[]){then, then}), 0);
+	close(fd);
+	free(folder);
+}
+
+static int
+make_room_until_crash(struct child *self, void *arg)
+{
+	const struct crash *c = arg;
+
+	(void)self;
+	steps_left = c->step;
+	return make_room_finish(c->f.dir) == ERR_OK ? 0 : EXIT_FAILURE;
+}
+
+static void
+making_room_outlives_a_crash_and_keeps_the_segments(void **state)
+{
+	int status = CRASHED;
+	struct child agent;
+	struct crash c;
+	size_t i;
+
+	(void)state;
+	for (c.step = 1; status == CRASHED; c.step++) {
+		make_old_store(&c.f);
+		request_room(&c.f, 0);
+		agent = child_start(make_room_until_crash, &c);
+		status = child_end(&agent);
+		assert_int_equal(make_room_finish(c.f.dir), ERR_OK);
+		assert_false(install(&c.f));
+		for (i = 0; i < ARRAY_SIZE(old_files); i++)
+			assert_int_equal(size_of(&c.f, old_files[i]), MISSING);
+		assert_true(files_have(c.f.dir, "copy/" SEGMENT("a")));
+		assert_false(files_have(c.f.dir, "copy/vouched"));
+		assert_true(files_have(c.f.dir, "notes.txt"));
+		fixture_remove_dir(&c.f);
+	}
+	assert_int_equal(status, 0);
+	assert_true(c.step > (int)ARRAY_SIZE(old_files));
+}
+
+static void
+a_node_that_was_down_since_it_asked_for_room_keeps_its_store(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	make_old_store(&f);
+	request_room(&f, 3600);
+	assert_int_equal(make_room_finish(f.dir), ERR_OK);
+	assert_false(install(&f));
+	expect_old_store(&f);
+	fixture_remove_dir(&f);
+}
+
 int
 main(void)
 {
@@ -342,6 +411,10 @@ main(void)
 	    cmocka_unit_test(somebody_elses_folder_of_that_name_stays),
 	    cmocka_unit_test(
 		the_incomplete_copy_of_an_older_version_is_removed),
+	    cmocka_unit_test(
+		making_room_outlives_a_crash_and_keeps_the_segments),
+	    cmocka_unit_test(
+		a_node_that_was_down_since_it_asked_for_room_keeps_its_store),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
