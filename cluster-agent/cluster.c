@@ -48,6 +48,7 @@ cluster_new(struct cluster **out, const struct conf *conf)
 	struct cluster *c = xcalloc(1, sizeof(*c));
 
 	c->node.conf = conf;
+	pthread_mutex_init(&c->node.obstacle_mutex, NULL);
 	c->node.priority = conf->cluster->priority;
 	*out = c;
 	return tls_load(&c->tls, conf);
@@ -169,6 +170,10 @@ read_purge(struct cluster_purge *p, const Pb__NodeStatus *status)
 	size_t i;
 
 	p->purged = status->purged;
+	p->is_stalled = status->is_stalled;
+	p->obstacle.request = status->purge_blocked;
+	snprintf(p->obstacle.why, sizeof(p->obstacle.why), "%s",
+	    status->purge_obstacle);
 	p->aside = (struct aside_list){0};
 	for (i = 0; i < status->n_set_aside_names; i++)
 		aside_folder_add_name(&p->aside, status->set_aside_names[i]);
@@ -176,8 +181,8 @@ read_purge(struct cluster_purge *p, const Pb__NodeStatus *status)
 }
 
 static struct cluster_purge
-purge_of_member(const struct cluster *c, const struct cluster_view *s,
-    const Pb__ClusterMember *m)
+purge_of_member(
+    struct cluster *c, const struct cluster_view *s, const Pb__ClusterMember *m)
 {
 	const struct conf_node *listed =
 	    conf_cluster_find(c->node.conf->cluster, m->listen);
@@ -194,6 +199,7 @@ purge_of_member(const struct cluster *c, const struct cluster_view *s,
 	/* This node's own status may be a moment old. */
 	if (m->id == cluster_view_self(s)->id) {
 		p.purged = cluster_node_purged(&c->node);
+		p.obstacle = cluster_node_obstacle(&c->node);
 		aside_folder_list(c->node.conf->data, &p.aside);
 	}
 	snprintf(p.url, sizeof(p.url), "%s", url);
@@ -253,6 +259,16 @@ cluster_note_purged(struct cluster *c, int64_t request)
 {
 	if (c != NULL)
 		c->node.purged = request;
+}
+
+void
+cluster_note_obstacle(struct cluster *c, const struct purge_obstacle *obstacle)
+{
+	if (c == NULL)
+		return;
+	pthread_mutex_lock(&c->node.obstacle_mutex);
+	c->node.obstacle = *obstacle;
+	pthread_mutex_unlock(&c->node.obstacle_mutex);
 }
 
 bool

@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cluster-agent/purge_obstacle.h"
 #include "lib/config/text.h"
 #include "lib/err.h"
 #include "lib/files/aside_folder.h"
@@ -104,6 +105,8 @@ struct cluster_purge {
 	char url[CLUSTER_URL_SIZE]; /* if unknown, its agent's address */
 	int64_t purged;             /* as it last said; 0: never */
 	bool is_heard;
+	bool is_stalled; /* it applies no entries */
+	struct purge_obstacle obstacle;
 	struct aside_list aside;
 };
 
@@ -118,6 +121,9 @@ bool cluster_is_upgraded(struct cluster *);
 
 /* Tell the others the last request for which this node has purged. */
 void cluster_note_purged(struct cluster *, int64_t request);
+
+/* And what keeps it from the next. */
+void cluster_note_obstacle(struct cluster *, const struct purge_obstacle *);
 
 /*
  * Have the entries up to this one, which is applied, removed from the Raft

@@ -6,9 +6,12 @@
 #ifndef CLUSTER_AGENT_CLUSTER_NODE_H
 #define CLUSTER_AGENT_CLUSTER_NODE_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "cluster-agent/purge_obstacle.h"
 
 struct cluster_node {
 	const struct conf *conf;
@@ -27,6 +30,8 @@ struct cluster_node {
 	_Atomic uint64_t drop_index;
 	_Atomic int64_t drop_ms; /* in clock_mono_ms() */
 	_Atomic int64_t purged;  /* see cluster_note_purged() */
+	pthread_mutex_t obstacle_mutex;
+	struct purge_obstacle obstacle; /* see cluster_note_obstacle() */
 	atomic_bool has_partial_copy, has_events_in_doubt;
 	/* Polls that the coordinator has begun.  A hung disk stops it. */
 	atomic_ullong polls;
@@ -49,6 +54,17 @@ cluster_node_purged(const struct cluster_node *node)
 	return node->has_partial_copy || node->has_events_in_doubt
 		   ? 0
 		   : node->purged;
+}
+
+static inline struct purge_obstacle
+cluster_node_obstacle(struct cluster_node *node)
+{
+	struct purge_obstacle copy;
+
+	pthread_mutex_lock(&node->obstacle_mutex);
+	copy = node->obstacle;
+	pthread_mutex_unlock(&node->obstacle_mutex);
+	return copy;
 }
 
 #endif

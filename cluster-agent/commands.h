@@ -13,7 +13,7 @@
  *              {"begun": TICKS}, and has "bytes" and "isIncrement".
  *   scavenge   begin a pass; {"pass": N, "id", "isNew"}.  With {"wait": true}
  *              it is told how the pass gets on, and the result comes when it
- *              is over, with the members of scavenger_report().  Refused as
+ *              is over, with the members of scavenge_report().  Refused as
  *              "taken": there is one already; as "busy": an export is being
  *              made.  With {"record": true} it is in scavenge_history.h, and a
  *              running one will do.  One that the node joins counts as new.
@@ -29,13 +29,15 @@
  *              one.  Another node also gets the status's "lastAgeMs".
  *   purge      {"requested": TIME or null, "isComplete", "nodes": [{"url",
  *              "state"}]}; a state is "waiting" for the master's scavenge,
- *              "purging", "complete", "away", or "set-aside" if the node has
- *              purged but keeps a store.  A node that has any also has their
- *              names in "setAside", and counts in "moreSetAside" those that do
- *              not fit.  With {"begin": true} a purge is requested first, which
- *              with {"removeSetAside": true} removes them.  Refused as "not
- *              master", or as "scavenge" is, but never as "taken".  With a
- *              "backup_url" it has "backup": see fcgi/openapi.json.
+ *              "purging", "complete", "away", "blocked", or "set-aside" if it
+ *              has purged but keeps a store.  A blocked one has an "error", or
+ *              the report has "skipped".  A node that keeps stores
+ *              has their names in "setAside", and counts in "moreSetAside"
+ *              those that do not fit.  With {"begin": true} a purge is
+ *              requested first, which with {"removeSetAside": true} removes
+ *              them.  Refused as "not master", or as "scavenge" is, but never
+ *              as "taken".  With a "backup_url" it has "backup".  For that and
+ *              for "skipped", see fcgi/openapi.json.
  *   group_history  {"stepSeconds": N}.  Before that, the samples of the
  *              request's "stream" and "group" from "sinceMs" (since 1970) on
  *              come as progress, oldest first: {"samples": [[seconds since

@@ -97,6 +97,12 @@ cluster_note_purged(struct cluster *c, int64_t request)
 	(void)c, (void)request;
 }
 
+void
+cluster_note_obstacle(struct cluster *c, const struct purge_obstacle *o)
+{
+	(void)c, (void)o;
+}
+
 bool
 cluster_drop_log(struct cluster *c, uint64_t index)
 {

@@ -6,6 +6,7 @@
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
 #include "cluster-agent/jobs/purger.h"
+#include "cluster-agent/jobs/scavenge_report.h"
 #include "cluster-agent/jobs/scavenger.h"
 #include "cluster-agent/scavenge_commands.h"
 #include "lib/clock.h"
@@ -30,20 +31,20 @@ follow_pass(struct control_client *cl, struct scavenger *sc, uint64_t number)
 
 	scavenger_look(sc, &pass, PROGRESS_MS);
 	while (!pass.is_over && control_wanted(cl)) {
-		control_progress(cl, scavenger_report(&pass.did));
+		control_progress(cl, scavenge_report(&pass.did));
 		pass.number = number;
 		scavenger_look(sc, &pass, PROGRESS_MS);
 	}
 	e = pass.is_over ? pass.outcome : ERR_UNAVAILABLE;
 	if (e == ERR_OK) {
-		control_result(cl, scavenger_report(&pass.did));
+		control_result(cl, scavenge_report(&pass.did));
 		return;
 	}
 	snprintf(why, sizeof(why), "Scavenging was aborted: %s.",
 	    pass.is_cancelled      ? "stopped on request"
 	    : e == ERR_UNAVAILABLE ? "the agent is stopping"
 	    : e == ERR_DISK_FULL   ? ROOM
-				   : err_text(e));
+				   : scavenge_report_error(&pass));
 	control_refuse(cl, e, why);
 }
 

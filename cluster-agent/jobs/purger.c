@@ -1,13 +1,17 @@
 #include "config.h"
 
+#include <assert.h>
 #include <jansson.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "cluster-agent/backup/continuous.h"
 #include "cluster-agent/cluster.h"
+#include "cluster-agent/jobs/purge_report.h"
 #include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/jobs/reclaimer.h"
 #include "cluster-agent/jobs/store_renewal.h"
@@ -22,19 +26,19 @@
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/purge.h"
+#include "store/bdb/tables/segments.h"
 #include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/maintenance/erasure/partition_sweep.h"
+#include "store/maintenance/scavenge.h"
 #include "store/process/job_progress.h"
 
 #define WAIT_MS 100 /* between checks of a backup, or of the Raft log */
-
-/* Of a report, so that it fits a line of the control socket. */
-#define MAX_REPORT_BYTES (CONTROL_MAX_LINE - 64)
 
 /* Of a part's time, about so much goes into segments. */
 #define SEGMENTS_PERMILLE 950
 
 #define JOURNAL_WAIT_MS 5000
+#define RETRY_MS        60000 /* after a failure, if nothing has changed */
 
 #define TICKS_PER_HOUR ((int64_t)3600 * 10000000)
 
@@ -55,6 +59,18 @@ struct purger {
 	enum purge_step step;
 	int64_t begun_ms;
 	struct job_progress *progress;
+
+	/* The master's. */
+	struct purge_skips skips; /* of its last scavenge */
+	bool has_looked;          /* for those of earlier ones */
+	unsigned int looked_at;   /* reclaimer_count_mended() then */
+
+	/* The last failure. */
+	struct purge_row failed_row;
+	unsigned int mended;   /* reclaimer_count_mended() before that try */
+	int64_t retry_ms;      /* in clock_mono_ms() */
+	pthread_mutex_t mutex; /* of the obstacle */
+	struct purge_obstacle obstacle;
 };
 
 static int64_t
@@ -73,17 +89,6 @@ read_purged(const char *dir)
 	return ticks;
 }
 
-static json_t *
-describe_request(int64_t ticks)
-{
-	char text[CLOCK_TEXT_SIZE];
-
-	if (ticks == 0)
-		return json_null();
-	clock_print(text, ticks);
-	return json_string(text);
-}
-
 struct purger *
 purger_new(const struct store_renewal *renewal, struct cluster *cluster)
 {
@@ -93,6 +98,7 @@ purger_new(const struct store_renewal *renewal, struct cluster *cluster)
 	p->env = renewal->env;
 	p->renewal = *renewal;
 	p->cluster = cluster;
+	pthread_mutex_init(&p->mutex, NULL);
 	p->purged = read_purged(p->conf->data);
 	cluster_note_purged(cluster, p->purged);
 	continuous_backup_note_purged(renewal->backup, p->purged);
@@ -102,6 +108,8 @@ purger_new(const struct store_renewal *renewal, struct cluster *cluster)
 void
 purger_free(struct purger **pp)
 {
+	if (*pp != NULL)
+		pthread_mutex_destroy(&(*pp)->mutex);
 	free(*pp);
 	*pp = NULL;
 }
@@ -152,14 +160,20 @@ update_removals(struct txn *tx, const struct purge_row *row,
 	return tbl_purge_put_removals(tx, &r);
 }
 
-/* A backup that is turned off is purged if it is turned on again. */
+/*
+ * A backup that is turned off is purged if it is turned on again.  So is one
+ * that still has what an earlier purge of it has skipped.
+ */
 static enum err
 request_of_backup(struct txn *tx, const struct new_request *request)
 {
 	struct backup_state state;
-	const enum err e = tbl_backup_get(tx, &state);
+	struct purge_skips skips;
+	enum err e;
 
-	if (e != ERR_OK || request->reach == PURGER_KEEP_BACKUP ||
+	if ((e = tbl_backup_get(tx, &state)) != ERR_OK ||
+	    (e = tbl_purge_get_skips(tx, &skips)) != ERR_OK ||
+	    (request->reach == PURGER_KEEP_BACKUP && !skips.is_for_backup) ||
 	    (state.store == 0 && request->purger->renewal.backup == NULL))
 		return e;
 	state.purge_requested = request->id;
@@ -234,30 +248,16 @@ purger_waiting(struct purger *p)
 		   : 0;
 }
 
-struct requests {
-	struct purge_row row;
-	struct backup_state backup;
-};
-
-static enum err
-read_requests(struct txn *tx, void *arg)
-{
-	struct requests *r = arg;
-	const enum err e = tbl_purge_get(tx, &r->row);
-
-	return e == ERR_OK ? tbl_backup_get(tx, &r->backup) : e;
-}
-
 /* Frequent scavenges must not keep the backup from ever being purged. */
 bool
 purger_is_due(struct purger *p)
 {
 	const int64_t hours = p->conf->purge_hours;
-	struct requests r;
+	struct purge_requests r;
 	int64_t last;
 
 	if (hours == 0 ||
-	    txn_run_once(p->env, TXN_READ, read_requests, &r) != ERR_OK)
+	    txn_run_once(p->env, TXN_READ, purge_report_read, &r) != ERR_OK)
 		return false;
 	last = p->renewal.backup != NULL ? r.backup.purge_requested
 					 : r.row.requested;
@@ -265,19 +265,72 @@ purger_is_due(struct purger *p)
 	       clock_now_ticks() - last >= hours * TICKS_PER_HOUR;
 }
 
-/* A txn_body_f.  With 0 it writes the row as it is. */
+bool
+purger_wants_scavenge(struct purger *p, bool is_master)
+{
+	const unsigned int mended =
+	    reclaimer_count_mended(p->renewal.reclaimer);
+	struct purge_skips skips;
+
+	if (!is_master)
+		p->has_looked = false;
+	if (!is_master || (p->has_looked && mended == p->looked_at) ||
+	    txn_run_once(p->env, TXN_READ, tbl_purge_get_skips, &skips) !=
+		ERR_OK)
+		return false;
+	p->has_looked = true;
+	p->looked_at = mended;
+	return purge_has_skips(&skips);
+}
+
+enum err
+purger_note_scavenge(struct purger *p, const struct scavenge *s)
+{
+	struct purge_requests r;
+	enum err e = txn_run_once(p->env, TXN_READ, purge_report_read, &r);
+
+	static_assert(sizeof(p->skips.ids) == sizeof(s->damaged_ids), "");
+	p->skips = (struct purge_skips){
+	    .streams = s->damaged, .has_indexes = s->has_skipped_indexes};
+	memcpy(p->skips.ids, s->damaged_ids, sizeof(p->skips.ids));
+	if (e != ERR_OK || purge_has_skips(&p->skips) ||
+	    !purge_has_skips(&r.skips) || r.row.requested > r.row.ready)
+		return e;
+	log_info("purge", "what was skipped has been removed; purging again");
+	return purger_request(p, PURGER_KEEP_BACKUP);
+}
+
+static void
+set_obstacle(struct purger *p, const struct purge_obstacle *obstacle)
+{
+	pthread_mutex_lock(&p->mutex);
+	p->obstacle = *obstacle;
+	pthread_mutex_unlock(&p->mutex);
+	cluster_note_obstacle(p->cluster, obstacle);
+}
+
+struct readiness {
+	int64_t request; /* 0: write the row as it is */
+	struct purge_skips skips;
+};
+
+/* A txn_body_f. */
 static enum err
 put_ready(struct txn *tx, void *arg)
 {
-	const int64_t *request = arg;
+	struct readiness *r = arg;
+	struct backup_state backup;
 	struct purge_row row;
 	enum err e = lock_row(tx, &row);
 
-	if (e != ERR_OK)
-		return e;
-	if (*request > row.ready && *request <= row.requested)
-		row.ready = *request;
-	return tbl_purge_put(tx, &row);
+	if (e == ERR_OK && r->request > row.ready &&
+	    r->request <= row.requested &&
+	    (e = tbl_backup_get(tx, &backup)) == ERR_OK) {
+		r->skips.is_for_backup = backup.purge_requested > row.ready;
+		row.ready = r->request;
+		e = tbl_purge_put_skips(tx, &r->skips);
+	}
+	return e == ERR_OK ? tbl_purge_put(tx, &row) : e;
 }
 
 enum err
@@ -286,9 +339,86 @@ purger_prepare(
 {
 	enum err e = partition_sweep_run(p->env, proceed, arg);
 
-	return e == ERR_OK
-		   ? txn_run_once(p->env, TXN_WRITE, put_ready, &request)
-		   : e;
+	if (e == ERR_OK)
+		e = txn_run_once(p->env, TXN_WRITE, put_ready,
+		    &(struct readiness){request, p->skips});
+	if (e == ERR_OK)
+		set_obstacle(p, &(struct purge_obstacle){0});
+	return e;
+}
+
+bool
+purger_may_try(struct purger *p)
+{
+	const unsigned int mended =
+	    reclaimer_count_mended(p->renewal.reclaimer);
+	struct purge_row row;
+
+	if (clock_mono_ms() < p->retry_ms && mended == p->mended &&
+	    (txn_run_once(p->env, TXN_READ, tbl_purge_get, &row) != ERR_OK ||
+		(row.requested == p->failed_row.requested &&
+		    row.ready == p->failed_row.ready)))
+		return false;
+	p->mended = mended;
+	p->retry_ms = 0;
+	return true;
+}
+
+/* A txn_body_f: the segment with the position that is its first. */
+static enum err
+find_segment(struct txn *tx, void *arg)
+{
+	struct segment *s = arg;
+
+	return tbl_segments_find(tx, s->first, s);
+}
+
+static void
+explain_failure(struct purger *p, struct purge_obstacle *o, enum err e)
+{
+	struct segment s = {
+	    .first = reclaimer_damaged_at(p->renewal.reclaimer)};
+	char name[SEGMENT_NAME_SIZE] = "a record";
+
+	if (e == ERR_CORRUPT && o->request == p->request &&
+	    p->step == PURGE_SEGMENTS &&
+	    txn_run_once(p->env, TXN_READ, find_segment, &s) == ERR_OK)
+		segment_file_name(name, &s);
+	if (e == ERR_CORRUPT)
+		snprintf(o->why, sizeof(o->why),
+		    "%s is damaged; " SCAVENGE_REPAIR_TEXT, name);
+	else if (e == ERR_DISK_FULL)
+		snprintf(o->why, sizeof(o->why),
+		    "its disk has too little room; free some");
+	else
+		snprintf(
+		    o->why, sizeof(o->why), "%s; see its log", err_text(e));
+}
+
+/* A worker that is slow to leave is an obstacle only if it stays so. */
+void
+purger_note_failure(struct purger *p, int64_t request, enum err e)
+{
+	struct purge_obstacle obstacle;
+	struct purge_row row = {0};
+	bool is_first;
+
+	if (e == ERR_OK || e == ERR_UNAVAILABLE || e == ERR_RECOVERY ||
+	    e == ERR_NOT_MASTER || e == ERR_NOT_ACKED)
+		return;
+	txn_run_once(p->env, TXN_READ, tbl_purge_get, &row);
+	is_first = row.requested != p->failed_row.requested;
+	p->failed_row = row;
+	p->retry_ms = clock_mono_ms() + RETRY_MS;
+	obstacle = (struct purge_obstacle){
+	    .request = request != 0 ? request : row.ready};
+	explain_failure(p, &obstacle, e);
+	log_error("purge",
+	    "the purge cannot complete on this node, and is tried again in a "
+	    "minute: %s",
+	    obstacle.why);
+	if (e != ERR_BUSY || !is_first)
+		set_obstacle(p, &obstacle);
 }
 
 /*
@@ -298,10 +428,9 @@ purger_prepare(
 static void
 supply_entry(struct purger *p)
 {
-	int64_t none = 0;
-
 	if (cluster_is_asked_for_entry(p->cluster))
-		txn_run_once(p->env, TXN_WRITE, put_ready, &none);
+		txn_run_once(
+		    p->env, TXN_WRITE, put_ready, &(struct readiness){0});
 }
 
 /* A txn_body_f: begin this node's part, unless it has for this request. */
@@ -346,17 +475,8 @@ show_rewriting(void *arg)
 static enum err
 purge_segments(struct purger *p, purger_proceed_f *proceed, void *arg)
 {
-	const enum err e =
-	    reclaimer_run(p->renewal.reclaimer, RECLAIM_EVERYTHING,
-		show_rewriting, &(struct rewriting){p, proceed, arg});
-
-	if (e == ERR_CORRUPT)
-		log_error("purge",
-		    "the purge cannot complete on this node until "
-		    "the damaged segment is replaced: it still holds events "
-		    "that "
-		    "were removed or erased");
-	return e;
+	return reclaimer_run(p->renewal.reclaimer, RECLAIM_EVERYTHING,
+	    show_rewriting, &(struct rewriting){p, proceed, arg});
 }
 
 static enum err
@@ -426,14 +546,18 @@ static void
 end_part(struct purger *p)
 {
 	const int64_t ms = clock_mono_ms() - p->begun_ms;
+	struct purge_skips skips = {0};
 
+	txn_run_once(p->env, TXN_READ, tbl_purge_get_skips, &skips);
 	mark_note(p->conf->data, DATA_PURGED,
-	    json_pack("{s:o, s:I}", "requested", describe_request(p->request),
+	    json_pack("{s:o, s:I}", "requested", purge_report_time(p->request),
 		"milliseconds", (json_int_t)ms),
 	    "purge");
 	p->purged = p->request;
 	cluster_note_purged(p->cluster, p->purged);
-	if (aside_folder_count(p->conf->data) > 0)
+	if (purge_has_skips(&skips))
+		log_error("purge", "not complete: " SCAVENGE_SKIPPED_TEXT);
+	else if (aside_folder_count(p->conf->data) > 0)
 		log_warn("purge", "a store that is set aside may still hold "
 				  "the data; see `rillctl set-aside`");
 	else
@@ -453,7 +577,8 @@ purger_run(struct purger *p, purger_proceed_f *proceed, void *arg)
 	enum err e = txn_run_once(p->env, TXN_READ, tbl_purge_get, &row);
 
 	supply_entry(p);
-	if (e != ERR_OK || row.ready == 0 || row.ready == p->purged)
+	if (e != ERR_OK || row.ready == 0 || row.ready == p->purged ||
+	    !purger_may_try(p))
 		return e;
 	if (!disk_space_allows_upkeep(p->env, 0))
 		return ERR_DISK_FULL;
@@ -464,8 +589,11 @@ purger_run(struct purger *p, purger_proceed_f *proceed, void *arg)
 	cluster_drop_log(p->cluster, p->applied);
 	p->progress = job_progress_begin(p->conf->data, JOB_PURGE);
 	while (p->step <= PURGE_JOURNAL &&
-	       (e = steps[p->step](p, proceed, arg)) == ERR_OK)
+	       (e = steps[p->step](p, proceed, arg)) == ERR_OK) {
 		p->step++;
+		if (p->obstacle.request <= p->request)
+			set_obstacle(p, &(struct purge_obstacle){0});
+	}
 	job_progress_end(&p->progress);
 	if (e != ERR_OK ||
 	    !continuous_backup_purge(p->renewal.backup, p->request))
@@ -475,50 +603,6 @@ purger_run(struct purger *p, purger_proceed_f *proceed, void *arg)
 	return ERR_OK;
 }
 
-static const char *
-state_of(const struct cluster_purge *node, const struct purge_row *row)
-{
-	if (node->purged == row->requested)
-		return node->aside.count > 0 ? "set-aside" : "complete";
-	if (!node->is_heard)
-		return "away";
-	return row->ready == row->requested ? "purging" : "waiting";
-}
-
-static json_t *
-describe_node(const struct cluster_purge *node, const struct purge_row *row,
-    size_t max_names)
-{
-	const struct aside_list *aside = &node->aside;
-	json_t *names = aside->count == 0 ? NULL : json_array();
-	size_t i;
-
-	for (i = 0; i < MIN(aside->nnames, max_names); i++)
-		json_array_append_new(names, json_string(aside->names[i]));
-	return json_pack("{s:s, s:s, s:o*, s:o*}", "url", node->url, "state",
-	    state_of(node, row), "setAside", names, "moreSetAside",
-	    aside->count > i ? json_integer((json_int_t)(aside->count - i))
-			     : NULL);
-}
-
-static json_t *
-describe_purge(const struct cluster_purge *nodes, size_t n,
-    const struct purge_row *row, size_t max_names)
-{
-	json_t *list = json_array();
-	size_t i, complete = 0;
-
-	for (i = 0; i < n; i++) {
-		complete += nodes[i].purged == row->requested &&
-			    nodes[i].aside.count == 0;
-		json_array_append_new(
-		    list, describe_node(&nodes[i], row, max_names));
-	}
-	return json_pack("{s:o, s:b, s:o}", "requested",
-	    describe_request(row->requested), "isComplete",
-	    row->requested != 0 && n > 0 && complete == n, "nodes", list);
-}
-
 static size_t
 list_nodes(struct purger *p, struct cluster_purge nodes[CLUSTER_MAX_MEMBERS])
 {
@@ -526,55 +610,22 @@ list_nodes(struct purger *p, struct cluster_purge nodes[CLUSTER_MAX_MEMBERS])
 		return cluster_list_purges(p->cluster, nodes);
 	nodes[0].purged = p->purged;
 	nodes[0].is_heard = true;
+	pthread_mutex_lock(&p->mutex);
+	nodes[0].obstacle = p->obstacle;
+	pthread_mutex_unlock(&p->mutex);
 	snprintf(nodes[0].url, sizeof(nodes[0].url), "%s", p->conf->url);
 	aside_folder_list(p->conf->data, &nodes[0].aside);
 	return 1;
 }
 
-static void
-add_backup(json_t *report, const struct purger *p, const struct requests *r,
-    bool have_nodes_purged)
-{
-	const int64_t request = r->backup.purge_requested;
-	const char *state = request == r->row.requested ? "complete" : "kept";
-	json_t *error = NULL;
-
-	if (request > r->backup.purged) {
-		error = continuous_backup_obstacle(p->renewal.backup, request);
-		state = error != NULL       ? "blocked"
-			: have_nodes_purged ? "purging"
-					    : "waiting";
-		json_object_set_new(report, "isComplete", json_false());
-	}
-	json_object_set_new(report, "backup",
-	    json_pack("{s:s, s:s, s:o*}", "url", p->conf->backup_url, "state",
-		state, "error", error));
-}
-
 enum err
 purger_report(struct purger *p, json_t **out)
 {
-	size_t i, n, max_names = SET_ASIDE_MAX_NAMES;
-	struct cluster_purge *nodes;
-	bool have_purged = true;
-	struct requests r;
-	enum err e = txn_run_once(p->env, TXN_READ, read_requests, &r);
+	struct cluster_purge *nodes =
+	    xcalloc(CLUSTER_MAX_MEMBERS, sizeof(*nodes));
+	const enum err e =
+	    purge_report_make(&p->renewal, nodes, list_nodes(p, nodes), out);
 
-	if (e != ERR_OK)
-		return e;
-	nodes = xcalloc(CLUSTER_MAX_MEMBERS, sizeof(*nodes));
-	n = list_nodes(p, nodes);
-	for (i = 0; i < n; i++)
-		have_purged &= nodes[i].is_heard &&
-			       nodes[i].purged >= r.backup.purge_requested;
-	*out = NULL;
-	do {
-		json_decref(*out);
-		*out = describe_purge(nodes, n, &r.row, max_names);
-		if (p->renewal.backup != NULL)
-			add_backup(*out, p, &r, have_purged);
-	} while (max_names-- > 0 &&
-		 json_dumpb(*out, NULL, 0, JSON_COMPACT) > MAX_REPORT_BYTES);
 	free(nodes);
-	return ERR_OK;
+	return e;
 }

@@ -9,6 +9,10 @@
  * point.  The file `purged` names the last request for which it has done so.  A
  * node that is interrupted starts its part again.
  *
+ * A scavenge skips what is damaged, and the nodes purge all the rest.  A row
+ * records that, and no purge counts as complete until a later scavenge has
+ * skipped nothing.  A node that fails at its work tells the others why.
+ *
  * Stores that are set aside may have the only copy of acknowledged events.  A
  * node removes them, at the end of its part, only if an operator asked for
  * that.
@@ -30,6 +34,7 @@
 struct cluster;
 struct json_t; /* jansson's */
 struct purger;
+struct scavenge;
 struct store_renewal;
 
 /* What they point to must stay.  The cluster is NULL for a node that is alone.
@@ -65,6 +70,18 @@ int64_t purger_waiting(struct purger *);
 bool purger_is_due(struct purger *);
 
 /*
+ * Whether a purge has skipped something that a scavenge may get past now: the
+ * node has become master, or a segment has been mended.  It says so once.
+ */
+bool purger_wants_scavenge(struct purger *, bool is_master);
+
+/*
+ * Any scavenge has come to its end.  If it has removed what a purge had
+ * skipped, this requests another.
+ */
+enum err purger_note_scavenge(struct purger *, const struct scavenge *);
+
+/*
  * A scavenge that began after the request is over: sweep the partitions, and
  * let the nodes begin.
  */
@@ -74,10 +91,20 @@ enum err purger_prepare(
 /* For every node. */
 
 /*
- * Do this node's part, unless it is done.  That waits for a running backup,
- * and in a cluster for the master.  To be called every second or so: the
- * master also helps the others to drop their logs.  If the bucket is slow to
- * take the journal, this returns ERR_OK, and a later call ends the part.
+ * The work for a request has ended with this; 0 means the one that is ready.
+ * Unless it was only interrupted, that is logged, and shown in reports.
+ */
+void purger_note_failure(struct purger *, int64_t request, enum err);
+
+/* False for a minute after a failure, until a request or a mending comes. */
+bool purger_may_try(struct purger *);
+
+/*
+ * Do this node's part, unless it is done or may not be tried.  That waits for a
+ * running backup, and in a cluster for the master.  To be called every second
+ * or so: the master also helps the others to drop their logs.  If the bucket is
+ * slow to take the journal, this returns ERR_OK, and a later call ends the
+ * part.
  */
 enum err purger_run(struct purger *, purger_proceed_f *, void *arg);
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cluster-agent/jobs/scavenge_history.h"
+#include "cluster-agent/jobs/scavenge_report.h"
 #include "cluster-agent/jobs/scavenger.h"
 #include "store/accounts/own_event.h"
 #include "store/events/name.h"
@@ -114,9 +115,8 @@ describe_end(struct slice started, const struct scavenger_pass *pass)
 		error = "The node was restarted, or is no longer the master.";
 	} else if (pass->outcome != ERR_OK && pass->is_cancelled) {
 		result = "Stopped";
-	} else if (pass->outcome != ERR_OK) {
+	} else if ((error = scavenge_report_error(pass)) != NULL) {
 		result = "Errored";
-		error = err_text(pass->outcome);
 	}
 	data = json_pack("{s:s, s:s?, s:o, s:I, s:i}", "result", result,
 	    "error", error, "timeTaken", describe_duration(done->ms),

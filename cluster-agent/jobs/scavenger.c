@@ -11,6 +11,7 @@
 #include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/jobs/reclaimer.h"
 #include "cluster-agent/jobs/scavenge_history.h"
+#include "cluster-agent/jobs/scavenge_report.h"
 #include "cluster-agent/jobs/scavenger.h"
 #include "cluster-agent/mark.h"
 #include "lib/alloc.h"
@@ -30,8 +31,7 @@
 
 #define LOOK_EVERY_MS 1000 /* whether it is time for a pass */
 
-#define MIN_WORK_US    10000 /* between two rests of a throttled pass */
-#define PURGE_AGAIN_MS 60000 /* after a purge has failed */
+#define MIN_WORK_US 10000 /* between two rests of a throttled pass */
 
 /* About how the time of a large scavenge is divided; sweeping has the rest. */
 #define REMOVING_PPM   450000
@@ -57,9 +57,8 @@ struct scavenger {
 	struct role *role;     /* or NULL */
 	struct store *history; /* or NULL */
 	unsigned history_days;
-	enum err recorded;     /* what the last write to it ended with */
-	struct purger *purger; /* or NULL */
-	int64_t purge_ms; /* no purge is resumed before, in clock_mono_ms() */
+	enum err recorded;           /* what the last write to it ended with */
+	struct purger *purger;       /* or NULL */
 	struct reclaimer *reclaimer; /* or NULL */
 	enum err upgraded;           /* what the last upgrade ended with */
 	struct loop loop;            /* its mutex is of what follows */
@@ -75,22 +74,6 @@ struct scavenger {
 	size_t nnodes;
 	bool must_repeat; /* one has joined since its round began */
 };
-
-json_t *
-scavenger_report(const struct scavenge *s)
-{
-	static const char *const phases[] = {[SCAVENGE_REMOVING] = "removing",
-	    [SCAVENGE_COMPACTING] = "compacting",
-	    [SCAVENGE_SWEEPING] = "sweeping",
-	    [SCAVENGE_PURGING] = "purging"};
-
-	return json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
-	    "phase", phases[s->phase], "streams", (json_int_t)s->streams,
-	    "events", (json_int_t)s->events, "bytes", (json_int_t)s->bytes,
-	    "ids", (json_int_t)s->ids, "damaged", (json_int_t)s->damaged,
-	    "bytesBefore", (json_int_t)s->bytes_before, "bytesAfter",
-	    (json_int_t)s->bytes_after, "milliseconds", (json_int_t)s->ms);
-}
 
 /* Only a master scavenges: its replicas get the changes from it. */
 bool
@@ -165,8 +148,15 @@ is_due(const struct scavenger *sc)
 static bool
 has_waiting_purge(const struct scavenger *sc)
 {
-	return sc->purger != NULL && clock_mono_ms() >= sc->purge_ms &&
-	       scavenger_is_master(sc) && purger_waiting(sc->purger) != 0;
+	return sc->purger != NULL && scavenger_is_master(sc) &&
+	       purger_waiting(sc->purger) != 0 && purger_may_try(sc->purger);
+}
+
+static bool
+is_wanted_by_purge(const struct scavenger *sc)
+{
+	return sc->purger != NULL &&
+	       purger_wants_scavenge(sc->purger, scavenger_is_master(sc));
 }
 
 /* Work between passes makes way for one. */
@@ -241,21 +231,17 @@ record_pass(struct scavenger *sc,
 static void
 attend_purge(struct scavenger *sc)
 {
-	const int64_t now = clock_mono_ms();
 	enum err e;
 
-	if (sc->purger == NULL || now < sc->purge_ms)
+	if (sc->purger == NULL)
 		return;
-	if (now >= sc->first_ms && scavenger_is_master(sc) &&
-	    purger_is_due(sc->purger) && !is_moving_in(sc))
+	if (clock_mono_ms() >= sc->first_ms && scavenger_is_master(sc) &&
+	    purger_is_due(sc->purger) && !is_moving_in(sc) &&
+	    purger_may_try(sc->purger))
 		e = purger_request(sc->purger, PURGER_KEEP_ASIDE);
 	else
 		e = purger_run(sc->purger, is_between_passes, sc);
-	if (e == ERR_OK || e == ERR_UNAVAILABLE || e == ERR_RECOVERY)
-		return;
-	log_warn(
-	    "purge", "aborted, and tried again in a minute: %s", err_text(e));
-	sc->purge_ms = clock_mono_ms() + PURGE_AGAIN_MS;
+	purger_note_failure(sc->purger, 0, e);
 }
 
 /* The mutex is unlocked meanwhile. */
@@ -301,7 +287,8 @@ await_pass(struct scavenger *sc)
 		const bool may_begin = sc->holds == 0 && sc->askers == 0;
 		const bool purges = may_begin && has_waiting_purge(sc);
 
-		if (purges || (may_begin && is_due(sc))) {
+		if (purges ||
+		    (may_begin && (is_wanted_by_purge(sc) || is_due(sc)))) {
 			begin_pass(sc, purges ? PASS_PURGE : PASS_SCHEDULED, 0);
 			continue;
 		}
@@ -384,6 +371,8 @@ log_pass(const struct scavenge *s, enum err e)
 		return; /* the agent stops, or says so itself */
 	if (e != ERR_OK)
 		log_warn("scavenge", "aborted: %s", err_text(e));
+	else if (s->damaged > 0 || s->has_skipped_indexes)
+		log_error("scavenge", SCAVENGE_SKIPPED_TEXT);
 	log_info("scavenge",
 	    "events=%llu bytes=%llu streams=%llu files=%llu->%llu ms=%lld",
 	    (unsigned long long)s->events, (unsigned long long)s->bytes,
@@ -440,7 +429,7 @@ compact_segments(struct scavenger *sc, struct scavenge *s)
 	    show_phase, s);
 }
 
-/* The indexes hold no event data, so their damage must not stop a purge. */
+/* Their damage must not keep the events from being purged. */
 static enum err
 sweep_indexes(struct scavenger *sc, struct scavenge *s)
 {
@@ -448,12 +437,10 @@ sweep_indexes(struct scavenger *sc, struct scavenge *s)
 
 	s->phase = SCAVENGE_SWEEPING;
 	e = trimmed = index_trim_run(
-	    sc->env, cluster_is_upgraded(sc->cluster), show_phase, s);
+	    sc->env, cluster_is_upgraded(sc->cluster), keep_room_in_phase, s);
 	if (e == ERR_OK || e == ERR_CORRUPT)
-		e = index_sweep_run(sc->env, show_phase, s);
-	if (e == ERR_CORRUPT || trimmed == ERR_CORRUPT)
-		log_warn("scavenge", "some indexes were skipped because of "
-				     "damage; see `rillctl verify`");
+		e = index_sweep_run(sc->env, keep_room_in_phase, s);
+	s->has_skipped_indexes = e == ERR_CORRUPT || trimmed == ERR_CORRUPT;
 	return e == ERR_CORRUPT ? ERR_OK : e;
 }
 
@@ -487,6 +474,8 @@ run_phases(struct scavenger *sc, struct scavenge *s, int64_t request)
 		e = sweep_indexes(sc, s);
 	job_progress_end(&sc->progress);
 	s->bytes_after = scavenge_count_bytes(sc->env);
+	if (e == ERR_OK && sc->kind != PASS_SYNC && sc->purger != NULL)
+		e = purger_note_scavenge(sc->purger, s);
 	if (e == ERR_OK && sc->kind == PASS_PURGE && sc->purger != NULL)
 		e = purge(sc, s, request);
 	s->ms = clock_mono_ms() - start;
@@ -510,14 +499,14 @@ make_round(struct scavenger *sc)
 	mutex_unlock(&sc->loop.mutex);
 	if (purges && is_cancelled)
 		purger_withdraw(sc->purger, request);
-	else if (purges && e != ERR_OK && !was_interrupted(e, false))
-		sc->purge_ms = clock_mono_ms() + PURGE_AGAIN_MS;
+	else if (purges)
+		purger_note_failure(sc->purger, request, e);
 	log_pass(&s, is_cancelled ? ERR_OK : e);
 	sc->earlier = add_rounds(&sc->earlier, &s);
 	/* After a failure, too, or it would be tried again and again. */
 	if (!was_interrupted(e, is_cancelled) && sc->kind != PASS_SYNC)
 		mark_note(sc->dir, DATA_SCAVENGED,
-		    scavenger_report(&sc->earlier), "scavenge");
+		    scavenge_report(&sc->earlier), "scavenge");
 	return e;
 }
 
@@ -736,24 +725,6 @@ scavenger_look(struct scavenger *sc, struct scavenger_pass *pass, int64_t ms)
 	mutex_unlock(&sc->loop.mutex);
 }
 
-static json_t *
-describe_pass(const struct scavenger_pass *pass)
-{
-	json_t *report = scavenger_report(&pass->did);
-
-	json_object_set_new(
-	    report, "pass", json_integer((json_int_t)pass->number));
-	json_object_set_new(report, "id", json_string(pass->id));
-	if (pass->is_over)
-		json_object_set_new(report, "error",
-		    pass->outcome == ERR_OK
-			? json_null()
-			: json_string(pass->is_cancelled
-					  ? SCAVENGE_STOPPED_TEXT
-					  : err_text(pass->outcome)));
-	return report;
-}
-
 json_t *
 scavenger_status(struct scavenger *sc, uint64_t asker)
 {
@@ -761,8 +732,8 @@ scavenger_status(struct scavenger *sc, uint64_t asker)
 
 	mutex_lock(&sc->loop.mutex);
 	status = json_pack("{s:o?, s:o?}", "running",
-	    sc->pass.is_over ? NULL : describe_pass(&sc->pass), "last",
-	    sc->last.is_over ? describe_pass(&sc->last) : NULL);
+	    sc->pass.is_over ? NULL : scavenge_report_pass(&sc->pass), "last",
+	    sc->last.is_over ? scavenge_report_pass(&sc->last) : NULL);
 	if (is_joinable(sc, asker))
 		json_object_set_new(json_object_get(status, "running"),
 		    "isJoinable", json_true());

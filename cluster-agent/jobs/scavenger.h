@@ -110,14 +110,10 @@ void scavenger_hold(struct scavenger *);
 void scavenger_release(struct scavenger *);
 bool scavenger_rests(struct scavenger *, int64_t ms);
 
-/* What a pass did, for an answer or the file; the caller's to drop. */
-struct json_t *scavenger_report(const struct scavenge *);
-
 /*
  * {"running": null or an object, "last": likewise}; the caller's to drop.  The
- * objects are reports with the number of the "pass" and its "id"; "last" also
- * has "error", null or a phrase.  Passes before the agent's start are not
- * known.  "running" has "isJoinable", true, if the asker would join it.
+ * objects are those of scavenge_report_pass().  Passes before the agent's start
+ * are not known.  "running" has "isJoinable", true, if the asker would join it.
  */
 struct json_t *scavenger_status(struct scavenger *, uint64_t asker);
 

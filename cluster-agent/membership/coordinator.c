@@ -98,6 +98,7 @@ struct coordinator {
 	int64_t reminder_due_ms, aside_due_ms;
 	uint64_t foreign; /* the cluster that was last logged as such */
 	bool has_conflict;
+	struct purge_obstacle obstacle; /* as it is announced */
 	struct aside_list aside;
 	int64_t purged;           /* the node's, just before that was listed */
 	struct role_view written; /* in the master file */
@@ -170,6 +171,9 @@ describe_purge(Pb__NodeStatus *s, struct coordinator *c)
 		c->aside_due_ms = c->polled_ms + ASIDE_MS;
 	}
 	s->purged = purged;
+	c->obstacle = cluster_node_obstacle(c->node);
+	s->purge_blocked = c->obstacle.request;
+	s->purge_obstacle = c->obstacle.why;
 	s->set_aside_count = c->aside.count;
 	s->n_set_aside_names = c->aside.nnames;
 	for (i = 0; i < c->aside.nnames; i++)

@@ -24,6 +24,7 @@
 #include "store/bdb/env.h"
 #include "store/bdb/regions.h"
 #include "store/bdb/tables/counters.h"
+#include "store/maintenance/scavenge.h"
 #include "store/process/custody.h"
 #include "store/process/ipc/control.h"
 #include "store/process/store.h"
@@ -221,6 +222,7 @@ ctl_scavenge(const struct ctl_args *args)
 	    .on_progress = terminal ? show_scavenging : NULL,
 	    .arg = &call};
 	enum err e = control_ask(&call);
+	bool has_skipped;
 
 	json_decref(request);
 	if (terminal)
@@ -230,6 +232,9 @@ ctl_scavenge(const struct ctl_args *args)
 		    e == ERR_TAKEN ? EX_TEMPFAIL : EX_UNAVAILABLE, "%s",
 		    call.why);
 	ctl_report_scavenged(call.result, args->json);
+	has_skipped = ctl_text_number(call.result, "damaged") > 0;
 	json_decref(call.result);
-	return EX_OK;
+	return has_skipped ? ctl_text_fail(EX_IOERR,
+				 "the scavenge failed: " SCAVENGE_SKIPPED_TEXT)
+			   : EX_OK;
 }

@@ -127,6 +127,35 @@ print_set_aside(const json_t *report)
 }
 
 static void
+print_skipped(const json_t *skipped)
+{
+	struct ctl_table table = {
+	    .columns = {{"SKIPPED", "name", CTL_TABLE_TEXT}}};
+	const json_t *names = json_object_get(skipped, "names");
+	const long long more = ctl_text_number(skipped, "streams") -
+			       (long long)json_array_size(names);
+	json_t *rows = json_array();
+	size_t i;
+
+	for (i = 0; i < json_array_size(names); i++)
+		json_array_append_new(
+		    rows, json_pack("{s:O}", "name", json_array_get(names, i)));
+	if (more > 0)
+		json_array_append_new(
+		    rows, json_pack("{s:o}", "name",
+			      json_sprintf(
+				  "(streams that are not named: %lld)", more)));
+	if (json_is_true(json_object_get(skipped, "indexes")))
+		json_array_append_new(
+		    rows, json_pack("{s:s}", "name", "(some indexes)"));
+	if (json_array_size(rows) > 0) {
+		putchar('\n');
+		ctl_table_print(&table, rows);
+	}
+	json_decref(rows);
+}
+
+static void
 print_report(const struct watch *w)
 {
 	struct ctl_table table = {.columns = {{"NODE", "url", CTL_TABLE_TEXT},
@@ -149,6 +178,7 @@ print_report(const struct watch *w)
 		ctl_table_print(&table, rows);
 		json_decref(rows);
 	}
+	print_skipped(json_object_get(w->report, "skipped"));
 	print_set_aside(w->report);
 }
 
@@ -179,7 +209,10 @@ draw_state(const struct watch *w, size_t waiting, size_t purging)
 	ctl_jobs_draw(job);
 }
 
-/* Until each node is complete or away.  A later request includes ours. */
+/*
+ * Until each node is complete, blocked or away.  Those that wait for a blocked
+ * master are blocked too.  A later request includes ours.
+ */
 static int
 await_nodes(struct watch *w)
 {
@@ -191,6 +224,8 @@ await_nodes(struct watch *w)
 	while (status == EX_OK && time_requested(w->report) >= requested) {
 		waiting = count_nodes(w->report, "waiting");
 		purging = count_nodes(w->report, "purging");
+		if (waiting > 0 && count_nodes(w->report, "blocked") > 0)
+			break;
 		if (waiting == 0 &&
 		    (is_backup(w->report, "blocked") ||
 			(purging == 0 && !is_backup(w->report, "purging"))))
@@ -208,6 +243,28 @@ await_nodes(struct watch *w)
 	return status;
 }
 
+/* Say what blocks the nodes.  Returns the status if anything does. */
+static int
+explain_blocked(const json_t *report, int status)
+{
+	const json_t *skipped = json_object_get(report, "skipped");
+	json_t *node;
+	size_t i;
+
+	if (skipped != NULL)
+		ctl_text_fail(status, "the purge is not complete: %s",
+		    ctl_text_of(skipped, "error"));
+	json_array_foreach(json_object_get(report, "nodes"), i, node)
+		if (json_object_get(node, "error") != NULL)
+			ctl_text_fail(status,
+			    "the purge is not complete, and keeps trying %s: "
+			    "%s",
+			    ctl_text_of(node, "url"),
+			    ctl_text_of(node, "error"));
+	return skipped != NULL || count_nodes(report, "blocked") > 0 ? status
+								     : EX_OK;
+}
+
 static int
 run_purge(struct watch *w, bool begins)
 {
@@ -217,6 +274,9 @@ run_purge(struct watch *w, bool begins)
 		status = await_nodes(w);
 	if (status == EX_OK)
 		print_report(w);
+	if (status == EX_OK && (begins || !w->args->json))
+		status =
+		    explain_blocked(w->report, begins ? EX_TEMPFAIL : EX_OK);
 	if (status == EX_OK && (begins || !w->args->json) &&
 	    count_nodes(w->report, "set-aside") > 0)
 		status = ctl_text_fail(begins ? EX_TEMPFAIL : EX_OK,

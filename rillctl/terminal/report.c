@@ -189,8 +189,8 @@ ctl_report_scavenged(const json_t *r, bool as_json)
 	printf("time        %.1f s\n",
 	    (double)ctl_text_number(r, "milliseconds") / 1000);
 	if (ctl_text_number(r, "damaged") > 0)
-		printf("damaged     %lld places left unchanged; see the "
-		       "agent's log and run rillctl verify\n",
+		printf("damaged     %lld places left unchanged; "
+		       "`rillctl purge-status` names them\n",
 		    ctl_text_number(r, "damaged"));
 }
 

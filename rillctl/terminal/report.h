@@ -24,7 +24,7 @@ void ctl_report_problems(const struct problems *, struct json_t *document);
 /* The same for those of the node with this data folder. */
 void ctl_report_local_problems(const char *dir, struct json_t *document);
 
-/* A scavenger_report(): while it runs, on a terminal, and at its end. */
+/* A scavenge_report(): while it runs, on a terminal, and at its end. */
 void ctl_report_scavenging(const struct json_t *);
 void ctl_report_scavenged(const struct json_t *, bool as_json);
 

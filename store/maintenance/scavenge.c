@@ -217,6 +217,8 @@ keep_unfinished(struct pass *p)
 			log_warn("scavenge", "stream=%s skipped: %s",
 			    log_quote_data(quoted, c->name),
 			    err_text(c->damage));
+			if (p->s->damaged < SCAVENGE_MAX_NAMED)
+				p->s->damaged_ids[p->s->damaged] = c->id;
 			p->s->damaged++;
 		} else if (!c->is_over) {
 			c->first = c->victims[c->nvictims - 1].number + 1;

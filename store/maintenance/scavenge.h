@@ -39,6 +39,8 @@ enum scavenge_phase {
 	SCAVENGE_PURGING
 };
 
+#define SCAVENGE_MAX_NAMED 8 /* of the streams that it has skipped */
+
 struct scavenge {
 	scavenge_go_on_f *go_on;
 	void *arg;
@@ -46,13 +48,15 @@ struct scavenge {
 
 	/* What it did. */
 	enum scavenge_phase phase;
-	double ratio;          /* of the removing that is done, 0 to 1 */
-	uint64_t streams;      /* looked at */
-	uint64_t events;       /* events removed */
-	uint64_t bytes;        /* bytes of their records */
-	uint64_t ids;          /* event ids removed */
-	uint64_t damaged;      /* streams that were skipped: see the log */
-	uint64_t bytes_before; /* of tables and segments */
+	double ratio;     /* of the removing that is done, 0 to 1 */
+	uint64_t streams; /* looked at */
+	uint64_t events;  /* events removed */
+	uint64_t bytes;   /* bytes of their records */
+	uint64_t ids;     /* event ids removed */
+	uint64_t damaged; /* streams that were skipped: see the log */
+	uint64_t damaged_ids[SCAVENGE_MAX_NAMED]; /* of the first of them */
+	bool has_skipped_indexes; /* for damage; the agent sets it */
+	uint64_t bytes_before;    /* of tables and segments */
 	uint64_t bytes_after;
 	int64_t ms;
 };
@@ -70,5 +74,14 @@ uint64_t scavenge_count_bytes(struct env *);
 
 /* The "error" that the agent reports for a pass that a client has stopped. */
 #define SCAVENGE_STOPPED_TEXT "stopped on request"
+
+/* What a message about damage ends with. */
+#define SCAVENGE_REPAIR_TEXT                                              \
+	"unless the node mends that by itself, stop it and run `rillctl " \
+	"repair`"
+
+/* The "error" of a pass that has come to its end, but not removed all. */
+#define SCAVENGE_SKIPPED_TEXT \
+	"damaged streams or indexes were skipped; " SCAVENGE_REPAIR_TEXT
 
 #endif

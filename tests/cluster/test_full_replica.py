@@ -107,3 +107,16 @@ def test_it_keeps_its_store_while_that_has_the_last_sound_segment(start: Start) 
     for file in files:
         flip(file)
     await_return(lab, ids)
+
+
+def test_a_purge_names_the_replica_that_has_no_room_for_it(
+        make_lab: Callable[..., Lab], tmp_path: pathlib.Path) -> None:
+    lab = make_lab(**CALM)
+    faults = start_with_faults(lab, tmp_path)
+    master, tight = lab.master, lab.followers[0]
+    write(master, "kept", [event(noise(1000))])
+    with faults[tight].armed("", "statvfs", "EDQUOT", 1, times=FOR_EVER):
+        status, output, errors = rillctl(master, "purge")
+    assert status == 75 and f"{tight.base}: its disk has too little room" in errors, (output, errors)
+    assert (output.count("complete"), output.count("blocked")) == (2, 1), output
+    assert command(master, "purge").count("complete") == 3

@@ -228,7 +228,7 @@ def test_a_damaged_segment_keeps_a_purge_from_completing(tmp_path: pathlib.Path)
         assert node.request("DELETE", path("gone")).status == 204
         node.request("POST", ROUTE, headers=ADMIN)
         wait_until(lambda: "the purge cannot complete" in node.output, PURGE_SECONDS, "it says why")
-        assert (report(node)["isComplete"], report(node)["nodes"][0]["state"]) == (False, "purging")
+        assert (report(node)["isComplete"], report(node)["nodes"][0]["state"]) == (False, "blocked")
         node.stop()
         segment.write_bytes(sound)
         node.start()

@@ -174,6 +174,10 @@ reply_report(struct request *r, json_t *request, int status)
 		return;
 	}
 	json_object_del(call.result, "is");
+	/* A purge names streams, which $ops need not be allowed to see. */
+	if (!identity_is_admin(r->who))
+		json_object_del(
+		    json_object_get(call.result, "skipped"), "names");
 	text = json_dumps(call.result, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
 	json_decref(call.result);
 	http_set_status(r, status, status == 200 ? "OK" : "Accepted");

@@ -10,6 +10,10 @@
 #define REMOVALS_KEY  slice("\0\173", 2)
 #define REMOVALS_SIZE 40
 
+#define SKIPS_KEY  slice("\0\164", 2)
+#define SKIPS_IDS  10 /* where they begin */
+#define SKIPS_SIZE (SKIPS_IDS + 8 * PURGE_MAX_SKIPPED_IDS)
+
 static int64_t
 get_ticks(const unsigned char *raw)
 {
@@ -70,4 +74,42 @@ tbl_purge_put_removals(struct txn *tx, const struct purge_removals *r)
 	be_put64(raw + 32, (uint64_t)r->due.before);
 	return tbl_put(
 	    tx, TABLE_INDEXES, REMOVALS_KEY, slice(raw, sizeof(raw)));
+}
+
+enum err
+tbl_purge_get_skips(struct txn *tx, void *arg)
+{
+	struct purge_skips *s = arg;
+	unsigned char raw[SKIPS_SIZE] = {0};
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	enum err e = tbl_get(tx, TABLE_INDEXES, SKIPS_KEY, &v);
+	size_t i;
+
+	if (e == ERR_OK && v.n != SKIPS_SIZE)
+		return ERR_CORRUPT;
+	s->streams = be_get64(raw);
+	s->has_indexes = raw[8] != 0;
+	s->is_for_backup = raw[9] != 0;
+	for (i = 0; i < PURGE_MAX_SKIPPED_IDS; i++)
+		s->ids[i] = be_get64(raw + SKIPS_IDS + 8 * i);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+tbl_purge_put_skips(struct txn *tx, const struct purge_skips *s)
+{
+	unsigned char raw[SKIPS_SIZE];
+	enum err e;
+	size_t i;
+
+	if (!purge_has_skips(s)) {
+		e = tbl_delete(tx, TABLE_INDEXES, SKIPS_KEY);
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	}
+	be_put64(raw, s->streams);
+	raw[8] = s->has_indexes;
+	raw[9] = s->is_for_backup;
+	for (i = 0; i < PURGE_MAX_SKIPPED_IDS; i++)
+		be_put64(raw + SKIPS_IDS + 8 * i, s->ids[i]);
+	return tbl_put(tx, TABLE_INDEXES, SKIPS_KEY, slice(raw, sizeof(raw)));
 }

@@ -13,10 +13,16 @@
  *
  *   key     NUL, 123
  *   value   waiting: request 8 | before 8; carrier 8; due: request 8 | before 8
+ *
+ * So has what the scavenge of the last ready request had to skip, if anything.
+ *
+ *   key     NUL, 116
+ *   value   streams 8 | indexes 1 | backup 1 | 8 stream ids, 8 each
  */
 #ifndef STORE_BDB_TABLES_PURGE_H
 #define STORE_BDB_TABLES_PURGE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "store/bdb/txn.h"
@@ -51,5 +57,25 @@ struct purge_removals {
 /* ERR_CORRUPT. */
 enum err tbl_purge_get_removals(struct txn *, struct purge_removals *);
 enum err tbl_purge_put_removals(struct txn *, const struct purge_removals *);
+
+#define PURGE_MAX_SKIPPED_IDS 8
+
+/* No purge is complete while there are any.  All 0: there are none. */
+struct purge_skips {
+	uint64_t streams;
+	uint64_t ids[PURGE_MAX_SKIPPED_IDS]; /* of the first ones; then 0 */
+	bool has_indexes;
+	bool is_for_backup; /* that purge was to reach the continuous backup */
+};
+
+static inline bool
+purge_has_skips(const struct purge_skips *s)
+{
+	return s->streams > 0 || s->has_indexes;
+}
+
+/* A txn_body_f, whose arg is the struct purge_skips.  ERR_CORRUPT. */
+enum err tbl_purge_get_skips(struct txn *, void *skips);
+enum err tbl_purge_put_skips(struct txn *, const struct purge_skips *);
 
 #endif

@@ -193,6 +193,35 @@ only_a_finished_part_counts_after_a_restart(void **state)
 }
 
 static void
+expect_state(struct agent *a, const char *expected)
+{
+	const char *state;
+	json_t *report;
+
+	assert_int_equal(purger_report(a->purger, &report), ERR_OK);
+	assert_int_equal(
+	    json_unpack(report, "{s:[{s:s}]}", "nodes", "state", &state), 0);
+	assert_string_equal(state, expected);
+	json_decref(report);
+}
+
+static void
+a_failed_scavenge_blocks_its_request_but_not_the_next(void **state)
+{
+	struct agent a;
+
+	open_agent(&a, *state, 0);
+	assert_int_equal(purger_request(a.purger, PURGER_KEEP_ASIDE), ERR_OK);
+	purger_note_failure(a.purger, purger_waiting(a.purger), ERR_DISK_FULL);
+	expect_state(&a, "blocked");
+	assert_false(purger_may_try(a.purger));
+	assert_int_equal(purger_request(a.purger, PURGER_KEEP_ASIDE), ERR_OK);
+	expect_state(&a, "waiting");
+	assert_true(purger_may_try(a.purger));
+	close_agent(&a);
+}
+
+static void
 set_aside(const struct fixture *f)
 {
 	char *parent = xasprintf("%s/" DATA_SET_ASIDE_FOLDER, f->dir);
@@ -214,6 +243,31 @@ finish_purge(struct agent *a)
 			     count_down, &steps),
 	    ERR_OK);
 	assert_int_equal(purger_run(a->purger, count_down, &steps), ERR_OK);
+}
+
+static void
+skipped_indexes_count_until_a_later_purge_is_ready(void **state)
+{
+	struct agent a;
+
+	open_agent(&a, *state, 0);
+	assert_int_equal(purger_request(a.purger, PURGER_KEEP_ASIDE), ERR_OK);
+	assert_int_equal(purger_note_scavenge(a.purger,
+			     &(struct scavenge){.has_skipped_indexes = true}),
+	    ERR_OK);
+	finish_purge(&a);
+	expect_state(&a, "blocked");
+	assert_int_equal(
+	    purger_note_scavenge(a.purger, &(struct scavenge){0}), ERR_OK);
+	expect_state(&a, "waiting");
+	assert_int_equal(
+	    purger_withdraw(a.purger, purger_waiting(a.purger)), ERR_OK);
+	expect_state(&a, "blocked");
+	assert_int_equal(
+	    purger_note_scavenge(a.purger, &(struct scavenge){0}), ERR_OK);
+	finish_purge(&a);
+	assert_true(is_complete(&a));
+	close_agent(&a);
 }
 
 static void
@@ -334,6 +388,8 @@ main(void)
 	    FIXTURE_TEST(a_withdrawal_leaves_a_later_request_alone),
 	    FIXTURE_TEST(a_request_during_a_scavenge_waits_for_the_next),
 	    FIXTURE_TEST(only_a_finished_part_counts_after_a_restart),
+	    FIXTURE_TEST(a_failed_scavenge_blocks_its_request_but_not_the_next),
+	    FIXTURE_TEST(skipped_indexes_count_until_a_later_purge_is_ready),
 	    FIXTURE_TEST(a_removal_goes_on_with_the_request_that_replaces_it),
 	    FIXTURE_TEST(
 		a_removal_that_was_withdrawn_is_not_made_by_the_next_purge),
