@@ -23,6 +23,7 @@
 #include "cluster-agent/jobs/stats_history.h"
 #include "cluster-agent/jobs/store_renewal.h"
 #include "cluster-agent/master_file.h"
+#include "cluster-agent/membership/make_room.h"
 #include "cluster-agent/membership/set_aside.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "cluster-agent/raft/log.h"
@@ -258,6 +259,7 @@ recover_store(struct custodian *c)
 	enum err e;
 
 	if ((e = finish_repair(o.dir)) != ERR_OK ||
+	    (e = make_room_finish(o.dir)) != ERR_OK ||
 	    (e = set_aside_finish(o.dir)) != ERR_OK)
 		return e;
 	if (c->cluster == NULL &&

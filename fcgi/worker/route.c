@@ -321,6 +321,10 @@ fail_cut_reply(struct request *r)
 		fail_with(r, ERR_NO_MEMORY);
 }
 
+#define DAMAGE_ADVICE                                                     \
+	" next=\"run `rillctl verify`, and `rillctl repair` if it finds " \
+	"faults\""
+
 /*
  * The line has HTTP's status for the error whatever the protocol, so that one
  * search finds all failures of a kind.  Those that can come in floods are
@@ -345,10 +349,11 @@ log_failure(struct request *r)
 	log_quote(path, slice_take(&uri, '?'));
 	if (!may_flood || refusals_admit(r->server->refusals, told))
 		(is_internal ? log_error : log_warn)("request",
-		    "status=%d method=%s path=%s ms=%lld told=\"%.*s\"", status,
-		    method, path,
+		    "status=%d method=%s path=%s ms=%lld told=\"%.*s\"%s",
+		    status, method, path,
 		    (long long)(clock_mono_us() - r->came_us) / 1000,
-		    (int)told.n, told.p);
+		    (int)told.n, told.p,
+		    r->failure.err == ERR_CORRUPT ? DAMAGE_ADVICE : "");
 	reply_own_header(&r->reply, "X-Request-Id", "%s", r->id);
 	buf_fini(&text);
 }

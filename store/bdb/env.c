@@ -70,6 +70,9 @@
 
 #define UNPIN_MS 1000 /* for the agent's threads, before it reopens */
 
+/* In place of the library's error: see env_io_has_left_hole(). */
+#define HOLE_IN_CACHE ESTALE
+
 static _Thread_local bool is_reopening;
 
 /* The lock prefers readers, as nested pins and a write in a cluster need. */
@@ -243,9 +246,10 @@ open_environment(struct env *env, const struct env_options *o)
 	env->is_recovering = o->recover;
 	r = env->handle->open(env->handle, o->dir, flags, 0600);
 	env->is_recovering = false;
-	if (o->recover)
-		env_io_set_strict(false);
-	return r;
+	if (!o->recover)
+		return r;
+	env_io_set_strict(false);
+	return env_io_has_left_hole() && r == 0 ? HOLE_IN_CACHE : r;
 }
 
 /* Recovery would overlook such damage, and lose rows or events to it. */
@@ -331,37 +335,6 @@ version_fits(void)
 	return false;
 }
 
-enum err
-env_open(struct env **out, const struct env_options *o)
-{
-	struct env *env;
-	enum err e;
-	int r;
-
-	if (!version_fits())
-		return ERR_CORRUPT;
-	env = xcalloc(1, sizeof(*env));
-	env->messages = (struct log_burst){.mutex = PTHREAD_MUTEX_INITIALIZER,
-	    .topic = "library",
-	    .what = "messages",
-	    .period_ms = 1000,
-	    .most = MESSAGES_PER_S};
-	env->dir = xstrdup(o->dir);
-	env->may_reopen = o->recover;
-	pthread_rwlock_init(&env->pins, NULL);
-	env->tables = env_tables_new();
-	r = open_all(env, o);
-	if (r != 0 && r != DB_RUNRECOVERY) /* the agent is about to do so */
-		log_error("store", "opening %s: %s", o->dir, db_strerror(r));
-	if ((e = env_err(r)) == ERR_OK)
-		*out = env;
-	else if (e == ERR_RECOVERY || env_panicked(env))
-		env_abandon(&env);
-	else
-		env_close(&env);
-	return e;
-}
-
 static void
 close_all(struct env *env)
 {
@@ -386,6 +359,48 @@ close_all(struct env *env)
 	env->shared = NULL;
 	env->undo_log = NULL;
 	env->regions.n = 0;
+}
+
+/* With an empty cache, a page is checked when it is next needed. */
+static int
+open_again(struct env *env, struct env_options o)
+{
+	close_all(env);
+	env->tables = env_tables_new();
+	o.from_backup = false;
+	return open_all(env, &o);
+}
+
+enum err
+env_open(struct env **out, const struct env_options *o)
+{
+	struct env *env;
+	enum err e;
+	int r;
+
+	if (!version_fits())
+		return ERR_CORRUPT;
+	env = xcalloc(1, sizeof(*env));
+	env->messages = (struct log_burst){.mutex = PTHREAD_MUTEX_INITIALIZER,
+	    .topic = "library",
+	    .what = "messages",
+	    .period_ms = 1000,
+	    .most = MESSAGES_PER_S};
+	env->dir = xstrdup(o->dir);
+	env->may_reopen = o->recover;
+	pthread_rwlock_init(&env->pins, NULL);
+	env->tables = env_tables_new();
+	if ((r = open_all(env, o)) == HOLE_IN_CACHE)
+		r = open_again(env, *o);
+	if (r != 0 && r != DB_RUNRECOVERY) /* the agent is about to do so */
+		log_error("store", "opening %s: %s", o->dir, db_strerror(r));
+	if ((e = env_err(r)) == ERR_OK)
+		*out = env;
+	else if (e == ERR_RECOVERY || env_panicked(env))
+		env_abandon(&env);
+	else
+		env_close(&env);
+	return e;
 }
 
 void

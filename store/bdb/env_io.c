@@ -39,6 +39,9 @@
 /* No record of the log ends in so many zeros: none holds over a few pages. */
 #define RECORD_MAX ((off_t)MEGABYTE)
 
+/* The pages of zeros that recovery has read: each a number, and a path. */
+static struct buf holes;
+
 static void
 path_of(int fd, char path[PATH_MAX])
 {
@@ -348,14 +351,53 @@ check_read(int fd, const void *p, ssize_t n, off_t offset)
 		return n;
 	state = page_check(p, number);
 	/* Recovery leaves no hole, and a new page stays in the cache. */
-	if (state == PAGE_VALID ||
-	    (state == PAGE_UNWRITTEN && env->is_recovering))
+	if (state == PAGE_VALID)
 		return n;
 	path_of(fd, path);
+	if (state == PAGE_UNWRITTEN && env->is_recovering) {
+		buf_add(&holes, &number, sizeof(number));
+		buf_add(&holes, path, strlen(path) + 1);
+		return n;
+	}
 	page_check_report(path, number);
 	env_panic(env);
 	errno = EIO;
 	return -1;
+}
+
+static bool
+is_unwritten(const char *path, uint64_t number)
+{
+	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+	char page[ENV_PAGE_BYTES];
+	const bool is = fd >= 0 &&
+			pread(fd, page, sizeof(page),
+			    (off_t)(number * ENV_PAGE_BYTES)) == sizeof(page) &&
+			page_check(page, number) == PAGE_UNWRITTEN;
+
+	if (fd >= 0)
+		close(fd);
+	return is;
+}
+
+/* Recovery ends with a checkpoint, so what it has filled is in the files. */
+bool
+env_io_has_left_hole(void)
+{
+	bool has = buf_failed(&holes);
+	const char *path;
+	uint64_t number;
+	size_t at;
+
+	for (at = 0; !has && at < holes.n;
+	     at += sizeof(number) + strlen(path) + 1) {
+		memcpy(&number, holes.p + at, sizeof(number));
+		path = holes.p + at + sizeof(number);
+		has = is_unwritten(path, number);
+	}
+	buf_fini(&holes);
+	holes = (struct buf){0};
+	return has;
 }
 
 static ssize_t

@@ -46,6 +46,12 @@ void env_io_pace(unsigned int pages);
 /* How many pages the calling thread has read from the disk so far. */
 uint64_t env_io_own_pages(void);
 
+/*
+ * After a recovery: whether it has read a page of zeros, and not filled it.
+ * That page is then in the cache unchecked, and the library may loop on it.
+ */
+bool env_io_has_left_hole(void);
+
 /* How often the library has opened a file in this process; it wraps. */
 unsigned int env_io_opens(void);
 

@@ -27,7 +27,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 import groups
 from erasing import erase
 from events import ADMIN, await_accounts, path, set_metadata
-from node import BUILD, Node, noise, wait_until
+from node import BUILD, Answer, Node, noise, wait_until
 from residue import FRAME, queue_records, unpack
 from shipping import SECONDS, crash, ctl, succeeded, write
 
@@ -47,9 +47,13 @@ def new_node(folder: pathlib.Path) -> Node:
 
 
 def read_lines(node: Node, stream: str) -> list[Line] | int | str:
-    try:
+    def read_unless_behind() -> Answer | None:
         answer = node.request("GET", path(stream, 0, "forward", 4096),
                               headers={"Accept": "application/x-ndjson", **ADMIN})
+        return None if b"indexes are being built" in answer.body and answer.status == 503 else answer
+
+    try:
+        answer = wait_until(read_unless_behind, SECONDS, "the indexes are built")
     except (OSError, http.client.HTTPException):
         return ERROR
     if answer.status != 200:

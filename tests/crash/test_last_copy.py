@@ -119,7 +119,7 @@ def test_tables_that_are_older_than_the_segments_are_not_served(node: Node, chan
     assert segments(node) == newer
 
 
-@pytest.mark.parametrize("tables", ["*.db", "streams.db", "positions.db"])
+@pytest.mark.parametrize("tables", ["*.db", "streams.db", "positions.db", "open_segment.db"])
 def test_tables_from_before_the_last_checkpoint_are_not_served(node: Node, tables: str) -> None:
     snapshot = take_snapshot(node)
     write(node, "paid", 1)

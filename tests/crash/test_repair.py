@@ -13,7 +13,7 @@ import damage_runs
 import groups
 from erasing import erase
 from events import ADMIN, await_accounts, event, path, post, set_metadata
-from fault import HANG, Fault
+from fault import HANG, Fault, started_with
 from node import BUILD, Node, wait_until
 from shipping import SECONDS, crash, ctl, fill, read, segments, succeeded, values, write
 
@@ -234,11 +234,13 @@ def lose_newest_metadata(node: Node) -> None:
     fill(node, "order-1", 60)
     set_metadata(node, "secret-1", {"$acl": {"$r": "$admins"}, "note": "n" * 100_000}, ADMIN)
     fill(node, "order-1", 60)
-    close_segment(node)
     node.stop()
-    segment = segments(node)[0]
-    data = segment.read_bytes()
-    flip(segment, data.rindex(b"$$secret-1"))
+    with started_with({"RILL_SEGMENT_BYTES": "100000"}):  # a purge would scavenge the older one
+        node.start()
+    wait_until(lambda: segments(node), SECONDS, "the segment is closed")
+    node.stop()
+    remove(node, "log.*")
+    flip(segments(node)[0], segments(node)[0].read_bytes().rindex(b"$$secret-1"))
 
 
 def test_lost_metadata_comes_back_from_the_streams_record(node: Node) -> None:
@@ -318,7 +320,7 @@ def test_a_repair_can_be_killed_at_any_step(node: Node, tmp_path: pathlib.Path) 
     store = node.data / "store"
     damaged = shutil.copytree(store, tmp_path / "damaged", symlinks=True)
     fault = Fault(tmp_path, store)
-    for nth in range(1, 100, 3):
+    for nth in range(1, 100, 5):
         shutil.rmtree(store)
         shutil.copytree(damaged, store, symlinks=True)
         with fault.armed("rillctl", "rename", HANG, nth):

@@ -9,8 +9,10 @@
 #include "store/bdb/recovery/rollback.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/event_log.h"
+#include "store/bdb/segments/open_segment.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/segments.h"
 #include "store/bdb/tables/streams.h"
 
 /* A txn_body_f. */
@@ -61,6 +63,51 @@ find_old_table(struct txn *tx, void *arg)
 	return *file != NULL ? ERR_OK : e;
 }
 
+/* Its rows count the packed events before them, but not those of the tail. */
+static enum err
+count_open_events(struct txn *tx, uint64_t from, uint64_t *events)
+{
+	struct open_row first, row;
+	enum err e;
+
+	*events = 0;
+	if ((e = tbl_open_segment_find(tx, from, &first, NULL)) != ERR_OK ||
+	    (e = tbl_open_segment_last(tx, &row)) != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	*events = row.events_before - first.events_before;
+	for (from = row.tail_bytes > 0 ? row.tail_first : row.first;
+	     (e = tbl_open_segment_find(tx, from, &row, NULL)) == ERR_OK;
+	     from = row.last + 1)
+		*events += row.events;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * A txn_body_f.  ERR_BEHIND: the segments end early and have too few events.
+ * Positions may be skipped, and removed events are counted until a rewrite.
+ */
+static enum err
+check_events_stored(struct txn *tx, void *unused)
+{
+	struct segment s = {0};
+	uint64_t end, taken, open, stored = 0;
+	struct counters c;
+	enum err e;
+
+	(void)unused;
+	if ((e = tbl_counters_get(tx, &c)) != ERR_OK ||
+	    (e = block_reader_end(tx, &end)) != ERR_OK || end >= c.position ||
+	    (e = count_taken(tx, &taken)) != ERR_OK)
+		return e;
+	for (end = 0; (e = tbl_segments_find(tx, end, &s)) == ERR_OK;
+	     end = s.end)
+		stored += s.events;
+	if (e != ERR_NO_EVENT ||
+	    (e = count_open_events(tx, end, &open)) != ERR_OK)
+		return e;
+	return stored + open + c.removed < taken ? ERR_BEHIND : ERR_OK;
+}
+
 enum err
 rollback_check(struct env *env, char *why, size_t size)
 {
@@ -80,6 +127,12 @@ rollback_check(struct env *env, char *why, size_t size)
 		snprintf(why, size,
 		    "%s/%s is older than the store: it lacks the last event",
 		    env_dir(env), file);
+	else if (txn_run_once(env, TXN_READ, check_events_stored, NULL) ==
+		 ERR_BEHIND)
+		snprintf(why, size,
+		    "%s/" DATA_OPEN_SEGMENT
+		    " is older than the store: it lacks the last events",
+		    env_dir(env));
 	else
 		return ERR_OK;
 	return ERR_CORRUPT;

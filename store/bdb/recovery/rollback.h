@@ -3,7 +3,8 @@
  *
  * Recovery replays only what follows the last checkpoint, so it accepts a table
  * from before that.  The flush mark shows it for all tables together, and the
- * last event for those by which a stream is read.
+ * last event for those by which a stream is read, and a count of events for the
+ * open segment.
  */
 #ifndef STORE_BDB_RECOVERY_ROLLBACK_H
 #define STORE_BDB_RECOVERY_ROLLBACK_H

@@ -280,7 +280,7 @@ protection_repeat_erasures(struct rebuild *rb)
 	    repair_source_trusts(rb->sources, TABLE_SEGMENTS))
 		return ERR_OK;
 	if ((e = rebuild_write(rb, read_next_record, &all)) == ERR_OK &&
-	    rb->erased < all.announced)
+	    (rb->erased < all.announced || rb->excess_streams.n > 0))
 		e = repeat_erasures(rb, &all);
 	buf_fini(&all.walks);
 	return e;
