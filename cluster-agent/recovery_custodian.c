@@ -568,10 +568,10 @@ custodian_run(const struct conf *conf)
 			advise(conf);
 		else if (e == ERR_IO || e == ERR_CORRUPT)
 			log_error("agent",
-			    "cannot start: see the error above; if a file of "
-			    "the "
-			    "store is damaged, stop the node and run `rillctl "
-			    "repair --data %s`",
+			    "cannot start: %s; if a file of the store is "
+			    "damaged, stop the node and run `rillctl repair "
+			    "--data %s`",
+			    e == ERR_IO ? "see the error above" : err_text(e),
 			    conf->data);
 		else
 			log_error("agent", "cannot start: %s", err_text(e));

@@ -382,8 +382,7 @@ restore_folder(const struct ctl_args *args, const char *data)
 		if (v.faults > 0)
 			ctl_text_fail(0,
 			    "the restored store is damaged: run `rillctl "
-			    "repair "
-			    "--data %s`",
+			    "repair --data %s`",
 			    data);
 	} else {
 		status = ctl_text_fail(ctl_backup_exit(e), "%s", r.why);

@@ -87,7 +87,7 @@ def test_a_lone_node_reports_damage_until_the_file_is_replaced(
     node.start()
     await_damage(node, True)
     assert f"{file.name}: the data at byte" in node.output
-    assert "from a backup" in node.rillctl("status")[1]
+    assert "rillctl repair" in node.rillctl("status")[1]
 
     failures = [got for got, text in zip(read_texts(node), texts) if got != text]
     assert set(failures) == {500} and len(failures) <= BLOCK_EVENTS

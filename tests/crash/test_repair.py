@@ -235,7 +235,7 @@ def lose_newest_metadata(node: Node) -> None:
     set_metadata(node, "secret-1", {"$acl": {"$r": "$admins"}, "note": "n" * 100_000}, ADMIN)
     fill(node, "order-1", 60)
     node.stop()
-    with started_with({"RILL_SEGMENT_BYTES": "100000"}):  # a purge would scavenge the older one
+    with started_with({"RILL_SEGMENT_BYTES": "80000"}):  # a purge would scavenge the older one
         node.start()
     wait_until(lambda: segments(node), SECONDS, "the segment is closed")
     node.stop()

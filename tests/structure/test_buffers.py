@@ -83,6 +83,13 @@ TOLD_OTHERWISE = {
     ("store/bdb/tables/tbl.c", "roll_back_to_snapshot", "old"): "isolation_find()",
     ("store/process/ipc/agent_link.c", "agent_link_propose", "reply"): "read_outcome()",
     ("store/maintenance/backup/backup.c", "look_at_cluster", "packed"): "tbl_cluster_get()",
+    ("store/maintenance/repair/losses.c", "write_stand_ins", "records"): "encode_stand_in()",
+    ("store/maintenance/repair/losses.c", "write_stand_ins", "packed"): "block_pack()",
+    ("store/maintenance/repair/install.c", "read_decision", "text"): "files_load()",
+    ("store/bdb/salvage/block_salvage.c", "read_offloaded_block", "packed"): "segment_parts_read_block()",
+    ("store/bdb/salvage/block_salvage.c", "block_salvage_open_segment", "records"): "take_open_row()",
+    ("store/bdb/salvage/block_salvage.c", "block_salvage_log", "file"): "load_pages()",
+    ("store/bdb/salvage/block_salvage.c", "scan_whole_file", "bytes"): "load_pages()",
 }
 
 

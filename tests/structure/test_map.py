@@ -63,4 +63,4 @@ def test_the_words_of_the_glossary_are_still_in_the_code():
     paths = source.files(".c", ".h", folders=source.PROGRAM_FOLDERS)
     text = re.sub(r"[\W_]+", " ", " ".join(map(source.text, paths))).lower()
     assert len(words) > 20
-    assert [word for word in words if f" {word} " not in text] == []
+    assert [word for word in words if f" {word.replace('-', ' ')} " not in text] == []

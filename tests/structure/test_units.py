@@ -13,6 +13,7 @@ SMALL_LINES = 150  # of a .c file that is not worth a module with one user
 APART = {
     "store/maintenance/backup/divergence": "it compares histories, and copies nothing",
     "store/maintenance/import/overlap": "it compares one event, and knows nothing of batches",
+    "store/maintenance/repair/report": "every step adds to it, by repair.h",
     "store/maintenance/scavenge_walk": "an iterator, which knows nothing of removing",
     "cluster-agent/membership/node_status": "it decides nothing, unlike the coordinator",
     "cluster-agent/membership/progress": "about the other members, not this node's state",

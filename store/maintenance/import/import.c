@@ -561,17 +561,16 @@ report_rest(struct import *im, const struct emptied *em)
 		buf_printf(&why,
 		    "The export is of a damaged store, and lacks %" PRIu64
 		    " events%s: see its lines with \"lost\":true.  `rillctl "
-		    "repair --from BACKUP` may bring them back to that store. "
+		    "repair BACKUP` may bring them back to that store. "
 		    " ",
 		    im->counts.lost,
 		    im->appends ? "" : ", whose numbers now have stand-ins");
 	if (em->kept > 0)
 		buf_printf(&why,
 		    "%" PRIu64
-		    " streams, such as %s, have events here and none "
-		    "in the export, where their numbers are higher.  They stay "
-		    "as they are: delete them and import again, or remove "
-		    "their "
+		    " streams, such as %s, have events here and none in the "
+		    "export, where their numbers are higher.  They stay as "
+		    "they are: delete them and import again, or remove their "
 		    "lines with \"nextNumber\".  ",
 		    em->kept, log_quote(quoted, em->first_kept));
 	buf_add_str(&why, "All else was imported.");

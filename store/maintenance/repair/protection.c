@@ -361,10 +361,8 @@ replace_metadata(struct rebuild *rb, struct target *meta)
 		    (struct settings){.acl = slice_str(admins_only)};
 		repair_report_add(report->losses,
 		    "Lost: the metadata of %.*s. Only $admins can use the "
-		    "stream "
-		    "until you write it again, and see all that it has, even "
-		    "if "
-		    "it was deleted.",
+		    "stream until you write it again, and see all that it has, "
+		    "even if it was deleted.",
 		    (int)name.n, name.p);
 	} else {
 		return e;
@@ -389,8 +387,7 @@ close_headless(struct rebuild *rb, struct target *t)
 	else if (name_is_account(t->name))
 		repair_report_add(losses,
 		    "Lost: the account in %.*s. Nobody can sign in with it "
-		    "until "
-		    "you run `rillctl user %s`.",
+		    "until you run `rillctl user %s`.",
 		    n, t->name.p,
 		    slice_is(t->name, ADMIN_STREAM) ? "passwd " ACCOUNT_ADMIN
 						    : "add");

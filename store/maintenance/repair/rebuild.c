@@ -351,8 +351,7 @@ report_unknown_losses(const struct rebuild *rb)
 		repair_report_add(report->losses,
 		    "A stream whose last events were among those ends earlier, "
 		    "and its numbers will recur. Whether they deleted or "
-		    "erased "
-		    "anything, or changed an access list, an account or "
+		    "erased anything, or changed an access list, an account or "
 		    "$settings, cannot be known: check those before clients "
 		    "connect.");
 	if (!rb->has_all_streams)

@@ -17,6 +17,7 @@
 #include "store/maintenance/convert/convert.h"
 #include "store/maintenance/repair/install.h"
 #include "store/maintenance/repair/rebuild.h"
+#include "store/maintenance/repair/repair.h"
 #include "store/maintenance/verify.h"
 #include "store/process/custody.h"
 
