@@ -10,6 +10,7 @@
 #include "lib/log.h"
 #include "lib/thread_loop.h"
 #include "store/bdb/env.h"
+#include "store/bdb/env_copy.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/purge/old_files.h"
 #include "store/bdb/tables/counters.h"
@@ -59,7 +60,8 @@ reopen_alone(const struct store_renewal *r)
 
 	role_note_reopening(role, true);
 	custody_dismiss(r->custody);
-	if ((e = await_workers(r->custody)) == ERR_OK)
+	if ((e = await_workers(r->custody)) == ERR_OK &&
+	    (e = env_copy_keep_id(r->env)) == ERR_OK)
 		e = env_reopen(r->env, &o);
 	if (e == ERR_RECOVERY || custody_admit(r->custody) != ERR_OK) {
 		log_error("purge", "the store could not be opened again, and "

@@ -8,6 +8,7 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -24,6 +25,7 @@
 #include "store/events/comparison.h"
 #include "store/events/page.h"
 #include "store/events/secondary_index.h"
+#include "store/maintenance/export/event_line.h"
 #include "store/maintenance/export/table_rows.h"
 #include "store/process/ipc/control.h"
 #include "store/process/store.h"
@@ -129,6 +131,59 @@ list_lost(const struct output *o)
 	    o->rows != NULL ? "" : "; their lines have \"lost\":true");
 }
 
+/* In an earlier export, as far as it can be read. */
+static uint64_t
+count_stand_ins(FILE *file)
+{
+	struct event_line_fault fault;
+	struct event_line l = {0};
+	struct buf memory = {0};
+	uint64_t count = 0;
+	char *line = NULL;
+	size_t size = 0;
+	ssize_t n;
+
+	while ((n = getline(&line, &size, file)) > 0)
+		count += strstr(line, "\"lost\":true") != NULL &&
+			 event_line_parse(
+			     &l, slice(line, (size_t)n - 1), &memory, &fault) &&
+			 l.is_lost;
+	buf_fini(&memory);
+	free(line);
+	return count;
+}
+
+/* Finish it, but give the file that it replaces another name if that has more.
+ */
+static int
+finish_keeping_fuller(struct output *o)
+{
+	const char *name = o->file.name;
+	FILE *earlier = o->x.stand_ins > 0 && o->file.draft != NULL
+			    ? fopen(name, "re")
+			    : NULL;
+	const uint64_t had = earlier != NULL ? count_stand_ins(earlier) : 0;
+	unsigned int i = 0;
+	char *kept = NULL;
+	int error = 0;
+
+	if (earlier != NULL && had < o->x.stand_ins && ftello(earlier) > 0) {
+		do {
+			free(kept);
+			kept = xasprintf("%s.kept-%u", name, ++i);
+		} while (access(kept, F_OK) == 0);
+		if ((error = rename(name, kept) == 0 ? 0 : errno) == 0)
+			ctl_text_fail(0,
+			    "the earlier export may have events that are lost "
+			    "since, and is kept as %s",
+			    kept);
+	}
+	if (earlier != NULL)
+		fclose(earlier);
+	free(kept);
+	return error != 0 ? error : ctl_output_finish(&o->file);
+}
+
 /* An earlier export may have the last copy of what this one lacks. */
 static int
 finish_incomplete(struct output *o)
@@ -143,7 +198,7 @@ finish_incomplete(struct output *o)
 		    o->x.lost_groups);
 	if (o->x.lost_blocks > 0)
 		ctl_text_fail(0, "the export lacks some index numbers");
-	if ((o->error = ctl_output_finish(&o->file)) != 0)
+	if ((o->error = finish_keeping_fuller(o)) != 0)
 		return fail_file(o, o->error);
 	if (is_beside)
 		ctl_text_fail(0, "%s stays as it was, and the new export is %s",
@@ -161,7 +216,7 @@ report_export(struct output *o, enum err e)
 	    o->x.lost_events + o->x.lost_groups + o->x.lost_blocks > 0)
 		return finish_incomplete(o);
 	if (e == ERR_OK)
-		o->error = ctl_output_finish(&o->file);
+		o->error = finish_keeping_fuller(o);
 	if (o->error != 0)
 		return fail_file(o, o->error);
 	if (e == ERR_OK)

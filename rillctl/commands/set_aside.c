@@ -26,6 +26,7 @@
 #include "rillctl/terminal/table.h"
 #include "rillctl/terminal/text.h"
 #include "store/bdb/segments/segment_file.h"
+#include "store/maintenance/repair/install.h"
 #include "store/process/move_state.h"
 
 #define MAX_REASON_BYTES 1000
@@ -234,7 +235,9 @@ static int
 show_store(const struct ctl_args *args, const char *name, const char *folder)
 {
 	struct ctl_store_diff d = {.conf = args->conf, .dir = folder};
-	const bool has_store = holds_store(folder);
+	const bool is_damaged =
+	    args->export == NULL && files_have(folder, REPAIR_REPORT_FILE);
+	const bool has_store = !is_damaged && holds_store(folder);
 	json_t *report = json_pack("{s:o*, s:o*, s:o*, s:b, s:o*}", "name",
 	    json_string(name), "folder", json_string(folder), "reason",
 	    read_reason(folder), "hasStore", has_store, "segments",
@@ -245,7 +248,10 @@ show_store(const struct ctl_args *args, const char *name, const char *folder)
 		print_member(report, "name");
 		print_member(report, "folder");
 		print_member(report, "reason");
-		if (!has_store)
+		if (is_damaged)
+			puts("its file " REPAIR_REPORT_FILE
+			     " says what was lost");
+		else if (!has_store)
 			print_contents(json_object_get(report, "segments"));
 		fflush(stdout);
 	}

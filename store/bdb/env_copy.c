@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +16,8 @@
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/page_check.h"
+#include "store/bdb/purge/table_rewrite.h"
+#include "store/bdb/tables/tbl.h"
 
 /*
  * The pages come from the file, since only there do they have a checksum.  Not
@@ -72,6 +75,30 @@ env_copy_id(struct env *env, char id[ENV_ID_SIZE])
 	for (i = 0; r == 0 && i < sizeof(bytes); i++)
 		snprintf(id + 2 * i, 3, "%02x", bytes[i]);
 	return env_err(r);
+}
+
+static enum err
+put_id_if_needed(struct txn *tx, void *conversion)
+{
+	struct conversion stored;
+	struct tbl_value none = {0};
+	enum err e =
+	    tbl_get(tx, TABLE_PROJECTION_STREAMS, TABLE_REWRITE_MARK, &none);
+
+	if (e == ERR_OK && (e = conversion_get(tx, &stored)) == ERR_NO_EVENT)
+		e = conversion_put(tx, conversion);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+env_copy_keep_id(struct env *env)
+{
+	struct conversion done = {.step = UCHAR_MAX};
+	const enum err e = env_copy_id(env, done.id);
+
+	return e == ERR_OK
+		   ? txn_run_once(env, TXN_WRITE_LOCAL, put_id_if_needed, &done)
+		   : e;
 }
 
 /* The library lists the files before the first one that is needed. */

@@ -36,6 +36,12 @@ enum err env_copy_pages(struct env *, struct env_pages *);
 #define ENV_ID_SIZE 41 /* hexadecimal, with the NUL */
 enum err env_copy_id(struct env *, char id[ENV_ID_SIZE]);
 
+/*
+ * The identifier comes from the file of TABLE_STREAMS.  If a purge is about to
+ * rewrite that, store it first.  The errors of txn.h.
+ */
+enum err env_copy_keep_id(struct env *);
+
 /* The first log file that recovery would need now. */
 enum err env_copy_first_log(struct env *, uint32_t *file);
 

@@ -58,7 +58,7 @@ struct buf;
 /* Its data and metadata are gone: see store/write/erasure.h. */
 #define EVENT_ERASED 64u
 
-/* It stands in for events that a repair has given up. */
+/* It stands in for events that a repair or an export has given up. */
 #define EVENT_LOST 128u
 
 struct event {

@@ -83,6 +83,7 @@ TOLD_OTHERWISE = {
     ("store/bdb/tables/tbl.c", "roll_back_to_snapshot", "old"): "isolation_find()",
     ("store/process/ipc/agent_link.c", "agent_link_propose", "reply"): "read_outcome()",
     ("store/maintenance/backup/backup.c", "look_at_cluster", "packed"): "tbl_cluster_get()",
+    ("rillctl/commands/export.c", "count_stand_ins", "memory"): "a line that is not counted keeps the file",
     ("store/maintenance/repair/losses.c", "write_stand_ins", "records"): "encode_stand_in()",
     ("store/maintenance/repair/losses.c", "write_stand_ins", "packed"): "block_pack()",
     ("store/maintenance/repair/install.c", "read_decision", "text"): "files_load()",

@@ -7,7 +7,7 @@
  *   id 40 | step 1 | rows 8 | events 8 | records 8
  *
  * The row stays when all steps are done, since the store goes by that id.  It
- * is not replicated.
+ * is not replicated.  env_copy_keep_id() writes one too.
  */
 #ifndef STORE_BDB_LAYOUT2_CONVERSION_H
 #define STORE_BDB_LAYOUT2_CONVERSION_H

@@ -10,14 +10,13 @@
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
 
-#define KEY_MOST (VARINT_MOST + sizeof(struct guid))
-
 #define FORGOTTEN_AT_ONCE 128
 
 _Static_assert(EVENT_IDS_IN_ROW == POSITIONS_PER_ROW, "a slot has one id");
 
-static struct slice
-make_key(unsigned char raw[KEY_MOST], uint64_t stream_id, const struct guid *id)
+struct slice
+tbl_event_ids_key(unsigned char raw[EVENT_IDS_KEY_MOST], uint64_t stream_id,
+    const struct guid *id)
 {
 	unsigned char *end = varint_put(raw, stream_id);
 
@@ -59,7 +58,7 @@ find_in_row(const struct positions_row *first, const struct guid *id)
 static enum err
 find_id(struct txn *tx, struct id_row *row, bool *is_in_table)
 {
-	unsigned char key[KEY_MOST], raw[VARINT_MOST];
+	unsigned char key[EVENT_IDS_KEY_MOST], raw[VARINT_MOST];
 	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
 	struct positions_row *first;
 	enum err e = tbl_positions_get(tx, row->stream_id, 0, &first);
@@ -70,8 +69,8 @@ find_id(struct txn *tx, struct id_row *row, bool *is_in_table)
 		return (row->number = find_in_row(first, &row->id)) < 0
 			   ? ERR_NO_EVENT
 			   : ERR_OK;
-	e = tbl_get(
-	    tx, TABLE_EVENT_IDS, make_key(key, row->stream_id, &row->id), &v);
+	e = tbl_get(tx, TABLE_EVENT_IDS,
+	    tbl_event_ids_key(key, row->stream_id, &row->id), &v);
 	return e == ERR_OK ? read_number(slice(raw, v.n), &row->number) : e;
 }
 
@@ -100,9 +99,10 @@ static enum err
 insert_in_table(
     struct txn *tx, uint64_t stream_id, const struct guid *id, int64_t number)
 {
-	unsigned char key[KEY_MOST], value[VARINT_MOST];
+	unsigned char key[EVENT_IDS_KEY_MOST], value[VARINT_MOST];
 
-	return tbl_insert(tx, TABLE_EVENT_IDS, make_key(key, stream_id, id),
+	return tbl_insert(tx, TABLE_EVENT_IDS,
+	    tbl_event_ids_key(key, stream_id, id),
 	    tbl_number(value, (uint64_t)number));
 }
 
@@ -157,12 +157,12 @@ enum err
 tbl_event_ids_insert(
     struct txn *tx, uint64_t stream_id, const struct guid *id, int64_t number)
 {
-	unsigned char key[KEY_MOST], value[VARINT_MOST];
+	unsigned char key[EVENT_IDS_KEY_MOST], value[VARINT_MOST];
 	enum err e = place_id(tx, stream_id, id, number);
 
 	if (e == ERR_OK && tx->writes != NULL)
 		write_set_put(tx->writes, TABLE_EVENT_IDS,
-		    make_key(key, stream_id, id),
+		    tbl_event_ids_key(key, stream_id, id),
 		    tbl_number(value, (uint64_t)number));
 	return e;
 }
@@ -170,8 +170,8 @@ tbl_event_ids_insert(
 enum err
 tbl_event_ids_remove(struct txn *tx, uint64_t stream_id, const struct guid *id)
 {
-	unsigned char raw[KEY_MOST];
-	const struct slice key = make_key(raw, stream_id, id);
+	unsigned char raw[EVENT_IDS_KEY_MOST];
+	const struct slice key = tbl_event_ids_key(raw, stream_id, id);
 	struct positions_row *first;
 	enum err e = tbl_positions_get(tx, stream_id, 0, &first);
 	int64_t number;
@@ -245,9 +245,9 @@ static enum err
 list_ids(struct txn *tx, struct id_list *list)
 {
 	static const struct guid least;
-	unsigned char key[KEY_MOST];
+	unsigned char key[EVENT_IDS_KEY_MOST];
 	const struct tbl_scan scan = {.table = TABLE_EVENT_IDS,
-	    .from = make_key(key, list->stream_id,
+	    .from = tbl_event_ids_key(key, list->stream_id,
 		list->after != NULL ? list->after : &least),
 	    .is_exclusive = list->after != NULL,
 	    .each = list_table_row,

@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "lib/guid.h"
+#include "lib/varint.h"
 #include "store/bdb/txn.h"
 
 /* A stream is short while its numbers are below this. */
@@ -55,6 +56,11 @@ enum err tbl_event_ids_read(
 
 /* For events.c, before it gives a stream a number beyond its first row. */
 enum err tbl_event_ids_move_to_table(struct txn *, uint64_t stream_id);
+
+/* The key of a row in the table, which points into raw. */
+#define EVENT_IDS_KEY_MOST (VARINT_MOST + sizeof(struct guid))
+struct slice tbl_event_ids_key(unsigned char raw[EVENT_IDS_KEY_MOST],
+    uint64_t stream_id, const struct guid *);
 
 /* Decode the row of a write set; a deletion has no value.  ERR_CORRUPT. */
 enum err tbl_event_ids_decode(

@@ -680,8 +680,9 @@ copy_since(struct work *w)
 		snprintf(w->reason, sizeof(w->reason), OTHER_FILES);
 	else if (strcmp(w->old.id, w->next.id) != 0)
 		return FAIL(w, ERR_WRONG_VERSION,
-		    "%s is the backup of another store: choose another folder, "
-		    "or replace it with --full.",
+		    "%s is the backup of another store, or from before a "
+		    "repair: choose another folder. --full would replace it, "
+		    "and lose any events that only it has.",
 		    w->b->dir);
 	else if (manifest_is_layout_2(&w->old))
 		snprintf(w->reason, sizeof(w->reason),

@@ -125,7 +125,7 @@ print_event(struct buf *b, const struct event *ev, bool is_lost)
 		buf_add_str(b, ",\"ignored\":true");
 	if ((ev->flags & EVENT_ERASED) != 0)
 		buf_add_str(b, ",\"erased\":true");
-	if (is_lost)
+	if (is_lost || (ev->flags & EVENT_LOST) != 0)
 		buf_add_str(b, ",\"lost\":true");
 	print_bytes(b, "metadata", ev->metadata);
 	print_bytes(b, "data", ev->data);
@@ -481,6 +481,8 @@ complete_line(struct reading *r, struct event_line_fault *f)
 		return REFUSE(f,
 		    "an erased event must be in an ordinary stream, with no "
 		    "data and the metadata " ERASURE_METADATA);
+	if (r->line->is_lost)
+		ev->flags |= EVENT_LOST;
 	if ((r->seen & SEEN_DATA_FLAG) == 0)
 		set_flag(r, &ev->data, EVENT_DATA_IS_JSON);
 	if ((r->seen & SEEN_METADATA_FLAG) == 0)

@@ -99,6 +99,7 @@ add_event(struct work *w, const struct entry *entry, bool is_lost)
 	event_line_print(&w->lines, &l);
 	w->x->events++;
 	w->x->position = entry->event.position + 1;
+	w->x->stand_ins += is_lost || (entry->event.flags & EVENT_LOST) != 0;
 	w->x->lost_events += is_lost;
 	if (is_lost)
 		w->x->on_lost(w->x->arg, entry);
@@ -534,7 +535,7 @@ export_run(struct store *st, struct export *x)
 	    .x = x, .store = st, .page = page_new(), .want = EVENTS_AT_ONCE};
 	enum err e;
 
-	x->events = x->position = 0;
+	x->events = x->position = x->stand_ins = 0;
 	x->lost_events = x->lost_groups = x->lost_blocks = 0;
 	if ((e = transaction_read_end(st, &x->end)) == ERR_OK)
 		e = x->stream.n > 0 ? export_stream(&w) : export_all(&w);

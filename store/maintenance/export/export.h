@@ -58,6 +58,8 @@ struct export
 	uint64_t events;   /* events written */
 	uint64_t position; /* of the next one to look at */
 	uint64_t end;      /* events from this position on are left out */
+	uint64_t
+	    stand_ins; /* among the events, also those that the store has */
 
 	/* What damage has cost; the export is complete if all are 0. */
 	uint64_t lost_events, lost_groups;

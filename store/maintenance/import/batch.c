@@ -29,6 +29,7 @@
 #include "store/maintenance/import/import.h"
 #include "store/maintenance/import/overlap.h"
 #include "store/maintenance/import/positions.h"
+#include "store/maintenance/import/surplus.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
 #include "store/process/wakeup.h"
@@ -82,6 +83,7 @@ struct import_batch {
 	bool is_hit[TARGET_CACHE_SLOTS];
 	bool leaves_out; /* what contradicts the store */
 	bool is_export, appends;
+	struct surplus *surplus; /* NULL: the lines are not an export's */
 	bool preserves;
 	bool defers_correlation;
 	size_t max_loaded_bytes; /* 0: it is not written in bulk */
@@ -198,8 +200,9 @@ import_batch_load(struct import_batch *b, size_t bytes, bool defers_correlation)
 }
 
 void
-import_batch_of_export(struct import_batch *b, bool appends)
+import_batch_of_export(struct import_batch *b, bool appends, struct surplus *s)
 {
+	b->surplus = s;
 	b->is_export = true;
 	b->appends = appends;
 }
@@ -662,6 +665,10 @@ place_item(struct import_batch *b, struct item *it)
 		return place_last(b, it);
 	if (it->is_next)
 		return place_next(b, it);
+	if (b->surplus != NULL && it->position != NO_POSITION &&
+	    (e = surplus_note(b->surplus, &b->rows, b->target, it->number)) !=
+		ERR_OK)
+		return e;
 	if (b->preserves && !is_tomb && !it->is_lost &&
 	    r->last != EVENT_NUMBER_NONE && first_events_are_in(it->stream))
 		return place_last(b, it);

@@ -61,7 +61,8 @@ void import_batch_load(
 
 /*
  * The lines are those of an export.  Its erasures are repeated here, and damage
- * is counted.  A line for a stream of emptied.h is left to the caller.
+ * is counted.  A line for a stream of emptied.h is left to the caller, who
+ * also counts the surplus in the end.
  *
  * With appends, each event gets the next number of its stream, unless that
  * knows its id.
@@ -69,7 +70,9 @@ void import_batch_load(
  * other store's numbers and accounts.  A line that could hide this store's
  * events, or replace its metadata, counts as contradicting it.
  */
-void import_batch_of_export(struct import_batch *, bool appends);
+struct surplus;
+void import_batch_of_export(
+    struct import_batch *, bool appends, struct surplus *);
 
 /* Of lines. */
 size_t import_batch_count(const struct import_batch *);

@@ -22,6 +22,7 @@
 #include "store/maintenance/import/first_events.h"
 #include "store/maintenance/import/import.h"
 #include "store/maintenance/import/positions.h"
+#include "store/maintenance/import/surplus.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
@@ -111,6 +112,7 @@ import_write(struct store *st, struct import_batch *b,
 	counts->left_out += now.left_out;
 	counts->displaced += now.displaced;
 	counts->lost += now.lost;
+	counts->spared += now.spared;
 	counts->damaged += now.damaged;
 	counts->erased += now.erased;
 	counts->postponed += now.postponed;
@@ -179,6 +181,7 @@ struct input {
 	struct numbering_block block;
 	struct import_move move;
 	struct emptied emptied;
+	struct surplus surplus;
 };
 
 static enum err
@@ -493,7 +496,7 @@ copy_batches(struct input *in)
 
 	do {
 		b = import_batch_new(false);
-		import_batch_of_export(b, im->appends);
+		import_batch_of_export(b, im->appends, &in->surplus);
 		postponed = im->counts.postponed;
 		listed = in->emptied.streams.n;
 		e = fill_batch(b, in);
@@ -544,6 +547,36 @@ empty_streams(struct import *im, struct emptied *em)
 	return e == ERR_OK ? e : fail_writing(im->store, e, im->why);
 }
 
+/* Of events that are served here, while the other store may have removed them.
+ */
+static enum err
+warn_of_surplus(struct import *im, struct surplus *s)
+{
+	char quoted[LOG_QUOTE_SIZE], text[IMPORT_WHY_SIZE];
+	const enum err e = surplus_count(s, im->store);
+
+	if (e != ERR_OK)
+		return fail_writing(im->store, e, im->why);
+	if (s->streams > 0 && im->on_warning != NULL) {
+		snprintf(text, sizeof(text),
+		    "%" PRIu64
+		    " stream(s), such as %s, begin earlier here than in the "
+		    "export.  If the other store has deleted or erased those "
+		    "events, hide them here with $tb, and run `rillctl purge`.",
+		    s->streams, log_quote(quoted, s->first));
+		im->on_warning(text);
+	}
+	if (im->counts.spared > 0 && im->on_warning != NULL) {
+		snprintf(text, sizeof(text),
+		    "%" PRIu64
+		    " event(s) that the other store has lost are still here.  "
+		    "Whether it had erased any of them cannot be known.",
+		    im->counts.spared);
+		im->on_warning(text);
+	}
+	return ERR_OK;
+}
+
 /* All that could be written is.  ERR_INVALID: that is not all. */
 static enum err
 report_rest(struct import *im, const struct emptied *em)
@@ -554,15 +587,15 @@ report_rest(struct import *im, const struct emptied *em)
 	if (im->counts.damaged > 0)
 		buf_printf(&why,
 		    "%" PRIu64 " skipped events are damaged or lost here, so "
-		    "keep this export.  Stop the node, and run `rillctl "
-		    "repair`.  ",
+		    "keep this export.  To get them back, import it into an "
+		    "empty store, and then an export of this store over it; or "
+		    "else stop the node, and run `rillctl repair`.  ",
 		    im->counts.damaged);
 	if (im->counts.lost > 0)
 		buf_printf(&why,
 		    "The export is of a damaged store, and lacks %" PRIu64
 		    " events%s: see its lines with \"lost\":true.  `rillctl "
-		    "repair BACKUP` may bring them back to that store. "
-		    " ",
+		    "repair BACKUP` may bring them back to that store.  ",
 		    im->counts.lost,
 		    im->appends ? "" : ", whose numbers now have stand-ins");
 	if (em->kept > 0)
@@ -598,12 +631,14 @@ import_run(struct import *im)
 		e = fail_reading(im, ERR_INVALID,
 		    "its last line, a consumer group, is incomplete");
 	if (e == ERR_OK && !im->appends &&
-	    (e = empty_streams(im, &in.emptied)) == ERR_OK)
-		e = make_groups(im);
+	    (e = empty_streams(im, &in.emptied)) == ERR_OK &&
+	    (e = make_groups(im)) == ERR_OK)
+		e = warn_of_surplus(im, &in.surplus);
 	if (e == ERR_OK &&
 	    im->counts.lost + im->counts.damaged + in.emptied.kept > 0)
 		e = report_rest(im, &in.emptied);
 	buf_fini(&in.emptied.streams);
+	surplus_fini(&in.surplus);
 	buf_fini(&im->groups);
 	buf_fini(&im->group);
 	buf_fini(&in.bytes);

@@ -45,6 +45,7 @@ struct import_counts {
 	uint64_t displaced; /* applications' events that lost their position */
 	uint64_t left_out;  /* see import_batch_of_export() */
 	uint64_t lost;      /* stand-ins for events that the store lacks too */
+	uint64_t spared;    /* stand-ins for events that the store has */
 	uint64_t damaged;   /* skipped lines whose event cannot be read here */
 	uint64_t erased;    /* events of the store, as the lines were */
 	uint64_t removed;   /* events of the streams of emptied.h */
@@ -65,7 +66,7 @@ struct import {
 	size_t max_event_bytes; /* data and metadata of an event */
 	bool appends;           /* see import_batch_of_export() */
 	import_progress_f *on_progress;
-	void (*on_warning)(const char *sentence); /* before any write */
+	void (*on_warning)(const char *sentence);
 	void *arg;
 
 	/* How far it is. */

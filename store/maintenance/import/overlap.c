@@ -50,9 +50,10 @@ overlap_compare(struct overlap *o, const struct event *ev)
 	if (e != ERR_OK)
 		return e;
 	has_same_id = guid_cmp(&stored.id, &ev->id) == 0;
-	if (slice_is(stored.type, STAND_INS_TYPE) &&
-	    !(has_same_id && slice_eq(stored.type, ev->type)))
+	if ((stored.flags & EVENT_LOST) != 0)
 		o->kind = OVERLAP_DAMAGED;
+	else if ((ev->flags & EVENT_LOST) != 0)
+		o->kind = OVERLAP_OTHER; /* a repair may have kept the id */
 	else if (!has_same_id)
 		o->kind = OVERLAP_OTHER;
 	else if (stored.position == ev->position &&
@@ -89,9 +90,10 @@ overlap_count(struct overlap *o, const struct event *ev, bool is_lost,
 	    o->kind == OVERLAP_SAME || o->kind == OVERLAP_IN_PLACE;
 
 	/* If the store has the event itself, the stand-in is not needed. */
-	if (is_lost)
-		counts->lost +=
-		    o->kind != OVERLAP_OTHER && o->kind != OVERLAP_REMOVED;
+	if (is_lost && o->kind == OVERLAP_OTHER)
+		counts->spared++;
+	else if (is_lost)
+		counts->lost += o->kind != OVERLAP_REMOVED;
 	else if (o->kind == OVERLAP_DAMAGED)
 		counts->damaged++;
 	else if (is_same)

@@ -15,6 +15,7 @@
 #include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/events/block.h"
 #include "store/events/event_record.h"
+#include "store/events/name.h"
 #include "store/maintenance/repair/gather.h"
 
 #define MAX_SEGMENT_BYTES ((uint64_t)64 << 20)
@@ -429,7 +430,13 @@ gather_close_lost(struct gathering *g, const struct repair_source *s)
 /* The ids of some gathered events, which a backup's are compared with. */
 struct history_check {
 	struct buf stamps; /* each a struct stamp, in order */
-	uint64_t matches;
+	uint64_t
+	    shared_end; /* behind the latest event that is known to be shared */
+
+	/* For the backup's later events. */
+	const struct gathering *g;
+	const struct repair_source *own;
+	uint64_t doubted_end; /* behind the latest that nothing confirms */
 };
 
 struct stamp {
@@ -482,7 +489,8 @@ match_stamps(void *arg, const struct salvaged_block *b)
 		    sizeof(stamp), compare_stamps);
 		if (own != NULL && guid_cmp(&own->id, &stamp.id) != 0)
 			return ERR_INVALID;
-		h->matches += own != NULL;
+		if (own != NULL)
+			h->shared_end = MAX(h->shared_end, stamp.position + 1);
 	}
 	return ERR_OK;
 }
@@ -512,13 +520,65 @@ compare_segment(
 		   : e;
 }
 
+static enum err
+confirm_events(void *arg, const struct salvaged_block *b)
+{
+	struct history_check *h = arg;
+	struct slice rest = b->records;
+	struct block_record r;
+	struct event ev;
+	enum err e;
+
+	while (block_next(&rest, &r) && event_decode(&ev, r.event) == ERR_OK) {
+		if (ev.position < h->shared_end ||
+		    !find_missing(h->g,
+			&(struct position_range){ev.position, ev.position + 1}))
+			continue;
+		ev.number = r.number;
+		if ((e = repair_source_confirm(h->own, &r, &ev)) == ERR_OK)
+			h->shared_end = ev.position + 1;
+		else if (e != ERR_NO_EVENT)
+			return e;
+		else if (!name_is_system(r.stream))
+			h->doubted_end = MAX(h->doubted_end, ev.position + 1);
+	}
+	return ERR_OK;
+}
+
+/* The store may have been restored from an earlier backup, and have gone on. */
+static enum err
+confirm_rest(struct collector *c, struct history_check *h)
+{
+	const struct block_salvage confirming = {confirm_events, h};
+	size_t i, n;
+	const struct candidate_file *files = all_candidates(c, &n);
+	enum err e = block_salvage_open_segment(
+	    c->source->tables[TABLE_OPEN_SEGMENT], &confirming);
+
+	for (i = n; e == ERR_OK && i-- > 0;)
+		if (find_missing(
+			c->g, &(struct position_range){
+				  MAX(h->shared_end, files[i].segment.first),
+				  files[i].segment.end}))
+			e = read_file_blocks(
+			    c, c->source->dir, &files[i].segment, &confirming);
+	if (e == ERR_OK && h->doubted_end > h->shared_end)
+		repair_report_add(c->g->repair->report.notes,
+		    "Nothing confirms that %s is of this store from position "
+		    "%" PRIu64 " on. If the store was restored from an earlier "
+			       "backup since, do not use it.",
+		    c->source->name, h->shared_end);
+	return e;
+}
+
 /* Two histories that share an event share all that came before it. */
 enum err
-gather_check_history(struct gathering *g, struct repair_source *s)
+gather_check_history(struct gathering *g, struct repair_source *s,
+    const struct repair_source *own)
 {
-	const struct segment *own = g->segments.items;
+	const struct segment *gathered = g->segments.items;
 	struct collector c = {.g = g, .source = s};
-	struct history_check h = {0};
+	struct history_check h = {.g = g, .own = own};
 	uint64_t end = s->counters.position;
 	size_t i, n;
 	enum err e = rank_files(&c);
@@ -526,9 +586,11 @@ gather_check_history(struct gathering *g, struct repair_source *s)
 
 	for (i = 0; i < n; i++)
 		end = MAX(end, files[i].segment.end);
-	for (i = g->segments.n; e == ERR_OK && h.matches == 0 && i-- > 0;)
-		if (own[i].first < end && own[i].events > 0)
-			e = compare_segment(&c, &own[i], &h);
+	for (i = g->segments.n; e == ERR_OK && h.shared_end == 0 && i-- > 0;)
+		if (gathered[i].first < end && gathered[i].events > 0)
+			e = compare_segment(&c, &gathered[i], &h);
+	if (e == ERR_OK)
+		e = confirm_rest(&c, &h);
 	buf_fini(&h.stamps);
 	if (e == ERR_INVALID)
 		repair_fail(g->repair, e,

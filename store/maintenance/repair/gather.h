@@ -35,8 +35,12 @@ enum err gather_from(struct gathering *, struct repair_source *);
  */
 enum err gather_close_lost(struct gathering *, const struct repair_source *);
 
-/* ERR_INVALID: the latest event that both have differs. */
-enum err gather_check_history(struct gathering *, struct repair_source *);
+/*
+ * ERR_INVALID: the latest event that the store and a backup both have differs,
+ * or the store's tables contradict a later one that would fill a hole.
+ */
+enum err gather_check_history(struct gathering *, struct repair_source *backup,
+    const struct repair_source *own);
 
 /* Add each position_range below the end that is still missing. */
 void gather_list_holes(const struct gathering *, struct buf *holes);

@@ -169,6 +169,12 @@ remove_work(void *arg, const char *name)
 	return in->error == 0;
 }
 
+bool
+repair_install_is_begun(const char *dir)
+{
+	return files_have(dir, DATA_REPAIR_FOLDER "/" DECIDED);
+}
+
 int
 repair_install_finish(const char *dir, char aside[SET_ASIDE_NAME_SIZE])
 {

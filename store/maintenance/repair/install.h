@@ -23,6 +23,8 @@
 /* Decide for the new store, which is verified and closed. */
 int repair_install_begin(const char *dir, const char *report);
 
+bool repair_install_is_begun(const char *dir);
+
 /*
  * Finish an installation that was begun, and remove what any repair has left.
  * aside gets the subfolder's name, or is empty if there was none to finish.

@@ -25,7 +25,8 @@
 #include "store/maintenance/rewind/derived.h"
 #include "store/write/erasure.h"
 
-#define ADMIN_STREAM NAME_OF_ACCOUNTS ACCOUNT_ADMIN
+#define LOGINS_STREAM "$users"
+#define ADMIN_STREAM  NAME_OF_ACCOUNTS ACCOUNT_ADMIN
 
 /* A stream's events from a number on, of which some are to be erased. */
 struct erasure_walk {
@@ -221,7 +222,7 @@ report_if_excess(struct rebuild *rb, void *arg)
 	const enum err e = rebuild_load(rb, w->stream_id, &t);
 
 	rb->is_done = true;
-	if (e == ERR_OK && t.target.record.bytes > w->bytes)
+	if (e == ERR_OK && w->bytes > 0 && t.target.record.bytes > w->bytes)
 		repair_report_add(rb->repair->report.losses,
 		    "Erased events of %.*s may be back: repeat the erasure.",
 		    (int)t.target.name.n, t.name);
@@ -254,13 +255,15 @@ repeat_erasures(struct rebuild *rb, struct erasure_records *all)
 		e = rebuild_write(rb, erase_next_of_stream, &walks[i]);
 	for (i = 0; e == ERR_OK && i < rb->excess_streams.n / sizeof(*excess);
 	     i++)
-		e = erase_excess(rb, &excess[i]);
+		if (excess[i].old_bytes > 0 || rb->erased < all->announced)
+			e = erase_excess(rb, &excess[i]);
 	if (rb->erased > before)
 		repair_report_add(rb->repair->report.notes,
 		    "%" PRIu64 " event(s) were erased again. Their data is in "
 		    "the files until the next `rillctl purge`.",
 		    rb->erased - before);
-	if (!rb->has_all_streams && rb->erased < all->announced)
+	if ((!rb->has_all_streams || rb->stand_ins > 0) &&
+	    rb->erased < all->announced)
 		repair_report_add(rb->repair->report.losses,
 		    "Up to %" PRIu64
 		    " erased event(s) may be back, unless they "
@@ -382,8 +385,12 @@ close_headless(struct rebuild *rb, struct target *t)
 	if (slice_is(t->name, DEFAULTS_STREAM) || policies_are_in(t->name))
 		repair_report_add(losses,
 		    "Until you write %.*s again, only $admins have the rights "
-		    "that it decides.",
-		    n, t->name.p);
+		    "that it decides.%s",
+		    n, t->name.p,
+		    policies_are_in(t->name)
+			? ""
+			: " Its retention does not apply either, so events "
+			  "that it hid are served again.");
 	else if (name_is_account(t->name))
 		repair_report_add(losses,
 		    "Lost: the account in %.*s. Nobody can sign in with it "
@@ -444,6 +451,96 @@ close_admin_if_lost(struct rebuild *rb, void *unused)
 	return e == ERR_OK ? close_headless(rb, &t) : e;
 }
 
+/* Logins, each with a line end before and after it. */
+struct logins {
+	struct buf listed, unlisted;
+	int64_t number; /* of the next event of the list */
+	size_t at;      /* in unlisted */
+};
+
+/* A tbl_streams_each_f. */
+static enum err
+note_if_unlisted(void *arg, struct slice name, const struct stream_record *r)
+{
+	struct logins *l = arg;
+	const size_t before = l->unlisted.n;
+
+	if (!slice_starts(name, NAME_OF_ACCOUNTS))
+		return ERR_NO_STREAM;
+	if (r->is_deleted || r->first > r->last ||
+	    settings_soft_deleted(&r->settings))
+		return ERR_OK;
+	buf_add_slice(&l->unlisted, slice_from(name, strlen(NAME_OF_ACCOUNTS)));
+	buf_add_char(&l->unlisted, '\n');
+	if (!buf_failed(&l->unlisted) &&
+	    memmem(l->listed.p, l->listed.n, l->unlisted.p + before - 1,
+		l->unlisted.n - before + 1) != NULL)
+		l->unlisted.n = before;
+	return buf_error(&l->unlisted);
+}
+
+/* A rebuild_step_f. */
+static enum err
+read_next_login(struct rebuild *rb, void *arg)
+{
+	struct logins *l = arg;
+	struct stream_record r;
+	struct event ev;
+	enum err e = tbl_streams_get(rb->rows.tx, slice_str(LOGINS_STREAM), &r);
+
+	if (e == ERR_OK && (e = read_from(rb, &r, l->number, &ev)) == ERR_OK) {
+		l->number = ev.number + 1;
+		buf_add_slice(&l->listed, ev.data);
+		buf_add_char(&l->listed, '\n');
+		return buf_error(&l->listed);
+	}
+	if (!(rb->is_done = e == ERR_NO_STREAM || e == ERR_NO_EVENT))
+		return e;
+	e = tbl_streams_each(rb->rows.tx,
+	    &(struct tbl_streams_walk){.after = slice_str(NAME_OF_ACCOUNTS),
+		.each = note_if_unlisted,
+		.arg = l});
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+/* A rebuild_step_f. */
+static enum err
+list_next_login(struct rebuild *rb, void *arg)
+{
+	struct logins *l = arg;
+	struct slice rest = slice_from(buf_slice(&l->unlisted), l->at);
+	struct event ev = {.type = slice_str("$User")};
+	struct target t;
+	enum err e;
+
+	if ((rb->is_done = rest.n == 0))
+		return ERR_OK;
+	ev.data = slice_take(&rest, '\n');
+	if ((e = target_load(rb->rows.tx, &t, slice_str(LOGINS_STREAM))) ==
+		ERR_OK &&
+	    (t.record.is_deleted || (e = add_own_event(rb, &t, ev)) == ERR_OK))
+		l->at += ev.data.n + 1;
+	return e;
+}
+
+/* An account works without its entry in the list, where nobody would see it. */
+static enum err
+list_all_accounts(struct rebuild *rb)
+{
+	struct logins l = {.at = 1};
+	enum err e;
+
+	buf_add_char(&l.listed, '\n');
+	buf_add_char(&l.unlisted, '\n');
+	if ((e = buf_error(&l.listed)) == ERR_OK &&
+	    (e = buf_error(&l.unlisted)) == ERR_OK &&
+	    (e = rebuild_write(rb, read_next_login, &l)) == ERR_OK)
+		e = rebuild_write(rb, list_next_login, &l);
+	buf_fini(&l.listed);
+	buf_fini(&l.unlisted);
+	return e;
+}
+
 enum err
 protection_close_streams(struct rebuild *rb)
 {
@@ -454,7 +551,9 @@ protection_close_streams(struct rebuild *rb)
 		qsort(rb->headless.p, rb->headless.n / sizeof(uint64_t),
 		    sizeof(uint64_t), compare_stream_ids);
 	e = rebuild_write(rb, close_next_stream, &i);
-	return e == ERR_OK && !rb->has_all_numbers
-		   ? rebuild_write(rb, close_admin_if_lost, NULL)
+	if (e == ERR_OK && !rb->has_all_numbers)
+		e = rebuild_write(rb, close_admin_if_lost, NULL);
+	return e == ERR_OK && (rb->stand_ins > 0 || !rb->has_all_numbers)
+		   ? list_all_accounts(rb)
 		   : e;
 }

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "lib/config/conf.h"
@@ -360,6 +361,19 @@ report_unknown_losses(const struct rebuild *rb)
 		    "again, so its numbers will recur too.");
 }
 
+/* Whether the continuous backup may have the last copy of lost events. */
+static bool
+lacks_own_backup(const struct rebuild *rb)
+{
+	const char *url = rb->repair->conf->backup_url;
+	size_t i;
+
+	for (i = 1; url != NULL && i < rb->nsources; i++)
+		if (strcmp(rb->sources[i].name, url) == 0)
+			return false;
+	return rb->stand_ins > 0 || !rb->has_all_numbers;
+}
+
 /* A rebuild_step_f: the store goes on as one that was restored does. */
 static enum err
 jump_ahead(struct rebuild *rb, void *totals)
@@ -384,7 +398,8 @@ jump_ahead(struct rebuild *rb, void *totals)
 	    (e = tbl_backup_get(rb->rows.tx, &state)) != ERR_OK ||
 	    state.timeline == 0)
 		return e;
-	state.parent = state.timeline;
+	/* A purge removes a timeline's ancestors, and no others. */
+	state.parent = lacks_own_backup(rb) ? 0 : state.timeline;
 	state.timeline = 0;
 	return tbl_backup_put(rb->rows.tx, &state);
 }
@@ -404,6 +419,12 @@ run_steps(struct rebuild *rb)
 		return e;
 	if (!(rb->has_all_numbers = has_all_numbers(rb, totals.numbers)))
 		report_unknown_losses(rb);
+	if (!rb->has_all_streams && rb->nsources > 1 &&
+	    rb->gathering->has_old_copies)
+		repair_report_add(rb->repair->report.notes,
+		    "Events that were scavenged after the backup was made may "
+		    "be back, if no limit of their stream hides them any "
+		    "more.");
 	rb->renumbers_indexes = totals.numbers > rb->events ||
 				rb->erased + rb->stand_ins + rb->nameless > 0 ||
 				(count_holes(rb) > 0 && !rb->has_all_numbers);

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -13,6 +14,7 @@
 #include "lib/files/disposal.h"
 #include "store/bdb/data_files.h"
 #include "store/bdb/tables/upkeep/backup_rows.h"
+#include "store/maintenance/backup/generations.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/convert/convert.h"
 #include "store/maintenance/repair/install.h"
@@ -25,6 +27,7 @@
 
 /* Besides those that were named: the store, and the node's two backups. */
 #define OWN_SOURCES 3
+#define MOST_KEPT   64 /* backups that those have kept */
 
 struct repairer {
 	struct repair *repair;
@@ -32,6 +35,8 @@ struct repairer {
 	struct gathering gathering;
 	struct repair_source *sources;
 	size_t nsources, asked;
+	char *kept[MOST_KEPT]; /* their paths */
+	size_t nkept;
 	char fault[REPAIR_WHY_SIZE / 2]; /* the first that verify has found */
 };
 
@@ -122,7 +127,8 @@ ask_backup(struct repairer *w, const char *name)
 	enum err e;
 
 	if ((e = repair_source_open_backup(s, r, name, ++w->asked)) != ERR_OK ||
-	    (e = gather_check_history(&w->gathering, s)) != ERR_OK) {
+	    (e = gather_check_history(&w->gathering, s, w->sources)) !=
+		ERR_OK) {
 		repair_source_close(s);
 		return e;
 	}
@@ -130,8 +136,9 @@ ask_backup(struct repairer *w, const char *name)
 	if ((e = gather_close_lost(&w->gathering, &w->sources[0])) == ERR_OK &&
 	    (e = gather_from(&w->gathering, s)) == ERR_OK)
 		repair_report_add(r->report.notes,
-		    s->taken.n > 0 ? "Events were taken from %s."
-				   : "%s has no events that the store lacks.",
+		    s->taken.n > 0
+			? "Events were taken from %s."
+			: "%s has nothing for the positions that are missing.",
 		    name);
 	return e;
 }
@@ -152,6 +159,36 @@ ask_own_backup(struct repairer *w, const char *name)
 	return ERR_OK;
 }
 
+static int
+is_kept_backup(const struct dirent *entry)
+{
+	return slice_starts(slice_str(entry->d_name), GENERATIONS_KEPT);
+}
+
+/* A backup that met damage has moved the last sound copy there.  Newest first.
+ */
+static enum err
+ask_kept_backups(struct repairer *w, const char *folder)
+{
+	struct dirent **entries = NULL;
+	int n = folder == NULL
+		    ? 0
+		    : scandir(folder, &entries, is_kept_backup, versionsort);
+	enum err e = ERR_OK;
+
+	while (n-- > 0) {
+		if (e == ERR_OK && w->nkept < MOST_KEPT &&
+		    has_holes(&w->gathering)) {
+			w->kept[w->nkept] =
+			    xasprintf("%s/%s", folder, entries[n]->d_name);
+			e = ask_own_backup(w, w->kept[w->nkept++]);
+		}
+		free(entries[n]);
+	}
+	free(entries);
+	return e;
+}
+
 static enum err
 gather_all(struct repairer *w)
 {
@@ -165,7 +202,11 @@ gather_all(struct repairer *w)
 		e = ask_own_backup(w, r->conf->backup_url);
 	for (i = 0; e == ERR_OK && r->backups[i] != NULL; i++)
 		e = ask_backup(w, r->backups[i]);
-	return e == ERR_OK ? ask_own_backup(w, r->conf->backup_folder) : e;
+	if (e == ERR_OK)
+		e = ask_own_backup(w, r->conf->backup_folder);
+	for (i = 0; e == ERR_OK && r->backups[i] != NULL; i++)
+		e = ask_kept_backups(w, r->backups[i]);
+	return e == ERR_OK ? ask_kept_backups(w, r->conf->backup_folder) : e;
 }
 
 /* A verify_fault_f. */
@@ -303,15 +344,22 @@ repair_store(struct repair *r)
 
 	while (r->backups[n] != NULL)
 		n++;
-	w.sources = xcalloc(n + OWN_SOURCES, sizeof(*w.sources));
+	w.sources = xcalloc(n + OWN_SOURCES + MOST_KEPT, sizeof(*w.sources));
 	w.gathering = (struct gathering){.repair = r, .dir = w.dir};
 	if (e == ERR_OK &&
 	    (e = repair_source_open_own(w.sources, r, &is_sound)) == ERR_OK &&
 	    !is_sound && (e = gather_all(&w)) == ERR_OK &&
 	    (e = build_store(&w)) == ERR_OK)
 		e = decide(r);
+	if (is_sound && n > 0)
+		repair_report_add(r->report.notes,
+		    "No backup was read. To get back events that were given up "
+		    "earlier, restore the backup into an empty folder, and "
+		    "import an export of this store over it.");
 	while (w.nsources > 0)
 		repair_source_close(&w.sources[--w.nsources]);
+	while (w.nkept > 0)
+		free(w.kept[--w.nkept]);
 	segment_array_fini(&w.gathering.segments);
 	free(w.sources);
 	free(w.dir);
@@ -329,8 +377,13 @@ finish_installing(struct repair *r)
 static enum err
 repair_in_custody(struct repair *r)
 {
-	enum err e = finish_installing(r);
+	enum err e;
 
+	if (r->is_dry_run && repair_install_is_begun(r->conf->data))
+		return repair_fail(r, ERR_INVALID,
+		    "An earlier repair was interrupted after it had decided: "
+		    "run `rillctl repair` or start the node to finish it.");
+	e = finish_installing(r);
 	if (e == ERR_OK && r->aside[0] != '\0')
 		r->outcome = REPAIR_FINISHED;
 	if (e != ERR_OK || r->aside[0] != '\0' ||

@@ -17,7 +17,11 @@
 #include "store/bdb/layout2/layout2.h"
 #include "store/bdb/page_check.h"
 #include "store/bdb/recovery/log_check.h"
+#include "store/bdb/tables/event_ids.h"
+#include "store/bdb/tables/positions.h"
 #include "store/bdb/tables/streams.h"
+#include "store/events/block.h"
+#include "store/events/name.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/repair/source.h"
 #include "store/maintenance/repository/fetcher.h"
@@ -453,4 +457,73 @@ repair_source_has_row(
 
 	salvage_cursor_fini(&c);
 	return e == ERR_OK;
+}
+
+/* ERR_NO_EVENT: no row has the event's number. */
+static enum err
+find_place(const struct repair_source *s, const struct block_record *r,
+    struct positions_row *row)
+{
+	struct salvage_cursor c = {.table = s->tables[TABLE_POSITIONS]};
+	unsigned char key[EVENT_KEY_MOST];
+	const size_t n =
+	    event_key_put(key, r->stream_id, r->number / POSITIONS_PER_ROW);
+	enum err e = find_row(&c, slice(key, n));
+
+	if (e == ERR_OK &&
+	    (tbl_positions_decode(row, c.key, c.value) != ERR_OK ||
+		(row->has_position & positions_bit(r->number)) == 0))
+		e = ERR_NO_EVENT;
+	salvage_cursor_fini(&c);
+	return e;
+}
+
+static enum err
+confirm_id(const struct repair_source *s, const struct positions_row *row,
+    const struct event *ev)
+{
+	const unsigned int slot = positions_slot(ev->number);
+	unsigned char key[EVENT_IDS_KEY_MOST];
+
+	if (row->positions[slot] != ev->position)
+		return ERR_INVALID;
+	if ((row->has_id & positions_bit(ev->number)) != 0)
+		return guid_cmp(&row->ids[slot], &ev->id) == 0 ? ERR_OK
+							       : ERR_INVALID;
+	if (repair_source_has_row(s, TABLE_EVENT_IDS,
+		tbl_event_ids_key(key, row->stream_id, &ev->id)))
+		return ERR_OK;
+	return repair_source_trusts(s, TABLE_EVENT_IDS) &&
+		       (row->index > 0 || row->are_ids_in_table)
+		   ? ERR_INVALID
+		   : ERR_NO_EVENT;
+}
+
+/* A purge frees the names of system streams, and a tombstone drops the ids. */
+enum err
+repair_source_confirm(const struct repair_source *s,
+    const struct block_record *r, const struct event *ev)
+{
+	struct stream_record stream;
+	struct positions_row row;
+	enum err e;
+	bool has_stream;
+
+	if (ev->position >= s->counters.position || name_is_system(r->stream) ||
+	    r->number == EVENT_NUMBER_TOMB)
+		return ERR_NO_EVENT;
+	e = repair_source_stream(s, r->stream, &stream);
+	if (!(has_stream = e == ERR_OK) && e != ERR_NO_STREAM)
+		return e;
+	if (has_stream && stream.id != r->stream_id)
+		return ERR_INVALID;
+	if (has_stream && stream.is_deleted)
+		return ERR_NO_EVENT;
+	if ((e = find_place(s, r, &row)) != ERR_NO_EVENT)
+		return e == ERR_OK ? confirm_id(s, &row, ev) : e;
+	return repair_source_trusts(s, TABLE_POSITIONS) &&
+		       repair_source_trusts(s, TABLE_STREAMS) &&
+		       (!has_stream || r->number > stream.last)
+		   ? ERR_INVALID
+		   : ERR_NO_EVENT;
 }

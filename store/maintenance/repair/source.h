@@ -70,6 +70,16 @@ struct stream_record;
 enum err repair_source_stream(
     const struct repair_source *, struct slice name, struct stream_record *);
 
+/*
+ * Whether the tables know another copy's event, by its place and its id.
+ * ERR_INVALID: they know that it never was here.  ERR_NO_EVENT: they cannot
+ * tell.  ERR_NO_MEMORY.
+ */
+struct block_record;
+struct event;
+enum err repair_source_confirm(const struct repair_source *,
+    const struct block_record *, const struct event *);
+
 /* Whether a table has a row with this key. */
 bool repair_source_has_row(
     const struct repair_source *, enum table, struct slice key);
