@@ -566,7 +566,7 @@ confirm_rest(struct collector *c, struct history_check *h)
 		repair_report_add(c->g->repair->report.notes,
 		    "Nothing confirms that %s is of this store from position "
 		    "%" PRIu64 " on. If the store was restored from an earlier "
-			       "backup since, do not use it.",
+		    "backup since, do not use it.",
 		    c->source->name, h->shared_end);
 	return e;
 }

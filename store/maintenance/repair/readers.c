@@ -166,6 +166,7 @@ index_next_event(struct rebuild *rb, void *unused)
 	const enum err e = rows_reindex_next(&rb->rows);
 
 	(void)unused;
+	rb->is_light = true;
 	rb->repair->on_progress(rb->repair->arg, "positions indexed",
 	    rb->rows.next.position, rb->end);
 	if ((rb->is_done = e == ERR_NO_EVENT))

@@ -20,13 +20,16 @@
 /* Each may lock a page of event ids: see MAX_LOCKS in env.c. */
 #define STEPS_AT_ONCE 25000
 
+/* So many light steps count as one.  A row is written once for all of them. */
+#define LIGHT_STEPS 16
+
 #define MAX_LOG_BYTES ((uint64_t)256 << 20)
 
 struct step_batch {
 	struct rebuild *rb;
 	rebuild_step_f *step;
 	void *arg;
-	size_t steps;
+	size_t steps; /* in light ones */
 };
 
 /* A txn_body_f.  Steps cannot be taken back, so it runs again only if none was.
@@ -42,11 +45,12 @@ run_step_batch(struct txn *tx, void *arg)
 		return ERR_BUSY;
 	overlay_begin_bulk(tx);
 	e = rows_begin(&rb->rows, tx);
-	while (e == ERR_OK && !rb->is_done && b->steps < STEPS_AT_ONCE &&
-	       !overlay_is_full(tx)) {
+	while (e == ERR_OK && !rb->is_done &&
+	       b->steps < STEPS_AT_ONCE * LIGHT_STEPS && !overlay_is_full(tx)) {
 		page_reset(rb->page);
-		e = b->step(rb, b->arg);
-		b->steps += e == ERR_OK;
+		rb->is_light = false;
+		if ((e = b->step(rb, b->arg)) == ERR_OK)
+			b->steps += rb->is_light ? 1 : LIGHT_STEPS;
 	}
 	if (e == ERR_DEADLOCK && tx->lacks_chunk && b->steps > 0) {
 		tx->lacks_chunk = false;

@@ -44,6 +44,7 @@ struct rebuild {
 	struct rows rows;
 	struct page *page;
 	bool is_done;
+	bool is_light; /* it has written only to the overlay */
 
 	/* Each position_range without a source.  The last one is open-ended. */
 	struct buf holes;

@@ -157,6 +157,7 @@ list_event(struct rebuild *rb, struct relisting *w)
 	const enum err e = rows_relist(&rb->rows, t, &w->event);
 
 	w->position = w->event.position + 1;
+	rb->is_light = w->event.number < EVENT_IDS_IN_ROW;
 	rb->events++;
 	rb->erased += (w->event.flags & EVENT_ERASED) != 0;
 	return e == ERR_OK ? save_new_stream(rb, t) : e;
