@@ -353,7 +353,9 @@ log_failure(struct request *r)
 		    status, method, path,
 		    (long long)(clock_mono_us() - r->came_us) / 1000,
 		    (int)told.n, told.p,
-		    r->failure.err == ERR_CORRUPT ? DAMAGE_ADVICE : "");
+		    r->failure.err == ERR_CORRUPT || r->failure.err == ERR_IO
+			? DAMAGE_ADVICE
+			: "");
 	reply_own_header(&r->reply, "X-Request-Id", "%s", r->id);
 	buf_fini(&text);
 }

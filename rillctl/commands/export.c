@@ -163,21 +163,15 @@ finish_keeping_fuller(struct output *o)
 			    ? fopen(name, "re")
 			    : NULL;
 	const uint64_t had = earlier != NULL ? count_stand_ins(earlier) : 0;
-	unsigned int i = 0;
 	char *kept = NULL;
 	int error = 0;
 
-	if (earlier != NULL && had < o->x.stand_ins && ftello(earlier) > 0) {
-		do {
-			free(kept);
-			kept = xasprintf("%s.kept-%u", name, ++i);
-		} while (access(kept, F_OK) == 0);
-		if ((error = rename(name, kept) == 0 ? 0 : errno) == 0)
-			ctl_text_fail(0,
-			    "the earlier export may have events that are lost "
-			    "since, and is kept as %s",
-			    kept);
-	}
+	if (earlier != NULL && had < o->x.stand_ins && ftello(earlier) > 0 &&
+	    (error = ctl_output_keep_earlier(&o->file, &kept)) == 0)
+		ctl_text_fail(0,
+		    "the earlier export may have events that are lost since, "
+		    "and is kept as %s",
+		    kept);
 	if (earlier != NULL)
 		fclose(earlier);
 	free(kept);

@@ -132,6 +132,19 @@ ctl_output_spare(struct ctl_output *o, const char *suffix)
 }
 
 int
+ctl_output_keep_earlier(const struct ctl_output *o, char **kept)
+{
+	unsigned int i = 0;
+
+	*kept = NULL;
+	do {
+		free(*kept);
+		*kept = xasprintf("%s.kept-%u", o->name, ++i);
+	} while (access(*kept, F_OK) == 0);
+	return rename(o->name, *kept) == 0 ? 0 : errno;
+}
+
+int
 ctl_output_finish(struct ctl_output *o)
 {
 	char *folder;

@@ -27,6 +27,9 @@ int ctl_output_open(struct ctl_output *, const char *path);
  */
 bool ctl_output_spare(struct ctl_output *, const char *suffix);
 
+/* Rename the file that finishing would replace.  The caller frees *kept. */
+int ctl_output_keep_earlier(const struct ctl_output *, char **kept);
+
 /* EEXIST: something other than an ordinary file has its name by now. */
 int ctl_output_finish(struct ctl_output *);
 

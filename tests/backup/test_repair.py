@@ -49,6 +49,25 @@ def test_a_backup_that_is_away_is_named(site: Site) -> None:
     assert "was not used" in " ".join(repair(node)["notes"])
 
 
+def test_no_purge_removes_a_timeline_that_the_repair_could_not_read(site: Site) -> None:
+    node = site.shipper()
+    fill(node, "old", 300)
+    wait_until(lambda: len(segments(node)) > 2, SECONDS, "segments are closed")
+    await_shipped(node)
+    before = read(node, "old")
+    node.stop()
+    for file in segments(node)[1], *node.data.glob("store/log.*"):
+        file.unlink()
+    site.bucket.set_reachable(False)
+    assert repair(node, "--force")["losses"] != []
+    site.bucket.set_reachable(True)
+    node.start()
+    await_shipped(node)
+    assert ctl(node, "purge", "--remove-set-aside").returncode == os.EX_TEMPFAIL
+    node.stop()
+    assert read(site.restore("--timeline", "1"), "old") == before
+
+
 def test_offloaded_segments_stay_offloaded(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("RILL_SEGMENT_BYTES", "2300000")
     node = site.shipper(local_segments_mb=1)

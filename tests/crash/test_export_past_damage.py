@@ -197,7 +197,7 @@ def test_an_import_marks_the_losses_and_opens_nothing(
 def test_a_store_that_has_the_events_needs_no_stand_ins(
         sound: pathlib.Path, damaged: Damaged, tmp_path: pathlib.Path) -> None:
     with started(copy_of(sound, tmp_path)) as node:
-        assert run(node, "import", damaged.export).startswith("0 events written")
+        assert "cannot be known.\n0 events written" in run(node, "import", damaged.export)
 
 
 @pytest.mark.parametrize("options", [(), ("--append",)])

@@ -11,6 +11,7 @@ import pytest
 
 import damage_runs
 import groups
+import users
 from erasing import erase
 from events import ADMIN, await_accounts, event, path, post, set_metadata
 from fault import HANG, Fault, started_with
@@ -174,6 +175,7 @@ def test_a_cut_segment_keeps_its_first_blocks(node: Node) -> None:
 def test_the_store_is_whole_again_afterwards(node: Node, tmp_path: pathlib.Path) -> None:
     fill_with_hole(node)
     report = repair(node, "--force")
+    assert "repair-report.txt" in succeeded(ctl(node, "set-aside"))
     succeeded(ctl(node, "set-aside", report["setAside"], "--remove", "--force"))
     for words in ["purge"], ["verify"], ["backup", tmp_path / "backup"], ["export", tmp_path / "export"]:
         succeeded(ctl(node, *words))
@@ -203,6 +205,127 @@ def test_an_erasure_is_repeated_on_a_backups_events(node: Node, tmp_path: pathli
     flip(segments(node)[0], 2 * PAGE + 100)
     repair(node, tmp_path / "backup")
     assert values(node, "person-1") == [None]
+
+
+def test_a_backup_that_met_the_damage_has_kept_the_sound_one(node: Node, tmp_path: pathlib.Path) -> None:
+    fill(node, "order-1", 100)
+    succeeded(ctl(node, "backup", tmp_path / "backup"))
+    close_segment(node)
+    before = read(node, "order-1")
+    flip(segments(node)[0], 10 * PAGE + 100)
+    assert ctl(node, "backup", tmp_path / "backup").returncode == os.EX_DATAERR
+    node.stop()
+    repair(node, tmp_path / "backup")
+    assert read(node, "order-1") == before
+
+
+@pytest.mark.parametrize("count", [3, 40], ids=["ids in the row", "ids in their table"])
+def test_a_history_that_a_restore_has_undone_is_refused(node: Node, tmp_path: pathlib.Path, count: int) -> None:
+    fill(node, "order-1", 100)
+    close_segment(node)
+    succeeded(ctl(node, "backup", tmp_path / "monday"))
+    write(node, "order-2", *["undone"] * count)
+    succeeded(ctl(node, "backup", tmp_path / "tuesday"))
+    (tmp_path / "restored").mkdir()
+    succeeded(ctl(node, "restore", tmp_path / "monday", "--to", tmp_path / "restored/store"))
+    restored = start_node(tmp_path / "restored")
+    write(restored, "order-2", *["actual"] * count)
+    close_segment(restored)
+    restored.stop()
+    remove(restored, "segment-*")
+    done = ctl(restored, "repair", "--force", tmp_path / "tuesday")
+    assert done.returncode == os.EX_DATAERR and "went its own way" in done.stderr
+
+
+def test_an_export_spares_the_one_that_has_what_was_given_up(node: Node, tmp_path: pathlib.Path) -> None:
+    export = tmp_path / "export"
+    fill(node, "order-1", 100)
+    close_segment(node)
+    succeeded(ctl(node, "export", export))
+    sound = export.read_bytes()
+    node.stop()
+    flip(segments(node)[0], 10 * PAGE + 100)
+    repair(node, "--force")
+    for _ in range(2):
+        succeeded(ctl(node, "export", export))
+    assert [file.read_bytes() for file in tmp_path.glob("export.kept-*")] == [sound]
+
+
+def test_what_was_given_up_comes_back_by_a_restore_and_an_import(node: Node, tmp_path: pathlib.Path) -> None:
+    fill(node, "order-1", 100)
+    close_segment(node)
+    succeeded(ctl(node, "backup", tmp_path / "backup"))
+    before = values(node, "order-1")
+    node.stop()
+    flip(segments(node)[0], 10 * PAGE + 100)
+    repair(node, "--force")
+    write(node, "order-1", "later")
+    succeeded(ctl(node, "export", tmp_path / "export"))
+    node.stop()
+    assert "restore the backup" in succeeded(ctl(node, "repair", tmp_path / "backup"))
+    succeeded(ctl(node, "restore", tmp_path / "backup", "--to", tmp_path / "restored"))
+    restored = start_node(tmp_path / "restored")
+    done = ctl(restored, "import", tmp_path / "export")
+    after = values(restored, "order-1")
+    succeeded(ctl(restored, "verify"))
+    restored.stop()
+    assert (done.returncode, after) == (0, [*before, "later"]) and "cannot be known" in done.stderr
+
+
+def test_an_erased_tag_stays_so_although_its_stream_has_lost_more(node: Node) -> None:
+    write(node, "order-1", "ann", **{"$tags": ["who:ann"]})
+    fill(node, "order-1", 100)
+    close_segment(node)
+    erase(node, tag="who:ann")
+    node.stop()
+    flip(segments(node)[-1], 10 * PAGE + 100)
+    remove(node, "segments.db")
+    assert numbers_lost(repair(node, "--force"), "order-1") != []
+    assert read(node, "order-1")[0]["isRedacted"]
+
+
+def test_an_erased_tag_stays_so_whatever_the_size_of_its_event(node: Node, tmp_path: pathlib.Path) -> None:
+    for size in range(50):
+        write(node, f"person-{size}", "x" * size, **{"$tags": ["a"]})
+    write(node, "order-1", "kept", **{"$tags": ["b"]})
+    succeeded(ctl(node, "backup", tmp_path / "backup"))
+    fill(node, "order-2", 100)
+    erase(node, tag="a")
+    close_segment(node)
+    node.stop()
+    flip(segments(node)[0], 2 * PAGE + 100)
+    repair(node, "--force", tmp_path / "backup")
+    assert [values(node, f"person-{size}") for size in range(50)] == [[None]] * 50
+    assert values(node, "order-1") == ["kept"]
+
+
+def test_a_backup_from_before_an_earlier_repair_is_accepted(node: Node, tmp_path: pathlib.Path) -> None:
+    fill(node, "order-1", 100)
+    close_segment(node)
+    succeeded(ctl(node, "backup", tmp_path / "backup"))
+    node.stop()
+    os.truncate(segments(node)[0], 12 * PAGE)
+    repair(node, "--force")
+    before = read(node, "order-1")
+    node.stop()
+    flip(segments(node)[0], 2 * PAGE + 100)
+    repair(node, tmp_path / "backup")
+    assert read(node, "order-1") == before
+
+
+def test_an_account_whose_creation_is_lost_is_listed(node: Node) -> None:
+    fill(node, "order-1", 60)
+    users.create(node, "bob")
+    fill(node, "order-1", 60)
+    close_segment(node)
+    users.assert_done(users.call(node, "POST", users.command_path("bob", "reset-password"), {"newPassword": "new"}))
+    users.assert_done(users.call(node, "POST", users.command_path("admin", "reset-password"),
+                                 {"newPassword": "changeit"}))
+    node.stop()
+    remove(node, "segment-*")
+    repair(node, "--force")
+    assert [user["loginName"] for user in json.loads(users.call(node, "GET", "/users/").body)["data"]] == [
+        "admin", "bob"]
 
 
 def test_another_stores_backup_is_refused(node: Node, tmp_path: pathlib.Path) -> None:
@@ -332,6 +455,8 @@ def test_a_repair_can_be_killed_at_any_step(node: Node, tmp_path: pathlib.Path) 
         if not (store / "repairing/decided").exists():
             assert has_ended or stored(store) == stored(damaged)
             wait_until(lambda: ctl(node, "repair").returncode == 0, SECONDS, "its child has ended")
+        else:
+            assert ctl(node, "repair", "--dry-run").returncode != 0 and (store / "repairing/decided").exists()
         node.start()
         assert values(node, "order-1") == [1, 2] and not (store / "repairing").exists()
         node.stop()

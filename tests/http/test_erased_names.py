@@ -58,6 +58,16 @@ def test_a_deleted_group_leaves_the_value_in_no_file(own: Node) -> None:
     done(own, "verify")
 
 
+def test_backups_go_on_after_the_table_of_streams_is_rewritten(own: Node, tmp_path: pathlib.Path) -> None:
+    consume(own, SOURCES[0])
+    done(own, "backup", str(tmp_path / "backup"))
+    delete(own, SOURCES[0])
+    erase(own, tag=f"mail:{MARK}")
+    done(own, "purge")
+    done(own, "backup", str(tmp_path / "backup"))
+    assert files_with_mark(tmp_path / "backup") == []
+
+
 def test_a_call_that_has_ended_leaves_the_value_in_no_file(own: Node) -> None:
     def is_listed() -> bool:
         return MARK.encode() in get(own, "/clients", headers=ADMIN).body

@@ -117,6 +117,22 @@ def test_every_stream_shows_what_the_newer_store_shows(history: History, restore
     run(restored, "verify")
 
 
+def test_events_that_no_limit_hides_any_more_stay_and_are_named(tmp_path: pathlib.Path) -> None:
+    with started(new_node(tmp_path / "source")) as source, started(new_node(tmp_path / "older")) as older:
+        for stream in "lifted", "limited", "whole":
+            fill(source, stream, 3)
+        run(source, "export", tmp_path / "export")
+        run(older, "import", tmp_path / "export")
+        for stream in "lifted", "limited":
+            set_metadata(source, stream, {"$tb": 2})
+        fill(source, "new", 3)
+        run(source, "scavenge")
+        set_metadata(source, "lifted", {})
+        run(source, "export", tmp_path / "export")
+        assert '1 stream(s), such as "lifted", begin earlier' in run(older, "import", tmp_path / "export")
+        assert len(lines(older, "lifted")) == 3
+
+
 def test_emptied_streams_go_on_at_their_numbers(history: History, restored: Node) -> None:
     expected = next_numbers(history.source)
     assert expected["long"] == 1506 and next_numbers(restored) == expected

@@ -666,8 +666,8 @@ place_item(struct import_batch *b, struct item *it)
 	if (it->is_next)
 		return place_next(b, it);
 	if (b->surplus != NULL && it->position != NO_POSITION &&
-	    (e = surplus_note(b->surplus, &b->rows, b->target, it->number)) !=
-		ERR_OK)
+	    (e = surplus_note(b->surplus, &b->rows, b->target,
+		 it->is_lost ? 0 : it->number)) != ERR_OK)
 		return e;
 	if (b->preserves && !is_tomb && !it->is_lost &&
 	    r->last != EVENT_NUMBER_NONE && first_events_are_in(it->stream))

@@ -594,8 +594,9 @@ report_rest(struct import *im, const struct emptied *em)
 	if (im->counts.lost > 0)
 		buf_printf(&why,
 		    "The export is of a damaged store, and lacks %" PRIu64
-		    " events%s: see its lines with \"lost\":true.  `rillctl "
-		    "repair BACKUP` may bring them back to that store.  ",
+		    " events or runs of them%s: see its lines with "
+		    "\"lost\":true.  If a backup has them, restore that, and "
+		    "import this export over it.  ",
 		    im->counts.lost,
 		    im->appends ? "" : ", whose numbers now have stand-ins");
 	if (em->kept > 0)

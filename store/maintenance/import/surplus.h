@@ -31,7 +31,8 @@ struct surplus {
 
 /*
  * Call it for each line with an event, before that is written.  Its transaction
- * may run again.  ERR_NO_MEMORY.
+ * may run again.  The number of a stand-in, which may be for many, is 0.
+ * ERR_NO_MEMORY.
  */
 enum err surplus_note(struct surplus *, const struct rows *,
     const struct target *, int64_t number);

@@ -458,8 +458,11 @@ take_stamp(struct slice *records, struct stamp *stamp)
 	struct block_record r;
 	struct event ev;
 
-	if (!block_next(records, &r) || event_decode(&ev, r.event) != ERR_OK)
-		return false;
+	do
+		if (!block_next(records, &r) ||
+		    event_decode(&ev, r.event) != ERR_OK)
+			return false;
+	while ((ev.flags & EVENT_LOST) != 0); /* it has an id of its own */
 	*stamp = (struct stamp){ev.position, ev.id};
 	return true;
 }
@@ -531,6 +534,7 @@ confirm_events(void *arg, const struct salvaged_block *b)
 
 	while (block_next(&rest, &r) && event_decode(&ev, r.event) == ERR_OK) {
 		if (ev.position < h->shared_end ||
+		    (ev.flags & EVENT_LOST) != 0 ||
 		    !find_missing(h->g,
 			&(struct position_range){ev.position, ev.position + 1}))
 			continue;

@@ -34,13 +34,12 @@ struct erasure_walk {
 	int64_t number;
 	uint64_t end;   /* only those below this position */
 	int64_t events; /* at most so many */
-	uint64_t
-	    bytes; /* or by the tags' indexes, until the stream has so few */
 };
 
 struct erasure_records {
 	int64_t number;     /* of the next one in $erasures */
 	uint64_t announced; /* events that they say were erased */
+	uint64_t tags_end;  /* the position of the last one without a stream */
 	struct buf walks;   /* each a struct erasure_walk */
 };
 
@@ -61,13 +60,15 @@ plan_erasure(struct rebuild *rb, struct erasure_records *all,
 	    .end = position,
 	    .events = count_in(record, "events", 0) +
 		      count_in(record, "alreadyErased", 0)};
-	struct stream_record r;
+	struct stream_record r = {0};
 	struct buf name = {0};
 	enum err e = ERR_NO_STREAM;
 
 	all->announced += (uint64_t)count_in(record, "events", 0);
 	if (stream.kind == JSON_KIND_STRING)
 		json_unescape(&name, stream.text);
+	else
+		all->tags_end = position;
 	if (buf_failed(&name))
 		e = ERR_NO_MEMORY;
 	else if (name.n > 0 && name.n <= STREAM_MAX_NAME)
@@ -183,8 +184,8 @@ check_tag_listed(struct rebuild *rb, const struct index_rules *rules, size_t i,
 }
 
 /*
- * A rebuild_step_f.  No record has the value of an erased tag, but only an
- * erasure takes an existing event out of a tag's index.
+ * A rebuild_step_f, through all streams.  No record has the value of an erased
+ * tag, but only an erasure takes an existing event out of a tag's index.
  */
 static enum err
 erase_next_if_unlisted(struct rebuild *rb, void *arg)
@@ -194,15 +195,21 @@ erase_next_if_unlisted(struct rebuild *rb, void *arg)
 	struct named_target t;
 	struct event ev;
 	size_t i;
-	enum err e = rebuild_load(rb, w->stream_id, &t);
+	enum err e;
 
-	if (e == ERR_OK)
-		e = t.target.record.bytes > w->bytes
-			? read_from(rb, &t.target.record, w->number, &ev)
-			: ERR_NO_EVENT;
+	if ((rb->is_done =
+		    w->events <= 0 || w->stream_id >= rb->rows.next.stream_id))
+		return ERR_OK;
+	if ((e = rebuild_load(rb, w->stream_id, &t)) == ERR_OK)
+		e = read_from(rb, &t.target.record, w->number, &ev);
+	if (e == ERR_NO_EVENT || (e == ERR_OK && ev.position >= w->end)) {
+		w->stream_id++;
+		w->number = 0;
+		return ERR_OK;
+	}
 	if (e != ERR_OK ||
 	    (e = index_settings_read(rb->rows.tx, &rules)) != ERR_OK)
-		return (rb->is_done = e == ERR_NO_EVENT) ? ERR_OK : e;
+		return e;
 	w->number = ev.number + 1;
 	for (i = 0; e == ERR_OK && i < rules.n; i++)
 		if (rules.rules[i].kind == INDEX_TAG &&
@@ -210,19 +217,22 @@ erase_next_if_unlisted(struct rebuild *rb, void *arg)
 			e = check_tag_listed(rb, &rules, i,
 			    &(struct indexing_event){
 				t.target.name, w->stream_id, &ev});
-	return e == ERR_TAKEN ? erase_again(rb, &t.target, &ev) : e;
+	if (e != ERR_TAKEN)
+		return e;
+	w->events -= !erasure_is_done(t.target.name, &ev);
+	return erase_again(rb, &t.target, &ev);
 }
 
 /* A rebuild_step_f. */
 static enum err
 report_if_excess(struct rebuild *rb, void *arg)
 {
-	const struct erasure_walk *w = arg;
+	const struct stream_excess *stream = arg;
 	struct named_target t;
-	const enum err e = rebuild_load(rb, w->stream_id, &t);
+	const enum err e = rebuild_load(rb, stream->id, &t);
 
 	rb->is_done = true;
-	if (e == ERR_OK && w->bytes > 0 && t.target.record.bytes > w->bytes)
+	if (e == ERR_OK && t.target.record.bytes > stream->old_bytes)
 		repair_report_add(rb->repair->report.losses,
 		    "Erased events of %.*s may be back: repeat the erasure.",
 		    (int)t.target.name.n, t.name);
@@ -230,22 +240,32 @@ report_if_excess(struct rebuild *rb, void *arg)
 }
 
 static enum err
-erase_excess(struct rebuild *rb, const struct stream_excess *stream)
+repeat_tag_erasures(struct rebuild *rb, const struct erasure_records *all)
 {
-	struct erasure_walk w = {
-	    .stream_id = stream->id, .bytes = stream->old_bytes};
-	const enum err e = rb->keeps_indexes && repair_source_trusts(
-						    rb->sources, TABLE_INDEXES)
+	const bool has_indexes =
+	    rb->keeps_indexes &&
+	    repair_source_trusts(rb->sources, TABLE_INDEXES);
+	struct erasure_walk w = {.stream_id = 1,
+	    .end = all->tags_end,
+	    .events = (int64_t)(all->announced - rb->erased)};
+	const enum err e = has_indexes
 			       ? rebuild_write(rb, erase_next_if_unlisted, &w)
 			       : ERR_OK;
 
-	return e == ERR_OK ? rebuild_write(rb, report_if_excess, &w) : e;
+	if (w.events > 0 && (!has_indexes || !rb->has_all_streams))
+		repair_report_add(rb->repair->report.losses,
+		    "Up to %" PRId64
+		    " erased event(s) may be back, unless they "
+		    "were scavenged. Repeat the erasures that " ERASURE_STREAM
+		    " records without a stream: it does not keep their tags.",
+		    w.events);
+	return e;
 }
 
 static enum err
 repeat_erasures(struct rebuild *rb, struct erasure_records *all)
 {
-	const struct stream_excess *excess = (const void *)rb->excess_streams.p;
+	struct stream_excess *excess = (void *)rb->excess_streams.p;
 	struct erasure_walk *walks = (void *)all->walks.p;
 	const uint64_t before = rb->erased;
 	enum err e = ERR_OK;
@@ -253,23 +273,16 @@ repeat_erasures(struct rebuild *rb, struct erasure_records *all)
 
 	for (i = 0; e == ERR_OK && i < all->walks.n / sizeof(*walks); i++)
 		e = rebuild_write(rb, erase_next_of_stream, &walks[i]);
+	if (e == ERR_OK && all->tags_end > 0 && rb->erased < all->announced)
+		e = repeat_tag_erasures(rb, all);
 	for (i = 0; e == ERR_OK && i < rb->excess_streams.n / sizeof(*excess);
 	     i++)
-		if (excess[i].old_bytes > 0 || rb->erased < all->announced)
-			e = erase_excess(rb, &excess[i]);
+		e = rebuild_write(rb, report_if_excess, &excess[i]);
 	if (rb->erased > before)
 		repair_report_add(rb->repair->report.notes,
 		    "%" PRIu64 " event(s) were erased again. Their data is in "
 		    "the files until the next `rillctl purge`.",
 		    rb->erased - before);
-	if ((!rb->has_all_streams || rb->stand_ins > 0) &&
-	    rb->erased < all->announced)
-		repair_report_add(rb->repair->report.losses,
-		    "Up to %" PRIu64
-		    " erased event(s) may be back, unless they "
-		    "were scavenged. Repeat the erasures that " ERASURE_STREAM
-		    " records without a stream: it does not keep their tags.",
-		    all->announced - rb->erased);
 	return e;
 }
 

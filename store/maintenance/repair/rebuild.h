@@ -22,10 +22,7 @@ struct stream_end {
 	bool is_deleted;
 };
 
-/*
- * A stream with more bytes than its old record had: an erasure may be undone.
- * With old_bytes 0 it has fewer, and lost events may hide such an excess.
- */
+/* A stream with more bytes than before: an erasure may be undone. */
 struct stream_excess {
 	uint64_t id, old_bytes;
 };

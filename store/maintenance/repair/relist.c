@@ -238,10 +238,9 @@ compare_with_old(struct rebuild *rb, void *cursor)
 		return e == ERR_NO_STREAM ? ERR_OK : e;
 	if (now.last > old.last || (now.is_deleted && !old.is_deleted))
 		rb->has_all_streams = false;
-	else if (now.bytes != old.bytes)
+	else if (now.bytes > old.bytes)
 		buf_add(&rb->excess_streams,
-		    &(struct stream_excess){
-			old.id, now.bytes > old.bytes ? old.bytes : 0},
+		    &(struct stream_excess){old.id, old.bytes},
 		    sizeof(struct stream_excess));
 	if (now.last < old.last || (old.is_deleted && !now.is_deleted))
 		buf_add(&rb->short_streams,

@@ -127,14 +127,14 @@ ask_backup(struct repairer *w, const char *name)
 	enum err e;
 
 	if ((e = repair_source_open_backup(s, r, name, ++w->asked)) != ERR_OK ||
+	    (e = gather_close_lost(&w->gathering, w->sources)) != ERR_OK ||
 	    (e = gather_check_history(&w->gathering, s, w->sources)) !=
 		ERR_OK) {
 		repair_source_close(s);
 		return e;
 	}
 	w->nsources++;
-	if ((e = gather_close_lost(&w->gathering, &w->sources[0])) == ERR_OK &&
-	    (e = gather_from(&w->gathering, s)) == ERR_OK)
+	if ((e = gather_from(&w->gathering, s)) == ERR_OK)
 		repair_report_add(r->report.notes,
 		    s->taken.n > 0
 			? "Events were taken from %s."

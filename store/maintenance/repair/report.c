@@ -105,10 +105,10 @@ repair_report_print(struct buf *out, const struct repair_report *r)
 	const json_t *item;
 	size_t i;
 
-	json_array_foreach(r->lost_events, i, item)
+	for (i = 0; (item = json_array_get(r->lost_events, i)) != NULL; i++)
 		print_run(out, item);
-	json_array_foreach(r->losses, i, item)
+	for (i = 0; (item = json_array_get(r->losses, i)) != NULL; i++)
 		buf_printf(out, "%s\n", json_string_value(item));
-	json_array_foreach(r->notes, i, item)
+	for (i = 0; (item = json_array_get(r->notes, i)) != NULL; i++)
 		buf_printf(out, "%s\n", json_string_value(item));
 }
