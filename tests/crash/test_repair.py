@@ -299,6 +299,24 @@ def test_an_erased_tag_stays_so_whatever_the_size_of_its_event(node: Node, tmp_p
     assert values(node, "order-1") == ["kept"]
 
 
+def test_an_erasure_whose_rule_is_gone_is_reported(node: Node, tmp_path: pathlib.Path) -> None:
+    def set_rules(*rules: dict[str, str]) -> None:
+        assert post(node, path("$settings"), [event({"$tagRules": rules})], ADMIN).status == 201
+
+    set_rules({"category": "person", "tag": "who", "from": "/v"})
+    wait_until(lambda: node.request("GET", path("$tag-who:a"), headers=ADMIN).status != 503, SECONDS, "it is indexed")
+    write(node, "person-1", "a")
+    succeeded(ctl(node, "backup", tmp_path / "backup"))
+    fill(node, "order-1", 100)
+    erase(node, tag="who:a")
+    close_segment(node)
+    set_rules()
+    node.stop()
+    flip(segments(node)[0], 2 * PAGE + 100)
+    report = repair(node, "--force", tmp_path / "backup")
+    assert "Up to 1 erased event(s) may be back" in " ".join(report["losses"] + report["notes"])
+
+
 def test_a_backup_from_before_an_earlier_repair_is_accepted(node: Node, tmp_path: pathlib.Path) -> None:
     fill(node, "order-1", 100)
     close_segment(node)

@@ -252,8 +252,11 @@ repeat_tag_erasures(struct rebuild *rb, const struct erasure_records *all)
 			       ? rebuild_write(rb, erase_next_if_unlisted, &w)
 			       : ERR_OK;
 
-	if (w.events > 0 && (!has_indexes || !rb->has_all_streams))
-		repair_report_add(rb->repair->report.losses,
+	/* Even whole indexes tell nothing of a tag whose rule is gone. */
+	if (w.events > 0)
+		repair_report_add(has_indexes && rb->has_all_streams
+				      ? rb->repair->report.notes
+				      : rb->repair->report.losses,
 		    "Up to %" PRId64
 		    " erased event(s) may be back, unless they "
 		    "were scavenged. Repeat the erasures that " ERASURE_STREAM
