@@ -206,7 +206,7 @@ def test_a_node_stays_down_until_its_damaged_page_is_whole_again(image: Image) -
     assert not answers_rightly(image, "a flip")
     node.log.write_text("")
     node.launch()
-    wait_until(lambda: "rillctl restore" in node.output, START_SECONDS, "it gives advice")
+    wait_until(lambda: "rillctl repair" in node.output, START_SECONDS, "it gives advice")
     status, output = verify(node)
     kill(node)
     assert "subscriptions.db is damaged: page 1 " in node.output
