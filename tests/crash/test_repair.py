@@ -16,7 +16,7 @@ from erasing import erase
 from events import ADMIN, await_accounts, event, path, post, set_metadata
 from fault import HANG, Fault, started_with
 from node import BUILD, Node, wait_until
-from shipping import SECONDS, crash, ctl, fill, read, segments, succeeded, values, write
+from shipping import SECONDS, crash, ctl, fill, noise, read, segments, succeeded, values, write
 
 PAGE = 4096
 TABLES = ["streams.db", "projection_streams.db", "positions.db", "event_ids.db", "open_segment.db",
@@ -373,7 +373,7 @@ def lose_newest_metadata(node: Node) -> None:
     set_metadata(node, "secret-1", {"$maxCount": 1}, ADMIN)
     write(node, "secret-1", 0, 1)
     fill(node, "order-1", 60)
-    set_metadata(node, "secret-1", {"$acl": {"$r": "$admins"}, "note": "n" * 100_000}, ADMIN)
+    set_metadata(node, "secret-1", {"$acl": {"$r": "$admins"}, "note": noise(100_000)}, ADMIN)
     fill(node, "order-1", 60)
     node.stop()
     with started_with({"RILL_SEGMENT_BYTES": "80000"}):  # a purge would scavenge the older one
@@ -381,7 +381,7 @@ def lose_newest_metadata(node: Node) -> None:
     wait_until(lambda: segments(node), SECONDS, "the segment is closed")
     node.stop()
     remove(node, "log.*")
-    flip(segments(node)[0], segments(node)[0].read_bytes().rindex(b"$$secret-1"))
+    flip(segments(node)[0], 20 * PAGE + 100)  # packed, the fill ends near page 13, and the note near 31
 
 
 def test_lost_metadata_comes_back_from_the_streams_record(node: Node) -> None:
