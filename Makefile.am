@@ -11,7 +11,9 @@ AM_CFLAGS = -std=c11 $(WARN_CFLAGS) $(SAN_CFLAGS) -pthread \
 	$(OPENSSL_CFLAGS) $(SYSTEMD_CFLAGS) $(YAML_CFLAGS) $(ZLIB_CFLAGS) \
 	$(ZSTD_CFLAGS) $(CJOSE_CFLAGS) $(LIBPQ_CFLAGS) $(LIBRDKAFKA_CFLAGS) \
 	$(agent_cflags)
-AM_LDFLAGS = $(SAN_CFLAGS) $(SAN_LDFLAGS) -pthread
+# Lazy binding would save the vector registers on the stack, and with them any password that
+# memcpy() has just moved: see tests/http/test_secrets.py.
+AM_LDFLAGS = $(SAN_CFLAGS) $(SAN_LDFLAGS) -pthread -Wl,-z,now
 
 BUILT_SOURCES =
 CLEANFILES =
