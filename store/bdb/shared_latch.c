@@ -16,6 +16,12 @@
 
 #include "lib/clock.h"
 
+/*
+ * ThreadSanitizer is told to ignore the library's calls.  Here it would see
+ * each latch being taken, and none being released.
+ */
+#ifndef __SANITIZE_THREAD__
+
 #define TIMEOUT_MS 5000 /* then it counts as a real deadlock */
 
 typedef int rwlock_f(pthread_rwlock_t *);
@@ -52,3 +58,5 @@ pthread_rwlock_wrlock(pthread_rwlock_t *lock)
 
 	return acquire_latch(lock, &cached, "pthread_rwlock_wrlock");
 }
+
+#endif
