@@ -66,7 +66,7 @@ buf_room(struct buf *b, size_t n)
 {
 	if (b->size - b->n < n && !buf_reserve(b, n))
 		return NULL;
-	return b->p + b->n;
+	return b->n == 0 ? b->p : b->p + b->n; /* as in slice_from() */
 }
 
 static inline void

@@ -79,7 +79,8 @@ static inline struct slice
 slice_from(struct slice a, size_t n)
 {
 	assert(n <= a.n);
-	return (struct slice){a.p + n, a.n - n};
+	/* p may be NULL, to which C forbids adding even 0. */
+	return (struct slice){n == 0 ? a.p : a.p + n, a.n - n};
 }
 
 /* Where c first stands in a; a.n: nowhere. */

@@ -147,16 +147,17 @@ read_more(struct lines *l)
 	l->searched -= l->at;
 	l->at = 0;
 	if (l->bytes.n > (size_t)MAX_MIB << 20)
-		return ctl_text_fail(LINES_TOO_LONG,
+		return (enum lines_result)ctl_text_fail(LINES_TOO_LONG,
 		    "%s, line %" PRIu64 ": longer than the limit of %d MiB",
 		    l->name, l->number + 1, MAX_MIB);
 	if ((space = buf_room(&l->bytes, PIECE)) == NULL)
-		return ctl_text_fail(LINES_UNREADABLE, "out of memory");
+		return (enum lines_result)ctl_text_fail(
+		    LINES_UNREADABLE, "out of memory");
 	if ((n = read(l->fd, space, PIECE)) < 0)
 		return errno == EAGAIN || errno == EINTR
 			   ? LINES_IDLE
-			   : ctl_text_fail(LINES_UNREADABLE, "%s: %s", l->name,
-				 strerror(errno));
+			   : (enum lines_result)ctl_text_fail(LINES_UNREADABLE,
+				 "%s: %s", l->name, strerror(errno));
 	buf_end(&l->bytes, space + n);
 	l->is_at_end = n == 0;
 	return LINES_LINE;

@@ -69,7 +69,7 @@ small_allocations_succeed_when_memory_is_out(void **state)
 	pid_t pid;
 
 	(void)state;
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#ifdef HAVE_SHADOW_MEMORY
 	return; /* it maps far more than any limit */
 #endif
 	free(xmalloc(1));

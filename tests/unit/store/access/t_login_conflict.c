@@ -124,6 +124,7 @@ none_begins_beside_another_by_an_append(void **state)
 	assert_int_equal(post(state, "$user-Ann", "a"), ERR_OK);
 	a = fixture_post(*state, "$user-ANN", EXPECT_ANY, "b");
 	assert_int_equal(a.outcome, ERR_INVALID);
+	a.n = 0; /* the fixture has not kept its events */
 	refusal_explain(&why, &a, a.outcome);
 	assert_true(
 	    slice_starts(buf_slice(&why), "An account whose login differs"));

@@ -86,8 +86,7 @@ what_event_store_did_not_hash_lets_nobody_in(void **state)
 	    "\"salt\":\"x\"", "\"hash\":\"1CMC4dJRRoWxqBYHdIO3ibuRgGE=\""};
 	static const char *const hashes[] = {"$pbkdf2-sha1$", "$pbkdf2-sha1$$",
 	    "$pbkdf2-sha1$EXsNN7pdtgRUpUfNbbhG0Q==$",
-	    "$pbkdf2-sha1$EXsNN7pdtgRUpUfNbbhG0Q==$1CMC4dJRRoWxqBYHdIO3ibuRgG"
-	    "E",
+	    "$pbkdf2-sha1$EXsNN7pdtgRUpUfNbbhG0Q==$1CMC4dJRRoWxqBYHdIO3ibuRgGE",
 	    "$pbkdf2-sha1$EXsNN7pdtgRUpUfNbbhG0$1CMC4dJRRoWxqBYHdIO3ibuRgGE="};
 	struct account *a = NULL, fake = {.login = slice_str("ann")};
 	char *document;

@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -16,8 +17,7 @@
 
 #include "lib/clock.h"
 
-#define NO_NAMESPACE 77
-#define HOLD_MS      200
+#define HOLD_MS 200
 
 static struct {
 	pthread_rwlock_t latch;
@@ -54,7 +54,7 @@ start_in_container(void)
 	if (fork() != 0)
 		return;
 	if (unshare(CLONE_NEWUSER | CLONE_NEWPID) != 0)
-		_exit(NO_NAMESPACE);
+		_exit(1);
 	_exit(fork() == 0 ? take_turn() : await_status());
 }
 
@@ -74,8 +74,6 @@ a_latch_that_another_container_holds_is_waited_for(void **state)
 	start_in_container();
 	statuses = await_status();
 	statuses |= await_status();
-	if (statuses == NO_NAMESPACE)
-		skip();
 	assert_int_equal(statuses, 0);
 }
 
@@ -87,5 +85,14 @@ main(void)
 		a_latch_that_another_container_holds_is_waited_for),
 	};
 
+	/* cmocka prints its own skips as "not ok", which automake fails. */
+	if (fork() == 0)
+		_exit(unshare(CLONE_NEWUSER | CLONE_NEWPID) != 0);
+	if (await_status() != 0) {
+		printf("1..1\nok 1 - %s # SKIP this machine cannot: "
+		       "make user namespaces\n",
+		    tests[0].name);
+		return 0;
+	}
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -154,7 +154,7 @@ want_of_memory_is_no_limit(void **state)
 	enum err e;
 	void *p;
 
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#ifdef HAVE_SHADOW_MEMORY
 	return; /* it has its own share of addresses */
 #endif
 	assert_int_equal(getrlimit(RLIMIT_AS, &now), 0);

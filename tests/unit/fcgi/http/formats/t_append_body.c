@@ -19,7 +19,7 @@
 #define ID_BYTES   ((size_t)64 << 20)
 #define LEFT_BYTES ((size_t)16 << 20) /* of memory; much less than an id */
 
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#ifdef HAVE_SHADOW_MEMORY
 #define IS_BOUNDED false /* a sanitizer has its own share of addresses */
 #else
 #define IS_BOUNDED true

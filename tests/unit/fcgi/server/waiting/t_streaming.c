@@ -136,9 +136,9 @@ open_rig(struct rig *h, struct node *n)
 	static char url[] = "http://127.0.0.1";
 	const struct sockaddr any = {.sa_family = AF_UNIX};
 	const struct suspension_rules rules[WAIT_KINDS] = {
-	    [WAIT_POLL] = {serve, 2, MANY, 0, TALLY_WAITING},
-	    [WAIT_APPEND] = {serve, 1, 0, 0, TALLY_GAUGES},
-	    [WAIT_LIVE] = {serve, 1, 0, 0, TALLY_GAUGES},
+	    [WAIT_POLL] = {serve, 2, MANY, .gauge = TALLY_WAITING},
+	    [WAIT_APPEND] = {serve, 1, .gauge = TALLY_GAUGES},
+	    [WAIT_LIVE] = {serve, 1, .gauge = TALLY_GAUGES},
 	};
 
 	*h = (struct rig){.node = n,

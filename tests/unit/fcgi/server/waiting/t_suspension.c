@@ -72,9 +72,9 @@ static void
 open_hall(struct hall *h, struct node *n, unsigned int places)
 {
 	const struct suspension_rules rules[WAIT_KINDS] = {
-	    [WAIT_POLL] = {serve, 2, places, 0, TALLY_WAITING},
-	    [WAIT_APPEND] = {serve, 1, 0, 0, TALLY_GAUGES},
-	    [WAIT_LIVE] = {serve, 1, 0, 0, TALLY_GAUGES},
+	    [WAIT_POLL] = {serve, 2, places, .gauge = TALLY_WAITING},
+	    [WAIT_APPEND] = {serve, 1, .gauge = TALLY_GAUGES},
+	    [WAIT_LIVE] = {serve, 1, .gauge = TALLY_GAUGES},
 	};
 
 	*h = (struct hall){.node = n,
