@@ -3,19 +3,14 @@
 import collections
 import contextlib
 import http.client
-import pathlib
 import re
-import sys
 import tempfile
 import threading
 import time
 
-TESTS = pathlib.Path(__file__).resolve().parents[1] / "tests"
-sys.path += [str(TESTS / "support"), str(TESTS / "cluster")]
-
-from lab import Lab  # noqa: E402
-from load import EVENT_BYTES, rate, run, wrk_command  # noqa: E402
-from netns import PRIVATE, PUBLIC, Client  # noqa: E402
+from lab import Lab
+from load import EVENT_BYTES, rate, run, wrk_command
+from netns import PRIVATE, PUBLIC, Client
 
 PRIVATE_AND_PUBLIC = (PRIVATE, PUBLIC)
 

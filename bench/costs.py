@@ -1,40 +1,32 @@
-#!/usr/bin/env python3
 """What a request costs, from the web server's accept to the answer, part by part.
 
 Starts a node of each build folder, and beside them a FastCGI program that does
 nothing, behind the same web server.  The same requests go to all of them in turn;
 then perf looks at each for one run.  Prints tables in Markdown: the processor time
 of a request in each build, then where it goes.  These figures hold still when the
-machine does not; builds.py compares rates and sizes.
+machine does not.
 
 Needs wrk, and Linux's perf with the right to trace (root has it).
-
-usage: costs.py [--rounds N] [--seconds N] [NAME=]BUILD...
 """
 
 import argparse
 import collections
 import contextlib
-import os
 import pathlib
 import re
 import statistics
 import sys
 import tempfile
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "tests/support")]
-os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
-
-from contenders import Disk, Empty  # noqa: E402
-from events import await_accounts  # noqa: E402
+from contenders import Disk, Empty
+from events import await_accounts
 from load import Missing, answer_bytes, append_arguments, figure, fill, \
-    need, read_arguments, refusals, run, wrk_command  # noqa: E402
-from node import Node, children, program_of, wait_until  # noqa: E402
-from parts.appends import ANSWER_BYTES  # noqa: E402
+    need, read_arguments, refusals, run, wrk_command
+from node import Node, children, program_of, wait_until
+from parts.appends import ANSWER_BYTES
 from processes import context_switches, page_faults, \
-    processor_seconds  # noqa: E402
-from results import Row, print_rows  # noqa: E402
+    processor_seconds
+from results import Row, print_rows
 
 STREAMS, EVENTS = 1000, 40
 EMPTY, DISK = "empty", "disk"
@@ -238,7 +230,7 @@ def measure(folder, builds, options):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("--seconds", type=int, default=2)
     parser.add_argument("builds", nargs="+", metavar="[NAME=]BUILD")
@@ -251,8 +243,4 @@ def main():
         with tempfile.TemporaryDirectory(dir=".", prefix="rill-bench.") as folder:
             measure(pathlib.Path(folder).resolve(), builds, options)
     except Missing as e:
-        sys.exit(f"{e}: costs.py needs it")
-
-
-if __name__ == "__main__":
-    main()
+        sys.exit(f"{e}: this benchmark needs it")

@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """How fast connectors catch up, beside COPY and kcat, and their latency once they are live.
 
-usage: PYTHONPATH=tests/support:tests/sinks RILL_BUILDDIR=build bench/delivery.py DATA [KIND]...
+usage: bench/run delivery DATA [KIND]...
 
 DATA is the folder of a stopped node with the events to deliver; the run appends to it.  KIND is
 postgres, kafka or webhooks.  Everything has default settings, and runs on this machine.
@@ -114,12 +113,11 @@ def webhooks(node: Node) -> None:
         print_latency(node, receiver.settings, lambda: [each.time + offset for each in receiver.accepted(LIVE_EVENTS)])
 
 
-def main(data: str, *kinds: str) -> None:
+def main() -> None:
+    if not sys.argv[1:] or sys.argv[1].startswith("-"):
+        sys.exit(__doc__)
+    data, *kinds = sys.argv[1:]
     with started(Node(pathlib.Path(data).resolve(), connector=True)) as node:
         for measure in (postgres, kafka, webhooks):
             if not kinds or measure.__name__ in kinds:
                 measure(node)
-
-
-if __name__ == "__main__":
-    main(*sys.argv[1:]) if len(sys.argv) > 1 else sys.exit(__doc__)

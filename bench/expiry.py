@@ -1,7 +1,6 @@
-#!/usr/bin/env python3
 """What a store keeps of events that have expired, and what removing them costs.
 
-    bench/expiry.py [--events 200000] [--rounds 5] [long] [short]
+    bench/run expiry [--events 200000] [--rounds 5] [long] [short]
 
 In each round a node gets --events events, and is scavenged once they have expired:
 
@@ -10,25 +9,20 @@ In each round a node gets --events events, and is scavenged once they have expir
 
 It prints by how many bytes each file has grown for an event, from the second round to the last.
 The first two make the free pages that the others reuse.
-
-RILL_BUILDDIR names the build folder if that is not the source folder.
 """
 
 import argparse
 import collections
 import json
 import pathlib
-import sys
 import tempfile
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
-
-import workloads  # noqa: E402
-from contenders import PlainNode  # noqa: E402
-from events import ADMIN, event, started, write  # noqa: E402
-from node import Node, rillctl  # noqa: E402
-from processes import family, processor_seconds  # noqa: E402
+import workloads
+from contenders import PlainNode
+from events import ADMIN, event, started, write
+from node import Node, rillctl
+from processes import family, processor_seconds
 
 LONG_STREAMS = 100
 MAX_AGE_SECONDS = 1
@@ -82,7 +76,7 @@ def measure(node: Node, name: str, events: int, rounds: int) -> None:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--events", type=int, default=200_000)
     parser.add_argument("--rounds", type=int, default=5)
     parser.add_argument("workloads", nargs="*", default=list(WORKLOADS))
@@ -93,7 +87,3 @@ def main() -> None:
         with tempfile.TemporaryDirectory() as folder, \
                 started(PlainNode(pathlib.Path(folder, "node"), scavenge_hours=0)) as node:
             measure(node, name, options.events, options.rounds)
-
-
-if __name__ == "__main__":
-    main()

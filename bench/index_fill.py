@@ -1,7 +1,6 @@
-#!/usr/bin/python3
 """How fast a new user-defined index is filled while appends go on, with default settings.
 
-    PYTHONPATH=tests/support RILL_BUILDDIR=build bench/index_fill.py DATA LOADER [CASE]...
+    bench/run index-fill DATA LOADER [CASE]...
 
 DATA is a node's folder with the shop's events, which grows.  `LOADER PORT fill FROM TO` appends
 more of them, as fast as the node takes them.
@@ -61,13 +60,11 @@ def measure(node: Node, loader: str, case: str) -> None:
 
 
 def main() -> None:
+    if len(sys.argv) < 3:
+        sys.exit(__doc__)
     data, loader, *cases = sys.argv[1:]
     with started(Node(pathlib.Path(data), projector=True)) as node:
         wait_until(lambda: "rill-projector: serves" in node.output, 60, "the projector runs")
         append_during(node, loader, lambda: time.sleep(BASELINE_SECONDS))  # fills the caches
         for case in cases or CASES:
             measure(node, loader, case)
-
-
-if __name__ == "__main__":
-    main()

@@ -1,8 +1,7 @@
-#!/usr/bin/env python3
 """A node joins a large store while clients append: how long until it has caught up and
 votes, and the most memory that each agent has beside the cache.
 
-    RILL_BUILDDIR=build python3 bench/join.py [--events 10000000] [--json]
+    bench/run join [--events 10000000] [--json]
 
 A lone node is filled with the shop's events, and becomes a cluster of one.  A second node
 joins under small appends, and then a third under appends of 16 MiB as well.  Needs wrk, and
@@ -212,7 +211,3 @@ def main():
     if options.json:
         print(json.dumps({"events": options.events, "seconds": round(seconds, 2)}))
     sys.exit(not is_met)
-
-
-if __name__ == "__main__":
-    main()

@@ -13,15 +13,12 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import threading
 import time
 
+from events import EVENTS, event, path
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "tests/support")]
-
-from events import EVENTS, event, path  # noqa: E402
-
 EVENT_BYTES = 300
 PAD = "x" * (EVENT_BYTES - len('{"p":""}'))
 FILLERS = 4

@@ -1,12 +1,9 @@
-#!/usr/bin/env python3
 """How fast a KurrentDB data folder moves in, and with how much disk and memory.
 
 Writes a folder of each size, and times `rill --db FOLDER` until it serves.  The events
 are the shop's, about 1 KB each in the folder; first run `make tests/bench/shop_log`.
 With --streams they are JSON events of 300 bytes, to random ones of so many streams.
 Disk and memory are the peaks of all processes together, the store's cache included.
-
-usage: move_in.py [--events N,N] [--streams N [--links]] [--ahead] [--keep FOLDER] [--json] BUILD
 """
 
 import argparse
@@ -24,11 +21,9 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
-
-import chunks  # noqa: E402
-from load import EVENT_BYTES, run  # noqa: E402
-from node import children, free_port  # noqa: E402
+import chunks
+from load import EVENT_BYTES, run
+from node import children, free_port
 
 SINGLE = chunks.DATA | chunks.FIRST | chunks.LAST | chunks.COMMITTED
 HEAD = struct.Struct("<iBBqHqiq")
@@ -210,7 +205,7 @@ def describe(result: dict[str, float]) -> str:
 
 
 def parse_options():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--events", default="1000000,10000000", metavar="N,N",
                         type=lambda text: [int(n) for n in text.split(",")])
     parser.add_argument("--streams", type=int, help="small events instead of the shop's")
@@ -238,7 +233,3 @@ def main():
     if len(costs) > 1 and not options.json:
         print(f"an event of the last folder costs {costs[-1] / costs[0]:.2f} times "
               "one of the first")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,12 +1,11 @@
-#!/usr/bin/env python3
 """What a node does when four times as much is asked of it as it can do.
 
 Finds the rate that a node serves to 64 clients, then offers four times that,
 evenly and whatever comes back, over up to so many connections (flood.c), and
 looks a second later whether all is as before.  Prints a table.
 
-    make bench-overload        BENCH="--seconds 10 --clients 1000,4000"
-    make bench-overload        BENCH="--fronts lighttpd,nginx,apacheformany"
+    make bench BENCH="overload --seconds 10 --clients 1000,4000"
+    make bench BENCH="overload --fronts lighttpd,nginx,apacheformany"
 
 With --fronts: behind these of tests/fronts, with one worker for all.
 """
@@ -14,20 +13,14 @@ With --fronts: behind these of tests/fronts, with one worker for all.
 import argparse
 import contextlib
 import json
-import os
 import pathlib
 import re
 import subprocess
-import sys
 import tempfile
 
-HERE = pathlib.Path(__file__).resolve().parent
-os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
-sys.path[:0] = [str(HERE), str(HERE.parent / "tests/support"), str(HERE.parent / "tests/fronts")]
-
-import front  # noqa: E402
-from events import await_accounts, event, write  # noqa: E402
-from node import BUILD, Node  # noqa: E402
+import front
+from events import await_accounts, event, write
+from node import BUILD, Node
 
 STREAMS, EVENTS, EVENT_BYTES = 1000, 10, 300
 THREADS = 32
@@ -124,7 +117,7 @@ def flood_fronts(o, folder):
 
 
 def main():
-    options = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    options = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     options.add_argument("--seconds", type=int, default=5)
     options.add_argument("--clients", default="64,1000,4000")
     options.add_argument("--kinds", default=",".join(KINDS))
@@ -133,7 +126,3 @@ def main():
     with tempfile.TemporaryDirectory(prefix="rill-bench.") as folder:
         flood_with = flood_fronts if o.fronts else flood_node
         flood_with(o, pathlib.Path(folder))
-
-
-if __name__ == "__main__":
-    main()

@@ -1,13 +1,12 @@
-#!/usr/bin/env python3
 """How each operation fares as a store of the shop's events grows: the figures for docs/sizing.md.
 
 One node with default settings grows to each size in turn, under a memory limit.  Each figure
 is printed and saved at once.  A hundred million events take hours, 70 GB of disk, and a
 machine that does nothing else.
 
-    make bench-scale BENCH="--keep /big/shop --publish"
-    make bench-scale BENCH="--keep /big/shop --millions 100 reads console"    only these, again
-    make bench-scale BENCH="--millions 1,10 --scale 0.01"                     a quick trial
+    make bench BENCH="scale --keep /big/shop --publish"
+    make bench BENCH="scale --keep /big/shop --millions 100 reads console"    only these, again
+    make bench BENCH="scale --millions 1,10 --scale 0.01"                     a quick trial
 
 With --keep, a later run goes on with the same store and table, and passes over the sizes that
 the store has outgrown.  Without --keep, all is deleted, and the table is only printed.
@@ -16,7 +15,6 @@ the store has outgrown.  Without --keep, all is deleted, and the table is only p
 import argparse
 import contextlib
 import datetime
-import os
 import pathlib
 import signal
 import sys
@@ -24,16 +22,12 @@ import tempfile
 import traceback
 from collections.abc import Iterator
 
-HERE = pathlib.Path(__file__).resolve().parent
-os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
-sys.path.insert(1, str(HERE.parent / "tests/support"))
-
-import results  # noqa: E402
-from load import Missing  # noqa: E402
-from node import BUILD, SOURCE  # noqa: E402
-from sizing import cgroup, reading, whole_store, writing  # noqa: E402
-from sizing.shop_store import MAX_MILLIONS, ShopStore  # noqa: E402
-from sizing.table import Figure, Table  # noqa: E402
+import results
+from load import Missing
+from node import BUILD, SOURCE
+from sizing import cgroup, reading, whole_store, writing
+from sizing.shop_store import MAX_MILLIONS, ShopStore
+from sizing.table import Figure, Table
 
 # Those that add many events to the store come after those that only read it.
 PARTS = {"appends": writing.measure_appends, "reads": reading.measure_reads,
@@ -152,7 +146,3 @@ def main() -> None:
         results.put_into(SOURCE / "bench/results/scale.md", text)
     if failed:
         sys.exit("failed: " + ", ".join(failed))
-
-
-if __name__ == "__main__":
-    main()

@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 """What a continuous backup costs, with the shop's events and a real S3 server on this machine.
 
   appends     nodes without a backup, with a folder and with S3 take turns, so that all of
@@ -7,7 +6,7 @@
   offloaded   reads $all from the disk, and again with room for a tenth of the segments.
               Then it restores the whole store
 
-Run tests/s3/install.sh first, and make tests/bench/calls.  RILL_BUILDDIR names the build.
+Run tests/s3/install.sh first, and make tests/bench/calls.
 """
 
 import argparse
@@ -16,11 +15,7 @@ import os
 import pathlib
 import secrets
 import statistics
-import sys
 import time
-
-TOP = pathlib.Path(__file__).resolve().parent.parent
-sys.path[1:1] = [str(TOP / "tests/support"), str(TOP / "tests/s3")]
 
 import seaweed
 import shipping
@@ -117,7 +112,3 @@ def main() -> None:
                                   "backup_key_file": str(top / "key")}, options.millions)
     finally:
         weed.stop()
-
-
-if __name__ == "__main__":
-    main()

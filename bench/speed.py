@@ -1,11 +1,10 @@
-#!/usr/bin/env python3
 """How fast Rill is, beside others on the same machine.
 
 Starts everything itself, in a folder of its own; what is compared runs in
 turn, --rounds times.  Prints each target as met or missed, and writes speed.md,
 speed.json and the chart targets.svg to --out.  --publish writes them to
-bench/results, and the comparison with Event Store into docs/benchmarks.md.  All
-parts take an hour and a half, 15 GB of disk, and a machine that does nothing else:
+bench/results.  All parts take an hour and a half, 15 GB of disk, and a machine
+that does nothing else:
 
     make bench BENCH="--publish --rounds 5 --growth 7"
     make bench BENCH="--publish --keep --rounds 5 --growth 7 targets"     only the targets
@@ -16,7 +15,6 @@ Needs wrk.  What is absent is left out, and the table says why.
 
 import argparse
 import contextlib
-import os
 import pathlib
 import shutil
 import signal
@@ -25,22 +23,16 @@ import tempfile
 import time
 import traceback
 
-HERE = pathlib.Path(__file__).resolve().parent
-os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
-sys.path[:0] = [str(HERE), *(str(HERE.parent / "tests" / part)
-                             for part in ("support", "fronts", "cluster"))]
-
-import chart  # noqa: E402
-import event_store  # noqa: E402
-import release_build  # noqa: E402
-import results  # noqa: E402
-import targets  # noqa: E402
-from events import await_accounts  # noqa: E402
-from load import Missing, fill  # noqa: E402
-from node import SOURCE, Node  # noqa: E402
+import chart
+import release_build
+import results
+import targets
+from events import await_accounts
+from load import Missing, fill
+from node import SOURCE, Node
 from parts import appends, calls, cluster, dialogues, fronts, gateway, groups, growth, \
     indexes, live, moving, packages, polls, projection_starts, projections, reads, \
-    release, rivals, shop, sizes, tags, worst  # noqa: E402
+    release, rivals, shop, sizes, tags, worst
 
 MEASURES = {
     "shop": shop.measure, "worst": worst.measure, "batch": release.measure_batch,
@@ -160,24 +152,12 @@ def write_results(options, measured):
     (out / "speed.md").write_text("\n".join(results.all_tables(parts)) + "\n")
     (out / "targets.svg").write_text(chart.draw(results.ratio_groups(parts)))
     print("\n" + "\n".join(results.all_tables(measured)))
-    if options.publish and "shop" in parts:
-        publish_comparison(parts["shop"], out)
-
-
-def publish_comparison(shop: results.Part, out: pathlib.Path) -> None:
-    comparison = event_store.compare(shop.targets)
-    if not comparison:
-        sys.exit("docs/benchmarks.md is unchanged: the shop was not measured beside 0.4.0")
-    (out / "event-store.svg").write_text(event_store.draw(comparison))
-    results.put_into(SOURCE / "docs/benchmarks.md", "\n".join([
-        f"![{event_store.TITLE}](../bench/results/event-store.svg)", "",
-        *event_store.table(comparison), "", f"{results.origin(shop)}.", ""]))
 
 
 def read_options():
     releases = " or ".join(f"{version} ({commit})"
                            for version, commit in release_build.COMMITS.items())
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", metavar="PART",
                         help="of " + ", ".join(MEASURES) + "; else all.  targets stands for "
                         "those up to " + list(targets.PARTS)[-1])
@@ -204,7 +184,7 @@ def read_options():
     parser.add_argument("--keep", action="store_true",
                         help="what --out has of parts that are not measured")
     parser.add_argument("--publish", action="store_true",
-                        help="--out is bench/results, and docs/benchmarks.md is updated")
+                        help="--out is bench/results")
     options = parser.parse_args()
     options.parts = list(dict.fromkeys(
         part for name in options.parts
@@ -236,7 +216,3 @@ def main():
         write_results(options, {n: p for n, p in measured.items() if p})
     if failed:
         sys.exit("failed: " + ", ".join(failed))
-
-
-if __name__ == "__main__":
-    main()

@@ -1,31 +1,22 @@
-#!/usr/bin/env python3
 """Messages a second for each strategy of a consumer group, in several builds in turn.
 
 Consumers take 20 messages at a time, from one stream or from a category of 1,000.
 Prints the medians, and each as a share of the first build's.  Run it in a build folder
 after `make bench`, or `make tests/bench/calls`.
-
-usage: strategies.py [--rounds N] [--seconds N] [--only TEXT] BUILD...
 """
 
 import argparse
 import contextlib
 import itertools
-import os
 import pathlib
 import statistics
-import sys
 import tempfile
 
-HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "tests/support")]
-os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
-
-from events import ADMIN, await_accounts  # noqa: E402
-from groups import command, group, info, make  # noqa: E402
-from load import fill, run, wrk_command  # noqa: E402
-from node import Node  # noqa: E402
-from parts.calls import rate  # noqa: E402
+from events import ADMIN, await_accounts
+from groups import command, group, info, make
+from load import fill, run, wrk_command
+from node import Node
+from parts.calls import rate
 
 STRATEGIES = "RoundRobin", "DispatchToSingle", "Pinned", "PinnedByCorrelation"
 SOURCES = {"load-0": 0, "$ce-load": -1}  # as the program `calls` names them
@@ -71,7 +62,7 @@ def compare(nodes, options):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=int, default=1)
     parser.add_argument("--only", default="", help="the rows that contain this")
@@ -81,7 +72,3 @@ def main():
             contextlib.ExitStack() as stack:
         compare([start_node(stack, pathlib.Path(folder, str(n)).resolve(), build, options.seconds)
                  for n, build in enumerate(options.builds)], options)
-
-
-if __name__ == "__main__":
-    main()

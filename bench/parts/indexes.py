@@ -1,6 +1,5 @@
 """What indexes cost, as far as one node shows it: a category's pages beside a
-stream's, and appends to streams that have a category beside those that have none.
-builds.py compares with a build that keeps no indexes."""
+stream's, and appends to streams that have a category beside those that have none."""
 
 from events import event, post
 from load import ANEW, EVENT_BYTES, read_rate, wrk

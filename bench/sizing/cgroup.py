@@ -25,7 +25,7 @@ def memory_limit(mib: int) -> Iterator[list[str]]:
             group = make_limited(stack, mib << 20)
         except OSError as e:
             raise Missing(
-                f"cannot limit the node's memory ({e}): run bench/scale.py under `systemd-run "
+                f"cannot limit the node's memory ({e}): run `bench/run scale` under `systemd-run "
                 "--user --scope -p Delegate=yes`, or without a limit by --memory-mb 0") from e
         yield ["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(group / "cgroup.procs")]
 

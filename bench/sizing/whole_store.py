@@ -36,16 +36,16 @@ def measure_backup(store: ShopStore) -> Iterator[Figure]:
         yield time_rillctl(store, "a full backup", "backup", folder)
 
 
-def run_script(store: ShopStore, script: str, *arguments: object) -> dict:
+def run_command(store: ShopStore, command: str, *arguments: object) -> dict:
     """It runs nodes of its own, which have the memory limit to themselves."""
     store.stop()
-    said = run(*store.limited, sys.executable, HERE / script, "--json", *arguments,
+    said = run(*store.limited, sys.executable, HERE / "run", command, "--json", *arguments,
                env={**os.environ, "TMPDIR": str(store.folder)})
     return json.loads(said.splitlines()[-1])
 
 
 def measure_move(store: ShopStore, events: int) -> Iterator[Figure]:
-    result = run_script(store, "move_in.py", "--ahead", "--events", events, BUILD)
+    result = run_command(store, "move-in", "--ahead", "--events", events, BUILD)
     yield rate("moving in from a folder", events, result["seconds"])
     yield Figure("its peak on the disk, against the folder",
                  result["peak_disk_bytes"] / result["folder_bytes"], at_most=1)
@@ -55,6 +55,6 @@ def measure_move(store: ShopStore, events: int) -> Iterator[Figure]:
 
 def measure_member(store: ShopStore) -> Iterator[Figure]:
     events = store.count_events()
-    result = run_script(store, "join.py", "--events", events, "--store", store.data / "store",
-                        "--folder", store.folder)
+    result = run_command(store, "join", "--events", events, "--store", store.data / "store",
+                         "--folder", store.folder)
     yield rate("a new member", events, result["seconds"])

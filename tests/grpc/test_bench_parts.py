@@ -23,7 +23,7 @@ def release(tmp_path: pathlib.Path) -> pathlib.Path:
 
 def bench(folder: pathlib.Path, *arguments: object) -> subprocess.CompletedProcess:
     return subprocess.run(
-        [sys.executable, SOURCE / "bench/speed.py", "--rounds=1", "--seconds=0", "--scale=0.0005",
+        [sys.executable, SOURCE / "bench/run", "--rounds=1", "--seconds=0", "--scale=0.0005",
          "--folder", folder, "--out", folder / "out", *arguments],
         capture_output=True, text=True, timeout=600, check=False)
 

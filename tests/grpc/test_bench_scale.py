@@ -1,4 +1,4 @@
-"""bench/scale.py, at a tiny scale and without a memory limit.  No speed is asserted."""
+"""bench/run scale, at a tiny scale and without a memory limit.  No speed is asserted."""
 
 import json
 import pathlib
@@ -10,7 +10,7 @@ from node import SOURCE
 
 def run(folder: pathlib.Path, *arguments: str) -> subprocess.CompletedProcess:
     return subprocess.run(
-        [sys.executable, SOURCE / "bench/scale.py", "--scale=0.0005", "--memory-mb=0",
+        [sys.executable, SOURCE / "bench/run", "scale", "--scale=0.0005", "--memory-mb=0",
          "--keep", folder, *arguments], capture_output=True, text=True, timeout=600, check=False)
 
 
