@@ -10,7 +10,6 @@ TOP = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("RILL_BUILDDIR", TOP))
 CC = shlex.split(os.environ.get("RILL_CC", "cc"))
 CPPFLAGS = shlex.split(os.environ.get("RILL_CPPFLAGS", ""))
-CTAGS = os.environ.get("RILL_CTAGS", "ctags")
 MANDOC = os.environ.get("RILL_MANDOC", "mandoc")
 
 PROGRAM_FOLDERS = ("cluster-agent", "connector", "fcgi", "gateway", "launcher", "lib", "migrate", "rillctl",

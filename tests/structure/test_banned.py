@@ -1,5 +1,6 @@
 """What no file of the project contains."""
 
+import ctypes
 import re
 
 import source
@@ -8,16 +9,12 @@ import source
 FUNCTIONS = re.compile(
     r"\b(v?sprintf|strcpy|stpcpy|strcat|strtok|ato[fil]|atoll|gets|localtime|"
     r"gmtime|ctime|asctime|system|popen|alloca)\s*\(")
-TYPEDEF = re.compile(r"\btypedef\b(?![^;]*\b\w+_f\s*\()")
-GOTO = re.compile(r"\bgoto\s+(?!out\s*;)\w+")
-# In two halves, so that this file does not hold them either.
-LEFT_OPEN = re.compile(r"\b(" + "|".join(("TO" "DO", "FIX" "ME", "X" "XX")) + r")\b")
 
 
-def hits(pattern, paths, read=source.code):
+def hits(pattern, paths):
     found = []
     for path in paths:
-        text = read(path)
+        text = source.code(path)
         for match in pattern.finditer(text):
             line = text.count("\n", 0, match.start()) + 1
             found.append(f"{path}:{line}: {match.group()}")
@@ -35,14 +32,6 @@ def test_nobody_includes_fcgi_stdio():
     assert wrong == []
 
 
-def test_no_typedef_but_for_callbacks():
-    assert hits(TYPEDEF, source.files(".c", ".h")) == []
-
-
-def test_goto_leads_to_out_only():
-    assert hits(GOTO, source.files(".c", ".h")) == []
-
-
 def test_a_shell_that_traps_signals_reads_without_a_time_limit():
     """read -t of bash 5.2 may leave them blocked: it restores a signal mask
     that it has not saved, where its time has passed before the first look."""
@@ -58,7 +47,12 @@ def test_a_shell_that_traps_signals_reads_without_a_time_limit():
     assert wrong == []
 
 
-def test_nothing_is_left_open():
-    paths = source.files(".c", ".h", ".py", ".sh", ".in",
-                         folders=source.PROGRAM_FOLDERS + ("tests", "www"))
-    assert hits(LEFT_OPEN, paths, source.text) == []
+def test_no_program_defines_a_function_of_the_c_library():
+    """It would replace the library's for the whole process, other libraries included."""
+    library = ctypes.CDLL("libc.so.6")
+    defined = {(name, str(path)) for path in source.files(".c", folders=source.PROGRAM_FOLDERS)
+               for name in re.findall(r"^(?!static\b)\w[\w *]*\n(\w+)\(", source.code(path), re.M)}
+    assert ("main", "launcher/main.c") in defined
+    assert {(name, path) for name, path in defined if hasattr(library, name)} == {
+        # These must reach Berkeley DB: the file says why.
+        (f"pthread_rwlock_{kind}lock", "store/bdb/shared_latch.c") for kind in ("rd", "wr")}

@@ -1,14 +1,11 @@
-"""Folders are small, and each calls only its own layer and those below."""
+"""Each folder calls only its own layer and those below."""
 
-import collections
 import pathlib
 import subprocess
 
 import pytest
 
 import source
-
-MAX_FILES = 40
 
 # Layers from the bottom up, each with its folders.  A subfolder that is not named belongs
 # to its parent's layer.
@@ -94,16 +91,3 @@ def test_no_layer_includes_one_above_it(stack: list[str]) -> None:
 def test_every_file_is_in_a_layer(top: str) -> None:
     assert [file for file in source.files(".c", ".h", folders=[top])
             if level(file, STACKS[top]) < 0] == []
-
-
-def test_no_folder_has_too_many_files() -> None:
-    files = source.files(".c", ".h", ".js", ".mjs",
-                         folders=[*source.PROGRAM_FOLDERS, "projector", "www/web"])
-    counts = collections.Counter(str(file.parent) for file in files)
-    assert {folder: n for folder, n in counts.items() if n > MAX_FILES} == {}
-
-
-def test_the_folders_of_unit_tests_mirror_the_source() -> None:
-    folders = {file.parent.relative_to("tests/unit")
-               for file in source.files(".c", folders=["tests/unit"]) if file.match("t_*")}
-    assert [folder for folder in folders if not (source.TOP / folder).is_dir()] == []

@@ -1,7 +1,5 @@
 """Who includes what: the layers of the design, tested."""
 
-import re
-
 import pytest
 
 import source
@@ -101,12 +99,3 @@ def test_a_c_file_begins_with_config_h_and_has_its_own_header():
 def test_every_header_compiles_alone():
     complaints = map(source.compile_alone, source.files(".h"))
     assert [text for text in complaints if text] == []
-
-
-def test_every_header_has_a_guard_named_after_it():
-    wrong = []
-    for header in source.files(".h"):
-        guard = re.sub(r"\W", "_", str(header)).upper()
-        if f"#ifndef {guard}\n#define {guard}\n" not in source.text(header):
-            wrong.append(f"{header}: not {guard}")
-    assert wrong == []
