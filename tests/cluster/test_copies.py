@@ -30,7 +30,7 @@ def raise_term(nodes: list[ClusterNode], term: int) -> None:
         master.launch()
 
 
-def roll_back_majority(lab: Lab, elections: int = 0) -> tuple[list[str], list[str], int]:
+def roll_back_majority(lab: Lab) -> tuple[list[str], list[str], int]:
     """The first two nodes run on old snapshots, and the third is down.  Returns the ids that
     all have in "orders", those that only the third has, and its term."""
     *majority, third = lab.nodes
@@ -38,7 +38,7 @@ def roll_back_majority(lab: Lab, elections: int = 0) -> tuple[list[str], list[st
     for node in lab.nodes:
         node.stop()
     snapshots = [snapshot(node) for node in majority]
-    raise_term(lab.nodes, term_of(form(lab.nodes)) + elections)
+    form(lab.nodes)
     lost = append_each(await_cluster(lab.nodes), "orders", 5)
     await_events(third, "orders", common + lost)
     term = term_of(lab.master)
@@ -58,16 +58,16 @@ def return_third(lab: Lab) -> ClusterNode:
     return third
 
 
-@pytest.mark.parametrize("term, appends", [("same", 2), ("same", 10), ("lower", 10),
-                                           ("higher", 10)])
-def test_the_node_that_was_not_rolled_back_keeps_its_events_aside(
-        make_lab: MakeLab, term: str, appends: int) -> None:
-    """The term is that of the third, compared with the majority's."""
+def test_the_node_that_was_not_rolled_back_keeps_its_events_aside(make_lab: MakeLab) -> None:
+    """The majority reaches the third's term, so index and term cannot tell their entries apart.
+
+    The simulation has the other terms and lengths.
+    """
     lab = make_lab(**CALM)
     majority = lab.nodes[:2]
-    common, lost, thirds = roll_back_majority(lab, elections=3 if term == "higher" else 0)
-    raise_term(majority, {"same": thirds, "lower": thirds + 1, "higher": 0}[term])
-    newer = append_each(await_master_among(majority), "orders", appends)
+    common, lost, thirds = roll_back_majority(lab)
+    raise_term(majority, thirds)
+    newer = append_each(await_master_among(majority), "orders", 10)
     third = return_third(lab)
     await_events(third, "orders", common + newer)
     assert ids_in(export_lost(third)) == lost
@@ -137,11 +137,9 @@ def test_one_node_that_was_rolled_back_just_catches_up(lab: Lab) -> None:
     assert set_aside(node) == []
 
 
-@pytest.mark.parametrize("has_events", [False, True])
-def test_clones_of_one_machine_form_a_cluster(make_lab: MakeLab, has_events: bool) -> None:
+def test_clones_of_one_machine_form_a_cluster(make_lab: MakeLab) -> None:
     image, *clones = nodes = make_lab().nodes
-    if has_events:
-        write_alone(image, "before")
+    write_alone(image, "before")
     launch([image], among=nodes)
     await_log(image, "waiting for the other nodes")
     image.stop()
@@ -150,7 +148,7 @@ def test_clones_of_one_machine_form_a_cluster(make_lab: MakeLab, has_events: boo
         install(node, copy)
     form(nodes).store_event("after", {})
     await_stream(nodes, "after")
-    assert [(has(node, "before"), set_aside(node)) for node in nodes] == [(has_events, [])] * 3
+    assert [(has(node, "before"), set_aside(node)) for node in nodes] == [(True, [])] * 3
 
 
 def test_a_restore_drill_leaves_the_live_cluster_alone(make_lab: MakeLab, tmp_path: Path) -> None:

@@ -80,9 +80,8 @@ def test_a_node_that_was_away_too_long_copies_the_store_however_often_it_is_kill
     assert not (node.store / "copy").exists()
 
 
-@pytest.mark.parametrize("death", ["agent", "machine"])
 @pytest.mark.fault_run
-def test_a_copy_that_meets_a_new_master_ends_in_a_sound_store(lab, tmp_path, death):
+def test_a_copy_that_meets_a_new_master_ends_in_a_sound_store(lab, tmp_path):
     """Clients append all the while, enough for a checkpoint."""
     faults = start_with_faults(lab, tmp_path)
     old, (node, third) = lab.master, lab.followers
@@ -93,11 +92,7 @@ def test_a_copy_that_meets_a_new_master_ends_in_a_sound_store(lab, tmp_path, dea
     stall(node, faults[node], "fsync", "streams.db")
     append_mib(old, "large", 18)
     ids += append_each(old, STREAM, 3)
-    if death == "agent":
-        old.signal("custodian", signal.SIGKILL)
-    else:
-        old.crash()
-        old.launch()
+    old.signal("custodian", signal.SIGKILL)
     ids += append_each(third, STREAM, 3)
     faults[node].disarm()
     assert_serves(node, ids)

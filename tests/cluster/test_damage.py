@@ -2,8 +2,6 @@
 
 from collections.abc import Callable
 
-import pytest
-
 import damage
 from events import stored_ids
 from fault_lab import why_not_whole
@@ -33,9 +31,8 @@ def records_of_events(node: ClusterNode) -> list[damage.Extent]:
     return [each for each in damage.log_records(node.store) if STREAM.encode() in each.read()]
 
 
-@pytest.mark.parametrize("count", [1, 20], ids=["the last entry", "an earlier entry"])
-def test_a_node_with_a_damaged_entry_elects_nobody_who_lacks_it(
-        make_lab: Callable[..., Lab], count: int) -> None:
+def test_a_node_with_a_damaged_entry_elects_nobody_who_lacks_it(make_lab: Callable[..., Lab]) -> None:
+    """It is the last one, which could be taken for a torn write.  The simulation damages the others."""
     lab = make_lab()
     lab.start()
     await_voters(lab)
@@ -47,7 +44,7 @@ def test_a_node_with_a_damaged_entry_elects_nobody_who_lacks_it(
     damaged.launch()
     await_voters(lab)
     behind.crash()
-    ids = append_each(old, STREAM, count)
+    ids = append_each(old, STREAM, 1)
     old.crash()
     damaged.crash()
     # As after a power cut: only the Raft log and the vote were flushed.
@@ -79,12 +76,10 @@ def tear_tail(node: ClusterNode) -> None:
     damage.add_torn_record(node.store)
 
 
-@pytest.mark.parametrize("harm", [flip_in_vote, flip_in_applied_entry, tear_tail])
-def test_all_nodes_come_back_as_the_same_members(
-        lab: Lab, harm: Callable[[ClusterNode], None]) -> None:
+def test_all_nodes_come_back_as_the_same_members(lab: Lab) -> None:
     ids = append_everywhere(lab, 5)
     members = [damage.node_id(node.store) for node in lab.nodes]
-    for node in [*lab.followers, lab.master]:
+    for node, harm in zip([*lab.followers, lab.master], [flip_in_vote, flip_in_applied_entry, tear_tail]):
         node.stop()
         harm(node)
     lab.start()

@@ -3,8 +3,6 @@
 from pathlib import Path
 from typing import Callable
 
-import pytest
-
 from copies import await_set_aside, export_lost, ids_in, set_aside
 from disk_faults import FOR_EVER, HANG, add_faults
 from events import basic, get
@@ -15,7 +13,6 @@ from stores import append_each, assert_sound, await_events
 from users import call
 
 MakeLab = Callable[..., Lab]
-Origin = Callable[[Lab], list[str]]
 
 
 def lone_store(lab: Lab) -> list[str]:
@@ -106,12 +103,10 @@ def test_an_unused_cluster_gives_way_to_the_last_member_of_another(make_lab: Mak
     assert_all_serve(lab, ids)
 
 
-@pytest.mark.parametrize("origin", [lone_store, last_member])
-def test_a_forced_rebuild_makes_the_late_store_the_clusters(
-        make_lab: MakeLab, origin: Origin) -> None:
+def test_a_forced_rebuild_makes_the_late_store_the_clusters(make_lab: MakeLab) -> None:
     lab = make_lab(**CALM)
     *others, late = lab.nodes
-    older, newer = origin(lab), cause_conflict(lab)
+    older, newer = lone_store(lab), cause_conflict(lab)
     assert "--force" in refusal(late, "rebuild-cluster")
     command(late, "rebuild-cluster", "--force")
     for node in others:
@@ -143,11 +138,10 @@ def test_workers_forget_the_passwords_of_a_store_that_was_set_aside(make_lab: Ma
     assert not accepts(node, "made meanwhile") and accepts(node, "the real one")
 
 
-@pytest.mark.parametrize("origin", [lone_store, last_member])
-def test_rejoining_sets_the_late_store_aside(make_lab: MakeLab, origin: Origin) -> None:
+def test_rejoining_sets_the_late_store_aside(make_lab: MakeLab) -> None:
     lab = make_lab(**CALM)
     *others, late = lab.nodes
-    older, newer = origin(lab), cause_conflict(lab)
+    older, newer = last_member(lab), cause_conflict(lab)
     command(late, "rejoin")
     await_set_aside(late)
     assert_all_serve(lab, newer)

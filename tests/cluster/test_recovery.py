@@ -42,11 +42,6 @@ def remove_state(folder):
     (folder / "state").unlink()
 
 
-def garble_state(folder):
-    state = folder / "state"
-    state.write_bytes(b"\x55" * state.stat().st_size)
-
-
 def remove_segments(folder):
     for segment in folder.glob("*.log"):
         segment.unlink()
@@ -61,10 +56,9 @@ def cut_last_entry(folder):
     os.truncate(segment, offset_of_last_event(segment))
 
 
-@pytest.mark.parametrize("damage", [
-    remove_folder, remove_state, garble_state, remove_segments, garble_first_entry,
-    cut_last_entry])
+@pytest.mark.parametrize("damage", [remove_folder, remove_state, remove_segments, cut_last_entry])
 def test_a_node_with_a_damaged_raft_log_becomes_a_voter_again(lab, damage):
+    """The simulation garbles these files, but does not remove them."""
     old, node = lab.master, lab.followers[0]
     ids = append_each(old, STREAM, 5)
     await_events(node, STREAM, ids)
