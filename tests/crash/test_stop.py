@@ -7,12 +7,11 @@ import json
 import os
 import signal
 import threading
-import time
 import uuid
 
 from clients import BATCH_JSON
 from kept import is_alive
-from node import wait_until
+from node import Answer, Node, wait_until
 
 STOP_SECONDS = 20
 POLL_SECONDS = 60
@@ -20,11 +19,16 @@ POLLS = 8
 BATCH = 4000
 
 
-def poll(node, stream, number):
-    """A long poll that nothing but an append or the end can answer."""
-    return node.request("GET", f"/streams/{stream}/{number}/forward/20", None,
-                        {"ES-LongPoll": str(POLL_SECONDS)},
-                        seconds=POLL_SECONDS + 30)
+def send_poll(node: Node, stream: str, number: int) -> http.client.HTTPConnection:
+    """A long poll that only an append or the end can answer before its client gives up."""
+    connection = http.client.HTTPConnection(node.host, node.port, timeout=POLL_SECONDS / 2)
+    connection.request("GET", f"/streams/{stream}/{number}/forward/20", None, {"ES-LongPoll": str(POLL_SECONDS)})
+    return connection
+
+
+def receive(connection: http.client.HTTPConnection) -> Answer:
+    with contextlib.closing(connection):
+        return Answer(connection.getresponse())
 
 
 def append_batch(node, stream, sent):
@@ -47,20 +51,18 @@ def await_in_hand(node):
 
 def test_what_is_in_hand_is_answered(node_factory):
     node = node_factory(workers=2)
-    with concurrent.futures.ThreadPoolExecutor(POLLS + 4) as pool:
-        polls = [pool.submit(poll, node, "quiet", 0) for _ in range(POLLS)]
-        await_in_hand(node)
+    polls = [send_poll(node, "quiet", 0) for _ in range(POLLS)]
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
         sent = threading.Semaphore(0)
         batches = [pool.submit(append_batch, node, f"busy-{i}", sent)
                    for i in range(4)]
         # The kernel resets a connection that is only queued when the listener closes.
         assert all(sent.acquire(timeout=30) for _ in batches)
         await_in_hand(node)
-        started = time.monotonic()
         assert node.stop() == 0, node.output
-        assert time.monotonic() - started < STOP_SECONDS
+        assert "did not stop" not in node.output
         # There is no such stream.
-        assert [p.result().status for p in polls] == [404] * POLLS
+        assert [receive(p).status for p in polls] == [404] * POLLS
         assert [b.result() for b in batches] == [201] * 4
     node.start()
     for i in range(4):
@@ -72,13 +74,10 @@ def test_an_append_through_one_worker_wakes_the_readers_of_both(node_factory):
     node = node_factory(workers=2)
     assert len(node.worker_pids()) == 2
     assert node.append("news", {}).status == 201
-    with concurrent.futures.ThreadPoolExecutor(POLLS) as pool:
-        started = time.monotonic()
-        polls = [pool.submit(poll, node, "news", 1) for _ in range(POLLS)]
-        await_in_hand(node)
-        assert node.append("news", {}).status == 201
-        answers = [p.result() for p in polls]
-    assert time.monotonic() - started < POLL_SECONDS
+    polls = [send_poll(node, "news", 1) for _ in range(POLLS)]
+    await_in_hand(node)
+    assert node.append("news", {}).status == 201
+    answers = [receive(p) for p in polls]
     assert [a.status for a in answers] == [200] * POLLS
     assert [len(a.json()["entries"]) for a in answers] == [1] * POLLS
 
