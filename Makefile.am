@@ -232,7 +232,7 @@ if !HAVE_RAFT
 	@echo 'make deb: configured without libraft, so these packages run single nodes only' >&2
 endif
 clean-local:
-	rm -rf deb
+	rm -rf deb .pycache
 distclean-local:
 	rm -rf dist release
 EXTRA_DIST += debian/changelog debian/control debian/copyright debian/make-repository \

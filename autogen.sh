@@ -10,9 +10,9 @@ build_packages="build-essential autoconf automake pkg-config libdb5.3-dev
     protobuf-c-compiler libuv1-dev libxml2-dev nettle-dev uuid-dev libcrypt-dev
     libcurl4-openssl-dev libssl-dev libsystemd-dev libyaml-dev libcjose-dev
     libzstd-dev zlib1g-dev libpq-dev librdkafka-dev lighttpd curl"
-check_packages="libcmocka-dev python3 python3-pytest python3-pytest-xdist
+check_packages="libcmocka-dev python3 python3-pytest
     python3-feedparser python3-grpcio python3-h2 python3-hypothesis
-    python3-protobuf python3-seccomp systemd universal-ctags mandoc iproute2
+    python3-protobuf python3-seccomp systemd mandoc iproute2
     libfaketime nodejs db5.3-util procps openssl python3-yaml
     python3-zstandard python3-jwt python3-cryptography"
 # Clusters need this libraft, or a later one: see install_raft.
@@ -29,7 +29,8 @@ sink_packages="postgresql kcat"
 # `make lint` and `make deb` use these, and .ci/run, whose builds of older releases
 # need http-parser.
 dev_packages="clang clang-format cppcheck libclang-rt-dev valgrind shellcheck
-    pyflakes3 debhelper mmdebstrap python3-pip python3-venv libhttp-parser-dev"
+    pyflakes3 debhelper mmdebstrap python3-pip python3-venv libhttp-parser-dev ccache
+    mold"
 
 # What `make deb` needs: debian/control has the same libraries.
 deb_packages="debhelper dpkg-dev fakeroot"

@@ -161,6 +161,8 @@ AS_IF([test -n "$SAN_CFLAGS"],
   CC=clang (./autogen.sh --install-deps=dev); gcc has the others.])])
     CFLAGS=$rill_save_CFLAGS])
 AC_SUBST([SAN_CFLAGS])
+AS_IF([test $enable_asan$enable_fuzz$enable_tsan != nonono], [AC_DEFINE([HAVE_SHADOW_MEMORY], [1],
+    [Define to 1 if a sanitizer maps more addresses than a test's limit would allow.])])
 AM_CONDITIONAL([SIMULATION], [test $have_raft = yes && test -z "$SAN_CFLAGS"])
 # The unit tests take tests/unit/tsan_clock.c in; without it libc's serves.
 SAN_LDFLAGS=
@@ -185,11 +187,6 @@ RILL_WANT_PROGRAM([OPENSSL], [openssl], [openssl])
 RILL_WANT_PROGRAM([BRIDGE], [bridge], [iproute2])
 RILL_WANT_PROGRAM([MANDOC], [mandoc], [mandoc])
 RILL_WANT_PROGRAM([SYSTEMD_ANALYZE], [systemd-analyze], [systemd])
-# Not the other, older ctags: it knows no "end" field.
-AC_PATH_PROGS([CTAGS], [ctags-universal ctags])
-AS_IF([test -z "$CTAGS" ||
-    ! "$CTAGS" --version 2>/dev/null | grep Universal >/dev/null],
-    [RILL_WANT([universal-ctags])])
 # Only the make targets of these names want these.
 AC_PATH_PROGS([CLANG_FORMAT], [clang-format clang-format-14])
 AC_PATH_PROG([VALGRIND], [valgrind])
@@ -210,7 +207,7 @@ AC_MSG_RESULT([${PYTHON:-no}])
 AS_IF([test -z "$PYTHON"],
     [RILL_WANT([python3-pytest])])
 # As they are imported, and as Debian calls them.
-for rill_try in feedparser xdist:pytest-xdist hypothesis seccomp grpc:grpcio h2 \
+for rill_try in feedparser hypothesis seccomp grpc:grpcio h2 \
     google.protobuf:protobuf yaml jwt cryptography; do
     rill_package=${rill_try#*:}
     AS_IF([test -n "$PYTHON" &&
@@ -228,7 +225,8 @@ AC_ARG_VAR([CHECK_SCOPE], [what `make check` runs: all (default) or unit])
 : ${CHECK_SCOPE=all}
 AS_CASE([$CHECK_SCOPE], [all|unit], [],
     [AC_MSG_ERROR([CHECK_SCOPE is all or unit, not $CHECK_SCOPE])])
-AM_CONDITIONAL([CHECK_ALL], [test $CHECK_SCOPE = all])
+AS_IF([test $CHECK_SCOPE = all], [CHECK_FILES='$(quick_files)'])
+AC_SUBST([CHECK_FILES])
 
 AC_CONFIG_FILES([Makefile])
 AC_CONFIG_FILES([tests/pytest.sh], [chmod +x tests/pytest.sh])

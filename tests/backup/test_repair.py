@@ -81,7 +81,6 @@ def test_offloaded_segments_stay_offloaded(site: Site, monkeypatch: pytest.Monke
     assert read(node, "old") == before
 
 
-@pytest.mark.cluster
 def test_a_repaired_member_can_found_its_cluster_again(site: Site) -> None:
     nodes = site.cluster()
     master = await_master(nodes)

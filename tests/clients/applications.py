@@ -61,7 +61,7 @@ def rust():
 def needs(path, source=None):
     """What install.sh gets; or the source that it built, which must be today's."""
     if not path.exists():
-        machine_cannot(f"use {path.relative_to(SOURCE)}, which tests/clients/install.sh gets")
+        machine_cannot(f"use KurrentDB's clients, which tests/clients/install.sh gets ({path.relative_to(SOURCE)})")
     assert source is None or path.read_bytes() == source.read_bytes(), (
         f"{source} has changed: run tests/clients/install.sh")
 

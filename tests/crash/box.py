@@ -12,12 +12,14 @@ import signal
 import subprocess
 
 from node import Node
+from skips import require_user_namespaces
 
 
 class Box:
     """A mount namespace in which folder is a file system of its own."""
 
     def __init__(self, folder, megabytes):
+        require_user_namespaces()
         self.folder = pathlib.Path(folder)
         self.folder.mkdir()
         self.holder = subprocess.Popen(
@@ -27,9 +29,7 @@ class Box:
             stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT, text=True)
         said = self.holder.stdout.readline()
-        assert said == "mounted\n", (
-            "these tests mount a small disk in a user namespace "
-            f"(unshare -rm), and here that is refused: {said}")
+        assert said == "mounted\n", said
 
     @property
     def inside(self):
@@ -50,6 +50,11 @@ class Box:
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             timeout=60, check=False)
         return done.returncode, done.stdout
+
+    def remount(self, options: str) -> None:
+        """mount would pass the owner's uid again, which means nothing in here unless it is 0."""
+        status, said = self.run("mount", "--options-mode", "ignore", "-o", f"remount,{options}", self.folder)
+        assert status == 0, said
 
     def free_bytes(self):
         disk = os.statvfs(self.inside)

@@ -55,7 +55,7 @@ def test_a_full_disk_is_named(node, disk):
 
 
 def test_a_disk_that_can_only_be_read_is_named(node, disk):
-    assert disk.run("mount", "-o", "remount,ro", disk.folder)[0] == 0
+    disk.remount("ro")
     status, said = back_up_to(disk, node)
     assert status == 74 and "is read-only" in said
     assert f"{disk.folder}/copy" in said

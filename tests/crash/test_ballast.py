@@ -64,8 +64,7 @@ def test_system_streams_leave_room_to_scavenge(tight: BoxedNode) -> None:
 
 
 def test_there_is_ballast_only_while_the_disk_is_getting_full(tight: BoxedNode) -> None:
-    status, said = tight.box.run("mount", "-o", "remount,size=2g", tight.box.folder)
-    assert status == 0, said
+    tight.box.remount("size=2g")
     wait_until(lambda: ballast_megabytes(tight) == 0, RECOVERY_SECONDS, "the ballast is gone")
 
 

@@ -228,9 +228,7 @@ def test_a_crash_on_a_full_disk_does_not_take_reads_down(boxed):
 
 
 def make_read_only(node, yes):
-    how = "remount,ro" if yes else "remount,rw"
-    status, said = node.box.run("mount", "-o", how, node.box.folder)
-    assert status == 0, said
+    node.box.remount("ro" if yes else "rw")
 
 
 def test_an_agent_refuses_data_it_cannot_write(boxed):

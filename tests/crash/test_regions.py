@@ -3,6 +3,7 @@
 import subprocess
 
 from node import BUILD, START_SECONDS
+from skips import require_user_namespaces
 
 
 def regions_of(node):
@@ -30,6 +31,7 @@ def test_a_node_that_stops_leaves_none_of_it(node_factory):
 
 
 def test_who_cannot_follow_the_links_gets_it_from_the_agent(node_factory):
+    require_user_namespaces()
     node = node_factory()
     assert node.append("kept", {}).status == 201
     done = rillctl_elsewhere(node, "verify")

@@ -1,10 +1,6 @@
 """Clusters that form from the settings of a KurrentDB deployment."""
 
-import pytest
-
 from node import START_SECONDS, wait_until
-
-pytestmark = pytest.mark.cluster
 
 RETRIES = "maxDiscoverAttempts=300"  # until a leader is elected
 FOLLOWER, LEADER = "NODE_STATE_FOLLOWER", "NODE_STATE_LEADER"

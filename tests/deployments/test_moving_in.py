@@ -8,10 +8,9 @@ import tarfile
 import pytest
 
 from chunks import Event, Folder, Volume
-from node import SOURCE, START_SECONDS, wait_until
-from skips import machine_cannot
+from node import START_SECONDS, wait_until
+from skips import kurrentdb_sample
 
-SAMPLE = SOURCE.parent / "shared/kurrentdb/source-db.tar.gz"
 INSECURE = "-e KURRENTDB_INSECURE=true"
 
 
@@ -35,7 +34,6 @@ def test_a_volume_is_moved_in_by_its_owner(compose, tmp_path, file, owner):
     assert (tmp_path / "volumes/data/rill/streams.db").stat().st_uid == owner
 
 
-@pytest.mark.cluster
 def test_three_nodes_with_tls_serve_the_longest_log(compose, make_certificates, tmp_path):
     make_certificates(*(f"node{n},172.29.0.1{n}" for n in (1, 2, 3)))
     for n, events in (1, 2), (2, 3), (3, 3):
@@ -50,9 +48,7 @@ def test_three_nodes_with_tls_serve_the_longest_log(compose, make_certificates, 
 
 
 def test_a_real_folder_is_served_with_its_accounts_and_projections(docker):
-    if not SAMPLE.exists():
-        machine_cannot("open a folder that KurrentDB wrote")
-    with tarfile.open(SAMPLE) as archive:
+    with tarfile.open(kurrentdb_sample("source-db.tar.gz")) as archive:
         archive.extractall(docker.volumes)
     give(docker.volumes / "db", 1001)
     docker("docker run --name db -v db:/var/lib/kurrentdb rill --dev --run-projections=All")

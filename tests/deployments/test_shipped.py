@@ -29,7 +29,6 @@ def test_the_compose_file_for_one_node(deploy, shipped):
     assert deployment.client(connection_in(path), "append", "project") == PROJECTED
 
 
-@pytest.mark.cluster
 def test_the_compose_file_for_three_nodes(deploy, shipped):
     path = shipped / "cluster/compose.yaml"
     passwords = {"ADMIN_PASSWORD": "first-secret", "OPS_PASSWORD": "second-secret"}
@@ -41,7 +40,6 @@ def test_the_compose_file_for_three_nodes(deploy, shipped):
     deployment.up().assert_serves(connection, earlier=1)
 
 
-@pytest.mark.cluster
 def test_the_stateful_set(deploy, shipped, make_certificates, tmp_path):
     certs = make_certificates("rill,rill.default.svc,*.rill.default.svc")
     files = {"tls.crt": "rill/node.crt", "tls.key": "rill/node.key", "ca.crt": "ca/ca.crt"}

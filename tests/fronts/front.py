@@ -33,7 +33,7 @@ def program(name):
     """Where it is, or the reason why the tests cannot be run."""
     path = shutil.which(name, path=os.environ["PATH"] + PLACES)
     if path is None:
-        machine_cannot(f"{name} is not installed")
+        machine_cannot(f"run {name}, which is not installed")
     return path
 
 
@@ -263,7 +263,7 @@ class Lighttpd(Front):
 
     def check_tls(self):
         if not self.has_tls:
-            machine_cannot("lighttpd-mod-openssl is not installed")
+            machine_cannot("use lighttpd-mod-openssl, which is not installed")
 
 
 class Nginx(Front):
@@ -314,7 +314,7 @@ class Apache(Front):
         super().check()
         for name in BASE_MODULES + self.modules:
             if not (APACHE_MODULES / f"mod_{name}.so").exists():
-                machine_cannot(f"Apache's mod_{name} is not installed")
+                machine_cannot(f"use Apache's mod_{name}, which is not installed")
 
     def configuration(self):
         loads = "\n".join(

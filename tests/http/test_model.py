@@ -4,8 +4,8 @@ Hypothesis draws the steps and shrinks what fails to the few that matter.  By
 itself the test makes the same steps each time, in less than a minute.  A long
 run takes others, and what it finds becomes a plain test:
 
-    RILL_MODEL_SEED=random RILL_MODEL_STEPS=40000 RILL_SUITE_SECONDS=7200 \
-        tests/http.t -k model
+    RILL_MODEL_SEED=random RILL_MODEL_STEPS=40000 RILL_TIMEOUT_SECONDS=7200 \
+        tests/pytest.sh tests/http/test_model.py
 
 RILL_MODEL_SEED   a number, or random: the one that was drawn is printed
 RILL_MODEL_STEPS  how many steps

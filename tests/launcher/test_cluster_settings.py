@@ -9,8 +9,6 @@ import pytest
 from calls import Client
 from node import START_SECONDS, Node, free_port, wait_until
 
-pytestmark = pytest.mark.cluster
-
 DEFAULT_WRITE_SECONDS = 3
 
 

@@ -21,8 +21,8 @@ import pytest
 import tcp
 from calls import Client, event
 from chunks import Event, Volume
-from node import SOURCE, START_SECONDS, rillctl, wait_until
-from skips import machine_cannot
+from node import START_SECONDS, rillctl, wait_until
+from skips import kurrentdb_sample, machine_cannot
 from users import call, knows
 from volumes import (MOVING, SERVING, await_ready, files_of, history_of, is_ready,
                      kill, log_of, pause_at)
@@ -73,10 +73,7 @@ def test_a_move_keeps_to_the_logs_format(start, db):
 
 
 def test_a_real_folder_moves_in(launch, db):
-    sample = SOURCE.parent / "shared/kurrentdb/source-db.tar.gz"
-    if not sample.exists():
-        machine_cannot("open a folder that KurrentDB wrote")
-    with tarfile.open(sample) as archive:
+    with tarfile.open(kurrentdb_sample("source-db.tar.gz")) as archive:
         archive.extractall(db.parent)
     node = launch("--disable-tls", f"--db={db}")
     assert knows(node, "admin", "Adm1n-s3cret") and knows(node, "ops", "0ps-s3cret")

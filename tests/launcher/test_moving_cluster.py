@@ -10,8 +10,6 @@ from chunks import Volume
 from node import START_SECONDS, free_port, rillctl, wait_until
 from volumes import MOVING, await_ready, history_of, is_ready, kill, move_ahead
 
-pytestmark = pytest.mark.cluster
-
 TOO_FEW = "a move needs a majority"
 
 

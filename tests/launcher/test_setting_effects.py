@@ -149,7 +149,6 @@ def test_the_dev_certificate_is_written_and_outlasts_the_store(
     assert (tmp_path / "dev.crt").read_bytes() == root.read_bytes()
 
 
-@pytest.mark.cluster
 def test_a_node_without_client_auth_can_be_admitted(launch: Callable, tmp_path: Path) -> None:
     ca, ports = Authority(tmp_path), [free_port(), free_port()]
     renewed = ca.issue("node", "extendedKeyUsage=serverAuth\nsubjectAltName=IP:127.0.0.1")

@@ -5,8 +5,6 @@ import signal
 import time
 from collections.abc import Callable
 
-import pytest
-
 from events import ADMIN, await_accounts, event, write
 from index_model import Model, await_projector
 from node import Node, rillctl
@@ -28,7 +26,6 @@ def assert_verifies(node: Node) -> None:
     assert status == 0, said
 
 
-@pytest.mark.cluster
 def test_both_kinds_of_index_give_what_the_javascript_gives(node_factory: Callable) -> None:
     node, model = node_factory(projector=True, workers=2), Model(SEED)
     for _ in range(KILLS):

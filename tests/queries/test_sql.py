@@ -79,7 +79,7 @@ def test_the_pages_job_adds_what_is_new_and_its_questions_are_answered(node_fact
             {"productId": name, "quantity": count, "unitPrice": 2.5} for name, count in items.items()]}, f"order{kind}")])
 
     if not DUCKDB.exists():
-        skips.machine_cannot("DuckDB is not installed: run tests/clients/install.sh")
+        skips.machine_cannot("use DuckDB, which tests/clients/install.sh gets")
     await_accounts(node := node_factory())
     page = (SOURCE / "docs/sql.md").read_text()
     (job,), questions = (re.findall(rf"^```{kind}\n(.*?)^```", page, re.M | re.S) for kind in ("python", "sql"))

@@ -23,34 +23,26 @@ import uuid
 
 import pytest
 
-import skips
 from calls import GOSSIP, STREAMS, pb, stream_name
 from event_store import TOMB
 from events import basic
 from kurrent import NOWHERE, Connection, Kurrent, Refusal
-from node import SOURCE
+from skips import kurrentdb_sample
 
-SAMPLE = SOURCE.parent / "shared/kurrentdb"
 SAMPLE_LOGIN = ("admin", "Adm1n-s3cret")
 CHUNK = 256 << 20
 RECORD_OVERHEAD = 98
 LIMITS = ("$maxCount", "$maxAge", "$tb", "$cacheControl")
 
 
-def sample_file(name):
-    if not (SAMPLE / name).exists():
-        skips.machine_cannot(f"read the sample {name}")
-    return SAMPLE / name
-
-
 def load_sample():
-    with gzip.open(sample_file("source-all.jsonl.gz")) as lines:
+    with gzip.open(kurrentdb_sample("source-all.jsonl.gz")) as lines:
         return [json.loads(line) for line in lines]
 
 
 def unpack_sample(folder):
     """Returns the data folder, which is made inside `folder`."""
-    with tarfile.open(sample_file("source-db.tar.gz")) as archive:
+    with tarfile.open(kurrentdb_sample("source-db.tar.gz")) as archive:
         archive.extractall(folder)
     return folder / "db"
 

@@ -22,13 +22,13 @@ while True:
 
 class Machine:
     def __init__(self, folder, stack):
+        skips.require_user_namespaces()
         self.folder, self.stack, self.inside = folder, stack, []
         # In the build folder, rillctl would default to the node of an earlier make run.
         self.program = shutil.copy(RILLCTL, folder / "rillctl")
         holder = self.start("unshare", "--user", "--map-root-user", "--net", "sh", "-c",
                             "ip link set lo up && echo && exec cat")
-        if not holder.stdout.readline():
-            skips.machine_cannot("make network namespaces")
+        assert holder.stdout.readline() == b"\n"
         self.inside = ["nsenter", "--target", str(holder.pid), "--user", "--net",
                        "--preserve-credentials"]
 

@@ -64,7 +64,6 @@ def test_an_advertised_broker_must_be_listed_too(tmp_path: pathlib.Path, kafka: 
         assert connector.await_error("not listed in connector_hosts")["delivered"] == 0
 
 
-@pytest.mark.cluster
 def test_kills_lose_nothing_and_repeat_nothing_in_postgres(tmp_path: pathlib.Path, kafka: Kafka) -> None:
     with Postgres() as postgres, Webhooks() as webhooks, kills.cluster(tmp_path) as nodes:
         kills.Trial(nodes, postgres, kafka, webhooks).run(kills.append_events, 6000, len(kills.VICTIMS))

@@ -8,7 +8,7 @@ import source
 
 PAGES = ("HACKING.md", "docs/fastcgi.md")
 FOLDERS = source.PROGRAM_FOLDERS + ("projector", "tests", "bench", "www", "docs")
-MADE = {"store/rillctl", "tests/http.t"}  # by make
+MADE = {"store/rillctl", "tests/pytest.sh"}  # by make
 SUFFIXES = ("", ".c", ".h")  # a unit goes by its name alone
 
 CODE = re.compile(r"`([^`\n]+)`")
@@ -53,7 +53,10 @@ def test_make_can_make_what_people_are_told_to():
     goals = {word for word in told if re.fullmatch("[a-z][a-z-]+", word)}
     goals |= set(re.findall(r"\bcheck-\w+", text))
     rules = "".join(map(source.text, ["Makefile.am", *source.files(".am", folders=["tests", "bench"])]))
-    assert goals - set(re.findall(r"[\w-]+", rules)) == set()
+    words = set(re.findall(r"[\w-]+", rules))
+    suites = {f"check-{path.parent.name}" for path in source.TOP.glob("tests/*/test_*.py")
+              if path.parent.name in words}
+    assert goals - words - suites == set()
 
 
 def test_the_words_of_the_glossary_are_still_in_the_code():

@@ -1,6 +1,5 @@
 """tests/slow.txt names tests that exist, and only make check leaves them out."""
 
-import os
 import subprocess
 
 import pytest
@@ -17,10 +16,9 @@ def test_every_listed_test_exists() -> None:
         assert (f"def {name}(" if name else "def test_") in source.text(f"tests/{file}"), line
 
 
-@pytest.mark.parametrize("is_whole_file", [True, False])
-def test_a_listed_test_has_the_marker(is_whole_file: bool) -> None:
-    case = next(line for line in LISTED if line.startswith("grpc/") and ("::" not in line) == is_whole_file)
-    statuses = [subprocess.run([source.BUILD / "tests/pytest.sh", "--collect-only", "-m", marks],
-                               env={**os.environ, "RILL_CASE": case}, capture_output=True, timeout=120).returncode
+def test_a_listed_test_has_the_marker() -> None:
+    case = next(line for line in LISTED if line.startswith("grpc/") and "::" in line)
+    statuses = [subprocess.run([source.BUILD / "tests/pytest.sh", case, "--collect-only", "-m", marks],
+                               capture_output=True, timeout=120).returncode
                 for marks in ("slow", "not slow")]
     assert statuses == [pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED]

@@ -69,19 +69,24 @@ def wait_until(claim, seconds, what):
         time.sleep(0.02)
 
 
+def read_proc(path: str) -> bytes:
+    """Empty once its process is gone.  Tests poll these, so it does without pathlib."""
+    try:
+        with open(f"/proc/{path}", "rb", buffering=0) as file:
+            return file.read()
+    except OSError:
+        return b""
+
+
 def children(pid):
     """The pids of a process's living children."""
-    found = []
-    # Tests poll this, so it does without pathlib, which would take most of its time.
-    for name in filter(str.isdigit, os.listdir("/proc")):
-        try:
-            with open(f"/proc/{name}/stat", "rb", buffering=0) as status:
-                fields = status.read(256).rpartition(b")")[2].split(maxsplit=2)
-        except OSError:
-            continue
-        if fields and fields[0] != b"Z" and int(fields[1]) == pid:
-            found.append(int(name))
-    return found
+    try:
+        threads = os.listdir(f"/proc/{pid}/task")
+    except OSError:
+        return []
+    found = (int(child) for thread in threads for child in read_proc(f"{pid}/task/{thread}/children").split())
+    return sorted(child for child in found
+                  if read_proc(f"{child}/stat").rpartition(b")")[2][1:2] not in (b"", b"Z"))
 
 
 def program_of(pid):

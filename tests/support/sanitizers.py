@@ -1,0 +1,28 @@
+"""What sanitizers report, in any program that a test starts.
+
+A test need not notice a program that a sanitizer has ended: it may be started again, or
+have been stopping anyway.  So reports go to files, and each one is a failure.
+"""
+
+import os
+import pathlib
+import shutil
+import tempfile
+
+VARIABLES = ("ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS")
+
+
+class Reports:
+    """Those of the programs that are started from now on, with this process's environment."""
+
+    def __init__(self) -> None:
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="rill-sanitizers."))
+        self.folder.chmod(0o1777)  # some tests run programs as other users
+        for name in VARIABLES:
+            os.environ[name] = f"{os.environ.get(name, '')}:log_path={self.folder}/report"
+
+    def take(self) -> list[str]:
+        """The text of each.  Later ones are lost."""
+        reports = [path.read_text(errors="replace") for path in sorted(self.folder.iterdir())]
+        shutil.rmtree(self.folder)
+        return reports
