@@ -1,7 +1,8 @@
 #!/bin/bash
 # Builds the image without a container engine, in roots that machine.sh makes, and leaves
 # its files in FOLDER/image.  Then prints its size and start time, and runs
-# tests/deployments of the build folder BUILD in it.  As root.
+# tests/deployments of the build folder BUILD in it.  As root.  With CCACHE_DIR, it compiles
+# through ccache.
 #
 # usage: container.sh FOLDER BUILD
 set -euo pipefail
@@ -24,15 +25,25 @@ make_slim() {
     echo 'path-include /usr/share/doc/*/copyright' >>"$machine/root/etc/dpkg/dpkg.cfg.d/slim"
 }
 
+# The stage's compiler uses this machine's ccache, which gives the same objects sooner.
+share_objects() {
+    mkdir -p "$machine/root/var/cache/ccache" "$CCACHE_DIR"
+    mount --bind "$CCACHE_DIR" "$machine/root/var/cache/ccache"
+    echo 'cache_dir = /var/cache/ccache' >"$machine/root/etc/ccache.conf"
+    ln -s /usr/bin/ccache "$machine/root/usr/sbin/gcc" # before /usr/bin in its PATH
+}
+
 # A stage is a layer above Debian, and stays until all is done.
 begin_stage() { # IMAGE [AS NAME]
     [[ $1 =~ debian:([0-9]+)-slim$ ]]
-    local release=${releases[${BASH_REMATCH[1]}]} stage=${3-last}
+    local release=${releases[${BASH_REMATCH[1]}]} stage=${3-last} tools=()
     workdir=/
-    make_base "$release" "$folder/$release-slim"
-    make_machine "$folder/$release-slim" "$folder/stage-$stage"
+    [[ $stage == last || -z ${CCACHE_DIR-} ]] || tools=(ccache)
+    make_base "$release" "$folder/base-$stage" "${tools[@]}"
+    make_machine "$folder/base-$stage" "$folder/stage-$stage"
     stages[$stage]=$machine
     make_slim
+    [[ -z ${tools[*]} ]] || share_objects
 }
 
 copy() { # [--from=STAGE] WHAT... WHERE
@@ -71,7 +82,7 @@ carry_out() { # INSTRUCTION REST
 clean_up() {
     local each
     for each in "${stages[@]}"; do
-        umount "$each/root" && rm -rf "$each"
+        umount --recursive "$each/root" && rm -rf "$each"
     done
 }
 
@@ -93,5 +104,4 @@ rm -rf "$RILL_IMAGE_ROOT"
 cp -a "$machine/root" "$RILL_IMAGE_ROOT"
 echo "== the image has $(megabytes) MB, or $(megabytes --gzip) MB compressed"
 "$source_folder/tests/deployments/start_time.py"
-make --silent -C "$build" tests/deployments.t
-"$build/tests/deployments.t"
+"$build/tests/pytest.sh" tests/deployments

@@ -462,9 +462,6 @@ trap clean_up EXIT
 make_bootable_base "$release" "$folder/$release"
 split_page
 prepare_machines
-start_machine # or skip, if this one cannot; from here on that is a failure
-stop_machine
-machine_skip() { echo "$*" >&2 && exit 1; }
 for server in "${servers[@]}"; do
     try_server >"$work/$server.log" 2>&1 &
     runs[$server]=$!

@@ -5,11 +5,12 @@
 # or a capability that it has not.
 #
 # The base of a release is made once, by mmdebstrap from the mirror that this
-# machine's apt uses; a machine writes to a layer above it.
+# machine's apt uses, and kept in RILL_ROOTS or else in the script's folder.  A
+# machine writes to a layer above it.
 
-machine_skip() { # WHY
-    echo "skipped: $*"
-    exit 0
+machine_fail() { # WHY
+    echo "cannot run: $*" >&2
+    exit 1
 }
 
 claim() { # WHAT COMMAND...
@@ -46,25 +47,45 @@ list_apt_options() {
     apt-config dump | grep -E '^Acquire::(http|https|Check-)' || true
 }
 
-make_base() { # RELEASE FOLDER [PACKAGE...]
-    local release=$1 base=$2 mirror packages options
-    shift 2
-    [[ ! -e $base/made ]] || return 0
-    ((EUID == 0)) || machine_skip "only root can make a Debian"
-    command -v mmdebstrap >/dev/null || machine_skip "mmdebstrap is missing"
-    mirror=$(find_mirror)
-    [[ -n $mirror ]] || machine_skip "apt knows no mirror of Debian"
-    rm -rf "$base"
-    mkdir -p "$base"
-    packages=$(IFS=, && echo "$*")
-    mapfile -t options < <(list_apt_options)
-    mmdebstrap --variant=minbase --mode=root --dpkgopt=force-unsafe-io \
-        "${options[@]/#/--aptopt=}" ${packages:+"--include=$packages"} \
-        "$release" "$base/root" "$mirror" >"$base/log" 2>&1 || {
-        tail -n 5 "$base/log" >&2
-        machine_skip "no $release can be made from $mirror"
+# It changes with each point release.
+print_release_file() { # MIRROR RELEASE
+    local file
+    file=$(mktemp -u)
+    /usr/lib/apt/apt-helper -qq -o APT::Sandbox::User=root download-file \
+        "${1%/}/dists/$2/InRelease" "$file" >&2 && cat "$file" && rm "$file"
+}
+
+bootstrap() { # RELEASE FOLDER MIRROR OPTION...
+    rm -rf "$2"
+    mkdir -p "$2"
+    mmdebstrap "${@:4}" "$1" "$2/root" "$3" >"$2/log" 2>&1 || {
+        tail -n 5 "$2/log" >&2
+        machine_fail "no $1 can be made from $3"
     }
-    touch "$base/made"
+    touch "$2/made"
+}
+
+# LINK then leads to it.
+make_base() { # RELEASE LINK [PACKAGE...]
+    local release=$1 link=$2 mirror options key base lock
+    shift 2
+    ((EUID == 0)) || machine_fail "only root can make a Debian"
+    command -v mmdebstrap >/dev/null || machine_fail "mmdebstrap is missing"
+    mirror=$(find_mirror)
+    [[ -n $mirror ]] || machine_fail "apt knows no mirror of Debian"
+    mapfile -t options < <(list_apt_options)
+    options=(--variant=minbase --mode=root --dpkgopt=force-unsafe-io
+        "${options[@]/#/--aptopt=}" "${@/#/--include=}")
+    key=$({ echo "$mirror ${options[*]}" && print_release_file "$mirror" "$release"; } |
+        sha256sum) || machine_fail "$mirror has no $release"
+    base=${RILL_ROOTS:-${link%/*}}/$release-${key::16}
+    mkdir -p "${base%/*}" "${link%/*}"
+    exec {lock}>"$base.lock"
+    flock "$lock"
+    [[ -e $base/made ]] || bootstrap "$release" "$base" "$mirror" "${options[@]}"
+    exec {lock}>&-
+    touch "$base"
+    ln -sfnT "$base" "$link"
 }
 
 make_bootable_base() { # RELEASE FOLDER
@@ -77,7 +98,7 @@ make_machine() { # BASE FOLDER
     mkdir -p "$machine"/{upper,work,root}
     mount -t overlay overlay -o \
         "lowerdir=$1/root,upperdir=$machine/upper,workdir=$machine/work" \
-        "$machine/root" || machine_skip "this machine has no overlay file system"
+        "$machine/root" || machine_fail "this machine has no overlay file system"
     local unit
     for unit in systemd-{udevd,modules-load,sysctl,remount-fs,logind}.service \
         systemd-udevd-{kernel,control}.socket console-getty.service \
@@ -172,7 +193,7 @@ start_machine() {
     until [[ $(inside systemctl is-system-running 2>/dev/null) =~ ^(running|degraded)$ ]]; do
         kill -0 "$keeper" 2>/dev/null && ((++tries < 600)) || {
             tail -n 20 "$machine/console" >&2
-            machine_skip "systemd cannot be started in namespaces here"
+            machine_fail "systemd cannot be started in namespaces here"
         }
         sleep 0.1
     done

@@ -147,7 +147,7 @@ in_place=$(printed README.md 'rill --db')
 make_bootable_base "$release" "$folder/$release"
 install_packages
 try_alone
-[[ ! -f $sample ]] || try_real_folder
+[[ ! -d $source_folder/../shared ]] || try_real_folder
 try_three
 try_copying_folder
 try_copying_server

@@ -1,8 +1,7 @@
 #!/bin/bash
 # Builds Rill on another Debian than this one, in a root that machine.sh makes, and
 # runs its unit tests; with CONFORMANCE, that program against a node as well, by the
-# selections of .ci/conformance.  As root.  What this machine cannot do is told in a
-# line "skipped: ...", which is no failure.
+# selections of .ci/conformance.  As root.
 #
 # usage: other_debian.sh FOLDER [RELEASE [CONFORMANCE]]
 set -euo pipefail

@@ -1,0 +1,57 @@
+"""What runs the tests does not take a skip, a sanitizer's report or a failed step for a pass."""
+
+import os
+import pathlib
+import subprocess
+import sys
+
+import pytest
+
+import source
+
+SKIPPED = "ok 1 - http/test_a.py::test_b # SKIP this machine cannot: fly (no wings)\n1..1\n"
+
+
+def summarize(folder: pathlib.Path, allowed: str) -> subprocess.CompletedProcess:
+    (folder / "test_a.log").write_text(SKIPPED)
+    (folder / "allowed").write_text(allowed)
+    return subprocess.run([sys.executable, source.TOP / "tests/summary.py", "--allowed", "allowed", "test_a.log"],
+                          cwd=folder, capture_output=True, text=True, timeout=60, check=False)
+
+
+def test_a_listed_skip_passes_and_is_counted(tmp_path: pathlib.Path) -> None:
+    done = summarize(tmp_path, "# It has none.\nhttp/*: fly *\n")
+    assert (done.returncode, done.stdout.splitlines()[-1].split()) == (0, ["1", "fly"])
+
+
+@pytest.mark.parametrize("allowed", ["", "grpc/*: fly *\n", "http/*: swim\n"])
+def test_any_other_skip_fails(tmp_path: pathlib.Path, allowed: str) -> None:
+    done = summarize(tmp_path, allowed)
+    assert done.returncode == 1 and "not allowed: http/test_a.py::test_b" in done.stdout
+
+
+def test_a_sanitizers_report_fails_a_file_whose_tests_pass(tmp_path: pathlib.Path) -> None:
+    subprocess.run([*source.CC, "-w", "-fsanitize=undefined", "-x", "c", "-o", tmp_path / "faulty", "-"],
+                   input="int main(int n, char **v) { return n << 40; }", text=True, timeout=120, check=True)
+    (tmp_path / "plugin.py").write_text(
+        f"import subprocess\ndef pytest_runtest_call(): subprocess.run('{tmp_path}/faulty')")
+    done = subprocess.run([source.BUILD / "tests/pytest.sh", "tests/structure/test_steady.py", "-p", "plugin",
+                           "-k", "standstill", "--basetemp", tmp_path / "base"],
+                          env={**os.environ, "PYTHONPATH": str(tmp_path)},
+                          capture_output=True, text=True, timeout=120, check=False)
+    assert done.returncode == 1
+    assert " - a sanitizer found a fault\n" in done.stdout and "shift exponent" in done.stdout
+
+
+def test_a_step_fails_at_its_first_failed_command_and_the_others_still_run(tmp_path: pathlib.Path) -> None:
+    (tmp_path / "logs").mkdir()
+    script = """set -euo pipefail; work=$PWD; . "$0"
+        step_bad() { false | cat; touch went-on; }
+        step_good() { touch ran; }
+        run_steps 1 bad good
+        print_results
+        ! has_failed"""
+    done = subprocess.run(["bash", "-c", script, source.TOP / ".ci/queue.sh"], cwd=tmp_path,
+                          capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == 1 and " s: bad. " in done.stdout.splitlines()[-1]
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["logs", "ran"]
