@@ -16,6 +16,8 @@ from load import run
 from node import BUILD
 from targets import Target
 
+BEGIN = "<!-- from here on written by make bench -->"
+END = "<!-- up to here written by make bench -->"
 
 # Of the parts that have figures outside the table of targets.
 TITLES = {
@@ -314,3 +316,13 @@ def read_json(file):
         return {}
     return {name: Part.from_json(name, part)
             for name, part in json.loads(file.read_text())["parts"].items()}
+
+
+def put_into(page, lines):
+    """Replace what stands between the two marks."""
+    text = page.read_text()
+    head, begin, rest = text.partition(BEGIN)
+    _, end, tail = rest.partition(END)
+    if not begin or not end:
+        raise RuntimeError(f"{page} has not the lines {BEGIN} and {END}")
+    page.write_text(head + BEGIN + "\n\n" + lines + "\n" + END + tail)

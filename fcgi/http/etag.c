@@ -52,12 +52,12 @@ etag_mix(struct etag *tag, int64_t value)
 static struct slice
 take_until(struct slice *rest, const char *ends)
 {
-	size_t n = 0;
+	struct slice taken = slice(rest->p, 0);
 
-	while (n < rest->n && strchr(ends, rest->p[n]) == NULL)
-		n++;
-	*rest = slice_from(*rest, n);
-	return slice(rest->p - n, n);
+	while (taken.n < rest->n && strchr(ends, rest->p[taken.n]) == NULL)
+		taken.n++;
+	*rest = slice_from(*rest, taken.n);
+	return taken;
 }
 
 bool
