@@ -1,16 +1,14 @@
 """How fast connectors catch up, beside COPY and kcat, and their latency once they are live.
 
-usage: bench/run delivery DATA [KIND]...
-
 DATA is the folder of a stopped node with the events to deliver; the run appends to it.  KIND is
 postgres, kafka or webhooks.  Everything has default settings, and runs on this machine.
 """
 
+import argparse
 import contextlib
 import pathlib
 import statistics
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator
 
@@ -114,9 +112,11 @@ def webhooks(node: Node) -> None:
 
 
 def main() -> None:
-    if not sys.argv[1:] or sys.argv[1].startswith("-"):
-        sys.exit(__doc__)
-    data, *kinds = sys.argv[1:]
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("data", metavar="DATA")
+    parser.add_argument("kinds", metavar="KIND", nargs="*")
+    options = parser.parse_args()
+    data, kinds = options.data, options.kinds
     with started(Node(pathlib.Path(data).resolve(), connector=True)) as node:
         for measure in (postgres, kafka, webhooks):
             if not kinds or measure.__name__ in kinds:

@@ -1,7 +1,5 @@
 """What a store keeps of events that have expired, and what removing them costs.
 
-    bench/run expiry [--events 200000] [--rounds 5] [long] [short]
-
 In each round a node gets --events events, and is scavenged once they have expired:
 
     long    100 streams whose $maxCount keeps one event in 1,000

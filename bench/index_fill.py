@@ -1,14 +1,12 @@
 """How fast a new user-defined index is filled while appends go on, with default settings.
 
-    bench/run index-fill DATA LOADER [CASE]...
-
 DATA is a node's folder with the shop's events, which grows.  `LOADER PORT fill FROM TO` appends
 more of them, as fast as the node takes them.
 """
 
+import argparse
 import pathlib
 import subprocess
-import sys
 import time
 from collections.abc import Callable
 
@@ -60,9 +58,12 @@ def measure(node: Node, loader: str, case: str) -> None:
 
 
 def main() -> None:
-    if len(sys.argv) < 3:
-        sys.exit(__doc__)
-    data, loader, *cases = sys.argv[1:]
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("data", metavar="DATA")
+    parser.add_argument("loader", metavar="LOADER")
+    parser.add_argument("cases", metavar="CASE", nargs="*", help="of " + ", ".join(CASES) + "; else all")
+    options = parser.parse_args()
+    data, loader, cases = options.data, options.loader, options.cases
     with started(Node(pathlib.Path(data), projector=True)) as node:
         wait_until(lambda: "rill-projector: serves" in node.output, 60, "the projector runs")
         append_during(node, loader, lambda: time.sleep(BASELINE_SECONDS))  # fills the caches

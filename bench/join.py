@@ -1,8 +1,6 @@
 """A node joins a large store while clients append: how long until it has caught up and
 votes, and the most memory that each agent has beside the cache.
 
-    bench/run join [--events 10000000] [--json]
-
 A lone node is filled with the shop's events, and becomes a cluster of one.  A second node
 joins under small appends, and then a third under appends of 16 MiB as well.  Needs wrk, and
 5 GB of disk a node for ten million events.  Exits with 1 if an agent has too much memory.

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import shutil
 import subprocess
 import sys
 
@@ -45,6 +46,18 @@ def test_a_backup_is_measured_at_the_cap_and_at_a_tenth_of_it(tmp_path: pathlib.
     rows = table(tmp_path, "--millions=100", "--copy-millions=10", "backup")
     assert rows["Events"] == ["500", "5,000", "Target", "Result"]
     assert rows["its time for an event, against a tenth of the size"][2] == "≤ 1.3"
+
+
+def test_publishing_replaces_the_table_of_the_results(tmp_path: pathlib.Path) -> None:
+    for folder in "bench", "tests/support":
+        shutil.copytree(SOURCE / folder, tmp_path / folder)
+    table(tmp_path / "trial", "--millions=1", "find")
+    shutil.copy(tmp_path / "trial/figures.json", tmp_path)
+    printed = subprocess.run(
+        [sys.executable, tmp_path / "bench/run", "scale", "--memory-mb=0", "--keep", tmp_path, "--publish", "table"],
+        stdout=subprocess.PIPE, text=True, timeout=600, check=True).stdout
+    assert "| Events | 500 |" in printed
+    assert printed.strip() in (tmp_path / "bench/results/scale.md").read_text()
 
 
 def test_a_trial_is_not_published(tmp_path: pathlib.Path) -> None:

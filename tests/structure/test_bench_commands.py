@@ -13,6 +13,5 @@ RUN = source.TOP / "bench/run"
 
 @pytest.mark.parametrize("command", runpy.run_path(str(RUN))["COMMANDS"])
 def test_a_command_explains_itself(command: str) -> None:
-    done = subprocess.run([sys.executable, RUN, command, "--help"], stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
-    assert f"run {command}" in done.stdout and "Traceback" not in done.stdout
+    said = subprocess.check_output([sys.executable, RUN, command, "--help"], text=True, timeout=120)
+    assert said.startswith(f"usage: run {command} ")
