@@ -30,7 +30,7 @@ sink_packages="postgresql kcat"
 # need http-parser.
 dev_packages="clang clang-format cppcheck libclang-rt-dev valgrind shellcheck
     pyflakes3 debhelper mmdebstrap python3-pip python3-venv libhttp-parser-dev ccache
-    mold"
+    llvm mold"
 
 # What `make deb` needs: debian/control has the same libraries.
 deb_packages="debhelper dpkg-dev fakeroot"

@@ -26,14 +26,36 @@ start_step() { # STEP
     set +m
 }
 
+find_ended() {
+    local pid
+    for pid in "${!running[@]}"; do
+        kill -0 "$pid" 2>/dev/null || { echo "$pid" && return 0; }
+    done
+    return 1
+}
+
+# Its processes get a minute to stop their nodes and unmount their machines.
+end_group() { # ID
+    local tries=0
+    kill -TERM -- "-$1" 2>/dev/null || return 0
+    while pgrep --pgroup "$1" --runstates D,R,S >/dev/null && ((++tries < 300)); do
+        sleep 0.2
+    done
+    kill -KILL -- "-$1" 2>/dev/null || true
+}
+
 # Waits for whichever step ends first, and prints what it said.
 await_step() {
     local pid step user system elapsed result=passed
-    wait -n -p pid "${!running[@]}" || result=FAILED
+    # wait -n would miss one that a signal ended while the shell was busy.
+    until pid=$(find_ended); do
+        sleep 0.2
+    done
+    wait "$pid" || result=FAILED
     step=${running[$pid]}
     unset "running[$pid]"
     [[ $result == passed ]] || failed+=("$step")
-    kill -TERM -- "-$pid" 2>/dev/null || true # what it has left running
+    end_group "$pid" # what it has left running
     read -r user system elapsed <"$work/logs/$step.time" || elapsed=0 # it was killed
     results+=("$(printf '%-13s %-7s %7d s %7d s' "$step" "$result" $((user + system)) "$elapsed")")
     printf '\n== %s %s (%d s)\n' "$step" "$result" "$SECONDS"
@@ -72,9 +94,8 @@ end_steps() {
     for pid in "${!running[@]}"; do
         printf '\n== %s was interrupted\n' "${running[$pid]}"
         tail -n 40 "$work/logs/${running[$pid]}"
-        kill -TERM -- "-$pid" 2>/dev/null || true
+        end_group "$pid"
     done
-    wait "${!running[@]}" || true
 }
 
 trap end_steps EXIT

@@ -20,7 +20,7 @@ prepare_folders() {
     ln -sfn "$source_folder" "$work/source"
     find "$cache"/{releases,roots,work} -mindepth 1 -maxdepth 1 -type d -mtime +30 \
         -exec rm -rf --one-file-system {} +
-    cp "$source_folder/.ci/skips" "$work/skips"
+    sed "${all:+/^clients.*rust/d}" "$source_folder/.ci/skips" >"$work/skips"
     [[ -d $shared ]] || echo '*: read the samples in ../shared' >>"$work/skips"
 }
 
@@ -83,6 +83,8 @@ step_build() {
 
 # Without optimization: these programs run only for moments.
 build_release() ( # COMMIT FOLDER
+    exec {lock}>"$2.lock" # clones share the cache
+    flock "$lock"
     [[ ! -e $2/complete ]] || exit 0
     heading "build of the release $1"
     export CCACHE_DISABLE=1
@@ -240,6 +242,7 @@ step_stores() {
 start_server() { # LOG LINE COMMAND...
     local tries=0
     server_log=$1
+    : >"$server_log" # before the first look, or that could find the last run's line
     "${@:3}" >"$server_log" 2>&1 &
     server=$!
     trap end_server EXIT

@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 
+import sanitizers
 from node import BUILD, START_SECONDS, Node, wait_until
 
 RILL = BUILD / "launcher/rill"
@@ -54,7 +55,8 @@ class WhatIf:
     """What rill says of its settings.  It opens no port."""
 
     def __init__(self, *flags, under=(), **variables):
-        done = subprocess.run([*under, RILL, "--what-if", *flags], env=variables, text=True,
+        done = subprocess.run([*under, RILL, "--what-if", *flags], text=True,
+                              env={**sanitizers.environment(), **variables},
                               check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               timeout=START_SECONDS)
         self.status, self.said = done.returncode, done.stdout

@@ -31,6 +31,13 @@ def test_every_file_of_the_tests_in_c_is_listed():
             if not {str(path), str(path.with_suffix(""))} & LISTED] == []
 
 
+def test_every_file_of_the_tests_in_python_is_in_a_suite() -> None:
+    lists = re.findall(r"^(?:other_)?suites = (.*)", source.text("tests/files.am").replace("\\\n", ""), re.M)
+    folders = {str(path.parent) for path in source.files(".py", folders=["tests"])
+               if path.match("test_*") and "node_modules" not in path.parts}
+    assert folders == {f"tests/{suite}" for suite in " ".join(lists).split()}
+
+
 @pytest.mark.parametrize("program", ["fcgi/rill.fcgi", "gateway/rill-gateway", "store/rillctl"])
 def test_only_the_agent_needs_the_libraries_of_a_cluster(program):
     dynamic = subprocess.run(["readelf", "--dynamic", source.BUILD / program], text=True,

@@ -30,15 +30,24 @@ def test_any_other_skip_fails(tmp_path: pathlib.Path, allowed: str) -> None:
     assert done.returncode == 1 and "not allowed: http/test_a.py::test_b" in done.stdout
 
 
+def run_with_plugin(folder: pathlib.Path, action: str) -> subprocess.CompletedProcess:
+    """Tests that pass, each of which first does that."""
+    (folder / "plugin.py").write_text(f"import pytest, subprocess\ndef pytest_runtest_call(): {action}")
+    return subprocess.run([source.BUILD / "tests/pytest.sh", "tests/structure/test_steady.py", "-p", "plugin",
+                           "-k", "standstill", "--basetemp", folder / "base"],
+                          env={**os.environ, "PYTHONPATH": str(folder)},
+                          capture_output=True, text=True, timeout=120, check=False)
+
+
+def test_a_skip_that_does_not_blame_the_machine_fails_its_file(tmp_path: pathlib.Path) -> None:
+    done = run_with_plugin(tmp_path, "pytest.skip('later')")
+    assert done.returncode == 1 and done.stdout.startswith("not ok 1 ")
+
+
 def test_a_sanitizers_report_fails_a_file_whose_tests_pass(tmp_path: pathlib.Path) -> None:
     subprocess.run([*source.CC, "-w", "-fsanitize=undefined", "-x", "c", "-o", tmp_path / "faulty", "-"],
                    input="int main(int n, char **v) { return n << 40; }", text=True, timeout=120, check=True)
-    (tmp_path / "plugin.py").write_text(
-        f"import subprocess\ndef pytest_runtest_call(): subprocess.run('{tmp_path}/faulty')")
-    done = subprocess.run([source.BUILD / "tests/pytest.sh", "tests/structure/test_steady.py", "-p", "plugin",
-                           "-k", "standstill", "--basetemp", tmp_path / "base"],
-                          env={**os.environ, "PYTHONPATH": str(tmp_path)},
-                          capture_output=True, text=True, timeout=120, check=False)
+    done = run_with_plugin(tmp_path, f"subprocess.run('{tmp_path}/faulty')")
     assert done.returncode == 1
     assert " - a sanitizer found a fault\n" in done.stdout and "shift exponent" in done.stdout
 

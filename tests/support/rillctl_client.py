@@ -3,6 +3,7 @@
 import os
 import subprocess
 
+import sanitizers
 from node import BUILD
 
 RILLCTL = str(BUILD / "store/rillctl")
@@ -12,7 +13,7 @@ SECONDS = 60
 def environment(node, **more):
     """Without a configuration, which nobody is to need."""
     return {"PATH": os.environ["PATH"], "RILL_CONFIG": "/nowhere",
-            "RILL_URL": getattr(node, "base", node), **more}
+            "RILL_URL": getattr(node, "base", node), **sanitizers.environment(), **more}
 
 
 def rillctl(node, *words, text="", **more):

@@ -12,6 +12,11 @@ import tempfile
 VARIABLES = ("ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS")
 
 
+def environment() -> dict[str, str]:
+    """For a program that gets no other variables of this process."""
+    return {name: os.environ[name] for name in (*VARIABLES, "LSAN_OPTIONS") if name in os.environ}
+
+
 class Reports:
     """Those of the programs that are started from now on, with this process's environment."""
 

@@ -20,12 +20,14 @@ class TapReport:
 
     def __init__(self) -> None:
         self.count = 0
+        self.all_passed = True
         self.failed: str | None = None  # the last test that did
         self.began = time.monotonic()
         self.reports = sanitizers.Reports()
 
     def line(self, ok: bool, name: str, detail: str = "") -> None:
         self.count += 1
+        self.all_passed &= ok
         print(f"{'ok' if ok else 'not ok'} {self.count} - {name}")
         self.comment(detail)
 
@@ -65,7 +67,8 @@ class TapReport:
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         for report in self.reports.take():
             self.line(False, "a sanitizer found a fault", report)
-            session.exitstatus = pytest.ExitCode.TESTS_FAILED
+        if not self.all_passed:  # to pytest a skip is no failure
+            session.exitstatus = session.exitstatus or pytest.ExitCode.TESTS_FAILED
         # A process counts once it has been waited for, so those that lost their parent do not.
         self.comment(f"processor time {sum(os.times()[:4]):.1f} s, "
                      f"elapsed {time.monotonic() - self.began:.1f} s")
