@@ -336,6 +336,34 @@ send_ping(struct session *s, int64_t now)
 }
 
 static void
+drain_calls(struct session *s)
+{
+	int32_t last = nghttp2_session_get_last_proc_stream_id(s->h2);
+	struct call *c;
+
+	s->is_draining = true;
+	http2_succeeded(s, 0,
+	    nghttp2_submit_goaway(
+		s->h2, NGHTTP2_FLAG_NONE, last, NGHTTP2_NO_ERROR, NULL, 0),
+	    "sending GOAWAY");
+	for (c = LIST_FIRST(&s->calls); c != NULL; c = LIST_NEXT(c, link))
+		call_drain(c);
+	output_buffer_flush(&s->output);
+}
+
+/*
+ * A client that has just connected is about to call, and curl does not try
+ * again if GOAWAY refuses its first request.  So that one is awaited.
+ */
+static void
+drain_after_first_call(struct session *s)
+{
+	if (!s->is_draining &&
+	    nghttp2_session_get_last_proc_stream_id(s->h2) > 0)
+		drain_calls(s);
+}
+
+static void
 on_check(void *owner, int64_t now)
 {
 	struct session *s = owner;
@@ -346,6 +374,8 @@ on_check(void *owner, int64_t now)
 	if (s->early_resets >= MAX_EARLY_RESETS)
 		output_buffer_flush(&s->output); /* which reads on */
 	s->early_resets = 0;
+	if (uv_is_active((uv_handle_t *)&s->gateway->stop))
+		drain_after_first_call(s);
 	if (s->lingers_until_ms != 0 && now >= s->lingers_until_ms) {
 		s->lingers_until_ms = 0;
 		output_buffer_flush(&s->output); /* which may end it */
@@ -364,17 +394,10 @@ on_stop(void *owner, int64_t elapsed_ms)
 	struct call *c;
 
 	if (elapsed_ms == 0) {
-		int32_t last = nghttp2_session_get_last_proc_stream_id(s->h2);
-
-		http2_succeeded(s, 0,
-		    nghttp2_submit_goaway(s->h2, NGHTTP2_FLAG_NONE, last,
-			NGHTTP2_NO_ERROR, NULL, 0),
-		    "sending GOAWAY");
-		for (c = LIST_FIRST(&s->calls); c != NULL;
-		     c = LIST_NEXT(c, link))
-			call_drain(c);
-		output_buffer_flush(&s->output);
+		drain_after_first_call(s);
 	} else if (!s->has_ended_calls) {
+		if (!s->is_draining)
+			drain_calls(s);
 		s->has_ended_calls = true;
 		for (c = LIST_FIRST(&s->calls); c != NULL;
 		     c = LIST_NEXT(c, link))

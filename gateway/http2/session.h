@@ -28,7 +28,8 @@ struct session {
 	unsigned int early_resets; /* of unanswered calls, in this second */
 	bool has_ended;            /* nothing more is sent to the client */
 	bool has_long_reads;       /* its last read did not suit a mux */
-	bool has_failed; /* nghttp2 is unusable: close at the next chance */
+	bool has_failed;  /* nghttp2 is unusable: close at the next chance */
+	bool is_draining; /* the gateway stops, and has said so */
 	bool has_ended_calls;     /* because the gateway stops */
 	int64_t lingers_until_ms; /* see LINGER_MS; by uv_now() */
 	uv_shutdown_t end;

@@ -115,11 +115,24 @@ def test_the_web_server_has_longer_to_answer_than_calls_have(worker, make_gatewa
     waiting.go_on.set()
 
 
-def test_a_client_is_told_to_make_no_more_calls(gateway):
+@pytest.mark.parametrize("has_called", [False, True])
+def test_a_client_is_told_to_make_no_more_calls(gateway, has_called):
     with Client(gateway) as client:
+        if has_called:
+            client.call(1, "/echo")
+            client.await_frame(HEADERS, 1)
         gateway.process.send_signal(signal.SIGTERM)
         client.await_frame(GOAWAY)
         assert client.is_closed()
+
+
+def test_the_first_call_of_a_connection_is_served_although_the_stop_overtakes_it(gateway):
+    with Client(gateway) as client:
+        gateway.process.send_signal(signal.SIGTERM)
+        wait_until(lambda: " stop: " in gateway.output, 60, "the gateway stops")
+        client.call(1, "/echo")
+        client.await_frame(HEADERS, 1)
+    assert gateway.process.wait(60) == 0
 
 
 def test_connections_beyond_the_limit_wait_until_others_end(make_gateway):
