@@ -30,6 +30,7 @@
 #define SLOW_START_MS 5000
 #define RESTART_MS    2000  /* between two starts of a sidecar */
 #define RELOAD_MS     15000 /* for lighttpd to come back with its workers */
+#define REMIND_MS     2000  /* between signals to what a child has left */
 #define DRAIN_MS      1000  /* for requests, before long polls are ended */
 
 #define OOM_CHECK_MS 500
@@ -393,12 +394,21 @@ report_exit(struct supervisor *s, const struct child *c)
 	s->has_failed = true;
 }
 
+/*
+ * lighttpd replaces a worker that has stopped even while it stops itself, and
+ * may leave the new one behind.  So whatever outlives a child is told again.
+ */
 static void
 await_exit(struct supervisor *s, const struct child *c)
 {
 	int64_t deadline = clock_mono_ms() + CHILD_STOP_MS;
+	int64_t remind_ms = clock_mono_ms() + REMIND_MS;
 
 	while (child_has_processes(c) && clock_mono_ms() < deadline) {
+		if (!c->is_running && clock_mono_ms() >= remind_ms) {
+			child_signal(c, SIGTERM);
+			remind_ms = clock_mono_ms() + REMIND_MS;
+		}
 		await_events(s, QUICK_TICK_MS);
 		if (s->copy != NULL)
 			move_copy_relay(s->copy);

@@ -82,6 +82,18 @@ def test_an_append_through_one_worker_wakes_the_readers_of_both(node_factory):
     assert [len(a.json()["entries"]) for a in answers] == [1] * POLLS
 
 
+def test_a_worker_that_lighttpd_leaves_behind_is_stopped(node_factory):
+    """Here lighttpd dies during the stop, before it has told its worker."""
+    node = node_factory()
+    lighttpd = node.pid_of("lighttpd")
+    os.kill(lighttpd, signal.SIGSTOP)
+    node.process.terminate()
+    wait_until(lambda: " stop: " in node.output, STOP_SECONDS, "the stop has begun")
+    os.kill(lighttpd, signal.SIGKILL)
+    node.stop()
+    assert "did not stop" not in node.output
+
+
 def test_an_agent_stops_though_a_worker_hangs(parts):
     parts.start()
     assert parts.append("kept", {}).status == 201
