@@ -18,7 +18,7 @@ prepare_folders() {
     mkdir -p "$work/logs" "$cache"/{cppcheck,objects,releases,roots}
     # Builds reach the source by this link, so their commands are the same for every clone.
     ln -sfn "$source_folder" "$work/source"
-    find "$cache"/{releases,roots,work} -mindepth 1 -maxdepth 1 -type d -mtime +30 \
+    find "$cache"/{builds,releases,roots} -mindepth 1 -maxdepth 1 -type d -mtime +30 \
         -exec rm -rf --one-file-system {} +
     sed "${all:+/^clients.*rust/d}" "$source_folder/.ci/skips" >"$work/skips"
     [[ -d $shared ]] || echo '*: read the samples in ../shared' >>"$work/skips"

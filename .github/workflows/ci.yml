@@ -47,4 +47,4 @@ jobs:
             apt-get install -y --no-install-recommends ca-certificates default-jdk-headless git maven
             git config --global safe.directory "*"
             PATH=/opt/go/bin:/opt/node/bin:$PATH /src/rill/.ci/run'
-          sudo tar -cf cache.tar --numeric-owner -C cache --exclude ./work .
+          sudo tar -cf cache.tar --numeric-owner -C cache --exclude ./builds .
