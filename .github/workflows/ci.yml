@@ -39,8 +39,8 @@ jobs:
           sudo mkdir -p cache
           [ ! -f cache.tar ] || sudo tar -xf cache.tar --numeric-owner -C cache
           # Tests mount overlays and make namespaces. Docker's own overlay cannot hold another.
-          docker run --rm --init --privileged -e CI=true \
-              -v "$GITHUB_WORKSPACE:/src/rill" -v "$PWD/tmp:/tmp" -v "$PWD/cache:/root/.cache/rill" \
+          docker run --rm --init --privileged -e CI=true -e XDG_CACHE_HOME=/cache \
+              -v "$GITHUB_WORKSPACE:/src/rill" -v "$PWD/tmp:/tmp" -v "$PWD/cache:/cache/rill" \
               -v "$(go env GOROOT):/opt/go:ro" -v "$(dirname "$(dirname "$(command -v node)")"):/opt/node:ro" \
               -v "$(command -v micromamba):/usr/local/bin/micromamba:ro" debian:12 sh -ec '
             apt-get update

@@ -49,10 +49,12 @@ list_apt_options() {
 
 # It changes with each point release.
 print_release_file() { # MIRROR RELEASE
-    local file
-    file=$(mktemp -u)
+    local scratch status=0
+    scratch=$(mktemp -d) || return
     /usr/lib/apt/apt-helper -qq -o APT::Sandbox::User=root download-file \
-        "${1%/}/dists/$2/InRelease" "$file" >&2 && cat "$file" && rm "$file"
+        "${1%/}/dists/$2/InRelease" "$scratch/file" >&2 && cat "$scratch/file" || status=$?
+    rm -r "$scratch"
+    return "$status"
 }
 
 bootstrap() { # RELEASE FOLDER MIRROR OPTION...
