@@ -2,11 +2,13 @@
 
 import os
 import pathlib
+import re
 import subprocess
 import sys
 
 import pytest
 
+import sanitizers
 import source
 
 SKIPPED = "ok 1 - http/test_a.py::test_b # SKIP this machine cannot: fly (no wings)\n1..1\n"
@@ -49,7 +51,21 @@ def test_a_sanitizers_report_fails_a_file_whose_tests_pass(tmp_path: pathlib.Pat
                    input="int main(int n, char **v) { return n << 40; }", text=True, timeout=120, check=True)
     done = run_with_plugin(tmp_path, f"subprocess.run('{tmp_path}/faulty')")
     assert done.returncode == 1
-    assert " - a sanitizer found a fault\n" in done.stdout and "shift exponent" in done.stdout
+    assert re.search(r"^not ok \d+ - a sanitizer found a fault: .*shift exponent", done.stdout, re.M)
+
+
+KILLED = "==7==Unable to get registers from thread 6.\n"
+
+
+@pytest.mark.parametrize("text, is_fault", [
+    ("", False), (KILLED, False), (KILLED + "==6==ERROR: LeakSanitizer: detected memory leaks\n", True),
+], ids=["empty", "killed", "leak"])
+def test_a_leak_check_that_a_kill_cut_short_is_no_fault(
+        monkeypatch: pytest.MonkeyPatch, text: str, is_fault: bool) -> None:
+    monkeypatch.setattr(os, "environ", dict(os.environ))
+    reports = sanitizers.Reports()
+    (reports.folder / "report.7").write_text(text)
+    assert reports.take() == [text] * is_fault
 
 
 def test_a_step_fails_at_its_first_failed_command_and_the_others_still_run(tmp_path: pathlib.Path) -> None:

@@ -6,15 +6,26 @@ have been stopping anyway.  So reports go to files, and each one is a failure.
 
 import os
 import pathlib
+import re
 import shutil
 import tempfile
 
 VARIABLES = ("ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS")
 
+# LeakSanitizer checks a program that exits from a second process.  If a test kills the program
+# just then, that process writes this, or is itself killed between opening its file and writing.
+CUT_SHORT = re.compile(r"(==\d+==Unable to get registers from thread \d+\.\n)*")
+
 
 def environment() -> dict[str, str]:
     """For a program that gets no other variables of this process."""
     return {name: os.environ[name] for name in (*VARIABLES, "LSAN_OPTIONS") if name in os.environ}
+
+
+def headline(report: str) -> str:
+    """Its summary, or else its first line."""
+    summary = re.search(r"^SUMMARY: (.*)", report, re.M)
+    return summary[1] if summary else report.strip().partition("\n")[0]
 
 
 class Reports:
@@ -27,7 +38,7 @@ class Reports:
             os.environ[name] = f"{os.environ.get(name, '')}:log_path={self.folder}/report"
 
     def take(self) -> list[str]:
-        """The text of each.  Later ones are lost."""
+        """The text of each that names a fault.  Later ones are lost."""
         reports = [path.read_text(errors="replace") for path in sorted(self.folder.iterdir())]
         shutil.rmtree(self.folder)
-        return reports
+        return [report for report in reports if not CUT_SHORT.fullmatch(report)]

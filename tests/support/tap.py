@@ -66,7 +66,8 @@ class TapReport:
     @pytest.hookimpl(trylast=True)  # after the last node has stopped
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         for report in self.reports.take():
-            self.line(False, "a sanitizer found a fault", report)
+            headline = sanitizers.headline(report).replace("#", "%23")
+            self.line(False, f"a sanitizer found a fault: {headline}", report)
         if not self.all_passed:  # to pytest a skip is no failure
             session.exitstatus = session.exitstatus or pytest.ExitCode.TESTS_FAILED
         # A process counts once it has been waited for, so those that lost their parent do not.
