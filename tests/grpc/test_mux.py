@@ -1,5 +1,6 @@
 """A worker's side of a multiplexed connection, with the test in the gateway's place."""
 
+import contextlib
 import fcntl
 import struct
 import termios
@@ -69,12 +70,18 @@ def own_worker(node, tmp_path):
     assert worker.stop() == 0
 
 
-@pytest.fixture(name="mux")
-def greeted_mux(worker):
+@contextlib.contextmanager
+def greeted(worker):
     with worker.connect() as connection:
         connection.send(record(MUX_HELLO, request=0))
         assert read_record(connection.socket) == (MUX_HELLO, 0, b"")
         yield connection.socket
+
+
+@pytest.fixture(name="mux")
+def greeted_mux(worker):
+    with greeted(worker) as mux:
+        yield mux
 
 
 @pytest.fixture(name="client")
@@ -120,9 +127,10 @@ def test_unread_answers_hold_no_thread_and_come_later(worker, mux, client):
     stream, numbers = new_name("unread"), range(1, 301)
     client.append(stream, event(bytes(50_000), json=False))
     send_until_read(mux, b"".join(read(n, stream, count=1) for n in numbers[:-1]))
-    send_until_read(mux, read(numbers[-1], stream, count=1))  # the others are in the inbox
-    for _ in range(50):  # more than there are threads, so one has found the inbox empty
-        assert worker.request("GET", "/ping").status == 200
+    send_until_read(mux, read(numbers[-1], stream, count=1))  # the others are in the queue
+    with greeted(worker) as other:  # all connections share that queue, so this call comes after them
+        other.sendall(read(1, stream, count=1))
+        assert answers(other, 1) == {1: True}
     assert set(answers(mux, len(numbers)).values()) == {True, SENT_BACK}
 
 
