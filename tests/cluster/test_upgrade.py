@@ -17,7 +17,7 @@ from groups import answer_for, make, take
 from lab import CALM, ClusterNode
 from netns import PRIVATE
 from node import BUILD, START_SECONDS, wait_until
-from releases import put_old_files_back, released
+from releases import put_old_files_back, released, version_of
 from rolling import Clients, restart_agent, restart_workers
 from stores import (append_each, assert_sound, await_agent, await_events,
                     await_master_among, rillctl)
@@ -27,16 +27,19 @@ KNOCKING_SECONDS = 2  # long enough for a node to call the others many times
 ASKING_SECONDS = 1  # for which an old master heeds a replica's request for commits
 # A worker of a release that stops may cut off requests that are coming in.
 CUT_OFF = (400, 500)
+BEFORE_RAFT = ("0.1", "0.2", "0.3")
 
 
 def start_fresh(lab, build, kept=None):
-    """Under load a release now and then never forms its cluster.  That cannot be
-    mended any more, so it gets empty disks and a second try."""
+    """Under load, a release from before Raft now and then never forms its cluster.  Its code
+    cannot be fixed any more, and is not what is tested, so it gets empty disks and starts again."""
     for node in lab.nodes:
         node.use(build)
     try:
         lab.start()
     except AssertionError:
+        if version_of(build) not in BEFORE_RAFT:
+            raise
         for node in lab.nodes:
             node.crash()
             if node is not kept:
