@@ -264,7 +264,9 @@ end_server() {
 # By make run, at $url.
 start_node() { # NAME
     local port
-    port=$(PYTHONPATH=tests/support python3 -B -c 'import node; print(node.free_port())')
+    # No test takes the port while this process lives, which is until the step ends.
+    read -r port < <(PYTHONPATH=tests/support python3 -B -c \
+        'import node, signal; print(node.free_port(), flush=True); signal.pause()')
     url=http://127.0.0.1:$port
     rm -rf "${work:?}/$1"
     start_server "$work/$1.log" '^rill-projector: serves' \
