@@ -31,6 +31,9 @@
  */
 #define LINGER_MS 500
 
+/* The age up to which a stopping gateway awaits a connection's first call. */
+#define FIRST_CALL_MS 3000
+
 static struct call *
 call_of(nghttp2_session *h2, int32_t id)
 {
@@ -353,13 +356,16 @@ drain_calls(struct session *s)
 
 /*
  * A client that has just connected is about to call, and curl does not try
- * again if GOAWAY refuses its first request.  So that one is awaited.
+ * again if GOAWAY refuses its first request.  So that one is awaited, but not
+ * from a gRPC channel that was opened long ago and has been idle since.
  */
 static void
 drain_after_first_call(struct session *s)
 {
-	if (!s->is_draining &&
-	    nghttp2_session_get_last_proc_stream_id(s->h2) > 0)
+	int64_t age_ms = (int64_t)uv_now(s->tcp->loop) - s->began_ms;
+	bool has_called = nghttp2_session_get_last_proc_stream_id(s->h2) > 0;
+
+	if (!s->is_draining && (has_called || age_ms >= FIRST_CALL_MS))
 		drain_calls(s);
 }
 
@@ -418,7 +424,8 @@ http2_session_begin(struct gateway *g, uv_tcp_t *tcp,
 	s->gateway = g;
 	s->tcp = tcp;
 	s->ends = *ends;
-	keep_alive_reset(&s->keep_alive, (int64_t)uv_now(&g->loop));
+	s->began_ms = (int64_t)uv_now(&g->loop);
+	keep_alive_reset(&s->keep_alive, s->began_ms);
 	tcp->data = s;
 	huffman_cache_init(&s->tokens);
 	LIST_INIT(&s->calls);

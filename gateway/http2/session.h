@@ -31,6 +31,7 @@ struct session {
 	bool has_failed;  /* nghttp2 is unusable: close at the next chance */
 	bool is_draining; /* the gateway stops, and has said so */
 	bool has_ended_calls;     /* because the gateway stops */
+	int64_t began_ms;         /* by uv_now() */
 	int64_t lingers_until_ms; /* see LINGER_MS; by uv_now() */
 	uv_shutdown_t end;
 	LIST_HEAD(call_list, call) calls;

@@ -6,6 +6,7 @@ import signal
 import socket
 import subprocess
 import threading
+import time
 
 import grpc
 import pytest
@@ -13,6 +14,8 @@ import pytest
 from http2 import DATA, GOAWAY, HEADERS, PING, Client, frame
 from node import free_port, wait_until
 from program import PROGRAM
+
+FIRST_CALL_SECONDS = 3  # the age up to which a stop waits for a connection's first call
 
 
 @pytest.mark.parametrize("options,why", [
@@ -133,6 +136,16 @@ def test_the_first_call_of_a_connection_is_served_although_the_stop_overtakes_it
         client.call(1, "/echo")
         client.await_frame(HEADERS, 1)
     assert gateway.process.wait(60) == 0
+
+
+def test_a_stop_does_not_wait_for_the_first_call_of_an_idle_connection(gateway):
+    with Client(gateway) as client:
+        time.sleep(FIRST_CALL_SECONDS + 0.1)
+        gateway.process.send_signal(signal.SIGTERM)
+        wait_until(lambda: " stop: " in gateway.output, 60, "the gateway stops")
+        client.call(1, "/echo")
+        last_accepted = client.await_frame(GOAWAY)[:4]
+    assert last_accepted == bytes(4)
 
 
 def test_connections_beyond_the_limit_wait_until_others_end(make_gateway):
