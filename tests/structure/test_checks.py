@@ -46,10 +46,32 @@ def test_a_skip_that_does_not_blame_the_machine_fails_its_file(tmp_path: pathlib
     assert done.returncode == 1 and done.stdout.startswith("not ok 1 ")
 
 
-def test_a_sanitizers_report_fails_a_file_whose_tests_pass(tmp_path: pathlib.Path) -> None:
+@pytest.fixture
+def faulty(tmp_path: pathlib.Path) -> pathlib.Path:
+    """A program of which UBSan reports."""
     subprocess.run([*source.CC, "-w", "-fsanitize=undefined", "-x", "c", "-o", tmp_path / "faulty", "-"],
                    input="int main(int n, char **v) { return n << 40; }", text=True, timeout=120, check=True)
-    done = run_with_plugin(tmp_path, f"subprocess.run('{tmp_path}/faulty')")
+    return tmp_path / "faulty"
+
+
+def run_as_unit_test(script: str) -> subprocess.CompletedProcess:
+    return subprocess.run([sys.executable, "-B", source.TOP / "tests/unit/run.py", "sh", "-c", script],
+                          capture_output=True, text=True, timeout=60, check=False)
+
+
+def test_a_sanitizers_report_on_a_child_fails_a_unit_test(faulty: pathlib.Path) -> None:
+    done = run_as_unit_test(f"'{faulty}'; exit 0")
+    assert done.returncode == 1
+    assert re.match("Bail out! a sanitizer found a fault: .*shift exponent", done.stdout)
+
+
+@pytest.mark.parametrize("script, status", [("exit 0", 0), ("exit 3", 3), ("kill -KILL $$", 137)])
+def test_a_unit_test_keeps_its_status(script: str, status: int) -> None:
+    assert run_as_unit_test(script).returncode == status
+
+
+def test_a_sanitizers_report_fails_a_file_whose_tests_pass(tmp_path: pathlib.Path, faulty: pathlib.Path) -> None:
+    done = run_with_plugin(tmp_path, f"subprocess.run('{faulty}')")
     assert done.returncode == 1
     assert re.search(r"^not ok \d+ - a sanitizer found a fault: .*shift exponent", done.stdout, re.M)
 
