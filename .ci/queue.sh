@@ -91,10 +91,13 @@ print_results() {
 # Of a run that is interrupted.
 end_steps() {
     local pid
+    # First, since printing ends the script if Ctrl-C has also ended the reader of its output.
+    for pid in "${!running[@]}"; do
+        end_group "$pid"
+    done
     for pid in "${!running[@]}"; do
         printf '\n== %s was interrupted\n' "${running[$pid]}"
         tail -n 40 "$work/logs/${running[$pid]}"
-        end_group "$pid"
     done
 }
 

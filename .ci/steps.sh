@@ -14,6 +14,13 @@ export CCACHE_NOHASHDIR=1 # so that clones share objects
 export RILL_ROOTS=$cache/roots
 PATH=/usr/lib/ccache:$PATH
 
+# A run that was killed leaves its machines mounted.
+remove_builds() {
+    findmnt --list --noheadings --output TARGET | awk -v below="$work/" 'index($0, below) == 1' |
+        sort --reverse | xargs --no-run-if-empty --delimiter '\n' umount --lazy
+    rm -rf --one-file-system "$work"
+}
+
 prepare_folders() {
     mkdir -p "$work/logs" "$cache"/{cppcheck,objects,releases,roots}
     # Builds reach the source by this link, so their commands are the same for every clone.
@@ -57,7 +64,7 @@ show_failures() { # SUMMARY
     local name
     sed -n 's/^\(FAIL\|ERROR\): \([^ ]*\)$/\2/p' "$1" | while read -r name; do
         heading "$name"
-        # A sanitizer that ends a unit test leaves no such line.
+        # A unit test that crashes leaves no such line.
         { grep -A 150 '^not ok\|^Bail out' "$name.log" || tail -n 100 "$name.log"; } | sed -n 1,400p
     done
 }
