@@ -77,12 +77,14 @@ def test_a_sanitizers_report_fails_a_file_whose_tests_pass(tmp_path: pathlib.Pat
 
 
 KILLED = "==7==Unable to get registers from thread 6.\n"
+REFUSED = "==6==WARNING: AddressSanitizer failed to allocate 0x4000000000000004 bytes\n"
 
 
 @pytest.mark.parametrize("text, is_fault", [
-    ("", False), (KILLED, False), (KILLED + "==6==ERROR: LeakSanitizer: detected memory leaks\n", True),
-], ids=["empty", "killed", "leak"])
-def test_a_leak_check_that_a_kill_cut_short_is_no_fault(
+    ("", False), (KILLED, False), (REFUSED, False),
+    (KILLED + "==6==ERROR: LeakSanitizer: detected memory leaks\n", True),
+], ids=["empty", "killed", "refused", "leak"])
+def test_what_a_test_has_provoked_from_a_sanitizer_is_no_fault(
         monkeypatch: pytest.MonkeyPatch, text: str, is_fault: bool) -> None:
     monkeypatch.setattr(os, "environ", dict(os.environ))
     reports = sanitizers.Reports()

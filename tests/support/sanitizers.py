@@ -12,9 +12,15 @@ import tempfile
 
 VARIABLES = ("ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS")
 
-# LeakSanitizer checks a program that exits from a second process.  If a test kills the program
-# just then, that process writes this, or is itself killed between opening its file and writing.
-CUT_SHORT = re.compile(r"(==\d+==Unable to get registers from thread \d+\.\n)*")
+# A report that is empty, or has only these lines, names no fault.
+HARMLESS_LINES = (
+    # LeakSanitizer checks a program that exits from a second process.  If a test kills the program
+    # just then, that process writes this, or is itself killed between opening its file and writing.
+    r"Unable to get registers from thread \d+\.",
+    # A test of a failed malloc() sets allocator_may_return_null.  Other programs get an error.
+    r"WARNING: AddressSanitizer failed to allocate 0x[0-9a-f]+ bytes",
+)
+HARMLESS = re.compile(rf"(==\d+==({'|'.join(HARMLESS_LINES)})\n)*")
 
 
 def environment() -> dict[str, str]:
@@ -41,4 +47,4 @@ class Reports:
         """The text of each that names a fault.  Later ones are lost."""
         reports = [path.read_text(errors="replace") for path in sorted(self.folder.iterdir())]
         shutil.rmtree(self.folder)
-        return [report for report in reports if not CUT_SHORT.fullmatch(report)]
+        return [report for report in reports if not HARMLESS.fullmatch(report)]
