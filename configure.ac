@@ -168,6 +168,9 @@ AM_CONDITIONAL([SIMULATION], [test $have_raft = yes && test -z "$SAN_CFLAGS"])
 SAN_LDFLAGS=
 AS_IF([test $enable_tsan = yes],
     [SAN_LDFLAGS=-Wl,--undefined=pthread_rwlock_clockwrlock])
+dnl With gcc's shared runtimes of both, UBSan ignores log_path, where the tests look for reports.
+AS_IF([test $enable_asan$enable_ubsan = yesyes],
+    [AC_CHECK_DECL([__clang__], [], [SAN_LDFLAGS="-static-libasan -static-libubsan"])])
 AC_SUBST([SAN_LDFLAGS])
 
 # Where things go.
