@@ -7,6 +7,7 @@ results=()            # a line for each step that has ended
 failed=()
 
 # In a subshell.  Never call this from a condition: that would switch `set -e` off in the step.
+# The subshell keeps the run's lock (descriptor 9) while the step lasts; a daemon of the step must not.
 run_step() { # STEP
     local TIMEFORMAT='%0U %0S %0R'
     set +e
@@ -14,7 +15,7 @@ run_step() { # STEP
         (
             set -e
             "step_${1//-/_}"
-        ) >"$work/logs/$1" 2>&1
+        ) >"$work/logs/$1" 2>&1 9>&-
     }; } 2>"$work/logs/$1.time"
 }
 
@@ -34,14 +35,14 @@ find_ended() {
     return 1
 }
 
-# Its processes get a minute to stop their nodes and unmount their machines.
-end_group() { # ID
-    local tries=0
-    kill -TERM -- "-$1" 2>/dev/null || return 0
-    while pgrep --pgroup "$1" --runstates D,R,S >/dev/null && ((++tries < 300)); do
+# Their processes get a minute to stop their nodes and unmount their machines.
+end_groups() { # ID...
+    local tries=0 IFS=,
+    kill -TERM -- "${@/#/-}" 2>/dev/null || return 0
+    while pgrep --pgroup "$*" --runstates D,R,S >/dev/null && ((++tries < 300)); do
         sleep 0.2
     done
-    kill -KILL -- "-$1" 2>/dev/null || true
+    kill -KILL -- "${@/#/-}" 2>/dev/null || true
 }
 
 # Waits for whichever step ends first, and prints what it said.
@@ -55,7 +56,7 @@ await_step() {
     step=${running[$pid]}
     unset "running[$pid]"
     [[ $result == passed ]] || failed+=("$step")
-    end_group "$pid" # what it has left running
+    end_groups "$pid" # what it has left running
     read -r user system elapsed <"$work/logs/$step.time" || elapsed=0 # it was killed
     results+=("$(printf '%-13s %-7s %7d s %7d s' "$step" "$result" $((user + system)) "$elapsed")")
     printf '\n== %s %s (%d s)\n' "$step" "$result" "$SECONDS"
@@ -92,9 +93,7 @@ print_results() {
 end_steps() {
     local pid
     # First, since printing ends the script if Ctrl-C has also ended the reader of its output.
-    for pid in "${!running[@]}"; do
-        end_group "$pid"
-    done
+    end_groups "${!running[@]}"
     for pid in "${!running[@]}"; do
         printf '\n== %s was interrupted\n' "${running[$pid]}"
         tail -n 40 "$work/logs/${running[$pid]}"
