@@ -378,7 +378,9 @@ review_progress(struct dispatcher *d, int64_t now)
 	if (is_drained && d->review_ms != 0)
 		run_note_success(d->run);
 	d->has_failed = d->has_failed || !run_report_if_due(d->run);
-	d->review_ms = now + MIN(REVIEW_MS, MAX(d->run->interval_ms, ACK_MS));
+	/* From its end, or a slow node would get a review at every turn. */
+	d->review_ms =
+	    clock_mono_ms() + MIN(REVIEW_MS, MAX(d->run->interval_ms, ACK_MS));
 }
 
 static int
@@ -402,8 +404,10 @@ answer_if_due(struct dispatcher *d, int64_t now)
 	if (d->held == 0 || (d->releases.n > 0 && now >= d->ack_ms)) {
 		flush_answers(d);
 	} else if (d->acks.n >= EARLY_ACKS || now >= d->ack_ms) {
-		d->has_failed = !answers_send(&d->acks);
-		d->ack_ms = now + ACK_MS;
+		if (d->acks.n >= EARLY_ACKS ||
+		    d->acking.transfer.state != TRANSFER_RUNNING)
+			d->has_failed = !answers_send(&d->acks);
+		d->ack_ms = clock_mono_ms() + ACK_MS;
 	}
 }
 

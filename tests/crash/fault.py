@@ -21,6 +21,7 @@ CALLS = ["write", "pwrite", "fdatasync", "fsync", "open", "mmap",
 CONTROL = struct.Struct(f"=QQII16s32sQ{len(CALLS)}QQq")
 HITS = struct.Struct("=QQII16s32s").size
 RATE = CONTROL.size - 16
+FLUSH_MS, SIZE = CONTROL.size, CONTROL.size + 8
 SHORT_WRITE = 0
 HANG = 0xffffffff  # until disarm(), and then it is carried out
 FOR_EVER = 1 << 62
@@ -31,10 +32,10 @@ class Fault:
         self.store = store
         self.path = folder / "fault.control"
         self.record = folder / "fault.record"
-        self.path.write_bytes(bytes(CONTROL.size))
+        self.path.write_bytes(bytes(SIZE))
         self.record.touch()
         with open(self.path, "r+b") as control:
-            self.memory = mmap.mmap(control.fileno(), CONTROL.size)
+            self.memory = mmap.mmap(control.fileno(), SIZE)
 
     def environment(self, records=False):
         """What a program must be started with."""
@@ -78,11 +79,14 @@ class Fault:
     @property
     def counts(self):
         """How often each was called since arm()."""
-        return dict(zip(CALLS, CONTROL.unpack(self.memory[:])[7:]))
+        return dict(zip(CALLS, CONTROL.unpack_from(self.memory)[7:]))
 
     def slow_down(self, bytes_per_s):
         """Let all programs together write so much; 0: as much as they can."""
         struct.pack_into("=Q", self.memory, RATE, bytes_per_s)
+
+    def delay_flushes(self, ms: int) -> None:
+        struct.pack_into("=I", self.memory, FLUSH_MS, ms)
 
 
 @contextlib.contextmanager

@@ -159,10 +159,11 @@ class Receiver(http.server.ThreadingHTTPServer):
         """A connector that is killed breaks its connections."""
 
     def accepted(self, count: int) -> list[Request]:
-        """All of them, once there are so many."""
+        """All of them, once there are so many.  Each has a deadline of its own."""
         def found() -> list[Request]:
             return [each for each in self.requests if each.status == 200]
-        wait_until(lambda: len(found()) >= count, SECONDS, f"{count} requests are accepted")
+        for n in range(1, count + 1):
+            wait_until(lambda: len(found()) >= n, SECONDS, f"request {n} of {count} is accepted")
         return found()
 
     def data(self, count: int) -> list:
