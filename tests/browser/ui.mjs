@@ -2,13 +2,12 @@
 //
 //   node ui.mjs CHROMIUM BASE FOLDER
 //
-// ONLY=WORDS in the environment, a regular expression, chooses some.
-//
-// Prints a line of JSON for each scenario, {"name", "fault"}; fault is null
-// when it went well.  Screenshots go to FOLDER.
+// Each line of the input names a scenario, and is answered with a line of JSON:
+// the fault, or null when it went well.  Screenshots go to FOLDER.
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
+import { createInterface } from "node:readline";
 import { chromium } from "playwright-core";
 import { computing } from "./computing.mjs";
 import { erasing } from "./erasing.mjs";
@@ -519,8 +518,7 @@ const browser = await chromium.launch({
   executablePath: program,
   args: ["--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"],
 });
-for (const [name, scenario] of Object.entries(all)) {
-  if (!new RegExp(process.env.ONLY ?? "").test(name)) continue;
-  console.log(JSON.stringify({ name, fault: await run(browser, name, scenario) }));
+for await (const name of createInterface({ input: process.stdin })) {
+  console.log(JSON.stringify(await run(browser, name, all[name])));
 }
 await browser.close();
