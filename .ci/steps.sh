@@ -142,8 +142,13 @@ step_sanitizers() {
 # The unit tests that are about threads, on one line. Such a build lacks shared_latch.c.
 list_threaded_tests() {
     local mark='pthread_create|thread_loop|fixtures/(agent|front)|(pack_queue|_ahead|_keeper)[.]h'
-    [[ -z $all ]] || mark=.
-    git grep -lE "$mark" -- 'tests/unit/*/t_*.c' | sed '/t_shared_latch/d; s/[.]c$//' | xargs
+    local left_out=()
+    if [[ -n $all ]]; then
+        mark=.
+    else
+        mapfile -t left_out < <(sed -n 's,^unit/,:!tests/&,p' tests/nightly.txt)
+    fi
+    git grep -lE "$mark" -- 'tests/unit/*/t_*.c' "${left_out[@]}" | sed '/t_shared_latch/d; s/[.]c$//' | xargs
 }
 
 step_threads() {
@@ -291,6 +296,7 @@ run_conformance() { # URL [WHERE]; one selection of .ci/conformance a line
     local url=$1 where=${2-} line status=0
     while read -r line; do
         [[ -n $line && $line != \#* ]] || continue
+        [[ -n $all || -z $where || $line != *cases_projections* ]] || continue
         heading "conformance $line$where"
         # Split as a shell would: --only "append one event".
         eval "set -- $line"

@@ -13,13 +13,13 @@ from collections.abc import Generator
 
 import pytest
 
+import lists
 from events import new_name, started
-from node import SOURCE, Node, wait_until
+from node import Node, wait_until
 from patient import PatientNode
 from tap import TapReport
 
 MAX_FILES = 65536
-SLOW_TESTS = set((SOURCE / "tests/slow.txt").read_text().splitlines())
 
 # At the default cost, hashing passwords takes a tenth of the suites' time.
 Node.usual_settings = {"password_cost": 1}
@@ -53,9 +53,20 @@ def pytest_configure(config):
         config.pluginmanager.register(TapReport(), "tap")
 
 
-def pytest_itemcollected(item: pytest.Item) -> None:
-    if item.nodeid.partition("[")[0] in SLOW_TESTS:
+def listed(name: str, items: list[pytest.Item]) -> list[pytest.Item]:
+    """By a line for tests.  Whole files are make's to leave out."""
+    files = {item.nodeid.partition("::")[0] + "::" for item in items}
+    lines = [line for line in lists.read(name) if line.startswith(tuple(files))]
+    return [item for item in items for line in lines if lists.names(line, item.nodeid)]
+
+
+@pytest.hookimpl(tryfirst=True)  # before -m chooses
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    nightly = listed("nightly.txt", items)
+    for item in nightly + listed("slow.txt", items):
         item.add_marker("slow")
+    if os.environ.get("RILL_NIGHTLY") == "no":
+        items[:] = [item for item in items if item not in nightly]
 
 
 @pytest.fixture

@@ -1,19 +1,23 @@
-# .ci/run, for every push and pull request.
+# .ci/run for every push and pull request, and with --all every night.
 name: ci
 
-on: [push, pull_request]
+on:
+  push:
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: ${{ github.event_name == 'schedule' && 240 || 90 }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -46,5 +50,5 @@ jobs:
             apt-get update
             apt-get install -y --no-install-recommends ca-certificates default-jdk-headless git maven
             git config --global safe.directory "*"
-            PATH=/opt/go/bin:/opt/node/bin:$PATH /src/rill/.ci/run'
+            PATH=/opt/go/bin:/opt/node/bin:$PATH /src/rill/.ci/run ${{ github.event_name == 'schedule' && '--all' || '' }}'
           sudo tar -cf cache.tar --numeric-owner -C cache --exclude ./builds .
