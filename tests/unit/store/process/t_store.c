@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
@@ -25,8 +26,8 @@
 
 #define WRITERS      4
 #define ROUNDS       3
-#define MOST_WRITTEN 200000
 #define IMPATIENT_MS 100
+#define LOST_MS      150 /* as in store.c */
 
 /*
  * What is kept of an environment that was abandoned is left to the library,
@@ -132,6 +133,7 @@ a_stopped_agent_leaves_everything_to_the_next(void **state)
 /* A thread that writes numbered events, or reads, until it is told to stop. */
 struct scribe {
 	struct fixture *f;
+	enum err (*step)(struct scribe *);
 	pthread_t thread;
 	char stream[16];
 	atomic_uint written; /* acknowledged */
@@ -147,7 +149,6 @@ struct scribe {
  */
 struct crew {
 	struct node *node;
-	void *(*body)(void *);
 	struct scribe scribes[WRITERS];
 };
 
@@ -181,21 +182,42 @@ write_number(struct scribe *s, uint32_t number, struct append *a)
 	return e;
 }
 
+/*
+ * A process that is slow to leave after the agent's death counts as hung, and
+ * refuses work until it has left.  On a busy machine any process can be that
+ * slow, but never within LOST_MS of the start of a call that succeeded.
+ */
 static void *
-scribble(void *arg)
+repeat_step(void *scribe)
 {
-	struct scribe *s = arg;
-	struct append a;
-	uint32_t number = atomic_load(&s->written);
+	struct scribe *s = scribe;
+	int64_t served_ms = clock_mono_ms(), began_ms;
+	enum err e;
 
-	while (!atomic_load(&s->stop) && number < MOST_WRITTEN) {
-		if ((s->failure = write_number(s, number, &a)) != ERR_OK)
-			break;
-		if (a.first != number)
-			s->wrong++;
-		atomic_store(&s->written, ++number);
+	while (!atomic_load(&s->stop) && s->failure == ERR_OK) {
+		began_ms = clock_mono_ms();
+		if ((e = s->step(s)) == ERR_OK) {
+			served_ms = began_ms;
+			atomic_fetch_add(&s->written, 1);
+		} else if (e == ERR_UNAVAILABLE &&
+			   clock_mono_ms() - served_ms >= LOST_MS) {
+			clock_sleep_ms(1);
+		} else {
+			s->failure = e;
+		}
 	}
 	return NULL;
+}
+
+static enum err
+write_next(struct scribe *s)
+{
+	const uint32_t number = atomic_load(&s->written);
+	struct append a;
+	const enum err e = write_number(s, number, &a);
+
+	s->wrong += e == ERR_OK && a.first != number;
+	return e;
 }
 
 static int
@@ -208,7 +230,7 @@ run_crew(struct child *self, void *arg)
 	node_open_store(c->node, FIXTURE_PATIENCE_MS);
 	for (i = 0; i < WRITERS; i++)
 		pthread_create(
-		    &c->scribes[i].thread, NULL, c->body, &c->scribes[i]);
+		    &c->scribes[i].thread, NULL, repeat_step, &c->scribes[i]);
 	for (i = 0; i < WRITERS; i++) {
 		pthread_join(c->scribes[i].thread, NULL);
 		if (c->scribes[i].failure == ERR_OK)
@@ -222,16 +244,17 @@ run_crew(struct child *self, void *arg)
 }
 
 static struct crew *
-start_crew(struct node *n, void *(*body)(void *))
+start_crew(struct node *n, enum err (*step)(struct scribe *))
 {
 	struct crew *c = mmap(NULL, sizeof(*c), PROT_READ | PROT_WRITE,
 	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	int i;
 
 	assert_true(c != MAP_FAILED);
-	*c = (struct crew){.node = n, .body = body};
+	*c = (struct crew){.node = n};
 	for (i = 0; i < WRITERS; i++) {
 		c->scribes[i].f = &n->f;
+		c->scribes[i].step = step;
 		snprintf(c->scribes[i].stream, sizeof(c->scribes[i].stream),
 		    "sc%d", i);
 	}
@@ -239,13 +262,20 @@ start_crew(struct node *n, void *(*body)(void *))
 	return c;
 }
 
-/* What was ended by the agent begins anew. */
+/* Ended by the agent, or by itself. */
+static bool
+ended_as_hung(int status)
+{
+	return status == -SIGKILL || status == EX_TEMPFAIL;
+}
+
+/* What has ended as hung begins anew. */
 static void
 keep_crew(struct crew *c)
 {
 	if (!child_has_ended(&c->node->other))
 		return;
-	assert_int_equal(child_end(&c->node->other), -SIGKILL);
+	assert_true(ended_as_hung(child_end(&c->node->other)));
 	c->node->other = child_start(run_crew, c);
 }
 
@@ -258,6 +288,7 @@ await_progress(struct crew *c)
 	for (i = 0; i < WRITERS; i++) {
 		before = atomic_load(&c->scribes[i].written);
 		while (atomic_load(&c->scribes[i].written) < before + 10) {
+			assert_int_equal(c->scribes[i].failure, ERR_OK);
 			clock_sleep_ms(1);
 			keep_crew(c);
 		}
@@ -272,7 +303,7 @@ stop_crew(struct crew *c)
 	for (i = 0; i < WRITERS; i++)
 		atomic_store(&c->scribes[i].stop, true);
 	status = child_end(&c->node->other);
-	assert_true(status == 0 || status == -SIGKILL);
+	assert_true(status == 0 || ended_as_hung(status));
 	for (i = 0; i < WRITERS; i++)
 		assert_int_equal(c->scribes[i].wrong, 0);
 }
@@ -306,7 +337,7 @@ static void
 no_acknowledged_event_is_lost_when_the_agent_is_killed(void **state)
 {
 	struct node *n = *state;
-	struct crew *crew = start_crew(n, scribble);
+	struct crew *crew = start_crew(n, write_next);
 	int i;
 
 	node_start_agent(n);
@@ -328,7 +359,7 @@ static void
 no_acknowledged_event_is_lost_when_a_worker_is_killed(void **state)
 {
 	struct node *n = *state;
-	struct crew *crew = start_crew(n, scribble);
+	struct crew *crew = start_crew(n, write_next);
 	int i;
 
 	node_start_agent(n);
@@ -361,7 +392,7 @@ static void
 a_worker_at_rest_survives_the_death_of_another(void **state)
 {
 	struct node *n = *state;
-	struct crew *crew = start_crew(n, scribble);
+	struct crew *crew = start_crew(n, write_next);
 
 	node_start_agent(n);
 	await_progress(crew);
@@ -465,23 +496,16 @@ a_wait_for_the_agent_is_interrupted_before_a_recovery(void **state)
 }
 
 /* Reads what stays the same while the store goes away and comes back. */
-static void *
-read_on(void *arg)
+static enum err
+read_again(struct scribe *s)
 {
-	struct scribe *s = arg;
-	struct stream_range range = {0, 2};
 	struct page *pg = page_new();
+	const enum err e =
+	    fixture_read(s->f, "s", (struct stream_range){0, 2}, pg);
 
-	while (!atomic_load(&s->stop)) {
-		s->failure = fixture_read(s->f, "s", range, pg);
-		if (s->failure != ERR_OK)
-			break;
-		if (page_count(pg) != 3)
-			s->wrong++;
-		atomic_fetch_add(&s->written, 1);
-	}
+	s->wrong += e == ERR_OK && page_count(pg) != 3;
 	page_free(&pg);
-	return NULL;
+	return e;
 }
 
 static void
@@ -496,7 +520,7 @@ readers_do_not_notice_that_the_agent_is_killed(void **state)
 	assert_int_equal(
 	    fixture_post(&n->f, "s", EXPECT_ANY, "abc").outcome, ERR_OK);
 	store_close(&n->f.store);
-	crew = start_crew(n, read_on);
+	crew = start_crew(n, read_again);
 	for (i = 0; i < ROUNDS; i++) {
 		await_progress(crew);
 		node_kill_agent(n);
