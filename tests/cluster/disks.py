@@ -17,13 +17,13 @@ import struct
 import sys
 
 sys.path.append(os.path.join(os.path.dirname(__file__), "../crash"))
-from fault import CONTROL, FOR_EVER, HANG, Fault  # noqa: E402
+from fault import FLUSH_MS, FOR_EVER, HANG, Fault  # noqa: E402
 from power import FLUSH_BEGIN, FLUSH_END, PAGE, SECTOR, read_records  # noqa: E402
 
 # As in fault.c.
 CREATE, WRITE, TRUNCATE, RENAME, UNLINK = range(16, 21)
 OLD = struct.Struct("=QQ")
-FLUSH_MS, IS_FULL = CONTROL.size, CONTROL.size + 4
+IS_FULL = FLUSH_MS + 4
 
 # size: of the file before.  old: the count bytes at offset; zeros may be left out.
 Change = collections.namedtuple("Change", "at done offset size count old")
@@ -122,9 +122,6 @@ class Disk(Fault):
     def hung(self):
         """No flush ends within the with statement."""
         return self.armed("", "fdatasync", HANG, 1, times=FOR_EVER)
-
-    def delay_flushes(self, ms):
-        struct.pack_into("=I", self.memory, FLUSH_MS, ms)
 
     def set_full(self, is_full):
         struct.pack_into("=I", self.memory, IS_FULL, is_full)

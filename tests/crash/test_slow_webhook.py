@@ -1,4 +1,4 @@
-"""A connector on a node whose disk is slow."""
+"""A webhook on a node whose disk is slow."""
 
 import pathlib
 import time
