@@ -1,7 +1,7 @@
 // Projections: written, tried, run and deleted.
 
 import assert from "node:assert/strict";
-import { ADMIN, MARKUP, fill, fresh, http, write } from "./visit.mjs";
+import { ADMIN, MARKUP, fill, fresh, http, until, write } from "./visit.mjs";
 
 const card = (v, title) => v.page.locator("section.card", { has: v.page.getByRole("heading", { name: title, exact: true }) });
 const button = (v, name) => v.page.getByRole("button", { name, exact: true });
@@ -36,8 +36,9 @@ export const computing = {
     await v.page.getByRole("link", { name: "Start from an example" }).click();
     await v.page.getByLabel("Name", { exact: true }).fill(name);
     assert.equal(await hasEditor(), true);
-    const colours = await source(v).locator("span").evaluateAll((spans) => spans.map((span) => getComputedStyle(span).color));
-    assert.ok(new Set(colours).size >= 3, "the source is coloured");
+    // CodeMirror parses for 20 ms, and leaves the rest until the browser is idle.
+    const colours = () => source(v).locator("span").evaluateAll((spans) => spans.map((span) => getComputedStyle(span).color));
+    await until(async () => new Set(await colours()).size >= 3, "the source is coloured");
     await source(v).press("Control+End");
     await v.page.keyboard.type("// a/b");
     await source(v).getByText("// a/b").waitFor();
@@ -72,7 +73,7 @@ export const computing = {
       await v.sees(/Line 61: SyntaxError/);
       assert.equal(await marked(v).textContent(), "  fromAll().when({ a: 1 + })");
       await v.page.locator(".cm-lineNumbers").getByText("61", { exact: true }).waitFor();
-      assert.ok(await v.page.locator(".cm-scroller").evaluate((box) => box.scrollTop > 0), "it is scrolled to");
+      await until(() => v.page.locator(".cm-scroller").evaluate((box) => box.scrollTop > 0), "it is scrolled to");
     }
     await v.shot("projection-refused");
   },

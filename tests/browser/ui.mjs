@@ -163,7 +163,7 @@ const scenarios = {
     await v.page.route(/\?after=\d+$/, (route) => route.fulfill({ status: 503 }));
     const refused = v.page.waitForResponse(/\?after=0$/);
     await v.go(`#/streams/${name}`);
-    await (await refused).finished();
+    await refused;
     await v.pollsFor(name);
   },
 
@@ -402,10 +402,10 @@ const scenarios = {
     const name = fresh("narrow");
     await write(name, ["a-rather-long-event-type-of-somebody", JSON.stringify({ text: "x".repeat(300) })]);
     await v.enter();
+    await v.page.getByRole("heading", { name: "Overview" }).waitFor();
     await v.page.setViewportSize({ width: 360, height: 740 });
-    for (const hash of ["#/", "#/streams", "#/categories", "#/groups", "#/groups/new", "#/projections", "#/projections/new", "#/projection/%24by_category", `#/streams/${name}`, `#/streams/${name}/0`, `#/streams/${name}/metadata`, "#/append", "#/users", "#/node"]) {
-      await v.go(hash);
-      await v.page.locator("#content h1").waitFor();
+    for (const hash of ["#/streams", "#/", "#/categories", "#/groups", "#/groups/new", "#/projections", "#/projections/new", "#/projection/%24by_category", `#/streams/${name}`, `#/streams/${name}/0`, `#/streams/${name}/metadata`, "#/append", "#/users", "#/node"]) {
+      await v.turnTo(hash);
       const beyond = await v.page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
       assert.ok(beyond <= 0, `${hash} is ${beyond} pixels too wide`);
     }
@@ -464,9 +464,9 @@ const scenarios = {
     const name = fresh("heard");
     await fill(name, 2);
     await v.enter();
-    for (const hash of ["#/", "#/streams", "#/categories", "#/groups", "#/groups/new", "#/projections", "#/projections/new", "#/projection/%24by_category", `#/streams/${name}`, `#/streams/${name}/0`, `#/streams/${name}/metadata`, "#/append", "#/users", "#/users/edit/admin", "#/node", "#/sign-in"]) {
-      await v.go(hash);
-      await v.page.locator("#content h1").waitFor();
+    await v.page.getByRole("heading", { name: "Overview" }).waitFor();
+    for (const hash of ["#/streams", "#/", "#/categories", "#/groups", "#/groups/new", "#/projections", "#/projections/new", "#/projection/%24by_category", `#/streams/${name}`, `#/streams/${name}/0`, `#/streams/${name}/metadata`, "#/append", "#/users", "#/users/edit/admin", "#/node", "#/sign-in"]) {
+      await v.turnTo(hash);
       assert.deepEqual(await v.hindrances(), [], hash);
       await v.page.emulateMedia({ colorScheme: "dark" });
       assert.deepEqual(await v.hindrances("color-contrast"), [], `${hash}, dark`);

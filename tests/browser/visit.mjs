@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import axe from "axe-core";
 
 export const [program, base, folder] = process.argv.slice(2);
@@ -42,6 +43,15 @@ export async function fill(name, count) {
 
 export const fresh = (word) => `${word}-${randomUUID().slice(0, 8)}`;
 
+/** Wait until an asynchronous condition holds, for what no locator can wait for. */
+export async function until(holds, what) {
+  const deadline = Date.now() + TIMEOUT_MS;
+  while (!(await holds())) {
+    assert.ok(Date.now() < deadline, `not within ${TIMEOUT_MS} ms: ${what}`);
+    await sleep(100);
+  }
+}
+
 /** Answer with what the node says, changed. */
 export async function change(v, url, how) {
   await v.page.route(url, async (route) => {
@@ -77,6 +87,14 @@ export class Visit {
 
   go(hash = "#/") {
     return this.page.goto(WEB + hash);
+  }
+
+  // The UI keeps showing a page until the next one has loaded.
+  async turnTo(hash) {
+    const heading = this.page.locator("#content h1"), shown = await heading.elementHandle();
+    await this.go(hash);
+    await shown.waitForElementState("hidden");
+    await heading.waitFor();
   }
 
   async signIn({ login, password } = ADMIN) {
