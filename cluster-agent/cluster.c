@@ -24,7 +24,7 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/store.h"
 #include "store/process/watchdog.h"

@@ -4,9 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cluster-agent/backup/continuous.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
+#include "cluster-agent/continuous_backup/continuous.h"
 #include "cluster-agent/jobs/backup_archivist.h"
 #include "cluster-agent/jobs/group_history.h"
 #include "cluster-agent/jobs/scavenger.h"

@@ -17,7 +17,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/net/unix_socket.h"
 #include "store/process/ipc/control.h"
 

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <sysexits.h>
 
-#include "cluster-agent/backup/self_restore.h"
+#include "cluster-agent/continuous_backup/self_restore.h"
 #include "cluster-agent/supervisor.h"
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/option.h"
 
 static const char usage[] =

@@ -7,7 +7,7 @@
 
 #include "cluster-agent/mark.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 void
 mark_note(const char *dir, const char *name, json_t *line, const char *topic)

@@ -13,7 +13,7 @@
 #include "cluster-agent/master_file.h"
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 /* 0 when there is no file, or none that can be right. */
 static json_int_t

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "cluster-agent/cluster.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define REMEDY                                                            \
 	"this build of Rill has no libraft; install libraft-dev 0.22 or " \

@@ -7,10 +7,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "cluster-agent/backup/continuous.h"
-#include "cluster-agent/backup/self_restore.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
+#include "cluster-agent/continuous_backup/continuous.h"
+#include "cluster-agent/continuous_backup/self_restore.h"
 #include "cluster-agent/control.h"
 #include "cluster-agent/jobs/backup_archivist.h"
 #include "cluster-agent/jobs/group_history.h"
@@ -34,7 +34,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/recovery/flush_mark.h"
 #include "store/bdb/recovery/log_check.h"

@@ -10,7 +10,7 @@
 #include "cluster-agent/jobs/scavenger.h"
 #include "cluster-agent/scavenge_commands.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/process/ipc/control.h"
 
 #define PROGRESS_MS 250  /* from one line to the next */

@@ -18,7 +18,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/ballast.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/process/custody.h"
 
 #define FIRST_PAUSE_MS 100

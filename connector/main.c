@@ -15,7 +15,7 @@
 #include "connector/runner.h"
 #include "connector/supervisor.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/option.h"
 
 #define PROGRAM "rill-connector"

@@ -11,7 +11,7 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/identity.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/tls/local_node.h"
 #include "store/connectors/settings.h"
 

@@ -10,7 +10,7 @@
 #include "lib/config/conf.h"
 #include "lib/json/object.h"
 #include "lib/jsonpath/jsonpath.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/connectors/secrets.h"
 
 #define FIRST_BACKOFF_MS 100

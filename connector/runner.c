@@ -13,7 +13,7 @@
 #include "connector/webhook/request.h"
 #include "lib/clock.h"
 #include "lib/json/object.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define TEST_S          12 /* the worker waits for 15 */
 #define FAILED_START_MS 2000

@@ -20,7 +20,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/json/object.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/net/unix_socket.h"
 #include "store/connectors/connector.h"
 #include "store/connectors/settings.h"

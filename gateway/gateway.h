@@ -14,7 +14,7 @@
 #include "gateway/options.h"
 #include "gateway/output_buffer.h"
 #include "gateway/upstream/worker_pool.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define GATEWAY_NO_FILES "The gateway has reached its limit of open files."
 

@@ -7,7 +7,7 @@
 #include "gateway/options.h"
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 /* tls_context_new() reports a file that cannot be read. */
 static void

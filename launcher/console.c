@@ -11,7 +11,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/json/object.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define PROGRAM "rill"
 

@@ -7,11 +7,11 @@
 #include "launcher/plan.h"
 #include "launcher/resources.h"
 #include "launcher/settings/sources.h"
+#include "lib/cgroup.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/json/object.h"
 #include "lib/memory_limit.h"
-#include "lib/system/cgroup.h"
 
 #define MIN_THREADS      4
 #define TASKS_PER_THREAD 2 /* a worker has runners beside its threads */

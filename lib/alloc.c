@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
-#include "lib/log.h"
+#include "lib/cgroup.h"
+#include "lib/logging/log.h"
 #include "lib/memory_limit.h"
-#include "lib/system/cgroup.h"
 
 /*
  * A block of so many bytes is mapped by itself, and so many free ones may stay

@@ -4,8 +4,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "lib/cgroup.h"
 #include "lib/memory_limit.h"
-#include "lib/system/cgroup.h"
 
 #define AMPLE_MIB    1024
 #define SMALLEST_MIB 64

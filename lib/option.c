@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/option.h"
 
 void

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/thread_loop.h"
 
 static void

@@ -8,7 +8,7 @@
 #include "lib/clock.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "migrate/checkpoint.h"
 #include "migrate/context.h"
 #include "migrate/selection.h"

@@ -16,7 +16,7 @@
 #include <stdbool.h>
 
 #include "lib/err.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "migrate/kurrentdb/event_page.h"
 
 struct ctl_address;

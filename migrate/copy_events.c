@@ -10,7 +10,7 @@
 
 #include "lib/clock.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/memory_limit.h"
 #include "migrate/backfill.h"
 #include "migrate/default_acl.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "migrate/event_counts.h"
 
 #define MAX_NAME 2048 /* bytes that are kept */

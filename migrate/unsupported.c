@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "lib/array_size.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "migrate/connectors.h"
 #include "migrate/default_acl.h"
 #include "migrate/kurrentdb/event_page.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "migrate/kurrentdb/event_page.h"
 #include "migrate/selection.h"
 #include "migrate/verify_report.h"

@@ -11,7 +11,7 @@
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/files/owner.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "rillctl/client/local_node.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/audit.h"

@@ -13,7 +13,7 @@
 #include "lib/alloc.h"
 #include "lib/files/ballast.h"
 #include "lib/files/data_folder.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/process/ipc/channel.h"
 #include "store/process/job_progress.h"
 

@@ -12,7 +12,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/segments/segment_stub.h"
 #include "store/maintenance/splice.h"
 #include "store/process/move_state.h"

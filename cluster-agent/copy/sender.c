@@ -16,7 +16,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "protocol/requests.pb-c.h"
 #include "store/bdb/data_files.h"
 #include "store/bdb/env_copy.h"

@@ -10,7 +10,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/thread_loop.h"
 #include "store/maintenance/backup/backup.h"
 #include "store/maintenance/checkpoint_keeper.h"

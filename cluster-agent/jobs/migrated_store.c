@@ -10,7 +10,7 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/move.h"
 #include "store/process/log_fingerprint.h"

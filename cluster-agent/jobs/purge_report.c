@@ -4,8 +4,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "cluster-agent/backup/continuous.h"
 #include "cluster-agent/cluster.h"
+#include "cluster-agent/continuous_backup/continuous.h"
 #include "cluster-agent/jobs/purge_report.h"
 #include "cluster-agent/jobs/store_renewal.h"
 #include "lib/clock.h"

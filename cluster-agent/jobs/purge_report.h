@@ -6,8 +6,8 @@
 #ifndef CLUSTER_AGENT_JOBS_PURGE_REPORT_H
 #define CLUSTER_AGENT_JOBS_PURGE_REPORT_H
 
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/tables/purge.h"
-#include "store/bdb/tables/upkeep/backup_rows.h"
 
 struct cluster_purge;
 struct json_t; /* jansson's */

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "cluster-agent/backup/continuous.h"
 #include "cluster-agent/cluster.h"
+#include "cluster-agent/continuous_backup/continuous.h"
 #include "cluster-agent/jobs/purge_report.h"
 #include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/jobs/reclaimer.h"
@@ -19,15 +19,15 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
-#include "lib/files/data_folder.h"
 #include "lib/files/aside_folder.h"
-#include "lib/log.h"
+#include "lib/files/data_folder.h"
+#include "lib/logging/log.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/purge.h"
 #include "store/bdb/tables/segments.h"
-#include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/maintenance/erasure/partition_sweep.h"
 #include "store/maintenance/scavenge.h"
 #include "store/process/job_progress.h"

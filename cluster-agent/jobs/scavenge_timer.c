@@ -6,7 +6,7 @@
 #include "cluster-agent/jobs/scavenger.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/thread_loop.h"
 #include "store/bdb/txn.h"
 #include "store/maintenance/scavenge_schedule.h"

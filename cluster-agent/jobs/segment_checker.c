@@ -15,7 +15,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/thread_loop.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/tables/segments.h"

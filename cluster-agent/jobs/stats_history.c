@@ -8,7 +8,7 @@
 #include "cluster-agent/jobs/stats_history.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/thread_loop.h"
 #include "store/process/role.h"
 #include "store/process/stats/history.h"

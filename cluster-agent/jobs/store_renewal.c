@@ -7,7 +7,7 @@
 #include "cluster-agent/jobs/store_renewal.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/thread_loop.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_copy.h"

@@ -5,7 +5,7 @@
 #include "cluster-agent/membership/cluster_view.h"
 #include "cluster-agent/transport/peer_request.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/process/store.h"
 

@@ -11,7 +11,7 @@
 #include "cluster-agent/raft/consensus.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/audit/record.h"
 #include "store/audit/spool.h"
 

@@ -16,7 +16,7 @@
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "protocol/requests.pb-c.h"
 #include "store/process/ipc/control.h"
 #include "store/process/role.h"

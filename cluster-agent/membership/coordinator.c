@@ -4,9 +4,9 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "cluster-agent/backup/self_restore.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/cluster_node.h"
+#include "cluster-agent/continuous_backup/self_restore.h"
 #include "cluster-agent/copy/fetch.h"
 #include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/master_file.h"
@@ -35,7 +35,7 @@
 #include "lib/files/aside_folder.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/thread_loop.h"
 #include "store/process/custody.h"
 #include "store/process/ipc/channel.h"

@@ -17,7 +17,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/repmgr_store.h"
 #include "store/bdb/tables/cluster.h"
 

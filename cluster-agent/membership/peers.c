@@ -10,7 +10,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/mutex.h"
 
 #define REDIAL_MS     100

@@ -5,7 +5,7 @@
 
 #include "cluster-agent/membership/node_state.h"
 #include "cluster-agent/membership/progress.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define AWAY_MS 10000 /* of silence, then a purge keeps no entry for it */
 

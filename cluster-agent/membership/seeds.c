@@ -15,7 +15,7 @@
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
 #include "lib/config/text.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define FIRST_PAUSE_MS 125 /* it doubles: nodes often start together */
 #define PAUSE_MS       1000

@@ -14,7 +14,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/slice.h"
 #include "store/bdb/data_files.h"
 #include "store/bdb/env.h"

@@ -2,15 +2,15 @@
 
 #include <inttypes.h>
 
-#include "cluster-agent/raft/applier.h"
 #include "cluster-agent/cluster_node.h"
 #include "cluster-agent/membership/cluster_row.h"
+#include "cluster-agent/raft/applier.h"
 #include "cluster-agent/raft/consensus.h"
 #include "cluster-agent/raft/members.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
+#include "store/bdb/continuous_backup/journal.h"
 #include "store/bdb/disk_space.h"
-#include "store/bdb/journal/journal.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/consumers.h"
 #include "store/bdb/tables/counters.h"

@@ -20,7 +20,7 @@
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/mutex.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/process/role.h"

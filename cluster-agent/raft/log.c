@@ -18,7 +18,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/env_log.h"
 
 #define NAME_DIGITS 20

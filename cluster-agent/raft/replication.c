@@ -8,7 +8,7 @@
 #include "cluster-agent/raft/replication.h"
 #include "cluster-agent/raft/term_and_vote.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/tables/cluster.h"
 
 /* At a time, since the mutex is held while the log is read. */

@@ -12,7 +12,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/guid.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define SLOT_SIZE 4096 /* a block of its own for each */
 

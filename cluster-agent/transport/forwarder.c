@@ -11,7 +11,7 @@
 #include "cluster-agent/transport/transport.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/mutex.h"
 #include "store/process/ipc/agent_link.h"
 

@@ -15,7 +15,7 @@
 #include "cluster-agent/transport/requests.h"
 #include "cluster-agent/transport/scavenge_call.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "protocol/requests.pb-c.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/writer/submit.h"

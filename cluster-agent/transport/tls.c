@@ -17,7 +17,7 @@
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
 #include "lib/encoding.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/mutex.h"
 #include "lib/tls/certificates.h"
 #include "store/process/ipc/channel.h"

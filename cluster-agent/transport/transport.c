@@ -18,7 +18,7 @@
 #include "lib/clock.h"
 #include "lib/config/text.h"
 #include "lib/files/data_folder.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/net/unix_socket.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/ipc/control.h"

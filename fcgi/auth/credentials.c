@@ -14,7 +14,7 @@
 #include "fcgi/server/header.h"
 #include "lib/be.h"
 #include "lib/identity.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/mutex.h"
 
 #define SCHEME "Basic "

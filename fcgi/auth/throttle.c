@@ -10,7 +10,7 @@
 #include "fcgi/auth/throttle.h"
 #include "lib/alloc.h"
 #include "lib/be.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/mutex.h"
 
 #define ENTRIES     4096

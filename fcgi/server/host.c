@@ -9,7 +9,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 /* The name in name[:port]; of [address]:port the part in brackets. */
 static struct slice

@@ -7,7 +7,7 @@
 #include "fcgi/server/refusals.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define KINDS      64
 #define TOLD_BYTES 56 /* by which the kinds are known */

@@ -21,7 +21,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "protocol/mux.h"
 
 #define NO_SOCKET -1 /* libfcgi accepts nothing by itself; see connections */

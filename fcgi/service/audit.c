@@ -10,7 +10,7 @@
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/thread_loop.h"
 #include "store/accounts/own_event.h"
 #include "store/audit/record.h"

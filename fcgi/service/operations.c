@@ -10,7 +10,7 @@
 #include "fcgi/service/operations.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/maintenance/scavenge.h"
 #include "store/process/ipc/control.h"
 #include "store/process/role.h"

@@ -10,7 +10,7 @@
 #include "fcgi/server/waiting/suspension.h"
 #include "fcgi/service/pending_write.h"
 #include "lib/alloc.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/mutex.h"
 #include "store/process/role.h"
 #include "store/process/store.h"

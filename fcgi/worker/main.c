@@ -18,7 +18,7 @@
 #include "fcgi/worker/worker.h"
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/net/unix_socket.h"
 #include "lib/option.h"
 

@@ -19,9 +19,9 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
-#include "lib/log.h"
-#include "store/process/store.h"
+#include "lib/logging/log.h"
 #include "protocol/relay.h"
+#include "store/process/store.h"
 
 /*
  * A gRPC call is an HTTP request too, and must pass as one for such a resource.

@@ -21,10 +21,10 @@
 #include "fcgi/worker/route.h"
 #include "fcgi/worker/thread_pool.h"
 #include "lib/alloc.h"
+#include "lib/cgroup.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
-#include "lib/system/cgroup.h"
+#include "lib/logging/log.h"
 #include "store/process/store.h"
 
 #define MAX_QUEUED_US (THREAD_POOL_TIMEOUT_MS * INT64_C(1000))

@@ -39,7 +39,7 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/accounts/own_event.h"
 #include "store/accounts/users.h"
 #include "store/bdb/tables/counters.h"

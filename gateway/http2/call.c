@@ -11,7 +11,7 @@
 #include "lib/array_size.h"
 #include "lib/be.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/net/fastcgi.h"
 #include "protocol/mux.h"
 #include "protocol/records.pb-c.h"

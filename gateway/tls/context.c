@@ -7,7 +7,7 @@
 #include "gateway/tls/user_certificate.h"
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/tls/certificates.h"
 
 #define DAY_S        86400

@@ -22,7 +22,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "migrate/kurrentdb/folder.h"
 #include "migrate/projections/copy.h"
 #include "store/process/custody.h"

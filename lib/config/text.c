@@ -11,7 +11,7 @@
 #include "lib/json/json.h"
 #include "lib/json/line_column.h"
 #include "lib/json/string.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define HEX_DIGITS "0123456789abcdefABCDEF"
 #define ALNUM                                  \

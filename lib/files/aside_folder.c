@@ -15,7 +15,7 @@
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define NS_PER_TICK 100
 

@@ -16,7 +16,7 @@
 #include "lib/array_size.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define STEP_BYTES ((size_t)1 << 20)
 

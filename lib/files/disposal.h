@@ -9,7 +9,7 @@
  *
  * All functions return 0 or an errno.  EPERM: the permit does not cover a file;
  * that is logged, and the file stays.  For the objects of a continuous backup,
- * see store/maintenance/repository/lineage.h.
+ * see store/maintenance/continuous_backup/lineage.h.
  */
 #ifndef LIB_FILES_DISPOSAL_H
 #define LIB_FILES_DISPOSAL_H

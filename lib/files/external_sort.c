@@ -11,7 +11,7 @@
 #include "lib/alloc.h"
 #include "lib/files/external_sort.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define MIN_WINDOW_RECORDS 256
 

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/groups/export.h"
 #include "store/process/transaction.h"
 

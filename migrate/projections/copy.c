@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "migrate/context.h"
 #include "migrate/numbering/positions.h"
 #include "migrate/numbering/reader_positions.h"

@@ -8,7 +8,7 @@
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "migrate/context.h"
 #include "migrate/projections/definitions.h"
 #include "migrate/sources/requests.h"

@@ -13,7 +13,7 @@
 
 #include "lib/alloc.h"
 #include "lib/identity.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "migrate/context.h"
 #include "migrate/projections/copy.h"
 #include "migrate/projections/definitions.h"

@@ -11,7 +11,7 @@
 #include "lib/json/line_column.h"
 #include "lib/json/string.h"
 #include "lib/json/syntax_error.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/mutex.h"
 #include "lib/spelling.h"
 #include "store/access/defaults.h"

@@ -3,7 +3,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/access/case_sensitivity.h"
 #include "store/access/login_conflict.h"
 #include "store/bdb/tables/streams.h"

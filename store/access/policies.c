@@ -7,7 +7,7 @@
 #include "lib/alloc.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/access/policies.h"
 #include "store/access/system_damage.h"
 #include "store/read/stream.h"

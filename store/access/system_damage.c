@@ -3,7 +3,7 @@
 #include <stdatomic.h>
 
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/access/defaults.h"
 #include "store/access/policies.h"
 #include "store/access/system_damage.h"

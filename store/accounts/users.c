@@ -9,7 +9,7 @@
 #include "lib/clock.h"
 #include "lib/identity.h"
 #include "lib/json/json.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/access/case_sensitivity.h"
 #include "store/accounts/account.h"
 #include "store/accounts/own_event.h"

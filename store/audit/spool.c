@@ -11,7 +11,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/audit/record.h"
 #include "store/audit/spool.h"
 

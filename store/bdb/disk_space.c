@@ -12,7 +12,7 @@
 #include "lib/clock.h"
 #include "lib/files/ballast.h"
 #include "lib/files/data_folder.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/slice.h"
 #include "store/bdb/data_files.h"
 #include "store/bdb/disk_space.h"

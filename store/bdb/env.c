@@ -12,7 +12,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/memory_limit.h"
 #include "store/bdb/caches/snapshot_cache.h"
 #include "store/bdb/disk_space.h"

@@ -10,11 +10,11 @@
 #include <sys/stat.h>
 
 #include "lib/files/data_folder.h"
-#include "lib/log.h"
-#include "store/bdb/layout2/conversion.h"
+#include "lib/logging/log.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
+#include "store/bdb/layout2/conversion.h"
 #include "store/bdb/page_check.h"
 #include "store/bdb/purge/table_rewrite.h"
 #include "store/bdb/tables/tbl.h"

@@ -17,7 +17,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/data_files.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_io.h"

@@ -8,7 +8,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/mutex.h"
 #include "store/bdb/env_tables.h"
 #include "store/bdb/handles.h"

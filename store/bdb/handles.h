@@ -11,10 +11,10 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/caches/row_cache.h"
+#include "store/bdb/continuous_backup/journal.h"
 #include "store/bdb/env.h"
-#include "store/bdb/journal/journal.h"
 #include "store/bdb/regions.h"
 #include "store/bdb/txn.h"
 

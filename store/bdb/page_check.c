@@ -14,7 +14,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/checksum.h"
 #include "store/bdb/data_files.h"
 #include "store/bdb/env_tables.h"

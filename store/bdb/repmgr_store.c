@@ -12,7 +12,7 @@
 #include "lib/be.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/repmgr_store.h"
 #include "store/bdb/tables/tbl.h"

@@ -6,11 +6,11 @@
 
 #include "lib/buf.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
+#include "store/bdb/continuous_backup/commit_mark.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/interrupt.h"
 #include "store/bdb/isolation.h"
-#include "store/bdb/journal/commit_mark.h"
 #include "store/bdb/overlay.h"
 #include "store/bdb/recovery/flush_mark.h"
 #include "store/bdb/segments/chunk_cache.h"

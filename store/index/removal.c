@@ -1,6 +1,6 @@
 #include "config.h"
 
-#include "store/bdb/tables/upkeep/sweep_queue.h"
+#include "store/bdb/tables/sweep_queue.h"
 #include "store/index/removal.h"
 
 static enum err

@@ -9,7 +9,7 @@
 
 /*
  * Queue the indexes of its tags and its correlation id by these rules: see
- * store/bdb/tables/upkeep/sweep_queue.h, also for the errors.  ERR_NO_MEMORY.
+ * store/bdb/tables/sweep_queue.h, also for the errors.  ERR_NO_MEMORY.
  */
 enum err index_removal_queue(
     struct txn *, const struct index_rules *, const struct indexing_event *);

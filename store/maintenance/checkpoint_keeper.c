@@ -6,7 +6,7 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/memory_limit.h"
 #include "lib/thread_loop.h"
 #include "store/bdb/disk_space.h"

@@ -9,7 +9,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/streams.h"
-#include "store/bdb/tables/upkeep/sweep_queue.h"
+#include "store/bdb/tables/sweep_queue.h"
 #include "store/index/entry.h"
 #include "store/index/key_name.h"
 #include "store/index/settings.h"

@@ -7,7 +7,7 @@
 #include "lib/alloc.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/disk_space.h"
 #include "store/maintenance/pace.h"
 #include "store/maintenance/reclaim.h"

@@ -2,7 +2,7 @@
 
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/retired.h"
-#include "store/bdb/tables/upkeep/sweep_queue.h"
+#include "store/bdb/tables/sweep_queue.h"
 #include "store/index/removal.h"
 #include "store/maintenance/scavenge_batch.h"
 #include "store/write/rows.h"

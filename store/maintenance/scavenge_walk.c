@@ -5,7 +5,7 @@
 
 #include "store/access/defaults.h"
 #include "store/bdb/tables/counters.h"
-#include "store/bdb/tables/upkeep/scavenge_list.h"
+#include "store/bdb/tables/scavenge_list.h"
 #include "store/maintenance/scavenge_walk.h"
 #include "store/settings/retention.h"
 

@@ -2,7 +2,7 @@
  * scavenge_walk - the streams that a scavenge looks at.
  *
  * Where that is faster than to scan them all, these are only the ones that are
- * listed (store/bdb/tables/upkeep/scavenge_list.h), and those of the categories
+ * listed (store/bdb/tables/scavenge_list.h), and those of the categories
  * that have limits.
  *
  * Only scavenge.c uses it.

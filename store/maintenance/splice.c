@@ -10,7 +10,7 @@
 #include "lib/alloc.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/segment_hash.h"

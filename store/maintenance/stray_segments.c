@@ -10,7 +10,7 @@
 #include "lib/files/aside_folder.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/recovery/rollback.h"
 #include "store/bdb/segments/open_segment.h"

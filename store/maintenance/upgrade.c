@@ -3,7 +3,7 @@
 #include <sys/param.h>
 
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/backfill.h"

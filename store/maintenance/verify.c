@@ -8,7 +8,7 @@
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/counters.h"

@@ -6,9 +6,9 @@
 
 #include "lib/alloc.h"
 #include "lib/buf.h"
-#include "lib/sets/hash.h"
+#include "lib/hash.h"
 #include "lib/memory_limit.h"
-#include "lib/sets/number_set.h"
+#include "lib/number_set.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/events.h"

@@ -8,7 +8,7 @@
 #include <sys/param.h>
 
 #include "lib/alloc.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/consumers.h"
 #include "store/bdb/tables/counters.h"

@@ -5,7 +5,7 @@
 
 #include "lib/alloc.h"
 #include "lib/be.h"
-#include "lib/sets/hash.h"
+#include "lib/hash.h"
 #include "lib/memory_limit.h"
 #include "store/events/event_record.h"
 #include "store/maintenance/verify_summary.h"

@@ -14,7 +14,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/process/custody.h"
 #include "store/process/watchdog.h"
 

@@ -15,7 +15,7 @@
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/mutex.h"
 #include "store/access/access.h"
 #include "store/access/policies.h"

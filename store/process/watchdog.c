@@ -10,7 +10,7 @@
 
 #include "lib/alloc.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/thread_loop.h"
 #include "store/process/watchdog.h"
 

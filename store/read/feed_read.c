@@ -1,6 +1,6 @@
 #include "config.h"
 
-#include "store/bdb/tables/upkeep/backup_rows.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/events/page.h"
 #include "store/read/feed_read.h"
 

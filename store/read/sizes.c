@@ -2,7 +2,7 @@
 
 #include <sys/param.h>
 
-#include "lib/sets/hash.h"
+#include "lib/hash.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/events.h"

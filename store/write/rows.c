@@ -5,10 +5,10 @@
 
 #include "lib/clock.h"
 #include "store/access/defaults.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
-#include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/events/event_record.h"
 #include "store/events/link_format.h"
 #include "store/events/name.h"

@@ -26,7 +26,7 @@
 #include "cluster-agent/transport/transport.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #endif
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

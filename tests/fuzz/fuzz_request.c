@@ -16,7 +16,7 @@
 #include "fcgi/worker/route.h"
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/process/store.h"
 #include "tests/unit/fixtures/store.h"
 

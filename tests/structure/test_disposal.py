@@ -27,7 +27,7 @@ EXEMPT = {
     "rillctl/terminal/output_file.c": "the file that the user has named, and its draft",
     "store/bdb/regions.c": "shared memory",
     "store/bdb/segments/chunk_cache.c": "the note of a failed fetch",
-    "store/maintenance/repository/fetcher.c": "cached chunks of the bucket",
+    "store/maintenance/continuous_backup/fetcher.c": "cached chunks of the bucket",
 }
 
 
@@ -41,9 +41,9 @@ def test_files_with_events_are_removed_in_one_place() -> None:
 
 
 def test_only_the_sweep_deletes_objects() -> None:
-    assert users_of(r"[^\n]bucket_delete\(") == {"store/maintenance/repository/sweep.c"}
+    assert users_of(r"[^\n]bucket_delete\(") == {"store/maintenance/continuous_backup/sweep.c"}
 
 
 def test_whoever_drops_a_timeline_asks_first() -> None:
-    droppers = users_of(r"\bexpiry_(drop_\w+|purge)\(") - {"store/maintenance/repository/expiry.c"}
+    droppers = users_of(r"\bexpiry_(drop_\w+|purge)\(") - {"store/maintenance/continuous_backup/expiry.c"}
     assert droppers == users_of(r"[^\n]lineage_permit_drop\(") != set()

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define CLAIMS_MAX_NAME   255 /* bytes */
 #define CLAIMS_MAX_GROUPS 256

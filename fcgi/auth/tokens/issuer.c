@@ -14,7 +14,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/jose/jwt.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/rate.h"
 #include "lib/thread_loop.h"
 

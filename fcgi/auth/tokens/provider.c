@@ -12,7 +12,7 @@
 #include "lib/encoding.h"
 #include "lib/files/files.h"
 #include "lib/jose/jwt.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define TIMEOUT_MS 10000L
 #define WELL_KNOWN "/.well-known/openid-configuration"

@@ -17,7 +17,7 @@
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define NAME "$all"
 

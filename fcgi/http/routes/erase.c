@@ -17,7 +17,7 @@
 #include "fcgi/service/consistent_read.h"
 #include "lib/alloc.h"
 #include "lib/identity.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/connectors/senders.h"
 #include "store/events/tag.h"
 #include "store/maintenance/erasure/erase.h"

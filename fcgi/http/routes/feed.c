@@ -16,7 +16,7 @@
 #include "fcgi/service/consistent_read.h"
 #include "fcgi/service/subscriber.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define LIST_COUNT 100 /* unless the query says another */
 

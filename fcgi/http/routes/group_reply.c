@@ -14,7 +14,7 @@
 #include "lib/array_size.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/access/access.h"
 #include "store/groups/task.h"
 #include "store/process/transaction.h"

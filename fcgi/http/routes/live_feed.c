@@ -12,7 +12,7 @@
 #include "fcgi/service/subscriber.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/events/filter.h"
 
 /* Of a page: a client that does not read holds it in the worker's memory. */

@@ -5,7 +5,7 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "lib/array_size.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 extern const struct resource http_info_routes[], http_options_routes[],
     http_log_routes[], http_indexes_routes[], http_projections_routes[],

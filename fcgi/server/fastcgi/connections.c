@@ -19,7 +19,7 @@
 #include "fcgi/server/fastcgi/records.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define ACCEPT_FAILED_MS 10
 

@@ -15,7 +15,7 @@
 #include "fcgi/server/server.h"
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define GATEWAY_PROGRAM "rill-gateway"
 #define GATEWAY_USER    "rill-gateway" /* as in the systemd units */

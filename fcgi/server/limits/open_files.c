@@ -5,7 +5,7 @@
 
 #include "fcgi/server/limits/open_files.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define MAX_IDLE    4096
 #define MAX_READS   1024

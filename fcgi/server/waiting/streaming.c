@@ -12,7 +12,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/server/waiting/streaming.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 bool
 streaming_has_backlog(const struct request *r)

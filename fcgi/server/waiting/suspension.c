@@ -14,7 +14,7 @@
 #include "fcgi/server/waiting/watcher.h"
 #include "lib/alloc.h"
 #include "lib/identity.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/mutex.h"
 #include "store/process/store.h"
 

@@ -10,14 +10,14 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "fcgi/server/waiting/watcher.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/server/waiting/waiting.h"
+#include "fcgi/server/waiting/watcher.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/mutex.h"
 #include "store/process/store.h"
 

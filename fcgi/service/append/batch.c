@@ -21,7 +21,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/process/store.h"
 #include "store/process/writer/submit.h"
 #include "store/write/refusal.h"

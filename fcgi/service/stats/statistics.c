@@ -7,10 +7,10 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/stats/snapshot.h"
 #include "fcgi/service/stats/statistics.h"
+#include "lib/cgroup.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
-#include "lib/system/cgroup.h"
 
 bool
 statistics_may_read(struct request *r)

@@ -7,7 +7,7 @@
 #include "fcgi/worker/otlp/messages.h"
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/events/protobuf.h"
 
 #define TIMEOUT_S   5L

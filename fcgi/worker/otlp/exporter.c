@@ -22,7 +22,7 @@
 #include "lib/files/files.h"
 #include "lib/hex.h"
 #include "lib/identity.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/thread_loop.h"
 #include "store/events/protobuf.h"
 

@@ -12,7 +12,7 @@
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/hex.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/memory_limit.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/layout2/layout2.h"

@@ -9,7 +9,7 @@
 #include "lib/alloc.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/purge/table_rewrite.h"
 

@@ -13,7 +13,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/mapped.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/recovery/flush_mark.h"

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "lib/background_task.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/segments/block_ids.h"
 #include "store/bdb/segments/block_reader.h"

@@ -10,7 +10,7 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/segments/segment_file.h"
 #include "store/bdb/segments/segment_parts.h"
 

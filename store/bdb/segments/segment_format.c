@@ -9,7 +9,7 @@
 
 #include "lib/alloc.h"
 #include "lib/be.h"
-#include "lib/sets/hash.h"
+#include "lib/hash.h"
 #include "store/bdb/segments/segment_format.h"
 
 #define FORMAT 2

@@ -15,7 +15,7 @@
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/segments/segment_format.h"
 #include "store/bdb/segments/segment_hash.h"

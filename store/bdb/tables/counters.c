@@ -4,14 +4,14 @@
 
 #include "lib/be.h"
 #include "lib/files/data_folder.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/layout2/conversion.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/index_progress.h"
 #include "store/bdb/tables/move.h"
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/tbl.h"
-#include "store/bdb/tables/upkeep/index_progress.h"
 #include "store/bdb/write_set.h"
 
 #define KEY         "next"

@@ -10,7 +10,7 @@
 #include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/tbl.h"
-#include "store/bdb/tables/upkeep/user_keys.h"
+#include "store/bdb/tables/user_keys.h"
 #include "store/bdb/write_set.h"
 
 #define HASHED      255 /* in place of the length */

@@ -6,7 +6,7 @@
 #include "lib/array_size.h"
 #include "store/bdb/purge/table_rewrite.h"
 #include "store/bdb/tables/scan.h"
-#include "store/bdb/tables/upkeep/scavenge_list.h"
+#include "store/bdb/tables/scavenge_list.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"

@@ -6,7 +6,7 @@
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/json/string.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/events/link_format.h"
 #include "store/events/page.h"
 #include "store/groups/group.h"

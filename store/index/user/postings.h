@@ -10,7 +10,7 @@
 #ifndef STORE_INDEX_USER_POSTINGS_H
 #define STORE_INDEX_USER_POSTINGS_H
 
-#include "store/bdb/tables/upkeep/user_keys.h"
+#include "store/bdb/tables/user_keys.h"
 #include "store/index/user/definition.h"
 #include "store/index/user/record.h"
 

@@ -11,7 +11,7 @@
 #include <stdatomic.h>
 
 #include "lib/guid.h"
-#include "store/bdb/tables/upkeep/index_progress.h"
+#include "store/bdb/tables/index_progress.h"
 #include "store/index/user/definition.h"
 
 /* The types of those events. */

@@ -11,7 +11,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/varint.h"
 #include "store/bdb/layout2/layout2.h"
 #include "store/bdb/tables/counters.h"

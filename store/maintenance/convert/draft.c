@@ -13,7 +13,7 @@
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
 #include "lib/hex.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/data_files.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/env_log.h"

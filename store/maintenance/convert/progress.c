@@ -3,7 +3,7 @@
 #include <sys/param.h>
 
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/maintenance/convert/progress.h"
 #include "store/process/job_progress.h"
 

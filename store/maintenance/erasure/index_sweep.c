@@ -4,7 +4,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/indexes.h"
 #include "store/bdb/tables/retired.h"
-#include "store/bdb/tables/upkeep/sweep_queue.h"
+#include "store/bdb/tables/sweep_queue.h"
 #include "store/events/event_record.h"
 #include "store/maintenance/erasure/index_sweep.h"
 #include "store/maintenance/pace.h"

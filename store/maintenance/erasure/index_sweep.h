@@ -19,7 +19,7 @@
 struct env;
 
 /*
- * Inspect the indexes that are queued (store/bdb/tables/upkeep/sweep_queue.h),
+ * Inspect the indexes that are queued (store/bdb/tables/sweep_queue.h),
  * after index_trim_run().  proceed is called between transactions.
  * ERR_UNAVAILABLE: it returned false.  ERR_CORRUPT: a row of the indexes is
  * damaged.  ERR_DISK_FULL, and the errors of txn_run_once().

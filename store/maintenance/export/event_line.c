@@ -9,7 +9,7 @@
 #include "lib/json/json.h"
 #include "lib/json/string.h"
 #include "lib/json/syntax_error.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/events/link_format.h"
 #include "store/events/name.h"
 #include "store/maintenance/export/event_line.h"

@@ -12,7 +12,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/streams.h"
-#include "store/bdb/tables/upkeep/user_keys.h"
+#include "store/bdb/tables/user_keys.h"
 #include "store/events/page.h"
 #include "store/index/entry.h"
 #include "store/index/key_name.h"

@@ -9,7 +9,7 @@
 #include "lib/buf.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/access/login_conflict.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/overlay.h"

@@ -11,7 +11,7 @@
 #include "lib/clock.h"
 #include "lib/encoding.h"
 #include "lib/json/line_column.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/events/derived_name.h"
 #include "store/events/name.h"
 #include "store/groups/export.h"

@@ -8,11 +8,11 @@
 
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/salvage/block_salvage.h"
 #include "store/bdb/segments/segment_format.h"
 #include "store/bdb/segments/segment_stub.h"
 #include "store/bdb/tables/segments.h"
-#include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/events/block.h"
 #include "store/events/event_record.h"
 #include "store/events/name.h"

@@ -8,10 +8,10 @@
 #include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/files/disposal.h"
+#include "store/bdb/continuous_backup/journal.h"
 #include "store/bdb/data_files.h"
-#include "store/bdb/journal/journal.h"
+#include "store/maintenance/continuous_backup/point_in_time.h"
 #include "store/maintenance/repair/install.h"
-#include "store/maintenance/repository/point_in_time.h"
 
 /* Files in the repair's folder that say how far the installation is. */
 #define DECIDED "decided" /* has the name of the subfolder to set aside */

@@ -7,13 +7,13 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/salvage/row_copy.h"
 #include "store/bdb/tables/backfill.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/index_progress.h"
 #include "store/bdb/tables/messages.h"
 #include "store/bdb/tables/move.h"
-#include "store/bdb/tables/upkeep/backup_rows.h"
-#include "store/bdb/tables/upkeep/index_progress.h"
 #include "store/events/derived_name.h"
 #include "store/events/index_name.h"
 #include "store/index/indexing.h"

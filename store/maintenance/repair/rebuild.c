@@ -5,13 +5,13 @@
 #include <sys/param.h>
 
 #include "lib/config/conf.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/overlay.h"
 #include "store/bdb/recovery/flush_mark.h"
 #include "store/bdb/salvage/row_copy.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/segments.h"
-#include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/events/page.h"
 #include "store/index/indexing.h"
 #include "store/maintenance/repair/rebuild.h"

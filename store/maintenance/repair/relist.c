@@ -8,11 +8,11 @@
 #include <sys/param.h>
 
 #include "lib/json/json.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/positions.h"
-#include "store/bdb/tables/upkeep/backup_rows.h"
 #include "store/events/derived_name.h"
 #include "store/maintenance/repair/rebuild.h"
 

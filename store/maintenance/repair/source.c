@@ -23,9 +23,9 @@
 #include "store/events/block.h"
 #include "store/events/name.h"
 #include "store/maintenance/backup/manifest.h"
+#include "store/maintenance/continuous_backup/fetcher.h"
+#include "store/maintenance/continuous_backup/point_in_time.h"
 #include "store/maintenance/repair/source.h"
-#include "store/maintenance/repository/fetcher.h"
-#include "store/maintenance/repository/point_in_time.h"
 #include "store/maintenance/verify.h"
 
 #define RETRIES 8 /* of a call on a bucket: about ten seconds */

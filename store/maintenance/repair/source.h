@@ -13,8 +13,8 @@
 
 #include "store/bdb/salvage/table_salvage.h"
 #include "store/bdb/tables/counters.h"
+#include "store/maintenance/continuous_backup/repository.h"
 #include "store/maintenance/repair/repair.h"
-#include "store/maintenance/repository/repository.h"
 
 struct fetcher;
 

@@ -4,7 +4,7 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/mutex.h"
 #include "store/events/page.h"
 #include "store/process/ipc/agent_link.h"

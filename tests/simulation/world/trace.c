@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "tests/simulation/world/machine.h"
 #include "tests/simulation/world/random.h"
 #include "tests/simulation/world/replace.h"

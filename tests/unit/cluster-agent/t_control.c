@@ -14,7 +14,7 @@
 #include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "lib/net/unix_socket.h"
 #include "store/process/ipc/control.h"
 #include "tests/unit/fixtures/agent.h"

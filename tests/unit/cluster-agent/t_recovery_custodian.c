@@ -12,7 +12,7 @@
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/tables/tbl.h"

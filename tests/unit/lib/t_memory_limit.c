@@ -6,9 +6,9 @@
 #include <sys/stat.h>
 
 #include "lib/alloc.h"
+#include "lib/cgroup.h"
 #include "lib/files/files.h"
 #include "lib/memory_limit.h"
-#include "lib/system/cgroup.h"
 #include "tests/unit/fixtures/store.h"
 
 struct file {

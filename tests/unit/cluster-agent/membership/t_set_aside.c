@@ -10,9 +10,9 @@
 
 #include "cluster-agent/membership/set_aside.h"
 #include "lib/alloc.h"
-#include "lib/files/files.h"
 #include "lib/files/aside_folder.h"
-#include "lib/log.h"
+#include "lib/files/files.h"
+#include "lib/logging/log.h"
 #include "tests/unit/fixtures/store.h"
 
 #define OPEN_FOLDERS 8

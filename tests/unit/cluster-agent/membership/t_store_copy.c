@@ -18,7 +18,7 @@
 #include "lib/array_size.h"
 #include "lib/files/aside_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "protocol/requests.pb-c.h"
 #include "store/events/protobuf.h"
 #include "store/process/ipc/channel.h"

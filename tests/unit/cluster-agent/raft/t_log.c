@@ -14,7 +14,7 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "tests/unit/fixtures/store.h"
 
 #define FIRST         11

@@ -7,7 +7,7 @@
 #include "cluster-agent/raft/term_and_vote.h"
 #include "lib/alloc.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "tests/unit/fixtures/store.h"
 
 #define SLOT_SIZE   4096

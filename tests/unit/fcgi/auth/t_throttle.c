@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "fcgi/auth/throttle.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define MINUTE 60000
 

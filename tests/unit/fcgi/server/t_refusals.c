@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "fcgi/server/refusals.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 
 #define MANY_KINDS 100
 

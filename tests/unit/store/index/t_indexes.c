@@ -9,7 +9,7 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/identity.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/tables/indexes.h"
 #include "store/index/indexing.h"

@@ -9,7 +9,7 @@
 #include "lib/alloc.h"
 #include "lib/files/aside_folder.h"
 #include "lib/files/files.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/block_writer.h"
 #include "store/bdb/segments/event_log.h"

@@ -8,7 +8,7 @@
 
 #include "lib/array_size.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"

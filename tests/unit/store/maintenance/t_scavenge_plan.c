@@ -10,7 +10,7 @@
 #include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
-#include "store/bdb/tables/upkeep/sweep_queue.h"
+#include "store/bdb/tables/sweep_queue.h"
 #include "store/maintenance/reclaim.h"
 #include "store/maintenance/scavenge.h"
 #include "store/maintenance/scavenge_batch.h"

@@ -10,7 +10,7 @@
 #include "cluster-agent/jobs/scavenger.h"
 #include "lib/array_size.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/backfill.h"

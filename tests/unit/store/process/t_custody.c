@@ -8,7 +8,7 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/process/custody.h"
 #include "tests/unit/fixtures/child.h"
 #include "tests/unit/fixtures/store.h"

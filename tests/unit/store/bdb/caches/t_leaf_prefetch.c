@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/sets/hash.h"
+#include "lib/hash.h"
 #include "store/bdb/caches/leaf_prefetch.h"
 #include "store/bdb/checksum.h"
 #include "store/bdb/env.h"

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/block_writer.h"
 #include "store/bdb/segments/event_log.h"

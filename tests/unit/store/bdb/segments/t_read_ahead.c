@@ -7,7 +7,7 @@
 
 #include "lib/alloc.h"
 #include "lib/background_task.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/segments/read_ahead.h"

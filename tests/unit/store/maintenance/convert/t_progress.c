@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "lib/clock.h"
-#include "lib/log.h"
+#include "lib/logging/log.h"
 #include "store/maintenance/convert/progress.h"
 #include "tests/unit/fixtures/store.h"
 

@@ -1,0 +1,313 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "cluster-agent/continuous_backup/continuous.h"
+#include "cluster-agent/continuous_backup/shipper.h"
+#include "cluster-agent/continuous_backup/task.h"
+#include "cluster-agent/continuous_backup/uploader.h"
+#include "cluster-agent/mark.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
+#include "lib/logging/log.h"
+#include "store/bdb/continuous_backup/journal.h"
+#include "store/bdb/disk_space.h"
+#include "store/bdb/env.h"
+#include "store/maintenance/continuous_backup/fetcher.h"
+#include "store/maintenance/continuous_backup/segment_transfer.h"
+#include "store/process/role.h"
+
+#define SHIP_RETRIES   2
+#define UPLOAD_RETRIES 6 /* a snapshot must survive thousands of requests */
+#define MONITOR_MS     250
+#define LAST_BATCH_MS  3000
+#define STOP_MS        (LAST_BATCH_MS + 2000)
+#define OBSTACLE_TICKS ((int64_t)30 * CLOCK_TICKS_PER_S)
+
+/* A journal this small is not what fills a disk. */
+#define HARMLESS_BYTES ((uint64_t)16 << 20)
+
+static bool
+may_upload(void *backup)
+{
+	return ((struct continuous_backup *)backup)->stop_ms == 0;
+}
+
+static bool
+may_ship(void *backup)
+{
+	const int64_t stop_ms = ((struct continuous_backup *)backup)->stop_ms;
+
+	return stop_ms == 0 || clock_mono_ms() < stop_ms + LAST_BATCH_MS;
+}
+
+static enum err
+open_backup(struct continuous_backup *b)
+{
+	const char *dir = b->conf->data;
+	char *journal = xasprintf("%s/" DATA_JOURNAL_FOLDER, dir);
+	struct repository *r = &b->shipping;
+	enum err e;
+
+	b->had_journal = files_have(dir, DATA_JOURNAL_FOLDER);
+	r->bucket = (struct bucket){.url = b->conf->backup_url,
+	    .retries = SHIP_RETRIES,
+	    .proceed = may_ship,
+	    .arg = b};
+	if ((e = repository_open(r, b->conf->backup_key_file)) == ERR_OK &&
+	    (e = repository_blame_store(
+		 r, repository_clone(&b->uploading, r))) == ERR_OK &&
+	    (e = repository_blame_file(r, journal, files_make_dir(journal))) ==
+		ERR_OK)
+		e = fetcher_start(&b->fetcher, r, dir, b->conf);
+	b->uploading.bucket.retries = UPLOAD_RETRIES;
+	b->uploading.bucket.proceed = may_upload;
+	free(journal);
+	if (e != ERR_OK)
+		log_error(BACKUP_TOPIC, "%s", r->bucket.why);
+	return e;
+}
+
+enum err
+continuous_backup_prepare(
+    struct continuous_backup **out, const struct conf *conf, bool was_copied)
+{
+	const char *dir = conf->data;
+	struct continuous_backup *b;
+
+	*out = NULL;
+	segment_transfer_clear(dir);
+	if (conf->backup_url == NULL || was_copied)
+		journal_remove(dir);
+	if (conf->cluster != NULL || was_copied)
+		files_remove(dir, DATA_JOURNAL_GAP);
+	if (conf->backup_url == NULL) {
+		fetcher_remove_cache(dir);
+		files_remove(dir, DATA_BACKUP_STATUS);
+		return ERR_OK;
+	}
+	*out = b = xcalloc(1, sizeof(*b));
+	b->conf = conf;
+	mutex_init(&b->mutex);
+	if (!backup_status_read(dir, &b->status))
+		b->status.lag_start = clock_now_ticks();
+	return open_backup(b);
+}
+
+enum err
+continuous_backup_mark_gap(struct continuous_backup *b, struct env *env)
+{
+	struct commit_mark last;
+	enum err e;
+
+	if (b != NULL && b->had_journal)
+		return ERR_OK;
+	if ((e = txn_run_once(env, TXN_READ, commit_mark_get, &last)) != ERR_OK)
+		return e;
+	/* For the shipper: this store has shipped no later commit. */
+	if (last.sequence > 0 && !files_have(env_dir(env), DATA_JOURNAL_GAP))
+		mark_note(env_dir(env), DATA_JOURNAL_GAP,
+		    json_pack("{s:I, s:I}", "after", (json_int_t)last.sequence,
+			"time", (json_int_t)last.time),
+		    BACKUP_TOPIC);
+	return txn_run_once(env, TXN_WRITE_LOCAL, commit_mark_advance, NULL);
+}
+
+static bool
+is_too_large(const struct continuous_backup *b, uint64_t bytes)
+{
+	return bytes > (uint64_t)b->conf->backup_journal_mb << 20 ||
+	       (bytes > HARMLESS_BYTES &&
+		   (!disk_space_has(b->node.env, 2 * bytes) ||
+		       disk_space_is_in_reserve(b->node.env)));
+}
+
+/* Returns the bytes that are left. */
+static uint64_t
+bound_journal(struct continuous_backup *b, struct commit_mark mark)
+{
+	static struct log_burst drops = {.mutex = PTHREAD_MUTEX_INITIALIZER,
+	    .topic = BACKUP_TOPIC,
+	    .what = "overflows of the journal",
+	    .period_ms = 600000,
+	    .most = 1};
+	const uint64_t shipped = backup_task_head(b).last.sequence;
+	uint64_t bytes, left;
+
+	journal_trim(b->conf->data, MAX(mark.shipped, shipped), &bytes);
+	if (!is_too_large(b, bytes))
+		return bytes;
+	journal_trim(b->conf->data, mark.sequence, &left);
+	if (left < bytes && log_burst_admit(&drops, clock_mono_ms()))
+		log_warn(BACKUP_TOPIC,
+		    "dropping %" PRIu64
+		    " MiB of unshipped commits, which exceed "
+		    "\"backup_journal_mb\" or the free disk space; the backup "
+		    "will have to start anew with a snapshot",
+		    bytes >> 20);
+	return left;
+}
+
+/* The sentence of the first task that has failed twice in a row; or NULL. */
+static const char *
+find_failure(const struct continuous_backup *b)
+{
+	enum backup_task t;
+
+	assert(mutex_is_held(&b->mutex));
+	for (t = 0; t < BACKUP_TASKS; t++)
+		if (b->failures[t].count > 1)
+			return b->failures[t].why;
+	return NULL;
+}
+
+/* A replica keeps track too, or a failover would hide the lag. */
+static void
+write_status(
+    struct continuous_backup *b, uint64_t journal_bytes, int64_t shipped_time)
+{
+	struct backup_status *s = &b->status, copy;
+	struct role_view role;
+
+	role_look(b->node.role, &role);
+	mutex_lock(&b->mutex);
+	s->journal_bytes = journal_bytes;
+	s->is_failing = find_failure(b) != NULL;
+	s->is_shipper = role.kind == ROLE_MASTER;
+	if (role.kind == ROLE_REPLICA)
+		s->lag_start = MAX(s->lag_start, shipped_time);
+	if (clock_is_ahead(s->lag_start))
+		s->lag_start = clock_now_ticks();
+	if (b->head.number > 0)
+		s->commit_time = b->head.last.time;
+	if (b->caught_up > 0 && b->snapshot_timeline == b->head.timeline &&
+	    b->snapshot_sequence >= b->head.chain)
+		s->lag_start = s->safe_time = b->caught_up;
+	copy = *s;
+	mutex_unlock(&b->mutex);
+	backup_status_write(b->conf->data, &copy);
+}
+
+static void *
+run_monitor(void *arg)
+{
+	struct continuous_backup *b = arg;
+	struct commit_mark mark = {0}, awaited = {0}, shipped = {0};
+
+	do {
+		txn_run_once(b->node.env, TXN_READ, commit_mark_get, &mark);
+		if (mark.shipped >= awaited.sequence) {
+			shipped = awaited;
+			awaited = mark;
+		}
+		write_status(b, bound_journal(b, mark), shipped.time);
+	} while (loop_sleep(&b->monitor, MONITOR_MS));
+	return NULL;
+}
+
+void
+continuous_backup_start(
+    struct continuous_backup *b, const struct backup_services *node)
+{
+	if (b == NULL)
+		return;
+	b->node = *node;
+	loop_start(&b->monitor, run_monitor, b, BACKUP_TOPIC);
+	loop_start(&b->shipper, shipper_run, b, BACKUP_TOPIC);
+	loop_start(&b->uploader, uploader_run, b, BACKUP_TOPIC);
+}
+
+void
+continuous_backup_stop(struct continuous_backup *b)
+{
+	if (b == NULL)
+		return;
+	b->stop_ms = clock_mono_ms();
+	loop_stop(&b->monitor);
+	if (loop_stop_within(&b->shipper, STOP_MS) &&
+	    loop_stop_within(&b->uploader, STOP_MS))
+		fetcher_stop(&b->fetcher);
+	else
+		log_warn(BACKUP_TOPIC, "%s is not responding; stopping anyway",
+		    b->conf->backup_url);
+}
+
+bool
+continuous_backup_purge(struct continuous_backup *b, int64_t request)
+{
+	if (b == NULL)
+		return true;
+	b->purge_wanted = request;
+	return b->purged == request;
+}
+
+void
+continuous_backup_note_purged(struct continuous_backup *b, int64_t request)
+{
+	if (b != NULL)
+		b->purged = b->purge_wanted = request;
+}
+
+static bool
+is_obstacle(const struct backup_failure *f)
+{
+	return f->error == ERR_DENIED || f->error == ERR_CONFLICT ||
+	       f->error == ERR_UNSUPPORTED ||
+	       f->last - f->first >= OBSTACLE_TICKS;
+}
+
+json_t *
+continuous_backup_obstacle(struct continuous_backup *b, int64_t since)
+{
+	json_t *why = NULL;
+	enum backup_task t;
+
+	if (b == NULL)
+		return NULL;
+	mutex_lock(&b->mutex);
+	for (t = 0; t < BACKUP_TASKS && why == NULL; t++)
+		if (b->failures[t].last > since && is_obstacle(&b->failures[t]))
+			why = json_string(b->failures[t].why);
+	mutex_unlock(&b->mutex);
+	return why;
+}
+
+static json_t *
+describe_time(int64_t ticks)
+{
+	char text[CLOCK_TEXT_SIZE];
+
+	if (ticks <= 0)
+		return json_null();
+	clock_print(text, ticks);
+	return json_string(text);
+}
+
+json_t *
+continuous_backup_report(struct continuous_backup *b)
+{
+	const struct backup_status *s;
+	json_t *report;
+
+	if (b == NULL)
+		return NULL;
+	mutex_lock(&b->mutex);
+	s = &b->status;
+	report = json_pack("{s:s, s:b, s:b, s:I, s:o, s:o, s:o, s:o?}", "url",
+	    b->conf->backup_url, "isEncrypted",
+	    b->conf->backup_key_file != NULL, "isShipper", s->is_shipper != 0,
+	    "timeline", (json_int_t)s->timeline, "since",
+	    describe_time(s->since), "safeUntil",
+	    describe_time(s->is_shipper && s->since > 0 ? s->safe_time : 0),
+	    "lastCommitAt", describe_time(s->is_shipper ? s->commit_time : 0),
+	    "error", json_string(find_failure(b)));
+	mutex_unlock(&b->mutex);
+	return report;
+}

@@ -1,0 +1,73 @@
+/*
+ * continuous - the agent's continuous backup to "backup_url".
+ *
+ * Three threads do the work, so that none waits for another's transfers.  One
+ * ships commits (shipper.h).  One moves segments and snapshots (uploader.h).
+ * One never calls the bucket: it bounds the journal, and writes the status.
+ *
+ * Without that setting the handle is NULL, which every function accepts.
+ */
+#ifndef CLUSTER_AGENT_CONTINUOUS_BACKUP_CONTINUOUS_H
+#define CLUSTER_AGENT_CONTINUOUS_BACKUP_CONTINUOUS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+
+struct cluster;
+struct conf;
+struct continuous_backup;
+struct env;
+struct json_t; /* jansson's */
+struct keeper;
+struct role;
+
+/*
+ * Before the store is opened: make or remove the journal, and serve offloaded
+ * chunks.  *out is never freed.  Errors are logged.  ERR_INVALID: the URL or
+ * the key is unusable.  ERR_DISK_FULL, ERR_IO.
+ */
+enum err continuous_backup_prepare(
+    struct continuous_backup **out, const struct conf *, bool was_copied);
+
+/*
+ * For a lone node, before anybody else writes.  Without a journal its commits
+ * get no numbers, so it leaves a gap.  The errors of txn_run_once().
+ */
+enum err continuous_backup_mark_gap(struct continuous_backup *, struct env *);
+
+/* All must stay.  The cluster is NULL for a lone node. */
+struct backup_services {
+	struct env *env;
+	struct keeper *keeper;
+	struct role *role;
+	struct cluster *cluster;
+};
+void continuous_backup_start(
+    struct continuous_backup *, const struct backup_services *);
+
+/* Ship what is left, for a few seconds at most, and end the threads. */
+void continuous_backup_stop(struct continuous_backup *);
+
+/*
+ * The last step of this node's part in a purge: ship and drop the journal,
+ * empty the cache, and release replaced segments.  It never waits; true: that
+ * is done.
+ */
+bool continuous_backup_purge(struct continuous_backup *, int64_t request);
+
+/* Before the start: this node did its part for that request earlier. */
+void continuous_backup_note_purged(struct continuous_backup *, int64_t request);
+
+/*
+ * Why the backup has failed after a time, in ticks, in a way that waiting does
+ * not seem to mend.  A string for the caller to drop, or NULL.
+ */
+struct json_t *continuous_backup_obstacle(
+    struct continuous_backup *, int64_t since);
+
+/* "continuous" of GET /admin/backup, for the caller to drop; or NULL. */
+struct json_t *continuous_backup_report(struct continuous_backup *);
+
+#endif

@@ -1,0 +1,284 @@
+#include "config.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "cluster-agent/continuous_backup/self_restore.h"
+#include "cluster-agent/membership/store_copy.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
+#include "lib/logging/log.h"
+#include "store/audit/record.h"
+#include "store/audit/spool.h"
+#include "store/maintenance/continuous_backup/point_in_time.h"
+#include "store/maintenance/verify.h"
+#include "store/process/move_state.h"
+
+#define TOPIC    "restore"
+#define RETRIES  5
+#define RETRY_MS 5000
+#define POLL_NS  10000000
+#define LOG_MS   10000
+
+bool
+self_restore_is_enabled(const struct conf *conf)
+{
+	return conf->backup_url != NULL && conf->backup_restore &&
+	       !move_state_has(conf->data, MOVE_PENDING) &&
+	       !move_state_has(conf->data, MOVE_UNREADY);
+}
+
+/* main() has put the path of the settings into the environment. */
+static void
+start_child(struct self_restore *s)
+{
+	char program[] = "rill-agent", option[] = "--stage-restore";
+	char *argv[] = {program, option, NULL};
+	posix_spawn_file_actions_t actions;
+	int error;
+
+	posix_spawn_file_actions_init(&actions);
+	posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
+	error = posix_spawn(
+	    &s->child, "/proc/self/exe", &actions, NULL, argv, environ);
+	posix_spawn_file_actions_destroy(&actions);
+	if (error == 0)
+		return;
+	log_error(TOPIC, "starting a process: %s", strerror(error));
+	*s = (struct self_restore){.retry_ms = clock_mono_ms() + RETRY_MS};
+}
+
+void
+self_restore_poll(struct self_restore *s)
+{
+	int status;
+
+	if (s->state == SELF_RESTORE_PENDING && s->child == 0 &&
+	    clock_mono_ms() >= s->retry_ms)
+		start_child(s);
+	if (s->child == 0 || waitpid(s->child, &status, WNOHANG) != s->child)
+		return;
+	*s = (struct self_restore){.retry_ms = clock_mono_ms() + RETRY_MS};
+	if (!WIFEXITED(status))
+		log_warn(TOPIC, "killed by signal %d, and retried",
+		    WTERMSIG(status));
+	else if (WEXITSTATUS(status) == EX_OK)
+		s->state = SELF_RESTORE_STAGED;
+	else if (WEXITSTATUS(status) == EX_NOINPUT)
+		s->state = SELF_RESTORE_NO_BACKUP;
+	else if (WEXITSTATUS(status) == EX_CONFIG)
+		s->state = SELF_RESTORE_REFUSED;
+}
+
+/* A files_filter_f. */
+static bool
+is_move_record(const char *name)
+{
+	return strcmp(name, DATA_MOVE_RECORD) == 0;
+}
+
+enum err
+self_restore_adopt(const struct conf *conf)
+{
+	char *folder = xasprintf("%s/" DATA_RESTORE_FOLDER, conf->data);
+	const int error = files_sweep(folder, conf->data, is_move_record);
+
+	if (error != 0)
+		log_error(TOPIC, "%s: %s", folder, strerror(error));
+	free(folder);
+	return error == 0 ? store_copy_adopt(conf->data, DATA_RESTORE_FOLDER)
+			  : ERR_IO;
+}
+
+void
+self_restore_cancel(struct self_restore *s, const struct conf *conf)
+{
+	char *folder;
+
+	if (s->child != 0 && kill(s->child, SIGKILL) == 0)
+		waitpid(s->child, NULL, 0);
+	*s = (struct self_restore){0};
+	if (conf->backup_url == NULL)
+		return;
+	folder = xasprintf("%s/" DATA_RESTORE_FOLDER, conf->data);
+	point_in_time_discard(folder);
+	free(folder);
+}
+
+/* A files_each_f. */
+static bool
+note_store_file(void *has_store, const char *name)
+{
+	const char *suffix = strrchr(name, '.');
+
+	*(bool *)has_store =
+	    strcmp(name, DATA_COPY_FOLDER) == 0 ||
+	    strcmp(name, DATA_CONVERT_FOLDER) == 0 ||
+	    slice_starts(slice_str(name), DATA_LOG_PREFIX) ||
+	    (suffix != NULL && strcmp(suffix, DATA_TABLE_SUFFIX) == 0);
+	return !*(bool *)has_store;
+}
+
+static enum err
+await_child(struct self_restore *s)
+{
+	sigset_t stop;
+
+	sigemptyset(&stop);
+	sigaddset(&stop, SIGTERM);
+	sigaddset(&stop, SIGINT);
+	while (self_restore_poll(s), s->state == SELF_RESTORE_PENDING)
+		if (sigtimedwait(&stop, NULL, &(struct timespec){0, POLL_NS}) >
+		    0)
+			return ERR_UNAVAILABLE;
+	return s->state == SELF_RESTORE_REFUSED ? ERR_INVALID : ERR_OK;
+}
+
+enum err
+self_restore_if_empty(const struct conf *conf)
+{
+	struct self_restore s = {0};
+	bool has_store = false;
+	enum err e;
+
+	if (!self_restore_is_enabled(conf) ||
+	    files_each(conf->data, note_store_file, &has_store) != 0 ||
+	    has_store) {
+		self_restore_cancel(&s, conf);
+		return ERR_OK;
+	}
+	if ((e = await_child(&s)) != ERR_OK || s.state != SELF_RESTORE_STAGED ||
+	    (e = self_restore_adopt(conf)) != ERR_OK)
+		return e;
+	if (conf->sign_in != CONF_SIGN_IN_OPTIONAL ||
+	    !files_have(conf->data, DATA_MOVE_RECORD))
+		return ERR_OK;
+	log_error(TOPIC,
+	    "the restored store came from KurrentDB, which requires "
+	    "sign-in; start the node again, so that it does too");
+	return ERR_INVALID;
+}
+
+static void
+log_fault(void *unused, const char *sentence)
+{
+	(void)unused;
+	log_error(TOPIC, "%s", sentence);
+}
+
+/* A restore_progress_f. */
+static void
+log_progress(void *arg, const struct restore *r)
+{
+	int64_t *logged_ms = arg;
+
+	if (clock_mono_ms() < *logged_ms + LOG_MS)
+		return;
+	*logged_ms = clock_mono_ms();
+	log_info(TOPIC, "%" PRIu64 " of about %" PRIu64 " MiB", r->bytes >> 20,
+	    r->all >> 20);
+}
+
+/*
+ * rill(1) requires sign-in for a store that came from KurrentDB, but it has
+ * started the members on empty folders.  A lone node just starts again.
+ */
+static bool
+would_open_cluster(const struct conf *conf, const char *staged)
+{
+	json_t *settings;
+	bool is_chosen;
+
+	if (conf->cluster == NULL || conf->sign_in != CONF_SIGN_IN_OPTIONAL ||
+	    !files_have(staged, DATA_MOVE_RECORD))
+		return false;
+	settings = json_load_file(conf_path(NULL), 0, NULL);
+	is_chosen = json_object_get(settings, "sign_in") != NULL;
+	json_decref(settings);
+	return !is_chosen;
+}
+
+static enum err
+stage_plan(struct repository *r, const struct restore_plan *plan,
+    const struct conf *conf)
+{
+	char at[CLOCK_TEXT_SIZE],
+	    *folder = xasprintf("%s/" DATA_RESTORE_FOLDER, conf->data);
+	int64_t logged_ms = clock_mono_ms();
+	struct verify v = {.on_fault = log_fault};
+	struct point_in_time p = {.repository = r,
+	    .plan = plan,
+	    .conf = conf,
+	    .restore = {.data = folder,
+		.cache_bytes = (size_t)conf->cache_mb << 20,
+		.on_progress = log_progress,
+		.verify = &v,
+		.arg = &logged_ms}};
+	enum err e;
+
+	clock_print(at, plan->last.time);
+	log_info(TOPIC,
+	    "this node is empty; restoring timeline %" PRIu64 " of %s as of %s",
+	    plan->timeline->number, r->bucket.url, at);
+	if (plan->is_cut_short)
+		log_warn(TOPIC,
+		    "later commits follow a gap, and cannot be restored");
+	if (!restore_is_unfinished(folder))
+		point_in_time_discard(folder);
+	if ((e = point_in_time_restore(&p)) == ERR_OK && v.faults > 0)
+		e = bucket_fail(&r->bucket, ERR_INVALID,
+		    "The restored store has faults; to use it anyway, run "
+		    "`rillctl restore`.");
+	if (e == ERR_OK && would_open_cluster(conf, folder))
+		e = bucket_fail(&r->bucket, ERR_INVALID,
+		    "The store came from KurrentDB, and would now admit "
+		    "anonymous clients; set \"sign_in\" on all members.");
+	if (e == ERR_OK)
+		log_info(TOPIC,
+		    "restored %" PRIu64 " events in %" PRIu64 " streams",
+		    v.events, v.streams);
+	if (e == ERR_OK && conf->audit)
+		audit_spool_add(conf->data, "StoreRestored",
+		    slice_str(AUDIT_NODE), json_pack("{ss}", "until", at));
+	free(folder);
+	return e;
+}
+
+int
+self_restore_stage(const struct conf *conf)
+{
+	struct repository r = {
+	    .bucket = {.url = conf->backup_url, .retries = RETRIES}};
+	struct restore_plan plan = {0};
+	bool is_empty;
+	enum err e;
+
+	if (conf->backup_url == NULL)
+		return EX_NOINPUT;
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if ((e = repository_open(&r, conf->backup_key_file)) == ERR_OK &&
+	    (e = restore_plan_make(&r, &plan)) == ERR_OK)
+		e = stage_plan(&r, &plan, conf);
+	is_empty = e == ERR_NO_EVENT && plan.catalog.revision == 0;
+	if (e != ERR_OK && !is_empty)
+		log_error(TOPIC,
+		    "this node is empty, and does not start until it can read "
+		    "its backup, or \"backup_restore\" is false: %s",
+		    r.bucket.why);
+	catalog_fini(&plan.catalog);
+	repository_close(&r);
+	if (e == ERR_OK || is_empty)
+		return is_empty ? EX_NOINPUT : EX_OK;
+	return e == ERR_INVALID ? EX_CONFIG : EX_TEMPFAIL;
+}

@@ -1,0 +1,267 @@
+/*
+ * The tasks of uploader.h that keep the window of history.
+ */
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "cluster-agent/cluster.h"
+#include "cluster-agent/continuous_backup/uploader.h"
+#include "lib/alloc.h"
+#include "lib/config/conf.h"
+#include "lib/logging/log.h"
+#include "store/maintenance/checkpoint_keeper.h"
+#include "store/maintenance/continuous_backup/expiry.h"
+#include "store/maintenance/continuous_backup/lineage.h"
+#include "store/maintenance/continuous_backup/snapshot.h"
+#include "store/maintenance/continuous_backup/sweep.h"
+
+#define DAY_TICKS ((int64_t)24 * 3600 * CLOCK_TICKS_PER_S)
+
+/*
+ * Besides the daily one, a snapshot is due when a restore would have this much
+ * to replay.  An event's packed write set is some eight times its rows in the
+ * tables.
+ */
+#define MIN_REPLAY_BYTES  ((uint64_t)2 << 30)
+#define REPLAY_PER_TABLES 2
+
+#define SHIP_WAIT_MS 30000
+#define LOOK_MS      10
+
+struct new_snapshot {
+	struct uploader *uploader;
+	struct snapshot snapshot;
+	catalog_edit_f *then;
+};
+
+/* In doubt it is. */
+static bool
+is_member(const struct uploader *u, const char *url)
+{
+	struct cluster *cluster = u->backup->node.cluster;
+	struct cluster_purge *nodes;
+	bool may_be;
+	size_t n;
+
+	if ((may_be = strncmp(url, u->conf->url, CATALOG_URL_SIZE - 1) == 0) ||
+	    cluster == NULL)
+		return may_be;
+	nodes = xcalloc(CLUSTER_MAX_MEMBERS, sizeof(*nodes));
+	n = cluster_list_purges(cluster, nodes);
+	for (may_be = n == 0; n-- > 0;)
+		may_be |= !nodes[n].is_heard || strcmp(nodes[n].url, url) == 0;
+	free(nodes);
+	return may_be;
+}
+
+static size_t
+count_entries(const struct catalog *c)
+{
+	return c->ntimelines + c->nsnapshots + c->nsegments + c->nerasures;
+}
+
+enum timeline_fate { TIMELINE_STAYS, TIMELINE_LOSES_SNAPSHOTS, TIMELINE_GOES };
+
+/* A timeline that cannot be read stays, and holds up no snapshot. */
+static enum timeline_fate
+decide_fate(struct uploader *u, struct lineage l, int64_t since)
+{
+	static struct log_burst reminders = {.mutex = PTHREAD_MUTEX_INITIALIZER,
+	    .topic = BACKUP_TOPIC,
+	    .what = "timelines that are kept",
+	    .period_ms = 86400000,
+	    .most = 3};
+	enum err e;
+
+	if (l.timeline->id == l.survivor ||
+	    lineage_last_active(&l) >= since - EXPIRY_HEARTBEAT_TICKS)
+		return TIMELINE_STAYS;
+	if ((e = lineage_permit_drop(u->repository, &l)) == ERR_OK)
+		return TIMELINE_GOES;
+	if (log_burst_admit(&reminders, clock_mono_ms()))
+		log_warn(BACKUP_TOPIC,
+		    "keeping a timeline beyond backup_days: %s",
+		    u->repository->bucket.why);
+	return e == ERR_CONFLICT && !l.has_own_events ? TIMELINE_LOSES_SNAPSHOTS
+						      : TIMELINE_STAYS;
+}
+
+/* All are judged before the first one goes. */
+static void
+expire_timelines(struct uploader *u, struct catalog *c, int64_t since)
+{
+	enum timeline_fate *fates = xcalloc(c->ntimelines + 1, sizeof(*fates));
+	struct lineage l = {.catalog = c, .survivor = u->state.timeline};
+	size_t i;
+
+	for (i = 0; i < c->ntimelines; i++) {
+		l.timeline = &c->timelines[i];
+		fates[i] = decide_fate(u, l, since);
+	}
+	while (i-- > 0)
+		if (fates[i] == TIMELINE_GOES)
+			expiry_drop_timeline(c, c->timelines[i].id);
+		else if (fates[i] == TIMELINE_LOSES_SNAPSHOTS)
+			expiry_drop_snapshots(c, c->timelines[i].id);
+	free(fates);
+}
+
+enum err
+uploader_expire(struct catalog *c, void *uploader)
+{
+	struct uploader *u = uploader;
+	const size_t before = count_entries(c);
+	const int64_t since =
+	    clock_now_ticks() - u->conf->backup_days * DAY_TICKS;
+	size_t i;
+
+	if (!u->ships || catalog_newest(c, u->state.timeline) == NULL)
+		return ERR_OK;
+	for (i = 0; i < c->nholders; i++)
+		if (c->holders[i].timeline == u->state.timeline &&
+		    !is_member(u, c->holders[i].url))
+			expiry_release(c, i);
+	expire_timelines(u, c, since);
+	expiry_apply_window(c, u->state.timeline, since);
+	u->has_garbage |= count_entries(c) < before;
+	return ERR_OK;
+}
+
+/* A catalog that lacks an offloaded segment is old: its blob is no garbage. */
+enum err
+uploader_sweep(struct uploader *u)
+{
+	const size_t missing = u->has_garbage ? uploader_find_missing(u) : 0;
+	enum err e;
+
+	if (!u->ships || !u->has_garbage ||
+	    (missing < u->segments.n && u->is_offloaded[missing]))
+		return ERR_OK;
+	e = sweep_repository(u->repository, &u->catalog, BUCKET_CURRENT);
+	u->has_garbage = e != ERR_OK;
+	return e;
+}
+
+/*
+ * A snapshot keeps the batch before it.  After a purge that must be a new one.
+ * To wait for it also keeps the log from being held for a bucket that is away.
+ */
+static enum err
+await_new_batch(struct uploader *u)
+{
+	const int64_t deadline = clock_mono_ms() + SHIP_WAIT_MS;
+	struct bucket *b = &u->repository->bucket;
+	const uint64_t before = backup_task_head(u->backup).number;
+	enum err e = repository_blame_store(u->repository,
+	    txn_run_once(u->env, TXN_WRITE_LATER, commit_mark_touch, NULL));
+
+	while (e == ERR_OK && (e = bucket_proceed(b)) == ERR_OK) {
+		u->head = backup_task_head(u->backup);
+		if (before == 0 || u->head.timeline != u->state.timeline ||
+		    clock_mono_ms() >= deadline)
+			return bucket_fail(
+			    b, ERR_BUSY, "Commits are not being shipped.");
+		if (u->head.number > before)
+			break;
+		clock_sleep_ms(LOOK_MS);
+	}
+	return e;
+}
+
+/* A catalog_edit_f.  A deposed master may finish after the next one. */
+static enum err
+add_snapshot(struct catalog *c, void *arg)
+{
+	const struct new_snapshot *n = arg;
+	struct uploader *u = n->uploader;
+	const struct snapshot *newest = catalog_newest(c, u->state.timeline);
+	enum err e;
+
+	if (newest != NULL && newest->sequence >= n->snapshot.sequence)
+		return ERR_OK;
+	if ((e = catalog_admit(u->repository, c, &n->snapshot.blob)) !=
+		ERR_OK ||
+	    (e = uploader_hold(c, u)) != ERR_OK)
+		return e;
+	if (uploader_find_missing(u) < u->segments.n)
+		return bucket_fail(&u->repository->bucket, ERR_BUSY,
+		    "A segment expired during the snapshot.");
+	*CATALOG_ADD(c, snapshots) = n->snapshot;
+	return n->then(c, u);
+}
+
+static enum err
+upload_while_held(struct uploader *u, struct snapshot *s)
+{
+	struct segment_array needed = {0};
+	enum err e;
+
+	keeper_hold_logs(u->backup->node.keeper);
+	if ((e = snapshot_upload(u->repository, u->env, s, &needed)) == ERR_OK)
+		uploader_set_segments(u, &needed);
+	while (e == ERR_OK && uploader_find_missing(u) < u->segments.n)
+		e = uploader_upload(u);
+	keeper_release_logs(u->backup->node.keeper);
+	segment_array_fini(&needed);
+	return e;
+}
+
+enum err
+uploader_take_snapshot(struct uploader *u, catalog_edit_f *then)
+{
+	struct new_snapshot n = {u, {.timeline = u->state.timeline}, then};
+	struct continuous_backup *b = u->backup;
+	enum err e;
+
+	if ((e = await_new_batch(u)) != ERR_OK ||
+	    (e = uploader_edit(u, uploader_hold, u)) != ERR_OK ||
+	    (e = repository_blame_store(
+		 u->repository, env_checkpoint(u->env, 0))) != ERR_OK)
+		return e;
+	n.snapshot.batch = u->head.number;
+	n.snapshot.revision = u->catalog.revision;
+	blob_init(&n.snapshot.blob, u->catalog.epoch);
+	u->has_garbage = true;
+	if ((e = upload_while_held(u, &n.snapshot)) != ERR_OK ||
+	    (e = uploader_edit(u, add_snapshot, &n)) != ERR_OK)
+		return e;
+	mutex_lock(&b->mutex);
+	b->shipped_bytes = 0;
+	mutex_unlock(&b->mutex);
+	log_info(BACKUP_TOPIC,
+	    "snapshot: position=%" PRIu64 " bytes=%" PRIu64 " segments=%zu",
+	    n.snapshot.position, n.snapshot.blob.bytes, u->segments.n);
+	return ERR_OK;
+}
+
+static bool
+is_snapshot_due(const struct uploader *u)
+{
+	const struct snapshot *s =
+	    catalog_newest(&u->catalog, u->state.timeline);
+	uint64_t bytes;
+
+	if (s == NULL || s->sequence < u->head.chain)
+		return true;
+	mutex_lock(&u->backup->mutex);
+	bytes = u->backup->shipped_bytes;
+	mutex_unlock(&u->backup->mutex);
+	return s->sequence < u->head.last.sequence &&
+	       (clock_has_elapsed(s->time, DAY_TICKS) ||
+		   bytes >= MAX(MIN_REPLAY_BYTES,
+				REPLAY_PER_TABLES * s->blob.bytes));
+}
+
+/* Segments go first: the log is held while a snapshot waits for them. */
+enum err
+uploader_snapshot(struct uploader *u)
+{
+	if (!u->ships || !is_snapshot_due(u) ||
+	    uploader_find_missing(u) < u->segments.n)
+		return ERR_OK;
+	return uploader_take_snapshot(u, uploader_expire);
+}

@@ -1,0 +1,70 @@
+/*
+ * task - what the threads of continuous.h share, and how they retry.
+ */
+#ifndef CLUSTER_AGENT_CONTINUOUS_BACKUP_TASK_H
+#define CLUSTER_AGENT_CONTINUOUS_BACKUP_TASK_H
+
+#include <stdatomic.h>
+
+#include "cluster-agent/continuous_backup/continuous.h"
+#include "lib/thread_loop.h"
+#include "store/maintenance/continuous_backup/batch.h"
+#include "store/process/stats/backup_status.h"
+
+#define BACKUP_TOPIC   "backup"
+#define BACKUP_POLL_MS 100
+
+/* Each fails and backs off by itself.  The first one's failure is shown. */
+enum backup_task {
+	BACKUP_SHIP,
+	BACKUP_SYNC,
+	BACKUP_REPAIR,
+	BACKUP_UPLOAD,
+	BACKUP_SNAPSHOT,
+	BACKUP_OFFLOAD,
+	BACKUP_PURGE_NODE,
+	BACKUP_PURGE,
+	BACKUP_SWEEP,
+	BACKUP_TASKS
+};
+
+/* All zero while the task succeeds. */
+struct backup_failure {
+	enum err error;
+	unsigned int count;
+	int64_t first, last; /* in ticks */
+	int64_t retry_ms;
+	char why[BUCKET_WHY_SIZE];
+};
+
+struct continuous_backup {
+	const struct conf *conf;
+	struct backup_services node;
+	struct repository shipping, uploading; /* each of its thread */
+	struct fetcher *fetcher;
+	bool had_journal;
+	struct loop shipper, uploader, monitor;
+	_Atomic int64_t stop_ms; /* when it was told to stop; 0: it was not */
+	atomic_bool must_attach; /* the catalog has lost the timeline */
+	_Atomic int64_t purge_wanted, purged; /* requests: this node's part */
+
+	struct mutex mutex; /* guards the rest */
+	struct batch
+	    head; /* the newest; its number is 0 unless this node ships */
+	int64_t caught_up;      /* all that was committed by then is shipped */
+	uint64_t shipped_bytes; /* since the last snapshot, uncompressed */
+	uint64_t snapshot_timeline, snapshot_sequence; /* of the newest one */
+	struct backup_status status;
+	struct backup_failure failures[BACKUP_TASKS];
+};
+
+struct batch backup_task_head(struct continuous_backup *);
+
+/* False while it backs off. */
+bool backup_task_is_due(struct continuous_backup *, enum backup_task);
+
+/* Record an outcome.  A failure that repeats is logged, and so is its end. */
+void backup_task_conclude(
+    struct continuous_backup *, enum backup_task, enum err, const char *why);
+
+#endif

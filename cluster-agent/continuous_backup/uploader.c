@@ -1,0 +1,226 @@
+#include "config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster-agent/continuous_backup/uploader.h"
+#include "lib/alloc.h"
+#include "lib/config/conf.h"
+#include "store/bdb/segments/segment_stub.h"
+#include "store/bdb/tables/segments.h"
+#include "store/maintenance/continuous_backup/expiry.h"
+#include "store/maintenance/continuous_backup/segment_transfer.h"
+#include "store/process/role.h"
+
+#define SYNC_MS (5 * 60 * 1000)
+
+/* A round lists all segments, so a large store has fewer rounds. */
+#define SEGMENTS_PER_MS 2
+
+static bool
+has_same_segments(const struct segment_array *a, const struct segment_array *b)
+{
+	return a->n == b->n &&
+	       (a->n == 0 ||
+		   memcmp(a->items, b->items, a->n * sizeof(*a->items)) == 0);
+}
+
+static bool
+holds_segments(const struct uploader *u)
+{
+	return u->ships || u->noffloaded > 0 || u->conf->local_segments_mb > 0;
+}
+
+void
+uploader_set_segments(struct uploader *u, struct segment_array *now)
+{
+	struct segment_stub stub;
+	size_t i;
+
+	if (holds_segments(u))
+		u->sync_ms = 0;
+	segment_array_fini(&u->segments);
+	u->segments = *now;
+	*now = (struct segment_array){0};
+	u->is_offloaded = xrealloc(u->is_offloaded, u->segments.n + 1);
+	u->nexcess = segment_transfer_count_excess(
+	    &u->segments, u->conf->local_segments_mb);
+	for (u->noffloaded = i = 0; i < u->segments.n; i++) {
+		u->is_offloaded[i] = segment_stub_find(
+		    u->conf->data, &u->segments.items[i], &stub);
+		u->noffloaded += u->is_offloaded[i];
+	}
+}
+
+enum err
+uploader_hold(struct catalog *c, void *uploader)
+{
+	const struct uploader *u = uploader;
+	struct timeline *t = catalog_timeline(c, u->state.timeline);
+	struct holder h = {.timeline = u->state.timeline,
+	    .offloads = u->noffloaded + u->nexcess > 0};
+	const int64_t now = clock_now_ticks();
+
+	if (t == NULL)
+		return bucket_fail(&u->repository->bucket, ERR_NO_EVENT,
+		    "The backup does not have this store's timeline.");
+	/* A newer timeline's purge must see that this one goes on. */
+	if (clock_has_elapsed(t->active, EXPIRY_HEARTBEAT_TICKS) ||
+	    t->active < c->timelines[c->ntimelines - 1].began)
+		t->active = now;
+	snprintf(h.url, sizeof(h.url), "%s", u->conf->url);
+	if (expiry_hold(c, &h, u->segments.items,
+		holds_segments(u) ? u->segments.n : 0))
+		return ERR_OK;
+	return bucket_fail(&u->repository->bucket, ERR_CONFLICT,
+	    "Too many nodes have segments in this backup: remove old timelines "
+	    "with `rillctl backup forget`.");
+}
+
+enum err
+uploader_edit(struct uploader *u, catalog_edit_f *edit, void *arg)
+{
+	const enum err e =
+	    catalog_update(u->repository, &u->catalog, edit, arg);
+
+	if (e == ERR_NO_EVENT)
+		u->backup->must_attach = true;
+	return e;
+}
+
+/* A catalog_edit_f. */
+static enum err
+hold_and_expire(struct catalog *c, void *uploader)
+{
+	const enum err e = uploader_hold(c, uploader);
+
+	return e == ERR_OK ? uploader_expire(c, uploader) : e;
+}
+
+static bool
+has_catalog(const struct uploader *u)
+{
+	return catalog_timeline(&u->catalog, u->state.timeline) != NULL;
+}
+
+static enum err
+sync_catalog(struct uploader *u)
+{
+	if (has_catalog(u) && clock_mono_ms() < u->sync_ms)
+		return ERR_OK;
+	u->sync_ms = clock_mono_ms() + SYNC_MS;
+	return uploader_edit(u, hold_and_expire, u);
+}
+
+static void
+publish_status(const struct uploader *u)
+{
+	const struct timeline *t =
+	    catalog_timeline(&u->catalog, u->state.timeline);
+	const struct snapshot *s =
+	    catalog_newest(&u->catalog, u->state.timeline);
+	struct continuous_backup *b = u->backup;
+	size_t i;
+
+	mutex_lock(&b->mutex);
+	b->status.offloaded_bytes = 0;
+	for (i = 0; i < u->segments.n; i++)
+		b->status.offloaded_bytes +=
+		    u->is_offloaded[i] ? u->segments.items[i].bytes : 0;
+	if (t != NULL) {
+		b->status.timeline = t->number;
+		b->status.since = s != NULL ? t->since : 0;
+		b->snapshot_timeline = t->id;
+		b->snapshot_sequence = s != NULL ? s->sequence : 0;
+	}
+	mutex_unlock(&b->mutex);
+}
+
+/* Only what has changed is read again under the write lock, as committed. */
+static enum err
+read_store(struct uploader *u)
+{
+	struct segment_array now = {0};
+	struct backup_state state;
+	enum err e = txn_run_once(u->env, TXN_READ, tbl_backup_get, &state);
+
+	if (e == ERR_OK && memcmp(&state, &u->state, sizeof(state)) != 0)
+		e = txn_run_once(
+		    u->env, TXN_WRITE_LOCAL, tbl_backup_get, &u->state);
+	if (e == ERR_OK &&
+	    (e = txn_run_once(u->env, TXN_READ, tbl_segments_list, &now)) ==
+		ERR_OK &&
+	    !has_same_segments(&now, &u->segments) &&
+	    (e = txn_run_once(
+		 u->env, TXN_WRITE_LOCAL, tbl_segments_list, &now)) == ERR_OK &&
+	    (e = env_flush(u->env)) == ERR_OK)
+		uploader_set_segments(u, &now);
+	segment_array_fini(&now);
+	return e;
+}
+
+static bool
+can_run(const struct uploader *u, enum backup_task task)
+{
+	if (u->backup->stop_ms != 0 || !backup_task_is_due(u->backup, task))
+		return false;
+	if (u->state.timeline == 0)
+		return task == BACKUP_PURGE_NODE && u->state.store == 0;
+	return task == BACKUP_SYNC || has_catalog(u);
+}
+
+/* The store of a node without a role may be about to be replaced. */
+static void
+run_round(struct uploader *u)
+{
+	static enum err (*const tasks[BACKUP_TASKS])(struct uploader *) = {
+	    [BACKUP_SYNC] = sync_catalog,
+	    [BACKUP_REPAIR] = uploader_repair,
+	    [BACKUP_UPLOAD] = uploader_upload,
+	    [BACKUP_SNAPSHOT] = uploader_snapshot,
+	    [BACKUP_OFFLOAD] = uploader_offload,
+	    [BACKUP_PURGE_NODE] = uploader_purge_node,
+	    [BACKUP_PURGE] = uploader_purge_backup,
+	    [BACKUP_SWEEP] = uploader_sweep};
+	const bool shipped = u->ships;
+	struct role_view role;
+	enum backup_task t;
+
+	u->has_worked = false;
+	role_look(u->backup->node.role, &role);
+	if (role.kind == ROLE_NONE || read_store(u) != ERR_OK)
+		return;
+	u->head = backup_task_head(u->backup);
+	u->ships = u->head.number > 0 && u->head.timeline == u->state.timeline;
+	if (u->ships != shipped)
+		u->sync_ms = 0;
+	if (role.kind == ROLE_MASTER && !u->ships && u->state.store != 0)
+		return;
+	for (t = BACKUP_SYNC; t < BACKUP_TASKS; t++)
+		if (can_run(u, t)) {
+			backup_task_conclude(u->backup, t, tasks[t](u),
+			    u->repository->bucket.why);
+			publish_status(u);
+		}
+}
+
+void *
+uploader_run(void *backup)
+{
+	struct continuous_backup *b = backup;
+	struct uploader u = {.backup = b,
+	    .repository = &b->uploading,
+	    .env = b->node.env,
+	    .conf = b->conf};
+
+	while (loop_sleep(&b->uploader,
+	    u.has_worked
+		? 0
+		: BACKUP_POLL_MS + (int64_t)u.segments.n / SEGMENTS_PER_MS))
+		run_round(&u);
+	catalog_fini(&u.catalog);
+	segment_array_fini(&u.segments);
+	free(u.is_offloaded);
+	return NULL;
+}

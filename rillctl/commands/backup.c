@@ -1,0 +1,212 @@
+/*
+ * backup - rillctl backup and restore, with a backup in a folder.
+ */
+#include "config.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "rillctl/client/store.h"
+#include "rillctl/client/store_reader.h"
+#include "rillctl/commands/commands.h"
+#include "rillctl/commands/findings.h"
+#include "rillctl/options/args.h"
+#include "rillctl/terminal/progress.h"
+#include "rillctl/terminal/report.h"
+#include "rillctl/terminal/text.h"
+#include "store/maintenance/backup/backup.h"
+#include "store/maintenance/backup/manifest.h"
+#include "store/maintenance/backup/restore.h"
+#include "store/maintenance/verify.h"
+#include "store/process/ipc/control.h"
+#include "store/process/store.h"
+
+#define PATIENCE_MS 2000
+
+/* A backup that is being made. */
+struct making {
+	struct backup b;
+	struct ctl_progress progress;
+	struct control_hold *hold;
+	struct store *store;
+	bool as_json;
+};
+
+/* A backup_enter_f. */
+static enum err
+enter_store(void *arg, struct env **env)
+{
+	struct making *m = arg;
+
+	return store_enter(m->store, store_deadline(m->store), env);
+}
+
+/* A backup_leave_f. */
+static void
+leave_store(void *arg, enum err e)
+{
+	struct making *m = arg;
+
+	store_exit(m->store, e);
+}
+
+/*
+ * A backup_progress_f.  The agent no longer keeps its logs, or the store is to
+ * be recovered: stop.
+ */
+static bool
+show_backup(void *arg, const struct backup *b)
+{
+	struct making *m = arg;
+	bool checks = b->checked > 0;
+	uint64_t done = checks ? b->checked : b->bytes;
+
+	m->progress.what = checks ? "MiB checked" : "MiB";
+	ctl_progress_show(&m->progress, b->done, b->total, done >> 20);
+	return control_is_held(m->hold) && store_is_open(m->store) &&
+	       store_vouched(m->store);
+}
+
+static void
+print_damage(void *arg, const char *sentence)
+{
+	struct making *m = arg;
+
+	ctl_progress_end(&m->progress);
+	ctl_text_fail(0, "%s", sentence);
+}
+
+static int
+report_backup(struct making *m, enum err e)
+{
+	const struct backup *b = &m->b;
+	json_t *result;
+
+	ctl_progress_end(&m->progress);
+	if (e != ERR_OK)
+		return ctl_text_fail(ctl_backup_exit(e), "%s", b->why);
+	result =
+	    json_pack("{s:b, s:I, s:o*, s:o*}", "isIncrement", b->is_increment,
+		"bytes", (json_int_t)b->bytes, "folder", json_string(b->dir),
+		"reason", b->why[0] == '\0' ? NULL : json_string(b->why));
+	ctl_report_backup(result, m->as_json);
+	/* A cron job discards the other output. */
+	if (b->has_kept && !isatty(STDOUT_FILENO))
+		ctl_text_fail(0, "%s", b->why);
+	json_decref(result);
+	return EX_OK;
+}
+
+/* For the web UI.  An agent of an earlier version does not know it. */
+static void
+tell_agent(const struct making *m, const struct conf *conf, int64_t begun)
+{
+	json_t *note = json_pack("{s:s, s:I, s:b, s:I}", "command",
+	    "note_backup", "begun", (json_int_t)begun, "isIncrement",
+	    m->b.is_increment, "bytes", (json_int_t)m->b.bytes);
+	struct control_call call = {
+	    .dir = conf->data, .request = note, .patience_ms = PATIENCE_MS};
+
+	control_ask(&call);
+	json_decref(call.result);
+	json_decref(note);
+}
+
+static int
+back_up(struct making *m, const struct conf *conf)
+{
+	int64_t begun = clock_now_ticks();
+	enum err e = ctl_reader_open(&m->store, conf, CTL_STORE_TIMEOUT_MS);
+
+	if (e != ERR_OK)
+		return ctl_text_fail(EX_UNAVAILABLE, "%s", err_text(e));
+	e = backup_run(&m->b);
+	ctl_reader_close(&m->store);
+	if (e == ERR_OK)
+		tell_agent(m, conf, begun);
+	return report_backup(m, e);
+}
+
+int
+ctl_backup(const struct ctl_args *args)
+{
+	const struct conf *conf = args->conf;
+	struct making m = {.b = {.enter = enter_store,
+			       .leave = leave_store,
+			       .data = conf->data,
+			       .full = args->full,
+			       .on_progress = show_backup,
+			       .on_damage = print_damage,
+			       .arg = &m},
+	    .as_json = args->json};
+	int status = EX_UNAVAILABLE;
+
+	m.b.dir = args->nwords == 1 ? args->words[0] : conf->backup_folder;
+	if (m.b.dir == NULL)
+		return ctl_text_fail(EX_USAGE,
+		    "name a folder, or set \"backup_folder\" in rill.json");
+	if (ctl_store_hold(&m.hold, conf, "logs") == ERR_OK)
+		status = back_up(&m, conf);
+	control_release(&m.hold);
+	return status;
+}
+
+static int
+restore_folder(const struct ctl_args *args, const char *data)
+{
+	struct ctl_findings found = {.progress.what = "MiB",
+	    .messages = args->json ? json_array() : NULL};
+	struct verify v = {.on_fault = ctl_findings_add, .arg = &found};
+	struct restore r = {.dir = args->words[0],
+	    .data = data,
+	    .cache_bytes = (size_t)args->conf->cache_mb << 20,
+	    .on_progress = ctl_findings_show_restore,
+	    .verify = &v,
+	    .arg = &found};
+	enum err e = restore_run(&r);
+	char at[CLOCK_TEXT_SIZE], remark[CLOCK_TEXT_SIZE + 10];
+	int status;
+
+	ctl_progress_end(&found.progress);
+	if (e == ERR_OK) {
+		clock_print(at, r.at);
+		snprintf(remark, sizeof(remark), ", as of %s", at);
+		status = ctl_findings_print(
+		    &v, remark, json_pack("{s:s}", "asOf", at));
+		if (v.faults > 0)
+			ctl_text_fail(0,
+			    "the restored store is damaged: run `rillctl "
+			    "repair --data %s`",
+			    data);
+	} else {
+		status = ctl_text_fail(ctl_backup_exit(e), "%s", r.why);
+	}
+	json_decref(found.messages);
+	return status;
+}
+
+int
+ctl_restore(const struct ctl_args *args)
+{
+	const char *data = args->to != NULL ? args->to : args->conf->data;
+	const char *from = args->words[0];
+	const bool names_moment =
+	    args->until != NULL || args->timeline != NULL || args->dry_run;
+
+	if (!files_have(from, MANIFEST_FILE) &&
+	    (names_moment || strstr(from, "://") != NULL ||
+		files_have(from, REPOSITORY_CATALOG)))
+		return ctl_restore_moment(args, data);
+	if (names_moment)
+		return ctl_text_fail(EX_USAGE,
+		    "%s has only one moment; --until, --timeline and --dry-run "
+		    "are for a continuous backup",
+		    from);
+	return restore_folder(args, data);
+}

@@ -1,0 +1,175 @@
+#include "config.h"
+
+#include <string.h>
+
+#include "lib/be.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
+#include "store/bdb/tables/scan.h"
+#include "store/bdb/tables/tbl.h"
+#include "store/events/event_record.h"
+
+#define PREFIX_SIZE 2
+#define LOST        BACKUP_LOST_KEY
+#define ERASED      slice("\0\155", PREFIX_SIZE)
+#define KEY_SIZE    (PREFIX_SIZE + 8)
+#define STATE_SIZE  40
+
+#define MAX_LISTED_BYTES ((size_t)8192 * BACKUP_ERASURE_SIZE)
+
+static struct slice
+make_key(unsigned char raw[KEY_SIZE], struct slice prefix, uint64_t position)
+{
+	memcpy(raw, prefix.p, PREFIX_SIZE);
+	be_put64(raw + PREFIX_SIZE, position);
+	return slice(raw, KEY_SIZE);
+}
+
+enum err
+tbl_backup_get(struct txn *tx, void *state)
+{
+	unsigned char raw[STATE_SIZE] = {0};
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	const enum err e = tbl_get(tx, TABLE_INDEXES, BACKUP_STATE_KEY, &v);
+
+	*(struct backup_state *)state =
+	    (struct backup_state){be_get64(raw), be_get64(raw + 8),
+		be_get64(raw + 16), (int64_t)(be_get64(raw + 24) & INT64_MAX),
+		(int64_t)(be_get64(raw + 32) & INT64_MAX)};
+	if (e == ERR_OK && v.n != sizeof(raw))
+		return ERR_CORRUPT;
+	return e == ERR_NO_EVENT || e == ERR_UNAVAILABLE ? ERR_OK : e;
+}
+
+enum err
+tbl_backup_put(struct txn *tx, void *state)
+{
+	const struct backup_state *s = state;
+	unsigned char raw[STATE_SIZE];
+
+	be_put64(raw, s->store);
+	be_put64(raw + 8, s->timeline);
+	be_put64(raw + 16, s->parent);
+	be_put64(raw + 24, (uint64_t)s->purge_requested);
+	be_put64(raw + 32, (uint64_t)s->purged);
+	return tbl_put(
+	    tx, TABLE_INDEXES, BACKUP_STATE_KEY, slice(raw, sizeof(raw)));
+}
+
+enum err
+tbl_backup_add_erasure(struct txn *tx, const struct event *ev)
+{
+	unsigned char key[KEY_SIZE];
+	struct backup_state s;
+	const enum err e = tbl_backup_get(tx, &s);
+
+	if (e != ERR_OK || s.store == 0)
+		return e;
+	return tbl_put(tx, TABLE_INDEXES, make_key(key, ERASED, ev->position),
+	    slice(&ev->id, sizeof(ev->id)));
+}
+
+/* A tbl_scan_f. */
+static enum err
+list_erasure(void *arg, struct slice key, struct slice value)
+{
+	struct buf *records = arg;
+
+	if (!slice_begins(key, ERASED) || records->n == MAX_LISTED_BYTES)
+		return ERR_NO_EVENT;
+	if (key.n != KEY_SIZE || value.n != sizeof(struct guid))
+		return ERR_CORRUPT;
+	buf_add_slice(records, slice_from(key, PREFIX_SIZE));
+	buf_add_slice(records, value);
+	return buf_error(records);
+}
+
+enum err
+tbl_backup_list_erasures(struct txn *tx, void *records)
+{
+	buf_reset(records);
+	return tbl_scan(tx, &(struct tbl_scan){.table = TABLE_INDEXES,
+				.from = ERASED,
+				.each = list_erasure,
+				.arg = records});
+}
+
+enum err
+tbl_backup_delete_erasures(struct txn *tx, void *records)
+{
+	const struct slice all = buf_slice(records);
+	unsigned char key[KEY_SIZE];
+	uint64_t position;
+	enum err e;
+	size_t at;
+
+	for (at = 0; at < all.n; at += BACKUP_ERASURE_SIZE) {
+		position = be_get64((const unsigned char *)all.p + at);
+		e = tbl_delete(
+		    tx, TABLE_INDEXES, make_key(key, ERASED, position));
+		if (e != ERR_OK && e != ERR_NO_EVENT)
+			return e;
+	}
+	return ERR_OK;
+}
+
+enum err
+tbl_backup_add_lost(struct txn *tx, struct position_range lost)
+{
+	unsigned char key[KEY_SIZE], first[8];
+
+	be_put64(first, lost.first);
+	return tbl_put(tx, TABLE_INDEXES, make_key(key, LOST, lost.end),
+	    slice(first, sizeof(first)));
+}
+
+/* A tbl_scan_f.  A later range may enclose earlier ones. */
+static enum err
+check_range(void *position, struct slice key, struct slice value)
+{
+	if (!slice_begins(key, LOST))
+		return ERR_NO_EVENT;
+	if (value.n != sizeof(uint64_t))
+		return ERR_CORRUPT;
+	return be_get64((const unsigned char *)value.p) <= *(uint64_t *)position
+		   ? ERR_PAST_END
+		   : ERR_OK;
+}
+
+enum err
+tbl_backup_check_position(struct txn *tx, int64_t position, uint64_t end)
+{
+	uint64_t at = (uint64_t)position;
+	unsigned char key[KEY_SIZE];
+
+	if (position < 0 || at + BACKUP_JUMP > end)
+		return ERR_OK;
+	return tbl_scan(tx, &(struct tbl_scan){.table = TABLE_INDEXES,
+				.from = make_key(key, LOST, at + 1),
+				.each = check_range,
+				.arg = &at});
+}
+
+/* A tbl_scan_f. */
+enum err
+tbl_backup_decode_lost(void *range, struct slice key, struct slice value)
+{
+	struct position_range *lost = range;
+
+	if (!slice_begins(key, LOST))
+		return ERR_NO_EVENT;
+	if (key.n != KEY_SIZE || value.n != sizeof(uint64_t))
+		return ERR_CORRUPT;
+	lost->first = be_get64((const unsigned char *)value.p);
+	lost->end = be_get64((const unsigned char *)key.p + LOST.n);
+	return ERR_OK;
+}
+
+enum err
+tbl_backup_last_lost(struct txn *tx, void *range)
+{
+	*(struct position_range *)range = (struct position_range){0};
+	return tbl_scan(tx, &(struct tbl_scan){.table = TABLE_INDEXES,
+				.from = LOST,
+				.each = tbl_backup_decode_lost,
+				.arg = range});
+}

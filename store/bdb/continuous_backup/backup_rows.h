@@ -1,0 +1,72 @@
+/*
+ * backup_rows - what a store knows about its continuous backup.
+ *
+ * These are rows of the table of indexes, so they reach every node.
+ *
+ *   NUL | 106                 the members of struct backup_state, 8 bytes each
+ *   NUL | 109 | position 8    an erased event's id 16, until that is shipped
+ *   NUL | 108 | end 8         first 8 of the positions that a restore has lost
+ *
+ * Errors are those of any call on a table.
+ */
+#ifndef STORE_BDB_CONTINUOUS_BACKUP_BACKUP_ROWS_H
+#define STORE_BDB_CONTINUOUS_BACKUP_BACKUP_ROWS_H
+
+#include <stdint.h>
+
+#include "store/bdb/segments/segment_file.h"
+#include "store/bdb/txn.h"
+
+struct event;
+
+/* All zero without the row. */
+struct backup_state {
+	uint64_t store;    /* a random id, which the repository has too */
+	uint64_t timeline; /* its id; 0: the store has to begin a new one */
+	uint64_t parent;   /* the timeline that it was on before */
+	/* Requests of purge.h for the repository: the last made, and done. */
+	int64_t purge_requested, purged;
+};
+
+/* The keys of that row and of the first lost range, for a repair. */
+#define BACKUP_STATE_KEY slice("\0\152", 2)
+#define BACKUP_LOST_KEY  slice("\0\154", 2)
+
+/* Each is a txn_body_f. */
+enum err tbl_backup_get(struct txn *, void *state);
+enum err tbl_backup_put(struct txn *, void *state);
+
+/*
+ * Record that an event is erased, if the store has ever had such a backup.  The
+ * journal will not do: it may have a gap.
+ */
+enum err tbl_backup_add_erasure(struct txn *, const struct event *);
+
+/*
+ * Each is a txn_body_f for a buf of records: position 8 | event id 16.  The
+ * first replaces its contents by some of them; the second deletes those.
+ */
+#define BACKUP_ERASURE_SIZE 24
+enum err tbl_backup_list_erasures(struct txn *, void *records);
+enum err tbl_backup_delete_erasures(struct txn *, void *records);
+
+/* After a restore, the next event is at least so far beyond the lost ones. */
+#define BACKUP_JUMP (UINT64_C(1) << 32)
+
+enum err tbl_backup_add_lost(struct txn *, struct position_range);
+
+/* Decode a stored row.  ERR_NO_EVENT: it is of another kind. */
+enum err tbl_backup_decode_lost(
+    void *range, struct slice key, struct slice value);
+
+/* A txn_body_f: get the last restore's range, or zeros if there was none. */
+enum err tbl_backup_last_lost(struct txn *, void *range);
+
+/*
+ * ERR_PAST_END: a restore has lost this position.  end is the next event's, and
+ * saves the lookup for recent ones.
+ */
+enum err tbl_backup_check_position(
+    struct txn *, int64_t position, uint64_t end);
+
+#endif
