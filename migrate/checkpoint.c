@@ -9,12 +9,12 @@
 #include "lib/json/json.h"
 #include "lib/json/string.h"
 #include "lib/logging/log.h"
+#include "lib/node_client/address.h"
 #include "migrate/checkpoint.h"
 #include "migrate/context.h"
+#include "migrate/options.h"
 #include "migrate/selection.h"
 #include "migrate/sources/source.h"
-#include "rillctl/client/address.h"
-#include "rillctl/options/args.h"
 #include "store/accounts/own_event.h"
 #include "store/bdb/tables/move.h"
 #include "store/bdb/tables/streams.h"
@@ -48,14 +48,14 @@ read_cursor(struct migrate_checkpoint *m, struct store *st)
  * not count.
  */
 static char *
-describe_streams(const struct ctl_args *args)
+describe_streams(const struct migrate_options *options)
 {
 	char *text = xstrdup(""), *longer;
 	const char *value;
 	size_t i;
 
-	for (i = 0; i < args->nstreams; i++) {
-		value = args->streams[i];
+	for (i = 0; i < options->nstreams; i++) {
+		value = options->streams[i];
 		longer = xasprintf("%s %s%s", text,
 		    strpbrk(value, " \t\r\n") == NULL ? "" : "list ", value);
 		free(text);
@@ -65,10 +65,10 @@ describe_streams(const struct ctl_args *args)
 }
 
 static char *
-name_stream(const char *url, const struct ctl_args *args)
+name_stream(const char *url, const struct migrate_options *options)
 {
-	const char *since = args->since, *why;
-	char id[GUID_TEXT_LEN + 1], *streams = describe_streams(args);
+	const char *since = options->since, *why;
+	char id[GUID_TEXT_LEN + 1], *streams = describe_streams(options);
 	struct guid guid;
 	char *name = xasprintf(SELECTION_CHECKPOINTS "%s%s%s%s", url, streams,
 	    since == NULL ? "" : " since ", since == NULL ? "" : since);
@@ -100,9 +100,9 @@ read_from_move(struct txn *tx, void *checkpoint)
 /* Keep this URL's checkpoint if it is the first, or is further ahead. */
 static enum err
 keep_furthest(struct migrate_checkpoint *m, struct store *st, const char *url,
-    const struct ctl_args *args)
+    const struct migrate_options *options)
 {
-	struct migrate_checkpoint found = {.stream = name_stream(url, args)};
+	struct migrate_checkpoint found = {.stream = name_stream(url, options)};
 	enum err e = read_cursor(&found, st);
 
 	if (e == ERR_OK && !found.exists)
@@ -120,7 +120,7 @@ keep_furthest(struct migrate_checkpoint *m, struct store *st, const char *url,
 /* By HTTP the URL counts as it was typed, so each way to type it is tried. */
 static enum err
 read_by_address(struct migrate_checkpoint *m, struct store *st,
-    const struct ctl_address *a, const struct ctl_args *args)
+    const struct ctl_address *a, const struct migrate_options *options)
 {
 	const char *const schemes[] = {a->has_tls ? "https://" : "http://",
 	    a->has_tls ? "http://" : "https://", ""};
@@ -130,11 +130,11 @@ read_by_address(struct migrate_checkpoint *m, struct store *st,
 	size_t i;
 
 	if (a->url != NULL)
-		return keep_furthest(m, st, a->url, args);
+		return keep_furthest(m, st, a->url, options);
 	for (i = 0; i < a->n * variants && e == ERR_OK; i++) {
 		url = xasprintf("%s%s%s", schemes[i % variants / 2],
 		    a->nodes[i / variants], i % 2 == 0 ? "" : "/");
-		e = keep_furthest(m, st, url, args);
+		e = keep_furthest(m, st, url, options);
 		free(url);
 	}
 	return e;
@@ -175,14 +175,14 @@ find_earlier(struct txn *tx, void *checkpoint)
 enum err
 migrate_checkpoint_read(struct migrate_checkpoint *m,
     const struct migrate_context *c, const struct ctl_address *a,
-    const struct ctl_args *args)
+    const struct migrate_options *options)
 {
-	char *selection = name_stream("", args);
+	char *selection = name_stream("", options);
 	enum err e;
 
 	*m = (struct migrate_checkpoint){0};
-	e = c->folder != NULL ? keep_furthest(m, c->store, c->folder, args)
-			      : read_by_address(m, c->store, a, args);
+	e = c->folder != NULL ? keep_furthest(m, c->store, c->folder, options)
+			      : read_by_address(m, c->store, a, options);
 	guid_from_name(&m->selection, slice_str(selection));
 	free(selection);
 	return e == ERR_OK ? transaction_read(c->store, find_earlier, m) : e;

@@ -20,7 +20,7 @@
 #include "migrate/kurrentdb/event_page.h"
 
 struct ctl_address;
-struct ctl_args;
+struct migrate_options;
 struct migrate_context;
 struct import_batch;
 struct move;
@@ -45,7 +45,7 @@ struct migrate_checkpoint {
  */
 enum err migrate_checkpoint_read(struct migrate_checkpoint *,
     const struct migrate_context *, const struct ctl_address *,
-    const struct ctl_args *);
+    const struct migrate_options *);
 
 /* If it is not there, and others are, print why they do not count. */
 void migrate_checkpoint_warn(const struct migrate_checkpoint *);

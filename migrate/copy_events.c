@@ -12,18 +12,18 @@
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
 #include "lib/memory_limit.h"
+#include "lib/terminal/text.h"
 #include "migrate/backfill.h"
 #include "migrate/default_acl.h"
 #include "migrate/groups/copy.h"
 #include "migrate/migration.h"
 #include "migrate/numbering/rule_history.h"
+#include "migrate/options.h"
 #include "migrate/progress.h"
 #include "migrate/projections/definitions.h"
 #include "migrate/sources/requests.h"
 #include "migrate/sources/source.h"
 #include "migrate/verify.h"
-#include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
 #include "store/events/name.h"
 #include "store/index/settings.h"
 #include "store/maintenance/import/batch.h"
@@ -262,7 +262,7 @@ may_backfill(void *arg, double done, uint64_t rows)
 	if (m->source == NULL) /* else the copy goes on afterwards */
 		migrate_progress_update(
 		    m->job, PHASE_BACKFILL, 0, steps, PROGRESS_STEPS);
-	m->is_interrupted = ctl_progress_is_to_stop() && !m->args->follow;
+	m->is_interrupted = ctl_progress_is_to_stop() && !m->options->follow;
 	return !m->is_interrupted;
 }
 
@@ -270,7 +270,7 @@ static enum err
 run_backfill(struct migration *m, bool with_ids)
 {
 	const struct backfill_request request = {.store = m->context.store,
-	    .dir = m->args->conf->data,
+	    .dir = m->options->conf->data,
 	    .with_ids = with_ids,
 	    .proceed = may_backfill,
 	    .arg = m};
@@ -310,7 +310,7 @@ is_changed(struct migration *m, struct event_line *l, char **text)
 {
 	if (close_if_invalid(m, l))
 		return true;
-	if (m->args->closed && slice_is(l->stream, "$settings"))
+	if (m->options->closed && slice_is(l->stream, "$settings"))
 		*text = default_acl_add(l->event.data);
 	else if (m->closes_acls && name_is_meta(l->stream))
 		*text = selection_close_acl(l);
@@ -376,7 +376,7 @@ copy_event(struct migration *m, struct migrate_event *ev)
 
 	if (!selection_fits(&m->selection, l.stream, &l.event, &why)) {
 		if (size > m->selection.max_event_bytes &&
-		    m->context.store != NULL && !m->args->skip_oversized)
+		    m->context.store != NULL && !m->options->skip_oversized)
 			return stop_at_oversized(m, &l, why);
 		refuse_event(m, &l, why);
 		event_page_omit(ev);
@@ -406,7 +406,7 @@ copy_event(struct migration *m, struct migrate_event *ev)
 	/* An account made here first is another one; --closed came first. */
 	yields = selection_yields(l.stream) &&
 		 (l.event.number > 0 || text != NULL ||
-		     (m->args->closed && !name_is_account(l.stream)));
+		     (m->options->closed && !name_is_account(l.stream)));
 	yields = yields || migrate_groups_wants(l.stream) ||
 		 slice_is(l.stream, ERASURE_STREAM) ||
 		 slice_is(l.stream, NAME_OF_AUDIT_LOG);
@@ -515,11 +515,11 @@ fetch_indexes(struct migration *m)
 {
 	const uint64_t offset = migrate_source_offset(m->checkpoint.cursor);
 
-	m->indexes = (struct rill_indexes){.folder = m->args->conf->data,
+	m->indexes = (struct rill_indexes){.folder = m->options->conf->data,
 	    .from = offset,
 	    .sink = {.context = &m->context,
 		.selection = &m->selection,
-		.timeout_ms = m->args->follow ? -1 : REMOTE_TIMEOUT_MS,
+		.timeout_ms = m->options->follow ? -1 : REMOTE_TIMEOUT_MS,
 		.end = offset,
 		.on_link = add_link,
 		.arg = m}};
@@ -545,7 +545,7 @@ copy_indexes(struct migration *m, const struct event_page *page)
 {
 	enum err e = rill_indexes_advance(&m->indexes, page);
 
-	if (e == ERR_OK && m->args->follow &&
+	if (e == ERR_OK && m->options->follow &&
 	    rill_indexes_is_due(&m->indexes) &&
 	    (page->n == 0 ||
 		m->checkpoint.end >= migrate_source_end(m->source)))
@@ -623,10 +623,10 @@ verify_earlier(struct migration *m)
 static void
 warn_if_open(struct migration *m)
 {
-	const bool would_close = m->args->closed && m->context.store == NULL;
+	const bool would_close = m->options->closed && m->context.store == NULL;
 
 	if (!m->has_warned_open && !would_close &&
-	    m->args->conf->sign_in != CONF_SIGN_IN_REQUIRED)
+	    m->options->conf->sign_in != CONF_SIGN_IN_REQUIRED)
 		default_acl_warn(m->context.http, m->context.store);
 	if (!m->has_warned_open && m->context.store != NULL)
 		default_acl_warn_policies(m->context.store);
@@ -680,7 +680,7 @@ should_continue(
 static void
 begin_verifying(struct migration *m)
 {
-	if (m->args->verify && m->context.store != NULL)
+	if (m->options->verify && m->context.store != NULL)
 		m->verifier = verifier_new(
 		    &m->context, &m->selection, m->checkpoint.cursor);
 }
@@ -688,7 +688,7 @@ begin_verifying(struct migration *m)
 enum err
 migration_copy(struct migration *m)
 {
-	bool follows = m->args->follow && m->context.store != NULL;
+	bool follows = m->options->follow && m->context.store != NULL;
 	struct event_page *page;
 	enum err e;
 

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "migrate/default_acl.h"
 #include "lib/array_size.h"
+#include "lib/terminal/text.h"
+#include "migrate/default_acl.h"
 #include "migrate/selection.h"
 #include "migrate/sources/requests.h"
-#include "rillctl/terminal/text.h"
 #include "store/access/access.h"
 #include "store/access/case_sensitivity.h"
 #include "store/access/policies.h"

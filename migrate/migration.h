@@ -11,6 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/node_client/address.h"
+#include "lib/terminal/progress.h"
 #include "migrate/checkpoint.h"
 #include "migrate/context.h"
 #include "migrate/event_counts.h"
@@ -19,8 +21,6 @@
 #include "migrate/numbering/rule_history.h"
 #include "migrate/preflight.h"
 #include "migrate/selection.h"
-#include "rillctl/client/address.h"
-#include "rillctl/terminal/progress.h"
 #include "store/maintenance/import/import.h"
 
 /* A batch that a thread writes, and counts, while the next one is filled. */
@@ -33,7 +33,7 @@ struct batch_in_flight {
 };
 
 struct migration {
-	const struct ctl_args *args;
+	const struct migrate_options *options;
 	struct ctl_address address;
 	char folder[PATH_MAX];
 	struct selection selection;

@@ -3,12 +3,12 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "lib/terminal/progress.h"
+#include "lib/terminal/text.h"
 #include "migrate/preflight.h"
 #include "migrate/progress.h"
 #include "migrate/selection.h"
 #include "migrate/sources/source.h"
-#include "rillctl/terminal/progress.h"
-#include "rillctl/terminal/text.h"
 
 void
 preflight_fini(struct preflight *p)

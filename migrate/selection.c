@@ -8,13 +8,13 @@
 #include "lib/buf.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
+#include "lib/terminal/text.h"
 #include "migrate/event_counts.h"
 #include "migrate/groups/copy.h"
 #include "migrate/kurrentdb/event_page.h"
+#include "migrate/options.h"
 #include "migrate/projections/copy.h"
 #include "migrate/selection.h"
-#include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
 #include "store/access/policies.h"
 #include "store/connectors/connector.h"
 #include "store/events/index_name.h"
@@ -71,15 +71,15 @@ add_variants(struct buf *names, struct slice name)
 }
 
 static bool
-read_streams(struct filter_list *list, const struct ctl_args *args)
+read_streams(struct filter_list *list, const struct migrate_options *options)
 {
 	struct buf names = {0};
 	struct slice rest;
 	bool is_read = true;
 	size_t i;
 
-	for (i = 0; i < args->nstreams && is_read; i++) {
-		is_read = filter_list_set(list, slice_str(args->streams[i]));
+	for (i = 0; i < options->nstreams && is_read; i++) {
+		is_read = filter_list_set(list, slice_str(options->streams[i]));
 		rest = slice(list->text, list->n);
 		while (rest.n > 0)
 			add_variants(&names, slice_take(&rest, FILTER_COMMA));
@@ -91,11 +91,11 @@ read_streams(struct filter_list *list, const struct ctl_args *args)
 }
 
 bool
-selection_read(struct selection *c, const struct ctl_args *args)
+selection_read(struct selection *c, const struct migrate_options *options)
 {
-	const char *since = args->since;
+	const char *since = options->since;
 
-	if (!read_streams(&c->filter.streams, args))
+	if (!read_streams(&c->filter.streams, options))
 		return ctl_text_fail(false,
 		    "--stream takes a comma-separated list of names, such as "
 		    "order-*, of up to %d bytes in all",

@@ -15,7 +15,7 @@
 #include "store/events/event_record.h"
 #include "store/events/filter.h"
 
-struct ctl_args;
+struct migrate_options;
 struct event_counts;
 struct event_page;
 struct event_line;
@@ -32,7 +32,7 @@ struct selection {
  * Read --stream and --since.  False: one cannot be used, and standard error
  * says why.
  */
-bool selection_read(struct selection *, const struct ctl_args *);
+bool selection_read(struct selection *, const struct migrate_options *);
 
 /*
  * Omit the events of a page that are not to be copied; returns how many.  ACLs,

@@ -5,11 +5,11 @@
 
 #include "lib/array_size.h"
 #include "lib/logging/log.h"
+#include "lib/terminal/text.h"
 #include "migrate/connectors.h"
 #include "migrate/default_acl.h"
 #include "migrate/kurrentdb/event_page.h"
 #include "migrate/unsupported.h"
-#include "rillctl/terminal/text.h"
 #include "store/connectors/settings.h"
 #include "store/events/name.h"
 #include "store/index/settings.h"

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "lib/terminal/text.h"
 #include "migrate/context.h"
 #include "migrate/default_acl.h"
 #include "migrate/event_counts.h"
@@ -12,7 +13,6 @@
 #include "migrate/sources/source.h"
 #include "migrate/verify.h"
 #include "migrate/verify_report.h"
-#include "rillctl/terminal/text.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"

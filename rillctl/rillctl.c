@@ -12,13 +12,13 @@
 #include "lib/config/conf.h"
 #include "lib/files/owner.h"
 #include "lib/logging/log.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/local_node.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/audit.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/commands/syntax.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
 
 /* c NULL: no command, or one that is not there. */
 static int

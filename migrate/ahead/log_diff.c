@@ -5,13 +5,13 @@
 #include <stdarg.h>
 #include <sys/param.h>
 
+#include "lib/terminal/text.h"
 #include "migrate/ahead/log_diff.h"
 #include "migrate/ahead/removals.h"
 #include "migrate/default_acl.h"
 #include "migrate/kurrentdb/folder.h"
 #include "migrate/migration.h"
-#include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
+#include "migrate/options.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
@@ -180,7 +180,7 @@ is_faithful(const struct log_diff *d, const struct migrate_event *ev,
 	const bool has_same_data = slice_eq(copy->data, l->event.data);
 
 	if (name_is_meta(l->stream))
-		return has_same_data || d->migration->args->closed ||
+		return has_same_data || d->migration->options->closed ||
 		       !default_acl_fits(l, NULL);
 	if (name_is_system(l->stream) || (copy->flags & EVENT_ERASED) != 0)
 		return true;

@@ -6,13 +6,13 @@
 
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "lib/terminal/text.h"
 #include "migrate/ahead/log_diff.h"
 #include "migrate/ahead/pass.h"
 #include "migrate/ahead/removals.h"
 #include "migrate/kurrentdb/folder.h"
 #include "migrate/migration.h"
-#include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
+#include "migrate/options.h"
 #include "store/bdb/move_ahead.h"
 #include "store/process/transaction.h"
 
@@ -152,7 +152,7 @@ list_folder(const struct migration *m, struct ahead_pass *p)
 {
 	struct folder_error error;
 
-	if (m->args->ahead ? !folder_open_running(
+	if (m->options->ahead ? !folder_open_running(
 				 &p->folder, m->folder, UINT64_MAX, &error)
 			   : !folder_open(&p->folder, m->folder, &error)) {
 		ctl_text_fail(0, "%s", error.why);
@@ -194,14 +194,14 @@ ahead_pass_begin(struct migration *m)
 	is_first = e == ERR_NO_EVENT;
 	if (e != ERR_OK && !is_first)
 		return report_store_error(e);
-	if (is_first && !m->args->ahead)
+	if (is_first && !m->options->ahead)
 		return ERR_OK;
 	c->pass = p = xcalloc(1, sizeof(*p));
 	*p = (struct ahead_pass){.store = c->store,
 	    .row = row,
 	    .diff = {.migration = m, .removals = &p->removals},
-	    .removals.dir = m->args->conf->data};
-	c->reading = (struct folder_reading){.is_running = m->args->ahead,
+	    .removals.dir = m->options->conf->data};
+	c->reading = (struct folder_reading){.is_running = m->options->ahead,
 	    .limit = UINT64_MAX,
 	    .is_before_20 = row.is_before_20};
 	m->preflight.is_before_20 = row.is_before_20;
@@ -243,7 +243,7 @@ ahead_pass_record(struct migration *m)
 
 	if (p == NULL || p->store == NULL)
 		return ERR_OK;
-	if (m->args->ahead && !m->context.is_preserving) {
+	if (m->options->ahead && !m->context.is_preserving) {
 		ctl_text_fail(0, "--ahead needs a store to which no "
 				 "application has appended");
 		return ERR_INVALID;
@@ -267,7 +267,7 @@ ahead_pass_finish(struct migration *m)
 	if ((e = removals_apply(&p->removals, p->store, &m->progress)) !=
 	    ERR_OK)
 		return e;
-	if (!m->args->ahead)
+	if (!m->options->ahead)
 		return report_store_error(
 		    transaction_write(p->store, move_ahead_delete, &p->row));
 	printf(

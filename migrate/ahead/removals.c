@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/terminal/progress.h"
+#include "lib/terminal/text.h"
 #include "migrate/ahead/removals.h"
-#include "rillctl/terminal/progress.h"
-#include "rillctl/terminal/text.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/events.h"
 #include "store/index/indexing.h"

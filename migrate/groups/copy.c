@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/terminal/text.h"
 #include "migrate/context.h"
 #include "migrate/groups/copy.h"
 #include "migrate/groups/group.h"
@@ -14,7 +15,6 @@
 #include "migrate/groups/streams.h"
 #include "migrate/kurrentdb/event_page.h"
 #include "migrate/sources/requests.h"
-#include "rillctl/terminal/text.h"
 #include "store/groups/parked/parked.h"
 
 #define BAD_NAME                                                       \

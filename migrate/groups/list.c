@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/terminal/text.h"
 #include "migrate/context.h"
 #include "migrate/groups/group.h"
 #include "migrate/groups/list.h"
 #include "migrate/groups/streams.h"
 #include "migrate/sources/requests.h"
-#include "rillctl/terminal/text.h"
 #include "store/events/filter_expression.h"
 
 /* Members of an entry.  It leaves out those that are 0 or false. */

@@ -1,11 +1,11 @@
 #include "config.h"
 
+#include "lib/terminal/text.h"
 #include "migrate/context.h"
 #include "migrate/groups/group.h"
 #include "migrate/groups/parked.h"
 #include "migrate/groups/streams.h"
 #include "migrate/sources/requests.h"
-#include "rillctl/terminal/text.h"
 #include "store/events/index_name.h"
 #include "store/events/link_format.h"
 #include "store/groups/parked/parked.h"

@@ -7,6 +7,7 @@
 
 #include "lib/alloc.h"
 #include "lib/identity.h"
+#include "lib/terminal/text.h"
 #include "migrate/context.h"
 #include "migrate/groups/group.h"
 #include "migrate/groups/list.h"
@@ -16,7 +17,6 @@
 #include "migrate/numbering/reader_positions.h"
 #include "migrate/sources/grpc_read.h"
 #include "migrate/sources/requests.h"
-#include "rillctl/terminal/text.h"
 #include "store/events/filter.h"
 #include "store/events/filter_json.h"
 #include "store/groups/checkpoint.h"

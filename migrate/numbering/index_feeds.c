@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "lib/json/string.h"
+#include "lib/node_client/http.h"
+#include "lib/terminal/text.h"
 #include "migrate/context.h"
 #include "migrate/numbering/index_feeds.h"
 #include "migrate/selection.h"
-#include "rillctl/client/http.h"
-#include "rillctl/terminal/text.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"

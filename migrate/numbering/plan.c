@@ -6,11 +6,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "lib/node_client/http.h"
+#include "lib/terminal/text.h"
 #include "migrate/migration.h"
 #include "migrate/numbering/rule_history.h"
-#include "rillctl/client/http.h"
-#include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
+#include "migrate/options.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
@@ -93,9 +93,9 @@ static void
 warn_of_shift(const struct migration *m, const struct target_state *t)
 {
 	uint64_t next =
-	    t->counters.position + (m->args->closed && t->move.end == 0);
+	    t->counters.position + (m->options->closed && t->move.end == 0);
 	bool leaves_space =
-	    t->is_new && !m->args->closed && m->args->nstreams == 0;
+	    t->is_new && !m->options->closed && m->options->nstreams == 0;
 
 	if (!leaves_space && m->preflight.first_commit > t->move.end &&
 	    m->preflight.first_commit <= next)
@@ -130,7 +130,7 @@ migration_plan(struct migration *m)
 	struct migrate_context *c = &m->context;
 	struct target_state t = {.migration = m};
 	bool has_more =
-	    m->preflight.sample.stream[0] != '\0' || m->args->follow;
+	    m->preflight.sample.stream[0] != '\0' || m->options->follow;
 	bool has_positions =
 	    c->folder != NULL || c->is_rill || ctl_http_is_grpc(c->http);
 	enum err e = transaction_read(c->store, inspect_target, &t);
@@ -144,7 +144,7 @@ migration_plan(struct migration *m)
 				   (t.is_empty || continues_move(&t));
 	c->is_preserving = m->checkpoint.is_in_move && t.move.renumbered == 0 &&
 			   (t.is_empty || t.counters.floor != 0 || !has_more);
-	m->defers_ids = !m->args->follow && c->is_preserving &&
+	m->defers_ids = !m->options->follow && c->is_preserving &&
 			(t.is_empty || t.move.backfill.is_due ||
 			    (c->folder != NULL && t.counters.floor != 0));
 	/* A run that continues a renumbering has nothing new to report. */
@@ -161,7 +161,7 @@ migration_plan(struct migration *m)
 			? "This store has taken appends since "
 			  "the last run.  For new events:"
 			: "This store is not empty.");
-	if (!c->is_preserving && !c->is_rill && m->args->nstreams == 0)
+	if (!c->is_preserving && !c->is_rill && m->options->nstreams == 0)
 		warn_of_losses(m);
 	return ERR_OK;
 }

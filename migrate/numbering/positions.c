@@ -3,12 +3,12 @@
 #include <string.h>
 
 #include "lib/json/string.h"
+#include "lib/terminal/progress.h"
+#include "lib/terminal/text.h"
 #include "migrate/numbering/positions.h"
 #include "migrate/numbering/reader_positions.h"
 #include "migrate/sources/grpc_read.h"
 #include "migrate/sources/requests.h"
-#include "rillctl/terminal/progress.h"
-#include "rillctl/terminal/text.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/name.h"

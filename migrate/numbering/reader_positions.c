@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/terminal/text.h"
 #include "migrate/numbering/index_wait.h"
 #include "migrate/numbering/positions.h"
 #include "migrate/numbering/reader_positions.h"
 #include "migrate/sources/requests.h"
-#include "rillctl/terminal/text.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/indexes.h"
 #include "store/events/index_name.h"

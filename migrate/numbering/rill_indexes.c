@@ -9,13 +9,13 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/terminal/progress.h"
+#include "lib/terminal/text.h"
 #include "migrate/context.h"
 #include "migrate/numbering/rill_indexes.h"
 #include "migrate/sources/grpc_call.h"
 #include "migrate/sources/requests.h"
 #include "protocol/export.pb-c.h"
-#include "rillctl/terminal/progress.h"
-#include "rillctl/terminal/text.h"
 #include "store/bdb/tables/move.h"
 #include "store/process/transaction.h"
 

@@ -4,10 +4,10 @@
 #include <sys/param.h>
 
 #include "lib/json/string.h"
+#include "lib/terminal/text.h"
 #include "migrate/context.h"
 #include "migrate/numbering/index_transfer.h"
 #include "migrate/numbering/rule_history.h"
-#include "rillctl/terminal/text.h"
 #include "store/accounts/own_event.h"
 #include "store/index/settings.h"
 #include "store/projections/built_in.h"

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "lib/terminal/text.h"
 #include "migrate/kurrentdb/folder_reader.h"
 #include "migrate/sources/kind.h"
 #include "migrate/sources/source.h"
-#include "rillctl/terminal/text.h"
 
 /* Two pages with such an event at once would double the memory in use. */
 #define LARGE_EVENT ((size_t)4 << 20)

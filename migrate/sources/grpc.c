@@ -13,12 +13,12 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/terminal/progress.h"
 #include "migrate/sources/grpc_call.h"
 #include "migrate/sources/grpc_read.h"
 #include "migrate/sources/kind.h"
 #include "migrate/sources/source.h"
 #include "protocol/export.pb-c.h"
-#include "rillctl/terminal/progress.h"
 
 #define EVENTS  8192 /* at once */
 #define POLL_MS 200

@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "rillctl/client/http.h"
+#include "lib/node_client/http.h"
 #include "store/events/protobuf.h"
 
 /* Statuses that callers tell apart. */

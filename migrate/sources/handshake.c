@@ -7,12 +7,12 @@
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/node_client/address.h"
+#include "lib/terminal/progress.h"
+#include "lib/terminal/text.h"
 #include "migrate/sources/grpc_call.h"
 #include "migrate/sources/grpc_read.h"
 #include "migrate/sources/handshake.h"
-#include "rillctl/client/address.h"
-#include "rillctl/terminal/progress.h"
-#include "rillctl/terminal/text.h"
 
 #define GOSSIP "/event_store.client.gossip.Gossip/Read"
 

@@ -13,10 +13,10 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/node_client/http.h"
+#include "lib/terminal/progress.h"
 #include "migrate/sources/kind.h"
 #include "migrate/sources/source.h"
-#include "rillctl/client/http.h"
-#include "rillctl/terminal/progress.h"
 
 #define EXPORT       "/admin/export/"
 #define END          "9223372036854775807"

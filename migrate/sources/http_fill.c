@@ -11,9 +11,9 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/node_client/http.h"
 #include "migrate/sources/kind.h"
 #include "migrate/sources/source.h"
-#include "rillctl/client/http.h"
 #include "store/events/link_format.h"
 #include "store/maintenance/import/lenient_metadata.h"
 

@@ -6,13 +6,13 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/terminal/text.h"
 #include "migrate/sources/grpc_call.h"
 #include "migrate/sources/grpc_read.h"
 #include "migrate/sources/requests.h"
 #include "protocol/export.pb-c.h"
 #include "protocol/groups.pb-c.h"
 #include "protocol/projections.pb-c.h"
-#include "rillctl/terminal/text.h"
 #include "store/settings/group.h"
 
 #define GROUPS                                          \

@@ -13,7 +13,7 @@
 
 #include "lib/buf.h"
 #include "lib/err.h"
-#include "rillctl/client/http.h"
+#include "lib/node_client/http.h"
 
 /* How long a server that fails is asked again. */
 #define REMOTE_TIMEOUT_MS 10000

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/node_client/http.h"
 #include "migrate/sources/kind.h"
 #include "migrate/sources/source.h"
-#include "rillctl/client/http.h"
 
 #define BEGINNING "00000000000000000000000000000000"
 

@@ -9,10 +9,10 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/clock.h"
+#include "lib/node_client/http.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/filters.h"
-#include "rillctl/client/http.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
 #include "store/events/filter.h"
 
 #define DAY_S     86400

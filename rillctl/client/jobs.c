@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/process/time_left.h"
+#include "lib/terminal/text.h"
+#include "lib/time_left.h"
 #include "rillctl/client/jobs.h"
 #include "rillctl/client/remote.h"
-#include "rillctl/terminal/text.h"
 
 #define LINE_SIZE 80
 

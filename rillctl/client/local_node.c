@@ -18,13 +18,13 @@
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
 #include "lib/files/owner.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/local_node.h"
+#include "rillctl/client/login.h"
 #include "rillctl/client/running_nodes.h"
 #include "rillctl/client/store.h"
-#include "rillctl/client/token.h"
 #include "rillctl/options/args.h"
 #include "rillctl/options/quoting.h"
-#include "rillctl/terminal/text.h"
 #include "store/process/log_fingerprint.h"
 #include "store/process/move_state.h"
 
@@ -443,7 +443,7 @@ find_by_data(struct search *s)
 	}
 	if (s->node->is_own ||
 	    (ctl_args_or_variable(args->user, "RILL_USER") == NULL &&
-		!ctl_token_is_given(args)))
+		!ctl_login_has_token(args)))
 		return EX_OK;
 	return ctl_text_fail(EX_NOPERM,
 	    "another user controls the files in %s, so they do not decide "

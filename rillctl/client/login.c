@@ -14,14 +14,37 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/encoding.h"
-#include "rillctl/client/address.h"
-#include "rillctl/client/http.h"
+#include "lib/node_client/address.h"
+#include "lib/node_client/http.h"
+#include "lib/node_client/token.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/local_node.h"
 #include "rillctl/client/login.h"
-#include "rillctl/client/token.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
 #include "store/accounts/users.h"
+
+/* Completion runs no command, which might open a browser. */
+static struct token_source
+find_token(const struct ctl_args *args)
+{
+	struct token_source s = {args->token_file, args->token_command, NULL};
+
+	if (s.file == NULL && s.command == NULL &&
+	    (s.text = ctl_args_or_variable(NULL, "RILL_TOKEN")) == NULL &&
+	    (s.file = ctl_args_or_variable(NULL, "RILL_TOKEN_FILE")) == NULL)
+		s.command = ctl_args_or_variable(NULL, "RILL_TOKEN_COMMAND");
+	if (args->is_completing)
+		s.command = NULL;
+	return s;
+}
+
+bool
+ctl_login_has_token(const struct ctl_args *args)
+{
+	const struct token_source s = find_token(args);
+
+	return s.file != NULL || s.command != NULL || s.text != NULL;
+}
 
 /* What ends or stops a program at the keyboard. */
 static const int signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTSTP};
@@ -263,8 +286,8 @@ ctl_login_complete(struct ctl_address *a, const struct ctl_args *args)
 		login = NULL;
 	}
 	a->has_token = a->login == NULL && login == NULL &&
-		       args->cert == NULL && ctl_token_is_given(args);
-	if (a->has_token && !ctl_token_begin(args))
+		       args->cert == NULL && ctl_login_has_token(args);
+	if (a->has_token && !ctl_token_begin(find_token(args)))
 		return false;
 	if (args->is_completing && args->passfile == NULL &&
 	    getenv("RILL_PASSWORD") == NULL)

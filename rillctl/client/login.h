@@ -24,6 +24,9 @@ int ctl_login_open(struct ctl_http **, const struct ctl_args *);
  */
 bool ctl_login_complete(struct ctl_address *, const struct ctl_args *);
 
+/* Whether the options or the environment name a bearer token. */
+bool ctl_login_has_token(const struct ctl_args *);
+
 #define CTL_LOGIN_PASSWORD (ACCOUNT_MAX_PASSWORD + 5) /* BOM, CR and NUL */
 
 /*

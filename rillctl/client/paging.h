@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "lib/err.h"
-#include "rillctl/client/http.h"
+#include "lib/node_client/http.h"
 
 struct ctl_event;
 

@@ -6,11 +6,11 @@
 #include <sysexits.h>
 
 #include "lib/alloc.h"
+#include "lib/node_client/refusal.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/login.h"
-#include "rillctl/client/refusal.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
 
 #define MAX_RESPONSE ((size_t)64 << 20)
 #define JSON_TYPE    "application/json"

@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "lib/buf.h"
-#include "rillctl/client/http.h"
+#include "lib/node_client/http.h"
 
 struct ctl_args;
 struct json_t; /* of jansson */

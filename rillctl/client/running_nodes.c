@@ -10,9 +10,9 @@
 
 #include "lib/alloc.h"
 #include "lib/files/files.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/running_nodes.h"
 #include "rillctl/options/quoting.h"
-#include "rillctl/terminal/text.h"
 
 #define LINE_SIZE 400
 

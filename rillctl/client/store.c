@@ -5,8 +5,8 @@
 
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/store.h"
-#include "rillctl/terminal/text.h"
 #include "store/process/custody.h"
 #include "store/process/ipc/control.h"
 #include "store/process/store.h"

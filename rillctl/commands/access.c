@@ -9,12 +9,12 @@
 #include <sysexits.h>
 
 #include "lib/json/json.h"
+#include "lib/node_client/token.h"
+#include "lib/terminal/table.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/remote.h"
-#include "rillctl/client/token.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/table.h"
-#include "rillctl/terminal/text.h"
 
 static int
 ask_about_access(struct ctl_remote *r)

@@ -12,13 +12,13 @@
 #include "lib/guid.h"
 #include "lib/json/json.h"
 #include "lib/json/syntax_error.h"
-#include "rillctl/client/http.h"
+#include "lib/node_client/http.h"
+#include "lib/node_client/refusal.h"
+#include "lib/terminal/input_file.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/login.h"
-#include "rillctl/client/refusal.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/input_file.h"
-#include "rillctl/terminal/text.h"
 #include "store/events/name.h"
 
 #define TIMEOUT_MS   10000

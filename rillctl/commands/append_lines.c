@@ -29,16 +29,16 @@
 #include "lib/json/json.h"
 #include "lib/json/string.h"
 #include "lib/json/syntax_error.h"
+#include "lib/node_client/http.h"
+#include "lib/node_client/refusal.h"
 #include "lib/slice.h"
-#include "rillctl/client/http.h"
+#include "lib/terminal/input_file.h"
+#include "lib/terminal/progress.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/login.h"
-#include "rillctl/client/refusal.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/event.h"
-#include "rillctl/terminal/input_file.h"
-#include "rillctl/terminal/progress.h"
-#include "rillctl/terminal/text.h"
 
 #define MAX_MIB      128 /* the largest event, in Base64 */
 #define PIECE        65536

@@ -11,11 +11,11 @@
 #include <unistd.h>
 
 #include "lib/config/conf.h"
+#include "lib/terminal/table.h"
+#include "lib/terminal/text.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/report.h"
-#include "rillctl/terminal/table.h"
-#include "rillctl/terminal/text.h"
 #include "store/process/ipc/control.h"
 
 #define LIST_PATIENCE_MS   5000

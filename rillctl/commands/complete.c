@@ -15,6 +15,7 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/config/conf.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/local_node.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/client/running_nodes.h"
@@ -23,7 +24,6 @@
 #include "rillctl/options/args.h"
 #include "rillctl/options/quoting.h"
 #include "rillctl/options/settings.h"
-#include "rillctl/terminal/text.h"
 #include "store/connectors/settings.h"
 #include "store/process/ipc/control.h"
 

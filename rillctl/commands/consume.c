@@ -16,13 +16,13 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/terminal/progress.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/login.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/event.h"
-#include "rillctl/terminal/progress.h"
-#include "rillctl/terminal/text.h"
 
 #define GROUP       "/subscriptions/*/*"
 #define BATCH       20 /* all must be written within the message timeout */

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <sysexits.h>
 
+#include "lib/terminal/text.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
 
 #define LABEL "%-16s"
 

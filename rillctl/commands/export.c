@@ -14,14 +14,14 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/terminal/output_file.h"
+#include "lib/terminal/progress.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/filters.h"
 #include "rillctl/client/store.h"
 #include "rillctl/client/store_reader.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/output_file.h"
-#include "rillctl/terminal/progress.h"
-#include "rillctl/terminal/text.h"
 #include "store/events/comparison.h"
 #include "store/events/page.h"
 #include "store/events/secondary_index.h"

@@ -6,13 +6,13 @@
 
 #include "lib/alloc.h"
 #include "lib/json/string.h"
+#include "lib/node_client/http.h"
+#include "lib/node_client/refusal.h"
 #include "lib/spelling.h"
-#include "rillctl/client/http.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/login.h"
-#include "rillctl/client/refusal.h"
 #include "rillctl/commands/find_everywhere.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
 #include "store/maintenance/export/event_line.h"
 
 #define EXPORT       "/admin/export/"

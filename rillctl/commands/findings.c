@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <sysexits.h>
 
+#include "lib/terminal/text.h"
 #include "rillctl/commands/findings.h"
-#include "rillctl/terminal/text.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/verify.h"
 

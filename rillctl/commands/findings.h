@@ -5,7 +5,7 @@
 #define RILLCTL_COMMANDS_FINDINGS_H
 
 #include "lib/err.h"
-#include "rillctl/terminal/progress.h"
+#include "lib/terminal/progress.h"
 
 struct json_t; /* jansson's */
 struct restore;

@@ -13,12 +13,12 @@
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/terminal/table.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/options/settings.h"
-#include "rillctl/terminal/table.h"
-#include "rillctl/terminal/text.h"
 
 #define GROUP     "/subscriptions/*/*"
 #define STOP      "stopAt=" /* what says where a replay ends */

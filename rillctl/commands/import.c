@@ -14,12 +14,12 @@
 #include <unistd.h>
 
 #include "lib/config/conf.h"
-#include "rillctl/client/http.h"
+#include "lib/node_client/http.h"
+#include "lib/terminal/progress.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/store.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/progress.h"
-#include "rillctl/terminal/text.h"
 #include "store/maintenance/import/import.h"
 #include "store/process/store.h"
 

@@ -19,13 +19,13 @@
 #include "lib/json/line_column.h"
 #include "lib/json/string.h"
 #include "lib/json/syntax_error.h"
-#include "rillctl/client/refusal.h"
+#include "lib/node_client/refusal.h"
+#include "lib/terminal/input_file.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/options/settings.h"
-#include "rillctl/terminal/input_file.h"
-#include "rillctl/terminal/text.h"
 
 #define METADATA    "/streams/*/metadata"
 #define HEADER_SIZE 60

@@ -10,24 +10,25 @@
 
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "lib/node_client/http.h"
+#include "lib/terminal/text.h"
 #include "migrate/ahead/pass.h"
 #include "migrate/connectors.h"
 #include "migrate/default_acl.h"
 #include "migrate/groups/copy.h"
 #include "migrate/migration.h"
 #include "migrate/numbering/reader_positions.h"
+#include "migrate/options.h"
 #include "migrate/projections/copy.h"
 #include "migrate/sources/handshake.h"
 #include "migrate/sources/requests.h"
 #include "migrate/sources/source.h"
 #include "migrate/unsupported.h"
 #include "migrate/verify.h"
-#include "rillctl/client/http.h"
 #include "rillctl/client/login.h"
 #include "rillctl/client/store.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
 #include "store/process/custody.h"
 #include "store/process/job_progress.h"
 #include "store/process/store.h"
@@ -81,7 +82,7 @@ print_counts(const struct migration *m)
 static bool
 copies_groups(const struct migration *m)
 {
-	return m->args->with_groups || m->context.folder != NULL;
+	return m->options->with_groups || m->context.folder != NULL;
 }
 
 /* Who has followed waits no longer: others wait to write here. */
@@ -99,14 +100,14 @@ print_comparison(struct migration *m)
 	}
 	ctl_progress_end(&m->progress);
 	m->is_interrupted =
-	    e == ERR_OK && !verifier_is_done(m->verifier) && !m->args->follow;
+	    e == ERR_OK && !verifier_is_done(m->verifier) && !m->options->follow;
 	if (e != ERR_OK || m->is_interrupted)
 		return e;
 	e = verifier_print(m->verifier, &m->differ);
-	if (e == ERR_OK && !m->args->ahead)
+	if (e == ERR_OK && !m->options->ahead)
 		e = migrate_groups_compare(
 		    &m->context, copies_groups(m), &m->differ);
-	if (e == ERR_OK && m->args->nstreams == 0 && !m->args->ahead)
+	if (e == ERR_OK && m->options->nstreams == 0 && !m->options->ahead)
 		e = migrate_projections_compare(&m->context, &m->differ);
 	if (e == ERR_OK)
 		e = rill_indexes_compare(
@@ -121,11 +122,11 @@ static enum err
 open_store(struct migration *m)
 {
 	char why[IMPORT_WHY_SIZE] = "";
-	enum err e = ctl_store_open(&m->context.store, m->args->conf);
+	enum err e = ctl_store_open(&m->context.store, m->options->conf);
 
 	if (e == ERR_OK && (e = import_begin(m->context.store, why)) == ERR_OK)
 		e = migrate_checkpoint_read(
-		    &m->checkpoint, &m->context, &m->address, m->args);
+		    &m->checkpoint, &m->context, &m->address, m->options);
 	if (e != ERR_OK)
 		ctl_text_fail(0, "%s", why[0] != '\0' ? why : err_text(e));
 	return e;
@@ -138,8 +139,8 @@ print_reader(struct migration *m)
 	    .http = m->context.http, .store = m->context.store};
 	enum err e =
 	    m->checkpoint.has_same_numbers
-		? reader_positions_keep(&r, m->args->reader, &m->number)
-		: reader_positions_find(&r, m->args->reader, &m->number);
+		? reader_positions_keep(&r, m->options->reader, &m->number)
+		: reader_positions_find(&r, m->options->reader, &m->number);
 
 	if (e == ERR_OK)
 		printf("%" PRId64 "\n", m->number);
@@ -164,7 +165,7 @@ static enum err
 check_source(struct migration *m)
 {
 	struct migrate_source *source = migrate_context_open(
-	    &m->context, m->checkpoint.cursor, m->args->follow, true);
+	    &m->context, m->checkpoint.cursor, m->options->follow, true);
 	enum err e;
 
 	migrate_checkpoint_warn(&m->checkpoint);
@@ -175,11 +176,11 @@ check_source(struct migration *m)
 	if (e != ERR_OK)
 		return e;
 	/* With --follow, an interrupt means: copy the rest, then stop. */
-	if (ctl_progress_is_to_stop() && !m->args->follow)
+	if (ctl_progress_is_to_stop() && !m->options->follow)
 		return ERR_UNAVAILABLE;
 	event_counts_print(&m->preflight.rejects, "will not fit:");
 	unsupported_print(&m->preflight.unsupported);
-	if (m->preflight.oversized == 0 || m->args->skip_oversized)
+	if (m->preflight.oversized == 0 || m->options->skip_oversized)
 		return migration_plan(m);
 	preflight_advise(m->preflight.largest);
 	return ERR_INVALID;
@@ -191,13 +192,13 @@ preview_plan(struct migration *m)
 {
 	struct custody *custody;
 	char *table = xasprintf(
-	    "%s/%s", m->args->conf->data, tables_kind(TABLE_COUNTERS)->file);
+	    "%s/%s", m->options->conf->data, tables_kind(TABLE_COUNTERS)->file);
 	bool has_agent, has_store = access(table, W_OK) == 0;
 	enum err e;
 
 	free(table);
 	/* Looking for the agent would create files in an unused folder. */
-	if (!has_store || custody_open(&custody, m->args->conf->data) != ERR_OK)
+	if (!has_store || custody_open(&custody, m->options->conf->data) != ERR_OK)
 		return ERR_OK;
 	has_agent = custody_agent_alive(custody);
 	custody_close(&custody);
@@ -214,7 +215,7 @@ preview_plan(struct migration *m)
 static bool
 may_set_case(const struct migration *m)
 {
-	return m->args->nstreams == 0 &&
+	return m->options->nstreams == 0 &&
 	       (m->context.folder == NULL ||
 		   ((!m->checkpoint.exists || m->context.pass != NULL) &&
 		       !m->preflight.is_before_20));
@@ -225,21 +226,21 @@ migrate(struct migration *m)
 {
 	enum err e;
 
-	if (m->args->reader != NULL)
+	if (m->options->reader != NULL)
 		return print_reader(m);
 	if ((e = ahead_pass_begin(m)) != ERR_OK ||
 	    (m->context.store != NULL && (e = check_source(m)) != ERR_OK) ||
 	    (e = ahead_pass_record(m)) != ERR_OK)
 		return e;
 	m->closes_acls =
-	    m->args->closed && (m->context.folder != NULL ||
+	    m->options->closed && (m->context.folder != NULL ||
 				   remote_requires_login(m->context.http));
-	if (m->args->closed && m->context.store != NULL)
+	if (m->options->closed && m->context.store != NULL)
 		e = default_acl_write(m->context.store);
 	if (e == ERR_OK && m->context.store != NULL && may_set_case(m))
 		e = default_acl_keep_case(m->context.http, m->context.store);
 	/* What an interrupted run has left must not delay the switch-over. */
-	if (e == ERR_OK && m->context.store != NULL && m->args->follow)
+	if (e == ERR_OK && m->context.store != NULL && m->options->follow)
 		e = migration_backfill(m);
 	if (e != ERR_OK)
 		return e;
@@ -249,16 +250,16 @@ migrate(struct migration *m)
 	print_counts(m);
 	if (e == ERR_OK && !m->is_interrupted)
 		e = ahead_pass_finish(m);
-	if (e == ERR_OK && !m->is_interrupted && !m->args->ahead)
+	if (e == ERR_OK && !m->is_interrupted && !m->options->ahead)
 		e = migrate_rest(m);
-	if (e == ERR_OK && !m->is_interrupted && !m->args->ahead &&
-	    m->args->nstreams == 0 &&
+	if (e == ERR_OK && !m->is_interrupted && !m->options->ahead &&
+	    m->options->nstreams == 0 &&
 	    (e = migrate_projections_end(&m->context)) == ERR_OK)
 		e = migrate_connectors_end(&m->context);
 	m->is_complete = e == ERR_OK && !m->is_interrupted;
 	if (e == ERR_OK && !m->is_interrupted && m->verifier != NULL)
 		e = print_comparison(m);
-	if (m->is_complete && m->args->dry_run)
+	if (m->is_complete && m->options->dry_run)
 		e = preview_plan(m);
 	return e;
 }
@@ -272,14 +273,14 @@ choose_timeout(const struct migration *m)
 {
 	if (!m->checkpoint.exists)
 		return 0;
-	return m->args->follow ? -1 : RESTART_MS;
+	return m->options->follow ? -1 : RESTART_MS;
 }
 
 /* Why a run that has reached its end fails all the same. */
 static void
 print_failure(const struct migration *m, enum err e)
 {
-	if (!m->is_complete || m->is_interrupted || m->args->json)
+	if (!m->is_complete || m->is_interrupted || m->options->json)
 		return;
 	if (m->differ > 0)
 		ctl_text_fail(0, "the copy differs from the source; see above");
@@ -287,8 +288,8 @@ print_failure(const struct migration *m, enum err e)
 		ctl_text_fail(0,
 		    "%s, except for %" PRIu64 " item%s listed above (exit "
 		    "status %d)",
-		    m->args->dry_run  ? "everything can be copied"
-		    : m->args->verify ? "everything is copied and verified"
+		    m->options->dry_run  ? "everything can be copied"
+		    : m->options->verify ? "everything is copied and verified"
 				      : "everything is copied",
 		    m->refused, m->refused == 1 ? "" : "s", EX_DATAERR);
 }
@@ -298,14 +299,14 @@ run_migration(struct migration *m)
 {
 	enum err e = ERR_OK;
 
-	if (!m->args->dry_run)
+	if (!m->options->dry_run)
 		e = open_store(m);
 	if (e == ERR_OK && m->context.folder == NULL)
 		e = handshake_open(
 		    &m->context.http, &m->address, choose_timeout(m));
-	if (e == ERR_OK && m->context.store != NULL && !m->args->follow)
+	if (e == ERR_OK && m->context.store != NULL && !m->options->follow)
 		m->job = m->preflight.job =
-		    job_progress_begin(m->args->conf->data, JOB_MOVE);
+		    job_progress_begin(m->options->conf->data, JOB_MOVE);
 	if (e == ERR_OK)
 		e = migrate(m);
 	job_progress_end(&m->job);
@@ -334,7 +335,7 @@ read_source(struct migration *m, char *word)
 		return ctl_text_fail(false, "%s: %s", word, strerror(errno));
 	m->context.folder = m->folder;
 	m->progress.is_logged = true;
-	if (m->args->follow)
+	if (m->options->follow)
 		return ctl_text_fail(false,
 		    "--follow needs the address of a server, not a folder");
 	return true;
@@ -342,10 +343,8 @@ read_source(struct migration *m, char *word)
 
 /* An exit status; unless it is EX_OK standard error says why. */
 static int
-read_arguments(struct migration *m)
+read_arguments(struct migration *m, const struct ctl_args *args)
 {
-	const struct ctl_args *args = m->args;
-
 	/* First, since a password may stand there for others to see. */
 	if (!read_source(m, args->words[0]))
 		return EX_DATAERR;
@@ -355,7 +354,7 @@ read_arguments(struct migration *m)
 		    "use --follow");
 	if (args->dry_run && args->reader != NULL)
 		return EX_USAGE;
-	if (!selection_read(&m->selection, args))
+	if (!selection_read(&m->selection, m->options))
 		return EX_DATAERR;
 	if (!args->dry_run && !ctl_store_has_agent(args->conf))
 		return EX_UNAVAILABLE;
@@ -368,7 +367,7 @@ read_arguments(struct migration *m)
 static void
 print_json(int fd, const struct migration *m, int status)
 {
-	if (m->args->reader == NULL)
+	if (m->options->reader == NULL)
 		dprintf(fd,
 		    "{\"success\":%s,\"written\":%" PRIu64
 		    ",\"alreadyPresent\":%" PRIu64 ",\"skipped\":%" PRIu64
@@ -406,9 +405,22 @@ run_for_script(struct migration *m)
 int
 ctl_migrate(const struct ctl_args *args)
 {
-	struct migration m = {.args = args,
+	const struct migrate_options options = {.conf = args->conf,
+	    .streams = args->streams,
+	    .nstreams = args->nstreams,
+	    .since = args->since,
+	    .reader = args->reader,
+	    .ahead = args->ahead,
+	    .closed = args->closed,
+	    .dry_run = args->dry_run,
+	    .follow = args->follow,
+	    .json = args->json,
+	    .skip_oversized = args->skip_oversized,
+	    .verify = args->verify,
+	    .with_groups = args->with_groups};
+	struct migration m = {.options = &options,
 	    .selection.max_event_bytes = args->conf->max_event_bytes};
-	int status = read_arguments(&m);
+	int status = read_arguments(&m, args);
 
 	if (status == EX_OK) {
 		setvbuf(stdout, NULL, _IOLBF, 0);

@@ -9,13 +9,13 @@
 #include <sysexits.h>
 
 #include "lib/alloc.h"
+#include "lib/terminal/input_file.h"
+#include "lib/terminal/table.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/options/settings.h"
-#include "rillctl/terminal/input_file.h"
-#include "rillctl/terminal/table.h"
-#include "rillctl/terminal/text.h"
 
 #define PROJECTION "/projection/*"
 #define PATH_SIZE  120

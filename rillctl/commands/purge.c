@@ -11,12 +11,12 @@
 
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/terminal/table.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/jobs.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/table.h"
-#include "rillctl/terminal/text.h"
 #include "store/process/ipc/control.h"
 
 #define ROUTE      "/admin/purge"

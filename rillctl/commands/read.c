@@ -11,15 +11,15 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/json/string.h"
+#include "lib/node_client/http.h"
+#include "lib/node_client/refusal.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/filters.h"
-#include "rillctl/client/http.h"
 #include "rillctl/client/login.h"
 #include "rillctl/client/paging.h"
-#include "rillctl/client/refusal.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/event.h"
-#include "rillctl/terminal/text.h"
 #include "store/events/name.h"
 
 #define LAST_FEW         10

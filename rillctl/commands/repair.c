@@ -9,11 +9,11 @@
 #include <sysexits.h>
 
 #include "lib/config/conf.h"
+#include "lib/terminal/text.h"
 #include "rillctl/commands/audit.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/commands/findings.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
 #include "store/audit/spool.h"
 #include "store/maintenance/repair/repair.h"
 

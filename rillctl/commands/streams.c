@@ -11,12 +11,12 @@
 #include <sysexits.h>
 
 #include "lib/alloc.h"
-#include "rillctl/client/refusal.h"
+#include "lib/node_client/refusal.h"
+#include "lib/terminal/table.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/table.h"
-#include "rillctl/terminal/text.h"
 
 #define PAGE_OF_STREAMS "1000"
 #define TIMEOUT_MS      10000

@@ -6,10 +6,10 @@
 #include "lib/array_size.h"
 #include "lib/files/files.h"
 #include "lib/spelling.h"
+#include "lib/terminal/text.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/commands/syntax.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
 #include "store/maintenance/backup/manifest.h"
 
 #define REMOTE (TAKES_URL | TAKES_JSON)

@@ -6,15 +6,15 @@
 #include <sysexits.h>
 
 #include "lib/config/conf.h"
+#include "lib/node_client/refusal.h"
+#include "lib/terminal/table.h"
+#include "lib/terminal/text.h"
 #include "rillctl/client/login.h"
-#include "rillctl/client/refusal.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/client/store.h"
 #include "rillctl/commands/audit.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/table.h"
-#include "rillctl/terminal/text.h"
 #include "store/accounts/account.h"
 #include "store/accounts/users.h"
 #include "store/process/store.h"

@@ -10,8 +10,8 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/spelling.h"
+#include "lib/terminal/text.h"
 #include "rillctl/options/args.h"
-#include "rillctl/terminal/text.h"
 
 #define FLAG(member)      CTL_FLAG, offsetof(struct ctl_args, member)
 #define TEXT(member)      CTL_TEXT, offsetof(struct ctl_args, member)

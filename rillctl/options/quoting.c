@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/terminal/text.h"
 #include "rillctl/options/quoting.h"
-#include "rillctl/terminal/text.h"
 
 #define SPECIAL_IN_DOUBLE "$`\"\\"
 

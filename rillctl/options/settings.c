@@ -8,8 +8,8 @@
 
 #include "lib/alloc.h"
 #include "lib/spelling.h"
+#include "lib/terminal/text.h"
 #include "rillctl/options/settings.h"
-#include "rillctl/terminal/text.h"
 #include "store/settings/group.h"
 
 const char *

@@ -5,8 +5,8 @@
 
 #include "lib/buf.h"
 #include "lib/json/string.h"
+#include "lib/terminal/text.h"
 #include "rillctl/terminal/event.h"
-#include "rillctl/terminal/text.h"
 
 /* What a string of JSON says. */
 static void

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "lib/terminal/table.h"
+#include "lib/terminal/text.h"
 #include "rillctl/terminal/report.h"
-#include "rillctl/terminal/table.h"
-#include "rillctl/terminal/text.h"
 #include "store/process/problems.h"
 #include "store/process/role.h"
 

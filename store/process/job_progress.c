@@ -10,7 +10,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
-#include "store/process/time_left.h"
+#include "lib/time_left.h"
 #include "store/process/job_progress.h"
 
 /* A slot: the millionths that are done 4, the seconds left plus one 4. */

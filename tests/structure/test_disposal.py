@@ -24,7 +24,7 @@ EXEMPT = {
     "lib/net/unix_socket.c": "sockets",
     "migrate/ahead/removals.c": "its scratch file",
     "migrate/numbering/rill_indexes.c": "its scratch file",
-    "rillctl/terminal/output_file.c": "the file that the user has named, and its draft",
+    "lib/terminal/output_file.c": "the file that the user has named, and its draft",
     "store/bdb/regions.c": "shared memory",
     "store/bdb/segments/chunk_cache.c": "the note of a failed fetch",
     "store/maintenance/continuous_backup/fetcher.c": "cached chunks of the bucket",

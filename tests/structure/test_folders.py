@@ -16,8 +16,7 @@ STACKS = {
               "store/maintenance"],
     "fcgi": ["fcgi/server", "fcgi/auth", "fcgi/service", "fcgi/http", "fcgi/grpc", "fcgi/tcp",
              "fcgi/worker"],
-    "rillctl": ["migrate/kurrentdb", "rillctl/options rillctl/terminal", "rillctl/client",
-                "migrate", "rillctl"],
+    "rillctl": ["migrate/kurrentdb", "migrate", "rillctl/options rillctl/terminal", "rillctl/client", "rillctl"],
 }
 
 DEFINED = set("TDRBCV")

@@ -12,8 +12,7 @@ ALLOWED = {
     "fcgi": {"fcgi", "lib", "protocol", "store"},
     "gateway": {"gateway", "lib", "protocol"},
     "launcher": {"launcher", "lib", "migrate", "store"},
-    # test_folders.py has the order in which the folders of these two interleave.
-    "migrate": {"lib", "migrate", "protocol", "rillctl", "store"},
+    "migrate": {"lib", "migrate", "protocol", "store"},
     "rillctl": {"lib", "migrate", "protocol", "rillctl", "store"},
 }
 

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/process/time_left.h"
+#include "lib/time_left.h"
 
 struct job_progress;
 

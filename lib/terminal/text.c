@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "rillctl/terminal/text.h"
 #include "lib/spelling.h"
+#include "lib/terminal/text.h"
 
 int
 ctl_text_fail(int result, const char *fmt, ...)

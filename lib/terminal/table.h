@@ -3,8 +3,8 @@
  *
  * On a terminal the columns are aligned; elsewhere a tab separates them.
  */
-#ifndef RILLCTL_TERMINAL_TABLE_H
-#define RILLCTL_TERMINAL_TABLE_H
+#ifndef LIB_TERMINAL_TABLE_H
+#define LIB_TERMINAL_TABLE_H
 
 #include <stdbool.h>
 

@@ -15,18 +15,12 @@
 #include "lib/encoding.h"
 #include "lib/jose/jwt.h"
 #include "lib/mutex.h"
-#include "rillctl/client/token.h"
-#include "rillctl/options/args.h"
-#include "rillctl/terminal/input_file.h"
-#include "rillctl/terminal/text.h"
+#include "lib/node_client/token.h"
+#include "lib/terminal/input_file.h"
+#include "lib/terminal/text.h"
 
 #define MAX_BYTES      (4 * JWT_MAX_BYTES)
 #define MARGIN_SECONDS 30.0
-
-/* At most one is set. */
-struct token_source {
-	const char *file, *command, *text;
-};
 
 static struct {
 	struct mutex mutex;
@@ -34,29 +28,6 @@ static struct {
 	char *token;
 	double renew_at; /* seconds since 1970; 0: never */
 } current = {.mutex = {.lock = PTHREAD_MUTEX_INITIALIZER}};
-
-/* Completion runs no command, which might open a browser. */
-static struct token_source
-find_source(const struct ctl_args *args)
-{
-	struct token_source s = {args->token_file, args->token_command, NULL};
-
-	if (s.file == NULL && s.command == NULL &&
-	    (s.text = ctl_args_or_variable(NULL, "RILL_TOKEN")) == NULL &&
-	    (s.file = ctl_args_or_variable(NULL, "RILL_TOKEN_FILE")) == NULL)
-		s.command = ctl_args_or_variable(NULL, "RILL_TOKEN_COMMAND");
-	if (args->is_completing)
-		s.command = NULL;
-	return s;
-}
-
-bool
-ctl_token_is_given(const struct ctl_args *args)
-{
-	const struct token_source s = find_source(args);
-
-	return s.file != NULL || s.command != NULL || s.text != NULL;
-}
 
 /* It goes into a header, so it has only the characters of RFC 6750. */
 static char *
@@ -191,13 +162,13 @@ renew_token(void)
 }
 
 bool
-ctl_token_begin(const struct ctl_args *args)
+ctl_token_begin(struct token_source source)
 {
-	if (args->token_file != NULL && args->token_command != NULL)
+	if (source.file != NULL && source.command != NULL)
 		return ctl_text_fail(false,
 		    "--token-file and --token-command cannot be combined");
 	if (current.token == NULL) {
-		current.source = find_source(args);
+		current.source = source;
 		renew_token();
 	}
 	return current.token != NULL;

@@ -1,8 +1,8 @@
 /*
  * input_file - files that the user names; "-" is standard input.
  */
-#ifndef RILLCTL_TERMINAL_INPUT_FILE_H
-#define RILLCTL_TERMINAL_INPUT_FILE_H
+#ifndef LIB_TERMINAL_INPUT_FILE_H
+#define LIB_TERMINAL_INPUT_FILE_H
 
 #include <stdbool.h>
 

@@ -1,8 +1,8 @@
 /*
  * refusal - what to tell the user when a node refuses a request.
  */
-#ifndef RILLCTL_CLIENT_REFUSAL_H
-#define RILLCTL_CLIENT_REFUSAL_H
+#ifndef LIB_NODE_CLIENT_REFUSAL_H
+#define LIB_NODE_CLIENT_REFUSAL_H
 
 struct ctl_call;
 

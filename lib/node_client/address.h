@@ -6,8 +6,8 @@
  *
  *   esdb://LOGIN:PASSWORD@HOST:PORT,HOST:PORT?NAME=VALUE&NAME=VALUE
  */
-#ifndef RILLCTL_CLIENT_ADDRESS_H
-#define RILLCTL_CLIENT_ADDRESS_H
+#ifndef LIB_NODE_CLIENT_ADDRESS_H
+#define LIB_NODE_CLIENT_ADDRESS_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -13,7 +13,7 @@
 
 #include "lib/alloc.h"
 #include "lib/files/files.h"
-#include "rillctl/terminal/output_file.h"
+#include "lib/terminal/output_file.h"
 
 #define MAX_LINKS 40 /* in a row, as in the kernel */
 

@@ -1,9 +1,9 @@
 #include "config.h"
 
 #include "lib/array_size.h"
-#include "rillctl/client/http.h"
-#include "rillctl/client/refusal.h"
-#include "rillctl/terminal/text.h"
+#include "lib/node_client/http.h"
+#include "lib/node_client/refusal.h"
+#include "lib/terminal/text.h"
 
 const char *
 ctl_refusal_meaning(long status)

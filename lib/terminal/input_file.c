@@ -9,8 +9,8 @@
 
 #include "lib/encoding.h"
 #include "lib/json/line_column.h"
-#include "rillctl/terminal/input_file.h"
-#include "rillctl/terminal/text.h"
+#include "lib/terminal/input_file.h"
+#include "lib/terminal/text.h"
 
 #define MAX_BYTES ((size_t)64 << 20) /* no node can be set to accept more */
 #define PIECE     65536

@@ -7,8 +7,8 @@
  *
  * What returns an int returns 0 or an errno.
  */
-#ifndef RILLCTL_TERMINAL_OUTPUT_FILE_H
-#define RILLCTL_TERMINAL_OUTPUT_FILE_H
+#ifndef LIB_TERMINAL_OUTPUT_FILE_H
+#define LIB_TERMINAL_OUTPUT_FILE_H
 
 #include <stdbool.h>
 

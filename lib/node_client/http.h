@@ -5,8 +5,8 @@
  * and to where they redirect within http and https, but to no proxy that the
  * environment names.  Login and password go to those nodes alone.
  */
-#ifndef RILLCTL_CLIENT_HTTP_H
-#define RILLCTL_CLIENT_HTTP_H
+#ifndef LIB_NODE_CLIENT_HTTP_H
+#define LIB_NODE_CLIENT_HTTP_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -10,8 +10,8 @@
 #include <wchar.h>
 
 #include "lib/alloc.h"
-#include "rillctl/terminal/table.h"
-#include "rillctl/terminal/text.h"
+#include "lib/terminal/table.h"
+#include "lib/terminal/text.h"
 
 #define GAP       2
 #define MAX_WIDTH 60 /* a longer cell shifts its own row only */

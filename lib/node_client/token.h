@@ -4,17 +4,18 @@
  * It comes from a file, a command or a variable.  All connections share it, and
  * it is fetched again shortly before it expires.
  */
-#ifndef RILLCTL_CLIENT_TOKEN_H
-#define RILLCTL_CLIENT_TOKEN_H
+#ifndef LIB_NODE_CLIENT_TOKEN_H
+#define LIB_NODE_CLIENT_TOKEN_H
 
 #include <stdbool.h>
 
-struct ctl_args;
+/* The strings are borrowed.  All are NULL if there is no token. */
+struct token_source {
+	const char *file, *command, *text;
+};
 
-bool ctl_token_is_given(const struct ctl_args *);
-
-/* Fetch the first one.  False: standard error says why there is none. */
-bool ctl_token_begin(const struct ctl_args *);
+/* Fetch the first token.  False: standard error says why there is none. */
+bool ctl_token_begin(struct token_source);
 
 /*
  * The current one, which the caller frees.  refused, unless NULL, is one that

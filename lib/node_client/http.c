@@ -15,13 +15,13 @@
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/node_client/address.h"
+#include "lib/node_client/http.h"
+#include "lib/node_client/refusal.h"
+#include "lib/node_client/token.h"
+#include "lib/terminal/progress.h"
+#include "lib/terminal/text.h"
 #include "lib/tls/local_node.h"
-#include "rillctl/client/address.h"
-#include "rillctl/client/http.h"
-#include "rillctl/client/refusal.h"
-#include "rillctl/client/token.h"
-#include "rillctl/terminal/progress.h"
-#include "rillctl/terminal/text.h"
 
 #define CONNECT_MS      5000L
 #define SILENCE_SECONDS 60L /* a live feed says something every 15 */

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "store/process/time_left.h"
+#include "lib/time_left.h"
 
 static void
 nothing_is_estimated_in_the_first_second(void **state)

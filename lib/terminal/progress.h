@@ -3,13 +3,13 @@
  *
  * Standard error has a bar and the time left, or nothing if it is no terminal.
  */
-#ifndef RILLCTL_TERMINAL_PROGRESS_H
-#define RILLCTL_TERMINAL_PROGRESS_H
+#ifndef LIB_TERMINAL_PROGRESS_H
+#define LIB_TERMINAL_PROGRESS_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/process/time_left.h"
+#include "lib/time_left.h"
 
 struct ctl_progress {
 	const char *what; /* is counted: a plural */

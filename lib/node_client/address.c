@@ -10,8 +10,8 @@
 #include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/hex.h"
-#include "rillctl/client/address.h"
-#include "rillctl/terminal/text.h"
+#include "lib/node_client/address.h"
+#include "lib/terminal/text.h"
 
 #define DISCOVER "+discover"
 #define TCP_PORT ":1113"

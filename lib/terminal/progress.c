@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "lib/clock.h"
-#include "rillctl/terminal/progress.h"
-#include "rillctl/terminal/text.h"
+#include "lib/terminal/progress.h"
+#include "lib/terminal/text.h"
 
 #define DRAW_EVERY_MS 200
 #define BAR           30

@@ -1,8 +1,8 @@
 /*
  * text - output to the user, in which foreign text cannot control the terminal.
  */
-#ifndef RILLCTL_TERMINAL_TEXT_H
-#define RILLCTL_TERMINAL_TEXT_H
+#ifndef LIB_TERMINAL_TEXT_H
+#define LIB_TERMINAL_TEXT_H
 
 #include <stdbool.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "store/process/time_left.h"
+#include "lib/time_left.h"
 
 #define MIN_SPAN_MS 1000
 #define WINDOW_MS   60000

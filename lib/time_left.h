@@ -3,8 +3,8 @@
  *
  * Only the last minute or two count, so the estimate follows a change of load.
  */
-#ifndef STORE_PROCESS_TIME_LEFT_H
-#define STORE_PROCESS_TIME_LEFT_H
+#ifndef LIB_TIME_LEFT_H
+#define LIB_TIME_LEFT_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,0 +1,23 @@
+/*
+ * options - what a migration is asked to do.  rillctl(1) describes each member
+ * under the option of the same name.
+ */
+#ifndef MIGRATE_OPTIONS_H
+#define MIGRATE_OPTIONS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct conf;
+
+/* All pointers are borrowed. */
+struct migrate_options {
+	const struct conf *conf; /* of the node that gets the events */
+	const char *const *streams;
+	size_t nstreams;            /* 0: all streams */
+	const char *since, *reader; /* NULL: not given */
+	bool ahead, closed, dry_run, follow, json, skip_oversized, verify;
+	bool with_groups;
+};
+
+#endif
