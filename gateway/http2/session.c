@@ -205,7 +205,6 @@ on_closed(uv_handle_t *tcp)
 
 	output_buffer_fini(&s->output);
 	nghttp2_session_del(s->h2);
-	huffman_cache_fini(&s->tokens);
 	buf_fini(&s->parameters);
 	free(s);
 	transport_free(tcp);
@@ -230,17 +229,9 @@ close_session(void *owner)
 static void
 handle_bytes(struct session *s, struct slice bytes)
 {
-	bool is_usable = !s->has_failed;
-	struct slice part;
-
-	while (is_usable && bytes.n > 0) {
-		part = huffman_cache_take(&s->tokens, &bytes);
-		is_usable = http2_succeeded(s, 0,
-		    nghttp2_session_mem_recv(
-			s->h2, (const uint8_t *)part.p, part.n),
-		    "receiving");
-	}
-	if (is_usable)
+	if (!s->has_failed && (bytes.n == 0 || http2_succeeded(s, 0,
+		nghttp2_session_mem_recv(s->h2, (const uint8_t *)bytes.p, bytes.n),
+		"receiving")))
 		output_buffer_flush(&s->output);
 	else
 		close_session(s);
@@ -427,7 +418,6 @@ http2_session_begin(struct gateway *g, uv_tcp_t *tcp,
 	s->began_ms = (int64_t)uv_now(&g->loop);
 	keep_alive_reset(&s->keep_alive, s->began_ms);
 	tcp->data = s;
-	huffman_cache_init(&s->tokens);
 	LIST_INIT(&s->calls);
 	TAILQ_INIT(&s->due);
 	s->connection = (struct connection){.ops = &ops, .owner = s};

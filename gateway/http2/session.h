@@ -10,7 +10,6 @@
 #include <uv.h>
 
 #include "gateway/gateway.h"
-#include "gateway/http2/huffman_cache.h"
 #include "gateway/keep_alive.h"
 
 struct session {
@@ -20,7 +19,6 @@ struct session {
 	struct connection_ends ends;
 	struct output_buffer output;
 	nghttp2_session *h2;
-	struct huffman_cache tokens;
 	size_t held;           /* bytes of requests that all its calls hold */
 	struct call *favoured; /* is collected while the others wait, or NULL */
 	struct buf parameters; /* that all its calls have */
