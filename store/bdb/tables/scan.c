@@ -4,8 +4,6 @@
 #include <string.h>
 
 #include "lib/buf.h"
-#include "store/bdb/caches/leaf_prefetch.h"
-#include "store/bdb/env_io.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/isolation.h"
 #include "store/bdb/tables/bulk.h"
@@ -15,9 +13,6 @@
 /* Many scans end at their first row, so the batches start with one page. */
 #define FIRST_BATCH_BYTES (ENV_PAGE_BYTES + 1024)
 #define MAX_BATCH_BYTES   (4 * PAGE_MAX_BYTES) /* holds the longest row */
-
-/* A scan whose batches have grown to this is likely to go on. */
-#define LONG_BATCH_BYTES (4 * FIRST_BATCH_BYTES)
 
 struct scan {
 	struct txn *tx;
@@ -109,24 +104,6 @@ read_batch(struct scan *s, struct tbl_cursor *c)
 	return e;
 }
 
-/* As read_batch().  A long scan prefetches once it has waited for the disk. */
-static enum err
-read_and_prefetch(struct scan *s, struct tbl_cursor *c)
-{
-	const bool is_long = s->batch_bytes >= LONG_BATCH_BYTES;
-	const uint64_t pages = is_long ? env_io_own_pages() : 0;
-	const enum err e = read_batch(s, c);
-	DB *db;
-	int fd;
-
-	if (e != ERR_OK || !is_long || env_io_own_pages() == pages)
-		return e;
-	db = env_table(s->tx->env, s->asked->table);
-	if (db->fd(db, &fd) == 0)
-		leaf_prefetch_start(fd, next_key(s));
-	return ERR_OK;
-}
-
 /* Ends with an error in any case: ERR_NO_EVENT if all went well. */
 static enum err
 visit_batches(struct scan *s)
@@ -135,7 +112,7 @@ visit_batches(struct scan *s)
 	struct tbl_cursor c;
 	enum err e;
 
-	while ((e = read_and_prefetch(s, &c)) == ERR_OK)
+	while ((e = read_batch(s, &c)) == ERR_OK)
 		while (tbl_cursor_take(&c, &key, &value))
 			if ((e = visit_deleted(s, &key)) != ERR_OK ||
 			    (e = visit_row(s, key, &value)) != ERR_OK)
