@@ -392,9 +392,10 @@ env_open(struct env **out, const struct env_options *o)
 	env->tables = env_tables_new();
 	if ((r = open_all(env, o)) == HOLE_IN_CACHE)
 		r = open_again(env, *o);
-	if (r != 0 && r != DB_RUNRECOVERY) /* the agent is about to do so */
+	e = r == EBUSY && !o->recover ? ERR_BUSY : env_err(r);
+	if (e != ERR_OK && e != ERR_RECOVERY && e != ERR_BUSY)
 		log_error("store", "opening %s: %s", o->dir, db_strerror(r));
-	if ((e = env_err(r)) == ERR_OK)
+	if (e == ERR_OK)
 		*out = env;
 	else if (e == ERR_RECOVERY || env_panicked(env))
 		env_abandon(&env);

@@ -94,10 +94,9 @@ struct opening {
 };
 
 /*
- * A txn_body_f.  Only who has the write lock makes pages.  A writer that keeps
- * it for long is waiting for the cluster or the disk, or has died, and a
- * process that is starting cannot be interrupted: so the tables are opened
- * regardless.
+ * A txn_body_f.  Pages are only made under the write lock, so none is made
+ * between a table's open and the new length.  The wait for the lock is bounded,
+ * because a process that is starting cannot be interrupted.
  */
 static enum err
 open_tables(struct txn *tx, void *arg)
@@ -109,9 +108,8 @@ open_tables(struct txn *tx, void *arg)
 	enum err e = env_err(tx->handle->set_timeout(
 	    tx->handle, LOCK_WAIT_US, DB_SET_LOCK_TIMEOUT));
 
-	if (e != ERR_OK ||
-	    ((e = isolation_enter(tx)) != ERR_OK && e != ERR_DEADLOCK))
-		return e;
+	if (e != ERR_OK || (e = isolation_enter(tx)) != ERR_OK)
+		return e == ERR_DEADLOCK ? ERR_BUSY : e;
 	o->result = env_tables_open(tx->env, o->create);
 	for (t = 0; o->result == 0 && t < tables_count(); t++)
 		if ((db = env_table(tx->env, t)) != NULL &&

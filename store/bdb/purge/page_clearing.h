@@ -25,7 +25,10 @@ struct env;
  */
 int page_clearing_follow_recovery(struct env *);
 
-/* As env_tables_open().  It waits up to a second for the write lock. */
+/*
+ * As env_tables_open(), under the write lock.  EBUSY: a writer has kept that
+ * lock for a second, and no table was opened.
+ */
 int page_clearing_open_tables(struct env *, bool create);
 
 #endif
