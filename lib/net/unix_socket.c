@@ -1,8 +1,11 @@
 #include "config.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
+#include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -79,6 +82,45 @@ unix_socket_connect(const char *folder, const char *name, int timeout_s)
 		0;
 
 	return finish_socket(&s, is_connected);
+}
+
+/* The name is abstract, and random so that nobody can take it beforehand. */
+static bool
+bind_label(int fd, const char *label)
+{
+	struct sockaddr_un own = {.sun_family = AF_UNIX};
+	uint64_t random;
+
+	if (getrandom(&random, sizeof(random), 0) != sizeof(random))
+		return false;
+	snprintf(own.sun_path + 1, sizeof(own.sun_path) - 1, "%s/%" PRIx64,
+	    label, random);
+	return bind(fd, (struct sockaddr *)&own, sizeof(own)) == 0;
+}
+
+int
+unix_socket_connect_as(const char *label, const char *path)
+{
+	struct new_socket s;
+	const bool is_connected = begin_socket(&s, NULL, path, SOCK_NONBLOCK) &&
+	    bind_label(s.fd, label) &&
+	    connect(s.fd, (struct sockaddr *)&s.address, sizeof(s.address)) == 0;
+
+	return finish_socket(&s, is_connected);
+}
+
+bool
+unix_socket_peer_is(int fd, const char *label)
+{
+	const size_t n = strlen(label);
+	struct sockaddr_un peer = {0};
+	socklen_t size = sizeof(peer);
+
+	assert(n + 2 < sizeof(peer.sun_path));
+	return getpeername(fd, (struct sockaddr *)&peer, &size) == 0 &&
+	       peer.sun_family == AF_UNIX && peer.sun_path[0] == '\0' &&
+	       memcmp(peer.sun_path + 1, label, n) == 0 &&
+	       peer.sun_path[n + 1] == '/';
 }
 
 /* The mode is set before the socket has a name that others could open. */

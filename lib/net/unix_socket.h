@@ -28,6 +28,16 @@ enum { UNIX_SOCKET_NONBLOCKING = -1, UNIX_SOCKET_NO_TIMEOUT };
 int unix_socket_connect(const char *folder, const char *name, int timeout_s);
 
 /*
+ * Connect to a path without blocking, from a socket whose own name begins with
+ * the label.  The kernel tells the listener that name, so bytes that a program
+ * only relays cannot claim a label.  Errors as above.
+ */
+int unix_socket_connect_as(const char *label, const char *path);
+
+/* Whether the other end has connected with this label. */
+bool unix_socket_peer_is(int fd, const char *label);
+
+/*
  * A socket in a folder replaces whatever has its name, and only this user may
  * open it.  flags: 0 or SOCK_NONBLOCK.
  */

@@ -65,11 +65,13 @@ def own_worker(node: SecureNode, folder: pathlib.Path, settings: dict,
             worker.wait(STOP_SECONDS)
 
 
-def connect(address: Address, user: int) -> socket.socket:
+def connect(address: Address, user: int, label: str = "") -> socket.socket:
     own, link = os.geteuid(), new_socket(address)
     if own not in (0, user):
         machine_cannot("only root can connect as another user")
     link.settimeout(60)
+    if label:
+        link.bind(f"\0{label}/{uuid.uuid4()}")
     os.seteuid(user)
     try:
         link.connect(address)
@@ -91,9 +93,9 @@ def reads_an_account(link: socket.socket, claim: dict[str, str]) -> bool:
     return b"grpc-status: 0" in answer
 
 
-def believed(address: Address, user: int = os.geteuid()) -> set[str]:
+def believed(address: Address, user: int = os.geteuid(), label: str = "") -> set[str]:
     """The claims that work, on a plain connection and on a multiplexed one alike."""
-    with connect(address, user) as plain, connect(address, user) as mux:
+    with connect(address, user, label) as plain, connect(address, user, label) as mux:
         mux.sendall(record(MUX_HELLO, request=0))
         assert read_record(mux)[0] == MUX_HELLO
         first, second = ({name for name, claim in CLAIMS.items() if reads_an_account(link, claim)}
@@ -127,6 +129,24 @@ def test_a_program_of_the_workers_user_counts_as_a_web_server(
     with own_worker(node, tmp_path, {}) as address:
         assert believed(address) == {"address"}
     assert (tmp_path / "log").read_text().count("is not in trusted_gateways") == 1
+
+
+def test_a_process_name_makes_no_gateway(node: SecureNode, tmp_path: pathlib.Path) -> None:
+    name = pathlib.Path("/proc/self/comm")
+    before = name.read_text().strip()
+    name.write_text("rill-gateway")
+    try:
+        with own_worker(node, tmp_path, {}) as address:
+            assert believed(address) == {"address"}
+    finally:
+        name.write_text(before)
+
+
+@pytest.mark.parametrize("user, claims", [(os.geteuid(), set(CLAIMS)), (NOBODY, set())])
+def test_the_gateways_label_counts_only_for_the_workers_user(
+        node: SecureNode, tmp_path: pathlib.Path, user: int, claims: set[str]) -> None:
+    with own_worker(node, tmp_path, {}) as address:
+        assert believed(address, user, label="rill-gateway") == claims
 
 
 def test_a_node_of_the_launcher_believes_only_its_own_programs(node: SecureNode) -> None:

@@ -1,6 +1,5 @@
 #include "config.h"
 
-#include <fcntl.h>
 #include <netdb.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -16,8 +15,9 @@
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
+#include "lib/net/unix_socket.h"
+#include "protocol/relay.h"
 
-#define GATEWAY_PROGRAM "rill-gateway"
 #define GATEWAY_USER    "rill-gateway" /* as in the systemd units */
 
 #define NO_USER ((uid_t)-1)
@@ -30,7 +30,6 @@ struct grant {
 struct front_trust {
 	uid_t own_user;
 	pid_t lighttpd; /* its process group; 0: this is no node of rill(1) */
-	_Atomic pid_t gateway; /* the last process that was found to be one */
 	atomic_bool has_warned[FRONT_GATEWAY + 1];
 	size_t ngrants;
 	struct grant grants[]; /* the higher level first */
@@ -47,6 +46,7 @@ front_peer_of(int fd)
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer.process, &n) == 0 &&
 	    peer.process.uid != NO_USER) {
 		peer.kind = FRONT_UNIX;
+		peer.has_gateway_label = unix_socket_peer_is(fd, RELAY_GATEWAY_LABEL);
 		return peer;
 	}
 	n = sizeof(name);
@@ -134,25 +134,11 @@ granted_level(const struct front_trust *t, const struct front_peer *peer)
 	return FRONT_UNTRUSTED;
 }
 
-/* A process that /proc does not show, as in another container, may be one. */
 static bool
-may_be_gateway(struct front_trust *t, pid_t pid)
+is_own_user(const struct front_trust *t, const struct front_peer *peer)
 {
-	char path[sizeof("/proc//comm") + BUF_INT_SIZE], name[32];
-	ssize_t n;
-	int fd;
-
-	if (pid == atomic_load(&t->gateway))
-		return true;
-	snprintf(path, sizeof(path), "/proc/%d/comm", (int)pid);
-	if ((fd = open(path, O_RDONLY | O_CLOEXEC)) < 0)
-		return true;
-	n = read(fd, name, sizeof(name));
-	close(fd);
-	if (n < 0 || !slice_is(slice(name, (size_t)n), GATEWAY_PROGRAM "\n"))
-		return false;
-	atomic_store(&t->gateway, pid);
-	return true;
+	return peer->kind == FRONT_UNIX &&
+	       (peer->process.uid == t->own_user || peer->process.uid == 0);
 }
 
 /*
@@ -161,17 +147,17 @@ may_be_gateway(struct front_trust *t, pid_t pid)
  * other people's bytes does not hand out rights.
  */
 static enum front_level
-own_level(struct front_trust *t, const struct front_peer *peer,
+own_level(const struct front_trust *t, const struct front_peer *peer,
     enum front_level needed)
 {
 	const struct ucred *p = &peer->process;
 	enum front_level min =
 	    t->lighttpd != 0 ? FRONT_UNTRUSTED : FRONT_WEB_SERVER;
 
-	if (peer->kind != FRONT_UNIX || (p->uid != t->own_user && p->uid != 0))
+	if (!is_own_user(t, peer))
 		return FRONT_UNTRUSTED;
 	if (needed <= min || p->pid == t->lighttpd ||
-	    may_be_gateway(t, p->pid) ||
+	    peer->has_gateway_label ||
 	    (t->lighttpd != 0 && getpgid(p->pid) == t->lighttpd))
 		return needed;
 	return min;
@@ -238,11 +224,11 @@ front_trust_filter(struct request *r)
 }
 
 bool
-front_trust_is_gateway(struct front_trust *t, int fd)
+front_trust_is_gateway(const struct front_trust *t, int fd)
 {
 	const struct front_peer peer = front_peer_of(fd);
 
 	return t != NULL &&
 	       (granted_level(t, &peer) == FRONT_GATEWAY ||
-		   own_level(t, &peer, FRONT_GATEWAY) == FRONT_GATEWAY);
+		   is_own_user(t, &peer));
 }

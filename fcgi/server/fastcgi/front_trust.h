@@ -32,6 +32,7 @@ struct front_peer {
 	enum { FRONT_UNKNOWN, FRONT_UNIX, FRONT_TCP } kind;
 	struct ucred process;   /* of FRONT_UNIX */
 	struct address address; /* of FRONT_TCP */
+	bool has_gateway_label; /* see RELAY_GATEWAY_LABEL */
 };
 
 struct front_peer front_peer_of(int fd);
@@ -51,7 +52,10 @@ enum front_level front_trust_check(const struct request *);
 /* Remove the parameters that request->front_level does not allow. */
 void front_trust_filter(struct request *);
 
-/* Whether a socket's other end may speak as the gateway.  Accepts NULL. */
-bool front_trust_is_gateway(struct front_trust *, int fd);
+/*
+ * Whether the listener that this socket has connected to runs as a user who may
+ * be the gateway.  False if the trust is NULL.
+ */
+bool front_trust_is_gateway(const struct front_trust *, int fd);
 
 #endif
