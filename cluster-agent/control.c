@@ -19,6 +19,7 @@
 #include "lib/files/files.h"
 #include "lib/logging/log.h"
 #include "lib/net/unix_socket.h"
+#include "lib/thread.h"
 #include "store/process/ipc/control.h"
 
 #define ACCEPT_REST_MS 100 /* when descriptors or memory are out */
@@ -215,7 +216,7 @@ start_threads(struct control *c)
 	while (c->nclients < CONTROL_THREADS) {
 		cl = &c->clients[c->nclients];
 		*cl = (struct control_client){.control = c, .fd = -1};
-		if (pthread_create(&cl->thread, NULL, answer_clients, cl) != 0)
+		if (thread_create(&cl->thread, "control", answer_clients, cl) != 0)
 			return ERR_IO;
 		c->nclients++;
 	}

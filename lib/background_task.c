@@ -1,10 +1,12 @@
 #include "config.h"
 
+#include <assert.h>
 #include <pthread.h>
 #include <signal.h>
 
 #include "lib/background_task.h"
 #include "lib/mutex.h"
+#include "lib/thread.h"
 
 static struct mutex mutex = {.lock = PTHREAD_MUTEX_INITIALIZER};
 static pthread_cond_t has_task = PTHREAD_COND_INITIALIZER;
@@ -85,13 +87,13 @@ start_thread(void)
 
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	if (pthread_create(&thread, NULL, run_tasks, NULL) == 0)
+	if (thread_create(&thread, "task", run_tasks, NULL) == 0)
 		state = THREAD_READY;
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
 bool
-background_task_start(struct background_task *task)
+background_task_offer(struct background_task *task)
 {
 	bool is_taken;
 
@@ -108,11 +110,40 @@ background_task_start(struct background_task *task)
 	return is_taken;
 }
 
+static void *
+run_submitted(void *arg)
+{
+	const struct background_task *task = arg;
+
+	task->run(task->arg);
+	return NULL;
+}
+
+bool
+background_task_try_submit(struct background_task *task, const char *name)
+{
+	assert(!task->has_thread);
+	task->has_thread = thread_create(&task->thread, name, run_submitted, task) == 0;
+	return task->has_thread;
+}
+
 void
-background_task_finish(struct background_task *task)
+background_task_submit(struct background_task *task, const char *name)
+{
+	if (!background_task_try_submit(task, name))
+		task->run(task->arg);
+}
+
+void
+background_task_wait(struct background_task *task)
 {
 	bool is_left;
 
+	if (task->has_thread) {
+		pthread_join(task->thread, NULL);
+		task->has_thread = false;
+		return;
+	}
 	mutex_lock(&mutex);
 	if ((is_left = queued == task))
 		queued = NULL;

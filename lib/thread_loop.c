@@ -14,24 +14,24 @@ free_locks(struct loop *l)
 }
 
 int
-loop_begin(struct loop *l, loop_f *run, void *arg)
+loop_begin(struct loop *l, thread_body_f *run, void *arg, const char *name)
 {
 	int r;
 
 	l->stopping = false;
 	mutex_init(&l->mutex);
 	clock_cond_init(&l->changed);
-	if ((r = pthread_create(&l->thread, NULL, run, arg)) != 0)
+	if ((r = thread_create(&l->thread, name, run, arg)) != 0)
 		free_locks(l);
 	return r;
 }
 
 void
-loop_start(struct loop *l, loop_f *run, void *arg, const char *topic)
+loop_start(struct loop *l, thread_body_f *run, void *arg, const char *name)
 {
-	if (loop_begin(l, run, arg) == 0)
+	if (loop_begin(l, run, arg, name) == 0)
 		return;
-	log_error(topic, "cannot start a thread");
+	log_error("thread", "cannot start a thread for %s", name);
 	abort();
 }
 

@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "lib/mutex.h"
+#include "lib/thread.h"
 
 struct loop {
 	pthread_t thread;
@@ -21,13 +22,11 @@ struct loop {
 	bool stopping;
 };
 
-typedef void *loop_f(void *arg);
-
 /* Begin.  Returns 0, or the errno for which there is no thread. */
-int loop_begin(struct loop *, loop_f *, void *arg);
+int loop_begin(struct loop *, thread_body_f *, void *arg, const char *name);
 
 /* The same, but end the process if there is none; the log says so. */
-void loop_start(struct loop *, loop_f *, void *arg, const char *topic);
+void loop_start(struct loop *, thread_body_f *, void *arg, const char *name);
 
 /* Sleep until something changes, or for ms.  False: it is time to stop. */
 bool loop_sleep(struct loop *, int64_t ms);

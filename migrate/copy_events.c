@@ -183,7 +183,7 @@ describe_move(struct migration *m)
 	import_batch_preserve(m->batch, &move);
 }
 
-static void *
+static void
 write_in_flight(void *arg)
 {
 	struct migration *m = arg;
@@ -191,7 +191,6 @@ write_in_flight(void *arg)
 
 	f->outcome =
 	    import_write(m->context.store, f->batch, &m->counts, f->why);
-	return NULL;
 }
 
 /* Wait until the batch in flight is written.  The caller frees *done. */
@@ -202,8 +201,7 @@ await_batch(struct migration *m, struct import_batch **done)
 
 	if ((*done = f->batch) == NULL)
 		return ERR_OK;
-	if (f->has_thread)
-		pthread_join(f->thread, NULL);
+	background_task_wait(&f->task);
 	if (f->outcome == ERR_OK) {
 		report_refusals(m);
 	} else {
@@ -230,10 +228,10 @@ send_batch(struct migration *m)
 			describe_move(m);
 		f->batch = m->batch;
 		begin_batch(m);
-		f->has_thread =
-		    m->defers_ids &&
-		    pthread_create(&f->thread, NULL, write_in_flight, m) == 0;
-		if (!f->has_thread)
+		f->task = (struct background_task){.run = write_in_flight, .arg = m};
+		if (m->defers_ids)
+			background_task_submit(&f->task, "import");
+		else
 			write_in_flight(m);
 	}
 	import_batch_free(&done);

@@ -7,10 +7,10 @@
 #define MIGRATE_MIGRATION_H
 
 #include <limits.h>
-#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/background_task.h"
 #include "lib/node_client/address.h"
 #include "lib/terminal/progress.h"
 #include "migrate/checkpoint.h"
@@ -26,8 +26,7 @@
 /* A batch that a thread writes, and counts, while the next one is filled. */
 struct batch_in_flight {
 	struct import_batch *batch; /* NULL: none */
-	pthread_t thread;
-	bool has_thread;
+	struct background_task task;
 	enum err outcome;
 	char why[IMPORT_WHY_SIZE];
 };

@@ -129,7 +129,7 @@ drain_cache(struct env *env)
 	int64_t start;
 	enum err e;
 
-	if (loop_begin(&t.loop, throttle_writes, &t) != 0)
+	if (loop_begin(&t.loop, throttle_writes, &t, "purge-throttle") != 0)
 		return ERR_NO_MEMORY;
 	do {
 		start = clock_mono_ms();

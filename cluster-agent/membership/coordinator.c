@@ -783,8 +783,8 @@ start_consensus(struct coordinator *c)
 	c->member_ms = c->led_ms = clock_mono_ms();
 	c->wants = c->unproven = 0;
 	enter_state(c, NODE_CATCHING_UP);
-	loop_start(&c->trimmer.loop, trimmer_run, &c->trimmer, "cluster");
-	return transport_spawn(applier_run, node) ? ERR_OK : ERR_IO;
+	loop_start(&c->trimmer.loop, trimmer_run, &c->trimmer, "raft-trimmer");
+	return transport_spawn("raft-apply", applier_run, node) ? ERR_OK : ERR_IO;
 }
 
 /*
@@ -1189,7 +1189,7 @@ coordinator_new(struct coordinator **out, struct cluster_node *node,
 void
 coordinator_start(struct coordinator *c)
 {
-	loop_start(&c->loop, coordinate, c, "cluster");
+	loop_start(&c->loop, coordinate, c, "coordinator");
 }
 
 void

@@ -208,7 +208,7 @@ start_peer(struct peers *ps, const char *listen)
 	    transport_resolve(listen, p->addresses, MAX_ADDRESSES, false);
 	if ((p->is_name = p->naddresses == 0))
 		pthread_cond_signal(&ps->has_new_name);
-	if (transport_spawn(send_on, p))
+	if (transport_spawn("peer-send", send_on, p))
 		return p;
 	free_peer(p);
 	return NULL;
@@ -328,7 +328,7 @@ peers_start(const struct conf_cluster *conf, struct tls *tls)
 	clock_cond_init(&ps->has_new_name);
 	for (i = 0; i < conf->nnodes; i++)
 		peers_want(ps, conf->nodes[i].listen);
-	if (!transport_spawn(resolve_on, ps))
+	if (!transport_spawn("peer-resolve", resolve_on, ps))
 		abort();
 	return ps;
 }

@@ -247,7 +247,7 @@ seeds_start(const struct conf *conf, struct peers *peers)
 		    .peers = peers,
 		    .name = conf->cluster->seeds[i],
 		    .log_due_ms = clock_mono_ms() + FIRST_LOG_MS};
-		if (!transport_spawn(watch_seed, s)) {
+		if (!transport_spawn("seed", watch_seed, s)) {
 			log_error("cluster", "cannot start a thread");
 			free(s);
 			return ERR_IO;

@@ -106,7 +106,7 @@ start_dialing(const struct forwarding *f)
 	struct forwarding *copy = xmalloc(sizeof(*copy));
 
 	*copy = *f;
-	if (transport_spawn(dial_leader, copy))
+	if (transport_spawn("dial-leader", dial_leader, copy))
 		pool.dialing++;
 	else
 		free(copy);

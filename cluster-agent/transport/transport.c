@@ -20,6 +20,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/logging/log.h"
 #include "lib/net/unix_socket.h"
+#include "lib/thread.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/ipc/control.h"
 #include "store/process/ipc/forward_msg.h"
@@ -195,11 +196,11 @@ transport_dial(struct channel *c, const struct peer_address *a, struct tls *tls,
 }
 
 bool
-transport_spawn(void *(*run)(void *), void *arg)
+transport_spawn(const char *name, void *(*run)(void *), void *arg)
 {
 	pthread_t thread;
 
-	return pthread_create(&thread, NULL, run, arg) == 0 &&
+	return thread_create(&thread, name, run, arg) == 0 &&
 	       pthread_detach(thread) == 0;
 }
 
@@ -243,7 +244,7 @@ admit_connection(struct acceptor *a, struct accepted *c)
 	atomic_fetch_add(&a->strangers, stranger);
 	if (a->connections <= MAX_CONNECTIONS &&
 	    a->strangers <= MAX_STRANGERS &&
-	    transport_spawn(serve_connection, c))
+	    transport_spawn("peer-serve", serve_connection, c))
 		return;
 	atomic_fetch_sub(&a->strangers, stranger);
 	end_connection(c);
@@ -286,7 +287,7 @@ start_acceptor(struct listener l, int fd, bool is_local, const char *where)
 	a->listener = l;
 	a->fd = fd;
 	a->is_local = is_local;
-	if (transport_spawn(accept_loop, a))
+	if (transport_spawn("peer-accept", accept_loop, a))
 		return ERR_OK;
 	log_error("cluster", "cannot start a thread");
 	free(a);

@@ -62,6 +62,6 @@ enum err transport_listen(struct listener, const char *address);
 enum err transport_listen_locally(struct listener, const char *dir);
 
 /* Start a thread that nobody joins.  False: there is none to be had. */
-bool transport_spawn(void *(*run)(void *), void *arg);
+bool transport_spawn(const char *name, void *(*run)(void *), void *arg);
 
 #endif

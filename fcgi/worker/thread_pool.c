@@ -25,6 +25,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
+#include "lib/thread.h"
 #include "store/process/store.h"
 
 #define MAX_QUEUED_US (THREAD_POOL_TIMEOUT_MS * INT64_C(1000))
@@ -255,7 +256,7 @@ start_thread(struct thread_pool *c, void *(*run)(void *))
 	int r;
 
 	t->pool = c;
-	if ((r = pthread_create(&t->id, NULL, run, t)) == 0)
+	if ((r = thread_create(&t->id, "request", run, t)) == 0)
 		c->nthreads++;
 	return r;
 }

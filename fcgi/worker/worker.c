@@ -40,6 +40,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/logging/log.h"
+#include "lib/thread.h"
 #include "store/accounts/own_event.h"
 #include "store/accounts/users.h"
 #include "store/bdb/tables/counters.h"
@@ -408,7 +409,7 @@ run_threads(struct worker *w, int listen_fd)
 	struct audit_writer *audit;
 	pthread_t accounts;
 	enum err e;
-	int r = pthread_create(&accounts, NULL, write_own_events, &w->server);
+	int r = thread_create(&accounts, "own-events", write_own_events, &w->server);
 
 	if (r != 0) {
 		log_error("worker", "starting a thread: %s", strerror(r));

@@ -1,11 +1,11 @@
 #include "config.h"
 
 #include <inttypes.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "lib/background_task.h"
 #include "migrate/kurrentdb/chunk_cursor.h"
 #include "migrate/kurrentdb/folder_reader.h"
 #include "migrate/kurrentdb/properties.h"
@@ -22,8 +22,7 @@
 struct checksum_job {
 	const struct chunk *chunk;
 	const atomic_bool *cancel;
-	pthread_t thread;
-	bool is_running;
+	struct background_task task;
 	struct folder_error error;
 };
 
@@ -53,13 +52,12 @@ struct folder_reader {
 	struct checksum_job checks[CHECKS]; /* chunk i has i % CHECKS */
 };
 
-static void *
+static void
 run_checksum(void *arg)
 {
 	struct checksum_job *job = arg;
 
 	chunk_verify(job->chunk, job->cancel, &job->error);
-	return NULL;
 }
 
 static void
@@ -69,19 +67,11 @@ start_checksum(struct folder_reader *r, size_t i)
 
 	job->chunk = &r->folder->chunks[i];
 	job->cancel = &r->is_cancelled;
-	job->is_running =
-	    job->chunk->has_checksum &&
-	    pthread_create(&job->thread, NULL, run_checksum, job) == 0;
-	if (!job->is_running)
+	job->task = (struct background_task){.run = run_checksum, .arg = job};
+	if (job->chunk->has_checksum)
+		background_task_submit(&job->task, "checksum");
+	else
 		run_checksum(job);
-}
-
-static void
-await_checksum(struct checksum_job *job)
-{
-	if (job->is_running)
-		pthread_join(job->thread, NULL);
-	job->is_running = false;
 }
 
 static bool
@@ -100,7 +90,7 @@ enter_next_chunk(struct folder_reader *r)
 		return true;
 	while (r->next_check < i + CHECKS && r->next_check < r->folder->n)
 		start_checksum(r, r->next_check++);
-	await_checksum(job);
+	background_task_wait(&job->task);
 	if (job->error.code == ERR_OK)
 		return true;
 	/* A malformed record locates the damage better than a checksum. */
@@ -176,7 +166,7 @@ folder_reader_free(struct folder_reader **rp)
 		return;
 	folder_reader_cancel(r);
 	for (i = 0; i < CHECKS; i++)
-		await_checksum(&r->checks[i]);
+		background_task_wait(&r->checks[i].task);
 	chunk_cursor_close(&r->log);
 	chunk_cursor_close(&r->transaction);
 	free(r);

@@ -128,7 +128,7 @@ close_folder(struct migrate_source *s)
 {
 	if (s->folder->reader != NULL)
 		folder_reader_cancel(s->folder->reader);
-	fetch_job_end(&s->next_page);
+	background_task_wait(&s->next_page.task);
 	folder_reader_free(&s->folder->reader);
 	folder_close(&s->folder->folder);
 	free(s->folder);

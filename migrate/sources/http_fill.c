@@ -229,7 +229,7 @@ fetch_bytes(struct fetch_job *h, struct migrate_event *ev)
 	return e;
 }
 
-static void *
+static void
 fetch_events(void *arg)
 {
 	struct fetch_job *h = arg;
@@ -243,7 +243,6 @@ fetch_events(void *arg)
 			e = fetch_bytes(h, &s->page.events[i]);
 	if (e != ERR_OK)
 		atomic_store(&s->error, e);
-	return NULL;
 }
 
 /* Count the events that lack all of their data, and the links among them. */
@@ -300,6 +299,6 @@ migrate_source_fill(struct migrate_source *s)
 	for (i = 0; i < n; i++)
 		fetch_job_begin(&s->data[i], fetch_events);
 	for (i = 0; i < n; i++)
-		fetch_job_end(&s->data[i]);
+		background_task_wait(&s->data[i].task);
 	return atomic_load(&s->error);
 }

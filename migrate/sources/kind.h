@@ -5,11 +5,11 @@
 #ifndef MIGRATE_SOURCES_KIND_H
 #define MIGRATE_SOURCES_KIND_H
 
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/background_task.h"
 #include "migrate/kurrentdb/event_page.h"
 
 struct ctl_call;
@@ -53,13 +53,11 @@ extern const struct migrate_source_kind migrate_source_grpc,
 struct fetch_job {
 	struct migrate_source *source;
 	struct ctl_http *http;
-	pthread_t thread;
-	bool is_running;
+	struct background_task task;
 };
 
-/* run gets the job. */
-void fetch_job_begin(struct fetch_job *, void *(*run)(void *));
-void fetch_job_end(struct fetch_job *);
+/* run gets the job.  The caller waits for the job's task. */
+void fetch_job_begin(struct fetch_job *, void (*run)(void *));
 
 struct migrate_source {
 	const struct migrate_source_kind *kind;

@@ -13,19 +13,10 @@
 #define BEGINNING "00000000000000000000000000000000"
 
 void
-fetch_job_begin(struct fetch_job *e, void *(*run)(void *))
+fetch_job_begin(struct fetch_job *job, void (*run)(void *))
 {
-	e->is_running = pthread_create(&e->thread, NULL, run, e) == 0;
-	if (!e->is_running)
-		run(e);
-}
-
-void
-fetch_job_end(struct fetch_job *e)
-{
-	if (e->is_running)
-		pthread_join(e->thread, NULL);
-	e->is_running = false;
+	job->task = (struct background_task){.run = run, .arg = job};
+	background_task_submit(&job->task, "fetch");
 }
 
 /* Whether to try again, having waited. */
@@ -44,7 +35,7 @@ try_again(struct migrate_source *s, struct ctl_call *call)
 	return false;
 }
 
-static void *
+static void
 fetch_page(void *arg)
 {
 	struct migrate_source *s = ((struct fetch_job *)arg)->source;
@@ -54,7 +45,6 @@ fetch_page(void *arg)
 	do
 		s->outcome = s->kind->fetch(s, &call, &s->fetched);
 	while (s->outcome != ERR_OK && try_again(s, &call));
-	return NULL;
 }
 
 uint64_t
@@ -123,7 +113,7 @@ migrate_source_close(struct migrate_source **sp)
 		s->kind->close(s);
 	if (s->http != NULL)
 		ctl_http_cancel(s->http);
-	fetch_job_end(&s->next_page);
+	background_task_wait(&s->next_page.task);
 	ctl_http_close(&s->http);
 	for (i = 0; i < MIGRATE_CONNECTIONS; i++)
 		ctl_http_close(&s->data[i].http);
@@ -142,7 +132,7 @@ migrate_source_next(struct migrate_source *s, struct event_page **page)
 		event_page_fini(&s->page);
 		fetch_job_begin(&s->next_page, fetch_page);
 	}
-	fetch_job_end(&s->next_page);
+	background_task_wait(&s->next_page.task);
 	if (s->kind->report != NULL)
 		s->kind->report(s);
 	if (s->outcome != ERR_OK)
@@ -168,7 +158,7 @@ migrate_source_emptied(struct migrate_source *s, struct event_page **page)
 	struct ctl_call call = {.text = &s->text};
 	enum err e = ERR_OK;
 
-	fetch_job_end(&s->next_page);
+	background_task_wait(&s->next_page.task);
 	*page = &s->page;
 	do {
 		event_page_fini(&s->page);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "lib/array_size.h"
+#include "lib/thread.h"
 #include "rillctl/client/store_reader.h"
 #include "store/process/store.h"
 
@@ -96,7 +97,7 @@ ctl_reader_open(struct store **out, const struct conf *conf, int timeout_ms)
 
 	catch_signals();
 	if ((e = store_open(out, &o)) == ERR_OK &&
-	    pthread_create(&guard.thread, NULL, await_signals, *out) != 0) {
+	    thread_create(&guard.thread, "signals", await_signals, *out) != 0) {
 		store_close(out);
 		e = ERR_NO_MEMORY;
 	}

@@ -5,6 +5,7 @@
 
 #include "lib/clock.h"
 #include "lib/mutex.h"
+#include "lib/thread.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/interrupt.h"
 
@@ -60,7 +61,7 @@ interrupt_transactions(struct env *env, int64_t timeout_ms)
 	pthread_t thread;
 
 	atomic_store(&env->is_interrupted, true);
-	if (pthread_create(&thread, NULL, expire_lockers, env->handle) != 0)
+	if (thread_create(&thread, "interrupt", expire_lockers, env->handle) != 0)
 		return true;
 	while (pthread_tryjoin_np(thread, NULL) == EBUSY) {
 		if (timeout_ms-- <= 0)

@@ -17,6 +17,7 @@
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
 #include "lib/mutex.h"
+#include "lib/thread.h"
 #include "store/access/access.h"
 #include "store/access/policies.h"
 #include "store/audit/record.h"
@@ -528,7 +529,7 @@ store_attach(struct store *st)
 	assert(!st->has_resident && !st->is_adopted);
 	atomic_store(&st->stopping, false);
 	atomic_store(&st->is_detached, false);
-	st->has_resident = pthread_create(&st->resident, NULL, reside, st) == 0;
+	st->has_resident = thread_create(&st->resident, "store", reside, st) == 0;
 	if (!st->has_resident)
 		log_error("store", "cannot start a thread");
 	return st->has_resident;

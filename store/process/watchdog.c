@@ -82,7 +82,7 @@ watchdog_start(struct watchdog **out, int fd, off_t from)
 		free(b);
 		return ERR_IO;
 	}
-	if ((r = loop_begin(&b->loop, move_lock, b)) == 0) {
+	if ((r = loop_begin(&b->loop, move_lock, b, "heartbeat")) == 0) {
 		*out = b;
 		return ERR_OK;
 	}

@@ -66,8 +66,9 @@ static const struct conf conf = {.data = folder, .cluster = &settings};
 /* The node has no threads and no connections, and never waits for the disk. */
 
 bool
-transport_spawn(void *(*run)(void *), void *arg)
+transport_spawn(const char *name, void *(*run)(void *), void *arg)
 {
+	(void)name;
 	(void)run, (void)arg;
 	return true;
 }

@@ -16,6 +16,7 @@
 #include "lib/identity.h"
 #include "lib/logging/log.h"
 #include "lib/mutex.h"
+#include "lib/thread.h"
 #include "store/process/store.h"
 
 /*
@@ -341,8 +342,7 @@ start_threads(struct wait_list *list)
 	int r = 0;
 
 	while (r == 0 && list->nthreads < list->rules.threads) {
-		r = pthread_create(
-		    &list->threads[list->nthreads], NULL, serve_due, list);
+		r = thread_create(&list->threads[list->nthreads], "resume", serve_due, list);
 		list->nthreads += r == 0;
 	}
 	return r;

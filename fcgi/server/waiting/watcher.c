@@ -19,6 +19,7 @@
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
 #include "lib/mutex.h"
+#include "lib/thread.h"
 #include "store/process/store.h"
 
 /* How late it may be noticed that time is up or the worker stops. */
@@ -309,11 +310,10 @@ start_threads(struct watcher *l)
 	if (l->epoll < 0 || l->end < 0 ||
 	    watch_fd(l, l->end, EPOLLIN, END_ID) != 0)
 		return errno;
-	r = pthread_create(&l->scanner, NULL, scanner, l);
+	r = thread_create(&l->scanner, "watch-commits", scanner, l);
 	l->has_scanner = r == 0;
 	if (r == 0)
-		r = pthread_create(
-		    &l->listener, NULL, listen_to_connections, l);
+		r = thread_create(&l->listener, "watch-clients", listen_to_connections, l);
 	l->has_listener = l->has_scanner && r == 0;
 	return r;
 }

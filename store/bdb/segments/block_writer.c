@@ -195,7 +195,7 @@ new_writer(struct txn *tx, struct slice records)
 
 	w->tx = tx;
 	w->rest = records;
-	w->packing = (struct background_task){pack_blocks, w};
+	w->packing = (struct background_task){.run = pack_blocks, .arg = w};
 	return w;
 }
 
@@ -217,7 +217,7 @@ block_writer_begin(struct block_writer **wp, struct txn *tx,
 		return ERR_TAKEN;
 	if (w->next.tail_bytes + w->rest.n >= BLOCK_BYTES &&
 	    (e = plan_blocks(w)) == ERR_OK && count_blocks(w) > 1)
-		background_task_start(&w->packing);
+		background_task_offer(&w->packing);
 	return e;
 }
 
@@ -258,7 +258,7 @@ block_writer_finish(struct block_writer *w)
 	size_t i;
 
 	pack_blocks(w);
-	background_task_finish(&w->packing);
+	background_task_wait(&w->packing);
 	for (i = 0; i < count_blocks(w) && e == ERR_OK; i++)
 		if ((e = put_block(w, block_at(w, i))) == ERR_OK && i == 0)
 			e = delete_tail(w, block_at(w, i));
@@ -290,7 +290,7 @@ block_writer_free(struct block_writer **wp)
 	if (w == NULL)
 		return;
 	atomic_store(&w->taken, count_blocks(w));
-	background_task_finish(&w->packing);
+	background_task_wait(&w->packing);
 	for (i = 0; i < count_blocks(w); i++)
 		buf_fini(&block_at(w, i)->packed);
 	buf_fini(&w->blocks);

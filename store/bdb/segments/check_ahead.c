@@ -81,7 +81,7 @@ check_ahead_start(const char *dir, const struct planned_check *plan, size_t n)
 
 	*a = (struct check_ahead){.dir = dir, .plan = plan, .n = n};
 	a->is_sound = xcalloc(n + 1, sizeof(*a->is_sound));
-	if (n > 0 && loop_begin(&a->loop, check_all, a) != 0)
+	if (n > 0 && loop_begin(&a->loop, check_all, a, "check-ahead") != 0)
 		a->n = 0;
 	return a;
 }

@@ -54,8 +54,8 @@ pack_queue_new(struct segment_writer *writer)
 	q->writer = writer;
 	q->filling = &q->batches[0];
 	q->packing = &q->batches[1];
-	q->filling->task = (struct background_task){pack_unclaimed, q->filling};
-	q->packing->task = (struct background_task){pack_unclaimed, q->packing};
+	q->filling->task = (struct background_task){.run = pack_unclaimed, .arg = q->filling};
+	q->packing->task = (struct background_task){.run = pack_unclaimed, .arg = q->packing};
 	return q;
 }
 
@@ -83,12 +83,12 @@ swap_batches(struct pack_queue *q)
 	enum err e = ERR_OK;
 
 	pack_unclaimed(older);
-	background_task_finish(&older->task);
+	background_task_wait(&older->task);
 	q->packing = q->filling;
 	q->filling = older;
 	atomic_store(&q->packing->claimed, 0);
 	if (q->packing->n > 1)
-		background_task_start(&q->packing->task);
+		background_task_offer(&q->packing->task);
 	for (b = older->blocks; e == ERR_OK && b < older->blocks + older->n;
 	     b++)
 		if ((e = b->error) == ERR_OK)
@@ -148,7 +148,7 @@ batch_fini(struct batch *b)
 {
 	size_t i;
 
-	background_task_finish(&b->task);
+	background_task_wait(&b->task);
 	for (i = 0; i < PACK_QUEUE_BATCH_BLOCKS; i++) {
 		buf_fini(&b->blocks[i].records);
 		buf_fini(&b->blocks[i].packed);

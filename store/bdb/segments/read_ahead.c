@@ -106,7 +106,7 @@ read_ahead_start(struct open_file *f, uint64_t position)
 		return;
 	batch.file = open_file_share(f);
 	plan_batch(position);
-	if (batch.n == 0 || !background_task_start(&batch.task))
+	if (batch.n == 0 || !background_task_offer(&batch.task))
 		end_batch();
 }
 
@@ -115,6 +115,6 @@ read_ahead_await(uint64_t position)
 {
 	if (position < batch.first || position >= batch.end)
 		return false;
-	background_task_finish(&batch.task);
+	background_task_wait(&batch.task);
 	return true;
 }

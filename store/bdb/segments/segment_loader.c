@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/background_task.h"
 #include "lib/mutex.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/segments/block_reader.h"
@@ -36,8 +37,7 @@ struct segment_loader {
 	struct segment_writer *writer; /* NULL: nothing was added */
 	struct segment segment;
 	struct loaded_block filling;
-	pthread_t threads[STAGES - 1];
-	size_t nthreads;
+	struct background_task packing, writing;
 	struct buf room; /* in which a thread packs */
 
 	struct mutex mutex; /* guards the rest, and the freeing of records */
@@ -133,7 +133,7 @@ pass_block(struct segment_loader *l, enum stage stage, enum err e)
 }
 
 /* Packing needs more room than its result, which is therefore copied. */
-static void *
+static void
 pack_blocks(void *loader)
 {
 	struct segment_loader *l = loader;
@@ -150,10 +150,9 @@ pack_blocks(void *loader)
 		}
 		pass_block(l, STAGE_PACK, e);
 	}
-	return NULL;
 }
 
-static void *
+static void
 write_blocks(void *loader)
 {
 	struct segment_loader *l = loader;
@@ -163,16 +162,6 @@ write_blocks(void *loader)
 		pass_block(l, STAGE_WRITE,
 		    segment_writer_add(l->writer, buf_slice(&b->records),
 			buf_slice(&b->packed)));
-	return NULL;
-}
-
-static bool
-start_thread(struct segment_loader *l, void *(*run)(void *))
-{
-	if (pthread_create(&l->threads[l->nthreads], NULL, run, l) != 0)
-		return false;
-	l->nthreads++;
-	return true;
 }
 
 /* They do what is left, unless there is an error.  Returns the first one. */
@@ -185,8 +174,8 @@ join_threads(struct segment_loader *l, enum err e)
 		l->error = e;
 	pthread_cond_broadcast(&l->has_changed);
 	mutex_unlock(&l->mutex);
-	while (l->nthreads > 0)
-		pthread_join(l->threads[--l->nthreads], NULL);
+	background_task_wait(&l->writing);
+	background_task_wait(&l->packing);
 	return l->error;
 }
 
@@ -281,7 +270,9 @@ begin_segment(struct segment_loader *l)
 		return e;
 	l->filling.first = l->segment.end = l->segment.first;
 	l->segment.generation = 1;
-	return start_thread(l, pack_blocks) && start_thread(l, write_blocks)
+	l->packing = (struct background_task){.run = pack_blocks, .arg = l};
+	l->writing = (struct background_task){.run = write_blocks, .arg = l};
+	return background_task_try_submit(&l->packing, "load-pack") && background_task_try_submit(&l->writing, "load-write")
 		   ? add_open_segment(l)
 		   : ERR_NO_MEMORY;
 }

@@ -212,16 +212,16 @@ copy_and_check(struct segment_transfer *t)
 	    .on_damage = note_damage, .proceed = keep_checking, .arg = t};
 	const struct planned_check plan = {.segment = t->segment};
 	struct check_ahead *check = check_ahead_start(t->b->data, &plan, 1);
-	struct background_task hashing = {hash_source, t};
+	struct background_task hashing = {.run = hash_source, .arg = t};
 	enum err e;
 
-	if (!background_task_start(&hashing))
+	if (!background_task_offer(&hashing))
 		hash_source(t);
 	if ((e = write_and_read_back(t)) == ERR_OK)
 		e = explain_check(
 		    t, check_ahead_take(check, &t->segment, &how));
 	atomic_store(&t->is_abandoned, e != ERR_OK);
-	background_task_finish(&hashing);
+	background_task_wait(&hashing);
 	check_ahead_free(&check);
 	return e;
 }

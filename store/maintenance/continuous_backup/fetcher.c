@@ -20,6 +20,7 @@
 #include "lib/logging/log.h"
 #include "lib/mutex.h"
 #include "lib/net/unix_socket.h"
+#include "lib/thread.h"
 #include "store/maintenance/continuous_backup/blob.h"
 #include "store/maintenance/continuous_backup/fetcher.h"
 
@@ -248,7 +249,7 @@ start_thread(struct fetcher *f, const struct repository *r)
 	t->repository.bucket.proceed = is_running;
 	t->repository.bucket.arg = f;
 	if (error == 0 &&
-	    (error = pthread_create(&t->thread, NULL, serve_requests, t)) == 0)
+	    (error = thread_create(&t->thread, "bucket-fetch", serve_requests, t)) == 0)
 		f->nthreads++;
 	else
 		repository_close(&t->repository);

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "lib/alloc.h"
+#include "lib/background_task.h"
 #include "lib/files/files.h"
 #include "lib/mutex.h"
 #include "store/maintenance/continuous_backup/repository.h"
@@ -172,7 +173,7 @@ download_next(
 	pthread_cond_broadcast(&q->taken);
 }
 
-static void *
+static void
 run_downloads(void *arg)
 {
 	struct transfer_queue *q = arg;
@@ -186,10 +187,9 @@ run_downloads(void *arg)
 		download_next(q, own, &contents);
 	mutex_unlock(&q->mutex);
 	buf_fini(&contents);
-	return NULL;
 }
 
-static void *
+static void
 run_uploads(void *arg)
 {
 	struct transfer_queue *q = arg;
@@ -208,7 +208,6 @@ run_uploads(void *arg)
 			    &q->repository->bucket, e, "%s", own->bucket.why);
 	}
 	mutex_unlock(&q->mutex);
-	return NULL;
 }
 
 static enum err
@@ -229,20 +228,21 @@ open_helpers(struct repository *r)
 }
 
 static enum err
-run_helpers(struct transfer_queue *q, void *(*run)(void *), uint64_t wanted)
+run_helpers(struct transfer_queue *q, void (*run)(void *), uint64_t wanted)
 {
-	pthread_t threads[HELPERS - 1];
-	size_t n = 0;
+	struct background_task tasks[HELPERS - 1];
+	size_t n;
 
 	q->outcome = open_helpers(q->repository);
 	mutex_init(&q->mutex);
 	pthread_cond_init(&q->taken, NULL);
-	while (n < HELPERS - 1 && n + 1 < wanted &&
-	       pthread_create(&threads[n], NULL, run, q) == 0)
-		n++;
+	for (n = 0; n < HELPERS - 1 && n + 1 < wanted; n++) {
+		tasks[n] = (struct background_task){.run = run, .arg = q};
+		background_task_try_submit(&tasks[n], "bucket-transfer");
+	}
 	run(q);
 	while (n > 0)
-		pthread_join(threads[--n], NULL);
+		background_task_wait(&tasks[--n]);
 	pthread_cond_destroy(&q->taken);
 	mutex_fini(&q->mutex);
 	return q->outcome;

@@ -12,7 +12,6 @@ scanner_assign(struct scanner *s, uint64_t begin, uint64_t end)
 	struct index_progress *from = &s->batch.from;
 	size_t i;
 
-	assert(!s->has_thread);
 	*from = s->plan->from;
 	for (i = 0; i < from->n; i++)
 		from->slots[i].position = MAX(from->slots[i].position, begin);
@@ -73,7 +72,7 @@ scanner_run_in(struct txn *tx, struct scanner *s)
 	return e;
 }
 
-static void *
+static void
 run_scanner(void *arg)
 {
 	struct scanner *s = arg;
@@ -85,23 +84,21 @@ run_scanner(void *arg)
 			: txn_run_once(s->plan->env, TXN_READ, scan_events, s);
 	if (s->outcome == ERR_OK)
 		postings_sort(&s->batch.postings);
-	return NULL;
 }
 
 void
 scanner_start(struct scanner *s)
 {
-	s->has_thread = has_room(s) &&
-			pthread_create(&s->thread, NULL, run_scanner, s) == 0;
-	if (!s->has_thread)
+	s->task = (struct background_task){.run = run_scanner, .arg = s};
+	if (has_room(s))
+		background_task_submit(&s->task, "index-scan");
+	else
 		run_scanner(s);
 }
 
 enum err
 scanner_await(struct scanner *s)
 {
-	if (s->has_thread)
-		pthread_join(s->thread, NULL);
-	s->has_thread = false;
+	background_task_wait(&s->task);
 	return s->outcome;
 }

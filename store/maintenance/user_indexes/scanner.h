@@ -7,8 +7,7 @@
 #ifndef STORE_MAINTENANCE_USER_INDEXES_SCANNER_H
 #define STORE_MAINTENANCE_USER_INDEXES_SCANNER_H
 
-#include <pthread.h>
-
+#include "lib/background_task.h"
 #include "store/maintenance/user_indexes/batch.h"
 
 /* What scanners share.  Only is_cancelled changes while they run. */
@@ -31,8 +30,7 @@ struct scanner {
 	uint64_t bytes;
 
 	/* Private. */
-	pthread_t thread;
-	bool has_thread;
+	struct background_task task;
 	enum err outcome;
 };
 

@@ -1,9 +1,9 @@
 #include "config.h"
 
-#include <pthread.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "lib/background_task.h"
 #include "lib/buf.h"
 #include "store/bdb/env_io.h"
 #include "store/bdb/tables/event_ids.h"
@@ -32,7 +32,7 @@ struct fetcher {
 	struct index_rules *rules;
 	struct user_indexes *user;
 	size_t offset, stride;
-	pthread_t thread;
+	struct background_task task;
 	struct buf text;
 	uint64_t pages;
 };
@@ -152,7 +152,7 @@ fetch_share(struct txn *tx, void *fetcher)
 	return ERR_OK;
 }
 
-static void *
+static void
 run_fetcher(void *fetcher)
 {
 	struct fetcher *f = fetcher;
@@ -160,7 +160,6 @@ run_fetcher(void *fetcher)
 	txn_run_once(f->env, TXN_READ, fetch_share, f);
 	buf_fini(&f->text);
 	f->pages = env_io_own_pages();
-	return NULL;
 }
 
 /* A txn_body_f. */
@@ -174,7 +173,6 @@ read_rules(struct txn *tx, void *fetcher)
 	return e == ERR_OK ? user_indexes_get(tx, &f->user) : e;
 }
 
-/* A thread costs less to make than one read, so none is kept. */
 static uint64_t
 run_fetchers(const struct fetcher *model)
 {
@@ -185,12 +183,12 @@ run_fetchers(const struct fetcher *model)
 	for (n = 0; n < model->stride; n++) {
 		all[n] = *model;
 		all[n].offset = n;
-		if (pthread_create(
-			&all[n].thread, NULL, run_fetcher, &all[n]) != 0)
+		all[n].task = (struct background_task){.run = run_fetcher, .arg = &all[n]};
+		if (!background_task_try_submit(&all[n].task, "prefetch"))
 			break;
 	}
 	while (n-- > 0) {
-		pthread_join(all[n].thread, NULL);
+		background_task_wait(&all[n].task);
 		pages += all[n].pages;
 	}
 	return pages;

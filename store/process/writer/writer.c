@@ -122,7 +122,7 @@ continue_pipeline(void *arg, unsigned int commit_ms)
 	w->is_pipelined = true;
 	if (w->round - w->finished > w->nothers && w->nothers < MAX_LANES - 1 &&
 	    !w->loop.stopping &&
-	    loop_begin(&w->others[w->nothers], run_lane, w) == 0)
+	    loop_begin(&w->others[w->nothers], run_lane, w, "writer") == 0)
 		w->nothers++;
 	mutex_unlock(&w->loop.mutex);
 	end_applying(l);

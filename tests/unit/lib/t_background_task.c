@@ -41,7 +41,7 @@ begin_held(struct held *h)
 	*h = (struct held){.task = {run_held, h}};
 	sem_init(&h->has_begun, 0, 0);
 	sem_init(&h->may_end, 0, 0);
-	assert_true(background_task_start(&h->task));
+	assert_true(background_task_offer(&h->task));
 	sem_wait(&h->has_begun);
 }
 
@@ -49,7 +49,7 @@ static void
 end_held(struct held *h)
 {
 	sem_post(&h->may_end);
-	background_task_finish(&h->task);
+	background_task_wait(&h->task);
 	assert_true(h->has_ended);
 	sem_destroy(&h->has_begun);
 	sem_destroy(&h->may_end);
@@ -76,13 +76,13 @@ static void
 a_busy_thread_takes_no_other_task(void **state)
 {
 	unsigned int runs = 0;
-	struct background_task other = {count, &runs};
+	struct background_task other = {.run = count, .arg = &runs};
 	struct held h;
 
 	(void)state;
 	begin_held(&h);
-	assert_false(background_task_start(&other));
-	background_task_finish(&other);
+	assert_false(background_task_offer(&other));
+	background_task_wait(&other);
 	end_held(&h);
 	assert_int_equal(runs, 0);
 }
@@ -91,12 +91,12 @@ static void
 a_task_runs_once_whoever_gets_to_it_first(void **state)
 {
 	unsigned int i, runs = 0;
-	struct background_task task = {count, &runs};
+	struct background_task task = {.run = count, .arg = &runs};
 
 	(void)state;
 	for (i = 1; i <= ROUNDS; i++) {
-		assert_true(background_task_start(&task));
-		background_task_finish(&task);
+		assert_true(background_task_offer(&task));
+		background_task_wait(&task);
 		assert_int_equal(runs, i);
 	}
 }
@@ -105,11 +105,11 @@ static void
 the_thread_runs_its_task_before_it_stops(void **state)
 {
 	unsigned int i, runs = 0;
-	struct background_task task = {count, &runs};
+	struct background_task task = {.run = count, .arg = &runs};
 
 	(void)state;
 	for (i = 1; i <= 100; i++) {
-		assert_true(background_task_start(&task));
+		assert_true(background_task_offer(&task));
 		background_task_stop_thread();
 		assert_int_equal(runs, i);
 	}
@@ -119,12 +119,12 @@ static int
 run_one_task(struct child *self, void *unused)
 {
 	unsigned int runs = 0;
-	struct background_task task = {count, &runs};
+	struct background_task task = {.run = count, .arg = &runs};
 
 	(void)self;
 	(void)unused;
 	alarm(DEADLINE_S);
-	background_task_start(&task);
+	background_task_offer(&task);
 	background_task_stop_thread();
 	return (int)runs;
 }

@@ -53,7 +53,7 @@ a_stop_ends_its_sleep(void **state)
 	int64_t begun = clock_mono_ms();
 
 	(void)state;
-	assert_int_equal(loop_begin(&w.loop, work_on, &w), 0);
+	assert_int_equal(loop_begin(&w.loop, work_on, &w, "test"), 0);
 	loop_stop(&w.loop);
 	assert_int_equal(atomic_load(&w.rounds), 1);
 	assert_true(clock_mono_ms() - begun < LONG_MS);
