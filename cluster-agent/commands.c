@@ -4,11 +4,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cluster-agent/agent.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
 #include "cluster-agent/continuous_backup/continuous.h"
 #include "cluster-agent/jobs/backup_archivist.h"
 #include "cluster-agent/jobs/group_history.h"
+#include "cluster-agent/jobs/problem_watch.h"
 #include "cluster-agent/jobs/scavenger.h"
 #include "cluster-agent/scavenge_commands.h"
 #include "cluster-agent/supervisor.h"
@@ -46,7 +48,7 @@ ping(struct control_client *cl, const json_t *request, void *arg)
 static void
 share_regions(struct control_client *cl, const json_t *request, void *arg)
 {
-	const struct commands *c = arg;
+	const struct agent *c = arg;
 	int fds[REGIONS_MAX];
 	size_t n;
 
@@ -71,8 +73,24 @@ shut_down(struct control_client *cl, const json_t *request, void *arg)
 	supervisor_shut_down();
 }
 
+static void
+list_problems(struct control_client *cl, const json_t *request, void *arg)
+{
+	const struct agent *agent = arg;
+	json_t *items, *item;
+	size_t i;
+
+	if (!has_no_arguments(cl, request))
+		return;
+	items = problem_watch_list(agent->problem_watch);
+	json_array_foreach(items, i, item)
+		control_progress(cl, json_incref(item));
+	json_decref(items);
+	control_result(cl, json_object());
+}
+
 static json_t *
-report_backups(const struct commands *c)
+report_backups(const struct agent *c)
 {
 	json_t *report = archivist_report(c->archivist);
 
@@ -84,7 +102,7 @@ report_backups(const struct commands *c)
 static void
 back_up(struct control_client *cl, const json_t *request, void *arg)
 {
-	const struct commands *c = arg;
+	const struct agent *c = arg;
 	const json_t *begin = json_object_get(request, "begin");
 	const char *kind = json_string_value(begin);
 	bool full = kind != NULL && strcmp(kind, "full") == 0;
@@ -114,7 +132,7 @@ back_up(struct control_client *cl, const json_t *request, void *arg)
 static void
 note_backup(struct control_client *cl, const json_t *request, void *arg)
 {
-	const struct commands *c = arg;
+	const struct agent *c = arg;
 	json_int_t begun, bytes;
 	int is_increment;
 
@@ -152,7 +170,7 @@ static void
 show_group_history(struct control_client *cl, const json_t *request, void *arg)
 {
 	struct group_sample samples[GROUP_HISTORY_SAMPLES];
-	const struct commands *c = arg;
+	const struct agent *c = arg;
 	const char *stream, *group;
 	json_int_t since_ms;
 	size_t i = 0, n;
@@ -180,7 +198,7 @@ show_group_history(struct control_client *cl, const json_t *request, void *arg)
 static void
 ask_cluster(struct control_client *cl, const json_t *request, void *arg)
 {
-	const struct commands *c = arg;
+	const struct agent *c = arg;
 	struct cluster_call call = {.request = request};
 	enum err e;
 
@@ -198,7 +216,7 @@ ask_cluster(struct control_client *cl, const json_t *request, void *arg)
 static void
 change_membership(struct control_client *cl, const json_t *request, void *arg)
 {
-	struct commands *c = arg;
+	struct agent *c = arg;
 
 	atomic_fetch_add(&c->membership_changes, 1);
 	ask_cluster(cl, request, arg);
@@ -208,7 +226,7 @@ change_membership(struct control_client *cl, const json_t *request, void *arg)
 static void
 list_members(struct control_client *cl, const json_t *request, void *arg)
 {
-	const struct commands *c = arg;
+	const struct agent *c = arg;
 
 	if (!has_no_arguments(cl, request))
 		return;
@@ -242,7 +260,7 @@ rejoin(struct control_client *cl, const json_t *request, void *arg)
 static void
 step_down(struct control_client *cl, const json_t *request, void *arg)
 {
-	const struct commands *c = arg;
+	const struct agent *c = arg;
 
 	if (!has_no_arguments(cl, request))
 		return;
@@ -268,7 +286,7 @@ stay_held(struct control_client *cl)
  * table is copied twice.
  */
 static void
-hold_logs(struct control_client *cl, struct commands *c)
+hold_logs(struct control_client *cl, struct agent *c)
 {
 	if (!archivist_yield(c->archivist)) {
 		control_refuse(
@@ -282,7 +300,7 @@ hold_logs(struct control_client *cl, struct commands *c)
 }
 
 static void
-hold_scavenging(struct control_client *cl, const struct commands *c)
+hold_scavenging(struct control_client *cl, const struct agent *c)
 {
 	scavenger_hold(c->scavenger);
 	while (
@@ -295,7 +313,7 @@ hold_scavenging(struct control_client *cl, const struct commands *c)
 static void
 hold_back(struct control_client *cl, const json_t *request, void *arg)
 {
-	struct commands *c = arg;
+	struct agent *c = arg;
 	const char *what = json_string_value(json_object_get(request, "what"));
 	bool is_logs = what != NULL && strcmp(what, "logs") == 0;
 
@@ -326,6 +344,7 @@ const struct control_command commands_table[] = {
     {"note_backup", note_backup},
     {"ping", ping},
     {"priority", ask_cluster},
+    {"problems", list_problems},
     {"purge", scavenge_commands_purge},
     {"rebuild", rebuild},
     {"regions", share_regions},

@@ -1,10 +1,12 @@
 /*
  * commands - what the agent does when it is asked over the control socket.
  *
- * A table with one function for each command; to add one, write its function,
- * add a line to the table, and what it works on to struct commands.
+ * A table with one function for each command; to add one, write its function
+ * and add a line to the table.
  *
  *   ping       {"pid": N}: the custodian in office answers
+ *   problems   {}.  Before that, each of the node's problems comes as progress,
+ *              as store/problems/problems.h describes it.
  *   backup     what archivist_report() says.  With {"begin": "increment"}, or
  *              "full", a backup is begun first, unless one is being made.
  *              Refused as "busy": rillctl makes one; as "invalid": no
@@ -77,35 +79,9 @@
 #ifndef CLUSTER_AGENT_COMMANDS_H
 #define CLUSTER_AGENT_COMMANDS_H
 
-#include <stdatomic.h>
-
 #include "cluster-agent/control.h"
 
-struct archivist;
-struct cluster;
-struct conf;
-struct env;
-struct group_history;
-struct keeper;
-struct purger;
-struct scavenger;
-
-/* The arg of each command. */
-struct commands {
-	struct scavenger *scavenger;
-	struct purger *purger;
-	struct cluster *cluster; /* NULL: the node is alone */
-	const struct conf *conf;
-	struct env *env;
-	struct keeper *keeper;
-	struct archivist *archivist;
-	struct continuous_backup *backup; /* may be NULL */
-	struct group_history *group_history;
-	atomic_uint holders;
-	atomic_uint waiters;            /* for a pass, on behalf of replicas */
-	atomic_uint membership_changes; /* that have not been answered yet */
-};
-
+/* The arg of each command is the struct agent. */
 extern const struct control_command commands_table[];
 
 #endif

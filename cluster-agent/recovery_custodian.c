@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cluster-agent/agent.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
 #include "cluster-agent/continuous_backup/continuous.h"
@@ -14,14 +15,14 @@
 #include "cluster-agent/control.h"
 #include "cluster-agent/jobs/backup_archivist.h"
 #include "cluster-agent/jobs/group_history.h"
-#include "cluster-agent/jobs/group_timer.h"
 #include "cluster-agent/jobs/migrated_store.h"
+#include "cluster-agent/jobs/problem_watch.h"
 #include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/jobs/reclaimer.h"
-#include "cluster-agent/jobs/scavenge_timer.h"
 #include "cluster-agent/jobs/scavenger.h"
-#include "cluster-agent/jobs/stats_history.h"
+#include "cluster-agent/jobs/segment_checker.h"
 #include "cluster-agent/jobs/store_renewal.h"
+#include "cluster-agent/jobs/table.h"
 #include "cluster-agent/master_file.h"
 #include "cluster-agent/membership/make_room.h"
 #include "cluster-agent/membership/set_aside.h"
@@ -73,17 +74,9 @@ struct custodian {
 	struct env *env;
 	uint64_t end; /* of what was recovered */
 	struct keeper *keeper;
-	struct reclaimer *reclaimer;
-	struct purger *purger;
-	struct scavenge_timer *scavenge_timer;
-	struct scavenger *scavenger;
-	struct archivist *archivist;
 	struct continuous_backup *backup; /* may be NULL */
-	struct stats_history *history;    /* NULL: there is no history */
-	struct group_timer *group_timer;
-	struct group_history *group_history;
 	struct control *control;
-	struct commands commands;
+	struct agent agent; /* once the store is recovered */
 	struct tally *tally;
 	struct role *role;
 	struct cluster *cluster;  /* NULL: the node is alone */
@@ -343,49 +336,68 @@ check_restore(const char *dir)
 }
 
 static void
-start_services(struct custodian *c)
+make_parts(struct custodian *c)
 {
-	struct store *store =
-	    c->cluster == NULL ? c->lone_store : cluster_store(c->cluster);
+	struct agent *a = &c->agent;
 	struct scavenger_plan plan = {.every_hours = c->conf->scavenge_hours,
 	    .yields_to_schedule = c->conf->auto_scavenge,
 	    .grace_ms = SCAVENGE_GRACE_MS,
 	    .history_days = c->conf->scavenge_history_days,
-	    .history = store,
+	    .history = a->store,
 	    .cluster = c->cluster};
 	struct store_renewal renewal = {.conf = c->conf,
 	    .env = c->env,
 	    .keeper = c->keeper,
 	    .custody = c->custody,
-	    .store = store,
+	    .store = a->store,
 	    .backup = c->backup};
 
-	plan.reclaimer = c->reclaimer =
-	    reclaimer_start(c->env, c->keeper, c->cluster);
-	renewal.reclaimer = c->reclaimer;
-	plan.purger = c->purger = purger_new(&renewal, c->cluster);
-	c->scavenger = scavenger_start(c->env, c->conf->data, plan, c->role);
-	if (c->conf->auto_scavenge)
-		c->scavenge_timer =
-		    scavenge_timer_start(c->scavenger, c->env, store);
-	c->archivist = archivist_start(c->conf, c->env,
-	    c->cluster == NULL ? NULL : cluster_store(c->cluster), c->keeper);
-	continuous_backup_start(c->backup,
+	a->checker = segment_checker_new(c->env, c->cluster);
+	a->reclaimer = reclaimer_new(c->env, c->keeper, a->checker);
+	plan.reclaimer = renewal.reclaimer = a->reclaimer;
+	plan.purger = a->purger = purger_new(&renewal, c->cluster);
+	a->scavenger = scavenger_new(c->env, c->conf->data, plan, c->role);
+	a->archivist = archivist_new(
+	    c->conf, c->env, c->cluster == NULL ? NULL : a->store, c->keeper);
+	a->group_history = group_history_new(a->store);
+	a->problem_watch = problem_watch_new(a);
+	continuous_backup_attach(c->backup,
 	    &(struct backup_services){c->env, c->keeper, c->role, c->cluster});
-	c->history = stats_history_start(c->conf->data, c->tally, c->role);
-	c->group_timer = group_timer_start(store, c->conf->data, c->cluster);
-	c->group_history = group_history_start(store, GROUP_HISTORY_STEP_MS);
-	c->commands = (struct commands){.scavenger = c->scavenger,
-	    .purger = c->purger,
-	    .archivist = c->archivist,
-	    .backup = c->backup,
-	    .group_history = c->group_history,
+}
+
+static void
+start_services(struct custodian *c)
+{
+	c->agent = (struct agent){.conf = c->conf,
 	    .env = c->env,
-	    .keeper = c->keeper,
+	    .store =
+		c->cluster == NULL ? c->lone_store : cluster_store(c->cluster),
+	    .role = c->role,
+	    .tally = c->tally,
 	    .cluster = c->cluster,
-	    .conf = c->conf};
+	    .backup = c->backup,
+	    .keeper = c->keeper};
+	make_parts(c);
+	job_table_start(&c->agent);
 	/* If this fails, the log says so, and the node still serves clients. */
-	control_start(&c->control, c->conf->data, commands_table, &c->commands);
+	control_start(&c->control, c->conf->data, commands_table, &c->agent);
+}
+
+static void
+stop_services(struct custodian *c)
+{
+	struct agent *a = &c->agent;
+
+	control_stop(&c->control);
+	job_table_stop(a);
+	continuous_backup_detach(a->backup);
+	problem_watch_free(&a->problem_watch);
+	group_history_free(&a->group_history);
+	archivist_free(&a->archivist);
+	scavenger_free(&a->scavenger);
+	purger_free(&a->purger);
+	reclaimer_free(&a->reclaimer);
+	segment_checker_free(&a->checker);
 }
 
 static enum err
@@ -414,8 +426,7 @@ take_office(struct custodian *c)
 		role_reset(c->role, true);
 	if ((e = recover_store(c)) != ERR_OK)
 		return e;
-	c->keeper =
-	    keeper_start(c->env, (uint64_t)c->conf->backup_log_mb << 20);
+	c->keeper = keeper_new(c->env, (uint64_t)c->conf->backup_log_mb << 20);
 	e = c->cluster == NULL ? reign(c) : take_part(c);
 	if (e != ERR_OK)
 		return e;
@@ -466,7 +477,7 @@ await_membership_replies(struct custodian *c)
 {
 	const int64_t deadline = clock_mono_ms() + REPLY_MS;
 
-	while (atomic_load(&c->commands.membership_changes) > 0 &&
+	while (atomic_load(&c->agent.membership_changes) > 0 &&
 	       clock_mono_ms() < deadline)
 		clock_sleep_ms(LOOK_MS);
 }
@@ -503,19 +514,10 @@ retire(struct custodian *c)
 	 * last checkpoint waits for ever: then the next start recovers. */
 	alarm(RETIRE_S);
 	cluster_hand_over(c->cluster);
-	control_stop(&c->control);
-	continuous_backup_stop(c->backup);
-	group_history_stop(&c->group_history);
-	scavenge_timer_stop(&c->scavenge_timer);
-	scavenger_stop(&c->scavenger);
-	purger_free(&c->purger);
-	reclaimer_stop(&c->reclaimer);
-	group_timer_stop(&c->group_timer);
+	stop_services(c);
 	store_close(&c->lone_store);
-	archivist_stop(&c->archivist);
-	stats_history_stop(&c->history);
 	cluster_stop(c->cluster);
-	keeper_stop(&c->keeper);
+	keeper_close(&c->keeper);
 	/* Who is inside closes the environment, as this agent does. */
 	role_note_closing(c->role);
 	custody_dismiss(c->custody);

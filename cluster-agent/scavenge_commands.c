@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "cluster-agent/agent.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
 #include "cluster-agent/jobs/purger.h"
@@ -82,7 +83,7 @@ void
 scavenge_commands_purge(
     struct control_client *cl, const json_t *request, void *arg)
 {
-	const struct commands *c = arg;
+	const struct agent *c = arg;
 	const json_t *begin = json_object_get(request, "begin");
 	struct scavenger_pass pass = {.must_purge = true,
 	    .removes_aside =
@@ -122,7 +123,7 @@ count_arguments(const json_t *request)
 }
 
 static bool
-is_for_master(const struct commands *c, const json_t *request)
+is_for_master(const struct agent *c, const json_t *request)
 {
 	return c->cluster != NULL && !scavenger_is_master(c->scavenger) &&
 	       json_object_get(request, "for") == NULL;
@@ -138,8 +139,7 @@ pass_on_progress(void *client, json_t *line)
 
 /* False: this node is the one to answer, perhaps after an election. */
 static bool
-pass_on(
-    struct control_client *cl, const struct commands *c, const json_t *request)
+pass_on(struct control_client *cl, const struct agent *c, const json_t *request)
 {
 	const int64_t deadline = clock_mono_ms() + ELECTION_MS;
 	struct master_call call = {
@@ -210,7 +210,7 @@ void
 scavenge_commands_start(
     struct control_client *cl, const json_t *request, void *arg)
 {
-	struct commands *c = arg;
+	struct agent *c = arg;
 	const bool waits = json_is_true(json_object_get(request, "wait"));
 	struct scavenger_pass pass;
 
@@ -234,7 +234,7 @@ void
 scavenge_commands_stop(
     struct control_client *cl, const json_t *request, void *arg)
 {
-	const struct commands *c = arg;
+	const struct agent *c = arg;
 	const char *id = json_string_value(json_object_get(request, "id"));
 	struct scavenger_pass pass;
 
@@ -267,8 +267,7 @@ note_master_error(json_t *status, const char *why)
 
 /* Of the two nodes' last passes, the one that ended later counts. */
 static void
-add_masters_status(
-    json_t *status, const struct commands *c, const json_t *request)
+add_masters_status(json_t *status, const struct agent *c, const json_t *request)
 {
 	struct master_call call = {.request = request};
 	const json_t *age;
@@ -291,7 +290,7 @@ void
 scavenge_commands_show(
     struct control_client *cl, const json_t *request, void *arg)
 {
-	const struct commands *c = arg;
+	const struct agent *c = arg;
 	json_t *status;
 
 	if (count_arguments(request) > 0) {

@@ -5,7 +5,7 @@
  * The master scavenges for all nodes, so a replica passes the commands about
  * scavenges on to it.  Only a pass that just compacts is the replica's own.
  *
- * Each is a control_command_f, whose arg is the struct commands.
+ * Each is a control_command_f, whose arg is the struct agent.
  */
 #ifndef CLUSTER_AGENT_SCAVENGE_COMMANDS_H
 #define CLUSTER_AGENT_SCAVENGE_COMMANDS_H

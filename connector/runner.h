@@ -11,7 +11,7 @@ struct node;
 
 int runner_deliver(struct node *, const char *id);
 
-/* Standard input is a worker's connection: see fcgi/service/sidecar.h. */
+/* Standard input is a worker's connection: see store/process/ipc/sidecar.h. */
 int runner_test(struct node *);
 
 #endif

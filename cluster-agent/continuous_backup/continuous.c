@@ -7,9 +7,7 @@
 #include <sys/param.h>
 
 #include "cluster-agent/continuous_backup/continuous.h"
-#include "cluster-agent/continuous_backup/shipper.h"
 #include "cluster-agent/continuous_backup/task.h"
-#include "cluster-agent/continuous_backup/uploader.h"
 #include "cluster-agent/mark.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
@@ -22,13 +20,14 @@
 #include "store/bdb/env.h"
 #include "store/maintenance/continuous_backup/fetcher.h"
 #include "store/maintenance/continuous_backup/segment_transfer.h"
+#include "store/problems/problems.h"
+#include "store/process/background_job.h"
 #include "store/process/role.h"
 
 #define SHIP_RETRIES   2
 #define UPLOAD_RETRIES 6 /* a snapshot must survive thousands of requests */
-#define MONITOR_MS     250
 #define LAST_BATCH_MS  3000
-#define STOP_MS        (LAST_BATCH_MS + 2000)
+#define MAX_LAG_S      60
 #define OBSTACLE_TICKS ((int64_t)30 * CLOCK_TICKS_PER_S)
 
 /* A journal this small is not what fills a disk. */
@@ -155,8 +154,8 @@ bound_journal(struct continuous_backup *b, struct commit_mark mark)
 	return left;
 }
 
-/* The sentence of the first task that has failed twice in a row; or NULL. */
-static const char *
+/* Of the first task that has failed twice in a row; or NULL. */
+static const struct backup_failure *
 find_failure(const struct continuous_backup *b)
 {
 	enum backup_task t;
@@ -164,7 +163,7 @@ find_failure(const struct continuous_backup *b)
 	assert(mutex_is_held(&b->mutex));
 	for (t = 0; t < BACKUP_TASKS; t++)
 		if (b->failures[t].count > 1)
-			return b->failures[t].why;
+			return &b->failures[t];
 	return NULL;
 }
 
@@ -195,48 +194,74 @@ write_status(
 	backup_status_write(b->conf->data, &copy);
 }
 
-static void *
-run_monitor(void *arg)
+enum err
+continuous_backup_status_step(struct background_job *job)
 {
-	struct continuous_backup *b = arg;
-	struct commit_mark mark = {0}, awaited = {0}, shipped = {0};
+	struct {
+		struct commit_mark newest, awaited, shipped;
+	} *marks = background_job_state(job, sizeof(*marks));
+	struct continuous_backup *b = job->arg;
 
-	do {
-		txn_run_once(b->node.env, TXN_READ, commit_mark_get, &mark);
-		if (mark.shipped >= awaited.sequence) {
-			shipped = awaited;
-			awaited = mark;
-		}
-		write_status(b, bound_journal(b, mark), shipped.time);
-	} while (loop_sleep(&b->monitor, MONITOR_MS));
-	return NULL;
+	txn_run_once(b->node.env, TXN_READ, commit_mark_get, &marks->newest);
+	if (marks->newest.shipped >= marks->awaited.sequence) {
+		marks->shipped = marks->awaited;
+		marks->awaited = marks->newest;
+	}
+	write_status(b, bound_journal(b, marks->newest), marks->shipped.time);
+	return ERR_OK;
 }
 
 void
-continuous_backup_start(
+continuous_backup_attach(
     struct continuous_backup *b, const struct backup_services *node)
 {
-	if (b == NULL)
-		return;
-	b->node = *node;
-	loop_start(&b->monitor, run_monitor, b, BACKUP_TOPIC);
-	loop_start(&b->shipper, shipper_run, b, BACKUP_TOPIC);
-	loop_start(&b->uploader, uploader_run, b, BACKUP_TOPIC);
+	if (b != NULL)
+		b->node = *node;
 }
 
 void
-continuous_backup_stop(struct continuous_backup *b)
+continuous_backup_interrupt(void *backup)
 {
-	if (b == NULL)
-		return;
-	b->stop_ms = clock_mono_ms();
-	loop_stop(&b->monitor);
-	if (loop_stop_within(&b->shipper, STOP_MS) &&
-	    loop_stop_within(&b->uploader, STOP_MS))
-		fetcher_stop(&b->fetcher);
-	else
+	struct continuous_backup *b = backup;
+
+	if (b->stop_ms == 0)
+		b->stop_ms = clock_mono_ms();
+}
+
+void
+continuous_backup_detach(struct continuous_backup *b)
+{
+	if (b != NULL && b->finished_jobs < 2)
 		log_warn(BACKUP_TOPIC, "%s is not responding; stopping anyway",
 		    b->conf->backup_url);
+}
+
+void
+continuous_backup_report_problems(
+    struct continuous_backup *b, struct problems *list)
+{
+	const struct backup_failure *f;
+	const struct backup_status *s;
+
+	if (b == NULL)
+		return;
+	mutex_lock(&b->mutex);
+	s = &b->status;
+	if ((f = find_failure(b)) != NULL)
+		problems_add(
+		    list, &(struct problem){.kind = PROBLEM_BACKUP_FAILING,
+			      .since = f->first,
+			      .cause = slice_str(f->why)});
+	if (s->is_shipper && s->lag_start > 0 &&
+	    backup_status_age(s->lag_start) > MAX_LAG_S)
+		problems_add(list,
+		    &(struct problem){.kind = PROBLEM_BACKUP_LATE,
+			.since = s->lag_start,
+			.cause = slice_str(
+			    f != NULL ? f->why
+				      : "An upload is slow or hangs; a new "
+					"backup needs its first snapshot.")});
+	mutex_unlock(&b->mutex);
 }
 
 bool
@@ -293,6 +318,7 @@ describe_time(int64_t ticks)
 json_t *
 continuous_backup_report(struct continuous_backup *b)
 {
+	const struct backup_failure *f;
 	const struct backup_status *s;
 	json_t *report;
 
@@ -300,6 +326,7 @@ continuous_backup_report(struct continuous_backup *b)
 		return NULL;
 	mutex_lock(&b->mutex);
 	s = &b->status;
+	f = find_failure(b);
 	report = json_pack("{s:s, s:b, s:b, s:I, s:o, s:o, s:o, s:o?}", "url",
 	    b->conf->backup_url, "isEncrypted",
 	    b->conf->backup_key_file != NULL, "isShipper", s->is_shipper != 0,
@@ -307,7 +334,7 @@ continuous_backup_report(struct continuous_backup *b)
 	    describe_time(s->since), "safeUntil",
 	    describe_time(s->is_shipper && s->since > 0 ? s->safe_time : 0),
 	    "lastCommitAt", describe_time(s->is_shipper ? s->commit_time : 0),
-	    "error", json_string(find_failure(b)));
+	    "error", f != NULL ? json_string(f->why) : NULL);
 	mutex_unlock(&b->mutex);
 	return report;
 }

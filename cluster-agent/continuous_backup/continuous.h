@@ -1,7 +1,7 @@
 /*
  * continuous - the agent's continuous backup to "backup_url".
  *
- * Three threads do the work, so that none waits for another's transfers.  One
+ * Three jobs do the work, so that none waits for another's transfers.  One
  * ships commits (shipper.h).  One moves segments and snapshots (uploader.h).
  * One never calls the bucket: it bounds the journal, and writes the status.
  *
@@ -15,12 +15,17 @@
 
 #include "lib/err.h"
 
+#define BACKUP_POLL_MS 100
+#define BACKUP_STOP_MS 5000 /* for a job that calls the bucket */
+
+struct background_job;
 struct cluster;
 struct conf;
 struct continuous_backup;
 struct env;
 struct json_t; /* jansson's */
 struct keeper;
+struct problems;
 struct role;
 
 /*
@@ -37,18 +42,29 @@ enum err continuous_backup_prepare(
  */
 enum err continuous_backup_mark_gap(struct continuous_backup *, struct env *);
 
-/* All must stay.  The cluster is NULL for a lone node. */
+/* Before the jobs start.  All must stay.  The cluster is NULL for a lone node.
+ */
 struct backup_services {
 	struct env *env;
 	struct keeper *keeper;
 	struct role *role;
 	struct cluster *cluster;
 };
-void continuous_backup_start(
+void continuous_backup_attach(
     struct continuous_backup *, const struct backup_services *);
 
-/* Ship what is left, for a few seconds at most, and end the threads. */
-void continuous_backup_stop(struct continuous_backup *);
+/* For the jobs, whose argument is the backup. */
+enum err continuous_backup_status_step(struct background_job *);
+
+/* The shipper then has a few seconds for what is left. */
+void continuous_backup_interrupt(void *backup);
+
+/* Once the jobs are stopped: log it if one of them hangs. */
+void continuous_backup_detach(struct continuous_backup *);
+
+/* Add the problems of a backup that is failing, or late. */
+void continuous_backup_report_problems(
+    struct continuous_backup *, struct problems *);
 
 /*
  * The last step of this node's part in a purge: ship and drop the journal,

@@ -22,6 +22,7 @@
 #include "store/events/block.h"
 #include "store/events/event_record.h"
 #include "store/maintenance/continuous_backup/expiry.h"
+#include "store/process/background_job.h"
 #include "store/process/role.h"
 
 #define INTERVAL_MS 1000
@@ -37,6 +38,7 @@ struct shipper {
 	struct commit_mark mark;    /* the store's, committed and durable */
 	struct batch head;          /* its number is 0 until it has attached */
 	uint64_t tenure;            /* in which it has */
+	int64_t due_ms;             /* of the next round */
 	bool has_probed;
 	struct journal_reader reader;
 	struct buf rows;
@@ -499,33 +501,50 @@ detach(struct shipper *s)
 	backup_task_conclude(s->backup, BACKUP_SHIP, ERR_OK, "");
 }
 
-void *
-shipper_run(void *backup)
+static struct shipper *
+shipper_of(struct background_job *job)
 {
-	struct continuous_backup *b = backup;
-	struct shipper s = {.backup = b,
-	    .repository = &b->shipping,
-	    .env = b->node.env,
-	    .reader = {.dir = b->conf->data, .enough_bytes = BATCH_BYTES}};
-	int64_t now, due_ms = 0;
-	uint64_t tenure = 0;
-	bool is_master;
+	struct shipper *s = background_job_state(job, sizeof(*s));
+	struct continuous_backup *b = job->arg;
 
-	while (loop_sleep(&b->shipper, BACKUP_POLL_MS)) {
-		is_master = role_is_master(b->node.role, &tenure);
-		if (!is_master || tenure != s.tenure ||
-		    atomic_exchange(&b->must_attach, false))
-			detach(&s);
-		s.tenure = tenure;
-		now = clock_mono_ms();
-		if (is_master && now >= due_ms &&
-		    backup_task_is_due(b, BACKUP_SHIP) && ship_round(&s))
-			due_ms = now + INTERVAL_MS;
-	}
-	if (s.head.number > 0 && catch_up(&s) != ERR_OK &&
-	    b->node.cluster == NULL)
+	if (s->backup == NULL)
+		*s = (struct shipper){.backup = b,
+		    .repository = &b->shipping,
+		    .env = b->node.env,
+		    .reader = {
+			.dir = b->conf->data, .enough_bytes = BATCH_BYTES}};
+	return s;
+}
+
+enum err
+shipper_step(struct background_job *job)
+{
+	struct shipper *s = shipper_of(job);
+	struct continuous_backup *b = s->backup;
+	uint64_t tenure = s->tenure;
+	const bool is_master = role_is_master(b->node.role, &tenure);
+	int64_t now;
+
+	if (!is_master || tenure != s->tenure ||
+	    atomic_exchange(&b->must_attach, false))
+		detach(s);
+	s->tenure = tenure;
+	now = clock_mono_ms();
+	if (is_master && now >= s->due_ms &&
+	    backup_task_is_due(b, BACKUP_SHIP) && ship_round(s))
+		s->due_ms = now + INTERVAL_MS;
+	return ERR_OK;
+}
+
+void
+shipper_finish(struct background_job *job)
+{
+	struct shipper *s = shipper_of(job);
+
+	if (s->head.number > 0 && catch_up(s) != ERR_OK &&
+	    s->backup->node.cluster == NULL)
 		log_warn(BACKUP_TOPIC,
 		    "the last commits will be shipped after the next start");
-	buf_fini(&s.rows);
-	return NULL;
+	buf_fini(&s->rows);
+	s->backup->finished_jobs++;
 }

@@ -1,5 +1,5 @@
 /*
- * shipper - the thread that ships the master's journal, once a second.
+ * shipper - the job that ships the master's journal, once a second.
  *
  * It *attaches* first: it finds or begins the store's timeline, and reads the
  * newest batch.  If the journal lacks the next commit, it begins a new chain.
@@ -9,7 +9,12 @@
 #ifndef CLUSTER_AGENT_CONTINUOUS_BACKUP_SHIPPER_H
 #define CLUSTER_AGENT_CONTINUOUS_BACKUP_SHIPPER_H
 
-/* A loop_f, for a struct continuous_backup. */
-void *shipper_run(void *backup);
+#include "lib/err.h"
+
+struct background_job;
+
+/* The job's argument is the struct continuous_backup. */
+enum err shipper_step(struct background_job *);
+void shipper_finish(struct background_job *);
 
 #endif

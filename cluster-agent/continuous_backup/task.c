@@ -1,15 +1,15 @@
 #include "config.h"
 
 #include <stdio.h>
-#include <sys/param.h>
 
 #include "cluster-agent/continuous_backup/task.h"
+#include "lib/backoff.h"
 #include "lib/clock.h"
 #include "lib/logging/log.h"
 
 #define FIRST_RETRY_MS  100
-#define MAX_DOUBLINGS   9 /* about a minute */
-#define BUSY_DOUBLINGS  5 /* for commits, if the bucket may soon be back */
+#define MAX_RETRY_MS    51200
+#define BUSY_RETRY_MS   3200 /* for commits, if the bucket may soon be back */
 #define LOGGED_FAILURE  2
 #define LOG_AGAIN_EVERY 200
 
@@ -47,9 +47,8 @@ void
 backup_task_conclude(struct continuous_backup *b, enum backup_task task,
     enum err e, const char *why)
 {
-	const unsigned int doublings = task == BACKUP_SHIP && e == ERR_BUSY
-					   ? BUSY_DOUBLINGS
-					   : MAX_DOUBLINGS;
+	const int64_t max_ms =
+	    task == BACKUP_SHIP && e == ERR_BUSY ? BUSY_RETRY_MS : MAX_RETRY_MS;
 	struct backup_failure f = b->failures[task];
 
 	if (e == ERR_OK && f.count >= LOGGED_FAILURE)
@@ -58,7 +57,7 @@ backup_task_conclude(struct continuous_backup *b, enum backup_task task,
 		f = (struct backup_failure){0};
 	} else {
 		f.retry_ms = clock_mono_ms() +
-			     (FIRST_RETRY_MS << MIN(f.count, doublings));
+			     backoff_ms(f.count + 1, FIRST_RETRY_MS, max_ms);
 		f.last = clock_now_ticks();
 		if (f.count++ == 0)
 			f.first = f.last;

@@ -1,5 +1,5 @@
 /*
- * task - what the threads of continuous.h share, and how they retry.
+ * task - what the jobs of continuous.h share, and how they retry.
  */
 #ifndef CLUSTER_AGENT_CONTINUOUS_BACKUP_TASK_H
 #define CLUSTER_AGENT_CONTINUOUS_BACKUP_TASK_H
@@ -7,12 +7,11 @@
 #include <stdatomic.h>
 
 #include "cluster-agent/continuous_backup/continuous.h"
-#include "lib/thread_loop.h"
+#include "lib/mutex.h"
 #include "store/maintenance/continuous_backup/batch.h"
 #include "store/process/stats/backup_status.h"
 
-#define BACKUP_TOPIC   "backup"
-#define BACKUP_POLL_MS 100
+#define BACKUP_TOPIC "backup"
 
 /* Each fails and backs off by itself.  The first one's failure is shown. */
 enum backup_task {
@@ -43,9 +42,9 @@ struct continuous_backup {
 	struct repository shipping, uploading; /* each of its thread */
 	struct fetcher *fetcher;
 	bool had_journal;
-	struct loop shipper, uploader, monitor;
-	_Atomic int64_t stop_ms; /* when it was told to stop; 0: it was not */
-	atomic_bool must_attach; /* the catalog has lost the timeline */
+	atomic_uint finished_jobs; /* of the two that call the bucket */
+	_Atomic int64_t stop_ms;   /* when it was told to stop; 0: it was not */
+	atomic_bool must_attach;   /* the catalog has lost the timeline */
 	_Atomic int64_t purge_wanted, purged; /* requests: this node's part */
 
 	struct mutex mutex; /* guards the rest */

@@ -10,7 +10,9 @@
 #include "store/bdb/segments/segment_stub.h"
 #include "store/bdb/tables/segments.h"
 #include "store/maintenance/continuous_backup/expiry.h"
+#include "store/maintenance/continuous_backup/fetcher.h"
 #include "store/maintenance/continuous_backup/segment_transfer.h"
+#include "store/process/background_job.h"
 #include "store/process/role.h"
 
 #define SYNC_MS (5 * 60 * 1000)
@@ -205,22 +207,34 @@ run_round(struct uploader *u)
 		}
 }
 
-void *
-uploader_run(void *backup)
+enum err
+uploader_step(struct background_job *job)
 {
-	struct continuous_backup *b = backup;
-	struct uploader u = {.backup = b,
-	    .repository = &b->uploading,
-	    .env = b->node.env,
-	    .conf = b->conf};
+	struct uploader *u = background_job_state(job, sizeof(*u));
+	struct continuous_backup *b = job->arg;
 
-	while (loop_sleep(&b->uploader,
-	    u.has_worked
-		? 0
-		: BACKUP_POLL_MS + (int64_t)u.segments.n / SEGMENTS_PER_MS))
-		run_round(&u);
-	catalog_fini(&u.catalog);
-	segment_array_fini(&u.segments);
-	free(u.is_offloaded);
-	return NULL;
+	u->backup = b;
+	u->repository = &b->uploading;
+	u->env = b->node.env;
+	u->conf = b->conf;
+	run_round(u);
+	if (u->has_worked)
+		job->pause_ms = 0;
+	else
+		job->pause_ms += (int64_t)u->segments.n / SEGMENTS_PER_MS;
+	return ERR_OK;
+}
+
+/* The fetcher is stopped here, since it too may hang on the bucket. */
+void
+uploader_finish(struct background_job *job)
+{
+	struct uploader *u = background_job_state(job, sizeof(*u));
+	struct continuous_backup *b = job->arg;
+
+	catalog_fini(&u->catalog);
+	segment_array_fini(&u->segments);
+	free(u->is_offloaded);
+	fetcher_stop(&b->fetcher);
+	b->finished_jobs++;
 }

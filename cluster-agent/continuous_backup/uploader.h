@@ -1,5 +1,5 @@
 /*
- * uploader - the thread for all that is large or rare in a continuous backup.
+ * uploader - the job for all that is large or rare in a continuous backup.
  *
  * It goes round the tasks of task.h.  Each returns at once if it has nothing to
  * do, and explains its errors in the repository's why.
@@ -39,8 +39,9 @@ struct uploader {
 	uint64_t purge_sequence; /* the last commit before that */
 };
 
-/* A loop_f, for a struct continuous_backup. */
-void *uploader_run(void *backup);
+/* The job's argument is the struct continuous_backup. */
+enum err uploader_step(struct background_job *);
+void uploader_finish(struct background_job *);
 
 /* A catalog_edit_f: have this node hold the segments that it needs. */
 enum err uploader_hold(struct catalog *, void *uploader);

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <jansson.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "cluster-agent/jobs/backup_archivist.h"
@@ -11,13 +12,11 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/logging/log.h"
-#include "lib/thread_loop.h"
+#include "lib/mutex.h"
 #include "store/maintenance/backup/backup.h"
 #include "store/maintenance/checkpoint_keeper.h"
+#include "store/process/background_job.h"
 #include "store/process/store.h"
-
-/* For a backup to stop.  One that takes longer hangs on its disk. */
-#define STOP_MS 2000
 
 struct archivist {
 	const struct conf *conf;
@@ -25,7 +24,9 @@ struct archivist {
 	struct store *store; /* NULL: alone */
 	struct keeper *keeper;
 	struct mutex inside; /* held while the store is visited */
-	struct loop loop;    /* its mutex is of what follows */
+	atomic_bool is_stopping, has_finished;
+	struct mutex mutex; /* guards what follows */
+	pthread_cond_t changed;
 	bool is_yielded;
 	bool is_running; /* or just asked for */
 	bool full;
@@ -64,12 +65,12 @@ show_progress(void *arg, const struct backup *b)
 	struct archivist *a = arg;
 	bool go_on;
 
-	mutex_lock(&a->loop.mutex);
+	mutex_lock(&a->mutex);
 	a->is_increment = b->is_increment;
 	a->bytes = b->bytes;
 	a->all = b->all;
-	go_on = !a->loop.stopping;
-	mutex_unlock(&a->loop.mutex);
+	go_on = !a->is_stopping;
+	mutex_unlock(&a->mutex);
 	return go_on && (a->store == NULL || store_is_open(a->store));
 }
 
@@ -83,7 +84,7 @@ enter_store(void *arg, struct env **env)
 
 	mutex_lock(&a->inside);
 	*env = a->env;
-	if (!loop_sleep(&a->loop, 0))
+	if (a->is_stopping)
 		e = ERR_UNAVAILABLE;
 	else if (st != NULL)
 		e = store_enter(st, store_deadline(st), env);
@@ -108,7 +109,7 @@ static void
 release_logs(struct archivist *a)
 {
 	mutex_lock(&a->inside);
-	if (loop_sleep(&a->loop, 0))
+	if (!a->is_stopping)
 		keeper_release_logs(a->keeper);
 	mutex_unlock(&a->inside);
 }
@@ -139,11 +140,11 @@ keep_last_success(struct archivist *a, json_t *failure)
 {
 	bool had_failed;
 
-	mutex_lock(&a->loop.mutex);
+	mutex_lock(&a->mutex);
 	had_failed = json_is_string(json_object_get(a->last, "error"));
 	json_object_set(failure, "lastSuccessAt",
 	    json_object_get(a->last, had_failed ? "lastSuccessAt" : "endedAt"));
-	mutex_unlock(&a->loop.mutex);
+	mutex_unlock(&a->mutex);
 }
 
 /*
@@ -162,11 +163,11 @@ conclude(struct archivist *a, const struct archivist_note *n, json_t *why,
 	if (json_is_string(why))
 		keep_last_success(a, last);
 	mark_note(a->conf->data, DATA_BACKED_UP, json_incref(last), "backup");
-	mutex_lock(&a->loop.mutex);
+	mutex_lock(&a->mutex);
 	json_decref(a->last);
 	a->last = last;
 	a->is_running = a->is_running && !is_own;
-	mutex_unlock(&a->loop.mutex);
+	mutex_unlock(&a->mutex);
 }
 
 static void
@@ -198,26 +199,39 @@ make_backup(struct archivist *a)
 	    why, true);
 }
 
-static void *
-back_up_on(void *arg)
+enum err
+archivist_step(struct background_job *job)
 {
-	struct archivist *a = arg;
+	struct archivist *a = job->arg;
 
-	mutex_lock(&a->loop.mutex);
-	while (!a->loop.stopping)
-		if (a->is_running) {
-			mutex_unlock(&a->loop.mutex);
-			make_backup(a);
-			mutex_lock(&a->loop.mutex);
-		} else {
-			mutex_wait(&a->loop.mutex, &a->loop.changed);
-		}
-	mutex_unlock(&a->loop.mutex);
-	return NULL;
+	mutex_lock(&a->mutex);
+	while (!a->is_stopping && !a->is_running)
+		mutex_wait(&a->mutex, &a->changed);
+	mutex_unlock(&a->mutex);
+	if (!a->is_stopping)
+		make_backup(a);
+	return ERR_OK;
+}
+
+void
+archivist_interrupt(void *archivist)
+{
+	struct archivist *a = archivist;
+
+	mutex_lock(&a->mutex);
+	a->is_stopping = true;
+	pthread_cond_broadcast(&a->changed);
+	mutex_unlock(&a->mutex);
+}
+
+void
+archivist_finish(struct background_job *job)
+{
+	((struct archivist *)job->arg)->has_finished = true;
 }
 
 struct archivist *
-archivist_start(const struct conf *conf, struct env *env, struct store *store,
+archivist_new(const struct conf *conf, struct env *env, struct store *store,
     struct keeper *keeper)
 {
 	struct archivist *a = xcalloc(1, sizeof(*a));
@@ -228,19 +242,22 @@ archivist_start(const struct conf *conf, struct env *env, struct store *store,
 	a->keeper = keeper;
 	read_last(a);
 	mutex_init(&a->inside);
-	loop_start(&a->loop, back_up_on, a, "backup");
+	mutex_init(&a->mutex);
+	clock_cond_init(&a->changed);
 	return a;
 }
 
 void
-archivist_stop(struct archivist **ap)
+archivist_free(struct archivist **ap)
 {
 	struct archivist *a = *ap;
 
 	if (a == NULL)
 		return;
 	*ap = NULL;
-	if (loop_stop_within(&a->loop, STOP_MS)) {
+	if (a->has_finished) {
+		pthread_cond_destroy(&a->changed);
+		mutex_fini(&a->mutex);
 		mutex_fini(&a->inside);
 		json_decref(a->last);
 		free(a);
@@ -260,7 +277,7 @@ archivist_ask(struct archivist *a, bool full)
 
 	if (a->conf->backup_folder == NULL)
 		return ERR_INVALID;
-	mutex_lock(&a->loop.mutex);
+	mutex_lock(&a->mutex);
 	if (a->is_running) {
 		e = ERR_TAKEN;
 	} else if (a->is_yielded) {
@@ -271,9 +288,9 @@ archivist_ask(struct archivist *a, bool full)
 		a->begun = clock_now_ticks();
 		a->is_increment = false;
 		a->bytes = a->all = 0;
-		pthread_cond_broadcast(&a->loop.changed);
+		pthread_cond_broadcast(&a->changed);
 	}
-	mutex_unlock(&a->loop.mutex);
+	mutex_unlock(&a->mutex);
 	return e;
 }
 
@@ -283,7 +300,7 @@ describe_running(const struct archivist *a)
 	json_t *all =
 	    a->all > 0 ? json_integer((json_int_t)a->all) : json_null();
 
-	assert(mutex_is_held(&a->loop.mutex));
+	assert(mutex_is_held(&a->mutex));
 	return json_pack("{s:o, s:b, s:I, s:o}", "begunAt", time_text(a->begun),
 	    "isIncrement", a->is_increment, "bytes", (json_int_t)a->bytes,
 	    "bytesExpected", all);
@@ -294,11 +311,11 @@ archivist_report(struct archivist *a)
 {
 	json_t *report;
 
-	mutex_lock(&a->loop.mutex);
+	mutex_lock(&a->mutex);
 	report = json_pack("{s:s?, s:o, s:O?}", "folder",
 	    a->conf->backup_folder, "running",
 	    a->is_running ? describe_running(a) : json_null(), "last", a->last);
-	mutex_unlock(&a->loop.mutex);
+	mutex_unlock(&a->mutex);
 	return report;
 }
 
@@ -307,20 +324,20 @@ archivist_yield(struct archivist *a)
 {
 	bool yields;
 
-	mutex_lock(&a->loop.mutex);
+	mutex_lock(&a->mutex);
 	if ((yields = !a->is_running && !a->is_yielded))
 		a->is_yielded = true;
-	mutex_unlock(&a->loop.mutex);
+	mutex_unlock(&a->mutex);
 	return yields;
 }
 
 void
 archivist_resume(struct archivist *a)
 {
-	mutex_lock(&a->loop.mutex);
+	mutex_lock(&a->mutex);
 	assert(a->is_yielded);
 	a->is_yielded = false;
-	mutex_unlock(&a->loop.mutex);
+	mutex_unlock(&a->mutex);
 }
 
 void

@@ -2,7 +2,7 @@
  * backup_archivist - backups of the store to the configured folder, when asked
  * for.
  *
- * A thread of its own makes one backup at a time, with
+ * Its job makes one backup at a time, with
  * store/maintenance/backup/backup.h. What came of the last one stands in the
  * file `backed_up` of the data folder, as the member "last" of
  * archivist_report() does.
@@ -16,6 +16,7 @@
 #include "lib/err.h"
 
 struct archivist;
+struct background_job;
 struct conf;
 struct env;
 struct json_t; /* jansson's */
@@ -23,14 +24,19 @@ struct keeper;
 struct store;
 
 /* The store is that of env in a cluster; NULL: alone.  All must stay. */
-struct archivist *archivist_start(
+struct archivist *archivist_new(
     const struct conf *, struct env *, struct store *, struct keeper *);
 
 /*
- * Break off a backup, and end.  A disk that hangs is not waited for.  No other
- * function may be called from now on.
+ * After its job was stopped.  A backup that hangs on its disk is abandoned, and
+ * kept from the store.
  */
-void archivist_stop(struct archivist **);
+void archivist_free(struct archivist **);
+
+/* For the job, whose argument is the archivist. */
+enum err archivist_step(struct background_job *);
+void archivist_interrupt(void *archivist);
+void archivist_finish(struct background_job *);
 
 /*
  * Begin a backup, without waiting for it: an increment if one will do, unless

@@ -7,8 +7,9 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
-#include "lib/thread_loop.h"
+#include "lib/mutex.h"
 #include "store/groups/status.h"
+#include "store/process/background_job.h"
 #include "store/process/transaction.h"
 
 struct ring {
@@ -22,10 +23,9 @@ struct ring {
 
 struct group_history {
 	struct store *store;
-	int64_t step_ms;
-	int64_t round_ms; /* when this round began, since 1970 */
-	size_t walked;    /* groups in this round */
-	struct loop loop; /* its thread locks it to change what others read */
+	int64_t round_ms;   /* when this round began, since 1970 */
+	size_t walked;      /* groups in this round */
+	struct mutex mutex; /* the job locks it to change what others read */
 	size_t n;
 	struct ring *rings[GROUP_HISTORY_GROUPS];
 };
@@ -55,9 +55,9 @@ add_ring(struct group_history *h, struct slice stream, struct slice name)
 	memcpy(g->names + stream.n, name.p, name.n);
 	g->stream = slice(g->names, stream.n);
 	g->name = slice(g->names + stream.n, name.n);
-	mutex_lock(&h->loop.mutex);
+	mutex_lock(&h->mutex);
 	h->rings[h->n++] = g;
-	mutex_unlock(&h->loop.mutex);
+	mutex_unlock(&h->mutex);
 	return g;
 }
 
@@ -95,7 +95,7 @@ end_round(struct group_history *h)
 	size_t i, kept = 0;
 	struct ring *g;
 
-	mutex_lock(&h->loop.mutex);
+	mutex_lock(&h->mutex);
 	for (i = 0; i < h->n; i++) {
 		g = h->rings[i];
 		if (!g->was_seen) {
@@ -106,48 +106,46 @@ end_round(struct group_history *h)
 		h->rings[kept++] = g;
 	}
 	h->n = kept;
-	mutex_unlock(&h->loop.mutex);
+	mutex_unlock(&h->mutex);
 }
 
-static void *
-sample_loop(void *arg)
+enum err
+group_history_step(struct background_job *job)
 {
-	struct group_history *h = arg;
+	struct group_history *h = job->arg;
 	struct status_query all = {.who = identity_server(),
 	    .begin = begin_round,
 	    .each = sample_group,
 	    .arg = h};
 	enum err e;
 
-	while (loop_sleep(&h->loop, h->step_ms)) {
-		h->round_ms = clock_now_ticks() / (CLOCK_TICKS_PER_S / 1000);
-		e = transaction_read(h->store, status_read, &all);
-		if (e == ERR_OK || e == ERR_TOO_LARGE)
-			end_round(h);
-	}
-	return NULL;
+	h->round_ms = clock_now_ticks() / (CLOCK_TICKS_PER_S / 1000);
+	e = transaction_read(h->store, status_read, &all);
+	if (e != ERR_OK && e != ERR_TOO_LARGE)
+		return e;
+	end_round(h);
+	return ERR_OK;
 }
 
 struct group_history *
-group_history_start(struct store *st, int64_t step_ms)
+group_history_new(struct store *st)
 {
 	struct group_history *h = xcalloc(1, sizeof(*h));
 
 	h->store = st;
-	h->step_ms = step_ms;
-	loop_start(&h->loop, sample_loop, h, "history");
+	mutex_init(&h->mutex);
 	return h;
 }
 
 void
-group_history_stop(struct group_history **hp)
+group_history_free(struct group_history **hp)
 {
 	struct group_history *h = *hp;
 
 	if (h == NULL)
 		return;
 	*hp = NULL;
-	loop_stop(&h->loop);
+	mutex_fini(&h->mutex);
 	while (h->n > 0)
 		free(h->rings[--h->n]);
 	free(h);
@@ -161,11 +159,11 @@ group_history_read(struct group_history *h, struct slice stream,
 	const struct ring *g;
 	size_t i, n = 0;
 
-	mutex_lock(&h->loop.mutex);
+	mutex_lock(&h->mutex);
 	if ((g = find_ring(h, stream, name)) != NULL)
 		n = MIN(g->added, max);
 	for (i = 0; i < n; i++)
 		samples[i] = g->samples[(g->added - n + i) % max];
-	mutex_unlock(&h->loop.mutex);
+	mutex_unlock(&h->mutex);
 	return n;
 }

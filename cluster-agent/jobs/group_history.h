@@ -1,7 +1,7 @@
 /*
  * group_history - the recent deliveries and backlog of each consumer group.
  *
- * A thread samples this node's tables, so a replica has a history too.  The
+ * A job samples this node's tables, so a replica has a history too.  The
  * samples are kept in memory only, 9 KB for each group.  Groups beyond the
  * first GROUP_HISTORY_GROUPS of status_read() have none.
  */
@@ -11,12 +11,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/err.h"
 #include "lib/slice.h"
 
 #define GROUP_HISTORY_STEP_MS 10000
 #define GROUP_HISTORY_SAMPLES 361 /* an hour, with both ends */
 #define GROUP_HISTORY_GROUPS  1000
 
+struct background_job;
 struct group_history;
 struct store;
 
@@ -26,11 +28,12 @@ struct group_sample {
 	uint64_t backlog;   /* including the messages in flight */
 };
 
-/* The first sample is taken after one step.  The store must stay. */
-struct group_history *group_history_start(struct store *, int64_t step_ms);
+/* The store must stay. */
+struct group_history *group_history_new(struct store *);
+void group_history_free(struct group_history **);
 
-/* Accepts NULL inside. */
-void group_history_stop(struct group_history **);
+/* Sample all groups.  The job's argument is the history. */
+enum err group_history_step(struct background_job *);
 
 /*
  * Copy a group's samples, oldest first, and return how many there are.  Those

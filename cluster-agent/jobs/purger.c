@@ -353,6 +353,18 @@ purger_prepare(
 }
 
 bool
+purger_is_blocked(struct purger *p, char *why, size_t size)
+{
+	bool is_blocked;
+
+	pthread_mutex_lock(&p->mutex);
+	is_blocked = p->obstacle.request != 0;
+	snprintf(why, size, "%s", p->obstacle.why);
+	pthread_mutex_unlock(&p->mutex);
+	return is_blocked;
+}
+
+bool
 purger_may_try(struct purger *p)
 {
 	const unsigned int mended =

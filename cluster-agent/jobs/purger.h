@@ -27,6 +27,7 @@
 #define CLUSTER_AGENT_JOBS_PURGER_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/err.h"
@@ -95,6 +96,9 @@ enum err purger_prepare(
  * Unless it was only interrupted, that is logged, and shown in reports.
  */
 void purger_note_failure(struct purger *, int64_t request, enum err);
+
+/* Whether such a failure still keeps this node from purging, and why. */
+bool purger_is_blocked(struct purger *, char *why, size_t size);
 
 /* False for a minute after a failure, until a request or a mending comes. */
 bool purger_may_try(struct purger *);

@@ -14,7 +14,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/logging/log.h"
-#include "lib/thread_loop.h"
+#include "lib/mutex.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_log.h"
@@ -22,12 +22,11 @@
 #include "store/bdb/tables/retired.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/maintenance/stray_segments.h"
+#include "store/process/background_job.h"
 #include "store/process/job_progress.h"
 
-#define LOOK_EVERY_MS 200
-#define QUIET_MS      2000  /* without removals, until segments are rewritten */
-#define RETRY_MS      10000 /* after a failure */
-#define SWEEP_MS      60000 /* for segments that others have added */
+#define QUIET_MS 2000  /* without removals, until segments are rewritten */
+#define SWEEP_MS 60000 /* for segments that others have added */
 
 /*
  * Removals may take this much of the disk in any case, and half as much as they
@@ -41,7 +40,6 @@ struct reclaimer {
 	struct keeper *keeper;
 	struct segment_checker *checker;
 	uint64_t segment_bytes;
-	struct loop loop;
 	atomic_bool is_stopping;
 	atomic_uint callers; /* of reclaimer_run(), for whom the thread stops */
 	_Atomic uint64_t reusable_bytes; /* of the table of segments */
@@ -53,11 +51,10 @@ struct reclaimer {
 	struct reclaim work;  /* the latest; likewise */
 	int ballast_error;    /* the last that was logged; likewise */
 
-	/* The thread's own. */
+	/* The job's own. */
 	uint64_t removals; /* count_removals() at the last look */
 	int64_t due_ms;    /* when to rewrite; 0: nothing was removed since */
 	bool has_garbage;  /* that rewrite is due because of removals */
-	enum err reported; /* the last outcome */
 };
 
 /* One call of reclaim_run(). */
@@ -325,8 +322,7 @@ may_work_unasked(void *reclaimer)
 	       (r->has_garbage || disk_space_allows_routine(r->env));
 }
 
-/* Returns how long to sleep. */
-static int64_t
+static enum err
 look(struct reclaimer *r)
 {
 	struct job job = {r, may_work_unasked, r, false};
@@ -341,15 +337,7 @@ look(struct reclaimer *r)
 		r->due_ms = 0;
 		r->has_garbage = false;
 	}
-	if (e == ERR_OK || e == ERR_UNAVAILABLE || e == ERR_RECOVERY ||
-	    e == ERR_BUSY) {
-		r->reported = ERR_OK;
-		return LOOK_EVERY_MS;
-	}
-	if (e != r->reported)
-		log_warn("segments", "cannot write a segment: %s", err_text(e));
-	r->reported = e;
-	return RETRY_MS;
+	return e;
 }
 
 /* It makes way for no caller, whose work may fail until it is done. */
@@ -365,17 +353,19 @@ mend(struct reclaimer *r)
 	mutex_unlock(&r->writing);
 }
 
-static void *
-reclaim_on(void *arg)
+enum err
+reclaimer_step(struct background_job *job)
 {
-	struct reclaimer *r = arg;
-	int64_t ms = LOOK_EVERY_MS;
+	struct reclaimer *r = job->arg;
 
-	while (loop_sleep(&r->loop, ms)) {
-		mend(r);
-		ms = has_no_callers(r) ? look(r) : LOOK_EVERY_MS;
-	}
-	return NULL;
+	mend(r);
+	return has_no_callers(r) ? look(r) : ERR_OK;
+}
+
+void
+reclaimer_interrupt(void *reclaimer)
+{
+	atomic_store(&((struct reclaimer *)reclaimer)->is_stopping, true);
 }
 
 uint64_t
@@ -387,32 +377,29 @@ reclaimer_segment_bytes(void)
 }
 
 struct reclaimer *
-reclaimer_start(struct env *env, struct keeper *keeper, struct cluster *cluster)
+reclaimer_new(
+    struct env *env, struct keeper *keeper, struct segment_checker *checker)
 {
 	struct reclaimer *r = xcalloc(1, sizeof(*r));
 
 	r->env = env;
 	r->keeper = keeper;
-	r->checker = segment_checker_start(env, cluster);
+	r->checker = checker;
 	r->segment_bytes = reclaimer_segment_bytes();
 	/* The last agent may have left any work half done. */
 	r->has_unused = true;
 	r->due_ms = clock_mono_ms() + QUIET_MS;
 	mutex_init(&r->writing);
-	loop_start(&r->loop, reclaim_on, r, "segments");
 	return r;
 }
 
 void
-reclaimer_stop(struct reclaimer **rp)
+reclaimer_free(struct reclaimer **rp)
 {
 	struct reclaimer *r = *rp;
 
 	if (r == NULL)
 		return;
-	atomic_store(&r->is_stopping, true);
-	loop_stop(&r->loop);
-	segment_checker_stop(&r->checker);
 	mutex_fini(&r->writing);
 	free(r);
 	*rp = NULL;

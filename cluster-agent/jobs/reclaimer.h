@@ -1,9 +1,9 @@
 /*
- * reclaimer - the agent's thread for segments: it closes the open one when that
+ * reclaimer - the agent's job for segments: it closes the open one when that
  * is full, and rewrites those with enough garbage once removals have stopped
  * coming, or as soon as the disk is short of room for more of them.  Each node
  * does so for itself: see store/maintenance/reclaim.h.
- * It also starts segment_checker.h, and mends what that finds.
+ * It also mends what segment_checker.h finds.
  *
  * RILL_SEGMENT_BYTES in the environment sets the size of a full segment.  It is
  * for tests, which want segments to be closed all the time.
@@ -16,21 +16,25 @@
 
 #include "store/maintenance/reclaim.h"
 
-struct cluster;
+struct background_job;
 struct env;
 struct keeper;
 struct reclaimer;
+struct segment_checker;
 
 /* What RILL_SEGMENT_BYTES says; 0: nothing. */
 uint64_t reclaimer_segment_bytes(void);
 
-/* All must stay until it is stopped.  The keeper and the cluster may be NULL.
- */
-struct reclaimer *reclaimer_start(
-    struct env *, struct keeper *, struct cluster *);
+/* All must stay until it is freed.  The keeper may be NULL. */
+struct reclaimer *reclaimer_new(
+    struct env *, struct keeper *, struct segment_checker *);
 
-/* Accepts NULL inside.  Nobody may be in reclaimer_run(). */
-void reclaimer_stop(struct reclaimer **);
+/* Nobody may be in reclaimer_run().  Does nothing if *reclaimer is NULL. */
+void reclaimer_free(struct reclaimer **reclaimer);
+
+/* For the job, whose argument is the reclaimer. */
+enum err reclaimer_step(struct background_job *);
+void reclaimer_interrupt(void *reclaimer);
 
 /*
  * Reclaim in the caller's thread, once the reclaimer's own has made way, and

@@ -1,26 +1,20 @@
 #include "config.h"
 
-#include <stdlib.h>
-
+#include "cluster-agent/agent.h"
 #include "cluster-agent/jobs/scavenge_timer.h"
 #include "cluster-agent/jobs/scavenger.h"
-#include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/logging/log.h"
-#include "lib/thread_loop.h"
+#include "lib/config/conf.h"
 #include "store/bdb/txn.h"
 #include "store/maintenance/scavenge_schedule.h"
-
-#define INTERVAL_MS 1000
+#include "store/process/background_job.h"
 
 struct scavenge_timer {
 	struct scavenger *scavenger;
 	struct env *env;
 	struct store *store;
 	struct scavenger_pass pass; /* of the cycle; its number is 0 if none */
-	bool owns_pass;   /* else it was running already, and is not stopped */
-	enum err outcome; /* of the last step */
-	struct loop loop;
+	bool owns_pass; /* else it was running already, and is not stopped */
 };
 
 static enum err
@@ -84,41 +78,14 @@ advance_cycle(struct scavenge_timer *t)
 	return e == ERR_OK ? start_pass(t) : e;
 }
 
-static void *
-run_timer(void *arg)
+enum err
+scavenge_timer_step(struct background_job *job)
 {
-	struct scavenge_timer *t = arg;
-	enum err e;
+	struct scavenge_timer *t = background_job_state(job, sizeof(*t));
+	const struct agent *agent = job->arg;
 
-	while (loop_sleep(&t->loop, INTERVAL_MS)) {
-		e = advance_cycle(t);
-		if (e != t->outcome && e != ERR_OK && e != ERR_WRONG_VERSION &&
-		    e != ERR_UNAVAILABLE && e != ERR_RECOVERY)
-			log_warn("scavenge", "the schedule is held up: %s",
-			    err_text(e));
-		t->outcome = e;
-	}
-	return NULL;
-}
-
-struct scavenge_timer *
-scavenge_timer_start(struct scavenger *sc, struct env *env, struct store *st)
-{
-	struct scavenge_timer *t = xcalloc(1, sizeof(*t));
-
-	t->scavenger = sc;
-	t->env = env;
-	t->store = st;
-	loop_start(&t->loop, run_timer, t, "scavenge");
-	return t;
-}
-
-void
-scavenge_timer_stop(struct scavenge_timer **tp)
-{
-	if (*tp == NULL)
-		return;
-	loop_stop(&(*tp)->loop);
-	free(*tp);
-	*tp = NULL;
+	t->scavenger = agent->scavenger;
+	t->env = agent->env;
+	t->store = agent->store;
+	return agent->conf->auto_scavenge ? advance_cycle(t) : ERR_OK;
 }

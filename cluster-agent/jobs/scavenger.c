@@ -18,7 +18,7 @@
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/logging/log.h"
-#include "lib/thread_loop.h"
+#include "lib/mutex.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/tables/counters.h"
 #include "store/maintenance/erasure/index_sweep.h"
@@ -26,6 +26,7 @@
 #include "store/maintenance/scavenge_schedule.h"
 #include "store/maintenance/upgrade.h"
 #include "store/maintenance/user_indexes/backfill.h"
+#include "store/process/background_job.h"
 #include "store/process/job_progress.h"
 #include "store/process/role.h"
 
@@ -61,8 +62,10 @@ struct scavenger {
 	struct purger *purger;       /* or NULL */
 	struct reclaimer *reclaimer; /* or NULL */
 	enum err upgraded;           /* what the last upgrade ended with */
-	struct loop loop;            /* its mutex is of what follows */
-	bool is_running;
+	char why[JOB_WHY_SIZE];      /* of the job's failure */
+	struct mutex mutex;          /* guards what follows */
+	pthread_cond_t changed;
+	bool is_running, is_stopping;
 	unsigned int holds;  /* how many callers want nothing to be removed */
 	unsigned int askers; /* how many are about to begin a pass */
 	enum pass_kind kind; /* of the pass */
@@ -170,9 +173,9 @@ is_between_passes(void *arg)
 	struct scavenger *sc = arg;
 	bool may;
 
-	mutex_lock(&sc->loop.mutex);
-	may = !sc->loop.stopping && sc->pass.is_over && sc->holds == 0;
-	mutex_unlock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
+	may = !sc->is_stopping && sc->pass.is_over && sc->holds == 0;
+	mutex_unlock(&sc->mutex);
 	return may;
 }
 
@@ -252,16 +255,16 @@ attend_purge(struct scavenger *sc)
 static void
 work_between_passes(struct scavenger *sc)
 {
-	assert(mutex_is_held(&sc->loop.mutex));
+	assert(mutex_is_held(&sc->mutex));
 	sc->is_running = true;
-	mutex_unlock(&sc->loop.mutex);
+	mutex_unlock(&sc->mutex);
 	record_pass(sc, scavenge_history_close, NULL);
 	if (scavenger_is_master(sc))
 		upgrade(sc);
 	attend_purge(sc);
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	sc->is_running = false;
-	pthread_cond_broadcast(&sc->loop.changed);
+	pthread_cond_broadcast(&sc->changed);
 }
 
 static void
@@ -269,7 +272,7 @@ begin_pass(struct scavenger *sc, enum pass_kind kind, uint64_t asker)
 {
 	struct guid id;
 
-	assert(mutex_is_held(&sc->loop.mutex));
+	assert(mutex_is_held(&sc->mutex));
 	sc->kind = kind;
 	sc->nodes[0] = asker;
 	sc->nnodes = 1;
@@ -280,31 +283,38 @@ begin_pass(struct scavenger *sc, enum pass_kind kind, uint64_t asker)
 	guid_print(sc->pass.id, &id);
 }
 
-/* False when it is time to stop. */
+static void
+begin_pass_if_due(struct scavenger *sc)
+{
+	assert(mutex_is_held(&sc->mutex));
+	if (!sc->pass.is_over || sc->holds > 0 || sc->askers > 0)
+		return;
+	if (has_waiting_purge(sc))
+		begin_pass(sc, PASS_PURGE, 0);
+	else if (is_wanted_by_purge(sc) || is_due(sc))
+		begin_pass(sc, PASS_SCHEDULED, 0);
+}
+
+/* Wait a while for a pass, and do other work if none comes. */
 static bool
 await_pass(struct scavenger *sc)
 {
-	bool go_on;
+	bool has_pass;
 
-	mutex_lock(&sc->loop.mutex);
-	while (!sc->loop.stopping && (sc->pass.is_over || sc->holds > 0)) {
-		const bool may_begin = sc->holds == 0 && sc->askers == 0;
-		const bool purges = may_begin && has_waiting_purge(sc);
-
-		if (purges ||
-		    (may_begin && (is_wanted_by_purge(sc) || is_due(sc)))) {
-			begin_pass(sc, purges ? PASS_PURGE : PASS_SCHEDULED, 0);
-			continue;
-		}
-		mutex_wait_until(&sc->loop.mutex, &sc->loop.changed,
-		    clock_mono_ms() + LOOK_EVERY_MS);
-		if (!sc->loop.stopping && sc->pass.is_over && sc->holds == 0 &&
+	mutex_lock(&sc->mutex);
+	if (!sc->is_stopping)
+		begin_pass_if_due(sc);
+	if (!sc->is_stopping && (sc->pass.is_over || sc->holds > 0)) {
+		mutex_wait_until(
+		    &sc->mutex, &sc->changed, clock_mono_ms() + LOOK_EVERY_MS);
+		if (!sc->is_stopping && sc->pass.is_over && sc->holds == 0 &&
 		    has_role(sc))
 			work_between_passes(sc);
 	}
-	go_on = sc->is_running = !sc->loop.stopping;
-	mutex_unlock(&sc->loop.mutex);
-	return go_on;
+	has_pass = sc->is_running =
+	    !sc->is_stopping && !sc->pass.is_over && sc->holds == 0;
+	mutex_unlock(&sc->mutex);
+	return has_pass;
 }
 
 /* Rest in proportion to the work since the last rest. */
@@ -315,12 +325,12 @@ throttle(struct scavenger *sc)
 	const int64_t worked_us = clock_mono_us() - sc->resumed_us;
 	int64_t end;
 
-	assert(mutex_is_held(&sc->loop.mutex));
+	assert(mutex_is_held(&sc->mutex));
 	if (percent == 0 || worked_us < MIN_WORK_US)
 		return;
 	end = clock_mono_ms() + worked_us * (100 - percent) / percent / 1000;
-	while (!sc->loop.stopping && !sc->pass.is_cancelled &&
-	       mutex_wait_until(&sc->loop.mutex, &sc->loop.changed, end))
+	while (!sc->is_stopping && !sc->pass.is_cancelled &&
+	       mutex_wait_until(&sc->mutex, &sc->changed, end))
 		continue;
 	sc->resumed_us = clock_mono_us();
 }
@@ -358,13 +368,13 @@ show_progress(void *arg, const struct scavenge *so_far)
 
 	job_progress_update(
 	    sc->progress, (uint64_t)count_ppm(sc, so_far), ALL_PPM);
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	sc->pass.did = add_rounds(&sc->earlier, so_far);
 	throttle(sc);
 	go_on =
-	    !sc->loop.stopping && !sc->pass.is_cancelled &&
+	    !sc->is_stopping && !sc->pass.is_cancelled &&
 	    (sc->kind == PASS_SYNC ? has_role(sc) : scavenger_is_master(sc));
-	mutex_unlock(&sc->loop.mutex);
+	mutex_unlock(&sc->mutex);
 	return go_on;
 }
 
@@ -498,9 +508,9 @@ make_round(struct scavenger *sc)
 	const enum err e = run_phases(sc, &s, request);
 	bool is_cancelled;
 
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	is_cancelled = sc->pass.is_cancelled;
-	mutex_unlock(&sc->loop.mutex);
+	mutex_unlock(&sc->mutex);
 	if (purges && is_cancelled)
 		purger_withdraw(sc->purger, request);
 	else if (purges)
@@ -525,12 +535,12 @@ repeat_round(struct scavenger *sc)
 		return ERR_UNAVAILABLE;
 	sc->kind = PASS_PURGE;
 	sc->pass.is_sync_only = false;
-	mutex_unlock(&sc->loop.mutex);
+	mutex_unlock(&sc->mutex);
 	if (sc->purger != NULL)
 		e = purger_request(sc->purger, PURGER_KEEP_BACKUP);
 	if (e == ERR_OK)
 		e = make_round(sc);
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	return e;
 }
 
@@ -541,7 +551,7 @@ make_pass(struct scavenger *sc)
 
 	sc->earlier = (struct scavenge){0};
 	e = make_round(sc);
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	while (e == ERR_OK && sc->must_repeat)
 		e = repeat_round(sc);
 	sc->is_running = false;
@@ -551,8 +561,8 @@ make_pass(struct scavenger *sc)
 	sc->pass.was_interrupted = was_interrupted(e, sc->pass.is_cancelled);
 	sc->pass.is_over = true;
 	sc->last = sc->pass;
-	pthread_cond_broadcast(&sc->loop.changed);
-	mutex_unlock(&sc->loop.mutex);
+	pthread_cond_broadcast(&sc->changed);
+	mutex_unlock(&sc->mutex);
 }
 
 /*
@@ -565,9 +575,9 @@ make_recorded_pass(struct scavenger *sc)
 	const struct scavenger_pass *done = &sc->last;
 	struct scavenger_pass begun;
 
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	begun = sc->pass;
-	mutex_unlock(&sc->loop.mutex);
+	mutex_unlock(&sc->mutex);
 	if (begun.is_recorded)
 		record_pass(sc, scavenge_history_open, &begun);
 	sc->resumed_us = clock_mono_us();
@@ -578,18 +588,42 @@ make_recorded_pass(struct scavenger *sc)
 		record_pass(sc, scavenge_history_close, done);
 }
 
-static void *
-scavenge_on(void *arg)
+/* A failure lasts until that work has succeeded, or is another node's. */
+enum err
+scavenger_step(struct background_job *job)
 {
-	struct scavenger *sc = arg;
+	struct scavenger *sc = job->arg;
+	const struct scavenger_pass *last =
+	    &sc->last; /* only this thread sets it */
 
-	while (await_pass(sc))
+	if (await_pass(sc))
 		make_recorded_pass(sc);
-	return NULL;
+	if (sc->purger != NULL &&
+	    purger_is_blocked(sc->purger, sc->why, sizeof(sc->why))) {
+		job->why = sc->why;
+		return ERR_IO;
+	}
+	if (!scavenger_is_master(sc))
+		return ERR_OK;
+	if (last->is_over && !last->is_cancelled && !last->was_interrupted &&
+	    (job->why = scavenge_report_error(last)) != NULL)
+		return last->outcome != ERR_OK ? last->outcome : ERR_CORRUPT;
+	return sc->upgraded;
+}
+
+void
+scavenger_interrupt(void *scavenger)
+{
+	struct scavenger *sc = scavenger;
+
+	mutex_lock(&sc->mutex);
+	sc->is_stopping = true;
+	pthread_cond_broadcast(&sc->changed);
+	mutex_unlock(&sc->mutex);
 }
 
 struct scavenger *
-scavenger_start(struct env *env, const char *dir, struct scavenger_plan plan,
+scavenger_new(struct env *env, const char *dir, struct scavenger_plan plan,
     struct role *role)
 {
 	struct scavenger *sc = xcalloc(1, sizeof(*sc));
@@ -606,18 +640,20 @@ scavenger_start(struct env *env, const char *dir, struct scavenger_plan plan,
 	sc->purger = plan.purger;
 	sc->reclaimer = plan.reclaimer;
 	sc->pass.is_over = true;
-	loop_start(&sc->loop, scavenge_on, sc, "scavenge");
+	mutex_init(&sc->mutex);
+	clock_cond_init(&sc->changed);
 	return sc;
 }
 
 void
-scavenger_stop(struct scavenger **scp)
+scavenger_free(struct scavenger **scp)
 {
 	struct scavenger *sc = *scp;
 
 	if (sc == NULL)
 		return;
-	loop_stop(&sc->loop);
+	pthread_cond_destroy(&sc->changed);
+	mutex_fini(&sc->mutex);
 	free(sc);
 	*scp = NULL;
 }
@@ -634,11 +670,11 @@ request_purge(struct scavenger *sc, const struct scavenger_pass *pass)
 	if (sc->purger == NULL)
 		return ERR_OK;
 	sc->askers++;
-	mutex_unlock(&sc->loop.mutex);
+	mutex_unlock(&sc->mutex);
 	e = purger_request(sc->purger, pass->removes_aside ? PURGER_REMOVE_ASIDE
 				       : pass->must_purge  ? PURGER_KEEP_ASIDE
 							  : PURGER_KEEP_BACKUP);
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	sc->askers--;
 	return e;
 }
@@ -648,7 +684,7 @@ is_joinable(const struct scavenger *sc, uint64_t asker)
 {
 	size_t i;
 
-	assert(mutex_is_held(&sc->loop.mutex));
+	assert(mutex_is_held(&sc->mutex));
 	for (i = 0; i < sc->nnodes; i++)
 		if (sc->nodes[i] == asker)
 			return false;
@@ -667,7 +703,7 @@ scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
 		return ERR_NOT_MASTER;
 	if (!disk_space_allows_upkeep(sc->env, 0))
 		return ERR_DISK_FULL;
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	if (sc->pass.is_over && sc->holds > 0)
 		e = ERR_BUSY;
 	else if (!pass->is_sync_only &&
@@ -687,13 +723,13 @@ scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
 		    pass->asker);
 		sc->pass.is_sync_only = pass->is_sync_only;
 		sc->pass.throttle_percent = pass->throttle_percent;
-		pthread_cond_broadcast(&sc->loop.changed);
+		pthread_cond_broadcast(&sc->changed);
 	}
 	if (!sc->pass.is_over)
 		sc->pass.is_recorded |= pass->is_recorded;
 	*pass = sc->pass;
 	pass->is_joined = joins;
-	mutex_unlock(&sc->loop.mutex);
+	mutex_unlock(&sc->mutex);
 	return e;
 }
 
@@ -703,15 +739,15 @@ scavenger_cancel(
 {
 	bool is_running;
 
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	is_running =
 	    !sc->pass.is_over && (id == NULL || strcmp(id, sc->pass.id) == 0);
 	if (is_running) {
 		sc->pass.is_cancelled = true;
-		pthread_cond_broadcast(&sc->loop.changed);
+		pthread_cond_broadcast(&sc->changed);
 		*pass = sc->pass;
 	}
-	mutex_unlock(&sc->loop.mutex);
+	mutex_unlock(&sc->mutex);
 	return is_running;
 }
 
@@ -721,12 +757,12 @@ scavenger_look(struct scavenger *sc, struct scavenger_pass *pass, int64_t ms)
 	uint64_t number = pass->number;
 	int64_t end = clock_mono_ms() + ms;
 
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	while (sc->pass.number == number && !sc->pass.is_over &&
-	       mutex_wait_until(&sc->loop.mutex, &sc->loop.changed, end))
+	       mutex_wait_until(&sc->mutex, &sc->changed, end))
 		continue;
 	*pass = sc->last.number == number ? sc->last : sc->pass;
-	mutex_unlock(&sc->loop.mutex);
+	mutex_unlock(&sc->mutex);
 }
 
 json_t *
@@ -734,14 +770,14 @@ scavenger_status(struct scavenger *sc, uint64_t asker)
 {
 	json_t *status;
 
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	status = json_pack("{s:o?, s:o?}", "running",
 	    sc->pass.is_over ? NULL : scavenge_report_pass(&sc->pass), "last",
 	    sc->last.is_over ? scavenge_report_pass(&sc->last) : NULL);
 	if (is_joinable(sc, asker))
 		json_object_set_new(json_object_get(status, "running"),
 		    "isJoinable", json_true());
-	mutex_unlock(&sc->loop.mutex);
+	mutex_unlock(&sc->mutex);
 	return status;
 }
 
@@ -750,28 +786,28 @@ scavenger_last_age_ms(struct scavenger *sc)
 {
 	int64_t ms;
 
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	ms = sc->last.is_over ? clock_mono_ms() - sc->ended_ms : INT64_MAX;
-	mutex_unlock(&sc->loop.mutex);
+	mutex_unlock(&sc->mutex);
 	return ms;
 }
 
 void
 scavenger_hold(struct scavenger *sc)
 {
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	sc->holds++;
-	mutex_unlock(&sc->loop.mutex);
+	mutex_unlock(&sc->mutex);
 }
 
 void
 scavenger_release(struct scavenger *sc)
 {
-	mutex_lock(&sc->loop.mutex);
+	mutex_lock(&sc->mutex);
 	assert(sc->holds > 0);
 	sc->holds--;
-	pthread_cond_broadcast(&sc->loop.changed);
-	mutex_unlock(&sc->loop.mutex);
+	pthread_cond_broadcast(&sc->changed);
+	mutex_unlock(&sc->mutex);
 }
 
 bool
@@ -780,11 +816,11 @@ scavenger_rests(struct scavenger *sc, int64_t ms)
 	int64_t end = clock_mono_ms() + ms;
 	bool rests;
 
-	mutex_lock(&sc->loop.mutex);
-	while (sc->is_running &&
-	       mutex_wait_until(&sc->loop.mutex, &sc->loop.changed, end))
+	mutex_lock(&sc->mutex);
+	while (
+	    sc->is_running && mutex_wait_until(&sc->mutex, &sc->changed, end))
 		continue;
 	rests = !sc->is_running;
-	mutex_unlock(&sc->loop.mutex);
+	mutex_unlock(&sc->mutex);
 	return rests;
 }

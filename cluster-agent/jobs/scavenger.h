@@ -1,8 +1,8 @@
 /*
  * scavenger - when the store is scavenged: now and then, or when asked for.
  *
- * A thread of its own makes one pass at a time.  A pass that was asked for ends
- * with a purge (purger.h).  Between passes the thread fills tables that came
+ * Its job makes one pass at a time.  A pass that was asked for ends
+ * with a purge (purger.h).  Between passes the job fills tables that came
  * later (upgrade.h), and does its part of other purges.
  *
  * What the last pass did stands in the file `scavenged` of the data folder, as
@@ -19,6 +19,7 @@
 #include "lib/guid.h"
 #include "store/maintenance/scavenge.h"
 
+struct background_job;
 struct cluster;
 struct env;
 struct json_t; /* jansson's */
@@ -41,11 +42,14 @@ struct scavenger_plan {
 };
 
 /* Only a master scavenges; without a role it is one.  All must stay. */
-struct scavenger *scavenger_start(
+struct scavenger *scavenger_new(
     struct env *, const char *dir, struct scavenger_plan, struct role *);
 
-/* Break off a pass, and end.  No other function may be called from now on. */
-void scavenger_stop(struct scavenger **);
+void scavenger_free(struct scavenger **);
+
+/* For the job, whose argument is the scavenger. */
+enum err scavenger_step(struct background_job *);
+void scavenger_interrupt(void *scavenger);
 
 /* Whether this node is the one that scavenges. */
 bool scavenger_is_master(const struct scavenger *);

@@ -12,21 +12,22 @@
 #include "cluster-agent/jobs/segment_checker.h"
 #include "cluster-agent/mark.h"
 #include "lib/alloc.h"
+#include "lib/backoff.h"
 #include "lib/clock.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/logging/log.h"
-#include "lib/thread_loop.h"
+#include "lib/mutex.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/tables/segments.h"
 #include "store/maintenance/mend.h"
+#include "store/process/background_job.h"
 
 #define TOPIC "check"
 
 #define BYTES_PER_MS   8192 /* 700 GB a day */
 #define MIN_PAUSE_MS   10
 #define ROUND_MS       (INT64_C(24) * 60 * 60 * 1000)
-#define STEP_MS        1000
 #define NOTE_EVERY_MS  10000
 #define FIRST_RETRY_MS 1000 /* of mending; it doubles */
 #define MAX_RETRY_MS   60000
@@ -39,7 +40,9 @@ struct damaged {
 	struct timespec
 	    changed; /* the file, before it was checked; 0: missing */
 	bool has_lost_events, is_all_lost;
-	int64_t mend_ms, retry_ms; /* of the mending thread, with the mutex */
+	int64_t
+	    mend_ms; /* these two are the mending thread's, with the mutex */
+	unsigned int attempts;
 };
 
 struct segment_checker {
@@ -50,7 +53,8 @@ struct segment_checker {
 	int64_t round_ms;  /* when it began, or begins */
 	int64_t noted_ms;  /* when the position was last written down */
 	atomic_uint mended;
-	struct loop loop;
+	struct background_job *job; /* of the step in progress */
+	struct mutex mutex;
 	TAILQ_HEAD(damaged_list, damaged) damaged;
 };
 
@@ -137,9 +141,9 @@ add_damaged(struct segment_checker *c, const struct damaged *found)
 	struct damaged *d = xmalloc(sizeof(*d));
 
 	*d = *found;
-	mutex_lock(&c->loop.mutex);
+	mutex_lock(&c->mutex);
 	TAILQ_INSERT_TAIL(&c->damaged, d, link);
-	mutex_unlock(&c->loop.mutex);
+	mutex_unlock(&c->mutex);
 }
 
 /* Forget those that begin at these positions.  False: there were none. */
@@ -149,7 +153,7 @@ forget_damaged(struct segment_checker *c, uint64_t first, uint64_t end)
 	struct damaged *d, *next;
 	bool has_forgotten = false;
 
-	mutex_lock(&c->loop.mutex);
+	mutex_lock(&c->mutex);
 	for (d = TAILQ_FIRST(&c->damaged); d != NULL; d = next) {
 		next = TAILQ_NEXT(d, link);
 		if (d->segment.first < first || d->segment.first >= end)
@@ -158,7 +162,7 @@ forget_damaged(struct segment_checker *c, uint64_t first, uint64_t end)
 		free(d);
 		has_forgotten = true;
 	}
-	mutex_unlock(&c->loop.mutex);
+	mutex_unlock(&c->mutex);
 	return has_forgotten;
 }
 
@@ -182,15 +186,9 @@ keep_pace(void *arg, uint64_t bytes_read)
 	const int64_t ahead_ms = in->start_ms +
 				 (int64_t)(bytes_read / BYTES_PER_MS) -
 				 clock_mono_ms();
-	struct loop *loop = &in->checker->loop;
-	bool is_stopping;
 
-	if (ahead_ms >= MIN_PAUSE_MS)
-		return loop_sleep(loop, ahead_ms);
-	mutex_lock(&loop->mutex);
-	is_stopping = loop->stopping;
-	mutex_unlock(&loop->mutex);
-	return !is_stopping;
+	return background_job_sleep(
+	    in->checker->job, ahead_ms >= MIN_PAUSE_MS ? ahead_ms : 0);
 }
 
 static void
@@ -326,18 +324,17 @@ continue_round(struct segment_checker *c)
 	return true;
 }
 
-static void *
-run_checker(void *arg)
+enum err
+segment_checker_step(struct background_job *job)
 {
-	struct segment_checker *c = arg;
-	int64_t pause_ms = STEP_MS;
+	struct segment_checker *c = job->arg;
 
-	while (loop_sleep(&c->loop, pause_ms)) {
-		review_damaged(c);
-		check_suspect(c);
-		pause_ms = continue_round(c) ? MIN_PAUSE_MS : STEP_MS;
-	}
-	return NULL;
+	c->job = job;
+	review_damaged(c);
+	check_suspect(c);
+	if (continue_round(c))
+		job->pause_ms = MIN_PAUSE_MS;
+	return ERR_OK;
 }
 
 static json_t *
@@ -379,7 +376,7 @@ load_damaged(struct segment_checker *c)
 }
 
 struct segment_checker *
-segment_checker_start(struct env *env, struct cluster *cluster)
+segment_checker_new(struct env *env, struct cluster *cluster)
 {
 	struct segment_checker *c = xcalloc(1, sizeof(*c));
 	json_t *checked = load_mark(env_dir(env), DATA_CHECKED);
@@ -392,19 +389,19 @@ segment_checker_start(struct env *env, struct cluster *cluster)
 	json_decref(checked);
 	TAILQ_INIT(&c->damaged);
 	load_damaged(c);
-	loop_start(&c->loop, run_checker, c, TOPIC);
+	mutex_init(&c->mutex);
 	return c;
 }
 
 void
-segment_checker_stop(struct segment_checker **cp)
+segment_checker_free(struct segment_checker **cp)
 {
 	struct segment_checker *c = *cp;
 	struct damaged *d;
 
 	if (c == NULL)
 		return;
-	loop_stop(&c->loop);
+	mutex_fini(&c->mutex);
 	while ((d = TAILQ_FIRST(&c->damaged)) != NULL) {
 		TAILQ_REMOVE(&c->damaged, d, link);
 		free(d);
@@ -452,18 +449,18 @@ take_turn(struct segment_checker *c, int64_t now, struct damaged *copy)
 {
 	struct damaged *d;
 
-	mutex_lock(&c->loop.mutex);
+	mutex_lock(&c->mutex);
 	d = TAILQ_FIRST(&c->damaged);
 	while (d != NULL &&
 	       (d->mend_ms > now || (c->cluster == NULL && d->has_lost_events)))
 		d = TAILQ_NEXT(d, link);
 	if (d != NULL) {
-		d->retry_ms =
-		    MIN(MAX(2 * d->retry_ms, FIRST_RETRY_MS), MAX_RETRY_MS);
-		d->mend_ms = clock_mono_ms() + d->retry_ms;
+		d->mend_ms =
+		    clock_mono_ms() +
+		    backoff_ms(++d->attempts, FIRST_RETRY_MS, MAX_RETRY_MS);
 		*copy = *d;
 	}
-	mutex_unlock(&c->loop.mutex);
+	mutex_unlock(&c->mutex);
 	return d != NULL;
 }
 

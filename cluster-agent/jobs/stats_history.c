@@ -1,27 +1,18 @@
 #include "config.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "cluster-agent/agent.h"
 #include "cluster-agent/jobs/stats_history.h"
-#include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/logging/log.h"
-#include "lib/thread_loop.h"
+#include "lib/config/conf.h"
+#include "store/process/background_job.h"
 #include "store/process/role.h"
 #include "store/process/stats/history.h"
 #include "store/process/stats/tally.h"
 #include "store/process/stats/usage.h"
-
-struct stats_history {
-	const char *dir;
-	struct tally *tally;
-	int history; /* its file */
-	struct role *role;
-	struct loop loop;
-};
 
 static void
 count_requests(const struct tally_sums *sums, struct history_sample *s)
@@ -47,15 +38,15 @@ count_timed(const struct tally_sums *sums, enum tally_timed t)
 }
 
 static void
-take_sample(struct stats_history *h, struct history_sample *s)
+take_sample(const struct agent *agent, struct history_sample *s)
 {
 	struct tally_sums sums;
 	struct role_view role;
 	struct usage files;
 
-	tally_sum(h->tally, &sums);
-	role_look(h->role, &role);
-	usage_look_at_files(&files, h->dir);
+	tally_sum(agent->tally, &sums);
+	role_look(agent->role, &role);
+	usage_look_at_files(&files, agent->conf->data);
 	*s = (struct history_sample){
 	    .at_s = clock_now_ticks() / CLOCK_TICKS_PER_S,
 	    .appends = sums.counts[TALLY_APPENDS],
@@ -81,50 +72,20 @@ rest_of_step(void)
 	       clock_now_ticks() / (CLOCK_TICKS_PER_S / 1000) % step_ms;
 }
 
-static void *
-record_loop(void *arg)
+enum err
+stats_history_step(struct background_job *job)
 {
-	struct stats_history *h = arg;
-	bool has_failed = false, had_failed;
+	const struct agent *agent = job->arg;
 	struct history_sample s;
+	enum err e = ERR_IO;
+	int fd;
 
-	do {
-		take_sample(h, &s);
-		had_failed = has_failed;
-		has_failed = history_add(h->history, &s) != ERR_OK;
-		if (has_failed && !had_failed)
-			log_warn("history", "cannot write the history: %s",
-			    strerror(errno));
-	} while (loop_sleep(&h->loop, rest_of_step()));
-	return NULL;
-}
-
-struct stats_history *
-stats_history_start(const char *dir, struct tally *tally, struct role *role)
-{
-	struct stats_history *h = xcalloc(1, sizeof(*h));
-
-	h->dir = dir;
-	h->tally = tally;
-	h->role = role;
-	if ((h->history = history_open(dir)) < 0) {
-		log_warn("history", "%s: %s", dir, strerror(errno));
-		free(h);
-		return NULL;
-	}
-	loop_start(&h->loop, record_loop, h, "history");
-	return h;
-}
-
-void
-stats_history_stop(struct stats_history **hp)
-{
-	struct stats_history *h = *hp;
-
-	if (h == NULL)
-		return;
-	*hp = NULL;
-	loop_stop(&h->loop);
-	close(h->history);
-	free(h);
+	take_sample(agent, &s);
+	if ((fd = history_open(agent->conf->data)) >= 0)
+		e = history_add(fd, &s);
+	job->why = strerror(errno);
+	if (fd >= 0)
+		close(fd);
+	job->pause_ms = rest_of_step();
+	return e;
 }

@@ -1,21 +1,17 @@
 /*
- * stats_history - records the node's statistics, every 10 seconds, in
- * store/process/stats/history.
+ * stats_history - the job that records the node's statistics in
+ * store/process/stats/history.h.
  *
- * Its thread makes no call on the environment, and so is in nobody's way.
+ * It makes no call on the environment, and so is in nobody's way.
  */
 #ifndef CLUSTER_AGENT_JOBS_STATS_HISTORY_H
 #define CLUSTER_AGENT_JOBS_STATS_HISTORY_H
 
-struct stats_history;
-struct role;
-struct tally;
+#include "lib/err.h"
 
-/* All must stay.  NULL: it cannot open its file, which is logged. */
-struct stats_history *stats_history_start(
-    const char *dir, struct tally *, struct role *);
+struct background_job;
 
-/* Accepts NULL inside. */
-void stats_history_stop(struct stats_history **);
+/* The job's argument is the struct agent. */
+enum err stats_history_step(struct background_job *);
 
 #endif

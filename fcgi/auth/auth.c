@@ -451,7 +451,7 @@ check_basic(struct request *r)
 	if (e == ERR_OK)
 		return true;
 	/* The account is damaged, and a scrape must still say so. */
-	if (e == ERR_CORRUPT && strcmp(r->route, "/metrics") == 0) {
+	if (e == ERR_CORRUPT && r->callers == CALLERS_MONITORS) {
 		identity_free(&r->who);
 		r->who = identity_keep(identity_barred());
 		return true;

@@ -21,6 +21,24 @@ enum handler_need {
 	HANDLER_WAITS    /* the disk, or the master */
 };
 
+/*
+ * Who may call a route, in its row.  Whoever has signed in reaches every
+ * handler, which checks roles and ACLs; so this is about anonymous callers.
+ */
+enum route_callers {
+	CALLERS_USUAL,     /* anybody, unless "sign_in" is "required" */
+	CALLERS_ANY,       /* probes, and what is asked before signing in */
+	CALLERS_GOSSIP,    /* as "anonymous_gossip" says */
+	CALLERS_STREAMS,   /* "anonymous_access" can open it as "streams" */
+	CALLERS_ENDPOINTS, /* or as "endpoints" */
+	/*
+	 * The same, and it reports on a node that cannot check credentials:
+	 * the caller is then identity_barred().
+	 */
+	CALLERS_MONITORS,
+	CALLERS_ACCOUNTS /* nobody, if "permissions" is "kurrentdb" */
+};
+
 enum received {
 	RECEIVED_MESSAGE,
 	RECEIVED_NOTHING, /* no complete message has arrived yet */

@@ -71,6 +71,7 @@ struct request {
 	bool has_non_ascii_login;    /* or such a password */
 	struct uri uri;
 	const char *route;                    /* its path, with * for names */
+	enum route_callers callers;           /* of that route */
 	struct slice args[REQUEST_MAX_ARGS];  /* the route's placeholders */
 	char meta_name[STREAM_MAX_META_NAME]; /* room for a name */
 	struct buf body;

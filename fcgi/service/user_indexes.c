@@ -4,7 +4,6 @@
 
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "fcgi/service/sidecar.h"
 #include "fcgi/service/user_indexes.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
@@ -14,6 +13,7 @@
 #include "lib/json/object.h"
 #include "store/accounts/own_event.h"
 #include "store/audit/record.h"
+#include "store/process/ipc/sidecar.h"
 #include "store/process/transaction.h"
 #include "store/process/writer/submit.h"
 

@@ -199,9 +199,10 @@ serve_command(struct request *r)
 }
 
 const struct grpc_method tcp_methods[] = {
-    {RELAY_ASK, serve_command, HANDLER_WAITS, false},
-    {RELAY_WRITE, tcp_serve_writes, HANDLER_WAITS, false},
-    {RELAY_FOLLOW, tcp_serve_subscription, HANDLER_READS, false},
-    {RELAY_CONSUME, tcp_serve_consumer, HANDLER_WAITS, false},
+    {RELAY_ASK, CALLERS_STREAMS, serve_command, HANDLER_WAITS, false},
+    {RELAY_WRITE, CALLERS_STREAMS, tcp_serve_writes, HANDLER_WAITS, false},
+    {RELAY_FOLLOW, CALLERS_STREAMS, tcp_serve_subscription, HANDLER_READS,
+	false},
+    {RELAY_CONSUME, CALLERS_ACCOUNTS, tcp_serve_consumer, HANDLER_WAITS, false},
     {.path = NULL},
 };

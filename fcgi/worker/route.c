@@ -26,40 +26,13 @@
 /*
  * A gRPC call is an HTTP request too, and must pass as one for such a resource.
  */
-#define CALL(need)                     \
-	[need] = {"", "POST, OPTIONS", \
+#define CALL(need)                                    \
+	[need] = {"", CALLERS_USUAL, "POST, OPTIONS", \
 	    {{"POST", &media_grpc, &media_grpc, NULL, need}}}
 static const struct resource call_resources[] = {
     CALL(HANDLER_READS), CALL(HANDLER_APPENDS), CALL(HANDLER_WAITS)};
 
 #define SCRAPE_WAIT_MS 1000 /* for a store that is being recovered */
-
-#define GRPC "/event_store.client."
-
-/* Probes, the way to the UI, and what a client asks before it signs in. */
-static const char *const always_open[] = {"/", "/web", "/ping", "/info",
-    "/health/live", "/openapi.json", "/oauth/providers", "/oauth/codechallenge",
-    "/oauth/callback", "/oauth/token",
-    GRPC "server_features.ServerFeatures/GetSupportedMethods", NULL};
-static const char *const gossip_routes[] = {
-    "/gossip", GRPC "gossip.Gossip/Read", NULL};
-
-/* Prefixes of what KurrentDB never serves anonymously, whatever its options. */
-static const char *const closed_by_kurrentdb[] = {"/subscriptions",
-    "/projection", "/users", GRPC "persistent_subscriptions.",
-    GRPC "projections.", GRPC "users.", RELAY_CONSUME, NULL};
-
-/* Prefixes of what "anonymous_access" can open. */
-static const char *const stream_routes[] = {"/streams", "/query", "/events",
-    GRPC "streams.", "/kurrentdb.protocol.v2.streams.", RELAY_ASK, RELAY_WRITE,
-    RELAY_FOLLOW, NULL};
-static const char *const endpoint_routes[] = {
-    "/stats", "/metrics", "/info/options", GRPC "monitoring.", NULL};
-
-/* Their clients expect "access denied" as the response to each message. */
-static const char *const refused_by_message[] = {GRPC
-    "streams.Streams/BatchAppend",
-    RELAY_ASK, RELAY_WRITE, RELAY_FOLLOW, RELAY_CONSUME, NULL};
 
 /*
  * A path of the other kind is found too, to be refused for what is wrong with
@@ -104,6 +77,14 @@ path_of(const struct route *to)
 	return to->resource != NULL ? to->resource->path : "";
 }
 
+static enum route_callers
+callers_of(const struct route *to)
+{
+	if (to->call != NULL)
+		return to->call->callers;
+	return to->resource != NULL ? to->resource->callers : CALLERS_USUAL;
+}
+
 static enum tally_protocol
 protocol_of(const struct request *r)
 {
@@ -137,6 +118,7 @@ route_begin(struct request *r)
 		to.method = routes_find_method(
 		    to.resource, request_header(r, HEADER_METHOD));
 	r->route = path_of(&to);
+	r->callers = callers_of(&to);
 	r->append = (struct meter_append){
 	    .protocol = protocol_of(r), .is_append = is_append(&to)};
 	r->as_kurrentdb =
@@ -175,66 +157,61 @@ check_enabled(struct request *r, const struct route *to)
 }
 
 static bool
-is_listed(const char *const *list, const char *route)
+needs_sign_in(const struct conf *c, enum route_callers callers)
 {
-	while (*list != NULL && strcmp(*list, route) != 0)
-		list++;
-	return *list != NULL;
-}
+	const bool is_required = c->sign_in == CONF_SIGN_IN_REQUIRED;
+	const bool opens_endpoints =
+	    c->anonymous_access & CONF_ANONYMOUS_ENDPOINTS;
 
-static bool
-has_listed_prefix(const char *const *list, const char *route)
-{
-	while (*list != NULL && !slice_starts(slice_str(route), *list))
-		list++;
-	return *list != NULL;
-}
-
-static bool
-is_exempt(enum conf_anonymous access, const char *route)
-{
-	return ((access & CONF_ANONYMOUS_STREAMS) &&
-		   has_listed_prefix(stream_routes, route)) ||
-	       ((access & CONF_ANONYMOUS_ENDPOINTS) &&
-		   has_listed_prefix(endpoint_routes, route));
-}
-
-static bool
-needs_sign_in(const struct conf *c, const char *route)
-{
-	if (is_listed(gossip_routes, route))
-		return c->sign_in == CONF_SIGN_IN_REQUIRED &&
-		       !c->anonymous_gossip &&
-		       !(c->anonymous_access & CONF_ANONYMOUS_ENDPOINTS);
 	if (c->sign_in == CONF_SIGN_IN_OFF)
-		return !is_listed(always_open, route);
-	if (c->sign_in == CONF_SIGN_IN_REQUIRED)
-		return !is_listed(always_open, route) &&
-		       !is_exempt(c->anonymous_access, route);
-	return c->permissions == CONF_PERMISSIONS_KURRENTDB &&
-	       has_listed_prefix(closed_by_kurrentdb, route);
+		return callers != CALLERS_ANY && callers != CALLERS_GOSSIP;
+	switch (callers) {
+	case CALLERS_ANY:
+		return false;
+	case CALLERS_GOSSIP:
+		return is_required && !c->anonymous_gossip && !opens_endpoints;
+	case CALLERS_STREAMS:
+		return is_required &&
+		       !(c->anonymous_access & CONF_ANONYMOUS_STREAMS);
+	case CALLERS_ENDPOINTS:
+	case CALLERS_MONITORS:
+		return is_required && !opens_endpoints;
+	case CALLERS_ACCOUNTS:
+		return is_required ||
+		       c->permissions == CONF_PERMISSIONS_KURRENTDB;
+	case CALLERS_USUAL:
+		break;
+	}
+	return is_required;
+}
+
+/* The clients of these calls expect "access denied" for each message. */
+static bool
+is_refused_by_message(const struct request *r, const struct route *to)
+{
+	return to->call != NULL && (protocol_of(r) == TALLY_TCP ||
+				       to->call == grpc_batch_append_methods);
 }
 
 /*
  * Apply "sign_in" and "permissions" to anonymous callers, after auth_check();
- * ACLs decide the rest.  route is the path in the protocol's table, or empty.
- * Fails with ERR_DENIED, but a call whose messages are answered one by one
- * continues as identity_barred().  A browser sends no credentials with OPTIONS,
- * and no handler runs for it.
+ * ACLs decide the rest.  Fails with ERR_DENIED, but a call whose messages are
+ * answered one by one continues as identity_barred().  A browser sends no
+ * credentials with OPTIONS, and no handler runs for it.
  */
 static bool
-check_anonymous(struct request *r, const char *route)
+check_anonymous(struct request *r, const struct route *to)
 {
 	if (identity_is_signed_in(r->who) ||
-	    !needs_sign_in(r->server->conf, route) ||
-	    (identity_is_barred(r->who) && strcmp(route, "/metrics") == 0) ||
+	    !needs_sign_in(r->server->conf, r->callers) ||
+	    (identity_is_barred(r->who) && r->callers == CALLERS_MONITORS) ||
 	    slice_is(request_header(r, HEADER_METHOD), "OPTIONS"))
 		return true;
 	if (r->server->conf->sign_in == CONF_SIGN_IN_OFF)
 		return fail_because(r, ERR_DENIED,
 		    "An insecure node does not serve pages of other sites. If "
 		    "this host name is the node's own, add it to \"hosts\".");
-	if (!is_listed(refused_by_message, route))
+	if (!is_refused_by_message(r, to))
 		return fail_because(
 		    r, ERR_DENIED, "This node requires you to sign in.");
 	identity_free(&r->who);
@@ -251,7 +228,7 @@ admit_unverified_scrape(struct request *r)
 {
 	struct store *st = r->server->store;
 
-	if (strcmp(r->route, "/metrics") != 0 ||
+	if (r->callers != CALLERS_MONITORS ||
 	    r->server->conf->sign_in == CONF_SIGN_IN_OFF ||
 	    conf_disables_route(r->server->conf, r->route) ||
 	    (!request_has(r, HEADER_AUTHORIZATION) &&
@@ -282,7 +259,7 @@ check_request(struct request *r, const struct route *to)
 	return (!r->protocol->is_rpc || grpc_check_front(r)) && host_check(r) &&
 	       (admit_unverified_scrape(r) ||
 		   (auth_check(r) && check_enabled(r, to) &&
-		       check_anonymous(r, path_of(to))));
+		       check_anonymous(r, to)));
 }
 
 void

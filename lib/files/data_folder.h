@@ -92,8 +92,9 @@
 #define DATA_BACKUP_STATUS   "shipping.1"
 
 /* The keys of identity providers, and records that wait for the audit log. */
-#define DATA_ISSUERS_FOLDER "issuers"
-#define DATA_AUDIT_FOLDER   "audit"
+#define DATA_ISSUERS_FOLDER        "issuers"
+#define DATA_ISSUER_FAILURE_SUFFIX ".failure" /* in that folder */
+#define DATA_AUDIT_FOLDER          "audit"
 
 /* A cluster. */
 #define DATA_COPY_FOLDER      "copy"

@@ -144,8 +144,9 @@ give_password(char *out, int size, int is_writing, void *data)
 }
 
 static const char *
-explain_password(const struct bundle *b)
+explain_password(struct bundle *b)
 {
+	b->is_locked = true;
 	return b->password == NULL ? no_password : wrong_password;
 }
 

@@ -16,7 +16,8 @@ struct bundle {
 	const char *password; /* in; NULL: none */
 	bool wants_key;       /* in; if not, a PEM key is skipped */
 	STACK_OF(X509) * certificates;
-	EVP_PKEY *key; /* NULL: the file has none */
+	EVP_PKEY *key;  /* NULL: the file has none */
+	bool is_locked; /* the password is missing or wrong */
 };
 
 /* A file with neither is no error.  Pair with bundle_fini() in any case. */

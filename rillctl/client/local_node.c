@@ -18,13 +18,13 @@
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
 #include "lib/files/owner.h"
+#include "lib/shell_word.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/local_node.h"
 #include "rillctl/client/login.h"
 #include "rillctl/client/running_nodes.h"
 #include "rillctl/client/store.h"
 #include "rillctl/options/args.h"
-#include "rillctl/options/quoting.h"
 #include "store/process/log_fingerprint.h"
 #include "store/process/move_state.h"
 
@@ -433,7 +433,7 @@ find_by_data(struct search *s)
 	if (s->node == NULL && strcmp(s->config, CONF_DEFAULT_PATH) == 0)
 		return EX_OK;
 	if (s->node == NULL) {
-		word = ctl_quoting_word(args->data);
+		word = shell_word(args->data);
 		ctl_text_fail(0,
 		    "no node is running in %s; start it with \"rill %s\", or "
 		    "if it runs in a container, give its address with --url",

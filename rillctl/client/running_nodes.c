@@ -10,9 +10,9 @@
 
 #include "lib/alloc.h"
 #include "lib/files/files.h"
+#include "lib/shell_word.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/running_nodes.h"
-#include "rillctl/options/quoting.h"
 
 #define LINE_SIZE 400
 
@@ -158,7 +158,7 @@ ctl_running_print(
 	for (node = r->nodes; node < r->nodes + r->n; node++) {
 		if (node == except)
 			continue;
-		word = ctl_quoting_word(node->data);
+		word = shell_word(node->data);
 		fprintf(stderr, "  --data %s  (", word);
 		ctl_text_print(stderr, slice_str(node->url));
 		fputs(node->is_own ? ")\n" : ", controlled by another user)\n",

@@ -23,6 +23,7 @@
 #include "store/maintenance/backup/backup.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
+#include "store/maintenance/continuous_backup/repository.h"
 #include "store/maintenance/verify.h"
 #include "store/process/ipc/control.h"
 #include "store/process/store.h"

@@ -13,6 +13,7 @@
 #include "lib/config/conf.h"
 #include "lib/terminal/table.h"
 #include "lib/terminal/text.h"
+#include "rillctl/client/problems.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/report.h"
@@ -100,7 +101,7 @@ ctl_cluster(const struct ctl_args *args)
 	struct control_call call;
 	json_t *members;
 
-	ctl_report_local_problems(args->conf->data, NULL);
+	ctl_problems_warn_of_cluster(ctl_problems_of_folder(args->conf));
 	if (!ask_for_members(args, &call))
 		return EX_UNAVAILABLE;
 	members = json_object_get(call.result, "members");

@@ -72,7 +72,7 @@ int ctl_connectors_stop(struct ctl_remote *); /* and restart, reset */
 int ctl_connectors_test(struct ctl_remote *);
 int ctl_connectors_delete(struct ctl_remote *);
 
-/* EX_OK: the store can be used. */
+/* EX_OK: the store can be used, and with --check, the node has no problem. */
 int ctl_status(const struct ctl_args *);
 int ctl_status_remote(struct ctl_remote *);
 

@@ -17,6 +17,7 @@
 #include "lib/json/object.h"
 #include "lib/json/string.h"
 #include "lib/node_client/refusal.h"
+#include "lib/shell_word.h"
 #include "lib/terminal/progress.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/filters.h"
@@ -25,7 +26,6 @@
 #include "rillctl/commands/commands.h"
 #include "rillctl/commands/find_everywhere.h"
 #include "rillctl/options/args.h"
-#include "rillctl/options/quoting.h"
 #include "rillctl/terminal/event.h"
 #include "store/events/name.h"
 #include "store/read/search/search.h"
@@ -349,7 +349,7 @@ next_page(void *arg, int64_t number)
 static void
 print_resume_hint(const struct ctl_walk *walk)
 {
-	char *name = ctl_quoting_always(walk->stream);
+	char *name = shell_word_quote(walk->stream);
 
 	fflush(stdout);
 	ctl_text_fail(0,

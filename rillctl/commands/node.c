@@ -17,6 +17,7 @@
 #include "lib/slice.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/jobs.h"
+#include "rillctl/client/problems.h"
 #include "rillctl/client/store_reader.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
@@ -171,7 +172,8 @@ ctl_status(const struct ctl_args *args)
 	struct custody *c;
 	bool alive;
 	enum err e = ERR_UNAVAILABLE;
-	json_t *all;
+	json_t *all, *problems;
+	int status;
 
 	if (custody_open(&c, conf->data) != ERR_OK)
 		return ctl_text_fail(
@@ -186,7 +188,8 @@ ctl_status(const struct ctl_args *args)
 	    all, json_pack("{s:i, s:i, s:I}", "tableBytes", 0, "logBytes", 0,
 		     "sharedBytes", (json_int_t)regions_held(conf->data)));
 	files_each(conf->data, add_size, all);
-	ctl_report_local_problems(conf->data, all);
+	problems = ctl_problems_of_folder(conf);
+	ctl_problems_add_to(all, problems);
 	json_object_set_new(all, "jobs", ctl_jobs_in_folder(conf->data));
 	if (alive)
 		e = add_positions(all, conf);
@@ -194,10 +197,12 @@ ctl_status(const struct ctl_args *args)
 		ctl_text_print_document(all);
 	else
 		print_table(all);
+	status = ctl_problems_conclude(args, problems);
+	json_decref(problems);
 	json_decref(all);
 	if (alive && e != ERR_OK)
 		ctl_text_fail(0, "%s", err_text(e));
-	return e == ERR_OK ? EX_OK : EX_UNAVAILABLE;
+	return e == ERR_OK ? status : EX_UNAVAILABLE;
 }
 
 /* A control_progress_f. */

@@ -19,11 +19,11 @@
 #include "lib/terminal/progress.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/jobs.h"
+#include "rillctl/client/problems.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/report.h"
-#include "store/process/problems.h"
 
 #define BACKUP       "/admin/backup"
 #define SCAVENGE     "/admin/scavenge"
@@ -79,34 +79,6 @@ add_figure(json_t *all, struct slice line)
 	}
 }
 
-/* As ctl_report_problems(), for those in the text of /metrics. */
-static void
-report_problems(struct slice metrics, json_t *document)
-{
-	struct problems found;
-	enum problem p;
-	char *line;
-
-	for (p = 0; p < PROBLEM_COUNT; p++) {
-		line = xasprintf(
-		    "\nrill_problem{kind=\"%s\"} 1\n", problem_name(p));
-		found.has[p] = metrics.n > 0 && memmem(metrics.p, metrics.n,
-						    line, strlen(line)) != NULL;
-		free(line);
-	}
-	ctl_report_problems(&found, document);
-}
-
-/* Nothing is said if /metrics is turned off, or closed to the caller. */
-static void
-ask_for_problems(struct ctl_remote *r)
-{
-	r->accept = "text/plain";
-	r->is_optional = true;
-	if (ctl_remote_get(r, "/metrics") == EX_OK)
-		report_problems(buf_slice(&r->text), NULL);
-}
-
 static void
 print_status(const json_t *all)
 {
@@ -132,12 +104,17 @@ print_status(const json_t *all)
 static void
 explain_unavailable(struct ctl_remote *r)
 {
-	json_t *jobs;
+	json_t *jobs, *problems;
 
-	ask_for_problems(r);
+	r->accept = "text/plain";
+	r->is_optional = true;
+	ctl_remote_get(r, "/metrics");
 	jobs = ctl_jobs_in_metrics(buf_slice(&r->text));
 	if (!r->args->json)
 		ctl_jobs_print(jobs);
+	if ((problems = ctl_problems_of_remote(r)) != NULL)
+		ctl_problems_conclude(r->args, problems);
+	json_decref(problems);
 	json_decref(jobs);
 }
 
@@ -148,14 +125,29 @@ refuse_non_rill(const struct ctl_remote *r)
 	    "%s responds, but it is not a Rill node", ctl_http_node(r->http));
 }
 
-/* The figures are left out if they are turned off, or closed to the caller. */
+/* They are left out if they are turned off, or closed to the caller. */
+static int
+add_figures(struct ctl_remote *r, json_t *all)
+{
+	struct slice metrics;
+	int status;
+
+	r->accept = "text/plain";
+	r->tolerated[0] = 401;
+	status = ctl_remote_get(r, "/metrics");
+	json_object_set_new(
+	    all, "jobs", ctl_jobs_in_metrics(buf_slice(&r->text)));
+	for (metrics = buf_slice(&r->text); metrics.n > 0;)
+		add_figure(all, slice_take(&metrics, '\n'));
+	return status == EX_NOPERM || r->call.status == 404 ? EX_OK : status;
+}
+
 int
 ctl_status_remote(struct ctl_remote *r)
 {
-	int status = ctl_remote_get(r, "/info");
+	int verdict, status = ctl_remote_get(r, "/info");
 	const char *role = role_of(ctl_text_of(r->document, "state"));
-	struct slice metrics;
-	json_t *all;
+	json_t *all, *problems;
 
 	if (r->call.status == 503)
 		explain_unavailable(r);
@@ -167,24 +159,20 @@ ctl_status_remote(struct ctl_remote *r)
 	    "version", ctl_text_of(r->document, "rillVersion"), "role",
 	    role == NULL ? "unknown" : role, "projector",
 	    strcmp(ctl_text_of(r->document, "projectionsMode"), "All") == 0);
-	r->accept = "text/plain";
-	r->tolerated[0] = 401;
-	status = ctl_remote_get(r, "/metrics");
-	if (status == EX_OK)
-		report_problems(buf_slice(&r->text), all);
-	json_object_set_new(
-	    all, "jobs", ctl_jobs_in_metrics(buf_slice(&r->text)));
-	for (metrics = buf_slice(&r->text); metrics.n > 0;)
-		add_figure(all, slice_take(&metrics, '\n'));
+	status = add_figures(r, all);
+	if ((problems = ctl_problems_of_remote(r)) != NULL)
+		ctl_problems_add_to(all, problems);
 	if (r->args->json)
 		ctl_text_print_document(all);
 	else
 		print_status(all);
+	verdict = ctl_problems_conclude(r->args, problems);
+	json_decref(problems);
 	json_decref(all);
 	if (role == NULL)
 		return ctl_text_fail(EX_UNAVAILABLE,
 		    "the node is neither master nor replica at the moment");
-	return status == EX_NOPERM || r->call.status == 404 ? EX_OK : status;
+	return status == EX_OK ? verdict : status;
 }
 
 /* In ticks; 0: unknown. */
@@ -259,7 +247,7 @@ ctl_cluster_remote(struct ctl_remote *r)
 	size_t i;
 
 	if (r->call.status == 503)
-		ask_for_problems(r);
+		ctl_problems_warn_of_cluster(ctl_problems_of_remote(r));
 	if (status != EX_OK)
 		return status;
 	if (!json_is_array(listed))
@@ -274,7 +262,7 @@ ctl_cluster_remote(struct ctl_remote *r)
 	}
 	ctl_report_cluster(members, r->args->json);
 	json_decref(members);
-	ask_for_problems(r);
+	ctl_problems_warn_of_cluster(ctl_problems_of_remote(r));
 	return EX_OK;
 }
 

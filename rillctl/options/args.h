@@ -47,6 +47,10 @@
 #define TAKES_SUBJECT   (1u << 31) /* whose rights are explained */
 #define TAKES_ROWS      (UINT64_C(1) << 32)
 #define TAKES_REPAIR    (UINT64_C(1) << 33)
+#define TAKES_CHECK     (UINT64_C(1) << 34)
+#define TAKES_DISABLED                                        \
+	(UINT64_C(1) << 35) /* it is created without starting \
+			     */
 
 #define CTL_ARGS_STREAMS 256 /* how often --stream can be given */
 
@@ -91,7 +95,7 @@ struct ctl_args {
 	int64_t from, count; /* -1: not given */
 	bool full, lines, json, bytes, backwards, follow, verify, dry_run;
 	bool with_copies, with_groups, closed, skip_oversized, help, version;
-	bool ahead, rows;
+	bool ahead, rows, check;
 	bool hard, all, emit, track, once, disabled, with_streams, no_vote;
 	bool remove, force, append, remove_set_aside;
 	bool works_offline; /* the command needs no running node */

@@ -96,31 +96,3 @@ ctl_quoting_offer(const struct ctl_quoting *q, const char *word)
 		print_quoted(*word, q->quote);
 	putchar('\n');
 }
-
-char *
-ctl_quoting_always(const char *text)
-{
-	struct slice rest = slice_str(text), part;
-	char *quoted = xstrdup("'"), *before;
-
-	while (rest.p != NULL) {
-		part = slice_take(&rest, '\'');
-		before = quoted;
-		quoted = xasprintf("%s%.*s%s", before, (int)part.n, part.p,
-		    rest.p == NULL ? "'" : "'\\''");
-		free(before);
-	}
-	return quoted;
-}
-
-char *
-ctl_quoting_word(const char *text)
-{
-	const char *p = text;
-
-	while (isalnum((unsigned char)*p) ||
-	       (*p != '\0' && strchr("/._-", *p) != NULL))
-		p++;
-	return *p == '\0' && p > text ? xstrdup(text)
-				      : ctl_quoting_always(text);
-}

@@ -34,11 +34,4 @@ void ctl_quoting_fini(struct ctl_quoting *);
  */
 void ctl_quoting_offer(const struct ctl_quoting *, const char *word);
 
-/*
- * A text as one word for the shell: in single quotes always, or where it needs
- * them.  The caller frees it.
- */
-char *ctl_quoting_always(const char *text);
-char *ctl_quoting_word(const char *text);
-
 #endif

@@ -9,43 +9,11 @@
 #include "lib/terminal/table.h"
 #include "lib/terminal/text.h"
 #include "rillctl/terminal/report.h"
-#include "store/process/problems.h"
-#include "store/process/role.h"
 
 double
 ctl_report_mib(const json_t *line, const char *name)
 {
 	return (double)ctl_text_number(line, name) / 1048576;
-}
-
-void
-ctl_report_problems(const struct problems *found, json_t *document)
-{
-	json_t *names = json_array();
-	enum problem p;
-
-	for (p = 0; p < PROBLEM_COUNT; p++) {
-		if (!found->has[p])
-			continue;
-		ctl_text_fail(0, "%s", problem_advice(p));
-		json_array_append_new(names, json_string(problem_name(p)));
-	}
-	if (document != NULL)
-		json_object_set(document, "problems", names);
-	json_decref(names);
-}
-
-void
-ctl_report_local_problems(const char *dir, json_t *document)
-{
-	struct problems found;
-	struct role *role;
-
-	if (role_open(&role, dir) != ERR_OK)
-		return;
-	found = problems_find(role, dir);
-	role_close(&role);
-	ctl_report_problems(&found, document);
 }
 
 /* NULL: it is not known. */

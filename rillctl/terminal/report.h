@@ -7,22 +7,12 @@
 #include <stdbool.h>
 
 struct json_t; /* of jansson */
-struct problems;
 
 /* A member that counts bytes, in MiB. */
 double ctl_report_mib(const struct json_t *, const char *name);
 
 /* The "members" of cluster-agent/commands.h; each gets "behind". */
 void ctl_report_cluster(struct json_t *members, bool as_json);
-
-/*
- * Print the advice for each on standard error.  Their names become the member
- * "problems" of the document, unless that is NULL.
- */
-void ctl_report_problems(const struct problems *, struct json_t *document);
-
-/* The same for those of the node with this data folder. */
-void ctl_report_local_problems(const char *dir, struct json_t *document);
 
 /* A scavenge_report(): while it runs, on a terminal, and at its end. */
 void ctl_report_scavenging(const struct json_t *);

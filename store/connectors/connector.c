@@ -236,6 +236,22 @@ connector_state_of(const struct connector *c)
 	return runs ? CONNECTOR_RUNNING : CONNECTOR_STOPPED;
 }
 
+#define SLOW_START_S 15
+
+const char *
+connector_error(const struct connector *c)
+{
+	const bool is_late =
+	    clock_has_elapsed(object_int(c->definition, "switched"),
+		(int64_t)SLOW_START_S * CLOCK_TICKS_PER_S);
+
+	if (!object_flag(c->definition, "enabled"))
+		return "";
+	if (connector_state_of(c) != CONNECTOR_ACTIVATING)
+		return object_text(c->progress, "error");
+	return is_late ? CONNECTOR_MISSING : "";
+}
+
 int64_t
 connector_position(const struct connector *c)
 {

@@ -49,6 +49,10 @@
 /* With its id: the consumer group on $all from which a webhook is fed. */
 #define CONNECTOR_GROUP "$connector-"
 
+#define CONNECTOR_MISSING                                                      \
+	"rill-connector is not running. With systemd, see \"systemctl status " \
+	"rill-connector\"; otherwise start rill without --no-connector."
+
 struct store;
 
 /* The numbers are KurrentDB's. */
@@ -94,6 +98,9 @@ enum err connector_write_definition(
 enum err connector_write_progress(struct store *, const struct connector *);
 
 enum connector_state connector_state_of(const struct connector *);
+
+/* Why it is not delivering, or "".  Borrowed. */
+const char *connector_error(const struct connector *);
 
 /* Where it resumes; -1: it has never been started. */
 int64_t connector_position(const struct connector *);

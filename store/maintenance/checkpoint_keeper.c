@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <assert.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
@@ -8,7 +9,6 @@
 #include "lib/clock.h"
 #include "lib/logging/log.h"
 #include "lib/memory_limit.h"
-#include "lib/thread_loop.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_io.h"
@@ -17,19 +17,15 @@
 #include "store/bdb/tables/move.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/maintenance/stray_segments.h"
+#include "store/process/background_job.h"
 
-/* How often to look whether a checkpoint is due, and whether logs may go. */
-#define LOOK_EVERY_MS 100
-#define REMOVE_LOOKS  10
+/* How often to look whether logs may go. */
+#define REMOVE_EVERY_MS 1000
 
 /* Counting dirty pages walks the whole cache: about 2 ms for each GiB. */
 #define COUNT_EVERY_MS 1000
 
-/*
- * How often to look whether a log file is to be prepared; a busy store fills
- * one in two seconds.  After a failure there is a longer pause.
- */
-#define PREPARE_EVERY_MS 100
+/* After a log file could not be prepared. */
 #define PREPARE_AGAIN_MS 10000
 
 /*
@@ -62,7 +58,6 @@
 struct keeper {
 	struct env *env;
 	uint64_t backup_bytes;
-	struct loop keeping, preparing;
 	pthread_mutex_t removal; /* held while files go; guards holds */
 	unsigned int holds;      /* how many want all log files to stay */
 	atomic_bool is_loading;
@@ -72,7 +67,8 @@ struct keeper {
 	uint64_t written_pages; /* by the cache in all, at the last one */
 	uint64_t pages;         /* changed since then, at the last count */
 	bool is_cold;           /* see struct keeper_backlog */
-	int64_t checkpoint_ms, logged_ms, counted_ms; /* the latest of each */
+	int64_t checkpoint_ms, logged_ms, counted_ms,
+	    removed_ms; /* the latest */
 };
 
 bool
@@ -174,62 +170,41 @@ remove_logs(struct keeper *k)
 	return e;
 }
 
-/* After a checkpoint that ended with e, or a look for one. */
-static enum err
-follow_up(struct keeper *k, enum err e, bool removes)
+enum err
+keeper_checkpoint_step(struct background_job *job)
 {
-	if (e == ERR_OK && removes)
-		e = remove_logs(k);
-	if (e != ERR_OK && e != ERR_RECOVERY)
-		log_warn("keeper", "checkpoint: %s", err_text(e));
-	return e;
-}
+	struct keeper *k = job->arg;
+	const bool removes = clock_mono_ms() - k->removed_ms >= REMOVE_EVERY_MS;
+	enum err e;
 
-static void *
-keep_on(void *arg)
-{
-	struct keeper *k = arg;
-	unsigned int looks = 0;
-	enum err e = ERR_OK;
-
-	k->checkpoint_ms = clock_mono_ms();
-	while (loop_sleep(&k->keeping, LOOK_EVERY_MS)) {
-		/* After a failure, each try would log it again. */
-		if (++looks % REMOVE_LOOKS != 0 && e != ERR_OK)
-			continue;
-		if (looks % REMOVE_LOOKS == 0)
-			k->is_loading = tbl_move_is_loading(k->env);
-		e = follow_up(
-		    k, checkpoint_if_due(k), looks % REMOVE_LOOKS == 0);
+	if (removes) {
+		k->removed_ms = clock_mono_ms();
+		k->is_loading = tbl_move_is_loading(k->env);
 	}
-	follow_up(k, env_checkpoint(k->env, 0), true);
-	return NULL;
+	e = checkpoint_if_due(k);
+	return e == ERR_OK && removes ? remove_logs(k) : e;
 }
 
-/* A thread of its own: a log file may be full before a checkpoint is over. */
-static void *
-prepare_on(void *arg)
+/* Without a prepared file the log is only slower, so that is no failure. */
+enum err
+keeper_prepare_step(struct background_job *job)
 {
-	struct keeper *k = arg;
-	int64_t ms = PREPARE_EVERY_MS;
+	struct keeper *k = job->arg;
 
-	while (loop_sleep(&k->preparing, ms))
-		ms = k->is_loading || env_prepare_log(k->env) == ERR_OK
-			 ? PREPARE_EVERY_MS
-			 : PREPARE_AGAIN_MS;
-	return NULL;
+	if (!k->is_loading && env_prepare_log(k->env) != ERR_OK)
+		job->pause_ms = PREPARE_AGAIN_MS;
+	return ERR_OK;
 }
 
 struct keeper *
-keeper_start(struct env *env, uint64_t backup_bytes)
+keeper_new(struct env *env, uint64_t backup_bytes)
 {
 	struct keeper *k = xcalloc(1, sizeof(*k));
 
 	k->env = env;
 	k->backup_bytes = backup_bytes;
 	pthread_mutex_init(&k->removal, NULL);
-	loop_start(&k->keeping, keep_on, k, "keeper");
-	loop_start(&k->preparing, prepare_on, k, "keeper");
+	k->checkpoint_ms = k->removed_ms = clock_mono_ms();
 	return k;
 }
 
@@ -274,14 +249,17 @@ keeper_delete_segments(struct keeper *k)
 }
 
 void
-keeper_stop(struct keeper **kp)
+keeper_close(struct keeper **kp)
 {
 	struct keeper *k = *kp;
+	enum err e;
 
 	if (k == NULL)
 		return;
-	loop_stop(&k->keeping);
-	loop_stop(&k->preparing);
+	if ((e = env_checkpoint(k->env, 0)) == ERR_OK)
+		e = remove_logs(k);
+	if (e != ERR_OK && e != ERR_RECOVERY)
+		log_warn("keeper", "checkpoint: %s", err_text(e));
 	pthread_mutex_destroy(&k->removal);
 	free(k);
 	*kp = NULL;

@@ -2,7 +2,7 @@
  * checkpoint_keeper - writes checkpoints, removes old log files and makes new
  * ones.
  *
- * The work is done by threads of its own: a checkpoint may take seconds, and
+ * The work is done by two background jobs: a checkpoint may take seconds, and
  * the agent must notice meanwhile if a process dies.
  */
 #ifndef STORE_MAINTENANCE_CHECKPOINT_KEEPER_H
@@ -13,11 +13,19 @@
 
 #include "lib/err.h"
 
+/* Of both jobs: a busy store fills a log file in two seconds. */
+#define KEEPER_PERIOD_MS 100
+
+struct background_job;
 struct env;
 struct keeper;
 
-/* Start the threads.  backup_bytes of log are kept for incremental backups. */
-struct keeper *keeper_start(struct env *, uint64_t backup_bytes);
+/* backup_bytes of log are kept for incremental backups. */
+struct keeper *keeper_new(struct env *, uint64_t backup_bytes);
+
+/* For the jobs, whose argument is the keeper. */
+enum err keeper_checkpoint_step(struct background_job *);
+enum err keeper_prepare_step(struct background_job *);
 
 /*
  * Keep all log and segment files until each hold is released.  If the disk has
@@ -36,8 +44,8 @@ enum err keeper_run_unless_held(
 /* As stray_segments_sweep().  ERR_TAKEN: they are held with the log. */
 enum err keeper_delete_segments(struct keeper *);
 
-/* Write a last checkpoint and end the threads. */
-void keeper_stop(struct keeper **);
+/* Once its jobs are stopped: write a last checkpoint, and free the keeper. */
+void keeper_close(struct keeper **);
 
 /* What has happened since the last checkpoint. */
 struct keeper_backlog {

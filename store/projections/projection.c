@@ -101,6 +101,16 @@ projection_read(struct store *st, struct slice name, struct projection *p)
 	return ERR_NO_STREAM;
 }
 
+struct slice
+projection_fault(const struct projection *p, const json_t *progress)
+{
+	const json_t *of = json_object_get(progress, "definition");
+
+	return json_is_integer(of) && json_integer_value(of) == p->number
+		   ? projection_text(progress, "fault")
+		   : projection_text(p->definition, "sourceFault");
+}
+
 enum err
 projection_progress(
     struct store *st, const struct projection *p, json_t **progress)

@@ -96,6 +96,13 @@ enum err projection_progress(
     struct store *, const struct projection *, struct json_t **progress);
 
 /*
+ * Why it has stopped, borrowed from either; empty if it has not.  The fault of
+ * a handler is forgotten when the projection is enabled again, or changed.
+ */
+struct slice projection_fault(
+    const struct projection *, const struct json_t *progress);
+
+/*
  * Write a new definition, where there is none; it stays the caller's.  The
  * audit record, unless it is empty, is written with any but a transient one.
  * ERR_TAKEN: there is one.  Else as submit_change().

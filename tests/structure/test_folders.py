@@ -13,7 +13,7 @@ STACKS = {
     "store": ["lib", "store/events", "store/audit", "store/settings", "store/bdb",
               "store/access store/index store/read store/write", "store/groups",
               "store/process", "store/accounts", "store/connectors store/projections",
-              "store/maintenance"],
+              "store/problems", "store/maintenance"],
     "fcgi": ["fcgi/server", "fcgi/auth", "fcgi/service", "fcgi/http", "fcgi/grpc", "fcgi/tcp",
              "fcgi/worker"],
     "rillctl": ["migrate/kurrentdb", "migrate", "rillctl/options rillctl/terminal", "rillctl/client", "rillctl"],

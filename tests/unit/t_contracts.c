@@ -212,7 +212,7 @@ release_scavenging_that_nobody_holds(void *arg)
 	const struct fixture *f = arg;
 
 	scavenger_release(
-	    scavenger_start(NULL, f->dir, (struct scavenger_plan){0}, NULL));
+	    scavenger_new(NULL, f->dir, (struct scavenger_plan){0}, NULL));
 }
 
 static void
@@ -220,7 +220,7 @@ resume_backups_that_go_on(void *arg)
 {
 	struct conf conf = {.data = ((struct fixture *)arg)->dir};
 
-	archivist_resume(archivist_start(&conf, NULL, NULL, NULL));
+	archivist_resume(archivist_new(&conf, NULL, NULL, NULL));
 }
 
 static void
@@ -357,7 +357,7 @@ release_logs_that_nobody_holds(void *arg)
 	struct fixture *f = arg;
 
 	if (fixture_env_open(f) == ERR_OK)
-		keeper_release_logs(keeper_start(f->env, 0));
+		keeper_release_logs(keeper_new(f->env, 0));
 }
 
 #define VIOLATION(function)         \

@@ -17,6 +17,7 @@
 #include "lib/logging/log.h"
 #include "lib/rate.h"
 #include "lib/thread_loop.h"
+#include "store/audit/record.h"
 
 #define TOPIC        "tokens"
 #define WAIT_MS      3000 /* of requests, from the start of a refresh */
@@ -32,6 +33,7 @@ struct issuer {
 
 	/* The thread's own. */
 	bool is_saved;
+	int64_t failing_since; /* in ticks; 0: the last refresh gave keys */
 	struct log_burst failures;
 
 	struct loop loop; /* its mutex guards the rest */
@@ -83,7 +85,7 @@ load_saved_keys(const struct issuer *is)
 
 /* Workers take turns, since their drafts have one name.  Returns an errno. */
 static int
-write_exclusively(const struct issuer *is, const char *text)
+write_exclusively(const struct issuer *is, const char *file, const char *text)
 {
 	int lock, error = files_make_dir(is->folder);
 
@@ -91,9 +93,8 @@ write_exclusively(const struct issuer *is, const char *text)
 		return error;
 	if ((lock = open(is->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
 		return errno;
-	error = flock(lock, LOCK_EX) == 0
-		    ? files_write(is->folder, is->file, text)
-		    : errno;
+	error = flock(lock, LOCK_EX) == 0 ? files_write(is->folder, file, text)
+					  : errno;
 	close(lock);
 	return error;
 }
@@ -104,7 +105,8 @@ save_keys(struct issuer *is)
 	json_t *copy = json_pack("{ss sb sO}", "source", is->source, "insecure",
 	    is->conf->insecure, "document", is->document);
 	char *text = json_dumps(copy, JSON_COMPACT);
-	const int error = text == NULL ? ENOMEM : write_exclusively(is, text);
+	const int error =
+	    text == NULL ? ENOMEM : write_exclusively(is, is->file, text);
 
 	is->is_saved = error == 0;
 	if (error != 0)
@@ -112,6 +114,31 @@ save_keys(struct issuer *is)
 		    strerror(error));
 	free(text);
 	json_decref(copy);
+}
+
+/* For the list of problems.  why is NULL after a success. */
+static void
+publish_outcome(struct issuer *is, const char *why)
+{
+	char *file = xasprintf("%s" DATA_ISSUER_FAILURE_SUFFIX, is->conf->name),
+	     *text = NULL;
+	json_t *failure = NULL;
+
+	if (why == NULL) {
+		is->failing_since = 0;
+		files_remove(is->folder, file);
+	} else {
+		if (is->failing_since == 0)
+			is->failing_since = clock_now_ticks();
+		failure =
+		    json_pack("{sI so}", "since", (json_int_t)is->failing_since,
+			"why", audit_text(slice_str(why)));
+		if ((text = json_dumps(failure, JSON_COMPACT)) != NULL)
+			write_exclusively(is, file, text);
+	}
+	json_decref(failure);
+	free(text);
+	free(file);
 }
 
 static bool
@@ -123,8 +150,10 @@ refresh_keys(struct issuer *is)
 	bool is_new;
 
 	if (document == NULL) {
-		if (!atomic_load(&is->is_cancelled) &&
-		    log_burst_admit(&is->failures, clock_mono_ms()))
+		if (atomic_load(&is->is_cancelled))
+			return false;
+		publish_outcome(is, call.why);
+		if (log_burst_admit(&is->failures, clock_mono_ms()))
 			log_warn(TOPIC,
 			    "issuer %s: %s; %zu earlier key(s) stay in use",
 			    is->conf->name, call.why, key_set_count(is->keys));
@@ -137,6 +166,9 @@ refresh_keys(struct issuer *is)
 		    "issuer %s: using %zu of its %zu key(s)", is->conf->name,
 		    key_set_count(is->keys),
 		    json_array_size(json_object_get(document, "keys")));
+	publish_outcome(is, key_set_count(is->keys) > 0
+				? NULL
+				: "None of its keys can be used.");
 	json_decref(document);
 	return true;
 }

@@ -225,8 +225,8 @@ hard_delete(struct request *r)
 #define STREAMS "/event_store.client.streams.Streams/"
 
 const struct grpc_method grpc_append_methods[] = {
-    {STREAMS "Append", append_events, HANDLER_APPENDS, true},
-    {STREAMS "Delete", soft_delete, HANDLER_APPENDS, true},
-    {STREAMS "Tombstone", hard_delete, HANDLER_APPENDS, true},
+    {STREAMS "Append", CALLERS_STREAMS, append_events, HANDLER_APPENDS, true},
+    {STREAMS "Delete", CALLERS_STREAMS, soft_delete, HANDLER_APPENDS, true},
+    {STREAMS "Tombstone", CALLERS_STREAMS, hard_delete, HANDLER_APPENDS, true},
     {.path = NULL},
 };

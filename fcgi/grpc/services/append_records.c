@@ -468,7 +468,9 @@ append_session(struct request *r)
 #define STREAMS "/kurrentdb.protocol.v2.streams.StreamsService/"
 
 const struct grpc_method grpc_append_records_methods[] = {
-    {STREAMS "AppendRecords", append_records, HANDLER_APPENDS, true},
-    {STREAMS "AppendSession", append_session, HANDLER_APPENDS, true},
+    {STREAMS "AppendRecords", CALLERS_STREAMS, append_records, HANDLER_APPENDS,
+	true},
+    {STREAMS "AppendSession", CALLERS_STREAMS, append_session, HANDLER_APPENDS,
+	true},
     {.path = NULL},
 };

@@ -220,7 +220,7 @@ append_many(struct request *r)
 }
 
 const struct grpc_method grpc_batch_append_methods[] = {
-    {"/event_store.client.streams.Streams/BatchAppend", append_many,
-	HANDLER_WAITS, false},
+    {"/event_store.client.streams.Streams/BatchAppend", CALLERS_STREAMS,
+	append_many, HANDLER_WAITS, false},
     {.path = NULL},
 };

@@ -348,15 +348,17 @@ list_connectors(struct request *r)
 #define QUERIES  GRPC_CONNECTORS "QueryService/"
 
 const struct grpc_method grpc_connectors_methods[] = {
-    {COMMANDS "Create", create_connector, HANDLER_WAITS, true},
-    {COMMANDS "Reconfigure", reconfigure_connector, HANDLER_WAITS, true},
-    {COMMANDS "Rename", rename_connector, HANDLER_WAITS, true},
-    {COMMANDS "Start", control_connector, HANDLER_WAITS, true},
-    {COMMANDS "Reset", control_connector, HANDLER_WAITS, true},
-    {COMMANDS "Stop", control_connector, HANDLER_WAITS, true},
-    {COMMANDS "Delete", control_connector, HANDLER_WAITS, true},
-    {QUERIES "List", list_connectors, HANDLER_WAITS, false},
-    {QUERIES "GetSettings", get_settings, HANDLER_WAITS, false},
-    {QUERIES "GetConfiguration", get_settings, HANDLER_WAITS, false},
+    {COMMANDS "Create", CALLERS_USUAL, create_connector, HANDLER_WAITS, true},
+    {COMMANDS "Reconfigure", CALLERS_USUAL, reconfigure_connector,
+	HANDLER_WAITS, true},
+    {COMMANDS "Rename", CALLERS_USUAL, rename_connector, HANDLER_WAITS, true},
+    {COMMANDS "Start", CALLERS_USUAL, control_connector, HANDLER_WAITS, true},
+    {COMMANDS "Reset", CALLERS_USUAL, control_connector, HANDLER_WAITS, true},
+    {COMMANDS "Stop", CALLERS_USUAL, control_connector, HANDLER_WAITS, true},
+    {COMMANDS "Delete", CALLERS_USUAL, control_connector, HANDLER_WAITS, true},
+    {QUERIES "List", CALLERS_USUAL, list_connectors, HANDLER_WAITS, false},
+    {QUERIES "GetSettings", CALLERS_USUAL, get_settings, HANDLER_WAITS, false},
+    {QUERIES "GetConfiguration", CALLERS_USUAL, get_settings, HANDLER_WAITS,
+	false},
     {.path = NULL},
 };

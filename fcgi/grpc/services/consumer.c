@@ -83,6 +83,6 @@ consume(struct request *r)
 }
 
 const struct grpc_method grpc_consumer_methods[] = {
-    {GRPC_GROUPS "Read", consume, HANDLER_WAITS, false},
+    {GRPC_GROUPS "Read", CALLERS_ACCOUNTS, consume, HANDLER_WAITS, false},
     {.path = NULL},
 };

@@ -166,7 +166,8 @@ gossip(struct request *r)
 
 const struct grpc_method grpc_discovery_methods[] = {
     {"/event_store.client.server_features.ServerFeatures/GetSupportedMethods",
-	supported_methods, HANDLER_READS, false},
-    {"/event_store.client.gossip.Gossip/Read", gossip, HANDLER_READS, false},
+	CALLERS_ANY, supported_methods, HANDLER_READS, false},
+    {"/event_store.client.gossip.Gossip/Read", CALLERS_GOSSIP, gossip,
+	HANDLER_READS, false},
     {.path = NULL},
 };

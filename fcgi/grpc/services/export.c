@@ -87,8 +87,9 @@ indexes(struct request *r)
 }
 
 const struct grpc_method grpc_export_methods[] = {
-    {"/rill.Export/EmptyStreams", empty_streams, HANDLER_WAITS, false},
-    {"/rill.Export/Groups", groups, HANDLER_WAITS, false},
-    {"/rill.Export/Indexes", indexes, HANDLER_WAITS, false},
+    {"/rill.Export/EmptyStreams", CALLERS_USUAL, empty_streams, HANDLER_WAITS,
+	false},
+    {"/rill.Export/Groups", CALLERS_USUAL, groups, HANDLER_WAITS, false},
+    {"/rill.Export/Indexes", CALLERS_USUAL, indexes, HANDLER_WAITS, false},
     {.path = NULL},
 };

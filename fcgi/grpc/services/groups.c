@@ -208,13 +208,16 @@ restart_subsystem(struct request *r)
 }
 
 const struct grpc_method grpc_groups_methods[] = {
-    {GRPC_GROUPS "Create", create_group, HANDLER_WAITS, true},
-    {GRPC_GROUPS "Update", update_group, HANDLER_WAITS, true},
-    {GRPC_GROUPS "Delete", delete_group, HANDLER_WAITS, true},
-    {GRPC_GROUPS "GetInfo", get_info, HANDLER_WAITS, false},
-    {GRPC_GROUPS "List", list_groups, HANDLER_WAITS, false},
-    {GRPC_GROUPS "ReplayParked", replay_parked, HANDLER_WAITS, true},
-    {GRPC_GROUPS "TruncateParked", truncate_parked, HANDLER_WAITS, true},
-    {GRPC_GROUPS "RestartSubsystem", restart_subsystem, HANDLER_WAITS, false},
+    {GRPC_GROUPS "Create", CALLERS_ACCOUNTS, create_group, HANDLER_WAITS, true},
+    {GRPC_GROUPS "Update", CALLERS_ACCOUNTS, update_group, HANDLER_WAITS, true},
+    {GRPC_GROUPS "Delete", CALLERS_ACCOUNTS, delete_group, HANDLER_WAITS, true},
+    {GRPC_GROUPS "GetInfo", CALLERS_ACCOUNTS, get_info, HANDLER_WAITS, false},
+    {GRPC_GROUPS "List", CALLERS_ACCOUNTS, list_groups, HANDLER_WAITS, false},
+    {GRPC_GROUPS "ReplayParked", CALLERS_ACCOUNTS, replay_parked, HANDLER_WAITS,
+	true},
+    {GRPC_GROUPS "TruncateParked", CALLERS_ACCOUNTS, truncate_parked,
+	HANDLER_WAITS, true},
+    {GRPC_GROUPS "RestartSubsystem", CALLERS_ACCOUNTS, restart_subsystem,
+	HANDLER_WAITS, false},
     {.path = NULL},
 };

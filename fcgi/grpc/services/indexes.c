@@ -175,11 +175,11 @@ list_indexes(struct request *r)
 #define SERVICE "/kurrentdb.protocol.v2.indexes.IndexesService/"
 
 const struct grpc_method grpc_indexes_methods[] = {
-    {SERVICE "Create", manage_index, HANDLER_WAITS, true},
-    {SERVICE "Start", manage_index, HANDLER_WAITS, true},
-    {SERVICE "Stop", manage_index, HANDLER_WAITS, true},
-    {SERVICE "Delete", manage_index, HANDLER_WAITS, true},
-    {SERVICE "List", list_indexes, HANDLER_READS, false},
-    {SERVICE "Get", get_index, HANDLER_READS, false},
+    {SERVICE "Create", CALLERS_USUAL, manage_index, HANDLER_WAITS, true},
+    {SERVICE "Start", CALLERS_USUAL, manage_index, HANDLER_WAITS, true},
+    {SERVICE "Stop", CALLERS_USUAL, manage_index, HANDLER_WAITS, true},
+    {SERVICE "Delete", CALLERS_USUAL, manage_index, HANDLER_WAITS, true},
+    {SERVICE "List", CALLERS_USUAL, list_indexes, HANDLER_READS, false},
+    {SERVICE "Get", CALLERS_USUAL, get_index, HANDLER_READS, false},
     {.path = NULL},
 };

@@ -158,15 +158,18 @@ stream_statistics(struct request *r)
 #define OPERATIONS "/event_store.client.operations.Operations/"
 
 const struct grpc_method grpc_operations_methods[] = {
-    {OPERATIONS "StartScavenge", start_scavenge, HANDLER_WAITS, false},
-    {OPERATIONS "RestartPersistentSubscriptions", restart_groups, HANDLER_WAITS,
+    {OPERATIONS "StartScavenge", CALLERS_USUAL, start_scavenge, HANDLER_WAITS,
 	false},
-    {OPERATIONS "ResignNode", resign, HANDLER_WAITS, false},
-    {OPERATIONS "SetNodePriority", set_priority, HANDLER_WAITS, false},
-    {OPERATIONS "StopScavenge", stop_scavenge, HANDLER_WAITS, false},
-    {OPERATIONS "MergeIndexes", confirm, HANDLER_READS, false},
-    {OPERATIONS "Shutdown", shut_down, HANDLER_WAITS, false},
-    {"/event_store.client.monitoring.Monitoring/Stats", stream_statistics,
-	HANDLER_READS, false},
+    {OPERATIONS "RestartPersistentSubscriptions", CALLERS_USUAL, restart_groups,
+	HANDLER_WAITS, false},
+    {OPERATIONS "ResignNode", CALLERS_USUAL, resign, HANDLER_WAITS, false},
+    {OPERATIONS "SetNodePriority", CALLERS_USUAL, set_priority, HANDLER_WAITS,
+	false},
+    {OPERATIONS "StopScavenge", CALLERS_USUAL, stop_scavenge, HANDLER_WAITS,
+	false},
+    {OPERATIONS "MergeIndexes", CALLERS_USUAL, confirm, HANDLER_READS, false},
+    {OPERATIONS "Shutdown", CALLERS_USUAL, shut_down, HANDLER_WAITS, false},
+    {"/event_store.client.monitoring.Monitoring/Stats", CALLERS_ENDPOINTS,
+	stream_statistics, HANDLER_READS, false},
     {.path = NULL},
 };

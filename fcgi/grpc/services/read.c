@@ -376,7 +376,7 @@ serve_read(struct request *r)
 }
 
 const struct grpc_method grpc_read_methods[] = {
-    {"/event_store.client.streams.Streams/Read", serve_read, HANDLER_READS,
-	false},
+    {"/event_store.client.streams.Streams/Read", CALLERS_STREAMS, serve_read,
+	HANDLER_READS, false},
     {.path = NULL},
 };

@@ -22,6 +22,7 @@ struct read_options;
 
 struct grpc_method {
 	const char *path; /* see uri_match(); NULL ends a table */
+	enum route_callers callers;
 	void (*handle)(struct request *);
 	enum handler_need need;
 	bool writes; /* grpc_check_leader() comes first */
@@ -31,6 +32,7 @@ struct grpc_method {
 #define GRPC_DUPLEX_SERVICES 2
 #define GRPC_SERVICES        14
 extern const struct grpc_method *const grpc_services[GRPC_SERVICES];
+extern const struct grpc_method grpc_batch_append_methods[];
 
 /*
  * The method at the request's path, in one table or in all; NULL: there is

@@ -32,11 +32,11 @@ refuse_flight(struct request *r)
 }
 
 const struct grpc_method grpc_unimplemented_methods[] = {
-    {"/kurrentdb.protocol.registry.v2.SchemaRegistryService/*", refuse_registry,
+    {"/kurrentdb.protocol.registry.v2.SchemaRegistryService/*", CALLERS_USUAL,
+	refuse_registry, HANDLER_READS, false},
+    {"/kurrent.client.redaction.Redaction/*", CALLERS_USUAL, refuse_redaction,
 	HANDLER_READS, false},
-    {"/kurrent.client.redaction.Redaction/*", refuse_redaction, HANDLER_READS,
-	false},
-    {"/arrow.flight.protocol.FlightService/*", refuse_flight, HANDLER_READS,
-	false},
+    {"/arrow.flight.protocol.FlightService/*", CALLERS_USUAL, refuse_flight,
+	HANDLER_READS, false},
     {.path = NULL},
 };

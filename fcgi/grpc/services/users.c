@@ -242,13 +242,15 @@ get_details(struct request *r)
 #define USERS "/event_store.client.users.Users/"
 
 const struct grpc_method grpc_users_methods[] = {
-    {USERS "Create", create_account, HANDLER_WAITS, true},
-    {USERS "Update", update_account, HANDLER_WAITS, true},
-    {USERS "Delete", delete_account, HANDLER_WAITS, true},
-    {USERS "Enable", enable_account, HANDLER_WAITS, true},
-    {USERS "Disable", disable_account, HANDLER_WAITS, true},
-    {USERS "Details", get_details, HANDLER_READS, false},
-    {USERS "ChangePassword", change_password, HANDLER_WAITS, true},
-    {USERS "ResetPassword", reset_password, HANDLER_WAITS, true},
+    {USERS "Create", CALLERS_ACCOUNTS, create_account, HANDLER_WAITS, true},
+    {USERS "Update", CALLERS_ACCOUNTS, update_account, HANDLER_WAITS, true},
+    {USERS "Delete", CALLERS_ACCOUNTS, delete_account, HANDLER_WAITS, true},
+    {USERS "Enable", CALLERS_ACCOUNTS, enable_account, HANDLER_WAITS, true},
+    {USERS "Disable", CALLERS_ACCOUNTS, disable_account, HANDLER_WAITS, true},
+    {USERS "Details", CALLERS_ACCOUNTS, get_details, HANDLER_READS, false},
+    {USERS "ChangePassword", CALLERS_ACCOUNTS, change_password, HANDLER_WAITS,
+	true},
+    {USERS "ResetPassword", CALLERS_ACCOUNTS, reset_password, HANDLER_WAITS,
+	true},
     {.path = NULL},
 };

@@ -4,7 +4,6 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/connectors/queries.h"
-#include "fcgi/service/sidecar.h"
 #include "lib/array_size.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
@@ -12,6 +11,7 @@
 #include "lib/json/object.h"
 #include "lib/prometheus.h"
 #include "store/connectors/lag.h"
+#include "store/process/ipc/sidecar.h"
 
 static const struct connector_family {
 	const char *name;

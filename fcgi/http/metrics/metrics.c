@@ -17,6 +17,7 @@
 #include "fcgi/service/stats/snapshot.h"
 #include "fcgi/service/stats/statistics.h"
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
@@ -25,8 +26,9 @@
 #include "lib/json/object.h"
 #include "lib/prometheus.h"
 #include "lib/tls/bundle.h"
+#include "store/problems/checks.h"
+#include "store/problems/problems.h"
 #include "store/process/job_progress.h"
-#include "store/process/problems.h"
 #include "store/process/stats/backup_status.h"
 #include "store/process/store.h"
 
@@ -123,20 +125,69 @@ print_counts(struct prometheus *p, const struct snapshot *s)
 }
 
 static void
-print_problems(struct prometheus *p, const struct server *server)
+print_problem_age(struct prometheus *p, const json_t *problem)
 {
-	const struct problems found =
-	    problems_find(store_role(server->store), server->conf->data);
-	char labels[LABELS_SIZE];
-	enum problem i;
+	const char *kind = object_text(problem, "kind");
+	struct prometheus_label labels[4] = {{"kind", slice_str(kind)}};
+	struct prometheus_label *next = &labels[1];
+	int64_t ticks;
 
-	prometheus_gauge(p, "problem",
-	    "1 for each problem that this node sees, 0 for the others.");
-	for (i = 0; i < PROBLEM_COUNT; i++) {
-		snprintf(
-		    labels, sizeof(labels), "kind=\"%s\"", problem_name(i));
-		prometheus_int(p, labels, found.has[i]);
+	if (json_object_get(problem, "stream") != NULL)
+		*next++ = (struct prometheus_label){
+		    "stream", slice_str(object_text(problem, "stream"))};
+	if (json_object_get(problem, "name") != NULL)
+		*next = (struct prometheus_label){problem_kind_label(kind),
+		    slice_str(object_text(problem, "name"))};
+	if (clock_parse(&ticks, slice_str(object_text(problem, "since"))))
+		prometheus_labelled(
+		    p, labels, "", (double)(ticks / CLOCK_TICKS_PER_S));
+}
+
+/* Prometheus refuses a series twice, and two backups can fail at once. */
+static void
+print_problem_ages(struct prometheus *p, const json_t *problems)
+{
+	static const char *const labels[] = {"kind", "stream", "name"};
+	const json_t *problem, *last = NULL;
+	size_t i, same;
+
+	prometheus_gauge(
+	    p, "problem_since_timestamp_seconds", "When each problem began.");
+	json_array_foreach(problems, i, problem) {
+		for (same = 0; same < ARRAY_SIZE(labels) &&
+			       object_has_text(problem, labels[same],
+				   object_text(last, labels[same]));
+		     same++)
+			continue;
+		if (same < ARRAY_SIZE(labels))
+			print_problem_age(p, problem);
+		last = problem;
 	}
+}
+
+static void
+print_problems(struct prometheus *p, const struct request *r)
+{
+	struct problems list = {0};
+	char labels[LABELS_SIZE];
+	enum problem_kind k;
+	json_t *described;
+
+	problems_ask(&list, r->server->conf);
+	prometheus_gauge(p, "problem",
+	    "1 for each kind of problem that this node has, 0 for the others.");
+	for (k = 0; k < PROBLEM_KINDS; k++) {
+		snprintf(labels, sizeof(labels), "kind=\"%s\"",
+		    problem_kind_name(k));
+		prometheus_int(p, labels, list.counts[k] > 0);
+	}
+	if (!identity_is_barred(r->who)) {
+		described =
+		    problems_describe(&list, statistics_problem_sight(r));
+		print_problem_ages(p, json_object_get(described, "problems"));
+		json_decref(described);
+	}
+	problems_fini(&list);
 }
 
 static void
@@ -431,7 +482,7 @@ metrics_scrape(struct request *r)
 
 	snapshot_take(&s, r->server);
 	print_state(&p, &s);
-	print_problems(&p, r->server);
+	print_problems(&p, r);
 	print_jobs(&p, r->server->conf->data);
 	print_backup(&p, r->server->conf->data);
 	if (!identity_is_barred(r->who))
@@ -450,6 +501,6 @@ metrics(struct request *r)
 
 /* ASK(): other requests get the thread's turn while it lists and waits. */
 const struct resource http_metrics_routes[] = {
-    {"/metrics", "GET, OPTIONS", {ASK(NULL, metrics)}},
+    {"/metrics", CALLERS_MONITORS, "GET, OPTIONS", {ASK(NULL, metrics)}},
     {.path = NULL},
 };

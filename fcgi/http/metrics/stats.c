@@ -241,13 +241,18 @@ no_connections(struct request *r)
 
 const struct resource http_stats_routes[] = {
 
-    {"/stats", "GET, OPTIONS", {GET(&media_stats, stats)}},
-    {"/stats/", "GET, OPTIONS", {GET(&media_stats, stats)}},
-    {"/stats/history", "GET, OPTIONS", {GET(&media_json, past)}},
-    {"/stats/replication", "GET, OPTIONS", {GET(&media_json, no_connections)}},
-    {"/stats/tcp", "GET, OPTIONS", {GET(&media_json, no_connections)}},
-    {"/stats/*", "GET, OPTIONS", {GET(&media_stats, stats)}},
-    {"/stats/*/*", "GET, OPTIONS", {GET(&media_stats, stats)}},
-    {"/stats/*/*/*", "GET, OPTIONS", {GET(&media_stats, stats)}},
+    {"/stats", CALLERS_ENDPOINTS, "GET, OPTIONS", {GET(&media_stats, stats)}},
+    {"/stats/", CALLERS_ENDPOINTS, "GET, OPTIONS", {GET(&media_stats, stats)}},
+    {"/stats/history", CALLERS_ENDPOINTS, "GET, OPTIONS",
+	{GET(&media_json, past)}},
+    {"/stats/replication", CALLERS_ENDPOINTS, "GET, OPTIONS",
+	{GET(&media_json, no_connections)}},
+    {"/stats/tcp", CALLERS_ENDPOINTS, "GET, OPTIONS",
+	{GET(&media_json, no_connections)}},
+    {"/stats/*", CALLERS_ENDPOINTS, "GET, OPTIONS", {GET(&media_stats, stats)}},
+    {"/stats/*/*", CALLERS_ENDPOINTS, "GET, OPTIONS",
+	{GET(&media_stats, stats)}},
+    {"/stats/*/*/*", CALLERS_ENDPOINTS, "GET, OPTIONS",
+	{GET(&media_stats, stats)}},
     {.path = NULL},
 };

@@ -255,8 +255,9 @@ explain_access(struct request *r)
 }
 
 const struct resource http_access_routes[] = {
-    {"/access", "POST, OPTIONS",
+    {"/access", CALLERS_USUAL, "POST, OPTIONS",
 	{POST(&media_json, &media_json, explain_access)}},
-    {"/streams/*/access", "GET, OPTIONS", {GET(&media_json, serve_rights)}},
+    {"/streams/*/access", CALLERS_STREAMS, "GET, OPTIONS",
+	{GET(&media_json, serve_rights)}},
     {.path = NULL},
 };

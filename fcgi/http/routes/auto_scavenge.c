@@ -200,13 +200,15 @@ pause_or_resume(struct request *r)
 }
 
 const struct resource http_auto_scavenge_routes[] = {
-    {"/auto-scavenge/configure", "POST, OPTIONS",
+    {"/auto-scavenge/configure", CALLERS_USUAL, "POST, OPTIONS",
 	{POST(&media_json, NULL, configure)}},
-    {"/auto-scavenge/enabled", "GET, OPTIONS", {GET(NULL, show_enabled)}},
-    {"/auto-scavenge/pause", "POST, OPTIONS",
+    {"/auto-scavenge/enabled", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(NULL, show_enabled)}},
+    {"/auto-scavenge/pause", CALLERS_USUAL, "POST, OPTIONS",
 	{POST(NULL, NULL, pause_or_resume)}},
-    {"/auto-scavenge/resume", "POST, OPTIONS",
+    {"/auto-scavenge/resume", CALLERS_USUAL, "POST, OPTIONS",
 	{POST(NULL, NULL, pause_or_resume)}},
-    {"/auto-scavenge/status", "GET, OPTIONS", {ASK(NULL, show_status)}},
+    {"/auto-scavenge/status", CALLERS_USUAL, "GET, OPTIONS",
+	{ASK(NULL, show_status)}},
     {.path = NULL},
 };

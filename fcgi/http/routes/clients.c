@@ -43,6 +43,7 @@ list_clients(struct request *r)
 }
 
 const struct resource http_clients_routes[] = {
-    {"/clients", "GET, OPTIONS", {GET(&media_json, list_clients)}},
+    {"/clients", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(&media_json, list_clients)}},
     {.path = NULL},
 };

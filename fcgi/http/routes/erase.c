@@ -365,7 +365,7 @@ serve_erasure(struct request *r)
 }
 
 const struct resource http_erase_routes[] = {
-    {"/admin/erase", "POST, OPTIONS",
+    {"/admin/erase", CALLERS_USUAL, "POST, OPTIONS",
 	{POST(&media_json, &media_json, serve_erasure)}},
     {.path = NULL},
 };

@@ -53,6 +53,7 @@ serve_search(struct request *r)
 }
 
 const struct resource http_event_search_routes[] = {
-    {"/events/*", "GET, OPTIONS", {GET(&media_json, serve_search)}},
+    {"/events/*", CALLERS_STREAMS, "GET, OPTIONS",
+	{GET(&media_json, serve_search)}},
     {.path = NULL},
 };

@@ -248,10 +248,13 @@ indexes(struct request *r)
 }
 
 const struct resource http_export_routes[] = {
-    {"/admin/export/groups", "GET, OPTIONS", {GET(&media_lines, groups)}},
-    {"/admin/export/indexes", "GET, OPTIONS", {GET(&media_lines, indexes)}},
-    {"/admin/export/streams", "GET, OPTIONS",
+    {"/admin/export/groups", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(&media_lines, groups)}},
+    {"/admin/export/indexes", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(&media_lines, indexes)}},
+    {"/admin/export/streams", CALLERS_USUAL, "GET, OPTIONS",
 	{GET(&media_lines, empty_streams)}},
-    {"/admin/export/*", "GET, OPTIONS", {GET(&media_lines, events)}},
+    {"/admin/export/*", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(&media_lines, events)}},
     {.path = NULL},
 };

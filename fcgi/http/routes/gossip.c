@@ -310,6 +310,7 @@ serve_gossip(struct request *r)
 }
 
 const struct resource http_gossip_routes[] = {
-    {"/gossip", "GET, OPTIONS", {GET(&media_gossip, serve_gossip)}},
+    {"/gossip", CALLERS_GOSSIP, "GET, OPTIONS",
+	{GET(&media_gossip, serve_gossip)}},
     {.path = NULL},
 };

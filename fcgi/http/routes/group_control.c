@@ -140,13 +140,13 @@ list_in_flight(struct request *r)
 }
 
 const struct resource http_group_control_routes[] = {
-    {"/subscriptions/*/*/pause", "POST, OPTIONS",
+    {"/subscriptions/*/*/pause", CALLERS_ACCOUNTS, "POST, OPTIONS",
 	{POST(NULL, &media_jx, pause_group)}},
-    {"/subscriptions/*/*/resume", "POST, OPTIONS",
+    {"/subscriptions/*/*/resume", CALLERS_ACCOUNTS, "POST, OPTIONS",
 	{POST(NULL, &media_jx, resume_group)}},
-    {"/subscriptions/*/*/seek", "POST, OPTIONS",
+    {"/subscriptions/*/*/seek", CALLERS_ACCOUNTS, "POST, OPTIONS",
 	{POST(NULL, &media_jx, seek_group)}},
-    {"/subscriptions/*/*/in-flight", "GET, OPTIONS",
+    {"/subscriptions/*/*/in-flight", CALLERS_ACCOUNTS, "GET, OPTIONS",
 	{ASK(&media_json, list_in_flight)}},
     {.path = NULL},
 };

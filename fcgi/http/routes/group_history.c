@@ -130,7 +130,7 @@ show_history(struct request *r)
 }
 
 const struct resource http_group_history_routes[] = {
-    {"/subscriptions/*/*/history", "GET, OPTIONS",
+    {"/subscriptions/*/*/history", CALLERS_ACCOUNTS, "GET, OPTIONS",
 	{ASK(&media_json, show_history)}},
     {.path = NULL},
 };

@@ -77,6 +77,6 @@ serve_live(struct request *r)
 }
 
 const struct resource http_health_routes[] = {
-    {"/health/live", "GET, OPTIONS", {GET(NULL, serve_live)}},
+    {"/health/live", CALLERS_ANY, "GET, OPTIONS", {GET(NULL, serve_live)}},
     {.path = NULL},
 };

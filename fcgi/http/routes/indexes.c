@@ -145,7 +145,9 @@ types(struct request *r)
 }
 
 const struct resource http_indexes_routes[] = {
-    {"/indexes/categories", "GET, OPTIONS", {GET(&media_json, categories)}},
-    {"/indexes/types", "GET, OPTIONS", {GET(&media_json, types)}},
+    {"/indexes/categories", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(&media_json, categories)}},
+    {"/indexes/types", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(&media_json, types)}},
     {.path = NULL},
 };

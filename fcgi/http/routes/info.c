@@ -19,11 +19,11 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/members.h"
 #include "fcgi/service/node_info.h"
-#include "fcgi/service/sidecar.h"
 #include "lib/array_size.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/identity.h"
+#include "store/process/ipc/sidecar.h"
 
 #define PING_TEXT "Ping request successfully handled"
 #define PING_ID   177 /* a counter of the reference */
@@ -165,11 +165,12 @@ lead_to_web_ui(struct request *r)
 }
 
 const struct resource http_info_routes[] = {
-    {"/ping", "GET, OPTIONS", {GET(&media_info, ping)}},
-    {"/info", "GET, OPTIONS", {GET(&media_info, info)}},
-    {"/sys/subsystems", "GET, OPTIONS", {GET(&media_json, subsystems)}},
-    {"/openapi.json", "GET, OPTIONS", {GET(NULL, openapi)}},
-    {"/", "GET, OPTIONS", {GET(NULL, lead_to_web_ui)}},
-    {"/web", "GET, OPTIONS", {GET(NULL, lead_to_web_ui)}},
+    {"/ping", CALLERS_ANY, "GET, OPTIONS", {GET(&media_info, ping)}},
+    {"/info", CALLERS_ANY, "GET, OPTIONS", {GET(&media_info, info)}},
+    {"/sys/subsystems", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(&media_json, subsystems)}},
+    {"/openapi.json", CALLERS_ANY, "GET, OPTIONS", {GET(NULL, openapi)}},
+    {"/", CALLERS_ANY, "GET, OPTIONS", {GET(NULL, lead_to_web_ui)}},
+    {"/web", CALLERS_ANY, "GET, OPTIONS", {GET(NULL, lead_to_web_ui)}},
     {.path = NULL},
 };

@@ -420,6 +420,7 @@ show_options(struct request *r)
 }
 
 const struct resource http_options_routes[] = {
-    {"/info/options", "GET, OPTIONS", {GET(&media_info, show_options)}},
+    {"/info/options", CALLERS_ENDPOINTS, "GET, OPTIONS",
+	{GET(&media_info, show_options)}},
     {.path = NULL},
 };

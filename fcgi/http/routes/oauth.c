@@ -293,11 +293,12 @@ exchange_grant(struct request *r)
 }
 
 const struct resource http_oauth_routes[] = {
-    {"/oauth/callback", "GET, OPTIONS", {GET(NULL, return_to_ui)}},
-    {"/oauth/codechallenge", "GET, OPTIONS",
+    {"/oauth/callback", CALLERS_ANY, "GET, OPTIONS", {GET(NULL, return_to_ui)}},
+    {"/oauth/codechallenge", CALLERS_ANY, "GET, OPTIONS",
 	{GET(&media_json, make_challenge)}},
-    {"/oauth/providers", "GET, OPTIONS", {GET(&media_json, list_providers)}},
-    {"/oauth/token", "POST, OPTIONS",
+    {"/oauth/providers", CALLERS_ANY, "GET, OPTIONS",
+	{GET(&media_json, list_providers)}},
+    {"/oauth/token", CALLERS_ANY, "POST, OPTIONS",
 	{POST(&media_json, &media_json, exchange_grant)}},
     {.path = NULL},
 };

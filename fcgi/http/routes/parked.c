@@ -249,19 +249,19 @@ refuse_get(struct request *r)
 }
 
 const struct resource http_parked_routes[] = {
-    {"/subscriptions/*/*/replayParked", "POST, GET, OPTIONS",
+    {"/subscriptions/*/*/replayParked", CALLERS_ACCOUNTS, "POST, GET, OPTIONS",
 	{POST(NULL, &media_jx, replay_all), GET(&media_jx, refuse_get)}},
-    {"/subscriptions/*/*/truncateParked", "POST, OPTIONS",
+    {"/subscriptions/*/*/truncateParked", CALLERS_ACCOUNTS, "POST, OPTIONS",
 	{POST(NULL, &media_jx, discard_all)}},
-    {"/subscriptions/viewparkedmessages/*/*/*/backward/*", "GET, OPTIONS",
-	{GET(&media_feed, view_backward)}},
-    {"/subscriptions/viewparkedmessages/*/*/*/forward/*", "GET, OPTIONS",
-	{GET(&media_feed, view_forward)}},
-    {"/subscriptions/*/*/parked", "GET, DELETE, OPTIONS",
+    {"/subscriptions/viewparkedmessages/*/*/*/backward/*", CALLERS_ACCOUNTS,
+	"GET, OPTIONS", {GET(&media_feed, view_backward)}},
+    {"/subscriptions/viewparkedmessages/*/*/*/forward/*", CALLERS_ACCOUNTS,
+	"GET, OPTIONS", {GET(&media_feed, view_forward)}},
+    {"/subscriptions/*/*/parked", CALLERS_ACCOUNTS, "GET, DELETE, OPTIONS",
 	{ASK(&media_json, list_parked), DELETE(&media_jx, discard_all)}},
-    {"/subscriptions/*/*/parked/*", "DELETE, OPTIONS",
+    {"/subscriptions/*/*/parked/*", CALLERS_ACCOUNTS, "DELETE, OPTIONS",
 	{DELETE(&media_jx, discard_one)}},
-    {"/subscriptions/*/*/parked/*/replay", "POST, OPTIONS",
+    {"/subscriptions/*/*/parked/*/replay", CALLERS_ACCOUNTS, "POST, OPTIONS",
 	{POST(NULL, &media_jx, replay_one)}},
     {.path = NULL},
 };

@@ -177,7 +177,7 @@ serve_query(struct request *r)
 }
 
 const struct resource http_query_routes[] = {
-    {"/query", "POST, OPTIONS",
+    {"/query", CALLERS_STREAMS, "POST, OPTIONS",
 	{RESOURCE_ROW(
 	    "POST", &media_json, &media_json, serve_query, HANDLER_READS)}},
     {.path = NULL},

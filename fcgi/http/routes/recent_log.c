@@ -31,6 +31,6 @@ show_log(struct request *r)
 }
 
 const struct resource http_log_routes[] = {
-    {"/admin/log", "GET, OPTIONS", {GET(&media_json, show_log)}},
+    {"/admin/log", CALLERS_USUAL, "GET, OPTIONS", {GET(&media_json, show_log)}},
     {.path = NULL},
 };

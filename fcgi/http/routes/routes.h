@@ -2,7 +2,8 @@
  * routes - HTTP's paths, their methods and media types, and their handlers.
  *
  * Each file of handlers ends with a table of resources, which routes.c lists.
- * To add a path, add a row there, and describe it in fcgi/openapi.json.  A
+ * To add a path, add a row there, describe it in fcgi/openapi.json, and run
+ * `make reference`.  A
  * handler returns with a complete response or a failure (see failure.h), or
  * with a deferred write or a wait.
  */
@@ -43,7 +44,8 @@ struct resource_method {
 #define RESOURCE_MAX_METHODS 4
 
 struct resource {
-	const char *path;  /* see uri_match(); NULL ends a table */
+	const char *path; /* see uri_match(); NULL ends a table */
+	enum route_callers callers;
 	const char *allow; /* Access-Control-Allow-Methods */
 	struct resource_method methods[RESOURCE_MAX_METHODS];
 };

@@ -65,6 +65,7 @@ serve_search(struct request *r)
 }
 
 const struct resource http_search_routes[] = {
-    {"/search", "GET, OPTIONS", {GET(&media_json, serve_search)}},
+    {"/search", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(&media_json, serve_search)}},
     {.path = NULL},
 };

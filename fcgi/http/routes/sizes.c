@@ -95,7 +95,9 @@ serve_type(struct request *r)
 }
 
 const struct resource http_sizes_routes[] = {
-    {"/admin/sizes", "GET, OPTIONS", {GET(&media_json, serve_streams)}},
-    {"/admin/sizes/type", "GET, OPTIONS", {GET(&media_json, serve_type)}},
+    {"/admin/sizes", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(&media_json, serve_streams)}},
+    {"/admin/sizes/type", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(&media_json, serve_type)}},
     {.path = NULL},
 };

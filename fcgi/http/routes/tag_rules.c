@@ -90,6 +90,7 @@ serve_rules(struct request *r)
 }
 
 const struct resource http_tag_rules_routes[] = {
-    {"/indexes/tags", "GET, OPTIONS", {GET(&media_json, serve_rules)}},
+    {"/indexes/tags", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(&media_json, serve_rules)}},
     {.path = NULL},
 };

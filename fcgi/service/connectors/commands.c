@@ -8,7 +8,6 @@
 #include "fcgi/service/audit.h"
 #include "fcgi/service/connectors/commands.h"
 #include "fcgi/service/projections/owner.h"
-#include "fcgi/service/sidecar.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
@@ -19,6 +18,7 @@
 #include "store/connectors/connector.h"
 #include "store/connectors/secrets.h"
 #include "store/connectors/settings.h"
+#include "store/process/ipc/sidecar.h"
 #include "store/process/transaction.h"
 #include "store/process/writer/submit.h"
 

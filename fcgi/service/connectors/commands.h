@@ -17,10 +17,6 @@
 struct connector;
 struct request;
 
-#define CONNECTOR_MISSING                                                      \
-	"rill-connector is not running. With systemd, see \"systemctl status " \
-	"rill-connector\"; otherwise start rill without --no-connector."
-
 enum connector_verb {
 	CONNECTOR_CREATE,
 	CONNECTOR_RECONFIGURE,

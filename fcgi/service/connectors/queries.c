@@ -16,7 +16,6 @@
 
 #define STATE             "CONNECTOR_STATE_"
 #define DEFAULT_PAGE_SIZE 100
-#define SLOW_START_S      15
 
 static const char *const state_names[] = {
     "UNKNOWN", "ACTIVATING", "RUNNING", "DEACTIVATING", "STOPPED"};
@@ -32,20 +31,6 @@ connector_state_number(struct slice name)
 	       !(name.n == 1 && name.p[0] == (char)('0' + state)))
 		state--;
 	return state;
-}
-
-const char *
-connector_error(const struct connector *c)
-{
-	const bool is_late =
-	    clock_has_elapsed(object_int(c->definition, "switched"),
-		(int64_t)SLOW_START_S * CLOCK_TICKS_PER_S);
-
-	if (!object_flag(c->definition, "enabled"))
-		return "";
-	if (connector_state_of(c) != CONNECTOR_ACTIVATING)
-		return object_text(c->progress, "error");
-	return is_late ? CONNECTOR_MISSING : "";
 }
 
 static void

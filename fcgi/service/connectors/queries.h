@@ -37,7 +37,4 @@ json_t *connectors_show_settings(
 /* The number of a state's name, with or without its prefix; 0: unknown. */
 unsigned int connector_state_number(struct slice name);
 
-/* Why it is not delivering, or "".  Borrowed. */
-const char *connector_error(const struct connector *);
-
 #endif

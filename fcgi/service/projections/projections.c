@@ -11,11 +11,11 @@
 #include "fcgi/service/projections/projections.h"
 #include "fcgi/service/projections/projector.h"
 #include "fcgi/service/projections/status.h"
-#include "fcgi/service/sidecar.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/identity.h"
 #include "store/audit/record.h"
+#include "store/process/ipc/sidecar.h"
 #include "store/projections/built_in.h"
 #include "store/projections/projection.h"
 

@@ -1,7 +1,7 @@
 /*
  * projector - requests to rill-projector, which alone knows JavaScript.
  *
- * A request to DATA/projector.socket (see fcgi/service/sidecar.h) has a
+ * A request to DATA/projector.socket (see store/process/ipc/sidecar.h) has a
  * "dialect" as in projection.h,
  *
  *   {"check": "fromAll().when(...)", "as": "$account;7;ann"}

@@ -9,11 +9,11 @@
 #include "fcgi/service/projections/owner.h"
 #include "fcgi/service/projections/projector.h"
 #include "fcgi/service/projections/status.h"
-#include "fcgi/service/sidecar.h"
 #include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
+#include "store/process/ipc/sidecar.h"
 #include "store/process/transaction.h"
 #include "store/projections/built_in.h"
 #include "store/projections/migrated.h"
@@ -102,20 +102,6 @@ read_builtin_progress(struct store *st, json_t **progress)
 	return ERR_OK;
 }
 
-/*
- * The fault of a handler is forgotten when the projection is enabled again, or
- * changed.
- */
-static struct slice
-fault_of(const struct projection *p, const json_t *progress)
-{
-	const json_t *of = json_object_get(progress, "definition");
-
-	return json_is_integer(of) && json_integer_value(of) == p->number
-		   ? projection_text(progress, "fault")
-		   : projection_text(p->definition, "sourceFault");
-}
-
 /* 0 if it is missing. */
 static int64_t
 number_in(const json_t *object, const char *member)
@@ -130,7 +116,7 @@ projection_find_end(
 	json_t *progress;
 	enum err e = projection_progress(r->server->store, p, &progress);
 
-	end->is_faulted = fault_of(p, progress).n > 0;
+	end->is_faulted = projection_fault(p, progress).n > 0;
 	end->is_completed = projection_flag(progress, "completed");
 	json_decref(progress);
 	return e == ERR_OK || fail_with(r, e);
@@ -143,7 +129,7 @@ status_of(const struct projection *p, const json_t *progress, bool runs)
 
 	if (projection_text(p->definition, "sourceFault").n > 0)
 		return "Faulted";
-	if (fault_of(p, progress).n > 0)
+	if (projection_fault(p, progress).n > 0)
 		return enabled ? "Faulted (Enabled)" : "Faulted";
 	if (enabled && projection_flag(progress, "completed"))
 		return "Completed/Stopped/Writing results";
@@ -197,7 +183,7 @@ static struct slice
 report_fault(
     const struct request *r, const struct projection *p, const json_t *progress)
 {
-	struct slice fault = fault_of(p, progress);
+	struct slice fault = projection_fault(p, progress);
 
 	return fault.n == 0 ||
 		       projection_check_reader(r, p->definition) == ERR_OK

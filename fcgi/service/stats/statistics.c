@@ -12,6 +12,15 @@
 #include "lib/config/conf.h"
 #include "lib/identity.h"
 
+enum problem_sight
+statistics_problem_sight(const struct request *r)
+{
+	if (identity_is_admin(r->who))
+		return PROBLEM_SEES_ALL;
+	return identity_is_operator(r->who) ? PROBLEM_SEES_NAMES
+					    : PROBLEM_SEES_KINDS;
+}
+
 bool
 statistics_may_read(struct request *r)
 {

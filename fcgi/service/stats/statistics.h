@@ -11,6 +11,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "store/problems/problems.h"
+
 struct request;
 struct server;
 
@@ -31,6 +33,9 @@ struct statistics {
 
 /* Whether the client may see them.  Fails with ERR_DENIED. */
 bool statistics_may_read(struct request *);
+
+/* How much the client may see of the node's problems. */
+enum problem_sight statistics_problem_sight(const struct request *);
 
 void statistics_read(struct statistics *, struct server *);
 

@@ -26,6 +26,7 @@
 #include "store/maintenance/rewind/rewind.h"
 #include "store/maintenance/stray_segments.h"
 #include "store/maintenance/verify.h"
+#include "store/process/background_job.h"
 #include "store/process/custody.h"
 
 #define CHUNKS_PER_NOTE 16
@@ -259,7 +260,14 @@ reach_moment(struct restorer *r)
 	    .env = r->env,
 	    .on_batch = count_bytes,
 	    .arg = r};
-	struct keeper *keeper = keeper_start(r->env, 0);
+	static const struct job_type checkpoints = {.name = "checkpoint",
+	    .period_ms = KEEPER_PERIOD_MS,
+	    .step = keeper_checkpoint_step,
+	    .failure = "checkpoint",
+	    .topic = "keeper"};
+	struct keeper *keeper = keeper_new(r->env, 0);
+	struct background_job *job =
+	    background_job_start(&checkpoints, keeper, NULL);
 	enum err e = ERR_OK;
 
 	if (r->stage < STAGE_REWIND && (e = replay_commits(&replay)) == ERR_OK)
@@ -272,7 +280,8 @@ reach_moment(struct restorer *r)
 		    r->repository, rewind_run(r->env, &r->rewinding));
 	if (e == ERR_OK)
 		e = replay_erasures(&replay);
-	keeper_stop(&keeper);
+	background_job_stop(&job);
+	keeper_close(&keeper);
 	return e;
 }
 

@@ -267,9 +267,11 @@ serve_events(struct request *r)
 }
 
 const struct resource http_connector_runtime_routes[] = {
-    {"/connector-runtime", "GET, OPTIONS", {GET(NULL, list_tasks)}},
-    {"/connector-runtime/*", "GET, PUT, OPTIONS",
+    {"/connector-runtime", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(NULL, list_tasks)}},
+    {"/connector-runtime/*", CALLERS_USUAL, "GET, PUT, OPTIONS",
 	{GET(NULL, show_stored), PUT(NULL, NULL, accept_report)}},
-    {"/connector-runtime/*/events", "GET, OPTIONS", {GET(NULL, serve_events)}},
+    {"/connector-runtime/*/events", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(NULL, serve_events)}},
     {.path = NULL},
 };

@@ -145,13 +145,15 @@ list_indexes(struct request *r)
 }
 
 const struct resource http_user_indexes_routes[] = {
-    {"/indexes/user", "GET, OPTIONS", {GET(NULL, list_indexes)}},
-    {"/v2/indexes", "GET, OPTIONS", {GET(NULL, list_indexes)}},
-    {"/v2/indexes/", "GET, OPTIONS", {GET(NULL, list_indexes)}},
-    {"/v2/indexes/*", "GET, POST, DELETE, OPTIONS",
+    {"/indexes/user", CALLERS_USUAL, "GET, OPTIONS", {GET(NULL, list_indexes)}},
+    {"/v2/indexes", CALLERS_USUAL, "GET, OPTIONS", {GET(NULL, list_indexes)}},
+    {"/v2/indexes/", CALLERS_USUAL, "GET, OPTIONS", {GET(NULL, list_indexes)}},
+    {"/v2/indexes/*", CALLERS_USUAL, "GET, POST, DELETE, OPTIONS",
 	{GET(NULL, show_index), POST(&media_json, NULL, create_index),
 	    DELETE(NULL, delete_index)}},
-    {"/v2/indexes/*/start", "POST, OPTIONS", {POST(NULL, NULL, start_or_stop)}},
-    {"/v2/indexes/*/stop", "POST, OPTIONS", {POST(NULL, NULL, start_or_stop)}},
+    {"/v2/indexes/*/start", CALLERS_USUAL, "POST, OPTIONS",
+	{POST(NULL, NULL, start_or_stop)}},
+    {"/v2/indexes/*/stop", CALLERS_USUAL, "POST, OPTIONS",
+	{POST(NULL, NULL, start_or_stop)}},
     {.path = NULL},
 };

@@ -199,8 +199,9 @@ accept_results(struct request *r)
 }
 
 const struct resource http_index_runtime_routes[] = {
-    {"/index-runtime", "GET, POST, OPTIONS",
+    {"/index-runtime", CALLERS_USUAL, "GET, POST, OPTIONS",
 	{GET(NULL, list_tasks), POST(NULL, NULL, accept_results)}},
-    {"/index-runtime/events", "GET, OPTIONS", {GET(NULL, serve_records)}},
+    {"/index-runtime/events", CALLERS_USUAL, "GET, OPTIONS",
+	{GET(NULL, serve_records)}},
     {.path = NULL},
 };

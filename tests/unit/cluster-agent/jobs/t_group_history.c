@@ -8,25 +8,34 @@
 #include "lib/clock.h"
 #include "lib/identity.h"
 #include "store/groups/task.h"
+#include "store/process/background_job.h"
 #include "tests/unit/fixtures/agent.h"
 
 #define WAIT_MS 120000
 
 static struct group_history *history;
 static struct group_sample samples[GROUP_HISTORY_SAMPLES];
+static struct background_job *job;
 static int64_t deadline;
 
 static void
 start(struct node *n)
 {
-	history = group_history_start(n->f.store, 1);
+	static const struct job_type fast = {.name = "test",
+	    .period_ms = 1,
+	    .step = group_history_step,
+	    .failure = "test"};
+
+	history = group_history_new(n->f.store);
+	job = background_job_start(&fast, history, NULL);
 	deadline = clock_mono_ms() + WAIT_MS;
 }
 
 static int
 teardown(void **state)
 {
-	group_history_stop(&history);
+	background_job_stop(&job);
+	group_history_free(&history);
 	return node_teardown(state);
 }
 

@@ -7,6 +7,7 @@
 #include "cluster-agent/jobs/purger.h"
 #include "cluster-agent/jobs/reclaimer.h"
 #include "cluster-agent/jobs/scavenger.h"
+#include "cluster-agent/jobs/segment_checker.h"
 #include "cluster-agent/jobs/store_renewal.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
@@ -20,6 +21,7 @@
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/process/custody.h"
 #include "store/process/store.h"
+#include "tests/unit/fixtures/jobs.h"
 #include "tests/unit/fixtures/model.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -29,6 +31,7 @@
 struct agent {
 	struct conf conf;
 	struct store_renewal parts;
+	struct segment_checker *checker;
 	struct purger *purger;
 };
 
@@ -44,8 +47,9 @@ open_agent(struct agent *a, struct fixture *f, unsigned purge_hours)
 	    .cache_mb = 4,
 	    .purge_hours = purge_hours};
 	*r = (struct store_renewal){.conf = &a->conf, .env = f->env};
-	r->keeper = keeper_start(f->env, 0);
-	r->reclaimer = reclaimer_start(f->env, r->keeper, NULL);
+	r->keeper = keeper_new(f->env, 0);
+	a->checker = segment_checker_new(f->env, NULL);
+	r->reclaimer = reclaimer_new(f->env, r->keeper, a->checker);
 	assert_int_equal(custody_open(&r->custody, f->dir), ERR_OK);
 	assert_int_equal(custody_admit(r->custody), ERR_OK);
 	assert_int_equal(store_adopt(&r->store, &o, f->env), ERR_OK);
@@ -57,8 +61,9 @@ close_agent(struct agent *a)
 {
 	purger_free(&a->purger);
 	store_close(&a->parts.store);
-	reclaimer_stop(&a->parts.reclaimer);
-	keeper_stop(&a->parts.keeper);
+	reclaimer_free(&a->parts.reclaimer);
+	segment_checker_free(&a->checker);
+	keeper_close(&a->parts.keeper);
 	custody_close(&a->parts.custody);
 }
 
@@ -157,11 +162,11 @@ the_scavenger_makes_a_purge_that_is_due(void **state)
 
 	open_agent(&a, f, 5);
 	assert_false(is_complete(&a));
-	sc = scavenger_start(
+	sc = fixture_scavenger_start(
 	    f->env, f->dir, (struct scavenger_plan){.purger = a.purger}, NULL);
 	while (!is_complete(&a) && clock_mono_ms() < deadline)
 		clock_sleep_ms(20);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 	assert_true(is_complete(&a));
 	close_agent(&a);
 }

@@ -12,6 +12,7 @@
 #include "lib/clock.h"
 #include "store/bdb/tables/backfill.h"
 #include "store/bdb/tables/counters.h"
+#include "tests/unit/fixtures/jobs.h"
 #include "tests/unit/fixtures/store.h"
 
 #define WAIT_MS 20000
@@ -19,7 +20,7 @@
 static struct scavenger *
 start(struct fixture *f, unsigned every_hours)
 {
-	return scavenger_start(f->env, f->dir,
+	return fixture_scavenger_start(f->env, f->dir,
 	    (struct scavenger_plan){.every_hours = every_hours}, NULL);
 }
 
@@ -88,7 +89,7 @@ one_pass_is_made_at_a_time(void **state)
 	assert_string_not_equal(second.id, pass.id);
 	/* How the one before came out is still known. */
 	scavenger_look(sc, &pass, 0);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 	assert_null(sc);
 }
 
@@ -111,7 +112,7 @@ only_the_running_pass_is_cancelled(void **state)
 	assert_int_equal(pass.outcome, ERR_UNAVAILABLE);
 	assert_true(pass.did.events < 4000);
 	assert_int_equal(fixture_faults(f), 0);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 }
 
 static void
@@ -126,9 +127,9 @@ a_stop_breaks_it_off(void **state)
 	assert_int_equal(scavenger_ask(sc, &pass), ERR_OK);
 	while (pass.did.events == 0 && !pass.is_over)
 		scavenger_look(sc, &pass, 1);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 	assert_int_equal(fixture_faults(f), 0);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 }
 
 static void
@@ -152,7 +153,7 @@ it_is_made_when_the_last_one_is_long_ago(void **state)
 	set_age(f, 2 * 3600 + 10);
 	sc = start(f, 2);
 	wait_for_pass(f, 10);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 }
 
 static void
@@ -165,7 +166,7 @@ one_is_made_if_the_last_is_dated_in_the_future(void **state)
 	set_age(f, INT64_C(-365) * 24 * 3600);
 	sc = start(f, 2);
 	wait_for_pass(f, 10);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 }
 
 static void
@@ -176,10 +177,10 @@ one_that_is_overdue_is_made_after_the_grace(void **state)
 
 	hide_events(f, "s", 10);
 	set_age(f, 2 * 3600 + 10);
-	sc = scavenger_start(f->env, f->dir,
+	sc = fixture_scavenger_start(f->env, f->dir,
 	    (struct scavenger_plan){.every_hours = 2, .grace_ms = 500}, NULL);
 	wait_for_pass(f, 10);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 }
 
 static enum err
@@ -229,7 +230,7 @@ after_a_move_it_waits_for_an_append(void **state)
 	assert_int_equal(events_in_file(f, &age), -1);
 	assert_int_equal(fixture_fill(f, "t", 1, 100).outcome, ERR_OK);
 	wait_for_pass(f, 10);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 }
 
 static void
@@ -243,7 +244,7 @@ a_pause_holds_back_the_pass_that_is_due(void **state)
 	hide_events(f, "s", 10);
 	fixture_put_type(f, "$auto-scavenges", "$paused");
 	set_age(f, 2 * 3600 + 10);
-	sc = scavenger_start(f->env, f->dir,
+	sc = fixture_scavenger_start(f->env, f->dir,
 	    (struct scavenger_plan){
 		.every_hours = 2, .yields_to_schedule = true},
 	    NULL);
@@ -251,7 +252,7 @@ a_pause_holds_back_the_pass_that_is_due(void **state)
 	assert_int_equal(events_in_file(f, &age), -1);
 	fixture_put_type(f, "$auto-scavenges", "$resumed");
 	wait_for_pass(f, 10);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 }
 
 /* Whether it was made would show in the file, which a pass writes. */
@@ -269,14 +270,14 @@ it_is_not_made_before(void **state)
 	assert_int_equal(scavenger_ask(sc, &pass), ERR_OK);
 	assert_int_equal(pass.number, 1); /* the first one */
 	wait_for_pass(f, 10);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 	set_age(f, 1000 * 3600);
 	sc = start(f, 0);
 	assert_int_equal(scavenger_ask(sc, &pass), ERR_OK);
 	assert_int_equal(pass.number, 1);
 	wait_for_pass(f, 0);
 	assert_int_equal(events_in_file(f, &age), 0);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 }
 
 static void
@@ -291,7 +292,7 @@ a_new_stores_clock_begins_to_run(void **state)
 	while (age < 0 && clock_mono_ms() < end);
 	assert_true(age >= 0);
 	assert_int_equal(events_in_file(f, &age), -1);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 }
 
 int

@@ -21,6 +21,7 @@
 #include "store/maintenance/upgrade.h"
 #include "store/process/job_progress.h"
 #include "tests/unit/fixtures/child.h"
+#include "tests/unit/fixtures/jobs.h"
 #include "tests/unit/fixtures/store.h"
 #include "tests/unit/fixtures/table.h"
 
@@ -346,13 +347,13 @@ static void
 the_agent_does_it_by_itself(void **state)
 {
 	struct fixture *f = *state;
-	struct scavenger *sc =
-	    scavenger_start(f->env, f->dir, (struct scavenger_plan){0}, NULL);
+	struct scavenger *sc = fixture_scavenger_start(
+	    f->env, f->dir, (struct scavenger_plan){0}, NULL);
 	int64_t deadline = clock_mono_ms() + WAIT_MS;
 
 	while (backfill_of(f) < EVENTS && clock_mono_ms() < deadline)
 		clock_sleep_ms(10);
-	scavenger_stop(&sc);
+	fixture_scavenger_stop(&sc);
 	assert_true(is_complete(f));
 }
 

@@ -75,7 +75,7 @@ async function members() {
     todo: ["Check ", h("code", null, "rillctl status"), " and ", h("code", null, "journalctl -u rill-agent"), " on that machine"] }));
 }
 
-/** Those of store/process/problems.h. @param {AbortSignal} [signal] @returns {Promise<Warning[]>} */
+/** Those of store/problems/problems.h. @param {AbortSignal} [signal] @returns {Promise<Warning[]>} */
 async function problems(signal) {
   const { get } = await metrics(signal);
   return Object.entries({

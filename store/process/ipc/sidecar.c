@@ -7,11 +7,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "fcgi/service/sidecar.h"
 #include "lib/buf.h"
 #include "lib/net/unix_socket.h"
+#include "store/process/ipc/sidecar.h"
 
 #define TIMEOUT_S    15
+#define PROBE_S      2
 #define START_MS     10000 /* for one that has run here, or is announced */
 #define UNKNOWN_MS   2000  /* for one of which there is no sign */
 #define POLL_MS      50
@@ -20,11 +21,11 @@
 bool
 sidecar_is_running(const char *folder, const char *name)
 {
-	int fd = unix_socket_connect(folder, name, TIMEOUT_S);
+	int fd = unix_socket_connect(folder, name, UNIX_SOCKET_NONBLOCKING);
 
 	if (fd >= 0)
 		close(fd);
-	return fd >= 0;
+	return fd >= 0 || fd == -EAGAIN;
 }
 
 static bool
@@ -32,6 +33,21 @@ send_line(int fd, const char *text)
 {
 	return unix_socket_send(fd, slice_str(text)) &&
 	       unix_socket_send(fd, slice_str("\n"));
+}
+
+bool
+sidecar_responds(const char *folder, const char *name)
+{
+	const int fd = unix_socket_connect(folder, name, PROBE_S);
+	bool responds;
+	char byte;
+
+	if (fd < 0)
+		return false;
+	responds = send_line(fd, "{}") &&
+		   TEMP_FAILURE_RETRY(recv(fd, &byte, 1, 0)) >= 0;
+	close(fd);
+	return responds;
 }
 
 void

@@ -6,8 +6,8 @@
  * time may put an empty file there, to announce it.  A connection carries one
  * line of JSON, and one response, up to the connection's end.
  */
-#ifndef FCGI_SERVICE_SIDECAR_H
-#define FCGI_SERVICE_SIDECAR_H
+#ifndef STORE_PROCESS_IPC_SIDECAR_H
+#define STORE_PROCESS_IPC_SIDECAR_H
 
 #include <stdbool.h>
 
@@ -16,6 +16,9 @@
 struct json_t; /* jansson's */
 
 bool sidecar_is_running(const char *folder, const char *name);
+
+/* Whether it also reacts to an empty request within two seconds. */
+bool sidecar_responds(const char *folder, const char *name);
 
 /* Send a notice if it listens, without waiting.  Drops the notice. */
 void sidecar_notify(

@@ -1,0 +1,142 @@
+#include "config.h"
+
+#include <assert.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+
+#include "cluster-agent/agent.h"
+#include "cluster-agent/cluster.h"
+#include "cluster-agent/continuous_backup/continuous.h"
+#include "cluster-agent/jobs/problem_watch.h"
+#include "cluster-agent/jobs/table.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/json/object.h"
+#include "lib/mutex.h"
+#include "store/problems/checks.h"
+#include "store/problems/problems.h"
+#include "store/process/background_job.h"
+#include "store/process/role.h"
+
+struct problem_watch {
+	const struct agent *agent;
+	_Atomic uint64_t rounds; /* how many have begun */
+	struct mutex mutex;      /* held for a whole round; guards the rest */
+	json_t *items;           /* of the last round */
+	json_t *since; /* likewise, in ticks, by what they are about */
+};
+
+static void
+check_members(struct problems *list, struct cluster *cluster)
+{
+	struct cluster_purge *members =
+	    xcalloc(CLUSTER_MAX_MEMBERS, sizeof(*members));
+	const size_t n = cluster_list_purges(cluster, members);
+	size_t i;
+
+	for (i = 0; i < n; i++)
+		if (!members[i].is_heard)
+			problems_add(
+			    list, &(struct problem){
+				      .kind = PROBLEM_MEMBER_UNREACHABLE,
+				      .name = slice_str(members[i].url)});
+	free(members);
+}
+
+/* A node without a role says so, and its store may be about to be replaced. */
+static void
+check_all(struct problems *list, const struct agent *a)
+{
+	struct role_view role;
+
+	role_look(a->role, &role);
+	problems_check_files(list, a->conf, a->role);
+	if (a->cluster != NULL)
+		check_members(list, a->cluster);
+	continuous_backup_report_problems(a->backup, list);
+	job_table_report(a, list);
+	if (role.kind != ROLE_NONE || (list->counts[PROBLEM_NO_ROLE] == 0 &&
+					  list->counts[PROBLEM_CONFLICT] == 0))
+		problems_check_store(list, a->conf, a->store);
+}
+
+/* The earliest time counts, of when it was seen and what its check says. */
+static void
+stamp_item(json_t *item, const json_t *before, json_t *after)
+{
+	char *key = xasprintf("%s\n%s\n%s\n%s", object_text(item, "kind"),
+	    object_text(item, "name"), object_text(item, "stream"),
+	    object_text(item, "advice"));
+	const int64_t times[] = {
+	    object_int(item, "since"), object_int(before, key)};
+	int64_t since = clock_now_ticks();
+
+	if (times[0] > 0 && times[0] < since)
+		since = times[0];
+	if (times[1] > 0 && times[1] < since)
+		since = times[1];
+	object_set_int(item, "since", since);
+	object_set_int(after, key, since);
+	free(key);
+}
+
+static void
+make_round(struct problem_watch *w)
+{
+	json_t *since = json_object(), *item;
+	struct problems list = {.items = json_array()};
+	size_t i;
+
+	assert(mutex_is_held(&w->mutex));
+	w->rounds++;
+	check_all(&list, w->agent);
+	json_array_foreach(list.items, i, item)
+		stamp_item(item, w->since, since);
+	json_decref(w->since);
+	json_decref(w->items);
+	w->since = since;
+	w->items = list.items;
+}
+
+json_t *
+problem_watch_list(struct problem_watch *w)
+{
+	const uint64_t before = w->rounds;
+	json_t *items;
+
+	mutex_lock(&w->mutex);
+	if (w->rounds == before)
+		make_round(w);
+	items = json_deep_copy(w->items);
+	mutex_unlock(&w->mutex);
+	return items;
+}
+
+enum err
+problem_watch_step(struct background_job *job)
+{
+	json_decref(problem_watch_list(job->arg));
+	return ERR_OK;
+}
+
+struct problem_watch *
+problem_watch_new(const struct agent *agent)
+{
+	struct problem_watch *w = xcalloc(1, sizeof(*w));
+
+	w->agent = agent;
+	mutex_init(&w->mutex);
+	return w;
+}
+
+void
+problem_watch_free(struct problem_watch **wp)
+{
+	struct problem_watch *w = *wp;
+
+	json_decref(w->items);
+	json_decref(w->since);
+	mutex_fini(&w->mutex);
+	free(w);
+	*wp = NULL;
+}

@@ -1,0 +1,340 @@
+#include "config.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <openssl/err.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/config/cluster.h"
+#include "lib/config/conf.h"
+#include "lib/config/tls.h"
+#include "lib/files/aside_folder.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
+#include "lib/json/object.h"
+#include "lib/tls/bundle.h"
+#include "store/problems/checks.h"
+#include "store/problems/problems.h"
+#include "store/process/ipc/control.h"
+#include "store/process/role.h"
+
+#define MIN_FREE_BYTES ((uint64_t)1 << 30)
+#define MIN_FREE_PART  10 /* a tenth */
+#define HOUR_S         INT64_C(3600)
+#define OVERDUE_S      (26 * HOUR_S)
+
+/* A short-lived certificate is renewed later: in the last third of its life. */
+#define RENEWAL_S    (14 * 24 * HOUR_S)
+#define RENEWAL_PART 4
+
+#define AGENT_TIMEOUT_MS 5000
+#define CAUSE_SIZE       400
+
+/* In ticks; 0: there is no such file. */
+static int64_t
+modified_at(const char *dir, const char *name)
+{
+	char *path = xasprintf("%s/%s", dir, name);
+	struct stat st;
+	const bool exists = stat(path, &st) == 0;
+
+	free(path);
+	return exists ? MAX(st.st_mtime, 1) * CLOCK_TICKS_PER_S : 0;
+}
+
+/* NULL: it is missing, or no JSON. */
+static json_t *
+load_mark(const char *dir, const char *name)
+{
+	char *path = xasprintf("%s/%s", dir, name);
+	json_t *mark = json_load_file(path, 0, NULL);
+
+	free(path);
+	return mark;
+}
+
+static void
+check_segments(struct problems *list, const char *dir)
+{
+	const int64_t since = modified_at(dir, DATA_DAMAGED);
+	json_t *files = load_mark(dir, DATA_DAMAGED);
+	char cause[CAUSE_SIZE];
+
+	snprintf(cause, sizeof(cause),
+	    "%zu segment(s) failed their check, the first of which is %s.",
+	    json_array_size(files),
+	    object_text(json_array_get(files, 0), "file"));
+	if (since != 0)
+		problems_add(
+		    list, &(struct problem){.kind = PROBLEM_DAMAGED,
+			      .since = since,
+			      .cause = slice_str(
+				  json_array_size(files) > 0 ? cause : "")});
+	json_decref(files);
+}
+
+static void
+check_set_aside(struct problems *list, const char *dir)
+{
+	struct aside_list aside = {0};
+	char cause[CAUSE_SIZE];
+
+	aside_folder_list(dir, &aside);
+	snprintf(cause, sizeof(cause),
+	    "%s/" DATA_SET_ASIDE_FOLDER " has %u folder(s).", dir, aside.count);
+	if (aside.count > 0)
+		problems_add(
+		    list, &(struct problem){.kind = PROBLEM_SET_ASIDE,
+			      .since = modified_at(dir, DATA_SET_ASIDE_FOLDER),
+			      .cause = slice_str(cause)});
+}
+
+static void
+check_disk(struct problems *list, const char *dir)
+{
+	char cause[CAUSE_SIZE];
+	uint64_t left, all;
+	struct statvfs fs;
+
+	if (statvfs(dir, &fs) != 0) {
+		snprintf(cause, sizeof(cause), "%s: %m", dir);
+		problems_add(
+		    list, &(struct problem){.kind = PROBLEM_CHECK_FAILED,
+			      .name = slice_str("disk"),
+			      .cause = slice_str(cause)});
+		return;
+	}
+	left = (uint64_t)fs.f_bavail * fs.f_frsize;
+	all = (uint64_t)fs.f_blocks * fs.f_frsize;
+	snprintf(cause, sizeof(cause),
+	    "%llu MiB of %llu are free on the file system of %s.",
+	    (unsigned long long)left >> 20, (unsigned long long)all >> 20, dir);
+	if (all > 0 && left < MAX(MIN_FREE_BYTES, all / MIN_FREE_PART))
+		problems_add(
+		    list, &(struct problem){.kind = PROBLEM_DISK_NEARLY_FULL,
+			      .cause = slice_str(cause)});
+}
+
+static void
+check_role(struct problems *list, struct role *role)
+{
+	const unsigned int flags = role_flags(role);
+	struct role_view view;
+
+	role_look(role, &view);
+	if (flags & ROLE_CONFLICT)
+		problems_add(list, &(struct problem){.kind = PROBLEM_CONFLICT});
+	else if (role_has_peers(role) && view.kind == ROLE_NONE)
+		problems_add(list,
+		    &(struct problem){.kind = PROBLEM_NO_ROLE,
+			.cause =
+			    slice_str(flags & ROLE_AWAITS_OTHERS
+					  ? "It is waiting for other nodes."
+					  : "")});
+	if (flags & ROLE_STALLED)
+		problems_add(list, &(struct problem){.kind = PROBLEM_STALLED});
+	if (flags & ROLE_MEMBER_STALLED)
+		problems_add(
+		    list, &(struct problem){.kind = PROBLEM_MEMBER_STALLED});
+}
+
+/* In ticks; 0: the member has no time. */
+static int64_t
+time_in(const json_t *object, const char *member)
+{
+	int64_t ticks;
+
+	return clock_parse(&ticks, slice_str(object_text(object, member)))
+		   ? ticks
+		   : 0;
+}
+
+/* cluster-agent/jobs/backup_archivist.c writes the file. */
+static void
+check_folder_backup(struct problems *list, const struct conf *conf)
+{
+	json_t *last = load_mark(conf->data, DATA_BACKED_UP);
+	const char *error = object_text(last, "error");
+	const char *member = *error != '\0' ? "lastSuccessAt" : "endedAt";
+	const int64_t success = time_in(last, member);
+	const int64_t due = success + OVERDUE_S * CLOCK_TICKS_PER_S;
+	char cause[CAUSE_SIZE];
+
+	if (*error != '\0')
+		problems_add(list,
+		    &(struct problem){.kind = PROBLEM_BACKUP_FAILING,
+			.since = time_in(last, "endedAt"),
+			.cause = slice_str(error),
+			.advice =
+			    "Remove the cause, and run `rillctl backup`."});
+	snprintf(cause, sizeof(cause), "The last one ended at %s.",
+	    object_text(last, member));
+	if (success > 0 && due < clock_now_ticks() && conf->backup_url == NULL)
+		problems_add(
+		    list, &(struct problem){.kind = PROBLEM_BACKUP_OVERDUE,
+			      .since = due,
+			      .cause = slice_str(cause)});
+	json_decref(last);
+}
+
+/* In seconds since 1970. */
+static int64_t
+seconds_of(const ASN1_TIME *time)
+{
+	struct tm parts;
+
+	return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
+}
+
+static void
+check_expiry(struct problems *list, const char *path, const X509 *certificate)
+{
+	const int64_t end = seconds_of(X509_get0_notAfter(certificate));
+	const int64_t life = end - seconds_of(X509_get0_notBefore(certificate));
+	const int64_t due = end - MIN(RENEWAL_S, life / RENEWAL_PART);
+	const int64_t now = clock_now_ticks() / CLOCK_TICKS_PER_S;
+	char cause[CAUSE_SIZE], at[CLOCK_TEXT_SIZE];
+
+	if (now < MIN(due, end))
+		return;
+	clock_print(at, end * CLOCK_TICKS_PER_S);
+	snprintf(cause, sizeof(cause), "It is valid until %s.", at);
+	problems_add(list,
+	    &(struct problem){.kind = now < end ? PROBLEM_CERTIFICATE_EXPIRING
+						: PROBLEM_CERTIFICATE_UNUSABLE,
+		.name = slice_str(path),
+		.since = (now < end ? due : end) * CLOCK_TICKS_PER_S,
+		.cause = slice_str(cause)});
+}
+
+/* Of a chain, the certificate that expires first counts. */
+static void
+check_certificate(struct problems *list, const char *path, const char *password)
+{
+	struct bundle b = {.password = password};
+	const char *fault = bundle_read(&b, path);
+	const X509 *first = NULL, *each;
+	int i;
+
+	for (i = 0; i < sk_X509_num(b.certificates); i++) {
+		each = sk_X509_value(b.certificates, i);
+		if (first == NULL || ASN1_TIME_compare(X509_get0_notAfter(each),
+					 X509_get0_notAfter(first)) < 0)
+			first = each;
+	}
+	if (fault == NULL && first != NULL)
+		check_expiry(list, path, first);
+	else if (fault == NULL || password != NULL || !b.is_locked)
+		problems_add(list,
+		    &(struct problem){.kind = PROBLEM_CERTIFICATE_UNUSABLE,
+			.name = slice_str(path),
+			.cause = slice_str(
+			    fault != NULL ? fault
+					  : "The file has no certificate.")});
+	bundle_fini(&b);
+	ERR_clear_error();
+}
+
+static bool
+is_forbidden(const char *path)
+{
+	return path != NULL && access(path, R_OK) != 0 && errno == EACCES;
+}
+
+/*
+ * The gateway may run as another user, who alone has the file or its password.
+ * Then only the gateway's own metric has the expiry.
+ */
+static void
+check_gateway_certificate(struct problems *list, const struct conf_tls *tls)
+{
+	const char *password = getenv(CONF_TLS_PASSWORD);
+	struct buf line = {0};
+
+	if (is_forbidden(tls->certificate_file) ||
+	    is_forbidden(tls->password_file))
+		return;
+	if (tls->password_file != NULL &&
+	    bundle_read_password(&line, tls->password_file) == NULL)
+		password = line.p;
+	check_certificate(list, tls->certificate_file, password);
+	bundle_wipe(&line);
+}
+
+/* fcgi/auth/tokens/issuer.c writes the files. */
+static void
+check_issuer(struct problems *list, const char *dir, const char *issuer)
+{
+	char *name = xasprintf(
+	    DATA_ISSUERS_FOLDER "/%s" DATA_ISSUER_FAILURE_SUFFIX, issuer);
+	json_t *failure = load_mark(dir, name);
+
+	if (failure != NULL)
+		problems_add(
+		    list, &(struct problem){.kind = PROBLEM_ISSUER_FAILING,
+			      .name = slice_str(issuer),
+			      .since = object_int(failure, "since"),
+			      .cause = slice_str(object_text(failure, "why"))});
+	json_decref(failure);
+	free(name);
+}
+
+void
+problems_check_files(
+    struct problems *list, const struct conf *conf, struct role *role)
+{
+	size_t i;
+
+	check_segments(list, conf->data);
+	check_set_aside(list, conf->data);
+	check_disk(list, conf->data);
+	if (role != NULL)
+		check_role(list, role);
+	check_folder_backup(list, conf);
+	if (conf->tls != NULL)
+		check_gateway_certificate(list, conf->tls);
+	if (conf->cluster != NULL && conf->cluster->certificate_file != NULL)
+		check_certificate(list, conf->cluster->certificate_file, NULL);
+	for (i = 0; i < conf->issuers.n; i++)
+		check_issuer(list, conf->data, conf->issuers.items[i].name);
+}
+
+/* A control_progress_f. */
+static void
+add_line(void *list, const json_t *line)
+{
+	problems_add_item(list, line);
+}
+
+void
+problems_ask(struct problems *list, const struct conf *conf)
+{
+	json_t *request = json_pack("{ss}", "command", "problems");
+	struct control_call call = {.dir = conf->data,
+	    .request = request,
+	    .patience_ms = AGENT_TIMEOUT_MS,
+	    .on_progress = add_line,
+	    .arg = list};
+	struct role *role = NULL;
+
+	assert(list->items == NULL);
+	if (control_ask(&call) == ERR_OK) {
+		json_decref(call.result);
+	} else {
+		problems_fini(list);
+		problems_add(
+		    list, &(struct problem){.kind = PROBLEM_AGENT_SILENT,
+			      .cause = slice_str(call.why)});
+		role_open(&role, conf->data);
+		problems_check_files(list, conf, role);
+		role_close(&role);
+	}
+	json_decref(request);
+}

@@ -1,0 +1,293 @@
+#include "config.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "lib/alloc.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/json/object.h"
+#include "lib/shell_word.h"
+#include "store/audit/record.h"
+#include "store/problems/problems.h"
+
+/* A byte that is no UTF-8 becomes three. */
+#define MAX_NAME_BYTES  350
+#define MAX_CAUSE_BYTES 500
+
+#define START_PROJECTOR                                                        \
+	"With the package, run `systemctl restart rill-projector`. Otherwise " \
+	"restart rill without --no-projector, and with KurrentDB's settings "  \
+	"add --run-projections=All."
+
+/* In the advice, NAME and STREAM stand for those of the problem. */
+static const struct kind_row {
+	const char *name;
+	bool is_critical;
+	const char *label; /* NULL: it has no names */
+	const char *summary, *advice;
+	bool quotes_events; /* in its cause */
+} kinds[PROBLEM_KINDS] = {
+    [PROBLEM_AGENT_SILENT] = {"agent_silent", true, NULL,
+	"The agent does not report, so other problems may be missing here.",
+	"If a long job is shown, let it finish. Otherwise read the agent's "
+	"last lines in the log, and restart the node; with the package, run "
+	"`systemctl restart rill-agent`."},
+    [PROBLEM_CHECK_FAILED] = {"check_failed", true, "part",
+	"A part of the store cannot be checked, so its problems are missing "
+	"here.",
+	"If this lasts, run `rillctl verify`."},
+    [PROBLEM_DAMAGED] = {"damaged", true, NULL,
+	"A file with events is damaged.",
+	"A cluster mends it once another member can be reached. Stop a lone "
+	"node and run `rillctl repair`."},
+    [PROBLEM_DISK_NEARLY_FULL] = {"disk_nearly_full", true, NULL,
+	"The disk is nearly full, and appends fail when it is full.",
+	"Free up space or enlarge the volume. `rillctl scavenge` removes "
+	"deleted and expired events."},
+    [PROBLEM_CONFLICT] = {"conflict", true, NULL,
+	"Nodes hold different histories, and you must choose one.",
+	"On the node that does not serve, `rillctl rebuild-cluster --force` "
+	"makes its store the cluster's, and `rillctl rejoin` sets it aside and "
+	"joins the others."},
+    [PROBLEM_NO_ROLE] = {"no_role", true, NULL,
+	"This node is neither master nor replica.",
+	"If it is copying the store, let it finish. Otherwise start the nodes "
+	"that `rillctl cluster` shows as missing, or repair the network."},
+    [PROBLEM_STALLED] = {"stalled", true, NULL,
+	"This node is behind the master and makes no progress.",
+	"Check its disk, its network and the agent's log. `rillctl cluster` "
+	"shows how far behind it is."},
+    [PROBLEM_MEMBER_STALLED] = {"member_stalled", false, NULL,
+	"Another member is behind the master and makes no progress.",
+	"`rillctl cluster` shows which. Run `rillctl status` there."},
+    [PROBLEM_MEMBER_UNREACHABLE] = {"member_unreachable", false, "member",
+	"A member of the cluster cannot be reached.",
+	"Start it, or repair the network. If it is gone for good, run `rillctl "
+	"remove-node` with the address that `rillctl cluster` shows."},
+    [PROBLEM_SET_ASIDE] = {"set_aside", false, NULL,
+	"This node has set aside data that its store may not have, or its "
+	"files from before an upgrade.",
+	"`rillctl set-aside` shows it, and how to remove it."},
+    [PROBLEM_BACKUP_LATE] = {"backup_late", true, NULL,
+	"The continuous backup is more than a minute behind.",
+	"Remove the cause, and it catches up by itself. Then check it with "
+	"`rillctl backup drill`."},
+    [PROBLEM_BACKUP_FAILING] = {"backup_failing", false, NULL,
+	"A backup is failing.",
+	"Remove the cause, and it is retried within a minute. Then check it "
+	"with `rillctl backup drill`."},
+    [PROBLEM_BACKUP_OVERDUE] = {"backup_overdue", true, NULL,
+	"No backup to a folder has succeeded for 26 hours.",
+	"Run `rillctl backup`, and check the job that should. If this node "
+	"needs no such backups any more, remove the file backed_up from its "
+	"data folder."},
+    [PROBLEM_CERTIFICATE_UNUSABLE] = {"certificate_unusable", true, "file",
+	"A certificate has expired, or cannot be read.",
+	"Write a valid certificate and its key over the old files. The node "
+	"loads them without a restart."},
+    [PROBLEM_CERTIFICATE_EXPIRING] = {"certificate_expiring", false, "file",
+	"A certificate is about to expire.",
+	"Write a new certificate and its key over the old files. The node "
+	"loads them without a restart."},
+    [PROBLEM_ISSUER_FAILING] = {"issuer_failing", false, "issuer",
+	"The keys of an issuer cannot be refreshed, so its new tokens may be "
+	"refused.",
+	"Repair the provider or the way to it, and the node retries within 30 "
+	"seconds. If \"issuers\" in rill.json is wrong, correct it and "
+	"restart."},
+    [PROBLEM_JOB_FAILING] = {"job_failing", false, "background_job",
+	"A background job keeps failing.",
+	"Remove the cause, and the job goes on by itself. If the disk has room "
+	"and works, run `rillctl verify`."},
+    [PROBLEM_MESSAGES_PARKED] = {"messages_parked", false, "group",
+	"A consumer group has parked messages.",
+	"`rillctl parked list STREAM NAME` shows why. Fix the consumer, and "
+	"run `rillctl parked replay STREAM NAME --all`."},
+    [PROBLEM_PROJECTION_FAULTED] = {"projection_faulted", false, "projection",
+	"A projection has stopped with an error.",
+	"Run `rillctl projections source NAME >p.js`, correct that file, and "
+	"run `rillctl projections change NAME p.js`.",
+	.quotes_events = true},
+    [PROBLEM_PROJECTION_STALLED] = {"projection_stalled", false, "projection",
+	"A projection is enabled, but nothing runs it.", START_PROJECTOR},
+    [PROBLEM_INDEX_STALLED] = {"index_stalled", false, "index",
+	"A user-defined index is started, but nothing fills it.",
+	START_PROJECTOR},
+    [PROBLEM_CONNECTOR_FAILING] = {"connector_failing", false, "connector",
+	"A connector cannot deliver.",
+	"Repair its destination, or correct it with `rillctl connectors set "
+	"NAME SETTING=VALUE`. Then run `rillctl connectors restart NAME`.",
+	.quotes_events = true},
+    [PROBLEM_CONNECTOR_STALLED] = {"connector_stalled", false, "connector",
+	"A connector is started, but nothing runs it.",
+	"With the package, run `systemctl restart rill-connector`. Otherwise "
+	"restart rill without --no-connector."},
+};
+
+/* PROBLEM_KINDS: there is none of that name. */
+static enum problem_kind
+find_kind(const char *name)
+{
+	enum problem_kind k = 0;
+
+	while (k < PROBLEM_KINDS && strcmp(kinds[k].name, name) != 0)
+		k++;
+	return k;
+}
+
+/* On one line.  NULL: the text is empty. */
+static json_t *
+pack_text(struct slice text, size_t max)
+{
+	char line[MAX_CAUSE_BYTES];
+	const size_t n = MIN(text.n, max);
+	size_t i;
+
+	assert(max <= sizeof(line));
+	for (i = 0; i < n; i++)
+		line[i] = (unsigned char)text.p[i] < ' ' ? ' ' : text.p[i];
+	return n > 0 ? audit_text(slice(line, n)) : NULL;
+}
+
+void
+problems_add(struct problems *list, const struct problem *p)
+{
+	assert(p->kind < PROBLEM_KINDS);
+	assert(p->name.n == 0 || kinds[p->kind].label != NULL);
+	if (list->counts[p->kind]++ >= PROBLEMS_MAX_OF_A_KIND)
+		return;
+	if (list->items == NULL)
+		list->items = json_array();
+	json_array_append_new(list->items,
+	    json_pack("{ss so* so* sI so* ss*}", "kind", kinds[p->kind].name,
+		"name", pack_text(p->name, MAX_NAME_BYTES), "stream",
+		pack_text(p->stream, MAX_NAME_BYTES), "since",
+		(json_int_t)p->since, "cause",
+		pack_text(p->cause, MAX_CAUSE_BYTES), "advice", p->advice));
+}
+
+void
+problems_add_item(struct problems *list, const json_t *item)
+{
+	const enum problem_kind k = find_kind(object_text(item, "kind"));
+
+	if (k == PROBLEM_KINDS || list->counts[k]++ >= PROBLEMS_MAX_OF_A_KIND)
+		return;
+	if (list->items == NULL)
+		list->items = json_array();
+	json_array_append_new(list->items, json_deep_copy(item));
+}
+
+void
+problems_fini(struct problems *list)
+{
+	json_decref(list->items);
+	*list = (struct problems){0};
+}
+
+/* Without an item, the placeholders stay. */
+static json_t *
+fill_advice(const char *text, const json_t *item)
+{
+	struct buf b = {0};
+	const char *member;
+	json_t *advice;
+	char *word;
+
+	while (*text != '\0') {
+		member = slice_starts(slice_str(text), "NAME")     ? "name"
+			 : slice_starts(slice_str(text), "STREAM") ? "stream"
+								   : NULL;
+		if (member != NULL && json_object_get(item, member) != NULL) {
+			word = shell_word(object_text(item, member));
+			buf_add_str(&b, word);
+			free(word);
+			text += strlen(member);
+		} else {
+			buf_add_char(&b, *text++);
+		}
+	}
+	advice = json_stringn(b.p, b.n);
+	buf_fini(&b);
+	return advice;
+}
+
+static json_t *
+describe_time(int64_t ticks)
+{
+	char text[CLOCK_TEXT_SIZE];
+
+	if (ticks <= 0)
+		return json_null();
+	clock_print(text, ticks);
+	return json_string(text);
+}
+
+static json_t *
+describe_item(
+    const struct kind_row *k, const json_t *item, enum problem_sight sight)
+{
+	const json_t *named = sight >= PROBLEM_SEES_NAMES ? item : NULL;
+	const bool sees_cause =
+	    sight >= (k->quotes_events ? PROBLEM_SEES_ALL : PROBLEM_SEES_NAMES);
+	const char *advice = object_text(item, "advice");
+
+	return json_pack("{ss ss ss sO* sO* so sO* so}", "kind", k->name,
+	    "severity", k->is_critical ? "critical" : "warning", "summary",
+	    k->summary, "name", json_object_get(named, "name"), "stream",
+	    json_object_get(named, "stream"), "since",
+	    describe_time(object_int(item, "since")), "cause",
+	    sees_cause ? json_object_get(item, "cause") : NULL, "advice",
+	    fill_advice(*advice != '\0' ? advice : k->advice, named));
+}
+
+static void
+describe_kind(json_t *out, const struct problems *list,
+    const struct kind_row *k, enum problem_sight sight)
+{
+	const json_t *item, *oldest = NULL;
+	size_t i;
+
+	json_array_foreach(list->items, i, item) {
+		if (!object_has_text(item, "kind", k->name))
+			continue;
+		if (sight != PROBLEM_SEES_KINDS)
+			json_array_append_new(
+			    out, describe_item(k, item, sight));
+		else if (oldest == NULL || object_int(item, "since") <
+					       object_int(oldest, "since"))
+			oldest = item;
+	}
+	if (oldest != NULL)
+		json_array_append_new(out, describe_item(k, oldest, sight));
+}
+
+json_t *
+problems_describe(const struct problems *list, enum problem_sight sight)
+{
+	json_t *out = json_array();
+	enum problem_kind k;
+
+	for (k = 0; k < PROBLEM_KINDS; k++)
+		if (list->counts[k] > 0)
+			describe_kind(out, list, &kinds[k], sight);
+	return json_pack("{so}", "problems", out);
+}
+
+const char *
+problem_kind_name(enum problem_kind k)
+{
+	return kinds[k].name;
+}
+
+const char *
+problem_kind_label(const char *kind_name)
+{
+	const enum problem_kind k = find_kind(kind_name);
+
+	assert(k < PROBLEM_KINDS);
+	return kinds[k].label;
+}

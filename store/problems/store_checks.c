@@ -1,0 +1,221 @@
+#include "config.h"
+
+#include <stdio.h>
+
+#include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
+#include "lib/identity.h"
+#include "lib/json/object.h"
+#include "store/connectors/connector.h"
+#include "store/groups/status.h"
+#include "store/index/user/registry.h"
+#include "store/problems/checks.h"
+#include "store/problems/problems.h"
+#include "store/process/ipc/sidecar.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
+#include "store/process/transaction.h"
+#include "store/projections/projection.h"
+
+struct store_check {
+	struct problems *list;
+	const char *dir;
+	struct store *store;
+	struct problems groups; /* of a transaction, which may run again */
+	enum err outcome;       /* of a visitor that returns none */
+
+	/* Sidecars work only on the master, and are asked only if they have
+	 * work. */
+	bool is_master, has_asked_projector, has_asked_connector;
+	const char *projector_fault, *connector_fault; /* NULL: it works */
+};
+
+static void
+forget_groups(void *check)
+{
+	problems_fini(&((struct store_check *)check)->groups);
+}
+
+/* A status_each_f. */
+static enum err
+check_group(void *arg, const struct status *s)
+{
+	struct store_check *c = arg;
+	char cause[64];
+
+	snprintf(cause, sizeof(cause),
+	    "Its consumers have given up on %llu message(s).",
+	    (unsigned long long)s->parked);
+	if (s->parked > 0)
+		problems_add(&c->groups,
+		    &(struct problem){.kind = PROBLEM_MESSAGES_PARKED,
+			.name = s->name,
+			.stream = s->stream,
+			.since = s->parked_since,
+			.cause = slice_str(cause)});
+	return ERR_OK;
+}
+
+static enum err
+check_groups(struct store_check *c)
+{
+	struct status_query all = {.who = identity_server(),
+	    .wants_parked_history = true,
+	    .begin = forget_groups,
+	    .each = check_group,
+	    .arg = c};
+	const enum err e = transaction_read(c->store, status_read, &all);
+	const json_t *item;
+	size_t i;
+
+	json_array_foreach(c->groups.items, i, item)
+		problems_add_item(c->list, item);
+	forget_groups(c);
+	return e;
+}
+
+static void
+require_projector(
+    struct store_check *c, enum problem_kind kind, struct slice name)
+{
+	if (c->is_master && !c->has_asked_projector) {
+		c->has_asked_projector = true;
+		if (!sidecar_is_running(c->dir, DATA_PROJECTOR_SOCKET))
+			c->projector_fault =
+			    "rill-projector does not run on this node.";
+		else if (!sidecar_responds(c->dir, DATA_PROJECTOR_SOCKET))
+			c->projector_fault = "rill-projector does not respond.";
+	}
+	if (c->projector_fault != NULL)
+		problems_add(
+		    c->list, &(struct problem){.kind = kind,
+				 .name = name,
+				 .cause = slice_str(c->projector_fault)});
+}
+
+/* A projection_each_f.  A transient one concerns only the client that waits. */
+static void
+check_projection(void *arg, struct slice name, const struct projection *p)
+{
+	struct store_check *c = arg;
+	json_t *progress = NULL;
+	struct slice fault;
+	enum err e;
+
+	if (!projection_flag(p->definition, "enabled") ||
+	    slice_is(projection_text(p->definition, "mode"), "Transient"))
+		return;
+	e = projection_progress(c->store, p, &progress);
+	fault = e == ERR_CORRUPT
+		    ? slice_str("An event that it depends on is damaged; the "
+				"node's log says what to do.")
+		    : projection_fault(p, progress);
+	if (e != ERR_OK && e != ERR_CORRUPT)
+		c->outcome = e;
+	else if (fault.n > 0)
+		problems_add(c->list,
+		    &(struct problem){.kind = PROBLEM_PROJECTION_FAULTED,
+			.name = name,
+			.cause = fault});
+	else if (!projection_flag(progress, "completed"))
+		require_projector(c, PROBLEM_PROJECTION_STALLED, name);
+	json_decref(progress);
+}
+
+static enum err
+check_projections(struct store_check *c)
+{
+	const enum err e = projection_list(c->store, check_projection, c);
+
+	return e == ERR_OK ? c->outcome : e;
+}
+
+/* Appends keep a compiled index up to date; the projector fills the others. */
+static enum err
+check_indexes(struct store_check *c)
+{
+	struct user_index_state state = {0};
+	const enum err e =
+	    transaction_read(c->store, user_index_state_read, &state);
+	const struct user_index *index;
+	size_t i;
+
+	for (i = 0; e == ERR_OK && i < state.indexes->n; i++) {
+		index = &state.indexes->all[i];
+		if (index->is_started && !index->is_compiled)
+			require_projector(
+			    c, PROBLEM_INDEX_STALLED, index->name);
+	}
+	user_indexes_release(&state.indexes);
+	return e;
+}
+
+/* A connector_each_f. */
+static enum err
+check_connector(void *arg, struct connector *connector)
+{
+	struct store_check *c = arg;
+	const char *error = connector_error(connector);
+	struct problem p = {.kind = PROBLEM_CONNECTOR_STALLED,
+	    .name = slice_str(connector->id)};
+
+	if (!connector_exists(connector) ||
+	    !object_flag(connector->definition, "enabled"))
+		return ERR_OK;
+	if (c->is_master && !c->has_asked_connector) {
+		c->has_asked_connector = true;
+		if (!sidecar_is_running(c->dir, DATA_CONNECTOR_SOCKET))
+			c->connector_fault =
+			    "rill-connector does not run on this node.";
+	}
+	if (c->connector_fault != NULL) {
+		p.cause = slice_str(c->connector_fault);
+	} else if (*error == '\0') {
+		return ERR_OK;
+	} else if (connector_state_of(connector) == CONNECTOR_ACTIVATING) {
+		p.since = object_int(connector->definition, "switched");
+		p.cause = slice_str("rill-connector has not reported on it "
+				    "since it was started.");
+	} else {
+		p.kind = PROBLEM_CONNECTOR_FAILING;
+		p.since = object_int(connector->progress, "lastErrorTime");
+		p.cause = slice_str(error);
+	}
+	problems_add(c->list, &p);
+	return ERR_OK;
+}
+
+static enum err
+check_connectors(struct store_check *c)
+{
+	return connector_list(
+	    c->store, CONNECTOR_DEFINITIONS, check_connector, c);
+}
+
+static void
+check_part(struct store_check *c, const char *part,
+    enum err (*check)(struct store_check *))
+{
+	const enum err e = store_is_open(c->store) ? check(c) : ERR_UNAVAILABLE;
+
+	if (e != ERR_OK)
+		problems_add(
+		    c->list, &(struct problem){.kind = PROBLEM_CHECK_FAILED,
+				 .name = slice_str(part),
+				 .cause = slice_str(err_text(e))});
+}
+
+void
+problems_check_store(
+    struct problems *list, const struct conf *conf, struct store *store)
+{
+	struct store_check c = {.list = list,
+	    .dir = conf->data,
+	    .store = store,
+	    .is_master = role_is_master(store_role(store), NULL)};
+
+	check_part(&c, "groups", check_groups);
+	check_part(&c, "projections", check_projections);
+	check_part(&c, "indexes", check_indexes);
+	check_part(&c, "connectors", check_connectors);
+}
