@@ -12,6 +12,7 @@
 #include "launcher/paths.inc"
 #include "launcher/plan.h"
 #include "lib/config/conf.h"
+#include "lib/config/settings.h"
 #include "lib/config/text.h"
 
 static const char *
@@ -116,16 +117,19 @@ plan_require(struct plan *p, const char *key, json_t *value)
 void
 plan_apply_profile(struct plan *p)
 {
-	json_t *defaults = json_loads(CONF_KURRENTDB_DEFAULTS, 0, NULL);
+	const struct conf_member *m;
 
-	/* KurrentDB's settings turn these on only with an address or a size. */
-	json_object_del(defaults, "strict_url");
-	json_object_del(defaults, "kurrentdb_limits");
 	if (p->as_kurrentdb && json_object_get(p->settings, "profile") != NULL)
 		plan_require(p, "profile", json_string("kurrentdb"));
-	if (p->as_kurrentdb || plan_sets(p, "profile", "kurrentdb"))
-		json_object_update_missing(p->settings, defaults);
-	json_decref(defaults);
+	if (!p->as_kurrentdb && !plan_sets(p, "profile", "kurrentdb"))
+		return;
+	/* KurrentDB's settings turn two on only with an address or a size. */
+	for (m = conf_settings; m->name != NULL; m++)
+		if (m->in_profile != NULL &&
+		    strcmp(m->name, "strict_url") != 0 &&
+		    strcmp(m->name, "kurrentdb_limits") != 0)
+			plan_default(p, m->name,
+			    json_loads(m->in_profile, JSON_DECODE_ANY, NULL));
 }
 
 bool

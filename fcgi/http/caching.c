@@ -199,8 +199,8 @@ caching_settle(struct request *r)
 void
 caching_for_stats(struct request *r)
 {
-	bool is_open =
-	    r->server->conf->stats_public && caching_may_be_public(r);
+	bool is_open = r->server->conf->stats == CONF_STATS_ALL &&
+		       caching_may_be_public(r);
 
 	reply_header(&r->reply, "Cache-Control", "max-age=1, %s",
 	    is_open ? "public" : "private");

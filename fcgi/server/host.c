@@ -55,9 +55,9 @@ is_own_name(const struct conf *conf, struct slice host)
 	if (is_address(name) || header_is(name, "localhost") ||
 	    (name.n == own.n && strncasecmp(name.p, own.p, own.n) == 0))
 		return true;
-	for (i = 0; i < conf->nhosts; i++)
-		if (strcmp(conf->hosts[i], "*") == 0 ||
-		    header_is(name, conf->hosts[i]))
+	for (i = 0; i < conf->hosts.n; i++)
+		if (strcmp(conf->hosts.items[i], "*") == 0 ||
+		    header_is(name, conf->hosts.items[i]))
 			return true;
 	return false;
 }
@@ -65,7 +65,7 @@ is_own_name(const struct conf *conf, struct slice host)
 bool
 host_is_known(const struct conf *conf, struct slice host)
 {
-	return conf->nhosts == 0 || is_own_name(conf, host);
+	return conf->hosts.n == 0 || is_own_name(conf, host);
 }
 
 bool

@@ -1,19 +1,12 @@
 /*
  * choices - the settings of rill.json whose value is one of a few words.
  *
- * Each enum has the order of its words in conf.c.
+ * Each enum has the order of its words in settings.c.
  */
 #ifndef LIB_CONFIG_CHOICES_H
 #define LIB_CONFIG_CHOICES_H
 
 enum conf_profile { CONF_PROFILE_RILL, CONF_PROFILE_KURRENTDB };
-
-/* The defaults that "profile": "kurrentdb" stands for. */
-#define CONF_KURRENTDB_DEFAULTS                                       \
-	"{\"sign_in\": \"required\", \"permissions\": \"kurrentdb\"," \
-	" \"kurrentdb_accounts\": true, \"kurrentdb_limits\": true,"  \
-	" \"state_names\": \"leader\", \"strict_leader\": true,"      \
-	" \"strict_schemas\": true, \"strict_url\": true}"
 
 /* When an append is acknowledged. */
 enum conf_durability {
@@ -34,6 +27,9 @@ enum conf_anonymous {
 	CONF_ANONYMOUS_ENDPOINTS, /* statistics and metrics */
 	CONF_ANONYMOUS_BOTH
 };
+
+/* Who may read the statistics. */
+enum conf_stats { CONF_STATS_ALL, CONF_STATS_OPS };
 
 /* What /info and /gossip call the roles of nodes. */
 enum conf_state_names { CONF_STATES_MASTER, CONF_STATES_LEADER };

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
-#include "lib/array_size.h"
+#include "lib/buf.h"
 #include "lib/config/cluster.h"
 #include "lib/config/text.h"
 #include "lib/json/json.h"
@@ -62,12 +62,6 @@ read_seeds(void *section, const struct conf_member *m, struct json_value v)
 }
 
 static bool
-is_absolute(const char *path)
-{
-	return path[0] == '/';
-}
-
-static bool
 is_ip_and_port(const char *text)
 {
 	struct address address;
@@ -78,57 +72,6 @@ is_ip_and_port(const char *text)
 	       address_parse(&address, host);
 }
 
-#define PATH \
-	.read = conf_read_text, .fits = is_absolute, .must = "an absolute path"
-#define FIELD(key) .name = #key, .field = offsetof(struct conf_cluster, key)
-
-static const struct conf_member members[] = {
-    {.name = "listen",
-	.read = read_listen,
-	.fits = conf_is_address,
-	.must = CONF_MUST_ADDRESS},
-    {FIELD(acks), .read = conf_read_word, .must = "\"quorum\" or \"all\"",
-	.words = {"quorum", "all"}},
-    {.name = "nodes",
-	.read = keep_nodes,
-	.must = "an array of the cluster's nodes, each with \"listen\" and "
-		"\"url\""},
-    {FIELD(replica_durability), .read = conf_read_word,
-	.must = "\"disk\" or \"os\"", .words = {"disk", "os"}},
-    {FIELD(heartbeat_ms), .read = conf_read_unsigned, .min = 20, .max = 10000},
-    {FIELD(log_keep_mb), .read = conf_read_unsigned, .min = 1, .max = 1048576},
-    {.name = "seeds",
-	.read = read_seeds,
-	.fits = conf_is_address,
-	.must = "an array of 1 to 9 addresses, as in [\"rill.example:7001\"]"},
-    {.name = "gossip_seeds",
-	.read = read_seeds,
-	.fits = conf_is_address,
-	.must = "an array of 1 to 9 addresses, as in [\"rill.example:2113\"]"},
-    {FIELD(bind), .read = conf_read_text, .fits = is_ip_and_port,
-	.must = "an IP address and a port, as in \"0.0.0.0:7001\""},
-    {FIELD(size), .read = conf_read_unsigned, .min = 1, .max = CONF_MAX_NODES},
-    {FIELD(confirm_reads), .read = conf_read_bool, .must = "true or false"},
-    {FIELD(votes), .read = conf_read_bool, .must = "true or false"},
-    {FIELD(admits_surplus), .read = conf_read_bool, .must = "true or false"},
-    {FIELD(priority), .read = conf_read_int, .min = INT32_MIN,
-	.max = INT32_MAX},
-    {FIELD(secret_file), PATH},
-    {FIELD(certificate_file), PATH},
-    {FIELD(key_file), PATH},
-    {FIELD(ca_file), PATH},
-    {FIELD(use_tls), .read = conf_read_bool, .must = "true or false"},
-    {FIELD(common_name), .read = conf_read_text,
-	.must = "the common name of the nodes' certificates"},
-    {FIELD(client_auth_optional), .read = conf_read_bool,
-	.must = "true or false"},
-    {FIELD(write_timeout_ms), .read = conf_read_unsigned, .min = 1,
-	.max = CONF_MAX_WRITE_TIMEOUT_MS},
-    {FIELD(gossip_expiry_seconds), .read = conf_read_unsigned,
-	.max = INT32_MAX},
-};
-#define MEMBERS ARRAY_SIZE(members)
-
 static bool
 is_tcp_host(const char *text)
 {
@@ -138,32 +81,198 @@ is_tcp_host(const char *text)
 	       (address_parse(&address, slice_str(text)) || conf_is_host(text));
 }
 
+static void
+print_listen(struct buf *b, const void *cluster, const struct conf_member *m)
+{
+	const struct conf_cluster *c = cluster;
+
+	(void)m;
+	buf_add_str(b, c->nodes[c->self].listen);
+}
+
+static void
+print_nodes(struct buf *b, const void *cluster, const struct conf_member *m)
+{
+	const struct conf_cluster *c = cluster;
+	size_t i;
+
+	(void)m;
+	for (i = 0; c->nseeds == 0 && i < c->nnodes; i++)
+		buf_printf(b, "%s%s", i > 0 ? "," : "", c->nodes[i].listen);
+}
+
+static void
+print_seeds(struct buf *b, const void *cluster, const struct conf_member *m)
+{
+	const struct conf_cluster *c = cluster;
+	size_t i;
+
+	if (c->seeds_are_http != (strcmp(m->name, "gossip_seeds") == 0))
+		return;
+	for (i = 0; i < c->nseeds; i++)
+		buf_printf(b, "%s%s", i > 0 ? "," : "", c->seeds[i]);
+}
+
+/* These depend on each other, so their rows have the offset of the section. */
+static const struct conf_type own_address = {
+    .must = CONF_MUST_ADDRESS, .read = read_listen, .print = print_listen};
+static const struct conf_type node_list = {
+    .must = "an array of the cluster's nodes, each with \"listen\" and \"url\"",
+    .read = keep_nodes,
+    .print = print_nodes};
+static const struct conf_type seed_list = {
+    .read = read_seeds, .print = print_seeds};
+
+#define NODE_KEY(key) .name = #key, .field = offsetof(struct conf_node, key)
+#define KEY(key)      .name = #key, .field = offsetof(struct conf_cluster, key)
+
 static const struct conf_member node_members[] = {
-    {.name = "listen",
-	.field = offsetof(struct conf_node, listen),
-	.read = conf_read_text,
-	.fits = conf_is_address,
-	.must = CONF_MUST_ADDRESS},
-    {.name = "url",
-	.field = offsetof(struct conf_node, url),
-	.read = conf_read_text,
-	.fits = conf_is_url,
-	.must = CONF_MUST_URL "\"http://a.example:2113\""},
-    {.name = "tcp_host",
-	.field = offsetof(struct conf_node, tcp_host),
-	.read = conf_read_text,
-	.fits = is_tcp_host,
-	.must = "an IP address or a host name, without a port"},
-    {.name = "tcp_port",
-	.field = offsetof(struct conf_node, tcp_port),
-	.read = conf_read_unsigned,
-	.max = 65535},
-    {.name = "secure_tcp_port",
-	.field = offsetof(struct conf_node, secure_tcp_port),
-	.read = conf_read_unsigned,
-	.max = 65535},
+    {NODE_KEY(listen), CONF_TEXT, .fits = conf_is_address,
+	.must = CONF_MUST_ADDRESS, .help = "That node's `listen`. Required."},
+    {NODE_KEY(url), CONF_TEXT, .fits = conf_is_url,
+	.must = CONF_MUST_URL "\"http://a.example:2113\"",
+	.help = "Where clients reach that node. It is also the default of that "
+		"node's top-level `url`. Required."},
+    {NODE_KEY(tcp_host), CONF_TEXT, .fits = is_tcp_host,
+	.must = "an IP address or a host name, without a port",
+	.help = "Where TCP clients reach that node, if that is not the host of "
+		"its `url`."},
+    {NODE_KEY(tcp_port), CONF_NUMBER(0, 65535),
+	.help = "That node's `tcp_port`, if it differs from this one's."},
+    {NODE_KEY(secure_tcp_port), CONF_NUMBER(0, 65535),
+	.help =
+	    "That node's `secure_tcp_port`, if it differs from this one's."},
+    {.name = NULL},
 };
-#define NODE_MEMBERS ARRAY_SIZE(node_members)
+
+const struct conf_member conf_cluster_members[] = {
+    {.name = "listen",
+	.type = &own_address,
+	.fits = conf_is_address,
+	.help = "The address at which the other nodes reach this one. It must "
+		"be listed in `nodes`, if that is given. Without `secret_file` "
+		"or certificates, anyone who can reach this TCP port can read "
+		"and change the store, and the agent logs a warning at each "
+		"start. Required."},
+    {KEY(bind), CONF_TEXT, .fits = is_ip_and_port,
+	.must = "an IP address and a port, as in \"0.0.0.0:7001\"",
+	.help = "Where to listen, if that is not `listen`. `[::]:7001` "
+		"includes IPv6 and IPv4. `listen` is then only advertised, and "
+		"may be a name that does not resolve yet."},
+    {.name = "nodes",
+	.type = &node_list,
+	.members = node_members,
+	.help =
+	    "The nodes of the cluster, 1 to 9. Nodes that belong to no cluster "
+	    "form one when all of them are up, or when a majority has waited "
+	    "for 2 seconds. If one of them has events, its store becomes the "
+	    "cluster's. The master admits a listed node without a command, but "
+	    "deleting an entry removes no member: `rillctl remove-node` does."},
+    {.name = "seeds",
+	.type = &seed_list,
+	.fits = conf_is_address,
+	.must = "an array of 1 to 9 addresses, as in [\"rill.example:7001\"]",
+	.help = "Where to look for the other nodes, in place of `nodes`. A "
+		"name can have many addresses, and the nodes learn the rest "
+		"from each other. `listen` cannot be a wildcard address then."},
+    {.name = "gossip_seeds",
+	.type = &seed_list,
+	.fits = conf_is_address,
+	.must = "an array of 1 to 9 addresses, as in [\"rill.example:2113\"]",
+	.help =
+	    "Like `seeds`, but with the nodes' HTTP ports. The agent asks "
+	    "`/info` at each address for that node's `listen`, over HTTPS if "
+	    "this file has a `tls` section. With this key, a waiting node also "
+	    "replaces a voting member that has been silent for 5 seconds."},
+    {KEY(size), CONF_NUMBER(1, CONF_MAX_NODES),
+	.help = "The number of voting nodes. It is required with `seeds` or "
+		"`gossip_seeds`, and allowed only there. A majority of this "
+		"number is needed to form the cluster, and the master admits "
+		"new nodes without a command while it has fewer. Nodes that do "
+		"not vote are admitted beyond this number."},
+    {KEY(secret_file), CONF_PATH,
+	.help = "A file with a secret of 16 to 4096 bytes, the same on all "
+		"nodes. White space at its end is ignored. Connections between "
+		"nodes are then authenticated and encrypted, with TLS 1.3 and "
+		"a pre-shared key. The secret must be random, not a password; "
+		"`openssl rand -hex 32` makes one."},
+    {KEY(certificate_file), CONF_PATH,
+	.help = "This node's certificate chain, in PEM, for mutual TLS in "
+		"place of `secret_file`. It needs `key_file` and `ca_file`."},
+    {KEY(key_file), CONF_PATH,
+	.help =
+	    "The certificate's private key, which must have no passphrase."},
+    {KEY(ca_file), CONF_PATH,
+	.help = "The CA's certificate. Any certificate that this CA has signed "
+		"is accepted as a node's, whatever name it has, so the CA must "
+		"sign only this cluster's nodes."},
+    {KEY(use_tls), CONF_FLAG, .initial = "false",
+	.help =
+	    "Whether nodes admit each other by the certificates of the "
+	    "top-level `tls` section. That must have a `ca_file`, and this "
+	    "section then names no files. A node's certificate must chain to "
+	    "that CA, and have the `common_name` and a DNS name or IP address. "
+	    "If it restricts its key usages, it needs digitalSignature and "
+	    "serverAuth, and also clientAuth unless this node's own lacks "
+	    "that. Changed files are used from the next connection on."},
+    {KEY(client_auth_optional), CONF_FLAG, .initial = "false",
+	.help = "With `use_tls`, whether nodes are accepted whose certificates "
+		"lack clientAuth."},
+    {KEY(common_name), CONF_TEXT,
+	.must = "the common name of the nodes' certificates",
+	.help = "With `use_tls`, the name that all nodes' certificates must "
+		"have, in any case. `*.rill.example` stands for any first "
+		"label. The default is that of this node's own certificate."},
+    {KEY(votes), CONF_FLAG, .initial = "true",
+	.help = "Whether the node votes. If not, it is a replica that does not "
+		"count toward a majority, and never becomes master."},
+    {KEY(admits_surplus), CONF_FLAG, .initial = "false",
+	.help = "With seeds, whether nodes beyond `size` are admitted without "
+		"a vote, provided that all voters are up."},
+    {KEY(priority), .type = &conf_type_int, .min = INT32_MIN, .max = INT32_MAX,
+	.initial = "0",
+	.help =
+	    "Elections and handovers prefer the node with the highest priority "
+	    "among those that have caught up. A master does not step down for "
+	    "a node with a higher one. A priority that is set over gRPC or "
+	    "HTTP overrides this until the agent restarts."},
+    {KEY(acks), CONF_WORDS("quorum", "all"), .initial = "\"quorum\"",
+	.help = "Whether a majority of the voting nodes, or all of them, must "
+		"have an append before it is acknowledged. Readers see an "
+		"append as soon as a majority has it, even if it then gets 503 "
+		"because another node is down."},
+    {KEY(confirm_reads), CONF_FLAG, .initial = "false",
+	.help =
+	    "Whether the master asks a majority before each read that requires "
+	    "the master. It then also asks before it answers a write that "
+	    "changes nothing. That takes a round trip. Otherwise it trusts its "
+	    "clock: if its machine is paused and its clock stops meanwhile, it "
+	    "may answer a few such reads without the events that a new master "
+	    "has acknowledged. Set it on every node."},
+    {KEY(replica_durability), CONF_WORDS("disk", "os"), .initial = "\"disk\"",
+	.help = "Accepted, but has no effect: replicas follow `durability`. "
+		"The agent logs a warning if it is `os`."},
+    {KEY(heartbeat_ms), CONF_NUMBER(20, 10000), .initial = "100",
+	.help = "The unit of the cluster's timeouts. The master sends four "
+		"heartbeats in that time. Replicas elect a new master when "
+		"they have not heard from it for twice this value, and a "
+		"master that cannot reach a majority stops acting as one "
+		"before that. For 10 seconds after a start or a late "
+		"heartbeat, the election timeout is 5 times this value instead "
+		"of 2, and it can grow to 3 seconds."},
+    {KEY(write_timeout_ms), CONF_NUMBER(1, CONF_MAX_WRITE_TIMEOUT_MS),
+	.help = "How long a client's write is retried while there is no master "
+		"or no majority. The default is 3000."},
+    {KEY(gossip_expiry_seconds), CONF_NUMBER(0, INT32_MAX), .initial = "0",
+	.help = "How long a member must be down before gossip leaves it out; 0 "
+		"means never. Nobody is left out while there is no master."},
+    {KEY(log_keep_mb), CONF_NUMBER(1, 1048576), .initial = "2048",
+	.help = "The maximum amount of Raft log, in MiB, that is kept for "
+		"members that are offline or behind. A node that needs more "
+		"than that copies the whole store, and needs room for the copy "
+		"beside its old store."},
+    {.name = NULL},
+};
 
 /* Each address is that of one node. */
 static enum err
@@ -187,13 +296,10 @@ check_node(struct section *s, const struct conf_node *node, const char *at)
 static enum err
 read_node(struct section *s, struct json_value v)
 {
-	const char *seen[NODE_MEMBERS] = {NULL};
 	struct conf_node *node = &s->c.nodes[s->c.nnodes];
 	struct conf_object o = {.name = "an entry of \"nodes\"",
 	    .members = node_members,
-	    .n = NODE_MEMBERS,
-	    .out = node,
-	    .seen = seen};
+	    .out = node};
 	enum err e;
 
 	if (s->c.nnodes == CONF_MAX_NODES || v.kind != JSON_KIND_OBJECT)
@@ -270,12 +376,8 @@ list_self(struct section *s, const char *at)
 static enum err
 read_section(struct section *s, struct json_value v)
 {
-	const char *seen[MEMBERS] = {NULL};
-	struct conf_object o = {.name = "\"cluster\"",
-	    .members = members,
-	    .n = MEMBERS,
-	    .out = s,
-	    .seen = seen};
+	struct conf_object o = {
+	    .name = "\"cluster\"", .members = conf_cluster_members, .out = s};
 	struct json_value node;
 	struct json_iter it;
 	enum err e;
@@ -303,50 +405,55 @@ read_section(struct section *s, struct json_value v)
 	return e == ERR_OK ? find_self(s) : e;
 }
 
-enum err
-conf_cluster_read(
-    struct conf_cluster **out, struct json_value v, struct conf_fault *fault)
+static enum err
+read_cluster(void *field, struct json_value v, struct conf_fault *fault)
 {
-	struct section s = {
-	    .c = {.heartbeat_ms = 100, .log_keep_mb = 2048, .votes = true},
-	    .fault = fault};
-	struct conf_cluster *c;
-	enum err e = read_section(&s, v);
+	struct conf_cluster *c = xmalloc(sizeof(*c));
+	struct section s = {.fault = fault};
+	const enum err e = read_section(&s, v);
 
-	c = xmalloc(sizeof(*c));
 	*c = s.c;
-	if (e == ERR_OK)
-		*out = c;
-	else
-		conf_cluster_free(&c);
+	*(struct conf_cluster **)field = c;
 	free(s.listen);
 	return e;
 }
 
-void
-conf_cluster_free(struct conf_cluster **cp)
+static void
+print_cluster(struct buf *b, const void *field, const struct conf_member *m)
 {
-	struct conf_cluster *c = *cp;
+	const struct conf_cluster *c = *(struct conf_cluster *const *)field;
+
+	if (c != NULL)
+		print_nodes(b, c, m);
+}
+
+static void *
+find_cluster(void *field, size_t i)
+{
+	return i == 0 ? *(struct conf_cluster **)field : NULL;
+}
+
+static void
+fini_cluster(void *field)
+{
+	struct conf_cluster *c = find_cluster(field, 0);
 	size_t i;
 
 	if (c == NULL)
 		return;
-	for (i = 0; i < c->nnodes; i++) {
-		free(c->nodes[i].listen);
-		free(c->nodes[i].url);
-		free(c->nodes[i].tcp_host);
-	}
+	for (i = 0; i < c->nnodes; i++)
+		conf_members_fini(node_members, &c->nodes[i]);
 	for (i = 0; i < c->nseeds; i++)
 		free(c->seeds[i]);
-	free(c->bind);
-	free(c->common_name);
-	free(c->secret_file);
-	free(c->certificate_file);
-	free(c->key_file);
-	free(c->ca_file);
+	conf_members_fini(conf_cluster_members, c);
 	free(c);
-	*cp = NULL;
 }
+
+const struct conf_type conf_type_cluster = {.must = "an object",
+    .print = print_cluster,
+    .fini = fini_cluster,
+    .read_section = read_cluster,
+    .item = find_cluster};
 
 const struct conf_node *
 conf_cluster_find(const struct conf_cluster *c, const char *listen)

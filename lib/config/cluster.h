@@ -12,10 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/err.h"
-
-struct conf_fault; /* see text.h */
-struct json_value;
+#include "lib/config/member.h"
 
 #define CONF_MAX_NODES 9
 #define CONF_AS_HERE   65536
@@ -71,15 +68,9 @@ struct conf_cluster {
 	unsigned gossip_expiry_seconds; /* 0: dead members stay in gossip */
 };
 
-/*
- * Read the section.  The caller frees *out.  ERR_INVALID: *out is untouched
- * and the fault says what is wrong and what would be right.
- */
-enum err conf_cluster_read(
-    struct conf_cluster **out, struct json_value, struct conf_fault *);
-
-/* Clears the pointer; accepts NULL inside. */
-void conf_cluster_free(struct conf_cluster **);
+/* The field of the section is a struct conf_cluster *. */
+extern const struct conf_type conf_type_cluster;
+extern const struct conf_member conf_cluster_members[];
 
 /* The entry of "nodes" with this address, or NULL. */
 const struct conf_node *conf_cluster_find(

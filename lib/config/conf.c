@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,14 +10,13 @@
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
 #include "lib/config/relocate.h"
-#include "lib/config/text.h"
+#include "lib/config/settings.h"
 #include "lib/config/tls.h"
 #include "lib/encoding.h"
 #include "lib/json/line_column.h"
 #include "lib/json/string.h"
 #include "lib/json/syntax_error.h"
 #include "lib/memory_limit.h"
-#include "lib/net/egress.h"
 
 #define MIB 1048576
 
@@ -28,334 +28,35 @@
 #define INPUT_PARTS  4
 #define UNSENT_PARTS 8
 
-#define FOLDER \
-	"the path of a folder, of 1 to 1023 bytes without control characters"
-#define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define PEERS \
-	"an array of at most 100 users or IP addresses, as in [\"www-data\"]"
-#define A_YEAR 31536000 /* seconds */
-
-/* A file while it is read. */
+/* A text while it is read. */
 struct file {
-	struct conf conf; /* first: members are read into it */
-	const char *path;
-	struct slice text;
-	char *why;
-	struct conf_fault fault;
-	const char *seen[CONF_MEMBERS];
+	struct conf conf;
+	struct conf_object object;
+	const char *folder; /* see conf_parse() */
+	struct conf_fault *fault;
+	enum err placed; /* the first failure of place_path() */
 };
 
-static bool
-is_short_array(const struct conf_member *m, struct json_value v)
-{
-	struct json_iter it;
-	struct json_value item;
-	int64_t n = 0;
-
-	for (json_iter_init(&it, v); json_iter_next(&it, &item);)
-		n++;
-	return v.kind == JSON_KIND_ARRAY && n <= m->max;
-}
-
-static bool
-read_texts(
-    char ***texts, size_t *n, const struct conf_member *m, struct json_value v)
-{
-	struct conf_names names = {NULL, 0};
-	const bool fits = conf_read_names(&names, m, v);
-
-	*texts = names.items;
-	*n = names.n;
-	return fits;
-}
-
-/* This and the next set two fields, so they get the whole struct. */
-static bool
-read_hosts(void *field, const struct conf_member *m, struct json_value v)
-{
-	struct conf *c = field;
-
-	return read_texts(&c->hosts, &c->nhosts, m, v);
-}
-
-static bool
-read_routes(void *field, const struct conf_member *m, struct json_value v)
-{
-	struct conf *c = field;
-
-	return read_texts(&c->disabled_routes, &c->ndisabled_routes, m, v);
-}
-
-static bool
-is_route_prefix(const char *text)
-{
-	return text[0] == '/' && text[strlen(text) - 1] != '/';
-}
-
-static bool
-is_backup_url(const char *text)
-{
-	if (slice_starts(slice_str(text), "s3://"))
-		return strchr(text, '@') == NULL;
-	return slice_starts(slice_str(text), "file:///") ||
-	       strstr(text, ":/") == NULL;
-}
-
-static bool
-read_addresses(void *field, const struct conf_member *m, struct json_value v)
-{
-	struct address_list *list = field;
-	struct json_value item;
-	struct json_iter it;
-	char *text;
-	bool fits = is_short_array(m, v);
-
-	if (fits)
-		list->items = xcalloc((size_t)m->max, sizeof(*list->items));
-	json_iter_init(&it, v);
-	while (fits && json_iter_next(&it, &item)) {
-		text = NULL;
-		fits = conf_read_text(&text, m, item) &&
-		       address_parse(&list->items[list->n++], slice_str(text));
-		free(text);
-	}
-	return fits;
-}
-
-static bool
-read_stats(void *field, const struct conf_member *m, struct json_value v)
-{
-	unsigned int i;
-
-	if (!conf_read_word(&i, m, v))
-		return false;
-	*(bool *)field = i == 0;
-	return true;
-}
-
-/* It says by itself what is wrong, so it gets the whole struct. */
-static bool
-read_cluster(void *file, const struct conf_member *m, struct json_value v)
-{
-	struct file *f = file;
-
-	(void)m;
-	return conf_cluster_read(&f->conf.cluster, v, &f->fault) == ERR_OK;
-}
-
-static bool
-read_tls(void *file, const struct conf_member *m, struct json_value v)
-{
-	struct file *f = file;
-
-	(void)m;
-	return conf_tls_read(&f->conf.tls, v, &f->fault) == ERR_OK;
-}
-
-static bool
-read_issuers(void *file, const struct conf_member *m, struct json_value v)
-{
-	struct file *f = file;
-
-	(void)m;
-	return conf_issuers_read(&f->conf.issuers, v, &f->fault) == ERR_OK;
-}
-
-#define FIELD(key) .name = #key, .field = offsetof(struct conf, key)
-#define NUMBER(n, least, most)                                      \
-	{                                                           \
-		FIELD(n), .read = conf_read_unsigned, .min = least, \
-			  .max = most                               \
-	}
-
-static const struct conf_member members[CONF_MEMBERS] = {
-    {FIELD(data), .read = conf_read_text, .must = FOLDER},
-    {FIELD(url), .read = conf_read_text, .fits = conf_is_url,
-	.must = CONF_MUST_URL "\"http://127.0.0.1:2113\""},
-    {.name = "hosts",
-	.read = read_hosts,
-	.fits = conf_is_host,
-	.must = "an array of at most 100 host names without ports, or [\"*\"]",
-	.max = 100},
-    NUMBER(threads, 1, 1024),
-    NUMBER(max_waiting, 0, 65536),
-    NUMBER(max_feeds, 0, 65536),
-    NUMBER(max_queued, 0, 65536),
-    NUMBER(max_unsent_mb, 1, 65536),
-    NUMBER(stall_seconds, 1, 86400),
-    NUMBER(cache_mb, 4, 65536),
-    {FIELD(max_event_bytes), .read = conf_read_size, .min = 1, .max = 64 * MIB},
-    {FIELD(max_body_bytes), .read = conf_read_size, .min = 1,
-	.max = 1024 * MIB},
-    {FIELD(max_append_bytes), .read = conf_read_size, .min = 1,
-	.max = 1024 * MIB},
-    NUMBER(max_input_mb, 1, 65536),
-    {FIELD(durability), .read = conf_read_word, .must = "\"disk\" or \"os\"",
-	.words = {"disk", "os"}},
-    NUMBER(scavenge_hours, 0, 8760),
-    NUMBER(purge_hours, 0, 8760),
-    {FIELD(auto_scavenge), .read = conf_read_bool, .must = "true or false"},
-    {FIELD(log_event_data), .read = conf_read_bool, .must = "true or false"},
-    NUMBER(backup_log_mb, 0, 1048576),
-    {FIELD(backup_folder), .read = conf_read_text, .must = FOLDER},
-    {FIELD(backup_url), .read = conf_read_text, .fits = is_backup_url,
-	.must =
-	    "the path of a folder, or s3://BUCKET/PREFIX without credentials"},
-    {FIELD(backup_key_file), .read = conf_read_text,
-	.must = "the path of a file"},
-    NUMBER(backup_days, 1, 3650),
-    NUMBER(backup_journal_mb, 1, 1048576),
-    {FIELD(backup_restore), .read = conf_read_bool, .must = "true or false"},
-    NUMBER(local_segments_mb, 0, INT32_MAX),
-    NUMBER(password_cost, 1, 11),
-    {FIELD(trusted_auth), .read = read_addresses, .must = ADDRESSES,
-	.max = 100},
-    {FIELD(trusted_proxies), .read = read_addresses, .must = ADDRESSES,
-	.max = 100},
-    {FIELD(trusted_web_servers), .read = conf_read_names, .must = PEERS,
-	.max = 100},
-    {FIELD(trusted_gateways), .read = conf_read_names, .must = PEERS,
-	.max = 100},
-    {FIELD(profile), .read = conf_read_word,
-	.must = "\"rill\" or \"kurrentdb\"", .words = {"rill", "kurrentdb"}},
-    {FIELD(sign_in), .read = conf_read_word,
-	.must = "\"optional\", \"required\" or \"off\"",
-	.words = {"optional", "required", "off"}},
-    {FIELD(anonymous_access), .read = conf_read_word,
-	.must = "\"none\", \"streams\", \"endpoints\" or \"both\"",
-	.words = {"none", "streams", "endpoints", "both"}},
-    {FIELD(permissions), .read = conf_read_word,
-	.must = "\"rill\" or \"kurrentdb\"", .words = {"rill", "kurrentdb"}},
-    {.name = "issuers", .read = read_issuers},
-    {FIELD(passwords), .read = conf_read_bool, .must = "true or false"},
-    {FIELD(audit), .read = conf_read_bool, .must = "true or false"},
-    {FIELD(default_policy_type), .read = conf_read_word,
-	.must = "\"auto\", \"acl\" or \"streampolicy\"",
-	.words = {"auto", "acl", "streampolicy"}},
-    {.name = "stats",
-	.field = offsetof(struct conf, stats_public),
-	.read = read_stats,
-	.must = "\"all\" or \"ops\"",
-	.words = {"all", "ops"}},
-    {FIELD(strict_leader), .read = conf_read_bool, .must = "true or false"},
-    {FIELD(strict_schemas), .read = conf_read_bool, .must = "true or false"},
-    {FIELD(kurrentdb_accounts), .read = conf_read_bool,
-	.must = "true or false"},
-    {FIELD(strict_url), .read = conf_read_bool, .must = "true or false"},
-    {FIELD(state_names), .read = conf_read_word,
-	.must = "\"master\" or \"leader\"", .words = {"master", "leader"}},
-    NUMBER(http_cache_seconds, 0, A_YEAR),
-    {FIELD(dashboard_metrics), .read = conf_read_word,
-	.must = "\"kurrentdb\", \"eventstore\", \"both\" or \"off\"",
-	.words = {"kurrentdb", "eventstore", "both", "off"}},
-    {.name = "disabled_routes",
-	.read = read_routes,
-	.fits = is_route_prefix,
-	.must = "an array of at most 100 paths without a final slash, as in "
-		"[\"/stats\"]",
-	.max = 100},
-    {FIELD(anonymous_gossip), .read = conf_read_bool, .must = "true or false"},
-    {FIELD(kurrentdb_limits), .read = conf_read_bool, .must = "true or false"},
-    NUMBER(stats_stream_seconds, 0, INT32_MAX),
-    NUMBER(scavenge_history_days, 1, CONF_MAX_HISTORY_DAYS),
-    {FIELD(grpc_compression), .read = conf_read_word,
-	.must = "\"auto\", \"off\", \"fastest\", \"optimal\" or \"smallest\"",
-	.words = {"auto", "off", "fastest", "optimal", "smallest"}},
-    {FIELD(connector_hosts), .read = conf_read_names, .fits = egress_is_entry,
-	.must = "an array of at most 100 hosts or networks without ports, as "
-		"in [\"*.example.com\", \"10.0.0.0/8\"]",
-	.max = 100},
-    {FIELD(connector_key_file), .read = conf_read_text,
-	.must = "the path of a file"},
-    {FIELD(log_level), .read = conf_read_word,
-	.must = "\"debug\", \"info\", \"warn\" or \"error\"",
-	.words = {"debug", "info", "warn", "error"}},
-    {FIELD(log_format), .read = conf_read_word, .must = "\"text\" or \"json\"",
-	.words = {"text", "json"}},
-    {FIELD(log_requests), .read = conf_read_bool, .must = "true or false"},
-    {FIELD(log_folder), .read = conf_read_text, .must = FOLDER},
-    {FIELD(log_file_interval), .read = conf_read_word,
-	.must =
-	    "\"never\", \"year\", \"month\", \"day\", \"hour\" or \"minute\"",
-	.words = {"never", "year", "month", "day", "hour", "minute"}},
-    {FIELD(log_file_bytes), .read = conf_read_size, .min = 1, .max = INT32_MAX},
-    NUMBER(log_file_count, 1, INT32_MAX),
-    {FIELD(otlp_endpoint), .read = conf_read_text, .fits = conf_is_url,
-	.must = CONF_MUST_URL "\"http://127.0.0.1:4318\""},
-    {FIELD(otlp_protocol), .read = conf_read_word,
-	.must = "\"http/protobuf\" or \"grpc\"",
-	.words = {"http/protobuf", "grpc"}},
-    NUMBER(otlp_seconds, 0, 86400),
-    {FIELD(otlp_traces), .read = conf_read_bool, .must = "true or false"},
-    NUMBER(tcp_port, 0, 65535),
-    NUMBER(secure_tcp_port, 0, 65535),
-    {.name = "tls", .read = read_tls},
-    {.name = "cluster", .read = read_cluster},
-};
-
-static const struct conf defaults = {.tcp_port = 1113,
-    .threads = CONF_THREADS,
-    .max_waiting = 1000,
-    .max_feeds = 1000,
-    .max_queued = 1000,
-    .stall_seconds = 20,
-    .durability = CONF_DISK,
-    .auto_scavenge = true,
-    .scavenge_hours = 24,
-    .http_cache_seconds = A_YEAR,
-    .scavenge_history_days = 30,
-    .anonymous_gossip = true,
-    .backup_days = 7,
-    .backup_journal_mb = 1024,
-    .backup_restore = true,
-    .password_cost = 5,
-    .passwords = true,
-    .log_level = LOG_LEVEL_INFO,
-    .log_file_interval = ROLLING_DAY,
-    .log_file_bytes = 1024 * MIB,
-    .log_file_count = 31,
-    .otlp_seconds = 15,
-    .otlp_traces = true,
-    .stats_public = true};
-
-static size_t
-member_index(const char *name)
-{
-	size_t i = 0;
-
-	while (strcmp(members[i].name, name) != 0)
-		i++;
-	return i;
-}
-
-/* Where a member stands; NULL: it does not. */
+/* Where a top-level member stands; NULL: it is absent. */
 static const char *
 find_seen(const struct file *f, const char *name)
 {
-	return f->seen[member_index(name)];
-}
+	size_t i = 0;
 
-bool
-conf_is_given(const struct conf *c, const char *key)
-{
-	return c->is_given[member_index(key)];
+	while (strcmp(conf_settings[i].name, name) != 0)
+		i++;
+	return f->object.seen[i];
 }
 
 /* What the file says itself wins, before or after "profile". */
 static void
 apply_profile(struct file *f)
 {
-	const struct json_value profile = {
-	    JSON_KIND_OBJECT, slice_str(CONF_KURRENTDB_DEFAULTS)};
-	struct json_value v;
-	size_t i;
+	const struct conf_member *m;
 
-	for (i = 0; i < CONF_MEMBERS; i++) {
-		v = json_member(profile, members[i].name);
-		if (f->seen[i] == NULL && v.kind != JSON_KIND_NULL)
-			members[i].read((char *)&f->conf + members[i].field,
-			    &members[i], v);
-	}
+	for (m = conf_settings; m->name != NULL; m++)
+		if (m->in_profile != NULL && find_seen(f, m->name) == NULL)
+			conf_member_set(m, &f->conf, m->in_profile);
 }
 
 /* Fill in the sizes that the file leaves out, to fit those that it has. */
@@ -392,7 +93,7 @@ check_holds_event(struct file *f, const char *name, size_t bytes)
 
 	if (bytes >= f->conf.max_event_bytes)
 		return ERR_OK;
-	return conf_refuse(&f->fault,
+	return conf_refuse(f->fault,
 	    at != NULL ? at : find_seen(f, "max_event_bytes"),
 	    "\"%s\" must be at least \"max_event_bytes\", which is %zu, not "
 	    "%zu",
@@ -405,24 +106,20 @@ check_whole(struct file *f, const char *end)
 {
 	const struct conf *c = &f->conf;
 	enum err e;
-	size_t i;
 
-	for (i = 0; i < CONF_MEMBERS; i++)
-		f->conf.is_given[i] = f->seen[i] != NULL;
 	if (c->data == NULL)
-		return conf_refuse(
-		    &f->fault, end, "\"data\" is missing; it must be " FOLDER);
+		return conf_refuse(f->fault, end,
+		    "\"data\" is missing; it must be " CONF_MUST_FOLDER);
 	if (c->cluster != NULL && c->cluster->nseeds > 0 && c->url == NULL)
-		return conf_refuse(&f->fault, find_seen(f, "cluster"),
+		return conf_refuse(f->fault, find_seen(f, "cluster"),
 		    "with \"seeds\", the file needs a \"url\", at which "
-		    "clients "
-		    "reach this node");
+		    "clients reach this node");
 	if (c->cluster != NULL && c->cluster->use_tls &&
 	    (c->tls == NULL || c->tls->ca_file == NULL))
-		return conf_refuse(&f->fault, find_seen(f, "cluster"),
+		return conf_refuse(f->fault, find_seen(f, "cluster"),
 		    "\"use_tls\" needs a \"tls\" section with a \"ca_file\"");
 	if (c->local_segments_mb > 0 && c->backup_url == NULL)
-		return conf_refuse(&f->fault, find_seen(f, "local_segments_mb"),
+		return conf_refuse(f->fault, find_seen(f, "local_segments_mb"),
 		    "\"local_segments_mb\" needs a \"backup_url\", which keeps "
 		    "the other segments");
 	if (find_seen(f, "audit") == NULL)
@@ -440,141 +137,63 @@ check_whole(struct file *f, const char *end)
 static enum err
 read_document(struct file *f)
 {
+	const struct slice text = f->object.file;
 	struct json_value document;
 	struct json_fault fault;
 	enum err e;
 
-	f->text = encoding_skip_bom(f->text);
-	if (!json_parse(&document, f->text, &fault))
-		return conf_refuse(&f->fault, f->text.p + fault.at,
-		    "column %zu: %s", line_column_of(f->text, fault.at).column,
-		    json_syntax_error(f->text, &fault));
+	if (!json_parse(&document, text, &fault))
+		return conf_refuse(f->fault, text.p + fault.at,
+		    "column %zu: %s", line_column_of(text, fault.at).column,
+		    json_syntax_error(text, &fault));
 	if (document.kind != JSON_KIND_OBJECT)
-		return conf_refuse(&f->fault, document.text.p,
+		return conf_refuse(f->fault, document.text.p,
 		    "the file must contain one JSON object");
-	e = conf_read_members(&(struct conf_object){.members = members,
-				  .n = CONF_MEMBERS,
-				  .out = f,
-				  .seen = f->seen,
-				  .file = f->text},
-	    document, &f->fault);
-	return e == ERR_OK
-		   ? check_whole(f, document.text.p + document.text.n - 1)
-		   : e;
-}
-
-/* Make a relative path one below the folder of the file. */
-static enum err
-place_folder(struct file *f, char **path)
-{
-	const char *slash = strrchr(f->path, '/');
-	char *folder, *full, *given = *path;
-
-	if (given == NULL || *given == '/')
-		return ERR_OK;
-	folder = slash == NULL
-		     ? xstrdup(".")
-		     : xstrndup(f->path, (size_t)(slash - f->path) + 1);
-	full = realpath(folder, NULL);
-	free(folder);
-	if (full == NULL) {
-		snprintf(f->why, CONF_WHY_SIZE,
-		    "resolving the folder of %s: %m", f->path);
-		return ERR_IO;
-	}
-	*path = xasprintf("%s/%s", strcmp(full, "/") == 0 ? "" : full, given);
-	free(given);
-	free(full);
-	return ERR_OK;
-}
-
-static enum err
-place_certificates(struct file *f, struct conf_tls *t)
-{
-	enum err e;
-
-	if ((e = place_folder(f, &t->certificate_file)) != ERR_OK ||
-	    (e = place_folder(f, &t->key_file)) != ERR_OK ||
-	    (e = place_folder(f, &t->password_file)) != ERR_OK)
+	if ((e = conf_read_members(&f->object, document, f->fault)) != ERR_OK)
 		return e;
-	return place_folder(f, &t->ca_file);
+	f->conf.text = xstrndup(document.text.p, document.text.n);
+	return check_whole(f, document.text.p + document.text.n - 1);
 }
 
-static enum err
-place_issuer_files(struct file *f)
+static bool
+is_within(const char *path, const char *folder)
 {
-	struct conf_issuers *all = &f->conf.issuers;
-	enum err e = ERR_OK;
-	size_t i, j;
+	const size_t n = strlen(folder);
 
-	for (i = 0; i < all->n; i++)
-		for (j = 0; j < CONF_ISSUER_PATHS && e == ERR_OK; j++)
-			e = place_folder(
-			    f, conf_issuer_path(&all->items[i], j));
-	return e;
+	return strncmp(path, folder, n) == 0 &&
+	       (path[n] == '/' || path[n] == '\0');
 }
 
-/* A backup in the data folder would be lost with it. */
-static enum err
-place_backup(struct file *f, const char *name, char **path)
+/*
+ * A conf_visit_f.  "data" is the first row, so it is placed before the others.
+ */
+static void
+place_path(void *file, const struct conf_setting *s)
 {
-	const size_t n = strlen(f->conf.data);
-	const enum err e = place_folder(f, path);
+	const char *top = (s->section != NULL ? s->section : s->member)->name;
+	char **path = conf_setting_path(s), *given;
+	struct file *f = file;
 
-	if (e != ERR_OK || *path == NULL ||
-	    strncmp(*path, f->conf.data, n) != 0 ||
-	    ((*path)[n] != '/' && (*path)[n] != '\0'))
-		return e;
-	return conf_refuse(&f->fault, find_seen(f, name),
-	    "\"%s\" must not be inside the \"data\" folder", name);
-}
-
-static enum err
-place_folders(struct file *f)
-{
-	const size_t scheme = strlen("file://");
-	struct conf *c = &f->conf;
-	char *url = c->backup_url;
-	enum err e;
-
-	if ((e = place_folder(f, &c->data)) != ERR_OK ||
-	    (e = place_folder(f, &c->connector_key_file)) != ERR_OK ||
-	    (e = place_folder(f, &c->log_folder)) != ERR_OK ||
-	    (e = place_issuer_files(f)) != ERR_OK ||
-	    (e = place_backup(f, "backup_folder", &c->backup_folder)) !=
-		ERR_OK ||
-	    (e = place_backup(f, "backup_key_file", &c->backup_key_file)) !=
-		ERR_OK ||
-	    url == NULL || slice_starts(slice_str(url), "s3://"))
-		return e;
-	if (slice_starts(slice_str(url), "file://"))
-		memmove(url, url + scheme, strlen(url + scheme) + 1);
-	return place_backup(f, "backup_url", &c->backup_url);
-}
-
-/* bytes has room for one byte more than a file may have. */
-static enum err
-read_file(struct file *f, char *bytes)
-{
-	FILE *stream = fopen(f->path, "re");
-	enum err e = ERR_OK;
-
-	if (stream == NULL) {
-		snprintf(f->why, CONF_WHY_SIZE, "opening %s: %m", f->path);
-		return ERR_IO;
+	if (path == NULL || f->placed != ERR_OK)
+		return;
+	if (**path != '/' && f->folder == NULL) {
+		f->placed = conf_refuse(f->fault, find_seen(f, top),
+		    "\"%s\" must be an absolute path, because the folder that "
+		    "it would start from cannot be found",
+		    s->member->name);
+		return;
 	}
-	f->text = slice(bytes, fread(bytes, 1, CONF_FILE_MAX + 1, stream));
-	if (ferror(stream)) {
-		snprintf(f->why, CONF_WHY_SIZE, "reading %s: %m", f->path);
-		e = ERR_IO;
-	} else if (f->text.n > CONF_FILE_MAX) {
-		snprintf(f->why, CONF_WHY_SIZE,
-		    "%s: the file must not be larger than %d bytes", f->path,
-		    CONF_FILE_MAX);
-		e = ERR_TOO_LARGE;
+	if (**path != '/') {
+		given = *path;
+		*path = xasprintf("%s/%s",
+		    strcmp(f->folder, "/") == 0 ? "" : f->folder, given);
+		free(given);
 	}
-	fclose(stream);
-	return e;
+	assert(f->conf.data[0] == '/');
+	if (s->member->is_outside_data && is_within(*path, f->conf.data))
+		f->placed = conf_refuse(f->fault, find_seen(f, top),
+		    "\"%s\" must not be inside the \"data\" folder",
+		    s->member->name);
 }
 
 /* A node of a cluster has the address that the others know it by. */
@@ -590,56 +209,89 @@ set_url(struct conf *c)
 		c->cluster->nodes[0].url = xstrdup(c->url);
 }
 
-static void
-free_members(struct conf *c)
+enum err
+conf_parse(struct conf **conf, struct slice text, const char *folder,
+    struct conf_fault *fault)
 {
-	free(c->data);
-	free(c->url);
-	free(c->path);
-	free(c->log_folder);
-	free(c->otlp_endpoint);
-	free(c->backup_folder);
-	free(c->backup_url);
-	free(c->backup_key_file);
-	free(c->connector_key_file);
-	conf_names_free(c->connector_hosts);
-	conf_names_free(
-	    (struct conf_names){c->disabled_routes, c->ndisabled_routes});
-	conf_names_free((struct conf_names){c->hosts, c->nhosts});
-	conf_names_free(c->trusted_web_servers);
-	conf_names_free(c->trusted_gateways);
-	free(c->trusted_auth.items);
-	free(c->trusted_proxies.items);
-	conf_issuers_fini(&c->issuers);
-	conf_tls_free(&c->tls);
-	conf_cluster_free(&c->cluster);
+	struct file f = {
+	    .object = {.members = conf_settings, .out = &f.conf, .file = text},
+	    .folder = folder,
+	    .fault = fault};
+	struct conf *c = xmalloc(sizeof(*c));
+	enum err e = read_document(&f);
+
+	if (e == ERR_OK) {
+		conf_settings_each(&f.conf, place_path, &f);
+		e = f.placed;
+	}
+	*c = f.conf;
+	if (e != ERR_OK) {
+		conf_free(&c);
+		return e;
+	}
+	set_url(c);
+	*conf = c;
+	return ERR_OK;
+}
+
+/* bytes has room for one byte more than a file may have. */
+static enum err
+read_file(const char *path, char *bytes, size_t *n, char why[CONF_WHY_SIZE])
+{
+	FILE *stream = fopen(path, "re");
+	enum err e = ERR_OK;
+
+	if (stream == NULL) {
+		snprintf(why, CONF_WHY_SIZE, "opening %s: %m", path);
+		return ERR_IO;
+	}
+	*n = fread(bytes, 1, CONF_FILE_MAX + 1, stream);
+	if (ferror(stream)) {
+		snprintf(why, CONF_WHY_SIZE, "reading %s: %m", path);
+		e = ERR_IO;
+	} else if (*n > CONF_FILE_MAX) {
+		snprintf(why, CONF_WHY_SIZE,
+		    "%s: the file must not be larger than %d bytes", path,
+		    CONF_FILE_MAX);
+		e = ERR_TOO_LARGE;
+	}
+	fclose(stream);
+	return e;
+}
+
+/* The caller frees it.  NULL: it cannot be resolved. */
+static char *
+find_folder(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+	char *folder = slash == NULL
+			   ? xstrdup(".")
+			   : xstrndup(path, (size_t)(slash - path) + 1);
+	char *full = realpath(folder, NULL);
+
+	free(folder);
+	return full;
 }
 
 enum err
 conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
 {
-	struct file f = {.path = path, .why = why, .conf = defaults};
-	char *bytes = xmalloc(CONF_FILE_MAX + 1);
-	enum err e = read_file(&f, bytes);
+	char *bytes = xmalloc(CONF_FILE_MAX + 1), *folder = find_folder(path);
+	struct slice text = {.p = bytes};
+	struct conf_fault fault;
+	enum err e = read_file(path, bytes, &text.n, why);
 
-	if (e == ERR_OK && (e = read_document(&f)) == ERR_OK)
-		e = place_folders(&f);
-	if (e == ERR_OK && f.conf.tls != NULL)
-		e = place_certificates(&f, f.conf.tls);
-	if (e == ERR_OK) {
-		conf_relocate_generated(&f.conf, path);
-		set_url(&f.conf);
-		f.conf.path = xstrdup(path);
-		*conf = xmalloc(sizeof(**conf));
-		**conf = f.conf;
-	} else {
-		free_members(&f.conf);
-	}
-	if (e == ERR_INVALID)
+	text = encoding_skip_bom(text);
+	if (e == ERR_OK &&
+	    (e = conf_parse(conf, text, folder, &fault)) != ERR_OK)
 		snprintf(why, CONF_WHY_SIZE, "%s:%zu: %s", path,
-		    line_column_of(f.text, (size_t)(f.fault.at - f.text.p))
-			.line,
-		    f.fault.why);
+		    line_column_of(text, (size_t)(fault.at - text.p)).line,
+		    fault.why);
+	if (e == ERR_OK) {
+		conf_relocate_generated(*conf, path);
+		(*conf)->path = xstrdup(path);
+	}
+	free(folder);
 	free(bytes);
 	return e;
 }
@@ -647,13 +299,32 @@ conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
 struct conf *
 conf_default(const char *data)
 {
-	struct conf *c = xmalloc(sizeof(*c));
+	struct conf *c = xcalloc(1, sizeof(*c));
+	const struct conf_member *m;
 
-	*c = defaults;
+	for (m = conf_settings; m->name != NULL; m++)
+		if (m->initial != NULL)
+			conf_member_set(m, c, m->initial);
 	c->data = xstrdup(data);
 	complete_sizes(c);
 	set_url(c);
 	return c;
+}
+
+bool
+conf_is_given(const struct conf *c, const struct conf_setting *s)
+{
+	struct json_value object = {
+	    JSON_KIND_OBJECT, slice_str(c->text != NULL ? c->text : "{}")};
+	struct json_iter it;
+	size_t i;
+
+	if (s->section != NULL)
+		object = json_member(object, s->section->name);
+	if (object.kind == JSON_KIND_ARRAY)
+		for (json_iter_init(&it, object), i = 0; i <= s->index; i++)
+			json_iter_next(&it, &object);
+	return json_member(object, s->member->name).kind != JSON_KIND_NULL;
 }
 
 void
@@ -661,7 +332,9 @@ conf_free(struct conf **conf)
 {
 	if (*conf == NULL)
 		return;
-	free_members(*conf);
+	conf_members_fini(conf_settings, *conf);
+	free((*conf)->path);
+	free((*conf)->text);
 	free(*conf);
 	*conf = NULL;
 }
@@ -681,9 +354,9 @@ conf_disables_route(const struct conf *c, const char *route)
 {
 	size_t i, n;
 
-	for (i = 0; i < c->ndisabled_routes; i++) {
-		n = strlen(c->disabled_routes[i]);
-		if (strncmp(route, c->disabled_routes[i], n) == 0 &&
+	for (i = 0; i < c->disabled_routes.n; i++) {
+		n = strlen(c->disabled_routes.items[i]);
+		if (strncmp(route, c->disabled_routes.items[i], n) == 0 &&
 		    (route[n] == '\0' || route[n] == '/'))
 			return true;
 	}

@@ -1,8 +1,8 @@
 /*
- * conf - rill.json, the settings all three programs share.
+ * conf - rill.json, the settings that a node's programs share.
  *
- * Every field of a struct conf that conf_read() made is within the limits given
- * here, whether the file says it or not.
+ * The row of each field in settings.c has its meaning, range and default.  A
+ * text that is not set is NULL, and every path is absolute.
  */
 #ifndef LIB_CONFIG_CONF_H
 #define LIB_CONFIG_CONF_H
@@ -11,6 +11,7 @@
 
 #include "lib/config/choices.h"
 #include "lib/config/issuers.h"
+#include "lib/config/member.h"
 #include "lib/config/text.h"
 #include "lib/err.h"
 #include "lib/logging/line.h"
@@ -19,7 +20,6 @@
 
 #define CONF_DEFAULT_PATH RILL_SYSCONFDIR "/rill.json"
 #define CONF_FILE_MAX     65536 /* bytes of the file */
-#define CONF_MEMBERS      71
 #define CONF_WHY_SIZE     2048
 
 /* Variables with the passwords that replace "changeit". */
@@ -36,90 +36,75 @@
 #define CONF_LAUNCHED "RILL_LAUNCHED"
 
 struct conf_cluster;
+struct conf_setting;
 struct conf_tls;
 
 struct conf {
-	char *data; /* folder of the store; absolute; required */
-	/* What clients see, without a final slash; "http://127.0.0.1:2113" */
-	char *url;
-	/* Where TCP clients reach the host of url; 0: nowhere. */
-	unsigned tcp_port;        /* to 65535; 1113 */
-	unsigned secure_tcp_port; /* with TLS; to 65535; 0 */
-	char **hosts; /* names besides that of url to answer to; none: any */
-	size_t nhosts;
-	unsigned threads;       /* 1 to 1024; 32 */
-	unsigned max_waiting;   /* 0 to 65536; 1000 */
-	unsigned max_feeds;     /* 0 to 65536; 1000 */
-	unsigned max_queued;    /* 0 to 65536; 1000 */
-	unsigned max_unsent_mb; /* 1 to 65536; 256 */
-	unsigned stall_seconds; /* 1 to 86400; 20 */
-	unsigned cache_mb;      /* 4 to 65536; 0: it follows the memory */
-	/* The defaults of these four depend on which of the others are set. */
-	size_t max_event_bytes;          /* 1 to 64 MiB; 16 MiB */
-	size_t max_body_bytes;           /* max_event_bytes to 1 GiB; 16 MiB */
-	size_t max_append_bytes;         /* max_event_bytes to 1 GiB; 256 MiB */
-	unsigned max_input_mb;           /* 1 to 65536; 768 */
-	enum conf_durability durability; /* "disk" or "os"; "disk" */
-	unsigned scavenge_hours;         /* 0 to 8760; 24; 0: when asked */
-	unsigned purge_hours;            /* 0 to 8760; 0: when asked */
-	bool auto_scavenge;              /* see scavenge_schedule.h; true */
-	bool log_event_data;             /* see log_quote_data(); false */
-	unsigned backup_log_mb;          /* 0 to 1048576; 0; see rill.json(5) */
-	char *backup_folder;        /* absolute, outside of data; NULL: none */
-	char *backup_url;           /* s3://..., or such a folder; NULL: none */
-	char *backup_key_file;      /* absolute; NULL: no encryption */
-	unsigned backup_days;       /* 1 to 3650; 7 */
-	unsigned backup_journal_mb; /* 1 to 1048576; 1024 */
-	bool backup_restore;        /* an empty node restores itself; true */
-	unsigned local_segments_mb; /* 0, the default: no limit */
-	unsigned password_cost;     /* 1 to 11, see crypt(5); 5 */
-	/* Whose ES-TrustedAuth, and whose X-Forwarded-For, is believed; of
-	 * these at most 100 each, and none if the file does not say. */
-	struct address_list trusted_auth;
-	struct address_list trusted_proxies;
-	/* Users or IP addresses, likewise: see front_trust.h. */
+	char *data;
+	enum conf_durability durability;
+	unsigned cache_mb; /* 0: it follows the memory */
+	unsigned scavenge_hours, purge_hours;
+	bool auto_scavenge;
+	unsigned scavenge_history_days;
+	unsigned stats_stream_seconds;
+	char *backup_folder;
+	unsigned backup_log_mb;
+	char *backup_url; /* s3://..., or the path of a folder */
+	char *backup_key_file;
+	unsigned backup_days, backup_journal_mb;
+	bool backup_restore;
+	unsigned local_segments_mb;
+
+	char *url; /* always set, and without a final slash */
+	struct conf_names hosts;
+	unsigned threads, max_queued, max_waiting, max_feeds;
+	unsigned max_unsent_mb, stall_seconds;
+	size_t max_event_bytes, max_body_bytes, max_append_bytes;
+	unsigned max_input_mb;
+	bool kurrentdb_limits, strict_leader, strict_schemas, strict_url;
+	enum conf_state_names state_names;
+	unsigned http_cache_seconds;
+	struct conf_names disabled_routes;
+	enum conf_dashboard_metrics dashboard_metrics;
+	enum conf_compression grpc_compression;
+	struct conf_tls *tls; /* NULL: the gateway does not encrypt */
+	unsigned tcp_port, secure_tcp_port;
+
+	enum conf_profile profile; /* it has set the defaults of the others */
+	enum conf_sign_in sign_in;
+	enum conf_anonymous anonymous_access;
+	bool anonymous_gossip;
+	enum conf_permissions permissions;
+	enum conf_stats stats;
+	enum conf_policy_type default_policy_type;
+	bool kurrentdb_accounts, passwords;
+	unsigned password_cost;
+	struct conf_issuers issuers;
+	bool audit;
+	struct address_list trusted_auth, trusted_proxies;
 	struct conf_names trusted_web_servers, trusted_gateways;
-	enum conf_profile profile;            /* only sets defaults; "rill" */
-	enum conf_sign_in sign_in;            /* "optional" */
-	enum conf_anonymous anonymous_access; /* "none" */
-	enum conf_permissions permissions; /* "rill" (default), "kurrentdb" */
-	struct conf_issuers issuers;       /* none */
-	bool passwords;                    /* they sign accounts in; true */
-	bool audit;                        /* true if there are issuers */
-	enum conf_policy_type default_policy_type; /* "auto" */
-	bool stats_public;   /* "stats" is "all", the default, not "ops" */
-	bool strict_leader;  /* replicas refuse what KurrentDB's do; false */
-	bool strict_schemas; /* KurrentDB's rules for records; false */
-	bool kurrentdb_accounts; /* see users_begin(); false */
-	bool strict_url; /* gossip names url, however a client came; false */
-	enum conf_state_names state_names; /* "master" */
-	unsigned http_cache_seconds;       /* 0 to a year, the default */
-	enum conf_dashboard_metrics dashboard_metrics; /* "kurrentdb" */
-	char **disabled_routes; /* prefixes of HTTP routes */
-	size_t ndisabled_routes;
-	bool anonymous_gossip;                   /* true */
-	bool kurrentdb_limits;                   /* see rill.json(5); false */
-	unsigned stats_stream_seconds;           /* 0: none is written */
-	unsigned scavenge_history_days;          /* 30 */
-	enum conf_compression grpc_compression;  /* "auto" */
-	struct conf_names connector_hosts;       /* see lib/net/egress.h */
-	char *connector_key_file;                /* absolute; NULL: none */
-	enum log_level log_level;                /* "info" */
-	enum conf_log_format log_format;         /* "text" */
-	bool log_requests;                       /* false */
-	char *log_folder;                        /* absolute; NULL: no files */
-	enum rolling_interval log_file_interval; /* "day" */
-	size_t log_file_bytes;                   /* 1 GiB */
-	unsigned log_file_count;                 /* 31 */
-	char *otlp_endpoint;                     /* a URL; NULL: none */
-	enum conf_otlp_protocol otlp_protocol;   /* "http/protobuf" */
-	unsigned otlp_seconds;                   /* 0: no metrics; 15 */
-	bool otlp_traces;                        /* true */
-	struct conf_tls *tls;         /* NULL: the gateway does not encrypt */
+	struct conf_names connector_hosts; /* see lib/net/egress.h */
+	char *connector_key_file;
+
+	enum log_level log_level;
+	enum conf_log_format log_format;
+	bool log_requests, log_event_data;
+	char *log_folder;
+	enum rolling_interval log_file_interval;
+	size_t log_file_bytes;
+	unsigned log_file_count;
+
+	char *otlp_endpoint;
+	enum conf_otlp_protocol otlp_protocol;
+	unsigned otlp_seconds;
+	bool otlp_traces;
+
 	struct conf_cluster *cluster; /* NULL: a lone node */
-	bool is_relocated;            /* not a setting: see relocate.h */
-	char *path;                   /* of the file; NULL: there is none */
-	bool is_given[CONF_MEMBERS];  /* see conf_is_given() */
+
+	/* These are no settings. */
+	bool is_relocated; /* see relocate.h */
+	char *path;        /* of the file; NULL: there is none */
+	char *text;        /* the object that was read; NULL: none was */
 };
 
 /*
@@ -133,7 +118,7 @@ const char *conf_path(const char *option);
  * the folder the file is in.  The caller frees *conf.  When it is not ERR_OK,
  * *conf is untouched and why says, in a line for the operator, what is wrong
  * and what would be right, with the file, the line and the key. ERR_IO: the
- * file or its folder cannot be read. ERR_TOO_LARGE: the file is longer than
+ * file cannot be read. ERR_TOO_LARGE: the file is longer than
  * CONF_FILE_MAX. ERR_INVALID: not JSON, not an object, a key that is unknown,
  * repeated or missing, or a value of a wrong type or out of range.
  *
@@ -142,11 +127,18 @@ const char *conf_path(const char *option);
 enum err conf_read(
     struct conf **conf, const char *path, char why[CONF_WHY_SIZE]);
 
+/*
+ * The same for a text, whose relative paths start from an absolute folder; with
+ * NULL, they are refused.  The only error is ERR_INVALID, with a fault.
+ */
+enum err conf_parse(
+    struct conf **, struct slice text, const char *folder, struct conf_fault *);
+
 /* All defaults, with this data folder as it is given.  The caller frees it. */
 struct conf *conf_default(const char *data);
 
-/* Whether the file has this key, which must be a valid one. */
-bool conf_is_given(const struct conf *, const char *key);
+/* Whether the file itself has this setting: see settings.h. */
+bool conf_is_given(const struct conf *, const struct conf_setting *);
 
 /* Clears the pointer; accepts NULL inside. */
 void conf_free(struct conf **);

@@ -5,6 +5,7 @@
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/buf.h"
 #include "lib/config/issuers.h"
 #include "lib/identity.h"
 #include "lib/jose/algorithm.h"
@@ -70,56 +71,123 @@ read_role_map(void *issuer, const struct conf_member *m, struct json_value v)
 	return v.kind == JSON_KIND_OBJECT;
 }
 
-#define FIELD(key) .name = #key, .field = offsetof(struct conf_issuer, key)
-#define TEXT       .read = conf_read_text, .must = "a string of 1 to 1023 bytes"
-#define LIST       .read = read_one_or_more, .max = 16
-#define TEXTS      LIST, .must = "a string, or an array of 1 to 16 strings"
-#define FLAG       .read = conf_read_bool, .must = "true or false"
+static void
+print_role_map(struct buf *b, const void *issuer, const struct conf_member *m)
+{
+	const struct conf_issuer *c = issuer;
+	size_t i;
 
-static const struct conf_member issuer_members[] = {
-    {FIELD(name), .read = conf_read_text, .fits = is_issuer_name,
-	.must = "1 to 40 letters, digits, dashes and underscores"},
-    {FIELD(issuer), TEXT},
-    {FIELD(audience), TEXTS},
-    {FIELD(discovery_url), TEXT},
-    {FIELD(keys_url), TEXT},
-    {FIELD(keys_file), TEXT},
-    {FIELD(ca_file), TEXT},
-    {FIELD(bearer_file), TEXT},
-    {FIELD(endpoint_prefixes), TEXTS},
-    {FIELD(insecure), FLAG},
-    {FIELD(refresh_seconds), .read = conf_read_unsigned, .min = 1,
-	.max = 86400},
-    {FIELD(algorithms), LIST, .fits = is_algorithm,
-	.must = "one or more of " JOSE_ALGORITHM_NAMES},
-    {FIELD(token_type), TEXT},
-    {FIELD(leeway_seconds), .read = conf_read_unsigned, .max = 3600},
-    {FIELD(check_issuer), FLAG},
-    {FIELD(as_kurrentdb), FLAG},
-    {FIELD(name_claim), TEXTS},
-    {FIELD(roles_claim), TEXTS},
+	for (i = 0; i < c->nroles; i++) {
+		buf_printf(b, "%s%s=", i > 0 ? ";" : "", c->roles[i].name);
+		conf_print_names(b, &c->roles[i].groups, m);
+	}
+}
+
+static void
+fini_role_map(void *issuer)
+{
+	struct conf_issuer *c = issuer;
+	size_t i;
+
+	for (i = 0; i < c->nroles; i++) {
+		free(c->roles[i].name);
+		conf_fini_names(&c->roles[i].groups);
+	}
+	free(c->roles);
+}
+
+static const struct conf_type one_or_more = {
+    .must = "a string, or an array of 1 to 16 strings",
+    .read = read_one_or_more,
+    .print = conf_print_names,
+    .fini = conf_fini_names};
+
+/* It has two fields, so its row has the offset of the whole issuer. */
+static const struct conf_type role_map = {
+    .must = "an object that gives each role 1 to 16 groups, as in {\"dba\": "
+	    "\"$admins\"}",
+    .read = read_role_map,
+    .print = print_role_map,
+    .fini = fini_role_map};
+
+#define KEY(key)    .name = #key, .field = offsetof(struct conf_issuer, key)
+#define ONE_OR_MORE .type = &one_or_more, .max = 16
+
+const struct conf_member conf_issuer_members[] = {
+    {KEY(name), CONF_TEXT, .fits = is_issuer_name,
+	.must = "1 to 40 letters, digits, dashes and underscores",
+	.help = "A short name for logins, the log and the sign-in button. "
+		"Required."},
+    {KEY(issuer), CONF_TEXT,
+	.help = "The exact value of the claim `iss`. Discovery starts at this "
+		"URL. Required."},
+    {KEY(audience), ONE_OR_MORE,
+	.help =
+	    "The values of which the claim `aud` must contain one. Required."},
+    {KEY(name_claim), ONE_OR_MORE, .initial = "\"sub\"",
+	.help =
+	    "The claims that can name the user; the first that the token has "
+	    "counts. Choose one that users cannot edit. An email is refused if "
+	    "`email_verified` is false. Dots lead into nested objects."},
+    {KEY(roles_claim), ONE_OR_MORE, .initial = "\"roles\"",
+	.help = "The claims with the user's roles. `scope` and `scp` are split "
+		"at spaces. Dots lead into nested objects."},
     {.name = "groups",
-	.read = read_role_map,
+	.type = &role_map,
 	.fits = is_group_name,
 	.max = 16,
-	.must = "an object that gives each role 1 to 16 groups, as in "
-		"{\"dba\": \"$admins\"}"},
-    {FIELD(client_id), TEXT},
-    {FIELD(client_secret_file), TEXT},
-    {FIELD(scope), TEXT},
+	.help = "The groups of each role. Without it, each role is a group."},
+    {KEY(discovery_url), CONF_TEXT,
+	.help = "Where this node reaches the provider, if that is not at "
+		"`issuer`."},
+    {KEY(keys_url), CONF_TEXT,
+	.help = "The URL of a JWK Set to use instead of discovery."},
+    {KEY(keys_file), CONF_PATH,
+	.help = "A JWK Set to use instead of discovery. The file is reread "
+		"every two seconds."},
+    {KEY(ca_file), CONF_PATH,
+	.help = "The authorities to trust for the provider, in PEM. The "
+		"default is the system's."},
+    {KEY(bearer_file), CONF_PATH,
+	.help = "A file with a token to send when fetching keys."},
+    {KEY(endpoint_prefixes), ONE_OR_MORE,
+	.help = "The URLs that discovery may lead to. The default is any."},
+    {KEY(refresh_seconds), CONF_NUMBER(1, 86400), .initial = "300",
+	.help = "The time between fetches of the keys. A token with a new key "
+		"also triggers a fetch: five in a row, then one every ten "
+		"seconds. A fetch follows no redirect, uses `https_proxy`, and "
+		"is limited to ten seconds, 1 MiB and 100 keys."},
+    {KEY(algorithms), ONE_OR_MORE, .fits = is_algorithm,
+	.must = "one or more of " JOSE_ALGORITHM_NAMES,
+	.help = "The algorithms that tokens may be signed with. A key without "
+		"`alg` gets the first that fits it. EdDSA means Ed25519. The "
+		"default is all."},
+    {KEY(token_type), CONF_TEXT,
+	.help = "The `typ` that tokens must have. With `at+jwt`, no ID token "
+		"can pass as an access token."},
+    {KEY(leeway_seconds), CONF_NUMBER(0, 3600), .initial = "0",
+	.help = "How long a token is accepted after `exp`. The same applies "
+		"before `nbf`, but is at least 30 there."},
+    {KEY(client_id), CONF_TEXT,
+	.help = "The client with which the web UI signs in."},
+    {KEY(client_secret_file), CONF_PATH,
+	.help = "A file with that client's secret."},
+    {KEY(scope), CONF_TEXT,
+	.help = "The scope that the web UI asks for. The default is `openid "
+		"profile`."},
+    {KEY(insecure), CONF_FLAG, .initial = "false",
+	.help = "Whether any certificate is accepted, and `http://` beyond "
+		"this machine. For development only."},
+    {KEY(check_issuer), CONF_FLAG, .initial = "true",
+	.help = "Whether the claim `iss` is checked. If not, there can be no "
+		"second issuer."},
+    {KEY(as_kurrentdb), CONF_FLAG, .initial = "false",
+	.help = "Whether the checks are relaxed to match KurrentDB. An RSA key "
+		"then works with any RSA algorithm, and the claim `cnf` and an "
+		"audience's final slash are ignored. The web UI then prefers "
+		"the ID token."},
+    {.name = NULL},
 };
-
-const char *const conf_issuer_path_names[CONF_ISSUER_PATHS] = {
-    "keys_file", "ca_file", "bearer_file", "client_secret_file"};
-
-char **
-conf_issuer_path(struct conf_issuer *c, size_t i)
-{
-	char **const paths[CONF_ISSUER_PATHS] = {&c->keys_file, &c->ca_file,
-	    &c->bearer_file, &c->client_secret_file};
-
-	return paths[i];
-}
 
 bool
 conf_issuer_allows_url(const struct conf_issuer *c, const char *url)
@@ -161,35 +229,18 @@ find_contradiction(const struct conf_issuer *c)
 	return NULL;
 }
 
-static void
-set_default_claim(struct conf_names *claim, const char *name)
-{
-	if (claim->n > 0)
-		return;
-	claim->items = xmalloc(sizeof(*claim->items));
-	claim->items[claim->n++] = xstrdup(name);
-}
-
 static enum err
 read_issuer(
     struct conf_issuer *c, struct json_value v, struct conf_fault *fault)
 {
-	const char *seen[ARRAY_SIZE(issuer_members)] = {NULL}, *why;
-	const struct conf_object object = {.name = "an issuer",
-	    .members = issuer_members,
-	    .n = ARRAY_SIZE(issuer_members),
-	    .out = c,
-	    .seen = seen};
-	enum err e;
+	struct conf_object object = {
+	    .name = "an issuer", .members = conf_issuer_members, .out = c};
+	const enum err e = conf_read_members(&object, v, fault);
+	const char *why;
 
-	*c = (struct conf_issuer){.refresh_seconds = 300, .check_issuer = true};
-	if ((e = conf_read_members(&object, v, fault)) != ERR_OK)
+	if (e != ERR_OK || (why = find_contradiction(c)) == NULL)
 		return e;
-	if ((why = find_contradiction(c)) != NULL)
-		return conf_refuse(fault, v.text.p, "%s", why);
-	set_default_claim(&c->name_claim, "sub");
-	set_default_claim(&c->roles_claim, "roles");
-	return ERR_OK;
+	return conf_refuse(fault, v.text.p, "%s", why);
 }
 
 /* A token must lead to one issuer, and a login to one subject. */
@@ -206,10 +257,10 @@ is_last_distinct(const struct conf_issuers *all)
 	return true;
 }
 
-enum err
-conf_issuers_read(
-    struct conf_issuers *all, struct json_value v, struct conf_fault *fault)
+static enum err
+read_issuers(void *field, struct json_value v, struct conf_fault *fault)
 {
+	struct conf_issuers *all = field;
 	struct json_value item;
 	struct json_iter it;
 	enum err e;
@@ -235,30 +286,37 @@ conf_issuers_read(
 }
 
 static void
-free_issuer(struct conf_issuer *c)
+print_issuers(struct buf *b, const void *field, const struct conf_member *m)
 {
+	const struct conf_issuers *all = field;
 	size_t i;
 
-	for (i = 0; i < ARRAY_SIZE(issuer_members); i++) {
-		void *field = (char *)c + issuer_members[i].field;
-
-		if (issuer_members[i].read == conf_read_text)
-			free(*(char **)field);
-		else if (issuer_members[i].read == read_one_or_more)
-			conf_names_free(*(struct conf_names *)field);
-	}
-	for (i = 0; i < c->nroles; i++) {
-		free(c->roles[i].name);
-		conf_names_free(c->roles[i].groups);
-	}
-	free(c->roles);
+	(void)m;
+	for (i = 0; i < all->n; i++)
+		buf_printf(b, "%s%s", i > 0 ? "," : "", all->items[i].issuer);
 }
 
-void
-conf_issuers_fini(struct conf_issuers *all)
+static void *
+find_issuer(void *field, size_t i)
 {
-	while (all->n > 0)
-		free_issuer(&all->items[--all->n]);
-	free(all->items);
-	all->items = NULL;
+	struct conf_issuers *all = field;
+
+	return i < all->n ? &all->items[i] : NULL;
 }
+
+static void
+fini_issuers(void *field)
+{
+	struct conf_issuers *all = field;
+
+	while (all->n > 0)
+		conf_members_fini(conf_issuer_members, &all->items[--all->n]);
+	free(all->items);
+}
+
+const struct conf_type conf_type_issuers = {
+    .must = "an array of at most 16 objects",
+    .print = print_issuers,
+    .fini = fini_issuers,
+    .read_section = read_issuers,
+    .item = find_issuer};

@@ -1,14 +1,14 @@
 /*
  * issuers - "issuers" in rill.json: whose bearer tokens the node accepts.
  *
- * rill.json(5) describes each member.
+ * The table in issuers.c describes each member.
  */
 #ifndef LIB_CONFIG_ISSUERS_H
 #define LIB_CONFIG_ISSUERS_H
 
 #include <stdbool.h>
 
-#include "lib/config/text.h"
+#include "lib/config/member.h"
 
 #define CONF_MAX_ISSUERS 16
 
@@ -52,18 +52,9 @@ struct conf_issuers {
 	size_t n;
 };
 
-/*
- * Read the array into an empty list, which the caller frees in any case.
- * ERR_INVALID: the fault says what is wrong.
- */
-enum err conf_issuers_read(
-    struct conf_issuers *, struct json_value, struct conf_fault *);
-void conf_issuers_fini(struct conf_issuers *);
-
-/* The members that are paths: their names, and where the ith one is. */
-#define CONF_ISSUER_PATHS 4
-extern const char *const conf_issuer_path_names[CONF_ISSUER_PATHS];
-char **conf_issuer_path(struct conf_issuer *, size_t i);
+/* The field of the section is a struct conf_issuers. */
+extern const struct conf_type conf_type_issuers;
+extern const struct conf_member conf_issuer_members[];
 
 /* Whether a URL is https, or http to this machine or to an insecure issuer. */
 bool conf_issuer_allows_url(const struct conf_issuer *, const char *url);

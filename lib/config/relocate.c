@@ -6,10 +6,9 @@
 #include <sys/stat.h>
 
 #include "lib/alloc.h"
-#include "lib/config/cluster.h"
 #include "lib/config/conf.h"
+#include "lib/config/settings.h"
 #include "lib/config/relocate.h"
-#include "lib/config/tls.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
@@ -25,43 +24,24 @@ parent_of_inner_store(const char *data)
 	return xstrndup(data, (size_t)(last - data));
 }
 
-static void
-rebase_path(char **path, const char *from, const char *to)
-{
-	const size_t n = strlen(from);
-	char *old = *path;
+struct rebasing {
+	const char *from, *to;
+};
 
-	if (old == NULL || strncmp(old, from, n) != 0 || old[n] != '/')
+/* A conf_visit_f. */
+static void
+rebase_path(void *arg, const struct conf_setting *s)
+{
+	const struct rebasing *r = arg;
+	const size_t n = strlen(r->from);
+	char **path = conf_setting_path(s), *old;
+
+	if (path == NULL || strncmp(*path, r->from, n) != 0 ||
+	    (*path)[n] != '/')
 		return;
-	*path = xasprintf("%s%s", to, old + n);
+	old = *path;
+	*path = xasprintf("%s%s", r->to, old + n);
 	free(old);
-}
-
-static void
-rebase_paths(struct conf *c, const char *from, const char *to)
-{
-	size_t i, j;
-
-	for (i = 0; i < c->issuers.n; i++)
-		for (j = 0; j < CONF_ISSUER_PATHS; j++)
-			rebase_path(conf_issuer_path(&c->issuers.items[i], j),
-			    from, to);
-	rebase_path(&c->backup_folder, from, to);
-	rebase_path(&c->backup_url, from, to);
-	rebase_path(&c->backup_key_file, from, to);
-	rebase_path(&c->connector_key_file, from, to);
-	if (c->tls != NULL) {
-		rebase_path(&c->tls->certificate_file, from, to);
-		rebase_path(&c->tls->key_file, from, to);
-		rebase_path(&c->tls->password_file, from, to);
-		rebase_path(&c->tls->ca_file, from, to);
-	}
-	if (c->cluster != NULL) {
-		rebase_path(&c->cluster->secret_file, from, to);
-		rebase_path(&c->cluster->certificate_file, from, to);
-		rebase_path(&c->cluster->key_file, from, to);
-		rebase_path(&c->cluster->ca_file, from, to);
-	}
 }
 
 /*
@@ -84,7 +64,7 @@ void
 conf_relocate(struct conf *c, const char *folder)
 {
 	char *inner = xasprintf("%s/" DATA_STORE_FOLDER, folder);
-	char *parent = parent_of_inner_store(c->data);
+	char *old = c->data, *parent = parent_of_inner_store(old);
 	const bool is_inner = is_store_inner(folder, inner, parent != NULL);
 	const char *store = is_inner ? inner : folder;
 
@@ -92,10 +72,12 @@ conf_relocate(struct conf *c, const char *folder)
 	if (strcmp(c->data, store) != 0 &&
 	    !files_share_inode(c->data, folder) &&
 	    !files_share_inode(c->data, inner)) {
-		rebase_paths(
-		    c, is_inner && parent != NULL ? parent : c->data, folder);
-		free(c->data);
+		c->data = NULL; /* it moves by a rule of its own */
+		conf_settings_each(c, rebase_path,
+		    &(struct rebasing){
+			is_inner && parent != NULL ? parent : old, folder});
 		c->data = xstrdup(store);
+		free(old);
 		c->is_relocated = true;
 	}
 	free(parent);

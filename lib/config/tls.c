@@ -3,35 +3,42 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
-#include "lib/array_size.h"
-#include "lib/config/text.h"
+#include "lib/buf.h"
+#include "lib/config/member.h"
 #include "lib/config/tls.h"
 #include "lib/json/json.h"
 
-#define FIELD(key) .name = #key, .field = offsetof(struct conf_tls, key)
-#define PATH       .read = conf_read_text, .must = "a path of 1 to 1023 bytes"
+#define KEY(key) .name = #key, .field = offsetof(struct conf_tls, key)
 
-static const struct conf_member tls_members[] = {
-    {FIELD(certificate_file), PATH},
-    {FIELD(key_file), PATH},
-    {FIELD(password_file), PATH},
-    {FIELD(ca_file), PATH},
-    {FIELD(client_certificates), .read = conf_read_bool,
-	.must = "true or false"},
+const struct conf_member conf_tls_members[] = {
+    {KEY(certificate_file), CONF_PATH,
+	.help = "The node's certificate and any intermediate ones, in PEM, DER "
+		"or PKCS#12 (.p12, .pfx). It may contain the key. Required."},
+    {KEY(key_file), CONF_PATH,
+	.help = "The private key, in PEM or DER. It may be encrypted."},
+    {KEY(password_file), CONF_PATH,
+	.help =
+	    "A file whose first line is the password of the key or the PKCS#12 "
+	    "file. Without it, the password is `$RILL_TLS_PASSWORD`. "
+	    "`$RILL_TLS_KEY_PASSWORD` gives `key_file` a different one."},
+    {KEY(ca_file), CONF_PATH,
+	.help = "The trusted roots: a file, or a folder of files that end in "
+		"crt, cert, cer, pem or der."},
+    {KEY(client_certificates), CONF_FLAG, .initial = "false",
+	.help = "Whether users can sign in with a certificate. It needs "
+		"`ca_file`."},
+    {.name = NULL},
 };
-#define MEMBERS ARRAY_SIZE(tls_members)
 
 static enum err
-fill_section(struct conf_tls *t, struct json_value v, struct conf_fault *error)
+read_tls(void *field, struct json_value v, struct conf_fault *error)
 {
-	const char *seen[MEMBERS] = {NULL};
-	const struct conf_object section = {.name = "\"tls\"",
-	    .members = tls_members,
-	    .n = MEMBERS,
-	    .out = t,
-	    .seen = seen};
+	struct conf_tls *t = xcalloc(1, sizeof(*t));
+	struct conf_object section = {
+	    .name = "\"tls\"", .members = conf_tls_members, .out = t};
 	enum err e;
 
+	*(struct conf_tls **)field = t;
 	if (v.kind != JSON_KIND_OBJECT)
 		return conf_refuse(
 		    error, v.text.p, "\"tls\" must be an object");
@@ -47,31 +54,33 @@ fill_section(struct conf_tls *t, struct json_value v, struct conf_fault *error)
 	return ERR_OK;
 }
 
-enum err
-conf_tls_read(
-    struct conf_tls **out, struct json_value v, struct conf_fault *error)
+static void
+print_tls(struct buf *b, const void *field, const struct conf_member *m)
 {
-	struct conf_tls *t = xcalloc(1, sizeof(*t));
-	enum err e = fill_section(t, v, error);
+	const struct conf_tls *t = *(struct conf_tls *const *)field;
 
-	if (e == ERR_OK)
-		*out = t;
-	else
-		conf_tls_free(&t);
-	return e;
+	(void)m;
+	buf_add_str(b, t != NULL ? t->certificate_file : "");
 }
 
-void
-conf_tls_free(struct conf_tls **tp)
+static void *
+find_tls(void *field, size_t i)
 {
-	struct conf_tls *t = *tp;
+	return i == 0 ? *(struct conf_tls **)field : NULL;
+}
 
-	if (t == NULL)
-		return;
-	free(t->certificate_file);
-	free(t->key_file);
-	free(t->password_file);
-	free(t->ca_file);
+static void
+fini_tls(void *field)
+{
+	struct conf_tls *t = find_tls(field, 0);
+
+	if (t != NULL)
+		conf_members_fini(conf_tls_members, t);
 	free(t);
-	*tp = NULL;
 }
+
+const struct conf_type conf_type_tls = {.must = "an object",
+    .print = print_tls,
+    .fini = fini_tls,
+    .read_section = read_tls,
+    .item = find_tls};

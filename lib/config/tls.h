@@ -6,15 +6,12 @@
 
 #include <stdbool.h>
 
-#include "lib/err.h"
+#include "lib/config/member.h"
 
 /* The variable that has the password if no file does. */
 #define CONF_TLS_PASSWORD "RILL_TLS_PASSWORD"
 /* The one for a key_file whose password is another. */
 #define CONF_TLS_KEY_PASSWORD "RILL_TLS_KEY_PASSWORD"
-
-struct conf_fault; /* see text.h */
-struct json_value;
 
 /* conf_read() makes the paths absolute. */
 struct conf_tls {
@@ -25,14 +22,8 @@ struct conf_tls {
 	bool client_certificates; /* they sign users in; needs ca_file */
 };
 
-/*
- * Read the section.  The caller frees *out.  ERR_INVALID: *out is unchanged and
- * the error says what is wrong.
- */
-enum err conf_tls_read(
-    struct conf_tls **out, struct json_value, struct conf_fault *);
-
-/* Clears the pointer; accepts NULL inside. */
-void conf_tls_free(struct conf_tls **);
+/* The field of the section is a struct conf_tls *. */
+extern const struct conf_type conf_type_tls;
+extern const struct conf_member conf_tls_members[];
 
 #endif

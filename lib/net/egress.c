@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 
 #include "lib/array_size.h"
+#include "lib/config/text.h"
 #include "lib/json/string.h"
 #include "lib/net/address.h"
 #include "lib/net/egress.h"

@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <sys/socket.h>
 
-#include "lib/config/text.h"
+#include "lib/config/member.h"
 
 bool egress_is_entry(const char *);
 

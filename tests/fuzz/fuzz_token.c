@@ -26,7 +26,7 @@ issuer(void)
 	struct conf_fault fault;
 
 	if (all.n == 0)
-		conf_issuers_read(&all,
+		conf_type_issuers.read_section(&all,
 		    (struct json_value){JSON_KIND_ARRAY, slice_str(text)},
 		    &fault);
 	return all.items;

@@ -9,11 +9,9 @@ from node import SOURCE, Node
 
 
 def settings_of_the_manual():
-    """The keys of rill.json(5), but for those inside of "cluster"."""
+    """The keys of rill.json(5), but for those inside of sections."""
     text = (SOURCE / "lib/config/rill.json.5").read_text()
-    names = re.findall(r"^\.It Cm (\w+)$", text, re.M)
-    names.remove("profile")  # it only stands for others
-    return names[:names.index("cluster") + 1]
+    return re.findall(r"^\.It Cm (\w+)$", text.partition(".Sh THE SECTION")[0], re.M)
 
 
 def options_of(node):

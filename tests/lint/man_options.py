@@ -23,6 +23,7 @@ PAGES = {
     "store/rillctl": "rillctl/rillctl.1",
     "www/rill-setup": "www/rill-setup.8",
 }
+MORE_HELP = {"store/rillctl": ["all"]}
 BEGIN = '.\\" `make man-options` writes this list from --help.\n.Bl -tag -width Ds\n'
 # Two spaces or a line break end an option and its argument.
 OPTION = re.compile(r"^  --([a-z-]+)(?: (\S+))?((?:  .*)?(?:\n   .*)*)$", re.M)
@@ -43,7 +44,7 @@ def as_mdoc(help_text: str) -> str:
 def updated(program: str, build: pathlib.Path) -> str:
     """The program's page, with the options that it has now."""
     command = ["node", TOP / program] if program.endswith(".mjs") else [build / program]
-    help_text = subprocess.check_output([*command, "--help"], text=True, timeout=30)
+    help_text = subprocess.check_output([*command, "--help", *MORE_HELP.get(program, ())], text=True, timeout=30)
     head, rest = (TOP / PAGES[program]).read_text().split(BEGIN)
     return head + BEGIN + as_mdoc(help_text) + rest[rest.index(".El\n"):]
 

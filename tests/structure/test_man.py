@@ -59,19 +59,11 @@ def test_version_is_the_one_configured(program):
     assert version in printed_by(program, "--version")
 
 
-def read_keys(file):
-    """Those that its tables of members name."""
-    text = source.text(file)
-    return {*re.findall(r"^    (?:\{FIELD|NUMBER)\(([a-z_]+)", text, re.M),
-            *re.findall(r'^    \{\.name = "([a-z_]+)"', text, re.M)}
-
-
-def test_every_key_of_rill_json_is_in_its_page():
-    keys = read_keys("lib/config/conf.c")
-    assert {"data", "threads", "cluster"} <= keys, "the table in lib/config/conf.c is not found"
-    inner = read_keys("lib/config/cluster.c")
-    assert {"acks", "nodes"} <= inner, "those in lib/config/cluster.c are not found"
-    assert keys | inner == listed_keys(source.text(CONF_PAGE))
+def test_the_reference_pages_have_todays_settings_and_routes() -> None:
+    pages = runpy.run_path(str(source.TOP / "tests/lint/reference.py"))["pages"](source.BUILD)
+    assert {"data", "heartbeat_ms", "audience", "tcp_host"} <= listed_keys(pages[CONF_PAGE])
+    assert "| `POST /streams/{stream}` |" in pages["docs/reference/routes.md"]
+    assert [name for name, text in pages.items() if source.text(name) != text] == [], "run make reference"
 
 
 def test_the_example_uses_known_keys():

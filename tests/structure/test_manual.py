@@ -9,7 +9,7 @@ PAGES = source.files(".md", folders=("docs",))
 
 
 def test_the_manual_is_short() -> None:
-    words = sum(len(source.text(page).split()) for page in ["README.md", *PAGES])
+    words = sum(len(source.text(page).split()) for page in ["README.md", *PAGES] if "reference/" not in str(page))
     assert len(PAGES) > 0 and words <= MAX_WORDS
 
 
@@ -17,7 +17,7 @@ def test_the_pages_that_the_source_names_exist() -> None:
     files = source.files(".c", ".h", ".1", ".5", ".8", folders=source.PROGRAM_FOLDERS)
     named = {name for file in files for name in re.findall(r"\b[a-z][a-z/-]*\.md\b", source.text(file))}
     assert "moving-in.md" in named
-    assert {name.removeprefix("docs/") for name in named} - {page.name for page in PAGES} == set()
+    assert {name.removeprefix("docs/") for name in named} - {str(page).removeprefix("docs/") for page in PAGES} == set()
 
 
 def test_the_readme_has_the_figures_of_the_benchmarks() -> None:

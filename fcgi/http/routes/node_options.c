@@ -15,225 +15,17 @@
 #include "fcgi/service/members.h"
 #include "fcgi/service/operations.h"
 #include "lib/alloc.h"
-#include "lib/array_size.h"
 #include "lib/config/conf.h"
-#include "lib/config/tls.h"
+#include "lib/config/settings.h"
 #include "lib/files/data_folder.h"
 #include "lib/identity.h"
 #include "lib/json/object.h"
-#include "lib/json/string.h"
 
-static const char *const durabilities[] = {"disk", "os", NULL};
-static const char *const sign_ins[] = {"optional", "required", "off", NULL};
-static const char *const rule_sets[] = {"rill", "kurrentdb", NULL};
-static const char *const policy_types[] = {"auto", "acl", "streampolicy", NULL};
-static const char *const readers[] = {"all", "ops", NULL};
-static const char *const anonymous[] = {
-    "none", "streams", "endpoints", "both", NULL};
-static const char *const state_names[] = {"master", "leader", NULL};
-static const char *const compressions[] = {
-    "auto", "off", "fastest", "optimal", "smallest", NULL};
-static const char *const dashboards[] = {
-    "kurrentdb", "eventstore", "both", "off", NULL};
-static const char *const log_formats[] = {"text", "json", NULL};
-static const char *const intervals[] = {
-    "never", "year", "month", "day", "hour", "minute", NULL};
-static const char *const otlp_protocols[] = {"http/protobuf", "grpc", NULL};
-
-enum kind {
-	TEXT,
-	NUMBER,
-	BYTES,
-	FLAG,
-	ADDRESSES,
-	NAMES,
-	HOSTS,
-	ROUTES,
-	NODES,
-	WORD,
-	READERS,
-	ISSUERS,
-	TLS
+struct listing {
+	struct json_out out;
+	const struct request *request;
+	json_t *sources; /* see read_sources() */
 };
-
-/*
- * What rill.json says, for /info/options, in the order in which it is told.
- * There is no secret among them.
- */
-static const struct option {
-	const char *name, *group, *text;
-	enum kind kind;
-	size_t at; /* in struct conf, but for HOSTS, NODES, READERS and TLS */
-	const char *const *choices;
-} options[] = {
-#define OPTION(name, kind, group, text)                                     \
-	{                                                                   \
-#name, group, text, kind, offsetof(struct conf, name), NULL \
-	}
-    OPTION(data, TEXT, "store", "The data folder."),
-    OPTION(cache_mb, NUMBER, "store",
-	"Size of the Berkeley DB cache, in MiB; 0 means automatic."),
-    OPTION(scavenge_hours, NUMBER, "store",
-	"Hours between scavenges, which remove hidden events; 0: only on "
-	"request."),
-    OPTION(purge_hours, NUMBER, "store",
-	"Hours between purges, which overwrite removed and erased data; 0: "
-	"only on request."),
-    OPTION(auto_scavenge, FLAG, "store",
-	"Whether /auto-scavenge can schedule scavenges."),
-    OPTION(log_event_data, FLAG, "store",
-	"Whether the log may hold values from events."),
-    OPTION(backup_log_mb, NUMBER, "store",
-	"Log kept for incremental backups, in MiB."),
-    OPTION(backup_folder, TEXT, "store",
-	"Folder for backups requested over HTTP."),
-    OPTION(backup_url, TEXT, "store",
-	"Folder or S3 bucket of the continuous backup."),
-    OPTION(backup_key_file, TEXT, "store",
-	"File with the key that encrypts that backup."),
-    OPTION(
-	backup_days, NUMBER, "store", "Days of history that can be restored."),
-    OPTION(backup_journal_mb, NUMBER, "store",
-	"Commits kept while the bucket is unreachable, in MiB."),
-    OPTION(backup_restore, FLAG, "store",
-	"Whether an empty node restores itself from the backup."),
-    OPTION(local_segments_mb, NUMBER, "store",
-	"Closed segments kept on the disk, in MiB; 0: all."),
-    {"durability", "store",
-	"Whether an append is acknowledged once it is on disk or once the "
-	"operating system has it.",
-	WORD, offsetof(struct conf, durability), durabilities},
-    OPTION(url, TEXT, "http", "The URL at which clients reach this node."),
-    OPTION(hosts, HOSTS, "http", "Host names this node accepts; empty: any."),
-    OPTION(threads, NUMBER, "http",
-	"Requests that a worker process handles at a time."),
-    OPTION(max_queued, NUMBER, "http",
-	"Maximum requests waiting for a thread, per worker."),
-    OPTION(max_waiting, NUMBER, "http", "Maximum long polls per worker."),
-    OPTION(max_feeds, NUMBER, "http", "Maximum live feeds per worker."),
-    OPTION(max_unsent_mb, NUMBER, "http",
-	"Memory for output that clients have not taken yet, per worker, in "
-	"MiB."),
-    OPTION(stall_seconds, NUMBER, "http",
-	"How long a client may take nothing while that memory is short."),
-    OPTION(
-	max_event_bytes, BYTES, "http", "Maximum size of an event, in bytes."),
-    OPTION(max_body_bytes, BYTES, "http",
-	"Maximum size of a request body, in bytes."),
-    OPTION(max_append_bytes, BYTES, "http",
-	"Maximum size of an append by gRPC or TCP, in bytes."),
-    OPTION(max_input_mb, NUMBER, "http",
-	"Memory for requests that a worker holds, in MiB."),
-    OPTION(strict_leader, FLAG, "http",
-	"Whether replicas send gRPC clients to the master as KurrentDB does."),
-    OPTION(strict_schemas, FLAG, "http",
-	"Whether records must follow KurrentDB's rules for schemas."),
-    OPTION(kurrentdb_accounts, FLAG, "access",
-	"Whether a new store gets the account ops, and case-sensitive names."),
-    OPTION(strict_url, FLAG, "http",
-	"Whether gossip names each node's url, however the client came."),
-    {"state_names", "http", "What /info and /gossip call the roles of nodes.",
-	WORD, offsetof(struct conf, state_names), state_names},
-    OPTION(http_cache_seconds, NUMBER, "http",
-	"The longest time for which HTTP caches may keep events."),
-    {"dashboard_metrics", "http",
-	"The prefix of the metrics for Kurrent's dashboards.", WORD,
-	offsetof(struct conf, dashboard_metrics), dashboards},
-    OPTION(disabled_routes, ROUTES, "http", "HTTP routes that return 404."),
-    OPTION(kurrentdb_limits, FLAG, "http",
-	"Whether size limits apply only where they do in KurrentDB."),
-    OPTION(anonymous_gossip, FLAG, "access",
-	"Whether gossip is open although sign-in is required."),
-    OPTION(stats_stream_seconds, NUMBER, "store",
-	"Seconds between events in the stream of statistics; 0: none."),
-    OPTION(scavenge_history_days, NUMBER, "store",
-	"Days for which the record of a scavenge is kept."),
-    OPTION(tls, TLS, "http", "The node's certificate file; empty: no TLS."),
-    {"grpc_compression", "http", "Whether gRPC responses are compressed.", WORD,
-	offsetof(struct conf, grpc_compression), compressions},
-    OPTION(tcp_port, NUMBER, "tcp", "TCP port advertised to clients; 0: none."),
-    OPTION(secure_tcp_port, NUMBER, "tcp",
-	"TCP port with TLS advertised to clients; 0: none."),
-    OPTION(password_cost, NUMBER, "access",
-	"Cost of password hashing; see crypt(5)."),
-    OPTION(trusted_auth, ADDRESSES, "access",
-	"Addresses whose ES-TrustedAuth header is trusted."),
-    OPTION(trusted_proxies, ADDRESSES, "access",
-	"Addresses whose X-Forwarded-For header is trusted."),
-    OPTION(trusted_web_servers, NAMES, "access",
-	"Users and addresses that may report a client's address."),
-    OPTION(trusted_gateways, NAMES, "access",
-	"Users and addresses that may also sign clients in."),
-    OPTION(connector_hosts, NAMES, "access",
-	"Hosts that connectors may reach, if it is set."),
-    OPTION(connector_key_file, TEXT, "access",
-	"File with the key that encrypts connectors' secrets."),
-    {"sign_in", "access", "Whether callers must sign in.", WORD,
-	offsetof(struct conf, sign_in), sign_ins},
-    {"anonymous_access", "access",
-	"What needs no account although sign-in is required.", WORD,
-	offsetof(struct conf, anonymous_access), anonymous},
-    {"permissions", "access",
-	"Whose rules apply to $all, and to anonymous use of groups and "
-	"projections.",
-	WORD, offsetof(struct conf, permissions), rule_sets},
-    OPTION(issuers, ISSUERS, "access", "Whose bearer tokens are accepted."),
-    OPTION(passwords, FLAG, "access", "Whether passwords sign accounts in."),
-    OPTION(
-	audit, FLAG, "access", "Whether changes are recorded in $audit-log."),
-    {"default_policy_type", "access",
-	"Whether ACLs or stream policies apply until an event chooses.", WORD,
-	offsetof(struct conf, default_policy_type), policy_types},
-    {"stats", "access", "Who can read the statistics.", READERS, 0, readers},
-    {"log_level", "log", "The lowest level that is logged.", WORD,
-	offsetof(struct conf, log_level), log_level_names},
-    {"log_format", "log", "The format of the log on standard error.", WORD,
-	offsetof(struct conf, log_format), log_formats},
-    OPTION(log_requests, FLAG, "log", "Whether every request is logged."),
-    OPTION(log_folder, TEXT, "log", "Folder for log files; empty: none."),
-    {"log_file_interval", "log", "How often a new log file begins.", WORD,
-	offsetof(struct conf, log_file_interval), intervals},
-    OPTION(log_file_bytes, BYTES, "log", "Size at which a log file is full."),
-    OPTION(log_file_count, NUMBER, "log", "How many log files are kept."),
-    OPTION(otlp_endpoint, TEXT, "otlp",
-	"The OpenTelemetry collector; empty: none."),
-    {"otlp_protocol", "otlp", "The protocol that it speaks.", WORD,
-	offsetof(struct conf, otlp_protocol), otlp_protocols},
-    OPTION(otlp_seconds, NUMBER, "otlp",
-	"Seconds between exports of metrics; 0: none."),
-    OPTION(otlp_traces, FLAG, "otlp", "Whether traced requests get a span."),
-    OPTION(cluster, NODES, "cluster",
-	"The nodes of the cluster; empty for a single node."),
-};
-
-static void
-add_to_list(struct buf *b, const char *item)
-{
-	if (b->n > 0)
-		buf_add_char(b, ',');
-	buf_add_str(b, item);
-}
-
-static void
-add_addresses(struct buf *b, const struct address_list *all)
-{
-	char item[ADDRESS_TEXT_SIZE];
-	size_t i;
-
-	for (i = 0; i < all->n; i++) {
-		address_print(item, &all->items[i]);
-		add_to_list(b, item);
-	}
-}
-
-static void
-add_names(struct buf *b, const struct conf_names *names)
-{
-	size_t i;
-
-	for (i = 0; i < names->n; i++)
-		add_to_list(b, names->items[i]);
-}
 
 static void
 add_nodes(struct buf *b, const struct request *r)
@@ -252,58 +44,16 @@ add_nodes(struct buf *b, const struct request *r)
 	}
 }
 
+/* The members of a cluster may differ from those that the file lists. */
 static void
-add_value(struct buf *b, const struct option *o, const struct request *r)
+add_value(struct buf *b, const struct conf_setting *s, const struct request *r)
 {
 	const struct conf *c = r->server->conf;
-	const void *p = (const char *)c + o->at;
-	const char *text;
-	size_t i;
 
-	switch (o->kind) {
-	case TEXT:
-		text = *(const char *const *)p;
-		buf_add_str(b, text == NULL ? "" : text);
-		break;
-	case NUMBER:
-		buf_add_int(b, *(const unsigned *)p);
-		break;
-	case BYTES:
-		buf_add_int(b, (int64_t)((const size_t *)p)[0]);
-		break;
-	case FLAG:
-		buf_add_str(b, *(const bool *)p ? "true" : "false");
-		break;
-	case ADDRESSES:
-		add_addresses(b, p);
-		break;
-	case NAMES:
-		add_names(b, p);
-		break;
-	case HOSTS:
-		add_names(b, &(struct conf_names){c->hosts, c->nhosts});
-		break;
-	case ROUTES:
-		add_names(b, &(struct conf_names){
-				 c->disabled_routes, c->ndisabled_routes});
-		break;
-	case NODES:
+	if (s->field == &c->cluster)
 		add_nodes(b, r);
-		break;
-	case WORD:
-		buf_add_str(b, o->choices[*(const unsigned *)p]);
-		break;
-	case TLS:
-		buf_add_str(b, c->tls == NULL ? "" : c->tls->certificate_file);
-		break;
-	case ISSUERS:
-		for (i = 0; i < c->issuers.n; i++)
-			add_to_list(b, c->issuers.items[i].issuer);
-		break;
-	case READERS:
-		buf_add_str(b, readers[!c->stats_public]);
-		break;
-	}
+	else
+		s->member->type->print(b, s->field, s->member);
 }
 
 /* See launcher/settings/sources.h.  NULL: rill did not start this worker. */
@@ -324,16 +74,17 @@ read_sources(const struct conf *c)
 }
 
 static const char *
-find_source(const struct conf *c, const char *key, const json_t *sources)
+find_source(const struct listing *l, const struct conf_setting *s)
 {
-	const struct json_value profile = {
-	    JSON_KIND_OBJECT, slice_str(CONF_KURRENTDB_DEFAULTS)};
-	const json_t *noted = json_object_get(sources, key);
+	const struct conf_member *top =
+	    s->section != NULL ? s->section : s->member;
+	const json_t *noted = json_object_get(l->sources, top->name);
+	const struct conf *c = l->request->server->conf;
 
-	if (conf_is_given(c, key))
+	if (conf_is_given(c, s))
 		return noted != NULL ? object_text(noted, "source") : c->path;
 	if (c->profile == CONF_PROFILE_KURRENTDB &&
-	    json_member(profile, key).kind != JSON_KIND_NULL)
+	    s->member->in_profile != NULL)
 		return "profile";
 	return "default";
 }
@@ -356,27 +107,56 @@ print_kurrentdbs(struct json_out *out, const char *name, const json_t *noted)
 	json_out_close(out, '}');
 }
 
+/* As in "threads", "cluster.votes" or "issuers.staff.audience". */
 static void
-print_option(struct json_out *out, const struct option *o,
-    const struct request *r, const json_t *sources)
+print_name(struct listing *l, const struct conf_setting *s)
 {
-	const char *const *choice = o->choices;
+	const struct conf_issuers *issuers = &l->request->server->conf->issuers;
+	struct buf name = {0};
+
+	if (s->section != NULL)
+		buf_printf(&name, "%s.", s->section->name);
+	if (s->section != NULL && s->section->type == &conf_type_issuers)
+		buf_printf(&name, "%s.", issuers->items[s->index].name);
+	buf_add_str(&name, s->member->name);
+	json_out_string_member(&l->out, "name", buf_slice(&name));
+	buf_fini_part(&name, l->out.buf);
+}
+
+static struct slice
+first_sentence(const char *text)
+{
+	const char *end = strstr(text, ". ");
+
+	return end != NULL ? slice(text, (size_t)(end - text) + 1)
+			   : slice_str(text);
+}
+
+/* A conf_visit_f. */
+static void
+print_option(void *listing, const struct conf_setting *s)
+{
+	const char *const *word = s->member->words;
+	struct listing *l = listing;
+	struct json_out *out = &l->out;
 	struct buf value = {0};
 
-	add_value(&value, o, r);
+	add_value(&value, s, l->request);
 	json_out_open_item(out, '{');
-	json_out_string_member(out, "name", slice_str(o->name));
-	json_out_string_member(out, "description", slice_str(o->text));
-	json_out_string_member(out, "group", slice_str(o->group));
+	print_name(l, s);
+	json_out_string_member(
+	    out, "description", first_sentence(s->member->help));
+	json_out_string_member(out, "group",
+	    slice_str((s->section != NULL ? s->section : s->member)->group));
 	json_out_string_member(out, "value", buf_slice(&value));
 	buf_fini_part(&value, out->buf);
-	json_out_string_member(out, "configurationSource",
-	    slice_str(find_source(r->server->conf, o->name, sources)));
-	if (choice != NULL) {
+	json_out_string_member(
+	    out, "configurationSource", slice_str(find_source(l, s)));
+	if (*word != NULL) {
 		json_out_open_member(out, "possibleValues", '[');
-		for (; *choice != NULL; choice++) {
+		for (; *word != NULL; word++) {
 			json_out_item(out);
-			json_out_string(out, slice_str(*choice));
+			json_out_string(out, slice_str(*word));
 		}
 		json_out_close(out, ']');
 	}
@@ -400,23 +180,21 @@ may_read_options(struct request *r)
 static void
 show_options(struct request *r)
 {
-	struct json_out out = {.buf = &r->reply.body};
-	json_t *sources, *noted;
+	struct listing l = {.out.buf = &r->reply.body, .request = r};
 	const char *name;
-	size_t i;
+	json_t *noted;
 
 	if (!may_read_options(r))
 		return;
 	caching_never(r);
-	sources = read_sources(r->server->conf);
-	json_out_open(&out, '[');
-	for (i = 0; i < ARRAY_SIZE(options); i++)
-		print_option(&out, &options[i], r, sources);
-	json_object_foreach(sources, name, noted) {
-		print_kurrentdbs(&out, name, noted);
+	l.sources = read_sources(r->server->conf);
+	json_out_open(&l.out, '[');
+	conf_settings_each(r->server->conf, print_option, &l);
+	json_object_foreach(l.sources, name, noted) {
+		print_kurrentdbs(&l.out, name, noted);
 	}
-	json_decref(sources);
-	json_out_close(&out, ']');
+	json_decref(l.sources);
+	json_out_close(&l.out, ']');
 }
 
 const struct resource http_options_routes[] = {

@@ -24,7 +24,8 @@ statistics_problem_sight(const struct request *r)
 bool
 statistics_may_read(struct request *r)
 {
-	return r->server->conf->stats_public || identity_is_operator(r->who) ||
+	return r->server->conf->stats == CONF_STATS_ALL ||
+	       identity_is_operator(r->who) ||
 	       fail_because(r, ERR_DENIED,
 		   "Only members of $admins and $ops can read this.");
 }

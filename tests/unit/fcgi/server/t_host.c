@@ -16,7 +16,7 @@ static bool
 is_known(const char *host)
 {
 	struct conf conf = {
-	    .url = "http://node.example:8080/x", .hosts = names, .nhosts = 2};
+	    .url = "http://node.example:8080/x", .hosts = {names, 2}};
 
 	return host_is_known(&conf, slice_str(host));
 }
@@ -74,7 +74,7 @@ static void
 a_star_takes_any_name(void **state)
 {
 	char *star[] = {"*"};
-	struct conf conf = {.url = "http://a", .hosts = star, .nhosts = 1};
+	struct conf conf = {.url = "http://a", .hosts = {star, 1}};
 
 	(void)state;
 	assert_true(host_is_known(&conf, slice_str("any.example:80")));

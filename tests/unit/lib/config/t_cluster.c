@@ -28,10 +28,14 @@ static enum err
 read_text(struct conf_cluster **c, struct conf_fault *fault, const char *text)
 {
 	struct json_value v;
+	enum err e;
 
 	assert_true(json_parse(&v, slice_str(text), NULL));
-	*c = NULL;
-	return conf_cluster_read(c, v, fault);
+	if ((e = conf_type_cluster.read_section(c, v, fault)) != ERR_OK) {
+		conf_type_cluster.fini(c);
+		*c = NULL;
+	}
+	return e;
 }
 
 static struct conf_cluster *
@@ -57,8 +61,7 @@ three_nodes_and_which_of_them_this_is(void **state)
 	assert_string_equal(c->nodes[1].url, "http://b:2113");
 	assert_string_equal(c->nodes[2].listen, "[fd00::3]:7001");
 	assert_int_equal(c->size, 3);
-	conf_cluster_free(&c);
-	assert_null(c);
+	conf_type_cluster.fini(&c);
 }
 
 static void
@@ -76,7 +79,7 @@ a_node_may_have_its_own_address_for_tcp_clients(void **state)
 	assert_string_equal(c->nodes[1].tcp_host, "fd00::2");
 	assert_int_equal(c->nodes[1].tcp_port, 0);
 	assert_int_equal(c->nodes[1].secure_tcp_port, 1115);
-	conf_cluster_free(&c);
+	conf_type_cluster.fini(&c);
 }
 
 static void
@@ -94,7 +97,7 @@ what_is_left_out_has_defaults(void **state)
 	assert_int_equal(c->priority, 0);
 	assert_int_equal(c->nseeds, 0);
 	assert_null(c->secret_file);
-	conf_cluster_free(&c);
+	conf_type_cluster.fini(&c);
 }
 
 static void
@@ -110,7 +113,7 @@ all_can_be_said(void **state)
 	assert_int_equal(c->replica_durability, CONF_REPLICA_OS);
 	assert_int_equal(c->heartbeat_ms, 20);
 	assert_int_equal(c->log_keep_mb, 1048576);
-	conf_cluster_free(&c);
+	conf_type_cluster.fini(&c);
 }
 
 static void
@@ -127,7 +130,7 @@ with_seeds_the_list_has_only_this_node(void **state)
 	assert_int_equal(c->nnodes, 1);
 	assert_ptr_equal(conf_cluster_find(c, "h:1"), &c->nodes[c->self]);
 	assert_null(conf_cluster_find(c, "rill.example:7001"));
-	conf_cluster_free(&c);
+	conf_type_cluster.fini(&c);
 }
 
 static void
@@ -140,7 +143,7 @@ seeds_may_be_http_ports(void **state)
 	assert_true(c->seeds_are_http);
 	assert_int_equal(c->nseeds, 1);
 	assert_string_equal(c->seeds[0], "s:2113");
-	conf_cluster_free(&c);
+	conf_type_cluster.fini(&c);
 }
 
 static void
@@ -151,7 +154,7 @@ a_node_may_bind_to_another_address_than_it_advertises(void **state)
 	(void)state;
 	assert_string_equal(c->bind, "[::]:2");
 	assert_string_equal(c->nodes[c->self].listen, "h:1");
-	conf_cluster_free(&c);
+	conf_type_cluster.fini(&c);
 }
 
 static void
@@ -163,7 +166,7 @@ a_node_has_a_priority_and_need_not_vote(void **state)
 	(void)state;
 	assert_false(c->votes);
 	assert_true(c->priority == INT32_MIN);
-	conf_cluster_free(&c);
+	conf_type_cluster.fini(&c);
 }
 
 static void
@@ -174,12 +177,12 @@ credentials_are_a_secret_or_certificates(void **state)
 
 	(void)state;
 	assert_string_equal(c->secret_file, "/s");
-	conf_cluster_free(&c);
+	conf_type_cluster.fini(&c);
 	c = accepted("{" SEEDED ", " CERTIFICATES "}");
 	assert_string_equal(c->certificate_file, "/c");
 	assert_string_equal(c->key_file, "/k");
 	assert_string_equal(c->ca_file, "/a");
-	conf_cluster_free(&c);
+	conf_type_cluster.fini(&c);
 }
 
 static void
@@ -212,7 +215,7 @@ wrong_seeds_and_credentials_are_refused(void **state)
 	    {"{\"size\": 10}", "from 1 to 9"},
 	    {"{\"votes\": \"true\"}", "true or false"},
 	    {"{\"priority\": 2147483648}", "\"priority\" must be"},
-	    {"{\"secret_file\": \"s\"}", "an absolute path"},
+	    {"{\"secret_file\": \"\"}", "must be a path"},
 	    {"{" SEEDED ", \"key_file\": \"/k\"}", "takes either"},
 	    {"{" SEEDED ", " CERTIFICATES ", \"secret_file\": \"/s\"}",
 		"takes either"},

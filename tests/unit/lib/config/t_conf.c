@@ -14,6 +14,7 @@
 #include "lib/array_size.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
+#include "lib/config/settings.h"
 #include "lib/slice.h"
 
 /* A folder of the test's own with a rill.json in it. */
@@ -259,9 +260,9 @@ hosts_are_names_without_ports_or_a_star(void **state)
 	struct conf *c;
 
 	assert_int_equal(read_bytes(p, &c, text, strlen(text)), ERR_OK);
-	assert_int_equal(c->nhosts, 3);
-	assert_string_equal(c->hosts[0], "a.example");
-	assert_string_equal(c->hosts[2], "*");
+	assert_int_equal(c->hosts.n, 3);
+	assert_string_equal(c->hosts.items[0], "a.example");
+	assert_string_equal(c->hosts.items[2], "*");
 	conf_free(&c);
 	assert_refused(*state, "{\"data\":\"/x\",\"hosts\":[\"a:80\"]}", must);
 	assert_refused(*state, "{\"data\":\"/x\",\"hosts\":[1]}", must);
@@ -292,45 +293,62 @@ addresses_are_read_and_names_refused(void **state)
 }
 
 static void
-an_unknown_key_is_refused_with_the_known_ones(void **state)
+an_unknown_key_is_refused_with_the_one_that_was_meant(void **state)
 {
-	static const char known[] =
-	    "is not a key of this file; the keys are data, url, hosts, "
-	    "threads, max_waiting, max_feeds, max_queued, max_unsent_mb, "
-	    "stall_seconds, cache_mb, "
-	    "max_event_bytes, max_body_bytes, max_append_bytes, "
-	    "max_input_mb, durability, scavenge_hours, purge_hours, "
-	    "auto_scavenge, log_event_data, "
-	    "backup_log_mb, backup_folder, backup_url, backup_key_file, "
-	    "backup_days, backup_journal_mb, backup_restore, "
-	    "local_segments_mb, password_cost, "
-	    "trusted_auth, trusted_proxies, "
-	    "trusted_web_servers, trusted_gateways, "
-	    "profile, sign_in, anonymous_access, "
-	    "permissions, "
-	    "issuers, passwords, audit, default_policy_type, "
-	    "stats, strict_leader, strict_schemas, kurrentdb_accounts, "
-	    "strict_url, state_names, http_cache_seconds, "
-	    "dashboard_metrics, disabled_routes, anonymous_gossip, "
-	    "kurrentdb_limits, stats_stream_seconds, "
-	    "scavenge_history_days, grpc_compression, connector_hosts, "
-	    "connector_key_file, log_level, log_format, log_requests, "
-	    "log_folder, log_file_interval, log_file_bytes, log_file_count, "
-	    "otlp_endpoint, otlp_protocol, otlp_seconds, otlp_traces, "
-	    "tcp_port, "
-	    "secure_tcp_port, tls, "
-	    "cluster";
-	static const char *const names[] = {
-	    "clusters", "Threads", "thread", "threads ", ""};
+	static const char *const cases[][2] = {
+	    {"clusters", "did you mean \"cluster\"?"},
+	    {"Threads", "did you mean \"threads\"?"},
+	    {"threads ", "did you mean \"threads\"?"},
+	    {"backup_dayz", "did you mean \"backup_days\"?"},
+	    {"xyzzy", "`man rill.json` lists the keys"},
+	    {"", "`man rill.json` lists the keys"}};
 	char text[64], why[CONF_WHY_SIZE];
 	size_t i;
 
-	for (i = 0; i < ARRAY_SIZE(names); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		snprintf(text, sizeof(text), "{\"data\":\"/x\",\n\"%s\":{}}",
-		    names[i]);
-		snprintf(why, sizeof(why), "2: \"%s\" %s", names[i], known);
+		    cases[i][0]);
+		snprintf(why, sizeof(why),
+		    "2: \"%s\" is not a key of rill.json; %s", cases[i][0],
+		    cases[i][1]);
 		assert_refused(*state, text, why);
 	}
+}
+
+/* A conf_visit_f. */
+static void
+count_absolute(void *count, const struct conf_setting *s)
+{
+	char **path = conf_setting_path(s);
+
+	if (path == NULL)
+		return;
+	assert_int_equal((*path)[0], '/');
+	++*(int *)count;
+}
+
+static void
+the_paths_of_every_section_are_made_absolute(void **state)
+{
+	static const char text[] =
+	    "{\"data\": \"d\", \"backup_url\": \"s3://b\", \"tls\": "
+	    "{\"certificate_file\": \"c\"},"
+	    "\"issuers\": [{\"name\": \"a\", \"issuer\": \"i\", \"audience\": "
+	    "\"r\", \"keys_file\": \"k\"}],"
+	    "\"url\": \"http://a\", \"cluster\": {\"listen\": \"a:1\", "
+	    "\"seeds\": [\"a:1\"], \"size\": 1, \"secret_file\": \"s\"}}";
+	struct conf_fault fault;
+	struct conf *c;
+	int count = 0;
+
+	(void)state;
+	assert_int_equal(
+	    conf_parse(&c, slice_str(text), "/etc", &fault), ERR_OK);
+	conf_settings_each(c, count_absolute, &count);
+	assert_int_equal(count, 4);
+	assert_string_equal(c->cluster->secret_file, "/etc/s");
+	assert_string_equal(c->backup_url, "s3://b");
+	conf_free(&c);
 }
 
 static void
@@ -503,31 +521,8 @@ what_editors_add_is_read_over(void **state)
 	assert_string_equal(c->data, "/srv/\xc3\xa9");
 	conf_free(&c);
 	/* Its line is that of the file. */
-	assert_refused(*state, "\xef\xbb\xbf{\r\n\"datum\": 1\r\n}",
-	    "2: \"datum\" is not a key of this file; the keys are data, url, "
-	    "hosts, threads, max_waiting, max_feeds, max_queued, "
-	    "max_unsent_mb, stall_seconds, cache_mb, "
-	    "max_event_bytes, max_body_bytes, max_append_bytes, "
-	    "max_input_mb, durability, scavenge_hours, purge_hours, "
-	    "auto_scavenge, log_event_data, "
-	    "backup_log_mb, backup_folder, backup_url, backup_key_file, "
-	    "backup_days, backup_journal_mb, backup_restore, "
-	    "local_segments_mb, password_cost, trusted_auth, "
-	    "trusted_proxies, "
-	    "trusted_web_servers, trusted_gateways, "
-	    "profile, sign_in, anonymous_access, permissions, "
-	    "issuers, passwords, audit, default_policy_type, "
-	    "stats, strict_leader, strict_schemas, kurrentdb_accounts, "
-	    "strict_url, state_names, http_cache_seconds, "
-	    "dashboard_metrics, disabled_routes, anonymous_gossip, "
-	    "kurrentdb_limits, stats_stream_seconds, "
-	    "scavenge_history_days, grpc_compression, connector_hosts, "
-	    "connector_key_file, log_level, log_format, log_requests, "
-	    "log_folder, log_file_interval, log_file_bytes, log_file_count, "
-	    "otlp_endpoint, otlp_protocol, otlp_seconds, otlp_traces, "
-	    "tcp_port, "
-	    "secure_tcp_port, tls, "
-	    "cluster");
+	assert_refused(*state, "\xef\xbb\xbf{\r\n\"dat\": 1\r\n}",
+	    "2: \"dat\" is not a key of rill.json; did you mean \"data\"?");
 }
 
 static void
@@ -701,7 +696,7 @@ main(void)
 	    TEST(a_body_smaller_than_an_event_is_refused),
 	    TEST(hosts_are_names_without_ports_or_a_star),
 	    TEST(addresses_are_read_and_names_refused),
-	    TEST(an_unknown_key_is_refused_with_the_known_ones),
+	    TEST(an_unknown_key_is_refused_with_the_one_that_was_meant),
 	    TEST(a_backup_lies_outside_of_the_data),
 	    TEST(a_repeated_key_is_refused_with_both_lines),
 	    TEST(a_missing_folder_is_refused),
@@ -719,6 +714,7 @@ main(void)
 	    TEST(a_long_path_or_value_cannot_overrun_the_message),
 	    TEST(the_option_comes_before_the_environment_before_the_default),
 	    TEST(a_node_with_seeds_needs_its_own_url),
+	    TEST(the_paths_of_every_section_are_made_absolute),
 	    TEST(use_tls_needs_a_tls_section_with_roots),
 	};
 
