@@ -139,9 +139,11 @@ connector_rill_connector_LDADD = store/librill.a $(base_libs) $(JANSSON_LIBS) \
 	$(UUID_LIBS) $(ZSTD_LIBS)
 connector/sandbox.inc: $(srcdir)/connector/sandbox.mjs Makefile
 	$(embed)
-connector/script.$(OBJEXT): connector/sandbox.inc
-BUILT_SOURCES += connector/sandbox.inc
-CLEANFILES += connector/sandbox.inc
+connector/sandbox_rules.inc: $(srcdir)/projector/engine/sandbox.json Makefile
+	$(embed)
+connector/sandbox.$(OBJEXT): connector/sandbox.inc connector/sandbox_rules.inc
+BUILT_SOURCES += connector/sandbox.inc connector/sandbox_rules.inc
+CLEANFILES += connector/sandbox.inc connector/sandbox_rules.inc
 EXTRA_DIST += connector/sandbox.mjs
 
 dist_man_MANS += connector/rill-connector.8

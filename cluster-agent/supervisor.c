@@ -5,7 +5,6 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <sysexits.h>
@@ -14,11 +13,13 @@
 #include <unistd.h>
 
 #include "cluster-agent/recovery_custodian.h"
+#include "lib/backoff.h"
 #include "cluster-agent/supervisor.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/ballast.h"
 #include "lib/logging/log.h"
+#include "lib/spawn.h"
 #include "store/process/custody.h"
 
 #define FIRST_PAUSE_MS 100
@@ -34,7 +35,7 @@ struct supervisor {
 	pid_t child;
 	bool stopping;
 	bool is_shut_down;
-	int64_t pause_ms;
+	unsigned int failures; /* of custodians that did not live long */
 	int64_t started_ms;
 	const char *status; /* what systemd was last told; NULL: nothing */
 };
@@ -87,13 +88,10 @@ claim_folder(struct supervisor *s)
 
 /* This runs in the child. */
 static void
-become_custodian(struct supervisor *s, pid_t parent)
+become_custodian(struct supervisor *s)
 {
 	/* The claim stays with the parent's descriptor. */
 	custody_close(&s->custody);
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (getppid() != parent)
-		_exit(EX_TEMPFAIL); /* it died before the line above */
 	ballast_release(s->conf->data, BALLAST_START_BYTES, 0);
 	_exit(custodian_run(s->conf));
 }
@@ -159,19 +157,18 @@ await_child(struct supervisor *s)
 static void
 take_pause(struct supervisor *s)
 {
-	struct timespec t = {s->pause_ms / 1000, s->pause_ms % 1000 * 1000000};
+	const int64_t ms =
+	    backoff_ms(++s->failures, FIRST_PAUSE_MS, LAST_PAUSE_MS);
+	const struct timespec t = {ms / 1000, ms % 1000 * 1000000};
 
 	take_signal(s, sigtimedwait(&s->signals, NULL, &t));
-	s->pause_ms *= 2;
-	if (s->pause_ms > LAST_PAUSE_MS)
-		s->pause_ms = LAST_PAUSE_MS;
 }
 
 static void
 judge_end(struct supervisor *s, int status, int64_t lived_ms)
 {
 	if (lived_ms >= CALM_MS)
-		s->pause_ms = FIRST_PAUSE_MS;
+		s->failures = 0;
 	if (WIFEXITED(status) && WEXITSTATUS(status) == EX_TEMPFAIL)
 		return; /* at once */
 	if (WIFSIGNALED(status))
@@ -187,15 +184,14 @@ judge_end(struct supervisor *s, int status, int64_t lived_ms)
 static int
 supervise(struct supervisor *s)
 {
-	const pid_t self = getpid();
 	bool is_first = true;
 	int64_t start;
 	int status;
 
 	for (; !s->stopping; is_first = false) {
 		start = clock_mono_ms();
-		if ((s->child = fork()) == 0)
-			become_custodian(s, self);
+		if ((s->child = spawn_fork(SIGKILL)) == 0)
+			become_custodian(s);
 		if (s->child < 0) {
 			log_error("agent", "fork: %s", strerror(errno));
 			return EX_OSERR;
@@ -218,9 +214,7 @@ supervise(struct supervisor *s)
 int
 supervisor_run(const struct conf *conf)
 {
-	struct supervisor s = {.conf = conf,
-	    .pause_ms = FIRST_PAUSE_MS,
-	    .started_ms = clock_mono_ms()};
+	struct supervisor s = {.conf = conf, .started_ms = clock_mono_ms()};
 	int status;
 
 	sigemptyset(&s.signals);

@@ -12,6 +12,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/identity.h"
 #include "lib/logging/log.h"
+#include "lib/net/http_client.h"
 #include "lib/tls/local_node.h"
 #include "store/connectors/settings.h"
 
@@ -42,8 +43,7 @@ node_open(struct node *n, const struct conf *conf, const char *url)
 		    conf->data, DATA_PROJECTOR_KEY);
 		return false;
 	}
-	curl_global_init(CURL_GLOBAL_DEFAULT);
-	n->multi = require_memory(curl_multi_init());
+	n->multi = http_client_new_multi();
 	n->connections = require_memory(curl_share_init());
 	curl_multi_setopt(n->multi, CURLMOPT_MAXCONNECTS, MAX_CONNECTIONS);
 	curl_share_setopt(
@@ -95,17 +95,13 @@ node_wait(struct node *n, int ms)
 void
 transfer_init(struct transfer *t)
 {
-	*t = (struct transfer){.easy = require_memory(curl_easy_init())};
+	*t = (struct transfer){.easy = http_client_new(&(struct http_policy){
+				   .program = "rill-connector"})};
 	curl_easy_setopt(t->easy, CURLOPT_PRIVATE, t);
 	curl_easy_setopt(t->easy, CURLOPT_ERRORBUFFER, t->error);
-	curl_easy_setopt(t->easy, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(t->easy, CURLOPT_PROTOCOLS_STR, "http,https");
 	curl_easy_setopt(
 	    t->easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-	curl_easy_setopt(t->easy, CURLOPT_PROXY, "");
 	curl_easy_setopt(t->easy, CURLOPT_PATH_AS_IS, 1L);
-	curl_easy_setopt(
-	    t->easy, CURLOPT_USERAGENT, "rill-connector/" PACKAGE_VERSION);
 }
 
 void
@@ -145,14 +141,6 @@ transfer_reset(struct node *n, struct transfer *t)
 	t->error[0] = '\0';
 }
 
-/* A CURLOPT_WRITEFUNCTION. */
-static size_t
-on_response(char *p, size_t size, size_t n, void *response)
-{
-	buf_add(response, p, size * n);
-	return buf_failed(response) ? 0 : size * n;
-}
-
 static void
 init_call(struct node_call *c)
 {
@@ -163,8 +151,7 @@ init_call(struct node_call *c)
 	curl_easy_setopt(t->easy, CURLOPT_SHARE, c->node->connections);
 	curl_easy_setopt(t->easy, CURLOPT_TIMEOUT, TIMEOUT_S);
 	curl_easy_setopt(t->easy, CURLOPT_BUFFERSIZE, RECEIVE_BYTES);
-	curl_easy_setopt(t->easy, CURLOPT_WRITEFUNCTION, on_response);
-	curl_easy_setopt(t->easy, CURLOPT_WRITEDATA, &c->response);
+	http_client_collect(t->easy, &c->response);
 	if (c->node->conf->tls != NULL)
 		local_node_trust(t->easy, c->node->conf);
 }

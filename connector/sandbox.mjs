@@ -1,4 +1,4 @@
-// Runs a connector's JavaScript.  script.c embeds this file, and confines the process.
+// Runs a connector's JavaScript.  sandbox.c embeds this file, and confines the process.
 //
 // It writes "{}" when it is ready.  The first line that it reads has the sources, and each further one a record.  A reply
 // is a JSON line with the members that have changed, or "!" and an error.  Only strings cross into the sources' realm.

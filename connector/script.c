@@ -3,65 +3,37 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "connector/record.h"
+#include "connector/sandbox.h"
 #include "connector/script.h"
 #include "lib/net/unix_socket.h"
+#include "lib/spawn.h"
 #include "store/connectors/settings.h"
 #include "store/connectors/sql_mapping.h"
 
-#define TIMEOUT_S  10 /* for one record */
-#define MAX_LINE   ((size_t)256 << 20)
-#define MAX_MEMORY ((rlim_t)768 << 20)
-#define NOT_FOUND  127 /* an exit status */
-
-static char sandbox[] = {
-#include "connector/sandbox.inc"
-    '\0'};
+#define TIMEOUT_S 10 /* for one record */
+#define MAX_LINE  ((size_t)256 << 20)
 
 static void
-exec_node(int fd)
-{
-	char *const arguments[] = {"node", "--no-warnings", "--single-threaded",
-	    "--max-old-space-size=256",
-	    "--disallow-code-generation-from-strings", "--input-type=module",
-	    "--eval", sandbox, NULL};
-	char *const no_variables[] = {NULL};
-
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-	dup2(fd, STDIN_FILENO);
-	dup2(fd, STDOUT_FILENO);
-	closefrom(STDERR_FILENO); /* a crash would print events there */
-	execvpe("nodejs", arguments, no_variables);
-	execvpe("node", arguments, no_variables);
-	_exit(NOT_FOUND);
-}
-
-/* Returns its status, as from waitpid(2). */
-static int
 end_process(struct script *s)
 {
-	int status = 0;
-
 	if (s->pid > 0) {
 		kill(s->pid, SIGKILL);
-		waitpid(s->pid, &status, 0);
+		s->status = spawn_wait(s->pid);
 		close(s->fd);
 	}
 	s->pid = 0;
-	return status;
 }
 
 static bool
 explain_end(struct script *s, bool is_late, char *why)
 {
-	if (end_process(s) == W_EXITCODE(NOT_FOUND, 0))
+	end_process(s);
+	if (s->status == W_EXITCODE(SPAWN_FAILED, 0))
 		return connector_refuse(why, "Transformations and extractors "
 					     "need Node.js; install nodejs.");
 	if (is_late)
@@ -97,28 +69,36 @@ exchange_line(struct script *s, char *why)
 		   why, "The JavaScript's result is nested too deeply.");
 }
 
+/* Start Node.js, and wait for its first line. */
 static bool
-confine(pid_t pid)
+start_node(struct script *s, size_t attempt, char *why)
 {
-	const struct rlimit none = {0, 0}, memory = {MAX_MEMORY, MAX_MEMORY};
+	const struct timeval timeout = {.tv_sec = TIMEOUT_S};
+	int ends[2];
 
-	return prlimit(pid, RLIMIT_NOFILE, &none, NULL) == 0 &&
-	       prlimit(pid, RLIMIT_NPROC, &none, NULL) == 0 &&
-	       prlimit(pid, RLIMIT_FSIZE, &none, NULL) == 0 &&
-	       prlimit(pid, RLIMIT_CORE, &none, NULL) == 0 &&
-	       prlimit(pid, RLIMIT_DATA, &memory, NULL) == 0;
+	s->status = 0;
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+		return connector_refuse(why, "Node.js cannot be started: %m.");
+	if ((s->pid = sandbox_start(ends[1], attempt)) < 0) {
+		connector_refuse(why, "Node.js cannot be started: %m.");
+		close(ends[0]);
+	}
+	close(ends[1]);
+	if (s->pid < 0)
+		return false;
+	s->fd = ends[0];
+	setsockopt(s->fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
+	buf_reset(&s->line);
+	return exchange_line(s, why);
 }
 
-/* It is confined once it has started up, and only then gets the sources. */
+/* The process is confined before it gets the sources. */
 static bool
 load_sources(struct script *s, char *why)
 {
 	char *text;
 
-	buf_reset(&s->line);
-	if (!exchange_line(s, why))
-		return false;
-	if (!confine(s->pid) ||
+	if (!sandbox_confine(s->pid) ||
 	    (text = json_dumps(s->sources, JSON_COMPACT)) == NULL)
 		return connector_refuse(why, "Node.js cannot be confined: %m.");
 	buf_reset(&s->line);
@@ -130,21 +110,14 @@ load_sources(struct script *s, char *why)
 static bool
 start_process(struct script *s, char *why)
 {
-	const struct timeval timeout = {.tv_sec = TIMEOUT_S};
-	int ends[2];
+	size_t attempt = 0;
+	bool is_ready;
 
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
-		return connector_refuse(why, "Node.js cannot be started: %m.");
-	if ((s->pid = fork()) == 0)
-		exec_node(ends[1]);
-	close(ends[1]);
-	s->fd = ends[0];
-	setsockopt(s->fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
-	if (s->pid < 0) {
-		connector_refuse(why, "Node.js cannot be started: %m.");
-		close(s->fd);
-	}
-	if (s->pid < 0 || !load_sources(s, why))
+	while (!(is_ready = start_node(s, attempt, why)) &&
+	       s->status == W_EXITCODE(SANDBOX_BAD_FLAG, 0) &&
+	       !sandbox_is_last_attempt(attempt))
+		attempt++;
+	if (!is_ready || !load_sources(s, why))
 		end_process(s);
 	return s->pid > 0;
 }

@@ -19,6 +19,7 @@ struct record;
 struct script {
 	json_t *sources; /* NULL: the connector has no JavaScript */
 	pid_t pid;       /* 0: it is started when it is needed */
+	int status;      /* of the last process, as waitpid(2) gave it */
 	int fd;
 	struct buf line;
 };

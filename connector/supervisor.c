@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/param.h>
-#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <systemd/sd-daemon.h>
@@ -22,6 +21,7 @@
 #include "lib/json/object.h"
 #include "lib/logging/log.h"
 #include "lib/net/unix_socket.h"
+#include "lib/spawn.h"
 #include "store/connectors/connector.h"
 #include "store/connectors/settings.h"
 
@@ -52,28 +52,26 @@ struct assignments {
 	bool is_stopping, has_failed, has_warned;
 };
 
-/* Without an id it serves a test on the connection.  -1: it has been logged. */
+/*
+ * Start the process that runs a connector; without an id, one that serves a
+ * test on the connection.  -1: the failure has been logged.
+ */
 static pid_t
 start_runner(const struct assignments *a, const char *id, int connection)
 {
-	const pid_t parent = getpid(), pid = fork();
-	sigset_t none;
+	const char *const arguments[] = {"rill-connector", "--config",
+	    a->config_path, "--url", a->node->url,
+	    id != NULL ? "--run" : "--test", id, NULL};
+	const pid_t pid =
+	    spawn_program(&(struct spawn){.path = "/proc/self/exe",
+			      .arguments = arguments,
+			      .input = id == NULL ? connection : 0,
+			      .closes_others = true},
+		SIGKILL);
 
 	if (pid < 0)
 		log_error("connector", "cannot start a process: %m");
-	if (pid != 0)
-		return pid;
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	sigemptyset(&none);
-	sigprocmask(SIG_SETMASK, &none, NULL);
-	if (id == NULL)
-		dup2(connection, STDIN_FILENO);
-	closefrom(STDERR_FILENO + 1);
-	if (getppid() == parent)
-		execl("/proc/self/exe", "rill-connector", "--config",
-		    a->config_path, "--url", a->node->url,
-		    id != NULL ? "--run" : "--test", id, (char *)NULL);
-	_exit(EXIT_FAILURE);
+	return pid;
 }
 
 static bool
@@ -239,6 +237,7 @@ take_turn(struct assignments *a)
 	const struct transfer *poll = &a->poll.transfer;
 	struct signalfd_siginfo info;
 	int connection;
+	char byte;
 
 	if (poll->state == TRANSFER_IDLE && !a->is_stopping &&
 	    clock_mono_ms() >= a->ask_ms)
@@ -252,7 +251,9 @@ take_turn(struct assignments *a)
 	reap_processes(a);
 	if ((connection = accept4(a->node->watched[LISTENER].fd, NULL, NULL,
 		 SOCK_CLOEXEC)) >= 0) {
-		start_runner(a, NULL, connection);
+		/* A probe sends nothing, and needs no process. */
+		if (recv(connection, &byte, 1, MSG_PEEK | MSG_DONTWAIT) != 0)
+			start_runner(a, NULL, connection);
 		close(connection);
 	}
 	if (poll->state == TRANSFER_DONE && !a->is_stopping)

@@ -6,7 +6,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,11 +14,10 @@
 #include "lib/clock.h"
 #include "lib/json/object.h"
 #include "lib/slice.h"
+#include "lib/spawn.h"
 
 /* At a time: a flood of lines must not keep rill from its signals. */
 #define MAX_READS 64
-
-#define CANNOT_RUN 127
 
 void
 child_add(struct child *c, ...)
@@ -35,44 +33,34 @@ child_add(struct child *c, ...)
 	va_end(ap);
 }
 
-/* The parent may have died before the kernel was told to watch it. */
 static void
-execute(const struct child *c, pid_t parent)
+execute(const struct child *c)
 {
-	sigset_t none;
-
 	setsid();
-	prctl(PR_SET_PDEATHSIG, SIGTERM);
-	if (getppid() != parent)
-		_exit(CANNOT_RUN);
-	dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
-	if (c->output != 0)
-		dup2(c->output, STDOUT_FILENO);
-	if (c->errors != 0)
-		dup2(c->errors, STDERR_FILENO);
 	if (c->log != 0 && dup2(c->log, CHILD_LOG_FD) >= 0)
 		fcntl(CHILD_LOG_FD, F_SETFD, 0);
 	unsetenv("NOTIFY_SOCKET"); /* rill speaks for the whole node */
-	signal(SIGPIPE, SIG_DFL);
-	sigemptyset(&none);
-	sigprocmask(SIG_SETMASK, &none, NULL);
-	execv(c->arguments[0], (char *const *)(uintptr_t)c->arguments);
+	spawn_exec(&(struct spawn){.path = c->arguments[0],
+	    .arguments = c->arguments,
+	    .input = SPAWN_NULL,
+	    .output = c->output,
+	    .errors = c->errors});
 	console_error("cannot run %s: %m", c->arguments[0]);
-	_exit(CANNOT_RUN);
+	_exit(SPAWN_FAILED);
 }
 
 void
 child_start(struct child *c)
 {
-	pid_t parent = getpid(), pid = fork();
+	const pid_t pid = spawn_fork(SIGTERM);
 	char path[64];
 	FILE *file;
 
 	if (pid == 0)
-		execute(c, parent);
+		execute(c);
 	c->started_ms = clock_mono_ms();
 	c->is_running = pid > 0;
-	c->status = W_EXITCODE(CANNOT_RUN, 0);
+	c->status = W_EXITCODE(SPAWN_FAILED, 0);
 	if (pid < 0) {
 		console_error("cannot start %s: %m", c->name);
 		return;

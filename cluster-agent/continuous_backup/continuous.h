@@ -42,7 +42,8 @@ enum err continuous_backup_prepare(
  */
 enum err continuous_backup_mark_gap(struct continuous_backup *, struct env *);
 
-/* Before the jobs start.  All must stay.  The cluster is NULL for a lone node.
+/*
+ * Before the jobs start.  All must stay.  The cluster is NULL for a lone node.
  */
 struct backup_services {
 	struct env *env;

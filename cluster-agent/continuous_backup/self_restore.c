@@ -4,10 +4,8 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -19,6 +17,7 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/logging/log.h"
+#include "lib/spawn.h"
 #include "store/audit/record.h"
 #include "store/audit/spool.h"
 #include "store/maintenance/continuous_backup/point_in_time.h"
@@ -43,19 +42,16 @@ self_restore_is_enabled(const struct conf *conf)
 static void
 start_child(struct self_restore *s)
 {
-	char program[] = "rill-agent", option[] = "--stage-restore";
-	char *argv[] = {program, option, NULL};
-	posix_spawn_file_actions_t actions;
-	int error;
+	static const char *const arguments[] = {
+	    "rill-agent", "--stage-restore", NULL};
 
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-	error = posix_spawn(
-	    &s->child, "/proc/self/exe", &actions, NULL, argv, environ);
-	posix_spawn_file_actions_destroy(&actions);
-	if (error == 0)
+	s->child = spawn_program(&(struct spawn){.path = "/proc/self/exe",
+				     .arguments = arguments,
+				     .closes_others = true},
+	    SIGKILL);
+	if (s->child > 0)
 		return;
-	log_error(TOPIC, "starting a process: %s", strerror(error));
+	log_error(TOPIC, "starting a process: %m");
 	*s = (struct self_restore){.retry_ms = clock_mono_ms() + RETRY_MS};
 }
 
@@ -79,6 +75,8 @@ self_restore_poll(struct self_restore *s)
 		s->state = SELF_RESTORE_NO_BACKUP;
 	else if (WEXITSTATUS(status) == EX_CONFIG)
 		s->state = SELF_RESTORE_REFUSED;
+	else if (WEXITSTATUS(status) == SPAWN_FAILED)
+		log_error(TOPIC, "cannot run /proc/self/exe; retrying");
 }
 
 /* A files_filter_f. */
@@ -266,7 +264,6 @@ self_restore_stage(const struct conf *conf)
 
 	if (conf->backup_url == NULL)
 		return EX_NOINPUT;
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if ((e = repository_open(&r, conf->backup_key_file)) == ERR_OK &&
 	    (e = restore_plan_make(&r, &plan)) == ERR_OK)
 		e = stage_plan(&r, &plan, conf);

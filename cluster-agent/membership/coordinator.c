@@ -784,7 +784,8 @@ start_consensus(struct coordinator *c)
 	c->wants = c->unproven = 0;
 	enter_state(c, NODE_CATCHING_UP);
 	loop_start(&c->trimmer.loop, trimmer_run, &c->trimmer, "raft-trimmer");
-	return transport_spawn("raft-apply", applier_run, node) ? ERR_OK : ERR_IO;
+	return transport_spawn("raft-apply", applier_run, node) ? ERR_OK
+								: ERR_IO;
 }
 
 /*

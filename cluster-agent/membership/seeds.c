@@ -16,6 +16,7 @@
 #include "lib/config/conf.h"
 #include "lib/config/text.h"
 #include "lib/logging/log.h"
+#include "lib/net/http_client.h"
 
 #define FIRST_PAUSE_MS 125 /* it doubles: nodes often start together */
 #define PAUSE_MS       1000
@@ -46,17 +47,6 @@ struct info_request {
 	struct buf body;
 };
 
-static size_t
-collect_info(char *bytes, size_t size, size_t n, void *arg)
-{
-	struct buf *body = arg;
-
-	if (size * n > MAX_BODY_BYTES - body->n)
-		return 0;
-	buf_add(body, bytes, size * n);
-	return buf_failed(body) ? 0 : size * n;
-}
-
 static void
 fail_query(struct seed_query *q, const char *why)
 {
@@ -75,20 +65,17 @@ begin_query(struct info_request *r, CURLM *multi, const char *url)
 	r->connect_to = curl_slist_append(NULL, route);
 	r->headers = curl_slist_append(NULL, "Accept: application/json");
 	free(route);
-	if (r->connect_to == NULL || (r->easy = curl_easy_init()) == NULL)
+	if (r->connect_to == NULL)
 		return;
+	r->easy = http_client_new(&(struct http_policy){.trusts_any = true});
+	r->body.limit = MAX_BODY_BYTES;
 	curl_easy_setopt(r->easy, CURLOPT_URL, url);
 	curl_easy_setopt(r->easy, CURLOPT_CONNECT_TO, r->connect_to);
 	curl_easy_setopt(r->easy, CURLOPT_HTTPHEADER, r->headers);
-	curl_easy_setopt(r->easy, CURLOPT_PROXY, "");
 	curl_easy_setopt(
 	    r->easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-	curl_easy_setopt(r->easy, CURLOPT_SSL_VERIFYPEER, 0L);
-	curl_easy_setopt(r->easy, CURLOPT_SSL_VERIFYHOST, 0L);
-	curl_easy_setopt(r->easy, CURLOPT_NOSIGNAL, 1L);
 	curl_easy_setopt(r->easy, CURLOPT_TIMEOUT_MS, (long)QUERY_MS);
-	curl_easy_setopt(r->easy, CURLOPT_WRITEFUNCTION, collect_info);
-	curl_easy_setopt(r->easy, CURLOPT_WRITEDATA, &r->body);
+	http_client_collect(r->easy, &r->body);
 	curl_easy_setopt(r->easy, CURLOPT_PRIVATE, r);
 	curl_multi_add_handle(multi, r->easy);
 }
@@ -145,7 +132,7 @@ run_queries(
 {
 	struct info_request requests[MAX_ADDRESSES] = {0}, *r;
 	char *url = xasprintf("http%s://%s/info", is_https ? "s" : "", seed);
-	CURLM *multi = curl_multi_init();
+	CURLM *multi = http_client_new_multi();
 	const CURLMsg *done;
 	int left;
 
@@ -236,11 +223,6 @@ seeds_start(const struct conf *conf, struct peers *peers)
 	struct seed *s;
 	size_t i;
 
-	if (conf->cluster->seeds_are_http &&
-	    curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
-		log_error("cluster", "cannot initialize libcurl");
-		return ERR_IO;
-	}
 	for (i = 0; i < conf->cluster->nseeds; i++) {
 		s = xmalloc(sizeof(*s));
 		*s = (struct seed){.conf = conf,

@@ -12,6 +12,7 @@
 #include "lib/config/conf.h"
 #include "lib/json/base64.h"
 #include "lib/net/egress.h"
+#include "lib/net/http_client.h"
 #include "store/events/cloud_json.h"
 #include "store/events/page.h"
 
@@ -76,14 +77,6 @@ open_socket(void *arg, curlsocktype purpose, struct curl_sockaddr *to)
 	return CURL_SOCKET_BAD;
 }
 
-/* A response may echo secrets, or come from an internal service. */
-static size_t
-discard_response(char *p, size_t size, size_t n, void *arg)
-{
-	(void)p, (void)arg;
-	return size * n;
-}
-
 /* A TimeSpan of .NET, HH:MM:SS.  0, for anything else, sets no limit. */
 static long
 seconds_of(const char *span)
@@ -133,7 +126,8 @@ request_init(struct webhook_request *w, const struct endpoint *e)
 	curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, method);
 	curl_easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, open_socket);
 	curl_easy_setopt(easy, CURLOPT_OPENSOCKETDATA, w);
-	curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, discard_response);
+	/* A response may echo secrets, or come from an internal service. */
+	http_client_collect(easy, NULL);
 	curl_easy_setopt(easy, CURLOPT_TIMEOUT,
 	    (long)setting_number(s, "resilience:commandTimeout"));
 	curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT,

@@ -409,7 +409,8 @@ run_threads(struct worker *w, int listen_fd)
 	struct audit_writer *audit;
 	pthread_t accounts;
 	enum err e;
-	int r = thread_create(&accounts, "own-events", write_own_events, &w->server);
+	int r = thread_create(
+	    &accounts, "own-events", write_own_events, &w->server);
 
 	if (r != 0) {
 		log_error("worker", "starting a thread: %s", strerror(r));

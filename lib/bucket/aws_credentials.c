@@ -13,6 +13,7 @@
 #include "lib/bucket/http_call.h"
 #include "lib/clock.h"
 #include "lib/files/files.h"
+#include "lib/net/http_client.h"
 
 #define MAX_RESPONSE_BYTES ((size_t)64 << 10)
 #define MAX_ROLE_CHAIN     4
@@ -368,8 +369,7 @@ aws_credentials_refresh(
 
 	if (clock_boot_ms() < c->refresh_ms)
 		return ERR_OK;
-	if ((s.curl = curl_easy_init()) == NULL)
-		return bucket_fail(b, ERR_NO_MEMORY, "libcurl cannot start.");
+	s.curl = http_client_new(&(struct http_policy){0});
 	if ((e = search_sources(&s)) == ERR_OK)
 		*c = s.found;
 	curl_easy_cleanup(s.curl);

@@ -10,6 +10,7 @@
 
 #include "lib/alloc.h"
 #include "lib/bucket/aws_credentials.h"
+#include "lib/net/http_client.h"
 #include "lib/bucket/http_call.h"
 
 #define CONNECT_MS    5000L
@@ -28,13 +29,6 @@ http_call_add_header(struct http_call *c, const char *name, const char *value)
 	if ((c->headers = curl_slist_append(c->headers, line)) == NULL)
 		abort();
 	free(line);
-}
-
-static size_t
-on_body(char *bytes, size_t size, size_t n, void *response)
-{
-	buf_add(response, bytes, size * n);
-	return buf_failed(response) ? 0 : size * n;
 }
 
 static int
@@ -65,12 +59,10 @@ set_signature(struct http_call *c)
 static void
 set_transport(const struct http_call *c, struct bucket *b)
 {
-	const char *authorities = getenv("AWS_CA_BUNDLE");
 	CURL *h = c->curl;
 
-	curl_easy_setopt(h, CURLOPT_PROTOCOLS_STR, "http,https");
-	curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(h, CURLOPT_USERAGENT, "rill/" PACKAGE_VERSION);
+	http_client_reset(h, &(struct http_policy){.uses_proxy = !c->is_local,
+				 .ca_file = getenv("AWS_CA_BUNDLE")});
 	curl_easy_setopt(h, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
 	curl_easy_setopt(h, CURLOPT_LOW_SPEED_LIMIT, STALL_BYTES);
 	curl_easy_setopt(h, CURLOPT_LOW_SPEED_TIME, STALL_SECONDS);
@@ -80,12 +72,8 @@ set_transport(const struct http_call *c, struct bucket *b)
 	curl_easy_setopt(h, CURLOPT_NOPROGRESS, 0L);
 	curl_easy_setopt(h, CURLOPT_XFERINFOFUNCTION, on_progress);
 	curl_easy_setopt(h, CURLOPT_XFERINFODATA, b);
-	if (authorities != NULL && authorities[0] != '\0')
-		curl_easy_setopt(h, CURLOPT_CAINFO, authorities);
-	if (c->is_local) {
-		curl_easy_setopt(h, CURLOPT_PROXY, "");
+	if (c->is_local)
 		curl_easy_setopt(h, CURLOPT_TIMEOUT_MS, LOCAL_MS);
-	}
 }
 
 enum err
@@ -96,7 +84,6 @@ http_call_run(struct http_call *c, struct bucket *b)
 	CURLcode code;
 
 	buf_reset(c->response);
-	curl_easy_reset(h);
 	set_transport(c, b);
 	if (c->signer != NULL)
 		set_signature(c);
@@ -108,8 +95,7 @@ http_call_run(struct http_call *c, struct bucket *b)
 	curl_easy_setopt(h, CURLOPT_CUSTOMREQUEST, c->method);
 	curl_easy_setopt(h, CURLOPT_URL, c->url);
 	curl_easy_setopt(h, CURLOPT_HTTPHEADER, c->headers);
-	curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, on_body);
-	curl_easy_setopt(h, CURLOPT_WRITEDATA, c->response);
+	http_client_collect(h, c->response);
 	curl_easy_setopt(h, CURLOPT_ERRORBUFFER, detail);
 	code = curl_easy_perform(h);
 	curl_easy_setopt(h, CURLOPT_ERRORBUFFER, NULL);

@@ -11,6 +11,7 @@
 #include "lib/bucket/aws_profile.h"
 #include "lib/bucket/s3_client.h"
 #include "lib/clock.h"
+#include "lib/net/http_client.h"
 
 #define MAX_RESPONSE_BYTES ((size_t)16 << 20)
 #define FIRST_PAUSE_MS     25
@@ -100,8 +101,7 @@ s3_client_open(struct bucket *b)
 	if (!is_plain_name(c->region))
 		return bucket_fail(b, ERR_INVALID,
 		    "\"%s\" is not the name of a region.", c->region);
-	if ((c->curl = curl_easy_init()) == NULL)
-		return bucket_fail(b, ERR_NO_MEMORY, "libcurl cannot start.");
+	c->curl = http_client_new(&(struct http_policy){0});
 	return ERR_OK;
 }
 

@@ -103,8 +103,9 @@ unix_socket_connect_as(const char *label, const char *path)
 {
 	struct new_socket s;
 	const bool is_connected = begin_socket(&s, NULL, path, SOCK_NONBLOCK) &&
-	    bind_label(s.fd, label) &&
-	    connect(s.fd, (struct sockaddr *)&s.address, sizeof(s.address)) == 0;
+				  bind_label(s.fd, label) &&
+				  connect(s.fd, (struct sockaddr *)&s.address,
+				      sizeof(s.address)) == 0;
 
 	return finish_socket(&s, is_connected);
 }

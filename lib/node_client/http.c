@@ -15,6 +15,8 @@
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/json/object.h"
+#include "lib/net/http_client.h"
 #include "lib/node_client/address.h"
 #include "lib/node_client/http.h"
 #include "lib/node_client/refusal.h"
@@ -124,14 +126,8 @@ configure_tls(CURL *easy, const struct ctl_address *a)
 		curl_easy_setopt(easy, CURLOPT_USERNAME, a->login);
 		curl_easy_setopt(easy, CURLOPT_PASSWORD, a->password);
 	}
-	if (a->authorities != NULL)
-		curl_easy_setopt(easy, CURLOPT_CAINFO, a->authorities);
-	else if (a->local != NULL && a->local->tls != NULL)
+	if (a->authorities == NULL && a->local != NULL && a->local->tls != NULL)
 		local_node_trust(easy, a->local);
-	if (a->trusts_any) {
-		curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 0L);
-		curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
-	}
 	curl_easy_setopt(easy, CURLOPT_SSLCERT, a->certificate);
 	curl_easy_setopt(easy, CURLOPT_SSLKEY, a->key);
 }
@@ -142,18 +138,10 @@ ctl_http_open(const struct ctl_address *a)
 	struct ctl_http *h = xcalloc(1, sizeof(*h));
 
 	set_nodes(h, a);
-	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK ||
-	    (h->easy = curl_easy_init()) == NULL)
-		exit(ctl_text_fail(EX_OSERR, NO_CURL));
-	/*
-	 * Without it libcurl ignores SIGPIPE during a call, and whoever reads
-	 * what we print could not end us by going.
-	 */
-	curl_easy_setopt(h->easy, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(h->easy, CURLOPT_PROTOCOLS_STR, "http,https");
-	curl_easy_setopt(h->easy, CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
+	h->easy = http_client_new(&(struct http_policy){.program = "rillctl",
+	    .ca_file = a->authorities,
+	    .trusts_any = a->trusts_any});
 	curl_easy_setopt(h->easy, CURLOPT_DEFAULT_PROTOCOL, "http");
-	curl_easy_setopt(h->easy, CURLOPT_PROXY, "");
 	curl_easy_setopt(h->easy, CURLOPT_FOLLOWLOCATION, 1L);
 	curl_easy_setopt(h->easy, CURLOPT_MAXREDIRS, REDIRECTS);
 	curl_easy_setopt(h->easy, CURLOPT_POSTREDIR, (long)CURL_REDIR_POST_ALL);
@@ -161,8 +149,6 @@ ctl_http_open(const struct ctl_address *a)
 	curl_easy_setopt(h->easy, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
 	curl_easy_setopt(h->easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
 	curl_easy_setopt(h->easy, CURLOPT_LOW_SPEED_TIME, SILENCE_SECONDS);
-	curl_easy_setopt(
-	    h->easy, CURLOPT_USERAGENT, "rillctl/" PACKAGE_VERSION);
 	h->has_token = a->has_token;
 	h->has_login = a->login != NULL || a->has_token;
 	configure_tls(h->easy, a);
@@ -509,14 +495,14 @@ err_of_status(struct ctl_http *h, long status)
 	return status / 100 == 4 ? ERR_INVALID : ERR_UNAVAILABLE;
 }
 
-/* What is wrong with a consumer group stands in a document. */
+/* What is wrong with a consumer group or an index stands in a document. */
 static bool
 parse_reason(struct ctl_call *call)
 {
 	json_t *document = json_loads(call->why, 0, NULL);
-	const char *reason =
-	    json_string_value(json_object_get(document, "reason"));
-	bool has_reason = reason != NULL && reason[0] != '\0';
+	const char *reason = object_text(document,
+	    json_object_get(document, "code") != NULL ? "message" : "reason");
+	const bool has_reason = reason[0] != '\0';
 
 	if (has_reason)
 		snprintf(call->why, sizeof(call->why), "%s", reason);

@@ -3,11 +3,9 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -15,6 +13,7 @@
 #include "lib/encoding.h"
 #include "lib/jose/jwt.h"
 #include "lib/mutex.h"
+#include "lib/spawn.h"
 #include "lib/node_client/token.h"
 #include "lib/terminal/input_file.h"
 #include "lib/terminal/text.h"
@@ -87,39 +86,26 @@ ctl_token_read(const char *path)
 	return token;
 }
 
-/* Standard input may hold events, so the command gets none.  -1: it failed. */
-static pid_t
-spawn_shell(const char *command, int output)
-{
-	char shell[] = "/bin/sh", flag[] = "-c";
-	char *const words[] = {shell, flag, (char *)(uintptr_t)command, NULL};
-	posix_spawn_file_actions_t actions;
-	pid_t pid;
-
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-	posix_spawn_file_actions_addopen(
-	    &actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-	if (posix_spawn(&pid, shell, &actions, NULL, words, environ) != 0)
-		pid = -1;
-	posix_spawn_file_actions_destroy(&actions);
-	return pid;
-}
-
+/* Standard input may hold events, so the command gets none. */
 static char *
 run_token_command(const char *command)
 {
+	const char *const words[] = {"/bin/sh", "-c", command, NULL};
 	int ends[2], status = -1;
 	char *token = NULL;
 	pid_t pid;
 
 	if (pipe2(ends, O_CLOEXEC) == 0) {
-		pid = spawn_shell(command, ends[1]);
+		pid = spawn_program(&(struct spawn){.path = words[0],
+					.arguments = words,
+					.input = SPAWN_NULL,
+					.output = ends[1]},
+		    0);
 		close(ends[1]);
 		token = read_token(ends[0], "the token command's output");
 		close(ends[0]);
 		if (pid > 0)
-			TEMP_FAILURE_RETRY(waitpid(pid, &status, 0));
+			status = spawn_wait(pid);
 	}
 	if (status == 0)
 		return token;

@@ -2,6 +2,7 @@
 // that takes too long is interrupted.
 
 import { execFile, spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 
@@ -22,11 +23,11 @@ const WATCH_MS = 250;
 const INTERRUPT_MS = 1000; // of CPU time, after which a process that has ignored an interrupt is killed
 const MAX_SLOWDOWN = 20; // of the clock's time to CPU time
 const MAX_REALMS = 256;
-const MEMORY_MB = 256; // for objects
+const MEMORY_MB = 256; // for objects, as in sandbox.json
 const MAX_DATA = (MEMORY_MB + 256) << 20; // bytes that node itself, and buffers, take as well
 const TICKS = 100; // of /proc/PID/stat, a second
 // For V8: no threads that would each have memory of their own.
-const SMALL = ["--single-threaded", "--v8-pool-size=1", "--expose-gc"];
+const SMALL = ["--v8-pool-size=1", "--expose-gc"];
 /** It collects its garbage when it has had no request for so long, after so many bytes of them. */
 const GC_IDLE_MS = 1000;
 const GC_BYTES = 256 << 10;
@@ -44,11 +45,14 @@ export class Ended extends Error {}
 /** The process has ended by itself, as it does when its memory runs out. */
 export class Crashed extends Exhausted {}
 
-/** What of the system node itself can deny the process. @returns {string[]} */
+/** The flags and limits of all JavaScript that users write: connector/script.c embeds the same file.
+ * @type {{ flags: string[], permissionFlags: string[], zeroLimits: string[] }} */
+const SANDBOX = JSON.parse(readFileSync(new URL("sandbox.json", import.meta.url), "utf8"));
+
+/** What Node.js itself can deny the process, from version 20 on. @returns {string[]} */
 function permissions() {
-  const major = Number(process.versions.node.split(".")[0]);
-  if (major < 20) return [];
-  return [major < 24 ? "--experimental-permission" : "--permission", `--allow-fs-read=${FOLDER}*`];
+  const flag = SANDBOX.permissionFlags.find((each) => process.allowedNodeEnvironmentFlags.has(each));
+  return flag === undefined ? [] : [flag, `--allow-fs-read=${FOLDER}*`];
 }
 
 /**
@@ -57,7 +61,7 @@ function permissions() {
  * @param {number} pid @returns {Promise<void>}
  */
 function confine(pid) {
-  const limits = ["--nofile=0", "--nproc=0", "--fsize=0", "--core=0", `--data=${MAX_DATA}`];
+  const limits = [...SANDBOX.zeroLimits.map((name) => `--${name}=0`), `--data=${MAX_DATA}`];
   return new Promise((resolve, reject) => {
     execFile("prlimit", ["--pid", String(pid), ...limits], (error) => (error ? reject(error) : resolve()));
   });
@@ -95,8 +99,7 @@ export class SandboxProcess {
 
   /** @param {number} semiSpaceMb the limit of V8's young generation, which trades memory for speed */
   constructor(semiSpaceMb = 1) {
-    const node = [...permissions(), "--no-warnings", "--disallow-code-generation-from-strings",
-      "--no-flush-bytecode", `--max-old-space-size=${MEMORY_MB}`, `--max-semi-space-size=${semiSpaceMb}`, ...SMALL, PROGRAM];
+    const node = [...permissions(), ...SANDBOX.flags, "--no-flush-bytecode", `--max-semi-space-size=${semiSpaceMb}`, ...SMALL, PROGRAM];
     this.#child = spawn("setpriv", ["--no-new-privs", "--pdeathsig", "KILL", process.execPath, ...node],
       { cwd: "/", env: { UV_THREADPOOL_SIZE: "1" }, stdio: ["pipe", "pipe", "ignore"] });
     // Only the watchdog keeps the projector alive, while a reply is due.

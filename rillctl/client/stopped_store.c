@@ -12,6 +12,7 @@
 #include "lib/files/aside_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
+#include "lib/spawn.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/stopped_store.h"
 #include "store/bdb/env.h"
@@ -219,10 +220,9 @@ ctl_stopped_store_open(struct ctl_stopped_store *s, const char *dir)
 	FILE *out;
 	int fds[2];
 
-	fflush(NULL);
 	if (pipe2(fds, O_CLOEXEC) != 0)
 		return ctl_text_fail(false, "pipe: %s", strerror(errno));
-	if ((s->child = fork()) == 0) {
+	if ((s->child = spawn_fork(0)) == 0) {
 		signal(SIGPIPE, SIG_IGN); /* so that it closes the store */
 		close(fds[0]);
 		out = fdopen(fds[1], "w");

@@ -1,9 +1,14 @@
 """KurrentDB's filters and JavaScript transformations."""
 
+import json
+import re
+import subprocess
+
 import pytest
 
 from connectors import FILTER, Connector, Receiver, transformer
 from events import ADMIN, set_metadata
+from node import SOURCE, children, read_proc
 from users import make_user
 
 
@@ -71,3 +76,17 @@ def test_a_syntax_error_is_reported(connector: Connector, receiver: Receiver) ->
     connector.create({**receiver.settings, **transformer("function transform( {")})
     assert "SyntaxError" in connector.do("POST", "/test")["message"]
     connector.start().await_error("SyntaxError")
+
+
+def test_a_transformer_runs_in_the_projectors_sandbox(connector: Connector, receiver: Receiver) -> None:
+    rules = json.loads((SOURCE / "projector/engine/sandbox.json").read_text())
+    connector.create({"instanceTypeName": "http-sink", "url": receiver.url,
+                      **transformer("function transform(record) {}")}).start()
+    connector.append({})
+    receiver.accepted(1)
+    sandbox, = children(connector.pids()[0])
+    flags = set(read_proc(f"{sandbox}/cmdline").decode().split("\0"))
+    known = subprocess.check_output([f"/proc/{sandbox}/exe", "--help"], text=True).split()
+    assert set(rules["flags"]) <= flags
+    assert bool(flags & set(rules["permissionFlags"])) == bool(set(known) & set(rules["permissionFlags"]))
+    assert re.search(r"Max open files +0 +0 ", read_proc(f"{sandbox}/limits").decode())

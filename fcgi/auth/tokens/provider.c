@@ -13,6 +13,7 @@
 #include "lib/files/files.h"
 #include "lib/jose/jwt.h"
 #include "lib/logging/log.h"
+#include "lib/net/http_client.h"
 
 #define TIMEOUT_MS 10000L
 #define WELL_KNOWN "/.well-known/openid-configuration"
@@ -72,13 +73,6 @@ read_secret_file(struct provider_call *call, const char *path)
 	return secret;
 }
 
-static size_t
-collect_body(char *bytes, size_t size, size_t n, void *body)
-{
-	buf_add(body, bytes, size * n);
-	return buf_failed(body) ? 0 : size * n;
-}
-
 static int
 on_progress(void *arg, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
 {
@@ -88,28 +82,22 @@ on_progress(void *arg, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
 	return atomic_load(call->is_cancelled);
 }
 
-static void
-set_transport(struct provider_call *call, CURL *h, const char *url)
+/* Without TLS, a proxy could answer with keys of its own. */
+static CURL *
+begin_request(struct provider_call *call, const char *url)
 {
+	CURL *h = http_client_new(&(struct http_policy){
+	    .uses_proxy = !slice_starts(slice_str(url), "http:"),
+	    .ca_file = call->conf->ca_file,
+	    .only_ca_file = true,
+	    .trusts_any = call->conf->insecure});
+
 	curl_easy_setopt(h, CURLOPT_URL, url);
-	curl_easy_setopt(h, CURLOPT_PROTOCOLS_STR, "http,https");
-	curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(h, CURLOPT_USERAGENT, "rill/" PACKAGE_VERSION);
 	curl_easy_setopt(h, CURLOPT_TIMEOUT_MS, TIMEOUT_MS);
 	curl_easy_setopt(h, CURLOPT_NOPROGRESS, 0L);
 	curl_easy_setopt(h, CURLOPT_XFERINFOFUNCTION, on_progress);
 	curl_easy_setopt(h, CURLOPT_XFERINFODATA, call);
-	/* Without TLS, a proxy could answer with keys of its own. */
-	if (slice_starts(slice_str(url), "http:"))
-		curl_easy_setopt(h, CURLOPT_PROXY, "");
-	if (call->conf->ca_file != NULL) {
-		curl_easy_setopt(h, CURLOPT_CAINFO, call->conf->ca_file);
-		curl_easy_setopt(h, CURLOPT_CAPATH, NULL);
-	}
-	if (call->conf->insecure) {
-		curl_easy_setopt(h, CURLOPT_SSL_VERIFYPEER, 0L);
-		curl_easy_setopt(h, CURLOPT_SSL_VERIFYHOST, 0L);
-	}
+	return h;
 }
 
 static json_t *
@@ -128,7 +116,7 @@ read_response(struct provider_call *call, const char *url, struct slice body)
 	return NULL;
 }
 
-/* Frees the handle.  If it is NULL, libcurl's functions fail safely. */
+/* Frees the handle. */
 static json_t *
 send_request(struct provider_call *call, CURL *h, const char *url)
 {
@@ -137,9 +125,7 @@ send_request(struct provider_call *call, CURL *h, const char *url)
 	json_t *document = NULL;
 	CURLcode code;
 
-	set_transport(call, h, url);
-	curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, collect_body);
-	curl_easy_setopt(h, CURLOPT_WRITEDATA, &body);
+	http_client_collect(h, &body);
 	curl_easy_setopt(h, CURLOPT_ERRORBUFFER, detail);
 	code = curl_easy_perform(h);
 	curl_easy_getinfo(h, CURLINFO_RESPONSE_CODE, &call->status);
@@ -164,7 +150,7 @@ fetch_document(struct provider_call *call, const char *url)
 
 	if (path != NULL && (token = read_secret_file(call, path)) == NULL)
 		return NULL;
-	h = curl_easy_init();
+	h = begin_request(call, url);
 	curl_easy_setopt(h, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
 	curl_easy_setopt(h, CURLOPT_XOAUTH2_BEARER, token);
 	free(token);
@@ -335,7 +321,7 @@ provider_post(struct provider_call *call, const char *url, struct slice form)
 	EXPLAIN(call, "out of memory");
 	buf_add_slice(&body, form);
 	if (add_client_credentials(call, &body) && !buf_failed(&body)) {
-		h = curl_easy_init();
+		h = begin_request(call, url);
 		curl_easy_setopt(h, CURLOPT_POSTFIELDSIZE, (long)body.n);
 		curl_easy_setopt(h, CURLOPT_POSTFIELDS, body.p);
 		response = send_request(call, h, url);

@@ -1,6 +1,5 @@
 #include "config.h"
 
-#include <curl/curl.h>
 #include <stdlib.h>
 
 #include "fcgi/auth/credentials.h"
@@ -27,7 +26,6 @@ tokens_new(const struct conf *conf)
 
 	if (conf->issuers.n == 0)
 		return NULL;
-	curl_global_init(CURL_GLOBAL_DEFAULT);
 	all = xcalloc(1, sizeof(*all));
 	all->conf = &conf->issuers;
 	all->cache = credentials_new();

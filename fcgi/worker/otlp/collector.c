@@ -8,6 +8,7 @@
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
+#include "lib/net/http_client.h"
 #include "store/events/protobuf.h"
 
 #define TIMEOUT_S   5L
@@ -122,32 +123,17 @@ on_header(char *line, size_t size, size_t n, void *collector)
 	return size * n;
 }
 
-static size_t
-discard_body(char *bytes, size_t size, size_t n, void *unused)
-{
-	(void)bytes;
-	(void)unused;
-	return size * n;
-}
-
 static void
 set_options(CURL *curl, struct collector *c)
 {
-	const char *authority = getenv("OTEL_EXPORTER_OTLP_CERTIFICATE");
-
-	curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
 	curl_easy_setopt(curl, CURLOPT_TIMEOUT, TIMEOUT_S);
 	curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, c->error);
-	curl_easy_setopt(curl, CURLOPT_USERAGENT, "rill/" PACKAGE_VERSION);
 	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, c->headers);
 	curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, on_header);
 	curl_easy_setopt(curl, CURLOPT_HEADERDATA, c);
-	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, discard_body);
 	if (c->is_grpc)
 		curl_easy_setopt(curl, CURLOPT_HTTP_VERSION,
 		    (long)CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE);
-	if (authority != NULL)
-		curl_easy_setopt(curl, CURLOPT_CAINFO, authority);
 }
 
 /*
@@ -157,7 +143,8 @@ set_options(CURL *curl, struct collector *c)
 static bool
 post_request(struct collector *c, const char *url, struct slice body)
 {
-	CURL *curl = curl_easy_init();
+	CURL *curl = http_client_new(&(struct http_policy){.uses_proxy = true,
+	    .ca_file = getenv("OTEL_EXPORTER_OTLP_CERTIFICATE")});
 	long status = 0;
 	CURLcode code;
 

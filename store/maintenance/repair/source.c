@@ -6,13 +6,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/files/disposal.h"
+#include "lib/spawn.h"
 #include "store/bdb/data_files.h"
 #include "store/bdb/layout2/layout2.h"
 #include "store/bdb/page_check.h"
@@ -93,19 +93,17 @@ repair_source_share(
 static enum err
 run_in_child(enum err (*job)(const struct opener *), const struct opener *o)
 {
-	int status = 0;
-	pid_t child;
+	const pid_t child = spawn_fork(SIGKILL);
+	int status;
 
-	fflush(NULL);
-	if ((child = fork()) < 0)
+	if (child < 0)
 		return ERR_NO_MEMORY;
 	if (child == 0) {
-		prctl(PR_SET_PDEATHSIG, SIGKILL);
 		/* The library's complaints would name files of the copy. */
 		dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), STDERR_FILENO);
 		_exit((int)job(o));
 	}
-	if (waitpid(child, &status, 0) != child || !WIFEXITED(status))
+	if ((status = spawn_wait(child)) < 0 || !WIFEXITED(status))
 		return ERR_RECOVERY;
 	return (enum err)WEXITSTATUS(status);
 }

@@ -1,0 +1,45 @@
+/*
+ * spawn - how Rill starts a child process.
+ *
+ * When and how often a child is started again is its supervisor's policy; see
+ * backoff.h.
+ */
+#ifndef LIB_SPAWN_H
+#define LIB_SPAWN_H
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+#define SPAWN_FAILED \
+	127             /* the exit status of a program that could not be run */
+#define SPAWN_NULL (-1) /* as a descriptor: /dev/null */
+
+/*
+ * As fork(2), after flushing stdout.  The child gets death_signal when the
+ * calling thread ends, unless it is 0.  Until it runs a program, the child of a
+ * process with threads may call only what is async-signal-safe.
+ */
+pid_t spawn_fork(int death_signal);
+
+struct spawn {
+	const char *path;               /* without a slash, $PATH is searched */
+	const char *const *arguments;   /* with its name first, and NULL last */
+	const char *const *environment; /* NULL: this process's */
+	int input, output,
+	    errors;         /* for its descriptors 0 to 2; 0: inherited */
+	bool closes_others; /* also those without FD_CLOEXEC */
+};
+
+/*
+ * In a child: run the program, with no signal blocked and SIGPIPE at its
+ * default. It returns only if that fails, with errno set.
+ */
+void spawn_exec(const struct spawn *);
+
+/* Both of the above.  -1: there is no child, and errno says why. */
+pid_t spawn_program(const struct spawn *, int death_signal);
+
+/* Wait for a child's end; returns its status as waitpid(2) gives it, or -1. */
+int spawn_wait(pid_t);
+
+#endif
