@@ -19,7 +19,6 @@
 #include "lib/logging/log.h"
 #include "protocol/requests.pb-c.h"
 #include "store/bdb/data_files.h"
-#include "store/bdb/env_copy.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/segment_array.h"
 #include "store/bdb/tables/cluster.h"
@@ -27,6 +26,7 @@
 #include "store/bdb/tables/segments.h"
 #include "store/events/protobuf.h"
 #include "store/maintenance/checkpoint_keeper.h"
+#include "store/maintenance/hot_copy.h"
 #include "store/process/ipc/control.h"
 #include "store/process/store.h"
 
@@ -37,22 +37,19 @@ struct copy_sender {
 	struct cluster_node *node;
 	int64_t began_ms;
 	struct channel *channel;
-	const char *name; /* of the file */
 	Pb__CopyEnd end;
-	struct env_pages pages;
-	uint32_t first_log, last_log;
-	uint64_t last_bytes;
+	struct hot_copy copy;
 	int64_t alive_ms; /* when a check last sent a sign of life */
 };
 
 static enum err
-send_piece(struct copy_sender *s, const void *bytes, size_t n)
+send_piece(struct copy_sender *s, const char *file, struct slice bytes)
 {
 	Pb__CopyPiece piece = PB__COPY_PIECE__INIT;
 
-	piece.file = (char *)(uintptr_t)s->name;
-	piece.data = protobuf_bytes(slice(bytes, n));
-	s->end.bytes += n;
+	piece.file = (char *)(uintptr_t)file;
+	piece.data = protobuf_bytes(bytes);
+	s->end.bytes += bytes.n;
 	return peer_request_send(s->channel, FRAME_FILE, &piece.base,
 	    clock_mono_ms() + COPY_SILENT_MS);
 }
@@ -86,25 +83,33 @@ record_copied(struct txn *tx, void *arg)
 	return e;
 }
 
-/* The store is only entered for moments: the network may take its time. */
-enum copy_step { FIND_FIRST_LOG, READ_PAGES, FIND_LOG_END };
-
 static enum err
-visit_for_copy(struct copy_sender *s, enum copy_step step)
+find_end(struct hot_copy *c, struct env *env)
 {
+	const enum err e = txn_run_once(env, TXN_READ, record_copied, c->arg);
+
+	return e == ERR_OK ? hot_copy_mark_end(c, env) : e;
+}
+
+/* The store is only entered for moments: the network may take its time. */
+static enum err
+visit_store(struct hot_copy *c, hot_copy_step_f *step)
+{
+	struct copy_sender *s = c->arg;
 	struct env *env;
 	enum err e = store_enter(s->node->store, 0, &env);
 
 	if (e != ERR_OK)
 		return e;
-	if (step == FIND_FIRST_LOG)
-		e = env_copy_first_log(env, &s->first_log);
-	else if (step == READ_PAGES)
-		e = env_copy_pages(env, &s->pages);
-	else if ((e = txn_run_once(env, TXN_READ, record_copied, s)) == ERR_OK)
-		e = env_copy_log_end(env, &s->last_log, &s->last_bytes);
+	e = step(c, env);
 	store_exit(s->node->store, e);
 	return e;
+}
+
+static enum err
+send_copied(struct hot_copy *c, const struct hot_copy_piece *p)
+{
+	return send_piece(c->arg, p->file, p->bytes);
 }
 
 /* In place of what a check has read.  It also shows that the node has left. */
@@ -114,36 +119,22 @@ send_sign_of_life(struct copy_sender *s)
 	if (clock_mono_ms() - s->alive_ms < ALIVE_MS)
 		return ERR_OK;
 	s->alive_ms = clock_mono_ms();
-	s->name = "";
-	return send_piece(s, "", 0);
+	return send_piece(s, "", slice("", 0));
 }
 
-/* Its pages are compared with their checksums as they are read. */
 static enum err
-read_table(struct copy_sender *s, enum table t, bool sends)
+skip_checked(struct hot_copy *c, const struct hot_copy_piece *p)
 {
-	struct env_pages *p = &s->pages;
-	enum err e;
-
-	s->name = tables_kind(t)->file;
-	p->table = t;
-	p->at = p->end = 0;
-	do {
-		if ((e = visit_for_copy(s, READ_PAGES)) == ERR_OK)
-			e = sends ? send_piece(s, p->bytes, p->n)
-				  : send_sign_of_life(s);
-		p->at += p->n;
-	} while (e == ERR_OK && p->at < p->end);
-	return e;
+	(void)p;
+	return send_sign_of_life(c->arg);
 }
 
 /*
- * Send a file of the data folder, up to byte end.  ERR_NO_EVENT: it was
- * deleted, emptied or replaced, before or meanwhile, so what was sent may be
- * only a part.
+ * ERR_NO_EVENT: the segment's file was deleted, emptied or replaced, before or
+ * meanwhile, so what was sent may be only a part.
  */
 static enum err
-send_file(struct copy_sender *s, const char *name, uint64_t end)
+send_segment_file(struct copy_sender *s, const char *name)
 {
 	char *path = xasprintf("%s/%s", s->node->conf->data, name);
 	const int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -152,33 +143,17 @@ send_file(struct copy_sender *s, const char *name, uint64_t end)
 	struct stat st;
 	ssize_t n = 1;
 
-	s->name = name;
-	for (; e == ERR_OK && n > 0 && at < end; at += (uint64_t)n) {
-		n = pread(fd, s->pages.bytes, MIN(end - at, COPY_PIECE_BYTES),
-		    (off_t)at);
-		e = n < 0 ? ERR_IO : send_piece(s, s->pages.bytes, (size_t)n);
+	for (; e == ERR_OK && n > 0; at += (uint64_t)n) {
+		n = pread(fd, s->copy.room, s->copy.size, (off_t)at);
+		e = n < 0 ? ERR_IO
+			  : send_piece(s, name, slice(s->copy.room, (size_t)n));
 	}
-	if (e == ERR_OK && segment_file_is_named(name) &&
-	    (fstat(fd, &st) != 0 || st.st_nlink == 0 || at == 0))
+	if (e == ERR_OK && (fstat(fd, &st) != 0 || st.st_nlink == 0 || at == 0))
 		e = ERR_NO_EVENT;
 	if (fd >= 0)
 		close(fd);
 	free(path);
-	s->name = NULL;
 	return e;
-}
-
-static enum err
-send_log(struct copy_sender *s, uint32_t file)
-{
-	char name[ENV_LOG_NAME_SIZE];
-	enum err e;
-
-	env_copy_log_name(name, file);
-	e = send_file(
-	    s, name, file == s->last_log ? s->last_bytes : UINT64_MAX);
-	/* A held file is removed only for lack of space. */
-	return e == ERR_NO_EVENT ? ERR_DISK_FULL : e;
 }
 
 static enum err
@@ -211,7 +186,7 @@ send_segment(struct copy_sender *s, const Pb__CopyRequest *request)
 	    request->part != PB__COPY_REQUEST__PART__SEGMENT ||
 	    !segment_file_is_named(request->file))
 		return ERR_INVALID;
-	if ((e = send_file(s, request->file, UINT64_MAX)) == ERR_NO_EVENT)
+	if ((e = send_segment_file(s, request->file)) == ERR_NO_EVENT)
 		return send_refusal(s,
 		    "The other node no longer has a segment that it listed.");
 	return e == ERR_OK ? send_end(s) : e;
@@ -319,26 +294,6 @@ send_last_segments(struct copy_sender *s)
 	return e;
 }
 
-/*
- * The log comes after the tables, so that it has all that changed them
- * meanwhile.  The folder then has every segment that the log names.
- */
-static enum err
-send_files(struct copy_sender *s)
-{
-	enum err e = visit_for_copy(s, FIND_FIRST_LOG);
-	uint32_t file;
-	enum table t;
-
-	for (t = 0; e == ERR_OK && t < tables_count(); t++)
-		e = read_table(s, t, true);
-	if (e == ERR_OK)
-		e = visit_for_copy(s, FIND_LOG_END);
-	for (file = s->first_log; e == ERR_OK && file <= s->last_log; file++)
-		e = send_log(s, file);
-	return e == ERR_OK ? send_list(s) : e;
-}
-
 /* The keeper is there for as long as the store lets anybody in. */
 static enum err
 send_while_held(struct copy_sender *s)
@@ -352,7 +307,9 @@ send_while_held(struct copy_sender *s)
 	keeper_hold_logs(node->keeper);
 	store_exit(node->store, ERR_OK);
 	s->began_ms = clock_mono_ms();
-	if ((e = send_files(s)) == ERR_OK)
+	/* After the log, the folder has every segment that the log names. */
+	if ((e = hot_copy_run(&s->copy)) == ERR_OK &&
+	    (e = send_list(s)) == ERR_OK)
 		e = send_last_segments(s);
 	if (store_enter(node->store, 0, &env) == ERR_OK) {
 		keeper_release_logs(node->keeper);
@@ -450,8 +407,7 @@ send_verdict(struct copy_sender *s, const Pb__CopyRequest *request)
 	const uint64_t bytes = data_files_measure(dir, data_files_is_table) +
 			       data_files_measure(dir, segment_file_is_named);
 	char why[CONTROL_WHY_SIZE];
-	enum err e = ERR_OK;
-	enum table t;
+	enum err e;
 
 	if (bytes < request->min_bytes)
 		return send_refusal(
@@ -465,9 +421,8 @@ send_verdict(struct copy_sender *s, const Pb__CopyRequest *request)
 		    bytes >> 20, request->max_bytes >> 20);
 		return send_refusal(s, why);
 	}
-	for (t = 0; e == ERR_OK && t < tables_count(); t++)
-		e = read_table(s, t, false);
-	if (e == ERR_OK)
+	s->copy.put = skip_checked;
+	if ((e = hot_copy_tables(&s->copy)) == ERR_OK)
 		e = check_segments(s);
 	if (e == ERR_CORRUPT)
 		return send_refusal(s,
@@ -524,13 +479,18 @@ copy_sender_serve(
 	struct copy_sender s = {.node = node,
 	    .channel = c,
 	    .end = PB__COPY_END__INIT,
-	    .pages = {
-		.bytes = xmalloc(COPY_PIECE_BYTES), .size = COPY_PIECE_BYTES}};
+	    .copy = {.dir = node->conf->data,
+		.room = xmalloc(COPY_PIECE_BYTES),
+		.size = COPY_PIECE_BYTES,
+		.visit = visit_store,
+		.find_end = find_end,
+		.put = send_copied,
+		.arg = &s}};
 	const enum err e = m == NULL ? ERR_INVALID : send_part(&s, m);
 
 	if (e != ERR_OK)
 		log_warn("copy", "sending the store: %s", err_text(e));
-	free(s.pages.bytes);
+	free(s.copy.room);
 	peer_request_free(m);
 	return e;
 }

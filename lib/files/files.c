@@ -150,6 +150,18 @@ files_begin(struct files_draft *f)
 }
 
 int
+files_resume(struct files_draft *f, uint64_t n)
+{
+	if (n == 0)
+		return files_begin(f);
+	f->n = n;
+	if ((f->fd = open(f->path, O_WRONLY | O_NOFOLLOW | O_CLOEXEC)) < 0)
+		return errno;
+	return ftruncate(f->fd, (off_t)n) == 0 ? 0
+					       : close_both(-1, f->fd, errno);
+}
+
+int
 files_add(struct files_draft *f, const void *bytes, size_t n)
 {
 	int r = write_all(f->fd, bytes, n, (off_t)f->n);

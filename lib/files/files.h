@@ -47,6 +47,9 @@ struct files_draft {
 	uint64_t n; /* bytes that it has */
 };
 int files_begin(struct files_draft *);
+
+/* The same, but keep the first n bytes, which the file must have. */
+int files_resume(struct files_draft *, uint64_t n);
 int files_add(struct files_draft *, const void *bytes, size_t n);
 
 /* Flush it, if it is whole, and close it. */

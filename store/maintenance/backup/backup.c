@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <jansson.h>
 #include <nettle/sha2.h>
@@ -26,6 +27,7 @@
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/backup/segment_copy.h"
+#include "store/maintenance/hot_copy.h"
 #include "store/process/job_progress.h"
 #include "store/process/move_state.h"
 
@@ -53,8 +55,12 @@ struct work {
 
 	/* What visits to the store read, and from which environment. */
 	uint64_t opening; /* see env_opening(); 0 at first */
-	struct env_pages pages;
-	uint64_t table_bytes[TABLES_MAX]; /* 0: the store lacks it */
+	struct hot_copy copy;
+	hot_copy_step_f *step;   /* that the copy is taking */
+	struct files_draft file; /* that it is writing, if path is not NULL */
+	char *path;
+	uint64_t kept_bytes;   /* of the first log file, from before */
+	uint64_t table_bytes;  /* of all tables */
 	json_t *needed;        /* the names in the table of segments */
 	struct sha256_ctx sum; /* of the file that is being copied */
 	uLong crc;             /* likewise */
@@ -147,18 +153,6 @@ end_sums(struct work *w, const char *file)
 
 /* A files_step_f. */
 static bool
-count_copied(void *arg, const void *bytes, size_t n)
-{
-	struct work *w = arg;
-	struct backup *b = w->b;
-
-	sum_up(w, bytes, n);
-	b->bytes += n;
-	return backup_advance(b, n);
-}
-
-/* A files_step_f. */
-static bool
 count_checked(void *arg, const void *bytes, size_t n)
 {
 	struct work *w = arg;
@@ -170,77 +164,92 @@ count_checked(void *arg, const void *bytes, size_t n)
 }
 
 static enum err
-read_pages(struct work *w, struct env *env)
+take_step(struct work *w, struct env *env)
 {
-	return env_copy_pages(env, &w->pages);
+	return w->step(&w->copy, env);
 }
 
 static enum err
-write_pages(struct work *w, struct files_draft *f)
+visit_for_copy(struct hot_copy *c, hot_copy_step_f *step)
+{
+	struct work *w = c->arg;
+
+	w->step = step;
+	return visit_store(w, take_step);
+}
+
+static enum err
+open_file(struct work *w, const char *name)
 {
 	int r;
 
-	if ((r = files_add(f, w->pages.bytes, w->pages.n)) != 0)
-		return end_file(w, f->path, r);
-	if (!count_copied(w, w->pages.bytes, w->pages.n))
-		return fail_stopped(w);
-	return ERR_OK;
-}
-
-static enum err
-copy_pages(struct work *w, struct files_draft *f)
-{
-	enum err e;
-
-	do {
-		w->pages.at = f->n;
-		if ((e = visit_store(w, read_pages)) == ERR_OK)
-			e = write_pages(w, f);
-	} while (e == ERR_OK && f->n < w->pages.end);
-	if (e != ERR_CORRUPT)
-		return e;
-	return FAIL(w, e,
-	    "The store's file " PAGE_CHECK_DAMAGE
-	    ", so no backup was made. " NEXT_STEP,
-	    tables_kind(w->pages.table)->file,
-	    (w->pages.at + w->pages.n) / ENV_PAGE_BYTES);
-}
-
-static enum err
-copy_table(struct work *w, enum table t)
-{
-	char *path = xasprintf("%s/%s", w->folder, tables_kind(t)->file);
-	struct files_draft f = {.path = path};
-	int r;
-	enum err e;
-
-	w->pages.table = t;
-	w->pages.end = 0;
+	assert(w->file.path == NULL);
+	free(w->path);
+	w->file.path = w->path = xasprintf("%s/%s", w->folder, name);
 	begin_sums(w);
-	if ((e = end_file(w, path, files_begin(&f))) == ERR_OK) {
-		e = copy_pages(w, &f);
-		r = files_end(&f, e == ERR_OK);
-		if (e == ERR_OK)
-			e = end_file(w, path, r);
-	}
-	manifest_set_length(&w->next.tables, tables_kind(t)->file, f.n);
-	end_sums(w, tables_kind(t)->file);
-	free(path);
-	return e;
+	if ((r = files_resume(&w->file, w->kept_bytes)) != 0)
+		w->file.path = NULL;
+	w->kept_bytes = 0;
+	return end_file(w, w->path, r);
 }
 
 static enum err
-copy_tables(struct work *w)
+close_file(struct work *w, const struct hot_copy_piece *p)
 {
-	enum err e = ERR_OK;
-	enum table t;
+	const int r = files_end(&w->file, true);
 
-	w->pages.bytes = xmalloc(PIECE_BYTES);
-	w->pages.size = PIECE_BYTES;
-	for (t = 0; t < tables_count() && e == ERR_OK; t++)
-		if (w->table_bytes[t] > 0 || !tables_kind(t)->is_later)
-			e = copy_table(w, t);
-	free(w->pages.bytes);
+	w->file.path = NULL;
+	if (p->is_table)
+		manifest_set_length(&w->next.tables, p->file, w->file.n);
+	end_sums(w, p->file);
+	return end_file(w, w->path, r);
+}
+
+/* The part that the backup has already counts only for the checksums. */
+static enum err
+write_piece(struct hot_copy *c, const struct hot_copy_piece *p)
+{
+	struct work *w = c->arg;
+	struct slice fresh;
+	enum err e;
+
+	if (p->at == 0 && (e = open_file(w, p->file)) != ERR_OK)
+		return e;
+	assert(w->file.n >= p->at);
+	fresh = slice_from(p->bytes, MIN(w->file.n - p->at, p->bytes.n));
+	if ((e = end_file(w, w->path, files_add(&w->file, fresh.p, fresh.n))) !=
+	    ERR_OK)
+		return e;
+	sum_up(w, p->bytes.p, p->bytes.n);
+	w->b->bytes += fresh.n;
+	if (!backup_advance(w->b, fresh.n))
+		return fail_stopped(w);
+	return p->is_last ? close_file(w, p) : ERR_OK;
+}
+
+/* The callbacks have explained their own failures. */
+static enum err
+explain_copy(struct work *w, enum err e)
+{
+	const struct hot_copy *c = &w->copy;
+	char *path = xasprintf("%s/%s", c->dir, c->file);
+
+	if (w->file.path != NULL)
+		files_end(&w->file, false);
+	w->file.path = NULL;
+	if (c->error == ENOENT)
+		e = FAIL(w, e,
+		    "%s was removed before it could be copied, because disk "
+		    "space is low: the backup took too long.",
+		    path);
+	else if (c->error != 0)
+		e = end_file(w, path, c->error);
+	else if (e == ERR_CORRUPT && c->is_page_damaged)
+		e = FAIL(w, e,
+		    "The store's file " PAGE_CHECK_DAMAGE
+		    ", so no backup was made. " NEXT_STEP,
+		    c->file, c->at / ENV_PAGE_BYTES);
+	free(path);
 	return e;
 }
 
@@ -251,55 +260,6 @@ log_path(const char *dir, uint32_t file)
 
 	env_copy_log_name(name, file);
 	return xasprintf("%s/%s", dir, name);
-}
-
-/* The part that the backup has already is read as well, for the checksum. */
-static int
-copy_rest(struct work *w, struct files_part *part)
-{
-	struct files_part there = {
-	    .from = part->from, .end = part->at, .step = sum_up, .arg = w};
-	int r;
-
-	begin_sums(w);
-	if ((r = files_read(&there)) != 0)
-		return r;
-	return files_copy(part);
-}
-
-/*
- * Copy a log file from byte at on, up to its end; of the last file, only what
- * is known to be on the disk.
- */
-static enum err
-copy_log(struct work *w, uint32_t file, uint64_t at)
-{
-	char *from = log_path(w->b->data, file);
-	char *to = log_path(w->folder, file);
-	struct files_part part = {.from = from,
-	    .to = to,
-	    .at = at,
-	    .step = count_copied,
-	    .arg = w,
-	    .fault = from};
-	enum err e;
-	int r = files_size(from, &part.end);
-
-	if (file == w->next.last_log)
-		part.end = w->next.last_bytes;
-	if (r == 0)
-		r = copy_rest(w, &part);
-	if (r == ENOENT && part.fault == from)
-		e = FAIL(w, ERR_DISK_FULL,
-		    "%s was removed before it could be copied, because disk "
-		    "space is low: the backup took too long.",
-		    from);
-	else
-		e = end_file(w, part.fault, r);
-	end_sums(w, strrchr(to, '/') + 1);
-	free(from);
-	free(to);
-	return e;
 }
 
 /* A txn_body_f.  A damaged segment is reported when it is copied. */
@@ -317,13 +277,16 @@ stamp_last_event(struct txn *tx, void *stamp)
 static enum err
 find_log_end(struct work *w, struct env *env)
 {
-	const enum err e =
+	enum err e =
 	    txn_run_once(env, TXN_READ, stamp_last_event, &w->next.last);
 
 	if (e != ERR_OK)
 		return e;
 	w->next.at = clock_now_ticks();
-	return env_copy_log_end(env, &w->next.last_log, &w->next.last_bytes);
+	e = hot_copy_mark_end(&w->copy, env);
+	w->next.last_log = w->copy.last_log;
+	w->next.last_bytes = w->copy.last_bytes;
+	return e;
 }
 
 /* A txn_body_f. */
@@ -377,23 +340,47 @@ expect_bytes(struct backup *b, uint64_t n)
 	b->total += n + n / READ_BACK_SPEEDUP;
 }
 
+/* A hot_copy_step_f. */
+static enum err
+find_copy_end(struct hot_copy *c, struct env *env)
+{
+	struct work *w = c->arg;
+	const enum err e = find_log_end(w, env);
+
+	if (e != ERR_OK)
+		return e;
+	if (!w->b->is_increment) {
+		w->next.first_log = c->first_log;
+		w->next.full_at = w->next.at;
+	}
+	expect_bytes(
+	    w->b, (uint64_t)(c->last_log - c->first_log) * ENV_LOG_FILE_BYTES +
+		      c->last_bytes - w->kept_bytes);
+	return ERR_OK;
+}
+
 /*
- * Copy the log from byte at of file first on, up to its present end, and the
- * segments that it names.
+ * The tables and the log, or what is new in the log; and the segments that it
+ * names.
  */
 static enum err
-copy_logs(struct work *w, uint32_t first, uint64_t at)
+copy_files(struct work *w)
 {
-	uint32_t file;
-	enum err e = visit_store(w, find_log_end);
+	const bool is_increment = w->b->is_increment;
+	enum err e;
 
-	if (e == ERR_OK)
-		expect_bytes(w->b,
-		    (uint64_t)(w->next.last_log - first) * ENV_LOG_FILE_BYTES +
-			w->next.last_bytes - at);
-	for (file = first; e == ERR_OK && file <= w->next.last_log; file++)
-		e = copy_log(w, file, file == first ? at : 0);
-	return e == ERR_OK ? copy_segments(w) : e;
+	w->kept_bytes = is_increment ? w->old.last_bytes : 0;
+	e = is_increment ? hot_copy_log(&w->copy, w->old.last_log)
+			 : hot_copy_run(&w->copy);
+	return e == ERR_OK ? copy_segments(w) : explain_copy(w, e);
+}
+
+/* It reads no pages, but fails if they could not have been read. */
+static enum err
+probe_store(struct work *w, struct env *env)
+{
+	(void)w;
+	return env_copy_pages(env, &(struct env_pages){.table = TABLE_STREAMS});
 }
 
 /*
@@ -412,9 +399,7 @@ check_copy(struct work *w, uint32_t from_log)
 	    .arg = w};
 	enum err e;
 
-	/* No pages: is the store still the same one, and could they be read? */
-	w->pages = (struct env_pages){.table = TABLE_STREAMS};
-	if ((e = visit_store(w, read_pages)) != ERR_OK ||
+	if ((e = visit_store(w, probe_store)) != ERR_OK ||
 	    (e = restore_read(&r)) == ERR_OK)
 		return e;
 	if (e == ERR_UNAVAILABLE)
@@ -481,7 +466,7 @@ look_at_cluster(struct txn *tx, void *arg)
 	return ERR_OK;
 }
 
-/* Find out which store it is, and which tables it has. */
+/* Find out which store it is, and how large its tables are. */
 static enum err
 look_at_store(struct work *w, struct env *env)
 {
@@ -489,15 +474,9 @@ look_at_store(struct work *w, struct env *env)
 	enum table t;
 
 	for (t = 0; t < tables_count(); t++)
-		w->table_bytes[t] = env_table_bytes(env, t);
+		w->table_bytes += env_table_bytes(env, t);
 	return e == ERR_OK ? txn_run_once(env, TXN_READ, look_at_cluster, w)
 			   : e;
-}
-
-static enum err
-find_first_log(struct work *w, struct env *env)
-{
-	return env_copy_first_log(env, &w->next.first_log);
 }
 
 static enum err
@@ -513,22 +492,17 @@ compare_with_old(struct work *w, struct env *env)
 	return w->keeps_old ? ERR_OK : e;
 }
 
-/*
- * Make a full backup.  The log is copied after the tables, so that it has all
- * changes that were made to them meanwhile.
- */
+/* Make a full backup. */
 static enum err
 copy_all(struct work *w)
 {
 	struct manifest *m = &w->next;
-	enum table t;
 	enum err e;
 	int r;
 
 	w->b->is_increment = false;
 	segment_copy_estimate(&w->segments);
-	for (t = 0; t < tables_count(); t++)
-		expect_bytes(w->b, w->table_bytes[t]);
+	expect_bytes(w->b, w->table_bytes);
 	m->folder = w->has_old ? w->old.folder : 0;
 	if ((r = generations_tidy(w->b->dir, m->folder, &w->unknown)) == 0)
 		r = generations_begin(w->b->dir, m);
@@ -537,12 +511,7 @@ copy_all(struct work *w)
 		return end_file(w, w->b->dir, r);
 	if (w->has_old && (e = visit_store(w, compare_with_old)) != ERR_OK)
 		return e;
-	if ((e = copy_segments(w)) != ERR_OK ||
-	    (e = visit_store(w, find_first_log)) != ERR_OK ||
-	    (e = copy_tables(w)) != ERR_OK)
-		return e;
-	m->full_at = clock_now_ticks();
-	if ((e = copy_logs(w, m->first_log, 0)) == ERR_OK &&
+	if ((e = copy_segments(w)) == ERR_OK && (e = copy_files(w)) == ERR_OK &&
 	    (e = check_copy(w, 0)) == ERR_OK)
 		e = finish_backup(w);
 	return e;
@@ -660,7 +629,7 @@ add_increment(struct work *w)
 	if ((e = read_old(w)) != ERR_OK || w->reason[0] != '\0')
 		return e;
 	continue_manifest(&w->next, &w->old);
-	e = copy_logs(w, w->old.last_log, w->old.last_bytes);
+	e = copy_files(w);
 	if (e == ERR_OK && (e = check_copy(w, w->old.last_log)) == ERR_OK)
 		return finish_backup(w);
 	if (w->next.damaged == NULL)
@@ -779,6 +748,13 @@ backup_run(struct backup *b)
 	struct work w = {.b = b, .needed = json_array(), .crcs = json_object()};
 	enum err e;
 
+	w.copy = (struct hot_copy){.dir = b->data,
+	    .room = xmalloc(PIECE_BYTES),
+	    .size = PIECE_BYTES,
+	    .visit = visit_for_copy,
+	    .find_end = find_copy_end,
+	    .put = write_piece,
+	    .arg = &w};
 	b->bytes = b->all = b->checked = b->done = b->total = 0;
 	b->job = job_progress_begin(b->data, JOB_BACKUP);
 	b->is_increment = b->is_damaged = false;
@@ -795,6 +771,8 @@ backup_run(struct backup *b)
 	manifest_fini(&w.next);
 	json_decref(w.needed);
 	json_decref(w.crcs);
+	free(w.copy.room);
+	free(w.path);
 	free(w.folder);
 	return e;
 }

@@ -158,7 +158,8 @@ expiry_apply_window(struct catalog *c, uint64_t id, int64_t since)
 	int64_t latest = 0;
 	struct timeline *t;
 
-	/* One that seems older than an earlier one had a clock that was behind.
+	/*
+	 * One that seems older than an earlier one had a clock that was behind.
 	 */
 	for (s = c->snapshots; s < c->snapshots + c->nsnapshots; s++) {
 		if (s->timeline != id || clock_is_ahead(s->time) ||

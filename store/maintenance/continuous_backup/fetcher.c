@@ -248,8 +248,8 @@ start_thread(struct fetcher *f, const struct repository *r)
 	t->repository.bucket.retries = RETRIES;
 	t->repository.bucket.proceed = is_running;
 	t->repository.bucket.arg = f;
-	if (error == 0 &&
-	    (error = thread_create(&t->thread, "bucket-fetch", serve_requests, t)) == 0)
+	if (error == 0 && (error = thread_create(&t->thread, "bucket-fetch",
+			       serve_requests, t)) == 0)
 		f->nthreads++;
 	else
 		repository_close(&t->repository);

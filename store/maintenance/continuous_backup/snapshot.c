@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
-#include <unistd.h>
 
 #include "lib/alloc.h"
 #include "lib/be.h"
@@ -13,9 +11,9 @@
 #include "lib/files/files.h"
 #include "store/bdb/continuous_backup/commit_mark.h"
 #include "store/bdb/data_files.h"
-#include "store/bdb/env_copy.h"
 #include "store/bdb/tables/segments.h"
 #include "store/maintenance/continuous_backup/segment_transfer.h"
+#include "store/maintenance/hot_copy.h"
 #include "store/maintenance/continuous_backup/snapshot.h"
 
 #define NAME_SIZE 32
@@ -26,68 +24,34 @@ struct snapshot_writer {
 	struct env *env;
 	struct snapshot *snapshot;
 	struct segment_array *segments;
-	char *chunk;
-	uint32_t last_log;
-	uint64_t last_bytes;
+	struct hot_copy copy;
+	char *chunk; /* a head, and then the room of the copy */
 };
 
+/* The agent's own job keeps its environment open. */
 static enum err
-upload_piece(
-    struct snapshot_writer *w, const char *name, uint64_t offset, size_t n)
+visit_store(struct hot_copy *c, hot_copy_step_f *step)
 {
+	struct snapshot_writer *w = c->arg;
+
+	return repository_blame_store(w->repository, step(c, w->env));
+}
+
+static enum err
+upload_piece(struct hot_copy *c, const struct hot_copy_piece *p)
+{
+	struct snapshot_writer *w = c->arg;
+
 	memset(w->chunk, 0, NAME_SIZE);
-	snprintf(w->chunk, NAME_SIZE, "%s", name);
-	be_put64((unsigned char *)w->chunk + NAME_SIZE, offset);
+	snprintf(w->chunk, NAME_SIZE, "%s", p->file);
+	be_put64((unsigned char *)w->chunk + NAME_SIZE, p->at);
 	return blob_add(w->repository, &w->snapshot->blob,
-	    slice(w->chunk, HEAD_SIZE + n), true);
-}
-
-static enum err
-upload_table(struct snapshot_writer *w, enum table t)
-{
-	struct env_pages p = {
-	    .table = t, .bytes = w->chunk + HEAD_SIZE, .size = CHUNK_BYTES};
-	enum err e;
-
-	do {
-		e = repository_blame_store(
-		    w->repository, env_copy_pages(w->env, &p));
-		if (e == ERR_OK)
-			e = upload_piece(w, tables_kind(t)->file, p.at, p.n);
-		p.at += p.n;
-	} while (e == ERR_OK && p.at < p.end);
-	return e;
-}
-
-/* Its first bytes, or with 0 all of it. */
-static enum err
-upload_file(struct snapshot_writer *w, const char *name, uint64_t bytes)
-{
-	char *path = xasprintf("%s/%s", env_dir(w->env), name);
-	const int fd = open(path, O_RDONLY | O_CLOEXEC);
-	int error = fd < 0 ? errno : bytes == 0 ? files_size(path, &bytes) : 0;
-	enum err e = ERR_OK;
-	uint64_t at = 0;
-	ssize_t n;
-
-	for (; fd >= 0 && error == 0 && e == ERR_OK && at < bytes;
-	     at += (uint64_t)n)
-		if ((n = pread(fd, w->chunk + HEAD_SIZE,
-			 MIN(bytes - at, CHUNK_BYTES), (off_t)at)) > 0)
-			e = upload_piece(w, name, at, (size_t)n);
-		else
-			error = n < 0 ? errno : ENODATA;
-	if (fd >= 0)
-		close(fd);
-	if (e == ERR_OK)
-		e = repository_blame_file(w->repository, path, error);
-	free(path);
-	return e;
+	    slice(w->chunk, HEAD_SIZE + p->bytes.n), true);
 }
 
 /* A txn_body_f.  The write lock makes the log end with exactly this commit. */
 static enum err
-find_end(struct txn *tx, void *arg)
+mark_commit(struct txn *tx, void *arg)
 {
 	struct snapshot_writer *w = arg;
 	struct commit_mark mark;
@@ -99,32 +63,42 @@ find_end(struct txn *tx, void *arg)
 	w->snapshot->sequence = mark.sequence;
 	w->snapshot->position = mark.position;
 	w->snapshot->time = mark.time;
-	return env_copy_log_end(tx->env, &w->last_log, &w->last_bytes);
+	return hot_copy_mark_end(&w->copy, tx->env);
+}
+
+static enum err
+find_end(struct hot_copy *c, struct env *env)
+{
+	const enum err e = env_flush(env);
+
+	return e == ERR_OK
+		   ? txn_run_once(env, TXN_WRITE_LOCAL, mark_commit, c->arg)
+		   : e;
 }
 
 static enum err
 upload_files(struct snapshot_writer *w)
 {
-	char name[ENV_LOG_NAME_SIZE];
-	uint32_t log;
-	enum table t;
-	enum err e = repository_blame_store(
-	    w->repository, env_copy_first_log(w->env, &log));
+	struct hot_copy *c = &w->copy;
+	char *path;
+	enum err e;
 
-	for (t = 0; e == ERR_OK && t < tables_count(); t++)
-		e = upload_table(w, t);
-	if (e == ERR_OK && (e = repository_blame_store(
-				w->repository, env_flush(w->env))) == ERR_OK)
-		e = repository_blame_store(w->repository,
-		    txn_run_once(w->env, TXN_WRITE_LOCAL, find_end, w));
-	for (; e == ERR_OK && log <= w->last_log; log++) {
-		env_copy_log_name(name, log);
-		e = upload_file(
-		    w, name, log == w->last_log ? w->last_bytes : 0);
-	}
+	*c = (struct hot_copy){.dir = env_dir(w->env),
+	    .room = w->chunk + HEAD_SIZE,
+	    .size = CHUNK_BYTES,
+	    .visit = visit_store,
+	    .find_end = find_end,
+	    .put = upload_piece,
+	    .arg = w};
+	e = hot_copy_run(c);
 	/* It tells rill(1) that the restored store requires sign-in. */
-	if (e == ERR_OK && files_have(env_dir(w->env), DATA_MOVE_RECORD))
-		e = upload_file(w, DATA_MOVE_RECORD, 0);
+	if (e == ERR_OK && files_have(c->dir, DATA_MOVE_RECORD))
+		e = hot_copy_file(c, DATA_MOVE_RECORD);
+	if (c->error == 0)
+		return e;
+	path = xasprintf("%s/%s", c->dir, c->file);
+	e = repository_blame_file(w->repository, path, c->error);
+	free(path);
 	return e;
 }
 
