@@ -8,32 +8,54 @@
 
 #include "cluster-agent/continuous_backup/self_restore.h"
 #include "cluster-agent/supervisor.h"
+#include "cluster-agent/transport/tls.h"
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
 #include "lib/option.h"
+#include "store/maintenance/continuous_backup/repository.h"
 
 static const char usage[] =
-    "usage: rill-agent [--config FILE]\n"
+    "usage: rill-agent [--config FILE] [--dry-run]\n"
     "\n"
     "Manage a Rill store: recover it, write checkpoints and monitor the\n"
     "workers.  Runs in the foreground; SIGTERM stops it.\n"
     "\n"
     "  --config FILE  the configuration file; default $RILL_CONFIG, or else\n"
     "                 the installed rill.json\n"
+    "  --dry-run      check the settings and the files that they name, and\n"
+    "                 exit without opening the store\n"
     "  --help         show this help and exit\n"
     "  --version      show the version and exit\n";
 
 static const struct option options[] = {
     {"config", required_argument, NULL, 'c'},
     {"stage-restore", no_argument, NULL, 's'}, /* for the agent itself */
+    {"dry-run", no_argument, NULL, 'd'},
     {"help", no_argument, NULL, 'h'},
     {"version", no_argument, NULL, 'v'},
     {NULL, 0, NULL, 0},
 };
 
+enum mode { RUN, STAGE_RESTORE, DRY_RUN };
+
+/* What a start refuses before it looks at the store.  No bucket is asked. */
 static int
-run_agent(const char *path, bool stages_restore)
+check_settings(const struct conf *conf)
+{
+	static struct tls *tls; /* it cannot be freed */
+	struct repository backup = {.bucket.url = conf->backup_url};
+	enum err e = conf->cluster != NULL ? tls_load(&tls, conf) : ERR_OK;
+
+	if (e == ERR_OK && conf->backup_url != NULL &&
+	    (e = repository_open(&backup, conf->backup_key_file)) != ERR_OK)
+		log_error("backup", "%s", backup.bucket.why);
+	repository_close(&backup);
+	return e == ERR_OK ? EX_OK : EX_CONFIG;
+}
+
+static int
+run_agent(const char *path, enum mode mode)
 {
 	char why[CONF_WHY_SIZE];
 	struct conf *conf;
@@ -43,11 +65,15 @@ run_agent(const char *path, bool stages_restore)
 		log_error("conf", "%s", why);
 		return EX_CONFIG;
 	}
-	log_configure(conf);
 	if (path != NULL)
 		setenv("RILL_CONFIG", path, 1); /* see self_restore.h */
-	status =
-	    stages_restore ? self_restore_stage(conf) : supervisor_run(conf);
+	if (mode == DRY_RUN) {
+		status = check_settings(conf);
+	} else {
+		log_configure(conf);
+		status = mode == RUN ? supervisor_run(conf)
+				     : self_restore_stage(conf);
+	}
 	conf_free(&conf);
 	return status;
 }
@@ -56,7 +82,7 @@ int
 main(int argc, char **argv)
 {
 	const char *path = NULL;
-	bool stages_restore = false;
+	enum mode mode = RUN;
 	int c;
 
 	alloc_prepare();
@@ -67,7 +93,10 @@ main(int argc, char **argv)
 			option_set(&path, "config", optarg);
 			break;
 		case 's':
-			stages_restore = true;
+			mode = STAGE_RESTORE;
+			break;
+		case 'd':
+			mode = DRY_RUN;
 			break;
 		case 'h':
 			fputs(usage, stdout);
@@ -85,5 +114,5 @@ main(int argc, char **argv)
 	}
 	/* jansson 2.14 leaves out a byte that it has no memory for. */
 	json_set_alloc_funcs(xmalloc, free);
-	return run_agent(path, stages_restore);
+	return run_agent(path, mode);
 }

@@ -381,6 +381,10 @@ listener_run(const struct options *o)
 		free_gateway(g);
 		return EX_CONFIG;
 	}
+	if (o->is_dry_run) {
+		free_gateway(g);
+		return EX_OK;
+	}
 	listens = listen_socket_open_all(g, on_connection);
 	if (listens) {
 		g->metrics_sockets = open_metrics_sockets(g);

@@ -38,7 +38,8 @@ run_action(enum options_action action, const struct options *o)
 	case OPTIONS_RUN:
 		break;
 	}
-	configure_log(o->config);
+	if (!o->is_dry_run)
+		configure_log(o->config);
 	return listener_run(o);
 }
 

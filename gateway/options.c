@@ -61,6 +61,8 @@ const char options_usage[] =
     "                             except in bidirectional calls; default 120\n"
     "  --stall-timeout SECONDS    how long a TCP client that reads nothing\n"
     "                             can keep others waiting; default 20\n"
+    "  --dry-run                  check the options and the certificate,\n"
+    "                             and exit without listening\n"
     "  --help                     show this help and exit\n"
     "  --version                  show the version and exit\n";
 
@@ -83,6 +85,7 @@ enum option_code {
 	OPTION_CONFIG = 'f',
 	OPTION_HANDSHAKES = 'k',
 	OPTION_HANDSHAKE = 'd',
+	OPTION_DRY_RUN = 'n',
 	OPTION_HELP = 'h',
 	OPTION_VERSION = 'v',
 	OPTION_OTHER_WORD = 1 /* by getopt_long(), which then keeps the order */
@@ -107,6 +110,7 @@ static const struct option known_options[] = {
     {"config", required_argument, NULL, OPTION_CONFIG},
     {"max-handshakes", required_argument, NULL, OPTION_HANDSHAKES},
     {"handshake-timeout", required_argument, NULL, OPTION_HANDSHAKE},
+    {"dry-run", no_argument, NULL, OPTION_DRY_RUN},
     {"help", no_argument, NULL, OPTION_HELP},
     {"version", no_argument, NULL, OPTION_VERSION},
     {NULL, 0, NULL, 0},
@@ -234,6 +238,8 @@ parse_option(struct options *o, int code, char *value)
 		       add_port(o, value, (struct port){.is_tcp = true});
 	case OPTION_HTTP:
 		return parse_http(o, value);
+	case OPTION_DRY_RUN:
+		return o->is_dry_run = true;
 	case OPTION_INSECURE:
 		return o->is_insecure = true;
 	case OPTION_CONNECTIONS:

@@ -31,7 +31,7 @@ struct options {
 	const char *http_socket; /* NULL: none; borrowed */
 	const char *http_url;    /* likewise */
 	const char *config;      /* likewise */
-	bool is_insecure;
+	bool is_insecure, is_dry_run;
 	uint32_t max_connections;
 	uint32_t max_calls;
 	uint32_t max_unread_mib;

@@ -11,6 +11,7 @@
 #include "launcher/plan.h"
 #include "launcher/settings/env_overrides.h"
 #include "launcher/settings/sources.h"
+#include "lib/command_word.h"
 #include "lib/config/conf.h"
 #include "lib/encoding.h"
 
@@ -50,6 +51,8 @@ static const char help[] =
     "  --no-connector    do not run connectors\n"
     "  --move-ahead      copy the closed chunks of the KurrentDB that runs on\n"
     "                    DATA, and exit; the first start copies only the rest\n"
+    "  --what-if         check the settings as a start does, print them,\n"
+    "                    and exit; nothing is created or changed\n"
     "  --default-data FOLDER\n"
     "                    for images: used if no other volume is mounted\n"
     "  --health-check    exit with 0 if the node in this container is live\n"
@@ -57,7 +60,7 @@ static const char help[] =
     "  --version         show the version and exit\n"
     "\n"
     "KurrentDB's flags and its KURRENTDB_* and EVENTSTORE_* variables work\n"
-    "too; --what-if shows their effect without starting a node.\n"
+    "too.\n"
     "`make run` accepts LISTEN=, PORT=, TCP=, WORKERS=, INSECURE=1 and "
     "DATA=.\n";
 
@@ -194,6 +197,11 @@ parse_argument(struct parser *p, const char *word, const char *next)
 		p->plan->move.is_ahead = true;
 	else if (*word == '-' || is_dashless_flag(word))
 		return overrides_add_flag(p->overrides, word, next);
+	else if (command_word_meant(word) != NULL)
+		console_die("\"%s\" looks like a command, but rill only runs a "
+			    "node: see `rill --help` and `rillctl help`. For a "
+			    "new data folder of that name, write ./%s",
+		    word, word);
 	else if (p->plan->named_data != NULL)
 		console_die("expected one data folder, but got %s and %s",
 		    p->plan->named_data, word);

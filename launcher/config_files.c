@@ -10,9 +10,8 @@
 #include "launcher/console.h"
 #include "launcher/plan.h"
 #include "launcher/settings/sources.h"
-#include "lib/config/cluster.h"
 #include "lib/config/conf.h"
-#include "lib/config/tls.h"
+#include "lib/config/settings.h"
 #include "lib/encoding.h"
 #include "lib/files/data_folder.h"
 
@@ -51,83 +50,43 @@ read_or_die(const char *path)
 	return conf;
 }
 
-/* A relative path would mean something else in the generated file. */
+/* A conf_visit_f: take a path as lib/config has resolved it. */
 static void
-anchor_certificates(json_t *settings)
+replace_path(void *settings, const struct conf_setting *s)
 {
-	json_t *tls = json_object_get(settings, "tls"), *value;
-	void *i;
+	char *const *path = conf_setting_path(s);
+	json_t *object = settings;
 
-	for (i = json_object_iter(tls); i != NULL;
-	     i = json_object_iter_next(tls, i)) {
-		value = json_object_iter_value(i);
-		if (json_is_string(value))
-			json_string_set(
-			    value, arena_absolute(json_string_value(value)));
-	}
+	if (path == NULL)
+		return;
+	if (s->section != NULL)
+		object = json_object_get(object, s->section->name);
+	if (json_is_array(object))
+		object = json_array_get(object, s->index);
+	if (json_object_set_new(object, s->member->name, json_string(*path)) !=
+	    0)
+		console_die("the path of \"%s\" is not UTF-8", s->member->name);
 }
 
+/*
+ * Dies if the settings are invalid.  A relative path starts from the current
+ * folder, and would mean something else in the generated file.
+ */
 static void
-replace_path(json_t *section, const char *key, const char *path)
+resolve_settings(json_t *settings)
 {
-	if (path != NULL &&
-	    json_object_set_new(section, key, json_string(path)) != 0)
-		console_die("the path of \"%s\" is not UTF-8", key);
-}
+	char *text = json_dumps(settings, 0), *here = getcwd(NULL, 0);
+	struct conf *conf = NULL;
+	struct conf_fault fault;
 
-static void
-anchor_path(json_t *settings, const char *key)
-{
-	const char *path = json_string_value(json_object_get(settings, key));
-
-	if (path != NULL && path[0] != '\0' && strstr(path, ":/") == NULL)
-		replace_path(settings, key, arena_absolute(path));
-}
-
-static void
-anchor_issuer_files(json_t *settings)
-{
-	json_t *issuer;
-	size_t i, j;
-
-	json_array_foreach(json_object_get(settings, "issuers"), i, issuer)
-		for (j = 0; j < CONF_ISSUER_PATHS; j++)
-			anchor_path(issuer, conf_issuer_path_names[j]);
-}
-
-/* Take the paths as conf_read() has resolved them: absolute, and relocated. */
-static void
-replace_paths(json_t *settings, const struct conf *c)
-{
-	json_t *tls = json_object_get(settings, "tls");
-	json_t *cluster = json_object_get(settings, "cluster");
-	json_t *issuers = json_object_get(settings, "issuers");
-	size_t i, j;
-
-	for (i = 0; i < c->issuers.n; i++)
-		for (j = 0; j < CONF_ISSUER_PATHS; j++)
-			replace_path(json_array_get(issuers, i),
-			    conf_issuer_path_names[j],
-			    *conf_issuer_path(&c->issuers.items[i], j));
-	replace_path(settings, "data", c->data);
-	replace_path(settings, "backup_folder", c->backup_folder);
-	replace_path(settings, "log_folder", c->log_folder);
-	replace_path(settings, "backup_url", c->backup_url);
-	replace_path(settings, "backup_key_file", c->backup_key_file);
-	replace_path(settings, "connector_key_file", c->connector_key_file);
-	if (c->tls != NULL) {
-		replace_path(tls, "certificate_file", c->tls->certificate_file);
-		replace_path(tls, "key_file", c->tls->key_file);
-		replace_path(tls, "password_file", c->tls->password_file);
-		replace_path(tls, "ca_file", c->tls->ca_file);
-	}
-	if (c->cluster != NULL) {
-		replace_path(cluster, "secret_file", c->cluster->secret_file);
-		replace_path(
-		    cluster, "certificate_file", c->cluster->certificate_file);
-		replace_path(cluster, "key_file", c->cluster->key_file);
-		replace_path(cluster, "ca_file", c->cluster->ca_file);
-	}
+	if (text == NULL)
+		console_die("cannot check the settings: out of memory");
+	if (conf_parse(&conf, slice_str(text), here, &fault) != ERR_OK)
+		console_die("%s", fault.why);
+	conf_settings_each(conf, replace_path, settings);
+	conf_free(&conf);
+	free(here);
+	free(text);
 }
 
 void
@@ -146,7 +105,7 @@ config_files_read(struct plan *p)
 	if (given == NULL)
 		console_die(
 		    "%s:%d: %s", p->given_config, error.line, error.text);
-	replace_paths(given, conf);
+	conf_settings_each(conf, replace_path, given);
 	p->named_data = arena_printf("%s", conf->data);
 	json_object_update_missing(p->settings, given);
 	sources_note_all(p, arena_absolute(p->given_config));
@@ -212,12 +171,6 @@ complete_settings(struct plan *p)
 	if (json_object_set_new(p->settings, "data", json_string(p->store)) !=
 	    0)
 		console_die("the path of the data folder is not UTF-8");
-	anchor_certificates(p->settings);
-	anchor_issuer_files(p->settings);
-	anchor_path(p->settings, "log_folder");
-	anchor_path(p->settings, "backup_url");
-	anchor_path(p->settings, "backup_key_file");
-	anchor_path(p->settings, "connector_key_file");
 	/* A file's list of nodes has this one's URL. */
 	if (p->given_config == NULL || cluster == NULL)
 		plan_default(
@@ -270,15 +223,17 @@ config_files_write(struct plan *p)
 	struct conf *checked;
 
 	complete_settings(p);
+	resolve_settings(p->settings);
 	sources_note_all(p, "chosen by rill");
 	p->config = generate_json(p, "rill.json", p->settings);
 	generate_json(p, DATA_RUN_SOURCES, p->sources);
 	checked = read_or_die(p->config);
-	console_open(checked);
+	if (!p->is_what_if)
+		console_open(checked);
 	conf_free(&checked);
 	/* For rillctl: the setting url may not be reachable from here. */
 	generate(p, "url", plan_url(p, p->local, p->port));
-	if (strcmp(conf_path(NULL), CONFIG_LINK) == 0 &&
+	if (!p->is_what_if && strcmp(conf_path(NULL), CONFIG_LINK) == 0 &&
 	    !replace_link(p->config, CONFIG_LINK))
 		console_print("rillctl needs --config %s here", p->config);
 	p->web_socket = arena_printf("%s/http.socket", p->sockets);

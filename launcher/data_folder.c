@@ -341,16 +341,22 @@ refuse_unwritable(const struct plan *p)
 
 /* lighttpd's configuration has no way to quote these. */
 static const char *
+require_plain(const char *path)
+{
+	if (strpbrk(path, "\"\\\n\r\t") != NULL)
+		console_die("DATA cannot contain quotes, backslashes or "
+			    "control characters");
+	return arena_printf("%s", path);
+}
+
+static const char *
 real_folder(const char *folder)
 {
 	char path[PATH_MAX];
 
 	if (realpath(folder, path) == NULL)
 		console_die("cannot open the data folder %s: %m", folder);
-	if (strpbrk(path, "\"\\\n\r\t") != NULL)
-		console_die("DATA cannot contain quotes, backslashes or "
-			    "control characters");
-	return arena_printf("%s", path);
+	return require_plain(path);
 }
 
 /* The agent finds KurrentDB's folder by this path, even one to a link. */
@@ -360,6 +366,92 @@ real_store(const struct plan *p)
 	if (!p->move.has_kurrentdbs_data || !is_subfolder(p->store))
 		return real_folder(p->store);
 	return below(real_folder(parent_folder(p->store)), MOVE_DATA_FOLDER);
+}
+
+static void
+refuse_uncreatable(const struct plan *p)
+{
+	check_file_system(p->data);
+	console_die("cannot create the data folder %s as user %u: %m; "
+		    "choose another: %s",
+	    p->data, geteuid(), plan_hint(p, "data", "..."));
+}
+
+/* Such as one to a disk that is not mounted yet. */
+static bool
+has_dangling_link(const char *folder)
+{
+	char *path = arena_printf("%s", arena_absolute(folder));
+	struct stat st;
+
+	while (lstat(path, &st) != 0 && strlen(path) > 1)
+		path = dirname(path);
+	return stat(path, &st) != 0;
+}
+
+/* Whether this process could create a folder and write there; sets errno. */
+static bool
+could_write(const char *folder)
+{
+	struct stat st = {0};
+	const char *nearest = stat_nearest(folder, &st);
+
+	if (has_dangling_link(folder))
+		return false;
+	errno = ENOTDIR;
+	return S_ISDIR(st.st_mode) && access(nearest, W_OK | X_OK) == 0;
+}
+
+/* A start by another user may have left them. */
+static void
+check_generated_files(const char *run)
+{
+	glob_t found;
+	char **path;
+
+	if (glob(below(run, "{rill.json,lock}"), GLOB_BRACE, NULL, &found) != 0)
+		return;
+	for (path = found.gl_pathv; *path != NULL; path++)
+		if (access(*path, W_OK) != 0)
+			console_die("cannot write %s: %m", *path);
+	globfree(&found);
+}
+
+/* As real_folder() will be, once the folder has been created. */
+static const char *
+future_folder(const char *folder)
+{
+	struct stat st;
+	const char *nearest = stat_nearest(folder, &st),
+		   *real = real_folder(nearest);
+	char *rest =
+	    arena_printf("%s", arena_absolute(folder) + strlen(nearest));
+
+	rest += strspn(rest, "/");
+	while (*rest != '\0' && rest[strlen(rest) - 1] == '/')
+		rest[strlen(rest) - 1] = '\0';
+	return *rest == '\0' ? real
+			     : require_plain(below(
+				   strcmp(real, "/") == 0 ? "" : real, rest));
+}
+
+/*
+ * The generated files go to a temporary folder, and the store stays as it is.
+ */
+static void
+rehearse_folders(struct plan *p)
+{
+	if (access(p->data, F_OK) != 0 && !could_write(p->data))
+		refuse_uncreatable(p);
+	p->data = future_folder(p->data);
+	p->store = future_folder(p->store);
+	if (!could_write(below(p->data, DATA_RUN_FOLDER)) ||
+	    !could_write(p->store)) {
+		check_file_system(p->data);
+		refuse_unwritable(p);
+	}
+	check_generated_files(below(p->data, DATA_RUN_FOLDER));
+	p->run = p->sockets = temporary_folder_make(MAX_SOCKET_FOLDER);
 }
 
 void
@@ -373,13 +465,13 @@ data_folder_prepare(struct plan *p)
 		setenv("TMPDIR", p->default_data, 0);
 	if (p->is_temporary)
 		p->data = p->store = temporary_folder_make(PATH_MAX);
-	ballast_release(p->store, BALLAST_START_BYTES, 0);
-	if (!make_path(p->data)) {
-		check_file_system(p->data);
-		console_die("cannot create the data folder %s as user %u: %m; "
-			    "choose another: %s",
-		    p->data, geteuid(), plan_hint(p, "data", "..."));
+	if (p->is_what_if) {
+		rehearse_folders(p);
+		return;
 	}
+	ballast_release(p->store, BALLAST_START_BYTES, 0);
+	if (!make_path(p->data))
+		refuse_uncreatable(p);
 	p->data = real_folder(p->data);
 	p->run = below(p->data, DATA_RUN_FOLDER);
 	if (!make_path(p->run) || !make_path(p->store) ||

@@ -229,7 +229,8 @@ use_given_certificate(struct plan *p)
 		if (b.key != NULL && X509_check_private_key(c, b.key))
 			is_current =
 			    X509_cmp_current_time(X509_get0_notAfter(c)) > 0;
-		if (X509_self_signed(c, 0) == 1 && access(root_path, F_OK) != 0)
+		if (!p->is_what_if && X509_self_signed(c, 0) == 1 &&
+		    access(root_path, F_OK) != 0)
 			export_root(root_path, c);
 	}
 	bundle_fini(&b);
@@ -247,7 +248,8 @@ use_given_certificate(struct plan *p)
 void
 dev_certificate_provide(struct plan *p)
 {
-	const char *folder = arena_printf("%s/" DATA_CERTIFICATES, p->data);
+	const char *folder = arena_printf(
+	    "%s/" DATA_CERTIFICATES, p->is_what_if ? p->run : p->data);
 	const char *path = arena_printf("%s/node.crt", folder),
 		   *host = plan_public_host(p);
 	char machine[HOST_NAME_MAX + 1] = "";
@@ -262,7 +264,7 @@ dev_certificate_provide(struct plan *p)
 		    arena_printf("DNS:localhost,IP:127.0.0.1,IP:::1%s%s%s",
 			alternative_name(host), alternative_name(p->local),
 			alternative_name(machine)));
-	if (p->dev_certificate != NULL)
+	if (p->dev_certificate != NULL && !p->is_what_if)
 		export_pkcs12(folder, p->dev_certificate);
 	plan_default(p, "tls",
 	    json_pack("{ss ss+ ss+}", "certificate_file", path, "key_file",

@@ -24,6 +24,8 @@
 #include "launcher/settings/sources.h"
 #include "launcher/supervisor.h"
 #include "lib/config/text.h"
+#include "lib/json/object.h"
+#include "lib/net/address.h"
 
 static void
 refuse_port(
@@ -47,10 +49,17 @@ require_port(
 {
 	int error = network_try_bind(address, port);
 
-	if (error == EADDRINUSE)
+	/*
+	 * Settings are checked while the server that they replace still runs.
+	 */
+	if (error == EADDRINUSE && p->is_what_if)
+		console_print(
+		    "port %d of %s is in use, and must be free at the start",
+		    port, address);
+	else if (error == EADDRINUSE)
 		refuse_port(p, option, address, port);
 	/* The gateway may have a capability that rill lacks. */
-	if (error != 0 && error != EACCES)
+	else if (error != 0 && error != EACCES)
 		console_die("cannot listen on %s: %s",
 		    network_join(address, port), strerror(error));
 }
@@ -76,11 +85,40 @@ read_tcp_option(struct plan *p)
 	p->tcp.port = port;
 }
 
+/*
+ * The agent waits for a port that is in use, but it would never get this one.
+ */
+static void
+check_cluster_port(const struct plan *p)
+{
+	const json_t *cluster = json_object_get(p->settings, "cluster");
+	const char *key = json_object_get(cluster, "bind") != NULL ? "bind"
+								   : "listen",
+		   *address;
+	struct address numeric;
+	struct slice host;
+	uint16_t port;
+
+	if (!conf_text_is_address(object_text(cluster, key), &host, &port) ||
+	    !address_parse(&numeric, host))
+		return;
+	address = arena_printf("%.*s", (int)host.n, host.p);
+	if (port == p->port &&
+	    (strcmp(address, p->listen) == 0 || network_is_wildcard(address) ||
+		network_is_wildcard(p->listen)))
+		console_die("the cluster's \"%s\" has port %d, at which "
+			    "clients connect; give it another, such as 7001",
+		    key, port);
+	if (p->is_what_if && network_try_bind(address, port) == EADDRINUSE)
+		require_port(p, "port", address, port);
+}
+
 /* Fill in the plan's TCP address and port.  Dies if a port is not free. */
 static void
 choose_ports(struct plan *p)
 {
 	require_port(p, "port", p->listen, p->port);
+	check_cluster_port(p);
 	if (strcmp(p->tcp.option, "off") == 0)
 		return;
 	if (*p->tcp.option != '\0') {
@@ -102,14 +140,29 @@ abort_start(int signal)
 	_exit(EXIT_FAILURE);
 }
 
+/* The steps of a start, up to where the programs would open the store. */
 static int
-print_what_if(const struct plan *p)
+rehearse_start(struct plan *p)
 {
+	json_t *given = json_deep_copy(p->settings), *value;
+	const char *key;
+
+	choose_ports(p);
+	if (p->is_dev)
+		dev_certificate_provide(p);
+	config_files_write(p);
+	/* Paths are shown as they were resolved. */
+	json_object_foreach(given, key, value)
+		if (json_is_string(value))
+			json_string_set(value, object_text(p->settings, key));
+	if (!supervisor_rehearse(p))
+		console_die("the node would not start");
 	console_print("the node would listen on %s, with its data in %s and "
 		      "these settings:",
 	    network_join(p->listen, p->port),
 	    p->is_temporary ? "a temporary folder" : p->data);
-	json_dumpf(p->settings, stdout, JSON_INDENT(2));
+	json_dumpf(given, stdout, JSON_INDENT(2));
+	json_decref(given);
 	return puts("") < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
@@ -137,8 +190,7 @@ main(int argc, char **argv)
 	sources_note_all(&plan, "profile");
 	data_folder_choose(&plan);
 	move_plan_set_defaults(&plan);
-	if (overrides_bool(&overrides, "WhatIf", false))
-		return print_what_if(&plan);
+	plan.is_what_if = overrides_bool(&overrides, "WhatIf", false);
 
 	if (plan.move.is_ahead && !plan.move.has_kurrentdbs_data)
 		console_die("--move-ahead needs KurrentDB's data folder, the "
@@ -147,6 +199,8 @@ main(int argc, char **argv)
 	if (!plan.move.is_ahead)
 		resources_fit(&plan);
 	data_folder_prepare(&plan);
+	if (plan.is_what_if)
+		return rehearse_start(&plan);
 	if (!run_lock_take(plan.run))
 		console_die("another %s, or a process that it left behind, "
 			    "still uses %s",

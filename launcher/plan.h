@@ -43,6 +43,7 @@ struct plan_move {
 struct plan {
 	struct programs programs;
 	bool is_make_run, is_in_terminal;
+	bool is_what_if;    /* stop before serving, and leave nothing behind */
 	bool as_kurrentdb;  /* it was given at least one of those settings */
 	bool has_old_names; /* EVENTSTORE_*, and no KURRENTDB_* */
 

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <assert.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -24,6 +25,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/memory_limit.h"
+#include "lib/spawn.h"
 
 #define TICK_MS       100
 #define QUICK_TICK_MS 5 /* while starting or stopping */
@@ -346,8 +348,10 @@ await_first_response(struct supervisor *s)
 	int64_t slow = clock_mono_ms() + SLOW_START_MS;
 
 	while (keeps_running(s) && !s->is_serving) {
-		s->is_serving = network_is_open(p->listen, p->port) &&
-				health_probe(p->web_socket, "/ping");
+		s->is_serving =
+		    network_is_open(p->listen, p->port) &&
+		    health_probe(p->web_socket,
+			plan_disables(p, "/ping") ? "/info" : "/ping");
 		if (!s->is_serving && slow != 0 && clock_mono_ms() > slow) {
 			console_print("still starting");
 			slow = 0;
@@ -529,6 +533,29 @@ supervisor_move_ahead(const struct plan *p)
 	if (s.is_stopping)
 		console_print("interrupted; the next run resumes from here");
 	return EXIT_FAILURE;
+}
+
+static bool
+passes_dry_run(struct child *c)
+{
+	child_add(c, "--dry-run", END);
+	child_start(c);
+	return c->is_running && spawn_wait(c->pid) == 0;
+}
+
+bool
+supervisor_rehearse(const struct plan *p)
+{
+	struct child agent = {.name = "rill-agent"},
+		     gateway = {.name = "rill-gateway"};
+
+	assert(p->is_what_if);
+	if (chdir(p->run) != 0)
+		console_die("cannot enter %s: %m", p->run);
+	signal(SIGCHLD, SIG_DFL);
+	child_add(&agent, p->programs.agent, "--config", p->config, END);
+	describe_gateway(&gateway, p);
+	return passes_dry_run(&agent) && passes_dry_run(&gateway);
 }
 
 int

@@ -10,6 +10,8 @@
 #ifndef LAUNCHER_SUPERVISOR_H
 #define LAUNCHER_SUPERVISOR_H
 
+#include <stdbool.h>
+
 struct plan;
 
 /* Run until SIGTERM or SIGINT.  Returns rill's exit status. */
@@ -17,5 +19,12 @@ int supervisor_run_node(const struct plan *);
 
 /* Run only the programs of --move-ahead, to their end.  An exit status. */
 int supervisor_move_ahead(const struct plan *);
+
+/*
+ * For --what-if: have the agent and the gateway read their settings and the
+ * files that those name, and exit.  False: one has logged why it would not
+ * start.
+ */
+bool supervisor_rehearse(const struct plan *);
 
 #endif

@@ -201,14 +201,22 @@ overrides_finish(struct overrides *all)
 	all->n = kept;
 }
 
+/*
+ * --what-if must not change what it checks.  A wrong value has to be refused.
+ */
 bool
 override_is_kurrentdbs(const struct override *o)
 {
+	const struct slice names =
+	    slice_str(o->match.row != NULL ? o->match.row->names : "");
+
+	if (slice_is(names, "WhatIf"))
+		return strcasecmp(o->value, "true") != 0 &&
+		       strcasecmp(o->value, "false") != 0;
 	return o->match.row != NULL &&
 	       (o->source == FROM_FLAG ||
-		   (!slice_starts(slice_str(o->match.row->names), "Kestrel:") &&
-		       !slice_starts(
-			   slice_str(o->match.row->names), "OpenTelemetry:")));
+		   (!slice_starts(names, "Kestrel:") &&
+		       !slice_starts(names, "OpenTelemetry:")));
 }
 
 size_t

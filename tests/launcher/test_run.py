@@ -162,10 +162,10 @@ def test_a_data_folder_that_cannot_be_made_is_refused(tmp_path):
     assert "cannot create the data folder" in said
 
 
-def test_a_wrong_setting_is_refused_with_file_and_line(tmp_path):
+def test_a_wrong_setting_is_refused_by_its_key(tmp_path):
     node = Node(tmp_path / "node", threads="many")
     said = refusal(node)
-    assert re.search(r"rill\.json:\d+: .*threads", said)
+    assert '"threads" must be a whole number from 1 to 1024, not "many"' in said
 
 
 def listen(node, path):

@@ -92,11 +92,11 @@ def test_yaml_is_limited_before_it_is_loaded(with_yaml: Callable, text: str, cau
 def test_json_has_comments_and_trailing_commas(with_json: Callable, encoding: str) -> None:
     outcome = with_json({"config/a.json": r"""// a "quote
         { /* two
-        lines *//**/ "KurrentDB": {"Db": "/none//a\"/*b*/,}", "GossipSeed": ["a:1", /**/ ],
+        lines *//**/ "KurrentDB": {"Log": "/none//a\"/*b*/,}", "GossipSeed": ["a:1", /**/ ],
           "MaxAppendSize": 7, // "MaxAppendSize": 8
         },}"""}, encoding)
     assert outcome.settings["max_append_bytes"] == 7
-    assert 'a.json:3: Db=/none//a"/*b*/,}' in outcome.said
+    assert 'a.json:3: Log=/none//a"/*b*/,}' in outcome.said
 
 
 @pytest.mark.parametrize("files, size", [

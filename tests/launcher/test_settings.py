@@ -78,7 +78,7 @@ def test_what_cannot_be_honored_stops_the_start(what_if, name, value, cause):
 
 def test_a_misspelt_old_variable_stops_the_start_if_it_matters(what_if):
     assert "ClusterSize" in what_if("--insecure", EVENTSTORE_CLUSTER_SIZ="3").refusal
-    assert what_if("--insecure", EVENTSTORE_START_STANDARD_PROJECTION="true").status == 0
+    assert what_if("--disable-tls", EVENTSTORE_START_STANDARD_PROJECTION="true").status == 0
 
 
 def test_unknown_options_can_be_allowed(what_if):
@@ -86,7 +86,7 @@ def test_unknown_options_can_be_allowed(what_if):
 
 
 def test_the_variables_of_a_kubernetes_service_are_no_settings(what_if):
-    assert port_of(what_if("--insecure", KURRENTDB_PORT="tcp://10.0.0.1:1",
+    assert port_of(what_if("--disable-tls", KURRENTDB_PORT="tcp://10.0.0.1:1",
                            KURRENTDB_HTTP_PORT="tcp://10.0.0.1:1", KURRENTDB_SERVICE_HOST="10.0.0.1",
                            KURRENTDB_PORT_2113_TCP_PORT="2113")) == 2113
 
@@ -133,7 +133,7 @@ def test_a_dns_name_replaces_the_seeds(what_if, by_dns, seeds):
 
 def test_set_changes_a_default_but_cannot_contradict_a_setting(what_if):
     assert what_if("--dev", "--set", "strict_leader=false").settings["strict_leader"] is False
-    assert '"sign_in"' in what_if("--insecure", "--set", "sign_in=required").refusal
+    assert '"sign_in"' in what_if("--set", "sign_in=required", KURRENTDB_INSECURE="true").refusal
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
