@@ -80,14 +80,19 @@ run_remotely(const struct ctl_command *c, const struct ctl_args *args)
 	return status;
 }
 
-/* Somebody at a terminal may believe that they are working on another node. */
+/*
+ * Somebody at a terminal may believe that they are working on another node.  So
+ * may a workstation's user, whose installed rill.json names no usable store.
+ */
 static void
 warn_of_other_url(const struct ctl_command *c, const struct conf *conf)
 {
 	const char *url = ctl_args_or_variable(NULL, "RILL_URL");
 
-	if (c->run_remote != NULL && url != NULL &&
-	    strcmp(url, conf->url) != 0 && isatty(STDERR_FILENO) == 1)
+	if (c->run_remote == NULL || url == NULL)
+		return;
+	if (access(conf->data, X_OK) != 0 ||
+	    (strcmp(url, conf->url) != 0 && isatty(STDERR_FILENO) == 1))
 		ctl_text_fail(0,
 		    "using the local store in %s; add --url \"$RILL_URL\" to "
 		    "use that node instead",
@@ -207,6 +212,10 @@ main(int argc, char **argv)
 	if ((first->action != NULL && args.nwords == 1) ||
 	    (c = ctl_syntax_find(args.words[0], args.words[1])) == NULL)
 		return refuse_usage(first, false);
+	/* `streams set` lists those that start with "set", as it did in 0.5. */
+	if (first->run_remote == ctl_streams && c->run_remote != ctl_streams &&
+	    args.nwords == 2)
+		c = first;
 	/* jansson 2.14 leaves out a byte that it has no memory for. */
 	json_set_alloc_funcs(xmalloc, free);
 	return run_command(c, &args);

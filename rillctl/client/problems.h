@@ -25,8 +25,8 @@ void ctl_problems_warn_of_cluster(json_t *list);
 
 /*
  * The end of rillctl status: print the problems; with --json, on standard
- * error.  The list may be NULL.  Returns the exit
- * status that --check gives: EXIT_FAILURE if there is any, EX_NOPERM for NULL.
+ * error.  The list may be NULL.  Returns the exit status that --check gives:
+ * EXIT_FAILURE if there is any, EX_NOPERM for NULL.
  */
 int ctl_problems_conclude(const struct ctl_args *, const json_t *list);
 

@@ -20,6 +20,7 @@
 #include "rillctl/commands/findings.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/report.h"
+#include "store/audit/record.h"
 #include "store/maintenance/backup/backup.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
@@ -104,13 +105,15 @@ report_backup(struct making *m, enum err e)
 	return EX_OK;
 }
 
-/* For the web UI.  An agent of an earlier version does not know it. */
+/* For the list of problems.  An agent of 0.5 refuses a note with an error. */
 static void
-tell_agent(const struct making *m, const struct conf *conf, int64_t begun)
+tell_agent(
+    const struct making *m, const struct conf *conf, int64_t begun, enum err e)
 {
-	json_t *note = json_pack("{s:s, s:I, s:b, s:I}", "command",
+	json_t *note = json_pack("{s:s, s:I, s:b, s:I, s:o*}", "command",
 	    "note_backup", "begun", (json_int_t)begun, "isIncrement",
-	    m->b.is_increment, "bytes", (json_int_t)m->b.bytes);
+	    m->b.is_increment, "bytes", (json_int_t)m->b.bytes, "error",
+	    e != ERR_OK ? audit_text(slice_str(m->b.why)) : NULL);
 	struct control_call call = {
 	    .dir = conf->data, .request = note, .patience_ms = PATIENCE_MS};
 
@@ -129,8 +132,7 @@ back_up(struct making *m, const struct conf *conf)
 		return ctl_text_fail(EX_UNAVAILABLE, "%s", err_text(e));
 	e = backup_run(&m->b);
 	ctl_reader_close(&m->store);
-	if (e == ERR_OK)
-		tell_agent(m, conf, begun);
+	tell_agent(m, conf, begun, e);
 	return report_backup(m, e);
 }
 

@@ -24,6 +24,7 @@ int ctl_read(const struct ctl_args *);
 int ctl_tail(const struct ctl_args *);
 int ctl_find(const struct ctl_args *); /* EX_NOINPUT: nothing was found */
 int ctl_streams(struct ctl_remote *);
+int ctl_streams_show(struct ctl_remote *);
 int ctl_delete(struct ctl_remote *);
 int ctl_erase(struct ctl_remote *);
 
@@ -60,8 +61,13 @@ int ctl_projections_state(struct ctl_remote *); /* and result */
 int ctl_projections_create(struct ctl_remote *);
 int ctl_projections_change(struct ctl_remote *);
 int ctl_projections_set(struct ctl_remote *);
-int ctl_projections_control(struct ctl_remote *); /* enable, disable, reset */
+int ctl_projections_control(struct ctl_remote *); /* start, stop, reset */
 int ctl_projections_delete(struct ctl_remote *);
+
+int ctl_indexes_list(struct ctl_remote *);
+int ctl_indexes_show(struct ctl_remote *);
+int ctl_indexes_create(struct ctl_remote *);
+int ctl_indexes_change(struct ctl_remote *); /* start, stop, delete */
 
 int ctl_connectors_list(struct ctl_remote *);
 int ctl_connectors_show(struct ctl_remote *);

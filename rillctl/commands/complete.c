@@ -206,12 +206,14 @@ offer_existing(
 		offer_listed(c, "/subscriptions/*", NULL, "groupName");
 	else if (slice_is(kind, "PROJECTION"))
 		offer_listed(c, "/projections/any", "projections", "name");
+	else if (slice_is(kind, "INDEX"))
+		offer_listed(c, "/v2/indexes", "indexes", "name");
 	else if (slice_is(kind, "ID"))
 		offer_listed(c, "/connectors", "items", "connectorId");
 	else if (slice_is(kind, "STREAM"))
 		offer_listed(c, "/subscriptions", NULL, "eventStreamId");
 	else if (slice_is(kind, "LOGIN") && c->args.url != NULL &&
-		 strcmp(command->action, "add") != 0)
+		 strcmp(command->action, "create") != 0)
 		offer_listed(c, "/users/", "data", "loginName");
 }
 
@@ -246,6 +248,7 @@ offer_argument(struct completion *c, const struct ctl_command *command)
 	struct slice kind = ctl_syntax_word(command, c->args.nwords);
 	bool creates = command->run_remote == ctl_groups_create ||
 		       command->run_remote == ctl_connectors_create ||
+		       command->run_remote == ctl_indexes_create ||
 		       command->run_remote == ctl_projections_create;
 	bool has_groups = !creates && (strcmp(command->name, "groups") == 0 ||
 					  strcmp(command->name, "parked") == 0);
@@ -291,7 +294,7 @@ begins_action(const struct ctl_command *first, const char *typed)
 	const struct ctl_command *row = first;
 
 	for (; row->name != NULL && strcmp(row->name, first->name) == 0; row++)
-		if (row->action != NULL &&
+		if (row->action != NULL && row->about != NULL &&
 		    slice_starts(slice_str(row->action), typed))
 			return true;
 	return first->action != NULL;
@@ -321,6 +324,8 @@ offer_next(struct completion *c)
 		offer_options(c, takes);
 	} else if (args->nwords == 1 && begins_action(command, c->line.last)) {
 		offer_commands(c, command->name);
+		if (command->run_remote == ctl_streams)
+			offer_streams(c);
 	} else {
 		args->words += own;
 		args->nwords -= own;

@@ -13,6 +13,8 @@
 
 #define COMMAND_COLUMN 38
 #define OPTION_COLUMN  20
+#define SUMMARY_COLUMN 28
+#define SUMMARY_WIDTH  48 /* of the actions in a line */
 
 /* End a line, of which n bytes are printed, with a description. */
 static void
@@ -67,24 +69,59 @@ heading_of(const struct ctl_command *c)
 		   : "On the node only:";
 }
 
+/* The first row of a command gets one line, with as many actions as fit. */
 static void
-print_overview(void)
+print_summary(const struct ctl_command *first)
+{
+	char actions[SUMMARY_WIDTH + sizeof("|...")] = "";
+	const struct ctl_command *c = first;
+	size_t n = 0;
+
+	for (; c->name != NULL && strcmp(c->name, first->name) == 0; c++) {
+		if (c->action == NULL || c->about == NULL)
+			continue;
+		if (n + 1 + strlen(c->action) > SUMMARY_WIDTH) {
+			snprintf(actions + n, sizeof(actions) - n, "|...");
+			break;
+		}
+		n += (size_t)snprintf(actions + n, sizeof(actions) - n, "%s%s",
+		    n > 0 ? "|" : "", c->action);
+	}
+	if (n > 0)
+		print_about(
+		    printf("  %s", first->name), SUMMARY_COLUMN, actions);
+	else
+		print_about(printf("  %s %s", first->name, first->words),
+		    SUMMARY_COLUMN, first->about);
+}
+
+static void
+print_overview(bool is_complete)
 {
 	const struct ctl_command *c;
-	const char *heading = "";
+	const char *heading = "", *name = "";
 
 	puts("usage: rillctl COMMAND [OPTION]... [ARGUMENT]...");
-	for (c = ctl_syntax_commands; c->name != NULL; c++) {
+	for (c = ctl_syntax_commands; c->name != NULL; name = c->name, c++) {
+		if (c->about == NULL ||
+		    (!is_complete && strcmp(c->name, name) == 0))
+			continue;
 		if (strcmp(heading, heading_of(c)) != 0) {
 			heading = heading_of(c);
-			printf("\n%s\n\n", heading);
+			printf("\n%s\n", heading);
 		}
-		if (c->about != NULL)
-			print_command(c);
+		(is_complete ? print_command : print_summary)(c);
 	}
-	puts("\nOptions (\"rillctl help COMMAND\" lists those of one "
-	     "command):\n");
-	print_options(~0u);
+	if (is_complete) {
+		puts("\nOptions (\"rillctl help COMMAND\" lists those of one "
+		     "command):");
+		print_options(~0u);
+	} else {
+		puts("\nName a node with --url or --data, sign in with --user, "
+		     "and in scripts use\n"
+		     "--json. \"rillctl help all\" lists every command and "
+		     "option.");
+	}
 }
 
 int
@@ -94,8 +131,8 @@ ctl_help(const struct ctl_args *args)
 	const struct ctl_command *first, *c;
 	uint64_t takes = 0;
 
-	if (args->nwords == 0) {
-		print_overview();
+	if (args->nwords == 0 || strcmp(args->words[0], "all") == 0) {
+		print_overview(args->nwords > 0);
 		return EX_OK;
 	}
 	if ((first = ctl_syntax_find(args->words[0], action)) == NULL)

@@ -99,8 +99,8 @@ print_comparison(struct migration *m)
 		ctl_progress_show(&m->progress, 0, 0, ++n);
 	}
 	ctl_progress_end(&m->progress);
-	m->is_interrupted =
-	    e == ERR_OK && !verifier_is_done(m->verifier) && !m->options->follow;
+	m->is_interrupted = e == ERR_OK && !verifier_is_done(m->verifier) &&
+			    !m->options->follow;
 	if (e != ERR_OK || m->is_interrupted)
 		return e;
 	e = verifier_print(m->verifier, &m->differ);
@@ -198,7 +198,8 @@ preview_plan(struct migration *m)
 
 	free(table);
 	/* Looking for the agent would create files in an unused folder. */
-	if (!has_store || custody_open(&custody, m->options->conf->data) != ERR_OK)
+	if (!has_store ||
+	    custody_open(&custody, m->options->conf->data) != ERR_OK)
 		return ERR_OK;
 	has_agent = custody_agent_alive(custody);
 	custody_close(&custody);
@@ -234,7 +235,7 @@ migrate(struct migration *m)
 		return e;
 	m->closes_acls =
 	    m->options->closed && (m->context.folder != NULL ||
-				   remote_requires_login(m->context.http));
+				      remote_requires_login(m->context.http));
 	if (m->options->closed && m->context.store != NULL)
 		e = default_acl_write(m->context.store);
 	if (e == ERR_OK && m->context.store != NULL && may_set_case(m))
@@ -290,7 +291,7 @@ print_failure(const struct migration *m, enum err e)
 		    "status %d)",
 		    m->options->dry_run  ? "everything can be copied"
 		    : m->options->verify ? "everything is copied and verified"
-				      : "everything is copied",
+					 : "everything is copied",
 		    m->refused, m->refused == 1 ? "" : "s", EX_DATAERR);
 }
 

@@ -6,6 +6,7 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sysexits.h>
 
 #include "lib/alloc.h"
@@ -190,10 +191,11 @@ ctl_projections_set(struct ctl_remote *r)
 int
 ctl_projections_control(struct ctl_remote *r)
 {
-	char path[PATH_SIZE];
-
-	snprintf(path, sizeof(path), PROJECTION "/command/%s", r->args->action);
-	return ctl_remote_post(r, path);
+	if (strcmp(r->args->action, "reset") == 0)
+		return ctl_remote_post(r, PROJECTION "/command/reset");
+	return ctl_remote_post(r, strcmp(r->args->action, "start") == 0
+				      ? PROJECTION "/command/enable"
+				      : PROJECTION "/command/disable");
 }
 
 int

@@ -11,6 +11,7 @@
 #include <sysexits.h>
 
 #include "lib/alloc.h"
+#include "lib/command_word.h"
 #include "lib/node_client/refusal.h"
 #include "lib/terminal/table.h"
 #include "lib/terminal/text.h"
@@ -22,6 +23,15 @@
 #define TIMEOUT_MS      10000
 #define HEADER_SIZE     60
 #define MUST_EXIST      (-4)
+
+#define STREAM_COLUMNS                                                  \
+	{                                                               \
+		{"STREAM", "streamId", CTL_TABLE_TEXT},                 \
+		    {"LAST EVENT", "currentVersion", CTL_TABLE_NUMBER}, \
+		{                                                       \
+			"UPDATED", "updated", CTL_TABLE_TEXT            \
+		}                                                       \
+	}
 
 /*
  * The path of the next page; NULL: this was the last one.  Only the end of the
@@ -60,13 +70,12 @@ print_streams(struct ctl_table *table, const json_t *streams)
 int
 ctl_streams(struct ctl_remote *r)
 {
-	struct ctl_table table = {.as_json = r->args->json,
-	    .columns = {{"STREAM", "streamId", CTL_TABLE_TEXT},
-		{"LAST EVENT", "currentVersion", CTL_TABLE_NUMBER},
-		{"UPDATED", "updated", CTL_TABLE_TEXT}}};
+	struct ctl_table table = {
+	    .as_json = r->args->json, .columns = STREAM_COLUMNS};
 	char *path = xasprintf("/streams?count=" PAGE_OF_STREAMS "&prefix=%s",
 	    r->args->nwords == 0 ? "" : "*");
 	int status = EX_OK;
+	size_t listed = 0;
 
 	if (!ctl_table_is_aligned()) { /* the names alone */
 		table.has_header = true;
@@ -77,11 +86,48 @@ ctl_streams(struct ctl_remote *r)
 		if ((status = ctl_remote_get(r, path)) == EX_OK)
 			print_streams(
 			    &table, json_object_get(r->document, "streams"));
+		listed +=
+		    json_array_size(json_object_get(r->document, "streams"));
 		free(path);
 		path = next_path(r->document);
 	}
 	free(path);
+	/* `streams delete $UNSET` must not look as if it had worked. */
+	if (status == EX_OK && listed == 0 && r->args->action == NULL &&
+	    r->args->nwords == 1 &&
+	    command_word_meant(r->args->words[0]) != NULL)
+		return ctl_text_fail(EX_USAGE,
+		    "no stream starts with \"%s\"; if that is a command, it is "
+		    "mistyped or lacks its stream",
+		    r->args->words[0]);
 	return status;
+}
+
+/* A name comes before all that begin with it. */
+int
+ctl_streams_show(struct ctl_remote *r)
+{
+	struct ctl_table table = {
+	    .as_json = r->args->json, .columns = STREAM_COLUMNS};
+	int status = ctl_remote_get(r, "/streams?count=1&prefix=*");
+	json_t *streams = json_incref(json_object_get(r->document, "streams"));
+	json_t *stream = json_array_get(streams, 0);
+
+	if (status == EX_OK &&
+	    strcmp(ctl_text_of(stream, "streamId"), r->args->words[0]) != 0)
+		status = ctl_text_fail(EX_NOINPUT,
+		    "%s does not exist, or you may not read it",
+		    r->args->subject);
+	if (status == EX_OK && r->args->json &&
+	    (status = ctl_remote_get(r, "/streams/*/metadata")) == EX_OK)
+		json_object_set(stream, "metadata", r->document);
+	if (status == EX_OK)
+		print_streams(&table, streams);
+	json_decref(streams);
+	if (status != EX_OK || r->args->json)
+		return status;
+	putchar('\n');
+	return ctl_metadata_show(r);
 }
 
 /*

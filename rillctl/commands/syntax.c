@@ -1,9 +1,11 @@
 #include "config.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/command_word.h"
 #include "lib/files/files.h"
 #include "lib/spelling.h"
 #include "lib/terminal/text.h"
@@ -31,6 +33,13 @@ const struct ctl_command ctl_syntax_commands[] = {
 	    TAKES_RESIDUE,
 	ctl_find, NULL},
     {"streams", NULL, "[PREFIX]", "list streams", REMOTE, NULL, ctl_streams},
+    {"streams", "list", "[PREFIX]", "the same", REMOTE, NULL, ctl_streams},
+    {"streams", "show", "STREAM", "print its last event number and metadata",
+	REMOTE, NULL, ctl_streams_show},
+    {"streams", "set", "STREAM NAME=VALUE...", "change some of its metadata",
+	REMOTE, NULL, ctl_metadata_set},
+    {"streams", "delete", "STREAM", "delete it",
+	REMOTE | TAKES_EXPECT | TAKES_HARD, NULL, ctl_delete},
     {"delete", NULL, "STREAM", "delete a stream",
 	REMOTE | TAKES_EXPECT | TAKES_HARD, NULL, ctl_delete},
     {"erase", NULL, "[STREAM] [NUMBER]", "erase the data of events for good",
@@ -53,18 +62,16 @@ const struct ctl_command ctl_syntax_commands[] = {
 	REMOTE, NULL, ctl_groups_show},
     {"groups", "create", "STREAM GROUP [SETTING=VALUE]...", "create a group",
 	REMOTE, NULL, ctl_groups_create},
-    {"groups", "make", "STREAM GROUP [SETTING=VALUE]...", NULL, REMOTE, NULL,
-	ctl_groups_create},
-    {"groups", "change", "STREAM GROUP SETTING=VALUE...",
+    {"groups", "set", "STREAM GROUP SETTING=VALUE...",
 	"change some of its settings", REMOTE, NULL, ctl_groups_change},
     {"groups", "delete", "STREAM GROUP", "delete it and its parked messages",
 	REMOTE, NULL, ctl_groups_delete},
+    {"groups", "start", "STREAM GROUP", "resume delivering its messages",
+	REMOTE, NULL, ctl_groups_resume},
+    {"groups", "stop", "STREAM GROUP", "pause their delivery", REMOTE, NULL,
+	ctl_groups_pause},
     {"groups", "replay", "STREAM GROUP [stopAt=NUMBER]",
 	"replay its parked messages", REMOTE, NULL, ctl_groups_replay},
-    {"groups", "pause", "STREAM GROUP", "stop delivering its messages", REMOTE,
-	NULL, ctl_groups_pause},
-    {"groups", "resume", "STREAM GROUP", "deliver them again", REMOTE, NULL,
-	ctl_groups_resume},
     {"groups", "seek", "STREAM GROUP TARGET",
 	"to start, end, number=, position=, time=", REMOTE, NULL,
 	ctl_groups_seek},
@@ -83,7 +90,7 @@ const struct ctl_command ctl_syntax_commands[] = {
     {"parked", "replay", "STREAM GROUP [NUMBER]...",
 	"redeliver these, or --all", REMOTE | TAKES_ALL, NULL,
 	ctl_parked_replay},
-    {"parked", "discard", "STREAM GROUP [NUMBER]...", "discard these, or --all",
+    {"parked", "delete", "STREAM GROUP [NUMBER]...", "discard these, or --all",
 	REMOTE | TAKES_ALL, NULL, ctl_parked_discard},
 
     {"projections", "list", "", "list projections and their progress", REMOTE,
@@ -102,16 +109,29 @@ const struct ctl_command ctl_syntax_commands[] = {
     {"projections", "change", "PROJECTION FILE", "replace its JavaScript",
 	REMOTE | TAKES_EMIT, NULL, ctl_projections_change},
     {"projections", "set", "PROJECTION SETTING=VALUE...",
-	"change settings while it is disabled", REMOTE, NULL,
+	"change settings while it is stopped", REMOTE, NULL,
 	ctl_projections_set},
-    {"projections", "enable", "PROJECTION", "start or resume it", REMOTE, NULL,
+    {"projections", "start", "PROJECTION", "start or resume it", REMOTE, NULL,
 	ctl_projections_control},
-    {"projections", "disable", "PROJECTION", "stop it", REMOTE, NULL,
+    {"projections", "stop", "PROJECTION", "stop it", REMOTE, NULL,
 	ctl_projections_control},
     {"projections", "reset", "PROJECTION", "start over from the first event",
 	REMOTE, NULL, ctl_projections_control},
-    {"projections", "delete", "PROJECTION", "delete it, once it is disabled",
+    {"projections", "delete", "PROJECTION", "delete it, once it is stopped",
 	REMOTE | TAKES_EMITTED, NULL, ctl_projections_delete},
+
+    {"indexes", "list", "", "list user-defined indexes", REMOTE, NULL,
+	ctl_indexes_list},
+    {"indexes", "show", "INDEX", "print its status and definition", REMOTE,
+	NULL, ctl_indexes_show},
+    {"indexes", "create", "INDEX FILE", "create one from a JSON file",
+	REMOTE | TAKES_DISABLED, NULL, ctl_indexes_create},
+    {"indexes", "delete", "INDEX", "delete it", REMOTE, NULL,
+	ctl_indexes_change},
+    {"indexes", "start", "INDEX", "start or resume it", REMOTE, NULL,
+	ctl_indexes_change},
+    {"indexes", "stop", "INDEX", "stop it", REMOTE, NULL, ctl_indexes_change},
+
     {"connectors", "list", "", "list connectors, their lag and errors", REMOTE,
 	NULL, ctl_connectors_list},
     {"connectors", "show", "ID", "print its status and settings", REMOTE, NULL,
@@ -138,12 +158,14 @@ const struct ctl_command ctl_syntax_commands[] = {
 	ctl_help, NULL},
     {"complete", NULL, "[TEXT]...", NULL, 0, ctl_complete, NULL},
 
-    {"status", NULL, "", "print role, position, sizes and version", EITHER,
-	ctl_status, ctl_status_remote},
+    {"status", NULL, "", "print role, sizes and all that is wrong",
+	EITHER | TAKES_CHECK, ctl_status, ctl_status_remote},
     {"clients", NULL, "", "list gRPC and TCP clients", EITHER, ctl_clients,
 	ctl_clients_remote},
+    {"clients", "list", "", NULL, EITHER, ctl_clients, ctl_clients_remote},
     {"cluster", NULL, "", "list the nodes, their roles and lag", EITHER,
 	ctl_cluster, ctl_cluster_remote},
+    {"cluster", "list", "", NULL, EITHER, ctl_cluster, ctl_cluster_remote},
     {"scavenge", NULL, "", "permanently remove hidden events", EITHER,
 	ctl_scavenge, ctl_scavenge_remote},
     {"purge", NULL, "", "scavenge, then wipe every node's files",
@@ -152,6 +174,8 @@ const struct ctl_command ctl_syntax_commands[] = {
 	ctl_purge_status, ctl_purge_status_remote},
     {"backup", NULL, "[DIR]", "back up the running store", EITHER | TAKES_FULL,
 	ctl_backup, ctl_backup_remote},
+    {"backup", "create", "[DIR]", "the same", EITHER | TAKES_FULL, ctl_backup,
+	ctl_backup_remote},
     {"backup", "list", "[URL]", "show what a continuous backup can restore",
 	LOCAL | TAKES_BACKUP, ctl_backup_list, NULL},
     {"backup", "drill", "[URL]", "restore it to a scratch folder, and verify",
@@ -159,15 +183,18 @@ const struct ctl_command ctl_syntax_commands[] = {
     {"backup", "forget", "TIMELINE [URL]", "delete one of its timelines",
 	LOCAL | TAKES_BACKUP | TAKES_FORCE, ctl_backup_forget, NULL},
     {"user", "list", "", "list accounts", EITHER, ctl_user, ctl_user_remote},
-    {"user", "add", "LOGIN", "create an account", EITHER | TAKES_ACCOUNT,
+    {"user", "show", "LOGIN", "print one", EITHER, ctl_user, ctl_user_remote},
+    {"user", "create", "LOGIN", "create an account", EITHER | TAKES_ACCOUNT,
 	ctl_user, ctl_user_remote},
+    {"user", "set", "LOGIN", "change its --name or its --group",
+	EITHER | TAKES_ACCOUNT, ctl_user, ctl_user_remote},
+    {"user", "delete", "LOGIN", "delete it", EITHER, ctl_user, ctl_user_remote},
+    {"user", "start", "LOGIN", "let it sign in again", EITHER, ctl_user,
+	ctl_user_remote},
+    {"user", "stop", "LOGIN", "stop it from signing in", EITHER, ctl_user,
+	ctl_user_remote},
     {"user", "passwd", "LOGIN", "set its password", EITHER, ctl_user,
 	ctl_user_remote},
-    {"user", "disable", "LOGIN", "stop it from signing in", EITHER, ctl_user,
-	ctl_user_remote},
-    {"user", "enable", "LOGIN", "let it sign in again", EITHER, ctl_user,
-	ctl_user_remote},
-    {"user", "delete", "LOGIN", "delete it", EITHER, ctl_user, ctl_user_remote},
 
     {"step-down", NULL, "", "let another node become master", LOCAL,
 	ctl_step_down, NULL},
@@ -183,6 +210,8 @@ const struct ctl_command ctl_syntax_commands[] = {
 	ctl_rejoin, NULL},
     {"set-aside", NULL, "[STORE]", "show what only a store set aside has",
 	LOCAL | TAKES_SET_ASIDE | TAKES_FORCE, ctl_set_aside, NULL},
+    {"set-aside", "list", "", NULL, LOCAL, ctl_set_aside, NULL},
+    {"set-aside", "show", "[STORE]", NULL, LOCAL, ctl_set_aside, NULL},
     {"forget", NULL, "ADDRESS", "remove a node that is shown as unlisted",
 	LOCAL, ctl_forget, NULL},
     {"verify", NULL, "", "check the store, running or not", LOCAL, ctl_verify,
@@ -202,14 +231,44 @@ const struct ctl_command ctl_syntax_commands[] = {
     {.name = NULL},
 };
 
-/* What other programs call these. */
+/*
+ * Other words that work.  Scripts for 0.5 use the actions, so they must stay.
+ */
+static const struct alias {
+	const char *command; /* whose action it is; NULL: it is a command */
+	const char *typed, *meant;
+} aliases[] = {{NULL, "stream", "streams"}, {NULL, "group", "groups"},
+    {NULL, "projection", "projections"}, {NULL, "index", "indexes"},
+    {NULL, "connector", "connectors"}, {NULL, "users", "user"},
+    {"groups", "make", "create"}, {"groups", "change", "set"},
+    {"groups", "resume", "start"}, {"groups", "pause", "stop"},
+    {"parked", "discard", "delete"}, {"projections", "enable", "start"},
+    {"projections", "disable", "stop"}, {"user", "add", "create"},
+    {"user", "enable", "start"}, {"user", "disable", "stop"},
+    {"backup", "show", "list"}, {"cluster", "show", "list"}};
+
+/* What other programs call these; they are only suggested. */
 static const char *const synonyms[][2] = {{"ls", "list"}, {"get", "show"},
-    {"info", "show"}, {"add", "create"}, {"create", "add"}, {"rm", "delete"},
-    {"remove", "delete"}, {"update", "change"}, {"edit", "change"},
-    {"start", "enable"}, {"stop", "disable"}, {"delete", "discard"},
-    {"subscriptions", "groups"}, {"write", "append"}, {"cat", "read"},
-    {"rewind", "seek"}, {"skip", "seek"}, {"search", "find"}, {"grep", "find"},
-    {"why", "access"}};
+    {"info", "show"}, {"status", "show"}, {"add", "create"}, {"rm", "delete"},
+    {"remove", "delete"}, {"update", "set"}, {"edit", "set"}, {"change", "set"},
+    {"enable", "start"}, {"resume", "start"}, {"disable", "stop"},
+    {"pause", "stop"}, {"subscriptions", "groups"}, {"write", "append"},
+    {"cat", "read"}, {"rewind", "seek"}, {"skip", "seek"}, {"search", "find"},
+    {"grep", "find"}, {"why", "access"}, {"problems", "status"},
+    {"health", "status"}, {"history", "list"}, {"delete", "forget"},
+    {"verify", "drill"}, {"check", "drill"}};
+
+static const char *
+resolve_alias(const char *command, const char *typed)
+{
+	const struct alias *a;
+
+	for (a = aliases; a < aliases + ARRAY_SIZE(aliases); a++)
+		if (strcmp(a->typed, typed) == 0 &&
+		    strcmp(a->command != NULL ? a->command : "", command) == 0)
+			return a->meant;
+	return typed;
+}
 
 static void
 consider_command(struct spelling *s, const char *known)
@@ -231,7 +290,7 @@ find_action(const struct ctl_command *first, const char *action)
 	char prefix[20];
 
 	for (; c->name != NULL && strcmp(c->name, first->name) == 0; c++) {
-		if (strcmp(c->action, action) == 0)
+		if (strcmp(c->action, resolve_alias(c->name, action)) == 0)
 			return c;
 		if (c->about != NULL)
 			consider_command(&spelling, c->action);
@@ -246,10 +305,12 @@ static const struct ctl_command *
 find_variant(const struct ctl_command *plain, const char *word)
 {
 	const struct ctl_command *c = plain + 1;
+	const char *action = resolve_alias(plain->name, word);
 
+	if (plain->run == ctl_backup && files_have(word, MANIFEST_FILE))
+		return plain;
 	for (; c->name != NULL && strcmp(c->name, plain->name) == 0; c++)
-		if (strcmp(c->action, word) == 0 &&
-		    !files_have(word, MANIFEST_FILE))
+		if (strcmp(c->action, action) == 0)
 			return c;
 	return plain;
 }
@@ -261,7 +322,7 @@ ctl_syntax_find(const char *name, const char *action)
 	const struct ctl_command *c;
 
 	for (c = ctl_syntax_commands; c->name != NULL; c++) {
-		if (strcmp(c->name, name) == 0)
+		if (strcmp(c->name, resolve_alias("", name)) == 0)
 			return action == NULL      ? c
 			       : c->action == NULL ? find_variant(c, action)
 						   : find_action(c, action);
@@ -296,6 +357,36 @@ ctl_syntax_word(const struct ctl_command *c, size_t i)
 	return word;
 }
 
+/* `backup status` must not copy the store to a new folder of that name. */
+static bool
+check_new_path(const struct ctl_command *c, const char *path)
+{
+	const char *meant = c->action == NULL ? command_word_meant(path) : NULL;
+	struct spelling spelling = {.typed = meant};
+	const struct ctl_command *other;
+	char *hint;
+
+	/* These two are likely names for what the command writes. */
+	if (meant == NULL || strcmp(meant, "backup") == 0 ||
+	    strcmp(meant, "export") == 0)
+		return true;
+	for (other = c + 1; strcmp(other->name, c->name) == 0; other++)
+		consider_command(&spelling, other->action);
+	if (strcmp(meant, "status") == 0)
+		hint = xstrdup("did you mean \"rillctl status\"? To");
+	else if (spelling.meant != NULL)
+		hint = xasprintf(
+		    "did you mean \"%s %s\"? To", c->name, spelling.meant);
+	else
+		hint = xstrdup("to");
+	ctl_text_fail(0,
+	    "unknown command \"%s %s\"; %s write to a new path of that name, "
+	    "use ./%s",
+	    c->name, path, hint, path);
+	free(hint);
+	return false;
+}
+
 /* In a path, an empty name would address another resource. */
 static bool
 check_word(const struct ctl_command *c, size_t i, const char *text)
@@ -304,6 +395,8 @@ check_word(const struct ctl_command *c, size_t i, const char *text)
 
 	if (word.n == 0)
 		return ctl_text_fail(false, "unexpected argument \"%s\"", text);
+	if (c->run == ctl_backup || c->run == ctl_export)
+		return check_new_path(c, text);
 	if (text[0] == '\0' && c->run == NULL && (i > 0 || c->words[0] != '['))
 		return ctl_text_fail(false,
 		    "%.*s is empty; a name that starts with $ needs single "
@@ -342,6 +435,8 @@ ctl_syntax_subject(const struct ctl_command *c, const struct ctl_args *args)
 		return xasprintf("stream \"%s\"", args->words[0]);
 	if (slice_is(first, "PROJECTION"))
 		return xasprintf("projection \"%s\"", args->words[0]);
+	if (slice_is(first, "INDEX"))
+		return xasprintf("index \"%s\"", args->words[0]);
 	if (strcmp(c->name, "connectors") == 0)
 		return xasprintf("connector \"%s\"", args->words[0]);
 	if (slice_is(first, "LOGIN"))

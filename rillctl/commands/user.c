@@ -34,6 +34,12 @@ add_account(struct work *w)
 }
 
 static enum err
+set_details(struct work *w)
+{
+	return users_update(&w->users, &w->wish);
+}
+
+static enum err
 set_password(struct work *w)
 {
 	return users_reset_password(&w->users, w->wish.login, w->wish.password);
@@ -83,6 +89,26 @@ collect_account(void *all, const struct account *a)
 		a->full_name.p == NULL ? "" : a->full_name.p, a->full_name.n));
 }
 
+/* With a login, only that account; ERR_NO_STREAM: there is none. */
+static enum err
+print_chosen(const struct work *w, json_t *accounts)
+{
+	const char *login = w->args->words[0];
+	json_t *chosen, *a, *found = NULL;
+	size_t i;
+
+	json_array_foreach(login != NULL ? accounts : NULL, i, a)
+		if (strcmp(ctl_text_of(a, "login"), login) == 0)
+			found = a;
+	if (login != NULL && found == NULL)
+		return ERR_NO_STREAM;
+	chosen =
+	    login != NULL ? json_pack("[O]", found) : json_incref(accounts);
+	print_accounts(chosen, w->args->json);
+	json_decref(chosen);
+	return ERR_OK;
+}
+
 static enum err
 list_accounts(struct work *w)
 {
@@ -90,7 +116,7 @@ list_accounts(struct work *w)
 	enum err e = account_list(w->users.store, collect_account, all);
 
 	if (e == ERR_OK)
-		print_accounts(all, w->args->json);
+		e = print_chosen(w, all);
 	json_decref(all);
 	return e;
 }
@@ -102,11 +128,13 @@ static const struct action {
 	enum err (*run)(struct work *);
 	enum err (*change)(const struct users *, struct slice login);
 } actions[] = {
-    {"add", true, add_account, NULL},
+    {"create", true, add_account, NULL},
     {"passwd", true, set_password, NULL},
     {"list", false, list_accounts, NULL},
-    {"disable", false, NULL, users_disable},
-    {"enable", false, NULL, users_enable},
+    {"show", false, list_accounts, NULL},
+    {"set", false, set_details, NULL},
+    {"stop", false, NULL, users_disable},
+    {"start", false, NULL, users_enable},
     {"delete", false, NULL, users_delete},
 };
 
@@ -180,7 +208,16 @@ read_wish(struct work *w, const struct action *a)
 		w->wish.login = slice_str(args->words[0]);
 	if (args->full_name != NULL)
 		w->wish.full_name = slice_str(args->full_name);
-	return a->run != add_account || has_right_details(w);
+	if (a->run == set_details && args->ngroups == 0 &&
+	    args->full_name == NULL)
+		return ctl_text_fail(false,
+		    "give --name or --group; `user passwd` sets the password");
+	/* One empty name stands for no group. */
+	if (a->run == set_details && args->ngroups == 1 &&
+	    args->groups[0].n == 0)
+		w->wish.ngroups = 0;
+	return (a->run != add_account && a->run != set_details) ||
+	       has_right_details(w);
 }
 
 int
@@ -203,9 +240,10 @@ ctl_user(const struct ctl_args *args)
 	return status;
 }
 
-static void
-print_remote_accounts(const struct ctl_remote *r)
+static int
+print_remote_accounts(const struct ctl_remote *r, const struct work *w)
 {
+	int status;
 	json_t *all = json_array(), *a, *groups;
 	size_t i;
 
@@ -218,8 +256,9 @@ print_remote_accounts(const struct ctl_remote *r)
 			     "groups", groups != NULL ? groups : json_array(),
 			     "name", ctl_text_of(a, "fullName")));
 	}
-	print_accounts(all, r->args->json);
+	status = report_change(w, print_chosen(w, all));
 	json_decref(all);
+	return status;
 }
 
 static int
@@ -256,6 +295,13 @@ send_change(struct ctl_remote *r, struct work *w, const struct action *a)
 	r->tolerated[1] = 409;
 	if (a->wants_password)
 		status = send_password(r, a);
+	else if (a->run == set_details)
+		status = ctl_remote_send_json(r, "PUT", "/users/*",
+		    json_pack("{s:s*, s:o*}", "fullName", r->args->full_name,
+			"groups",
+			w->wish.groups != NULL
+			    ? list_groups_of(w->wish.groups, w->wish.ngroups)
+			    : NULL));
 	else if (a->change == users_delete)
 		status = ctl_remote_delete(r, "/users/*");
 	else
@@ -300,6 +346,5 @@ ctl_user_remote(struct ctl_remote *r)
 		return status;
 	if (a->run != list_accounts)
 		return send_change(r, &w, a);
-	print_remote_accounts(r);
-	return EX_OK;
+	return print_remote_accounts(r, &w);
 }

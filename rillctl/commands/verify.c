@@ -40,7 +40,8 @@ show_rows(void *arg, const struct verify *v)
 	ctl_progress_show(&f->progress, v->rows, v->all, v->rows);
 }
 
-/* This comes first, since a damaged page that the library reads stops a node.
+/*
+ * This comes first, since a damaged page that the library reads stops a node.
  */
 static void
 check_checksums(const char *dir, bool is_in_use, struct verify *v)

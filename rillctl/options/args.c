@@ -97,7 +97,7 @@ const struct ctl_option ctl_args_options[] = {
     {"name", "TEXT", TEXT(full_name), TAKES_ACCOUNT, "the account's full name"},
     {"group", "GROUP", CTL_GROUP, 0, TAKES_ACCOUNT,
 	"a group of the account; may be repeated, and with set\n"
-	"replaces all its groups"},
+	"replaces all its groups, which --group '' removes"},
     {"as", "LOGIN", TEXT(of_account), TAKES_SUBJECT,
 	"explain this account's rights instead of your own"},
     {"as-token", "FILE", TEXT(of_token), TAKES_SUBJECT,

@@ -13,7 +13,7 @@
 #include "store/events/filter.h"
 
 /* What a command may be given. */
-#define TAKES_ACCOUNT   1u /* details of a new one */
+#define TAKES_ACCOUNT   1u /* its name and groups */
 #define TAKES_STREAM    2u
 #define TAKES_FULL      4u
 #define TAKES_TO        8u
@@ -48,9 +48,7 @@
 #define TAKES_ROWS      (UINT64_C(1) << 32)
 #define TAKES_REPAIR    (UINT64_C(1) << 33)
 #define TAKES_CHECK     (UINT64_C(1) << 34)
-#define TAKES_DISABLED                                        \
-	(UINT64_C(1) << 35) /* it is created without starting \
-			     */
+#define TAKES_DISABLED  (UINT64_C(1) << 35)
 
 #define CTL_ARGS_STREAMS 256 /* how often --stream can be given */
 

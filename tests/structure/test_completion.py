@@ -17,7 +17,7 @@ def help_of(*words):
                           capture_output=True, timeout=30, check=True).stdout
 
 
-ROWS = set(re.findall(r"^  ([a-z][a-z-]*(?: [a-z][a-z-]*)?)", help_of(), re.M))
+ROWS = set(re.findall(r"^  ([a-z][a-z-]*(?: [a-z][a-z-]*)?)", help_of("all"), re.M))
 COMMANDS = {row.split()[0] for row in ROWS}
 
 
@@ -41,7 +41,13 @@ def complete(*words):
 
 def test_help_was_understood():
     assert {"status", "user", "step-down"} <= COMMANDS
-    assert {"user add", "groups create", "tail"} <= ROWS
+    assert {"user create", "groups create", "tail"} <= ROWS
+
+
+def test_the_first_help_fits_two_screens_and_names_every_command() -> None:
+    lines = help_of().splitlines()
+    assert len(lines) <= 48 and max(map(len, lines)) <= 80
+    assert {line.split()[0] for line in lines if line.startswith("  ")} == COMMANDS
 
 
 def test_the_commands_that_help_lists_are_offered_and_no_more():
@@ -64,7 +70,7 @@ def test_only_the_options_of_the_command_are_offered():
     (["--config", "status", "ver"], {"verify"}),
     (["user", "p"], {"passwd"}),
     (["help", "user", "p"], {"passwd"}),
-    (["--name", "user", "user", "d"], {"disable", "delete"}),
+    (["--name", "user", "user", "st"], {"start", "stop"}),
     (["groups", "create", "a", "b", "maxRetryC"], {"maxRetryCount="}),
     (["metadata", "set", "a", "$maxC"], {"\\$maxCount="}),
     (["user", "add", ""], set()),
