@@ -128,15 +128,17 @@ back_up(struct control_client *cl, const json_t *request, void *arg)
 		control_result(cl, report_backups(c));
 }
 
-/* rillctl has made a backup, while it held the logs. */
+/* rillctl has made a backup or failed to, while it held the logs. */
 static void
 note_backup(struct control_client *cl, const json_t *request, void *arg)
 {
 	const struct agent *c = arg;
 	json_int_t begun, bytes;
+	const char *error =
+	    json_string_value(json_object_get(request, "error"));
 	int is_increment;
 
-	if (json_object_size(request) != 4 ||
+	if (json_object_size(request) != (error != NULL ? 5 : 4) ||
 	    json_unpack((json_t *)(uintptr_t)request, "{s:I, s:b, s:I}",
 		"begun", &begun, "isIncrement", &is_increment, "bytes",
 		&bytes) != 0 ||
@@ -148,7 +150,8 @@ note_backup(struct control_client *cl, const json_t *request, void *arg)
 	}
 	archivist_note(c->archivist, &(struct archivist_note){.begun = begun,
 					 .is_increment = is_increment != 0,
-					 .bytes = (uint64_t)bytes});
+					 .bytes = (uint64_t)bytes,
+					 .error = error});
 	control_result(cl, json_object());
 }
 

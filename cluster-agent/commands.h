@@ -12,7 +12,8 @@
  *              Refused as "busy": rillctl makes one; as "invalid": no
  *              folder is configured.  With a "backup_url" it has "continuous".
  *   note_backup  {}: who held the logs has made a backup, which was begun at
- *              {"begun": TICKS}, and has "bytes" and "isIncrement".
+ *              {"begun": TICKS}, and has "bytes" and "isIncrement".  If it
+ *              has failed, "error" says why.
  *   scavenge   begin a pass; {"pass": N, "id", "isNew"}.  With {"wait": true}
  *              it is told how the pass gets on, and the result comes when it
  *              is over, with the members of scavenge_report().  Refused as

@@ -216,7 +216,8 @@ start_threads(struct control *c)
 	while (c->nclients < CONTROL_THREADS) {
 		cl = &c->clients[c->nclients];
 		*cl = (struct control_client){.control = c, .fd = -1};
-		if (thread_create(&cl->thread, "control", answer_clients, cl) != 0)
+		if (thread_create(&cl->thread, "control", answer_clients, cl) !=
+		    0)
 			return ERR_IO;
 		c->nclients++;
 	}

@@ -123,7 +123,8 @@ bool
 background_task_try_submit(struct background_task *task, const char *name)
 {
 	assert(!task->has_thread);
-	task->has_thread = thread_create(&task->thread, name, run_submitted, task) == 0;
+	task->has_thread =
+	    thread_create(&task->thread, name, run_submitted, task) == 0;
 	return task->has_thread;
 }
 

@@ -228,7 +228,8 @@ send_batch(struct migration *m)
 			describe_move(m);
 		f->batch = m->batch;
 		begin_batch(m);
-		f->task = (struct background_task){.run = write_in_flight, .arg = m};
+		f->task =
+		    (struct background_task){.run = write_in_flight, .arg = m};
 		if (m->defers_ids)
 			background_task_submit(&f->task, "import");
 		else

@@ -1,5 +1,6 @@
 # Prometheus alert rules for Rill. They assume one scrape job for each cluster,
 # with an account in $ops. Adjust the limits for lag to your workload.
+# Each kind of problem that `rillctl status` can show has a rule; the others watch trends.
 groups:
   - name: rill
     rules:
@@ -19,6 +20,30 @@ groups:
           runbook: docs/alerts.md#rillstoreunavailable
           summary: The store on {{ $labels.instance }} is not open. See the agent's log.
 
+      - alert: RillAgentSilent
+        expr: rill_problem{kind="agent_silent"} == 1 and on (job, instance) rill_up == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/alerts.md#rillagentsilent
+          summary: The agent of {{ $labels.instance }} does not report its problems, so other alerts may be missing.
+
+      - alert: RillCheckFailed
+        expr: max by (job, instance, part) (rill_problem_since_timestamp_seconds{kind="check_failed"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/alerts.md#rillcheckfailed
+          summary: Node {{ $labels.instance }} cannot check its {{ $labels.part }}, so other alerts may be missing.
+
+      - alert: RillJobFailing
+        expr: max by (job, instance, background_job) (rill_problem_since_timestamp_seconds{kind="job_failing"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rilljobfailing
+          summary: The background job {{ $labels.background_job }} keeps failing on {{ $labels.instance }}.
+
       - alert: RillNoMaster
         expr: sum by (job) (rill_role{role="master"}) == 0
         for: 1m
@@ -28,7 +53,7 @@ groups:
           summary: Cluster {{ $labels.job }} has no master, so appends fail.
 
       - alert: RillNodeWithoutRole
-        expr: rill_role{role="none"} == 1
+        expr: rill_problem{kind="no_role"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -68,6 +93,14 @@ groups:
           runbook: docs/alerts.md#rillmemberstalled
           summary: A member of {{ $labels.job }} makes no progress. See `rillctl cluster`.
 
+      - alert: RillMemberUnreachable
+        expr: max by (job, member) (rill_problem_since_timestamp_seconds{kind="member_unreachable"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillmemberunreachable
+          summary: Other nodes of {{ $labels.job }} cannot reach the member {{ $labels.member }}.
+
       - alert: RillStoreSetAside
         expr: rill_problem{kind="set_aside"} == 1
         labels: {severity: warning}
@@ -87,7 +120,7 @@ groups:
             A cluster mends it from another member. Stop a lone node and run rillctl repair.
 
       - alert: RillBackupLate
-        expr: rill_backup_lag_seconds > 60
+        expr: rill_problem{kind="backup_late"} == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -97,32 +130,60 @@ groups:
             Unless it is uploading its first snapshot, the agent's log says why.
 
       - alert: RillBackupFailing
-        expr: rill_backup_failing == 1 or rill_backup_last_failed == 1
+        expr: rill_problem{kind="backup_failing"} == 1
         for: 15m
         labels: {severity: warning}
         annotations:
           runbook: docs/alerts.md#rillbackupfailing
           summary: >-
             A backup is failing on {{ $labels.instance }}.
-            GET /admin/backup has the error.
+            `rillctl status` has the error.
 
       - alert: RillBackupOverdue
-        expr: time() - max by (job) (rill_backup_last_success_timestamp_seconds) > 26 * 3600
+        expr: >-
+          max by (job) (rill_problem{kind="backup_overdue"}) == 1
+          unless time() - max by (job) (rill_backup_last_success_timestamp_seconds) < 26 * 3600
         for: 15m
         labels: {severity: critical}
         annotations:
           runbook: docs/alerts.md#rillbackupoverdue
-          summary: The last backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old.
+          summary: No backup of {{ $labels.job }} has succeeded for 26 hours.
+
+      - alert: RillBackupMisplaced
+        expr: max by (job, instance, setting) (rill_problem_since_timestamp_seconds{kind="backup_misplaced"})
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/alerts.md#rillbackupmisplaced
+          summary: The {{ $labels.setting }} of {{ $labels.instance }} is inside its data folder.
 
       - alert: RillCertificateExpiring
         expr: >-
           rill_gateway_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
           or rill_cluster_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          or on (job, instance) rill_problem{kind="certificate_expiring"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
           runbook: docs/alerts.md#rillcertificateexpiring
-          summary: The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.
+          summary: >-
+            The certificate of {{ $labels.instance }}
+            {{ if $labels.kind }}is about to expire{{ else }}expires in {{ $value | humanizeDuration }}{{ end }}.
+
+      - alert: RillCertificateUnusable
+        expr: max by (job, instance, file) (rill_problem_since_timestamp_seconds{kind="certificate_unusable"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/alerts.md#rillcertificateunusable
+          summary: The certificate {{ $labels.file }} of {{ $labels.instance }} has expired, or cannot be used.
+
+      - alert: RillIssuerFailing
+        expr: max by (job, instance, issuer) (rill_problem_since_timestamp_seconds{kind="issuer_failing"})
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillissuerfailing
+          summary: Node {{ $labels.instance }} cannot refresh the keys of the issuer {{ $labels.issuer }}.
 
       - alert: RillDiskWillFill
         expr: predict_linear(rill_disk_free_bytes[1h], 86400) < 0
@@ -133,12 +194,12 @@ groups:
           summary: At this rate, the disk of {{ $labels.instance }} is full within a day.
 
       - alert: RillDiskNearlyFull
-        expr: rill_disk_free_bytes < 2^30 or rill_disk_free_bytes < rill_disk_bytes / 10
+        expr: rill_problem{kind="disk_nearly_full"} == 1
         for: 5m
         labels: {severity: critical}
         annotations:
           runbook: docs/alerts.md#rilldisknearlyfull
-          summary: Node {{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left.
+          summary: Node {{ $labels.instance }} has less than a tenth of its disk, or less than 1 GiB, left.
 
       - alert: RillRequestsFailing
         expr: >-
@@ -186,15 +247,15 @@ groups:
           summary: Group {{ $labels.group }} on {{ $labels.stream }} is {{ $value }} messages behind.
 
       - alert: RillMessagesParked
-        expr: max by (job, stream, group) (rill_group_parked_messages) > 0
+        expr: max by (job, stream, group) (rill_problem_since_timestamp_seconds{kind="messages_parked"})
         for: 5m
         labels: {severity: warning}
         annotations:
           runbook: docs/alerts.md#rillmessagesparked
-          summary: Group {{ $labels.group }} on {{ $labels.stream }} has {{ $value }} parked messages.
+          summary: Group {{ $labels.group }} on {{ $labels.stream }} has parked messages.
 
       - alert: RillProjectionFaulted
-        expr: max by (job, projection) (rill_projection_state{state="faulted"}) == 1
+        expr: max by (job, projection) (rill_problem_since_timestamp_seconds{kind="projection_faulted"})
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -202,15 +263,23 @@ groups:
           summary: Projection {{ $labels.projection }} has stopped with an error.
 
       - alert: RillProjectionStalled
-        expr: rill_projection_stalled == 1 and on (job, instance) rill_role{role="master"} == 1
+        expr: max by (job, instance, projection) (rill_problem_since_timestamp_seconds{kind="projection_stalled"})
         for: 5m
         labels: {severity: warning}
         annotations:
           runbook: docs/alerts.md#rillprojectionstalled
           summary: Projection {{ $labels.projection }} is enabled, but {{ $labels.instance }} runs no projector.
 
+      - alert: RillIndexStalled
+        expr: max by (job, instance, index) (rill_problem_since_timestamp_seconds{kind="index_stalled"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillindexstalled
+          summary: Index {{ $labels.index }} is started, but {{ $labels.instance }} runs no projector.
+
       - alert: RillConnectorFailing
-        expr: max by (job, connector) (rill_connector_failing) == 1
+        expr: max by (job, connector) (rill_problem_since_timestamp_seconds{kind="connector_failing"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -218,14 +287,12 @@ groups:
           summary: Connector {{ $labels.connector }} cannot deliver; "rillctl connectors show {{ $labels.connector }}" says why.
 
       - alert: RillConnectorStalled
-        expr: >-
-          rill_connector_enabled == 1 and on (job, instance) rill_connector_service_up == 0
-          and on (job, instance) rill_role{role="master"} == 1
+        expr: max by (job, instance, connector) (rill_problem_since_timestamp_seconds{kind="connector_stalled"})
         for: 5m
         labels: {severity: warning}
         annotations:
           runbook: docs/alerts.md#rillconnectorstalled
-          summary: Connector {{ $labels.connector }} is started, but {{ $labels.instance }} does not run rill-connector.
+          summary: Connector {{ $labels.connector }} is started, but does not run on {{ $labels.instance }}.
 
       - alert: RillConnectorLagging
         expr: max by (job, connector) (rill_connector_lag_seconds * rill_connector_enabled) > 900

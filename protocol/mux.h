@@ -27,4 +27,9 @@
 #define MUX_MAX_CALLS     512
 #define MUX_REQUEST_BYTES 8192 /* at most, with the headers of its records */
 
+/*
+ * On all the gateway's connections to a worker: see unix_socket_connect_as().
+ */
+#define MUX_GATEWAY_LABEL "rill-gateway"
+
 #endif

@@ -141,7 +141,4 @@ relay_read(struct relay *m, struct slice s)
  */
 #define RELAY_USER_VERIFIED "verified-by-rill-gateway"
 
-/* On the gateway's connections to a worker: see unix_socket_connect_as(). */
-#define RELAY_GATEWAY_LABEL "rill-gateway"
-
 #endif

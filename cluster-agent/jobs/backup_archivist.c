@@ -343,5 +343,6 @@ archivist_resume(struct archivist *a)
 void
 archivist_note(struct archivist *a, const struct archivist_note *n)
 {
-	conclude(a, n, json_null(), false);
+	conclude(a, n, n->error != NULL ? json_string(n->error) : json_null(),
+	    false);
 }

@@ -61,11 +61,12 @@ struct json_t *archivist_report(struct archivist *);
 bool archivist_yield(struct archivist *);
 void archivist_resume(struct archivist *);
 
-/* That backup is made: it is the last one now. */
+/* That backup has ended: it is the last one now. */
 struct archivist_note {
 	int64_t begun; /* ticks */
 	bool is_increment;
 	uint64_t bytes;
+	const char *error; /* a sentence in UTF-8; NULL: it has succeeded */
 };
 void archivist_note(struct archivist *, const struct archivist_note *);
 

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cluster-agent/agent.h"
 #include "cluster-agent/cluster.h"
@@ -11,6 +12,8 @@
 #include "cluster-agent/jobs/table.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/config/cluster.h"
+#include "lib/config/conf.h"
 #include "lib/json/object.h"
 #include "lib/mutex.h"
 #include "store/problems/checks.h"
@@ -18,20 +21,61 @@
 #include "store/process/background_job.h"
 #include "store/process/role.h"
 
+/* Sidecars start after the agent.  An early round waits for them. */
+#define SIDECAR_START_MS 2500
+
 struct problem_watch {
 	const struct agent *agent;
+	int64_t began_ms;
 	_Atomic uint64_t rounds; /* how many have begun */
 	struct mutex mutex;      /* held for a whole round; guards the rest */
 	json_t *items;           /* of the last round */
 	json_t *since; /* likewise, in ticks, by what they are about */
 };
 
+static bool
+is_member(
+    const struct conf_node *node, const struct cluster_purge *members, size_t n)
+{
+	while (n-- > 0)
+		if (strcmp(members[n].url, node->url) == 0 ||
+		    strcmp(members[n].url, node->listen) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * A majority forms a cluster without the other nodes, and then has none to
+ * spare.
+ */
 static void
-check_members(struct problems *list, struct cluster *cluster)
+add_absentees(struct problems *list, const struct conf_cluster *conf,
+    const struct cluster_purge *members, size_t n)
+{
+	struct problem p = {.kind = PROBLEM_MEMBER_UNREACHABLE,
+	    .name = slice_str("unknown"),
+	    .cause = slice_str(
+		"The cluster has fewer members than this node's settings say."),
+	    .advice = "Start that node, or repair the network. If it is gone "
+		      "for good, correct \"nodes\" or \"size\" in rill.json, "
+		      "and restart."};
+	size_t i;
+
+	if (conf->nseeds > 0)
+		problems_add(list, &p);
+	for (i = 0; conf->nseeds == 0 && i < conf->nnodes; i++) {
+		p.name = slice_str(conf->nodes[i].url);
+		if (!is_member(&conf->nodes[i], members, n))
+			problems_add(list, &p);
+	}
+}
+
+static void
+check_members(struct problems *list, const struct agent *a)
 {
 	struct cluster_purge *members =
 	    xcalloc(CLUSTER_MAX_MEMBERS, sizeof(*members));
-	const size_t n = cluster_list_purges(cluster, members);
+	const size_t n = cluster_list_purges(a->cluster, members);
 	size_t i;
 
 	for (i = 0; i < n; i++)
@@ -40,24 +84,29 @@ check_members(struct problems *list, struct cluster *cluster)
 			    list, &(struct problem){
 				      .kind = PROBLEM_MEMBER_UNREACHABLE,
 				      .name = slice_str(members[i].url)});
+	if (n > 0 && n < a->conf->cluster->size &&
+	    list->counts[PROBLEM_CONFLICT] == 0)
+		add_absentees(list, a->conf->cluster, members, n);
 	free(members);
 }
 
 /* A node without a role says so, and its store may be about to be replaced. */
 static void
-check_all(struct problems *list, const struct agent *a)
+check_all(struct problems *list, const struct problem_watch *w)
 {
+	const struct agent *a = w->agent;
 	struct role_view role;
 
 	role_look(a->role, &role);
 	problems_check_files(list, a->conf, a->role);
 	if (a->cluster != NULL)
-		check_members(list, a->cluster);
+		check_members(list, a);
 	continuous_backup_report_problems(a->backup, list);
 	job_table_report(a, list);
 	if (role.kind != ROLE_NONE || (list->counts[PROBLEM_NO_ROLE] == 0 &&
 					  list->counts[PROBLEM_CONFLICT] == 0))
-		problems_check_store(list, a->conf, a->store);
+		problems_check_store(
+		    list, a->conf, a->store, w->began_ms + SIDECAR_START_MS);
 }
 
 /* The earliest time counts, of when it was seen and what its check says. */
@@ -89,7 +138,7 @@ make_round(struct problem_watch *w)
 
 	assert(mutex_is_held(&w->mutex));
 	w->rounds++;
-	check_all(&list, w->agent);
+	check_all(&list, w);
 	json_array_foreach(list.items, i, item)
 		stamp_item(item, w->since, since);
 	json_decref(w->since);
@@ -125,6 +174,7 @@ problem_watch_new(const struct agent *agent)
 	struct problem_watch *w = xcalloc(1, sizeof(*w));
 
 	w->agent = agent;
+	w->began_ms = clock_mono_ms();
 	mutex_init(&w->mutex);
 	return w;
 }

@@ -26,8 +26,7 @@
 #include "store/problems/problems.h"
 #include "store/process/background_job.h"
 
-/* A row's argument: the whole agent, or a part without which it does not run.
- */
+/* A job's argument: the whole agent, or a part that it cannot run without. */
 #define WHOLE_AGENT SIZE_MAX
 #define PART(name)  offsetof(struct agent, name)
 

@@ -1340,7 +1340,8 @@ consensus_start(struct consensus **out, const struct consensus_options *o)
 	clock_cond_init(&c->applicable);
 	*out = c;
 	if (start_in_safe_term(c, o->cluster) == ERR_OK &&
-	    transport_spawn("raft-flush", flush_loop, c) && transport_spawn("raft-tick", tick_loop, c))
+	    transport_spawn("raft-flush", flush_loop, c) &&
+	    transport_spawn("raft-tick", tick_loop, c))
 		return ERR_OK;
 	log_error("raft", "cannot start");
 	return ERR_IO;

@@ -229,9 +229,11 @@ close_session(void *owner)
 static void
 handle_bytes(struct session *s, struct slice bytes)
 {
-	if (!s->has_failed && (bytes.n == 0 || http2_succeeded(s, 0,
-		nghttp2_session_mem_recv(s->h2, (const uint8_t *)bytes.p, bytes.n),
-		"receiving")))
+	if (!s->has_failed &&
+	    (bytes.n == 0 || http2_succeeded(s, 0,
+				 nghttp2_session_mem_recv(
+				     s->h2, (const uint8_t *)bytes.p, bytes.n),
+				 "receiving")))
 		output_buffer_flush(&s->output);
 	else
 		close_session(s);

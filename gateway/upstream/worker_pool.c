@@ -12,7 +12,6 @@
 #include "lib/net/fastcgi.h"
 #include "lib/net/unix_socket.h"
 #include "protocol/mux.h"
-#include "protocol/relay.h"
 
 #define RETRY_MS   20   /* between attempts to reach a worker */
 #define TIMEOUT_MS 5000 /* for which a request waits for one */
@@ -160,7 +159,7 @@ accept_offer(struct worker *worker, struct output_queue *outputs)
 	if (worker->mux != NULL || now < worker->offer_ms)
 		return;
 	worker->offer_ms = now + OFFER_MS;
-	if ((fd = unix_socket_connect_as(RELAY_GATEWAY_LABEL, worker->path)) >= 0)
+	if ((fd = unix_socket_connect_as(MUX_GATEWAY_LABEL, worker->path)) >= 0)
 		mux_open(&worker->mux, outputs, fd);
 }
 
@@ -261,8 +260,7 @@ static const struct output_events output_events = {
 static struct channel *
 open_channel(struct worker_pool *w, struct worker *worker)
 {
-	int fd =
-	    unix_socket_connect_as(RELAY_GATEWAY_LABEL, worker->path);
+	int fd = unix_socket_connect_as(MUX_GATEWAY_LABEL, worker->path);
 	struct channel *c;
 	size_t i;
 

@@ -153,8 +153,8 @@ list_folder(const struct migration *m, struct ahead_pass *p)
 	struct folder_error error;
 
 	if (m->options->ahead ? !folder_open_running(
-				 &p->folder, m->folder, UINT64_MAX, &error)
-			   : !folder_open(&p->folder, m->folder, &error)) {
+				    &p->folder, m->folder, UINT64_MAX, &error)
+			      : !folder_open(&p->folder, m->folder, &error)) {
 		ctl_text_fail(0, "%s", error.why);
 		return error.code;
 	}

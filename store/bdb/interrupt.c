@@ -61,7 +61,8 @@ interrupt_transactions(struct env *env, int64_t timeout_ms)
 	pthread_t thread;
 
 	atomic_store(&env->is_interrupted, true);
-	if (thread_create(&thread, "interrupt", expire_lockers, env->handle) != 0)
+	if (thread_create(&thread, "interrupt", expire_lockers, env->handle) !=
+	    0)
 		return true;
 	while (pthread_tryjoin_np(thread, NULL) == EBUSY) {
 		if (timeout_ms-- <= 0)

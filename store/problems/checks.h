@@ -20,9 +20,12 @@ struct store;
 void problems_check_files(
     struct problems *, const struct conf *, struct role *);
 
-/* Groups, projections, user-defined indexes and connectors. */
+/*
+ * Groups, projections, user-defined indexes and connectors.  A sidecar that
+ * does not run is waited for until clock_mono_ms() reaches start_ms.
+ */
 void problems_check_store(
-    struct problems *, const struct conf *, struct store *);
+    struct problems *, const struct conf *, struct store *, int64_t start_ms);
 
 /*
  * For everybody but the agent: get its whole list, which may take seconds.  If

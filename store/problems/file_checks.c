@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <libgen.h>
 #include <openssl/err.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
+#include "lib/config/settings.h"
 #include "lib/config/tls.h"
 #include "lib/files/aside_folder.h"
 #include "lib/files/data_folder.h"
@@ -30,9 +32,16 @@
 #define HOUR_S         INT64_C(3600)
 #define OVERDUE_S      (26 * HOUR_S)
 
-/* A short-lived certificate is renewed later: in the last third of its life. */
+/*
+ * Tools renew with a third of its life left, so a quarter means they have not.
+ */
 #define RENEWAL_S    (14 * 24 * HOUR_S)
 #define RENEWAL_PART 4
+
+#define OVERDUE_ADVICE                                                         \
+	"Run your `rillctl backup FOLDER`, and check the job that should. If " \
+	"this node needs no such backups any more, remove the file backed_up " \
+	"from its data folder."
 
 #define AGENT_TIMEOUT_MS 5000
 #define CAUSE_SIZE       400
@@ -173,15 +182,60 @@ check_folder_backup(struct problems *list, const struct conf *conf)
 			.since = time_in(last, "endedAt"),
 			.cause = slice_str(error),
 			.advice =
-			    "Remove the cause, and run `rillctl backup`."});
+			    conf->backup_folder != NULL
+				? "Remove the cause, and run `rillctl backup`."
+				: "Remove the cause, and run your `rillctl "
+				  "backup FOLDER` again."});
 	snprintf(cause, sizeof(cause), "The last one ended at %s.",
 	    object_text(last, member));
 	if (success > 0 && due < clock_now_ticks() && conf->backup_url == NULL)
-		problems_add(
-		    list, &(struct problem){.kind = PROBLEM_BACKUP_OVERDUE,
-			      .since = due,
-			      .cause = slice_str(cause)});
+		problems_add(list,
+		    &(struct problem){.kind = PROBLEM_BACKUP_OVERDUE,
+			.since = due,
+			.advice =
+			    conf->backup_folder != NULL ? NULL : OVERDUE_ADVICE,
+			.cause = slice_str(cause)});
 	json_decref(last);
+}
+
+/* By the nearest folder above it that exists, wherever links lead. */
+static bool
+lies_within(const char *path, const char *folder)
+{
+	char *rest = xstrdup(path), *up = rest, *real;
+	bool is_within = false;
+
+	while ((real = realpath(up, NULL)) == NULL && strlen(up) > 1)
+		up = dirname(up);
+	for (up = real; up != NULL && !is_within && strlen(up) > 1;
+	     up = dirname(up))
+		is_within = files_share_inode(up, folder);
+	free(real);
+	free(rest);
+	return is_within;
+}
+
+struct placement {
+	struct problems *list;
+	const char *data;
+};
+
+/*
+ * A conf_visit_f.  conf_read() refuses only a path that begins with that of the
+ * data folder.  0.5 started with any other spelling, so those go on working.
+ */
+static void
+check_placement(void *arg, const struct conf_setting *s)
+{
+	const struct placement *p = arg;
+	char *const *path = conf_setting_path(s);
+
+	if (path != NULL && s->member->is_outside_data &&
+	    lies_within(*path, p->data))
+		problems_add(
+		    p->list, &(struct problem){.kind = PROBLEM_BACKUP_MISPLACED,
+				 .name = slice_str(s->member->name),
+				 .cause = slice_str(*path)});
 }
 
 /* In seconds since 1970. */
@@ -214,9 +268,44 @@ check_expiry(struct problems *list, const char *path, const X509 *certificate)
 		.cause = slice_str(cause)});
 }
 
+static bool
+is_forbidden(const char *path)
+{
+	return path != NULL && access(path, R_OK) != 0 && errno == EACCES;
+}
+
+/*
+ * A program keeps serving its old certificate if the new one lacks its key.
+ * NULL: they match, or this process cannot tell.
+ */
+static const char *
+find_key_fault(const struct bundle *own, const char *key_file)
+{
+	const char *password = getenv(CONF_TLS_KEY_PASSWORD), *fault = NULL;
+	struct bundle b = {
+	    .password = password != NULL ? password : own->password,
+	    .wants_key = true};
+	int i = 0, n = sk_X509_num(own->certificates);
+
+	if (key_file == NULL || is_forbidden(key_file))
+		return NULL;
+	if (bundle_read(&b, key_file) != NULL || b.key == NULL) {
+		fault = b.is_locked ? NULL
+				    : "Its key file is missing, or has no key.";
+	} else {
+		while (i < n && !X509_check_private_key(
+				    sk_X509_value(own->certificates, i), b.key))
+			i++;
+		fault = i < n ? NULL : "It does not match its key.";
+	}
+	bundle_fini(&b);
+	return fault;
+}
+
 /* Of a chain, the certificate that expires first counts. */
 static void
-check_certificate(struct problems *list, const char *path, const char *password)
+check_certificate(struct problems *list, const char *path, const char *key_file,
+    const char *password)
 {
 	struct bundle b = {.password = password};
 	const char *fault = bundle_read(&b, path);
@@ -228,24 +317,22 @@ check_certificate(struct problems *list, const char *path, const char *password)
 		if (first == NULL || ASN1_TIME_compare(X509_get0_notAfter(each),
 					 X509_get0_notAfter(first)) < 0)
 			first = each;
+		if (seconds_of(X509_get0_notBefore(each)) >
+		    clock_now_ticks() / CLOCK_TICKS_PER_S)
+			fault = "It is not valid yet.";
 	}
+	if (fault == NULL)
+		fault = first != NULL ? find_key_fault(&b, key_file)
+				      : "The file has no certificate.";
 	if (fault == NULL && first != NULL)
 		check_expiry(list, path, first);
-	else if (fault == NULL || password != NULL || !b.is_locked)
+	else if (password != NULL || !b.is_locked)
 		problems_add(list,
 		    &(struct problem){.kind = PROBLEM_CERTIFICATE_UNUSABLE,
 			.name = slice_str(path),
-			.cause = slice_str(
-			    fault != NULL ? fault
-					  : "The file has no certificate.")});
+			.cause = slice_str(fault)});
 	bundle_fini(&b);
 	ERR_clear_error();
-}
-
-static bool
-is_forbidden(const char *path)
-{
-	return path != NULL && access(path, R_OK) != 0 && errno == EACCES;
 }
 
 /*
@@ -264,7 +351,7 @@ check_gateway_certificate(struct problems *list, const struct conf_tls *tls)
 	if (tls->password_file != NULL &&
 	    bundle_read_password(&line, tls->password_file) == NULL)
 		password = line.p;
-	check_certificate(list, tls->certificate_file, password);
+	check_certificate(list, tls->certificate_file, tls->key_file, password);
 	bundle_wipe(&line);
 }
 
@@ -298,10 +385,13 @@ problems_check_files(
 	if (role != NULL)
 		check_role(list, role);
 	check_folder_backup(list, conf);
+	conf_settings_each(
+	    conf, check_placement, &(struct placement){list, conf->data});
 	if (conf->tls != NULL)
 		check_gateway_certificate(list, conf->tls);
 	if (conf->cluster != NULL && conf->cluster->certificate_file != NULL)
-		check_certificate(list, conf->cluster->certificate_file, NULL);
+		check_certificate(list, conf->cluster->certificate_file,
+		    conf->cluster->key_file, NULL);
 	for (i = 0; i < conf->issuers.n; i++)
 		check_issuer(list, conf->data, conf->issuers.items[i].name);
 }

@@ -19,8 +19,8 @@
 
 #define START_PROJECTOR                                                        \
 	"With the package, run `systemctl restart rill-projector`. Otherwise " \
-	"restart rill without --no-projector, and with KurrentDB's settings "  \
-	"add --run-projections=All."
+	"restart rill, and check that it has no --no-projector; with "         \
+	"KurrentDB's settings it needs --run-projections=All."
 
 /* In the advice, NAME and STREAM stand for those of the problem. */
 static const struct kind_row {
@@ -84,8 +84,13 @@ static const struct kind_row {
 	"Run `rillctl backup`, and check the job that should. If this node "
 	"needs no such backups any more, remove the file backed_up from its "
 	"data folder."},
+    [PROBLEM_BACKUP_MISPLACED] = {"backup_misplaced", true, "setting",
+	"A backup, or its key, is inside the data folder, and would be lost "
+	"with it.",
+	"Stop the node, move it to another disk, and point the setting NAME "
+	"there."},
     [PROBLEM_CERTIFICATE_UNUSABLE] = {"certificate_unusable", true, "file",
-	"A certificate has expired, or cannot be read.",
+	"A certificate has expired, or cannot be used.",
 	"Write a valid certificate and its key over the old files. The node "
 	"loads them without a restart."},
     [PROBLEM_CERTIFICATE_EXPIRING] = {"certificate_expiring", false, "file",
@@ -122,9 +127,9 @@ static const struct kind_row {
 	"NAME SETTING=VALUE`. Then run `rillctl connectors restart NAME`.",
 	.quotes_events = true},
     [PROBLEM_CONNECTOR_STALLED] = {"connector_stalled", false, "connector",
-	"A connector is started, but nothing runs it.",
+	"A connector is started, but does not run.",
 	"With the package, run `systemctl restart rill-connector`. Otherwise "
-	"restart rill without --no-connector."},
+	"restart rill, and check that it has no --no-connector."},
 };
 
 /* PROBLEM_KINDS: there is none of that name. */
@@ -210,7 +215,7 @@ fill_advice(const char *text, const json_t *item)
 			buf_add_char(&b, *text++);
 		}
 	}
-	advice = json_stringn(b.p, b.n);
+	advice = buf_failed(&b) ? json_string("") : json_stringn(b.p, b.n);
 	buf_fini(&b);
 	return advice;
 }

@@ -1,12 +1,16 @@
 #include "config.h"
 
 #include <stdio.h>
+#include <string.h>
 
+#include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/identity.h"
 #include "lib/json/object.h"
 #include "store/connectors/connector.h"
+#include "store/connectors/settings.h"
+#include "store/events/secondary_index.h"
 #include "store/groups/status.h"
 #include "store/index/user/registry.h"
 #include "store/problems/checks.h"
@@ -17,15 +21,21 @@
 #include "store/process/transaction.h"
 #include "store/projections/projection.h"
 
+#define POLL_MS 50
+
 struct store_check {
 	struct problems *list;
 	const char *dir;
 	struct store *store;
 	struct problems groups; /* of a transaction, which may run again */
-	enum err outcome;       /* of a visitor that returns none */
+	struct user_index_state indexes; /* once they are checked */
+	int64_t start_ms; /* until when a sidecar may still be starting */
+	enum err outcome; /* of a visitor that returns none */
 
-	/* Sidecars work only on the master, and are asked only if they have
-	 * work. */
+	/*
+	 * Sidecars work only on the master, and are asked only if they have
+	 * work.
+	 */
 	bool is_master, has_asked_projector, has_asked_connector;
 	const char *projector_fault, *connector_fault; /* NULL: it works */
 };
@@ -74,13 +84,24 @@ check_groups(struct store_check *c)
 	return e;
 }
 
+static bool
+await_sidecar(const struct store_check *c, const char *socket)
+{
+	bool is_running;
+
+	while (!(is_running = sidecar_is_running(c->dir, socket)) &&
+	       clock_mono_ms() < c->start_ms)
+		clock_sleep_ms(POLL_MS);
+	return is_running;
+}
+
 static void
 require_projector(
     struct store_check *c, enum problem_kind kind, struct slice name)
 {
 	if (c->is_master && !c->has_asked_projector) {
 		c->has_asked_projector = true;
-		if (!sidecar_is_running(c->dir, DATA_PROJECTOR_SOCKET))
+		if (!await_sidecar(c, DATA_PROJECTOR_SOCKET))
 			c->projector_fault =
 			    "rill-projector does not run on this node.";
 		else if (!sidecar_responds(c->dir, DATA_PROJECTOR_SOCKET))
@@ -134,20 +155,35 @@ check_projections(struct store_check *c)
 static enum err
 check_indexes(struct store_check *c)
 {
-	struct user_index_state state = {0};
 	const enum err e =
-	    transaction_read(c->store, user_index_state_read, &state);
+	    transaction_read(c->store, user_index_state_read, &c->indexes);
 	const struct user_index *index;
 	size_t i;
 
-	for (i = 0; e == ERR_OK && i < state.indexes->n; i++) {
-		index = &state.indexes->all[i];
+	for (i = 0; e == ERR_OK && i < c->indexes.indexes->n; i++) {
+		index = &c->indexes.indexes->all[i];
 		if (index->is_started && !index->is_compiled)
 			require_projector(
 			    c, PROBLEM_INDEX_STALLED, index->name);
 	}
-	user_indexes_release(&state.indexes);
 	return e;
+}
+
+/* Whether it reads a user-defined index that is stopped or missing. */
+static bool
+lacks_index(const struct store_check *c, const struct connector *connector)
+{
+	struct slice name = slice_str(
+	    setting_text(json_object_get(connector->definition, "settings"),
+		"subscription:filter:expression"));
+	const struct user_index *index;
+
+	if (c->indexes.indexes == NULL ||
+	    !slice_starts(name, USER_INDEX_PREFIX))
+		return false;
+	name = slice_from(name, strlen(USER_INDEX_PREFIX));
+	index = user_indexes_find(c->indexes.indexes, slice_take(&name, ':'));
+	return index == NULL || !index->is_started;
 }
 
 /* A connector_each_f. */
@@ -164,12 +200,19 @@ check_connector(void *arg, struct connector *connector)
 		return ERR_OK;
 	if (c->is_master && !c->has_asked_connector) {
 		c->has_asked_connector = true;
-		if (!sidecar_is_running(c->dir, DATA_CONNECTOR_SOCKET))
+		if (!await_sidecar(c, DATA_CONNECTOR_SOCKET))
 			c->connector_fault =
 			    "rill-connector does not run on this node.";
+		else if (!sidecar_accepts(c->dir, DATA_CONNECTOR_SOCKET))
+			c->connector_fault = "rill-connector does not respond.";
 	}
 	if (c->connector_fault != NULL) {
 		p.cause = slice_str(c->connector_fault);
+	} else if (lacks_index(c, connector)) {
+		p.cause =
+		    slice_str("The index in its filter is stopped or missing.");
+		p.advice = "`rillctl connectors show NAME` has the filter. "
+			   "Start that index, or create it again.";
 	} else if (*error == '\0') {
 		return ERR_OK;
 	} else if (connector_state_of(connector) == CONNECTOR_ACTIVATING) {
@@ -206,10 +249,11 @@ check_part(struct store_check *c, const char *part,
 }
 
 void
-problems_check_store(
-    struct problems *list, const struct conf *conf, struct store *store)
+problems_check_store(struct problems *list, const struct conf *conf,
+    struct store *store, int64_t start_ms)
 {
 	struct store_check c = {.list = list,
+	    .start_ms = start_ms,
 	    .dir = conf->data,
 	    .store = store,
 	    .is_master = role_is_master(store_role(store), NULL)};
@@ -218,4 +262,5 @@ problems_check_store(
 	check_part(&c, "projections", check_projections);
 	check_part(&c, "indexes", check_indexes);
 	check_part(&c, "connectors", check_connectors);
+	user_indexes_release(&c.indexes.indexes);
 }

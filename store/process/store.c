@@ -529,7 +529,8 @@ store_attach(struct store *st)
 	assert(!st->has_resident && !st->is_adopted);
 	atomic_store(&st->stopping, false);
 	atomic_store(&st->is_detached, false);
-	st->has_resident = thread_create(&st->resident, "store", reside, st) == 0;
+	st->has_resident =
+	    thread_create(&st->resident, "store", reside, st) == 0;
 	if (!st->has_resident)
 		log_error("store", "cannot start a thread");
 	return st->has_resident;

@@ -7,13 +7,15 @@ import { ADMIN, MARKUP, change, fill, fresh, http, inJson } from "./visit.mjs";
 const panel = (v, name) => v.page.getByRole("region", { name, exact: true });
 const verdict = (v, text) => v.page.locator(".verdict").getByText(text, { exact: true }).waitFor();
 const causes = (v) => v.page.getByRole("list", { name: "What holds this group up" });
-const freeBytes = (v, bytes) => change(v, /\/metrics$/, (text) => text.replace(/^rill_disk_free_bytes .*/m, `rill_disk_free_bytes ${bytes}`));
+const hasProblems = (v, problems) => v.page.route(/\/problems$/, (route) => route.fulfill({ json: { problems } }));
+const diskIsFull = (v, isFull) => change(v, /\/metrics$/, (text) => text.replace(/^(rill_problem\{kind="disk_nearly_full"\}) .*/m, `$1 ${Number(isFull)}`));
 
 /** Without what other scenarios have left, and whatever this machine's disk holds.  Only the groups of this stream are listed. */
 async function calm(v, name) {
   await change(v, /\/subscriptions$/, (text) => JSON.stringify(JSON.parse(text).filter((group) => group.eventStreamId === name)));
   await v.page.route(/\/all-non-transient$/, (route) => route.fulfill({ json: { projections: [{ name: "totals", status: "Running" }] } }));
-  await freeBytes(v, 1e15);
+  await diskIsFull(v, false);
+  await hasProblems(v, []);
 }
 
 /** A group "billing" on a new stream of three events. */
@@ -50,7 +52,7 @@ export const overseeing = {
 
   async "the first page names a dead member, lag, a full disk and a faulted projection"(v) {
     await calm(v);
-    await freeBytes(v, 1048576);
+    await diskIsFull(v, true);
     await cluster(v, { state: "Slave", lastCommitPosition: 100 }, { state: "Master", lastCommitPosition: 20100 }, { state: "Unknown", isAlive: false, lastCommitPosition: 0 });
     await v.page.route(/\/all-non-transient$/, (route) => route.fulfill({ json: { projections: [{ name: "totals", status: "Faulted (Enabled)", stateReason: MARKUP }] } }));
     await v.go();
@@ -61,6 +63,27 @@ export const overseeing = {
     assert.equal(await panel(v, "Projections").getByRole("link", { name: "totals" }).getAttribute("href"), "#/projection/totals");
     assert.deepEqual(await v.hindrances(), []);
     await v.shot("overview");
+  },
+
+  async "the first page does not say that all is well beside a failing connector"(v) {
+    await calm(v);
+    await hasProblems(v, [{ kind: "connector_failing", severity: "warning", summary: "A connector cannot deliver.", name: "crm",
+      since: "2026-01-31T08:00:00Z", cause: MARKUP, advice: "Run `rillctl connectors restart crm`." }]);
+    await v.go();
+    await verdict(v, "1 problem needs attention.");
+    const problem = v.page.locator(".concerns li");
+    assert.equal(await problem.locator("q").textContent(), MARKUP);
+    assert.equal(await problem.locator("code").textContent(), "rillctl connectors restart crm");
+    assert.equal(await problem.getByRole("link").getAttribute("href"), "#/connector/crm");
+    assert.deepEqual(await v.hindrances(), []);
+  },
+
+  async "the first page does not say that all is well if the problems cannot be read"(v) {
+    await calm(v);
+    await v.page.route(/\/problems$/, (route) => route.abort());
+    await v.go();
+    await verdict(v, "1 problem needs attention.");
+    await v.sees("The list of problems cannot be read.");
   },
 
   async "a long job shows its progress and the time left, until it ends"(v) {

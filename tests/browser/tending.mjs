@@ -1,9 +1,13 @@
 // The node: how it did and does, and what somebody has to see to.
 
 import assert from "node:assert/strict";
+import { take } from "./sharing.mjs";
 import { ADMIN, MARKUP, change, fill, fresh, http, inJson } from "./visit.mjs";
 
 const concerns = (v) => v.page.locator(".concerns li");
+
+const problem = (kind, severity, more) => ({ kind, severity, summary: `It is ${kind}.`, since: null, advice: "Run `rillctl status`.", ...more });
+const hasProblems = (v, problems) => v.page.route(/\/problems$/, (route) => route.fulfill({ json: { problems } }));
 
 const daysAgo = (days) => new Date(Date.now() - days * 86400000).toISOString();
 
@@ -63,17 +67,16 @@ export const tending = {
     await change(v, /\/gossip$/, inJson((d) => d.members.push({ ...d.members[0], externalHttpPort: 9, isAlive: false, state: "Unknown" },
       { ...d.members[0], externalHttpIp: "::1", externalHttpPort: 8, state: "ReadOnlyReplica" })));
     await change(v, /\/info$/, inJson((d) => { d.state = "slave"; }));
-    await change(v, /\/metrics$/, (text) => text.replace(/^rill_disk_free_bytes .*/m, "rill_disk_free_bytes 1048576"));
-    await change(v, /\/admin\/backup$/, inJson((d) => { d.last = { begunAt: daysAgo(9), endedAt: daysAgo(9), isIncrement: false, bytes: 1, error: null }; }));
+    await hasProblems(v, [problem("set_aside", "warning"), problem("damaged", "critical")]);
+    await change(v, /\/admin\/backup$/, inJson((d) => { d.last = null; }));
     await change(v, /\/forward\/1\?/, inJson((d) => { d.entries[0].updated = daysAgo(30); }));
     await v.enter();
     await v.go("#/node");
     await v.page.getByRole("heading", { name: "Node", exact: true }).waitFor();
-    await concerns(v).getByText("This node was last backed up 9 days ago").waitFor();
+    await concerns(v).getByText("This node has never been backed up.").waitFor();
     const found = await concerns(v).allTextContents();
     assert.equal(found.length, 3);
-    assert.match(found[0], /^Cluster member 127\.0\.0\.1:9 is unreachable\. Check rillctl status/);
-    assert.match(found[1], /^The disk is nearly full: 1 MiB of .* Free up space/);
+    assert.deepEqual(found.slice(0, 2), ["It is damaged. Run rillctl status.", "It is set_aside. Run rillctl status."]);
     assert.match(found[2], /rillctl backup .*from cron every hour/);
     await v.page.locator(".facts").getByText("replica").waitFor();
     assert.equal(await v.page.getByRole("row", { name: "read-only replica" }).getByRole("link").getAttribute("href"), "http://[::1]:8/web/#/node");
@@ -81,20 +84,25 @@ export const tending = {
     await v.shot("attention");
   },
 
-  async "problems of the cluster need attention"(v) {
-    await change(v, /\/metrics$/, (text) => text.replace(/^(rill_problem\S+) 0/gm, "$1 1"));
+  async "many problems of one kind are abridged"(v) {
+    await hasProblems(v, Array.from({ length: 8 }, (_, i) => problem("projection_faulted", "warning", { name: `totals-${i}` })));
     await v.enter();
     await v.go("#/node");
-    await v.page.getByRole("heading", { name: "Node", exact: true }).waitFor();
-    for (const text of ["rillctl rejoin", "This node is behind", "Another member is behind", "rillctl set-aside"]) await concerns(v).getByText(text).waitFor();
+    await concerns(v).getByText("3 more of this kind.").waitFor();
+    assert.equal(await concerns(v).getByRole("link", { name: "totals-4" }).getAttribute("href"), "#/projection/totals-4");
+    assert.equal(await concerns(v).getByText("totals-5").count(), 0);
   },
 
-  async "a faulted projection needs attention"(v) {
-    await change(v, /\/all-non-transient$/, inJson((d) => { d.projections = [{ name: "totals", status: "Faulted (Enabled)" }]; }));
+  async "a parked message is among the node's problems"(v) {
+    const name = fresh("given-up");
+    await fill(name, 1);
+    await http("PUT", `/subscriptions/${name}/billing`, { who: ADMIN, type: "application/json", body: "{}" });
+    const [{ nack }] = await take(name, "billing", 1);
+    await http("POST", `${nack}?action=park`, { who: ADMIN });
+    await change(v, /\/problems$/, inJson((d) => { d.problems = d.problems.filter(({ stream }) => stream === name); }));
     await v.enter();
     await v.go("#/node");
-    const concern = concerns(v).filter({ hasText: "Projection totals is faulted." });
-    assert.equal(await concern.getByRole("link").getAttribute("href"), "#/projection/totals");
+    await concerns(v).getByText(`rillctl parked replay ${name} billing --all`).waitFor();
   },
 
   async "an insecure node asks nobody to sign in"(v) {

@@ -8,7 +8,6 @@ import uuid
 
 from events import await_accounts
 from node import START_SECONDS, wait_until
-from recorder import read_all
 
 BETWEEN_APPENDS_SECONDS = 0.02
 
@@ -187,6 +186,8 @@ class Appender:
 
     def check(self, nodes):
         """Each has every acknowledged event once, in order."""
+        from recorder import read_all  # here: tests/operations has a protobuf that it cannot load
+
         def ids(node):
             found = [event.event_id for event in read_all(node) if event.stream == self.STREAM]
             return found[:len(self.acknowledged)]

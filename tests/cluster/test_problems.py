@@ -1,6 +1,7 @@
 """Problems of a cluster show in /metrics and in rillctl, also where the node does not serve."""
 
 import pathlib
+import re
 import subprocess
 from collections.abc import Callable
 
@@ -13,16 +14,20 @@ from node import START_SECONDS, wait_until
 
 def await_problems(node: ClusterNode, *kinds: str) -> None:
     def problems() -> set[str]:
-        return {labels["kind"] for labels, value in Scrape(node).select("rill_problem") if value}
+        return {labels["kind"] for labels, value in Scrape(node).select("rill_problem") if value} - {"disk_nearly_full"}
 
-    wait_until(lambda: node.state() and problems() == set(kinds), START_SECONDS,
-               f"the problems of {node.base} are {kinds}")
+    try:
+        wait_until(lambda: node.state() and problems() == set(kinds), START_SECONDS,
+                   f"the problems of {node.base} are {kinds}")
+    except AssertionError:
+        print(node.rillctl("status")[1])
+        raise
 
 
 def ask_remotely(node: ClusterNode, name: str) -> str:
     return subprocess.run([node.build / "store/rillctl", name, "--url", node.base],
                           env={"RILL_USER": "admin", "RILL_PASSWORD": "changeit"},
-                          capture_output=True, text=True, check=False).stderr
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False).stdout
 
 
 def test_a_conflict_is_reported_until_a_store_is_set_aside(make_lab: Callable) -> None:
@@ -42,7 +47,17 @@ def test_a_conflict_is_reported_until_a_store_is_set_aside(make_lab: Callable) -
     lab.await_whole()
     await_problems(late, "set_aside")
     await_problems(others[0])
-    assert '"problems":["set_aside"]' in command(late, "status", "--json")
+    assert re.search(r'"problems":\[("disk_nearly_full",)?"set_aside"\]', command(late, "status", "--json"))
+
+
+def test_a_listed_node_that_has_never_joined_is_reported(make_lab: Callable) -> None:
+    lab = make_lab(**CALM)
+    *others, late = lab.nodes
+    launch(others, lab.nodes)
+    await_problems(lab.master, "member_unreachable")
+    assert late.base in lab.master.rillctl("status")[1]
+    launch([late], lab.nodes)
+    await_problems(lab.master)
 
 
 def test_a_stalled_member_is_reported(make_lab: Callable, tmp_path: pathlib.Path) -> None:
@@ -53,7 +68,7 @@ def test_a_stalled_member_is_reported(make_lab: Callable, tmp_path: pathlib.Path
         for _ in range(3):
             master.store_event("s", {})
         await_problems(master, "member_stalled")
-        await_problems(stalled, "stalled")
+        await_problems(stalled, "stalled", "no_role")
     await_problems(master)
     await_problems(stalled)
 

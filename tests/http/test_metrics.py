@@ -45,7 +45,7 @@ RULES = yaml.safe_load((SOURCE / "monitoring/alerts.yml").read_text())["groups"]
 QUERIES = [pytest.param(target["expr"], target["legendFormat"], id=panel["title"])
            for panel in PANELS for target in panel.get("targets", [])] + [
     pytest.param(rule["expr"], str(rule["annotations"]), id=rule["alert"]) for rule in RULES
-    if "certificate" not in rule["expr"]]  # tests/operations has nodes with TLS
+    if not re.search("certificate|problem_since", rule["expr"])]  # tests/operations has nodes with TLS, and with problems
 
 
 @pytest.fixture(name="node", scope="module")

@@ -124,7 +124,7 @@ def resources():
     text = "".join(f.read_text() for f in sorted(
         (SOURCE / "fcgi").glob("http/**/*.c")))
     return {path: methods.split(", ") for path, methods in
-            re.findall(r'^    \{"(/[^"]*)", "([A-Z, ]+)",', text, re.M)}
+            re.findall(r'^    \{"(/[^"]*)",\s+CALLERS_\w+,\s+"([A-Z, ]+)",', text, re.M)}
 
 
 def test_all_resources_are_described_and_no_others():

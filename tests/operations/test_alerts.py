@@ -1,4 +1,4 @@
-"""Faults of a real node make the shipped alerts fire, and the manual's remedies end them."""
+"""Faults of a real node show as problems and make the shipped alerts fire, and the advice ends them."""
 
 import contextlib
 import json
@@ -12,9 +12,12 @@ import pytest
 from authority import DAY, Authority
 from connectors import Connector, Receiver
 from events import ADMIN, await_accounts, started
+from groups import answer_for, make, take
 from node import START_SECONDS, Node, noise, rillctl, wait_until
+from problems import await_problem, await_remedy, follow_advice
 from prometheus import SECONDS, Prometheus
 from secure_node import SecureNode
+from user_indexes import Index, computed
 
 SCRIPT = {**ADMIN, "Content-Type": "application/javascript"}
 
@@ -40,16 +43,44 @@ def restart(node: Node, has_sidecars: bool) -> None:
     node.start()
 
 
-def test_a_certificate_that_expires(node: SecureNode, prometheus: Prometheus) -> None:
-    def install(days: int) -> None:
-        pair = node.authority.node(expires=time.time() + days * DAY)
-        shutil.copy(pair.certificate, node.settings["tls"]["certificate_file"])
-        shutil.copy(pair.key, node.settings["tls"]["key_file"])
+def install_certificate(node: SecureNode, days: int) -> None:
+    pair = node.authority.node(expires=time.time() + days * DAY)
+    shutil.copy(pair.certificate, node.settings["tls"]["certificate_file"])
+    shutil.copy(pair.key, node.settings["tls"]["key_file"])
 
-    install(3)
-    assert "expires in 2d 23h" in prometheus.await_alert("RillCertificateExpiring")
-    install(90)
-    prometheus.await_end("RillCertificateExpiring")
+
+def test_a_certificate_that_expires(node: SecureNode, prometheus: Prometheus) -> None:
+    where = node, prometheus, "certificate_expiring", "RillCertificateExpiring"
+    install_certificate(node, 3)
+    assert await_problem(*where)["name"] == node.settings["tls"]["certificate_file"]
+    wait_until(lambda: "expires in 2d 23h" in prometheus.await_alert(where[3]), SECONDS, "the gateway has loaded it")
+    install_certificate(node, 90)
+    await_remedy(*where)
+
+
+def test_a_certificate_that_is_gone(node: SecureNode, prometheus: Prometheus) -> None:
+    where = node, prometheus, "certificate_unusable", "RillCertificateUnusable"
+    pathlib.Path(node.settings["tls"]["certificate_file"]).unlink()
+    assert "No such file" in await_problem(*where)["cause"]
+    install_certificate(node, 90)
+    await_remedy(*where)
+
+
+def test_a_certificate_that_was_renewed_without_its_key(node: SecureNode, prometheus: Prometheus) -> None:
+    where = node, prometheus, "certificate_unusable", "RillCertificateUnusable"
+    shutil.copy(node.authority.node().certificate, node.settings["tls"]["certificate_file"])
+    assert "does not match its key" in await_problem(*where)["cause"]
+    install_certificate(node, 90)
+    await_remedy(*where)
+
+
+def test_a_backup_that_fails_in_a_cron_job(node: Node, prometheus: Prometheus) -> None:
+    where = node, prometheus, "backup_failing", "RillBackupFailing"
+    assert rillctl(node.data / "run/rill.json", "backup", node.log / "backup")[0] != 0
+    problem = await_problem(*where)
+    assert "Not a directory" in problem["cause"]
+    follow_advice(node, problem, "backup")
+    await_remedy(*where)
 
 
 def test_a_backup_stays_overdue_until_one_succeeds(node: Node, prometheus: Prometheus) -> None:
@@ -61,40 +92,77 @@ def test_a_backup_stays_overdue_until_one_succeeds(node: Node, prometheus: Prome
     shutil.rmtree(folder)
     folder.touch()
     assert node.request("POST", "/admin/backup", headers=ADMIN).status < 300
-    prometheus.await_alert("RillBackupFailing")
-    prometheus.await_alert("RillBackupOverdue")
+    assert str(folder) in await_problem(node, prometheus, "backup_failing", "RillBackupFailing")["cause"]
+    overdue = await_problem(node, prometheus, "backup_overdue", "RillBackupOverdue")
+    assert overdue["since"].startswith("2020-01-02T02:00:00")
     folder.unlink()
-    assert rillctl(config, "backup")[0] == 0
-    prometheus.await_end("RillBackupOverdue")
-    prometheus.await_end("RillBackupFailing")
+    follow_advice(node, overdue, "backup")
+    await_remedy(node, prometheus, "backup_overdue", "RillBackupOverdue")
+    await_remedy(node, prometheus, "backup_failing", "RillBackupFailing")
 
 
 def test_a_projection_that_has_faulted(node: Node, prometheus: Prometheus) -> None:
-    source = 'fromStream("bad").when({$any() { throw new Error("no"); }})'
+    where = node, prometheus, "projection_faulted", "RillProjectionFaulted"
+    source = 'fromStream("bad").when({$any() { throw new Error("no way"); }})'
     assert node.request("POST", "/projections/continuous?name=thrower", source, SCRIPT).status == 201
     node.append("bad", {})
-    assert "thrower" in prometheus.await_alert("RillProjectionFaulted")
+    problem = await_problem(*where)
+    assert "thrower" in problem["alert"] and "no way" in problem["cause"]
+    follow_advice(node, problem, "source")
+    file = node.data.with_name("p.js")
+    file.write_text(file.read_text().replace("throw", "void"))
+    follow_advice(node, problem, "change")
+    await_remedy(*where)
 
 
 def test_a_connector_that_cannot_deliver(node: Node, prometheus: Prometheus) -> None:
+    where = node, prometheus, "connector_failing", "RillConnectorFailing"
     with Receiver() as receiver:
         receiver.decide = lambda _: 503
         connector = Connector(node).create({"instanceTypeName": "http-sink", "url": receiver.url}).start("/start/0")
         node.append(connector.id, {})
-        assert connector.id in prometheus.await_alert("RillConnectorFailing")
+        problem = await_problem(*where)
+        assert connector.id in problem["alert"] and "503" in problem["cause"]
         receiver.decide = lambda _: 200
-        prometheus.await_end("RillConnectorFailing")
+        follow_advice(node, problem, "restart")
+        await_remedy(*where)
+        connector.stop()
+
+
+def test_a_group_that_has_parked_a_message(node: Node, prometheus: Prometheus) -> None:
+    where = node, prometheus, "messages_parked", "RillMessagesParked"
+    stream = "it's $paid"
+    node.append(stream, {})
+    make(node, stream)
+    answer_for(node, stream, take(node, stream), "nack", action="park")
+    problem = await_problem(*where)
+    assert f"billing on {stream} " in problem["alert"]
+    assert f"\t{stream}\t0\t" in follow_advice(node, problem, "list")
+    follow_advice(node, problem, "replay")
+    await_remedy(*where)
 
 
 def test_sidecars_that_do_not_run(node: Node, prometheus: Prometheus) -> None:
     assert node.request("POST", "/projections/continuous?name=idle", 'fromStream("a").when({})', SCRIPT).status == 201
-    Connector(node).create({"instanceTypeName": "http-sink", "url": node.base}).start()
-    restart(node, has_sidecars=False)
-    assert "idle" in prometheus.await_alert("RillProjectionStalled")
-    prometheus.await_alert("RillConnectorStalled")
+    index = Index(node).create(computed("rec => true"))
+    with Receiver() as receiver:
+        connector = Connector(node).create({"instanceTypeName": "http-sink", "url": receiver.url}).start()
+        restart(node, has_sidecars=False)
+        alerts = {f"{what}_stalled": f"Rill{what.title()}Stalled" for what in ("projection", "index", "connector")}
+        names = [await_problem(node, prometheus, *each)["name"] for each in alerts.items()]
+        assert names[0] in ("idle", "thrower") and names[1:] == [index.name, connector.id]
+        restart(node, has_sidecars=True)
+        for each in alerts.items():
+            await_remedy(node, prometheus, *each)
+        connector.stop()
+
+
+def test_an_agent_that_cannot_be_asked(node: Node, prometheus: Prometheus) -> None:
+    where = node, prometheus, "agent_silent", "RillAgentSilent"
+    (node.data / "store/agent.socket").unlink()
+    await_problem(*where)
     restart(node, has_sidecars=True)
-    prometheus.await_end("RillProjectionStalled")
-    prometheus.await_end("RillConnectorStalled")
+    await_remedy(*where)
 
 
 def test_every_rule_can_be_evaluated(prometheus: Prometheus) -> None:

@@ -4,6 +4,7 @@ import contextlib
 import pathlib
 from collections.abc import Callable
 
+from problems import await_problem, await_remedy, follow_advice
 from prometheus import Prometheus
 from shipping import await_shipped
 
@@ -16,4 +17,10 @@ def test_a_bucket_that_is_gone(node_factory: Callable, tmp_path: pathlib.Path) -
     bucket.touch()
     node.append("orders", {})
     with contextlib.closing(Prometheus(tmp_path / "prometheus", [node])) as prometheus:
-        assert f":{node.port} " in prometheus.await_alert("RillBackupLate")
+        where = node, prometheus, "backup_late", "RillBackupLate"
+        problem = await_problem(*where)
+        assert f":{node.port} " in problem["alert"] and str(bucket) in problem["cause"]
+        bucket.unlink()
+        (tmp_path / "away").rename(bucket)
+        await_remedy(*where)
+        follow_advice(node, problem, "drill")

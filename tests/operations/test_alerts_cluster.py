@@ -1,4 +1,4 @@
-"""The alerts for a member whose disk hangs, and for the certificate between the nodes."""
+"""The problems and alerts of a cluster."""
 
 import contextlib
 import pathlib
@@ -10,7 +10,9 @@ import pytest
 from authority import DAY, Authority
 from disk_faults import FOR_EVER, HANG, start_with_faults
 from lab import CALM, Lab
+from members import launch, write_alone
 from netns import NETWORKS, PRIVATE
+from problems import await_problem, await_remedy, follow_advice
 from prometheus import Prometheus
 
 
@@ -34,6 +36,35 @@ def test_a_member_that_makes_no_progress(lab: Lab, tmp_path: pathlib.Path) -> No
         with faults[stalled].armed("rill-agent", "fdatasync", HANG, 1, times=FOR_EVER):
             for _ in range(3):
                 master.store_event("s", {})
-            prometheus.await_alert("RillMemberStalled")
-            assert stalled.host in prometheus.await_alert("RillNodeStalled")
-        prometheus.await_end("RillMemberStalled")
+            await_problem(master, prometheus, "member_stalled", "RillMemberStalled")
+            assert stalled.host in await_problem(stalled, prometheus, "stalled", "RillNodeStalled")["alert"]
+        await_remedy(master, prometheus, "member_stalled", "RillMemberStalled")
+        await_remedy(stalled, prometheus, "stalled", "RillNodeStalled")
+
+
+def test_members_that_are_down(lab: Lab, tmp_path: pathlib.Path) -> None:
+    lab.start()
+    master, (first, second) = lab.master, lab.followers
+    with contextlib.closing(Prometheus(tmp_path / "prometheus", lab.nodes)) as prometheus:
+        first.stop()
+        assert first.host in await_problem(master, prometheus, "member_unreachable", "RillMemberUnreachable")["alert"]
+        second.stop()
+        await_problem(master, prometheus, "no_role", "RillNodeWithoutRole")
+        first.launch()
+        second.launch()
+        lab.await_whole()
+        await_remedy(master, prometheus, "no_role", "RillNodeWithoutRole")
+        await_remedy(master, prometheus, "member_unreachable", "RillMemberUnreachable")
+
+
+def test_a_conflict_of_histories(own_network: None, tmp_path: pathlib.Path) -> None:
+    with contextlib.closing(Lab(tmp_path / "lab", **CALM)) as lab:
+        *others, late = lab.nodes
+        write_alone(late, "own")
+        launch(others, lab.nodes)
+        lab.master.store_event("theirs", {})
+        launch([late], lab.nodes)
+        with contextlib.closing(Prometheus(tmp_path / "prometheus", lab.nodes)) as prometheus:
+            follow_advice(late, await_problem(lab.master, prometheus, "conflict", "RillHistoryConflict"), "rejoin")
+            lab.await_whole()
+            await_remedy(late, prometheus, "conflict", "RillHistoryConflict")

@@ -22,3 +22,9 @@ def test_every_alert_has_its_paragraph() -> None:
     rules = yaml.safe_load(source.text("monitoring/alerts.yml"))["groups"][0]["rules"]
     assert {rule["alert"]: rule["annotations"]["runbook"] for rule in rules} == {
         name: f"docs/alerts.md#{name.lower()}" for name in re.findall(r"^### (\w+)", source.text("docs/alerts.md"), re.M)}
+
+
+def test_every_kind_of_problem_has_an_alert() -> None:
+    kinds = set(re.findall(r'\[PROBLEM_\w+\] = \{"(\w+)"', source.text("store/problems/problems.c")))
+    assert "damaged" in kinds
+    assert set(re.findall(r'kind="(\w+)"', source.text("monitoring/alerts.yml"))) == kinds

@@ -4,7 +4,6 @@
  */
 #include "config.h"
 
-#include "fcgi/http/caching.h"
 #include "fcgi/http/formats/document.h"
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/request.h"
@@ -22,7 +21,6 @@ list_problems(struct request *r)
 
 	if (!identity_is_barred(r->who) && !statistics_may_read(r))
 		return;
-	caching_never(r);
 	problems_ask(&list, r->server->conf);
 	document_reply(
 	    r, problems_describe(&list, statistics_problem_sight(r)));

@@ -3,9 +3,8 @@
  *
  * Each file of handlers ends with a table of resources, which routes.c lists.
  * To add a path, add a row there, describe it in fcgi/openapi.json, and run
- * `make reference`.  A
- * handler returns with a complete response or a failure (see failure.h), or
- * with a deferred write or a wait.
+ * `make reference`.  A handler returns with a complete response or a failure
+ * (see failure.h), or with a deferred write or a wait.
  */
 #ifndef FCGI_HTTP_ROUTES_ROUTES_H
 #define FCGI_HTTP_ROUTES_ROUTES_H

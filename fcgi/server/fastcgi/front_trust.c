@@ -16,9 +16,9 @@
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
 #include "lib/net/unix_socket.h"
-#include "protocol/relay.h"
+#include "protocol/mux.h"
 
-#define GATEWAY_USER    "rill-gateway" /* as in the systemd units */
+#define GATEWAY_USER "rill-gateway" /* as in the systemd units */
 
 #define NO_USER ((uid_t)-1)
 
@@ -46,7 +46,8 @@ front_peer_of(int fd)
 	if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer.process, &n) == 0 &&
 	    peer.process.uid != NO_USER) {
 		peer.kind = FRONT_UNIX;
-		peer.has_gateway_label = unix_socket_peer_is(fd, RELAY_GATEWAY_LABEL);
+		peer.has_gateway_label =
+		    unix_socket_peer_is(fd, MUX_GATEWAY_LABEL);
 		return peer;
 	}
 	n = sizeof(name);
@@ -156,8 +157,7 @@ own_level(const struct front_trust *t, const struct front_peer *peer,
 
 	if (!is_own_user(t, peer))
 		return FRONT_UNTRUSTED;
-	if (needed <= min || p->pid == t->lighttpd ||
-	    peer->has_gateway_label ||
+	if (needed <= min || p->pid == t->lighttpd || peer->has_gateway_label ||
 	    (t->lighttpd != 0 && getpgid(p->pid) == t->lighttpd))
 		return needed;
 	return min;
@@ -228,7 +228,6 @@ front_trust_is_gateway(const struct front_trust *t, int fd)
 {
 	const struct front_peer peer = front_peer_of(fd);
 
-	return t != NULL &&
-	       (granted_level(t, &peer) == FRONT_GATEWAY ||
-		   is_own_user(t, &peer));
+	return t != NULL && (granted_level(t, &peer) == FRONT_GATEWAY ||
+				is_own_user(t, &peer));
 }

@@ -32,7 +32,7 @@ struct front_peer {
 	enum { FRONT_UNKNOWN, FRONT_UNIX, FRONT_TCP } kind;
 	struct ucred process;   /* of FRONT_UNIX */
 	struct address address; /* of FRONT_TCP */
-	bool has_gateway_label; /* see RELAY_GATEWAY_LABEL */
+	bool has_gateway_label; /* see MUX_GATEWAY_LABEL */
 };
 
 struct front_peer front_peer_of(int fd);

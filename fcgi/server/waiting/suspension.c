@@ -342,7 +342,8 @@ start_threads(struct wait_list *list)
 	int r = 0;
 
 	while (r == 0 && list->nthreads < list->rules.threads) {
-		r = thread_create(&list->threads[list->nthreads], "resume", serve_due, list);
+		r = thread_create(
+		    &list->threads[list->nthreads], "resume", serve_due, list);
 		list->nthreads += r == 0;
 	}
 	return r;

@@ -313,7 +313,8 @@ start_threads(struct watcher *l)
 	r = thread_create(&l->scanner, "watch-commits", scanner, l);
 	l->has_scanner = r == 0;
 	if (r == 0)
-		r = thread_create(&l->listener, "watch-clients", listen_to_connections, l);
+		r = thread_create(
+		    &l->listener, "watch-clients", listen_to_connections, l);
 	l->has_listener = l->has_scanner && r == 0;
 	return r;
 }

@@ -96,7 +96,8 @@ struct opening {
 /*
  * A txn_body_f.  Pages are only made under the write lock, so none is made
  * between a table's open and the new length.  The wait for the lock is bounded,
- * because a process that is starting cannot be interrupted.
+ * because a process that is starting cannot be interrupted; the library checks
+ * that bound whenever another request for a lock blocks.
  */
 static enum err
 open_tables(struct txn *tx, void *arg)

@@ -3,8 +3,9 @@
  * segments as files.
  *
  * A reader that misses one sends its name to a socket there.  The fetcher
- * (store/maintenance/continuous_backup/fetcher.h) answers with the file, or with an
- * empty NAME.failed.  So only that process needs the bucket's credentials.
+ * (store/maintenance/continuous_backup/fetcher.h) answers with the file, or
+ * with an empty NAME.failed.  So only that process needs the bucket's
+ * credentials.
  */
 #ifndef STORE_BDB_SEGMENTS_CHUNK_CACHE_H
 #define STORE_BDB_SEGMENTS_CHUNK_CACHE_H

@@ -54,8 +54,10 @@ pack_queue_new(struct segment_writer *writer)
 	q->writer = writer;
 	q->filling = &q->batches[0];
 	q->packing = &q->batches[1];
-	q->filling->task = (struct background_task){.run = pack_unclaimed, .arg = q->filling};
-	q->packing->task = (struct background_task){.run = pack_unclaimed, .arg = q->packing};
+	q->filling->task =
+	    (struct background_task){.run = pack_unclaimed, .arg = q->filling};
+	q->packing->task =
+	    (struct background_task){.run = pack_unclaimed, .arg = q->packing};
 	return q;
 }
 

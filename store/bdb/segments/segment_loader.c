@@ -272,7 +272,8 @@ begin_segment(struct segment_loader *l)
 	l->segment.generation = 1;
 	l->packing = (struct background_task){.run = pack_blocks, .arg = l};
 	l->writing = (struct background_task){.run = write_blocks, .arg = l};
-	return background_task_try_submit(&l->packing, "load-pack") && background_task_try_submit(&l->writing, "load-write")
+	return background_task_try_submit(&l->packing, "load-pack") &&
+		       background_task_try_submit(&l->writing, "load-write")
 		   ? add_open_segment(l)
 		   : ERR_NO_MEMORY;
 }

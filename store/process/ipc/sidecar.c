@@ -50,6 +50,21 @@ sidecar_responds(const char *folder, const char *name)
 	return responds;
 }
 
+bool
+sidecar_accepts(const char *folder, const char *name)
+{
+	const int fd = unix_socket_connect(folder, name, PROBE_S);
+	bool accepts;
+	char byte;
+
+	if (fd < 0)
+		return false;
+	accepts = shutdown(fd, SHUT_WR) == 0 &&
+		  TEMP_FAILURE_RETRY(recv(fd, &byte, 1, 0)) >= 0;
+	close(fd);
+	return accepts;
+}
+
 void
 sidecar_notify(const char *folder, const char *name, json_t *notice)
 {

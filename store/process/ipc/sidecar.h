@@ -20,6 +20,11 @@ bool sidecar_is_running(const char *folder, const char *name);
 /* Whether it also reacts to an empty request within two seconds. */
 bool sidecar_responds(const char *folder, const char *name);
 
+/*
+ * The same for rill-connector, which closes a connection that has no request.
+ */
+bool sidecar_accepts(const char *folder, const char *name);
+
 /* Send a notice if it listens, without waiting.  Drops the notice. */
 void sidecar_notify(
     const char *folder, const char *name, struct json_t *notice);

@@ -183,7 +183,8 @@ run_fetchers(const struct fetcher *model)
 	for (n = 0; n < model->stride; n++) {
 		all[n] = *model;
 		all[n].offset = n;
-		all[n].task = (struct background_task){.run = run_fetcher, .arg = &all[n]};
+		all[n].task = (struct background_task){
+		    .run = run_fetcher, .arg = &all[n]};
 		if (!background_task_try_submit(&all[n].task, "prefetch"))
 			break;
 	}

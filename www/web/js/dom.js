@@ -116,3 +116,6 @@ export const several = (count, thing) => `${count.toLocaleString()} ${thing}${co
 
 /** Logins and groups as people type them; a name may hold blanks. @param {string} text */
 export const namesIn = (text) => text.split(",").map((name) => name.trim()).filter((name) => name !== "");
+
+/** Text in which backticks mark code. @param {string} text @returns {(string | HTMLElement)[]} */
+export const withCode = (text) => text.split("`").map((part, i) => (i % 2 === 0 ? part : h("code", null, part)));

@@ -9,6 +9,7 @@
 #include "cluster-agent/jobs/scavenger.h"
 #include "cluster-agent/jobs/segment_checker.h"
 #include "cluster-agent/jobs/store_renewal.h"
+#include "cluster-agent/jobs/table.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
@@ -19,6 +20,7 @@
 #include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/segments.h"
 #include "store/maintenance/checkpoint_keeper.h"
+#include "store/process/background_job.h"
 #include "store/process/custody.h"
 #include "store/process/store.h"
 #include "tests/unit/fixtures/jobs.h"
@@ -401,12 +403,15 @@ erasing_much_of_a_segment_has_it_rewritten_without_a_purge(void **state)
 {
 	static struct model m;
 	const int64_t deadline = clock_mono_ms() + WAIT_MS;
+	struct background_job *job;
 	struct agent a;
 	uint64_t at;
 
 	model_commit_append(*state, &m, (struct model_batch){1, 3, 100});
 	model_reclaim(*state, RECLAIM_EVERYTHING, 0);
 	open_agent(&a, *state, 0);
+	job = background_job_start(
+	    job_table_find("segments"), a.parts.reclaimer, NULL);
 	for (at = 0; at < 2; at++) {
 		assert_int_equal(
 		    model_run(*state, &m, erase_event, &at), ERR_OK);
@@ -414,6 +419,7 @@ erasing_much_of_a_segment_has_it_rewritten_without_a_purge(void **state)
 		       clock_mono_ms() < deadline)
 			clock_sleep_ms(20);
 	}
+	background_job_stop(&job);
 	close_agent(&a);
 	assert_int_equal(first_segment(*state).generation, 3);
 }

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -12,7 +13,9 @@
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/regions.h"
+#include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/tbl.h"
+#include "tests/unit/fixtures/child.h"
 #include "tests/unit/fixtures/store.h"
 
 #define CACHE_BYTES (16u << 20)
@@ -261,6 +264,53 @@ the_automatic_cache_is_a_quarter_of_the_memory_within_bounds(void **state)
 	assert_int_equal(env_automatic_cache_bytes(1024 * mib, true), 64 * mib);
 }
 
+/*
+ * A txn_body_f that keeps the write lock until the test says otherwise.  It has
+ * waits expire, as any other writer would by waiting for the lock.
+ */
+static enum err
+hold_write_lock(struct txn *tx, void *child)
+{
+	struct pollfd told = {
+	    .fd = ((struct child *)child)->from, .events = POLLIN};
+	DB_ENV *h = tx->env->handle;
+	struct counters counters;
+	const enum err e = tbl_counters_get_for_update(tx, &counters);
+
+	child_say(child, 'w');
+	while (poll(&told, 1, 20) == 0)
+		h->lock_detect(h, 0, DB_LOCK_EXPIRE, NULL);
+	return e;
+}
+
+static int
+write_slowly(struct child *self, void *fixture)
+{
+	struct fixture *f = fixture;
+
+	if (reopen(f, false) != ERR_OK ||
+	    txn_run_once(f->env, TXN_WRITE, hold_write_lock, self) != ERR_OK)
+		return 1;
+	env_close(&f->env);
+	return 0;
+}
+
+static void
+no_table_is_opened_while_another_process_writes(void **state)
+{
+	struct fixture *f = *state;
+	struct child writer;
+
+	reopen_in_files(f);
+	env_close(&f->env);
+	writer = child_start(write_slowly, f);
+	assert_int_equal(child_hear(&writer), 'w');
+	assert_int_equal(reopen(f, false), ERR_BUSY);
+	child_say(&writer, 'g');
+	assert_int_equal(child_end(&writer), 0);
+	assert_int_equal(reopen(f, false), ERR_OK);
+}
+
 int
 main(void)
 {
@@ -269,6 +319,7 @@ main(void)
 		an_environment_that_was_never_made_cannot_be_joined),
 	    FIXTURE_TEST(what_was_written_is_there_after_closing),
 	    FIXTURE_TEST(an_environment_that_is_there_can_be_joined),
+	    FIXTURE_TEST(no_table_is_opened_while_another_process_writes),
 	    FIXTURE_TEST(after_a_panic_every_call_asks_for_recovery),
 	    FIXTURE_TEST(a_checkpoint_lets_old_logs_go),
 	    FIXTURE_TEST(a_log_that_cannot_be_removed_is_removed_later),

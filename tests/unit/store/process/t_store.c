@@ -446,6 +446,7 @@ hold_lock(struct child *self, void *node)
 	struct node *n = node;
 
 	node_open_store(n, FIXTURE_PATIENCE_MS);
+	child_hear(self); /* the test cannot open the store under the lock */
 	return (int)transaction_write(n->f.store, lock_counters, self);
 }
 
@@ -466,11 +467,12 @@ a_wait_for_a_lock_is_interrupted_before_a_recovery(void **state)
 
 	n->other = child_start(hold_lock, n);
 	node_start_agent(n);
-	assert_int_equal(child_hear(&n->other), 'l');
 	node_open_store(n, IMPATIENT_MS);
 	assert_int_equal(
 	    store_await(n->f.store, clock_mono_ms() + FIXTURE_PATIENCE_MS),
 	    ERR_OK);
+	child_say(&n->other, 'g');
+	assert_int_equal(child_hear(&n->other), 'l');
 	assert_int_equal(pthread_create(&killer, NULL, kill_agent_soon, n), 0);
 	assert_int_equal(transaction_write(n->f.store, lock_counters, NULL),
 	    ERR_UNAVAILABLE);

@@ -2,7 +2,7 @@
 
 import { activity } from "./activity.js";
 import { isIn, json } from "../api.js";
-import { warningList, warnings } from "./warnings.js";
+import { hints, problems, warningList } from "./warnings.js";
 import { clientList } from "./clients.js";
 import { fill, h } from "../dom.js";
 import { jobList } from "./jobs.js";
@@ -43,7 +43,7 @@ export async function nodeView({ main, signal }) {
     clients?.element, upkeep?.element);
 
   async function attend() {
-    const found = await warnings();
+    const [{ list }, advice] = await Promise.all([problems(), hints()]), found = [...list, ...advice];
     fill(attention, found.length > 0 ? warningList(found) : null);
   }
 

@@ -1,7 +1,7 @@
 // The first page: whether all is well, and where to look if it is not.
 
 import { isIn, json, user } from "../api.js";
-import { warningList, housekeeping } from "./warnings.js";
+import { hints, problems, warningList } from "./warnings.js";
 import { fill, h, onChange } from "../dom.js";
 import { poll } from "../groups/groups.js";
 import { jobList } from "./jobs.js";
@@ -9,7 +9,7 @@ import { metrics } from "./metrics.js";
 import { activityPanel, diskPanel, groupsPanel, membersPanel, projectionsPanel, streamsPanel } from "./panels.js";
 import { present } from "./samples.js";
 
-const HOUSEKEEPING_EVERY = 10; // refreshes
+const HINTS_EVERY = 10; // refreshes
 const TIMEOUT_MS = 8000;
 
 /**
@@ -47,15 +47,19 @@ function card({ title, href, refresh, body }) {
   };
 }
 
-/** @param {{ title: string, outcome: Outcome }[]} found @param {boolean} hasWarnings @returns {[string, string]} a sentence and its class */
-function summary(found, hasWarnings) {
+/**
+ * @param {{ title: string, outcome: Outcome }[]} found @param {number | null} problemCount see problems()
+ * @param {boolean} hasHints @returns {[string, string]} a sentence and its class
+ */
+function summary(found, problemCount, hasHints) {
   const named = (/** @type {Outcome} */ wanted) => found.filter(({ outcome }) => outcome === wanted).map(({ title }) => title.toLowerCase()).join(", ");
   if (found.every(({ outcome }) => outcome === "unknown")) return ["The node does not answer.", "urgent"];
   if (named("urgent") !== "") return [`Needs attention: ${named("urgent")}.`, "urgent"];
   if (named("unknown") !== "") return [`Could not be checked: ${named("unknown")}.`, "urgent"];
+  if (problemCount) return [problemCount === 1 ? "1 problem needs attention." : `${problemCount} problems need attention.`, "urgent"];
   if (named("watch") !== "") return [`Worth watching: ${named("watch")}.`, "watch"];
-  if (hasWarnings) return ["Running normally, but see below.", "watch"];
-  return [named("refused") === "" && isIn("$admins") ? "All is well." : "All is well in what you can see.", "well"];
+  if (hasHints) return ["Running normally, but see below.", "watch"];
+  return [named("refused") === "" && problemCount === 0 && isIn("$admins") ? "All is well." : "All is well in what you can see.", "well"];
 }
 
 /** @param {{ main: Element, signal: AbortSignal }} view */
@@ -68,11 +72,13 @@ export async function overviewView({ main, signal }) {
     fill(statusText, sentence);
   });
   let refreshes = 0;
+  /** @type {import("./warnings.js").Warning[]} */
+  let advice = [];
 
-  /** @param {AbortSignal} limit */
-  async function showChores(limit) {
-    const found = await housekeeping(limit);
-    fill(chores, found.length > 0 ? warningList(found) : null);
+  /** An unchanged list stays, so that a command can be selected and copied. @param {import("./warnings.js").Warning[]} list */
+  function showChores(list) {
+    const fresh = list.length > 0 ? warningList(list) : null;
+    if (!fresh?.isEqualNode(chores.firstChild)) fill(chores, fresh);
   }
 
   async function refresh() {
@@ -81,9 +87,10 @@ export async function overviewView({ main, signal }) {
     const read = (/** @type {string} */ path) => json(path, { signal: limit });
     const scrape = metrics(limit);
     const sources = { read, gossip: read("/gossip"), now: present(scrape) };
-    const [found] = await Promise.all([Promise.all([...upper, ...lower].map(async (each) => ({ title: each.title, outcome: await each.refresh(sources) }))),
-      jobs.refresh(scrape), refreshes++ % HOUSEKEEPING_EVERY === 0 && showChores(limit)]);
-    showSummary(summary(found, chores.hasChildNodes()));
+    const [found, { count, list }] = await Promise.all([Promise.all([...upper, ...lower].map(async (each) => ({ title: each.title, outcome: await each.refresh(sources) }))),
+      problems(limit), jobs.refresh(scrape), refreshes++ % HINTS_EVERY === 0 && hints(limit).then((now) => { advice = now; })]);
+    showChores([...list, ...advice]);
+    showSummary(summary(found, count, advice.length > 0));
     return found;
   }
 

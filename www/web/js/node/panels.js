@@ -2,7 +2,6 @@
 
 import { address } from "../address.js";
 import { isIn } from "../api.js";
-import { isNearlyFull } from "./warnings.js";
 import { fill, h, onChange, several, streamLink } from "../dom.js";
 import { graph, number } from "../widgets/graph.js";
 import { readGroups } from "../groups/groups.js";
@@ -114,7 +113,7 @@ export function membersPanel() {
 export function diskPanel() {
   const body = h("div");
   return { title: "Disk", href: "#/node", body, async refresh({ now }) {
-    const { get, has } = await now, free = get("disk_free_bytes"), all = get("disk_bytes"), isFull = isNearlyFull(free, all);
+    const { get, has } = await now, free = get("disk_free_bytes"), all = get("disk_bytes"), isFull = get("problem{disk_nearly_full}") > 0;
     fill(body, h("p", { class: "big" }, h("strong", null, bytes(free)), h("span", { class: "dim" }, ` free of ${bytes(all)}`)),
       h("progress", { max: all, value: all - free, "aria-label": "Disk space in use" }),
       note(`Store ${bytes(get("table_bytes"))}, log ${bytes(get("log_bytes"))}`),

@@ -1,14 +1,14 @@
 // The settings in force on this node, and where each came from.
 
 import { json } from "../api.js";
-import { field, fill, h } from "../dom.js";
+import { field, fill, h, withCode } from "../dom.js";
 import { table } from "../widgets/table.js";
 
 /** @typedef {{ name: string, value: string, description: string, configurationSource: string }} Option */
 
 /** @type {import("../widgets/table.js").Column<Option>[]} */
 const COLUMNS = [
-  { title: "Setting", by: (o) => o.name, cell: (o) => [h("code", null, o.name), h("div", { class: "dim" }, o.description)] },
+  { title: "Setting", by: (o) => o.name, cell: (o) => [h("code", null, o.name), h("div", { class: "dim" }, withCode(o.description))] },
   { title: "Value", by: (o) => o.value, cell: (o) => o.value || "—" },
   { title: "From", by: (o) => o.configurationSource, cell: (o) => o.configurationSource },
 ];

@@ -75,7 +75,8 @@ every_snapshot_of_the_window_keeps_its_segments(void **state)
 	catalog_fini(&c);
 }
 
-/* The first snapshot that stays in the window, of five of these ages in days.
+/*
+ * The first snapshot that stays in the window, of five of these ages in days.
  */
 static uint64_t
 first_kept(const int ages[5])
