@@ -188,7 +188,8 @@ purge_of_member(
 	    conf_cluster_find(c->node.conf->cluster, m->listen);
 	const char *url = listed == NULL ? m->listen : listed->url;
 	struct cluster_purge p = {
-	    .is_heard = cluster_view_find(s, m->id) != NULL};
+	    .is_heard = cluster_view_find(s, m->id) != NULL,
+	    .may_vote = m->may_vote};
 	size_t i;
 
 	for (i = s->n; i-- > 0;)

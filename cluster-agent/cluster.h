@@ -104,7 +104,7 @@ enum err cluster_fetch_events(
 struct cluster_purge {
 	char url[CLUSTER_URL_SIZE]; /* if unknown, its agent's address */
 	int64_t purged;             /* as it last said; 0: never */
-	bool is_heard;
+	bool is_heard, may_vote;
 	bool is_stalled; /* it applies no entries */
 	struct purge_obstacle obstacle;
 	struct aside_list aside;

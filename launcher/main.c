@@ -100,9 +100,11 @@ check_cluster_port(const struct plan *p)
 	uint16_t port;
 
 	if (!conf_text_is_address(object_text(cluster, key), &host, &port) ||
-	    !address_parse(&numeric, host))
+	    (!address_parse(&numeric, host) && !slice_is(host, "localhost")))
 		return;
-	address = arena_printf("%.*s", (int)host.n, host.p);
+	address = slice_is(host, "localhost")
+		      ? "127.0.0.1"
+		      : arena_printf("%.*s", (int)host.n, host.p);
 	if (port == p->port &&
 	    (strcmp(address, p->listen) == 0 || network_is_wildcard(address) ||
 		network_is_wildcard(p->listen)))

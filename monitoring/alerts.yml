@@ -254,6 +254,14 @@ groups:
           runbook: docs/alerts.md#rillmessagesparked
           summary: Group {{ $labels.group }} on {{ $labels.stream }} has parked messages.
 
+      - alert: RillGroupStalled
+        expr: max by (job, stream, group) (rill_problem_since_timestamp_seconds{kind="group_stalled"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillgroupstalled
+          summary: Group {{ $labels.group }} on {{ $labels.stream }} is waiting for an index.
+
       - alert: RillProjectionFaulted
         expr: max by (job, projection) (rill_problem_since_timestamp_seconds{kind="projection_faulted"})
         for: 1m

@@ -44,12 +44,25 @@ is_member(
 	return false;
 }
 
+/* With seeds, "size" counts only the nodes that vote. */
+static bool
+lacks_members(const struct conf_cluster *conf,
+    const struct cluster_purge *members, size_t n)
+{
+	size_t counted = 0;
+
+	while (n-- > 0)
+		counted += conf->nseeds == 0 || members[n].may_vote;
+	return counted < conf->size;
+}
+
 /*
  * A majority forms a cluster without the other nodes, and then has none to
- * spare.
+ * spare. The file is read again, since removing a node from it needs no
+ * restart.
  */
 static void
-add_absentees(struct problems *list, const struct conf_cluster *conf,
+add_absentees(struct problems *list, const char *path,
     const struct cluster_purge *members, size_t n)
 {
 	struct problem p = {.kind = PROBLEM_MEMBER_UNREACHABLE,
@@ -57,17 +70,24 @@ add_absentees(struct problems *list, const struct conf_cluster *conf,
 	    .cause = slice_str(
 		"The cluster has fewer members than this node's settings say."),
 	    .advice = "Start that node, or repair the network. If it is gone "
-		      "for good, correct \"nodes\" or \"size\" in rill.json, "
-		      "and restart."};
+		      "for good, correct \"nodes\" or \"size\" in rill.json. A "
+		      "node that rill(1) runs sees that after a restart."};
+	const struct conf_cluster *now;
+	char why[CONF_WHY_SIZE];
+	struct conf *conf = NULL;
 	size_t i;
 
-	if (conf->nseeds > 0)
-		problems_add(list, &p);
-	for (i = 0; conf->nseeds == 0 && i < conf->nnodes; i++) {
-		p.name = slice_str(conf->nodes[i].url);
-		if (!is_member(&conf->nodes[i], members, n))
-			problems_add(list, &p);
-	}
+	if (path == NULL || conf_read(&conf, path, why) != ERR_OK)
+		return;
+	if ((now = conf->cluster) != NULL && lacks_members(now, members, n))
+		for (i = 0; i < now->nnodes; i++) {
+			if (now->nseeds == 0)
+				p.name = slice_str(now->nodes[i].url);
+			if (now->nseeds > 0 ||
+			    !is_member(&now->nodes[i], members, n))
+				problems_add(list, &p);
+		}
+	conf_free(&conf);
 }
 
 static void
@@ -84,9 +104,9 @@ check_members(struct problems *list, const struct agent *a)
 			    list, &(struct problem){
 				      .kind = PROBLEM_MEMBER_UNREACHABLE,
 				      .name = slice_str(members[i].url)});
-	if (n > 0 && n < a->conf->cluster->size &&
+	if (n > 0 && lacks_members(a->conf->cluster, members, n) &&
 	    list->counts[PROBLEM_CONFLICT] == 0)
-		add_absentees(list, a->conf->cluster, members, n);
+		add_absentees(list, a->conf->path, members, n);
 	free(members);
 }
 

@@ -287,11 +287,11 @@ find_key_fault(const struct bundle *own, const char *key_file)
 	    .wants_key = true};
 	int i = 0, n = sk_X509_num(own->certificates);
 
-	if (key_file == NULL || is_forbidden(key_file))
+	if (is_forbidden(key_file))
 		return NULL;
 	if (bundle_read(&b, key_file) != NULL || b.key == NULL) {
-		fault = b.is_locked ? NULL
-				    : "Its key file is missing, or has no key.";
+		if (b.password != NULL || !b.is_locked)
+			fault = "Its key is missing, or has another password.";
 	} else {
 		while (i < n && !X509_check_private_key(
 				    sk_X509_value(own->certificates, i), b.key))
@@ -322,7 +322,8 @@ check_certificate(struct problems *list, const char *path, const char *key_file,
 			fault = "It is not valid yet.";
 	}
 	if (fault == NULL)
-		fault = first != NULL ? find_key_fault(&b, key_file)
+		fault = first != NULL ? find_key_fault(&b,
+					    key_file != NULL ? key_file : path)
 				      : "The file has no certificate.";
 	if (fault == NULL && first != NULL)
 		check_expiry(list, path, first);
@@ -331,6 +332,31 @@ check_certificate(struct problems *list, const char *path, const char *key_file,
 		    &(struct problem){.kind = PROBLEM_CERTIFICATE_UNUSABLE,
 			.name = slice_str(path),
 			.cause = slice_str(fault)});
+	bundle_fini(&b);
+	ERR_clear_error();
+}
+
+/*
+ * Roots are retired one by one, so the last to expire counts.  A folder is
+ * skipped.
+ */
+static void
+check_authority(struct problems *list, const char *path)
+{
+	struct bundle b = {0};
+	const X509 *last = NULL, *each;
+	int i;
+
+	if (path != NULL && bundle_read(&b, path) == NULL)
+		for (i = 0; i < sk_X509_num(b.certificates); i++) {
+			each = sk_X509_value(b.certificates, i);
+			if (last == NULL ||
+			    ASN1_TIME_compare(X509_get0_notAfter(each),
+				X509_get0_notAfter(last)) > 0)
+				last = each;
+		}
+	if (last != NULL)
+		check_expiry(list, path, last);
 	bundle_fini(&b);
 	ERR_clear_error();
 }
@@ -392,6 +418,9 @@ problems_check_files(
 	if (conf->cluster != NULL && conf->cluster->certificate_file != NULL)
 		check_certificate(list, conf->cluster->certificate_file,
 		    conf->cluster->key_file, NULL);
+	check_authority(list, conf->tls != NULL ? conf->tls->ca_file : NULL);
+	check_authority(
+	    list, conf->cluster != NULL ? conf->cluster->ca_file : NULL);
 	for (i = 0; i < conf->issuers.n; i++)
 		check_issuer(list, conf->data, conf->issuers.items[i].name);
 }

@@ -111,6 +111,10 @@ static const struct kind_row {
 	"A consumer group has parked messages.",
 	"`rillctl parked list STREAM NAME` shows why. Fix the consumer, and "
 	"run `rillctl parked replay STREAM NAME --all`."},
+    [PROBLEM_GROUP_STALLED] = {"group_stalled", false, "group",
+	"A consumer group is waiting for an index.",
+	"`rillctl groups show STREAM NAME` has the filter. Start that index or "
+	"create it again, or delete the group."},
     [PROBLEM_PROJECTION_FAULTED] = {"projection_faulted", false, "projection",
 	"A projection has stopped with an error.",
 	"Run `rillctl projections source NAME >p.js`, correct that file, and "

@@ -1,7 +1,6 @@
 #include "config.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "lib/clock.h"
 #include "lib/config/conf.h"
@@ -9,9 +8,12 @@
 #include "lib/identity.h"
 #include "lib/json/object.h"
 #include "store/connectors/connector.h"
+#include "store/connectors/filter.h"
 #include "store/connectors/settings.h"
+#include "store/events/filter_json.h"
 #include "store/events/secondary_index.h"
 #include "store/groups/status.h"
+#include "store/index/user/lookup.h"
 #include "store/index/user/registry.h"
 #include "store/problems/checks.h"
 #include "store/problems/problems.h"
@@ -28,9 +30,9 @@ struct store_check {
 	const char *dir;
 	struct store *store;
 	struct problems groups; /* of a transaction, which may run again */
-	struct user_index_state indexes; /* once they are checked */
-	int64_t start_ms; /* until when a sidecar may still be starting */
-	enum err outcome; /* of a visitor that returns none */
+	struct txn *tx;         /* that one */
+	int64_t start_ms;       /* until when a sidecar may still be starting */
+	enum err outcome;       /* of a visitor that returns none */
 
 	/*
 	 * Sidecars work only on the master, and are asked only if they have
@@ -44,6 +46,54 @@ static void
 forget_groups(void *check)
 {
 	problems_fini(&((struct store_check *)check)->groups);
+}
+
+/*
+ * A transaction_f.  Its argument is an index's name, with the values to find.
+ */
+static enum err
+open_lookup(struct txn *tx, void *wanted)
+{
+	struct index_lookup lookup;
+	const enum err e =
+	    index_lookup_open(&lookup, tx, *(struct slice *)wanted);
+
+	index_lookup_close(&lookup);
+	return e;
+}
+
+/* Why a reader of an index waits, after open_lookup().  NULL: it does not. */
+static const char *
+explain_wait(enum err e)
+{
+	if (e == ERR_NO_INDEX)
+		return "The index in its filter is stopped or missing.";
+	return e == ERR_INDEX_VALUE
+		   ? "The values in its filter do not fit the index's fields."
+		   : NULL;
+}
+
+static void
+check_group_filter(struct store_check *c, const struct status *s)
+{
+	struct problem p = {.kind = PROBLEM_GROUP_STALLED,
+	    .name = s->name,
+	    .stream = s->stream};
+	char why[PATTERN_WHY_SIZE];
+	const char *cause = NULL;
+	struct filter filter;
+	struct slice index;
+
+	if (s->is_paused || s->settings->filter_len == 0 ||
+	    !filter_json_read(&filter, group_settings_filter(s->settings), why))
+		return;
+	if ((index = filter_user_index(&filter)).n > 0)
+		cause = explain_wait(open_lookup(c->tx, &index));
+	filter_fini(&filter);
+	if (cause == NULL)
+		return;
+	p.cause = slice_str(cause);
+	problems_add(&c->groups, &p);
 }
 
 /* A status_each_f. */
@@ -63,18 +113,28 @@ check_group(void *arg, const struct status *s)
 			.stream = s->stream,
 			.since = s->parked_since,
 			.cause = slice_str(cause)});
+	check_group_filter(c, s);
 	return ERR_OK;
 }
 
+/* A transaction_f. */
 static enum err
-check_groups(struct store_check *c)
+read_groups(struct txn *tx, void *check)
 {
 	struct status_query all = {.who = identity_server(),
 	    .wants_parked_history = true,
 	    .begin = forget_groups,
 	    .each = check_group,
-	    .arg = c};
-	const enum err e = transaction_read(c->store, status_read, &all);
+	    .arg = check};
+
+	((struct store_check *)check)->tx = tx;
+	return status_read(tx, &all);
+}
+
+static enum err
+check_groups(struct store_check *c)
+{
+	const enum err e = transaction_read(c->store, read_groups, c);
 	const json_t *item;
 	size_t i;
 
@@ -155,35 +215,40 @@ check_projections(struct store_check *c)
 static enum err
 check_indexes(struct store_check *c)
 {
+	struct user_index_state state = {0};
 	const enum err e =
-	    transaction_read(c->store, user_index_state_read, &c->indexes);
+	    transaction_read(c->store, user_index_state_read, &state);
 	const struct user_index *index;
 	size_t i;
 
-	for (i = 0; e == ERR_OK && i < c->indexes.indexes->n; i++) {
-		index = &c->indexes.indexes->all[i];
+	for (i = 0; e == ERR_OK && i < state.indexes->n; i++) {
+		index = &state.indexes->all[i];
 		if (index->is_started && !index->is_compiled)
 			require_projector(
 			    c, PROBLEM_INDEX_STALLED, index->name);
 	}
+	user_indexes_release(&state.indexes);
 	return e;
 }
 
-/* Whether it reads a user-defined index that is stopped or missing. */
-static bool
-lacks_index(const struct store_check *c, const struct connector *connector)
+/* Why it waits for a user-defined index.  NULL: it does not. */
+static const char *
+check_connector_filter(
+    const struct store_check *c, const struct connector *connector)
 {
-	struct slice name = slice_str(
-	    setting_text(json_object_get(connector->definition, "settings"),
-		"subscription:filter:expression"));
-	const struct user_index *index;
+	struct connector_filter filter;
+	char why[CONNECTOR_WHY_SIZE];
+	const char *cause = NULL;
+	struct slice index;
 
-	if (c->indexes.indexes == NULL ||
-	    !slice_starts(name, USER_INDEX_PREFIX))
-		return false;
-	name = slice_from(name, strlen(USER_INDEX_PREFIX));
-	index = user_indexes_find(c->indexes.indexes, slice_take(&name, ':'));
-	return index == NULL || !index->is_started;
+	if (!connector_filter_init(
+		&filter, json_object_get(connector->definition, "active"), why))
+		return NULL;
+	if ((index = filter_user_index(&filter.compiled)).n > 0)
+		cause = explain_wait(
+		    transaction_read(c->store, open_lookup, &index));
+	connector_filter_fini(&filter);
+	return cause;
 }
 
 /* A connector_each_f. */
@@ -191,7 +256,7 @@ static enum err
 check_connector(void *arg, struct connector *connector)
 {
 	struct store_check *c = arg;
-	const char *error = connector_error(connector);
+	const char *error = connector_error(connector), *wait;
 	struct problem p = {.kind = PROBLEM_CONNECTOR_STALLED,
 	    .name = slice_str(connector->id)};
 
@@ -208,11 +273,11 @@ check_connector(void *arg, struct connector *connector)
 	}
 	if (c->connector_fault != NULL) {
 		p.cause = slice_str(c->connector_fault);
-	} else if (lacks_index(c, connector)) {
-		p.cause =
-		    slice_str("The index in its filter is stopped or missing.");
-		p.advice = "`rillctl connectors show NAME` has the filter. "
-			   "Start that index, or create it again.";
+	} else if ((wait = check_connector_filter(c, connector)) != NULL) {
+		p.cause = slice_str(wait);
+		p.advice =
+		    "`rillctl connectors show NAME` has the filter. Start that "
+		    "index or create it again, or correct the filter.";
 	} else if (*error == '\0') {
 		return ERR_OK;
 	} else if (connector_state_of(connector) == CONNECTOR_ACTIVATING) {
@@ -262,5 +327,4 @@ problems_check_store(struct problems *list, const struct conf *conf,
 	check_part(&c, "projections", check_projections);
 	check_part(&c, "indexes", check_indexes);
 	check_part(&c, "connectors", check_connectors);
-	user_indexes_release(&c.indexes.indexes);
 }

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from disk_faults import FOR_EVER, HANG, start_with_faults
 from lab import CALM, ClusterNode
-from members import command, launch, update_settings, write_alone
+from members import address, command, launch, update_settings, write_alone
 from metrics import Scrape
 from node import START_SECONDS, wait_until
 
@@ -50,13 +50,19 @@ def test_a_conflict_is_reported_until_a_store_is_set_aside(make_lab: Callable) -
     assert re.search(r'"problems":\[("disk_nearly_full",)?"set_aside"\]', command(late, "status", "--json"))
 
 
-def test_a_listed_node_that_has_never_joined_is_reported(make_lab: Callable) -> None:
+def test_a_listed_node_that_has_never_joined_is_reported_until_it_is_unlisted(make_lab: Callable) -> None:
     lab = make_lab(**CALM)
     *others, late = lab.nodes
     launch(others, lab.nodes)
     await_problems(lab.master, "member_unreachable")
     assert late.base in lab.master.rillctl("status")[1]
     launch([late], lab.nodes)
+    await_problems(lab.master)
+    command(lab.master, "remove-node", address(late))
+    late.stop()
+    await_problems(lab.master, "member_unreachable")
+    for node in others:
+        node.configure([each.member for each in others])
     await_problems(lab.master)
 
 

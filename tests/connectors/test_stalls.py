@@ -6,7 +6,7 @@ import signal
 from connectors import FILTER, Connector, Receiver
 from events import ADMIN, get
 from node import START_SECONDS, wait_until
-from user_indexes import Index
+from user_indexes import Index, field
 
 
 def await_cause(connector: Connector, cause: str | None) -> None:
@@ -36,3 +36,10 @@ def test_one_whose_index_is_stopped(connector: Connector, receiver: Receiver) ->
     await_cause(connector, "The index in its filter is stopped or missing.")
     index.do("POST", "/start")
     await_cause(connector, None)
+
+
+def test_one_whose_filter_names_another_field(connector: Connector, receiver: Receiver) -> None:
+    index = Index(connector.node).create("rec => true", field("country"), field("size"))
+    connector.create({**receiver.settings, FILTER + "scope": "stream", FILTER + "filterType": "prefix",
+                      FILTER + "expression": f'$idx-user-{index.name}:city="Porto";kg=1'}).start()
+    await_cause(connector, "The values in its filter do not fit the index's fields.")

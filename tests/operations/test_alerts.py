@@ -25,8 +25,9 @@ SCRIPT = {**ADMIN, "Content-Type": "application/javascript"}
 @pytest.fixture(name="node", scope="module")
 def a_node_with_sidecars(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
     top = tmp_path_factory.mktemp("alerts")
-    with started(SecureNode(top / "node", Authority(top), projector=True, connector=True,
-                            backup_folder=str(top / "backup"))) as node:
+    node = SecureNode(top / "node", Authority(top), projector=True, connector=True, backup_folder=str(top / "backup"))
+    node.settings["tls"]["ca_file"] = str(shutil.copy(node.authority.root, top / "roots.crt"))  # a test changes it
+    with started(node):
         wait_until(lambda: "rill-projector: serves" in node.output, START_SECONDS, "the projector runs")
         yield node
 
@@ -71,6 +72,16 @@ def test_a_certificate_that_was_renewed_without_its_key(node: SecureNode, promet
     shutil.copy(node.authority.node().certificate, node.settings["tls"]["certificate_file"])
     assert "does not match its key" in await_problem(*where)["cause"]
     install_certificate(node, 90)
+    await_remedy(*where)
+
+
+def test_an_authority_that_expires(node: SecureNode, prometheus: Prometheus) -> None:
+    where = node, prometheus, "certificate_expiring", "RillCertificateExpiring"
+    root = pathlib.Path(node.settings["tls"]["ca_file"])
+    sound, late = root.read_bytes(), node.authority.node(expires=time.time() + DAY).certificate.read_bytes()
+    root.write_bytes(late)
+    assert await_problem(*where)["name"] == str(root)
+    root.write_bytes(late + sound)
     await_remedy(*where)
 
 
@@ -139,6 +150,16 @@ def test_a_group_that_has_parked_a_message(node: Node, prometheus: Prometheus) -
     assert f"billing on {stream} " in problem["alert"]
     assert f"\t{stream}\t0\t" in follow_advice(node, problem, "list")
     follow_advice(node, problem, "replay")
+    await_remedy(*where)
+
+
+def test_a_group_whose_index_is_stopped(node: Node, prometheus: Prometheus) -> None:
+    where = node, prometheus, "group_stalled", "RillGroupStalled"
+    index = Index(node).create("rec => true")
+    make(node, "$all", filter={"streamRegex": f"^\\$idx-user-{index.name}"})
+    index.do("POST", "/stop")
+    assert index.name in follow_advice(node, await_problem(*where), "show")
+    index.do("POST", "/start")
     await_remedy(*where)
 
 

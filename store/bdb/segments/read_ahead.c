@@ -16,7 +16,7 @@ static struct {
 	struct segment_block blocks[READ_AHEAD_BLOCKS];
 	size_t n;
 	struct background_task task;
-} batch = {.task = {unpack_batch, NULL}};
+} batch = {.task = {.run = unpack_batch}};
 
 static bool
 is_never_current(void *unused)

@@ -38,7 +38,7 @@ run_held(void *arg)
 static void
 begin_held(struct held *h)
 {
-	*h = (struct held){.task = {run_held, h}};
+	*h = (struct held){.task = {.run = run_held, .arg = h}};
 	sem_init(&h->has_begun, 0, 0);
 	sem_init(&h->may_end, 0, 0);
 	assert_true(background_task_offer(&h->task));
