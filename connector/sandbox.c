@@ -26,7 +26,7 @@ static const char rules_text[] = {
 /* By the names of prlimit(1). */
 static const struct {
 	const char *name;
-	int resource;
+	unsigned int resource;
 } limits[] = {{"nofile", RLIMIT_NOFILE}, {"nproc", RLIMIT_NPROC},
     {"fsize", RLIMIT_FSIZE}, {"core", RLIMIT_CORE}};
 

@@ -28,7 +28,6 @@ static const struct kind_row {
 	bool is_critical;
 	const char *label; /* NULL: it has no names */
 	const char *summary, *advice;
-	bool quotes_events; /* in its cause */
 } kinds[PROBLEM_KINDS] = {
     [PROBLEM_AGENT_SILENT] = {"agent_silent", true, NULL,
 	"The agent does not report, so other problems may be missing here.",
@@ -118,8 +117,7 @@ static const struct kind_row {
     [PROBLEM_PROJECTION_FAULTED] = {"projection_faulted", false, "projection",
 	"A projection has stopped with an error.",
 	"Run `rillctl projections source NAME >p.js`, correct that file, and "
-	"run `rillctl projections change NAME p.js`.",
-	.quotes_events = true},
+	"run `rillctl projections change NAME p.js`."},
     [PROBLEM_PROJECTION_STALLED] = {"projection_stalled", false, "projection",
 	"A projection is enabled, but nothing runs it.", START_PROJECTOR},
     [PROBLEM_INDEX_STALLED] = {"index_stalled", false, "index",
@@ -128,8 +126,7 @@ static const struct kind_row {
     [PROBLEM_CONNECTOR_FAILING] = {"connector_failing", false, "connector",
 	"A connector cannot deliver.",
 	"Repair its destination, or correct it with `rillctl connectors set "
-	"NAME SETTING=VALUE`. Then run `rillctl connectors restart NAME`.",
-	.quotes_events = true},
+	"NAME SETTING=VALUE`. Then run `rillctl connectors restart NAME`."},
     [PROBLEM_CONNECTOR_STALLED] = {"connector_stalled", false, "connector",
 	"A connector is started, but does not run.",
 	"With the package, run `systemctl restart rill-connector`. Otherwise "
@@ -235,13 +232,22 @@ describe_time(int64_t ticks)
 	return json_string(text);
 }
 
+/* In its cause. */
+static bool
+can_quote_events(const struct kind_row *k)
+{
+	return k == &kinds[PROBLEM_PROJECTION_FAULTED] ||
+	       k == &kinds[PROBLEM_CONNECTOR_FAILING];
+}
+
 static json_t *
 describe_item(
     const struct kind_row *k, const json_t *item, enum problem_sight sight)
 {
 	const json_t *named = sight >= PROBLEM_SEES_NAMES ? item : NULL;
 	const bool sees_cause =
-	    sight >= (k->quotes_events ? PROBLEM_SEES_ALL : PROBLEM_SEES_NAMES);
+	    sight >=
+	    (can_quote_events(k) ? PROBLEM_SEES_ALL : PROBLEM_SEES_NAMES);
 	const char *advice = object_text(item, "advice");
 
 	return json_pack("{ss ss ss sO* sO* so sO* so}", "kind", k->name,
