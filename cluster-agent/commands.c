@@ -83,8 +83,9 @@ list_problems(struct control_client *cl, const json_t *request, void *arg)
 	if (!has_no_arguments(cl, request))
 		return;
 	items = problem_watch_list(agent->problem_watch);
-	json_array_foreach(items, i, item)
+	json_array_foreach(items, i, item) {
 		control_progress(cl, json_incref(item));
+	}
 	json_decref(items);
 	control_result(cl, json_object());
 }

@@ -66,8 +66,9 @@ sandbox_start(int socket, size_t attempt)
 	pid_t pid;
 
 	assert(n + json_array_size(flags) + 1 < MAX_ARGUMENTS);
-	json_array_foreach(flags, i, flag)
+	json_array_foreach(flags, i, flag) {
 		arguments[n++] = json_string_value(flag);
+	}
 	arguments[n] = json_string_value(
 	    json_array_get(find_rule("permissionFlags"), attempt));
 	if ((pid = spawn_fork(SIGKILL)) != 0)

@@ -159,8 +159,9 @@ make_round(struct problem_watch *w)
 	assert(mutex_is_held(&w->mutex));
 	w->rounds++;
 	check_all(&list, w);
-	json_array_foreach(list.items, i, item)
+	json_array_foreach(list.items, i, item) {
 		stamp_item(item, w->since, since);
+	}
 	json_decref(w->since);
 	json_decref(w->items);
 	w->since = since;

@@ -84,7 +84,10 @@ unix_socket_connect(const char *folder, const char *name, int timeout_s)
 	return finish_socket(&s, is_connected);
 }
 
-/* The name is abstract, and random so that nobody can take it beforehand. */
+/*
+ * The name is abstract, and shows its owner in ss(8).  It ends at random, so
+ * that nobody can take it beforehand.
+ */
 static bool
 bind_label(int fd, const char *label)
 {
@@ -93,8 +96,8 @@ bind_label(int fd, const char *label)
 
 	if (getrandom(&random, sizeof(random), 0) != sizeof(random))
 		return false;
-	snprintf(own.sun_path + 1, sizeof(own.sun_path) - 1, "%s/%" PRIx64,
-	    label, random);
+	snprintf(own.sun_path + 1, sizeof(own.sun_path) - 1,
+	    "%s/%d.%d.%" PRIx64, label, getpid(), fd, random);
 	return bind(fd, (struct sockaddr *)&own, sizeof(own)) == 0;
 }
 

@@ -94,18 +94,15 @@ static enum err
 print_chosen(const struct work *w, json_t *accounts)
 {
 	const char *login = w->args->words[0];
-	json_t *chosen, *a, *found = NULL;
-	size_t i;
+	size_t i = json_array_size(accounts);
 
-	json_array_foreach(login != NULL ? accounts : NULL, i, a)
-		if (strcmp(ctl_text_of(a, "login"), login) == 0)
-			found = a;
-	if (login != NULL && found == NULL)
+	while (login != NULL && i-- > 0)
+		if (strcmp(ctl_text_of(json_array_get(accounts, i), "login"),
+			login) != 0)
+			json_array_remove(accounts, i);
+	if (login != NULL && json_array_size(accounts) == 0)
 		return ERR_NO_STREAM;
-	chosen =
-	    login != NULL ? json_pack("[O]", found) : json_incref(accounts);
-	print_accounts(chosen, w->args->json);
-	json_decref(chosen);
+	print_accounts(accounts, w->args->json);
 	return ERR_OK;
 }
 

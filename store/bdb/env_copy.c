@@ -36,6 +36,8 @@ env_copy_pages(struct env *env, struct env_pages *p)
 	enum err e;
 
 	p->n = 0;
+	if (db == NULL)
+		return ERR_OK;
 	if ((e = env_err(db->fd(db, &pages.fd))) != ERR_OK)
 		return e;
 	/* What is added to the file later is in the log. */

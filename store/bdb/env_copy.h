@@ -14,7 +14,8 @@
  * Copy pages of a table's file, from the byte at on.  Each page is whole, and
  * its checksum is verified.  The pages are of different moments.  Recovery
  * makes one state of them, from a log that starts at what env_copy_first_log()
- * said before the first call.  Nobody waits for the copy.
+ * said before the first call.  Nobody waits for the copy.  A later table that
+ * the store lacks has the length 0.
  *
  * ERR_CORRUPT: the page behind the n bytes is damaged, which is logged.
  * ERR_RECOVERY, ERR_IO.

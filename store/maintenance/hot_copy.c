@@ -28,19 +28,11 @@ put_piece(struct hot_copy *c, size_t n, uint64_t end, bool is_table)
 	return c->put(c, &piece);
 }
 
-/*
- * A store of an earlier version lacks the later tables: their length stays 0.
- */
 static enum err
 read_pages(struct hot_copy *c, struct env *env)
 {
-	struct env_pages *p = &c->pages;
-
-	p->at = c->at;
-	if (p->at == 0 && tables_kind(p->table)->is_later &&
-	    env_table_bytes(env, p->table) == 0)
-		return ERR_OK;
-	return env_copy_pages(env, p);
+	c->pages.at = c->at;
+	return env_copy_pages(env, &c->pages);
 }
 
 static enum err
@@ -58,6 +50,7 @@ copy_table(struct hot_copy *c, enum table t)
 			c->at += p->n;
 			return e;
 		}
+		/* A store of an earlier version lacks the later tables. */
 		if (p->end > 0 || !tables_kind(t)->is_later)
 			e = put_piece(c, p->n, p->end, true);
 	} while (e == ERR_OK && c->at < p->end);

@@ -138,8 +138,9 @@ check_groups(struct store_check *c)
 	const json_t *item;
 	size_t i;
 
-	json_array_foreach(c->groups.items, i, item)
+	json_array_foreach(c->groups.items, i, item) {
 		problems_add_item(c->list, item);
+	}
 	forget_groups(c);
 	return e;
 }

@@ -29,6 +29,6 @@ def test_the_pages_show_the_backups_age_and_that_it_fails(shipper: tuple[Node, F
     run = subprocess.run(
         [nodejs("playwright-core", "axe-core"), HERE / "shipping.mjs", chromium(), node.base, BUILD / "browser-shots",
          "node=Any moment since", r"=Backup \d+ s behind, newest commit \d+ s old",
-         "=The continuous backup is (failing|.* behind)"],
+         "=A backup is failing"],
         capture_output=True, text=True, timeout=240, check=False)
     assert run.returncode == 0, run.stderr
