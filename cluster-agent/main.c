@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <sysexits.h>
 
+#include "cluster-agent/cluster.h"
 #include "cluster-agent/continuous_backup/self_restore.h"
 #include "cluster-agent/supervisor.h"
-#include "cluster-agent/transport/tls.h"
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
@@ -43,9 +43,10 @@ enum mode { RUN, STAGE_RESTORE, DRY_RUN };
 static int
 check_settings(const struct conf *conf)
 {
-	static struct tls *tls; /* it cannot be freed */
+	static struct cluster *cluster; /* it cannot be freed */
 	struct repository backup = {.bucket.url = conf->backup_url};
-	enum err e = conf->cluster != NULL ? tls_load(&tls, conf) : ERR_OK;
+	enum err e =
+	    conf->cluster != NULL ? cluster_new(&cluster, conf) : ERR_OK;
 
 	if (e == ERR_OK && conf->backup_url != NULL &&
 	    (e = repository_open(&backup, conf->backup_key_file)) != ERR_OK)
