@@ -144,6 +144,7 @@ replication_send(struct consensus *c, int64_t idle_ms)
 		if (all->servers[i].id == c->state->id)
 			continue;
 		f = replication_follower(c, all->servers[i].id);
+		assert(f != NULL); /* it is in the configuration */
 		if ((!has_entries_for(c, f) && now - f->sent_ms < idle_ms) ||
 		    !peers_can_send(c->peers, f->id))
 			continue;
