@@ -82,6 +82,7 @@ struct custodian {
 	struct cluster *cluster;  /* NULL: the node is alone */
 	struct store *lone_store; /* NULL in a cluster, which has its own */
 	bool was_copied;          /* the store, from another node */
+	bool is_recovered;        /* a later failure is not the store's */
 	bool is_refused; /* it must not be served; trying again will not help */
 };
 
@@ -284,6 +285,7 @@ recover_store(struct custodian *c)
 	    (c->was_copied && c->cluster == NULL &&
 		(e = store_copy_finish(c->conf->data)) != ERR_OK))
 		return e;
+	c->is_recovered = true;
 	tally_add(c->tally, TALLY_RECOVERIES, 1);
 	log_info("store", "%s: recovered in %lld ms", c->conf->data,
 	    (long long)(clock_mono_ms() - start));
@@ -568,6 +570,8 @@ custodian_run(const struct conf *conf)
 			return EX_CONFIG;
 		if (e == ERR_RECOVERY)
 			advise(conf);
+		else if (e == ERR_IO && c->is_recovered)
+			log_error("agent", "cannot start: see the error above");
 		else if (e == ERR_IO || e == ERR_CORRUPT)
 			log_error("agent",
 			    "cannot start: %s; if a file of the store is "

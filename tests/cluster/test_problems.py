@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 from disk_faults import FOR_EVER, HANG, start_with_faults
 from lab import CALM, ClusterNode
-from members import address, command, launch, update_settings, write_alone
+from members import address, await_cluster, await_log, command, configure, launch, update_settings, write_alone
 from metrics import Scrape
 from node import START_SECONDS, wait_until
 
@@ -64,6 +64,23 @@ def test_a_listed_node_that_has_never_joined_is_reported_until_it_is_unlisted(ma
     for node in others:
         node.configure([each.member for each in others])
     await_problems(lab.master)
+
+
+def test_a_node_without_a_vote_does_not_stand_in_for_a_missing_voter(make_lab: Callable) -> None:
+    lab = make_lab(**CALM)
+    *voters, reader = lab.nodes
+    for node in lab.nodes:
+        configure(node, seeds=[each.member["listen"] for each in voters], size=3, votes=node is not reader)
+        node.launch()
+    await_problems(await_cluster(voters, [reader]), "member_unreachable")
+
+
+def test_an_address_that_cannot_be_bound_is_not_blamed_on_the_store(make_lab: Callable) -> None:
+    node, = make_lab(count=1).nodes
+    configure(node, bind="10.77.0.99:7001", nodes=[node.member])
+    node.launch()
+    await_log(node, "cannot start")
+    assert "cannot listen at" in node.output and "rillctl repair" not in node.output
 
 
 def test_a_stalled_member_is_reported(make_lab: Callable, tmp_path: pathlib.Path) -> None:
