@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -265,6 +266,22 @@ files_share_inode(const char *a, const char *b)
 
 	return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev &&
 	       x.st_ino == y.st_ino;
+}
+
+bool
+files_lie_within(const char *path, const char *folder)
+{
+	char *rest = xstrdup(path), *up = rest, *real;
+	bool is_within = false;
+
+	while ((real = realpath(up, NULL)) == NULL && strlen(up) > 1)
+		up = dirname(up);
+	for (up = real; up != NULL && !is_within && strlen(up) > 1;
+	     up = dirname(up))
+		is_within = files_share_inode(up, folder);
+	free(real);
+	free(rest);
+	return is_within;
 }
 
 int

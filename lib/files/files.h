@@ -70,6 +70,12 @@ bool files_may_exist(const char *path);
 /* Whether both paths lead to one file or folder, which exists. */
 bool files_share_inode(const char *a, const char *b);
 
+/*
+ * Whether the path is the folder or inside it, wherever links lead.  A path
+ * that does not exist is judged by the nearest folder above it that does.
+ */
+bool files_lie_within(const char *path, const char *folder);
+
 /* Open a file for reading and writing, or make it.  -1: errno says why. */
 int files_open(const char *dir, const char *name);
 

@@ -12,6 +12,7 @@
 
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/files/files.h"
 #include "lib/terminal/progress.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/store.h"
@@ -154,6 +155,11 @@ ctl_backup(const struct ctl_args *args)
 	if (m.b.dir == NULL)
 		return ctl_text_fail(EX_USAGE,
 		    "name a folder, or set \"backup_folder\" in rill.json");
+	if (files_lie_within(m.b.dir, conf->data))
+		ctl_text_fail(0,
+		    "warning: %s is inside the data folder, and would be lost "
+		    "with it; back up to another disk",
+		    m.b.dir);
 	if (ctl_store_hold(&m.hold, conf, "logs") == ERR_OK)
 		status = back_up(&m, conf);
 	control_release(&m.hold);

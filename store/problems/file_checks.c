@@ -2,7 +2,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <libgen.h>
 #include <openssl/err.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -198,23 +197,6 @@ check_folder_backup(struct problems *list, const struct conf *conf)
 	json_decref(last);
 }
 
-/* By the nearest folder above it that exists, wherever links lead. */
-static bool
-lies_within(const char *path, const char *folder)
-{
-	char *rest = xstrdup(path), *up = rest, *real;
-	bool is_within = false;
-
-	while ((real = realpath(up, NULL)) == NULL && strlen(up) > 1)
-		up = dirname(up);
-	for (up = real; up != NULL && !is_within && strlen(up) > 1;
-	     up = dirname(up))
-		is_within = files_share_inode(up, folder);
-	free(real);
-	free(rest);
-	return is_within;
-}
-
 struct placement {
 	struct problems *list;
 	const char *data;
@@ -231,7 +213,7 @@ check_placement(void *arg, const struct conf_setting *s)
 	char *const *path = conf_setting_path(s);
 
 	if (path != NULL && s->member->is_outside_data &&
-	    lies_within(*path, p->data))
+	    files_lie_within(*path, p->data))
 		problems_add(
 		    p->list, &(struct problem){.kind = PROBLEM_BACKUP_MISPLACED,
 				 .name = slice_str(s->member->name),

@@ -53,6 +53,13 @@ def test_a_backup_that_a_link_leads_into_the_data_folder(node_factory: Callable,
     await_remedy(*where)
 
 
+def test_a_backup_into_the_data_folder_warns(node_factory: Callable, tmp_path: pathlib.Path) -> None:
+    node = node_factory()
+    for folder in node.data / "store/inside", tmp_path / "outside":
+        status, said = rillctl(config_of(node), "backup", folder)
+        assert status == 0 and ("would be lost with it" in said) == (folder.name == "inside"), said
+
+
 def test_a_job_that_keeps_failing(tmp_path: pathlib.Path, watch: Callable) -> None:
     obstacle = tmp_path / "node/store/history.1"
     obstacle.mkdir(parents=True)
