@@ -571,3 +571,33 @@ ctl_local_node_locate(struct ctl_local_node *out, const struct ctl_args *args)
 	free(s.config);
 	return status;
 }
+
+/* Its "url" is for clients, and may lead through a port mapping. */
+static bool
+is_written_by_rill(const char *config)
+{
+	char *path = realpath(config, NULL);
+	const bool is =
+	    path != NULL && files_have(dirname(path), DATA_RUN_SOURCES);
+
+	free(path);
+	return is;
+}
+
+char *
+ctl_local_node_url(const struct conf *conf)
+{
+	const struct ctl_running_node *node;
+	struct ctl_running running;
+	char *url = NULL;
+
+	if (conf->path == NULL)
+		return NULL;
+	ctl_running_init(&running);
+	if ((node = ctl_running_find(&running, conf->path)) != NULL)
+		url = xstrdup(node->url);
+	else if (!conf->is_relocated && !is_written_by_rill(conf->path))
+		url = xstrdup(conf->url);
+	ctl_running_fini(&running);
+	return url;
+}

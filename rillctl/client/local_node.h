@@ -52,4 +52,10 @@ struct ctl_local_node {
  */
 int ctl_local_node_locate(struct ctl_local_node *, const struct ctl_args *);
 
+/*
+ * Where this machine reaches the node that has these settings; the caller frees
+ * it.  NULL: that is not known, as for the volume of a container.
+ */
+char *ctl_local_node_url(const struct conf *);
+
 #endif

@@ -7,14 +7,18 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/json/object.h"
+#include "lib/node_client/address.h"
+#include "lib/node_client/http.h"
 #include "lib/terminal/text.h"
+#include "rillctl/client/local_node.h"
 #include "rillctl/client/problems.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/options/args.h"
 #include "store/problems/checks.h"
 #include "store/problems/problems.h"
 
-#define MAX_PRINTED 10 /* of one kind */
+#define MAX_PRINTED  10 /* of one kind */
+#define PING_SECONDS 5
 
 /* Frees the list. */
 static json_t *
@@ -28,12 +32,39 @@ describe_list(struct problems *list, enum problem_sight sight)
 	return items;
 }
 
+/*
+ * The agent cannot tell whether the web server, the gateway and the workers
+ * answer.  A refusal counts as an answer.  No password is sent, so any
+ * certificate will do.
+ */
+static void
+check_serving(struct problems *list, const struct conf *conf)
+{
+	struct ctl_address address = {
+	    .url = ctl_local_node_url(conf), .trusts_any = true};
+	struct ctl_call call = {.path = "/ping", .seconds = PING_SECONDS};
+	struct ctl_http *http;
+
+	if (address.url == NULL)
+		return;
+	http = ctl_http_open(&address);
+	if (ctl_http_call(http, &call) != ERR_OK &&
+	    (call.is_transient || call.cause == CTL_HTTP_NO_HOST))
+		problems_add(
+		    list, &(struct problem){.kind = PROBLEM_NOT_SERVING,
+			      .cause = slice_str(call.why)});
+	ctl_http_close(&http);
+	ctl_address_fini(&address);
+}
+
 json_t *
-ctl_problems_of_folder(const struct conf *conf)
+ctl_problems_of_folder(const struct conf *conf, bool pings)
 {
 	struct problems list = {0};
 
 	problems_ask(&list, conf);
+	if (pings && list.counts[PROBLEM_AGENT_SILENT] == 0)
+		check_serving(&list, conf);
 	return describe_list(&list, PROBLEM_SEES_ALL);
 }
 

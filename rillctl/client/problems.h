@@ -7,12 +7,14 @@
 #define RILLCTL_CLIENT_PROBLEMS_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 struct conf;
 struct ctl_args;
 struct ctl_remote;
 
-json_t *ctl_problems_of_folder(const struct conf *);
+/* pings: also check that the node answers a request, which may take seconds. */
+json_t *ctl_problems_of_folder(const struct conf *, bool pings);
 
 /* NULL: the node does not tell this caller, which is not reported. */
 json_t *ctl_problems_of_remote(struct ctl_remote *);

@@ -101,7 +101,7 @@ ctl_cluster(const struct ctl_args *args)
 	struct control_call call;
 	json_t *members;
 
-	ctl_problems_warn_of_cluster(ctl_problems_of_folder(args->conf));
+	ctl_problems_warn_of_cluster(ctl_problems_of_folder(args->conf, false));
 	if (!ask_for_members(args, &call))
 		return EX_UNAVAILABLE;
 	members = json_object_get(call.result, "members");

@@ -188,7 +188,7 @@ ctl_status(const struct ctl_args *args)
 	    all, json_pack("{s:i, s:i, s:I}", "tableBytes", 0, "logBytes", 0,
 		     "sharedBytes", (json_int_t)regions_held(conf->data)));
 	files_each(conf->data, add_size, all);
-	problems = ctl_problems_of_folder(conf);
+	problems = ctl_problems_of_folder(conf, true);
 	ctl_problems_add_to(all, problems);
 	json_object_set_new(all, "jobs", ctl_jobs_in_folder(conf->data));
 	if (alive)

@@ -34,6 +34,11 @@ static const struct kind_row {
 	"If a long job is shown, let it finish. Otherwise read the agent's "
 	"last lines in the log, and restart the node; with the package, run "
 	"`systemctl restart rill-agent`."},
+    [PROBLEM_NOT_SERVING] = {"not_serving", true, NULL,
+	"The node does not answer requests.",
+	"Restart rill; with the package, restart the web server, and "
+	"rill-gateway if you use it. If the node serves at another address, "
+	"correct \"url\" in rill.json."},
     [PROBLEM_CHECK_FAILED] = {"check_failed", true, "part",
 	"A part of the store cannot be checked, so its problems are missing "
 	"here.",

@@ -2,19 +2,21 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import shutil
+import signal
 import time
 from collections.abc import Callable, Iterator
 
 import pytest
 
-from authority import DAY, Authority
+from authority import DAY, Authority, openssl
 from connectors import Connector, Receiver
 from events import ADMIN, await_accounts, started
 from groups import answer_for, make, take
 from node import START_SECONDS, Node, noise, rillctl, wait_until
-from problems import await_problem, await_remedy, follow_advice
+from problems import await_problem, await_remedy, follow_advice, listed
 from prometheus import SECONDS, Prometheus
 from secure_node import SecureNode
 from user_indexes import Index, computed
@@ -73,6 +75,25 @@ def test_a_certificate_that_was_renewed_without_its_key(node: SecureNode, promet
     assert "does not match its key" in await_problem(*where)["cause"]
     install_certificate(node, 90)
     await_remedy(*where)
+
+
+def test_a_key_in_the_certificates_file_that_is_lost_or_locked(tmp_path: pathlib.Path) -> None:
+    authority, both, password = Authority(tmp_path), tmp_path / "both.pem", tmp_path / "password"
+    pair = authority.node()
+
+    def install(*key_options: str) -> None:
+        both.write_bytes(pair.certificate.read_bytes() + openssl("pkey", "-in", pair.key, *key_options))
+
+    password.write_text("right")
+    install("-aes256", "-passout", "pass:right")
+    node = SecureNode(tmp_path / "node", authority)
+    node.settings["tls"] = {"certificate_file": str(both), "password_file": str(password)}
+    with started(node):
+        for options in ["-noout"], ["-aes256", "-passout", "pass:wrong"]:
+            assert not listed(node, "certificate_unusable")
+            install(*options)
+            assert "Its key is missing, or has another password" in listed(node, "certificate_unusable")[0]["cause"]
+            install()
 
 
 def test_an_authority_that_expires(node: SecureNode, prometheus: Prometheus) -> None:
@@ -184,6 +205,19 @@ def test_an_agent_that_cannot_be_asked(node: Node, prometheus: Prometheus) -> No
     await_problem(*where)
     restart(node, has_sidecars=True)
     await_remedy(*where)
+
+
+def test_a_gateway_that_hangs(node: Node, prometheus: Prometheus) -> None:
+    config = node.data / "run/rill.json"
+    os.kill(node.pid_of("rill-gateway"), signal.SIGSTOP)
+    try:
+        status, said = rillctl(config, "status", "--check")
+        assert status == 1 and " not_serving: " in said and node.base in said, said
+        prometheus.await_alert("RillNodeDown")
+    finally:
+        os.kill(node.pid_of("rill-gateway"), signal.SIGCONT)
+    assert " not_serving: " not in rillctl(config, "status")[1]
+    prometheus.await_end("RillNodeDown")
 
 
 def test_every_rule_can_be_evaluated(prometheus: Prometheus) -> None:

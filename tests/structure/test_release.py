@@ -25,6 +25,7 @@ def test_every_alert_has_its_paragraph() -> None:
 
 
 def test_every_kind_of_problem_has_an_alert() -> None:
+    """A node that does not serve has no metrics: RillNodeDown covers that."""
     kinds = set(re.findall(r'\[PROBLEM_\w+\] = \{"(\w+)"', source.text("store/problems/problems.c")))
     assert "damaged" in kinds
-    assert set(re.findall(r'kind="(\w+)"', source.text("monitoring/alerts.yml"))) == kinds
+    assert set(re.findall(r'kind="(\w+)"', source.text("monitoring/alerts.yml"))) == kinds - {"not_serving"}
