@@ -92,9 +92,9 @@ static void
 check_cluster_port(const struct plan *p)
 {
 	const json_t *cluster = json_object_get(p->settings, "cluster");
-	const char *key = json_object_get(cluster, "bind") != NULL ? "bind"
-								   : "listen",
-		   *address;
+	const char *key =
+	    json_object_get(cluster, "bind") != NULL ? "bind" : "listen";
+	const char *address;
 	struct address numeric;
 	struct slice host;
 	uint16_t port;

@@ -10,9 +10,8 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#define SPAWN_FAILED \
-	127             /* the exit status of a program that could not be run */
-#define SPAWN_NULL (-1) /* as a descriptor: /dev/null */
+#define SPAWN_FAILED 127  /* as an exit status: it could not be run */
+#define SPAWN_NULL   (-1) /* as a descriptor: /dev/null */
 
 /*
  * As fork(2), after flushing stdout.  The child gets death_signal when the
@@ -25,14 +24,13 @@ struct spawn {
 	const char *path;               /* without a slash, $PATH is searched */
 	const char *const *arguments;   /* with its name first, and NULL last */
 	const char *const *environment; /* NULL: this process's */
-	int input, output,
-	    errors;         /* for its descriptors 0 to 2; 0: inherited */
-	bool closes_others; /* also those without FD_CLOEXEC */
+	int input, output, errors;      /* descriptors; 0: inherited */
+	bool closes_others;             /* even without FD_CLOEXEC */
 };
 
 /*
  * In a child: run the program, with no signal blocked and SIGPIPE at its
- * default. It returns only if that fails, with errno set.
+ * default.  It returns only if that fails, with errno set.
  */
 void spawn_exec(const struct spawn *);
 

@@ -14,6 +14,7 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/json/object.h"
 #include "lib/logging/log.h"
 #include "store/bdb/continuous_backup/journal.h"
 #include "store/bdb/disk_space.h"
@@ -304,17 +305,6 @@ continuous_backup_obstacle(struct continuous_backup *b, int64_t since)
 	return why;
 }
 
-static json_t *
-describe_time(int64_t ticks)
-{
-	char text[CLOCK_TEXT_SIZE];
-
-	if (ticks <= 0)
-		return json_null();
-	clock_print(text, ticks);
-	return json_string(text);
-}
-
 json_t *
 continuous_backup_report(struct continuous_backup *b)
 {
@@ -331,10 +321,11 @@ continuous_backup_report(struct continuous_backup *b)
 	    b->conf->backup_url, "isEncrypted",
 	    b->conf->backup_key_file != NULL, "isShipper", s->is_shipper != 0,
 	    "timeline", (json_int_t)s->timeline, "since",
-	    describe_time(s->since), "safeUntil",
-	    describe_time(s->is_shipper && s->since > 0 ? s->safe_time : 0),
-	    "lastCommitAt", describe_time(s->is_shipper ? s->commit_time : 0),
-	    "error", f != NULL ? json_string(f->why) : NULL);
+	    object_pack_time(s->since), "safeUntil",
+	    object_pack_time(s->is_shipper && s->since > 0 ? s->safe_time : 0),
+	    "lastCommitAt",
+	    object_pack_time(s->is_shipper ? s->commit_time : 0), "error",
+	    f != NULL ? json_string(f->why) : NULL);
 	mutex_unlock(&b->mutex);
 	return report;
 }

@@ -588,13 +588,15 @@ make_recorded_pass(struct scavenger *sc)
 		record_pass(sc, scavenge_history_close, done);
 }
 
-/* A failure lasts until that work has succeeded, or is another node's. */
+/*
+ * A failure lasts until that work has succeeded, or is another node's.  Only
+ * this thread sets the last pass, so it reads that without the mutex.
+ */
 enum err
 scavenger_step(struct background_job *job)
 {
 	struct scavenger *sc = job->arg;
-	const struct scavenger_pass *last =
-	    &sc->last; /* only this thread sets it */
+	const struct scavenger_pass *last = &sc->last;
 
 	if (await_pass(sc))
 		make_recorded_pass(sc);

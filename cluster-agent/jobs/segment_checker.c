@@ -40,8 +40,9 @@ struct damaged {
 	struct timespec
 	    changed; /* the file, before it was checked; 0: missing */
 	bool has_lost_events, is_all_lost;
-	int64_t
-	    mend_ms; /* these two are the mending thread's, with the mutex */
+
+	/* The mending thread's, with the mutex. */
+	int64_t mend_ms;
 	unsigned int attempts;
 };
 

@@ -11,6 +11,8 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "lib/clock.h"
+
 /* Borrowed from the object. */
 static inline const char *
 object_text(const json_t *object, const char *name)
@@ -42,6 +44,18 @@ static inline void
 object_set_int(json_t *object, const char *name, int64_t n)
 {
 	json_object_set_new(object, name, json_integer(n));
+}
+
+/* A new value: the time as clock_print() writes it, or null if it is 0. */
+static inline json_t *
+object_pack_time(int64_t ticks)
+{
+	char text[CLOCK_TEXT_SIZE];
+
+	if (ticks <= 0)
+		return json_null();
+	clock_print(text, ticks);
+	return json_string(text);
 }
 
 #endif

@@ -2,7 +2,7 @@
  * http_client - how every part of Rill sets up libcurl.
  *
  * A handle speaks only HTTP and HTTPS, raises no signal, and follows no
- * redirect. Timeouts are the caller's.  Like lib/alloc.h, this aborts for lack
+ * redirect.  Timeouts are the caller's.  Like lib/alloc.h, this aborts for lack
  * of memory.
  */
 #ifndef LIB_NET_HTTP_CLIENT_H
@@ -17,10 +17,9 @@ struct buf;
 struct http_policy {
 	const char *program; /* in User-Agent; NULL: "rill" */
 	bool uses_proxy;     /* the one that https_proxy and its like name */
-	const char
-	    *ca_file; /* further authorities, in PEM; NULL or empty: none */
-	bool only_ca_file; /* with that file, the system's are not trusted */
-	bool trusts_any;   /* no certificate is checked */
+	const char *ca_file; /* more authorities; may be NULL or empty */
+	bool only_ca_file;   /* with that file, the system's are not trusted */
+	bool trusts_any;     /* no certificate is checked */
 };
 
 /* The caller frees them with curl_easy_cleanup() and curl_multi_cleanup(). */

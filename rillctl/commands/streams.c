@@ -24,14 +24,14 @@
 #define HEADER_SIZE     60
 #define MUST_EXIST      (-4)
 
-#define STREAM_COLUMNS                                                  \
-	{                                                               \
-		{"STREAM", "streamId", CTL_TABLE_TEXT},                 \
-		    {"LAST EVENT", "currentVersion", CTL_TABLE_NUMBER}, \
-		{                                                       \
-			"UPDATED", "updated", CTL_TABLE_TEXT            \
-		}                                                       \
-	}
+static struct ctl_table
+new_table(const struct ctl_args *args)
+{
+	return (struct ctl_table){.as_json = args->json,
+	    .columns = {{"STREAM", "streamId", CTL_TABLE_TEXT},
+		{"LAST EVENT", "currentVersion", CTL_TABLE_NUMBER},
+		{"UPDATED", "updated", CTL_TABLE_TEXT}}};
+}
 
 /*
  * The path of the next page; NULL: this was the last one.  Only the end of the
@@ -70,8 +70,7 @@ print_streams(struct ctl_table *table, const json_t *streams)
 int
 ctl_streams(struct ctl_remote *r)
 {
-	struct ctl_table table = {
-	    .as_json = r->args->json, .columns = STREAM_COLUMNS};
+	struct ctl_table table = new_table(r->args);
 	char *path = xasprintf("/streams?count=" PAGE_OF_STREAMS "&prefix=%s",
 	    r->args->nwords == 0 ? "" : "*");
 	int status = EX_OK;
@@ -107,8 +106,7 @@ ctl_streams(struct ctl_remote *r)
 int
 ctl_streams_show(struct ctl_remote *r)
 {
-	struct ctl_table table = {
-	    .as_json = r->args->json, .columns = STREAM_COLUMNS};
+	struct ctl_table table = new_table(r->args);
 	int status = ctl_remote_get(r, "/streams?count=1&prefix=*");
 	json_t *streams = json_incref(json_object_get(r->document, "streams"));
 	json_t *stream = json_array_get(streams, 0);

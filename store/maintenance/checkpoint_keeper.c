@@ -67,8 +67,8 @@ struct keeper {
 	uint64_t written_pages; /* by the cache in all, at the last one */
 	uint64_t pages;         /* changed since then, at the last count */
 	bool is_cold;           /* see struct keeper_backlog */
-	int64_t checkpoint_ms, logged_ms, counted_ms,
-	    removed_ms; /* the latest */
+	/* The latest of each. */
+	int64_t checkpoint_ms, logged_ms, counted_ms, removed_ms;
 };
 
 bool

@@ -32,7 +32,8 @@
 #define OVERDUE_S      (26 * HOUR_S)
 
 /*
- * Tools renew with a third of its life left, so a quarter means they have not.
+ * Tools renew a certificate when a third of its life is left, so with a quarter
+ * left they have failed.
  */
 #define RENEWAL_S    (14 * 24 * HOUR_S)
 #define RENEWAL_PART 4

@@ -7,7 +7,6 @@
 
 #include "lib/alloc.h"
 #include "lib/buf.h"
-#include "lib/clock.h"
 #include "lib/json/object.h"
 #include "lib/shell_word.h"
 #include "store/audit/record.h"
@@ -226,17 +225,6 @@ fill_advice(const char *text, const json_t *item)
 	return advice;
 }
 
-static json_t *
-describe_time(int64_t ticks)
-{
-	char text[CLOCK_TEXT_SIZE];
-
-	if (ticks <= 0)
-		return json_null();
-	clock_print(text, ticks);
-	return json_string(text);
-}
-
 /* In its cause. */
 static bool
 can_quote_events(const struct kind_row *k)
@@ -259,7 +247,7 @@ describe_item(
 	    "severity", k->is_critical ? "critical" : "warning", "summary",
 	    k->summary, "name", json_object_get(named, "name"), "stream",
 	    json_object_get(named, "stream"), "since",
-	    describe_time(object_int(item, "since")), "cause",
+	    object_pack_time(object_int(item, "since")), "cause",
 	    sees_cause ? json_object_get(item, "cause") : NULL, "advice",
 	    fill_advice(*advice != '\0' ? advice : k->advice, named));
 }

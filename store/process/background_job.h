@@ -21,9 +21,8 @@ struct background_job;
 struct role;
 
 struct job_type {
-	const char *name; /* of the thread, and in the list of problems */
-	int64_t
-	    period_ms; /* between steps; 0: the step waits for work itself */
+	const char *name;    /* of the thread, and in the list of problems */
+	int64_t period_ms;   /* 0: the step itself waits for work */
 	bool begins_at_once; /* else after one period */
 	bool needs_role;     /* master or replica */
 

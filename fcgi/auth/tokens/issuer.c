@@ -120,8 +120,8 @@ save_keys(struct issuer *is)
 static void
 publish_outcome(struct issuer *is, const char *why)
 {
-	char *file = xasprintf("%s" DATA_ISSUER_FAILURE_SUFFIX, is->conf->name),
-	     *text = NULL;
+	char *file = xasprintf("%s" DATA_ISSUER_FAILURE_SUFFIX, is->conf->name);
+	char *text = NULL;
 	json_t *failure = NULL;
 
 	if (why == NULL) {

@@ -17,7 +17,6 @@
 #include "fcgi/service/stats/snapshot.h"
 #include "fcgi/service/stats/statistics.h"
 #include "lib/alloc.h"
-#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
@@ -143,26 +142,30 @@ print_problem_age(struct prometheus *p, const json_t *problem)
 		    p, labels, "", (double)(ticks / CLOCK_TICKS_PER_S));
 }
 
-/* Prometheus refuses a series twice, and two backups can fail at once. */
+/*
+ * Prometheus refuses a series twice.  Two backups can fail at once, and one
+ * file can be both a certificate and an authority.
+ */
 static void
 print_problem_ages(struct prometheus *p, const json_t *problems)
 {
-	static const char *const labels[] = {"kind", "stream", "name"};
-	const json_t *problem, *last = NULL;
-	size_t i, same;
+	json_t *printed = json_object();
+	const json_t *problem;
+	char *series;
+	size_t i;
 
 	prometheus_gauge(
 	    p, "problem_since_timestamp_seconds", "When each problem began.");
 	json_array_foreach(problems, i, problem) {
-		for (same = 0; same < ARRAY_SIZE(labels) &&
-			       object_has_text(problem, labels[same],
-				   object_text(last, labels[same]));
-		     same++)
-			continue;
-		if (same < ARRAY_SIZE(labels))
+		series = xasprintf("%s\n%s\n%s", object_text(problem, "kind"),
+		    object_text(problem, "stream"),
+		    object_text(problem, "name"));
+		if (!object_flag(printed, series))
 			print_problem_age(p, problem);
-		last = problem;
+		json_object_set_new(printed, series, json_true());
+		free(series);
 	}
+	json_decref(printed);
 }
 
 static void
