@@ -204,7 +204,14 @@ purge_of_member(
 		aside_folder_list(c->node.conf->data, &p.aside);
 	}
 	snprintf(p.url, sizeof(p.url), "%s", url);
+	snprintf(p.listen, sizeof(p.listen), "%s", m->listen);
 	return p;
+}
+
+char *
+cluster_find_certificate_fault(struct cluster *c)
+{
+	return c->tls != NULL ? tls_find_fault(c->tls) : NULL;
 }
 
 size_t

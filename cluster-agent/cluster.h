@@ -102,8 +102,9 @@ enum err cluster_fetch_events(
 #define CLUSTER_MAX_MEMBERS 16
 #define CLUSTER_URL_SIZE    512
 struct cluster_purge {
-	char url[CLUSTER_URL_SIZE]; /* if unknown, its agent's address */
-	int64_t purged;             /* as it last said; 0: never */
+	char url[CLUSTER_URL_SIZE];    /* if unknown, the same as listen */
+	char listen[CLUSTER_URL_SIZE]; /* its agent's address */
+	int64_t purged;                /* as it last said; 0: never */
 	bool is_heard, may_vote;
 	bool is_stalled; /* it applies no entries */
 	struct purge_obstacle obstacle;
@@ -113,6 +114,9 @@ struct cluster_purge {
 /* Fill in one for each member, and return how many there are. */
 size_t cluster_list_purges(
     struct cluster *, struct cluster_purge[CLUSTER_MAX_MEMBERS]);
+
+/* As tls_find_fault() in transport/tls.h. */
+char *cluster_find_certificate_fault(struct cluster *);
 
 /* The rest accept NULL. */
 

@@ -77,6 +77,13 @@ cluster_ask_master(struct cluster *c, struct master_call *call)
 	abort();
 }
 
+char *
+cluster_find_certificate_fault(struct cluster *c)
+{
+	(void)c;
+	abort();
+}
+
 size_t
 cluster_list_purges(
     struct cluster *c, struct cluster_purge nodes[CLUSTER_MAX_MEMBERS])

@@ -12,6 +12,7 @@
 #include "launcher/child.h"
 #include "launcher/console.h"
 #include "lib/clock.h"
+#include "lib/config/conf.h"
 #include "lib/json/object.h"
 #include "lib/slice.h"
 #include "lib/spawn.h"
@@ -40,6 +41,7 @@ execute(const struct child *c)
 	if (c->log != 0 && dup2(c->log, CHILD_LOG_FD) >= 0)
 		fcntl(CHILD_LOG_FD, F_SETFD, 0);
 	unsetenv("NOTIFY_SOCKET"); /* rill speaks for the whole node */
+	setenv(CONF_LAUNCHED, "1", 1);
 	spawn_exec(&(struct spawn){.path = c->arguments[0],
 	    .arguments = c->arguments,
 	    .input = SPAWN_NULL,

@@ -8,6 +8,7 @@
 #include "cluster-agent/agent.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/continuous_backup/continuous.h"
+#include "cluster-agent/jobs/certificate_checks.h"
 #include "cluster-agent/jobs/problem_watch.h"
 #include "cluster-agent/jobs/table.h"
 #include "lib/alloc.h"
@@ -16,6 +17,7 @@
 #include "lib/config/conf.h"
 #include "lib/json/object.h"
 #include "lib/mutex.h"
+#include "lib/shell_word.h"
 #include "store/problems/checks.h"
 #include "store/problems/problems.h"
 #include "store/process/background_job.h"
@@ -31,6 +33,7 @@ struct problem_watch {
 	struct mutex mutex;      /* held for a whole round; guards the rest */
 	json_t *items;           /* of the last round */
 	json_t *since; /* likewise, in ticks, by what they are about */
+	struct root_cache roots;
 };
 
 static bool
@@ -67,11 +70,8 @@ add_absentees(struct problems *list, const char *path,
 {
 	struct problem p = {.kind = PROBLEM_MEMBER_UNREACHABLE,
 	    .name = slice_str("unknown"),
-	    .cause = slice_str(
-		"The cluster has fewer members than this node's settings say."),
-	    .advice = "Start that node, or repair the network. If it is gone "
-		      "for good, correct \"nodes\" or \"size\" in rill.json. A "
-		      "node that rill(1) runs sees that after a restart."};
+	    .cause = slice_str("The cluster has fewer members than this node's "
+			       "settings say.")};
 	const struct conf_cluster *now;
 	char why[CONF_WHY_SIZE];
 	struct conf *conf = NULL;
@@ -91,6 +91,21 @@ add_absentees(struct problems *list, const char *path,
 }
 
 static void
+add_unheard(struct problems *list, const struct cluster_purge *member)
+{
+	char *address = shell_word(member->listen);
+	char *advice = xasprintf("Start it, or repair the network. If it is "
+				 "gone for good, run `rillctl remove-node %s`.",
+	    address);
+
+	problems_add(list, &(struct problem){.kind = PROBLEM_MEMBER_UNREACHABLE,
+			       .name = slice_str(member->url),
+			       .advice = advice});
+	free(advice);
+	free(address);
+}
+
+static void
 check_members(struct problems *list, const struct agent *a)
 {
 	struct cluster_purge *members =
@@ -100,10 +115,7 @@ check_members(struct problems *list, const struct agent *a)
 
 	for (i = 0; i < n; i++)
 		if (!members[i].is_heard)
-			problems_add(
-			    list, &(struct problem){
-				      .kind = PROBLEM_MEMBER_UNREACHABLE,
-				      .name = slice_str(members[i].url)});
+			add_unheard(list, &members[i]);
 	if (n > 0 && lacks_members(a->conf->cluster, members, n) &&
 	    list->counts[PROBLEM_CONFLICT] == 0)
 		add_absentees(list, a->conf->path, members, n);
@@ -112,13 +124,14 @@ check_members(struct problems *list, const struct agent *a)
 
 /* A node without a role says so, and its store may be about to be replaced. */
 static void
-check_all(struct problems *list, const struct problem_watch *w)
+check_all(struct problems *list, struct problem_watch *w)
 {
 	const struct agent *a = w->agent;
 	struct role_view role;
 
 	role_look(a->role, &role);
 	problems_check_files(list, a->conf, a->role);
+	certificate_checks_run(list, a, &w->roots);
 	if (a->cluster != NULL)
 		check_members(list, a);
 	continuous_backup_report_problems(a->backup, list);
@@ -207,6 +220,7 @@ problem_watch_free(struct problem_watch **wp)
 
 	json_decref(w->items);
 	json_decref(w->since);
+	root_cache_fini(&w->roots);
 	mutex_fini(&w->mutex);
 	free(w);
 	*wp = NULL;

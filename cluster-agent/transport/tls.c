@@ -34,6 +34,7 @@ struct tls {
 	SSL_CTX *context;
 	uint64_t stamp; /* of the files that were last tried */
 	int64_t checked_ms;
+	char why[CERTIFICATES_WHY_SIZE]; /* they were refused; empty: not */
 };
 
 static const char *
@@ -113,28 +114,30 @@ use_secret(struct tls *t, const char *path)
 	return ERR_OK;
 }
 
-static enum err
-refuse_file(const char *key, const char *path)
+static bool
+refuse_file(char *why, const char *key, const char *path)
 {
-	log_error("cluster", "\"%s\": %s: %s", key, path, last_reason());
-	return ERR_INVALID;
+	snprintf(why, CERTIFICATES_WHY_SIZE, "\"%s\": %s: %s", key, path,
+	    last_reason());
+	return false;
 }
 
-static enum err
-use_certificates(SSL_CTX *context, const struct conf_cluster *c)
+static bool
+use_certificates(SSL_CTX *context, const struct conf_cluster *c, char *why)
 {
 	static char no_password[] = ""; /* or OpenSSL asks the terminal */
 
 	SSL_CTX_set_default_passwd_cb_userdata(context, no_password);
 	if (!SSL_CTX_use_certificate_chain_file(context, c->certificate_file))
-		return refuse_file("certificate_file", c->certificate_file);
+		return refuse_file(
+		    why, "certificate_file", c->certificate_file);
 	if (!SSL_CTX_use_PrivateKey_file(
 		context, c->key_file, SSL_FILETYPE_PEM) ||
 	    !SSL_CTX_check_private_key(context))
-		return refuse_file("key_file", c->key_file);
+		return refuse_file(why, "key_file", c->key_file);
 	if (!SSL_CTX_load_verify_file(context, c->ca_file))
-		return refuse_file("ca_file", c->ca_file);
-	return ERR_OK;
+		return refuse_file(why, "ca_file", c->ca_file);
+	return true;
 }
 
 /* NULL: logged. */
@@ -178,21 +181,18 @@ verify_node(X509_STORE_CTX *chain, void *cluster)
 	return why == NULL;
 }
 
-/* False: logged. */
 static bool
-use_tls_section(SSL_CTX *context, const struct conf *conf)
+use_tls_section(SSL_CTX *context, const struct conf *conf, char *why)
 {
-	char why[CERTIFICATES_WHY_SIZE];
 	const char *flaw;
 	X509 *own;
 
-	if (!certificates_load(context, conf->tls, why)) {
-		log_error("cluster", "%s", why);
+	if (!certificates_load(context, conf->tls, why))
 		return false;
-	}
 	own = SSL_CTX_get0_certificate(context);
 	if ((flaw = node_certificate_check(own, own, conf->cluster)) != NULL) {
-		log_error("cluster", "%s cannot identify this node: %s",
+		snprintf(why, CERTIFICATES_WHY_SIZE,
+		    "%s cannot identify this node: %s",
 		    conf->tls->certificate_file, flaw);
 		return false;
 	}
@@ -200,6 +200,34 @@ use_tls_section(SSL_CTX *context, const struct conf *conf)
 	SSL_CTX_set_purpose(context, X509_PURPOSE_SSL_SERVER);
 	SSL_CTX_set_cert_verify_callback(context, verify_node, conf->cluster);
 	return true;
+}
+
+static uint64_t
+stamp_files(const struct conf *conf)
+{
+	const struct conf_cluster *c = conf->cluster;
+	const struct conf_tls own = {.certificate_file = c->certificate_file,
+	    .key_file = c->key_file,
+	    .ca_file = c->ca_file};
+
+	return certificates_stamp(c->use_tls ? conf->tls : &own);
+}
+
+/* False: logged. */
+static bool
+load_files(struct tls *t, SSL_CTX *context)
+{
+	const struct conf_cluster *c = t->conf->cluster;
+	bool is_loaded;
+
+	t->stamp = stamp_files(t->conf);
+	is_loaded = c->use_tls ? use_tls_section(context, t->conf, t->why)
+			       : use_certificates(context, c, t->why);
+	if (is_loaded)
+		t->why[0] = '\0';
+	else
+		log_error("cluster", "%s", t->why);
+	return is_loaded;
 }
 
 enum err
@@ -218,23 +246,20 @@ tls_load(struct tls **out, const struct conf *conf)
 		return ERR_INVALID;
 	if (c->secret_file != NULL)
 		return use_secret(t, c->secret_file);
-	if (!c->use_tls)
-		return use_certificates(t->context, c);
-	t->stamp = certificates_stamp(conf->tls);
-	return use_tls_section(t->context, conf) ? ERR_OK : ERR_INVALID;
+	return load_files(t, t->context) ? ERR_OK : ERR_INVALID;
 }
 
 static void
 reload_if_changed(struct tls *t)
 {
-	const uint64_t stamp = certificates_stamp(t->conf->tls);
 	SSL_CTX *context;
 
 	t->checked_ms = clock_mono_ms();
-	if (stamp == t->stamp || (context = new_peer_context()) == NULL)
+	if (t->conf->cluster->secret_file != NULL ||
+	    stamp_files(t->conf) == t->stamp ||
+	    (context = new_peer_context()) == NULL)
 		return;
-	t->stamp = stamp;
-	if (use_tls_section(context, t->conf)) {
+	if (load_files(t, context)) {
 		SSL_CTX_free(t->context);
 		t->context = context;
 		log_info("cluster", "reloaded the certificates");
@@ -244,14 +269,25 @@ reload_if_changed(struct tls *t)
 	}
 }
 
+char *
+tls_find_fault(struct tls *t)
+{
+	char *why;
+
+	mutex_lock(&t->mutex);
+	reload_if_changed(t);
+	why = t->why[0] != '\0' ? xstrdup(t->why) : NULL;
+	mutex_unlock(&t->mutex);
+	return why;
+}
+
 static SSL *
 new_peer_session(struct tls *t)
 {
 	SSL *ssl;
 
 	mutex_lock(&t->mutex);
-	if (t->conf->cluster->use_tls &&
-	    clock_mono_ms() - t->checked_ms >= RECHECK_MS)
+	if (clock_mono_ms() - t->checked_ms >= RECHECK_MS)
 		reload_if_changed(t);
 	ssl = SSL_new(t->context);
 	mutex_unlock(&t->mutex);

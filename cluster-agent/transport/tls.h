@@ -3,8 +3,8 @@
  *
  * TLS 1.3, either with a key derived from a shared secret, or with certificates
  * on both sides.  With the cluster's own "ca_file", any certificate that the CA
- * has signed is a node's.  With "use_tls", node_certificate.h decides, and
- * files that have changed are read again before the next handshake.
+ * has signed is a node's.  With "use_tls", node_certificate.h decides.
+ * Certificates that have changed are read again before the next handshake.
  */
 #ifndef CLUSTER_AGENT_TRANSPORT_TLS_H
 #define CLUSTER_AGENT_TRANSPORT_TLS_H
@@ -23,6 +23,12 @@ struct tls;
  * is never freed.  ERR_INVALID: logged.
  */
 enum err tls_load(struct tls **out, const struct conf *);
+
+/*
+ * Why the certificates that are now in the files were refused, so that older
+ * ones are in use; the caller frees it.  NULL: they were not.
+ */
+char *tls_find_fault(struct tls *);
 
 /*
  * Shake hands on a new channel, which is encrypted from then on.  Returns NULL,

@@ -32,7 +32,10 @@
 /* OpenTelemetry's variable with the collector's credentials. */
 #define CONF_OTLP_HEADERS "OTEL_EXPORTER_OTLP_HEADERS"
 
-/* Set for the workers of rill(1), whose lighttpd leads their process group. */
+/*
+ * Set for the programs that rill(1) starts.  They share its environment, and
+ * its lighttpd leads the workers' process group.
+ */
 #define CONF_LAUNCHED "RILL_LAUNCHED"
 
 struct conf_cluster;

@@ -14,8 +14,8 @@ struct store;
 
 /*
  * What the node's files say of the store, the disk, the cluster, backups to a
- * folder, certificates and issuers.  It needs neither the agent nor the store.
- * The role may be NULL.
+ * folder, and issuers.  It needs neither the agent nor the store.  The role may
+ * be NULL.
  */
 void problems_check_files(
     struct problems *, const struct conf *, struct role *);

@@ -1,26 +1,20 @@
 #include "config.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <openssl/err.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
-#include "lib/config/cluster.h"
 #include "lib/config/conf.h"
 #include "lib/config/settings.h"
-#include "lib/config/tls.h"
 #include "lib/files/aside_folder.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/json/object.h"
-#include "lib/tls/bundle.h"
 #include "store/problems/checks.h"
 #include "store/problems/problems.h"
 #include "store/process/ipc/control.h"
@@ -30,13 +24,6 @@
 #define MIN_FREE_PART  10 /* a tenth */
 #define HOUR_S         INT64_C(3600)
 #define OVERDUE_S      (26 * HOUR_S)
-
-/*
- * Tools renew a certificate when a third of its life is left, so with a quarter
- * left they have failed.
- */
-#define RENEWAL_S    (14 * 24 * HOUR_S)
-#define RENEWAL_PART 4
 
 #define OVERDUE_ADVICE                                                         \
 	"Run your `rillctl backup FOLDER`, and check the job that should. If " \
@@ -221,149 +208,6 @@ check_placement(void *arg, const struct conf_setting *s)
 				 .cause = slice_str(*path)});
 }
 
-/* In seconds since 1970. */
-static int64_t
-seconds_of(const ASN1_TIME *time)
-{
-	struct tm parts;
-
-	return ASN1_TIME_to_tm(time, &parts) == 1 ? timegm(&parts) : 0;
-}
-
-static void
-check_expiry(struct problems *list, const char *path, const X509 *certificate)
-{
-	const int64_t end = seconds_of(X509_get0_notAfter(certificate));
-	const int64_t life = end - seconds_of(X509_get0_notBefore(certificate));
-	const int64_t due = end - MIN(RENEWAL_S, life / RENEWAL_PART);
-	const int64_t now = clock_now_ticks() / CLOCK_TICKS_PER_S;
-	char cause[CAUSE_SIZE], at[CLOCK_TEXT_SIZE];
-
-	if (now < MIN(due, end))
-		return;
-	clock_print(at, end * CLOCK_TICKS_PER_S);
-	snprintf(cause, sizeof(cause), "It is valid until %s.", at);
-	problems_add(list,
-	    &(struct problem){.kind = now < end ? PROBLEM_CERTIFICATE_EXPIRING
-						: PROBLEM_CERTIFICATE_UNUSABLE,
-		.name = slice_str(path),
-		.since = (now < end ? due : end) * CLOCK_TICKS_PER_S,
-		.cause = slice_str(cause)});
-}
-
-static bool
-is_forbidden(const char *path)
-{
-	return path != NULL && access(path, R_OK) != 0 && errno == EACCES;
-}
-
-/*
- * A program keeps serving its old certificate if the new one lacks its key.
- * NULL: they match, or this process cannot tell.
- */
-static const char *
-find_key_fault(const struct bundle *own, const char *key_file)
-{
-	const char *password = getenv(CONF_TLS_KEY_PASSWORD), *fault = NULL;
-	struct bundle b = {
-	    .password = password != NULL ? password : own->password,
-	    .wants_key = true};
-	int i = 0, n = sk_X509_num(own->certificates);
-
-	if (is_forbidden(key_file))
-		return NULL;
-	if (bundle_read(&b, key_file) != NULL || b.key == NULL) {
-		if (b.password != NULL || !b.is_locked)
-			fault = "Its key is missing, or has another password.";
-	} else {
-		while (i < n && !X509_check_private_key(
-				    sk_X509_value(own->certificates, i), b.key))
-			i++;
-		fault = i < n ? NULL : "It does not match its key.";
-	}
-	bundle_fini(&b);
-	return fault;
-}
-
-/* Of a chain, the certificate that expires first counts. */
-static void
-check_certificate(struct problems *list, const char *path, const char *key_file,
-    const char *password)
-{
-	struct bundle b = {.password = password};
-	const char *fault = bundle_read(&b, path);
-	const X509 *first = NULL, *each;
-	int i;
-
-	for (i = 0; i < sk_X509_num(b.certificates); i++) {
-		each = sk_X509_value(b.certificates, i);
-		if (first == NULL || ASN1_TIME_compare(X509_get0_notAfter(each),
-					 X509_get0_notAfter(first)) < 0)
-			first = each;
-		if (seconds_of(X509_get0_notBefore(each)) >
-		    clock_now_ticks() / CLOCK_TICKS_PER_S)
-			fault = "It is not valid yet.";
-	}
-	if (fault == NULL)
-		fault = first != NULL ? find_key_fault(&b,
-					    key_file != NULL ? key_file : path)
-				      : "The file has no certificate.";
-	if (fault == NULL && first != NULL)
-		check_expiry(list, path, first);
-	else if (password != NULL || !b.is_locked)
-		problems_add(list,
-		    &(struct problem){.kind = PROBLEM_CERTIFICATE_UNUSABLE,
-			.name = slice_str(path),
-			.cause = slice_str(fault)});
-	bundle_fini(&b);
-	ERR_clear_error();
-}
-
-/*
- * Roots are retired one by one, so the last to expire counts.  A folder is
- * skipped.
- */
-static void
-check_authority(struct problems *list, const char *path)
-{
-	struct bundle b = {0};
-	const X509 *last = NULL, *each;
-	int i;
-
-	if (path != NULL && bundle_read(&b, path) == NULL)
-		for (i = 0; i < sk_X509_num(b.certificates); i++) {
-			each = sk_X509_value(b.certificates, i);
-			if (last == NULL ||
-			    ASN1_TIME_compare(X509_get0_notAfter(each),
-				X509_get0_notAfter(last)) > 0)
-				last = each;
-		}
-	if (last != NULL)
-		check_expiry(list, path, last);
-	bundle_fini(&b);
-	ERR_clear_error();
-}
-
-/*
- * The gateway may run as another user, who alone has the file or its password.
- * Then only the gateway's own metric has the expiry.
- */
-static void
-check_gateway_certificate(struct problems *list, const struct conf_tls *tls)
-{
-	const char *password = getenv(CONF_TLS_PASSWORD);
-	struct buf line = {0};
-
-	if (is_forbidden(tls->certificate_file) ||
-	    is_forbidden(tls->password_file))
-		return;
-	if (tls->password_file != NULL &&
-	    bundle_read_password(&line, tls->password_file) == NULL)
-		password = line.p;
-	check_certificate(list, tls->certificate_file, tls->key_file, password);
-	bundle_wipe(&line);
-}
-
 /* fcgi/auth/tokens/issuer.c writes the files. */
 static void
 check_issuer(struct problems *list, const char *dir, const char *issuer)
@@ -396,14 +240,6 @@ problems_check_files(
 	check_folder_backup(list, conf);
 	conf_settings_each(
 	    conf, check_placement, &(struct placement){list, conf->data});
-	if (conf->tls != NULL)
-		check_gateway_certificate(list, conf->tls);
-	if (conf->cluster != NULL && conf->cluster->certificate_file != NULL)
-		check_certificate(list, conf->cluster->certificate_file,
-		    conf->cluster->key_file, NULL);
-	check_authority(list, conf->tls != NULL ? conf->tls->ca_file : NULL);
-	check_authority(
-	    list, conf->cluster != NULL ? conf->cluster->ca_file : NULL);
 	for (i = 0; i < conf->issuers.n; i++)
 		check_issuer(list, conf->data, conf->issuers.items[i].name);
 }

@@ -2,9 +2,11 @@
 
 import pathlib
 import re
+import shutil
 import subprocess
 from collections.abc import Callable
 
+from authority import Authority
 from disk_faults import FOR_EVER, HANG, start_with_faults
 from lab import CALM, ClusterNode
 from members import address, await_cluster, await_log, command, configure, launch, update_settings, write_alone
@@ -81,6 +83,22 @@ def test_an_address_that_cannot_be_bound_is_not_blamed_on_the_store(make_lab: Ca
     node.launch()
     await_log(node, "cannot start")
     assert "cannot listen at" in node.output and "rillctl repair" not in node.output
+
+
+def test_renewed_certificates_of_the_cluster_are_loaded_or_listed(make_lab: Callable, tmp_path: pathlib.Path) -> None:
+    """The second node is signed by a root that the first one gets only while it runs."""
+    first, second = nodes = make_lab(count=2).nodes
+    old, new = Authority(tmp_path).section(), Authority(tmp_path, "next")
+    launch([first], nodes, **old)
+    launch([second], nodes, **new.section())
+    await_log(first, "waiting for the other nodes")
+    renewed = new.section()
+    shutil.copy(renewed["certificate_file"], old["certificate_file"])
+    assert " certificate_unusable: " in first.rillctl("status")[1]
+    for name in "key_file", "ca_file":
+        shutil.copy(renewed[name], old[name])
+    await_cluster(nodes)
+    await_problems(first)
 
 
 def test_a_stalled_member_is_reported(make_lab: Callable, tmp_path: pathlib.Path) -> None:

@@ -11,12 +11,12 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from authority import DAY, Authority, openssl
+from authority import CA, DAY, Authority, openssl
 from connectors import Connector, Receiver
 from events import ADMIN, await_accounts, started
 from groups import answer_for, make, take
 from node import START_SECONDS, Node, noise, rillctl, wait_until
-from problems import await_problem, await_remedy, follow_advice, listed
+from problems import await_problem, await_remedy, config_of, follow_advice, listed
 from prometheus import SECONDS, Prometheus
 from secure_node import SecureNode
 from user_indexes import Index, computed
@@ -72,9 +72,39 @@ def test_a_certificate_that_is_gone(node: SecureNode, prometheus: Prometheus) ->
 def test_a_certificate_that_was_renewed_without_its_key(node: SecureNode, prometheus: Prometheus) -> None:
     where = node, prometheus, "certificate_unusable", "RillCertificateUnusable"
     shutil.copy(node.authority.node().certificate, node.settings["tls"]["certificate_file"])
-    assert "does not match its key" in await_problem(*where)["cause"]
+    assert "does not match the private key" in await_problem(*where)["cause"]
     install_certificate(node, 90)
     await_remedy(*where)
+
+
+@pytest.mark.parametrize("cause, options", [("password", ["-newkey", "rsa:2048", "-passout", "pass:unknown"]),
+                                            ("too small", ["-newkey", "rsa:512", "-nodes"])])
+def test_a_renewal_that_the_gateway_refuses(node: SecureNode, cause: str, options: list[str]) -> None:
+    tls = node.settings["tls"]
+    openssl("req", "-x509", *options, "-subj", "/CN=node", "-keyout", tls["key_file"], "-out", tls["certificate_file"])
+    assert cause in listed(node, "certificate_unusable")[0]["cause"]
+    install_certificate(node, 90)
+    assert not listed(node, "certificate_unusable")
+
+
+def test_an_expired_certificate_that_the_chain_does_not_need(node: SecureNode) -> None:
+    with open(node.settings["tls"]["certificate_file"], "ab") as chain:
+        chain.write(node.authority.issue("retired", CA, expires=time.time() - DAY).certificate.read_bytes())
+    assert not listed(node, "certificate_unusable")
+    install_certificate(node, 90)
+
+
+def test_a_root_in_use_that_expires_beside_its_successor(tmp_path: pathlib.Path) -> None:
+    old, roots = Authority(tmp_path, expires=time.time() + DAY), tmp_path / "roots"
+    roots.mkdir()
+    shutil.copy(old.root, roots / "old.crt")
+    shutil.copy(Authority(tmp_path, "next").root, roots / "next.crt")
+    node = SecureNode(tmp_path / "node", old)
+    node.settings["tls"]["ca_file"] = str(roots)
+    with started(node):
+        assert [each["name"] for each in listed(node, "certificate_expiring")] == [str(roots)]
+        shutil.rmtree(roots)
+        assert [each["name"] for each in listed(node, "certificate_unusable")] == [str(roots)]
 
 
 def test_a_key_in_the_certificates_file_that_is_lost_or_locked(tmp_path: pathlib.Path) -> None:
@@ -89,10 +119,10 @@ def test_a_key_in_the_certificates_file_that_is_lost_or_locked(tmp_path: pathlib
     node = SecureNode(tmp_path / "node", authority)
     node.settings["tls"] = {"certificate_file": str(both), "password_file": str(password)}
     with started(node):
-        for options in ["-noout"], ["-aes256", "-passout", "pass:wrong"]:
+        for cause, options in ("no private key", ["-noout"]), ("password", ["-aes256", "-passout", "pass:wrong"]):
             assert not listed(node, "certificate_unusable")
             install(*options)
-            assert "Its key is missing, or has another password" in listed(node, "certificate_unusable")[0]["cause"]
+            assert cause in listed(node, "certificate_unusable")[0]["cause"]
             install()
 
 
@@ -161,9 +191,20 @@ def test_a_connector_that_cannot_deliver(node: Node, prometheus: Prometheus) -> 
         connector.stop()
 
 
-def test_a_group_that_has_parked_a_message(node: Node, prometheus: Prometheus) -> None:
+def test_a_webhook_whose_group_is_stopped(node: Node, prometheus: Prometheus) -> None:
+    where = node, prometheus, "connector_stalled", "RillConnectorStalled"
+    with Receiver() as receiver:
+        connector = Connector(node).create({"instanceTypeName": "http-sink", "url": receiver.url}).start()
+        pause = f"/subscriptions/$all/$connector-{connector.id}/pause"
+        wait_until(lambda: node.request("POST", pause, "", ADMIN).status == 200, SECONDS, "its group is stopped")
+        follow_advice(node, await_problem(*where), "start")
+        await_remedy(*where)
+        connector.stop()
+
+
+@pytest.mark.parametrize("stream", ["it's $paid", "-dash"])
+def test_a_group_that_has_parked_a_message(node: Node, prometheus: Prometheus, stream: str) -> None:
     where = node, prometheus, "messages_parked", "RillMessagesParked"
-    stream = "it's $paid"
     node.append(stream, {})
     make(node, stream)
     answer_for(node, stream, take(node, stream), "nack", action="park")
@@ -178,8 +219,15 @@ def test_a_group_whose_index_is_stopped(node: Node, prometheus: Prometheus) -> N
     where = node, prometheus, "group_stalled", "RillGroupStalled"
     index = Index(node).create("rec => true")
     make(node, "$all", filter={"streamRegex": f"^\\$idx-user-{index.name}"})
+    with Receiver() as receiver:
+        webhook = Connector(node).create({"instanceTypeName": "http-sink", "url": receiver.url,
+                                          "subscription:filter:expression": f"$idx-user-{index.name}"}).start()
+        info = f"/subscriptions/$all/$connector-{webhook.id}/info"
+        wait_until(lambda: node.request("GET", info, headers=ADMIN).status == 200, SECONDS, "the webhook has its group")
+        webhook.stop()
     index.do("POST", "/stop")
     assert index.name in follow_advice(node, await_problem(*where), "show")
+    assert [each["name"] for each in listed(node, "group_stalled")] == ["billing"]
     index.do("POST", "/start")
     await_remedy(*where)
 
@@ -208,7 +256,9 @@ def test_an_agent_that_cannot_be_asked(node: Node, prometheus: Prometheus) -> No
 
 
 def test_a_gateway_that_hangs(node: Node, prometheus: Prometheus) -> None:
-    config = node.data / "run/rill.json"
+    """The settings are a copy, as those that rill is given, and their URL leads elsewhere."""
+    config = node.data.with_name("given.json")
+    config.write_text(json.dumps(json.loads(config_of(node).read_text()) | {"url": f"http://{prometheus.address}"}))
     os.kill(node.pid_of("rill-gateway"), signal.SIGSTOP)
     try:
         status, said = rillctl(config, "status", "--check")

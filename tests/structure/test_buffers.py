@@ -24,7 +24,7 @@ TOLD_OTHERWISE = {
     ("store/bdb/write_set.c", "write_set_each_event", "list"): "list_named_ids()",
     ("store/maintenance/export/event_line.c", "event_line_each", "memory"): "event_line_parse()",
     ("store/bdb/txn.c", "run_journaled", "rows"): "record_body()",
-    ("store/problems/file_checks.c", "check_gateway_certificate", "line"): "bundle_read_password()",
+    ("cluster-agent/jobs/certificate_checks.c", "read_own", "line"): "bundle_read_password()",
     ("launcher/banner.c", "read_chain", "line"): "bundle_read_password()",
     ("cluster-agent/membership/cluster_row.c", "cluster_row_read", "packed"): "tbl_cluster_get()",
     ("cluster-agent/raft/log.c", "copy_first_segment", "data"): "raft_log_read()",

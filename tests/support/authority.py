@@ -40,10 +40,10 @@ def date(when):
 class Authority:
     """A root, or an intermediate of its parent."""
 
-    def __init__(self, folder, name="root", parent=None):
+    def __init__(self, folder, name="root", parent=None, expires=None):
         self.folder = folder
         self.own = parent and parent.own
-        self.own = self.issue(name, CA)
+        self.own = self.issue(name, CA, expires)
         self.root = parent.root if parent else self.own.certificate
 
     def issue(self, name, extensions, expires=None, rsa=False):
