@@ -584,20 +584,33 @@ is_written_by_rill(const char *config)
 	return is;
 }
 
+/* rill(1) may have been given another file, which it has copied. */
+static bool
+serves_store(const struct ctl_running_node *node, const char *data)
+{
+	char why[CONF_WHY_SIZE];
+	struct conf *conf = NULL;
+	const bool serves = conf_read(&conf, node->config, why) == ERR_OK &&
+			    files_share_inode(conf->data, data);
+
+	conf_free(&conf);
+	return serves;
+}
+
 char *
 ctl_local_node_url(const struct conf *conf)
 {
-	const struct ctl_running_node *node;
 	struct ctl_running running;
 	char *url = NULL;
+	size_t i;
 
-	if (conf->path == NULL)
-		return NULL;
 	ctl_running_init(&running);
-	if ((node = ctl_running_find(&running, conf->path)) != NULL)
-		url = xstrdup(node->url);
-	else if (!conf->is_relocated && !is_written_by_rill(conf->path))
-		url = xstrdup(conf->url);
+	for (i = 0; i < running.n && url == NULL; i++)
+		if (serves_store(&running.nodes[i], conf->data))
+			url = xstrdup(running.nodes[i].url);
 	ctl_running_fini(&running);
+	if (url == NULL && conf->path != NULL && !conf->is_relocated &&
+	    !is_written_by_rill(conf->path))
+		url = xstrdup(conf->url);
 	return url;
 }
