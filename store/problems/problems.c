@@ -68,8 +68,9 @@ static const struct kind_row {
 	"`rillctl cluster` shows which. Run `rillctl status` there."},
     [PROBLEM_MEMBER_UNREACHABLE] = {"member_unreachable", false, "member",
 	"A member of the cluster cannot be reached.",
-	"Start it, or repair the network. If it is gone for good, run `rillctl "
-	"remove-node` with the address that `rillctl cluster` shows."},
+	"Start that node, or repair the network. If it is gone for good, "
+	"correct \"nodes\" or \"size\" in rill.json. A node that rill(1) runs "
+	"sees that after a restart."},
     [PROBLEM_SET_ASIDE] = {"set_aside", false, NULL,
 	"This node has set aside data that its store may not have, or its "
 	"files from before an upgrade.",
@@ -113,7 +114,7 @@ static const struct kind_row {
     [PROBLEM_MESSAGES_PARKED] = {"messages_parked", false, "group",
 	"A consumer group has parked messages.",
 	"`rillctl parked list STREAM NAME` shows why. Fix the consumer, and "
-	"run `rillctl parked replay STREAM NAME --all`."},
+	"run `rillctl parked replay --all STREAM NAME`."},
     [PROBLEM_GROUP_STALLED] = {"group_stalled", false, "group",
 	"A consumer group is waiting for an index.",
 	"`rillctl groups show STREAM NAME` has the filter. Start that index or "
@@ -198,27 +199,43 @@ problems_fini(struct problems *list)
 	*list = (struct problems){0};
 }
 
-/* Without an item, the placeholders stay. */
+/* The member that the text's first word stands for; NULL: none. */
+static const char *
+find_placeholder(const char *text)
+{
+	if (slice_starts(slice_str(text), "NAME"))
+		return "name";
+	return slice_starts(slice_str(text), "STREAM") ? "stream" : NULL;
+}
+
+/*
+ * Without an item, the placeholders stay.  In a command, "--" goes before a
+ * name that would be taken for an option.
+ */
 static json_t *
 fill_advice(const char *text, const json_t *item)
 {
+	bool has_options = true;
 	struct buf b = {0};
 	const char *member;
 	json_t *advice;
 	char *word;
 
 	while (*text != '\0') {
-		member = slice_starts(slice_str(text), "NAME")     ? "name"
-			 : slice_starts(slice_str(text), "STREAM") ? "stream"
-								   : NULL;
-		if (member != NULL && json_object_get(item, member) != NULL) {
-			word = shell_word(object_text(item, member));
-			buf_add_str(&b, word);
-			free(word);
-			text += strlen(member);
-		} else {
+		member = find_placeholder(text);
+		if (member == NULL || json_object_get(item, member) == NULL) {
+			has_options |= *text == '`';
 			buf_add_char(&b, *text++);
+			continue;
 		}
+		if (has_options && *object_text(item, member) == '-') {
+			buf_add_str(&b, "-- ");
+			has_options = false;
+		}
+		word = shell_word(object_text(item, member));
+		buf_add_str(&b, word);
+		free(word);
+		text += strlen(member);
 	}
 	advice = buf_failed(&b) ? json_string("") : json_stringn(b.p, b.n);
 	buf_fini(&b);

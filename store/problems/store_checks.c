@@ -1,7 +1,9 @@
 #include "config.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
@@ -73,6 +75,7 @@ explain_wait(enum err e)
 		   : NULL;
 }
 
+/* A webhook's group is checked with its connector. */
 static void
 check_group_filter(struct store_check *c, const struct status *s)
 {
@@ -84,7 +87,8 @@ check_group_filter(struct store_check *c, const struct status *s)
 	struct filter filter;
 	struct slice index;
 
-	if (s->is_paused || s->settings->filter_len == 0 ||
+	if (s->is_paused || slice_starts(s->name, CONNECTOR_GROUP) ||
+	    s->settings->filter_len == 0 ||
 	    !filter_json_read(&filter, group_settings_filter(s->settings), why))
 		return;
 	if ((index = filter_user_index(&filter)).n > 0)
@@ -252,6 +256,49 @@ check_connector_filter(
 	return cause;
 }
 
+/* A status_each_f. */
+static enum err
+note_pause(void *is_paused, const struct status *s)
+{
+	*(bool *)is_paused = s->is_paused;
+	return ERR_OK;
+}
+
+static void
+forget_pause(void *is_paused)
+{
+	*(bool *)is_paused = false;
+}
+
+/* A webhook delivers through a group, which can be stopped like any other. */
+static bool
+check_connector_group(struct store_check *c, const struct connector *connector)
+{
+	char *name = xasprintf(CONNECTOR_GROUP "%s", connector->id), *advice;
+	bool is_paused = false;
+
+	/* check_groups() reports the errors. */
+	transaction_read(c->store, status_read,
+	    &(struct status_query){.stream = slice_str("$all"),
+		.name = slice_str(name),
+		.who = identity_server(),
+		.begin = forget_pause,
+		.each = note_pause,
+		.arg = &is_paused});
+	if (is_paused) {
+		advice =
+		    xasprintf("Run `rillctl groups start '$all' '%s'`.", name);
+		problems_add(c->list,
+		    &(struct problem){.kind = PROBLEM_CONNECTOR_STALLED,
+			.name = slice_str(connector->id),
+			.cause = slice_str("Its consumer group is stopped."),
+			.advice = advice});
+		free(advice);
+	}
+	free(name);
+	return !is_paused;
+}
+
 /* A connector_each_f. */
 static enum err
 check_connector(void *arg, struct connector *connector)
@@ -262,7 +309,8 @@ check_connector(void *arg, struct connector *connector)
 	    .name = slice_str(connector->id)};
 
 	if (!connector_exists(connector) ||
-	    !object_flag(connector->definition, "enabled"))
+	    !object_flag(connector->definition, "enabled") ||
+	    !check_connector_group(c, connector))
 		return ERR_OK;
 	if (c->is_master && !c->has_asked_connector) {
 		c->has_asked_connector = true;

@@ -102,7 +102,7 @@ export const tending = {
     await change(v, /\/problems$/, inJson((d) => { d.problems = d.problems.filter(({ stream }) => stream === name); }));
     await v.enter();
     await v.go("#/node");
-    await concerns(v).getByText(`rillctl parked replay ${name} billing --all`).waitFor();
+    await concerns(v).getByText(`rillctl parked replay --all ${name} billing`).waitFor();
   },
 
   async "an insecure node asks nobody to sign in"(v) {

@@ -39,7 +39,7 @@ def test_an_administrator_sees_names_and_causes(node: Node) -> None:
     found = problems_for(node, ADMIN)
     assert list(found) == ["messages_parked", "projection_faulted"]
     assert "hunter2" in found["projection_faulted"]["cause"]
-    assert "`rillctl parked replay closed-1 billing --all`" in found["messages_parked"]["advice"]
+    assert "`rillctl parked replay --all closed-1 billing`" in found["messages_parked"]["advice"]
 
 
 def test_an_operator_sees_no_cause_that_can_quote_an_event(node: Node) -> None:

@@ -47,7 +47,8 @@ def test_members_that_are_down(lab: Lab, tmp_path: pathlib.Path) -> None:
     master, (first, second) = lab.master, lab.followers
     with contextlib.closing(Prometheus(tmp_path / "prometheus", lab.nodes)) as prometheus:
         first.stop()
-        assert first.host in await_problem(master, prometheus, "member_unreachable", "RillMemberUnreachable")["alert"]
+        problem = await_problem(master, prometheus, "member_unreachable", "RillMemberUnreachable")
+        assert first.host in problem["alert"] and f"`rillctl remove-node {first.member['listen']}`" in problem["advice"]
         second.stop()
         await_problem(master, prometheus, "no_role", "RillNodeWithoutRole")
         first.launch()
