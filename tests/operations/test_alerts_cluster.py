@@ -10,7 +10,7 @@ import pytest
 from authority import DAY, Authority
 from disk_faults import FOR_EVER, HANG, start_with_faults
 from lab import CALM, Lab
-from members import launch, write_alone
+from members import address, launch, write_alone
 from netns import NETWORKS, PRIVATE
 from problems import await_problem, await_remedy, follow_advice
 from prometheus import Prometheus
@@ -48,7 +48,7 @@ def test_members_that_are_down(lab: Lab, tmp_path: pathlib.Path) -> None:
     with contextlib.closing(Prometheus(tmp_path / "prometheus", lab.nodes)) as prometheus:
         first.stop()
         problem = await_problem(master, prometheus, "member_unreachable", "RillMemberUnreachable")
-        assert first.host in problem["alert"] and f"`rillctl remove-node {first.member['listen']}`" in problem["advice"]
+        assert first.host in problem["alert"] and f"`rillctl remove-node '{address(first)}'`" in problem["advice"]
         second.stop()
         await_problem(master, prometheus, "no_role", "RillNodeWithoutRole")
         first.launch()
