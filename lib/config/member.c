@@ -140,8 +140,6 @@ print_number(struct buf *b, const void *field, const struct conf_member *m)
 		buf_printf(b, "%zu", *(const size_t *)field);
 	else if (m->type == &conf_type_int)
 		buf_printf(b, "%d", *(const int *)field);
-	else if (*(const unsigned int *)field < m->min)
-		buf_add_str(b, "automatic"); /* whoever uses it chooses */
 	else
 		buf_printf(b, "%u", *(const unsigned int *)field);
 }

@@ -118,9 +118,10 @@ const struct conf_member conf_settings[] = {
 	    "again; a power failure of all nodes is enough."},
     {KEY("store", cache_mb), CONF_NUMBER(4, 65536),
 	.help = "The size, in MiB, of the cache that the agent and all workers "
-		"share. By default it is a quarter of the machine's memory, or "
-		"of the container's limit, and 1024 at most. Below 512 MiB the "
-		"share is smaller. The cache takes memory only as it fills."},
+		"share, shown as 0 when Rill chooses it. By default it is a "
+		"quarter of the machine's memory, or of the container's limit, "
+		"and 1024 at most. Below 512 MiB the share is smaller. The "
+		"cache takes memory only as it fills."},
     {KEY("store", scavenge_hours), CONF_NUMBER(0, 8760), .initial = "24",
 	.help = "The hours between automatic scavenges, which remove hidden "
 		"events. With 0, the agent scavenges only on request. If a "

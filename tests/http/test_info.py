@@ -37,6 +37,17 @@ def test_options_are_all_there_is_to_set(node):
     assert options["stats"]["possibleValues"] == ["all", "ops"]
 
 
+def test_a_cache_size_that_nobody_set_is_shown_as_0(tmp_path):
+    node = Node(tmp_path / "data")
+    try:
+        node.start()
+        await_accounts(node)
+        cache = options_of(node)["cache_mb"]
+    finally:
+        node.stop()
+    assert (cache["value"], cache["configurationSource"]) == ("0", "default")
+
+
 def test_options_tell_what_was_set(tmp_path):
     node = Node(tmp_path / "data", hosts=["a.example", "b.example"],
                 trusted_proxies=["192.0.2.1", "2001:db8::1"], stats="ops")
