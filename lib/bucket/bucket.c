@@ -51,6 +51,18 @@ bucket_close(struct bucket *b)
 	b->state = NULL;
 }
 
+static enum err
+explain_get(
+    struct bucket *b, enum err e, const char *key, const struct buf *out)
+{
+	if (e == ERR_NO_EVENT)
+		return bucket_fail(b, e, "The object %s is missing.", key);
+	if (buf_failed(out))
+		return bucket_fail(
+		    b, buf_error(out), "The object %s is too large.", key);
+	return e;
+}
+
 enum err
 bucket_get(struct bucket *b, const char *key, struct buf *out,
     char etag[BUCKET_ETAG_SIZE])
@@ -58,13 +70,25 @@ bucket_get(struct bucket *b, const char *key, struct buf *out,
 	enum err e = bucket_proceed(b);
 
 	buf_reset(out);
-	if (e == ERR_OK &&
-	    (e = b->driver->get(b, key, out, etag)) == ERR_NO_EVENT)
-		return bucket_fail(b, e, "The object %s is missing.", key);
-	if (buf_failed(out))
+	if (e == ERR_OK)
+		e = b->driver->get(b, key, out, etag);
+	return explain_get(b, e, key, out);
+}
+
+enum err
+bucket_get_range(struct bucket *b, const char *key, uint64_t offset,
+    size_t length, struct buf *out)
+{
+	enum err e = bucket_proceed(b);
+
+	assert(length > 0 && length <= BUCKET_MAX_RANGE);
+	buf_reset(out);
+	if (offset > INT64_MAX - length)
 		return bucket_fail(
-		    b, buf_error(out), "The object %s is too large.", key);
-	return e;
+		    b, ERR_TOO_LARGE, "No object is as large as this range.");
+	if (e == ERR_OK)
+		e = b->driver->get_range(b, key, offset, length, out);
+	return explain_get(b, e, key, out);
 }
 
 enum err

@@ -18,6 +18,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "lib/buf.h"
 #include "lib/err.h"
@@ -48,6 +49,15 @@ void bucket_close(struct bucket *);
  */
 enum err bucket_get(struct bucket *, const char *key, struct buf *,
     char etag[BUCKET_ETAG_SIZE]);
+
+/*
+ * The same for length bytes from an offset on, 1 to BUCKET_MAX_RANGE of them.
+ * There are fewer, or none, only if the object ends before.  A server that
+ * ignores ranges sends the whole object, which then has the same limit.
+ */
+#define BUCKET_MAX_RANGE ((size_t)16 << 20)
+enum err bucket_get_range(struct bucket *, const char *key, uint64_t offset,
+    size_t length, struct buf *);
 
 /*
  * Store an object atomically and durably.  The condition is NULL,

@@ -13,6 +13,8 @@ struct bucket_driver {
 	void (*close)(void *state);
 	enum err (*get)(
 	    struct bucket *, const char *key, struct buf *, char *etag);
+	enum err (*get_range)(struct bucket *, const char *key, uint64_t offset,
+	    size_t length, struct buf *);
 	enum err (*put)(struct bucket *, const char *key, struct slice,
 	    const char *condition);
 	enum err (*list)(struct bucket *, struct bucket_listing *);

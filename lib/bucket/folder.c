@@ -85,6 +85,37 @@ get_file(struct bucket *b, const char *key, struct buf *out, char *etag)
 }
 
 static int
+read_range(int fd, uint64_t offset, size_t length, struct buf *out)
+{
+	ssize_t n = 1;
+
+	if (!buf_reserve(out, length))
+		return ENOMEM;
+	while (n > 0 && out->n < length) {
+		n = pread(fd, out->p + out->n, length - out->n,
+		    (off_t)(offset + out->n));
+		if (n < 0)
+			return errno;
+		out->n += (size_t)n;
+	}
+	return 0;
+}
+
+static enum err
+get_file_range(struct bucket *b, const char *key, uint64_t offset,
+    size_t length, struct buf *out)
+{
+	char *path = path_of(b, key, NULL);
+	const int fd = open(path, O_RDONLY | O_CLOEXEC);
+	const int error = fd < 0 ? errno : read_range(fd, offset, length, out);
+	const enum err e = finish_call(b, path, error);
+
+	if (fd >= 0)
+		close(fd);
+	return error == ENOENT ? ERR_NO_EVENT : e;
+}
+
+static int
 flush_parent(const char *path)
 {
 	char *parent = xstrndup(path, (size_t)(strrchr(path, '/') - path));
@@ -287,5 +318,5 @@ remove_files(struct bucket *b, const struct bucket_entry *entries, size_t n)
 	return e;
 }
 
-const struct bucket_driver bucket_folder_driver = {
-    open_folder, free, get_file, put_file, list_files, remove_files};
+const struct bucket_driver bucket_folder_driver = {open_folder, free, get_file,
+    get_file_range, put_file, list_files, remove_files};

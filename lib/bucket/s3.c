@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/bucket/driver.h"
@@ -32,6 +33,50 @@ get_object(struct bucket *b, const char *key, struct buf *out, char *etag)
 		   ? ERR_OK
 		   : bucket_fail(
 			 b, ERR_IO, "The server sent %s without an ETag.", key);
+}
+
+/* Whether a partial response has the range, or all that the object has of it.
+ */
+static bool
+is_asked_range(const struct s3_client *c, uint64_t offset, size_t length)
+{
+	const uint64_t end = offset + c->response.n;
+	struct slice size =
+	    slice_str(http_call_header(c->curl, "Content-Range"));
+	char expected[64];
+
+	snprintf(expected, sizeof(expected), "bytes %llu-%llu",
+	    (unsigned long long)offset, (unsigned long long)end - 1);
+	if (!slice_is(slice_take(&size, '/'), expected))
+		return false;
+	snprintf(expected, sizeof(expected), "%llu", (unsigned long long)end);
+	return c->response.n == length ||
+	       (c->response.n < length && slice_is(size, expected));
+}
+
+static enum err
+get_object_range(struct bucket *b, const char *key, uint64_t offset,
+    size_t length, struct buf *out)
+{
+	const struct s3_client *c = b->state;
+	char range[64];
+	struct s3_request r = {.method = "GET", .key = key, .range = range};
+	struct slice bytes;
+	enum err e;
+
+	snprintf(range, sizeof(range), "bytes=%llu-%llu",
+	    (unsigned long long)offset,
+	    (unsigned long long)(offset + length - 1));
+	if ((e = s3_client_send(b, &r)) != ERR_OK)
+		return e == ERR_PAST_END ? ERR_OK : e;
+	bytes = buf_slice(&c->response);
+	if (r.status != 206)
+		bytes = slice_from(bytes, MIN(offset, bytes.n));
+	else if (!is_asked_range(c, offset, length))
+		return bucket_fail(b, ERR_IO,
+		    "The server sent another part of %s than %s.", key, range);
+	buf_add(out, bytes.p, MIN(length, bytes.n));
+	return ERR_OK;
 }
 
 static enum err
@@ -237,4 +282,4 @@ delete_objects(struct bucket *b, const struct bucket_entry *entries, size_t n)
 }
 
 const struct bucket_driver bucket_s3_driver = {s3_client_open, s3_client_close,
-    get_object, put_object, list_objects, delete_objects};
+    get_object, get_object_range, put_object, list_objects, delete_objects};

@@ -13,9 +13,8 @@
 #include "lib/clock.h"
 #include "lib/net/http_client.h"
 
-#define MAX_RESPONSE_BYTES ((size_t)16 << 20)
-#define FIRST_PAUSE_MS     25
-#define MAX_DOUBLINGS      7
+#define FIRST_PAUSE_MS 25
+#define MAX_DOUBLINGS  7
 #define NAME_CHARACTERS \
 	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
 
@@ -78,7 +77,7 @@ s3_client_open(struct bucket *b)
 	struct slice path = without_final_slashes(slice_take(&query, '?'));
 	const struct slice name = slice_take(&path, '/');
 
-	c->response.limit = MAX_RESPONSE_BYTES;
+	c->response.limit = BUCKET_MAX_RANGE;
 	c->name = xstrndup(name.p, name.n);
 	c->prefix =
 	    path.n == 0 ? xstrdup("") : xasprintf("%.*s/", (int)path.n, path.p);
@@ -165,6 +164,8 @@ add_headers(struct http_call *call, const struct s3_request *r)
 			? "If-None-Match"
 			: "If-Match",
 		    r->condition);
+	if (r->range != NULL)
+		http_call_add_header(call, "Range", r->range);
 	if (r->body.p == NULL)
 		return;
 	md5_init(&md5);
@@ -196,6 +197,8 @@ classify_error(long status, struct slice code)
 {
 	if (slice_is(code, "NoSuchKey") || slice_is(code, "NoSuchVersion"))
 		return ERR_NO_EVENT;
+	if (slice_is(code, "InvalidRange"))
+		return ERR_PAST_END;
 	if (status == 412)
 		return ERR_TAKEN;
 	if (status == 501 || slice_is(code, "NotImplemented"))
@@ -233,7 +236,9 @@ static enum err
 read_response(
     struct bucket *b, const struct http_call *call, struct s3_request *r)
 {
-	if (call->status != 200 && call->status != 204)
+	r->status = call->status;
+	if (call->status != 200 && call->status != 204 &&
+	    (call->status != 206 || r->range == NULL))
 		return explain_status(b, call);
 	if (r->root == NULL)
 		return ERR_OK;

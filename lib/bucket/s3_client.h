@@ -29,14 +29,17 @@ struct s3_request {
 	struct slice query;
 	struct slice body;
 	const char *condition; /* as for bucket_put() */
+	const char *range;     /* the value of that header; or NULL */
 	struct buf *response;  /* NULL: the client's own */
 	const char *root;      /* of the XML that it must be; or NULL */
 	xmlDoc *document;      /* out: that XML, for xmlFreeDoc() */
+	long status;           /* out */
 };
 
 /*
  * The errors of bucket.h.  ERR_NO_EVENT: no such key.  ERR_TAKEN: the condition
- * does not hold.  ERR_UNSUPPORTED: the server lacks this call.
+ * does not hold.  ERR_UNSUPPORTED: the server lacks this call.  ERR_PAST_END:
+ * the object ends before the range.
  */
 enum err s3_client_send(struct bucket *, struct s3_request *);
 
