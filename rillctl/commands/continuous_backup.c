@@ -19,15 +19,14 @@
 #include "lib/files/data_folder.h"
 #include "lib/terminal/table.h"
 #include "lib/terminal/text.h"
-#include "rillctl/client/filters.h"
 #include "rillctl/commands/commands.h"
+#include "rillctl/commands/continuous_backup.h"
 #include "rillctl/commands/findings.h"
 #include "rillctl/options/args.h"
 #include "store/maintenance/continuous_backup/expiry.h"
 #include "store/maintenance/continuous_backup/lineage.h"
 #include "store/maintenance/continuous_backup/point_in_time.h"
 #include "store/maintenance/continuous_backup/sweep.h"
-#include "store/maintenance/verify.h"
 
 #define RETRIES 8 /* about ten seconds */
 
@@ -47,9 +46,9 @@ is_wanted(void *unused)
 	return !is_interrupted;
 }
 
-/* The URL is the word with this index, or else the node's. */
-static enum err
-open_named(struct repository *r, const struct ctl_args *args, size_t word)
+enum err
+ctl_repository_open(
+    struct repository *r, const struct ctl_args *args, size_t word)
 {
 	const char *key_file =
 	    args->key != NULL ? args->key : args->conf->backup_key_file;
@@ -67,8 +66,8 @@ open_named(struct repository *r, const struct ctl_args *args, size_t word)
 	    r, key_file != NULL && key_file[0] != '\0' ? key_file : NULL);
 }
 
-static int
-close_with(struct repository *r, enum err e)
+int
+ctl_repository_close(struct repository *r, enum err e)
 {
 	repository_close(r);
 	return e == ERR_OK
@@ -76,8 +75,8 @@ close_with(struct repository *r, enum err e)
 		   : ctl_text_fail(ctl_backup_exit(e), "%s", r->bucket.why);
 }
 
-static json_t *
-describe_time(int64_t ticks)
+json_t *
+ctl_describe_time(int64_t ticks)
 {
 	char text[CLOCK_TEXT_SIZE];
 
@@ -104,8 +103,8 @@ add_timeline_row(struct repository *r, const struct catalog *c,
 	if (snapshots > 0 && (e = restore_plan_make(r, &p)) == ERR_OK)
 		json_object_update_new(
 		    row, json_pack("{s:o, s:o, s:I, s:I}", "since",
-			     describe_time(t->since), "until",
-			     describe_time(p.last.time), "position",
+			     ctl_describe_time(t->since), "until",
+			     ctl_describe_time(p.last.time), "position",
 			     (json_int_t)p.last.position - 1, "bytes",
 			     (json_int_t)(p.snapshot->blob.bytes +
 					  p.snapshot->segment_bytes)));
@@ -127,7 +126,7 @@ ctl_backup_list(const struct ctl_args *args)
 	json_t *rows = json_array();
 	struct catalog c = {0};
 	struct repository r;
-	enum err e = open_named(&r, args, 0);
+	enum err e = ctl_repository_open(&r, args, 0);
 	size_t i;
 
 	if (e == ERR_OK)
@@ -138,12 +137,11 @@ ctl_backup_list(const struct ctl_args *args)
 		ctl_table_print(&table, rows);
 	json_decref(rows);
 	catalog_fini(&c);
-	return close_with(&r, e);
+	return ctl_repository_close(&r, e);
 }
 
-/* False: it is not only digits, or too large. */
-static bool
-parse_number(int64_t *n, const char *text)
+bool
+ctl_parse_digits(int64_t *n, const char *text)
 {
 	const size_t digits = strspn(text, "0123456789");
 
@@ -206,158 +204,16 @@ ctl_backup_forget(const struct ctl_args *args)
 	int64_t number;
 	enum err e;
 
-	if (!parse_number(&number, args->words[0]))
+	if (!ctl_parse_digits(&number, args->words[0]))
 		return ctl_text_fail(EX_USAGE,
 		    "TIMELINE must be a number from `rillctl backup list`");
-	if ((e = open_named(&r, args, 1)) == ERR_OK)
+	if ((e = ctl_repository_open(&r, args, 1)) == ERR_OK)
 		e = args->force ? catalog_load(&r, &latest.catalog)
 				: restore_plan_make(&r, &latest);
 	if (e == ERR_OK)
 		e = forget_numbered(&r, &latest, (uint64_t)number, args->force);
 	catalog_fini(&latest.catalog);
-	return close_with(&r, e);
-}
-
-static bool
-read_target(struct restore_target *t, const struct ctl_args *args)
-{
-	int64_t number = 0;
-
-	if (args->timeline != NULL &&
-	    (!parse_number(&number, args->timeline) || number == 0))
-		return ctl_text_fail(false,
-		    "--timeline must be a number from `rillctl backup list`");
-	t->timeline = (uint64_t)number;
-	if (args->until == NULL)
-		return true;
-	t->kind = parse_number(&t->value, args->until) ? RESTORE_POSITION
-						       : RESTORE_TIME;
-	return t->kind == RESTORE_POSITION ||
-	       ctl_filters_parse_time(&t->value, "until", args->until);
-}
-
-/* Of a rewind, only what was asked for is known beforehand. */
-static json_t *
-describe_plan(const struct restore_plan *p)
-{
-	const bool by_position = p->target.kind == RESTORE_POSITION;
-	const json_int_t position =
-	    by_position ? p->target.value : (json_int_t)p->last.position - 1;
-
-	return json_pack("{s:I, s:o?, s:o?, s:o, s:I, s:I, s:b}", "timeline",
-	    (json_int_t)p->timeline->number, "asOf",
-	    p->rewinds && by_position
-		? NULL
-		: describe_time(p->rewinds ? p->target.value : p->last.time),
-	    "position",
-	    p->rewinds && !by_position ? NULL : json_integer(position),
-	    "snapshot", describe_time(p->snapshot->time), "bytes",
-	    (json_int_t)(p->snapshot->blob.bytes + p->snapshot->segment_bytes),
-	    "commits", (json_int_t)(p->last.sequence - p->snapshot->sequence),
-	    "rewinds", p->rewinds);
-}
-
-static void
-print_moment(char *out, size_t size, const json_t *plan)
-{
-	const char *time = ctl_text_of(plan, "asOf");
-	char position[48] = "";
-
-	if (json_is_integer(json_object_get(plan, "position")))
-		snprintf(position, sizeof(position), " up to position %lld",
-		    (long long)ctl_text_number(plan, "position"));
-	snprintf(out, size, " of timeline %lld%s%s%s",
-	    (long long)ctl_text_number(plan, "timeline"), position,
-	    time[0] != '\0' ? ", as of " : "", time);
-}
-
-static void
-print_plan(const struct restore_plan *p, bool as_json)
-{
-	json_t *plan = describe_plan(p);
-	char moment[160];
-
-	print_moment(moment, sizeof(moment), plan);
-	if (as_json)
-		ctl_text_print_document(plan);
-	else
-		printf("would restore the events%s\nfrom the snapshot of %s "
-		       "(%lld MiB) and %lld later commits\n",
-		    moment, ctl_text_of(plan, "snapshot"),
-		    ((long long)ctl_text_number(plan, "bytes") >> 20) + 1,
-		    (long long)ctl_text_number(plan, "commits"));
-	json_decref(plan);
-}
-
-/* Returns an exit status. */
-static int
-restore_into(struct repository *r, const struct restore_plan *plan,
-    const struct ctl_args *args, const char *dir)
-{
-	struct ctl_findings found = {.progress.what = "MiB",
-	    .messages = args->json ? json_array() : NULL};
-	struct verify v = {.on_fault = ctl_findings_add, .arg = &found};
-	struct point_in_time p = {.repository = r,
-	    .plan = plan,
-	    .conf = args->conf,
-	    .restore = {.data = dir,
-		.cache_bytes = (size_t)args->conf->cache_mb << 20,
-		.on_progress = ctl_findings_show_restore,
-		.verify = &v,
-		.arg = &found}};
-	const enum err e = point_in_time_restore(&p);
-	json_t *result = describe_plan(plan);
-	char moment[160];
-	int status;
-
-	ctl_progress_end(&found.progress);
-	json_object_update_new(result,
-	    json_pack("{s:I, s:b, s:o*}", "position", (json_int_t)p.end - 1,
-		"wasResumed", p.was_resumed, "asOf",
-		plan->rewinds ? NULL : describe_time(p.restore.at)));
-	print_moment(moment, sizeof(moment), result);
-	if (p.projections > 0)
-		ctl_text_fail(0,
-		    "%" PRIu64 " projection(s) will start over, since their "
-		    "states of that moment were scavenged",
-		    p.projections);
-	if (e == ERR_OK)
-		status = ctl_findings_print(&v, moment, json_incref(result));
-	else
-		status = ctl_text_fail(ctl_backup_exit(e), "%s", r->bucket.why);
-	json_decref(result);
-	json_decref(found.messages);
-	return status;
-}
-
-int
-ctl_restore_moment(const struct ctl_args *args, const char *dir)
-{
-	struct restore_plan plan = {0};
-	struct repository r;
-	int status = EX_OK;
-	enum err e;
-
-	if (!read_target(&plan.target, args))
-		return EX_DATAERR;
-	if ((e = open_named(&r, args, 0)) == ERR_OK &&
-	    (e = restore_plan_make(&r, &plan)) == ERR_OK) {
-		if (plan.rewinds)
-			ctl_text_fail(0,
-			    "this moment is rewound from a later snapshot, "
-			    "so events that were scavenged in between do "
-			    "not come back");
-		if (plan.is_cut_short)
-			ctl_text_fail(0,
-			    "later commits follow a gap, and cannot be "
-			    "restored without a new snapshot");
-		if (args->dry_run)
-			print_plan(&plan, args->json);
-		else
-			status = restore_into(&r, &plan, args, dir);
-	}
-	catalog_fini(&plan.catalog);
-	return close_with(&r, e) | status;
+	return ctl_repository_close(&r, e);
 }
 
 /* /tmp is often memory. */
