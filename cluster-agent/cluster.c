@@ -231,20 +231,19 @@ cluster_list_purges(
 	return n;
 }
 
-/* The status of release 0.4 has no state. */
-static bool
-is_member_upgraded(const struct cluster_view *s, uint64_t id)
+static enum release
+release_of_member(const struct cluster_view *s, uint64_t id)
 {
 	size_t i;
 
 	for (i = 0; i < s->n; i++)
 		if (s->nodes[i].status->id == id)
-			return s->nodes[i].status->state != 0;
-	return false;
+			return cluster_view_release(s->nodes[i].status);
+	return RELEASE_UNKNOWN;
 }
 
 bool
-cluster_is_upgraded(struct cluster *c)
+cluster_is_upgraded(struct cluster *c, enum release needed)
 {
 	struct cluster_view s = {0};
 	const Pb__Cluster *cluster;
@@ -257,7 +256,8 @@ cluster_is_upgraded(struct cluster *c)
 	cluster = cluster_view_self(&s)->cluster;
 	is_upgraded = cluster != NULL;
 	for (i = 0; is_upgraded && i < cluster->n_members; i++)
-		is_upgraded = is_member_upgraded(&s, cluster->members[i]->id);
+		is_upgraded =
+		    release_of_member(&s, cluster->members[i]->id) >= needed;
 	cluster_view_fini(&s);
 	return is_upgraded;
 }

@@ -20,6 +20,7 @@
 #include "lib/err.h"
 #include "lib/files/aside_folder.h"
 #include "store/process/ipc/control.h"
+#include "store/process/role.h"
 
 struct cluster;
 struct conf;
@@ -120,8 +121,8 @@ char *cluster_find_certificate_fault(struct cluster *);
 
 /* The rest accept NULL. */
 
-/* Whether every member has been heard to run a later release than 0.4. */
-bool cluster_is_upgraded(struct cluster *);
+/* Whether every member ran this release, or a later one, when last heard. */
+bool cluster_is_upgraded(struct cluster *, enum release);
 
 /* Tell the others the last request for which this node has purged. */
 void cluster_note_purged(struct cluster *, int64_t request);

@@ -93,8 +93,9 @@ cluster_list_purges(
 }
 
 bool
-cluster_is_upgraded(struct cluster *c)
+cluster_is_upgraded(struct cluster *c, enum release needed)
 {
+	(void)needed;
 	return c == NULL;
 }
 

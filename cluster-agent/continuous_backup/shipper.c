@@ -155,7 +155,7 @@ find_timeline(struct shipper *s, struct catalog *c)
 		return e;
 	s->has_probed = true;
 	if (s->state.store == 0 &&
-	    !cluster_is_upgraded(s->backup->node.cluster))
+	    !cluster_is_upgraded(s->backup->node.cluster, RELEASE_0_5))
 		return bucket_fail(&r->bucket, ERR_BUSY,
 		    "The backup begins once all members are up, and run this "
 		    "version.");

@@ -201,8 +201,9 @@ upgrade(struct scavenger *sc)
 	enum err e = upgrade_run(sc->env, &u);
 
 	if (e == ERR_OK)
-		e = user_index_backfill(
-		    sc->env, cluster_is_upgraded(sc->cluster), may_index, sc);
+		e = user_index_backfill(sc->env,
+		    cluster_is_upgraded(sc->cluster, RELEASE_0_5), may_index,
+		    sc);
 	if (e != sc->upgraded && e != ERR_OK && e != ERR_UNAVAILABLE &&
 	    e != ERR_RECOVERY && e != ERR_NOT_MASTER && e != ERR_NOT_ACKED)
 		log_warn("upgrade", "table=%s stopped at position %llu: %s",
@@ -450,8 +451,9 @@ sweep_indexes(struct scavenger *sc, struct scavenge *s)
 	enum err trimmed, e;
 
 	s->phase = SCAVENGE_SWEEPING;
-	e = trimmed = index_trim_run(
-	    sc->env, cluster_is_upgraded(sc->cluster), keep_room_in_phase, s);
+	e = trimmed = index_trim_run(sc->env,
+	    cluster_is_upgraded(sc->cluster, RELEASE_0_5), keep_room_in_phase,
+	    s);
 	if (e == ERR_OK || e == ERR_CORRUPT)
 		e = index_sweep_run(sc->env, keep_room_in_phase, s);
 	s->has_skipped_indexes = e == ERR_CORRUPT || trimmed == ERR_CORRUPT;

@@ -81,6 +81,15 @@ cluster_view_free_status(Pb__NodeStatus *s)
 	pb__node_status__free_unpacked(s, NULL);
 }
 
+/* 0.5 does not name its release, and 0.4 not even its state. */
+enum release
+cluster_view_release(const Pb__NodeStatus *s)
+{
+	if (s->release >= RELEASE_CURRENT)
+		return RELEASE_CURRENT;
+	return s->state != 0 ? RELEASE_0_5 : RELEASE_0_4;
+}
+
 struct known_node *
 cluster_view_add(struct cluster_view *s, Pb__NodeStatus *status, int64_t age_ms)
 {

@@ -14,6 +14,7 @@
 #include "lib/buf.h"
 #include "lib/slice.h"
 #include "protocol/cluster.pb-c.h"
+#include "store/process/role.h"
 
 #define CLUSTER_MAX_NODES   64
 #define CLUSTER_MAX_MEMBERS 16   /* voters, and replicas that do not vote */
@@ -40,6 +41,9 @@ struct cluster_view {
  */
 Pb__NodeStatus *cluster_view_read_status(struct slice);
 void cluster_view_free_status(Pb__NodeStatus *);
+
+/* What a node understands.  A later release counts as RELEASE_CURRENT. */
+enum release cluster_view_release(const Pb__NodeStatus *);
 
 /* Whether a cluster is well-formed. */
 bool cluster_view_is_cluster(const Pb__Cluster *);

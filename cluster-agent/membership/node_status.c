@@ -74,6 +74,7 @@ node_status_announce(Pb__NodeStatus s, const struct cluster_node *node,
 	role_look(store_role(node->store), &role);
 	describe_settings(&s, node->conf);
 	s.id = j->state.id;
+	s.release = RELEASE_CURRENT;
 	s.priority = node->priority;
 	s.seeds = seeds;
 	list_seeds(&s, node->conf->cluster);

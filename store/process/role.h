@@ -23,6 +23,18 @@
 
 enum role_kind { ROLE_NONE, ROLE_REPLICA, ROLE_MASTER };
 
+/*
+ * The releases whose members can be in one cluster.  Each understands all that
+ * the earlier ones do.  The numbers are sent and stored.
+ */
+enum release {
+	RELEASE_UNKNOWN = 0,
+	RELEASE_0_4 = 4,
+	RELEASE_0_5 = 5,
+	RELEASE_0_6 = 6,
+	RELEASE_CURRENT = RELEASE_0_6
+};
+
 /* The lease of a node that is alone. */
 #define ROLE_FOR_EVER INT64_MAX
 
