@@ -16,6 +16,7 @@
 #include "cluster-agent/supervisor.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/logging/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/regions.h"
 #include "store/maintenance/checkpoint_keeper.h"
@@ -127,6 +128,29 @@ back_up(struct control_client *cl, const json_t *request, void *arg)
 		control_refuse(cl, e, "rillctl is already making a backup.");
 	else
 		control_result(cl, report_backups(c));
+}
+
+static void
+detach_backup(struct control_client *cl, const json_t *request, void *arg)
+{
+	const struct agent *c = arg;
+	enum err e;
+
+	if (!has_no_arguments(cl, request))
+		return;
+	e = role_is_master(c->role, NULL) ? continuous_backup_give_up(c->env)
+					  : ERR_NOT_MASTER;
+	if (e == ERR_OK) {
+		log_info("backup", "the store no longer expects its backup");
+		control_result(cl, json_object());
+	} else if (e == ERR_NO_EVENT) {
+		control_refuse(cl, ERR_INVALID,
+		    "This store remembers no continuous backup.");
+	} else {
+		control_refuse(cl, e,
+		    e == ERR_NOT_MASTER ? "Run this on the master."
+					: err_text(e));
+	}
 }
 
 /* rillctl has made a backup or failed to, while it held the logs. */
@@ -342,6 +366,7 @@ const struct control_command commands_table[] = {
     {"add", ask_cluster},
     {"backup", back_up},
     {"cluster", list_members},
+    {"detach_backup", detach_backup},
     {"forget", change_membership},
     {"group_history", show_group_history},
     {"hold", hold_back},

@@ -11,6 +11,8 @@
  *              "full", a backup is begun first, unless one is being made.
  *              Refused as "busy": rillctl makes one; as "invalid": no
  *              folder is configured.  With a "backup_url" it has "continuous".
+ *   detach_backup  {}: see continuous_backup_give_up().  Refused as "not
+ *              master", or as "invalid": the store remembers no backup.
  *   note_backup  {}: who held the logs has made a backup, which was begun at
  *              {"begun": TICKS}, and has "bytes" and "isIncrement".  If it
  *              has failed, "error" says why.

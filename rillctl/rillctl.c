@@ -115,11 +115,13 @@ need_of(const struct ctl_command *c)
 static bool
 needs_no_node(const struct ctl_command *c, const struct ctl_args *args)
 {
+	const size_t words_before_url = c->run == ctl_backup_forget ||
+					c->run == ctl_backup_choose ||
+					c->run == ctl_backup_release;
+
 	if (c->run == ctl_restore)
 		return args->to != NULL || args->dry_run;
-	return (c->takes & TAKES_BACKUP) &&
-	       args->nwords >
-		   (c->run == ctl_backup_forget ? 1U : 0U); /* a URL */
+	return (c->takes & TAKES_BACKUP) && args->nwords > words_before_url;
 }
 
 static int

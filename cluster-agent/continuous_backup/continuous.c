@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "cluster-agent/continuous_backup/continuous.h"
+#include "cluster-agent/continuous_backup/standing_problems.h"
 #include "cluster-agent/continuous_backup/task.h"
 #include "cluster-agent/mark.h"
 #include "lib/alloc.h"
@@ -20,6 +21,7 @@
 #include "store/bdb/disk_space.h"
 #include "store/bdb/env.h"
 #include "store/maintenance/continuous_backup/fetcher.h"
+#include "store/maintenance/continuous_backup/main_line.h"
 #include "store/maintenance/continuous_backup/segment_transfer.h"
 #include "store/problems/problems.h"
 #include "store/process/background_job.h"
@@ -46,6 +48,28 @@ may_ship(void *backup)
 	const int64_t stop_ms = ((struct continuous_backup *)backup)->stop_ms;
 
 	return stop_ms == 0 || clock_mono_ms() < stop_ms + LAST_BATCH_MS;
+}
+
+/* A full disk must not keep the node from starting: it goes on as its last run.
+ */
+static void
+begin_run(struct continuous_backup *b)
+{
+	const char *dir = b->conf->data, *period = getenv("RILL_WATCH_MS");
+	struct run_ids last;
+	int error;
+
+	b->watch_ms = period != NULL ? strtol(period, NULL, 10) : 0;
+	if (b->watch_ms <= 0 || b->watch_ms > WATCH_PERIOD_MS)
+		b->watch_ms = WATCH_PERIOD_MS;
+	run_ids_read(&last, dir);
+	b->ids = last;
+	run_ids_renew(&b->ids);
+	if ((error = run_ids_write(&b->ids, dir)) == 0)
+		return;
+	log_warn(BACKUP_TOPIC, "%s/" DATA_RUN_IDS ": %s", dir, strerror(error));
+	if (last.n > 0)
+		b->ids = last;
 }
 
 static enum err
@@ -98,6 +122,7 @@ continuous_backup_prepare(
 	mutex_init(&b->mutex);
 	if (!backup_status_read(dir, &b->status))
 		b->status.lag_start = clock_now_ticks();
+	begin_run(b);
 	return open_backup(b);
 }
 
@@ -254,7 +279,8 @@ continuous_backup_report_problems(
 			      .since = f->first,
 			      .cause = slice_str(f->why)});
 	if (s->is_shipper && s->lag_start > 0 &&
-	    backup_status_age(s->lag_start) > MAX_LAG_S)
+	    backup_status_age(s->lag_start) >
+		MAX_LAG_S - 1 + b->conf->backup_interval_s)
 		problems_add(list,
 		    &(struct problem){.kind = PROBLEM_BACKUP_LATE,
 			.since = s->lag_start,
@@ -262,6 +288,7 @@ continuous_backup_report_problems(
 			    f != NULL ? f->why
 				      : "An upload is slow or hangs; a new "
 					"backup needs its first snapshot.")});
+	standing_problems_add(list, &b->standing);
 	mutex_unlock(&b->mutex);
 }
 
@@ -306,6 +333,39 @@ continuous_backup_obstacle(struct continuous_backup *b, int64_t since)
 }
 
 json_t *
+continuous_backup_purge_wait(struct continuous_backup *b)
+{
+	json_t *what;
+
+	if (b == NULL)
+		return NULL;
+	mutex_lock(&b->mutex);
+	what = b->purge_wait[0] != '\0' ? json_string(b->purge_wait) : NULL;
+	mutex_unlock(&b->mutex);
+	return what;
+}
+
+/* A txn_body_f. */
+static enum err
+forget_location(struct txn *tx, void *unused)
+{
+	struct backup_state state;
+	const enum err e = tbl_backup_get(tx, &state);
+
+	(void)unused;
+	if (e != ERR_OK || state.location == 0)
+		return e == ERR_OK ? ERR_NO_EVENT : e;
+	state.location = 0;
+	return tbl_backup_put(tx, &state);
+}
+
+enum err
+continuous_backup_give_up(struct env *env)
+{
+	return txn_run_once(env, TXN_WRITE, forget_location, NULL);
+}
+
+json_t *
 continuous_backup_report(struct continuous_backup *b)
 {
 	const struct backup_failure *f;
@@ -317,15 +377,16 @@ continuous_backup_report(struct continuous_backup *b)
 	mutex_lock(&b->mutex);
 	s = &b->status;
 	f = find_failure(b);
-	report = json_pack("{s:s, s:b, s:b, s:I, s:o, s:o, s:o, s:o?}", "url",
-	    b->conf->backup_url, "isEncrypted",
+	report = json_pack("{s:s, s:b, s:b, s:I, s:o, s:o, s:o, s:o?, s:s?}",
+	    "url", b->conf->backup_url, "isEncrypted",
 	    b->conf->backup_key_file != NULL, "isShipper", s->is_shipper != 0,
 	    "timeline", (json_int_t)s->timeline, "since",
 	    object_pack_time(s->since), "safeUntil",
 	    object_pack_time(s->is_shipper && s->since > 0 ? s->safe_time : 0),
 	    "lastCommitAt",
 	    object_pack_time(s->is_shipper ? s->commit_time : 0), "error",
-	    f != NULL ? json_string(f->why) : NULL);
+	    f != NULL ? json_string(f->why) : NULL, "line",
+	    main_line_name(b->standing.state));
 	mutex_unlock(&b->mutex);
 	return report;
 }

@@ -84,6 +84,19 @@ void continuous_backup_note_purged(struct continuous_backup *, int64_t request);
 struct json_t *continuous_backup_obstacle(
     struct continuous_backup *, int64_t since);
 
+/*
+ * What its purge waits for, if that comes by itself within about a minute.  A
+ * string for the caller to drop, or NULL.
+ */
+struct json_t *continuous_backup_purge_wait(struct continuous_backup *);
+
+/*
+ * On the master: have the store forget where its backup is, so that it may go
+ * without one, or begin a new one there.  ERR_NO_EVENT: it remembers none.  The
+ * errors of txn_run_once().
+ */
+enum err continuous_backup_give_up(struct env *);
+
 /* "continuous" of GET /admin/backup, for the caller to drop; or NULL. */
 struct json_t *continuous_backup_report(struct continuous_backup *);
 

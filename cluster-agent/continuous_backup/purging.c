@@ -7,21 +7,23 @@
  */
 #include "config.h"
 
-#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/continuous_backup/uploader.h"
 #include "lib/alloc.h"
+#include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
 #include "store/bdb/continuous_backup/journal.h"
 #include "store/maintenance/continuous_backup/expiry.h"
 #include "store/maintenance/continuous_backup/fetcher.h"
-#include "store/maintenance/continuous_backup/lineage.h"
 #include "store/maintenance/continuous_backup/sweep.h"
 
 #define REPLICA_POLL_MS 250
+#define WAIT_POLL_MS    1000
 
 /* *is_done is false while the journal has commits that are not shipped. */
 static enum err
@@ -90,40 +92,32 @@ have_nodes_purged(const struct uploader *u)
 	return have;
 }
 
-/* Each must hold nothing of its own, and have stopped before this one began. */
+/* A wait that soon ends by itself is no failure. */
 static enum err
-check_other_timelines(const struct uploader *u, const struct catalog *c)
+note_wait(struct uploader *u, enum err e)
 {
-	const struct timeline *own = catalog_timeline(c, u->state.timeline), *t;
-	struct lineage l = {.catalog = c, .survivor = own->id};
-	enum err e;
+	struct continuous_backup *b = u->backup;
+	const char *what = e == ERR_BEHIND ? u->repository->bucket.why : "";
 
-	for (t = c->timelines; t < c->timelines + c->ntimelines; t++) {
-		if (t == own)
-			continue;
-		l.timeline = t;
-		if ((e = lineage_permit_drop(u->repository, &l)) != ERR_OK)
-			return e;
-		if (t->number > own->number || t->active > own->began ||
-		    l.head.last.time > own->began)
-			return bucket_fail(&u->repository->bucket, ERR_CONFLICT,
-			    "Another store may still need timeline %" PRIu64
-			    ". If that store is gone for good, run `rillctl "
-			    "backup forget %" PRIu64 "`.",
-			    t->number, t->number);
-	}
-	return ERR_OK;
+	if (e == ERR_BEHIND && strcmp(b->purge_wait, what) != 0)
+		log_info("purge", "waiting in the backup: %s", what);
+	mutex_lock(&b->mutex);
+	snprintf(b->purge_wait, sizeof(b->purge_wait), "%s", what);
+	mutex_unlock(&b->mutex);
+	u->purge_ms = e == ERR_BEHIND ? clock_mono_ms() + WAIT_POLL_MS : 0;
+	return e == ERR_BEHIND ? ERR_OK : e;
 }
 
 /* A catalog_edit_f. */
 static enum err
 drop_history(struct catalog *c, void *uploader)
 {
-	const struct uploader *u = uploader;
+	struct uploader *u = uploader;
+	const struct retention r = uploader_retention(u);
 	enum err e;
 
 	if ((e = uploader_expire(c, uploader)) != ERR_OK ||
-	    (e = check_other_timelines(u, c)) != ERR_OK)
+	    (e = retention_permit_purge(&r, c)) != ERR_OK)
 		return e;
 	expiry_purge(c, u->state.timeline);
 	catalog_timeline(c, u->state.timeline)->purged =
@@ -154,17 +148,19 @@ put_purged(struct txn *tx, void *request)
 enum err
 uploader_purge_backup(struct uploader *u)
 {
+	const struct retention r = uploader_retention(u);
 	int64_t request = u->state.purge_requested;
 	enum err e;
 
-	if (!u->ships || request <= u->state.purged || !have_nodes_purged(u) ||
+	if (!u->ships || request <= u->state.purged ||
+	    clock_mono_ms() < u->purge_ms || !have_nodes_purged(u) ||
 	    uploader_find_missing(u) < u->segments.n)
 		return ERR_OK;
-	if ((e = uploader_edit(u, uploader_hold, u)) == ERR_OK &&
+	if ((e = uploader_edit(u, uploader_sync, u)) == ERR_OK &&
 	    !is_history_dropped(u) &&
-	    (e = check_other_timelines(u, &u->catalog)) == ERR_OK)
+	    (e = retention_permit_purge(&r, &u->catalog)) == ERR_OK)
 		e = uploader_take_snapshot(u, drop_history);
-	if (e != ERR_OK || !is_history_dropped(u) ||
+	if ((e = note_wait(u, e)) != ERR_OK || !is_history_dropped(u) ||
 	    (e = sweep_repository(
 		 u->repository, &u->catalog, BUCKET_VERSIONS)) != ERR_OK)
 		return e;

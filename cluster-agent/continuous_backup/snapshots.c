@@ -11,11 +11,10 @@
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/continuous_backup/uploader.h"
 #include "lib/alloc.h"
+#include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
 #include "store/maintenance/checkpoint_keeper.h"
-#include "store/maintenance/continuous_backup/expiry.h"
-#include "store/maintenance/continuous_backup/lineage.h"
 #include "store/maintenance/continuous_backup/snapshot.h"
 #include "store/maintenance/continuous_backup/sweep.h"
 
@@ -40,16 +39,16 @@ struct new_snapshot {
 
 /* In doubt it is. */
 static bool
-is_member(const struct uploader *u, const char *url)
+is_member(void *uploader, const char *url)
 {
+	const struct uploader *u = uploader;
 	struct cluster *cluster = u->backup->node.cluster;
 	struct cluster_purge *nodes;
 	bool may_be;
 	size_t n;
 
-	if ((may_be = strncmp(url, u->conf->url, CATALOG_URL_SIZE - 1) == 0) ||
-	    cluster == NULL)
-		return may_be;
+	if (strncmp(url, u->conf->url, CATALOG_URL_SIZE - 1) == 0)
+		return true;
 	nodes = xcalloc(CLUSTER_MAX_MEMBERS, sizeof(*nodes));
 	n = cluster_list_purges(cluster, nodes);
 	for (may_be = n == 0; n-- > 0;)
@@ -64,71 +63,46 @@ count_entries(const struct catalog *c)
 	return c->ntimelines + c->nsnapshots + c->nsegments + c->nerasures;
 }
 
-enum timeline_fate { TIMELINE_STAYS, TIMELINE_LOSES_SNAPSHOTS, TIMELINE_GOES };
-
-/* A timeline that cannot be read stays, and holds up no snapshot. */
-static enum timeline_fate
-decide_fate(struct uploader *u, struct lineage l, int64_t since)
+static void
+remind_of_timeline(void *unused, const char *why)
 {
 	static struct log_burst reminders = {.mutex = PTHREAD_MUTEX_INITIALIZER,
 	    .topic = BACKUP_TOPIC,
 	    .what = "timelines that are kept",
 	    .period_ms = 86400000,
 	    .most = 3};
-	enum err e;
 
-	if (l.timeline->id == l.survivor ||
-	    lineage_last_active(&l) >= since - EXPIRY_HEARTBEAT_TICKS)
-		return TIMELINE_STAYS;
-	if ((e = lineage_permit_drop(u->repository, &l)) == ERR_OK)
-		return TIMELINE_GOES;
+	(void)unused;
 	if (log_burst_admit(&reminders, clock_mono_ms()))
 		log_warn(BACKUP_TOPIC,
-		    "keeping a timeline beyond backup_days: %s",
-		    u->repository->bucket.why);
-	return e == ERR_CONFLICT && !l.has_own_events ? TIMELINE_LOSES_SNAPSHOTS
-						      : TIMELINE_STAYS;
+		    "keeping a timeline beyond backup_days: %s", why);
 }
 
-/* All are judged before the first one goes. */
-static void
-expire_timelines(struct uploader *u, struct catalog *c, int64_t since)
+struct retention
+uploader_retention(struct uploader *u)
 {
-	enum timeline_fate *fates = xcalloc(c->ntimelines + 1, sizeof(*fates));
-	struct lineage l = {.catalog = c, .survivor = u->state.timeline};
-	size_t i;
+	const struct standing s = backup_task_standing(u->backup);
 
-	for (i = 0; i < c->ntimelines; i++) {
-		l.timeline = &c->timelines[i];
-		fates[i] = decide_fate(u, l, since);
-	}
-	while (i-- > 0)
-		if (fates[i] == TIMELINE_GOES)
-			expiry_drop_timeline(c, c->timelines[i].id);
-		else if (fates[i] == TIMELINE_LOSES_SNAPSHOTS)
-			expiry_drop_snapshots(c, c->timelines[i].id);
-	free(fates);
+	return (struct retention){.repository = u->repository,
+	    .node = backup_task_claimant(u->backup, &u->state),
+	    .is_settled = s.timeline == u->state.timeline && s.is_settled,
+	    .now = clock_now_ticks(),
+	    .window = u->conf->backup_days * DAY_TICKS,
+	    .is_member = is_member,
+	    .on_kept = remind_of_timeline,
+	    .arg = u};
 }
 
 enum err
 uploader_expire(struct catalog *c, void *uploader)
 {
 	struct uploader *u = uploader;
+	const struct retention r = uploader_retention(u);
 	const size_t before = count_entries(c);
-	const int64_t since =
-	    clock_now_ticks() - u->conf->backup_days * DAY_TICKS;
-	size_t i;
+	const enum err e = u->ships ? retention_expire(&r, c) : ERR_OK;
 
-	if (!u->ships || catalog_newest(c, u->state.timeline) == NULL)
-		return ERR_OK;
-	for (i = 0; i < c->nholders; i++)
-		if (c->holders[i].timeline == u->state.timeline &&
-		    !is_member(u, c->holders[i].url))
-			expiry_release(c, i);
-	expire_timelines(u, c, since);
-	expiry_apply_window(c, u->state.timeline, since);
 	u->has_garbage |= count_entries(c) < before;
-	return ERR_OK;
+	return e;
 }
 
 /* A catalog that lacks an offloaded segment is old: its blob is no garbage. */
@@ -136,9 +110,11 @@ enum err
 uploader_sweep(struct uploader *u)
 {
 	const size_t missing = u->has_garbage ? uploader_find_missing(u) : 0;
+	const struct retention r = uploader_retention(u);
 	enum err e;
 
 	if (!u->ships || !u->has_garbage ||
+	    !retention_may_sweep(&r, &u->catalog) ||
 	    (missing < u->segments.n && u->is_offloaded[missing]))
 		return ERR_OK;
 	e = sweep_repository(u->repository, &u->catalog, BUCKET_CURRENT);
@@ -217,8 +193,10 @@ uploader_take_snapshot(struct uploader *u, catalog_edit_f *then)
 	struct continuous_backup *b = u->backup;
 	enum err e;
 
-	if ((e = await_new_batch(u)) != ERR_OK ||
-	    (e = uploader_edit(u, uploader_hold, u)) != ERR_OK ||
+	b->awaits_batch = true;
+	e = await_new_batch(u);
+	b->awaits_batch = false;
+	if (e != ERR_OK || (e = uploader_edit(u, uploader_hold, u)) != ERR_OK ||
 	    (e = repository_blame_store(
 		 u->repository, env_checkpoint(u->env, 0))) != ERR_OK)
 		return e;

@@ -5,6 +5,7 @@
 #include "cluster-agent/continuous_backup/task.h"
 #include "lib/backoff.h"
 #include "lib/clock.h"
+#include "lib/config/conf.h"
 #include "lib/logging/log.h"
 
 #define FIRST_RETRY_MS  100
@@ -15,6 +16,7 @@
 
 static const char *const titles[BACKUP_TASKS] = {
     [BACKUP_SHIP] = "shipping commits",
+    [BACKUP_WATCH] = "reading the catalog",
     [BACKUP_SYNC] = "updating the catalog",
     [BACKUP_REPAIR] = "replacing a damaged segment",
     [BACKUP_UPLOAD] = "uploading a segment",
@@ -34,6 +36,48 @@ backup_task_head(struct continuous_backup *b)
 	head = b->head;
 	mutex_unlock(&b->mutex);
 	return head;
+}
+
+struct standing
+backup_task_standing(struct continuous_backup *b)
+{
+	struct standing standing;
+
+	mutex_lock(&b->mutex);
+	standing = b->standing;
+	mutex_unlock(&b->mutex);
+	return standing;
+}
+
+struct claimant
+backup_task_claimant(
+    struct continuous_backup *b, const struct backup_state *state)
+{
+	return (struct claimant){.ids = &b->ids,
+	    .state = state,
+	    .url = b->conf->url,
+	    .is_member = b->node.cluster != NULL,
+	    .has_held = b->held_timeline == state->timeline};
+}
+
+/* If the file cannot be written, it only has more ids than it needs. */
+void
+backup_task_note_held(struct continuous_backup *b, uint64_t timeline)
+{
+	const struct run_ids confirmed = {
+	    .folder = b->ids.folder, .runs = {b->ids.runs[0]}, .n = 1};
+
+	b->held_timeline = timeline;
+	if (timeline != 0 && !atomic_exchange(&b->has_confirmed, true))
+		run_ids_write(&confirmed, b->conf->data);
+}
+
+void
+backup_task_count_restart(struct continuous_backup *b)
+{
+	mutex_lock(&b->mutex);
+	b->status.restarts++;
+	mutex_unlock(&b->mutex);
 }
 
 /* Only the task's own thread changes its failure. */

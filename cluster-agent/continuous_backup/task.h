@@ -9,6 +9,7 @@
 #include "cluster-agent/continuous_backup/continuous.h"
 #include "lib/mutex.h"
 #include "store/maintenance/continuous_backup/batch.h"
+#include "store/maintenance/continuous_backup/watch.h"
 #include "store/process/stats/backup_status.h"
 
 #define BACKUP_TOPIC "backup"
@@ -16,6 +17,7 @@
 /* Each fails and backs off by itself.  The first one's failure is shown. */
 enum backup_task {
 	BACKUP_SHIP,
+	BACKUP_WATCH,
 	BACKUP_SYNC,
 	BACKUP_REPAIR,
 	BACKUP_UPLOAD,
@@ -42,6 +44,12 @@ struct continuous_backup {
 	struct repository shipping, uploading; /* each of its thread */
 	struct fetcher *fetcher;
 	bool had_journal;
+	struct run_ids ids;
+	int64_t watch_ms;               /* the period of watch.h */
+	_Atomic uint64_t held_timeline; /* on which this run has a hold */
+	atomic_bool has_confirmed;      /* the catalog has had this run's id */
+	atomic_bool must_sync;          /* the standing has changed */
+	atomic_bool awaits_batch, is_purging; /* so the shipper must not wait */
 	atomic_uint finished_jobs; /* of the two that call the bucket */
 	_Atomic int64_t stop_ms;   /* when it was told to stop; 0: it was not */
 	atomic_bool must_attach;   /* the catalog has lost the timeline */
@@ -54,10 +62,24 @@ struct continuous_backup {
 	uint64_t shipped_bytes; /* since the last snapshot, uncompressed */
 	uint64_t snapshot_timeline, snapshot_sequence; /* of the newest one */
 	struct backup_status status;
+	struct standing standing; /* all zero unless this node is master */
+	char purge_wait[BUCKET_WHY_SIZE]; /* for what it waits; or empty */
 	struct backup_failure failures[BACKUP_TASKS];
 };
 
 struct batch backup_task_head(struct continuous_backup *);
+
+struct standing backup_task_standing(struct continuous_backup *);
+
+/* This node.  It borrows the state. */
+struct claimant backup_task_claimant(
+    struct continuous_backup *, const struct backup_state *);
+
+/* The catalog has this run's hold on that timeline; 0: it has none. */
+void backup_task_note_held(struct continuous_backup *, uint64_t timeline);
+
+/* A gap or a fork makes the backup start anew. */
+void backup_task_count_restart(struct continuous_backup *);
 
 /* False while it backs off. */
 bool backup_task_is_due(struct continuous_backup *, enum backup_task);

@@ -6,10 +6,10 @@
 
 #include "cluster-agent/continuous_backup/uploader.h"
 #include "lib/alloc.h"
+#include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "store/bdb/segments/segment_stub.h"
 #include "store/bdb/tables/segments.h"
-#include "store/maintenance/continuous_backup/expiry.h"
 #include "store/maintenance/continuous_backup/fetcher.h"
 #include "store/maintenance/continuous_backup/segment_transfer.h"
 #include "store/process/background_job.h"
@@ -58,42 +58,46 @@ uploader_set_segments(struct uploader *u, struct segment_array *now)
 enum err
 uploader_hold(struct catalog *c, void *uploader)
 {
-	const struct uploader *u = uploader;
-	struct timeline *t = catalog_timeline(c, u->state.timeline);
-	struct holder h = {.timeline = u->state.timeline,
-	    .offloads = u->noffloaded + u->nexcess > 0};
-	const int64_t now = clock_now_ticks();
+	struct uploader *u = uploader;
+	const struct claimant node = backup_task_claimant(u->backup, &u->state);
+	struct holder *h;
+	enum err e;
 
-	if (t == NULL)
+	if (catalog_timeline(c, u->state.timeline) == NULL)
 		return bucket_fail(&u->repository->bucket, ERR_NO_EVENT,
 		    "The backup does not have this store's timeline.");
-	/* A newer timeline's purge must see that this one goes on. */
-	if (clock_has_elapsed(t->active, EXPIRY_HEARTBEAT_TICKS) ||
-	    t->active < c->timelines[c->ntimelines - 1].began)
-		t->active = now;
-	snprintf(h.url, sizeof(h.url), "%s", u->conf->url);
-	if (expiry_hold(c, &h, u->segments.items,
-		holds_segments(u) ? u->segments.n : 0))
+	if (!holds_segments(u)) {
+		/* A new master's shipper may have claimed the hold just now. */
+		if (!role_is_master(u->backup->node.role, NULL)) {
+			backup_task_note_held(u->backup, 0);
+			holds_withdraw(c, &node);
+		}
 		return ERR_OK;
-	return bucket_fail(&u->repository->bucket, ERR_CONFLICT,
-	    "Too many nodes have segments in this backup: remove old timelines "
-	    "with `rillctl backup forget`.");
+	}
+	if ((e = holds_claim(u->repository, c, &node, &h)) != ERR_OK)
+		return e;
+	h->offloads = u->noffloaded + u->nexcess > 0;
+	holds_set(c, h, u->segments.items, u->segments.n);
+	return ERR_OK;
 }
 
 enum err
 uploader_edit(struct uploader *u, catalog_edit_f *edit, void *arg)
 {
+	const struct claimant node = backup_task_claimant(u->backup, &u->state);
 	const enum err e =
 	    catalog_update(u->repository, &u->catalog, edit, arg);
+	const struct holder *h = holds_find(&u->catalog, &node);
 
+	if (h != NULL && h->run == node.ids->runs[0])
+		backup_task_note_held(u->backup, u->state.timeline);
 	if (e == ERR_NO_EVENT)
 		u->backup->must_attach = true;
 	return e;
 }
 
-/* A catalog_edit_f. */
-static enum err
-hold_and_expire(struct catalog *c, void *uploader)
+enum err
+uploader_sync(struct catalog *c, void *uploader)
 {
 	const enum err e = uploader_hold(c, uploader);
 
@@ -109,10 +113,15 @@ has_catalog(const struct uploader *u)
 static enum err
 sync_catalog(struct uploader *u)
 {
-	if (has_catalog(u) && clock_mono_ms() < u->sync_ms)
+	/* A replica has no lookout, and must notice a twin as soon. */
+	const bool is_watching = !u->ships && holds_segments(u);
+
+	if (!atomic_exchange(&u->backup->must_sync, false) && has_catalog(u) &&
+	    clock_mono_ms() < u->sync_ms)
 		return ERR_OK;
-	u->sync_ms = clock_mono_ms() + SYNC_MS;
-	return uploader_edit(u, hold_and_expire, u);
+	u->sync_ms =
+	    clock_mono_ms() + (is_watching ? u->backup->watch_ms : SYNC_MS);
+	return uploader_edit(u, uploader_sync, u);
 }
 
 static void
@@ -193,6 +202,8 @@ run_round(struct uploader *u)
 	role_look(u->backup->node.role, &role);
 	if (role.kind == ROLE_NONE || read_store(u) != ERR_OK)
 		return;
+	u->backup->is_purging = u->state.purge_requested > u->state.purged ||
+				u->backup->purge_wanted != u->backup->purged;
 	u->head = backup_task_head(u->backup);
 	u->ships = u->head.number > 0 && u->head.timeline == u->state.timeline;
 	if (u->ships != shipped)

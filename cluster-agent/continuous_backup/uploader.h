@@ -12,7 +12,7 @@
 #include "cluster-agent/continuous_backup/task.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/segments/segment_array.h"
-#include "store/maintenance/continuous_backup/catalog.h"
+#include "store/maintenance/continuous_backup/retention.h"
 
 struct uploader {
 	struct continuous_backup *backup;
@@ -37,6 +37,7 @@ struct uploader {
 
 	int64_t purging; /* the request for which the journal was rotated */
 	uint64_t purge_sequence; /* the last commit before that */
+	int64_t purge_ms;        /* when one that waits looks again */
 };
 
 /* The job's argument is the struct continuous_backup. */
@@ -45,6 +46,9 @@ void uploader_finish(struct background_job *);
 
 /* A catalog_edit_f: have this node hold the segments that it needs. */
 enum err uploader_hold(struct catalog *, void *uploader);
+
+/* The same, and then drop what has expired. */
+enum err uploader_sync(struct catalog *, void *uploader);
 
 /* Take an array that tbl_segments_list() has filled as the store's. */
 void uploader_set_segments(struct uploader *, struct segment_array *);
@@ -66,6 +70,7 @@ enum err uploader_take_snapshot(struct uploader *, catalog_edit_f *then);
 enum err uploader_snapshot(struct uploader *);
 enum err uploader_sweep(struct uploader *);
 enum err uploader_expire(struct catalog *, void *uploader);
+struct retention uploader_retention(struct uploader *);
 
 /* purging.c */
 enum err uploader_purge_node(struct uploader *);

@@ -142,7 +142,7 @@ add_backup(json_t *report, const struct report *r)
 	const int64_t request = q->backup.purge_requested;
 	const char *state = request == q->row.requested ? "complete" : "kept";
 	bool have_nodes_purged = true;
-	json_t *error = NULL;
+	json_t *error = NULL, *wait = NULL;
 	size_t i;
 
 	for (i = 0; i < r->n; i++)
@@ -150,6 +150,8 @@ add_backup(json_t *report, const struct report *r)
 		    r->nodes[i].is_heard && r->nodes[i].purged >= request;
 	if (request > q->backup.purged) {
 		error = continuous_backup_obstacle(r->node->backup, request);
+		if (error == NULL)
+			wait = continuous_backup_purge_wait(r->node->backup);
 		state = error != NULL       ? "blocked"
 			: have_nodes_purged ? "purging"
 					    : "waiting";
@@ -158,8 +160,9 @@ add_backup(json_t *report, const struct report *r)
 		state = "waiting";
 	}
 	json_object_set_new(report, "backup",
-	    json_pack("{s:s, s:s, s:o*}", "url", r->node->conf->backup_url,
-		"state", state, "error", error));
+	    json_pack("{s:s, s:s, s:o*, s:o*}", "url",
+		r->node->conf->backup_url, "state", state, "error", error,
+		"waitsFor", wait));
 }
 
 static json_t *

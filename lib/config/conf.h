@@ -54,7 +54,7 @@ struct conf {
 	unsigned backup_log_mb;
 	char *backup_url; /* s3://..., or the path of a folder */
 	char *backup_key_file;
-	unsigned backup_days, backup_journal_mb;
+	unsigned backup_days, backup_interval_s, backup_journal_mb;
 	bool backup_restore;
 	unsigned local_segments_mb;
 

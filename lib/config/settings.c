@@ -174,6 +174,10 @@ const struct conf_member conf_settings[] = {
 		"is not encrypted."},
     {KEY("store", backup_days), CONF_NUMBER(1, 3650), .initial = "7",
 	.help = "How many days back the continuous backup can restore."},
+    {KEY("store", backup_interval_s), CONF_NUMBER(1, 3600), .initial = "1",
+	.help = "How many seconds the continuous backup collects commits "
+		"before it ships them. A lost disk loses up to that much, and "
+		"each shipment is one request."},
     {KEY("store", backup_journal_mb), CONF_NUMBER(1, 1048576),
 	.initial = "1024",
 	.help = "How many MiB of commits a node keeps while they cannot be "

@@ -86,6 +86,7 @@
 /* A continuous backup. */
 #define DATA_JOURNAL_FOLDER  "journal"
 #define DATA_JOURNAL_GAP     "journal-gap"
+#define DATA_RUN_IDS         "run-ids"
 #define DATA_CACHE_FOLDER    "cache"
 #define DATA_DOWNLOAD_FOLDER "download"
 #define DATA_RESTORE_FOLDER  "self-restore"

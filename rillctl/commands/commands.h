@@ -141,6 +141,9 @@ int ctl_restore_moment(const struct ctl_args *, const char *data);
 int ctl_backup_list(const struct ctl_args *);
 int ctl_backup_drill(const struct ctl_args *);
 int ctl_backup_forget(const struct ctl_args *);
+int ctl_backup_choose(const struct ctl_args *);
+int ctl_backup_release(const struct ctl_args *);
+int ctl_backup_detach(const struct ctl_args *);
 
 /* A file is there when it is whole. */
 int ctl_export(const struct ctl_args *);

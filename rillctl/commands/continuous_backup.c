@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/terminal/table.h"
@@ -23,12 +24,14 @@
 #include "rillctl/commands/continuous_backup.h"
 #include "rillctl/commands/findings.h"
 #include "rillctl/options/args.h"
-#include "store/maintenance/continuous_backup/expiry.h"
-#include "store/maintenance/continuous_backup/lineage.h"
+#include "store/maintenance/continuous_backup/main_line.h"
 #include "store/maintenance/continuous_backup/point_in_time.h"
+#include "store/maintenance/continuous_backup/retention.h"
 #include "store/maintenance/continuous_backup/sweep.h"
+#include "store/process/ipc/control.h"
 
-#define RETRIES 8 /* about ten seconds */
+#define RETRIES  8 /* about ten seconds */
+#define REPLY_MS 30000
 
 static volatile sig_atomic_t is_interrupted;
 
@@ -84,6 +87,47 @@ ctl_describe_time(int64_t ticks)
 	return json_string(text);
 }
 
+static json_t *
+describe_holds(const struct catalog *c, const struct timeline *t)
+{
+	json_t *holds = json_array();
+	const struct holder *h;
+
+	for (h = c->holders; h < c->holders + c->nholders; h++)
+		if (h->timeline == t->id)
+			json_array_append_new(holds,
+			    json_pack("{s:I, s:s, s:b}", "hold",
+				(json_int_t)holds_number(h), "url", h->url,
+				"hasOffloaded", h->offloads != 0));
+	return holds;
+}
+
+/* The table of the holds whose nodes have events only here. */
+static void
+print_holds(const json_t *timelines)
+{
+	struct ctl_table table = {
+	    .columns = {{"HOLD", "hold", CTL_TABLE_NUMBER},
+		{"TIMELINE", "timeline", CTL_TABLE_NUMBER},
+		{"OFFLOADED BY", "url", CTL_TABLE_TEXT}}};
+	json_t *rows = json_array(), *t, *hold;
+	size_t i, k;
+
+	json_array_foreach(timelines, i, t) {
+		json_array_foreach(json_object_get(t, "holds"), k, hold) {
+			json_object_set(
+			    hold, "timeline", json_object_get(t, "timeline"));
+			if (json_is_true(json_object_get(hold, "hasOffloaded")))
+				json_array_append(rows, hold);
+		}
+	}
+	if (json_array_size(rows) > 0) {
+		putchar('\n');
+		ctl_table_print(&table, rows);
+	}
+	json_decref(rows);
+}
+
 static enum err
 add_timeline_row(struct repository *r, const struct catalog *c,
     const struct timeline *t, json_t *rows)
@@ -99,7 +143,10 @@ add_timeline_row(struct repository *r, const struct catalog *c,
 
 	for (i = 0; i < c->nsnapshots; i++)
 		snapshots += c->snapshots[i].timeline == t->id;
-	json_object_set_new(row, "snapshots", json_integer(snapshots));
+	json_object_update_new(
+	    row, json_pack("{s:I, s:s, s:o}", "snapshots", snapshots, "line",
+		     main_line_name((enum timeline_state)t->state), "holds",
+		     describe_holds(c, t)));
 	if (snapshots > 0 && (e = restore_plan_make(r, &p)) == ERR_OK)
 		json_object_update_new(
 		    row, json_pack("{s:o, s:o, s:I, s:I}", "since",
@@ -122,19 +169,22 @@ ctl_backup_list(const struct ctl_args *args)
 		{"SINCE", "since", CTL_TABLE_TEXT},
 		{"UNTIL", "until", CTL_TABLE_TEXT},
 		{"POSITION", "position", CTL_TABLE_NUMBER},
-		{"SNAPSHOTS", "snapshots", CTL_TABLE_NUMBER}}};
+		{"SNAPSHOTS", "snapshots", CTL_TABLE_NUMBER},
+		{"LINE", "line", CTL_TABLE_TEXT}}};
 	json_t *rows = json_array();
 	struct catalog c = {0};
 	struct repository r;
 	enum err e = ctl_repository_open(&r, args, 0);
 	size_t i;
 
-	if (e == ERR_OK)
-		e = catalog_load(&r, &c);
+	if (e == ERR_OK && (e = catalog_load(&r, &c)) == ERR_OK)
+		e = main_line_examine(&r, &c);
 	for (i = 0; e == ERR_OK && i < c.ntimelines; i++)
 		e = add_timeline_row(&r, &c, &c.timelines[i], rows);
 	if (e == ERR_OK)
 		ctl_table_print(&table, rows);
+	if (e == ERR_OK && !args->json)
+		print_holds(rows);
 	json_decref(rows);
 	catalog_fini(&c);
 	return ctl_repository_close(&r, e);
@@ -149,71 +199,131 @@ ctl_parse_digits(int64_t *n, const char *text)
 	return digits > 0 && text[digits] == '\0' && *n < INT64_MAX;
 }
 
-struct forgetting {
+/* A person's word about a timeline or a hold, which they name by its number. */
+struct decision {
 	struct repository *repository;
-	uint64_t id;
-	uint64_t survivor; /* 0: it is forced */
+	uint64_t number;
+	bool is_forced;
+	bool is_found; /* an edit may run again after its change was written */
 };
+
+static enum err
+find_timeline(struct decision *d, struct catalog *c, struct timeline **t)
+{
+	if ((*t = catalog_numbered(c, d->number)) == NULL && !d->is_found)
+		return bucket_fail(&d->repository->bucket, ERR_NO_EVENT,
+		    "The backup has no timeline %" PRIu64 ".", d->number);
+	d->is_found = true;
+	return main_line_resolve(d->repository, c);
+}
 
 /* A catalog_edit_f.  Its store may begin to offload at any moment. */
 static enum err
 drop_timeline(struct catalog *c, void *arg)
 {
-	const struct forgetting *f = arg;
-	struct lineage l = {.catalog = c,
-	    .timeline = catalog_timeline(c, f->id),
-	    .survivor = f->survivor};
-	const enum err e = l.timeline != NULL && l.survivor != 0
-			       ? lineage_permit_drop(f->repository, &l)
-			       : ERR_OK;
+	struct decision *d = arg;
+	struct timeline *t;
+	const enum err e = find_timeline(d, c, &t);
 
-	if (e == ERR_OK)
-		expiry_drop_timeline(c, f->id);
-	return e == ERR_CONFLICT ? ERR_INVALID : e;
+	return e != ERR_OK || t == NULL
+		   ? e
+		   : retention_forget(d->repository, c, t->id, d->is_forced);
 }
 
+/* A catalog_edit_f. */
 static enum err
-forget_numbered(struct repository *r, struct restore_plan *latest,
-    uint64_t number, bool is_forced)
+choose_timeline(struct catalog *c, void *arg)
 {
-	const struct timeline *t = catalog_numbered(&latest->catalog, number);
-	struct forgetting f = {.repository = r};
-	enum err e;
+	struct decision *d = arg;
+	struct timeline *t;
+	const enum err e = find_timeline(d, c, &t);
 
-	if (t == NULL)
-		return bucket_fail(&r->bucket, ERR_NO_EVENT,
-		    "The backup has no timeline %" PRIu64 ".", number);
-	if (t == latest->timeline && !is_forced)
-		return bucket_fail(&r->bucket, ERR_INVALID,
-		    "Timeline %" PRIu64 " is the one that was written last; to "
-		    "delete it anyway, add --force.",
-		    number);
-	f.id = t->id;
-	f.survivor = is_forced ? 0 : latest->timeline->id;
-	e = catalog_update(r, &latest->catalog, drop_timeline, &f);
-	return e == ERR_OK
-		   ? sweep_repository(r, &latest->catalog, BUCKET_CURRENT)
-		   : e;
+	if (e != ERR_OK)
+		return e;
+	if (t == NULL || catalog_newest(c, t->id) == NULL)
+		return bucket_fail(&d->repository->bucket, ERR_INVALID,
+		    "Timeline %" PRIu64 " has no snapshot, so it cannot be "
+		    "restored. If its store runs, wait for one.",
+		    d->number);
+	main_line_choose(c, t);
+	return ERR_OK;
 }
 
-int
-ctl_backup_forget(const struct ctl_args *args)
+/* A catalog_edit_f. */
+static enum err
+release_hold(struct catalog *c, void *arg)
 {
-	struct restore_plan latest = {0};
+	struct decision *d = arg;
+	struct holder *h;
+
+	for (h = c->holders; h < c->holders + c->nholders; h++)
+		if (h->timeline != 0 && holds_number(h) == d->number) {
+			holds_release(c, h);
+			d->is_found = true;
+		}
+	return d->is_found
+		   ? ERR_OK
+		   : bucket_fail(&d->repository->bucket, ERR_NO_EVENT,
+			 "The backup has no hold %" PRIu64
+			 ". A hold gets a new number whenever its node starts.",
+			 d->number);
+}
+
+/* Returns an exit status. */
+static int
+decide(const struct ctl_args *args, catalog_edit_f *edit, const char *word)
+{
 	struct repository r;
+	struct decision d = {.repository = &r, .is_forced = args->force};
+	struct catalog c = {0};
 	int64_t number;
 	enum err e;
 
 	if (!ctl_parse_digits(&number, args->words[0]))
 		return ctl_text_fail(EX_USAGE,
-		    "TIMELINE must be a number from `rillctl backup list`");
-	if ((e = ctl_repository_open(&r, args, 1)) == ERR_OK)
-		e = args->force ? catalog_load(&r, &latest.catalog)
-				: restore_plan_make(&r, &latest);
-	if (e == ERR_OK)
-		e = forget_numbered(&r, &latest, (uint64_t)number, args->force);
-	catalog_fini(&latest.catalog);
+		    "%s must be a number from `rillctl backup list`", word);
+	d.number = (uint64_t)number;
+	if ((e = ctl_repository_open(&r, args, 1)) == ERR_OK &&
+	    (e = catalog_update(&r, &c, edit, &d)) == ERR_OK &&
+	    edit == drop_timeline)
+		e = sweep_repository(&r, &c, BUCKET_CURRENT);
+	catalog_fini(&c);
 	return ctl_repository_close(&r, e);
+}
+
+int
+ctl_backup_forget(const struct ctl_args *args)
+{
+	return decide(args, drop_timeline, "TIMELINE");
+}
+
+int
+ctl_backup_choose(const struct ctl_args *args)
+{
+	return decide(args, choose_timeline, "TIMELINE");
+}
+
+int
+ctl_backup_release(const struct ctl_args *args)
+{
+	return decide(args, release_hold, "HOLD");
+}
+
+int
+ctl_backup_detach(const struct ctl_args *args)
+{
+	json_t *request = json_pack("{s:s}", "command", "detach_backup");
+	struct control_call call = {.dir = args->conf->data,
+	    .request = request,
+	    .patience_ms = REPLY_MS};
+	const enum err e = control_ask(&call);
+
+	json_decref(request);
+	json_decref(call.result);
+	if (e == ERR_OK)
+		return EX_OK;
+	return ctl_text_fail(
+	    e == ERR_INVALID ? EX_DATAERR : EX_UNAVAILABLE, "%s", call.why);
 }
 
 /* /tmp is often memory. */

@@ -147,7 +147,7 @@ const struct ctl_option ctl_args_options[] = {
     {"to", "DIR", TEXT(to), TAKES_TO,
 	"restore into this data folder; drill below it"},
     {"timeline", "N", TEXT(timeline), TAKES_MOMENT,
-	"restore this one (default: the one written last)"},
+	"restore this one (default: the main line)"},
     {"no-vote", NULL, FLAG(no_vote), TAKES_VOTE,
 	"the node serves as a replica, but does not vote and\n"
 	"never becomes master"},

@@ -83,6 +83,19 @@ static const struct kind_row {
 	"A backup is failing.",
 	"Remove the cause, and it is retried within a minute. Then check it "
 	"with `rillctl backup drill`."},
+    [PROBLEM_BACKUP_OFF] = {"backup_off", true, NULL,
+	"This store has a continuous backup, but this node ships nothing to "
+	"it.",
+	"Set \"backup_url\", and restart the node. If the store should have no "
+	"such backup any more, run `rillctl backup detach` on the master."},
+    [PROBLEM_BACKUP_NOT_MAIN] = {"backup_not_main", true, NULL,
+	"After a lost disk, this store would not come back by itself.",
+	"Compare the timelines in `rillctl backup list`, and run `rillctl "
+	"backup choose TIMELINE` for the original's."},
+    [PROBLEM_BACKUP_SHARED] = {"backup_shared", false, NULL,
+	"Another copy of this store uses its backup, and holds up purges.",
+	"Start that copy with --copy, or give it a \"backup_url\" of its own. "
+	"Then delete its timeline with `rillctl backup forget TIMELINE`."},
     [PROBLEM_BACKUP_OVERDUE] = {"backup_overdue", true, NULL,
 	"No backup to a folder has succeeded for 26 hours.",
 	"Run `rillctl backup`, and check the job that should. If this node "

@@ -9,6 +9,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/identity.h"
 #include "lib/json/object.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/connectors/connector.h"
 #include "store/connectors/filter.h"
 #include "store/connectors/settings.h"
@@ -349,6 +350,21 @@ check_connectors(struct store_check *c)
 	    c->store, CONNECTOR_DEFINITIONS, check_connector, c);
 }
 
+/* Any member may be the next master. */
+static enum err
+check_backup(struct store_check *c)
+{
+	struct backup_state state;
+	const enum err e = transaction_read(c->store, tbl_backup_get, &state);
+
+	if (e == ERR_OK && state.location != 0)
+		problems_add(c->list,
+		    &(struct problem){.kind = PROBLEM_BACKUP_OFF,
+			.cause = slice_str(
+			    "The setting \"backup_url\" is missing.")});
+	return e;
+}
+
 static void
 check_part(struct store_check *c, const char *part,
     enum err (*check)(struct store_check *))
@@ -372,6 +388,8 @@ problems_check_store(struct problems *list, const struct conf *conf,
 	    .store = store,
 	    .is_master = role_is_master(store_role(store), NULL)};
 
+	if (conf->backup_url == NULL)
+		check_part(&c, "backup", check_backup);
 	check_part(&c, "groups", check_groups);
 	check_part(&c, "projections", check_projections);
 	check_part(&c, "indexes", check_indexes);

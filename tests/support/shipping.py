@@ -21,6 +21,7 @@ from node import BUILD, Node, children, free_port, noise, use_tiny_segments, wai
 from residue import MARK, unpack
 
 SECONDS = 60
+WATCH_MS = 300  # a takeover needs six of these
 ZSTD = b"\x28\xb5\x2f\xfd"
 
 
@@ -91,6 +92,18 @@ def await_shipped(node: Node) -> None:
         return until is not None and datetime.datetime.fromisoformat(until).timestamp() > asked
 
     wait_until(is_safe, SECONDS, "the backup has caught up")
+
+
+def await_line(node: Node, line: str) -> None:
+    wait_until(lambda: report(node).get("line") == line, SECONDS, f"its timeline is {line}")
+
+
+@contextlib.contextmanager
+def patient_forks() -> Iterator[None]:
+    """Nodes that start here take their full minute, so a parent that runs is sure to answer."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.delenv("RILL_WATCH_MS")
+        yield
 
 
 def await_log(node: Node, text: str) -> None:
@@ -222,8 +235,9 @@ class Site:
 
 
 @pytest.fixture
-def site(tmp_path: pathlib.Path, bucket) -> Iterator[Site]:
+def site(tmp_path: pathlib.Path, bucket, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
     use_tiny_segments()
+    monkeypatch.setenv("RILL_WATCH_MS", str(WATCH_MS))
     made = Site(tmp_path, bucket)
     yield made
     for node in made.nodes:

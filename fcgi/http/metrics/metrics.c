@@ -168,12 +168,14 @@ print_problem_ages(struct prometheus *p, const json_t *problems)
 	json_decref(printed);
 }
 
-static void
+/* Returns whether the node lacks the setting for its store's backup. */
+static bool
 print_problems(struct prometheus *p, const struct request *r)
 {
 	struct problems list = {0};
 	char labels[LABELS_SIZE];
 	enum problem_kind k;
+	bool is_backup_off;
 	json_t *described;
 
 	problems_ask(&list, r->server->conf);
@@ -190,7 +192,9 @@ print_problems(struct prometheus *p, const struct request *r)
 		print_problem_ages(p, json_object_get(described, "problems"));
 		json_decref(described);
 	}
+	is_backup_off = list.counts[PROBLEM_BACKUP_OFF] > 0;
 	problems_fini(&list);
+	return is_backup_off;
 }
 
 static void
@@ -203,7 +207,7 @@ print_age(
 }
 
 static void
-print_backup(struct prometheus *p, const char *dir)
+print_backup(struct prometheus *p, const char *dir, bool is_off)
 {
 	struct backup_status s;
 	const bool is_on = backup_status_read(dir, &s);
@@ -216,8 +220,8 @@ print_backup(struct prometheus *p, const char *dir)
 	    s.is_shipper ? s.commit_time : 0);
 	prometheus_gauge(
 	    p, "backup_failing", "1 while a task of the backup keeps failing.");
-	if (is_on)
-		prometheus_int(p, "", s.is_failing);
+	if (is_on || is_off)
+		prometheus_int(p, "", s.is_failing || is_off);
 	prometheus_counter(
 	    p, "backup_restarts", "Times that the backup had to start anew.");
 	if (is_on)
@@ -482,12 +486,13 @@ metrics_scrape(struct request *r)
 	    .limits_us = tally_limits_us,
 	    .nlimits = TALLY_LIMITS};
 	struct snapshot s;
+	bool is_backup_off;
 
 	snapshot_take(&s, r->server);
 	print_state(&p, &s);
-	print_problems(&p, r);
+	is_backup_off = print_problems(&p, r);
 	print_jobs(&p, r->server->conf->data);
-	print_backup(&p, r->server->conf->data);
+	print_backup(&p, r->server->conf->data, is_backup_off);
 	if (!identity_is_barred(r->who))
 		print_statistics(&p, r, &s);
 }

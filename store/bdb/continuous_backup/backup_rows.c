@@ -11,8 +11,10 @@
 #define PREFIX_SIZE 2
 #define LOST        BACKUP_LOST_KEY
 #define ERASED      slice("\0\155", PREFIX_SIZE)
+#define LINE        slice("\0\157", PREFIX_SIZE)
 #define KEY_SIZE    (PREFIX_SIZE + 8)
 #define STATE_SIZE  40
+#define LINE_SIZE   24
 
 #define MAX_LISTED_BYTES ((size_t)8192 * BACKUP_ERASURE_SIZE)
 
@@ -24,20 +26,48 @@ make_key(unsigned char raw[KEY_SIZE], struct slice prefix, uint64_t position)
 	return slice(raw, KEY_SIZE);
 }
 
+/* Without the row, raw stays as it is. */
+static enum err
+get_row(struct txn *tx, struct slice key, unsigned char *raw, size_t size)
+{
+	struct tbl_value v = {.value = raw, .size = size};
+	const enum err e = tbl_get(tx, TABLE_INDEXES, key, &v);
+
+	if (e == ERR_OK && v.n != size)
+		return ERR_CORRUPT;
+	return e == ERR_NO_EVENT || e == ERR_UNAVAILABLE ? ERR_OK : e;
+}
+
 enum err
 tbl_backup_get(struct txn *tx, void *state)
 {
-	unsigned char raw[STATE_SIZE] = {0};
-	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
-	const enum err e = tbl_get(tx, TABLE_INDEXES, BACKUP_STATE_KEY, &v);
+	unsigned char raw[STATE_SIZE] = {0}, line[LINE_SIZE] = {0};
+	enum err e = get_row(tx, BACKUP_STATE_KEY, raw, sizeof(raw));
 
+	if (e == ERR_OK)
+		e = get_row(tx, LINE, line, sizeof(line));
 	*(struct backup_state *)state =
 	    (struct backup_state){be_get64(raw), be_get64(raw + 8),
 		be_get64(raw + 16), (int64_t)(be_get64(raw + 24) & INT64_MAX),
-		(int64_t)(be_get64(raw + 32) & INT64_MAX)};
-	if (e == ERR_OK && v.n != sizeof(raw))
-		return ERR_CORRUPT;
-	return e == ERR_NO_EVENT || e == ERR_UNAVAILABLE ? ERR_OK : e;
+		(int64_t)(be_get64(raw + 32) & INT64_MAX),
+		be_get64(line) & INT64_MAX, be_get64(line + 8),
+		be_get64(line + 16)};
+	return e;
+}
+
+/* A store that has nothing to say there gets no row. */
+static enum err
+put_line(struct txn *tx, const struct backup_state *s)
+{
+	unsigned char old[LINE_SIZE] = {0}, line[LINE_SIZE];
+	const enum err e = get_row(tx, LINE, old, sizeof(old));
+
+	be_put64(line, s->origin);
+	be_put64(line + 8, s->location);
+	be_put64(line + 16, s->main_timeline);
+	if (e != ERR_OK || memcmp(old, line, sizeof(line)) == 0)
+		return e;
+	return tbl_put(tx, TABLE_INDEXES, LINE, slice(line, sizeof(line)));
 }
 
 enum err
@@ -45,14 +75,25 @@ tbl_backup_put(struct txn *tx, void *state)
 {
 	const struct backup_state *s = state;
 	unsigned char raw[STATE_SIZE];
+	const enum err e = put_line(tx, s);
 
 	be_put64(raw, s->store);
 	be_put64(raw + 8, s->timeline);
 	be_put64(raw + 16, s->parent);
 	be_put64(raw + 24, (uint64_t)s->purge_requested);
 	be_put64(raw + 32, (uint64_t)s->purged);
-	return tbl_put(
-	    tx, TABLE_INDEXES, BACKUP_STATE_KEY, slice(raw, sizeof(raw)));
+	return e != ERR_OK ? e
+			   : tbl_put(tx, TABLE_INDEXES, BACKUP_STATE_KEY,
+				 slice(raw, sizeof(raw)));
+}
+
+void
+backup_state_fork(struct backup_state *s, enum backup_origin origin)
+{
+	if (s->timeline != 0)
+		s->parent = s->timeline;
+	s->timeline = 0;
+	s->origin = origin;
 }
 
 enum err

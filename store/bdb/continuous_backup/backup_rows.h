@@ -3,7 +3,8 @@
  *
  * These are rows of the table of indexes, so they reach every node.
  *
- *   NUL | 106                 the members of struct backup_state, 8 bytes each
+ *   NUL | 106                 five members of struct backup_state, 8 bytes each
+ *   NUL | 111                 the others, which 0.5 does not know
  *   NUL | 109 | position 8    an erased event's id 16, until that is shipped
  *   NUL | 108 | end 8         first 8 of the positions that a restore has lost
  *
@@ -19,13 +20,28 @@
 
 struct event;
 
-/* All zero without the row. */
+/* Why a store has begun its timeline.  The numbers are stored. */
+enum backup_origin {
+	BACKUP_ORIGIN_UNRECORDED,
+	BACKUP_ORIGIN_FIRST,
+	BACKUP_ORIGIN_RESTORED, /* to the latest moment */
+	BACKUP_ORIGIN_REWOUND,  /* to a moment that a person named */
+	BACKUP_ORIGIN_TWIN,     /* it found a copy of its folder at work */
+	BACKUP_ORIGIN_DIVERGED, /* its timeline got commits that it lacks */
+	BACKUP_ORIGIN_KEPT      /* a person prefers it to those commits */
+};
+
+/* All zero without the rows. */
 struct backup_state {
 	uint64_t store;    /* a random id, which the repository has too */
 	uint64_t timeline; /* its id; 0: the store has to begin a new one */
 	uint64_t parent;   /* the timeline that it was on before */
 	/* Requests of purge.h for the repository: the last made, and done. */
 	int64_t purge_requested, purged;
+
+	uint64_t origin;   /* enum backup_origin */
+	uint64_t location; /* a digest of its backup's URL; 0: it has none */
+	uint64_t main_timeline; /* the last on which it was the main line */
 };
 
 /* The keys of that row and of the first lost range, for a repair. */
@@ -35,6 +51,9 @@ struct backup_state {
 /* Each is a txn_body_f. */
 enum err tbl_backup_get(struct txn *, void *state);
 enum err tbl_backup_put(struct txn *, void *state);
+
+/* Leave the timeline, so that the store begins a child of it. */
+void backup_state_fork(struct backup_state *, enum backup_origin);
 
 /*
  * Record that an event is erased, if the store has ever had such a backup.  The

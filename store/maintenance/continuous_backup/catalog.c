@@ -75,8 +75,8 @@ catalog_load(struct repository *r, struct catalog *c)
 enum err
 catalog_create(struct repository *r, struct catalog *c, uint64_t store)
 {
-	char *text = catalog_json_print(
-	    &(struct catalog){.store = store, .revision = 1});
+	char *text = catalog_json_print(&(struct catalog){
+	    .format = CATALOG_FORMAT_0_5, .store = store, .revision = 1});
 	const enum err e =
 	    repository_put(r, &(struct repository_object){KEY, BUCKET_IF_ABSENT,
 				  slice_str(text), true});
@@ -152,6 +152,31 @@ catalog_numbered(const struct catalog *c, uint64_t number)
 
 	for (i = 0; i < c->ntimelines; i++)
 		if (c->timelines[i].number == number)
+			return &c->timelines[i];
+	return NULL;
+}
+
+struct timeline *
+catalog_heir(const struct catalog *c, uint64_t ancestor, uint64_t id)
+{
+	struct timeline *t = catalog_timeline(c, id);
+	size_t left = c->ntimelines;
+
+	for (; t != NULL && left > 0; left--) {
+		if (t->parent == ancestor)
+			return t;
+		t = catalog_timeline(c, t->parent);
+	}
+	return NULL;
+}
+
+struct timeline *
+catalog_in_state(const struct catalog *c, enum timeline_state state)
+{
+	size_t i;
+
+	for (i = 0; i < c->ntimelines; i++)
+		if (c->timelines[i].state == state)
 			return &c->timelines[i];
 	return NULL;
 }

@@ -13,6 +13,30 @@
 #define CATALOG_MAX_HOLDERS 63
 #define CATALOG_URL_SIZE    512
 
+/*
+ * 0.5 reads only the first, and drops the members that it does not know when it
+ * writes.  Those are then 0.
+ */
+enum { CATALOG_FORMAT_0_5 = 1, CATALOG_FORMAT };
+
+/* See main_line.h.  The numbers of these enums are stored. */
+enum timeline_state {
+	TIMELINE_UNRECORDED,
+	TIMELINE_MAIN,
+	TIMELINE_PENDING,    /* a fork that nobody has answered yet */
+	TIMELINE_SIDE,       /* one that was answered, or not chosen */
+	TIMELINE_SUPERSEDED, /* a fork has taken over from it */
+	TIMELINE_DISPUTING   /* it has as good a claim as the main line */
+};
+
+/* What became of a superseded timeline's commits. */
+enum handover {
+	HANDOVER_UNRECORDED,
+	HANDOVER_INHERITED, /* the main line has them all */
+	HANDOVER_GIVEN_UP,  /* by a restore to an earlier moment */
+	HANDOVER_INCOMPLETE
+};
+
 /* The history of a store, from its first backup or from a restore on. */
 struct timeline {
 	uint64_t id, parent; /* random; 0: it has no parent */
@@ -24,6 +48,17 @@ struct timeline {
 	int64_t purged; /* the last request that its snapshots are later than */
 	/* What the last restore before it began has lost; 0: not recorded. */
 	uint64_t lost_first, lost_end;
+
+	uint64_t state;  /* enum timeline_state */
+	uint64_t origin; /* enum backup_origin */
+	/* The one that a fork would replace, and its newest batch then. */
+	uint64_t predecessor, predecessor_batch;
+	uint64_t pulse; /* counts while its store runs off the main line */
+
+	/* Of the takeover, once it is superseded. */
+	int64_t superseded;
+	uint64_t final_batch;
+	uint64_t handover; /* enum handover */
 };
 
 /* A copy of the tables: see snapshot.h.  They are in the order of their age. */
@@ -45,21 +80,25 @@ struct stored_segment {
 	uint64_t released; /* the revision in which one last let go */
 };
 
-/* A node whose store has some of those segments. */
+/* A data folder that has some of those segments: see holds.h. */
 struct holder {
 	uint64_t timeline; /* 0: the slot is free */
 	char url[CATALOG_URL_SIZE];
-	uint64_t offloads; /* 1: it may have no other copy of them */
+	uint64_t offloads;     /* 1: it may have no other copy of them */
+	uint64_t folder, run;  /* see run_id.h */
+	uint64_t is_displaced; /* 1: a twin took its hold while it ran */
 };
 
 /* One chunk of the records of tbl_backup_list_erasures(). */
 struct erasure_list {
 	uint64_t revision; /* that added it */
 	struct blob blob;
+	uint64_t timeline; /* that shipped it; 0: it applies to all */
 };
 
 /* All zero at first. */
 struct catalog {
+	uint64_t format;
 	uint64_t store; /* see struct backup_state */
 	uint64_t revision, epoch, last_timeline;
 	struct timeline *timelines;
@@ -76,6 +115,16 @@ struct catalog {
 	((c)->list =                                                          \
 		xrealloc((c)->list, ((c)->n##list + 1) * sizeof(*(c)->list)), \
 	    &(c)->list[(c)->n##list++])
+
+/* Remove the items of one of them for which a condition on the index holds. */
+#define CATALOG_REMOVE_IF(c, list, i, condition)                  \
+	do {                                                      \
+		size_t kept = 0;                                  \
+		for (i = 0; i < (c)->n##list; i++)                \
+			if (!(condition))                         \
+				(c)->list[kept++] = (c)->list[i]; \
+		(c)->n##list = kept;                              \
+	} while (0)
 
 /* It is all zero afterwards. */
 void catalog_fini(struct catalog *);
@@ -109,6 +158,13 @@ struct snapshot *catalog_oldest(const struct catalog *, uint64_t timeline);
 struct snapshot *catalog_newest(const struct catalog *, uint64_t timeline);
 struct stored_segment *catalog_segment(
     const struct catalog *, const char *name);
+
+/* The child of an ancestor from which a timeline descends, or which it is. */
+struct timeline *catalog_heir(
+    const struct catalog *, uint64_t ancestor, uint64_t id);
+
+/* The oldest in this state. */
+struct timeline *catalog_in_state(const struct catalog *, enum timeline_state);
 
 /* Add a segment that nobody holds yet, unless one has this name. */
 void catalog_add_segment(

@@ -8,8 +8,6 @@
 #include "lib/alloc.h"
 #include "store/maintenance/continuous_backup/catalog_json.h"
 
-#define FORMAT 1
-
 /* A member of a struct: 64 bits that are not negative, or a longer string. */
 struct field {
 	const char *name; /* NULL ends a table; size is then the struct's */
@@ -35,6 +33,7 @@ struct field {
 	}
 
 static const struct field catalog_fields[] = {
+    FIELD(catalog, "format", format),
     FIELD(catalog, "store", store),
     FIELD(catalog, "revision", revision),
     FIELD(catalog, "epoch", epoch),
@@ -53,6 +52,14 @@ static const struct field timeline_fields[] = {
     FIELD(timeline, "purged", purged),
     OPTIONAL(timeline, "lostFirst", lost_first),
     OPTIONAL(timeline, "lostEnd", lost_end),
+    OPTIONAL(timeline, "state", state),
+    OPTIONAL(timeline, "origin", origin),
+    OPTIONAL(timeline, "predecessor", predecessor),
+    OPTIONAL(timeline, "predecessorBatch", predecessor_batch),
+    OPTIONAL(timeline, "pulse", pulse),
+    OPTIONAL(timeline, "superseded", superseded),
+    OPTIONAL(timeline, "finalBatch", final_batch),
+    OPTIONAL(timeline, "handover", handover),
     END(timeline),
 };
 
@@ -80,12 +87,16 @@ static const struct field holder_fields[] = {
     FIELD(holder, "timeline", timeline),
     FIELD(holder, "url", url),
     FIELD(holder, "offloads", offloads),
+    OPTIONAL(holder, "folder", folder),
+    OPTIONAL(holder, "run", run),
+    OPTIONAL(holder, "isDisplaced", is_displaced),
     END(holder),
 };
 
 static const struct field erasure_fields[] = {
     FIELD(erasure_list, "revision", revision),
     BLOB(erasure_list),
+    OPTIONAL(erasure_list, "timeline", timeline),
     END(erasure_list),
 };
 
@@ -130,7 +141,6 @@ catalog_json_print(const struct catalog *c)
 	json_t *o = print_struct(catalog_fields, (const char *)c);
 	char *text;
 
-	json_object_set_new(o, "format", json_integer(FORMAT));
 	json_object_set_new(o, "timelines",
 	    print_list(timeline_fields, c->timelines, c->ntimelines));
 	json_object_set_new(o, "snapshots",
@@ -191,9 +201,10 @@ bool
 catalog_json_read(struct catalog *c, struct slice text)
 {
 	json_t *o = json_loadb(text.p, text.n, 0, NULL);
-	bool is_valid =
-	    json_integer_value(json_object_get(o, "format")) == FORMAT &&
-	    read_struct(catalog_fields, (char *)c, o);
+	bool is_valid = read_struct(catalog_fields, (char *)c, o) &&
+			c->format >= CATALOG_FORMAT_0_5 &&
+			c->format <= CATALOG_FORMAT;
+	size_t i;
 
 	c->timelines = read_list(timeline_fields,
 	    json_object_get(o, "timelines"), &c->ntimelines, &is_valid);
@@ -206,5 +217,7 @@ catalog_json_read(struct catalog *c, struct slice text)
 	c->erasures = read_list(erasure_fields, json_object_get(o, "erasures"),
 	    &c->nerasures, &is_valid);
 	json_decref(o);
+	for (i = 0; is_valid && i < c->ntimelines; i++)
+		is_valid = c->timelines[i].state <= TIMELINE_DISPUTING;
 	return is_valid && c->nholders <= CATALOG_MAX_HOLDERS;
 }

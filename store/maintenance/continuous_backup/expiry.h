@@ -15,19 +15,6 @@
 #define EXPIRY_HEARTBEAT_TICKS ((int64_t)6 * 3600 * CLOCK_TICKS_PER_S)
 
 /*
- * Have a node hold exactly those of these segments that the catalog has.
- * False: there are CATALOG_MAX_HOLDERS others.
- */
-bool expiry_hold(
-    struct catalog *, const struct holder *, const struct segment *, size_t n);
-
-/* Release all that the holder in this slot holds, and free the slot. */
-void expiry_release(struct catalog *, size_t slot);
-
-/* Whether a node of this timeline may have segments nowhere else. */
-bool expiry_has_offloaded(const struct catalog *, uint64_t timeline);
-
-/*
  * Drop what a timeline does not need to restore any moment from a time on.
  * It must have a snapshot.  One whose time is out of order displaces no other.
  */

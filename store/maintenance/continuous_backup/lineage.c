@@ -5,34 +5,23 @@
 
 #include "lib/clock.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
-#include "store/maintenance/continuous_backup/expiry.h"
+#include "store/maintenance/continuous_backup/holds.h"
 #include "store/maintenance/continuous_backup/lineage.h"
 
-/* A timeline's child from which the survivor descends, or NULL. */
-static const struct timeline *
-find_heir(const struct lineage *l, uint64_t id)
-{
-	const struct timeline *t = catalog_timeline(l->catalog, l->survivor);
-	size_t left = l->catalog->ntimelines;
-
-	for (; t != NULL && left > 0; left--) {
-		if (t->parent == id)
-			return t;
-		t = catalog_timeline(l->catalog, t->parent);
-	}
-	return NULL;
-}
-
 /*
+ * For a takeover that 0.5 did not record.
+ *
  * A restore keeps the positions below lost_first, and gives up those that the
  * backup had then, which end BACKUP_JUMP before lost_end.  What the parent has
  * shipped since is neither.  A disk that was rolled back brings the range of an
  * earlier restore, which lies below all of its parent's positions.
  */
 static bool
-is_inherited(const struct lineage *l)
+seems_handed_over(const struct lineage *l)
 {
-	const struct timeline *heir = find_heir(l, l->timeline->id), *t;
+	const struct timeline *heir = catalog_heir(
+				  l->catalog, l->timeline->id, l->survivor),
+			      *t;
 	const uint64_t end = l->head.last.position;
 	const struct catalog *c = l->catalog;
 
@@ -48,9 +37,22 @@ is_inherited(const struct lineage *l)
 }
 
 static bool
+is_handed_over(const struct lineage *l)
+{
+	const struct timeline *t = l->timeline;
+
+	if (t->state != TIMELINE_SUPERSEDED || l->head.number != t->final_batch)
+		return false;
+	return t->handover == HANDOVER_UNRECORDED
+		   ? seems_handed_over(l)
+		   : t->handover != HANDOVER_INCOMPLETE;
+}
+
+static bool
 leads_to_survivor(const struct lineage *l, uint64_t id)
 {
-	return id == l->survivor || (id != 0 && find_heir(l, id) != NULL);
+	return id == l->survivor ||
+	       (id != 0 && catalog_heir(l->catalog, id, l->survivor) != NULL);
 }
 
 /* A restored store that took no event has only what its parent has. */
@@ -59,7 +61,8 @@ is_unused_copy(const struct lineage *l)
 {
 	const struct timeline *t = l->timeline;
 
-	return l->head.last.position == t->lost_end + BACKUP_JUMP &&
+	return t->state != TIMELINE_MAIN &&
+	       l->head.last.position == t->lost_end + BACKUP_JUMP &&
 	       leads_to_survivor(l, t->parent) &&
 	       catalog_newest(l->catalog, t->parent) != NULL;
 }
@@ -84,11 +87,11 @@ examine_timeline(struct repository *r, struct lineage *l)
 	const uint64_t id = l->timeline->id;
 	const enum err e = batch_get_newest(r, id, &l->head);
 
-	l->has_offloaded = expiry_has_offloaded(l->catalog, id);
+	l->has_offloaded = holds_have_offloaded(l->catalog, id);
 	/* Without a snapshot, none of its commits can be restored. */
 	l->has_own_events =
 	    catalog_newest(l->catalog, id) != NULL &&
-	    (l->head.number == 0 || (!is_inherited(l) && !is_unused_copy(l)));
+	    (l->head.number == 0 || (!is_handed_over(l) && !is_unused_copy(l)));
 	return e;
 }
 

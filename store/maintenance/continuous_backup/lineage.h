@@ -4,7 +4,7 @@
  * A purge, the window of history and `rillctl backup forget` all ask here
  * before they drop a timeline.  Neither its age nor its silence allows that:
  * its store may be switched off, or may have been rolled back.  The record that
- * does is the range of positions that a restore has given up (struct timeline).
+ * does is the handover that a takeover has noted (struct timeline).
  */
 #ifndef STORE_MAINTENANCE_CONTINUOUS_BACKUP_LINEAGE_H
 #define STORE_MAINTENANCE_CONTINUOUS_BACKUP_LINEAGE_H

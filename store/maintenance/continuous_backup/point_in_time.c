@@ -247,8 +247,10 @@ detach_store(struct txn *tx, void *arg)
 		return e;
 	r->request->restore.at = mark.time;
 	r->rewinding.has_later_events = r->rewinding.end < mark.position;
-	state.parent = r->plan->timeline->id;
-	state.timeline = 0;
+	state.timeline = r->plan->timeline->id;
+	backup_state_fork(&state, r->plan->target.kind == RESTORE_LATEST
+				      ? BACKUP_ORIGIN_RESTORED
+				      : BACKUP_ORIGIN_REWOUND);
 	return tbl_backup_put(tx, &state);
 }
 

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "lib/clock.h"
+#include "store/maintenance/continuous_backup/main_line.h"
 #include "store/maintenance/continuous_backup/restore_plan.h"
 
 /* Whether a commit with this time and this next position is past the target. */
@@ -25,23 +26,19 @@ begins_too_late(const struct restore_target *target, const struct timeline *t)
 static enum err
 choose_latest(struct repository *r, struct restore_plan *p)
 {
-	const struct catalog *c = &p->catalog;
+	struct catalog *c = &p->catalog;
 	const struct timeline *t;
-	int64_t latest = 0;
 	struct batch head;
-	enum err e;
+	enum err e = main_line_examine(r, c);
 
-	for (t = c->timelines; t < c->timelines + c->ntimelines; t++) {
-		if ((e = batch_get_newest(r, t->id, &head)) != ERR_OK)
-			return e;
+	for (t = c->timelines; e == ERR_OK && t < c->timelines + c->ntimelines;
+	     t++) {
+		e = batch_get_newest(r, t->id, &head);
 		p->max_position = MAX(p->max_position, head.last.position);
-		if (catalog_newest(c, t->id) != NULL &&
-		    MAX(head.last.time, t->began) >= latest) {
-			latest = MAX(head.last.time, t->began);
-			p->timeline = t;
-		}
 	}
-	return ERR_OK;
+	return e != ERR_OK || p->target.timeline != 0
+		   ? e
+		   : main_line_follow(r, c, &p->timeline);
 }
 
 /* NULL: ERR_INVALID. */
@@ -183,10 +180,8 @@ restore_plan_make(struct repository *r, struct restore_plan *p)
 	if ((e = catalog_load(r, &p->catalog)) != ERR_OK ||
 	    (e = choose_latest(r, p)) != ERR_OK)
 		return e;
-	if (p->timeline == NULL)
-		return bucket_fail(&r->bucket, ERR_NO_EVENT,
-		    "The first snapshot in %s is not complete.", r->bucket.url);
 	if ((p->timeline = choose_timeline(&r->bucket, p)) == NULL)
 		return ERR_INVALID;
+	main_line_select_erasures(&p->catalog, p->timeline);
 	return choose_commits(r, p);
 }

@@ -10,7 +10,7 @@
 struct restore_target {
 	enum { RESTORE_LATEST, RESTORE_TIME, RESTORE_POSITION } kind;
 	int64_t value; /* ticks or a position, which is included */
-	/* Its number.  0: the last written, or an ancestor with the moment. */
+	/* Its number.  0: the main line, or an ancestor with the moment. */
 	uint64_t timeline;
 };
 
@@ -30,7 +30,8 @@ struct restore_plan {
 /*
  * Fill in a plan that has its target.  Free its catalog in any case.
  * ERR_NO_EVENT: the repository is empty, or has no snapshot yet.  ERR_INVALID:
- * it lacks the moment or the timeline.  ERR_CORRUPT.
+ * it lacks the moment or the timeline.  ERR_CONFLICT: see main_line_follow().
+ * ERR_CORRUPT.
  */
 enum err restore_plan_make(struct repository *, struct restore_plan *);
 

@@ -6,6 +6,7 @@
 #include "lib/alloc.h"
 #include "lib/files/files.h"
 #include "store/maintenance/continuous_backup/expiry.h"
+#include "store/maintenance/continuous_backup/holds.h"
 #include "store/maintenance/continuous_backup/sweep.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -24,8 +25,7 @@ has_segment(const struct catalog *c, const struct segment *s)
 }
 
 static void
-upload_and_hold(
-    struct catalog *c, const struct holder *h, const struct segment *all)
+upload_and_hold(struct catalog *c, size_t holder, const struct segment *all)
 {
 	char name[SEGMENT_NAME_SIZE];
 	size_t i;
@@ -35,7 +35,7 @@ upload_and_hold(
 		segment_file_name(name, &all[i]);
 		catalog_add_segment(c, name, &(struct blob){0});
 	}
-	assert_true(expiry_hold(c, h, all, SEGMENTS));
+	holds_set(c, &c->holders[holder], all, SEGMENTS);
 }
 
 /* Each day one segment is rewritten.  A member that is away has day 0's. */
@@ -48,6 +48,10 @@ every_snapshot_of_the_window_keeps_its_segments(void **state)
 
 	(void)state;
 	*CATALOG_ADD(&c, timelines) = (struct timeline){.id = 1};
+	*CATALOG_ADD(&c, holders) =
+	    (struct holder){.timeline = 1, .url = "master"};
+	*CATALOG_ADD(&c, holders) =
+	    (struct holder){.timeline = 1, .url = "away"};
 	for (day = 0; day < DAYS; day++) {
 		for (i = 0; i < SEGMENTS; i++)
 			days[day][i] = (struct segment){.first = i,
@@ -57,11 +61,9 @@ every_snapshot_of_the_window_keeps_its_segments(void **state)
 		    .revision = c.revision,
 		    .sequence = day,
 		    .time = (int64_t)day * DAY};
-		upload_and_hold(
-		    &c, &(struct holder){1, "master", 0}, days[day]);
+		upload_and_hold(&c, 0, days[day]);
 		if (day == 0)
-			upload_and_hold(
-			    &c, &(struct holder){1, "away", 1}, days[0]);
+			upload_and_hold(&c, 1, days[0]);
 		expiry_apply_window(&c, 1, ((int64_t)day - WINDOW) * DAY - 1);
 		for (k = 0; k < c.nsnapshots * SEGMENTS; k++)
 			assert_true(has_segment(

@@ -1,0 +1,384 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "lib/clock.h"
+#include "store/maintenance/continuous_backup/batch.h"
+#include "store/maintenance/continuous_backup/main_line.h"
+
+/* A store of 0.5 that runs shows that at least every six hours. */
+#define DEAD_TICKS ((int64_t)24 * 3600 * CLOCK_TICKS_PER_S)
+
+#define EACH_TIMELINE(t, c) \
+	for (t = (c)->timelines; t < (c)->timelines + (c)->ntimelines; t++)
+
+/* Of a timeline that 0.5 has written. */
+struct activity {
+	struct timeline *timeline;
+	int64_t written, heard;
+};
+
+/*
+ * 0.5 records nothing, and restores the timeline that was written last.  That
+ * may be a copy's: one that began while the main line's store went on.
+ */
+static enum err
+infer_states(struct repository *r, struct catalog *c)
+{
+	struct activity original = {0}, last = {0}, a;
+	struct timeline *t;
+	struct batch head;
+	enum err e;
+
+	EACH_TIMELINE(t, c)
+	{
+		if ((e = batch_get_newest(r, t->id, &head)) != ERR_OK)
+			return e;
+		a = (struct activity){t, MAX(head.last.time, t->began), 0};
+		a.heard = MAX(a.written, t->active);
+		t->final_batch = head.number;
+		t->state = TIMELINE_SIDE;
+		if (catalog_newest(c, t->id) == NULL &&
+		    original.timeline != NULL)
+			continue;
+		if (a.written >= last.written)
+			last = a;
+		if (original.heard > t->began)
+			continue;
+		if (original.timeline != NULL)
+			original.timeline->state = TIMELINE_SUPERSEDED;
+		original = a;
+	}
+	if (original.timeline == NULL || last.timeline == NULL)
+		return ERR_OK;
+	last.timeline->state = TIMELINE_DISPUTING;
+	if (last.written - original.heard > DEAD_TICKS)
+		original = last;
+	original.timeline->state = TIMELINE_MAIN;
+	return ERR_OK;
+}
+
+static bool
+is_before(const struct timeline *a, const struct timeline *b)
+{
+	static const int ranks[] = {[TIMELINE_DISPUTING] = 3,
+	    [TIMELINE_PENDING] = 2,
+	    [TIMELINE_SUPERSEDED] = 1};
+
+	return ranks[a->state] > ranks[b->state];
+}
+
+/* For a main line that a person has deleted.  Among equals, they choose. */
+static void
+appoint_main(struct catalog *c)
+{
+	struct timeline *t, *best = c->timelines;
+
+	EACH_TIMELINE(t, c)
+	if (!is_before(best, t))
+		best = t;
+	EACH_TIMELINE(t, c)
+	if (t != best && t->state == TIMELINE_SIDE &&
+	    best->state != TIMELINE_DISPUTING &&
+	    catalog_newest(c, t->id) != NULL)
+		t->state = TIMELINE_DISPUTING;
+	best->state = TIMELINE_MAIN;
+}
+
+/* Shipping after the fork is an answer too. */
+static enum err
+check_fork(struct repository *r, const struct catalog *c, struct timeline *t)
+{
+	const struct timeline *before = catalog_timeline(c, t->predecessor);
+	struct batch head;
+	enum err e;
+
+	if (before == NULL || (before->state != TIMELINE_MAIN &&
+				  before->state != TIMELINE_PENDING)) {
+		t->state = TIMELINE_SIDE;
+		return ERR_OK;
+	}
+	if ((e = batch_get_newest(r, before->id, &head)) == ERR_OK &&
+	    head.number > t->predecessor_batch)
+		t->state = TIMELINE_SIDE;
+	return e;
+}
+
+enum err
+main_line_resolve(struct repository *r, struct catalog *c)
+{
+	struct timeline *t;
+	enum err e = ERR_OK;
+
+	if (catalog_in_state(c, TIMELINE_UNRECORDED) != NULL &&
+	    (e = infer_states(r, c)) != ERR_OK)
+		return e;
+	if (c->ntimelines > 0 && catalog_in_state(c, TIMELINE_MAIN) == NULL)
+		appoint_main(c);
+	/* Predecessors are older, so they are checked first. */
+	EACH_TIMELINE(t, c)
+	if (e == ERR_OK && t->state == TIMELINE_PENDING)
+		e = check_fork(r, c, t);
+	return e;
+}
+
+static struct timeline *
+find_successor(const struct catalog *c, const struct timeline *of)
+{
+	struct timeline *t;
+
+	EACH_TIMELINE(t, c)
+	if (t > of && t->state == TIMELINE_PENDING && t->predecessor == of->id)
+		return t;
+	return NULL;
+}
+
+enum err
+main_line_examine(struct repository *r, struct catalog *c)
+{
+	struct timeline *t;
+	struct batch head;
+	enum err e = main_line_resolve(r, c);
+
+	if (e != ERR_OK)
+		return e;
+	EACH_TIMELINE(t, c)
+	{
+		if (t->state != TIMELINE_SUPERSEDED)
+			continue;
+		if ((e = batch_get_newest(r, t->id, &head)) != ERR_OK)
+			return e;
+		if (head.number > t->final_batch)
+			t->state = TIMELINE_DISPUTING;
+	}
+	return ERR_OK;
+}
+
+/*
+ * A fork without a snapshot was never called safe.  But to pass over a restore
+ * to an earlier moment would bring the mistake back.
+ */
+static enum err
+follow_forks(struct bucket *b, const struct catalog *c,
+    const struct timeline *t, const struct timeline **out)
+{
+	const struct timeline *rewound = NULL, *parent;
+
+	for (; t != NULL; t = find_successor(c, t))
+		if (catalog_newest(c, t->id) != NULL) {
+			*out = t;
+			rewound = NULL;
+		} else if (t->origin == BACKUP_ORIGIN_REWOUND) {
+			rewound = t;
+		}
+	if (*out == NULL)
+		return bucket_fail(b, ERR_NO_EVENT,
+		    "The first snapshot in %s is not complete.", b->url);
+	if (rewound == NULL ||
+	    (parent = catalog_timeline(c, rewound->parent)) == NULL)
+		return ERR_OK;
+	return bucket_fail(b, ERR_CONFLICT,
+	    "A store that was restored to an earlier moment has no snapshot "
+	    "yet. If it is lost, repeat `rillctl restore URL --timeline "
+	    "%" PRIu64 " --until %" PRIu64
+	    "`; to undo that restore, run `rillctl backup "
+	    "forget %" PRIu64 "`.",
+	    parent->number, MAX(rewound->lost_first, 1) - 1, rewound->number);
+}
+
+enum err
+main_line_follow(
+    struct repository *r, const struct catalog *c, const struct timeline **out)
+{
+	const struct timeline *original = catalog_in_state(c, TIMELINE_MAIN),
+			      *other = catalog_in_state(c, TIMELINE_DISPUTING);
+
+	*out = NULL;
+	if (original == NULL || other == NULL)
+		return follow_forks(&r->bucket, c, original, out);
+	return bucket_fail(&r->bucket, ERR_CONFLICT,
+	    "Two stores claim to be the original: those of timelines %" PRIu64
+	    " and %" PRIu64 ". Compare them in `rillctl backup list`, and run "
+	    "`rillctl backup choose TIMELINE`.",
+	    MIN(original->number, other->number),
+	    MAX(original->number, other->number));
+}
+
+/* Whether the parent has shipped more since the restore, and can restore it. */
+static bool
+is_outdated(
+    const struct catalog *c, const struct timeline *t, const struct batch *head)
+{
+	const struct snapshot *s = catalog_newest(c, head->timeline);
+
+	return t->origin == BACKUP_ORIGIN_RESTORED &&
+	       t->parent == head->timeline && s != NULL &&
+	       s->sequence >= head->chain &&
+	       head->last.position > t->lost_first;
+}
+
+enum err
+main_line_admit(
+    struct repository *r, struct catalog *c, struct timeline *t, bool was_main)
+{
+	const struct timeline *last = catalog_in_state(c, TIMELINE_MAIN), *next,
+			      *parent = catalog_timeline(c, t->parent);
+	struct batch head;
+	enum err e;
+
+	if (last == NULL || was_main) {
+		t->state = last == NULL ? TIMELINE_MAIN : TIMELINE_DISPUTING;
+		return ERR_OK;
+	}
+	if (t->origin == BACKUP_ORIGIN_DIVERGED ||
+	    (t->origin == BACKUP_ORIGIN_TWIN && parent != NULL &&
+		parent->state == TIMELINE_SIDE)) {
+		t->state = parent == NULL || parent->state == TIMELINE_SIDE
+			       ? TIMELINE_SIDE
+			       : TIMELINE_DISPUTING;
+		return ERR_OK;
+	}
+	while ((next = find_successor(c, last)) != NULL)
+		last = next;
+	if ((e = batch_get_newest(r, last->id, &head)) != ERR_OK)
+		return e;
+	t->predecessor = last->id;
+	t->predecessor_batch = head.number;
+	t->state = is_outdated(c, t, &head) ? TIMELINE_SIDE : TIMELINE_PENDING;
+	return ERR_OK;
+}
+
+void
+main_line_answer(struct catalog *c, struct timeline *own)
+{
+	struct timeline *t, *next;
+
+	if (own->state == TIMELINE_SUPERSEDED)
+		own->state = TIMELINE_DISPUTING;
+	for (t = find_successor(c, own); t != NULL; t = next) {
+		next = find_successor(c, t);
+		t->state = TIMELINE_SIDE;
+	}
+}
+
+/* A restore gives up only what the backup had by then. */
+static enum handover
+judge_handover(const struct catalog *c, const struct batch *head,
+    const struct timeline *winner)
+{
+	const struct timeline *t,
+	    *heir = catalog_heir(c, head->timeline, winner->id);
+	const uint64_t end = head->last.position;
+
+	if (heir != NULL && heir->lost_first >= end)
+		return HANDOVER_INHERITED;
+	for (t = winner; t != NULL && t->id != head->timeline;
+	     t = catalog_timeline(c, t->predecessor))
+		if (t->origin == BACKUP_ORIGIN_REWOUND &&
+		    t->lost_end >= end + BACKUP_JUMP)
+			return HANDOVER_GIVEN_UP;
+	return HANDOVER_INCOMPLETE;
+}
+
+enum err
+main_line_take_over(struct repository *r, struct catalog *c,
+    struct timeline *winner, int64_t now)
+{
+	struct timeline *t = catalog_in_state(c, TIMELINE_MAIN);
+	struct batch head;
+	enum err e;
+
+	for (; t != NULL && t != winner; t = find_successor(c, t)) {
+		if ((e = batch_get_newest(r, t->id, &head)) != ERR_OK)
+			return e;
+		t->superseded = now;
+		t->final_batch = head.number;
+		t->handover = judge_handover(c, &head, winner);
+		/* A person has said that its last commits are a clone's. */
+		t->state = winner->origin == BACKUP_ORIGIN_KEPT
+			       ? TIMELINE_SIDE
+			       : TIMELINE_SUPERSEDED;
+	}
+	winner->state = TIMELINE_MAIN;
+	return ERR_OK;
+}
+
+void
+main_line_choose(struct catalog *c, struct timeline *chosen)
+{
+	struct timeline *t;
+
+	EACH_TIMELINE(t, c)
+	if (t->state != TIMELINE_SUPERSEDED)
+		t->state = TIMELINE_SIDE;
+	chosen->state = TIMELINE_MAIN;
+}
+
+static bool
+is_on_main_line(const struct timeline *t)
+{
+	return t->state != TIMELINE_SIDE && t->state != TIMELINE_DISPUTING;
+}
+
+/* What it erased while it was the main line must stay erased before it too. */
+static bool
+has_been_main(const struct catalog *c, const struct timeline *t)
+{
+	const struct timeline *original = catalog_in_state(c, TIMELINE_MAIN);
+
+	return t->origin == BACKUP_ORIGIN_FIRST || t->superseded != 0 ||
+	       (original != NULL &&
+		   catalog_heir(c, t->id, original->id) != NULL);
+}
+
+/* The list of a timeline that is gone is one of has_been_main(). */
+static bool
+applies(const struct catalog *c, const struct erasure_list *list,
+    const struct timeline *restored)
+{
+	const struct timeline *t = catalog_timeline(c, list->timeline);
+
+	if (list->timeline == 0 || t == restored ||
+	    (t != NULL && is_on_main_line(t)))
+		return true;
+	return restored->state == TIMELINE_SUPERSEDED &&
+	       (t == NULL || has_been_main(c, t));
+}
+
+void
+main_line_select_erasures(struct catalog *c, const struct timeline *restored)
+{
+	size_t i;
+
+	CATALOG_REMOVE_IF(
+	    c, erasures, i, !applies(c, &c->erasures[i], restored));
+}
+
+void
+main_line_hand_on_erasures(struct catalog *c, uint64_t id)
+{
+	const struct timeline *t = catalog_timeline(c, id);
+	size_t i;
+
+	if (t == NULL)
+		return;
+	for (i = 0; is_on_main_line(t) && i < c->nerasures; i++)
+		if (c->erasures[i].timeline == id)
+			c->erasures[i].timeline = 0;
+	if (!has_been_main(c, t))
+		CATALOG_REMOVE_IF(
+		    c, erasures, i, c->erasures[i].timeline == id);
+}
+
+const char *
+main_line_name(enum timeline_state state)
+{
+	static const char *const names[] = {[TIMELINE_MAIN] = "main",
+	    [TIMELINE_PENDING] = "pending",
+	    [TIMELINE_SIDE] = "side",
+	    [TIMELINE_SUPERSEDED] = "superseded",
+	    [TIMELINE_DISPUTING] = "disputing"};
+
+	return names[state];
+}

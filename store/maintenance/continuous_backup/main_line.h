@@ -1,0 +1,62 @@
+/*
+ * main_line - which timeline is the original's.
+ *
+ * A store cannot tell from its own disk whether it is a copy, so the catalog
+ * records it.  Every later timeline begins as a pending fork of the one that an
+ * empty node would restore, its *predecessor*.  If that one's store answers, or
+ * ships on, the fork is a side line.  Otherwise it takes over (watch.h).  If a
+ * store that was superseded turns up again, only a person can choose.
+ *
+ * These only edit the catalog in memory.  Those with a repository also have the
+ * errors of batch_get_newest().
+ */
+#ifndef STORE_MAINTENANCE_CONTINUOUS_BACKUP_MAIN_LINE_H
+#define STORE_MAINTENANCE_CONTINUOUS_BACKUP_MAIN_LINE_H
+
+#include "store/bdb/continuous_backup/backup_rows.h"
+#include "store/maintenance/continuous_backup/catalog.h"
+
+/*
+ * Bring the states up to date, as the rest need them.  Afterwards one timeline
+ * is the main line, unless there is none at all.
+ */
+enum err main_line_resolve(struct repository *, struct catalog *);
+
+/*
+ * The same, at the cost of more requests.  It also finds a superseded store
+ * that has returned, shipped, and died before it read the catalog.
+ */
+enum err main_line_examine(struct repository *, struct catalog *);
+
+/*
+ * The timeline that an empty node restores, after main_line_examine().
+ * ERR_NO_EVENT: it has no snapshot yet.  ERR_CONFLICT: a person has to choose;
+ * the bucket's why says how.
+ */
+enum err main_line_follow(
+    struct repository *, const struct catalog *, const struct timeline **);
+
+/* Give a state to the timeline that was just added.  It has its origin. */
+enum err main_line_admit(
+    struct repository *, struct catalog *, struct timeline *, bool was_main);
+
+/* Its store runs: it answers the forks that would replace it. */
+void main_line_answer(struct catalog *, struct timeline *);
+
+/* Make a pending fork the main line.  now is in ticks. */
+enum err main_line_take_over(
+    struct repository *, struct catalog *, struct timeline *, int64_t now);
+
+/* A person's word.  All others with a claim become side lines. */
+void main_line_choose(struct catalog *, struct timeline *);
+
+/* Remove the lists of erasures that a restore of this timeline ignores. */
+void main_line_select_erasures(struct catalog *, const struct timeline *);
+
+/* Before a timeline is dropped: keep those of its lists that others need. */
+void main_line_hand_on_erasures(struct catalog *, uint64_t timeline);
+
+/* For people, as in "side".  NULL: it is not recorded. */
+const char *main_line_name(enum timeline_state);
+
+#endif
