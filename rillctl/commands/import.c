@@ -109,6 +109,11 @@ import_store(struct intake *in, const struct conf *conf)
 	}
 	ctl_progress_end(&in->progress);
 	print_imported(in);
+	if (in->im.counts.has_connectors)
+		ctl_text_fail(0,
+		    "the export has connectors, so all connectors of this "
+		    "store wait to be started with `rillctl connectors start "
+		    "NAME`");
 	if (e != ERR_OK)
 		ctl_text_fail(0, "%s", in->im.why);
 	return ctl_http_exit(e);

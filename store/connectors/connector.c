@@ -9,8 +9,10 @@
 #include "lib/identity.h"
 #include "lib/json/object.h"
 #include "store/accounts/own_event.h"
+#include "store/bdb/tables/streams.h"
 #include "store/connectors/connector.h"
 #include "store/connectors/filter.h"
+#include "store/process/store.h"
 #include "store/process/transaction.h"
 #include "store/process/writer/submit.h"
 #include "store/read/stream.h"
@@ -59,14 +61,19 @@ connector_read(struct store *st, struct slice id, struct connector *c)
 	char name[NAME_SIZE];
 	enum err e;
 
-	*c = (struct connector){"", json_object(), json_object(),
-	    EXPECT_NO_STREAM, EXPECT_NO_STREAM};
+	*c = (struct connector){.definition = json_object(),
+	    .progress = json_object(),
+	    .definition_number = EXPECT_NO_STREAM,
+	    .progress_number = EXPECT_NO_STREAM,
+	    .is_in_copy = store_is_copy(st)};
 	if (!is_valid_id(id))
 		return ERR_INVALID;
 	memcpy(c->id, id.p, id.n);
 	e = read_object(st, stream_of(name, CONNECTOR_DEFINITIONS, c),
 	    c->definition, &c->definition_number);
-	if (e != ERR_OK)
+	/* The hold comes second, since an import writes both at once. */
+	if (e != ERR_OK || (e = transaction_read(st, tbl_connector_hold_get,
+				&c->hold)) != ERR_OK)
 		return e;
 	return read_object(st, stream_of(name, CONNECTOR_PROGRESS, c),
 	    c->progress, &c->progress_number);
@@ -223,8 +230,19 @@ connector_write_progress(struct store *st, const struct connector *c)
 	    "$ConnectorProgress", c->progress);
 }
 
-enum connector_state
-connector_state_of(const struct connector *c)
+enum err
+connector_find_any(struct txn *tx, void *is_found)
+{
+	struct stream_record unused;
+	const enum err e =
+	    tbl_streams_get(tx, slice_str(CONNECTOR_CHANGES), &unused);
+
+	*(bool *)is_found = e == ERR_OK;
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+static enum connector_state
+state_without_hold(const struct connector *c)
 {
 	const bool runs = object_has_text(c->progress, "state", "running");
 
@@ -236,6 +254,33 @@ connector_state_of(const struct connector *c)
 	return runs ? CONNECTOR_RUNNING : CONNECTOR_STOPPED;
 }
 
+const char *
+connector_why_held(const struct connector *c)
+{
+	const struct connector_hold *h = &c->hold;
+
+	if (state_without_hold(c) >= CONNECTOR_DEACTIVATING)
+		return NULL;
+	if (c->is_in_copy)
+		return CONNECTOR_IN_COPY;
+	if (h->for_person != 0 &&
+	    h->for_person != object_int(c->definition, "passedHold"))
+		return "The store was restored, imported or copied, so this "
+		       "connector waits to be started.";
+	if (h->for_main_line != 0 &&
+	    h->for_main_line != object_int(c->definition, "passedLineHold"))
+		return "The store was restored, so this connector waits until "
+		       "it is the backup's main line.";
+	return NULL;
+}
+
+enum connector_state
+connector_state_of(const struct connector *c)
+{
+	return connector_why_held(c) != NULL ? CONNECTOR_STOPPED
+					     : state_without_hold(c);
+}
+
 #define SLOW_START_S 15
 
 const char *
@@ -245,7 +290,8 @@ connector_error(const struct connector *c)
 	    clock_has_elapsed(object_int(c->definition, "switched"),
 		(int64_t)SLOW_START_S * CLOCK_TICKS_PER_S);
 
-	if (!object_flag(c->definition, "enabled"))
+	if (!object_flag(c->definition, "enabled") ||
+	    connector_why_held(c) != NULL)
 		return "";
 	if (connector_state_of(c) != CONNECTOR_ACTIVATING)
 		return object_text(c->progress, "error");
@@ -303,6 +349,10 @@ connector_enable(struct connector *c)
 	json_object_set_new(d, "enabled", json_true());
 	object_set_int(d, "activation", object_int(d, "activation") + 1);
 	object_set_int(d, "switched", clock_now_ticks());
+	if (c->hold.for_person != 0)
+		object_set_int(d, "passedHold", c->hold.for_person);
+	if (c->hold.for_main_line != 0)
+		object_set_int(d, "passedLineHold", c->hold.for_main_line);
 	connector_record_filter(c, connector_position(c));
 }
 

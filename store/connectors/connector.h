@@ -16,6 +16,7 @@
  *   filters       each filter that it has run with, and from where
  *   isMoved       a later run of the move may replace its settings
  *   followsSource likewise its position, since nobody has started it here
+ *   passedHold, passedLineHold   the store's holds when it was last started
  *   created, updated, configured, switched, deleted    times
  *
  * $connectors-progress/ID is what rill-connector has reported:
@@ -37,6 +38,7 @@
 #include <stdint.h>
 
 #include "lib/err.h"
+#include "store/bdb/tables/connector_hold.h"
 #include "store/events/name.h"
 
 #define CONNECTOR_MAX_ID 50 /* bytes */
@@ -53,6 +55,8 @@
 	"rill-connector is not running. With systemd, see \"systemctl status " \
 	"rill-connector\"; otherwise start rill without --no-connector."
 
+#define CONNECTOR_IN_COPY "This node is a copy, so its connectors send nothing."
+
 struct store;
 
 /* The numbers are KurrentDB's. */
@@ -67,6 +71,8 @@ struct connector {
 	char id[CONNECTOR_MAX_ID + 1];
 	json_t *definition, *progress;              /* empty if there is none */
 	int64_t definition_number, progress_number; /* of their events */
+	struct connector_hold hold;                 /* the store's */
+	bool is_in_copy;
 };
 
 /*
@@ -97,9 +103,19 @@ enum err connector_write_definition(
     struct store *, const struct connector *, struct slice audit);
 enum err connector_write_progress(struct store *, const struct connector *);
 
+/* A txn_body_f for a bool: whether the store has ever had a connector. */
+enum err connector_find_any(struct txn *, void *is_found);
+
+/* One that is held is stopped, so it gets no process, and can be started. */
 enum connector_state connector_state_of(const struct connector *);
 
-/* Why it is not delivering, or "".  Borrowed. */
+/*
+ * Why it may not run, although it was started: the store is a copy, or has been
+ * restored since.  A static sentence, or NULL.
+ */
+const char *connector_why_held(const struct connector *);
+
+/* Why it fails to deliver, or "", as for one that is held.  Borrowed. */
 const char *connector_error(const struct connector *);
 
 /* Where it resumes; -1: it has never been started. */

@@ -17,12 +17,12 @@ struct sent_range {
 	int64_t from, end;
 };
 
-/* A moved one has no progress, but ran on the old server. */
+/* A moved one, or one that is held, may have gone on at another server. */
 static int64_t
 end_of(const struct connector *c)
 {
 	if (connector_state_of(c) != CONNECTOR_STOPPED ||
-	    json_object_size(c->progress) == 0)
+	    connector_why_held(c) != NULL || json_object_size(c->progress) == 0)
 		return INT64_MAX;
 	return object_int(c->progress, "end");
 }

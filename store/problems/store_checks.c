@@ -311,7 +311,17 @@ check_connector(void *arg, struct connector *connector)
 
 	if (!connector_exists(connector) ||
 	    !object_flag(connector->definition, "enabled") ||
-	    !check_connector_group(c, connector))
+	    connector->is_in_copy)
+		return ERR_OK;
+	if ((wait = connector_why_held(connector)) != NULL) {
+		p.cause = slice_str(wait);
+		p.advice = "If no other store delivers there, run `rillctl "
+			   "connectors start NAME`. Otherwise run `rillctl "
+			   "connectors stop NAME`.";
+		problems_add(c->list, &p);
+		return ERR_OK;
+	}
+	if (!check_connector_group(c, connector))
 		return ERR_OK;
 	if (c->is_master && !c->has_asked_connector) {
 		c->has_asked_connector = true;

@@ -128,6 +128,12 @@ store_role(struct store *st)
 	return st->role;
 }
 
+bool
+store_is_copy(const struct store *st)
+{
+	return st->options.conf->copy;
+}
+
 const char *
 store_dir(const struct store *st)
 {

@@ -87,6 +87,9 @@ struct tally *store_tally(struct store *);
 /* What the node is in its cluster. */
 struct role *store_role(struct store *);
 
+/* Whether the node is a copy: see conf_restrict_copy(). */
+bool store_is_copy(const struct store *);
+
 /* Its data folder. */
 const char *store_dir(const struct store *);
 

@@ -104,6 +104,10 @@ make_item(struct store *st, const struct connector *c)
 		    json_pack("{ss ss}", "code",
 			state == CONNECTOR_STOPPED ? "Failed" : "Retrying",
 			"message", connector_error(c)));
+	if (connector_why_held(c) != NULL)
+		json_object_set_new(item, "errorDetails",
+		    json_pack("{ss ss}", "code", "Waiting", "message",
+			connector_why_held(c)));
 	if (connector_exists(c) && connector_position(c) >= 0)
 		add_progress(item, st, c);
 	return item;

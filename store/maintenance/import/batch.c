@@ -14,9 +14,11 @@
 #include "store/bdb/disk_space.h"
 #include "store/bdb/overlay.h"
 #include "store/bdb/segments/event_log.h"
+#include "store/bdb/tables/connector_hold.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/txn.h"
+#include "store/connectors/connector.h"
 #include "store/events/link_format.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
@@ -362,6 +364,12 @@ add_event(struct import_batch *b, struct item *it, bool is_double)
 	if ((e = save_consulted(b, it)) != ERR_OK ||
 	    (e = check_login_conflict(b, it)) != ERR_OK)
 		return e;
+	if (slice_starts(it->stream, CONNECTOR_DEFINITIONS)) {
+		if ((e = tbl_connector_hold_for_person(b->rows.tx, NULL)) !=
+		    ERR_OK)
+			return e;
+		b->counts.has_connectors = true;
+	}
 	if (defers_id(b, it)) {
 		rows_defer_id(b->target, it->number);
 		if (b->preserving.first_deferred == NO_POSITION)

@@ -110,6 +110,7 @@ import_write(struct store *st, struct import_batch *b,
 	counts->skipped += now.skipped;
 	counts->missing += now.missing;
 	counts->left_out += now.left_out;
+	counts->has_connectors |= now.has_connectors;
 	counts->displaced += now.displaced;
 	counts->lost += now.lost;
 	counts->spared += now.spared;

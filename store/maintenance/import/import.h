@@ -39,18 +39,19 @@ struct import_batch;
 struct store;
 
 struct import_counts {
-	uint64_t written;   /* events */
-	uint64_t skipped;   /* lines whose event was there already */
-	uint64_t missing;   /* numbers between events, which no line has */
-	uint64_t displaced; /* applications' events that lost their position */
-	uint64_t left_out;  /* see import_batch_of_export() */
-	uint64_t lost;      /* stand-ins for events that the store lacks too */
-	uint64_t spared;    /* stand-ins for events that the store has */
-	uint64_t damaged;   /* skipped lines whose event cannot be read here */
-	uint64_t erased;    /* events of the store, as the lines were */
-	uint64_t removed;   /* events of the streams of emptied.h */
-	uint64_t postponed; /* lines for those streams */
-	uint64_t end;       /* the position behind the last event */
+	uint64_t written;    /* events */
+	uint64_t skipped;    /* lines whose event was there already */
+	uint64_t missing;    /* numbers between events, which no line has */
+	uint64_t displaced;  /* applications' events that lost their position */
+	uint64_t left_out;   /* see import_batch_of_export() */
+	uint64_t lost;       /* stand-ins for events that the store lacks too */
+	uint64_t spared;     /* stand-ins for events that the store has */
+	uint64_t damaged;    /* skipped lines whose event cannot be read here */
+	uint64_t erased;     /* events of the store, as the lines were */
+	uint64_t removed;    /* events of the streams of emptied.h */
+	uint64_t postponed;  /* lines for those streams */
+	uint64_t end;        /* the position behind the last event */
+	bool has_connectors; /* so all wait: see connector_hold.h */
 
 	/* Whether the store and the export begin alike, and up to where. */
 	bool is_related, has_parted;

@@ -28,12 +28,14 @@
 #include "store/events/filter.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
+#include "store/process/transaction.h"
 
 #define POLL_S        20
 #define ROLE_CHECK_MS 100 /* a change of role wakes no request */
+#define HOLD_CHECK_MS 500 /* nor does the end of a hold */
 #define PAGE_EVENTS   1024
 #define PAGE_BYTES    (4 << 20)
-#define VERSION_SIZE  48
+#define VERSION_SIZE  64
 
 static bool
 check_caller(struct request *r)
@@ -71,7 +73,8 @@ add_task(void *tasks, struct connector *c)
 
 /* It changes with the tasks, and is "none" unless this node is the master. */
 static enum err
-read_version(struct store *st, char version[VERSION_SIZE])
+read_version(
+    struct store *st, char version[VERSION_SIZE], struct connector_hold *hold)
 {
 	int64_t number = EVENT_NUMBER_NONE;
 	struct buf unused = {0};
@@ -81,8 +84,11 @@ read_version(struct store *st, char version[VERSION_SIZE])
 	snprintf(version, VERSION_SIZE, "none");
 	if (!role_is_master(store_role(st), &tenure))
 		return ERR_OK;
+	if ((e = transaction_read(st, tbl_connector_hold_get, hold)) != ERR_OK)
+		return e;
 	e = own_event_read(st, slice_str(CONNECTOR_CHANGES), &unused, &number);
-	snprintf(version, VERSION_SIZE, "%" PRIu64 ".%" PRId64, tenure, number);
+	snprintf(version, VERSION_SIZE, "%" PRIu64 ".%" PRId64 ".%" PRId64,
+	    tenure, number, hold->for_person ^ hold->for_main_line);
 	if (e == ERR_NO_STREAM || e == ERR_CORRUPT)
 		e = buf_error(&unused);
 	buf_fini(&unused);
@@ -94,6 +100,7 @@ static void
 list_tasks(struct request *r)
 {
 	struct store *st = r->server->store;
+	struct connector_hold hold = {0};
 	char version[VERSION_SIZE];
 	json_t *tasks;
 	enum err e;
@@ -101,12 +108,13 @@ list_tasks(struct request *r)
 	if (!check_caller(r))
 		return;
 	poll_look(r, slice_str(CONNECTOR_CHANGES));
-	if ((e = read_version(st, version)) == ERR_OK &&
+	if ((e = read_version(st, version, &hold)) == ERR_OK &&
 	    slice_is(request_query(r, "version"), version) &&
 	    poll_wait_or_look(r, POLL_S,
 		role_has_peers(store_role(st)) || strcmp(version, "none") == 0
 		    ? ROLE_CHECK_MS
-		    : POLL_S * 1000))
+		: hold.for_main_line != 0 ? HOLD_CHECK_MS
+					  : POLL_S * 1000))
 		return;
 	tasks = json_object();
 	if (e == ERR_OK && strcmp(version, "none") != 0)
