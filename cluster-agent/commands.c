@@ -118,6 +118,12 @@ back_up(struct control_client *cl, const json_t *request, void *arg)
 		    "\"increment\" or \"full\".");
 		return;
 	}
+	if (begin != NULL && c->conf->copy) {
+		control_refuse(cl, ERR_INVALID,
+		    "This node is a copy, and \"backup_folder\" is the "
+		    "original's. Run `rillctl backup` with a new folder.");
+		return;
+	}
 	if (begin != NULL)
 		e = archivist_ask(c->archivist, full);
 	if (e == ERR_INVALID)

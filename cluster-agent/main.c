@@ -10,6 +10,7 @@
 #include "cluster-agent/continuous_backup/self_restore.h"
 #include "cluster-agent/supervisor.h"
 #include "lib/alloc.h"
+#include "lib/bucket/bucket.h"
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
 #include "lib/option.h"
@@ -68,6 +69,8 @@ run_agent(const char *path, enum mode mode)
 	}
 	if (path != NULL)
 		setenv("RILL_CONFIG", path, 1); /* see self_restore.h */
+	if (conf->copy)
+		bucket_forbid_changes();
 	if (mode == DRY_RUN) {
 		status = check_settings(conf);
 	} else {

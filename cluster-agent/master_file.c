@@ -48,7 +48,7 @@ enum err
 master_file_write(const char *dir, enum role_kind role, const char *url)
 {
 	char *path = xasprintf("%s/" DATA_MASTER, dir);
-	char *draft = xasprintf("%s/" DATA_MASTER ".new", dir);
+	char *draft = xasprintf("%s/" DATA_MASTER ".draft", dir);
 	/* "s*": a NULL leaves the member out. */
 	json_t *line = json_pack("{s:I, s:s, s:s*}", "generation",
 	    last_generation(path) + 1, "role", role_text(role), "url",

@@ -13,6 +13,7 @@
 #include "cluster-agent/continuous_backup/continuous.h"
 #include "cluster-agent/continuous_backup/self_restore.h"
 #include "cluster-agent/control.h"
+#include "cluster-agent/copy_mode.h"
 #include "cluster-agent/jobs/backup_archivist.h"
 #include "cluster-agent/jobs/group_history.h"
 #include "cluster-agent/jobs/migrated_store.h"
@@ -41,9 +42,11 @@
 #include "store/bdb/recovery/log_check.h"
 #include "store/bdb/repmgr_store.h"
 #include "store/bdb/tables/cluster.h"
+#include "store/bdb/tables/connector_hold.h"
 #include "store/bdb/tables/counters.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/checkpoint_keeper.h"
+#include "store/maintenance/continuous_backup/fetcher.h"
 #include "store/maintenance/convert/convert.h"
 #include "store/maintenance/repair/install.h"
 #include "store/maintenance/stray_segments.h"
@@ -75,6 +78,7 @@ struct custodian {
 	uint64_t end; /* of what was recovered */
 	struct keeper *keeper;
 	struct continuous_backup *backup; /* may be NULL */
+	struct fetcher *fetcher;          /* of a copy; may be NULL */
 	struct control *control;
 	struct agent agent; /* once the store is recovered */
 	struct tally *tally;
@@ -267,8 +271,9 @@ recover_store(struct custodian *c)
 	if (e == ERR_OK)
 		e = check_tables_exist(o.dir);
 	if (e == ERR_OK)
-		e = continuous_backup_prepare(
-		    &c->backup, c->conf, c->was_copied);
+		e = c->conf->copy ? copy_mode_prepare(&c->fetcher, c->conf)
+				  : continuous_backup_prepare(
+					&c->backup, c->conf, c->was_copied);
 	if (e == ERR_OK && (e = env_open(&c->env, &o)) != ERR_OK)
 		return e;
 	if (e != ERR_OK ||
@@ -301,6 +306,11 @@ reign(struct custodian *c)
 	enum err e;
 
 	if ((e = continuous_backup_mark_gap(c->backup, c->env)) != ERR_OK)
+		return e;
+	/* For the day on which a person makes the copy a real store. */
+	if (c->conf->copy &&
+	    (e = txn_run_once(c->env, TXN_WRITE_LOCAL,
+		 tbl_connector_hold_for_person, NULL)) != ERR_OK)
 		return e;
 	role_reset(c->role, false);
 	role_assume(c->role, ROLE_MASTER, c->conf->url);
@@ -352,7 +362,8 @@ make_parts(struct custodian *c)
 	    .keeper = c->keeper,
 	    .custody = c->custody,
 	    .store = a->store,
-	    .backup = c->backup};
+	    .backup = c->backup,
+	    .fetcher = c->fetcher};
 
 	a->checker = segment_checker_new(c->env, c->cluster);
 	a->reclaimer = reclaimer_new(c->env, c->keeper, a->checker);
@@ -393,6 +404,7 @@ stop_services(struct custodian *c)
 	control_stop(&c->control);
 	job_table_stop(a);
 	continuous_backup_detach(a->backup);
+	fetcher_stop(&c->fetcher);
 	problem_watch_free(&a->problem_watch);
 	group_history_free(&a->group_history);
 	archivist_free(&a->archivist);
@@ -422,7 +434,8 @@ take_office(struct custodian *c)
 	role_note_reopening(c->role, false);
 	if ((e = check_restore(c->conf->data)) != ERR_OK ||
 	    (e = custody_seize(c->custody,
-		 GRACE_MS + (c->cluster == NULL ? 0 : WORD_MS))) != ERR_OK)
+		 GRACE_MS + (c->cluster == NULL ? 0 : WORD_MS))) != ERR_OK ||
+	    (e = copy_mode_mark(c->conf)) != ERR_OK)
 		return e;
 	if (c->cluster != NULL)
 		role_reset(c->role, true);

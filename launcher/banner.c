@@ -251,11 +251,16 @@ print_url(const struct plan *p, const char *shown)
 	const char *url =
 	    json_string_value(json_object_get(p->settings, "url"));
 
-	if (url != NULL && strcmp(url, shown) != 0 &&
-	    strcmp(url, plan_url(p, p->local, p->port)) != 0)
-		console_print("gossip and redirects send clients to %s (the "
-			      "setting url); the node itself listens on %s",
-		    url, network_join(p->listen, p->port));
+	if (url == NULL || strcmp(url, shown) == 0 ||
+	    strcmp(url, plan_url(p, p->local, p->port)) == 0)
+		return;
+	console_print("gossip and redirects send clients to %s (the setting "
+		      "url); the node itself listens on %s",
+	    url, network_join(p->listen, p->port));
+	if (plan_is_copy(p))
+		console_warn("if that is the original's address, this copy's "
+			     "clients may write there; add --set url=%s",
+		    shown);
 }
 
 static void

@@ -47,6 +47,9 @@ static const char help[] =
     "  --insecure        on loopback, give gRPC and TCP clients full access.\n"
     "                    On other addresses, or with KurrentDB's settings,\n"
     "                    give it to ALL clients\n"
+    "  --copy            run a copy of a store or of a backup: it changes no\n"
+    "                    backup, runs no connector and joins no cluster. DATA\n"
+    "                    stays a copy until you remove its file is-copy\n"
     "  --no-projector    do not run JavaScript projections\n"
     "  --no-connector    do not run connectors\n"
     "  --move-ahead      copy the closed chunks of the KurrentDB that runs on\n"
@@ -77,6 +80,7 @@ struct parser {
 	struct plan *plan;
 	struct overrides *overrides;
 	json_t *given; /* the last value of each option */
+	bool is_copy;
 };
 
 /* The last value counts, so that a user can override what an image passes. */
@@ -193,6 +197,8 @@ parse_argument(struct parser *p, const char *word, const char *next)
 		p->plan->wants_projector = false;
 	else if (strcmp(word, "--no-connector") == 0)
 		p->plan->wants_connector = false;
+	else if (strcmp(word, "--copy") == 0)
+		p->is_copy = true;
 	else if (strcmp(word, "--move-ahead") == 0)
 		p->plan->move.is_ahead = true;
 	else if (*word == '-' || is_dashless_flag(word))
@@ -240,7 +246,8 @@ parse_config(struct parser *p, const char *path)
 void
 command_line_read(struct plan *plan, struct overrides *o, char **arguments)
 {
-	struct parser p = {plan, o, json_object()};
+	struct parser p = {
+	    .plan = plan, .overrides = o, .given = json_object()};
 	const char *listen, *config;
 
 	*plan = (struct plan){.is_make_run = getenv("RILL_MAKE_RUN") != NULL,
@@ -267,6 +274,10 @@ command_line_read(struct plan *plan, struct overrides *o, char **arguments)
 	plan->default_data = last_value(&p, "--default-data", NULL);
 	if ((config = last_value(&p, "--config", NULL)) != NULL)
 		parse_config(&p, config);
+	if (p.is_copy) {
+		json_object_set_new(plan->settings, "copy", json_true());
+		sources_note(plan, "copy", "--copy");
+	}
 	sources_note_all(plan, "--set");
 	json_decref(p.given);
 }

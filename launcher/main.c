@@ -191,6 +191,7 @@ main(int argc, char **argv)
 	plan_apply_profile(&plan);
 	sources_note_all(&plan, "profile");
 	data_folder_choose(&plan);
+	plan_apply_copy(&plan);
 	move_plan_set_defaults(&plan);
 	plan.is_what_if = overrides_bool(&overrides, "WhatIf", false);
 

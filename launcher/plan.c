@@ -11,9 +11,12 @@
 #include "launcher/network.h"
 #include "launcher/paths.inc"
 #include "launcher/plan.h"
+#include "launcher/settings/sources.h"
 #include "lib/config/conf.h"
 #include "lib/config/settings.h"
 #include "lib/config/text.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
 
 static const char *
 search_path(const char *name)
@@ -130,6 +133,27 @@ plan_apply_profile(struct plan *p)
 		    strcmp(m->name, "kurrentdb_limits") != 0)
 			plan_default(p, m->name,
 			    json_loads(m->in_profile, JSON_DECODE_ANY, NULL));
+}
+
+void
+plan_apply_copy(struct plan *p)
+{
+	if (!plan_is_copy(p) && p->store != NULL &&
+	    files_have(p->store, DATA_IS_COPY)) {
+		json_object_set_new(p->settings, "copy", json_true());
+		json_object_del(p->sources, "copy");
+		sources_note(p, "copy", "the file " DATA_IS_COPY);
+	}
+	if (!plan_is_copy(p))
+		return;
+	json_object_del(p->settings, "cluster");
+	p->cluster_secret = NULL;
+}
+
+bool
+plan_is_copy(const struct plan *p)
+{
+	return json_is_true(json_object_get(p->settings, "copy"));
 }
 
 bool

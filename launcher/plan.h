@@ -95,6 +95,13 @@ void plan_require(struct plan *, const char *key, json_t *value);
  */
 void plan_apply_profile(struct plan *);
 
+/*
+ * Once the folder is chosen: if it or the settings say that the node is a copy,
+ * set "copy", and drop the cluster.
+ */
+void plan_apply_copy(struct plan *);
+
+bool plan_is_copy(const struct plan *);
 bool plan_has_tls(const struct plan *);
 bool plan_has_cluster(const struct plan *);
 

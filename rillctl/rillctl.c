@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/bucket/bucket.h"
 #include "lib/config/conf.h"
 #include "lib/files/owner.h"
 #include "lib/logging/log.h"
@@ -141,6 +142,8 @@ run_locally(const struct ctl_command *c, struct ctl_args *args)
 	if (e != ERR_OK)
 		return EX_CONFIG;
 	warn_of_other_url(c, conf);
+	if (conf->copy || args->copy)
+		bucket_forbid_changes();
 	if (c->run != ctl_backup_drill)
 		file_owner_adopt(args->to != NULL ? args->to : conf->data);
 	args->conf = conf;

@@ -183,6 +183,12 @@ describe_purge(const struct report *r)
 	    list, "skipped", describe_skips(r));
 	if (r->node->backup != NULL)
 		add_backup(report, r);
+	if (r->node->conf->copy)
+		json_object_set_new(report, "isCopy", json_true());
+	if (r->node->conf->copy && r->node->conf->backup_url != NULL)
+		json_object_set_new(report, "backup",
+		    json_pack("{s:s, s:s}", "url", r->node->conf->backup_url,
+			"state", "kept"));
 	return report;
 }
 

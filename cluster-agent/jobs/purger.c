@@ -28,6 +28,7 @@
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/purge.h"
 #include "store/bdb/tables/segments.h"
+#include "store/maintenance/continuous_backup/fetcher.h"
 #include "store/maintenance/erasure/partition_sweep.h"
 #include "store/maintenance/scavenge.h"
 #include "store/process/job_progress.h"
@@ -533,6 +534,8 @@ await_journal(struct purger *p, purger_proceed_f *proceed, void *arg)
 {
 	const int64_t deadline = clock_mono_ms() + JOURNAL_WAIT_MS;
 
+	if (p->renewal.fetcher != NULL)
+		fetcher_clear(p->renewal.fetcher);
 	while (!continuous_backup_purge(p->renewal.backup, p->request) &&
 	       clock_mono_ms() < deadline && proceed(arg)) {
 		supply_entry(p);

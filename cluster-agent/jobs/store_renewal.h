@@ -28,6 +28,7 @@ struct store_renewal {
 	struct custody *custody;
 	struct store *store;
 	struct continuous_backup *backup; /* for the purger; may be NULL */
+	struct fetcher *fetcher;          /* likewise: that of a copy */
 };
 
 /*

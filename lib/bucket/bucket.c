@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +9,8 @@
 #include "lib/alloc.h"
 #include "lib/bucket/bucket.h"
 #include "lib/bucket/driver.h"
+
+static atomic_bool are_changes_forbidden;
 
 enum err
 bucket_fail(struct bucket *b, enum err e, const char *format, ...)
@@ -32,6 +35,23 @@ bucket_proceed(struct bucket *b)
 		   ? ERR_OK
 		   : bucket_fail(
 			 b, ERR_UNAVAILABLE, "The operation was interrupted.");
+}
+
+void
+bucket_forbid_changes(void)
+{
+	are_changes_forbidden = true;
+}
+
+/* Whatever stores or deletes calls this in place of bucket_proceed(). */
+static enum err
+permit_change(struct bucket *b)
+{
+	if (!are_changes_forbidden)
+		return bucket_proceed(b);
+	return bucket_fail(b, ERR_DENIED,
+	    "This node is a copy, so the backup was not changed. Do this on "
+	    "the original.");
 }
 
 enum err
@@ -95,7 +115,7 @@ enum err
 bucket_put(struct bucket *b, const char *key, struct slice bytes,
     const char *condition)
 {
-	enum err e = bucket_proceed(b);
+	enum err e = permit_change(b);
 
 	if (e == ERR_OK &&
 	    (e = b->driver->put(b, key, bytes, condition)) == ERR_TAKEN)
@@ -172,7 +192,7 @@ bucket_delete(struct bucket *b, const struct bucket_listing *l)
 			if (l->selects == NULL ||
 			    l->selects(l->arg, entry->key))
 				batch[n++] = *entry;
-		if ((e = bucket_proceed(b)) == ERR_OK && n > 0)
+		if ((e = permit_change(b)) == ERR_OK && n > 0)
 			e = b->driver->remove(b, batch, n);
 	}
 	return e;

@@ -97,6 +97,12 @@ struct bucket_entry *bucket_listed(const struct bucket_listing *, size_t i);
 /* Delete the entries that the listing still selects, unless they are gone. */
 enum err bucket_delete(struct bucket *, const struct bucket_listing *);
 
+/*
+ * For a copy of a store: from now on, no handle of this process stores or
+ * deletes anything.  Those calls return ERR_DENIED, and send no request.
+ */
+void bucket_forbid_changes(void);
+
 /* ERR_OK or ERR_UNAVAILABLE, as proceed says. */
 enum err bucket_proceed(struct bucket *);
 

@@ -13,6 +13,8 @@
 #include "lib/config/settings.h"
 #include "lib/config/tls.h"
 #include "lib/encoding.h"
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
 #include "lib/json/line_column.h"
 #include "lib/json/string.h"
 #include "lib/json/syntax_error.h"
@@ -209,6 +211,28 @@ set_url(struct conf *c)
 		c->cluster->nodes[0].url = xstrdup(c->url);
 }
 
+void
+conf_restrict_copy(struct conf *c)
+{
+	const struct json_value object = {
+	    JSON_KIND_OBJECT, slice_str(c->text != NULL ? c->text : "{}")};
+
+	if (!(c->copy = c->copy || files_have(c->data, DATA_IS_COPY)))
+		return;
+	conf_type_cluster.fini(&c->cluster);
+	c->cluster = NULL;
+	/* The cluster's list has given it the original's address. */
+	if (json_member(object, "url").kind == JSON_KIND_NULL) {
+		free(c->url);
+		c->url = NULL;
+		set_url(c);
+	}
+	free(c->otlp_endpoint);
+	c->otlp_endpoint = NULL;
+	conf_fini_names(&c->connector_hosts);
+	c->connector_hosts.items = xcalloc(1, sizeof(char *));
+}
+
 enum err
 conf_parse(struct conf **conf, struct slice text, const char *folder,
     struct conf_fault *fault)
@@ -289,6 +313,7 @@ conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
 		    fault.why);
 	if (e == ERR_OK) {
 		conf_relocate_generated(*conf, path);
+		conf_restrict_copy(*conf);
 		(*conf)->path = xstrdup(path);
 	}
 	free(folder);
@@ -308,6 +333,7 @@ conf_default(const char *data)
 	c->data = xstrdup(data);
 	complete_sizes(c);
 	set_url(c);
+	conf_restrict_copy(c);
 	return c;
 }
 

@@ -44,6 +44,7 @@ struct conf_tls;
 
 struct conf {
 	char *data;
+	bool copy; /* see conf_restrict_copy() */
 	enum conf_durability durability;
 	unsigned cache_mb; /* 0: it follows the memory */
 	unsigned scavenge_hours, purge_hours;
@@ -139,6 +140,14 @@ enum err conf_parse(
 
 /* All defaults, with this data folder as it is given.  The caller frees it. */
 struct conf *conf_default(const char *data);
+
+/*
+ * If the setting or the data folder (lib/files/copy_mark.h) says that the node
+ * is a copy, set copy, and take away what leads outside: the cluster, the
+ * collector, and every host of connectors.  The backups stay, to be read.
+ * conf_read(), conf_default() and conf_relocate() have done this.
+ */
+void conf_restrict_copy(struct conf *);
 
 /* Whether the file itself has this setting: see settings.h. */
 bool conf_is_given(const struct conf *, const struct conf_setting *);

@@ -79,6 +79,7 @@ conf_relocate(struct conf *c, const char *folder)
 		c->data = xstrdup(store);
 		free(old);
 		c->is_relocated = true;
+		conf_restrict_copy(c);
 	}
 	free(parent);
 	free(inner);

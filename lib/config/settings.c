@@ -106,6 +106,12 @@ const struct conf_member conf_settings[] = {
 	.kurrentdb_names = "Db MemDb",
 	.help = "The data folder. It must be on a local disk, and cannot be "
 		"shared with another node. Required."},
+    {KEY("store", copy), CONF_FLAG, .initial = "false",
+	.help = "Whether the store is a copy, which writes nothing to the "
+		"outside. It reads from `backup_url`, but changes no backup, "
+		"runs no connector, and ignores `cluster` and `otlp_endpoint`. "
+		"The data folder then stays a copy, whatever this setting "
+		"says, until you remove its file `is-copy`."},
     {KEY("store", durability), CONF_WORDS("disk", "os"), .initial = "\"disk\"",
 	.kurrentdb_names = "UnsafeDisableFlushToDisk MemDb",
 	.help =

@@ -31,6 +31,10 @@
 #define DATA_SEGMENT_PATTERN "segment-*-*-*.db"
 #define DATA_PENDING_SUFFIX  ".pending"
 
+/* A folder that is a copy: see copy_mark.h. */
+#define DATA_IS_COPY          "is-copy"
+#define DATA_OLD_MASTER_DRAFT "master.new"
+
 /* Disk space that is held in reserve: see ballast.h. */
 #define DATA_BALLAST "ballast"
 

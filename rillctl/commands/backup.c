@@ -137,6 +137,17 @@ back_up(struct making *m, const struct conf *conf)
 	return report_backup(m, e);
 }
 
+/* Whether the folder lies in a backup that the settings name. */
+static bool
+is_configured_backup(const char *dir, const struct conf *conf)
+{
+	return (conf->backup_folder != NULL &&
+		   (strcmp(dir, conf->backup_folder) == 0 ||
+		       files_lie_within(dir, conf->backup_folder))) ||
+	       (conf->backup_url != NULL &&
+		   files_lie_within(dir, conf->backup_url));
+}
+
 int
 ctl_backup(const struct ctl_args *args)
 {
@@ -155,6 +166,11 @@ ctl_backup(const struct ctl_args *args)
 	if (m.b.dir == NULL)
 		return ctl_text_fail(EX_USAGE,
 		    "name a folder, or set \"backup_folder\" in rill.json");
+	if (conf->copy && is_configured_backup(m.b.dir, conf))
+		return ctl_text_fail(EX_CANTCREAT,
+		    "this node is a copy, and %s belongs to the original; name "
+		    "a new folder",
+		    m.b.dir);
 	if (files_lie_within(m.b.dir, conf->data))
 		ctl_text_fail(0,
 		    "warning: %s is inside the data folder, and would be lost "
@@ -174,6 +190,7 @@ restore_folder(const struct ctl_args *args, const char *data)
 	struct verify v = {.on_fault = ctl_findings_add, .arg = &found};
 	struct restore r = {.dir = args->words[0],
 	    .data = data,
+	    .as_copy = args->copy,
 	    .cache_bytes = (size_t)args->conf->cache_mb << 20,
 	    .on_progress = ctl_findings_show_restore,
 	    .verify = &v,
@@ -188,6 +205,7 @@ restore_folder(const struct ctl_args *args, const char *data)
 		snprintf(remark, sizeof(remark), ", as of %s", at);
 		status = ctl_findings_print(
 		    &v, remark, json_pack("{s:s}", "asOf", at));
+		ctl_findings_tell_effects(&r, false);
 		if (v.faults > 0)
 			ctl_text_fail(0,
 			    "the restored store is damaged: run `rillctl "

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <sysexits.h>
 
+#include "lib/files/data_folder.h"
+#include "lib/files/files.h"
 #include "lib/terminal/text.h"
 #include "rillctl/commands/findings.h"
 #include "store/maintenance/backup/restore.h"
@@ -31,6 +33,24 @@ ctl_findings_show_restore(void *arg, const struct restore *r)
 	struct ctl_findings *f = arg;
 
 	ctl_progress_show(&f->progress, r->bytes, r->all, r->bytes >> 20);
+}
+
+void
+ctl_findings_tell_effects(const struct restore *r, bool is_continuous)
+{
+	if (files_have(r->data, DATA_IS_COPY))
+		ctl_text_fail(0,
+		    "the store is a copy: it changes no backup, runs no "
+		    "connector and joins no cluster, until you remove "
+		    "%s/" DATA_IS_COPY,
+		    r->data);
+	else if (r->has_connectors && is_continuous)
+		ctl_text_fail(0,
+		    "connectors wait until the store is the backup's main "
+		    "line, or for `rillctl connectors start NAME`");
+	else if (r->has_connectors)
+		ctl_text_fail(0, "connectors wait to be started with `rillctl "
+				 "connectors start NAME`");
 }
 
 int

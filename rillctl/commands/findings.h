@@ -22,6 +22,9 @@ struct ctl_findings {
 void ctl_findings_add(void *findings, const char *sentence);
 void ctl_findings_show_restore(void *findings, const struct restore *);
 
+/* After a restore, say what the store will not do to the outside. */
+void ctl_findings_tell_effects(const struct restore *, bool is_continuous);
+
 /*
  * Say how many there are; returns an exit status.  remark goes into the text,
  * and more, which is freed, into the JSON.

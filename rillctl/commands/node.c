@@ -149,6 +149,7 @@ print_table(const json_t *all)
 	printf("data        %s\n", ctl_text_of(all, "data"));
 	printf("version     rill %s, %s\n", ctl_text_of(all, "version"),
 	    ctl_text_of(all, "library"));
+	ctl_report_copy(all);
 	printf("agent       %s\n", json_is_true(json_object_get(all, "agent"))
 				       ? "running"
 				       : "not running");
@@ -181,6 +182,8 @@ ctl_status(const struct ctl_args *args)
 	alive = custody_agent_alive(c);
 	all = json_pack("{s:s, s:s, s:s, s:b}", "data", conf->data, "version",
 	    PACKAGE_VERSION, "library", env_library(), "agent", alive ? 1 : 0);
+	if (conf->copy)
+		json_object_set_new(all, "isCopy", json_true());
 	add_master(all, conf->data);
 	add_members(all, c);
 	custody_close(&c);

@@ -265,6 +265,20 @@ explain_blocked(const json_t *report, int status)
 								     : EX_OK;
 }
 
+/* The purge of a copy is complete without them. */
+static void
+name_unreached(const json_t *report)
+{
+	const char *url = ctl_text_of(json_object_get(report, "backup"), "url");
+
+	if (json_is_true(json_object_get(report, "isCopy")))
+		ctl_text_fail(0,
+		    "this node is a copy, so its purges do not reach the "
+		    "original store or its backup%s%s; to remove the data "
+		    "there, erase and purge on the original",
+		    url[0] != '\0' ? " at " : "", url);
+}
+
 static int
 run_purge(struct watch *w, bool begins)
 {
@@ -272,8 +286,10 @@ run_purge(struct watch *w, bool begins)
 
 	if (status == EX_OK && begins)
 		status = await_nodes(w);
-	if (status == EX_OK)
+	if (status == EX_OK) {
 		print_report(w);
+		name_unreached(w->report);
+	}
 	if (status == EX_OK && (begins || !w->args->json))
 		status =
 		    explain_blocked(w->report, begins ? EX_TEMPFAIL : EX_OK);

@@ -87,6 +87,7 @@ print_status(const json_t *all)
 	printf("url         %s\nversion     rill ", ctl_text_of(all, "url"));
 	ctl_text_print(stdout, slice_str(ctl_text_of(all, "version")));
 	printf("\nrole        %s\n", ctl_text_of(all, "role"));
+	ctl_report_copy(all);
 	printf("projector   %s\n",
 	    json_is_true(json_object_get(all, "projector")) ? "running"
 							    : "not running");
@@ -159,6 +160,7 @@ ctl_status_remote(struct ctl_remote *r)
 	    "version", ctl_text_of(r->document, "rillVersion"), "role",
 	    role == NULL ? "unknown" : role, "projector",
 	    strcmp(ctl_text_of(r->document, "projectionsMode"), "All") == 0);
+	json_object_set(all, "isCopy", json_object_get(r->document, "isCopy"));
 	status = add_figures(r, all);
 	if ((problems = ctl_problems_of_remote(r)) != NULL)
 		ctl_problems_add_to(all, problems);

@@ -102,6 +102,7 @@ restore_into(struct repository *r, const struct restore_plan *plan,
 	    .plan = plan,
 	    .conf = args->conf,
 	    .restore = {.data = dir,
+		.as_copy = args->copy,
 		.cache_bytes = (size_t)args->conf->cache_mb << 20,
 		.on_progress = ctl_findings_show_restore,
 		.verify = &v,
@@ -126,6 +127,8 @@ restore_into(struct repository *r, const struct restore_plan *plan,
 		status = ctl_findings_print(&v, moment, json_incref(result));
 	else
 		status = ctl_text_fail(ctl_backup_exit(e), "%s", r->bucket.why);
+	if (e == ERR_OK && args->action == NULL) /* it is no drill */
+		ctl_findings_tell_effects(&p.restore, true);
 	json_decref(result);
 	json_decref(found.messages);
 	return status;

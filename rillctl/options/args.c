@@ -146,6 +146,9 @@ const struct ctl_option ctl_args_options[] = {
 	"or what migrate could not copy, or repair not save"},
     {"to", "DIR", TEXT(to), TAKES_TO,
 	"restore into this data folder; drill below it"},
+    {"copy", NULL, FLAG(copy), TAKES_COPY,
+	"restore a copy, which changes no backup, runs no\n"
+	"connector and joins no cluster"},
     {"timeline", "N", TEXT(timeline), TAKES_MOMENT,
 	"restore this one (default: the main line)"},
     {"no-vote", NULL, FLAG(no_vote), TAKES_VOTE,
@@ -240,7 +243,7 @@ parse_option(struct ctl_args *args, size_t row, const char *value)
 	const struct ctl_option *r = &ctl_args_options[row];
 	void *member = (char *)args + r->place;
 
-	args->given |= UINT64_C(1) << row;
+	args->given[row] = true;
 	switch (r->kind) {
 	case CTL_FLAG:
 		*(bool *)member = true;
@@ -331,7 +334,7 @@ ctl_args_read(struct ctl_args *args, int argc, char **argv)
 	size_t i;
 	int found;
 
-	static_assert(ROWS < sizeof(args->given) * 8, "a bit for each option");
+	static_assert(ROWS < CTL_ARGS_OPTIONS, "a flag for each option");
 	*args = (struct ctl_args){.expect = -2, .from = -1, .count = -1};
 	for (i = 0; i < ROWS; i++)
 		options[i] = option_for(ctl_args_options[i].name, i);
@@ -367,7 +370,7 @@ ctl_args_or_variable(const char *option, const char *variable)
 bool
 ctl_args_has(const struct ctl_args *args, const char *option)
 {
-	return (args->given >> row_named(option) & 1) != 0;
+	return args->given[row_named(option)];
 }
 
 const char *

@@ -49,7 +49,9 @@
 #define TAKES_REPAIR    (UINT64_C(1) << 33)
 #define TAKES_CHECK     (UINT64_C(1) << 34)
 #define TAKES_DISABLED  (UINT64_C(1) << 35)
+#define TAKES_COPY      (UINT64_C(1) << 48)
 
+#define CTL_ARGS_OPTIONS 128
 #define CTL_ARGS_STREAMS 256 /* how often --stream can be given */
 
 struct conf;
@@ -75,9 +77,9 @@ struct ctl_args {
 	const struct conf *conf; /* of a command that takes --config */
 	char **words;            /* those that are no options, then NULL */
 	size_t nwords;
-	uint64_t given;      /* a bit for each option */
-	const char *action;  /* the command's second word, or NULL */
-	const char *subject; /* see ctl_syntax_subject() */
+	bool given[CTL_ARGS_OPTIONS]; /* by the option's row */
+	const char *action;           /* the command's second word, or NULL */
+	const char *subject;          /* see ctl_syntax_subject() */
 	struct slice groups[USERS_MAX_GROUPS];
 	size_t ngroups; /* of --group */
 	const char *streams[CTL_ARGS_STREAMS];
@@ -93,7 +95,7 @@ struct ctl_args {
 	int64_t from, count; /* -1: not given */
 	bool full, lines, json, bytes, backwards, follow, verify, dry_run;
 	bool with_copies, with_groups, closed, skip_oversized, help, version;
-	bool ahead, rows, check;
+	bool ahead, rows, check, copy;
 	bool hard, all, emit, track, once, disabled, with_streams, no_vote;
 	bool remove, force, append, remove_set_aside;
 	bool works_offline; /* the command needs no running node */

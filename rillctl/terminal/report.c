@@ -177,3 +177,11 @@ ctl_report_backup(const json_t *b, bool as_json)
 		: "a full backup",
 	    ctl_report_mib(b, "bytes"), reason[0] == '\0' ? "" : ": ", reason);
 }
+
+void
+ctl_report_copy(const json_t *status)
+{
+	if (json_is_true(json_object_get(status, "isCopy")))
+		puts("copy        yes: it changes no backup, runs no connector "
+		     "and joins no cluster");
+}

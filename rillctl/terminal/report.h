@@ -21,4 +21,7 @@ void ctl_report_scavenged(const struct json_t *, bool as_json);
 /* "folder", "isIncrement", "bytes", and perhaps the "reason" why it is full. */
 void ctl_report_backup(const struct json_t *, bool as_json);
 
+/* The line of `rillctl status` for a node that is a copy; else nothing. */
+void ctl_report_copy(const struct json_t *status);
+
 #endif

@@ -237,9 +237,11 @@ problems_check_files(
 	check_disk(list, conf->data);
 	if (role != NULL)
 		check_role(list, role);
-	check_folder_backup(list, conf);
-	conf_settings_each(
-	    conf, check_placement, &(struct placement){list, conf->data});
+	if (!conf->copy) { /* the backups are the original's concern */
+		check_folder_backup(list, conf);
+		conf_settings_each(conf, check_placement,
+		    &(struct placement){list, conf->data});
+	}
 	for (i = 0; i < conf->issuers.n; i++)
 		check_issuer(list, conf->data, conf->issuers.items[i].name);
 }

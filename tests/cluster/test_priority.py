@@ -113,11 +113,11 @@ def test_a_master_file_that_could_not_be_written_is_written_later(make_lab):
     nodes = make_lab(**CALM).nodes
     master = form(nodes)
     hindered = next(node for node in nodes if node is not master)
-    (hindered.store / "master.new").mkdir()
+    (hindered.store / "master.draft").mkdir()
     command(master, "step-down")
     await_successor(master, nodes)
     wait_until(lambda: "master: Is a directory" in hindered.output, START_SECONDS,
                "it could not")
-    (hindered.store / "master.new").rmdir()
+    (hindered.store / "master.draft").rmdir()
     for node in nodes:
         wait_until(node.says_who_is_master, START_SECONDS, "the file names the new master")

@@ -101,7 +101,7 @@ LEFTOVERS = {
     "another kind of document": lambda name: b"[1, 2, 3]\n" * 1000,
 }
 # Those that hold nothing which must survive.
-PASSING = ["master", "master.new", "agent.lock", "env.lock", "workers",
+PASSING = ["master", "master.draft", "agent.lock", "env.lock", "workers",
            "recent_log.1", "wakeup.3", "tally.2", "history.1", "clients.1", "consumers.lock",
            "__db.001", "__db.002", "__db.003",
            "__db.register"]

@@ -50,8 +50,9 @@ add_figures(void *arg, struct connector *c)
 	f->failing += is_failing;
 	if (!connector_exists(c) || !identity_is_operator(f->request->who))
 		return ERR_OK;
-	row = json_pack("[i i I]", object_flag(c->definition, "enabled"),
-	    is_failing, (json_int_t)object_int(c->progress, "delivered"));
+	row = json_pack("[i i I]",
+	    object_flag(c->definition, "enabled") && !c->is_in_copy, is_failing,
+	    (json_int_t)object_int(c->progress, "delivered"));
 	if (connector_lag_read(f->request->server->store, c, &lag) == ERR_OK) {
 		json_array_append_new(row, json_real((double)lag.events));
 		json_array_append_new(row, json_real(lag.seconds));

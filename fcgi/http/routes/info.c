@@ -95,12 +95,16 @@ add_kurrentdb_members(struct json_out *o, const struct server *s)
 }
 
 static void
-add_own_members(struct json_out *o, const struct conf_cluster *cluster)
+add_own_members(struct json_out *o, const struct conf *c)
 {
+	const struct conf_cluster *cluster = c->cluster;
+
 	json_out_string_member(o, "rillVersion", slice_str(PACKAGE_VERSION));
 	if (cluster != NULL)
 		json_out_string_member(o, "replication",
 		    slice_str(cluster->nodes[cluster->self].listen));
+	if (c->copy)
+		json_out_bool_member(o, "isCopy", true);
 }
 
 /*
@@ -124,7 +128,7 @@ info(struct request *r)
 			  : "System"));
 	if (r->http->wanted.type == MEDIA_JSON ||
 	    c->state_names == CONF_STATES_LEADER) {
-		add_own_members(&o, c->cluster);
+		add_own_members(&o, c);
 		add_kurrentdb_members(&o, r->server);
 	}
 	json_out_close(&o, '}');

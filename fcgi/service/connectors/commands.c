@@ -147,6 +147,13 @@ check_stopped(struct request *r, const struct connector *c)
 }
 
 static bool
+check_not_copy(struct request *r)
+{
+	return !r->server->conf->copy ||
+	       fail_because(r, ERR_CONNECTOR_STATE, CONNECTOR_IN_COPY);
+}
+
+static bool
 check_secrets(struct request *r, const struct connector *c)
 {
 	json_t *settings =
@@ -196,8 +203,8 @@ static bool
 apply_start(struct request *r, const struct connector_command *command,
     struct connector *c)
 {
-	if (!check_stopped(r, c) || !check_secrets(r, c) ||
-	    !choose_position(r, command, c))
+	if (!check_not_copy(r) || !check_stopped(r, c) ||
+	    !check_secrets(r, c) || !choose_position(r, command, c))
 		return false;
 	if (!has_owner(r, c->definition))
 		set_owner(r, c->definition);
@@ -306,7 +313,7 @@ connectors_test(struct request *r, struct slice id)
 	json_t *result = NULL;
 	struct connector c;
 
-	if (!connectors_find(r, id, &c))
+	if (!check_not_copy(r) || !connectors_find(r, id, &c))
 		return NULL;
 	audit_request(
 	    r, "ConnectorTested", json_pack("{ss}", "connector", c.id));

@@ -742,6 +742,19 @@ report_damage(const struct work *w)
 	return ERR_CORRUPT;
 }
 
+/* To a copy, the original's backup looks like its own. */
+static enum err
+refuse_copy(struct work *w)
+{
+	if (!files_have(w->b->data, DATA_IS_COPY) ||
+	    !files_have(w->b->dir, MANIFEST_FILE))
+		return ERR_OK;
+	return FAIL(w, ERR_WRONG_VERSION,
+	    "This node is a copy, and the backup in %s may be the original's: "
+	    "back up into a new or empty folder.",
+	    w->b->dir);
+}
+
 enum err
 backup_run(struct backup *b)
 {
@@ -759,7 +772,7 @@ backup_run(struct backup *b)
 	b->job = job_progress_begin(b->data, JOB_BACKUP);
 	b->is_increment = b->is_damaged = false;
 	b->why[0] = '\0';
-	if ((e = open_dir(&w)) == ERR_OK &&
+	if ((e = refuse_copy(&w)) == ERR_OK && (e = open_dir(&w)) == ERR_OK &&
 	    (e = visit_store(&w, look_at_store)) == ERR_OK)
 		e = w.has_old && !b->full ? copy_since(&w) : copy_all(&w);
 	if (e == ERR_OK)

@@ -72,7 +72,8 @@ struct backup {
  * good if the store lacks its last event or has new damage: see generations.h.
  *
  * On an error why is a sentence for the user.  ERR_WRONG_VERSION: the folder
- * has the backup of another store.  ERR_INVALID: the folder has other files.
+ * has the backup of another store, or the store is a copy and it has any.
+ * ERR_INVALID: the folder has other files.
  * ERR_UNAVAILABLE: the store is not open, or on_progress said stop.
  * ERR_DISK_FULL, ERR_RECOVERY, ERR_IO, ERR_CORRUPT.
  */

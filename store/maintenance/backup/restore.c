@@ -11,12 +11,15 @@
 #include <zlib.h>
 
 #include "lib/alloc.h"
+#include "lib/files/copy_mark.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/slice.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/recovery/log_check.h"
+#include "store/bdb/tables/connector_hold.h"
+#include "store/connectors/connector.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/convert/convert.h"
@@ -404,6 +407,41 @@ make_store(struct restore *r, const struct manifest *m)
 	return e == ERR_OK ? e : FAIL(r, e, "%s", c.why);
 }
 
+/* A txn_body_f. */
+static enum err
+put_hold(struct txn *tx, void *restore)
+{
+	struct restore *r = restore;
+	const enum err e = connector_find_any(tx, &r->has_connectors);
+
+	return e == ERR_OK ? tbl_connector_hold_for_person(tx, NULL) : e;
+}
+
+/* A store with faults is left to its repair if it cannot take the row. */
+static enum err
+hold_connectors(struct restore *r)
+{
+	const struct env_options o = {.dir = r->data,
+	    .cache_bytes = r->cache_bytes,
+	    .recover = true,
+	    .sync = true};
+	struct env *env;
+	enum err e;
+
+	if (r->verify->faults > 0 && !r->verify->is_complete)
+		return ERR_OK;
+	if ((e = env_open(&env, &o)) == ERR_OK) {
+		if ((e = txn_run_once(env, TXN_WRITE_LOCAL, put_hold, r)) ==
+		    ERR_OK)
+			e = env_checkpoint(env, 0);
+		env_close(&env);
+	}
+	return e == ERR_OK || r->verify->faults > 0
+		   ? ERR_OK
+		   : FAIL(r, e, "The restored store cannot be written: %s.",
+			 err_text(e));
+}
+
 /* A files_each_f.  Recovery may have made files of replication again. */
 static bool
 remove_group_file(void *arg, const char *name)
@@ -423,6 +461,8 @@ restore_finish(struct restore *r)
 	/* A rewind has taken events back. */
 	if (error == 0)
 		error = files_remove(r->data, DATA_FLUSHED);
+	if (error == 0 && r->as_copy)
+		error = copy_mark_write(r->data);
 	if (error == 0)
 		error = files_give(r->data);
 	if (error == 0)
@@ -451,7 +491,8 @@ restore_run(struct restore *r)
 	r->at = m.at;
 	if ((e = restore_begin(r, &c, false)) == ERR_OK &&
 	    (e = copy_all(r, &m)) == ERR_OK &&
-	    (e = make_store(r, &m)) == ERR_OK)
+	    (e = make_store(r, &m)) == ERR_OK &&
+	    (e = hold_connectors(r)) == ERR_OK)
 		e = restore_finish(r);
 	manifest_fini(&m);
 	custody_close(&c);

@@ -50,6 +50,7 @@ typedef void restore_progress_f(void *arg, const struct restore *);
 struct restore {
 	const char *dir;  /* the backup */
 	const char *data; /* where to restore it; must not have a store */
+	bool as_copy;     /* see lib/files/copy_mark.h */
 	size_t cache_bytes;
 	restore_progress_f *on_progress;
 	struct verify *verify; /* for the check of what was restored */
@@ -57,7 +58,8 @@ struct restore {
 
 	/* How far it is, and what came of it. */
 	uint64_t bytes, all;
-	int64_t at; /* ticks: what was committed then is there */
+	int64_t at;          /* ticks: what was committed then is there */
+	bool has_connectors; /* which now wait: see connector_hold.h */
 	char why[RESTORE_WHY_SIZE];
 };
 

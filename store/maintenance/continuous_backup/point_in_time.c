@@ -15,8 +15,10 @@
 #include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/data_files.h"
 #include "store/bdb/tables/cluster.h"
+#include "store/bdb/tables/connector_hold.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/segments.h"
+#include "store/connectors/connector.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/maintenance/continuous_backup/fetcher.h"
 #include "store/maintenance/continuous_backup/point_in_time.h"
@@ -243,6 +245,9 @@ detach_store(struct txn *tx, void *arg)
 
 	if ((e = tbl_backup_get(tx, &state)) != ERR_OK ||
 	    (e = commit_mark_get(tx, &mark)) != ERR_OK ||
+	    (e = connector_find_any(tx, &r->request->restore.has_connectors)) !=
+		ERR_OK ||
+	    (e = tbl_connector_hold_for_main_line(tx, NULL)) != ERR_OK ||
 	    (e = tbl_cluster_delete(tx, NULL)) != ERR_OK)
 		return e;
 	r->request->restore.at = mark.time;
