@@ -265,3 +265,14 @@ def test_a_copy_delivers_nothing_and_its_connectors_wait_once_it_is_real(site: S
         assert len(receiver.requests) == 1
         hook.start()
         wait_until(lambda: 2 in receiver.data(0), SECONDS, "it delivers")
+
+
+def test_rill_connector_reaches_no_host_from_a_copy_even_when_asked_directly(site: Site) -> None:
+    copy = site.new_node(copy=True)
+    copy.start()
+    ours, theirs = socket.socketpair()
+    with Receiver() as receiver, ours, theirs:
+        ours.sendall(json.dumps({"test": Connector(copy).create(receiver.settings).id}).encode() + b"\n")
+        subprocess.run([BUILD / "connector/rill-connector", "--config", copy.data / "run/rill.json", "--test"],
+                       stdin=theirs, timeout=SECONDS, check=True)
+        assert "connector_hosts" in json.loads(ours.recv(4096))["message"] and receiver.requests == []
