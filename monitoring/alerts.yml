@@ -139,6 +139,30 @@ groups:
             A backup is failing on {{ $labels.instance }}.
             `rillctl status` has the error.
 
+      - alert: RillBackupOff
+        expr: rill_problem{kind="backup_off"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/alerts.md#rillbackupoff
+          summary: The store of {{ $labels.instance }} has a continuous backup, but the node has no backup_url.
+
+      - alert: RillBackupNotMain
+        expr: rill_problem{kind="backup_not_main"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/alerts.md#rillbackupnotmain
+          summary: After a lost disk, the store of {{ $labels.instance }} would not come back by itself.
+
+      - alert: RillBackupShared
+        expr: rill_problem{kind="backup_shared"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillbackupshared
+          summary: Another copy of the store of {{ $labels.instance }} uses its backup.
+
       - alert: RillBackupOverdue
         expr: >-
           max by (job) (rill_problem{kind="backup_overdue"}) == 1

@@ -142,7 +142,8 @@ history_check(const struct history *h)
 			       h->mark.time == shipped->time
 			   ? ERR_OK
 			   : ERR_WRONG_VERSION;
-	e = journal_read(&reader, &h->mark, &next);
+	if ((e = journal_read(&reader, &h->mark, &next)) == ERR_OK)
+		e = buf_error(&next);
 	buf_fini(&next);
 	if (e == ERR_NO_EVENT)
 		return check_across_gap(h);

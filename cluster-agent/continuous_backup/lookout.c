@@ -11,6 +11,7 @@
 #include "lib/hash.h"
 #include "lib/logging/log.h"
 #include "store/bdb/env.h"
+#include "store/bdb/tables/connector_hold.h"
 #include "store/process/role.h"
 
 static enum err
@@ -137,6 +138,18 @@ is_remembered(const struct lookout *l)
 		   l->state.main_timeline == l->state.timeline);
 }
 
+static enum err
+release_connectors(struct lookout *l)
+{
+	struct connector_hold hold;
+	const enum err e = run_txn(l, TXN_READ, tbl_connector_hold_get, &hold);
+
+	return e != ERR_OK || hold.for_main_line == 0
+		   ? e
+		   : run_txn(l, TXN_WRITE, tbl_connector_hold_end_for_main_line,
+			 NULL);
+}
+
 static void
 log_changes(const struct standing *was, const struct standing *is)
 {
@@ -205,9 +218,11 @@ look(struct lookout *l)
 		return e == ERR_WRONG_VERSION ? give_way(l) : e;
 	backup_task_note_held(l->backup, l->state.timeline);
 	publish(l);
-	return is_remembered(l) || !l->watch.is_upgraded
-		   ? ERR_OK
-		   : run_txn(l, TXN_WRITE, remember_backup, l);
+	if (l->watch.is_upgraded && !is_remembered(l))
+		e = run_txn(l, TXN_WRITE, remember_backup, l);
+	return e == ERR_OK && l->watch.standing.state == TIMELINE_MAIN
+		   ? release_connectors(l)
+		   : e;
 }
 
 /* A txn_body_f. */
@@ -283,6 +298,8 @@ check_head(struct repository *r, const struct batch *head)
 
 	batch_key(key, head->timeline, head->number + 1);
 	e = bucket_get_range(&r->bucket, key, 0, 1, &start);
+	if (e == ERR_OK)
+		e = repository_blame_store(r, buf_error(&start));
 	buf_fini(&start);
 	if (e == ERR_OK)
 		return bucket_fail(&r->bucket, ERR_TAKEN,

@@ -7,6 +7,8 @@
 #ifndef STORE_PROBLEMS_CHECKS_H
 #define STORE_PROBLEMS_CHECKS_H
 
+#include <stdint.h>
+
 struct conf;
 struct problems;
 struct role;

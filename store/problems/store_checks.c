@@ -398,7 +398,7 @@ problems_check_store(struct problems *list, const struct conf *conf,
 	    .store = store,
 	    .is_master = role_is_master(store_role(store), NULL)};
 
-	if (conf->backup_url == NULL)
+	if (conf->backup_url == NULL && !conf->copy)
 		check_part(&c, "backup", check_backup);
 	check_part(&c, "groups", check_groups);
 	check_part(&c, "projections", check_projections);

@@ -117,3 +117,13 @@ def test_stopping_a_held_connector_ends_its_problem(site: Site, receiver: Receiv
 
 def test_a_restore_does_not_speak_of_connectors_to_a_store_without_any(site: Site) -> None:
     assert restore_folder(site, started(new_node(site)))[1].stderr == ""
+
+
+def test_connectors_resume_once_the_store_is_the_main_line(site: Site, receiver: Receiver) -> None:
+    hook = delivering(site.shipper(connector=True), receiver)
+    await_shipped(hook.node)
+    hook.node.stop()
+    hook.node = restore(site, site.bucket.url, backup_url=site.bucket.url)[0]
+    hook.append(2)
+    await_sent(receiver, 2)
+    assert stalled(hook.node) == {}

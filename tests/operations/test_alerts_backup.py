@@ -1,4 +1,4 @@
-"""The alert for a continuous backup, which takes a minute to fire."""
+"""The alerts for a continuous backup, which are slow to fire."""
 
 import contextlib
 import pathlib
@@ -24,3 +24,30 @@ def test_a_bucket_that_is_gone(node_factory: Callable, tmp_path: pathlib.Path) -
         (tmp_path / "away").rename(bucket)
         await_remedy(*where)
         follow_advice(node, problem, "drill")
+
+
+def test_a_node_without_its_stores_backup(node_factory: Callable, tmp_path: pathlib.Path) -> None:
+    node = node_factory(backup_url=str(tmp_path / "bucket"))
+    await_shipped(node)
+    node.stop()
+    del node.settings["backup_url"]
+    node.start()
+    with contextlib.closing(Prometheus(tmp_path / "prometheus", [node])) as prometheus:
+        where = node, prometheus, "backup_off", "RillBackupOff"
+        follow_advice(node, await_problem(*where), "detach")
+        await_remedy(*where)
+
+
+def test_two_stores_with_one_backup(node_factory: Callable, tmp_path: pathlib.Path) -> None:
+    live = node_factory(backup_url=str(tmp_path / "bucket"))
+    await_shipped(live)
+    staging = node_factory(backup_url=str(tmp_path / "bucket"))
+    await_shipped(staging)
+    with contextlib.closing(Prometheus(tmp_path / "prometheus", [live, staging])) as prometheus:
+        shared = live, prometheus, "backup_shared", "RillBackupShared"
+        not_main = staging, prometheus, "backup_not_main", "RillBackupNotMain"
+        await_problem(*shared)
+        problem = await_problem(*not_main)
+        live.stop()
+        follow_advice(staging, problem, "choose")
+        await_remedy(*not_main)

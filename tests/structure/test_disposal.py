@@ -46,4 +46,4 @@ def test_only_the_sweep_deletes_objects() -> None:
 
 def test_whoever_drops_a_timeline_asks_first() -> None:
     droppers = users_of(r"\bexpiry_(drop_\w+|purge)\(") - {"store/maintenance/continuous_backup/expiry.c"}
-    assert droppers == users_of(r"[^\n]lineage_permit_drop\(") != set()
+    assert droppers == users_of(r"[^\n](lineage_permit_drop|retention_permit_purge)\(") != set()

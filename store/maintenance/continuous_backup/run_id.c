@@ -25,7 +25,7 @@ run_ids_read(struct run_ids *ids, const char *dir)
 {
 	char *path = xasprintf("%s/" DATA_RUN_IDS, dir);
 	struct buf text = {.limit = MAX_FILE_BYTES};
-	json_t *o = files_load(path, &text) == 0 && text.n > 0
+	json_t *o = files_load(path, &text) == 0 && !buf_failed(&text)
 			? json_loadb(text.p, text.n, 0, NULL)
 			: NULL;
 	const json_t *runs = json_object_get(o, "runs");
