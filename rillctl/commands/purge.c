@@ -28,6 +28,7 @@ struct watch {
 	const struct ctl_args *args;
 	struct ctl_remote *remote; /* NULL: ask the local agent */
 	json_t *report;            /* the last response */
+	json_t *told; /* what the backup was last said to wait for */
 };
 
 static int
@@ -209,6 +210,21 @@ draw_state(const struct watch *w, size_t waiting, size_t purging)
 	ctl_jobs_draw(job);
 }
 
+static void
+tell_wait(struct watch *w, bool is_terminal)
+{
+	json_t *what =
+	    json_object_get(json_object_get(w->report, "backup"), "waitsFor");
+
+	if (!json_is_string(what) || json_equal(what, w->told))
+		return;
+	json_decref(w->told);
+	w->told = json_incref(what);
+	if (is_terminal)
+		fputs("\r\033[K", stderr);
+	ctl_text_fail(0, "waiting for the backup: %s", json_string_value(what));
+}
+
 /*
  * Until each node is complete, blocked or away.  Those that wait for a blocked
  * master are blocked too.  A later request includes ours.
@@ -230,11 +246,13 @@ await_nodes(struct watch *w)
 		    (is_backup(w->report, "blocked") ||
 			(purging == 0 && !is_backup(w->report, "purging"))))
 			break;
+		tell_wait(w, is_terminal);
 		if (is_terminal)
 			draw_state(w, waiting, purging);
 		clock_sleep_ms(POLL_MS);
 		status = fetch_report(w, false, TIMEOUT_MS);
 	}
+	json_decref(w->told);
 	if (is_terminal)
 		fputs("\r\033[K", stderr);
 	if (status == EX_OK && time_requested(w->report) < requested)

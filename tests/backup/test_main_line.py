@@ -3,12 +3,14 @@
 import os
 import re
 import shutil
+import subprocess
 
 import pytest
 
 from erasing import erase
 from events import ADMIN
-from node import Node, wait_until
+from node import BUILD, Node, wait_until
+from releases import released
 from shipping import (SECONDS, Site, await_line, await_log, await_shipped, crash, ctl, fill, lose_disk, metric,
                       patient_forks, read, run_rillctl, succeeded, values, write)
 
@@ -194,4 +196,40 @@ def test_commits_wait_for_the_interval_but_not_beyond_a_purge(site: Site) -> Non
     write(node, "paid", 1)
     assert values(site.restore(), "paid") == []
     succeeded(ctl(node, "purge"))
+    assert values(site.restore(), "paid") == [1]
+
+
+def test_a_purge_says_that_it_waits_for_the_takeover(site: Site) -> None:
+    node = site.shipper()
+    lose_disk(node)
+    with patient_forks():
+        node.start()
+    with subprocess.Popen([BUILD / "store/rillctl", "--config", node.data / "run/rill.json", "purge"],
+                          stderr=subprocess.PIPE, text=True) as purge:
+        said = purge.stderr.readline()
+        purge.terminate()
+    assert "has been silent for a minute" in said
+
+
+def test_an_upgraded_store_continues_the_timeline_of_0_5(site: Site) -> None:
+    node = site.shipper(build=released("0.5"))
+    write(node, "paid", 1)
+    node.stop()
+    node.build = BUILD
+    node.start()
+    write(node, "paid", 2)
+    await_shipped(node)
+    wait_until(lambda: site.catalog()["format"] == 2, SECONDS, "the format rises")
+    assert lines(site) == ["main"] and values(site.restore(), "paid") == [1, 2]
+
+
+def test_a_copy_leaves_the_catalog_readable_for_an_original_on_0_5(site: Site) -> None:
+    live = site.shipper(build=released("0.5"))
+    staging = site.shipper()
+    await_line(staging, "main")
+    staging.stop()
+    live.stop()
+    live.start()
+    write(live, "paid", 1)
+    await_shipped(live)
     assert values(site.restore(), "paid") == [1]
