@@ -9,8 +9,10 @@
 #include "cluster-agent/cluster_node.h"
 #include "cluster-agent/membership/commands.h"
 #include "cluster-agent/membership/coordinator.h"
+#include "cluster-agent/membership/disagreements.h"
 #include "cluster-agent/membership/event_copy.h"
 #include "cluster-agent/membership/join.h"
+#include "cluster-agent/membership/member_releases.h"
 #include "cluster-agent/membership/peers.h"
 #include "cluster-agent/membership/seeds.h"
 #include "cluster-agent/raft/consensus.h"
@@ -24,8 +26,12 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/json/object.h"
 #include "lib/logging/log.h"
+#include "store/problems/problems.h"
+#include "store/process/background_job.h"
 #include "store/process/ipc/agent_link.h"
+#include "store/process/release_check.h"
 #include "store/process/store.h"
 #include "store/process/watchdog.h"
 
@@ -40,6 +46,7 @@ struct cluster {
 	struct tls *tls;
 	struct coordinator *coordinator;
 	struct watchdog_probe progress;
+	json_t *logged; /* the causes of disagreements, as keys; the job's */
 };
 
 enum err
@@ -48,6 +55,7 @@ cluster_new(struct cluster **out, const struct conf *conf)
 	struct cluster *c = xcalloc(1, sizeof(*c));
 
 	c->node.conf = conf;
+	shared_settings_init(&c->node.settings, conf);
 	pthread_mutex_init(&c->node.obstacle_mutex, NULL);
 	c->node.priority = conf->cluster->priority;
 	*out = c;
@@ -231,35 +239,56 @@ cluster_list_purges(
 	return n;
 }
 
-static enum release
-release_of_member(const struct cluster_view *s, uint64_t id)
+void
+cluster_report_problems(struct cluster *c, struct problems *list)
 {
+	struct cluster_view s = {0};
+
+	peers_view(c->node.peers, &s);
+	disagreements_report(list, &c->node, &s);
+	cluster_view_fini(&s);
+}
+
+static void
+log_new_problems(struct cluster *c, const struct problems *list)
+{
+	json_t *now = json_object(), *item;
+	const char *cause;
 	size_t i;
 
-	for (i = 0; i < s->n; i++)
-		if (s->nodes[i].status->id == id)
-			return cluster_view_release(s->nodes[i].status);
-	return RELEASE_UNKNOWN;
+	json_array_foreach(list->items, i, item) {
+		cause = object_text(item, "cause");
+		if (json_object_get(c->logged, cause) == NULL)
+			log_warn("cluster", "%s", cause);
+		json_object_set_new(now, cause, json_true());
+	}
+	json_decref(c->logged);
+	c->logged = now;
+}
+
+enum err
+cluster_members_step(struct background_job *job)
+{
+	struct cluster *c = job->arg;
+	struct cluster_view s = {0};
+	struct problems list = {0};
+	enum err e = ERR_OK;
+
+	peers_view(c->node.peers, &s);
+	disagreements_report(&list, &c->node, &s);
+	log_new_problems(c, &list);
+	if (role_is_master(store_role(c->node.store), NULL))
+		e = member_releases_record(c->node.store, &s);
+	problems_fini(&list);
+	cluster_view_fini(&s);
+	return e;
 }
 
 bool
 cluster_is_upgraded(struct cluster *c, enum release needed)
 {
-	struct cluster_view s = {0};
-	const Pb__Cluster *cluster;
-	bool is_upgraded;
-	size_t i;
-
-	if (c == NULL)
-		return true;
-	peers_view(c->node.peers, &s);
-	cluster = cluster_view_self(&s)->cluster;
-	is_upgraded = cluster != NULL;
-	for (i = 0; is_upgraded && i < cluster->n_members; i++)
-		is_upgraded =
-		    release_of_member(&s, cluster->members[i]->id) >= needed;
-	cluster_view_fini(&s);
-	return is_upgraded;
+	return c == NULL ||
+	       release_is_everywhere(store_role(c->node.store), needed);
 }
 
 void

@@ -22,6 +22,7 @@
 #include "store/process/ipc/control.h"
 #include "store/process/role.h"
 
+struct background_job;
 struct cluster;
 struct conf;
 struct custody;
@@ -29,6 +30,7 @@ struct env;
 struct json_t; /* jansson's */
 struct keeper;
 struct mend_page;
+struct problems;
 struct store;
 
 /*
@@ -119,9 +121,18 @@ size_t cluster_list_purges(
 /* As tls_find_fault() in transport/tls.h. */
 char *cluster_find_certificate_fault(struct cluster *);
 
+/* Add those of membership/disagreements.h. */
+void cluster_report_problems(struct cluster *, struct problems *);
+
+/*
+ * The job logs each of those when it begins, and on the master records the
+ * members' releases.  Its argument is the cluster.
+ */
+enum err cluster_members_step(struct background_job *);
+
 /* The rest accept NULL. */
 
-/* Whether every member ran this release, or a later one, when last heard. */
+/* As release_is_everywhere() in store/process/release_check.h. */
 bool cluster_is_upgraded(struct cluster *, enum release);
 
 /* Tell the others the last request for which this node has purged. */

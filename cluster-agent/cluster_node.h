@@ -11,10 +11,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "cluster-agent/membership/shared_settings.h"
 #include "cluster-agent/purge_obstacle.h"
 
 struct cluster_node {
 	const struct conf *conf;
+	struct shared_settings settings; /* as they were at its start */
 	struct store *store;
 	struct keeper *keeper;
 	struct peers *peers;

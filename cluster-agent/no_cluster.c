@@ -92,6 +92,20 @@ cluster_list_purges(
 	abort();
 }
 
+void
+cluster_report_problems(struct cluster *c, struct problems *list)
+{
+	(void)c, (void)list;
+	abort();
+}
+
+enum err
+cluster_members_step(struct background_job *job)
+{
+	(void)job;
+	abort();
+}
+
 bool
 cluster_is_upgraded(struct cluster *c, enum release needed)
 {

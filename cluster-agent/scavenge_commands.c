@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "cluster-agent/agent.h"
 #include "cluster-agent/cluster.h"
@@ -13,6 +14,7 @@
 #include "lib/clock.h"
 #include "lib/logging/log.h"
 #include "store/process/ipc/control.h"
+#include "store/process/release_check.h"
 
 #define PROGRESS_MS 250  /* from one line to the next */
 #define STOP_MS     3000 /* how long a client waits for a pass to end */
@@ -90,6 +92,7 @@ scavenge_commands_purge(
 		json_is_true(begin) &&
 		json_is_true(json_object_get(request, "removeSetAside"))};
 	json_t *report;
+	char *why = NULL;
 	enum err e;
 
 	if (json_object_size(request) !=
@@ -98,6 +101,9 @@ scavenge_commands_purge(
 		    "This command takes \"begin\", true or false, and with "
 		    "true also \"removeSetAside\": true.");
 	else if (json_is_true(begin) &&
+		 (why = release_refuse(c->role, RELEASE_0_5, "purge")) != NULL)
+		control_refuse(cl, ERR_INVALID, why);
+	else if (json_is_true(begin) &&
 		 (e = scavenger_ask(c->scavenger, &pass)) != ERR_OK &&
 		 e != ERR_TAKEN)
 		refuse_pass(cl, e);
@@ -105,6 +111,7 @@ scavenge_commands_purge(
 		control_refuse(cl, e, "The store cannot be read just now.");
 	else
 		control_result(cl, report);
+	free(why);
 }
 
 /* The node whose client has given the command; 0: this one. */

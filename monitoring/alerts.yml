@@ -101,6 +101,14 @@ groups:
           runbook: docs/alerts.md#rillmemberunreachable
           summary: Other nodes of {{ $labels.job }} cannot reach the member {{ $labels.member }}.
 
+      - alert: RillMemberDiffers
+        expr: max by (job, member) (rill_problem_since_timestamp_seconds{kind="member_differs"})
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillmemberdiffers
+          summary: The node {{ $labels.member }} of {{ $labels.job }} is not set up like the others.
+
       - alert: RillStoreSetAside
         expr: rill_problem{kind="set_aside"} == 1
         labels: {severity: warning}

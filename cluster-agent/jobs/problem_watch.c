@@ -120,6 +120,7 @@ check_members(struct problems *list, const struct agent *a)
 	    list->counts[PROBLEM_CONFLICT] == 0)
 		add_absentees(list, a->conf->path, members, n);
 	free(members);
+	cluster_report_problems(a->cluster, list);
 }
 
 /* A node without a role says so, and its store may be about to be replaced. */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cluster-agent/agent.h"
+#include "cluster-agent/cluster.h"
 #include "cluster-agent/continuous_backup/continuous.h"
 #include "cluster-agent/continuous_backup/shipper.h"
 #include "cluster-agent/continuous_backup/uploader.h"
@@ -107,6 +108,11 @@ static const struct job_row {
 		       .period_ms = 250,
 		       .begins_at_once = true,
 		       .step = continuous_backup_status_step}},
+    {PART(cluster), {.name = "members",
+			.period_ms = 500,
+			.step = cluster_members_step,
+			.failure = "cannot record the members' releases",
+			.topic = "cluster"}},
     {PART(problem_watch),
 	{.name = "problems", .period_ms = 10000, .step = problem_watch_step}},
 };

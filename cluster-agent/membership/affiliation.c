@@ -15,8 +15,8 @@ affiliation_of(const Pb__NodeStatus *node)
 	return node->cluster != NULL ? node->cluster->id : node->wants;
 }
 
-static bool
-has_seed(const Pb__NodeStatus *node, const char *address)
+bool
+affiliation_has_seed(const Pb__NodeStatus *node, const char *address)
 {
 	size_t i;
 
@@ -33,10 +33,11 @@ share_settings(const Pb__NodeStatus *self, const Pb__NodeStatus *node)
 	size_t i;
 
 	for (i = 0; i < self->n_seeds; i++)
-		if (has_seed(node, self->seeds[i]))
+		if (affiliation_has_seed(node, self->seeds[i]))
 			return true;
 	return node->state == 0 ||
-	       (has_seed(self, node->listen) && has_seed(node, self->listen));
+	       (affiliation_has_seed(self, node->listen) &&
+		   affiliation_has_seed(node, self->listen));
 }
 
 /* The seed itself may be down. */
@@ -48,9 +49,10 @@ is_behind_seed(const Pb__NodeStatus *self, const struct known_node *node)
 
 	for (i = 0; c != NULL && i < c->n_members; i++)
 		if (strcmp(c->members[i]->listen, self->listen) != 0 &&
-		    has_seed(self, c->members[i]->listen))
+		    affiliation_has_seed(self, c->members[i]->listen))
 			return true;
-	return node->is_seed || has_seed(self, node->status->listen);
+	return node->is_seed ||
+	       affiliation_has_seed(self, node->status->listen);
 }
 
 static bool

@@ -14,6 +14,9 @@
 /* The cluster that a node belongs to, or would join.  0: none. */
 uint64_t affiliation_of(const Pb__NodeStatus *);
 
+/* Whether a node's seeds, or its other "nodes", have exactly this address. */
+bool affiliation_has_seed(const Pb__NodeStatus *, const char *address);
+
 /* Move the nodes of foreign clusters out of a view that is complete. */
 void affiliation_filter(struct cluster_view *);
 

@@ -15,9 +15,11 @@
 #include "cluster-agent/membership/auto_reconfiguration.h"
 #include "cluster-agent/membership/bootstrap.h"
 #include "cluster-agent/membership/coordinator.h"
+#include "cluster-agent/membership/disagreements.h"
 #include "cluster-agent/membership/in_doubt.h"
 #include "cluster-agent/membership/join.h"
 #include "cluster-agent/membership/make_room.h"
+#include "cluster-agent/membership/member_releases.h"
 #include "cluster-agent/membership/node_state.h"
 #include "cluster-agent/membership/node_status.h"
 #include "cluster-agent/membership/peers.h"
@@ -205,6 +207,7 @@ refresh_view(struct coordinator *c)
 	node_status_announce(s, c->node, j, &c->view);
 	cluster_view_fini(&c->view);
 	peers_view(c->node->peers, &c->view);
+	member_releases_publish(store_role(c->node->store), j->env, &c->view);
 	return ERR_OK;
 }
 
@@ -274,6 +277,8 @@ publish_flags(struct coordinator *c)
 	c->flags = c->progress.has_stalled ? ROLE_MEMBER_STALLED : 0;
 	if (now - c->moved_ms >= PROGRESS_STALL_MS)
 		c->flags |= ROLE_STALLED;
+	if (disagreements_block_writes(c->node->peers, &c->view))
+		c->flags |= ROLE_CANNOT_FORWARD;
 	if (odd != NULL)
 		c->flags |= ROLE_CONFLICT;
 	else if (awaits_others(c))

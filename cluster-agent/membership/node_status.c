@@ -55,6 +55,7 @@ list_seeds(Pb__NodeStatus *s, const struct conf_cluster *conf)
 {
 	size_t i;
 
+	s->lists_nodes = conf->nseeds == 0;
 	for (i = 0; i < conf->nseeds; i++)
 		s->seeds[s->n_seeds++] = conf->seeds[i];
 	for (i = 0; conf->nseeds == 0 && i < conf->nnodes; i++)
@@ -67,6 +68,7 @@ node_status_announce(Pb__NodeStatus s, const struct cluster_node *node,
     const struct join *j, const struct cluster_view *view)
 {
 	char *seeds[CONF_MAX_NODES];
+	struct shared_settings settings = node->settings;
 	Pb__StoreVersion store = j->store;
 	char *known[CLUSTER_MAX_NODES], id[BOOTSTRAP_ID_SIZE];
 	struct role_view role;
@@ -75,6 +77,8 @@ node_status_announce(Pb__NodeStatus s, const struct cluster_node *node,
 	describe_settings(&s, node->conf);
 	s.id = j->state.id;
 	s.release = RELEASE_CURRENT;
+	s.settings = settings.digests;
+	s.n_settings = settings.n;
 	s.priority = node->priority;
 	s.seeds = seeds;
 	list_seeds(&s, node->conf->cluster);

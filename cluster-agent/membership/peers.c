@@ -13,18 +13,19 @@
 #include "lib/logging/log.h"
 #include "lib/mutex.h"
 
-#define REDIAL_MS     100
-#define STRANGER_MS   500 /* until an address with a stranger is tried again */
-#define SEND_MS       30000
-#define ANNOUNCE_MS   200    /* a status that has not changed */
-#define RESOLVE_MS    1000   /* between two lookups of a name */
-#define RECHECK_MS    3000   /* the same, while its address answers */
-#define FORGET_MS     600000 /* an address that nobody wants */
-#define SEED_MS       60000  /* an address that no seed leads to any more */
-#define MAX_ADDRESSES 16     /* of a name */
-#define MAX_QUEUED    ((size_t)16 << 20)
-#define DIRECT_BYTES  ((size_t)64 << 10) /* sent by the caller */
-#define KEPT_BYTES    ((size_t)1 << 20)  /* a larger buffer is freed */
+#define REDIAL_MS      100
+#define STRANGER_MS    500 /* until an address with a stranger is tried again */
+#define STRANGER_TRIES 4   /* in a row: a node that is killed hangs up too */
+#define SEND_MS        30000
+#define ANNOUNCE_MS    200    /* a status that has not changed */
+#define RESOLVE_MS     1000   /* between two lookups of a name */
+#define RECHECK_MS     3000   /* the same, while its address answers */
+#define FORGET_MS      600000 /* an address that nobody wants */
+#define SEED_MS        60000  /* an address that no seed leads to any more */
+#define MAX_ADDRESSES  16     /* of a name */
+#define MAX_QUEUED     ((size_t)16 << 20)
+#define DIRECT_BYTES   ((size_t)64 << 10) /* sent by the caller */
+#define KEPT_BYTES     ((size_t)1 << 20)  /* a larger buffer is freed */
 
 struct peer {
 	struct peers *peers;
@@ -38,7 +39,9 @@ struct peer {
 	bool is_name;
 	int64_t resolved_ms;
 
+	unsigned int failed_handshakes; /* in a row, up to STRANGER_TRIES */
 	bool is_connected;
+	int64_t disconnected_ms; /* since when, or since it is heard again */
 	struct peer_address connected_to;
 	struct buf queue;
 	struct channel *idle; /* NULL unless its thread has nothing to send */
@@ -139,6 +142,10 @@ stay_connected(struct peer *p)
 	e = transport_dial(
 	    &c, &to, p->peers->tls, clock_mono_ms() + TRANSPORT_DIAL_MS);
 	mutex_lock(&p->peers->mutex);
+	if (e != ERR_DENIED)
+		p->failed_handshakes = 0;
+	else if (p->failed_handshakes < STRANGER_TRIES)
+		p->failed_handshakes++;
 	if (e != ERR_OK)
 		return e == ERR_DENIED ? STRANGER_MS : REDIAL_MS;
 	p->is_connected = true;
@@ -147,6 +154,7 @@ stay_connected(struct peer *p)
 	queue_status(p);
 	send_queued(p, &c);
 	p->is_connected = false;
+	p->disconnected_ms = clock_mono_ms();
 	buf_fini(&p->queue);
 	channel_close(&c);
 	return 1;
@@ -393,6 +401,8 @@ keep_status(struct peer *p, const Pb__NodeStatus *status, struct slice bytes)
 	p->votes = status->votes;
 	free(p->url);
 	p->url = xstrdup(status->url);
+	if (clock_mono_ms() - p->heard_ms >= CLUSTER_SILENT_MS)
+		p->disconnected_ms = clock_mono_ms();
 	p->heard_ms = clock_mono_ms();
 	if (!p->is_connected)
 		pthread_cond_signal(&p->changed); /* it is back: dial now */
@@ -560,6 +570,35 @@ peers_can_send(struct peers *ps, uint64_t id)
 	can = find_ready_peer(ps, id) != NULL;
 	mutex_unlock(&ps->mutex);
 	return can;
+}
+
+int64_t
+peers_disconnected_ms(struct peers *ps, uint64_t id)
+{
+	const struct peer *p;
+	int64_t ms = 0;
+
+	mutex_lock(&ps->mutex);
+	if ((p = find_peer(ps, id)) != NULL && !p->is_connected)
+		ms = clock_mono_ms() - p->disconnected_ms;
+	mutex_unlock(&ps->mutex);
+	return ms;
+}
+
+void
+peers_each_stranger(struct peers *ps, peers_address_f *each, void *arg)
+{
+	const struct peer *p;
+	size_t i;
+
+	mutex_lock(&ps->mutex);
+	for (i = 0; i < CLUSTER_MAX_NODES; i++)
+		if ((p = ps->all[i]) != NULL &&
+		    p->failed_handshakes == STRANGER_TRIES &&
+		    (clock_mono_ms() < p->seed_until_ms ||
+			conf_cluster_find(ps->conf, p->listen) != NULL))
+			each(arg, p->listen);
+	mutex_unlock(&ps->mutex);
 }
 
 void

@@ -58,6 +58,16 @@ size_t peers_count_voters(struct peers *);
 /* Whether a frame to this node would be sent, and not dropped at once. */
 bool peers_can_send(struct peers *, uint64_t id);
 
+/* For how long a node that was heard has not been connected; else 0. */
+int64_t peers_disconnected_ms(struct peers *, uint64_t id);
+
+/*
+ * Call a function for each of the "nodes" and seeds at which something answers,
+ * but handshakes keep failing.  It must not call the peers.
+ */
+typedef void peers_address_f(void *arg, const char *address);
+void peers_each_stranger(struct peers *, peers_address_f *, void *arg);
+
 /* Queue a FRAME_RAFT.  Never waits. */
 void peers_send(struct peers *, uint64_t id, const Pb__RaftMessage *);
 

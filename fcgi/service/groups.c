@@ -6,6 +6,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/consistent_read.h"
 #include "fcgi/service/groups.h"
+#include "fcgi/service/members.h"
 #include "fcgi/service/operations.h"
 #include "lib/json/json.h"
 #include "store/groups/status.h"
@@ -131,18 +132,14 @@ groups_restart(struct request *r)
 	size_t at;
 	enum err e;
 
-	if (!operations_check_right(r))
+	if (!operations_check_right(r) ||
+	    !members_check_release(r, RELEASE_0_5, "restart the groups"))
 		return false;
 	if ((e = submit_query(r->server->store, &all)) == ERR_OK)
 		e = buf_error(&keys);
 	for (at = 0; e == ERR_OK && at < keys.n; at += sizeof(struct group_key))
 		e = restart_group(r, (const void *)(keys.p + at));
 	buf_fini(&keys);
-	if (e == ERR_CORRUPT &&
-	    !role_is_master(store_role(r->server->store), NULL))
-		return fail_because(r, ERR_UNAVAILABLE,
-		    "The master could not restart the groups. If it runs an "
-		    "older release, finish the upgrade first.");
 	return e == ERR_OK || fail_with(r, e);
 }
 

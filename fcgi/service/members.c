@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
@@ -10,6 +11,7 @@
 #include "lib/config/conf.h"
 #include "store/events/page.h"
 #include "store/process/ipc/control.h"
+#include "store/process/release_check.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
@@ -323,4 +325,17 @@ members_endpoint(const struct request *r, struct slice url)
 	if (node.port == own.port)
 		node.port = requested.port;
 	return node;
+}
+
+bool
+members_check_release(
+    struct request *r, enum release needed, const char *action)
+{
+	char *why =
+	    release_refuse(store_role(r->server->store), needed, action);
+	const bool is_allowed =
+	    why == NULL || fail_because(r, ERR_CONFLICT, why);
+
+	free(why);
+	return is_allowed;
 }

@@ -14,6 +14,7 @@
 #include "lib/config/text.h"
 #include "lib/err.h"
 #include "lib/slice.h"
+#include "store/process/role.h"
 
 struct control_call;
 struct request;
@@ -87,6 +88,12 @@ struct host_port members_endpoint(const struct request *, struct slice url);
  */
 struct member_tcp members_tcp(
     const struct request *, struct slice url, char host[CONF_TEXT_MAX + 1]);
+
+/*
+ * Fail with ERR_CONFLICT unless every member runs this release or a later one.
+ * action is as in store/process/release_check.h.
+ */
+bool members_check_release(struct request *, enum release, const char *action);
 
 /* As control_ask(), with the call's timeout; frees the request. */
 enum err members_ask(

@@ -4,6 +4,7 @@
 
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/members.h"
 #include "fcgi/service/user_indexes.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
@@ -111,6 +112,8 @@ plan_creation(struct execution *x, const struct user_index *found)
 			       found->definition, x->wanted.definition)) ||
 		       refuse_name(
 			   x->request, ERR_INDEX_EXISTS, x->command->name);
+	if (!members_check_release(x->request, RELEASE_0_5, "create an index"))
+		return false;
 	if (x->state.indexes->n == USER_INDEXES_MAX)
 		return fail_format(x->request, ERR_INVALID,
 		    "A store can have up to %d user-defined indexes.",

@@ -237,11 +237,12 @@ const struct conf_member conf_cluster_members[] = {
 	    "a node with a higher one. A priority that is set over gRPC or "
 	    "HTTP overrides this until the agent restarts."},
     {KEY(acks), CONF_WORDS("quorum", "all"), .initial = "\"quorum\"",
+	.is_shared = true,
 	.help = "Whether a majority of the voting nodes, or all of them, must "
 		"have an append before it is acknowledged. Readers see an "
 		"append as soon as a majority has it, even if it then gets 503 "
 		"because another node is down."},
-    {KEY(confirm_reads), CONF_FLAG, .initial = "false",
+    {KEY(confirm_reads), CONF_FLAG, .initial = "false", .is_shared = true,
 	.help =
 	    "Whether the master asks a majority before each read that requires "
 	    "the master. It then also asks before it answers a write that "
@@ -253,6 +254,7 @@ const struct conf_member conf_cluster_members[] = {
 	.help = "Accepted, but has no effect: replicas follow `durability`. "
 		"The agent logs a warning if it is `os`."},
     {KEY(heartbeat_ms), CONF_NUMBER(20, 10000), .initial = "100",
+	.is_shared = true,
 	.help = "The unit of the cluster's timeouts. The master sends four "
 		"heartbeats in that time. Replicas elect a new master when "
 		"they have not heard from it for twice this value, and a "

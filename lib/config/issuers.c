@@ -116,26 +116,28 @@ static const struct conf_type role_map = {
 const struct conf_member conf_issuer_members[] = {
     {KEY(name), CONF_TEXT, .fits = is_issuer_name,
 	.must = "1 to 40 letters, digits, dashes and underscores",
+	.is_shared = true,
 	.help = "A short name for logins, the log and the sign-in button. "
 		"Required."},
-    {KEY(issuer), CONF_TEXT,
+    {KEY(issuer), CONF_TEXT, .is_shared = true,
 	.help = "The exact value of the claim `iss`. Discovery starts at this "
 		"URL. Required."},
-    {KEY(audience), ONE_OR_MORE,
+    {KEY(audience), ONE_OR_MORE, .is_shared = true,
 	.help =
 	    "The values of which the claim `aud` must contain one. Required."},
-    {KEY(name_claim), ONE_OR_MORE, .initial = "\"sub\"",
+    {KEY(name_claim), ONE_OR_MORE, .initial = "\"sub\"", .is_shared = true,
 	.help =
 	    "The claims that can name the user; the first that the token has "
 	    "counts. Choose one that users cannot edit. An email is refused if "
 	    "`email_verified` is false. Dots lead into nested objects."},
-    {KEY(roles_claim), ONE_OR_MORE, .initial = "\"roles\"",
+    {KEY(roles_claim), ONE_OR_MORE, .initial = "\"roles\"", .is_shared = true,
 	.help = "The claims with the user's roles. `scope` and `scp` are split "
 		"at spaces. Dots lead into nested objects."},
     {.name = "groups",
 	.type = &role_map,
 	.fits = is_group_name,
 	.max = 16,
+	.is_shared = true,
 	.help = "The groups of each role. Without it, each role is a group."},
     {KEY(discovery_url), CONF_TEXT,
 	.help = "Where this node reaches the provider, if that is not at "

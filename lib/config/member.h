@@ -70,6 +70,11 @@ struct conf_member {
 	bool (*fits)(const char *); /* of a text; NULL: any does */
 	const char *must;           /* what fits() and max allow, in words */
 	bool is_outside_data; /* a path that must outlive the data folder */
+	/*
+	 * All nodes of a cluster need the same value.  The shared members of a
+	 * shared section count as its value, and of a key's file its contents.
+	 */
+	bool is_shared, is_key_file;
 	const struct conf_member *members; /* of a section */
 
 	/* In JSON.  NULL: zero, or what conf.c derives from other settings. */

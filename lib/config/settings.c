@@ -169,16 +169,18 @@ const struct conf_member conf_settings[] = {
 		"written. With 0, an incremental backup is possible only if "
 		"very little has been written since the last backup."},
     {KEY("store", backup_url), .type = &location, .fits = is_backup_url,
-	.is_outside_data = true,
+	.is_outside_data = true, .is_shared = true,
 	.help = "The folder or S3 bucket in which the agent keeps a continuous "
 		"backup. `?endpoint=URL&region=NAME` can follow a bucket's "
 		"URL. Credentials come from where AWS's tools look for them. A "
 		"folder needs the same rights as `backup_folder`."},
     {KEY("store", backup_key_file), CONF_PATH, .is_outside_data = true,
+	.is_shared = true, .is_key_file = true,
 	.help = "A file with the key that encrypts the continuous backup: one "
 		"line of at least 32 random characters. Without it, the backup "
 		"is not encrypted."},
     {KEY("store", backup_days), CONF_NUMBER(1, 3650), .initial = "7",
+	.is_shared = true,
 	.help = "How many days back the continuous backup can restore."},
     {KEY("store", backup_interval_s), CONF_NUMBER(1, 3600), .initial = "1",
 	.help = "How many seconds the continuous backup collects commits "
@@ -343,7 +345,7 @@ const struct conf_member conf_settings[] = {
 		"over its profile."},
     {KEY("access", sign_in), CONF_WORDS("optional", "required", "off"),
 	.initial = "\"optional\"", .in_profile = "\"required\"",
-	.kurrentdb_names = "Insecure",
+	.kurrentdb_names = "Insecure", .is_shared = true,
 	.help =
 	    "Whether callers must sign in. `required` denies anonymous callers "
 	    "everything but probes, discovery and the files of the web UI. "
@@ -354,6 +356,7 @@ const struct conf_member conf_settings[] = {
 	.initial = "\"none\"",
 	.kurrentdb_names =
 	    "AllowAnonymousStreamAccess AllowAnonymousEndpointAccess",
+	.is_shared = true,
 	.help = "What stays open when sign-in is required. `streams` are open "
 		"as far as their access lists allow, and `endpoints` are "
 		"statistics and metrics."},
@@ -362,7 +365,7 @@ const struct conf_member conf_settings[] = {
 	.help = "Whether gossip stays open when sign-in is required. If false, "
 		"it is one of the endpoints of `anonymous_access`."},
     {KEY("access", permissions), CONF_WORDS("rill", "kurrentdb"),
-	.initial = "\"rill\"", .in_profile = "\"kurrentdb\"",
+	.initial = "\"rill\"", .in_profile = "\"kurrentdb\"", .is_shared = true,
 	.help = "Whose rules apply to `$all`, and to anonymous use of groups "
 		"and projections. With `kurrentdb`, `$all` is a system stream "
 		"like any other, with a filter too, and consumer groups and "
@@ -373,7 +376,7 @@ const struct conf_member conf_settings[] = {
 		"stands for the members of `$ops` and `$admins`."},
     {KEY("access", default_policy_type),
 	CONF_WORDS("auto", "acl", "streampolicy"), .initial = "\"auto\"",
-	.kurrentdb_names = "Authorization:DefaultPolicyType",
+	.kurrentdb_names = "Authorization:DefaultPolicyType", .is_shared = true,
 	.help = "Whether access lists or stream policies protect streams, "
 		"until an event chooses. With `auto`, both apply once the "
 		"store has a policy."},
@@ -382,9 +385,10 @@ const struct conf_member conf_settings[] = {
 	.help = "Whether a new store gets the account ops beside admin, and "
 		"case-sensitive names."},
     {KEY("access", passwords), CONF_FLAG, .initial = "true",
-	.kurrentdb_names = "AuthenticationType",
+	.kurrentdb_names = "AuthenticationType", .is_shared = true,
 	.help = "Whether accounts can sign in with a password."},
     {KEY("access", password_cost), CONF_NUMBER(1, 11), .initial = "5",
+	.is_shared = true,
 	.help =
 	    "The yescrypt cost factor for password hashes, as described in "
 	    "crypt(5). At the default, checking a password takes about 10 ms "
@@ -392,8 +396,9 @@ const struct conf_member conf_settings[] = {
 	    "with a different cost is rehashed when its owner signs in."},
     {KEY("access", issuers), .type = &conf_type_issuers,
 	.members = conf_issuer_members, .kurrentdb_names = "OAuth:Issuer",
+	.is_shared = true,
 	.help = "The identity providers whose bearer tokens are accepted."},
-    {KEY("access", audit), CONF_FLAG,
+    {KEY("access", audit), CONF_FLAG, .is_shared = true,
 	.help =
 	    "Whether changes and failed sign-ins are recorded in the stream "
 	    "`$audit-log`. The default is true if there are issuers."},
@@ -423,12 +428,14 @@ const struct conf_member conf_settings[] = {
     {KEY("access", connector_hosts), CONF_NAMES, .fits = egress_is_entry,
 	.must = "an array of at most 100 hosts or networks without ports, as "
 		"in [\"*.example.com\", \"10.0.0.0/8\"]",
+	.is_shared = true,
 	.help = "The hosts that connectors may reach; without this setting, "
 		"they may reach any. It can also list folders of Unix sockets. "
 		"A link-local address is refused unless it, or a link-local "
 		"network with it, is listed."},
     {KEY("access", connector_key_file), CONF_PATH,
 	.kurrentdb_names = "Connectors:DataProtection:TokenFile",
+	.is_shared = true, .is_key_file = true,
 	.help = "The file from which the key for connectors' secrets is "
 		"derived. It has at least 16 characters, and is the same on "
 		"all nodes. Without it, a cluster uses its `secret_file`, and "

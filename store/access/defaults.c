@@ -121,6 +121,22 @@ find_place(struct lists *lists, struct slice name)
 	return NULL;
 }
 
+bool
+defaults_have_tag_acl(struct slice data)
+{
+	struct lists lists;
+	struct json_value v;
+	struct json_iter it;
+	struct slice name;
+
+	if (!json_parse(&v, data, NULL) || v.kind != JSON_KIND_OBJECT)
+		return false;
+	for (json_iter_init(&it, v); json_iter_member(&it, &name, &v);)
+		if (find_place(&lists, name) == &lists.tag_keys)
+			return true;
+	return false;
+}
+
 /* fault->at counts from the beginning of the value. */
 static bool
 check_named_acls(

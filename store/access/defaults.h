@@ -45,6 +45,9 @@ bool defaults_check(struct slice data, struct json_fault *fault);
 bool defaults_have_effect(
     const struct json_value *document, struct json_fault *fault);
 
+/* Whether an event with this data sets $tagAcl. */
+bool defaults_have_tag_acl(struct slice data);
+
 /*
  * The defaults that a transaction sees, borrowed until its end; NULL if there
  * are none.  Only the first call in a transaction reads the tables; returns its

@@ -71,6 +71,9 @@ static const struct kind_row {
 	"Start that node, or repair the network. If it is gone for good, "
 	"correct \"nodes\" or \"size\" in rill.json. A node that rill(1) runs "
 	"sees that after a restart."},
+    [PROBLEM_MEMBER_DIFFERS] = {"member_differs", false, "member",
+	"Another node is not set up to match this one.",
+	"Give all nodes the same value, and restart each one that you change."},
     [PROBLEM_SET_ASIDE] = {"set_aside", false, NULL,
 	"This node has set aside data that its store may not have, or its "
 	"files from before an upgrade.",

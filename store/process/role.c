@@ -49,6 +49,9 @@ struct role {
 	_Atomic uint64_t has_served;
 	_Atomic uint64_t lag;
 	_Atomic unsigned int flags;
+	_Atomic uint64_t oldest_sequence; /* likewise, for the next two */
+	_Atomic uint64_t oldest_release;
+	_Atomic uint64_t oldest_listen[URL_WORDS];
 };
 
 _Static_assert(sizeof(struct role) <= FILE_SIZE, "it fits into the file");
@@ -102,21 +105,41 @@ lag_now(struct role *r, const struct role_view *v)
 	return counted < most ? counted : most;
 }
 
+static void
+load_text(char text[CONF_TEXT_MAX + 1], _Atomic uint64_t from[URL_WORDS])
+{
+	uint64_t words[URL_WORDS];
+	size_t i;
+
+	for (i = 0; i < URL_WORDS; i++)
+		words[i] = atomic_load(&from[i]);
+	memcpy(text, words, sizeof(words));
+	text[CONF_TEXT_MAX] = '\0';
+}
+
+static void
+store_text(_Atomic uint64_t to[URL_WORDS], const char *text)
+{
+	uint64_t words[URL_WORDS] = {0};
+	size_t i, n = strlen(text);
+
+	assert(n <= CONF_TEXT_MAX);
+	memcpy(words, text, n);
+	for (i = 0; i < URL_WORDS; i++)
+		atomic_store(&to[i], words[i]);
+}
+
 void
 role_look(struct role *r, struct role_view *v)
 {
-	uint64_t before, url[URL_WORDS];
-	size_t i;
+	uint64_t before;
 
 	do {
 		before = atomic_load(&r->sequence);
 		v->kind = kind_now(r);
 		v->tenure = atomic_load(&r->tenure);
-		for (i = 0; i < URL_WORDS; i++)
-			url[i] = atomic_load(&r->url[i]);
+		load_text(v->url, r->url);
 	} while (before % 2 != 0 || atomic_load(&r->sequence) != before);
-	memcpy(v->url, url, sizeof(url));
-	v->url[CONF_TEXT_MAX] = '\0';
 	v->position = role_acked(r);
 	v->master_position = atomic_load(&r->master_position);
 	v->lag = lag_now(r, v);
@@ -167,19 +190,14 @@ role_raise_acked(struct role *r, uint64_t end)
 void
 role_assume(struct role *r, enum role_kind kind, const char *url)
 {
-	uint64_t words[URL_WORDS] = {0};
-	size_t i, n = strlen(url);
-
-	assert((kind == ROLE_NONE) == (n == 0) && n <= CONF_TEXT_MAX);
-	memcpy(words, url, n);
+	assert((kind == ROLE_NONE) == (url[0] == '\0'));
 	/* An agent that died here left it odd. */
 	atomic_store(&r->sequence, atomic_load(&r->sequence) | 1);
 	atomic_store(&r->until_mono_ms, 0); /* first: see is_time_left() */
 	atomic_store(&r->until_ms, 0);
 	atomic_store(&r->kind, (uint64_t)kind);
 	atomic_fetch_add(&r->tenure, 1);
-	for (i = 0; i < URL_WORDS; i++)
-		atomic_store(&r->url[i], words[i]);
+	store_text(r->url, url);
 	atomic_fetch_add(&r->sequence, 1);
 	if (kind != ROLE_NONE)
 		atomic_store(&r->has_served, true);
@@ -191,6 +209,7 @@ role_reset(struct role *r, bool has_peers)
 	atomic_store(&r->peers, has_peers ? RAFT_PEERS : NO_PEERS);
 	role_assume(r, ROLE_NONE, "");
 	role_set_flags(r, 0);
+	role_set_oldest_member(r, RELEASE_UNKNOWN, "");
 	atomic_store(&r->acked, 0);
 	role_set_master_position(r, 0, 0);
 	atomic_store(&r->has_served, false);
@@ -270,6 +289,32 @@ void
 role_set_flags(struct role *r, unsigned int flags)
 {
 	atomic_store(&r->flags, flags);
+}
+
+/* It does not wait for the agent, which may have died amid a change. */
+void
+role_oldest_member(struct role *r, struct oldest_member *m)
+{
+	uint64_t before;
+
+	do {
+		before = atomic_load(&r->oldest_sequence);
+		m->release = (enum release)atomic_load(&r->oldest_release);
+		load_text(m->listen, r->oldest_listen);
+	} while (atomic_load(&r->oldest_sequence) != before);
+	if (before % 2 != 0)
+		m->listen[0] = '\0';
+	if (!role_has_peers(r))
+		m->release = RELEASE_CURRENT;
+}
+
+void
+role_set_oldest_member(struct role *r, enum release release, const char *listen)
+{
+	atomic_fetch_or(&r->oldest_sequence, 1);
+	atomic_store(&r->oldest_release, (uint64_t)release);
+	store_text(r->oldest_listen, listen);
+	atomic_fetch_add(&r->oldest_sequence, 1);
 }
 
 uint64_t

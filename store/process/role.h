@@ -84,9 +84,20 @@ enum role_flag {
 	ROLE_STALLED = 2,        /* it lags, and makes no progress */
 	ROLE_MEMBER_STALLED = 4, /* so does another member that is heard */
 	/* Nodes hold different histories, and a person has to choose. */
-	ROLE_CONFLICT = 8
+	ROLE_CONFLICT = 8,
+	/* It hears a master, but cannot pass writes on to it. */
+	ROLE_CANNOT_FORWARD = 16
 };
 unsigned int role_flags(struct role *);
+
+/* The member with the oldest release: see release_check.h. */
+struct oldest_member {
+	enum release release;
+	char listen[CONF_TEXT_MAX + 1]; /* "": the members are not known yet */
+};
+
+/* A node that is alone has RELEASE_CURRENT. */
+void role_oldest_member(struct role *, struct oldest_member *);
 
 /* For the agent. */
 
@@ -121,6 +132,9 @@ bool role_is_closing(struct role *);
  */
 void role_note_reopening(struct role *, bool is_reopening);
 bool role_is_reopening(struct role *);
+
+/* One thread at a time. */
+void role_set_oldest_member(struct role *, enum release, const char *listen);
 
 void role_set_node(struct role *, uint64_t id);
 void role_set_master_position(struct role *, uint64_t position, uint64_t lag);

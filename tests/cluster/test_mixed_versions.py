@@ -140,17 +140,16 @@ def test_a_replica_says_that_the_master_is_too_old_for_its_scavenge_call(old: La
     assert cause in replica.output
 
 
-def test_an_older_replica_follows_a_purge_that_removes_stores(old: Lab) -> None:
+def test_an_older_replica_follows_a_scavenge(old: Lab) -> None:
     upgrade(master := old.followers[0])
     make_master(master)
     fill(master, "s", 3)
-    assert rillctl(master, "purge", "--remove-set-aside")[1].count("complete") == 3
+    assert rillctl(master, "scavenge")[0] == 0
     assert [rillctl(node, "verify")[0] for node in old.nodes] == [0] * 3
 
 
 def test_indexes_are_trimmed_only_when_all_members_are_upgraded(old: Lab) -> None:
-    def entries_after_a_purge() -> set[int]:
-        assert rillctl(old.master, "purge", "--remove-set-aside")[1].count("complete") == 3
+    def entries() -> set[int]:
         return {len(get(node, path(index, 0, "forward", 100) + "?rules=kurrentdb",
                         headers=ADMIN).json()["entries"])
                 for node in old.nodes for index in ("$ce-a", "$tag-x")}
@@ -159,10 +158,15 @@ def test_indexes_are_trimmed_only_when_all_members_are_upgraded(old: Lab) -> Non
     make_master(master)
     set_metadata(master, "a-1", {"$maxCount": 1})
     write(master, "a-1", [event(metadata={"$tags": "x"}) for _ in range(641)])
-    assert entries_after_a_purge() == {100}
+    assert rillctl(master, "scavenge")[0] == 0
+    last = fill(master, "last", 1)
+    for node in old.followers:
+        await_events(node, "last", last)
+    assert entries() == {100}
     for node in old.followers:
         upgrade(node)
-    assert entries_after_a_purge() == {65}
+    assert rillctl(old.master, "purge", "--remove-set-aside")[1].count("complete") == 3
+    assert entries() == {65}
     assert_sound(old)
 
 

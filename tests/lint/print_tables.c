@@ -17,15 +17,16 @@ describe_settings(const struct conf_member *m)
 	json_t *rows = json_array();
 
 	for (; m->name != NULL; m++)
-		json_array_append_new(
-		    rows, json_pack("{ss ss ss ss? ss? ss? ss? sb so?}", "name",
-			      m->name, "must", conf_member_must(m, room),
-			      "help", m->help, "group", m->group, "initial",
-			      m->initial, "in_profile", m->in_profile,
-			      "kurrentdb_names", m->kurrentdb_names,
-			      "is_outside_data", m->is_outside_data, "members",
-			      m->members != NULL ? describe_settings(m->members)
-						 : NULL));
+		json_array_append_new(rows,
+		    json_pack("{ss ss ss ss? ss? ss? ss? sb sb so?}", "name",
+			m->name, "must", conf_member_must(m, room), "help",
+			m->help, "group", m->group, "initial", m->initial,
+			"in_profile", m->in_profile, "kurrentdb_names",
+			m->kurrentdb_names, "is_outside_data",
+			m->is_outside_data, "is_shared", m->is_shared,
+			"members",
+			m->members != NULL ? describe_settings(m->members)
+					   : NULL));
 	return rows;
 }
 

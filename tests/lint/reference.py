@@ -58,6 +58,7 @@ def describe(row: dict) -> tuple[str, str]:
     values = f"{must[0].upper()}{must[1:]}{', outside the data folder' if row['is_outside_data'] else ''}"
     values += f"; default `{row['initial']}`" if row["initial"] else ""
     values += f", or `{row['in_profile']}` with the profile kurrentdb" if row["in_profile"] else ""
+    values += "; the same on all nodes" if row["is_shared"] else ""
     names = ", ".join(f"`{name}`" for name in (row["kurrentdb_names"] or "").split())
     return row["help"], f"{values}." + (f" From KurrentDB's {names}." if names else "")
 

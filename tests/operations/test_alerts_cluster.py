@@ -10,7 +10,7 @@ import pytest
 from authority import DAY, Authority
 from disk_faults import FOR_EVER, HANG, start_with_faults
 from lab import CALM, Lab
-from members import address, launch, write_alone
+from members import address, launch, update_settings, write_alone
 from netns import NETWORKS, PRIVATE
 from problems import await_problem, await_remedy, follow_advice
 from prometheus import Prometheus
@@ -56,6 +56,19 @@ def test_members_that_are_down(lab: Lab, tmp_path: pathlib.Path) -> None:
         lab.await_whole()
         await_remedy(master, prometheus, "no_role", "RillNodeWithoutRole")
         await_remedy(master, prometheus, "member_unreachable", "RillMemberUnreachable")
+
+
+def test_a_member_with_another_setting(lab: Lab, tmp_path: pathlib.Path) -> None:
+    first, _, odd = lab.nodes
+    update_settings(odd, backup_days=3)
+    lab.start()
+    with contextlib.closing(Prometheus(tmp_path / "prometheus", lab.nodes)) as prometheus:
+        assert '"backup_days"' in await_problem(first, prometheus, "member_differs", "RillMemberDiffers")["cause"]
+        odd.stop()
+        update_settings(odd, backup_days=7)
+        odd.launch()
+        lab.await_whole()
+        await_remedy(first, prometheus, "member_differs", "RillMemberDiffers")
 
 
 def test_a_conflict_of_histories(own_network: None, tmp_path: pathlib.Path) -> None:

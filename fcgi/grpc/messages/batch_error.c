@@ -58,6 +58,7 @@ static const struct kind kinds[ERR_COUNT] = {
     [ERR_NO_MEMORY] = BUSY,
     /* Python's client drops the message if the details are "Unknown". */
     [ERR_DISK_FULL] = {UNAVAILABLE, EMPTY_TYPE, NULL, NULL},
+    [ERR_CONFLICT] = {FAILED_PRECONDITION, EMPTY_TYPE, NULL, NULL},
 };
 
 /* The details of an error, and what they borrow. */

@@ -10,6 +10,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/audit.h"
+#include "fcgi/service/members.h"
 #include "fcgi/service/operations.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
@@ -137,6 +138,7 @@ configure(struct request *r)
 	const char *why;
 
 	if (!operations_check_right(r) || !check_enabled(r) ||
+	    !members_check_release(r, RELEASE_0_5, "schedule scavenges") ||
 	    !http_read_body(r, MAX_BODY) || !json_body_check(r))
 		return;
 	if (!json_parse(&v, slice(r->body.p, r->body.n), NULL) ||

@@ -15,6 +15,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/consistent_read.h"
+#include "fcgi/service/members.h"
 #include "lib/alloc.h"
 #include "lib/identity.h"
 #include "lib/logging/log.h"
@@ -359,7 +360,9 @@ serve_erasure(struct request *r)
 	if (!http_read_body(r, MAX_BODY) || !json_body_check(r))
 		return;
 	body = json_loadb(r->body.p, r->body.n, JSON_REJECT_DUPLICATES, NULL);
-	if (read_request(r, body, &er))
+	if (read_request(r, body, &er) &&
+	    (er.is_dry_run ||
+		members_check_release(r, RELEASE_0_5, "erase events")))
 		run_erasure(r, er);
 	json_decref(body);
 }

@@ -3,6 +3,8 @@
  *
  * Whoever restarts or replaces nodes in turn goes on when this one is live.  So
  * it is live only if it serves, or if it cannot until more nodes are started.
+ * Load balancers send it writes too, so it must be able to use a master that it
+ * hears.
  */
 #include "config.h"
 
@@ -50,7 +52,8 @@ is_live(struct server *s)
 	struct role *role = store_role(s->store);
 	struct role_view now;
 
-	if (atomic_load(&s->stopping) || role_is_closing(role))
+	if (atomic_load(&s->stopping) || role_is_closing(role) ||
+	    (role_flags(role) & ROLE_CANNOT_FORWARD))
 		return false;
 	role_look(role, &now);
 	if (now.kind == ROLE_NONE)

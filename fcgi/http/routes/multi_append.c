@@ -260,7 +260,7 @@ refuse_projection(struct request *r, enum err e, const struct append *first)
 	}
 	if (is_any)
 		reply_failed(r);
-	else if (e == ERR_INVALID)
+	else if (e == ERR_INVALID || e == ERR_CONFLICT)
 		append_fail_list(r, first, e);
 	else
 		fail_with(r, e);

@@ -1,10 +1,13 @@
 #include "config.h"
 
+#include <stdlib.h>
+
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/append/append.h"
 #include "lib/identity.h"
 #include "store/events/index_name.h"
+#include "store/process/release_check.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
@@ -84,6 +87,18 @@ is_duplicate(const struct append *a)
 }
 
 void
+append_explain_conflict(
+    struct buf *out, const struct request *r, const struct append *a)
+{
+	char *why = release_refuse_appends(store_role(r->server->store), a);
+
+	buf_add_str(out, why != NULL ? why
+				     : "A member was being upgraded. Nothing "
+				       "was written; it is safe to retry.");
+	free(why);
+}
+
+void
 append_fail(struct request *r, const struct append *a, enum err e)
 {
 	bool is_explained =
@@ -99,12 +114,21 @@ append_fail(struct request *r, const struct append *a, enum err e)
 		fail_because(r, e, "Nobody can change the audit log.");
 	else if (e == ERR_WRONG_VERSION && is_duplicate(a))
 		fail_titled(r, ERR_DUPLICATE_EVENT, "Known event id", NULL);
+	else if (e == ERR_NO_MASTER &&
+		 (role_flags(store_role(r->server->store)) &
+		     ROLE_CANNOT_FORWARD))
+		fail_because(r, e,
+		    "This node cannot pass writes on to the master, and "
+		    "`rillctl status` says why. Nothing was written; send it "
+		    "to the master.");
 	else if (e == ERR_INVALID || e == ERR_TOO_LARGE)
 		fail_titled(r, ERR_INVALID, INVALID_BODY, NULL);
 	else
 		fail_with(r, e);
 	if (is_explained)
 		refusal_explain(&r->failure.sentence, a, e);
+	if (e == ERR_CONFLICT)
+		append_explain_conflict(&r->failure.sentence, r, a);
 	r->failure.stream = a->stream;
 	r->failure.expected = a->expected;
 	r->failure.actual = a->current;
@@ -136,6 +160,8 @@ append_fail_list(struct request *r, const struct append *a, enum err e)
 	}
 	if (e != ERR_WRONG_VERSION && e != ERR_DELETED) {
 		fail_with(r, e);
+		if (e == ERR_CONFLICT)
+			append_explain_conflict(why, r, a);
 		return NULL;
 	}
 	while (a->next != NULL && a->outcome == ERR_OK)

@@ -55,4 +55,9 @@ void append_fail(struct request *, const struct append *, enum err);
 const struct append *append_fail_list(
     struct request *, const struct append *, enum err);
 
+/* Add the sentences for a list of appends that is ERR_CONFLICT. */
+struct buf;
+void append_explain_conflict(
+    struct buf *, const struct request *, const struct append *);
+
 #endif

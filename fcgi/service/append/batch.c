@@ -610,6 +610,8 @@ batch_append_explain(struct buf *why, const struct batch_append *a)
 		buf_add_str(why, a->events.why);
 	else if (a->result == ERR_INVALID || a->result == ERR_TOO_LARGE)
 		refusal_explain(why, &a->append, a->result);
+	else if (a->result == ERR_CONFLICT)
+		append_explain_conflict(why, a->call->request, &a->append);
 	else
 		buf_add_str(why, failure_cause(a->result));
 }

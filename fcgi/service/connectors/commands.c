@@ -7,6 +7,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/audit.h"
 #include "fcgi/service/connectors/commands.h"
+#include "fcgi/service/members.h"
 #include "fcgi/service/projections/owner.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
@@ -296,6 +297,9 @@ connectors_execute(struct request *r, const struct connector_command *command)
 	enum err e = ERR_WRONG_VERSION;
 	int tries;
 
+	if (command->verb == CONNECTOR_CREATE &&
+	    !members_check_release(r, RELEASE_0_5, "create a connector"))
+		return false;
 	for (tries = 0; e == ERR_WRONG_VERSION && tries < MAX_TRIES; tries++)
 		if (!try_command(r, command, &e))
 			return false;

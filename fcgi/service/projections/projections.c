@@ -7,6 +7,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/audit.h"
+#include "fcgi/service/members.h"
 #include "fcgi/service/projections/owner.h"
 #include "fcgi/service/projections/projections.h"
 #include "fcgi/service/projections/projector.h"
@@ -397,6 +398,11 @@ replace_source(struct edit *c, const struct projection *p,
 	const char *dialect = choose_dialect(p->definition, s);
 	struct projection_end end;
 
+	/* In 0.4, a stream that it no longer reads does not guard its state. */
+	if (!slice_eq(projection_text(p->definition, "query"), s->text) &&
+	    !members_check_release(
+		c->request, RELEASE_0_5, "change a projection's source"))
+		return false;
 	if (!projection_find_end(c->request, p, &end))
 		return false;
 	c->resets =

@@ -10,6 +10,7 @@
 #include "store/process/ipc/agent_link.h"
 #include "store/process/ipc/forward_msg.h"
 #include "store/process/ipc/forward_reply.h"
+#include "store/process/release_check.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
@@ -22,22 +23,24 @@
 #define POLL_MS 10
 
 /*
- * Prepare a change for its first attempt.  False: it cannot be, whatever is in
- * the store.
+ * Prepare a change for its first attempt.  ERR_INVALID, ERR_CONFLICT: it cannot
+ * be, whatever is in the store.
  */
-static bool
-prepare(const struct change *c)
+static enum err
+prepare(struct store *st, const struct change *c)
 {
 	struct append *a;
 
 	if (refusal_is_certain(c->appends))
-		return false;
+		return ERR_INVALID;
+	if (!release_allows_appends(store_role(st), c->appends))
+		return ERR_CONFLICT;
 	for (a = c->appends; a != NULL; a = a->next) {
 		a->was_allowed = a->was_there = false;
 		if (!a->has_deletion && append_is_deletion(a))
 			guid_random(&a->deletion);
 	}
-	return true;
+	return ERR_OK;
 }
 
 /*
@@ -202,9 +205,11 @@ submit_once(struct store *st, const struct change *c)
 enum err
 submit_change(struct store *st, const struct change *c)
 {
-	enum err e = prepare(c) ? submit_once(st, c) : ERR_INVALID;
+	enum err e = prepare(st, c);
 	int64_t deadline, pause_ms = 0;
 
+	if (e == ERR_OK)
+		e = submit_once(st, c);
 	if (e != ERR_OFFLOADED || !store_begin_bucket_wait(st))
 		return e;
 	deadline = store_deadline(st);
@@ -375,6 +380,7 @@ submit_appends(
 	struct append **valid;
 	bool is_lone = n == 1 && !role_has_peers(store_role(st));
 	size_t i, nvalid = 0;
+	enum err e;
 
 	if (is_lone) /* this thread may write it: see writer.h */
 		appends[0]->outcome =
@@ -383,10 +389,11 @@ submit_appends(
 		return;
 	valid = xcalloc(n, sizeof(struct append *));
 	for (i = 0; i < n; i++)
-		if (prepare(&(struct change){.appends = appends[i]}))
+		if ((e = prepare(st,
+			 &(struct change){.appends = appends[i]})) == ERR_OK)
 			valid[nvalid++] = appends[i];
 		else
-			appends[i]->outcome = ERR_INVALID;
+			appends[i]->outcome = e;
 	write_in_order(st, valid, nvalid, waits);
 	free(valid);
 }
@@ -409,10 +416,11 @@ enum err
 submit_change_later(
     struct store *st, const struct change *c, writer_done_f *done, void *arg)
 {
-	if (!prepare(c))
-		return ERR_INVALID;
-	writer_write_later(store_writer(st), c, done, arg);
-	return ERR_OK;
+	const enum err e = prepare(st, c);
+
+	if (e == ERR_OK)
+		writer_write_later(store_writer(st), c, done, arg);
+	return e;
 }
 
 static enum err

@@ -26,7 +26,8 @@ struct store;
  * ERR_INVALID: the same event id stands twice in an append, or a stream in
  * several, or see append.h; refusal.h says it in words.  ERR_NO_MASTER: none
  * was found by store_write_deadline(), and nothing was written.  ERR_NOT_ACKED:
- * it may have been written, and it is safe to retry.
+ * it may have been written, and it is safe to retry.  ERR_CONFLICT: a member is
+ * too old for it, and release_refuse_appends() says which.
  */
 enum err submit_change(struct store *, const struct change *);
 
@@ -47,8 +48,8 @@ bool submit_would_wait(struct store *);
 /*
  * Whether a change may be submitted without waiting: not on a replica.  Then
  * done() is called later, or not at all when this returns anything but ERR_OK:
- * ERR_INVALID.  See writer_write_later().  In a cluster it may get
- * ERR_NOT_MASTER or ERR_NOT_ACKED: then submit_change() does the rest.
+ * ERR_INVALID, ERR_CONFLICT.  See writer_write_later().  In a cluster it may
+ * get ERR_NOT_MASTER or ERR_NOT_ACKED: then submit_change() does the rest.
  */
 bool submit_may_defer(struct store *);
 enum err submit_change_later(
