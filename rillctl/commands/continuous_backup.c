@@ -133,7 +133,9 @@ add_timeline_row(struct repository *r, const struct catalog *c,
     const struct timeline *t, json_t *rows)
 {
 	const struct timeline *parent = catalog_timeline(c, t->parent);
-	struct restore_plan p = {.target.timeline = t->number};
+	struct restore_plan p = {.target.timeline = t->number,
+	    .is_surveyed = true,
+	    .accepts_less = true};
 	json_t *row = json_pack("{s:I, s:o?}", "timeline",
 	    (json_int_t)t->number, "parent",
 	    parent == NULL ? NULL : json_integer((json_int_t)parent->number));
@@ -155,9 +157,14 @@ add_timeline_row(struct repository *r, const struct catalog *c,
 			     (json_int_t)p.last.position - 1, "bytes",
 			     (json_int_t)(p.snapshot->blob.bytes +
 					  p.snapshot->segment_bytes)));
+	if (p.damage[0] != '\0') {
+		json_object_set_new(row, "damage", json_string(p.damage));
+		ctl_text_fail(0, "timeline %" PRIu64 " is damaged. %s",
+		    t->number, p.damage);
+	}
 	json_array_append_new(rows, row);
 	catalog_fini(&p.catalog);
-	return e;
+	return e == ERR_CORRUPT && p.damage[0] != '\0' ? ERR_OK : e;
 }
 
 int

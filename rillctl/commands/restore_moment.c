@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <sysexits.h>
 
+#include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/filters.h"
@@ -44,8 +45,8 @@ describe_plan(const struct restore_plan *p)
 	const json_int_t position =
 	    by_position ? p->target.value : (json_int_t)p->last.position - 1;
 
-	return json_pack("{s:I, s:o?, s:o?, s:o, s:I, s:I, s:b}", "timeline",
-	    (json_int_t)p->timeline->number, "asOf",
+	return json_pack("{s:I, s:o?, s:o?, s:o, s:I, s:I, s:b, s:s*}",
+	    "timeline", (json_int_t)p->timeline->number, "asOf",
 	    p->rewinds && by_position
 		? NULL
 		: ctl_describe_time(
@@ -55,7 +56,8 @@ describe_plan(const struct restore_plan *p)
 	    "snapshot", ctl_describe_time(p->snapshot->time), "bytes",
 	    (json_int_t)(p->snapshot->blob.bytes + p->snapshot->segment_bytes),
 	    "commits", (json_int_t)(p->last.sequence - p->snapshot->sequence),
-	    "rewinds", p->rewinds);
+	    "rewinds", p->rewinds, "damage",
+	    p->damage[0] != '\0' ? p->damage : NULL);
 }
 
 static void
@@ -72,12 +74,38 @@ print_moment(char *out, size_t size, const json_t *plan)
 	    time[0] != '\0' ? ", as of " : "", time);
 }
 
+/* How the result differs from what was asked for, or how it was reached. */
+static void
+print_caveats(const struct restore_plan *p)
+{
+	char end[CLOCK_TEXT_SIZE];
+
+	clock_print(end, p->last.time);
+	if (p->damage[0] != '\0')
+		ctl_text_fail(
+		    0, "warning: the backup is damaged. %s", p->damage);
+	if (p->rewinds)
+		ctl_text_fail(0,
+		    "this moment is rewound from a later snapshot, so events "
+		    "that were scavenged in between do not come back");
+	if (p->is_cut_short)
+		ctl_text_fail(0, "later commits follow a gap, and cannot be "
+				 "restored without a new snapshot");
+	if (p->is_past_end)
+		ctl_text_fail(0,
+		    "timeline %" PRIu64
+		    " ends before that time, at %s, so this "
+		    "is all that it has",
+		    p->timeline->number, end);
+}
+
 static void
 print_plan(const struct restore_plan *p, bool as_json)
 {
 	json_t *plan = describe_plan(p);
 	char moment[160];
 
+	print_caveats(p);
 	print_moment(moment, sizeof(moment), plan);
 	if (as_json)
 		ctl_text_print_document(plan);
@@ -108,28 +136,30 @@ restore_into(struct repository *r, const struct restore_plan *plan,
 		.verify = &v,
 		.arg = &found}};
 	const enum err e = point_in_time_restore(&p);
-	json_t *result = describe_plan(plan);
 	char moment[160];
+	json_t *result;
 	int status;
 
 	ctl_progress_end(&found.progress);
+	if (e != ERR_OK) {
+		json_decref(found.messages);
+		return ctl_text_fail(ctl_backup_exit(e), "%s", r->bucket.why);
+	}
+	print_caveats(&p.followed);
+	result = describe_plan(&p.followed);
 	json_object_update_new(result,
 	    json_pack("{s:I, s:b, s:o*}", "position", (json_int_t)p.end - 1,
 		"wasResumed", p.was_resumed, "asOf",
-		plan->rewinds ? NULL : ctl_describe_time(p.restore.at)));
+		p.followed.rewinds ? NULL : ctl_describe_time(p.restore.at)));
 	print_moment(moment, sizeof(moment), result);
 	if (p.projections > 0)
 		ctl_text_fail(0,
 		    "%" PRIu64 " projection(s) will start over, since their "
 		    "states of that moment were scavenged",
 		    p.projections);
-	if (e == ERR_OK)
-		status = ctl_findings_print(&v, moment, json_incref(result));
-	else
-		status = ctl_text_fail(ctl_backup_exit(e), "%s", r->bucket.why);
-	if (e == ERR_OK && args->action == NULL) /* it is no drill */
+	status = ctl_findings_print(&v, moment, result);
+	if (args->action == NULL) /* it is no drill */
 		ctl_findings_tell_effects(&p.restore, true);
-	json_decref(result);
 	json_decref(found.messages);
 	return status;
 }
@@ -137,7 +167,7 @@ restore_into(struct repository *r, const struct restore_plan *plan,
 int
 ctl_restore_moment(const struct ctl_args *args, const char *dir)
 {
-	struct restore_plan plan = {0};
+	struct restore_plan plan = {.is_surveyed = args->dry_run};
 	struct repository r;
 	int status = EX_OK;
 	enum err e;
@@ -146,15 +176,6 @@ ctl_restore_moment(const struct ctl_args *args, const char *dir)
 		return EX_DATAERR;
 	if ((e = ctl_repository_open(&r, args, 0)) == ERR_OK &&
 	    (e = restore_plan_make(&r, &plan)) == ERR_OK) {
-		if (plan.rewinds)
-			ctl_text_fail(0,
-			    "this moment is rewound from a later snapshot, "
-			    "so events that were scavenged in between do "
-			    "not come back");
-		if (plan.is_cut_short)
-			ctl_text_fail(0,
-			    "later commits follow a gap, and cannot be "
-			    "restored without a new snapshot");
 		if (args->dry_run)
 			print_plan(&plan, args->json);
 		else

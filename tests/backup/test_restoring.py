@@ -60,9 +60,18 @@ def test_a_dry_run_says_what_it_would_get_and_a_drill_leaves_nothing(site: Site)
     assert "no faults" in succeeded(ctl(node, "backup", "drill", "--to", scratch))
     assert [row["position"] for row in site.timelines()] == [last]
     assert (list(scratch.iterdir()), site.bucket.objects()) == ([], before)
-    for until, why in (("2001-01-01T00:00:00Z", "too early"), (last + 1, "too late"), ("noon", "--until")):
+    for until, why in (("2001-01-01T00:00:00Z", "too early"), (last + 1, "too late"), ("noon", "--until"),
+                       ("2999-01-01T00:00:00Z", "in the future")):
         done = run_rillctl("restore", site.bucket.url, "--dry-run", "--until", until)
         assert done.returncode == 65 and why in done.stderr
+
+
+def test_a_time_after_the_last_commit_gets_all_and_says_so(site: Site) -> None:
+    node = site.shipper()
+    last = write(node, "cart-1", 1)
+    node.stop()
+    done = site.try_restore(site.new_node(), "--until", "0s")
+    assert json.loads(succeeded(done))["position"] == last and "ends before that time" in done.stderr
 
 
 def test_a_checkpoint_in_the_lost_part_is_refused_after_new_appends(site: Site) -> None:

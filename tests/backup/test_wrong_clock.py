@@ -3,6 +3,7 @@
 import datetime
 import glob
 import json
+import re
 import shutil
 
 import pytest
@@ -13,7 +14,8 @@ from shipping import SECONDS, Site, await_log, await_shipped, ctl, read, succeed
 
 
 def restart(node: Node, offset: str | None = None) -> None:
-    node.stop()
+    if node.process is not None:
+        node.stop()
     with pytest.MonkeyPatch.context() as patch:
         if offset:
             patch.setenv("LD_PRELOAD", glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0])
@@ -21,6 +23,10 @@ def restart(node: Node, offset: str | None = None) -> None:
             patch.setenv("FAKETIME_DONT_FAKE_MONOTONIC", "1")
             patch.setenv("FAKETIME_FORCE_MONOTONIC_FIX", "0")
         node.start()
+
+
+def now() -> str:
+    return datetime.datetime.now(datetime.timezone.utc).isoformat()
 
 
 def write_and_lose_journal(node: Node, offset: str | None) -> None:
@@ -47,10 +53,8 @@ def test_daily_snapshots_go_on(site: Site) -> None:
 def test_a_restore_by_time_does_not_start_from_a_backdated_snapshot(site: Site) -> None:
     node = site.shipper()
     write(node, "cart", "right")
-    moment = datetime.datetime.now(datetime.timezone.utc).isoformat()
-    for _ in range(4):  # most batches are dated right, since they are bisected
-        write(node, "cart", "wrong")
-        await_shipped(node)
+    moment = now()
+    write(node, "cart", "wrong")
     restart(node, "-365d")
     write(node, "cart", "wrong")
     wait_until(lambda: node.output.count("snapshot: ") == 2, SECONDS, "a snapshot")
@@ -58,6 +62,40 @@ def test_a_restore_by_time_does_not_start_from_a_backdated_snapshot(site: Site) 
     write(node, "cart", "wrong")
     await_shipped(node)
     assert values(site.restore("--until", moment), "cart") == ["right"]
+
+
+@pytest.mark.parametrize("offset", ["+365d", "+2h", "-2h", "-365d"])
+def test_a_time_is_found_before_and_after_the_clock_was_wrong(site: Site, offset: str) -> None:
+    node = site.shipper()
+    write(node, "cart", 1)
+    before = now()
+    write(node, "cart", 2)
+    restart(node, offset)
+    write(node, "cart", 3)
+    restart(node)
+    write(node, "cart", 4)
+    after = now()
+    write(node, "cart", "mistake")
+    await_shipped(node)
+    for rewinds in False, True:
+        if rewinds:
+            succeeded(ctl(node, "purge"))
+        assert values(site.restore("--until", before), "cart") == [1]
+        assert values(site.restore("--until", after), "cart") == [1, 2, 3, 4]
+        assert site.result["rewinds"] == rewinds
+
+
+def test_a_time_that_the_clock_showed_twice_is_refused_with_both_positions(site: Site) -> None:
+    node = site.new_node(backup_url=site.bucket.url)
+    first = []
+    for offset in "-200m", "-150m", "-190m", "-140m":
+        restart(node, offset)
+        first.append(write(node, "cart", offset))
+        await_log(node, "snapshot: ")
+    node.stop()
+    done = site.try_restore(site.new_node(), "--until", "170m")
+    assert done.returncode == 65 and "ambiguous" in done.stderr
+    assert re.findall(r"position (\d+)", done.stderr) == [str(first[0]), str(first[2])]
 
 
 def test_a_rolled_back_disk_is_noticed_although_its_clock_is_behind(site: Site) -> None:

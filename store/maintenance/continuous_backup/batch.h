@@ -51,4 +51,24 @@ enum err batch_get(struct repository *, struct batch *, struct buf *);
 enum err batch_get_newest(
     struct repository *, uint64_t timeline, struct batch *);
 
+/* The same, but it passes over those that are damaged. */
+enum err batch_get_newest_whole(
+    struct repository *, uint64_t timeline, struct batch *);
+
+/*
+ * It gets a batch and its write sets, which are borrowed.  NULL stands for some
+ * that are missing or damaged, and bucket.why then names the first.  False:
+ * stop.
+ */
+typedef bool batch_visit_f(void *arg, const struct batch *, struct slice);
+
+/* Visit a timeline's batches up to the newest, in order, on any thread. */
+struct batch_walk {
+	uint64_t timeline;
+	uint64_t after; /* the number of one that was written */
+	batch_visit_f *visit;
+	void *arg;
+};
+enum err batch_walk(struct repository *, const struct batch_walk *);
+
 #endif

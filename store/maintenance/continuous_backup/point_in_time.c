@@ -25,6 +25,7 @@
 #include "store/maintenance/continuous_backup/replay.h"
 #include "store/maintenance/continuous_backup/segment_transfer.h"
 #include "store/maintenance/continuous_backup/snapshot.h"
+#include "store/maintenance/rewind/event_time.h"
 #include "store/maintenance/rewind/rewind.h"
 #include "store/maintenance/stray_segments.h"
 #include "store/maintenance/verify.h"
@@ -44,6 +45,7 @@ struct restorer {
 	struct env *env;
 	struct custody *custody;
 	struct fetcher *fetcher;
+	enum { INTACT, SNAPSHOT_IS_DAMAGED, COMMITS_ARE_DAMAGED } damage;
 
 	/* In the file. */
 	char identity[PLAN_TEXT_SIZE];
@@ -92,7 +94,8 @@ load_progress(struct restorer *r)
 static bool
 is_of_snapshot(const char *name)
 {
-	return data_files_is_table(name) || data_files_is_log(name);
+	return data_files_is_table(name) || data_files_is_log(name) ||
+	       strcmp(name, DATA_FLUSHED) == 0;
 }
 
 static enum err
@@ -220,6 +223,9 @@ static enum err
 plan_rewind(struct restorer *r)
 {
 	const struct restore_plan *p = r->plan;
+	struct rewind_time t = {.time = p->target.value,
+	    .min_end = p->min_end,
+	    .max_end = p->max_end};
 	struct counters c = {0};
 	enum err e = txn_run_once(r->env, TXN_READ, tbl_counters_read, &c);
 
@@ -229,7 +235,9 @@ plan_rewind(struct restorer *r)
 	if (p->target.kind == RESTORE_POSITION)
 		r->rewinding.end = (uint64_t)p->target.value + 1;
 	else if (e == ERR_OK && p->rewinds)
-		e = rewind_find_end(r->env, p->target.value, &r->rewinding.end);
+		e = rewind_find_end(r->env, &t, &r->rewinding.end);
+	if (e == ERR_INVALID)
+		return bucket_fail(&r->repository->bucket, e, "%s", t.why);
 	return e == ERR_OK ? enter_stage(r, STAGE_REWIND)
 			   : repository_blame_store(r->repository, e);
 }
@@ -279,6 +287,8 @@ reach_moment(struct restorer *r)
 
 	if (r->stage < STAGE_REWIND && (e = replay_commits(&replay)) == ERR_OK)
 		e = plan_rewind(r);
+	else if (e == ERR_CORRUPT)
+		r->damage = COMMITS_ARE_DAMAGED;
 	if (e == ERR_OK)
 		e = repository_blame_store(r->repository,
 		    txn_run_once(r->env, TXN_WRITE_LOCAL, detach_store, r));
@@ -292,38 +302,64 @@ reach_moment(struct restorer *r)
 	return e;
 }
 
-enum err
-point_in_time_restore(struct point_in_time *request)
+static enum err
+follow_plan(struct restorer *r)
 {
+	struct point_in_time *request = r->request;
 	struct restore *base = &request->restore;
 	const struct env_options o = {.dir = base->data,
 	    .cache_bytes = base->cache_bytes,
 	    .recover = true,
 	    .sync = true};
-	struct restorer r = {.request = request,
-	    .repository = request->repository,
-	    .plan = request->plan,
-	    .dir = base->data};
 	enum err e;
 
+	base->bytes = 0;
 	base->all =
-	    r.plan->snapshot->blob.bytes + r.plan->snapshot->segment_bytes;
-	if ((e = open_folder(&r)) == ERR_OK &&
-	    (e = recover_snapshot(&r, o)) == ERR_OK &&
-	    (e = fetch_segments(&r)) == ERR_OK &&
-	    (e = fetcher_start(
-		 &r.fetcher, r.repository, r.dir, request->conf)) == ERR_OK)
-		e = reach_moment(&r);
-	env_close(&r.env);
+	    r->plan->snapshot->blob.bytes + r->plan->snapshot->segment_bytes;
+	if ((e = open_folder(r)) == ERR_OK &&
+	    (e = recover_snapshot(r, o)) == ERR_OK)
+		e = fetch_segments(r);
+	if (e == ERR_CORRUPT)
+		r->damage = SNAPSHOT_IS_DAMAGED;
+	if (e == ERR_OK && (e = fetcher_start(&r->fetcher, r->repository,
+				r->dir, request->conf)) == ERR_OK)
+		e = reach_moment(r);
+	env_close(&r->env);
 	if (e == ERR_OK)
 		e = repository_blame_store(
-		    r.repository, verify_closed(&o, base->verify));
-	fetcher_stop(&r.fetcher);
+		    r->repository, verify_closed(&o, base->verify));
+	fetcher_stop(&r->fetcher);
 	if (e == ERR_OK && (e = restore_finish(base)) != ERR_OK)
-		bucket_fail(&r.repository->bucket, e, "%s", base->why);
-	custody_close(&r.custody);
-	request->end = r.rewinding.end;
-	request->projections = r.rewinding.projections;
+		bucket_fail(&r->repository->bucket, e, "%s", base->why);
+	custody_close(&r->custody);
+	request->end = r->rewinding.end;
+	request->projections = r->rewinding.projections;
+	return e;
+}
+
+/* Commits that were read whole, and still fail, do not fit the snapshot. */
+enum err
+point_in_time_restore(struct point_in_time *request)
+{
+	struct restore_plan *p = &request->followed;
+	bool *is_spoiled =
+	    xcalloc(request->plan->catalog.nsnapshots, sizeof(*is_spoiled));
+	struct restorer r;
+	enum err e;
+
+	*p = *request->plan;
+	do {
+		r = (struct restorer){.request = request,
+		    .repository = request->repository,
+		    .plan = p,
+		    .dir = request->restore.data};
+		if ((e = follow_plan(&r)) == ERR_OK || r.damage == INTACT)
+			break;
+		if (r.damage == SNAPSHOT_IS_DAMAGED || p->is_surveyed)
+			is_spoiled[p->snapshot - p->catalog.snapshots] = true;
+	} while (
+	    (e = restore_plan_revise(r.repository, p, is_spoiled)) == ERR_OK);
+	free(is_spoiled);
 	return e;
 }
 

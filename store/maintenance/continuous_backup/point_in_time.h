@@ -21,6 +21,9 @@ struct point_in_time {
 	const struct conf *conf; /* whose "local_segments_mb" is kept */
 
 	/* What came of it. */
+	/* Another one, if that met damage.  It borrows the first one's catalog.
+	 */
+	struct restore_plan followed;
 	bool was_resumed;
 	uint64_t end;         /* the position after those that were restored */
 	uint64_t projections; /* that start over: see rewind.h */
@@ -29,7 +32,8 @@ struct point_in_time {
 /*
  * Restore and verify.  Faults are reported to restore.verify, and are no error.
  * ERR_TAKEN: the folder has a store, or an agent runs there.  ERR_CORRUPT: the
- * backup is damaged.
+ * backup is damaged, and no other snapshot reaches the moment.  ERR_INVALID:
+ * the time of a rewind is ambiguous.
  */
 enum err point_in_time_restore(struct point_in_time *);
 

@@ -100,7 +100,7 @@ replay_commits(struct replay *r)
 
 	if (e == ERR_OK && r->mark.sequence < p->last.sequence)
 		e = repository_download(r->repository,
-		    &(struct download){p->snapshot->batch, p->batch_end,
+		    &(struct download){p->batch_first, p->batch_end,
 			BATCH_MAX_BYTES, name_batch, apply_batch, r});
 	if (e == ERR_OK && (r->mark.sequence != p->last.sequence ||
 			       r->mark.time != p->last.time))

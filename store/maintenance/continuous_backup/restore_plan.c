@@ -1,26 +1,35 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <sys/param.h>
 
+#include "lib/alloc.h"
 #include "lib/clock.h"
 #include "store/maintenance/continuous_backup/main_line.h"
+#include "store/maintenance/continuous_backup/commit_time.h"
+#include "store/maintenance/continuous_backup/missing_blobs.h"
 #include "store/maintenance/continuous_backup/restore_plan.h"
 
-/* Whether a commit with this time and this next position is past the target. */
+/* Whether the clock was clearly wrong when the timeline began. */
 static bool
-is_past(const struct restore_target *t, int64_t time, uint64_t position)
+is_misdated(const struct catalog *c, const struct timeline *t)
 {
-	if (t->kind == RESTORE_POSITION)
-		return position > (uint64_t)t->value;
-	return t->kind == RESTORE_TIME && time > t->value;
+	const struct timeline *parent = catalog_timeline(c, t->parent);
+
+	return clock_is_ahead(t->since) ||
+	       (parent != NULL && !clock_is_ahead(parent->began) &&
+		   t->began < parent->began - CROSSING_DRIFT_TICKS);
 }
 
 static bool
-begins_too_late(const struct restore_target *target, const struct timeline *t)
+begins_too_late(const struct restore_plan *p, const struct timeline *t)
 {
-	return is_past(
-	    target, t->since, t->since_position - (t->since_position > 0));
+	if (p->target.kind == RESTORE_POSITION)
+		return t->since_position > (uint64_t)p->target.value + 1;
+	return p->target.kind == RESTORE_TIME && t->since > p->target.value &&
+	       !is_misdated(&p->catalog, t);
 }
 
 static enum err
@@ -33,7 +42,7 @@ choose_latest(struct repository *r, struct restore_plan *p)
 
 	for (t = c->timelines; e == ERR_OK && t < c->timelines + c->ntimelines;
 	     t++) {
-		e = batch_get_newest(r, t->id, &head);
+		e = batch_get_newest_whole(r, t->id, &head);
 		p->max_position = MAX(p->max_position, head.last.position);
 	}
 	return e != ERR_OK || p->target.timeline != 0
@@ -41,147 +50,352 @@ choose_latest(struct repository *r, struct restore_plan *p)
 		   : main_line_follow(r, c, &p->timeline);
 }
 
-/* NULL: ERR_INVALID. */
-static const struct timeline *
-choose_timeline(struct bucket *b, const struct restore_plan *p)
+static enum err
+fail_too_early(struct bucket *b, const struct timeline *t)
+{
+	char since[CLOCK_TEXT_SIZE];
+
+	clock_print(since, t->since);
+	return bucket_fail(b, ERR_INVALID,
+	    "That is too early: the backup begins at %s, before position "
+	    "%" PRIu64 ".",
+	    since, t->since_position);
+}
+
+static enum err
+choose_timeline(struct bucket *b, struct restore_plan *p)
 {
 	const struct catalog *c = &p->catalog;
 	const struct timeline *t = p->timeline, *older = t, *parent;
-	char since[CLOCK_TEXT_SIZE];
 
 	if (p->target.timeline != 0 &&
 	    ((t = catalog_numbered(c, p->target.timeline)) == NULL ||
-		catalog_newest(c, t->id) == NULL)) {
-		bucket_fail(b, ERR_INVALID,
+		catalog_newest(c, t->id) == NULL))
+		return bucket_fail(b, ERR_INVALID,
 		    "The backup has no timeline %" PRIu64 " with a snapshot.",
 		    p->target.timeline);
-		return NULL;
-	}
-	while (p->target.timeline == 0 && begins_too_late(&p->target, t) &&
+	while (p->target.timeline == 0 && begins_too_late(p, t) &&
 	       (parent = catalog_timeline(c, older->parent)) != NULL &&
 	       parent->number < older->number)
 		if (catalog_newest(c, (older = parent)->id) != NULL)
 			t = parent;
-	if (!begins_too_late(&p->target, t))
-		return t;
-	clock_print(since, t->since);
-	bucket_fail(b, ERR_INVALID,
-	    "That is too early: the backup begins at %s, before position "
-	    "%" PRIu64 ".",
-	    since, t->since_position);
-	return NULL;
+	p->timeline = t;
+	return begins_too_late(p, t) ? fail_too_early(b, t) : ERR_OK;
+}
+
+/* The parent may have the time too, if nothing tells when its child began. */
+static enum err
+check_parent(struct repository *r, const struct restore_plan *p)
+{
+	const struct catalog *c = &p->catalog;
+	const struct timeline *parent =
+	    catalog_timeline(c, p->timeline->parent);
+	struct batch head;
+	enum err e;
+
+	if (p->target.timeline != 0 || !is_misdated(c, p->timeline) ||
+	    parent == NULL || catalog_newest(c, parent->id) == NULL)
+		return ERR_OK;
+	if ((e = batch_get_newest_whole(r, parent->id, &head)) != ERR_OK ||
+	    head.last.time < p->target.value)
+		return e;
+	return bucket_fail(&r->bucket, ERR_INVALID,
+	    "That time is ambiguous, since the clock was wrong when timeline "
+	    "%" PRIu64 " began, at position %" PRIu64
+	    ". Add --timeline %" PRIu64 " for a moment before that, or else "
+	    "--timeline %" PRIu64 ".",
+	    p->timeline->number, p->timeline->since_position, parent->number,
+	    p->timeline->number);
+}
+
+/* The choice of a snapshot and its commits. */
+struct planner {
+	struct repository *repository;
+	struct restore_plan *plan;
+	bool *is_spoiled;
+	/* The first commit that reaches either one is the last that is needed.
+	 */
+	uint64_t sequence, position;
+	bool is_in_hole, has_met_gap; /* after the plan's last commit */
+};
+
+static bool
+has_arrived(const struct planner *w)
+{
+	return w->plan->last.sequence >= w->sequence ||
+	       w->plan->last.position >= w->position;
+}
+
+/* The last whole snapshot that is not past the goal, or else the first that is.
+ */
+static const struct snapshot *
+find_snapshot(const struct planner *w, bool is_later)
+{
+	const struct catalog *c = &w->plan->catalog;
+	const struct snapshot *found = NULL, *s;
+	size_t i;
+
+	for (i = 0; i < c->nsnapshots && !(is_later && found != NULL); i++)
+		if ((s = &c->snapshots[i])->timeline == w->plan->timeline->id &&
+		    !w->is_spoiled[i] &&
+		    is_later == (s->sequence > w->sequence ||
+				    s->position >= w->position))
+			found = s;
+	return found;
 }
 
 static void
 start_from(struct restore_plan *p, const struct snapshot *s)
 {
 	p->snapshot = s;
-	p->batch_end = s->batch;
+	p->batch_first = p->batch_end = s->batch + 1;
 	p->last = (struct commit_mark){
 	    .sequence = s->sequence, .time = s->time, .position = s->position};
 }
 
-/* The commit that has the target's position is needed, and cut afterwards. */
-static enum err
-take_part_of_batch(
-    struct repository *r, struct restore_plan *p, struct batch *b)
+/* A batch_visit_f.  A lost batch may have had only what the snapshot has. */
+static bool
+take_batch(void *arg, const struct batch *b, struct slice commits)
 {
-	struct buf contents = {0};
-	const enum err e = batch_get(r, b, &contents);
-	struct slice rest = {0};
+	struct planner *w = arg;
+	struct restore_plan *p = w->plan;
 	struct marked_commit c;
 
-	if (e == ERR_OK && !buf_failed(&contents))
-		rest = slice_from(buf_slice(&contents), BATCH_HEAD_SIZE);
-	while (commit_mark_next(&rest, &c) &&
-	       !is_past(&p->target, c.mark.time, p->last.position))
-		if (c.mark.sequence > p->last.sequence)
-			p->last = c.mark;
-	buf_fini(&contents);
-	p->batch_end++;
-	p->has_target = true;
-	return e;
-}
-
-/* Bisect for the first batch that is past the target, or after a gap. */
-static enum err
-follow_chain(struct repository *r, struct restore_plan *p)
-{
-	struct batch b, beyond = {0};
-	enum err e = batch_get_newest(r, p->timeline->id, &b);
-
-	beyond.number = b.number + 1;
-	if (e == ERR_OK && b.number < p->batch_end)
-		return bucket_fail(&r->bucket, ERR_CORRUPT,
-		    "The commits after the snapshot are missing.");
-	while (e == ERR_OK) {
-		if (b.chain > p->snapshot->sequence ||
-		    is_past(&p->target, b.last.time, b.last.position)) {
-			beyond = b;
-		} else {
-			p->batch_end = b.number + 1;
-			p->last = b.last.sequence > p->last.sequence ? b.last
-								     : p->last;
-		}
-		if (p->batch_end == beyond.number)
-			break;
-		b.number = p->batch_end + (beyond.number - p->batch_end) / 2;
-		e = batch_get(r, &b, NULL);
+	if (b == NULL) {
+		if (!w->is_in_hole)
+			snprintf(p->damage, sizeof(p->damage), "%s",
+			    w->repository->bucket.why);
+		w->is_in_hole = true;
+		return p->last.sequence == p->snapshot->sequence;
 	}
-	p->is_cut_short = beyond.chain > p->snapshot->sequence;
-	return e != ERR_OK || beyond.chain == 0 || p->is_cut_short
-		   ? e
-		   : take_part_of_batch(r, p, &beyond);
+	if (p->last.sequence == p->snapshot->sequence)
+		p->batch_first = p->batch_end = b->number;
+	while (!has_arrived(w) && commit_mark_next(&commits, &c))
+		if (commit_mark_follows(&c.mark, &p->last)) {
+			p->last = c.mark;
+			p->batch_end = b->number + 1;
+		}
+	w->has_met_gap = !has_arrived(w) && b->last.sequence > p->last.sequence;
+	w->is_in_hole = w->is_in_hole && w->has_met_gap;
+	return !has_arrived(w) && !w->has_met_gap;
 }
 
-/* Its clock was behind, so it may have commits from after the target's time. */
-static bool
-is_backdated(const struct restore_plan *p, const struct snapshot *s)
+/* Go as far towards the goal as the commits after a snapshot are whole. */
+static enum err
+follow_commits(struct planner *w, const struct snapshot *s)
 {
-	return p->target.kind == RESTORE_TIME && p->snapshot != NULL &&
-	       s->time < p->snapshot->time;
+	start_from(w->plan, s);
+	w->is_in_hole = w->has_met_gap = false;
+	if (has_arrived(w))
+		return ERR_OK;
+	return batch_walk(
+	    w->repository, &(struct batch_walk){.timeline = s->timeline,
+			       .after = s->batch,
+			       .visit = take_batch,
+			       .arg = w});
+}
+
+/* What follows a gap was never called safe, unless a snapshot has it. */
+static bool
+is_stopped_short(const struct planner *w)
+{
+	const struct restore_plan *p = w->plan;
+
+	return w->is_in_hole ||
+	       p->last.sequence <
+		   catalog_newest(&p->catalog, p->timeline->id)->sequence;
 }
 
 static enum err
-choose_commits(struct repository *r, struct restore_plan *p)
+fail_at_hole(const struct planner *w)
 {
-	const struct catalog *c = &p->catalog;
-	const struct snapshot *s, *later = NULL;
+	const struct restore_plan *p = w->plan;
+	const char *cause = p->damage[0] != '\0'
+				? p->damage
+				: "Some commits were never shipped.";
+	char time[CLOCK_TEXT_SIZE];
+
+	if (p->snapshot == NULL)
+		return bucket_fail(&w->repository->bucket, ERR_CORRUPT,
+		    "%.250s No snapshot of timeline %" PRIu64
+		    " is whole; `rillctl backup list` shows any others.",
+		    cause, p->timeline->number);
+	clock_print(time, p->last.time);
+	return bucket_fail(&w->repository->bucket, ERR_CORRUPT,
+	    "%.250s Without that, the backup reaches only to %s. To restore "
+	    "that much, run `rillctl restore` with --timeline %" PRIu64
+	    " --until %" PRIu64 ".",
+	    cause, time, p->timeline->number,
+	    p->last.position - (p->last.position > 0));
+}
+
+/* Its commits are not read twice: a restore asks again if it meets a hole. */
+static enum err
+trust_latest(struct planner *w, bool *is_planned)
+{
+	struct restore_plan *p = w->plan;
+	const struct snapshot *s = catalog_newest(&p->catalog, p->timeline->id);
+	struct batch head;
+	const enum err e = batch_get_newest(w->repository, s->timeline, &head);
+
+	*is_planned =
+	    e == ERR_OK && head.number >= s->batch && head.chain <= s->sequence;
+	start_from(p, s);
+	if (*is_planned && head.last.sequence > s->sequence) {
+		p->last = head.last;
+		p->batch_end = head.number + 1;
+	}
+	return e == ERR_CORRUPT ? ERR_OK : e;
+}
+
+static enum err
+plan_latest(struct planner *w)
+{
+	struct restore_plan *p = w->plan;
+	const struct snapshot *s = find_snapshot(w, false);
+	bool is_planned = false, is_short;
+	enum err e = p->is_surveyed ? ERR_OK : trust_latest(w, &is_planned);
+
+	if (e != ERR_OK || is_planned)
+		return e;
+	if (s == NULL)
+		return fail_at_hole(w);
+	if ((e = follow_commits(w, s)) != ERR_OK)
+		return e;
+	is_short = is_stopped_short(w);
+	p->is_cut_short = is_short || w->has_met_gap;
+	return is_short && !p->accepts_less ? fail_at_hole(w) : ERR_OK;
+}
+
+/* The commit that has a position is needed whole, and cut afterwards. */
+static enum err
+plan_moment(struct planner *w, bool is_replayable)
+{
+	const struct snapshot *earlier = find_snapshot(w, false),
+			      *later = find_snapshot(w, true);
+	struct restore_plan *p = w->plan;
 	enum err e;
 
-	for (s = c->snapshots;
-	     later == NULL && s < c->snapshots + c->nsnapshots; s++)
-		if (s->timeline == p->timeline->id &&
-		    is_past(&p->target, s->time, s->position))
-			later = s;
-		else if (s->timeline == p->timeline->id && !is_backdated(p, s))
-			start_from(p, s);
-	if (p->snapshot != NULL && (e = follow_chain(r, p)) != ERR_OK)
-		return e;
-	p->rewinds = later != NULL && !p->has_target;
-	if (p->rewinds) {
-		start_from(p, later);
-		p->is_cut_short = false;
+	if (earlier != NULL && (is_replayable || later == NULL)) {
+		if ((e = follow_commits(w, earlier)) != ERR_OK ||
+		    (is_replayable && has_arrived(w)))
+			return e;
 	}
-	if (p->target.kind == RESTORE_POSITION &&
-	    p->last.position <= (uint64_t)p->target.value)
-		return bucket_fail(&r->bucket, ERR_INVALID,
-		    "That is too late: timeline %" PRIu64
-		    " ends before position %" PRIu64 ".",
-		    p->timeline->number, p->last.position);
+	if (later != NULL) {
+		start_from(p, later);
+		p->rewinds = true;
+		return ERR_OK;
+	}
+	if (p->target.kind == RESTORE_TIME || earlier == NULL ||
+	    w->has_met_gap || is_stopped_short(w))
+		return fail_at_hole(w);
+	return bucket_fail(&w->repository->bucket, ERR_INVALID,
+	    "That is too late: timeline %" PRIu64
+	    " ends before position %" PRIu64 ".",
+	    p->timeline->number, p->last.position);
+}
+
+static enum err
+plan_time(struct planner *w)
+{
+	struct restore_plan *p = w->plan;
+	struct commit_time t = {.catalog = &p->catalog,
+	    .timeline = p->timeline,
+	    .time = p->target.value};
+	const struct time_point *goal = &t.crossing.before;
+	const struct snapshot *s;
+	enum err e;
+
+	if ((e = check_parent(w->repository, p)) != ERR_OK ||
+	    (e = commit_time_find(w->repository, &t)) != ERR_OK)
+		return e;
+	if (goal->time == 0)
+		return fail_too_early(&w->repository->bucket, p->timeline);
+	p->is_past_end = t.crossing.after.time == 0 && goal->time < t.time;
+	p->min_end = goal->position;
+	p->max_end = t.is_exact ? goal->position : t.crossing.after.position;
+	w->sequence = goal->sequence;
+	s = find_snapshot(w, false);
+	if (!t.is_exact && find_snapshot(w, true) == NULL)
+		w->sequence = UINT64_MAX; /* to learn what is in the way */
+	if (!t.is_exact || s == NULL || s->sequence < t.whole_since ||
+	    goal->batch == 0 || p->is_surveyed)
+		return plan_moment(w, t.is_exact);
+	start_from(p, s);
+	p->batch_end = MAX(p->batch_first, goal->batch + 1);
+	p->last = (struct commit_mark){.sequence = goal->sequence,
+	    .time = goal->time,
+	    .position = goal->position};
 	return ERR_OK;
+}
+
+static enum err
+choose_commits(struct repository *r, struct restore_plan *p, bool *is_spoiled)
+{
+	struct planner w = {.repository = r,
+	    .plan = p,
+	    .is_spoiled = is_spoiled,
+	    .sequence = UINT64_MAX,
+	    .position = UINT64_MAX};
+	struct missing_blobs missing = {.catalog = &p->catalog,
+	    .timeline = p->timeline->id,
+	    .is_spoiled = is_spoiled};
+	enum err e;
+
+	if (p->is_surveyed && (e = missing_blobs_find(r, &missing)) != ERR_OK)
+		return e;
+	if (p->damage[0] == '\0' && missing.key[0] != '\0')
+		snprintf(p->damage, sizeof(p->damage),
+		    "The object %s is missing.", missing.key);
+	p->snapshot = NULL;
+	p->rewinds = p->is_cut_short = false;
+	if (p->target.kind == RESTORE_LATEST)
+		return plan_latest(&w);
+	if (p->target.kind == RESTORE_TIME)
+		return plan_time(&w);
+	w.position = p->min_end = p->max_end = (uint64_t)p->target.value + 1;
+	return plan_moment(&w, true);
+}
+
+static enum err
+check_not_future(struct bucket *b, const struct restore_target *t)
+{
+	char asked[CLOCK_TEXT_SIZE], now[CLOCK_TEXT_SIZE];
+
+	if (t->kind != RESTORE_TIME || t->value <= clock_now_ticks())
+		return ERR_OK;
+	clock_print(asked, t->value);
+	clock_print(now, clock_now_ticks());
+	return bucket_fail(b, ERR_INVALID,
+	    "%s is in the future: it is now %s. If you meant a local time, add "
+	    "its offset, such as +02:00.",
+	    asked, now);
 }
 
 enum err
 restore_plan_make(struct repository *r, struct restore_plan *p)
 {
+	bool *is_spoiled;
 	enum err e;
 
-	if ((e = catalog_load(r, &p->catalog)) != ERR_OK ||
+	if ((e = check_not_future(&r->bucket, &p->target)) != ERR_OK ||
+	    (e = catalog_load(r, &p->catalog)) != ERR_OK ||
 	    (e = choose_latest(r, p)) != ERR_OK)
 		return e;
-	if ((p->timeline = choose_timeline(&r->bucket, p)) == NULL)
-		return ERR_INVALID;
+	if ((e = choose_timeline(&r->bucket, p)) != ERR_OK)
+		return e;
 	main_line_select_erasures(&p->catalog, p->timeline);
-	return choose_commits(r, p);
+	is_spoiled = xcalloc(p->catalog.nsnapshots, sizeof(*is_spoiled));
+	e = choose_commits(r, p, is_spoiled);
+	free(is_spoiled);
+	return e;
+}
+
+enum err
+restore_plan_revise(
+    struct repository *r, struct restore_plan *p, bool *is_spoiled)
+{
+	snprintf(p->damage, sizeof(p->damage), "%s", r->bucket.why);
+	p->is_surveyed = true;
+	return choose_commits(r, p, is_spoiled);
 }

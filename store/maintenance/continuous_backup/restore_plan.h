@@ -1,5 +1,9 @@
 /*
  * restore_plan - which snapshot and which commits make up a moment.
+ *
+ * A moment is replayed from the last snapshot before it that is whole.  If
+ * there is none, or a commit on the way is lost, it is rewound from the next
+ * one.  If that fails too, the error says how far a restore can get.
  */
 #ifndef STORE_MAINTENANCE_CONTINUOUS_BACKUP_RESTORE_PLAN_H
 #define STORE_MAINTENANCE_CONTINUOUS_BACKUP_RESTORE_PLAN_H
@@ -16,23 +20,40 @@ struct restore_target {
 
 struct restore_plan {
 	struct restore_target target;
+	/* Look for holes now, since no restore follows that would meet them. */
+	bool is_surveyed;
+	bool accepts_less; /* the latest moment may end at a hole */
+
 	struct catalog catalog;
 	const struct timeline *timeline; /* both point into it */
 	const struct snapshot *snapshot;
-	uint64_t batch_end;      /* those from the snapshot's on are replayed */
-	struct commit_mark last; /* up to this commit */
-	bool has_target;         /* a batch reaches past the moment */
-	bool rewinds;            /* the snapshot is later than the moment */
+	uint64_t batch_first, batch_end; /* those that are replayed */
+	struct commit_mark last;         /* up to this commit */
+	bool rewinds; /* the snapshot is later than the moment */
+	/* Of a rewind: the least and the greatest that its end can be. */
+	uint64_t min_end, max_end;
 	bool is_cut_short; /* there are later commits, but a gap before them */
+	bool is_past_end;  /* the time is later than the last commit */
 	uint64_t max_position; /* that any timeline has reached */
+	/* A sentence on an object that it has to do without, or empty. */
+	char damage[BUCKET_WHY_SIZE];
 };
 
 /*
- * Fill in a plan that has its target.  Free its catalog in any case.
- * ERR_NO_EVENT: the repository is empty, or has no snapshot yet.  ERR_INVALID:
- * it lacks the moment or the timeline.  ERR_CONFLICT: see main_line_follow().
- * ERR_CORRUPT.
+ * Fill in a plan that has its first three members.  Free its catalog in any
+ * case.  ERR_NO_EVENT: the repository is empty, or has no snapshot yet.
+ * ERR_INVALID: it lacks the moment or the timeline, or the time is ambiguous or
+ * in the future.  ERR_CORRUPT: the moment needs an object that is lost.
+ * ERR_CONFLICT: see main_line_follow().
  */
 enum err restore_plan_make(struct repository *, struct restore_plan *);
+
+/*
+ * Choose again, after a restore has met the damage that bucket.why names, with
+ * the same errors.  is_spoiled has a member for each of the catalog's
+ * snapshots: those are avoided, and it may get more.
+ */
+enum err restore_plan_revise(
+    struct repository *, struct restore_plan *, bool *is_spoiled);
 
 #endif

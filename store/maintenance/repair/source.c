@@ -342,7 +342,7 @@ restore_latest(struct repair_source *s, struct repair *r)
 	struct repository repository = {
 	    .bucket = {.url = s->name, .retries = RETRIES}};
 	struct verify v = {.on_fault = ignore_fault};
-	struct restore_plan plan = {0};
+	struct restore_plan plan = {.accepts_less = true};
 	struct point_in_time p = {.repository = &repository,
 	    .plan = &plan,
 	    .conf = r->conf,
@@ -358,6 +358,11 @@ restore_latest(struct repair_source *s, struct repair *r)
 	    (e = restore_plan_make(&repository, &plan)) != ERR_OK ||
 	    (e = point_in_time_restore(&p)) != ERR_OK)
 		repair_fail(r, e, "%s", repository.bucket.why);
+	else if (p.followed.is_cut_short)
+		repair_report_add(r->report.notes,
+		    "The backup in %s has later commits, but lacks some before "
+		    "them. %s",
+		    s->name, p.followed.damage);
 	catalog_fini(&plan.catalog);
 	repository_close(&repository);
 	for (t = 0; t < TABLES; t++)

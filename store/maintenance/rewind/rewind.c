@@ -32,49 +32,6 @@ struct rewinder {
 	struct page *page;
 };
 
-struct time_search {
-	int64_t time;
-	uint64_t end;
-	int64_t created; /* of the event there */
-	uint64_t commit_end;
-	bool is_done;
-};
-
-/* A commit's events are one tick apart.  A second try just goes on. */
-static enum err
-search_back(struct txn *tx, void *arg)
-{
-	struct time_search *s = arg;
-	struct block_record r;
-	int64_t created;
-	enum err e;
-	size_t n;
-
-	for (n = 0; n < EVENTS_AT_ONCE && !s->is_done; n++) {
-		if ((e = event_log_previous(tx, s->end, &r)) != ERR_OK)
-			return e;
-		created = event_created((const unsigned char *)r.event.p);
-		s->end = block_record_position(&r);
-		if (created != s->created - 1)
-			s->commit_end = s->end + 1;
-		s->created = created;
-		s->is_done = created <= s->time;
-	}
-	return ERR_OK;
-}
-
-enum err
-rewind_find_end(struct env *env, int64_t time, uint64_t *end)
-{
-	struct time_search s = {.time = time};
-	enum err e = tbl_counters_check(env, &s.end);
-
-	while (e == ERR_OK && !s.is_done)
-		e = txn_run_once(env, TXN_READ, search_back, &s);
-	*end = s.is_done ? s.commit_end : 0;
-	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
 /* Whether the server acts on it, and all before it were scavenged. */
 static bool
 is_irreplaceable(const struct target *t, const struct event *ev)

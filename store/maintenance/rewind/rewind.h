@@ -26,9 +26,6 @@ struct rewinding {
 	uint64_t projections;  /* out: how many start over */
 };
 
-/* The end that keeps the commits up to a time, in ticks. */
-enum err rewind_find_end(struct env *, int64_t time, uint64_t *end);
-
 /* After an interruption, call it again with the same positions. */
 enum err rewind_run(struct env *, struct rewinding *);
 
