@@ -27,8 +27,11 @@ rows_begin(struct rows *rs, struct txn *tx)
 	assert(tx->kind != TXN_READ);
 	rs->tx = tx;
 	rs->has_times = false;
-	rs->skipped = 0;
-	if ((e = tbl_counters_get_for_update(tx, &rs->next)) != ERR_OK)
+	rs->skipped = rs->due_loss = 0;
+	rs->lost = (struct position_range){0};
+	if ((e = tbl_counters_get_for_update(tx, &rs->next)) != ERR_OK ||
+	    (rs->next.floor != 0 &&
+		(e = tbl_backup_get_due_loss(tx, &rs->due_loss)) != ERR_OK))
 		return e;
 	if (rs->indexing == NULL)
 		return ERR_OK;
@@ -49,6 +52,8 @@ rows_end(struct rows *rs)
 	    (e = tbl_counters_get_skipped(rs->tx, &before)) == ERR_OK)
 		e = tbl_counters_put_skipped(rs->tx, before + rs->skipped);
 	rs->skipped = 0;
+	if (e == ERR_OK && rs->lost.end != 0)
+		e = tbl_backup_add_lost(rs->tx, rs->lost);
 	if (e == ERR_OK && rs->indexing != NULL)
 		e = indexing_end(rs->indexing, rs->next.position);
 	rs->times.end = rs->next.position;
@@ -239,6 +244,14 @@ rows_seek(struct rows *rs, uint64_t position)
 	rs->next.position = position;
 }
 
+void
+rows_jump(struct rows *rs, struct position_range lost)
+{
+	assert(rs->lost.end == 0 && lost.end >= rs->next.position);
+	rs->lost = lost;
+	rows_seek(rs, lost.end + BACKUP_JUMP);
+}
+
 uint64_t
 rows_next_position(struct rows *rs, struct slice stream)
 {
@@ -246,6 +259,9 @@ rows_next_position(struct rows *rs, struct slice stream)
 	    index_entry_may_be_of(stream)) {
 		if (rs->next.floor > rs->next.position)
 			rows_seek(rs, rs->next.floor);
+		if (rs->due_loss != 0)
+			rows_jump(rs, (struct position_range){rs->next.position,
+					  rs->next.position + rs->due_loss});
 		rs->next.floor = 0;
 	}
 	return rs->next.position;

@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 #include "lib/err.h"
+#include "store/bdb/segments/segment_file.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/time_runs.h"
 #include "store/write/target.h"
@@ -39,7 +40,9 @@ struct rows {
 	 */
 	struct indexing *indexing;
 	struct time_runs times;
-	bool has_times; /* they reach to the end, and are kept there */
+	bool has_times;    /* they reach to the end, and are kept there */
+	uint64_t due_loss; /* see backup_rows.h */
+	struct position_range lost; /* for rows_end() to record, unless empty */
 };
 
 /*
@@ -103,6 +106,9 @@ enum err rows_replace(struct rows *, struct target *,
  * transaction must not end below where it began.
  */
 void rows_seek(struct rows *, uint64_t position);
+
+/* Record positions as lost, at most once, and go on BACKUP_JUMP beyond them. */
+void rows_jump(struct rows *, struct position_range lost);
 
 /* A stream's next position: see the floor in store/bdb/tables/counters.h. */
 uint64_t rows_next_position(struct rows *, struct slice stream);

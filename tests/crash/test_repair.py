@@ -220,21 +220,36 @@ def test_a_backup_that_met_the_damage_has_kept_the_sound_one(node: Node, tmp_pat
 
 
 @pytest.mark.parametrize("count", [3, 40], ids=["ids in the row", "ids in their table"])
-def test_a_history_that_a_restore_has_undone_is_refused(node: Node, tmp_path: pathlib.Path, count: int) -> None:
+@pytest.mark.parametrize("way", ["restore", "rollback"])
+def test_a_history_that_was_undone_does_not_come_back(
+        node: Node, tmp_path: pathlib.Path, way: str, count: int) -> None:
     fill(node, "order-1", 100)
     close_segment(node)
-    succeeded(ctl(node, "backup", tmp_path / "monday"))
+    (tmp_path / "restored").mkdir()
+    if way == "restore":
+        succeeded(ctl(node, "backup", tmp_path / "monday"))
+        succeeded(ctl(node, "restore", tmp_path / "monday", "--to", tmp_path / "restored/store"))
+    else:
+        node.stop()
+        shutil.copytree(node.data / "store", tmp_path / "restored/store")
+        node.start()
     write(node, "order-2", *["undone"] * count)
     succeeded(ctl(node, "backup", tmp_path / "tuesday"))
-    (tmp_path / "restored").mkdir()
-    succeeded(ctl(node, "restore", tmp_path / "monday", "--to", tmp_path / "restored/store"))
     restored = start_node(tmp_path / "restored")
     write(restored, "order-2", *["actual"] * count)
     close_segment(restored)
     restored.stop()
     remove(restored, "segment-*")
     done = ctl(restored, "repair", "--force", tmp_path / "tuesday")
-    assert done.returncode == os.EX_DATAERR and "went its own way" in done.stderr
+    if way == "rollback":
+        assert done.returncode == os.EX_DATAERR and "went its own way" in done.stderr
+        return
+    succeeded(done)  # the restore has recorded those positions as lost
+    restored.start()
+    try:
+        assert len(read(restored, "order-1")) == 100 and "undone" not in str(read(restored))
+    finally:
+        restored.stop()
 
 
 def test_an_export_spares_the_one_that_has_what_was_given_up(node: Node, tmp_path: pathlib.Path) -> None:

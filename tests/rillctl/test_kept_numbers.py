@@ -102,15 +102,19 @@ def import_lines(node, lines, status=0):
     return run(node, "import", node.data / "lines", status=status)
 
 
-def assert_is_copy(node, moved):
+def assert_is_copy(node, moved, jumps=True):
     assert numbering(node) == moved.numbering
     commit = moved.numbering["$all"][0][0]
     page = get(node, f"/streams/%24all/{commit:016X}{0:016X}/forward/1", headers=ADMIN).json()
     assert page["entries"][0]["title"] == "0@order-0"
     place(node, "order-0")
     newest = read(node, "$ce-order")[-1]
-    assert (newest.number, newest.commit - 1) == (
-        3680, json.loads(moved.lines[0])["data"]["floor"])
+    floor = json.loads(moved.lines[0])["data"]["floor"]
+    assert newest.number == 3680 and (newest.commit - 1 > floor) == jumps
+    # The source may have given the floor to an event after it was copied.
+    statuses = [get(node, f"/streams/%24all/{after + 1}/forward/1", "application/x-ndjson", ADMIN).status
+                for after in (floor - 1, floor)]
+    assert statuses == [200, 400 if jumps else 200]
     run(node, "verify")
 
 
@@ -183,7 +187,7 @@ def test_scavenging_keeps_them(moved, node):
 @each_protocol
 def test_a_second_move_keeps_them(moved, node, scheme):
     assert "; 0 have other numbers" in migrate(node, address(moved, scheme), "--verify")
-    assert_is_copy(node, moved)
+    assert_is_copy(node, moved, jumps=False)
 
 
 def test_the_sample_keeps_them_through_an_export_and_a_move(sample_records, node, tmp_path):

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/be.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
@@ -12,9 +13,13 @@
 #define LOST        BACKUP_LOST_KEY
 #define ERASED      slice("\0\155", PREFIX_SIZE)
 #define LINE        slice("\0\157", PREFIX_SIZE)
+#define DUE_LOSS    slice("\0\163", PREFIX_SIZE)
 #define KEY_SIZE    (PREFIX_SIZE + 8)
 #define STATE_SIZE  40
 #define LINE_SIZE   24
+
+/* A reader that was at the end right after a jump may hold one of its last. */
+#define REFUSED_AFTER_LOST (BACKUP_JUMP - 16)
 
 #define MAX_LISTED_BYTES ((size_t)8192 * BACKUP_ERASURE_SIZE)
 
@@ -163,6 +168,28 @@ tbl_backup_add_lost(struct txn *tx, struct position_range lost)
 	    slice(first, sizeof(first)));
 }
 
+enum err
+tbl_backup_put_due_loss(struct txn *tx, uint64_t positions)
+{
+	unsigned char raw[8];
+
+	be_put64(raw, positions);
+	return tbl_put(tx, TABLE_INDEXES, DUE_LOSS, slice(raw, sizeof(raw)));
+}
+
+enum err
+tbl_backup_get_due_loss(struct txn *tx, uint64_t *positions)
+{
+	unsigned char raw[8] = {0};
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	const enum err e = tbl_get(tx, TABLE_INDEXES, DUE_LOSS, &v);
+
+	*positions = be_get64(raw);
+	if (e == ERR_OK && v.n != sizeof(raw))
+		return ERR_CORRUPT;
+	return e == ERR_NO_EVENT || e == ERR_UNAVAILABLE ? ERR_OK : e;
+}
+
 /* A tbl_scan_f.  A later range may enclose earlier ones. */
 static enum err
 check_range(void *position, struct slice key, struct slice value)
@@ -182,10 +209,12 @@ tbl_backup_check_position(struct txn *tx, int64_t position, uint64_t end)
 	uint64_t at = (uint64_t)position;
 	unsigned char key[KEY_SIZE];
 
-	if (position < 0 || at + BACKUP_JUMP > end)
+	if (position < 0 || end < 2 * BACKUP_JUMP ||
+	    at + BACKUP_JUMP >= end + REFUSED_AFTER_LOST)
 		return ERR_OK;
 	return tbl_scan(tx, &(struct tbl_scan){.table = TABLE_INDEXES,
-				.from = make_key(key, LOST, at + 1),
+				.from = make_key(key, LOST,
+				    at + 1 - MIN(at, REFUSED_AFTER_LOST)),
 				.each = check_range,
 				.arg = &at});
 }

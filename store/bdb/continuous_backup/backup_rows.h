@@ -7,6 +7,7 @@
  *   NUL | 111                 the others, which 0.5 does not know
  *   NUL | 109 | position 8    an erased event's id 16, until that is shipped
  *   NUL | 108 | end 8         first 8 of the positions that a restore has lost
+ *   NUL | 115                 how many 8 it has lost from a move's floor on
  *
  * Errors are those of any call on a table.
  */
@@ -74,6 +75,13 @@ enum err tbl_backup_delete_erasures(struct txn *, void *records);
 
 enum err tbl_backup_add_lost(struct txn *, struct position_range);
 
+/*
+ * While the counters have a floor, a loss is only due: a move may yet bring
+ * those positions.  The append that ends the move records it.  0: none is.
+ */
+enum err tbl_backup_put_due_loss(struct txn *, uint64_t positions);
+enum err tbl_backup_get_due_loss(struct txn *, uint64_t *positions);
+
 /* Decode a stored row.  ERR_NO_EVENT: it is of another kind. */
 enum err tbl_backup_decode_lost(
     void *range, struct slice key, struct slice value);
@@ -82,8 +90,9 @@ enum err tbl_backup_decode_lost(
 enum err tbl_backup_last_lost(struct txn *, void *range);
 
 /*
- * ERR_PAST_END: a restore has lost this position.  end is the next event's, and
- * saves the lookup for recent ones.
+ * ERR_PAST_END: a restore has lost this position, or has jumped over it: an
+ * earlier restore may have given it out.  end is the next event's, and saves
+ * the lookup for the newest ones.
  */
 enum err tbl_backup_check_position(
     struct txn *, int64_t position, uint64_t end);

@@ -15,14 +15,17 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/slice.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/recovery/log_check.h"
+#include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/connector_hold.h"
 #include "store/connectors/connector.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/convert/convert.h"
+#include "store/maintenance/rewind/jump.h"
 #include "store/maintenance/verify.h"
 #include "store/process/custody.h"
 #include "store/process/move_state.h"
@@ -407,19 +410,27 @@ make_store(struct restore *r, const struct manifest *m)
 	return e == ERR_OK ? e : FAIL(r, e, "%s", c.why);
 }
 
-/* A txn_body_f. */
+/* A txn_body_f: all that sets a restored store apart from its original. */
 static enum err
-put_hold(struct txn *tx, void *restore)
+detach_store(struct txn *tx, void *restore)
 {
 	struct restore *r = restore;
-	const enum err e = connector_find_any(tx, &r->has_connectors);
+	struct backup_state state;
+	enum err e;
 
-	return e == ERR_OK ? tbl_connector_hold_for_person(tx, NULL) : e;
+	if ((e = jump_store(tx, NULL)) != ERR_OK ||
+	    (e = connector_find_any(tx, &r->has_connectors)) != ERR_OK ||
+	    (e = tbl_connector_hold_for_person(tx, NULL)) != ERR_OK ||
+	    (e = tbl_cluster_delete(tx, NULL)) != ERR_OK ||
+	    (e = tbl_backup_get(tx, &state)) != ERR_OK || state.store == 0)
+		return e;
+	backup_state_fork(&state, BACKUP_ORIGIN_RESTORED);
+	return tbl_backup_put(tx, &state);
 }
 
-/* A store with faults is left to its repair if it cannot take the row. */
+/* A store whose tables are too damaged for it is left to its repair. */
 static enum err
-hold_connectors(struct restore *r)
+detach_restored(struct restore *r)
 {
 	const struct env_options o = {.dir = r->data,
 	    .cache_bytes = r->cache_bytes,
@@ -428,12 +439,14 @@ hold_connectors(struct restore *r)
 	struct env *env;
 	enum err e;
 
-	if (r->verify->faults > 0 && !r->verify->is_complete)
+	if (r->verify->faults > 0 && r->verify->events == 0)
 		return ERR_OK;
 	if ((e = env_open(&env, &o)) == ERR_OK) {
-		if ((e = txn_run_once(env, TXN_WRITE_LOCAL, put_hold, r)) ==
+		if ((e = txn_run_once(env, TXN_WRITE_LOCAL, detach_store, r)) ==
 		    ERR_OK)
 			e = env_checkpoint(env, 0);
+		if (env_panicked(env))
+			env_abandon(&env);
 		env_close(&env);
 	}
 	return e == ERR_OK || r->verify->faults > 0
@@ -492,7 +505,7 @@ restore_run(struct restore *r)
 	if ((e = restore_begin(r, &c, false)) == ERR_OK &&
 	    (e = copy_all(r, &m)) == ERR_OK &&
 	    (e = make_store(r, &m)) == ERR_OK &&
-	    (e = hold_connectors(r)) == ERR_OK)
+	    (e = detach_restored(r)) == ERR_OK)
 		e = restore_finish(r);
 	manifest_fini(&m);
 	custody_close(&c);

@@ -4,8 +4,8 @@
  * While it is being made the data folder has the file `restoring`, and no agent
  * starts on it.
  *
- * The backup stays as it is.  One of a cluster's node says which cluster
- * that was, but has no Raft log: what was restored is no member.
+ * The backup stays as it is.  What was restored belongs to no cluster and to no
+ * timeline of a continuous backup, and its positions jump (rewind/jump.h).
  */
 #ifndef STORE_MAINTENANCE_BACKUP_RESTORE_H
 #define STORE_MAINTENANCE_BACKUP_RESTORE_H
@@ -77,7 +77,7 @@ enum err restore_run(struct restore *);
 /*
  * Its first and last step, with the same errors: lock and mark a folder that
  * has no store, and open it to agents.  The caller closes the custody in any
- * case.
+ * case.  Every kind of restore ends with the second, while the store is closed.
  */
 enum err restore_begin(struct restore *, struct custody **, bool may_resume);
 enum err restore_finish(struct restore *);

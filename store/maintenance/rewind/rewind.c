@@ -3,7 +3,6 @@
 #include <sys/param.h>
 
 #include "lib/json/json.h"
-#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/overlay.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/event_ids.h"
@@ -224,9 +223,9 @@ write_jump(struct txn *tx, void *arg)
 	enum err e = rows_begin(&w->rows, tx);
 
 	lost.first = MAX(lost.first, w->rows.next.floor);
-	if (e != ERR_OK || (e = tbl_backup_add_lost(tx, lost)) != ERR_OK)
+	if (e != ERR_OK)
 		return e;
-	rows_seek(&w->rows, lost.end + BACKUP_JUMP);
+	rows_jump(&w->rows, lost);
 	return rows_end(&w->rows);
 }
 

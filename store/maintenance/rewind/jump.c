@@ -1,0 +1,60 @@
+#include "config.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "lib/clock.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
+#include "store/events/event_record.h"
+#include "store/index/indexing.h"
+#include "store/maintenance/rewind/jump.h"
+#include "store/write/rows.h"
+
+/* At this rate, positions last for more than a century. */
+#define TICKS_PER_POSITION (CLOCK_TICKS_PER_S / 65536)
+
+#define MAX_EXTRA (EVENT_POSITION_END / 16)
+
+/*
+ * The same backup may be restored twice, and only the clock can tell the two
+ * stores apart.  So the jump grows with the age of the last event.  A wrong
+ * clock costs positions, but never shortens it below BACKUP_JUMP.
+ */
+static uint64_t
+count_lost(const struct rows *rs)
+{
+	int64_t age;
+
+	if (!rs->has_times || rs->times.n == 0 ||
+	    MAX(rs->next.position, rs->next.floor) > EVENT_POSITION_END / 2)
+		return BACKUP_JUMP;
+	age = clock_now_ticks() - rs->times.runs[rs->times.n - 1].max;
+	return BACKUP_JUMP +
+	       (uint64_t)llabs(age) / TICKS_PER_POSITION % MAX_EXTRA;
+}
+
+enum err
+jump_over_unknown(struct rows *rs)
+{
+	const uint64_t n = count_lost(rs);
+
+	if (rs->next.floor != 0)
+		return tbl_backup_put_due_loss(rs->tx, n);
+	rows_jump(rs,
+	    (struct position_range){rs->next.position, rs->next.position + n});
+	return ERR_OK;
+}
+
+enum err
+jump_store(struct txn *tx, void *unused)
+{
+	struct rows rows = {.indexing = indexing_new()};
+	enum err e;
+
+	(void)unused;
+	if ((e = rows_begin(&rows, tx)) == ERR_OK &&
+	    (e = jump_over_unknown(&rows)) == ERR_OK)
+		e = rows_end(&rows);
+	indexing_free(&rows.indexing);
+	return e;
+}

@@ -1,0 +1,26 @@
+/*
+ * jump - going on beyond the positions that a store may have lost.
+ *
+ * Readers may hold checkpoints among those.  They are recorded as a lost range
+ * (backup_rows.h) and never given out again, so such a reader gets an error.
+ *
+ * Errors are those of any call on a table.
+ */
+#ifndef STORE_MAINTENANCE_REWIND_JUMP_H
+#define STORE_MAINTENANCE_REWIND_JUMP_H
+
+#include "store/bdb/txn.h"
+
+struct rows;
+
+/*
+ * For a store that cannot know how far its original got: all from its end on
+ * is lost.  While a move can still resume, this waits for the first append of
+ * an application.  The rows have their indexing.
+ */
+enum err jump_over_unknown(struct rows *);
+
+/* The same as a txn_body_f. */
+enum err jump_store(struct txn *, void *unused);
+
+#endif
