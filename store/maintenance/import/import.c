@@ -362,6 +362,7 @@ take_header(struct input *in, struct slice document)
 		return refuse_line(
 		    im, im->lines, "the export's header is malformed");
 	numbering_describe(&in->header, &in->move);
+	in->move.may_be_old = true;
 	guid_print(in->move.move.source, &in->header.store);
 	if ((e = transaction_read(im->store, check_target, in)) == ERR_TAKEN)
 		in->warning =

@@ -10,6 +10,7 @@
 #include "store/index/numbering.h"
 #include "store/maintenance/import/first_events.h"
 #include "store/maintenance/import/positions.h"
+#include "store/maintenance/rewind/jump.h"
 #include "store/write/rows.h"
 
 #define LINKS_AT_ONCE 2048 /* in a bulk transaction, which may fill up */
@@ -157,7 +158,7 @@ advance_move(struct import_positions *p, struct rows *rs)
 	p->move.has_offsets = p->move.has_offsets || wanted->has_offsets;
 	if (p->is_last && (e = apply_links(p, rs)) == ERR_OK && p->is_last)
 		raise_to(&p->move.end, wanted->end);
-	return e;
+	return e == ERR_OK && p->wanted.may_be_old ? jump_over_unknown(rs) : e;
 }
 
 /* The backfill begins at the first event that lacks its id, or at the end. */

@@ -26,6 +26,8 @@ struct rows;
 struct import_move {
 	struct move move; /* without a source, the stored checkpoint stays */
 	uint64_t floor;   /* see store/bdb/tables/counters.h; 0: just the end */
+	bool may_be_old; /* the source may have gone on since: see rewind/jump.h
+			  */
 };
 
 /* ERR_TAKEN: the store has a stream of an application.  Else as txn.h. */
