@@ -12,6 +12,7 @@
 #include "cluster-agent/membership/join.h"
 #include "cluster-agent/membership/set_aside.h"
 #include "cluster-agent/raft/applier.h"
+#include "cluster-agent/raft/consensus.h"
 #include "cluster-agent/raft/log.h"
 #include "lib/alloc.h"
 #include "lib/files/data_folder.h"
@@ -20,6 +21,8 @@
 #include "lib/logging/log.h"
 #include "store/bdb/repmgr_store.h"
 #include "store/bdb/tables/cluster.h"
+#include "store/bdb/write_set.h"
+#include "store/maintenance/rewind/jump.h"
 
 #define STAYS      PB__CLUSTER__DEPARTURE__NONE
 #define LEFT       PB__CLUSTER__DEPARTURE__LEFT
@@ -341,12 +344,34 @@ write_origin(struct txn *tx, void *arg)
 }
 
 /*
+ * The lost members may have had more events.  As the log's first write, the
+ * jump reaches every member and the backup, before any client's.
+ */
+static enum err
+append_jump(struct join *j, const struct log_entry *origin)
+{
+	struct buf data = {0};
+	enum err e;
+
+	buf_add_char(&data, CONSENSUS_FIRST_PART | CONSENSUS_LAST_PART);
+	if ((e = write_set_rehearse(j->env, jump_store, &data)) == ERR_OK &&
+	    (e = buf_error(&data)) == ERR_OK)
+		e = raft_log_append(
+		    j->log, &(struct log_entry){.term = origin->term,
+				.type = RAFT_COMMAND,
+				.data = buf_slice(&data),
+				.digest = origin->digest});
+	buf_fini(&data);
+	return e;
+}
+
+/*
  * A cluster's log begins with an entry that stands for its origin.  While the
  * leader has that entry, a node with an equal store needs no copy.  Terms
  * continue from the origin's, so that its stores rank below this cluster's.
  */
 static enum err
-begin_at_origin(struct join *j, Pb__Cluster *cluster)
+begin_at_origin(struct join *j, Pb__Cluster *cluster, bool jumps)
 {
 	const struct log_entry origin = {.term = cluster->origin->term + 1,
 	    .type = RAFT_BARRIER,
@@ -361,7 +386,8 @@ begin_at_origin(struct join *j, Pb__Cluster *cluster)
 		ERR_OK ||
 	    (e = env_flush(j->env)) != ERR_OK ||
 	    (e = raft_log_create(&j->log, j->folder, 1)) != ERR_OK ||
-	    (e = raft_log_append(j->log, &origin)) != ERR_OK)
+	    (e = raft_log_append(j->log, &origin)) != ERR_OK ||
+	    (jumps && (e = append_jump(j, &origin)) != ERR_OK))
 		return e;
 	raft_log_begin_flush(j->log);
 	e = raft_log_flush(j->log);
@@ -392,7 +418,8 @@ join_bootstrap(struct join *j, unsigned int voters_needed)
 	log_info("cluster",
 	    "%s the cluster from this node's store, at position %" PRIu64,
 	    cluster.is_rebuilt ? "rebuilding" : "founding", j->row.position);
-	return begin_at_origin(j, &cluster);
+	return begin_at_origin(
+	    j, &cluster, cluster.is_rebuilt && !j->row.is_pristine);
 }
 
 /* Whether the tables hold some of that cluster's log, and nothing else. */
@@ -444,7 +471,7 @@ join_cluster(struct join *j, const Pb__Cluster *c)
 	log_info("cluster", "this node's store is the one that the cluster "
 			    "began with, so it is not copied");
 	at_origin.n_members = 0; /* the entries that follow name them */
-	return begin_at_origin(j, &at_origin);
+	return begin_at_origin(j, &at_origin, false);
 }
 
 enum err

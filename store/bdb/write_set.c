@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "lib/be.h"
+#include "store/bdb/continuous_backup/commit_mark.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
@@ -272,4 +273,34 @@ write_set_apply(struct txn *tx, struct slice rows)
 		e = put_events(&a);
 	buf_fini(&a.events);
 	return e;
+}
+
+struct rehearsal {
+	txn_body_f *body;
+	struct buf *rows;
+	size_t before; /* bytes of those */
+};
+
+/* A txn_body_f.  ERR_TAKEN: it has succeeded, and is to be aborted. */
+static enum err
+rehearse(struct txn *tx, void *arg)
+{
+	const struct rehearsal *r = arg;
+	enum err e;
+
+	r->rows->n = r->before;
+	tx->writes = r->rows;
+	if ((e = r->body(tx, NULL)) == ERR_OK)
+		e = commit_mark_advance(tx, NULL);
+	tx->writes = NULL;
+	return e == ERR_OK ? ERR_TAKEN : e;
+}
+
+enum err
+write_set_rehearse(struct env *env, txn_body_f *body, struct buf *rows)
+{
+	const enum err e = txn_run_once(env, TXN_WRITE_LOCAL, rehearse,
+	    &(struct rehearsal){body, rows, rows->n});
+
+	return e == ERR_TAKEN ? ERR_OK : e;
 }

@@ -57,4 +57,10 @@ enum err write_set_each_event(
  */
 enum err write_set_apply(struct txn *, struct slice rows);
 
+/*
+ * Run a body, add its write set to the buf, and change nothing.  The errors of
+ * txn_run_once(); the buf remembers if memory runs out.
+ */
+enum err write_set_rehearse(struct env *, txn_body_f *, struct buf *rows);
+
 #endif

@@ -2,6 +2,7 @@
 
 import json
 
+from events import ADMIN
 from lab import AGENT_PORT
 from members import (address, await_cluster, await_heard, await_stream, command, configure,
                      form, has, launch, listed, refusal)
@@ -40,6 +41,29 @@ def test_the_only_survivor_serves_at_once_and_new_nodes_join_it(make_lab):
     await_cluster(nodes)
     await_stream(nodes, "after")
     assert all(has(node, "before") for node in nodes)
+
+
+def test_a_checkpoint_among_the_lost_events_is_refused_by_every_member(make_lab):
+    *survivors, first, second, third = nodes = make_lab(count=5).nodes
+    kept = form(nodes).store_event("before", {})
+    await_stream(survivors, "before")
+    for node in survivors:
+        node.crash()
+    lost = await_cluster([first, second, third], dead=survivors).store_event("lost", {})
+    for node in first, second, third:
+        node.crash()
+    for node in survivors:
+        node.launch()
+    await_heard(*survivors)
+    await_no_master(survivors[0])
+    command(survivors[0], "rebuild-cluster")
+    await_cluster(survivors).store_event("after", {})
+    await_stream(survivors, "after")
+    for node in survivors:
+        assert [node.request("GET", f"/streams/%24all/{int(seen.headers['es-position']) + 1}/forward/9",
+                             headers={"Accept": "application/x-ndjson", **ADMIN}).status
+                for seen in (kept, lost)] == [200, 400]
+        assert "no faults" in command(node, "verify")
 
 
 def test_the_most_advanced_survivor_is_chosen_and_it_says_why(make_lab):

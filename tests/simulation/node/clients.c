@@ -6,6 +6,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
+#include "store/maintenance/rewind/jump.h"
 #include "tests/simulation/node/clients.h"
 #include "tests/simulation/node/database.h"
 #include "tests/simulation/observer.h"
@@ -42,6 +43,18 @@ create_accounts(struct txn *tx, void *unused)
 	counters.position = ACCOUNT_EVENTS;
 	return tbl_counters_put(tx, &counters);
 }
+
+/* A position is a write's depth here, so a rebuild's entry leaves it as it is.
+ */
+static enum err
+jump_in_place(struct txn *tx, void *unused)
+{
+	struct counters counters;
+
+	expect_ok(tbl_counters_get_for_update(tx, &counters));
+	return tbl_counters_put(tx, &counters);
+}
+REPLACE(jump_store, jump_in_place);
 
 static struct write *
 read_head(struct txn *tx)
