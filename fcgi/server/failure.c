@@ -60,8 +60,8 @@ static const struct {
 	"These events are only in the bucket, and cannot be fetched just now.",
 	true},
     [ERR_PAST_END] = {NULL,
-	"This position was lost when a backup was "
-	"restored. Read again from the start.",
+	"This position was lost when a backup was restored, or the store was "
+	"repaired or rebuilt. Read again from the start.",
 	false},
     [ERR_LAGGING] = {NOT_READY,
 	"This node has not yet reached the position in ES-MinimumPosition; "

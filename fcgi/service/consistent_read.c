@@ -168,6 +168,18 @@ read_confirm_end(struct request *r)
 		   "node.");
 }
 
+bool
+read_check_index_place(struct request *r, struct consistent_read *read)
+{
+	const struct feed_read *rd = read->arg;
+
+	if (!rd->may_be_lost || rd->source.is_own)
+		return true;
+	return read_confirm_end(r) && read_consistently(r, read) &&
+	       (!rd->may_be_lost ||
+		   fail_because(r, ERR_PAST_END, READ_NUMBER_IS_LOST));
+}
+
 static enum err
 open_source(struct txn *tx, void *source)
 {

@@ -74,6 +74,17 @@ bool read_catch_up(struct request *, struct read_options *);
  */
 bool read_confirm_end(struct request *);
 
+#define READ_NUMBER_IS_LOST                                                \
+	"This number is past the end, and events were lost in a restore. " \
+	"Read again from the start."
+
+/*
+ * After a feed_read: fail with ERR_PAST_END if its place in an index is lost.
+ * A stream is left alone, since programs ask for pages beyond its end.  It may
+ * read again, and fails like read_confirm_end().
+ */
+bool read_check_index_place(struct request *, struct consistent_read *);
+
 /* Open a source in a transaction of its own; returns as source_open(). */
 enum err read_source(struct request *, struct source *);
 

@@ -205,8 +205,9 @@ watch_changes(struct request *r, const struct subscriber *s)
 static bool
 handle_past_end(struct request *r, struct subscriber *s, struct feed_read *rd)
 {
-	bool is_new = !s->may_start_over && !s->is_confirmed &&
-		      rd->source.is_all && rd->source.beyond > 0;
+	bool is_new =
+	    !s->may_start_over && !s->is_confirmed &&
+	    ((rd->source.is_all && rd->source.beyond > 0) || rd->may_be_lost);
 
 	if (!is_new && !s->may_start_over) {
 		rd->walk.next = rd->from; /* the client has seen that number */
@@ -220,6 +221,8 @@ handle_past_end(struct request *r, struct subscriber *s, struct feed_read *rd)
 		return false;
 	if (!is_past_end(s, &rd->source))
 		return true;
+	if (is_new && rd->may_be_lost)
+		return fail_because(r, ERR_PAST_END, READ_NUMBER_IS_LOST);
 	if (is_new)
 		return fail_because(r, ERR_PAST_END,
 		    "This position is past the end of $all: it comes from "

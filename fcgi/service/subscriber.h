@@ -39,8 +39,8 @@ struct subscriber {
 	int64_t after; /* the subscriber's place; it advances with each read */
 	/*
 	 * What becomes of a lost place.  True: the subscriber starts over.
-	 * False: it keeps the place, except that in $all it fails unless it is
-	 * confirmed.  Positions there may be those of another server.
+	 * False: it keeps the place, but fails before it is confirmed if the
+	 * store has lost events, or in $all, whose positions may be foreign.
 	 */
 	bool may_start_over;
 	bool is_from_atom; /* for subscriber_is_past_end(): feed_read.h */

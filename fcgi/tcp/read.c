@@ -410,7 +410,9 @@ is_beyond(const struct tcp_read *t)
 {
 	const struct feed_read *rd = &t->read;
 
-	return t->outcome == ERR_OK && t->is_all && !rd->is_back &&
+	if (!t->is_all)
+		return rd->may_be_lost;
+	return t->outcome == ERR_OK && !rd->is_back &&
 	       rd->from > rd->source.beyond;
 }
 
@@ -428,6 +430,9 @@ check_position(struct request *r, struct tcp_read *t)
 		t->outcome = ERR_INVALID;
 		snprintf(t->why, sizeof(t->why),
 		    "This position was lost when a backup was restored.");
+	} else if (t->read.may_be_lost) {
+		t->outcome = ERR_INVALID;
+		snprintf(t->why, sizeof(t->why), READ_NUMBER_IS_LOST);
 	} else if (is_beyond(t)) {
 		t->outcome = ERR_INVALID;
 		snprintf(t->why, sizeof(t->why),
@@ -453,7 +458,8 @@ execute_read(struct request *r, struct tcp_read *t)
 		t->outcome = ERR_NO_STREAM;
 		return true;
 	}
-	if (!read_check_name(r, s->name) || !run_feed_read(r, t))
+	if (!read_check_name(r, s->name) || !run_feed_read(r, t) ||
+	    !check_position(r, t))
 		return false;
 	if (t->request.command != TCP_READ_EVENT)
 		transaction_read_end(

@@ -19,6 +19,21 @@ skip_hidden(struct txn *tx, struct feed_read *r)
 		   : e;
 }
 
+/* Numbers recur after a loss, so only one beyond the end gives it away. */
+static enum err
+check_number(struct txn *tx, struct feed_read *r, enum err opened)
+{
+	struct position_range lost;
+	enum err e;
+
+	if (r->source.is_all || r->is_back || r->at_end ||
+	    r->from == INT64_MAX || r->from <= r->source.beyond)
+		return opened;
+	e = tbl_backup_last_lost(tx, &lost);
+	r->may_be_lost = lost.end != 0;
+	return e == ERR_OK || e == ERR_UNAVAILABLE ? opened : e;
+}
+
 enum err
 feed_read_run(struct txn *tx, void *arg)
 {
@@ -32,7 +47,10 @@ feed_read_run(struct txn *tx, void *arg)
 	    .n = r->n,
 	    .is_back = r->is_back,
 	    .max_hidden = SOURCE_MAX_HIDDEN};
-	if ((e = source_open(tx, s)) != ERR_OK)
+	r->may_be_lost = false;
+	if ((e = source_open(tx, s)) == ERR_OK || e == ERR_NO_STREAM)
+		e = check_number(tx, r, e);
+	if (e != ERR_OK)
 		return e;
 	if (r->is_from_atom && s->offsets_end > 0)
 		w->from--;

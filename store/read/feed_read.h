@@ -34,6 +34,12 @@ struct feed_read {
 	/* What came, beside the source. */
 	struct source_walk walk;
 	int64_t begin;
+	/*
+	 * It starts beyond the end of a stream or an index, which may not
+	 * exist, in a store that has lost events.  A replica may also just be
+	 * behind.
+	 */
+	bool may_be_lost;
 };
 
 /*

@@ -189,7 +189,8 @@ read_range(
 	    .n = n + (n == 0),
 	    .resumes = true,
 	    .page = r->page};
-	if (!read_page_within(r, &read, PAGE_BYTES * page_scale(c)))
+	if (!read_page_within(r, &read, PAGE_BYTES * page_scale(c)) ||
+	    !read_check_index_place(r, &read))
 		return false;
 	p->is_last = p->is_missing = read.outcome == ERR_NO_STREAM;
 	if (read.outcome != ERR_OK)

@@ -462,7 +462,7 @@ serve_filtered(struct feed_page *p, const struct feed_places *places)
 		.is_back = !q->forward,
 		.n = (size_t)q->count,
 		.page = r->page};
-	if (!read_consistently(r, &read))
+	if (!read_consistently(r, &read) || !read_check_index_place(r, &read))
 		return;
 	is_early = read.outcome == ERR_NO_STREAM;
 	if (read.outcome == ERR_OK) {
