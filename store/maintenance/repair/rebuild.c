@@ -402,9 +402,10 @@ jump_ahead(struct rebuild *rb, void *totals)
 	    (e = tbl_backup_get(rb->rows.tx, &state)) != ERR_OK ||
 	    state.timeline == 0)
 		return e;
+	backup_state_fork(&state, BACKUP_ORIGIN_RESTORED);
 	/* A purge removes a timeline's ancestors, and no others. */
-	state.parent = lacks_own_backup(rb) ? 0 : state.timeline;
-	state.timeline = 0;
+	if (lacks_own_backup(rb))
+		state.parent = 0;
 	return tbl_backup_put(rb->rows.tx, &state);
 }
 
