@@ -10,7 +10,7 @@ from collections.abc import Iterator
 import pytest
 
 from node import Node, wait_until
-from shipping import SECONDS, Site, await_shipped, ctl, fill, read, succeeded, values, write
+from shipping import SECONDS, Site, await_log, await_shipped, ctl, fill, lose_disk, read, succeeded, values, write
 from test_wrong_clock import restart
 
 each_harm = pytest.mark.parametrize("harm", ["missing", "damaged"])
@@ -100,6 +100,18 @@ def test_a_lost_chunk_is_made_up_for_by_an_older_snapshot(site: Site, part: str,
             assert advice(site)[-1] == str(before - 1)
             if harm == "missing":
                 assert site.timelines()[0]["position"] == before - 1
+
+
+def test_an_empty_node_waits_at_a_hole_and_names_a_restore_that_goes_on(site: Site) -> None:
+    node = site.shipper()
+    (first, _), (_, newest) = (ship(site, node, n) for n in range(2))
+    lose_disk(node)
+    newest.write_bytes(b"")
+    node.launch()
+    await_log(node, f"--timeline 1 --until {first}")
+    restored = site.restore(*advice(site), backup_url=site.bucket.url)
+    ship(site, restored, "new")
+    assert values(site.restore(), "cart") == [0, "new"]
 
 
 def test_without_a_whole_snapshot_the_list_promises_nothing(site: Site) -> None:

@@ -140,6 +140,7 @@ batch_get_newest_whole(struct repository *r, uint64_t timeline, struct batch *b)
 {
 	struct bucket_listing l = {.scope = BUCKET_CURRENT};
 	enum err e = batch_get_newest(r, timeline, b);
+	const uint64_t newest = b->number;
 
 	if (e != ERR_CORRUPT)
 		return e;
@@ -147,6 +148,7 @@ batch_get_newest_whole(struct repository *r, uint64_t timeline, struct batch *b)
 		while ((b->number = find_listed(&l, b->number, false)) > 0 &&
 		       (e = batch_get(r, b, NULL)) == ERR_CORRUPT)
 			continue;
+	b->number = newest;
 	bucket_listing_fini(&l);
 	return e == ERR_CORRUPT ? ERR_OK : e;
 }

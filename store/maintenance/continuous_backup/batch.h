@@ -51,7 +51,7 @@ enum err batch_get(struct repository *, struct batch *, struct buf *);
 enum err batch_get_newest(
     struct repository *, uint64_t timeline, struct batch *);
 
-/* The same, but it passes over those that are damaged. */
+/* The same, but a damaged one gets the head of the newest that is whole. */
 enum err batch_get_newest_whole(
     struct repository *, uint64_t timeline, struct batch *);
 

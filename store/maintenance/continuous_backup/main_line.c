@@ -33,7 +33,7 @@ infer_states(struct repository *r, struct catalog *c)
 
 	EACH_TIMELINE(t, c)
 	{
-		if ((e = batch_get_newest(r, t->id, &head)) != ERR_OK)
+		if ((e = batch_get_newest_whole(r, t->id, &head)) != ERR_OK)
 			return e;
 		a = (struct activity){t, MAX(head.last.time, t->began), 0};
 		a.heard = MAX(a.written, t->active);
@@ -99,7 +99,7 @@ check_fork(struct repository *r, const struct catalog *c, struct timeline *t)
 		t->state = TIMELINE_SIDE;
 		return ERR_OK;
 	}
-	if ((e = batch_get_newest(r, before->id, &head)) == ERR_OK &&
+	if ((e = batch_get_newest_whole(r, before->id, &head)) == ERR_OK &&
 	    head.number > t->predecessor_batch)
 		t->state = TIMELINE_SIDE;
 	return e;
@@ -147,7 +147,7 @@ main_line_examine(struct repository *r, struct catalog *c)
 	{
 		if (t->state != TIMELINE_SUPERSEDED)
 			continue;
-		if ((e = batch_get_newest(r, t->id, &head)) != ERR_OK)
+		if ((e = batch_get_newest_whole(r, t->id, &head)) != ERR_OK)
 			return e;
 		if (head.number > t->final_batch)
 			t->state = TIMELINE_DISPUTING;
@@ -241,7 +241,7 @@ main_line_admit(
 	}
 	while ((next = find_successor(c, last)) != NULL)
 		last = next;
-	if ((e = batch_get_newest(r, last->id, &head)) != ERR_OK)
+	if ((e = batch_get_newest_whole(r, last->id, &head)) != ERR_OK)
 		return e;
 	t->predecessor = last->id;
 	t->predecessor_batch = head.number;
@@ -290,7 +290,7 @@ main_line_take_over(struct repository *r, struct catalog *c,
 	enum err e;
 
 	for (; t != NULL && t != winner; t = find_successor(c, t)) {
-		if ((e = batch_get_newest(r, t->id, &head)) != ERR_OK)
+		if ((e = batch_get_newest_whole(r, t->id, &head)) != ERR_OK)
 			return e;
 		t->superseded = now;
 		t->final_batch = head.number;

@@ -8,7 +8,7 @@
  * store that was superseded turns up again, only a person can choose.
  *
  * These only edit the catalog in memory.  Those with a repository also have the
- * errors of batch_get_newest().
+ * errors of batch_get_newest_whole().
  */
 #ifndef STORE_MAINTENANCE_CONTINUOUS_BACKUP_MAIN_LINE_H
 #define STORE_MAINTENANCE_CONTINUOUS_BACKUP_MAIN_LINE_H
