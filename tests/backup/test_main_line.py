@@ -204,6 +204,7 @@ def test_a_purge_says_that_it_waits_for_the_takeover(site: Site) -> None:
     lose_disk(node)
     with patient_forks():
         node.start()
+    await_line(node, "pending")
     with subprocess.Popen([BUILD / "store/rillctl", "--config", node.data / "run/rill.json", "purge"],
                           stderr=subprocess.PIPE, text=True) as purge:
         said = purge.stderr.readline()
