@@ -241,8 +241,10 @@ void
 continuous_backup_attach(
     struct continuous_backup *b, const struct backup_services *node)
 {
-	if (b != NULL)
-		b->node = *node;
+	if (b == NULL)
+		return;
+	b->node = *node;
+	fetcher_attach(b->fetcher, node->env, node->keeper);
 }
 
 void

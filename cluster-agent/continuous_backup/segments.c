@@ -17,8 +17,10 @@
 #include "lib/files/files.h"
 #include "lib/logging/log.h"
 #include "store/bdb/disk_space.h"
+#include "store/bdb/segments/segment_stub.h"
 #include "store/bdb/tables/segments.h"
 #include "store/maintenance/checkpoint_keeper.h"
+#include "store/maintenance/continuous_backup/fetcher.h"
 #include "store/maintenance/continuous_backup/segment_transfer.h"
 
 struct segment_job {
@@ -75,6 +77,7 @@ add_segment(struct catalog *c, void *arg)
 enum err
 uploader_upload(struct uploader *u)
 {
+	struct segment_stub stub;
 	struct segment_job job;
 	enum err e = ERR_OK;
 	size_t i;
@@ -85,6 +88,9 @@ uploader_upload(struct uploader *u)
 	    (i = uploader_find_missing(u)) == u->segments.n)
 		return e;
 	job = plan_job(u, i);
+	if (segment_stub_find(u->conf->data, job.transfer.segment, &stub))
+		return fetcher_mend(u->backup->fetcher, u->repository,
+		    stub.position, stub.blob);
 	job.transfer.is_backlog = i + 1 < u->segments.n;
 	blob_init(&job.transfer.blob, u->catalog.epoch);
 	if ((e = segment_transfer_upload(&job.transfer)) == ERR_OK)

@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -26,6 +27,7 @@
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
 #include "lib/thread.h"
+#include "store/process/bucket_turns.h"
 #include "store/process/store.h"
 
 #define MAX_QUEUED_US (THREAD_POOL_TIMEOUT_MS * INT64_C(1000))
@@ -274,13 +276,15 @@ thread_pool_new(
     struct thread_pool **out, struct server *server, struct queue *queue)
 {
 	struct thread_pool *c = xcalloc(1, sizeof(*c));
-	unsigned int i, n = server->conf->threads;
+	const unsigned int n = server->conf->threads;
+	const unsigned int most = n + BUCKET_TURNS_MAX_THREADS;
+	unsigned int i;
 	int r = 0;
 
 	*c = (struct thread_pool){.server = server,
 	    .queue = queue,
-	    .turns = turns_new(count_turns(), n),
-	    .threads = xcalloc(n + 1, sizeof(*c->threads))};
+	    .turns = turns_new(count_turns(), most),
+	    .threads = xcalloc(most + 1, sizeof(*c->threads))};
 	*out = c;
 	prepare_signals();
 	for (i = 0; r == 0 && i < n; i++)
@@ -311,12 +315,26 @@ thread_pool_fail_and_exit(void)
 	pthread_exit(NULL);
 }
 
+/* A failure to start one is like a lack of threads: requests are queued. */
+static void
+replace_bucket_waiters(struct thread_pool *c)
+{
+	const unsigned int for_others = (c->server->conf->threads + 1) / 2;
+	const unsigned int wanted =
+	    for_others + MIN(bucket_turns_count(), BUCKET_TURNS_MAX_THREADS);
+
+	/* The acceptor is among them. */
+	while (c->nthreads - 1 < wanted && start_thread(c, run_thread) == 0)
+		continue;
+}
+
 bool
 thread_pool_check(struct thread_pool *c)
 {
 	bool busy = connections_wait(c->server->connections) ||
 		    queue_has_waiting(c->queue);
 
+	replace_bucket_waiters(c);
 	turns_look(c->turns, busy);
 	/* Threads that took the last calls may be held up by them. */
 	muxes_flush(connections_muxes(c->server->connections));

@@ -3,7 +3,9 @@
  *
  * Each serves one request after the other; turns.h says how many work at a
  * time.  While none is free, one more thread, the acceptor, puts requests into
- * the queue or rejects them: see queue.h.
+ * the queue or rejects them: see queue.h.  Threads that wait for the bucket
+ * (store/process/bucket_turns.h) leave half of "threads" to other requests,
+ * since more are started for them, which then stay.
  */
 #ifndef FCGI_WORKER_THREAD_POOL_H
 #define FCGI_WORKER_THREAD_POOL_H
@@ -40,8 +42,9 @@ void thread_pool_fail_and_exit(void);
 void thread_pool_set_request(struct request *);
 
 /*
- * To be called now and then: take turns from threads that keep them.  Returns
- * whether requests wait; if so, call it again soon.
+ * To be called now and then: take turns from threads that keep them, and start
+ * those that are lacking.  Returns whether requests wait; if so, call it again
+ * soon.
  */
 bool thread_pool_check(struct thread_pool *);
 

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <assert.h>
 #include <nettle/hmac.h>
 #include <nettle/sha2.h>
 #include <openssl/evp.h>
@@ -8,6 +9,7 @@
 #include <sys/param.h>
 #include <zstd.h>
 
+#include "lib/be.h"
 #include "lib/bucket/envelope.h"
 #include "lib/encoding.h"
 
@@ -16,10 +18,12 @@
 #define AT_KEY_ID   6
 #define KEY_ID_SIZE 6
 #define AT_SALT     12
-#define SALT_SIZE   20
-#define HEADER_SIZE 32
+#define SALT_SIZE   sizeof(struct envelope_salt)
+#define HEADER_SIZE ENVELOPE_HEADER_SIZE
 #define TAG_SIZE    16
 #define NONCE_SIZE  12
+
+#define FIRST_COUNTER 2 /* with which GCM encrypts a body */
 
 #define IS_ENCRYPTED  1
 #define IS_COMPRESSED 2
@@ -183,4 +187,39 @@ envelope_open(struct buf *b, const struct envelope *e, const char **why)
 		return decompress_body(b, slice(b->p + HEADER_SIZE, b->n));
 	memmove(b->p, b->p + HEADER_SIZE, b->n);
 	return ERR_OK;
+}
+
+struct envelope_salt
+envelope_salt_of(struct slice stored)
+{
+	struct envelope_salt salt = {{0}};
+
+	if (stored.n >= HEADER_SIZE)
+		memcpy(salt.bytes, stored.p + AT_SALT, SALT_SIZE);
+	return salt;
+}
+
+/* GCM encrypts in counter mode, with the nonce in front of the counter. */
+enum err
+envelope_decrypt_range(struct buf *b, const struct envelope_key *key,
+    const struct envelope_salt *salt, uint32_t offset)
+{
+	uint8_t own[ENVELOPE_KEY_SIZE], counter[ENVELOPE_CIPHER_STEP] = {0};
+	EVP_CIPHER_CTX *c;
+	bool is_done;
+
+	assert(offset % ENVELOPE_CIPHER_STEP == 0);
+	if (!key->is_set)
+		return ERR_OK;
+	be_put32(counter + NONCE_SIZE,
+	    FIRST_COUNTER + offset / ENVELOPE_CIPHER_STEP);
+	derive_bytes(
+	    own, sizeof(own), key, slice((const char *)salt->bytes, SALT_SIZE));
+	is_done =
+	    (c = EVP_CIPHER_CTX_new()) != NULL &&
+	    EVP_DecryptInit_ex(c, EVP_aes_256_ctr(), NULL, own, counter) == 1 &&
+	    feed_cipher(c, (uint8_t *)b->p, b->p, b->n);
+	EVP_CIPHER_CTX_free(c);
+	explicit_bzero(own, sizeof(own));
+	return is_done ? ERR_OK : ERR_NO_MEMORY;
 }

@@ -19,7 +19,9 @@
 
 #include "lib/buf.h"
 
-#define ENVELOPE_KEY_SIZE 32
+#define ENVELOPE_KEY_SIZE    32
+#define ENVELOPE_HEADER_SIZE 32 /* where the body begins */
+#define ENVELOPE_CIPHER_STEP 16 /* decrypting can begin at each multiple */
 
 /* All zero: there is none. */
 struct envelope_key {
@@ -48,5 +50,20 @@ enum err envelope_seal(
  * another key, or none.  The errors of a buf.  *why gets a static phrase.
  */
 enum err envelope_open(struct buf *, const struct envelope *, const char **why);
+
+struct envelope_salt {
+	uint8_t bytes[20];
+};
+
+/* That of a stored form; zeros if it is too short. */
+struct envelope_salt envelope_salt_of(struct slice stored);
+
+/*
+ * Decrypt some of a body that is not compressed, in place.  offset is where in
+ * it the bytes begin.  This proves nothing, since the tag is of the whole: the
+ * caller must compare them with a digest that it trusts.  ERR_NO_MEMORY.
+ */
+enum err envelope_decrypt_range(struct buf *, const struct envelope_key *,
+    const struct envelope_salt *, uint32_t offset);
 
 #endif

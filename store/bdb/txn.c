@@ -398,15 +398,11 @@ enum err
 txn_run_once(struct env *env, enum txn_kind kind, txn_body_f *body, void *arg)
 {
 	struct txn tx = {.kind = kind, .env = env};
-	int64_t deadline = 0;
 	enum err e;
 
 	while ((e = txn_repeat(&tx, body, arg)) == ERR_OFFLOADED &&
-	       !tx.is_prefetch) {
-		if (deadline == 0)
-			deadline = clock_mono_ms() + CHUNK_CACHE_TIMEOUT_MS;
-		if (chunk_cache_await(env->dir, deadline) != ERR_OK)
-			break;
-	}
+	       !tx.is_prefetch && chunk_cache_await(env->dir) != ERR_OFFLOADED)
+		continue;
+	chunk_cache_release();
 	return e;
 }

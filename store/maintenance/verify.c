@@ -58,6 +58,8 @@ struct check {
 	bool may_have_gaps;
 	uint64_t next; /* the position after it */
 	uint64_t looked_at, gaps, weight;
+	bool has_lost; /* a mended stub's streams count the bytes that were
+			  there */
 };
 
 void
@@ -339,6 +341,7 @@ check_record(struct txn *tx, struct check *c, const struct block_record *r)
 			   : ERR_OK;
 	verify_segments_add(c->segments, r);
 	c->weight += weigh(r->stream_id, r->event.n);
+	c->has_lost |= is_whole && (ev.flags & EVENT_LOST) != 0;
 	ev.number = r->number;
 	if (is_whole)
 		e = verify_indexes_expect(c->indexes,
@@ -419,7 +422,8 @@ check_all_rows(struct check *c)
 		weight += c->weight;
 	}
 	c->gaps = gaps;
-	if (e == ERR_OK && c->v->is_alone && weight != c->sums.weight)
+	if (e == ERR_OK && c->v->is_alone && !c->has_lost &&
+	    weight != c->sums.weight)
 		verify_fault(c->v,
 		    "The events of some stream do not have the bytes that its "
 		    "record says.");

@@ -48,7 +48,6 @@
 #define NUDGE_EVERY_MS  2 /* until the resident thread has ended */
 
 struct store {
-	atomic_uint bucket_waiters;
 	struct store_options options;
 	struct custody *custody;
 	struct wakeup *wakeup;
@@ -138,22 +137,6 @@ const char *
 store_dir(const struct store *st)
 {
 	return st->options.conf->data;
-}
-
-bool
-store_begin_bucket_wait(struct store *st)
-{
-	if (2 * atomic_fetch_add(&st->bucket_waiters, 1) <
-	    st->options.conf->threads)
-		return true;
-	store_end_bucket_wait(st);
-	return false;
-}
-
-void
-store_end_bucket_wait(struct store *st)
-{
-	atomic_fetch_sub(&st->bucket_waiters, 1);
 }
 
 bool

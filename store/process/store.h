@@ -93,13 +93,6 @@ bool store_is_copy(const struct store *);
 /* Its data folder. */
 const char *store_dir(const struct store *);
 
-/*
- * Count this thread among those that wait for the bucket, until the second
- * call.  False: half of "threads" do so, and the rest is for other requests.
- */
-bool store_begin_bucket_wait(struct store *);
-void store_end_bucket_wait(struct store *);
-
 /* Whether it is in a cluster, and "confirm_reads" is set. */
 bool store_confirms_reads(const struct store *);
 

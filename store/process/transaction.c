@@ -4,6 +4,7 @@
 #include "store/bdb/disk_space.h"
 #include "store/bdb/segments/chunk_cache.h"
 #include "store/bdb/txn.h"
+#include "store/process/bucket_turns.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
@@ -100,15 +101,16 @@ enum err
 transaction_read(struct store *st, transaction_f *body, void *arg)
 {
 	enum err e = run_txn(st, TXN_READ, body, arg);
-	int64_t deadline;
 
-	if (e != ERR_OFFLOADED || !store_begin_bucket_wait(st))
+	if (e != ERR_OFFLOADED || !bucket_turns_take())
 		return e;
-	deadline = clock_mono_ms() + CHUNK_CACHE_TIMEOUT_MS;
 	while (e == ERR_OFFLOADED &&
-	       chunk_cache_await(store_dir(st), deadline) == ERR_OK)
+	       chunk_cache_await(store_dir(st)) != ERR_OFFLOADED) {
+		bucket_turns_note_progress();
 		e = run_txn(st, TXN_READ, body, arg);
-	store_end_bucket_wait(st);
+	}
+	chunk_cache_release();
+	bucket_turns_give();
 	return e;
 }
 

@@ -3,6 +3,9 @@
  */
 #include "config.h"
 
+#include "store/bdb/segments/event_log.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
 #include "store/events/link_format.h"
 #include "store/read/stream.h"
 
@@ -38,6 +41,26 @@ resolve_entry(
 	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 }
 
+/* The try has failed on an offloaded target: have later ones fetched with it.
+ */
+static void
+fetch_later_targets(struct txn *tx, struct page *pg, size_t failed)
+{
+	struct stream_record r;
+	struct slice name;
+	uint64_t position;
+	int64_t number;
+	size_t i;
+
+	for (i = failed + 1; i < page_count(pg); i++)
+		if (link_parse(&page_entry(pg, i)->event, &number, &name) &&
+		    tbl_streams_get(tx, name, &r) == ERR_OK &&
+		    tbl_events_position(tx, r.id, number, &position) ==
+			ERR_OK &&
+		    !event_log_fetch_also(tx, position))
+			return;
+}
+
 enum err
 stream_resolve(
     struct txn *tx, struct page *pg, stream_may_read_f *may_read, void *arg)
@@ -61,6 +84,8 @@ stream_resolve(
 			entry->link = LINK_BROKEN;
 			entry->target = (struct event){0};
 		} else if (e != ERR_OK) {
+			if (e == ERR_DEADLOCK && tx->lacks_chunk)
+				fetch_later_targets(tx, pg, i);
 			return e;
 		}
 	}

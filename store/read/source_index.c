@@ -7,6 +7,7 @@
 #include "lib/identity.h"
 #include "lib/json/json.h"
 #include "store/access/access.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/backfill.h"
 #include "store/bdb/tables/events.h"
@@ -596,6 +597,25 @@ step(struct walk *w, struct source_walk *a)
 	return e;
 }
 
+/* The try has failed on an offloaded event: have n more fetched with it. */
+static void
+fetch_rest(struct walk *w, struct source_walk a, size_t n)
+{
+	const struct index_entry *entry;
+
+	for (; n > 0; n--) {
+		a.next += a.is_back ? -1 : 1;
+		if (!source_walk_is_within(w->source, &a) ||
+		    go_to(w, (uint64_t)a.next / INDEX_BLOCK) != ERR_OK ||
+		    a.next % INDEX_BLOCK >= (int64_t)w->block.n)
+			return;
+		entry = &w->entries[a.next % INDEX_BLOCK];
+		if (!index_entry_is_gap(entry) &&
+		    !event_log_fetch_also(w->view.tx, entry->position))
+			return;
+	}
+}
+
 static enum err
 read_index(
     struct txn *tx, struct source *s, struct source_walk *a, struct page *pg)
@@ -613,6 +633,8 @@ read_index(
 	       page_count(pg) - before < a->n && w.view.passed <= a->max_hidden)
 		if ((e = show_number(&w, a->next)) == ERR_OK)
 			e = step(&w, a);
+	if (e == ERR_DEADLOCK && tx->lacks_chunk)
+		fetch_rest(&w, *a, a->n - (page_count(pg) - before) - 1);
 	a->is_full = page_count(pg) - before == a->n;
 	a->is_whole = w.view.passed == 0;
 	if (a->is_back)

@@ -211,6 +211,20 @@ check_whole(
 	return e;
 }
 
+/* The try has failed on an offloaded event: have later ones fetched with it. */
+static void
+fetch_rest(struct txn *tx, const struct events_range *r, int64_t failed)
+{
+	uint64_t position;
+	int64_t n;
+
+	for (n = 1; n <= MIN(r->to - failed, PAGE_MAX_EVENTS); n++)
+		if (tbl_events_position(
+			tx, r->stream_id, failed + n, &position) == ERR_OK &&
+		    !event_log_fetch_also(tx, position))
+			return;
+}
+
 enum err
 stream_page(struct txn *tx, const struct stream *s,
     const struct stream_range *range, struct page *pg)
@@ -222,8 +236,13 @@ stream_page(struct txn *tx, const struct stream *s,
 
 	if (r.from > r.to)
 		return ERR_OK;
-	if ((e = tbl_events_read(tx, pg, &r)) != ERR_OK ||
-	    (e = check_whole(tx, pg, n, &r)) != ERR_OK)
+	e = tbl_events_read(tx, pg, &r);
+	if (e == ERR_DEADLOCK && tx->lacks_chunk)
+		fetch_rest(tx, &r,
+		    page_count(pg) > n
+			? page_entry(pg, page_count(pg) - 1)->event.number + 1
+			: r.from);
+	if (e != ERR_OK || (e = check_whole(tx, pg, n, &r)) != ERR_OK)
 		return e;
 	for (i = n; i < page_count(pg); i++) {
 		struct entry *entry = page_entry(pg, i);

@@ -121,15 +121,15 @@ static enum err
 read_offloaded_block(struct segment_scan *s, const struct segment_parts *p,
     struct segment_block block)
 {
-	const int64_t deadline = clock_mono_ms() + CHUNK_CACHE_TIMEOUT_MS;
 	struct salvaged_block b = {.positions = {block.first, block.last + 1}};
 	struct buf packed = {0};
 	enum err e;
 
 	while ((e = segment_parts_read_block(p, &block, &packed)) ==
 		   ERR_OFFLOADED &&
-	       chunk_cache_await(p->dir, deadline) == ERR_OK)
+	       chunk_cache_await(p->dir) == ERR_OK)
 		continue;
+	chunk_cache_release();
 	if (e == ERR_OK)
 		e = block_unpack(&s->records, buf_slice(&packed));
 	buf_fini(&packed);

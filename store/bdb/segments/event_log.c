@@ -5,10 +5,12 @@
 #include <sys/param.h>
 
 #include "lib/alloc.h"
+#include "store/bdb/env.h"
 #include "store/bdb/isolation.h"
 #include "store/bdb/segments/block_cache.h"
 #include "store/bdb/segments/block_reader.h"
 #include "store/bdb/segments/block_writer.h"
+#include "store/bdb/segments/chunk_cache.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/segments/open_files.h"
 #include "store/bdb/segments/read_ahead.h"
@@ -22,6 +24,9 @@
 
 /* So many steps from a block to the next show that a walk will go on. */
 #define LONG_WALK 3
+
+/* Blocks that a write has fetched besides the one that it has failed on. */
+#define MAX_FETCHED_ALSO 64
 
 /* A transaction's place in the log. */
 struct event_log {
@@ -44,6 +49,8 @@ struct event_log {
 	/* The first removal from a position on.  None is known if from > at. */
 	uint64_t removal_from, removal_at;
 	struct buf replacement;
+
+	unsigned int fetched_also;
 };
 
 /* The snapshot comes first, so that no block in use is older than it. */
@@ -452,6 +459,32 @@ find_first(struct txn *tx, uint64_t from, uint64_t last, struct block_record *r)
 	return e == ERR_OK ? ERR_NO_EVENT : e;
 }
 
+void
+event_log_do_without(struct txn *tx)
+{
+	assert(tx->lacks_chunk);
+	tx->lacks_chunk = false;
+	chunk_cache_withdraw_miss();
+}
+
+/* For an event whose block is offloaded.  ERR_DEADLOCK: it has no removal. */
+static enum err
+find_replacement(struct txn *tx, uint64_t position, struct block_record *r)
+{
+	struct event_log *log = tx->event_log;
+	struct slice rest;
+
+	if (find_removal(tx, log, position) != ERR_OK ||
+	    log->removal_at != position)
+		return ERR_DEADLOCK;
+	event_log_do_without(tx);
+	if ((rest = buf_slice(&log->replacement)).n == 0)
+		return ERR_NO_EVENT;
+	return block_next(&rest, r) && block_record_position(r) == position
+		   ? ERR_OK
+		   : ERR_CORRUPT;
+}
+
 /* The block is offloaded.  ERR_DEADLOCK: its stub lacks the event too. */
 static enum err
 find_resident(struct txn *tx, uint64_t position, struct block_record *r)
@@ -468,8 +501,8 @@ find_resident(struct txn *tx, uint64_t position, struct block_record *r)
 	log->records = buf_slice(&log->unpacked);
 	if (e != ERR_OK || seek_back(log, position, r) != ERR_OK ||
 	    block_record_position(r) != position)
-		return ERR_DEADLOCK;
-	tx->lacks_chunk = false;
+		return find_replacement(tx, position, r);
+	event_log_do_without(tx);
 	e = apply_removal(tx, log, r);
 	return e == ERR_BEHIND ? ERR_DEADLOCK : e;
 }
@@ -533,6 +566,70 @@ event_log_get_local(struct txn *tx, uint64_t position, struct block_record *r)
 
 	if (e == ERR_OK || !tx->lacks_chunk)
 		return e;
-	tx->lacks_chunk = false;
+	event_log_do_without(tx);
 	return ERR_NO_EVENT;
+}
+
+enum err
+event_log_describe_offloaded(
+    struct txn *tx, uint64_t position, struct offloaded_event *out)
+{
+	struct stored_block b = {0};
+	enum err e = block_reader_find(tx, position, &b);
+
+	assert(tx->lacks_chunk);
+	if (e == ERR_OK && b.file != NULL)
+		*out = (struct offloaded_event){b.file->segment.min_time,
+		    b.file->segment.max_time,
+		    !segment_file_keeps_erased(b.file->file)};
+	else if (e == ERR_OK || e == ERR_NO_EVENT)
+		e = ERR_DEADLOCK; /* its segment was replaced just now */
+	block_reader_release(&b);
+	buf_fini(&b.bytes);
+	return e;
+}
+
+bool
+event_log_may_be_derived(struct txn *tx, uint64_t position, uint64_t stream_id)
+{
+	struct stored_block b = {0};
+	const bool may = block_reader_find(tx, position, &b) != ERR_OK ||
+			 b.file == NULL ||
+			 segment_file_may_have_derived(b.file->file, stream_id);
+
+	assert(tx->lacks_chunk);
+	block_reader_release(&b);
+	buf_fini(&b.bytes);
+	return may;
+}
+
+/*
+ * A read of the packed block notes it as missed, or has the thread hold it. The
+ * writer's thread never waits, so it requests each miss before it notes the
+ * next.
+ */
+bool
+event_log_fetch_also(struct txn *tx, uint64_t position)
+{
+	struct stored_block *b = &tx->event_log->block;
+	const bool is_write = tx->kind != TXN_READ;
+
+	assert(tx->lacks_chunk);
+	if (is_write ? tx->event_log->fetched_also == MAX_FETCHED_ALSO
+		     : !chunk_cache_takes_misses())
+		return false;
+	if (position >= b->key.first && position <= b->key.last)
+		return true;
+	if (is_write) {
+		tx->event_log->fetched_also++;
+		chunk_cache_request(env_dir(tx->env), NULL);
+	}
+	drop_block(tx->event_log);
+	if (block_reader_find(tx, position, b) != ERR_OK)
+		return false;
+	if (b->file != NULL && segment_file_is_stub(b->file->file))
+		block_reader_read(tx, b);
+	block_reader_release(b);
+	tx->lacks_chunk = true;
+	return true;
 }

@@ -24,6 +24,33 @@ enum err event_log_get(struct txn *, uint64_t position, struct block_record *);
 enum err event_log_get_local(
     struct txn *, uint64_t position, struct block_record *);
 
+/*
+ * After a read of this position has failed with tx->lacks_chunk: what is known
+ * of its event without the bucket.  The try still counts as failed.
+ */
+struct offloaded_event {
+	int64_t min_time, max_time; /* in ticks; both included */
+	bool may_be_erased;
+};
+enum err event_log_describe_offloaded(
+    struct txn *, uint64_t position, struct offloaded_event *);
+
+/*
+ * Likewise.  False only if the event of this stream is certainly no link, and
+ * no projection's.
+ */
+bool event_log_may_be_derived(
+    struct txn *, uint64_t position, uint64_t stream_id);
+
+/* Go on without the block for which the last read has failed. */
+void event_log_do_without(struct txn *);
+
+/*
+ * For a try that has failed with tx->lacks_chunk: the next one will read this
+ * position too, so have its block fetched with the first.  False: no more.
+ */
+bool event_log_fetch_also(struct txn *, uint64_t position);
+
 /* The first event from a position on.  ERR_NO_EVENT: there is none. */
 enum err event_log_next(struct txn *, uint64_t from, struct block_record *);
 

@@ -221,6 +221,25 @@ segment_file_read_residents(
 }
 
 bool
+segment_file_is_stub(const struct segment_file *f)
+{
+	return f->parts.stub.blob[0] != '\0';
+}
+
+bool
+segment_file_keeps_erased(const struct segment_file *f)
+{
+	return f->parts.stub.proofs_at != 0;
+}
+
+bool
+segment_file_may_have_derived(const struct segment_file *f, uint64_t stream_id)
+{
+	return segment_stub_may_have_derived(
+	    f->parts.fd, &f->parts.stub, stream_id);
+}
+
+bool
 segment_file_is_replaced(const struct segment_file *f)
 {
 	return segment_parts_is_replaced(&f->parts);

@@ -124,6 +124,15 @@ enum err segment_file_read(struct segment_file *, const struct segment_block *,
 enum err segment_file_read_residents(
     struct segment_file *, uint64_t position, struct buf *records);
 
+bool segment_file_is_stub(const struct segment_file *);
+
+/* Whether it is a stub with its erased events among the resident ones. */
+bool segment_file_keeps_erased(const struct segment_file *);
+
+/* As segment_stub_may_have_derived(). */
+bool segment_file_may_have_derived(
+    const struct segment_file *, uint64_t stream_id);
+
 /* Whether its name now leads to another file, such as a stub. */
 bool segment_file_is_replaced(const struct segment_file *);
 

@@ -12,6 +12,7 @@
 
 #include "lib/alloc.h"
 #include "lib/be.h"
+#include "store/bdb/segments/block_walks.h"
 #include "store/bdb/segments/segment_parts.h"
 #include "store/events/block.h"
 
@@ -38,6 +39,7 @@ segment_parts_open(
 		return errno;
 	if (segment_stub_read(p->fd, &p->stub))
 		st.st_size = (off_t)p->stub.file_bytes;
+	p->stub.position = s->first;
 	if (st.st_size >= SEGMENT_PAGE_BYTES)
 		p->records = (uint64_t)st.st_size / SEGMENT_PAGE_BYTES - 1;
 	return 0;
@@ -107,46 +109,17 @@ read_some(int fd, uint64_t file_offset, char *out, size_t n)
 		   : 0;
 }
 
-/*
- * The same from the chunk that has the start; EAGAIN: it is not in the cache.
- * Few reads touch the first page of a chunk, but every walk does.
- */
 static ssize_t
-read_offloaded(
-    const struct segment_parts *p, uint64_t file_offset, char *out, size_t n)
+read_local(const struct segment_parts *p, uint64_t offset, char *out, size_t n)
 {
-	const size_t at = file_offset % CHUNK_BYTES, left = CHUNK_BYTES - at;
-	struct chunk_name c = {.index = file_offset / CHUNK_BYTES};
-	ssize_t got;
-	int fd;
+	uint64_t at = segment_parts_file_offset(offset);
 
-	memcpy(c.blob, p->stub.blob, sizeof(p->stub.blob));
-	if (at < SEGMENT_PAGE_BYTES) {
-		chunk_cache_request(p->dir, &c);
-		segment_stub_read_ahead(p->dir, &p->stub, c.index);
+	if (p->stub.blob[0] != '\0' && offset > 0) {
+		if (at < p->stub.tail_at) /* only blocks are there */
+			return 0;
+		at = at - p->stub.tail_at + 2 * SEGMENT_PAGE_BYTES;
 	}
-	if ((fd = chunk_cache_open(p->dir, &c)) < 0) {
-		errno = errno == ENOENT ? EAGAIN : errno;
-		return -1;
-	}
-	got = read_some(fd, at, out,
-	    MIN(n, left - left / SEGMENT_PAGE_BYTES * SEGMENT_RECORD_AT));
-	close(fd);
-	return got;
-}
-
-static ssize_t
-read_anywhere(
-    const struct segment_parts *p, uint64_t offset, char *out, size_t n)
-{
-	const uint64_t at = segment_parts_file_offset(offset);
-
-	if (p->stub.blob[0] == '\0' || offset == 0)
-		return read_some(p->fd, at, out, n);
-	if (at < p->stub.tail_at)
-		return read_offloaded(p, at, out, n);
-	return read_some(
-	    p->fd, at - p->stub.tail_at + 2 * SEGMENT_PAGE_BYTES, out, n);
+	return read_some(p->fd, at, out, n);
 }
 
 static enum err
@@ -158,13 +131,22 @@ read_bytes(const struct segment_parts *p, uint64_t offset, char *out, size_t n)
 	if (!is_in_file(p, offset, n))
 		return ERR_CORRUPT;
 	for (; done < n; done += (size_t)step) {
-		step = read_anywhere(p, offset + done, out + done, n - done);
+		step = read_local(p, offset + done, out + done, n - done);
 		if (step < 0)
-			return errno == EAGAIN ? ERR_OFFLOADED : ERR_IO;
+			return ERR_IO;
 		if (step == 0)
 			return ERR_CORRUPT;
 	}
 	return ERR_OK;
+}
+
+static enum err
+check_part(uint64_t offset, const void *bytes, size_t n)
+{
+	return be_get32((const unsigned char *)bytes + n) ==
+		       segment_part_crc(offset, slice(bytes, n))
+		   ? ERR_OK
+		   : ERR_CORRUPT;
 }
 
 /* out has room for the part's checksum too, which follows its n bytes. */
@@ -173,12 +155,72 @@ read_part(const struct segment_parts *p, uint64_t offset, void *out, size_t n)
 {
 	const enum err err = read_bytes(p, offset, out, n + SEGMENT_CRC_BYTES);
 
+	return err == ERR_OK ? check_part(offset, out, n) : err;
+}
+
+/* A walk takes whole chunks, and has more fetched whenever it enters one. */
+static enum err
+read_from_cache(const struct segment_parts *p, struct chunk_request *r,
+    enum block_walk walk, char *out)
+{
+	enum err err;
+
+	if (walk == BLOCK_WALK_FORWARD && r->part.offset < SEGMENT_PAGE_BYTES &&
+	    !chunk_cache_is_held(&r->part))
+		segment_stub_read_ahead(p->dir, &p->stub, r);
+	if ((err = chunk_cache_read(p->dir, &r->part, out)) != ERR_OFFLOADED)
+		return err;
+	if (walk == BLOCK_WALK_NONE)
+		segment_stub_add_range(p->fd, &p->stub, r);
+	chunk_cache_note_miss(r);
+	return err;
+}
+
+/* Take the headers of pages out of n bytes of the file, which begin at at. */
+static void
+join_records(char *bytes, uint64_t at, size_t n)
+{
+	size_t from = 0, to = 0, step;
+
+	for (; from < n; from += step + SEGMENT_RECORD_AT, to += step) {
+		step = SEGMENT_PAGE_BYTES - (at + from) % SEGMENT_PAGE_BYTES;
+		step = MIN(step, n - from);
+		memmove(bytes + to, bytes + from, step);
+	}
+}
+
+/* As segment_parts_read_block(), for a stub. */
+static enum err
+read_offloaded(const struct segment_parts *p, const struct segment_block *block,
+    struct buf *packed)
+{
+	const uint64_t first = segment_parts_file_offset(block->offset);
+	const uint64_t last = segment_parts_file_offset(
+	    block->offset + block->bytes + SEGMENT_CRC_BYTES - 1);
+	const enum block_walk walk = block_walks_note(block);
+	struct chunk_request r = {.position = p->stub.position};
+	enum err err = ERR_OK;
+	uint64_t at;
+	char *room;
+
+	if (last >= p->stub.tail_at)
+		return ERR_CORRUPT;
+	if ((room = buf_room(packed, last - first + 1)) == NULL)
+		return ERR_NO_MEMORY;
+	memcpy(r.part.blob, p->stub.blob, sizeof(p->stub.blob));
+	for (at = first; err == ERR_OK && at <= last; at += r.part.bytes) {
+		r.part.index = at / CHUNK_BYTES;
+		r.part.offset = (uint32_t)(at % CHUNK_BYTES);
+		r.part.bytes =
+		    (uint32_t)MIN(last - at + 1, CHUNK_BYTES - r.part.offset);
+		err = read_from_cache(p, &r, walk, room + (at - first));
+	}
 	if (err != ERR_OK)
 		return err;
-	return be_get32((unsigned char *)out + n) ==
-		       segment_part_crc(offset, slice(out, n))
-		   ? ERR_OK
-		   : ERR_CORRUPT;
+	join_records(room, first, last - first + 1);
+	if ((err = check_part(block->offset, room, block->bytes)) == ERR_OK)
+		buf_end(packed, room + block->bytes);
+	return err;
 }
 
 /*
@@ -319,6 +361,8 @@ segment_parts_read_block(const struct segment_parts *p,
 
 	assert(block->bytes > 0 && block->bytes <= BLOCK_MAX_BYTES);
 	buf_reset(packed);
+	if (p->stub.blob[0] != '\0')
+		return read_offloaded(p, block, packed);
 	if ((room = buf_room(packed, block->bytes + SEGMENT_CRC_BYTES)) == NULL)
 		return ERR_NO_MEMORY;
 	if ((err = read_part(p, block->offset, room, block->bytes)) == ERR_OK)

@@ -1,7 +1,9 @@
 #include "config.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <nettle/sha2.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,13 +12,14 @@
 
 #include "lib/alloc.h"
 #include "lib/be.h"
-#include "lib/clock.h"
 #include "lib/files/disposal.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/segments/segment_parts.h"
 #include "store/bdb/segments/segment_stub.h"
 #include "store/events/block.h"
 #include "store/events/derived_name.h"
+#include "store/events/event_record.h"
+#include "store/events/link_format.h"
 #include "store/events/name.h"
 
 #define MAGIC      "RillStub"
@@ -24,6 +27,18 @@
 #define AT_NUMBERS 32
 #define HEAD_SIZE  64
 #define ENTRY_SIZE 24
+
+/* The second part of page 0. */
+#define AT_MORE   (HEAD_SIZE + SEGMENT_CRC_BYTES)
+#define AT_BACKUP 24 /* in it */
+#define MORE_SIZE (AT_BACKUP + sizeof(struct stub_backup))
+
+#define DERIVED_SIZE 8
+
+#define SLICE_BYTES ((size_t)8 << 10)
+#define DIGEST_SIZE ((size_t)16)
+#define SLICES      (CHUNK_BYTES / SLICE_BYTES) /* of a chunk */
+#define PROOFS_SIZE (sizeof(struct envelope_salt) + SLICES * DIGEST_SIZE)
 
 struct resident_block {
 	uint64_t last, offset, bytes;
@@ -42,6 +57,7 @@ bool
 segment_stub_read(int fd, struct segment_stub *stub)
 {
 	unsigned char raw[HEAD_SIZE + SEGMENT_CRC_BYTES];
+	unsigned char more[MORE_SIZE + SEGMENT_CRC_BYTES];
 	const unsigned char *n = raw + AT_NUMBERS;
 	struct segment_stub s;
 
@@ -49,8 +65,15 @@ segment_stub_read(int fd, struct segment_stub *stub)
 	if (!read_checked(fd, 0, raw, HEAD_SIZE) ||
 	    memcmp(raw, MAGIC, AT_BLOB) != 0)
 		return false;
-	s = (struct segment_stub){"", be_get64(n), be_get64(n + 8),
-	    be_get64(n + 16), be_get64(n + 24)};
+	s = (struct segment_stub){.file_bytes = be_get64(n),
+	    .tail_at = be_get64(n + 8),
+	    .resident_blocks = be_get64(n + 16),
+	    .index_at = be_get64(n + 24)};
+	if (read_checked(fd, AT_MORE, more, MORE_SIZE)) {
+		s.proofs_at = be_get64(more);
+		s.derived_streams = be_get64(more + 8);
+		s.derived_at = be_get64(more + 16);
+	}
 	memcpy(s.blob, raw + AT_BLOB, BLOB_ID_SIZE - 1);
 	if (strspn(s.blob, "0123456789abcdef") != BLOB_ID_SIZE - 1 ||
 	    s.tail_at % SEGMENT_PAGE_BYTES != 0 ||
@@ -71,6 +94,102 @@ segment_stub_find(
 	*stub = p.stub;
 	segment_parts_close(&p);
 	return stub->blob[0] != '\0';
+}
+
+bool
+segment_stub_find_backup(
+    const char *dir, const struct segment *s, struct stub_backup *backup)
+{
+	unsigned char more[MORE_SIZE + SEGMENT_CRC_BYTES];
+	struct segment_parts p;
+	const bool says = segment_parts_open(&p, dir, s) == 0 &&
+			  p.stub.blob[0] != '\0' &&
+			  read_checked(p.fd, AT_MORE, more, MORE_SIZE);
+
+	segment_parts_close(&p);
+	if (!says)
+		return false;
+	memcpy(backup, more + AT_BACKUP, sizeof(*backup));
+	backup->url[STUB_PATH_SIZE - 1] = '\0';
+	backup->key_file[STUB_PATH_SIZE - 1] = '\0';
+	return backup->url[0] != '\0';
+}
+
+bool
+segment_stub_may_have_derived(
+    int fd, const struct segment_stub *s, uint64_t stream_id)
+{
+	unsigned char raw[DERIVED_SIZE + SEGMENT_CRC_BYTES];
+	uint64_t low = 0, high = s->derived_streams, middle;
+
+	while (low < high) {
+		middle = low + (high - low) / 2;
+		if (!read_checked(fd, s->derived_at + middle * sizeof(raw), raw,
+			DERIVED_SIZE) ||
+		    be_get64(raw) == stream_id)
+			return true;
+		if (be_get64(raw) < stream_id)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return s->proofs_at == 0;
+}
+
+static void
+digest_slice(unsigned char digest[DIGEST_SIZE], struct slice bytes)
+{
+	struct sha256_ctx sha;
+
+	sha256_init(&sha);
+	sha256_update(&sha, bytes.n, (const uint8_t *)bytes.p);
+	sha256_digest(&sha, DIGEST_SIZE, digest);
+}
+
+/* The proof of a range is the hash of its slices' digests. */
+void
+segment_stub_add_range(
+    int fd, const struct segment_stub *s, struct chunk_request *r)
+{
+	const size_t first = r->part.offset / SLICE_BYTES,
+		     end = howmany(r->part.offset + r->part.bytes, SLICE_BYTES),
+		     n = sizeof(r->salt) + end * DIGEST_SIZE;
+	const uint64_t left = s->file_bytes - r->part.index * CHUNK_BYTES;
+	unsigned char proofs[PROOFS_SIZE];
+	struct sha256_ctx sha;
+
+	assert(first < end && end <= SLICES);
+	if (s->proofs_at == 0 ||
+	    pread(fd, proofs, n,
+		(off_t)(s->proofs_at + r->part.index * PROOFS_SIZE)) !=
+		(ssize_t)n)
+		return;
+	memcpy(&r->salt, proofs, sizeof(r->salt));
+	sha256_init(&sha);
+	sha256_update(&sha, (end - first) * DIGEST_SIZE,
+	    proofs + sizeof(r->salt) + first * DIGEST_SIZE);
+	sha256_digest(&sha, sizeof(r->proof), r->proof);
+	r->range_offset = (uint32_t)(first * SLICE_BYTES);
+	r->range_bytes =
+	    (uint32_t)(MIN(end * SLICE_BYTES, left) - r->range_offset);
+}
+
+bool
+segment_stub_proves(const struct chunk_request *r, struct slice range)
+{
+	unsigned char digest[DIGEST_SIZE], proof[CHUNK_PROOF_SIZE];
+	struct sha256_ctx sha;
+	size_t at;
+
+	sha256_init(&sha);
+	for (at = 0; at < range.n; at += SLICE_BYTES) {
+		digest_slice(digest,
+		    slice(range.p + at, MIN(SLICE_BYTES, range.n - at)));
+		sha256_update(&sha, sizeof(digest), digest);
+	}
+	sha256_digest(&sha, sizeof(proof), proof);
+	return range.n == r->range_bytes &&
+	       memcmp(proof, r->proof, sizeof(proof)) == 0;
 }
 
 static enum err
@@ -143,21 +262,43 @@ segment_stub_check(int fd, const struct segment_stub *s)
 
 struct stub_writer {
 	struct segment_parts source;
+	const struct stub_origin *origin;
 	struct segment_stub stub;
 	struct files_draft draft;
 	struct buf packed, records; /* of the block in hand */
 	struct buf residents, index;
-	uint64_t last; /* resident position */
+	struct buf derived; /* ids of streams, some of them repeated */
+	uint64_t last;      /* resident position */
 };
 
 /* What projections compute can be as large as the events themselves. */
 static bool
-is_resident(struct slice stream)
+is_resident(const struct block_record *r)
 {
+	const struct slice stream = r->stream;
+	struct event ev;
+
+	if (event_decode(&ev, r->event) == ERR_OK &&
+	    (ev.flags & (EVENT_ERASED | EVENT_LOST)) != 0)
+		return true;
 	return name_is_system(stream) &&
 	       !slice_starts(stream, NAME_OF_STATES) &&
 	       !derived_name_is_result(stream) &&
 	       !slice_starts(stream, "$stats-");
+}
+
+/* It covers all that store/access/result_streams.c takes for a result. */
+static bool
+may_be_derived(const struct block_record *r)
+{
+	static const char stamp[] = "$projection";
+	struct event ev;
+
+	return event_decode(&ev, r->event) != ERR_OK ||
+	       slice_is(ev.type, LINK_TYPE) || slice_is(ev.type, "$Eof") ||
+	       slice_starts(ev.type, "Result") ||
+	       (ev.metadata.n > 0 && memmem(ev.metadata.p, ev.metadata.n, stamp,
+					 sizeof(stamp) - 1) != NULL);
 }
 
 static enum err
@@ -193,11 +334,14 @@ keep_residents(struct stub_writer *w, struct segment_block block)
 		ERR_OK ||
 	    (e = block_unpack(&w->records, buf_slice(&w->packed))) != ERR_OK)
 		return e;
-	for (rest = buf_slice(&w->records); block_next(&rest, &r);)
-		if (is_resident(r.stream)) {
+	for (rest = buf_slice(&w->records); block_next(&rest, &r);) {
+		if (may_be_derived(&r))
+			buf_add(&w->derived, &r.stream_id, sizeof(r.stream_id));
+		if (is_resident(&r)) {
 			block_add(&w->residents, &r);
 			w->last = block_record_position(&r);
 		}
+	}
 	if (rest.n > 0)
 		return ERR_CORRUPT;
 	return w->residents.n >= SEGMENT_PAGE_BYTES ? flush_residents(w)
@@ -241,10 +385,86 @@ copy_pages(struct stub_writer *w, uint64_t at, uint64_t end)
 }
 
 static enum err
+write_proofs(struct stub_writer *w, uint64_t chunk)
+{
+	const uint64_t end = MIN((chunk + 1) * CHUNK_BYTES, w->stub.file_bytes);
+	unsigned char proofs[PROOFS_SIZE];
+	size_t n, size = sizeof(struct envelope_salt);
+	char bytes[SLICE_BYTES];
+	uint64_t at;
+
+	memcpy(proofs, &w->origin->salts[chunk], size);
+	for (at = chunk * CHUNK_BYTES; at < end; at += n, size += DIGEST_SIZE) {
+		n = (size_t)MIN(SLICE_BYTES, end - at);
+		if (pread(w->source.fd, bytes, n, (off_t)at) != (ssize_t)n)
+			return ERR_IO;
+		digest_slice(proofs + size, slice(bytes, n));
+	}
+	return env_err(files_add(&w->draft, proofs, size));
+}
+
+static int
+compare_ids(const void *first, const void *second)
+{
+	const uint64_t *a = first, *b = second;
+
+	return (*a > *b) - (*a < *b);
+}
+
+static enum err
+write_derived(struct stub_writer *w)
+{
+	const uint64_t *ids = (const void *)w->derived.p;
+	const size_t n = w->derived.n / sizeof(*ids);
+	unsigned char entry[DERIVED_SIZE + SEGMENT_CRC_BYTES];
+	size_t i;
+
+	if (n == 0 || buf_failed(&w->derived))
+		return buf_error(&w->derived);
+	qsort(w->derived.p, n, sizeof(*ids), compare_ids);
+	buf_reset(&w->index);
+	for (i = 0; i < n; i++) {
+		if (i > 0 && ids[i] == ids[i - 1])
+			continue;
+		be_put64(entry, ids[i]);
+		be_put32(entry + DERIVED_SIZE,
+		    segment_part_crc(0, slice(entry, DERIVED_SIZE)));
+		buf_add(&w->index, entry, sizeof(entry));
+	}
+	w->stub.derived_at = w->draft.n;
+	w->stub.derived_streams = w->index.n / sizeof(entry);
+	return buf_failed(&w->index)
+		   ? buf_error(&w->index)
+		   : env_err(files_add(&w->draft, w->index.p, w->index.n));
+}
+
+static enum err
+write_head(const struct stub_writer *w)
+{
+	unsigned char head[SEGMENT_PAGE_BYTES] = MAGIC, *more = head + AT_MORE;
+	const struct segment_stub *s = &w->stub;
+
+	memcpy(head + AT_BLOB, s->blob, BLOB_ID_SIZE - 1);
+	be_put64(head + AT_NUMBERS, s->file_bytes);
+	be_put64(head + AT_NUMBERS + 8, s->tail_at);
+	be_put64(head + AT_NUMBERS + 16, s->resident_blocks);
+	be_put64(head + AT_NUMBERS + 24, s->index_at);
+	be_put32(head + HEAD_SIZE, segment_part_crc(0, slice(head, HEAD_SIZE)));
+	be_put64(more, s->proofs_at);
+	be_put64(more + 8, s->derived_streams);
+	be_put64(more + 16, s->derived_at);
+	memcpy(more + AT_BACKUP, &w->origin->backup, sizeof(w->origin->backup));
+	be_put32(more + MORE_SIZE, segment_part_crc(0, slice(more, MORE_SIZE)));
+	return pwrite(w->draft.fd, head, sizeof(head), 0) == sizeof(head)
+		   ? ERR_OK
+		   : ERR_IO;
+}
+
+static enum err
 write_stub(struct stub_writer *w)
 {
-	unsigned char head[SEGMENT_PAGE_BYTES] = MAGIC;
 	struct segment_stub *s = &w->stub;
+	uint64_t chunk;
 	enum err e;
 
 	s->file_bytes = (w->source.records + 1) * SEGMENT_PAGE_BYTES;
@@ -255,26 +475,24 @@ write_stub(struct stub_writer *w)
 	    (e = copy_pages(w, s->tail_at, s->file_bytes)) != ERR_OK ||
 	    (e = write_residents(w)) != ERR_OK)
 		return e;
-	memcpy(head + AT_BLOB, s->blob, BLOB_ID_SIZE - 1);
-	be_put64(head + AT_NUMBERS, s->file_bytes);
-	be_put64(head + AT_NUMBERS + 8, s->tail_at);
-	be_put64(head + AT_NUMBERS + 16, s->resident_blocks);
-	be_put64(head + AT_NUMBERS + 24, s->index_at);
-	be_put32(head + HEAD_SIZE, segment_part_crc(0, slice(head, HEAD_SIZE)));
-	return pwrite(w->draft.fd, head, sizeof(head), 0) == sizeof(head)
-		   ? ERR_OK
-		   : ERR_IO;
+	s->proofs_at = w->draft.n;
+	for (chunk = 0; e == ERR_OK && chunk * CHUNK_BYTES < s->file_bytes;
+	     chunk++)
+		e = write_proofs(w, chunk);
+	return e == ERR_OK && (e = write_derived(w)) == ERR_OK ? write_head(w)
+							       : e;
 }
 
 enum err
-segment_stub_make(const char *dir, const struct segment *s, const char *blob)
+segment_stub_make(
+    const char *dir, const struct segment *s, const struct stub_origin *origin)
 {
-	struct stub_writer w = {0};
+	struct stub_writer w = {.origin = origin};
 	enum err e = env_err(segment_parts_open(&w.source, dir, s)), closed;
 	char *path = xasprintf("%s.stub", w.source.path);
 
 	w.draft.path = path;
-	snprintf(w.stub.blob, sizeof(w.stub.blob), "%s", blob);
+	snprintf(w.stub.blob, sizeof(w.stub.blob), "%s", origin->blob);
 	if (e == ERR_OK &&
 	    (e = segment_parts_load_header(&w.source, 0, s)) == ERR_OK &&
 	    (e = segment_parts_load_top(&w.source, 0)) == ERR_OK &&
@@ -291,34 +509,35 @@ segment_stub_make(const char *dir, const struct segment *s, const char *blob)
 	buf_fini(&w.records);
 	buf_fini(&w.residents);
 	buf_fini(&w.index);
+	buf_fini(&w.derived);
 	free(path);
 	return e;
 }
 
 void
-segment_stub_read_ahead(
-    const char *dir, const struct segment_stub *s, uint64_t index)
+segment_stub_read_ahead(const char *dir, const struct segment_stub *s,
+    const struct chunk_request *from)
 {
-	struct chunk_name c = {.index = index};
+	struct chunk_request r = {.part = from->part, .position = s->position};
 
-	memcpy(c.blob, s->blob, sizeof(s->blob));
-	while (++c.index <= index + CHUNK_READ_AHEAD &&
-	       c.index * CHUNK_BYTES < s->file_bytes)
-		chunk_cache_request(dir, &c);
+	r.part.offset = r.part.bytes = 0;
+	for (; r.part.index <= from->part.index + CHUNK_READ_AHEAD &&
+	       r.part.index * CHUNK_BYTES < s->file_bytes;
+	     r.part.index++)
+		chunk_cache_request(dir, &r);
 }
 
 static enum err
-read_chunk(const char *dir, const struct chunk_name *c, char *bytes, size_t n)
+read_chunk(const char *dir, const struct chunk_request *r, char *bytes)
 {
-	const int64_t deadline = clock_mono_ms() + CHUNK_CACHE_TIMEOUT_MS;
-	enum err e;
-	int fd;
+	enum err e = chunk_cache_read(dir, &r->part, bytes);
 
-	while ((fd = chunk_cache_open(dir, c)) < 0)
-		if ((e = chunk_cache_await(dir, deadline)) != ERR_OK)
-			return e;
-	e = pread(fd, bytes, n, 0) == (ssize_t)n ? ERR_OK : ERR_IO;
-	close(fd);
+	if (e == ERR_OFFLOADED) {
+		chunk_cache_note_miss(r);
+		if (chunk_cache_await(dir) == ERR_OK)
+			e = chunk_cache_read(dir, &r->part, bytes);
+		chunk_cache_release();
+	}
 	return e;
 }
 
@@ -326,18 +545,18 @@ enum err
 segment_stub_expand(const char *dir, const struct segment_stub *s,
     files_step_f *step, void *arg)
 {
-	struct chunk_name c = {0};
+	struct chunk_request r = {.position = s->position};
 	char *bytes = malloc(CHUNK_BYTES);
 	enum err e = bytes == NULL ? ERR_NO_MEMORY : ERR_OK;
-	size_t n;
+	uint64_t at;
 
-	memcpy(c.blob, s->blob, sizeof(s->blob));
-	for (; e == ERR_OK && c.index * CHUNK_BYTES < s->file_bytes;
-	     c.index++) {
-		n = MIN(CHUNK_BYTES, s->file_bytes - c.index * CHUNK_BYTES);
-		segment_stub_read_ahead(dir, s, c.index);
-		if ((e = read_chunk(dir, &c, bytes, n)) == ERR_OK &&
-		    !step(arg, bytes, n))
+	memcpy(r.part.blob, s->blob, sizeof(s->blob));
+	for (at = 0; e == ERR_OK && at < s->file_bytes; at += CHUNK_BYTES) {
+		r.part.index = at / CHUNK_BYTES;
+		r.part.bytes = (uint32_t)MIN(CHUNK_BYTES, s->file_bytes - at);
+		segment_stub_read_ahead(dir, s, &r);
+		if ((e = read_chunk(dir, &r, bytes)) == ERR_OK &&
+		    !step(arg, bytes, r.part.bytes))
 			e = ERR_UNAVAILABLE;
 	}
 	free(bytes);

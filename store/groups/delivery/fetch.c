@@ -2,6 +2,7 @@
 
 #include <sys/param.h>
 
+#include "store/bdb/segments/event_log.h"
 #include "store/events/page.h"
 #include "store/groups/delivery/dispatch.h"
 #include "store/groups/delivery/fetch.h"
@@ -402,7 +403,8 @@ skip_filtered(struct dispatch *d)
 
 /*
  * Read on.  If the events are too large to be read together, one is read; or
- * none, if there are messages on the page to deliver first.
+ * none, if there are messages on the page to deliver first.  Those do not wait
+ * for the bucket either, so the cache need not have a long page at once.
  */
 static enum err
 read_new(struct dispatch *d, struct group_feed_walk *w)
@@ -410,7 +412,9 @@ read_new(struct dispatch *d, struct group_feed_walk *w)
 	size_t before = page_count(d->page);
 	enum err e = group_feed_read(&d->g->feed, w, d->page);
 
-	if (e != ERR_TOO_LARGE)
+	if (e == ERR_DEADLOCK && d->g->tx->lacks_chunk && before > 0)
+		event_log_do_without(d->g->tx);
+	else if (e != ERR_TOO_LARGE)
 		return e;
 	if (before > 0) {
 		page_drop_last(d->page, page_count(d->page) - before);

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -40,7 +41,11 @@ load_key(struct repository *r, const char *path)
 	const char *why = error != 0 || buf_failed(&text)
 			      ? strerror(error)
 			      : envelope_key_read(&r->key, buf_slice(&text));
+	char *resolved = path[0] == '/' ? xstrdup(path) : realpath(path, NULL);
 
+	if (resolved != NULL && strlen(resolved) < sizeof(r->key_file))
+		snprintf(r->key_file, sizeof(r->key_file), "%s", resolved);
+	free(resolved);
 	if (text.n > 0)
 		explicit_bzero(text.p, text.n);
 	buf_fini(&text);
@@ -92,8 +97,10 @@ repository_get(
 	enum err e;
 
 	do {
-		if ((e = bucket_get(&r->bucket, key, out, etag)) != ERR_OK ||
-		    (e = envelope_open(out, &envelope, &why)) == ERR_OK)
+		if ((e = bucket_get(&r->bucket, key, out, etag)) != ERR_OK)
+			return e;
+		r->salt = envelope_salt_of(buf_slice(out));
+		if ((e = envelope_open(out, &envelope, &why)) == ERR_OK)
 			return e;
 	} while (e == ERR_CORRUPT && ++tries < GET_TRIES);
 	return bucket_fail(&r->bucket, e, "The object %s %s.", key, why);
@@ -163,6 +170,7 @@ download_next(
 	mutex_lock(&q->mutex);
 	while (q->turn != number)
 		mutex_wait(&q->mutex, &q->taken);
+	q->repository->salt = own->salt;
 	if (q->outcome == ERR_OK)
 		q->outcome = e == ERR_OK
 				 ? d->take(d->arg, number, buf_slice(contents))

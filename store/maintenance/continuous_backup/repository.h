@@ -17,13 +17,16 @@
 #include "lib/bucket/envelope.h"
 #include "lib/buf.h"
 
-#define REPOSITORY_CATALOG  "catalog"
-#define REPOSITORY_KEY_SIZE 64
+#define REPOSITORY_CATALOG   "catalog"
+#define REPOSITORY_KEY_SIZE  64
+#define REPOSITORY_PATH_SIZE 1024
 
 /* Set up bucket as bucket_open() asks, and the rest to zero. */
 struct repository {
 	struct bucket bucket;
 	struct envelope_key key;
+	char key_file[REPOSITORY_PATH_SIZE]; /* absolute; may be empty */
+	struct envelope_salt salt; /* of what was got last, or is being taken */
 	struct repository *helpers; /* private: those of other threads */
 	struct buf sealed;          /* private: reused, to save page faults */
 };

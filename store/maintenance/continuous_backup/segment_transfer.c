@@ -126,6 +126,7 @@ segment_transfer_upload(struct segment_transfer *t)
 struct segment_download {
 	const struct segment_transfer *transfer;
 	struct files_draft file;
+	struct envelope_salt *salts; /* of the chunks */
 };
 
 static void
@@ -141,26 +142,68 @@ write_chunk(void *arg, uint64_t index, struct slice chunk)
 {
 	struct segment_download *d = arg;
 
-	(void)index;
+	d->salts[index] = d->transfer->repository->salt;
 	return repository_blame_file(d->transfer->repository, d->file.path,
 	    files_add(&d->file, chunk.p, chunk.n));
 }
 
 static enum err
-download_file(const struct segment_transfer *t, const char *path)
+make_stub(const struct segment_download *d, const char *folder)
 {
-	struct segment_download d = {t, {.path = path}};
-	int error = files_begin(&d.file);
+	const struct segment_transfer *t = d->transfer;
+	const struct repository *r = t->repository;
+	struct stub_origin origin = {.blob = t->blob.id, .salts = d->salts};
+	const char *url = r->bucket.url;
+	char *resolved = url[0] == '/' ? NULL : realpath(url, NULL);
+
+	snprintf(origin.backup.url, sizeof(origin.backup.url), "%s",
+	    resolved != NULL ? resolved : url);
+	snprintf(origin.backup.key_file, sizeof(origin.backup.key_file), "%s",
+	    r->key_file);
+	free(resolved);
+	if (d->file.n > t->blob.chunks * CHUNK_BYTES)
+		return repository_blame_store(t->repository, ERR_CORRUPT);
+	return repository_blame_store(
+	    t->repository, segment_stub_make(folder, t->segment, &origin));
+}
+
+static enum err
+download_file(struct segment_download *d)
+{
+	const struct segment_transfer *t = d->transfer;
+	int error = files_begin(&d->file);
 	enum err e = ERR_OK;
 
 	if (error == 0) {
 		e = repository_download(t->repository,
 		    &(struct download){0, t->blob.chunks, BLOB_MAX_CHUNK_BYTES,
-			name_chunk, write_chunk, &d});
-		error = files_end(&d.file, e == ERR_OK && !t->as_stub);
+			name_chunk, write_chunk, d});
+		error = files_end(&d->file, e == ERR_OK && !t->as_stub);
 	}
-	return e == ERR_OK ? repository_blame_file(t->repository, path, error)
-			   : e;
+	return e == ERR_OK
+		   ? repository_blame_file(t->repository, d->file.path, error)
+		   : e;
+}
+
+enum err
+segment_transfer_fetch(const struct segment_transfer *t)
+{
+	char *folder = xasprintf("%s/" DATA_DOWNLOAD_FOLDER, t->dir);
+	char *path = path_in(t, DATA_DOWNLOAD_FOLDER "/");
+	struct segment_download d = {
+	    t, {.path = path}, calloc(t->blob.chunks + 1, sizeof(*d.salts))};
+	enum err e = repository_blame_file(t->repository, folder,
+	    d.salts == NULL ? ENOMEM : files_make_dir(folder));
+
+	/* To make a stub, every block is read and unpacked. */
+	if (e == ERR_OK && (e = download_file(&d)) == ERR_OK && t->as_stub)
+		e = make_stub(&d, folder);
+	if (e != ERR_OK)
+		disposal_remove(path, PERMIT_STAGED);
+	free(d.salts);
+	free(path);
+	free(folder);
+	return e;
 }
 
 enum err
@@ -168,16 +211,9 @@ segment_transfer_download(const struct segment_transfer *t)
 {
 	char *folder = xasprintf("%s/" DATA_DOWNLOAD_FOLDER, t->dir);
 	char *path = path_in(t, DATA_DOWNLOAD_FOLDER "/");
-	enum err e = repository_blame_file(
-	    t->repository, folder, files_make_dir(folder));
+	enum err e = segment_transfer_fetch(t);
 
-	/* To make a stub, every block is read and unpacked. */
-	if (e == ERR_OK && (e = download_file(t, path)) == ERR_OK && t->as_stub)
-		e = repository_blame_store(t->repository,
-		    segment_stub_make(folder, t->segment, t->blob.id));
-	if (e == ERR_OK)
-		e = check_file(t, folder);
-	if (e != ERR_OK)
+	if (e == ERR_OK && (e = check_file(t, folder)) != ERR_OK)
 		disposal_remove(path, PERMIT_STAGED);
 	free(path);
 	free(folder);

@@ -33,6 +33,9 @@ enum err segment_transfer_upload(struct segment_transfer *);
 /* Fetch it into DATA/download, and check it.  ERR_CORRUPT. */
 enum err segment_transfer_download(const struct segment_transfer *);
 
+/* The same without the check, for a segment of which only the name is known. */
+enum err segment_transfer_fetch(const struct segment_transfer *);
+
 /*
  * Move it to the data folder, in place of any file with its name.  env is told,
  * so that readers switch to it.

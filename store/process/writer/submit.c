@@ -7,6 +7,7 @@
 #include "lib/logging/log.h"
 #include "lib/mutex.h"
 #include "store/events/page.h"
+#include "store/process/bucket_turns.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/ipc/forward_msg.h"
 #include "store/process/ipc/forward_reply.h"
@@ -210,14 +211,14 @@ submit_change(struct store *st, const struct change *c)
 
 	if (e == ERR_OK)
 		e = submit_once(st, c);
-	if (e != ERR_OFFLOADED || !store_begin_bucket_wait(st))
+	if (e != ERR_OFFLOADED || !bucket_turns_take())
 		return e;
 	deadline = store_deadline(st);
 	while (e == ERR_OFFLOADED && clock_mono_ms() < deadline) {
 		clock_sleep_ms(pause_ms += OFFLOADED_PAUSE_MS);
 		e = submit_once(st, c);
 	}
-	store_end_bucket_wait(st);
+	bucket_turns_give();
 	return e;
 }
 

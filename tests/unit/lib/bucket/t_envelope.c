@@ -72,6 +72,36 @@ a_key_is_the_same_however_an_editor_saves_it(void **state)
 	    envelope_key_read(&k, slice_str(KEY_TEXT "\r\n" KEY_TEXT)));
 }
 
+static void
+a_range_decrypts_to_that_part_of_the_contents(void **state)
+{
+	struct envelope e = {.name = "a"};
+	struct buf sealed = {0}, range = {0};
+	struct envelope_salt salt;
+	uint32_t at;
+	int kind;
+
+	(void)state;
+	for (kind = 0; kind < 2; kind++) {
+		e.key = kind == 1 ? &key : &none;
+		assert_int_equal(
+		    envelope_seal(&sealed, &e, slice_str(CONTENTS)), ERR_OK);
+		salt = envelope_salt_of(buf_slice(&sealed));
+		for (at = 0; at < strlen(CONTENTS);
+		     at += ENVELOPE_CIPHER_STEP) {
+			buf_reset(&range);
+			buf_add(&range, sealed.p + ENVELOPE_HEADER_SIZE + at,
+			    strlen(CONTENTS) - at);
+			assert_int_equal(
+			    envelope_decrypt_range(&range, e.key, &salt, at),
+			    ERR_OK);
+			assert_true(slice_is(buf_slice(&range), &CONTENTS[at]));
+		}
+	}
+	buf_fini(&sealed);
+	buf_fini(&range);
+}
+
 int
 main(void)
 {
@@ -79,6 +109,7 @@ main(void)
 	    cmocka_unit_test(every_flipped_bit_is_noticed),
 	    cmocka_unit_test(
 		no_object_passes_for_another_or_for_an_encrypted_one),
+	    cmocka_unit_test(a_range_decrypts_to_that_part_of_the_contents),
 	    cmocka_unit_test(a_key_is_the_same_however_an_editor_saves_it),
 	};
 
