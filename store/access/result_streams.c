@@ -13,6 +13,8 @@
 #include "store/access/projections.h"
 #include "store/access/result_streams.h"
 #include "store/access/stream_sets.h"
+#include "store/bdb/segments/event_log.h"
+#include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/read/stream.h"
 #include "store/settings/acl.h"
@@ -425,19 +427,43 @@ check_event(struct check *c, struct page *pg)
 		   : e;
 }
 
+/*
+ * Go on if a read has failed on an offloaded event that is certainly no result,
+ * so that readers of a stream's recent events do not need the bucket.
+ */
+static enum err
+pass_offloaded(
+    const struct check *c, const struct stream *s, int64_t number, enum err e)
+{
+	uint64_t position;
+
+	if (e != ERR_DEADLOCK || !c->tx->lacks_chunk ||
+	    slice_starts(c->stream, NAME_OF_OUTPUT) ||
+	    tbl_events_locate(c->tx, s->id, &number, &position) != ERR_OK ||
+	    event_log_may_be_derived(c->tx, position, s->id))
+		return e;
+	event_log_do_without(c->tx);
+	return ERR_OK;
+}
+
 static enum err
 check_ends(struct check *c, struct page *pg)
 {
 	struct stream s;
 	enum err e = open_stored(c->tx, c->stream, &s);
 
-	if (e == ERR_OK && (e = read_one(c->tx, &s, s.first, pg)) == ERR_OK)
-		e = check_event(c, pg);
-	else if (e == ERR_NO_EVENT && slice_starts(c->stream, NAME_OF_OUTPUT))
+	if (e != ERR_OK)
+		return e;
+	e = read_one(c->tx, &s, s.first, pg);
+	if (e == ERR_NO_EVENT && slice_starts(c->stream, NAME_OF_OUTPUT))
 		return check_unstamped(c);
-	if (e == ERR_OK && s.last > s.first &&
-	    (e = read_one(c->tx, &s, s.last, pg)) == ERR_OK)
-		e = check_event(c, pg);
+	e = e == ERR_OK ? check_event(c, pg)
+			: pass_offloaded(c, &s, s.first, e);
+	if (e == ERR_OK && s.last > s.first) {
+		e = read_one(c->tx, &s, s.last, pg);
+		e = e == ERR_OK ? check_event(c, pg)
+				: pass_offloaded(c, &s, s.last, e);
+	}
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 

@@ -317,3 +317,67 @@ query_scan_next(
 	}
 	return ERR_NO_EVENT;
 }
+
+struct membership {
+	const struct query_scan *scan;
+	const struct all_row *row;
+	size_t *cost;
+};
+
+/* ERR_NO_EVENT: the index lacks the row's event. */
+static enum err
+check_index(const struct membership *m, enum index_kind kind, struct slice of)
+{
+	struct index_name name = {.kind = kind, .of = of};
+	struct index_cursor c = {.tx = m->scan->tx};
+	const struct index_entry *entry;
+	enum err e;
+
+	if (kind == INDEX_TAG)
+		name.rule = tag_rules_id(m->scan->range.rules, tag_key(of));
+	index_key_make(&c.key, &name);
+	if ((e = index_cursor_open(&c)) == ERR_OK)
+		e = index_cursor_seek(&c, m->row->position);
+	*m->cost += c.reads;
+	if (e != ERR_OK || c.is_done)
+		return e == ERR_OK ? ERR_NO_EVENT : e;
+	entry = index_cursor_entry(&c);
+	return entry->position == m->row->position &&
+		       entry->number == m->row->number
+		   ? ERR_OK
+		   : ERR_NO_EVENT;
+}
+
+/* ERR_NO_EVENT: the item does not match. */
+static enum err
+check_item(const struct membership *m, const struct query_item *item)
+{
+	enum err e = ERR_OK;
+	size_t i;
+
+	for (i = 0; i < item->ntags && e == ERR_OK; i++)
+		e = check_index(m, INDEX_TAG, item->tags[i]);
+	if (e != ERR_OK || (item->ntypes == 0 && item->ntags > 0))
+		return e;
+	if (item->ntypes == 0 || !m->scan->has_types)
+		return ERR_BEHIND;
+	for (i = 0, e = ERR_NO_EVENT; i < item->ntypes && e == ERR_NO_EVENT;
+	     i++)
+		e = check_index(m, INDEX_TYPE, item->types[i]);
+	return e;
+}
+
+enum err
+query_scan_matches(struct query_scan *s, const struct all_row *row,
+    bool *matches, size_t *cost)
+{
+	const struct membership m = {s, row, cost};
+	const struct query *q = s->range.query;
+	enum err e = ERR_NO_EVENT;
+	size_t i;
+
+	for (i = 0; i < q->n && e == ERR_NO_EVENT; i++)
+		e = check_item(&m, &q->items[i]);
+	*matches = e == ERR_OK;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}

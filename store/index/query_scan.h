@@ -47,4 +47,12 @@ void query_scan_free(struct query_scan **);
 enum err query_scan_next(
     struct query_scan *, struct all_row *row, size_t *cost, size_t max);
 
+/*
+ * Whether the indexes alone say that the event of a row matches the scan's
+ * query.  They may still have entries of an erased event.  ERR_BEHIND: they
+ * cannot tell.  The errors of txn.h.  *cost grows as above.
+ */
+enum err query_scan_matches(
+    struct query_scan *, const struct all_row *, bool *matches, size_t *cost);
+
 #endif

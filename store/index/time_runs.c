@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/segments.h"
@@ -83,6 +84,28 @@ first_time(struct txn *tx, struct stream_range r, int64_t *created)
 	return e == ERR_NO_EVENT ? ERR_DEADLOCK : e; /* removed just now */
 }
 
+/*
+ * The same, to be compared with ticks.  An offloaded event has a bound of its
+ * segment's times in place of its own, if that compares the same.
+ */
+static enum err
+first_time_near(
+    struct txn *tx, struct stream_range r, int64_t ticks, int64_t *created)
+{
+	struct offloaded_event known;
+	enum err e = first_time(tx, r, created);
+
+	if (e != ERR_DEADLOCK || !tx->lacks_chunk ||
+	    (e = event_log_describe_offloaded(tx, (uint64_t)r.from, &known)) !=
+		ERR_OK)
+		return e;
+	if (known.min_time < ticks && known.max_time >= ticks)
+		return ERR_DEADLOCK;
+	*created = known.max_time;
+	event_log_do_without(tx);
+	return ERR_OK;
+}
+
 /* A position whose event is not older than ticks, while the one before is. */
 static enum err
 bisect(struct txn *tx, struct stream_range r, int64_t ticks, int64_t *position)
@@ -92,7 +115,7 @@ bisect(struct txn *tx, struct stream_range r, int64_t ticks, int64_t *position)
 
 	while (low < high && e == ERR_OK) {
 		r.from = low + (high - low) / 2;
-		e = first_time(tx, r, &created);
+		e = first_time_near(tx, r, ticks, &created);
 		if (created >= ticks)
 			high = r.from;
 		else
@@ -184,16 +207,43 @@ struct probe {
 	int64_t created;
 };
 
-/* Read the one with its number, or behind the gap.  ERR_NO_EVENT: removed. */
+/*
+ * Read the one with its number, or behind the gap.  An offloaded one counts as
+ * the newest of its segment, so no live event is passed.  ERR_NO_EVENT:
+ * removed.
+ */
 static enum err
 read_probe(struct txn *tx, uint64_t stream_id, struct probe *p)
 {
-	const enum err e =
-	    tbl_events_locate(tx, stream_id, &p->number, &p->position);
+	struct offloaded_event known;
+	enum err e = tbl_events_locate(tx, stream_id, &p->number, &p->position);
 
-	return e == ERR_OK
-		   ? tbl_events_created(tx, stream_id, p->number, &p->created)
-		   : e;
+	if (e == ERR_OK)
+		e = tbl_events_created(tx, stream_id, p->number, &p->created);
+	if (e != ERR_DEADLOCK || !tx->lacks_chunk ||
+	    (e = event_log_describe_offloaded(tx, p->position, &known)) !=
+		ERR_OK)
+		return e;
+	p->created = known.max_time;
+	event_log_do_without(tx);
+	return ERR_OK;
+}
+
+enum err
+time_runs_check_age(
+    struct txn *tx, uint64_t stream_id, int64_t number, int64_t oldest)
+{
+	struct offloaded_event known;
+	uint64_t position;
+	enum err e = tbl_events_check_age(tx, stream_id, number, oldest);
+
+	if (e != ERR_DEADLOCK || !tx->lacks_chunk ||
+	    (e = tbl_events_position(tx, stream_id, number, &position)) !=
+		ERR_OK ||
+	    (e = event_log_describe_offloaded(tx, position, &known)) != ERR_OK)
+		return e == ERR_NO_EVENT && tx->lacks_chunk ? ERR_DEADLOCK : e;
+	event_log_do_without(tx);
+	return known.max_time < oldest ? ERR_NO_EVENT : ERR_OK;
 }
 
 /* Move from past an event of the range that is older than ticks, if any. */

@@ -39,6 +39,13 @@ void time_runs_add(struct time_runs *, uint64_t position, int64_t created);
 enum err time_runs_find(
     struct txn *, const struct time_window *, struct time_ranges *);
 
+/*
+ * As tbl_events_check_age(), for a write, which must not need the bucket.  An
+ * offloaded event counts as live until all events of its segment have expired.
+ */
+enum err time_runs_check_age(
+    struct txn *, uint64_t stream_id, int64_t number, int64_t oldest);
+
 /* A search in one stream for events that $maxAge hides, or does not. */
 struct age_search {
 	struct events_range range; /* from moves up */
@@ -48,8 +55,8 @@ struct age_search {
 
 /*
  * Move past the expired events.  Where times are badly out of order, or events
- * are removed meanwhile, it may stop early, but it passes no live one.
- * ERR_CORRUPT.
+ * are offloaded or removed meanwhile, it may stop early, but it passes no live
+ * one. ERR_CORRUPT.
  */
 enum err time_runs_skip_expired(struct txn *, struct age_search *);
 

@@ -81,7 +81,7 @@ match_stream(struct view *v, struct slice name)
 /*
  * An event has its stream's name, which saves a lookup.  But if events are
  * being passed over, this one may not have to be read at all.  Nor may damage
- * to it fail a reader who is not shown it.
+ * to it, or the bucket, fail a reader who is not shown it.
  */
 static enum err
 find_name(struct view *v, const struct all_row *row, char *name, size_t *n)
@@ -89,7 +89,7 @@ find_name(struct view *v, const struct all_row *row, char *name, size_t *n)
 	struct block_record r;
 	enum err e = v->passed > 0 || v->tx->kind != TXN_READ
 			 ? ERR_NO_EVENT
-			 : event_log_get(v->tx, row->position, &r);
+			 : event_log_get_local(v->tx, row->position, &r);
 
 	if (e == ERR_OK && r.stream_id == row->stream_id &&
 	    r.stream.n <= STREAM_MAX_META_NAME) {

@@ -10,6 +10,7 @@
 #include "store/bdb/tables/events.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
+#include "store/index/time_runs.h"
 #include "store/settings/stream.h"
 #include "store/write/append.h"
 #include "store/write/expected_version.h"
@@ -292,7 +293,7 @@ check_shown(struct work *w, int64_t number)
 	limits = settings_limits(&s, r->last, w->batch->now);
 	if (number < limits.first)
 		return ERR_NO_EVENT;
-	return tbl_events_check_age(w->tx, r->id, number, limits.oldest);
+	return time_runs_check_age(w->tx, r->id, number, limits.oldest);
 }
 
 /*

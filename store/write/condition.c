@@ -7,7 +7,10 @@
 #include "store/access/defaults.h"
 #include "store/access/queries.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/all.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
 #include "store/events/link_format.h"
 #include "store/events/query.h"
 #include "store/events/tag_rule.h"
@@ -15,6 +18,7 @@
 #include "store/index/query_scan.h"
 #include "store/read/source.h"
 #include "store/write/condition.h"
+#include "store/write/erasure.h"
 #include "store/write/rows.h"
 
 /* Comparing so many bytes of tags with a name costs as much as an event. */
@@ -26,6 +30,7 @@ struct trial {
 	struct rows *rows;
 	const struct identity *who;
 	const struct tag_rules *rules;
+	struct query_scan *scan;
 	struct page *page;
 	struct buf tags;
 	size_t cost, max_cost; /* in this transaction */
@@ -126,6 +131,53 @@ record_match(const struct trial *t, struct stream *s, const struct event *ev)
 	return ERR_WRONG_VERSION;
 }
 
+/* ERR_DEADLOCK: only the offloaded event can tell whether it still counts. */
+static enum err
+check_not_erased(struct txn *tx, const struct offloaded_event *known)
+{
+	struct stream_record unused;
+	enum err e = ERR_NO_STREAM;
+
+	if (known->may_be_erased)
+		e = tbl_streams_get(tx, slice_str(ERASURE_STREAM), &unused);
+	if (e == ERR_OK)
+		return ERR_DEADLOCK;
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+/*
+ * As try_candidate(), after the read of the event has failed because it is
+ * offloaded.  That failure stands only if the indexes and the times of its
+ * segment leave a doubt.  A match is told by its position alone.
+ */
+static enum err
+try_offloaded(
+    struct trial *t, const struct stream *s, const struct all_row *row)
+{
+	struct txn *tx = t->rows->tx;
+	struct offloaded_event known;
+	uint64_t position;
+	bool matches = false;
+	enum err e = tbl_events_position(tx, s->id, row->number, &position);
+
+	if (e != ERR_OK ||
+	    (e = event_log_describe_offloaded(tx, position, &known)) != ERR_OK)
+		return e;
+	if (!t->is_refused && position == row->position &&
+	    known.max_time >= s->oldest)
+		e = query_scan_matches(t->scan, row, &matches, &t->cost);
+	if (e == ERR_OK && matches)
+		e = known.min_time < s->oldest ? ERR_DEADLOCK
+					       : check_not_erased(tx, &known);
+	if (e != ERR_OK)
+		return e == ERR_BEHIND ? ERR_DEADLOCK : e;
+	event_log_do_without(tx);
+	if (!matches)
+		return ERR_OK;
+	t->condition->match = (struct condition_match){.position = position};
+	return ERR_WRONG_VERSION;
+}
+
 /* ERR_WRONG_VERSION: the event is shown by its stream, and matches. */
 static enum err
 try_candidate(struct trial *t, const struct all_row *row)
@@ -141,8 +193,10 @@ try_candidate(struct trial *t, const struct all_row *row)
 	t->cost++;
 	if (e != ERR_OK || name_is_system(slice(name, n)))
 		return e;
-	if ((e = stream_lookup(tx, slice(name, n), &s)) == ERR_OK)
-		e = stream_event(tx, &s, row->number, t->page);
+	if ((e = stream_lookup(tx, slice(name, n), &s)) == ERR_OK &&
+	    (e = stream_event(tx, &s, row->number, t->page)) == ERR_DEADLOCK &&
+	    tx->lacks_chunk)
+		return try_offloaded(t, &s, row);
 	if (e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_NO_EVENT)
 		return ERR_OK;
 	if (e != ERR_OK)
@@ -169,12 +223,11 @@ search_back(struct trial *t, struct condition_progress *p)
 	    .first = p->cleared + 1,
 	    .last = p->next,
 	    .is_back = true};
-	struct query_scan *scan;
 	struct all_row row;
-	enum err e = query_scan_new(&scan, t->rows->tx, &range);
+	enum err e = query_scan_new(&t->scan, t->rows->tx, &range);
 
 	while (e == ERR_OK) {
-		e = query_scan_next(scan, &row, &t->cost, t->max_cost);
+		e = query_scan_next(t->scan, &row, &t->cost, t->max_cost);
 		if (e == ERR_TOO_COMPLEX ||
 		    (e == ERR_OK && t->cost > t->max_cost &&
 			(int64_t)row.position < range.last)) {
@@ -184,7 +237,7 @@ search_back(struct trial *t, struct condition_progress *p)
 			e = try_candidate(t, &row);
 		}
 	}
-	query_scan_free(&scan);
+	query_scan_free(&t->scan);
 	if (e != ERR_NO_EVENT)
 		return e;
 	p->cleared = p->top;

@@ -30,7 +30,10 @@ struct identity;
 struct query;
 struct rows;
 
-/* The newest match.  It has no stream if the caller may not read it. */
+/*
+ * The newest match.  It has no stream if the caller may not read it, or if it
+ * is only in the bucket.
+ */
 struct condition_match {
 	uint64_t position;
 	int64_t number;

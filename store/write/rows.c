@@ -140,7 +140,7 @@ leads_to_event(
 	if (e == ERR_OK && (number < s.first || number > s.last))
 		return ERR_OK;
 	if (e == ERR_OK)
-		e = tbl_events_check_age(rs->tx, s.id, number, s.oldest);
+		e = time_runs_check_age(rs->tx, s.id, number, s.oldest);
 	*does = e == ERR_OK;
 	return e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_NO_EVENT
 		   ? ERR_OK
