@@ -12,6 +12,7 @@
 #include "cluster-agent/commands.h"
 #include "cluster-agent/continuous_backup/continuous.h"
 #include "cluster-agent/continuous_backup/self_restore.h"
+#include "cluster-agent/continuous_backup/stranded.h"
 #include "cluster-agent/control.h"
 #include "cluster-agent/copy_mode.h"
 #include "cluster-agent/jobs/backup_archivist.h"
@@ -78,7 +79,7 @@ struct custodian {
 	uint64_t end; /* of what was recovered */
 	struct keeper *keeper;
 	struct continuous_backup *backup; /* may be NULL */
-	struct fetcher *fetcher;          /* of a copy; may be NULL */
+	struct fetcher *fetcher;          /* unless backup has one; or NULL */
 	struct control *control;
 	struct agent agent; /* once the store is recovered */
 	struct tally *tally;
@@ -274,6 +275,8 @@ recover_store(struct custodian *c)
 		e = c->conf->copy ? copy_mode_prepare(&c->fetcher, c->conf)
 				  : continuous_backup_prepare(
 					&c->backup, c->conf, c->was_copied);
+	if (e == ERR_OK && c->conf->backup_url == NULL)
+		stranded_prepare(&c->fetcher, c->conf);
 	if (e == ERR_OK && (e = env_open(&c->env, &o)) != ERR_OK)
 		return e;
 	if (e != ERR_OK ||
@@ -390,6 +393,8 @@ start_services(struct custodian *c)
 	    .cluster = c->cluster,
 	    .backup = c->backup,
 	    .keeper = c->keeper};
+	if (c->fetcher != NULL)
+		fetcher_attach(c->fetcher, c->env, c->keeper);
 	make_parts(c);
 	job_table_start(&c->agent);
 	/* If this fails, the log says so, and the node still serves clients. */

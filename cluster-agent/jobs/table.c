@@ -9,6 +9,7 @@
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/continuous_backup/continuous.h"
 #include "cluster-agent/continuous_backup/shipper.h"
+#include "cluster-agent/continuous_backup/stranded.h"
 #include "cluster-agent/continuous_backup/uploader.h"
 #include "cluster-agent/jobs/backup_archivist.h"
 #include "cluster-agent/jobs/group_history.h"
@@ -113,6 +114,12 @@ static const struct job_row {
 			.step = cluster_members_step,
 			.failure = "cannot record the members' releases",
 			.topic = "cluster"}},
+    {WHOLE_AGENT, {.name = "stranded-stubs",
+		      .period_ms = 10000,
+		      .begins_at_once = true,
+		      .step = stranded_step,
+		      .failure = "cannot count the offloaded events",
+		      .topic = "backup"}},
     {PART(problem_watch),
 	{.name = "problems", .period_ms = 10000, .step = problem_watch_step}},
 };

@@ -20,6 +20,7 @@
 #include "store/bdb/tables/counters.h"
 #include "store/events/block.h"
 #include "store/maintenance/backup/restore.h"
+#include "store/maintenance/continuous_backup/fetcher.h"
 #include "store/maintenance/export/event_line.h"
 #include "store/maintenance/stray_segments.h"
 #include "store/maintenance/verify.h"
@@ -110,6 +111,22 @@ pipe_all_events(struct env *env, FILE *out)
 	return e;
 }
 
+static enum err
+pipe_with_backup(struct env *env, const struct conf *conf, FILE *out)
+{
+	char why[BUCKET_WHY_SIZE];
+	struct fetcher *fetcher;
+	enum err e;
+
+	if (fetcher_open(&fetcher, env_dir(env), conf, why) != ERR_OK)
+		ctl_text_complain(why);
+	if (fetcher != NULL)
+		fetcher_attach(fetcher, env, NULL);
+	e = pipe_all_events(env, out);
+	fetcher_stop(&fetcher);
+	return e;
+}
+
 static void
 report_missing_table(void *arg, const char *sentence)
 {
@@ -118,7 +135,7 @@ report_missing_table(void *arg, const char *sentence)
 }
 
 static bool
-pipe_store(const char *dir, FILE *out)
+pipe_store(const char *dir, const struct conf *conf, FILE *out)
 {
 	const struct env_options options = {.dir = dir,
 	    .cache_bytes = CACHE_BYTES,
@@ -137,7 +154,7 @@ pipe_store(const char *dir, FILE *out)
 	    (e = stray_segments_check(env, why)) == ERR_CORRUPT)
 		ctl_text_fail(0, "%s", why);
 	if (e == ERR_OK)
-		e = pipe_all_events(env, out);
+		e = pipe_with_backup(env, conf, out);
 	env_close(&env);
 	if (e != ERR_OK && !ferror(out))
 		ctl_text_fail(0, "cannot read %s: %s", dir, err_text(e));
@@ -187,7 +204,7 @@ pipe_lone_events(const char *dir, FILE *out)
 
 /* The child's work.  Its exit releases the locks. */
 static bool
-pipe_folder(const char *dir, FILE *out)
+pipe_folder(const char *dir, const struct conf *conf, FILE *out)
 {
 	struct custody *custody;
 	enum err e;
@@ -210,12 +227,13 @@ pipe_folder(const char *dir, FILE *out)
 		return ctl_text_fail(
 		    false, "cannot read %s: %s", dir, err_text(e));
 	return (layout2_is_in(dir) ? pipe_old_store(dir, out)
-				   : pipe_store(dir, out)) &&
+				   : pipe_store(dir, conf, out)) &&
 	       fflush(out) == 0;
 }
 
 bool
-ctl_stopped_store_open(struct ctl_stopped_store *s, const char *dir)
+ctl_stopped_store_open(
+    struct ctl_stopped_store *s, const char *dir, const struct conf *conf)
 {
 	FILE *out;
 	int fds[2];
@@ -226,8 +244,9 @@ ctl_stopped_store_open(struct ctl_stopped_store *s, const char *dir)
 		signal(SIGPIPE, SIG_IGN); /* so that it closes the store */
 		close(fds[0]);
 		out = fdopen(fds[1], "w");
-		_exit(out != NULL && pipe_folder(dir, out) ? EXIT_SUCCESS
-							   : EXIT_FAILURE);
+		_exit(out != NULL && pipe_folder(dir, conf, out)
+			  ? EXIT_SUCCESS
+			  : EXIT_FAILURE);
 	}
 	if ((s->pipe = s->child < 0 ? NULL : fdopen(fds[0], "r")) == NULL) {
 		ctl_text_fail(0, "cannot read %s: %s", dir, strerror(errno));

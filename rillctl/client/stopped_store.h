@@ -15,6 +15,7 @@
 #include "lib/buf.h"
 #include "lib/err.h"
 
+struct conf;
 struct event_line;
 
 struct ctl_stopped_store {
@@ -24,9 +25,11 @@ struct ctl_stopped_store {
 
 /*
  * Call it while this process has neither an open store nor other threads. After
- * false there is nothing to close.
+ * false there is nothing to close.  Offloaded events come from the backup of
+ * the settings.
  */
-bool ctl_stopped_store_open(struct ctl_stopped_store *, const char *dir);
+bool ctl_stopped_store_open(
+    struct ctl_stopped_store *, const char *dir, const struct conf *);
 
 /*
  * The next event in the order of $all, hidden or not.  It points into memory,

@@ -185,7 +185,7 @@ ctl_store_diff_run(struct ctl_store_diff *diff)
 
 	if (!ctl_store_has_agent(diff->conf))
 		return EX_UNAVAILABLE;
-	if (!ctl_stopped_store_open(&stopped, diff->dir))
+	if (!ctl_stopped_store_open(&stopped, diff->dir, diff->conf))
 		return EX_OSERR;
 	diff->streams = json_array();
 	r = xcalloc(1, sizeof(*r));

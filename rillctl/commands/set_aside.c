@@ -26,6 +26,7 @@
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "store/bdb/segments/segment_file.h"
+#include "store/maintenance/continuous_backup/fetcher.h"
 #include "store/maintenance/repair/install.h"
 #include "store/process/move_state.h"
 
@@ -360,7 +361,9 @@ remove_store(const struct ctl_args *args, const char *folder)
 	if (!args->force &&
 	    (status = check_removal(args->conf, folder)) != EX_OK)
 		return status;
-	if ((error = aside_folder_remove(folder)) != 0)
+	/* A comparison that was killed has left its cache. */
+	if ((error = fetcher_remove_cache(folder)) != 0 ||
+	    (error = aside_folder_remove(folder)) != 0)
 		return ctl_text_fail(
 		    EX_IOERR, "cannot remove %s: %s", folder, strerror(error));
 	result = json_pack("{s:o*}", "removed", json_string(name));

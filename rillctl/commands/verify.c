@@ -145,17 +145,14 @@ static enum err
 verify_with_backup(
     const struct conf *conf, const struct env_options *o, struct verify *v)
 {
-	struct repository r = {.bucket.url = conf->backup_url};
-	struct fetcher *fetcher = NULL;
+	char why[BUCKET_WHY_SIZE];
+	struct fetcher *fetcher;
 	enum err e;
 
-	if (conf->backup_url != NULL &&
-	    (repository_open(&r, conf->backup_key_file) != ERR_OK ||
-		fetcher_start(&fetcher, &r, conf->data, conf) != ERR_OK))
-		ctl_text_complain(r.bucket.why);
+	if (fetcher_open(&fetcher, conf->data, conf, why) != ERR_OK)
+		ctl_text_complain(why);
 	e = verify_closed(o, v);
 	fetcher_stop(&fetcher);
-	repository_close(&r);
 	return e;
 }
 

@@ -19,6 +19,7 @@
 #include "store/problems/problems.h"
 #include "store/process/ipc/control.h"
 #include "store/process/role.h"
+#include "store/process/stats/backup_status.h"
 
 #define MIN_FREE_BYTES ((uint64_t)1 << 30)
 #define MIN_FREE_PART  10 /* a tenth */
@@ -185,6 +186,28 @@ check_folder_backup(struct problems *list, const struct conf *conf)
 	json_decref(last);
 }
 
+/* cluster-agent/continuous_backup/stranded.c writes the status. */
+static void
+check_stranded(struct problems *list, const struct conf *conf)
+{
+	struct backup_status s;
+	char cause[CAUSE_SIZE];
+
+	if (conf->backup_url != NULL || !backup_status_read(conf->data, &s) ||
+	    s.offloaded_bytes == 0)
+		return;
+	snprintf(cause, sizeof(cause),
+	    "%llu bytes of events were offloaded, and only the bucket has "
+	    "them, but backup_url is not set.",
+	    (unsigned long long)s.offloaded_bytes);
+	problems_add(list,
+	    &(struct problem){.kind = PROBLEM_BACKUP_FAILING,
+		.cause = slice_str(cause),
+		.advice =
+		    "Keep the bucket. Set backup_url again, without "
+		    "local_segments_mb, until rill_offloaded_bytes is 0."});
+}
+
 struct placement {
 	struct problems *list;
 	const char *data;
@@ -239,6 +262,7 @@ problems_check_files(
 		check_role(list, role);
 	if (!conf->copy) { /* the backups are the original's concern */
 		check_folder_backup(list, conf);
+		check_stranded(list, conf);
 		conf_settings_each(conf, check_placement,
 		    &(struct placement){list, conf->data});
 	}
