@@ -12,6 +12,7 @@
 #include "lib/logging/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/tables/connector_hold.h"
+#include "store/maintenance/rewind/jump.h"
 #include "store/process/role.h"
 
 static enum err
@@ -49,8 +50,9 @@ digest_location(const char *url)
 }
 
 struct forking {
-	const struct lookout *lookout;
+	struct lookout *lookout;
 	enum backup_origin origin;
+	bool lacks_commits; /* whose positions readers may have */
 };
 
 /* A txn_body_f.  A deposed master only seems to lack what was shipped. */
@@ -59,7 +61,7 @@ leave_timeline(struct txn *tx, void *arg)
 {
 	const struct forking *f = arg;
 	struct backup_state state;
-	const enum err e = tbl_backup_get(tx, &state);
+	enum err e = tbl_backup_get(tx, &state);
 	uint64_t tenure;
 
 	if (e != ERR_OK)
@@ -67,16 +69,17 @@ leave_timeline(struct txn *tx, void *arg)
 	if (!role_is_master(f->lookout->backup->node.role, &tenure) ||
 	    tenure != f->lookout->tenure)
 		return ERR_NOT_MASTER;
+	if (f->lacks_commits && (e = jump_store(tx, NULL)) != ERR_OK)
+		return e;
 	backup_state_fork(&state, f->origin);
 	return tbl_backup_put(tx, &state);
 }
 
 static enum err
-fork_timeline(struct lookout *l, enum backup_origin origin, const char *reason)
+fork_timeline(struct forking f, const char *reason)
 {
-	struct continuous_backup *b = l->backup;
-	const enum err e =
-	    run_txn(l, TXN_WRITE, leave_timeline, &(struct forking){l, origin});
+	struct continuous_backup *b = f.lookout->backup;
+	const enum err e = run_txn(f.lookout, TXN_WRITE, leave_timeline, &f);
 
 	if (e != ERR_OK)
 		return e;
@@ -89,7 +92,7 @@ fork_timeline(struct lookout *l, enum backup_origin origin, const char *reason)
 enum err
 lookout_diverge(struct lookout *l)
 {
-	return fork_timeline(l, BACKUP_ORIGIN_DIVERGED,
+	return fork_timeline((struct forking){l, BACKUP_ORIGIN_DIVERGED, true},
 	    "the backup has commits that this store lacks, so the store is an "
 	    "older copy, or another copy ships too");
 }
@@ -107,7 +110,8 @@ give_way(struct lookout *l)
 	if (e != ERR_OK && e != ERR_WRONG_VERSION)
 		return e;
 	l->inherited = e == ERR_OK ? h.head.last.position : 0;
-	return fork_timeline(l, BACKUP_ORIGIN_TWIN,
+	return fork_timeline(
+	    (struct forking){l, BACKUP_ORIGIN_TWIN, e != ERR_OK},
 	    "this data folder was cloned or rolled back, and its other copy "
 	    "has "
 	    "used the backup");

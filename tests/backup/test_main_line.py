@@ -234,3 +234,20 @@ def test_a_copy_leaves_the_catalog_readable_for_an_original_on_0_5(site: Site) -
     write(live, "paid", 1)
     await_shipped(live)
     assert values(site.restore(), "paid") == [1]
+
+
+def test_a_rollback_that_shows_only_later_refuses_the_lost_positions(site: Site) -> None:
+    live = site.shipper()
+    old = clone(site, live)
+    live.start()
+    lost = write(live, "paid", 1, 2, 3)
+    await_shipped(live)
+    live.stop()
+    site.bucket.set_reachable(False)
+    old.start()
+    site.bucket.set_reachable(True)
+    assert "Timeline 1 has commits" in await_problem(old, "backup_shared")["cause"]
+    assert write(old, "other", 1) > lost and values(old, "other") == [1]
+    assert old.request("GET", f"/streams/%24all/{lost}/forward/1",
+                       headers={"Accept": "application/x-ndjson", **ADMIN}).status == 400
+    assert values(site.restore("--timeline", 1), "paid") == [1, 2, 3]
