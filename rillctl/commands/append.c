@@ -96,6 +96,32 @@ number_of(struct ctl_http *http)
 	return slash == NULL ? "" : slash + 1;
 }
 
+bool
+ctl_append_was_retry(struct ctl_http *http)
+{
+	const char *note = ctl_http_header(http, "ES-Note");
+
+	return note != NULL &&
+	       slice_starts(slice_str(note), "Nothing was written");
+}
+
+/* A writer who may not read learns only whether it was scavenged. */
+bool
+ctl_append_is_hidden(struct ctl_http *http, const char *stream)
+{
+	struct ctl_call call = {.type = "application/json",
+	    .headers = {"ES-ResolveLinkTos: false"}};
+	char *path;
+
+	if (ctl_http_header(http, "ES-Position") == NULL)
+		return true;
+	call.path = path =
+	    ctl_http_stream(slice_str(stream), "/%s", number_of(http));
+	ctl_http_call(http, &call);
+	free(path);
+	return call.status == 404;
+}
+
 static void
 print_written(const struct work *w, const char *id)
 {
@@ -150,6 +176,10 @@ post_event(struct work *w, struct slice data, const char *media_type)
 	version = ctl_http_header(w->http, "ES-CurrentVersion");
 	if (w->expected != ANY_VERSION && version != NULL)
 		w->expected = strtoll(version, NULL, 10);
+	if (ctl_append_was_retry(w->http) &&
+	    ctl_append_is_hidden(w->http, w->stream))
+		ctl_text_fail(0, "nothing was written: the stream remembers "
+				 "this id, but no longer shows its event");
 	return ERR_OK;
 }
 

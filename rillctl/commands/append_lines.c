@@ -353,13 +353,15 @@ print_line(struct buf *b, const struct line_event *e, const struct guid *id)
 struct batch {
 	struct ctl_http *http;
 	const char *stream;
-	int64_t expected; /* for the next event, as ES-ExpectedVersion */
-	struct buf body;  /* the caller adds each event's line */
-	size_t n;         /* events that wait */
+	int64_t expected;     /* for the next event, as ES-ExpectedVersion */
+	struct buf body;      /* the caller adds each event's line */
+	size_t n;             /* events that wait */
+	bool has_foreign_ids; /* the input has some, so a retry may be a copy */
 
 	/* Out: */
-	uint64_t written, skipped; /* skipped: the stream had them */
-	int64_t version;           /* of the stream; -1: none, or not known */
+	uint64_t written, skipped; /* skipped: the stream knew their ids */
+	uint64_t gone;   /* of the skipped, in requests whose first it hides */
+	int64_t version; /* of the stream; -1: none, or not known */
 	uint64_t failed_line; /* of the first event that was not confirmed */
 	bool is_in_doubt;     /* it and those after it may be written */
 	struct ctl_call call; /* says why */
@@ -370,6 +372,15 @@ struct batch {
 	} events[BATCH_EVENTS];
 	size_t max; /* events in the next request */
 };
+
+/* Count what was added to the body as an event.  True: it is time to send. */
+static bool
+batch_add(struct batch *b, uint64_t line)
+{
+	b->events[b->n].end = b->body.n;
+	b->events[b->n++].line = line;
+	return b->n == BATCH_EVENTS || b->body.n >= FULL_BYTES;
+}
 
 /* A ctl_http_line_f. */
 static bool
@@ -383,12 +394,9 @@ record_version(void *arg, struct slice line)
 	return true;
 }
 
-/*
- * The node answers a retried append like the first, so only the version tells
- * them apart.  A writer who may not read counts both as written.
- */
+/* For an input without events, to which the node gives no answer. */
 static void
-batch_init(struct batch *b)
+ask_version(struct batch *b)
 {
 	char *path = ctl_http_stream(slice_str(b->stream), "/head/backward/1");
 	struct ctl_call call = {.path = path,
@@ -396,25 +404,15 @@ batch_init(struct batch *b)
 	    .on_line = record_version,
 	    .arg = b};
 
-	b->version = NO_STREAM;
-	b->max = BATCH_EVENTS;
 	ctl_http_call(b->http, &call);
 	free(path);
-}
-
-/* Count what was added to the body as an event.  True: it is time to send. */
-static bool
-batch_add(struct batch *b, uint64_t line)
-{
-	b->events[b->n].end = b->body.n;
-	b->events[b->n++].line = line;
-	return b->n == BATCH_EVENTS || b->body.n >= FULL_BYTES;
 }
 
 /* Location is .../streams/NAME/5, the first of the n events. */
 static enum err
 count_accepted(struct batch *b, size_t n)
 {
+	const char *current = ctl_http_header(b->http, "ES-CurrentVersion");
 	const char *location = ctl_http_header(b->http, "Location");
 	const char *slash = location == NULL ? NULL : strrchr(location, '/');
 	int64_t first, last;
@@ -427,11 +425,15 @@ count_accepted(struct batch *b, size_t n)
 		return ERR_UNAVAILABLE;
 	}
 	last = first + (int64_t)n - 1;
-	if (first <= b->version) {
-		b->skipped += n;
-	} else {
-		b->written += n;
+	if (current == NULL || !json_int(slice_str(current), &b->version))
 		b->version = last;
+	if (!ctl_append_was_retry(b->http)) {
+		b->written += n;
+	} else {
+		b->skipped += n;
+		if (b->has_foreign_ids &&
+		    ctl_append_is_hidden(b->http, b->stream))
+			b->gone += n;
 	}
 	if (b->expected >= NO_STREAM)
 		b->expected = last;
@@ -569,6 +571,7 @@ add_event(struct load *l, const struct line_event *e)
 		buf_add_slice(&l->name, e->value.text);
 		guid_from_name(&id, buf_slice(&l->name));
 	}
+	l->batch.has_foreign_ids |= e->has_id;
 	print_line(&l->batch.body, e, &id);
 	if (buf_failed(&l->name) || buf_failed(&l->batch.body))
 		return ctl_text_fail(EX_OSERR, "out of memory");
@@ -750,7 +753,8 @@ print_result(const struct load *l)
 	printf("%" PRIu64 " event%s written", b->written,
 	    b->written == 1 ? "" : "s");
 	if (b->skipped > 0)
-		printf(", %" PRIu64 " already in the stream", b->skipped);
+		printf(", %" PRIu64 " %s", b->skipped,
+		    b->gone > 0 ? "skipped" : "already in the stream");
 	putchar('\n');
 }
 
@@ -758,21 +762,32 @@ int
 ctl_append_lines(const struct ctl_args *args)
 {
 	struct load l = {.args = args,
-	    .batch = {.stream = args->words[0], .expected = args->expect}};
+	    .batch = {.stream = args->words[0],
+		.expected = args->expect,
+		.version = NO_STREAM,
+		.max = BATCH_EVENTS}};
 	int status = ctl_login_open(&l.batch.http, args);
 
 	if (status != EX_OK)
 		return status;
 	identify_input(&l);
 	if ((status = load_files(&l, true)) == EX_OK) {
-		batch_init(&l.batch);
 		ctl_progress_take_long();
 		status = load_files(&l, false);
 	}
+	if (status == EX_OK && l.nevents == 0)
+		ask_version(&l.batch);
 	if (status == EX_OK)
 		print_result(&l);
 	else
 		report_failure(&l);
+	if (status == EX_OK && l.batch.gone > 0)
+		status = ctl_text_fail(EX_DATAERR,
+		    "the stream remembers the ids of skipped events, but no "
+		    "longer "
+		    "shows all of those; bring them back with `rillctl restore "
+		    "URL "
+		    "--stream NAME`, or leave out their \"eventId\"");
 	buf_fini(&l.batch.body);
 	ctl_http_close(&l.batch.http);
 	buf_fini(&l.name);

@@ -8,8 +8,11 @@
 #ifndef RILLCTL_COMMANDS_COMMANDS_H
 #define RILLCTL_COMMANDS_COMMANDS_H
 
+#include <stdbool.h>
+
 struct conf;
 struct ctl_args;
+struct ctl_http;
 struct ctl_remote;
 
 int ctl_help(const struct ctl_args *);
@@ -20,6 +23,14 @@ int ctl_complete(const struct ctl_args *);
 /* Clients, which need no data folder. */
 int ctl_append(const struct ctl_args *); /* prints which event each became */
 int ctl_append_lines(const struct ctl_args *); /* for ctl_append() */
+
+/*
+ * For both, about the last append: whether the node says that it knew the ids;
+ * and, by another call, whether the stream no longer shows the first event.
+ */
+bool ctl_append_was_retry(struct ctl_http *);
+bool ctl_append_is_hidden(struct ctl_http *, const char *stream);
+
 int ctl_read(const struct ctl_args *);
 int ctl_tail(const struct ctl_args *);
 int ctl_find(const struct ctl_args *); /* EX_NOINPUT: nothing was found */

@@ -202,3 +202,15 @@ def test_a_terminal_is_shown_progress(node, name, file):
     terminal = Terminal([RILLCTL, "append", name, str(file), "--url", node.base, *AS_DATA])
     assert terminal.end() == 0
     assert "100% 1000 events" in terminal.shown
+
+
+def test_a_copy_of_hidden_events_is_not_counted_as_written(node, name):
+    said(rillctl(node, "append", name, *AS_DATA, text="1\n2\n"))
+    copy = rillctl(node, "read", name, "--json").stdout
+    assert said(rillctl(node, "append", name, "--lines", text=copy)) == ["0 events written, 2 already in the stream"]
+    said(rillctl(node, "metadata", "set", name, "$tb=2"))
+    run = rillctl(node, "append", name, "--lines", text=copy)
+    assert (run.returncode, run.stdout) == (65, "0 events written, 2 skipped\n")
+    assert "no longer shows" in run.stderr
+    known = json.loads(copy.splitlines()[0])["eventId"]
+    assert "nothing was written" in rillctl(node, "append", name, "--id", known, text="1").stderr
