@@ -16,48 +16,53 @@ static const struct cgroup_file {
 	enum cgroup_value value;
 	const char *controllers; /* as in /proc/self/cgroup */
 	const char *mount, *name;
+	const char *key; /* that stands before the number */
 } files[] = {
-    {CGROUP_MEMORY, "::", "", "memory.max"},
-    {CGROUP_MEMORY, "::", "", "memory.high"},
-    {CGROUP_MEMORY, ":memory:", "/memory", "memory.limit_in_bytes"},
-    {CGROUP_TASKS, "::", "", "pids.max"},
-    {CGROUP_TASKS, ":pids:", "/pids", "pids.max"},
-    {CGROUP_CPUS, "::", "", "cpu.max"},
-    {CGROUP_CPUS, ":cpu:", "/cpu", "cpu.cfs_quota_us"},
-    {CGROUP_CPUS, ":cpu,cpuacct:", "/cpu", "cpu.cfs_quota_us"},
-    {CGROUP_OOM_KILLS, "::", "", "memory.events"},
-    {CGROUP_OOM_KILLS, ":memory:", "/memory", "memory.oom_control"},
+    {CGROUP_MEMORY, "::", "", "memory.max", ""},
+    {CGROUP_MEMORY, "::", "", "memory.high", ""},
+    {CGROUP_MEMORY, ":memory:", "/memory", "memory.limit_in_bytes", ""},
+    {CGROUP_TASKS, "::", "", "pids.max", ""},
+    {CGROUP_TASKS, ":pids:", "/pids", "pids.max", ""},
+    {CGROUP_CPUS, "::", "", "cpu.max", ""},
+    {CGROUP_CPUS, ":cpu:", "/cpu", "cpu.cfs_quota_us", ""},
+    {CGROUP_CPUS, ":cpu,cpuacct:", "/cpu", "cpu.cfs_quota_us", ""},
+    {CGROUP_OOM_KILLS, "::", "", "memory.events", "oom_kill "},
+    {CGROUP_OOM_KILLS, ":memory:", "/memory", "memory.oom_control",
+	"oom_kill "},
+    {CGROUP_ANONYMOUS, "::", "", "memory.stat", "anon "},
+    {CGROUP_ANONYMOUS, ":memory:", "/memory", "memory.stat", "total_rss "},
+    {CGROUP_SHARED, "::", "", "memory.stat", "shmem "},
+    {CGROUP_SHARED, ":memory:", "/memory", "memory.stat", "total_shmem "},
 };
 
 /* No limit is written as "max" or -1. */
 static uint64_t
-parse_value(const char *text, enum cgroup_value value)
+parse_value(const char *text, const struct cgroup_file *f)
 {
-	const char *key = value == CGROUP_OOM_KILLS ? "oom_kill " : "";
-	const char *at = strstr(text, key);
+	const char *at = strstr(text, f->key);
 	uint64_t n, period;
 	char *end;
 
-	if (at == NULL || strspn(at + strlen(key), "0123456789") == 0)
+	if (at == NULL || strspn(at + strlen(f->key), "0123456789") == 0)
 		return CGROUP_UNLIMITED;
-	n = strtoull(at + strlen(key), &end, 10);
-	if (value != CGROUP_CPUS)
+	n = strtoull(at + strlen(f->key), &end, 10);
+	if (f->value != CGROUP_CPUS)
 		return n;
 	period = strtoull(end, NULL, 10);
 	return howmany(n, period > 0 ? period : DEFAULT_PERIOD_US);
 }
 
 static uint64_t
-read_value(const char *path, enum cgroup_value value)
+read_value(const char *path, const struct cgroup_file *f)
 {
 	FILE *file = fopen(path, "re");
-	char text[256];
+	char text[4096];
 
 	if (file == NULL)
 		return CGROUP_UNLIMITED;
 	text[fread(text, 1, sizeof(text) - 1, file)] = '\0';
 	fclose(file);
-	return parse_value(text, value);
+	return parse_value(text, f);
 }
 
 /*
@@ -74,8 +79,8 @@ find_least(const char *root, const struct cgroup_file *f, const char *group)
 	while (end != NULL) {
 		snprintf(path, sizeof(path), "%s/sys/fs/cgroup%s%.*s/%s", root,
 		    f->mount, (int)(end - group), group, f->name);
-		n = read_value(path, f->value);
-		if (f->value == CGROUP_OOM_KILLS && n != CGROUP_UNLIMITED)
+		n = read_value(path, f);
+		if (f->value >= CGROUP_OOM_KILLS && n != CGROUP_UNLIMITED)
 			return n;
 		least = MIN(least, n);
 		end = memrchr(group, '/', (size_t)(end - group));

@@ -9,10 +9,14 @@
 #define CGROUP_UNLIMITED UINT64_MAX
 
 enum cgroup_value {
-	CGROUP_MEMORY,   /* bytes */
-	CGROUP_TASKS,    /* processes and threads */
-	CGROUP_CPUS,     /* its quota, rounded up */
-	CGROUP_OOM_KILLS /* so far, in this process's own group */
+	CGROUP_MEMORY, /* bytes */
+	CGROUP_TASKS,  /* processes and threads */
+	CGROUP_CPUS,   /* its quota, rounded up */
+
+	/* These are no limits, and are those of this process's own group. */
+	CGROUP_OOM_KILLS, /* so far */
+	CGROUP_ANONYMOUS, /* bytes of private memory */
+	CGROUP_SHARED     /* bytes of shared memory and of tmpfs */
 };
 
 /*

@@ -8,7 +8,8 @@
 /*
  * In bytes, the least of: the machine's memory, the limits of this process's
  * control group and of those above it (a container's, or a systemd unit's
- * MemoryMax= and MemoryHigh=), and its limit on address space.
+ * MemoryMax= and MemoryHigh=), its limit on address space, and its share
+ * beside a node.
  */
 uint64_t memory_limit(void);
 
@@ -23,5 +24,23 @@ size_t memory_limit_scale(size_t n);
  * parts of what its control group has to spare, but at least 8 MiB.
  */
 unsigned int memory_limit_budget(unsigned int mib, unsigned int parts);
+
+/*
+ * For a command, before it starts threads.  If a node runs on this machine or
+ * in this container, all sizes here follow from a share of the memory from now
+ * on: a quarter, or what is unused if that is less.  The kernel then also kills
+ * this process before any of the node's.
+ */
+void memory_limit_share(void);
+
+/* The bytes of a cache that should have n: at most a quarter of such a share.
+ */
+size_t memory_limit_cap(size_t n);
+
+/*
+ * The bytes that the control group can take before the kernel has to kill a
+ * process.  A node whose use cannot be read is taken to fill half.
+ */
+uint64_t memory_limit_unused(void);
 
 #endif

@@ -13,6 +13,7 @@
 #include "lib/config/conf.h"
 #include "lib/files/owner.h"
 #include "lib/logging/log.h"
+#include "lib/memory_limit.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/local_node.h"
 #include "rillctl/client/remote.h"
@@ -144,6 +145,7 @@ run_locally(const struct ctl_command *c, struct ctl_args *args)
 	warn_of_other_url(c, conf);
 	if (conf->copy || args->copy)
 		bucket_forbid_changes();
+	memory_limit_share();
 	if (c->run != ctl_backup_drill)
 		file_owner_adopt(args->to != NULL ? args->to : conf->data);
 	args->conf = conf;

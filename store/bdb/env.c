@@ -280,7 +280,7 @@ open_all(struct env *env, const struct env_options *o)
 	const bool in_files = o->recover && !regions_begin(o->dir);
 	const size_t cache_bytes =
 	    o->cache_bytes > 0
-		? o->cache_bytes
+		? memory_limit_cap(o->cache_bytes)
 		: env_automatic_cache_bytes(memory_limit(), in_files);
 	int r;
 

@@ -10,6 +10,7 @@
 #include "lib/files/files.h"
 #include "lib/logging/log.h"
 #include "lib/mutex.h"
+#include "lib/memory_limit.h"
 #include "store/bdb/env_tables.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/page_check.h"
@@ -188,7 +189,9 @@ env_verify_file(const char *dir, enum table t)
 	if (page_check_file(path, false, &page) == ERR_CORRUPT)
 		log_warn("store", PAGE_CHECK_DAMAGE, path, page);
 	else if ((r = db_create(&db, NULL, 0)) != 0 ||
-		 (r = db->set_cachesize(db, 0, VERIFY_CACHE_BYTES, 1)) != 0 ||
+		 (r = db->set_cachesize(db, 0,
+		      (uint32_t)memory_limit_cap(VERIFY_CACHE_BYTES), 1)) !=
+		     0 ||
 		 /* That closes it, too. */
 		 (r = db->verify(db, path, NULL, NULL, 0)) != 0)
 		log_warn("store", "%s: %s", path, db_strerror(r));

@@ -9,12 +9,14 @@
 #include "lib/alloc.h"
 #include "lib/background_task.h"
 #include "lib/files/files.h"
+#include "lib/memory_limit.h"
 #include "lib/mutex.h"
 #include "store/maintenance/continuous_backup/repository.h"
 
 #define MAX_KEY_FILE_BYTES 4096
 #define MAX_SPARE_BYTES    ((size_t)16 << 20)
 #define HELPERS            6
+#define HELPER_BYTES       ((size_t)8 << 20) /* what one holds of a batch */
 #define GET_TRIES          3 /* a body without a length can be cut unnoticed */
 
 enum err
@@ -261,8 +263,11 @@ repository_download(struct repository *r, const struct download *d)
 {
 	struct transfer_queue q = {
 	    .repository = r, .download = d, .next = d->first, .turn = d->first};
+	const size_t affordable =
+	    memory_limit_cap(HELPERS * HELPER_BYTES) / HELPER_BYTES;
 
-	return run_helpers(&q, run_downloads, d->end - d->first);
+	return run_helpers(
+	    &q, run_downloads, MIN(d->end - d->first, affordable));
 }
 
 enum err

@@ -57,6 +57,19 @@ a_container_has_its_limit_at_the_top(void **state)
 }
 
 static void
+the_use_is_that_of_the_own_group(void **state)
+{
+	static const struct file files[] = {{"proc/self/cgroup", "0::/rill\n"},
+	    {"sys/fs/cgroup/rill/memory.stat",
+		"anon 700\nfile 9000\nshmem 300\ninactive_anon 5\n"},
+	    {"sys/fs/cgroup/memory.stat", "anon 1\nshmem 1\n"}, {NULL, NULL}};
+
+	(void)state;
+	assert_int_equal(read_with(files, CGROUP_ANONYMOUS), 700);
+	assert_int_equal(read_with(files, CGROUP_SHARED), 300);
+}
+
+static void
 the_least_limit_above_a_unit_counts(void **state)
 {
 	static const struct file files[] = {
@@ -115,6 +128,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_container_has_its_limit_at_the_top),
+	    cmocka_unit_test(the_use_is_that_of_the_own_group),
 	    cmocka_unit_test(the_least_limit_above_a_unit_counts),
 	    cmocka_unit_test(
 		version_1_names_a_group_that_a_container_cannot_see),
