@@ -8,6 +8,7 @@
 
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/continuous_backup/self_restore.h"
+#include "cluster-agent/jobs/drill_timer.h"
 #include "cluster-agent/supervisor.h"
 #include "lib/alloc.h"
 #include "lib/bucket/bucket.h"
@@ -32,13 +33,14 @@ static const char usage[] =
 static const struct option options[] = {
     {"config", required_argument, NULL, 'c'},
     {"stage-restore", no_argument, NULL, 's'}, /* for the agent itself */
+    {"drill", no_argument, NULL, 'D'},         /* likewise */
     {"dry-run", no_argument, NULL, 'd'},
     {"help", no_argument, NULL, 'h'},
     {"version", no_argument, NULL, 'v'},
     {NULL, 0, NULL, 0},
 };
 
-enum mode { RUN, STAGE_RESTORE, DRY_RUN };
+enum mode { RUN, STAGE_RESTORE, DRILL, DRY_RUN };
 
 /* What a start refuses before it looks at the store.  No bucket is asked. */
 static int
@@ -75,8 +77,9 @@ run_agent(const char *path, enum mode mode)
 		status = check_settings(conf);
 	} else {
 		log_configure(conf);
-		status = mode == RUN ? supervisor_run(conf)
-				     : self_restore_stage(conf);
+		status = mode == RUN     ? supervisor_run(conf)
+			 : mode == DRILL ? drill_timer_run_child(conf)
+					 : self_restore_stage(conf);
 	}
 	conf_free(&conf);
 	return status;
@@ -98,6 +101,9 @@ main(int argc, char **argv)
 			break;
 		case 's':
 			mode = STAGE_RESTORE;
+			break;
+		case 'D':
+			mode = DRILL;
 			break;
 		case 'd':
 			mode = DRY_RUN;

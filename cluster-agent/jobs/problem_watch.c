@@ -9,6 +9,7 @@
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/continuous_backup/continuous.h"
 #include "cluster-agent/jobs/certificate_checks.h"
+#include "cluster-agent/jobs/drill_timer.h"
 #include "cluster-agent/jobs/problem_watch.h"
 #include "cluster-agent/jobs/table.h"
 #include "lib/alloc.h"
@@ -136,6 +137,7 @@ check_all(struct problems *list, struct problem_watch *w)
 	if (a->cluster != NULL)
 		check_members(list, a);
 	continuous_backup_report_problems(a->backup, list);
+	drill_timer_report(a->conf, list);
 	job_table_report(a, list);
 	if (role.kind != ROLE_NONE || (list->counts[PROBLEM_NO_ROLE] == 0 &&
 					  list->counts[PROBLEM_CONFLICT] == 0))

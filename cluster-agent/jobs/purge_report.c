@@ -76,25 +76,26 @@ purge_report_time(int64_t request)
 static const char *
 obstacle_of(const struct cluster_purge *node, const struct purge_row *row)
 {
-	if (node->purged == row->requested || !node->is_heard)
+	if (!node->is_heard || row->requested == 0)
 		return NULL;
 	if (node->obstacle.request == row->requested)
 		return node->obstacle.why;
-	return node->is_stalled && row->ready == row->requested ? STALLED
-								: NULL;
+	return node->is_stalled && row->ready == row->requested &&
+		       node->purged != row->requested
+		   ? STALLED
+		   : NULL;
 }
 
 static const char *
 state_of(const struct cluster_purge *node, const struct purge_requests *r)
 {
-	if (node->purged == r->row.requested && purge_has_skips(&r->skips))
+	if (obstacle_of(node, &r->row) != NULL ||
+	    (node->purged == r->row.requested && purge_has_skips(&r->skips)))
 		return "blocked";
 	if (node->purged == r->row.requested)
 		return node->aside.count > 0 ? "set-aside" : "complete";
 	if (!node->is_heard)
 		return "away";
-	if (obstacle_of(node, &r->row) != NULL)
-		return "blocked";
 	return r->row.ready == r->row.requested ? "purging" : "waiting";
 }
 

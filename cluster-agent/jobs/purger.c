@@ -21,6 +21,7 @@
 #include "lib/config/conf.h"
 #include "lib/files/aside_folder.h"
 #include "lib/files/data_folder.h"
+#include "lib/files/scratch_folder.h"
 #include "lib/logging/log.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/disk_space.h"
@@ -39,6 +40,7 @@
 #define SEGMENTS_PERMILLE 950
 
 #define JOURNAL_WAIT_MS 5000
+#define SCRATCH_WAIT_MS 3000  /* in which a scheduled drill gives way */
 #define RETRY_MS        60000 /* after a failure, if nothing has changed */
 
 #define TICKS_PER_HOUR ((int64_t)3600 * 10000000)
@@ -60,6 +62,7 @@ struct purger {
 	enum purge_step step;
 	int64_t begun_ms;
 	struct job_progress *progress;
+	bool has_scratch; /* a scratch store is the obstacle */
 
 	/* The master's. */
 	struct purge_skips skips; /* of its last scavenge */
@@ -562,6 +565,41 @@ remove_set_aside(const struct purger *p)
 		    "again");
 }
 
+/* Remove scratch stores.  False: one stays, and is this node's obstacle. */
+static bool
+sweep_scratch(struct purger *p, int64_t request, int64_t wait_ms)
+{
+	struct purge_obstacle obstacle = {0};
+	char why[SCRATCH_WHY_SIZE];
+	const bool stays =
+	    scratch_folder_sweep(p->conf->data, wait_ms, why) != ERR_OK;
+
+	if (stays) {
+		obstacle.request = request;
+		snprintf(obstacle.why, sizeof(obstacle.why), "%.*s",
+		    (int)sizeof(obstacle.why) - 1, why);
+	}
+	if (stays && !p->has_scratch)
+		log_warn("purge", "waiting: %s", why);
+	if (stays || p->has_scratch)
+		set_obstacle(p, &obstacle);
+	p->has_scratch = stays;
+	return !stays;
+}
+
+/* Until the backup is purged too, a new scratch store gets the old data. */
+static void
+watch_scratch(struct purger *p)
+{
+	struct backup_state backup;
+
+	if (p->has_scratch || (p->renewal.backup != NULL &&
+				  txn_run_once(p->env, TXN_READ, tbl_backup_get,
+				      &backup) == ERR_OK &&
+				  backup.purge_requested > backup.purged))
+		sweep_scratch(p, p->purged, 0);
+}
+
 static void
 end_part(struct purger *p)
 {
@@ -597,6 +635,8 @@ purger_run(struct purger *p, purger_proceed_f *proceed, void *arg)
 	enum err e = txn_run_once(p->env, TXN_READ, tbl_purge_get, &row);
 
 	supply_entry(p);
+	if (e == ERR_OK && row.ready == p->purged)
+		watch_scratch(p);
 	if (e != ERR_OK || row.ready == 0 || row.ready == p->purged ||
 	    !purger_may_try(p))
 		return e;
@@ -616,7 +656,8 @@ purger_run(struct purger *p, purger_proceed_f *proceed, void *arg)
 	}
 	job_progress_end(&p->progress);
 	if (e != ERR_OK ||
-	    !continuous_backup_purge(p->renewal.backup, p->request))
+	    !continuous_backup_purge(p->renewal.backup, p->request) ||
+	    !sweep_scratch(p, p->request, p->has_scratch ? 0 : SCRATCH_WAIT_MS))
 		return e;
 	remove_set_aside(p);
 	end_part(p);

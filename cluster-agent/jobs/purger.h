@@ -17,6 +17,9 @@
  * node removes them, at the end of its part, only if an operator asked for
  * that.
  *
+ * The scratch store of a drill is a copy too.  One that is in use or cannot be
+ * removed keeps the node's part from being complete.
+ *
  * It has no thread: the scavenger's does the work.  Unless a function says so,
  * only that thread calls it.
  *

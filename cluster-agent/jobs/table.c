@@ -12,6 +12,7 @@
 #include "cluster-agent/continuous_backup/stranded.h"
 #include "cluster-agent/continuous_backup/uploader.h"
 #include "cluster-agent/jobs/backup_archivist.h"
+#include "cluster-agent/jobs/drill_timer.h"
 #include "cluster-agent/jobs/group_history.h"
 #include "cluster-agent/jobs/group_timer.h"
 #include "cluster-agent/jobs/problem_watch.h"
@@ -120,6 +121,15 @@ static const struct job_row {
 		      .step = stranded_step,
 		      .failure = "cannot count the offloaded events",
 		      .topic = "backup"}},
+    {WHOLE_AGENT,
+	{.name = "drill",
+	    .period_ms = 1000,
+	    .begins_at_once = true,
+	    .step = drill_timer_step,
+	    .failure = "cannot remove a scratch store",
+	    .topic = "drill",
+	    .advice =
+		"Remove what the cause names. No purge completes until then."}},
     {PART(problem_watch),
 	{.name = "problems", .period_ms = 10000, .step = problem_watch_step}},
 };

@@ -124,6 +124,10 @@ check_whole(struct file *f, const char *end)
 		return conf_refuse(f->fault, find_seen(f, "local_segments_mb"),
 		    "\"local_segments_mb\" needs a \"backup_url\", which keeps "
 		    "the other segments");
+	if (c->backup_drill_hours > 0 && c->backup_url == NULL)
+		return conf_refuse(f->fault, find_seen(f, "backup_drill_hours"),
+		    "\"backup_drill_hours\" needs a \"backup_url\", which the "
+		    "drill restores");
 	if (find_seen(f, "audit") == NULL)
 		f->conf.audit = c->issuers.n > 0;
 	if (c->profile == CONF_PROFILE_KURRENTDB)

@@ -56,6 +56,7 @@ struct conf {
 	char *backup_url; /* s3://..., or the path of a folder */
 	char *backup_key_file;
 	unsigned backup_days, backup_interval_s, backup_journal_mb;
+	unsigned backup_drill_hours;
 	bool backup_restore;
 	unsigned local_segments_mb;
 

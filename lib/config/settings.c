@@ -191,6 +191,10 @@ const struct conf_member conf_settings[] = {
 	.help = "How many MiB of commits a node keeps while they cannot be "
 		"shipped. Beyond that, the continuous backup starts over with "
 		"a snapshot."},
+    {KEY("store", backup_drill_hours), CONF_NUMBER(0, 8760), .initial = "0",
+	.help = "The hours between drills, in which this node restores the "
+		"continuous backup to a scratch folder and verifies it. A "
+		"failed or overdue drill is a problem. With 0, it runs none."},
     {KEY("store", backup_restore), CONF_FLAG, .initial = "true",
 	.help = "Whether a node with an empty data folder restores itself from "
 		"the continuous backup."},

@@ -72,6 +72,7 @@
 #define DATA_BACKED_UP   "backed_up"
 #define DATA_CHECKED     "checked"
 #define DATA_DAMAGED     "damaged"
+#define DATA_DRILLED     "drilled"
 #define DATA_PURGED      "purged"
 #define DATA_SCAVENGED   "scavenged"
 #define DATA_TIDIED      "tidied"
@@ -86,6 +87,10 @@
 
 /* Where a damaged store is repaired. */
 #define DATA_REPAIR_FOLDER "repairing"
+
+/* Where commands restore a backup for a while: see scratch_folder.h. */
+#define DATA_SCRATCH_FOLDER "scratch"
+#define DATA_SCRATCH_LOCK   "scratch.lock" /* in that folder */
 
 /* A continuous backup. */
 #define DATA_JOURNAL_FOLDER  "journal"

@@ -3,21 +3,16 @@
  */
 #include "config.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sysexits.h>
-#include <unistd.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
-#include "lib/files/data_folder.h"
 #include "lib/terminal/table.h"
 #include "lib/terminal/text.h"
 #include "rillctl/commands/commands.h"
@@ -33,22 +28,6 @@
 #define RETRIES  8 /* about ten seconds */
 #define REPLY_MS 30000
 
-static volatile sig_atomic_t is_interrupted;
-
-static void
-note_signal(int number)
-{
-	is_interrupted = 1;
-	signal(number, SIG_DFL);
-}
-
-static bool
-is_wanted(void *unused)
-{
-	(void)unused;
-	return !is_interrupted;
-}
-
 enum err
 ctl_repository_open(
     struct repository *r, const struct ctl_args *args, size_t word)
@@ -59,8 +38,7 @@ ctl_repository_open(
 	*r = (struct repository){
 	    .bucket = {.url = word < args->nwords ? args->words[word]
 						  : args->conf->backup_url,
-		.retries = RETRIES,
-		.proceed = is_wanted}};
+		.retries = RETRIES}};
 	if (r->bucket.url == NULL)
 		return bucket_fail(&r->bucket, ERR_INVALID,
 		    "name the backup's URL, or set \"backup_url\" in "
@@ -331,26 +309,4 @@ ctl_backup_detach(const struct ctl_args *args)
 		return EX_OK;
 	return ctl_text_fail(
 	    e == ERR_INVALID ? EX_DATAERR : EX_UNAVAILABLE, "%s", call.why);
-}
-
-/* /tmp is often memory. */
-int
-ctl_backup_drill(const struct ctl_args *args)
-{
-	const char *parent = ctl_args_or_variable(args->to, "TMPDIR");
-	char *dir = xasprintf("%s/" DATA_DRILL_PREFIX "%08x",
-	    parent != NULL ? parent : "/var/tmp", arc4random());
-	int error = mkdir(dir, 0700) == 0 ? 0 : errno, status = EX_OK;
-
-	signal(SIGINT, note_signal);
-	signal(SIGTERM, note_signal);
-	if (error == 0) {
-		status = ctl_restore_moment(args, dir);
-		error = point_in_time_discard(dir);
-	}
-	if (error != 0)
-		status =
-		    ctl_text_fail(EX_CANTCREAT, "%s: %s", dir, strerror(error));
-	free(dir);
-	return status;
 }

@@ -19,8 +19,8 @@
 #include "store/maintenance/continuous_backup/point_in_time.h"
 #include "store/maintenance/verify.h"
 
-static bool
-read_target(struct restore_target *t, const struct ctl_args *args)
+bool
+ctl_restore_read_target(struct restore_target *t, const struct ctl_args *args)
 {
 	int64_t number = 0;
 
@@ -74,9 +74,8 @@ print_moment(char *out, size_t size, const json_t *plan)
 	    time[0] != '\0' ? ", as of " : "", time);
 }
 
-/* How the result differs from what was asked for, or how it was reached. */
-static void
-print_caveats(const struct restore_plan *p)
+void
+ctl_restore_print_caveats(const struct restore_plan *p)
 {
 	char end[CLOCK_TEXT_SIZE];
 
@@ -105,7 +104,7 @@ print_plan(const struct restore_plan *p, bool as_json)
 	json_t *plan = describe_plan(p);
 	char moment[160];
 
-	print_caveats(p);
+	ctl_restore_print_caveats(p);
 	print_moment(moment, sizeof(moment), plan);
 	if (as_json)
 		ctl_text_print_document(plan);
@@ -116,6 +115,27 @@ print_plan(const struct restore_plan *p, bool as_json)
 		    ((long long)ctl_text_number(plan, "bytes") >> 20) + 1,
 		    (long long)ctl_text_number(plan, "commits"));
 	json_decref(plan);
+}
+
+int
+ctl_restore_report(const struct point_in_time *p)
+{
+	char moment[160];
+	json_t *result;
+
+	ctl_restore_print_caveats(&p->followed);
+	result = describe_plan(&p->followed);
+	json_object_update_new(result,
+	    json_pack("{s:I, s:b, s:o*}", "position", (json_int_t)p->end - 1,
+		"wasResumed", p->was_resumed, "asOf",
+		p->followed.rewinds ? NULL : ctl_describe_time(p->restore.at)));
+	print_moment(moment, sizeof(moment), result);
+	if (p->projections > 0)
+		ctl_text_fail(0,
+		    "%" PRIu64 " projection(s) will start over, since their "
+		    "states of that moment were scavenged",
+		    p->projections);
+	return ctl_findings_print(p->restore.verify, moment, result);
 }
 
 /* Returns an exit status. */
@@ -136,8 +156,6 @@ restore_into(struct repository *r, const struct restore_plan *plan,
 		.verify = &v,
 		.arg = &found}};
 	const enum err e = point_in_time_restore(&p);
-	char moment[160];
-	json_t *result;
 	int status;
 
 	ctl_progress_end(&found.progress);
@@ -145,21 +163,8 @@ restore_into(struct repository *r, const struct restore_plan *plan,
 		json_decref(found.messages);
 		return ctl_text_fail(ctl_backup_exit(e), "%s", r->bucket.why);
 	}
-	print_caveats(&p.followed);
-	result = describe_plan(&p.followed);
-	json_object_update_new(result,
-	    json_pack("{s:I, s:b, s:o*}", "position", (json_int_t)p.end - 1,
-		"wasResumed", p.was_resumed, "asOf",
-		p.followed.rewinds ? NULL : ctl_describe_time(p.restore.at)));
-	print_moment(moment, sizeof(moment), result);
-	if (p.projections > 0)
-		ctl_text_fail(0,
-		    "%" PRIu64 " projection(s) will start over, since their "
-		    "states of that moment were scavenged",
-		    p.projections);
-	status = ctl_findings_print(&v, moment, result);
-	if (args->action == NULL) /* it is no drill */
-		ctl_findings_tell_effects(&p.restore, true);
+	status = ctl_restore_report(&p);
+	ctl_findings_tell_effects(&p.restore, true);
 	json_decref(found.messages);
 	return status;
 }
@@ -172,7 +177,7 @@ ctl_restore_moment(const struct ctl_args *args, const char *dir)
 	int status = EX_OK;
 	enum err e;
 
-	if (!read_target(&plan.target, args))
+	if (!ctl_restore_read_target(&plan.target, args))
 		return EX_DATAERR;
 	if ((e = ctl_repository_open(&r, args, 0)) == ERR_OK &&
 	    (e = restore_plan_make(&r, &plan)) == ERR_OK) {

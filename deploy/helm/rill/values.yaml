@@ -54,7 +54,7 @@ monitoring:
   # The labels by which your Prometheus selects them.
   labels: {}
 
-# Keys of rill.json(5), such as {log_level: warn, backup_days: 30}.
+# Keys of rill.json(5), such as {backup_days: 30, backup_drill_hours: 24}.
 settings:
   log_format: json
 
