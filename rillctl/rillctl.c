@@ -103,9 +103,9 @@ warn_of_other_url(const struct ctl_command *c, const struct conf *conf)
 
 /* A command that writes to a store must follow its node's limits and rules. */
 static enum ctl_data_need
-need_of(const struct ctl_command *c)
+need_of(const struct ctl_command *c, const struct ctl_args *args)
 {
-	if (c->takes & TAKES_BACKUP)
+	if ((c->takes & TAKES_BACKUP) && args->nstreams == 0)
 		return CTL_DATA_NOTHING;
 	if (c->run == ctl_status || c->run == ctl_verify ||
 	    c->run == ctl_backup || c->run == ctl_export ||
@@ -122,7 +122,8 @@ needs_no_node(const struct ctl_command *c, const struct ctl_args *args)
 					c->run == ctl_backup_release;
 
 	if (c->run == ctl_restore)
-		return args->to != NULL || args->dry_run;
+		return args->nstreams == 0 &&
+		       (args->to != NULL || args->dry_run);
 	return (c->takes & TAKES_BACKUP) && args->nwords > words_before_url;
 }
 
@@ -135,8 +136,9 @@ run_locally(const struct ctl_command *c, struct ctl_args *args)
 
 	args->works_offline = c->run == ctl_verify || c->run == ctl_repair ||
 			      (c->takes & TAKES_BACKUP);
+	args->works_offline &= args->nstreams == 0;
 	args->needs_no_node = needs_no_node(c, args);
-	e = ctl_local_node_read(&conf, args, need_of(c));
+	e = ctl_local_node_read(&conf, args, need_of(c, args));
 	if (e == ERR_UNAVAILABLE && c->run_remote != NULL)
 		ctl_text_fail(0, "for a node on another machine, add --url "
 				 "http://HOST:PORT");
@@ -147,7 +149,9 @@ run_locally(const struct ctl_command *c, struct ctl_args *args)
 		bucket_forbid_changes();
 	memory_limit_share();
 	if (c->run != ctl_backup_drill)
-		file_owner_adopt(args->to != NULL ? args->to : conf->data);
+		file_owner_adopt(args->to != NULL && args->nstreams == 0
+				     ? args->to
+				     : conf->data);
 	args->conf = conf;
 	status = ctl_audit_run(c, args);
 	conf_free(&conf);

@@ -61,6 +61,13 @@ ctl_audit_user(void)
 	return slice_str(user);
 }
 
+static bool
+is_stream_restore(const struct ctl_command *c, const struct ctl_args *args)
+{
+	return c->run == ctl_restore && args->nstreams > 0;
+}
+
+/* The restore of one stream counts as an import. */
 static const struct audited_command *
 find_audited(const struct ctl_command *c, const struct ctl_args *args)
 {
@@ -70,7 +77,8 @@ find_audited(const struct ctl_command *c, const struct ctl_args *args)
 	    (c->run == ctl_set_aside && !args->remove))
 		return NULL;
 	for (i = 0; i < ARRAY_SIZE(audited_commands); i++)
-		if (audited_commands[i].run == c->run)
+		if (audited_commands[i].run ==
+		    (is_stream_restore(c, args) ? ctl_import : c->run))
 			return &audited_commands[i];
 	return NULL;
 }
@@ -85,8 +93,10 @@ describe_command(const struct ctl_command *c, const struct ctl_args *args)
 	for (i = 0; i < args->nwords && c->run != ctl_migrate; i++)
 		json_array_append_new(
 		    words, audit_text(slice_str(args->words[i])));
-	return json_pack("{ss so ss*}", "command", c->name, "arguments", words,
-	    "until", args->until);
+	return json_pack("{ss so ss* ss* ss*}", "command", c->name, "arguments",
+	    words, "until", args->until, "stream",
+	    is_stream_restore(c, args) ? args->streams[0] : NULL, "as",
+	    args->of_account);
 }
 
 /* An audit_spool_f that leaves the spool as it is. */
@@ -113,7 +123,7 @@ int
 ctl_audit_run(const struct ctl_command *c, const struct ctl_args *args)
 {
 	const struct audited_command *a = find_audited(c, args);
-	const char *data = args->to;
+	const char *data = is_stream_restore(c, args) ? NULL : args->to;
 	int status = EX_OK;
 
 	if (data == NULL && args->conf != NULL && args->conf->audit)

@@ -226,6 +226,8 @@ ctl_restore(const struct ctl_args *args)
 	const bool names_moment =
 	    args->until != NULL || args->timeline != NULL || args->dry_run;
 
+	if (args->nstreams > 0 || args->of_account != NULL || args->force)
+		return ctl_restore_stream(args);
 	if (!files_have(from, MANIFEST_FILE) &&
 	    (names_moment || strstr(from, "://") != NULL ||
 		files_have(from, REPOSITORY_CATALOG)))

@@ -147,6 +147,9 @@ int ctl_repair(const struct ctl_args *);
 /* EX_DATAERR: the backup is damaged. */
 int ctl_restore(const struct ctl_args *);
 
+/* For ctl_restore().  EX_DATAERR: it refuses, and says what to do instead. */
+int ctl_restore_stream(const struct ctl_args *);
+
 /* For a continuous backup.  EX_NOPERM: wrong credentials, or a wrong key. */
 int ctl_restore_moment(const struct ctl_args *, const char *data);
 int ctl_backup_list(const struct ctl_args *);

@@ -226,7 +226,8 @@ const struct ctl_command ctl_syntax_commands[] = {
     {"repair", NULL, "[BACKUP]...", "save what a damaged store still has",
 	LOCAL | TAKES_REPAIR | TAKES_FORCE, ctl_repair, NULL},
     {"restore", NULL, "DIR", "restore a backup, from a folder or a URL",
-	LOCAL | TAKES_TO | TAKES_BACKUP | TAKES_MOMENT | TAKES_COPY,
+	LOCAL | TAKES_TO | TAKES_BACKUP | TAKES_MOMENT | TAKES_COPY |
+	    TAKES_STREAM | TAKES_NEW_NAME | TAKES_FORCE,
 	ctl_restore, NULL},
     {"export", NULL, "[FILE]", "write events as JSON, or --rows for SQL",
 	LOCAL | TAKES_STREAM | TAKES_ROWS | TAKES_FILTER | TAKES_FROM,

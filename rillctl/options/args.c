@@ -98,8 +98,9 @@ const struct ctl_option ctl_args_options[] = {
     {"group", "GROUP", CTL_GROUP, 0, TAKES_ACCOUNT,
 	"a group of the account; may be repeated, and with set\n"
 	"replaces all its groups, which --group '' removes"},
-    {"as", "LOGIN", TEXT(of_account), TAKES_SUBJECT,
-	"explain this account's rights instead of your own"},
+    {"as", "NAME", TEXT(of_account), TAKES_SUBJECT | TAKES_NEW_NAME,
+	"explain this account's rights instead of your own;\n"
+	"for restore --stream, the name that the stream gets"},
     {"as-token", "FILE", TEXT(of_token), TAKES_SUBJECT,
 	"the same for the token in FILE, or - for standard input"},
     {"full", NULL, FLAG(full), TAKES_FULL,
@@ -145,7 +146,8 @@ const struct ctl_option ctl_args_options[] = {
 	"write nothing; report what would be erased or restored,\n"
 	"or what migrate could not copy, or repair not save"},
     {"to", "DIR", TEXT(to), TAKES_TO,
-	"restore into this data folder; drill below it"},
+	"restore into this data folder; for a drill or --stream,\n"
+	"put the scratch store below it"},
     {"copy", NULL, FLAG(copy), TAKES_COPY,
 	"restore a copy, which changes no backup, runs no\n"
 	"connector and joins no cluster"},

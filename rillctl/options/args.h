@@ -49,6 +49,7 @@
 #define TAKES_REPAIR    (UINT64_C(1) << 33)
 #define TAKES_CHECK     (UINT64_C(1) << 34)
 #define TAKES_DISABLED  (UINT64_C(1) << 35)
+#define TAKES_NEW_NAME  (UINT64_C(1) << 40) /* of a restored stream */
 #define TAKES_COPY      (UINT64_C(1) << 48)
 
 #define CTL_ARGS_OPTIONS 128

@@ -123,3 +123,10 @@ def test_a_new_member_gets_old_events_from_the_bucket(site: Site) -> None:
     wait_until(lambda: ctl(member, "verify").returncode == 0 and read(member) == read(master),
                SECONDS, "the member has all events")
     assert "restoring timeline" not in member.output and segments(member)[0].stat().st_size < 100_000
+
+
+def test_one_stream_comes_back_from_an_offloaded_segment(site: Site) -> None:
+    node = site.shipper(local_segments_mb=1)
+    write_history(node)
+    succeeded(ctl(node, "restore", site.bucket.url, "--stream", "first", "--as", "again"))
+    assert values(node, "again") == [MARK]

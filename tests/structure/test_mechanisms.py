@@ -22,8 +22,11 @@ OWNERS = {
     DATA_FOLDER: "|".join(map(re.escape, FILE_NAMES)),
 }
 
+# No request's choice: the copies of a restored stream keep ids that it still knows.
+EXEMPT = {("fcgi/worker/route.c", "store/maintenance/one_stream/stream_restore.c")}
+
 
 @pytest.mark.parametrize("owner", OWNERS)
 def test_only_its_owner_does_a_job(owner: str) -> None:
     assert [str(path) for path in source.files(".c", ".h", folders=source.PROGRAM_FOLDERS)
-            if re.search(OWNERS[owner], source.text(path))] == [owner]
+            if re.search(OWNERS[owner], source.text(path)) and (owner, str(path)) not in EXEMPT] == [owner]

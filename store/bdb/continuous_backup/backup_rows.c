@@ -139,6 +139,27 @@ tbl_backup_list_erasures(struct txn *tx, void *records)
 				.arg = records});
 }
 
+/* A tbl_scan_f. */
+static enum err
+add_erased_id(void *ids, struct slice key, struct slice value)
+{
+	if (!slice_begins(key, ERASED))
+		return ERR_NO_EVENT;
+	if (value.n != sizeof(struct guid))
+		return ERR_CORRUPT;
+	buf_add_slice(ids, value);
+	return buf_error(ids);
+}
+
+enum err
+tbl_backup_add_erased_ids(struct txn *tx, void *ids)
+{
+	return tbl_scan(tx, &(struct tbl_scan){.table = TABLE_INDEXES,
+				.from = ERASED,
+				.each = add_erased_id,
+				.arg = ids});
+}
+
 enum err
 tbl_backup_delete_erasures(struct txn *tx, void *records)
 {

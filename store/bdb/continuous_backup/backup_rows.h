@@ -70,6 +70,9 @@ enum err tbl_backup_add_erasure(struct txn *, const struct event *);
 enum err tbl_backup_list_erasures(struct txn *, void *records);
 enum err tbl_backup_delete_erasures(struct txn *, void *records);
 
+/* A txn_body_f: add the event ids of all those records to a buf. */
+enum err tbl_backup_add_erased_ids(struct txn *, void *ids);
+
 /* After a restore, the next event is at least so far beyond the lost ones. */
 #define BACKUP_JUMP (UINT64_C(1) << 32)
 

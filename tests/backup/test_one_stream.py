@@ -1,0 +1,255 @@
+"""rillctl restore --stream brings one stream back into the running store."""
+
+import base64
+import json
+import shutil
+import subprocess
+
+import pytest
+
+import stream_policies
+from erasing import erase
+from events import ADMIN, JSON, event, new_id, path, post
+from node import Node, wait_until
+from rillctl_client import rillctl
+from shipping import SECONDS, Site, await_master, await_shipped, ctl, read, succeeded, values, write
+
+ORDER = "order-1"
+
+
+def set_metadata(node: Node, stream: str, document: dict) -> None:
+    assert node.request("POST", path(stream, "metadata"), json.dumps(document), {
+        "Content-Type": JSON, "ES-EventId": new_id(), **ADMIN}).status == 201
+
+
+def metadata(node: Node, stream: str) -> dict:
+    return node.request("GET", path(stream, "metadata"), headers={"Accept": JSON, **ADMIN}).json()
+
+
+def delete(node: Node, stream: str, is_hard: bool = False) -> None:
+    assert node.request("DELETE", path(stream), headers={"ES-HardDelete": str(is_hard), **ADMIN}).status == 204
+
+
+def define(node: Node, stream: str, event_type: str, data: dict) -> None:
+    assert post(node, path(stream), [event(data, event_type)], ADMIN).status == 201
+
+
+def scavenge(node: Node) -> None:
+    succeeded(ctl(node, "scavenge"))
+
+
+def attempt(node: Node, moment: int, *options: object, stream: str = ORDER) -> subprocess.CompletedProcess:
+    return ctl(node, "restore", node.settings["backup_url"], "--stream", stream, "--until", moment, *options)
+
+
+def restore(node: Node, moment: int, *options: object) -> dict:
+    return json.loads(succeeded(attempt(node, moment, "--json", *options)))
+
+
+def assert_refused(done: subprocess.CompletedProcess, sentence: str, status: int = 65) -> None:
+    assert (done.returncode, done.stdout) == (status, "") and sentence in done.stderr, done.stderr
+
+
+def contents(node: Node, stream: str) -> list[dict]:
+    """All but what a copy gets anew."""
+    return [{name: value for name, value in line.items() if name not in ("streamId", "number", "eventNumber", "position", "updated")}
+            for line in read(node, stream)]
+
+
+def start_with_order(site: Site) -> tuple[Node, int]:
+    node = site.shipper()
+    moment = write(node, ORDER, 1, 2, 3)
+    await_shipped(node)
+    return node, moment
+
+
+def expire(node: Node) -> None:
+    set_metadata(node, ORDER, {"$maxAge": 1})
+    wait_until(lambda: not read(node, ORDER), SECONDS, "the events have expired")
+
+
+MISTAKES = {"deletion": lambda node: delete(node, ORDER), "age": expire,
+            "count": lambda node: set_metadata(node, ORDER, {"$maxCount": 1}),
+            "truncation": lambda node: set_metadata(node, ORDER, {"$tb": 2})}
+
+
+@pytest.mark.parametrize("mistake", MISTAKES)
+def test_hidden_events_come_back_as_they_were(site: Site, mistake: str) -> None:
+    node, moment = start_with_order(site)
+    before = read(node, ORDER)
+    MISTAKES[mistake](node)
+    assert restore(node, moment)["written"] == 0
+    assert read(node, ORDER) == before
+
+
+@pytest.mark.parametrize("mistake", MISTAKES)
+def test_scavenged_events_come_back_once_with_their_ids(site: Site, mistake: str) -> None:
+    node, moment = start_with_order(site)
+    before = contents(node, ORDER)
+    MISTAKES[mistake](node)
+    scavenge(node)
+    assert [restore(node, moment)["written"] for _ in range(2)] == [3, 0]
+    assert contents(node, ORDER) == before
+    assert "no faults" in succeeded(ctl(node, "verify"))
+
+
+def test_a_dry_run_predicts_the_result_and_writes_nothing(site: Site) -> None:
+    node, moment = start_with_order(site)
+    delete(node, ORDER)
+    scavenge(node)
+    before = read(node, "$$" + ORDER)
+    predicted = restore(node, moment, "--dry-run")
+    assert (read(node, ORDER), read(node, "$$" + ORDER)) == ([], before)
+    assert restore(node, moment) == {**predicted, "isDryRun": False}
+
+
+def test_later_events_follow_those_that_were_only_hidden(site: Site) -> None:
+    node, moment = start_with_order(site)
+    delete(node, ORDER)
+    write(node, ORDER, 4)
+    assert "1 later event(s) follow them" in attempt(node, moment).stderr
+    assert values(node, ORDER) == [1, 2, 3, 4]
+
+
+def test_copies_never_go_behind_or_over_later_events(site: Site) -> None:
+    node, moment = start_with_order(site)
+    delete(node, ORDER)
+    scavenge(node)
+    write(node, ORDER, 4)
+    write(node, "taken", 5)
+    assert_refused(attempt(node, moment), "Event 3 of order-1 is not in the backup's stream")
+    assert_refused(attempt(node, moment, "--as", "taken"), "Event 0 of taken")
+    restore(node, moment, "--as", "order-2")
+    assert [values(node, name) for name in (ORDER, "taken", "order-2")] == [[4], [5], [1, 2, 3]]
+
+
+def test_a_looser_limit_stays(site: Site) -> None:
+    node = site.shipper()
+    set_metadata(node, ORDER, {"$maxCount": 2, "owner": "ann"})
+    moment = write(node, ORDER, 1, 2)
+    await_shipped(node)
+    write(node, ORDER, 3, 4)
+    set_metadata(node, ORDER, {"$maxCount": 9, "$tb": 3})
+    restore(node, moment)
+    assert (values(node, ORDER), metadata(node, ORDER)) == ([1, 2, 3, 4], {"$maxCount": 9, "owner": "ann"})
+
+
+def test_the_retention_of_a_category_must_be_mended_first(site: Site) -> None:
+    node, moment = start_with_order(site)
+    define(node, "$settings", "settings", {"$categoryRetention": {"order": {"$maxCount": 1}}})
+    assert_refused(attempt(node, moment), "$categoryRetention")
+
+
+def test_after_a_hard_deletion_every_byte_comes_back_under_another_name(site: Site) -> None:
+    node = site.shipper()
+    write(node, "cart-1", "linked")
+    set_metadata(node, ORDER, {"limit": 10**30, "$tb": 1})
+    write(node, ORDER, "hidden", "tagged", **{"$tags": ["customer:7"]})
+    lines = [{"eventType": "raw", "dataBase64": base64.b64encode(bytes(range(256))).decode(), "metadataBase64": "/wA="},
+             {"eventType": "$>", "data": "0@cart-1"}, {"eventType": "empty"}]
+    succeeded(rillctl(node, "append", ORDER, "--lines", text="\n".join(map(json.dumps, lines))))
+    moment = write(node, ORDER, *range(1200))
+    await_shipped(node)
+    before = succeeded(rillctl(node, "read", ORDER)).splitlines()
+    ids = contents(node, ORDER)[:2]
+    delete(node, ORDER, is_hard=True)
+    scavenge(node)
+    assert_refused(attempt(node, moment), "--as NAME")
+    assert restore(node, moment, "--as", "order-2")["written"] == len(before) == 1204
+    after = succeeded(rillctl(node, "read", "order-2")).splitlines()
+    assert [line.split("\t")[1:] for line in after] == [line.split("\t")[1:] for line in before]
+    assert (contents(node, "order-2")[:2], metadata(node, "order-2")) == (ids, {"limit": 10**30})
+    assert values(node, "$tag-customer:7") == ["tagged"]
+
+
+def test_a_copy_that_broke_off_is_finished(site: Site) -> None:
+    node, moment = start_with_order(site)
+    succeeded(rillctl(node, "append", "order-2", "--lines", text=json.dumps(read(node, ORDER)[0])))
+    assert restore(node, moment, "--as", "order-2")["written"] == 2
+    assert contents(node, "order-2") == contents(node, ORDER)
+
+
+def test_another_name_is_never_more_open(site: Site) -> None:
+    node = site.shipper()
+    define(node, "$settings", "settings", {"$categoryAcl": {"order": {"$r": ["sales", "audit"], "$d": "audit"}}})
+    set_metadata(node, ORDER, {"$acl": {"$w": "sales"}})
+    moment = write(node, ORDER, 1)
+    await_shipped(node)
+    set_metadata(node, ORDER, {"$acl": {"$r": ["sales", "interns"]}})
+    restore(node, moment, "--as", "saved-1")
+    assert metadata(node, "saved-1") == {"$acl": {"$r": ["sales"], "$w": ["sales"], "$d": ["audit"]}}
+    assert node.request("GET", path("saved-1", 0), headers={"Accept": JSON}).status == 401
+
+
+def test_a_name_that_a_policy_would_open_is_refused(site: Site) -> None:
+    node = site.shipper()
+    define(node, *stream_policies.policy({"order": "hr"}))
+    define(node, *stream_policies.ON)
+    moment = write(node, ORDER, 1)
+    await_shipped(node)
+    assert_refused(attempt(node, moment, "--as", "saved-1"), "stream policies")
+    assert restore(node, moment, "--as", "order-2")["written"] == 1
+
+
+def test_an_erasure_that_is_not_shipped_holds_after_a_scavenge(site: Site) -> None:
+    node = site.shipper()
+    write(node, ORDER, 1, **{"$tags": ["customer:7"]})
+    moment = write(node, ORDER, 2)
+    await_shipped(node)
+    shutil.copytree(site.bucket.folder, site.top / "earlier")
+    site.bucket.set_reachable(False)
+    erase(node, tag="customer:7")
+    delete(node, ORDER)
+    ctl(node, "scavenge")
+    succeeded(ctl(node, "restore", site.top / "earlier", "--stream", ORDER, "--until", moment, "--force"))
+    assert (values(node, ORDER), read(node, ORDER)[0]["eventNumber"]) == ([None, 2], 2)
+
+
+def test_a_repeat_erases_the_copy_of_an_event_that_was_erased_since(site: Site) -> None:
+    node, moment = start_with_order(site)
+    restore(node, moment, "--as", "order-2")
+    erase(node, stream=ORDER, number=1)
+    assert restore(node, moment, "--as", "order-2")["erased"] == 1
+    assert values(node, "order-2") == [1, None, 3]
+
+
+def test_a_folder_backup_heeds_later_erasures(site: Site) -> None:
+    node = site.new_node()
+    node.start()
+    folder = site.top / "nightly"
+    write(node, ORDER, 1, 2)
+    write(node, "cart-1", 3, **{"$tags": ["customer:7"]})
+    succeeded(ctl(node, "backup", folder))
+    erase(node, stream=ORDER, number=0)
+    delete(node, ORDER)
+    scavenge(node)
+    succeeded(ctl(node, "restore", folder, "--stream", ORDER))
+    assert values(node, ORDER) == [None, 2]
+    erase(node, tag="customer:7")
+    delete(node, "cart-1")
+    scavenge(node)
+    assert_refused(ctl(node, "restore", folder, "--stream", "cart-1"), "no record says whether these were among them")
+    assert read(node, "cart-1") == []
+
+
+def test_a_wrong_name_or_moment_is_refused(site: Site) -> None:
+    node, moment = start_with_order(site)
+    delete(node, ORDER)
+    late = write(node, "other", 1)
+    await_shipped(node)
+    assert_refused(attempt(node, late), "a moment before the mistake", 66)
+    assert_refused(attempt(node, moment, stream="ordre-1"), "did not exist", 66)
+    assert_refused(attempt(node, moment, "--as", "$settings"), "system stream")
+    assert_refused(attempt(node, moment, "--stream", "other"), "one --stream", 64)
+
+
+def test_a_replica_restores_for_the_cluster(site: Site) -> None:
+    nodes = site.cluster()
+    master = await_master(nodes)
+    moment = write(master, ORDER, 1, 2, 3)
+    await_shipped(master)
+    set_metadata(master, ORDER, {"$tb": 2})
+    scavenge(master)
+    assert restore(next(node for node in nodes if node is not master), moment)["written"] == 3
+    for node in nodes:
+        wait_until(lambda node=node: values(node, ORDER) == [1, 2, 3], SECONDS, "the member has them")
