@@ -45,6 +45,8 @@ is_asked_range(const struct s3_client *c, uint64_t offset, size_t length)
 	    slice_str(http_call_header(c->curl, "Content-Range"));
 	char expected[64];
 
+	if (size.n == 0) /* the server does not say which it is */
+		return c->response.n <= length;
 	snprintf(expected, sizeof(expected), "bytes %llu-%llu",
 	    (unsigned long long)offset, (unsigned long long)end - 1);
 	if (!slice_is(slice_take(&size, '/'), expected))
