@@ -111,6 +111,7 @@ read_token(struct credential_search *s, const char *path, char **token)
 static enum err
 call_service(struct credential_search *s, struct http_call *c, char *url)
 {
+	const xmlNode *error;
 	xmlDoc *doc;
 	enum err e;
 
@@ -119,13 +120,13 @@ call_service(struct credential_search *s, struct http_call *c, char *url)
 	c->response = &s->response;
 	if ((e = http_call_run(c, s->bucket)) == ERR_OK && c->status != 200) {
 		doc = http_call_xml(buf_slice(&s->response));
-		e = bucket_fail(s->bucket,
-		    c->status >= 500 || c->status == 429 ? ERR_BUSY
-							 : ERR_DENIED,
-		    "%s gave no credentials: %ld %s", url, c->status,
-		    xml_child_text(
-			xml_child(xmlDocGetRootElement(doc), "Error"),
-			"Message"));
+		error = xml_child(xmlDocGetRootElement(doc), "Error");
+		e = c->status >= 500 || c->status == 429 ||
+			    http_call_follow_clock(c, s->bucket, error)
+			? ERR_BUSY
+			: ERR_DENIED;
+		bucket_fail(s->bucket, e, "%s gave no credentials: %ld %s", url,
+		    c->status, xml_child_text(error, "Message"));
 		xmlFreeDoc(doc);
 	}
 	free(url);
@@ -375,8 +376,9 @@ aws_credentials_refresh(
 	curl_easy_cleanup(s.curl);
 	buf_fini(&s.response);
 	explicit_bzero(&s.found, sizeof(s.found));
-	left_ms = (c->expires - clock_now_ticks()) / TICKS_PER_MS;
-	if (e != ERR_OK && left_ms <= 0)
+	left_ms =
+	    (c->expires - clock_now_ticks()) / TICKS_PER_MS - b->skew_s * 1000;
+	if (e != ERR_OK && (c->expires == 0 || left_ms <= 0))
 		return e;
 	if (e != ERR_OK)
 		left_ms = MIN(left_ms, 2 * RETRY_MS);

@@ -3,7 +3,10 @@
  *
  * A URL is a folder's path, file:///PATH, or
  *
- *   s3://BUCKET[/PREFIX][?endpoint=URL&region=NAME]
+ *   s3://BUCKET[/PREFIX][?endpoint=URL&region=NAME&sse=KIND&kms_key_id=ID]
+ *
+ * A call succeeds only if the server's reply proves it.  A folder that is
+ * missing is empty, unless the one above it is missing too.
  *
  * A handle is for one thread at a time.  After any error, its why is a
  * sentence.  Besides its own errors, each call can return:
@@ -37,6 +40,7 @@ struct bucket {
 
 	const struct bucket_driver *driver; /* private */
 	void *state;                        /* the driver's */
+	int64_t skew_s; /* the server's clock, less this machine's */
 };
 
 /* It sends no request.  ERR_INVALID: a bad URL.  Close it in either case. */

@@ -9,14 +9,16 @@
 #include <string.h>
 
 #include "lib/alloc.h"
-#include "lib/bucket/aws_credentials.h"
-#include "lib/net/http_client.h"
+#include "lib/bucket/aws_signature.h"
 #include "lib/bucket/http_call.h"
+#include "lib/clock.h"
+#include "lib/net/http_client.h"
 
 #define CONNECT_MS    5000L
 #define LOCAL_MS      2000L
 #define STALL_SECONDS 15L
 #define STALL_BYTES   1000L /* a second */
+#define MIN_SKEW_S    60
 #define BUFFER_BYTES  (256L << 10)
 
 void
@@ -43,20 +45,6 @@ on_progress(
 }
 
 static void
-set_signature(struct http_call *c)
-{
-	char *scope = xasprintf("aws:amz:%s:%s", c->region, c->service);
-
-	curl_easy_setopt(c->curl, CURLOPT_AWS_SIGV4, scope);
-	curl_easy_setopt(c->curl, CURLOPT_USERNAME, c->signer->key_id);
-	curl_easy_setopt(c->curl, CURLOPT_PASSWORD, c->signer->secret);
-	if (c->signer->token[0] != '\0')
-		http_call_add_header(
-		    c, "x-amz-security-token", c->signer->token);
-	free(scope);
-}
-
-static void
 set_transport(const struct http_call *c, struct bucket *b)
 {
 	CURL *h = c->curl;
@@ -76,8 +64,8 @@ set_transport(const struct http_call *c, struct bucket *b)
 		curl_easy_setopt(h, CURLOPT_TIMEOUT_MS, LOCAL_MS);
 }
 
-enum err
-http_call_run(struct http_call *c, struct bucket *b)
+static enum err
+transfer(struct http_call *c, struct bucket *b)
 {
 	char detail[CURL_ERROR_SIZE] = "";
 	CURL *h = c->curl;
@@ -85,8 +73,6 @@ http_call_run(struct http_call *c, struct bucket *b)
 
 	buf_reset(c->response);
 	set_transport(c, b);
-	if (c->signer != NULL)
-		set_signature(c);
 	if (c->body.p != NULL) {
 		curl_easy_setopt(
 		    h, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)c->body.n);
@@ -100,8 +86,6 @@ http_call_run(struct http_call *c, struct bucket *b)
 	code = curl_easy_perform(h);
 	curl_easy_setopt(h, CURLOPT_ERRORBUFFER, NULL);
 	curl_easy_getinfo(h, CURLINFO_RESPONSE_CODE, &c->status);
-	curl_slist_free_all(c->headers);
-	c->headers = NULL;
 	if (code == CURLE_OK || code == CURLE_ABORTED_BY_CALLBACK)
 		return code == CURLE_OK ? ERR_OK : ERR_UNAVAILABLE;
 	if (buf_failed(c->response))
@@ -109,6 +93,47 @@ http_call_run(struct http_call *c, struct bucket *b)
 		    "%s %s: the response is too large.", c->method, c->url);
 	return bucket_fail(b, ERR_BUSY, "%s %s: %s.", c->method, c->url,
 	    detail[0] != '\0' ? detail : curl_easy_strerror(code));
+}
+
+static time_t
+own_time(void)
+{
+	return (time_t)(clock_now_ticks() / CLOCK_TICKS_PER_S);
+}
+
+enum err
+http_call_run(struct http_call *c, struct bucket *b)
+{
+	enum err e = c->signer == NULL
+			 ? ERR_OK
+			 : aws_signature_add(c, own_time() + b->skew_s);
+
+	e = e == ERR_OK
+		? transfer(c, b)
+		: bucket_fail(b, e, "There is no memory for a request.");
+	curl_slist_free_all(c->headers);
+	c->headers = NULL;
+	return e;
+}
+
+/* STS has no code of its own for a signature from another time. */
+bool
+http_call_follow_clock(
+    const struct http_call *c, struct bucket *b, const xmlNode *error)
+{
+	const struct slice code = slice_str(xml_child_text(error, "Code"));
+	time_t now = curl_getdate(http_call_header(c->curl, "Date"), NULL);
+	int64_t ticks;
+
+	if (clock_parse(&ticks, slice_str(xml_child_text(error, "ServerTime"))))
+		now = (time_t)(ticks / CLOCK_TICKS_PER_S);
+	if (now <= 0 || llabs(now - own_time() - b->skew_s) < MIN_SKEW_S ||
+	    !(slice_is(code, "RequestTimeTooSkewed") ||
+		slice_is(code, "RequestExpired") ||
+		slice_is(code, "SignatureDoesNotMatch")))
+		return false;
+	b->skew_s = now - own_time();
+	return true;
 }
 
 const char *

@@ -30,9 +30,16 @@ void http_call_add_header(
 
 /*
  * ERR_OK: a whole response has come, with any status.  Else ERR_BUSY,
- * ERR_UNAVAILABLE or the buf's error, with a sentence in the bucket's why.
+ * ERR_UNAVAILABLE or a buf's error, with a sentence in the bucket's why.
  */
 enum err http_call_run(struct http_call *, struct bucket *);
+
+/*
+ * For the element Error of a call's response.  True: it was refused for its
+ * time, and the bucket's calls are now signed by the server's clock.
+ */
+bool http_call_follow_clock(
+    const struct http_call *, struct bucket *, const xmlNode *error);
 
 /* A header of the last response, borrowed until the next call; else "". */
 const char *http_call_header(CURL *, const char *name);

@@ -21,18 +21,13 @@ get_object(struct bucket *b, const char *key, struct buf *out, char *etag)
 	const struct s3_client *c = b->state;
 	const enum err e = s3_client_send(b,
 	    &(struct s3_request){.method = "GET", .key = key, .response = out});
-	const char *text;
+	struct slice text;
 
 	if (e != ERR_OK || etag == NULL)
 		return e;
-	text = http_call_header(c->curl, "ETag");
-	text += text[0] == '"';
-	snprintf(
-	    etag, BUCKET_ETAG_SIZE, "%.*s", (int)strcspn(text, "\""), text);
-	return etag[0] != '\0'
-		   ? ERR_OK
-		   : bucket_fail(
-			 b, ERR_IO, "The server sent %s without an ETag.", key);
+	text = s3_client_etag(c);
+	snprintf(etag, BUCKET_ETAG_SIZE, "%.*s", (int)text.n, text.p);
+	return ERR_OK;
 }
 
 /* Whether a partial response has the range, or all that the object has of it.
@@ -81,16 +76,33 @@ get_object_range(struct bucket *b, const char *key, uint64_t offset,
 	return ERR_OK;
 }
 
+/* For a response that proves nothing: a proxy's, or an unusual server's. */
+static enum err
+confirm_put(struct bucket *b, const struct s3_request *put)
+{
+	struct buf stored = {.limit = put->body.n + BUCKET_MAX_RANGE};
+	enum err e = get_object(b, put->key, &stored, NULL);
+
+	if (e == ERR_NO_EVENT || buf_failed(&stored) ||
+	    (e == ERR_OK && !slice_eq(buf_slice(&stored), put->body)))
+		e = bucket_fail(b, ERR_BUSY,
+		    "The server answered %ld, but has not stored %s; the "
+		    "response may be a proxy's.",
+		    put->status, put->key);
+	buf_fini(&stored);
+	return e;
+}
+
 static enum err
 put_object(struct bucket *b, const char *key, struct slice bytes,
     const char *condition)
 {
-	const enum err e =
-	    s3_client_send(b, &(struct s3_request){.method = "PUT",
-				  .key = key,
-				  .body = bytes,
-				  .condition = condition});
+	struct s3_request r = {
+	    .method = "PUT", .key = key, .body = bytes, .condition = condition};
+	const enum err e = s3_client_send(b, &r);
 
+	if (e == ERR_OK && !r.is_proven)
+		return confirm_put(b, &r);
 	return e == ERR_NO_EVENT ? ERR_TAKEN : e; /* If-Match, and it is gone */
 }
 
@@ -116,10 +128,7 @@ last_key(const xmlNode *page)
 	return xml_child_text(last, "Key");
 }
 
-/*
- * For the page after this one, which is NULL at first.  A token is used only
- * after an empty page: it may have a plus sign, which curl 8.14 signs wrongly.
- */
+/* For the page after this one, or the first.  An empty one has a token. */
 static void
 print_query(struct buf *query, const char *prefix, enum bucket_scope scope,
     const xmlNode *page)

@@ -1,20 +1,24 @@
 #include "config.h"
 
+#include <nettle/base16.h>
 #include <nettle/base64.h>
 #include <nettle/md5.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/bucket/aws_profile.h"
 #include "lib/bucket/s3_client.h"
+#include "lib/bucket/s3_redirect.h"
 #include "lib/clock.h"
 #include "lib/net/http_client.h"
 
 #define FIRST_PAUSE_MS 25
 #define MAX_DOUBLINGS  7
+#define MAX_REDIRECTS  3
 #define NAME_CHARACTERS \
 	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._"
 
@@ -32,19 +36,29 @@ without_final_slashes(struct slice s)
 	return s;
 }
 
+/* NULL: there is none of that name. */
+static char **
+find_option(struct s3_client *c, struct slice name)
+{
+	if (slice_is(name, "endpoint"))
+		return &c->endpoint;
+	if (slice_is(name, "region"))
+		return &c->region;
+	if (slice_is(name, "sse"))
+		return &c->sse;
+	return slice_is(name, "kms_key_id") ? &c->kms_key_id : NULL;
+}
+
 static bool
 read_options(struct s3_client *c, struct slice query)
 {
-	struct slice value, name;
+	struct slice value;
 	char **option;
 
 	while (query.n > 0) {
 		value = slice_take(&query, '&');
-		name = slice_take(&value, '=');
-		if (!slice_is(name, "endpoint") && !slice_is(name, "region"))
-			return false;
-		option = slice_is(name, "region") ? &c->region : &c->endpoint;
-		if (*option != NULL || value.n == 0)
+		option = find_option(c, slice_take(&value, '='));
+		if (option == NULL || *option != NULL || value.n == 0)
 			return false;
 		*option = xstrndup(value.p, value.n);
 	}
@@ -69,6 +83,25 @@ is_endpoint(const char *url)
 	       strpbrk(url, "@?# ") == NULL;
 }
 
+static enum err
+check_encryption(struct bucket *b, const struct s3_client *c)
+{
+	const bool uses_kms = c->sse != NULL && strcmp(c->sse, "aws:kms") == 0;
+	const char *id = c->kms_key_id;
+
+	if (c->sse != NULL && !uses_kms && strcmp(c->sse, "AES256") != 0)
+		return bucket_fail(b, ERR_INVALID,
+		    "In the URL, sse must be AES256 or aws:kms, not \"%s\".",
+		    c->sse);
+	if (id != NULL && !uses_kms)
+		return bucket_fail(b, ERR_INVALID,
+		    "In the URL, kms_key_id needs sse=aws:kms.");
+	if (id != NULL && id[strspn(id, NAME_CHARACTERS ":/")] != '\0')
+		return bucket_fail(b, ERR_INVALID,
+		    "\"%s\" is not the id, alias or ARN of a KMS key.", id);
+	return ERR_OK;
+}
+
 enum err
 s3_client_open(struct bucket *b)
 {
@@ -86,7 +119,8 @@ s3_client_open(struct bucket *b)
 	    strstr(c->prefix, "./") != NULL)
 		return bucket_fail(b, ERR_INVALID,
 		    "The URL must have the form "
-		    "s3://BUCKET[/PREFIX][?endpoint=URL&region=NAME].");
+		    "s3://BUCKET[/PREFIX][?OPTION=VALUE&...], where the "
+		    "options are endpoint, region, sse and kms_key_id.");
 	if (c->endpoint == NULL)
 		c->endpoint = find_setting(
 		    "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "endpoint_url");
@@ -101,7 +135,7 @@ s3_client_open(struct bucket *b)
 		return bucket_fail(b, ERR_INVALID,
 		    "\"%s\" is not the name of a region.", c->region);
 	c->curl = http_client_new(&(struct http_policy){0});
-	return ERR_OK;
+	return check_encryption(b, c);
 }
 
 void
@@ -115,14 +149,15 @@ s3_client_close(void *client)
 	free(c->prefix);
 	free(c->endpoint);
 	free(c->region);
+	free(c->sse);
+	free(c->kms_key_id);
 	explicit_bzero(c, sizeof(*c));
 	free(c);
 }
 
 /* AWS's certificate does not cover a bucket with a dot in its name. */
 static void
-print_url(
-    struct buf *url, const struct s3_client *c, const struct s3_request *r)
+print_address(struct buf *url, const struct s3_client *c, const char *key)
 {
 	if (c->endpoint != NULL) {
 		buf_add_slice(
@@ -135,29 +170,53 @@ print_url(
 		buf_printf(url, "https://%s.s3.%s.%s", c->name, c->region,
 		    aws_domain(c->region));
 	}
-	if (r->key != NULL) {
+	if (key != NULL) {
 		buf_add_char(url, '/');
 		http_call_escape(url, c->prefix, "/");
-		http_call_escape(url, r->key, "/");
+		http_call_escape(url, key, "/");
 	}
-	if (r->query.n > 0)
-		buf_add_char(url, '?');
-	buf_add_slice(url, r->query);
-	buf_add_char(url, '\0');
 }
+
+/* One try of a request. */
+struct s3_exchange {
+	struct s3_request *request;
+	struct http_call call;
+	uint8_t md5[MD5_DIGEST_SIZE]; /* of the body */
+	char *location;               /* to which it was redirected; or NULL */
+};
 
 /*
  * The signature covers the body by its MD5, which DeleteObjects and buckets
  * with Object Lock require anyway.
  */
 static void
-add_headers(struct http_call *call, const struct s3_request *r)
+add_body_headers(struct s3_exchange *x)
 {
 	char text[BASE64_ENCODE_RAW_LENGTH(MD5_DIGEST_SIZE) + 1] = "";
-	uint8_t digest[MD5_DIGEST_SIZE];
+	const struct slice body = x->request->body;
 	struct md5_ctx md5;
 
-	http_call_add_header(call, "x-amz-content-sha256", "UNSIGNED-PAYLOAD");
+	md5_init(&md5);
+	md5_update(&md5, body.n, (const uint8_t *)body.p);
+	md5_digest(&md5, sizeof(x->md5), x->md5);
+	base64_encode_raw(text, sizeof(x->md5), x->md5);
+	http_call_add_header(&x->call, "Content-MD5", text);
+	http_call_add_header(
+	    &x->call, "Content-Type", "application/octet-stream");
+}
+
+static bool
+is_put(const struct s3_request *r)
+{
+	return strcmp(r->method, "PUT") == 0;
+}
+
+static void
+add_headers(struct s3_exchange *x, const struct s3_client *c)
+{
+	const struct s3_request *r = x->request;
+	struct http_call *call = &x->call;
+
 	if (r->condition != NULL)
 		http_call_add_header(call,
 		    strcmp(r->condition, BUCKET_IF_ABSENT) == 0
@@ -166,14 +225,15 @@ add_headers(struct http_call *call, const struct s3_request *r)
 		    r->condition);
 	if (r->range != NULL)
 		http_call_add_header(call, "Range", r->range);
-	if (r->body.p == NULL)
-		return;
-	md5_init(&md5);
-	md5_update(&md5, r->body.n, (const uint8_t *)r->body.p);
-	md5_digest(&md5, sizeof(digest), digest);
-	base64_encode_raw(text, sizeof(digest), digest);
-	http_call_add_header(call, "Content-MD5", text);
-	http_call_add_header(call, "Content-Type", "application/octet-stream");
+	if (is_put(r) && c->sse != NULL)
+		http_call_add_header(
+		    call, "x-amz-server-side-encryption", c->sse);
+	if (is_put(r) && c->kms_key_id != NULL)
+		http_call_add_header(call,
+		    "x-amz-server-side-encryption-aws-kms-key-id",
+		    c->kms_key_id);
+	if (r->body.p != NULL)
+		add_body_headers(x);
 }
 
 /* True: the response names the bucket's region, and it is another. */
@@ -219,59 +279,166 @@ explain_status(struct bucket *b, const struct http_call *call)
 	xmlDoc *doc = http_call_xml(buf_slice(call->response));
 	const xmlNode *error = xmlDocGetRootElement(doc);
 	const char *code = xml_child_text(error, "Code");
-	const enum err e = follow_region(c, error)
-			       ? ERR_BUSY
-			       : classify_error(call->status, slice_str(code));
+	const char *elsewhere = http_call_header(c->curl, "Location");
+	const enum err e =
+	    follow_region(c, error) || http_call_follow_clock(call, b, error)
+		? ERR_BUSY
+		: classify_error(call->status, slice_str(code));
 
 	if (e == ERR_DENIED || strcmp(code, "ExpiredToken") == 0)
 		c->credentials.refresh_ms = 0;
 	bucket_fail(b, e, "%s %s: %ld %s: %s", call->method, call->url,
 	    call->status, code, xml_child_text(error, "Message"));
+	if (elsewhere[0] == '\0')
+		elsewhere = xml_child_text(error, "Endpoint");
+	if (call->status / 100 == 3 && elsewhere[0] != '\0')
+		bucket_fail(b, e,
+		    "%s %s: the redirect to %.*s is not followed. If that is "
+		    "the bucket's server, make it the endpoint.",
+		    call->method, call->url, (int)strcspn(elsewhere, "?"),
+		    elsewhere);
 	xmlFreeDoc(doc);
 	return e;
 }
 
-/* S3 may send 200, and then an error or only a part of the document. */
-static enum err
-read_response(
-    struct bucket *b, const struct http_call *call, struct s3_request *r)
+struct slice
+s3_client_etag(const struct s3_client *c)
 {
+	const char *text = http_call_header(c->curl, "ETag");
+
+	text += text[0] == '"';
+	return slice(text, strcspn(text, "\""));
+}
+
+/* Under a KMS key, the ETag is not the body's MD5. */
+static bool
+proves_put(const struct s3_client *c, const struct s3_exchange *x)
+{
+	char md5[BASE16_ENCODE_LENGTH(MD5_DIGEST_SIZE)];
+	const struct slice etag = s3_client_etag(c);
+
+	base16_encode_update(md5, sizeof(x->md5), x->md5);
+	if (etag.n == sizeof(md5) && strncasecmp(etag.p, md5, etag.n) == 0)
+		return true;
+	return etag.n > 0 && x->call.response->n == 0 &&
+	       slice_starts(slice_str(http_call_header(
+				c->curl, "x-amz-server-side-encryption")),
+		   "aws:kms");
+}
+
+/* A web server gives its pages an ETag too. */
+static bool
+is_object(const struct s3_client *c)
+{
+	const struct slice etag = s3_client_etag(c);
+	const struct slice type =
+	    slice_str(http_call_header(c->curl, "Content-Type"));
+
+	return etag.n > 0 && !slice_is(etag, "W/") &&
+	       !slice_starts(type, "text/html") &&
+	       !slice_starts(type, "application/json");
+}
+
+/* S3 may send 200, and then an error or only a part of the document. */
+static bool
+read_document(struct s3_request *r, struct slice text)
+{
+	r->document = http_call_xml(text);
+	if (xml_is(xmlDocGetRootElement(r->document), r->root))
+		return true;
+	xmlFreeDoc(r->document);
+	r->document = NULL;
+	return false;
+}
+
+static enum err
+read_response(struct bucket *b, const struct s3_exchange *x)
+{
+	const struct http_call *call = &x->call;
+	struct s3_request *r = x->request;
+
 	r->status = call->status;
 	if (call->status != 200 && call->status != 204 &&
 	    (call->status != 206 || r->range == NULL))
 		return explain_status(b, call);
-	if (r->root == NULL)
-		return ERR_OK;
-	r->document = http_call_xml(buf_slice(call->response));
-	if (xml_is(xmlDocGetRootElement(r->document), r->root))
-		return ERR_OK;
-	xmlFreeDoc(r->document);
-	r->document = NULL;
-	return bucket_fail(b, ERR_BUSY, "%s %s: the response is not S3's %s.",
-	    call->method, call->url, r->root);
+	if (is_put(r))
+		r->is_proven = proves_put(b->state, x);
+	else if (r->root != NULL ? !read_document(r, buf_slice(call->response))
+				 : !is_object(b->state))
+		return bucket_fail(b, ERR_BUSY,
+		    "%s %s: the response is not S3's %s; it may be a proxy's "
+		    "page.",
+		    call->method, call->url,
+		    r->root != NULL ? r->root : "object");
+	return ERR_OK;
+}
+
+/* True: the exchange has a new location, which it may follow. */
+static bool
+follow_redirect(struct s3_client *c, struct s3_exchange *x)
+{
+	const long status = x->call.status;
+	char *location = NULL;
+
+	if ((status != 301 && status != 302 && status != 307 &&
+		status != 308) ||
+	    curl_easy_getinfo(c->curl, CURLINFO_REDIRECT_URL, &location) !=
+		CURLE_OK ||
+	    location == NULL ||
+	    (location = s3_redirect_follow(x->call.url, location)) == NULL)
+		return false;
+	follow_region(c, NULL);
+	free(x->location);
+	x->location = location;
+	return true;
+}
+
+/* The URL is kept in the buf. */
+static enum err
+send_once(struct bucket *b, struct s3_exchange *x, struct buf *url)
+{
+	struct s3_client *c = b->state;
+	const struct s3_request *r = x->request;
+
+	buf_reset(url);
+	if (x->location != NULL)
+		buf_add_str(url, x->location);
+	else
+		print_address(url, c, r->key);
+	if (r->query.n > 0)
+		buf_add_char(url, '?');
+	buf_add_slice(url, r->query);
+	buf_add_char(url, '\0');
+	if (buf_failed(url))
+		return bucket_fail(
+		    b, buf_error(url), "There is no memory for a request.");
+	x->call = (struct http_call){.curl = c->curl,
+	    .method = r->method,
+	    .url = url->p,
+	    .body = r->body,
+	    .signer = &c->credentials,
+	    .region = c->region,
+	    .service = "s3",
+	    .response = r->response != NULL ? r->response : &c->response};
+	add_headers(x, c);
+	return http_call_run(&x->call, b);
 }
 
 static enum err
 try_request(struct bucket *b, struct s3_request *r)
 {
 	struct s3_client *c = b->state;
-	struct http_call call = {.curl = c->curl,
-	    .method = r->method,
-	    .body = r->body,
-	    .signer = &c->credentials,
-	    .region = c->region,
-	    .service = "s3",
-	    .response = r->response != NULL ? r->response : &c->response};
+	struct s3_exchange x = {.request = r};
 	struct buf url = {0};
+	int redirects = 0;
 	enum err e = aws_credentials_refresh(&c->credentials, b, c->region);
 
-	print_url(&url, c, r);
-	call.url = url.p;
-	if (e == ERR_OK && (e = buf_error(&url)) == ERR_OK) {
-		add_headers(&call, r);
-		if ((e = http_call_run(&call, b)) == ERR_OK)
-			e = read_response(b, &call, r);
-	}
+	while (e == ERR_OK && (e = send_once(b, &x, &url)) == ERR_OK &&
+	       redirects++ < MAX_REDIRECTS && follow_redirect(c, &x))
+		continue;
+	if (e == ERR_OK)
+		e = read_response(b, &x);
+	free(x.location);
 	buf_fini(&url);
 	return e;
 }

@@ -1,5 +1,5 @@
 /*
- * s3_client - signed requests to a bucket, with retries.
+ * s3_client - signed requests to a bucket, with retries and redirects.
  */
 #ifndef LIB_BUCKET_S3_CLIENT_H
 #define LIB_BUCKET_S3_CLIENT_H
@@ -13,6 +13,7 @@ struct s3_client {
 	char *prefix;   /* of all keys: empty, or with a final slash */
 	char *endpoint; /* NULL: AWS */
 	char *region;
+	char *sse, *kms_key_id; /* NULL: as the bucket has it by default */
 	CURL *curl;
 	struct aws_credentials credentials;
 	struct buf response;
@@ -33,8 +34,12 @@ struct s3_request {
 	struct buf *response;  /* NULL: the client's own */
 	const char *root;      /* of the XML that it must be; or NULL */
 	xmlDoc *document;      /* out: that XML, for xmlFreeDoc() */
-	long status;           /* out */
+	bool is_proven; /* out, of a PUT: the response is that for this body */
+	long status;    /* out */
 };
+
+/* That of the last response, without quotes, and borrowed; it may be empty. */
+struct slice s3_client_etag(const struct s3_client *);
 
 /*
  * The errors of bucket.h.  ERR_NO_EVENT: no such key.  ERR_TAKEN: the condition
