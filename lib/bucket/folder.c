@@ -7,6 +7,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <nettle/base16.h>
 #include <nettle/sha1.h>
 #include <stdio.h>
@@ -53,9 +54,47 @@ finish_call(struct bucket *b, char *path, int error)
 		e = ERR_DENIED;
 	if (error == ENOSPC || error == EDQUOT)
 		e = ERR_DISK_FULL;
-	if (e != ERR_OK)
+	if (error == EROFS)
+		files_explain(b->why, sizeof(b->why), b->state, error);
+	else if (e != ERR_OK)
 		bucket_fail(b, e, "%s: %s.", path, strerror(error));
 	free(path);
+	return e;
+}
+
+/*
+ * For a file that is missing.  The bucket's folder is made by the first write.
+ * If the one above it is missing, or a link leads nowhere, a disk is away, and
+ * nobody knows what it holds.
+ */
+static enum err
+check_reachable(struct bucket *b)
+{
+	char *path = xstrdup(b->state);
+	size_t n = strlen(path);
+	struct stat st;
+	bool is_reachable;
+
+	while (n > 1 && path[n - 1] == '/')
+		path[--n] = '\0';
+	is_reachable = stat(path, &st) == 0 ||
+		       (lstat(path, &st) != 0 && stat(dirname(path), &st) == 0);
+	free(path);
+	return is_reachable ? ERR_OK
+			    : bucket_fail(b, ERR_IO,
+				  "The folder that should contain %s is "
+				  "missing: mount its disk, or create it.",
+				  (const char *)b->state);
+}
+
+/* As finish_call(), for an object that may be missing: ERR_NO_EVENT. */
+static enum err
+finish_lookup(struct bucket *b, char *path, int error)
+{
+	enum err e = finish_call(b, path, error);
+
+	if (error == ENOENT && (e = check_reachable(b)) == ERR_OK)
+		return ERR_NO_EVENT;
 	return e;
 }
 
@@ -76,12 +115,11 @@ static enum err
 get_file(struct bucket *b, const char *key, struct buf *out, char *etag)
 {
 	char *path = path_of(b, key, NULL);
-	const int error = files_load(path, out);
-	const enum err e = finish_call(b, path, error);
+	const enum err e = finish_lookup(b, path, files_load(path, out));
 
 	if (e == ERR_OK && etag != NULL)
 		make_etag(etag, buf_slice(out));
-	return error == ENOENT ? ERR_NO_EVENT : e;
+	return e;
 }
 
 static int
@@ -108,11 +146,10 @@ get_file_range(struct bucket *b, const char *key, uint64_t offset,
 	char *path = path_of(b, key, NULL);
 	const int fd = open(path, O_RDONLY | O_CLOEXEC);
 	const int error = fd < 0 ? errno : read_range(fd, offset, length, out);
-	const enum err e = finish_call(b, path, error);
 
 	if (fd >= 0)
 		close(fd);
-	return error == ENOENT ? ERR_NO_EVENT : e;
+	return finish_lookup(b, path, error);
 }
 
 static int
@@ -262,8 +299,10 @@ list_below(struct bucket *b, struct bucket_listing *l, const char *prefix)
 	enum err e = ERR_OK, listed;
 	bool descends;
 
-	if (dir == NULL)
-		return finish_call(b, path, errno == ENOENT ? 0 : errno);
+	if (dir == NULL) {
+		e = finish_lookup(b, path, errno);
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	}
 	while (errno = 0, e == ERR_OK && (d = readdir(dir)) != NULL) {
 		if (d->d_name[0] == '.')
 			continue;
@@ -313,7 +352,8 @@ remove_files(struct bucket *b, const struct bucket_entry *entries, size_t n)
 			*strrchr(path, '/') = '\0';
 			rmdir(path); /* if it is empty */
 		}
-		e = finish_call(b, path, error == ENOENT ? 0 : error);
+		if ((e = finish_lookup(b, path, error)) == ERR_NO_EVENT)
+			e = ERR_OK;
 	}
 	return e;
 }

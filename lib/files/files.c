@@ -225,7 +225,11 @@ files_explain(char *why, size_t size, const char *path, int error)
 		snprintf(why, size, "%s: the disk quota is exceeded.", path);
 		return ERR_DISK_FULL;
 	case EROFS:
-		snprintf(why, size, "%s: the file system is read-only.", path);
+		snprintf(why, size,
+		    "%s: the file system is read-only. Mount it for writing; "
+		    "under systemd, add the folder to the unit's "
+		    "ReadWritePaths=.",
+		    path);
 		return ERR_IO;
 	case EACCES:
 	case EPERM:
