@@ -127,6 +127,15 @@ groups:
             Node {{ $labels.instance }} has a damaged file with events. The agent's log says which.
             A cluster mends it from another member. Stop a lone node and run rillctl repair.
 
+      - alert: RillBackupIncomplete
+        expr: rill_problem{kind="backup_incomplete"} == 1
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/alerts.md#rillbackupincomplete
+          summary: >-
+            The continuous backup of {{ $labels.instance }} has lost an object.
+            `rillctl status` says which, and what cannot be restored.
+
       - alert: RillBackupLate
         expr: rill_problem{kind="backup_late"} == 1
         for: 1m

@@ -193,6 +193,18 @@ find_failure(const struct continuous_backup *b)
 	return NULL;
 }
 
+/* Whether the bucket is known to lack what a restore needs, or its catalog. */
+static bool
+is_unsafe(const struct continuous_backup *b)
+{
+	const enum err watched = b->failures[BACKUP_WATCH].error;
+
+	assert(mutex_is_held(&b->mutex));
+	return b->verdict.is_unsafe || watched == ERR_CORRUPT ||
+	       watched == ERR_NO_EVENT ||
+	       b->failures[BACKUP_SHIP].error == ERR_CORRUPT;
+}
+
 /* A replica keeps track too, or a failover would hide the lag. */
 static void
 write_status(
@@ -204,7 +216,7 @@ write_status(
 	role_look(b->node.role, &role);
 	mutex_lock(&b->mutex);
 	s->journal_bytes = journal_bytes;
-	s->is_failing = find_failure(b) != NULL;
+	s->is_failing = find_failure(b) != NULL || b->verdict.loss[0] != '\0';
 	s->is_shipper = role.kind == ROLE_MASTER;
 	if (role.kind == ROLE_REPLICA)
 		s->lag_start = MAX(s->lag_start, shipped_time);
@@ -213,8 +225,13 @@ write_status(
 	if (b->head.number > 0)
 		s->commit_time = b->head.last.time;
 	if (b->caught_up > 0 && b->snapshot_timeline == b->head.timeline &&
-	    b->snapshot_sequence >= b->head.chain)
-		s->lag_start = s->safe_time = b->caught_up;
+	    b->snapshot_sequence >= b->head.chain && !is_unsafe(b)) {
+		s->lag_start = b->caught_up;
+		if (b->verdict.timeline == b->head.timeline)
+			s->safe_time = b->caught_up;
+	}
+	if (is_unsafe(b))
+		s->safe_time = 0;
 	copy = *s;
 	mutex_unlock(&b->mutex);
 	backup_status_write(b->conf->data, &copy);
@@ -280,7 +297,12 @@ continuous_backup_report_problems(
 		    list, &(struct problem){.kind = PROBLEM_BACKUP_FAILING,
 			      .since = f->first,
 			      .cause = slice_str(f->why)});
+	if (b->verdict.loss[0] != '\0')
+		problems_add(
+		    list, &(struct problem){.kind = PROBLEM_BACKUP_INCOMPLETE,
+			      .cause = slice_str(b->verdict.loss)});
 	if (s->is_shipper && s->lag_start > 0 &&
+	    !(b->verdict.is_unsafe && b->verdict.loss[0] != '\0') &&
 	    backup_status_age(s->lag_start) >
 		MAX_LAG_S - 1 + b->conf->backup_interval_s)
 		problems_add(list,
@@ -372,6 +394,7 @@ continuous_backup_report(struct continuous_backup *b)
 {
 	const struct backup_failure *f;
 	const struct backup_status *s;
+	const char *error;
 	json_t *report;
 
 	if (b == NULL)
@@ -379,6 +402,7 @@ continuous_backup_report(struct continuous_backup *b)
 	mutex_lock(&b->mutex);
 	s = &b->status;
 	f = find_failure(b);
+	error = f != NULL ? f->why : b->verdict.loss;
 	report = json_pack("{s:s, s:b, s:b, s:I, s:o, s:o, s:o, s:o?, s:s?}",
 	    "url", b->conf->backup_url, "isEncrypted",
 	    b->conf->backup_key_file != NULL, "isShipper", s->is_shipper != 0,
@@ -387,7 +411,7 @@ continuous_backup_report(struct continuous_backup *b)
 	    object_pack_time(s->is_shipper && s->since > 0 ? s->safe_time : 0),
 	    "lastCommitAt",
 	    object_pack_time(s->is_shipper ? s->commit_time : 0), "error",
-	    f != NULL ? json_string(f->why) : NULL, "line",
+	    error[0] != '\0' ? json_string(error) : NULL, "line",
 	    main_line_name(b->standing.state));
 	mutex_unlock(&b->mutex);
 	return report;

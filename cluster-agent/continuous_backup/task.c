@@ -21,6 +21,7 @@ static const char *const titles[BACKUP_TASKS] = {
     [BACKUP_REPAIR] = "replacing a damaged segment",
     [BACKUP_UPLOAD] = "uploading a segment",
     [BACKUP_SNAPSHOT] = "taking a snapshot",
+    [BACKUP_INVENTORY] = "checking and mending the backup",
     [BACKUP_OFFLOAD] = "offloading or recalling a segment",
     [BACKUP_PURGE_NODE] = "purging the journal",
     [BACKUP_PURGE] = "purging the backup",

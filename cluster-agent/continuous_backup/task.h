@@ -22,6 +22,7 @@ enum backup_task {
 	BACKUP_REPAIR,
 	BACKUP_UPLOAD,
 	BACKUP_SNAPSHOT,
+	BACKUP_INVENTORY,
 	BACKUP_OFFLOAD,
 	BACKUP_PURGE_NODE,
 	BACKUP_PURGE,
@@ -36,6 +37,13 @@ struct backup_failure {
 	int64_t first, last; /* in ticks */
 	int64_t retry_ms;
 	char why[BUCKET_WHY_SIZE];
+};
+
+/* What the comparison of the bucket with its catalog has found. */
+struct backup_verdict {
+	uint64_t timeline; /* that was compared; 0: none yet */
+	bool is_unsafe;    /* the store, as it is now, cannot be restored */
+	char loss[BUCKET_WHY_SIZE]; /* what this node cannot mend; or empty */
 };
 
 struct continuous_backup {
@@ -64,6 +72,7 @@ struct continuous_backup {
 	struct backup_status status;
 	struct standing standing; /* all zero unless this node is master */
 	char purge_wait[BUCKET_WHY_SIZE]; /* for what it waits; or empty */
+	struct backup_verdict verdict;
 	struct backup_failure failures[BACKUP_TASKS];
 };
 

@@ -12,6 +12,7 @@
 #include "cluster-agent/continuous_backup/task.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/segments/segment_array.h"
+#include "store/maintenance/continuous_backup/inventory.h"
 #include "store/maintenance/continuous_backup/retention.h"
 
 struct uploader {
@@ -34,6 +35,10 @@ struct uploader {
 	bool has_garbage;       /* a sweep is due */
 	struct timespec
 	    repaired; /* the list of damaged segments, when it was */
+
+	struct inventory inventory;
+	int64_t compared;  /* when it was made, in ticks */
+	int64_t review_ms; /* when its flaws are next looked at */
 
 	int64_t purging; /* the request for which the journal was rotated */
 	uint64_t purge_sequence; /* the last commit before that */
@@ -71,6 +76,9 @@ enum err uploader_snapshot(struct uploader *);
 enum err uploader_sweep(struct uploader *);
 enum err uploader_expire(struct catalog *, void *uploader);
 struct retention uploader_retention(struct uploader *);
+
+/* inventory.c */
+enum err uploader_inventory(struct uploader *);
 
 /* purging.c */
 enum err uploader_purge_node(struct uploader *);

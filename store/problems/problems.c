@@ -78,6 +78,12 @@ static const struct kind_row {
 	"This node has set aside data that its store may not have, or its "
 	"files from before an upgrade.",
 	"`rillctl set-aside` shows it, and how to remove it."},
+    [PROBLEM_BACKUP_INCOMPLETE] = {"backup_incomplete", true, NULL,
+	"The continuous backup has lost an object that this node cannot "
+	"replace.",
+	"Bring it back from the bucket's old versions or from a copy, or "
+	"restart a member that has not offloaded the segment. Stop the rule or "
+	"the job that removed it."},
     [PROBLEM_BACKUP_LATE] = {"backup_late", true, NULL,
 	"The continuous backup is more than a minute behind.",
 	"Remove the cause, and it catches up by itself. Then check it with "

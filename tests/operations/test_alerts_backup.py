@@ -4,6 +4,7 @@ import contextlib
 import pathlib
 from collections.abc import Callable
 
+from erasing import erase
 from problems import await_problem, await_remedy, follow_advice
 from prometheus import Prometheus
 from shipping import await_shipped
@@ -51,3 +52,22 @@ def test_two_stores_with_one_backup(node_factory: Callable, tmp_path: pathlib.Pa
         live.stop()
         follow_advice(staging, problem, "choose")
         await_remedy(*not_main)
+
+
+def test_a_bucket_that_has_lost_an_object(node_factory: Callable, tmp_path: pathlib.Path) -> None:
+    bucket = tmp_path / "bucket"
+    node = node_factory(backup_url=str(bucket))
+    node.append("orders", {})
+    await_shipped(node)
+    before = set(bucket.glob("blobs/*/0"))
+    erase(node, stream="orders", number=0)
+    await_shipped(node)
+    node.stop()
+    (erasures,) = set(bucket.glob("blobs/*/0")) - before
+    erasures.rename(tmp_path / "away")
+    node.start()
+    with contextlib.closing(Prometheus(tmp_path / "prometheus", [node])) as prometheus:
+        where = node, prometheus, "backup_incomplete", "RillBackupIncomplete"
+        assert erasures.parent.name in await_problem(*where)["cause"]
+        (tmp_path / "away").rename(erasures)
+        await_remedy(*where)
