@@ -195,7 +195,7 @@ groups:
         labels: {severity: critical}
         annotations:
           runbook: docs/alerts.md#rillbackupmisplaced
-          summary: The {{ $labels.setting }} of {{ $labels.instance }} is inside its data folder.
+          summary: The {{ $labels.setting }} of {{ $labels.instance }} would not outlast its data folder.
 
       - alert: RillCertificateExpiring
         expr: >-

@@ -15,6 +15,7 @@
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/lifespan.h"
 #include "lib/json/object.h"
 #include "lib/logging/log.h"
 #include "store/bdb/continuous_backup/journal.h"
@@ -104,6 +105,7 @@ continuous_backup_prepare(
     struct continuous_backup **out, const struct conf *conf, bool was_copied)
 {
 	const char *dir = conf->data;
+	const char *shortfall = lifespan_shortfall(conf->backup_url, dir);
 	struct continuous_backup *b;
 
 	*out = NULL;
@@ -117,6 +119,11 @@ continuous_backup_prepare(
 		files_remove(dir, DATA_BACKUP_STATUS);
 		return ERR_OK;
 	}
+	if (shortfall != NULL)
+		log_warn(BACKUP_TOPIC,
+		    "%s is %s; the backup will not last, and nothing is "
+		    "offloaded to it",
+		    conf->backup_url, shortfall);
 	*out = b = xcalloc(1, sizeof(*b));
 	b->conf = conf;
 	mutex_init(&b->mutex);

@@ -8,6 +8,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/files/lifespan.h"
 #include "store/bdb/segments/segment_stub.h"
 #include "store/bdb/tables/segments.h"
 #include "store/maintenance/continuous_backup/fetcher.h"
@@ -48,6 +49,8 @@ uploader_set_segments(struct uploader *u, struct segment_array *now)
 	u->is_offloaded = xrealloc(u->is_offloaded, u->segments.n + 1);
 	u->nexcess = segment_transfer_count_excess(
 	    &u->segments, u->conf->local_segments_mb);
+	if (lifespan_shortfall(u->conf->backup_url, u->conf->data) != NULL)
+		u->nexcess = 0; /* so what is offloaded is recalled */
 	for (u->noffloaded = i = 0; i < u->segments.n; i++) {
 		u->is_offloaded[i] = segment_stub_find(
 		    u->conf->data, &u->segments.items[i], &stub);

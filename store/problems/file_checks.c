@@ -14,6 +14,7 @@
 #include "lib/files/aside_folder.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/files/lifespan.h"
 #include "lib/json/object.h"
 #include "store/problems/checks.h"
 #include "store/problems/problems.h"
@@ -231,6 +232,26 @@ check_placement(void *arg, const struct conf_setting *s)
 				 .cause = slice_str(*path)});
 }
 
+static void
+check_lifespan(struct problems *list, const char *setting, const char *folder,
+    const char *data)
+{
+	const char *shortfall = lifespan_shortfall(folder, data);
+	char cause[CAUSE_SIZE];
+
+	if (shortfall == NULL)
+		return;
+	snprintf(cause, sizeof(cause), "%s is %s.", folder, shortfall);
+	problems_add(list,
+	    &(struct problem){.kind = PROBLEM_BACKUP_MISPLACED,
+		.name = slice_str(setting),
+		.cause = slice_str(cause),
+		.advice =
+		    "Mount a disk or a volume there, or point the setting NAME "
+		    "to one. If segments were offloaded, first let the node "
+		    "recall them: stopping it may destroy the folder."});
+}
+
 /* fcgi/auth/tokens/issuer.c writes the files. */
 static void
 check_issuer(struct problems *list, const char *dir, const char *issuer)
@@ -265,6 +286,10 @@ problems_check_files(
 		check_stranded(list, conf);
 		conf_settings_each(conf, check_placement,
 		    &(struct placement){list, conf->data});
+		check_lifespan(
+		    list, "backup_url", conf->backup_url, conf->data);
+		check_lifespan(
+		    list, "backup_folder", conf->backup_folder, conf->data);
 	}
 	for (i = 0; i < conf->issuers.n; i++)
 		check_issuer(list, conf->data, conf->issuers.items[i].name);

@@ -111,8 +111,8 @@ static const struct kind_row {
 	"needs no such backups any more, remove the file backed_up from its "
 	"data folder."},
     [PROBLEM_BACKUP_MISPLACED] = {"backup_misplaced", true, "setting",
-	"A backup, or its key, is inside the data folder, and would be lost "
-	"with it.",
+	"A backup, or its key, would be lost with the data folder, or before "
+	"it.",
 	"Stop the node, move it to another disk, and point the setting NAME "
 	"there."},
     [PROBLEM_CERTIFICATE_UNUSABLE] = {"certificate_unusable", true, "file",
