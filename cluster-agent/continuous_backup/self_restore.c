@@ -20,6 +20,7 @@
 #include "lib/spawn.h"
 #include "store/audit/record.h"
 #include "store/audit/spool.h"
+#include "store/maintenance/continuous_backup/both_kinds.h"
 #include "store/maintenance/continuous_backup/point_in_time.h"
 #include "store/maintenance/verify.h"
 #include "store/process/move_state.h"
@@ -265,7 +266,8 @@ self_restore_stage(const struct conf *conf)
 	if (conf->backup_url == NULL)
 		return EX_NOINPUT;
 	if ((e = repository_open(&r, conf->backup_key_file)) == ERR_OK &&
-	    (e = restore_plan_make(&r, &plan)) == ERR_OK)
+	    (e = restore_plan_make(&r, &plan)) == ERR_OK &&
+	    (e = both_kinds_compare(&r, &plan)) == ERR_OK)
 		e = stage_plan(&r, &plan, conf);
 	is_empty = e == ERR_NO_EVENT && plan.catalog.revision == 0;
 	if (e != ERR_OK && !is_empty)

@@ -6,13 +6,16 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/files/files.h"
+#include "lib/files/lifespan.h"
 #include "lib/terminal/progress.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/store.h"
@@ -25,7 +28,7 @@
 #include "store/maintenance/backup/backup.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
-#include "store/maintenance/continuous_backup/repository.h"
+#include "store/maintenance/continuous_backup/both_kinds.h"
 #include "store/maintenance/verify.h"
 #include "store/process/ipc/control.h"
 #include "store/process/store.h"
@@ -148,6 +151,23 @@ is_configured_backup(const char *dir, const struct conf *conf)
 		   files_lie_within(dir, conf->backup_url));
 }
 
+/* Such a backup is still made: it may be copied elsewhere afterwards. */
+static void
+warn_if_misplaced(const char *dir, const char *data)
+{
+	const char *shortfall = lifespan_shortfall(dir, data);
+
+	if (files_lie_within(dir, data))
+		ctl_text_fail(0,
+		    "warning: %s is inside the data folder, and would be lost "
+		    "with it; back up to another disk",
+		    dir);
+	else if (shortfall != NULL)
+		ctl_text_fail(0,
+		    "warning: %s is %s; back up to a disk or a volume", dir,
+		    shortfall);
+}
+
 int
 ctl_backup(const struct ctl_args *args)
 {
@@ -171,11 +191,7 @@ ctl_backup(const struct ctl_args *args)
 		    "this node is a copy, and %s belongs to the original; name "
 		    "a new folder",
 		    m.b.dir);
-	if (files_lie_within(m.b.dir, conf->data))
-		ctl_text_fail(0,
-		    "warning: %s is inside the data folder, and would be lost "
-		    "with it; back up to another disk",
-		    m.b.dir);
+	warn_if_misplaced(m.b.dir, conf->data);
 	if (ctl_store_hold(&m.hold, conf, "logs") == ERR_OK)
 		status = back_up(&m, conf);
 	control_release(&m.hold);
@@ -183,12 +199,12 @@ ctl_backup(const struct ctl_args *args)
 }
 
 static int
-restore_folder(const struct ctl_args *args, const char *data)
+restore_folder(const struct ctl_args *args, const char *dir, const char *data)
 {
 	struct ctl_findings found = {.progress.what = "MiB",
 	    .messages = args->json ? json_array() : NULL};
 	struct verify v = {.on_fault = ctl_findings_add, .arg = &found};
-	struct restore r = {.dir = args->words[0],
+	struct restore r = {.dir = dir,
 	    .data = data,
 	    .as_copy = args->copy,
 	    .cache_bytes = (size_t)args->conf->cache_mb << 20,
@@ -218,6 +234,60 @@ restore_folder(const struct ctl_args *args, const char *data)
 	return status;
 }
 
+/* As both_kinds_compare(), with the errors of restore_plan_make(). */
+static enum err
+compare_kinds(struct repository *r, const struct ctl_args *args)
+{
+	const char *key =
+	    args->key != NULL ? args->key : args->conf->backup_key_file;
+	struct restore_plan plan = {0};
+	enum err e =
+	    repository_open(r, key != NULL && key[0] != '\0' ? key : NULL);
+
+	if (e == ERR_OK && (e = restore_plan_make(r, &plan)) == ERR_OK)
+		e = both_kinds_compare(r, &plan);
+	catalog_fini(&plan.catalog);
+	repository_close(r);
+	return e;
+}
+
+/* Of the two kinds of backup that a folder has. */
+static int
+restore_newer(const struct ctl_args *args, const char *data)
+{
+	const char *dir = args->words[0];
+	struct repository r = {.bucket.url = dir};
+	const enum err e = compare_kinds(&r, args);
+
+	if (e == ERR_CONFLICT)
+		return ctl_text_fail(EX_USAGE, "%s", r.bucket.why);
+	if (e != ERR_OK && e != ERR_WRONG_VERSION && e != ERR_NO_EVENT)
+		return ctl_text_fail(ctl_backup_exit(e),
+		    "%s holds two backups, and the continuous one, which may "
+		    "be the newer, cannot be read: %s To restore the other, "
+		    "name %s/" MANIFEST_FILE ".",
+		    dir, r.bucket.why, dir);
+	ctl_text_fail(0,
+	    "%s holds two backups; restoring the newer, which is %s", dir,
+	    e == ERR_OK ? "the continuous one" : "that of `rillctl backup`");
+	return e == ERR_OK ? ctl_restore_moment(args, data)
+			   : restore_folder(args, dir, data);
+}
+
+/* The folder of a path that names a manifest, to be freed; else NULL. */
+static char *
+folder_of_manifest(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+	const char *name = slash != NULL ? slash + 1 : path;
+
+	if (strcmp(name, MANIFEST_FILE) != 0 || strstr(path, "://") != NULL ||
+	    files_have(path, "."))
+		return NULL;
+	return slash != NULL ? xstrndup(path, (size_t)(name - path))
+			     : xstrdup(".");
+}
+
 int
 ctl_restore(const struct ctl_args *args)
 {
@@ -225,17 +295,27 @@ ctl_restore(const struct ctl_args *args)
 	const char *from = args->words[0];
 	const bool names_moment =
 	    args->until != NULL || args->timeline != NULL || args->dry_run;
+	const bool has_catalog = files_have(from, REPOSITORY_CATALOG);
+	char *named;
+	int status;
 
 	if (args->nstreams > 0 || args->of_account != NULL || args->force)
 		return ctl_restore_stream(args);
-	if (!files_have(from, MANIFEST_FILE) &&
-	    (names_moment || strstr(from, "://") != NULL ||
-		files_have(from, REPOSITORY_CATALOG)))
+	named = folder_of_manifest(from);
+	if (named == NULL && !files_have(from, MANIFEST_FILE) &&
+	    (names_moment || has_catalog || strstr(from, "://") != NULL))
 		return ctl_restore_moment(args, data);
-	if (names_moment)
-		return ctl_text_fail(EX_USAGE,
+	if (has_catalog)
+		status = names_moment ? ctl_restore_moment(args, data)
+				      : restore_newer(args, data);
+	else if (names_moment)
+		status = ctl_text_fail(EX_USAGE,
 		    "%s has only one moment; --until, --timeline and --dry-run "
 		    "are for a continuous backup",
 		    from);
-	return restore_folder(args, data);
+	else
+		status =
+		    restore_folder(args, named != NULL ? named : from, data);
+	free(named);
+	return status;
 }
