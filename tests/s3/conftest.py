@@ -1,4 +1,7 @@
-"""Continuous backup against SeaweedFS: make check-s3, after tests/s3/install.sh."""
+"""Continuous backup against SeaweedFS: make check-s3, after tests/s3/install.sh.
+
+If RILL_MINIO names the program minio (conda-forge: minio-server), the tests use that instead.
+"""
 
 import os
 import pathlib
@@ -7,7 +10,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from seaweed import KEY_ID, SECRET, WEED, S3Bucket, Seaweed
+from seaweed import KEY_ID, SECRET, WEED, Minio, S3Bucket, S3Server, Seaweed
 from shipping import site
 
 __all__ = ["bucket", "site", "weed"]
@@ -26,15 +29,16 @@ def only_our_credentials(monkeypatch: pytest.MonkeyPatch, tmp_path: pathlib.Path
 
 
 @pytest.fixture(scope="session")
-def weed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Seaweed]:
-    assert WEED.exists(), "run tests/s3/install.sh first"
-    server = Seaweed(tmp_path_factory.mktemp("weed"))
+def weed(tmp_path_factory: pytest.TempPathFactory) -> Iterator[S3Server]:
+    top, minio = tmp_path_factory.mktemp("server"), os.environ.get("RILL_MINIO")
+    assert minio or WEED.exists(), "run tests/s3/install.sh first"
+    server = Minio(top, minio) if minio else Seaweed(top)
     yield server
     server.stop()
 
 
 @pytest.fixture
-def bucket(weed: Seaweed) -> Iterator[S3Bucket]:
+def bucket(weed: S3Server) -> Iterator[S3Bucket]:
     with S3Bucket(weed, "x-amz-bucket-object-lock-enabled: true") as made:
         yield made
         made.shutdown()

@@ -6,6 +6,7 @@ import hashlib
 import http.client
 import http.server
 import json
+import os
 import pathlib
 import random
 import subprocess
@@ -19,26 +20,14 @@ from node import SOURCE, free_port, wait_until
 
 WEED = SOURCE / ".clients/seaweedfs/bin/weed"
 KEY_ID, SECRET = "rill-test", "not/a+real:secret"
+KMS_KEY = "rill-key"
 
 
-class Seaweed:
+class S3Server:
     """Rill's requests must be signed.  So are the tests' own, by curl."""
 
-    def __init__(self, top: pathlib.Path) -> None:
-        (top / "s3.json").write_text(json.dumps({"identities": [{
-            "name": "rill", "credentials": [{"accessKey": KEY_ID, "secretKey": SECRET}],
-            "actions": ["Admin", "Read", "List", "Write"]}]}))
-        ports = {f"{part}.port{kind}": free_port()
-                 for part in ("master", "volume", "filer", "s3") for kind in ("", ".grpc")}
-        self.port = ports["s3.port"]
-        with open(top / "weed.log", "wb") as log:
-            self.process = subprocess.Popen(
-                ["setpriv", "--pdeathsig", "KILL", WEED, "server", f"-dir={top}", "-ip=127.0.0.1",
-                 "-ip.bind=127.0.0.1", "-s3", f"-s3.config={top}/s3.json", "-s3.port.iceberg=0",
-                 "-master.peers=none", "-master.telemetry=false", "-volume.max=1000",
-                 "-volume.minFreeSpace=0", *(f"-{name}={port}" for name, port in ports.items())],
-                cwd=top, stdout=log, stderr=log)
-        wait_until(self.is_ready, 120, "SeaweedFS stores objects")
+    port: int
+    process: subprocess.Popen
 
     def is_ready(self) -> bool:
         for path in ("ready", "ready/object"):
@@ -63,6 +52,36 @@ class Seaweed:
         self.process.wait()
 
 
+class Seaweed(S3Server):
+    def __init__(self, top: pathlib.Path) -> None:
+        (top / "s3.json").write_text(json.dumps({"identities": [{
+            "name": "rill", "credentials": [{"accessKey": KEY_ID, "secretKey": SECRET}],
+            "actions": ["Admin", "Read", "List", "Write"]}]}))
+        ports = {f"{part}.port{kind}": free_port()
+                 for part in ("master", "volume", "filer", "s3") for kind in ("", ".grpc")}
+        self.port = ports["s3.port"]
+        with open(top / "weed.log", "wb") as log:
+            self.process = subprocess.Popen(
+                ["setpriv", "--pdeathsig", "KILL", WEED, "server", f"-dir={top}", "-ip=127.0.0.1",
+                 "-ip.bind=127.0.0.1", "-s3", f"-s3.config={top}/s3.json", "-s3.port.iceberg=0",
+                 "-master.peers=none", "-master.telemetry=false", "-volume.max=1000",
+                 "-volume.minFreeSpace=0", *(f"-{name}={port}" for name, port in ports.items())],
+                cwd=top, stdout=log, stderr=log)
+        wait_until(self.is_ready, 120, "SeaweedFS stores objects")
+
+
+class Minio(S3Server):
+    def __init__(self, top: pathlib.Path, program: str) -> None:
+        self.port = free_port()
+        variables = {"MINIO_ROOT_USER": KEY_ID, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_BROWSER": "off",
+                     "MINIO_UPDATE": "off", "MINIO_KMS_SECRET_KEY": f"{KMS_KEY}:{base64.b64encode(bytes(32)).decode()}"}
+        with open(top / "minio.log", "wb") as log:
+            self.process = subprocess.Popen(
+                ["setpriv", "--pdeathsig", "KILL", program, "server", "--address", f"127.0.0.1:{self.port}",
+                 "--certs-dir", top / "certs", top / "data"], env=os.environ | variables, stdout=log, stderr=log)
+        wait_until(self.is_ready, 120, "MinIO stores objects")
+
+
 class Relay(http.server.BaseHTTPRequestHandler):
     server: "S3Bucket"
 
@@ -81,6 +100,8 @@ class Relay(http.server.BaseHTTPRequestHandler):
         fault = self.server.choose_fault(self)
         if len(body) < length:
             return
+        if fault == "answered":
+            return
         if fault[:3].isdigit():
             self.reply(int(fault[:3]), f"<Error><Code>{fault[4:]}</Code></Error>".encode(), {})
             return
@@ -89,7 +110,8 @@ class Relay(http.server.BaseHTTPRequestHandler):
             upstream.request(self.command, self.path, body, dict(self.headers))
             answer = upstream.getresponse()
             if fault != "lost response":
-                self.reply(answer.status, answer.read(), {"ETag": answer.getheader("ETag", "")}, fault)
+                headers = {name: value for name in self.server.relayed if (value := answer.getheader(name))}
+                self.reply(answer.status, answer.read(), headers, fault)
 
     do_GET = do_PUT = do_POST = relay
 
@@ -103,8 +125,9 @@ class S3Bucket(http.server.ThreadingHTTPServer):
     FAULTS = ("503 SlowDown", "500 InternalError", "half", "no length", "lost response", "slow")
     PREFIX = "a b+c/rill"
     request_queue_size = 128
+    relayed = ("ETag", "Content-Type", "Content-Range", "x-amz-server-side-encryption")
 
-    def __init__(self, weed: Seaweed, *headers: str) -> None:
+    def __init__(self, weed: S3Server, *headers: str) -> None:
         super().__init__(("127.0.0.1", free_port()), Relay)
         self.weed, self.name = weed, f"b{uuid.uuid4().hex}"
         self.url = f"s3://{self.name}/{self.PREFIX}?endpoint=http://127.0.0.1:{self.server_port}"
@@ -119,6 +142,7 @@ class S3Bucket(http.server.ThreadingHTTPServer):
         """Nodes are killed amid their requests."""
 
     def choose_fault(self, _request: Relay) -> str:
+        """A test's own may also reply by itself, and return "answered"."""
         return self.outage or (random.choice(self.FAULTS) if random.random() < self.fault_rate else "")
 
     def set_reachable(self, is_reachable: bool) -> None:

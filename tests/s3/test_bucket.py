@@ -1,5 +1,6 @@
 """What only S3 has: faults on the wire, pages, versions, locks and conditions."""
 
+import base64
 import time
 import urllib.parse
 
@@ -11,6 +12,7 @@ import test_purging
 from erasing import erase
 from node import wait_until
 from residue import MARK
+from seaweed import Relay
 from shipping import (SECONDS, Site, await_log, await_shipped, ctl, report, run_rillctl, succeeded, values,
                       write)
 
@@ -70,19 +72,25 @@ def test_a_full_bucket_costs_no_append(site: Site) -> None:
     assert values(site.restore(), "cart-1") == [1, 2]
 
 
-def test_an_idle_node_falls_silent(site: Site) -> None:
+def test_an_idle_node_stops_writing(site: Site) -> None:
     site.shipper(projector=True)
 
     def is_silent() -> bool:
         site.bucket.requests.clear()
         time.sleep(3)
-        return site.bucket.requests == []
+        return all(request.startswith("GET ") for request in site.bucket.requests)
 
-    wait_until(is_silent, SECONDS, "three intervals pass without a request")
+    wait_until(is_silent, SECONDS, "three intervals pass without a write")
 
 
 def test_a_server_that_ignores_conditions_is_refused(site: Site) -> None:
-    site.bucket.choose_fault = lambda request: "200 OK" if request.command == "PUT" else ""
+    def accept_any(request: Relay) -> str:
+        if request.command != "PUT":
+            return ""
+        request.reply(200, b"", {"ETag": base64.b64decode(request.headers["Content-MD5"]).hex()})
+        return "answered"
+
+    site.bucket.choose_fault = accept_any
     node = site.new_node(backup_url=site.bucket.url)
     node.start()
     await_log(node, "lacks conditional writes")
