@@ -171,8 +171,9 @@ const struct conf_member conf_settings[] = {
     {KEY("store", backup_url), .type = &location, .fits = is_backup_url,
 	.is_outside_data = true, .is_shared = true,
 	.help = "The folder or S3 bucket in which the agent keeps a continuous "
-		"backup. `?endpoint=URL&region=NAME` can follow a bucket's "
-		"URL. Credentials come from where AWS's tools look for them. A "
+		"backup. A bucket's URL takes the parameters `endpoint`, "
+		"`region`, `sse` and `kms_key_id`. Credentials come from where "
+		"AWS's tools look for them. A "
 		"folder needs the same rights as `backup_folder`."},
     {KEY("store", backup_key_file), CONF_PATH, .is_outside_data = true,
 	.is_shared = true, .is_key_file = true,

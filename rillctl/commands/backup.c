@@ -296,26 +296,29 @@ ctl_restore(const struct ctl_args *args)
 	const bool names_moment =
 	    args->until != NULL || args->timeline != NULL || args->dry_run;
 	const bool has_catalog = files_have(from, REPOSITORY_CATALOG);
-	char *named;
+	const bool is_of_stream =
+	    args->nstreams > 0 || args->of_account != NULL || args->force;
+	char *named = folder_of_manifest(from);
+	const bool is_folder =
+	    named != NULL || (!has_catalog && files_have(from, MANIFEST_FILE));
+	const char *folder = named != NULL ? named : from;
 	int status;
 
-	if (args->nstreams > 0 || args->of_account != NULL || args->force)
-		return ctl_restore_stream(args);
-	named = folder_of_manifest(from);
-	if (named == NULL && !files_have(from, MANIFEST_FILE) &&
-	    (names_moment || has_catalog || strstr(from, "://") != NULL))
-		return ctl_restore_moment(args, data);
-	if (has_catalog)
-		status = names_moment ? ctl_restore_moment(args, data)
-				      : restore_newer(args, data);
+	if (is_of_stream)
+		status = ctl_restore_stream(args, is_folder ? folder : NULL);
+	else if (!names_moment && has_catalog &&
+		 files_have(from, MANIFEST_FILE))
+		status = restore_newer(args, data);
+	else if (!is_folder &&
+		 (names_moment || has_catalog || strstr(from, "://") != NULL))
+		status = ctl_restore_moment(args, data);
 	else if (names_moment)
 		status = ctl_text_fail(EX_USAGE,
 		    "%s has only one moment; --until, --timeline and --dry-run "
 		    "are for a continuous backup",
 		    from);
 	else
-		status =
-		    restore_folder(args, named != NULL ? named : from, data);
+		status = restore_folder(args, folder, data);
 	free(named);
 	return status;
 }

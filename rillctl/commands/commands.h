@@ -147,8 +147,11 @@ int ctl_repair(const struct ctl_args *);
 /* EX_DATAERR: the backup is damaged. */
 int ctl_restore(const struct ctl_args *);
 
-/* For ctl_restore().  EX_DATAERR: it refuses, and says what to do instead. */
-int ctl_restore_stream(const struct ctl_args *);
+/*
+ * For ctl_restore().  The folder is that of `rillctl backup`, or NULL for a
+ * continuous backup.  EX_DATAERR: it refuses, and says what to do instead.
+ */
+int ctl_restore_stream(const struct ctl_args *, const char *folder);
 
 /* For a continuous backup.  EX_NOPERM: wrong credentials, or a wrong key. */
 int ctl_restore_moment(const struct ctl_args *, const char *data);

@@ -56,7 +56,6 @@ check_name(struct slice name)
 	return EX_OK;
 }
 
-/* A folder may have both kinds of backup, and the continuous one is newer. */
 static int
 read_options(struct command *c)
 {
@@ -73,9 +72,12 @@ read_options(struct command *c)
 	if (args->copy)
 		return ctl_text_fail(EX_USAGE,
 		    "--copy makes a whole store, so leave out --stream");
-	if (files_have(from, MANIFEST_FILE) &&
-	    !files_have(from, REPOSITORY_CATALOG))
-		c->folder = from;
+	if (c->folder == NULL && files_have(from, MANIFEST_FILE) &&
+	    args->until == NULL && args->timeline == NULL)
+		return ctl_text_fail(EX_USAGE,
+		    "%s holds two backups: add --until for the continuous one, "
+		    "or name %s/" MANIFEST_FILE,
+		    from, from);
 	if (c->folder != NULL &&
 	    (args->until != NULL || args->timeline != NULL))
 		return ctl_text_fail(EX_USAGE,
@@ -291,9 +293,10 @@ restore_beside(struct command *c, pid_t child)
 }
 
 int
-ctl_restore_stream(const struct ctl_args *args)
+ctl_restore_stream(const struct ctl_args *args, const char *folder)
 {
 	struct command c = {.args = args,
+	    .folder = folder,
 	    .request = {.login = ctl_audit_user(),
 		.is_dry_run = args->dry_run,
 		.is_forced = args->force,
