@@ -127,6 +127,16 @@ def test_of_two_kinds_the_continuous_backup_is_restored_if_it_is_newer(site: Sit
     assert values(site.restore(), "cart-1") == [1]
 
 
+def test_of_two_kinds_neither_is_guessed_for_one_stream(site: Site) -> None:
+    node, _ = back_up_both_ways(site)
+    node.start()
+    await_shipped(node)
+    done = ctl(node, "restore", site.bucket.url, "--stream", "cart-1", "--as", "cart-2")
+    assert done.returncode == os.EX_USAGE and "holds two backups" in done.stderr
+    succeeded(ctl(node, "restore", site.bucket.url + "/backup.json", "--stream", "cart-1", "--as", "cart-2"))
+    assert values(node, "cart-2") == [1]
+
+
 def test_of_two_kinds_the_folder_backup_is_restored_if_it_is_newer(site: Site) -> None:
     node, _ = back_up_both_ways(site)
     node.settings["backup_url"] = str(site.top / "another")
