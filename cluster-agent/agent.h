@@ -15,6 +15,7 @@ struct agent {
 	struct tally *tally;
 	struct cluster *cluster;          /* NULL: the node is alone */
 	struct continuous_backup *backup; /* NULL: there is none */
+	struct start_gate *start_gate;    /* likewise */
 	struct keeper *keeper;
 	struct segment_checker *checker;
 	struct reclaimer *reclaimer;

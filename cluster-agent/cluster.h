@@ -31,6 +31,7 @@ struct json_t; /* jansson's */
 struct keeper;
 struct mend_page;
 struct problems;
+struct start_gate;
 struct store;
 
 /*
@@ -43,7 +44,8 @@ struct cluster_options {
 	struct env *env;
 	struct custody *custody;
 	struct keeper *keeper;
-	bool was_copied; /* see store_copy_install() */
+	bool was_copied;         /* see store_copy_install() */
+	struct start_gate *gate; /* NULL: there is no backup */
 };
 
 /*

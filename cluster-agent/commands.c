@@ -8,6 +8,7 @@
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
 #include "cluster-agent/continuous_backup/continuous.h"
+#include "cluster-agent/continuous_backup/start_gate.h"
 #include "cluster-agent/jobs/backup_archivist.h"
 #include "cluster-agent/jobs/group_history.h"
 #include "cluster-agent/jobs/problem_watch.h"
@@ -157,6 +158,12 @@ detach_backup(struct control_client *cl, const json_t *request, void *arg)
 		    e == ERR_NOT_MASTER ? "Run this on the master."
 					: err_text(e));
 	}
+}
+
+static void
+choose_start(struct control_client *cl, const json_t *request, void *arg)
+{
+	start_gate_obey(((const struct agent *)arg)->start_gate, cl, request);
 }
 
 /* rillctl has made a backup or failed to, while it held the logs. */
@@ -371,11 +378,13 @@ hold_back(struct control_client *cl, const json_t *request, void *arg)
 const struct control_command commands_table[] = {
     {"add", ask_cluster},
     {"backup", back_up},
+    {"catch_up", choose_start},
     {"cluster", list_members},
     {"detach_backup", detach_backup},
     {"forget", change_membership},
     {"group_history", show_group_history},
     {"hold", hold_back},
+    {"keep_store", choose_start},
     {"note_backup", note_backup},
     {"ping", ping},
     {"priority", ask_cluster},

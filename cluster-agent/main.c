@@ -32,8 +32,8 @@ static const char usage[] =
 
 static const struct option options[] = {
     {"config", required_argument, NULL, 'c'},
-    {"stage-restore", no_argument, NULL, 's'}, /* for the agent itself */
-    {"drill", no_argument, NULL, 'D'},         /* likewise */
+    {"stage-restore", required_argument, NULL, 's'}, /* for the agent itself */
+    {"drill", no_argument, NULL, 'D'},               /* likewise */
     {"dry-run", no_argument, NULL, 'd'},
     {"help", no_argument, NULL, 'h'},
     {"version", no_argument, NULL, 'v'},
@@ -59,7 +59,7 @@ check_settings(const struct conf *conf)
 }
 
 static int
-run_agent(const char *path, enum mode mode)
+run_agent(const char *path, enum mode mode, uint64_t timeline)
 {
 	char why[CONF_WHY_SIZE];
 	struct conf *conf;
@@ -79,7 +79,7 @@ run_agent(const char *path, enum mode mode)
 		log_configure(conf);
 		status = mode == RUN     ? supervisor_run(conf)
 			 : mode == DRILL ? drill_timer_run_child(conf)
-					 : self_restore_stage(conf);
+					 : self_restore_stage(conf, timeline);
 	}
 	conf_free(&conf);
 	return status;
@@ -90,6 +90,7 @@ main(int argc, char **argv)
 {
 	const char *path = NULL;
 	enum mode mode = RUN;
+	uint64_t timeline = 0;
 	int c;
 
 	alloc_prepare();
@@ -101,6 +102,7 @@ main(int argc, char **argv)
 			break;
 		case 's':
 			mode = STAGE_RESTORE;
+			timeline = strtoull(optarg, NULL, 10);
 			break;
 		case 'D':
 			mode = DRILL;
@@ -124,5 +126,5 @@ main(int argc, char **argv)
 	}
 	/* jansson 2.14 leaves out a byte that it has no memory for. */
 	json_set_alloc_funcs(xmalloc, free);
-	return run_agent(path, mode);
+	return run_agent(path, mode, timeline);
 }

@@ -11,7 +11,8 @@
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
 #include "cluster-agent/continuous_backup/continuous.h"
-#include "cluster-agent/continuous_backup/self_restore.h"
+#include "cluster-agent/continuous_backup/lone_start.h"
+#include "cluster-agent/continuous_backup/start_gate.h"
 #include "cluster-agent/continuous_backup/stranded.h"
 #include "cluster-agent/control.h"
 #include "cluster-agent/copy_mode.h"
@@ -80,6 +81,8 @@ struct custodian {
 	struct keeper *keeper;
 	struct continuous_backup *backup; /* may be NULL */
 	struct fetcher *fetcher;          /* unless backup has one; or NULL */
+	struct start_memory *memory;
+	struct start_gate *gate; /* may be NULL */
 	struct control *control;
 	struct agent agent; /* once the store is recovered */
 	struct tally *tally;
@@ -262,7 +265,7 @@ recover_store(struct custodian *c)
 	    (e = set_aside_finish(o.dir)) != ERR_OK)
 		return e;
 	if (c->cluster == NULL &&
-	    (e = self_restore_if_empty(c->conf)) == ERR_UNAVAILABLE)
+	    (e = lone_start_fill(c->gate, c->conf)) == ERR_UNAVAILABLE)
 		_exit(EX_OK); /* told to stop; the next start goes on */
 	if (e == ERR_OK)
 		e = migrated_store_install(c->conf, &c->was_copied);
@@ -334,8 +337,8 @@ take_part(struct custodian *c)
 	if (e != ERR_OK)
 		return e;
 	return cluster_start(
-	    c->cluster, &(struct cluster_options){
-			    c->env, c->custody, c->keeper, c->was_copied});
+	    c->cluster, &(struct cluster_options){c->env, c->custody, c->keeper,
+			    c->was_copied, c->gate});
 }
 
 static enum err
@@ -377,8 +380,9 @@ make_parts(struct custodian *c)
 	    c->conf, c->env, c->cluster == NULL ? NULL : a->store, c->keeper);
 	a->group_history = group_history_new(a->store);
 	a->problem_watch = problem_watch_new(a);
-	continuous_backup_attach(c->backup,
-	    &(struct backup_services){c->env, c->keeper, c->role, c->cluster});
+	continuous_backup_attach(
+	    c->backup, &(struct backup_services){c->env, c->keeper, c->role,
+			   c->cluster, &c->memory->is_kept});
 }
 
 static void
@@ -392,6 +396,7 @@ start_services(struct custodian *c)
 	    .tally = c->tally,
 	    .cluster = c->cluster,
 	    .backup = c->backup,
+	    .start_gate = c->gate,
 	    .keeper = c->keeper};
 	if (c->fetcher != NULL)
 		fetcher_attach(c->fetcher, c->env, c->keeper);
@@ -419,6 +424,24 @@ stop_services(struct custodian *c)
 	segment_checker_free(&a->checker);
 }
 
+/* Nothing has been written since the checkpoint, so the process can just end.
+ */
+static enum err
+await_backup(struct custodian *c)
+{
+	enum err e;
+
+	if (start_gate_is_open(c->gate)) {
+		start_gate_pause(c->gate);
+		return ERR_OK;
+	}
+	e = lone_start_await(c->gate, c->conf, c->env);
+	if (e == ERR_UNAVAILABLE || e == ERR_TAKEN)
+		_exit(e == ERR_TAKEN ? EX_TEMPFAIL : EX_OK);
+	c->is_refused = e == ERR_INVALID;
+	return e == ERR_OK ? tbl_counters_check(c->env, &c->end) : e;
+}
+
 static enum err
 take_office(struct custodian *c)
 {
@@ -444,7 +467,8 @@ take_office(struct custodian *c)
 		return e;
 	if (c->cluster != NULL)
 		role_reset(c->role, true);
-	if ((e = recover_store(c)) != ERR_OK)
+	if ((e = recover_store(c)) != ERR_OK ||
+	    (c->cluster == NULL && (e = await_backup(c)) != ERR_OK))
 		return e;
 	c->keeper = keeper_new(c->env, (uint64_t)c->conf->backup_log_mb << 20);
 	e = c->cluster == NULL ? reign(c) : take_part(c);
@@ -574,13 +598,15 @@ advise(const struct conf *conf)
 }
 
 int
-custodian_run(const struct conf *conf)
+custodian_run(const struct conf *conf, struct start_memory *memory)
 {
 	/* Never freed: threads borrow it, see begin_anew(). */
 	struct custodian *c = xcalloc(1, sizeof(*c));
 	enum err e;
 
 	c->conf = conf;
+	c->memory = memory;
+	c->gate = start_gate_new(conf, memory);
 	if (conf->cluster != NULL && cluster_new(&c->cluster, conf) != ERR_OK)
 		return EX_CONFIG;
 	if ((e = take_office(c)) != ERR_OK) {

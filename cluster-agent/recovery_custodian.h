@@ -12,6 +12,7 @@
 #define CLUSTER_AGENT_RECOVERY_CUSTODIAN_H
 
 struct conf;
+struct start_memory;
 
 /*
  * Look after the store until SIGTERM or SIGINT, both of which the caller has
@@ -23,6 +24,6 @@ struct conf;
  * After all but 0 its threads may still run, and use the conf: the caller ends
  * the process, with _exit(2).
  */
-int custodian_run(const struct conf *);
+int custodian_run(const struct conf *, struct start_memory *);
 
 #endif

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <sysexits.h>
@@ -12,6 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "cluster-agent/continuous_backup/start_gate.h"
 #include "cluster-agent/recovery_custodian.h"
 #include "lib/backoff.h"
 #include "cluster-agent/supervisor.h"
@@ -31,6 +33,7 @@
 struct supervisor {
 	const struct conf *conf;
 	struct custody *custody;
+	struct start_memory *memory; /* shared with each child */
 	sigset_t signals;
 	pid_t child;
 	bool stopping;
@@ -93,7 +96,7 @@ become_custodian(struct supervisor *s)
 	/* The claim stays with the parent's descriptor. */
 	custody_close(&s->custody);
 	ballast_release(s->conf->data, BALLAST_START_BYTES, 0);
-	_exit(custodian_run(s->conf));
+	_exit(custodian_run(s->conf, s->memory));
 }
 
 /* Whether it is one that asks the agent to stop. */
@@ -217,6 +220,12 @@ supervisor_run(const struct conf *conf)
 	struct supervisor s = {.conf = conf, .started_ms = clock_mono_ms()};
 	int status;
 
+	s.memory = mmap(NULL, sizeof(*s.memory), PROT_READ | PROT_WRITE,
+	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (s.memory == MAP_FAILED) {
+		log_error("agent", "mmap: %s", strerror(errno));
+		return EX_OSERR;
+	}
 	sigemptyset(&s.signals);
 	sigaddset(&s.signals, SIGTERM);
 	sigaddset(&s.signals, SIGINT);

@@ -10,6 +10,7 @@
 #ifndef CLUSTER_AGENT_CONTINUOUS_BACKUP_CONTINUOUS_H
 #define CLUSTER_AGENT_CONTINUOUS_BACKUP_CONTINUOUS_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -50,6 +51,7 @@ struct backup_services {
 	struct keeper *keeper;
 	struct role *role;
 	struct cluster *cluster;
+	atomic_bool *is_kept; /* see struct start_memory */
 };
 void continuous_backup_attach(
     struct continuous_backup *, const struct backup_services *);

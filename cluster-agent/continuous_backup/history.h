@@ -21,4 +21,14 @@ struct history {
  */
 enum err history_check(const struct history *);
 
+enum history_relation {
+	HISTORY_UNKNOWN, /* the backup no longer has the batch that would tell
+			  */
+	HISTORY_EARLIER, /* the timeline has all of the store's commits */
+	HISTORY_DIVERGED /* it has others in place of the last ones */
+};
+
+/* For a store that has failed history_check(). */
+enum err history_relate(const struct history *, enum history_relation *);
+
 #endif

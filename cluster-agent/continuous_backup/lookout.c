@@ -265,15 +265,36 @@ permit_new_backup(const struct lookout *l)
 	return ERR_OK;
 }
 
+/*
+ * A person has preferred the store to its timeline's last commits.  Its
+ * positions have jumped before it served.
+ */
+static enum err
+fork_if_kept(struct lookout *l)
+{
+	atomic_bool *is_kept = l->backup->node.is_kept;
+	const enum err e =
+	    *is_kept ? run_txn(l, TXN_WRITE, leave_timeline,
+			   &(struct forking){l, BACKUP_ORIGIN_KEPT, false})
+		     : ERR_OK;
+
+	if (e == ERR_OK)
+		*is_kept = false;
+	return e;
+}
+
 /* The store gets its ids first, so that a crash leaves no orphan. */
 enum err
 lookout_attach(struct lookout *l)
 {
 	struct repository *r = &l->backup->shipping;
 	struct catalog c = {0};
-	enum err e = catalog_load(r, &c);
-	const bool is_new = e == ERR_NO_EVENT;
+	enum err e = fork_if_kept(l);
+	bool is_new;
 
+	if (e != ERR_OK)
+		return e;
+	is_new = (e = catalog_load(r, &c)) == ERR_NO_EVENT;
 	if ((e == ERR_OK || is_new) &&
 	    (e = run_txn(l, TXN_WRITE_LOCAL, tbl_backup_get, &l->state)) ==
 		ERR_OK &&

@@ -23,37 +23,31 @@
 #include "store/maintenance/continuous_backup/both_kinds.h"
 #include "store/maintenance/continuous_backup/point_in_time.h"
 #include "store/maintenance/verify.h"
-#include "store/process/move_state.h"
 
 #define TOPIC    "restore"
 #define RETRIES  5
 #define RETRY_MS 5000
-#define POLL_NS  10000000
 #define LOG_MS   10000
 
-bool
-self_restore_is_enabled(const struct conf *conf)
-{
-	return conf->backup_url != NULL && conf->backup_restore &&
-	       !move_state_has(conf->data, MOVE_PENDING) &&
-	       !move_state_has(conf->data, MOVE_UNREADY);
-}
+#define EX_CUT_SHORT EX_DATAERR /* as the child's exit status */
 
 /* main() has put the path of the settings into the environment. */
 static void
 start_child(struct self_restore *s)
 {
-	static const char *const arguments[] = {
-	    "rill-agent", "--stage-restore", NULL};
+	char *option = xasprintf("--stage-restore=%" PRIu64, s->timeline);
+	const char *const arguments[] = {"rill-agent", option, NULL};
 
 	s->child = spawn_program(&(struct spawn){.path = "/proc/self/exe",
 				     .arguments = arguments,
 				     .closes_others = true},
 	    SIGKILL);
-	if (s->child > 0)
-		return;
-	log_error(TOPIC, "starting a process: %m");
-	*s = (struct self_restore){.retry_ms = clock_mono_ms() + RETRY_MS};
+	if (s->child < 0) {
+		log_error(TOPIC, "starting a process: %m");
+		s->child = 0;
+		s->retry_ms = clock_mono_ms() + RETRY_MS;
+	}
+	free(option);
 }
 
 void
@@ -66,12 +60,15 @@ self_restore_poll(struct self_restore *s)
 		start_child(s);
 	if (s->child == 0 || waitpid(s->child, &status, WNOHANG) != s->child)
 		return;
-	*s = (struct self_restore){.retry_ms = clock_mono_ms() + RETRY_MS};
+	s->child = 0;
+	s->retry_ms = clock_mono_ms() + RETRY_MS;
 	if (!WIFEXITED(status))
 		log_warn(TOPIC, "killed by signal %d, and retried",
 		    WTERMSIG(status));
 	else if (WEXITSTATUS(status) == EX_OK)
 		s->state = SELF_RESTORE_STAGED;
+	else if (WEXITSTATUS(status) == EX_CUT_SHORT)
+		s->state = SELF_RESTORE_CUT_SHORT;
 	else if (WEXITSTATUS(status) == EX_NOINPUT)
 		s->state = SELF_RESTORE_NO_BACKUP;
 	else if (WEXITSTATUS(status) == EX_CONFIG)
@@ -88,7 +85,7 @@ is_move_record(const char *name)
 }
 
 enum err
-self_restore_adopt(const struct conf *conf)
+self_restore_adopt(const struct conf *conf, const struct adoption *adoption)
 {
 	char *folder = xasprintf("%s/" DATA_RESTORE_FOLDER, conf->data);
 	const int error = files_sweep(folder, conf->data, is_move_record);
@@ -96,8 +93,9 @@ self_restore_adopt(const struct conf *conf)
 	if (error != 0)
 		log_error(TOPIC, "%s: %s", folder, strerror(error));
 	free(folder);
-	return error == 0 ? store_copy_adopt(conf->data, DATA_RESTORE_FOLDER)
-			  : ERR_IO;
+	return error == 0
+		   ? store_copy_adopt(conf->data, DATA_RESTORE_FOLDER, adoption)
+		   : ERR_IO;
 }
 
 void
@@ -108,65 +106,9 @@ self_restore_cancel(struct self_restore *s, const struct conf *conf)
 	if (s->child != 0 && kill(s->child, SIGKILL) == 0)
 		waitpid(s->child, NULL, 0);
 	*s = (struct self_restore){0};
-	if (conf->backup_url == NULL)
-		return;
 	folder = xasprintf("%s/" DATA_RESTORE_FOLDER, conf->data);
 	point_in_time_discard(folder);
 	free(folder);
-}
-
-/* A files_each_f. */
-static bool
-note_store_file(void *has_store, const char *name)
-{
-	const char *suffix = strrchr(name, '.');
-
-	*(bool *)has_store =
-	    strcmp(name, DATA_COPY_FOLDER) == 0 ||
-	    strcmp(name, DATA_CONVERT_FOLDER) == 0 ||
-	    slice_starts(slice_str(name), DATA_LOG_PREFIX) ||
-	    (suffix != NULL && strcmp(suffix, DATA_TABLE_SUFFIX) == 0);
-	return !*(bool *)has_store;
-}
-
-static enum err
-await_child(struct self_restore *s)
-{
-	sigset_t stop;
-
-	sigemptyset(&stop);
-	sigaddset(&stop, SIGTERM);
-	sigaddset(&stop, SIGINT);
-	while (self_restore_poll(s), s->state == SELF_RESTORE_PENDING)
-		if (sigtimedwait(&stop, NULL, &(struct timespec){0, POLL_NS}) >
-		    0)
-			return ERR_UNAVAILABLE;
-	return s->state == SELF_RESTORE_REFUSED ? ERR_INVALID : ERR_OK;
-}
-
-enum err
-self_restore_if_empty(const struct conf *conf)
-{
-	struct self_restore s = {0};
-	bool has_store = false;
-	enum err e;
-
-	if (!self_restore_is_enabled(conf) ||
-	    files_each(conf->data, note_store_file, &has_store) != 0 ||
-	    has_store) {
-		self_restore_cancel(&s, conf);
-		return ERR_OK;
-	}
-	if ((e = await_child(&s)) != ERR_OK || s.state != SELF_RESTORE_STAGED ||
-	    (e = self_restore_adopt(conf)) != ERR_OK)
-		return e;
-	if (conf->sign_in != CONF_SIGN_IN_OPTIONAL ||
-	    !files_have(conf->data, DATA_MOVE_RECORD))
-		return ERR_OK;
-	log_error(TOPIC,
-	    "the restored store came from KurrentDB, which requires "
-	    "sign-in; start the node again, so that it does too");
-	return ERR_INVALID;
 }
 
 static void
@@ -210,7 +152,7 @@ would_open_cluster(const struct conf *conf, const char *staged)
 
 static enum err
 stage_plan(struct repository *r, const struct restore_plan *plan,
-    const struct conf *conf)
+    const struct conf *conf, bool *is_whole)
 {
 	char at[CLOCK_TEXT_SIZE],
 	    *folder = xasprintf("%s/" DATA_RESTORE_FOLDER, conf->data);
@@ -228,7 +170,8 @@ stage_plan(struct repository *r, const struct restore_plan *plan,
 
 	clock_print(at, plan->last.time);
 	log_info(TOPIC,
-	    "this node is empty; restoring timeline %" PRIu64 " of %s as of %s",
+	    "this node is %s; restoring timeline %" PRIu64 " of %s as of %s",
+	    plan->target.timeline == 0 ? "empty" : "behind",
 	    plan->timeline->number, r->bucket.url, at);
 	if (plan->is_cut_short)
 		log_warn(TOPIC,
@@ -250,17 +193,18 @@ stage_plan(struct repository *r, const struct restore_plan *plan,
 	if (e == ERR_OK && conf->audit)
 		audit_spool_add(conf->data, "StoreRestored",
 		    slice_str(AUDIT_NODE), json_pack("{ss}", "until", at));
+	*is_whole = !plan->is_cut_short && p.end >= plan->last.position;
 	free(folder);
 	return e;
 }
 
 int
-self_restore_stage(const struct conf *conf)
+self_restore_stage(const struct conf *conf, uint64_t timeline)
 {
 	struct repository r = {
 	    .bucket = {.url = conf->backup_url, .retries = RETRIES}};
-	struct restore_plan plan = {0};
-	bool is_empty;
+	struct restore_plan plan = {.target.timeline = timeline};
+	bool is_empty, is_whole = false;
 	enum err e;
 
 	if (conf->backup_url == NULL)
@@ -268,16 +212,23 @@ self_restore_stage(const struct conf *conf)
 	if ((e = repository_open(&r, conf->backup_key_file)) == ERR_OK &&
 	    (e = restore_plan_make(&r, &plan)) == ERR_OK &&
 	    (e = both_kinds_compare(&r, &plan)) == ERR_OK)
-		e = stage_plan(&r, &plan, conf);
-	is_empty = e == ERR_NO_EVENT && plan.catalog.revision == 0;
-	if (e != ERR_OK && !is_empty)
+		e = stage_plan(&r, &plan, conf, &is_whole);
+	is_empty =
+	    e == ERR_NO_EVENT && plan.catalog.revision == 0 && timeline == 0;
+	if (e != ERR_OK && timeline != 0)
+		log_error(TOPIC,
+		    "this node cannot catch up with its backup: %s",
+		    r.bucket.why);
+	else if (e != ERR_OK && !is_empty)
 		log_error(TOPIC,
 		    "this node is empty, and does not start until it can read "
 		    "its backup, or \"backup_restore\" is false: %s",
 		    r.bucket.why);
 	catalog_fini(&plan.catalog);
 	repository_close(&r);
-	if (e == ERR_OK || is_empty)
-		return is_empty ? EX_NOINPUT : EX_OK;
+	if (e == ERR_OK)
+		return is_whole ? EX_OK : EX_CUT_SHORT;
+	if (is_empty)
+		return EX_NOINPUT;
 	return e == ERR_INVALID ? EX_CONFIG : EX_TEMPFAIL;
 }

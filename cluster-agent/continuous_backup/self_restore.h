@@ -1,13 +1,11 @@
 /*
- * self_restore - an empty node restores the latest moment of its backup.
+ * self_restore - a node restores the latest moment of its backup, when
+ * start_gate.h says so.
  *
  * The store is made in DATA/self-restore, and installed like a copy of the
  * master's. That takes a child process, `rill-agent --stage-restore`: a process
  * can have only one environment, and a cluster's founder must stay up to be
- * heard.
- *
- * While the bucket cannot be read, nobody knows whether there is a backup.  So
- * the node waits, and does not start empty.
+ * heard.  A child that fails is started again.
  */
 #ifndef CLUSTER_AGENT_CONTINUOUS_BACKUP_SELF_RESTORE_H
 #define CLUSTER_AGENT_CONTINUOUS_BACKUP_SELF_RESTORE_H
@@ -18,39 +16,33 @@
 
 #include "lib/err.h"
 
+struct adoption;
 struct conf;
 
 /* All zero at first. */
 struct self_restore {
-	pid_t child; /* 0: none runs */
+	uint64_t timeline; /* its number; 0: the main line, for an empty node */
+	pid_t child;       /* 0: none runs */
 	enum {
 		SELF_RESTORE_PENDING,
 		SELF_RESTORE_NO_BACKUP,
 		SELF_RESTORE_STAGED,
-		SELF_RESTORE_REFUSED /* the log says why */
+		SELF_RESTORE_CUT_SHORT, /* staged, without the last commits */
+		SELF_RESTORE_REFUSED    /* the log says why */
 	} state;
 	int64_t retry_ms;
 };
-
-/* Whether the settings ask for it, and the node is not moving in. */
-bool self_restore_is_enabled(const struct conf *);
 
 /* Start or check the child, without waiting.  It ends with this thread. */
 void self_restore_poll(struct self_restore *);
 
 /* Hand a staged store to store_copy_install().  ERR_IO: logged. */
-enum err self_restore_adopt(const struct conf *);
+enum err self_restore_adopt(const struct conf *, const struct adoption *);
 
 /* End the child, and remove what any has staged. */
 void self_restore_cancel(struct self_restore *, const struct conf *);
 
-/*
- * All of that for a lone node, if it has no store.  ERR_UNAVAILABLE: a signal
- * asks to stop.  ERR_INVALID: logged, and the agent must not go on.  ERR_IO.
- */
-enum err self_restore_if_empty(const struct conf *);
-
 /* The child's work.  Returns its exit status. */
-int self_restore_stage(const struct conf *);
+int self_restore_stage(const struct conf *, uint64_t timeline);
 
 #endif

@@ -52,7 +52,7 @@ enum err
 migrated_store_adopt(const char *dir)
 {
 	return files_have(dir, MOVE_STAGING)
-		   ? store_copy_adopt(dir, MOVE_STAGING)
+		   ? store_copy_adopt(dir, MOVE_STAGING, &(struct adoption){0})
 		   : ERR_OK;
 }
 

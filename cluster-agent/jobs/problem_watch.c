@@ -8,6 +8,7 @@
 #include "cluster-agent/agent.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/continuous_backup/continuous.h"
+#include "cluster-agent/continuous_backup/start_gate.h"
 #include "cluster-agent/jobs/certificate_checks.h"
 #include "cluster-agent/jobs/drill_timer.h"
 #include "cluster-agent/jobs/problem_watch.h"
@@ -136,6 +137,7 @@ check_all(struct problems *list, struct problem_watch *w)
 	certificate_checks_run(list, a, &w->roots);
 	if (a->cluster != NULL)
 		check_members(list, a);
+	start_gate_report(a->start_gate, list);
 	continuous_backup_report_problems(a->backup, list);
 	drill_timer_report(a->conf, list);
 	job_table_report(a, list);

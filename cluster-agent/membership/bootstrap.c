@@ -86,6 +86,8 @@ is_better_node(const Pb__NodeStatus *a, const Pb__NodeStatus *b)
 {
 	const int by_store = bootstrap_compare(a->store, b->store);
 
+	if (!a->is_rewound != !b->is_rewound)
+		return a->is_rewound;
 	/* A member's store has an id, even if its cluster was never used. */
 	if (has_data(a) != has_data(b) &&
 	    strcmp(a->store->id, b->store->id) != 0)
@@ -96,6 +98,10 @@ is_better_node(const Pb__NodeStatus *a, const Pb__NodeStatus *b)
 		return a->votes;
 	if (a->move != b->move)
 		return a->move > b->move;
+	/* Only that one would restore.  Older releases do not rank by it. */
+	if (!a->has_backup != !b->has_backup && a->release >= RELEASE_0_6 &&
+	    b->release >= RELEASE_0_6)
+		return a->has_backup;
 	if (a->order != b->order)
 		return a->order < b->order;
 	return strcmp(a->listen, b->listen) < 0;
@@ -121,6 +127,7 @@ bootstrap_best(const struct cluster_view *s)
 		node = s->nodes[i].status;
 		if (node->store->kind == LONE &&
 		    has_same_lineage(node->store, best->store) &&
+		    !node->is_rewound == !best->is_rewound &&
 		    (node->store->position == best->store->position
 			    ? is_better_node(node, best)
 			    : node->store->position > best->store->position))
@@ -296,6 +303,30 @@ bootstrap_decide(const struct cluster_view *s, const struct conf_cluster *conf,
 	if (bootstrap_best(s) != self)
 		return BOOTSTRAP_NOT_BEST;
 	return has_all ? BOOTSTRAP_NOW : BOOTSTRAP_SOON;
+}
+
+bool
+bootstrap_has_lost_all(
+    const struct cluster_view *s, const struct conf_cluster *conf)
+{
+	size_t i;
+
+	for (i = 0; i < s->nheard; i++)
+		if (s->nodes[i].status->cluster != NULL)
+			return false;
+	return take_census(s, conf).nodes >= conf->size &&
+	       !bootstrap_hears_of_data(s);
+}
+
+const Pb__NodeStatus *
+bootstrap_find_rewound(const struct cluster_view *s)
+{
+	size_t i;
+
+	for (i = 1; i < s->nheard; i++)
+		if (s->nodes[i].status->is_rewound)
+			return s->nodes[i].status;
+	return NULL;
 }
 
 unsigned int

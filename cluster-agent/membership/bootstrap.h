@@ -41,7 +41,10 @@ bool bootstrap_hears_of_data(const struct cluster_view *);
 /* Above 0: the first store is the better one.  0: neither is. */
 int bootstrap_compare(const Pb__StoreVersion *, const Pb__StoreVersion *);
 
-/* The node with the best store; if that is a tie, the first in "nodes". */
+/*
+ * The node with the best store; if that is a tie, the first in "nodes".  A
+ * restore to an earlier moment beats any other.
+ */
 const Pb__NodeStatus *bootstrap_best(const struct cluster_view *);
 
 /*
@@ -78,6 +81,13 @@ bool bootstrap_has_log_quorum(
 /* Whether a node has KurrentDB's log, or a cluster that began with one. */
 bool bootstrap_hears_of_move(
     const struct cluster_view *, const struct conf_cluster *);
+
+/* Whether all nodes are heard, and empty: only a backup can have the events. */
+bool bootstrap_has_lost_all(
+    const struct cluster_view *, const struct conf_cluster *);
+
+/* Another node that waits with a restore to an earlier moment, or NULL. */
+const Pb__NodeStatus *bootstrap_find_rewound(const struct cluster_view *);
 
 /* How many voters a cluster bootstrapped now needs for its first write. */
 unsigned int bootstrap_voters_needed(

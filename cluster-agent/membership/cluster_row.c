@@ -2,16 +2,11 @@
 
 #include "cluster-agent/membership/cluster_row.h"
 #include "cluster-agent/membership/cluster_view.h"
-#include "store/access/case_sensitivity.h"
+#include "cluster-agent/membership/pristine.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/events.h"
-#include "store/bdb/tables/groups.h"
-#include "store/bdb/tables/streams.h"
-
-/* users_begin() writes four events, or this many with KurrentDB's accounts. */
-#define FIRST_KURRENTDB_EVENTS 8
 
 void
 cluster_row_fini(struct cluster_row *row)
@@ -20,40 +15,17 @@ cluster_row_fini(struct cluster_row *row)
 	*row = (struct cluster_row){0};
 }
 
-/* A tbl_streams_each_f.  ERR_TAKEN: somebody has written to the stream. */
-static enum err
-check_pristine(void *arg, struct slice name, const struct stream_record *r)
-{
-	const struct slice base = name_is_meta(name) ? name_base(name) : name;
-	const struct cluster_row *row = arg;
-	bool has_ops = row->position == FIRST_KURRENTDB_EVENTS;
-	bool is_first =
-	    slice_is(base, "$users") || slice_is(base, "$user-admin") ||
-	    (has_ops && (slice_is(base, "$user-ops") ||
-			    slice_is(name, CASE_SENSITIVITY_STREAM)));
-	int64_t last = has_ops && slice_is(name, "$users") ? 1 : 0;
-
-	return is_first && r->last <= last ? ERR_OK : ERR_TAKEN;
-}
-
 static enum err
 read_contents(struct txn *tx, struct cluster_row *row)
 {
-	const struct tbl_streams_walk walk = {
-	    .after = slice_str(""), .each = check_pristine, .arg = row};
-	struct group_key key = {.n = 0};
-	struct group_record group;
 	struct counters counters;
 	enum err e;
 
 	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK ||
-	    (e = tbl_counters_get_skipped(tx, &row->skipped)) != ERR_OK ||
-	    (row->position = counters.position) > FIRST_KURRENTDB_EVENTS)
+	    (e = tbl_counters_get_skipped(tx, &row->skipped)) != ERR_OK)
 		return e;
-	if ((e = tbl_streams_each(tx, &walk)) == ERR_OK)
-		e = tbl_groups_next(tx, slice_str(""), &key, &group);
-	row->is_pristine = e == ERR_NO_EVENT;
-	return e == ERR_NO_EVENT || e == ERR_TAKEN ? ERR_OK : e;
+	row->position = counters.position;
+	return pristine_check(tx, row->position, &row->is_pristine);
 }
 
 enum err

@@ -341,7 +341,11 @@ explain_choice(const struct cluster_view *s, const Pb__NodeStatus *best)
 {
 	char why[CONTROL_WHY_SIZE];
 
-	if (s->nheard == 1)
+	if (best->is_rewound)
+		snprintf(why, sizeof(why),
+		    "Its store was restored to an earlier moment; the other "
+		    "nodes set theirs aside.");
+	else if (s->nheard == 1)
 		snprintf(why, sizeof(why),
 		    "It is the only node that can be reached; its events end "
 		    "at position %" PRIu64 ".",
@@ -394,6 +398,9 @@ rebuild_cluster(
 		atomic_store(&node->wants_rebuild, true);
 	if (e == ERR_OK)
 		call->result = explain_choice(&s, best);
+	if (e == ERR_OK && node->conf->backup_url != NULL && !best->is_rewound)
+		json_object_set_new(
+		    call->result, "comparesBackup", json_true());
 	cluster_view_fini(&s);
 	return e;
 }

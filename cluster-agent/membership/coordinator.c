@@ -6,7 +6,8 @@
 
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/cluster_node.h"
-#include "cluster-agent/continuous_backup/self_restore.h"
+#include "cluster-agent/continuous_backup/recency.h"
+#include "cluster-agent/continuous_backup/start_gate.h"
 #include "cluster-agent/copy/fetch.h"
 #include "cluster-agent/jobs/migrated_store.h"
 #include "cluster-agent/master_file.h"
@@ -24,6 +25,7 @@
 #include "cluster-agent/membership/node_status.h"
 #include "cluster-agent/membership/peers.h"
 #include "cluster-agent/membership/progress.h"
+#include "cluster-agent/membership/start_scene.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "cluster-agent/raft/applier.h"
 #include "cluster-agent/raft/consensus.h"
@@ -66,6 +68,7 @@ struct coordinator {
 	struct cluster_node *node;
 	const struct conf_cluster *conf;
 	struct custody *custody;
+	struct start_gate *gate; /* may be NULL */
 	struct loop loop;
 	struct trimmer trimmer;
 
@@ -80,7 +83,7 @@ struct coordinator {
 
 	/* While it is no member. */
 	enum bootstrap_step step;
-	struct self_restore restore;
+	bool is_rewound; /* see recency_is_rewound() */
 	int64_t step_ms; /* since when it is the same */
 	bool has_complained;
 	uint64_t wants;
@@ -89,7 +92,8 @@ struct coordinator {
 	struct progress progress;
 	struct consensus_advice advice; /* the latest */
 	uint64_t applied;
-	int64_t led_ms; /* when it last knew a leader, or became a member */
+	bool has_yielded; /* to a restore, at the last poll */
+	int64_t led_ms;   /* when it last knew a leader, or became a member */
 	int64_t member_ms;
 	int64_t current_ms; /* when it last was not behind a leader */
 
@@ -202,6 +206,8 @@ refresh_view(struct coordinator *c)
 	describe_purge(&s, c);
 	s.state = c->state;
 	s.wants = c->wants;
+	s.has_backup = c->gate != NULL;
+	s.is_rewound = c->is_rewound && j->log == NULL;
 	s.is_stalled = (c->flags & ROLE_STALLED) != 0;
 	s.has_conflict = c->has_conflict;
 	node_status_announce(s, c->node, j, &c->view);
@@ -335,12 +341,19 @@ give_way(struct coordinator *c, const Pb__NodeStatus *to)
 static enum err
 rebuild(struct coordinator *c)
 {
+	const Pb__NodeStatus *other = bootstrap_find_other_cluster(&c->view);
 	struct join *j = &c->join;
 	enum err e;
 
 	j->replaces = c->node->rebuild_replaces;
-	if (j->row.cluster == NULL || (j->log == NULL && j->row.is_pristine))
-		return join_bootstrap(j, 0);
+	if (j->replaces == 0 && cluster_view_self(&c->view)->is_rewound &&
+	    other != NULL)
+		j->replaces = other->cluster->id;
+	start_gate_close(c->gate);
+	if (j->row.cluster == NULL || (j->log == NULL && j->row.is_pristine)) {
+		j->is_rebuilding = true;
+		return ERR_OK;
+	}
 	if (c->node->consensus != NULL)
 		consensus_halt(c->node->consensus);
 	e = join_depart(j, PB__CLUSTER__DEPARTURE__REBUILDING);
@@ -365,6 +378,80 @@ obey_commands(struct coordinator *c)
 			other = bootstrap_find_fork(&c->view);
 	}
 	return other == NULL ? ERR_OK : give_way(c, other);
+}
+
+/* The backup.  ERR_RECOVERY: it is restored, and the agent has to restart. */
+
+/*
+ * A leader has its majority set their stores aside.  A rebuilder cannot speak
+ * for one, which may be serving behind a partition.
+ */
+static enum err
+install_backup(struct coordinator *c, unsigned int voters_needed)
+{
+	struct join *j = &c->join;
+	struct founding f = {voters_needed, j->replaces};
+	enum err e;
+
+	if (c->node->consensus != NULL && !j->row.is_pristine)
+		f.replaces = j->row.cluster->id;
+	if (c->node->consensus != NULL)
+		consensus_halt(c->node->consensus);
+	else if ((e = join_drop_log(j, 0)) != ERR_OK)
+		return e;
+	return restart_after(start_gate_install(c->gate, &f));
+}
+
+/* A log that is still there is a leader's, which had applied all of it. */
+static enum err
+found_on_backup(struct coordinator *c, const struct founding *f)
+{
+	struct join *j = &c->join;
+	const enum err e = join_drop_log(j, j->state.cluster);
+
+	j->replaces = f->replaces;
+	return e == ERR_OK ? join_bootstrap(j, f->voters_needed) : e;
+}
+
+static enum start_step
+ask_gate(struct coordinator *c, enum start_part part)
+{
+	const struct start_scene scene =
+	    start_scene_make(&c->view, &c->join, part);
+
+	return start_gate_poll(c->gate, &scene);
+}
+
+static enum err
+give_rebuild_up(struct coordinator *c)
+{
+	struct join *j = &c->join;
+
+	log_warn(
+	    "cluster", "the cluster has a master again, and is not rebuilt");
+	j->is_rebuilding = false;
+	if (j->row.cluster == NULL ||
+	    j->row.cluster->departure != PB__CLUSTER__DEPARTURE__REBUILDING)
+		return ERR_OK;
+	return join_depart(j, PB__CLUSTER__DEPARTURE__LEFT);
+}
+
+static enum err
+poll_as_rebuilder(struct coordinator *c)
+{
+	const Pb__NodeStatus *leader = cluster_view_leader(&c->view, 0);
+	enum start_step step;
+
+	if (c->join.replaces == 0 && leader != NULL &&
+	    leader->role == ROLE_MASTER)
+		return give_rebuild_up(c);
+	c->able_ms = c->agreed_ms = c->moved_ms = c->polled_ms;
+	step = ask_gate(c, START_PART_REBUILDER);
+	if (step == START_INSTALL)
+		return install_backup(c, 0);
+	return step == START_SERVE || step == START_KEEP
+		   ? join_bootstrap(&c->join, 0)
+		   : ERR_OK;
 }
 
 /* Copying the store. */
@@ -567,9 +654,12 @@ explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 		    "rejoin` sets them aside, and joins",
 		    dir, leader->listen);
 	else if (c->step == BOOTSTRAP_NO_DATA)
-		log_warn("cluster", "waiting for the node that has the events; "
-				    "if it is lost for good, `rillctl "
-				    "rebuild-cluster` starts an empty cluster");
+		log_warn("cluster",
+		    "waiting for the node that has the events; if it is lost "
+		    "for good, `rillctl rebuild-cluster` %s",
+		    c->gate != NULL && c->node->conf->backup_restore
+			? "restores the backup"
+			: "starts an empty cluster");
 	else if (c->step == BOOTSTRAP_NOT_ADMITTED)
 		log_info("cluster",
 		    "waiting to be admitted; on a member such as %s, run "
@@ -595,35 +685,24 @@ explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 }
 
 /*
- * A node that is not heard may have a newer store than the backup.  So the
- * restore begins with a majority, but counts only once all nodes are empty.
+ * ERR_RECOVERY: a move or a restore is done, and the agent has to restart.
+ * Nodes that have lost their events found a cluster only on their backup.
  */
-static enum err
-restore_as_founder(struct coordinator *c)
-{
-	const bool was_staged = c->restore.state == SELF_RESTORE_STAGED;
-
-	self_restore_poll(&c->restore);
-	if (c->restore.state != SELF_RESTORE_STAGED)
-		return ERR_OK;
-	if (c->step == BOOTSTRAP_NOW)
-		return restart_after(self_restore_adopt(c->node->conf));
-	if (!was_staged)
-		log_info("cluster", "waiting for all nodes: the restored "
-				    "backup is used only if none has a store");
-	return ERR_OK;
-}
-
-/* ERR_RECOVERY: a move or a restore is done, and the agent has to restart. */
 static enum err
 bootstrap_cluster(struct coordinator *c)
 {
+	const bool may_found =
+	    c->step == BOOTSTRAP_NOW || c->step == BOOTSTRAP_SOON;
+	const enum start_step step =
+	    ask_gate(c, c->step == BOOTSTRAP_SOON ? START_PART_EARLY_FOUNDER
+						  : START_PART_FOUNDER);
 	struct join *j = &c->join;
 
-	if (self_restore_is_enabled(c->node->conf) && j->row.position == 0 &&
-	    !bootstrap_hears_of_data(&c->view) &&
-	    c->restore.state != SELF_RESTORE_NO_BACKUP)
-		return restore_as_founder(c);
+	if (step == START_INSTALL)
+		return install_backup(
+		    c, bootstrap_voters_needed(&c->view, c->conf));
+	if ((step != START_SERVE && step != START_KEEP) || !may_found)
+		return ERR_OK;
 	if (!move_state_has(j->dir, MOVE_PENDING)) {
 		j->store.has_quorum =
 		    bootstrap_has_log_quorum(&c->view, c->conf);
@@ -750,8 +829,12 @@ poll_as_nonmember(struct coordinator *c)
 		return e;
 	if (peers_twin(c->node->peers) != PEERS_NO_TWIN)
 		return join_start_over(&c->join);
-	if (c->step == BOOTSTRAP_NOT_BEST || leader != NULL)
-		self_restore_cancel(&c->restore, c->node->conf);
+	if (leader != NULL ||
+	    bootstrap_best(&c->view) != cluster_view_self(&c->view))
+		start_gate_pause(c->gate);
+	else if (!start_gate_is_open(c->gate) &&
+		 bootstrap_has_lost_all(&c->view, c->conf))
+		return bootstrap_cluster(c);
 	if (c->step == BOOTSTRAP_NOW ||
 	    (c->step == BOOTSTRAP_SOON && waited_ms >= MAJORITY_MS))
 		return bootstrap_cluster(c);
@@ -967,6 +1050,59 @@ may_serve(const struct coordinator *c, const struct consensus_status *v)
 	       cluster_view_leader(&c->view, self->cluster->id) == NULL;
 }
 
+/*
+ * A majority with the old stores must not undo a restore to an earlier moment.
+ * The node that has it reports the conflict, and may not have been heard yet.
+ */
+static bool
+yields_to_restore(struct coordinator *c)
+{
+	const Pb__NodeStatus *node = bootstrap_find_rewound(&c->view);
+
+	if (node != NULL && !c->has_yielded)
+		log_warn("cluster",
+		    "the node at %s has a store that was restored to an "
+		    "earlier moment, so this one does not serve; on that node, "
+		    "`rillctl rebuild-cluster --force` takes the restore, and "
+		    "`rillctl rejoin` gives it up",
+		    node->listen);
+	c->has_yielded = node != NULL;
+	return node != NULL || (c->view.nheard < c->conf->size &&
+				   c->view.uptime_ms < CLUSTER_SILENT_MS);
+}
+
+/* A store that is kept is rebuilt, so that its positions jump. */
+static enum err
+decide_as_leader(struct coordinator *c)
+{
+	const enum start_step step = ask_gate(c, START_PART_LEADER);
+
+	if (step == START_INSTALL)
+		return install_backup(
+		    c, start_scene_count_voters(&c->view) / 2 + 1);
+	if (step != START_KEEP)
+		return ERR_OK;
+	c->node->rebuild_replaces = c->join.row.cluster->id;
+	return rebuild(c);
+}
+
+/* A master has been compared with the backup, and vouches for its members. */
+static enum err
+consult_backup(struct coordinator *c, const struct consensus_status *v,
+    const Pb__NodeStatus *leader)
+{
+	if (c->state != NODE_CATCHING_UP || !may_serve(c, v))
+		return ERR_OK;
+	if (!v->is_leader && leader != NULL && leader->role == ROLE_MASTER)
+		start_gate_open(c->gate);
+	if (start_gate_is_open(c->gate) || yields_to_restore(c))
+		return ERR_OK;
+	if (v->is_leader)
+		return v->is_caught_up ? decide_as_leader(c) : ERR_OK;
+	ask_gate(c, START_PART_FOLLOWER);
+	return ERR_OK;
+}
+
 static enum node_state
 next_state(const struct coordinator *c, const struct consensus_status *v,
     const Pb__NodeStatus *leader)
@@ -977,7 +1113,8 @@ next_state(const struct coordinator *c, const struct consensus_status *v,
 	    is_in_minority(c))
 		return NODE_DISPLACED;
 	if (c->state == NODE_SERVING ||
-	    (c->state == NODE_CATCHING_UP && may_serve(c, v)))
+	    (c->state == NODE_CATCHING_UP && may_serve(c, v) &&
+		start_gate_is_open(c->gate)))
 		return NODE_SERVING;
 	return NODE_CATCHING_UP;
 }
@@ -1073,6 +1210,7 @@ poll_as_member(struct coordinator *c)
 		role_set_master_position(store_role(c->node->store),
 		    leader->position, count_lag(self, leader));
 	if ((e = consider_leaving(c, &v)) != ERR_OK ||
+	    (e = consult_backup(c, &v, leader)) != ERR_OK ||
 	    (e = move_on(c, next_state(c, &v, leader))) != ERR_OK)
 		return e;
 	advice.serves = may_take_role(c);
@@ -1127,6 +1265,8 @@ poll_cluster(struct coordinator *c)
 		return e;
 	if (c->node->consensus != NULL)
 		e = poll_as_member(c);
+	else if (c->join.is_rebuilding)
+		e = poll_as_rebuilder(c);
 	else if (c->join.log == NULL)
 		e = poll_as_nonmember(c);
 	else
@@ -1157,6 +1297,28 @@ coordinate(void *arg)
 	return NULL;
 }
 
+/* What the last agent has begun: a founding on the backup, or a rebuild. */
+static enum err
+resume_founding(struct coordinator *c, bool was_copied)
+{
+	struct join *j = &c->join;
+	struct recency_store store;
+	struct founding f;
+	enum err e;
+
+	if (j->log != NULL)
+		return ERR_OK;
+	if (was_copied && store_copy_read_founding(j->dir, &f))
+		return found_on_backup(c, &f);
+	if (c->gate == NULL)
+		return j->is_rebuilding ? join_bootstrap(j, 0) : ERR_OK;
+	start_gate_close(c->gate);
+	e = txn_run_once(j->env, TXN_READ, recency_read_store, &store);
+	c->is_rewound =
+	    e == ERR_OK && j->row.cluster == NULL && recency_is_rewound(&store);
+	return e;
+}
+
 enum err
 coordinator_new(struct coordinator **out, struct cluster_node *node,
     const struct cluster_options *o)
@@ -1168,6 +1330,7 @@ coordinator_new(struct coordinator **out, struct cluster_node *node,
 	c->node = node;
 	c->conf = node->conf->cluster;
 	c->custody = o->custody;
+	c->gate = o->gate;
 	c->join = (struct join){.dir = node->conf->data,
 	    .listen = c->conf->nodes[c->conf->self].listen,
 	    .env = o->env,
@@ -1182,6 +1345,7 @@ coordinator_new(struct coordinator **out, struct cluster_node *node,
 	    clock_mono_ms();
 	/* Until the log fits the copy, the next agent must know of it too. */
 	if ((e = join_open(&c->join, o->was_copied)) == ERR_OK &&
+	    (e = resume_founding(c, o->was_copied)) == ERR_OK &&
 	    (!o->was_copied ||
 		(e = store_copy_finish(node->conf->data)) == ERR_OK) &&
 	    (e = settle_doubts(c)) == ERR_OK &&

@@ -293,7 +293,8 @@ join_open(struct join *j, bool was_copied)
 		return e;
 	if (departure != STAYS)
 		raft_log_close(&j->log);
-	else if (j->state.is_member && j->log == NULL)
+	else if (j->state.is_member && j->log == NULL &&
+		 (!was_copied || j->row.cluster != NULL))
 		log_warn("cluster",
 		    "the Raft log is damaged or does not fit the "
 		    "store; rejoining as a new member");
@@ -304,10 +305,10 @@ join_open(struct join *j, bool was_copied)
 	e = j->log == NULL && (j->state.is_member || !was_copied)
 		? join_start_over(j)
 		: join_describe_store(j);
-	if (e != ERR_OK || departure != PB__CLUSTER__DEPARTURE__REBUILDING)
-		return e;
-	j->replaces = j->row.cluster->replaces;
-	return join_bootstrap(j, 0);
+	j->is_rebuilding = departure == PB__CLUSTER__DEPARTURE__REBUILDING;
+	if (e == ERR_OK && j->is_rebuilding)
+		j->replaces = j->row.cluster->replaces;
+	return e;
 }
 
 /* The tables have their rows, and the log is open. */
@@ -401,6 +402,7 @@ join_bootstrap(struct join *j, unsigned int voters_needed)
 	Pb__ClusterMember self = PB__CLUSTER_MEMBER__INIT, *members = &self;
 	Pb__Cluster cluster = PB__CLUSTER__INIT;
 
+	j->is_rebuilding = false;
 	self.id = j->state.id;
 	self.listen = (char *)(uintptr_t)j->listen;
 	self.is_voter = self.may_vote = true;

@@ -29,6 +29,7 @@ struct join {
 	struct env *env;
 	bool skips_flushes; /* so a power cut may take the end of the log */
 	uint64_t replaces;  /* for a rebuild: the cluster that must give way */
+	bool is_rebuilding; /* by command, until join_bootstrap() */
 
 	char *folder; /* Raft's */
 	struct term_and_vote state;
@@ -40,7 +41,7 @@ struct join {
 
 /*
  * Fill in the rest from the files; was_copied: the tables are a new copy.  A
- * node that was leaving its cluster finishes that.
+ * node that was leaving its cluster finishes that, but does not yet rebuild it.
  */
 enum err join_open(struct join *, bool was_copied);
 

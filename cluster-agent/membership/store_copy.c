@@ -1,6 +1,8 @@
 #include "config.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +16,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/disposal.h"
 #include "lib/files/files.h"
+#include "lib/json/object.h"
 #include "lib/logging/log.h"
 #include "lib/slice.h"
 #include "store/bdb/data_files.h"
@@ -26,6 +29,10 @@
 /* Empty files in the copy's folder, for its enum copy_coverage. */
 #define LACKS    "lacks"
 #define MAY_LACK "may-lack"
+
+/* Files there for a struct adoption.  The first comes with LACKS. */
+#define RESTORED "restored"
+#define FOUNDING "founding"
 
 /* With less room, the old store may not start beside an incomplete copy. */
 #define RECOVERY_BYTES (ENV_LOG_FILE_BYTES + BALLAST_START_BYTES)
@@ -40,6 +47,7 @@ is_transient_file(const char *name)
 	       slice_starts(slice_str(name), DATA_COPY_COMPLETE) ||
 	       strcmp(name, DATA_COPY_MOVING) == 0 ||
 	       strcmp(name, LACKS) == 0 || strcmp(name, MAY_LACK) == 0 ||
+	       strcmp(name, RESTORED) == 0 || strcmp(name, FOUNDING) == 0 ||
 	       strcmp(name, COPY_DRAFT) == 0;
 }
 
@@ -168,8 +176,41 @@ clear_previous(const char *dir, const char *reason)
 			  previous, data_files_is_stored, PERMIT_COVERED));
 }
 
+static int
+record_adoption(const char *folder, const struct adoption *a)
+{
+	char *text;
+	int error;
+
+	if (a->keeps_old && ((error = files_mark(folder, LACKS)) != 0 ||
+				(error = files_mark(folder, RESTORED)) != 0))
+		return error;
+	if (a->founding == NULL)
+		return 0;
+	text = xasprintf("{\"voters\":%u,\"replaces\":%" PRId64 "}",
+	    a->founding->voters_needed, (int64_t)a->founding->replaces);
+	error = files_write(folder, FOUNDING, text);
+	free(text);
+	return error;
+}
+
+bool
+store_copy_read_founding(const char *dir, struct founding *f)
+{
+	char *path = xasprintf("%s/" DATA_COPY_FOLDER "/" FOUNDING, dir);
+	json_t *o = json_load_file(path, 0, NULL);
+	const bool exists = o != NULL;
+
+	*f = (struct founding){(unsigned int)object_int(o, "voters"),
+	    (uint64_t)object_int(o, "replaces")};
+	json_decref(o);
+	free(path);
+	return exists;
+}
+
 enum err
-store_copy_adopt(const char *dir, const char *subfolder)
+store_copy_adopt(
+    const char *dir, const char *subfolder, const struct adoption *a)
 {
 	char *folder;
 	int error;
@@ -179,6 +220,7 @@ store_copy_adopt(const char *dir, const char *subfolder)
 	folder = xasprintf("%s/%s", dir, subfolder);
 	if ((error = disposal_clear(
 		 folder, data_files_is_other, PERMIT_NONE)) == 0 &&
+	    (error = record_adoption(folder, a)) == 0 &&
 	    (error = files_write(folder, DATA_COPY_COMPLETE, "")) == 0 &&
 	    (error = move_file(dir, subfolder, dir, DATA_COPY_FOLDER)) == 0)
 		error = files_flush_names(dir);
@@ -240,6 +282,9 @@ settle_previous(struct env *env, const char *folder)
 
 	if (!files_have(folder, DATA_COPY_PREVIOUS))
 		return ERR_OK;
+	if (files_have(folder, RESTORED))
+		return clear_previous(env_dir(env),
+		    "the backup, which replaced it, may lack its last events");
 	e = files_have(folder, LACKS) ? ERR_NO_EVENT : find_all_segments(env);
 	if (e == ERR_NO_EVENT)
 		return clear_previous(env_dir(env),

@@ -16,6 +16,7 @@
 #define CLUSTER_AGENT_MEMBERSHIP_STORE_COPY_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "lib/err.h"
 
@@ -28,11 +29,26 @@ struct env;
  */
 enum err store_copy_fetch(const struct copy_fetch *);
 
+/* The cluster that a node founds on the store that it has restored. */
+struct founding {
+	unsigned int voters_needed; /* see join_bootstrap() */
+	uint64_t replaces;          /* see struct join */
+};
+
+struct adoption {
+	bool keeps_old; /* it may have events of its own, so it is set aside */
+	const struct founding *founding; /* or NULL */
+};
+
 /*
  * Stage the closed store in a subfolder of the data folder as a complete copy.
  * The subfolder is gone afterwards.  ERR_IO: logged.
  */
-enum err store_copy_adopt(const char *dir, const char *subfolder);
+enum err store_copy_adopt(
+    const char *dir, const char *subfolder, const struct adoption *);
+
+/* Until store_copy_finish().  False: the copy came with none. */
+bool store_copy_read_founding(const char *dir, struct founding *);
 
 /*
  * Before the environment is opened: put a complete copy in place of the store,

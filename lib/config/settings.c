@@ -197,8 +197,10 @@ const struct conf_member conf_settings[] = {
 		"continuous backup to a scratch folder and verifies it. A "
 		"failed or overdue drill is a problem. With 0, it runs none."},
     {KEY("store", backup_restore), CONF_FLAG, .initial = "true",
-	.help = "Whether a node with an empty data folder restores itself from "
-		"the continuous backup."},
+	.help =
+	    "Whether a node restores itself from the continuous backup when "
+	    "its store is empty, or was rolled back. Otherwise an empty one "
+	    "serves, and an older one waits for a command."},
     {KEY("store", local_segments_mb), CONF_NUMBER(0, INT32_MAX), .initial = "0",
 	.help = "How many MiB of closed segments stay on the disk; 0 means "
 		"all. Older ones are then only at `backup_url`, and are "

@@ -63,7 +63,8 @@ ctl_problems_of_folder(const struct conf *conf, bool pings)
 	struct problems list = {0};
 
 	problems_ask(&list, conf);
-	if (pings && list.counts[PROBLEM_AGENT_SILENT] == 0)
+	if (pings && list.counts[PROBLEM_AGENT_SILENT] == 0 &&
+	    list.counts[PROBLEM_NOT_SERVING] == 0)
 		check_serving(&list, conf);
 	return describe_list(&list, PROBLEM_SEES_ALL);
 }

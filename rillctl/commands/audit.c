@@ -37,6 +37,8 @@ static const struct audited_command {
     {ctl_backup_forget, "TimelineDeleted", false},
     {ctl_backup_choose, "BackupChanged", false},
     {ctl_backup_detach, "BackupChanged", false},
+    {ctl_backup_catch_up, "BackupChanged", false},
+    {ctl_backup_keep_store, "BackupChanged", false},
     {ctl_backup_release, "BackupChanged", false},
     {ctl_import, "EventsImported", false},
     {ctl_migrate, "EventsImported", false},

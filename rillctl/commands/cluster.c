@@ -1,6 +1,6 @@
 /*
- * cluster - the commands that show and change the cluster, through the
- * local agent.
+ * cluster - the commands that show and change the cluster, or choose which
+ * history a node serves, through the local agent.
  */
 #include "config.h"
 
@@ -209,6 +209,10 @@ print_rebuilt(const json_t *result)
 	ctl_text_print(stdout, slice_str(ctl_text_of(result, "url")));
 	puts(")");
 	ctl_text_print_lines(stdout, slice_str(ctl_text_of(result, "why")));
+	if (json_is_true(json_object_get(result, "comparesBackup")))
+		puts(
+		    "If the backup has more, that node does not serve until it "
+		    "has caught up; see rillctl status there.");
 }
 
 /* Only somebody at a terminal is asked. */
@@ -267,5 +271,36 @@ ctl_rejoin(const struct ctl_args *args)
 			 ? "{\"isRejoining\":true}"
 			 : "this node is joining the cluster; then rillctl "
 			   "set-aside shows what only its old store has");
+	return status;
+}
+
+int
+ctl_backup_catch_up(const struct ctl_args *args)
+{
+	const int status =
+	    ask_for_change(args, json_pack("{s:s}", "command", "catch_up"));
+
+	if (status == EX_OK)
+		puts(args->json ? "{\"isCatchingUp\":true}"
+				: "this node is restoring its backup; rillctl "
+				  "status shows when it serves");
+	return status;
+}
+
+int
+ctl_backup_keep_store(const struct ctl_args *args)
+{
+	int status;
+
+	if (!confirm_change(
+		"This store will serve without the backup's last commits.  "
+		"What they have\nerased can be read again."))
+		return EX_TEMPFAIL;
+	status =
+	    ask_for_change(args, json_pack("{s:s}", "command", "keep_store"));
+	if (status == EX_OK)
+		puts(args->json ? "{\"isKeepingStore\":true}"
+				: "this node keeps its store, and begins a new "
+				  "timeline; the old one stays in the backup");
 	return status;
 }

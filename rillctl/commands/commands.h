@@ -161,6 +161,8 @@ int ctl_backup_forget(const struct ctl_args *);
 int ctl_backup_choose(const struct ctl_args *);
 int ctl_backup_release(const struct ctl_args *);
 int ctl_backup_detach(const struct ctl_args *);
+int ctl_backup_catch_up(const struct ctl_args *);
+int ctl_backup_keep_store(const struct ctl_args *);
 
 /* A file is there when it is whole. */
 int ctl_export(const struct ctl_args *);

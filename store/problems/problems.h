@@ -20,7 +20,7 @@
 /* In the order in which they are listed. */
 enum problem_kind {
 	PROBLEM_AGENT_SILENT,
-	PROBLEM_NOT_SERVING, /* only rillctl, on the node, can find it */
+	PROBLEM_NOT_SERVING, /* only rillctl, on the node, can show it */
 	PROBLEM_CHECK_FAILED,
 	PROBLEM_DAMAGED,
 	PROBLEM_DISK_NEARLY_FULL,

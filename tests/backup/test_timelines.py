@@ -8,8 +8,9 @@ import pytest
 
 from events import ADMIN
 from node import Node, wait_until
-from shipping import (SECONDS, Site, await_log, await_shipped, ctl, fill, lose_disk, metric, read, succeeded,
-                      values, write)
+from shipping import (SECONDS, Site, await_line, await_log, await_shipped, ctl, fill, lose_disk, metric, read,
+                      succeeded, values, write)
+from starting import choose
 
 JSON = {"Content-Type": "application/json"}
 MESSAGES = {"Accept": "application/vnd.eventstore.competingatom+json"}
@@ -39,6 +40,15 @@ def start_shipping(node: Node) -> Node:
     return node
 
 
+def keep_store(node: Node) -> Node:
+    """Start a node that is behind its backup, and have it take over as it is."""
+    node.launch()
+    choose(node, "keep-store")
+    await_shipped(node)
+    await_line(node, "main")
+    return node
+
+
 def restart_a_month_later(node: Node) -> None:
     node.stop()
     with pytest.MonkeyPatch.context() as patch:
@@ -54,7 +64,7 @@ def assert_purge_waits_for_timeline_1(node: Node) -> None:
 
 
 def test_commits_that_a_rolled_back_disk_lacks_go_only_by_force(site: Site) -> None:
-    node = start_shipping(roll_back(site))
+    node = keep_store(roll_back(site))
     assert_purge_waits_for_timeline_1(node)
     assert "no other timeline has" in ctl(node, "backup", "forget", 1).stderr
     assert values(site.restore("--timeline", 1), "paid") == [1, 2, 3]
@@ -75,7 +85,7 @@ def test_they_stay_although_the_disk_went_on_without_its_backup(site: Site) -> N
         node.start()
     node.stop()
     node.settings["backup_url"] = url
-    assert_purge_waits_for_timeline_1(start_shipping(node))
+    assert_purge_waits_for_timeline_1(keep_store(node))
 
 
 def test_they_stay_although_the_disk_lost_its_journal_before_it_reached_the_backup(site: Site) -> None:
@@ -87,13 +97,14 @@ def test_they_stay_although_the_disk_lost_its_journal_before_it_reached_the_back
     node.stop()
     shutil.rmtree(node.data / "store/journal")
     node.settings["backup_url"] = url
-    assert_purge_waits_for_timeline_1(start_shipping(node))
+    assert_purge_waits_for_timeline_1(keep_store(node))
 
 
 def test_they_outlast_the_window_and_a_lost_disk(site: Site) -> None:
-    node = start_shipping(roll_back(site))
+    node = keep_store(roll_back(site))
     lose_disk(node)
-    restart_a_month_later(start_shipping(node))
+    await_line(start_shipping(node), "main")
+    restart_a_month_later(node)
     wait_until(lambda: numbers(site) == [1, 3], SECONDS, "the lost disk's timeline expires")
     await_log(node, "keeping a timeline beyond backup_days")
     node.stop()
@@ -142,7 +153,7 @@ def test_a_restore_gives_up_nothing_that_is_shipped_after_it(site: Site) -> None
     write(node, "paid", 1)
     await_shipped(node)
     node.stop()
-    assert_purge_waits_for_timeline_1(start_shipping(restored))
+    assert_purge_waits_for_timeline_1(keep_store(restored))
 
 
 def test_a_store_that_is_switched_off_keeps_what_it_has_offloaded(
@@ -157,8 +168,6 @@ def test_a_store_that_is_switched_off_keeps_what_it_has_offloaded(
     assert staging.request("DELETE", "/streams/old").status == 204
     assert_purge_waits_for_timeline_1(staging)
     assert "has offloaded events" in ctl(staging, "backup", "forget", 1).stderr
-    restart_a_month_later(staging)
-    await_log(staging, "keeping a timeline beyond backup_days")
     staging.stop()
     live.start()
     assert numbers(site) == [1, 2] and len(read(live, "old")) == 2000

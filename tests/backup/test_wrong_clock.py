@@ -11,6 +11,7 @@ import pytest
 from events import ADMIN
 from node import Node, wait_until
 from shipping import SECONDS, Site, await_log, await_shipped, ctl, read, succeeded, values, write
+from starting import choose
 
 
 def restart(node: Node, offset: str | None = None) -> None:
@@ -30,7 +31,7 @@ def now() -> str:
 
 
 def write_and_lose_journal(node: Node, offset: str | None) -> None:
-    """Write while the bucket is away, and then ship again."""
+    """Write while the bucket is away, and then start with it."""
     url, node.settings["backup_url"] = node.settings["backup_url"], "file:///dev/null/not-mounted"
     restart(node, offset)
     for n in range(20):
@@ -39,7 +40,6 @@ def write_and_lose_journal(node: Node, offset: str | None) -> None:
     shutil.rmtree(node.data / "store/journal")
     node.settings["backup_url"] = url
     node.start()
-    await_shipped(node)
 
 
 def test_daily_snapshots_go_on(site: Site) -> None:
@@ -109,6 +109,8 @@ def test_a_rolled_back_disk_is_noticed_although_its_clock_is_behind(site: Site) 
     shutil.rmtree(node.data / "store")
     snapshot.rename(node.data / "store")
     write_and_lose_journal(node, "-365d")
+    choose(node, "keep-store")
+    await_shipped(node)
     assert len(site.timelines()) == 2
     assert values(site.restore("--timeline", 1), "paid") == [1, 2, 3]
 
@@ -124,6 +126,7 @@ def test_a_lost_journal_is_no_rollback_although_the_last_event_is_dated_ahead(si
         **ADMIN, "Accept": "application/vnd.eventstore.competingatom+json"}).json()["entries"]
     await_shipped(node)
     write_and_lose_journal(node, None)
+    await_shipped(node)
     await_log(node, "the journal lacks commit")
     assert len(site.timelines()) == 1
 

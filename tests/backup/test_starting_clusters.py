@@ -1,0 +1,172 @@
+"""Founding, rebuilding and restoring a cluster take the most advanced of its members and its backup."""
+
+import shutil
+
+from node import Node, wait_until
+from shipping import SECONDS, Site, await_log, await_master, await_shipped, crash, ctl, lose_disk, succeeded, values, write
+from starting import await_serving, find_wait, has_set_aside, roll_back_disk, serves, snapshot_disk
+
+
+def launch(nodes: list[Node]) -> None:
+    for node in nodes:
+        node.launch()
+
+
+def ship(nodes: list[Node], *data: object) -> int:
+    position = write(master := await_master(nodes), "paid", *data)
+    await_shipped(master)
+    return position
+
+
+def await_values(nodes: list[Node], expected: list) -> None:
+    """No node serves anything else first."""
+    for node in nodes:
+        await_serving(node)
+        assert values(node, "paid") == expected
+    await_master(nodes)
+
+
+def rebuild(node: Node, *options: str) -> None:
+    wait_until(lambda: ctl(node, "rebuild-cluster", *options).returncode == 0, SECONDS, "it takes the command")
+
+
+def rolled_back_cluster(site: Site) -> list[Node]:
+    """Stopped nodes that have the first of two events."""
+    nodes = site.cluster()
+    ship(nodes, 1)
+    await_values(nodes, [1])
+    for node in nodes:
+        crash(node)
+        snapshot_disk(node)
+    launch(nodes)
+    ship(nodes, 2)
+    for node in nodes:
+        crash(node)
+    for node in nodes:
+        roll_back_disk(node)
+    return nodes
+
+
+def test_disks_that_are_lost_in_turn_come_back(site: Site) -> None:
+    nodes = site.cluster()
+    ship(nodes, 1)
+    await_values(nodes, [1])
+    for node in nodes[:2]:
+        lose_disk(node)
+    launch(nodes[:2])
+    for node in nodes[:2]:
+        wait_until(lambda node=node: node.output.count("waiting for the cluster to elect"), SECONDS, "it hears of data")
+    lose_disk(nodes[2])
+    nodes[2].launch()
+    await_values(nodes, [1])
+
+
+def test_a_rebuild_of_empty_nodes_restores_the_backup(site: Site) -> None:
+    nodes = site.cluster()
+    ship(nodes, 1)
+    for node in nodes:
+        lose_disk(node)
+    launch(nodes[:2])
+    rebuild(nodes[0])
+    await_values(nodes[:2], [1])
+
+
+def test_a_survivor_that_lags_does_not_serve_and_catches_up_when_it_is_rebuilt(site: Site) -> None:
+    survivor = rolled_back_cluster(site)[0]
+    survivor.launch()
+    await_log(survivor, "serves only once there is a master")
+    assert not serves(survivor)
+    rebuild(survivor)
+    await_values([survivor], [1, 2])
+    assert not has_set_aside(survivor)
+
+
+def test_a_cluster_that_is_rolled_back_catches_up(site: Site) -> None:
+    nodes = rolled_back_cluster(site)
+    launch(nodes)
+    await_values(nodes, [1, 2])
+    ship(nodes, 3)
+    assert values(site.restore(), "paid") == [1, 2, 3]
+
+
+def test_a_majority_that_is_rolled_back_waits_for_the_last_node_or_a_command(site: Site) -> None:
+    nodes = rolled_back_cluster(site)[:2]
+    launch(nodes)
+    leader = wait_until(lambda: next((node for node in nodes if "waits for all nodes" in node.output), None),
+                        SECONDS, "the leader waits")
+    assert find_wait(leader) and not any(serves(node) for node in nodes)
+    succeeded(ctl(leader, "backup", "keep-store"))
+    await_values(nodes, [1])
+    assert ship(nodes, 3) > 2 ** 32
+    wait_until(lambda: [timeline["line"] for timeline in site.timelines()] == ["side", "main"], SECONDS, "it takes over")
+
+
+def test_a_cluster_that_was_formed_before_the_setting_is_empty(site: Site) -> None:
+    live = site.shipper()
+    write(live, "paid", 1)
+    live.stop()
+    nodes = site.launch_cluster(backup_restore=False)
+    await_values(nodes, [])
+    for node in nodes:
+        crash(node)
+        del node.settings["backup_restore"]
+    launch(nodes)
+    await_values(nodes, [1])
+    assert not any(map(has_set_aside, nodes))
+
+
+def restore_on_one_node(site: Site) -> list[Node]:
+    """Stopped nodes.  The first has a store from before the second event."""
+    nodes = site.cluster()
+    moment = ship(nodes, "right")
+    ship(nodes, "wrong")
+    for node in nodes:
+        crash(node)
+    shutil.rmtree(nodes[0].data / "store")
+    succeeded(site.try_restore(nodes[0], "--until", moment))
+    nodes[0].launch()
+    wait_until(lambda: ctl(nodes[0], "cluster").returncode == 0, SECONDS, "it listens")
+    return nodes
+
+
+def test_a_majority_with_its_old_stores_does_not_override_a_restore(site: Site) -> None:
+    nodes = restore_on_one_node(site)
+    launch(nodes[1:])
+    for node in nodes[1:]:
+        await_log(node, "restored to an earlier moment")
+    assert not any(serves(node) for node in nodes)
+    rebuild(nodes[0], "--force")
+    await_values(nodes, ["right"])
+
+
+def test_a_rebuild_prefers_a_restore_to_the_store_that_has_the_mistake(site: Site) -> None:
+    nodes = restore_on_one_node(site)[:2]
+    nodes[1].launch()
+    await_log(nodes[1], "restored to an earlier moment")
+    rebuild(nodes[1])
+    await_values(nodes, ["right"])
+
+
+def test_the_founder_is_a_node_that_knows_of_the_backup(site: Site) -> None:
+    nodes = site.cluster()
+    ship(nodes, 1)
+    for node in nodes:
+        lose_disk(node)
+    del nodes[0].settings["backup_url"]
+    launch(nodes)
+    await_serving(nodes[0])
+    assert values(nodes[0], "paid") == [1]
+
+
+def test_a_rebuild_that_waits_for_the_backup_ends_when_the_cluster_returns(site: Site) -> None:
+    nodes = site.cluster()
+    ship(nodes, 1)
+    for node in nodes:
+        crash(node)
+    lose_disk(nodes[0])
+    site.bucket.set_reachable(False)
+    nodes[0].launch()
+    rebuild(nodes[0])
+    await_log(nodes[0], "does not start until it can read its backup")
+    launch(nodes[1:])
+    await_values(nodes, [1])
