@@ -193,7 +193,7 @@ run_round(struct uploader *u)
 	    [BACKUP_REPAIR] = uploader_repair,
 	    [BACKUP_UPLOAD] = uploader_upload,
 	    [BACKUP_SNAPSHOT] = uploader_snapshot,
-	    [BACKUP_INVENTORY] = uploader_inventory,
+	    [BACKUP_SCRUB] = uploader_scrub,
 	    [BACKUP_OFFLOAD] = uploader_offload,
 	    [BACKUP_PURGE_NODE] = uploader_purge_node,
 	    [BACKUP_PURGE] = uploader_purge_backup,
@@ -248,7 +248,7 @@ uploader_finish(struct background_job *job)
 	struct continuous_backup *b = job->arg;
 
 	catalog_fini(&u->catalog);
-	inventory_fini(&u->inventory);
+	scrub_fini(&u->scrub);
 	segment_array_fini(&u->segments);
 	free(u->is_offloaded);
 	fetcher_stop(&b->fetcher);

@@ -12,7 +12,7 @@
 #include "cluster-agent/continuous_backup/task.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/segments/segment_array.h"
-#include "store/maintenance/continuous_backup/inventory.h"
+#include "store/maintenance/continuous_backup/scrub.h"
 #include "store/maintenance/continuous_backup/retention.h"
 
 struct uploader {
@@ -36,7 +36,7 @@ struct uploader {
 	struct timespec
 	    repaired; /* the list of damaged segments, when it was */
 
-	struct inventory inventory;
+	struct scrub scrub;
 	int64_t compared;  /* when it was made, in ticks */
 	int64_t review_ms; /* when its flaws are next looked at */
 
@@ -77,8 +77,8 @@ enum err uploader_sweep(struct uploader *);
 enum err uploader_expire(struct catalog *, void *uploader);
 struct retention uploader_retention(struct uploader *);
 
-/* inventory.c */
-enum err uploader_inventory(struct uploader *);
+/* scrub.c */
+enum err uploader_scrub(struct uploader *);
 
 /* purging.c */
 enum err uploader_purge_node(struct uploader *);

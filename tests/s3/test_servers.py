@@ -7,7 +7,7 @@ import urllib.parse
 
 import pytest
 
-import test_inventory
+import test_scrub
 from node import free_port, wait_until
 from seaweed import KMS_KEY, Minio, Relay, S3Bucket
 from shipping import SECONDS, Site, await_log, await_shipped, report, run_rillctl, values, write
@@ -140,7 +140,7 @@ def test_a_skewed_clock_signs_by_the_servers(bucket: S3Bucket, monkeypatch: pyte
 
 
 def test_a_segment_that_a_lifecycle_rule_expired_is_uploaded_again(site: Site) -> None:
-    node, key = test_inventory.ship_a_segment(site)
+    node, key = test_scrub.ship_a_segment(site)
     node.stop()
     site.bucket.weed.call("DELETE", f"{site.bucket.name}/{urllib.parse.quote(site.bucket.PREFIX)}/{key}")
     node.start()

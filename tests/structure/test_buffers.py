@@ -21,7 +21,7 @@ TOLD_OTHERWISE = {
     ("lib/tls/certificates.c", "certificates_load", "line"): "read_open_file()",
     ("lib/bucket/s3.c", "list_pages", "next"): "the query fails with it",
     ("lib/bucket/s3_client.c", "try_request", "url"): "send_once() fills it, and asks",
-    ("store/maintenance/continuous_backup/inventory.c", "find_bad_object", "contents"): "bucket_get() asks",
+    ("store/maintenance/continuous_backup/scrub.c", "find_bad_object", "contents"): "bucket_get() asks",
     ("rillctl/client/stopped_store.c", "pipe_lone_events", "lines"): "files_load()",
     ("store/bdb/write_set.c", "write_set_each_event", "list"): "list_named_ids()",
     ("store/maintenance/export/event_line.c", "event_line_each", "memory"): "event_line_parse()",

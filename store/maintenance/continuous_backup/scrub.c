@@ -9,7 +9,7 @@
 #include "lib/alloc.h"
 #include "lib/files/files.h"
 #include "store/maintenance/continuous_backup/batch.h"
-#include "store/maintenance/continuous_backup/inventory.h"
+#include "store/maintenance/continuous_backup/scrub.h"
 #include "store/maintenance/continuous_backup/main_line.h"
 
 /* Of chunks, and of batches, a turn reads a thirtieth within these bounds. */
@@ -31,7 +31,7 @@ struct expected_blob {
 
 struct comparison {
 	struct repository *repository;
-	struct inventory *found;
+	struct scrub *found;
 	struct expected_blob *blobs; /* in the order of their ids */
 	size_t nblobs;
 	uint64_t first_batch;
@@ -40,16 +40,16 @@ struct comparison {
 };
 
 void
-inventory_fini(struct inventory *v)
+scrub_fini(struct scrub *v)
 {
 	catalog_fini(&v->catalog);
 	free(v->flaws);
-	*v = (struct inventory){0};
+	*v = (struct scrub){0};
 }
 
 void
-inventory_key(char key[REPOSITORY_KEY_SIZE], const struct inventory *v,
-    const struct flaw *f)
+scrub_key(
+    char key[REPOSITORY_KEY_SIZE], const struct scrub *v, const struct flaw *f)
 {
 	if (f->kind == FLAW_BATCH)
 		batch_key(key, v->timeline, f->number);
@@ -58,13 +58,13 @@ inventory_key(char key[REPOSITORY_KEY_SIZE], const struct inventory *v,
 }
 
 void
-inventory_print(struct buf *out, const struct inventory *v)
+scrub_print(struct buf *out, const struct scrub *v)
 {
 	char key[REPOSITORY_KEY_SIZE];
 	size_t i;
 
 	for (i = 0; i < v->nflaws; i++) {
-		inventory_key(key, v, &v->flaws[i]);
+		scrub_key(key, v, &v->flaws[i]);
 		buf_printf(out, "%s\n", key);
 	}
 }
@@ -92,7 +92,7 @@ read_object(struct repository *r, const char *key, struct buf *out)
 
 /* ERR_CORRUPT: the flaw's number is now that of a bad object. */
 static enum err
-find_bad_object(struct repository *r, const struct inventory *v, struct flaw *f)
+find_bad_object(struct repository *r, const struct scrub *v, struct flaw *f)
 {
 	const bool is_batch = f->kind == FLAW_BATCH;
 	uint64_t left = is_batch ? 1 : f->blob.chunks;
@@ -101,7 +101,7 @@ find_bad_object(struct repository *r, const struct inventory *v, struct flaw *f)
 	enum err e = ERR_OK;
 
 	while (e == ERR_OK && left-- > 0) {
-		inventory_key(key, v, f);
+		scrub_key(key, v, f);
 		if ((e = read_object(r, key, &contents)) == ERR_OK && !is_batch)
 			f->number = (f->number + 1) % f->blob.chunks;
 	}
@@ -111,7 +111,7 @@ find_bad_object(struct repository *r, const struct inventory *v, struct flaw *f)
 
 /* A side line's erasures are no concern of another timeline. */
 static enum err
-load_catalog(struct repository *r, struct inventory *v)
+load_catalog(struct repository *r, struct scrub *v)
 {
 	const enum err e = catalog_load(r, &v->catalog);
 	const struct timeline *t = catalog_timeline(&v->catalog, v->timeline);
@@ -122,7 +122,7 @@ load_catalog(struct repository *r, struct inventory *v)
 }
 
 static bool
-is_named(const struct inventory *v, const struct flaw *f)
+is_named(const struct scrub *v, const struct flaw *f)
 {
 	const struct catalog *c = &v->catalog;
 	const struct stored_segment *segment = catalog_segment(c, f->segment);
@@ -142,7 +142,7 @@ is_named(const struct inventory *v, const struct flaw *f)
 
 /* The catalog is read last: a sweep deletes only what it has ceased to name. */
 static enum err
-drop_unnamed(struct repository *r, struct inventory *v)
+drop_unnamed(struct repository *r, struct scrub *v)
 {
 	const enum err e = load_catalog(r, v);
 	size_t i = v->nflaws;
@@ -155,7 +155,7 @@ drop_unnamed(struct repository *r, struct inventory *v)
 
 /* A batch that is back may have hidden an older one, so its flaw stays. */
 enum err
-inventory_review(struct repository *r, struct inventory *v)
+scrub_review(struct repository *r, struct scrub *v)
 {
 	size_t i = v->nflaws;
 	enum err e;
@@ -206,7 +206,7 @@ expect_blobs(struct comparison *c)
 static enum err
 expect_batches(struct comparison *c)
 {
-	const struct inventory *v = c->found;
+	const struct scrub *v = c->found;
 	const struct snapshot *oldest =
 	    catalog_oldest(&v->catalog, v->timeline);
 	size_t n;
@@ -329,7 +329,7 @@ sample_object(struct comparison *c, const struct flaw *f)
 	char key[REPOSITORY_KEY_SIZE];
 	enum err e;
 
-	inventory_key(key, c->found, f);
+	scrub_key(key, c->found, f);
 	if ((e = read_object(c->repository, key, &c->contents)) == ERR_CORRUPT)
 		suspect_object(c, key);
 	return e == ERR_CORRUPT ? ERR_OK : e;
@@ -363,7 +363,7 @@ read_share(struct comparison *c)
 static enum err
 add_if_bad(struct comparison *c, struct flaw f)
 {
-	struct inventory *v = c->found;
+	struct scrub *v = c->found;
 	const enum err e = find_bad_object(c->repository, v, &f);
 
 	f.revision = v->catalog.revision;
@@ -375,7 +375,7 @@ add_if_bad(struct comparison *c, struct flaw f)
 static enum err
 collect_flaws(struct comparison *c)
 {
-	struct inventory *v = c->found;
+	struct scrub *v = c->found;
 	const struct expected_blob *b;
 	size_t i = c->batches.n;
 	enum err e = ERR_OK;
@@ -393,10 +393,9 @@ collect_flaws(struct comparison *c)
 }
 
 enum err
-inventory_compare(
-    struct repository *r, struct inventory *v, struct slice suspects)
+scrub_compare(struct repository *r, struct scrub *v, struct slice suspects)
 {
-	struct inventory found = {
+	struct scrub found = {
 	    .timeline = v->timeline, .head = v->head, .turn = v->turn};
 	struct comparison c = {.repository = r, .found = &found};
 	enum err e = load_catalog(r, &found);
@@ -408,7 +407,7 @@ inventory_compare(
 		suspect_objects(&c, suspects);
 		e = collect_flaws(&c);
 	}
-	inventory_fini(e == ERR_OK ? v : &found);
+	scrub_fini(e == ERR_OK ? v : &found);
 	if (e == ERR_OK)
 		*v = found;
 	free(c.blobs);
@@ -422,7 +421,7 @@ inventory_compare(
  * node holds may be of that node's snapshot, so only a later one is sure.
  */
 bool
-inventory_can_spare(const struct inventory *v, const struct flaw *f)
+scrub_can_spare(const struct scrub *v, const struct flaw *f)
 {
 	const struct snapshot *newest =
 	    catalog_newest(&v->catalog, v->timeline);
@@ -455,8 +454,7 @@ is_in_file(int fd, uint64_t offset, struct slice chunk)
 }
 
 enum err
-inventory_match_file(
-    struct repository *r, const struct blob *b, const char *path)
+scrub_match_file(struct repository *r, const struct blob *b, const char *path)
 {
 	const int fd = open(path, O_RDONLY | O_CLOEXEC);
 	char key[REPOSITORY_KEY_SIZE];

@@ -1,12 +1,12 @@
 /*
- * inventory - whether a repository has the objects that its catalog names.
+ * scrub - whether a repository has the objects that its catalog names.
  *
  * A listing finds what is missing, and a share of the objects is read to find
  * damage.  An object that cannot be read while the catalog can counts as
  * damaged: it may be archived, or its KMS key may be gone.  Nothing is written.
  */
-#ifndef STORE_MAINTENANCE_CONTINUOUS_BACKUP_INVENTORY_H
-#define STORE_MAINTENANCE_CONTINUOUS_BACKUP_INVENTORY_H
+#ifndef STORE_MAINTENANCE_CONTINUOUS_BACKUP_SCRUB_H
+#define STORE_MAINTENANCE_CONTINUOUS_BACKUP_SCRUB_H
 
 #include "store/maintenance/continuous_backup/catalog.h"
 
@@ -20,7 +20,7 @@ struct flaw {
 };
 
 /* All zero at first. */
-struct inventory {
+struct scrub {
 	/* The caller sets these before a comparison. */
 	uint64_t timeline; /* whose snapshots and batches count; 0: nobody's */
 	uint64_t head;     /* the number of a batch that it has shipped */
@@ -31,41 +31,41 @@ struct inventory {
 	size_t nflaws;
 };
 
-void inventory_fini(struct inventory *);
+void scrub_fini(struct scrub *);
 
 /*
  * Replace the flaws by those that the repository has now.  The suspects, from
- * inventory_print(), are read besides the share.  The errors of catalog_load();
+ * scrub_print(), are read besides the share.  The errors of catalog_load();
  * the flaws are then as before.
  */
-enum err inventory_compare(
-    struct repository *, struct inventory *, struct slice suspects);
+enum err scrub_compare(
+    struct repository *, struct scrub *, struct slice suspects);
 
 /*
  * Drop the flaws that were mended, or that the catalog no longer names.  The
  * errors of catalog_load().
  */
-enum err inventory_review(struct repository *, struct inventory *);
+enum err scrub_review(struct repository *, struct scrub *);
 
 /* The key of a flaw's bad object. */
-void inventory_key(char key[REPOSITORY_KEY_SIZE], const struct inventory *,
-    const struct flaw *);
+void scrub_key(
+    char key[REPOSITORY_KEY_SIZE], const struct scrub *, const struct flaw *);
 
 /* Add the keys of all flaws, one on each line. */
-void inventory_print(struct buf *, const struct inventory *);
+void scrub_print(struct buf *, const struct scrub *);
 
 /*
  * Whether the timeline's newest snapshot and the commits after it restore
  * without the flawed object.  A segment must be one that its store lacks now.
  */
-bool inventory_can_spare(const struct inventory *, const struct flaw *);
+bool scrub_can_spare(const struct scrub *, const struct flaw *);
 
 /*
  * Compare a segment's blob with a file.  ERR_OK: it has the same blocks at the
  * same places.  ERR_NO_EVENT: so have those of its objects that can be read.
  * ERR_WRONG_VERSION: it is another, or the file cannot be read.
  */
-enum err inventory_match_file(
+enum err scrub_match_file(
     struct repository *, const struct blob *, const char *path);
 
 #endif

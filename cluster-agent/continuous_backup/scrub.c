@@ -56,15 +56,14 @@ static bool
 needs_snapshot(const struct uploader *u, const struct flaw *f)
 {
 	return u->ships && f->kind != FLAW_ERASURES && !is_own(u, f) &&
-	       !inventory_can_spare(&u->inventory, f);
+	       !scrub_can_spare(&u->scrub, f);
 }
 
 /* Whether the store as it is now cannot be restored because of it. */
 static bool
 is_fatal(const struct uploader *u, const struct flaw *f)
 {
-	return is_own(u, f) ||
-	       (u->ships && !inventory_can_spare(&u->inventory, f));
+	return is_own(u, f) || (u->ships && !scrub_can_spare(&u->scrub, f));
 }
 
 /* Of a segment or a list of erasures that could not be mended. */
@@ -75,7 +74,7 @@ describe_loss(
 	const size_t i = find_own(u, f);
 	char key[REPOSITORY_KEY_SIZE];
 
-	inventory_key(key, &u->inventory, f);
+	scrub_key(key, &u->scrub, f);
 	if (i < u->segments.n)
 		snprintf(v->loss, sizeof(v->loss),
 		    "The object %s is missing or damaged, and this node has no "
@@ -114,7 +113,7 @@ publish(struct uploader *u, const struct backup_verdict *v)
 static void
 judge(struct uploader *u, bool has_mended)
 {
-	const struct inventory *found = &u->inventory;
+	const struct scrub *found = &u->scrub;
 	struct backup_verdict v = {.timeline = found->timeline};
 	const struct flaw *f, *worst = NULL;
 	size_t i;
@@ -163,16 +162,16 @@ upload_again(struct uploader *u, const struct flaw *f, const struct segment *s)
 				       .segment = s,
 				       .blob = f->blob}};
 	char *path = segment_file_path(u->conf->data, s);
-	enum err e = inventory_match_file(u->repository, &f->blob, path);
+	enum err e = scrub_match_file(u->repository, &f->blob, path);
 
 	if (e == ERR_NO_EVENT &&
 	    (e = segment_transfer_upload(&r.transfer)) == ERR_OK)
-		e = inventory_match_file(u->repository, &f->blob, path);
+		e = scrub_match_file(u->repository, &f->blob, path);
 	free(path);
 	if (e != ERR_WRONG_VERSION && e != ERR_NO_EVENT)
 		return e;
 	u->has_garbage = true;
-	blob_init(&r.transfer.blob, u->inventory.catalog.epoch);
+	blob_init(&r.transfer.blob, u->scrub.catalog.epoch);
 	e = segment_transfer_upload(&r.transfer);
 	return e == ERR_OK ? uploader_edit(u, replace_blob, &r) : e;
 }
@@ -181,7 +180,7 @@ upload_again(struct uploader *u, const struct flaw *f, const struct segment *s)
 static enum err
 mend_segments(struct uploader *u)
 {
-	struct inventory *found = &u->inventory;
+	struct scrub *found = &u->scrub;
 	size_t n = found->nflaws, i;
 	struct flaw *f;
 	enum err e;
@@ -208,7 +207,7 @@ mend_segments(struct uploader *u)
 static bool
 mend_a_stub(struct uploader *u)
 {
-	const struct inventory *found = &u->inventory;
+	const struct scrub *found = &u->scrub;
 	struct segment_stub stub;
 	size_t n, i;
 
@@ -225,7 +224,7 @@ mend_a_stub(struct uploader *u)
 static enum err
 mend_timeline(struct uploader *u)
 {
-	struct inventory *found = &u->inventory;
+	struct scrub *found = &u->scrub;
 	size_t i = 0;
 	enum err e;
 
@@ -234,14 +233,14 @@ mend_timeline(struct uploader *u)
 	if (i == found->nflaws)
 		return ERR_OK;
 	e = uploader_take_snapshot(u, uploader_expire);
-	return e == ERR_OK ? inventory_review(u->repository, found) : e;
+	return e == ERR_OK ? scrub_review(u->repository, found) : e;
 }
 
 /* A later snapshot makes up for a lost one, and for lost commits. */
 static void
 drop_settled(struct uploader *u)
 {
-	struct inventory *found = &u->inventory;
+	struct scrub *found = &u->scrub;
 	size_t i = found->nflaws;
 	struct flaw *f;
 
@@ -258,9 +257,9 @@ save_suspects(const struct uploader *u)
 {
 	struct buf keys = {0};
 
-	inventory_print(&keys, &u->inventory);
+	scrub_print(&keys, &u->scrub);
 	buf_add_char(&keys, '\0');
-	if (u->inventory.nflaws == 0)
+	if (u->scrub.nflaws == 0)
 		files_remove(u->conf->data, DATA_BACKUP_FLAWS);
 	else if (!buf_failed(&keys))
 		files_write(u->conf->data, DATA_BACKUP_FLAWS, keys.p);
@@ -268,13 +267,13 @@ save_suspects(const struct uploader *u)
 }
 
 static void
-log_flaws(const struct inventory *found)
+log_flaws(const struct scrub *found)
 {
 	char key[REPOSITORY_KEY_SIZE];
 
 	if (found->nflaws == 0)
 		return;
-	inventory_key(key, found, &found->flaws[0]);
+	scrub_key(key, found, &found->flaws[0]);
 	log_warn(BACKUP_TOPIC,
 	    "objects of the backup are missing or damaged in %zu place(s), "
 	    "such as %s; check that no lifecycle rule or cleanup job touches "
@@ -288,18 +287,18 @@ compare(struct uploader *u, uint64_t timeline)
 	char *path = xasprintf("%s/" DATA_BACKUP_FLAWS, u->conf->data);
 	const int64_t now = clock_now_ticks();
 	struct buf suspects = {.limit = MAX_SUSPECTS_BYTES};
-	struct inventory *found = &u->inventory;
+	struct scrub *found = &u->scrub;
 	enum err e;
 
 	files_load(path, &suspects);
-	inventory_print(&suspects, found);
+	scrub_print(&suspects, found);
 	u->compared = u->review_ms = 0;
 	found->timeline = timeline;
 	found->head = u->head.number;
 	found->turn = (uint64_t)(now / DAY_TICKS);
 	e = buf_failed(&suspects)
 		? repository_blame_store(u->repository, ERR_NO_MEMORY)
-		: inventory_compare(u->repository, found, buf_slice(&suspects));
+		: scrub_compare(u->repository, found, buf_slice(&suspects));
 	if (e == ERR_OK) {
 		u->compared = now;
 		log_flaws(found);
@@ -311,10 +310,10 @@ compare(struct uploader *u, uint64_t timeline)
 }
 
 enum err
-uploader_inventory(struct uploader *u)
+uploader_scrub(struct uploader *u)
 {
 	const uint64_t timeline = u->ships ? u->state.timeline : 0;
-	struct inventory *found = &u->inventory;
+	struct scrub *found = &u->scrub;
 	const size_t before = found->nflaws;
 	enum err e;
 
@@ -322,7 +321,7 @@ uploader_inventory(struct uploader *u)
 	    timeline != found->timeline)
 		e = compare(u, timeline);
 	else if (found->nflaws > 0 && clock_mono_ms() >= u->review_ms)
-		e = inventory_review(u->repository, found);
+		e = scrub_review(u->repository, found);
 	else
 		return ERR_OK;
 	if (e != ERR_OK)
