@@ -232,7 +232,8 @@ write_status(
 	if (b->head.number > 0)
 		s->commit_time = b->head.last.time;
 	if (b->caught_up > 0 && b->snapshot_timeline == b->head.timeline &&
-	    b->snapshot_sequence >= b->head.chain && !is_unsafe(b)) {
+	    b->snapshot_sequence >= b->head.chain &&
+	    b->snapshot_revision > b->standing.bare_revision && !is_unsafe(b)) {
 		s->lag_start = b->caught_up;
 		if (b->verdict.timeline == b->head.timeline)
 			s->safe_time = b->caught_up;

@@ -183,7 +183,8 @@ publish(struct lookout *l)
 	mutex_unlock(&b->mutex);
 	log_changes(&was, is);
 	if (was.state != is->state || was.is_settled != is->is_settled ||
-	    was.disputing != is->disputing || was.has_twin != is->has_twin)
+	    was.disputing != is->disputing || was.has_twin != is->has_twin ||
+	    was.bare_revision != is->bare_revision)
 		b->must_sync = true;
 }
 

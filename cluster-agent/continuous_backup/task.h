@@ -69,6 +69,7 @@ struct continuous_backup {
 	int64_t caught_up;      /* all that was committed by then is shipped */
 	uint64_t shipped_bytes; /* since the last snapshot, uncompressed */
 	uint64_t snapshot_timeline, snapshot_sequence; /* of the newest one */
+	uint64_t snapshot_revision; /* of the catalog that says so */
 	struct backup_status status;
 	struct standing standing; /* all zero unless this node is master */
 	char purge_wait[BUCKET_WHY_SIZE]; /* for what it waits; or empty */

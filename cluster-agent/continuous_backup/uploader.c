@@ -145,6 +145,7 @@ publish_status(const struct uploader *u)
 	if (t != NULL) {
 		b->status.timeline = t->number;
 		b->status.since = s != NULL ? t->since : 0;
+		b->snapshot_revision = u->catalog.revision;
 		b->snapshot_timeline = t->id;
 		b->snapshot_sequence = s != NULL ? s->sequence : 0;
 	}

@@ -218,6 +218,8 @@ conclude(struct watch *w, const struct catalog *c, const struct look *l)
 	s->state = (enum timeline_state)own->state;
 	s->is_settled |=
 	    w->founded == own->id || has_passed(w, w->since_ms, WATCH_SETTLING);
+	if (catalog_newest(c, own->id) == NULL)
+		s->bare_revision = c->revision;
 	s->main = number_in_state(c, TIMELINE_MAIN);
 	s->disputing = number_in_state(c, TIMELINE_DISPUTING);
 	s->has_twin = twin != NULL;

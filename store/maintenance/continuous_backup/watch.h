@@ -26,6 +26,9 @@ struct standing {
 	uint64_t number;
 	enum timeline_state state;
 	bool is_settled; /* no twin that runs can have gone unnoticed */
+	/* The last revision in which it had no snapshot, so nothing was safe.
+	 */
+	uint64_t bare_revision;
 	uint64_t main;
 	uint64_t disputing;
 	uint64_t running;    /* another, whose store has just been heard */
