@@ -167,13 +167,18 @@ replace_file(struct uploader *u, size_t i, bool as_stub)
 	return ERR_OK;
 }
 
-/* It also recalls those for which there is room again. */
+/*
+ * It also recalls those for which there is room again.  A hold on a timeline
+ * without a snapshot may end by itself, so nothing new must depend on it.
+ */
 enum err
 uploader_offload(struct uploader *u)
 {
 	enum err e;
 	size_t i;
 
+	if (catalog_newest(&u->catalog, u->state.timeline) == NULL)
+		return ERR_OK;
 	for (i = 0; i < u->segments.n; i++)
 		if (u->is_offloaded[i] != (i < u->nexcess) &&
 		    find_stored(u, i) != NULL) {

@@ -54,12 +54,27 @@ is_foreign(
 	       (!r->node.is_member || !r->is_member(r->arg, h->url));
 }
 
+/*
+ * Whether its holds end by themselves.  Before its first snapshot, a restored
+ * store has called nothing safe, and has only the stubs that it came with.
+ */
+static bool
+is_inherited(const struct catalog *c, const struct timeline *t)
+{
+	return t->state == TIMELINE_SUPERSEDED &&
+	       (t->handover == HANDOVER_INHERITED ||
+		   (t->handover == HANDOVER_INCOMPLETE &&
+		       t->origin == BACKUP_ORIGIN_RESTORED &&
+		       catalog_newest(c, t->id) == NULL));
+}
+
 /* Both times count, since the clock of either store may have been behind. */
 static bool
-has_hold_expired(const struct timeline *t, int64_t since)
+has_hold_expired(const struct catalog *c, const struct holder *h, int64_t since)
 {
-	return t != NULL && t->state == TIMELINE_SUPERSEDED &&
-	       t->handover == HANDOVER_INHERITED && t->superseded < since &&
+	const struct timeline *t = catalog_timeline(c, h->timeline);
+
+	return t != NULL && is_inherited(c, t) && t->superseded < since &&
 	       t->active < since;
 }
 
@@ -72,9 +87,7 @@ release_holds(const struct retention *r, struct catalog *c, bool is_main)
 	for (h = c->holders; h < c->holders + c->nholders; h++)
 		if ((is_foreign(r, c, h) && !has_twin(c, h) &&
 			(r->node.is_member || !h->offloads)) ||
-		    (is_main &&
-			has_hold_expired(catalog_timeline(c, h->timeline),
-			    r->now - r->window)))
+		    (is_main && has_hold_expired(c, h, r->now - r->window)))
 			holds_release(c, h);
 }
 
@@ -192,8 +205,7 @@ check_timeline(const struct retention *r, struct lineage *l)
 
 	clock_print(until, t->superseded + r->window);
 	if (e == ERR_CONFLICT && !l->has_own_events &&
-	    t->state == TIMELINE_SUPERSEDED &&
-	    t->handover == HANDOVER_INHERITED)
+	    is_inherited(l->catalog, t))
 		return bucket_fail(b, e,
 		    "The store of timeline %" PRIu64
 		    " has offloaded events, and may only be switched off, so "
