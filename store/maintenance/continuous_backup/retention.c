@@ -112,8 +112,10 @@ decide_fate(const struct retention *r, struct lineage l)
 		return TIMELINE_GOES;
 	if (r->on_kept != NULL)
 		r->on_kept(r->arg, r->repository->bucket.why);
-	return e == ERR_CONFLICT && !l.has_own_events ? TIMELINE_LOSES_SNAPSHOTS
-						      : TIMELINE_STAYS;
+	return e == ERR_CONFLICT && !l.has_own_events &&
+		       t->state == TIMELINE_SUPERSEDED
+		   ? TIMELINE_LOSES_SNAPSHOTS
+		   : TIMELINE_STAYS;
 }
 
 /* All are judged before the first one goes. */
