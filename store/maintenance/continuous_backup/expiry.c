@@ -48,6 +48,7 @@ expiry_drop_timeline(struct catalog *c, uint64_t id)
 				t->lost_end = MAX(gone->lost_end, 1);
 				t->lost_first = gone->lost_first;
 			}
+			t->lost_first = MIN(t->lost_first, gone->lost_first);
 			t->since = MIN(t->since, gone->since);
 			t->since_position =
 			    MIN(t->since_position, gone->since_position);

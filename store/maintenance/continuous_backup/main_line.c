@@ -262,16 +262,27 @@ main_line_answer(struct catalog *c, struct timeline *own)
 	}
 }
 
+/* Whether each restore on the way to a timeline has kept all up to a head. */
+static bool
+inherits(
+    const struct catalog *c, const struct timeline *t, const struct batch *head)
+{
+	if (catalog_heir(c, head->timeline, t->id) == NULL)
+		return false;
+	while (t->id != head->timeline && t->lost_first >= head->last.position)
+		t = catalog_timeline(c, t->parent);
+	return t->id == head->timeline;
+}
+
 /* A restore gives up only what the backup had by then. */
 static enum handover
 judge_handover(const struct catalog *c, const struct batch *head,
     const struct timeline *winner)
 {
-	const struct timeline *t,
-	    *heir = catalog_heir(c, head->timeline, winner->id);
+	const struct timeline *t;
 	const uint64_t end = head->last.position;
 
-	if (heir != NULL && heir->lost_first >= end)
+	if (inherits(c, winner, head))
 		return HANDOVER_INHERITED;
 	for (t = winner; t != NULL && t->id != head->timeline;
 	     t = catalog_timeline(c, t->predecessor))
