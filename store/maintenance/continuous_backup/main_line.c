@@ -274,22 +274,79 @@ inherits(
 	return t->id == head->timeline;
 }
 
-/* A restore gives up only what the backup had by then. */
-static enum handover
-judge_handover(const struct catalog *c, const struct batch *head,
-    const struct timeline *winner)
+/* One that was dropped and added again no longer counts. */
+static const struct timeline *
+find_predecessor(const struct catalog *c, const struct timeline *fork)
 {
-	const struct timeline *t;
-	const uint64_t end = head->last.position;
+	const struct timeline *t = catalog_timeline(c, fork->predecessor);
 
-	if (inherits(c, winner, head))
-		return HANDOVER_INHERITED;
-	for (t = winner; t != NULL && t->id != head->timeline;
-	     t = catalog_timeline(c, t->predecessor))
-		if (t->origin == BACKUP_ORIGIN_REWOUND &&
-		    t->lost_end >= end + BACKUP_JUMP)
-			return HANDOVER_GIVEN_UP;
-	return HANDOVER_INCOMPLETE;
+	return t != NULL && t < fork ? t : NULL;
+}
+
+/* Whether a fork is this timeline, or in line behind it. */
+static bool
+succeeds(const struct catalog *c, const struct timeline *fork,
+    const struct timeline *t)
+{
+	while (fork != NULL && fork > t)
+		fork = find_predecessor(c, fork);
+	return fork == t;
+}
+
+/*
+ * A restore gives up only what the backup had by then.  It records the highest
+ * position of all timelines, which shows that t has shipped nothing since only
+ * if it is the end of t, or of a fork that t's shipping would have answered.
+ */
+static enum err
+check_given_up(struct repository *r, const struct catalog *c,
+    struct timeline *t, const struct timeline *rewound)
+{
+	const struct timeline *other;
+	uint64_t batches = 0;
+	bool is_end = false;
+	struct batch head;
+	enum err e;
+
+	for (other = c->timelines; other < rewound; other++) {
+		if ((e = batch_get_newest_whole(r, other->id, &head)) != ERR_OK)
+			return e;
+		if (other == t)
+			batches = head.number;
+		/* It did answer, and a person has chosen the fork anyway. */
+		if (other > t && other->predecessor == t->id &&
+		    other->predecessor_batch != batches &&
+		    succeeds(c, rewound, other))
+			return ERR_OK;
+		if (head.last.position + BACKUP_JUMP < rewound->lost_end)
+			continue;
+		if (head.last.position + BACKUP_JUMP > rewound->lost_end ||
+		    !succeeds(c, other, t) || !succeeds(c, rewound, other))
+			return ERR_OK;
+		is_end = true;
+	}
+	if (is_end)
+		t->handover = HANDOVER_GIVEN_UP;
+	return ERR_OK;
+}
+
+/* Record what becomes of t's commits up to a head, if winner is the main line.
+ */
+static enum err
+judge_handover(struct repository *r, const struct catalog *c,
+    const struct batch *head, const struct timeline *winner)
+{
+	struct timeline *t = catalog_timeline(c, head->timeline);
+	enum err e = ERR_OK;
+
+	t->handover = inherits(c, winner, head) ? HANDOVER_INHERITED
+						: HANDOVER_INCOMPLETE;
+	for (; e == ERR_OK && t->handover == HANDOVER_INCOMPLETE &&
+	       winner != NULL && winner > t;
+	     winner = find_predecessor(c, winner))
+		if (winner->origin == BACKUP_ORIGIN_REWOUND)
+			e = check_given_up(r, c, t, winner);
+	return e;
 }
 
 enum err
@@ -301,11 +358,11 @@ main_line_take_over(struct repository *r, struct catalog *c,
 	enum err e;
 
 	for (; t != NULL && t != winner; t = find_successor(c, t)) {
-		if ((e = batch_get_newest_whole(r, t->id, &head)) != ERR_OK)
+		if ((e = batch_get_newest_whole(r, t->id, &head)) != ERR_OK ||
+		    (e = judge_handover(r, c, &head, winner)) != ERR_OK)
 			return e;
 		t->superseded = now;
 		t->final_batch = head.number;
-		t->handover = judge_handover(c, &head, winner);
 		/* A person has said that its last commits are a clone's. */
 		t->state = winner->origin == BACKUP_ORIGIN_KEPT
 			       ? TIMELINE_SIDE
