@@ -230,8 +230,7 @@ choose_timeline(struct catalog *c, void *arg)
 		    "Timeline %" PRIu64 " has no snapshot, so it cannot be "
 		    "restored. If its store runs, wait for one.",
 		    d->number);
-	main_line_choose(c, t);
-	return ERR_OK;
+	return main_line_choose(d->repository, c, t);
 }
 
 /* A catalog_edit_f. */

@@ -83,6 +83,10 @@ appoint_main(struct catalog *c)
 	    best->state != TIMELINE_DISPUTING &&
 	    catalog_newest(c, t->id) != NULL)
 		t->state = TIMELINE_DISPUTING;
+	/* What had their commits is gone. */
+	EACH_TIMELINE(t, c)
+	if (t->state == TIMELINE_SUPERSEDED)
+		t->handover = HANDOVER_INCOMPLETE;
 	best->state = TIMELINE_MAIN;
 }
 
@@ -372,15 +376,27 @@ main_line_take_over(struct repository *r, struct catalog *c,
 	return ERR_OK;
 }
 
-void
-main_line_choose(struct catalog *c, struct timeline *chosen)
+enum err
+main_line_choose(
+    struct repository *r, struct catalog *c, struct timeline *chosen)
 {
+	const bool is_change = chosen->state != TIMELINE_MAIN;
 	struct timeline *t;
+	struct batch head;
+	enum err e;
 
 	EACH_TIMELINE(t, c)
-	if (t->state != TIMELINE_SUPERSEDED)
-		t->state = TIMELINE_SIDE;
+	{
+		if (t->state != TIMELINE_SUPERSEDED)
+			t->state = TIMELINE_SIDE;
+		else if (is_change && t != chosen &&
+			 ((e = batch_get_newest(r, t->id, &head)) != ERR_OK ||
+			     (e = judge_handover(r, c, &head, chosen)) !=
+				 ERR_OK))
+			return e;
+	}
 	chosen->state = TIMELINE_MAIN;
+	return ERR_OK;
 }
 
 static bool

@@ -47,8 +47,12 @@ void main_line_answer(struct catalog *, struct timeline *);
 enum err main_line_take_over(
     struct repository *, struct catalog *, struct timeline *, int64_t now);
 
-/* A person's word.  All others with a claim become side lines. */
-void main_line_choose(struct catalog *, struct timeline *);
+/*
+ * A person's word.  All others with a claim become side lines.  It gives up no
+ * commit: those that were superseded are compared with the new main line.
+ */
+enum err main_line_choose(
+    struct repository *, struct catalog *, struct timeline *);
 
 /* Remove the lists of erasures that a restore of this timeline ignores. */
 void main_line_select_erasures(struct catalog *, const struct timeline *);
