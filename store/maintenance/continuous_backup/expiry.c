@@ -20,8 +20,9 @@ drop_unneeded(struct catalog *c)
 	    c->segments[i].holders == 0 && c->segments[i].released <= oldest);
 	/* Another timeline's snapshots may have the events, however new. */
 	if (c->ntimelines == 1)
-		CATALOG_REMOVE_IF(
-		    c, erasures, i, c->erasures[i].revision <= oldest);
+		CATALOG_REMOVE_IF(c, erasures, i,
+		    c->erasures[i].revision <= oldest &&
+			c->erasures[i].timeline != MAIN_LINE_FORMER);
 }
 
 void

@@ -423,8 +423,8 @@ applies(const struct catalog *c, const struct erasure_list *list,
 {
 	const struct timeline *t = catalog_timeline(c, list->timeline);
 
-	if (list->timeline == 0 || t == restored ||
-	    (t != NULL && is_on_main_line(t)))
+	if (list->timeline == 0 || list->timeline == MAIN_LINE_FORMER ||
+	    t == restored || (t != NULL && is_on_main_line(t)))
 		return true;
 	return restored->state == TIMELINE_SUPERSEDED &&
 	       (t == NULL || has_been_main(c, t));
@@ -449,7 +449,7 @@ main_line_hand_on_erasures(struct catalog *c, uint64_t id)
 		return;
 	for (i = 0; is_on_main_line(t) && i < c->nerasures; i++)
 		if (c->erasures[i].timeline == id)
-			c->erasures[i].timeline = 0;
+			c->erasures[i].timeline = MAIN_LINE_FORMER;
 	if (!has_been_main(c, t))
 		CATALOG_REMOVE_IF(
 		    c, erasures, i, c->erasures[i].timeline == id);

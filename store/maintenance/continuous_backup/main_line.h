@@ -54,6 +54,13 @@ enum err main_line_take_over(
 enum err main_line_choose(
     struct repository *, struct catalog *, struct timeline *);
 
+/*
+ * In place of a timeline that has been dropped from the main line.  No id is
+ * even.  Such a list applies to all, and stays: a store that left that timeline
+ * before the erasure still has the events, also in its later snapshots.
+ */
+#define MAIN_LINE_FORMER 2
+
 /* Remove the lists of erasures that a restore of this timeline ignores. */
 void main_line_select_erasures(struct catalog *, const struct timeline *);
 
