@@ -383,14 +383,17 @@ main_line_choose(
 	const bool is_change = chosen->state != TIMELINE_MAIN;
 	struct timeline *t;
 	struct batch head;
-	enum err e;
+	enum err e = main_line_examine(r, c);
 
+	if (e != ERR_OK)
+		return e;
 	EACH_TIMELINE(t, c)
 	{
 		if (t->state != TIMELINE_SUPERSEDED)
 			t->state = TIMELINE_SIDE;
 		else if (is_change && t != chosen &&
-			 ((e = batch_get_newest(r, t->id, &head)) != ERR_OK ||
+			 ((e = batch_get_newest_whole(r, t->id, &head)) !=
+				 ERR_OK ||
 			     (e = judge_handover(r, c, &head, chosen)) !=
 				 ERR_OK))
 			return e;
