@@ -119,6 +119,9 @@ add_erasures(struct catalog *c, void *arg)
 {
 	const struct shipper *s = arg;
 
+	if (catalog_timeline(c, s->lookout.state.timeline) == NULL)
+		return bucket_fail(&s->repository->bucket, ERR_TAKEN,
+		    "This store's timeline was deleted.");
 	*CATALOG_ADD(c, erasures) = (struct erasure_list){
 	    c->revision, s->erasures, s->lookout.state.timeline};
 	return catalog_admit(s->repository, c, &s->erasures);
