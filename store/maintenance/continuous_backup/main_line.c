@@ -341,15 +341,17 @@ judge_handover(struct repository *r, const struct catalog *c,
     const struct batch *head, const struct timeline *winner)
 {
 	struct timeline *t = catalog_timeline(c, head->timeline);
+	const struct timeline *rewound;
 	enum err e = ERR_OK;
 
 	t->handover = inherits(c, winner, head) ? HANDOVER_INHERITED
 						: HANDOVER_INCOMPLETE;
-	for (; e == ERR_OK && t->handover == HANDOVER_INCOMPLETE &&
-	       winner != NULL && winner > t;
-	     winner = find_predecessor(c, winner))
-		if (winner->origin == BACKUP_ORIGIN_REWOUND)
-			e = check_given_up(r, c, t, winner);
+	for (rewound = t + 1; rewound <= winner; rewound++)
+		if (e == ERR_OK && t->handover == HANDOVER_INCOMPLETE &&
+		    rewound->origin == BACKUP_ORIGIN_REWOUND &&
+		    (rewound == winner ||
+			catalog_heir(c, rewound->id, winner->id) != NULL))
+			e = check_given_up(r, c, t, rewound);
 	return e;
 }
 
