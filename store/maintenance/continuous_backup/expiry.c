@@ -44,12 +44,12 @@ expiry_drop_timeline(struct catalog *c, uint64_t id)
 	for (i = 0; gone != NULL && i < c->ntimelines; i++)
 		if ((t = &c->timelines[i])->parent == id) {
 			t->parent = gone->parent;
-			if (t->origin == BACKUP_ORIGIN_UNRECORDED) {
-				/* Not 0, or its store would fill it in. */
-				t->lost_end = MAX(gone->lost_end, 1);
-				t->lost_first = gone->lost_first;
-			}
-			t->lost_first = MIN(t->lost_first, gone->lost_first);
+			/* Not 0, or its store would fill it in. */
+			t->lost_end = MAX(gone->lost_end, 1);
+			t->lost_first =
+			    t->origin == BACKUP_ORIGIN_UNRECORDED
+				? gone->lost_first
+				: MIN(t->lost_first, gone->lost_first);
 			t->since = MIN(t->since, gone->since);
 			t->since_position =
 			    MIN(t->since_position, gone->since_position);
