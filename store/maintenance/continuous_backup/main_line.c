@@ -176,6 +176,11 @@ follow_forks(struct bucket *b, const struct catalog *c,
 		} else if (t->origin == BACKUP_ORIGIN_REWOUND) {
 			rewound = t;
 		}
+	if (*out == NULL && c->nsnapshots > 0)
+		return bucket_fail(b, ERR_CONFLICT,
+		    "The main line has no snapshot yet. If its store is lost, "
+		    "compare the other timelines in `rillctl backup list`, and "
+		    "run `rillctl backup choose TIMELINE`.");
 	if (*out == NULL)
 		return bucket_fail(b, ERR_NO_EVENT,
 		    "The first snapshot in %s is not complete.", b->url);
