@@ -316,8 +316,9 @@ lookout_attach(struct lookout *l)
 
 /* An idle store would not notice that a copy ships on its timeline. */
 static enum err
-check_head(struct repository *r, const struct batch *head)
+check_head(struct lookout *l, const struct batch *head)
 {
+	struct repository *r = &l->backup->shipping;
 	char key[REPOSITORY_KEY_SIZE];
 	struct buf start = {0};
 	enum err e;
@@ -327,7 +328,7 @@ check_head(struct repository *r, const struct batch *head)
 	if (e == ERR_OK)
 		e = repository_blame_store(r, buf_error(&start));
 	buf_fini(&start);
-	if (e == ERR_OK)
+	if (e == ERR_OK || head->number < l->watch.standing.first_batch)
 		return bucket_fail(&r->bucket, ERR_TAKEN,
 		    "Another node has shipped on this store's timeline.");
 	return e == ERR_NO_EVENT ? ERR_OK : e;
@@ -351,7 +352,7 @@ lookout_look(struct lookout *l, const struct batch *head)
 	    l->watch.standing.number != number)
 		return bucket_fail(&r->bucket, ERR_TAKEN,
 		    "This store's timeline was deleted.");
-	return check_head(r, head);
+	return check_head(l, head);
 }
 
 void

@@ -201,6 +201,7 @@ conclude(struct watch *w, const struct catalog *c, const struct look *l)
 {
 	const struct timeline *own =
 	    catalog_timeline(c, w->node.state->timeline);
+	const struct snapshot *oldest = catalog_oldest(c, own->id);
 	const struct holder *twin = holds_find_twin(c, &w->node);
 	struct standing *s = &w->standing;
 
@@ -218,7 +219,8 @@ conclude(struct watch *w, const struct catalog *c, const struct look *l)
 	s->state = (enum timeline_state)own->state;
 	s->is_settled |=
 	    w->founded == own->id || has_passed(w, w->since_ms, WATCH_SETTLING);
-	if (catalog_newest(c, own->id) == NULL)
+	s->first_batch = oldest != NULL ? oldest->batch : 0;
+	if (oldest == NULL)
 		s->bare_revision = c->revision;
 	s->main = number_in_state(c, TIMELINE_MAIN);
 	s->disputing = number_in_state(c, TIMELINE_DISPUTING);

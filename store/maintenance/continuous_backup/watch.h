@@ -29,6 +29,8 @@ struct standing {
 	/* The last revision in which it had no snapshot, so nothing was safe.
 	 */
 	uint64_t bare_revision;
+	/* Its earlier batches are swept, so their numbers fence nothing. */
+	uint64_t first_batch;
 	uint64_t main;
 	uint64_t disputing;
 	uint64_t running;    /* another, whose store has just been heard */
