@@ -117,6 +117,32 @@ give_way(struct lookout *l)
 	    "used the backup");
 }
 
+/* A txn_body_f.  The store keeps its parent, its origin and its claim. */
+static enum err
+put_drawn_id(struct txn *tx, void *arg)
+{
+	const struct lookout *l = arg;
+	struct backup_state state;
+	const enum err e = tbl_backup_get(tx, &state);
+
+	if (e != ERR_OK || state.timeline != l->state.timeline)
+		return e;
+	if (state.main_timeline == state.timeline)
+		state.main_timeline = l->watch.drawn;
+	state.timeline = l->watch.drawn;
+	return tbl_backup_put(tx, &state);
+}
+
+static enum err
+renew_timeline(struct lookout *l)
+{
+	enum err e;
+
+	l->watch.drawn = catalog_new_id();
+	e = run_txn(l, TXN_WRITE, put_drawn_id, l);
+	return e == ERR_OK ? ERR_TAKEN : e;
+}
+
 /* A txn_body_f. */
 static enum err
 remember_backup(struct txn *tx, void *arg)
@@ -219,6 +245,8 @@ look(struct lookout *l)
 	if (e == ERR_OK)
 		e = watch_look(&l->watch, &c);
 	catalog_fini(&c);
+	if (e == ERR_NO_STREAM)
+		return renew_timeline(l);
 	if (e != ERR_OK)
 		return e == ERR_WRONG_VERSION ? give_way(l) : e;
 	backup_task_note_held(l->backup, l->state.timeline);
@@ -234,14 +262,15 @@ look(struct lookout *l)
 static enum err
 claim_timeline(struct txn *tx, void *arg)
 {
-	struct backup_state *state = arg;
+	struct lookout *l = arg;
+	struct backup_state *state = &l->state;
 	const enum err e = tbl_backup_get(tx, state);
 
 	if (e != ERR_OK || state->timeline != 0)
 		return e;
 	if (state->store == 0)
 		state->store = catalog_new_id();
-	state->timeline = catalog_new_id();
+	state->timeline = l->watch.drawn = catalog_new_id();
 	commit_mark_touch(tx, NULL);
 	return tbl_backup_put(tx, state);
 }
@@ -305,7 +334,7 @@ lookout_attach(struct lookout *l)
 		l->has_probed = (e = repository_probe(r)) == ERR_OK;
 	if (e == ERR_OK && l->state.timeline == 0 &&
 	    (is_new || c.store == l->state.store))
-		e = run_txn(l, TXN_WRITE, claim_timeline, &l->state);
+		e = run_txn(l, TXN_WRITE, claim_timeline, l);
 	if (e == ERR_OK && is_new)
 		e = catalog_create(r, &c, l->state.store);
 	catalog_fini(&c);

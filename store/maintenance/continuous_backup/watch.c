@@ -50,8 +50,14 @@ add_timeline(struct catalog *c, const struct watch *w)
 	    .lost_first = w->lost.first,
 	    .lost_end = w->lost.end,
 	    .origin = origin_of(c, s)};
-	struct timeline *own = CATALOG_ADD(c, timelines);
+	struct timeline *own;
 
+	/* A dropped one's batches may still be written, or be being swept. */
+	if (c->last_timeline > 0 &&
+	    (w->drawn != s->timeline || w->node.has_held))
+		return bucket_fail(&w->repository->bucket, ERR_NO_STREAM,
+		    "This store's timeline was deleted.");
+	own = CATALOG_ADD(c, timelines);
 	*own = t;
 	c->last_timeline++;
 	return main_line_admit(
@@ -205,6 +211,7 @@ conclude(struct watch *w, const struct catalog *c, const struct look *l)
 	const struct holder *twin = holds_find_twin(c, &w->node);
 	struct standing *s = &w->standing;
 
+	w->drawn = 0;
 	s->timeline = own->id;
 	listen_for_others(w, c, l->answered);
 	if (w->since_ms == 0)

@@ -46,6 +46,9 @@ struct watch {
 	struct commit_mark mark;    /* the store's */
 	struct position_range lost; /* as in struct timeline */
 	bool is_upgraded;           /* no member runs 0.5 */
+	/* The id of a timeline that this run has drawn, until a look adds it.
+	 */
+	uint64_t drawn;
 	int64_t period_ms;
 	int64_t now_ms, now; /* monotonic; in ticks */
 
@@ -59,8 +62,9 @@ struct watch {
 
 /*
  * The catalog is loaded anew.  ERR_WRONG_VERSION: the store has to leave its
- * timeline to a twin.  ERR_CONFLICT: the backup is another store's.  Also the
- * errors of catalog_update() and holds_claim().
+ * timeline to a twin.  ERR_NO_STREAM: its timeline may have been dropped, so it
+ * needs another id; the rest of its state stays.  ERR_CONFLICT: the backup is
+ * another store's.  Also the errors of catalog_update() and holds_claim().
  */
 enum err watch_look(struct watch *, struct catalog *);
 
