@@ -31,8 +31,7 @@ infer_states(struct repository *r, struct catalog *c)
 	struct batch head;
 	enum err e;
 
-	EACH_TIMELINE(t, c)
-	{
+	EACH_TIMELINE(t, c) {
 		if ((e = batch_get_newest_whole(r, t->id, &head)) != ERR_OK)
 			return e;
 		a = (struct activity){t, MAX(head.last.time, t->began), 0};
@@ -76,17 +75,17 @@ appoint_main(struct catalog *c)
 	struct timeline *t, *best = c->timelines;
 
 	EACH_TIMELINE(t, c)
-	if (!is_before(best, t))
-		best = t;
+		if (!is_before(best, t))
+			best = t;
 	EACH_TIMELINE(t, c)
-	if (t != best && t->state == TIMELINE_SIDE &&
-	    best->state != TIMELINE_DISPUTING &&
-	    catalog_newest(c, t->id) != NULL)
-		t->state = TIMELINE_DISPUTING;
+		if (t != best && t->state == TIMELINE_SIDE &&
+		    best->state != TIMELINE_DISPUTING &&
+		    catalog_newest(c, t->id) != NULL)
+			t->state = TIMELINE_DISPUTING;
 	/* What had their commits is gone. */
 	EACH_TIMELINE(t, c)
-	if (t->state == TIMELINE_SUPERSEDED)
-		t->handover = HANDOVER_INCOMPLETE;
+		if (t->state == TIMELINE_SUPERSEDED)
+			t->handover = HANDOVER_INCOMPLETE;
 	best->state = TIMELINE_MAIN;
 }
 
@@ -122,8 +121,8 @@ main_line_resolve(struct repository *r, struct catalog *c)
 		appoint_main(c);
 	/* Predecessors are older, so they are checked first. */
 	EACH_TIMELINE(t, c)
-	if (e == ERR_OK && t->state == TIMELINE_PENDING)
-		e = check_fork(r, c, t);
+		if (e == ERR_OK && t->state == TIMELINE_PENDING)
+			e = check_fork(r, c, t);
 	return e;
 }
 
@@ -133,8 +132,9 @@ find_successor(const struct catalog *c, const struct timeline *of)
 	struct timeline *t;
 
 	EACH_TIMELINE(t, c)
-	if (t > of && t->state == TIMELINE_PENDING && t->predecessor == of->id)
-		return t;
+		if (t > of && t->state == TIMELINE_PENDING &&
+		    t->predecessor == of->id)
+			return t;
 	return NULL;
 }
 
@@ -147,8 +147,7 @@ main_line_examine(struct repository *r, struct catalog *c)
 
 	if (e != ERR_OK)
 		return e;
-	EACH_TIMELINE(t, c)
-	{
+	EACH_TIMELINE(t, c) {
 		if (t->state != TIMELINE_SUPERSEDED)
 			continue;
 		if ((e = batch_get_newest_whole(r, t->id, &head)) != ERR_OK)
@@ -394,8 +393,7 @@ main_line_choose(
 
 	if (e != ERR_OK)
 		return e;
-	EACH_TIMELINE(t, c)
-	{
+	EACH_TIMELINE(t, c) {
 		if (t->state != TIMELINE_SUPERSEDED)
 			t->state = TIMELINE_SIDE;
 		else if (is_change && t != chosen &&
