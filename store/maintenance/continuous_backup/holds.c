@@ -38,6 +38,10 @@ is_own(const struct holder *h, const struct claimant *node)
 		return false;
 	if (h->timeline == s->timeline && h->run == 0)
 		return has_url(h, node->url);
+	/* Once it has had its hold, one with an earlier id is a twin's. */
+	if (node->has_held)
+		return h->timeline == s->timeline &&
+		       h->run == node->ids->runs[0];
 	return run_ids_have(node->ids, h->run) &&
 	       (h->timeline == s->timeline ||
 		   (h->timeline == s->parent && takes_hold_along(s)));
