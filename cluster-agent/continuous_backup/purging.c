@@ -49,6 +49,7 @@ drop_journal(struct uploader *u, bool *is_done)
 enum err
 uploader_purge_node(struct uploader *u)
 {
+	const struct retention r = uploader_retention(u);
 	const int64_t request = u->backup->purge_wanted;
 	struct commit_mark mark;
 	bool is_done;
@@ -67,6 +68,9 @@ uploader_purge_node(struct uploader *u)
 	if ((e = drop_journal(u, &is_done)) != ERR_OK || !is_done ||
 	    (u->state.timeline != 0 &&
 		(e = uploader_edit(u, uploader_hold, u)) != ERR_OK))
+		return e;
+	if (!u->ships &&
+	    (e = retention_permit_replica(&r, &u->catalog)) != ERR_OK)
 		return e;
 	fetcher_clear(u->backup->fetcher);
 	u->backup->purged = request;

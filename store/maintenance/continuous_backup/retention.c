@@ -180,6 +180,24 @@ check_standing(const struct retention *r, const struct catalog *c)
 }
 
 static enum err
+fail_held(const struct retention *r, const struct holder *h)
+{
+	return bucket_fail(&r->repository->bucket, ERR_CONFLICT,
+	    "Another copy of this store, last at %.200s, may still need the "
+	    "backup. If it is gone for good, run `rillctl backup release-hold "
+	    "%" PRIu64 "`.",
+	    h->url, holds_number(h));
+}
+
+enum err
+retention_permit_replica(const struct retention *r, const struct catalog *c)
+{
+	const struct holder *twin = holds_find_twin(c, &r->node);
+
+	return twin != NULL ? fail_held(r, twin) : ERR_OK;
+}
+
+static enum err
 check_holds(const struct retention *r, const struct catalog *c)
 {
 	const struct holder *h, *own = holds_find(c, &r->node);
@@ -188,12 +206,7 @@ check_holds(const struct retention *r, const struct catalog *c)
 		if (h->timeline == r->node.state->timeline && h != own &&
 		    (is_foreign(r, c, h) ||
 			(has_twin(c, h) && !h->is_displaced)))
-			return bucket_fail(&r->repository->bucket, ERR_CONFLICT,
-			    "Another copy of this store, last at %.200s, may "
-			    "still need the backup. If it is gone for good, "
-			    "run "
-			    "`rillctl backup release-hold %" PRIu64 "`.",
-			    h->url, holds_number(h));
+			return fail_held(r, h);
 	return ERR_OK;
 }
 

@@ -38,6 +38,13 @@ enum err retention_expire(const struct retention *, struct catalog *);
  */
 enum err retention_permit_purge(const struct retention *, struct catalog *);
 
+/*
+ * Whether a replica has done its part of a purge, once its hold is up to date.
+ * ERR_CONFLICT: it has a twin, whose hold the master may take for its own.
+ */
+enum err retention_permit_replica(
+    const struct retention *, const struct catalog *);
+
 /* Whether this store is the one that deletes the objects which none needs. */
 bool retention_may_sweep(const struct retention *, const struct catalog *);
 
