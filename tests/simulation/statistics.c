@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
+#include "tests/simulation/seeds.h"
 #include "tests/simulation/statistics.h"
 
 struct statistics *statistics;
@@ -19,29 +20,23 @@ statistics_init(void)
 		err(EXIT_FAILURE, "mmap");
 }
 
-static void
-print_count(uint64_t count, const char *what)
-{
-	printf("%12" PRIu64 " %s\n", count, what);
-}
-
 void
 statistics_print(void)
 {
 	const struct statistics *s = statistics;
 
 	for (size_t kind = 0; fault_name(kind) != NULL; kind++)
-		print_count(s->faults_by_kind[kind], fault_name(kind));
+		seeds_print_count(s->faults_by_kind[kind], fault_name(kind));
 	putchar('\n');
-	print_count(s->faults, "faults");
-	print_count(s->writes, "acknowledged writes");
-	print_count(s->elections, "elections");
-	print_count(s->foundings, "clusters founded or rebuilt");
-	print_count(s->recoveries, "recoveries");
-	print_count(s->excused, "of them with an excuse to lose writes");
-	print_count(s->steps, "steps");
-	print_count(s->seconds, "simulated seconds");
-	print_count(s->seeds, "seeds");
-	print_count(s->failed_seeds, "failed seeds");
+	seeds_print_count(s->faults, "faults");
+	seeds_print_count(s->writes, "acknowledged writes");
+	seeds_print_count(s->elections, "elections");
+	seeds_print_count(s->foundings, "clusters founded or rebuilt");
+	seeds_print_count(s->recoveries, "recoveries");
+	seeds_print_count(s->excused, "of them with an excuse to lose writes");
+	seeds_print_count(s->steps, "steps");
+	seeds_print_count(s->seconds, "simulated seconds");
+	seeds_print_count(s->seeds, "seeds");
+	seeds_print_count(s->failed_seeds, "failed seeds");
 	printf("trace hash %016" PRIx64 "\n", s->hash);
 }
