@@ -135,12 +135,30 @@ take_slot(struct catalog *c, uint64_t timeline)
 	return vacant != NULL ? vacant : spare;
 }
 
+/* Whether another thread of the run has taken its hold along to a fork. */
+static bool
+has_moved_on(const struct catalog *c, const struct claimant *node)
+{
+	const struct holder *h;
+	const struct timeline *t;
+
+	for (h = c->holders; h < c->holders + c->nholders; h++)
+		if (h->run == node->ids->runs[0] &&
+		    (t = catalog_timeline(c, h->timeline)) != NULL &&
+		    t->parent == node->state->timeline)
+			return true;
+	return false;
+}
+
 enum err
 holds_claim(struct repository *r, struct catalog *c,
     const struct claimant *node, struct holder **out)
 {
 	struct holder *h;
 
+	if (has_moved_on(c, node))
+		return bucket_fail(&r->bucket, ERR_BUSY,
+		    "The store has just begun a new timeline.");
 	release_replaced(c, node);
 	if ((h = holds_find(c, node)) == NULL) {
 		if ((h = take_slot(c, node->state->timeline)) == NULL)
