@@ -46,7 +46,9 @@ add_timeline(struct catalog *c, const struct watch *w)
 	    .active = w->now,
 	    .since = w->mark.time,
 	    .since_position = w->mark.position,
-	    .purged = parent != NULL ? parent->purged : 0,
+	    .purged = parent != NULL && parent->purged == s->purge_requested
+			  ? parent->purged
+			  : 0,
 	    .lost_first = w->lost.first,
 	    .lost_end = w->lost.end,
 	    .origin = origin_of(c, s)};
