@@ -148,6 +148,28 @@ await_new_batch(struct uploader *u)
 	return e;
 }
 
+/* A twin may ship other commits in place of a snapshot's last ones. */
+static enum err
+await_shipped(struct uploader *u, uint64_t sequence)
+{
+	const int64_t deadline = clock_mono_ms() + SHIP_WAIT_MS;
+	struct bucket *b = &u->repository->bucket;
+	struct batch head;
+	enum err e;
+
+	while ((e = bucket_proceed(b)) == ERR_OK) {
+		head = backup_task_head(u->backup);
+		if (head.timeline != u->state.timeline ||
+		    clock_mono_ms() >= deadline)
+			return bucket_fail(
+			    b, ERR_BUSY, "Commits are not being shipped.");
+		if (head.last.sequence >= sequence)
+			break;
+		clock_sleep_ms(LOOK_MS);
+	}
+	return e;
+}
+
 /* A catalog_edit_f.  A deposed master may finish after the next one. */
 static enum err
 add_snapshot(struct catalog *c, void *arg)
@@ -204,8 +226,12 @@ uploader_take_snapshot(struct uploader *u, catalog_edit_f *then)
 	n.snapshot.revision = u->catalog.revision;
 	blob_init(&n.snapshot.blob, u->catalog.epoch);
 	u->has_garbage = true;
-	if ((e = upload_while_held(u, &n.snapshot)) != ERR_OK ||
-	    (e = uploader_edit(u, add_snapshot, &n)) != ERR_OK)
+	if ((e = upload_while_held(u, &n.snapshot)) != ERR_OK)
+		return e;
+	b->awaits_batch = true;
+	e = await_shipped(u, n.snapshot.sequence);
+	b->awaits_batch = false;
+	if (e != ERR_OK || (e = uploader_edit(u, add_snapshot, &n)) != ERR_OK)
 		return e;
 	mutex_lock(&b->mutex);
 	b->shipped_bytes = 0;
