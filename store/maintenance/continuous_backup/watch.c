@@ -92,7 +92,7 @@ may_have_0_5(const struct catalog *c, const struct timeline *own)
 	return false;
 }
 
-/* A store that has upgraded may be a clone of one that has not. */
+/* This store may be a copy of one that runs 0.5, and is slow to answer. */
 static void
 raise_format(struct catalog *c, const struct timeline *own, struct look *l)
 {
@@ -100,7 +100,7 @@ raise_format(struct catalog *c, const struct timeline *own, struct look *l)
 
 	l->has_met_0_5 |= !w->is_upgraded || may_have_0_5(c, own);
 	if (own->state == TIMELINE_MAIN && !l->has_met_0_5 &&
-	    (own->origin != BACKUP_ORIGIN_UNRECORDED ||
+	    (own->origin == BACKUP_ORIGIN_FIRST ||
 		has_passed(w, w->unshared_ms, SYNC_OF_0_5)))
 		c->format = CATALOG_FORMAT;
 }

@@ -7,6 +7,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "cluster-agent/continuous_backup/start_gate.h"
 #include "cluster-agent/recovery_custodian.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
@@ -74,7 +75,7 @@ run_custodian(const struct conf *conf)
 	sigemptyset(&stop);
 	sigaddset(&stop, SIGTERM);
 	sigprocmask(SIG_BLOCK, &stop, NULL);
-	status = custodian_run(conf);
+	status = custodian_run(conf, &(struct start_memory){0});
 	clear_stack();
 	return status;
 }

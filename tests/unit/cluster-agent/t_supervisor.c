@@ -27,8 +27,9 @@ static struct {
 
 /* In place of the agent's: the child of the supervisor. */
 int
-custodian_run(const struct conf *conf)
+custodian_run(const struct conf *conf, struct start_memory *memory)
 {
+	(void)memory;
 	(void)conf;
 	return seen.status;
 }
