@@ -168,16 +168,26 @@ is_remembered(const struct lookout *l)
 		   l->state.main_timeline == l->state.timeline);
 }
 
+/* In a dispute either store may be the original, so nothing changes then. */
 static enum err
-release_connectors(struct lookout *l)
+govern_connectors(struct lookout *l)
 {
+	const enum timeline_state state = l->watch.standing.state;
+	const bool is_copy = state == TIMELINE_SIDE ||
+			     (state == TIMELINE_PENDING &&
+				 l->state.origin == BACKUP_ORIGIN_TWIN);
 	struct connector_hold hold;
 	const enum err e = run_txn(l, TXN_READ, tbl_connector_hold_get, &hold);
 
-	return e != ERR_OK || hold.for_main_line == 0
-		   ? e
-		   : run_txn(l, TXN_WRITE, tbl_connector_hold_end_for_main_line,
-			 NULL);
+	if (e != ERR_OK)
+		return e;
+	if (hold.for_main_line == 0 && is_copy)
+		return run_txn(
+		    l, TXN_WRITE, tbl_connector_hold_for_main_line, NULL);
+	return hold.for_main_line != 0 && state == TIMELINE_MAIN
+		   ? run_txn(l, TXN_WRITE, tbl_connector_hold_end_for_main_line,
+			 NULL)
+		   : ERR_OK;
 }
 
 static void
@@ -240,10 +250,12 @@ look(struct lookout *l)
 {
 	struct catalog c = {0};
 	enum err e = describe_store(l);
+	uint64_t chosen;
 
 	l->due_ms = clock_mono_ms() + l->backup->watch_ms;
 	if (e == ERR_OK)
 		e = watch_look(&l->watch, &c);
+	chosen = c.chosen_position;
 	catalog_fini(&c);
 	if (e == ERR_NO_STREAM)
 		return renew_timeline(l);
@@ -253,9 +265,11 @@ look(struct lookout *l)
 	publish(l);
 	if (l->watch.is_upgraded && !is_remembered(l))
 		e = run_txn(l, TXN_WRITE, remember_backup, l);
-	return e == ERR_OK && l->watch.standing.state == TIMELINE_MAIN
-		   ? release_connectors(l)
-		   : e;
+	/* Readers may come from the store that was not chosen. */
+	if (e == ERR_OK && l->watch.standing.state == TIMELINE_MAIN &&
+	    chosen > l->watch.mark.position)
+		e = run_txn(l, TXN_WRITE, jump_store, &chosen);
+	return e == ERR_OK ? govern_connectors(l) : e;
 }
 
 /* A txn_body_f. */

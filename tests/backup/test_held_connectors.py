@@ -1,11 +1,12 @@
 """After a restore or an import, connectors wait: their destinations may still be the original's."""
 
+import shutil
 import subprocess
 
 from connectors import Connector, Receiver, receiver
 from events import ADMIN
 from node import Node, wait_until
-from shipping import SECONDS, Site, await_shipped, ctl, run_rillctl, succeeded
+from shipping import SECONDS, Site, await_shipped, ctl, patient_forks, run_rillctl, succeeded
 
 __all__ = ["receiver"]
 
@@ -127,3 +128,16 @@ def test_connectors_resume_once_the_store_is_the_main_line(site: Site, receiver:
     hook.append(2)
     await_sent(receiver, 2)
     assert stalled(hook.node) == {}
+
+
+def test_the_connectors_of_a_clone_that_has_found_its_twin_wait(site: Site, receiver: Receiver) -> None:
+    hook = delivering(site.shipper(connector=True), receiver)
+    original, clone = hook.node, new_node(site, backup_url=site.bucket.url)
+    original.stop()
+    shutil.copytree(original.data / "store", clone.data / "store", symlinks=True,
+                    ignore=shutil.ignore_patterns("*.socket"))
+    await_shipped(started(original))
+    with patient_forks():
+        hook.node = started(clone)
+    wait_until(lambda: hook.id in stalled(clone) and hook.pids() == [], SECONDS, "it has stopped")
+    check_waits_until_started(hook, receiver, "main line")

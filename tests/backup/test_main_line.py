@@ -13,6 +13,7 @@ from node import BUILD, Node, wait_until
 from releases import released
 from shipping import (SECONDS, Site, await_line, await_log, await_shipped, crash, ctl, fill, lose_disk, metric,
                       patient_forks, read, run_rillctl, succeeded, values, write)
+from starting import await_serving
 
 
 def await_problem(node: Node, kind: str) -> dict:
@@ -21,6 +22,11 @@ def await_problem(node: Node, kind: str) -> dict:
         return next((problem for problem in listed if problem["kind"] == kind), None)
 
     return wait_until(find, SECONDS, f"it has the problem {kind}")
+
+
+def page_status(node: Node, position: int) -> int:
+    return node.request("GET", f"/streams/%24all/{position}/forward/1",
+                        headers={"Accept": "application/x-ndjson", **ADMIN}).status
 
 
 def lines(site: Site) -> list[str]:
@@ -245,9 +251,34 @@ def test_a_rollback_that_shows_only_later_refuses_the_lost_positions(site: Site)
     live.stop()
     site.bucket.set_reachable(False)
     old.start()
+    await_serving(old)
     site.bucket.set_reachable(True)
     assert "Timeline 1 has commits" in await_problem(old, "backup_shared")["cause"]
     assert write(old, "other", 1) > lost and values(old, "other") == [1]
-    assert old.request("GET", f"/streams/%24all/{lost}/forward/1",
-                       headers={"Accept": "application/x-ndjson", **ADMIN}).status == 400
+    assert page_status(old, lost) == 400
     assert values(site.restore("--timeline", 1), "paid") == [1, 2, 3]
+
+
+def test_a_second_restore_refuses_the_positions_of_a_first_that_shipped_nothing(site: Site) -> None:
+    site.shipper().stop()
+    lost = write(site.restore(), "paid", 1)
+    again = site.restore()
+    kept = write(again, "paid", 2)
+    assert [page_status(again, position) for position in (lost, kept)] == [400, 200]
+
+
+@pytest.mark.parametrize("loses_disk", [False, True])
+def test_the_chosen_store_refuses_the_positions_of_the_other(site: Site, loses_disk: bool) -> None:
+    first = site.shipper()
+    first.stop()
+    second = site.shipper()
+    await_line(second, "main")
+    lost = write(second, "paid", 1)
+    second.stop()
+    succeeded(run_rillctl("backup", "choose", 1, site.bucket.url))
+    succeeded(run_rillctl("backup", "forget", 2, site.bucket.url, "--force"))
+    if loses_disk:
+        lose_disk(first)
+    first.start()
+    await_shipped(first)
+    assert write(first, "paid", 2) > lost and page_status(first, lost) == 400

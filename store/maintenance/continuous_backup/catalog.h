@@ -48,6 +48,7 @@ struct timeline {
 	int64_t purged; /* the last request that its snapshots are later than */
 	/* What the last restore before it began has lost; 0: not recorded. */
 	uint64_t lost_first, lost_end;
+	uint64_t seen; /* as in struct backup_state */
 
 	uint64_t state;  /* enum timeline_state */
 	uint64_t origin; /* enum backup_origin */
@@ -101,6 +102,11 @@ struct catalog {
 	uint64_t format;
 	uint64_t store; /* see struct backup_state */
 	uint64_t revision, epoch, last_timeline;
+	/*
+	 * The highest position at which a timeline has begun, though it may be
+	 * gone; and that when a person last chose the main line.
+	 */
+	uint64_t top_position, chosen_position;
 	struct timeline *timelines;
 	struct snapshot *snapshots;
 	struct stored_segment *segments;

@@ -38,6 +38,8 @@ static const struct field catalog_fields[] = {
     FIELD(catalog, "revision", revision),
     FIELD(catalog, "epoch", epoch),
     FIELD(catalog, "lastTimeline", last_timeline),
+    OPTIONAL(catalog, "topPosition", top_position),
+    OPTIONAL(catalog, "chosenPosition", chosen_position),
     END(catalog),
 };
 
@@ -52,6 +54,7 @@ static const struct field timeline_fields[] = {
     FIELD(timeline, "purged", purged),
     OPTIONAL(timeline, "lostFirst", lost_first),
     OPTIONAL(timeline, "lostEnd", lost_end),
+    OPTIONAL(timeline, "seen", seen),
     OPTIONAL(timeline, "state", state),
     OPTIONAL(timeline, "origin", origin),
     OPTIONAL(timeline, "predecessor", predecessor),

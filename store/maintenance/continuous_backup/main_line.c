@@ -326,9 +326,9 @@ check_given_up(struct repository *r, const struct catalog *c,
 		    other->predecessor_batch != batches &&
 		    succeeds(c, rewound, other))
 			return ERR_OK;
-		if (head.last.position + BACKUP_JUMP < rewound->lost_end)
+		if (head.last.position < rewound->seen)
 			continue;
-		if (head.last.position + BACKUP_JUMP > rewound->lost_end ||
+		if (head.last.position > rewound->seen ||
 		    !succeeds(c, other, t) || !succeeds(c, rewound, other))
 			return ERR_OK;
 		is_end = true;
@@ -404,6 +404,7 @@ main_line_choose(
 			return e;
 	}
 	chosen->state = TIMELINE_MAIN;
+	c->chosen_position = c->top_position;
 	return ERR_OK;
 }
 

@@ -26,6 +26,7 @@
 #include "store/maintenance/continuous_backup/segment_transfer.h"
 #include "store/maintenance/continuous_backup/snapshot.h"
 #include "store/maintenance/rewind/event_time.h"
+#include "store/maintenance/rewind/jump.h"
 #include "store/maintenance/rewind/rewind.h"
 #include "store/maintenance/stray_segments.h"
 #include "store/maintenance/verify.h"
@@ -231,7 +232,9 @@ plan_rewind(struct restorer *r)
 
 	r->rewinding.end = c.position;
 	r->rewinding.lost_end =
-	    MAX(p->max_position, MAX(c.position, c.floor)) + BACKUP_JUMP;
+	    jump_lost_end(MAX(MAX(p->max_position, p->catalog.top_position),
+			      MAX(c.position, c.floor)),
+		p->max_time);
 	if (p->target.kind == RESTORE_POSITION)
 		r->rewinding.end = (uint64_t)p->target.value + 1;
 	else if (e == ERR_OK && p->rewinds)
@@ -261,6 +264,7 @@ detach_store(struct txn *tx, void *arg)
 	r->request->restore.at = mark.time;
 	r->rewinding.has_later_events = r->rewinding.end < mark.position;
 	state.timeline = r->plan->timeline->id;
+	state.seen = r->plan->max_position;
 	backup_state_fork(&state, r->plan->target.kind == RESTORE_LATEST
 				      ? BACKUP_ORIGIN_RESTORED
 				      : BACKUP_ORIGIN_REWOUND);

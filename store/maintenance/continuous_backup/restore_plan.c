@@ -44,6 +44,7 @@ choose_latest(struct repository *r, struct restore_plan *p)
 	     t++) {
 		e = batch_get_newest_whole(r, t->id, &head);
 		p->max_position = MAX(p->max_position, head.last.position);
+		p->max_time = MAX(p->max_time, head.last.time);
 	}
 	return e != ERR_OK || p->target.timeline != 0
 		   ? e

@@ -35,6 +35,7 @@ struct restore_plan {
 	bool is_cut_short; /* there are later commits, but a gap before them */
 	bool is_past_end;  /* the time is later than the last commit */
 	uint64_t max_position; /* that any timeline has reached */
+	int64_t max_time;      /* the same, in ticks */
 	/* A sentence on an object that it has to do without, or empty. */
 	char damage[BUCKET_WHY_SIZE];
 };

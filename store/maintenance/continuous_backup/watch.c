@@ -51,6 +51,7 @@ add_timeline(struct catalog *c, const struct watch *w)
 			  : 0,
 	    .lost_first = w->lost.first,
 	    .lost_end = w->lost.end,
+	    .seen = s->seen,
 	    .origin = origin_of(c, s)};
 	struct timeline *own;
 
@@ -62,6 +63,8 @@ add_timeline(struct catalog *c, const struct watch *w)
 	own = CATALOG_ADD(c, timelines);
 	*own = t;
 	c->last_timeline++;
+	if (c->top_position < w->mark.position)
+		c->top_position = w->mark.position;
 	return main_line_admit(
 	    w->repository, c, own, s->main_timeline == s->timeline);
 }

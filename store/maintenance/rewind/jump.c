@@ -17,20 +17,28 @@
 
 /*
  * The same backup may be restored twice, and only the clock can tell the two
- * stores apart.  So the jump grows with the age of the last event.  A wrong
+ * stores apart.  So the jump grows with the age of the last commit.  A wrong
  * clock costs positions, but never shortens it below BACKUP_JUMP.
  */
+uint64_t
+jump_lost_end(uint64_t end, int64_t time)
+{
+	if (time == 0 || end > EVENT_POSITION_END / 2)
+		return end + BACKUP_JUMP;
+	return end + BACKUP_JUMP +
+	       (uint64_t)llabs(clock_now_ticks() - time) / TICKS_PER_POSITION %
+		   MAX_EXTRA;
+}
+
 static uint64_t
 count_lost(const struct rows *rs)
 {
-	int64_t age;
+	const uint64_t end = MAX(rs->next.position, rs->next.floor);
+	const bool has_times = rs->has_times && rs->times.n > 0;
 
-	if (!rs->has_times || rs->times.n == 0 ||
-	    MAX(rs->next.position, rs->next.floor) > EVENT_POSITION_END / 2)
-		return BACKUP_JUMP;
-	age = clock_now_ticks() - rs->times.runs[rs->times.n - 1].max;
-	return BACKUP_JUMP +
-	       (uint64_t)llabs(age) / TICKS_PER_POSITION % MAX_EXTRA;
+	return jump_lost_end(
+		   end, has_times ? rs->times.runs[rs->times.n - 1].max : 0) -
+	       end;
 }
 
 enum err
@@ -46,14 +54,17 @@ jump_over_unknown(struct rows *rs)
 }
 
 enum err
-jump_store(struct txn *tx, void *unused)
+jump_store(struct txn *tx, void *reached)
 {
 	struct rows rows = {.indexing = indexing_new()};
-	enum err e;
+	enum err e = rows_begin(&rows, tx);
 
-	(void)unused;
-	if ((e = rows_begin(&rows, tx)) == ERR_OK &&
-	    (e = jump_over_unknown(&rows)) == ERR_OK)
+	if (e == ERR_OK && reached == NULL)
+		e = jump_over_unknown(&rows);
+	else if (e == ERR_OK && *(uint64_t *)reached > rows.next.position)
+		rows_jump(&rows, (struct position_range){rows.next.position,
+				     *(uint64_t *)reached + BACKUP_JUMP});
+	if (e == ERR_OK)
 		e = rows_end(&rows);
 	indexing_free(&rows.indexing);
 	return e;

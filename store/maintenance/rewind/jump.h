@@ -9,6 +9,8 @@
 #ifndef STORE_MAINTENANCE_REWIND_JUMP_H
 #define STORE_MAINTENANCE_REWIND_JUMP_H
 
+#include <stdint.h>
+
 #include "store/bdb/txn.h"
 
 struct rows;
@@ -20,7 +22,14 @@ struct rows;
  */
 enum err jump_over_unknown(struct rows *);
 
-/* The same as a txn_body_f. */
-enum err jump_store(struct txn *, void *unused);
+/*
+ * The same as a txn_body_f, if reached is NULL.  Otherwise that is a uint64_t,
+ * a position at which another store began, and it jumps only to get past that.
+ */
+enum err jump_store(struct txn *, void *reached);
+
+/* Where the lost range ends if the original was last seen there, at that time.
+ */
+uint64_t jump_lost_end(uint64_t end, int64_t time);
 
 #endif

@@ -87,6 +87,7 @@ detach(const struct restore_plan *p, const struct restored *r)
 	c->erased |= newly_erased;
 	c->unlisted |= newly_erased;
 	c->state.timeline = p->timeline->id;
+	c->state.seen = p->max_position;
 	commit_fork(c, p->target.kind == RESTORE_LATEST
 			   ? BACKUP_ORIGIN_RESTORED
 			   : BACKUP_ORIGIN_REWOUND);
