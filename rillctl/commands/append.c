@@ -106,8 +106,8 @@ ctl_append_was_retry(struct ctl_http *http)
 }
 
 /* A writer who may not read learns only whether it was scavenged. */
-bool
-ctl_append_is_hidden(struct ctl_http *http, const char *stream)
+static bool
+is_hidden(struct ctl_http *http, const char *stream)
 {
 	struct ctl_call call = {.type = "application/json",
 	    .headers = {"ES-ResolveLinkTos: false"}};
@@ -176,8 +176,7 @@ post_event(struct work *w, struct slice data, const char *media_type)
 	version = ctl_http_header(w->http, "ES-CurrentVersion");
 	if (w->expected != ANY_VERSION && version != NULL)
 		w->expected = strtoll(version, NULL, 10);
-	if (ctl_append_was_retry(w->http) &&
-	    ctl_append_is_hidden(w->http, w->stream))
+	if (ctl_append_was_retry(w->http) && is_hidden(w->http, w->stream))
 		ctl_text_fail(0, "nothing was written: the stream remembers "
 				 "this id, but no longer shows its event");
 	return ERR_OK;

@@ -189,6 +189,7 @@ struct line_event {
 	const char *type; /* or NULL */
 	struct json_value value;
 	bool has_id;
+	struct guid id;
 };
 
 /* What the node accepts, and what it adds when the event is read. */
@@ -254,16 +255,15 @@ explain_missing_type(struct json_value object)
 }
 
 static bool
-is_id(struct json_value v)
+parse_id(struct guid *id, struct json_value v)
 {
 	struct buf text = {0};
-	struct guid id;
 	bool is = v.kind == JSON_KIND_STRING;
 
 	if (is)
 		json_unescape(&text, v.text);
-	is = is && !buf_failed(&text) && guid_parse(&id, buf_slice(&text)) &&
-	     !guid_is_zero(&id);
+	is = is && !buf_failed(&text) && guid_parse(id, buf_slice(&text)) &&
+	     !guid_is_zero(id);
 	buf_fini(&text);
 	return is;
 }
@@ -294,8 +294,9 @@ check_object(struct line_event *e)
 				 "\"data\" or \"metadata\", or " AS_DATA,
 		    (int)unknown.n, unknown.p);
 	e->has_id = id.kind != JSON_KIND_NULL;
-	return !e->has_id || is_id(id) ? NULL
-				       : xstrdup("\"eventId\" is not a UUID");
+	return !e->has_id || parse_id(&e->id, id)
+		   ? NULL
+		   : xstrdup("\"eventId\" is not a UUID");
 }
 
 /*
@@ -356,12 +357,13 @@ struct batch {
 	int64_t expected;     /* for the next event, as ES-ExpectedVersion */
 	struct buf body;      /* the caller adds each event's line */
 	size_t n;             /* events that wait */
-	bool has_foreign_ids; /* the input has some, so a retry may be a copy */
+	bool has_foreign_ids; /* the input has some */
 
 	/* Out: */
 	uint64_t written, skipped; /* skipped: the stream knew their ids */
-	uint64_t gone;   /* of the skipped, in requests whose first it hides */
-	int64_t version; /* of the stream; -1: none, or not known */
+	bool has_hidden;           /* it no longer shows one of the skipped */
+	bool has_unchecked;        /* some of those could not be read */
+	int64_t version;           /* of the stream; -1: none, or not known */
 	uint64_t failed_line; /* of the first event that was not confirmed */
 	bool is_in_doubt;     /* it and those after it may be written */
 	struct ctl_call call; /* says why */
@@ -369,14 +371,16 @@ struct batch {
 	struct {
 		size_t end; /* in body */
 		uint64_t line;
+		struct guid id;
 	} events[BATCH_EVENTS];
 	size_t max; /* events in the next request */
 };
 
 /* Count what was added to the body as an event.  True: it is time to send. */
 static bool
-batch_add(struct batch *b, uint64_t line)
+batch_add(struct batch *b, uint64_t line, const struct guid *id)
 {
+	b->events[b->n].id = *id;
 	b->events[b->n].end = b->body.n;
 	b->events[b->n++].line = line;
 	return b->n == BATCH_EVENTS || b->body.n >= FULL_BYTES;
@@ -408,9 +412,66 @@ ask_version(struct batch *b)
 	free(path);
 }
 
-/* Location is .../streams/NAME/5, the first of the n events. */
+/* The batch's events from next to end, which a page has yet to show. */
+struct awaited {
+	const struct batch *batch;
+	size_t next, end;
+};
+
+/* A ctl_http_line_f. */
+static bool
+match_event(void *arg, struct slice line)
+{
+	struct awaited *a = arg;
+	struct json_value event;
+	struct guid id;
+
+	if (a->next < a->end && json_parse(&event, line, NULL) &&
+	    parse_id(&id, json_member(event, "eventId")) &&
+	    guid_cmp(&id, &a->batch->events[a->next].id) == 0)
+		a->next++;
+	return true;
+}
+
+/*
+ * Look for n skipped events, from the batch's index at and the stream's number
+ * first on.  False: they are not there in a row, so fewer must be sent.  A
+ * writer who may not read learns only whether the last one was scavenged.
+ */
+static bool
+check_skipped(struct batch *b, size_t at, size_t n, int64_t first)
+{
+	const bool is_scavenged =
+	    ctl_http_header(b->http, "ES-Position") == NULL;
+	struct awaited a = {b, at, at + n};
+	char *path = ctl_http_stream(
+	    slice_str(b->stream), "/%" PRId64 "/forward/%zu", first, n);
+	struct ctl_call call = {.path = path,
+	    .type = CTL_HTTP_LINES,
+	    .headers = {"ES-ResolveLinkTos: false"},
+	    .on_line = match_event,
+	    .arg = &a};
+	const enum err e = ctl_http_call(b->http, &call);
+
+	free(path);
+	if (a.next == a.end)
+		return true;
+	if (e == ERR_OK && n > 1)
+		return false;
+	if (e == ERR_OK || e == ERR_NO_STREAM || e == ERR_DELETED ||
+	    is_scavenged)
+		b->has_hidden = true;
+	else
+		b->has_unchecked = true;
+	return true;
+}
+
+/*
+ * Location is .../streams/NAME/5, the first of the n events from index at on.
+ * ERR_TOO_LARGE: see check_skipped().
+ */
 static enum err
-count_accepted(struct batch *b, size_t n)
+count_accepted(struct batch *b, size_t at, size_t n)
 {
 	const char *current = ctl_http_header(b->http, "ES-CurrentVersion");
 	const char *location = ctl_http_header(b->http, "Location");
@@ -427,14 +488,12 @@ count_accepted(struct batch *b, size_t n)
 	last = first + (int64_t)n - 1;
 	if (current == NULL || !json_int(slice_str(current), &b->version))
 		b->version = last;
-	if (!ctl_append_was_retry(b->http)) {
+	if (!ctl_append_was_retry(b->http))
 		b->written += n;
-	} else {
+	else if (b->has_hidden || check_skipped(b, at, n, first))
 		b->skipped += n;
-		if (b->has_foreign_ids &&
-		    ctl_append_is_hidden(b->http, b->stream))
-			b->gone += n;
-	}
+	else
+		return ERR_TOO_LARGE;
 	if (b->expected >= NO_STREAM)
 		b->expected = last;
 	b->is_in_doubt = false;
@@ -463,7 +522,7 @@ post_events(struct batch *b, size_t first, size_t n)
 	} while (e != ERR_OK && ctl_http_retry(b->http, call, TIMEOUT_MS));
 	call->path = call->headers[1] = NULL;
 	free(path);
-	return e == ERR_OK ? count_accepted(b, n) : e;
+	return e == ERR_OK ? count_accepted(b, first, n) : e;
 }
 
 static bool
@@ -561,7 +620,7 @@ send_batch(struct load *l)
 static int
 add_event(struct load *l, const struct line_event *e)
 {
-	struct guid id = {0};
+	struct guid id = e->id;
 
 	if (!e->has_id) {
 		buf_reset(&l->name);
@@ -577,7 +636,7 @@ add_event(struct load *l, const struct line_event *e)
 		return ctl_text_fail(EX_OSERR, "out of memory");
 	if (l->batch.n == 0)
 		l->send_by_ms = clock_mono_ms() + LINGER_MS;
-	if (batch_add(&l->batch, l->lines.number))
+	if (batch_add(&l->batch, l->lines.number, &id))
 		return send_batch(l);
 	return EX_OK;
 }
@@ -727,10 +786,11 @@ report_failure(const struct load *l)
 	}
 	guid_print(id, &l->id);
 	ctl_text_fail(0,
-	    "%" PRIu64 " event%s before line %" PRIu64 " of %s %s in the "
-	    "stream; %s",
-	    n, n == 1 ? "" : "s", l->failed_line, l->lines.name,
+	    "%" PRIu64 " event%s before line %" PRIu64 " of %s %s %s; %s", n,
+	    n == 1 ? "" : "s", l->failed_line, l->lines.name,
 	    n == 1 ? "is" : "are",
+	    b->has_hidden || b->has_unchecked ? "written or skipped"
+					      : "in the stream",
 	    b->is_in_doubt ? "some from that line on may be too"
 			   : "nothing was written from that line on");
 	ctl_text_fail(0,
@@ -754,7 +814,9 @@ print_result(const struct load *l)
 	    b->written == 1 ? "" : "s");
 	if (b->skipped > 0)
 		printf(", %" PRIu64 " %s", b->skipped,
-		    b->gone > 0 ? "skipped" : "already in the stream");
+		    b->has_hidden || b->has_unchecked
+			? "skipped"
+			: "already in the stream");
 	putchar('\n');
 }
 
@@ -781,13 +843,14 @@ ctl_append_lines(const struct ctl_args *args)
 		print_result(&l);
 	else
 		report_failure(&l);
-	if (status == EX_OK && l.batch.gone > 0)
+	if (status == EX_OK && l.batch.has_hidden)
 		status = ctl_text_fail(EX_DATAERR,
 		    "the stream remembers the ids of skipped events, but no "
-		    "longer "
-		    "shows all of those; bring them back with `rillctl restore "
-		    "URL "
-		    "--stream NAME`, or leave out their \"eventId\"");
+		    "longer shows all of those; bring them back with "
+		    "`rillctl restore URL --stream NAME`, or %s",
+		    l.batch.has_foreign_ids
+			? "leave out their \"eventId\""
+			: "append all lines anew, with a new UUID as --id");
 	buf_fini(&l.batch.body);
 	ctl_http_close(&l.batch.http);
 	buf_fini(&l.name);

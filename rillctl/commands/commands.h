@@ -24,12 +24,8 @@ int ctl_complete(const struct ctl_args *);
 int ctl_append(const struct ctl_args *); /* prints which event each became */
 int ctl_append_lines(const struct ctl_args *); /* for ctl_append() */
 
-/*
- * For both, about the last append: whether the node says that it knew the ids;
- * and, by another call, whether the stream no longer shows the first event.
- */
+/* For both: whether the node says that it knew the last append's ids. */
 bool ctl_append_was_retry(struct ctl_http *);
-bool ctl_append_is_hidden(struct ctl_http *, const char *stream);
 
 int ctl_read(const struct ctl_args *);
 int ctl_tail(const struct ctl_args *);

@@ -214,3 +214,29 @@ def test_a_copy_of_hidden_events_is_not_counted_as_written(node, name):
     assert "no longer shows" in run.stderr
     known = json.loads(copy.splitlines()[0])["eventId"]
     assert "nothing was written" in rillctl(node, "append", name, "--id", known, text="1").stderr
+
+
+def test_a_file_whose_events_are_hidden_is_not_said_to_be_in_the_stream(node, name, file):
+    file.write_text(numbered(3))
+    said(rillctl(node, "append", name, file, *AS_DATA))
+    said(rillctl(node, "metadata", "set", name, "$tb=1"))
+    run = rillctl(node, "append", name, file, *AS_DATA)
+    assert (run.returncode, run.stdout) == (65, "0 events written, 3 skipped\n")
+    assert "a new UUID as --id" in run.stderr
+
+
+def test_every_skipped_event_is_looked_for(node, name):
+    said(rillctl(node, "append", name, *AS_DATA, text=numbered(4)))
+    lines = said(rillctl(node, "read", name, "--json"))
+    said(rillctl(node, "metadata", "set", name, "$tb=1"))
+    shown, mixed = (rillctl(node, "append", name, "--lines", text="\n".join(lines[i] for i in order))
+                    for order in ((3, 1, 2), (1, 0, 3)))
+    assert said(shown) == ["0 events written, 3 already in the stream"]
+    assert (mixed.returncode, mixed.stdout) == (65, "0 events written, 3 skipped\n")
+
+
+def test_a_writer_who_may_not_read_is_told_only_that_events_were_skipped(node, name, file):
+    file.write_text(numbered(2))
+    said(rillctl(node, "append", name, file, *AS_DATA))
+    said(rillctl(node, "metadata", "set", name, '$acl={"$r":"$admins"}'))
+    assert said(rillctl(node, "append", name, file, *AS_DATA)) == ["0 events written, 2 skipped"]
