@@ -142,6 +142,9 @@ print_result(const json_t *result, const struct ctl_args *args)
 	else if (ctl_text_number(result, "events") > 0)
 		puts("The data stays in the nodes' files until you run "
 		     "\"rillctl purge\".");
+	else
+		puts("Scavenged events may still be in the continuous backup; "
+		     "\"rillctl purge\" removes them.");
 }
 
 int

@@ -25,6 +25,13 @@ def test_one_event_is_erased_and_a_purge_is_advised(node, name):
     assert data_of(node, name) == ['{"n": 0}', "(erased)", '{"n": 2}']
 
 
+def test_a_purge_is_advised_though_nothing_is_left_to_erase(node, name):
+    fill(node, name, 1)
+    said(admin(node, "erase", name, "--all"))
+    assert said(admin(node, "erase", name, "--all"))[-1] == (
+        'Scavenged events may still be in the continuous backup; "rillctl purge" removes them.')
+
+
 def test_a_stream_is_erased_and_the_reason_recorded(node, name):
     fill(node, name, 3)
     said(admin(node, "erase", name, 0))
