@@ -301,6 +301,9 @@ shipper_step(struct background_job *job)
 	if (!is_master || tenure != s->lookout.tenure)
 		lookout_stop(&s->lookout);
 	s->lookout.tenure = tenure;
+	if (files_have(b->conf->data, DATA_SHIP_REQUEST) &&
+	    files_remove(b->conf->data, DATA_SHIP_REQUEST) == 0)
+		s->shipped_ms = 0;
 	now = clock_mono_ms();
 	if (s->head.number > 0 && now >= s->lookout.due_ms)
 		look_round(s);

@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -26,6 +27,7 @@
 #include "rillctl/commands/continuous_backup.h"
 #include "rillctl/commands/scratch.h"
 #include "rillctl/options/args.h"
+#include "store/access/policies.h"
 #include "store/events/name.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/one_stream/saved_stream.h"
@@ -34,6 +36,7 @@
 struct command {
 	const struct ctl_args *args;
 	const char *folder; /* the backup; NULL: it is a continuous one */
+	int64_t began; /* in ticks; later commits need not be in the backup */
 	struct ctl_scratch scratch;
 	struct saved_stream saved;
 	struct stream_restore request;
@@ -100,6 +103,9 @@ save_stream(struct command *c)
 	enum err e;
 
 	dup2(STDERR_FILENO, STDOUT_FILENO); /* for the faults */
+	policies_set_default(c->args->conf->default_policy_type);
+	if (c->folder == NULL)
+		backup_reach_extend(c->args->conf->data);
 	e = ctl_scratch_restore(&c->scratch, c->args, c->folder);
 	fflush(stdout);
 	if (e == ERR_OK && c->folder == NULL)
@@ -111,10 +117,31 @@ save_stream(struct command *c)
 }
 
 static int
+check_reach(const struct command *c)
+{
+	const struct saved_facts *f = &c->saved.facts;
+	const enum err e = backup_reach_check(
+	    c->request.store, &f->reach, MIN(f->moment, c->began));
+	char end[CLOCK_TEXT_SIZE];
+
+	if (e == ERR_OK)
+		return EX_OK;
+	if (e != ERR_BEHIND)
+		return ctl_text_fail(
+		    EX_UNAVAILABLE, "cannot read the store: %s", err_text(e));
+	clock_print(end, f->reach.time);
+	return ctl_text_fail(EX_TEMPFAIL,
+	    "the backup has not reached that moment: it ends at %s, "
+	    "and the node has later events. Repeat the command once "
+	    "they are shipped, or do without them: --until %" PRIu64,
+	    end, f->reach.end - (f->reach.end > 0));
+}
+
+static int
 await_saved(struct command *c, pid_t child)
 {
 	struct scratch_folder *folder = &c->scratch.store.folder;
-	const int status = spawn_wait(child);
+	int status = spawn_wait(child);
 	char moment[CLOCK_TEXT_SIZE];
 
 	if (!WIFEXITED(status))
@@ -129,9 +156,9 @@ await_saved(struct command *c, pid_t child)
 	if (saved_stream_open(&c->saved, folder->path) != ERR_OK)
 		return ctl_text_fail(
 		    EX_IOERR, "cannot read the stream in %s", folder->path);
+	if ((status = check_reach(c)) != EX_OK || c->saved.facts.events > 0)
+		return status;
 	clock_print(moment, c->saved.facts.moment);
-	if (c->saved.facts.events > 0)
-		return EX_OK;
 	return ctl_text_fail(EX_NOINPUT, "%s %s at %s; %s", c->request.source.p,
 	    c->saved.terms.last < 0 ? "did not exist" : "showed no events",
 	    moment,
@@ -313,6 +340,7 @@ ctl_restore_stream(const struct ctl_args *args, const char *folder)
 	if ((status = ctl_scratch_begin(&c.scratch, args, args->conf->data)) !=
 	    EX_OK)
 		return ctl_scratch_end(&c.scratch, status);
+	c.began = clock_now_ticks();
 	if ((child = spawn_fork(SIGKILL)) == 0)
 		_exit(save_stream(&c));
 	status = child < 0 ? ctl_text_fail(EX_OSERR,

@@ -1,6 +1,7 @@
 """rillctl restore --stream brings one stream back into the running store."""
 
 import base64
+import datetime
 import json
 import shutil
 import subprocess
@@ -38,11 +39,11 @@ def scavenge(node: Node) -> None:
     succeeded(ctl(node, "scavenge"))
 
 
-def attempt(node: Node, moment: int, *options: object, stream: str = ORDER) -> subprocess.CompletedProcess:
+def attempt(node: Node, moment: int | str, *options: object, stream: str = ORDER) -> subprocess.CompletedProcess:
     return ctl(node, "restore", node.settings["backup_url"], "--stream", stream, "--until", moment, *options)
 
 
-def restore(node: Node, moment: int, *options: object) -> dict:
+def restore(node: Node, moment: int | str, *options: object) -> dict:
     return json.loads(succeeded(attempt(node, moment, "--json", *options)))
 
 
@@ -189,6 +190,113 @@ def test_a_name_that_a_policy_would_open_is_refused(site: Site) -> None:
     await_shipped(node)
     assert_refused(attempt(node, moment, "--as", "saved-1"), "stream policies")
     assert restore(node, moment, "--as", "order-2")["written"] == 1
+
+
+def test_a_revoked_right_stays_revoked(site: Site) -> None:
+    node = site.shipper()
+    define(node, "$settings", "settings", {"$userStreamAcl": {"$r": "$admins"}})
+    set_metadata(node, ORDER, {"$acl": {"$r": "$all"}, "owner": "ann"})
+    moment = write(node, ORDER, 1)
+    await_shipped(node)
+    set_metadata(node, ORDER, {})
+    delete(node, ORDER)
+    restore(node, moment)
+    assert (values(node, ORDER), metadata(node, ORDER)) == ([1], {"owner": "ann"})
+    assert node.request("GET", path(ORDER, 0), headers={"Accept": JSON}).status == 401
+
+
+def test_a_closed_stream_comes_back_closed(site: Site) -> None:
+    node = site.shipper()
+    set_metadata(node, ORDER, closed := {"$acl": {"$r": "hr"}})
+    moment = write(node, ORDER, 1)
+    await_shipped(node)
+    delete(node, ORDER)
+    scavenge(node)
+    restore(node, moment)
+    assert (values(node, ORDER), metadata(node, ORDER)) == ([1], {**closed, "$tb": 1})
+
+
+READERS = {
+    "stream": lambda node, role: set_metadata(node, ORDER, {**metadata(node, ORDER), "$acl": {"$r": role}}),
+    "default": lambda node, role: define(node, "$settings", "settings", {"$userStreamAcl": {"$r": role}}),
+    "category": lambda node, role: define(node, "$settings", "settings", {"$categoryAcl": {"order": {"$r": role}}}),
+    "policy": lambda node, role: define(node, *stream_policies.policy({"order": "hr" if role == "hr" else "open"}))}
+
+
+@pytest.mark.parametrize("source", READERS)
+def test_old_events_are_not_shown_to_new_readers(site: Site, source: str) -> None:
+    node = site.shipper()
+    write(node, ORDER, 0)
+    READERS[source](node, "hr")
+    moment = write(node, ORDER, 1)
+    await_shipped(node)
+    delete(node, ORDER)
+    write(node, ORDER, 2)
+    READERS[source](node, "$all")
+    assert_refused(attempt(node, moment), "Close it to them first, or restore it under another name, with --as")
+    assert values(node, ORDER) == [2]
+    restore(node, moment, "--as", "order-2")
+    assert node.request("GET", path("order-2", 0), headers={"Accept": JSON}).status == 401
+
+
+@pytest.mark.parametrize("source", ["stream", "default"])
+def test_later_events_that_were_closed_stay_hidden(site: Site, source: str) -> None:
+    node, moment = start_with_order(site)
+    READERS[source](node, "hr")
+    write(node, ORDER, 4)
+    delete(node, ORDER)
+    write(node, ORDER, 5)
+    READERS[source](node, "$all")
+    assert_refused(attempt(node, moment), "Later events of order-1 would come back too")
+    assert values(node, ORDER) == [5]
+
+
+def test_old_metadata_is_not_shown_to_new_readers(site: Site) -> None:
+    node = site.shipper()
+    set_metadata(node, ORDER, {"$acl": {"$mr": "hr"}, "owner": "ann"})
+    moment = write(node, ORDER, 1)
+    await_shipped(node)
+    set_metadata(node, ORDER, {"$tb": 1})
+    assert_refused(attempt(node, moment), "--as NAME")
+
+
+def now() -> str:
+    return datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+
+
+def test_the_node_ships_before_its_backup_is_read(site: Site) -> None:
+    node = site.shipper(backup_interval_s=300)
+    write(node, ORDER, 1, 2)
+    moment = now()
+    write(node, "other", 3)
+    delete(node, ORDER, is_hard=True)
+    restore(node, moment, "--as", "order-2")
+    assert values(node, "order-2") == [1, 2]
+
+
+def test_a_backup_that_is_behind_the_moment_is_refused(site: Site) -> None:
+    node, position = start_with_order(site)
+    reached = now()
+    shutil.copytree(site.bucket.folder, earlier := site.top / "earlier")
+    write(node, ORDER, 4)
+    write(node, "new-1", 5)
+    for options in (("--stream", ORDER, "--until", now()), ("--stream", "new-1", "--until", now()), ("--stream", ORDER)):
+        done = ctl(node, "restore", earlier, "--as", "order-2", *options)
+        assert_refused(done, "the backup has not reached that moment", 75)
+        assert f"--until {position}\n" in done.stderr
+    succeeded(ctl(node, "restore", earlier, "--stream", ORDER, "--until", reached, "--as", "order-2"))
+    assert values(node, "order-2") == [1, 2, 3]
+
+
+def test_an_erasure_of_scavenged_events_holds(site: Site) -> None:
+    node, moment = start_with_order(site)
+    delete(node, ORDER)
+    scavenge(node)
+    erase(node, stream=ORDER, number=1)
+    restore(node, moment, "--as", "order-2")
+    erase(node, stream=ORDER)
+    restore(node, moment)
+    assert [values(node, name) for name in ("order-2", ORDER)] == [[1, None, 3], [None] * 3]
 
 
 def test_an_erasure_that_is_not_shipped_holds_after_a_scavenge(site: Site) -> None:

@@ -19,8 +19,8 @@
 #define EVENTS_PER_CHECK 64 /* of the disk's room */
 
 /*
- * The file has this head, and then parts: the metadata, the roles of each
- * right, and the events' records.
+ * The file has this head, and then parts: the metadata, the two lists of roles
+ * of each right, and the events' records.
  */
 struct head {
 	struct saved_facts facts;
@@ -85,6 +85,8 @@ read_head(struct txn *tx, void *arg)
 	if (e != ERR_OK || (e = tbl_backup_get(tx, &backup)) != ERR_OK)
 		return e;
 	f->lists_erasures = backup.store != 0;
+	if (s->scratch->request.repository != NULL)
+		f->reach = backup_reach_of(&s->scratch->request.followed);
 	return stream_terms_read(tx, &s->head.terms);
 }
 
@@ -92,12 +94,16 @@ static enum err
 put_terms(struct saving *s)
 {
 	const struct stream_terms *t = &s->head.terms;
+	json_t *lists;
 	char *text;
 	int i;
 
 	put_part(s->file, 0, buf_slice(&t->document));
 	for (i = 0; i < RIGHTS; i++) {
-		if ((text = json_dumps(t->roles[i], JSON_COMPACT)) == NULL)
+		lists = json_pack("[O, O*]", t->roles[i], t->policy_roles[i]);
+		text = json_dumps(lists, JSON_COMPACT);
+		json_decref(lists);
+		if (text == NULL)
 			return ERR_NO_MEMORY;
 		put_part(s->file, 0, slice_str(text));
 		free(text);
@@ -207,6 +213,7 @@ get_terms(struct saved_stream *s, const struct stream_terms *saved)
 {
 	struct stream_terms *t = &s->terms;
 	int64_t unused;
+	json_t *lists;
 	int i;
 
 	*t = (struct stream_terms){.is_tombstoned = saved->is_tombstoned,
@@ -218,11 +225,15 @@ get_terms(struct saved_stream *s, const struct stream_terms *saved)
 	memcpy(t->sources, saved->sources, sizeof(t->sources));
 	if (get_part(s->file, &t->document, &unused) != ERR_OK)
 		return false;
-	for (i = 0; i < RIGHTS; i++)
+	for (i = 0; i < RIGHTS; i++) {
 		if (get_part(s->file, &s->record, &unused) != ERR_OK ||
-		    (t->roles[i] = json_loadb(
-			 s->record.p, s->record.n, 0, NULL)) == NULL)
+		    (lists = json_loadb(s->record.p, s->record.n, 0, NULL)) ==
+			NULL)
 			return false;
+		t->roles[i] = json_incref(json_array_get(lists, 0));
+		t->policy_roles[i] = json_incref(json_array_get(lists, 1));
+		json_decref(lists);
+	}
 	return true;
 }
 

@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 
+#include "store/maintenance/one_stream/backup_reach.h"
 #include "store/maintenance/one_stream/stream_terms.h"
 
 struct scratch_store;
@@ -22,6 +23,7 @@ struct saved_facts {
 	int64_t oldest;     /* the earliest of their times */
 	bool
 	    lists_erasures; /* it had a continuous backup, which has them all */
+	struct backup_reach reach; /* all zero for a folder */
 };
 
 /*
@@ -32,7 +34,7 @@ enum err saved_stream_write(struct scratch_store *, struct slice stream);
 
 struct saved_stream {
 	struct saved_facts facts;
-	struct stream_terms terms; /* without policy_roles */
+	struct stream_terms terms;
 
 	/* Private. */
 	FILE *file;

@@ -243,6 +243,44 @@ have_same_limits(const struct settings *a, const struct settings *b)
 	       a->max_age == b->max_age && a->max_count == b->max_count;
 }
 
+/* Whether the new limits may show events after the run that are hidden now. */
+static bool
+uncovers_later_events(const struct restoring *g)
+{
+	const struct stream_terms *t = g->target;
+	const int64_t next = g->run.is_copy ? g->run.first + (int64_t)g->run.n
+					    : g->saved->terms.last + 1;
+
+	return g->run.n > 0 && next <= t->last &&
+	       (settings_limits(&t->real, t->last, clock_now_ticks()).first >
+		       next ||
+		   t->real.max_age != g->real.max_age);
+}
+
+/*
+ * Only the rights of the moment and those of today are known.  After two
+ * changes, later events may have been written and hidden under stricter ones.
+ */
+static enum err
+check_later_events(struct restoring *g)
+{
+	struct stream_restore *r = g->request;
+	uint64_t changes = 0;
+	const enum err e =
+	    uncovers_later_events(g)
+		? stream_terms_count_changes(r->store, r->target,
+		      &g->saved->terms, g->saved->facts.end, &changes)
+		: ERR_OK;
+
+	if (e != ERR_OK || changes < 2)
+		return e;
+	return REFUSE(r,
+	    "Later events of %.*s would come back too, and may have been "
+	    "closed to its readers of today. Choose a later moment, "
+	    "or " ANOTHER_NAME,
+	    NAME(r->target));
+}
+
 static enum err
 plan_metadata(struct restoring *g)
 {
@@ -259,9 +297,16 @@ plan_metadata(struct restoring *g)
 		ERR_OK ||
 	    (e = check_retention(g)) != ERR_OK ||
 	    (g->run.n == g->saved->facts.events &&
-		have_same_limits(&g->own, &g->target->own)))
+		have_same_limits(&g->own, &g->target->own)) ||
+	    (e = check_later_events(g)) != ERR_OK)
 		return e;
 	e = stream_terms_print_metadata(&g->metadata, &choice, &g->own);
+	if (e == ERR_DENIED && g->target == &g->source)
+		return REFUSE(r,
+		    "%.*s is open to users who could not read it at that "
+		    "moment. "
+		    "Close it to them first, or " ANOTHER_NAME,
+		    NAME(r->target));
 	if (e == ERR_DENIED)
 		return REFUSE(r,
 		    "The stream policies would open %.*s to more users than "

@@ -4,12 +4,14 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "lib/json/string.h"
 #include "store/access/defaults.h"
 #include "store/access/policies.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
+#include "store/maintenance/one_stream/stored_events.h"
 #include "store/maintenance/one_stream/stream_terms.h"
 
 #define EVERYBODY "$all"
@@ -114,6 +116,65 @@ stream_terms_fini(struct stream_terms *t)
 	*t = (struct stream_terms){.name = t->name};
 }
 
+static struct slice
+find_acl(struct slice document)
+{
+	struct json_value v;
+
+	return json_parse(&v, document, NULL) &&
+		       (v = json_member(v, "$acl")).kind == JSON_KIND_OBJECT
+		   ? v.text
+		   : slice("", 0);
+}
+
+/* With acl, the list in force, only events that have another one count. */
+static enum err
+count_writes(
+    struct stored_events w, uint64_t position, struct buf *acl, uint64_t *n)
+{
+	const struct event *ev;
+	enum err e;
+
+	while ((e = stored_events_next(&w, &ev)) == ERR_OK) {
+		if (ev->position < position ||
+		    (acl != NULL &&
+			slice_eq(find_acl(ev->data), buf_slice(acl))))
+			continue;
+		++*n;
+		if (acl != NULL) {
+			buf_reset(acl);
+			buf_add_slice(acl, find_acl(ev->data));
+		}
+	}
+	stored_events_fini(&w);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+stream_terms_count_changes(struct store *st, struct slice stream,
+    const struct stream_terms *then, uint64_t position, uint64_t *n)
+{
+	static const char *const shared[] = {
+	    "$settings", POLICIES_STREAM, POLICIES_MODE_STREAM};
+	char raw[STREAM_MAX_META_NAME];
+	struct stored_events w = {
+	    .store = st, .stream = name_meta(raw, stream)};
+	struct buf acl = {0};
+	enum err e;
+	size_t i;
+
+	*n = 0;
+	buf_add_slice(&acl, find_acl(buf_slice(&then->document)));
+	if ((e = count_writes(w, position, &acl, n)) == ERR_OK)
+		e = buf_error(&acl);
+	buf_fini(&acl);
+	for (i = 0; e == ERR_OK && i < ARRAY_SIZE(shared); i++) {
+		w.stream = slice_str(shared[i]);
+		e = count_writes(w, position, NULL, n);
+	}
+	return e;
+}
+
 /* 0 is no limit. */
 static bool
 is_stricter(int64_t limit, int64_t than)
@@ -201,13 +262,36 @@ intersect(json_t *a, const json_t *b)
 	return both;
 }
 
+/* A new list of the roles that pass both the access list and the policy. */
+static json_t *
+list_holders(const struct stream_terms *t, int right)
+{
+	json_t *roles = json_incref(t->roles[right]);
+
+	return t->policy_roles[right] != NULL
+		   ? intersect(roles, t->policy_roles[right])
+		   : roles;
+}
+
+static bool
+has_widened(const struct terms_choice *c, int right)
+{
+	json_t *then = list_holders(c->then, right),
+	       *now = list_holders(c->source, right);
+	const bool has = !admits_all_of(then, now);
+
+	json_decref(then);
+	json_decref(now);
+	return has;
+}
+
 /* Add a right's list to the target's $acl, unless its default will do. */
 static enum err
 choose_roles(json_t *acl, const struct terms_choice *c, int right)
 {
 	const struct stream_terms *t = c->target;
-	json_t *roles = intersect(
-	    json_incref(c->then->roles[right]), c->source->roles[right]);
+	json_t *roles =
+	    intersect(list_holders(c->then, right), c->source->roles[right]);
 	const bool is_tight = admits_all_of(roles, t->roles[right]);
 
 	if (t->sources[right] == ACCESS_OF_STREAM)
@@ -290,6 +374,12 @@ stream_terms_print_metadata(struct buf *out, const struct terms_choice *c,
 
 	assert(out->n == 0);
 	add_members(members, &c->then->document);
+	json_object_del(members, "$acl");
+	if (c->target == c->source &&
+	    (has_widened(c, RIGHTS_READ) ||
+		(json_object_size(members) > 0 &&
+		    has_widened(c, RIGHTS_READ_METADATA))))
+		e = ERR_DENIED;
 	add_members(members, &c->target->document);
 	if (c->target != c->source)
 		e = set_acl(members, c);

@@ -11,6 +11,8 @@
 #include "store/access/access.h"
 #include "store/settings/stream.h"
 
+struct store;
+
 struct stream_terms {
 	struct slice name; /* the caller's */
 
@@ -34,6 +36,14 @@ struct stream_terms {
 enum err stream_terms_read(struct txn *, void *terms);
 void stream_terms_fini(struct stream_terms *);
 
+/*
+ * Count the writes that may have changed a stream's rights since it had the
+ * terms then, from a position on: to its $acl, $settings and the policies.  The
+ * errors of stored_events_next().
+ */
+enum err stream_terms_count_changes(struct store *, struct slice stream,
+    const struct stream_terms *then, uint64_t position, uint64_t *n);
+
 struct terms_choice {
 	const struct stream_terms *then;   /* of the stream in the backup */
 	const struct stream_terms *source; /* of that stream now */
@@ -51,9 +61,13 @@ struct settings stream_terms_choose_limits(const struct terms_choice *);
 
 /*
  * Fill an empty buf with the target's metadata, with these limits: the backup's
- * members, and over them its own.  Under another name, a role gets a right only
- * if it had that then and has it now.  ERR_DENIED: a stream policy would give
- * it to others. ERR_INVALID: the access list is too long.  ERR_NO_MEMORY.
+ * members, and over them its own.  In place, today's rights stay as they are.
+ * Under another name, a role gets a right only if it had that then and has it
+ * now.
+ *
+ * ERR_DENIED: in place, somebody could read what was closed to them then; under
+ * another name, a stream policy would give a right to others.  ERR_INVALID: the
+ * access list is too long.  ERR_NO_MEMORY.
  */
 enum err stream_terms_print_metadata(
     struct buf *, const struct terms_choice *, const struct settings *limits);
