@@ -37,6 +37,7 @@ struct scan {
 	uint64_t stream_ids[ERASURE_MAX_EVENTS]; /* of the page's entries */
 	int64_t next;                            /* from, for the next call */
 	bool is_done;
+	bool has_scavenged; /* some of an ordinary stream's chosen events */
 };
 
 struct progress {
@@ -107,6 +108,8 @@ scan_stream(struct txn *tx, struct scan *s)
 	if (only > r.last)
 		return ERR_NO_EVENT;
 	last = only == EVENT_NUMBER_NONE ? r.last : only;
+	s->has_scavenged = !name_is_system(s->choice.stream) &&
+			   r.first > (only == EVENT_NUMBER_NONE ? 0 : only);
 	if (s->next < r.first)
 		s->next = r.first;
 	if (s->next < only)
@@ -331,7 +334,8 @@ erase_next(struct progress *p)
 	enum err e = plan_change(p);
 
 	if (e == ERR_OK && !p->request->is_dry_run &&
-	    (p->next.n > 0 || (p->has_started && p->scan.is_done)))
+	    (p->next.n > 0 ||
+		(p->scan.is_done && (p->has_started || p->scan.has_scavenged))))
 		e = submit_next(p);
 	if (e == ERR_OK)
 		p->request->counts = p->counts;

@@ -9,8 +9,9 @@
  *
  * The last change writes $ErasureCompleted to $erasures.  If there are several,
  * the first writes $ErasureStarted, so that nothing is erased without a record.
- * If nothing is left to erase, nothing is written.  docs/erasure.md says what
- * these events hold.
+ * If nothing is left to erase, nothing is written, unless chosen events of a
+ * stream were scavenged: the record keeps the restore of that stream from
+ * bringing them back.  docs/erasure.md says what these events hold.
  */
 #ifndef STORE_MAINTENANCE_ERASURE_ERASE_H
 #define STORE_MAINTENANCE_ERASURE_ERASE_H
