@@ -20,6 +20,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/master.h"
 #include "fcgi/service/subscriber.h"
+#include "lib/config/conf.h"
 #include "lib/clock.h"
 #include "lib/json/object.h"
 #include "store/accounts/own_event.h"
@@ -32,7 +33,7 @@
 
 #define POLL_S        20
 #define ROLE_CHECK_MS 100 /* a change of role wakes no request */
-#define HOLD_CHECK_MS 500 /* nor does the end of a hold */
+#define HOLD_CHECK_MS 500 /* nor does the start or end of a hold */
 #define PAGE_EVENTS   1024
 #define PAGE_BYTES    (4 << 20)
 #define VERSION_SIZE  64
@@ -113,8 +114,8 @@ list_tasks(struct request *r)
 	    poll_wait_or_look(r, POLL_S,
 		role_has_peers(store_role(st)) || strcmp(version, "none") == 0
 		    ? ROLE_CHECK_MS
-		: hold.for_main_line != 0 ? HOLD_CHECK_MS
-					  : POLL_S * 1000))
+		: r->server->conf->backup_url != NULL ? HOLD_CHECK_MS
+						      : POLL_S * 1000))
 		return;
 	tasks = json_object();
 	if (e == ERR_OK && strcmp(version, "none") != 0)
