@@ -46,6 +46,7 @@
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/connector_hold.h"
 #include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/provenance.h"
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/maintenance/continuous_backup/fetcher.h"
@@ -109,7 +110,9 @@ leave_cluster(struct custodian *c)
 	if ((e = migrated_store_finish(c->conf)) != ERR_OK ||
 	    (has_log && (e = cluster_leave(dir, c->env)) != ERR_OK) ||
 	    (e = txn_run_once(c->env, TXN_WRITE, tbl_cluster_delete, NULL)) !=
-		ERR_OK)
+		ERR_OK ||
+	    (e = txn_run_once(c->env, TXN_WRITE_LOCAL, tbl_provenance_forget,
+		 NULL)) != ERR_OK)
 		return e;
 	return repmgr_store_forget(dir);
 }

@@ -1,8 +1,10 @@
 #include "config.h"
 
 #include "cluster-agent/membership/ancestry.h"
+#include "cluster-agent/membership/bootstrap.h"
 #include "cluster-agent/membership/cluster_row.h"
 #include "cluster-agent/membership/cluster_view.h"
+#include "cluster-agent/membership/join.h"
 #include "cluster-agent/transport/peer_request.h"
 #include "lib/clock.h"
 #include "lib/logging/log.h"
@@ -26,8 +28,8 @@ choose_question(Pb__StoreVersion v)
 	return v;
 }
 
-enum err
-ancestry_ask(struct channel *c, const Pb__StoreVersion *store)
+static enum err
+ask(struct channel *c, const Pb__StoreVersion *store)
 {
 	const Pb__StoreVersion v = choose_question(*store);
 	const int64_t deadline = clock_mono_ms() + REPLY_MS;
@@ -56,6 +58,45 @@ ancestry_ask(struct channel *c, const Pb__StoreVersion *store)
 	e = reply->is_ancestor ? ERR_OK : ERR_DENIED;
 	peer_request_free(reply);
 	return e;
+}
+
+/* A backup has no Raft log, so only the last event proves a store against it.
+ */
+static enum err
+ask_for_last_event(struct channel *c, const struct join *j)
+{
+	Pb__StoreVersion v = PB__STORE_VERSION__INIT;
+	enum err e;
+
+	v.kind = PB__STORE_VERSION__KIND__LONE;
+	v.position =
+	    join_is_restored(j) ? j->provenance.position : j->row.position;
+	if ((e = txn_run_once(
+		 j->env, TXN_READ, cluster_row_digest_events, &v)) != ERR_OK)
+		return e;
+	return v.digest == 0 ? ERR_DENIED : ask(c, &v);
+}
+
+/* A place in the log is a proof even after the last event is scavenged. */
+enum err
+ancestry_prove(
+    struct channel *c, const struct join *j, const Pb__Cluster *cluster)
+{
+	const struct provenance *p = &j->provenance;
+	Pb__StoreVersion member = PB__STORE_VERSION__INIT;
+
+	if (join_is_outgrown(j, cluster))
+		return ask_for_last_event(c, j);
+	if (!join_is_restored(j))
+		return ask(c, &j->store);
+	if (p->cluster != cluster->id &&
+	    !bootstrap_descends_from(cluster, p->cluster))
+		return ask_for_last_event(c, j);
+	member.kind = PB__STORE_VERSION__KIND__RAFT;
+	member.commit = p->applied.index;
+	member.term = p->applied.term;
+	member.digest = p->applied.digest;
+	return ask(c, &member);
 }
 
 /* A txn_body_f for a StoreVersion.  ERR_NO_EVENT: it is not found here. */

@@ -10,14 +10,17 @@
 #include "protocol/cluster.pb-c.h"
 #include "store/process/ipc/channel.h"
 
+struct join;
 struct store;
 
 /*
- * Ask the node at the other end, if the store is of a kind that can be proved;
- * for others bootstrap_may_replace() has the last word.  ERR_DENIED: there is
- * no proof.  ERR_UNAVAILABLE: no answer; logged.
+ * Ask that cluster's leader at the other end, if the store is of a kind that
+ * can be proved; for others bootstrap_may_replace() has the last word.
+ * ERR_DENIED: there is no proof.  ERR_UNAVAILABLE: no answer; logged.  Also the
+ * errors of txn_run_once().
  */
-enum err ancestry_ask(struct channel *, const Pb__StoreVersion *);
+enum err ancestry_prove(
+    struct channel *, const struct join *, const Pb__Cluster *);
 
 /* Answer a FRAME_ANCESTRY in the buf, and return the kind of the reply. */
 enum frame_kind ancestry_serve(

@@ -87,6 +87,7 @@ struct coordinator {
 	int64_t step_ms; /* since when it is the same */
 	bool has_complained;
 	uint64_t wants;
+	uint64_t covering; /* the cluster that has all of its store */
 
 	/* While it is one. */
 	struct progress progress;
@@ -186,11 +187,21 @@ describe_purge(Pb__NodeStatus *s, struct coordinator *c)
 		s->set_aside_names[i] = c->aside.names[i];
 }
 
+/* Then its store counts as empty, so a master of any release admits the node.
+ */
+static bool
+is_covered(const struct coordinator *c)
+{
+	return c->covering != 0 &&
+	       cluster_view_leader(&c->view, c->covering) != NULL;
+}
+
 static enum err
 refresh_view(struct coordinator *c)
 {
 	char *names[SET_ASIDE_MAX_NAMES];
 	Pb__NodeStatus s = PB__NODE_STATUS__INIT;
+	Pb__StoreVersion blank = PB__STORE_VERSION__INIT;
 	struct join *j = &c->join;
 	enum err e = ERR_OK;
 
@@ -206,6 +217,7 @@ refresh_view(struct coordinator *c)
 	describe_purge(&s, c);
 	s.state = c->state;
 	s.wants = c->wants;
+	s.store = is_covered(c) ? &blank : NULL;
 	s.has_backup = c->gate != NULL;
 	s.is_rewound = c->is_rewound && j->log == NULL;
 	s.is_stalled = (c->flags & ROLE_STALLED) != 0;
@@ -361,6 +373,22 @@ rebuild(struct coordinator *c)
 	return restart_after(e);
 }
 
+/* The restart applies all of a member's log, for compare_store(). */
+static enum err
+leave_outgrown(struct coordinator *c, const Pb__NodeStatus *other)
+{
+	if (c->join.log == NULL)
+		return ERR_OK;
+	log_warn("cluster",
+	    "the cluster has caught up with its backup, as %s says; leaving "
+	    "the old one",
+	    other->listen);
+	if (c->node->consensus != NULL)
+		consensus_halt(c->node->consensus);
+	return restart_after(
+	    join_depart(&c->join, PB__CLUSTER__DEPARTURE__LEFT));
+}
+
 /* What an operator has asked for, at this node or at another. */
 static enum err
 obey_commands(struct coordinator *c)
@@ -376,6 +404,9 @@ obey_commands(struct coordinator *c)
 		clock_sleep_ms(REPLY_MS);
 		if ((other = bootstrap_find_other_cluster(&c->view)) == NULL)
 			other = bootstrap_find_fork(&c->view);
+	} else if (other != NULL &&
+		   join_is_outgrown(&c->join, other->cluster)) {
+		return leave_outgrown(c, other);
 	}
 	return other == NULL ? ERR_OK : give_way(c, other);
 }
@@ -613,7 +644,9 @@ fetch_store(struct coordinator *c, const Pb__NodeStatus *leader, bool is_full)
 		(struct recipient){leader->id, leader->cluster->id},
 		&channel) != ERR_OK)
 		return e;
-	proof = ancestry_ask(&channel, &j->store);
+	proof = ancestry_prove(&channel, j, leader->cluster);
+	if (proof == ERR_DENIED)
+		c->covering = 0;
 	c->unproven = proof == ERR_DENIED ? leader->cluster->id : 0;
 	c->lacks_room = c->lacks_room && !is_full;
 	if (proof == ERR_OK && (c->lacks_room || is_full))
@@ -818,6 +851,40 @@ join_leader(struct coordinator *c, const Pb__NodeStatus *leader)
 		   : join_cluster(j, leader->cluster);
 }
 
+/*
+ * For a store whose description does not show that the leader has all of it.  A
+ * leader that has just started may lack the proof, so a restored one asks
+ * again.
+ */
+static enum err
+compare_store(struct coordinator *c, const Pb__NodeStatus *leader)
+{
+	struct channel channel;
+	enum err proof;
+
+	if (c->polled_ms < c->copy_due_ms ||
+	    peer_request_dial(c->node->peers,
+		(struct recipient){leader->id, leader->cluster->id},
+		&channel) != ERR_OK)
+		return ERR_OK;
+	proof = ancestry_prove(&channel, &c->join, leader->cluster);
+	channel_close(&channel);
+	if (proof != ERR_OK) {
+		c->copy_due_ms = clock_mono_ms() + COPY_RETRY_MS;
+		return proof == ERR_DENIED &&
+			       join_is_outgrown(&c->join, leader->cluster)
+			   ? give_way(c, leader)
+			   : ERR_OK;
+	}
+	log_info("cluster",
+	    "the cluster at %s has all events of this node's store, so the "
+	    "node joins it",
+	    leader->listen);
+	c->covering = leader->cluster->id;
+	c->unproven = 0;
+	return ERR_OK;
+}
+
 static enum err
 poll_as_nonmember(struct coordinator *c)
 {
@@ -840,6 +907,11 @@ poll_as_nonmember(struct coordinator *c)
 		return bootstrap_cluster(c);
 	if (c->step == BOOTSTRAP_JOIN)
 		return join_leader(c, leader);
+	if (c->step == BOOTSTRAP_OWN_EVENTS &&
+	    (join_is_restored(&c->join) ||
+		join_is_outgrown(&c->join, leader->cluster)) &&
+	    (e = compare_store(c, leader)) != ERR_OK)
+		return e;
 	if (!c->has_complained && waited_ms >= COMPLAIN_MS) {
 		explain_wait(c, leader);
 		c->has_complained = true;
@@ -869,7 +941,7 @@ start_consensus(struct coordinator *c)
 	role_raise_acked(store_role(node->store), j->row.position);
 	node->consensus = consensus;
 	c->member_ms = c->led_ms = clock_mono_ms();
-	c->wants = c->unproven = 0;
+	c->wants = c->unproven = c->covering = 0;
 	enter_state(c, NODE_CATCHING_UP);
 	loop_start(&c->trimmer.loop, trimmer_run, &c->trimmer, "raft-trimmer");
 	return transport_spawn("raft-apply", applier_run, node) ? ERR_OK

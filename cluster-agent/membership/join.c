@@ -41,6 +41,28 @@ read_row(struct join *j)
 	return e;
 }
 
+/* A txn_body_f.  An older version keeps the provenance of a store that serves.
+ */
+static enum err
+describe_events(struct txn *tx, void *join)
+{
+	struct join *j = join;
+	Pb__StoreVersion restored = PB__STORE_VERSION__INIT;
+	struct provenance p;
+	enum err e;
+
+	if ((e = cluster_row_digest_events(tx, &j->store)) != ERR_OK ||
+	    (e = tbl_provenance_get(tx, &p)) != ERR_OK || p.position == 0)
+		return e;
+	restored.position = p.position;
+	if ((e = cluster_row_digest_events(tx, &restored)) == ERR_OK &&
+	    restored.digest == j->store.digest) {
+		j->provenance = p;
+		j->store.position = p.position;
+	}
+	return e;
+}
+
 static enum err
 describe_own_store(struct join *j)
 {
@@ -52,8 +74,7 @@ describe_own_store(struct join *j)
 	v->position = j->row.position;
 	if (e == ERR_OK && !j->row.is_pristine) {
 		v->kind = PB__STORE_VERSION__KIND__LONE;
-		e = txn_run_once(
-		    j->env, TXN_READ, cluster_row_digest_events, v);
+		e = txn_run_once(j->env, TXN_READ, describe_events, j);
 	}
 	if (e != ERR_OK)
 		return e;
@@ -73,6 +94,7 @@ join_describe_store(struct join *j)
 	Pb__StoreVersion *v = &j->store;
 
 	pb__store_version__init(v);
+	j->provenance = (struct provenance){0};
 	j->store_id[0] = '\0';
 	v->id = j->store_id;
 	if (c == NULL || (j->row.is_pristine && c->departure == STAYS))
@@ -340,7 +362,8 @@ write_origin(struct txn *tx, void *arg)
 
 	if (v->kind == PB__STORE_VERSION__KIND__RAFT)
 		last = (struct log_point){v->commit, v->term, v->digest};
-	e = tbl_cluster_end_term(tx, last);
+	if ((e = tbl_cluster_end_term(tx, last)) == ERR_OK)
+		e = tbl_provenance_forget(tx, NULL);
 	return e == ERR_OK ? cluster_row_write(tx, arg) : e;
 }
 

@@ -17,6 +17,7 @@
 #include "cluster-agent/membership/cluster_row.h"
 #include "cluster-agent/raft/term_and_vote.h"
 #include "store/bdb/env_copy.h"
+#include "store/bdb/tables/provenance.h"
 
 struct raft_log;
 
@@ -37,6 +38,8 @@ struct join {
 	struct cluster_row row;
 	Pb__StoreVersion store; /* see join_describe_store() */
 	char store_id[ENV_ID_SIZE];
+	struct provenance
+	    provenance; /* all zero unless it is true of `store` */
 };
 
 /*
@@ -45,7 +48,10 @@ struct join {
  */
 enum err join_open(struct join *, bool was_copied);
 
-/* Bring `store` up to date with `row`.  A consensus may be running. */
+/*
+ * Bring `store` up to date with `row`.  A restored store that has never served
+ * is described as it was before its jump.  A consensus may be running.
+ */
 enum err join_describe_store(struct join *);
 
 /* Whether it knows its cluster, and so must not bootstrap one. */
@@ -53,6 +59,22 @@ static inline bool
 join_was_member(const struct join *j)
 {
 	return j->state.cluster > JOIN_ANY_DATA;
+}
+
+/* Whether its store was restored to the end of a backup, and has not served. */
+static inline bool
+join_is_restored(const struct join *j)
+{
+	return j->provenance.position != 0 &&
+	       j->store.kind == PB__STORE_VERSION__KIND__LONE;
+}
+
+/* Whether that cluster is this store's own, founded anew on its backup. */
+static inline bool
+join_is_outgrown(const struct join *j, const Pb__Cluster *c)
+{
+	return j->row.cluster != NULL && c->replaces == j->row.cluster->id &&
+	       !c->is_rebuilt && !j->is_rebuilding;
 }
 
 /* Become the only member of a new cluster; voters_needed 0: it is rebuilt. */

@@ -69,7 +69,7 @@ node_status_announce(Pb__NodeStatus s, const struct cluster_node *node,
 {
 	char *seeds[CONF_MAX_NODES];
 	struct shared_settings settings = node->settings;
-	Pb__StoreVersion store = j->store;
+	Pb__StoreVersion store = s.store != NULL ? *s.store : j->store;
 	char *known[CLUSTER_MAX_NODES], id[BOOTSTRAP_ID_SIZE];
 	struct role_view role;
 

@@ -11,7 +11,8 @@ struct join;
 
 /*
  * Complete a status that has the coordinator's own findings, and give it to the
- * peers.  The view is that of the previous poll.
+ * peers.  The view is that of the previous poll.  Its store is the join's,
+ * unless it has one.
  */
 void node_status_announce(Pb__NodeStatus, const struct cluster_node *,
     const struct join *, const struct cluster_view *);

@@ -2,8 +2,11 @@
 
 import shutil
 
+import pytest
+
 from node import Node, wait_until
-from shipping import SECONDS, Site, await_log, await_master, await_shipped, crash, ctl, lose_disk, succeeded, values, write
+from shipping import (SECONDS, Site, await_line, await_log, await_master, await_shipped, crash, ctl, lose_disk,
+                      patient_forks, succeeded, values, write)
 from starting import await_serving, find_wait, has_set_aside, roll_back_disk, serves, snapshot_disk
 
 
@@ -85,8 +88,28 @@ def test_a_cluster_that_is_rolled_back_catches_up(site: Site) -> None:
     nodes = rolled_back_cluster(site)
     launch(nodes)
     await_values(nodes, [1, 2])
+    assert not any(map(has_set_aside, nodes))
     ship(nodes, 3)
     assert values(site.restore(), "paid") == [1, 2, 3]
+
+
+def test_members_with_events_that_the_backup_lacks_set_their_stores_aside(site: Site) -> None:
+    nodes = rolled_back_cluster(site)
+    site.bucket.set_reachable(False)
+    launch(nodes)
+    write(await_master(nodes), "paid", "other")
+    for node in nodes:
+        await_serving(node)
+        wait_until(lambda node=node: values(node, "paid") == [1, "other"], SECONDS, "it has the event")
+    for node in nodes:
+        crash(node)
+    site.bucket.set_reachable(True)
+    launch(nodes)
+    leader = wait_until(lambda: next((node for node in nodes if "other commits in their place" in node.output), None),
+                        SECONDS, "the leader waits")
+    succeeded(ctl(leader, "backup", "catch-up"))
+    await_values(nodes, [1, 2])
+    assert all(map(has_set_aside, nodes))
 
 
 def test_a_majority_that_is_rolled_back_waits_for_the_last_node_or_a_command(site: Site) -> None:

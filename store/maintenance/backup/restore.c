@@ -15,12 +15,15 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/slice.h"
+#include "protocol/cluster.pb-c.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/recovery/log_check.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/connector_hold.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/provenance.h"
 #include "store/connectors/connector.h"
 #include "store/maintenance/backup/manifest.h"
 #include "store/maintenance/backup/restore.h"
@@ -410,6 +413,40 @@ make_store(struct restore *r, const struct manifest *m)
 	return e == ERR_OK ? e : FAIL(r, e, "%s", c.why);
 }
 
+static enum err
+read_cluster_id(struct txn *tx, uint64_t *id)
+{
+	struct buf packed = {0};
+	Pb__Cluster *c = NULL;
+	enum err e = tbl_cluster_get(tx, &packed);
+
+	if (e == ERR_OK && (e = buf_error(&packed)) == ERR_OK && packed.n > 0)
+		c = pb__cluster__unpack(NULL, packed.n, (uint8_t *)packed.p);
+	*id = c != NULL ? c->id : 0;
+	pb__cluster__free_unpacked(c, NULL);
+	buf_fini(&packed);
+	return e;
+}
+
+/* An older version may have added events, and left the cluster's rows. */
+static enum err
+record_provenance(struct txn *tx)
+{
+	struct provenance p = {0};
+	struct counters counters;
+	uint64_t in_cluster;
+	enum err e;
+
+	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK ||
+	    (e = tbl_cluster_get_applied(tx, &p.applied)) != ERR_OK ||
+	    (e = tbl_cluster_get_position(tx, &in_cluster)) != ERR_OK ||
+	    (in_cluster == counters.position &&
+		(e = read_cluster_id(tx, &p.cluster)) != ERR_OK))
+		return e;
+	p.position = counters.position;
+	return p.position == 0 ? ERR_OK : tbl_provenance_put(tx, &p);
+}
+
 /* A txn_body_f: all that sets a restored store apart from its original. */
 static enum err
 detach_store(struct txn *tx, void *restore)
@@ -418,7 +455,8 @@ detach_store(struct txn *tx, void *restore)
 	struct backup_state state;
 	enum err e;
 
-	if ((e = jump_store(tx, NULL)) != ERR_OK ||
+	if ((e = record_provenance(tx)) != ERR_OK ||
+	    (e = jump_store(tx, NULL)) != ERR_OK ||
 	    (e = connector_find_any(tx, &r->has_connectors)) != ERR_OK ||
 	    (e = tbl_connector_hold_for_person(tx, NULL)) != ERR_OK ||
 	    (e = tbl_cluster_delete(tx, NULL)) != ERR_OK ||

@@ -6,6 +6,7 @@
  *
  * The backup stays as it is.  What was restored belongs to no cluster and to no
  * timeline of a continuous backup, and its positions jump (rewind/jump.h).
+ * It can still join a cluster that has all of its events: see provenance.h.
  */
 #ifndef STORE_MAINTENANCE_BACKUP_RESTORE_H
 #define STORE_MAINTENANCE_BACKUP_RESTORE_H

@@ -17,6 +17,7 @@
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/connector_hold.h"
 #include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/provenance.h"
 #include "store/bdb/tables/segments.h"
 #include "store/connectors/connector.h"
 #include "store/maintenance/checkpoint_keeper.h"
@@ -252,6 +253,8 @@ detach_store(struct txn *tx, void *arg)
 	struct restorer *r = arg;
 	struct backup_state state;
 	struct commit_mark mark;
+	/* The cluster's rows are the snapshot's, so they prove nothing. */
+	struct provenance from = {.position = r->rewinding.end};
 	enum err e;
 
 	if ((e = tbl_backup_get(tx, &state)) != ERR_OK ||
@@ -259,7 +262,10 @@ detach_store(struct txn *tx, void *arg)
 	    (e = connector_find_any(tx, &r->request->restore.has_connectors)) !=
 		ERR_OK ||
 	    (e = tbl_connector_hold_for_main_line(tx, NULL)) != ERR_OK ||
-	    (e = tbl_cluster_delete(tx, NULL)) != ERR_OK)
+	    (e = tbl_cluster_delete(tx, NULL)) != ERR_OK ||
+	    (e = r->plan->target.kind == RESTORE_LATEST
+		     ? tbl_provenance_put(tx, &from)
+		     : tbl_provenance_forget(tx, NULL)) != ERR_OK)
 		return e;
 	r->request->restore.at = mark.time;
 	r->rewinding.has_later_events = r->rewinding.end < mark.position;
