@@ -4,8 +4,10 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -31,40 +33,75 @@
 
 #define EX_CUT_SHORT EX_DATAERR /* as the child's exit status */
 
+/* For a failure that the child cannot report. */
+static void
+blame(struct self_restore *s, const char *what, const char *cause)
+{
+	snprintf(s->why, sizeof(s->why), "The process that restores it %s: %s.",
+	    what, cause);
+	log_error(TOPIC, "%s", s->why);
+}
+
 /* main() has put the path of the settings into the environment. */
 static void
 start_child(struct self_restore *s)
 {
 	char *option = xasprintf("--stage-restore=%" PRIu64, s->timeline);
 	const char *const arguments[] = {"rill-agent", option, NULL};
+	int ends[2] = {-1, -1};
 
-	s->child = spawn_program(&(struct spawn){.path = "/proc/self/exe",
-				     .arguments = arguments,
-				     .closes_others = true},
-	    SIGKILL);
+	s->child =
+	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0
+		? -1
+		: spawn_program(&(struct spawn){.path = "/proc/self/exe",
+				    .arguments = arguments,
+				    .output = ends[1],
+				    .closes_others = true},
+		      SIGKILL);
+	s->output = ends[0];
 	if (s->child < 0) {
-		log_error(TOPIC, "starting a process: %m");
+		blame(s, "cannot be started", strerror(errno));
 		s->child = 0;
 		s->retry_ms = clock_mono_ms() + RETRY_MS;
 	}
+	if (ends[1] >= 0)
+		close(ends[1]);
+	if (ends[0] >= 0 && s->child == 0)
+		close(ends[0]);
 	free(option);
+}
+
+/* Each packet is a line, and the last one counts. */
+static void
+read_output(struct self_restore *s)
+{
+	ssize_t n;
+
+	while ((n = recv(s->output, s->why, sizeof(s->why), MSG_DONTWAIT)) > 0)
+		s->why[n - 1] = '\0';
 }
 
 void
 self_restore_poll(struct self_restore *s)
 {
+	bool has_ended;
 	int status;
 
 	if (s->state == SELF_RESTORE_PENDING && s->child == 0 &&
 	    clock_mono_ms() >= s->retry_ms)
 		start_child(s);
-	if (s->child == 0 || waitpid(s->child, &status, WNOHANG) != s->child)
+	if (s->child == 0)
 		return;
+	has_ended = waitpid(s->child, &status, WNOHANG) == s->child;
+	read_output(s);
+	if (!has_ended)
+		return;
+	close(s->output);
 	s->child = 0;
 	s->retry_ms = clock_mono_ms() + RETRY_MS;
 	if (!WIFEXITED(status))
-		log_warn(TOPIC, "killed by signal %d, and retried",
-		    WTERMSIG(status));
+		blame(s, "was killed, and is started again",
+		    strsignal(WTERMSIG(status)));
 	else if (WEXITSTATUS(status) == EX_OK)
 		s->state = SELF_RESTORE_STAGED;
 	else if (WEXITSTATUS(status) == EX_CUT_SHORT)
@@ -74,7 +111,7 @@ self_restore_poll(struct self_restore *s)
 	else if (WEXITSTATUS(status) == EX_CONFIG)
 		s->state = SELF_RESTORE_REFUSED;
 	else if (WEXITSTATUS(status) == SPAWN_FAILED)
-		log_error(TOPIC, "cannot run /proc/self/exe; retrying");
+		blame(s, "cannot be started", "/proc/self/exe does not run");
 }
 
 /* A files_filter_f. */
@@ -105,6 +142,8 @@ self_restore_cancel(struct self_restore *s, const struct conf *conf)
 
 	if (s->child != 0 && kill(s->child, SIGKILL) == 0)
 		waitpid(s->child, NULL, 0);
+	if (s->child != 0)
+		close(s->output);
 	*s = (struct self_restore){0};
 	folder = xasprintf("%s/" DATA_RESTORE_FOLDER, conf->data);
 	point_in_time_discard(folder);
@@ -168,6 +207,7 @@ stage_plan(struct repository *r, const struct restore_plan *plan,
 		.arg = &logged_ms}};
 	enum err e;
 
+	dprintf(STDOUT_FILENO, "\n");
 	clock_print(at, plan->last.time);
 	log_info(TOPIC,
 	    "this node is %s; restoring timeline %" PRIu64 " of %s as of %s",
@@ -224,6 +264,8 @@ self_restore_stage(const struct conf *conf, uint64_t timeline)
 		    "this node is empty, and does not start until it can read "
 		    "its backup, or \"backup_restore\" is false: %s",
 		    r.bucket.why);
+	if (e != ERR_OK && !is_empty)
+		dprintf(STDOUT_FILENO, "%s\n", r.bucket.why);
 	catalog_fini(&plan.catalog);
 	repository_close(&r);
 	if (e == ERR_OK)

@@ -5,7 +5,8 @@
  * The store is made in DATA/self-restore, and installed like a copy of the
  * master's. That takes a child process, `rill-agent --stage-restore`: a process
  * can have only one environment, and a cluster's founder must stay up to be
- * heard.  A child that fails is started again.
+ * heard.  A child that fails is started again.  On its standard output it
+ * writes why, or an empty line when it has found what to restore.
  */
 #ifndef CLUSTER_AGENT_CONTINUOUS_BACKUP_SELF_RESTORE_H
 #define CLUSTER_AGENT_CONTINUOUS_BACKUP_SELF_RESTORE_H
@@ -15,6 +16,8 @@
 #include <sys/types.h>
 
 #include "lib/err.h"
+
+#define SELF_RESTORE_WHY_SIZE 600
 
 struct adoption;
 struct conf;
@@ -31,6 +34,9 @@ struct self_restore {
 		SELF_RESTORE_REFUSED    /* the log says why */
 	} state;
 	int64_t retry_ms;
+	int output; /* the child's, while it runs */
+	/* What is in the way, as a sentence; empty: nothing that is known. */
+	char why[SELF_RESTORE_WHY_SIZE];
 };
 
 /* Start or check the child, without waiting.  It ends with this thread. */

@@ -25,7 +25,7 @@
 #define BUCKET_MS  5000 /* then a store with data serves unchecked */
 #define RECHECK_MS 5000
 #define FOLLOW_MS  3000 /* for a master to be heard, before a wait is logged */
-#define CAUSE_SIZE 400
+#define CAUSE_SIZE (SELF_RESTORE_WHY_SIZE + 100)
 
 #define CHOOSE                                                              \
 	"On this node, `rillctl backup catch-up` restores the backup, and " \
@@ -38,7 +38,10 @@
 #define START_OTHERS                                                      \
 	"Start the other nodes. If they are gone for good, run `rillctl " \
 	"backup catch-up` on this one."
-#define READ_LOG "The agent's log shows its progress, or what is in the way."
+#define READ_LOG "The agent's log shows its progress."
+#define RETRIES  "It tries again by itself once that is put right."
+#define RESTART  "Put that right, and start the node again."
+#define OR_KEEP  " Or `rillctl backup keep-store` serves this store as it is."
 
 enum choice { CHOICE_NONE, CHOICE_CATCH_UP, CHOICE_KEEP };
 
@@ -59,7 +62,7 @@ struct start_gate {
 	char cause[CAUSE_SIZE]; /* why it waits; empty: it does not */
 	const char *advice;
 	int64_t since;
-	bool may_keep;
+	bool may_keep, is_blocked;
 	enum choice choice;
 };
 
@@ -128,7 +131,7 @@ serve(struct start_gate *g)
 	return START_SERVE;
 }
 
-/* Each new reason is logged once. */
+/* Each new reason is logged once.  A restore logs its own failures. */
 static enum start_step __attribute__((format(printf, 3, 4)))
 wait_because(struct start_gate *g, const char *advice, const char *format, ...)
 {
@@ -146,8 +149,9 @@ wait_because(struct start_gate *g, const char *advice, const char *format, ...)
 	memcpy(g->cause, cause, sizeof(cause));
 	g->advice = advice;
 	g->may_keep = g->is_behind;
+	g->is_blocked = g->restore.why[0] != '\0';
 	mutex_unlock(&g->mutex);
-	if (is_new && advice != NULL)
+	if (is_new && advice != NULL && g->restore.why[0] == '\0')
 		log_warn(
 		    TOPIC, "this node does not serve. %s %s", cause, advice);
 	return START_WAIT;
@@ -292,6 +296,19 @@ find_doubt(const struct start_gate *g, const struct start_scene *scene)
 }
 
 static enum start_step
+explain_failure(struct start_gate *g)
+{
+	const bool is_final = g->restore.state == SELF_RESTORE_REFUSED;
+	const char *advice = is_final ? RESTART : RETRIES;
+
+	if (g->is_behind)
+		advice = is_final ? RESTART OR_KEEP : RETRIES OR_KEEP;
+	wait_because(
+	    g, advice, "Its backup cannot be restored. %s", g->restore.why);
+	return is_final ? START_REFUSED : START_WAIT;
+}
+
+static enum start_step
 restore(struct start_gate *g, const struct start_scene *scene)
 {
 	if (!g->is_restoring)
@@ -300,10 +317,9 @@ restore(struct start_gate *g, const struct start_scene *scene)
 	self_restore_poll(&g->restore);
 	if (g->restore.state == SELF_RESTORE_NO_BACKUP)
 		return serve(g);
-	if (g->restore.state == SELF_RESTORE_REFUSED) {
-		wait_because(g, NULL, "Its backup cannot be restored.");
-		return START_REFUSED;
-	}
+	if (g->restore.state == SELF_RESTORE_REFUSED ||
+	    g->restore.why[0] != '\0')
+		return explain_failure(g);
 	if (g->restore.state == SELF_RESTORE_PENDING)
 		return wait_because(g, NULL, "It is restoring its backup.");
 	if (scene->misses_nodes && read_choice(g) != CHOICE_CATCH_UP)
@@ -411,9 +427,9 @@ start_gate_report(struct start_gate *g, struct problems *list)
 	mutex_unlock(&g->mutex);
 }
 
-/* A sentence that refuses it, or NULL. */
+/* A sentence that refuses it, which may be in the buffer, or NULL. */
 static const char *
-take_choice(struct start_gate *g, enum choice choice)
+take_choice(struct start_gate *g, enum choice choice, char buffer[CAUSE_SIZE])
 {
 	const char *refusal =
 	    "This node is not waiting for that choice; `rillctl status` shows "
@@ -425,6 +441,9 @@ take_choice(struct start_gate *g, enum choice choice)
 	if (g->cause[0] != '\0' && choice == CHOICE_KEEP && !g->may_keep) {
 		refusal = "This store is empty. To serve it anyway, set "
 			  "\"backup_restore\" to false.";
+	} else if (g->cause[0] != '\0' && choice == CHOICE_CATCH_UP &&
+		   g->is_blocked) {
+		refusal = memcpy(buffer, g->cause, CAUSE_SIZE);
 	} else if (g->cause[0] != '\0') {
 		g->choice = choice;
 		refusal = NULL;
@@ -438,10 +457,11 @@ start_gate_obey(
     struct start_gate *g, struct control_client *cl, const json_t *request)
 {
 	const bool keeps = object_has_text(request, "command", "keep_store");
+	char buffer[CAUSE_SIZE];
 	const char *refusal =
 	    json_object_size(request) != 1
 		? "This command takes no members other than \"command\"."
-		: take_choice(g, keeps ? CHOICE_KEEP : CHOICE_CATCH_UP);
+		: take_choice(g, keeps ? CHOICE_KEEP : CHOICE_CATCH_UP, buffer);
 
 	if (refusal != NULL) {
 		control_refuse(cl, ERR_INVALID, refusal);

@@ -182,3 +182,26 @@ def test_a_copy_of_any_age_serves(site: Site) -> None:
     node.launch()
     await_serving(node)
     assert values(node, "paid") == []
+
+
+def test_an_empty_node_says_what_keeps_it_from_restoring(site: Site) -> None:
+    live = site.shipper()
+    write(live, "paid", 1)
+    await_shipped(live)
+    lose_disk(live)
+    site.bucket.set_reachable(False)
+    live.launch()
+    await_log(live, "does not start until it can read its backup")
+    cause = live.output.rpartition("is false: ")[2].splitlines()[0]
+    wait_until(lambda: cause in " ".join(ctl(live, "status").stdout.split()), SECONDS, "its status has the cause")
+    refusal = ctl(live, "backup", "catch-up")
+    assert refusal.returncode != 0 and cause in " ".join(refusal.stderr.split())
+    site.bucket.set_reachable(True)
+    await_serving(live)
+    assert values(live, "paid") == [1]
+
+
+def test_a_missing_folder_above_a_restore_or_a_backup_is_named_as_the_cause(site: Site) -> None:
+    node, missing = site.shipper(), site.top / "missing/below"
+    for done in run_rillctl("restore", site.bucket.url, "--to", missing), ctl(node, "backup", missing):
+        assert done.returncode != 0 and "the folder above it does not exist" in " ".join(done.stderr.split())

@@ -680,6 +680,10 @@ open_dir(struct work *w)
 	const int r = files_make_dir(dir);
 	enum err e;
 
+	if (r == ENOENT)
+		return FAIL(w, ERR_IO,
+		    "%s cannot be made: the folder above it does not exist.",
+		    dir);
 	if (r != 0)
 		return end_file(w, dir, r);
 	e = manifest_read(&w->old, dir, why);

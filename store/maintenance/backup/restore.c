@@ -292,7 +292,11 @@ restore_begin(struct restore *r, struct custody **c, bool may_resume)
 	bool found = false;
 	int error;
 
-	if ((error = files_make_dir(r->data)) != 0 ||
+	if ((error = files_make_dir(r->data)) == ENOENT)
+		return FAIL(r, ERR_IO,
+		    "%s cannot be made: the folder above it does not exist.",
+		    r->data);
+	if (error != 0 ||
 	    (error = files_each(r->data, look_for_store, &found)) != 0)
 		return fail_file(r, r->data, error);
 	if (found && !resumes)
