@@ -50,6 +50,7 @@
 #include "store/maintenance/backup/restore.h"
 #include "store/maintenance/checkpoint_keeper.h"
 #include "store/maintenance/continuous_backup/fetcher.h"
+#include "store/maintenance/continuous_backup/run_id.h"
 #include "store/maintenance/convert/convert.h"
 #include "store/maintenance/repair/install.h"
 #include "store/maintenance/stray_segments.h"
@@ -115,6 +116,26 @@ leave_cluster(struct custodian *c)
 		 NULL)) != ERR_OK)
 		return e;
 	return repmgr_store_forget(dir);
+}
+
+/*
+ * A member's folder that starts alone may be a clone.  With an id of its own it
+ * leaves the timeline to the cluster (watch.h), even if it was the master's.
+ */
+static enum err
+renew_folder_id(const char *dir)
+{
+	struct run_ids ids;
+	int error;
+
+	run_ids_read(&ids, dir);
+	if (ids.folder == 0 || !files_have(dir, DATA_RAFT_FOLDER))
+		return ERR_OK;
+	ids.folder = 0;
+	if ((error = run_ids_write(&ids, dir)) != 0)
+		log_error(
+		    "cluster", "%s/" DATA_RUN_IDS ": %s", dir, strerror(error));
+	return error == 0 ? ERR_OK : ERR_IO;
 }
 
 /*
@@ -277,6 +298,8 @@ recover_store(struct custodian *c)
 		return e;
 	if (e == ERR_OK)
 		e = check_tables_exist(o.dir);
+	if (e == ERR_OK && c->cluster == NULL)
+		e = renew_folder_id(o.dir);
 	if (e == ERR_OK)
 		e = c->conf->copy ? copy_mode_prepare(&c->fetcher, c->conf)
 				  : continuous_backup_prepare(

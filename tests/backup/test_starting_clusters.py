@@ -193,3 +193,43 @@ def test_a_rebuild_that_waits_for_the_backup_ends_when_the_cluster_returns(site:
     await_log(nodes[0], "does not start until it can read its backup")
     launch(nodes[1:])
     await_values(nodes, [1])
+
+
+def stop_cluster(site: Site, role: str) -> tuple[list[Node], Node]:
+    """Stopped nodes that have one event, and the one that had that role."""
+    nodes = site.cluster()
+    ship(nodes, 1)
+    await_values(nodes, [1])
+    master = await_master(nodes)
+    for node in nodes:
+        crash(node)
+    return nodes, next(node for node in nodes if (node is master) == (role == "master"))
+
+
+@pytest.mark.parametrize("role", ["master", "replica"])
+def test_a_members_clone_that_runs_alone_leaves_the_timeline_to_the_cluster(site: Site, role: str) -> None:
+    nodes, original = stop_cluster(site, role)
+    clone = site.new_node(backup_url=site.bucket.url)
+    clone.data.mkdir(exist_ok=True)
+    snapshot_disk(original).rename(clone.data / "store")
+    with patient_forks():
+        clone.launch()
+    await_log(clone, "starting anew on a new timeline")
+    launch(nodes)
+    await_serving(clone)
+    await_line(clone, "side")
+    ship(nodes, 2)
+    assert [timeline["line"] for timeline in site.timelines()] == ["main", "side"]
+    assert values(site.restore(), "paid") == [1, 2]
+
+
+@pytest.mark.parametrize("role", ["master", "replica"])
+def test_a_cluster_that_shrinks_to_a_lone_node_needs_no_command(site: Site, role: str) -> None:
+    _, last = stop_cluster(site, role)
+    del last.settings["cluster"]
+    last.launch()
+    await_serving(last)
+    write(last, "paid", 2)
+    await_line(last, "main")
+    await_shipped(last)
+    assert values(site.restore(), "paid") == [1, 2]

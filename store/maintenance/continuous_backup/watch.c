@@ -69,12 +69,31 @@ add_timeline(struct catalog *c, const struct watch *w)
 	    w->repository, c, own, s->main_timeline == s->timeline);
 }
 
-/* Of two twins, the one that was not running when the other came gives way. */
+/* Only the members of a cluster share a timeline.  0.5 names no folder. */
+static bool
+is_held_by_other_folder(const struct catalog *c, const struct claimant *node)
+{
+	const struct holder *h;
+
+	for (h = c->holders; h < c->holders + c->nholders; h++)
+		if (h->timeline == node->state->timeline && h->folder != 0 &&
+		    h->folder != node->ids->folder)
+			return true;
+	return false;
+}
+
+/*
+ * Of two twins, the one that was not running when the other came gives way.  So
+ * does a member's store that starts alone: its cluster may live on.
+ */
 static bool
 must_give_way(const struct catalog *c, const struct claimant *node)
 {
 	const struct holder *own = holds_find(c, node);
 
+	if (!node->is_member && !node->has_held &&
+	    is_held_by_other_folder(c, node))
+		return true;
 	return !node->is_member && holds_find_twin(c, node) != NULL &&
 	       (own != NULL ? !own->is_displaced : !node->has_held);
 }
