@@ -65,7 +65,8 @@ static enum start_step
 await_step(struct lone_start *s, struct env *env)
 {
 	const struct start_scene scene = {.env = env};
-	const int64_t listen_ms = clock_mono_ms() + QUIET_MS;
+	/* An empty folder's restore may log a failure at once. */
+	const int64_t listen_ms = env == NULL ? 0 : clock_mono_ms() + QUIET_MS;
 	struct timespec pause = {0, QUICK_NS};
 	struct control *control = NULL;
 	enum start_step step;

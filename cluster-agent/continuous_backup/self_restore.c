@@ -255,6 +255,8 @@ self_restore_stage(const struct conf *conf, uint64_t timeline)
 		e = stage_plan(&r, &plan, conf, &is_whole);
 	is_empty =
 	    e == ERR_NO_EVENT && plan.catalog.revision == 0 && timeline == 0;
+	if (e != ERR_OK && !is_empty)
+		dprintf(STDOUT_FILENO, "%s\n", r.bucket.why);
 	if (e != ERR_OK && timeline != 0)
 		log_error(TOPIC,
 		    "this node cannot catch up with its backup: %s",
@@ -264,8 +266,6 @@ self_restore_stage(const struct conf *conf, uint64_t timeline)
 		    "this node is empty, and does not start until it can read "
 		    "its backup, or \"backup_restore\" is false: %s",
 		    r.bucket.why);
-	if (e != ERR_OK && !is_empty)
-		dprintf(STDOUT_FILENO, "%s\n", r.bucket.why);
 	catalog_fini(&plan.catalog);
 	repository_close(&r);
 	if (e == ERR_OK)
