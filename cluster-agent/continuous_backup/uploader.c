@@ -90,7 +90,8 @@ uploader_edit(struct uploader *u, catalog_edit_f *edit, void *arg)
 	const struct claimant node = backup_task_claimant(u->backup, &u->state);
 	const enum err e =
 	    catalog_update(u->repository, &u->catalog, edit, arg);
-	const struct holder *h = holds_find(&u->catalog, &node);
+	const struct holder *h =
+	    e == ERR_OK ? holds_find(&u->catalog, &node) : NULL;
 
 	if (h != NULL && h->run == node.ids->runs[0])
 		backup_task_note_held(u->backup, u->state.timeline);

@@ -39,8 +39,11 @@ def test_a_replica_that_takes_over_goes_on_with_the_numbers(lab, tmp_path):
     assert status == 0, output
     master.stop()
     others[0].store_event("order-1", {})
+    wait_until(lambda: len(entries(others[0])) == 3, START_SECONDS, "the append can be read")
+    position = entries(others[0])[-1][1]
+    assert position > FLOOR  # the exported store may have used those
     for node in others:
-        wait_until(lambda node=node: entries(node) == [(200, 900), (500, FAR), (501, FLOOR)],
+        wait_until(lambda node=node: entries(node) == [(200, 900), (500, FAR), (501, position)],
                    START_SECONDS, "the node has the numbers")
         assert node.rillctl("verify")[0] == 0
 
