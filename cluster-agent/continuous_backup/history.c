@@ -152,40 +152,19 @@ history_check(const struct history *h)
 		   : repository_blame_store(h->repository, e);
 }
 
-/* Bisect for the first batch that reaches the mark.  Old ones may be gone. */
-static enum err
-find_batch(const struct history *h, struct batch *found)
-{
-	struct batch b = *found = h->head;
-	uint64_t before = 0;
-	enum err e;
-
-	while (before + 1 < found->number) {
-		b.number = before + (found->number - before) / 2;
-		if ((e = batch_get(h->repository, &b, NULL)) != ERR_OK &&
-		    e != ERR_CORRUPT)
-			return e;
-		if (e == ERR_OK && b.last.sequence >= h->mark.sequence)
-			*found = b;
-		else
-			before = b.number;
-	}
-	return ERR_OK;
-}
-
 enum err
 history_relate(const struct history *h, enum history_relation *relation)
 {
 	struct buf contents = {0};
 	struct slice rest = {0};
 	struct marked_commit c;
-	struct batch b;
+	struct batch b = h->head;
 	enum err e;
 
 	*relation = HISTORY_DIVERGED;
 	if (h->mark.sequence > h->head.last.sequence)
 		return ERR_OK;
-	if ((e = find_batch(h, &b)) != ERR_OK)
+	if ((e = batch_find(h->repository, h->mark.sequence, &b)) != ERR_OK)
 		return e;
 	c.mark = b.last;
 	if (c.mark.sequence != h->mark.sequence &&

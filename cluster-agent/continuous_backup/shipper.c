@@ -31,7 +31,7 @@ struct shipper {
 	int64_t shipped_ms;      /* when the last round with work began */
 	struct journal_reader reader;
 	struct buf rows;
-	struct blob erasures;
+	struct erasure_list list; /* that is being shipped */
 };
 
 static enum err
@@ -117,14 +117,43 @@ attach(struct shipper *s)
 static enum err
 add_erasures(struct catalog *c, void *arg)
 {
-	const struct shipper *s = arg;
+	struct shipper *s = arg;
 
 	if (catalog_timeline(c, s->lookout.state.timeline) == NULL)
 		return bucket_fail(&s->repository->bucket, ERR_TAKEN,
 		    "This store's timeline was deleted.");
-	*CATALOG_ADD(c, erasures) = (struct erasure_list){
-	    c->revision, s->erasures, s->lookout.state.timeline};
-	return catalog_admit(s->repository, c, &s->erasures);
+	s->list.revision = c->revision;
+	s->list.timeline = s->lookout.state.timeline;
+	*CATALOG_ADD(c, erasures) = s->list;
+	return catalog_admit(s->repository, c, &s->list.blob);
+}
+
+/* A txn_body_f. */
+static enum err
+begin_list(struct txn *tx, void *arg)
+{
+	struct shipper *s = arg;
+	struct backup_state state;
+	const enum err e = tbl_backup_get(tx, &state);
+
+	s->list.previous = state.last_list;
+	return e == ERR_OK ? tbl_backup_list_erasures(tx, &s->rows) : e;
+}
+
+/* A txn_body_f.  If another master has shipped a list since, that one counts.
+ */
+static enum err
+end_list(struct txn *tx, void *arg)
+{
+	struct shipper *s = arg;
+	struct backup_state state;
+	enum err e = tbl_backup_get(tx, &state);
+
+	if (e != ERR_OK || state.last_list != s->list.previous)
+		return e;
+	state.last_list = s->list.revision;
+	e = tbl_backup_put(tx, &state);
+	return e == ERR_OK ? tbl_backup_delete_erasures(tx, &s->rows) : e;
 }
 
 static enum err
@@ -133,14 +162,12 @@ upload_erasures(struct shipper *s)
 	struct catalog c = {0};
 	enum err e = catalog_load(s->repository, &c);
 
-	blob_init(&s->erasures, c.epoch);
-	if (e == ERR_OK && (e = blob_add(s->repository, &s->erasures,
+	blob_init(&s->list.blob, c.epoch);
+	if (e == ERR_OK && (e = blob_add(s->repository, &s->list.blob,
 				buf_slice(&s->rows), false)) == ERR_OK)
 		e = catalog_update(s->repository, &c, add_erasures, s);
 	catalog_fini(&c);
-	return e == ERR_OK ? run_txn(s, TXN_WRITE_LATER,
-				 tbl_backup_delete_erasures, &s->rows)
-			   : e;
+	return e == ERR_OK ? run_txn(s, TXN_WRITE_LATER, end_list, s) : e;
 }
 
 /* Before their commits, so that no restore has the one without the other. */
@@ -149,8 +176,7 @@ ship_erasures(struct shipper *s)
 {
 	enum err e;
 
-	while ((e = run_txn(s, TXN_WRITE_LOCAL, tbl_backup_list_erasures,
-		    &s->rows)) == ERR_OK &&
+	while ((e = run_txn(s, TXN_WRITE_LOCAL, begin_list, s)) == ERR_OK &&
 	       s->rows.n > 0 && (e = upload_erasures(s)) == ERR_OK)
 		continue;
 	return e;

@@ -213,3 +213,22 @@ batch_walk(struct repository *r, const struct batch_walk *walk)
 	bucket_listing_fini(&l);
 	return e == ERR_TAKEN ? ERR_OK : e;
 }
+
+enum err
+batch_find(struct repository *r, uint64_t sequence, struct batch *found)
+{
+	struct batch b = *found;
+	uint64_t before = 0;
+	enum err e;
+
+	while (before + 1 < found->number) {
+		b.number = before + (found->number - before) / 2;
+		if ((e = batch_get(r, &b, NULL)) != ERR_OK && e != ERR_CORRUPT)
+			return e;
+		if (e == ERR_OK && b.last.sequence >= sequence)
+			*found = b;
+		else
+			before = b.number;
+	}
+	return ERR_OK;
+}

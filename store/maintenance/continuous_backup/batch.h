@@ -56,6 +56,12 @@ enum err batch_get_newest_whole(
     struct repository *, uint64_t timeline, struct batch *);
 
 /*
+ * Replace a timeline's newest by its first that reaches a sequence, if any
+ * does.  Old ones that are gone are no error.
+ */
+enum err batch_find(struct repository *, uint64_t sequence, struct batch *);
+
+/*
  * It gets a batch and its write sets, which are borrowed.  NULL stands for some
  * that are missing or damaged, and bucket.why then names the first.  False:
  * stop.

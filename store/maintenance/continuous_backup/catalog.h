@@ -49,6 +49,12 @@ struct timeline {
 	/* What the last restore before it began has lost; 0: not recorded. */
 	uint64_t lost_first, lost_end;
 	uint64_t seen; /* as in struct backup_state */
+	/*
+	 * If it has left its parent to a copy of its store: a commit that both
+	 * have, and its store's last list of erasures then.  Otherwise 0.
+	 */
+	int64_t shared_time;
+	uint64_t shared_position, last_list;
 
 	uint64_t state;  /* enum timeline_state */
 	uint64_t origin; /* enum backup_origin */
@@ -95,6 +101,11 @@ struct erasure_list {
 	uint64_t revision; /* that added it */
 	struct blob blob;
 	uint64_t timeline; /* that shipped it; 0: it applies to all */
+	/*
+	 * The revision of its store's list before it.  Two copies can ship on
+	 * one timeline, and number their commits alike; this tells them apart.
+	 */
+	uint64_t previous;
 };
 
 /* All zero at first. */

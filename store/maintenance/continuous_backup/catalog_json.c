@@ -55,6 +55,9 @@ static const struct field timeline_fields[] = {
     OPTIONAL(timeline, "lostFirst", lost_first),
     OPTIONAL(timeline, "lostEnd", lost_end),
     OPTIONAL(timeline, "seen", seen),
+    OPTIONAL(timeline, "sharedTime", shared_time),
+    OPTIONAL(timeline, "sharedPosition", shared_position),
+    OPTIONAL(timeline, "lastList", last_list),
     OPTIONAL(timeline, "state", state),
     OPTIONAL(timeline, "origin", origin),
     OPTIONAL(timeline, "predecessor", predecessor),
@@ -100,6 +103,7 @@ static const struct field erasure_fields[] = {
     FIELD(erasure_list, "revision", revision),
     BLOB(erasure_list),
     OPTIONAL(erasure_list, "timeline", timeline),
+    OPTIONAL(erasure_list, "previous", previous),
     END(erasure_list),
 };
 

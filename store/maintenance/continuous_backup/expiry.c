@@ -40,7 +40,7 @@ expiry_drop_timeline(struct catalog *c, uint64_t id)
 	struct timeline *t;
 	size_t i;
 
-	main_line_hand_on_erasures(c, id);
+	main_line_hand_on(c, id);
 	for (i = 0; gone != NULL && i < c->ntimelines; i++)
 		if ((t = &c->timelines[i])->parent == id) {
 			t->parent = gone->parent;

@@ -359,6 +359,18 @@ judge_handover(struct repository *r, const struct catalog *c,
 	return e;
 }
 
+/* Whether a person has said that t's last commits are a clone's. */
+static bool
+is_overruled(const struct catalog *c, const struct timeline *t,
+    const struct timeline *winner)
+{
+	for (; winner != NULL && winner > t;
+	     winner = find_predecessor(c, winner))
+		if (winner->origin == BACKUP_ORIGIN_KEPT)
+			return true;
+	return false;
+}
+
 enum err
 main_line_take_over(struct repository *r, struct catalog *c,
     struct timeline *winner, int64_t now)
@@ -373,10 +385,8 @@ main_line_take_over(struct repository *r, struct catalog *c,
 			return e;
 		t->superseded = now;
 		t->final_batch = head.number;
-		/* A person has said that its last commits are a clone's. */
-		t->state = winner->origin == BACKUP_ORIGIN_KEPT
-			       ? TIMELINE_SIDE
-			       : TIMELINE_SUPERSEDED;
+		t->state = is_overruled(c, t, winner) ? TIMELINE_SIDE
+						      : TIMELINE_SUPERSEDED;
 	}
 	winner->state = TIMELINE_MAIN;
 	return ERR_OK;
@@ -425,43 +435,134 @@ has_been_main(const struct catalog *c, const struct timeline *t)
 		   catalog_heir(c, t->id, original->id) != NULL);
 }
 
+bool
+main_line_has_parted(const struct catalog *c, const struct timeline *fork)
+{
+	const struct timeline *parent = catalog_timeline(c, fork->parent);
+
+	if (parent == NULL || fork->shared_time == 0 ||
+	    parent->state == TIMELINE_SUPERSEDED)
+		return false;
+	return parent->state == TIMELINE_SIDE ||
+	       (fork->state == TIMELINE_PENDING &&
+		   fork->origin == BACKUP_ORIGIN_KEPT) ||
+	       (fork->state == TIMELINE_DISPUTING &&
+		   fork->origin == BACKUP_ORIGIN_DIVERGED);
+}
+
+/* The fork by which a line descends from a timeline, if it has parted. */
+static const struct timeline *
+find_parting(const struct catalog *c, uint64_t id, const struct timeline *line)
+{
+	const struct timeline *fork =
+	    line != NULL ? catalog_heir(c, id, line->id) : NULL;
+
+	return fork != NULL && main_line_has_parted(c, fork) ? fork : NULL;
+}
+
+/*
+ * Whether the fork's own store has shipped a list of the parent, or may have: a
+ * later one can be gone.  It reads only later ones, so earlier ones may move.
+ */
+static bool
+has_shipped(const struct catalog *c, const struct timeline *fork,
+    const struct erasure_list *list)
+{
+	const struct erasure_list *later = c->erasures + c->nerasures;
+	uint64_t revision = fork->last_list;
+
+	while (--later > list)
+		if (later->revision == revision)
+			revision = later->previous;
+	return revision >= list->revision;
+}
+
 /* The list of a timeline that is gone is one of has_been_main(). */
 static bool
 applies(const struct catalog *c, const struct erasure_list *list,
-    const struct timeline *restored)
+    const struct timeline *line, const struct timeline *restored)
 {
-	const struct timeline *t = catalog_timeline(c, list->timeline);
+	const struct timeline *t = catalog_timeline(c, list->timeline),
+			      *own = find_parting(c, list->timeline, line),
+			      *original = find_parting(c, list->timeline,
+				  catalog_in_state(c, TIMELINE_MAIN));
 
 	if (list->timeline == 0 || list->timeline == MAIN_LINE_FORMER ||
-	    t == restored || (t != NULL && is_on_main_line(t)))
+	    t == line || (original != NULL && has_shipped(c, original, list)))
 		return true;
-	return restored->state == TIMELINE_SUPERSEDED &&
+	if (own != NULL && !has_shipped(c, own, list))
+		return false;
+	if (t == restored || (t != NULL && is_on_main_line(t)))
+		return true;
+	return original == NULL && restored->state == TIMELINE_SUPERSEDED &&
 	       (t == NULL || has_been_main(c, t));
 }
 
 void
-main_line_select_erasures(struct catalog *c, const struct timeline *restored)
+main_line_select_erasures(struct catalog *c, const struct timeline *line,
+    const struct timeline *restored)
 {
 	size_t i;
 
 	CATALOG_REMOVE_IF(
-	    c, erasures, i, !applies(c, &c->erasures[i], restored));
+	    c, erasures, i, !applies(c, &c->erasures[i], line, restored));
+}
+
+/* Whether a fork has parted from t, and leads to the main line or claims it. */
+static bool
+is_rival(const struct catalog *c, const struct timeline *t,
+    const struct timeline *fork)
+{
+	if (t->state == TIMELINE_SIDE)
+		return fork == find_parting(c, t->id,
+				   catalog_in_state(c, TIMELINE_MAIN));
+	return fork->parent == t->id && main_line_has_parted(c, fork);
+}
+
+/* Whether t has rivals, and none of their stores has shipped this list. */
+static bool
+is_disowned(const struct catalog *c, const struct timeline *t,
+    const struct erasure_list *list)
+{
+	const struct timeline *fork;
+	bool has_rival = false;
+
+	EACH_TIMELINE(fork, c) {
+		if (!is_rival(c, t, fork))
+			continue;
+		if (has_shipped(c, fork, list))
+			return false;
+		has_rival = true;
+	}
+	return has_rival;
 }
 
 void
-main_line_hand_on_erasures(struct catalog *c, uint64_t id)
+main_line_hand_on(struct catalog *c, uint64_t id)
 {
 	const struct timeline *t = catalog_timeline(c, id);
+	struct timeline *child;
+	bool are_for_all;
 	size_t i;
 
 	if (t == NULL)
 		return;
-	for (i = 0; is_on_main_line(t) && i < c->nerasures; i++)
+	are_for_all =
+	    is_on_main_line(t) ||
+	    find_parting(c, id, catalog_in_state(c, TIMELINE_MAIN)) != NULL;
+	CATALOG_REMOVE_IF(c, erasures, i,
+	    c->erasures[i].timeline == id &&
+		(is_disowned(c, t, &c->erasures[i]) ||
+		    (!are_for_all && !has_been_main(c, t))));
+	for (i = 0; are_for_all && i < c->nerasures; i++)
 		if (c->erasures[i].timeline == id)
 			c->erasures[i].timeline = MAIN_LINE_FORMER;
-	if (!has_been_main(c, t))
-		CATALOG_REMOVE_IF(
-		    c, erasures, i, c->erasures[i].timeline == id);
+	EACH_TIMELINE(child, c)
+		if (child->parent == id) {
+			child->shared_time = t->shared_time;
+			child->shared_position = t->shared_position;
+			child->last_list = t->last_list;
+		}
 }
 
 const char *

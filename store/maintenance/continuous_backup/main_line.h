@@ -61,11 +61,25 @@ enum err main_line_choose(
  */
 #define MAIN_LINE_FORMER 2
 
-/* Remove the lists of erasures that a restore of this timeline ignores. */
-void main_line_select_erasures(struct catalog *, const struct timeline *);
+/*
+ * Whether what a copy has shipped on a fork's parent is no part of the fork's
+ * past.  After a mere takeover it is: the fork may be a disk that was rolled
+ * back.
+ */
+bool main_line_has_parted(const struct catalog *, const struct timeline *fork);
 
-/* Before a timeline is dropped: keep those of its lists that others need. */
-void main_line_hand_on_erasures(struct catalog *, uint64_t timeline);
+/*
+ * Remove the lists of erasures that a restore of a line ignores.  restored is
+ * that timeline, or its ancestor with the moment.
+ */
+void main_line_select_erasures(struct catalog *, const struct timeline *line,
+    const struct timeline *restored);
+
+/*
+ * Before a timeline is dropped: keep those of its lists that others need, and
+ * tell its children what they share with its parent.
+ */
+void main_line_hand_on(struct catalog *, uint64_t timeline);
 
 /* For people, as in "side".  NULL: it is not recorded. */
 const char *main_line_name(enum timeline_state);

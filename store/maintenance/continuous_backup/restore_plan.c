@@ -63,24 +63,72 @@ fail_too_early(struct bucket *b, const struct timeline *t)
 	    since, t->since_position);
 }
 
+/*
+ * Whether the parent would bring a copy's commits: at the moment, or in the
+ * snapshot that it would rewind, since the copy has purged the earlier ones.
+ */
+static bool
+is_tainted(const struct restore_plan *p, const struct timeline *parent,
+    const struct timeline *fork)
+{
+	const struct snapshot *oldest = catalog_oldest(&p->catalog, parent->id);
+
+	if (!main_line_has_parted(&p->catalog, fork))
+		return false;
+	if (oldest != NULL && oldest->position > fork->shared_position &&
+	    !begins_too_late(p, parent))
+		return true;
+	return p->target.kind == RESTORE_TIME
+		   ? p->target.value > fork->shared_time
+		   : (uint64_t)p->target.value >= fork->shared_position;
+}
+
+/* Its snapshots are rewound instead, unless its first one has expired. */
+static void
+reach_back(struct timeline *t, const struct timeline *parent,
+    const struct timeline *fork)
+{
+	if (t->since > t->began)
+		return;
+	t->since = MIN(parent->since, fork->shared_time);
+	t->since_position = MIN(parent->since_position, fork->shared_position);
+}
+
+static const struct timeline *
+find_ancestor(struct restore_plan *p)
+{
+	const struct catalog *c = &p->catalog;
+	struct timeline *t = catalog_timeline(c, p->timeline->id), *older = t,
+			*parent;
+
+	while (begins_too_late(p, t) &&
+	       (parent = catalog_timeline(c, older->parent)) != NULL &&
+	       parent->number < older->number) {
+		if (is_tainted(p, parent, older)) {
+			reach_back(t, parent, older);
+			break;
+		}
+		if (catalog_newest(c, (older = parent)->id) != NULL)
+			t = parent;
+	}
+	return t;
+}
+
+/* It also selects the erasures. */
 static enum err
 choose_timeline(struct bucket *b, struct restore_plan *p)
 {
-	const struct catalog *c = &p->catalog;
-	const struct timeline *t = p->timeline, *older = t, *parent;
+	struct catalog *c = &p->catalog;
+	const struct timeline *line = p->timeline, *t;
 
 	if (p->target.timeline != 0 &&
-	    ((t = catalog_numbered(c, p->target.timeline)) == NULL ||
-		catalog_newest(c, t->id) == NULL))
+	    ((line = catalog_numbered(c, p->target.timeline)) == NULL ||
+		catalog_newest(c, line->id) == NULL))
 		return bucket_fail(b, ERR_INVALID,
 		    "The backup has no timeline %" PRIu64 " with a snapshot.",
 		    p->target.timeline);
-	while (p->target.timeline == 0 && begins_too_late(p, t) &&
-	       (parent = catalog_timeline(c, older->parent)) != NULL &&
-	       parent->number < older->number)
-		if (catalog_newest(c, (older = parent)->id) != NULL)
-			t = parent;
-	p->timeline = t;
+	p->timeline = t = p->target.timeline != 0 ? line : find_ancestor(p);
+	main_line_select_erasures(c, line, t);
 	return begins_too_late(p, t) ? fail_too_early(b, t) : ERR_OK;
 }
 
@@ -358,6 +406,24 @@ choose_commits(struct repository *r, struct restore_plan *p, bool *is_spoiled)
 	return plan_moment(&w, true);
 }
 
+/* A wrong clock can lead a time past the commit at which a line has parted. */
+static enum err
+check_parting(
+    struct bucket *b, const struct restore_plan *p, const struct timeline *line)
+{
+	const struct timeline *fork =
+	    catalog_heir(&p->catalog, p->timeline->id, line->id);
+
+	if (fork == NULL || !main_line_has_parted(&p->catalog, fork) ||
+	    p->min_end <= fork->shared_position)
+		return ERR_OK;
+	return bucket_fail(b, ERR_INVALID,
+	    "That time is ambiguous, since a clock was wrong when timeline "
+	    "%" PRIu64 " left timeline %" PRIu64
+	    " to a copy of its store. Name a position instead.",
+	    fork->number, p->timeline->number);
+}
+
 static enum err
 check_not_future(struct bucket *b, const struct restore_target *t)
 {
@@ -376,6 +442,7 @@ check_not_future(struct bucket *b, const struct restore_target *t)
 enum err
 restore_plan_make(struct repository *r, struct restore_plan *p)
 {
+	const struct timeline *line;
 	bool *is_spoiled;
 	enum err e;
 
@@ -383,13 +450,15 @@ restore_plan_make(struct repository *r, struct restore_plan *p)
 	    (e = catalog_load(r, &p->catalog)) != ERR_OK ||
 	    (e = choose_latest(r, p)) != ERR_OK)
 		return e;
+	line = p->timeline;
 	if ((e = choose_timeline(&r->bucket, p)) != ERR_OK)
 		return e;
-	main_line_select_erasures(&p->catalog, p->timeline);
 	is_spoiled = xcalloc(p->catalog.nsnapshots, sizeof(*is_spoiled));
 	e = choose_commits(r, p, is_spoiled);
 	free(is_spoiled);
-	return e;
+	return e == ERR_OK && p->target.timeline == 0
+		   ? check_parting(&r->bucket, p, line)
+		   : e;
 }
 
 enum err

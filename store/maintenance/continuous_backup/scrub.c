@@ -117,7 +117,7 @@ load_catalog(struct repository *r, struct scrub *v)
 	const struct timeline *t = catalog_timeline(&v->catalog, v->timeline);
 
 	if (t != NULL)
-		main_line_select_erasures(&v->catalog, t);
+		main_line_select_erasures(&v->catalog, t, t);
 	return e;
 }
 

@@ -1,6 +1,9 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "lib/alloc.h"
+#include "store/maintenance/continuous_backup/batch.h"
 #include "store/maintenance/continuous_backup/expiry.h"
 #include "store/maintenance/continuous_backup/main_line.h"
 #include "store/maintenance/continuous_backup/watch.h"
@@ -34,12 +37,34 @@ origin_of(const struct catalog *c, const struct backup_state *s)
 		   : BACKUP_ORIGIN_RESTORED;
 }
 
+/*
+ * The store may have a few more of the parent's commits than it remembers
+ * shipping.  Its own snapshots restore those moments too.
+ */
+static enum err
+record_shared(
+    const struct watch *w, const struct timeline *parent, struct timeline *own)
+{
+	struct batch b;
+	enum err e = batch_get_newest_whole(w->repository, parent->id, &b);
+
+	if (e != ERR_OK ||
+	    (e = batch_find(w->repository, w->mark.shipped, &b)) != ERR_OK)
+		return e;
+	if (b.number == 0 || b.last.sequence > w->mark.shipped)
+		b.last = (struct commit_mark){.time = parent->since};
+	own->shared_time = MAX(b.last.time, 1);
+	own->shared_position = b.last.position;
+	own->last_list = w->node.state->last_list;
+	return ERR_OK;
+}
+
 static enum err
 add_timeline(struct catalog *c, const struct watch *w)
 {
 	const struct backup_state *s = w->node.state;
 	const struct timeline *parent = catalog_timeline(c, s->parent);
-	const struct timeline t = {.id = s->timeline,
+	struct timeline t = {.id = s->timeline,
 	    .parent = s->parent,
 	    .number = c->last_timeline + 1,
 	    .began = w->now,
@@ -54,12 +79,16 @@ add_timeline(struct catalog *c, const struct watch *w)
 	    .seen = s->seen,
 	    .origin = origin_of(c, s)};
 	struct timeline *own;
+	enum err e;
 
 	/* A dropped one's batches may still be written, or be being swept. */
 	if (c->last_timeline > 0 &&
 	    (w->drawn != s->timeline || w->node.has_held))
 		return bucket_fail(&w->repository->bucket, ERR_NO_STREAM,
 		    "This store's timeline was deleted.");
+	if (parent != NULL && t.origin >= BACKUP_ORIGIN_TWIN &&
+	    (e = record_shared(w, parent, &t)) != ERR_OK)
+		return e;
 	own = CATALOG_ADD(c, timelines);
 	*own = t;
 	c->last_timeline++;

@@ -128,7 +128,7 @@ add_shipped(struct erased_since *x, struct repository *r)
 	own = catalog_timeline(
 	    &s.catalog, state.timeline != 0 ? state.timeline : state.parent);
 	if (own != NULL)
-		main_line_select_erasures(&s.catalog, own);
+		main_line_select_erasures(&s.catalog, own, own);
 	if (e == ERR_OK)
 		e = repository_download(
 		    r, &(struct download){0, s.catalog.nerasures,

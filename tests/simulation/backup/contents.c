@@ -74,6 +74,15 @@ commit_find(const struct commit_mark *mark)
 	return NULL;
 }
 
+const struct commit *
+commit_first_on(uint64_t timeline)
+{
+	for (size_t i = 0; i < ncommits; i++)
+		if (commits[i]->state.timeline == timeline)
+			return commits[i];
+	return NULL;
+}
+
 static void
 get_newest(void *batch)
 {

@@ -73,6 +73,9 @@ bool commit_includes(const struct commit *, const struct commit *earlier);
 /* NULL: nobody has made it. */
 const struct commit *commit_find(const struct commit_mark *);
 
+/* The first that any store has made on a timeline, or NULL. */
+const struct commit *commit_first_on(uint64_t timeline);
+
 /* The last in a timeline's batches, or NULL. */
 const struct commit *commit_shipped(uint64_t timeline);
 

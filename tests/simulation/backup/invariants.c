@@ -16,6 +16,10 @@
 /* What is known of a timeline, also after it is dropped; by its number. */
 static struct record {
 	const struct commit *safe;
+	/* If it has left its parent to a copy: its first commit, and that id.
+	 */
+	const struct commit *first;
+	uint64_t left;
 	enum timeline_state state; /* the last that it had */
 	bool has_led; /* it was the main line, or came before that */
 	bool is_answered;
@@ -68,15 +72,91 @@ listed_for_all(const struct catalog *c)
 	return listed;
 }
 
+/* The parent, unless what a copy has shipped there counts as the fork's past.
+ */
+static const struct timeline *
+find_rejected(const struct catalog *c, const struct timeline *fork)
+{
+	const struct timeline *t = catalog_timeline(c, record_of(fork)->left);
+
+	if (t == NULL || t->id != fork->parent ||
+	    t->state == TIMELINE_SUPERSEDED)
+		return NULL;
+	return t->state == TIMELINE_SIDE ||
+		       (fork->state == TIMELINE_PENDING &&
+			   fork->origin == BACKUP_ORIGIN_KEPT) ||
+		       (fork->state == TIMELINE_DISPUTING &&
+			   fork->origin == BACKUP_ORIGIN_DIVERGED)
+		   ? t
+		   : NULL;
+}
+
+/* On other timelines, or on this one by the store that is now the main line. */
+static event_set
+erased_by_others(const struct catalog *c, const struct timeline *t)
+{
+	const struct timeline *heir =
+	    catalog_heir(c, t->id, catalog_in_state(c, TIMELINE_MAIN)->id);
+	event_set erased = 0;
+
+	if (heir != NULL && find_rejected(c, heir) == t)
+		erased = record_of(heir)->first->erased;
+	for (uint64_t i = 1; i <= c->last_timeline; i++)
+		if (i != t->number)
+			erased |= records[i].listed;
+	return erased;
+}
+
+/* Returns the erasures of copies, which the restore may ignore. */
+static event_set
+check_partings(const struct restore_plan *p, const struct restored *r,
+    const struct timeline *line)
+{
+	const struct catalog *c = &p->catalog;
+	const event_set readable = r->events & ~r->contents.last->erased;
+	const struct timeline *t;
+	event_set ignored = 0, wrong;
+
+	for (; line != NULL; line = catalog_timeline(c, line->parent)) {
+		const struct commit *own = record_of(line)->first;
+
+		if ((t = find_rejected(c, line)) == NULL)
+			continue;
+		ignored |= record_of(t)->listed & ~own->erased;
+		if (own->previous->state.timeline != 0) /* it was added again */
+			continue;
+		if (t == p->timeline &&
+		    (wrong = r->events & ~own->events & ~own->deleted) != 0)
+			report_failure("a copy's events %" PRIx64
+				       " are in the past of timeline %" PRIu64,
+			    wrong, line->number);
+		wrong = readable & own->erased & record_of(t)->listed &
+			~own->unlisted & ~r->listed;
+		if (t == p->timeline && wrong != 0)
+			report_failure(
+			    "the past of timeline %" PRIu64
+			    " brings back the erased events %" PRIx64,
+			    line->number, wrong);
+		wrong = readable & r->listed & record_of(t)->listed &
+			~own->erased & ~erased_by_others(c, t);
+		if (p->target.timeline == 0 && wrong != 0)
+			report_failure("a copy erases the events %" PRIx64
+				       " in a restore of timeline %" PRIu64,
+			    wrong, line->number);
+	}
+	return ignored;
+}
+
 static void
-check_erasures(const struct restore_plan *p, const struct restored *r)
+check_erasures(const struct restore_plan *p, const struct restored *r,
+    const struct timeline *line)
 {
 	const struct timeline *t = p->timeline;
 	const struct record *record = record_of(t);
 	const event_set readable = r->events & ~r->contents.last->erased,
 			back = readable & ~r->listed &
 			       erased_by_main_line(&p->catalog) &
-			       ~record->unlisted,
+			       ~record->unlisted & ~check_partings(p, r, line),
 			foreign = readable & r->listed & ~record->listed &
 				  ~listed_for_all(&p->catalog);
 
@@ -97,6 +177,7 @@ try_restore(struct restore_target target)
 	struct restore_plan p = {.target = target};
 	struct connection connection;
 	struct restored restored = {0};
+	const struct timeline *line = NULL;
 	struct repository r;
 	bool is_planned;
 	enum err e;
@@ -104,7 +185,9 @@ try_restore(struct restore_target target)
 	memory_bucket_open(&r, &connection);
 	is_planned = (e = restore_plan_make(&r, &p)) == ERR_OK;
 	if (is_planned && (e = restoring_read(&r, &p, &restored)) == ERR_OK) {
-		check_erasures(&p, &restored);
+		if (target.timeline == 0)
+			main_line_follow(&r, &p.catalog, &line);
+		check_erasures(&p, &restored, line != NULL ? line : p.timeline);
 		if (target.kind == RESTORE_LATEST && target.timeline == 0 &&
 		    record_of(p.timeline)->is_answered)
 			report_failure("an empty node gets timeline %" PRIu64
@@ -238,6 +321,9 @@ see_drop(const struct catalog *before, const struct timeline *t,
 		give_up(own);
 	owed &= ~(own & owed_since(writer->loaded_ms));
 	record_of(t)->safe = NULL;
+	EACH_TIMELINE(fork, before)
+		if (find_rejected(before, fork) == t)
+			record_of(t)->erased &= record_of(fork)->first->erased;
 }
 
 static event_set
@@ -291,6 +377,11 @@ see_timeline(const struct timeline *t)
 	    (main != NULL && catalog_heir(c, t->id, main->id) != NULL);
 	if (r->state == t->state)
 		return false;
+	if (r->state == TIMELINE_UNRECORDED &&
+	    t->origin >= BACKUP_ORIGIN_TWIN) {
+		r->first = commit_first_on(t->id);
+		r->left = t->parent;
+	}
 	if (r->state == TIMELINE_UNRECORDED)
 		r->unlisted = erased_by_main_line(c) & ~listed_by_main_line(c);
 	totals->takeovers +=
@@ -299,7 +390,8 @@ see_timeline(const struct timeline *t)
 	r->state = (enum timeline_state)t->state;
 	if (t->state == TIMELINE_MAIN && (last = commit_shipped(t->id)) != NULL)
 		give_up(last->given_up);
-	if (t->state == TIMELINE_MAIN && t->origin == BACKUP_ORIGIN_KEPT)
+	if ((t->state == TIMELINE_MAIN || t->state == TIMELINE_SUPERSEDED) &&
+	    t->origin == BACKUP_ORIGIN_KEPT)
 		forget_claims();
 	return true;
 }

@@ -17,6 +17,10 @@
  *    a dispute.
  * 4. The main line's erasures apply to every restore, and a side line's only to
  *    itself.  A copy that first comes after a list has expired is beyond reach.
+ *    What a copy has shipped on a timeline, be it an event or an erasure, is no
+ *    part of the past of a store that a person has preferred to it.  Nor do its
+ *    erasures reach the store that has diverged from it, during their dispute.
+ *    A store whose timeline was dropped no longer knows where it left the copy.
  * 5. After a purge, no object from before it has the data of an erased event.
  *
  * Each call ends the run if one is broken.  scenario.c has those that hold only

@@ -19,7 +19,7 @@ struct shipper {
 	struct repository repository;
 	struct connection connection;
 	struct batch head;
-	struct blob erasures;
+	struct erasure_list list;
 
 	uint64_t tenure, inherited;
 	struct backup_state state;
@@ -279,11 +279,10 @@ add_erasures(struct catalog *c, void *arg)
 
 	if (catalog_timeline(c, s->state.timeline) == NULL)
 		return ERR_TAKEN;
-	*CATALOG_ADD(c, erasures) =
-	    (struct erasure_list){.revision = c->revision,
-		.blob = s->erasures,
-		.timeline = s->state.timeline};
-	return catalog_admit(&s->repository, c, &s->erasures);
+	s->list.revision = c->revision;
+	s->list.timeline = s->state.timeline;
+	*CATALOG_ADD(c, erasures) = s->list;
+	return catalog_admit(&s->repository, c, &s->list.blob);
 }
 
 static enum err
@@ -293,16 +292,21 @@ upload_erasures(struct shipper *s)
 	    .kind = BLOB_ERASURES, .events = last_commit(s)->unlisted};
 	struct catalog c = {0};
 	struct commit *commit;
-	enum err e = catalog_load(&s->repository, &c);
+	enum err e;
 
-	blob_init(&s->erasures, c.epoch);
-	if (e == ERR_OK && (e = blob_add(&s->repository, &s->erasures,
+	s->list.previous = last_commit(s)->state.last_list;
+	e = catalog_load(&s->repository, &c);
+	blob_init(&s->list.blob, c.epoch);
+	if (e == ERR_OK && (e = blob_add(&s->repository, &s->list.blob,
 				slice(&list, sizeof(list)), false)) == ERR_OK)
 		e = catalog_update(&s->repository, &c, add_erasures, s);
 	catalog_fini(&c);
 	if (e != ERR_OK || (commit = write_rows(s)) == NULL)
 		return e != ERR_OK ? e : ERR_NOT_MASTER;
+	if (commit->state.last_list != s->list.previous)
+		return ERR_OK;
 	report("has listed the erasures %" PRIx64, list.events);
+	commit->state.last_list = s->list.revision;
 	commit->unlisted &= ~list.events;
 	return ERR_OK;
 }
@@ -334,8 +338,9 @@ catch_up(struct shipper *s)
 
 	while (e == ERR_OK && last_commit(s)->unlisted != 0)
 		e = upload_erasures(s);
-	if (e == ERR_OK && !is_shipped(s, last))
-		e = ship_batch(s, last);
+	if (e == ERR_OK && !is_shipped(s, last) &&
+	    (e = ship_batch(s, last)) == ERR_OK)
+		s->agent->shipped = s->head.last.sequence;
 	if (e == ERR_OK || e == ERR_TAKEN)
 		set_head(s, e == ERR_OK ? s->head : (struct batch){0});
 	return e;

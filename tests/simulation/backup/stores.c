@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "tests/simulation/backup/report.h"
 #include "tests/simulation/backup/stores.h"
@@ -90,6 +91,7 @@ store_commit(struct store *s)
 	struct commit *c =
 	    commit_new(s->master->disk.contents.last, &s->master->host);
 
+	c->mark.shipped = MAX(c->mark.shipped, s->master->agent.shipped);
 	EACH_NODE(n, s)
 		if (n->state == NODE_SERVING)
 			n->disk.contents.last = c;

@@ -32,6 +32,7 @@ struct agent {
 	uint64_t held_timeline;
 	bool must_sync, must_attach;
 	struct batch head;
+	uint64_t shipped; /* as told to journal_note_shipped() */
 	const struct commit *caught_up;
 	uint64_t snapshot_timeline, snapshot_sequence, snapshot_revision;
 	struct standing standing;
