@@ -12,6 +12,17 @@
 #include "lib/files/lifespan.h"
 #include "lib/slice.h"
 
+/* From the shortest to the longest. */
+enum lifespan { IN_MEMORY, OF_UNIT, OF_CONTAINER, OF_POD, LASTING };
+
+static const char *const shortfalls[LASTING] = {
+    [IN_MEMORY] = "in memory, on no disk or volume",
+    [OF_UNIT] = "in the unit's private temporary folder, which systemd "
+		"removes when the unit stops",
+    [OF_CONTAINER] =
+	"in the container's own layer, since no volume is mounted there",
+    [OF_POD] = "on an emptyDir volume, which is removed with the pod"};
+
 /* As in /proc/self/mountinfo; -1: unknown.  statx(2) tells only since 5.8. */
 static int
 find_mount_id(const char *path)
@@ -20,7 +31,8 @@ find_mount_id(const char *path)
 	FILE *info = NULL;
 	int fd, id = -1;
 
-	while ((fd = open(up, O_PATH | O_CLOEXEC)) < 0 && strlen(up) > 1)
+	while ((fd = open(up, O_PATH | O_DIRECTORY | O_CLOEXEC)) < 0 &&
+	       strlen(up) > 1)
 		up = dirname(up);
 	free(rest);
 	if (fd < 0)
@@ -47,7 +59,7 @@ is_layer(struct slice type)
 }
 
 /* The line is: id, parent, device, source folder, target, ... - type ... */
-static const char *
+static enum lifespan
 judge_mount(const char *line)
 {
 	const char *tail = strstr(line, " - ");
@@ -58,50 +70,47 @@ judge_mount(const char *line)
 		source = slice_take(&rest, ' ');
 	target = slice_take(&rest, ' ');
 	if (tail == NULL || source.n == 0)
-		return NULL;
+		return LASTING;
 	rest = slice_str(tail + strlen(" - "));
 	type = slice_take(&rest, ' ');
 	if (memmem(source.p, source.n, "/systemd-private-", 17) != NULL)
-		return "in the unit's private temporary folder, which systemd "
-		       "removes when the unit stops";
+		return OF_UNIT;
 	if (memmem(source.p, source.n, "/kubernetes.io~empty-dir/", 25) != NULL)
-		return "on an emptyDir volume, which is removed with the pod";
+		return OF_POD;
 	if (slice_is(type, "tmpfs") || slice_is(type, "ramfs") ||
 	    slice_is(type, "devtmpfs"))
-		return "in memory, on no disk or volume";
+		return IN_MEMORY;
 	if (slice_is(target, "/") && is_layer(type))
-		return "in the container's own layer, since no volume is "
-		       "mounted there";
-	return NULL;
+		return OF_CONTAINER;
+	return LASTING;
 }
 
-/* NULL: it lasts. */
-static const char *
+static enum lifespan
 judge_folder(const char *path)
 {
 	const int id = find_mount_id(path);
 	FILE *mounts = id < 0 ? NULL : fopen("/proc/self/mountinfo", "re");
-	const char *why = NULL;
+	enum lifespan span = LASTING;
 	char *line = NULL;
 	size_t size = 0;
 
 	if (mounts == NULL)
-		return NULL;
+		return LASTING;
 	while (getline(&line, &size, mounts) > 0)
 		if (strtol(line, NULL, 10) == id)
-			why = judge_mount(line);
+			span = judge_mount(line);
 	free(line);
 	fclose(mounts);
-	return why;
+	return span;
 }
 
 const char *
 lifespan_shortfall(const char *folder, const char *data)
 {
-	const char *why;
+	enum lifespan span;
 
 	if (folder == NULL || strstr(folder, "://") != NULL ||
-	    (why = judge_folder(folder)) == NULL)
+	    (span = judge_folder(folder)) == LASTING)
 		return NULL;
-	return judge_folder(data) == NULL ? why : NULL;
+	return span < judge_folder(data) ? shortfalls[span] : NULL;
 }

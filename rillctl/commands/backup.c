@@ -136,6 +136,13 @@ back_up(struct making *m, const struct conf *conf)
 		return ctl_text_fail(EX_UNAVAILABLE, "%s", err_text(e));
 	e = backup_run(&m->b);
 	ctl_reader_close(&m->store);
+	if (e == ERR_INVALID && files_have(m->b.dir, REPOSITORY_CATALOG) &&
+	    !files_have(m->b.dir, MANIFEST_FILE))
+		snprintf(m->b.why, sizeof(m->b.why),
+		    "%s holds a continuous backup, which only a node writes "
+		    "to: "
+		    "choose a new or empty folder.",
+		    m->b.dir);
 	tell_agent(m, conf, begun, e);
 	return report_backup(m, e);
 }

@@ -59,6 +59,19 @@ def test_a_store_in_memory_may_have_its_backup_there(site: Site) -> None:
     assert misplaced(node) == {}
 
 
+def test_a_store_in_a_containers_layer_outlasts_a_backup_in_memory(site: Site) -> None:
+    node = site.new_node(backup_url=site.bucket.url)
+    mount_for(site, node, CONTAINER.replace(" {data} ", " ") + "\nmkdir -p root{data}; mount -t tmpfs none root{backup}")
+    node.launch()
+    wait_until(node.answers, SECONDS, "the node serves")
+    assert "in memory" in misplaced(node)["backup_url"]
+
+
+def test_a_backup_into_a_continuous_one_says_what_is_there(site: Site) -> None:
+    done = ctl(site.shipper(), "backup", site.bucket.folder)
+    assert done.returncode != 0 and "holds a continuous backup" in done.stderr
+
+
 def test_what_was_offloaded_to_such_a_folder_is_recalled(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("RILL_SEGMENT_BYTES", "2300000")
     node = site.shipper(local_segments_mb=1)
