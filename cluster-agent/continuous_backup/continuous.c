@@ -37,6 +37,12 @@
 /* A journal this small is not what fills a disk. */
 #define HARMLESS_BYTES ((uint64_t)16 << 20)
 
+#define GONE_ADVICE                                                            \
+	"Mount the backup's disk, put the backup back, or correct "            \
+	"backup_url. "                                                         \
+	"If it is lost, run `rillctl backup detach`, and a new one begins as " \
+	"soon as backup_url names an empty place."
+
 static bool
 may_upload(void *backup)
 {
@@ -200,6 +206,14 @@ find_failure(const struct continuous_backup *b)
 	return NULL;
 }
 
+/* Whether its place is empty, or has the backup of another store. */
+static bool
+is_gone(const struct continuous_backup *b)
+{
+	assert(mutex_is_held(&b->mutex));
+	return b->failures[BACKUP_SHIP].error == ERR_CONFLICT;
+}
+
 /* Whether the bucket is known to lack what a restore needs, or its catalog. */
 static bool
 is_unsafe(const struct continuous_backup *b)
@@ -207,7 +221,7 @@ is_unsafe(const struct continuous_backup *b)
 	const enum err watched = b->failures[BACKUP_WATCH].error;
 
 	assert(mutex_is_held(&b->mutex));
-	return b->verdict.is_unsafe || watched == ERR_CORRUPT ||
+	return b->verdict.is_unsafe || is_gone(b) || watched == ERR_CORRUPT ||
 	       watched == ERR_NO_EVENT ||
 	       b->failures[BACKUP_SHIP].error == ERR_CORRUPT;
 }
@@ -301,11 +315,14 @@ continuous_backup_report_problems(
 	mutex_lock(&b->mutex);
 	s = &b->status;
 	if ((f = find_failure(b)) != NULL)
-		problems_add(
-		    list, &(struct problem){.kind = PROBLEM_BACKUP_FAILING,
-			      .since = f->first,
-			      .cause = slice_str(f->why)});
-	if (b->verdict.loss[0] != '\0')
+		problems_add(list,
+		    &(struct problem){.kind = is_gone(b)
+						  ? PROBLEM_BACKUP_INCOMPLETE
+						  : PROBLEM_BACKUP_FAILING,
+			.advice = is_gone(b) ? GONE_ADVICE : NULL,
+			.since = f->first,
+			.cause = slice_str(f->why)});
+	if (b->verdict.loss[0] != '\0' && !is_gone(b))
 		problems_add(
 		    list, &(struct problem){.kind = PROBLEM_BACKUP_INCOMPLETE,
 			      .cause = slice_str(b->verdict.loss)});

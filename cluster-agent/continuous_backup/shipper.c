@@ -265,7 +265,8 @@ look_round(struct shipper *s)
 {
 	const enum err e = lookout_look(&s->lookout, &s->head);
 	const bool must_attach = e == ERR_TAKEN || e == ERR_NO_EVENT ||
-				 e == ERR_CORRUPT || e == ERR_CONFLICT;
+				 e == ERR_CORRUPT || e == ERR_CONFLICT ||
+				 e == ERR_TOO_LARGE;
 
 	if (must_attach)
 		set_head(s, (struct batch){0}, 0);

@@ -12,7 +12,7 @@ from events import ADMIN
 from node import BUILD, Node, wait_until
 from releases import released
 from shipping import (SECONDS, Site, await_line, await_log, await_shipped, crash, ctl, fill, lose_disk, metric,
-                      patient_forks, read, run_rillctl, succeeded, values, write)
+                      patient_forks, read, report, run_rillctl, succeeded, values, write)
 from starting import await_serving
 
 
@@ -178,12 +178,27 @@ def test_an_emptied_folder_is_no_fresh_start(site: Site) -> None:
     node = site.shipper()
     site.bucket.folder.rename(site.top / "unmounted")
     site.bucket.folder.mkdir()
-    assert "rillctl backup detach" in await_problem(node, "backup_failing")["cause"]
+    assert "rillctl backup detach" in await_problem(node, "backup_incomplete")["advice"]
+    wait_until(lambda: report(node)["safeUntil"] is None, SECONDS, "nothing is called safe")
     assert site.bucket.objects() == {}
     succeeded(ctl(node, "backup", "detach"))
     write(node, "paid", 1)
     await_shipped(node)
     assert values(site.restore(), "paid") == [1]
+
+
+def test_another_stores_backup_in_its_place_is_not_called_safe(site: Site) -> None:
+    site.shipper().stop()
+    site.bucket.folder.rename(site.top / "other")
+    site.bucket.folder.mkdir()
+    node = site.shipper()
+    write(node, "paid", 1)
+    node.stop()
+    site.bucket.folder.rename(site.top / "own")
+    (site.top / "other").rename(site.bucket.folder)
+    node.start()
+    assert "another store" in await_problem(node, "backup_incomplete")["cause"]
+    wait_until(lambda: report(node)["safeUntil"] is None, SECONDS, "nothing is called safe")
 
 
 def test_a_store_misses_its_backup_until_it_is_detached(site: Site) -> None:

@@ -162,7 +162,7 @@ holds_claim(struct repository *r, struct catalog *c,
 	release_replaced(c, node);
 	if ((h = holds_find(c, node)) == NULL) {
 		if ((h = take_slot(c, node->state->timeline)) == NULL)
-			return bucket_fail(&r->bucket, ERR_CONFLICT,
+			return bucket_fail(&r->bucket, ERR_TOO_LARGE,
 			    "Too many nodes have segments in this backup: "
 			    "remove "
 			    "old timelines with `rillctl backup forget`.");

@@ -32,7 +32,7 @@ struct holder *holds_find_twin(const struct catalog *, const struct claimant *);
 
 /*
  * Put this run on the node's hold, which is made if there is none.  A member
- * releases that of the member that it replaces.  ERR_CONFLICT: the catalog has
+ * releases that of the member that it replaces.  ERR_TOO_LARGE: the catalog has
  * no room for another.  ERR_BUSY: the state is out of date.
  */
 enum err holds_claim(struct repository *, struct catalog *,
