@@ -162,7 +162,8 @@ uploader_purge_backup(struct uploader *u)
 		return ERR_OK;
 	if ((e = uploader_edit(u, uploader_sync, u)) == ERR_OK &&
 	    !is_history_dropped(u) &&
-	    (e = retention_permit_purge(&r, &u->catalog)) == ERR_OK)
+	    (e = retention_permit_purge(&r, &u->catalog)) == ERR_OK &&
+	    (e = uploader_permit_purge(u)) == ERR_OK)
 		e = uploader_take_snapshot(u, drop_history);
 	if ((e = note_wait(u, e)) != ERR_OK || !is_history_dropped(u) ||
 	    (e = sweep_repository(

@@ -1,6 +1,6 @@
 /*
  * The task of uploader.h that compares the backup with its catalog, at the
- * start and daily, and mends it.
+ * start, daily, after a failed drill and before a purge, and mends it.
  *
  * Each node answers for the segments that its store has.  The one that ships
  * answers for all others too, for the lists of erasures, and for its timeline.
@@ -19,9 +19,11 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/logging/log.h"
+#include "store/bdb/segments/segment_format.h"
 #include "store/bdb/segments/segment_stub.h"
 #include "store/maintenance/continuous_backup/fetcher.h"
 #include "store/maintenance/continuous_backup/segment_transfer.h"
+#include "store/maintenance/scratch/drill.h"
 
 #define DAY_TICKS ((int64_t)24 * 3600 * CLOCK_TICKS_PER_S)
 
@@ -30,6 +32,11 @@
 #define REVIEW_MS_PER_FLAW 1000
 
 #define MAX_SUSPECTS_BYTES ((size_t)16 << 20)
+
+#define WAY_OUT                                                               \
+	"To take them from there, stop the node, move that file out of its "  \
+	"store, and run `rillctl repair`, which gives up any that it cannot " \
+	"find."
 
 /* Its index in the store's segments; their number if the store lacks it. */
 static size_t
@@ -66,6 +73,44 @@ is_fatal(const struct uploader *u, const struct flaw *f)
 	return is_own(u, f) || (u->ships && !scrub_can_spare(&u->scrub, f));
 }
 
+/*
+ * Whether a snapshot may be from before the store had this segment.  Its events
+ * are then in that snapshot, its commits, or the segments that it had instead.
+ */
+static bool
+may_have_older_copy(const struct uploader *u, const struct segment *own)
+{
+	const struct catalog *c = &u->scrub.catalog;
+	struct segment other;
+	size_t i;
+
+	for (i = 0; i < c->nsnapshots; i++)
+		if (c->snapshots[i].position < own->end)
+			return true;
+	for (i = 0; i < c->nsegments; i++) {
+		if (c->segments[i].holders != 0 ||
+		    !segment_file_is_named(c->segments[i].name))
+			continue;
+		segment_parse_name(&other, c->segments[i].name);
+		if (other.first < own->end && own->first < other.end)
+			return true;
+	}
+	return false;
+}
+
+static const char *
+describe_prospect(const struct uploader *u, const struct segment *own)
+{
+	if (!u->ships)
+		return "cannot be read on this member.";
+	if (!may_have_older_copy(u, own))
+		return "cannot be read, and no snapshot is old enough to "
+		       "restore them.";
+	return "cannot be read. An older snapshot and its commits may still "
+	       "have "
+	       "them, so nothing expires meanwhile. " WAY_OUT;
+}
+
 /* Of a segment or a list of erasures that could not be mended. */
 static void
 describe_loss(
@@ -79,15 +124,17 @@ describe_loss(
 		snprintf(v->loss, sizeof(v->loss),
 		    "The object %s is missing or damaged, and this node has no "
 		    "whole copy of %s: the events at positions %" PRIu64
-		    " to %" PRIu64 " cannot be %s.",
+		    " to %" PRIu64 " %s",
 		    key, f->segment, u->segments.items[i].first,
 		    u->segments.items[i].end - 1,
-		    u->ships ? "restored" : "read on this member");
+		    describe_prospect(u, &u->segments.items[i]));
 	else if (f->kind == FLAW_ERASURES)
 		snprintf(v->loss, sizeof(v->loss),
 		    "The object %s is missing or damaged. It lists erased "
-		    "events, so nothing can be restored until `rillctl purge` "
-		    "has replaced the snapshots that have them.",
+		    "events, so a restore that could bring them back is "
+		    "refused "
+		    "until `rillctl purge` has replaced the snapshots that "
+		    "have them.",
 		    key);
 	else
 		snprintf(v->loss, sizeof(v->loss),
@@ -282,7 +329,7 @@ log_flaws(const struct scrub *found)
 }
 
 static enum err
-compare(struct uploader *u, uint64_t timeline)
+compare(struct uploader *u, uint64_t timeline, const struct drill_record *drill)
 {
 	char *path = xasprintf("%s/" DATA_BACKUP_FLAWS, u->conf->data);
 	const int64_t now = clock_now_ticks();
@@ -292,6 +339,7 @@ compare(struct uploader *u, uint64_t timeline)
 
 	files_load(path, &suspects);
 	scrub_print(&suspects, found);
+	buf_add_str(&suspects, drill->object);
 	u->compared = u->review_ms = 0;
 	found->timeline = timeline;
 	found->head = u->head.number;
@@ -301,6 +349,8 @@ compare(struct uploader *u, uint64_t timeline)
 		: scrub_compare(u->repository, found, buf_slice(&suspects));
 	if (e == ERR_OK) {
 		u->compared = now;
+		u->drilled = drill->ended;
+		u->compared_for = u->state.purge_requested;
 		log_flaws(found);
 		save_suspects(u);
 	}
@@ -309,17 +359,58 @@ compare(struct uploader *u, uint64_t timeline)
 	return e;
 }
 
+bool
+uploader_may_expire(const struct uploader *u)
+{
+	size_t i;
+
+	for (i = 0; i < u->scrub.nflaws; i++)
+		if (is_own(u, &u->scrub.flaws[i]))
+			return false;
+	return u->compared != 0 && u->scrub.timeline == u->state.timeline;
+}
+
+enum err
+uploader_permit_purge(struct uploader *u)
+{
+	struct bucket *b = &u->repository->bucket;
+	const struct flaw *f;
+	size_t n, i;
+
+	if (u->compared == 0 || u->scrub.timeline != u->state.timeline ||
+	    u->compared_for != u->state.purge_requested)
+		return bucket_fail(b, ERR_BEHIND,
+		    "The node first checks that the backup has lost nothing.");
+	for (n = 0; n < u->scrub.nflaws; n++) {
+		f = &u->scrub.flaws[n];
+		if ((i = find_own(u, f)) < u->segments.n &&
+		    may_have_older_copy(u, &u->segments.items[i]))
+			return bucket_fail(b, ERR_CONFLICT,
+			    "The backup has lost an object of %s, and the "
+			    "purge would delete "
+			    "older snapshots and commits that may have the "
+			    "last copy of its events. " WAY_OUT,
+			    f->segment);
+	}
+	return ERR_OK;
+}
+
 enum err
 uploader_scrub(struct uploader *u)
 {
 	const uint64_t timeline = u->ships ? u->state.timeline : 0;
 	struct scrub *found = &u->scrub;
 	const size_t before = found->nflaws;
+	const bool could_expire = uploader_may_expire(u);
+	struct drill_record drill;
 	enum err e;
 
+	drill_record_read(&drill, u->conf->data);
 	if (clock_has_elapsed(u->compared, DAY_TICKS) ||
-	    timeline != found->timeline)
-		e = compare(u, timeline);
+	    timeline != found->timeline ||
+	    (drill.error[0] != '\0' && drill.ended != u->drilled) ||
+	    (u->ships && u->compared_for != u->state.purge_requested))
+		e = compare(u, timeline, &drill);
 	else if (found->nflaws > 0 && clock_mono_ms() >= u->review_ms)
 		e = scrub_review(u->repository, found);
 	else
@@ -337,6 +428,8 @@ uploader_scrub(struct uploader *u)
 		return e;
 	drop_settled(u);
 	judge(u, true);
+	if (!could_expire && uploader_may_expire(u))
+		u->sync_ms = 0;
 	if (found->nflaws != before || found->nflaws == 0)
 		save_suspects(u);
 	u->review_ms = clock_mono_ms() + REVIEW_MS +

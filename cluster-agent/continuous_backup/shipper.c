@@ -124,6 +124,7 @@ add_erasures(struct catalog *c, void *arg)
 		    "This store's timeline was deleted.");
 	s->list.revision = c->revision;
 	s->list.timeline = s->lookout.state.timeline;
+	s->list.sequence = s->mark.sequence;
 	*CATALOG_ADD(c, erasures) = s->list;
 	return catalog_admit(s->repository, c, &s->list.blob);
 }
@@ -177,7 +178,9 @@ ship_erasures(struct shipper *s)
 	enum err e;
 
 	while ((e = run_txn(s, TXN_WRITE_LOCAL, begin_list, s)) == ERR_OK &&
-	       s->rows.n > 0 && (e = upload_erasures(s)) == ERR_OK)
+	       s->rows.n > 0 &&
+	       (e = lookout_read_mark(&s->lookout, &s->mark)) == ERR_OK &&
+	       (e = upload_erasures(s)) == ERR_OK)
 		continue;
 	return e;
 }

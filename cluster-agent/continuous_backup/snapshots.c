@@ -97,10 +97,13 @@ enum err
 uploader_expire(struct catalog *c, void *uploader)
 {
 	struct uploader *u = uploader;
-	const struct retention r = uploader_retention(u);
+	struct retention r = uploader_retention(u);
 	const size_t before = count_entries(c);
-	const enum err e = u->ships ? retention_expire(&r, c) : ERR_OK;
+	enum err e;
 
+	if (!uploader_may_expire(u))
+		r.window = r.now; /* all of history */
+	e = u->ships ? retention_expire(&r, c) : ERR_OK;
 	u->has_garbage |= count_entries(c) < before;
 	return e;
 }

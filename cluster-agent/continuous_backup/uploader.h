@@ -37,8 +37,10 @@ struct uploader {
 	    repaired; /* the list of damaged segments, when it was */
 
 	struct scrub scrub;
-	int64_t compared;  /* when it was made, in ticks */
-	int64_t review_ms; /* when its flaws are next looked at */
+	int64_t compared;     /* when it was made, in ticks */
+	int64_t review_ms;    /* when its flaws are next looked at */
+	int64_t drilled;      /* the end of the last drill that it has heeded */
+	int64_t compared_for; /* the last request for a purge before it */
 
 	int64_t purging; /* the request for which the journal was rotated */
 	uint64_t purge_sequence; /* the last commit before that */
@@ -79,6 +81,15 @@ struct retention uploader_retention(struct uploader *);
 
 /* scrub.c */
 enum err uploader_scrub(struct uploader *);
+
+/* False while old snapshots and commits may be all that has some events. */
+bool uploader_may_expire(const struct uploader *);
+
+/*
+ * The same for the purge that is requested.  ERR_BEHIND: the backup has yet to
+ * be compared.  ERR_CONFLICT: it takes a person.
+ */
+enum err uploader_permit_purge(struct uploader *);
 
 /* purging.c */
 enum err uploader_purge_node(struct uploader *);

@@ -70,10 +70,11 @@ await_child(struct background_job *job, pid_t child, int *status)
 }
 
 static void
-record_failure(const struct conf *conf, const char *why)
+record_failure(
+    const struct conf *conf, const struct scratch_store *s, const char *why)
 {
 	log_error(TOPIC, "the drill has failed: %s", why);
-	drill_record_outcome(conf->data, why);
+	drill_record_outcome(conf->data, s, why);
 }
 
 /* The pause also holds if the outcome could not be written. */
@@ -109,7 +110,7 @@ run_drill(struct background_job *job, struct timer *t)
 	else
 		t->misses = 0;
 	if (why[0] != '\0')
-		record_failure(conf, why);
+		record_failure(conf, NULL, why);
 	t->next_ms = clock_mono_ms() + pause_ms;
 }
 
@@ -175,10 +176,10 @@ conclude(const struct scratch_store *s, enum err e)
 	if (e == ERR_NO_EVENT && r.passed == 0)
 		return EX_TEMPFAIL;
 	if (error != NULL) {
-		record_failure(conf, error);
+		record_failure(conf, s, error);
 		return EX_OK;
 	}
-	drill_record_outcome(conf->data, NULL);
+	drill_record_outcome(conf->data, s, NULL);
 	log_info(TOPIC,
 	    "the drill has restored and verified %" PRIu64 " events",
 	    s->request.restore.verify->events);

@@ -304,7 +304,7 @@ ctl_restore(const struct ctl_args *args)
 	    args->until != NULL || args->timeline != NULL || args->dry_run;
 	const bool has_catalog = files_have(from, REPOSITORY_CATALOG);
 	const bool is_of_stream =
-	    args->nstreams > 0 || args->of_account != NULL || args->force;
+	    args->nstreams > 0 || args->of_account != NULL;
 	char *named = folder_of_manifest(from);
 	const bool is_folder =
 	    named != NULL || (!has_catalog && files_have(from, MANIFEST_FILE));
@@ -324,6 +324,9 @@ ctl_restore(const struct ctl_args *args)
 		    "%s has only one moment; --until, --timeline and --dry-run "
 		    "are for a continuous backup",
 		    from);
+	else if (args->force)
+		status = ctl_text_fail(
+		    EX_USAGE, "--force needs --stream, or a continuous backup");
 	else
 		status = restore_folder(args, folder, data);
 	free(named);

@@ -87,8 +87,9 @@ run_drill(const struct ctl_args *args, const struct conf *node)
 		status = ctl_text_fail(
 		    e != ERR_OK ? ctl_backup_exit(e) : EX_DATAERR, "%s", error);
 	if (node != NULL && is_backup_of(node, args) && args->until == NULL &&
-	    args->timeline == NULL && args->key == NULL && e == ERR_OK)
-		drill_record_outcome(node->data, error);
+	    args->timeline == NULL && (args->key == NULL || error != NULL) &&
+	    drill_is_conclusive(s, e))
+		drill_record_outcome(node->data, s, error);
 	return status;
 }
 

@@ -83,6 +83,9 @@ ctl_restore_print_caveats(const struct restore_plan *p)
 	if (p->damage[0] != '\0')
 		ctl_text_fail(
 		    0, "warning: the backup is damaged. %s", p->damage);
+	if (p->unerases)
+		ctl_text_fail(0, "warning: a list of erasures is lost, so "
+				 "erased data may come back; erase it again");
 	if (p->rewinds)
 		ctl_text_fail(0,
 		    "this moment is rewound from a later snapshot, so events "
@@ -172,7 +175,8 @@ restore_into(struct repository *r, const struct restore_plan *plan,
 int
 ctl_restore_moment(const struct ctl_args *args, const char *dir)
 {
-	struct restore_plan plan = {.is_surveyed = args->dry_run};
+	struct restore_plan plan = {
+	    .is_surveyed = args->dry_run, .may_unerase = args->force};
 	struct repository r;
 	int status = EX_OK;
 	enum err e;

@@ -70,7 +70,7 @@ read_options(struct command *c)
 	if (args->nstreams != 1)
 		return ctl_text_fail(EX_USAGE, "%s",
 		    args->nstreams == 0
-			? "--as and --force need --stream"
+			? "--as needs --stream"
 			: "restore takes one --stream at a time");
 	if (args->copy)
 		return ctl_text_fail(EX_USAGE,

@@ -106,6 +106,7 @@ struct erasure_list {
 	 * one timeline, and number their commits alike; this tells them apart.
 	 */
 	uint64_t previous;
+	uint64_t sequence; /* a commit there that has them all; 0: unknown */
 };
 
 /* All zero at first. */

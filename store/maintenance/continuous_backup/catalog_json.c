@@ -104,6 +104,7 @@ static const struct field erasure_fields[] = {
     BLOB(erasure_list),
     OPTIONAL(erasure_list, "timeline", timeline),
     OPTIONAL(erasure_list, "previous", previous),
+    OPTIONAL(erasure_list, "sequence", sequence),
     END(erasure_list),
 };
 

@@ -82,7 +82,7 @@ judge_snapshots(struct missing_blobs *m, const struct bucket_listing *l)
 {
 	const struct catalog *c = m->catalog;
 	bool *is_lost = xcalloc(c->nsegments + 1, sizeof(*is_lost));
-	bool lacks_erasures = false;
+	char unused[REPOSITORY_KEY_SIZE];
 	const struct snapshot *s;
 	size_t i;
 
@@ -94,9 +94,8 @@ judge_snapshots(struct missing_blobs *m, const struct bucket_listing *l)
 			needs_lost(c, s, is_lost)))
 			m->is_spoiled[i] = true;
 	for (i = 0; i < c->nerasures; i++)
-		lacks_erasures |= lacks_chunk(l, &c->erasures[i].blob, m->key);
-	for (i = 0; i < c->nsnapshots; i++)
-		m->is_spoiled[i] |= lacks_erasures;
+		m->is_list_missing[i] |=
+		    lacks_chunk(l, &c->erasures[i].blob, unused);
 	free(is_lost);
 }
 

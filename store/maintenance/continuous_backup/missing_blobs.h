@@ -13,7 +13,8 @@ struct missing_blobs {
 	uint64_t timeline; /* its id */
 	/* One for each of the catalog's snapshots.  None is cleared. */
 	bool *is_spoiled;
-	/* Out: an object that is missing, needed or not; or empty. */
+	bool *is_list_missing; /* the same, for its lists of erasures */
+	/* Out: another object that is missing, needed or not; or empty. */
 	char key[REPOSITORY_KEY_SIZE];
 };
 

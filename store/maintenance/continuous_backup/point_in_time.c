@@ -42,7 +42,7 @@ enum stage { STAGE_SNAPSHOT, STAGE_COMMITS, STAGE_REWIND };
 struct restorer {
 	struct point_in_time *request;
 	struct repository *repository;
-	const struct restore_plan *plan;
+	struct restore_plan *plan;
 	const char *dir;
 	struct env *env;
 	struct custody *custody;
@@ -365,6 +365,9 @@ point_in_time_restore(struct point_in_time *request)
 		    .dir = request->restore.data};
 		if ((e = follow_plan(&r)) == ERR_OK || r.damage == INTACT)
 			break;
+		if (request->first_damage[0] == '\0')
+			memcpy(request->first_damage, r.repository->bucket.why,
+			    sizeof(request->first_damage));
 		if (r.damage == SNAPSHOT_IS_DAMAGED || p->is_surveyed)
 			is_spoiled[p->snapshot - p->catalog.snapshots] = true;
 	} while (

@@ -24,6 +24,7 @@ struct point_in_time {
 	/* Another one, if that met damage.  It borrows the first one's catalog.
 	 */
 	struct restore_plan followed;
+	char first_damage[BUCKET_WHY_SIZE]; /* that it met; or empty */
 	bool was_resumed;
 	uint64_t end;         /* the position after those that were restored */
 	uint64_t projections; /* that start over: see rewind.h */

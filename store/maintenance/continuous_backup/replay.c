@@ -113,6 +113,8 @@ struct eraser {
 	const unsigned char *record;
 	struct rows rows;
 	struct page *page;
+	uint64_t next; /* the first list that is not applied yet */
+	bool has_store_failed;
 };
 
 static void
@@ -157,16 +159,18 @@ apply_erasures(void *arg, uint64_t index, struct slice records)
 	struct eraser *er = arg;
 	enum err e;
 
-	(void)index;
 	for (; records.n >= BACKUP_ERASURE_SIZE;
 	     records = slice_from(records, BACKUP_ERASURE_SIZE)) {
 		er->record = (const unsigned char *)records.p;
 		e = txn_run_once(
 		    er->replay->env, TXN_WRITE_LOCAL, erase_recorded, er);
-		if (e != ERR_OK && e != ERR_NO_EVENT)
+		if (e != ERR_OK && e != ERR_NO_EVENT) {
+			er->has_store_failed = true;
 			return repository_blame_store(
 			    er->replay->repository, e);
+		}
 	}
+	er->next = index + 1;
 	return ERR_OK;
 }
 
@@ -175,10 +179,15 @@ replay_erasures(struct replay *r)
 {
 	struct eraser er = {
 	    .replay = r, .rows.indexing = indexing_new(), .page = page_new()};
-	const enum err e = repository_download(r->repository,
-	    &(struct download){0, r->plan->catalog.nerasures,
-		BLOB_MAX_CHUNK_BYTES, name_erasures, apply_erasures, &er});
+	struct download d = {0, r->plan->catalog.nerasures,
+	    BLOB_MAX_CHUNK_BYTES, name_erasures, apply_erasures, &er};
+	enum err e;
 
+	while ((e = repository_download(r->repository, &d)) == ERR_CORRUPT &&
+	       !er.has_store_failed &&
+	       (e = restore_plan_spare_list(r->repository, r->plan, er.next)) ==
+		   ERR_OK)
+		d.first = ++er.next;
 	indexing_free(&er.rows.indexing);
 	page_free(&er.page);
 	return e;

@@ -11,7 +11,7 @@
 
 struct replay {
 	struct repository *repository;
-	const struct restore_plan *plan;
+	struct restore_plan *plan;
 	struct env *env;
 	void (*on_batch)(void *arg, size_t bytes); /* on any thread */
 	void *arg;
@@ -21,7 +21,10 @@ struct replay {
 /* Apply those that the store lacks.  ERR_CORRUPT: one is missing or foreign. */
 enum err replay_commits(struct replay *);
 
-/* Erase the events that were erased on any timeline, at any time. */
+/*
+ * Erase the events that were erased on any timeline, at any time.  For a list
+ * that is lost, see restore_plan_spare_list().
+ */
 enum err replay_erasures(struct replay *);
 
 #endif

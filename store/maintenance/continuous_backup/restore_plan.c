@@ -12,6 +12,8 @@
 #include "store/maintenance/continuous_backup/missing_blobs.h"
 #include "store/maintenance/continuous_backup/restore_plan.h"
 
+#define LOST_LIST "The object %s is missing or damaged. It lists erased events."
+
 /* Whether the clock was clearly wrong when the timeline began. */
 static bool
 is_misdated(const struct catalog *c, const struct timeline *t)
@@ -378,6 +380,63 @@ plan_time(struct planner *w)
 	return ERR_OK;
 }
 
+/* 0.5 recorded no commit for a list, so only a later snapshot proves those. */
+static bool
+has_erasures(const struct restore_plan *p, const struct erasure_list *list)
+{
+	const struct catalog *c = &p->catalog;
+	const struct snapshot *s;
+
+	if (list->timeline != p->timeline->id &&
+	    (list->timeline != 0 || c->ntimelines > 1))
+		return false;
+	for (s = c->snapshots; s < c->snapshots + c->nsnapshots; s++)
+		if (s->timeline == p->timeline->id &&
+		    s->revision >= list->revision &&
+		    s->sequence <= p->last.sequence)
+			return true;
+	return list->sequence != 0 && list->sequence <= p->last.sequence;
+}
+
+enum err
+restore_plan_spare_list(
+    struct repository *r, struct restore_plan *p, size_t index)
+{
+	const struct erasure_list *list = &p->catalog.erasures[index];
+	char key[REPOSITORY_KEY_SIZE];
+
+	blob_key(key, list->blob.id, 0);
+	if (p->damage[0] == '\0')
+		snprintf(p->damage, sizeof(p->damage), LOST_LIST, key);
+	if (has_erasures(p, list))
+		return ERR_OK;
+	p->unerases = true;
+	return p->may_unerase
+		   ? ERR_OK
+		   : bucket_fail(&r->bucket, ERR_CORRUPT,
+			 LOST_LIST
+			 " This moment may be from before they were erased. "
+			 "Put the object back, or run `rillctl restore URL "
+			 "--force`, with "
+			 "which erased data may come back.",
+			 key);
+}
+
+static enum err
+plan_target(struct planner *w)
+{
+	struct restore_plan *p = w->plan;
+
+	p->snapshot = NULL;
+	p->rewinds = p->is_cut_short = p->unerases = false;
+	if (p->target.kind == RESTORE_LATEST)
+		return plan_latest(w);
+	if (p->target.kind == RESTORE_TIME)
+		return plan_time(w);
+	w->position = p->min_end = p->max_end = (uint64_t)p->target.value + 1;
+	return plan_moment(w, true);
+}
+
 static enum err
 choose_commits(struct repository *r, struct restore_plan *p, bool *is_spoiled)
 {
@@ -388,22 +447,21 @@ choose_commits(struct repository *r, struct restore_plan *p, bool *is_spoiled)
 	    .position = UINT64_MAX};
 	struct missing_blobs missing = {.catalog = &p->catalog,
 	    .timeline = p->timeline->id,
-	    .is_spoiled = is_spoiled};
-	enum err e;
+	    .is_spoiled = is_spoiled,
+	    .is_list_missing = xcalloc(p->catalog.nerasures + 1, sizeof(bool))};
+	enum err e = p->is_surveyed ? missing_blobs_find(r, &missing) : ERR_OK;
+	size_t i;
 
-	if (p->is_surveyed && (e = missing_blobs_find(r, &missing)) != ERR_OK)
-		return e;
 	if (p->damage[0] == '\0' && missing.key[0] != '\0')
 		snprintf(p->damage, sizeof(p->damage),
 		    "The object %s is missing.", missing.key);
-	p->snapshot = NULL;
-	p->rewinds = p->is_cut_short = false;
-	if (p->target.kind == RESTORE_LATEST)
-		return plan_latest(&w);
-	if (p->target.kind == RESTORE_TIME)
-		return plan_time(&w);
-	w.position = p->min_end = p->max_end = (uint64_t)p->target.value + 1;
-	return plan_moment(&w, true);
+	if (e == ERR_OK)
+		e = plan_target(&w);
+	for (i = 0; e == ERR_OK && i < p->catalog.nerasures; i++)
+		if (missing.is_list_missing[i])
+			e = restore_plan_spare_list(r, p, i);
+	free(missing.is_list_missing);
+	return e;
 }
 
 /* A wrong clock can lead a time past the commit at which a line has parted. */

@@ -23,6 +23,7 @@ struct restore_plan {
 	/* Look for holes now, since no restore follows that would meet them. */
 	bool is_surveyed;
 	bool accepts_less; /* the latest moment may end at a hole */
+	bool may_unerase;  /* a lost list of erasures does not stop it */
 
 	struct catalog catalog;
 	const struct timeline *timeline; /* both point into it */
@@ -34,6 +35,7 @@ struct restore_plan {
 	uint64_t min_end, max_end;
 	bool is_cut_short; /* there are later commits, but a gap before them */
 	bool is_past_end;  /* the time is later than the last commit */
+	bool unerases;     /* erased events may come back */
 	uint64_t max_position; /* that any timeline has reached */
 	int64_t max_time;      /* the same, in ticks */
 	/* A sentence on an object that it has to do without, or empty. */
@@ -41,7 +43,7 @@ struct restore_plan {
 };
 
 /*
- * Fill in a plan that has its first three members.  Free its catalog in any
+ * Fill in a plan that has its first four members.  Free its catalog in any
  * case.  ERR_NO_EVENT: the repository is empty, or has no snapshot yet.
  * ERR_INVALID: it lacks the moment or the timeline, or the time is ambiguous or
  * in the future.  ERR_CORRUPT: the moment needs an object that is lost.
@@ -56,5 +58,12 @@ enum err restore_plan_make(struct repository *, struct restore_plan *);
  */
 enum err restore_plan_revise(
     struct repository *, struct restore_plan *, bool *is_spoiled);
+
+/*
+ * Do without the catalog's list of erasures with this index, which is lost.
+ * ERR_CORRUPT: the moment may lack those erasures, and may_unerase is not set.
+ */
+enum err restore_plan_spare_list(
+    struct repository *, struct restore_plan *, size_t index);
 
 #endif

@@ -35,6 +35,8 @@ drill_record_read(struct drill_record *r, const char *data)
 	r->passed = read_time(line, "passedAt");
 	r->ended = read_time(line, "endedAt");
 	snprintf(r->error, sizeof(r->error), "%s", object_text(line, "error"));
+	snprintf(
+	    r->object, sizeof(r->object), "%s", object_text(line, "object"));
 	json_decref(line);
 	free(path);
 }
@@ -42,10 +44,11 @@ drill_record_read(struct drill_record *r, const char *data)
 void
 drill_record_write(const struct drill_record *r, const char *data)
 {
-	json_t *line = json_pack("{s:o, s:o, s:o, s:o?}", "since",
+	json_t *line = json_pack("{s:o, s:o, s:o, s:o?, s:s*}", "since",
 	    object_pack_time(r->since), "passedAt", object_pack_time(r->passed),
 	    "endedAt", object_pack_time(r->ended), "error",
-	    r->error[0] != '\0' ? audit_text(slice_str(r->error)) : NULL);
+	    r->error[0] != '\0' ? audit_text(slice_str(r->error)) : NULL,
+	    "object", r->object[0] != '\0' ? r->object : NULL);
 	char *text = json_dumps(line, JSON_COMPACT);
 	const int error =
 	    text == NULL ? ENOMEM : files_write(data, DATA_DRILLED, text);
@@ -57,9 +60,24 @@ drill_record_write(const struct drill_record *r, const char *data)
 	json_decref(line);
 }
 
-void
-drill_record_outcome(const char *data, const char *error)
+/* The key of the chunk or the batch that a sentence names; or empty. */
+static struct slice
+find_key(const char *sentence)
 {
+	const char *key = strstr(sentence, " " BLOB_PREFIX);
+
+	if (key == NULL && (key = strstr(sentence, " " BATCH_PREFIX)) == NULL)
+		return slice_str("");
+	key++;
+	return slice(key, strspn(key, "abcdefghijklmnopqrstuvwxyz0123456789/"));
+}
+
+/* The first damage is in what the newest snapshot needs, so it matters most. */
+void
+drill_record_outcome(
+    const char *data, const struct scratch_store *s, const char *error)
+{
+	struct slice key = find_key(s != NULL ? s->request.first_damage : "");
 	struct drill_record r;
 
 	drill_record_read(&r, data);
@@ -69,6 +87,9 @@ drill_record_outcome(const char *data, const char *error)
 	if (error == NULL)
 		r.passed = r.ended;
 	snprintf(r.error, sizeof(r.error), "%s", error != NULL ? error : "");
+	if (key.n == 0)
+		key = find_key(r.error);
+	snprintf(r.object, sizeof(r.object), "%.*s", (int)key.n, key.p);
 	drill_record_write(&r, data);
 }
 
@@ -85,4 +106,17 @@ drill_explain(const struct scratch_store *s, enum err e)
 		return "The latest commits follow a gap, and cannot be "
 		       "restored.";
 	return plan->damage[0] != '\0' ? plan->damage : NULL;
+}
+
+/* Once the catalog has been read, the key and the credentials are right. */
+bool
+drill_is_conclusive(const struct scratch_store *s, enum err e)
+{
+	if (e == ERR_OK)
+		return true;
+	if (s->is_interrupted)
+		return false;
+	return e == ERR_CORRUPT ||
+	       ((e == ERR_DENIED || e == ERR_IO) &&
+		   s->plan.catalog.revision != 0 && find_key(s->why).n > 0);
 }

@@ -1,0 +1,156 @@
+"""What a drill, a restore, expiry and a purge do about an object that the backup has lost."""
+
+import json
+import pathlib
+from collections.abc import Callable
+
+import pytest
+
+from erasing import erase
+from node import Node, wait_until
+from shipping import (SECONDS, Site, await_line, await_log, await_shipped, ctl, fill, read, segments, succeeded,
+                      values, write)
+from test_drill import is_purged, record_drill
+from test_offloading import restart, write_history
+from test_scrub import HARMS, await_loss, first_key, flip_a_bit, losses, set_clock
+
+Harm = Callable[[pathlib.Path], None]
+
+
+def last_drill(node: Node) -> dict:
+    file = node.data / "store/drilled"
+    return json.loads(file.read_text()) if file.exists() else {}
+
+
+@HARMS
+def test_a_failed_drill_has_the_node_mend_its_backup(site: Site, harm: Harm) -> None:
+    node = site.shipper()
+    for number in range(2):
+        write(node, "cart-1", number)
+        await_shipped(node)
+    batch = sorted(site.bucket.folder.glob("commits/*/*"))[1]
+    harm(batch)
+    assert ctl(node, "backup", "drill").returncode != 0
+    assert last_drill(node)["object"] == str(batch.relative_to(site.bucket.folder))
+    wait_until(lambda: node.output.count("snapshot: ") == 2, SECONDS, "a new snapshot makes up for it")
+    succeeded(ctl(node, "backup", "drill"))
+
+
+def test_a_scheduled_drill_that_fails_has_the_node_mend_its_backup(site: Site) -> None:
+    node = site.new_node(backup_url=site.bucket.url, backup_drill_hours=24)
+    node.start()
+    await_log(node, "the drill has restored")
+    restart(node)
+    await_shipped(node)
+    flip_a_bit(site.bucket.folder / first_key(site, "snapshots"))
+    record_drill(node, passed_hours_ago=25, ended_hours_ago=25)
+    wait_until(lambda: node.output.count("snapshot: ") == 2, SECONDS, "a new snapshot makes up for it")
+
+
+def test_the_node_reads_the_object_that_failed_whatever_the_days_share(site: Site, monkeypatch) -> None:
+    monkeypatch.setenv("RILL_WATCH_MS", "200")
+    node = site.shipper()
+    while len(site.catalog()["segments"]) < 70:
+        fill(node, "old", 250)
+    succeeded(ctl(node, "purge"))  # for a snapshot that needs the segments
+    await_shipped(node)
+    for index in 0, 35:  # no share has both
+        segment = sorted(site.catalog()["segments"], key=lambda each: each["blob"])[index]
+        flip_a_bit(site.bucket.folder / f"blobs/{segment['blob']}/0")
+        assert ctl(node, "backup", "drill").returncode != 0
+        await_log(node, f"uploaded {segment['name']} again")
+
+
+def test_a_drill_that_fails_for_its_own_reasons_is_not_recorded(site: Site) -> None:
+    node = site.shipper()
+    (site.top / "key").write_text("A" * 43 + "=")
+    (site.top / "other/blobs" / ("0" * 24)).mkdir(parents=True)
+    (site.top / "other/catalog").write_text("damaged")
+    for words in (["--key", site.top / "key"], ["--key", site.top / "none"], ["--until", "2001-01-01T00:00:00Z"],
+                  ["--timeline", 9], [site.top / "other"], ["--to", "/dev/null/folder"]):
+        assert ctl(node, "backup", "drill", *words).returncode != 0
+    assert last_drill(node) == {}
+
+
+def lose_list_of_erasures(site: Site, harm: Harm) -> int:
+    """Returns a position from before the erasure."""
+    node = site.shipper()
+    write(node, "cart-1", 1)
+    before = write(node, "cart-1", 2)
+    write(node, "cart-1", 3)
+    erase(node, stream="cart-1", number=0)
+    await_shipped(node)
+    node.stop()
+    harm(site.bucket.folder / first_key(site, "erasures"))
+    return before
+
+
+@HARMS
+def test_a_moment_that_has_the_erasures_does_without_their_list(site: Site, harm: Harm) -> None:
+    lose_list_of_erasures(site, harm)
+    succeeded(site.try_restore(site.new_node(), "--dry-run"))
+    assert values(site.restore(), "cart-1") == [None, 2, 3]
+
+
+@HARMS
+def test_an_earlier_moment_needs_force_without_the_list(site: Site, harm: Harm) -> None:
+    before = lose_list_of_erasures(site, harm)
+    node = site.new_node()
+    refused = site.try_restore(node, "--until", before)
+    assert refused.returncode != 0 and "lists erased events" in refused.stderr and "--force" in refused.stderr
+    forced = site.try_restore(node, "--until", before, "--force")
+    assert forced.returncode == 0 and "erased data may come back" in forced.stderr
+    node.start()
+    assert values(node, "cart-1") == [1, 2]
+
+
+def test_a_dry_run_tells_that_the_list_is_needed(site: Site) -> None:
+    before = lose_list_of_erasures(site, pathlib.Path.unlink)
+    done = site.try_restore(site.new_node(), "--until", before, "--dry-run")
+    assert done.returncode != 0 and "--force" in done.stderr
+
+
+def repair_without_stub(site: Site, node: Node) -> None:
+    node.stop()
+    segments(node)[0].rename(site.top / "stub")
+    succeeded(ctl(node, "repair"))
+    node.start()
+    await_shipped(node)
+
+
+def test_nothing_expires_while_only_old_commits_have_a_segments_events(site: Site, monkeypatch) -> None:
+    monkeypatch.setenv("RILL_SEGMENT_BYTES", "2300000")
+    monkeypatch.setenv("RILL_WATCH_MS", "200")
+    node = site.shipper(local_segments_mb=1, backup_days=1)
+    write_history(node)
+    events = read(node, "old")
+    (site.bucket.folder / first_key(site, "segments")).unlink()
+    for snapshots, day in (2, "+2d"), (3, "+4d"), (4, "+6d"):
+        node.stop()
+        set_clock(monkeypatch, site.top / "clock", day)
+        node.start()
+        write(node, "recent", day)
+        wait_until(lambda: node.output.count("snapshot: ") >= snapshots, SECONDS, "the day's snapshot")
+        assert "rillctl repair" in await_loss(node)
+    assert "last copy" in (done := ctl(node, "purge")).stdout + done.stderr
+    assert len(site.catalog()["snapshots"]) >= 4
+    repair_without_stub(site, node)
+    assert read(node, "old") == events
+
+
+def test_a_purge_waits_while_it_would_delete_the_last_copy(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("RILL_SEGMENT_BYTES", "2300000")
+    monkeypatch.setenv("RILL_WATCH_MS", "200")
+    node = site.shipper(local_segments_mb=1)
+    write_history(node)
+    events = read(node, "old")
+    (site.bucket.folder / first_key(site, "segments")).unlink()
+    done = ctl(node, "purge")
+    assert done.returncode == 75 and "last copy" in done.stdout + done.stderr
+    repair_without_stub(site, node)
+    await_line(node, "main")
+    succeeded(ctl(node, "backup", "forget", 1, "--force"))
+    ctl(node, "purge", "--remove-set-aside")
+    wait_until(lambda: is_purged(node), SECONDS, "the purge completes")
+    await_shipped(node)
+    assert losses(node) == [] and read(site.restore(), "old") == events
