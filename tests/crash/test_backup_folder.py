@@ -64,7 +64,7 @@ def test_a_disk_that_can_only_be_read_is_named(node, disk):
 def test_a_folder_that_is_not_there_is_named(node, tmp_path):
     folder = tmp_path / "no/copy"
     said = backup(node, folder, status=74)
-    assert str(folder) in said and "removed" in said
+    assert str(folder) in said and "the folder above it does not exist" in said
 
 
 def owners(folder):
