@@ -130,6 +130,19 @@ send_queued(struct peer *p, struct channel *c)
 	buf_fini(&out);
 }
 
+/* A pod comes back at another address, and its old one stays silent. */
+static bool
+is_address_current(const struct dial *d)
+{
+	struct peer *p = d->arg;
+	bool is_current;
+
+	mutex_lock(&p->peers->mutex);
+	is_current = has_address(p, &d->to);
+	mutex_unlock(&p->peers->mutex);
+	return is_current;
+}
+
 /* Connect once, and stay while that lasts.  Returns the ms to the next try. */
 static int64_t
 stay_connected(struct peer *p)
@@ -139,8 +152,9 @@ stay_connected(struct peer *p)
 	enum err e;
 
 	mutex_unlock(&p->peers->mutex);
-	e = transport_dial(
-	    &c, &to, p->peers->tls, clock_mono_ms() + TRANSPORT_DIAL_MS);
+	e = transport_dial(&c,
+	    &(struct dial){to, p->peers->tls,
+		clock_mono_ms() + TRANSPORT_DIAL_MS, is_address_current, p});
 	mutex_lock(&p->peers->mutex);
 	if (e != ERR_DENIED)
 		p->failed_handshakes = 0;
@@ -403,6 +417,10 @@ keep_status(struct peer *p, const Pb__NodeStatus *status, struct slice bytes)
 	p->url = xstrdup(status->url);
 	if (clock_mono_ms() - p->heard_ms >= CLUSTER_SILENT_MS)
 		p->disconnected_ms = clock_mono_ms();
+	if (p->is_name && !p->is_connected &&
+	    clock_mono_ms() - p->heard_ms >= 2 * ANNOUNCE_MS)
+		pthread_cond_signal(
+		    &p->peers->has_new_name); /* it may have moved */
 	p->heard_ms = clock_mono_ms();
 	if (!p->is_connected)
 		pthread_cond_signal(&p->changed); /* it is back: dial now */
@@ -634,5 +652,7 @@ peers_dial(struct peers *ps, uint64_t id, struct channel *c, int64_t deadline)
 	mutex_unlock(&ps->mutex);
 	*c = (struct channel){.fd = -1};
 	return to.len == 0 ? ERR_UNAVAILABLE
-			   : transport_dial(c, &to, ps->tls, deadline);
+			   : transport_dial(c, &(struct dial){.to = to,
+						   .tls = ps->tls,
+						   .deadline = deadline});
 }

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "cluster-agent/transport/tls.h"
@@ -31,6 +32,7 @@
 #define MAX_CONNECTIONS 2048
 #define SILENT_MS       2000 /* then unacknowledged bytes end a connection */
 #define KEEPALIVE_S     2
+#define WANTED_MS       50  /* between two calls of is_wanted */
 #define ACCEPT_PAUSE_MS 100 /* when descriptors or memory are out */
 #define MAX_OWN         8   /* addresses of this node's name */
 
@@ -152,24 +154,30 @@ log_stranger(const struct peer_address *a, const char *why)
 }
 
 static bool
-connect_by(struct channel *c, const struct peer_address *a, int64_t deadline)
+connect_by(struct channel *c, const struct dial *d)
 {
+	const struct peer_address *a = &d->to;
 	socklen_t len = sizeof(int);
 	int error = 0;
 
 	if (connect(c->fd, (const struct sockaddr *)&a->socket, a->len) == 0)
 		return true;
-	return errno == EINPROGRESS &&
-	       channel_await(c, POLLOUT, deadline) == ERR_OK &&
-	       getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0 &&
+	if (errno != EINPROGRESS)
+		return false;
+	while (channel_await(c, POLLOUT,
+		   MIN(d->deadline, clock_mono_ms() + WANTED_MS)) != ERR_OK)
+		if (clock_mono_ms() >= d->deadline ||
+		    (d->is_wanted != NULL && !d->is_wanted(d)))
+			return false;
+	return getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &error, &len) == 0 &&
 	       error == 0;
 }
 
 enum err
-transport_dial(struct channel *c, const struct peer_address *a, struct tls *tls,
-    int64_t deadline)
+transport_dial(struct channel *c, const struct dial *d)
 {
-	const int64_t began = clock_mono_ms();
+	const struct peer_address *a = &d->to;
+	const int64_t began = clock_mono_ms(), deadline = d->deadline;
 	const char *why = NULL;
 
 	*c = (struct channel){
@@ -181,8 +189,8 @@ transport_dial(struct channel *c, const struct peer_address *a, struct tls *tls,
 	/* Or this socket's port could keep a restarting agent from its own. */
 	set_option(c->fd, SOL_SOCKET, SO_REUSEADDR, 1);
 	set_option(c->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, SILENT_MS);
-	if (connect_by(c, a, deadline) &&
-	    (why = greet_peer(c, tls, false, deadline)) == NULL) {
+	if (connect_by(c, d) &&
+	    (why = greet_peer(c, d->tls, false, deadline)) == NULL) {
 		/* On a long link, a lost packet takes longer to repeat. */
 		set_option(c->fd, IPPROTO_TCP, TCP_USER_TIMEOUT,
 		    SILENT_MS + (int)(clock_mono_ms() - began));

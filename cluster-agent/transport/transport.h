@@ -40,10 +40,17 @@ void transport_print(
 /*
  * Connect to an agent; tls may be NULL.  ERR_UNAVAILABLE: nobody answers.
  * ERR_DENIED: what answers hangs up, or is not a node of this cluster, which
- * is logged.
+ * is logged.  While the address is silent, is_wanted is asked whether to go on;
+ * it may be NULL.
  */
-enum err transport_dial(struct channel *, const struct peer_address *,
-    struct tls *, int64_t deadline);
+struct dial {
+	struct peer_address to;
+	struct tls *tls;
+	int64_t deadline;
+	bool (*is_wanted)(const struct dial *);
+	void *arg;
+};
+enum err transport_dial(struct channel *, const struct dial *);
 
 /* Serves one connection in a thread of its own, and need not close it. */
 typedef void transport_serve_f(void *arg, struct channel *);
