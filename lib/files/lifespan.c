@@ -17,8 +17,8 @@ enum lifespan { IN_MEMORY, OF_UNIT, OF_CONTAINER, OF_POD, LASTING };
 
 static const char *const shortfalls[LASTING] = {
     [IN_MEMORY] = "in memory, on no disk or volume",
-    [OF_UNIT] = "in the unit's private temporary folder, which systemd "
-		"removes when the unit stops",
+    [OF_UNIT] = ("in the unit's private temporary folder, which systemd "
+		 "removes when the unit stops"),
     [OF_CONTAINER] =
 	"in the container's own layer, since no volume is mounted there",
     [OF_POD] = "on an emptyDir volume, which is removed with the pod"};
