@@ -92,6 +92,8 @@ def test_a_time_that_the_clock_showed_twice_is_refused_with_both_positions(site:
         restart(node, offset)
         first.append(write(node, "cart", offset))
         await_log(node, "snapshot: ")
+        # A node ships its last commits as it stops, but only once it has attached.
+        wait_until(lambda: node.output.count("shipping timeline") == len(first), SECONDS, "it has attached")
     node.stop()
     done = site.try_restore(site.new_node(), "--until", "170m")
     assert done.returncode == 65 and "ambiguous" in done.stderr
