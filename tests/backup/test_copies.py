@@ -13,11 +13,11 @@ from events import ADMIN
 from node import BUILD, Node, free_port, wait_until
 from releases import released
 from residue import MARK, files_with_mark
-from shipping import (SECONDS, Site, await_log, await_master, await_shipped, crash, ctl, fill, metric, run_rillctl,
-                      segments, succeeded, values, write)
+from shipping import (SECONDS, Site, SiteNode, await_log, await_master, await_shipped, crash, ctl, fill, metric,
+                      run_rillctl, segments, serves, succeeded, values, write)
 
 
-class Copy(Node):
+class Copy(SiteNode):
     def command(self) -> list[str]:
         return [*super().command(), "--copy"]
 
@@ -37,16 +37,16 @@ def clone(site: Site, original: Node, **more: object) -> Node:
     return copy
 
 
-def restart_without_option(site: Site, copy: Node, **options: object) -> Node:
+def without_option(site: Site, copy: Node, **options: object) -> Node:
     copy.stop()
-    site.nodes.append(Node(copy.data, log=site.top / f"again{len(site.nodes)}.log", connector=copy.connector,
-                           **copy.settings, **options))
-    site.nodes[-1].launch()
+    site.nodes.append(SiteNode(copy.data, log=site.top / f"again{len(site.nodes)}.log", connector=copy.connector,
+                               **copy.settings, **options))
     return site.nodes[-1]
 
 
-def await_serving(node: Node) -> None:
-    wait_until(lambda: node.answers() and node.request("GET", "/streams/none").status == 404, SECONDS, "it serves")
+def restart_without_option(site: Site, copy: Node, **options: object) -> Node:
+    (node := without_option(site, copy, **options)).start()
+    return node
 
 
 def is_copy(node: Node) -> bool:
@@ -90,7 +90,6 @@ def test_an_empty_copy_restores_the_backup_and_ships_nothing(site: Site) -> None
     before = site.bucket.objects()
     copy = with_settings_of(site, original)
     copy.start()
-    await_serving(copy)
     write(copy, "order", 2)
     assert values(copy, "order") == [1, 2]
     copy.stop()
@@ -100,7 +99,6 @@ def test_an_empty_copy_restores_the_backup_and_ships_nothing(site: Site) -> None
 def test_a_copy_says_what_it_is(site: Site) -> None:
     node = site.new_node(copy=True)
     node.start()
-    await_serving(node)
     assert is_copy(node) and "this node is a copy" in node.output
     for where in (["--data", node.data], ["--url", node.base]):
         assert "\ncopy        yes" in succeeded(run_rillctl("status", *where))
@@ -110,13 +108,13 @@ def test_a_copy_says_what_it_is(site: Site) -> None:
 def test_a_folder_stays_a_copy_until_its_mark_is_removed(site: Site) -> None:
     copy = clone(site, site.shipper())
     before = site.bucket.objects()
-    await_serving(again := restart_without_option(site, copy))
+    again = restart_without_option(site, copy)
     write(again, "order", 1)
     assert is_copy(again)
     again.stop()
     assert site.bucket.objects() == before
     (copy.data / "store/is-copy").unlink()
-    await_serving(real := restart_without_option(site, copy))
+    real = restart_without_option(site, copy)
     await_shipped(real)
     assert not is_copy(real) and site.bucket.objects() != before
 
@@ -125,14 +123,14 @@ def test_release_0_5_does_not_serve_a_copy_until_it_is_a_real_store(site: Site) 
     build = released("0.5")
     copy = clone(site, site.shipper())
     before = site.bucket.objects()
-    old = restart_without_option(site, copy, build=build)
+    (old := without_option(site, copy, build=build)).launch()
     await_log(old, "cannot start")
     crash(old)
     assert site.bucket.objects() == before
     (copy.data / "store/is-copy").unlink()
     del copy.settings["backup_url"]
-    await_serving(real := restart_without_option(site, copy))
-    await_serving(restart_without_option(site, real, build=build))
+    real = restart_without_option(site, copy)
+    assert serves(restart_without_option(site, real, build=build))
 
 
 @pytest.mark.parametrize("is_continuous", [True, False])
@@ -260,7 +258,6 @@ def test_a_copy_delivers_nothing_and_its_connectors_wait_once_it_is_real(site: S
         copy.stop()
         (copy.data / "store/is-copy").unlink()
         hook.node = restart_without_option(site, copy)
-        await_serving(hook.node)
         hook.await_error("waits to be started")
         assert len(receiver.requests) == 1
         hook.start()

@@ -11,9 +11,8 @@ from erasing import erase
 from events import ADMIN
 from node import BUILD, Node, wait_until
 from releases import released
-from shipping import (SECONDS, Site, await_line, await_log, await_shipped, crash, ctl, fill, lose_disk, metric,
-                      patient_forks, read, report, run_rillctl, succeeded, values, write)
-from starting import await_serving
+from shipping import (SECONDS, Site, await_line, await_log, await_serving, await_shipped, crash, ctl, fill, lose_disk,
+                      metric, patient_forks, read, report, run_rillctl, succeeded, values, write)
 
 
 def await_problem(node: Node, kind: str) -> dict:

@@ -117,6 +117,7 @@ def test_a_store_that_has_diverged_keeps_its_own_erasures_and_events_apart(site:
     route.set_reachable(True)
     live = site.new_node(backup_url=route.url)
     live.start()
+    await_shipped(live)
     before = write(live, "customer", "first", "second")
     await_shipped(live)
     write(live, "order", "shipped")

@@ -5,8 +5,9 @@ import shutil
 import pytest
 
 from node import Node
-from shipping import Site, await_log, await_master, await_shipped, crash, ctl, succeeded, values, write
-from starting import await_serving, has_set_aside, serves
+from shipping import (Site, await_log, await_master, await_serving, await_shipped, crash, ctl, serves, succeeded,
+                      values, write)
+from starting import has_set_aside
 
 
 def await_replica(site: Site) -> tuple[Node, Node, int]:

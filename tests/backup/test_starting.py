@@ -7,9 +7,9 @@ import pytest
 
 from erasing import erase
 from node import Node, wait_until
-from shipping import (SECONDS, Site, await_line, await_log, await_shipped, crash, ctl, lose_disk, patient_forks, read,
-                      run_rillctl, succeeded, values, write)
-from starting import await_serving, await_wait, choose, has_set_aside, roll_back_disk, serves, snapshot_disk
+from shipping import (SECONDS, Site, await_line, await_log, await_serving, await_shipped, crash, ctl, lose_disk,
+                      patient_forks, read, run_rillctl, serves, succeeded, values, write)
+from starting import await_wait, choose, has_set_aside, roll_back_disk, snapshot_disk
 
 
 def fall_behind(site: Site, keeps_run: bool, **settings) -> tuple[Node, int]:

@@ -5,9 +5,9 @@ import shutil
 import pytest
 
 from node import Node, wait_until
-from shipping import (SECONDS, Site, await_line, await_log, await_master, await_shipped, crash, ctl, lose_disk,
-                      patient_forks, succeeded, values, write)
-from starting import await_serving, find_wait, has_set_aside, roll_back_disk, serves, snapshot_disk
+from shipping import (SECONDS, Site, await_line, await_log, await_master, await_serving, await_shipped, crash, ctl,
+                      lose_disk, patient_forks, serves, succeeded, values, write)
+from starting import find_wait, has_set_aside, roll_back_disk, snapshot_disk
 
 
 def launch(nodes: list[Node]) -> None:

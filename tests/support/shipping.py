@@ -181,6 +181,26 @@ def await_master(nodes: list[Node]) -> Node:
     return wait_until(find, SECONDS, "there is a master")
 
 
+def serves(node: Node) -> bool:
+    try:
+        return node.request("GET", "/streams/none").status == 404
+    except (OSError, http.client.HTTPException):
+        return False
+
+
+def await_serving(node: Node) -> None:
+    wait_until(lambda: serves(node), SECONDS, "it serves")
+
+
+class SiteNode(Node):
+    """/ping answers before the store is open and the agent takes commands, so start() waits for more."""
+
+    def start(self) -> None:
+        super().start()
+        if "cluster" not in self.settings:
+            await_serving(self)
+
+
 class Site:
     """A bucket, and the nodes of one test."""
 
@@ -190,7 +210,7 @@ class Site:
         self.result: dict = {}  # of the last restore
 
     def new_node(self, **settings) -> Node:
-        self.nodes.append(Node(self.top / f"node{len(self.nodes)}", cache_mb=16, password_cost=1, **settings))
+        self.nodes.append(SiteNode(self.top / f"node{len(self.nodes)}", cache_mb=16, password_cost=1, **settings))
         return self.nodes[-1]
 
     def shipper(self, **settings) -> Node:

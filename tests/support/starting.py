@@ -1,12 +1,11 @@
 """Nodes that wait at their start, because their backup is ahead."""
 
-import http.client
 import json
 import pathlib
 import shutil
 
 from node import Node, wait_until
-from shipping import SECONDS, crash, ctl
+from shipping import SECONDS, await_serving, crash, ctl
 
 
 def find_wait(node: Node) -> dict | None:
@@ -18,17 +17,6 @@ def find_wait(node: Node) -> dict | None:
 
 def await_wait(node: Node) -> dict:
     return wait_until(lambda: find_wait(node), SECONDS, "it waits for a command")
-
-
-def serves(node: Node) -> bool:
-    try:
-        return node.request("GET", "/streams/none").status == 404
-    except (OSError, http.client.HTTPException):
-        return False
-
-
-def await_serving(node: Node) -> None:
-    wait_until(lambda: serves(node), SECONDS, "it serves")
 
 
 def choose(node: Node, command: str) -> None:
