@@ -407,8 +407,8 @@ make_parts(struct custodian *c)
 	a->group_history = group_history_new(a->store);
 	a->problem_watch = problem_watch_new(a);
 	continuous_backup_attach(
-	    c->backup, &(struct backup_services){c->env, c->keeper, c->role,
-			   c->cluster, &c->memory->is_kept});
+	    c->backup, &(struct backup_services){c->env, a->store, c->keeper,
+			   c->role, c->cluster, &c->memory->is_kept});
 }
 
 static void

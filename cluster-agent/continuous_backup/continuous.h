@@ -28,6 +28,7 @@ struct json_t; /* jansson's */
 struct keeper;
 struct problems;
 struct role;
+struct store;
 
 /*
  * Before the store is opened: make or remove the journal, and serve offloaded
@@ -48,6 +49,7 @@ enum err continuous_backup_mark_gap(struct continuous_backup *, struct env *);
  */
 struct backup_services {
 	struct env *env;
+	struct store *store;
 	struct keeper *keeper;
 	struct role *role;
 	struct cluster *cluster;

@@ -23,6 +23,7 @@ static const char *const titles[BACKUP_TASKS] = {
     [BACKUP_SNAPSHOT] = "taking a snapshot",
     [BACKUP_SCRUB] = "checking and mending the backup",
     [BACKUP_OFFLOAD] = "offloading or recalling a segment",
+    [BACKUP_INHERIT] = "erasing what the former main line had erased",
     [BACKUP_PURGE_NODE] = "purging the journal",
     [BACKUP_PURGE] = "purging the backup",
     [BACKUP_SWEEP] = "deleting expired objects",

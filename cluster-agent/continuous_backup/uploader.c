@@ -197,6 +197,7 @@ run_round(struct uploader *u)
 	    [BACKUP_SNAPSHOT] = uploader_snapshot,
 	    [BACKUP_SCRUB] = uploader_scrub,
 	    [BACKUP_OFFLOAD] = uploader_offload,
+	    [BACKUP_INHERIT] = uploader_inherit_erasures,
 	    [BACKUP_PURGE_NODE] = uploader_purge_node,
 	    [BACKUP_PURGE] = uploader_purge_backup,
 	    [BACKUP_SWEEP] = uploader_sweep};

@@ -91,6 +91,9 @@ bool uploader_may_expire(const struct uploader *);
  */
 enum err uploader_permit_purge(struct uploader *);
 
+/* inheritance.c */
+enum err uploader_inherit_erasures(struct uploader *);
+
 /* purging.c */
 enum err uploader_purge_node(struct uploader *);
 enum err uploader_purge_backup(struct uploader *);

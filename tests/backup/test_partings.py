@@ -7,8 +7,8 @@ import pytest
 
 from erasing import erase
 from node import Node
-from shipping import (FolderBucket, Site, await_line, await_shipped, crash, ctl, lose_disk, patient_forks, succeeded,
-                      values, write)
+from shipping import (FolderBucket, Site, await_line, await_log, await_shipped, crash, ctl, lose_disk, patient_forks,
+                      read, succeeded, values, write)
 from starting import choose
 
 
@@ -156,3 +156,46 @@ def test_a_rolled_back_disk_that_takes_over_by_itself_is_restored_with_the_later
     await_line(old, "main")
     await_shipped(old)
     assert values(site.restore(), "customer") == [None, "second"]
+
+
+def test_a_restored_store_that_takes_over_erases_what_was_erased_since_its_restore(site: Site) -> None:
+    live = site.shipper()
+    moment = write(live, "customer", *range(40))
+    write(live, "order", "mistake")
+    await_shipped(live)
+    restored = site.new_node(backup_url=site.bucket.url)
+    succeeded(site.try_restore(restored, "--until", moment))
+    for number in range(1, 40):
+        erase(live, stream="customer", number=number)
+    await_shipped(live)
+    live.stop()
+    restored.start()
+    await_log(restored, "since the restore: events=39")
+    assert values(restored, "customer") == [0, *[None] * 39]
+    assert [line["data"]["events"] for line in read(restored, "$erasures")] == [32, 7]
+
+
+def test_an_original_that_returns_and_is_chosen_inherits_no_erasure_of_a_copy(site: Site) -> None:
+    live = site.shipper()
+    write(live, "customer", "first")
+    await_shipped(live)
+    lose_disk(live)
+    live.start()
+    await_line(live, "main")
+    await_shipped(live)
+    live.stop()
+    for is_erasing in True, False:
+        staging = site.shipper()
+        await_line(staging, "main")
+        if is_erasing:
+            erase(staging, stream="customer", number=0)
+        await_shipped(staging)
+        staging.stop()
+    live.start()
+    await_line(live, "disputing")
+    succeeded(ctl(live, "backup", "choose", 2))
+    await_line(live, "main")
+    for number in 3, 4:
+        succeeded(ctl(live, "backup", "forget", number, "--force"))
+    succeeded(ctl(live, "purge"))
+    assert values(live, "customer") == ["first"]

@@ -16,7 +16,7 @@
 #define DUE_LOSS    slice("\0\163", PREFIX_SIZE)
 #define KEY_SIZE    (PREFIX_SIZE + 8)
 #define STATE_SIZE  40
-#define LINE_SIZE   40
+#define LINE_SIZE   48
 
 /* A reader that was at the end right after a jump may hold one of its last. */
 #define REFUSED_AFTER_LOST (BACKUP_JUMP - 16)
@@ -51,12 +51,13 @@ tbl_backup_get(struct txn *tx, void *state)
 
 	if (e == ERR_OK)
 		e = get_row(tx, LINE, line, sizeof(line));
-	*(struct backup_state *)state = (struct backup_state){be_get64(raw),
-	    be_get64(raw + 8), be_get64(raw + 16),
-	    (int64_t)(be_get64(raw + 24) & INT64_MAX),
-	    (int64_t)(be_get64(raw + 32) & INT64_MAX),
-	    be_get64(line) & INT64_MAX, be_get64(line + 8), be_get64(line + 16),
-	    be_get64(line + 24) & INT64_MAX, be_get64(line + 32) & INT64_MAX};
+	*(struct backup_state *)state =
+	    (struct backup_state){be_get64(raw), be_get64(raw + 8),
+		be_get64(raw + 16), (int64_t)(be_get64(raw + 24) & INT64_MAX),
+		(int64_t)(be_get64(raw + 32) & INT64_MAX),
+		be_get64(line) & INT64_MAX, be_get64(line + 8),
+		be_get64(line + 16), be_get64(line + 24) & INT64_MAX,
+		be_get64(line + 32) & INT64_MAX, be_get64(line + 40)};
 	return e;
 }
 
@@ -72,6 +73,7 @@ put_line(struct txn *tx, const struct backup_state *s)
 	be_put64(line + 16, s->main_timeline);
 	be_put64(line + 24, s->seen);
 	be_put64(line + 32, s->last_list);
+	be_put64(line + 40, s->heir_timeline);
 	if (e != ERR_OK || memcmp(old, line, sizeof(line)) == 0)
 		return e;
 	return tbl_put(tx, TABLE_INDEXES, LINE, slice(line, sizeof(line)));

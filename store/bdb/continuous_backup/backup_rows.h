@@ -45,6 +45,8 @@ struct backup_state {
 	uint64_t main_timeline; /* the last on which it was the main line */
 	uint64_t seen; /* the backup's highest position at its last restore */
 	uint64_t last_list; /* the revision that added its last erasures */
+	uint64_t
+	    heir_timeline; /* the last on which it has inherited erasures */
 };
 
 /* The keys of that row and of the first lost range, for a repair. */

@@ -48,13 +48,14 @@ struct timeline {
 	int64_t purged; /* the last request that its snapshots are later than */
 	/* What the last restore before it began has lost; 0: not recorded. */
 	uint64_t lost_first, lost_end;
-	uint64_t seen; /* as in struct backup_state */
+	uint64_t seen;      /* as in struct backup_state */
+	uint64_t last_list; /* of erasures, that its store had shipped before */
 	/*
 	 * If it has left its parent to a copy of its store: a commit that both
-	 * have, and its store's last list of erasures then.  Otherwise 0.
+	 * have.  Otherwise 0.
 	 */
 	int64_t shared_time;
-	uint64_t shared_position, last_list;
+	uint64_t shared_position;
 
 	uint64_t state;  /* enum timeline_state */
 	uint64_t origin; /* enum backup_origin */

@@ -477,6 +477,18 @@ has_shipped(const struct catalog *c, const struct timeline *fork,
 	return revision >= list->revision;
 }
 
+/* Whether the main line's store has shipped it, on an earlier timeline. */
+static bool
+is_in_main_line_past(const struct catalog *c, const struct erasure_list *list)
+{
+	const struct timeline *original = catalog_in_state(c, TIMELINE_MAIN),
+			      *fork;
+
+	return original != NULL &&
+	       (fork = catalog_heir(c, list->timeline, original->id)) != NULL &&
+	       has_shipped(c, fork, list);
+}
+
 /* The list of a timeline that is gone is one of has_been_main(). */
 static bool
 applies(const struct catalog *c, const struct erasure_list *list,
@@ -488,7 +500,7 @@ applies(const struct catalog *c, const struct erasure_list *list,
 				  catalog_in_state(c, TIMELINE_MAIN));
 
 	if (list->timeline == 0 || list->timeline == MAIN_LINE_FORMER ||
-	    t == line || (original != NULL && has_shipped(c, original, list)))
+	    t == line || is_in_main_line_past(c, list))
 		return true;
 	if (own != NULL && !has_shipped(c, own, list))
 		return false;
@@ -506,6 +518,28 @@ main_line_select_erasures(struct catalog *c, const struct timeline *line,
 
 	CATALOG_REMOVE_IF(
 	    c, erasures, i, !applies(c, &c->erasures[i], line, restored));
+}
+
+static bool
+is_inherited(const struct catalog *c, const struct erasure_list *list,
+    const struct timeline *own)
+{
+	const struct timeline *t = catalog_timeline(c, list->timeline);
+
+	return own->predecessor != 0 &&
+	       (own->origin == BACKUP_ORIGIN_RESTORED ||
+		   own->origin == BACKUP_ORIGIN_REWOUND) &&
+	       (t == NULL || (t < own && t->state == TIMELINE_SUPERSEDED)) &&
+	       applies(c, list, own, own);
+}
+
+void
+main_line_select_inherited(struct catalog *c, const struct timeline *own)
+{
+	size_t i;
+
+	CATALOG_REMOVE_IF(
+	    c, erasures, i, !is_inherited(c, &c->erasures[i], own));
 }
 
 /* Whether a fork has parted from t, and leads to the main line or claims it. */
@@ -554,8 +588,9 @@ main_line_hand_on(struct catalog *c, uint64_t id)
 	    c->erasures[i].timeline == id &&
 		(is_disowned(c, t, &c->erasures[i]) ||
 		    (!are_for_all && !has_been_main(c, t))));
-	for (i = 0; are_for_all && i < c->nerasures; i++)
-		if (c->erasures[i].timeline == id)
+	for (i = 0; i < c->nerasures; i++)
+		if (c->erasures[i].timeline == id &&
+		    (are_for_all || is_in_main_line_past(c, &c->erasures[i])))
 			c->erasures[i].timeline = MAIN_LINE_FORMER;
 	EACH_TIMELINE(child, c)
 		if (child->parent == id) {

@@ -76,6 +76,13 @@ void main_line_select_erasures(struct catalog *, const struct timeline *line,
     const struct timeline *restored);
 
 /*
+ * Remove all lists but those that the main line's store has to apply to itself,
+ * since it was restored before they were shipped.  A twin inherits none: what
+ * it has taken over may be a copy's, and an erasure cannot be undone.
+ */
+void main_line_select_inherited(struct catalog *, const struct timeline *own);
+
+/*
  * Before a timeline is dropped: keep those of its lists that others need, and
  * tell its children what they share with its parent.
  */

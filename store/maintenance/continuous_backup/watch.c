@@ -55,7 +55,6 @@ record_shared(
 		b.last = (struct commit_mark){.time = parent->since};
 	own->shared_time = MAX(b.last.time, 1);
 	own->shared_position = b.last.position;
-	own->last_list = w->node.state->last_list;
 	return ERR_OK;
 }
 
@@ -77,6 +76,7 @@ add_timeline(struct catalog *c, const struct watch *w)
 	    .lost_first = w->lost.first,
 	    .lost_end = w->lost.end,
 	    .seen = s->seen,
+	    .last_list = s->last_list,
 	    .origin = origin_of(c, s)};
 	struct timeline *own;
 	enum err e;

@@ -3,12 +3,16 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/be.h"
 #include "lib/buf.h"
 #include "lib/identity.h"
 #include "lib/json/json.h"
 #include "store/audit/record.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/events/derived_name.h"
@@ -369,7 +373,7 @@ erase_run(struct store *st, struct erase *request)
 }
 
 static enum err
-submit_copies(struct progress *p, const struct erase *request)
+submit_items(struct progress *p, const char *type, const struct erase *request)
 {
 	struct buf data = {0};
 	enum err e;
@@ -377,7 +381,7 @@ submit_copies(struct progress *p, const struct erase *request)
 	buf_printf(&data, "{\"erasureId\":\"%s\"", request->id);
 	add_text(&data, "user", request->login);
 	buf_printf(&data, ",\"events\":%zu}", p->next.n);
-	e = submit_erasure(p, "$CopiesErased", &data);
+	e = submit_erasure(p, type, &data);
 	buf_fini(&data);
 	p->next.n = 0;
 	return e;
@@ -441,13 +445,77 @@ erase_copies(struct store *st, const struct erase *request,
 	for (i = n; i > 0 && e == ERR_OK; i--) {
 		p->next.items[p->next.n++] = items[i - 1];
 		if (i == 1 || p->next.n == COPIES_AT_ONCE)
-			e = submit_copies(p, request);
+			e = submit_items(p, "$CopiesErased", request);
 	}
 	if (e == ERR_OK)
 		e = transaction_await_end(st, p->end);
 	for (i = 0; i < n && e == ERR_OK; i++)
 		if (derived_name_is_result(items[i].stream))
 			e = delete_if_emptied(st, &items[i]);
+	free(p);
+	return e;
+}
+
+struct lookup {
+	struct slice record;
+	struct page *names;
+	struct erasure_item item; /* the result */
+};
+
+/* A txn_body_f.  ERR_NO_EVENT: there is nothing to erase. */
+static enum err
+find_listed(struct txn *tx, void *arg)
+{
+	struct lookup *l = arg;
+	const unsigned char *record = (const unsigned char *)l->record.p;
+	struct block_record r;
+	struct event ev;
+	enum err e;
+
+	if ((e = event_log_get(tx, be_get64(record), &r)) != ERR_OK ||
+	    (e = event_decode(&ev, r.event)) != ERR_OK)
+		return e;
+	l->item = (struct erasure_item){r.stream, r.number};
+	if (memcmp(&ev.id, record + 8, sizeof(ev.id)) != 0 ||
+	    !erasure_is_allowed(&l->item) || erasure_is_done(r.stream, &ev))
+		return ERR_NO_EVENT;
+	return page_copy(l->names, r.stream, &l->item.stream);
+}
+
+/* Consume records until the next change is full. */
+static enum err
+plan_listed(struct progress *p, struct lookup *l)
+{
+	enum err e;
+
+	page_reset(l->names);
+	for (; l->record.n >= BACKUP_ERASURE_SIZE && p->next.n < COPIES_AT_ONCE;
+	     l->record = slice_from(l->record, BACKUP_ERASURE_SIZE))
+		if ((e = transaction_read(p->store, find_listed, l)) == ERR_OK)
+			p->next.items[p->next.n++] = l->item;
+		else if (e != ERR_NO_EVENT)
+			return e;
+	return ERR_OK;
+}
+
+enum err
+erase_listed(struct store *st, struct slice records, uint64_t *n)
+{
+	struct progress *p = xcalloc(1, sizeof(*p));
+	struct lookup l = {.record = records, .names = page_new()};
+	struct erase request = {.login = slice_str("")};
+	struct guid id;
+	enum err e = ERR_OK;
+
+	p->store = st;
+	guid_random(&id);
+	guid_print(request.id, &id);
+	while (e == ERR_OK && (e = plan_listed(p, &l)) == ERR_OK &&
+	       p->next.n > 0) {
+		*n += p->next.n;
+		e = submit_items(p, "$ErasureInherited", &request);
+	}
+	page_free(&l.names);
 	free(p);
 	return e;
 }

@@ -74,4 +74,12 @@ enum err erase_run(struct store *, struct erase *);
 enum err erase_copies(struct store *, const struct erase *,
     const struct erasure_item *, size_t n);
 
+/*
+ * Erase the events that another store of the same origin has erased, and add
+ * their number to *n.  records are as of tbl_backup_list_erasures(); events
+ * that this store lacks are passed over.  Each change writes $ErasureInherited.
+ * Errors as above.
+ */
+enum err erase_listed(struct store *, struct slice records, uint64_t *n);
+
 #endif

@@ -452,6 +452,17 @@ report_catalog(const struct catalog *c)
 	buf_fini(&line);
 }
 
+/* A child of a dropped timeline has left the next one where that had. */
+static void
+hand_on_parting(const struct catalog *before, const struct timeline *gone)
+{
+	EACH_TIMELINE(child, before)
+		if (child->parent == gone->id) {
+			record_of(child)->left = record_of(gone)->left;
+			record_of(child)->first = record_of(gone)->first;
+		}
+}
+
 void
 invariants_see_catalog(
     const struct catalog *before, const struct connection *writer)
@@ -471,6 +482,9 @@ invariants_see_catalog(
 		if (catalog_newest(before, t->id) != NULL &&
 		    catalog_newest(c, t->id) == NULL)
 			see_drop(before, t, writer);
+	EACH_TIMELINE(t, before)
+		if (catalog_timeline(c, t->id) == NULL)
+			hand_on_parting(before, t);
 	EACH_TIMELINE(t, c)
 		must_check |= see_timeline(t);
 	if (must_check)
