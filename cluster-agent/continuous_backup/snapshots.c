@@ -19,6 +19,7 @@
 #include "store/maintenance/continuous_backup/sweep.h"
 
 #define DAY_TICKS ((int64_t)24 * 3600 * CLOCK_TICKS_PER_S)
+#define DAY_MS    ((int64_t)24 * 3600 * 1000)
 
 /*
  * Besides the daily one, a snapshot is due when a restore would have this much
@@ -27,6 +28,9 @@
  */
 #define MIN_REPLAY_BYTES  ((uint64_t)2 << 30)
 #define REPLAY_PER_TABLES 2
+
+/* Beyond the window.  A node is rarely off for that long. */
+#define LEAP_TICKS (90 * DAY_TICKS)
 
 #define SHIP_WAIT_MS 30000
 #define LOOK_MS      10
@@ -93,6 +97,21 @@ uploader_retention(struct uploader *u)
 	    .arg = u};
 }
 
+/* A wrong clock would end all history at once, so a leap has to last a day. */
+static bool
+has_clock_leapt(const struct uploader *u, const struct catalog *c,
+    const struct retention *r)
+{
+	int64_t last = 0;
+	size_t i;
+
+	for (i = 0; i < c->nsnapshots; i++)
+		if (c->snapshots[i].time < r->now - DAY_TICKS)
+			last = MAX(last, c->snapshots[i].time);
+	return last != 0 && r->now - last > r->window + LEAP_TICKS &&
+	       clock_mono_ms() - u->started_ms < DAY_MS;
+}
+
 enum err
 uploader_expire(struct catalog *c, void *uploader)
 {
@@ -101,7 +120,7 @@ uploader_expire(struct catalog *c, void *uploader)
 	const size_t before = count_entries(c);
 	enum err e;
 
-	if (!uploader_may_expire(u))
+	if (!uploader_may_expire(u) || has_clock_leapt(u, c, &r))
 		r.window = r.now; /* all of history */
 	e = u->ships ? retention_expire(&r, c) : ERR_OK;
 	u->has_garbage |= count_entries(c) < before;

@@ -20,6 +20,7 @@ struct uploader {
 	struct repository *repository;
 	struct env *env;
 	const struct conf *conf;
+	int64_t started_ms;
 
 	/* As of this round. */
 	struct backup_state state;

@@ -12,6 +12,7 @@ from events import ADMIN
 from node import Node, wait_until
 from shipping import SECONDS, Site, await_log, await_shipped, ctl, read, succeeded, values, write
 from starting import choose
+from test_scrub import set_clock
 
 
 def restart(node: Node, offset: str | None = None) -> None:
@@ -48,6 +49,26 @@ def test_daily_snapshots_go_on(site: Site) -> None:
         restart(node, offset)
         write(node, "cart", 1)
         wait_until(lambda n=snapshots: node.output.count("snapshot: ") == n, SECONDS, "a snapshot")
+
+
+def test_history_expires_only_a_day_after_the_clock_has_leapt_a_year(
+        site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    def reach_day(day: int) -> None:
+        taken = node.output.count("snapshot: ")
+        write(node, "cart", day)
+        await_shipped(node)
+        set_clock(monkeypatch, site.top / "clock", f"{day:+}d")
+        wait_until(lambda: node.output.count("snapshot: ") > taken, SECONDS, "the day's snapshot")
+
+    set_clock(monkeypatch, site.top / "clock", "+0")
+    node = site.shipper()
+    moment = write(node, "cart", 0)
+    await_log(node, "snapshot: ")
+    reach_day(2)
+    reach_day(365)
+    assert len(site.catalog()["snapshots"]) == 3
+    reach_day(367)
+    assert "too early" in site.try_restore(site.new_node(), "--until", moment).stderr
 
 
 def test_a_restore_by_time_does_not_start_from_a_backdated_snapshot(site: Site) -> None:
