@@ -10,7 +10,7 @@ import pytest
 
 from events import ADMIN
 from node import Node, wait_until
-from shipping import SECONDS, Site, await_log, await_shipped, ctl, read, succeeded, values, write
+from shipping import SECONDS, Site, await_log, await_serving, await_shipped, ctl, read, succeeded, values, write
 from starting import choose
 from test_scrub import set_clock
 
@@ -40,7 +40,7 @@ def write_and_lose_journal(node: Node, offset: str | None) -> None:
     node.stop()
     shutil.rmtree(node.data / "store/journal")
     node.settings["backup_url"] = url
-    node.start()
+    node.launch()
 
 
 def test_daily_snapshots_go_on(site: Site) -> None:
@@ -108,17 +108,18 @@ def test_a_time_is_found_before_and_after_the_clock_was_wrong(site: Site, offset
 
 def test_a_time_that_the_clock_showed_twice_is_refused_with_both_positions(site: Site) -> None:
     node = site.new_node(backup_url=site.bucket.url)
-    first = []
-    for offset in "-200m", "-150m", "-190m", "-140m":
+    offsets = ["-200m", "-150m", "-190m", "-140m"]
+    for starts, offset in enumerate(offsets, 1):
         restart(node, offset)
-        first.append(write(node, "cart", offset))
+        write(node, "cart", offset)
         await_log(node, "snapshot: ")
         # A node ships its last commits as it stops, but only once it has attached.
-        wait_until(lambda: node.output.count("shipping timeline") == len(first), SECONDS, "it has attached")
+        wait_until(lambda: node.output.count("shipping timeline") == starts, SECONDS, "it has attached")
     node.stop()
     done = site.try_restore(site.new_node(), "--until", "170m")
     assert done.returncode == 65 and "ambiguous" in done.stderr
-    assert re.findall(r"position (\d+)", done.stderr) == [str(first[0]), str(first[2])]
+    named = re.findall(r"position (\d+)", done.stderr)
+    assert [values(site.restore("--until", position), "cart") for position in named] == [offsets[:1], offsets[:3]]
 
 
 def test_a_rolled_back_disk_is_noticed_although_its_clock_is_behind(site: Site) -> None:
@@ -149,6 +150,7 @@ def test_a_lost_journal_is_no_rollback_although_the_last_event_is_dated_ahead(si
         **ADMIN, "Accept": "application/vnd.eventstore.competingatom+json"}).json()["entries"]
     await_shipped(node)
     write_and_lose_journal(node, None)
+    await_serving(node)
     await_shipped(node)
     await_log(node, "the journal lacks commit")
     assert len(site.timelines()) == 1

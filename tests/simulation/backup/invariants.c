@@ -239,6 +239,9 @@ check_all(void *unused)
 {
 	event_set restorable = 0;
 
+	EACH_STORE(s)
+		EACH_NODE(n, s)
+			check_stubs(n);
 	EACH_TIMELINE(t, memory_bucket_catalog())
 		restorable |= check_timeline(t);
 	if ((owed & ~restorable) != 0)
@@ -247,9 +250,6 @@ check_all(void *unused)
 			       "gave them up, and no timeline has them",
 		    owed & ~restorable);
 	try_restore((struct restore_target){0});
-	EACH_STORE(s)
-		EACH_NODE(n, s)
-			check_stubs(n);
 }
 
 void
