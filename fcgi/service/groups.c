@@ -69,7 +69,7 @@ groups_fail(
 	if (e == ERR_GROUP_SETTINGS)
 		return fail_because(r, e,
 		    "The position to start from is beyond the last commit "
-		    "position.");
+		    "position, or was lost by a restore.");
 	if (e == ERR_INVALID)
 		return fail_because(r, e,
 		    "The names of the group and its stream must be UTF-8 "

@@ -3,6 +3,7 @@
 #include "lib/buf.h"
 #include "lib/identity.h"
 #include "store/access/access.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/events/filter.h"
 #include "store/events/link_format.h"
 #include "store/events/page.h"
@@ -414,4 +415,14 @@ group_feed_ack_id(const struct group_feed *f, int64_t place)
 	n += buf_print_int(text + n, place);
 	guid_from_name(&id, slice(text, n));
 	return id;
+}
+
+enum err
+group_feed_check_start(const struct group_feed *f, int64_t place)
+{
+	const enum err e = f->source.is_all ? tbl_backup_check_position(f->tx,
+						  place - 1, f->source.end)
+					    : ERR_OK;
+
+	return e == ERR_PAST_END ? ERR_GROUP_SETTINGS : e;
 }

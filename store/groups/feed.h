@@ -54,6 +54,9 @@ struct group_feed {
  */
 enum err group_feed_open(struct group_feed *, struct txn *, bool with_right);
 
+/* ERR_GROUP_SETTINGS: a restore has lost the position before this place. */
+enum err group_feed_check_start(const struct group_feed *, int64_t place);
+
 /* Whether its entries are links to events of other streams. */
 bool group_feed_is_index(const struct group_feed *);
 

@@ -42,7 +42,7 @@ find_start(const struct open_group *g, int64_t *start)
 		return ERR_GROUP_SETTINGS;
 	if (g->feed.source.is_all && *start > end)
 		*start = end; /* it was a position of a move's source */
-	return ERR_OK;
+	return *start < end ? group_feed_check_start(&g->feed, *start) : ERR_OK;
 }
 
 static enum err

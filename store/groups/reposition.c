@@ -106,6 +106,9 @@ reposition_run(struct open_group *g)
 	int64_t place;
 	enum err e = find_place(g, &place);
 
+	if (e == ERR_OK && g->task->to.kind != REPOSITION_TIME &&
+	    place < group_feed_end(&g->feed))
+		e = group_feed_check_start(&g->feed, place);
 	if (e != ERR_OK || (e = reposition_at(g, place)) != ERR_OK)
 		return e;
 	if (place < g->rec.start)

@@ -31,7 +31,7 @@ struct reposition {
 enum err reposition_find(
     struct group_feed *, const struct reposition *, int64_t *place);
 
-/* TASK_REPOSITION.  ERR_GROUP_SETTINGS: the value is beyond the end. */
+/* TASK_REPOSITION.  ERR_GROUP_SETTINGS: it is lost, or beyond the end. */
 enum err reposition_run(struct open_group *);
 
 /* Forget all messages, and continue from a place. */

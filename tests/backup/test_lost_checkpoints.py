@@ -7,6 +7,7 @@ import pytest
 
 import calls
 import tcp
+from connectors import Connector, ask
 from events import ADMIN, path
 from node import Node
 from shipping import Site, await_shipped, ctl, run_rillctl, succeeded, values, write
@@ -101,3 +102,21 @@ def test_the_restored_store_ships_a_timeline_of_its_own(site: Site) -> None:
     await_shipped(restored)
     assert [row["parent"] for row in site.timelines()] == [None, 1]
     assert values(site.restore("--timeline", 2), "cart-1") == [1, 2]
+
+
+def test_no_group_or_connector_starts_at_a_lost_position(site: Site) -> None:
+    node, backup = started(site), site.top / "backup"
+    write(node, "cart-1", 1)
+    kept = write(node, "cart-1", 2)
+    succeeded(ctl(node, "backup", backup))
+    write(node, "cart-1", 3, 4)
+    lost = write(node, "cart-1", 5)
+    restored = restore(site, backup, connector=True)
+    write(restored, "cart-1", 6)
+    hook = Connector(restored).create({"instanceTypeName": "http-sink", "url": f"{restored.base}/none"})
+    for start, is_refused in (lost, True), (kept, False):
+        answers = [ask(restored, "PUT", "/subscriptions/%24all/billing", {"startFrom": start}),
+                   hook.ask("POST", f"/start/{start}")]
+        assert [answer.status == 400 and b"lost" in answer.body for answer in answers] == [is_refused] * 2
+    assert ask(restored, "POST", f"/subscriptions/%24all/billing/seek?position={lost}").status == 400
+    assert ask(restored, "POST", f"/subscriptions/%24all/billing/seek?position={kept}").status == 200

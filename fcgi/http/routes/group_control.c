@@ -91,8 +91,8 @@ seek_group(struct request *r)
 		fail_because(r, ERR_INVALID, why);
 	else if ((e = group_reply_run(r, &t)) == ERR_GROUP_SETTINGS)
 		fail_because(r, ERR_INVALID,
-		    "That is beyond the end. To skip all events so far, seek "
-		    "to the end.");
+		    "That is beyond the end, or was lost by a restore. To skip "
+		    "all events so far, seek to the end.");
 	else
 		group_reply_result(r, e);
 }

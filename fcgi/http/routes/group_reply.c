@@ -103,8 +103,8 @@ group_reply_error(struct request *r, enum err e)
 
 	if (e == ERR_GROUP_SETTINGS)
 		fail_because(r, ERR_INVALID,
-		    "\"startFrom\" is beyond the end of $all. Use -1 for new "
-		    "events only.");
+		    "\"startFrom\" is beyond the end of $all, or was lost by a "
+		    "restore. Use -1 for new events only.");
 	else if (e == ERR_NO_EVENT)
 		fail_format(r, ERR_NO_GROUP,
 		    "The stream %s has no such consumer group: %s.",

@@ -16,6 +16,7 @@
 #include "lib/json/json.h"
 #include "lib/json/object.h"
 #include "store/audit/record.h"
+#include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/connectors/connector.h"
 #include "store/connectors/secrets.h"
 #include "store/connectors/settings.h"
@@ -167,14 +168,27 @@ check_secrets(struct request *r, const struct connector *c)
 	return are_readable || fail_because(r, ERR_CONNECTOR_STATE, why);
 }
 
+/* A transaction_f for the range from a start to the end of $all. */
+static enum err
+check_not_lost(struct txn *tx, void *arg)
+{
+	const struct position_range *rest = arg;
+
+	return tbl_backup_check_position(
+	    tx, (int64_t)rest->first - 1, rest->end);
+}
+
 static bool
 choose_position(struct request *r, const struct connector_command *command,
     struct connector *c)
 {
 	const bool is_first = connector_position(c) < 0;
 	uint64_t end;
-	const enum err e = transaction_read_end(r->server->store, &end);
+	enum err e = transaction_read_end(r->server->store, &end);
 
+	if (e == ERR_OK && command->has_position && command->position < end)
+		e = transaction_read(r->server->store, check_not_lost,
+		    &(struct position_range){command->position, end});
 	if (e != ERR_OK)
 		return fail_with(r, e);
 	if (command->position > end)
