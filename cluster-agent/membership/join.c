@@ -548,6 +548,18 @@ is_any_file(const char *name)
 	return name[0] != '\0';
 }
 
+/* The other members may have had more events, and readers their positions. */
+static enum err
+skip_lost_positions(const struct join *j)
+{
+	enum err e;
+
+	if (j->row.cluster == NULL || j->row.cluster->n_members < 2)
+		return ERR_OK;
+	e = txn_run_once(j->env, TXN_WRITE, jump_store, NULL);
+	return e == ERR_OK ? env_flush(j->env) : e;
+}
+
 enum err
 join_run_alone(const char *dir, struct env *env)
 {
@@ -562,6 +574,8 @@ join_run_alone(const char *dir, struct env *env)
 	if (e == ERR_OK)
 		e = in_doubt_settle(&(struct in_doubt){
 		    .dir = dir, .env = env, .is_current = true});
+	if (e == ERR_OK)
+		e = skip_lost_positions(&j);
 	if (e == ERR_OK &&
 	    (disposal_remove_dir(j.folder, is_any_file, PERMIT_NONE) != 0 ||
 		files_flush_names(dir) != 0))
