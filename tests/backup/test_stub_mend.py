@@ -108,3 +108,20 @@ def test_events_of_another_history_are_never_taken(site: Site) -> None:
     start_without_backup(node)
     assert node.request("GET", path("order", 0), headers={"Accept": JSON, **ADMIN}).status == 503
     await_log(node, "is of another history")
+
+
+def test_a_stream_that_was_refilled_with_the_same_id_is_no_other_history(site: Site) -> None:
+    node, same = site.shipper(local_segments_mb=1), str(uuid.uuid4())
+    assert node.append("order", {"v": 1}, event_id=same).status == 201
+    assert node.request("DELETE", path("order"), headers=ADMIN).status == 204
+    assert node.append("order", {"v": 2}, event_id=same).status == 201
+    write(node, "kept", 1)
+    await_shipped(node)
+    older = shutil.copy(site.bucket.folder / "catalog", site.top)
+    fill(node, "old", 2500)
+    await_first_stub(node)
+    node.stop()
+    shutil.copy(older, site.bucket.folder)
+    node.start()
+    await_log(node, "was made anew")
+    assert (values(node, "order"), values(node, "kept")) == ([2], [1])

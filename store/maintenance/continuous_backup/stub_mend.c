@@ -235,10 +235,8 @@ check_claim(struct txn *tx, void *arg)
 	    (e = tbl_event_ids_get(tx, r->stream_id, &ev.id, &number)) !=
 		ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_CONFLICT : e;
-	/* An id that a stream has twice leads to the earlier event. */
-	return slice_eq(slice(name, n), r->stream) && number <= r->number
-		   ? ERR_OK
-		   : ERR_CONFLICT;
+	/* A stream may have an id twice, so its number proves nothing. */
+	return slice_eq(slice(name, n), r->stream) ? ERR_OK : ERR_CONFLICT;
 }
 
 /* A restore leaves a jump: what is missing before that was lost, not removed.
