@@ -147,3 +147,13 @@ def test_a_segment_that_a_lifecycle_rule_expired_is_uploaded_again(site: Site) -
     await_shipped(node)
     assert "again" in node.output and key in site.bucket.objects()
     site.restore()
+
+
+def test_an_object_that_always_gets_503_is_uploaded_again(site: Site) -> None:
+    """MinIO answers so once it has rotted on its disk."""
+    node, key = test_scrub.ship_a_segment(site)
+    node.stop()
+    site.bucket.choose_fault = lambda request: (
+        "503 SlowDownRead" if request.command == "GET" and request.path.endswith(key) else "")
+    node.start()
+    await_log(node, ".db again")

@@ -81,7 +81,13 @@ read_object(struct repository *r, const char *key, struct buf *out)
 	if (out->size > out->limit)
 		buf_fini(out);
 	e = repository_get(r, key, out, NULL);
-	if (e == ERR_DENIED || e == ERR_IO) {
+	/* MinIO answers 503 for good once an object has rotted on its disk. */
+	if (e == ERR_BUSY && bucket_get_range(&r->bucket, REPOSITORY_CATALOG, 0,
+				 1, out) == ERR_OK)
+		e = repository_get(r, key, out, NULL);
+	else if (e == ERR_BUSY)
+		return e;
+	if (e == ERR_DENIED || e == ERR_IO || e == ERR_BUSY) {
 		e = bucket_get_range(&r->bucket, REPOSITORY_CATALOG, 0, 1, out);
 		return e == ERR_OK         ? ERR_CORRUPT
 		       : e == ERR_NO_EVENT ? ERR_IO

@@ -117,6 +117,6 @@ drill_is_conclusive(const struct scratch_store *s, enum err e)
 	if (s->is_interrupted)
 		return false;
 	return e == ERR_CORRUPT ||
-	       ((e == ERR_DENIED || e == ERR_IO) &&
+	       ((e == ERR_DENIED || e == ERR_IO || e == ERR_BUSY) &&
 		   s->plan.catalog.revision != 0 && find_key(s->why).n > 0);
 }
