@@ -43,6 +43,10 @@
 	"If it is lost, run `rillctl backup detach`, and a new one begins as " \
 	"soon as backup_url names an empty place."
 
+#define CATALOG_ADVICE                                                         \
+	"Put the catalog back. If it is lost, remove local_segments_mb, wait " \
+	"until nothing is offloaded, and set backup_url to a new place."
+
 static bool
 may_upload(void *backup)
 {
@@ -180,6 +184,7 @@ bound_journal(struct continuous_backup *b, struct commit_mark mark)
 	uint64_t bytes, left;
 
 	journal_trim(b->conf->data, MAX(mark.shipped, shipped), &bytes);
+	b->is_journal_filling = is_too_large(b, 4 * bytes);
 	if (!is_too_large(b, bytes))
 		return bytes;
 	journal_trim(b->conf->data, mark.sequence, &left);
@@ -303,6 +308,20 @@ continuous_backup_detach(struct continuous_backup *b)
 		    b->conf->backup_url);
 }
 
+/* NULL: the problem's usual advice. */
+static const char *
+advise(const struct continuous_backup *b)
+{
+	const struct backup_failure *f = &b->failures[BACKUP_SHIP];
+
+	if (is_gone(b))
+		return GONE_ADVICE;
+	return f->error == ERR_CORRUPT &&
+		       strstr(f->why, REPOSITORY_CATALOG) != NULL
+		   ? CATALOG_ADVICE
+		   : NULL;
+}
+
 void
 continuous_backup_report_problems(
     struct continuous_backup *b, struct problems *list)
@@ -319,7 +338,7 @@ continuous_backup_report_problems(
 		    &(struct problem){.kind = is_gone(b)
 						  ? PROBLEM_BACKUP_INCOMPLETE
 						  : PROBLEM_BACKUP_FAILING,
-			.advice = is_gone(b) ? GONE_ADVICE : NULL,
+			.advice = advise(b),
 			.since = f->first,
 			.cause = slice_str(f->why)});
 	if (b->verdict.loss[0] != '\0' && !is_gone(b))

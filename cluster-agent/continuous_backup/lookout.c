@@ -1,17 +1,15 @@
 #include "config.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/continuous_backup/history.h"
 #include "cluster-agent/continuous_backup/lookout.h"
+#include "cluster-agent/continuous_backup/reconcile.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
-#include "lib/hash.h"
 #include "lib/logging/log.h"
 #include "store/bdb/env.h"
-#include "store/bdb/tables/connector_hold.h"
 #include "store/maintenance/rewind/jump.h"
 #include "store/process/role.h"
 
@@ -32,21 +30,6 @@ lookout_read_mark(struct lookout *l, struct commit_mark *mark)
 		   ? e
 		   : repository_blame_store(
 			 &b->shipping, env_flush(b->node.env));
-}
-
-/* Options do not count, so that a mistyped endpoint is no new backup. */
-static uint64_t
-digest_location(const char *url)
-{
-	struct slice place = slice_str(url);
-
-	if (slice_starts(place, "s3://"))
-		place.n = strcspn(url, "?");
-	if (slice_starts(place, "file://"))
-		place = slice_from(place, strlen("file://"));
-	while (place.n > 0 && place.p[place.n - 1] == '/')
-		place.n--;
-	return hash_bytes(0, place) | 1;
 }
 
 struct forking {
@@ -143,57 +126,11 @@ renew_timeline(struct lookout *l)
 	return e == ERR_OK ? ERR_TAKEN : e;
 }
 
-/* A txn_body_f. */
-static enum err
-remember_backup(struct txn *tx, void *arg)
-{
-	const struct lookout *l = arg;
-	struct backup_state state;
-	const enum err e = tbl_backup_get(tx, &state);
-
-	if (e != ERR_OK || state.timeline != l->state.timeline)
-		return e;
-	state.location = digest_location(l->backup->conf->backup_url);
-	if (l->watch.standing.state == TIMELINE_MAIN)
-		state.main_timeline = state.timeline;
-	return tbl_backup_put(tx, &state);
-}
-
-static bool
-is_remembered(const struct lookout *l)
-{
-	return l->state.location ==
-		   digest_location(l->backup->conf->backup_url) &&
-	       (l->watch.standing.state != TIMELINE_MAIN ||
-		   l->state.main_timeline == l->state.timeline);
-}
-
-/* In a dispute either store may be the original, so nothing changes then. */
-static enum err
-govern_connectors(struct lookout *l)
-{
-	const enum timeline_state state = l->watch.standing.state;
-	const bool is_copy = state == TIMELINE_SIDE ||
-			     (state == TIMELINE_PENDING &&
-				 l->state.origin == BACKUP_ORIGIN_TWIN);
-	struct connector_hold hold;
-	const enum err e = run_txn(l, TXN_READ, tbl_connector_hold_get, &hold);
-
-	if (e != ERR_OK)
-		return e;
-	if (hold.for_main_line == 0 && is_copy)
-		return run_txn(
-		    l, TXN_WRITE, tbl_connector_hold_for_main_line, NULL);
-	return hold.for_main_line != 0 && state == TIMELINE_MAIN
-		   ? run_txn(l, TXN_WRITE, tbl_connector_hold_end_for_main_line,
-			 NULL)
-		   : ERR_OK;
-}
-
 static void
 log_changes(const struct standing *was, const struct standing *is)
 {
-	if (is->state == TIMELINE_PENDING && was->state != is->state)
+	if (is->state == TIMELINE_PENDING && was->state != is->state &&
+	    !is->awaits_0_5)
 		log_info(BACKUP_TOPIC,
 		    "timeline %" PRIu64
 		    " becomes the main line unless the store "
@@ -250,26 +187,19 @@ look(struct lookout *l)
 {
 	struct catalog c = {0};
 	enum err e = describe_store(l);
-	uint64_t chosen;
 
 	l->due_ms = clock_mono_ms() + l->backup->watch_ms;
-	if (e == ERR_OK)
-		e = watch_look(&l->watch, &c);
-	chosen = c.chosen_position;
+	if (e == ERR_OK && (e = watch_look(&l->watch, &c)) == ERR_OK) {
+		backup_task_note_held(l->backup, l->state.timeline);
+		publish(l);
+		e = reconcile_store(l, &c);
+	} else if (e == ERR_NO_STREAM) {
+		e = renew_timeline(l);
+	} else if (e == ERR_WRONG_VERSION) {
+		e = give_way(l);
+	}
 	catalog_fini(&c);
-	if (e == ERR_NO_STREAM)
-		return renew_timeline(l);
-	if (e != ERR_OK)
-		return e == ERR_WRONG_VERSION ? give_way(l) : e;
-	backup_task_note_held(l->backup, l->state.timeline);
-	publish(l);
-	if (l->watch.is_upgraded && !is_remembered(l))
-		e = run_txn(l, TXN_WRITE, remember_backup, l);
-	/* Readers may come from the store that was not chosen. */
-	if (e == ERR_OK && l->watch.standing.state == TIMELINE_MAIN &&
-	    chosen > l->watch.mark.position)
-		e = run_txn(l, TXN_WRITE, jump_store, &chosen);
-	return e == ERR_OK ? govern_connectors(l) : e;
+	return e;
 }
 
 /* A txn_body_f. */
@@ -283,7 +213,7 @@ claim_timeline(struct txn *tx, void *arg)
 	if (e != ERR_OK || state->timeline != 0)
 		return e;
 	if (state->store == 0)
-		state->store = catalog_new_id();
+		state->store = l->adopted != 0 ? l->adopted : catalog_new_id();
 	state->timeline = l->watch.drawn = catalog_new_id();
 	commit_mark_touch(tx, NULL);
 	return tbl_backup_put(tx, state);
@@ -294,7 +224,7 @@ permit_new_backup(const struct lookout *l)
 {
 	struct bucket *b = &l->backup->shipping.bucket;
 
-	if (l->state.location == digest_location(b->url))
+	if (l->state.location == run_ids_location(b->url))
 		return bucket_fail(b, ERR_CONFLICT,
 		    "The backup of this store is gone from %.200s. Mount its "
 		    "disk or put it back; all members must see the same one. "
@@ -327,6 +257,20 @@ fork_if_kept(struct lookout *l)
 	return e;
 }
 
+/* A store from before its backup joins that once a person has kept it. */
+static enum err
+recognize_store(struct lookout *l, const struct catalog *c)
+{
+	uint64_t *first = &l->watch.first_event;
+	const enum err e = run_txn(l, TXN_READ, tbl_backup_first_event, first);
+
+	l->adopted = l->state.origin == BACKUP_ORIGIN_KEPT && *first != 0 &&
+			     *first == c->first_event
+			 ? c->store
+			 : 0;
+	return e;
+}
+
 /* The store gets its ids first, so that a crash leaves no orphan. */
 enum err
 lookout_attach(struct lookout *l)
@@ -346,8 +290,10 @@ lookout_attach(struct lookout *l)
 		e = permit_new_backup(l);
 	if (e == ERR_OK && !l->has_probed)
 		l->has_probed = (e = repository_probe(r)) == ERR_OK;
+	if (e == ERR_OK && l->state.store == 0)
+		e = recognize_store(l, &c);
 	if (e == ERR_OK && l->state.timeline == 0 &&
-	    (is_new || c.store == l->state.store))
+	    (is_new || c.store == l->state.store || l->adopted != 0))
 		e = run_txn(l, TXN_WRITE, claim_timeline, l);
 	if (e == ERR_OK && is_new)
 		e = catalog_create(r, &c, l->state.store);

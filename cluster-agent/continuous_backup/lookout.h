@@ -22,6 +22,7 @@ struct lookout {
 	uint64_t inherited; /* the position up to which a twin's commits are its
 			       own */
 	bool has_probed;
+	uint64_t adopted; /* the id of the store, if the catalog has it first */
 };
 
 /*

@@ -18,6 +18,9 @@ recency_read_store(struct txn *tx, void *store)
 	    (e = tbl_backup_last_lost(tx, &s->lost)) != ERR_OK ||
 	    (e = tbl_counters_get(tx, &counters)) != ERR_OK)
 		return e;
+	if (s->state.store == 0 && s->state.origin != BACKUP_ORIGIN_KEPT)
+		tbl_backup_first_event(
+		    tx, &s->first_event); /* or it is unknown */
 	s->position = counters.position;
 	return pristine_check(tx, s->position, &s->is_pristine);
 }
@@ -35,7 +38,38 @@ history_of(const struct recency *r)
 	return (struct history){r->repository, r->env, r->store.mark, r->head};
 }
 
-/* If the timeline is gone or superseded, the lookout reports a dispute. */
+static bool
+is_behind_dropped(const struct recency *r)
+{
+	const struct catalog *c = &r->catalog;
+	size_t i;
+
+	for (i = 0; i < c->ndropped; i++)
+		if (c->dropped[i].id == r->store.state.timeline)
+			return r->store.is_rebuilt ||
+			       r->store.position < c->dropped[i].final_position;
+	return false;
+}
+
+static enum err
+compare_with_successors(struct recency *r)
+{
+	bool has_moved_on = false;
+	enum err e = main_line_resolve(r->repository, &r->catalog);
+
+	if (e == ERR_OK)
+		e = main_line_has_moved_on(
+		    r->repository, &r->catalog, r->timeline, &has_moved_on);
+	if (has_moved_on)
+		r->verdict = RECENCY_BEHIND;
+	return e;
+}
+
+/*
+ * A store that has all of a timeline which is gone or superseded may be the
+ * original, and the lookout reports a dispute.  A rebuild replaces what is
+ * lost, so it takes the main line.
+ */
 static enum err
 compare_with_timeline(struct recency *r)
 {
@@ -43,13 +77,18 @@ compare_with_timeline(struct recency *r)
 	struct history h;
 	enum err e;
 
-	if ((r->timeline = catalog_timeline(&r->catalog, id)) == NULL)
+	if ((r->timeline = catalog_timeline(&r->catalog, id)) == NULL) {
+		if (is_behind_dropped(r))
+			r->verdict = RECENCY_BEHIND;
 		return ERR_OK;
+	}
 	if ((e = batch_get_newest(r->repository, id, &r->head)) != ERR_OK ||
 	    r->head.number == 0)
 		return e;
 	h = history_of(r);
-	if ((e = history_check(&h)) != ERR_WRONG_VERSION)
+	if ((e = history_check(&h)) == ERR_OK && r->store.is_rebuilt)
+		return compare_with_successors(r);
+	if (e != ERR_WRONG_VERSION)
 		return e;
 	r->verdict = RECENCY_BEHIND;
 	return ERR_OK;
@@ -70,11 +109,13 @@ compare_with_parent(struct recency *r)
 			r->verdict = RECENCY_BEHIND;
 		return ERR_OK;
 	}
-	if ((e = batch_get_newest(r->repository, t->id, &r->head)) == ERR_OK &&
-	    r->head.last.position >
-		(s->lost.end > t->lost_end ? s->lost.first : s->mark.position))
-		r->verdict = RECENCY_BEHIND;
-	return e;
+	if ((e = batch_get_newest(r->repository, t->id, &r->head)) != ERR_OK)
+		return e;
+	if (r->head.last.position <=
+	    (s->lost.end > t->lost_end ? s->lost.first : s->mark.position))
+		return compare_with_successors(r);
+	r->verdict = RECENCY_BEHIND;
+	return ERR_OK;
 }
 
 enum err
@@ -88,6 +129,10 @@ recency_compare(struct recency *r)
 	if (r->catalog.store != s->store) {
 		if (r->store.is_pristine)
 			r->verdict = RECENCY_EMPTY;
+		else if (r->store.first_event != 0 &&
+			 r->catalog.nsnapshots > 0 &&
+			 r->store.first_event == r->catalog.first_event)
+			r->verdict = RECENCY_BEHIND;
 		return ERR_OK;
 	}
 	if (s->timeline != 0)

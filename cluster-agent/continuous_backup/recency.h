@@ -17,7 +17,10 @@ struct recency_store {
 	struct commit_mark mark;
 	struct position_range lost; /* by the last restore */
 	uint64_t position;          /* of the next event */
+	uint64_t first_event; /* its digest, if the store has no backup yet */
 	bool is_pristine;
+	bool is_rebuilt; /* the caller's: it is to replace a cluster that is
+			    lost */
 };
 
 /* A txn_body_f. */

@@ -8,6 +8,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "cluster-agent/continuous_backup/uploader.h"
@@ -132,6 +133,31 @@ do_nothing(void *unused)
 	return ERR_OK;
 }
 
+/* The job has its blob, and i is its segment's index. */
+static enum err
+install_blob(struct segment_job *job, size_t i)
+{
+	struct uploader *u = job->uploader;
+	const bool as_stub = job->transfer.as_stub;
+	enum err e;
+
+	if ((!as_stub && disk_space_is_in_reserve(u->env)) ||
+	    !disk_space_allows_upkeep(u->env, job->transfer.blob.bytes))
+		return repository_blame_store(u->repository, ERR_DISK_FULL);
+	if ((e = segment_transfer_download(&job->transfer)) == ERR_OK)
+		e = keeper_run_unless_held(
+		    u->backup->node.keeper, install_if_current, job);
+	segment_transfer_clear(u->conf->data);
+	if (e != ERR_OK)
+		return e;
+	u->noffloaded = u->noffloaded + as_stub - u->is_offloaded[i];
+	u->is_offloaded[i] = as_stub;
+	u->has_worked = true;
+	if (u->noffloaded == 0)
+		u->sync_ms = 0;
+	return ERR_OK;
+}
+
 /*
  * Replace a segment's file by the backup's, whole or as a stub.  ERR_TAKEN: not
  * now, since the store is being copied.  ERR_NO_STREAM: the backup lacks it.
@@ -149,22 +175,9 @@ replace_file(struct uploader *u, size_t i, bool as_stub)
 		return e;
 	if ((stored = find_stored(u, i)) == NULL)
 		return ERR_NO_STREAM;
-	if ((!as_stub && disk_space_is_in_reserve(u->env)) ||
-	    !disk_space_allows_upkeep(u->env, stored->blob.bytes))
-		return repository_blame_store(u->repository, ERR_DISK_FULL);
 	job.transfer.blob = stored->blob;
 	job.transfer.as_stub = as_stub;
-	if ((e = segment_transfer_download(&job.transfer)) == ERR_OK)
-		e = keeper_run_unless_held(keeper, install_if_current, &job);
-	segment_transfer_clear(u->conf->data);
-	if (e != ERR_OK)
-		return e;
-	u->noffloaded = u->noffloaded + as_stub - u->is_offloaded[i];
-	u->is_offloaded[i] = as_stub;
-	u->has_worked = true;
-	if (u->noffloaded == 0)
-		u->sync_ms = 0;
-	return ERR_OK;
+	return install_blob(&job, i);
 }
 
 /*
@@ -187,6 +200,29 @@ uploader_offload(struct uploader *u)
 								    : e;
 		}
 	return ERR_OK;
+}
+
+/* A stub names its objects, so these come back although the catalog is lost. */
+enum err
+uploader_recall(struct uploader *u)
+{
+	struct segment_stub stub;
+	struct segment_job job;
+	size_t i = u->nexcess;
+	enum err e;
+
+	while (i < u->segments.n && !u->is_offloaded[i])
+		i++;
+	if (i == u->segments.n)
+		return ERR_OK;
+	job = plan_job(u, i);
+	if (!segment_stub_find(u->conf->data, job.transfer.segment, &stub))
+		return ERR_OK;
+	job.transfer.blob = (struct blob){.bytes = stub.file_bytes,
+	    .chunks = howmany(stub.file_bytes, CHUNK_BYTES)};
+	memcpy(job.transfer.blob.id, stub.blob, sizeof(stub.blob));
+	e = install_blob(&job, i);
+	return e == ERR_TAKEN ? ERR_OK : e;
 }
 
 static enum err

@@ -89,6 +89,21 @@ begin_chain(struct shipper *s)
 }
 
 /*
+ * The timeline has no batches, or has lost them.  A restore reads only those
+ * that follow its snapshot's, so their numbers must not start over.
+ */
+static enum err
+begin_anew(struct shipper *s)
+{
+	const struct standing *is = &s->lookout.watch.standing;
+
+	if (s->mark.sequence < is->snapshot_sequence)
+		return lookout_diverge(&s->lookout);
+	s->head.number = is->snapshot_batch;
+	return begin_chain(s);
+}
+
+/*
  * The uploader hears of the head only once the store has proved to continue it.
  * An older copy would otherwise release what the timeline's own store holds.
  */
@@ -103,8 +118,9 @@ attach(struct shipper *s)
 	    (e = batch_get_newest(
 		 s->repository, s->lookout.state.timeline, &head)) == ERR_OK) {
 		s->head = head;
-		if (head.number == 0)
-			e = begin_chain(s);
+		if (head.number == 0 ||
+		    head.number < s->lookout.watch.standing.snapshot_batch)
+			e = begin_anew(s);
 	}
 	if (e == ERR_OK)
 		log_info(BACKUP_TOPIC, "shipping timeline %" PRIu64 " to %s",
@@ -154,7 +170,7 @@ end_list(struct txn *tx, void *arg)
 		return e;
 	state.last_list = s->list.revision;
 	e = tbl_backup_put(tx, &state);
-	return e == ERR_OK ? tbl_backup_delete_erasures(tx, &s->rows) : e;
+	return e == ERR_OK ? tbl_backup_retire_erasures(tx, &s->rows) : e;
 }
 
 static enum err
@@ -277,16 +293,27 @@ look_round(struct shipper *s)
 	    s->repository->bucket.why);
 }
 
+/* Whether something cannot wait for "backup_interval_s". */
 static bool
-is_round_due(const struct shipper *s, int64_t now)
+is_urgent(struct shipper *s)
 {
 	const struct continuous_backup *b = s->backup;
-	const int64_t seconds =
-	    b->awaits_batch || b->is_purging || s->head.number == 0
-		? 1
-		: b->conf->backup_interval_s;
 
-	return s->shipped_ms == 0 || now >= s->shipped_ms + 1000 * seconds;
+	return b->awaits_batch || b->is_purging || b->is_journal_filling ||
+	       s->head.number == 0 ||
+	       (run_txn(s, TXN_READ, tbl_backup_list_erasures, &s->rows) ==
+		       ERR_OK &&
+		   s->rows.n > 0);
+}
+
+static bool
+is_round_due(struct shipper *s, int64_t now)
+{
+	const int64_t seconds = (now - s->shipped_ms) / 1000;
+
+	return s->shipped_ms == 0 ||
+	       seconds >= s->backup->conf->backup_interval_s ||
+	       (seconds >= 1 && is_urgent(s));
 }
 
 /* Nobody may take over, so a master that goes ships what it has. */

@@ -74,6 +74,14 @@ standing_problems_add(struct problems *list, const struct standing *s)
 			      "timeline %" PRIu64 ".",
 			s->main, s->disputing, s->number),
 		    advise_choice(s));
+	else if (s->awaits_0_5)
+		add(list, PROBLEM_BACKUP_NOT_MAIN,
+		    xasprintf(
+			"The store of timeline %" PRIu64
+			" ran 0.5, and may still run. This one takes over "
+			"once that has been silent for seven hours.",
+			s->main),
+		    advise_choice(s));
 	else if (s->state == TIMELINE_MAIN)
 		add_sharing(list, s);
 }

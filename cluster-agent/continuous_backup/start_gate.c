@@ -185,9 +185,11 @@ fail_check(struct start_gate *g, const char *why)
 }
 
 static bool
-begin_check(struct start_gate *g, struct env *env)
+begin_check(struct start_gate *g, const struct start_scene *scene)
 {
-	struct recency_store store = {.is_pristine = true};
+	struct recency_store store = {.is_pristine = true,
+	    .is_rebuilt = scene->is_rebuilding && !scene->is_forced};
+	struct env *env = scene->env;
 	const enum err e = env == NULL ? ERR_OK
 				       : txn_run_once(env, TXN_WRITE_LOCAL,
 					     recency_read_store, &store);
@@ -199,7 +201,8 @@ begin_check(struct start_gate *g, struct env *env)
 	g->is_empty = store.is_pristine && store.state.store == 0;
 	if (g->is_empty)
 		return false;
-	if (store.state.store == 0 || recency_is_rewound(&store))
+	if ((store.state.store == 0 && store.first_event == 0) ||
+	    recency_is_rewound(&store))
 		return true;
 	g->running = recency_check_begin(g->conf, env, &store);
 	return false;
@@ -231,7 +234,7 @@ end_check(struct start_gate *g)
 
 /* While it waits it looks again, since a person may change the catalog. */
 static bool
-compare(struct start_gate *g, struct env *env)
+compare(struct start_gate *g, const struct start_scene *scene)
 {
 	const struct recency_check *c = g->running;
 
@@ -239,7 +242,7 @@ compare(struct start_gate *g, struct env *env)
 		return false;
 	if (c == NULL)
 		return clock_mono_ms() >= g->check_due_ms &&
-		       begin_check(g, env);
+		       begin_check(g, scene);
 	if (c->is_done)
 		return end_check(g);
 	g->is_behind |= c->is_behind;
@@ -279,8 +282,12 @@ find_doubt(const struct start_gate *g, const struct start_scene *scene)
 {
 	const struct recency *r = &g->behind->found;
 
+	if (r->store.state.store == 0)
+		return "This store is from before that backup began.";
 	if (r->store.state.timeline == 0)
 		return "This store was restored from an older state.";
+	if (r->timeline == NULL)
+		return "Another store has taken over from it since.";
 	if (r->relation == HISTORY_DIVERGED)
 		return "This store has other commits in their place.";
 	if (!scene->misses_nodes && !is_own_timeline(g, scene))
@@ -388,7 +395,7 @@ start_gate_poll(struct start_gate *g, const struct start_scene *scene)
 	if (g->occasion != 0 && g->occasion != scene->occasion)
 		start_gate_pause(g);
 	g->occasion = scene->occasion;
-	if (compare(g, scene->env) || (g->is_empty && !g->conf->backup_restore))
+	if (compare(g, scene) || (g->is_empty && !g->conf->backup_restore))
 		return serve(g);
 	if (scene->follows)
 		return await_master(g);

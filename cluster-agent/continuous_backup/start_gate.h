@@ -54,9 +54,10 @@ struct start_scene {
 	bool is_forced;    /* a person has preferred it to the others' stores */
 
 	/* The rest is zero for a lone node. */
-	bool misses_nodes; /* one that is not heard may have a newer store */
-	int64_t age_ms;    /* how old this knowledge may be */
-	const char *rival; /* the address of the node with the most events */
+	bool is_rebuilding; /* its cluster has lost its majority for good */
+	bool misses_nodes;  /* one that is not heard may have a newer store */
+	int64_t age_ms;     /* how old this knowledge may be */
+	const char *rival;  /* the address of the node with the most events */
 	uint64_t rival_position;
 	/* Whether a hold with this URL is one of its cluster's. */
 	bool (*is_member)(const void *arg, const char *url);

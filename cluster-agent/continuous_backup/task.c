@@ -66,12 +66,13 @@ backup_task_claimant(
 void
 backup_task_note_held(struct continuous_backup *b, uint64_t timeline)
 {
-	const struct run_ids confirmed = {
-	    .folder = b->ids.folder, .runs = {b->ids.runs[0]}, .n = 1};
+	struct run_ids confirmed = b->ids;
 
 	b->held_timeline = timeline;
-	if (timeline != 0 && !atomic_exchange(&b->has_confirmed, true))
-		run_ids_write(&confirmed, b->conf->data);
+	if (timeline == 0 || atomic_exchange(&b->has_confirmed, true))
+		return;
+	run_ids_confirm(&confirmed, b->conf->backup_url);
+	run_ids_write(&confirmed, b->conf->data);
 }
 
 void

@@ -58,7 +58,8 @@ struct continuous_backup {
 	_Atomic uint64_t held_timeline; /* on which this run has a hold */
 	atomic_bool has_confirmed;      /* the catalog has had this run's id */
 	atomic_bool must_sync;          /* the standing has changed */
-	atomic_bool awaits_batch, is_purging; /* so the shipper must not wait */
+	/* With any of these, the shipper must not wait. */
+	atomic_bool awaits_batch, is_purging, is_journal_filling;
 	atomic_uint finished_jobs; /* of the two that call the bucket */
 	_Atomic int64_t stop_ms;   /* when it was told to stop; 0: it was not */
 	atomic_bool must_attach;   /* the catalog has lost the timeline */

@@ -186,6 +186,18 @@ can_run(const struct uploader *u, enum backup_task task)
 	return task == BACKUP_SYNC || has_catalog(u);
 }
 
+static bool
+is_catalog_lost(struct continuous_backup *b)
+{
+	bool is;
+
+	mutex_lock(&b->mutex);
+	is = b->failures[BACKUP_SHIP].error == ERR_CORRUPT ||
+	     b->failures[BACKUP_SYNC].error == ERR_CORRUPT;
+	mutex_unlock(&b->mutex);
+	return is;
+}
+
 /* The store of a node without a role may be about to be replaced. */
 static void
 run_round(struct uploader *u)
@@ -215,6 +227,12 @@ run_round(struct uploader *u)
 	u->ships = u->head.number > 0 && u->head.timeline == u->state.timeline;
 	if (u->ships != shipped)
 		u->sync_ms = 0;
+	if (is_catalog_lost(u->backup) &&
+	    backup_task_is_due(u->backup, BACKUP_OFFLOAD)) {
+		backup_task_conclude(u->backup, BACKUP_OFFLOAD,
+		    uploader_recall(u), u->repository->bucket.why);
+		publish_status(u);
+	}
 	if (role.kind == ROLE_MASTER && !u->ships && u->state.store != 0)
 		return;
 	for (t = BACKUP_SYNC; t < BACKUP_TASKS; t++)

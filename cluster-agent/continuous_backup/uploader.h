@@ -68,6 +68,7 @@ enum err uploader_edit(struct uploader *, catalog_edit_f *, void *arg);
 size_t uploader_find_missing(const struct uploader *); /* segments.n: none */
 enum err uploader_upload(struct uploader *);
 enum err uploader_offload(struct uploader *);
+enum err uploader_recall(struct uploader *); /* without a catalog */
 enum err uploader_repair(struct uploader *);
 
 /*

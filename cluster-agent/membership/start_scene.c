@@ -92,6 +92,7 @@ start_scene_make(
 	    .occasion = OCCASION_OF_FOUNDERS,
 	    .follows = part == START_PART_FOLLOWER,
 	    .is_forced = part == START_PART_REBUILDER && j->replaces != 0,
+	    .is_rebuilding = part == START_PART_REBUILDER,
 	    .misses_nodes = part == START_PART_EARLY_FOUNDER,
 	    .is_member = part == START_PART_REBUILDER ? is_anybody : is_member,
 	    .arg = s};

@@ -86,6 +86,11 @@ ctl_restore_print_caveats(const struct restore_plan *p)
 	if (p->unerases)
 		ctl_text_fail(0, "warning: a list of erasures is lost, so "
 				 "erased data may come back; erase it again");
+	if (p->spares_segments)
+		ctl_text_fail(0,
+		    "warning: segments are lost, so the store lacks their "
+		    "events; `rillctl repair` lists those, and marks them as "
+		    "lost");
 	if (p->rewinds)
 		ctl_text_fail(0,
 		    "this moment is rewound from a later snapshot, so events "
@@ -176,7 +181,7 @@ int
 ctl_restore_moment(const struct ctl_args *args, const char *dir)
 {
 	struct restore_plan plan = {
-	    .is_surveyed = args->dry_run, .may_unerase = args->force};
+	    .is_surveyed = args->dry_run, .is_forced = args->force};
 	struct repository r;
 	int status = EX_OK;
 	enum err e;

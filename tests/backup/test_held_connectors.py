@@ -6,7 +6,8 @@ import subprocess
 from connectors import Connector, Receiver, receiver
 from events import ADMIN
 from node import Node, wait_until
-from shipping import SECONDS, Site, await_shipped, ctl, patient_forks, run_rillctl, succeeded
+from shipping import (SECONDS, FolderBucket, Site, await_line, await_log, await_shipped, ctl, patient_forks,
+                      run_rillctl, succeeded, write)
 
 __all__ = ["receiver"]
 
@@ -141,3 +142,35 @@ def test_the_connectors_of_a_clone_that_has_found_its_twin_wait(site: Site, rece
         hook.node = started(clone)
     wait_until(lambda: hook.id in stalled(clone) and hook.pids() == [], SECONDS, "it has stopped")
     check_waits_until_started(hook, receiver, "main line")
+
+
+def test_a_backup_of_its_own_does_not_free_the_connectors_of_a_copy(site: Site, receiver: Receiver) -> None:
+    hook = delivering(site.shipper(connector=True), receiver)
+    await_shipped(hook.node)
+    (own := site.top / "own").mkdir()
+    hook.node = restore(site, site.bucket.url, backup_url=str(own))[0]
+    wait_until(lambda: "waits to be started" in stalled(hook.node)[hook.id]["cause"], SECONDS, "it needs a person")
+    check_waits_until_started(hook, receiver, "waits to be started")
+
+
+def test_the_connectors_of_a_clone_wait_once_the_running_original_disputes_it(site: Site, receiver: Receiver) -> None:
+    (site.top / "own").mkdir()
+    route = FolderBucket(site.top / "own")
+    route.folder = site.bucket.folder
+    route.set_reachable(True)
+    hook = delivering(original := started(new_node(site, backup_url=route.url)), receiver)
+    await_shipped(original)
+    original.stop()
+    hook.node = clone = new_node(site, backup_url=site.bucket.url)
+    shutil.copytree(original.data / "store", clone.data / "store", symlinks=True,
+                    ignore=shutil.ignore_patterns("*.socket"))
+    await_shipped(started(original))
+    route.set_reachable(False)
+    await_log(original, "reading the catalog fails")
+    shutil.copy(original.data / "store/run-ids", clone.data / "store")  # as if it had been cloned while it ran
+    write(started(clone), "order", "test")
+    await_shipped(clone)
+    route.set_reachable(True)
+    await_line(original, "disputing")
+    wait_until(lambda: hook.id in stalled(clone) and hook.pids() == [], SECONDS, "it has stopped")
+    assert stalled(original) == {}

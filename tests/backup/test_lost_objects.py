@@ -2,14 +2,15 @@
 
 import json
 import pathlib
+import shutil
 from collections.abc import Callable
 
 import pytest
 
 from erasing import erase
 from node import Node, wait_until
-from shipping import (SECONDS, Site, await_line, await_log, await_shipped, ctl, fill, read, segments, succeeded,
-                      values, write)
+from shipping import (SECONDS, Site, await_line, await_log, await_shipped, ctl, fill, read, run_rillctl, segments,
+                      succeeded, values, write)
 from test_drill import is_purged, record_drill
 from test_offloading import restart, write_history
 from test_scrub import HARMS, await_loss, first_key, flip_a_bit, losses, set_clock
@@ -154,3 +155,61 @@ def test_a_purge_waits_while_it_would_delete_the_last_copy(site: Site, monkeypat
     wait_until(lambda: is_purged(node), SECONDS, "the purge completes")
     await_shipped(node)
     assert losses(node) == [] and read(site.restore(), "old") == events
+
+
+def test_commits_that_are_lost_while_the_node_is_stopped_spoil_no_later_ones(site: Site) -> None:
+    node = site.shipper()
+    write(node, "cart-1", 1)
+    succeeded(ctl(node, "purge"))
+    node.stop()
+    shutil.rmtree(site.bucket.folder / "commits")
+    node.start()
+    write(node, "cart-1", 2)
+    await_shipped(node)
+    assert values(site.restore(), "cart-1") == [1, 2]
+
+
+def test_an_older_catalog_gets_the_erasures_that_it_lacks(site: Site) -> None:
+    node = site.shipper()
+    before = write(node, "customer", "private")
+    await_shipped(node)
+    older = shutil.copy(site.bucket.folder / "catalog", site.top)
+    erase(node, stream="customer", number=0)
+    await_shipped(node)
+    pathlib.Path(older).replace(site.bucket.folder / "catalog")
+    wait_until(lambda: site.catalog()["erasures"], SECONDS, "the erasure is shipped again")
+    assert values(site.restore("--until", before), "customer") == [None]
+
+
+def test_offloaded_segments_are_recalled_without_the_catalog(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("RILL_SEGMENT_BYTES", "2300000")
+    node = site.shipper(local_segments_mb=1)
+    events = write_history(node)
+    node.stop()
+    (site.bucket.folder / "catalog").unlink()
+    restart(node, local_segments_mb=0)
+    wait_until(lambda: "remove local_segments_mb" in " ".join(ctl(node, "status").stdout.split()), SECONDS, "it advises")
+    wait_until(lambda: min(file.stat().st_size for file in segments(node)) > 1_000_000, SECONDS, "all are recalled")
+    site.bucket.set_reachable(False)
+    assert read(node) == events
+
+
+@HARMS
+def test_a_forced_restore_and_a_repair_save_all_but_a_lost_segment(site: Site, harm: Harm) -> None:
+    node = site.shipper()
+    fill(node, "old", 100)
+    write(node, "recent", 1)
+    wait_until(lambda: site.catalog()["segments"], SECONDS, "a segment is uploaded")
+    succeeded(ctl(node, "purge"))  # for a snapshot that needs it
+    write(node, "recent", 2)
+    await_shipped(node)
+    node.stop()
+    harm(site.bucket.folder / f"blobs/{site.catalog()['segments'][1]['blob']}/0")  # the first has the accounts
+    restored = site.new_node()
+    assert "restore --force" in site.try_restore(restored).stderr
+    forced = site.try_restore(restored, "--force")
+    assert forced.returncode == 65 and "rillctl repair" in forced.stderr
+    assert " of old" in succeeded(run_rillctl("repair", "--force", "--data", restored.data / "store"))
+    restored.start()
+    assert values(restored, "recent") == [1, 2]
+    assert {line["eventType"] for line in read(restored, "old")} == {"tested", "$lost"}

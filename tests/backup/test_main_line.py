@@ -219,6 +219,20 @@ def test_commits_wait_for_the_interval_but_not_beyond_a_purge(site: Site) -> Non
     assert values(site.restore(), "paid") == [1]
 
 
+def test_an_erasure_does_not_wait_for_the_interval(site: Site) -> None:
+    node = site.shipper(backup_interval_s=3600)
+    write(node, "customer", "private")
+    erase(node, stream="customer", number=0)
+    wait_until(lambda: site.catalog()["erasures"], SECONDS, "the erasure is shipped")
+
+
+def test_commits_are_shipped_before_they_fill_the_journal(site: Site) -> None:
+    node = site.shipper(backup_interval_s=3600, backup_journal_mb=8)
+    before = set(site.bucket.folder.glob("commits/*/*"))
+    fill(node, "old", 3000)
+    wait_until(lambda: set(site.bucket.folder.glob("commits/*/*")) != before, SECONDS, "it ships")
+
+
 def test_a_purge_says_that_it_waits_for_the_takeover(site: Site) -> None:
     node = site.shipper()
     lose_disk(node)
@@ -244,10 +258,20 @@ def test_an_upgraded_store_continues_the_timeline_of_0_5(site: Site) -> None:
     assert lines(site) == ["main"] and values(site.restore(), "paid") == [1, 2]
 
 
+def test_nobody_takes_over_from_a_store_on_0_5_without_a_person(site: Site) -> None:
+    site.shipper(build=released("0.5"))
+    staging = site.shipper()
+    assert "backup choose 2" in await_problem(staging, "backup_not_main")["advice"]
+    wait_until(lambda: site.catalog()["timelines"][1]["pulse"] > 3, SECONDS, "the time for a takeover has passed")
+    assert lines(site) == ["main", "pending"]
+    assert "backup choose 2" in ctl(staging, "purge").stderr
+    succeeded(ctl(staging, "backup", "choose", 2))
+    await_line(staging, "main")
+
+
 def test_a_copy_leaves_the_catalog_readable_for_an_original_on_0_5(site: Site) -> None:
     live = site.shipper(build=released("0.5"))
     staging = site.shipper()
-    await_line(staging, "main")
     staging.stop()
     live.stop()
     live.start()

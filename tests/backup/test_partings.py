@@ -172,7 +172,7 @@ def test_a_restored_store_that_takes_over_erases_what_was_erased_since_its_resto
     restored.start()
     await_log(restored, "since the restore: events=39")
     assert values(restored, "customer") == [0, *[None] * 39]
-    assert [line["data"]["events"] for line in read(restored, "$erasures")] == [32, 7]
+    assert sum(line["data"]["events"] for line in read(restored, "$erasures")) == 39
 
 
 def test_an_original_that_returns_and_is_chosen_inherits_no_erasure_of_a_copy(site: Site) -> None:

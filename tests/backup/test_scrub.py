@@ -149,7 +149,7 @@ def test_an_offloaded_segment_is_reported_as_lost_until_it_is_back(site: Site, m
 
 
 def test_damage_is_remembered_on_days_whose_share_lacks_it(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
-    node = site.shipper()
+    node = site.shipper(backup_days=60)  # or the list would expire
     write(node, "cart-1", 1)
     erase(node, stream="cart-1", number=0)
     while len(site.catalog()["segments"]) < 100:

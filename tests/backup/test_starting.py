@@ -205,3 +205,63 @@ def test_a_missing_folder_above_a_restore_or_a_backup_is_named_as_the_cause(site
     node, missing = site.shipper(), site.top / "missing/below"
     for done in run_rillctl("restore", site.bucket.url, "--to", missing), ctl(node, "backup", missing):
         assert done.returncode != 0 and "the folder above it does not exist" in " ".join(done.stderr.split())
+
+
+def restore_folder(site: Site, node: Node) -> None:
+    lose_disk(node)
+    node.data.mkdir()
+    succeeded(run_rillctl("restore", site.top / "folder", "--to", node.data / "store"))
+
+
+def test_a_folder_backup_waits_if_a_later_timeline_has_events(site: Site) -> None:
+    node = site.shipper()
+    write(node, "paid", 1)
+    succeeded(ctl(node, "backup", site.top / "folder"))
+    node.stop()
+    restore_folder(site, node)
+    node.start()
+    write(node, "paid", 2)
+    await_shipped(node)
+    restore_folder(site, node)
+    node.launch()
+    assert "restored from an older state" in await_wait(node)["cause"]
+    choose(node, "catch-up")
+    assert values(node, "paid") == [1, 2]
+
+
+@pytest.mark.parametrize("command,expected", [("catch-up", [1, 2]), ("keep-store", [1])])
+def test_a_store_from_before_its_backup_waits(site: Site, command: str, expected: list) -> None:
+    (node := site.new_node()).start()
+    write(node, "paid", 1)
+    succeeded(ctl(node, "backup", site.top / "folder"))
+    node.stop()
+    node.settings["backup_url"] = site.bucket.url
+    node.start()
+    write(node, "paid", 2)
+    await_shipped(node)
+    restore_folder(site, node)
+    node.launch()
+    assert "before that backup began" in await_wait(node)["cause"]
+    choose(node, command)
+    await_line(node, "main")
+    await_shipped(node)
+    assert values(node, "paid") == values(site.restore(), "paid") == expected
+
+
+def test_a_disk_that_is_rolled_back_to_a_deleted_timeline_waits(site: Site) -> None:
+    node = site.shipper()
+    node.stop()
+    old = snapshot_disk(node).rename(site.top / "old")
+    node.start()
+    write(node, "paid", 1)
+    await_shipped(node)
+    lose_disk(node)
+    node.start()
+    succeeded(ctl(node, "purge"))
+    assert len(site.timelines()) == 1
+    old.rename(node.data / "snapshot")
+    roll_back_disk(node)
+    node.launch()
+    assert "has taken over" in await_wait(node)["cause"]
+    choose(node, "catch-up")
+    assert values(node, "paid") == [1]

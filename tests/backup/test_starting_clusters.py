@@ -233,3 +233,27 @@ def test_a_cluster_that_shrinks_to_a_lone_node_needs_no_command(site: Site, role
     await_line(last, "main")
     await_shipped(last)
     assert values(site.restore(), "paid") == [1, 2]
+
+
+def test_a_rebuild_from_a_member_that_missed_a_restore_waits_for_the_main_line(site: Site) -> None:
+    nodes = site.cluster()
+    moment = ship(nodes, "right")
+    ship(nodes, "wrong")
+    await_values(nodes, ["right", "wrong"])
+    for node in nodes:
+        crash(node)
+    restored = site.restore("--until", moment, backup_url=site.bucket.url)
+    await_line(restored, "main")
+    crash(restored)
+    nodes[0].launch()
+    rebuild(nodes[0])
+    wait_until(lambda: find_wait(nodes[0]), SECONDS, "it waits for a command")
+    succeeded(ctl(nodes[0], "backup", "catch-up"))
+    await_values(nodes[:1], ["right"])
+
+
+def test_a_member_that_goes_on_alone_skips_the_positions_of_the_others(site: Site) -> None:
+    _, last = stop_cluster(site, "replica")
+    del last.settings["cluster"], last.settings["backup_url"]
+    last.start()
+    assert write(last, "paid", 2) > 2 ** 33

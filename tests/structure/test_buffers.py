@@ -43,7 +43,7 @@ TOLD_OTHERWISE = {
     ("fcgi/service/projections/owner.c", "projection_caller", "text"): "make_string()",
     ("store/maintenance/scavenge_schedule.c", "scavenge_schedule_set", "data"): "own_event_write_json()",
     ("store/maintenance/scavenge_schedule.c", "scavenge_schedule_record", "data"): "own_event_write_json()",
-    ("store/maintenance/erasure/erase.c", "submit_copies", "data"): "make_record()",
+    ("store/maintenance/erasure/erase.c", "submit_items", "data"): "make_record()",
     ("store/maintenance/erasure/erase.c", "submit_next", "data"): "make_record()",
     ("store/maintenance/mend.c", "write_page", "packed"): "block_pack()",
     ("store/maintenance/splice.c", "read_span", "packed"): "segment_file_read()",

@@ -4,7 +4,9 @@
 #include <sys/param.h>
 
 #include "lib/be.h"
+#include "lib/hash.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
+#include "store/bdb/tables/all.h"
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/events/event_record.h"
@@ -13,6 +15,7 @@
 #define LOST        BACKUP_LOST_KEY
 #define ERASED      slice("\0\155", PREFIX_SIZE)
 #define LINE        slice("\0\157", PREFIX_SIZE)
+#define SHIPPED     slice("\0\161", PREFIX_SIZE)
 #define DUE_LOSS    slice("\0\163", PREFIX_SIZE)
 #define KEY_SIZE    (PREFIX_SIZE + 8)
 #define STATE_SIZE  40
@@ -96,6 +99,18 @@ tbl_backup_put(struct txn *tx, void *state)
 				 slice(raw, sizeof(raw)));
 }
 
+enum err
+tbl_backup_first_event(struct txn *tx, void *digest)
+{
+	struct event_stamp first;
+	const enum err e = tbl_all_stamp_last(tx, 1, &first);
+	const uint64_t hash = hash_bytes(
+	    (uint64_t)first.created, slice(&first.id, sizeof(first.id)));
+
+	*(uint64_t *)digest = first.end != 0 ? hash >> 11 | 1 : 0;
+	return e;
+}
+
 void
 backup_state_fork(struct backup_state *s, enum backup_origin origin)
 {
@@ -118,29 +133,40 @@ tbl_backup_add_erasure(struct txn *tx, const struct event *ev)
 	    slice(&ev->id, sizeof(ev->id)));
 }
 
+struct listing {
+	struct slice prefix;
+	struct buf *records;
+};
+
 /* A tbl_scan_f. */
 static enum err
 list_erasure(void *arg, struct slice key, struct slice value)
 {
-	struct buf *records = arg;
+	const struct listing *l = arg;
 
-	if (!slice_begins(key, ERASED) || records->n == MAX_LISTED_BYTES)
+	if (!slice_begins(key, l->prefix) || l->records->n == MAX_LISTED_BYTES)
 		return ERR_NO_EVENT;
 	if (key.n != KEY_SIZE || value.n != sizeof(struct guid))
 		return ERR_CORRUPT;
-	buf_add_slice(records, slice_from(key, PREFIX_SIZE));
-	buf_add_slice(records, value);
-	return buf_error(records);
+	buf_add_slice(l->records, slice_from(key, PREFIX_SIZE));
+	buf_add_slice(l->records, value);
+	return buf_error(l->records);
+}
+
+static enum err
+list_erasures(struct txn *tx, struct slice prefix, struct buf *records)
+{
+	buf_reset(records);
+	return tbl_scan(tx, &(struct tbl_scan){.table = TABLE_INDEXES,
+				.from = prefix,
+				.each = list_erasure,
+				.arg = &(struct listing){prefix, records}});
 }
 
 enum err
 tbl_backup_list_erasures(struct txn *tx, void *records)
 {
-	buf_reset(records);
-	return tbl_scan(tx, &(struct tbl_scan){.table = TABLE_INDEXES,
-				.from = ERASED,
-				.each = list_erasure,
-				.arg = records});
+	return list_erasures(tx, ERASED, records);
 }
 
 /* A tbl_scan_f. */
@@ -164,23 +190,43 @@ tbl_backup_add_erased_ids(struct txn *tx, void *ids)
 				.arg = ids});
 }
 
-enum err
-tbl_backup_delete_erasures(struct txn *tx, void *records)
+static enum err
+move_erasures(
+    struct txn *tx, struct slice records, struct slice from, struct slice to)
 {
-	const struct slice all = buf_slice(records);
 	unsigned char key[KEY_SIZE];
 	uint64_t position;
 	enum err e;
-	size_t at;
 
-	for (at = 0; at < all.n; at += BACKUP_ERASURE_SIZE) {
-		position = be_get64((const unsigned char *)all.p + at);
+	for (; records.n > 0;
+	     records = slice_from(records, BACKUP_ERASURE_SIZE)) {
+		position = be_get64((const unsigned char *)records.p);
 		e = tbl_delete(
-		    tx, TABLE_INDEXES, make_key(key, ERASED, position));
+		    tx, TABLE_INDEXES, make_key(key, from, position));
+		if (e == ERR_OK)
+			e = tbl_put(tx, TABLE_INDEXES,
+			    make_key(key, to, position),
+			    slice(records.p + 8, sizeof(struct guid)));
 		if (e != ERR_OK && e != ERR_NO_EVENT)
 			return e;
 	}
 	return ERR_OK;
+}
+
+enum err
+tbl_backup_retire_erasures(struct txn *tx, void *records)
+{
+	return move_erasures(tx, buf_slice(records), ERASED, SHIPPED);
+}
+
+enum err
+tbl_backup_renew_erasures(struct txn *tx, void *records)
+{
+	const enum err e = list_erasures(tx, SHIPPED, records);
+
+	return e == ERR_OK
+		   ? move_erasures(tx, buf_slice(records), SHIPPED, ERASED)
+		   : e;
 }
 
 enum err

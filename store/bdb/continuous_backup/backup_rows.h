@@ -6,6 +6,7 @@
  *   NUL | 106                 five members of struct backup_state, 8 bytes each
  *   NUL | 111                 the others, which 0.5 does not know
  *   NUL | 109 | position 8    an erased event's id 16, until that is shipped
+ *   NUL | 113 | position 8    the same afterwards, for a backup at another URL
  *   NUL | 108 | end 8         first 8 of the positions that a restore has lost
  *   NUL | 115                 how many 8 it has lost from a move's floor on
  *
@@ -57,6 +58,12 @@ struct backup_state {
 enum err tbl_backup_get(struct txn *, void *state);
 enum err tbl_backup_put(struct txn *, void *state);
 
+/*
+ * A txn_body_f for a uint64_t: a digest of the event at position 0, by which a
+ * store from before its backup is known.  0: it is gone.
+ */
+enum err tbl_backup_first_event(struct txn *, void *digest);
+
 /* Leave the timeline, so that the store begins a child of it. */
 void backup_state_fork(struct backup_state *, enum backup_origin);
 
@@ -68,11 +75,18 @@ enum err tbl_backup_add_erasure(struct txn *, const struct event *);
 
 /*
  * Each is a txn_body_f for a buf of records: position 8 | event id 16.  The
- * first replaces its contents by some of them; the second deletes those.
+ * first replaces its contents by some of them; the second marks those as
+ * shipped.
  */
 #define BACKUP_ERASURE_SIZE 24
 enum err tbl_backup_list_erasures(struct txn *, void *records);
-enum err tbl_backup_delete_erasures(struct txn *, void *records);
+enum err tbl_backup_retire_erasures(struct txn *, void *records);
+
+/*
+ * A txn_body_f for such a buf: have some that were shipped be shipped again.
+ * The buf gets them, so it is empty once none is left.
+ */
+enum err tbl_backup_renew_erasures(struct txn *, void *records);
 
 /* A txn_body_f: add the event ids of all those records to a buf. */
 enum err tbl_backup_add_erased_ids(struct txn *, void *ids);

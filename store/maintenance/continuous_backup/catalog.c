@@ -21,6 +21,7 @@ catalog_fini(struct catalog *c)
 	free(c->segments);
 	free(c->holders);
 	free(c->erasures);
+	free(c->dropped);
 	*c = (struct catalog){0};
 }
 

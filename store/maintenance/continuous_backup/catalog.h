@@ -65,8 +65,13 @@ struct timeline {
 
 	/* Of the takeover, once it is superseded. */
 	int64_t superseded;
-	uint64_t final_batch;
+	uint64_t final_batch, final_position;
 	uint64_t handover; /* enum handover */
+};
+
+/* One that was superseded and deleted, to which a disk may be rolled back. */
+struct dropped_timeline {
+	uint64_t id, final_position;
 };
 
 /* A copy of the tables: see snapshot.h.  They are in the order of their age. */
@@ -113,7 +118,8 @@ struct erasure_list {
 /* All zero at first. */
 struct catalog {
 	uint64_t format;
-	uint64_t store; /* see struct backup_state */
+	uint64_t store;       /* see struct backup_state */
+	uint64_t first_event; /* tbl_backup_first_event(); 0: not recorded */
 	uint64_t revision, epoch, last_timeline;
 	/*
 	 * The highest position at which a timeline has begun, though it may be
@@ -125,7 +131,8 @@ struct catalog {
 	struct stored_segment *segments;
 	struct holder *holders;
 	struct erasure_list *erasures;
-	size_t ntimelines, nsnapshots, nsegments, nholders, nerasures;
+	struct dropped_timeline *dropped; /* the last ones, oldest first */
+	size_t ntimelines, nsnapshots, nsegments, nholders, nerasures, ndropped;
 	char etag[BUCKET_ETAG_SIZE];
 };
 

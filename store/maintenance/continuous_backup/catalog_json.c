@@ -38,6 +38,7 @@ static const struct field catalog_fields[] = {
     FIELD(catalog, "revision", revision),
     FIELD(catalog, "epoch", epoch),
     FIELD(catalog, "lastTimeline", last_timeline),
+    OPTIONAL(catalog, "firstEvent", first_event),
     OPTIONAL(catalog, "topPosition", top_position),
     OPTIONAL(catalog, "chosenPosition", chosen_position),
     END(catalog),
@@ -65,6 +66,7 @@ static const struct field timeline_fields[] = {
     OPTIONAL(timeline, "pulse", pulse),
     OPTIONAL(timeline, "superseded", superseded),
     OPTIONAL(timeline, "finalBatch", final_batch),
+    OPTIONAL(timeline, "finalPosition", final_position),
     OPTIONAL(timeline, "handover", handover),
     END(timeline),
 };
@@ -106,6 +108,12 @@ static const struct field erasure_fields[] = {
     OPTIONAL(erasure_list, "previous", previous),
     OPTIONAL(erasure_list, "sequence", sequence),
     END(erasure_list),
+};
+
+static const struct field dropped_fields[] = {
+    FIELD(dropped_timeline, "id", id),
+    FIELD(dropped_timeline, "finalPosition", final_position),
+    END(dropped_timeline),
 };
 
 static size_t
@@ -159,6 +167,8 @@ catalog_json_print(const struct catalog *c)
 	    o, "holders", print_list(holder_fields, c->holders, c->nholders));
 	json_object_set_new(o, "erasures",
 	    print_list(erasure_fields, c->erasures, c->nerasures));
+	json_object_set_new(
+	    o, "dropped", print_list(dropped_fields, c->dropped, c->ndropped));
 	text = json_dumps(o, JSON_COMPACT);
 	json_decref(o);
 	if (text == NULL)
@@ -224,6 +234,9 @@ catalog_json_read(struct catalog *c, struct slice text)
 	    &c->nholders, &is_valid);
 	c->erasures = read_list(erasure_fields, json_object_get(o, "erasures"),
 	    &c->nerasures, &is_valid);
+	if (json_object_get(o, "dropped") != NULL) /* 0.5 does not keep it */
+		c->dropped = read_list(dropped_fields,
+		    json_object_get(o, "dropped"), &c->ndropped, &is_valid);
 	json_decref(o);
 	for (i = 0; is_valid && i < c->ntimelines; i++)
 		is_valid = c->timelines[i].state <= TIMELINE_DISPUTING;

@@ -3,9 +3,12 @@
 #include <assert.h>
 #include <sys/param.h>
 
+#include "lib/alloc.h"
 #include "store/maintenance/continuous_backup/expiry.h"
 #include "store/maintenance/continuous_backup/holds.h"
 #include "store/maintenance/continuous_backup/main_line.h"
+
+#define MAX_DROPPED 256
 
 static void
 drop_unneeded(struct catalog *c)
@@ -33,6 +36,17 @@ expiry_drop_snapshots(struct catalog *c, uint64_t id)
 	CATALOG_REMOVE_IF(c, snapshots, i, c->snapshots[i].timeline == id);
 }
 
+static void
+remember_dropped(struct catalog *c, const struct timeline *t)
+{
+	size_t i;
+
+	if (c->ndropped >= MAX_DROPPED)
+		CATALOG_REMOVE_IF(c, dropped, i, i == 0);
+	*CATALOG_ADD(c, dropped) =
+	    (struct dropped_timeline){t->id, t->final_position};
+}
+
 void
 expiry_drop_timeline(struct catalog *c, uint64_t id)
 {
@@ -40,6 +54,8 @@ expiry_drop_timeline(struct catalog *c, uint64_t id)
 	struct timeline *t;
 	size_t i;
 
+	if (gone != NULL && gone->final_position != 0)
+		remember_dropped(c, gone);
 	main_line_hand_on(c, id);
 	for (i = 0; gone != NULL && i < c->ntimelines; i++)
 		if ((t = &c->timelines[i])->parent == id) {

@@ -150,6 +150,28 @@ has_moved_on(const struct catalog *c, const struct claimant *node)
 	return false;
 }
 
+static bool
+is_disputing(const struct catalog *c, const struct holder *h)
+{
+	const struct timeline *t = catalog_timeline(c, h->timeline);
+
+	return t != NULL && t->state == TIMELINE_DISPUTING;
+}
+
+bool
+holds_have_displaced(const struct catalog *c, const struct claimant *node)
+{
+	const struct holder *h;
+
+	for (h = c->holders; h < c->holders + c->nholders; h++)
+		if (h->is_displaced && h->folder == node->ids->folder &&
+		    is_disputing(c, h) &&
+		    catalog_timeline(c, h->timeline)->parent ==
+			node->state->timeline)
+			return true;
+	return false;
+}
+
 enum err
 holds_claim(struct repository *r, struct catalog *c,
     const struct claimant *node, struct holder **out)
@@ -175,7 +197,7 @@ holds_claim(struct repository *r, struct catalog *c,
 	h->folder = node->ids->folder;
 	h->run = node->ids->runs[0];
 	snprintf(h->url, sizeof(h->url), "%s", node->url);
-	if (holds_find_twin(c, node) == NULL)
+	if (holds_find_twin(c, node) == NULL && !is_disputing(c, h))
 		h->is_displaced = false;
 	*out = h;
 	return ERR_OK;

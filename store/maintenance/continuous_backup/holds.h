@@ -56,4 +56,10 @@ bool holds_have_any(const struct catalog *, uint64_t timeline);
 /* Whether a node of this timeline may have segments nowhere else. */
 bool holds_have_offloaded(const struct catalog *, uint64_t timeline);
 
+/*
+ * Whether the node's folder was copied from a store that was running then, and
+ * that now disputes its timeline.
+ */
+bool holds_have_displaced(const struct catalog *, const struct claimant *);
+
 #endif

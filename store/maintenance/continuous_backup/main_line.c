@@ -8,7 +8,8 @@
 #include "store/maintenance/continuous_backup/main_line.h"
 
 /* A store of 0.5 that runs shows that at least every six hours. */
-#define DEAD_TICKS ((int64_t)24 * 3600 * CLOCK_TICKS_PER_S)
+#define DEAD_TICKS   ((int64_t)24 * 3600 * CLOCK_TICKS_PER_S)
+#define SILENT_TICKS ((int64_t)7 * 3600 * CLOCK_TICKS_PER_S)
 
 #define EACH_TIMELINE(t, c) \
 	for (t = (c)->timelines; t < (c)->timelines + (c)->ntimelines; t++)
@@ -37,6 +38,7 @@ infer_states(struct repository *r, struct catalog *c)
 		a = (struct activity){t, MAX(head.last.time, t->began), 0};
 		a.heard = MAX(a.written, t->active);
 		t->final_batch = head.number;
+		t->final_position = head.last.position;
 		t->state = TIMELINE_SIDE;
 		if (catalog_newest(c, t->id) == NULL &&
 		    original.timeline != NULL)
@@ -270,6 +272,43 @@ main_line_answer(struct catalog *c, struct timeline *own)
 	}
 }
 
+bool
+main_line_cannot_answer(const struct catalog *c, int64_t now)
+{
+	const struct timeline *t = catalog_in_state(c, TIMELINE_MAIN);
+	size_t i;
+
+	if (t == NULL || t->origin != BACKUP_ORIGIN_UNRECORDED)
+		return false;
+	for (i = 0; i < c->nholders; i++)
+		if (c->holders[i].timeline == t->id && c->holders[i].run != 0)
+			return false;
+	return now - t->active < SILENT_TICKS;
+}
+
+enum err
+main_line_has_moved_on(struct repository *r, const struct catalog *c,
+    const struct timeline *from, bool *has)
+{
+	const struct timeline *t;
+	struct batch head;
+	enum err e;
+
+	*has = false;
+	if (from->state == TIMELINE_SIDE || from->state == TIMELINE_DISPUTING)
+		return ERR_OK;
+	for (t = from + 1; t < c->timelines + c->ntimelines && !*has; t++) {
+		if (t->state == TIMELINE_SIDE ||
+		    catalog_newest(c, t->id) == NULL)
+			continue;
+		if ((e = batch_get_newest_whole(r, t->id, &head)) != ERR_OK)
+			return e;
+		*has = t->origin != BACKUP_ORIGIN_RESTORED ||
+		       head.last.position != t->lost_end + BACKUP_JUMP;
+	}
+	return ERR_OK;
+}
+
 /* Whether each restore on the way to a timeline has kept all up to a head. */
 static bool
 inherits(
@@ -385,6 +424,7 @@ main_line_take_over(struct repository *r, struct catalog *c,
 			return e;
 		t->superseded = now;
 		t->final_batch = head.number;
+		t->final_position = head.last.position;
 		t->state = is_overruled(c, t, winner) ? TIMELINE_SIDE
 						      : TIMELINE_SUPERSEDED;
 	}

@@ -43,6 +43,19 @@ enum err main_line_admit(
 /* Its store runs: it answers the forks that would replace it. */
 void main_line_answer(struct catalog *, struct timeline *);
 
+/*
+ * Whether the main line's store runs 0.5, and may be alive.  That answers no
+ * fork, so its silence means nothing until it has missed its heartbeat.
+ */
+bool main_line_cannot_answer(const struct catalog *, int64_t now);
+
+/*
+ * Whether a later timeline has taken events, or undone some, in place of this
+ * one.  A store that ends with this one is then older than the backup.
+ */
+enum err main_line_has_moved_on(struct repository *, const struct catalog *,
+    const struct timeline *, bool *has);
+
 /* Make a pending fork the main line.  now is in ticks. */
 enum err main_line_take_over(
     struct repository *, struct catalog *, struct timeline *, int64_t now);

@@ -91,7 +91,7 @@ judge_snapshots(struct missing_blobs *m, const struct bucket_listing *l)
 	for (i = 0; i < c->nsnapshots; i++)
 		if ((s = &c->snapshots[i])->timeline == m->timeline &&
 		    (lacks_chunk(l, &s->blob, m->key) ||
-			needs_lost(c, s, is_lost)))
+			(!m->spares_segments && needs_lost(c, s, is_lost))))
 			m->is_spoiled[i] = true;
 	for (i = 0; i < c->nerasures; i++)
 		m->is_list_missing[i] |=

@@ -10,7 +10,8 @@
 
 struct missing_blobs {
 	const struct catalog *catalog;
-	uint64_t timeline; /* its id */
+	bool spares_segments; /* a lost one spoils no snapshot */
+	uint64_t timeline;    /* its id */
 	/* One for each of the catalog's snapshots.  None is cleared. */
 	bool *is_spoiled;
 	bool *is_list_missing; /* the same, for its lists of erasures */

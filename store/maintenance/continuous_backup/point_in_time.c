@@ -214,7 +214,10 @@ fetch_segments(struct restorer *r)
 	e = repository_blame_store(r->repository,
 	    e == ERR_OK ? stray_segments_discard(r->env, PERMIT_RESTORING) : e);
 	for (i = 0; e == ERR_OK && i < all.n; i++)
-		e = fetch_segment(r, &all.items[i], i < excess);
+		if ((e = fetch_segment(r, &all.items[i], i < excess)) ==
+			ERR_CORRUPT &&
+		    r->plan->spares_segments)
+			e = ERR_OK; /* verify_closed() reports it */
 	segment_array_fini(&all);
 	segment_transfer_clear(r->dir);
 	return e;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "lib/alloc.h"
@@ -269,7 +270,9 @@ fail_at_hole(const struct planner *w)
 	if (p->snapshot == NULL)
 		return bucket_fail(&w->repository->bucket, ERR_CORRUPT,
 		    "%.250s No snapshot of timeline %" PRIu64
-		    " is whole; `rillctl backup list` shows any others.",
+		    " is whole; `rillctl backup list` shows any others. If "
+		    "only segments are lost, `rillctl restore --force` saves "
+		    "the rest.",
 		    cause, p->timeline->number);
 	clock_print(time, p->last.time);
 	return bucket_fail(&w->repository->bucket, ERR_CORRUPT,
@@ -411,7 +414,7 @@ restore_plan_spare_list(
 	if (has_erasures(p, list))
 		return ERR_OK;
 	p->unerases = true;
-	return p->may_unerase
+	return p->is_forced
 		   ? ERR_OK
 		   : bucket_fail(&r->bucket, ERR_CORRUPT,
 			 LOST_LIST
@@ -438,7 +441,7 @@ plan_target(struct planner *w)
 }
 
 static enum err
-choose_commits(struct repository *r, struct restore_plan *p, bool *is_spoiled)
+try_snapshots(struct repository *r, struct restore_plan *p, bool *is_spoiled)
 {
 	struct planner w = {.repository = r,
 	    .plan = p,
@@ -447,6 +450,7 @@ choose_commits(struct repository *r, struct restore_plan *p, bool *is_spoiled)
 	    .position = UINT64_MAX};
 	struct missing_blobs missing = {.catalog = &p->catalog,
 	    .timeline = p->timeline->id,
+	    .spares_segments = p->spares_segments,
 	    .is_spoiled = is_spoiled,
 	    .is_list_missing = xcalloc(p->catalog.nerasures + 1, sizeof(bool))};
 	enum err e = p->is_surveyed ? missing_blobs_find(r, &missing) : ERR_OK;
@@ -462,6 +466,19 @@ choose_commits(struct repository *r, struct restore_plan *p, bool *is_spoiled)
 			e = restore_plan_spare_list(r, p, i);
 	free(missing.is_list_missing);
 	return e;
+}
+
+/* Segments are given up only once no snapshot reaches the moment with them. */
+static enum err
+choose_commits(struct repository *r, struct restore_plan *p, bool *is_spoiled)
+{
+	const enum err e = try_snapshots(r, p, is_spoiled);
+
+	if (e != ERR_CORRUPT || !p->is_forced || p->spares_segments)
+		return e;
+	p->spares_segments = true;
+	memset(is_spoiled, 0, p->catalog.nsnapshots * sizeof(*is_spoiled));
+	return try_snapshots(r, p, is_spoiled);
 }
 
 /* A wrong clock can lead a time past the commit at which a line has parted. */

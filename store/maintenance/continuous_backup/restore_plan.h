@@ -23,7 +23,7 @@ struct restore_plan {
 	/* Look for holes now, since no restore follows that would meet them. */
 	bool is_surveyed;
 	bool accepts_less; /* the latest moment may end at a hole */
-	bool may_unerase;  /* a lost list of erasures does not stop it */
+	bool is_forced; /* lost segments and lists of erasures do not stop it */
 
 	struct catalog catalog;
 	const struct timeline *timeline; /* both point into it */
@@ -36,6 +36,7 @@ struct restore_plan {
 	bool is_cut_short; /* there are later commits, but a gap before them */
 	bool is_past_end;  /* the time is later than the last commit */
 	bool unerases;     /* erased events may come back */
+	bool spares_segments;  /* no snapshot has all of its own */
 	uint64_t max_position; /* that any timeline has reached */
 	int64_t max_time;      /* the same, in ticks */
 	/* A sentence on an object that it has to do without, or empty. */
@@ -61,7 +62,7 @@ enum err restore_plan_revise(
 
 /*
  * Do without the catalog's list of erasures with this index, which is lost.
- * ERR_CORRUPT: the moment may lack those erasures, and may_unerase is not set.
+ * ERR_CORRUPT: the moment may lack those erasures, and is_forced is not set.
  */
 enum err restore_plan_spare_list(
     struct repository *, struct restore_plan *, size_t index);

@@ -161,6 +161,13 @@ check_standing(const struct retention *r, const struct catalog *c)
 	const struct timeline *own = own_timeline(r, c);
 	struct bucket *b = &r->repository->bucket;
 
+	if (own->state == TIMELINE_PENDING &&
+	    main_line_cannot_answer(c, r->now))
+		return bucket_fail(b, ERR_CONFLICT,
+		    "The store that this one came from ran 0.5, and may still "
+		    "run. If it is gone for good, run `rillctl backup choose "
+		    "%" PRIu64 "`.",
+		    own->number);
 	if (own->state == TIMELINE_PENDING)
 		return bucket_fail(b, ERR_BEHIND,
 		    "This store takes the backup over once the store that it "

@@ -12,7 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define RUN_MAX_IDS 64
+#define RUN_MAX_IDS    64
+#define RUN_MAX_FORMER 4
 
 /* All zero for a folder that has never run with a backup. */
 struct run_ids {
@@ -20,7 +21,13 @@ struct run_ids {
 	/* Those that the catalog may have; the current run's is the first. */
 	uint64_t runs[RUN_MAX_IDS];
 	size_t n;
+	uint64_t location; /* run_ids_location() of that catalog; 0: unknown */
+	uint64_t
+	    former[RUN_MAX_FORMER]; /* those left in other catalogs; or 0 */
 };
+
+/* A digest of a backup's URL; never 0. */
+uint64_t run_ids_location(const char *url);
 
 /* A file that is missing or damaged counts as that of a new folder. */
 void run_ids_read(struct run_ids *, const char *dir);
@@ -30,6 +37,9 @@ int run_ids_write(const struct run_ids *, const char *dir);
 
 /* Begin a run. */
 void run_ids_renew(struct run_ids *);
+
+/* The catalog at this URL has the current run's id, so forget its others. */
+void run_ids_confirm(struct run_ids *, const char *url);
 
 bool run_ids_have(const struct run_ids *, uint64_t run);
 

@@ -174,7 +174,8 @@ assert_timeline(struct catalog *c, struct timeline *own, struct look *l)
 		l->answered = fork->number;
 	if (own->state == TIMELINE_PENDING &&
 	    has_passed(w, w->since_ms, WATCH_TAKEOVER) &&
-	    catalog_newest(c, own->id) != NULL)
+	    catalog_newest(c, own->id) != NULL &&
+	    !main_line_cannot_answer(c, w->now))
 		return main_line_take_over(w->repository, c, own, w->now);
 	l->has_pulsed = own->state != TIMELINE_MAIN &&
 			(w->pulse_ms == 0 || has_passed(w, w->pulse_ms, PULSE));
@@ -199,6 +200,8 @@ look_at(struct catalog *c, void *arg)
 		    "%s holds the backup of another store: restore that, or "
 		    "choose another \"backup_url\".",
 		    b->url);
+	if (c->first_event == 0)
+		c->first_event = w->first_event;
 	l->has_met_0_5 = catalog_in_state(c, TIMELINE_UNRECORDED) != NULL;
 	if ((e = main_line_resolve(w->repository, c)) != ERR_OK)
 		return e;
@@ -260,7 +263,8 @@ conclude(struct watch *w, const struct catalog *c, const struct look *l)
 {
 	const struct timeline *own =
 	    catalog_timeline(c, w->node.state->timeline);
-	const struct snapshot *oldest = catalog_oldest(c, own->id);
+	const struct snapshot *oldest = catalog_oldest(c, own->id),
+			      *newest = catalog_newest(c, own->id);
 	const struct holder *twin = holds_find_twin(c, &w->node);
 	struct standing *s = &w->standing;
 
@@ -280,10 +284,15 @@ conclude(struct watch *w, const struct catalog *c, const struct look *l)
 	s->is_settled |=
 	    w->founded == own->id || has_passed(w, w->since_ms, WATCH_SETTLING);
 	s->first_batch = oldest != NULL ? oldest->batch : 0;
+	s->snapshot_batch = newest != NULL ? newest->batch : 0;
+	s->snapshot_sequence = newest != NULL ? newest->sequence : 0;
 	if (oldest == NULL)
 		s->bare_revision = c->revision;
 	s->main = number_in_state(c, TIMELINE_MAIN);
 	s->disputing = number_in_state(c, TIMELINE_DISPUTING);
+	s->awaits_0_5 = own->state == TIMELINE_PENDING &&
+			main_line_cannot_answer(c, w->now);
+	s->has_displaced = holds_have_displaced(c, &w->node);
 	s->has_twin = twin != NULL;
 	s->twin = twin != NULL ? holds_number(twin) : 0;
 }

@@ -31,10 +31,14 @@ struct standing {
 	uint64_t bare_revision;
 	/* Its earlier batches are swept, so their numbers fence nothing. */
 	uint64_t first_batch;
+	/* Of its newest snapshot: the batch before it, and its last commit. */
+	uint64_t snapshot_batch, snapshot_sequence;
 	uint64_t main;
 	uint64_t disputing;
 	uint64_t running;    /* another, whose store has just been heard */
 	uint64_t incomplete; /* one with commits that the main line lacks */
+	bool awaits_0_5;     /* see main_line_cannot_answer() */
+	bool has_displaced;  /* see holds_have_displaced() */
 	bool has_twin;
 	uint64_t twin; /* its holds_number() */
 };
@@ -45,6 +49,7 @@ struct watch {
 	struct claimant node;
 	struct commit_mark mark;    /* the store's */
 	struct position_range lost; /* as in struct timeline */
+	uint64_t first_event;       /* as in the catalog; 0: unknown */
 	bool is_upgraded;           /* no member runs 0.5 */
 	/* The id of a timeline that this run has drawn, until a look adds it.
 	 */

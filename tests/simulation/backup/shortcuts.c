@@ -10,7 +10,7 @@
 
 #define LISTS(each)                                                  \
 	each(timelines) each(snapshots) each(segments) each(holders) \
-	    each(erasures)
+	    each(erasures) each(dropped)
 
 /* A dump is a string.  Each word begins with a digit: whether it is not zero.
  */

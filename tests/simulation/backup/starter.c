@@ -12,6 +12,7 @@
 #include "tests/simulation/backup/stores.h"
 
 #define RETRY_MS 5000
+#define BEHIND   "The backup has commits that this store lacks."
 
 static enum err
 restore_latest(struct node *n, struct repository *r)
@@ -53,20 +54,24 @@ compare_with_backup(struct node *n, struct repository *r)
 	const struct commit *own = n->disk.contents.last, *shipped;
 	struct catalog c = {0};
 	struct batch head;
-	bool is_own;
+	bool is_own, is_behind = false;
 
 	if (own->state.timeline == 0 || catalog_load(r, &c) != ERR_OK)
 		return ERR_OK;
 	is_own = has_last_shipped(n, &c);
+	for (size_t i = 0; i < c.ndropped; i++)
+		is_behind |= c.dropped[i].id == own->state.timeline &&
+			     own->mark.position < c.dropped[i].final_position;
 	catalog_fini(&c);
+	if (is_behind)
+		return bucket_fail(&r->bucket, ERR_WRONG_VERSION, BEHIND);
 	if (batch_get_newest(r, own->state.timeline, &head) != ERR_OK ||
 	    head.number == 0 ||
 	    commit_includes(own, shipped = commit_find(&head.last)))
 		return ERR_OK;
 	if (is_own && commit_includes(shipped, own))
 		return restore_latest(n, r);
-	return bucket_fail(&r->bucket, ERR_WRONG_VERSION,
-	    "The backup has commits that this store lacks.");
+	return bucket_fail(&r->bucket, ERR_WRONG_VERSION, BEHIND);
 }
 
 static void
