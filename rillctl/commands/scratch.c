@@ -27,6 +27,8 @@ ctl_scratch_begin(
 		.arg = &c->found}};
 	if (!ctl_restore_read_target(&c->store.plan.target, args))
 		return EX_DATAERR;
+	c->store.plan.may_unerase = c->store.plan.may_lose_segments =
+	    args->force;
 	folder->data = data;
 	folder->parent = ctl_args_or_variable(args->to, "TMPDIR");
 	while ((e = scratch_folder_claim(folder, wait_ms)) == ERR_BUSY) {

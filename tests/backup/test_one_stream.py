@@ -361,3 +361,17 @@ def test_a_replica_restores_for_the_cluster(site: Site) -> None:
     assert restore(next(node for node in nodes if node is not master), moment)["written"] == 3
     for node in nodes:
         wait_until(lambda node=node: values(node, ORDER) == [1, 2, 3], SECONDS, "the member has them")
+
+
+def test_an_erasure_by_tag_is_known_after_a_purge_has_dropped_its_list(site: Site) -> None:
+    node = site.shipper()
+    write(node, ORDER, "private", **{"$tags": ["customer:7"]})
+    write(node, ORDER, "other")
+    succeeded(ctl(node, "backup", site.top / "nightly"))
+    erase(node, tag="customer:7")
+    succeeded(ctl(node, "purge"))
+    delete(node, ORDER)
+    scavenge(node)
+    succeeded(ctl(node, "restore", site.top / "nightly", "--stream", ORDER))
+    assert site.catalog()["erasures"] == [] and "private" not in values(node, ORDER)
+    assert values(node, ORDER)[-1] == "other"

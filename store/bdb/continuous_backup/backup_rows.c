@@ -6,7 +6,7 @@
 #include "lib/be.h"
 #include "lib/hash.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
-#include "store/bdb/tables/all.h"
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/scan.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/events/event_record.h"
@@ -102,13 +102,17 @@ tbl_backup_put(struct txn *tx, void *state)
 enum err
 tbl_backup_first_event(struct txn *tx, void *digest)
 {
-	struct event_stamp first;
-	const enum err e = tbl_all_stamp_last(tx, 1, &first);
-	const uint64_t hash = hash_bytes(
-	    (uint64_t)first.created, slice(&first.id, sizeof(first.id)));
+	struct block_record r;
+	struct event ev;
+	enum err e = event_log_get_local(tx, 0, &r);
 
-	*(uint64_t *)digest = first.end != 0 ? hash >> 11 | 1 : 0;
-	return e;
+	*(uint64_t *)digest = 0;
+	if (e == ERR_OK && (e = event_decode(&ev, r.event)) == ERR_OK)
+		*(uint64_t *)digest = hash_bytes((uint64_t)ev.created,
+					  slice(&ev.id, sizeof(ev.id))) >>
+					  11 |
+				      1;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 void
@@ -171,23 +175,30 @@ tbl_backup_list_erasures(struct txn *tx, void *records)
 
 /* A tbl_scan_f. */
 static enum err
-add_erased_id(void *ids, struct slice key, struct slice value)
+add_erased_id(void *arg, struct slice key, struct slice value)
 {
-	if (!slice_begins(key, ERASED))
+	const struct listing *l = arg;
+
+	if (!slice_begins(key, l->prefix))
 		return ERR_NO_EVENT;
 	if (value.n != sizeof(struct guid))
 		return ERR_CORRUPT;
-	buf_add_slice(ids, value);
-	return buf_error(ids);
+	buf_add_slice(l->records, value);
+	return buf_error(l->records);
 }
 
 enum err
 tbl_backup_add_erased_ids(struct txn *tx, void *ids)
 {
-	return tbl_scan(tx, &(struct tbl_scan){.table = TABLE_INDEXES,
-				.from = ERASED,
-				.each = add_erased_id,
-				.arg = ids});
+	struct listing l = {ERASED, ids};
+	struct tbl_scan scan = {.table = TABLE_INDEXES,
+	    .from = ERASED,
+	    .each = add_erased_id,
+	    .arg = &l};
+	const enum err e = tbl_scan(tx, &scan);
+
+	scan.from = l.prefix = SHIPPED;
+	return e == ERR_OK ? tbl_scan(tx, &scan) : e;
 }
 
 static enum err

@@ -60,7 +60,7 @@ enum err tbl_backup_put(struct txn *, void *state);
 
 /*
  * A txn_body_f for a uint64_t: a digest of the event at position 0, by which a
- * store from before its backup is known.  0: it is gone.
+ * store from before its backup is known.  0: it is gone, or offloaded.
  */
 enum err tbl_backup_first_event(struct txn *, void *digest);
 
@@ -88,7 +88,7 @@ enum err tbl_backup_retire_erasures(struct txn *, void *records);
  */
 enum err tbl_backup_renew_erasures(struct txn *, void *records);
 
-/* A txn_body_f: add the event ids of all those records to a buf. */
+/* A txn_body_f: add the event ids of all, shipped or not, to a buf. */
 enum err tbl_backup_add_erased_ids(struct txn *, void *ids);
 
 /* After a restore, the next event is at least so far beyond the lost ones. */

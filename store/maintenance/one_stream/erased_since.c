@@ -140,21 +140,26 @@ add_shipped(struct erased_since *x, struct repository *r)
 }
 
 /*
- * The node drops an id from its rows only once the catalog has it, so the rows
- * are read first.
+ * The lists add what 0.5 has erased, or a former main line.  They expire with
+ * their snapshots, so they cover only a moment of the node's own backup.
  */
 static enum err
 add_listed(struct erased_since *x, bool *are_all)
 {
+	const struct saved_facts *f = &x->saved->facts;
 	enum err e =
 	    transaction_read(x->store, tbl_backup_add_erased_ids, &x->ids);
 
-	if (e == ERR_OK && x->backup != NULL)
-		e = add_shipped(x, x->backup);
-	*are_all = e == ERR_OK && x->saved->facts.lists_erasures;
-	if (e == ERR_OK && (x->own != NULL ? add_shipped(x, x->own) != ERR_OK
-					   : x->backup == NULL))
-		*are_all = false;
+	*are_all = f->keeps_erasures ||
+		   (f->lists_erasures && x->backup != NULL && x->own == NULL);
+	if (e == ERR_OK && x->backup != NULL &&
+	    (e = add_shipped(x, x->backup)) == ERR_CORRUPT) {
+		x->backup->bucket.why[0] = '\0';
+		*are_all = f->keeps_erasures;
+		e = ERR_OK;
+	}
+	if (e == ERR_OK && x->own != NULL)
+		add_shipped(x, x->own);
 	return e;
 }
 

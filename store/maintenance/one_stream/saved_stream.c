@@ -85,6 +85,7 @@ read_head(struct txn *tx, void *arg)
 	if (e != ERR_OK || (e = tbl_backup_get(tx, &backup)) != ERR_OK)
 		return e;
 	f->lists_erasures = backup.store != 0;
+	f->keeps_erasures = backup.location != 0; /* 0.5 has neither */
 	if (s->scratch->request.repository != NULL)
 		f->reach = backup_reach_of(&s->scratch->request.followed);
 	return stream_terms_read(tx, &s->head.terms);

@@ -21,8 +21,9 @@ struct saved_facts {
 	uint64_t stand_ins; /* for others, which a repair had given up */
 	int64_t first;      /* the number of the first that it showed */
 	int64_t oldest;     /* the earliest of their times */
-	bool
-	    lists_erasures; /* it had a continuous backup, which has them all */
+	/* Its later erasures were listed in a continuous backup; and kept in
+	 * rows. */
+	bool lists_erasures, keeps_erasures;
 	struct backup_reach reach; /* all zero for a folder */
 };
 
