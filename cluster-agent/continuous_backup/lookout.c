@@ -258,17 +258,18 @@ fork_if_kept(struct lookout *l)
 }
 
 /* A store from before its backup joins that once a person has kept it. */
-static enum err
+static void
 recognize_store(struct lookout *l, const struct catalog *c)
 {
 	uint64_t *first = &l->watch.first_event;
-	const enum err e = run_txn(l, TXN_READ, tbl_backup_first_event, first);
 
-	l->adopted = l->state.origin == BACKUP_ORIGIN_KEPT && *first != 0 &&
-			     *first == c->first_event
+	/* A damaged segment must not keep the store from shipping. */
+	run_txn(l, TXN_READ, tbl_backup_first_event, first);
+	l->adopted = l->state.store == 0 &&
+			     l->state.origin == BACKUP_ORIGIN_KEPT &&
+			     *first != 0 && *first == c->first_event
 			 ? c->store
 			 : 0;
-	return e;
 }
 
 /* The store gets its ids first, so that a crash leaves no orphan. */
@@ -290,8 +291,8 @@ lookout_attach(struct lookout *l)
 		e = permit_new_backup(l);
 	if (e == ERR_OK && !l->has_probed)
 		l->has_probed = (e = repository_probe(r)) == ERR_OK;
-	if (e == ERR_OK && l->state.store == 0)
-		e = recognize_store(l, &c);
+	if (e == ERR_OK && (l->state.store == 0 || c.first_event == 0))
+		recognize_store(l, &c);
 	if (e == ERR_OK && l->state.timeline == 0 &&
 	    (is_new || c.store == l->state.store || l->adopted != 0))
 		e = run_txn(l, TXN_WRITE, claim_timeline, l);

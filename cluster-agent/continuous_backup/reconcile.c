@@ -41,13 +41,22 @@ renew_erasures(struct env *env)
 	return e;
 }
 
+/* The store was at another URL then, or this is an older copy of the backup. */
 static bool
 misses_purge(const struct sighting *s)
 {
-	const struct snapshot *oldest = catalog_oldest(s->catalog, s->own->id);
+	const struct catalog *c = s->catalog;
+	const struct snapshot *oldest;
+	const struct timeline *t;
 
-	return oldest != NULL && oldest->time < s->state->purged &&
-	       s->own->purged < s->state->purged;
+	for (t = c->timelines; t <= s->own; t++)
+		if ((t == s->own ||
+			catalog_heir(c, t->id, s->own->id) != NULL) &&
+		    t->purged < s->state->purged &&
+		    (oldest = catalog_oldest(c, t->id)) != NULL &&
+		    oldest->time < s->state->purged)
+			return true;
+	return false;
 }
 
 /* To be the main line of another backup proves nothing. */
@@ -73,13 +82,11 @@ put_sighting(struct txn *tx, void *arg)
 
 	if (e != ERR_OK || state.timeline != s->own->id)
 		return e;
-	if (state.location != s->location) {
-		if (state.location != 0 ||
-		    s->own->origin == BACKUP_ORIGIN_FIRST)
-			e = leave_connectors_to_person(tx);
-		if (misses_purge(s))
-			state.purged = 0;
-	}
+	if (state.location != s->location &&
+	    (state.location != 0 || s->own->origin == BACKUP_ORIGIN_FIRST))
+		e = leave_connectors_to_person(tx);
+	if (misses_purge(s))
+		state.purged = 0;
 	state.location = s->location;
 	if (s->own->state == TIMELINE_MAIN)
 		state.main_timeline = state.timeline;
@@ -93,9 +100,9 @@ remember_backup(struct sighting *s)
 	const bool has_moved = s->state->location != s->location;
 	const enum err e = has_moved ? renew_erasures(s->env) : ERR_OK;
 
-	if (e != ERR_OK ||
-	    (!has_moved && (s->own->state != TIMELINE_MAIN ||
-			       s->state->main_timeline == s->own->id)))
+	if (e != ERR_OK || (!has_moved && !misses_purge(s) &&
+			       (s->own->state != TIMELINE_MAIN ||
+				   s->state->main_timeline == s->own->id)))
 		return e;
 	return txn_run_once(s->env, TXN_WRITE, put_sighting, s);
 }

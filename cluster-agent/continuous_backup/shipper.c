@@ -187,12 +187,17 @@ upload_erasures(struct shipper *s)
 	return e == ERR_OK ? run_txn(s, TXN_WRITE_LATER, end_list, s) : e;
 }
 
-/* Before their commits, so that no restore has the one without the other. */
+/*
+ * Before their commits, so that no restore has the one without the other.  But
+ * 0.5 forgets whose a list is, and would apply a copy's to the original.
+ */
 static enum err
 ship_erasures(struct shipper *s)
 {
 	enum err e;
 
+	if (s->lookout.watch.standing.is_beside_0_5)
+		return ERR_OK;
 	while ((e = run_txn(s, TXN_WRITE_LOCAL, begin_list, s)) == ERR_OK &&
 	       s->rows.n > 0 &&
 	       (e = lookout_read_mark(&s->lookout, &s->mark)) == ERR_OK &&

@@ -99,8 +99,8 @@ uploader_retention(struct uploader *u)
 
 /* A wrong clock would end all history at once, so a leap has to last a day. */
 static bool
-has_clock_leapt(const struct uploader *u, const struct catalog *c,
-    const struct retention *r)
+has_clock_leapt(
+    struct uploader *u, const struct catalog *c, const struct retention *r)
 {
 	int64_t last = 0;
 	size_t i;
@@ -108,8 +108,11 @@ has_clock_leapt(const struct uploader *u, const struct catalog *c,
 	for (i = 0; i < c->nsnapshots; i++)
 		if (c->snapshots[i].time < r->now - DAY_TICKS)
 			last = MAX(last, c->snapshots[i].time);
-	return last != 0 && r->now - last > r->window + LEAP_TICKS &&
-	       clock_mono_ms() - u->started_ms < DAY_MS;
+	if (last == 0 || r->now - last <= r->window + LEAP_TICKS)
+		u->leapt_ms = 0;
+	else if (u->leapt_ms == 0)
+		u->leapt_ms = clock_mono_ms();
+	return u->leapt_ms != 0 && clock_mono_ms() - u->leapt_ms < DAY_MS;
 }
 
 enum err

@@ -49,7 +49,9 @@ add_sharing(struct problems *list, const struct standing *s)
 	else if (s->incomplete != 0)
 		add(list, PROBLEM_BACKUP_SHARED,
 		    xasprintf("Timeline %" PRIu64
-			      " has commits that this store may lack.",
+			      " has commits that this store may lack, and "
+			      "erasures may be "
+			      "among them.",
 			s->incomplete),
 		    xasprintf("`rillctl restore URL --timeline %" PRIu64
 			      " --to FOLDER` saves them. Then run `rillctl "

@@ -249,8 +249,6 @@ uploader_step(struct background_job *job)
 	struct uploader *u = background_job_state(job, sizeof(*u));
 	struct continuous_backup *b = job->arg;
 
-	if (u->backup == NULL)
-		u->started_ms = clock_mono_ms();
 	u->backup = b;
 	u->repository = &b->uploading;
 	u->env = b->node.env;

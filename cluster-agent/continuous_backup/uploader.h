@@ -20,7 +20,6 @@ struct uploader {
 	struct repository *repository;
 	struct env *env;
 	const struct conf *conf;
-	int64_t started_ms;
 
 	/* As of this round. */
 	struct backup_state state;
@@ -33,6 +32,7 @@ struct uploader {
 	size_t noffloaded, nexcess;
 	struct catalog catalog; /* its revision is 0 after a failure */
 	int64_t sync_ms;        /* when it is next checked */
+	int64_t leapt_ms;       /* since when the clock is months ahead; or 0 */
 	bool has_garbage;       /* a sweep is due */
 	struct timespec
 	    repaired; /* the list of damaged segments, when it was */

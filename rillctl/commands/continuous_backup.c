@@ -253,6 +253,21 @@ release_hold(struct catalog *c, void *arg)
 			 d->number);
 }
 
+static void
+warn_of_erasures(const struct catalog *c)
+{
+	const struct timeline *t;
+
+	for (t = c->timelines; t < c->timelines + c->ntimelines; t++)
+		if (main_line_ignores_erasures(c, t->id))
+			ctl_text_fail(0,
+			    "warning: what timeline %" PRIu64
+			    " has erased is not erased in the main line; "
+			    "unless "
+			    "that was a copy, erase it again",
+			    t->number);
+}
+
 /* Returns an exit status. */
 static int
 decide(const struct ctl_args *args, catalog_edit_f *edit, const char *word)
@@ -271,6 +286,8 @@ decide(const struct ctl_args *args, catalog_edit_f *edit, const char *word)
 	    (e = catalog_update(&r, &c, edit, &d)) == ERR_OK &&
 	    edit == drop_timeline)
 		e = sweep_repository(&r, &c, BUCKET_CURRENT);
+	if (e == ERR_OK && edit == choose_timeline)
+		warn_of_erasures(&c);
 	catalog_fini(&c);
 	return ctl_repository_close(&r, e);
 }

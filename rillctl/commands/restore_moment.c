@@ -84,7 +84,7 @@ ctl_restore_print_caveats(const struct restore_plan *p)
 		ctl_text_fail(
 		    0, "warning: the backup is damaged. %s", p->damage);
 	if (p->unerases)
-		ctl_text_fail(0, "warning: a list of erasures is lost, so "
+		ctl_text_fail(0, "warning: some erasures cannot be applied, so "
 				 "erased data may come back; erase it again");
 	if (p->spares_segments)
 		ctl_text_fail(0,
@@ -113,6 +113,10 @@ print_plan(const struct restore_plan *p, bool as_json)
 	char moment[160];
 
 	ctl_restore_print_caveats(p);
+	if (p->damage[0] != '\0')
+		ctl_text_fail(0,
+		    "the restore may still need what is lost; `rillctl "
+		    "backup drill` with the same --until tries it");
 	print_moment(moment, sizeof(moment), plan);
 	if (as_json)
 		ctl_text_print_document(plan);
@@ -180,8 +184,9 @@ restore_into(struct repository *r, const struct restore_plan *plan,
 int
 ctl_restore_moment(const struct ctl_args *args, const char *dir)
 {
-	struct restore_plan plan = {
-	    .is_surveyed = args->dry_run, .is_forced = args->force};
+	struct restore_plan plan = {.is_surveyed = args->dry_run,
+	    .may_unerase = args->force,
+	    .may_lose_segments = args->force};
 	struct repository r;
 	int status = EX_OK;
 	enum err e;

@@ -8,7 +8,9 @@ from collections.abc import Callable
 import pytest
 
 from erasing import erase
+from events import ADMIN
 from node import Node, wait_until
+from residue import MARK
 from shipping import (SECONDS, Site, await_line, await_log, await_shipped, ctl, fill, read, run_rillctl, segments,
                       succeeded, values, write)
 from test_drill import is_purged, record_drill
@@ -213,3 +215,29 @@ def test_a_forced_restore_and_a_repair_save_all_but_a_lost_segment(site: Site, h
     restored.start()
     assert values(restored, "recent") == [1, 2]
     assert {line["eventType"] for line in read(restored, "old")} == {"tested", "$lost"}
+
+
+def test_a_lost_list_of_erasures_keeps_no_later_stream_from_coming_back(site: Site) -> None:
+    lose_list_of_erasures(site, pathlib.Path.unlink)
+    (node := site.nodes[0]).start()
+    moment = write(node, "order", 1)
+    assert node.request("DELETE", "/streams/order", headers=ADMIN).status == 204
+    succeeded(ctl(node, "restore", site.bucket.url, "--stream", "order", "--until", moment))
+    assert values(node, "order") == [1]
+
+
+def test_a_backup_that_is_put_back_from_before_a_purge_is_purged_again(site: Site) -> None:
+    node = site.shipper()
+    write(node, "customer", MARK)
+    await_shipped(node)
+    node.stop()
+    older = shutil.copytree(site.bucket.folder, site.top / "older")
+    node.start()
+    erase(node, stream="customer", number=0)
+    succeeded(ctl(node, "purge"))
+    node.stop()
+    shutil.rmtree(site.bucket.folder)
+    older.rename(site.bucket.folder)
+    assert site.keys_with_mark() != []
+    node.start()
+    wait_until(lambda: site.keys_with_mark() == [], SECONDS, "it is purged")

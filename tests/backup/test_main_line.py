@@ -266,7 +266,20 @@ def test_nobody_takes_over_from_a_store_on_0_5_without_a_person(site: Site) -> N
     assert lines(site) == ["main", "pending"]
     assert "backup choose 2" in ctl(staging, "purge").stderr
     succeeded(ctl(staging, "backup", "choose", 2))
-    await_line(staging, "main")
+    assert lines(site) == ["superseded", "main"]
+
+
+def test_a_copy_lists_no_erasures_where_0_5_would_take_them_for_the_originals(site: Site) -> None:
+    live = site.shipper(build=released("0.5"))
+    write(live, "customer", "private")
+    await_shipped(live)
+    staging = site.shipper()
+    erase(staging, stream="customer", number=0)
+    await_shipped(staging)
+    assert site.catalog()["erasures"] == []
+    live.stop()
+    succeeded(ctl(staging, "backup", "choose", 2))
+    wait_until(lambda: site.catalog()["erasures"], SECONDS, "the main line lists them")
 
 
 def test_a_copy_leaves_the_catalog_readable_for_an_original_on_0_5(site: Site) -> None:

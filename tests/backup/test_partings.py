@@ -193,9 +193,11 @@ def test_an_original_that_returns_and_is_chosen_inherits_no_erasure_of_a_copy(si
         staging.stop()
     live.start()
     await_line(live, "disputing")
-    succeeded(ctl(live, "backup", "choose", 2))
+    assert "what timeline 3 has erased is not erased" in ctl(live, "backup", "choose", 2).stderr
     await_line(live, "main")
+    assert [timeline["line"] for timeline in site.timelines()] == ["superseded", "main", "side", "side"]
+    assert values(site.restore(), "customer") == ["first"]
     for number in 3, 4:
         succeeded(ctl(live, "backup", "forget", number, "--force"))
     succeeded(ctl(live, "purge"))
-    assert values(live, "customer") == ["first"]
+    assert values(live, "customer") == values(site.restore(), "customer") == ["first"]

@@ -234,9 +234,12 @@ def test_a_store_from_before_its_backup_waits(site: Site, command: str, expected
     (node := site.new_node()).start()
     write(node, "paid", 1)
     succeeded(ctl(node, "backup", site.top / "folder"))
-    node.stop()
-    node.settings["backup_url"] = site.bucket.url
-    node.start()
+    (site.top / "first").mkdir()
+    for url in str(site.top / "first"), site.bucket.url:
+        node.stop()
+        node.settings["backup_url"] = url
+        node.start()
+        await_shipped(node)
     write(node, "paid", 2)
     await_shipped(node)
     restore_folder(site, node)

@@ -61,6 +61,7 @@ struct timeline {
 	uint64_t origin; /* enum backup_origin */
 	/* The one that a fork would replace, and its newest batch then. */
 	uint64_t predecessor, predecessor_batch;
+	uint64_t is_upgraded; /* 1: no member of its store runs 0.5 */
 	uint64_t pulse; /* counts while its store runs off the main line */
 
 	/* Of the takeover, once it is superseded. */

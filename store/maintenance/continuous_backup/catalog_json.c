@@ -63,6 +63,7 @@ static const struct field timeline_fields[] = {
     OPTIONAL(timeline, "origin", origin),
     OPTIONAL(timeline, "predecessor", predecessor),
     OPTIONAL(timeline, "predecessorBatch", predecessor_batch),
+    OPTIONAL(timeline, "isUpgraded", is_upgraded),
     OPTIONAL(timeline, "pulse", pulse),
     OPTIONAL(timeline, "superseded", superseded),
     OPTIONAL(timeline, "finalBatch", final_batch),

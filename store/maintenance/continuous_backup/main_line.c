@@ -273,17 +273,19 @@ main_line_answer(struct catalog *c, struct timeline *own)
 }
 
 bool
-main_line_cannot_answer(const struct catalog *c, int64_t now)
+main_line_runs_0_5(const struct catalog *c)
 {
 	const struct timeline *t = catalog_in_state(c, TIMELINE_MAIN);
-	size_t i;
 
-	if (t == NULL || t->origin != BACKUP_ORIGIN_UNRECORDED)
-		return false;
-	for (i = 0; i < c->nholders; i++)
-		if (c->holders[i].timeline == t->id && c->holders[i].run != 0)
-			return false;
-	return now - t->active < SILENT_TICKS;
+	return t != NULL && t->origin == BACKUP_ORIGIN_UNRECORDED &&
+	       !t->is_upgraded;
+}
+
+bool
+main_line_cannot_answer(const struct catalog *c, int64_t now)
+{
+	return main_line_runs_0_5(c) &&
+	       now - catalog_in_state(c, TIMELINE_MAIN)->active < SILENT_TICKS;
 }
 
 enum err
@@ -432,6 +434,14 @@ main_line_take_over(struct repository *r, struct catalog *c,
 	return ERR_OK;
 }
 
+/* Otherwise t has led the main line to a store that is not chosen. */
+static bool
+is_in_past(const struct catalog *c, const struct timeline *t,
+    const struct timeline *of)
+{
+	return succeeds(c, of, t) || catalog_heir(c, t->id, of->id) != NULL;
+}
+
 enum err
 main_line_choose(
     struct repository *r, struct catalog *c, struct timeline *chosen)
@@ -441,9 +451,17 @@ main_line_choose(
 	struct batch head;
 	enum err e = main_line_examine(r, c);
 
+	if (e == ERR_OK && chosen->state == TIMELINE_PENDING &&
+	    main_line_runs_0_5(c))
+		e = main_line_take_over(r, c, chosen, clock_now_ticks());
 	if (e != ERR_OK)
 		return e;
 	EACH_TIMELINE(t, c) {
+		if (is_change && t->state == TIMELINE_SUPERSEDED &&
+		    !is_in_past(c, t, chosen)) {
+			t->state = TIMELINE_SIDE;
+			t->superseded = 0;
+		}
 		if (t->state != TIMELINE_SUPERSEDED)
 			t->state = TIMELINE_SIDE;
 		else if (is_change && t != chosen &&
@@ -558,6 +576,19 @@ main_line_select_erasures(struct catalog *c, const struct timeline *line,
 
 	CATALOG_REMOVE_IF(
 	    c, erasures, i, !applies(c, &c->erasures[i], line, restored));
+}
+
+bool
+main_line_ignores_erasures(const struct catalog *c, uint64_t id)
+{
+	const struct timeline *t = catalog_in_state(c, TIMELINE_MAIN);
+	size_t i;
+
+	for (i = 0; i < c->nerasures; i++)
+		if (c->erasures[i].timeline == id &&
+		    !applies(c, &c->erasures[i], t, t))
+			return true;
+	return false;
 }
 
 static bool

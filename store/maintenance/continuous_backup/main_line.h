@@ -43,8 +43,11 @@ enum err main_line_admit(
 /* Its store runs: it answers the forks that would replace it. */
 void main_line_answer(struct catalog *, struct timeline *);
 
+/* Whether a member of the main line's store may do so. */
+bool main_line_runs_0_5(const struct catalog *);
+
 /*
- * Whether the main line's store runs 0.5, and may be alive.  That answers no
+ * Whether that store may also be alive.  That answers no
  * fork, so its silence means nothing until it has missed its heartbeat.
  */
 bool main_line_cannot_answer(const struct catalog *, int64_t now);
@@ -62,7 +65,8 @@ enum err main_line_take_over(
 
 /*
  * A person's word.  All others with a claim become side lines.  It gives up no
- * commit: those that were superseded are compared with the new main line.
+ * commit: those that it has superseded are compared with the new main line.  A
+ * fork that waits for a store on 0.5 takes over from that.
  */
 enum err main_line_choose(
     struct repository *, struct catalog *, struct timeline *);
@@ -87,6 +91,9 @@ bool main_line_has_parted(const struct catalog *, const struct timeline *fork);
  */
 void main_line_select_erasures(struct catalog *, const struct timeline *line,
     const struct timeline *restored);
+
+/* Whether the main line does without some of a timeline's erasures. */
+bool main_line_ignores_erasures(const struct catalog *, uint64_t timeline);
 
 /*
  * Remove all lists but those that the main line's store has to apply to itself,

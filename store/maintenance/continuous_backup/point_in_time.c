@@ -223,6 +223,18 @@ fetch_segments(struct restorer *r)
 	return e;
 }
 
+/* Explain an error of a rewind.  It passes success through. */
+static enum err
+blame_rewind(struct restorer *r, enum err e)
+{
+	if (e != ERR_CORRUPT || !r->plan->spares_segments)
+		return repository_blame_store(r->repository, e);
+	return bucket_fail(&r->repository->bucket, e,
+	    "That moment is rewound, which needs a segment that is lost. "
+	    "Restore with --force and --until %" PRIu64 ", or later.",
+	    r->plan->snapshot->position - 1);
+}
+
 /* Nobody knows how many events were never shipped, hence the wide margin. */
 static enum err
 plan_rewind(struct restorer *r)
@@ -245,8 +257,7 @@ plan_rewind(struct restorer *r)
 		e = rewind_find_end(r->env, &t, &r->rewinding.end);
 	if (e == ERR_INVALID)
 		return bucket_fail(&r->repository->bucket, e, "%s", t.why);
-	return e == ERR_OK ? enter_stage(r, STAGE_REWIND)
-			   : repository_blame_store(r->repository, e);
+	return e == ERR_OK ? enter_stage(r, STAGE_REWIND) : blame_rewind(r, e);
 }
 
 /* A txn_body_f: the store belongs to no cluster and no timeline any more. */
@@ -306,8 +317,7 @@ reach_moment(struct restorer *r)
 		e = repository_blame_store(r->repository,
 		    txn_run_once(r->env, TXN_WRITE_LOCAL, detach_store, r));
 	if (e == ERR_OK)
-		e = repository_blame_store(
-		    r->repository, rewind_run(r->env, &r->rewinding));
+		e = blame_rewind(r, rewind_run(r->env, &r->rewinding));
 	if (e == ERR_OK)
 		e = replay_erasures(&replay);
 	background_job_stop(&job);

@@ -164,8 +164,11 @@ apply_erasures(void *arg, uint64_t index, struct slice records)
 		er->record = (const unsigned char *)records.p;
 		e = txn_run_once(
 		    er->replay->env, TXN_WRITE_LOCAL, erase_recorded, er);
-		if (e == ERR_CORRUPT && er->replay->plan->spares_segments)
-			continue; /* the event is lost with its segment */
+		/* Its segment is lost, but a repair may find it elsewhere. */
+		if (e == ERR_CORRUPT && er->replay->plan->spares_segments) {
+			er->replay->plan->unerases = true;
+			continue;
+		}
 		if (e != ERR_OK && e != ERR_NO_EVENT) {
 			er->has_store_failed = true;
 			return repository_blame_store(

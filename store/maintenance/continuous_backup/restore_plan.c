@@ -414,7 +414,7 @@ restore_plan_spare_list(
 	if (has_erasures(p, list))
 		return ERR_OK;
 	p->unerases = true;
-	return p->is_forced
+	return p->may_unerase
 		   ? ERR_OK
 		   : bucket_fail(&r->bucket, ERR_CORRUPT,
 			 LOST_LIST
@@ -474,7 +474,7 @@ choose_commits(struct repository *r, struct restore_plan *p, bool *is_spoiled)
 {
 	const enum err e = try_snapshots(r, p, is_spoiled);
 
-	if (e != ERR_CORRUPT || !p->is_forced || p->spares_segments)
+	if (e != ERR_CORRUPT || !p->may_lose_segments || p->spares_segments)
 		return e;
 	p->spares_segments = true;
 	memset(is_spoiled, 0, p->catalog.nsnapshots * sizeof(*is_spoiled));

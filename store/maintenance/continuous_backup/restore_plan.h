@@ -22,8 +22,9 @@ struct restore_plan {
 	struct restore_target target;
 	/* Look for holes now, since no restore follows that would meet them. */
 	bool is_surveyed;
-	bool accepts_less; /* the latest moment may end at a hole */
-	bool is_forced; /* lost segments and lists of erasures do not stop it */
+	bool accepts_less;      /* the latest moment may end at a hole */
+	bool may_unerase;       /* a lost list of erasures does not stop it */
+	bool may_lose_segments; /* nor do lost segments */
 
 	struct catalog catalog;
 	const struct timeline *timeline; /* both point into it */
@@ -44,7 +45,7 @@ struct restore_plan {
 };
 
 /*
- * Fill in a plan that has its first four members.  Free its catalog in any
+ * Fill in a plan that has its first five members.  Free its catalog in any
  * case.  ERR_NO_EVENT: the repository is empty, or has no snapshot yet.
  * ERR_INVALID: it lacks the moment or the timeline, or the time is ambiguous or
  * in the future.  ERR_CORRUPT: the moment needs an object that is lost.
@@ -62,7 +63,7 @@ enum err restore_plan_revise(
 
 /*
  * Do without the catalog's list of erasures with this index, which is lost.
- * ERR_CORRUPT: the moment may lack those erasures, and is_forced is not set.
+ * ERR_CORRUPT: the moment may lack those erasures, and may_unerase is not set.
  */
 enum err restore_plan_spare_list(
     struct repository *, struct restore_plan *, size_t index);

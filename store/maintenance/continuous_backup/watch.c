@@ -169,6 +169,7 @@ assert_timeline(struct catalog *c, struct timeline *own, struct look *l)
 	if (w->now - own->active >= EXPIRY_HEARTBEAT_TICKS ||
 	    own->active - w->now >= EXPIRY_HEARTBEAT_TICKS)
 		own->active = w->now;
+	own->is_upgraded = w->is_upgraded;
 	main_line_answer(c, own);
 	if (fork != NULL && fork->state != TIMELINE_PENDING)
 		l->answered = fork->number;
@@ -239,10 +240,12 @@ listen_for_others(struct watch *w, const struct catalog *c, uint64_t answered)
 
 	s->incomplete = 0;
 	for (t = c->timelines; t < c->timelines + c->ntimelines; t++) {
-		if (t->state == TIMELINE_SIDE && t->id != s->timeline) {
+		/* Old pulses must not seem new once a timeline is a side line.
+		 */
+		if (t->id != s->timeline)
 			pulses += t->pulse;
+		if (t->id != s->timeline && t->state == TIMELINE_SIDE)
 			newest = t->number;
-		}
 		if (t->state == TIMELINE_SUPERSEDED &&
 		    t->handover == HANDOVER_INCOMPLETE &&
 		    catalog_newest(c, t->id) != NULL)
@@ -292,6 +295,7 @@ conclude(struct watch *w, const struct catalog *c, const struct look *l)
 	s->disputing = number_in_state(c, TIMELINE_DISPUTING);
 	s->awaits_0_5 = own->state == TIMELINE_PENDING &&
 			main_line_cannot_answer(c, w->now);
+	s->is_beside_0_5 = own->state != TIMELINE_MAIN && main_line_runs_0_5(c);
 	s->has_displaced = holds_have_displaced(c, &w->node);
 	s->has_twin = twin != NULL;
 	s->twin = twin != NULL ? holds_number(twin) : 0;

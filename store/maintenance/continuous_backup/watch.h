@@ -38,6 +38,7 @@ struct standing {
 	uint64_t running;    /* another, whose store has just been heard */
 	uint64_t incomplete; /* one with commits that the main line lacks */
 	bool awaits_0_5;     /* see main_line_cannot_answer() */
+	bool is_beside_0_5;  /* the main line is another store's, on that */
 	bool has_displaced;  /* see holds_have_displaced() */
 	bool has_twin;
 	uint64_t twin; /* its holds_number() */

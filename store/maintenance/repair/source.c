@@ -342,7 +342,8 @@ restore_latest(struct repair_source *s, struct repair *r)
 	struct repository repository = {
 	    .bucket = {.url = s->name, .retries = RETRIES}};
 	struct verify v = {.on_fault = ignore_fault};
-	struct restore_plan plan = {.accepts_less = true};
+	struct restore_plan plan = {
+	    .accepts_less = true, .may_lose_segments = true};
 	struct point_in_time p = {.repository = &repository,
 	    .plan = &plan,
 	    .conf = r->conf,
