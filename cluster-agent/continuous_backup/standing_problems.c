@@ -50,8 +50,7 @@ add_sharing(struct problems *list, const struct standing *s)
 		add(list, PROBLEM_BACKUP_SHARED,
 		    xasprintf("Timeline %" PRIu64
 			      " has commits that this store may lack, and "
-			      "erasures may be "
-			      "among them.",
+			      "erasures may be among them.",
 			s->incomplete),
 		    xasprintf("`rillctl restore URL --timeline %" PRIu64
 			      " --to FOLDER` saves them. Then run `rillctl "

@@ -263,8 +263,7 @@ warn_of_erasures(const struct catalog *c)
 			ctl_text_fail(0,
 			    "warning: what timeline %" PRIu64
 			    " has erased is not erased in the main line; "
-			    "unless "
-			    "that was a copy, erase it again",
+			    "unless that was a copy, erase it again",
 			    t->number);
 }
 

@@ -266,7 +266,7 @@ def test_nobody_takes_over_from_a_store_on_0_5_without_a_person(site: Site) -> N
     assert lines(site) == ["main", "pending"]
     assert "backup choose 2" in ctl(staging, "purge").stderr
     succeeded(ctl(staging, "backup", "choose", 2))
-    assert lines(site) == ["superseded", "main"]
+    wait_until(lambda: lines(site) == ["main"], SECONDS, "the purge has deleted the former timeline")
 
 
 def test_a_copy_lists_no_erasures_where_0_5_would_take_them_for_the_originals(site: Site) -> None:

@@ -104,15 +104,15 @@ tbl_backup_first_event(struct txn *tx, void *digest)
 {
 	struct block_record r;
 	struct event ev;
+	uint64_t hash;
 	enum err e = event_log_get_local(tx, 0, &r);
 
 	*(uint64_t *)digest = 0;
-	if (e == ERR_OK && (e = event_decode(&ev, r.event)) == ERR_OK)
-		*(uint64_t *)digest = hash_bytes((uint64_t)ev.created,
-					  slice(&ev.id, sizeof(ev.id))) >>
-					  11 |
-				      1;
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (e != ERR_OK || (e = event_decode(&ev, r.event)) != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	hash = hash_bytes((uint64_t)ev.created, slice(&ev.id, sizeof(ev.id)));
+	*(uint64_t *)digest = hash >> 11 | 1;
+	return ERR_OK;
 }
 
 void

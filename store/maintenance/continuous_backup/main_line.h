@@ -43,12 +43,12 @@ enum err main_line_admit(
 /* Its store runs: it answers the forks that would replace it. */
 void main_line_answer(struct catalog *, struct timeline *);
 
-/* Whether a member of the main line's store may do so. */
+/* Whether the main line's store, or a member of it, may run 0.5. */
 bool main_line_runs_0_5(const struct catalog *);
 
 /*
- * Whether that store may also be alive.  That answers no
- * fork, so its silence means nothing until it has missed its heartbeat.
+ * Whether it does, and may be alive.  0.5 answers no fork, so its silence means
+ * nothing until it has missed its heartbeat.
  */
 bool main_line_cannot_answer(const struct catalog *, int64_t now);
 
