@@ -584,7 +584,7 @@ main_line_ignores_erasures(const struct catalog *c, uint64_t id)
 	const struct timeline *t = catalog_in_state(c, TIMELINE_MAIN);
 	size_t i;
 
-	for (i = 0; i < c->nerasures; i++)
+	for (i = 0; t != NULL && i < c->nerasures; i++)
 		if (c->erasures[i].timeline == id &&
 		    !applies(c, &c->erasures[i], t, t))
 			return true;
