@@ -261,6 +261,8 @@ def test_an_upgraded_cluster_can_go_back_with_its_new_events(
     put_old_files_back(first.store)
     first.use(release)
     first.start()
+    wait_until(lambda: first.request("GET", "/streams/none", headers=ADMIN).status == 404,
+               START_SECONDS, "its store is open")
     status, output, errors = rillctl(first, "import", export)
     assert status == 0, output + errors
     first.stop()

@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+from events import await_accounts
 from node import BUILD, Node, rillctl
 
 PAGE = 4096
@@ -23,6 +24,7 @@ def node(tmp_path_factory):
         assert node.append(f"s{i % 40}", {"n": i}).status == 201
     assert node.stop() == 0  # so that its files have all their pages
     node.start()
+    await_accounts(node)  # /ping answers before the agent takes commands
     status, output = rillctl(node.data / "run/rill.json", "backup",
                              node.data / "backup")
     assert status == 0, output
