@@ -15,6 +15,7 @@
 #include "launcher/arena.h"
 #include "launcher/console.h"
 #include "launcher/data_folder.h"
+#include "launcher/output_folders.h"
 #include "launcher/plan.h"
 #include "launcher/temporary_folder.h"
 #include "launcher/volume.h"
@@ -22,6 +23,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
+#include "lib/files/owner.h"
 #include "store/process/log_fingerprint.h"
 
 #define KURRENTDB_FOLDER  "/var/lib/kurrentdb"
@@ -84,7 +86,11 @@ find_best_mount(const char *const *folders)
 	return found;
 }
 
-/* An image has all three folders, so what counts is which one is in use. */
+/*
+ * An image has all three folders, so what counts is which one is in use.  Among
+ * anonymous volumes, a new store goes where the settings' own server would put
+ * it, since that is the folder which a script empties.
+ */
 static const char *
 find_volume(const struct plan *p)
 {
@@ -108,8 +114,8 @@ find_volume(const struct plan *p)
 	}
 	if (used == NULL)
 		used = find_chunks(folders);
-	if (used == NULL && p->default_data != NULL && mounted != NULL &&
-	    volume_at(mounted) == VOLUME_ANONYMOUS &&
+	if (used == NULL && !p->as_kurrentdb && p->default_data != NULL &&
+	    mounted != NULL && volume_at(mounted) == VOLUME_ANONYMOUS &&
 	    volume_at(p->default_data) != VOLUME_NONE)
 		return p->default_data;
 	if (used == NULL)
@@ -270,7 +276,8 @@ stat_private_key(const struct plan *p, struct stat *st)
 
 /*
  * What root writes into a store, its owner could no longer read.  An image's
- * new volumes are open to all, and go to whoever can read the key.
+ * new volumes are open to all, and go to whoever has used them, or else to
+ * whoever can read the key.
  */
 static bool
 find_owner(const struct plan *p, struct stat *st)
@@ -285,6 +292,7 @@ find_owner(const struct plan *p, struct stat *st)
 	stat_nearest(folder, st);
 	if ((st->st_mode & S_IWOTH) != 0 &&
 	    (stat(below(folder, DATA_RUN_FOLDER), &other) == 0 ||
+		stat(below(folder, DATA_STREAMS), &other) == 0 ||
 		stat_private_key(p, &other)))
 		*st = other;
 	return st->st_uid != 0;
@@ -299,6 +307,8 @@ become_owner(const struct plan *p)
 
 	if (geteuid() != 0 || !find_owner(p, &st))
 		return;
+	if (!p->is_what_if && file_owner_may_change())
+		output_folders_give(p, st.st_uid, st.st_gid);
 	prctl(PR_GET_PDEATHSIG, &death_signal);
 	if (setgroups(0, NULL) != 0 || setgid(st.st_gid) != 0 ||
 	    setuid(st.st_uid) != 0)

@@ -5,6 +5,7 @@
 
 #include "launcher/arena.h"
 #include "launcher/console.h"
+#include "launcher/output_folders.h"
 #include "launcher/plan.h"
 #include "launcher/settings/env_overrides.h"
 #include "launcher/settings/kurrentdb_telemetry.h"
@@ -98,7 +99,7 @@ kurrentdb_telemetry_apply_files(struct plan *p, const struct overrides *o)
 
 	if (folder != NULL && !overrides_bool(o, "DisableLogFile", false))
 		plan_default(p, "log_folder",
-		    json_sprintf("%s/%s-%d-cluster-node",
+		    json_sprintf("%s/%s-%d" OUTPUT_LOG_SUFFIX,
 			arena_absolute(folder), p->listen, p->port));
 	apply_enum(p, o, &interval);
 	apply_count(p, overrides_get(o, "LogFileSize"), "log_file_bytes");

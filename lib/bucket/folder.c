@@ -20,6 +20,7 @@
 #include "lib/alloc.h"
 #include "lib/bucket/driver.h"
 #include "lib/files/files.h"
+#include "lib/files/owner.h"
 
 #define LOCK_FILE "lock"
 
@@ -187,7 +188,8 @@ give_to_owner(const struct bucket *b, int fd)
 {
 	struct stat st;
 
-	if (geteuid() != 0 || stat(b->state, &st) != 0 || st.st_uid == 0)
+	if (!file_owner_may_change() || stat(b->state, &st) != 0 ||
+	    st.st_uid == 0)
 		return 0;
 	return fchown(fd, st.st_uid, st.st_gid) == 0 ? 0 : errno;
 }

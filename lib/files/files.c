@@ -411,7 +411,7 @@ files_make_dir(const char *dir)
 			return errno;
 		return S_ISDIR(st.st_mode) ? 0 : ENOTDIR;
 	}
-	if (geteuid() != 0)
+	if (!file_owner_may_change())
 		return 0;
 	around = xasprintf("%s/..", dir);
 	r = stat(around, &st) != 0 ? errno : change_owner(dir, &st);
@@ -445,7 +445,7 @@ files_give(const char *dir)
 	struct gift g = {.dir = dir};
 	int r;
 
-	if (geteuid() != 0)
+	if (!file_owner_may_change())
 		return 0;
 	if (stat(dir, &g.owner) != 0)
 		return errno;

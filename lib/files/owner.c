@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <linux/capability.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
@@ -16,13 +18,30 @@
 
 static struct stat adopted; /* st_uid 0: nobody */
 
+bool
+file_owner_may_change(void)
+{
+	struct __user_cap_header_struct self = {
+	    .version = _LINUX_CAPABILITY_VERSION_3};
+	struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3] = {{0}};
+
+	if (geteuid() != 0)
+		return false;
+	if (syscall(SYS_capget, &self, sets) != 0)
+		return true;
+	return (sets[0].effective & CAP_TO_MASK(CAP_DAC_OVERRIDE)) != 0 &&
+	       (sets[0].effective &
+		   (CAP_TO_MASK(CAP_CHOWN) | CAP_TO_MASK(CAP_SETUID))) != 0;
+}
+
 void
 file_owner_adopt(const char *folder)
 {
 	char *table = xasprintf("%s/" DATA_STREAMS, folder);
 	struct stat st;
 
-	if (geteuid() == 0 && (stat(table, &st) == 0 || stat(folder, &st) == 0))
+	if (file_owner_may_change() &&
+	    (stat(table, &st) == 0 || stat(folder, &st) == 0))
 		adopted = st;
 	free(table);
 }

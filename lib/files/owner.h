@@ -11,12 +11,19 @@
 #ifndef LIB_FILES_OWNER_H
 #define LIB_FILES_OWNER_H
 
+#include <stdbool.h>
 #include <sys/stat.h>
 
 /*
+ * Whether this process is a root that acts for other users.  One whose
+ * capabilities were dropped is a user like any other, and keeps its files.
+ */
+bool file_owner_may_change(void);
+
+/*
  * Have file_owner_open() create files for the owner of the tables in this
- * folder, or if there are none, of the folder.  Does nothing unless this
- * process is root. Call it before starting threads.
+ * folder, or if there are none, of the folder.  Does nothing unless
+ * file_owner_may_change().  Call it before starting threads.
  */
 void file_owner_adopt(const char *folder);
 

@@ -59,19 +59,24 @@ log_use_json(bool is_json)
 	self.is_json = is_json;
 }
 
-/* A failure shows when the first line is written. */
-static void
+/* Returns 0, or the errno of the first one that could not be made. */
+static int
 make_folders(char *path)
 {
 	char *slash = strrchr(path, '/');
+	int error = 0;
 
 	if (slash != NULL && slash > path && access(path, F_OK) != 0) {
 		*slash = '\0';
-		make_folders(path);
+		error = make_folders(path);
 		*slash = '/';
 	}
-	if (mkdir(path, FOLDER_MODE) == 0)
-		chmod(path, FOLDER_MODE);
+	if (error != 0)
+		return error;
+	if (mkdir(path, FOLDER_MODE) != 0)
+		return errno == EEXIST ? 0 : errno;
+	chmod(path, FOLDER_MODE);
+	return 0;
 }
 
 void
@@ -124,13 +129,27 @@ log_print(int fd, const struct log_line *r)
 		continue;
 }
 
+/* The folder may have been cleaned away, or may never have been made. */
+static int
+append_to_log(int64_t time, struct slice line)
+{
+	char folder[PATH_MAX];
+	int error = rolling_file_append(&self.file, time, line);
+
+	if (error != ENOENT)
+		return error;
+	snprintf(folder, sizeof(folder), "%s", self.file.folder);
+	error = make_folders(folder);
+	return error != 0 ? error : rolling_file_append(&self.file, time, line);
+}
+
 /* As in KurrentDB, errors also have files of their own. */
 static void
 append_to_files(const struct log_line *r)
 {
 	char text[LOG_LINE_SIZE];
 	const struct slice line = {text, log_line_json(text, sizeof(text), r)};
-	const int error = rolling_file_append(&self.file, r->time, line);
+	const int error = append_to_log(r->time, line);
 	struct rolling_file errors = self.file;
 
 	errors.prefix = "log-err";

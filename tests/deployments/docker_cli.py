@@ -14,6 +14,7 @@ RUN.add_argument("-d", action="store_true")
 RUN.add_argument("--rm", action="store_true")
 RUN.add_argument("--name", default="unnamed")
 RUN.add_argument("--entrypoint")
+RUN.add_argument("--cap-drop", choices=["ALL"])
 RUN.add_argument("-e", dest="environment", action="append", default=[])
 RUN.add_argument("-p", dest="ports", action="append", default=[])
 RUN.add_argument("-v", dest="volumes", action="append", default=[])
@@ -48,6 +49,7 @@ class Docker:
         assert given.name not in self.deployment.containers, "that name is in use"
         container = self.deployment.start(Service(
             given.name, read_environment(given.environment), arguments=given.arguments,
+            drops_capabilities=given.cap_drop is not None,
             entrypoint=given.entrypoint and [given.entrypoint],
             mounts=[read_mount(each, self.deployment.folder) for each in given.volumes],
             ports=[tuple(map(int, each.split(":")[-2:])) for each in given.ports]))

@@ -3,9 +3,15 @@
 import pytest
 
 from docker_cli import Docker
+from node import START_SECONDS, wait_until
 
 RUN = "docker run -e KURRENTDB_INSECURE=true"
 ANONYMOUS = "0123abcd" * 8 + "/_data"
+
+
+def await_snapshot(docker: Docker, name: str) -> None:
+    ask = f"docker exec {name} curl -s http://127.0.0.1:2113/admin/backup"
+    wait_until(lambda: '"safeUntil":"' in docker(ask).replace(" ", ""), START_SECONDS, "there is a snapshot")
 
 
 @pytest.mark.parametrize("folder", ["kurrentdb", "eventstore", "rill"])
@@ -40,3 +46,57 @@ def test_a_read_only_volume_is_called_that(docker: Docker, folder: str) -> None:
 def test_a_volume_for_logs_gets_files(docker: Docker) -> None:
     docker(f"{RUN} -v logs:/var/log/eventstore rill")
     assert list(docker.volumes.glob("logs/0.0.0.0-2113-cluster-node/log*.json"))
+
+
+def test_a_log_folder_that_the_engine_made_gets_files(docker: Docker) -> None:
+    said = docker(f"{RUN} -v ./logs:/var/log/kurrentdb rill")
+    files = list(docker.deployment.folder.glob("logs/0.0.0.0-2113-cluster-node/log*.json"))
+    assert files and files[0].stat().st_uid != 0, said
+
+
+def test_a_backup_folder_that_the_engine_made_gets_the_backup(docker: Docker) -> None:
+    docker(f"{RUN} --name a -v ./backup:/backup rill --set backup_url=/backup")
+    docker.append("a", "orders", '"kept"')
+    await_snapshot(docker, "a")
+    docker("docker stop a")
+    docker("docker run --rm -v new:/var/lib/rill -v ./backup:/backup --entrypoint rillctl rill "
+           "restore /backup --to /var/lib/rill")
+    docker(f"{RUN} --name b -v new:/var/lib/rill rill")
+    assert "kept" in docker("docker exec b rillctl read orders")
+
+
+def test_a_folder_of_roots_with_files_in_it_stays_roots(docker: Docker) -> None:
+    (folder := docker.deployment.folder / "logs").mkdir()
+    (folder / "syslog").touch()
+    said = docker(f"{RUN} -v ./logs:/logs rill --set log_folder=/logs/rill")
+    assert "cannot write to /logs/rill: Permission denied" in said
+    assert [path.stat().st_uid for path in (folder, *folder.iterdir())] == [0, 0]
+
+
+@pytest.mark.parametrize("product", ["eventstore", "kurrentdb"])
+def test_emptying_the_data_folder_of_the_settings_own_server_empties_the_store(docker: Docker, product: str) -> None:
+    run = f"docker run -e {product.upper()}_INSECURE=true " + " ".join(
+        f"-v {digit * 64}/_data:/var/lib/{name}" for digit, name in zip("abc", ["eventstore", "kurrentdb", "rill"]))
+    docker(f"{run} --name a rill")
+    docker.append("a", "orders", '"old"')
+    docker("docker stop a")
+    docker(f"{run} --rm --entrypoint sh rill -c 'rm -rf /var/lib/{product}/*'")
+    docker(f"{run} --name b rill")
+    docker.append("b", "orders", '"new"')
+    read = docker("docker exec b rillctl read orders")
+    assert "new" in read and "old" not in read
+
+
+@pytest.mark.parametrize("setting", ["", "--set backup_url=/backup"])
+def test_root_without_capabilities_backs_up_and_restores(docker: Docker, setting: str) -> None:
+    bare = "--cap-drop ALL -v backup:/backup"
+    docker(f"{RUN} --name a {bare} -v old:/var/lib/rill rill {setting}")
+    docker.append("a", "orders", '"kept"')
+    if setting:
+        await_snapshot(docker, "a")
+    else:
+        docker("docker exec a rillctl backup /backup")
+    docker("docker stop a")
+    docker(f"docker run --rm {bare} -v new:/var/lib/rill --entrypoint rillctl rill restore /backup --to /var/lib/rill")
+    docker(f"{RUN} --name b -v new:/var/lib/rill rill")
+    assert "kept" in docker("docker exec b rillctl read orders")

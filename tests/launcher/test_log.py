@@ -79,6 +79,13 @@ def test_unusable_settings_only_warn(run: Callable) -> None:
     assert "--log-level=Loud is ignored" in node.output
 
 
+def test_a_folder_that_was_removed_is_made_again(run: Callable, tmp_path: pathlib.Path) -> None:
+    node = run(f"--set=log_folder={tmp_path}/logs")
+    (tmp_path / "logs").rename(tmp_path / "old")
+    node.stop()
+    assert any('"@mt":"stopped"' in path.read_text() for path in (tmp_path / "logs").iterdir())
+
+
 def test_files_can_be_turned_off(what_if: Callable) -> None:
     assert "log_folder" not in what_if("--insecure", "--log=/logs", "--disable-log-file").settings
 
