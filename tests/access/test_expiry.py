@@ -12,7 +12,7 @@ import pytest
 import calls
 import groups
 import tcp
-from batches import Batch
+from batches import Batch, part
 from events import event, get, path, set_metadata, write
 from group_calls import GroupClient
 from node import SOURCE, Node
@@ -49,6 +49,31 @@ def test_every_long_call_ends_as_unauthenticated(node: Node, client: GroupClient
     assert get(node, path(name), headers=bearer(token)).status == 401  # although it was cached
     with client.consume(name) as consumer:  # and its message was not parked
         assert len(consumer.take()) == 1
+
+
+def test_a_busy_batch_confirms_what_it_wrote_and_denies_nothing(client: GroupClient, key: Key, name: str) -> None:
+    """Each token expires at another point of the call's work."""
+    confirmed = 0
+    for _ in range(4):
+        with Batch(client, metadata(key.sign(seconds=2))) as batch, pytest.raises(grpc.RpcError) as ended:
+            for _ in range(32):
+                batch.send(part(name, calls.event()))
+            for answer in batch.call:
+                assert answer.HasField("appended"), answer
+                confirmed += 1
+                batch.send(part(name, calls.event()))
+        assert ended.value.code() == grpc.StatusCode.UNAUTHENTICATED
+    with Batch(client) as batch:
+        assert batch.append(name, calls.event()).appended.number == confirmed > 0
+
+
+def test_pipelined_tcp_writes_end_as_not_authenticated(node: Node, key: Key, name: str) -> None:
+    for _ in range(3):
+        with tcp.Connection(node.tcp_port, who=key.sign(seconds=3)) as connection:
+            sent = [connection.send(tcp.APPEND, tcp.appending(name, tcp.event())) for _ in range(32)]
+            while (answer := connection.hear(sent.pop(0))).command != tcp.NOT_AUTHENTICATED:
+                assert answer.message.result == tcp.DONE
+                sent.append(connection.send(tcp.APPEND, tcp.appending(name, tcp.event())))
 
 
 @pytest.fixture

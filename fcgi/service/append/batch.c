@@ -706,21 +706,43 @@ await_results(struct batch_call *b, struct request *r, bool listens)
 }
 
 /*
+ * Appends that were not tried get no answer of their own, so that the call's
+ * failure is theirs.  A result for one append cannot say "not authenticated" in
+ * a way that KurrentDB's clients know.
+ */
+static void
+abandon_ready(struct batch_call *b)
+{
+	struct batch_append *a;
+
+	while ((a = b->ready.first) != NULL) {
+		list_remove(&b->ready, a);
+		b->ncomplete--;
+		b->complete_bytes -= a->bytes;
+		free_append(a);
+	}
+	b->masterless_ms = 0;
+}
+
+/*
  * An append is written with the rights that the client has when it is complete,
- * not when it began.  False: the call has failed, and they get none.
+ * not when it began.  False: the call has failed, and none is ready any more.
  */
 static bool
 renew_rights(struct batch_call *b, struct request *r)
 {
-	bool is_renewed = b->ready.first == NULL || auth_renew(r);
 	struct batch_append *a;
 
+	if (b->ready.first != NULL && !auth_renew(r)) {
+		abandon_ready(b);
+		return false;
+	}
 	for (a = b->ready.first; a != NULL; a = a->next) {
 		identity_free(&a->who);
-		a->who = identity_keep(is_renewed ? r->who : identity_barred());
+		a->who = identity_keep(r->who);
 		a->append.who = a->who;
 	}
-	return is_renewed;
+	return true;
 }
 
 /* Receive and submit what there is space for.  False: no more will come. */
@@ -769,7 +791,8 @@ run_turn(struct batch_call *b, struct request *r)
 		has_more |= b->ncomplete > 0 && !r->wait.owes_answers;
 	} while (can_send && has_more && clock_mono_ms() < end);
 	r->wait.gives_way = can_send && has_more;
-	r->wait.owes_answers &= b->submitted > 0;
+	r->wait.owes_answers =
+	    b->submitted > 0 && (r->wait.owes_answers || r->wait.gives_way);
 	r->wait.results_fd = b->fd;
 	return duplex_wait(r, MIN(b->due_ms, b->stalls_ms)) ||
 	       fail_because(r, ERR_UNAVAILABLE, RESTARTING);

@@ -74,8 +74,9 @@ struct batch_codec {
 
 /*
  * The whole handler of the call, for each of its runs.  Every complete append
- * is answered before the call ends.  It fails as duplex_begin(), as the codec
- * does, or with ERR_INVALID or ERR_UNAVAILABLE.
+ * is answered before the call ends, unless that fails as auth_renew(): then
+ * those without an answer were not written.  It also fails as duplex_begin(),
+ * as the codec does, or with ERR_INVALID or ERR_UNAVAILABLE.
  */
 void batch_append_serve(struct request *, const struct batch_codec *);
 
