@@ -3,6 +3,7 @@
 import contextlib
 import json
 import pathlib
+import re
 import shutil
 import socketserver
 import subprocess
@@ -23,15 +24,17 @@ from stateful_set import StatefulSet
 CHART = SOURCE / "deploy/helm/rill"
 MONITORED = "monitoring.serviceMonitor=true,monitoring.prometheusRule=true"
 BACKED_UP = "backup.credentialsSecret=aws,backup.keySecret=encryption,backup.url=s3://"
+MOUNTED = ("extraVolumes[0].name=keys,extraVolumes[0].configMap.name=west,"
+           "extraVolumeMounts[0].name=keys,extraVolumeMounts[0].mountPath=/keys")
 # In a process of its own, since pytest has loaded an older attrs than this needs.
 VALIDATE = """import json, sys, kubernetes_validate
 for each in json.load(sys.stdin):
     kubernetes_validate.validate(each, "1.34", strict=True)"""
 
 
-def render(values: str) -> list[dict]:
+def render(values: str, *options: str) -> list[dict]:
     text = subprocess.check_output(["helm", "template", "rill", CHART, "--namespace=default",
-                                    "--set", f"image.repository=rill,{values}"])
+                                    "--set", f"image.repository=rill,{values}", *options])
     return list(filter(None, yaml.safe_load_all(text)))
 
 
@@ -40,7 +43,7 @@ def find(objects: list[dict], kind: str, name: str = "rill") -> dict:
     return found
 
 
-@pytest.mark.parametrize("values", [MONITORED, "replicas=1,insecure=true", f"tls.secret=own,storage.className=ssd,{BACKED_UP}b/p"])
+@pytest.mark.parametrize("values", [MONITORED, MOUNTED, "replicas=1,insecure=true", f"tls.secret=own,storage.className=ssd,{BACKED_UP}b/p"])
 def test_it_fits_kubernetes_schemas(values: str) -> None:
     built_in = [each for each in render(values) if "." not in each["apiVersion"]]
     assert len(built_in) >= 3
@@ -57,6 +60,19 @@ def test_a_wrong_value_is_refused(values: str) -> None:
 def test_no_pod_gets_the_authoritys_secret() -> None:
     objects = render("")
     assert find(objects, "Certificate", "rill-ca")["secretName"] not in json.dumps(find(objects, "StatefulSet"))
+
+
+def test_pods_get_their_token_only_for_an_issuer_that_reads_it() -> None:
+    example = re.search(r'\{"name": "k8s".*?(?=```)', (SOURCE / "docs/tokens.md").read_text(), re.S)[0]
+    mounts = [each["automountServiceAccountToken"] for issuers in ("[]", f"[{json.dumps(json.loads(example))}]")
+              for each in render("", f"--set-json=settings.issuers={issuers}") if each["kind"] == "ServiceAccount"]
+    assert mounts == [False, True]
+
+
+def test_further_volumes_are_mounted() -> None:
+    pod = find(render(MOUNTED), "StatefulSet")["template"]["spec"]
+    assert {"name": "keys", "configMap": {"name": "west"}} in pod["volumes"]
+    assert {"name": "keys", "mountPath": "/keys"} in pod["containers"][0]["volumeMounts"]
 
 
 def test_the_rules_are_the_shipped_ones() -> None:

@@ -61,6 +61,12 @@ settings:
 # Further variables, as in a container's env.
 env: []
 
+# Further volumes and their mounts, for files that the settings name, such as an issuer's
+# keys_file or ca_file. The pod's own token and authority are mounted as soon as an issuer
+# names a file in /var/run/secrets/kubernetes.io/serviceaccount.
+extraVolumes: []
+extraVolumeMounts: []
+
 serviceAccountAnnotations: {}
 podAnnotations: {}
 nodeSelector: {}

@@ -4,4 +4,4 @@ metadata:
   name: {{ include "rill.name" . }}
   labels: {{ include "rill.labels" . }}
   annotations: {{ toJson .Values.serviceAccountAnnotations }}
-automountServiceAccountToken: false
+automountServiceAccountToken: {{ toJson .Values.settings | contains "/run/secrets/kubernetes.io/serviceaccount/" }}

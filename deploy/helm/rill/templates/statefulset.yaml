@@ -127,6 +127,9 @@ spec:
             {{- if .Values.backup.keySecret }}
             - {name: backup-key, mountPath: /backup-key, readOnly: true}
             {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - {name: run, emptyDir: {}}
         - {name: tmp, emptyDir: {}}
@@ -147,6 +150,9 @@ spec:
             defaultMode: 0440
             items:
               - {key: key, path: key}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:
