@@ -1,0 +1,29 @@
+/*
+ * external_roles - groups that a provider or a proxy has named, and no
+ * administrator of this store.
+ *
+ * Access lists have logins and groups side by side, so a group called "payroll"
+ * would get what is granted to the account "payroll".  Such a group is taken
+ * out of the identity.  A deleted account counts too, since lists go on naming
+ * it.  An account that is in the group of its own name declares that name a
+ * group's, and does not count.
+ */
+#ifndef FCGI_AUTH_EXTERNAL_ROLES_H
+#define FCGI_AUTH_EXTERNAL_ROLES_H
+
+#include "lib/err.h"
+
+struct credentials;
+struct identity;
+struct server;
+
+/*
+ * Set *screened to an identity without those groups, for the caller to free.
+ * The cache is for this function alone.  A new account counts at once; any
+ * other change, and an account that $users does not list, within a second.
+ * Fails as transaction_read(), and *screened is then NULL.
+ */
+enum err external_roles_screen(const struct server *, struct credentials *cache,
+    const struct identity *, struct identity **screened);
+
+#endif

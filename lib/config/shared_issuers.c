@@ -1,0 +1,156 @@
+#include "config.h"
+
+#include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/array_size.h"
+#include "lib/config/issuers.h"
+#include "lib/config/shared_issuers.h"
+#include "lib/spelling.h"
+
+#define ANY_POD       "any pod of the Kubernetes cluster"
+#define ANY_WORKFLOW  "any repository on GitHub"
+#define ANY_MICROSOFT "any Microsoft account"
+#define CONSUMERS     "9188040d-6c67-4c5b-b112-36a304b66dad" /* their tenant */
+
+static const struct shared_issuer {
+	const char *pattern; /* of "issuer", without scheme and final slash */
+	const char *admits;
+	bool shares_only_keys; /* between tenants, which "iss" tells apart */
+} shared[] = {
+    {"token.actions.githubusercontent.com", ANY_WORKFLOW, false},
+    {"token.actions.githubusercontent.com/*", ANY_WORKFLOW, true},
+    {"gitlab.com", "any project on GitLab.com", false},
+    {"agent.buildkite.com", "any pipeline on Buildkite", false},
+    {"app.terraform.io", "any workspace of HCP Terraform", false},
+    {"api.pulumi.com/oidc", "any organization of Pulumi Cloud", false},
+    {"oidc.vercel.com", "any project on Vercel", false},
+    {"oidc.vercel.com/*", "any project on Vercel", true},
+    {"accounts.google.com", "any Google account", false},
+    {"appleid.apple.com", "any Apple account", false},
+    {"account.apple.com", "any Apple account", false},
+    {"www.facebook.com", "any Facebook account", false},
+    {"www.linkedin.com*", "any LinkedIn account", false},
+    {"slack.com", "any Slack account", false},
+    {"login.live.com", ANY_MICROSOFT, false},
+    {"login.microsoftonline.com/" CONSUMERS "*", ANY_MICROSOFT, false},
+    {"sts.windows.net/" CONSUMERS, ANY_MICROSOFT, false},
+    {"login.microsoftonline.com/common*", ANY_MICROSOFT, false},
+    {"login.microsoftonline.com/consumers*", ANY_MICROSOFT, false},
+    {"login.microsoftonline.com/organizations*", ANY_MICROSOFT, false},
+    {"login.microsoftonline.com/*", ANY_MICROSOFT, true},
+    {"sts.windows.net/*", ANY_MICROSOFT, true},
+    {"kubernetes.default", ANY_POD, false},
+    {"kubernetes.default.svc*", ANY_POD, false},
+    {"kubernetes/serviceaccount", ANY_POD, false},
+    {"oidc.eks.*.amazonaws.com*/id/*", ANY_POD, false},
+    {"container.googleapis.com/*/clusters/*", ANY_POD, false},
+    {"*.oic.prod-aks.azure.com/*", ANY_POD, false},
+};
+
+/* A stranger's token can have any value in these, or has the same. */
+static const char *const weak_claims[] = {"iss", "aud", "ver", "scope", "scp",
+    "email_verified", "name", "given_name", "family_name", "ref", "ref_type",
+    "ref_path", "ref_protected", "base_ref", "head_ref", "environment",
+    "environment_protected", "event_name", "workflow", "pipeline_source",
+    "runner_environment", "repository_visibility", "project_visibility",
+    "kubernetes.io.serviceaccount.name", "kubernetes.io.pod.name"};
+
+/* These say whose a token is, and are long enough to have no close relative. */
+static const char *const owner_claims[] = {"repository", "repository_id",
+    "repository_owner", "repository_owner_id", "namespace_id", "namespace_path",
+    "project_id", "project_path", "kubernetes.io.namespace"};
+
+static bool
+matches_url(const char *pattern, const char *url)
+{
+	const char *scheme_end = strstr(url, "://");
+	struct slice rest =
+	    slice_str(scheme_end != NULL ? scheme_end + 3 : url);
+	char bare[1024];
+
+	rest.n -= rest.n > 0 && rest.p[rest.n - 1] == '/';
+	snprintf(bare, sizeof(bare), "%.*s", (int)rest.n, rest.p);
+	return fnmatch(pattern, bare, FNM_CASEFOLD) == 0;
+}
+
+/* A cluster's issuer can have any name. */
+static bool
+looks_like_kubernetes(const struct conf_issuer *c)
+{
+	size_t i;
+
+	for (i = 0; i < c->roles_claim.n; i++)
+		if (slice_starts(
+			slice_str(c->roles_claim.items[i]), "kubernetes.io"))
+			return true;
+	return c->keys_url != NULL &&
+	       matches_url("*/openid/v1/jwks", c->keys_url);
+}
+
+static const char *
+find_users(const struct conf_issuer *c)
+{
+	const char *url = c->check_issuer || c->discovery_url == NULL
+			      ? c->issuer
+			      : c->discovery_url;
+	const struct shared_issuer *s;
+
+	for (s = shared; s < shared + ARRAY_SIZE(shared); s++)
+		if (!(s->shares_only_keys && c->check_issuer) &&
+		    (matches_url(s->pattern, c->issuer) ||
+			matches_url(s->pattern, url)))
+			return s->admits;
+	return looks_like_kubernetes(c) ? ANY_POD : NULL;
+}
+
+static bool
+is_weak(const char *path)
+{
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(weak_claims); i++)
+		if (strcmp(path, weak_claims[i]) == 0)
+			return true;
+	return false;
+}
+
+/* All claims are required, but any one of the roles will do. */
+static bool
+is_limited(const struct conf_issuer *c)
+{
+	size_t i;
+
+	for (i = 0; i < c->required_claims.n; i++)
+		if (!is_weak(c->required_claims.items[i].path))
+			return true;
+	for (i = 0; i < c->roles_claim.n; i++)
+		if (is_weak(c->roles_claim.items[i]))
+			return false;
+	return c->require_role;
+}
+
+const char *
+shared_issuer_admits(const struct conf_issuer *c)
+{
+	return is_limited(c) ? NULL : find_users(c);
+}
+
+const char *
+shared_issuer_meant_claim(const struct conf_issuer *c, const char *path)
+{
+	char typed[SPELLING_SIZE], known[SPELLING_SIZE];
+	const char *meant = NULL;
+	size_t i;
+
+	spelling_fold(typed, slice_str(path));
+	for (i = 0; i < ARRAY_SIZE(owner_claims); i++) {
+		if (strcmp(path, owner_claims[i]) == 0)
+			return NULL;
+		spelling_fold(known, slice_str(owner_claims[i]));
+		if (strcmp(typed, known) == 0 || spelling_is_typo(typed, known))
+			meant = owner_claims[i];
+	}
+	return find_users(c) != NULL ? meant : NULL;
+}
