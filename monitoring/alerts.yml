@@ -226,6 +226,13 @@ groups:
           runbook: docs/alerts.md#rillissuerfailing
           summary: Node {{ $labels.instance }} cannot refresh the keys of the issuer {{ $labels.issuer }}.
 
+      - alert: RillIssuerUnrestricted
+        expr: max by (job, instance, issuer) (rill_problem_since_timestamp_seconds{kind="issuer_unrestricted"})
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillissuerunrestricted
+          summary: Node {{ $labels.instance }} accepts strangers' tokens from the issuer {{ $labels.issuer }}.
+
       - alert: RillDiskWillFill
         expr: predict_linear(rill_disk_free_bytes[1h], 86400) < 0
         for: 30m

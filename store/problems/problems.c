@@ -129,6 +129,11 @@ static const struct kind_row {
 	"Repair the provider or the way to it, and the node retries within 30 "
 	"seconds. If \"issuers\" in rill.json is wrong, correct it and "
 	"restart."},
+    [PROBLEM_ISSUER_UNRESTRICTED] = {"issuer_unrestricted", false, "issuer",
+	"An issuer also vouches for strangers, and their tokens are accepted.",
+	"Give it \"required_claims\" that name your organization, or "
+	"\"require_role\", in \"issuers\" in rill.json, and restart. "
+	"KurrentDB's section OAuth has neither, so replace it by \"issuers\"."},
     [PROBLEM_JOB_FAILING] = {"job_failing", false, "background_job",
 	"A background job keeps failing.",
 	"Remove the cause, and the job goes on by itself. If the disk has room "
