@@ -198,6 +198,20 @@ identity_role(const struct identity *id, size_t i, struct slice *role)
 	return false;
 }
 
+bool
+identity_next_role(const struct identity *id, size_t *at, struct slice *role)
+{
+	struct slice rest = roles_of(id);
+
+	if (*at == rest.n)
+		return false;
+	rest = slice_from(rest, *at);
+	if (!take_role(&rest, role))
+		return false;
+	*at += LENGTH_SIZE + role->n;
+	return true;
+}
+
 struct slice
 identity_login(const struct identity *id)
 {
@@ -272,6 +286,12 @@ identity_encode(struct buf *b, const struct identity *id)
 		kind = KIND_ANYBODY;
 	buf_add_char(b, kind);
 	buf_add_slice(b, roles_of(id));
+}
+
+size_t
+identity_size(const struct identity *id)
+{
+	return 1 + roles_of(id).n;
 }
 
 /* Roles without a rest, none of them empty. */

@@ -17,7 +17,9 @@
 #include "lib/err.h"
 #include "lib/slice.h"
 
-#define IDENTITY_MAX_SIZE 8192 /* bytes, encoded */
+#define IDENTITY_MAX_SIZE 32768 /* bytes, encoded */
+/* Members before 0.6 take no larger one.  Only a token's may be larger. */
+#define IDENTITY_USUAL_SIZE 8192
 
 /* Its members may do everything, whatever an $acl says. */
 #define IDENTITY_ADMINS "$admins"
@@ -76,6 +78,10 @@ struct slice identity_login(const struct identity *);
 /* The ith role, the login being role 0.  False: there are not so many. */
 bool identity_role(const struct identity *, size_t i, struct slice *role);
 
+/* The same in turn, in constant time; *at is 0 at first. */
+bool identity_next_role(
+    const struct identity *, size_t *at, struct slice *role);
+
 /* Whether it has the role.  False for NULL and the server. */
 bool identity_has_role(const struct identity *, struct slice role);
 bool identity_has_exact_role(const struct identity *, struct slice role);
@@ -99,6 +105,9 @@ bool identity_is_projection(const struct identity *);
  * kind, then for each role its length (2, big-endian) and its bytes.
  */
 void identity_encode(struct buf *, const struct identity *);
+
+/* The number of bytes that identity_encode() adds. */
+size_t identity_size(const struct identity *);
 
 /* ERR_CORRUPT: no identity_encode() made it.  *out may become NULL. */
 enum err identity_decode(struct identity **out, struct slice);

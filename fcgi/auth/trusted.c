@@ -33,6 +33,7 @@ read_trusted(struct identity **who, struct slice value)
 {
 	struct slice groups[MAX_GROUPS];
 	struct identity_parts parts = {.groups = groups};
+	enum err e;
 
 	parts.login = header_trim(slice_take(&value, ';'));
 	/* Otherwise a user who may choose a login could choose "$admins". */
@@ -45,7 +46,11 @@ read_trusted(struct identity **who, struct slice value)
 			return ERR_TOO_LARGE;
 		groups[parts.ngroups++] = header_trim(slice_take(&value, ','));
 	}
-	return identity_new(who, &parts);
+	if ((e = identity_new(who, &parts)) != ERR_OK ||
+	    identity_size(*who) <= IDENTITY_USUAL_SIZE)
+		return e;
+	identity_free(who);
+	return ERR_TOO_LARGE;
 }
 
 bool

@@ -54,6 +54,8 @@ describe_issuer(const struct overrides *o)
 	if (issuer == NULL || audience == NULL)
 		overrides_refuse(o, "AuthenticationType",
 		    "it needs OAuth:Issuer and OAuth:Audience");
+	if (strstr(provider, "://") == NULL) /* KurrentDB ignores such an Idp */
+		provider = issuer;
 	return json_pack("{ss ss ss ss so ss* sb sb sb si s[ssss] s[sss]}",
 	    "name", "oauth", "issuer", issuer, "audience", audience,
 	    "discovery_url", provider, "endpoint_prefixes",

@@ -7,13 +7,15 @@
 #include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/config/issuers.h"
+#include "lib/config/shared_issuers.h"
 #include "lib/identity.h"
 #include "lib/jose/algorithm.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
 
-#define MAX_NAME  40
-#define MAX_ROLES 1000
+#define MAX_NAME   40
+#define MAX_ROLES  1000
+#define MAX_CLAIMS 16 /* that are required */
 
 static bool
 is_issuer_name(const char *text)
@@ -96,6 +98,97 @@ fini_role_map(void *issuer)
 	free(c->roles);
 }
 
+/* Whoever writes a * expects a pattern. */
+static bool
+is_literal(const char *text)
+{
+	return strchr(text, '*') == NULL;
+}
+
+static bool
+read_claim_values(
+    struct conf_names *values, const struct conf_member *m, struct json_value v)
+{
+	if (v.kind != JSON_KIND_BOOL)
+		return read_one_or_more(values, m, v);
+	values->items = xcalloc(1, sizeof(*values->items));
+	values->items[values->n++] = xstrndup(v.text.p, v.text.n);
+	return true;
+}
+
+static bool
+is_last_repeated(const struct conf_required_claims *all)
+{
+	size_t i;
+
+	for (i = 0; i + 1 < all->n; i++)
+		if (strcmp(all->items[i].path, all->items[all->n - 1].path) ==
+		    0)
+			return true;
+	return false;
+}
+
+static bool
+read_required_claims(
+    void *field, const struct conf_member *m, struct json_value v)
+{
+	struct conf_required_claims *all = field;
+	struct json_value values, path = {.kind = JSON_KIND_STRING};
+	struct conf_required_claim *claim;
+	struct json_iter it;
+	struct slice name;
+
+	if (v.kind != JSON_KIND_OBJECT)
+		return false;
+	all->items = xcalloc(MAX_CLAIMS, sizeof(*all->items));
+	for (json_iter_init(&it, v); json_iter_member(&it, &name, &values);) {
+		if (all->n == MAX_CLAIMS)
+			return false;
+		claim = &all->items[all->n++];
+		path.text = slice(name.p - 1, name.n + 2);
+		if (!conf_read_text(&claim->path, m, path) ||
+		    !read_claim_values(&claim->values, m, values) ||
+		    is_last_repeated(all))
+			return false;
+	}
+	return all->n > 0;
+}
+
+static void
+print_required_claims(
+    struct buf *b, const void *field, const struct conf_member *m)
+{
+	const struct conf_required_claims *all = field;
+	size_t i;
+
+	for (i = 0; i < all->n; i++) {
+		buf_printf(b, "%s%s=", i > 0 ? ";" : "", all->items[i].path);
+		conf_print_names(b, &all->items[i].values, m);
+	}
+}
+
+static void
+fini_required_claims(void *field)
+{
+	struct conf_required_claims *all = field;
+	size_t i;
+
+	for (i = 0; i < all->n; i++) {
+		free(all->items[i].path);
+		conf_fini_names(&all->items[i].values);
+	}
+	free(all->items);
+}
+
+static const struct conf_type claim_map = {
+    .must =
+	"an object that gives each of 1 to 16 different claims a string "
+	"without `*`, an array of 1 to 100 such strings, true or false, as in "
+	"{\"repository_owner\": \"acme\"}",
+    .read = read_required_claims,
+    .print = print_required_claims,
+    .fini = fini_required_claims};
+
 static const struct conf_type one_or_more = {
     .must = "a string, or an array of 1 to 16 strings",
     .read = read_one_or_more,
@@ -125,6 +218,18 @@ const struct conf_member conf_issuer_members[] = {
     {KEY(audience), ONE_OR_MORE, .is_shared = true,
 	.help =
 	    "The values of which the claim `aud` must contain one. Required."},
+    {KEY(audience_claim), ONE_OR_MORE, .initial = "\"aud\"", .is_shared = true,
+	.help = "The claims in which to look for `audience`. Cognito's access "
+		"tokens have `client_id` instead of `aud`."},
+    {KEY(required_claims), .type = &claim_map, .fits = is_literal, .max = 100,
+	.is_shared = true,
+	.help =
+	    "The claims that every token must have, and for each the values "
+	    "that it may have. They are compared exactly; of an array in "
+	    "the token, one element must match. Dots lead into nested "
+	    "objects."},
+    {KEY(require_role), CONF_FLAG, .initial = "false", .is_shared = true,
+	.help = "Whether a token needs a role that `groups` lists."},
     {KEY(name_claim), ONE_OR_MORE, .initial = "\"sub\"", .is_shared = true,
 	.help =
 	    "The claims that can name the user; the first that the token has "
@@ -132,13 +237,16 @@ const struct conf_member conf_issuer_members[] = {
 	    "`email_verified` is false. Dots lead into nested objects."},
     {KEY(roles_claim), ONE_OR_MORE, .initial = "\"roles\"", .is_shared = true,
 	.help = "The claims with the user's roles. `scope` and `scp` are split "
-		"at spaces. Dots lead into nested objects."},
+		"at spaces. An object, such as Zitadel's, has a role for each "
+		"member that is an object or `true`. Dots lead into nested "
+		"objects."},
     {.name = "groups",
 	.type = &role_map,
 	.fits = is_group_name,
 	.max = 16,
 	.is_shared = true,
-	.help = "The groups of each role. Without it, each role is a group."},
+	.help = "The groups of each role. Without it, each role is a group, "
+		"unless an account has or had that name."},
     {KEY(discovery_url), CONF_TEXT,
 	.help = "Where this node reaches the provider, if that is not at "
 		"`issuer`."},
@@ -184,10 +292,14 @@ const struct conf_member conf_issuer_members[] = {
 	.help = "Whether the claim `iss` is checked. If not, there can be no "
 		"second issuer."},
     {KEY(as_kurrentdb), CONF_FLAG, .initial = "false",
-	.help = "Whether the checks are relaxed to match KurrentDB. An RSA key "
-		"then works with any RSA algorithm, and the claim `cnf` and an "
-		"audience's final slash are ignored. The web UI then prefers "
-		"the ID token."},
+	.help =
+	    "Whether the checks are relaxed to match KurrentDB. Any RSA key "
+	    "of 1024 bits or more then works with any RSA algorithm and key "
+	    "id. A token may have 32 KiB and any number of roles. Its `typ`, "
+	    "`crit`, `cnf` and `events`, and an audience's final slash, are "
+	    "ignored. Fetches follow redirects, and without `ca_file` trust "
+	    "`SSL_CERT_FILE` and `SSL_CERT_DIR`. The web UI prefers the ID "
+	    "token."},
     {.name = NULL},
 };
 
@@ -208,6 +320,17 @@ conf_issuer_allows_url(const struct conf_issuer *c, const char *url)
 	       (c->insecure && slice_starts(text, "http://"));
 }
 
+static bool
+names_have(const struct conf_names *names, const char *name)
+{
+	size_t i;
+
+	for (i = 0; i < names->n; i++)
+		if (strcmp(names->items[i], name) == 0)
+			return true;
+	return false;
+}
+
 /* What is wrong with the members taken together; NULL: nothing. */
 static const char *
 find_contradiction(const struct conf_issuer *c)
@@ -217,6 +340,13 @@ find_contradiction(const struct conf_issuer *c)
 
 	if (c->name == NULL || c->issuer == NULL || c->audience.n == 0)
 		return "an issuer needs \"name\", \"issuer\" and \"audience\"";
+	if (c->require_role && c->nroles == 0)
+		return "\"require_role\" needs \"groups\" with the roles that "
+		       "may sign in";
+	if (names_have(&c->audience_claim, "iss"))
+		return "\"audience_claim\" cannot be \"iss\", which is the "
+		       "same "
+		       "in all of an issuer's tokens";
 	if (direct + (c->discovery_url != NULL) > 1)
 		return "an issuer takes only one of \"discovery_url\", "
 		       "\"keys_url\" and \"keys_file\"";
@@ -232,6 +362,24 @@ find_contradiction(const struct conf_issuer *c)
 }
 
 static enum err
+check_spelling(
+    const struct conf_issuer *c, const char *at, struct conf_fault *fault)
+{
+	const char *path, *meant;
+	size_t i;
+
+	for (i = 0; i < c->required_claims.n; i++) {
+		path = c->required_claims.items[i].path;
+		if ((meant = shared_issuer_meant_claim(c, path)) != NULL)
+			return conf_refuse(fault, at,
+			    "this issuer's tokens have no claim \"%s\" for "
+			    "\"required_claims\"; did you mean \"%s\"?",
+			    path, meant);
+	}
+	return ERR_OK;
+}
+
+static enum err
 read_issuer(
     struct conf_issuer *c, struct json_value v, struct conf_fault *fault)
 {
@@ -240,9 +388,32 @@ read_issuer(
 	const enum err e = conf_read_members(&object, v, fault);
 	const char *why;
 
-	if (e != ERR_OK || (why = find_contradiction(c)) == NULL)
+	if (e != ERR_OK)
 		return e;
-	return conf_refuse(fault, v.text.p, "%s", why);
+	if ((why = find_contradiction(c)) != NULL)
+		return conf_refuse(fault, v.text.p, "%s", why);
+	return check_spelling(c, v.text.p, fault);
+}
+
+static bool
+is_same_text(const char *a, const char *b)
+{
+	return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+static bool
+accept_same_tokens(const struct conf_issuer *a, const struct conf_issuer *b)
+{
+	bool share_audience = false;
+	size_t i;
+
+	for (i = 0; i < a->audience.n; i++)
+		share_audience |=
+		    names_have(&b->audience, a->audience.items[i]);
+	return share_audience && strcmp(a->issuer, b->issuer) == 0 &&
+	       is_same_text(a->discovery_url, b->discovery_url) &&
+	       is_same_text(a->keys_url, b->keys_url) &&
+	       is_same_text(a->keys_file, b->keys_file);
 }
 
 /* A token must lead to one issuer, and a login to one subject. */
@@ -253,7 +424,7 @@ is_last_distinct(const struct conf_issuers *all)
 
 	for (c = all->items; c < last; c++)
 		if (strcasecmp(c->name, last->name) == 0 ||
-		    strcmp(c->issuer, last->issuer) == 0 || !c->check_issuer ||
+		    accept_same_tokens(c, last) || !c->check_issuer ||
 		    !last->check_issuer)
 			return false;
 	return true;
@@ -281,8 +452,9 @@ read_issuers(void *field, struct json_value v, struct conf_fault *fault)
 			return e;
 		if (!is_last_distinct(all))
 			return conf_refuse(fault, item.text.p,
-			    "several issuers must differ in \"name\" and in "
-			    "\"issuer\", and cannot turn \"check_issuer\" off");
+			    "several issuers must differ in \"name\", and in "
+			    "\"issuer\", \"audience\" or where their keys are; "
+			    "they cannot turn \"check_issuer\" off");
 	}
 	return ERR_OK;
 }

@@ -20,11 +20,27 @@ struct conf_role {
 	struct conf_names groups;
 };
 
+/* A claim, and the values of which it must have one. */
+struct conf_required_claim {
+	char *path;
+	struct conf_names values; /* true and false are "true" and "false" */
+};
+
+struct conf_required_claims {
+	struct conf_required_claim *items;
+	size_t n;
+};
+
 /* A text that is not set is NULL.  conf_read() makes the paths absolute. */
 struct conf_issuer {
 	char *name;                 /* letters, digits, - and _; required */
 	char *issuer;               /* required */
 	struct conf_names audience; /* required */
+	struct conf_names audience_claim; /* not empty */
+
+	/* Which of the issuer's tokens get in. */
+	struct conf_required_claims required_claims;
+	bool require_role; /* one that "groups" maps */
 
 	/* Where the keys are: at most one of these three. */
 	char *discovery_url, *keys_url, *keys_file;

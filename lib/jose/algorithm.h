@@ -24,4 +24,8 @@ extern const struct jose_algorithm jose_algorithms[];
 /* NULL: it is none of them. */
 const struct jose_algorithm *jose_algorithm_find(const char *name);
 
+/* The same by the URI that .NET may write in place of an RSA algorithm's name.
+ */
+const struct jose_algorithm *jose_algorithm_find_uri(const char *uri);
+
 #endif

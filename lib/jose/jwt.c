@@ -45,25 +45,32 @@ jwt_base64_encode(struct buf *out, struct slice bytes)
 	buf_end(out, to + slice_find(slice(to, n), '='));
 }
 
-json_t *
-jwt_parse_object(struct slice text)
+static json_t *
+parse_object(struct slice text, bool is_loose)
 {
 	struct json_value v;
 
 	if (!json_parse(&v, text, NULL) || v.kind != JSON_KIND_OBJECT)
 		return NULL;
 	return json_loadb(text.p, text.n,
-	    JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL, NULL);
+	    (is_loose ? 0 : JSON_REJECT_DUPLICATES) | JSON_DECODE_INT_AS_REAL,
+	    NULL);
+}
+
+json_t *
+jwt_parse_object(struct slice text)
+{
+	return parse_object(text, false);
 }
 
 static json_t *
-decode_object(struct slice part)
+decode_object(struct slice part, bool is_loose)
 {
 	struct buf text = {0};
 	json_t *object = NULL;
 
 	if (jwt_base64_decode(&text, part) && !buf_failed(&text))
-		object = jwt_parse_object(buf_slice(&text));
+		object = parse_object(buf_slice(&text), is_loose);
 	buf_fini(&text);
 	return object;
 }
@@ -77,14 +84,18 @@ jwt_text(const json_t *object, const char *member)
 }
 
 static const char *
-check_jose_header(struct jwt *t)
+check_jose_header(struct jwt *t, bool is_loose)
 {
 	const char *name = jwt_text(t->header, "alg");
 
 	if (t->signature.n == 0 || strcasecmp(name, "none") == 0)
 		return "it is not signed";
-	if ((t->algorithm = jose_algorithm_find(name)) == NULL)
+	if ((t->algorithm = jose_algorithm_find(name)) == NULL && is_loose)
+		t->algorithm = jose_algorithm_find_uri(name);
+	if (t->algorithm == NULL)
 		return "its algorithm is not one of " JOSE_ALGORITHM_NAMES;
+	if (is_loose)
+		return NULL;
 	if (json_object_get(t->header, "crit") != NULL ||
 	    json_object_get(t->header, "b64") != NULL ||
 	    json_object_get(t->header, "zip") != NULL)
@@ -92,13 +103,13 @@ check_jose_header(struct jwt *t)
 	return NULL;
 }
 
-const char *
-jwt_parse(struct jwt *t, struct slice text)
+static const char *
+parse_token(struct jwt *t, struct slice text, bool is_loose)
 {
 	struct slice rest = text, header, claims;
 
 	*t = (struct jwt){.text = text};
-	if (text.n > JWT_MAX_BYTES)
+	if (text.n > (is_loose ? JWT_MAX_LOOSE_BYTES : JWT_MAX_BYTES))
 		return "it is longer than 16384 bytes";
 	header = slice_take(&rest, '.');
 	claims = slice_take(&rest, '.');
@@ -106,12 +117,24 @@ jwt_parse(struct jwt *t, struct slice text)
 		return "it is not a JWT of three parts; opaque and encrypted "
 		       "tokens are not supported";
 	t->signed_part = slice(text.p, header.n + 1 + claims.n);
-	t->header = decode_object(header);
-	t->claims = decode_object(claims);
+	t->header = decode_object(header, is_loose);
+	t->claims = decode_object(claims, is_loose);
 	if (t->header == NULL || t->claims == NULL ||
 	    !jwt_base64_decode(&t->signature, rest))
 		return "it is malformed";
-	return check_jose_header(t);
+	return check_jose_header(t, is_loose);
+}
+
+const char *
+jwt_parse(struct jwt *t, struct slice text)
+{
+	return parse_token(t, text, false);
+}
+
+const char *
+jwt_parse_loosely(struct jwt *t, struct slice text)
+{
+	return parse_token(t, text, true);
 }
 
 void

@@ -12,7 +12,8 @@
 #include "lib/buf.h"
 #include "lib/slice.h"
 
-#define JWT_MAX_BYTES 16384
+#define JWT_MAX_BYTES       16384
+#define JWT_MAX_LOOSE_BYTES 32768 /* KurrentDB takes no longer headers */
 
 struct jwt {
 	struct slice text, signed_part; /* borrowed */
@@ -27,6 +28,12 @@ struct jwt {
  */
 const char *jwt_parse(struct jwt *, struct slice text);
 void jwt_fini(struct jwt *);
+
+/*
+ * The same as KurrentDB does it: a token may be longer, repeat a claim, name
+ * its algorithm by a URI, and have any other header.
+ */
+const char *jwt_parse_loosely(struct jwt *, struct slice text);
 
 /*
  * A claim, borrowed, or NULL.  Dots lead into nested objects, unless a member

@@ -2,7 +2,8 @@
  * key_set - an issuer's public keys (RFC 7517), and checking signatures by
  * them.
  *
- * cjose does that for RSA and ECDSA.  It lacks EdDSA, which OpenSSL checks.
+ * cjose does that for ECDSA.  OpenSSL does it for EdDSA, which cjose lacks, and
+ * for RSA, where cjose cannot read all headers that KurrentDB accepts.
  * A set never changes, and threads may share it.
  */
 #ifndef LIB_JOSE_KEY_SET_H
@@ -24,6 +25,10 @@ struct key_set;
  * signatures, of an algorithm that the issuer is allowed, and for RSA of 2048
  * to 8192 bits.  Each has one algorithm (RFC 8725, 3.1): the one that it names,
  * or else the first allowed one that fits.  Never NULL.
+ *
+ * An issuer that is as_kurrentdb takes every RSA key from 1024 bits on,
+ * whatever the key says of its use, and tries all keys if none has a token's
+ * id.
  */
 struct key_set *key_set_new(
     const struct json_t *keys, const struct conf_issuer *);

@@ -274,11 +274,11 @@ is_of(const void *arg, struct slice raw)
 {
 	const struct comparison *c = arg;
 	struct slice role;
-	size_t i;
+	size_t at = 0;
 
 	if (identity_is_signed_in(c->who) && c->says(raw, slice_str(SIGNED_IN)))
 		return true;
-	for (i = 0; identity_role(c->who, i, &role); i++)
+	while (identity_next_role(c->who, &at, &role))
 		if (identity_is_token_name(role) ? json_says(raw, role)
 						 : c->says(raw, role))
 			return true;

@@ -114,11 +114,13 @@ users_details_fit(const struct user_wish *w, char why[USERS_WHY_SIZE])
 			    "A group name must be UTF-8 without control "
 			    "characters, and must not be empty.");
 	e = identity_new(&who, &parts);
+	if (identity_size(who) > IDENTITY_USUAL_SIZE)
+		e = ERR_TOO_LARGE;
 	identity_free(&who);
 	return e == ERR_OK || REFUSE(why,
 				  "The group names are too long: the limit is "
 				  "about %d bytes in total.",
-				  IDENTITY_MAX_SIZE);
+				  IDENTITY_USUAL_SIZE);
 }
 
 /* An event that a stream has once, since its id is made of what it says. */

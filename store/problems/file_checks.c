@@ -11,6 +11,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/config/settings.h"
+#include "lib/config/shared_issuers.h"
 #include "lib/files/aside_folder.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
@@ -270,6 +271,22 @@ check_issuer(struct problems *list, const char *dir, const char *issuer)
 	free(name);
 }
 
+static void
+check_restriction(struct problems *list, const struct conf_issuer *issuer)
+{
+	const char *admits = shared_issuer_admits(issuer);
+	char cause[CAUSE_SIZE];
+
+	if (admits == NULL)
+		return;
+	snprintf(cause, sizeof(cause),
+	    "With a token of %.200s, %s can sign in.", issuer->issuer, admits);
+	problems_add(
+	    list, &(struct problem){.kind = PROBLEM_ISSUER_UNRESTRICTED,
+		      .name = slice_str(issuer->name),
+		      .cause = slice_str(cause)});
+}
+
 void
 problems_check_files(
     struct problems *list, const struct conf *conf, struct role *role)
@@ -291,8 +308,10 @@ problems_check_files(
 		check_lifespan(
 		    list, "backup_folder", conf->backup_folder, conf->data);
 	}
-	for (i = 0; i < conf->issuers.n; i++)
+	for (i = 0; i < conf->issuers.n; i++) {
 		check_issuer(list, conf->data, conf->issuers.items[i].name);
+		check_restriction(list, &conf->issuers.items[i]);
+	}
 }
 
 /* A control_progress_f. */

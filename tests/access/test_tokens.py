@@ -14,14 +14,8 @@ import projections
 import tcp
 from events import ADMIN, event, get, path, post, set_metadata, write
 from node import Node, wait_until
-from tokens import Key, bearer, encode, metadata
+from tokens import Key, bearer, encode, identify, metadata
 from users import make_user
-
-
-def identify(node: Node, token: str) -> list[str]:
-    answer = get(node, "/users/$current", "application/json", bearer(token))
-    assert answer.status == 200, answer.body
-    return [answer.json()["data"]["loginName"], *answer.json()["data"]["groups"]]
 
 
 def with_header(token: str, **header: str) -> str:
@@ -114,6 +108,12 @@ def test_with_a_map_only_its_roles_count(node: Node, keys: dict) -> None:
     token = keys["partner"].sign({"typ": "application/at+JWT"}, iss="partner", email="zoë@b.example", roles=["dba"],
                                  realm_access={"roles": ["$admins", "dba", 7]}, scope="openid orders:read")
     assert identify(node, token) == ["$token:partner:zoë@b.example", "$ops", "staff", "sales"]
+
+
+def test_the_members_of_an_object_are_roles(node: Node, key: Key) -> None:
+    zitadels = {"shop": {"1001": "corp.example"}, "audit": True, "$admins": False, "$ops": None}
+    for roles in zitadels, [zitadels]:
+        assert identify(node, key.sign(roles=roles))[1:] == ["shop", "audit"]
 
 
 def test_a_role_imitates_neither_a_name_nor_a_built_in_group(node: Node, key: Key) -> None:

@@ -11,7 +11,7 @@ from events import ADMIN, await_accounts, started
 from node import START_SECONDS, Node, noise, rillctl, wait_until
 from problems import await_problem, await_remedy, config_of, follow_advice
 from prometheus import Prometheus
-from tokens import Key, KeyServer, issuer
+from tokens import Key, KeyServer, issuer, key_set
 from user_indexes import Index
 
 GIB = 1 << 30
@@ -30,6 +30,13 @@ def segments(node: Node) -> list[pathlib.Path]:
 def close_a_segment(node: Node) -> None:
     before = len(segments(node))
     wait_until(lambda: node.append("s", noise(2000)) and len(segments(node)) > before, START_SECONDS, "a segment is closed")
+
+
+def test_a_shared_issuer_without_a_limit(node_factory: Callable, watch: Callable, tmp_path: pathlib.Path) -> None:
+    (tmp_path / "keys").write_text(key_set(Key()))
+    node = node_factory(issuers=[issuer(issuer="https://accounts.google.com", keys_file=str(tmp_path / "keys"))])
+    problem = await_problem(node, watch(node), "issuer_unrestricted", "RillIssuerUnrestricted")
+    assert "corp" in problem["alert"] and "any Google account" in problem["cause"]
 
 
 def test_an_issuer_that_is_down(node_factory: Callable, watch: Callable) -> None:

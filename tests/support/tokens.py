@@ -11,6 +11,9 @@ import time
 import jwt
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
+from events import get
+from node import Node
+
 ISSUER = "https://id.example"
 
 
@@ -66,13 +69,26 @@ def issuer(**more: object) -> dict:
     return {"name": "corp", "issuer": ISSUER, "audience": "rill", **more}
 
 
+def identify(node: Node, token: str) -> list[str]:
+    """Its login, and then its groups."""
+    answer = get(node, "/users/$current", "application/json", bearer(token))
+    assert answer.status == 200, answer.body
+    return [answer.json()["data"]["loginName"], *answer.json()["data"]["groups"]]
+
+
+def refusal_of(node: Node, token: str) -> str:
+    answer = get(node, "/users/$current", "application/json", bearer(token))
+    assert answer.status == 401, answer.body
+    return answer.body.decode()
+
+
 class KeyHandler(http.server.BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         self.server.requests.append((self.path, self.headers["Authorization"]))
         self.server.is_responsive.wait()
         body = key_set(*self.server.keys) if self.path == "/keys" else json.dumps(self.server.discovery)
-        self.send_response(self.server.status)
-        self.send_header("Location", "/elsewhere")
+        self.send_response(301 if self.path in self.server.redirects else self.server.status)
+        self.send_header("Location", self.server.redirects.get(self.path, "/elsewhere"))
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body.encode())
@@ -89,7 +105,7 @@ class KeyServer(http.server.ThreadingHTTPServer):
         if tls:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
-        self.keys, self.status, self.requests = list(keys), 200, []
+        self.keys, self.status, self.requests, self.redirects = list(keys), 200, [], {}
         self.discovery = {"issuer": self.url, "jwks_uri": f"{self.url}/keys"}
         self.is_responsive = threading.Event()
         self.is_responsive.set()

@@ -1,7 +1,7 @@
 /*
  * claims - whether a token is meant for this node now, and whom it names.
  *
- * Neither function checks the signature.
+ * No function here checks the signature.
  */
 #ifndef FCGI_AUTH_TOKENS_CLAIMS_H
 #define FCGI_AUTH_TOKENS_CLAIMS_H
@@ -12,7 +12,7 @@
 #include "lib/logging/log.h"
 
 #define CLAIMS_MAX_NAME   255 /* bytes */
-#define CLAIMS_MAX_GROUPS 256
+#define CLAIMS_MAX_GROUPS 256 /* unless the issuer is as_kurrentdb */
 
 struct conf_issuer;
 struct identity;
@@ -28,11 +28,16 @@ struct token_refusal {
 bool token_refuse(
     struct token_refusal *, const char *reason, const char *value);
 
+bool claims_have_audience(const struct jwt *, const struct conf_issuer *);
+
 /* Check type, audience and times.  *expires is in ticks, with the leeway. */
 bool claims_check(const struct jwt *, const struct conf_issuer *,
     int64_t *expires, struct token_refusal *);
 
-/* The login is $token:ISSUER:NAME.  The caller frees the identity. */
+/*
+ * Check the claims and the role that the issuer requires.  The login is
+ * $token:ISSUER:NAME.  The caller frees the identity.
+ */
 bool claims_identify(const struct jwt *, const struct conf_issuer *,
     struct identity **, struct token_refusal *);
 

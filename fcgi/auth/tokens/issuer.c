@@ -11,6 +11,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/issuers.h"
+#include "lib/config/shared_issuers.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/jose/jwt.h"
@@ -233,6 +234,24 @@ run_refreshes(void *arg)
 	return NULL;
 }
 
+static void
+warn_of_settings(const struct conf_issuer *conf)
+{
+	const char *admits = shared_issuer_admits(conf);
+
+	if (conf->insecure)
+		log_warn(TOPIC,
+		    "INSECURE: whoever can intercept traffic to the issuer %s "
+		    "can forge its tokens",
+		    conf->name);
+	if (admits != NULL)
+		log_warn(TOPIC,
+		    "INSECURE: the issuer %s (%s) is shared, so %s can sign "
+		    "in; "
+		    "limit it by \"required_claims\" or \"require_role\"",
+		    conf->name, conf->issuer, admits);
+}
+
 struct issuer *
 issuer_start(const struct conf_issuer *conf, const char *data)
 {
@@ -254,11 +273,7 @@ issuer_start(const struct conf_issuer *conf, const char *data)
 		.burst = ISSUER_BURST, .interval_ms = ISSUER_INTERVAL_MS}};
 	is->document = load_saved_keys(is);
 	is->keys = key_set_new(json_object_get(is->document, "keys"), conf);
-	if (conf->insecure)
-		log_warn(TOPIC,
-		    "INSECURE: whoever can intercept traffic to the issuer %s "
-		    "can forge its tokens",
-		    conf->name);
+	warn_of_settings(conf);
 	clock_cond_init(&is->refreshed);
 	loop_start(&is->loop, run_refreshes, is, TOPIC);
 	return is;
@@ -327,6 +342,21 @@ issuer_verify(struct issuer *is, const struct jwt *t, uint64_t *fingerprint)
 	mutex_unlock(&is->loop.mutex);
 	key_set_free(&keys);
 	return verdict;
+}
+
+bool
+issuer_has_signed(struct issuer *is, const struct jwt *t)
+{
+	struct key_set *keys;
+	uint64_t fingerprint;
+	bool has;
+
+	mutex_lock(&is->loop.mutex);
+	keys = key_set_keep(is->keys);
+	mutex_unlock(&is->loop.mutex);
+	has = key_set_verify(keys, t, &fingerprint) == KEY_VERIFIED;
+	key_set_free(&keys);
+	return has;
 }
 
 bool

@@ -29,6 +29,9 @@ void issuer_stop(struct issuer **);
 enum key_verdict issuer_verify(
     struct issuer *, const struct jwt *, uint64_t *fingerprint);
 
+/* Whether the current keys verify a token.  Causes no refresh. */
+bool issuer_has_signed(struct issuer *, const struct jwt *);
+
 /* Whether the last refresh succeeded, and the current one is not overdue. */
 bool issuer_is_reachable(struct issuer *);
 

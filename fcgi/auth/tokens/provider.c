@@ -13,10 +13,12 @@
 #include "lib/files/files.h"
 #include "lib/jose/jwt.h"
 #include "lib/logging/log.h"
+#include "lib/net/dotnet_roots.h"
 #include "lib/net/http_client.h"
 
-#define TIMEOUT_MS 10000L
-#define WELL_KNOWN "/.well-known/openid-configuration"
+#define TIMEOUT_MS    10000L
+#define MAX_REDIRECTS 50L /* .NET's */
+#define WELL_KNOWN    "/.well-known/openid-configuration"
 
 #define EXPLAIN(call, ...) \
 	snprintf((call)->why, sizeof((call)->why), __VA_ARGS__)
@@ -82,6 +84,18 @@ on_progress(void *arg, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
 	return atomic_load(call->is_cancelled);
 }
 
+static void
+trust_as_dotnet(CURL *h)
+{
+	struct buf pem = {0};
+
+	dotnet_roots_load(&pem);
+	if (!buf_failed(&pem) && pem.n > 0)
+		curl_easy_setopt(h, CURLOPT_CAINFO_BLOB,
+		    (&(struct curl_blob){pem.p, pem.n, CURL_BLOB_COPY}));
+	buf_fini(&pem);
+}
+
 /* Without TLS, a proxy could answer with keys of its own. */
 static CURL *
 begin_request(struct provider_call *call, const char *url)
@@ -92,6 +106,8 @@ begin_request(struct provider_call *call, const char *url)
 	    .only_ca_file = true,
 	    .trusts_any = call->conf->insecure});
 
+	if (call->conf->as_kurrentdb && call->conf->ca_file == NULL)
+		trust_as_dotnet(h);
 	curl_easy_setopt(h, CURLOPT_URL, url);
 	curl_easy_setopt(h, CURLOPT_TIMEOUT_MS, TIMEOUT_MS);
 	curl_easy_setopt(h, CURLOPT_NOPROGRESS, 0L);
@@ -154,6 +170,13 @@ fetch_document(struct provider_call *call, const char *url)
 	curl_easy_setopt(h, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
 	curl_easy_setopt(h, CURLOPT_XOAUTH2_BEARER, token);
 	free(token);
+	if (call->conf->as_kurrentdb) {
+		curl_easy_setopt(h, CURLOPT_FOLLOWLOCATION, 1L);
+		curl_easy_setopt(h, CURLOPT_MAXREDIRS, MAX_REDIRECTS);
+		if (!slice_starts(slice_str(url), "http:"))
+			curl_easy_setopt(
+			    h, CURLOPT_REDIR_PROTOCOLS_STR, "https");
+	}
 	return send_request(call, h, url);
 }
 
@@ -179,16 +202,29 @@ load_keys(struct provider_call *call, const char *source)
 	return result;
 }
 
-/* https://a.example must not cover https://a.example.org. */
 static bool
-is_below_any(const char *url, const struct conf_names *prefixes)
+has_path(const char *url)
 {
+	const char *host = strstr(url, "://");
+
+	return host != NULL && strchr(host + 3, '/') != NULL;
+}
+
+/*
+ * https://a.example must not cover https://a.example.org.  In KurrentDB, the
+ * path /oauth does cover /oauth2.
+ */
+static bool
+is_below_any(const char *url, const struct conf_issuer *c)
+{
+	const struct conf_names *prefixes = &c->endpoint_prefixes;
 	size_t i, n;
 
 	for (i = 0; i < prefixes->n; i++) {
 		n = strlen(prefixes->items[i]);
 		if (strncasecmp(url, prefixes->items[i], n) == 0 &&
-		    (url[n - 1] == '/' || strchr("/?", url[n]) != NULL))
+		    (url[n - 1] == '/' || strchr("/?", url[n]) != NULL ||
+			(c->as_kurrentdb && has_path(prefixes->items[i]))))
 			return true;
 	}
 	return prefixes->n == 0;
@@ -211,7 +247,7 @@ check_endpoint(struct provider_call *call, const char *source,
 		EXPLAIN(call,
 		    "the provider's %s must be an https:// URL, not %s", member,
 		    quoted);
-	else if (!is_below_any(url, &c->endpoint_prefixes))
+	else if (!is_below_any(url, c))
 		EXPLAIN(call, "the provider's %s, %s, is outside %s", member,
 		    quoted,
 		    c->as_kurrentdb ? "AdditionalEndpointBaseAddresses"

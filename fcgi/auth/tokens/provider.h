@@ -2,7 +2,8 @@
  * provider - the requests that a node sends to an identity provider.
  *
  * Every address comes from rill.json, or from the discovery document that it
- * leads to.  No redirect is followed, and responses are bounded in time and
+ * leads to.  Only an issuer that is as_kurrentdb follows redirects, and never
+ * away from TLS or with the client's secret.  Responses are bounded in time and
  * size.  A function that returns NULL has filled in why.
  */
 #ifndef FCGI_AUTH_TOKENS_PROVIDER_H

@@ -38,6 +38,10 @@ enum err tokens_verify(
 bool tokens_confirm(
     struct tokens *, struct token_mark *, struct token_refusal *);
 
+/* Whether its groups must pass external_roles_screen(). */
+bool tokens_have_external_roles(
+    const struct tokens *, const struct token_mark *);
+
 /* Add a sentence for the client and the log. */
 void tokens_print_refusal(struct buf *, const struct token_refusal *);
 
