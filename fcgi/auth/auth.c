@@ -8,6 +8,7 @@
 #include "fcgi/auth/auth.h"
 #include "fcgi/auth/credentials.h"
 #include "fcgi/auth/cross_site.h"
+#include "fcgi/auth/external_roles.h"
 #include "fcgi/auth/failed_sign_in.h"
 #include "fcgi/auth/password_checks.h"
 #include "fcgi/auth/projector.h"
@@ -27,12 +28,14 @@
 #include "lib/logging/log.h"
 #include "lib/memory_limit.h"
 #include "store/accounts/account.h"
+#include "store/process/release_check.h"
 #include "store/process/store.h"
 
 #define NO_PASSWORDS "This node accepts no passwords; sign in with a token."
 
 struct auth {
 	struct credentials *credentials;
+	struct credentials *screened; /* the cache of external_roles.h */
 	struct checks *checks;
 	struct throttle *throttle;
 };
@@ -58,6 +61,7 @@ auth_new(const struct conf *conf)
 	const unsigned int slots = (unsigned int)MAX(1, MIN(half, affordable));
 
 	a->credentials = credentials_new();
+	a->screened = credentials_new();
 	a->throttle = throttle_new();
 	/*
 	 * Half of the processors may check, and half of the threads may wait
@@ -75,6 +79,7 @@ auth_free(struct auth **ap)
 	if (a == NULL)
 		return;
 	credentials_free(&a->credentials);
+	credentials_free(&a->screened);
 	throttle_free(&a->throttle);
 	checks_free(&a->checks);
 	free(a);
@@ -515,6 +520,70 @@ admit_projector(struct request *r, enum err e)
 	return e == ERR_OK;
 }
 
+static bool
+has_external_roles(const struct request *r)
+{
+	if (r->token.expires != 0)
+		return tokens_have_external_roles(r->server->tokens, &r->token);
+	return !request_has(r, HEADER_AUTHORIZATION) && trusted_has_header(r);
+}
+
+enum err
+auth_screen_token(const struct request *r, struct token_result *token)
+{
+	struct identity *who = token->who;
+	enum err e;
+
+	if (!tokens_have_external_roles(r->server->tokens, &token->mark))
+		return ERR_OK;
+	e = external_roles_screen(
+	    r->server, r->server->auth->screened, who, &token->who);
+	identity_free(&who);
+	return e;
+}
+
+/*
+ * Take from the caller the roles that name an account.  If the request has been
+ * using them, it fails with ERR_UNAVAILABLE instead.
+ */
+static bool
+screen_roles(struct request *r, bool are_in_use)
+{
+	struct identity *who;
+	enum err e;
+
+	if (!has_external_roles(r))
+		return true;
+	e = external_roles_screen(
+	    r->server, r->server->auth->screened, r->who, &who);
+	if (e != ERR_OK)
+		return fail_with(r, e);
+	if (identity_size(who) == identity_size(r->who)) {
+		identity_free(&who);
+		return true;
+	}
+	if (are_in_use) {
+		identity_free(&who);
+		return fail_because(r, ERR_UNAVAILABLE,
+		    "Your roles changed during this request; retry it.");
+	}
+	identity_free(&r->who);
+	r->who = who;
+	return true;
+}
+
+/* A master before 0.6 would take a write of such a caller for malformed. */
+static bool
+fits_cluster(struct request *r)
+{
+	return identity_size(r->who) <= IDENTITY_USUAL_SIZE ||
+	       release_is_everywhere(
+		   store_role(r->server->store), RELEASE_0_6) ||
+	       fail_because(r, ERR_UNAVAILABLE,
+		   "A token with so many roles works once all members of the "
+		   "cluster run 0.6.");
+}
+
 /*
  * For a request that has waited: if its account has changed since, or nobody
  * knows after a recovery, its credentials are checked again.
@@ -525,9 +594,9 @@ check_again(struct request *r)
 	enum err e;
 
 	if (r->token.expires != 0)
-		return bearer_holds(r);
+		return bearer_holds(r) && screen_roles(r, false);
 	if (r->account.number == EVENT_NUMBER_NONE)
-		return true;
+		return screen_roles(r, false);
 	e = account_is_current(
 	    r->server->store, identity_login(r->who), &r->account);
 	if (e == ERR_WRONG_VERSION && !request_has(r, HEADER_AUTHORIZATION) &&
@@ -606,13 +675,13 @@ auth_holds(struct request *r)
 	enum err e = confirm_rights(r);
 
 	if (r->token.expires != 0)
-		return bearer_holds(r);
+		return bearer_holds(r) && screen_roles(r, true);
 	if (e == ERR_WRONG_VERSION)
 		fail_because(r, ERR_UNAVAILABLE,
 		    "Your account changed during this request; retry it.");
 	else if (e != ERR_OK)
 		refuse_login(r, e);
-	return e == ERR_OK;
+	return e == ERR_OK && screen_roles(r, true);
 }
 
 bool
@@ -677,11 +746,12 @@ auth_check(struct request *r)
 	    !projector_is_caller(r))
 		return cross_site_detected(r) || let_anybody(r);
 	if (!request_has(r, HEADER_AUTHORIZATION) && trusted_has_header(r))
-		return trusted_sign_in(r);
+		return trusted_sign_in(r) && screen_roles(r, false);
 	if (!request_has(r, HEADER_AUTHORIZATION))
 		return check_certificate(r);
 	if (bearer_is_sent(r)) /* which no browser adds by itself */
-		return bearer_sign_in(r);
+		return bearer_sign_in(r) && fits_cluster(r) &&
+		       screen_roles(r, false);
 	if (is_sent_by_another_site(r))
 		return fail_because(r, ERR_INVALID,
 		    "A page on another site sent this request with "

@@ -10,11 +10,13 @@
 
 #include <stdbool.h>
 
+#include "lib/err.h"
 #include "lib/slice.h"
 
 struct auth;
 struct conf;
 struct request;
+struct token_result;
 
 /* What a worker's threads share: passwords that are known, and failures. */
 struct auth *auth_new(const struct conf *);
@@ -26,6 +28,12 @@ void auth_free(struct auth **);
  * if they cannot be checked now.
  */
 bool auth_check(struct request *);
+
+/*
+ * Leave a token that tokens_verify() has accepted with the roles that
+ * auth_check() would give it.  Fails as external_roles_screen().
+ */
+enum err auth_screen_token(const struct request *, struct token_result *);
 
 /*
  * Call this after a read, which may show what was written since auth_check(),

@@ -79,24 +79,15 @@ copy_next(void *arg, struct slice name, const struct stream_record *record)
 	return ERR_TAKEN; /* ends the walk */
 }
 
-/*
- * ERR_TAKEN: the name is another account's, which has events that can be read.
- */
 static enum err
-check_name(struct txn *tx, const struct search *s)
+visit_name(struct txn *tx, struct slice name, login_visit_f *visit, void *arg)
 {
-	struct slice name = slice(s->name, s->own.n);
 	struct stream_record record;
-	enum err e;
+	const enum err e = tbl_streams_get(tx, name, &record);
 
-	if (slice_eq(name, s->own))
-		return ERR_OK;
-	if ((e = tbl_streams_get(tx, name, &record)) != ERR_OK)
+	if (e != ERR_OK)
 		return e == ERR_NO_STREAM ? ERR_OK : e;
-	return record.last < 0 || record.is_deleted ||
-		       settings_soft_deleted(&record.settings)
-		   ? ERR_OK
-		   : ERR_TAKEN;
+	return visit(tx, arg, name, &record);
 }
 
 static enum err
@@ -112,30 +103,57 @@ scan_names(struct txn *tx, struct search *s)
 }
 
 enum err
-login_conflict_check(
-    struct txn *tx, struct slice stream, char why[LOGIN_CONFLICT_WHY_SIZE])
+login_conflict_each(
+    struct txn *tx, struct slice stream, login_visit_f *visit, void *arg)
 {
 	struct search s = {.own = stream};
-	char login[LOG_QUOTE_SIZE];
 	bool is_sensitive;
 	enum err e;
 
 	if (stream.n > NAME_MAX_ACCOUNT)
 		return ERR_OK; /* too long for an account */
-	if ((e = case_sensitivity_get(tx, &is_sensitive)) != ERR_OK ||
-	    is_sensitive)
+	if ((e = case_sensitivity_get(tx, &is_sensitive)) != ERR_OK)
 		return e;
+	if (is_sensitive)
+		return visit_name(tx, stream, visit, arg);
 	while (find_from(&s, 0)) {
-		if ((e = check_name(tx, &s)) == ERR_OK)
+		e = visit_name(tx, slice(s.name, stream.n), visit, arg);
+		if (e == ERR_OK)
 			e = scan_names(tx, &s);
-		if (e == ERR_TAKEN)
-			snprintf(why, LOGIN_CONFLICT_WHY_SIZE,
-			    "The account %s already exists: logins that differ "
-			    "only in case would have the same permissions.",
-			    log_quote(login,
-				slice(s.name + PREFIX, stream.n - PREFIX)));
 		if (e != ERR_OK || s.next_n == 0)
 			return e;
 	}
 	return ERR_OK;
+}
+
+struct new_account {
+	struct slice stream;
+	char *why;
+};
+
+/* A login_visit_f.  ERR_TAKEN: it is another account, with readable events. */
+static enum err
+refuse_other(struct txn *tx, void *arg, struct slice stream,
+    const struct stream_record *record)
+{
+	const struct new_account *a = arg;
+	char login[LOG_QUOTE_SIZE];
+
+	(void)tx;
+	if (slice_eq(stream, a->stream) || record->last < 0 ||
+	    record->is_deleted || settings_soft_deleted(&record->settings))
+		return ERR_OK;
+	snprintf(a->why, LOGIN_CONFLICT_WHY_SIZE,
+	    "The account %s already exists: logins that differ only in case "
+	    "would have the same permissions.",
+	    log_quote(login, slice_from(stream, PREFIX)));
+	return ERR_TAKEN;
+}
+
+enum err
+login_conflict_check(
+    struct txn *tx, struct slice stream, char why[LOGIN_CONFLICT_WHY_SIZE])
+{
+	return login_conflict_each(
+	    tx, stream, refuse_other, &(struct new_account){stream, why});
 }

@@ -16,6 +16,7 @@
 
 #define LOGIN_CONFLICT_WHY_SIZE 400
 
+struct stream_record;
 struct txn;
 
 /*
@@ -25,5 +26,15 @@ struct txn;
  */
 enum err login_conflict_check(
     struct txn *, struct slice stream, char why[LOGIN_CONFLICT_WHY_SIZE]);
+
+/*
+ * Visit each stream that is named like this one, $user-<login>, as access lists
+ * compare logins; this one too.  Any other result of a visit than ERR_OK ends
+ * the search, and is returned.
+ */
+typedef enum err login_visit_f(
+    struct txn *, void *arg, struct slice stream, const struct stream_record *);
+enum err login_conflict_each(
+    struct txn *, struct slice stream, login_visit_f *, void *arg);
 
 #endif
