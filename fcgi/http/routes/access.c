@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 
+#include "fcgi/auth/auth.h"
 #include "fcgi/auth/tokens/tokens.h"
 #include "fcgi/http/caching.h"
 #include "fcgi/http/formats/json_out.h"
@@ -147,6 +148,7 @@ find_subject(struct request *r, const json_t *question, struct subject *s)
 	const bool has_account = json_object_get(question, "account") != NULL;
 	const bool has_token = json_object_get(question, "token") != NULL;
 	struct token_result result;
+	enum err e;
 
 	if (json_object_size(question) != 1U + (has_account || has_token))
 		return fail_because(r, ERR_INVALID,
@@ -166,6 +168,8 @@ find_subject(struct request *r, const json_t *question, struct subject *s)
 		slice_trim(slice_str(jwt_text(question, "token"))),
 		&result) != ERR_OK)
 		tokens_print_refusal(&s->refusal, &result.refusal);
+	else if ((e = auth_screen_token(r, &result)) != ERR_OK)
+		return fail_with(r, e);
 	s->who = result.who;
 	return true;
 }
