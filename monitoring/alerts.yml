@@ -326,13 +326,21 @@ groups:
           runbook: docs/alerts.md#rillprojectionstalled
           summary: Projection {{ $labels.projection }} is enabled, but {{ $labels.instance }} runs no projector.
 
+      - alert: RillPolicyIgnored
+        expr: max by (job, stream) (rill_problem_since_timestamp_seconds{kind="policy_ignored"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillpolicyignored
+          summary: A stream policy, or its switch, in {{ $labels.stream }} is ignored.
+
       - alert: RillIndexStalled
         expr: max by (job, instance, index) (rill_problem_since_timestamp_seconds{kind="index_stalled"})
         for: 5m
         labels: {severity: warning}
         annotations:
           runbook: docs/alerts.md#rillindexstalled
-          summary: Index {{ $labels.index }} is started, but {{ $labels.instance }} runs no projector.
+          summary: Index {{ $labels.index }} is started, but has lost a right, or {{ $labels.instance }} runs no projector.
 
       - alert: RillIndexFailing
         expr: max by (job, index) (rill_problem_since_timestamp_seconds{kind="index_failing"})

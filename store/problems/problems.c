@@ -134,6 +134,11 @@ static const struct kind_row {
 	"Give it \"required_claims\" that name your organization, or "
 	"\"require_role\", in \"issuers\" in rill.json, and restart. "
 	"KurrentDB's section OAuth has neither, so replace it by \"issuers\"."},
+    [PROBLEM_POLICY_IGNORED] = {"policy_ignored", false, "stream",
+	"A stream policy, or the event that turns policies on or off, is "
+	"ignored.",
+	"Write it again with `rillctl append`, which refuses an invalid one. "
+	"docs/policies.md has the streams and types."},
     [PROBLEM_JOB_FAILING] = {"job_failing", false, "background_job",
 	"A background job keeps failing.",
 	"Remove the cause, and the job goes on by itself. If the disk has room "
@@ -296,6 +301,7 @@ can_quote_events(const struct kind_row *k)
 	return k == &kinds[PROBLEM_PROJECTION_FAULTED] ||
 	       k == &kinds[PROBLEM_CONNECTOR_FAILING] ||
 	       k == &kinds[PROBLEM_CONNECTOR_MISCONFIGURED] ||
+	       k == &kinds[PROBLEM_INDEX_FAILING] ||
 	       k == &kinds[PROBLEM_CONNECTOR_WARNING] ||
 	       k == &kinds[PROBLEM_REBUILD_FAILING];
 }
