@@ -52,6 +52,12 @@ policies_set_default(enum conf_policy_type type)
 	atomic_store(&default_type, type);
 }
 
+enum conf_policy_type
+policies_get_default(void)
+{
+	return atomic_load(&default_type);
+}
+
 enum policies_mode
 policies_mode_of(const struct event *ev)
 {
@@ -78,24 +84,48 @@ policies_mode_of(const struct event *ev)
 		   : POLICIES_UNSET;
 }
 
-const char *
-policies_find_fault(struct slice stream, const struct event *ev)
+static const char *
+find_mode_fault(const struct event *ev)
+{
+	if (ev->data.n > POLICY_RULES_MAX_BYTES)
+		return "it is larger than 1 MiB";
+	if (policies_mode_of(ev) == POLICIES_UNSET)
+		return "the type must be " POLICIES_MODE_TYPE
+		       ", and \"streamAccessPolicyType\" must be "
+		       "\"streampolicy\" or \"acl\"";
+	return NULL;
+}
+
+static const char *
+find_document_fault(const struct event *ev)
 {
 	struct policy_rules *rules;
 	const char *why;
 
-	if (slice_is(stream, POLICIES_MODE_STREAM) &&
-	    policies_mode_of(ev) == POLICIES_UNSET)
-		return "the type must be " POLICIES_MODE_TYPE
-		       ", and \"streamAccessPolicyType\" must be "
-		       "\"streampolicy\" or \"acl\"";
-	if (!slice_is(stream, POLICIES_STREAM) ||
-	    !slice_is(ev->type, POLICIES_TYPE))
-		return NULL;
+	if (!slice_is(ev->type, POLICIES_TYPE))
+		return "the type must be " POLICIES_TYPE
+		       " (in a shell, between single quotes)";
 	if ((rules = policy_rules_parse(ev->data, &why)) == NULL)
 		return why;
+	why = policy_rules_find_misspelling(rules);
 	policy_rules_free(&rules);
-	return NULL;
+	return why;
+}
+
+const char *
+policies_find_fault(struct slice stream, const struct event *ev)
+{
+	if (slice_is(ev->type, POLICIES_TYPE) &&
+	    !slice_is(stream, POLICIES_STREAM))
+		return "a policy counts only in the stream " POLICIES_STREAM;
+	if (slice_is(ev->type, POLICIES_MODE_TYPE) &&
+	    !slice_is(stream, POLICIES_MODE_STREAM))
+		return "the type " POLICIES_MODE_TYPE
+		       " counts only in the stream " POLICIES_MODE_STREAM;
+	if (slice_is(stream, POLICIES_MODE_STREAM))
+		return find_mode_fault(ev);
+	return slice_is(stream, POLICIES_STREAM) ? find_document_fault(ev)
+						 : NULL;
 }
 
 /* Every transaction meets it, but it is logged once. */
@@ -103,15 +133,12 @@ static void
 log_invalid(const char *stream, const struct event *ev)
 {
 	static _Atomic uint64_t logged_end;
-	const char *why;
 
 	if (ev->position < atomic_load(&logged_end))
 		return;
 	atomic_store(&logged_end, ev->position + 1);
-	why = policies_find_fault(slice_str(stream), ev);
 	log_warn("policies", "event %" PRId64 " of %s is ignored: %s",
-	    ev->number, stream,
-	    why != NULL ? why : "its type is not " POLICIES_TYPE);
+	    ev->number, stream, policies_find_fault(slice_str(stream), ev));
 }
 
 /* Returns whether the event decides, so that older ones do not count. */
@@ -172,7 +199,7 @@ apply_newest(
 enum err
 policies_read(struct txn *tx, uint64_t end, struct policies **out)
 {
-	const enum conf_policy_type type = atomic_load(&default_type);
+	const enum conf_policy_type type = policies_get_default();
 	struct search s = {.end = end, .mode = POLICIES_UNSET};
 	enum err e = apply_newest(tx, POLICIES_MODE_STREAM, apply_mode, &s);
 	const bool is_unset = s.mode == POLICIES_UNSET;

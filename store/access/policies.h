@@ -46,6 +46,7 @@ struct policies {
 
 /* The setting "default_policy_type" of this process. */
 void policies_set_default(enum conf_policy_type);
+enum conf_policy_type policies_get_default(void);
 
 /* What an event of POLICIES_MODE_STREAM sets; POLICIES_UNSET if invalid. */
 enum policies_mode policies_mode_of(const struct event *);
@@ -65,8 +66,9 @@ policies_are_in(struct slice stream)
 }
 
 /*
- * Why an event that is meant to change them would not, as a static phrase.
- * NULL for a valid one, and for all other events.
+ * Why an event that is meant to change them would not, as a static phrase: any
+ * in their two streams, and one of their types in any other.  NULL for a valid
+ * one, and for all other events.
  */
 const char *policies_find_fault(struct slice stream, const struct event *);
 

@@ -7,6 +7,7 @@
 #include "lib/array_size.h"
 #include "lib/identity.h"
 #include "lib/mutex.h"
+#include "lib/spelling.h"
 #include "store/access/policy_rules.h"
 #include "store/events/name.h"
 
@@ -170,6 +171,56 @@ policy_rules_free(struct policy_rules **pp)
 	free(p);
 }
 
+static bool
+has_misspelling(json_t *object, const char *const *known)
+{
+	char folded[SPELLING_SIZE], meant[SPELLING_SIZE];
+	const char *name, *const *k;
+	json_t *unused;
+	bool resembles;
+
+	json_object_foreach(object, name, unused) {
+		spelling_fold(folded, slice_str(name));
+		resembles = false;
+		for (k = known; *k != NULL && strcmp(*k, name) != 0; k++) {
+			spelling_fold(meant, slice_str(*k));
+			resembles |= strcmp(folded, meant) == 0 ||
+				     spelling_is_typo(folded, meant);
+		}
+		if (*k == NULL && resembles)
+			return true;
+	}
+	return false;
+}
+
+const char *
+policy_rules_find_misspelling(const struct policy_rules *p)
+{
+	static const char *const top[] = {
+	    "streamPolicies", "streamRules", "defaultStreamRules", NULL};
+	static const char *const defaults[] = {
+	    "userStreams", "systemStreams", NULL};
+	static const char *const rule[] = {"startsWith", "policy", NULL};
+	static const char *const rights[] = {
+	    "$r", "$w", "$d", "$mr", "$mw", NULL};
+	bool has =
+	    has_misspelling(p->document, top) ||
+	    has_misspelling(json_object_get(p->document, top[2]), defaults);
+	const char *name;
+	json_t *each;
+	size_t i;
+
+	json_object_foreach(json_object_get(p->document, top[0]), name, each) {
+		has = has || has_misspelling(each, rights);
+	}
+	json_array_foreach(json_object_get(p->document, top[1]), i, each) {
+		has = has || has_misspelling(each, rule);
+	}
+	return has ? "a member is there twice, and only the one that is spelt "
+		     "as in the manual would count"
+		   : NULL;
+}
+
 static struct policy_match
 match_of(const struct prefix_rule *rule, const char *right)
 {
@@ -213,16 +264,23 @@ policy_rules_match_prefix(const struct policy_rules *p, struct slice prefix,
 	return policy_rules_match(p, prefix, "$r");
 }
 
+/*
+ * Not with $ops and only one more role, which is the login.  Background work
+ * has its creator's among its groups, and one of its own (own_rights.h).
+ */
 static bool
 is_among_all(const struct identity *who)
 {
-	struct slice group;
-	size_t i;
+	bool is_operator = false;
+	struct slice role;
+	size_t i, others = 0;
 
-	for (i = 1; identity_role(who, i, &group); i++)
-		if (!slice_is(group, IDENTITY_OPS))
-			return true;
-	return i == 1;
+	for (i = 0; identity_role(who, i, &role); i++)
+		if (i > 0 && slice_is(role, IDENTITY_OPS))
+			is_operator = true;
+		else if (i > 0 || !slice_is(role, "$background"))
+			others++;
+	return !is_operator || others > 1;
 }
 
 bool

@@ -31,6 +31,12 @@ struct policy_match {
 struct policy_rules *policy_rules_parse(struct slice text, const char **why);
 void policy_rules_free(struct policy_rules **);
 
+/*
+ * A static phrase if a member that the document does not need resembles one
+ * that it does, and was probably meant to count.  Else NULL.
+ */
+const char *policy_rules_find_misspelling(const struct policy_rules *);
+
 /* right is "$r", "$w", "$d", "$mr" or "$mw"; the stream is no metastream. */
 struct policy_match policy_rules_match(
     const struct policy_rules *, struct slice stream, const char *right);
