@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "lib/identity.h"
 #include "lib/json/json.h"
 #include "lib/json/line_column.h"
 #include "store/access/defaults.h"
@@ -90,13 +91,17 @@ meets_demand(struct slice stream, const struct new_event *ne,
 	       has_effect(stream, &ev, demand, error);
 }
 
-/* NULL: it may be written.  KurrentDB stores and ignores an invalid policy. */
+/*
+ * NULL: it may be written.  KurrentDB stores and ignores an invalid policy.  A
+ * projection may copy events of any type.
+ */
 static const char *
 find_policy_fault(const struct append *a, size_t i)
 {
 	struct event ev;
 
-	if (a->as_kurrentdb || !policies_are_in(a->stream))
+	if (a->as_kurrentdb ||
+	    (identity_is_projection(a->who) && !policies_are_in(a->stream)))
 		return NULL;
 	ev = event_of(&a->events[i]);
 	return policies_find_fault(a->stream, &ev);
@@ -147,7 +152,7 @@ metadata_explain_unfit(struct buf *out, const struct append *a, size_t i)
 	const char *why = find_policy_fault(a, i);
 
 	if (why != NULL)
-		buf_printf(out, "the event's data: %s", why);
+		buf_printf(out, "the policy's event: %s", why);
 	else
 		explain_error(out, a->stream, &a->events[i], demand_of(a));
 }
