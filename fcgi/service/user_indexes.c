@@ -18,7 +18,7 @@
 #include "store/process/transaction.h"
 #include "store/process/writer/submit.h"
 
-#define MAX_EVENTS 2   /* of a command, in each stream */
+#define MAX_EVENTS 3   /* of a command, in each stream */
 #define MAX_TRIES  100 /* while other commands get in first */
 
 struct execution {
@@ -26,7 +26,9 @@ struct execution {
 	const struct index_command *command;
 	struct user_index wanted; /* to create */
 	bool is_checked;          /* its functions */
+	json_t *roles;            /* that it is to have; NULL: $admins */
 	char *stream;             /* its own */
+	const struct user_index *created; /* for USER_INDEX_CREATED */
 	struct user_index_state state;
 	const char *types[MAX_EVENTS];
 	size_t n;
@@ -52,9 +54,10 @@ read_state(struct request *r, struct user_index_state *s)
 bool
 user_indexes_report(struct request *r, struct index_report *report)
 {
-	const enum err e =
-	    transaction_read(r->server->store, index_report_read, report);
+	enum err e;
 
+	report->who = r->who;
+	e = transaction_read(r->server->store, index_report_read, report);
 	return e == ERR_OK || fail_with(r, e);
 }
 
@@ -109,6 +112,25 @@ check_functions(struct request *r, const struct user_index *x)
 	return r->failure.err == ERR_OK;
 }
 
+/* Somebody else may repeat a creation that names no rights. */
+static bool
+repeats_rights(const struct execution *x, const struct user_index *found)
+{
+	return user_index_member(x->command->definition, "rights") == NULL ||
+	       found->roles == x->roles || json_equal(found->roles, x->roles);
+}
+
+/* A member with 0.5 would ignore the rights, and read everything. */
+static bool
+check_release(const struct execution *x)
+{
+	return x->roles == NULL
+		   ? members_check_release(
+			 x->request, RELEASE_0_5, "create an index")
+		   : members_check_release(x->request, RELEASE_0_6,
+			 "give an index other rights than $admins");
+}
+
 static bool
 plan_creation(struct execution *x, const struct user_index *found)
 {
@@ -117,22 +139,41 @@ plan_creation(struct execution *x, const struct user_index *found)
 
 	if (found != NULL)
 		return (found->is_started == starts &&
+			   repeats_rights(x, found) &&
 			   json_equal(
 			       found->definition, x->wanted.definition)) ||
 		       refuse_name(
 			   x->request, ERR_INDEX_EXISTS, x->command->name);
-	if (!members_check_release(x->request, RELEASE_0_5, "create an index"))
+	if (!check_release(x))
 		return false;
 	if (x->state.indexes->n == USER_INDEXES_MAX)
 		return fail_format(x->request, ERR_INVALID,
 		    "A store can have up to %d user-defined indexes.",
 		    USER_INDEXES_MAX);
+	x->wanted.is_restricted =
+	    !x->wanted.is_compiled && !identity_is_admin(x->request->who);
+	x->created = &x->wanted;
 	x->types[x->n++] = USER_INDEX_CREATED;
 	if (starts)
 		x->types[x->n++] = USER_INDEX_STARTED;
 	x->is_checked = x->is_checked || x->wanted.is_compiled ||
 			check_functions(x->request, &x->wanted);
 	return x->is_checked;
+}
+
+/*
+ * The same rights again accept the loss of one, since the new index never had
+ * it.  So this is a change in any case.
+ */
+static bool
+plan_replacement(struct execution *x, const struct user_index *found)
+{
+	x->created = found;
+	x->types[x->n++] = USER_INDEX_DELETED;
+	x->types[x->n++] = USER_INDEX_CREATED;
+	if (found->is_started)
+		x->types[x->n++] = USER_INDEX_STARTED;
+	return check_release(x);
 }
 
 static bool
@@ -159,6 +200,8 @@ plan_events(struct execution *x)
 	if (found == NULL)
 		return (c->verb == INDEX_DELETE && has_existed(x)) ||
 		       refuse_name(x->request, ERR_NO_INDEX, c->name);
+	if (c->verb == INDEX_SET_RIGHTS)
+		return plan_replacement(x, found);
 	if (found->is_started != (c->verb == INDEX_START))
 		x->types[x->n++] =
 		    found->is_started ? USER_INDEX_STOPPED : USER_INDEX_STARTED;
@@ -178,10 +221,12 @@ make_event(const struct execution *x, const char *type, struct new_event *made)
 	data = json_pack("{ss% ss}", "name", x->command->name.p,
 	    x->command->name.n, "timestamp", now);
 	if (strcmp(type, USER_INDEX_CREATED) == 0) {
-		json_object_update(data, x->wanted.definition);
-		if (!x->wanted.is_compiled &&
-		    !identity_is_admin(x->request->who))
+		json_object_update_new(
+		    data, json_deep_copy(x->created->definition));
+		if (x->created->is_restricted)
 			json_object_set_new(data, "restricted", json_true());
+		if (x->roles != NULL)
+			json_object_set(data, "rights", x->roles);
 	}
 	e = own_event_encode(made, type, data);
 	json_decref(data);
@@ -194,7 +239,8 @@ write_events(const struct execution *x)
 	static const char *const actions[] = {[INDEX_CREATE] = "IndexCreated",
 	    [INDEX_START] = "IndexStarted",
 	    [INDEX_STOP] = "IndexStopped",
-	    [INDEX_DELETE] = "IndexDeleted"};
+	    [INDEX_DELETE] = "IndexDeleted",
+	    [INDEX_SET_RIGHTS] = "IndexRightsChanged"};
 	struct new_event events[2 * MAX_EVENTS] = {0};
 	struct append all = {.stream = slice_str(NAME_OF_ALL_INDEXES),
 	    .expected = x->state.indexes->version,
@@ -213,7 +259,8 @@ write_events(const struct execution *x)
 
 	own.audit = audit_prepare(&record, actions[x->command->verb],
 	    identity_login(x->request->who),
-	    json_pack("{so}", "index", audit_text(x->command->name)));
+	    json_pack("{so sO*}", "index", audit_text(x->command->name),
+		"rights", x->roles));
 	for (i = 0; i < 2 * x->n && e == ERR_OK; i++)
 		e = make_event(x, x->types[i % x->n], &events[i]);
 	if (e == ERR_OK)
@@ -260,6 +307,57 @@ read_definition(struct user_index *x, const struct index_command *c)
 		   : "\"start\" must be true or false.";
 }
 
+/* An array of roles, or a list as a connector's setting has it. */
+static json_t *
+parse_roles(const json_t *given, const char **why)
+{
+	struct buf list = {0};
+	json_t *roles = NULL;
+	const json_t *role;
+	size_t i;
+
+	*why = "\"rights\" must be a list of roles, such as [\"sales\"].";
+	if (json_is_string(given))
+		return own_rights_parse(json_string_value(given), why);
+	json_array_foreach(given, i, role) {
+		if (json_is_string(role))
+			buf_add_str(&list, json_string_value(role));
+		buf_add_char(
+		    &list, i + 1 < json_array_size(given) ? ',' : '\0');
+	}
+	if (list.n > 0 && !buf_failed(&list))
+		roles = own_rights_parse(list.p, why);
+	buf_fini(&list);
+	return roles;
+}
+
+static bool
+choose_roles(struct execution *x)
+{
+	const json_t *given =
+	    user_index_member(x->command->definition, "rights");
+	struct request *r = x->request;
+	struct own_rights rights;
+	const char *why;
+
+	if (given == NULL && x->command->verb == INDEX_CREATE)
+		x->roles = own_rights_roles_of(r->who);
+	else if (!identity_is_admin(r->who))
+		return fail_because(r, ERR_DENIED,
+		    "Only members of $admins can set the rights of an index.");
+	else if ((x->roles = parse_roles(given, &why)) == NULL)
+		return fail_because(r, ERR_INVALID, why);
+	if (own_rights_init(&rights, x->roles, 0) != ERR_OK)
+		return fail_because(
+		    r, ERR_INVALID, "An index cannot have so many roles.");
+	if (identity_is_admin(rights.who)) {
+		json_decref(x->roles);
+		x->roles = NULL;
+	}
+	own_rights_fini(&rights);
+	return true;
+}
+
 bool
 user_indexes_execute(struct request *r, const struct index_command *c)
 {
@@ -268,13 +366,15 @@ user_indexes_execute(struct request *r, const struct index_command *c)
 
 	if (why == NULL && c->verb == INDEX_CREATE)
 		why = read_definition(&x.wanted, c);
-	if (why == NULL) {
+	if (why != NULL) {
+		fail_because(r, ERR_INVALID, why);
+	} else if ((c->verb != INDEX_CREATE && c->verb != INDEX_SET_RIGHTS) ||
+		   choose_roles(&x)) {
 		x.stream = xasprintf(
 		    NAME_OF_USER_INDEXES "%.*s", (int)c->name.n, c->name.p);
 		run_execution(&x);
-	} else {
-		fail_because(r, ERR_INVALID, why);
 	}
+	json_decref(x.roles);
 	free(x.stream);
 	user_indexes_release(&x.state.indexes);
 	user_index_fini(&x.wanted);

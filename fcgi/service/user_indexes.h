@@ -13,12 +13,18 @@
 
 struct request;
 
-enum index_verb { INDEX_CREATE, INDEX_START, INDEX_STOP, INDEX_DELETE };
+enum index_verb {
+	INDEX_CREATE,
+	INDEX_START,
+	INDEX_STOP,
+	INDEX_DELETE,
+	INDEX_SET_RIGHTS /* it is replaced by one that is filled anew */
+};
 
 struct index_command {
 	enum index_verb verb;
 	struct slice name; /* must outlive the request */
-	/* To create: "filter", "fields" and "start". */
+	/* "rights"; to create one also "filter", "fields" and "start". */
 	json_t *definition;
 };
 
@@ -26,14 +32,15 @@ bool user_indexes_check_manager(struct request *);
 
 /*
  * After that check.  A command that changes nothing succeeds.  ERR_INVALID,
- * ERR_NO_INDEX, ERR_INDEX_EXISTS, ERR_NO_PROJECTOR.
+ * ERR_NO_INDEX, ERR_INDEX_EXISTS, ERR_NO_PROJECTOR.  ERR_CONFLICT: a member
+ * runs a release that would ignore it.
  */
 bool user_indexes_execute(struct request *, const struct index_command *);
 
 /* The caller releases the state's indexes, whatever is returned. */
 bool user_indexes_list(struct request *, struct user_index_state *);
 
-/* The same with their failures, for a manager. */
+/* The same with the failures that the caller, a manager, may know of. */
 bool user_indexes_report(struct request *, struct index_report *);
 
 /* ERR_NO_INDEX.  The name must outlive the request. */

@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sysexits.h>
 
@@ -26,19 +27,21 @@ add_columns(json_t *index, int64_t end)
 	    object_has_text(index, "state", "INDEX_STATE_STARTED");
 	const int64_t position = object_int(index, "position");
 	const json_t *failures = json_object_get(index, "failures");
+	const char *status = is_started ? "started" : "stopped";
 	int percent = 100;
 
 	if (!object_flag(index, "complete"))
 		percent = position < end
 			      ? (int)(100 * (double)position / (double)end)
 			      : 99;
-	json_object_update_new(
-	    index, json_pack("{ss ss so sI sI}", "status",
-		       is_started ? "started" : "stopped", "kind",
-		       object_flag(index, "compiled") ? "compiled" : "computed",
-		       "percent", json_sprintf("%d%%", percent), "thrown",
-		       (json_int_t)object_int(failures, "thrown"), "wrongType",
-		       (json_int_t)object_int(failures, "wrongType")));
+	json_object_update_new(index,
+	    json_pack("{ss ss so sI sI}", "status",
+		object_flag(index, "lostRight") ? "lost a right" : status,
+		"kind",
+		object_flag(index, "compiled") ? "compiled" : "computed",
+		"percent", json_sprintf("%d%%", percent), "thrown",
+		(json_int_t)object_int(failures, "thrown"), "wrongType",
+		(json_int_t)object_int(failures, "wrongType")));
 }
 
 static void
@@ -70,6 +73,20 @@ ctl_indexes_list(struct ctl_remote *r)
 	return status;
 }
 
+/* Only managers are told them. */
+static void
+print_rights(const json_t *index)
+{
+	char *roles =
+	    json_dumps(json_object_get(index, "rights"), JSON_ENSURE_ASCII);
+
+	if (roles != NULL)
+		printf("\nIt reads with the rights %s, and has left out %lld "
+		       "unreadable event(s).\n",
+		    roles, (long long)object_int(index, "unreadable"));
+	free(roles);
+}
+
 static void
 print_index(const struct ctl_remote *r, json_t *index)
 {
@@ -83,6 +100,8 @@ print_index(const struct ctl_remote *r, json_t *index)
 
 	print_indexes(r, one);
 	json_decref(one);
+	if (!r->args->json)
+		print_rights(index);
 	if (!r->args->json && failures != NULL)
 		printf("\nThe last event that it has failed on is at position "
 		       "%lld.\n",
@@ -127,10 +146,11 @@ check_definition(
 		    error->text[0] != '\0' ? "; " : "");
 	json_object_foreach(definition, key, value)
 		if (strcmp(key, "filter") != 0 && strcmp(key, "fields") != 0 &&
-		    strcmp(key, "start") != 0 && strcmp(key, "name") != 0)
+		    strcmp(key, "start") != 0 && strcmp(key, "name") != 0 &&
+		    strcmp(key, "rights") != 0)
 			return ctl_text_fail(false,
-			    "%s: an index has \"filter\", \"fields\" and "
-			    "\"start\", but no \"%s\"",
+			    "%s: an index has \"filter\", \"fields\", "
+			    "\"rights\" and \"start\", but no \"%s\"",
 			    file, key);
 	return true;
 }
@@ -166,6 +186,9 @@ ctl_indexes_change(struct ctl_remote *r)
 
 	if (strcmp(action, "delete") == 0)
 		return ctl_remote_delete(r, INDEX);
+	if (strcmp(action, "rights") == 0)
+		return ctl_remote_send_json(r, "POST", INDEX "/rights",
+		    json_pack("{ss?}", "rights", r->args->words[1]));
 	return ctl_remote_post(
 	    r, strcmp(action, "start") == 0 ? INDEX "/start" : INDEX "/stop");
 }

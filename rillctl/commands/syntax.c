@@ -131,6 +131,8 @@ const struct ctl_command ctl_syntax_commands[] = {
     {"indexes", "start", "INDEX", "start or resume it", REMOTE, NULL,
 	ctl_indexes_change},
     {"indexes", "stop", "INDEX", "stop it", REMOTE, NULL, ctl_indexes_change},
+    {"indexes", "rights", "INDEX ROLES", "fill it anew with these rights",
+	REMOTE, NULL, ctl_indexes_change},
 
     {"connectors", "list", "", "list connectors, their lag and errors", REMOTE,
 	NULL, ctl_connectors_list},

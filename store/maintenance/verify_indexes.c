@@ -182,13 +182,16 @@ expect_entries(struct verify_indexes *c, const struct indexing_event *ie)
 	return ERR_OK;
 }
 
-/* The position below which a user-defined index can be checked. */
+/*
+ * The position below which a user-defined index can be checked.  What a limited
+ * one has depends on the rights that it had at the time.
+ */
 static uint64_t
 find_user_end(struct verify_indexes *c, uint64_t id)
 {
 	const struct user_index *x = user_indexes_find_id(c->user.indexes, id);
 
-	return x != NULL && x->is_compiled
+	return x != NULL && x->is_compiled && !user_index_is_limited(x)
 		   ? MIN(index_progress_of(&c->user.progress, id), c->end)
 		   : 0;
 }

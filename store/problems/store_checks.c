@@ -9,6 +9,7 @@
 #include "lib/files/data_folder.h"
 #include "lib/identity.h"
 #include "lib/json/object.h"
+#include "store/access/ignored_policies.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
 #include "store/connectors/connector.h"
 #include "store/connectors/filter.h"
@@ -30,6 +31,11 @@
 #include "store/projections/projection.h"
 
 #define POLL_MS 50
+
+#define LOST_RIGHT_ADVICE                                                      \
+	"`rillctl indexes show NAME` has its rights. Open the stream to them " \
+	"again, or run `rillctl indexes rights NAME ROLES`, which leaves out " \
+	"what those cannot read."
 
 struct store_check {
 	struct problems *list;
@@ -236,6 +242,12 @@ check_indexes(struct store_check *c)
 		if (index->is_started && !index->is_compiled)
 			require_projector(
 			    c, PROBLEM_INDEX_STALLED, index->name);
+		if (r.of[i].is_waiting)
+			problems_add(c->list,
+			    &(struct problem){.kind = PROBLEM_INDEX_STALLED,
+				.name = index->name,
+				.cause = slice_str(INDEX_WAITING_TEXT),
+				.advice = LOST_RIGHT_ADVICE});
 		if (!index->is_started || !r.of[i].is_empty)
 			continue;
 		index_failures_print(cause, &r.of[i]);
@@ -414,6 +426,29 @@ check_backup(struct store_check *c)
 	return e;
 }
 
+static enum err
+check_policies(struct store_check *c)
+{
+	struct ignored_policies found;
+	const enum err e =
+	    transaction_read(c->store, ignored_policies_read, &found);
+	const struct ignored_policy *each;
+	char *cause;
+
+	for (each = found.all; e == ERR_OK && each < found.all + found.n;
+	     each++) {
+		cause = xasprintf("Its event %lld is at fault: %s.",
+		    (long long)each->number, each->why);
+		problems_add(
+		    c->list, &(struct problem){.kind = PROBLEM_POLICY_IGNORED,
+				 .name = slice_str(each->stream),
+				 .since = each->created,
+				 .cause = slice_str(cause)});
+		free(cause);
+	}
+	return e;
+}
+
 static void
 check_part(struct store_check *c, const char *part,
     enum err (*check)(struct store_check *))
@@ -440,6 +475,7 @@ problems_check_store(struct problems *list, const struct conf *conf,
 
 	if (conf->backup_url == NULL && !conf->copy)
 		check_part(&c, "backup", check_backup);
+	check_part(&c, "policies", check_policies);
 	check_part(&c, "groups", check_groups);
 	check_part(&c, "projections", check_projections);
 	check_part(&c, "indexes", check_indexes);

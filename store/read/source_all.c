@@ -466,7 +466,8 @@ walk_candidates(struct walk *w, struct source_walk *a, size_t max)
 			a->next = behind_all(w->source, a);
 			return ERR_OK;
 		}
-		if (e == ERR_TOO_COMPLEX) {
+		if (e == ERR_TOO_COMPLEX ||
+		    (e == ERR_NO_INDEX && w->source->is_shared)) {
 			a->next = (int64_t)row.position;
 			return ERR_OK;
 		}

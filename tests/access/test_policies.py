@@ -10,6 +10,7 @@ import projections
 from events import ADMIN, basic, event, get, path, post, set_metadata, started, write
 from node import Node, wait_until
 from stream_policies import OFF, ON, PAYROLL, Definition, mode, policy
+from user_indexes import Index
 from users import call, make_user
 
 EVE, OTTO, HANNA = (basic(login, "secret") for login in ("eve", "otto", "hanna"))
@@ -116,6 +117,47 @@ def test_an_invalid_policy_is_refused_by_http_and_logged_otherwise(node: Node) -
     define(node, ON, PAYROLL, invalid)
     assert may_read(node, "order-1")
     wait_until(lambda: "of $policies is ignored: each rule needs" in node.output, 10, "it is logged")
+
+
+def ignored(node: Node) -> dict[str, str]:
+    problems = get(node, "/problems", "application/json", ADMIN).json()["problems"]
+    return {each["name"]: each["cause"] for each in problems if each["kind"] == "policy_ignored"}
+
+
+@pytest.mark.parametrize("wrong, right, cause", [
+    pytest.param((PAYROLL[0], "-updated", PAYROLL[2]), PAYROLL, "the type must be $policy-updated", id="type"),
+    pytest.param(policy({"a": "missing"}), PAYROLL, "each rule needs", id="content"),
+    pytest.param((*PAYROLL[:2], {**PAYROLL[2], "StreamRules": []}), PAYROLL, "is there twice", id="spelling"),
+    pytest.param(("policies", *PAYROLL[1:]), PAYROLL, "only in the stream $policies", id="stream"),
+    pytest.param((ON[0], *PAYROLL[1:]), ON, "only in the stream $policies", id="the other stream"),
+    pytest.param(mode("StreamPolicy"), ON, "streamAccessPolicyType", id="the switch's value"),
+    pytest.param(("-policy-settings", *ON[1:]), ON, "only in the stream $authorization", id="the switch's stream"),
+])
+def test_what_would_be_ignored_is_refused_or_else_a_problem(node: Node, wrong: Definition, right: Definition, cause: str) -> None:
+    define(node, PAYROLL, ON)
+    stream, kind, data = wrong
+    answer = post(node, path(stream), [event(data, kind)], ADMIN)
+    assert answer.status == 400 and cause.encode() in answer.body
+    define(node, wrong)
+    wait_until(lambda: cause in ignored(node).get(stream, ""), 60, "it is a problem")
+    define(node, right)
+    wait_until(lambda: not ignored(node), 60, "the problem has ended")
+
+
+@pytest.mark.parametrize("switch", [ON, OFF])
+def test_a_policy_written_while_they_are_off_is_a_problem_until_the_next_switch(node: Node, switch: Definition) -> None:
+    define(node, OFF, PAYROLL)
+    wait_until(lambda: "policies are off" in ignored(node).get("$policies", ""), 60, "it is a problem")
+    define(node, switch)
+    wait_until(lambda: not ignored(node), 60, "the problem has ended")
+
+
+def test_an_operators_index_is_no_more_among_all_than_she_is(node: Node) -> None:
+    define(node, ON, PAYROLL)
+    assert not may_read(node, "order-1", OTTO)
+    index = Index(node).create("rec => rec.position.stream == 'order-1'", who=OTTO).filled()
+    assert index.read() == []
+    index.do("DELETE")
 
 
 def test_default_acls_let_nobody_set_policies(node: Node) -> None:

@@ -13,12 +13,13 @@ import pytest
 
 from authority import CA, DAY, Authority, openssl
 from connectors import Connector, Receiver
-from events import ADMIN, await_accounts, started
+from events import ADMIN, await_accounts, event, path, post, started
 from groups import answer_for, make, take
 from node import START_SECONDS, Node, noise, rillctl, wait_until
 from problems import await_problem, await_remedy, config_of, follow_advice, listed
 from prometheus import SECONDS, Prometheus
 from secure_node import SecureNode
+from stream_policies import OFF
 from user_indexes import Index, computed
 
 SCRIPT = {**ADMIN, "Content-Type": "application/javascript"}
@@ -249,6 +250,14 @@ def test_an_index_whose_filter_always_throws(node: Node, prometheus: Prometheus)
     assert problem["name"] == index.name and "last event that it has failed on" in follow_advice(node, problem, "show")
     index.do("DELETE")
     await_remedy(*where)
+
+
+def test_a_policy_that_is_ignored(node: Node, prometheus: Prometheus) -> None:
+    where = node, prometheus, "policy_ignored", "RillPolicyIgnored"
+    stream, kind, data = OFF
+    for given in "-changed", kind:
+        assert post(node, path(stream) + "?rules=kurrentdb", [event(data, given)], ADMIN).status == 201
+        (await_remedy if given == kind else await_problem)(*where)
 
 
 def test_sidecars_that_do_not_run(node: Node, prometheus: Prometheus) -> None:

@@ -227,5 +227,7 @@ user_index_fini(struct user_index *x)
 	js_function_free(&x->filter);
 	free(x->fields);
 	json_decref(x->definition);
+	json_decref(x->roles);
+	own_rights_fini(&x->rights);
 	*x = (struct user_index){.definition = NULL};
 }

@@ -1,8 +1,8 @@
 /*
  * definition - a user-defined index: a filter and fields, in JavaScript.
  *
- * If lib/javascript can run all its functions, it is *compiled*, and appends
- * keep it up to date.  Otherwise it is *computed*, by rill-projector.
+ * If lib/javascript can run all its functions, it is *compiled*, and the store
+ * keeps it up to date.  Otherwise it is *computed*, by rill-projector.
  * docs/user-indexes.md says what they are for.
  */
 #ifndef STORE_INDEX_USER_DEFINITION_H
@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "lib/javascript/function.h"
+#include "store/access/own_rights.h"
 
 #define USER_INDEX_MAX_NAME   900 /* bytes; of a field's name too */
 #define USER_INDEX_MAX_FIELDS 64
@@ -50,7 +51,24 @@ struct user_index {
 	 * $all.
 	 */
 	bool is_restricted;
+	/* With which it reads.  NULL, and all zero: those of $admins. */
+	json_t *roles;
+	struct own_rights rights;
 };
+
+/* Whether its events must pass screen.h. */
+static inline bool
+user_index_is_limited(const struct user_index *x)
+{
+	return x->roles != NULL;
+}
+
+/* Whether appends keep it up to date.  They wait for no check of rights. */
+static inline bool
+user_index_is_live(const struct user_index *x)
+{
+	return x->is_compiled && x->is_started && !user_index_is_limited(x);
+}
 
 /*
  * Read a definition, which is borrowed.  Capitals and underscores in the names

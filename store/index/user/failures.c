@@ -7,6 +7,7 @@
 #include "lib/logging/log.h"
 #include "store/index/cursor.h"
 #include "store/index/user/failures.h"
+#include "store/index/user/screen.h"
 
 #define LOG_GROWTH 10
 
@@ -30,7 +31,7 @@ count_failures(
 	enum index_failure kind;
 	enum err e;
 
-	for (kind = 0; kind < INDEX_FAILURE_KINDS; kind++) {
+	for (kind = 0; kind < INDEX_UNREADABLE; kind++) {
 		if ((e = open_term(&c, tx, index_term_of_failure(x, kind))) !=
 		    ERR_OK)
 			return e;
@@ -46,6 +47,22 @@ count_failures(
 	return e;
 }
 
+static enum err
+read_failures(struct index_failures *f, struct txn *tx,
+    const struct user_index *x, const struct identity *who)
+{
+	struct index_cursor c;
+	enum err e =
+	    open_term(&c, tx, index_term_of_failure(x, INDEX_UNREADABLE));
+
+	f->counts[INDEX_UNREADABLE] = c.length;
+	if (e == ERR_OK && who != NULL)
+		e = index_screen_check_covered(tx, x, who);
+	if (e == ERR_OK)
+		return count_failures(f, tx, x);
+	return e == ERR_DENIED ? ERR_OK : e;
+}
+
 enum err
 index_report_read(struct txn *tx, void *report)
 {
@@ -58,7 +75,10 @@ index_report_read(struct txn *tx, void *report)
 		x = &r->state.indexes->all[i];
 		r->of[i] = (struct index_failures){.total = 0};
 		if (index_progress_of(&r->state.progress, x->id) > 0)
-			e = count_failures(&r->of[i], tx, x);
+			e = read_failures(&r->of[i], tx, x, r->who);
+		if (e == ERR_OK)
+			e = index_screen_is_waiting(
+			    tx, &r->state, x, &r->of[i].is_waiting);
 	}
 	return e;
 }
@@ -74,15 +94,15 @@ index_failures_print(
 	    f->counts[INDEX_THREW], f->counts[INDEX_WRONG_TYPE], f->last);
 }
 
-static uint64_t
+static struct told_failures
 find_told(const struct index_failure_log *l, uint64_t id)
 {
 	size_t i;
 
 	for (i = 0; i < l->n; i++)
 		if (l->told[i].id == id)
-			return l->told[i].total;
-	return 0;
+			return l->told[i];
+	return (struct told_failures){.id = id};
 }
 
 enum err
@@ -97,8 +117,11 @@ index_failures_log(struct env *env, struct index_failure_log *l)
 
 	for (i = 0; e == ERR_OK && i < (l->n = r.state.indexes->n); i++) {
 		x = &r.state.indexes->all[i];
-		l->told[i].id = x->id;
-		l->told[i].total = find_told(&before, x->id);
+		l->told[i] = find_told(&before, x->id);
+		if (r.of[i].is_waiting && !l->told[i].is_waiting)
+			log_warn("index", "name=%.*s has stopped: %s",
+			    (int)x->name.n, x->name.p, INDEX_WAITING_TEXT);
+		l->told[i].is_waiting = r.of[i].is_waiting;
 		if (r.of[i].total < MAX(LOG_GROWTH * l->told[i].total, 1))
 			continue;
 		l->told[i].total = r.of[i].total;

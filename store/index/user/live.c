@@ -28,7 +28,7 @@ live_indexes_begin(struct live_indexes *l, struct txn *tx, uint64_t position)
 	for (i = l->n = 0; i < l->progress.n; i++) {
 		x = user_indexes_find_id(l->defined, l->progress.slots[i].id);
 		l->by_slot[i] =
-		    x != NULL && x->is_compiled && x->is_started &&
+		    x != NULL && user_index_is_live(x) &&
 			    l->progress.slots[i].position == position
 			? x
 			: NULL;

@@ -90,14 +90,18 @@ parse_values(struct index_lookup *l, struct slice rest)
 enum err
 index_lookup_open(struct index_lookup *l, struct txn *tx, struct slice rest)
 {
+	bool is_waiting;
 	enum err e;
 
-	*l = (struct index_lookup){.tx = tx};
+	*l = (struct index_lookup){.tx = tx, .screen.tx = tx};
 	if ((e = user_index_state_read(tx, &l->state)) != ERR_OK)
 		return e;
 	l->index = user_indexes_find(l->state.indexes, slice_take(&rest, ':'));
 	if (l->index == NULL || !l->index->is_started)
 		return ERR_NO_INDEX;
+	e = index_screen_is_waiting(tx, &l->state, l->index, &is_waiting);
+	if (e != ERR_OK || is_waiting)
+		return e != ERR_OK ? e : ERR_NO_INDEX;
 	l->filled = MIN(
 	    index_progress_of(&l->state.progress, l->index->id), l->state.end);
 	l->end = l->index->is_compiled ? l->state.end : l->filled;
@@ -200,6 +204,23 @@ match_event(struct index_lookup *l, const struct indexing_event *ie)
 	return found == l->nterms ? check_long_ids(l, ie) : ERR_NO_EVENT;
 }
 
+/* The same after the screen.  The size of a closed event costs nothing. */
+static enum err
+match_screened(
+    struct index_lookup *l, struct scanned_event *found, size_t *cost)
+{
+	enum index_verdict verdict;
+	enum err e = index_screen_judge(&l->screen, l->index, found, &verdict);
+
+	if (e != ERR_OK || verdict == INDEX_HAS_LOST_RIGHT)
+		return e != ERR_OK ? e : ERR_NO_INDEX;
+	if (verdict != INDEX_SEES)
+		return ERR_NO_EVENT;
+	if ((e = match_event(l, &found->of)) == ERR_NO_EVENT)
+		*cost += found->event.data.n / SOURCE_LARGE;
+	return e;
+}
+
 /* Take the next event of the range that the rows do not cover. */
 static enum err
 take_unindexed(struct index_lookup *l, struct scanned_event *found)
@@ -235,9 +256,9 @@ next_unindexed(
 		    found.of.stream_id, found.event.number};
 		if (*cost > max)
 			return ERR_TOO_COMPLEX;
-		if ((e = match_event(l, &found.of)) != ERR_NO_EVENT)
+		if ((e = match_screened(l, &found, cost)) != ERR_NO_EVENT)
 			return e;
-		*cost += 1 + found.event.data.n / SOURCE_LARGE;
+		++*cost;
 	}
 	return e;
 }

@@ -11,7 +11,7 @@
 
 #include "store/index/query_scan.h"
 #include "store/index/user/long_ids.h"
-#include "store/index/user/registry.h"
+#include "store/index/user/screen.h"
 
 struct index_lookup {
 	const struct user_index *index;
@@ -27,13 +27,14 @@ struct index_lookup {
 	size_t nlong_ids;
 	struct query_range range; /* what is left of it */
 	struct query_scan *scan;
+	struct index_screen screen;
 	struct buf postings;
 };
 
 /*
- * Close it whatever is returned.  ERR_NO_INDEX: there is none, or it is
- * stopped. ERR_INDEX_VALUE: the values are malformed, or do not fit its fields.
- * Else as user_indexes_get().
+ * Close it whatever is returned.  ERR_NO_INDEX: there is none, it is stopped,
+ * or it waits for a right.  ERR_INDEX_VALUE: the values are malformed, or do
+ * not fit its fields.  Else as user_indexes_get().
  */
 enum err index_lookup_open(
     struct index_lookup *, struct txn *, struct slice name_and_values);
@@ -42,7 +43,10 @@ void index_lookup_close(struct index_lookup *);
 /* Once, before the first event.  Only the positions and the direction count. */
 void index_lookup_begin(struct index_lookup *, const struct query_range *);
 
-/* As query_scan_next().  The event may have been erased or scavenged since. */
+/*
+ * As query_scan_next().  The event may have been erased or scavenged since.
+ * ERR_NO_INDEX: the index has lost the right to the row's event.
+ */
 enum err index_lookup_next(
     struct index_lookup *, struct all_row *, size_t *cost, size_t max);
 

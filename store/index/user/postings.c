@@ -229,6 +229,16 @@ postings_add(
 	return d.has_greatest;
 }
 
+void
+postings_add_unreadable(struct buf *postings, const struct user_index *x,
+    const struct indexing_event *ie)
+{
+	const struct posting p = {index_term_of_failure(x, INDEX_UNREADABLE),
+	    {ie->event->position, ie->stream_id, ie->event->number}};
+
+	buf_add(postings, &p, sizeof(p));
+}
+
 static bool
 take_number(struct json_iter *it, int64_t *n)
 {

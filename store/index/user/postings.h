@@ -23,7 +23,12 @@ struct index_term {
 };
 
 /* Why an event is left out, if the functions did not mean to: failures.h. */
-enum index_failure { INDEX_THREW, INDEX_WRONG_TYPE, INDEX_FAILURE_KINDS };
+enum index_failure {
+	INDEX_THREW,
+	INDEX_WRONG_TYPE,
+	INDEX_UNREADABLE, /* they have not seen it: screen.h */
+	INDEX_FAILURE_KINDS
+};
 
 /* What is added to an index's id for the keys of those. */
 #define INDEX_FAILURES_OFFSET 8
@@ -47,6 +52,10 @@ bool postings_add(
  */
 bool postings_add_computed(
     struct buf *, const struct user_index *, struct slice line);
+
+/* Add the one that counts an event as INDEX_UNREADABLE. */
+void postings_add_unreadable(
+    struct buf *, const struct user_index *, const struct indexing_event *);
 
 /* By key and position, as indexing_add_sorted() takes them. */
 void postings_sort(struct buf *);

@@ -30,14 +30,20 @@ const char *const index_record_inputs[INDEX_RECORD_INPUTS + 1] = {[ID] = "id",
     [METADATA] = "properties"};
 
 bool
-index_record_init(struct index_record *r, const struct indexing_event *ie)
+index_record_exists(const struct indexing_event *ie)
 {
-	r->of = *ie;
-	r->known = 0;
 	return !name_is_system(ie->stream) &&
 	       !slice_starts(ie->event->type, "$") &&
 	       ie->event->number != EVENT_NUMBER_TOMB &&
 	       (ie->event->flags & EVENT_ERASED) == 0;
+}
+
+bool
+index_record_init(struct index_record *r, const struct indexing_event *ie)
+{
+	r->of = *ie;
+	r->known = 0;
+	return index_record_exists(ie);
 }
 
 void
@@ -115,6 +121,20 @@ index_record_get(void *record, size_t input)
 		r->inputs[input] = convert_input(r, (enum input)input);
 	r->known |= 1u << input;
 	return &r->inputs[input];
+}
+
+bool
+index_record_rejects_stream(
+    const struct js_function *filter, const struct indexing_event *ie)
+{
+	struct index_record r = {.of = *ie};
+	struct js_value passes = js_call(filter, index_record_get, &r);
+	const bool rejects = (r.known & ~(1u << STREAM)) == 0 &&
+			     !js_has_failed(&passes) && !js_is_truthy(&passes);
+
+	js_fini(&passes);
+	index_record_fini(&r);
+	return rejects;
 }
 
 /* In valid JSON, line ends are only blanks.  An empty line does not parse. */

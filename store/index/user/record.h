@@ -24,7 +24,14 @@ struct index_record {
 	char id[GUID_TEXT_LEN + 1];
 };
 
-/* False: no index has this event, and index_record_fini() is not needed. */
+/* False: no index has this event. */
+bool index_record_exists(const struct indexing_event *);
+
+/* Whether a filter rejects it by nothing but the name of its stream. */
+bool index_record_rejects_stream(
+    const struct js_function *filter, const struct indexing_event *);
+
+/* False: it does not exist, and index_record_fini() is not needed. */
 bool index_record_init(struct index_record *, const struct indexing_event *);
 void index_record_fini(struct index_record *);
 

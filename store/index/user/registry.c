@@ -4,6 +4,7 @@
 
 #include "lib/alloc.h"
 #include "lib/be.h"
+#include "lib/identity.h"
 #include "lib/json/object.h"
 #include "lib/mutex.h"
 #include "store/access/system_damage.h"
@@ -70,13 +71,26 @@ make_id(const struct event *created)
 	return be_get48(digest.b) << 4 | 4;
 }
 
+static bool
+read_rights(struct user_index *x, json_t *roles, uint64_t since)
+{
+	if (roles == NULL)
+		return true;
+	if (own_rights_init(&x->rights, roles, since) != ERR_OK)
+		return false;
+	if (!identity_is_admin(x->rights.who))
+		x->roles = json_incref(roles);
+	return true;
+}
+
 /* Only an event written by hand can be invalid.  It creates nothing. */
 static void
 add_index(struct user_indexes *u, const struct event *ev, json_t *data)
 {
 	struct user_index x;
 
-	if (user_index_init(&x, data) != NULL || u->n == USER_INDEXES_MAX) {
+	if (user_index_init(&x, data) != NULL || u->n == USER_INDEXES_MAX ||
+	    !read_rights(&x, json_object_get(data, "rights"), ev->position)) {
 		user_index_fini(&x);
 		return;
 	}

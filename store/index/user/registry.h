@@ -4,6 +4,9 @@
  * They follow from the events of $all-indexes, which are KurrentDB's.  So a
  * move, a backup and an export bring them along.  An index is identified by the
  * event that created it: a new one with an old name has other rows.
+ *
+ * That event has its "rights", unless they are $admins.  Neither KurrentDB nor
+ * release 0.5 records an owner, and their indexes read everything.
  */
 #ifndef STORE_INDEX_USER_REGISTRY_H
 #define STORE_INDEX_USER_REGISTRY_H

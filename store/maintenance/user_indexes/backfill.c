@@ -4,6 +4,7 @@
 
 #include "lib/memory_limit.h"
 #include "store/bdb/disk_space.h"
+#include "store/index/user/screen.h"
 #include "store/maintenance/pace.h"
 #include "store/maintenance/user_indexes/backfill.h"
 #include "store/maintenance/user_indexes/scanner.h"
@@ -27,6 +28,9 @@
 
 #define DELETED_AT_ONCE 1000
 
+/* Positions that a limited index may lag between two calls, which is no job. */
+#define ROUTINE_BACKLOG 100000
+
 struct backfill {
 	struct pace pace;
 	bool with_tag_keys;
@@ -36,21 +40,31 @@ struct backfill {
 	struct index_slot *obsolete; /* in the state; NULL: there is none */
 	struct scan_plan plan;
 	struct scanner scanners[SCANNERS]; /* in turn */
-	uint64_t next;  /* the first position that none of them has */
-	uint64_t bytes; /* of the events that were read for the plan */
+	uint64_t next;        /* the first position that none of them has */
+	uint64_t bytes;       /* of the events that were read for the plan */
+	bool has_live;        /* appends can take over one of its indexes */
+	bool is_handing_over; /* the plan has only such */
 };
 
-static void
-add_if_behind(struct backfill *b, const struct user_index *x)
+static enum err
+add_if_behind(struct backfill *b, struct txn *tx, const struct user_index *x)
 {
 	const uint64_t position = index_progress_of(&b->state.progress, x->id);
 	struct index_progress *from = &b->plan.from;
+	bool is_waiting;
+	enum err e;
 
-	if (!x->is_compiled || !x->is_started || position >= b->state.end)
-		return;
+	if (!x->is_compiled || !x->is_started || position >= b->state.end ||
+	    (b->is_handing_over && !user_index_is_live(x)))
+		return ERR_OK;
+	e = index_screen_is_waiting(tx, &b->state, x, &is_waiting);
+	if (e != ERR_OK || is_waiting)
+		return e;
+	b->has_live |= user_index_is_live(x);
 	b->plan.indexes[from->n] = x;
 	from->slots[from->n++] = (struct index_slot){x->id, position};
 	b->next = MIN(b->next, position);
+	return ERR_OK;
 }
 
 static struct index_slot *
@@ -79,12 +93,13 @@ make_plan(struct txn *tx, void *arg)
 	b->obsolete = find_obsolete(&b->state);
 	b->bytes = b->plan.from.n = 0;
 	b->next = b->state.end;
-	for (i = 0; i < b->state.indexes->n; i++)
-		add_if_behind(b, &b->state.indexes->all[i]);
-	if (b->with_tag_keys &&
+	b->has_live = false;
+	for (i = 0; i < b->state.indexes->n && e == ERR_OK; i++)
+		e = add_if_behind(b, tx, &b->state.indexes->all[i]);
+	if (e == ERR_OK && b->with_tag_keys &&
 	    (e = tbl_indexes_next(tx, &(struct index_rule){.kind = INDEX_TAG},
 		 &first_tag)) == ERR_OK)
-		add_if_behind(b, &tag_key_index);
+		e = add_if_behind(b, tx, &tag_key_index);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -126,7 +141,8 @@ write_batch(struct backfill *b, struct posting_batch *batch)
 	    (e = pace_write(&b->pace, posting_batch_write, batch)) == ERR_OK &&
 	    batch->reached < postings_count(&batch->postings))
 		batch->written = batch->reached;
-	if (b->job == NULL && batch->end < b->state.end)
+	if (b->job == NULL && batch->end < b->state.end &&
+	    (b->has_live || b->state.end - batch->end > ROUTINE_BACKLOG))
 		b->job = job_progress_begin(env_dir(b->pace.env), JOB_INDEX);
 	job_progress_update(b->job, batch->end, b->state.end);
 	return e;
@@ -140,6 +156,8 @@ write_range(struct backfill *b, struct scanner *s)
 	while ((e = scanner_await(s)) == ERR_OK &&
 	       (e = write_batch(b, &s->batch)) == ERR_OK) {
 		b->bytes += s->bytes;
+		if (s->is_cut)
+			return ERR_CONFLICT; /* the next plan leaves it out */
 		if (s->batch.end == s->end)
 			break;
 		scanner_assign(s, s->batch.end, s->end);
@@ -200,6 +218,7 @@ hand_over(struct backfill *b)
 	uint64_t before;
 	enum err e;
 
+	b->is_handing_over = true;
 	b->plan.max_bytes = LOCKED_BYTES;
 	b->plan.max_postings = LOCKED_POSTINGS;
 	do {
@@ -276,7 +295,7 @@ catch_up_all(struct backfill *b)
 			has_shrunk = b->bytes < backlog;
 			backlog = b->bytes;
 			if (!has_shrunk || backlog < LOCKED_BYTES)
-				return hand_over(b);
+				return b->has_live ? hand_over(b) : ERR_OK;
 		}
 		if (e != ERR_OK)
 			break;

@@ -5,6 +5,9 @@
  * The events are read without a lock, once for all indexes that are behind.
  * Only the last few are read under the write lock, so that appends can take
  * over (store/index/user/live.h).  Only the master can do this.
+ *
+ * Appends never take over an index with limited rights, so each call goes on
+ * with those.
  */
 #ifndef STORE_MAINTENANCE_USER_INDEXES_BACKFILL_H
 #define STORE_MAINTENANCE_USER_INDEXES_BACKFILL_H

@@ -28,6 +28,7 @@ struct scanner {
 	uint64_t begin, end;
 	struct posting_batch batch; /* it ends before the range if it is full */
 	uint64_t bytes;
+	bool is_cut; /* the batch ends where an index has lost a right */
 
 	/* Private. */
 	struct background_task task;

@@ -98,7 +98,7 @@ fetch_postings(
 		return ERR_OK;
 	buf_reset(&f->text);
 	for (i = 0; i < f->user->n; i++)
-		if (f->user->all[i].is_compiled && f->user->all[i].is_started)
+		if (user_index_is_live(&f->user->all[i]))
 			postings_add(&f->text, &f->user->all[i], &record);
 	index_record_fini(&record);
 	for (i = 0; i < postings_count(&f->text) && e == ERR_OK; i++) {

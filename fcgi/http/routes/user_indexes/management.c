@@ -60,8 +60,9 @@ run_command(struct request *r, enum index_verb verb)
 	struct index_command c = {.verb = verb, .name = r->args[0]};
 
 	if (user_indexes_check_manager(r) &&
-	    (verb != INDEX_CREATE || (c.definition = document_read(r,
-					  USER_INDEX_MAX_REQUEST)) != NULL) &&
+	    ((verb != INDEX_CREATE && verb != INDEX_SET_RIGHTS) ||
+		(c.definition = document_read(r, USER_INDEX_MAX_REQUEST)) !=
+		    NULL) &&
 	    user_indexes_execute(r, &c))
 		document_reply(r, json_object());
 	report_failure(r);
@@ -79,6 +80,12 @@ start_or_stop(struct request *r)
 {
 	run_command(r,
 	    slice_is(r->uri.segments[3], "start") ? INDEX_START : INDEX_STOP);
+}
+
+static void
+set_rights(struct request *r)
+{
+	run_command(r, INDEX_SET_RIGHTS);
 }
 
 static void
@@ -125,6 +132,16 @@ describe_failures(const struct index_failures *f)
 }
 
 static json_t *
+describe_rights(const struct user_index *x, const struct index_failures *f)
+{
+	return json_pack("{so sI sb}", "rights",
+	    user_index_is_limited(x) ? json_deep_copy(x->roles)
+				     : json_pack("[s]", IDENTITY_ADMINS),
+	    "unreadable", (json_int_t)f->counts[INDEX_UNREADABLE], "lostRight",
+	    f->is_waiting);
+}
+
+static json_t *
 describe_all(struct index_report *report, bool with_progress)
 {
 	struct user_index_state *s = &report->state;
@@ -143,6 +160,10 @@ describe_all(struct index_report *report, bool with_progress)
 				       position == s->end, "failures",
 				       describe_failures(
 					   &report->of[x - s->indexes->all])));
+		if (report->who != NULL)
+			json_object_update_new(
+			    index, describe_rights(
+				       x, &report->of[x - s->indexes->all]));
 		json_array_append_new(list, index);
 	}
 	return json_pack("{so* so}", "end",
@@ -150,7 +171,7 @@ describe_all(struct index_report *report, bool with_progress)
 	    list);
 }
 
-/* Failures tell of events in any stream, so only managers see them. */
+/* Only managers see failures and rights. */
 static void
 list_indexes(struct request *r)
 {
@@ -175,5 +196,7 @@ const struct resource http_user_indexes_routes[] = {
 	{POST(NULL, NULL, start_or_stop)}},
     {"/v2/indexes/*/stop", CALLERS_USUAL, "POST, OPTIONS",
 	{POST(NULL, NULL, start_or_stop)}},
+    {"/v2/indexes/*/rights", CALLERS_USUAL, "POST, OPTIONS",
+	{POST(&media_json, NULL, set_rights)}},
     {.path = NULL},
 };

@@ -19,6 +19,7 @@
 #include "lib/clock.h"
 #include "lib/identity.h"
 #include "lib/json/object.h"
+#include "store/index/user/screen.h"
 #include "store/maintenance/user_indexes/batch.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
@@ -83,32 +84,57 @@ struct record_page {
 	uint64_t filled; /* of the index */
 };
 
-/* A transaction_f. */
+/* $all seems to end where the index has lost a right. */
+static enum err
+print_screened(
+    struct txn *tx, struct record_page *p, const struct user_index *x)
+{
+	struct index_screen screen = {.tx = tx};
+	enum index_verdict verdict;
+	struct index_record record;
+	struct scanned_event found;
+	size_t n = 0;
+	enum err e = ERR_OK;
+
+	while (
+	    n++ < PAGE_EVENTS && p->lines->n < PAGE_BYTES &&
+	    (e = index_record_scan(tx, p->next, p->end, &found)) == ERR_OK &&
+	    (e = index_screen_judge(&screen, x, &found, &verdict)) == ERR_OK) {
+		if (verdict == INDEX_HAS_LOST_RIGHT) {
+			p->next = p->end = found.event.position;
+			break;
+		}
+		p->next = found.event.position + 1;
+		if (verdict == INDEX_SEES &&
+		    index_record_init(&record, &found.of)) {
+			index_record_print(p->lines, &record);
+			index_record_fini(&record);
+		}
+	}
+	if (e == ERR_NO_EVENT && p->next < p->end)
+		p->next = p->end;
+	return e == ERR_OK || e == ERR_NO_EVENT ? buf_error(p->lines) : e;
+}
+
+/* A transaction_f.  ERR_CONFLICT: the index has gone. */
 static enum err
 print_records(struct txn *tx, void *arg)
 {
 	struct user_index_state s = {.indexes = NULL};
 	struct record_page *p = arg;
-	struct index_record record;
-	struct scanned_event found;
-	size_t n = 0;
+	const struct user_index *x;
 	enum err e = user_index_state_read(tx, &s);
 
-	user_indexes_release(&s.indexes);
 	buf_reset(p->lines);
 	p->filled = index_progress_of(&s.progress, p->id);
 	p->end = s.end;
 	p->next = p->from;
-	while (e == ERR_OK && n++ < PAGE_EVENTS && p->lines->n < PAGE_BYTES &&
-	       (e = index_record_scan(tx, p->next, p->end, &found)) == ERR_OK) {
-		p->next = found.event.position + 1;
-		if (index_record_init(&record, &found.of))
-			index_record_print(p->lines, &record);
-		index_record_fini(&record);
-	}
-	if (e == ERR_NO_EVENT && p->next < p->end)
-		p->next = p->end;
-	return e == ERR_OK || e == ERR_NO_EVENT ? buf_error(p->lines) : e;
+	if (e == ERR_OK)
+		e = (x = user_indexes_find_id(s.indexes, p->id)) != NULL
+			? print_screened(tx, p, x)
+			: ERR_CONFLICT;
+	user_indexes_release(&s.indexes);
+	return e;
 }
 
 /*
@@ -139,12 +165,59 @@ serve_records(struct request *r)
 	}
 }
 
+struct unreadable_scan {
+	const struct user_index *index;
+	struct posting_batch *batch;
+	uint64_t next;
+};
+
+/* A transaction_f.  If it runs again, it goes on after the last event it took.
+ */
 static enum err
-read_results(
-    struct posting_batch *b, const struct user_index *x, struct slice lines)
+add_unreadable(struct txn *tx, void *arg)
+{
+	struct index_screen screen = {.tx = tx};
+	struct unreadable_scan *s = arg;
+	enum index_verdict verdict;
+	struct scanned_event found;
+	size_t n = 0;
+	enum err e = ERR_OK;
+
+	while (n++ < PAGE_EVENTS &&
+	       (e = index_record_scan(tx, s->next, s->batch->end, &found)) ==
+		   ERR_OK &&
+	       (e = index_screen_judge(&screen, s->index, &found, &verdict)) ==
+		   ERR_OK) {
+		s->next = found.event.position + 1;
+		if (verdict == INDEX_CANNOT_READ)
+			postings_add_unreadable(
+			    &s->batch->postings, s->index, &found.of);
+	}
+	if (e == ERR_NO_EVENT)
+		s->next = s->batch->end;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* The projector has never heard of these events. */
+static enum err
+count_unreadable(
+    struct store *st, struct posting_batch *b, const struct user_index *x)
+{
+	struct unreadable_scan s = {x, b, b->from.slots[0].position};
+	enum err e = ERR_OK;
+
+	while (user_index_is_limited(x) && s.next < b->end && e == ERR_OK)
+		e = transaction_read(st, add_unreadable, &s);
+	return e;
+}
+
+static enum err
+read_results(struct store *st, struct posting_batch *b,
+    const struct user_index *x, struct slice lines)
 {
 	uint64_t position;
 	size_t i;
+	enum err e;
 
 	if (x == NULL || x->is_compiled)
 		return ERR_CONFLICT;
@@ -157,6 +230,8 @@ read_results(
 		if (position < b->from.slots[0].position || position >= b->end)
 			return ERR_INVALID;
 	}
+	if ((e = count_unreadable(st, b, x)) != ERR_OK)
+		return e;
 	postings_sort(&b->postings);
 	return buf_error(&b->postings);
 }
@@ -190,7 +265,8 @@ accept_results(struct request *r)
 	    read_number(r, "from", &slot->position) &&
 	    read_number(r, "to", &b.end) && http_read_body(r, MAX_BODY_BYTES) &&
 	    user_indexes_list(r, &s) &&
-	    ((e = read_results(&b, user_indexes_find_id(s.indexes, slot->id),
+	    ((e = read_results(r->server->store, &b,
+		  user_indexes_find_id(s.indexes, slot->id),
 		  buf_slice(&r->body))) != ERR_OK ||
 		(e = write_results(r->server->store, &b)) != ERR_OK))
 		fail_with(r, e);
