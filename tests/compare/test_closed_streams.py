@@ -2,6 +2,7 @@
 
 Two nodes get the same random ACLs and readable events, and different closed ones.  Whole
 responses are compared, except for clocks and for what docs/access.md says may differ.
+The same goes for all that a member of $ops can define.
 RILL_SEED chooses the stores, and RILL_STORES how many pairs there are.
 """
 
@@ -18,15 +19,17 @@ import pytest
 
 import calls
 import groups
+import projections
 import tcp
 from calls import pb
 from closed_stores import CATEGORIES, KEYS, STREAMS, VALUES, Acls, event_id, fill_stores
 from events import ATOM, JSON, basic, event, get, path, started
-from node import Answer, Node
+from node import Answer, Node, wait_until
 from record_calls import NONE, append_records, record
 from sse import Feed
 from tagged import LINES, item, post_json
-from user_indexes import Index, field
+from user_indexes import SECONDS, Index, computed, field
+from users import create
 
 SEED = os.environ.get("RILL_SEED", "1")
 STORES = int(os.environ.get("RILL_STORES", "2"))
@@ -47,9 +50,10 @@ Responses = Iterator[tuple[Any, Any]]  # each with its request
 class Caller:
     """On one of the two nodes."""
 
-    def __init__(self, node: Node, acls: Acls, is_signed_in: bool, seed: str) -> None:
+    def __init__(self, node: Node, acls: Acls, is_signed_in: bool, seed: str,
+                 name: str = "eve") -> None:
         self.node, self.acls, self.seed = node, acls, seed
-        self.login = ("eve", "pass") if is_signed_in else None
+        self.login = (name, "pass") if is_signed_in else None
         self.headers = basic(*self.login) if self.login else {}
         self.metadata = [(name.lower(), value) for name, value in self.headers.items()]
 
@@ -223,6 +227,100 @@ def http_groups(caller: Caller) -> Responses:
         yield index, (answer.status, [line["data"] for line in lines_of(answer)])
 
 
+def members(document: dict[str, Any], *names: str) -> dict[str, Any]:
+    return {name: document.get(name) for name in names}
+
+
+def use_own_group(caller: Caller, stream: str, name: str, **settings: Any) -> Any:
+    """What its creator sees before and after she has taken and parked all that she can."""
+    def ask(method: str, *rest: Any, body: str = "", query: str = "") -> Answer:
+        return caller.node.request(
+            method, groups.group(stream, *rest, name=name) + "?rules=kurrentdb" + query, body,
+            {"Content-Type": JSON, "Accept": JSON, **caller.headers})
+
+    def figures() -> Any:
+        return {key: value for key, value in ask("GET", "info").json().items()
+                if re.search("Count$|^total|^status", key)}
+
+    if (made := ask("PUT", body=json.dumps({"startFrom": 0, **settings}))).status != 201:
+        return made.status
+    before = figures()
+    taken = caller.get(groups.group(stream, 100, name=name), groups.MESSAGES)
+    ids = groups.answering_ids(taken) if taken.status != 401 else []
+    assert not ids or ask("POST", "nack", query="&action=Park&ids=" + ",".join(ids)).status == 202
+    return before, len(ids), figures()
+
+
+def defined_indexes(caller: Caller) -> Responses:
+    sources = [f"rec => rec.value.value == '{each}' && rec.{rest}" for each in VALUES[2::3]
+               for rest in ("id != ''", "value.no.member", "schema.name")]
+    sources += [computed(source) for source in sources[::2]]
+    indexes = [Index(caller.node, f"defined{n}").create(source, field("value"), who=caller.headers)
+               for n, source in enumerate(sources)]
+    for index in indexes:
+        index.filled()
+    for each in caller.get("/indexes/user").json()["indexes"]:
+        yield each["name"], members(each, "failures", "complete", "lostRight", "rights")
+    for index in indexes:
+        yield index.name, [each["title"] for each in index.read()]
+        yield index.name, use_own_group(
+            caller, "$all", index.name, filter={"streamRegex": f"^\\$idx-user-{index.name}"})
+
+
+def defined_groups(caller: Caller) -> Responses:
+    """An index that she may read tells how many closed events it has."""
+    def select(name: str, prefix: str) -> Any:
+        return use_own_group(caller, "$all", name, filter={"streamRegex": "^\\" + prefix})
+
+    for n, tag in enumerate(caller.guarded_tags()):
+        yield tag, use_own_group(caller, f"$tag-{tag}", "defined")
+        yield tag, select(f"tag{n}", f"$idx-tag-{tag}")
+    for each in VALUES:
+        yield each, select(f"missing-{each}", f"$idx-user-missing:{each}")
+        yield each, select(f"own-{each}", f"$idx-user-own:{each}")
+    yield "an open stream", use_own_group(caller, caller.acls.open[0], "defined")
+
+
+def defined_projections(caller: Caller) -> Responses:
+    handlers = """.when({$init: () => ({seen: []}), $any: (s, e) => {
+        if (e.data?.value >= "v4") throw new Error(e.data.value);
+        if (e.data?.value) s.seen.push(e.data.value); }})"""
+
+    def status(name: str) -> dict[str, Any]:
+        shown = caller.get(f"/projection/{name}").json()
+        return shown if shown["progress"] == 100 or "Faulted" in shown["status"] else {}
+
+    for n, source in enumerate(["fromAll()", *(f"fromCategory('{each}')" for each in CATEGORIES),
+                                "fromStream('$et-v1')", "fromStream('$bc-v5')"]):
+        tried = projections.try_out(caller.node, source + handlers, caller.headers)
+        yield source, (tried.status, tried.body)
+        for kind in "transient", "continuous":
+            name = f"{kind}{n}"
+            assert projections.make(
+                caller.node, name, source + handlers, kind, caller.headers).status == 201
+            shown = wait_until(lambda: status(name), SECONDS, f"{name} has caught up")
+            yield name, (members(shown, "stateReason"), caller.get(f"/projection/{name}/state").body)
+
+
+def defined_connectors(caller: Caller) -> Responses:
+    yield "create", caller.post("/connectors/defined", {"settings": {}})
+    yield "list", caller.get("/connectors").status
+
+
+@pytest.fixture(scope="module")
+def operators(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Caller]]:
+    seed = f"{SEED}/operator"
+    acls, folder = Acls(random.Random(seed), True), tmp_path_factory.mktemp("pair")
+    with started(Node(folder / "few", projector=True)) as few, \
+            started(Node(folder / "many", projector=True)) as many:
+        fill_stores([few, many], acls, seed)
+        for node in few, many:
+            create(node, "olga", groups=["guests", "$ops"])
+            Index(node, "own").create("rec => rec.value.value < 'v4' || rec.value.no.member", field("value"))
+            wait_until(lambda: "rill-projector: serves" in node.output, SECONDS, "the projector runs")
+        yield [Caller(node, acls, True, seed, "olga") for node in (few, many)]
+
+
 @pytest.fixture(scope="module", params=range(STORES))
 def callers(request: pytest.FixtureRequest,
             tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[Caller]]:
@@ -242,6 +340,17 @@ def callers(request: pytest.FixtureRequest,
     tcp_reads, http_conditions, grpc_checks, http_groups])
 def test_responses_do_not_depend_on_closed_streams(
         callers: list[Caller], ask: Callable[[Caller], Responses]) -> None:
+    compare(callers, ask)
+
+
+@pytest.mark.parametrize("ask", [
+    defined_indexes, defined_groups, defined_projections, defined_connectors])
+def test_nothing_that_an_operator_defines_depends_on_closed_streams(
+        operators: list[Caller], ask: Callable[[Caller], Responses]) -> None:
+    compare(operators, ask)
+
+
+def compare(callers: list[Caller], ask: Callable[[Caller], Responses]) -> None:
     few, many = ([(request, " ".join(re.sub(CLOCKS, "", str(response)).split()))
                   for request, response in ask(caller)] for caller in callers)
     assert len({response for _, response in few}) > 1, "all requests had the same outcome"
