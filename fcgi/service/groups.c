@@ -84,7 +84,9 @@ groups_fail(
 		return fail_titled(r, e, NULL,
 		    "Members of $ops can manage groups (by HTTP with "
 		    "?rules=kurrentdb), but setting an acl requires permission "
-		    "to write to $settings. Using a group requires being in "
+		    "to write to $settings, and a group by tag, correlation id "
+		    "or user-defined index requires the rights for that index. "
+		    "Using a group requires being in "
 		    "its acl, or, if it has none, permission to read the "
 		    "stream.");
 	return read_fail(r, e);

@@ -6,6 +6,7 @@
 #include "store/events/page.h"
 #include "store/groups/checkpoint.h"
 #include "store/groups/delivery/consumers.h"
+#include "store/groups/disclosure.h"
 #include "store/groups/group.h"
 #include "store/groups/lifecycle.h"
 #include "store/groups/reposition.h"
@@ -84,6 +85,8 @@ lifecycle_create(struct open_group *g)
 	g->rec = (struct group_record){.settings = g->task->settings};
 	if ((e = check_new_acl(g, slice("", 0))) == ERR_OK)
 		e = group_open(g, g->task->stream, g->task->who, true);
+	if (e == ERR_OK)
+		e = disclosure_check(&g->feed);
 	return e == ERR_OK ? start_group(g) : e;
 }
 
