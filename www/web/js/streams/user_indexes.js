@@ -9,7 +9,8 @@ const INTERVAL_MS = 1000;
 
 /**
  * @typedef {{ name: string, filter: string, fields: { name: string, selector: string }[], state: string, compiled: boolean,
- *   position: number, percent: number, complete: boolean, failures?: { thrown: number, wrongType: number } }} UserIndex
+ *   position: number, percent: number, complete: boolean, failures?: { thrown: number, wrongType: number },
+ *   rights?: string[], unreadable?: number, lostRight?: boolean }} UserIndex
  */
 
 /** @param {AbortSignal} signal @returns {Promise<UserIndex[]>} without the position, which changes with every append */
@@ -20,12 +21,14 @@ async function readIndexes(signal) {
 
 /** @param {UserIndex} index */
 function row(index) {
-  const { name, filter, fields, compiled, failures } = index, isStarted = index.state === "INDEX_STATE_STARTED";
+  const { name, filter, fields, compiled, failures, rights, unreadable, lostRight } = index;
+  const isStarted = index.state === "INDEX_STATE_STARTED" && !lostRight;
   return h("tr", null, h("td", { class: "name" }, isStarted ? h("a", { href: address(["streams", "$all"], { index: name }) }, name) : name),
     h("td", null, filter ? h("code", null, filter) : "all events"),
     h("td", null, fields.map((field) => h("div", null, `${field.name}: `, h("code", null, field.selector)))),
     h("td", null, compiled ? "compiled" : "computed"),
-    h("td", null, isStarted ? ruleState(index) : h("span", { class: "tag idle" }, "stopped"),
+    h("td", null, isStarted ? ruleState(index) : h("span", { class: "tag idle" }, lostRight ? "lost a right" : "stopped"),
+      rights && rights[0] !== "$admins" ? h("div", null, `Reads as ${rights.join(", ")}; ${unreadable} unreadable`) : null,
       failures ? h("div", null, `Left out: ${failures.thrown} by an exception, ${failures.wrongType} for a wrong type`) : null));
 }
 
