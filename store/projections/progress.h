@@ -14,6 +14,8 @@
  *   progress   in percent
  *   handled    events, since it began
  *   refused    writes that earlier releases skipped, since it began
+ *   unreadable events that it skipped since it never could read them
+ *   disclosed  "at" and "position" without regard to these
  *   buffered   events that had been read and were waiting to be handled
  *   completed  true: it has read all that it was to read
  *   fault      why it stopped; counts as long as the definition's event is the

@@ -150,6 +150,9 @@ print_copy(const json_t *definition)
 	    copy, "version", json_object_get(definition, "changes"));
 	json_object_set(copy, "earlierSources",
 	    json_object_get(definition, "earlierSources"));
+	json_object_set(copy, "rights", json_object_get(definition, "rights"));
+	json_object_set(copy, "earlierRights",
+	    json_object_get(definition, "earlierRights"));
 	json_object_set(copy, "epoch", json_object_get(definition, "epoch"));
 	if (json_is_object(config))
 		json_object_update_missing(copy, (json_t *)(uintptr_t)config);

@@ -28,7 +28,9 @@
  *   former     runs before, whose streams are to be removed
  *   first      the run that it was made with; earlier ones in former belonged
  *              to a projection of the same name that was deleted
- *   maker      its owner, for whom it reads and writes: see projection_owner.h
+ *   rights, rightsSince, earlierRights
+ *              see fcgi/service/projections/rights.h
+ *   maker      its owner: see projection_owner.h
  *   login      the owner's, for people
  *   runAs      the same for nodes of version 0.2: "login; group, group"
  *   deleted    true: it was deleted, and its streams are to be removed

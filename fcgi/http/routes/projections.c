@@ -18,6 +18,7 @@
 #include "fcgi/server/uri.h"
 #include "fcgi/service/projections/owner.h"
 #include "fcgi/service/projections/projections.h"
+#include "fcgi/service/projections/rights.h"
 #include "fcgi/service/projections/status.h"
 #include "lib/array_size.h"
 #include "lib/identity.h"
@@ -72,9 +73,11 @@ print_urls(struct json_out *o, struct slice base, struct slice name)
 	}
 }
 
+static void print_member(struct json_out *, const char *name, const json_t *);
+
 /*
  * An object with the members that the reference has, in its order, and
- * writesRefused if there are some.
+ * writesRefused, rights and unreadable if there are some.
  */
 static void
 print_status_object(void *arg, const struct projection_status *s)
@@ -106,6 +109,10 @@ print_status_object(void *arg, const struct projection_status *s)
 	json_out_int_member(o, "writePendingEventsAfterCheckpoint", 0);
 	if (s->refused > 0)
 		json_out_int_member(o, "writesRefused", s->refused);
+	if (s->rights != NULL)
+		print_member(o, "rights", s->rights);
+	if (s->unreadable > 0)
+		json_out_int_member(o, "unreadable", s->unreadable);
 	json_out_close(o, '}');
 }
 
@@ -184,9 +191,11 @@ add_position(struct request *r, const struct projection *p)
 {
 	json_t *progress;
 	enum err e = projection_progress(r->server->store, p, &progress);
-	char *at = json_dumps(json_object_get(progress, "at"),
-	    JSON_COMPACT | JSON_ENSURE_ASCII | JSON_PRESERVE_ORDER);
+	char *at;
 
+	projection_rights_conceal(r, p->definition, progress);
+	at = json_dumps(json_object_get(progress, "at"),
+	    JSON_COMPACT | JSON_ENSURE_ASCII | JSON_PRESERVE_ORDER);
 	if (at != NULL)
 		reply_header(&r->reply, "ES-Position", "%s", at);
 	free(at);
@@ -564,6 +573,8 @@ check_names(struct request *r)
 	    SPELLING_NAME("pendingEventsThreshold"),
 	    SPELLING_NAME("maxWriteBatchLength"),
 	    SPELLING_NAME("maxAllowedWritesInFlight"),
+	    SPELLING_NAME(PROJECTION_RIGHTS),
+	    SPELLING_NAME(PROJECTION_ACCEPT_LOSS),
 	};
 	struct json_value document, v;
 	struct json_iter it;
@@ -590,6 +601,8 @@ check_names(struct request *r)
 static bool
 is_setting(const char *name, const json_t *value)
 {
+	if (json_is_string(value))
+		return slice_is(slice_str(name), PROJECTION_RIGHTS);
 	if (json_is_null(value))
 		return slice_is(slice_str(name), "projectionExecutionTimeout");
 	return json_is_boolean(value) ||
@@ -618,7 +631,8 @@ read_config(struct request *r)
 	if (!fits)
 		fail_because(r, ERR_INVALID,
 		    "The body must be an object whose settings are numbers, "
-		    "true or false, such as {\"emitEnabled\": true}.");
+		    "true or false, such as {\"emitEnabled\": true}. Only "
+		    "\"rights\" is a text.");
 	json_decref(config);
 	return NULL;
 }

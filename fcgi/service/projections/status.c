@@ -8,6 +8,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/projections/owner.h"
 #include "fcgi/service/projections/projector.h"
+#include "fcgi/service/projections/rights.h"
 #include "fcgi/service/projections/status.h"
 #include "lib/array_size.h"
 #include "lib/buf.h"
@@ -227,6 +228,9 @@ report_status(struct request *r, const struct projection_view *s, bool runs,
 	}
 	if (e != ERR_OK)
 		return e;
+	projection_rights_conceal(r, p->definition, progress);
+	now.rights = projection_rights_show(r, p->definition);
+	now.unreadable = number_in(progress, "unreadable");
 	now.status = slice_str(status_of(p, progress, runs));
 	now.reason = slice_is(now.status, "Stopped (Enabled)")
 			 ? slice_str(PROJECTOR_MISSING)
@@ -234,6 +238,7 @@ report_status(struct request *r, const struct projection_view *s, bool runs,
 	now.position = projection_text(progress, "position");
 	fill_figures(&now, p->definition, progress);
 	t->visit(t->arg, &now);
+	json_decref(now.rights);
 	json_decref(progress);
 	return ERR_OK;
 }

@@ -34,6 +34,8 @@ struct projection_status {
 	int64_t handled;       /* events */
 	int64_t refused;       /* writes that earlier releases skipped */
 	int64_t buffered; /* events that were read and wait to be handled */
+	struct json_t *rights; /* an array of roles; NULL: not shown */
+	int64_t unreadable; /* events skipped for lack of them; 0: not shown */
 
 	/* Since it was last started. */
 	int64_t handled_since; /* events */
