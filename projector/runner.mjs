@@ -15,6 +15,7 @@ import { CannotResume, History } from "./migrated/history.mjs";
 import { MigratedOutput } from "./migrated/output.mjs";
 import { MigratedStates } from "./migrated/states.mjs";
 import { pause } from "./node.mjs";
+import { ALL_RIGHTS, Screen } from "./screen.mjs";
 import { feedOf } from "./source.mjs";
 import { IncompatibleSource, SourceChange, earlierPositionOf } from "./source_change.mjs";
 import { Stamp } from "./stamp.mjs";
@@ -24,12 +25,13 @@ import { Refused, Superseded, Writer } from "./writer.mjs";
  * @typedef {{ mode: string, query: string, enabled: boolean, run: string, former?: string[], runAs: string | null,
  *   config: Record<string, any>, definition: import("./engine/engine.mjs").Definition, deleted?: boolean,
  *   deleteEmitted?: boolean, dialect?: import("./engine/engine.mjs").Dialect, version?: number, epoch?: number,
- *   first?: string, brought?: number, wasStopped?: boolean, moved?: import("./migrated/history.mjs").Migration }} Stored
+ *   first?: string, rightsSince?: number, brought?: number, wasStopped?: boolean, moved?: import("./migrated/history.mjs").Migration }} Stored
  *   a definition as the store has it
  * @typedef {{ definition: number, stream: string, id: number, last: number, at: Record<string, any>, position: string,
  *   progress: number, handled: number, after?: number, fault?: string, completed?: boolean, printed?: number,
  *   emitted?: Record<string, number>, version?: number, sinceStart?: number, busyMs?: number, cached?: number, buffered?: number,
- *   moved?: import("./migrated/checkpoint.mjs").Saved, earlier?: import("./source_change.mjs").Earlier[], source?: number }} Progress
+ *   moved?: import("./migrated/checkpoint.mjs").Saved, earlier?: import("./source_change.mjs").Earlier[], source?: number }
+ *   & import("./screen.mjs").Screened} Progress
  *   last: the highest position of an event; after: up to which position events count as handled, wherever the feed
  *   is; printed: results that have been written in the end; emitted: see Emitted; source: the definition that the
  *   places belong to, if that is an earlier one
@@ -87,6 +89,8 @@ export class Runner {
   #engine = null;
   /** @type {Feed | Merge | null} */
   #feed = null;
+  /** @type {Screen | null} */
+  #screen = null;
   /** @type {Writer | null} */
   #writer = null;
   /** @type {Emitted | MigratedOutput | null} */
@@ -215,7 +219,10 @@ export class Runner {
       if (checkpoint) this.#feedOf = await checkpoint.source(categoryOf);
       if (checkpoint) this.#isGained = change.gainedSince(this.#migration?.sources, this.#feedOf, categoryOf);
       this.#feedOf = await change.withoutPassed(this.#feedOf, this.#progress, categoryOf);
-      this.#feed = this.#open(runAs);
+      this.#screen = await Screen.open(this.#node, this.#stored, this.#progress, this.#abort.signal);
+      if (this.#screen) this.#feedOf = await this.#screen.restrict(this.#feedOf);
+      this.#abort.signal.throwIfAborted();
+      this.#feed = this.#open(this.#screen ? ALL_RIGHTS : runAs);
       await this.#follow();
     } catch (error) {
       const isFault = [Failed, Unreadable, CannotResume, IncompatibleSource].some((kind) => error instanceof kind);
@@ -315,6 +322,7 @@ export class Runner {
       if (lines.length > 0) await this.#handle(lines, ids);
       else if (this.#slot && this.#kept.handled > 0) await this.#writing;
       else await this.#idle(feed, last);
+      if (this.#screen?.isPending) continue;
       if (this.#ends && feed.isLive && feed.isEmpty) break;
       if (feed.isLive && feed.isEmpty) await this.#recordCaughtUp();
     }
@@ -348,7 +356,8 @@ export class Runner {
   /** null: its stream was deleted for good, which in KurrentDB is no fault. @param {Feed | Merge} feed */
   async #fetch(feed) {
     try {
-      return await feed.fetch(this.#singleSteps > 0 ? 1 : this.#batchSize);
+      const max = this.#singleSteps > 0 ? 1 : this.#batchSize;
+      return await (this.#screen?.fetch(feed, max) ?? feed.fetch(max));
     } catch (error) {
       if (error instanceof Unreadable && error.status === GONE && this.#stored.definition.dialect) return null;
       throw error;
@@ -444,7 +453,7 @@ export class Runner {
     // For a source without events, record once that it has caught up.
     if (typeof id !== "number") return isBehind ? this.#write(NOTHING, {}) : undefined;
     const hasRejoined = feed instanceof Merge && id > before && id === earlierPositionOf(this.#progress);
-    if (isBehind || hasRejoined || id - before > MAX_SKIPPED || id < before) await this.#write(NOTHING, { id });
+    if (isBehind || hasRejoined || this.#screen?.hasSkipped || id - before > MAX_SKIPPED || id < before) await this.#write(NOTHING, { id });
   }
 
   /**
@@ -463,6 +472,7 @@ export class Runner {
       ...this.#placeAt(id), progress: await this.#percent(id), handled: kept.handled + handled,
       version: this.#stored.version, sinceStart: kept.handled + handled - (this.#handledBefore ?? 0),
       busyMs: Math.round(this.#busyMs), cached: this.#cached, buffered: this.#feed?.buffered || undefined, ...changed,
+      ...this.#screen?.progressAt(before, stream, id, handled > 0),
     };
     const progress = this.#progress;
     await this.#writing;
