@@ -522,7 +522,9 @@ access_check_alone(
 	e = apply_policies(&policy, tx, is_meta ? name_base(s->name) : s->name,
 	    is_meta ? "$mr" : "$r");
 	if ((e = note_damage(&policy, e)) == ERR_OK)
-		e = rule_check(&policy, tx, who);
+		e = policy.source == ACCESS_OF_POLICY
+			? access_check(tx, s, who, ACCESS_READ)
+			: rule_check(&policy, tx, who);
 	return e == ERR_OK ? rule_check(&rule, tx, who) : e;
 }
 
