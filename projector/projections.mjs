@@ -11,11 +11,13 @@ import { log } from "./log.mjs";
 import { History } from "./migrated/history.mjs";
 import { LINES, address, linesOf, pause } from "./node.mjs";
 import { Runner } from "./runner.mjs";
+import { nameOfRights } from "./screen.mjs";
 import { isReserved } from "./targets.mjs";
 import { check } from "./worker_requests.mjs";
 
 /**
- * @typedef {import("./runner.mjs").Stored & { maker?: string, sourceFault?: string | null, deleteEmitted?: boolean | string }} Stored
+ * @typedef {import("./runner.mjs").Stored & { rights?: string[], maker?: string, sourceFault?: string | null, deleteEmitted?: boolean | string }} Stored
+ *   rights: its roles; without them, and if it is transient, it runs as its owner
  *   maker: its owner, as the node names them; older definitions have runAs, "login; group, group"; first: the run
  *   that it began with, those before were others' of its name; deleteEmitted: for whom
  */
@@ -139,7 +141,7 @@ export class Projections {
   /** Check the source of one that rillctl has enabled. @param {string} name @param {number} number @param {Stored} stored */
   async #define(name, number, stored) {
     while (!this.#isStopped && number === this.#known.get(name)?.number) {
-      const as = stored.maker ?? null;
+      const as = stored.rights ? nameOfRights(stored.rights) : stored.maker ?? null;
       const release = await this.#checks.acquire(as);
       const { definition = null, fault = null, mayPass } = await check({ check: stored.query, dialect: stored.dialect, as }).finally(release);
       if (mayPass) log(`${name}: ${fault}`);
@@ -165,7 +167,8 @@ export class Projections {
   }
 
   /** @param {string} name @param {Stored} stored @returns {Promise<string | null>} null: for anybody */
-  async #ownerOf(name, { maker, runAs }) {
+  async #ownerOf(name, { mode, rights, maker, runAs }) {
+    if (rights && mode !== "Transient") return nameOfRights(rights);
     if (maker || !runAs) return maker ?? null;
     const [login, groups = ""] = runAs.split(";");
     const roles = [login, ...groups.split(",")].map((role) => role.trim()).filter((role) => role !== "");

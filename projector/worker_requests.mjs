@@ -9,6 +9,7 @@ import { checkIndex } from "./indexes/evaluator.mjs";
 import { Limiter } from "./limiter.mjs";
 import { formatFault } from "./log.mjs";
 import { readEvents } from "./read_events.mjs";
+import { nameOfRights } from "./screen.mjs";
 import { feedOf } from "./source.mjs";
 
 /** @typedef {import("./engine/engine.mjs").Definition} Definition */
@@ -76,11 +77,11 @@ async function limited(limiter, owner, work) {
 
 /** @param {import("./node.mjs").Node} node @param {any} request see projector.h */
 function replyTo(node, request) {
-  const owner = request.as ?? null;
+  const owner = Array.isArray(request.as) ? nameOfRights(request.as) : request.as ?? null;
   if ("try" in request) return limited(dryRuns, owner, () => dryRun(node, request));
   if ("read" in request) return limited(dryRuns, owner, () => readEvents(node, request));
   if ("index" in request) return limited(checks, owner, () => checkIndex(request.index));
-  return limited(checks, owner, () => check(request));
+  return limited(checks, owner, () => check({ ...request, as: owner }));
 }
 
 /** @param {import("./node.mjs").Node} node @param {net.Socket} socket @param {(name: string) => void} onUse */

@@ -9,6 +9,7 @@
 #include "fcgi/server/uri.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
+#include "store/access/own_rights.h"
 #include "store/process/transaction.h"
 #include "store/read/stream.h"
 
@@ -16,6 +17,7 @@
 #define TRUSTED "$trusted"
 #define BEFORE  "$before"
 #define ANYBODY "$anybody"
+#define RIGHTS  "$rights"
 
 #define MAX_PARTS 260
 
@@ -64,7 +66,7 @@ next_part(struct slice *rest, struct slice *part)
 	return true;
 }
 
-/* As many as the kind wants: a number unless it is trusted, then roles. */
+/* As many as the kind wants: a number if it may be an account, then roles. */
 static enum err
 read_parts(struct parts *p, struct slice text)
 {
@@ -73,7 +75,7 @@ read_parts(struct parts *p, struct slice text)
 
 	if (!next_part(&text, &p->kind))
 		return ERR_INVALID;
-	has_number = !slice_is(p->kind, TRUSTED);
+	has_number = !slice_is(p->kind, TRUSTED) && !slice_is(p->kind, RIGHTS);
 	if (slice_is(p->kind, ANYBODY))
 		return text.p == NULL ? ERR_OK : ERR_INVALID;
 	if (has_number &&
@@ -87,6 +89,8 @@ read_parts(struct parts *p, struct slice text)
 		if (!uri_unescape(&p->buffer, part, &p->roles[p->n++]))
 			return ERR_INVALID;
 	}
+	if (slice_is(p->kind, RIGHTS))
+		return ERR_OK;
 	/* Other names that begin with $ are the system's groups. */
 	return p->n == 0 || p->roles[0].n == 0 ||
 		       (p->roles[0].p[0] == '$' &&
@@ -179,6 +183,25 @@ read_roles(struct projection_owner *m, const struct parts *p)
 }
 
 static enum err
+read_rights(struct projection_owner *m, const struct parts *p)
+{
+	json_t *roles = json_array();
+	struct own_rights rights;
+	size_t i;
+	enum err e;
+
+	for (i = 0; i < p->n; i++)
+		json_array_append_new(
+		    roles, json_stringn(p->roles[i].p, p->roles[i].n));
+	if ((e = own_rights_init(&rights, roles, 0)) == ERR_OK) {
+		m->who = identity_keep(rights.who);
+		own_rights_fini(&rights);
+	}
+	json_decref(roles);
+	return e;
+}
+
+static enum err
 find_account(struct projection_owner *m, const struct server *server,
     const struct parts *p)
 {
@@ -207,6 +230,8 @@ find_owner(struct projection_owner *m, const struct server *server,
 		return ERR_OK;
 	if (slice_is(p->kind, TRUSTED))
 		return read_roles(m, p);
+	if (slice_is(p->kind, RIGHTS))
+		return read_rights(m, p);
 	if (slice_is(p->kind, ACCOUNT) || slice_is(p->kind, BEFORE))
 		return find_account(m, server, p);
 	return ERR_INVALID;

@@ -1,5 +1,6 @@
 /*
- * projection_owner - the user with whose rights a projection reads and writes.
+ * projection_owner - for whom rill-projector reads and writes: a projection's
+ * own rights, or the user who owns it.
  *
  * Definitions store the owner as a text, which rill-projector sends after its
  * key (projector.h).  It is ASCII whatever letters logins and groups have: its
@@ -10,6 +11,7 @@
  *   $before;1234;ann;billing  whoever had this login at this position of $all;
  *                             older definitions do not say which of the two
  *   $anybody                  nobody in particular
+ *   $rights;billing;sales     these roles, as in store/access/own_rights.h
  *
  * Bearers of tokens, and clients of a gateway that is --insecure, are trusted
  * too.

@@ -5,6 +5,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/accounts.h"
 #include "fcgi/service/connectors/rights.h"
+#include "fcgi/service/projections/rights.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
 
@@ -69,6 +70,7 @@ accounts_command(struct request *r, struct slice login, accounts_command_f *f)
 	if (!accounts_check_admin(r, login))
 		return false;
 	connector_rights_adopt_all(r->server);
+	projection_rights_adopt_all(r->server);
 	return conclude(r, login, f(&u, login));
 }
 
@@ -100,6 +102,7 @@ accounts_update(struct request *r, const struct user_wish *w)
 	if (!users_details_fit(w, why))
 		return fail_because(r, ERR_INVALID, why);
 	connector_rights_adopt_all(r->server);
+	projection_rights_adopt_all(r->server);
 	return conclude(r, w->login, users_update(&u, w));
 }
 

@@ -73,6 +73,27 @@ add_switches(json_t *config)
 	json_decref(off);
 }
 
+/* The roles are printed as "projections set" takes them. */
+static void
+print_rights(const json_t *projection)
+{
+	const json_t *roles = json_object_get(projection, "rights"), *role;
+	const json_int_t skipped =
+	    json_integer_value(json_object_get(projection, "unreadable"));
+	size_t i;
+
+	json_array_foreach(roles, i, role) {
+		fputs(i == 0 ? "rights=" : ",", stdout);
+		ctl_text_print(stdout,
+		    slice(json_string_value(role), json_string_length(role)));
+	}
+	if (i > 0)
+		putchar('\n');
+	if (skipped > 0)
+		printf("\nEvents skipped for lack of rights: %lld\n",
+		    (long long)skipped);
+}
+
 int
 ctl_projections_show(struct ctl_remote *r)
 {
@@ -87,11 +108,12 @@ ctl_projections_show(struct ctl_remote *r)
 		json_object_set(json_array_get(one, 0), "config", r->document);
 		print_projections(one, r->args->json);
 	}
-	json_decref(one);
 	if (status == EX_OK && !r->args->json) {
 		putchar('\n');
 		ctl_settings_print(r->document);
+		print_rights(json_array_get(one, 0));
 	}
+	json_decref(one);
 	return status;
 }
 

@@ -30,7 +30,8 @@ ctl_settings_of_projection(size_t i)
 	    "trackEmittedStreams", "checkpointHandledThreshold",
 	    "checkpointAfterMs", "checkpointUnhandledBytesThreshold",
 	    "pendingEventsThreshold", "maxWriteBatchLength",
-	    "maxAllowedWritesInFlight", "projectionExecutionTimeout", NULL};
+	    "maxAllowedWritesInFlight", "projectionExecutionTimeout", "rights",
+	    "acceptLostRights", NULL};
 
 	return names[i];
 }

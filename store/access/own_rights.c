@@ -68,6 +68,14 @@ own_rights_roles_of(const struct identity *who)
 	return roles;
 }
 
+bool
+own_rights_is_holder(const struct identity *who, struct slice role)
+{
+	return identity_is_signed_in(who) &&
+	       (slice_is(role, "$all") || slice_is(role, "$accounts") ||
+		   identity_has_exact_role(who, role));
+}
+
 /* A token's name counts only as a login. */
 enum err
 own_rights_init(struct own_rights *r, const json_t *roles, uint64_t since)

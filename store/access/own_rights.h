@@ -34,6 +34,9 @@ json_t *own_rights_parse(const char *list, const char **why);
 /* Somebody's roles, likewise.  An administrator's are just $admins. */
 json_t *own_rights_roles_of(const struct identity *);
 
+/* Whether somebody has one of these roles.  Each needs a sign-in, even $all. */
+bool own_rights_is_holder(const struct identity *, struct slice role);
+
 /* Call own_rights_fini() after ERR_OK.  ERR_TOO_LARGE: too many roles. */
 enum err own_rights_init(
     struct own_rights *, const json_t *roles, uint64_t since);

@@ -3,6 +3,7 @@
 #include "lib/buf.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
+#include "store/access/own_rights.h"
 #include "store/access/projections.h"
 #include "store/access/stream_sets.h"
 
@@ -106,4 +107,24 @@ projection_access_check(
 	while (e == ERR_OK && json_iter_next(&it, &earlier))
 		e = check_sources(tx, who, earlier);
 	return e;
+}
+
+/* A check_f. */
+static enum err
+check_role(struct txn *tx, const struct identity *who, struct slice role)
+{
+	(void)tx;
+	return own_rights_is_holder(who, role) ? ERR_OK : ERR_DENIED;
+}
+
+bool
+projection_access_holds_rights(
+    const struct identity *who, const struct json_value *definition)
+{
+	const struct json_value roles = json_member(*definition, "rights");
+
+	return has_elements(roles) &&
+	       check_each(NULL, who, roles, check_role) == ERR_OK &&
+	       check_each(NULL, who, json_member(*definition, "earlierRights"),
+		   check_role) == ERR_OK;
 }

@@ -1,9 +1,11 @@
 /*
- * projections - whether somebody may read all that a projection reads,
- * and so what it computes.
+ * projections - whether somebody may read all that a projection reads, or has
+ * its rights, and so may read what it computes.
  */
 #ifndef STORE_ACCESS_PROJECTIONS_H
 #define STORE_ACCESS_PROJECTIONS_H
+
+#include <stdbool.h>
 
 #include "lib/err.h"
 #include "lib/slice.h"
@@ -26,5 +28,12 @@ struct json_value projection_access_sources(
  */
 enum err projection_access_check(
     struct txn *, const struct identity *who, struct slice definition);
+
+/*
+ * Whether somebody holds each role in "rights" and "earlierRights" of a
+ * definition, or of its copy.  False if it has none.
+ */
+bool projection_access_holds_rights(
+    const struct identity *who, const struct json_value *definition);
 
 #endif

@@ -187,42 +187,6 @@ check_sources(const struct check *c, uint64_t version, struct slice definition)
 	return e;
 }
 
-/* ERR_DENIED: the reader's login has changed hands since the position. */
-static enum err
-check_same_account(const struct check *c, uint64_t position)
-{
-	struct page *pg;
-	struct stream s;
-	int64_t number;
-	enum err e =
-	    open_prefixed(c->tx, NAME_OF_ACCOUNTS, identity_login(c->who), &s);
-
-	if (e != ERR_OK || s.last == EVENT_NUMBER_NONE)
-		return e;
-	pg = page_new();
-	for (number = s.last; e == ERR_OK; number--) {
-		if ((e = read_one(c->tx, &s, number, pg)) != ERR_OK ||
-		    page_entry(pg, 0)->event.position < position)
-			break;
-		if (slice_is(page_entry(pg, 0)->event.type, "$UserCreated") ||
-		    s.last - number == PAGE_MAX_EVENTS)
-			e = ERR_DENIED;
-	}
-	page_free(&pg);
-	return e == ERR_NO_EVENT || e == ERR_CORRUPT ? ERR_DENIED : e;
-}
-
-static bool
-is_owner(const struct check *c, struct json_value definition)
-{
-	struct json_value login = json_member(definition, "login");
-
-	if (login.kind != JSON_KIND_STRING)
-		login = json_member(json_member(definition, "runAs"), "name");
-	return identity_is_signed_in(c->who) &&
-	       is_text(login, identity_login(c->who));
-}
-
 /* Only what stands before the first {0} and after the last is compared. */
 static bool
 fits_pattern(struct json_value pattern, struct slice stream)
@@ -298,12 +262,8 @@ check_version(
 	    is_text(json_member(definition, "mode"), slice_str("Transient")))
 		return ERR_OK;
 	c->is_result = true;
-	if (c->reads_all)
+	if (c->reads_all || projection_access_holds_rights(c->who, &definition))
 		return ERR_OK;
-	if (is_owner(c, definition) &&
-	    (e = check_same_account(c, MIN(version, c->position))) !=
-		ERR_DENIED)
-		return e;
 	return check_sources(c, version, definition.text);
 }
 
@@ -478,6 +438,20 @@ has_generated_acl(struct slice name, struct slice acl)
 	       acl_find(acl, "$mr", &list) && is_text(list, slice_str("$all"));
 }
 
+/* Whether a stream has a $r that decides alone, since somebody chose it. */
+static enum err
+find_chosen_list(struct txn *tx, struct slice name, struct slice acl, bool *has)
+{
+	const struct policies *p;
+	struct json_value list;
+	enum err e = ERR_OK;
+
+	*has = acl_find(acl, "$r", &list) && !has_generated_acl(name, acl);
+	if (*has && (e = defaults_get_policies(tx, &p)) == ERR_OK)
+		*has = p == NULL || p->keeps_acls;
+	return e;
+}
+
 /* False for most streams, and reads nothing. */
 static bool
 may_hold_results(struct slice name, const struct settings *s)
@@ -488,7 +462,7 @@ may_hold_results(struct slice name, const struct settings *s)
 	size_t i;
 
 	if (acl_find(s->acl, "$r", &list))
-		return has_generated_acl(name, s->acl);
+		return true;
 	if (!slice_starts(name, NAME_OF_OUTPUT))
 		return s->acl.n > 0 || s->max_count > 0 || s->max_age > 0 ||
 		       s->truncate_before > 0 || s->cache_control > 0;
@@ -528,13 +502,17 @@ result_access_check(
 	    .reads_all = identity_is_server(who) || identity_is_admin(who),
 	    .stream = is_meta ? name_base(s->name) : s->name,
 	    .position = UINT64_MAX};
+	struct json_value list;
 	struct page *pg;
+	bool is_chosen;
 	enum err e;
 
 	if ((c.reads_all && !s->is_public) ||
 	    !may_hold_results(c.stream, settings))
 		return ERR_OK;
-	if ((e = find_own_rule(tx, c.stream)) != ERR_NO_EVENT)
+	e = find_chosen_list(tx, c.stream, settings->acl, &is_chosen);
+	if (e != ERR_OK || is_chosen ||
+	    (e = find_own_rule(tx, c.stream)) != ERR_NO_EVENT)
 		return e;
 	pg = page_new();
 	c.scratch = page_new();
@@ -544,7 +522,7 @@ result_access_check(
 	/* Nothing tells any more what its projection has read. */
 	if (e == ERR_OK && !c.is_result &&
 	    slice_starts(c.stream, NAME_OF_OUTPUT) &&
-	    has_generated_acl(c.stream, settings->acl))
+	    acl_find(settings->acl, "$r", &list))
 		e = ERR_DENIED;
 	s->holds_results = c.is_result;
 	if ((c.is_result && who != NULL) || e != ERR_OK)

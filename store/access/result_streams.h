@@ -5,8 +5,8 @@
  * Nothing stored marks such a stream, since earlier releases and KurrentDB have
  * written them too.  It is one if a projection's definition gives its name,
  * and, outside $projections-, if it has settings and its oldest or its newest
- * event is a result.  A $r that somebody has chosen for it decides alone, and
- * so does the rule of a stream policy.
+ * event is a result.  A $r that somebody has chosen for it decides alone,
+ * unless stream policies have replaced the ACLs; so does a policy's rule.
  *
  * Results outlive the source that they came from.  So the versions that wrote
  * these two events count as well as the current one.

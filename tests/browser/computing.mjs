@@ -26,6 +26,19 @@ async function remove(name) {
 }
 
 export const computing = {
+  async "a projection's rights are changed"(v) {
+    const name = fresh("rights");
+    await make(name, count(name));
+    await v.enter();
+    await v.open("Projections");
+    await v.page.getByRole("link", { name }).click();
+    await card(v, "Overview").getByText("$admins").waitFor();
+    await v.page.getByLabel("Roles", { exact: true }).fill("sales,billing");
+    await button(v, "Change rights").click();
+    await card(v, "Overview").getByText("sales, billing").waitFor();
+    await remove(name);
+  },
+
   async "a projection is made from the example, and stopped, reset and deleted"(v) {
     const name = fresh("types"), type = fresh("made");
     await write(fresh("any"), [type, "{}"]);

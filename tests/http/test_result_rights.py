@@ -2,10 +2,11 @@
 
 import pytest
 
-from events import ADMIN, event, new_name, path, post, set_metadata, write
+import groups
+from events import ADMIN, event, get, new_name, path, post, set_metadata, write
 from node import Node, wait_until
 from projections import SECONDS, await_state, command, make, quote
-from users import create, make_user
+from users import make_user
 
 Headers = dict[str, str]
 
@@ -117,16 +118,31 @@ def test_a_name_that_begins_like_a_closed_one_closes_nothing(projecting: Node, p
     assert readers(projecting, f"$projections-{pay}-partitions", {}) == [401]
 
 
-def test_the_owner_reads_them_but_not_an_heir_of_the_login(projecting: Node, pay: str) -> None:
-    login, owner = make_user(projecting, "$ops")
-    projecting.append(f"{pay}-2", {"open": 1})
-    make(projecting, pay, f"fromCategory('{pay}'){LAST}.outputState()", headers=owner)
-    assert readers(projecting, f"$projections-{pay}-result", {}, owner) == [401, 200]
-    assert projecting.request("DELETE", f"/users/{login}", headers=ADMIN).status == 200
-    create(projecting, login, fullName="An Heir")
-    heir = owner  # the same login and password
-    assert readers(projecting, f"{pay}-2", heir) == [200]
-    assert readers(projecting, f"$projections-{pay}-result", heir) == [401]
+@pytest.mark.parametrize("output, stream", [(".outputState()", "$projections-{0}-result"), (".outputTo('{0}')", "{0}")])
+def test_a_list_that_policies_have_replaced_does_not_publish_them(
+        projecting: Node, pay: str, staff: Headers, output: str, stream: str) -> None:
+    def policy(role: str) -> dict[str, list[str]]:
+        return {right: [role] for right in ("$r", "$w", "$d", "$mr", "$mw")}
+
+    def decide_by(kind: str) -> None:
+        write(projecting, "$authorization-policy-settings", [event({"streamAccessPolicyType": kind}, "$authorization-policy-changed")], ADMIN)
+
+    _, stranger = make_user(projecting)
+    make(projecting, pay, f"fromCategory('{pay}')" + LAST + output.format(pay))
+    await_state(projecting, pay, SECRET)
+    set_metadata(projecting, stream.format(pay), {"$acl": {"$r": "staff"}}, ADMIN)
+    write(projecting, "$policies", [event({
+        "streamPolicies": {"open": policy("$all"), "staff": policy("staff")},
+        "streamRules": [{"startsWith": f"{pay}-", "policy": "staff"}, {"startsWith": "$projections-", "policy": "open"}],
+        "defaultStreamRules": {"userStreams": "open", "systemStreams": "staff"}}, "$policy-updated")], ADMIN)
+    groups.make(projecting, stream.format(pay), acl=["$all"])
+    decide_by("streampolicy")
+    try:
+        assert readers(projecting, stream.format(pay), stranger, staff) == [401, 200]
+        messages = groups.group(stream.format(pay), 1)
+        assert [get(projecting, messages, groups.MESSAGES, who).status for who in (stranger, staff)] == [401, 200]
+    finally:
+        decide_by("acl")
 
 
 def test_results_of_an_unknown_projection_are_for_admins(projecting: Node, name: str, staff: Headers) -> None:

@@ -11,7 +11,7 @@ import pytest
 import skips
 import projections
 from events import JSON, event, fill, get, new_name, path, set_metadata, started, write
-from node import BUILD, Node
+from node import BUILD, Node, wait_until
 from rillctl_client import RILLCTL, SECONDS, assert_refused, rillctl, said
 from test_client import a_server_of_our_own  # noqa: F401
 from test_user import Terminal
@@ -212,6 +212,16 @@ def test_a_misspelt_stream_is_not_deleted_permanently(node, name):
 # Projections.
 
 COUNTING = "fromStream('%s').when({$init: () => ({n: 0}), $any: s => { s.n += %d }})\n"
+
+
+def test_a_projections_rights_are_set_and_shown(projecting: Node, name: str) -> None:
+    set_metadata(projecting, f"{name}.pay", {"$acl": {"$r": "hr"}})
+    write(projecting, f"{name}.pay", [event()])
+    said(admin(projecting, "projections", "create", name, "-", "--disabled", text=f"fromStreams('{name}', '{name}.pay')"))
+    said(admin(projecting, "projections", "set", name, "rights=sales,billing"))
+    said(admin(projecting, "projections", "start", name))
+    wait_until(lambda: "Events skipped for lack of rights: 1" in said(admin(projecting, "projections", "show", name)), SECONDS, "it is counted")
+    assert "rights=sales,billing" in said(admin(projecting, "projections", "show", name))
 
 
 def test_the_life_of_a_projection(projecting, name):

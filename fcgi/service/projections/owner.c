@@ -7,6 +7,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/projections/owner.h"
+#include "fcgi/service/projections/rights.h"
 #include "lib/identity.h"
 #include "store/access/projections.h"
 #include "store/process/transaction.h"
@@ -64,7 +65,8 @@ projection_check_reader(const struct request *r, const json_t *definition)
 	struct reader reader = {.who = r->who};
 	enum err e;
 
-	if (identity_is_admin(r->who) || is_callers(r, definition))
+	if (identity_is_admin(r->who) ||
+	    projection_rights_cover_state(r, definition))
 		return ERR_OK;
 	if ((reader.definition = json_dumps(definition, JSON_COMPACT)) == NULL)
 		return ERR_NO_MEMORY;
@@ -76,13 +78,11 @@ projection_check_reader(const struct request *r, const json_t *definition)
 enum err
 projection_take_over(const struct request *r, json_t *definition)
 {
-	enum err e;
+	const enum err e = projection_check_reader(r, definition);
 
-	if (identity_is_admin(r->who) || is_callers(r, definition))
-		return ERR_OK;
-	if ((e = projection_check_reader(r, definition)) == ERR_OK)
-		projection_set_owner(r, definition);
-	return e;
+	return e != ERR_OK || projection_rights_are_held(r, definition)
+		   ? e
+		   : projection_set_owner(r, definition);
 }
 
 /* What is in a buf, which is freed. */
@@ -141,7 +141,7 @@ print_for_older_nodes(const struct request *r)
 	return make_string(&text);
 }
 
-void
+enum err
 projection_set_owner(const struct request *r, json_t *definition)
 {
 	struct slice login = identity_login(r->who);
@@ -150,6 +150,7 @@ projection_set_owner(const struct request *r, json_t *definition)
 	json_object_set_new(
 	    definition, "login", json_stringn(login.p, login.n));
 	json_object_set_new(definition, "runAs", print_for_older_nodes(r));
+	return projection_rights_grant(r, definition);
 }
 
 /* Whether it names nobody, or an account that can no longer act. */
@@ -165,14 +166,17 @@ is_ownerless(const struct request *r, const json_t *definition)
 	return is;
 }
 
-void
+enum err
 projection_renew_owner(
     const struct request *r, json_t *definition, bool may_adopt)
 {
-	bool is_trusted = r->account.number == EVENT_NUMBER_NONE;
+	const bool needs_owner =
+	    is_transient(definition) ||
+	    json_object_get(definition, PROJECTION_RIGHTS) == NULL;
 
-	if ((is_trusted && is_callers(r, definition)) ||
-	    (may_adopt && identity_is_admin(r->who) &&
+	if ((is_transient(definition) && is_callers(r, definition)) ||
+	    (may_adopt && needs_owner && identity_is_admin(r->who) &&
 		is_ownerless(r, definition)))
-		projection_set_owner(r, definition);
+		return projection_set_owner(r, definition);
+	return ERR_OK;
 }

@@ -3,7 +3,8 @@
  *
  * A definition keeps it as three texts: "maker", as
  * fcgi/auth/projection_owner.h has it, "login", for people, and "runAs", in
- * which nodes of version 0.2 look for "login; group, group".
+ * which nodes of version 0.2 look for "login; group, group".  What it may
+ * read does not follow from that: see rights.h.
  */
 #ifndef FCGI_SERVICE_PROJECTIONS_OWNER_H
 #define FCGI_SERVICE_PROJECTIONS_OWNER_H
@@ -25,28 +26,33 @@ bool projection_may_change(const struct request *, const struct json_t *);
 bool projection_may_see(const struct request *, const struct json_t *);
 
 /*
- * Whether somebody may read what it has computed: its owner may, and whoever
- * may read all of its sources.  ERR_DENIED, or as transaction_read().
+ * Whether somebody may read what it has computed: whoever holds all the roles
+ * that it has had may, and whoever may read all of its sources.  ERR_DENIED, or
+ * as transaction_read().
  */
 enum err projection_check_reader(const struct request *, const struct json_t *);
 
 /*
  * Call this before its source is replaced.  Unless a member of $admins asks,
  * the new source must not run with another's rights, nor inherit a state that
- * its author may not read: the author becomes the owner.  Returns as
- * projection_check_reader().
+ * its author may not read: an author who lacks one of its roles becomes the
+ * owner.  Returns as projection_check_reader().
  */
 enum err projection_take_over(const struct request *, struct json_t *);
 
-/* Record the caller as the owner of a definition. */
-void projection_set_owner(const struct request *, struct json_t *definition);
+/*
+ * Record the caller as the owner of a definition, and give it their rights.
+ * Fails as transaction_read().
+ */
+enum err projection_set_owner(
+    const struct request *, struct json_t *definition);
 
 /*
- * The same if the caller is the owner and came by ES-TrustedAuth, so that no
- * account has their current groups.  Also if may_adopt, the caller is in
- * $admins, and the definition names nobody, or an account that cannot act.
+ * The same if it is the caller's and transient, so that it has their current
+ * rights.  Also if may_adopt, the caller is in $admins, and it needs an owner
+ * but names nobody, or an account that cannot act.
  */
-void projection_renew_owner(
+enum err projection_renew_owner(
     const struct request *, struct json_t *definition, bool may_adopt);
 
 /* The client as an owner, for rill-projector; the caller releases it. */

@@ -11,10 +11,12 @@
 #include "fcgi/service/projections/owner.h"
 #include "fcgi/service/projections/projections.h"
 #include "fcgi/service/projections/projector.h"
+#include "fcgi/service/projections/rights.h"
 #include "fcgi/service/projections/status.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
 #include "lib/identity.h"
+#include "store/access/own_rights.h"
 #include "store/audit/record.h"
 #include "store/process/ipc/sidecar.h"
 #include "store/projections/built_in.h"
@@ -29,8 +31,8 @@ refuse_right(struct request *r)
 	return fail_titled(r, ERR_DENIED, "Not authorized",
 	    "Only members of $admins and $ops can do this, or, for a transient "
 	    "projection, the user who created it. To replace a source, you "
-	    "must "
-	    "be allowed to read the projection's state.");
+	    "must be allowed to read the projection's state; to let it emit, "
+	    "you must have its rights.");
 }
 
 static bool
@@ -89,7 +91,7 @@ is_runnable(const json_t *definition)
 /*
  * Have rill-projector check a definition's source, and record what it reads,
  * or why it cannot be run.  It runs beside the other sources of its author
- * (fcgi/auth/projection_owner.h), or alone if that is NULL.
+ * (see "as" in projector.h), or alone if that is NULL.
  */
 static bool
 check_source(
@@ -120,10 +122,10 @@ check_source(
 	return is_taken;
 }
 
-/* Put a source into a definition, and check it. */
+/* Put a source into a definition of this mode, and check it. */
 static bool
-put_source(
-    struct request *r, json_t *definition, const struct projection_source *s)
+put_source(struct request *r, json_t *definition, struct slice mode,
+    const struct projection_source *s)
 {
 	json_t *properties =
 	    s->properties.n == 0
@@ -139,7 +141,8 @@ put_source(
 	/* jansson refuses NULL, which an empty slice may have. */
 	json_object_set_new(definition, "query",
 	    json_stringn(s->text.n > 0 ? s->text.p : "", s->text.n));
-	author = projection_caller(r);
+	author = slice_is(mode, "Transient") ? projection_caller(r)
+					     : own_rights_roles_of(r->who);
 	is_taken = check_source(r, definition, author, s->may_be_faulty);
 	json_decref(author);
 	return is_taken;
@@ -173,7 +176,7 @@ projections_name(struct request *r, enum projection_mode mode,
 
 /* The settings are the reference's own defaults. */
 static json_t *
-make_definition(struct request *r, const struct projection_spec *w)
+make_definition(const struct projection_spec *w)
 {
 	static const char *const modes[] = {
 	    [PROJECTION_CONTINUOUS] = "Continuous",
@@ -187,7 +190,6 @@ make_definition(struct request *r, const struct projection_spec *w)
 	       *d = json_pack("{s:s, s:b, s:o}", "mode", modes[w->mode],
 		   "enabled", w->is_enabled, "config", config);
 
-	projection_set_owner(r, d);
 	projection_new_run(d);
 	json_object_set_new(d, "dialect",
 	    json_string(w->source.dialect != NULL ? w->source.dialect
@@ -214,15 +216,17 @@ audit_details(struct slice name)
 bool
 projections_create(struct request *r, const struct projection_spec *w)
 {
-	json_t *d = make_definition(r, w);
+	json_t *d = make_definition(w);
 	bool is_created = false;
 	char *record;
 	const struct slice audit = audit_prepare(&record, "ProjectionCreated",
 	    identity_login(r->who), audit_details(w->name));
+	const enum err e =
+	    d == NULL ? ERR_NO_MEMORY : projection_set_owner(r, d);
 
-	if (d == NULL)
-		fail_with(r, ERR_NO_MEMORY);
-	else if (put_source(r, d, &w->source))
+	if (e != ERR_OK)
+		fail_with(r, e);
+	else if (put_source(r, d, projection_text(d, "mode"), &w->source))
 		is_created = check_created(r, w->name,
 		    projection_create(r->server->store, w->name, d, audit));
 	free(record);
@@ -236,6 +240,7 @@ struct edit {
 	struct slice name;
 	json_t *members;  /* to set in the definition */
 	json_t *settings; /* to set in its "config" */
+	json_t *rights;   /* see projection_rights_take() */
 	json_t *enabled;  /* to enable it: the definition that was checked */
 	bool resets;      /* see projection_new_run() */
 	bool reloads;     /* the change becomes its version */
@@ -280,6 +285,30 @@ count_change(json_t *definition, const struct edit *c)
 		json_object_set(definition, "epoch", changes);
 }
 
+/* Settle with which rights it runs, unless the caller may not change it so. */
+static enum err
+authorize_change(json_t *definition, const struct edit *c)
+{
+	const struct request *r = c->request;
+	const json_t *config = json_object_get(definition, "config");
+	enum err e;
+
+	if (!projection_may_change(r, definition))
+		return ERR_DENIED;
+	e = projection_rights_adopt(r->server, c->name, definition);
+	if (e == ERR_OK && json_object_get(c->members, "query") != NULL)
+		e = projection_take_over(r, definition);
+	if (e != ERR_OK)
+		return e;
+	if (projection_flag(c->settings, "emitEnabled") &&
+	    !projection_flag(config, "emitEnabled") &&
+	    !projection_rights_are_held(r, definition))
+		return ERR_DENIED;
+	e = projection_rights_apply(r->server, definition, c->rights);
+	return e == ERR_OK ? projection_renew_owner(r, definition, c->adopts)
+			   : e;
+}
+
 /* A projection_change_f. */
 static enum err
 make_change(json_t *definition, void *arg)
@@ -288,10 +317,7 @@ make_change(json_t *definition, void *arg)
 	json_t *config = json_object_get(definition, "config");
 	enum err e;
 
-	if (!projection_may_change(c->request, definition))
-		return ERR_DENIED;
-	if (json_object_get(c->members, "query") != NULL &&
-	    (e = projection_take_over(c->request, definition)) != ERR_OK)
+	if ((e = authorize_change(definition, c)) != ERR_OK)
 		return e;
 	if (c->must_be_stopped &&
 	    json_is_true(json_object_get(definition, "enabled")))
@@ -309,7 +335,6 @@ make_change(json_t *definition, void *arg)
 		json_object_update(config, c->settings);
 	else
 		json_object_set(definition, "config", c->settings);
-	projection_renew_owner(c->request, definition, c->adopts);
 	return ERR_OK;
 }
 
@@ -333,12 +358,15 @@ static bool
 change_projection(struct edit *c, const char *action)
 {
 	struct request *r = c->request;
+	struct projection_edit edit = {.make = make_change, .arg = c};
+	json_t *details = audit_details(c->name);
 	char *record;
-	const struct projection_edit edit = {make_change, c,
-	    audit_prepare(&record, action, identity_login(r->who),
-		audit_details(c->name))};
-	enum err e = projection_change(r->server->store, c->name, &edit);
+	enum err e;
 
+	json_object_update(details, c->rights);
+	edit.audit =
+	    audit_prepare(&record, action, identity_login(r->who), details);
+	e = projection_change(r->server->store, c->name, &edit);
 	free(record);
 	return e == ERR_OK || refuse_change(r, c->name, e);
 }
@@ -408,7 +436,8 @@ replace_source(struct edit *c, const struct projection *p,
 	c->resets =
 	    end.is_completed && strcmp(dialect, PROJECTION_EVENTSTORE4) != 0;
 	json_object_set_new(c->members, "dialect", json_string(dialect));
-	return put_source(c->request, c->members, s) &&
+	return put_source(c->request, c->members,
+		   projection_text(p->definition, "mode"), s) &&
 	       change_projection(c, "ProjectionChanged");
 }
 
@@ -462,15 +491,35 @@ projections_may_configure(struct request *r, struct slice name)
 	       (identity_is_operator(r->who) || refuse_right(r));
 }
 
+static bool
+check_has_rights(struct request *r, struct slice name)
+{
+	struct projection p;
+	bool has;
+
+	if (!read_for_change(r, name, &p))
+		return false;
+	has = !slice_is(projection_text(p.definition, "mode"), "Transient");
+	projection_fini(&p);
+	return has || fail_because(r, ERR_INVALID,
+			  "A transient projection has the rights of its owner: "
+			  "create a onetime projection instead.");
+}
+
 bool
 projections_configure(struct request *r, struct slice name, json_t *settings)
 {
-	struct edit c = {.request = r,
-	    .name = name,
-	    .settings = settings,
-	    .must_be_stopped = true};
+	struct edit c = {.request = r, .name = name, .settings = settings};
+	bool is_done;
 
-	return change_projection(&c, "ProjectionConfigured");
+	if ((c.rights = projection_rights_take(r, settings)) == NULL)
+		return false;
+	c.reloads = json_object_size(c.rights) > 0;
+	c.must_be_stopped = !c.reloads || json_object_size(settings) > 0;
+	is_done = (!c.reloads || check_has_rights(r, name)) &&
+		  change_projection(&c, "ProjectionConfigured");
+	json_decref(c.rights);
+	return is_done;
 }
 
 /* Any new version of the definition clears a fault of a handler. */

@@ -76,7 +76,10 @@ bool projections_may_change(struct request *, struct slice name);
 bool projections_set_source(struct request *, struct slice name,
     const struct projection_source *, const bool *emits);
 
-/* Change the settings that an object names; the others stay. */
+/*
+ * Change the settings that an object names; the others stay.  Those of rights.h
+ * are taken out of it, and alone can be changed while the projection runs.
+ */
 bool projections_may_configure(struct request *, struct slice name);
 bool projections_configure(
     struct request *, struct slice name, struct json_t *settings);

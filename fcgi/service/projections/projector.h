@@ -8,7 +8,8 @@
  *   {"try": "fromAll().when(...)", "emits": false, "as": "$account;7;ann"}
  *   {"read": "{\"query\": ...}", "as": "$account;7;ann"}
  *
- * and gets one of these responses:
+ * where the first may have an array of roles as its "as", and gets one of these
+ * responses:
  *
  *   {"definition": {...}}     to the first: what the source reads
  *   {"outcome": "..."}        to the second: its results on the newest events

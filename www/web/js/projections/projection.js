@@ -102,7 +102,48 @@ function faultNote(text, edited) {
 function facts(p) {
   /** @type {[string, any][]} */
   const list = [["Status", tag(p)], ["Progress", progress(p)], ["Position", p.position || "—"], ["Events processed", p.eventsProcessedAfterRestart.toLocaleString()], ["Mode", kind(p)]];
+  if (p.rights) list.push(["Rights", p.rights.join(", ")]);
+  if (p.unreadable) list.push(["Unreadable events", p.unreadable.toLocaleString()]);
   return list.map(([name, value]) => [h("dt", null, name), h("dd", { class: "number" }, value)]);
+}
+
+/** A form for its roles. @param {string} name @param {() => Promise<unknown>} refresh */
+function rightsForm(name, refresh) {
+  const roles = h("input", { required: true, placeholder: "sales, billing", spellcheck: "false", autocomplete: "off" });
+  const accept = h("button", { type: "button", class: "danger", onclick: acceptLoss }, "Go on without the stream…");
+
+  /** @param {object} settings */
+  async function configure(settings) {
+    try {
+      await command("PUT", path(name, "config"), settings);
+      notify(`Changed the rights of ${name}.`);
+      await refresh();
+    } catch (error) {
+      notify(reason(error), "fault");
+    }
+  }
+
+  async function acceptLoss() {
+    if (await confirmed("Go on without the stream?", "From now on, the projection skips the events of all streams that have been closed to it so far.", "Skip these events"))
+      await configure({ acceptLostRights: true });
+  }
+
+  /** @param {Event} event */
+  function save(event) {
+    event.preventDefault();
+    return configure({ rights: roles.value });
+  }
+
+  return {
+    element: h("form", { class: "card", onsubmit: save }, h("h2", null, "Rights"),
+      field("Roles", roles, "It reads and writes with these, whatever becomes of its creator's account."),
+      h("div", { class: "actions" }, h("button", null, "Change rights"), accept)),
+    /** What has been typed stays. @param {Projection} p */
+    show(p) {
+      roles.defaultValue = p.rights?.join(", ") ?? "";
+      accept.hidden = !p.stateReason.includes("acceptLostRights");
+    },
+  };
 }
 
 /** What may be done with it. @param {string} name @param {() => Promise<unknown>} refresh */
@@ -159,7 +200,8 @@ export async function projectionView({ main, signal, args }) {
   const { query: source, emitEnabled = false, definition } = await readQuery();
   const bench = await workbench({ source, emits: emitEnabled, isFixed: !mayChange, signal });
   const state = h("dl", { class: "facts" }), fault = h("div"), computed = computedCard(name, signal), buttons = commands(name, refresh);
-  let before = "";
+  const rights = rightsForm(name, refresh);
+  let before = "", mode = "";
 
   async function refresh() {
     /** @type {Projection} */
@@ -167,7 +209,9 @@ export async function projectionView({ main, signal, args }) {
     await computed.refresh();
     if (JSON.stringify(projection) === before) return;
     before = JSON.stringify(projection);
+    ({ mode } = projection);
     buttons.show(projection);
+    rights.show(projection);
     fill(state, facts(projection));
     fill(fault, projection.stateReason === "" ? null : faultNote(projection.stateReason, bench.edited));
     // The line's number is that of the saved source.
@@ -189,6 +233,7 @@ export async function projectionView({ main, signal, args }) {
   fill(main, h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, "Projection "), name), mayChange ? buttons.elements : null), fault,
     h("div", { class: "workbench" }, h("form", { class: "card", onsubmit: save }, h("h2", null, "Source"), bench.fields,
       h("div", { class: "actions" }, mayChange ? h("button", { class: "primary" }, "Save") : null, bench.trial)),
-    h("div", null, bench.outcome, h("section", { class: "card" }, h("h2", null, "Overview"), state), computed.element)));
+    h("div", null, bench.outcome, h("section", { class: "card" }, h("h2", null, "Overview"), state), computed.element,
+      mayChange && mode !== "Transient" ? rights.element : null)));
   poll(signal, refresh);
 }

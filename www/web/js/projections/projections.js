@@ -16,6 +16,8 @@ import { excerpt } from "../widgets/viewer.js";
  * @property {string} position
  * @property {number} progress in percent; -1: it has not begun
  * @property {number} eventsProcessedAfterRestart
+ * @property {string[]} [rights] its roles
+ * @property {number} [unreadable] events skipped for lack of them
  */
 
 /** @type {Record<string, string>} */
