@@ -148,7 +148,7 @@ export class Node {
   /**
    * The newest event of a stream.
    * @param {string} stream @param {AbortSignal} [signal]
-   * @returns {Promise<{ number: number, data: any, metadata: any } | null>}
+   * @returns {Promise<{ number: number, type: string, data: any, metadata: any } | null>}
    */
   async newest(stream, signal) {
     const response = await this.requestWithRetry("GET", `${address(stream)}/head`, { signal,
@@ -156,7 +156,7 @@ export class Node {
     if (response.status === 404 || response.status === 410) return null;
     if (response.status !== 200) throw new Error(`reading the newest event of ${redact(stream)}: ${response.status} ${response.body}`);
     const event = JSON.parse(response.body.toString());
-    return { number: event.eventNumber, data: event.data, metadata: event.metadata };
+    return { number: event.eventNumber, type: event.eventType, data: event.data, metadata: event.metadata };
   }
 
   /** Streams whose names begin so. @param {string} prefix @param {AbortSignal} [signal] @returns {AsyncGenerator<string>} */

@@ -12,6 +12,7 @@ import { History } from "./migrated/history.mjs";
 import { LINES, address, linesOf, pause } from "./node.mjs";
 import { Runner } from "./runner.mjs";
 import { nameOfRights } from "./screen.mjs";
+import { removeStateStreams } from "./state_streams.mjs";
 import { isReserved } from "./targets.mjs";
 import { check } from "./worker_requests.mjs";
 
@@ -118,6 +119,7 @@ export class Projections {
     if (this.#isStopped || number !== known.number) return;
     // A migration may be under way, and an event written now could take the position of one that is still to come.
     if (stored.brought === number && !stored.enabled) return;
+    await removeStateStreams(this.#node, name, stored);
     if (stored.deleted) await this.#remove(name, number, stored);
     else if (stored.enabled && !stored.sourceFault && !stored.definition) await this.#define(name, number, stored);
     else if (stored.enabled && !stored.sourceFault) {

@@ -19,12 +19,14 @@ import { ALL_RIGHTS, Screen } from "./screen.mjs";
 import { feedOf } from "./source.mjs";
 import { IncompatibleSource, SourceChange, earlierPositionOf } from "./source_change.mjs";
 import { Stamp } from "./stamp.mjs";
+import { hasStateStreams } from "./state_streams.mjs";
 import { Refused, Superseded, Writer } from "./writer.mjs";
 
 /**
  * @typedef {{ mode: string, query: string, enabled: boolean, run: string, former?: string[], runAs: string | null,
  *   config: Record<string, any>, definition: import("./engine/engine.mjs").Definition, deleted?: boolean,
  *   deleteEmitted?: boolean, dialect?: import("./engine/engine.mjs").Dialect, version?: number, epoch?: number,
+ *   engineVersion?: number,
  *   first?: string, rightsSince?: number, brought?: number, wasStopped?: boolean, moved?: import("./migrated/history.mjs").Migration }} Stored
  *   a definition as the store has it
  * @typedef {{ definition: number, stream: string, id: number, last: number, at: Record<string, any>, position: string,
@@ -202,7 +204,7 @@ export class Runner {
     this.#hasKept = false;
     const stamp = definition.dialect === "kurrentdb" ? new Stamp(this.#name, this.#stored) : null;
     this.#writer = new Writer(this.#node, { name: this.#name, number: this.#number, run, definition, as: runAs, stamp,
-      wasMigrated: this.#stored.moved !== undefined,
+      wasMigrated: this.#stored.moved !== undefined, hasStateStreams: hasStateStreams(this.#stored),
       tracks: config.trackEmittedStreams === true, isTransient: mode === "Transient" }, found?.number ?? -1, this.#abort.signal);
     this.#feed = null;
     const checkpoint = this.#openMigrated(this.#writer);
@@ -280,6 +282,7 @@ export class Runner {
     this.#engine = this.#engine?.successor() ?? new Engine(this.#stored.runAs);
     const how = { name: this.#name, dialect: this.#stored.dialect, feed: this.#feedOf.stream,
       emits: this.#stored.config.emitEnabled === true, isNew, ends: this.#ends,
+      engineVersion: this.#stored.engineVersion, hasStateStreams: hasStateStreams(this.#stored),
       executionTimeout: this.#stored.config.projectionExecutionTimeout };
     const { fault } = await this.#engine.load(this.#stored.query, how).catch((error) => {
       throw error instanceof Exhausted ? new Failed(`The source cannot be run: ${error.message}`) : error;
@@ -519,7 +522,7 @@ export class Runner {
   async #finish() {
     const engine = /** @type {Engine} */ (this.#engine);
     const { dialect, options } = this.#stored.definition;
-    const hasResults = this.#stored.mode !== "Transient" && (options.producesResults || dialect === "kurrentdb");
+    const hasResults = this.#stored.mode !== "Transient" && this.#stored.engineVersion !== 2 && (options.producesResults || dialect === "kurrentdb");
     const { results = [], fault } = hasResults ? await engine.results() : {};
     if (fault) throw new Failed(formatFault(fault));
     const eof = { stream: "", type: "$Eof", data: "", metadata: { $cp: true } };

@@ -17,7 +17,8 @@ export { Ended, Exhausted };
  * @typedef {[partition: string, state: unknown, isDeleted?: boolean, result?: unknown, migratedAt?: number]} StoredState
  *   migratedAt: it comes from another server, and includes the lines up to this id
  * @typedef {{ handled: number, fault: Fault | null, logs: string[], states: [string, unknown, unknown?][],
- *   fresh: string[], deleted: string[], writes: Written[], results: Result[], isKept?: boolean, cached?: number }} Outcome
+ *   fresh: string[], deleted: string[], writes: Written[], results: Result[], isKept?: boolean, cached?: number,
+ *   causes?: [partition: string, eventId: string][] }} Outcome causes: what changed each state last, with hasStateStreams;
  *   fresh, deleted: partitions, of those with states, that had none before, and whose stream is deleted; isKept: the
  *   output will be returned with that of the next events; cached: how many states it remembers
  * @typedef {{ allStreams?: boolean, allEvents?: boolean, categories: string[], streams: string[], events: string[],
@@ -114,7 +115,7 @@ export class Engine {
    * executionTimeout: see limitsOf().
    * @param {string} source
    * @param {{ name?: string, dialect?: Dialect | null, feed?: string, emits: boolean, isNew: boolean, ends: boolean,
-   *   executionTimeout?: unknown }} how
+   *   executionTimeout?: unknown, engineVersion?: number, hasStateStreams?: boolean }} how
    * @returns {Promise<{ definition?: Definition, fault?: Fault, logs?: string[] }>}
    */
   async load(source, how) {

@@ -191,6 +191,9 @@ make_definition(const struct projection_spec *w)
 		   "enabled", w->is_enabled, "config", config);
 
 	projection_new_run(d);
+	if (w->engine_version == PROJECTION_ENGINE_2)
+		json_object_set_new(
+		    d, "engineVersion", json_integer(w->engine_version));
 	json_object_set_new(d, "dialect",
 	    json_string(w->source.dialect != NULL ? w->source.dialect
 						  : PROJECTION_AUTO));

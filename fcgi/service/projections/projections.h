@@ -46,6 +46,7 @@ struct projection_spec {
 	enum projection_mode mode;
 	struct slice name;
 	struct projection_source source;
+	int engine_version; /* see engine_version.h */
 	bool is_enabled, emits;
 	bool tracks_emitted; /* it records the streams that it creates */
 };
