@@ -9,17 +9,19 @@ import { isDeepStrictEqual } from "node:util";
 import { redact } from "./log.mjs";
 import { address } from "./node.mjs";
 import { hideEarlierRuns } from "./reset.mjs";
+import { stateWrites } from "./state_streams.mjs";
 import { STATE_METADATA, StateReader, printStates } from "./states.mjs";
 import { baseOf, targetError, isReserved } from "./targets.mjs";
 
 /**
  * @typedef {import("./engine/engine.mjs").Outcome} Outcome
- * @typedef {Pick<Outcome, "states" | "fresh" | "deleted" | "writes" | "results">} Batch what is written at once
+ * @typedef {Pick<Outcome, "states" | "fresh" | "deleted" | "writes" | "results" | "causes">} Batch what is written at once
  * @typedef {{ eventId: string, eventType: string, data?: unknown, dataBase64?: string, metadata?: unknown }} Event
  * @typedef {{ stream: string, expectedVersion?: number, events?: Event[] }} Append
  * @typedef {import("./engine/engine.mjs").Written} Written
  * @typedef {{ name: string, number: number, run: string, tracks: boolean, isTransient: boolean, as?: string | null,
- *   definition: import("./engine/engine.mjs").Definition, stamp?: import("./stamp.mjs").Stamp | null, wasMigrated?: boolean }} Projection
+ *   definition: import("./engine/engine.mjs").Definition, stamp?: import("./stamp.mjs").Stamp | null, wasMigrated?: boolean,
+ *   hasStateStreams?: boolean }} Projection
  *   number: of the definition's event; as: with whose rights it writes; stamp: none in Event Store 4's dialect
  */
 
@@ -99,10 +101,12 @@ export class Writer {
 
   /**
    * Write it, also when others write to the same streams.  Throws Superseded, Refused.
-   * @param {Batch} batch @param {object} progress
+   * @param {Batch} batch @param {{ last: number }} progress
    */
   async write(batch, progress) {
-    const outcome = this.#projection.isTransient ? { ...batch, writes: [], results: [] } : batch;
+    const { isTransient, hasStateStreams } = this.#projection;
+    const writes = hasStateStreams ? [...batch.writes, ...stateWrites(this.#projection, batch, progress.last)] : batch.writes;
+    const outcome = isTransient ? { ...batch, writes: [], results: [] } : { ...batch, writes };
     const step = { outcome, copies: await this.#readCopies(outcome.writes), progress };
     for (let tries = 0; ; tries++) {
       const { appends, states } = await this.#print(step);

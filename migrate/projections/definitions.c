@@ -180,6 +180,10 @@ set_members(json_t *d, const struct conversion *c)
 		   !projection_flag(there, "enabled"), "definition", "config",
 		   config));
 	json_object_del(d, "deleted");
+	json_object_del(d, "engineVersion");
+	if (projection_engine_version(there) == PROJECTION_ENGINE_2)
+		json_object_set_new(
+		    d, "engineVersion", json_integer(PROJECTION_ENGINE_2));
 	/* Event Store 4 and 5 do not have this member. */
 	if (json_object_get(there, "projectionSubsystemVersion") != NULL)
 		json_object_set_new(d, "dialect", json_string("kurrentdb"));

@@ -7,7 +7,8 @@
 // is built in, as old sources do; so what is needed here is taken before it runs.
 //
 // The rules are KurrentDB's, but where isEventStore4 says otherwise: those are
-// what stored projections compute by, and must never change.
+// what stored projections compute by, and must never change.  isEngine2 has those
+// of KurrentDB's second engine, which makes no results.
 (function (events) {
   "use strict";
 
@@ -44,6 +45,8 @@
 
   let ownName = ""; // the projection's
   let isEventStore4 = false;
+  let isEngine2 = false;
+  let hasStateStreams = false; // each state is written twice
   let notJson; // the data of an event that is not JSON
   let feed = null; // the stream that numbers the lines
   let emits = false;
@@ -54,6 +57,7 @@
   let remembered = 0; // characters in it
   let results = new Map(); // what transforms made of them, as JSON
   let deleted = new Set(); // partitions of these whose stream is deleted
+  let nulled = new Set(); // those whose state a handler has set to null
   let migrated = new Map(); // those whose state comes from another server: the id of the last line that it includes
   let knowsAll = false; // what is not in it, is not there
   let shared = null; // state of all partitions, as JSON
@@ -61,8 +65,8 @@
   let live = { partition: null, state: null };
 
   /** Output that has not been returned yet: touched has partitions' states and results, fresh those of them
-   * that are not stored yet. */
-  const nothing = () => ({ writes: [], results: [], logs: [], characters: 0, touched: new Map(), fresh: new Set() });
+   * that are not stored yet, and causes the ids of the events that changed them last. */
+  const nothing = () => ({ writes: [], results: [], logs: [], characters: 0, touched: new Map(), fresh: new Set(), causes: new Map() });
   let out = nothing();
   let isSharedStored = false;
   let current = null; // the item in hand: see makeItem()
@@ -141,6 +145,7 @@
   }
 
   function transform(change) {
+    if (isEngine2) return chain;
     hasOutput = true;
     transforms.push(change);
     return chain;
@@ -273,6 +278,7 @@
   /** Whether a line is no event for this projection. */
   function isLeftOut(told) {
     if (told.isRedacted === true) return true; // a handler would fail on the missing data
+    if (isEngine2 && told.eventType.startsWith("$")) return true;
     if (told.link?.metadata?.$projection === ownName && ownName !== "") return true; // that would never end
     if (told.eventType === "$>" && !told.link) return !showsLinks(); // else it leads nowhere
     if (isEventStore4) return isIndexedDeletion(told);
@@ -300,7 +306,7 @@
     if (gone !== null) return { told, position, partition: gone, isDeletion: true, event: isEventStore4 ? deletion(record, gone) : null };
     if (isLeftOut(told)) return null;
     const partition = isByStream ? streamOf(told) : "";
-    const category = sources.categories.length === 1 ? sources.categories[0] : null;
+    const category = sources.categories.length === 1 && !isEngine2 ? sources.categories[0] : null;
     const event = isEventStore4 ? forEventStore4(record, partition) : forKurrentDB(record, partition, category, notJson);
     return { told, position, partition, isDeletion: false, event };
   }
@@ -335,6 +341,7 @@
     states = new Map();
     results = new Map();
     deleted = new Set();
+    nulled = new Set();
     migrated = new Map();
     remembered = 0;
     knowsAll = false;
@@ -388,6 +395,7 @@
   }
 
   const hasState = (partition) => (states.get(partition) ?? null) !== null;
+  const isNew = (partition) => !hasState(partition) && !nulled.has(partition);
   const hasOwnHandler = (type) => handlers?.[type] !== undefined && !SPECIAL.includes(type);
 
   /** Whether an item changes a state, or may.  A deletion counts once, until the stream is there again. */
@@ -400,7 +408,7 @@
   /** The state that an event of a partition starts from; with biState, the pair. */
   function stateBefore(partition) {
     if (live.partition === partition && hasState(partition)) return live.state;
-    const own = hasState(partition) ? parse(states.get(partition)) : initial("$init");
+    const own = isNew(partition) ? initial("$init") : parse(states.get(partition));
     return sources.options.biState === true ? [own, shared === null ? initial("$initShared") : parse(shared)] : own;
   }
 
@@ -427,7 +435,7 @@
       call("$deleted", state, null, partition, false);
       return state;
     }
-    if (!hasState(partition) && handlers?.$created) call("$created", state, event);
+    if (isNew(partition) && handlers?.$created) call("$created", state, event);
     if (hasOwnHandler(event.eventType)) return pass(event.eventType, state, event);
     if (handlers?.$any) return pass("$any", state, event);
     const data = event.isJson ? event.data : event.bodyRaw;
@@ -511,7 +519,7 @@
     const [text, all] = printState(state);
     const result = transformed(partition, state, text);
     if (!isEventStore4 && result) checkSize(text.length + result.length, "the state with its result");
-    if (hasOutput && !ends) {
+    if (hasOutput && !ends && !isEngine2) {
       if (text !== "null") addPartition(partition);
       addResult(partition, result === undefined ? text : result);
     }
@@ -519,6 +527,9 @@
     if (!isEventStore4) live = { partition, state };
     const isSame = !isEventStore4 && !isDeletion && !migrated.has(partition) && text === states.get(partition);
     if (!isSame) touch(partition, text, result);
+    if (!isSame && hasStateStreams) out.causes.set(partition, item.told.eventId);
+    if (all !== null && hasStateStreams) out.causes.set("", item.told.eventId);
+    if (isEngine2 && text === "null") nulled.add(partition);
     remember(partition, text, result);
     if (isDeletion) deleted.add(partition);
   }
@@ -631,8 +642,8 @@
 
   /** An event to a new stream takes two more: the stream's metadata, and a note of its name or a link. */
   function isFull() {
-    const events = out.touched.size + out.fresh.size + 3 * (out.writes.length + out.results.length);
-    return events > MAX_EVENTS || out.characters > MAX_CHARACTERS;
+    const events = out.touched.size + out.fresh.size + 3 * (out.writes.length + out.results.length + out.causes.size);
+    return events > MAX_EVENTS || out.characters * (hasStateStreams ? 2 : 1) > MAX_CHARACTERS;
   }
 
   function work() {
@@ -659,7 +670,7 @@
 
   /** Return all output since the last call. */
   function print(handled, fault) {
-    const { touched, fresh, logs, writes, results } = out;
+    const { touched, fresh, causes, logs, writes, results } = out;
     const parts = [];
     for (const [partition, [state, result]] of touched)
       parts.push(`[${stringify(partition)},${state}${result === undefined ? "" : `,${result}`}]`);
@@ -671,6 +682,7 @@
     const gone = [...touched.keys()].filter((partition) => deleted.has(partition));
     out = nothing();
     return `{"handled":${handled},"cached":${states.size},"fault":${stringify(fault)},"logs":${stringify(logs)},"states":[${parts.join(",")}],` +
+      (hasStateStreams ? `"causes":${stringify([...causes])},` : "") +
       `"longestCallMs":${longestCallMs},"fresh":${stringify([...fresh])},"deleted":${stringify(gone)},"writes":[${writes.join(",")}],"results":[${results.join(",")}]}`;
   }
 
@@ -683,6 +695,8 @@
     prepare(request) {
       ownName = request.name ?? "";
       isEventStore4 = request.dialect === "eventstore4";
+      isEngine2 = request.engineVersion === 2 && !isEventStore4;
+      hasStateStreams = request.hasStateStreams === true;
       notJson = request.dialect === "auto" ? null : undefined;
       feed = request.feed ?? null;
       emits = request.emits;
@@ -708,6 +722,8 @@
         }
         remember(partition, text, result === undefined || result === null ? null : stringify(result));
         if (isDeleted) deleted.add(partition);
+        // Only a state that was written here says whether its stream is deleted.
+        if (isEngine2 && text === null && isDeleted !== undefined && migratedAt === undefined) nulled.add(partition);
         if (migratedAt !== undefined) migrated.set(partition, migratedAt);
       }
       return goOn();

@@ -26,15 +26,19 @@ derived_name_is_parked(struct slice name)
 bool
 derived_name_is_result(struct slice name)
 {
-	return between(name, DERIVED_OUTPUT_PREFIX, "-result").n > 0;
+	return between(name, DERIVED_OUTPUT_PREFIX, "-result").n > 0 ||
+	       between(name, DERIVED_OUTPUT_PREFIX, "-state").n > 0;
 }
 
 struct slice
 derived_name_subject(struct slice name)
 {
-	const struct slice subject = between(name, DERIVED_OUTPUT_PREFIX,
-	    derived_name_is_result(name) ? "-result" : "-checkpoint");
+	struct slice subject = between(name, DERIVED_OUTPUT_PREFIX, "-result");
 
+	if (subject.n == 0)
+		subject = between(name, DERIVED_OUTPUT_PREFIX, "-state");
+	if (subject.n == 0)
+		subject = between(name, DERIVED_OUTPUT_PREFIX, "-checkpoint");
 	return slice_starts(subject, "$") ? slice("", 0) : subject;
 }
 

@@ -20,11 +20,14 @@
 /* Whether it holds a group's parked messages, with their reasons. */
 bool derived_name_is_parked(struct slice name);
 
-/* Whether it holds results of a projection, or links to them. */
+/*
+ * Whether it holds results of a projection, or links to them.  Those of engine
+ * version 2 are its states.
+ */
 bool derived_name_is_result(struct slice name);
 
 /*
- * X of $projections-X-result or $projections-X-checkpoint: a projection's name,
+ * X of $projections-X-result, -state or -checkpoint: a projection's name,
  * perhaps with a dash and a partition.  Empty for other names, and for those of
  * built-in projections.  It points into the name.
  */

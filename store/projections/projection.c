@@ -57,6 +57,19 @@ projection_flag(const json_t *object, const char *member)
 	return json_is_true(json_object_get(object, member));
 }
 
+int
+projection_engine_version(const json_t *definition)
+{
+	const json_t *version = json_object_get(definition, "engineVersion");
+
+	if (version == NULL)
+		version = json_object_get(
+		    json_object_get(definition, "moved"), "engine");
+	return json_integer_value(version) == PROJECTION_ENGINE_2
+		   ? PROJECTION_ENGINE_2
+		   : PROJECTION_ENGINE_1;
+}
+
 void
 projection_fini(struct projection *p)
 {
@@ -154,6 +167,8 @@ print_copy(const json_t *definition)
 	json_object_set(copy, "earlierRights",
 	    json_object_get(definition, "earlierRights"));
 	json_object_set(copy, "epoch", json_object_get(definition, "epoch"));
+	json_object_set_new(copy, "engineVersion",
+	    json_integer(projection_engine_version(definition)));
 	if (json_is_object(config))
 		json_object_update_missing(copy, (json_t *)(uintptr_t)config);
 	return copy;
@@ -313,6 +328,7 @@ change_once(
 
 	if ((e = projection_read(st, name, &p)) != ERR_OK)
 		return e;
+	json_object_del(p.definition, "properties");
 	if ((e = edit->make(p.definition, edit->arg)) == ERR_OK)
 		e = write_definition(st, name, &p, edit->audit);
 	projection_fini(&p);

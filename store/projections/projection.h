@@ -13,7 +13,9 @@
  *              without the member, "eventstore4"
  *   sourceFault
  *              why the query cannot be run, if so
- *   properties an object that the client gave with the query
+ *   engineVersion
+ *              2, or missing: see projection_engine_version()
+ *   properties an object that the client gave with this version's query
  *   enabled    whether it is to run
  *   aborted    true: it was disabled by an abort
  *   changes    how often it has been changed; 0 if missing
@@ -66,6 +68,9 @@ struct store;
 #define PROJECTED_STREAM    NAME_OF_STATES /* and a run, see progress.h */
 #define PROJECTION_OUTPUT   NAME_OF_OUTPUT /* a name, and what it is for */
 
+#define PROJECTION_ENGINE_1 1
+#define PROJECTION_ENGINE_2 2
+
 struct projection {
 	struct json_t *definition; /* an object; NULL: there is none */
 	int64_t number;            /* of its event */
@@ -88,6 +93,9 @@ struct slice projection_text(const struct json_t *object, const char *member);
 
 /* Whether a member is true. */
 bool projection_flag(const struct json_t *object, const char *member);
+
+/* Release 0.5 kept it only for a migrated one, in "moved". */
+int projection_engine_version(const struct json_t *definition);
 
 /*
  * How far it is, see progress.h; the caller drops it.  NULL: it has not begun
@@ -113,10 +121,10 @@ enum err projection_create(struct store *, struct slice name,
     struct json_t *definition, struct slice audit);
 
 /*
- * Change a definition.  make works on a copy of what was read, and may be
- * called again when somebody else was faster; what it returns but for ERR_OK
- * ends it.  ERR_BUSY: others change it all the time.  Else as
- * projection_read() and submit_change().
+ * Change a definition.  make works on a copy of what was read, without its
+ * properties, and may be called again when somebody else was faster; what it
+ * returns but for ERR_OK ends it.  ERR_BUSY: others change it all the time.
+ * Else as projection_read() and submit_change().
  */
 typedef enum err projection_change_f(struct json_t *definition, void *arg);
 struct projection_edit {

@@ -18,7 +18,7 @@ from migration import migrate
 from node import SOURCE, wait_until
 from patient import PatientNode
 from projection_log import Projection, ProjectionLog
-from projections import SECONDS, await_fault, await_state, command, data_of, state, status
+from projections import SECONDS, await_fault, await_state, command, data_of, quote, state, status
 from recorded import GrpcOnly, Recorded
 
 pytestmark = pytest.mark.skipif(not (shutil.which("nodejs") or shutil.which("node")),
@@ -333,6 +333,13 @@ def one_of_engine_2_resumes(log, name):
     node = yield
     assert state(node, name) == seen(70)
     resume(node, name, 70, 1, 2)
+    published = data_of(node, p.stream("state"))
+    assert (published[0], published[-1]) == (seen(70), state(node, name))
+    assert data_of(node, f"$projections-{name}")[-1]["engineVersion"] == 2
+    command(node, name, "disable")
+    command(node, name, "reset")
+    wait_until(lambda: node.request("GET", f"/streams/{quote(p.stream('state'))}", headers=ADMIN).status == 404,
+               SECONDS, "its states are deleted")
 
 
 @scene()

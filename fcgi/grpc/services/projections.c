@@ -10,6 +10,7 @@
 #include "fcgi/grpc/messages/value.h"
 #include "fcgi/grpc/services/services.h"
 #include "fcgi/server/request.h"
+#include "fcgi/service/projections/engine_version.h"
 #include "fcgi/service/projections/projections.h"
 #include "fcgi/service/projections/status.h"
 #include "lib/identity.h"
@@ -21,8 +22,6 @@
 #include "store/projections/progress.h"
 
 #define MAX_BYTES (PROJECTION_MAX_SOURCE + 4096) /* of a message */
-
-#define NEWEST_ENGINE 2
 
 /* Clients know these refusals only by KurrentDB's words, with UNKNOWN. */
 #define TITLE_OF_CONFLICT \
@@ -80,17 +79,20 @@ print_properties(struct request *r, struct buf *json,
 	return !buf_failed(json) || fail_with(r, ERR_NO_MEMORY);
 }
 
-/* One engine does the work of both of KurrentDB's. */
 static bool
-check_engine(struct request *r, const struct projection_spec *w, int engine)
+check_spec(struct request *r, const struct projection_spec *w)
 {
-	if (engine > NEWEST_ENGINE)
-		return fail_because(
-		    r, ERR_INVALID, "The engine version must be 1 or 2.");
-	return !w->tracks_emitted || w->emits ||
-	       fail_titled(r, ERR_PROJECTION_REFUSED, TITLE_OF_OPTIONS,
-		   "Emitted streams can be tracked only if the projection may "
-		   "emit.");
+	if (w->tracks_emitted && !w->emits)
+		return fail_titled(r, ERR_PROJECTION_REFUSED, TITLE_OF_OPTIONS,
+		    "Emitted streams can be tracked only if the projection may "
+		    "emit.");
+	if (engine_version_check(r, w))
+		return true;
+	if (w->tracks_emitted && w->engine_version == PROJECTION_ENGINE_2) {
+		r->failure.err = ERR_PROJECTION_REFUSED;
+		r->failure.title = TITLE_OF_OPTIONS;
+	}
+	return false;
 }
 
 /* A one-time projection comes without a name; it gets a generated one. */
@@ -99,6 +101,7 @@ spec_of(const Pb__NewProjection *o)
 {
 	struct projection_spec w = {.mode = PROJECTION_ONE_TIME,
 	    .source = source_of(o->source),
+	    .engine_version = o->engine > 0 ? o->engine : PROJECTION_ENGINE_1,
 	    .is_enabled = true};
 
 	if (o->mode_case == PB__NEW_PROJECTION__MODE_TRANSIENT) {
@@ -126,8 +129,7 @@ create_projection(struct request *r)
 	if (m == NULL || check_options(r, m->options) == NULL)
 		return;
 	w = spec_of(m->options);
-	is_valid = projections_may_create(r, w.mode) &&
-		   check_engine(r, &w, m->options->engine) &&
+	is_valid = projections_may_create(r, w.mode) && check_spec(r, &w) &&
 		   (w.name = projections_name(r, w.mode, w.name, text)).n > 0 &&
 		   print_properties(r, &properties, m->options->properties,
 		       m->options->n_properties);

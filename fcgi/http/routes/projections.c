@@ -16,6 +16,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/server/uri.h"
+#include "fcgi/service/projections/engine_version.h"
 #include "fcgi/service/projections/owner.h"
 #include "fcgi/service/projections/projections.h"
 #include "fcgi/service/projections/rights.h"
@@ -313,6 +314,8 @@ print_query(
 		dialect = slice_str(PROJECTION_EVENTSTORE4);
 	if (!s->is_builtin)
 		json_out_string_member(o, "dialect", dialect);
+	if (projection_engine_version(definition) == PROJECTION_ENGINE_2)
+		json_out_int_member(o, "engineVersion", PROJECTION_ENGINE_2);
 	print_member(
 	    o, "definition", json_object_get(definition, "definition"));
 	print_result_stream(o, s);
@@ -511,6 +514,17 @@ query_is_false(struct request *r, const char *parameter)
 	return header_is(v, "no") || header_is(v, "false");
 }
 
+/* As by gRPC, 0 asks for the default.  -1: it is no version. */
+static int
+query_engine_version(struct request *r)
+{
+	struct slice v = request_query(r, "engineversion");
+
+	if (v.n == 0 || slice_is(v, "0") || slice_is(v, "1"))
+		return PROJECTION_ENGINE_1;
+	return slice_is(v, "2") ? PROJECTION_ENGINE_2 : -1;
+}
+
 static void
 reply_created(struct request *r, struct slice name)
 {
@@ -534,12 +548,14 @@ create_projection(struct request *r)
 	    .mode = slice_is(kind, "transient")    ? PROJECTION_TRANSIENT
 		    : slice_is(kind, "continuous") ? PROJECTION_CONTINUOUS
 						   : PROJECTION_ONE_TIME,
+	    .engine_version = query_engine_version(r),
 	    .is_enabled = !query_is_false(r, "enabled"),
 	    .emits = query_is_true(r, "emit"),
 	    .tracks_emitted = query_is_true(r, "trackemittedstreams")};
 	char text[GUID_TEXT_LEN + 1];
 
-	if (!projections_may_create(r, w.mode) || !check_query(r, w.mode))
+	if (!projections_may_create(r, w.mode) || !check_query(r, w.mode) ||
+	    !engine_version_check(r, &w))
 		return;
 	w.name = projections_name(r, w.mode, request_query(r, "name"), text);
 	if (w.name.n > 0 && read_source(r, &w.source) &&

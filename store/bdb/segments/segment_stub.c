@@ -271,7 +271,10 @@ struct stub_writer {
 	uint64_t last;      /* resident position */
 };
 
-/* What projections compute can be as large as the events themselves. */
+/*
+ * What projections compute can be as large as the events themselves.  The
+ * versions of a projection "a-state" are named like the states of "a".
+ */
 static bool
 is_resident(const struct block_record *r)
 {
@@ -279,7 +282,9 @@ is_resident(const struct block_record *r)
 	struct event ev;
 
 	if (event_decode(&ev, r->event) == ERR_OK &&
-	    (ev.flags & (EVENT_ERASED | EVENT_LOST)) != 0)
+	    ((ev.flags & (EVENT_ERASED | EVENT_LOST)) != 0 ||
+		(derived_name_is_result(stream) &&
+		    slice_is(ev.type, "$ProjectionUpdated"))))
 		return true;
 	return name_is_system(stream) &&
 	       !slice_starts(stream, NAME_OF_STATES) &&
