@@ -11,7 +11,10 @@
  *
  *   at         ES-Position, an object
  *   position   the same for people
- *   progress   in percent
+ *   stream     the feed that it reads; $all for several
+ *   id         the last place in it that was handled
+ *   after      a position up to which all counts as handled
+ *   progress   100 once it has caught up; members of 0.5 report it as percent
  *   handled    events, since it began
  *   refused    writes that earlier releases skipped, since it began
  *   unreadable events that it skipped since it never could read them

@@ -3,9 +3,12 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
+#include <sys/param.h>
 
+#include "fcgi/auth/projection_owner.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/server/uri.h"
 #include "fcgi/service/projections/owner.h"
 #include "fcgi/service/projections/projector.h"
 #include "fcgi/service/projections/rights.h"
@@ -14,10 +17,12 @@
 #include "lib/buf.h"
 #include "lib/config/conf.h"
 #include "lib/files/data_folder.h"
+#include "lib/identity.h"
 #include "store/process/ipc/sidecar.h"
 #include "store/process/transaction.h"
 #include "store/projections/built_in.h"
 #include "store/projections/migrated.h"
+#include "store/projections/percent.h"
 #include "store/projections/progress.h"
 #include "store/projections/projection.h"
 #include "store/read/source.h"
@@ -95,7 +100,8 @@ read_builtin_progress(struct store *st, json_t **progress)
 		return e;
 	if (indexed.position < indexed.end)
 		percent =
-		    100.0 * (double)indexed.position / (double)indexed.end;
+		    MIN(100.0 * (double)indexed.position / (double)indexed.end,
+			PERCENT_NOT_AT_END);
 	snprintf(position, sizeof(position), "C:%" PRIu64 "/P:%" PRIu64,
 	    indexed.position, indexed.position);
 	*progress =
@@ -166,7 +172,8 @@ fill_figures(struct projection_status *now, const json_t *definition,
 
 	now->version = number_in(definition, "version");
 	now->epoch = epoch != NULL ? json_integer_value(epoch) : -1;
-	now->progress = reached != NULL ? json_number_value(reached) : -1;
+	now->progress =
+	    reached != NULL ? json_number_value(reached) : PERCENT_UNKNOWN;
 	now->handled = number_in(progress, "handled");
 	now->refused = number_in(progress, "refused");
 	if (number_in(progress, "version") != now->version)
@@ -177,6 +184,53 @@ fill_figures(struct projection_status *now, const json_t *definition,
 	now->state_size = number_in(progress, "stateSize");
 	if (slice_is(now->status, "Running"))
 		now->buffered = number_in(progress, "buffered");
+}
+
+/* For whom rill-projector reads, as fcgi/auth/projection_owner.h names them. */
+static enum err
+find_reader(const struct request *r, const json_t *definition,
+    struct projection_owner *reader)
+{
+	const json_t *roles = json_object_get(definition, "rights"), *role;
+	struct buf text = {0};
+	size_t i;
+	enum err e;
+
+	if (roles == NULL ||
+	    slice_is(projection_text(definition, "mode"), "Transient"))
+		return projection_owner_find(
+		    reader, r->server, projection_text(definition, "maker"));
+	buf_add_str(&text, "$rights");
+	json_array_foreach(roles, i, role) {
+		buf_add_char(&text, ';');
+		uri_escape(&text,
+		    slice(json_string_value(role), json_string_length(role)));
+	}
+	e = buf_failed(&text)
+		? ERR_NO_MEMORY
+		: projection_owner_find(reader, r->server, buf_slice(&text));
+	buf_fini(&text);
+	return e;
+}
+
+/* What it may not read is not left to do.  Without a reader: anybody. */
+static enum err
+find_percent(const struct request *r, const struct projection *p,
+    const json_t *progress, double *percent)
+{
+	struct percent_query q = {.projection = p, .progress = progress};
+	struct projection_owner owner = {.who = NULL};
+	enum err e = find_reader(r, p->definition, &owner);
+
+	q.reader = owner.who;
+	if (e == ERR_OK || e == ERR_INVALID || e == ERR_NO_STREAM ||
+	    e == ERR_TOO_LARGE)
+		e = percent_find(r->server->store, &q, percent);
+	identity_free(&owner.who);
+	if (e != ERR_CORRUPT && e != ERR_OFFLOADED)
+		return e;
+	*percent = PERCENT_UNKNOWN;
+	return ERR_OK;
 }
 
 /* A fault can quote events, so it is guarded like the state. */
@@ -237,10 +291,13 @@ report_status(struct request *r, const struct projection_view *s, bool runs,
 			 : report_fault(r, p, progress);
 	now.position = projection_text(progress, "position");
 	fill_figures(&now, p->definition, progress);
-	t->visit(t->arg, &now);
+	if (!s->is_builtin)
+		e = find_percent(r, p, progress, &now.progress);
+	if (e == ERR_OK)
+		t->visit(t->arg, &now);
 	json_decref(now.rights);
 	json_decref(progress);
-	return ERR_OK;
+	return e;
 }
 
 enum err

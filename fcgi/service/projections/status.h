@@ -30,7 +30,7 @@ struct projection_status {
 	struct slice mode, status;
 	struct slice reason;   /* why it does not run */
 	struct slice position; /* for people; empty: it has not begun */
-	double progress;       /* percent; -1: it has not begun */
+	double progress;       /* see store/projections/percent.h */
 	int64_t handled;       /* events */
 	int64_t refused;       /* writes that earlier releases skipped */
 	int64_t buffered; /* events that were read and wait to be handled */
