@@ -30,8 +30,7 @@ export const kind = ({ mode }) => KINDS[mode] ?? mode;
 export const word = ({ status }) => (/^\w+/.exec(status)?.[0] ?? status).toLowerCase();
 
 /**
- * -1: unknown.  The node's figure is from the projection's last checkpoint, so once that
- * has stopped it says 100 however many events have come since.
+ * -1: unknown, or it is halted.
  * @param {Projection} projection
  */
 const percent = (projection) => (["running", "completed"].includes(word(projection)) ? projection.progress : -1);
