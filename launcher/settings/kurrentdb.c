@@ -323,11 +323,11 @@ apply_projection_limits(struct plan *p, const struct overrides *o)
 {
 	static const struct {
 		const char *name, *option;
-		int by_default; /* 0: the projector's */
+		int by_default;
 	} limits[] = {
 	    {"ProjectionCompilationTimeout", "--compilation-timeout", 500},
 	    {"ProjectionExecutionTimeout", "--execution-timeout", 250},
-	    {"MaxProjectionStateSize", "--max-state-size", 0},
+	    {"MaxProjectionStateSize", "--max-state-size", 16 << 20},
 	};
 	size_t i;
 	int n;
@@ -336,12 +336,14 @@ apply_projection_limits(struct plan *p, const struct overrides *o)
 	for (i = 0; i < ARRAY_SIZE(limits); i++) {
 		n = overrides_number(o, limits[i].name,
 		    overrides_are_v5(o) ? 0 : limits[i].by_default);
-		if (n > 0)
+		if (n > 0) {
 			json_object_set_new(p->projector_options,
 			    limits[i].option, json_sprintf("%d", n));
-		else if (overrides_get(o, limits[i].name) != NULL)
+			sources_note_default(p, limits[i].name, n);
+		} else if (overrides_get(o, limits[i].name) != NULL) {
 			overrides_refuse(
 			    o, limits[i].name, "expected a number above 0");
+		}
 	}
 }
 

@@ -24,6 +24,14 @@ sources_note_all(struct plan *p, const char *source)
 		sources_note(p, json_object_iter_key(i), source);
 }
 
+void
+sources_note_default(struct plan *p, const char *name, int value)
+{
+	json_object_set_new(p->sources, name,
+	    json_pack("{ss so}", "source", "KurrentDB's default", "value",
+		json_sprintf("%d", value)));
+}
+
 static void
 note_given(
     struct plan *p, const struct overrides *all, const struct override *o)

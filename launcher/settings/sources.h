@@ -16,6 +16,9 @@ void sources_note(struct plan *, const char *key, const char *source);
 /* The same for all keys that are set by now. */
 void sources_note_all(struct plan *, const char *source);
 
+/* List one of KurrentDB's names even if it is not given; tools compare it. */
+void sources_note_default(struct plan *, const char *name, int value);
+
 /* KurrentDB's settings that act, and the keys that they have set. */
 void sources_note_overrides(struct plan *, const struct overrides *);
 

@@ -132,6 +132,16 @@ def test_each_setting_says_where_it_came_from(launch: Callable, tmp_path: pathli
     assert "s3cret" not in str(options) + node.output
 
 
+def test_the_limits_of_projections_are_listed_though_they_are_not_given(launch: Callable, tmp_path: pathlib.Path) -> None:
+    node = launch(f"--db={tmp_path}/db", "--insecure", "--run-projections=All", KURRENTDB_PROJECTION_EXECUTION_TIMEOUT="900")
+    wait_until(node.answers, START_SECONDS, "it serves")
+    options = {each["name"]: (each["value"], each["configurationSource"]) for each in get(node, "/info/options").json()}
+    assert options.items() >= {
+        "ProjectionExecutionTimeout": ("900", "KURRENTDB_PROJECTION_EXECUTION_TIMEOUT"),
+        "ProjectionCompilationTimeout": ("500", "KurrentDB's default"),
+        "MaxProjectionStateSize": ("16777216", "KurrentDB's default")}.items()
+
+
 def test_kurrentdbs_collector_is_reached_by_grpc_unless_it_says_otherwise(what_if: Callable) -> None:
     flags = "--insecure", "--open-telemetry:otlp:endpoint=http://127.0.0.1:4318/v1/metrics"
     assert what_if(*flags).settings.items() >= {"otlp_endpoint": "http://127.0.0.1:4318", "otlp_protocol": "grpc"}.items()
