@@ -106,6 +106,12 @@ def test_a_member_of_0_5_holds_none_of_that_back(make_lab: Callable[..., Lab]) -
     assert all(map(is_healthy, lab.nodes))
 
 
+def test_engine_version_2_waits_for_a_member_of_0_5(make_lab: Callable[..., Lab]) -> None:
+    oldest = start_mixed(lab := make_lab(**CALM), "0.5")
+    assert_refused(ask(lab.master, "POST", "/projections/continuous?name=sums&engineversion=2", "fromAll()"), 409,
+                   "create a projection of engine version 2", oldest.listen)
+
+
 def test_skips_and_forced_resets_wait_for_a_member_of_0_5(make_lab: Callable[..., Lab], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("RILL_CONNECTOR_KEY", 32 * "k")
     oldest = start_mixed(lab := make_lab(**CALM), "0.5")
