@@ -67,6 +67,7 @@ struct conf {
 	size_t max_event_bytes, max_body_bytes, max_append_bytes;
 	unsigned max_input_mb;
 	bool kurrentdb_limits, strict_leader, strict_schemas, strict_url;
+	bool kurrentdb_documents;
 	enum conf_state_names state_names;
 	unsigned http_cache_seconds;
 	struct conf_names disabled_routes;

@@ -302,6 +302,10 @@ const struct conf_member conf_settings[] = {
 	.in_profile = "true",
 	.help = "Whether gossip names each node's `url`, instead of the "
 		"address or port by which the client came."},
+    {KEY("http", kurrentdb_documents), CONF_FLAG, .initial = "false",
+	.in_profile = "true",
+	.help = "Whether JSON documents have all of KurrentDB's members. Those "
+		"without a value are then null, instead of being left out."},
     {KEY("http", state_names), CONF_WORDS("master", "leader"),
 	.initial = "\"master\"", .in_profile = "\"leader\"",
 	.help = "Whether `/info` and `/gossip` say master and slave, or leader "
