@@ -528,14 +528,14 @@ describe_heard(const struct cluster_view *s, const struct known_node *node)
 	const Pb__NodeStatus *status = node->status;
 
 	/* "s*": a NULL leaves the member out. */
-	return json_pack("{s:s, s:s*, s:I, s:I, s:I, s:i, s:s*, s:i, s:i}",
+	return json_pack("{s:s, s:s*, s:I, s:I, s:I, s:i, s:s*, s:i, s:i, s:I}",
 	    "url", status->url, "role", role_of_node(s, node), "position",
 	    (json_int_t)status->position, "skippedPositions",
 	    (json_int_t)status->skipped, "ageMs", (json_int_t)node->age_ms,
 	    "priority", status->priority, "tcpHost",
 	    status->tcp_host[0] == '\0' ? NULL : status->tcp_host, "tcpPort",
 	    (int)status->tcp_port, "secureTcpPort",
-	    (int)status->secure_tcp_port);
+	    (int)status->secure_tcp_port, "term", (json_int_t)status->term);
 }
 
 static bool

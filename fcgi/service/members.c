@@ -211,6 +211,7 @@ describe_member(
 	    .seen = clock_now_ticks() - age * TICKS_PER_MS,
 	    .position = number_of(reported, "position", 0) - 1,
 	    .skipped = number_of(reported, "skippedPositions", 0),
+	    .term = number_of(reported, "term", 0),
 	    .priority = number_of(reported, "priority", 0)};
 	e = page_copy(r->page, text_of(reported, "listen"), &m->listen);
 	if (e == ERR_OK)

@@ -42,6 +42,7 @@ struct member {
 	int64_t position; /* of its last event, -1: none, or not known */
 	int64_t skipped;  /* positions without events; only in a cluster */
 	int64_t priority;
+	int64_t term;      /* of Raft; 0: it is alone, or that is not known */
 	int64_t silent_ms; /* if never heard, since this worker started */
 };
 

@@ -557,17 +557,29 @@ env_flush(struct env *env)
 	return env_err(r);
 }
 
+static void
+count_stream_pages(struct env_stat *s, DB_MPOOL_FSTAT *const *files)
+{
+	for (; files != NULL && *files != NULL; files++) {
+		if (strcmp((*files)->file_name, DATA_STREAMS) != 0)
+			continue;
+		s->stream_hits += (uint64_t)(*files)->st_cache_hit;
+		s->stream_misses += (uint64_t)(*files)->st_cache_miss;
+	}
+}
+
 enum err
 env_stat(struct env *env, struct env_stat *s)
 {
 	DB_MPOOL_STAT *cache = NULL;
+	DB_MPOOL_FSTAT **files = NULL;
 	DB_TXN_STAT *txns = NULL;
 	DB_ENV *h;
 	int r;
 
 	env_pin(env);
 	h = env->handle;
-	if ((r = h->memp_stat(h, &cache, NULL, 0)) == 0 &&
+	if ((r = h->memp_stat(h, &cache, &files, 0)) == 0 &&
 	    (r = h->txn_stat(h, &txns, 0)) == 0)
 		*s = (struct env_stat){
 		    .cache_hits = (uint64_t)cache->st_cache_hit,
@@ -576,7 +588,10 @@ env_stat(struct env *env, struct env_stat *s)
 		    .dirty_pages = cache->st_page_dirty,
 		    .checkpoint_s = (int64_t)txns->st_time_ckp};
 	env_unpin(env);
+	if (r == 0)
+		count_stream_pages(s, files);
 	free(cache);
+	free(files);
 	free(txns);
 	return env_err(r);
 }

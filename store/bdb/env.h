@@ -89,6 +89,8 @@ enum err env_flush(struct env *);
 struct env_stat {
 	uint64_t cache_hits, cache_misses; /* since the last recovery */
 	uint64_t written_pages;            /* likewise */
+	uint64_t stream_hits,
+	    stream_misses;    /* of those, in the table of streams */
 	uint64_t dirty_pages; /* in the cache, and still to be written */
 	int64_t checkpoint_s; /* when the last one was written; since 1970 */
 };

@@ -190,6 +190,14 @@ def test_gossip_knows_every_member(cluster):
             "serverIp"] == node.host
 
 
+def test_the_epoch_in_gossip_is_the_term_of_raft(cluster) -> None:
+    def agree() -> bool:
+        members = get(cluster.master, "/gossip", Accept="application/json").json()["members"]
+        epochs = {member["epochNumber"] for member in members}
+        return len(epochs) == 1 and 0 not in epochs
+    wait_until(agree, START_SECONDS, "all members have one term")
+
+
 def test_a_dead_member_is_told_from_the_living(healed):
     dead = healed.followers[0]
     dead.crash()

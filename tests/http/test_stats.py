@@ -33,6 +33,43 @@ def test_stats_have_the_groups_of_the_reference(node):
     assert told["es"]["checksum"] > 0
 
 
+def test_figures_of_dotnet_are_zero(node: Node) -> None:
+    proc = get(node, "/stats/proc").json()
+    assert {proc["thrownExceptionsRate"], proc["contentionsRate"], *proc["gc"].values()} == {0}
+
+
+def test_the_mean_size_of_a_flush_is_an_integer(node: Node, name: str) -> None:
+    """Datadog's check skips any other number."""
+    write(node, name, [event("x" * 1000)])
+    size = get(node, "/stats/es/writer").json()["meanFlushSize"]
+    assert isinstance(size, int) and size > 0
+
+
+def test_a_writer_at_rest_says_since_when(node: Node, name: str) -> None:
+    write(node, name, [event()])
+    wait_until(lambda: re.fullmatch(r"0:00:\d\d:\d\d\.\d{7}", get(
+        node, "/stats/es/queue/writer").json()["currentIdleTime"] or ""), 30, "the writer is idle")
+    assert get(node, "/stats/es/queue/writer").json()["lastProcessedMessage"] == "Append"
+
+
+def test_long_polls_are_a_queue_like_the_writers(node: Node, name: str) -> None:
+    write(node, name, [event()])
+    before = get(node, "/stats/es/queue/longPolls").json()
+    get(node, path(name, 1, "forward", 1), headers={"ES-LongPoll": "1"})
+    wait_until(lambda: get(node, "/stats/es/queue/longPolls").json()["totalItemsProcessed"] >
+               before["totalItemsProcessed"], 30, "the poll is counted")
+    queues = get(node, "/stats/es/queue").json()
+    assert queues["longPolls"].keys() == queues["writer"].keys()
+    assert queues["longPolls"]["lengthLifetimePeak"] > 0
+
+
+def test_lookups_of_streams_are_a_part_of_all_lookups(node: Node, name: str) -> None:
+    before = get(node, "/stats/es/readIndex").json()
+    write(node, name, [event()])
+    after = get(node, "/stats/es/readIndex").json()
+    assert before["cachedStreamInfo"] < after["cachedStreamInfo"] < after["cachedRecord"]
+
+
 def history(node, query="", headers=None):
     """Its samples, each by the names of the columns."""
     answer = get(node, "/stats/history" + query, headers=headers)

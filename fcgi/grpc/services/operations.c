@@ -112,13 +112,14 @@ add_statistics(struct request *r)
 
 	statistics_read(&s, r->server);
 	for (i = 0; i < s.n; i++) {
-		list[i] = &pairs[i];
+		if (s.all[i].is_null)
+			continue;
+		list[m.n_stats++] = &pairs[i];
 		pairs[i] = (Pb__Pair)PB__PAIR__INIT;
 		pairs[i].key = protobuf_bytes(slice_str(s.all[i].key));
 		pairs[i].value = protobuf_bytes(slice_str(s.all[i].value));
 	}
 	m.stats = list;
-	m.n_stats = s.n;
 	protobuf_add(&r->reply.body, &m.base);
 }
 

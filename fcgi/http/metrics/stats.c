@@ -78,7 +78,7 @@ print_value(struct json_out *o, const struct statistic *s, bool has_metadata)
 	json_out_string_member(
 	    o, "category", slice(s->key, strcspn(s->key, "-")));
 	json_out_string_member(o, "title", slice_str(s->title));
-	json_out_bool_member(o, "drawChart", !s->is_text);
+	json_out_bool_member(o, "drawChart", !s->is_text && !s->is_null);
 	json_out_close(o, '}');
 }
 

@@ -35,6 +35,7 @@ enum value {
 	HTTP_PORT,
 	POSITION,
 	PRIORITY,
+	TERM,
 	ZERO,
 	VALUES
 };
@@ -62,7 +63,7 @@ static const struct field {
     {"writerCheckpoint", POSITION},
     {"chaserCheckpoint", POSITION},
     {"epochPosition", ZERO},
-    {"epochNumber", ZERO},
+    {"epochNumber", TERM},
     {"epochId", NO_EPOCH},
     {"nodePriority", PRIORITY},
 };
@@ -73,7 +74,7 @@ static const struct field {
 struct values {
 	struct slice text[VALUES];
 	char id[GUID_TEXT_LEN + 1], seen[CLOCK_TEXT_SIZE];
-	char numbers[6][BUF_INT_SIZE];
+	char numbers[7][BUF_INT_SIZE];
 };
 
 static struct slice
@@ -107,6 +108,7 @@ find_values(struct values *v, const struct gossip *g, const struct member *m)
 	v->text[CLIENT_PORT] = print_number(v->numbers[3], m->tcp.port);
 	v->text[SECURE_PORT] = print_number(v->numbers[4], m->tcp.secure_port);
 	v->text[PRIORITY] = print_number(v->numbers[5], m->priority);
+	v->text[TERM] = print_number(v->numbers[6], m->term);
 	v->text[ZERO] = slice_str("0");
 	v->text[TLS_PORT] =
 	    v->text[g->has_secure_replication ? TCP_PORT : ZERO];

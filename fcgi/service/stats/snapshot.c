@@ -32,7 +32,7 @@ static struct {
 	struct procfs_processes processes;
 	struct procfs_machine machine;
 	struct tally_sums sums;
-	uint64_t tcp_received, tcp_sent;
+	uint64_t tcp_received, tcp_sent, waits_ended;
 	struct snapshot_sampled result;
 } last = {.mutex.lock = PTHREAD_MUTEX_INITIALIZER};
 
@@ -66,6 +66,8 @@ find_rates(const struct snapshot *s, int64_t now_ms)
 		return; /* the tally is older than the processes */
 	out->appends_per_s = rate_of(
 	    (double)n[TALLY_APPENDS], (double)old_n[TALLY_APPENDS], seconds);
+	out->waits_per_s = rate_of(
+	    (double)s->living.waits_ended, (double)last.waits_ended, seconds);
 	out->writer_busy =
 	    100 * rate_of((double)n[TALLY_COMMIT_US],
 		      (double)old_n[TALLY_COMMIT_US], seconds * 1e6);
@@ -117,6 +119,7 @@ take_sample(struct snapshot *s, const struct conf *c)
 		last.sums = s->sums;
 		last.tcp_received = s->gateway.received;
 		last.tcp_sent = s->gateway.sent;
+		last.waits_ended = s->living.waits_ended;
 	}
 	s->sampled = last.result;
 	mutex_unlock(&last.mutex);

@@ -24,7 +24,7 @@ struct server;
 struct snapshot_sampled {
 	double cpu; /* of the node's processes, in percent of one processor */
 	double machine_cpu; /* in percent of all processors */
-	double appends_per_s;
+	double appends_per_s, waits_per_s;
 	double seconds;                  /* since then */
 	uint64_t tcp_received, tcp_sent; /* bytes in that time */
 	double writer_busy;              /* percent of the time */

@@ -2,11 +2,13 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/stats/snapshot.h"
 #include "fcgi/service/stats/statistics.h"
+#include "lib/array_size.h"
 #include "lib/cgroup.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
@@ -35,8 +37,9 @@ static char *
 add_statistic(
     struct statistics *s, const char *key, const char *title, bool is_text)
 {
-	assert(s->n < STATISTICS_MAX);
-	s->all[s->n] = (struct statistic){key, title, is_text, ""};
+	assert(s->n < STATISTICS_MAX && strlen(key) < STATISTIC_SIZE);
+	s->all[s->n] = (struct statistic){.title = title, .is_text = is_text};
+	memcpy(s->all[s->n].key, key, strlen(key) + 1);
 	return s->all[s->n++].value;
 }
 
@@ -61,6 +64,24 @@ add_text(
 {
 	snprintf(
 	    add_statistic(s, key, title, true), STATISTIC_SIZE, "%s", value);
+}
+
+/* As DAYS:HH:MM:SS.FFFFFFF, which collectors parse; null for NULL. */
+static void
+add_duration(struct statistics *s, const char *key, const char *title,
+    const uint64_t *us)
+{
+	char *value = add_statistic(s, key, title, us != NULL);
+	const unsigned int seconds =
+	    us != NULL ? (unsigned int)(*us / 1000000) : 0;
+
+	s->all[s->n - 1].is_null = us == NULL;
+	if (us == NULL)
+		snprintf(value, STATISTIC_SIZE, "null");
+	else
+		snprintf(value, STATISTIC_SIZE, "%u:%02u:%02u:%02u.%06u0",
+		    seconds / 86400, seconds / 3600 % 24, seconds / 60 % 60,
+		    seconds % 60, (unsigned int)(*us % 1000000));
 }
 
 static double
@@ -112,15 +133,44 @@ add_tcp(struct statistics *s, const struct snapshot *now)
 }
 
 static void
-add_processes(struct statistics *s, const struct snapshot *now)
+add_dotnet(struct statistics *s)
+{
+	static const char *const keys[] = {"proc-contentionsRate",
+	    "proc-thrownExceptionsRate", "proc-gc-allocationSpeed",
+	    "proc-gc-fragmentation", "proc-gc-gen0ItemsCount",
+	    "proc-gc-gen0Size", "proc-gc-gen1ItemsCount", "proc-gc-gen1Size",
+	    "proc-gc-gen2ItemsCount", "proc-gc-gen2Size",
+	    "proc-gc-largeHeapSize", "proc-gc-timeInGc",
+	    "proc-gc-totalBytesInHeaps"};
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(keys); i++)
+		add_number(s, keys[i], "Always 0: Rill does not use .NET", 0);
+}
+
+/* Vector labels each series with the id, so all workers must give the same. */
+static void
+add_process_id(
+    struct statistics *s, const struct snapshot *now, const struct conf *c)
+{
+	if (c->kurrentdb_documents && now->processes.oldest != 0)
+		add_number(s, "proc-id", "Id of the node's oldest process",
+		    (uint64_t)now->processes.oldest);
+	else
+		add_number(s, "proc-id", "Process id of the responding worker",
+		    (uint64_t)now->pid);
+}
+
+static void
+add_processes(
+    struct statistics *s, const struct snapshot *now, const struct conf *c)
 {
 	char started[CLOCK_TEXT_SIZE];
 
 	clock_print(started, now->started);
 	add_text(s, "proc-startTime", "Start time of the responding worker",
 	    started);
-	add_number(s, "proc-id", "Process id of the responding worker",
-	    (uint64_t)now->pid);
+	add_process_id(s, now, c);
 	add_number(s, "proc-mem", "Memory of all processes (bytes)",
 	    now->processes.resident_bytes);
 	add_number(s, "proc-threadsCount", "Threads of all processes",
@@ -131,6 +181,7 @@ add_processes(struct statistics *s, const struct snapshot *now)
 	    now->sampled.cpu);
 	add_real(s, "proc-cpuScaled", "CPU use (% of all processors)",
 	    now->sampled.cpu / cgroup_processors());
+	add_dotnet(s);
 	add_disk_traffic(s, &now->processes);
 	add_tcp(s, now);
 }
@@ -163,33 +214,86 @@ add_machine(struct statistics *s, const struct snapshot *now)
 	    s, "sys-drive-data-usedBytes", "Used disk space (bytes)", used);
 }
 
-static void
-add_queues(struct statistics *s, const struct snapshot *now)
+struct queue {
+	const char *name, *item;
+	uint64_t length, recent_peak, peak, processed;
+	double per_second, mean_ms, idle_percent;
+	const uint64_t *idle_us, *busy_us; /* NULL: it is not that now */
+};
+
+static const char *
+queue_key(char key[STATISTIC_SIZE], const struct queue *q, const char *member)
 {
+	snprintf(key, STATISTIC_SIZE, "es-queue-%s-%s", q->name, member);
+	return key;
+}
+
+static void
+add_queue(struct statistics *s, const struct queue *q)
+{
+	char k[STATISTIC_SIZE];
+
+	add_text(s, queue_key(k, q, "queueName"), "Name", q->name);
+	add_text(s, queue_key(k, q, "groupName"), "Group", "");
+	add_real(s, queue_key(k, q, "avgProcessingTime"),
+	    "Mean time for an item (ms)", q->mean_ms);
+	add_number(s, queue_key(k, q, "length"), "Waiting items", q->length);
+	add_number(s, queue_key(k, q, "totalItemsProcessed"), "Completed items",
+	    q->processed);
+	add_number(s, queue_key(k, q, "avgItemsPerSecond"), "Items a second",
+	    (uint64_t)q->per_second);
+	add_real(s, queue_key(k, q, "idleTimePercent"), "Idle time (%)",
+	    q->idle_percent);
+	add_number(s, queue_key(k, q, "lengthCurrentTryPeak"),
+	    "Most items at once, recently", q->recent_peak);
+	add_number(s, queue_key(k, q, "lengthLifetimePeak"),
+	    "Most items at once", q->peak);
+	add_duration(
+	    s, queue_key(k, q, "currentIdleTime"), "Idle for", q->idle_us);
+	add_duration(s, queue_key(k, q, "currentItemProcessingTime"),
+	    "Busy for", q->busy_us);
+	add_text(s, queue_key(k, q, "inProgressMessage"), "Current item",
+	    q->busy_us != NULL ? q->item : "<none>");
+	add_text(s, queue_key(k, q, "lastProcessedMessage"), "Last item",
+	    q->processed > 0 ? q->item : "<none>");
+}
+
+/* A commit takes all that waits, so its appends are the queue's peak. */
+static void
+add_writer_queue(struct statistics *s, const struct snapshot *now)
+{
+	const struct tally_living *t = &now->living;
 	const uint64_t *n = now->sums.counts;
 
-	add_text(s, "es-queue-writer-queueName", "Name", "writer");
-	add_text(s, "es-queue-writer-groupName", "Group", "");
-	add_real(s, "es-queue-writer-avgProcessingTime",
-	    "Mean append time (ms)",
-	    ratio(n[TALLY_COMMIT_US], 1000 * n[TALLY_APPENDS]));
-	add_number(s, "es-queue-writer-length", "Queued appends",
-	    (uint64_t)now->living.gauges[TALLY_QUEUED]);
-	add_number(s, "es-queue-writer-totalItemsProcessed",
-	    "Completed appends", n[TALLY_APPENDS]);
-	add_number(s, "es-queue-writer-avgItemsPerSecond", "Appends a second",
-	    (uint64_t)now->sampled.appends_per_s);
-	add_real(s, "es-queue-writer-idleTimePercent", "Idle time (%)",
-	    100 - now->sampled.writer_busy);
-	add_number(s, "es-queue-writer-lengthCurrentTryPeak",
-	    "Most appends in a recent commit",
-	    now->living.peaks[TALLY_PEAK_COMMIT_APPENDS]);
-	add_number(s, "es-queue-writer-lengthLifetimePeak",
-	    "Most appends in any commit", now->living.most_appends);
-	add_text(s, "es-queue-longPolls-queueName", "Name", "longPolls");
-	add_text(s, "es-queue-longPolls-groupName", "Group", "");
-	add_number(s, "es-queue-longPolls-length", "Waiting requests",
-	    (uint64_t)now->living.gauges[TALLY_WAITING]);
+	add_queue(s,
+	    &(struct queue){.name = "writer",
+		.item = "Append",
+		.length = (uint64_t)t->gauges[TALLY_QUEUED],
+		.recent_peak = t->peaks[TALLY_PEAK_COMMIT_APPENDS],
+		.peak = t->most_appends,
+		.processed = n[TALLY_APPENDS],
+		.per_second = now->sampled.appends_per_s,
+		.mean_ms = ratio(n[TALLY_COMMIT_US], 1000 * n[TALLY_APPENDS]),
+		.idle_percent = 100 - now->sampled.writer_busy,
+		.idle_us = t->is_committing ? NULL : &t->unchanged_us,
+		.busy_us = t->is_committing ? &t->unchanged_us : NULL});
+}
+
+/* A request that waits holds no thread, so this queue is never busy. */
+static void
+add_long_polls(struct statistics *s, const struct snapshot *now)
+{
+	const struct tally_living *t = &now->living;
+	const uint64_t length = (uint64_t)t->gauges[TALLY_WAITING];
+
+	add_queue(s, &(struct queue){.name = "longPolls",
+			 .item = "LongPoll",
+			 .length = length,
+			 .recent_peak = MAX(length, t->most_waiting_lately),
+			 .peak = MAX(length, t->most_waiting),
+			 .processed = t->waits_ended,
+			 .per_second = now->sampled.waits_per_s,
+			 .idle_percent = 100});
 }
 
 static void
@@ -206,6 +310,26 @@ add_flushes(struct statistics *s, const struct tally_living *t)
 }
 
 static void
+add_cache(struct statistics *s, const struct env_stat *library)
+{
+	static const char none[] =
+	    "Always 0: Rill has no index of transactions";
+
+	add_number(s, "es-readIndex-cachedRecord", "Pages found in the cache",
+	    library->cache_hits);
+	add_number(s, "es-readIndex-notCachedRecord", "Pages read from disk",
+	    library->cache_misses);
+	add_number(s, "es-readIndex-cachedStreamInfo",
+	    "Pages of the table of streams found in the cache",
+	    library->stream_hits);
+	add_number(s, "es-readIndex-notCachedStreamInfo",
+	    "Pages of the table of streams read from disk",
+	    library->stream_misses);
+	add_number(s, "es-readIndex-cachedTransInfo", none, 0);
+	add_number(s, "es-readIndex-notCachedTransInfo", none, 0);
+}
+
+static void
 add_store(struct statistics *s, const struct snapshot *now)
 {
 	const uint64_t *n = now->sums.counts;
@@ -216,20 +340,17 @@ add_store(struct statistics *s, const struct snapshot *now)
 		add_number(s, "es-checksumNonFlushed",
 		    "Position of the next event", now->end);
 	}
-	add_queues(s, now);
+	add_writer_queue(s, now);
+	add_long_polls(s, now);
 	add_flushes(s, &now->living);
-	add_real(s, "es-writer-meanFlushSize", "Mean commit size (bytes)",
-	    ratio(n[TALLY_EVENT_BYTES], n[TALLY_COMMITS]));
+	add_number(s, "es-writer-meanFlushSize", "Mean commit size (bytes)",
+	    n[TALLY_EVENT_BYTES] / MAX(n[TALLY_COMMITS], 1));
 	add_real(s, "es-writer-meanFlushDelayMs", "Mean commit time (ms)",
 	    ratio(n[TALLY_COMMIT_US], 1000 * n[TALLY_COMMITS]));
 	add_number(s, "es-writer-queuedFlushMessages", "Queued appends",
 	    (uint64_t)now->living.gauges[TALLY_QUEUED]);
-	if (!now->is_open)
-		return;
-	add_number(s, "es-readIndex-cachedRecord", "Pages found in the cache",
-	    now->usage.library.cache_hits);
-	add_number(s, "es-readIndex-notCachedRecord", "Pages read from disk",
-	    now->usage.library.cache_misses);
+	if (now->is_open)
+		add_cache(s, &now->usage.library);
 }
 
 void
@@ -239,7 +360,7 @@ statistics_read(struct statistics *s, struct server *server)
 
 	snapshot_take(&now, server);
 	s->n = 0;
-	add_processes(s, &now);
+	add_processes(s, &now, server->conf);
 	add_machine(s, &now);
 	add_store(s, &now);
 }

@@ -2,8 +2,9 @@
  * statistics - the node's figures, under Event Store's keys.
  *
  * A key such as sys-drive-data-usage is a path of groups, separated by '-'.
- * Keys for things that Rill does not have are left out.  The drive is called
- * "data", so that the path of the data folder stays private.
+ * Collectors need every key, so a figure of something that Rill does not have
+ * is 0.  The drive is called "data", so that the path of the data folder stays
+ * private.
  */
 #ifndef FCGI_SERVICE_STATS_STATISTICS_H
 #define FCGI_SERVICE_STATS_STATISTICS_H
@@ -17,11 +18,13 @@ struct request;
 struct server;
 
 #define STATISTIC_SIZE 48
-#define STATISTICS_MAX 80
+#define STATISTICS_MAX 112
 
 struct statistic {
-	const char *key, *title; /* static */
-	bool is_text;            /* which needs no escapes; else a number */
+	char key[STATISTIC_SIZE];
+	const char *title; /* static */
+	bool is_text;      /* which needs no escapes; else it is JSON */
+	bool is_null;      /* else JSON is a number */
 	char value[STATISTIC_SIZE];
 };
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
@@ -44,7 +45,13 @@ struct extension {
 	_Atomic int64_t open_calls;
 	_Atomic uint64_t peaks[TALLY_PEAKS][PERIODS];
 	_Atomic int64_t pid; /* not the slot's, if a process of 0.3 has that */
+
+	/* In what is padding to a process before 0.6. */
+	_Atomic int64_t open_commits, commit_begun_us, commit_ended_us;
+	_Atomic uint64_t waits_ended, most_waiting, waiting_peak[PERIODS];
 };
+
+_Static_assert(sizeof(struct extension) == 896, "an extension is as in 0.4");
 
 struct layout {
 	struct slot slots[TALLY_SLOTS];
@@ -72,6 +79,10 @@ take_extension(struct extension *x)
 	for (i = 0; i < TALLY_PEAKS; i++)
 		for (k = 0; k < PERIODS; k++)
 			atomic_store(&x->peaks[i][k], 0);
+	atomic_store(&x->open_commits, 0);
+	atomic_store(&x->commit_ended_us, clock_mono_us());
+	for (k = 0; k < PERIODS; k++)
+		atomic_store(&x->waiting_peak[k], 0);
 	atomic_store(&x->pid, getpid());
 }
 
@@ -147,13 +158,6 @@ void
 tally_add(struct tally *t, enum tally_count count, uint64_t n)
 {
 	add_to(t, WORD(counts) + count, n);
-}
-
-void
-tally_move(struct tally *t, enum tally_gauge gauge, int64_t by)
-{
-	atomic_fetch_add_explicit(
-	    &t->own->gauges[gauge], by, memory_order_relaxed);
 }
 
 void
@@ -247,11 +251,11 @@ value_in(uint64_t word, uint64_t period)
 							    : 0;
 }
 
-void
-tally_peak(struct tally *t, enum tally_peak peak, uint64_t value, int64_t at_us)
+static void
+raise_peak(_Atomic uint64_t peak[PERIODS], uint64_t value, int64_t at_us)
 {
 	uint64_t period = (uint64_t)at_us / PERIOD_US;
-	_Atomic uint64_t *word = &t->extension->peaks[peak][period % PERIODS];
+	_Atomic uint64_t *word = &peak[period % PERIODS];
 	uint64_t old = atomic_load_explicit(word, memory_order_relaxed);
 
 	if (value > VALUE_MASK)
@@ -260,6 +264,45 @@ tally_peak(struct tally *t, enum tally_peak peak, uint64_t value, int64_t at_us)
 	       !atomic_compare_exchange_weak(
 		   word, &old, period << VALUE_BITS | value))
 		continue;
+}
+
+void
+tally_peak(struct tally *t, enum tally_peak peak, uint64_t value, int64_t at_us)
+{
+	raise_peak(t->extension->peaks[peak], value, at_us);
+}
+
+void
+tally_move(struct tally *t, enum tally_gauge gauge, int64_t by)
+{
+	struct extension *x = t->extension;
+	const uint64_t now =
+	    (uint64_t)(by + atomic_fetch_add_explicit(&t->own->gauges[gauge],
+				by, memory_order_relaxed));
+
+	if (gauge != TALLY_WAITING)
+		return;
+	if (by < 0) {
+		atomic_fetch_add(&x->waits_ended, (uint64_t)-by);
+		return;
+	}
+	raise_peak(x->waiting_peak, now, clock_mono_us());
+	if (now > atomic_load(&x->most_waiting))
+		atomic_store(&x->most_waiting, now);
+}
+
+void
+tally_begin_commit(struct tally *t, int64_t at_us)
+{
+	atomic_store(&t->extension->commit_begun_us, at_us);
+	atomic_fetch_add(&t->extension->open_commits, 1);
+}
+
+void
+tally_end_commit(struct tally *t, int64_t at_us)
+{
+	atomic_store(&t->extension->commit_ended_us, at_us);
+	atomic_fetch_sub(&t->extension->open_commits, 1);
 }
 
 void
@@ -298,23 +341,61 @@ add_pid(struct tally_living *living, pid_t pid)
 	living->pids[living->npids++] = pid;
 }
 
+static uint64_t
+read_peak(_Atomic uint64_t peak[PERIODS], int64_t now_us)
+{
+	uint64_t period = (uint64_t)now_us / PERIOD_US, most = 0, value;
+	size_t age;
+
+	for (age = 0; age < PERIODS; age++, period--) {
+		value = value_in(atomic_load(&peak[period % PERIODS]), period);
+		most = MAX(most, value);
+	}
+	return most;
+}
+
+/* The longest of the running commits counts, or else the shortest rest. */
+static void
+add_commits(struct tally_living *living, struct extension *x, int64_t now_us)
+{
+	const bool is_committing = atomic_load(&x->open_commits) > 0;
+	const int64_t since = atomic_load(
+	    is_committing ? &x->commit_begun_us : &x->commit_ended_us);
+	const uint64_t us = (uint64_t)MAX(now_us - since, 0);
+
+	if (is_committing)
+		living->unchanged_us =
+		    living->is_committing ? MAX(living->unchanged_us, us) : us;
+	else if (!living->is_committing)
+		living->unchanged_us = MIN(living->unchanged_us, us);
+	living->is_committing |= is_committing;
+}
+
 static void
 add_extension(struct tally_living *living, struct extension *x)
 {
-	uint64_t now = (uint64_t)clock_mono_us() / PERIOD_US, period, value;
-	size_t i, age;
+	const int64_t now_us = clock_mono_us();
+	uint64_t value;
+	size_t i;
 
 	living->open_calls += atomic_load(&x->open_calls);
 	for (i = 0; i < TALLY_PEAKS; i++) {
-		for (age = 0; age < PERIODS; age++) {
-			period = now - age;
-			value = value_in(
-			    atomic_load(&x->peaks[i][period % PERIODS]),
-			    period);
-			if (value > living->peaks[i])
-				living->peaks[i] = value;
-		}
+		value = read_peak(x->peaks[i], now_us);
+		living->peaks[i] = MAX(living->peaks[i], value);
 	}
+	value = read_peak(x->waiting_peak, now_us);
+	living->most_waiting_lately = MAX(living->most_waiting_lately, value);
+	add_commits(living, x, now_us);
+}
+
+/* These outlive their process. */
+static void
+add_waits(struct tally_living *living, struct extension *x)
+{
+	const uint64_t most = atomic_load(&x->most_waiting);
+
+	living->waits_ended += atomic_load(&x->waits_ended);
+	living->most_waiting = MAX(living->most_waiting, most);
 }
 
 void
@@ -326,9 +407,11 @@ tally_look(struct tally *t, struct tally_living *living)
 	*living = (struct tally_living){
 	    .last_commit_bytes = atomic_load(&t->file->last_commit_bytes),
 	    .last_commit_us = atomic_load(&t->file->last_commit_us),
-	    .most_appends = atomic_load(&t->file->most_appends)};
+	    .most_appends = atomic_load(&t->file->most_appends),
+	    .unchanged_us = (uint64_t)clock_mono_us()};
 	for (i = 0; i < TALLY_SLOTS; i++) {
 		s = &t->file->slots[i];
+		add_waits(living, &t->file->extensions[i]);
 		if (!is_alive(t, i))
 			continue;
 		add_pid(living, (pid_t)atomic_load(&s->pid));

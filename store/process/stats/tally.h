@@ -123,6 +123,14 @@ struct tally_living {
 	uint64_t peaks[TALLY_PEAKS];
 	uint64_t last_commit_bytes, last_commit_us;
 	uint64_t most_appends; /* in any commit so far */
+
+	/* For so long a commit has been running; if none is, none has been. */
+	bool is_committing;
+	uint64_t unchanged_us;
+
+	/* Of TALLY_WAITING.  The peaks are those of the fullest process. */
+	uint64_t waits_ended, most_waiting, most_waiting_lately;
+
 	pid_t pids[TALLY_SLOTS];
 	size_t npids;
 };
@@ -147,6 +155,10 @@ void tally_append(
     struct tally *, enum tally_protocol, enum tally_result, uint64_t us);
 void tally_last_commit(
     struct tally *, uint64_t appends, uint64_t bytes, uint64_t us);
+
+/* Around each commit, whether it succeeds or not; at clock_mono_us(). */
+void tally_begin_commit(struct tally *, int64_t at_us);
+void tally_end_commit(struct tally *, int64_t at_us);
 
 void tally_begin_call(struct tally *);
 void tally_end_call(struct tally *, enum tally_call);

@@ -253,7 +253,9 @@ commit_group_write(struct commit_group *g)
 	g->is_early = false;
 	if (role_has_peers(role) && !role_is_master(role, NULL))
 		return ERR_NOT_MASTER;
+	tally_begin_commit(store_tally(g->store), since_us);
 	e = run_transaction(&a);
+	tally_end_commit(store_tally(g->store), clock_mono_us());
 	store_stop_if_lost(g->store);
 	if (e != ERR_OK)
 		return e;

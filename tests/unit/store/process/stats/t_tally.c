@@ -105,6 +105,23 @@ who_is_killed_waits_no_more_but_has_counted(void **state)
 }
 
 static void
+a_commit_in_any_process_ends_the_rest(void **state)
+{
+	struct tally *a = open_in(*state), *b = open_in(*state);
+
+	assert_false(living(a).is_committing);
+	tally_begin_commit(b, clock_mono_us() - 5000000);
+	assert_true(living(a).is_committing);
+	assert_true(living(a).unchanged_us >= 5000000);
+	tally_end_commit(b, clock_mono_us());
+	assert_false(living(a).is_committing);
+	tally_begin_commit(b, clock_mono_us());
+	tally_close(&b);
+	assert_false(living(a).is_committing);
+	tally_close(&a);
+}
+
+static void
 a_slot_that_is_taken_over_waits_for_nothing(void **state)
 {
 	struct tally *a = open_in(*state), *b;
@@ -182,6 +199,8 @@ main(void)
 	    cmocka_unit_test_setup_teardown(
 		who_is_killed_waits_no_more_but_has_counted, make_dir,
 		remove_dir),
+	    cmocka_unit_test_setup_teardown(
+		a_commit_in_any_process_ends_the_rest, make_dir, remove_dir),
 	    cmocka_unit_test_setup_teardown(
 		a_slot_that_is_taken_over_waits_for_nothing, make_dir,
 		remove_dir),
