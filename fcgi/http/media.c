@@ -105,6 +105,8 @@ const struct media_list media_lines = LIST(MEDIA_NDJSON, MEDIA_NDJSON);
 const struct media_list media_grpc = LIST(MEDIA_GRPC, MEDIA_GRPC);
 const struct media_list media_competing = LIST(MEDIA_COMPETING_JSON,
     MEDIA_COMPETING_XML, MEDIA_COMPETING_JSON, MEDIA_NDJSON);
+const struct media_list media_parked =
+    LIST(MEDIA_ATOM_JSON, FEED, MEDIA_COMPETING_XML, MEDIA_COMPETING_JSON);
 
 bool
 media_is_listed(const struct media_list *list, enum media type)

@@ -59,6 +59,7 @@ extern const struct media_list media_jx;        /* users, subscription admin */
 extern const struct media_list media_json;      /* and nothing else */
 extern const struct media_list media_lines;     /* of JSON */
 extern const struct media_list media_competing; /* messages of a group */
+extern const struct media_list media_parked;    /* a feed of its parked ones */
 extern const struct media_list media_grpc;      /* calls */
 
 bool media_is_listed(const struct media_list *, enum media);

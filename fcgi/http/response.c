@@ -10,6 +10,8 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/meter.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "lib/config/conf.h"
 #include "lib/alloc.h"
 
 /* What scripts of other origins may send, and what they may read. */
@@ -53,6 +55,13 @@ bool
 http_is_head(const struct request *r)
 {
 	return slice_is(request_header(r, HEADER_METHOD), "HEAD");
+}
+
+struct json_out
+http_json_body(struct request *r)
+{
+	return (struct json_out){.buf = &r->reply.body,
+	    .has_nulls = r->server->conf->kurrentdb_documents};
 }
 
 void

@@ -10,6 +10,7 @@
 
 #include <stdbool.h>
 
+#include "fcgi/http/formats/json_out.h"
 #include "fcgi/http/media.h"
 #include "fcgi/server/protocol.h"
 
@@ -32,6 +33,9 @@ extern const struct protocol http_protocol;
 void http_begin(struct request *);
 
 bool http_is_head(const struct request *);
+
+/* What prints the body as JSON, with nulls if "kurrentdb_documents" is set. */
+struct json_out http_json_body(struct request *);
 
 /* The body, if there is one, is up to the caller. */
 void http_set_status(struct request *, int status, const char *reason);

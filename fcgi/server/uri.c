@@ -288,12 +288,16 @@ uri_match(const struct uri *u, const char *path, struct slice *args)
 
 	for (; segment < end && *path == '/' && path[1] != '\0'; segment++) {
 		if (path[1] == '*') {
+			if (path[2] == '*')
+				return true;
 			*args++ = *segment;
 			path += 2;
 		} else if ((path = pass_segment(path + 1, *segment)) == NULL) {
 			return false;
 		}
 	}
+	if (strcmp(path, "/**") == 0)
+		return true;
 	return segment == end && (*path == '\0' || strcmp(path, "/") == 0) &&
 	       u->trailing_slash == (*path == '/');
 }

@@ -83,7 +83,8 @@ bool uri_unescape(struct buf *room, struct slice s, struct slice *out);
 /*
  * Whether the path matches a pattern.  In it a segment that is a lone '*'
  * stands for any segment, which goes to args; a slash at its end must be there.
- * Some args may be written even if it does not match.
+ * A last segment of two stars stands for all that follows, which may be
+ * nothing. Some args may be written even if it does not match.
  */
 bool uri_match(const struct uri *, const char *pattern, struct slice *args);
 

@@ -124,7 +124,7 @@ def resources():
     """The paths in the tables of the worker: {path: methods for CORS}."""
     text = "".join(f.read_text() for f in sorted(
         (SOURCE / "fcgi").glob("http/**/*.c")))
-    return {path: methods.split(", ") for path, methods in
+    return {path.replace("**", "*"): methods.split(", ") for path, methods in
             re.findall(r'^    \{"(/[^"]*)",\s+CALLERS_\w+,\s+"([A-Z, ]+)",', text, re.M)}
 
 
@@ -176,6 +176,9 @@ def fill_in(node, path):
         node.request("POST", f"/streams/{stream}/metadata", "{}", {
             "Content-Type": "application/json", "ES-EventId": new_id(),
             **ADMIN})
+    if "{scavenge}" in path:
+        path = path.replace("{scavenge}", scavenge := new_id())
+        write(node, f"$scavenges-{scavenge}", [event()], ADMIN)
     if "{login}" in path:
         made = node.request("POST", "/users/", json.dumps({
             "loginName": login, "password": "x"}), {
@@ -198,7 +201,7 @@ def fill_in(node, path):
     values = {"connector": login, "index": login, "logPosition": 0, "stream": stream, "consumers": "billing", "login": login, "guid": new_id(), "event": 0,
               "count": 1, "position": 32 * "0", "group": "es", "group2": "queue",
               "group3": "writer", "projection": "%24by_category",
-              "command": "enable", "parked": 0, "priority": 0}
+              "command": "enable", "parked": 0, "priority": 0, "page": "cluster"}
     return NAME.sub(lambda match: str(values[match[1]]), path)
 
 

@@ -15,6 +15,17 @@ def test_the_way_to_the_ui(node, where):
     assert answer.body == b"Moved"
 
 
+@pytest.mark.parametrize("where,page", [
+    ("/ui", ""), ("/ui/", ""), ("/ui/dashboard", ""), ("/ui/a/b/c/d/e/f/g/h/i/j/k", ""),
+    ("/ui/cluster/", "#/node"), ("/ui/projections/sums?tab=1", "#/projection/sums"),
+    ("/ui/streams/a%2Fb%20%23c/7", "#/streams/a%2Fb%20%23c/7"),
+    ("/ui/persistent-subscriptions/$all/billing", "#/groups/%24all/billing"),
+    ("/ui/persistent-subscriptions/orders/billing/parked", "#/groups/orders/billing")])
+def test_kurrentdbs_pages_lead_to_ours(node, where: str, page: str) -> None:
+    answer = get(node, where)
+    assert (answer.status, answer.headers["location"]) == (302, node.base + "/web/index.html" + page)
+
+
 def test_the_way_follows_the_address_that_a_proxy_tells(node):
     answer = get(node, "/", headers={"X-Forwarded-Prefix": "store"})
     assert answer.headers["location"] == node.base + "/store/web/index.html"

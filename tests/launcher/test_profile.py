@@ -16,6 +16,12 @@ def test_a_node_with_the_profile_behaves_as_kurrentdb(launch: Callable, tmp_path
     assert (values["permissions"], values["strict_url"]) == ("kurrentdb", "true")
 
 
+def test_kurrentdbs_settings_bring_its_documents_and_pages(launch: Callable, tmp_path: Path) -> None:
+    node = launch("--disable-tls", f"--db={tmp_path / 'data'}")
+    assert call(node, "GET", "/users/admin").json()["data"]["dateLastUpdated"] is None
+    assert [call(node, "GET", path, who={}).status for path in ("/users/", "/ui/users")] == [401, 302]
+
+
 def test_a_setting_wins_over_the_profile(launch: Callable, tmp_path: Path) -> None:
     node = launch("--set", "sign_in=optional", "--set", "profile=kurrentdb", tmp_path / "data",
                   until="Ctrl-C")

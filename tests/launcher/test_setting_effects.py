@@ -64,7 +64,7 @@ def test_ops_manage_groups_by_http(start: Callable) -> None:
 
 
 @pytest.mark.parametrize("flag, off", [
-    ("--disable-admin-ui", {"/admin/scavenge/last", "/web/index.html"}),
+    ("--disable-admin-ui", {"/admin/scavenge/last", "/web/index.html", "/ui/cluster"}),
     ("--disable-stats-on-http", {"/stats/tcp", "/metrics"}), ("--disable-gossip-on-http", {"/gossip"}),
     ("--enable-atom-pub-over-http=false", {"/streams/s/0"})])
 def test_a_part_of_http_can_be_turned_off(start: Callable, flag: str, off: set[str]) -> None:
@@ -75,6 +75,7 @@ def test_a_part_of_http_can_be_turned_off(start: Callable, flag: str, off: set[s
     for path in ("/admin/scavenge/last", "/web/index.html", "/stats/tcp", "/metrics", "/gossip",
                  "/streams/s/0", "/admin/purge"):
         assert node.request("GET", path).status == (404 if path in off else 200), path
+    assert node.request("GET", "/ui/cluster").status == (404 if "/ui/cluster" in off else 302)
 
 
 def test_projections_run_without_atompub_and_beyond_the_event_limit(start: Callable) -> None:

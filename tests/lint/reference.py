@@ -106,7 +106,7 @@ def man_page(settings: list[dict]) -> str:
 
 def http_tables() -> Iterator[str]:
     source = "".join(path.read_text() for path in (TOP / "fcgi/http").rglob("*.c"))
-    callers = dict(re.findall(r'^    \{"(/[^"]*)",\s+CALLERS_(\w+),', source, re.M))
+    callers = dict(re.findall(r'^    \{"(/[^"]*)",\s+CALLERS_(\w+),', source.replace('/**"', '/*"'), re.M))
     document = json.loads((TOP / "fcgi/openapi.json").read_text())
     for tag in document["tags"]:
         yield f"## {tag['name']}\n\n| Route | Does | Anonymous |\n|---|---|---|"

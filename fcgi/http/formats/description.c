@@ -4,6 +4,7 @@
 #include "fcgi/http/formats/group_doc.h"
 #include "fcgi/http/formats/json_out.h"
 #include "fcgi/http/media.h"
+#include "fcgi/http/response.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/groups/status.h"
@@ -87,6 +88,8 @@ print_groups(struct request *r, struct json_out *o, struct slice stream)
 	    submit_query(r->server->store, &q) == ERR_OK && list.n > 0) {
 		json_out_close(&g.out, ']');
 		buf_add_slice(o->buf, buf_slice(&list));
+	} else {
+		json_out_absent_member(o, "streamSubscription");
 	}
 	buf_fini_part(&list, o->buf);
 }
@@ -105,7 +108,7 @@ print_stream(
 void
 description_serve(struct request *r, struct slice stream)
 {
-	struct json_out o = {.buf = &r->reply.body};
+	struct json_out o = http_json_body(r);
 	struct buf title = {0};
 
 	buf_add_str(&title, "Description document for '");

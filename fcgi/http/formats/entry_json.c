@@ -31,10 +31,12 @@ print_id(struct json_out *o, const char *name, const struct guid *id)
 
 /* Unlike the metadata, a client that appends cannot forge this. */
 static void
-print_redacted(struct json_out *o, const struct event *ev)
+print_redacted(struct json_out *o, const struct event *ev, bool even_false)
 {
-	if ((ev->flags & EVENT_ERASED) != 0)
-		json_out_bool_member(o, "isRedacted", true);
+	const bool is_erased = (ev->flags & EVENT_ERASED) != 0;
+
+	if (is_erased || even_false)
+		json_out_bool_member(o, "isRedacted", is_erased);
 }
 
 void
@@ -51,7 +53,7 @@ entry_json_content(struct json_out *o, const struct entry *e)
 	print_value(o, ev->data, event_data_is_json(ev));
 	json_out_name(o, "metadata");
 	print_value(o, ev->metadata, event_metadata_is_json(ev));
-	print_redacted(o, ev);
+	print_redacted(o, ev, false);
 	json_out_close(o, '}');
 }
 
@@ -95,14 +97,20 @@ static void
 print_texts(struct json_out *o, const struct entry *e, enum embed embed)
 {
 	const struct event *ev = entry_subject(e);
-	bool pretty = embed >= EMBED_PRETTY;
+	bool with_text = embed >= EMBED_BODY, pretty = embed >= EMBED_PRETTY;
 
-	if (event_is_json(ev) || embed == EMBED_TRYHARDER)
+	if (with_text && (event_is_json(ev) || embed == EMBED_TRYHARDER))
 		print_text(o, "data", ev->data, pretty);
-	if (ev->metadata.n > 0)
+	else
+		json_out_absent_member(o, "data");
+	if (with_text && ev->metadata.n > 0)
 		print_text(o, "metaData", ev->metadata, pretty);
-	if (e->link == LINK_RESOLVED)
+	else
+		json_out_absent_member(o, "metaData");
+	if (with_text && e->link == LINK_RESOLVED)
 		print_text(o, "linkMetaData", e->event.metadata, pretty);
+	else
+		json_out_absent_member(o, "linkMetaData");
 }
 
 static void
@@ -114,14 +122,13 @@ print_rich(struct json_out *o, const struct entry *e, enum embed embed)
 	print_id(o, "eventId", &ev->id);
 	json_out_string_member(o, "eventType", ev->type);
 	json_out_int_member(o, "eventNumber", ev->number);
-	if (with_text)
-		print_texts(o, e, embed);
+	print_texts(o, e, embed);
 	json_out_string_member(o, "streamId", entry_subject_stream(e));
 	json_out_bool_member(o, "isJson", shows_as_json(ev, embed));
 	json_out_bool_member(o, "isMetaData", with_text && ev->metadata.n > 0);
 	json_out_bool_member(o, "isLinkMetaData",
 	    with_text && is_link && e->event.metadata.n > 0);
-	print_redacted(o, ev);
+	print_redacted(o, ev, o->has_nulls);
 	json_out_int_member(o, "positionEventNumber", e->event.number);
 	json_out_string_member(o, "positionStreamId", e->stream);
 }
@@ -215,6 +222,7 @@ print_links(struct printer *p)
 		else
 			print_answer_url(p, relations[i]);
 		json_out_string_member(o, "relation", slice_str(relations[i]));
+		json_out_absent_member(o, "type");
 		json_out_close(o, '}');
 	}
 	json_out_close(o, ']');
@@ -228,9 +236,15 @@ print_plain(struct printer *p)
 	print_part_member(p, "updated", ENTRY_UPDATED);
 	print_author(p->out);
 	print_part_member(p, "summary", ENTRY_SUMMARY);
+	if (p->out->has_nulls && p->style->group.n > 0)
+		json_out_int_member(p->out, "retryCount", p->entry->retries);
+	else
+		json_out_absent_member(p->out, "retryCount");
 	if (entry_has_content(p->entry, p->style)) {
 		json_out_name(p->out, "content");
 		entry_json_content(p->out, p->entry);
+	} else {
+		json_out_absent_member(p->out, "content");
 	}
 	print_links(p);
 }
@@ -254,7 +268,9 @@ print_entry(struct printer *p)
 static void
 make_template(struct template *m, const struct printer *like)
 {
-	struct json_out out = {.buf = &m->text, .depth = like->out->depth};
+	struct json_out out = {.buf = &m->text,
+	    .depth = like->out->depth,
+	    .has_nulls = like->out->has_nulls};
 	struct printer p = *like;
 
 	p.out = &out;
@@ -275,6 +291,7 @@ entry_json_print(struct json_out *o, const struct entry *e,
 
 	entry_parts_print(&parts, e);
 	if (m == NULL || is_rich(e, style) || entry_has_content(e, style) ||
+	    (o->has_nulls && style->group.n > 0 && e->retries > 0) ||
 	    !template_suits(m, p.stream)) {
 		print_entry(&p);
 		return;

@@ -75,6 +75,7 @@ print_json_link(
 	feed_add_url(o->buf, f, l);
 	buf_add_char(o->buf, '"');
 	json_out_plain_member(o, "relation", slice_str(l->relation));
+	json_out_absent_member(o, "type");
 	json_out_close(o, '}');
 }
 
@@ -90,14 +91,20 @@ print_json_head(struct json_out *o, const struct feed *f)
 	json_out_string_member(o, "updated", slice_str(updated));
 	if (f->stream != NULL)
 		json_out_string_member(o, "streamId", *f->stream);
+	else
+		json_out_absent_member(o, "streamId");
 	json_out_open_member(o, "author", '{');
 	json_out_string_member(o, "name", slice_str("EventStore"));
 	json_out_close(o, '}');
 	json_out_bool_member(o, "headOfStream", f->head_of_stream);
 	if (f->has_self)
 		json_out_string_member(o, "selfUrl", f->self);
+	else
+		json_out_absent_member(o, "selfUrl");
 	if (f->has_etag)
 		print_json_etag(o, &f->etag);
+	else
+		json_out_absent_member(o, "eTag");
 }
 
 static void
@@ -117,9 +124,8 @@ print_json_entries(struct json_out *o, const struct feed *f)
 }
 
 void
-feed_json_print(struct buf *b, const struct feed *f)
+feed_json_print(struct json_out o, const struct feed *f)
 {
-	struct json_out o = {.buf = b};
 	unsigned int i;
 
 	json_out_open(&o, '{');

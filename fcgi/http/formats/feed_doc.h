@@ -10,6 +10,7 @@
 
 #include "fcgi/http/etag.h"
 #include "fcgi/http/formats/entry.h"
+#include "fcgi/http/formats/json_out.h"
 
 #define FEED_MAX_LINKS 7
 #define FEED_MAX_FROM  32
@@ -54,7 +55,7 @@ void feed_add_page(
 void feed_add_url(struct buf *, const struct feed *, const struct feed_link *);
 
 /* fcgi/openapi.json has the members in their order. */
-void feed_json_print(struct buf *, const struct feed *);
+void feed_json_print(struct json_out, const struct feed *);
 
 /* RFC 4287, with the elements in the order that the reference has. */
 void feed_xml_print(struct buf *, const struct feed *);

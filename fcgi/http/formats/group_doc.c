@@ -221,9 +221,14 @@ add_more(struct group_doc *d, const struct status *s)
 	if (s->processed >= 0)
 		add_text(d, "lastCheckpointedEventPosition",
 		    slice_str(checkpoint_print(text, s->stream, s->processed)));
+	else
+		json_out_absent_member(
+		    &d->out, "lastCheckpointedEventPosition");
 	if (s->known >= 0)
 		add_text(d, "lastKnownEventPosition",
 		    slice_str(checkpoint_print(text, s->stream, s->known)));
+	else
+		json_out_absent_member(&d->out, "lastKnownEventPosition");
 	add_number(d, "outstandingMessagesCount", s->in_flight);
 	add_number(d, "parkedMessageCount", (int64_t)s->parked);
 	add_number(d, "unansweredMessageCount",

@@ -15,6 +15,7 @@ struct json_out {
 	struct buf *buf;
 	unsigned int depth; /* at most JSON_OUT_MAX_DEPTH */
 	bool has_item;      /* in the object or array that is open */
+	bool has_nulls;     /* see json_out_absent_member() */
 };
 
 #define JSON_OUT_MAX_DEPTH 15
@@ -86,6 +87,16 @@ json_out_bool_member(struct json_out *o, const char *name, bool is)
 {
 	json_out_name(o, name);
 	buf_add_str(o->buf, is ? "true" : "false");
+}
+
+/* One without a value: KurrentDB has null, and the reference leaves it out. */
+static inline void
+json_out_absent_member(struct json_out *o, const char *name)
+{
+	if (!o->has_nulls)
+		return;
+	json_out_name(o, name);
+	buf_add_str(o->buf, "null");
 }
 
 #endif

@@ -21,7 +21,8 @@
 #include "lib/identity.h"
 #include "store/process/ipc/control.h"
 
-#define JSON_TYPE "application/json; charset=utf-8"
+#define JSON_TYPE   "application/json; charset=utf-8"
+#define NO_SCAVENGE "00000000-0000-0000-0000-000000000000"
 
 static void
 reply_id(struct request *r, const char *name, const char *id)
@@ -102,7 +103,7 @@ static void
 show_pass(struct request *r)
 {
 	bool wants_last = slice_is(r->uri.segments[2], "last");
-	struct json_out o = {.buf = &r->reply.body};
+	struct json_out o = http_json_body(r);
 	struct operations_latest pass;
 
 	if (!operations_check_right(r))
@@ -117,6 +118,10 @@ show_pass(struct request *r)
 		json_out_string_member(&o, "scavengeId", slice_str(pass.id));
 		json_out_name(&o, "scavengeLink");
 		buf_printf(o.buf, "\"/admin/scavenge/%s\"", pass.id);
+	} else if (o.has_nulls) {
+		json_out_string_member(
+		    &o, "scavengeId", slice_str(wants_last ? NO_SCAVENGE : ""));
+		json_out_string_member(&o, "scavengeLink", slice_str(""));
 	}
 	if (wants_last)
 		json_out_string_member(

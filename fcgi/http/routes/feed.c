@@ -280,7 +280,7 @@ print_feed(struct request *r, const struct feed *f)
 	else if (media_is_xml(r->http->wanted.type))
 		feed_xml_print(&r->reply.body, f);
 	else
-		feed_json_print(&r->reply.body, f);
+		feed_json_print(http_json_body(r), f);
 }
 
 static void

@@ -53,7 +53,7 @@ struct group_doc
 group_reply_document(struct request *r)
 {
 	r->http->content_type = media_content_type(r->http->wanted);
-	return (struct group_doc){.out = {.buf = &r->reply.body},
+	return (struct group_doc){.out = http_json_body(r),
 	    .base = buf_slice(&r->base),
 	    .is_xml = r->http->wanted.type == MEDIA_TEXT_XML};
 }

@@ -341,7 +341,7 @@ print_feed(struct request *r, struct feed *f, const struct task *t)
 	if (r->http->wanted.type == MEDIA_COMPETING_XML)
 		feed_xml_print(&r->reply.body, f);
 	else
-		feed_json_print(&r->reply.body, f);
+		feed_json_print(http_json_body(r), f);
 	buf_fini_part(&ack, &r->reply.body);
 	buf_fini_part(&nack, &r->reply.body);
 }

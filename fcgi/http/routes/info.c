@@ -2,8 +2,7 @@
  * info - /ping, /info and /openapi.json.
  *
  * /openapi.json is fcgi/openapi.json, compiled in so that it is there behind
- * any web server.  The web UI is static files below /web/, which that server
- * has; / and /web lead there.
+ * any web server.
  */
 #include "config.h"
 
@@ -155,26 +154,11 @@ openapi(struct request *r)
 	buf_add(&r->reply.body, document, sizeof(document));
 }
 
-static void
-lead_to_web_ui(struct request *r)
-{
-	struct buf *h = &r->reply.headers;
-
-	http_set_status(r, 302, "Found");
-	buf_add_str(h, "Location: ");
-	buf_add_slice(h, buf_slice(&r->base));
-	buf_add_str(h, "/web/index.html\r\n");
-	r->http->content_type = "text/plain; charset=utf-8";
-	buf_add_str(&r->reply.body, "Moved");
-}
-
 const struct resource http_info_routes[] = {
     {"/ping", CALLERS_ANY, "GET, OPTIONS", {GET(&media_info, ping)}},
     {"/info", CALLERS_ANY, "GET, OPTIONS", {GET(&media_info, info)}},
     {"/sys/subsystems", CALLERS_USUAL, "GET, OPTIONS",
 	{GET(&media_json, subsystems)}},
     {"/openapi.json", CALLERS_ANY, "GET, OPTIONS", {GET(NULL, openapi)}},
-    {"/", CALLERS_ANY, "GET, OPTIONS", {GET(NULL, lead_to_web_ui)}},
-    {"/web", CALLERS_ANY, "GET, OPTIONS", {GET(NULL, lead_to_web_ui)}},
     {.path = NULL},
 };

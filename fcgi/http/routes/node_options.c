@@ -9,6 +9,7 @@
 #include "fcgi/http/caching.h"
 #include "fcgi/http/formats/json_out.h"
 #include "fcgi/http/media.h"
+#include "fcgi/http/response.h"
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -89,6 +90,43 @@ find_source(const struct listing *l, const struct conf_setting *s)
 	return "default";
 }
 
+static const char *
+schema_type(const struct conf_type *t)
+{
+	if (t == &conf_type_flag)
+		return "boolean";
+	if (t == &conf_type_int || t == &conf_type_unsigned ||
+	    t == &conf_type_size)
+		return "integer";
+	return t == &conf_type_names ? "array" : "string";
+}
+
+static void
+print_words(struct json_out *out, const char *name, const char *const *word)
+{
+	if (*word == NULL)
+		return;
+	json_out_open_member(out, name, '[');
+	for (; *word != NULL; word++) {
+		json_out_item(out);
+		json_out_string(out, slice_str(*word));
+	}
+	json_out_close(out, ']');
+}
+
+/* The members that only KurrentDB has. */
+static void
+print_schema(struct json_out *out, const struct conf_member *m)
+{
+	if (!out->has_nulls)
+		return;
+	json_out_absent_member(out, "deprecationMessage");
+	json_out_open_member(out, "schema", '{');
+	json_out_string_member(out, "type", slice_str(schema_type(m->type)));
+	print_words(out, "enum", m->words);
+	json_out_close(out, '}');
+}
+
 /* Many of KurrentDB's settings have no key in rill.json. */
 static void
 print_kurrentdbs(struct json_out *out, const char *name, const json_t *noted)
@@ -104,6 +142,7 @@ print_kurrentdbs(struct json_out *out, const char *name, const json_t *noted)
 	    out, "value", slice_str(object_text(noted, "value")));
 	json_out_string_member(out, "configurationSource",
 	    slice_str(object_text(noted, "source")));
+	print_schema(out, &(struct conf_member){.type = &conf_type_text});
 	json_out_close(out, '}');
 }
 
@@ -136,7 +175,6 @@ first_sentence(const char *text)
 static void
 print_option(void *listing, const struct conf_setting *s)
 {
-	const char *const *word = s->member->words;
 	struct listing *l = listing;
 	struct json_out *out = &l->out;
 	struct buf value = {0};
@@ -152,14 +190,8 @@ print_option(void *listing, const struct conf_setting *s)
 	buf_fini_part(&value, out->buf);
 	json_out_string_member(
 	    out, "configurationSource", slice_str(find_source(l, s)));
-	if (*word != NULL) {
-		json_out_open_member(out, "possibleValues", '[');
-		for (; *word != NULL; word++) {
-			json_out_item(out);
-			json_out_string(out, slice_str(*word));
-		}
-		json_out_close(out, ']');
-	}
+	print_words(out, "possibleValues", s->member->words);
+	print_schema(out, s->member);
 	json_out_close(out, '}');
 }
 
@@ -180,7 +212,7 @@ may_read_options(struct request *r)
 static void
 show_options(struct request *r)
 {
-	struct listing l = {.out.buf = &r->reply.body, .request = r};
+	struct listing l = {.out = http_json_body(r), .request = r};
 	const char *name;
 	json_t *noted;
 

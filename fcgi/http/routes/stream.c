@@ -4,6 +4,8 @@
  */
 #include "config.h"
 
+#include <stdio.h>
+
 #include "fcgi/http/caching.h"
 #include "fcgi/http/formats/cloud_event.h"
 #include "fcgi/http/formats/cloud_headers.h"
@@ -139,7 +141,7 @@ read_nothing(struct txn *tx, void *arg)
 static void
 print_entry(struct request *r, const struct entry *e)
 {
-	struct json_out o = {.buf = &r->reply.body};
+	struct json_out o = http_json_body(r);
 	struct entry_style style = {
 	    .base = buf_slice(&r->base), .is_document = true};
 
@@ -327,6 +329,25 @@ forward_page(struct request *r)
 	serve_page(r, (struct feed_query){.forward = true});
 }
 
+/* Its stream is $scavenges-ID. */
+static void
+scavenge_page(struct request *r)
+{
+	struct feed_query q = {.forward = false};
+	struct guid id;
+
+	if (!guid_parse(&id, r->args[0])) {
+		routes_refuse_path(r);
+		return;
+	}
+	snprintf(r->meta_name, sizeof(r->meta_name), "$scavenges-%.*s",
+	    (int)r->args[0].n, r->args[0].p);
+	q.stream = slice_str(r->meta_name);
+	if (feed_read_from(r, &q, r->args[1]) &&
+	    feed_read_count(r, &q.count, r->args[2]))
+		feed_serve(r, &q);
+}
+
 static void
 single_event(struct request *r)
 {
@@ -396,5 +417,7 @@ const struct resource http_stream_routes[] = {
 	{GET(&media_feed, backward_page)}},
     {"/streams/*/*/forward/*", CALLERS_STREAMS, "GET, OPTIONS",
 	{GET(&media_feed, forward_page)}},
+    {"/streams/$scavenges/*/*/*", CALLERS_STREAMS, "GET, OPTIONS",
+	{GET(&media_feed, scavenge_page)}},
     {.path = NULL},
 };

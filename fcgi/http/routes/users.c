@@ -49,8 +49,10 @@ struct document {
 static struct document
 begin_document(struct request *r)
 {
-	struct document d = {r, {.buf = &r->reply.body}};
+	struct document d = {r, http_json_body(r)};
 
+	if (r->http->wanted.type == MEDIA_TEXT_XML)
+		d.out.has_nulls = false;
 	json_out_open(&d.out, '{');
 	return d;
 }
@@ -84,6 +86,9 @@ answer_outcome(struct request *r, const struct kind *kind, struct slice login)
 	d = begin_document(r);
 	if (login.p != NULL)
 		json_out_string_member(&d.out, "loginName", login);
+	else
+		json_out_absent_member(
+		    &d.out, kind == &update ? "loginName" : "data");
 	end_document(&d, kind, outcomes[e]);
 }
 
@@ -134,8 +139,12 @@ add_names(struct document *d, const struct account *a)
 	json_out_string_member(&d->out, "loginName", a->login);
 	if (a->full_name.p != NULL)
 		json_out_string_member(&d->out, "fullName", a->full_name);
-	if (a->groups == NULL)
+	else
+		json_out_absent_member(&d->out, "fullName");
+	if (a->groups == NULL) {
+		json_out_absent_member(&d->out, "groups");
 		return;
+	}
 	json_out_open_member(&d->out, "groups", '[');
 	for (i = 0; i < a->ngroups; i++) {
 		json_out_item(&d->out);
@@ -144,24 +153,29 @@ add_names(struct document *d, const struct account *a)
 	json_out_close(&d->out, ']');
 }
 
-/*
- * An account, with the links by which it is changed.  That of who asks has
- * none, but its time, such as 2018-08-23T09:08:40.499762+00:00; all other
- * documents end theirs with a Z.
- */
+/* As in 2018-08-23T09:08:40.499762+00:00; other documents end with a Z. */
 static void
-add_account(struct document *d, const struct account *a, bool is_own)
+add_update_time(struct document *d, int64_t ticks)
 {
 	static const char zone[] = "+00:00";
 	char time[CLOCK_TEXT_SIZE + sizeof(zone)];
 
+	memcpy(time + clock_print(time, ticks) - 1, zone, sizeof(zone));
+	json_out_string_member(&d->out, "dateLastUpdated", slice_str(time));
+}
+
+/*
+ * An account, with the links by which it is changed.  That of who asks has
+ * none, but its time.
+ */
+static void
+add_account(struct document *d, const struct account *a, bool is_own)
+{
 	add_names(d, a);
-	if (is_own) {
-		memcpy(time + clock_print(time, a->mark.updated) - 1, zone,
-		    sizeof(zone));
-		json_out_string_member(
-		    &d->out, "dateLastUpdated", slice_str(time));
-	}
+	if (is_own)
+		add_update_time(d, a->mark.updated);
+	else
+		json_out_absent_member(&d->out, "dateLastUpdated");
 	json_out_bool_member(&d->out, "disabled", a->is_disabled);
 	if (!is_own)
 		add_links(d, a);
@@ -219,6 +233,8 @@ show_login(struct request *r)
 		json_out_string(&d.out, group);
 	}
 	json_out_close(&d.out, ']');
+	if (d.out.has_nulls)
+		add_update_time(&d, clock_now_ticks());
 	json_out_bool_member(&d.out, "disabled", false);
 	json_out_close(&d.out, '}');
 	end_document(&d, &current, "Success");
