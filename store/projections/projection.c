@@ -147,17 +147,47 @@ projection_progress(
 		   : e;
 }
 
+json_t *
+projection_copy_sources(const json_t *definition)
+{
+	json_t *copy =
+		   json_deep_copy(json_object_get(definition, "definition")),
+	       *options = json_object_get(copy, "options");
+
+	json_object_set(copy, "byStream", json_object_get(copy, "byStreams"));
+	json_object_set(
+	    options, "includeLinks", json_object_get(options, "$includeLinks"));
+	json_object_set(
+	    options, "isBiState", json_object_get(options, "biState"));
+	return copy;
+}
+
+/* A subsystem's version tells a migration that the dialect is KurrentDB's. */
+static void
+add_kurrentdb_members(json_t *copy, const json_t *definition)
+{
+	const json_t *sources = json_object_get(definition, "definition");
+
+	json_object_update_missing_new(
+	    copy, json_pack("{s:b, s:i, s:i}", "checkpointsDisabled", 0,
+		      "epoch", -1, "version", 0));
+	if (slice_is(projection_text(definition, "dialect"), "kurrentdb") ||
+	    slice_is(projection_text(sources, "dialect"), "kurrentdb"))
+		json_object_set_new(
+		    copy, "projectionSubsystemVersion", json_integer(4));
+}
+
 static json_t *
 print_copy(const json_t *definition)
 {
 	const json_t *config = json_object_get(definition, "config");
-	json_t *copy = json_pack("{s:s, s:O?, s:O?, s:O?, s:b, s:O?, s:{s:O?}}",
+	json_t *copy = json_pack("{s:s, s:O?, s:O?, s:O?, s:b, s:o?, s:{s:O?}}",
 	    "handlerType", "JS", "query", json_object_get(definition, "query"),
 	    "mode", json_object_get(definition, "mode"), "enabled",
 	    json_object_get(definition, "enabled"), "deleted",
 	    json_is_true(json_object_get(definition, "deleted")),
-	    "sourceDefinition", json_object_get(definition, "definition"),
-	    "runAs", "name", json_object_get(definition, "login"));
+	    "sourceDefinition", projection_copy_sources(definition), "runAs",
+	    "name", json_object_get(definition, "login"));
 
 	json_object_set(
 	    copy, "version", json_object_get(definition, "changes"));
@@ -171,6 +201,7 @@ print_copy(const json_t *definition)
 	    json_integer(projection_engine_version(definition)));
 	if (json_is_object(config))
 		json_object_update_missing(copy, (json_t *)(uintptr_t)config);
+	add_kurrentdb_members(copy, definition);
 	return copy;
 }
 

@@ -91,6 +91,12 @@ void projection_fini(struct projection *);
 /* What the text of a member says; empty if it is no text. */
 struct slice projection_text(const struct json_t *object, const char *member);
 
+/*
+ * What a projection reads, with KurrentDB's names beside those that differ.
+ * The caller drops it.  NULL: that is not known.
+ */
+struct json_t *projection_copy_sources(const struct json_t *definition);
+
 /* Whether a member is true. */
 bool projection_flag(const struct json_t *object, const char *member);
 

@@ -76,6 +76,20 @@ print_urls(struct json_out *o, struct slice base, struct slice name)
 
 static void print_member(struct json_out *, const char *name, const json_t *);
 
+static void
+print_result_stream_url(
+    struct json_out *o, struct slice base, struct slice stream)
+{
+	if (!o->has_nulls || stream.n == 0) {
+		json_out_absent_member(o, "resultStreamUrl");
+		return;
+	}
+	json_out_name(o, "resultStreamUrl");
+	buf_add_char(o->buf, '"');
+	uri_add_stream(o->buf, base, stream);
+	buf_add_char(o->buf, '"');
+}
+
 /*
  * An object with the members that the reference has, in its order, and
  * writesRefused, rights and unreadable if there are some.
@@ -104,6 +118,7 @@ print_status_object(void *arg, const struct projection_status *s)
 	json_out_string_member(o, "lastCheckpoint", s->position);
 	json_out_int_member(o, "eventsProcessedAfterRestart", s->handled);
 	print_urls(o, p->base, s->name);
+	print_result_stream_url(o, p->base, s->result_stream);
 	json_out_string_member(o, "checkpointStatus", slice("", 0));
 	json_out_int_member(o, "bufferedEvents", s->buffered);
 	json_out_int_member(o, "writePendingEventsBeforeCheckpoint", 0);
@@ -158,7 +173,7 @@ projections_list(struct request *r)
 	    [PROJECTIONS_ONE_TIME] = "onetime",
 	    [PROJECTIONS_TRANSIENT] = "transient"};
 	enum projections_kind which = PROJECTIONS_ANY;
-	struct json_out o = {.buf = &r->reply.body};
+	struct json_out o = http_json_body(r);
 	enum err e;
 
 	while (!slice_is(r->uri.segments[1], words[which]))
@@ -290,6 +305,22 @@ print_result_stream(struct json_out *o, const struct projection_view *s)
 	buf_fini_part(&name, o->buf);
 }
 
+static void
+print_kurrentdb_definition(struct json_out *o, const json_t *definition)
+{
+	const struct slice mode = projection_text(definition, "mode");
+	json_t *sources = projection_copy_sources(definition);
+
+	json_out_bool_member(o, "trackEmittedStreams",
+	    projection_flag(
+		json_object_get(definition, "config"), "trackEmittedStreams"));
+	json_out_bool_member(
+	    o, "checkpointsEnabled", !slice_is(mode, "Transient"));
+	json_out_string_member(o, "type", mode);
+	print_member(o, "definition", sources);
+	json_decref(sources);
+}
+
 static enum err
 print_query(
     struct request *r, const struct projection_view *s, struct json_out *o)
@@ -316,8 +347,11 @@ print_query(
 		json_out_string_member(o, "dialect", dialect);
 	if (projection_engine_version(definition) == PROJECTION_ENGINE_2)
 		json_out_int_member(o, "engineVersion", PROJECTION_ENGINE_2);
-	print_member(
-	    o, "definition", json_object_get(definition, "definition"));
+	if (o->has_nulls)
+		print_kurrentdb_definition(o, definition);
+	else
+		print_member(
+		    o, "definition", json_object_get(definition, "definition"));
 	print_result_stream(o, s);
 	json_out_close(o, '}');
 	return ERR_OK;
@@ -367,7 +401,7 @@ find_part(const struct request *r)
 static void
 projection_show(struct request *r)
 {
-	struct json_out o = {.buf = &r->reply.body};
+	struct json_out o = http_json_body(r);
 	struct projection_view s;
 	enum err e;
 

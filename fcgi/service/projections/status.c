@@ -170,6 +170,10 @@ fill_figures(struct projection_status *now, const json_t *definition,
 	const json_t *epoch = json_object_get(definition, "epoch"),
 		     *reached = json_object_get(progress, "progress");
 
+	now->result_stream = projection_text(
+	    json_object_get(
+		json_object_get(definition, "definition"), "options"),
+	    "resultStreamName");
 	now->version = number_in(definition, "version");
 	now->epoch = epoch != NULL ? json_integer_value(epoch) : -1;
 	now->progress =

@@ -28,11 +28,12 @@ struct projection_status {
 	bool is_builtin;
 	int64_t version, epoch;
 	struct slice mode, status;
-	struct slice reason;   /* why it does not run */
-	struct slice position; /* for people; empty: it has not begun */
-	double progress;       /* see store/projections/percent.h */
-	int64_t handled;       /* events */
-	int64_t refused;       /* writes that earlier releases skipped */
+	struct slice reason;        /* why it does not run */
+	struct slice result_stream; /* empty: its source names none */
+	struct slice position;      /* for people; empty: it has not begun */
+	double progress;            /* see store/projections/percent.h */
+	int64_t handled;            /* events */
+	int64_t refused;            /* writes that earlier releases skipped */
 	int64_t buffered; /* events that were read and wait to be handled */
 	struct json_t *rights; /* an array of roles; NULL: not shown */
 	int64_t unreadable; /* events skipped for lack of them; 0: not shown */
