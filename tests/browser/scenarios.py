@@ -38,7 +38,7 @@ def play(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Play]:
     command = [nodejs("playwright-core", "axe-core"), HERE / "ui.mjs", chromium()]
     shots = BUILD / "browser-shots"
     shots.mkdir(exist_ok=True)
-    with started(Node(tmp_path_factory.mktemp("ui"), projector=True, backup_log_mb=64,
+    with started(Node(tmp_path_factory.mktemp("ui"), projector=True, backup_log_mb=64, kurrentdb_documents=True,
                       backup_folder=str(tmp_path_factory.mktemp("copy")))) as node:
         wait_until(lambda: "rill-projector: serves" in node.output, START_SECONDS, "projections can be made")
         with subprocess.Popen([*command, node.base, shots], stdin=subprocess.PIPE, stdout=subprocess.PIPE,

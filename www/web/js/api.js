@@ -130,7 +130,8 @@ export function pathOf(uri) {
 export async function feed(path, { signal } = {}) {
   const where = path + (path.includes("?") ? "&" : "?") + "embed=body";
   const answer = await send(where, { headers: { Accept: ATOM }, signal });
-  const document = await answer.json();
+  // With kurrentdb_documents, a member without a value is null instead of missing.
+  const document = JSON.parse(await answer.text(), (_, value) => value ?? undefined);
   document.link = Object.fromEntries(document.links.map((l) => [l.relation, pathOf(l.uri)]));
   return document;
 }
