@@ -19,14 +19,14 @@ import { ALL_RIGHTS, Screen } from "./screen.mjs";
 import { feedOf } from "./source.mjs";
 import { IncompatibleSource, SourceChange, earlierPositionOf } from "./source_change.mjs";
 import { Stamp } from "./stamp.mjs";
-import { hasStateStreams } from "./state_streams.mjs";
+import { engineOf, hasStateStreams } from "./state_streams.mjs";
 import { Refused, Superseded, Writer } from "./writer.mjs";
 
 /**
  * @typedef {{ mode: string, query: string, enabled: boolean, run: string, former?: string[], runAs: string | null,
  *   config: Record<string, any>, definition: import("./engine/engine.mjs").Definition, deleted?: boolean,
  *   deleteEmitted?: boolean, dialect?: import("./engine/engine.mjs").Dialect, version?: number, epoch?: number,
- *   engineVersion?: number,
+ *   engineVersion?: number, computesAs?: number,
  *   first?: string, rightsSince?: number, brought?: number, wasStopped?: boolean, moved?: import("./migrated/history.mjs").Migration }} Stored
  *   a definition as the store has it
  * @typedef {{ definition: number, stream: string, id: number, last: number, at: Record<string, any>, position: string,
@@ -282,7 +282,7 @@ export class Runner {
     this.#engine = this.#engine?.successor() ?? new Engine(this.#stored.runAs);
     const how = { name: this.#name, dialect: this.#stored.dialect, feed: this.#feedOf.stream,
       emits: this.#stored.config.emitEnabled === true, isNew, ends: this.#ends,
-      engineVersion: this.#stored.engineVersion, hasStateStreams: hasStateStreams(this.#stored),
+      engineVersion: engineOf(this.#stored), hasStateStreams: hasStateStreams(this.#stored),
       executionTimeout: this.#stored.config.projectionExecutionTimeout };
     const { fault } = await this.#engine.load(this.#stored.query, how).catch((error) => {
       throw error instanceof Exhausted ? new Failed(`The source cannot be run: ${error.message}`) : error;
@@ -522,7 +522,7 @@ export class Runner {
   async #finish() {
     const engine = /** @type {Engine} */ (this.#engine);
     const { dialect, options } = this.#stored.definition;
-    const hasResults = this.#stored.mode !== "Transient" && this.#stored.engineVersion !== 2 && (options.producesResults || dialect === "kurrentdb");
+    const hasResults = this.#stored.mode !== "Transient" && engineOf(this.#stored) !== 2 && (options.producesResults || dialect === "kurrentdb");
     const { results = [], fault } = hasResults ? await engine.results() : {};
     if (fault) throw new Failed(formatFault(fault));
     const eof = { stream: "", type: "$Eof", data: "", metadata: { $cp: true } };

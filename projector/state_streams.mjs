@@ -24,6 +24,9 @@ const checkpointStream = (name) => `$projections-${name}-checkpoint`;
  * @param {Pick<Stored, "engineVersion" | "moved">} stored */
 export const hasStateStreams = ({ engineVersion, moved }) => (engineVersion ?? moved?.engine) === 2;
 
+/** The version by whose rules it computes. @param {Pick<Stored, "engineVersion" | "computesAs">} stored */
+export const engineOf = ({ engineVersion, computesAs }) => computesAs ?? engineVersion ?? 1;
+
 /**
  * The events that publish a batch.  A state that is null is not published.  Nor is the checkpoint of a batch without
  * output, or a projection that reads checkpoints would never come to rest.

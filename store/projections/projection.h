@@ -15,6 +15,7 @@
  *              why the query cannot be run, if so
  *   engineVersion
  *              2, or missing: see projection_engine_version()
+ *   computesAs 1: it has version 2's streams, but version 1's rules and results
  *   properties an object that the client gave with this version's query
  *   enabled    whether it is to run
  *   aborted    true: it was disabled by an abort

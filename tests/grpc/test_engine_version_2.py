@@ -60,13 +60,30 @@ def run_locally(node: Node, *words: str) -> None:
     assert code == 0, said
 
 
-@pytest.mark.parametrize("asked, kept", [(0, 1), (1, 1), (2, 2)])
+@pytest.mark.parametrize("asked, kept", [(0, 1), (2, 2)])
 def test_the_version_outlasts_every_change(projecting: Node, client: Client, name: str, asked: int, kept: int) -> None:
     create(client, name, engine=asked)
     update(client, name, "fromStream('other')")
     for word in "disable", "reset", "enable":
         command(projecting, name, word)
     assert versions(projecting, name) == [kept] * 5
+
+
+def test_pythons_v2_has_both_states_and_results(projecting: Node, client: Client, name: str) -> None:
+    create(client, name, engine=1)
+    update(client, name, f"fromCategory('{name}'){LAST}.transformBy(s => ({{twice: 2 * s.n}})).outputState()")
+    assert projecting.append(f"{name}-1", {"n": 4}).status == 201
+    await_state(projecting, name, {"n": 4})
+    assert (published(projecting, name), published(projecting, name, "result")) == ([{"n": 4}], [{"twice": 8}])
+    assert set(versions(projecting, name)) == {2}
+
+
+def test_1_from_another_client_is_version_1(projecting: Node, name: str) -> None:
+    request = pb.NewProjectionRequest(options=pb.NewProjection(
+        continuous=pb.NamedProjection(name=name.encode()), source=b"fromStream('none')", engine=1))
+    with Client(f"{projecting.host}:{projecting.port}", user_agent="grpc-go") as other:
+        call(other, "Create", request)
+    assert versions(projecting, name) == [1]
 
 
 def test_only_a_deployment_has_its_properties(projecting: Node, client: Client, name: str) -> None:

@@ -91,11 +91,13 @@ class Client:
     With a certificate's text it is over TLS, and the server has that one.  Official
     clients send a PING after ping_ms of silence, and so does this if told."""
 
-    def __init__(self, address, seconds=30, certificate=None, ping_ms=None):
+    def __init__(self, address, seconds=30, certificate=None, ping_ms=None, user_agent=None):
         options = [("grpc.http2.bdp_probe", 0),  # it receives no megabytes ahead
                    ("grpc.max_receive_message_length", -1),
                    ("grpc.max_send_message_length", -1),
                    ("grpc.use_local_subchannel_pool", 1)]
+        if user_agent:
+            options.append(("grpc.primary_user_agent", user_agent))
         if ping_ms:
             options += [("grpc.keepalive_time_ms", ping_ms),
                         ("grpc.http2.max_pings_without_data", 0)]

@@ -79,6 +79,22 @@ print_properties(struct request *r, struct buf *json,
 	return !buf_failed(json) || fail_with(r, ERR_NO_MEMORY);
 }
 
+/*
+ * Python's client sends 0 for "v1" and 1 for "v2", which KurrentDB takes for
+ * version 1.  An application may rely on what it asked for or on what it got,
+ * so it gets both: the state streams, and the results.
+ */
+static void
+correct_pythons_engine(
+    struct projection_spec *w, const struct request *r, int sent)
+{
+	if (sent != 1 || w->tracks_emitted ||
+	    !slice_starts(request_header(r, HEADER_USER_AGENT), "grpc-python"))
+		return;
+	w->engine_version = PROJECTION_ENGINE_2;
+	w->computes_as_1 = true;
+}
+
 static bool
 check_spec(struct request *r, const struct projection_spec *w)
 {
@@ -129,6 +145,7 @@ create_projection(struct request *r)
 	if (m == NULL || check_options(r, m->options) == NULL)
 		return;
 	w = spec_of(m->options);
+	correct_pythons_engine(&w, r, m->options->engine);
 	is_valid = projections_may_create(r, w.mode) && check_spec(r, &w) &&
 		   (w.name = projections_name(r, w.mode, w.name, text)).n > 0 &&
 		   print_properties(r, &properties, m->options->properties,

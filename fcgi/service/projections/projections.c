@@ -194,6 +194,9 @@ make_definition(const struct projection_spec *w)
 	if (w->engine_version == PROJECTION_ENGINE_2)
 		json_object_set_new(
 		    d, "engineVersion", json_integer(w->engine_version));
+	if (w->computes_as_1)
+		json_object_set_new(
+		    d, "computesAs", json_integer(PROJECTION_ENGINE_1));
 	json_object_set_new(d, "dialect",
 	    json_string(w->source.dialect != NULL ? w->source.dialect
 						  : PROJECTION_AUTO));

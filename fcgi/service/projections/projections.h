@@ -47,6 +47,7 @@ struct projection_spec {
 	struct slice name;
 	struct projection_source source;
 	int engine_version; /* see engine_version.h */
+	bool computes_as_1; /* although that is 2 */
 	bool is_enabled, emits;
 	bool tracks_emitted; /* it records the streams that it creates */
 };

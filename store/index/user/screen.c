@@ -1,6 +1,5 @@
 #include "config.h"
 
-#include "lib/identity.h"
 #include "store/access/access.h"
 #include "store/index/user/screen.h"
 #include "store/read/stream.h"
@@ -107,7 +106,7 @@ has_roles(const struct identity *who, const json_t *roles)
 
 	json_array_foreach(roles, i, role) {
 		name = slice(json_string_value(role), json_string_length(role));
-		if (!identity_has_exact_role(who, name))
+		if (!own_rights_is_holder(who, name))
 			return false;
 	}
 	return true;
