@@ -2,8 +2,8 @@
  * failed_sign_in - counting failed sign-ins, and recording them in the audit
  * log.
  *
- * Anybody can cause them, so a worker records a burst of them one by one, and
- * then one per interval.  The others are summed up in a record of their own.
+ * Anybody can cause them, so a worker has a quota (store/audit/quota.h) for
+ * each method, account, reason and address.
  */
 #ifndef FCGI_AUTH_FAILED_SIGN_IN_H
 #define FCGI_AUTH_FAILED_SIGN_IN_H
@@ -11,9 +11,6 @@
 #include <stdbool.h>
 
 #include "lib/slice.h"
-
-#define FAILED_SIGN_IN_BURST       20
-#define FAILED_SIGN_IN_INTERVAL_MS 60000
 
 struct request;
 
@@ -28,7 +25,7 @@ void failed_sign_in_record(
 
 /*
  * Move the records to the spool of a data folder (store/audit/spool.h).  The
- * sum of the others follows once per interval, and in the last call.
+ * counts of the others follow once per interval, and in the last call.
  */
 void failed_sign_in_flush(const char *data, bool is_last);
 

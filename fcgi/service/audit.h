@@ -13,12 +13,16 @@ struct server;
 
 /*
  * Record that the caller has done something at this node, if "audit" is on.
- * details is an object or NULL, and is dropped.
+ * details is an object or NULL, and is dropped.  Many repeats are recorded as
+ * one, with their count: see store/audit/quota.h.
  */
 void audit_request(
     const struct request *, const char *action, struct json_t *details);
 
-/* The thread that appends what is spooled.  NULL: "audit" is off. */
+/*
+ * The thread that appends what is spooled.  If "audit" is off, it ends once it
+ * has recorded that.
+ */
 struct audit_writer *audit_writer_start(struct server *);
 void audit_writer_stop(struct audit_writer **);
 

@@ -33,6 +33,12 @@ audit_spool_add(
 		details = json_object();
 	json_object_update_missing_new(details, json_pack("{ss}", "time", at));
 	record = audit_print(action, user, details);
+	/* A record that cannot be loaded would hold up all later ones. */
+	if (strlen(record) >= MAX_BYTES) {
+		free(record);
+		record = audit_print(action, user,
+		    json_pack("{ss sb}", "time", at, "isAbridged", true));
+	}
 	guid_random(&id);
 	guid_print(unique, &id);
 	name = xasprintf("%019" PRId64 "-%s" SUFFIX, now, unique);
