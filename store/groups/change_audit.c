@@ -8,9 +8,11 @@
 #include "store/access/defaults.h"
 #include "store/access/policies.h"
 #include "store/audit/record.h"
+#include "store/events/derived_name.h"
 #include "store/events/name.h"
 #include "store/groups/change.h"
 #include "store/groups/change_audit.h"
+#include "store/groups/checkpoint.h"
 #include "store/write/rows.h"
 
 static const char *const group_actions[] = {
@@ -34,7 +36,35 @@ is_client(const struct identity *who)
 	       !slice_is(identity_login(who), IDENTITY_PROJECTOR);
 }
 
-/* NULL: it leaves no record. */
+/* A sidecar's login would tell a reader of the log nothing. */
+static struct slice
+user_of(const struct identity *who)
+{
+	const struct slice login = identity_login(who);
+
+	return slice_is(login, IDENTITY_PROJECTOR) ? slice_str(AUDIT_NODE)
+						   : login;
+}
+
+/*
+ * Whether it deletes a projection's output, or may hide some after a reset.
+ * States are left out: they always go, and each transient projection has some.
+ */
+static bool
+may_remove_output(const struct append *a)
+{
+	const bool is_meta = name_is_meta(a->stream);
+
+	if (!audit_is_enabled() || identity_is_server(a->who) ||
+	    is_client(a->who) ||
+	    !(append_is_deletion(a) || (is_meta && a->n > 0)))
+		return false;
+	return identity_is_projection(a->who) ||
+	       slice_starts(is_meta ? name_base(a->stream) : a->stream,
+		   DERIVED_OUTPUT_PREFIX);
+}
+
+/* NULL: it is no client's, or leaves no record. */
 static const char *
 action_of_append(const struct append *a)
 {
@@ -63,9 +93,12 @@ change_is_audited(const struct change *c)
 
 	if (c->appends == NULL)
 		return audit_is_enabled() && task_is_management(t->kind) &&
-		       is_client(t->who);
+		       (is_client(t->who) ||
+			   (t->kind == TASK_DELETE &&
+			       name_is_connector_group(t->stream, t->name)));
 	for (a = c->appends; a != NULL; a = a->next)
-		if (a->audit.n > 0 || action_of_append(a) != NULL)
+		if (a->audit.n > 0 || action_of_append(a) != NULL ||
+		    may_remove_output(a))
 			return true;
 	return false;
 }
@@ -89,7 +122,7 @@ static enum err
 record_action(struct append_batch *batch, const char *action,
     const struct identity *who, json_t *details)
 {
-	char *record = audit_print(action, identity_login(who), details);
+	char *record = audit_print(action, user_of(who), details);
 	const enum err e = append_record(batch, slice_str(record));
 
 	free(record);
@@ -116,6 +149,27 @@ describe_metadata(const struct target *t)
 }
 
 static enum err
+audit_removed_output(const struct append *a, struct append_batch *batch)
+{
+	struct target base;
+	enum err e;
+
+	if (append_is_deletion(a))
+		return record_action(batch, "StreamDeleted", a->who,
+		    json_pack("{so sb ss}", "stream",
+			audit_stream_name(a->stream), "hard",
+			a->kind == APPEND_HARD_DELETE, "with", "projection"));
+	e = target_load(batch->rows->tx, &base, name_base(a->stream));
+	if (e != ERR_OK || base.record.settings.truncate_before <= 0)
+		return e;
+	return record_action(batch, "StreamTruncated", a->who,
+	    json_pack("{so sI ss}", "stream", audit_stream_name(base.name),
+		"truncateBefore",
+		(json_int_t)base.record.settings.truncate_before, "with",
+		"projection"));
+}
+
+static enum err
 audit_append(const struct append *a, struct append_batch *batch)
 {
 	const char *action = action_of_append(a);
@@ -123,6 +177,8 @@ audit_append(const struct append *a, struct append_batch *batch)
 	json_t *details;
 	enum err e;
 
+	if (may_remove_output(a))
+		return audit_removed_output(a, batch);
 	if (action == NULL)
 		return a->audit.n > 0 ? append_record(batch, a->audit) : ERR_OK;
 	if (append_is_deletion(a))
@@ -141,18 +197,67 @@ audit_append(const struct append *a, struct append_batch *batch)
 	return record_action(batch, action, a->who, details);
 }
 
-/* A long replay takes many steps, and its last one is recorded. */
+/* A stream that has gone with a group, unless it has never had an event. */
 static enum err
-audit_task(const struct task *t, struct append_batch *batch)
+audit_group_stream(
+    const struct task *t, struct append_batch *batch, struct slice stream)
+{
+	struct target gone;
+	enum err e;
+
+	if (stream.n == 0)
+		return ERR_OK;
+	e = target_load(batch->rows->tx, &gone, stream);
+	if (e != ERR_OK || gone.record.last < 0)
+		return e;
+	return record_action(batch, "StreamDeleted", t->who,
+	    json_pack("{so sb ss so}", "stream", audit_stream_name(stream),
+		"hard", false, "with", "group", "group", audit_text(t->name)));
+}
+
+static enum err
+audit_group_streams(struct task *t, struct append_batch *batch)
+{
+	const enum err e = audit_group_stream(t, batch, task_parked_stream(t));
+	char name[STREAM_MAX_NAME];
+	struct group_key key;
+
+	if (e != ERR_OK || !t->wrote_checkpoint ||
+	    !group_key_make(&key, t->stream, t->name))
+		return e;
+	return audit_group_stream(t, batch, checkpoint_stream(name, &key));
+}
+
+static json_t *
+describe_group(const struct task *t)
 {
 	const struct group_settings *s = &t->settings;
+	json_t *details = json_pack("{so so so*}", "stream",
+	    audit_stream_name(t->stream), "group", audit_text(t->name), "acl",
+	    json_loadb(s->acl, s->acl_len, JSON_ALLOW_NUL, NULL));
+
+	if (name_is_connector_group(t->stream, t->name))
+		json_object_update_new(details,
+		    json_pack("{so ss*}", "connector",
+			audit_text(slice_from(
+			    t->name, strlen(NAME_OF_CONNECTOR_GROUPS))),
+			"with", is_client(t->who) ? NULL : "connector"));
+	return details;
+}
+
+/* A long replay takes many steps, and its last one is recorded. */
+static enum err
+audit_task(struct task *t, struct append_batch *batch)
+{
+	enum err e;
 
 	if (t->has_more)
 		return ERR_OK;
-	return record_action(batch, group_actions[t->kind], t->who,
-	    json_pack("{so so so*}", "stream", audit_stream_name(t->stream),
-		"group", audit_text(t->name), "acl",
-		json_loadb(s->acl, s->acl_len, JSON_ALLOW_NUL, NULL)));
+	e = record_action(
+	    batch, group_actions[t->kind], t->who, describe_group(t));
+	return e == ERR_OK && t->kind == TASK_DELETE
+		   ? audit_group_streams(t, batch)
+		   : e;
 }
 
 enum err

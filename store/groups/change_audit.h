@@ -1,8 +1,9 @@
 /*
  * change_audit - the audit records of a change, written in its transaction.
  *
- * Those of a client's own appends and tasks follow from what they do.  Where
- * the server writes on a client's behalf, the append brings its record along.
+ * Those of a client's own appends and tasks follow from what they do, and so do
+ * those of what a sidecar deletes.  Where the server writes on a client's
+ * behalf, the append brings its record along.
  */
 #ifndef STORE_GROUPS_CHANGE_AUDIT_H
 #define STORE_GROUPS_CHANGE_AUDIT_H

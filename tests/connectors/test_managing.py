@@ -7,6 +7,7 @@ import grpc
 import pytest
 
 from calls import Client, pb
+from audit_log import await_record
 from connectors import FILTER, Connector, Receiver, ask
 from erasing import lines
 from events import ADMIN
@@ -89,6 +90,15 @@ def test_changes_are_audited(connector: Connector) -> None:
     connector.create(HTTP).do("DELETE")
     records = [line["data"] for line in lines(connector.node, "$audit-log", ADMIN)]
     assert [each["action"] for each in records if each.get("connector") == connector.id] == ["ConnectorCreated", "ConnectorDeleted"]
+
+
+def test_the_deletion_of_its_group_is_audited(connector: Connector, receiver: Receiver) -> None:
+    connector.create(receiver.settings).start().append([0])
+    receiver.accepted(1)
+    connector.stop()
+    connector.do("DELETE")
+    found = await_record(connector.node, action="GroupDeleted", connector=connector.id)
+    assert (found["user"], found["with"]) == ("$node", "connector")
 
 
 def test_metrics_show_a_failure_and_name_it_to_operators(connector: Connector, receiver: Receiver) -> None:

@@ -419,16 +419,23 @@ check_emptied(struct txn *tx, void *deletion)
 }
 
 static enum err
-delete_if_emptied(struct store *st, const struct erasure_item *result)
+delete_if_emptied(
+    struct store *st, const struct erasure_item *result, struct slice login)
 {
+	char *record;
 	struct append a = {.kind = APPEND_SOFT_DELETE,
 	    .stream = result->stream,
 	    .expected = result->number,
-	    .who = identity_server()};
+	    .who = identity_server(),
+	    .audit = audit_prepare(&record, "StreamDeleted", login,
+		json_pack("{so sb ss}", "stream",
+		    audit_stream_name(result->stream), "hard", false, "with",
+		    "erasure"))};
 	enum err e = transaction_read(st, check_emptied, &a);
 
 	if (e == ERR_OK)
 		e = submit_change(st, &(struct change){.appends = &a});
+	free(record);
 	return e == ERR_TAKEN || e == ERR_NO_STREAM || e == ERR_WRONG_VERSION
 		   ? ERR_OK
 		   : e;
@@ -453,7 +460,7 @@ erase_copies(struct store *st, const struct erase *request,
 		e = transaction_await_end(st, p->end);
 	for (i = 0; i < n && e == ERR_OK; i++)
 		if (derived_name_is_result(items[i].stream))
-			e = delete_if_emptied(st, &items[i]);
+			e = delete_if_emptied(st, &items[i], request->login);
 	free(p);
 	return e;
 }
