@@ -23,7 +23,7 @@
 static const struct audited_command {
 	int (*run)(const struct ctl_args *);
 	const char *action;
-	bool is_request; /* recorded first: it goes on if rillctl is killed */
+	bool is_request; /* recorded first: it may have an effect if cut off */
 } audited_commands[] = {
     {ctl_add_node, "ClusterChangeRequested", true},
     {ctl_forget, "ClusterChangeRequested", true},
@@ -34,6 +34,8 @@ static const struct audited_command {
     {ctl_step_down, "ClusterChangeRequested", true},
     {ctl_purge, "PurgeRequested", true},
     {ctl_scavenge, "ScavengeRequested", true},
+    {ctl_backup, "BackupRequested", true},
+    {ctl_export, "ExportRequested", true},
     {ctl_backup_forget, "TimelineDeleted", false},
     {ctl_backup_choose, "BackupChanged", false},
     {ctl_backup_detach, "BackupChanged", false},
@@ -69,20 +71,34 @@ is_stream_restore(const struct ctl_command *c, const struct ctl_args *args)
 	return c->run == ctl_restore && args->nstreams > 0;
 }
 
-/* The restore of one stream counts as an import. */
+/* With some options, a command counts as an import or an export. */
 static const struct audited_command *
 find_audited(const struct ctl_command *c, const struct ctl_args *args)
 {
+	int (*run)(const struct ctl_args *) = c->run;
 	size_t i;
 
+	if (is_stream_restore(c, args))
+		run = ctl_import;
+	else if (run == ctl_set_aside && args->export != NULL)
+		run = ctl_export;
 	if (args->dry_run || args->reader != NULL ||
-	    (c->run == ctl_set_aside && !args->remove))
+	    (run == ctl_set_aside && !args->remove))
 		return NULL;
 	for (i = 0; i < ARRAY_SIZE(audited_commands); i++)
-		if (audited_commands[i].run ==
-		    (is_stream_restore(c, args) ? ctl_import : c->run))
+		if (audited_commands[i].run == run)
 			return &audited_commands[i];
 	return NULL;
+}
+
+/* NULL: it is not limited to one stream.  A filter of rows may hold values. */
+static json_t *
+describe_stream(const struct ctl_command *c, const struct ctl_args *args)
+{
+	return is_stream_restore(c, args) ||
+		       (c->run == ctl_export && args->nstreams == 1)
+		   ? audit_stream_name(slice_str(args->streams[0]))
+		   : NULL;
 }
 
 /* The address of a migration's source may have a password. */
@@ -95,10 +111,11 @@ describe_command(const struct ctl_command *c, const struct ctl_args *args)
 	for (i = 0; i < args->nwords && c->run != ctl_migrate; i++)
 		json_array_append_new(
 		    words, audit_text(slice_str(args->words[i])));
-	return json_pack("{ss so ss* ss* ss*}", "command", c->name, "arguments",
-	    words, "until", args->until, "stream",
-	    is_stream_restore(c, args) ? args->streams[0] : NULL, "as",
-	    args->of_account);
+	return json_pack("{ss so ss* so* ss* so* so*}", "command", c->name,
+	    "arguments", words, "until", args->until, "stream",
+	    describe_stream(c, args), "as", args->of_account, "rows",
+	    args->rows ? json_true() : NULL, "removeSetAside",
+	    args->remove_set_aside ? json_true() : NULL);
 }
 
 /* An audit_spool_f that leaves the spool as it is. */

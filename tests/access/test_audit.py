@@ -139,10 +139,37 @@ def test_failed_sign_ins_are_bounded_and_all_counted(node_factory: Callable) -> 
     node.start()
     await_record(node, action="MoreSignInsFailed")
     single = records(node, action="SignInFailed")
-    assert 20 <= len(single) <= 20 + (time.monotonic() - began) / 60
+    assert 12 <= len(single) <= 12 + (time.monotonic() - began) / 60
     assert len(single) + sum(each["count"] for each in records(node, action="MoreSignInsFailed")) == 200
     assert [(each["method"], each.get("account"), each["address"]) for each in single[:3]] == [
         ("password", login, "127.0.0.1"), ("password", None, "127.0.0.1"), ("token", None, "127.0.0.1")]
+
+
+def test_an_expired_token_hides_no_wrong_password(node: Node, key: Key) -> None:
+    login, expired = create(node), bearer(key.sign(exp=int(time.time()) - 3600))
+    for who in *[expired] * 100, *[basic(login, "wrong")] * 3:
+        assert get(node, "/info", headers=who).status == 401
+    wait_until(lambda: len(records(node, action="SignInFailed", account=login)) == 3, 60, "all three are recorded")
+
+
+def test_a_repeated_request_cannot_fill_the_spool(node_factory: Callable) -> None:
+    old, node = node_factory(), node_factory(audit=True)
+    write(old, "order-1", [event()])
+    await_accounts(node)
+    as_ann("migrate", old.base, "--user", "admin", "--passfile", "/dev/stdin", "--data", node.data, text="changeit\n")
+    wait_until(lambda: "a move may still go on" in node.output, 60, "the spool is held up")
+    for _ in range(100):
+        assert get(node, "/admin/export/0", "application/x-ndjson", ADMIN).status == 200
+        assert get(node, "/info", headers=bearer("junk")).status == 401
+    get(node, "/info", headers=basic("admin", "wrong"))
+    node.request("POST", "/admin/scavenge", "", ADMIN)
+    assert len(list((node.data / "store/audit").glob("*.json"))) == 22
+    node.stop()
+    node.start()
+    write(node, "order-1", [event()])
+    await_record(node, action="MoreSignInsFailed", method="token", address="127.0.0.1", count=90)
+    assert [each.get("count", 1) for each in records(node, action="ExportRequested", user="admin")] == [1] * 20 + [80]
+    assert records(node, action="ScavengeRequested") and records(node, action="SignInFailed", account="admin")
 
 
 def test_a_restore_keeps_the_log_and_joins_it(node_factory: Callable, tmp_path: pathlib.Path) -> None:
@@ -153,7 +180,7 @@ def test_a_restore_keeps_the_log_and_joins_it(node_factory: Callable, tmp_path: 
     as_ann("restore", tmp_path / "backup", "--to", tmp_path / "restored")
     with started(Node(tmp_path / "restored", workers=2, audit=True)) as restored:
         await_record(restored, action="StoreRestored")
-        assert [each["action"] for each in records(restored, user="$local:ann")] == ["AccountCreated", "StoreRestored"]
+        assert [each["action"] for each in records(restored, user="$local:ann")] == ["AccountCreated", "BackupRequested", "StoreRestored"]
 
 
 @pytest.mark.parametrize("command", ["import", "migrate"])
@@ -170,4 +197,5 @@ def test_another_stores_log_follows_this_ones(node_factory: Callable, tmp_path: 
     as_ann(command, *source, "--data", new.data, text="changeit\n")
     write(new, "order-1", [event()])
     await_record(new, action="EventsImported")
-    assert [each["action"] for each in records(new)] == ["SignInFailed", *["AccountCreated"] * 2, "EventsImported"]
+    assert [each["action"] for each in records(new) if "protocol" not in each] == [
+        "SignInFailed", *["AccountCreated"] * 2, "ExportRequested", "EventsImported"]

@@ -9,6 +9,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/service/consistent_read.h"
 #include "fcgi/service/export.h"
+#include "fcgi/service/export_audit.h"
 #include "protocol/export.pb-c.h"
 #include "store/events/protobuf.h"
 #include "store/maintenance/export/export.h"
@@ -33,6 +34,7 @@ reply_lines(struct request *r, const struct buf *lines, struct slice last)
 {
 	Pb__ExportLines m = PB__EXPORT_LINES__INIT;
 
+	export_audit_page(r, "gRPC", false);
 	m.lines = protobuf_bytes(buf_slice(lines));
 	m.last = protobuf_bytes(last);
 	protobuf_add(&r->reply.body, &m.base);

@@ -15,6 +15,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/export.h"
+#include "fcgi/service/export_audit.h"
 #include "lib/config/conf.h"
 #include "store/process/store.h"
 #include "store/read/feed_read.h"
@@ -348,9 +349,14 @@ begin_call(struct request *r)
 	    .after = c->at_end ? SUBSCRIBER_END : c->from - 1,
 	    .print = print_subscription};
 	/* With flags, $all includes the accounts, which it otherwise hides. */
-	return (!c->wants_flags || export_check_admin(r)) &&
-	       read_check_name(r, c->stream) &&
-	       read_check_filter(r, &c->filter) && check_strict_leader(r, c);
+	if ((c->wants_flags && !export_check_admin(r)) ||
+	    !read_check_name(r, c->stream) ||
+	    !read_check_filter(r, &c->filter) || !check_strict_leader(r, c))
+		return false;
+	if (c->wants_flags)
+		export_audit_page(r, "gRPC",
+		    c->is_all && c->from == 0 && !c->at_end && !c->is_back);
+	return true;
 }
 
 static void
