@@ -228,7 +228,8 @@ purge(struct request *r)
 			1, "removeSetAside", removes ? json_true() : NULL),
 		    202);
 	if (r->failure.err == ERR_OK)
-		audit_request(r, "PurgeRequested", NULL);
+		audit_request(r, "PurgeRequested",
+		    removes ? json_pack("{s:b}", "removeSetAside", 1) : NULL);
 }
 
 static void
@@ -251,6 +252,8 @@ back_up(struct request *r)
 		    json_pack("{s:s, s:s}", "command", "backup", "begin",
 			full ? "full" : "increment"),
 		    202);
+	if (r->failure.err == ERR_OK)
+		audit_request(r, "BackupRequested", NULL);
 }
 
 static void

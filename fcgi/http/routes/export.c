@@ -18,6 +18,7 @@
 #include "fcgi/server/uri.h"
 #include "fcgi/service/consistent_read.h"
 #include "fcgi/service/export.h"
+#include "fcgi/service/export_audit.h"
 #include "lib/alloc.h"
 #include "store/maintenance/export/event_line.h"
 #include "store/maintenance/export/export.h"
@@ -175,6 +176,8 @@ events(struct request *r)
 		return;
 	}
 	caching_never(r);
+	if (page_count(r->page) > 0)
+		export_audit_page(r, "HTTP", s.from == 0);
 	print_events(&s);
 }
 
@@ -191,6 +194,7 @@ empty_streams(struct request *r)
 	    !read_or_fail(r, &read))
 		return;
 	caching_never(r);
+	export_audit_page(r, "HTTP", false);
 	if (!names.is_over)
 		add_next(r, "/admin/export/streams?after=",
 		    slice(names.last, names.last_len));
@@ -203,9 +207,11 @@ groups(struct request *r)
 	struct consistent_read read = {
 	    &options, slice("", 0), export_all_groups, &r->reply.body, ERR_OK};
 
-	if (export_check_admin(r) && options_for_all(r, &options) &&
-	    read_or_fail(r, &read))
-		caching_never(r);
+	if (!export_check_admin(r) || !options_for_all(r, &options) ||
+	    !read_or_fail(r, &read))
+		return;
+	caching_never(r);
+	export_audit_page(r, "HTTP", false);
 }
 
 static void
@@ -244,6 +250,7 @@ indexes(struct request *r)
 	if (!read_or_fail(r, &read))
 		return;
 	caching_never(r);
+	export_audit_page(r, "HTTP", false);
 	add_next_indexes(r, &page);
 }
 
