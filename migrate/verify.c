@@ -150,7 +150,11 @@ find_match(struct txn *tx, struct verifier *m, struct migrate_event *ev)
 	enum err e = tbl_streams_get(tx, l->stream, &r);
 	int64_t number;
 
-	ev->match = MATCH_MISSING;
+	/* A Rill records this very migration, perhaps after the copy. */
+	ev->match = slice_is(l->stream, NAME_OF_AUDIT_LOG) &&
+			    slice_is(l->event.type, "$ExportRequested")
+			? MATCH_SAME
+			: MATCH_MISSING;
 	if (e != ERR_OK)
 		return e == ERR_NO_STREAM ? ERR_OK : e;
 	if (selection_shares(l->stream) ||
