@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "lib/clock.h"
+#include "lib/hex.h"
 #include "lib/json/pointer.h"
 #include "store/events/comparison.h"
 
@@ -62,9 +63,32 @@ is_ordering(char c)
 	return c == '<' || c == '>';
 }
 
+/* Replace a pointer that starts with # by what it stands for, in out. */
+static bool
+decode_fragment(struct slice *pointer, char out[JSON_POINTER_MAX])
+{
+	size_t i, n = 0;
+	int byte;
+
+	for (i = 1; i < pointer->n; i++) {
+		byte = (unsigned char)pointer->p[i];
+		if (byte == '%') {
+			byte = i + 2 < pointer->n ? hex_byte(pointer->p + i + 1)
+						  : -1;
+			i += 2;
+		}
+		if (byte < 0 || n == JSON_POINTER_MAX)
+			return false;
+		out[n++] = (char)byte;
+	}
+	*pointer = slice(out, n);
+	return json_pointer_is_valid(*pointer);
+}
+
 /* The operator ends at the first =, or else at the last < or >. */
 static bool
-parse_comparison(struct comparison *c, struct slice text)
+parse_comparison(
+    struct comparison *c, struct slice text, char room[JSON_POINTER_MAX])
 {
 	size_t end = slice_find(text, '=') + 1, begin;
 
@@ -83,7 +107,9 @@ parse_comparison(struct comparison *c, struct slice text)
 		c->pointer = slice_trim(c->pointer);
 		c->bound = parse_ordinal(c->operand);
 	}
-	return json_pointer_is_valid(slice(text.p, end - 1)) &&
+	return (slice_starts(c->pointer, "#")
+		       ? decode_fragment(&c->pointer, room)
+		       : json_pointer_is_valid(slice(text.p, end - 1))) &&
 	       c->pointer.n > 0 &&
 	       (!is_ordering(text.p[begin]) || c->bound.kind != UNORDERED);
 }
@@ -91,9 +117,10 @@ parse_comparison(struct comparison *c, struct slice text)
 bool
 comparison_is_valid(struct slice text)
 {
+	char room[JSON_POINTER_MAX];
 	struct comparison unused;
 
-	return parse_comparison(&unused, text);
+	return parse_comparison(&unused, text, room);
 }
 
 /* A json_pointer_each_f. */
@@ -120,13 +147,15 @@ enum err
 comparison_test(struct slice text, struct json_value document)
 {
 	struct comparison c, literal = {.operand = text};
+	char room[JSON_POINTER_MAX];
 
-	if (!parse_comparison(&c, text))
+	if (!parse_comparison(&c, text, room))
 		return ERR_NO_EVENT;
 	literal.pointer = slice_take(&literal.operand, '=');
 	if (!json_pointer_each(document, c.pointer, compare_value, &c) ||
-	    (c.sign.n > 1 && !json_pointer_each(document, literal.pointer,
-				 compare_value, &literal)))
+	    (c.sign.n > 1 && *text.p != '#' &&
+		!json_pointer_each(
+		    document, literal.pointer, compare_value, &literal)))
 		return ERR_NO_MEMORY;
 	if (*c.sign.p == '!')
 		c.matches = c.values > 0 && c.matches == 0;

@@ -2,7 +2,8 @@
  * comparison - a condition on a value in an event's data, such as /total>=100.
  *
  * docs/search.md has the rules, and www/web/js/streams/matches.js follows
- * them.
+ * them.  Behind a #, the pointer is percent-encoded (RFC 6901, 6), so that a
+ * name can hold an operator.
  */
 #ifndef STORE_EVENTS_COMPARISON_H
 #define STORE_EVENTS_COMPARISON_H
