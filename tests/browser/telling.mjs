@@ -50,6 +50,39 @@ export const telling = {
     await v.page.locator(".member", { hasText: "total 120" }).waitFor();
   },
 
+  async "a field's name as a row shows it works as a filter"(v) {
+    const name = fresh("named"), long = "n".repeat(50);
+    const odd = (n) => ({ total: n, address: { street: `oak ${n}` }, "a.b": n, "in/out~": n, "x=y": n, "size >": n, "größe!": n, [long]: n, items: [{}, { sku: `s${n}` }] });
+    await write(name, ...[0, 1].map((n) => ["t", JSON.stringify(odd(n))]), ["t", `{"customer":{"id":17},"tags":["new"]}`]);
+    for (const [text, numbers] of [["total>0", [1]], ["total 0", [0]], ["address.street = oak 1", [1]], ['address.street="oak 0"', [0]], ["address.street", [1, 0]],
+      ["a.b=1", [1]], ["in/out~!=1", [0]], ["x=y=1", [1]], ["size >>=1", [1]], ["größe!=0", [0]], [`${long.slice(0, 40)}…=1`, [1]],
+      ["items.1.sku=s0", [0]], ["items.sku=s1", [1]], ['"id"=17', [2]], ["id<20", [2]], ["tags=new", [2]]]) {
+      await v.go(`#/streams/${name}`);
+      await shows(v, [2, 1, 0]);
+      await narrow(v, "Contains", text);
+      await shows(v, numbers).catch(() => assert.fail(`${text} does not show ${numbers}`));
+    }
+  },
+
+  async "a value in the column of an oddly named field is a filter"(v) {
+    const name = fresh("named");
+    await write(name, ["t", `{"a=b":{"c<":"x"}}`], ["t", `{"a=b":{"c<":"y"}}`]);
+    await v.go(`#/streams/${name}`);
+    await v.page.getByRole("link", { name: "c<" }).first().click();
+    await v.page.locator("td.column").getByRole("link", { name: "x" }).click();
+    await shows(v, [0]);
+    assert.deepEqual(await texts(v, "td.column mark"), ["x"]);
+  },
+
+  async "a comparison with a field that no row shows is offered as a condition"(v) {
+    const name = fresh("named");
+    await write(name, ["t", `{"to":{"city":"Oslo"}}`], ...Array(50).fill(["t", "{}"]));
+    await v.go(`#/streams/${name}`);
+    await narrow(v, "Contains", "to.city=Oslo");
+    await v.page.getByRole("link", { name: "as a condition on a field" }).click();
+    await shows(v, [0]);
+  },
+
   async "a filter that the node refuses can be corrected"(v) {
     await v.go(`#/streams/order-${await order()}`);
     await narrow(v, "Contains", "/total>many");

@@ -5,9 +5,13 @@
 import { address, queryString } from "../address.js";
 import { json } from "../api.js";
 import { fill, h } from "../dom.js";
+import { findCondition, labelOf } from "./field_names.js";
 import { isCondition } from "./matches.js";
 import { localTime } from "../widgets/time.js";
 
+const MAX_SUGGESTED = 200; // names of fields
+
+/** @typedef {import("../widgets/json.js").Leaf} Leaf */
 /** @typedef {{ type: string, stream: string, since: string, until: string, where: string[], contains: string[], index: string,
  *   system: string, column: string[] }} Filter */
 
@@ -55,26 +59,36 @@ function timeOf(field, was) {
   return field.value === toLocal(was) ? was : toUtc(field.value);
 }
 
-/** /pointer=value or /pointer>5 asks for a value there, anything else for a text. @param {string[]} texts @param {Filter} was */
-function conditionsOf(texts, { where, contains }) {
-  const all = texts.map((text) => (where.includes(text) || contains.includes(text) ? text : text.trim()));
-  const isText = (/** @type {string} */ text) => contains.includes(text) || !isCondition(text);
-  return { contains: all.filter(isText), where: all.filter((text) => !isText(text)).map((text) => (where.includes(text) ? text : text.replace(/ *([<>!]?=) */, "$1"))) };
+/**
+ * name=value or /pointer>5 asks for a value there, anything else for a text.
+ * @param {string[]} texts @param {Filter} was @param {Leaf[]} leaves of the rows, for their names
+ */
+function conditionsOf(texts, was, leaves) {
+  const all = texts.map((typed) => {
+    if (was.where.includes(typed)) return { where: typed };
+    if (was.contains.includes(typed)) return { contains: typed };
+    const text = typed.trim(), where = findCondition(text, leaves, was) ?? (isCondition(text) ? text.replace(/ *([<>!]?=) */, "$1") : null);
+    return where === null ? { contains: text } : { where };
+  });
+  return { contains: all.flatMap(({ contains }) => contains ?? []), where: all.flatMap(({ where }) => where ?? []) };
 }
 
 /**
  * The fields; another address is gone to when one of them has changed.
  * @param {string} feed its name @param {Filter} filter @param {boolean} hasStreams whether it has events of several
+ * @param {() => Leaf[]} readLeaves the members of the rows that are shown
  */
-export function filterForm(feed, filter, hasStreams) {
-  const types = h("datalist", { id: "types" });
+export function filterForm(feed, filter, hasStreams, readLeaves) {
+  const types = h("datalist", { id: "types" }), names = h("datalist", { id: "field-names" });
+  const suggestNames = () => fill(names, [...new Set(readLeaves().map(({ anyPointer }) => labelOf(anyPointer)))].slice(0, MAX_SUGGESTED)
+    .map((name) => h("option", { value: `${name}=` })));
   const type = h("input", { id: "by-type", value: filter.type, list: "types", placeholder: "e.g. order-*", autocomplete: "off", spellcheck: "false" });
   const stream = h("input", { id: "by-stream", value: filter.stream, placeholder: "e.g. order-*", autocomplete: "off", spellcheck: "false" });
   const since = h("input", { id: "by-since", type: "datetime-local", value: toLocal(filter.since) });
   const until = h("input", { id: "by-until", type: "datetime-local", value: toLocal(filter.until) });
   const index = h("input", { id: "by-index", value: filter.index, placeholder: "name:value", autocomplete: "off", spellcheck: "false" });
   const values = [...filter.where, ...filter.contains, ""].map((value, i) =>
-    h("input", { id: `by-value-${i}`, value, placeholder: "text, /id=17 or /total>100", autocomplete: "off", spellcheck: "false" }));
+    h("input", { id: `by-value-${i}`, value, list: names.id, onfocus: suggestNames, placeholder: "text, id=17 or total>100", autocomplete: "off", spellcheck: "false" }));
   const system = h("input", { id: "by-system", type: "checkbox", checked: filter.system !== "" });
   type.addEventListener("focus", async () => {
     const found = await json("/indexes/types?count=500").catch(() => ({ indexes: [] }));
@@ -83,10 +97,12 @@ export function filterForm(feed, filter, hasStreams) {
 
   function go() {
     location.hash = address(["streams", feed], { type: type.value.trim(), stream: stream.value.trim(),
-      since: timeOf(since, filter.since), until: timeOf(until, filter.until), ...conditionsOf(values.map(({ value }) => value), filter),
+      since: timeOf(since, filter.since), until: timeOf(until, filter.until), ...conditionsOf(values.map(({ value }) => value), filter, readLeaves()),
       index: index.value.trim(), system: system.checked ? "yes" : "", column: filter.column });
   }
-  for (const field of [type, stream, since, until, index, ...values, system]) field.addEventListener("change", go);
+  for (const field of [type, stream, since, until, index, system]) field.addEventListener("change", go);
+  // To choose a suggested name is a change too, but the value is still to come.
+  for (const field of values) field.addEventListener("change", () => [...names.options].some(({ value }) => value === field.value) || go());
   const all = isFiltered(filter) ? h("a", { class: "button", href: address(["streams", feed], { system: filter.system, column: filter.column }) }, "Clear") : null;
   return h("form", { class: "filters", onsubmit: (/** @type {Event} */ event) => {
     event.preventDefault();
@@ -96,6 +112,6 @@ export function filterForm(feed, filter, hasStreams) {
   h("label", { for: "by-since" }, h("span", null, "Since"), since),
   h("label", { for: "by-until" }, h("span", null, "Until"), until),
   filter.index === "" ? null : h("label", { for: "by-index" }, h("span", null, "Index"), index),
-  values.map((input, i) => h("label", { for: input.id }, h("span", null, i === 0 ? "Contains" : "And"), input)),
+  values.map((input, i) => h("label", { for: input.id }, h("span", null, i === 0 ? "Contains" : "And"), input)), names,
   feed === "$all" ? h("label", { class: "switch", for: "by-system" }, system, "System events and links") : null, all);
 }

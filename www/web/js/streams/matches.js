@@ -4,10 +4,27 @@ import { h } from "../dom.js";
 
 /** @typedef {import("../widgets/json.js").Leaf} Leaf */
 
-const CONDITION = /^(\/[^=]*?)([<>!]?=)(.*)$|^(\/.*)([<>])(.*)$/s;
+const CONDITION = /^(#?\/[^=]*?)([<>!]?=)(.*)$|^(#?\/.*)([<>])(.*)$/s;
 
 /** @param {string} text */
 export const isCondition = (text) => CONDITION.test(text);
+
+/** A pointer that holds an operator is encoded, behind a #. @param {string} pointer @param {string} operator @param {string} operand */
+export function conditionOf(pointer, operator, operand) {
+  const encode = (/** @type {string} */ c) => (c === "!" ? "%21" : encodeURIComponent(c));
+  return (/[<>=]|[!\s]$|[\n\r]/.test(pointer) ? `#${pointer.replace(/[%<>=!\s]/g, encode)}` : pointer) + operator + operand;
+}
+
+/** @param {string} condition */
+export function partsOf(condition) {
+  const [written = "", operator = "", operand = ""] = CONDITION.exec(condition)?.slice(1).filter((part) => part !== undefined) ?? [];
+  const pointer = /[<>]/.test(operator) ? written.trim() : written;
+  try {
+    return { pointer: pointer.startsWith("#") ? decodeURIComponent(pointer.slice(1)) : pointer, operator, operand };
+  } catch {
+    return { pointer, operator, operand };
+  }
+}
 
 /** @param {string} text @returns {[string, number]} its kind, and its place among those */
 function ordinalOf(text) {
@@ -24,11 +41,11 @@ export function selects(pointer, leaf) {
 }
 
 /** @param {string} condition @param {Leaf} leaf */
-function satisfies(condition, leaf) {
-  const [pointer = "", operator = "", operand = ""] = CONDITION.exec(condition)?.slice(1).filter((part) => part !== undefined) ?? [];
+export function satisfies(condition, leaf) {
+  const { pointer, operator, operand } = partsOf(condition);
   if (!/[<>]/.test(operator)) return selects(pointer, leaf) && (leaf.value === operand) === (operator === "=");
   const [kind, own] = ordinalOf(leaf.value.trim()), [boundKind, bound] = ordinalOf(operand.trim());
-  return selects(pointer.trim(), leaf) && kind === boundKind && operator.includes(own < bound ? "<" : own > bound ? ">" : "=");
+  return selects(pointer, leaf) && kind === boundKind && operator.includes(own < bound ? "<" : own > bound ? ">" : "=");
 }
 
 /** @param {import("./filter.js").Filter} filter @param {Leaf} leaf */

@@ -6,6 +6,7 @@ import { ApiError, feed, send, streamPath, user } from "../api.js";
 import { confirmed, fill, h, notify, several } from "../dom.js";
 import { saveAll, savePage } from "./download.js";
 import { eraseButton } from "./erase.js";
+import { guessCondition } from "./field_names.js";
 import { isFiltered, filterForm, queryOf, readFilter } from "./filter.js";
 import { follow } from "./live.js";
 import { entryOf, isIndex, row } from "./rows.js";
@@ -139,9 +140,17 @@ function newestOf(name, { entries, link }) {
   return from === undefined || offsetOf(from) === 0 ? "" : String(offsetOf(from) - 1);
 }
 
+/** A comparison with a field that no row has shown was taken for a text. @param {string} name @param {Filter} filter */
+function comparisonLink(name, filter) {
+  const text = filter.contains.find((each) => guessCondition(each) !== null);
+  if (text === undefined) return null;
+  const meant = { ...filter, contains: filter.contains.filter((each) => each !== text), where: [...filter.where, guessCondition(text) ?? ""] };
+  return [" ", h("a", { href: address(["streams", name], meant) }, `Use ${text} as a condition on a field`), " instead of as a text."];
+}
+
 /** @param {string} name @param {Filter} filter @param {boolean} exists */
 function nothing(name, filter, exists) {
-  if (isFiltered(filter)) return "No events match these filters.";
+  if (isFiltered(filter)) return ["No events match these filters.", comparisonLink(name, filter)];
   if (name === "$all" && filter.system === "") return "No events, apart from system events.";
   if (exists || name === "$all" || isIndex(name)) return "No events.";
   return ["This stream does not exist. ", h("a", { href: address(["append", name]) }, "Append an event"), " to create it. New events appear here as they are written."];
@@ -256,7 +265,7 @@ export async function streamView({ main, signal, args, query }) {
   const title = head(name, path, asked, exists);
   const live = isHead && !fault ? arrivals({ path: streamPath(name), query: asked, after: newestOf(name, page), signal, max: MOST_LIVE + 1, show }) : null;
   const search = asked === "" ? null : filling(page, path, add), pages = h("div", null, pager(page, isHead, filter));
-  fill(main, title, h("section", { class: "card" }, h("div", { class: "above" }, filterForm(name, filter, withStream), live),
+  fill(main, title, h("section", { class: "card" }, h("div", { class: "above" }, filterForm(name, filter, withStream, () => summaries.leavesIn(body)), live),
     search && !search.isDone() ? scan(search, signal) : null, h("div", { class: "scroll" }, table), none), pages);
   look();
 

@@ -3,7 +3,8 @@
 import { fill, h } from "../dom.js";
 import { isJson, leaves } from "../widgets/json.js";
 import { excerpt } from "../widgets/viewer.js";
-import { isCompared, mark, markWords, selects } from "./matches.js";
+import { labelOf, shortLabelOf } from "./field_names.js";
+import { conditionOf, isCompared, mark, markWords, selects } from "./matches.js";
 import { UUID } from "./search.js";
 
 const SHORT = 60; // characters of data that is shown as it was written
@@ -17,9 +18,6 @@ const TIME = /^\d{4}-\d\d-\d\d[T ]\d\d:/;
  * @typedef {import("./filter.js").Filter} Filter
  * @typedef {{ stream: string, data: string, members: Map<string, Leaf>, shown?: string }} Subject
  */
-
-/** /items/0/sku as items.0.sku. @param {string} pointer */
-export const labelOf = (pointer) => pointer.slice(1).replaceAll("/", ".").replaceAll("~1", "/").replaceAll("~0", "~");
 
 /** The part of a long text around the first of the words. @param {string} text @param {string[]} words @param {number} [max] */
 function around(text, words, max) {
@@ -62,7 +60,7 @@ export class Summaries {
   /** @param {string} pointer @param {Leaf[]} all */
   #cell(pointer, all) {
     const values = all.filter((leaf) => selects(pointer, leaf)).slice(0, MAX_MEMBERS).map((leaf) => {
-      const where = [...new Set([...this.filter.where, `${pointer}=${leaf.value}`])];
+      const where = [...new Set([...this.filter.where, conditionOf(pointer, "=", leaf.value)])];
       if (leaf.text === "null") return leaf.text;
       return h("a", { class: "quiet", href: this.addressWith({ where }), title: "Show only events with this value" }, this.#value(leaf));
     });
@@ -127,7 +125,12 @@ export class Summaries {
   #contents(subject, chosen) {
     if (subject.data.length <= SHORT) return this.#asWritten(subject);
     if (chosen.length === 0) return around(subject.data, this.filter.contains);
-    return chosen.map((leaf) => [h("span", { class: "member" }, this.#name(leaf, excerpt(labelOf(leaf.pointer), MAX_VALUE)), " ", this.#value(leaf)), " "]);
+    return chosen.map((leaf) => [h("span", { class: "member" }, this.#name(leaf, shortLabelOf(leaf.pointer)), " ", this.#value(leaf)), " "]);
+  }
+
+  /** The members of all rows. @param {Element} body */
+  leavesIn(body) {
+    return [...body.querySelectorAll(".summary")].flatMap((element) => [...this.#subjects.get(element)?.members.values() ?? []]);
   }
 
   /** After rows have been added.  Those that stay the same are left alone, with their focus. @param {Element} body */

@@ -24,8 +24,8 @@ export function members(text) {
 }
 
 /**
- * @typedef {{ pointer: string, name: string, text: string, at: number, value: string }} Leaf a value that contains no other.
- *   name and text: as they are written; name: empty in an array; at: the offset of the text; value: a string without its escapes
+ * @typedef {{ pointer: string, anyPointer: string, name: string, text: string, at: number, value: string }} Leaf a value that contains no other.
+ *   anyPointer: with * for each place in an array; name and text: as they are written; name: empty in an array; at: the offset of the text; value: a string without its escapes
  */
 
 /** Those of an object or array in valid JSON that begin within its first characters. @param {string} json @param {number} max */
@@ -43,7 +43,8 @@ export function leaves(json, max) {
     else if (text === "}" || text === "]") path.pop();
     else if (text === "," && typeof last === "number") path[path.length - 1] = last + 1;
     else if (text !== "," && text.trim() !== "")
-      found.push({ pointer: `/${path.join("/")}`, name: typeof last === "number" ? "" : name, text, at, value: string ? JSON.parse(string) : text });
+      found.push({ pointer: `/${path.join("/")}`, anyPointer: `/${path.map((part) => (typeof part === "number" ? "*" : part)).join("/")}`,
+        name: typeof last === "number" ? "" : name, text, at, value: string ? JSON.parse(string) : text });
   }
   return found;
 }
