@@ -158,7 +158,7 @@ export const overseeing = {
     await v.enter();
     await v.go(`#/groups/${name}/billing`);
     await v.page.getByRole("button", { name: "Release", exact: true }).click();
-    await v.page.getByText("Released.").waitFor();
+    await v.page.getByText("Released 1 message").waitFor();
     assert.equal((await take(name, "billing", 1))[0].ack, held.ack);
     await v.page.getByRole("button", { name: "Park", exact: true }).click();
     await v.page.getByRole("row").getByText("Parked in the web UI").waitFor();

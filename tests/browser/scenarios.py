@@ -33,13 +33,13 @@ def names_in(files: Iterable[pathlib.Path]) -> list[str]:
 
 
 @pytest.fixture(scope="module")
-def play(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Play]:
-    """play(NAME) returns the scenario's fault, or None."""
+def play(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Play]:
+    """play(NAME) returns the scenario's fault, or None.  The test's file may have SETTINGS for the node."""
     command = [nodejs("playwright-core", "axe-core"), HERE / "ui.mjs", chromium()]
     shots = BUILD / "browser-shots"
     shots.mkdir(exist_ok=True)
     with started(Node(tmp_path_factory.mktemp("ui"), projector=True, backup_log_mb=64, kurrentdb_documents=True,
-                      backup_folder=str(tmp_path_factory.mktemp("copy")))) as node:
+                      backup_folder=str(tmp_path_factory.mktemp("copy")), **getattr(request.module, "SETTINGS", {}))) as node:
         wait_until(lambda: "rill-projector: serves" in node.output, START_SECONDS, "projections can be made")
         with subprocess.Popen([*command, node.base, shots], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                               bufsize=1, text=True, cwd=HERE,

@@ -45,7 +45,7 @@ export const sharing = {
     await http("POST", good.ack);
     await http("POST", bad.nack);
     const parked = v.page.locator("section", { has: v.page.getByRole("heading", { name: "Parked" }) });
-    await parked.getByRole("row", { name: /^counted 1@.* Reached retry count of 0/ }).waitFor();
+    await parked.getByRole("row", { name: /counted 1@.* Reached retry count of 0/ }).waitFor();
     assert.deepEqual(await v.hindrances(), []);
     await v.shot("group");
     await parked.getByRole("button", { name: "Replay all" }).click();

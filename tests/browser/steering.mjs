@@ -72,6 +72,45 @@ export const steering = {
     assert.equal(await list.getByRole("link").count(), 2);
   },
 
+  async "messages in flight are released together: those that are selected, or all"(v) {
+    const name = await withGroup(130, { maxRetryCount: 0 }), select = (n) => v.page.getByLabel(`Select ${n}@${name}`, { exact: true });
+    for (const count of [100, 30]) await take(name, "billing", count);
+    await manage(v, name);
+    for (const n of [1, 2, 4]) await select(n).check();
+    await select(2).uncheck();
+    await v.sees("2 selected");
+    assert.deepEqual([await v.hindrances(), await v.unreadable()], [[], []]);
+    await region(v, "Messages in flight").scrollIntoViewIfNeeded();
+    await v.shot("release-together");
+    await button(v, "Release selected").click();
+    await says(v, "Awaiting retry", "2");
+    await select(4).waitFor({ state: "detached" });
+    await select(2).check();
+    await button(v, "Park selected").click();
+    await says(v, "Parked", "1");
+    await button(v, "Release all").click();
+    await v.page.getByText("Released 127 messages").waitFor();
+    await says(v, "Awaiting retry", "129");
+  },
+
+  async "parked messages are replayed and discarded together"(v) {
+    const name = await withGroup(5), card = v.page.locator("section", { has: v.page.getByRole("heading", { name: "Parked messages" }) });
+    for (const { nack } of (await take(name, "billing", 5)).reverse()) await http("POST", `${nack}?action=park`);
+    await manage(v, name);
+    for (const n of [0, 3]) await card.getByLabel(`Select ${n}@${name}`).check();
+    await card.scrollIntoViewIfNeeded();
+    await v.shot("replay-together");
+    await button(v, "Replay selected").click();
+    await says(v, "Parked", "3");
+    await card.getByLabel(`Select 3@${name}`).waitFor({ state: "detached" });
+    assert.deepEqual(await card.getByRole("link").allTextContents(), [1, 2, 4].map((n) => `${n}@${name}`));
+    await card.getByLabel("Select this page").check();
+    await button(v, "Discard selected…").click();
+    await button(v, "Discard them").click();
+    await says(v, "Parked", "0");
+    assert.equal((await take(name, "billing", 5)).length, 2);
+  },
+
   async "a group's oldest message in flight is named until it is acknowledged"(v) {
     const name = await withGroup(2), [, first] = await take(name, "billing", 2);
     await v.go(`#/groups/${name}/billing`);

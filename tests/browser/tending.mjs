@@ -23,6 +23,15 @@ export const tending = {
     await v.shot("node-settings");
   },
 
+  async "the audit log's page says that the log is off"(v) {
+    await v.enter();
+    await v.open("Users");
+    await v.page.getByRole("link", { name: "Audit log" }).click();
+    await v.sees("The audit log is off on this node");
+    await v.sees("Nothing has been recorded.");
+    await v.shot("audit-off");
+  },
+
   async "the recent log is text, and can be filtered by level"(v) {
     await change(v, /\/admin\/log/, inJson((d) => d.lines.push({ ...d.lines[0], "@l": "Error", "@mt": MARKUP })));
     await v.enter();

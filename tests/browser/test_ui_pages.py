@@ -7,7 +7,7 @@ from scenarios import COMMON, Play, names_in
 
 # Some of their scenarios need a store without streams, or without groups.
 FIRST = [HERE / f"{name}.mjs" for name in ("finding", "watching", "tending", "sharing")]
-OTHERS = sorted(set(HERE.glob("*.mjs")) - {*COMMON, *FIRST})
+OTHERS = sorted(set(HERE.glob("*.mjs")) - {*COMMON, *FIRST, HERE / "auditing.mjs"})
 
 
 @pytest.mark.parametrize("name", names_in(FIRST + OTHERS))

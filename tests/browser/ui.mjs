@@ -9,6 +9,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { createInterface } from "node:readline";
 import { chromium } from "playwright-core";
+import { auditing } from "./auditing.mjs";
 import { computing } from "./computing.mjs";
 import { erasing } from "./erasing.mjs";
 import { finding } from "./finding.mjs";
@@ -494,7 +495,7 @@ const scenarios = {
 };
 
 const dark = new Set(["a stream is read page by page"]);
-const all = { ...finding, ...watching, ...tending, ...permitting, ...staying, ...sharing, ...steering, ...searching, ...telling, ...tagging, ...erasing, ...inspecting, ...overseeing, ...scenarios, ...computing };
+const all = { ...finding, ...watching, ...tending, ...permitting, ...staying, ...sharing, ...steering, ...searching, ...telling, ...tagging, ...erasing, ...inspecting, ...overseeing, ...scenarios, ...computing, ...auditing };
 
 async function run(browser, name, scenario) {
   const context = await browser.newContext({ viewport: { width: 1180, height: 780 }, colorScheme: dark.has(name) ? "dark" : "light" });

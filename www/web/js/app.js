@@ -6,6 +6,7 @@ import { ApiError, BASE, detectInsecure, isIn, isInsecure, user } from "./api.js
 import { fill, h } from "./dom.js";
 import { checkAccessView } from "./check_access.js";
 import { appendView } from "./streams/append.js";
+import { auditView } from "./audit/audit.js";
 import { categoriesView } from "./streams/categories.js";
 import { connectorView, connectorsView } from "./connectors/connectors.js";
 import { newConnectorView } from "./connectors/settings.js";
@@ -54,6 +55,7 @@ const routes = [
   [/^users\/new$/, "users", newUserView],
   [/^users\/edit\/([^/]+)$/, "users", userView],
   [/^access$/, "users", checkAccessView],
+  [/^audit$/, "users", auditView],
   [/^node$/, "node", nodeView],
   [/^node\/log$/, "node", logView],
   [/^node\/settings$/, "node", settingsView],

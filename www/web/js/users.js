@@ -1,4 +1,5 @@
 import { command, isIn, json, reSign, user } from "./api.js";
+import { lastChange } from "./audit/last_change.js";
 import { confirmed, field, fill, h, namesIn, notify } from "./dom.js";
 import { end } from "./session.js";
 
@@ -18,15 +19,14 @@ async function attempt(what, done, fault) {
 
 export async function usersView({ main }) {
   document.title = "Users · Rill";
-  /** @type {[any, { name: string, value: string }[]]} */
-  const [{ data }, options] = await Promise.all([json("/users/"), json("/info/options").catch(() => [])]);
-  const isAudited = options.some(({ name, value }) => name === "audit" && value === "true");
+  /** @type {{ data: { loginName: string, fullName: string, groups?: string[], disabled: boolean }[] }} */
+  const { data } = await json("/users/");
   const rows = data.map((u) => h("tr", { class: u.disabled ? "off" : null },
     h("td", { class: "name" }, h("a", { href: `#/users/edit/${encodeURIComponent(u.loginName)}` }, u.loginName),
       u.disabled ? [" ", h("span", { class: "tag warn" }, "disabled")] : null),
     h("td", null, u.fullName), h("td", null, (u.groups ?? []).map((g) => h("span", { class: "tag" }, g)))));
   fill(main, h("div", { class: "title" }, h("h1", null, "Users"), h("a", { class: "button", href: "#/access" }, "Check access"),
-    isAudited ? h("a", { class: "button", href: "#/streams/%24audit-log" }, "Audit log") : null, h("a", { class: "button primary", href: "#/users/new" }, "New user")),
+    h("a", { class: "button", href: "#/audit" }, "Audit log"), h("a", { class: "button primary", href: "#/users/new" }, "New user")),
     h("section", { class: "card" }, h("div", { class: "scroll" }, h("table", null,
       h("thead", null, h("tr", null, ["Login", "Name", "Groups"].map((t) => h("th", { scope: "col" }, t)))), h("tbody", null, rows)))));
 }
@@ -119,5 +119,5 @@ export async function userView(view) {
   fill(view.main, h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, "User "), login),
     data.disabled ? h("span", { class: "tag warn" }, "disabled") : null),
   h("div", { class: "grid" }, details(data, () => userView(view)), isOwn ? ownPassword(data) : null,
-    isIn("$admins") && !isOwn ? otherPassword(data) : null));
+    isIn("$admins") && !isOwn ? otherPassword(data) : null), lastChange("Accounts", { account: login }, view.signal));
 }

@@ -2,6 +2,7 @@
 
 import { address } from "../address.js";
 import { command, json } from "../api.js";
+import { lastChange } from "../audit/last_change.js";
 import { confirmed, fill, h, notify, onChange, several } from "../dom.js";
 import { poll } from "../groups/groups.js";
 import { parkedCard } from "../groups/parked.js";
@@ -125,6 +126,7 @@ export async function connectorView({ main, signal, args: [id] }) {
 
   await show(first);
   fill(main, h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, "Connector "), first.name, " ", state), buttons.element),
-    h("section", { class: "card" }, h("h2", null, "Status"), status), tested, rebuild, skipped, parked.element, settingsCard(first, refresh));
+    h("section", { class: "card" }, h("h2", null, "Status"), status), tested, rebuild, skipped, parked.element, settingsCard(first, refresh),
+    lastChange("Connectors", { connector: id }, signal));
   poll(signal, refresh);
 }

@@ -1,14 +1,23 @@
 // A group's connected consumers, and the messages in flight with each consumer.
 
-import { command, isIn } from "../api.js";
-import { eventLink, fill, h, notify, onChange } from "../dom.js";
+import { command, isIn, json } from "../api.js";
+import { eventLink, fill, h, notify, onChange, several } from "../dom.js";
 import { number } from "../widgets/graph.js";
 import { groupPath, reason } from "./groups.js";
 import { pager } from "./pager.js";
+import { selection } from "./selection.js";
 import { table } from "../widgets/table.js";
 import { when } from "../widgets/time.js";
 
 const PROTOCOLS = { http: "HTTP", grpc: "gRPC", tcp: "TCP" };
+const AT_ONCE = 100; // messages in a request
+
+/** @typedef {{ query: string, done: (messages: string) => string }} Rejection */
+
+/** With a delay, even of 0, it does not count as a retry. @type {Rejection} */
+const RELEASE = { query: "action=retry&after=0", done: (messages) => `Released ${messages} for another delivery.` };
+/** @type {Rejection} */
+const PARK = { query: "action=park&reason=Parked+in+the+web+UI", done: (messages) => `Parked ${messages}.` };
 
 /**
  * @typedef {{ protocol: keyof PROTOCOLS, from?: string, username?: string, connectionName?: string }} Consumer
@@ -17,7 +26,7 @@ const PROTOCOLS = { http: "HTTP", grpc: "gRPC", tcp: "TCP" };
  * @typedef {object} Message as .../in-flight has it
  * @property {number} number
  * @property {number} retryCount
- * @property {string} [messageId]
+ * @property {string} messageId
  * @property {string} [streamId] absent, like the next two, if the event is gone or cannot be read
  * @property {number} [eventNumber]
  * @property {string} [eventType]
@@ -37,7 +46,7 @@ function who({ protocol, from, username, connectionName }) {
 const sortKey = (consumer) => `${consumer?.connectionName ?? ""} ${consumer?.from ?? ""}`;
 
 /** @param {Message} m */
-const which = (m) => (m.streamId === undefined ? `message ${m.number}` : eventLink(m.streamId, m.eventNumber ?? 0));
+const which = (m) => (m.streamId === undefined ? h("span", null, `message ${m.number}`) : eventLink(m.streamId, m.eventNumber ?? 0));
 
 /** @param {string} title @param {(connection: Connection) => number} by */
 const figure = (title, by) => ({ title, kind: "right number", by, cell: (/** @type {Connection} */ c) => number(by(c)) });
@@ -78,24 +87,68 @@ export function consumersCard() {
 /** @param {Message} [m] */
 const describeOldest = (m) => m && [h("strong", null, "Oldest: "), which(m), m.since && [", delivered ", when(m.since)], m.consumer && [" · ", who(m.consumer)]];
 
-/** Buttons that reject a message in its consumer's place. @param {string} stream @param {string} group @param {string} id */
-function rejecting(stream, group, id) {
-  /** @param {string} title @param {string} query @param {string} done */
-  const button = (title, query, done) => h("button", { type: "button", onclick: () => command("POST", `${groupPath(stream, group, "nack", encodeURIComponent(id))}?${query}`)
-    .then(() => notify(done), (error) => notify(reason(error), "fault")) }, title);
-  // With a delay, even of 0, it does not count as a retry.
-  return h("span", { class: "acts" }, " ", button("Release", "action=retry&after=0", "Released. The message will be delivered again."),
-    " ", button("Park", "action=park&reason=Parked+in+the+web+UI", "Parked the message."));
+/** @param {string} stream @param {string} group @param {AbortSignal} signal @returns {Promise<Message[]>} */
+async function readAllInFlight(stream, group, signal) {
+  const all = [];
+  for (let from = 0; from !== undefined;) {
+    const page = await json(`${groupPath(stream, group, "in-flight")}?from=${from}&count=${AT_ONCE}`, { signal });
+    all.push(...page.inFlight);
+    from = page.next;
+  }
+  return all;
 }
 
-/** @param {string} stream @param {string} group @param {AbortSignal} signal */
-export function inFlightCard(stream, group, signal) {
-  const shown = table("Messages in flight", MESSAGES, 0), count = h("span", { class: "dim" }), note = h("p", { class: "note" }), fault = h("p", { class: "fault" });
-  const heading = h("h2", { tabindex: "-1" }, "Messages in flight ", count);
-  const pages = pager(groupPath(stream, group, "in-flight"), "inFlight", { signal, heading, show: onChange(shown.show) });
-  const element = h("section", { class: "card in-flight" }, h("div", { class: "title small" }, heading), note, fault, shown.element, pages.element);
+/** Reject messages in their consumers' place. @param {string} path for nacks @param {Message[]} messages @param {Rejection} how */
+async function reject(path, messages, { query, done }) {
+  let count = 0;
+  try {
+    while (count < messages.length) {
+      const ids = messages.slice(count, count + AT_ONCE).map((message) => message.messageId);
+      await command("POST", `${path}?${query}&ids=${ids.join()}`);
+      count += ids.length;
+    }
+    notify(done(several(count, "message")));
+  } catch (error) {
+    notify(count === 0 ? reason(error) : `${done(`${count} of ${several(messages.length, "message")}`)} ${reason(error)}`, "fault");
+  }
+}
+
+/**
+ * @param {string} stream @param {string} group
+ * @param {{ signal: AbortSignal, changed: () => Promise<unknown> }} page changed() reads the group again, and calls refresh()
+ */
+export function inFlightCard(stream, group, { signal, changed }) {
+  const isAdmin = isIn("$admins");
+  const selected = selection((/** @type {Message} */ m) => `${m.number} ${m.messageId}`,
+    [{ title: "Release selected", act: (some) => act(some, RELEASE) }, { title: "Park selected", act: (some) => act(some, PARK) }]);
+  const selectable = (/** @type {Message} */ m) => h("div", { class: "selectable" }, selected.box(m, which(m).textContent ?? ""), which(m));
+  const shown = table("Messages in flight", isAdmin ? [{ ...MESSAGES[0], cell: selectable }, ...MESSAGES.slice(1)] : MESSAGES, 0);
+  const count = h("span", { class: "dim" }), note = h("p", { class: "note" }), fault = h("p", { class: "fault" });
+  const heading = h("h2", { tabindex: "-1" }, "Messages in flight ", count), all = h("button", { type: "button", onclick: releaseAll }, "Release all");
+  const pages = pager(groupPath(stream, group, "in-flight"), "inFlight", { signal, heading, show: onChange((/** @type {Message[]} */ page) => {
+    shown.show(page);
+    selected.show(page);
+  }) });
+  const element = h("section", { class: "card in-flight" }, h("div", { class: "title small" }, heading, isAdmin && all), note, fault,
+    isAdmin && selected.element, shown.element, pages.element);
+  /** @param {string} title @param {Message} message @param {Rejection} how */
+  const button = (title, message, how) => [" ", h("button", { type: "button", onclick: () => act([message], how) }, title)];
   const showOldest = onChange((/** @type {Message | undefined} */ message) =>
-    fill(note, describeOldest(message), message?.messageId !== undefined && isIn("$admins") && rejecting(stream, group, message.messageId)));
+    fill(note, describeOldest(message), message && isAdmin && h("span", { class: "acts" }, button("Release", message, RELEASE), button("Park", message, PARK))));
+
+  /** @param {Message[]} messages @param {Rejection} how */
+  async function act(messages, how) {
+    await reject(groupPath(stream, group, "nack"), messages, how);
+    selected.clear();
+    // What cannot be read now is asked for again soon.
+    await changed().catch(() => {});
+  }
+
+  // All are listed first, or one that is delivered again meanwhile could be released twice.
+  async function releaseAll() {
+    await readAllInFlight(stream, group, signal).then((messages) => act(messages, RELEASE), (error) => notify(reason(error), "fault"));
+  }
+
   return {
     element,
     /** @param {number} total how many there are @param {Message} [oldest] */
@@ -106,7 +159,7 @@ export function inFlightCard(stream, group, signal) {
       fill(fault, why);
       fill(count, number(total));
       showOldest(oldest);
-      shown.element.hidden = pages.element.hidden = total === 0 || why !== "";
+      shown.element.hidden = pages.element.hidden = selected.element.hidden = all.hidden = total === 0 || why !== "";
     },
   };
 }

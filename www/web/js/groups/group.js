@@ -2,6 +2,7 @@
 
 import { address } from "../address.js";
 import { command, isIn, json } from "../api.js";
+import { lastChange } from "../audit/last_change.js";
 import { consumersCard, inFlightCard } from "./consumers.js";
 import { confirmed, field, fill, h, namesIn, notify, snippet, streamLink } from "../dom.js";
 import { groupPath, poll, reason } from "./groups.js";
@@ -192,7 +193,7 @@ export async function groupView({ main, signal, args }) {
   document.title = `${name} · Rill`;
   const state = h("dl", { class: "facts counts" }), isAdmin = isIn("$admins");
   const paused = h("span", { class: "tag idle" }, "Paused"), pause = isAdmin ? pauseButton(stream, name, refresh) : null;
-  const trend = trendCard(stream, name, signal), consumers = consumersCard(), inFlight = inFlightCard(stream, name, signal);
+  const trend = trendCard(stream, name, signal), consumers = consumersCard(), inFlight = inFlightCard(stream, name, { signal, changed: refresh });
   const parked = isAdmin ? parkedCard(stream, name, { signal, changed: refresh }) : null;
   const why = causeList({ consumers: consumers.element, inFlight: inFlight.element, parked: parked?.element });
 
@@ -212,7 +213,8 @@ export async function groupView({ main, signal, args }) {
   fill(main, h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, "Group "), name, " ", h("span", { class: "dim of" }, "on ", streamLink(stream))),
     paused, pause?.element, h("a", { class: "button", href: "#/groups" }, "All groups")), why.element,
   h("div", { class: "node" }, h("section", { class: "card" }, h("h2", null, "Progress"), state), trend.element),
-  consumers.element, inFlight.element, parked?.element, isAdmin && [seekCard(stream, name, refresh), settingsCard(stream, name, config)], consumeCard(stream, name));
+  consumers.element, inFlight.element, parked?.element, isAdmin && [seekCard(stream, name, refresh), settingsCard(stream, name, config)], consumeCard(stream, name),
+  lastChange("Groups", { group: name, stream }, signal));
   poll(signal, async () => {
     await refresh();
   });

@@ -82,7 +82,7 @@ const paused = (group) => ({ word: "Paused", isUrgent: false, part: "", what: [`
 function parked({ parkedMessageCount: count }) {
   if (count === 0) return null;
   return { word: "Parked", isUrgent: true, part: "parked", what: [`${messagesAre(count)} parked.`],
-    todo: "An administrator can read the reason, and then replay or discard each one." };
+    todo: "An administrator can read the reason, and then replay or discard them." };
 }
 
 /** None: all is well.  A group from a list tells less than one from its own document. @param {Group} group @returns {Cause[]} */

@@ -36,7 +36,7 @@ export async function nodeView({ main, signal }) {
   const upkeep = isOperator ? maintenance() : null;
   let looks = 0;
   const links = [isOperator ? h("a", { class: "button", href: "#/node/log" }, "Recent log") : null,
-    isIn("$admins") ? h("a", { class: "button", href: "#/node/settings" }, "Settings") : null];
+    isIn("$admins") ? [h("a", { class: "button", href: "#/audit" }, "Audit log"), h("a", { class: "button", href: "#/node/settings" }, "Settings")] : null];
   fill(main, h("div", { class: "title" }, h("h1", null, "Node"), links), attention, jobs.element,
     h("div", { class: "node" }, h("section", { class: "card" }, h("h2", null, "This node"), facts), figures.element),
     h("section", { class: "card" }, h("h2", null, "Members"), members.element),

@@ -4,6 +4,7 @@
 import { accessTable, explanation } from "./access.js";
 import { address } from "../address.js";
 import { ApiError, streamPath, text, writeMetadata } from "../api.js";
+import { lastChange } from "../audit/last_change.js";
 import { field, fill, h, notify, streamLink } from "../dom.js";
 import { jsonError, showInputError, locationOf } from "../widgets/input_error.js";
 import { guard, release } from "../widgets/unsaved.js";
@@ -102,5 +103,6 @@ export async function metadataView({ main, signal, args }) {
     h("h2", { class: "next" }, "Limits"), h("div", { class: "columns" }, limits.map((l) => l.element)), fault,
     h("div", { class: "actions" }, h("button", { class: "primary" }, "Save"))),
   h("form", { class: "card", onsubmit: saveDocument }, h("h2", null, "Metadata as JSON"), h("p", { class: "dim" }, "You can add your own properties here. The form above leaves them unchanged."),
-    field("Document", raw), rawFault, h("div", { class: "actions" }, h("button", null, "Save JSON"))));
+    field("Document", raw), rawFault, h("div", { class: "actions" }, h("button", null, "Save JSON"))),
+  lastChange("Streams", { stream: name }, signal));
 }
