@@ -2,6 +2,7 @@
 
 import { address } from "../address.js";
 import { command, isIn, json, send, user } from "../api.js";
+import { lastChange } from "../audit/last_change.js";
 import { computedCard, path } from "./state.js";
 import { confirmed, fill, field, h, notify } from "../dom.js";
 import { JAVASCRIPT, dryRun } from "./dryrun.js";
@@ -234,6 +235,7 @@ export async function projectionView({ main, signal, args }) {
     h("div", { class: "workbench" }, h("form", { class: "card", onsubmit: save }, h("h2", null, "Source"), bench.fields,
       h("div", { class: "actions" }, mayChange ? h("button", { class: "primary" }, "Save") : null, bench.trial)),
     h("div", null, bench.outcome, h("section", { class: "card" }, h("h2", null, "Overview"), state), computed.element,
-      mayChange && mode !== "Transient" ? rights.element : null)));
+      mayChange && mode !== "Transient" ? rights.element : null)),
+    lastChange("Projections", { projection: name }, signal));
   poll(signal, refresh);
 }
