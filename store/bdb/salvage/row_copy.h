@@ -2,7 +2,8 @@
  * row_copy - salvaged rows that a new store takes as they are.
  *
  * They are those of the counters, the indexes and the consumer groups, which
- * events do not tell.  docs/store.md says which headers have the keys.
+ * events do not tell.  store/bdb/tables/README.md says which headers have
+ * the keys.
  */
 #ifndef STORE_BDB_SALVAGE_ROW_COPY_H
 #define STORE_BDB_SALVAGE_ROW_COPY_H
