@@ -24,3 +24,10 @@ def test_the_readme_has_the_figures_of_the_benchmarks() -> None:
     claimed, measured = (set(re.findall(r"(?:\| [\d*][^|]* ){3}\|$", source.text(page), re.M))
                          for page in ("README.md", "docs/benchmarks.md"))
     assert claimed and claimed <= measured
+
+
+def test_the_web_ui_has_a_sentence_for_each_action_of_the_audit_log() -> None:
+    cells = re.findall(r"^\| ([^|]*)\|", source.text("docs/audit.md"), re.M)
+    listed = {action for cell in cells for action in re.findall(r"`([A-Z]\w+)`", cell)}
+    assert "AccountCreated" in listed
+    assert listed - set(re.findall(r'(\w+): "', source.text("www/web/js/audit/sentences.js"))) == set()

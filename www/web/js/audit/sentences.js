@@ -41,7 +41,8 @@ export const ACTIONS = {
     ConnectorEventSkipped: "made the connector {connector} skip an event", ConnectorEventUnskipped: "made the connector {connector} stop skipping an event",
   },
   Indexes: {
-    IndexCreated: "created the index {index}", IndexStarted: "started the index {index}", IndexStopped: "stopped the index {index}", IndexDeleted: "deleted the index {index}",
+    IndexCreated: "created the index {index}", IndexStarted: "started the index {index}", IndexStopped: "stopped the index {index}",
+    IndexRightsChanged: "changed the rights of the index {index}", IndexDeleted: "deleted the index {index}",
   },
   "Backups and exports": {
     BackupRequested: "requested a backup", ExportRequested: "requested an export", EventsImported: "imported events", StoreRestored: "restored the store",
