@@ -14,6 +14,7 @@
 #include "store/settings/stream.h"
 #include "store/write/append.h"
 #include "store/write/expected_version.h"
+#include "store/write/idempotency.h"
 #include "store/write/rows.h"
 #include "store/write/target.h"
 
@@ -22,13 +23,13 @@
  * tombstone.
  */
 static enum err
-put_event(struct work *w, struct new_event *ne, int64_t number)
+put_event(struct work *w, struct new_event *ne, int64_t number, bool takes_id)
 {
 	struct rows *rs = w->batch->rows;
 	struct rows_event re = {.event = ne,
 	    .number = number,
 	    .created = w->batch->now++,
-	    .may_be_duplicate = w->a->as_kurrentdb};
+	    .may_be_duplicate = w->a->as_kurrentdb && !takes_id};
 
 	w->a->position = rows_next_position(rs, w->stream.name);
 	return rows_add(rs, &w->stream, &re);
@@ -206,11 +207,17 @@ static enum err
 put_events(struct work *w)
 {
 	struct target *t = &w->stream;
+	bool may_take, takes_id = false;
 	size_t i;
-	enum err e = ERR_OK;
+	enum err e = idempotency_may_take_ids(w, &may_take);
 
-	for (i = 0; i < w->a->n && e == ERR_OK; i++)
-		e = put_event(w, &w->a->events[i], t->record.last + 1);
+	for (i = 0; i < w->a->n && e == ERR_OK; i++) {
+		if (may_take)
+			e = idempotency_takes_id(w, i, &takes_id);
+		if (e == ERR_OK)
+			e = put_event(
+			    w, &w->a->events[i], t->record.last + 1, takes_id);
+	}
 	if (e == ERR_OK)
 		e = rows_save(w->batch->rows, t);
 	return e == ERR_OK && w->base.name.n > 0 ? update_base(w) : e;
@@ -255,7 +262,7 @@ write_tombstone(struct work *w)
 
 	if ((e = new_event_init(&ne, &ev)) != ERR_OK)
 		return e;
-	e = put_event(w, &ne, EVENT_NUMBER_TOMB);
+	e = put_event(w, &ne, EVENT_NUMBER_TOMB, false);
 	new_event_fini(&ne);
 	return e == ERR_OK ? rows_save(w->batch->rows, &w->stream) : e;
 }
@@ -283,14 +290,11 @@ static enum err
 check_shown(struct work *w, int64_t number)
 {
 	const struct stream_record *r = &w->stream.record;
-	struct settings s =
-	    name_is_meta(w->stream.name) ? settings_of_metastream : r->settings;
 	struct settings_limits limits;
-	enum err e = defaults_add_retention(w->tx, w->stream.name, &s);
+	enum err e = target_limits(w->tx, &w->stream, w->batch->now, &limits);
 
 	if (e != ERR_OK)
 		return e;
-	limits = settings_limits(&s, r->last, w->batch->now);
 	if (number < limits.first)
 		return ERR_NO_EVENT;
 	return time_runs_check_age(w->tx, r->id, number, limits.oldest);

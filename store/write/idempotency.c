@@ -1,9 +1,28 @@
 #include "config.h"
 
+#include <sys/param.h>
+
+#include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/events.h"
-#include "store/events/page.h"
+#include "store/bdb/tables/segments.h"
 #include "store/write/idempotency.h"
 #include "store/write/rows.h"
+
+/* About as long as KurrentDB remembers the id of an event. */
+#define RECENT_POSITIONS 100000
+
+/* How far an event of the request is one that the stream has; best first. */
+enum match {
+	MATCH_FULL,    /* it has the id of an event that is not stale */
+	MATCH_CONTENT, /* that of a stale one, and its type and data */
+	MATCH_ERASED,  /* likewise, but the data is erased, and must stay so */
+	MATCH_ID_ONLY, /* the stale one differs, or cannot be compared */
+	MATCH_NONE
+};
+
+struct matches {
+	enum match first, worst;
+};
 
 /*
  * Find the number that the request's ith event id has in the stream.
@@ -48,80 +67,230 @@ expect_unknown(struct work *w, size_t i)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* Whether the stream's event of this number has the id. */
+/*
+ * Read an event of the stream; it is borrowed as in event_log.h.  ERR_NO_EVENT:
+ * it was scavenged, or is only in the bucket.
+ */
 static enum err
-compare_stored(struct work *w, int64_t number, const struct guid *id, bool *has)
+read_local(struct work *w, int64_t number, struct event *ev)
 {
-	struct event ev = {.number = number};
-	struct page *pg = page_new();
-	enum err e = tbl_events_get(w->tx, pg, w->stream.record.id, &ev);
+	struct block_record r;
+	uint64_t position;
+	enum err e =
+	    tbl_events_position(w->tx, w->stream.record.id, number, &position);
 
-	*has = e == ERR_OK && guid_cmp(&ev.id, id) == 0;
-	page_free(&pg);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (e == ERR_OK)
+		e = event_log_get_local(w->tx, position, &r);
+	return e == ERR_OK ? event_decode(ev, r.event) : e;
+}
+
+/* ERR_NO_EVENT: it has expired, or may have and is only in the bucket. */
+static enum err
+check_age(struct work *w, int64_t number, uint64_t position, int64_t oldest)
+{
+	struct segment segment;
+	struct event ev;
+	enum err e = tbl_segments_find(w->tx, position, &segment);
+
+	if (e == ERR_OK && segment.min_time >= oldest)
+		return ERR_OK;
+	if (e == ERR_OK || e == ERR_NO_EVENT)
+		e = read_local(w, number, &ev);
+	return e == ERR_OK && ev.created < oldest ? ERR_NO_EVENT : e;
 }
 
 /*
- * Whether the stream has the ith event with this number.  An id leads to only
- * one of the events that have it, so for the others the event itself is read.
+ * Positions may rise faster than events are written, which only makes an event
+ * look older.
+ */
+static bool
+is_recent(const struct work *w, uint64_t position)
+{
+	const struct counters *next = &w->batch->rows->next;
+
+	return MAX(next->position, next->floor) - position <= RECENT_POSITIONS;
+}
+
+/*
+ * Whether the stream's event of this number is hidden and not recent.  A
+ * scavenged one has no position, so it may be as old as the store.
  */
 static enum err
-is_stored_at(struct work *w, size_t i, int64_t number, bool *is_stored)
+is_stale(struct work *w, int64_t number, bool *is)
 {
+	struct settings_limits limits;
+	uint64_t position = 0;
+	enum err e =
+	    tbl_events_position(w->tx, w->stream.record.id, number, &position);
+
+	*is = !is_recent(w, position);
+	if (e != ERR_OK || !*is)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	e = target_limits(w->tx, &w->stream, w->batch->now, &limits);
+	if (e != ERR_OK || number < limits.first)
+		return e;
+	if (limits.oldest > 0)
+		e = check_age(w, number, position, limits.oldest);
+	*is = e == ERR_NO_EVENT;
+	return *is ? ERR_OK : e;
+}
+
+/* Whether the event before this one has been written again, with its id. */
+static enum err
+follows_rewrite(struct work *w, int64_t number, bool *does)
+{
+	struct event before;
+	int64_t again = 0;
+	enum err e = read_local(w, number - 1, &before);
+
+	if (e == ERR_OK)
+		e = target_find_any_id(w->tx, &w->stream, &before.id, &again);
+	*does = e == ERR_OK && again > number;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+static enum err
+compare_content(struct work *w, size_t i, int64_t number, enum match *m)
+{
+	const struct new_event *ne = &w->a->events[i];
+	struct event sent, stored;
+	enum err e = event_decode(&sent, slice(ne->record, ne->record_len));
+
+	*m = MATCH_ID_ONLY;
+	if (e != ERR_OK || (e = read_local(w, number, &stored)) != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (!slice_eq(sent.type, stored.type))
+		return ERR_OK;
+	if (slice_eq(sent.data, stored.data))
+		*m = MATCH_CONTENT;
+	else if ((stored.flags & EVENT_ERASED) != 0)
+		*m = MATCH_ERASED;
+	return ERR_OK;
+}
+
+/* Compare the ith event with the one of this number, which has its id. */
+static enum err
+compare_known(struct work *w, size_t i, int64_t number, enum match *m)
+{
+	bool must_compare = false, is_rewrite = false;
+	enum err e = ERR_OK;
+
+	*m = MATCH_FULL;
+	if (w->a->as_kurrentdb)
+		e = is_stale(w, number, &must_compare);
+	if (e != ERR_OK || !must_compare)
+		return e;
+	/* A rewrite in several appends leaves some events as they were. */
+	if (i == 0 && (e = follows_rewrite(w, number, &is_rewrite)) != ERR_OK)
+		return e;
+	*m = MATCH_ID_ONLY;
+	return is_rewrite ? ERR_OK : compare_content(w, i, number, m);
+}
+
+/*
+ * Compare the ith event with the one of this number.  An id leads to only one
+ * of the events that have it, so for the others the event itself is read.
+ */
+static enum err
+compare_at(struct work *w, size_t i, int64_t number, enum match *m)
+{
+	struct event ev;
 	int64_t found = 0;
 	enum err e = find_id(w, i, &found);
 
-	*is_stored = e == ERR_OK && found == number;
-	if (e == ERR_OK && !*is_stored && w->a->as_kurrentdb &&
-	    number <= w->stream.record.last)
-		return compare_stored(
-		    w, number, &w->a->events[i].id, is_stored);
+	*m = MATCH_NONE;
+	if (e == ERR_OK && found != number) {
+		e = w->a->as_kurrentdb ? read_local(w, number, &ev)
+				       : ERR_NO_EVENT;
+		if (e == ERR_OK && guid_cmp(&ev.id, &w->a->events[i].id) != 0)
+			e = ERR_NO_EVENT;
+	}
+	if (e == ERR_OK)
+		return compare_known(w, i, number, m);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
+static void
+add_match(struct matches *all, size_t i, enum match m)
+{
+	if (i == 0)
+		all->first = m;
+	all->worst = MAX(all->worst, m);
+}
+
+/* Whether the request is no retry, and its first id is no obstacle either. */
+static bool
+is_new(const struct matches *all)
+{
+	return all->first != MATCH_FULL && all->worst >= MATCH_ID_ONLY;
+}
+
 /*
- * Count how many of the first events the stream has in a row, from this number
- * on.  If that is all of them, the request is a retry.
+ * Compare the events with those that the stream has in a row, from this number
+ * on.  If all match, the request is a retry.
  */
 static enum err
-match_from(struct work *w, int64_t first, size_t *n)
+match_from(struct work *w, int64_t first, struct matches *all)
 {
-	bool is_stored = true;
-	enum err e = ERR_OK;
+	enum match m;
+	size_t i;
+	enum err e;
 
-	for (*n = 0; *n < w->a->n && is_stored && e == ERR_OK; *n += is_stored)
-		e = is_stored_at(w, *n, first + (int64_t)*n, &is_stored);
-	if (e == ERR_OK && *n == w->a->n)
-		record_retry(w, first, first + (int64_t)*n - 1);
-	return e;
+	*all = (struct matches){.worst = MATCH_FULL};
+	for (i = 0; i < w->a->n && all->worst < MATCH_ID_ONLY; i++) {
+		if ((e = compare_at(w, i, first + (int64_t)i, &m)) != ERR_OK)
+			return e;
+		add_match(all, i, m);
+	}
+	if (all->worst <= MATCH_CONTENT)
+		record_retry(w, first, first + (int64_t)i - 1);
+	return ERR_OK;
+}
+
+/* The same with the events that the ids lead to, in whatever order. */
+static enum err
+match_anywhere(struct work *w, struct matches *all)
+{
+	int64_t number = 0;
+	enum match m;
+	size_t i;
+	enum err e;
+
+	*all = (struct matches){.worst = MATCH_FULL};
+	for (i = 0; i < w->a->n && all->worst < MATCH_ID_ONLY; i++) {
+		m = MATCH_NONE;
+		if ((e = find_id(w, i, &number)) == ERR_OK)
+			e = compare_known(w, i, number, &m);
+		if (e != ERR_OK && e != ERR_NO_EVENT)
+			return e;
+		add_match(all, i, m);
+	}
+	if (all->worst <= MATCH_CONTENT)
+		record_retry(w, w->a->first, number);
+	return ERR_OK;
 }
 
 /*
  * Check a request that expects any version.  If its first id is known, all must
- * be, in whatever order.
+ * be.
  */
 static enum err
 check_any(struct work *w)
 {
-	int64_t number;
-	size_t i;
+	struct matches all;
 	enum err e;
 
 	if ((e = find_id(w, 0, &w->a->first)) == ERR_NO_EVENT)
 		return w->a->as_kurrentdb ? ERR_OK : expect_unknown(w, 1);
 	/* The first try may have written ids that the stream had already. */
 	if (e == ERR_OK && w->is_in_doubt)
-		e = match_from(w, w->a->first, &i);
+		e = match_from(w, w->a->first, &all);
 	if (e != ERR_OK || w->is_retry)
 		return e;
-	number = w->a->first;
-	for (i = 1; i < w->a->n && e == ERR_OK; i++)
-		e = find_id(w, i, &number);
-	if (e == ERR_OK)
-		record_retry(w, w->a->first, number);
-	else
+	e = match_anywhere(w, &all);
+	if (e == ERR_OK && !w->is_retry && !is_new(&all))
 		refuse_known_id(w, 0);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	return e;
 }
 
 /*
@@ -145,10 +314,10 @@ claim_ids(struct work *w)
 static enum err
 check_after_deletion(struct work *w)
 {
-	size_t n;
-	enum err e = match_from(w, 0, &n);
+	struct matches all;
+	enum err e = match_from(w, 0, &all);
 
-	if (n > 0 && !w->is_retry)
+	if (e == ERR_OK && !w->is_retry && !is_new(&all))
 		w->a->outcome = ERR_WRONG_VERSION;
 	return e;
 }
@@ -181,35 +350,64 @@ match_recreated(struct work *w)
 {
 	int64_t number = 0, shown = w->stream.record.settings.truncate_before;
 	bool began = false;
-	size_t n;
-	enum err e = match_from(w, shown, &n);
+	struct matches all;
+	enum err e = match_from(w, shown, &all);
 
 	if (e != ERR_OK || w->is_retry)
 		return e;
 	if ((e = find_id(w, 0, &number)) == ERR_OK)
 		e = target_began_at(w->tx, &w->stream, number, &began);
 	if (e == ERR_OK && began)
-		e = match_from(w, number, &n);
+		e = match_from(w, number, &all);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 /*
  * KurrentDB refuses a client that retries the request that recreated a stream.
  * But a client who sent it once must hear that it was written, however often
- * the server had to try.
+ * the server had to try.  It accepts the retry of a rewrite, for the old ids.
  */
 enum err
 idempotency_check_behind(struct work *w)
 {
-	size_t n;
+	struct matches all;
 	enum err e;
 
 	w->a->outcome = ERR_WRONG_VERSION;
 	if (w->a->expected == EXPECT_SOFT_DELETED)
 		return check_any(w);
-	e = match_from(w, w->a->expected + 1, &n);
+	e = match_from(w, w->a->expected + 1, &all);
 	if (e == ERR_OK && !w->is_retry && w->a->expected == EXPECT_NO_STREAM &&
-	    (!w->a->as_kurrentdb || w->is_in_doubt))
+	    (!w->a->as_kurrentdb || w->is_in_doubt ||
+		all.worst == MATCH_ID_ONLY))
 		e = match_recreated(w);
 	return e;
+}
+
+enum err
+idempotency_may_take_ids(struct work *w, bool *may)
+{
+	const struct stream_record *r = &w->stream.record;
+	struct settings_limits limits;
+	enum err e;
+
+	*may = false;
+	if (!w->a->as_kurrentdb || w->stream.claimed > r->last || r->last < 0)
+		return ERR_OK;
+	e = target_limits(w->tx, &w->stream, w->batch->now, &limits);
+	*may = e == ERR_OK &&
+	       (r->first > 0 || limits.first > 0 || limits.oldest > 0);
+	return e;
+}
+
+enum err
+idempotency_takes_id(struct work *w, size_t i, bool *takes)
+{
+	int64_t number;
+	enum err e = find_id(w, i, &number);
+
+	*takes = false;
+	if (e == ERR_OK)
+		return is_stale(w, number, takes);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }

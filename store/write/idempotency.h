@@ -2,12 +2,17 @@
  * idempotency - what the ids of an append's events say: that it is new, that it
  * was written before, or that it contradicts the stream.
  *
- * Private to expected_version.c.  There are two sets of rules, both in
+ * Private to append.  There are two sets of rules, both in
  * fcgi/openapi.json.  By Rill's own, a stream has an id once, and a soft
  * deletion frees the ids of its events.  By KurrentDB's, a deletion frees none,
  * and an append is a retry only if its first event is one.
  *
- * Both functions set the append's outcome, and is_retry of the work; for a
+ * There, an event is *stale* once its stream hides it and some 100,000 others
+ * have followed.  Its id then makes a retry only with the same type and data,
+ * so that a stream can be deleted and rewritten with its ids.  An event that is
+ * scavenged or only in the bucket cannot be compared, and counts as different.
+ *
+ * Both checks set the append's outcome, and is_retry of the work; for a
  * retry also first and last.  They return the error if the tables cannot be
  * read.
  */
@@ -25,5 +30,13 @@ enum err idempotency_check_expected(struct work *);
  * never written.
  */
 enum err idempotency_check_behind(struct work *);
+
+/*
+ * By KurrentDB's rules: whether the ith event, which is written next, takes its
+ * id over from a stale one, so that its own retry is recognized.  The first
+ * function tells more cheaply whether any event of the append can.
+ */
+enum err idempotency_may_take_ids(struct work *, bool *may);
+enum err idempotency_takes_id(struct work *, size_t i, bool *takes);
 
 #endif

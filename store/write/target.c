@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "lib/be.h"
+#include "store/access/defaults.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/settings/stream.h"
 #include "store/write/target.h"
@@ -28,6 +29,18 @@ target_load(struct txn *tx, struct target *t, struct slice name)
 		return e;
 	tbl_streams_init(&t->record);
 	return ERR_OK;
+}
+
+enum err
+target_limits(struct txn *tx, const struct target *t, int64_t now,
+    struct settings_limits *limits)
+{
+	struct settings s =
+	    name_is_meta(t->name) ? settings_of_metastream : t->record.settings;
+	enum err e = defaults_add_retention(tx, t->name, &s);
+
+	*limits = settings_limits(&s, t->record.last, now);
+	return e;
 }
 
 struct guid

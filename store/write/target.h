@@ -34,6 +34,10 @@ struct target {
  */
 enum err target_load(struct txn *, struct target *, struct slice name);
 
+/* Which of its events it shows at this time, in ticks. */
+enum err target_limits(
+    struct txn *, const struct target *, int64_t now, struct settings_limits *);
+
 /*
  * The number of the event with this id.  ERR_NO_EVENT: the stream does not
  * know it.

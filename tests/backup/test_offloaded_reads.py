@@ -16,7 +16,7 @@ import pytest
 import groups
 import releases
 from erasing import erase
-from events import ADMIN, JSON, path
+from events import ADMIN, JSON, event, path, post
 from node import BUILD, Node, noise, wait_until
 from shipping import (SECONDS, Site, await_log, await_shipped, ctl, fill, metric, read, segments, succeeded,
                       values, write)
@@ -153,6 +153,22 @@ def test_conditions_need_no_bucket(site: Site) -> None:
                for tag in ("course:1", "course:2", "course:3")]
     assert [answer.status for answer in answers] == [201, 409, 201]
     assert answers[1].json()["failed"][0]["matched"] == {"position": closed}
+
+
+def test_a_rewrite_with_old_ids_needs_no_bucket(site: Site) -> None:
+    node, old = site.shipper(local_segments_mb=1), event({"n": 1})
+    where = path("order") + "?rules=kurrentdb"
+    assert post(node, where, [old]).status == 201
+    offload_all_so_far(node)
+    filler = [event() for _ in range(5000)]
+    for n in range(20):
+        assert post(node, path(f"visit{n}"), filler).status == 201
+    assert node.request("DELETE", path("order")).status == 204
+    site.bucket.set_reachable(False)
+    restart(node)
+    for _ in range(2):
+        assert post(node, where, [{**old, "data": {"n": 2}}]).status == 201
+    assert (get(node, "order", 1), get(node, "order", 2)) == (200, 404)
 
 
 def test_recent_events_of_an_old_stream_need_no_bucket(site: Site) -> None:

@@ -83,28 +83,24 @@ restore_id(
 }
 
 /*
- * An event that was sent again after a soft deletion took over the older one's
+ * An event that was sent again while the older one was hidden took over its
  * id.  Once the stream has no later events, the older ones get theirs back.
  */
 static enum err
 restore_ids(struct rewinder *w, struct target *t)
 {
 	const struct stream_record *r = &t->record;
-	char name[STREAM_MAX_META_NAME];
-	struct stream_record meta;
 	uint64_t position;
 	struct page *pg;
 	int64_t number;
 	enum err e;
 
-	if (r->forgotten == 0 || r->first > r->last || name_is_meta(t->name))
+	if (r->forgotten == 0 || r->first > r->last)
 		return ERR_OK;
 	if ((e = tbl_events_position(w->rows.tx, r->id, r->last, &position)) !=
 		ERR_OK ||
-	    position >= w->request->end ||
-	    (e = tbl_streams_get(
-		 w->rows.tx, name_meta(name, t->name), &meta)) != ERR_OK)
-		return e == ERR_NO_STREAM ? ERR_OK : e;
+	    position >= w->request->end)
+		return e;
 	pg = page_new();
 	for (number = r->last;
 	     e == ERR_OK && number >= r->first && r->forgotten > 0; number--)

@@ -6,8 +6,10 @@
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/clock.h"
 #include "lib/identity.h"
 #include "store/settings/stream.h"
+#include "store/write/rows.h"
 #include "tests/unit/fixtures/store.h"
 
 /* What the newest event that a stream shows has as data. */
@@ -552,6 +554,206 @@ nothing_of_all_this_leaves_a_fault(void **state)
 	assert_int_equal(fixture_faults(*state), 0);
 }
 
+/* A txn_body_f: as if many events had been written to other streams. */
+static enum err
+skip_positions(struct txn *tx, void *unused)
+{
+	struct rows rs = {.indexing = NULL};
+	enum err e = rows_begin(&rs, tx);
+
+	(void)unused;
+	rows_seek(&rs, rs.next.position + 100000);
+	return e == ERR_OK ? rows_end(&rs) : e;
+}
+
+static void
+grow_old(struct fixture *f)
+{
+	assert_int_equal(
+	    fixture_run(f, TXN_WRITE, skip_positions, NULL), ERR_OK);
+}
+
+/*
+ * Append to "s" by KurrentDB's rules.  Each event is two characters: its id and
+ * its data.  Returns the first one's number, or -1 for a wrong version.
+ */
+static int64_t
+send_events(struct fixture *f, int64_t expected, const char *events)
+{
+	struct new_event made[4];
+	struct append a = {.stream = slice_str("s"),
+	    .expected = expected,
+	    .events = made,
+	    .as_kurrentdb = true,
+	    .who = identity_server()};
+	struct event ev = {.type = slice_str("t")};
+	enum err e;
+
+	for (; *events != '\0'; events += 2) {
+		ev.id = fixture_id(events[0]);
+		ev.data = slice(events + 1, 1);
+		assert_int_equal(new_event_init(&made[a.n++], &ev), ERR_OK);
+	}
+	e = fixture_write(f, &a);
+	while (a.n > 0)
+		new_event_fini(&made[--a.n]);
+	assert_true(e == ERR_OK || e == ERR_WRONG_VERSION);
+	return e == ERR_OK ? a.first : -1;
+}
+
+static void
+delete_old_stream(struct fixture *f)
+{
+	send_events(f, EXPECT_ANY, "a1b1");
+	grow_old(f);
+	soft_delete(f, "s");
+}
+
+static void
+old_ids_with_other_content_are_written_once(void **state)
+{
+	struct fixture *f = *state;
+
+	delete_old_stream(f);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2b2"), 2);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2b2"), 2);
+	expect_shown(f, "s", "ab");
+	assert_int_equal(fixture_faults(f), 0);
+}
+
+static void
+recent_ids_are_a_retry_whatever_the_content(void **state)
+{
+	struct fixture *f = *state;
+
+	grow_old(f);
+	send_events(f, EXPECT_ANY, "a1b1");
+	soft_delete(f, "s");
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2b2"), 0);
+	expect_missing(f, "s", ERR_NO_STREAM);
+}
+
+static void
+old_ids_with_the_same_content_are_a_retry(void **state)
+{
+	struct fixture *f = *state;
+
+	delete_old_stream(f);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a1b1"), 0);
+	assert_int_equal(send_events(f, EXPECT_NO_STREAM, "a1b1"), 0);
+	expect_missing(f, "s", ERR_NO_STREAM);
+}
+
+static void
+old_ids_of_events_that_are_shown_are_a_retry(void **state)
+{
+	struct fixture *f = *state;
+
+	send_events(f, EXPECT_ANY, "a1b1");
+	describe(f, "s", "{\"$maxAge\":3600}");
+	grow_old(f);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2b2"), 0);
+}
+
+static void
+one_changed_event_makes_a_rewrite(void **state)
+{
+	struct fixture *f = *state;
+
+	delete_old_stream(f);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a1b2"), 2);
+	expect_shown(f, "s", "ab");
+}
+
+static void
+a_rewrite_goes_on_with_unchanged_events(void **state)
+{
+	struct fixture *f = *state;
+
+	delete_old_stream(f);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2"), 2);
+	assert_int_equal(send_events(f, EXPECT_ANY, "b1"), 3);
+}
+
+static void
+a_rewrite_may_expect_no_stream(void **state)
+{
+	struct fixture *f = *state;
+
+	delete_old_stream(f);
+	assert_int_equal(send_events(f, EXPECT_NO_STREAM, "a2b2"), 2);
+	assert_int_equal(send_events(f, EXPECT_NO_STREAM, "a2b2"), 2);
+	expect_shown(f, "s", "ab");
+}
+
+static void
+a_rewrite_that_is_behind_is_refused(void **state)
+{
+	struct fixture *f = *state;
+
+	delete_old_stream(f);
+	assert_int_equal(send_events(f, 0, "b2"), -1);
+}
+
+static void
+truncated_and_expired_events_can_be_rewritten(void **state)
+{
+	struct fixture *f = *state;
+
+	f->now = clock_now_ticks() - INT64_C(7200) * CLOCK_TICKS_PER_S;
+	send_events(f, EXPECT_ANY, "a1b1");
+	f->now = 0;
+	grow_old(f);
+	describe(f, "s", "{\"$tb\":1}");
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2"), 2);
+	describe(f, "s", "{\"$maxAge\":3600}");
+	assert_int_equal(send_events(f, EXPECT_ANY, "b2"), 3);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2b2"), 2);
+}
+
+/* A txn_body_f: remove the first event of "s", as a scavenge does. */
+static enum err
+remove_first(struct txn *tx, void *unused)
+{
+	struct rows rs = {.indexing = NULL};
+	struct target t;
+	enum err e;
+
+	(void)unused;
+	if ((e = rows_begin(&rs, tx)) != ERR_OK ||
+	    (e = target_load(tx, &t, slice_str("s"))) != ERR_OK ||
+	    (e = rows_remove_first(&rs, &t, t.record.bytes / 2)) != ERR_OK ||
+	    (e = rows_save(&rs, &t)) != ERR_OK)
+		return e;
+	return rows_end(&rs);
+}
+
+static void
+scavenged_events_count_as_different(void **state)
+{
+	struct fixture *f = *state;
+
+	delete_old_stream(f);
+	assert_int_equal(fixture_run(f, TXN_WRITE, remove_first, NULL), ERR_OK);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a1b1"), 2);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a1b1"), 2);
+	assert_int_equal(fixture_faults(f), 0);
+}
+
+static void
+a_late_retry_does_not_bring_erased_data_back(void **state)
+{
+	struct fixture *f = *state;
+
+	fixture_put(f, "s",
+	    &(struct event){.id = fixture_id('a'),
+		.type = slice_str("t"),
+		.flags = EVENT_ERASED});
+	grow_old(f);
+	soft_delete(f, "s");
+	assert_int_equal(send_events(f, EXPECT_ANY, "a1"), -1);
+}
+
 int
 main(void)
 {
@@ -588,6 +790,17 @@ main(void)
 	    cmocka_unit_test(
 		documents_that_cannot_be_used_are_refused_and_write_nothing),
 	    cmocka_unit_test(nothing_of_all_this_leaves_a_fault),
+	    FIXTURE_TEST(old_ids_with_other_content_are_written_once),
+	    FIXTURE_TEST(recent_ids_are_a_retry_whatever_the_content),
+	    FIXTURE_TEST(old_ids_with_the_same_content_are_a_retry),
+	    FIXTURE_TEST(old_ids_of_events_that_are_shown_are_a_retry),
+	    FIXTURE_TEST(one_changed_event_makes_a_rewrite),
+	    FIXTURE_TEST(a_rewrite_goes_on_with_unchanged_events),
+	    FIXTURE_TEST(a_rewrite_may_expect_no_stream),
+	    FIXTURE_TEST(a_rewrite_that_is_behind_is_refused),
+	    FIXTURE_TEST(truncated_and_expired_events_can_be_rewritten),
+	    FIXTURE_TEST(scavenged_events_count_as_different),
+	    FIXTURE_TEST(a_late_retry_does_not_bring_erased_data_back),
 	};
 
 	return cmocka_run_group_tests(

@@ -1,0 +1,37 @@
+"""An old stream is deleted and written again with its ids, by every way of appending.
+
+tests/unit/store/write/t_deletion.c has the rules.
+"""
+
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import pytest
+
+from calls import Client, event
+from events import new_name
+from node import Node
+from test_repeats import by_append, by_batch, by_http, by_session, id_of, stored
+
+WAYS = [by_append, by_batch, by_session, by_http]
+
+
+@pytest.fixture(scope="module")
+def client(node: Node) -> Iterator[Client]:
+    """Each way has a stream of its name, which 100,000 events have followed."""
+    with Client(f"{node.host}:{node.port}") as connected:
+        for way in WAYS:
+            connected.append(way.__name__, *(event(kind="old", event_id=id_of(each)) for each in "ab"))
+        filler = [event() for _ in range(5000)]
+        for _ in range(20):
+            connected.append(new_name(), *filler)
+        yield connected
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_the_rewrite_is_stored_once(node: Node, client: Client, way: Callable[..., Any]) -> None:
+    stream = way.__name__
+    client.delete(stream)
+    for _ in range(2):
+        assert way(node, client, stream, "ab", "any") in (3, None)
+        assert stored(client, stream) == "ab"
