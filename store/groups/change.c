@@ -5,6 +5,8 @@
 #include "store/events/name.h"
 #include "store/groups/change.h"
 #include "store/groups/change_audit.h"
+#include "store/groups/checkpoint.h"
+#include "store/write/appended_checkpoint.h"
 #include "store/write/condition.h"
 #include "store/write/erasure.h"
 #include "store/write/erasure_list.h"
@@ -47,6 +49,34 @@ check_condition(
 	return e;
 }
 
+static enum err
+obey_checkpoints(struct append *a, struct append_batch *batch, bool is_dry_run)
+{
+	enum err e = ERR_OK;
+
+	for (; a != NULL && e == ERR_OK; a = a->next)
+		if (appended_checkpoint_group(a).n > 0)
+			e = checkpoint_obey(a, batch, is_dry_run);
+	return e;
+}
+
+/* Move the groups of all appended checkpoints, or of none. */
+static enum err
+apply_checkpoints(
+    const struct change *c, struct append_batch *batch, enum judgement *all)
+{
+	enum err e;
+
+	if (*all != JUDGE_WRITE)
+		return ERR_OK;
+	if ((e = obey_checkpoints(c->appends, batch, true)) != ERR_OK)
+		return e;
+	if (change_outcome(c) == ERR_OK)
+		return obey_checkpoints(c->appends, batch, false);
+	*all = JUDGE_REFUSE;
+	return ERR_OK;
+}
+
 /* Check all of it before anything is written. */
 static enum err
 apply_several(const struct change *c, struct append_batch *batch)
@@ -57,7 +87,8 @@ apply_several(const struct change *c, struct append_batch *batch)
 
 	if ((e = check_tasks(c->tasks, batch, &all)) != ERR_OK ||
 	    (e = append_judge(c->appends, batch, &all)) != ERR_OK ||
-	    (e = check_condition(c, batch, &all)) != ERR_OK)
+	    (e = check_condition(c, batch, &all)) != ERR_OK ||
+	    (e = apply_checkpoints(c, batch, &all)) != ERR_OK)
 		return e;
 	if (all == JUDGE_WRITE)
 		e = append_write(c->appends, batch);
@@ -131,7 +162,8 @@ apply_parts(const struct change *c, struct append_batch *batch)
 	if (c->erasure != NULL)
 		return erasure_apply(c->erasure, c->appends, batch);
 	if (c->appends->next == NULL && c->tasks == NULL &&
-	    c->condition == NULL)
+	    c->condition == NULL &&
+	    appended_checkpoint_group(c->appends).n == 0)
 		return append_apply(c->appends, batch);
 	return apply_several(c, batch);
 }
@@ -194,6 +226,21 @@ change_outcome(const struct change *c)
 	return c->condition != NULL ? sum_up(e, c->condition->outcome) : e;
 }
 
+/*
+ * The consumers of a group that a checkpoint has moved watch its stream, whose
+ * name may end at any "::".
+ */
+static void
+each_moved_stream(const struct append *a, change_stream_f *each, void *arg)
+{
+	const struct slice group = appended_checkpoint_group(a);
+	size_t n;
+
+	for (n = 1; n < group.n; n++)
+		if (slice_starts(slice_from(group, n), "::"))
+			each(arg, slice(group.p, n));
+}
+
 void
 change_each_stream(const struct change *c, change_stream_f *each, void *arg)
 {
@@ -201,8 +248,10 @@ change_each_stream(const struct change *c, change_stream_f *each, void *arg)
 	struct task *t;
 	size_t i;
 
-	for (a = c->appends; a != NULL; a = a->next)
+	for (a = c->appends; a != NULL; a = a->next) {
 		each(arg, a->stream);
+		each_moved_stream(a, each, arg);
+	}
 	for (i = 0; c->erasure != NULL && i < c->erasure->n; i++)
 		each(arg, c->erasure->items[i].stream);
 	if (c->erasure != NULL)

@@ -2,13 +2,17 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "store/bdb/tables/streams.h"
 #include "store/events/event_record.h"
 #include "store/events/protobuf.h"
 #include "store/groups/checkpoint.h"
 #include "store/groups/group.h"
+#include "store/groups/parked/parked.h"
 #include "store/write/append.h"
+#include "store/write/appended_checkpoint.h"
+#include "store/write/rows.h"
 
 struct slice
 checkpoint_stream(char out[STREAM_MAX_NAME], const struct group_key *k)
@@ -142,4 +146,56 @@ checkpoint_delete(struct open_group *g)
 		return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 	g->task->wrote_checkpoint = true;
 	return group_delete_stream(g, name);
+}
+
+/* Divide the names as the group does; if there is none, at the first "::". */
+static enum err
+name_group(struct txn *tx, const struct append *a, struct task *t)
+{
+	const struct slice both = appended_checkpoint_group(a);
+	const char *colons = memmem(both.p, both.n, "::", 2);
+	struct group_record unused;
+	struct group_key k;
+	enum err e = parked_parse_sibling(a->stream, "-checkpoint", &k)
+			 ? tbl_groups_get(tx, &k, &unused)
+			 : ERR_NO_EVENT;
+
+	t->stream = slice(
+	    both.p, e == ERR_OK ? k.stream_len : (size_t)(colons - both.p));
+	t->name = slice_from(both, t->stream.n + 2);
+	return e == ERR_NO_EVENT || e == ERR_UNAVAILABLE ? ERR_OK : e;
+}
+
+static void
+refuse(struct append *a, enum checkpoint_fault fault)
+{
+	a->outcome = ERR_INVALID;
+	a->first = fault;
+}
+
+enum err
+checkpoint_obey(struct append *a, struct append_batch *batch, bool is_dry_run)
+{
+	struct task t = {.kind = TASK_REPOSITION,
+	    .who = a->who,
+	    .to.kind = REPOSITION_CHECKPOINT};
+	bool is_checkpoint;
+	enum err e = name_group(batch->rows->tx, a, &t);
+
+	if (e != ERR_OK)
+		return e;
+	is_checkpoint = appended_checkpoint_place(a, t.stream, &t.to.value);
+	if (!is_checkpoint) /* rights come first, and the group's absence */
+		t.to.kind = REPOSITION_END;
+	if ((e = task_apply(&t, batch, is_dry_run || !is_checkpoint)) != ERR_OK)
+		return e;
+	if (t.outcome == ERR_DENIED || t.outcome == ERR_BEHIND)
+		a->outcome = t.outcome;
+	else if (t.outcome == ERR_GROUP_SETTINGS)
+		refuse(a, CHECKPOINT_OUT_OF_RANGE);
+	else if (t.outcome != ERR_OK)
+		refuse(a, CHECKPOINT_NO_GROUP);
+	else if (!is_checkpoint)
+		refuse(a, CHECKPOINT_MALFORMED);
+	return ERR_OK;
 }

@@ -2,7 +2,8 @@
  * checkpoint - a group's progress as events, for programs that follow it.
  *
  * They are in $persistentsubscription-<stream>::<name>-checkpoint, as often as
- * the group's settings say.  Rill itself never reads them.
+ * the group's settings say.  Rill never reads them back, but one that a client
+ * appends moves the group.
  */
 #ifndef STORE_GROUPS_CHECKPOINT_H
 #define STORE_GROUPS_CHECKPOINT_H
@@ -13,6 +14,8 @@
 #include "lib/buf.h"
 #include "store/events/name.h"
 
+struct append;
+struct append_batch;
 struct open_group;
 struct group_key;
 
@@ -45,5 +48,15 @@ enum err checkpoint_write(struct open_group *);
 
 /* Delete those that were written. */
 enum err checkpoint_delete(struct open_group *);
+
+/*
+ * Move a group by a client's append to its checkpoint stream, which is yet to
+ * be written: see store/write/appended_checkpoint.h.  If that cannot be done,
+ * its outcome becomes ERR_INVALID, ERR_BEHIND, or ERR_DENIED for who may not
+ * manage the group.  A dry run only finds that out.  Returns as append_apply()
+ * does.
+ */
+enum err checkpoint_obey(
+    struct append *, struct append_batch *, bool is_dry_run);
 
 #endif

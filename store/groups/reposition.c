@@ -67,7 +67,7 @@ find_place(struct open_group *g, int64_t *place)
 		*place = group_feed_end(&g->feed);
 		return ERR_OK;
 	}
-	if (to->kind == REPOSITION_END || to->kind == REPOSITION_PLACE)
+	if (to->kind != REPOSITION_POSITION && to->kind != REPOSITION_TIME)
 		return *place > group_feed_end(&g->feed) ? ERR_GROUP_SETTINGS
 							 : ERR_OK;
 	if (to->kind == REPOSITION_POSITION &&
@@ -109,11 +109,14 @@ reposition_run(struct open_group *g)
 	if (e == ERR_OK && g->task->to.kind != REPOSITION_TIME &&
 	    place < group_feed_end(&g->feed))
 		e = group_feed_check_start(&g->feed, place);
-	if (e != ERR_OK || (e = reposition_at(g, place)) != ERR_OK)
+	if (e != ERR_OK || g->is_dry_run ||
+	    (e = reposition_at(g, place)) != ERR_OK)
 		return e;
 	if (place < g->rec.start)
 		g->rec.start = place;
 	g->rec.has_progress = true;
+	if (g->task->to.kind == REPOSITION_CHECKPOINT)
+		return ERR_OK;
 	g->rec.checkpoint = 0;
 	return place > 0 ? checkpoint_write(g) : checkpoint_delete(g);
 }

@@ -221,7 +221,8 @@ task_apply(struct task *t, struct append_batch *batch, bool is_dry_run)
 	    .keeps_links = true,
 	    .is_dry_run = is_dry_run};
 
-	assert(!is_dry_run || t->kind == TASK_ACK);
+	assert(
+	    !is_dry_run || t->kind == TASK_ACK || t->kind == TASK_REPOSITION);
 	t->known = 0;
 	t->has_more = t->wakes = t->wrote_checkpoint = t->may_be_lost = false;
 	t->woken = 0;

@@ -152,7 +152,7 @@ void task_each_woken(
  *
  * A TASK_ACK can also be a dry run, which writes nothing: its outcome is
  * ERR_TAKEN if a message has been acknowledged before, or never was delivered;
- * missing tells which.
+ * missing tells which.  So can a TASK_REPOSITION.
  */
 enum err task_apply(struct task *, struct append_batch *, bool is_dry_run);
 

@@ -10,6 +10,7 @@
 #include "store/access/policies.h"
 #include "store/process/release_check.h"
 #include "store/write/append.h"
+#include "store/write/appended_checkpoint.h"
 
 bool
 release_is_everywhere(struct role *role, enum release needed)
@@ -100,9 +101,20 @@ find_action(const struct append *a)
 	return NULL;
 }
 
+/* A master of 0.5 would store a group's checkpoint, and ignore it. */
+static bool
+has_checkpoint(const struct append *a)
+{
+	while (a != NULL && appended_checkpoint_group(a).n == 0)
+		a = a->next;
+	return a != NULL;
+}
+
 bool
 release_allows_appends(struct role *role, const struct append *a)
 {
+	if (has_checkpoint(a))
+		return release_is_everywhere(role, RELEASE_0_6);
 	return find_action(a) == NULL ||
 	       release_is_everywhere(role, RELEASE_0_5);
 }
@@ -112,6 +124,9 @@ release_refuse_appends(struct role *role, const struct append *a)
 {
 	const char *action = find_action(a);
 
+	if (has_checkpoint(a))
+		return release_refuse(
+		    role, RELEASE_0_6, "append a consumer group's checkpoint");
 	return action == NULL ? NULL
 			      : release_refuse(role, RELEASE_0_5, action);
 }

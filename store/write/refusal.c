@@ -7,6 +7,7 @@
 #include "lib/alloc.h"
 #include "store/events/name.h"
 #include "store/events/tag.h"
+#include "store/write/appended_checkpoint.h"
 #include "store/write/metadata.h"
 #include "store/write/refusal.h"
 
@@ -118,6 +119,9 @@ explain_document(struct buf *out, const struct append *a)
 	if (i == a->n) {
 		if (name_is_account(a->stream))
 			buf_add_str(out, LOGIN_CONFLICT);
+		else if (a->outcome == ERR_INVALID &&
+			 appended_checkpoint_group(a).n > 0)
+			buf_add_str(out, appended_checkpoint_explain(a));
 		else if (a->outcome == ERR_INVALID &&
 			 !name_is_system(a->stream))
 			buf_printf(out,
