@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from events import ADMIN, event, get, new_name, set_metadata, write
-from group_calls import GroupClient
+from events import ADMIN, event, get, link, new_name, set_metadata, write
+from group_calls import GroupClient, pb
 from groups import answer_for, group, info, make, take
-from node import Node
+from node import Node, wait_until
 from test_consumers import await_info
 from test_write import signed_in
 
@@ -76,10 +76,36 @@ def test_deletions_can_be_parked_and_replayed(node: Node, client: GroupClient, w
     await_info(node, source, connections=[])
     client.empty_parked("ReplayParked", source, headers=signed_in())
     with client.consume(source, buffer=100, headers=signed_in()) as consumer:
-        again = consumer.take(14)
-        assert contents(again) == contents(first)
+        left = [each for each in first if each.HasField("event") or b"$deleted" in each.link.metadata]
+        again = consumer.take(len(left))
+        assert 0 < len(left) < 14 and contents(again) == contents(left)
         consumer.ack(*again)
         await_info(node, source, unansweredMessageCount=0, parkedMessageCount=0)
+
+
+@pytest.mark.parametrize("source", ["$ce-{}", "$et-{}", "links{}", None])
+@pytest.mark.parametrize("way", ["Delete", "Tombstone", "truncate"])
+def test_a_replay_leaves_out_events_that_are_gone(
+        node: Node, client: GroupClient, word: str, source: str | None, way: str) -> None:
+    source = source and source.format(word)
+    client.create(source, word, signed_in(), start="end", resolve_links=True,
+                  wanted=None if source else pb.FilterOptions(usual={}, type=pb.Expression(prefixes=[word.encode()])))
+    for n in 1, 2:
+        write(node, f"{word}-{n}", [event({"n": n}, word)])
+        if source == f"links{word}":
+            link(node, source, f"0@{word}-{n}")
+    with client.consume(source, word, headers=signed_in()) as consumer:
+        consumer.nack("PARK", *consumer.take(2))
+        wait_until(lambda: client.info(source, word, signed_in()).parked == 2, 10, "two parked messages")
+        if way == "truncate":
+            set_metadata(node, f"{word}-1", {"$tb": 1})
+        else:
+            client.delete(f"{word}-1", method=way)
+            if source == f"$ce-{word}":
+                consumer.ack(*consumer.take())  # the deletion
+        client.empty_parked("ReplayParked", source, word, headers=signed_in())
+        assert [each.event.stream.name for each in consumer.take()] == [f"{word}-2".encode()]
+    assert client.info(source, word, signed_in()).parked == 0
 
 
 def test_a_deletion_is_pinned_with_its_stream(node: Node, client: GroupClient, word: str) -> None:

@@ -119,23 +119,58 @@ scan_from(struct search *s, int64_t position)
 
 /* The source, not the stream: a link may name an entry of an index. */
 static enum err
-follow_link(struct search *s)
+read_target(struct search *s)
 {
 	struct source target = {.name = s->stream, .who = s->feed->source.who};
 	enum err e;
 
-	if (slice_eq(s->stream, s->feed->name))
-		return try_place(s, s->number);
 	page_reset(s->page);
 	if ((e = source_open(s->feed->tx, &target)) == ERR_OK)
 		e = source_event(s->feed->tx, &target, s->number, s->page);
-	if (e == ERR_BEHIND)
+	if (e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_NO_EVENT)
+		s->place = PARKED_PLACE_GONE;
+	else if (e == ERR_BEHIND)
 		s->place = PARKED_PLACE_UNKNOWN;
-	if (e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_BEHIND)
-		return ERR_NO_EVENT;
-	if (e != ERR_OK)
+	else
+		return e;
+	return ERR_NO_EVENT;
+}
+
+static enum err
+follow_link(struct search *s)
+{
+	enum err e;
+
+	if (slice_eq(s->stream, s->feed->name))
+		return try_place(s, s->number);
+	if ((e = read_target(s)) != ERR_OK)
 		return e;
 	return scan_from(s, (int64_t)page_entry(s->page, 0)->event.position);
+}
+
+/* A deletion is news of its own, whatever its link leads to. */
+static bool
+is_deletion(const struct search *s, const struct entry *e)
+{
+	struct json_value metadata;
+
+	return s->number == EVENT_NUMBER_TOMB ||
+	       (group_feed_is_index(s->feed) &&
+		   json_parse(&metadata, e->event.metadata, NULL) &&
+		   json_member(metadata, "$deleted").kind == JSON_KIND_NUMBER);
+}
+
+/*
+ * Whether the message that was found may have outlived its event: as a bare
+ * link, or in $all, which has hidden events until they are scavenged.
+ */
+static bool
+may_be_gone(const struct search *s)
+{
+	const struct entry *e = page_entry(s->page, 0);
+
+	return (e->link == LINK_BROKEN || s->feed->source.is_all) &&
+	       !is_deletion(s, e);
 }
 
 enum err
@@ -153,6 +188,8 @@ parked_link_place(struct group_feed *f, const struct stream *parked,
 	e = follow_hints(&s, parked);
 	if (e == ERR_NO_EVENT && s.stream.n > 0)
 		e = follow_link(&s);
+	if (e == ERR_OK && s.place >= 0 && s.stream.n > 0 && may_be_gone(&s))
+		e = read_target(&s);
 	page_free(&s.page);
 	*place = s.place;
 	return e == ERR_NO_EVENT ? ERR_OK : e;

@@ -18,7 +18,7 @@ struct group_feed;
 struct stream;
 
 /* In place of a place: */
-#define PARKED_PLACE_GONE    (-1) /* there is nothing left to deliver */
+#define PARKED_PLACE_GONE    (-1) /* its event is hidden or scavenged */
 #define PARKED_PLACE_UNKNOWN (-2) /* the event exists, but was not found */
 
 enum err parked_link_place(struct group_feed *, const struct stream *parked,
