@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "fcgi/auth/auth.h"
 #include "fcgi/server/callers.h"
@@ -9,6 +10,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/consumer.h"
 #include "fcgi/service/consumer_timings.h"
+#include "fcgi/service/deliveries.h"
 #include "fcgi/service/groups.h"
 #include "fcgi/service/master.h"
 #include "lib/alloc.h"
@@ -16,11 +18,13 @@
 #include "lib/config/conf.h"
 #include "lib/identity.h"
 #include "store/events/index_name.h"
+#include "store/groups/delivery/stream_set.h"
 #include "store/process/consume.h"
 #include "store/process/consumer_locks.h"
 #include "store/process/group_sweep.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
+#include "store/process/transaction.h"
 #include "store/process/writer/submit.h"
 #include "store/read/source.h"
 
@@ -44,25 +48,16 @@
 /* How long it is served before other calls have their turn. */
 #define TURN_MS 50
 
+/* How long a message waits at a time for the answer to another with its id. */
+#define MIN_HOLD_MS 10
+#define MAX_HOLD_MS 1000
+
+/* KurrentDB's clients have so long, whatever the group's timeout is. */
+#define MIN_TIMEOUT_MS 1000
+
 #define MAX_MESSAGE ((size_t)256 << 10) /* bytes, from the client */
 
 enum { NACK_PARK = 1, NACK_SKIP = 3 };
-
-struct delivery {
-	struct guid id;
-	int64_t place;
-	int64_t sent_us; /* in clock_mono_us() */
-};
-
-/*
- * A ring of the messages that were sent and not acknowledged, oldest first.
- * Clients ack by event id, which is slow to search for and need not be unique
- * in $all; this finds the place.  Only the group knows what is in flight.
- */
-struct deliveries {
-	struct delivery *ring;
-	size_t size, first, n;
-};
 
 struct consumer {
 	struct server *server;
@@ -75,7 +70,8 @@ struct consumer {
 	bool is_cut_off;             /* by the server, so leaving is no try */
 	struct task_consumer member; /* as the group last reported it */
 	struct deliveries sent;
-	int64_t highest; /* the place after all that were sent */
+	int64_t timeout_ms; /* the group's, for messages; -1: not read yet */
+	int64_t hold_ms;    /* for the messages that acks holds back */
 	struct buf acks;
 	size_t ack_count;
 	struct timings *timings; /* NULL: the group wants none */
@@ -84,57 +80,6 @@ struct consumer {
 	int64_t next_ms;         /* of the next fetch; 0: now.  All monotonic */
 	unsigned int idle_reads; /* in a row, that found no message */
 };
-
-static struct delivery *
-nth(const struct deliveries *d, size_t i)
-{
-	return &d->ring[(d->first + i) % d->size];
-}
-
-/* Acks mostly come in order, so the older ones are moved. */
-static void
-remove_nth(struct deliveries *d, size_t i)
-{
-	for (; i > 0; i--)
-		*nth(d, i) = *nth(d, i - 1);
-	d->first = (d->first + 1) % d->size;
-	d->n--;
-}
-
-/* If the ring is full, the oldest is forgotten. */
-static void
-add_delivery(struct deliveries *d, const struct delivery *one)
-{
-	if (d->n == d->size)
-		remove_nth(d, 0);
-	*nth(d, d->n++) = *one;
-}
-
-static void
-forget_delivery(struct deliveries *d, int64_t place)
-{
-	size_t i = 0;
-
-	while (i < d->n && nth(d, i)->place != place)
-		i++;
-	if (i < d->n)
-		remove_nth(d, i);
-}
-
-/* Remove the oldest with this id.  False: there is none. */
-static bool
-pop_delivery(struct deliveries *d, struct guid id, struct delivery *out)
-{
-	size_t i = 0;
-
-	while (i < d->n && guid_cmp(&nth(d, i)->id, &id) != 0)
-		i++;
-	if (i == d->n)
-		return false;
-	*out = *nth(d, i);
-	remove_nth(d, i);
-	return true;
-}
 
 const char *
 consumer_join(struct consumer *c, const struct consumer_options *w)
@@ -158,8 +103,7 @@ consumer_join(struct consumer *c, const struct consumer_options *w)
 	c->member.buffer = w->buffer > CONSUMER_MAX_BUFFER
 			       ? CONSUMER_MAX_BUFFER
 			       : (uint32_t)w->buffer;
-	c->sent.size = c->member.buffer;
-	c->sent.ring = xcalloc(c->sent.size, sizeof(*c->sent.ring));
+	deliveries_init(&c->sent, c->member.buffer);
 	return NULL;
 }
 
@@ -179,13 +123,13 @@ consumer_ack(struct consumer *c, enum ack_action what, struct guid id,
 
 	if (c->ack_count == TASK_MAX_ACKS)
 		return "An ack or nack lists too many ids at once.";
-	if (pop_delivery(&c->sent, id, &d) && c->timings != NULL) {
+	if (deliveries_answer(&c->sent, id, &d) && c->timings != NULL) {
 		timings_add(c->timings, clock_mono_us() - d.sent_us);
 		c->timings_ms = c->reported_ms + TIMINGS_MS;
 	}
 	if (c->acks.n > MAX_ACK_BYTES)
 		reason.n = 0;
-	ack_add(&c->acks, &(struct ack){what, id, d.place, reason});
+	ack_add(&c->acks, &(struct ack){what, id, d.place, reason, false});
 	c->ack_count++;
 	c->has_acked = true;
 	return buf_failed(&c->acks) ? "The server is out of memory." : NULL;
@@ -222,6 +166,7 @@ make_task(struct consumer *c, enum task_kind kind)
 	    .stream = c->stream,
 	    .name = c->group,
 	    .who = c->who,
+	    .after_ms = c->hold_ms,
 	    .consumer = c->member};
 }
 
@@ -266,7 +211,7 @@ free_consumer(struct consumer *c)
 	forget_acks(c);
 	identity_free(&c->who);
 	buf_fini(&c->names);
-	free(c->sent.ring);
+	deliveries_fini(&c->sent);
 	free(c->timings);
 	free(c);
 }
@@ -366,29 +311,96 @@ order_as_acked(struct page *pg, struct slice acks)
 	}
 }
 
+/* A transaction_f, with a struct consumer. */
+static enum err
+read_timeout(struct txn *tx, void *arg)
+{
+	struct consumer *c = arg;
+	struct group_record group;
+	struct group_key key;
+	enum err e = group_key_make(&key, c->stream, c->group)
+			 ? tbl_groups_get(tx, &key, &group)
+			 : ERR_NO_EVENT;
+
+	if (e == ERR_OK)
+		c->timeout_ms = group.settings.numbers[GROUP_TIMEOUT];
+	return e;
+}
+
+/*
+ * Whether the client may still answer for a message that it was sent so long
+ * ago.  A slow handler gets a second timeout.  Without timeouts it may as long
+ * as it has messages in flight, beside those of the page.
+ */
+static bool
+may_answer(struct consumer *c, int64_t age_ms, size_t in_page)
+{
+	if (age_ms < 2 * MIN_TIMEOUT_MS ||
+	    (c->timeout_ms < 0 &&
+		transaction_read(c->server->store, read_timeout, c) != ERR_OK))
+		return true;
+	return c->timeout_ms > 0 ? age_ms < 2 * c->timeout_ms
+				 : c->member.in_flight > in_page;
+}
+
+/*
+ * Whether a message must wait, because its answer could not be told from that
+ * of an earlier one.  The longer that takes, the less often it is tried.
+ */
+static bool
+has_rival(struct consumer *c, const struct delivery *d, size_t in_page)
+{
+	const struct delivery *rival = deliveries_find_rival(&c->sent, d);
+	int64_t age_ms;
+
+	if (rival == NULL)
+		return false;
+	age_ms = (d->sent_us - rival->sent_us) / 1000;
+	if (!may_answer(c, age_ms, in_page))
+		return false;
+	c->hold_ms = MAX(MIN_HOLD_MS, MIN(age_ms, MAX_HOLD_MS));
+	return true;
+}
+
+/* Have the next task return a message to the group, unsent. */
+static void
+hold_back(struct consumer *c, const struct delivery *d, uint64_t order_key,
+    struct stream_set *held)
+{
+	ack_add(&c->acks,
+	    &(struct ack){.action = ACK_LATER, .id = d->id, .place = d->place});
+	c->ack_count++;
+	c->next_ms = 0;
+	if (order_key != 0)
+		stream_set_add(held, order_key);
+}
+
 static void
 print_messages(struct consumer *c, struct request *r)
 {
 	struct delivery d = {.sent_us = clock_mono_us()};
 	bool is_all = slice_is(c->stream, "$all");
+	size_t i, n = page_count(r->page);
+	struct stream_set held = {.n = 0};
 	struct entry *e;
-	size_t i;
 
-	for (i = 0; i < page_count(r->page); i++) {
+	for (i = 0; i < n; i++) {
 		e = page_entry(r->page, i);
 		if (c->is_index) /* its links have no ids */
 			e->event.id = e->answer;
 		d.id = e->event.id;
 		d.place = is_all ? (int64_t)e->event.position : e->event.number;
 		if (d.place == EVENT_NUMBER_TOMB)
-			d.place = -1;     /* the group finds it by its id */
-		if (d.place < c->highest) /* it may be a redelivery */
-			forget_delivery(&c->sent, d.place);
-		else
-			c->highest = d.place + 1;
-		add_delivery(&c->sent, &d);
+			d.place = -1; /* the group finds it by its id */
+		if (stream_set_has(&held, e->order_key) ||
+		    has_rival(c, &d, n)) {
+			hold_back(c, &d, e->order_key, &held);
+			continue;
+		}
+		deliveries_add(&c->sent, &d);
 		c->codec->print(&r->reply.body, c->form, e);
 	}
+	stream_set_fini(&held);
 }
 
 /* Record the result of a TASK_FETCH, and what to wait for. */
@@ -586,6 +598,7 @@ consumer_serve(struct request *r, const struct consumer_codec *codec)
 		c = xcalloc(1, sizeof(*c));
 		*c = (struct consumer){.server = r->server,
 		    .codec = codec,
+		    .timeout_ms = -1,
 		    .next_ms = INT64_MAX,
 		    .timings_ms = INT64_MAX};
 		if (!duplex_begin(r, c, end_call)) {

@@ -38,7 +38,7 @@ print_place(struct buf *b, const char *prefix, const struct group_feed *f,
 	size_t n;
 	enum err e;
 
-	if (!group_feed_has_ack_ids(f)) {
+	if (f->source.is_own) {
 		buf_printf(
 		    b, "%s\"%" PRId64 "\"", prefix, group_feed_place(f, entry));
 		return ERR_OK;
@@ -86,8 +86,7 @@ print_next(struct open_group *g, struct buf *b, struct page *pg)
 	int64_t from = g->rec.next;
 	enum err e = print_first_from(g, b, pg, from);
 
-	if (!group_feed_has_ack_ids(&g->feed) &&
-	    (e == ERR_NO_EVENT || is_damage(e))) {
+	if (g->feed.source.is_own && (e == ERR_NO_EVENT || is_damage(e))) {
 		buf_printf(b, ",\"next\":\"%" PRId64 "\"", from);
 		return ERR_OK;
 	}
@@ -283,10 +282,10 @@ find_place(struct open_group *g, struct json_value v, int64_t *place)
 	if (buf_failed(&text))
 		e = ERR_NO_MEMORY;
 	else if (i > 0 && i == text.n && number < EVENT_NUMBER_TOMB &&
-		 !group_feed_has_ack_ids(&g->feed))
+		 g->feed.source.is_own)
 		e = ERR_OK;
 	else if (i > 0 && i < text.n && text.p[i] == '@' &&
-		 group_feed_has_ack_ids(&g->feed))
+		 !g->feed.source.is_own)
 		e = find_event(
 		    g, number, slice_from(buf_slice(&text), i + 1), place);
 	buf_fini(&text);

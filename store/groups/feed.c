@@ -4,6 +4,7 @@
 #include "lib/identity.h"
 #include "store/access/access.h"
 #include "store/bdb/continuous_backup/backup_rows.h"
+#include "store/bdb/tables/streams.h"
 #include "store/events/filter.h"
 #include "store/events/link_format.h"
 #include "store/events/page.h"
@@ -26,6 +27,17 @@ limit_scope(struct group_feed *f)
 		return e;
 	f->source.scope = VIEW_TOMBSTONES;
 	return ERR_OK;
+}
+
+/* Of two events with one id, one has no row in the table of ids. */
+static enum err
+find_repeats(struct group_feed *f)
+{
+	struct stream_record r;
+	enum err e = tbl_streams_get(f->tx, f->name, &r);
+
+	f->may_repeat_ids = e == ERR_OK && r.forgotten > 0;
+	return e == ERR_NO_STREAM ? ERR_OK : e;
 }
 
 enum err
@@ -60,6 +72,8 @@ group_feed_open(struct group_feed *f, struct txn *tx, bool with_right)
 	if (e == ERR_OK && s->is_all && s->scope != VIEW_ALL &&
 	    index_links_are_wanted(s->filter))
 		e = ERR_DENIED;
+	if (e == ERR_OK && s->is_own)
+		e = find_repeats(f);
 	f->last = e == ERR_OK ? s->stream.last : -1;
 	f->has_tombstone = e == ERR_DELETED && f->keeps_links && s->is_own &&
 			   !name_is_meta(f->name) &&
@@ -400,7 +414,7 @@ group_feed_order_key(const struct group_feed *f, const struct entry *e)
 bool
 group_feed_has_ack_ids(const struct group_feed *f)
 {
-	return !f->source.is_own;
+	return !f->source.is_own || f->may_repeat_ids;
 }
 
 struct guid

@@ -43,6 +43,7 @@ struct group_feed {
 	struct source source; /* open, as the server sees it */
 	int64_t last;         /* the last place; -1: there is none */
 	bool has_tombstone;   /* at the last place, and nothing else */
+	bool may_repeat_ids;  /* a stream that may have an event id twice */
 	/*
 	 * The last stream that was asked about, and whether its events may be
 	 * read.  It is a copy: the page that had the name may be another by
@@ -135,7 +136,7 @@ uint64_t group_feed_order_key(const struct group_feed *, const struct entry *);
 
 /*
  * Whether a message has an id of its own, beside its event's, and which: events
- * of several streams may have the same.
+ * of several streams may have the same, and so may those of one.
  */
 bool group_feed_has_ack_ids(const struct group_feed *);
 struct guid group_feed_ack_id(const struct group_feed *, int64_t place);

@@ -166,8 +166,8 @@ keep_numbers(struct open_group *g, const int64_t *before)
 	    (!is_named(g, GROUP_START) && g->feed.last >= 0))
 		n[GROUP_START] = before[GROUP_START];
 	if (n[GROUP_RESOLVES_LINKS] == GROUP_AS_STREAM)
-		n[GROUP_RESOLVES_LINKS] = group_feed_has_ack_ids(&g->feed) &&
-					  before[GROUP_RESOLVES_LINKS] != 0;
+		n[GROUP_RESOLVES_LINKS] =
+		    !g->feed.source.is_own && before[GROUP_RESOLVES_LINKS] != 0;
 }
 
 static enum err

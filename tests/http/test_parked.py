@@ -55,6 +55,15 @@ def test_the_list_names_the_event_and_the_reason(node, name):
                       "eventType": "tested", "uri": node.base + path(name, 1)}
 
 
+@pytest.mark.parametrize("query, shown", [
+    ({}, "Reached retry count of 0"), ({"reason": "no item"}, "Reached retry count of 0: no item")])
+def test_the_reason_of_the_last_retry_is_kept(node, name, query, shown):
+    fill(node, name, 1)
+    make(node, name, maxRetryCount=0)
+    answer_for(node, name, take(node, name), "nack", **query)
+    assert listed(node, name)["parked"][0]["reason"] == shown
+
+
 def test_a_message_whose_event_is_gone_is_still_listed(node, name):
     park(node, name, 1)
     assert node.request("DELETE", path(name)).status == 204

@@ -34,6 +34,7 @@ ack_next(struct slice *list, struct ack *a)
 		return false;
 	a->action = (enum ack_action)n[0];
 	a->place = n[1] - 1;
+	a->is_ambiguous = false;
 	memcpy(a->id.b, rest.p, sizeof(a->id.b));
 	a->reason = slice(rest.p + sizeof(a->id.b), (size_t)n[2]);
 	*list = slice_from(rest, sizeof(a->id.b) + a->reason.n);

@@ -13,7 +13,8 @@
 enum ack_action {
 	ACK_DONE,  /* it never comes again */
 	ACK_RETRY, /* it comes again, up to a number of times */
-	ACK_LATER, /* it comes again when the task's after_ms have passed */
+	ACK_LATER, /* it comes again when the task's after_ms have passed; from
+		      a connected consumer, it was never sent to the client */
 	ACK_PARK   /* it is kept aside */
 };
 
@@ -23,7 +24,8 @@ struct ack {
 	enum ack_action action;
 	struct guid id;
 	int64_t place;       /* if it was delivered to this consumer; else -1 */
-	struct slice reason; /* for ACK_PARK */
+	struct slice reason; /* in case it is parked */
+	bool is_ambiguous;   /* it may mean another message; in no list */
 };
 
 /* Append one to a list, with as much of its reason as fits. */

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "store/bdb/tables/event_ids.h"
 #include "store/events/page.h"
@@ -9,6 +10,7 @@
 #include "store/groups/delivery/ack.h"
 #include "store/groups/delivery/acknowledge.h"
 #include "store/groups/delivery/retry.h"
+#include "store/groups/delivery/timeouts.h"
 #include "store/groups/feed.h"
 #include "store/groups/group.h"
 #include "store/groups/parked/parked.h"
@@ -18,6 +20,15 @@
 #define MAX_LOST 20000 /* messages in flight at a time */
 #define BATCH    20
 
+/* The least timeout by which messages with one id are spaced out. */
+#define MIN_SPACING_MS 1000
+
+/* An ack that was found by its event's id, which others may have too. */
+struct guess {
+	struct ack *ack;
+	enum message_state state; /* of its message */
+};
+
 struct ack_batch {
 	struct open_group *g;
 	struct ack *sought; /* those whose places are not known */
@@ -26,6 +37,8 @@ struct ack_batch {
 	enum message_state state; /* of messages that are scanned */
 	struct ack *found;
 	size_t nfound;
+	struct guess *guesses;
+	size_t nguesses;
 };
 
 /* False: no ack has this id. */
@@ -68,22 +81,60 @@ may_nack(const struct open_group *g, const struct message *m)
 	       (g->slot != NULL && m->assignee == g->slot->number);
 }
 
+static int64_t
+later(const struct open_group *g)
+{
+	const int64_t after = g->task->after_ms;
+
+	return after > 0 ? g->now + after : MESSAGE_AT_ONCE;
+}
+
+/* What a worker has kept from its client counts as never delivered. */
+static void
+take_back(struct open_group *g, struct message *m)
+{
+	if (!may_nack(g, m))
+		return;
+	g->rec.delivered -= g->rec.delivered > 0;
+	g->consumer.delivered -= g->consumer.delivered > 0;
+	group_postpone(g, m, later(g));
+}
+
+/*
+ * If messages with one id came again together, their acks would be ambiguous
+ * until they are parked.  So this one waits until the other has had a turn.
+ */
+static void
+space_out(struct open_group *g, struct message *m)
+{
+	if (m->state == MESSAGE_IN_FLIGHT)
+		group_postpone(
+		    g, m, g->now + 2 * MAX(timeouts_ms(g), MIN_SPACING_MS));
+}
+
 static enum err
 apply_ack(
     struct open_group *g, const struct ack *a, struct message *m, bool *stays)
 {
-	int64_t after = g->task->after_ms;
-
-	*stays = a->action == ACK_RETRY || a->action == ACK_LATER;
+	*stays =
+	    a->action == ACK_RETRY || a->action == ACK_LATER || a->is_ambiguous;
+	if (a->is_ambiguous) {
+		space_out(g, m);
+		return ERR_OK;
+	}
+	if (a->action == ACK_LATER && g->task->kind != TASK_ACK) {
+		take_back(g, m);
+		return ERR_OK;
+	}
+	g->rec.acked++;
 	if (!*stays)
 		group_finish(g, m);
 	if (a->action == ACK_PARK)
 		return park(g, m, a->reason);
 	if (a->action == ACK_LATER)
-		group_postpone(
-		    g, m, after > 0 ? g->now + after : MESSAGE_AT_ONCE);
+		group_postpone(g, m, later(g));
 	if (a->action == ACK_RETRY && may_nack(g, m))
-		return retry_or_park(g, m, stays);
+		return retry_or_park(g, m, a->reason, stays);
 	return ERR_OK;
 }
 
@@ -97,10 +148,13 @@ match_message(void *arg, const struct message_block *b)
 	for (m = b->messages; m < b->messages + b->n && a->n > 0; m++) {
 		if (m->state != a->state)
 			continue;
-		if (!a->has_ack_ids ||
-		    !match_id(
+		if (a->has_ack_ids &&
+		    match_id(
 			a, group_feed_ack_id(&a->g->feed, m->place), m->place))
-			match_id(a, m->id, m->place);
+			continue;
+		if (match_id(a, m->id, m->place))
+			a->guesses[a->nguesses++] = (struct guess){
+			    .ack = &a->found[a->nfound - 1], .state = m->state};
 	}
 	return a->n == 0;
 }
@@ -121,6 +175,62 @@ find_messages(struct ack_batch *a)
 		return e;
 	a->state = MESSAGE_WAITING;
 	e = tbl_messages_find(g->tx, &g->key, &search, &last);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* Whether the batch has this action for the message, too. */
+static bool
+has_answer(const struct ack_batch *a, int64_t place, enum ack_action action)
+{
+	size_t i = 0;
+
+	while (i < a->nfound && a->found[i].place != place)
+		i++;
+	return i < a->nfound && a->found[i].action == action;
+}
+
+/* A tbl_messages_picks_f, which picks none. */
+static bool
+find_ambiguous(void *arg, const struct message_block *b)
+{
+	struct ack_batch *a = arg;
+	const struct message *m;
+	struct guess *s;
+
+	for (m = b->messages; m < b->messages + b->n; m++)
+		for (s = a->guesses; s < a->guesses + a->nguesses; s++)
+			if (m->state == s->state &&
+			    guid_cmp(&m->id, &s->ack->id) == 0 &&
+			    !has_answer(a, m->place, s->ack->action))
+				s->ack->is_ambiguous = true;
+	return false;
+}
+
+/*
+ * Mark the acks that may mean another message.  Such a nack counts as not
+ * found, and so does an ack in a dry run.
+ */
+static enum err
+check_guesses(struct ack_batch *a)
+{
+	const struct messages_search search = {
+	    .picks = find_ambiguous, .arg = a};
+	struct open_group *g = a->g;
+	struct message_block unused;
+	struct ack *ack;
+	enum err e;
+
+	if (a->nguesses == 0 || !group_feed_has_ack_ids(&g->feed))
+		return ERR_OK;
+	e = tbl_messages_find(g->tx, &g->key, &search, &unused);
+	while (a->nguesses > 0) {
+		ack = a->guesses[--a->nguesses].ack;
+		if (ack->is_ambiguous &&
+		    (ack->action != ACK_DONE || g->is_dry_run)) {
+			a->sought[a->n++] = *ack;
+			*ack = a->found[--a->nfound];
+		}
+	}
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -338,6 +448,8 @@ apply_batch(struct ack_batch *a)
 	size_t delivered = a->nfound;
 	enum err e = a->n > 0 ? find_messages(a) : ERR_OK;
 
+	if (e == ERR_OK)
+		e = check_guesses(a);
 	if (e == ERR_OK && !g->is_dry_run && acknowledge_finds_lost(g) &&
 	    g->feed.last >= g->rec.next)
 		e = restore_lost(a);
@@ -375,16 +487,22 @@ acknowledge_run(struct open_group *g)
 
 	if (max == 0)
 		return ERR_OK;
-	if ((a.sought = calloc(2 * max, sizeof(ack))) == NULL)
+	a.sought = calloc(2 * max, sizeof(ack));
+	a.guesses = calloc(max, sizeof(*a.guesses));
+	if (a.sought == NULL || a.guesses == NULL) {
+		free(a.sought);
+		free(a.guesses);
 		return ERR_NO_MEMORY;
+	}
 	a.found = a.sought + max;
 	for (i = 0; i < t->nids; i++)
-		add_ack(&a, (struct ack){t->action, t->ids[i], -1, t->reason});
+		add_ack(&a,
+		    (struct ack){t->action, t->ids[i], -1, t->reason, false});
 	while (ack_next(&list, &ack))
 		add_ack(&a, ack);
 	e = apply_batch(&a);
 	free(a.sought);
-	g->rec.acked += t->known;
+	free(a.guesses);
 	if (t->known > 0 && group_settings_pin(&g->rec.settings))
 		t->wakes = true;
 	return e;

@@ -4,6 +4,9 @@
  * The first ack or nack counts, even if the message was delivered again since.
  * For a stream it counts as well if the machine has forgotten that the message
  * was delivered, as after a power failure.
+ *
+ * An event's id may stand for several messages at once.  An ack or nack that
+ * names only such an id counts for none of them.
  */
 #ifndef STORE_GROUPS_DELIVERY_ACKNOWLEDGE_H
 #define STORE_GROUPS_DELIVERY_ACKNOWLEDGE_H

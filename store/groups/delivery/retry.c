@@ -1,8 +1,8 @@
 #include "config.h"
 
-#include <stdio.h>
 #include <sys/param.h>
 
+#include "lib/buf.h"
 #include "store/groups/delivery/retry.h"
 #include "store/groups/parked/parked.h"
 
@@ -20,10 +20,12 @@ back_off(const struct group_settings *s, uint32_t retries)
 }
 
 enum err
-retry_or_park(struct open_group *g, struct message *m, bool *stays)
+retry_or_park(
+    struct open_group *g, struct message *m, struct slice cause, bool *stays)
 {
 	int64_t max = g->rec.settings.numbers[GROUP_RETRIES], delay;
-	char reason[64];
+	struct buf reason = {0};
+	enum err e;
 
 	*stays = m->retries < max;
 	if (*stays) {
@@ -32,6 +34,13 @@ retry_or_park(struct open_group *g, struct message *m, bool *stays)
 		return ERR_OK;
 	}
 	group_finish(g, m);
-	snprintf(reason, sizeof(reason), "Reached retry count of %d", (int)max);
-	return parked_add(g, m, slice_str(reason));
+	buf_printf(&reason, "Reached retry count of %d", (int)max);
+	if (cause.n > 0) {
+		buf_add_str(&reason, ": ");
+		buf_add_slice(&reason, cause);
+	}
+	e = buf_failed(&reason) ? ERR_NO_MEMORY
+				: parked_add(g, m, buf_slice(&reason));
+	buf_fini(&reason);
+	return e;
 }

@@ -8,8 +8,10 @@
 
 /*
  * It waits for the group's back-off, or is parked if it has no retry left;
- * *stays says which.  The caller writes its block.  Errors as parked_add().
+ * *stays says which.  cause is what the consumer said of this try, or empty.
+ * The caller writes its block.  Errors as parked_add().
  */
-enum err retry_or_park(struct open_group *, struct message *, bool *stays);
+enum err retry_or_park(
+    struct open_group *, struct message *, struct slice cause, bool *stays);
 
 #endif

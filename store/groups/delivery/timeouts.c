@@ -95,7 +95,7 @@ expire(struct open_group *g, struct message *m, bool *stays)
 		if (slot != NULL)
 			slot->in_flight++;
 		if (has_timed_out(g, m->due))
-			return retry_or_park(g, m, stays);
+			return retry_or_park(g, m, slice("", 0), stays);
 		if (timeouts_ms(g) > 0)
 			group_expire_at(g, m->due);
 	} else if (slot != NULL) {
@@ -148,7 +148,7 @@ static enum err
 retry_own(struct open_group *g, struct message *m, bool *stays)
 {
 	if (m->assignee == g->slot->number && m->state == MESSAGE_IN_FLIGHT)
-		return retry_or_park(g, m, stays);
+		return retry_or_park(g, m, slice("", 0), stays);
 	return free_own(g, m, stays);
 }
 

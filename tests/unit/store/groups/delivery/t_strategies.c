@@ -94,8 +94,8 @@ acknowledge(
 {
 	struct buf list = {0};
 
-	ack_add(
-	    &list, &(struct ack){what, fixture_id(id), id - 'a', slice("", 0)});
+	ack_add(&list,
+	    &(struct ack){what, fixture_id(id), id - 'a', slice("", 0), false});
 	c->acks = buf_slice(&list);
 	fetch(f, c);
 	c->acks.n = 0;

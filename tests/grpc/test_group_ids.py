@@ -1,0 +1,128 @@
+"""Events with one id: an ack or nack counts only for the message that it is about."""
+
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+import calls
+from events import ADMIN, event, new_id, new_name, write
+from group_calls import GroupClient, numbers, pb
+from groups import answer_for, in_flight, info, make, take
+from node import Node, wait_until
+from test_write import signed_in
+
+
+@pytest.fixture(scope="module")
+def client(node: Node) -> Iterator[GroupClient]:
+    with GroupClient(f"{node.host}:{node.port}") as connected:
+        yield connected
+
+
+@pytest.fixture
+def word() -> str:
+    return new_name("kind").replace("-", "")
+
+
+def numbered(n: int, event_id: str | None = None) -> Any:
+    return calls.event(b'{"n": %d}' % n, event_id=event_id)
+
+
+def write_twins(client: GroupClient, stream: str) -> str:
+    """Events 0 and 1 have the id that is returned, and 2 has another."""
+    same = new_id()
+    client.append(stream, numbered(0, same), numbered(1, same), numbered(2))
+    return same
+
+
+def await_counts(node: Node, stream: str, **wanted: int) -> None:
+    wait_until(lambda: wanted.items() <= info(node, stream, ADMIN).items(), 10, str(wanted))
+
+
+def test_the_second_waits_for_the_answer_to_the_first(node: Node, client: GroupClient, word: str) -> None:
+    write_twins(client, word)
+    make(node, word, messageTimeoutMilliseconds=0)
+    with client.consume(word) as consumer:
+        first = consumer.take(2)
+        assert numbers(first) == [0, 2]
+        consumer.ack(*first)
+        second = consumer.take()
+        assert (numbers(second), second[0].retries) == ([1], 0)
+        consumer.ack(*second)
+        await_counts(node, word, unansweredMessageCount=0, totalItemsProcessed=3)
+
+
+def test_a_pinned_stream_waits_with_it(node: Node, client: GroupClient, word: str) -> None:
+    write_twins(client, word)
+    make(node, word, namedConsumerStrategy="Pinned")
+    with client.consume(word) as consumer:
+        consumer.ack(*consumer.take())
+        assert numbers(consumer.take(2)) == [1, 2]
+
+
+def test_two_acks_of_a_redelivered_event_leave_the_other_open(client: GroupClient, word: str) -> None:
+    client.create(None, word, signed_in(), start="end", timeout_ms=1000, retries=100,
+                  wanted=pb.FilterOptions(usual={}, stream=pb.Expression(prefixes=[word.encode()])))
+    same = new_id()
+    for n in range(2):
+        client.append(f"{word}-{n}", numbered(n, same))
+    with client.consume(None, word, headers=signed_in()) as consumer:
+        twice = consumer.take(2)
+        assert numbers(twice) == [0, 0]
+        consumer.ack(*twice)
+        later = (each for each in iter(consumer.take, None) if each[0].event.stream.name == f"{word}-1".encode())
+        assert [next(later)[0].retries for _ in range(2)] == [0, 1]
+
+
+def test_a_late_ack_leaves_another_consumers_event_open(node: Node, client: GroupClient, word: str) -> None:
+    same = new_id()
+    client.append(word, numbered(0, same))
+    make(node, word, messageTimeoutMilliseconds=0, namedConsumerStrategy="DispatchToSingle")
+    with client.consume(word, buffer=1) as slow:
+        late = slow.take()
+        answer_for(node, word, [same], "nack", action="park")
+        client.append(word, numbered(1))
+        other = slow.take()
+        client.append(word, numbered(2, same), version=1)
+        with client.consume(word) as second:
+            assert numbers(second.take()) == [2]
+            slow.ack(*late, *other)
+            wait_until(lambda: [each["number"] for each in in_flight(node, word)["inFlight"]] == [2], 10, "acks")
+
+
+def test_each_has_its_own_message_id_over_http(node: Node, client: GroupClient, word: str) -> None:
+    write_twins(client, word)
+    make(node, word)
+    first, second, third = take(node, word)
+    answer_for(node, word, [second, third])
+    assert [(each["number"], each["messageId"]) for each in in_flight(node, word)["inFlight"]] == [(0, first)]
+
+
+@pytest.mark.parametrize("how, query", [("ack", {}), ("nack", {"action": "park"})])
+def test_an_event_id_that_means_two_messages_ends_neither(
+        node: Node, client: GroupClient, word: str, how: str, query: dict[str, str]) -> None:
+    same = write_twins(client, word)
+    make(node, word)
+    take(node, word)
+    answer_for(node, word, [same], how, **query)
+    assert info(node, word)["unansweredMessageCount"] == 3
+
+
+def test_an_event_id_ends_both_if_it_is_given_twice(node: Node, client: GroupClient, word: str) -> None:
+    same = write_twins(client, word)
+    make(node, word)
+    take(node, word)
+    answer_for(node, word, [same, same])
+    assert info(node, word)["unansweredMessageCount"] == 1
+
+
+def test_a_consumer_that_acks_the_targets_of_links_gets_done(node: Node, client: GroupClient, word: str) -> None:
+    source, same = f"$ce-{word}", event()
+    for n in range(2):
+        write(node, f"{word}-{n}", [same])
+    make(node, source, messageTimeoutMilliseconds=500)
+    with client.consume(source) as consumer:
+        for count in 2, 1, 1:
+            last = consumer.take(count)[-1]
+            consumer.said.put(pb.ConsumerRequest(ack=pb.Answers(ids=[last.event.id])))
+        await_counts(node, source, unansweredMessageCount=0, parkedMessageCount=0)
