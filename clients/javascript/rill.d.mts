@@ -313,25 +313,31 @@ export class Group {
     ack(messages: Message | Message[]): Promise<void>;
     /**
      * Rejects messages, to be redelivered after the group's back-off or after a delay. Only a retry
-     * without a delay counts towards the group's `maxRetries`.
+     * without a delay counts towards the group's `maxRetries`. A message that has no retry left is
+     * parked, with the first 500 bytes of `reason`, which is a text or an error.
      * @param {Message | Message[]} messages
-     * @param {{afterMs?: number}} [options]
+     * @param {{afterMs?: number, reason?: unknown}} [options]
      */
-    retry(messages: Message | Message[], { afterMs, ...unknown }?: {
+    retry(messages: Message | Message[], { afterMs, reason, ...unknown }?: {
         afterMs?: number;
+        reason?: unknown;
     }): Promise<void>;
     /**
-     * Rejects messages, and does not redeliver them until they are replayed.
+     * Rejects messages, and does not redeliver them until they are replayed. The list of parked messages
+     * shows the first 500 bytes of `reason`, which is a text or an error.
      * @param {Message | Message[]} messages
+     * @param {{reason?: unknown}} [options]
      */
-    park(messages: Message | Message[]): Promise<void>;
+    park(messages: Message | Message[], { reason, ...unknown }?: {
+        reason?: unknown;
+    }): Promise<void>;
     /** Redelivers all parked messages, as an administrator. */
     replayParked(): Promise<void>;
     /**
      * Calls `handler` for one message after another until `signal` aborts, also across outages. When
      * the handler returns, its message is acknowledged, unless the handler has settled it. When it
-     * throws, the message is retried. In a pinned group, fetched messages that must wait for a
-     * retried one go back to the group.
+     * throws, the message is retried; after the last retry, it is parked with the error as the
+     * reason. In a pinned group, fetched messages that must wait for a retried one go back to the group.
      * @param {(message: Message) => unknown} handler
      * @param {ConsumeOptions} [options]
      */

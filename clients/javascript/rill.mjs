@@ -23,6 +23,7 @@ export const NO_STREAM = /** @type {number} */ (-1);
 export const STREAM_EXISTS = /** @type {number} */ (-4);
 
 const GIVE_BACK = "nack?action=retry&after=0&"; // With "after", it does not count as a retry.
+const MAX_REASON = 500; // bytes; it is sent in a URL
 const LINES = { Accept: "application/x-ndjson" };
 
 /**
@@ -517,23 +518,27 @@ export class Group {
 
   /**
    * Rejects messages, to be redelivered after the group's back-off or after a delay. Only a retry
-   * without a delay counts towards the group's `maxRetries`.
+   * without a delay counts towards the group's `maxRetries`. A message that has no retry left is
+   * parked, with the first 500 bytes of `reason`, which is a text or an error.
    * @param {Message | Message[]} messages
-   * @param {{afterMs?: number}} [options]
+   * @param {{afterMs?: number, reason?: unknown}} [options]
    */
-  async retry(messages, { afterMs, ...unknown } = {}) {
+  async retry(messages, { afterMs, reason, ...unknown } = {}) {
     refuseOptions(unknown);
     for (const message of [messages].flat()) retried.add(message);
     const delay = afterMs === undefined ? "" : `after=${Math.ceil(afterMs / 1000)}&`;
-    await this.#settle(`nack?action=retry&${delay}`, messages);
+    await this.#reject(`nack?action=retry&${delay}`, messages, reason);
   }
 
   /**
-   * Rejects messages, and does not redeliver them until they are replayed.
+   * Rejects messages, and does not redeliver them until they are replayed. The list of parked messages
+   * shows the first 500 bytes of `reason`, which is a text or an error.
    * @param {Message | Message[]} messages
+   * @param {{reason?: unknown}} [options]
    */
-  park(messages) {
-    return this.#settle("nack?action=park&", messages);
+  async park(messages, { reason, ...unknown } = {}) {
+    refuseOptions(unknown);
+    await this.#reject("nack?action=park&", messages, reason);
   }
 
   /** Redelivers all parked messages, as an administrator. */
@@ -544,8 +549,8 @@ export class Group {
   /**
    * Calls `handler` for one message after another until `signal` aborts, also across outages. When
    * the handler returns, its message is acknowledged, unless the handler has settled it. When it
-   * throws, the message is retried. In a pinned group, fetched messages that must wait for a
-   * retried one go back to the group.
+   * throws, the message is retried; after the last retry, it is parked with the error as the
+   * reason. In a pinned group, fetched messages that must wait for a retried one go back to the group.
    * @param {(message: Message) => unknown} handler
    * @param {ConsumeOptions} [options]
    */
@@ -581,15 +586,14 @@ export class Group {
    * @param {(error: unknown, message: Message) => void} onError
    */
   async #handle(handler, message, onError) {
-    let failed = false;
     try {
       await handler(message);
     } catch (error) {
       if (error instanceof AlreadyDoneError) return;
-      failed = true;
       onError(error, message);
+      if (!message.settled) await this.retry(message, { reason: error });
     }
-    if (!message.settled) await (failed ? this.retry(message) : this.ack(message));
+    if (!message.settled) await this.ack(message);
   }
 
   /**
@@ -606,6 +610,19 @@ export class Group {
       if (line.orderKey !== undefined) orderKeys.set(message, line.orderKey);
       return message;
     });
+  }
+
+  /** @param {string} action @param {Message | Message[]} messages @param {unknown} reason */
+  async #reject(action, messages, reason) {
+    const text = encodeReason(reason);
+    if (!text) return this.#settle(action, messages);
+    try {
+      await this.#settle(`${action}reason=${text}&`, messages);
+    } catch (error) {
+      // A proxy may dislike the text.
+      if (!(error instanceof RillError) || ![400, 403, 414].includes(error.status ?? 0)) throw error;
+      await this.#settle(action, [messages].flat().filter((message) => !message.settled));
+    }
   }
 
   /**
@@ -988,6 +1005,19 @@ function newId(random) {
   if (random.randomUUID) return random.randomUUID();
   const digit = (/** @type {number} */ values) => random.getRandomValues(new Uint8Array(1))[0] % values;
   return "xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx".replace(/[xy]/g, (kind) => (kind === "x" ? digit(16) : 8 + digit(4)).toString(16));
+}
+
+/** As one short line, for a URL: web servers refuse control characters there. @param {unknown} reason */
+function encodeReason(reason) {
+  let text = "";
+  try {
+    text = String(reason ?? "");
+    if (text === "[object Object]") text = JSON.stringify(reason);
+  } catch {
+    // Anything can be thrown, also what has no text.
+  }
+  const bytes = utf8(text.replace(/[\p{Cc} ]+/gu, " ").trim()).subarray(0, MAX_REASON);
+  return encodeURIComponent(new TextDecoder().decode(bytes, { stream: true })); // Drops a character that was cut.
 }
 
 /** @param {Query} query */

@@ -46,6 +46,7 @@ STREAM_EXISTS = -4
 
 _LINES = {"Accept": "application/x-ndjson"}
 _GIVE_BACK = "nack?action=retry&after=0&"  # With "after", it does not count as a retry.
+_MAX_REASON = 500  # bytes; it is sent in a URL
 _CONNECTION_ERRORS = (OSError, http.client.HTTPException)
 _E = TypeVar("_E", bound="Event")
 _log = logging.getLogger("rill")
@@ -539,20 +540,27 @@ class Group:
         """Acknowledge messages, so that they are never redelivered."""
         self._settle("ack?", messages)
 
-    def retry(self, messages: Message | Sequence[Message], *, after: float | None = None) -> None:
+    def retry(self, messages: Message | Sequence[Message], *, after: float | None = None,
+              reason: str | BaseException = "") -> None:
         """Reject messages, to be redelivered after the group's back-off or `after` a delay.
 
-        Only a retry without a delay counts towards the group's `max_retries`.
+        Only a retry without a delay counts towards the group's `max_retries`. A message
+        that has no retry left is parked, with the first 500 bytes of `reason`.
         """
         messages = [messages] if isinstance(messages, Message) else list(messages)
         for each in messages:
             each._retried = True
         delay = "" if after is None else f"after={math.ceil(after)}&"
-        self._settle("nack?action=retry&" + delay, messages)
+        self._reject("nack?action=retry&" + delay, messages, reason)
 
-    def park(self, messages: Message | Sequence[Message]) -> None:
-        """Reject messages, and do not redeliver them until they are replayed."""
-        self._settle("nack?action=park&", messages)
+    def park(self, messages: Message | Sequence[Message], *,
+             reason: str | BaseException = "") -> None:
+        """Reject messages, and do not redeliver them until they are replayed.
+
+        The list of parked messages shows the first 500 bytes of `reason`.
+        """
+        messages = [messages] if isinstance(messages, Message) else list(messages)
+        self._reject("nack?action=park&", messages, reason)
 
     def replay_parked(self) -> None:
         """Redeliver all parked messages, as an administrator."""
@@ -563,7 +571,8 @@ class Group:
         """Call `handler` for each message until `stop` is set, also across outages.
 
         When the handler returns, its message is acknowledged, unless the handler has
-        settled it. When it raises, the exception is logged and the message is retried.
+        settled it. When it raises, the exception is logged and the message is retried;
+        after the last retry, it is parked with the exception as the reason.
         Messages are fetched `count` at a time, and all must be handled within the group's
         `message_timeout`. Those left over when the loop ends go back to the group.
         In a pinned group, so do those that must wait for a message that is retried.
@@ -590,16 +599,16 @@ class Group:
                                  [each for each in messages if not each.settled], lambda: True)
 
     def _handle(self, handler: Callable[[Message], object], message: Message) -> None:
-        settle = self.ack
         try:
             handler(message)
         except AlreadyDoneError:
             return
-        except Exception:
+        except Exception as error:
             _log.exception("The handler failed on event %d of %r", message.number, message.stream)
-            settle = self.retry
+            if not message.settled:
+                self.retry(message, reason=error)
         if not message.settled:
-            settle(message)
+            self.ack(message)
 
     def _return_successors(self, message: Message, rest: list[Message],
                            cancelled: Callable[[], bool]) -> None:
@@ -618,6 +627,16 @@ class Group:
         message = _decode_event(Message, line, line["messageId"], self)
         message._order_key = line.get("orderKey")
         return message
+
+    def _reject(self, action: str, messages: list[Message], reason: str | BaseException) -> None:
+        if text := _encode_reason(reason):
+            try:
+                return self._settle(f"{action}reason={text}&", messages)
+            except RillError as error:
+                if error.status not in (400, 403, 414):  # A proxy may dislike the text.
+                    raise
+            messages = [each for each in messages if not each.settled]
+        self._settle(action, messages)
 
     def _settle(self, action: str, messages: Message | Sequence[Message],
                 cancelled: Callable[[], bool] | None = None) -> None:
@@ -878,6 +897,15 @@ def _parse(line: bytes) -> Any:
 
 def _base64(data: bytes | bytearray | memoryview) -> str:
     return base64.b64encode(data).decode()
+
+
+def _encode_reason(reason: str | BaseException) -> str:
+    """As one short line, for a URL: web servers refuse control characters there."""
+    text = type(reason).__name__ if isinstance(reason, BaseException) else ""
+    with contextlib.suppress(Exception):  # An exception's __str__() can fail too.
+        text = ": ".join(filter(None, (text, str(reason))))
+    line = re.sub(r"[\x00-\x20\x7f-\x9f]+", " ", text).strip()
+    return quote(line.encode(errors="replace")[:_MAX_REASON].decode(errors="ignore"), safe="")
 
 
 def _encode_query(query: Match | Sequence[Match]) -> dict[str, Any]:

@@ -254,6 +254,33 @@ test("a message is done once even if the response is lost", async () => {
   assert.deepEqual(await data(client.read(result)), [0]);
 });
 
+/** @param {rill.Group} group @returns {Promise<string[]>} */
+async function reasons({ stream, name }) {
+  const headers = { Accept: "application/json", Authorization: `Basic ${btoa("admin:changeit")}` };
+  const response = await fetch(`${base}/subscriptions/${encodeURIComponent(stream)}/${encodeURIComponent(name)}/parked`, { headers });
+  return (await response.json()).parked.map((each) => each.reason);
+}
+
+test("what the handler throws is the reason for parking", async () => {
+  const [group, stop] = [await newGroup(), new AbortController()];
+  await group.consume((message) => {
+    if (message.data === 0) throw new TypeError(`a&b=+%\r\n\0<i>\ud800 ${"é".repeat(50_000)}`);
+    if (message.data === 1) throw { code: 7 };
+    stop.abort();
+  }, { signal: stop.signal, onError: () => {} });
+  assert.deepEqual(await reasons(group), [
+    `Reached retry count of 1: TypeError: a&b=+% <i>\ufffd ${"é".repeat(237)}`, 'Reached retry count of 1: {"code":7}']);
+});
+
+test("a message is parked even if a proxy refuses the reason", async () => {
+  const group = await newGroup();
+  for (const fault of ["none", "wary"]) {
+    const behind = new rill.Client(faulty(fault).url).group(group.stream, group.name);
+    await behind.park(await behind.receive(), { reason: "no item" });
+  }
+  assert.deepEqual((await reasons(group)).map((each) => each.split("\n").pop()), ["no item", "Nacked from HTTP"]);
+});
+
 test("consume settles what the handler has not", async () => {
   const [group, stop, handled, errors] = [await newGroup(), new AbortController(), [], []];
   await group.consume(async (message) => {

@@ -7,6 +7,7 @@
     silent    the connection stays open without a response
     cut       a live feed ends in the middle of its third event
     stall     a live feed falls silent there
+    wary      every request with a reason in its URL gets a 403
     redirect  every request gets a 307 to the node's own address
 
 GET /seen/TOKEN lists the requests so far, as
@@ -65,6 +66,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
                      "headers": {name.lower(): value for name, value in self.headers.items()}})
         if fault == "redirect":
             return self.respond(307, {"Location": self.server.node.base + path})
+        if fault == "wary" and "reason=" in path:
+            return self.respond(403, {})
         if len(seen) > 1:
             fault = "none"
         if fault == "busy":

@@ -10,8 +10,10 @@ import pytest
 import rill
 from rill import NewEvent, Write
 
-from events import new_id, new_name, path, post
-from node import free_port
+from events import ADMIN, get, new_id, new_name, path, post
+from faults import Proxy
+from groups import group as group_path
+from node import Node, free_port
 
 
 @pytest.fixture
@@ -276,6 +278,31 @@ def test_consume_settles_what_the_handler_has_not(group, caplog):
     info = group.info()
     assert handled == [0, 0, 1, 2] and "broken" in caplog.text
     assert (info["parkedMessageCount"], info["unansweredMessageCount"]) == (1, 1)
+
+
+def reasons(node: Node, group: rill.Group) -> list[str]:
+    answer = get(node, group_path(group.stream, "parked", name=group.name), headers=ADMIN)
+    return [each["reason"] for each in answer.json()["parked"]]
+
+
+def test_the_handlers_exception_is_the_reason_for_parking(node: Node, group: rill.Group) -> None:
+    stop = threading.Event()
+
+    def handle(message: rill.Message) -> None:
+        if message.data == 0:
+            raise OSError("a&b=+%\r\n\0<i>\ud800 " + "é" * 50000)
+        stop.set()
+
+    group.consume(handle, stop=stop)
+    assert reasons(node, group) == ["Reached retry count of 1: OSError: a&b=+% <i>? " + "é" * 239]
+
+
+@pytest.mark.parametrize("fault, shown", [("none", "no item"), ("wary", "Nacked from HTTP")])
+def test_a_message_is_parked_even_if_a_proxy_refuses_the_reason(
+        node: Node, proxy: Proxy, group: rill.Group, fault: str, shown: str) -> None:
+    behind = rill.Client(proxy.url(fault)[0]).group(group.stream, group.name)
+    behind.park(behind.receive(), reason="no item")
+    assert [each.splitlines()[-1] for each in reasons(node, group)] == [shown]
 
 
 @pytest.fixture
