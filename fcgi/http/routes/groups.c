@@ -488,7 +488,7 @@ defer_ack(struct request *r, enum ack_action what, int64_t after_ms)
 	    .reason =
 		json_utf8_prefix(request_query(r, "reason"), ACK_MAX_REASON)};
 
-	if (t.reason.n == 0)
+	if (t.reason.n == 0 && what == ACK_PARK)
 		t.reason = slice_str("Nacked from HTTP");
 	if (read_ids(
 		r, &t, r->args[2].n > 0 ? r->args[2] : request_query(r, "ids")))
