@@ -19,8 +19,7 @@ enum reposition_kind {
 	REPOSITION_POSITION, /* in $all, whatever the group reads */
 	REPOSITION_TIME,     /* in ticks since 1970 */
 	REPOSITION_END,
-	REPOSITION_CHECKPOINT /* a place that an append records; never forwarded
-			       */
+	REPOSITION_CHECKPOINT /* an appended place; never forwarded */
 };
 
 /* The first event that is not before the value is delivered next. */
