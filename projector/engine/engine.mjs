@@ -32,8 +32,8 @@ const REQUEST_EXTRA_MS = 250;
 const MAX_REPLY_BYTES = 64 << 20;
 /** An engine that has exchanged more may be why a shared process ran out of memory. */
 const LARGE_BYTES = 4 << 20;
-/** Somebody is waiting for a projection that starts, so its first requests go before those of others. */
-const URGENT_REQUESTS = 4;
+/** Somebody is waiting for a projection that starts, so for so long its requests go before those of others. */
+const URGENT_MS = 1000;
 
 /** @type {Outcome} */
 const KEPT = { handled: 0, isKept: true, fault: null, logs: [], states: [], fresh: [], deleted: [], writes: [], results: [] };
@@ -58,7 +58,7 @@ export class Engine {
   /** @type {Error | null} */
   #stopped = null;
   #exchanged = 0; // bytes
-  #requests = 0;
+  #createdAt = performance.now();
   #isSuspect = false;
 
   /** @param {string | null} [owner] with whose other sources it may share a process; null: with none */
@@ -96,7 +96,7 @@ export class Engine {
     try {
       const { text, waitedMs } = await this.#sandbox.request(this.#realm, body, {
         cpuMs: Math.max(MIN_REQUEST_MS, timeout + REQUEST_EXTRA_MS), timedOut: () => new Exhausted(tooLong),
-        isUrgent: this.#requests++ < URGENT_REQUESTS,
+        isUrgent: performance.now() - this.#createdAt < URGENT_MS,
         bytes: request.do === "results" ? Infinity : Math.max(MAX_REPLY_BYTES, 4 * maxStateSize) });
       this.#exchanged += body.length + text.length;
       const { longestCallMs = 0, ...reply } = JSON.parse(text);

@@ -6,16 +6,18 @@ import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 
+import { Batch } from "./batch.mjs";
+
 /**
  * @typedef {{ text: string, waitedMs: number }} Reply waitedMs: for how long the process had no CPU meanwhile
  * @typedef {{ cpuMs: number, bytes: number, timedOut: () => Error, isUrgent?: boolean }} Budget of one request; bytes: of
  *   its reply; isUrgent: it goes before those that are not
  * @typedef {{ realm: number, body: Buffer, budget: Budget, resolve: (reply: Reply) => void,
- *   reject: (error: Error) => void, isSlow?: boolean, isInterrupted?: boolean }} Request
+ *   reject: (error: Error) => void, since?: { cpuMs: number, at: number }, isSlow?: boolean, isInterrupted?: boolean }} Request
+ *   since: when it was first seen running
  */
 
-const REQUEST_HEAD = 8; // bytes: see sandbox.mjs
-const REPLY_HEAD = 12;
+const REPLY_HEAD = 16; // bytes: see sandbox.mjs
 const NO_REALM = 0;
 const EMPTY = Buffer.alloc(0);
 
@@ -31,6 +33,7 @@ const SMALL = ["--v8-pool-size=1", "--expose-gc"];
 /** It collects its garbage when it has had no request for so long, after so many bytes of them. */
 const GC_IDLE_MS = 1000;
 const GC_BYTES = 256 << 10;
+const GC_BYTES_PER_REALM = 32 << 10; // since each makes that pause longer
 const REALM_BYTES = 64 << 10; // what a closed realm counts towards them
 
 const PROGRAM = fileURLToPath(new URL("sandbox.mjs", import.meta.url));
@@ -82,8 +85,9 @@ export class SandboxProcess {
   #lastRealm = NO_REALM;
   /** @type {Request[]} */
   #queue = [];
-  /** @type {Request | null} */
-  #running = null;
+  /** The unanswered ones of the last message.  The first is running. @type {Request[]} */
+  #sent = [];
+  #willSend = false;
   #isConfined = false;
   /** @type {Buffer[]} */
   #received = [];
@@ -118,7 +122,7 @@ export class SandboxProcess {
   /** No request is sent before the process is confined, which has to wait until it has read its files. */
   async #start() {
     const budget = { cpuMs: 3000, bytes: 0, timedOut: () => new Error("it is not responding") };
-    await new Promise((resolve, reject) => this.#watch({ realm: NO_REALM, body: EMPTY, budget, resolve, reject }));
+    await new Promise((resolve, reject) => this.#watch([{ realm: NO_REALM, body: EMPTY, budget, resolve, reject }]));
     await confine(this.#child.pid ?? 0);
     this.#isConfined = true;
     this.#sendNext();
@@ -128,17 +132,18 @@ export class SandboxProcess {
     return this.#ended !== null;
   }
 
+  /** How many realms are open. */
+  get size() {
+    return this.#realms.size;
+  }
+
   get isEmpty() {
     return this.#realms.size === 0;
   }
 
-  get isBusy() {
-    return this.#running !== null;
-  }
-
   /** Whether another realm would find memory, and would not wait behind a slow one. */
   get hasCapacity() {
-    const isHeldUp = this.#isConfined && this.#running?.isSlow;
+    const isHeldUp = this.#isConfined && this.#sent[0]?.isSlow;
     return !this.hasEnded && !isHeldUp && this.#realms.size < MAX_REALMS && this.#usedMb < MEMORY_MB / 2;
   }
 
@@ -151,10 +156,10 @@ export class SandboxProcess {
   /** @param {number} realm @param {Error} why its unanswered requests fail */
   close(realm, why) {
     this.#realms.delete(realm);
-    for (const request of [this.#running, ...this.#queue]) if (request?.realm === realm) request.reject(why);
+    for (const request of [...this.#sent, ...this.#queue]) if (request.realm === realm) request.reject(why);
     this.#queue = this.#queue.filter((request) => request.realm !== realm);
     this.#garbage += REALM_BYTES;
-    this.#send(realm, EMPTY);
+    this.#sendEmpty(realm);
   }
 
   /** After a failure the realm can only be closed.
@@ -163,7 +168,7 @@ export class SandboxProcess {
     return new Promise((resolve, reject) => {
       if (this.#ended) return reject(this.#ended);
       this.#queue.push({ realm, body, budget, resolve, reject });
-      this.#sendNext();
+      this.#sendSoon();
     });
   }
 
@@ -173,81 +178,99 @@ export class SandboxProcess {
     this.#ended = why instanceof Ended ? why : new Ended("its process ended, which it shared with other projections");
     clearInterval(this.#watchdog);
     if (this.#child.pid !== undefined) this.#child.kill("SIGKILL");
-    this.#running?.reject(why);
-    this.#running = null;
+    this.#sent.shift()?.reject(why);
     this.#received = [];
-    for (const request of this.#queue.splice(0)) request.reject(this.#isConfined ? this.#ended : why);
+    for (const request of [...this.#sent.splice(0), ...this.#queue.splice(0)]) request.reject(this.#isConfined ? this.#ended : why);
   }
 
-  /** @param {number} realm @param {Buffer} body */
-  #send(realm, body) {
-    const { stdin } = this.#child;
-    if (this.#ended || !stdin) return;
-    const head = Buffer.allocUnsafe(REQUEST_HEAD);
-    head.writeUInt32LE(body.length);
-    head.writeUInt32LE(realm, 4);
-    stdin.cork();
-    stdin.write(head);
-    stdin.write(body);
-    stdin.uncork();
+  /** @param {number} realm */
+  #sendEmpty(realm) {
+    const batch = new Batch();
+    batch.add(realm, EMPTY);
+    if (!this.#ended) this.#child.stdin?.write(batch.print());
+  }
+
+  /** Once all that the same event has woken have made their requests. */
+  #sendSoon() {
+    if (this.#willSend || this.#sent.length > 0) return;
+    this.#willSend = true;
+    process.nextTick(() => {
+      this.#willSend = false;
+      this.#sendNext();
+    });
   }
 
   #sendNext() {
-    if (this.#running || !this.#isConfined) return;
+    if (this.#sent.length > 0 || this.#queue.length === 0 || !this.#isConfined) return;
     clearTimeout(this.#gcTimer);
-    const [request] = this.#queue.splice(Math.max(0, this.#queue.findIndex(({ budget }) => budget.isUrgent)), 1);
-    if (request) {
-      this.#garbage += request.body.length;
-      this.#watch(request);
-      this.#send(request.realm, request.body);
-    } else if (this.#garbage > GC_BYTES) this.#gcTimer = setTimeout(() => this.#collectGarbage(), GC_IDLE_MS).unref();
+    const queue = [...this.#queue.filter(({ budget }) => budget.isUrgent), ...this.#queue.filter(({ budget }) => !budget.isUrgent)];
+    const batch = new Batch();
+    let count = 0;
+    while (count < queue.length && batch.add(queue[count].realm, queue[count].body)) count++;
+    this.#queue = queue.splice(count);
+    this.#watch(queue);
+    const message = batch.print();
+    this.#garbage += message.length;
+    this.#child.stdin?.write(message);
   }
 
   #collectGarbage() {
     this.#garbage = 0;
-    this.#send(NO_REALM, EMPTY);
+    this.#sendEmpty(NO_REALM);
   }
 
-  /** @param {Request} request whose reply comes next */
-  #watch(request) {
-    const { cpuMs, timedOut } = request.budget;
-    const deadline = performance.now() + MAX_SLOWDOWN * cpuMs;
-    let before = -1;
-    this.#running = request;
-    this.#watchdog = setInterval(async () => {
-      const used = 1000 * (await cpuTimeOf(this.#child.pid ?? 0));
-      if (this.#running !== request) return;
-      if (before < 0) before = used;
-      else request.isSlow = true;
-      if (used - before > cpuMs + INTERRUPT_MS || performance.now() > deadline) this.kill(timedOut());
-      else if (used - before > cpuMs) request.isInterrupted ||= this.#child.kill("SIGINT");
-    }, WATCH_MS);
+  /** @param {Request[]} requests whose replies come next */
+  #watch(requests) {
+    this.#sent = requests;
+    this.#watchdog = setInterval(() => this.#checkRunning(), WATCH_MS);
+  }
+
+  async #checkRunning() {
+    const [request] = this.#sent;
+    const cpuMs = 1000 * (await cpuTimeOf(this.#child.pid ?? 0));
+    if (!request || this.#sent[0] !== request) return;
+    request.isSlow = request.since !== undefined;
+    request.since ??= { cpuMs, at: performance.now() };
+    const used = cpuMs - request.since.cpuMs;
+    const { budget, realm } = request;
+    const isOverdue = performance.now() - request.since.at > MAX_SLOWDOWN * budget.cpuMs;
+    // Nobody waits for the reply of a closed realm.
+    const allowed = realm === NO_REALM || this.#realms.has(realm) ? budget.cpuMs : 0;
+    if (used > budget.cpuMs + INTERRUPT_MS || isOverdue) this.kill(budget.timedOut());
+    else if (used > allowed) request.isInterrupted ||= this.#child.kill("SIGINT");
   }
 
   /** @param {Buffer} part */
   #receive(part) {
-    const request = this.#running;
-    if (!request) return this.kill(new Ended("the engine replied without a request"));
     this.#received.push(part);
     this.#size += part.length;
-    if (this.#size < REPLY_HEAD) return;
-    if (this.#received[0].length < REPLY_HEAD) this.#received = [Buffer.concat(this.#received)];
-    const length = this.#received[0].readUInt32LE();
-    if (length > request.budget.bytes) this.kill(new Exhausted(`its output has more than ${request.budget.bytes} bytes`));
-    // The reply has overtaken the signal, which would hit the next realm.
-    else if (request.isInterrupted && length > 0) this.kill(request.budget.timedOut());
-    else if (this.#size >= REPLY_HEAD + length) this.#finish(request, Buffer.concat(this.#received));
+    while (this.#size > 0 && !this.#ended) {
+      const [request] = this.#sent;
+      if (!request) return this.kill(new Ended("the engine replied without a request"));
+      if (this.#size < REPLY_HEAD) return;
+      if (this.#received[0].length < REPLY_HEAD) this.#received = [Buffer.concat(this.#received)];
+      const length = this.#received[0].readUInt32LE();
+      if (length > request.budget.bytes) return this.kill(new Exhausted(`its output has more than ${request.budget.bytes} bytes`));
+      // The reply has overtaken the signal, which would hit the next realm.
+      if (request.isInterrupted && length > 0) return this.kill(request.budget.timedOut());
+      if (this.#size < REPLY_HEAD + length) return;
+      const all = this.#received.length === 1 ? this.#received[0] : Buffer.concat(this.#received);
+      this.#size -= REPLY_HEAD + length;
+      this.#received = this.#size > 0 ? [all.subarray(REPLY_HEAD + length)] : [];
+      this.#finish(request, all, length);
+    }
   }
 
-  /** @param {Request} request @param {Buffer} reply */
-  #finish(request, reply) {
-    clearInterval(this.#watchdog);
-    this.#running = null;
-    this.#received = [];
-    this.#size = 0;
-    this.#usedMb = reply.readUInt32LE(4);
+  /** @param {Request} request the first that was sent @param {Buffer} reply @param {number} length of its text */
+  #finish(request, reply, length) {
+    this.#sent.shift();
     if (request.isInterrupted) request.reject(request.budget.timedOut());
-    else request.resolve({ text: reply.toString("utf8", REPLY_HEAD), waitedMs: reply.readUInt32LE(8) });
-    this.#sendNext();
+    else request.resolve({ text: reply.toString("utf8", REPLY_HEAD, REPLY_HEAD + length), waitedMs: reply.readUInt32LE(8) });
+    if (this.#sent.length > 0 && reply.readUInt32LE(12) === 0) return;
+    clearInterval(this.#watchdog);
+    this.#usedMb = reply.readUInt32LE(4);
+    this.#queue.unshift(...this.#sent.splice(0).filter(({ realm }) => this.#realms.has(realm)));
+    if (this.#queue.length > 0) this.#sendNext();
+    else if (this.#garbage > Math.max(GC_BYTES, this.#realms.size * GC_BYTES_PER_REALM)) this.#gcTimer = setTimeout(() => this.#collectGarbage(), GC_IDLE_MS).unref();
   }
 }

@@ -2,12 +2,16 @@
 // requests from its standard input and writes replies to its standard output, and
 // needs nothing else of the system; who starts it takes the rest away (process.mjs).
 //
-// Each is a text behind numbers of 4 bytes, little-endian:
+// Numbers have 4 bytes, little-endian.  A message brings one or more requests, which may share a text:
 //
-//   request   the text's length; the realm
-//   reply     the text's length; MiB in use; milliseconds spent without a CPU
+//   message   the length of what follows the next number; how many requests; these; their texts
+//   request   the realm; where its text begins among the texts; its length
+//   reply     the text's length; MiB in use; milliseconds spent without a CPU; 1 if it is the last; the text
 //
-// A realm's first request loads its source.  An empty request has no reply: it closes
+// Requests are answered in order, each at once, so the other side knows which realm runs.  After SLICE_MS the
+// rest of a message is dropped, since more urgent requests may have come.  Only the last reply has the MiB.
+//
+// A realm's first request loads its source.  An empty request comes alone and has no reply: it closes
 // the realm, or with realm 0 says that this is a good time to collect garbage.  An
 // empty reply says that the process is ready, or that SIGINT has ended a request.
 //
@@ -19,6 +23,11 @@ import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import vm from "node:vm";
 
 const MAX_BYTES = 256 << 20;
+const ENTRY = 12; // bytes of a request
+const REPLY_HEAD = 16;
+const SLICE_MS = 4;
+
+/** @typedef {{ body: Buffer, count: number }} Message */
 
 /** @param {Buffer} buffer @returns {boolean} false: the other side has gone */
 function fill(buffer) {
@@ -30,23 +39,24 @@ function fill(buffer) {
   return true;
 }
 
-/** @returns {{ realm: number, text: string } | null} */
+/** @returns {Message | null} */
 function read() {
   const head = Buffer.alloc(8);
   if (!fill(head) || head.readUInt32LE() > MAX_BYTES) return null;
   const body = Buffer.allocUnsafe(head.readUInt32LE());
-  return fill(body) ? { realm: head.readUInt32LE(4), text: body.toString() } : null;
+  return fill(body) ? { body, count: head.readUInt32LE(4) } : null;
 }
 
-/** @param {string} text @param {number} waitedMs */
-function write(text, waitedMs) {
-  const { used_heap_size: objects, external_memory: buffers } = getHeapStatistics();
+/** @param {string} text @param {number} waitedMs @param {boolean} isLast */
+function write(text, waitedMs, isLast) {
+  const { used_heap_size: objects = 0, external_memory: buffers = 0 } = isLast ? getHeapStatistics() : {};
   const length = Buffer.byteLength(text);
-  const reply = Buffer.allocUnsafe(12 + length);
+  const reply = Buffer.allocUnsafe(REPLY_HEAD + length);
   reply.writeUInt32LE(length);
   reply.writeUInt32LE((objects + buffers) >>> 20, 4);
   reply.writeUInt32LE(Math.max(0, Math.round(waitedMs)), 8);
-  reply.write(text, 12);
+  reply.writeUInt32LE(Number(isLast), 12);
+  reply.write(text, REPLY_HEAD);
   for (let at = 0; at < reply.length; ) at += writeSync(1, reply, at);
 }
 
@@ -152,12 +162,24 @@ function waitClock() {
   return Date.now() - (user + system) / 1000;
 }
 
-/** @param {number} realm @param {string} text */
-function reply(realm, text) {
-  const dispatch = realms.get(realm);
-  const before = waitClock();
-  write(interruptibly(() => String(dispatch ? dispatch(text) : load(realm, JSON.parse(text)))), waitClock() - before);
-  spare ??= createRealm(true);
+/** Reply to the requests of a message for which there is time. @param {Message} message */
+function answer({ body, count }) {
+  /** By where they begin.  Realms share only strings, which none can change. @type {Map<number, string>} */
+  const texts = new Map();
+  const [begunAt, before] = [Date.now(), waitClock()];
+  for (let i = 0, isLast = false; !isLast; i++) {
+    const realm = body.readUInt32LE(i * ENTRY);
+    const start = count * ENTRY + body.readUInt32LE(i * ENTRY + 4);
+    const text = texts.get(start) ?? body.toString("utf8", start, start + body.readUInt32LE(i * ENTRY + 8));
+    texts.set(start, text);
+    const dispatch = realms.get(realm);
+    const calledAt = Date.now();
+    const reply = String(dispatch ? dispatch(text) : load(realm, JSON.parse(text)));
+    const now = Date.now();
+    isLast = i === count - 1 || Math.abs(now - begunAt) >= SLICE_MS;
+    write(reply, now > calledAt ? waitClock() - before : 0, isLast);
+  }
+  return "done";
 }
 
 /** V8 compiles a function when it is first called: the first projection does not have to wait for that. */
@@ -173,11 +195,15 @@ function warmUp() {
 
 function serve() {
   warmUp();
-  write("", 0);
-  for (let request = read(); request !== null; request = read())
-    if (request.text !== "") reply(request.realm, request.text);
-    else if (request.realm === 0) collect();
-    else realms.delete(request.realm);
+  write("", 0, true);
+  for (let message = read(); message !== null; message = read()) {
+    const [realm, length] = [message.body.readUInt32LE(0), message.body.readUInt32LE(8)];
+    if (length > 0) {
+      if (interruptibly(answer.bind(null, message)) === "") write("", 0, true);
+      spare ??= createRealm(true);
+    } else if (realm === 0) collect();
+    else realms.delete(realm);
+  }
 }
 
 for (const name of Object.getOwnPropertyNames(globalThis)) {

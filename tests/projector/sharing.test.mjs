@@ -89,3 +89,60 @@ test("output too large to parse safely is refused", async () => {
   const engine = await load("loud", handler("for (let i = 0; i < 23; i++) emit('t', 'a', '\u20ac'.repeat(1 << 20))"));
   await assert.rejects(step(engine), /its output has more than/);
 });
+
+/** Have one event handled by all at once, as a shared feed does. @param {Engine[]} engines @param {unknown} data */
+function stepAll(engines, data = {}) {
+  const lines = [line("s", data, { metadata: { tags: ["a"] } })];
+  return engines.map(async (engine) => (await engine.handle(lines, async () => [])).states[0][1]);
+}
+
+test("a handler cannot change the event that the next one gets", async () => {
+  const source = `fromAll().when({$any(_, e) {
+    const seen = JSON.stringify([e.streamId, e.data, e.metadata]);
+    e.streamId = e.data.inner.n = "changed";
+    e.metadata.tags.push("changed");
+    return seen;
+  }})`;
+  const engines = [await load("changing", source), await load("changing", source)];
+  assert.deepEqual(await Promise.all(stepAll(engines, { inner: { n: 1 } })), Array(2).fill('["s",{"inner":{"n":1}},{"tags":["a"]}]'));
+});
+
+test("requests that take many messages are each handled once", async () => {
+  const source = "let n = 0; fromAll().when({$any() { for (const end = Date.now() + 2; Date.now() < end; ); return ++n; }})";
+  const engines = await Promise.all(Array.from({ length: 20 }, () => load("slices", source)));
+  for (const n of [1, 2]) assert.deepEqual(await Promise.all(stepAll(engines)), Array(20).fill(n));
+});
+
+test("different requests in one message reach their own realms", async () => {
+  const texts = ["\u20ac", "a", "\u20ac", "b".repeat(100000), "\u{1f600}"];
+  const engines = await Promise.all(texts.map(() => load("mixed", "fromAll().when({$any: (_, e) => e.data.text})")));
+  const outcomes = await Promise.all(engines.map((engine, i) => engine.handle([line("s", { text: texts[i] })], async () => [])));
+  assert.deepEqual(outcomes.map(({ states }) => states[0][1]), texts);
+});
+
+test("an endless loop amid a message fails alone", async () => {
+  const engines = [await load("amid", COUNTER), await load("amid", handler("for (;;) ;")), await load("amid", COUNTER)];
+  const [before, endless, behind] = stepAll(engines);
+  await assert.rejects(endless, /too long to execute/);
+  assert.deepEqual([await before, await behind], [1, 1]);
+});
+
+test("an engine that is stopped at work leaves its process to the next, however long it would have run", { timeout: 60000 }, async () => {
+  const engine = new Engine("replaced");
+  await engine.load(handler("for (;;) ;"), { dialect: "kurrentdb", emits: true, isNew: true, ends: false, executionTimeout: 1e6 });
+  const pending = step(engine);
+  await new Promise((resolve) => setImmediate(resolve)); // the request has been sent
+  engine.stop();
+  await assert.rejects(pending, Ended);
+  assert.equal(await startedBy(async () => assert.equal(await step(await load("replaced", COUNTER)), 1)), 0);
+});
+
+test("a request that was dropped from a message is not sent again once its engine is stopped", async () => {
+  const slow = await load("dropped", `let n = 0; ${handler("for (const end = Date.now() + 20; Date.now() < end; ); return ++n")}`);
+  const stopped = await load("dropped", COUNTER);
+  const [first, second] = stepAll([slow, stopped]);
+  await new Promise((resolve) => setImmediate(resolve));
+  stopped.stop();
+  await assert.rejects(second, Ended);
+  assert.deepEqual([await first, await step(slow)], [1, 2]);
+});
