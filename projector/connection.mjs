@@ -13,11 +13,12 @@ const PAUSE_MS = 500;
 
 /**
  * @typedef {number | "end" | null} Place the id after which events come; null: from the start
- * @typedef {{ node: import("./node.mjs").Node, path: string, isRaw: boolean, as?: string | null }} Target
+ * @typedef {{ node: import("./node.mjs").Node, path: string, isRaw: boolean, withoutSystem: boolean, as?: string | null }} Target
  * @typedef {{ lines: string[], ids: number[], last: Place, hasAdvanced: boolean, isLive: boolean, startsOver: boolean }} Chunk
  *   hasAdvanced: also without an event
  * @typedef {{ connection?: Connection, receive: (chunk: Chunk) => void, interrupt: (error: Unreadable | null) => void,
- *   isFull: () => boolean }} Reader connection: kept up to date here; interrupt: a response has ended, with an error for good
+ *   isFull: () => boolean, accepts?: (line: string) => boolean }} Reader connection: kept up to date here; interrupt: a
+ *   response has ended, with an error for good; accepts: the events that it receives
  */
 
 /** The node does not let it be read. */
@@ -33,6 +34,9 @@ export class Unreadable extends Error {
 
 /** Those whose response has caught up with $all. @type {Set<Connection>} */
 const mergeable = new Set();
+
+/** Whether two that are mergeable get the same events. @param {Target} a @param {Target} b */
+const isSame = (a, b) => a.node === b.node && a.as === b.as && a.withoutSystem === b.withoutSystem;
 
 export class Connection {
   #target;
@@ -85,12 +89,13 @@ export class Connection {
   }
 
   #open() {
-    const { node, path, isRaw, as } = this.#target;
+    const { node, path, isRaw, withoutSystem, as } = this.#target;
     /** @type {Record<string, string>} */
     const headers = { Accept: "text/event-stream" };
     if (typeof this.#last === "number") headers["Last-Event-ID"] = String(this.#last);
     if (isRaw) headers["ES-ResolveLinkTos"] = "False";
-    const query = this.#last === "end" ? `${path.includes("?") ? "&" : "?"}after=end` : "";
+    const added = [...(this.#last === "end" ? ["after=end"] : []), ...(withoutSystem ? ["withoutSystem=true"] : [])];
+    const query = added.length > 0 ? (path.includes("?") ? "&" : "?") + added.join("&") : "";
     return node.open("GET", path + query, { headers, as, agent: new http.Agent() });
   }
 
@@ -128,9 +133,8 @@ export class Connection {
   }
 
   #merge() {
-    const { node, as } = this.#target;
     for (const other of mergeable) {
-      if (other === this || other.#last !== this.#last || other.#resume || other.#target.node !== node || other.#target.as !== as) continue;
+      if (other === this || other.#last !== this.#last || other.#resume || !isSame(other.#target, this.#target)) continue;
       for (const reader of this.#readers) {
         other.#add(reader);
         this.remove(reader);
@@ -159,8 +163,21 @@ export class Connection {
     if (chunk.startsOver) mergeable.delete(this);
     // Any other feed may leave out what was hidden while a reader changed its connection.
     else if (chunk.isLive && this.#target.isRaw && this.#target.path === address("$all")) mergeable.add(this);
-    for (const reader of this.#readers) reader.receive(chunk);
+    /** @type {Map<Reader["accepts"], Chunk>} */
+    const chosen = new Map();
+    for (const { accepts, receive } of this.#readers) {
+      const own = chosen.get(accepts) ?? (accepts ? choose(chunk, accepts) : chunk);
+      chosen.set(accepts, own);
+      receive(own);
+    }
   }
+}
+
+/** @param {Chunk} chunk @param {(line: string) => boolean} accepts @returns {Chunk} */
+function choose(chunk, accepts) {
+  const isWanted = chunk.lines.map((line) => accepts(line));
+  const [lines, ids] = [chunk.lines.filter((_, i) => isWanted[i]), chunk.ids.filter((_, i) => isWanted[i])];
+  return { ...chunk, lines, ids, hasAdvanced: chunk.hasAdvanced || lines.length < chunk.lines.length };
 }
 
 /** @param {Chunk} chunk @param {string} text @param {number} start @param {number} end */

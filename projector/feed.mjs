@@ -6,9 +6,10 @@ export { Unreadable } from "./connection.mjs";
 
 const MAX_FETCHED = 128 << 10; // characters at a time, but for the event that reaches it
 const MAX_BUFFERED = 2 * MAX_FETCHED; // beyond which it is read no further
+const MAX_UNNOTICED = 1000; // ids that a raw feed skips before it says so: it may have hundreds of readers
 
 export class Feed {
-  #accepts;
+  #isRaw;
   /** @type {import("./connection.mjs").Reader} */
   #reader;
   /** @type {string[]} */
@@ -20,6 +21,7 @@ export class Feed {
   #error = null;
   #isClosed = false;
   #hasAdvanced = false; // since the last fetch
+  #fetchedUpTo = -1; // the id last, then
   #wake = () => {};
 
   /** The newest id received, of an event or of what was skipped. */
@@ -30,14 +32,15 @@ export class Feed {
   startsOver = false;
 
   /**
-   * @param {import("./node.mjs").Node} node @param {{ path: string, accepts?: (line: string) => boolean, isRaw?: boolean, capacity?: number }} what
-   *   accepts: the events that are wanted; isRaw: links are not followed; capacity: characters that may wait
+   * @param {import("./node.mjs").Node} node
+   * @param {Omit<import("./source.mjs").Part, "stream"> & { capacity?: number }} what capacity: characters that may wait
    * @param {number | "end" | null} after @param {string | null} [as] for whom it is read
    */
-  constructor(node, { path, accepts, isRaw = false, capacity = MAX_BUFFERED }, after, as) {
-    this.#accepts = accepts;
+  constructor(node, { path, accepts, isRaw = false, withoutSystem = false, capacity = MAX_BUFFERED }, after, as) {
+    this.#isRaw = isRaw;
     this.last = after;
     this.#reader = {
+      accepts,
       receive: (chunk) => this.#receive(chunk),
       isFull: () => this.#waiting > capacity,
       interrupt: (error) => {
@@ -45,19 +48,19 @@ export class Feed {
         this.#wake();
       },
     };
-    this.#reader.connection = new Connection({ node, path, isRaw, as }, after, this.#reader);
+    this.#reader.connection = new Connection({ node, path, isRaw, withoutSystem, as }, after, this.#reader);
   }
 
   /** @param {import("./connection.mjs").Chunk} chunk */
   #receive({ lines, ids, last, hasAdvanced, isLive, startsOver }) {
-    for (let i = 0; i < lines.length; i++)
-      if (this.#accepts && !this.#accepts(lines[i])) this.#hasAdvanced = true;
-      else {
-        this.#lines.push(lines[i]);
-        this.#ids.push(ids[i]);
-        this.#waiting += lines[i].length;
-      }
+    for (let i = 0; i < lines.length; i++) {
+      this.#lines.push(lines[i]);
+      this.#ids.push(ids[i]);
+      this.#waiting += lines[i].length;
+    }
     this.last = last;
+    const isQuiet = this.#isRaw && this.isLive && !isLive && !startsOver && Math.abs(Number(last) - this.#fetchedUpTo) < MAX_UNNOTICED;
+    if (isQuiet && lines.length === 0) return;
     this.#hasAdvanced ||= hasAdvanced;
     this.isLive ||= isLive;
     this.startsOver ||= startsOver;
@@ -79,6 +82,7 @@ export class Feed {
     const ids = this.#ids.splice(0, count);
     for (const line of lines) this.#waiting -= line.length;
     if (!this.#reader.isFull()) this.#reader.connection?.resume();
+    this.#fetchedUpTo = Number(this.last);
     return { lines, ids, last: this.last };
   }
 

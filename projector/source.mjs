@@ -5,9 +5,10 @@ import { byFirstDash } from "./category.mjs";
 /** @typedef {import("./category.mjs").CategoryOf} CategoryOf */
 /** @typedef {import("./engine/engine.mjs").Definition} Definition */
 /**
- * @typedef {{ stream: string, path: string, accepts?: (line: string) => boolean, isRaw?: boolean, handled?: number }} Part
+ * @typedef {{ stream: string, path: string, accepts?: (line: string) => boolean, isRaw?: boolean, withoutSystem?: boolean,
+ *   handled?: number }} Part
  *   a feed: places are positions in $all, else numbers in the stream; accepts: which lines are wanted; isRaw: links are not
- *   followed; handled: a number up to which another server has read it
+ *   followed; withoutSystem: the node need not send events of the system's streams; handled: a number up to which another server has read it
  * @typedef {Part & { parts?: Part[] }} Source parts: it is these together, and places are positions
  */
 
@@ -86,14 +87,17 @@ function deletionFilter(definition, categoryOf) {
 /**
  * What fromAll() reads in KurrentDB when no types are named: ordinary streams with their metadata and deletions, also
  * what they no longer show.
- * @param {Definition} definition @returns {(line: string) => boolean}
+ * @param {boolean} hasLinks @returns {(line: string) => boolean}
  */
-function ordinaryFilter({ options }) {
+function ordinaryFilter(hasLinks) {
   return (line) => {
     const [, stream, , , type] = HEAD.exec(line) ?? [];
-    return stream !== undefined && ORDINARY.test(stream) && (type !== '"$>"' || options.$includeLinks === true);
+    return stream !== undefined && ORDINARY.test(stream) && (type !== '"$>"' || hasLinks);
   };
 }
+
+// A connection applies a filter once for all readers that have the same function.
+const [WITH_LINKS, WITHOUT_LINKS] = [ordinaryFilter(true), ordinaryFilter(false)];
 
 /** @param {string} stream @param {[string, string | null][]} filters @returns {Part} */
 function part(stream, ...filters) {
@@ -125,7 +129,7 @@ function manyParts(names, categoryOf) {
  */
 export function feedOf(definition, { isDry = false, isTransient = false, categoryOf = byFirstDash } = {}) {
   if (definition.dialect === "kurrentdb" && definition.allStreams && definition.allEvents && !isDry && !isTransient)
-    return { ...part("$all"), accepts: ordinaryFilter(definition), isRaw: true };
+    return { ...part("$all"), accepts: definition.options.$includeLinks === true ? WITH_LINKS : WITHOUT_LINKS, isRaw: true, withoutSystem: true };
   if (!isDry && definition.options.handlesDeletedNotifications)
     return { ...part("$all"), accepts: deletionFilter(definition, categoryOf), isRaw: true };
   const types = definition.events.some((type) => type.endsWith("*")) ? null : list(definition.events);

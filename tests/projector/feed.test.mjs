@@ -56,8 +56,8 @@ async function nodeWithAll() {
     messages.push(`id: ${messages.length}\ndata: {}\n\n`);
     for (const response of open) response.write(messages.at(-1));
   };
-  const follow = async (/** @type {string} */ owner, capacity = Infinity) => {
-    const feed = new Feed(node, { path: "/streams/%24all", isRaw: true, capacity }, null, owner);
+  const follow = async (/** @type {string} */ owner, capacity = Infinity, more = {}) => {
+    const feed = new Feed(node, { path: "/streams/%24all", isRaw: true, capacity, ...more }, null, owner);
     while (!feed.isLive) await pause(1);
     return feed;
   };
@@ -96,4 +96,39 @@ test("a feed that is not read holds up no other, and misses nothing", { timeout:
   const late = await takeIds(slow, all.length);
   [slow, quick].forEach((feed) => feed.close());
   assert.deepEqual(late, all);
+});
+
+test("a filter runs once for all feeds that have it, and for no other", { timeout: 60000 }, async () => {
+  const { open, append, follow } = await nodeWithAll();
+  let calls = 0;
+  const accepts = () => ++calls > 1;
+  const feeds = [await follow("ann", Infinity, { accepts }), await follow("ann", Infinity, { accepts }), await follow("ann")];
+  while (open.size > 1) await pause(1);
+  append();
+  append();
+  const ids = [await takeIds(feeds[0], 1), await takeIds(feeds[1], 1), await takeIds(feeds[2], 2)];
+  feeds.forEach((feed) => feed.close());
+  assert.deepEqual({ calls, ids }, { calls: 2, ids: [[1], [1], [0, 1]] });
+});
+
+test("a feed with the system's streams shares no connection with one without them", { timeout: 60000 }, async () => {
+  const { open, follow } = await nodeWithAll();
+  const feeds = [await follow("ann", Infinity, { withoutSystem: true }), await follow("ann"), await follow("ann")];
+  while (open.size > 2) await pause(1);
+  const paths = [...open].map(({ req }) => req.url);
+  feeds.forEach((feed) => feed.close());
+  assert.deepEqual(paths, ["/streams/%24all?withoutSystem=true", "/streams/%24all"]);
+});
+
+test("a feed of $all tells how far it is once it has skipped many events", { timeout: 60000 }, async () => {
+  const { append, follow } = await nodeWithAll();
+  append();
+  const feed = await follow("ann", Infinity, { accepts: () => false });
+  await feed.fetch(1);
+  const next = feed.fetch(1);
+  append();
+  while (feed.last !== 1) await pause(1);
+  for (let i = 0; i < 999; i++) append();
+  assert.deepEqual(await next, { lines: [], ids: [], last: 1000 });
+  feed.close();
 });

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "fcgi/auth/projector.h"
 #include "fcgi/http/filtering.h"
 #include "fcgi/http/formats/json_line.h"
 #include "fcgi/http/options.h"
@@ -14,6 +15,7 @@
 #include "lib/clock.h"
 #include "lib/logging/log.h"
 #include "store/events/filter.h"
+#include "store/events/name.h"
 
 /* Of a page: a client that does not read holds it in the worker's memory. */
 #define PAGE_BYTES ((size_t)128 << 10)
@@ -30,10 +32,15 @@
 /* A client that reads nothing for this long is cut off. */
 #define UNREAD_MS 60000
 
+/* An eager feed rests as if it had been woken in vain only so often: 8 ms. */
+#define EAGER_IDLE_READS 3
+
 struct live_feed {
 	struct subscriber subscriber; /* first, so each leads to the other */
 	int64_t reported;             /* the place that the client knows */
 	bool has_caught_up;           /* that has been reported */
+	bool is_eager;
+	bool omits_system; /* streams, and their metadata */
 };
 
 /*
@@ -111,11 +118,29 @@ read_last(struct request *r, struct subscriber *s)
 	return true;
 }
 
+/* Only rill-projector can ask for these. */
+static void
+read_projector_options(struct request *r, struct live_feed *f)
+{
+	if (!projector_is_caller(r))
+		return;
+	f->is_eager = header_is(request_query(r, "eager"), "true");
+	f->omits_system = header_is(request_query(r, "withoutSystem"), "true");
+}
+
+static bool
+is_of_system(struct slice stream)
+{
+	return name_is_system(
+	    name_is_meta(stream) ? name_base(stream) : stream);
+}
+
 /* Links that lead nowhere, or where the client may not go, are left out. */
 static void
 print_events(struct buf *b, struct live_feed *f, struct page *pg)
 {
 	const struct entry *e;
+	bool is_omitted = false;
 	size_t i;
 
 	for (i = 0; i < page_count(pg); i++) {
@@ -123,10 +148,17 @@ print_events(struct buf *b, struct live_feed *f, struct page *pg)
 		if (e->link == LINK_BROKEN)
 			continue;
 		f->reported = subscriber_place(&f->subscriber, e);
+		is_omitted = f->omits_system && is_of_system(e->stream);
+		if (is_omitted)
+			continue;
 		print_id(b, f->reported);
 		buf_add_str(b, "data: ");
 		json_line_print(b, e, f->reported, false);
 		buf_add_str(b, "\n\n");
+	}
+	if (is_omitted) {
+		print_id(b, f->reported);
+		buf_add_char(b, '\n');
 	}
 }
 
@@ -178,6 +210,8 @@ print_page(struct request *r, struct subscriber *s)
 	f->has_caught_up = f->has_caught_up || s->is_caught_up;
 	if (b->n > 0)
 		s->wake_ms = now + HEARTBEAT_MS;
+	if (f->is_eager && s->idle_reads > EAGER_IDLE_READS)
+		s->idle_reads = EAGER_IDLE_READS;
 }
 
 /*
@@ -228,6 +262,7 @@ live_feed_serve(struct request *r, struct slice stream)
 		    .max_bytes = PAGE_BYTES,
 		    .may_start_over = true,
 		    .print = print_page};
+		read_projector_options(r, r->context);
 	}
 	s->stream = stream;
 	s->filter = &filter;
