@@ -2,6 +2,7 @@
 
 import http from "node:http";
 import https from "node:https";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import { redact, log } from "./log.mjs";
 
@@ -14,8 +15,8 @@ const RETRY_LATER = [408, 429];
 
 /** @typedef {{ status: number, headers: http.IncomingHttpHeaders, body: Buffer }} Response */
 
-/** @param {number} ms @returns {Promise<void>} */
-export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+/** @param {number} ms @param {AbortSignal} [signal] ends it early, without an error @returns {Promise<void>} */
+export const pause = (ms, signal) => sleep(ms, undefined, { signal }).catch(() => {});
 
 export const address = (/** @type {string} */ stream) => `/streams/${encodeURIComponent(stream)}`;
 
@@ -140,7 +141,7 @@ export class Node {
     for (;;) {
       const response = await this.request(method, path, options).catch(() => null);
       if (response && response.status !== 503 && response.status !== 502 && response.status !== 504) return response;
-      if (!options.signal?.aborted) await pause(PAUSE_MS);
+      await pause(PAUSE_MS, options.signal);
       options.signal?.throwIfAborted();
     }
   }

@@ -3,6 +3,7 @@
 import { setMaxListeners } from "node:events";
 
 import { readCategoryRule } from "./category.mjs";
+import { checkpointSlot } from "./checkpoints.mjs";
 import { Emitted } from "./emitted.mjs";
 import { Engine, Exhausted } from "./engine/engine.mjs";
 import { Feed, Unreadable } from "./feed.mjs";
@@ -45,7 +46,6 @@ const MAX_UNBUFFERED = 100000; // events after a fault, for which that is not do
 const MAX_SKIPPED = 5000; // positions that the feed may skip before that is recorded
 const MAX_RESULTS = 2000;
 const POLL_MS = 5000;
-const SLOT_MS = 20;
 const PAUSE_MS = 1000;
 const AGAIN = Symbol("the next attempt goes on from the progress that was written");
 const NOTHING = { states: [], fresh: [], deleted: [], writes: [], results: [] };
@@ -60,23 +60,9 @@ function nameOf(line) {
   return `${eventNumber}@${streamId}`;
 }
 
-let nextSlot = 0;
-
 /** @param {import("./engine/engine.mjs").Outcome} outcome */
 const changesNothing = ({ fault, states, writes, results, logs }) =>
   !fault && states.length + writes.length + results.length + logs.length === 0;
-
-/**
- * Reserve a time to write a checkpoint for events that have changed nothing.  One event can wake hundreds of
- * projections.  If all that ignore it wrote one at once, the few that have output would wait behind them.
- * @returns {Promise<void> | null} null: now
- */
-function checkpointSlot() {
-  const now = performance.now();
-  const wait = nextSlot - now;
-  nextSlot = Math.max(now, nextSlot) + SLOT_MS;
-  return wait > 0 ? pause(wait) : null;
-}
 
 export class Runner {
   #node;
@@ -116,6 +102,8 @@ export class Runner {
   #kept = NONE_KEPT;
   /** Until then, a checkpoint for kept events that have changed nothing waits. @type {Promise<void> | null} */
   #slot = null;
+  /** The outcome of the kept events, if the engine has returned it. @type {import("./engine/engine.mjs").Outcome | null} */
+  #deferred = null;
   #hasCaughtUp = false; // and its status shows it
   #hasKept = false; // since it was started
   #writtenAt = -Infinity;
@@ -182,7 +170,7 @@ export class Runner {
     }
     // Whoever has changed the definition also has this runner stopped; until then it tries.
     if (!(error instanceof Superseded)) log(`${this.#name}: ${isDueToEvents || error instanceof SyntaxError ? redact(error.message) : error.message}`);
-    await pause(PAUSE_MS);
+    await pause(PAUSE_MS, this.#abort.signal);
   }
 
   get #batchSize() {
@@ -378,7 +366,8 @@ export class Runner {
       const outcome = await this.#callEngine(lines.slice(done), links.slice(done), this.#mayKeep, migratedIds.slice(done));
       done += outcome.handled;
       if (outcome.handled > 0) this.#keep(outcome.handled, ids[done - 1], lines[done - 1]);
-      if (!outcome.isKept && !this.#defer(outcome)) await this.#writeKept(outcome);
+      this.#deferred = !outcome.isKept && this.#defer(outcome) ? outcome : null;
+      if (!outcome.isKept && !this.#deferred) await this.#writeKept(outcome);
       if (outcome.fault) throw new Failed(formatFault(outcome.fault));
       if (this.#singleSteps > 0) await this.#endSingleStep(lines[0]);
     }
@@ -393,7 +382,7 @@ export class Runner {
 
   /** Write the output that the engine keeps. */
   async #flush() {
-    if (this.#kept.handled > 0) await this.#writeKept(await this.#callEngine([], [], false));
+    if (this.#kept.handled > 0) await this.#writeKept(this.#deferred ?? await this.#callEngine([], [], false));
   }
 
   /** @param {import("./engine/engine.mjs").Outcome} outcome of all events that were kept */
