@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 
+import { appendTogether } from "./checkpoints.mjs";
 import { redact } from "./log.mjs";
 import { address } from "./node.mjs";
 import { hideEarlierRuns } from "./reset.mjs";
@@ -110,6 +111,8 @@ export class Writer {
     const step = { outcome, copies: await this.#readCopies(outcome.writes), progress };
     for (let tries = 0; ; tries++) {
       const { appends, states } = await this.#print(step);
+      const isCheckpoint = appends.length === 2 && states.every((piece) => piece.length === 0);
+      if (isCheckpoint && (await appendTogether(this.#node, appends, this.#signal))) return void this.#version++;
       const isForeign = appends.some(({ stream }) => !isReserved(baseOf(stream) ?? stream));
       // The response lists each stream, megabytes of them; only the versions of those that are known here matter.
       const isListWanted = appends.some(({ stream }) => this.#known.has(stream));
