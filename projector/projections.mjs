@@ -55,7 +55,7 @@ export class Projections {
 
   async #start() {
     // From before they are listed, so that no change is missed in between.
-    const feed = new Feed(this.#node, { path: `/streams/%24all?stream=${[`${PREFIX}*`, DEFINITIONS].map(encodeURIComponent)}` }, "end");
+    const feed = new Feed(this.#node, { path: `/streams/%24all?stream=${[`${PREFIX}*`, DEFINITIONS].map(encodeURIComponent)}&eager=true` }, "end");
     this.#feed = feed;
     while (!feed.isLive && feed.isEmpty && !this.#isStopped) await feed.fetch(0);
     this.#indexes.refresh();
