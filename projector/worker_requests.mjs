@@ -94,6 +94,7 @@ async function serve(node, socket, onUse) {
     if (text === "") return; // a check that the projector runs
     keepalive = setInterval(() => socket.write(" "), KEEPALIVE_MS);
     const request = JSON.parse(text);
+    if (Object.keys(request).length === 0) return void socket.end("{}"); // a check that it responds
     if ("used" in request) {
       onUse(request.used);
       socket.destroy();
