@@ -35,6 +35,7 @@ TITLES = {
     "groups": "Consumer groups: messages fetched and acknowledged",
     "projections": "JavaScript projections",
     "projection-starts": "Starting projections, and idle ones",
+    "tenants": "Three projections of fromAll() for each of many tenants",
     "moving": "Migration",
     "moving-grpc": "Migration over gRPC and over HTTP",
     "long-links": "Three nodes with a round trip of 20 ms between them",

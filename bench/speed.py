@@ -32,7 +32,7 @@ from load import Missing, fill
 from node import SOURCE, Node
 from parts import appends, calls, cluster, dialogues, fronts, gateway, groups, growth, \
     indexes, live, moving, packages, polls, projection_starts, projections, reads, \
-    release, rivals, shop, sizes, tags, worst
+    release, rivals, shop, sizes, tags, tenants, worst
 
 MEASURES = {
     "shop": shop.measure, "worst": worst.measure, "batch": release.measure_batch,
@@ -47,7 +47,7 @@ MEASURES = {
     "tcp": packages.measure,
     "indexes": indexes.measure, "live": live.measure, "polls": polls.measure,
     "groups": groups.measure, "projections": projections.measure,
-    "projection-starts": projection_starts.measure,
+    "projection-starts": projection_starts.measure, "tenants": tenants.measure,
     "moving": moving.measure, "moving-grpc": moving.measure_grpc,
     "sizes": sizes.measure,
     "stream": growth.measure_stream, "growth": growth.measure,
