@@ -345,8 +345,7 @@ find_contradiction(const struct conf_issuer *c)
 		       "may sign in";
 	if (names_have(&c->audience_claim, "iss"))
 		return "\"audience_claim\" cannot be \"iss\", which is the "
-		       "same "
-		       "in all of an issuer's tokens";
+		       "same in all of an issuer's tokens";
 	if (direct + (c->discovery_url != NULL) > 1)
 		return "an issuer takes only one of \"discovery_url\", "
 		       "\"keys_url\" and \"keys_file\"";

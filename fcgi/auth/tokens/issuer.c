@@ -247,8 +247,8 @@ warn_of_settings(const struct conf_issuer *conf)
 	if (admits != NULL)
 		log_warn(TOPIC,
 		    "INSECURE: the issuer %s (%s) is shared, so %s can sign "
-		    "in; "
-		    "limit it by \"required_claims\" or \"require_role\"",
+		    "in; limit it by \"required_claims\" or "
+		    "\"require_role\"",
 		    conf->name, conf->issuer, admits);
 }
 
