@@ -17,9 +17,9 @@
 static const struct member members[] = {
     {{"10.0.0.1:7001", 13}, {"http://a.example:2113", 21},
 	{{"192.0.2.1", 9}, 1113, 1115}, MEMBER_MASTER, true, SEEN, 2074, 0, 0,
-	0},
+	0, 0},
     {{"[fd00::2]:7001", 14}, {"https://[fd00::2]/es", 20},
-	{{"fd00::2", 7}, 0, 0}, MEMBER_REPLICA, false, SEEN, -1, 0, 0, 0},
+	{{"fd00::2", 7}, 0, 0}, MEMBER_REPLICA, false, SEEN, -1, 0, 0, 0, 0},
 };
 
 static const struct gossip cluster = {
@@ -139,7 +139,7 @@ a_lone_node_is_one_member(void **state)
 {
 	static const struct member alone = {{"", 0},
 	    {"http://127.0.0.1:2113", 21}, {{"127.0.0.1", 9}, 1113, 0},
-	    MEMBER_MASTER, true, SEEN, 7, 0, 0, 0};
+	    MEMBER_MASTER, true, SEEN, 7, 0, 0, 0, 0};
 	static const struct gossip g = {
 	    .members = &alone, .n = 1, .url = {"http://127.0.0.1", 16}};
 	const char *text = print(&g, MEDIA_JSON);
