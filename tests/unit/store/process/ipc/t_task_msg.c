@@ -145,7 +145,8 @@ a_consumer_arrives_with_its_acks(void **state)
 	struct buf list = {0}, b = {0};
 	struct forward_request *f;
 	struct task_consumer *got;
-	struct ack v = {ACK_PARK, fixture_id('a'), 12, slice_str("declined")};
+	struct ack v = {
+	    ACK_PARK, fixture_id('a'), 12, slice_str("declined"), false};
 
 	(void)state;
 	ack_add(&list, &v);
