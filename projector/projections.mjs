@@ -10,6 +10,7 @@ import { Limiter } from "./limiter.mjs";
 import { log } from "./log.mjs";
 import { History } from "./migrated/history.mjs";
 import { LINES, address, linesOf, pause } from "./node.mjs";
+import { awaitOutput } from "./output_wait.mjs";
 import { Runner } from "./runner.mjs";
 import { nameOfRights } from "./screen.mjs";
 import { removeStateStreams } from "./state_streams.mjs";
@@ -127,6 +128,12 @@ export class Projections {
       if (number === known.number) known.runner = new Runner(this.#node, name, number, { ...stored, runAs }, this.#limiter);
     }
     if (!stored.deleted) this.#removeFormer(name, stored.former ?? []);
+  }
+
+  /** See output_wait.mjs. @param {string} name @param {number} position @returns {Promise<void>} */
+  async awaitOutput(name, position) {
+    const runner = this.#known.get(name)?.runner;
+    if (runner) await awaitOutput(runner, position);
   }
 
   /** A client has read it. @param {string} name */

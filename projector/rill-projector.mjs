@@ -187,7 +187,7 @@ for (;;) {
     projections = null;
   }
   if ((role === "master" || role === "slave") && !isServing) {
-    await serveWorkers(config.data, node, (name) => projections?.recordUse(name));
+    await serveWorkers(config.data, node, () => projections);
     isServing = true;
     log(`serves ${options.url ?? config.url}`, "info", PROGRAM);
   }

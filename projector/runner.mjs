@@ -104,6 +104,8 @@ export class Runner {
   #slot = null;
   /** The outcome of the kept events, if the engine has returned it. @type {import("./engine/engine.mjs").Outcome | null} */
   #deferred = null;
+  #isFetching = false; // everything that it has fetched is handled
+  #hasEnded = false;
   #hasCaughtUp = false; // and its status shows it
   #hasKept = false; // since it was started
   #writtenAt = -Infinity;
@@ -127,6 +129,17 @@ export class Runner {
     this.#feedOf = feedOf(stored.definition);
     this.#ends = stored.mode !== "Continuous";
     this.ended = stored.mode === "Transient" ? this.#runLimited(limiter) : this.#run();
+    this.ended.finally(() => (this.#hasEnded = true));
+  }
+
+  /** The position up to which the output of all events is written.  null: it has ended, or does not read $all itself.
+   * @returns {number | null} */
+  get writtenUpTo() {
+    const feed = this.#feed;
+    if (this.#hasEnded || this.#feedOf.stream !== "$all" || !this.#feedOf.isRaw) return null;
+    const hasNoOutput = this.#committed === this.#progress && (this.#kept.handled === 0 || this.#deferred !== null);
+    const isIdle = this.#isFetching && feed?.isEmpty && hasNoOutput;
+    return isIdle && typeof feed.last === "number" ? feed.last : this.#committed?.id ?? -1;
   }
 
   /** @param {import("./limiter.mjs").Limiter} limiter */
@@ -346,12 +359,15 @@ export class Runner {
 
   /** null: its stream was deleted for good, which in KurrentDB is no fault. @param {Feed | Merge} feed */
   async #fetch(feed) {
+    this.#isFetching = true;
     try {
       const max = this.#singleSteps > 0 ? 1 : this.#batchSize;
       return await (this.#screen?.fetch(feed, max) ?? feed.fetch(max));
     } catch (error) {
       if (error instanceof Unreadable && error.status === GONE && this.#stored.definition.dialect) return null;
       throw error;
+    } finally {
+      this.#isFetching = false;
     }
   }
 

@@ -13,6 +13,7 @@ import { nameOfRights } from "./screen.mjs";
 import { feedOf } from "./source.mjs";
 
 /** @typedef {import("./engine/engine.mjs").Definition} Definition */
+/** @typedef {() => import("./projections.mjs").Projections | null} Running null: this node runs none */
 /** @typedef {import("./engine/engine.mjs").Dialect} Dialect */
 
 const checks = new Limiter({ perOwner: 4, total: 8, maxWaiting: 28, timeoutMs: 20000 });
@@ -84,8 +85,8 @@ function replyTo(node, request) {
   return limited(checks, owner, () => check({ ...request, as: owner }));
 }
 
-/** @param {import("./node.mjs").Node} node @param {net.Socket} socket @param {(name: string) => void} onUse */
-async function serve(node, socket, onUse) {
+/** @param {import("./node.mjs").Node} node @param {net.Socket} socket @param {Running} running */
+async function serve(node, socket, running) {
   socket.on("error", () => socket.destroy());
   /** @type {NodeJS.Timeout | undefined} */
   let keepalive;
@@ -95,8 +96,9 @@ async function serve(node, socket, onUse) {
     keepalive = setInterval(() => socket.write(" "), KEEPALIVE_MS);
     const request = JSON.parse(text);
     if (Object.keys(request).length === 0) return void socket.end("{}"); // a check that it responds
-    if ("used" in request) {
-      onUse(request.used);
+    if ("used" in request || "await" in request) {
+      if ("used" in request) running()?.recordUse(request.used);
+      else await running()?.awaitOutput(request.await, request.position);
       socket.destroy();
       return;
     }
@@ -110,14 +112,14 @@ async function serve(node, socket, onUse) {
 
 /** Listen on a socket that only the node's user can open.
  * @param {string} folder @param {import("./node.mjs").Node} node
- * @param {(name: string) => void} onUse called when a client reads a transient projection @returns {Promise<net.Server>} */
-export function serveWorkers(folder, node, onUse) {
+ * @param {Running} running @returns {Promise<net.Server>} */
+export function serveWorkers(folder, node, running) {
   // A socket's address has at most 107 bytes, however long the folder's is.
   const path = `/proc/self/fd/${openSync(folder, constants.O_RDONLY | constants.O_DIRECTORY)}/projector.socket`;
   // The last one's stays until then: where there is none, a node reports that the projector is missing.
   const draft = `${path}.new`;
   rmSync(draft, { force: true });
-  const server = net.createServer({ allowHalfOpen: true }, (socket) => serve(node, socket, onUse));
+  const server = net.createServer({ allowHalfOpen: true }, (socket) => serve(node, socket, running));
   return new Promise((resolve, reject) => {
     server.on("error", reject);
     server.listen(draft, () => {

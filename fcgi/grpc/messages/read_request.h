@@ -40,6 +40,7 @@ struct read_call {
 	struct subscriber subscriber; /* if it subscribes */
 	size_t burst; /* events read since there were none left */
 	bool has_begun, has_caught_up, has_checkpoint;
+	bool has_awaited_output; /* see output_wait.h */
 	int64_t end;        /* the last place that there was at the beginning */
 	int64_t checkpoint; /* the last place that was reported */
 	int64_t counted;    /* the place up to which events are counted */

@@ -16,6 +16,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/export.h"
 #include "fcgi/service/export_audit.h"
+#include "fcgi/service/projections/output_wait.h"
 #include "lib/config/conf.h"
 #include "store/process/store.h"
 #include "store/read/feed_read.h"
@@ -166,18 +167,14 @@ serve_subscription(struct request *r, struct read_call *c)
 	streaming_send(r);
 }
 
-/*
- * A range ends with the event that was the last when the read began.  A count
- * of 0 still reads one event, to return the stream's last number or its error.
- */
+/* read->arg is the struct feed_read to fill in. */
 static bool
-read_range(
-    struct request *r, const struct read_options *o, struct range_page *p)
+read_page(struct request *r, struct consistent_read *read)
 {
-	struct read_call *c = r->context;
-	struct feed_read *rd = &p->read;
-	size_t n = c->count < c->page_size ? (size_t)c->count : c->page_size;
-	struct consistent_read read = {.options = o, .arg = rd};
+	const struct read_call *c = r->context;
+	const size_t n =
+	    c->count < c->page_size ? (size_t)c->count : c->page_size;
+	struct feed_read *rd = read->arg;
 
 	*rd = (struct feed_read){.source = {.name = c->stream,
 				     .who = r->who,
@@ -190,8 +187,59 @@ read_range(
 	    .n = n + (n == 0),
 	    .resumes = true,
 	    .page = r->page};
-	if (!read_page_within(r, &read, PAGE_BYTES * page_scale(c)) ||
-	    !read_check_index_place(r, &read))
+	return read_page_within(r, read, PAGE_BYTES * page_scale(c)) &&
+	       read_check_index_place(r, read);
+}
+
+/* Empty, unless the page would end a range with a projection's fresh output. */
+static struct slice
+find_busy_writer(const struct request *r, const struct feed_read *rd)
+{
+	const struct read_call *c = r->context;
+	const size_t n = page_count(r->page);
+
+	if (c->is_back || !rd->source.is_own || c->has_awaited_output ||
+	    n == 0 || c->count <= n ||
+	    rd->walk.next <= (c->has_begun ? c->end : rd->source.stream.last))
+		return slice("", 0);
+	return output_wait_writer(&page_entry(r->page, n - 1)->event);
+}
+
+/* If a projection may add to the page, wait for it and read the page again. */
+static bool
+await_writer(struct request *r, struct consistent_read *read)
+{
+	struct read_call *c = r->context;
+	const struct feed_read *rd = read->arg;
+	struct slice writer;
+
+	if (read->outcome != ERR_OK ||
+	    (writer = find_busy_writer(r, rd)).n == 0)
+		return true;
+	if (!streaming_need_connection(r))
+		return false;
+	c->has_awaited_output = true;
+	output_wait(r, writer);
+	if (!read_page(r, read))
+		return false;
+	c->end = rd->source.stream.last;
+	return true;
+}
+
+/*
+ * A range ends with the event that was the last when the read began, or when
+ * the projection that writes the stream had caught up.  A count
+ * of 0 still reads one event, to return the stream's last number or its error.
+ */
+static bool
+read_range(
+    struct request *r, const struct read_options *o, struct range_page *p)
+{
+	struct read_call *c = r->context;
+	struct feed_read *rd = &p->read;
+	struct consistent_read read = {.options = o, .arg = rd};
+
+	if (!read_page(r, &read) || !await_writer(r, &read))
 		return false;
 	p->is_last = p->is_missing = read.outcome == ERR_NO_STREAM;
 	if (read.outcome != ERR_OK)
@@ -302,7 +350,7 @@ serve_range(struct request *r, const struct read_call *c)
 		return streaming_take_slot(r, WAIT_READ) &&
 		       stream_range(r, &o, &p);
 	print_range(r, &p);
-	if (!p.is_missing && p.read.source.is_own)
+	if (!p.is_missing && p.read.source.is_own && !c->has_awaited_output)
 		response_cache_store(r, &p.read.source.stream, &key);
 	/* No thread waits for a client to read more than the socket holds. */
 	if (r->reply.body.n > SOCKET_BYTES && streaming_take_slot(r, WAIT_READ))

@@ -19,6 +19,7 @@
  *   {}                        there are too many requests
  *
  * The notice {"used": NAME} keeps a transient projection from expiring.
+ * {"await": NAME, "position": N} is that of output_wait.h.
  */
 #ifndef FCGI_SERVICE_PROJECTIONS_PROJECTOR_H
 #define FCGI_SERVICE_PROJECTIONS_PROJECTOR_H

@@ -65,19 +65,40 @@ sidecar_accepts(const char *folder, const char *name)
 	return accepts;
 }
 
+/* Drops the notice.  Returns the connection, or less than 0. */
+static int
+send_notice(const char *folder, const char *name, json_t *notice, int timeout_s)
+{
+	char *text = json_dumps(notice, JSON_COMPACT);
+	const int fd =
+	    text != NULL ? unix_socket_connect(folder, name, timeout_s) : -1;
+
+	if (fd >= 0)
+		send_line(fd, text);
+	free(text);
+	json_decref(notice);
+	return fd;
+}
+
 void
 sidecar_notify(const char *folder, const char *name, json_t *notice)
 {
-	char *text = json_dumps(notice, JSON_COMPACT);
-	int fd =
-	    text != NULL ? unix_socket_connect(folder, name, TIMEOUT_S) : -1;
+	const int fd = send_notice(folder, name, notice, TIMEOUT_S);
 
-	if (fd >= 0) {
-		send_line(fd, text);
+	if (fd >= 0)
 		close(fd);
-	}
-	free(text);
-	json_decref(notice);
+}
+
+void
+sidecar_await(const char *folder, const char *name, json_t *notice)
+{
+	const int fd = send_notice(folder, name, notice, PROBE_S);
+	char byte;
+
+	if (fd < 0)
+		return;
+	TEMP_FAILURE_RETRY(recv(fd, &byte, 1, 0));
+	close(fd);
 }
 
 static bool

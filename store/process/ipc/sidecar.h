@@ -29,6 +29,9 @@ bool sidecar_accepts(const char *folder, const char *name);
 void sidecar_notify(
     const char *folder, const char *name, struct json_t *notice);
 
+/* The same, but wait up to two seconds until it closes the connection. */
+void sidecar_await(const char *folder, const char *name, struct json_t *notice);
+
 /*
  * Ask it, once it listens: it is given some seconds to start, and 15 to answer.
  * The request is released, and the caller releases *response.  ERR_NO_STREAM:
