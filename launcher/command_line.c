@@ -58,6 +58,9 @@ static const char help[] =
     "                    and exit; nothing is created or changed\n"
     "  --default-data FOLDER\n"
     "                    for images: used if no other volume is mounted\n"
+    "  --prefer-data FOLDER\n"
+    "                    for images: KurrentDB's folder to use if no volume\n"
+    "                    is named\n"
     "  --health-check    exit with 0 if the node in this container is live\n"
     "  --help            show this and exit\n"
     "  --version         show the version and exit\n"
@@ -74,7 +77,7 @@ static const char version[] = "rill " PACKAGE_VERSION "\n"
 
 static const char *const with_value[] = {"--listen", "--port", "--tcp",
     "--proxy", "--tcp-proxy", "--workers", "--config", "--set",
-    "--default-data", NULL};
+    "--default-data", "--prefer-data", NULL};
 
 struct parser {
 	struct plan *plan;
@@ -271,6 +274,7 @@ command_line_read(struct plan *plan, struct overrides *o, char **arguments)
 	plan->workers = require_number(
 	    "WORKERS", last_value(&p, "--workers", "1"), PLAN_MAX_WORKERS);
 	plan->tcp.option = last_value(&p, "--tcp", "");
+	plan->preferred_data = last_value(&p, "--prefer-data", NULL);
 	plan->default_data = last_value(&p, "--default-data", NULL);
 	if ((config = last_value(&p, "--config", NULL)) != NULL)
 		parse_config(&p, config);

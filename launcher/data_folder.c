@@ -88,16 +88,18 @@ find_best_mount(const char *const *folders)
 
 /*
  * An image has all three folders, so what counts is which one is in use.  Among
- * anonymous volumes, a new store goes where the settings' own server would put
+ * anonymous volumes, a new store goes where the replaced server would put
  * it, since that is the folder which a script empties.
  */
 static const char *
 find_volume(const struct plan *p)
 {
-	const char *first =
-	    p->has_old_names ? EVENTSTORE_FOLDER : KURRENTDB_FOLDER;
-	const char *second =
-	    p->has_old_names ? KURRENTDB_FOLDER : EVENTSTORE_FOLDER;
+	const bool is_old =
+	    p->preferred_data != NULL
+		? strcmp(p->preferred_data, EVENTSTORE_FOLDER) == 0
+		: p->has_old_names;
+	const char *first = is_old ? EVENTSTORE_FOLDER : KURRENTDB_FOLDER;
+	const char *second = is_old ? KURRENTDB_FOLDER : EVENTSTORE_FOLDER;
 	const char *const folders[] = {first, second, p->default_data, NULL};
 	const char *used = NULL, *mounted = find_best_mount(folders);
 	size_t i;

@@ -61,15 +61,16 @@ struct plan {
 	bool has_few_tasks; /* under its container's limit */
 	bool wants_projector, wants_connector;
 
-	const char *named_data;   /* the argument DATA, or NULL */
-	const char *default_data; /* --default-data, or NULL */
-	const char *db;           /* KurrentDB's setting, or NULL */
-	bool is_temporary;        /* MemDb */
-	const char *data;         /* the node's folder */
-	const char *store;        /* that, or one inside it */
-	const char *run;          /* generated files */
-	const char *sockets;      /* the same, unless its path is too long */
-	bool is_new_store;        /* this start creates it */
+	const char *named_data;     /* the argument DATA, or NULL */
+	const char *default_data;   /* --default-data, or NULL */
+	const char *preferred_data; /* --prefer-data, or NULL */
+	const char *db;             /* KurrentDB's setting, or NULL */
+	bool is_temporary;          /* MemDb */
+	const char *data;           /* the node's folder */
+	const char *store;          /* that, or one inside it */
+	const char *run;            /* generated files */
+	const char *sockets;        /* the same, unless its path is too long */
+	bool is_new_store;          /* this start creates it */
 	struct plan_move move;
 
 	const char *given_config;   /* a rill.json to start from, or NULL */

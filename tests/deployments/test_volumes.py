@@ -73,15 +73,19 @@ def test_a_folder_of_roots_with_files_in_it_stays_roots(docker: Docker) -> None:
     assert [path.stat().st_uid for path in (folder, *folder.iterdir())] == [0, 0]
 
 
-@pytest.mark.parametrize("product", ["eventstore", "kurrentdb"])
-def test_emptying_the_data_folder_of_the_settings_own_server_empties_the_store(docker: Docker, product: str) -> None:
-    run = f"docker run -e {product.upper()}_INSECURE=true " + " ".join(
+@pytest.mark.parametrize("product, start", [
+    ("eventstore", "-e EVENTSTORE_INSECURE=true rill"),
+    ("kurrentdb", "-e KURRENTDB_INSECURE=true rill"),
+    ("eventstore", "--entrypoint /opt/eventstore/eventstored rill --insecure"),
+    ("kurrentdb", "-e EVENTSTORE_INSECURE=true --entrypoint /opt/kurrentdb/kurrentd rill")])
+def test_emptying_the_replaced_servers_data_folder_empties_the_store(docker: Docker, product: str, start: str) -> None:
+    run = "docker run " + " ".join(
         f"-v {digit * 64}/_data:/var/lib/{name}" for digit, name in zip("abc", ["eventstore", "kurrentdb", "rill"]))
-    docker(f"{run} --name a rill")
+    docker(f"{run} --name a {start}")
     docker.append("a", "orders", '"old"')
     docker("docker stop a")
     docker(f"{run} --rm --entrypoint sh rill -c 'rm -rf /var/lib/{product}/*'")
-    docker(f"{run} --name b rill")
+    docker(f"{run} --name b {start}")
     docker.append("b", "orders", '"new"')
     read = docker("docker exec b rillctl read orders")
     assert "new" in read and "old" not in read
