@@ -116,6 +116,18 @@ def test_an_event_id_ends_both_if_it_is_given_twice(node: Node, client: GroupCli
     assert info(node, word)["unansweredMessageCount"] == 1
 
 
+def test_a_late_ack_over_http_leaves_a_later_event_open(node: Node, client: GroupClient, word: str) -> None:
+    same = new_id()
+    client.append(word, numbered(0, same))
+    make(node, word)
+    late = take(node, word)
+    answer_for(node, word, late)
+    client.append(word, numbered(1), numbered(2, same), version=0)
+    assert len(take(node, word)) == 2
+    answer_for(node, word, late)
+    assert info(node, word)["unansweredMessageCount"] == 2
+
+
 def test_a_consumer_that_acks_the_targets_of_links_gets_done(node: Node, client: GroupClient, word: str) -> None:
     source, same = f"$ce-{word}", event()
     for n in range(2):

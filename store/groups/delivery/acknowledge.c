@@ -4,7 +4,9 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "lib/clock.h"
 #include "store/bdb/tables/event_ids.h"
+#include "store/bdb/tables/events.h"
 #include "store/events/page.h"
 #include "store/groups/checkpoint.h"
 #include "store/groups/delivery/ack.h"
@@ -22,6 +24,9 @@
 
 /* The least timeout by which messages with one id are spaced out. */
 #define MIN_SPACING_MS 1000
+
+/* The least time for which a late ack is expected. */
+#define MIN_LATE_MS 60000
 
 /* An ack that was found by its event's id, which others may have too. */
 struct guess {
@@ -207,6 +212,30 @@ find_ambiguous(void *arg, const struct message_block *b)
 }
 
 /*
+ * Until its stream repeated the id, an earlier event's message was known by it.
+ * So for a while this may be a late ack of that, even if it is done.  Later it
+ * counts, or a program that acks by event id would never get past this event.
+ */
+static enum err
+check_earlier_event(const struct ack_batch *a, struct ack *ack)
+{
+	const struct open_group *g = a->g;
+	const uint64_t stream = g->feed.source.stream.id;
+	int64_t first, created;
+	enum err e = tbl_event_ids_get(g->tx, stream, &ack->id, &first);
+
+	if (e != ERR_OK || first >= ack->place ||
+	    has_answer(a, first, ack->action))
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	e = tbl_events_created(g->tx, stream, ack->place, &created);
+	if (e == ERR_OK &&
+	    llabs(g->now - created / (CLOCK_TICKS_PER_S / 1000)) <
+		MAX(2 * timeouts_ms(g), MIN_LATE_MS))
+		ack->is_ambiguous = true;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
  * Mark the acks that may mean another message.  Such a nack counts as not
  * found, and so does an ack in a dry run.
  */
@@ -218,10 +247,14 @@ check_guesses(struct ack_batch *a)
 	struct open_group *g = a->g;
 	struct message_block unused;
 	struct ack *ack;
+	size_t i;
 	enum err e;
 
 	if (a->nguesses == 0 || !group_feed_has_ack_ids(&g->feed))
 		return ERR_OK;
+	for (i = 0; g->feed.may_repeat_ids && i < a->nguesses; i++)
+		if ((e = check_earlier_event(a, a->guesses[i].ack)) != ERR_OK)
+			return e;
 	e = tbl_messages_find(g->tx, &g->key, &search, &unused);
 	while (a->nguesses > 0) {
 		ack = a->guesses[--a->nguesses].ack;

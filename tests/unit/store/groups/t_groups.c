@@ -208,6 +208,35 @@ an_ack_counts_though_the_hand_out_was_forgotten(void **state)
 	assert_int_equal(acknowledge_on(f, "s", ACK_DONE, "d"), 0);
 }
 
+static void
+an_id_ends_the_event_that_repeats_it_once_late_acks_are_over(void **state)
+{
+	struct fixture *f = *state;
+	struct event ev = {.id = fixture_id('a'), .type = slice_str("test")};
+	struct new_event again;
+	struct append twin = {.stream = slice_str("s"),
+	    .who = identity_server(),
+	    .expected = 1,
+	    .as_kurrentdb = true,
+	    .events = &again,
+	    .n = 1};
+
+	post(f, "s", "ab");
+	make(f, "");
+	assert_string_equal(fetch(f, 1), "a");
+	acknowledge(f, ACK_DONE, "a");
+	assert_int_equal(new_event_init(&again, &ev), ERR_OK);
+	assert_int_equal(fixture_write(f, &twin), ERR_OK);
+	new_event_fini(&again);
+	assert_string_equal(fetch(f, 9), "ba");
+	acknowledge(f, ACK_DONE, "ba");
+	at(f, 100000);
+	assert_string_equal(fetch(f, 9), "a");
+	acknowledge(f, ACK_DONE, "a");
+	at(f, 200000);
+	assert_string_equal(fetch(f, 9), "");
+}
+
 /* But processes and nodes whose clocks differ a little take nothing away. */
 static void
 a_clock_that_was_set_back_keeps_nothing_away(void **state)
@@ -691,6 +720,8 @@ main(void)
 	    IN_STORE(what_was_acked_never_comes_again),
 	    IN_STORE(a_late_ack_counts),
 	    IN_STORE(an_ack_counts_though_the_hand_out_was_forgotten),
+	    IN_STORE(
+		an_id_ends_the_event_that_repeats_it_once_late_acks_are_over),
 	    IN_STORE(a_clock_that_was_set_back_keeps_nothing_away),
 	    IN_STORE(delays_keep_their_length_when_the_clock_is_set_back),
 	    IN_STORE(what_was_refused_comes_before_what_is_new_and_in_order),
