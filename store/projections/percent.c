@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "lib/buf.h"
+#include "lib/regex/pattern.h"
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/process/transaction.h"
@@ -15,10 +16,15 @@
 #define ALL         "$all"
 #define MAX_SAMPLES 32 /* a source may name thousands of streams */
 
+/* Regular expressions. */
+#define ORDINARY_OR_ITS_METADATA "^(\\$\\$)?[^$]"
+#define NO_LINK                  "^(?!\\$>$)"
+
 struct count {
 	const struct percent_query *query;
 	const json_t *sources;
 	struct filter filter;
+	struct filter raw; /* see make_raw_filter(); with_system: it is used */
 	struct page *page;
 	int samples; /* that are left */
 	struct source_backlog sum;
@@ -56,6 +62,92 @@ make_filter(struct filter *f, const json_t *sources)
 		}
 	if (projection_flag(sources, "allStreams"))
 		filter_list_set(&f->streams, slice_str("*"));
+}
+
+/* False: it does not fit. */
+static bool
+add_with_metadata(struct filter_list *l, struct slice name, bool is_category)
+{
+	struct filter_name one = {.is_prefix = is_category};
+	struct buf meta = {0};
+	bool fits;
+
+	buf_add_str(&meta, "$$");
+	buf_add_slice(&meta, name);
+	if (is_category)
+		buf_add_char(&meta, '-');
+	one.text = buf_slice(&meta);
+	if ((fits = !buf_failed(&meta) && filter_add(l, &one))) {
+		one.text = slice_from(one.text, strlen("$$"));
+		fits = filter_add(l, &one);
+	}
+	buf_fini(&meta);
+	return fits;
+}
+
+/* False: they do not fit. */
+static bool
+add_streams(struct filter_list *l, const json_t *sources)
+{
+	const json_t *streams = json_object_get(sources, "streams"),
+		     *categories = json_object_get(sources, "categories");
+	const char *prefix = index_name_prefix(INDEX_CATEGORY);
+	struct slice name;
+	bool fits = true;
+	size_t i;
+
+	for (i = 0; fits && i < json_array_size(streams); i++) {
+		name = text_of(json_array_get(streams, i));
+		fits = slice_starts(name, prefix)
+			   ? add_with_metadata(
+				 l, slice_from(name, strlen(prefix)), true)
+			   : add_with_metadata(l, name, false);
+	}
+	for (i = 0; fits && i < json_array_size(categories); i++)
+		fits = add_with_metadata(
+		    l, text_of(json_array_get(categories, i)), true);
+	return fits;
+}
+
+/* Whether projector/source.mjs gives it deletions and hidden events too. */
+static bool
+reads_raw(const json_t *sources)
+{
+	return projection_flag(json_object_get(sources, "options"),
+		   "handlesDeletedNotifications") ||
+	       (slice_is(projection_text(sources, "dialect"), "kurrentdb") &&
+		   projection_flag(sources, "allStreams") &&
+		   projection_flag(sources, "allEvents"));
+}
+
+/*
+ * What such a projection gets of $all.  The filter may accept more, such as
+ * metadata that deletes nothing.  False: memory ran out.
+ */
+static bool
+make_raw_filter(struct filter *f, const json_t *sources)
+{
+	const bool is_all = projection_flag(sources, "allStreams");
+	char why[PATTERN_WHY_SIZE];
+
+	f->with_system = true;
+	make_filter(f, sources);
+	f->streams.n = 0;
+	if ((f->types.n > 0 &&
+		(!filter_add(&f->types,
+		     &(struct filter_name){.text = slice_str("$metadata")}) ||
+		    !filter_add(&f->types,
+			&(struct filter_name){
+			    .text = slice_str("$streamDeleted")}))) ||
+	    (!is_all && !add_streams(&f->streams, sources)))
+		filter_fini(f);
+	if (f->streams.n == 0 && !pattern_new(&f->stream_pattern,
+				     slice_str(ORDINARY_OR_ITS_METADATA), why))
+		return false;
+	return !is_all || f->types.n > 0 ||
+	       projection_flag(
+		   json_object_get(sources, "options"), "$includeLinks") ||
+	       pattern_new(&f->type_pattern, slice_str(NO_LINK), why);
 }
 
 /* A source that the checkpoint does not know is read from its start. */
@@ -116,6 +208,26 @@ add_category(struct txn *tx, struct count *c, struct slice category)
 	return e;
 }
 
+/* What its sources do not show counts as unseen, since the count is rough. */
+static enum err
+add_hidden(struct txn *tx, struct count *c)
+{
+	struct source_backlog b =
+	    find_place(c->query->progress, slice_str(ALL));
+	struct source s = {.name = slice_str(ALL),
+	    .who = c->query->reader,
+	    .filter = &c->raw,
+	    .is_live = true};
+	int samples = 1;
+	enum err e;
+
+	b.samples = &samples;
+	e = source_find_backlog(tx, &s, &b, c->page);
+	c->sum.unseen =
+	    MAX(c->sum.unseen, b.events + MIN(b.unseen, 1) - c->sum.events);
+	return e == ERR_DENIED ? ERR_OK : e;
+}
+
 /* A transaction_f. */
 static enum err
 count_backlog(struct txn *tx, void *arg)
@@ -129,30 +241,37 @@ count_backlog(struct txn *tx, void *arg)
 	c->sum = (struct source_backlog){0};
 	c->samples = MAX_SAMPLES;
 	if (projection_flag(c->sources, "allStreams"))
-		return add_source(tx, c, slice_str(ALL));
+		e = add_source(tx, c, slice_str(ALL));
 	for (i = 0; e == ERR_OK && i < json_array_size(streams); i++)
 		e = add_source(tx, c, text_of(json_array_get(streams, i)));
 	for (i = 0; e == ERR_OK && i < json_array_size(categories); i++)
 		e = add_category(tx, c, text_of(json_array_get(categories, i)));
-	return e;
+	return e == ERR_OK && c->raw.with_system ? add_hidden(tx, c) : e;
+}
+
+/* Whether it runs, and has caught up. */
+static bool
+is_following(const struct percent_query *q)
+{
+	return projection_flag(q->projection->definition, "enabled") &&
+	       projection_fault(q->projection, q->progress).n == 0 &&
+	       json_number_value(json_object_get(q->progress, "progress")) >=
+		   100;
 }
 
 /*
  * A projection that has caught up does not record each event that it skips.
- * One that has not may have deletions or hidden events left, which no count
- * shows.
+ * One that is on its way, or faulted, has something left even if none is found.
  */
 static double
 events_left(const struct percent_query *q, const struct source_backlog *sum)
 {
-	const json_t *progress = q->progress;
 	const bool is_enabled =
 	    projection_flag(q->projection->definition, "enabled");
-	const bool is_faulted = projection_fault(q->projection, progress).n > 0;
-	const bool has_caught_up =
-	    json_number_value(json_object_get(progress, "progress")) >= 100;
+	const bool is_faulted =
+	    projection_fault(q->projection, q->progress).n > 0;
 
-	if (is_enabled && has_caught_up && !is_faulted)
+	if (is_following(q))
 		return sum->events;
 	return MAX(sum->events + sum->unseen, is_enabled || is_faulted ? 1 : 0);
 }
@@ -188,9 +307,14 @@ percent_find(struct store *st, const struct percent_query *q, double *percent)
 		return ERR_OK;
 	make_filter(&c.filter, c.sources);
 	c.page = page_new();
-	if ((e = transaction_read(st, count_backlog, &c)) == ERR_OK)
+	if (!is_following(q) && reads_raw(c.sources) &&
+	    slice_is(projection_text(q->progress, "stream"), ALL) &&
+	    !make_raw_filter(&c.raw, c.sources))
+		e = ERR_NO_MEMORY;
+	else if ((e = transaction_read(st, count_backlog, &c)) == ERR_OK)
 		*percent = to_percent(q, &c.sum);
 	page_free(&c.page);
 	filter_fini(&c.filter);
+	filter_fini(&c.raw);
 	return e;
 }

@@ -2,7 +2,7 @@
 
 import pytest
 
-from events import ADMIN, event, new_id, set_metadata, write
+from events import ADMIN, event, new_id, path, set_metadata, write
 from node import Node, wait_until
 from projections import SECONDS, await_fault, await_state, command, make, status
 from users import make_user
@@ -59,6 +59,32 @@ def test_a_stopped_one_falls_behind_only_by_events_that_it_handles(projecting: N
     command(projecting, name, "enable")
     await_end(projecting, name)
     command(projecting, name, "disable")
+
+
+@pytest.mark.parametrize("is_hard", [False, True])
+@pytest.mark.parametrize("source", ["fromCategory('{0}')", "fromStream('{0}-1')", "fromAll()"])
+def test_a_deletion_is_left_to_a_stopped_one(projecting: Node, name: str, source: str, is_hard: bool) -> None:
+    add(projecting, name, 3)
+    make(projecting, name, source.format(name) + f".foreachStream().when({{{COUNT.format(name)}, $deleted() {{}}}})")
+    await_end(projecting, name)
+    command(projecting, name, "disable")
+    assert percent(projecting, name) == 100
+    assert projecting.request("DELETE", path(f"{name}-1"), headers={"ES-HardDelete": str(is_hard)}).status == 204
+    assert percent(projecting, name) < 100
+    command(projecting, name, "enable")
+    await_end(projecting, name)
+    command(projecting, name, "disable")
+
+
+def test_hidden_events_are_left_to_a_stopped_one_that_gets_them(projecting: Node, name: str) -> None:
+    add(projecting, name, 1)
+    set_metadata(projecting, f"{name}-1", {"$tb": 1000})
+    make(projecting, name, "fromAll().when({$any() {}})")
+    await_end(projecting, name)
+    command(projecting, name, "disable")
+    assert percent(projecting, name) == 100
+    add(projecting, name, 5)
+    assert percent(projecting, name) < 100
 
 
 def test_100_means_that_all_appended_events_are_handled(projecting: Node, name: str) -> None:
