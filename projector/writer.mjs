@@ -41,6 +41,15 @@ export class Refused extends Error {}
 /** @param {unknown} stream @param {string} why */
 const cannotWrite = (stream, why) => new Refused(`cannot write to ${JSON.stringify(stream)?.slice(0, 200)}: ${why}`);
 
+/** A web server's own refusal is a page of HTML, which names no limit.
+ * @param {import("./node.mjs").Response} response @param {boolean} [hasStateStreams] */
+function tooLarge({ headers, body }, hasStateStreams) {
+  const why = headers["content-type"]?.includes("html")
+    ? "It is too large for the web server. The body can be at most max_body_bytes, by default 16 MiB." : body.toString().trim();
+  const hint = hasStateStreams ? " Engine version 2 writes a state twice, so a state can take only half of max_body_bytes." : "";
+  return new Refused(`the node rejected the projection's output: ${why}${hint}`);
+}
+
 /** @param {string} type @param {unknown} data @param {unknown} [metadata] @returns {Event} */
 const event = (type, data, metadata) => ({ eventId: randomUUID(), eventType: type, data, metadata });
 
@@ -122,7 +131,8 @@ export class Writer {
         return this.#recordVersions(isListWanted ? JSON.parse(response.body.toString()).streams : []);
       }
       if (response.status === 409) this.#handleConflict(JSON.parse(response.body.toString()).failed, tries === MAX_TRIES);
-      else if (response.status === 400 || response.status === 413)
+      else if (response.status === 413) throw tooLarge(response, hasStateStreams);
+      else if (response.status === 400)
         throw new Refused(`the node rejected the projection's output: ${response.body.toString().trim()}`);
       else throw new Error(`cannot write: ${response.body.toString().trim()}`);
     }

@@ -13,7 +13,7 @@ from events import ADMIN, assert_refused, event, get, new_id, path, set_metadata
 from node import Node, rillctl, wait_until
 from patient import PatientNode
 from projection_calls import call, update
-from projections import COUNT, SECONDS, await_state, command, make, state, status
+from projections import COUNT, SECONDS, await_fault, await_state, command, make, state, status
 from residue import MARK, files_with_mark
 from users import make_user
 
@@ -152,6 +152,15 @@ def test_null_stays_the_state_also_after_a_stop(projecting: Node, name: str) -> 
     write(projecting, f"{name}-1", [event(event_type="last")])
     await_state(projecting, name, [None])
     assert published(projecting, name) == [[None]]
+
+
+@pytest.mark.parametrize("size", [9 << 20, (16 << 20) - 2])
+def test_a_state_that_does_not_fit_twice_faults_with_the_limit(projecting: Node, name: str, size: int) -> None:
+    write(projecting, f"{name}-1", [event()])
+    deploy(projecting, name, f".when({{$any: () => 'x'.repeat({size})}})")
+    await_fault(projecting, name)
+    reason = status(projecting, name)["stateReason"]
+    assert "half of max_body_bytes" in reason and "<" not in reason
 
 
 def test_version_1_publishes_no_states(projecting: Node, name: str) -> None:
