@@ -76,10 +76,38 @@ export const telling = {
 
   async "a comparison with a field that no row shows is offered as a condition"(v) {
     const name = fresh("named");
+    await write(name, ["t", `{"city":"Oslo"}`], ...Array(50).fill(["t", "{}"]));
+    await v.go(`#/streams/${name}`);
+    await narrow(v, "Contains", "city=Oslo");
+    await v.page.getByRole("link", { name: "as a condition on a field" }).click();
+    await shows(v, [0]);
+  },
+
+  async "a name with a dot is a field's name though no row shows it"(v) {
+    const name = fresh("named");
     await write(name, ["t", `{"to":{"city":"Oslo"}}`], ...Array(50).fill(["t", "{}"]));
     await v.go(`#/streams/${name}`);
     await narrow(v, "Contains", "to.city=Oslo");
-    await v.page.getByRole("link", { name: "as a condition on a field" }).click();
+    await shows(v, [0]);
+  },
+
+  async "a field's name still works after a filter without matches"(v) {
+    const name = fresh("named");
+    await write(name, ["t", `{"to":{"city":"Oslo"}}`], ["t", `{"total":1}`]);
+    await v.go(`#/streams/${name}`);
+    await shows(v, [1, 0]);
+    await narrow(v, "Contains", "total>1000");
+    await v.page.getByText("No events match").waitFor();
+    await narrow(v, "Contains", "city=Oslo");
+    await shows(v, [0]);
+  },
+
+  async "a field that a row shows as null is found by that"(v) {
+    const name = fresh("named");
+    await write(name, ["t", `{"to": null}`], ["t", `{"to": 1, "from": null}`]);
+    await v.go(`#/streams/${name}`);
+    await shows(v, [1, 0]);
+    await narrow(v, "Contains", "to=null");
     await shows(v, [0]);
   },
 

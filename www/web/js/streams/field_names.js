@@ -9,6 +9,7 @@ const PLAIN_NAME = /^[\p{L}$_][\p{L}\p{N}$_-]*(\.[\p{L}\p{N}$_*-]+)*/u;
 
 /**
  * @typedef {import("../widgets/json.js").Leaf} Leaf
+ * @typedef {Leaf & { written: string }} Member written: its name and value, as they stand in the data
  * @typedef {{ name: string, pointer: string, leaf?: Leaf }} Field one of the names that a pointer goes by
  */
 

@@ -5,13 +5,13 @@
 import { address, queryString } from "../address.js";
 import { json } from "../api.js";
 import { fill, h } from "../dom.js";
-import { findCondition, labelOf } from "./field_names.js";
-import { isCondition } from "./matches.js";
+import { findCondition, guessCondition, labelOf } from "./field_names.js";
+import { isCondition, satisfies } from "./matches.js";
 import { localTime } from "../widgets/time.js";
 
 const MAX_SUGGESTED = 200; // names of fields
 
-/** @typedef {import("../widgets/json.js").Leaf} Leaf */
+/** @typedef {import("./field_names.js").Member} Member */
 /** @typedef {{ type: string, stream: string, since: string, until: string, where: string[], contains: string[], index: string,
  *   system: string, column: string[] }} Filter */
 
@@ -59,16 +59,30 @@ function timeOf(field, was) {
   return field.value === toLocal(was) ? was : toUtc(field.value);
 }
 
+/** Of the last rows that were shown, for a filter that follows one without matches. @type {{ feed: string, members: Member[] }} */
+let lastShown = { feed: "", members: [] };
+
+/** A name with a dot is taken for a field's, even if no row shows it.
+ * @param {string} text @param {Member[]} members @param {Filter} was @returns {string | null} null: it is a text */
+function conditionIn(text, members, was) {
+  const known = findCondition(text, members, was);
+  if (known === null && isCondition(text)) return text.replace(/ *([<>!]?=) */, "$1");
+  return known ?? (/^[^<>=]*\./.test(text) ? guessCondition(text) : null);
+}
+
 /**
  * name=value or /pointer>5 asks for a value there, anything else for a text.
- * @param {string[]} texts @param {Filter} was @param {Leaf[]} leaves of the rows, for their names
+ * @param {string[]} texts @param {Filter} was @param {Member[]} leaves of the rows, for their names
  */
 function conditionsOf(texts, was, leaves) {
   const all = texts.map((typed) => {
     if (was.where.includes(typed)) return { where: typed };
     if (was.contains.includes(typed)) return { contains: typed };
-    const text = typed.trim(), where = findCondition(text, leaves, was) ?? (isCondition(text) ? text.replace(/ *([<>!]?=) */, "$1") : null);
-    return where === null ? { contains: text } : { where };
+    const text = typed.trim(), where = conditionIn(text, leaves, was);
+    if (where === null) return { contains: text };
+    // To the node, a null is no value, so it is looked for as a text.
+    const empty = leaves.find((leaf) => leaf.text === "null" && where.endsWith("=null") && satisfies(where, leaf));
+    return empty ? { contains: empty.written } : { where };
   });
   return { contains: all.flatMap(({ contains }) => contains ?? []), where: all.flatMap(({ where }) => where ?? []) };
 }
@@ -76,7 +90,7 @@ function conditionsOf(texts, was, leaves) {
 /**
  * The fields; another address is gone to when one of them has changed.
  * @param {string} feed its name @param {Filter} filter @param {boolean} hasStreams whether it has events of several
- * @param {() => Leaf[]} readLeaves the members of the rows that are shown
+ * @param {() => Member[]} readLeaves the members of the rows that are shown
  */
 export function filterForm(feed, filter, hasStreams, readLeaves) {
   const types = h("datalist", { id: "types" }), names = h("datalist", { id: "field-names" });
@@ -96,8 +110,10 @@ export function filterForm(feed, filter, hasStreams, readLeaves) {
   }, { once: true });
 
   function go() {
+    const members = readLeaves();
+    if (members.length > 0 || lastShown.feed !== feed) lastShown = { feed, members };
     location.hash = address(["streams", feed], { type: type.value.trim(), stream: stream.value.trim(),
-      since: timeOf(since, filter.since), until: timeOf(until, filter.until), ...conditionsOf(values.map(({ value }) => value), filter, readLeaves()),
+      since: timeOf(since, filter.since), until: timeOf(until, filter.until), ...conditionsOf(values.map(({ value }) => value), filter, lastShown.members),
       index: index.value.trim(), system: system.checked ? "yes" : "", column: filter.column });
   }
   for (const field of [type, stream, since, until, index, system]) field.addEventListener("change", go);

@@ -128,9 +128,10 @@ export class Summaries {
     return chosen.map((leaf) => [h("span", { class: "member" }, this.#name(leaf, shortLabelOf(leaf.pointer)), " ", this.#value(leaf)), " "]);
   }
 
-  /** The members of all rows. @param {Element} body */
+  /** The members of all rows. @param {Element} body @returns {import("./field_names.js").Member[]} */
   leavesIn(body) {
-    return [...body.querySelectorAll(".summary")].flatMap((element) => [...this.#subjects.get(element)?.members.values() ?? []]);
+    return [...body.querySelectorAll(".summary")].flatMap((element) => this.#subjects.get(element) ?? []).flatMap(({ data, members }) =>
+      [...members.values()].map((leaf) => ({ ...leaf, written: data.slice(data.lastIndexOf(leaf.name, leaf.at), leaf.at + leaf.text.length) })));
   }
 
   /** After rows have been added.  Those that stay the same are left alone, with their focus. @param {Element} body */
