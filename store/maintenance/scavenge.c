@@ -9,6 +9,7 @@
 #include "lib/clock.h"
 #include "lib/logging/log.h"
 #include "store/bdb/disk_space.h"
+#include "store/bdb/tables/scavenged.h"
 #include "store/maintenance/pace.h"
 #include "store/maintenance/reclaim.h"
 #include "store/maintenance/scavenge.h"
@@ -285,6 +286,25 @@ remove_hidden(struct pass *p)
 	return e;
 }
 
+/* Of events that earlier scavenges removed, and that are recent no more. */
+static enum err
+forget_old_positions(struct pass *p)
+{
+	struct scavenged_list old = {0};
+	enum err e;
+
+	while ((e = txn_run_once(p->pace.env, TXN_READ, tbl_scavenged_list_old,
+		    &old)) == ERR_OK &&
+	       old.n > 0) {
+		if ((e = pace_write(&p->pace, tbl_scavenged_delete, &old)) !=
+			ERR_OK ||
+		    (e = ask_to_go_on(p)) != ERR_OK)
+			break;
+		old.after = old.keys[old.n - 1];
+	}
+	return e;
+}
+
 uint64_t
 scavenge_count_bytes(struct env *env)
 {
@@ -311,6 +331,8 @@ scavenge_run(struct env *env, struct scavenge *s)
 	    .visits_all = s->visits_all,
 	    .bytes_before = scavenge_count_bytes(env)};
 	e = disk_space_allows_upkeep(env, 0) ? remove_hidden(p) : ERR_DISK_FULL;
+	if (e == ERR_OK)
+		e = forget_old_positions(p);
 	s->bytes_after = scavenge_count_bytes(env);
 	s->ms = clock_mono_ms() - start;
 	buf_fini(&p->names);

@@ -2,6 +2,7 @@
 
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/retired.h"
+#include "store/bdb/tables/scavenged.h"
 #include "store/bdb/tables/sweep_queue.h"
 #include "store/index/removal.h"
 #include "store/maintenance/scavenge_batch.h"
@@ -15,6 +16,7 @@ struct work {
 	bool knows_sizes; /* nothing was erased since the plan */
 	bool queues;      /* indexes for the sweep, by these rules */
 	struct index_rules rules;
+	struct scavenged_row scavenged;
 };
 
 /* Without a table of indexes there is nothing to sweep. */
@@ -48,6 +50,17 @@ inspect_first(struct work *w, const struct target *t, size_t *bytes)
 	*bytes = event_record_size(&ev);
 	return w->queues ? index_removal_queue(w->rows.tx, &w->rules, &ie)
 			 : ERR_OK;
+}
+
+/* Its append may yet be retried, unless the stream takes no more appends. */
+static enum err
+record_if_recent(
+    struct work *w, const struct candidate *c, const struct victim *v)
+{
+	if (c->is_gone || !position_is_recent(&w->rows.next, v->position))
+		return ERR_OK;
+	return tbl_scavenged_add(w->rows.tx, &w->scavenged,
+	    &(struct all_row){v->position, c->id, v->number});
 }
 
 static enum err
@@ -100,7 +113,9 @@ remove_events(struct work *w, struct target *t, const struct batch_part *p)
 	empties = n > 0 && p->victims[n - 1].number == t->record.last &&
 		  t->record.is_deleted == p->stream->has_tombstone;
 	for (i = 0; i < n && e == ERR_OK; i++)
-		e = remove_victim(w, t, &p->victims[i], !empties);
+		if ((e = remove_victim(w, t, &p->victims[i], !empties)) ==
+		    ERR_OK)
+			e = record_if_recent(w, p->stream, &p->victims[i]);
 	if (empties)
 		t->record.bytes = p->stream->tombstone_bytes;
 	w->batch->events += n;
@@ -132,7 +147,8 @@ remove_behind(struct work *w, struct target *t, const struct batch_part *p)
 			break;
 		w->batch->events++;
 		w->batch->bytes += event_record_size(&ev);
-		if (w->queues)
+		e = record_if_recent(w, p->stream, &p->victims[i]);
+		if (e == ERR_OK && w->queues)
 			e = index_removal_queue(tx, &w->rules, &ie);
 	}
 	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
@@ -169,6 +185,8 @@ scavenge_batch_write(struct txn *tx, void *batch)
 	while (e == ERR_OK && b->parts_done < b->nparts &&
 	       (e = write_part(&w, &b->parts[b->parts_done])) == ERR_OK)
 		b->parts_done++;
+	if (e == ERR_OK)
+		e = tbl_scavenged_flush(tx, &w.scavenged);
 	b->used_plan = w.knows_sizes && !w.queues;
 	page_free(&w.page);
 	return e == ERR_OK ? rows_end(&w.rows) : e;

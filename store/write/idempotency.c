@@ -4,12 +4,13 @@
 
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/scavenged.h"
 #include "store/bdb/tables/segments.h"
 #include "store/write/idempotency.h"
 #include "store/write/rows.h"
 
-/* About as long as KurrentDB remembers the id of an event. */
-#define RECENT_POSITIONS 100000
+/* Events; it bounds what one append reads under the write lock. */
+#define MAX_LOOK_BACK 1000
 
 /* How far an event of the request is one that the stream has; best first. */
 enum match {
@@ -100,32 +101,23 @@ check_age(struct work *w, int64_t number, uint64_t position, int64_t oldest)
 }
 
 /*
- * Positions may rise faster than events are written, which only makes an event
- * look older.
- */
-static bool
-is_recent(const struct work *w, uint64_t position)
-{
-	const struct counters *next = &w->batch->rows->next;
-
-	return MAX(next->position, next->floor) - position <= RECENT_POSITIONS;
-}
-
-/*
- * Whether the stream's event of this number is hidden and not recent.  A
- * scavenged one has no position, so it may be as old as the store.
+ * Whether the stream's event of this number is hidden, or scavenged, and not
+ * recent.
  */
 static enum err
 is_stale(struct work *w, int64_t number, bool *is)
 {
+	const uint64_t id = w->stream.record.id;
 	struct settings_limits limits;
 	uint64_t position = 0;
-	enum err e =
-	    tbl_events_position(w->tx, w->stream.record.id, number, &position);
+	enum err e = tbl_events_position(w->tx, id, number, &position);
+	const bool is_scavenged = e == ERR_NO_EVENT;
 
-	*is = !is_recent(w, position);
-	if (e != ERR_OK || !*is)
-		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (is_scavenged)
+		e = tbl_scavenged_get(w->tx, id, number, &position);
+	*is = !position_is_recent(&w->batch->rows->next, position);
+	if (e != ERR_OK || !*is || is_scavenged)
+		return e;
 	e = target_limits(w->tx, &w->stream, w->batch->now, &limits);
 	if (e != ERR_OK || number < limits.first)
 		return e;
@@ -135,17 +127,47 @@ is_stale(struct work *w, int64_t number, bool *is)
 	return *is ? ERR_OK : e;
 }
 
-/* Whether the event before this one has been written again, with its id. */
+/*
+ * Find the nearest event before this one that has been written again with its
+ * id, and its new number.  ERR_NO_EVENT: there is none.  ERR_TOO_LARGE: there
+ * may be one further back.
+ */
+static enum err
+find_rewritten(struct work *w, int64_t number, int64_t *again)
+{
+	struct event ev;
+	int64_t before;
+	enum err e;
+
+	for (before = number - 1; before >= w->stream.record.first; before--) {
+		if (number - before > MAX_LOOK_BACK)
+			return ERR_TOO_LARGE;
+		if ((e = read_local(w, before, &ev)) == ERR_OK)
+			e = target_find_any_id(
+			    w->tx, &w->stream, &ev.id, again);
+		if (e == ERR_OK ? *again > before : e != ERR_NO_EVENT)
+			return e;
+	}
+	return ERR_NO_EVENT;
+}
+
+/*
+ * Whether a rewrite has begun before this stale event.  One whose events are
+ * stale themselves is over.  In doubt it has, since that loses no event.
+ */
 static enum err
 follows_rewrite(struct work *w, int64_t number, bool *does)
 {
-	struct event before;
+	const struct stream_record *r = &w->stream.record;
+	bool is_over = true;
 	int64_t again = 0;
-	enum err e = read_local(w, number - 1, &before);
+	/* An event whose id was taken over counts as forgotten. */
+	enum err e =
+	    r->forgotten > 0 ? find_rewritten(w, number, &again) : ERR_NO_EVENT;
 
-	if (e == ERR_OK)
-		e = target_find_any_id(w->tx, &w->stream, &before.id, &again);
-	*does = e == ERR_OK && again > number;
+	if (e == ERR_OK || e == ERR_TOO_LARGE)
+		e = is_stale(w, e == ERR_OK ? again : r->last, &is_over);
+	*does = !is_over;
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -180,11 +202,13 @@ compare_known(struct work *w, size_t i, int64_t number, enum match *m)
 		e = is_stale(w, number, &must_compare);
 	if (e != ERR_OK || !must_compare)
 		return e;
+	e = compare_content(w, i, number, m);
 	/* A rewrite in several appends leaves some events as they were. */
-	if (i == 0 && (e = follows_rewrite(w, number, &is_rewrite)) != ERR_OK)
-		return e;
-	*m = MATCH_ID_ONLY;
-	return is_rewrite ? ERR_OK : compare_content(w, i, number, m);
+	if (e == ERR_OK && i == 0 && *m == MATCH_CONTENT)
+		e = follows_rewrite(w, number, &is_rewrite);
+	if (is_rewrite)
+		*m = MATCH_ID_ONLY;
+	return e;
 }
 
 /*

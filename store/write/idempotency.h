@@ -11,6 +11,7 @@
  * have followed.  Its id then makes a retry only with the same type and data,
  * so that a stream can be deleted and rewritten with its ids.  An event that is
  * scavenged or only in the bucket cannot be compared, and counts as different.
+ * Once an event has been rewritten, the stale ones behind it are new too.
  *
  * Both checks set the append's outcome, and is_retry of the work; for a
  * retry also first and last.  They return the error if the tables cannot be

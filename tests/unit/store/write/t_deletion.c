@@ -8,6 +8,8 @@
 #include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
+#include "store/bdb/tables/scavenged.h"
+#include "store/maintenance/scavenge.h"
 #include "store/settings/stream.h"
 #include "store/write/rows.h"
 #include "tests/unit/fixtures/store.h"
@@ -676,6 +678,57 @@ a_rewrite_goes_on_with_unchanged_events(void **state)
 }
 
 static void
+a_rewrite_goes_on_behind_events_that_it_leaves_out(void **state)
+{
+	struct fixture *f = *state;
+	int try;
+
+	send_events(f, EXPECT_ANY, "a1b1c1d1");
+	send_events(f, EXPECT_ANY, "e1f1");
+	grow_old(f);
+	soft_delete(f, "s");
+	for (try = 0; try < 2; try++) {
+		assert_int_equal(send_events(f, EXPECT_ANY, "a1"), 0);
+		assert_int_equal(send_events(f, EXPECT_ANY, "b2"), 6);
+		assert_int_equal(send_events(f, EXPECT_ANY, "e1"), 7);
+		assert_int_equal(send_events(f, EXPECT_ANY, "f1"), 8);
+	}
+	expect_shown(f, "s", "bef");
+}
+
+static void
+a_rewrite_goes_on_however_many_events_it_leaves_out(void **state)
+{
+	struct fixture *f = *state;
+	struct event ev = {.type = slice_str("t")};
+	int i;
+
+	send_events(f, EXPECT_ANY, "a1");
+	for (i = 1; i <= 1001; i++) {
+		memcpy(ev.id.b, &i, sizeof(i));
+		fixture_put(f, "s", &ev);
+	}
+	send_events(f, EXPECT_ANY, "b1");
+	grow_old(f);
+	soft_delete(f, "s");
+	assert_int_equal(send_events(f, EXPECT_ANY, "b1"), 1002);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2"), 1003);
+	assert_int_equal(send_events(f, EXPECT_ANY, "b1"), 1004);
+}
+
+static void
+a_late_retry_of_a_rewrite_is_no_second_rewrite(void **state)
+{
+	struct fixture *f = *state;
+
+	delete_old_stream(f);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2b2"), 2);
+	grow_old(f);
+	soft_delete(f, "s");
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2b2"), 2);
+}
+
+static void
 a_rewrite_may_expect_no_stream(void **state)
 {
 	struct fixture *f = *state;
@@ -711,21 +764,57 @@ truncated_and_expired_events_can_be_rewritten(void **state)
 	assert_int_equal(send_events(f, EXPECT_ANY, "a2b2"), 2);
 }
 
-/* A txn_body_f: remove the first event of "s", as a scavenge does. */
-static enum err
-remove_first(struct txn *tx, void *unused)
+static uint64_t
+scavenge(struct fixture *f)
 {
-	struct rows rs = {.indexing = NULL};
-	struct target t;
-	enum err e;
+	struct scavenge s = {0};
 
-	(void)unused;
-	if ((e = rows_begin(&rs, tx)) != ERR_OK ||
-	    (e = target_load(tx, &t, slice_str("s"))) != ERR_OK ||
-	    (e = rows_remove_first(&rs, &t, t.record.bytes / 2)) != ERR_OK ||
-	    (e = rows_save(&rs, &t)) != ERR_OK)
-		return e;
-	return rows_end(&rs);
+	assert_int_equal(scavenge_run(f->env, &s), ERR_OK);
+	assert_int_equal(fixture_faults(f), 0);
+	return s.events;
+}
+
+static size_t
+count_old_rows(struct fixture *f)
+{
+	struct scavenged_list old = {0};
+
+	assert_int_equal(
+	    fixture_run(f, TXN_READ, tbl_scavenged_list_old, &old), ERR_OK);
+	return old.n;
+}
+
+static void
+recent_ids_are_a_retry_after_each_scavenge(void **state)
+{
+	struct fixture *f = *state;
+
+	send_events(f, EXPECT_ANY, "a1");
+	describe(f, "s", "{\"$maxCount\":1}");
+	grow_old(f);
+	send_events(f, EXPECT_ANY, "b1c1");
+	assert_int_equal(scavenge(f), 2);
+	send_events(f, EXPECT_ANY, "d1");
+	assert_int_equal(scavenge(f), 1);
+	assert_int_equal(send_events(f, EXPECT_ANY, "b1c1"), 1);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a1"), 4);
+}
+
+static void
+events_that_were_scavenged_young_grow_stale(void **state)
+{
+	struct fixture *f = *state;
+
+	grow_old(f);
+	send_events(f, EXPECT_ANY, "a1b1");
+	soft_delete(f, "s");
+	assert_int_equal(scavenge(f), 2);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2b2"), 0);
+	grow_old(f);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2b2"), 2);
+	assert_int_equal(count_old_rows(f), 1);
+	scavenge(f);
+	assert_int_equal(count_old_rows(f), 0);
 }
 
 static void
@@ -734,7 +823,7 @@ scavenged_events_count_as_different(void **state)
 	struct fixture *f = *state;
 
 	delete_old_stream(f);
-	assert_int_equal(fixture_run(f, TXN_WRITE, remove_first, NULL), ERR_OK);
+	assert_int_equal(scavenge(f), 2);
 	assert_int_equal(send_events(f, EXPECT_ANY, "a1b1"), 2);
 	assert_int_equal(send_events(f, EXPECT_ANY, "a1b1"), 2);
 	assert_int_equal(fixture_faults(f), 0);
@@ -796,9 +885,14 @@ main(void)
 	    FIXTURE_TEST(old_ids_of_events_that_are_shown_are_a_retry),
 	    FIXTURE_TEST(one_changed_event_makes_a_rewrite),
 	    FIXTURE_TEST(a_rewrite_goes_on_with_unchanged_events),
+	    FIXTURE_TEST(a_rewrite_goes_on_behind_events_that_it_leaves_out),
+	    FIXTURE_TEST(a_rewrite_goes_on_however_many_events_it_leaves_out),
+	    FIXTURE_TEST(a_late_retry_of_a_rewrite_is_no_second_rewrite),
 	    FIXTURE_TEST(a_rewrite_may_expect_no_stream),
 	    FIXTURE_TEST(a_rewrite_that_is_behind_is_refused),
 	    FIXTURE_TEST(truncated_and_expired_events_can_be_rewritten),
+	    FIXTURE_TEST(recent_ids_are_a_retry_after_each_scavenge),
+	    FIXTURE_TEST(events_that_were_scavenged_young_grow_stale),
 	    FIXTURE_TEST(scavenged_events_count_as_different),
 	    FIXTURE_TEST(a_late_retry_does_not_bring_erased_data_back),
 	};
