@@ -192,7 +192,12 @@ audit_writer_start(struct server *server)
 	w->server = server;
 	if ((w->was_on = c->audit || audit_switch_was_on(c->data)))
 		audit_switch_note(c->data, c->audit);
-	loop_start(&w->loop, run_audit_writer, w, "audit");
+	if (c->audit) {
+		loop_start(&w->loop, run_audit_writer, w, "audit");
+	} else if (loop_begin(&w->loop, run_audit_writer, w, "audit") != 0) {
+		free(w); /* a later start has the same work */
+		return NULL;
+	}
 	return w;
 }
 

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "fcgi/auth/auth.h"
+#include "fcgi/auth/trusted.h"
 #include "fcgi/http/errors.h"
 #include "fcgi/http/response.h"
 #include "fcgi/server/client_address.h"
@@ -31,6 +32,8 @@ make(struct request *r, const char *peer, const char *forwarded)
 	assert_true(address_parse(&trusted[1], slice_str("::1")));
 	conf.trusted_auth = conf.trusted_proxies =
 	    (struct address_list){trusted, 2};
+	if (server.auth == NULL)
+		server.auth = auth_new(&conf);
 	*r = (struct request){.server = &server, .protocol = &http_protocol};
 	r->headers[HEADER_REMOTE_ADDRESS] = slice_str(peer);
 	r->headers[HEADER_FORWARDED_FOR] = slice_str(forwarded);
@@ -46,7 +49,7 @@ who_is(struct slice value)
 
 	make(&r, "10.0.0.1", "");
 	r.headers[HEADER_ES_TRUSTED_AUTH] = value;
-	passed = auth_check(&r);
+	passed = trusted_sign_in(&r);
 	assert_int_equal(passed, r.who != NULL);
 	assert_true(passed || http_status_of(r.failure.err) == 401);
 	failure_reset(&r.failure);

@@ -189,8 +189,11 @@ append_large(void *arg)
 	static unsigned char record[1];
 	struct large *l = arg;
 	struct new_event ne = {.record = record, .record_len = LARGE_BYTES};
-	struct append a = {
-	    .stream = slice_str("none"), .expected = 7, .events = &ne, .n = 1};
+	struct append a = {.stream = slice_str("none"),
+	    .expected = 7,
+	    .events = &ne,
+	    .n = 1,
+	    .as_kurrentdb = true};
 
 	guid_random(&ne.id);
 	l->result =
