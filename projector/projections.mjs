@@ -7,6 +7,7 @@ import { keepSpare } from "./engine/pool.mjs";
 import { Feed } from "./feed.mjs";
 import { DEFINITIONS, Indexes } from "./indexes/indexes.mjs";
 import { Limiter } from "./limiter.mjs";
+import { linkTargetsStream } from "./link_targets.mjs";
 import { log } from "./log.mjs";
 import { History } from "./migrated/history.mjs";
 import { LINES, address, linesOf, pause } from "./node.mjs";
@@ -188,6 +189,7 @@ export class Projections {
   async #remove(name, number, stored) {
     for (const run of [...(stored.former ?? []), stored.run]) await this.#removeAll(`$projected-${run}`);
     if (stored.mode !== "Transient") await this.#removeTracked(name, stored);
+    else await this.#removeAll(linkTargetsStream(stored.run));
     if (stored.moved) await new History(this.#node, stored.moved).remove();
     await this.#node.remove(`${PREFIX}${name}`, number);
   }

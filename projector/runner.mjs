@@ -7,6 +7,7 @@ import { checkpointSlot } from "./checkpoints.mjs";
 import { Emitted } from "./emitted.mjs";
 import { Engine, Exhausted } from "./engine/engine.mjs";
 import { Feed, Unreadable } from "./feed.mjs";
+import { LinkTargets } from "./link_targets.mjs";
 import { followLinks, readLinks } from "./links.mjs";
 import { ProjectionLog, formatFault, redact, log } from "./log.mjs";
 import { Merge } from "./merge.mjs";
@@ -31,7 +32,7 @@ import { Refused, Superseded, Writer } from "./writer.mjs";
  *   first?: string, rightsSince?: number, brought?: number, wasStopped?: boolean, moved?: import("./migrated/history.mjs").Migration }} Stored
  *   a definition as the store has it
  * @typedef {{ definition: number, stream: string, id: number, last: number, at: Record<string, any>, position: string,
- *   progress: number, handled: number, after?: number, fault?: string, completed?: boolean, printed?: number,
+ *   progress: number, handled: number, after?: number, fault?: string, lacksRight?: boolean, completed?: boolean, printed?: number,
  *   emitted?: Record<string, number>, version?: number, sinceStart?: number, busyMs?: number, cached?: number, buffered?: number,
  *   moved?: import("./migrated/checkpoint.mjs").Saved, earlier?: import("./source_change.mjs").Earlier[], source?: number }
  *   & import("./screen.mjs").Screened} Progress
@@ -47,12 +48,17 @@ const MAX_SKIPPED = 5000; // positions that the feed may skip before that is rec
 const MAX_RESULTS = 2000;
 const POLL_MS = 5000;
 const PAUSE_MS = 1000;
+const DENIED = 401;
 const AGAIN = Symbol("the next attempt goes on from the progress that was written");
 const NOTHING = { states: [], fresh: [], deleted: [], writes: [], results: [] };
 const NONE_KEPT = { handled: 0, id: -1, last: -1 };
 
 /** The projection is faulted, and needs attention. */
 class Failed extends Error {}
+
+/** Whether other rights would mend a fault. @param {Error} error @returns {boolean} */
+const isDenial = (error) =>
+  error instanceof Unreadable ? error.status === DENIED : error.message.endsWith("is not allowed to write to this stream.");
 
 /** @param {string} line of a feed @returns {string} */
 function nameOf(line) {
@@ -79,6 +85,8 @@ export class Runner {
   #feed = null;
   /** @type {Screen | null} */
   #screen = null;
+  /** @type {LinkTargets | null} */
+  #linkTargets = null;
   /** @type {Writer | null} */
   #writer = null;
   /** @type {Emitted | MigratedOutput | null} */
@@ -207,6 +215,8 @@ export class Runner {
     this.#writer = new Writer(this.#node, { name: this.#name, number: this.#number, run, definition, as: runAs, stamp,
       wasMigrated: this.#stored.moved !== undefined, hasStateStreams: hasStateStreams(this.#stored),
       tracks: config.trackEmittedStreams === true, isTransient: mode === "Transient" }, found?.number ?? -1, this.#abort.signal);
+    this.#linkTargets = new LinkTargets(this.#node, { name: this.#name, number: this.#number, run, isTransient: mode === "Transient" },
+      categoryOf, this.#abort.signal);
     this.#feed = null;
     const checkpoint = this.#openMigrated(this.#writer);
     // After a reset, what another server emitted is replaced like all earlier output.
@@ -241,7 +251,7 @@ export class Runner {
     await this.#writing;
     const { stream, id, at, position, progress, source, definition } = this.#progress ??
       { stream: this.#feedOf.stream, id: -1, at: {}, position: "", progress: 0 };
-    await this.#write(NOTHING, { stream, id, at, position, progress, fault: error.message,
+    await this.#write(NOTHING, { stream, id, at, position, progress, fault: error.message, lacksRight: isDenial(error) || undefined,
       ...(error instanceof IncompatibleSource && { source: source ?? definition }) });
     await this.#writing;
   }
@@ -375,6 +385,7 @@ export class Runner {
   async #handle(received, ids) {
     const from = { stream: this.#feedOf.stream, as: this.#stored.runAs, signal: this.#abort.signal };
     const lines = this.#feedOf.isRaw && !this.#stored.definition.allStreams ? await followLinks(this.#node, from, received) : received;
+    await this.#linkTargets?.record(lines);
     const links = await readLinks(this.#node, from, this.#stored.query, lines);
     // Ids show what the old server has handled, which is nothing of a source that came later.
     const migratedIds = this.#migratedStates ? ids.map((id, i) => (this.#isGained?.(received[i]) ? Number.MAX_SAFE_INTEGER : id)) : [];
@@ -476,7 +487,7 @@ export class Runner {
     const id = changed.id ?? (isSame ? before.id : -1);
     const kept = before ?? { last: -1, handled: 0 };
     this.#progress = {
-      ...kept, fault: undefined, definition: this.#number, stream, id, ...(this.#after >= 0 ? { after: this.#after } : {}),
+      ...kept, fault: undefined, lacksRight: undefined, definition: this.#number, stream, id, ...(this.#after >= 0 ? { after: this.#after } : {}),
       ...this.#placeAt(id), progress: await this.#percent(id), handled: kept.handled + handled,
       version: this.#stored.version, sinceStart: kept.handled + handled - (this.#handledBefore ?? 0),
       busyMs: Math.round(this.#busyMs), cached: this.#cached, buffered: this.#feed?.buffered || undefined, ...changed,

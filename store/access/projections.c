@@ -1,11 +1,15 @@
 #include "config.h"
 
 #include "lib/buf.h"
+#include "lib/identity.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
 #include "store/access/own_rights.h"
 #include "store/access/projections.h"
 #include "store/access/stream_sets.h"
+#include "store/read/stream.h"
+
+#define LINK_TARGETS NAME_OF_STATES "$links-" /* and a run */
 
 typedef enum err check_f(struct txn *, const struct identity *, struct slice);
 
@@ -80,6 +84,52 @@ check_sources(
 	return e == ERR_TOO_LARGE ? ERR_DENIED : e;
 }
 
+static enum err
+check_targets(struct txn *tx, const struct identity *who, struct slice text)
+{
+	struct json_value targets;
+	enum err e;
+
+	if (!json_parse(&targets, text, NULL) || is_true(targets, "isUnknown"))
+		return ERR_DENIED;
+	e = check_each(
+	    tx, who, json_member(targets, "streams"), access_set_feed);
+	if (e == ERR_OK)
+		e = check_each(tx, who, json_member(targets, "categories"),
+		    access_set_category);
+	if (e == ERR_OK && is_true(targets, "allStreams"))
+		e = access_set_ordinary(tx, who);
+	return e == ERR_TOO_LARGE ? ERR_DENIED : e;
+}
+
+/* What a run has read through links: see projector/link_targets.mjs. */
+static enum err
+check_links(struct txn *tx, const struct identity *who, struct json_value run)
+{
+	struct buf name = {0};
+	struct stream s;
+	struct page *pg;
+	enum err e;
+
+	if (run.kind != JSON_KIND_STRING)
+		return ERR_OK;
+	buf_add_str(&name, LINK_TARGETS);
+	json_unescape(&name, run.text);
+	e = buf_failed(&name) ? ERR_NO_MEMORY
+			      : stream_lookup(tx, buf_slice(&name), &s);
+	if (e == ERR_OK) {
+		pg = page_new();
+		if ((e = stream_event(tx, &s, s.last, pg)) == ERR_OK)
+			e = check_targets(
+			    tx, who, page_entry(pg, 0)->event.data);
+		page_free(&pg);
+	}
+	buf_fini(&name);
+	if (e == ERR_NO_EVENT || e == ERR_DELETED)
+		return ERR_DENIED;
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
 struct json_value
 projection_access_sources(const struct json_value *definition)
 {
@@ -106,7 +156,9 @@ projection_access_check(
 	json_iter_init(&it, json_member(definition, "earlierSources"));
 	while (e == ERR_OK && json_iter_next(&it, &earlier))
 		e = check_sources(tx, who, earlier);
-	return e;
+	return e == ERR_OK
+		   ? check_links(tx, who, json_member(definition, "run"))
+		   : e;
 }
 
 /* A check_f. */
@@ -117,12 +169,41 @@ check_role(struct txn *tx, const struct identity *who, struct slice role)
 	return own_rights_is_holder(who, role) ? ERR_OK : ERR_DENIED;
 }
 
+/*
+ * Without "rights" it runs with its owner's current roles, so only the owner is
+ * known to hold them.  "runAs" has those of the start: "login; group, group".
+ */
+static bool
+is_undiminished_owner(const struct identity *who, struct json_value run_as)
+{
+	struct buf text = {0};
+	struct slice rest, role;
+	bool is;
+
+	if (run_as.kind != JSON_KIND_STRING || !identity_is_signed_in(who))
+		return false;
+	json_unescape(&text, run_as.text);
+	rest = buf_failed(&text) ? slice("", 0) : buf_slice(&text);
+	role = slice_take(&rest, ';');
+	is = slice_eq(role, identity_login(who)) &&
+	     own_rights_is_holder(who, role);
+	while (is && rest.p != NULL) {
+		role = slice_trim(slice_take(&rest, ','));
+		is = role.n == 0 || own_rights_is_holder(who, role);
+	}
+	buf_fini(&text);
+	return is;
+}
+
 bool
 projection_access_holds_rights(
     const struct identity *who, const struct json_value *definition)
 {
 	const struct json_value roles = json_member(*definition, "rights");
 
+	if (roles.kind != JSON_KIND_ARRAY)
+		return is_undiminished_owner(
+		    who, json_member(*definition, "runAs"));
 	return has_elements(roles) &&
 	       check_each(NULL, who, roles, check_role) == ERR_OK &&
 	       check_each(NULL, who, json_member(*definition, "earlierRights"),

@@ -22,16 +22,19 @@ struct json_value projection_access_sources(
     const struct json_value *definition);
 
 /*
- * Check the sources of a definition, and the earlier ones that its states come
- * from.  Unknown ones count as fromAll().  Returns ERR_OK, ERR_DENIED, or the
- * error that reading the tables ended with.
+ * Check the sources of a definition, the earlier ones that its states come
+ * from, and the targets of the links that its run has followed.  Unknown
+ * sources count as fromAll().  The targets grow while it runs, so check in the
+ * transaction that reads the output, or after it.  Returns ERR_OK, ERR_DENIED,
+ * or the error that reading the tables ended with.
  */
 enum err projection_access_check(
     struct txn *, const struct identity *who, struct slice definition);
 
 /*
  * Whether somebody holds each role in "rights" and "earlierRights" of a
- * definition, or of its copy.  False if it has none.
+ * definition, or of its copy.  Without them, whether that is its owner and
+ * holds each role in "runAs", which a copy does not list.
  */
 bool projection_access_holds_rights(
     const struct identity *who, const struct json_value *definition);

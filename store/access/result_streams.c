@@ -46,9 +46,11 @@ struct check {
 	bool is_result;       /* a definition gives the stream's name */
 	size_t examined;      /* projections */
 
-	/* Of the event in hand. */
-	uint64_t position; /* UINT64_MAX: the stream has none */
-	bool is_stamped;   /* it names its projection */
+	/* The positions of the events in hand; UINT64_MAX: there are none. */
+	uint64_t from, to;
+	bool is_stamped; /* they name their projection */
+	enum { PASS_ENDS, PASS_BETWEEN, PASS_OTHERS } pass;
+	struct buf passed; /* what the last version that has passed reads */
 };
 
 /* The events that a stream stores, hidden or not.  None: first > last. */
@@ -225,49 +227,108 @@ suffix_of(struct slice stream, struct slice name)
 		   : slice("", 0);
 }
 
-/* $projections-a-b-result is that of "a-b", or of a partition of "a". */
 static bool
-names_stream(
-    const struct check *c, struct slice name, struct json_value sources)
+names_by_option(const struct check *c, struct json_value sources)
 {
 	struct json_value options = json_member(sources, "options");
-	struct slice suffix = suffix_of(c->stream, name);
 
-	if (suffix.n > 0 &&
-	    (c->is_stamped || slice_find(suffix, '-') == suffix.n ||
-		is_true(sources, "byStreams") ||
-		is_true(sources, "byCustomPartitions")))
-		return true;
 	return is_text(json_member(options, "resultStreamName"), c->stream) ||
 	       fits_pattern(
 		   json_member(options, "partitionResultStreamNamePattern"),
 		   c->stream);
 }
 
+/* Whether a run has ever had the partition in "PARTITION-result". */
 static enum err
-check_version(
-    struct check *c, struct slice name, const struct stream *s, int64_t number)
+find_partition(struct txn *tx, struct json_value run, struct slice suffix)
 {
-	struct json_value definition, sources;
-	uint64_t version;
-	enum err e = read_one(c->tx, s, number, c->scratch);
+	struct buf rest = {0};
+	struct stream s;
+	enum err e;
+
+	while (suffix.n > 0 && suffix.p[--suffix.n] != '-')
+		continue;
+	if (run.kind != JSON_KIND_STRING || suffix.n == 0)
+		return ERR_NO_STREAM;
+	json_unescape(&rest, run.text);
+	buf_add_char(&rest, '/');
+	buf_add_slice(&rest, suffix);
+	e = buf_failed(&rest)
+		? ERR_NO_MEMORY
+		: open_prefixed(tx, NAME_OF_STATES, buf_slice(&rest), &s);
+	buf_fini(&rest);
+	return e == ERR_OK && s.last == EVENT_NUMBER_NONE ? ERR_NO_STREAM : e;
+}
+
+/*
+ * ERR_NO_STREAM: a version has no results in the stream.
+ * $projections-a-b-result is that of "a-b", or of a partition of "a".
+ */
+static enum err
+find_output(
+    const struct check *c, struct slice name, struct json_value definition)
+{
+	const struct json_value sources =
+	    projection_access_sources(&definition);
+	const struct slice suffix = suffix_of(c->stream, name);
+
+	if (sources.kind != JSON_KIND_OBJECT ||
+	    is_text(json_member(definition, "mode"), slice_str("Transient")) ||
+	    (c->pass == PASS_OTHERS && is_true(definition, "deleted")))
+		return ERR_NO_STREAM;
+	if (names_by_option(c, sources))
+		return ERR_OK;
+	if (suffix.n == 0)
+		return ERR_NO_STREAM;
+	if (slice_find(suffix, '-') == suffix.n)
+		return ERR_OK;
+	if (c->pass == PASS_OTHERS)
+		return find_partition(
+		    c->tx, json_member(definition, "run"), suffix);
+	return c->is_stamped || is_true(sources, "byStreams") ||
+		       is_true(sources, "byCustomPartitions")
+		   ? ERR_OK
+		   : ERR_NO_STREAM;
+}
+
+/* Most versions read what the one before did, and need no check of their own.
+ */
+static enum err
+check_if_changed(
+    struct check *c, uint64_t version, struct json_value definition)
+{
+	struct buf reads = {0};
+	enum err e = ERR_OK;
+
+	buf_add_slice(&reads, projection_access_sources(&definition).text);
+	buf_add_slice(&reads, json_member(definition, "earlierSources").text);
+	buf_add_slice(&reads, json_member(definition, "run").text);
+	if (buf_failed(&reads))
+		e = ERR_NO_MEMORY;
+	else if (!slice_eq(buf_slice(&reads), buf_slice(&c->passed)))
+		e = check_sources(c, version, definition.text);
+	buf_fini(&c->passed);
+	c->passed = reads;
+	return e;
+}
+
+/* Check the version that is the only event of c->scratch. */
+static enum err
+check_version(struct check *c, struct slice name)
+{
+	const struct event *ev = &page_entry(c->scratch, 0)->event;
+	const struct json_value definition = parse_or_null(ev->data);
+	const enum err e = find_output(c, name, definition);
 
 	if (e != ERR_OK)
-		return e == ERR_NO_EVENT ? ERR_OK : e;
-	version = page_entry(c->scratch, 0)->event.position;
-	definition = parse_or_null(page_entry(c->scratch, 0)->event.data);
-	sources = projection_access_sources(&definition);
-	if (sources.kind != JSON_KIND_OBJECT ||
-	    !names_stream(c, name, sources) ||
-	    is_text(json_member(definition, "mode"), slice_str("Transient")))
-		return ERR_OK;
+		return e == ERR_NO_STREAM ? ERR_OK : e;
 	c->is_result = true;
 	if (c->reads_all || projection_access_holds_rights(c->who, &definition))
 		return ERR_OK;
-	return check_sources(c, version, definition.text);
+	return check_if_changed(c, ev->position, definition);
 }
 
-/* The last version before the event in hand; if there is none, the first. */
+/* The last version before the events in hand; if there is none, the first. */
 static enum err
 find_writer(const struct check *c, const struct stream *s, int64_t *low)
 {
@@ -279,7 +340,7 @@ find_writer(const struct check *c, const struct stream *s, int64_t *low)
 		if (e != ERR_OK && e != ERR_NO_EVENT)
 			return e;
 		if (e == ERR_OK &&
-		    page_entry(c->scratch, 0)->event.position < c->position)
+		    page_entry(c->scratch, 0)->event.position < c->from)
 			*low = middle;
 		else
 			high = middle - 1;
@@ -287,24 +348,76 @@ find_writer(const struct check *c, const struct stream *s, int64_t *low)
 	return ERR_OK;
 }
 
-/* The copies of its versions stay when a projection is deleted. */
+/* Check the writer of the first event in hand, and later ones below end. */
+static enum err
+check_writers(
+    struct check *c, struct slice name, const struct stream *s, uint64_t end)
+{
+	bool is_needed = c->pass != PASS_OTHERS;
+	const struct event *ev;
+	int64_t number;
+	enum err e = find_writer(c, s, &number);
+
+	while (e == ERR_OK &&
+	       (e = read_one(c->tx, s, number, c->scratch)) == ERR_OK) {
+		ev = &page_entry(c->scratch, 0)->event;
+		if (!is_needed && ev->position >= end)
+			break;
+		is_needed = false;
+		number = ev->number + 1;
+		e = check_version(c, name);
+	}
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * The position from which a projection's stored definitions tell what it did;
+ * UINT64_MAX if there are none, or another server has run it.
+ */
+static enum err
+find_first_definition(
+    const struct check *c, const struct stream *s, uint64_t *position)
+{
+	const enum err e = read_one(c->tx, s, s->first, c->scratch);
+	const struct event *ev;
+
+	*position = UINT64_MAX;
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	ev = &page_entry(c->scratch, 0)->event;
+	if (json_member(parse_or_null(ev->data), "moved").kind !=
+	    JSON_KIND_OBJECT)
+		*position = ev->position;
+	return ERR_OK;
+}
+
+/*
+ * The copies of its versions stay when a projection is deleted.  They count
+ * only in place of definitions, since those of 0.5 have no roles.
+ */
 static enum err
 check_projection(struct check *c, struct slice name)
 {
 	struct stream s;
-	int64_t number;
+	uint64_t first;
 	enum err e;
 
 	if (name.n == 0 || name.n + strlen(NAME_OF_OUTPUT) > STREAM_MAX_NAME)
 		return ERR_OK;
 	if ((e = open_prefixed(c->tx, NAME_OF_PROJECTIONS, name, &s)) !=
 		ERR_OK ||
-	    s.last == EVENT_NUMBER_NONE ||
-	    (e = check_version(c, name, &s, s.last)) != ERR_OK ||
-	    (e = open_prefixed(c->tx, NAME_OF_OUTPUT, name, &s)) != ERR_OK ||
-	    (e = find_writer(c, &s, &number)) != ERR_OK)
+	    s.last == EVENT_NUMBER_NONE)
 		return e;
-	return check_version(c, name, &s, number);
+	if (c->pass == PASS_ENDS &&
+	    (e = read_one(c->tx, &s, s.last, c->scratch)) == ERR_OK)
+		e = check_version(c, name);
+	if ((e != ERR_OK && e != ERR_NO_EVENT) ||
+	    (e = find_first_definition(c, &s, &first)) != ERR_OK ||
+	    (e = check_writers(c, name, &s, c->to)) != ERR_OK ||
+	    first < c->from ||
+	    (e = open_prefixed(c->tx, NAME_OF_OUTPUT, name, &s)) != ERR_OK)
+		return e;
+	return check_writers(c, name, &s, MIN(first, c->to));
 }
 
 /* A tbl_streams_each_f.  ERR_NO_EVENT ends the walk behind the last one. */
@@ -335,6 +448,7 @@ check_unstamped(struct check *c)
 	size_t i;
 
 	if (!slice_starts(c->stream, NAME_OF_OUTPUT)) {
+		c->examined = 0;
 		e = tbl_streams_each(c->tx, &walk);
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	}
@@ -374,7 +488,8 @@ check_event(struct check *c, struct page *pg)
 	    json_member(parse_or_null(entry->event.metadata), "$projection");
 	enum err e;
 
-	c->position = entry->event.position;
+	if (c->pass == PASS_ENDS)
+		c->from = c->to = entry->event.position;
 	c->is_stamped = stamp.kind == JSON_KIND_STRING;
 	if (c->is_stamped)
 		return check_stamped(c, stamp);
@@ -407,24 +522,45 @@ pass_offloaded(
 }
 
 static enum err
-check_ends(struct check *c, struct page *pg)
+check_ends(struct check *c, const struct stream *s, struct page *pg)
 {
-	struct stream s;
-	enum err e = open_stored(c->tx, c->stream, &s);
+	enum err e = read_one(c->tx, s, s->first, pg);
 
-	if (e != ERR_OK)
-		return e;
-	e = read_one(c->tx, &s, s.first, pg);
 	if (e == ERR_NO_EVENT && slice_starts(c->stream, NAME_OF_OUTPUT))
 		return check_unstamped(c);
 	e = e == ERR_OK ? check_event(c, pg)
-			: pass_offloaded(c, &s, s.first, e);
-	if (e == ERR_OK && s.last > s.first) {
-		e = read_one(c->tx, &s, s.last, pg);
+			: pass_offloaded(c, s, s->first, e);
+	if (e == ERR_OK && s->last > s->first) {
+		e = read_one(c->tx, s, s->last, pg);
 		e = e == ERR_OK ? check_event(c, pg)
-				: pass_offloaded(c, &s, s.last, e);
+				: pass_offloaded(c, s, s->last, e);
 	}
 	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* The ends show whether these are results, and only then is more looked at. */
+static enum err
+check_stored(struct check *c, struct page *pg)
+{
+	struct stream s;
+	enum err e;
+
+	if ((e = open_stored(c->tx, c->stream, &s)) != ERR_OK ||
+	    (e = check_ends(c, &s, pg)) != ERR_OK || !c->is_result ||
+	    c->reads_all || s.last <= s.first || s.last - s.first == 1)
+		return e;
+	c->from = 0;
+	c->to = UINT64_MAX;
+	e = tbl_events_locate(c->tx, s.id, &s.first, &c->from);
+	if (e == ERR_OK)
+		e = tbl_events_locate(c->tx, s.id, &s.last, &c->to);
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	c->pass = PASS_BETWEEN;
+	if ((e = check_ends(c, &s, pg)) != ERR_OK)
+		return e;
+	c->pass = PASS_OTHERS;
+	return check_unstamped(c);
 }
 
 /* Whether it has the ACL that projections give their system streams. */
@@ -501,7 +637,8 @@ result_access_check(
 	    .who = who,
 	    .reads_all = identity_is_server(who) || identity_is_admin(who),
 	    .stream = is_meta ? name_base(s->name) : s->name,
-	    .position = UINT64_MAX};
+	    .from = UINT64_MAX,
+	    .to = UINT64_MAX};
 	struct json_value list;
 	struct page *pg;
 	bool is_chosen;
@@ -516,7 +653,8 @@ result_access_check(
 		return e;
 	pg = page_new();
 	c.scratch = page_new();
-	e = check_ends(&c, pg);
+	e = check_stored(&c, pg);
+	buf_fini(&c.passed);
 	page_free(&c.scratch);
 	page_free(&pg);
 	/* Nothing tells any more what its projection has read. */

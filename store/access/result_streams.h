@@ -8,8 +8,9 @@
  * event is a result.  A $r that somebody has chosen for it decides alone,
  * unless stream policies have replaced the ACLs; so does a policy's rule.
  *
- * Results outlive the source that they came from.  So the versions that wrote
- * these two events count as well as the current one.
+ * Results outlive the source that they came from, and projections can share a
+ * stream.  So beside the current version of those that wrote these two events,
+ * every version counts that gave the stream's name between them.
  */
 #ifndef STORE_ACCESS_RESULT_STREAMS_H
 #define STORE_ACCESS_RESULT_STREAMS_H

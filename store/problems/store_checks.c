@@ -32,6 +32,11 @@
 
 #define POLL_MS 50
 
+#define LACKING_RIGHT_ADVICE                                                  \
+	"`rillctl projections show NAME` has its rights. Open the stream to " \
+	"them and run `rillctl projections start NAME`, or run `rillctl "     \
+	"projections set NAME rights=ROLES`."
+
 #define LOST_RIGHT_ADVICE                                                      \
 	"`rillctl indexes show NAME` has its rights. Open the stream to them " \
 	"again, or run `rillctl indexes rights NAME ROLES`, which leaves out " \
@@ -213,7 +218,10 @@ check_projection(void *arg, struct slice name, const struct projection *p)
 		problems_add(c->list,
 		    &(struct problem){.kind = PROBLEM_PROJECTION_FAULTED,
 			.name = name,
-			.cause = fault});
+			.cause = fault,
+			.advice = projection_flag(progress, "lacksRight")
+				      ? LACKING_RIGHT_ADVICE
+				      : NULL});
 	else if (!projection_flag(progress, "completed"))
 		require_projector(c, PROBLEM_PROJECTION_STALLED, name);
 	json_decref(progress);

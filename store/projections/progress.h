@@ -23,6 +23,7 @@
  *   completed  true: it has read all that it was to read
  *   fault      why it stopped; counts as long as the definition's event is the
  *              one that the member definition numbers
+ *   lacksRight true: that fault is a stream that it may not read or write
  *   version    of the definition with which it was last started
  *   sinceStart events handled since then
  *   busyMs     milliseconds that handling those took
@@ -32,6 +33,8 @@
  * $projected-<run>/<partition>: the newest event is [state], or [state, result]
  * where a result is made of the state; null is none.  Without partitions there
  * is the one without a name, and so is a state that all share.
+ *
+ * $projected-$links-<run> outlives the run: see projector/link_targets.mjs.
  */
 #ifndef STORE_PROJECTIONS_PROGRESS_H
 #define STORE_PROJECTIONS_PROGRESS_H

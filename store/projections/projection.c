@@ -193,6 +193,7 @@ print_copy(const json_t *definition)
 	    copy, "version", json_object_get(definition, "changes"));
 	json_object_set(copy, "earlierSources",
 	    json_object_get(definition, "earlierSources"));
+	json_object_set(copy, "run", json_object_get(definition, "run"));
 	json_object_set(copy, "rights", json_object_get(definition, "rights"));
 	json_object_set(copy, "earlierRights",
 	    json_object_get(definition, "earlierRights"));

@@ -6,7 +6,7 @@ import pytest
 
 from events import ADMIN, JSON, event, new_name, set_metadata, write
 from node import Node, wait_until
-from projections import COUNT, SECONDS, await_fault, await_state, command, make, quote, state, status
+from projections import COUNT, SECONDS, await_fault, await_state, command, data_of, make, quote, state, status
 from users import call, make_user, user_path
 
 Headers = dict[str, str]
@@ -189,6 +189,50 @@ def test_an_older_one_gets_its_owners_roles_before_the_account_changes(projectin
     assert stored()["rights"] == [login, "$ops", "staff"]
     add(projecting, pay, 1)
     await_state(projecting, pay, {"n": 2})
+
+
+def as_of_0_5(node: Node, name: str) -> None:
+    """Store the newest version, and its copy, again without what 0.5 did not have."""
+    for stream, missing in ((f"$projection-{name}", ("rights", "rightsSince")), (f"$projections-{name}", ("rights", "run"))):
+        stored = node.request("GET", f"/streams/{quote(stream)}/head", headers={"Accept": JSON, **ADMIN}).json()
+        write(node, stream, [event({key: value for key, value in stored.items() if key not in missing}, "$ProjectionUpdated")], ADMIN)
+
+
+def test_results_of_0_5_are_for_an_owner_who_has_kept_her_roles(projecting: Node, pay: str) -> None:
+    login, ann = make_user(projecting, "$ops", "sales")
+    open_to(projecting, f"{pay}-1", "staff")
+    make(projecting, pay, f"fromCategory('{pay}'){LAST}.outputState()", headers=ann)
+    as_of_0_5(projecting, pay)
+    add(projecting, pay, 2)
+    assert reads(projecting, pay, ann) == [200, 200]
+    assert reads(projecting, pay, make_user(projecting, "$ops", "sales")[1]) == [401, 401]
+    command(projecting, pay, "reset", ann)
+    assert reads(projecting, pay, ann) == [200, 200]
+    set_groups(projecting, login, "$ops")
+    assert reads(projecting, pay, ann) == [401, 401]
+
+
+def test_a_copy_of_0_5_gets_the_run_that_has_followed_links(projecting: Node, pay: str) -> None:
+    make(projecting, pay, f"fromStream('links{pay}'){COUNT}.outputState()")
+    as_of_0_5(projecting, pay)
+    add(projecting, pay, 1)
+    await_state(projecting, pay, {"n": 1})
+    assert data_of(projecting, f"$projections-{pay}")[-1]["run"] == data_of(projecting, f"$projection-{pay}")[-1]["run"]
+
+
+@pytest.mark.parametrize("source, advice", [
+    ("fromStream('{0}-1').when({{$any() {{}} }})", "rights=ROLES"),
+    ("fromStream('{0}-2').when({{$any() {{ emit('$closed', 't', {{}}) }} }})", "rights=ROLES"),
+    ("fromStream('{0}-2').when({{$any() {{ throw 1 }} }})", "correct that file")])
+def test_the_advice_fits_the_fault(projecting: Node, pay: str, source: str, advice: str) -> None:
+    def advised() -> list[str]:
+        return [each["advice"] for each in call(projecting, "GET", "/problems").json()["problems"] if each.get("name") == pay]
+
+    open_to(projecting, f"{pay}-1", "staff")
+    add(projecting, pay, 2)
+    make(projecting, pay, source.format(pay), headers=make_user(projecting, "$ops")[1], emit="yes")
+    wait_until(advised, SECONDS, "it is a problem")
+    assert advice in advised()[0]
 
 
 def test_only_the_projector_asks_for_verdicts(projecting: Node) -> None:

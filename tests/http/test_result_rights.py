@@ -5,7 +5,7 @@ import pytest
 import groups
 from events import ADMIN, event, get, new_name, path, post, set_metadata, write
 from node import Node, wait_until
-from projections import SECONDS, await_state, command, make, quote
+from projections import SECONDS, await_state, command, data_of, make, quote
 from users import make_user
 
 Headers = dict[str, str]
@@ -96,6 +96,85 @@ def test_they_stay_closed_when_another_projection_takes_the_name(projecting: Nod
     make(projecting, pay, f"fromStream('{pay}'){LAST}.outputState()")
     await_state(projecting, pay, {"open": 1})
     assert readers(projecting, f"$projections-{pay}-result", {}, staff) == [401, 200]
+
+
+def remove(node: Node, name: str) -> None:
+    command(node, name, "disable")
+    assert node.request("DELETE", f"/projection/{name}", headers=ADMIN).status == 200
+
+
+def compute(node: Node, name: str, source: str, data: dict) -> None:
+    """Have a projection handle one more event of the stream that its source names."""
+    write(node, source.split("'")[1], [event(data)], ADMIN)
+    make(node, name, source)
+    await_state(node, name, data)
+
+
+def test_a_closed_source_between_two_open_ones_counts(projecting: Node, pay: str, staff: Headers) -> None:
+    for i, stream in enumerate((pay, f"{pay}-1", pay)):
+        compute(projecting, pay, f"fromStream('{stream}'){LAST}.outputState()", {"i": i})
+        remove(projecting, pay)
+    assert readers(projecting, f"$projections-{pay}-result", {}, staff) == [401, 200]
+
+
+@pytest.mark.parametrize("own, other, stream", [
+    (LAST + ".outputTo('{0}')", LAST + ".outputTo('{0}')", "{0}"),
+    (LAST + ".outputState()", ".partitionBy(e => 'b')" + LAST + ".outputState()", "$projections-{0}-b-result"),
+])
+def test_a_projection_that_has_written_in_between_counts(
+        projecting: Node, pay: str, staff: Headers, own: str, other: str, stream: str) -> None:
+    stream, source = stream.format(pay), f"fromStream('open{pay}')" + own.replace("{0}", pay)
+    for i in range(3):
+        compute(projecting, f"{pay}-b", source, {"i": i})
+    assert readers(projecting, stream, {}) == [200]
+    make(projecting, pay, f"fromStream('{pay}-1')" + other.replace("{0}", pay))
+    wait_until(lambda: SECRET in data_of(projecting, stream), SECONDS, "the other has written")
+    remove(projecting, pay)
+    compute(projecting, f"{pay}-b", source, {"i": 3})
+    assert readers(projecting, stream, {}, staff) == [401, 200]
+
+
+def link(node: Node, stream: str, *targets: str) -> None:
+    write(node, stream, [event(f"0@{target}", "$>") for target in targets])
+
+
+@pytest.mark.parametrize("source", [
+    "fromStream('to{0}-1')", "fromCategory('to{0}')", "fromStreams('to{0}-1', 'to{0}-2')",
+    "fromStreams('to{0}-1', ...Array.from(Array(20).keys(), String))"])
+@pytest.mark.parametrize("handlers", [LAST, ".foreachStream().when({$any: (s, e) => e.data, $deleted() {}})"], ids=["plain", "deletions"])
+def test_the_targets_of_links_are_sources(projecting: Node, pay: str, staff: Headers, source: str, handlers: str) -> None:
+    if handlers != LAST and "Category" not in source:
+        handlers = ".foreachStream()" + LAST
+    results = f"$projections-{pay}-result"
+    projecting.append(f"{pay}-2", {"open": 1})
+    link(projecting, f"to{pay}-1", f"{pay}-2")
+    assert make(projecting, pay, source.format(pay) + handlers + ".outputState()").status == 201
+    assert readers(projecting, results, {}) == [200]
+    link(projecting, f"to{pay}-1", f"{pay}-1")
+    wait_until(lambda: SECRET in data_of(projecting, results), SECONDS, "the link is followed")
+    assert readers(projecting, results, {}, staff) == [401, 200]
+    for what in ("state", "partitions"):
+        refused, shown = (projecting.request("GET", f"/projection/{pay}/{what}", headers=who) for who in ({}, staff))
+        assert (refused.status, shown.status) == (401, 200) and b"ninety" not in refused.body and f"{pay}-1".encode() not in refused.body
+    remove(projecting, pay)
+    assert readers(projecting, results, {}, staff) == [401, 200]
+
+
+def test_they_guard_the_states_of_engine_version_2(projecting: Node, pay: str, staff: Headers) -> None:
+    link(projecting, pay, f"{pay}-1")
+    make(projecting, pay, f"fromStream('{pay}'){LAST}", engineversion=2)
+    assert readers(projecting, f"$projections-{pay}-state", {}, staff) == [401, 200]
+
+
+def test_many_targets_count_as_their_category(projecting: Node, pay: str, staff: Headers) -> None:
+    targets = [f"{pay}-open{i}" for i in range(201)]
+    for i, target in enumerate(targets):
+        projecting.append(target, {"i": i})
+    make(projecting, pay, f"fromStream('{pay}'){LAST}.outputState()")
+    for some, last, anonymous in ((targets[:200], 199, 200), (targets[200:], 200, 401)):
+        link(projecting, pay, *some)
+        await_state(projecting, pay, {"i": last})
+        assert readers(projecting, f"$projections-{pay}-result", {}, staff) == [anonymous, 200]
 
 
 def test_a_source_that_was_dropped_counts_until_a_reset(projecting: Node, pay: str, staff: Headers) -> None:

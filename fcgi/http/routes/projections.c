@@ -232,12 +232,13 @@ print_computed(
 
 	if (s->is_builtin)
 		return ERR_OK;
-	if ((e = projection_check_reader(r, s->projection.definition)) !=
-		ERR_OK ||
-	    (e = add_position(r, &s->projection)) != ERR_OK)
+	if ((e = add_position(r, &s->projection)) != ERR_OK)
 		return e;
 	q.partition = request_query(r, "partition");
-	return progress_read_state(r->server->store, &q, o->buf);
+	e = progress_read_state(r->server->store, &q, o->buf);
+	return e == ERR_OK
+		   ? projection_check_reader(r, s->projection.definition)
+		   : e;
 }
 
 static void
@@ -262,13 +263,11 @@ print_partitions(
 		buf_add_str(o->buf, "{\"partitions\":[]}");
 		return ERR_OK;
 	}
-	if ((e = projection_check_reader(r, names.definition)) != ERR_OK)
-		return e;
 	names.prefix = request_query(r, "prefix");
 	open_list(o, "partitions");
 	e = projection_partitions(r->server->store, &names);
 	close_list(o);
-	return e;
+	return e == ERR_OK ? projection_check_reader(r, names.definition) : e;
 }
 
 /* Add a member; the value stays the caller's. */

@@ -28,7 +28,7 @@ bool projection_may_see(const struct request *, const struct json_t *);
 /*
  * Whether somebody may read what it has computed: whoever holds all the roles
  * that it has had may, and whoever may read all of its sources.  ERR_DENIED, or
- * as transaction_read().
+ * as transaction_read().  Ask after reading: a link can add a source meanwhile.
  */
 enum err projection_check_reader(const struct request *, const struct json_t *);
 

@@ -446,11 +446,11 @@ projection_computed(struct request *r, struct slice name,
 	q->run = projection_text(s.projection.definition, "run");
 	q->source = migrated_source(s.projection.definition);
 	if (e == ERR_OK && !s.is_builtin)
+		e = progress_read_state(r->server->store, q, json);
+	if (e == ERR_OK && !s.is_builtin)
 		e = projection_check_reader(r, s.projection.definition);
 	if (e == ERR_OK && has_never_run(s.projection.definition))
 		e = ERR_NEVER_RAN;
-	if (e == ERR_OK && !s.is_builtin)
-		e = progress_read_state(r->server->store, q, json);
 	projection_fini(&s.projection);
 	return e;
 }
