@@ -60,11 +60,19 @@ def append_junk(master: ClusterNode, megabytes: int) -> None:
         assert answer.status == 201, answer.body
 
 
+def allocate_logs(box: Box) -> None:
+    """A recovery fills the rest of a sparse log file.  The ballast is there for that, but these tests take it away."""
+    for log in box.inside.glob("log.0*"):
+        with open(log, "r+b") as opened:
+            os.posix_fallocate(opened.fileno(), 0, log.stat().st_size)
+
+
 def fill_and_scavenge(lab: Lab, box: Box) -> None:
     append_junk(lab.master, 48)
     await_events(lab.nodes[-1], "mark", append_each(lab.master, "mark", 1))
     wait_until(lambda: sum(file.stat().st_size for file in box.inside.glob("segment-*.db")) > 40 * MIB,
                START_SECONDS, "it has closed its segments")
+    allocate_logs(box)
     box.leave_only(2 * MIB, store=".")
     append_junk(lab.master, 10)
     assert lab.master.request("DELETE", path("junk")).status == 204
