@@ -1,5 +1,8 @@
 #include "config.h"
 
+#include <stdlib.h>
+
+#include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/identity.h"
 #include "lib/json/json.h"
@@ -7,13 +10,16 @@
 #include "store/access/defaults.h"
 #include "store/access/own_rights.h"
 #include "store/access/policies.h"
+#include "store/bdb/tables/acl_history.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
 #include "store/read/stream.h"
 #include "store/read/view.h"
 
 #define MAX_LIST  4000 /* bytes */
-#define MAX_ROLES 260  /* as many as an owner can have */
+#define MAX_ROLES 260  /* in a list */
+
+#define OPEN_ACL "{\"$r\":\"$all\",\"$mr\":\"$all\"}"
 
 /* No account can have it, so it adds no right but that of being signed in. */
 #define LOGIN "$background"
@@ -28,7 +34,9 @@ is_role(struct slice name)
 	for (i = 0; i < ARRAY_SIZE(built_in); i++)
 		if (slice_is(name, built_in[i]))
 			return true;
-	return name.n > 0 && name.p[0] != '$' && json_utf8_valid(name);
+	return name.n > 0 &&
+	       (name.p[0] != '$' || identity_is_token_name(name)) &&
+	       json_utf8_valid(name);
 }
 
 json_t *
@@ -36,17 +44,20 @@ own_rights_parse(const char *list, const char **why)
 {
 	struct slice rest = slice_str(list), role;
 	json_t *roles = json_array();
+	int tokens = 0;
 
 	*why = NULL;
 	while (*why == NULL && rest.p != NULL)
 		if (rest.n > MAX_LIST || json_array_size(roles) == MAX_ROLES)
 			*why = "There can be at most 260 roles, in 4000 bytes.";
-		else if (is_role(role = slice_trim(slice_take(&rest, ','))))
-			json_array_append_new(
-			    roles, json_stringn(role.p, role.n));
-		else
+		else if (!is_role(role = slice_trim(slice_take(&rest, ','))))
 			*why = "Roles are logins, groups, $admins, $ops, "
 			       "$accounts or $all, with commas between them.";
+		else if (identity_is_token_name(role) && ++tokens > 1)
+			*why = "Only one of the roles can be a token's login.";
+		else
+			json_array_append_new(
+			    roles, json_stringn(role.p, role.n));
 	if (*why == NULL)
 		return roles;
 	json_decref(roles);
@@ -58,12 +69,12 @@ own_rights_roles_of(const struct identity *who)
 {
 	struct slice role;
 	json_t *roles;
-	size_t i;
+	size_t at = 0;
 
 	if (identity_is_admin(who))
 		return json_pack("[s]", IDENTITY_ADMINS);
 	roles = json_array();
-	for (i = 0; identity_role(who, i, &role); i++)
+	while (identity_next_role(who, &at, &role))
 		json_array_append_new(roles, json_stringn(role.p, role.n));
 	return roles;
 }
@@ -80,21 +91,23 @@ own_rights_is_holder(const struct identity *who, struct slice role)
 enum err
 own_rights_init(struct own_rights *r, const json_t *roles, uint64_t since)
 {
-	struct slice groups[MAX_ROLES];
+	struct slice *groups =
+	    xcalloc(json_array_size(roles) + 1, sizeof(*groups));
 	struct identity_parts parts = {
 	    .login = slice_str(LOGIN), .groups = groups};
 	const char *role;
+	enum err e;
 
 	*r = (struct own_rights){.since = since};
-	if (json_array_size(roles) > MAX_ROLES)
-		return ERR_TOO_LARGE;
 	while ((role = json_string_value(
 		    json_array_get(roles, parts.ngroups))) != NULL) {
 		groups[parts.ngroups++] = slice_str(role);
 		if (identity_is_token_name(slice_str(role)))
 			parts.login = slice_str(role);
 	}
-	return identity_new(&r->who, &parts);
+	e = identity_new(&r->who, &parts);
+	free(groups);
+	return e;
 }
 
 void
@@ -112,42 +125,77 @@ check_now(struct txn *tx, const struct own_rights *r, struct slice name)
 	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 }
 
+/* ERR_NO_EVENT: nothing is left of it. */
+static enum err
+find_scavenged(struct txn *tx, uint64_t id, int64_t number, struct acl_span *s)
+{
+	const enum err e = tbl_acl_history_find(tx, id, number, s);
+
+	return e == ERR_UNAVAILABLE ? ERR_NO_EVENT : e;
+}
+
 /* ERR_DENIED: the stream had no event yet, so its $acl closed nothing. */
 static enum err
 check_had_event(struct txn *tx, struct slice name, uint64_t position)
 {
 	struct stream_record r;
+	struct acl_span span;
 	uint64_t first;
 	enum err e;
 
 	if (slice_is(name, "$all") || name_is_meta(name))
 		return ERR_OK;
-	if ((e = tbl_streams_get(tx, name, &r)) != ERR_OK || r.first > 0)
+	if ((e = tbl_streams_get(tx, name, &r)) != ERR_OK)
 		return e == ERR_NO_STREAM ? ERR_DENIED : e;
+	if (r.first > 0) {
+		if ((e = find_scavenged(tx, r.id, 0, &span)) != ERR_OK)
+			return e == ERR_NO_EVENT ? ERR_OK : e;
+		return span.position > position ? ERR_DENIED : ERR_OK;
+	}
 	e = tbl_events_locate(tx, r.id, &r.first, &first);
 	return e == ERR_NO_EVENT || (e == ERR_OK && first > position)
 		   ? ERR_DENIED
 		   : e;
 }
 
-/*
- * Read the metadata that an event of a metastream has replaced, in its place.
- * Number -1 sets nothing.  ERR_NO_EVENT: it has been scavenged.
- */
+/* Read the metadata with the event's number; the $acl points into the page. */
 static enum err
-read_replaced(struct txn *tx, uint64_t meta_id, struct page *pg,
-    struct event *ev, struct settings *s)
+read_acl(struct txn *tx, uint64_t meta_id, struct page *pg, struct event *ev,
+    struct slice *acl)
 {
+	struct settings s = {.acl = slice("", 0)};
 	struct json_fault fault;
 	enum err e;
 
-	*s = (struct settings){.acl = slice("", 0)};
-	if (--ev->number < 0)
-		return ERR_OK;
 	page_reset(pg);
 	if ((e = tbl_events_get(tx, pg, meta_id, ev)) == ERR_OK)
-		settings_read_leniently(s, ev, &fault);
+		settings_read_leniently(&s, ev, &fault);
+	*acl = s.acl;
 	return e;
+}
+
+/*
+ * Go back to the metadata that a span has replaced.  first becomes -1 if there
+ * was none, or if nothing is known of it.
+ */
+static enum err
+read_replaced(
+    struct txn *tx, uint64_t meta_id, struct page *pg, struct acl_span *s)
+{
+	struct event ev = {.number = --s->first};
+	enum err e;
+
+	s->acl = slice("", 0);
+	if (ev.number < 0)
+		return ERR_OK;
+	if ((e = read_acl(tx, meta_id, pg, &ev, &s->acl)) == ERR_OK)
+		s->position = ev.position;
+	if (e != ERR_NO_EVENT ||
+	    (e = find_scavenged(tx, meta_id, s->first, s)) != ERR_NO_EVENT)
+		return e;
+	s->first = -1;
+	s->acl = slice_str(OPEN_ACL);
+	return ERR_OK;
 }
 
 /* Check by each $acl that has been replaced since.  ERR_DENIED: none admits. */
@@ -157,26 +205,25 @@ check_replaced(struct txn *tx, const struct own_rights *r, struct slice name,
 {
 	char raw[STREAM_MAX_META_NAME];
 	struct stream_record meta;
-	struct settings s;
-	struct event ev;
+	struct acl_span s;
 	enum err e = tbl_streams_get(
 	    tx, name_is_meta(name) ? name : name_meta(raw, name), &meta);
 
 	if (e != ERR_OK)
 		return e == ERR_NO_STREAM ? ERR_DENIED : e;
-	ev.number = meta.last;
+	s.first = meta.last;
 	if (meta.last < 0 || (e = tbl_events_position(tx, meta.id, meta.last,
-				  &ev.position)) != ERR_OK)
+				  &s.position)) != ERR_OK)
 		return meta.last < 0 || e == ERR_NO_EVENT ? ERR_DENIED : e;
 	do {
-		if (ev.position < r->since)
+		if (s.position < r->since)
 			return ERR_DENIED;
-		if ((e = check_had_event(tx, name, ev.position)) != ERR_OK ||
-		    (e = read_replaced(tx, meta.id, pg, &ev, &s)) != ERR_OK)
-			return e == ERR_NO_EVENT ? ERR_OK : e;
+		if ((e = check_had_event(tx, name, s.position)) != ERR_OK ||
+		    (e = read_replaced(tx, meta.id, pg, &s)) != ERR_OK)
+			return e;
 		e = access_check(tx, &(struct access_subject){name, s.acl},
 		    r->who, ACCESS_READ);
-	} while (e == ERR_DENIED && ev.number >= 0);
+	} while (e == ERR_DENIED && s.first >= 0);
 	return e;
 }
 
@@ -286,4 +333,27 @@ own_rights_judge(struct txn *tx, const struct own_rights *r,
 		is_any_closed |= questions[i].right != OWN_RIGHT_HELD;
 	}
 	return e == ERR_OK && is_any_closed ? find_lost(&in) : e;
+}
+
+/* Of a stream with an $acl, check_had_event() needs to know where it began. */
+enum err
+own_rights_remember_first(
+    struct txn *tx, struct slice stream, const struct stream_record *r)
+{
+	struct event ev = {.number = r->first};
+	struct slice acl = slice("", 0);
+	struct page *pg = NULL;
+	enum err e;
+
+	if (name_is_meta(stream))
+		e = read_acl(tx, r->id, pg = page_new(), &ev, &acl);
+	else if (r->first == 0 && r->settings.acl.n > 0)
+		e = tbl_events_position(tx, r->id, 0, &ev.position);
+	else
+		return ERR_OK;
+	if (e == ERR_OK)
+		e = tbl_acl_history_add(tx, r->id, &ev, acl);
+	page_free(&pg);
+	/* A damaged table of indexes must not stop a scavenge. */
+	return e == ERR_UNAVAILABLE || e == ERR_CORRUPT ? ERR_OK : e;
 }

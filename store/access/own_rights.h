@@ -5,7 +5,9 @@
  * Work that may not read a stream must know whether it ever could.  If so it
  * stops, or it would leave a gap; if not it skips the stream.  The answer comes
  * from the earlier versions of the stream's $acl, of $settings and of the
- * policies.  An $acl that has been scavenged counts as having been open.
+ * policies.  A scavenge leaves what this needs in
+ * store/bdb/tables/acl_history.h. An $acl that is missing there too counts as
+ * having been open.
  */
 #ifndef STORE_ACCESS_OWN_RIGHTS_H
 #define STORE_ACCESS_OWN_RIGHTS_H
@@ -18,6 +20,7 @@
 #include "lib/slice.h"
 
 struct identity;
+struct stream_record;
 struct txn;
 
 struct own_rights {
@@ -37,7 +40,7 @@ json_t *own_rights_roles_of(const struct identity *);
 /* Whether somebody has one of these roles.  Each needs a sign-in, even $all. */
 bool own_rights_is_holder(const struct identity *, struct slice role);
 
-/* Call own_rights_fini() after ERR_OK.  ERR_TOO_LARGE: too many roles. */
+/* Call own_rights_fini() after ERR_OK.  Fails as identity_new(). */
 enum err own_rights_init(
     struct own_rights *, const json_t *roles, uint64_t since);
 void own_rights_fini(struct own_rights *);
@@ -56,5 +59,12 @@ struct own_question {
  */
 enum err own_rights_judge(
     struct txn *, const struct own_rights *, struct own_question *, size_t n);
+
+/*
+ * A scavenge calls this before it removes a stream's first event.  Errors are
+ * those of any call on a table, and of tbl_events_get().
+ */
+enum err own_rights_remember_first(
+    struct txn *, struct slice stream, const struct stream_record *);
 
 #endif

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include "store/access/own_rights.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/scavenged.h"
@@ -14,6 +15,7 @@ struct work {
 	struct rows rows;
 	struct page *page;
 	bool knows_sizes; /* nothing was erased since the plan */
+	bool reads_acls;  /* of metadata that it removes */
 	bool queues;      /* indexes for the sweep, by these rules */
 	struct index_rules rules;
 	struct scavenged_row scavenged;
@@ -64,8 +66,8 @@ record_if_recent(
 }
 
 static enum err
-remove_victim(
-    struct work *w, struct target *t, const struct victim *v, bool needs_size)
+remove_victim(struct work *w, struct target *t, const struct batch_part *p,
+    const struct victim *v, bool needs_size)
 {
 	size_t bytes = w->knows_sizes ? v->bytes : 0;
 	enum err e = ERR_OK;
@@ -76,6 +78,10 @@ remove_victim(
 		return ERR_CORRUPT;
 	if (e == ERR_OK && (w->queues || (needs_size && bytes == 0)))
 		e = inspect_first(w, t, &bytes);
+	if (e == ERR_OK && !p->stream->is_gone) {
+		w->reads_acls |= name_is_meta(t->name);
+		e = own_rights_remember_first(w->rows.tx, t->name, &t->record);
+	}
 	if (e == ERR_OK)
 		e = rows_remove_first(&w->rows, t, bytes);
 	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
@@ -113,7 +119,7 @@ remove_events(struct work *w, struct target *t, const struct batch_part *p)
 	empties = n > 0 && p->victims[n - 1].number == t->record.last &&
 		  t->record.is_deleted == p->stream->has_tombstone;
 	for (i = 0; i < n && e == ERR_OK; i++)
-		if ((e = remove_victim(w, t, &p->victims[i], !empties)) ==
+		if ((e = remove_victim(w, t, p, &p->victims[i], !empties)) ==
 		    ERR_OK)
 			e = record_if_recent(w, p->stream, &p->victims[i]);
 	if (empties)
@@ -187,7 +193,7 @@ scavenge_batch_write(struct txn *tx, void *batch)
 		b->parts_done++;
 	if (e == ERR_OK)
 		e = tbl_scavenged_flush(tx, &w.scavenged);
-	b->used_plan = w.knows_sizes && !w.queues;
+	b->used_plan = w.knows_sizes && !w.queues && !w.reads_acls;
 	page_free(&w.page);
 	return e == ERR_OK ? rows_end(&w.rows) : e;
 }

@@ -192,7 +192,7 @@ def test_neither_a_scavenge_nor_a_reset_forgets_the_loss(connector: Connector, r
     assert connector.await_error(LOST)["unreadable"] == 0
 
 
-def test_it_says_that_a_scavenge_may_have_left_a_right_unclear(connector: Connector, receiver: Receiver) -> None:
+def test_a_scavenge_leaves_no_right_unclear(connector: Connector, receiver: Receiver) -> None:
     open_to(connector, "closed", "hr")
     connector.append([0], "closed")
     limited(connector, receiver).start()
@@ -202,8 +202,6 @@ def test_it_says_that_a_scavenge_may_have_left_a_right_unclear(connector: Connec
     assert rillctl(connector.node.data / "run/rill.json", "purge")[0] == 0
     connector.append([2], "closed")
     connector.append([3])
-    connector.await_error("cannot tell because the stream's earlier metadata was scavenged")
-    connector.restart({}, f"/start/{connector.status['position']}")
     assert receiver.data(2) == [[1], [3]]
 
 

@@ -36,9 +36,10 @@ enum err index_report_read(struct txn *, void *report);
 void index_failures_print(
     char text[INDEX_FAILURES_TEXT_SIZE], const struct index_failures *);
 
-#define INDEX_WAITING_TEXT                                                    \
-	"It has lost the right to read a stream, and waits at that stream's " \
-	"next event."
+#define INDEX_WAITING_TEXT                                                \
+	"It has lost the right to read a stream, or cannot tell because " \
+	"the stream's earlier metadata was scavenged, and waits at that " \
+	"stream's next event."
 
 /* What the log has told of.  It starts as all zero. */
 struct index_failure_log {
