@@ -144,6 +144,8 @@ note_dormant_log(struct audit_writer *w)
 			e = transaction_read(w->server->store, find_log, NULL);
 	if (e == ERR_OK)
 		audit_switch_note(w->server->conf->data, false);
+	else if (e == ERR_NO_STREAM)
+		audit_switch_note_unused(w->server->conf->data);
 }
 
 /* The quotas are renewed only by an empty spool, so nobody can fill it. */

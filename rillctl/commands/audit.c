@@ -16,6 +16,7 @@
 #include "rillctl/options/args.h"
 #include "store/audit/record.h"
 #include "store/audit/spool.h"
+#include "store/audit/switch.h"
 
 #define APPEND_MS 2000
 #define POLL_MS   20
@@ -137,23 +138,46 @@ await_empty_spool(const char *data)
 		clock_sleep_ms(POLL_MS);
 }
 
-/* With --to, the settings of the node that will serve the store are unknown. */
+bool
+ctl_audit_is_wanted(const struct ctl_args *args)
+{
+	return args->conf->audit || audit_switch_may_be_on(args->conf->data);
+}
+
+/*
+ * The data folder whose spool gets the record, or NULL.  The settings of the
+ * node that will serve a new store are unknown.  One that has once had the log
+ * on would append the record even while it is off.
+ */
+static const char *
+find_spool(const struct ctl_command *c, const struct ctl_args *args)
+{
+	if (args->to != NULL && !is_stream_restore(c, args))
+		return args->to;
+	if (args->conf == NULL || args->conf->data == NULL)
+		return NULL;
+	return ctl_audit_is_wanted(args) ||
+		       (c->run == ctl_restore && !is_stream_restore(c, args) &&
+			   !audit_switch_was_on(args->conf->data))
+		   ? args->conf->data
+		   : NULL;
+}
+
 int
 ctl_audit_run(const struct ctl_command *c, const struct ctl_args *args)
 {
 	const struct audited_command *a = find_audited(c, args);
-	const char *data = is_stream_restore(c, args) ? NULL : args->to;
+	const char *data = a != NULL ? find_spool(c, args) : NULL;
 	int status = EX_OK;
 
-	if (data == NULL && args->conf != NULL && args->conf->audit)
-		data = args->conf->data;
-	if (a == NULL || data == NULL)
+	if (data == NULL)
 		return c->run(args);
 	if (a->is_request || (status = c->run(args)) == EX_OK)
 		audit_spool_add(data, a->action, ctl_audit_user(),
 		    describe_command(c, args));
 	if (!a->is_request)
 		return status;
-	await_empty_spool(data);
+	if (audit_switch_was_on(data))
+		await_empty_spool(data);
 	return c->run(args);
 }

@@ -111,7 +111,8 @@ ctl_repair(const struct ctl_args *args)
 		print_repair_json(&r);
 	else
 		print_repair_text(&r);
-	if (e == ERR_OK && r.outcome == REPAIR_DONE && args->conf->audit)
+	if (e == ERR_OK && r.outcome == REPAIR_DONE &&
+	    ctl_audit_is_wanted(args))
 		audit_spool_add(r.conf->data, "StoreRepaired", ctl_audit_user(),
 		    json_pack("{s:s, s:b}", "command", "repair", "hasLosses",
 			repair_report_has_loss(&r.report)));

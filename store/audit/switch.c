@@ -22,6 +22,26 @@ audit_switch_was_on(const char *data)
 	return files_have(data, DATA_AUDIT_FOLDER "/" WAS_ON);
 }
 
+bool
+audit_switch_may_be_on(const char *data)
+{
+	return files_have(data, DATA_AUDIT_FOLDER) &&
+	       !files_have(data, DATA_AUDIT_FOLDER "/" IS_OFF);
+}
+
+void
+audit_switch_note_unused(const char *data)
+{
+	char *folder = xasprintf("%s/" DATA_AUDIT_FOLDER, data);
+	int error;
+
+	if (audit_switch_may_be_on(data) &&
+	    (error = files_mark(folder, IS_OFF)) != 0)
+		log_error("audit", "%s: %s; not noted that the log is off",
+		    folder, strerror(error));
+	free(folder);
+}
+
 /* The record comes first: after a crash it is doubled rather than missing. */
 static int
 note_locked(const char *data, const char *folder, bool is_on)

@@ -14,6 +14,15 @@
 bool audit_switch_was_on(const char *data);
 
 /*
+ * Whether to spool records without knowing the setting: the log was on when a
+ * node last ran here, or none has run since a record was spooled.
+ */
+bool audit_switch_may_be_on(const char *data);
+
+/* The node runs with the log off, and its store has none: that is no change. */
+void audit_switch_note_unused(const char *data);
+
+/*
  * The node runs with the log on, or off: spool a record if that is a change.
  * Without an earlier call, the log counts as on.
  */

@@ -172,12 +172,13 @@ def test_a_repeated_request_cannot_fill_the_spool(node_factory: Callable) -> Non
     assert records(node, action="ScavengeRequested") and records(node, action="SignInFailed", account="admin")
 
 
-def test_a_restore_keeps_the_log_and_joins_it(node_factory: Callable, tmp_path: pathlib.Path) -> None:
+@pytest.mark.parametrize("option", ["--to", "--data"])
+def test_a_restore_keeps_the_log_and_joins_it(node_factory: Callable, tmp_path: pathlib.Path, option: str) -> None:
     node = node_factory(audit=True)
     await_accounts(node)  # /ping responds before the agent runs
     as_ann("user", "add", "bob", "--data", node.data, text="secret\n")
     as_ann("backup", tmp_path / "backup", "--data", node.data)
-    as_ann("restore", tmp_path / "backup", "--to", tmp_path / "restored")
+    as_ann("restore", tmp_path / "backup", option, tmp_path / "restored")
     with started(Node(tmp_path / "restored", workers=2, audit=True)) as restored:
         await_record(restored, action="StoreRestored")
         assert [each["action"] for each in records(restored, user="$local:ann")] == ["AccountCreated", "BackupRequested", "StoreRestored"]
