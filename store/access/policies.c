@@ -107,7 +107,8 @@ find_document_fault(const struct event *ev)
 		       " (in a shell, between single quotes)";
 	if ((rules = policy_rules_parse(ev->data, &why)) == NULL)
 		return why;
-	why = policy_rules_find_misspelling(rules);
+	if ((why = policy_rules_find_misspelling(rules)) == NULL)
+		why = policy_rules_find_dead_rule(rules);
 	policy_rules_free(&rules);
 	return why;
 }

@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
@@ -219,6 +220,47 @@ policy_rules_find_misspelling(const struct policy_rules *p)
 	return has ? "a member is there twice, and only the one that is spelt "
 		     "as in the manual would count"
 		   : NULL;
+}
+
+/* earlier has the prefixes before the ith, each with its first rule's index. */
+static bool
+is_overridden(const struct policy_rules *p, size_t i, const json_t *earlier)
+{
+	const struct slice prefix = p->rules[i].prefix;
+	const json_t *found;
+	size_t n, first = i;
+
+	for (n = 1; n <= MIN(prefix.n, STREAM_MAX_NAME); n++)
+		if ((found = json_object_getn(earlier, prefix.p, n)) != NULL)
+			first = MIN(first, (size_t)json_integer_value(found));
+	return p->rules[first].policy != p->rules[i].policy;
+}
+
+const char *
+policy_rules_find_dead_rule(const struct policy_rules *p)
+{
+	json_t *earlier = json_object();
+	const char *why = NULL;
+	struct slice prefix;
+	size_t i;
+
+	for (i = 0; i < p->n && why == NULL; i++) {
+		prefix = p->rules[i].prefix;
+		if (prefix.p[prefix.n - 1] == '*')
+			why = "a rule's \"startsWith\" ends with *, which is "
+			      "no wildcard there";
+		else if (slice_starts(prefix, "$$"))
+			why = "a rule for $$ never applies, since metadata has "
+			      "the policy of its stream";
+		else if (is_overridden(p, i, earlier))
+			why = "a rule never applies, since an earlier one "
+			      "covers all of its streams; put it first";
+		else if (json_object_getn(earlier, prefix.p, prefix.n) == NULL)
+			json_object_setn_new_nocheck(earlier, prefix.p,
+			    prefix.n, json_integer((json_int_t)i));
+	}
+	json_decref(earlier);
+	return why;
 }
 
 static struct policy_match

@@ -37,6 +37,12 @@ void policy_rules_free(struct policy_rules **);
  */
 const char *policy_rules_find_misspelling(const struct policy_rules *);
 
+/*
+ * A static phrase if some rule can give its policy to none of the streams that
+ * it was probably meant for.  Else NULL.
+ */
+const char *policy_rules_find_dead_rule(const struct policy_rules *);
+
 /* right is "$r", "$w", "$d", "$mr" or "$mw"; the stream is no metastream. */
 struct policy_match policy_rules_match(
     const struct policy_rules *, struct slice stream, const char *right);

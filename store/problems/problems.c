@@ -135,8 +135,8 @@ static const struct kind_row {
 	"\"require_role\", in \"issuers\" in rill.json, and restart. "
 	"KurrentDB's section OAuth has neither, so replace it by \"issuers\"."},
     [PROBLEM_POLICY_IGNORED] = {"policy_ignored", false, "stream",
-	"A stream policy, or the event that turns policies on or off, is "
-	"ignored.",
+	"A stream policy, a part of one, or the event that turns policies on "
+	"or off, is ignored.",
 	"Write it again with `rillctl append`, which refuses an invalid one. "
 	"docs/policies.md has the streams and types."},
     [PROBLEM_JOB_FAILING] = {"job_failing", false, "background_job",

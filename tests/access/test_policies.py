@@ -128,6 +128,8 @@ def ignored(node: Node) -> dict[str, str]:
     pytest.param((PAYROLL[0], "-updated", PAYROLL[2]), PAYROLL, "the type must be $policy-updated", id="type"),
     pytest.param(policy({"a": "missing"}), PAYROLL, "each rule needs", id="content"),
     pytest.param((*PAYROLL[:2], {**PAYROLL[2], "StreamRules": []}), PAYROLL, "is there twice", id="spelling"),
+    pytest.param(policy({"hr-*": "hr"}), PAYROLL, "no wildcard", id="wildcard"),
+    pytest.param(policy({"p": "open", "pay-": "hr"}), PAYROLL, "an earlier one", id="order"),
     pytest.param(("policies", *PAYROLL[1:]), PAYROLL, "only in the stream $policies", id="stream"),
     pytest.param((ON[0], *PAYROLL[1:]), ON, "only in the stream $policies", id="the other stream"),
     pytest.param(mode("StreamPolicy"), ON, "streamAccessPolicyType", id="the switch's value"),

@@ -112,7 +112,7 @@ def test_every_protocol_and_the_explanation_agree_with_the_model(node_factory: C
     with calls.Client(f"{node.host}:{node.port}") as client, tcp.Connection(node.tcp_port) as connection:
         for _ in range(int(os.environ.get("RILL_POLICIES", "20"))):
             document = draw_policy(chance)
-            write(node, "$policies", [event(document, "$policy-updated")], ADMIN)
+            assert post(node, path("$policies") + "?rules=kurrentdb", [event(document, "$policy-updated")], ADMIN).status == 201
             for who in callers:
                 check_index(node, document, who)
                 stream, right = chance.choice(STEMS) + "x", chance.choice(RIGHTS)
