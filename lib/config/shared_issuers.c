@@ -49,7 +49,31 @@ static const struct shared_issuer {
     {"*.oic.prod-aks.azure.com/*", ANY_POD, false},
 };
 
-/* A stranger's token can have any value in these, or has the same. */
+/* Of issuers that we know: claims besides "sub" that keep strangers out. */
+static const struct {
+	const char *pattern; /* as above */
+	const char *claims;  /* with spaces between them */
+} identifying[] = {
+    {"token.actions.githubusercontent.com*",
+	"repository repository_id repository_owner repository_owner_id actor "
+	"actor_id enterprise enterprise_id workflow_ref"},
+    {"gitlab.com",
+	"namespace_id namespace_path project_id project_path job_namespace_id "
+	"job_namespace_path job_project_id job_project_path user_id user_login "
+	"user_email email nickname preferred_username groups groups_direct"},
+    {"agent.buildkite.com",
+	"organization_id organization_slug pipeline_id cluster_id queue_id"},
+    {"app.terraform.io",
+	"terraform_organization_id terraform_organization_name "
+	"terraform_project_id terraform_workspace_id terraform_full_workspace"},
+    {"api.pulumi.com/oidc", "org stackId"},
+    {"oidc.vercel.com*", "owner owner_id project_id"},
+    {"accounts.google.com", "hd email google.compute_engine.project_id "
+			    "google.compute_engine.project_number "
+			    "google.compute_engine.instance_id"},
+};
+
+/* Of the others: a stranger can have any value in these, or has the same. */
 static const char *const weak_claims[] = {"iss", "aud", "ver", "scope", "scp",
     "email_verified", "name", "given_name", "family_name", "ref", "ref_type",
     "ref_path", "ref_protected", "base_ref", "head_ref", "environment",
@@ -89,27 +113,46 @@ looks_like_kubernetes(const struct conf_issuer *c)
 	       matches_url("*/openid/v1/jwks", c->keys_url);
 }
 
+static bool
+is_at(const struct conf_issuer *c, const char *pattern)
+{
+	return matches_url(pattern, c->issuer) ||
+	       (!c->check_issuer && c->discovery_url != NULL &&
+		   matches_url(pattern, c->discovery_url));
+}
+
 static const char *
 find_users(const struct conf_issuer *c)
 {
-	const char *url = c->check_issuer || c->discovery_url == NULL
-			      ? c->issuer
-			      : c->discovery_url;
 	const struct shared_issuer *s;
 
 	for (s = shared; s < shared + ARRAY_SIZE(shared); s++)
 		if (!(s->shares_only_keys && c->check_issuer) &&
-		    (matches_url(s->pattern, c->issuer) ||
-			matches_url(s->pattern, url)))
+		    is_at(c, s->pattern))
 			return s->admits;
 	return looks_like_kubernetes(c) ? ANY_POD : NULL;
 }
 
 static bool
-is_weak(const char *path)
+is_among(const char *words, const char *word)
+{
+	struct slice rest = slice_str(words);
+
+	while (rest.p != NULL)
+		if (slice_is(slice_take(&rest, ' '), word))
+			return true;
+	return false;
+}
+
+static bool
+is_weak(const struct conf_issuer *c, const char *path)
 {
 	size_t i;
 
+	for (i = 0; i < ARRAY_SIZE(identifying); i++)
+		if (is_at(c, identifying[i].pattern))
+			return strcmp(path, "sub") != 0 &&
+			       !is_among(identifying[i].claims, path);
 	for (i = 0; i < ARRAY_SIZE(weak_claims); i++)
 		if (strcmp(path, weak_claims[i]) == 0)
 			return true;
@@ -123,10 +166,10 @@ is_limited(const struct conf_issuer *c)
 	size_t i;
 
 	for (i = 0; i < c->required_claims.n; i++)
-		if (!is_weak(c->required_claims.items[i].path))
+		if (!is_weak(c, c->required_claims.items[i].path))
 			return true;
 	for (i = 0; i < c->roles_claim.n; i++)
-		if (is_weak(c->roles_claim.items[i]))
+		if (is_weak(c, c->roles_claim.items[i]))
 			return false;
 	return c->require_role;
 }

@@ -13,6 +13,7 @@ GITHUB, KUBERNETES = "https://token.actions.githubusercontent.com", "https://kub
 OURS = {"iss": GITHUB, "repository_owner": "acme", "run": {"attempt": 2}, "protected": True, "scope": "openid deploy"}
 OPEN = {"google": {"issuer": "https://accounts.google.com", "required_claims": {"email_verified": True}},
         "gitlab": {"issuer": "https://gitlab.com/", "groups": {"acme/shop": "sales"}},
+        "attempt": {"issuer": GITHUB, "audience": "other", "required_claims": {"run_attempt": "1"}},
         "eks": {"issuer": "https://oidc.eks.eu-west-1.amazonaws.com/id/1234"},
         "own-cluster": {"issuer": "cluster", "roles_claim": "kubernetes.io.namespace"}}
 
