@@ -233,6 +233,16 @@ make_event(const struct execution *x, const char *type, struct new_event *made)
 	return e;
 }
 
+/* NULL: the command sets none. */
+static json_t *
+describe_rights(const struct execution *x)
+{
+	if (x->created == NULL)
+		return NULL;
+	return x->roles != NULL ? json_incref(x->roles)
+				: json_pack("[s]", IDENTITY_ADMINS);
+}
+
 static enum err
 write_events(const struct execution *x)
 {
@@ -259,8 +269,8 @@ write_events(const struct execution *x)
 
 	own.audit = audit_prepare(&record, actions[x->command->verb],
 	    identity_login(x->request->who),
-	    json_pack("{so sO*}", "index", audit_text(x->command->name),
-		"rights", x->roles));
+	    json_pack("{so so*}", "index", audit_text(x->command->name),
+		"rights", describe_rights(x)));
 	for (i = 0; i < 2 * x->n && e == ERR_OK; i++)
 		e = make_event(x, x->types[i % x->n], &events[i]);
 	if (e == ERR_OK)
@@ -328,7 +338,11 @@ parse_roles(const json_t *given, const char **why)
 	if (list.n > 0 && !buf_failed(&list))
 		roles = own_rights_parse(list.p, why);
 	buf_fini(&list);
-	return roles;
+	if (json_array_size(roles) <= json_array_size(given))
+		return roles;
+	*why = "A role that is set by name cannot have a comma.";
+	json_decref(roles);
+	return NULL;
 }
 
 static bool

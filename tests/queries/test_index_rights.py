@@ -94,6 +94,22 @@ def test_it_stops_when_it_loses_a_right(index: Index, form: Callable, remedy: st
     wait_until(lambda: not stalled(index), SECONDS, "the problem has ended")
 
 
+@pytest.mark.parametrize("before, has_lost", [(["hr", "hr", "board"], False), (["hr", "sales", "sales", "hr"], True)])
+def test_a_scavenge_changes_no_right(index: Index, before: list[str], has_lost: bool) -> None:
+    index.do("POST", "", {"filter": source_of(index), "rights": ["sales"]})
+    for readers in before:
+        add(index, "pay", readers)
+    set_metadata(index.node, f"{index.name}-pay", {"$acl": {"$r": "hr"}, "$maxCount": 1}, ADMIN)
+    assert rillctl(index.node.data / "run/rill.json", "scavenge")[0] == 0
+    add(index, "pay")
+    add(index, "open")
+    if has_lost:
+        wait_until(lambda: index.status()["lostRight"], SECONDS, "it has stopped")
+    else:
+        assert streams(index.filled()) == ["open"]
+    index.do("DELETE")
+
+
 def test_one_that_has_stopped_holds_up_no_index_that_rejects_the_stream(index: Index) -> None:
     _, operator = make_user(index.node, "$ops")
     other = Index(index.node)
@@ -114,11 +130,17 @@ def test_only_an_administrator_sets_them(node: Node, index: Index, monkeypatch: 
     assert index.ask("POST", "", {"filter": source_of(index), "rights": ["hr"]}, operator).status == 401
     assert streams(index.create(source_of(index), who=operator)) == []
     assert index.ask("POST", "/rights", {"rights": ["hr"]}, operator).status == 401
-    for rights in None, [], [1], ["$nobody"], {}:
+    for rights in None, [], [1], ["$nobody"], {}, ["a,b"], ["$token:corp:ann", "$token:corp:bob"]:
         assert index.ask("POST", "/rights", {"rights": rights}).status == 400
     assert rillctl(node.data / "run/rill.json", "indexes", "rights", index.name, "hr,sales", "--user", "admin")[0] == 0
     assert index.status()["rights"] == ["hr", "sales"] and streams(index) == ["pay"]
     assert await_record(node, action="IndexRightsChanged", index=index.name)["rights"] == ["hr", "sales"]
+
+
+@pytest.mark.parametrize("rights", [["$admins"], ["$token:corp:ann", "hr"]])
+def test_the_rights_that_are_set_are_recorded(node: Node, index: Index, rights: list[str]) -> None:
+    index.create(source_of(index)).do("POST", "/rights", {"rights": rights})
+    assert await_record(node, action="IndexRightsChanged", index=index.name)["rights"] == rights
 
 
 def test_having_created_it_gives_no_right_to_what_it_computes(node: Node, index: Index) -> None:
