@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <stdlib.h>
 #include <sys/param.h>
 
 #include "fcgi/auth/projection_owner.h"
@@ -7,6 +8,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/server/uri.h"
+#include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
 #include "store/access/own_rights.h"
@@ -19,8 +21,6 @@
 #define ANYBODY "$anybody"
 #define RIGHTS  "$rights"
 
-#define MAX_PARTS 260
-
 static void
 add_part(struct buf *b, struct slice part)
 {
@@ -32,7 +32,7 @@ void
 projection_owner_print(struct buf *b, const struct request *r)
 {
 	struct slice role;
-	size_t i;
+	size_t at = 0;
 
 	if (!identity_is_signed_in(r->who)) {
 		buf_add_str(b, ANYBODY);
@@ -42,7 +42,7 @@ projection_owner_print(struct buf *b, const struct request *r)
 		add_part(b, identity_login(r->who));
 	} else {
 		buf_add_str(b, TRUSTED);
-		for (i = 0; identity_role(r->who, i, &role); i++)
+		while (identity_next_role(r->who, &at, &role))
 			add_part(b, role);
 	}
 }
@@ -51,7 +51,7 @@ projection_owner_print(struct buf *b, const struct request *r)
 struct parts {
 	struct slice kind;
 	int64_t since; /* a number or a position */
-	struct slice roles[MAX_PARTS];
+	struct slice *roles;
 	size_t n;
 	struct buf buffer;
 };
@@ -72,6 +72,7 @@ read_parts(struct parts *p, struct slice text)
 {
 	struct slice part;
 	bool has_number;
+	size_t i, n = 1;
 
 	if (!next_part(&text, &p->kind))
 		return ERR_INVALID;
@@ -83,12 +84,12 @@ read_parts(struct parts *p, struct slice text)
 		return ERR_INVALID;
 	if (!buf_reserve(&p->buffer, text.n + 1))
 		return ERR_NO_MEMORY;
-	while (next_part(&text, &part)) {
-		if (p->n == MAX_PARTS)
-			return ERR_TOO_LARGE;
+	for (i = 0; i < text.n; i++)
+		n += text.p[i] == ';';
+	p->roles = xcalloc(n, sizeof(*p->roles));
+	while (next_part(&text, &part))
 		if (!uri_unescape(&p->buffer, part, &p->roles[p->n++]))
 			return ERR_INVALID;
-	}
 	if (slice_is(p->kind, RIGHTS))
 		return ERR_OK;
 	/* Other names that begin with $ are the system's groups. */
@@ -248,6 +249,7 @@ projection_owner_find(
 	if (e == ERR_OK)
 		e = find_owner(m, server, &p);
 	buf_fini(&p.buffer);
+	free(p.roles);
 	return e;
 }
 

@@ -9,9 +9,10 @@ from collections.abc import Callable
 import jwt
 import pytest
 
+import projections
 from authority import Authority, openssl
 from events import ADMIN, event, get, path, post, set_metadata
-from node import Node
+from node import Node, wait_until
 from tokens import ISSUER, Key, KeyServer, bearer, encode, identify, issuer, refusal_of
 from users import call, command_path
 
@@ -76,6 +77,21 @@ def test_the_last_of_many_long_roles_counts(launch_with: Callable) -> None:
         set_metadata(node, "closed", {"$acl": {"$w": roles[-1]}}, bearer(key.sign(role="$admins")))
         assert [post(node, path("closed"), [event()], bearer(key.sign(role=some))).status
                 for some in (roles, roles[:-1])] == [201, 401]
+
+
+@pytest.mark.parametrize("kind", ["transient", "continuous"])
+def test_a_projection_has_all_of_many_roles_or_is_refused(launch_with: Callable, kind: str) -> None:
+    key, roles = Key("RS256"), [f"CN=Application Team {n},OU=Security Groups,DC=corp,DC=example" for n in range(330)]
+    with KeyServer(key) as provider:
+        node = launch_with(provider.url, "--run-projections=all")
+        who, source = bearer(key.sign(role=["$ops", *roles])), "fromStream('closed')" + projections.COUNT
+        set_metadata(node, "closed", {"$acl": {"$r": roles[-1]}}, bearer(key.sign(role="$admins")))
+        assert post(node, path("closed"), [event()], who).status == 201
+        wait_until(lambda: projections.make(node, "p", source, kind, who).status == 201, 60, "it is created")
+        wait_until(lambda: b'"n"' in (body := get(node, "/projection/p/state", headers=who).body) and json.loads(body)["n"] == 1,
+                   60, "it has read the stream")
+        answer = projections.make(node, "q", source, kind, bearer(key.sign(role=["$ops", *(f"{n}" + "=" * 40 for n in range(330))])))
+        assert answer.status == 400 and b"roles are too long" in answer.body
 
 
 def test_with_passwords_an_accounts_name_is_no_role(launch_with: Callable) -> None:

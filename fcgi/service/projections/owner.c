@@ -13,6 +13,9 @@
 #include "store/process/transaction.h"
 #include "store/projections/projection.h"
 
+/* Bytes: rill-projector sends the roles in a request's head, of 32 KiB. */
+#define MAX_OWNER 30000
+
 static bool
 is_transient(const json_t *definition)
 {
@@ -147,6 +150,9 @@ projection_set_owner(const struct request *r, json_t *definition)
 	struct slice login = identity_login(r->who);
 
 	json_object_set_new(definition, "maker", projection_caller(r));
+	if (projection_text(definition, "maker").n > MAX_OWNER &&
+	    (is_transient(definition) || !identity_is_admin(r->who)))
+		return ERR_TOO_LARGE;
 	json_object_set_new(
 	    definition, "login", json_stringn(login.p, login.n));
 	json_object_set_new(definition, "runAs", print_for_older_nodes(r));

@@ -42,7 +42,8 @@ enum err projection_take_over(const struct request *, struct json_t *);
 
 /*
  * Record the caller as the owner of a definition, and give it their rights.
- * Fails as transaction_read().
+ * ERR_TOO_LARGE: rill-projector could not name so many roles.  Else as
+ * transaction_read().
  */
 enum err projection_set_owner(
     const struct request *, struct json_t *definition);

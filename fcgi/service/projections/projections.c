@@ -230,7 +230,11 @@ projections_create(struct request *r, const struct projection_spec *w)
 	const enum err e =
 	    d == NULL ? ERR_NO_MEMORY : projection_set_owner(r, d);
 
-	if (e != ERR_OK)
+	if (e == ERR_TOO_LARGE)
+		fail_because(r, ERR_INVALID,
+		    "Your roles are too long for a projection; use a token "
+		    "with fewer.");
+	else if (e != ERR_OK)
 		fail_with(r, e);
 	else if (put_source(r, d, projection_text(d, "mode"), &w->source))
 		is_created = check_created(r, w->name,
