@@ -490,7 +490,7 @@ export class Runner {
       ...kept, fault: undefined, lacksRight: undefined, definition: this.#number, stream, id, ...(this.#after >= 0 ? { after: this.#after } : {}),
       ...this.#placeAt(id), progress: await this.#percent(id), handled: kept.handled + handled,
       version: this.#stored.version, sinceStart: kept.handled + handled - (this.#handledBefore ?? 0),
-      busyMs: Math.round(this.#busyMs), cached: this.#cached, buffered: this.#feed?.buffered || undefined, ...changed,
+      busyMs: Math.ceil(this.#busyMs), cached: this.#cached, buffered: this.#feed?.buffered || undefined, ...changed,
       ...this.#screen?.progressAt(before, stream, id, handled > 0),
     };
     const progress = this.#progress;
