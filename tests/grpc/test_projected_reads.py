@@ -2,13 +2,15 @@
 
 import itertools
 import json
+import os
+import signal
 from collections.abc import Iterator
 
 import pytest
 
 from calls import Client, event, events_of
 from events import new_name
-from node import Node, wait_until
+from node import Node, children, read_proc, wait_until
 from projection_calls import create, update
 from projections import SECONDS
 
@@ -73,3 +75,14 @@ def test_metadata_that_names_no_projection_changes_nothing(client: Client, stamp
     stream = new_name()
     client.append(stream, event(metadata=f'{{"$projection":{stamp}}}'.encode()))
     assert linked(client, stream) == 1
+
+
+def test_a_read_ends_although_the_projector_is_frozen(projecting: Node, client: Client, tenant: str) -> None:
+    stream = new_name()
+    projector, = (pid for pid in children(projecting.process.pid) if b"rill-projector" in read_proc(f"{pid}/cmdline"))
+    os.kill(projector, signal.SIGSTOP)
+    try:
+        client.append(stream, event(metadata=json.dumps({"$projection": tenant}).encode()))
+        assert linked(client, stream) == 1
+    finally:
+        os.kill(projector, signal.SIGCONT)

@@ -20,7 +20,11 @@
 /* The projector needs threads of its own to get anywhere. */
 #define SHARE_OF_THREADS 4
 
+#define MAX_MS    500  /* twice what the projector waits */
+#define SILENT_MS 5000 /* for which one that has not answered is not asked */
+
 static atomic_uint waiting;
+static _Atomic int64_t silent_until_ms;
 
 struct slice
 output_wait_writer(const struct event *ev)
@@ -38,17 +42,27 @@ output_wait_writer(const struct event *ev)
 	return name.kind == JSON_KIND_STRING ? name.text : slice("", 0);
 }
 
+/* NULL: the name is not valid. */
+static json_t *
+make_notice(struct slice writer, uint64_t end)
+{
+	return json_pack("{so sI}", "await",
+	    json_loadb(writer.p, writer.n, JSON_DECODE_ANY, NULL), "position",
+	    (json_int_t)end - 1);
+}
+
 void
 output_wait(const struct request *r, struct slice writer)
 {
 	const struct conf *c = r->server->conf;
 	uint64_t end;
 
+	if (clock_mono_ms() < atomic_load(&silent_until_ms))
+		return;
 	if (atomic_fetch_add(&waiting, 1) < c->threads / SHARE_OF_THREADS &&
-	    transaction_read_end(r->server->store, &end) == ERR_OK)
-		sidecar_await(c->data, DATA_PROJECTOR_SOCKET,
-		    json_pack("{so sI}", "await",
-			json_loadb(writer.p, writer.n, JSON_DECODE_ANY, NULL),
-			"position", (json_int_t)end - 1));
+	    transaction_read_end(r->server->store, &end) == ERR_OK &&
+	    !sidecar_await(c->data, DATA_PROJECTOR_SOCKET,
+		make_notice(writer, end), MAX_MS))
+		atomic_store(&silent_until_ms, clock_mono_ms() + SILENT_MS);
 	atomic_fetch_sub(&waiting, 1);
 }

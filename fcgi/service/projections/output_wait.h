@@ -25,7 +25,8 @@ struct slice output_wait_writer(const struct event *);
 /*
  * Block until it has written its output for all that is committed now, as far
  * as projector/output_wait.mjs waits for that.  Returns at once if too many
- * threads wait already, or if rill-projector does not run.
+ * threads wait already, or if rill-projector does not run or has just been
+ * silent.
  */
 void output_wait(const struct request *, struct slice writer);
 

@@ -89,16 +89,18 @@ sidecar_notify(const char *folder, const char *name, json_t *notice)
 		close(fd);
 }
 
-void
-sidecar_await(const char *folder, const char *name, json_t *notice)
+bool
+sidecar_await(const char *folder, const char *name, json_t *notice, int ms)
 {
-	const int fd = send_notice(folder, name, notice, PROBE_S);
-	char byte;
+	struct pollfd p = {.events = POLLIN,
+	    .fd = send_notice(folder, name, notice, UNIX_SOCKET_NONBLOCKING)};
+	bool is_done;
 
-	if (fd < 0)
-		return;
-	TEMP_FAILURE_RETRY(recv(fd, &byte, 1, 0));
-	close(fd);
+	if (p.fd < 0)
+		return p.fd != -EAGAIN;
+	is_done = poll(&p, 1, ms) != 0;
+	close(p.fd);
+	return is_done;
 }
 
 static bool

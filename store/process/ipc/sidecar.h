@@ -29,8 +29,12 @@ bool sidecar_accepts(const char *folder, const char *name);
 void sidecar_notify(
     const char *folder, const char *name, struct json_t *notice);
 
-/* The same, but wait up to two seconds until it closes the connection. */
-void sidecar_await(const char *folder, const char *name, struct json_t *notice);
+/*
+ * The same, but wait until it closes the connection.  False: it listens, and
+ * has not done that within so many milliseconds.
+ */
+bool sidecar_await(
+    const char *folder, const char *name, struct json_t *notice, int ms);
 
 /*
  * Ask it, once it listens: it is given some seconds to start, and 15 to answer.
