@@ -1,7 +1,8 @@
 // The streams in which a projection of engine version 2 publishes its states and checkpoints, as KurrentDB's does.
 //
 // They are written with the batch that they come from, and nothing here resumes from them.  A state is never written
-// without a checkpoint, and that stream is deleted last: so it shows whether a run has left any states.
+// without a checkpoint, and that stream is deleted last: so it shows which run has left states, unless a user has deleted
+// it or let it expire.
 
 import { membersOf } from "./links.mjs";
 import { log } from "./log.mjs";
@@ -53,13 +54,27 @@ async function newestOf(node, stream, type) {
 }
 
 /**
+ * Whether ended runs may have left states, where no checkpoint tells.  Version 1 can follow a deleted projection of
+ * version 2, whose progress is removed after its states.
+ * @param {import("./node.mjs").Node} node @param {Stored} stored
+ */
+async function mayHaveLeftStates(node, stored) {
+  if (stored.deleted || hasStateStreams(stored)) return true;
+  for (const run of stored.former ?? []) if (await node.newest(`$projected-${run}`)) return true;
+  return false;
+}
+
+/**
  * The streams of a projection "a-b" are named like those of partitions of "a", and stay.
  * @param {import("./node.mjs").Node} node @param {string} name @param {Stored} stored @param {(error: Error) => void} report
  */
-async function removeEnded(node, name, { run, former = [], deleted, moved }, report) {
+async function removeEnded(node, name, stored, report) {
+  const { run, former = [], deleted, moved } = stored;
   const runs = deleted ? [...former, run] : former;
-  const checkpoint = runs.length > 0 ? await newestOf(node, checkpointStream(name), CHECKPOINT) : null;
-  if (!checkpoint || !(checkpoint.run ? runs.includes(checkpoint.run) : moved)) return;
+  if (runs.length === 0) return;
+  const checkpoint = await newestOf(node, checkpointStream(name), CHECKPOINT);
+  const hasEnded = checkpoint && (checkpoint.run ? runs.includes(checkpoint.run) : moved);
+  if (!hasEnded && (checkpoint?.run || !(await mayHaveLeftStates(node, stored)))) return;
   /** @type {string[]} */
   const others = [];
   for await (const stream of node.streams(`$projection-${name}-`)) others.push(stream.replace("-", "s-"));
@@ -74,7 +89,7 @@ async function removeEnded(node, name, { run, former = [], deleted, moved }, rep
   for await (const stream of node.streams(`$projections-${name}-`))
     if (stream.endsWith("-state") && streams.push(stream) === AT_ONCE) await mapLimited(streams.splice(0), remove);
   await mapLimited(streams, remove);
-  if (!others.includes(checkpointStream(name))) await node.remove(checkpointStream(name), checkpoint.number);
+  if (hasEnded && !others.includes(checkpointStream(name))) await node.remove(checkpointStream(name), checkpoint.number);
 }
 
 /**

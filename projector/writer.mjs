@@ -29,6 +29,7 @@ import { baseOf, targetError, isReserved } from "./targets.mjs";
 const NO_VERSION = Number.MAX_SAFE_INTEGER; // that no stream can have
 const MAX_KNOWN = 100000;
 const MAX_TRIES = 20; // while others write to the same streams
+const DELETED = "The stream was deleted."; // for good; the node adds "refused" only if the write is made as somebody
 /** As the reference writes it.  The node narrows it to those who may read the state: see store/access/result_streams.h. */
 const RESULTS_ACL = { $acl: { $r: "$all", $mr: "$all" } };
 
@@ -158,7 +159,7 @@ export class Writer {
     for (const { stream, reason, refused } of failed) {
       if (stream === this.#progress || stream === `$projection-${this.#projection.name}`)
         throw new Superseded(`${this.#projection.name} was changed, or is running elsewhere`);
-      if (refused) throw cannotWrite(stream, reason);
+      if (refused || reason === DELETED) throw cannotWrite(stream, reason);
       if (!this.#known.delete(baseOf(stream) ?? stream) || isLast) throw new Error(`cannot write to ${redact(`${stream}: ${reason}`)}`);
     }
   }

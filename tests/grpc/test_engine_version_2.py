@@ -206,6 +206,32 @@ def test_a_deletion_takes_its_states_and_leaves_those_of_a_longer_name(projectin
     assert [published(projecting, one) for one in (name, f"{name}-b")] == [[], [{"n": 1}]]
 
 
+@pytest.mark.parametrize("end", ["reset", "delete"])
+def test_states_are_deleted_also_without_a_checkpoint(projecting: Node, name: str, end: str) -> None:
+    write(projecting, f"{name}-1", [event()])
+    deploy(projecting, name, COUNT)
+    await_state(projecting, name, {"n": 1})
+    for stream in f"{name}-1", f"$projections-{name}-checkpoint":
+        assert projecting.request("DELETE", path(stream), headers=ADMIN).status == 204
+    if end == "delete":
+        delete(projecting, name)
+    else:
+        command(projecting, name, end)
+    wait_until(lambda: not published(projecting, name), SECONDS, "the state is deleted")
+
+
+@pytest.mark.parametrize("version, kind", [(2, "state"), (2, "checkpoint"), (1, "result")])
+def test_a_hard_deleted_stream_of_its_own_faults_it(projecting: Node, name: str, version: int, kind: str) -> None:
+    stream = f"$projections-{name}-{kind}"
+    write(projecting, f"{name}-1", [event()])
+    make(projecting, name, f"fromCategory('{name}'){COUNT}.outputState()", emit="yes", engineversion=version)
+    await_state(projecting, name, {"n": 1})
+    assert projecting.request("DELETE", path(stream), headers={**ADMIN, "ES-HardDelete": "true"}).status == 204
+    write(projecting, f"{name}-1", [event()])
+    await_fault(projecting, name)
+    assert f'"{stream}": The stream was deleted.' in status(projecting, name)["stateReason"]
+
+
 def test_a_successor_of_version_1_inherits_no_states(projecting: Node, name: str) -> None:
     write(projecting, f"{name}-1", [event({"a": 1})])
     deploy(projecting, name, COUNT)
