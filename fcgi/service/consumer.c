@@ -55,6 +55,12 @@
 /* KurrentDB's clients have so long, whatever the group's timeout is. */
 #define MIN_TIMEOUT_MS 1000
 
+/*
+ * A message with more retries is sent without its twins, whoever had it before.
+ * One retry may just mean that a consumer has reconnected.
+ */
+#define MAX_SHARED_RETRIES 1
+
 #define MAX_MESSAGE ((size_t)256 << 10) /* bytes, from the client */
 
 enum { NACK_PARK = 1, NACK_SKIP = 3 };
@@ -115,24 +121,43 @@ consumer_is_confirmed(const struct request *r)
 	return c->is_confirmed;
 }
 
+/* Have the next task carry it.  Returns what is wrong, or NULL. */
+static const char *
+queue_ack(struct consumer *c, struct ack a)
+{
+	if (c->ack_count >= TASK_MAX_ACKS)
+		return "An ack or nack lists too many ids at once.";
+	if (c->acks.n > MAX_ACK_BYTES)
+		a.reason.n = 0;
+	ack_add(&c->acks, &a);
+	c->ack_count++;
+	return buf_failed(&c->acks) ? "The server is out of memory." : NULL;
+}
+
 const char *
 consumer_ack(struct consumer *c, enum ack_action what, struct guid id,
     struct slice reason)
 {
+	struct ack a = {.action = what, .id = id, .reason = reason};
 	struct delivery d = {.place = -1}; /* a late ack may still count */
+	const enum verdict verdict = deliveries_answer(&c->sent, &a, &d);
+	const char *why = NULL;
 
-	if (c->ack_count == TASK_MAX_ACKS)
-		return "An ack or nack lists too many ids at once.";
-	if (deliveries_answer(&c->sent, id, &d) && c->timings != NULL) {
+	c->has_acked = true;
+	if (verdict != VERDICT_UNKNOWN && c->timings != NULL) {
 		timings_add(c->timings, clock_mono_us() - d.sent_us);
 		c->timings_ms = c->reported_ms + TIMINGS_MS;
 	}
-	if (c->acks.n > MAX_ACK_BYTES)
-		reason.n = 0;
-	ack_add(&c->acks, &(struct ack){what, id, d.place, reason, false});
-	c->ack_count++;
-	c->has_acked = true;
-	return buf_failed(&c->acks) ? "The server is out of memory." : NULL;
+	a.place = d.place;
+	if (verdict == VERDICT_UNKNOWN || verdict == VERDICT_SINGLE)
+		return queue_ack(c, a);
+	if (verdict == VERDICT_PENDING)
+		return NULL;
+	if (verdict == VERDICT_MIXED)
+		a.action = ACK_LATER; /* which uses up no retry */
+	while (why == NULL && deliveries_pop(&c->sent, id, &a.place))
+		why = queue_ack(c, a);
+	return why;
 }
 
 enum ack_action
@@ -327,6 +352,17 @@ read_timeout(struct txn *tx, void *arg)
 	return e;
 }
 
+/* Whether the group's timeout has passed in so long.  False if it has none. */
+static bool
+exceeds_timeout(struct consumer *c, int64_t ms)
+{
+	if (ms < MIN_TIMEOUT_MS ||
+	    (c->timeout_ms < 0 &&
+		transaction_read(c->server->store, read_timeout, c) != ERR_OK))
+		return false;
+	return c->timeout_ms > 0 && ms >= c->timeout_ms;
+}
+
 /*
  * Whether the client may still answer for a message that it was sent so long
  * ago.  A slow handler gets a second timeout.  Without timeouts it may as long
@@ -335,28 +371,32 @@ read_timeout(struct txn *tx, void *arg)
 static bool
 may_answer(struct consumer *c, int64_t age_ms, size_t in_page)
 {
-	if (age_ms < 2 * MIN_TIMEOUT_MS ||
-	    (c->timeout_ms < 0 &&
-		transaction_read(c->server->store, read_timeout, c) != ERR_OK))
+	if (age_ms < 2 * MIN_TIMEOUT_MS)
 		return true;
-	return c->timeout_ms > 0 ? age_ms < 2 * c->timeout_ms
-				 : c->member.in_flight > in_page;
+	return !exceeds_timeout(c, age_ms / 2) &&
+	       (c->timeout_ms != 0 || c->member.in_flight > in_page);
 }
 
 /*
- * Whether a message must wait, because its answer could not be told from that
- * of an earlier one.  The longer that takes, the less often it is tried.
+ * Whether a message must wait for the answers to its twins.  It does not join
+ * one that has timed out, whose answer may never come.  The longer it waits,
+ * the less often it is tried.
  */
 static bool
-has_rival(struct consumer *c, const struct delivery *d, size_t in_page)
+waits_for_twins(struct consumer *c, const struct delivery *d, size_t in_page)
 {
-	const struct delivery *rival = deliveries_find_rival(&c->sent, d);
+	struct twins twins;
 	int64_t age_ms;
 
-	if (rival == NULL)
+	if (!deliveries_find_twins(&c->sent, d, &twins))
 		return false;
-	age_ms = (d->sent_us - rival->sent_us) / 1000;
-	if (!may_answer(c, age_ms, in_page))
+	age_ms = (d->sent_us - twins.last_us) / 1000;
+	if (!may_answer(c, age_ms, in_page)) {
+		deliveries_give_up(&c->sent, d->id);
+		return false;
+	}
+	if (!twins.must_wait &&
+	    !exceeds_timeout(c, (d->sent_us - twins.first_us) / 1000))
 		return false;
 	c->hold_ms = MAX(MIN_HOLD_MS, MIN(age_ms, MAX_HOLD_MS));
 	return true;
@@ -392,8 +432,9 @@ print_messages(struct consumer *c, struct request *r)
 		d.place = is_all ? (int64_t)e->event.position : e->event.number;
 		if (d.place == EVENT_NUMBER_TOMB)
 			d.place = -1; /* the group finds it by its id */
+		d.is_alone = e->retries > MAX_SHARED_RETRIES;
 		if (stream_set_has(&held, e->order_key) ||
-		    has_rival(c, &d, n)) {
+		    waits_for_twins(c, &d, n)) {
 			hold_back(c, &d, e->order_key, &held);
 			continue;
 		}

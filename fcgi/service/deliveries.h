@@ -6,8 +6,9 @@
  * the place.  Only the group knows what is in flight, so a message that has
  * timed out stays here, and its late answer is not taken for another's.
  *
- * Events may share an id.  So that an answer means one message, the caller
- * sends none while deliveries_find_rival() finds another.
+ * Events may share an id.  Answers to such twins cannot be told apart, so they
+ * count only once all are there, and only if they are alike.  Twins that have
+ * failed at that are sent alone from then on, one after the other.
  */
 #ifndef FCGI_SERVICE_DELIVERIES_H
 #define FCGI_SERVICE_DELIVERIES_H
@@ -17,19 +18,38 @@
 #include <stdint.h>
 
 #include "lib/guid.h"
+#include "store/groups/delivery/ack.h"
 
 struct delivery {
 	struct guid id;
 	int64_t place;
 	int64_t sent_us;     /* the last time, in clock_mono_us() */
 	uint32_t unanswered; /* how often it was sent, less the answers */
+	bool is_alone;       /* it must not have a twin here */
+	bool has_twin;
+	uint64_t answer; /* with twins: a digest of the one counted for it */
 };
 
-/* A ring, oldest first, with one message for each id. */
+/* What is known of the twins of a message that is to be sent. */
+struct twins {
+	int64_t first_us, last_us; /* when they were sent */
+	bool must_wait;            /* it, or one of them, goes alone */
+};
+
+enum verdict {
+	VERDICT_UNKNOWN, /* no message has the id */
+	VERDICT_SINGLE,  /* the answer is for this message */
+	VERDICT_PENDING, /* twins lack further answers */
+	VERDICT_ALIKE,   /* the answer is for all twins */
+	VERDICT_MIXED    /* the answers are for none of them */
+};
+
+/* A ring, oldest first. */
 struct deliveries {
 	struct delivery *ring;
 	size_t size, first, n;
 	uint16_t *counts; /* by a hash of the id, which saves most searches */
+	int64_t alone_below; /* the place after all twins that have failed */
 };
 
 /* For a consumer with so many messages in flight, up to CONSUMER_MAX_BUFFER. */
@@ -38,20 +58,27 @@ void deliveries_init(struct deliveries *, size_t buffer);
 /* It may also be all zero. */
 void deliveries_fini(struct deliveries *);
 
-/*
- * The message with this one's id and another place, until the next change.
- * NULL: there is none.
- */
-const struct delivery *deliveries_find_rival(
-    const struct deliveries *, const struct delivery *);
+/* False: no other message has this one's id. */
+bool deliveries_find_twins(
+    const struct deliveries *, const struct delivery *, struct twins *);
+
+/* Stop waiting for the answers to the messages with this id. */
+void deliveries_give_up(struct deliveries *, struct guid id);
 
 /*
- * Record that a message is sent.  Its rival is forgotten, and so is the oldest
- * if the ring is full.
+ * Record that a message is sent, which need not wait for twins.  If the ring is
+ * full, the oldest is forgotten.
  */
 void deliveries_add(struct deliveries *, const struct delivery *);
 
-/* Record an answer, and copy its message.  False: none has this id. */
-bool deliveries_answer(struct deliveries *, struct guid id, struct delivery *);
+/*
+ * Record an answer, and copy the oldest message that it may be for, if any.
+ * After VERDICT_ALIKE and VERDICT_MIXED, the caller pops all twins.
+ */
+enum verdict deliveries_answer(
+    struct deliveries *, const struct ack *, struct delivery *);
+
+/* Remove the oldest message with this id.  False: there is none. */
+bool deliveries_pop(struct deliveries *, struct guid id, int64_t *place);
 
 #endif

@@ -10,7 +10,8 @@ from events import ADMIN, event, new_id, new_name, write
 from group_calls import GroupClient, numbers, pb
 from groups import answer_for, in_flight, info, make, take
 from node import Node, wait_until
-from test_write import signed_in
+
+PARK = 1
 
 
 @pytest.fixture(scope="module")
@@ -39,39 +40,91 @@ def await_counts(node: Node, stream: str, **wanted: int) -> None:
     wait_until(lambda: wanted.items() <= info(node, stream, ADMIN).items(), 10, str(wanted))
 
 
-def test_the_second_waits_for_the_answer_to_the_first(node: Node, client: GroupClient, word: str) -> None:
+@pytest.mark.parametrize("strategy", ["RoundRobin", "Pinned"])
+def test_twins_come_in_order_and_can_be_acked_together(node: Node, client: GroupClient, word: str, strategy: str) -> None:
     write_twins(client, word)
-    make(node, word, messageTimeoutMilliseconds=0)
+    make(node, word, messageTimeoutMilliseconds=0, namedConsumerStrategy=strategy)
     with client.consume(word) as consumer:
-        first = consumer.take(2)
-        assert numbers(first) == [0, 2]
-        consumer.ack(*first)
-        second = consumer.take()
-        assert (numbers(second), second[0].retries) == ([1], 0)
-        consumer.ack(*second)
+        batch = consumer.take(3)
+        assert numbers(batch) == [0, 1, 2]
+        consumer.ack(*batch)
         await_counts(node, word, unansweredMessageCount=0, totalItemsProcessed=3)
 
 
-def test_a_pinned_stream_waits_with_it(node: Node, client: GroupClient, word: str) -> None:
+@pytest.mark.parametrize("buffer", [1, 2, 5])
+def test_a_pinned_stream_with_one_id_comes_once(node: Node, client: GroupClient, word: str, buffer: int) -> None:
+    same = new_id()
+    client.append(word, *(numbered(n, same) for n in range(12)))
+    make(node, word, messageTimeoutMilliseconds=0, namedConsumerStrategy="Pinned")
+    with client.consume(word, buffer=buffer) as consumer:
+        for n in range(12):
+            one = consumer.take()
+            assert numbers(one) == [n]
+            consumer.ack(*one)
+        await_counts(node, word, unansweredMessageCount=0, totalItemsProcessed=12)
+
+
+@pytest.mark.parametrize("strategy", ["RoundRobin", "Pinned"])
+def test_twins_with_different_answers_come_again_alone(node: Node, client: GroupClient, word: str, strategy: str) -> None:
     write_twins(client, word)
-    make(node, word, namedConsumerStrategy="Pinned")
+    make(node, word, messageTimeoutMilliseconds=0, maxRetryCount=0, namedConsumerStrategy=strategy)
+    with client.consume(word) as consumer:
+        first, second, other = consumer.take(3)
+        consumer.ack(other, second)
+        consumer.nack(PARK, first)
+        assert numbers(consumer.take()) == [0]
+        consumer.nack(PARK, first)
+        assert numbers(consumer.take()) == [1]
+        consumer.ack(second)
+        await_counts(node, word, unansweredMessageCount=0, parkedMessageCount=1)
+
+
+def test_twins_that_lack_an_answer_come_again_alone(node: Node, client: GroupClient, word: str) -> None:
+    write_twins(client, word)
+    make(node, word, messageTimeoutMilliseconds=1000, maxRetryCount=100, namedConsumerStrategy="Pinned")
+    with client.consume(word) as consumer:
+        consumer.ack(*consumer.take(3)[1:])
+        for n in 0, 1:
+            one = next(each for each in iter(consumer.take, None) if numbers(each) == [n])
+            consumer.ack(*one)
+        await_counts(node, word, unansweredMessageCount=0, parkedMessageCount=0)
+
+
+def test_a_new_twin_does_not_join_those_that_have_timed_out(node: Node, client: GroupClient, word: str) -> None:
+    same = write_twins(client, word)
+    make(node, word, messageTimeoutMilliseconds=2000, maxRetryCount=0)
+    with client.consume(word) as consumer:
+        consumer.ack(*consumer.take(3)[1:])
+        await_counts(node, word, parkedMessageCount=2)
+        client.append(word, numbered(3, same), version=2)
+        consumer.ack(*consumer.take())
+        await_counts(node, word, unansweredMessageCount=0, parkedMessageCount=2)
+
+
+def test_twins_go_to_the_next_consumer_together_and_then_alone(node: Node, client: GroupClient, word: str) -> None:
+    same = new_id()
+    client.append(word, numbered(0, same), numbered(1, same))
+    make(node, word, messageTimeoutMilliseconds=0)
+    for _ in range(2):
+        with client.consume(word) as consumer:
+            consumer.ack(consumer.take(2)[1])
+            consumer.end()
     with client.consume(word) as consumer:
         consumer.ack(*consumer.take())
-        assert numbers(consumer.take(2)) == [1, 2]
+        await_counts(node, word, unansweredMessageCount=1)
 
 
-def test_two_acks_of_a_redelivered_event_leave_the_other_open(client: GroupClient, word: str) -> None:
-    client.create(None, word, signed_in(), start="end", timeout_ms=1000, retries=100,
-                  wanted=pb.FilterOptions(usual={}, stream=pb.Expression(prefixes=[word.encode()])))
+def test_two_acks_of_a_redelivered_event_leave_the_other_open(node: Node, client: GroupClient, word: str) -> None:
     same = new_id()
-    for n in range(2):
-        client.append(f"{word}-{n}", numbered(n, same))
-    with client.consume(None, word, headers=signed_in()) as consumer:
+    client.append(word, numbered(0, same))
+    make(node, word, messageTimeoutMilliseconds=1000, maxRetryCount=100)
+    with client.consume(word) as consumer:
         twice = consumer.take(2)
-        assert numbers(twice) == [0, 0]
-        consumer.ack(*twice)
-        later = (each for each in iter(consumer.take, None) if each[0].event.stream.name == f"{word}-1".encode())
-        assert [next(later)[0].retries for _ in range(2)] == [0, 1]
+        client.append(word, numbered(1), numbered(2, same), version=0)
+        later = (each[0] for each in iter(consumer.take, None))
+        other = next(each for each in later if numbers([each]) == [1])
+        consumer.ack(*twice, other)
+        assert [next(each for each in later if numbers([each]) == [2]).retries for _ in range(2)] == [0, 1]
 
 
 def test_a_late_ack_leaves_another_consumers_event_open(node: Node, client: GroupClient, word: str) -> None:
