@@ -10,7 +10,6 @@
 #include "store/bdb/tables/events.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
-#include "store/index/time_runs.h"
 #include "store/settings/stream.h"
 #include "store/write/append.h"
 #include "store/write/expected_version.h"
@@ -23,13 +22,13 @@
  * tombstone.
  */
 static enum err
-put_event(struct work *w, struct new_event *ne, int64_t number, bool takes_id)
+put_event(struct work *w, struct new_event *ne, int64_t number)
 {
 	struct rows *rs = w->batch->rows;
 	struct rows_event re = {.event = ne,
 	    .number = number,
 	    .created = w->batch->now++,
-	    .may_be_duplicate = w->a->as_kurrentdb && !takes_id};
+	    .may_be_duplicate = w->a->as_kurrentdb};
 
 	w->a->position = rows_next_position(rs, w->stream.name);
 	return rows_add(rs, &w->stream, &re);
@@ -207,17 +206,11 @@ static enum err
 put_events(struct work *w)
 {
 	struct target *t = &w->stream;
-	bool may_take, takes_id = false;
 	size_t i;
-	enum err e = idempotency_may_take_ids(w, &may_take);
+	enum err e = ERR_OK;
 
-	for (i = 0; i < w->a->n && e == ERR_OK; i++) {
-		if (may_take)
-			e = idempotency_takes_id(w, i, &takes_id);
-		if (e == ERR_OK)
-			e = put_event(
-			    w, &w->a->events[i], t->record.last + 1, takes_id);
-	}
+	for (i = 0; i < w->a->n && e == ERR_OK; i++)
+		e = put_event(w, &w->a->events[i], t->record.last + 1);
 	if (e == ERR_OK)
 		e = rows_save(w->batch->rows, t);
 	return e == ERR_OK && w->base.name.n > 0 ? update_base(w) : e;
@@ -262,7 +255,7 @@ write_tombstone(struct work *w)
 
 	if ((e = new_event_init(&ne, &ev)) != ERR_OK)
 		return e;
-	e = put_event(w, &ne, EVENT_NUMBER_TOMB, false);
+	e = put_event(w, &ne, EVENT_NUMBER_TOMB);
 	new_event_fini(&ne);
 	return e == ERR_OK ? rows_save(w->batch->rows, &w->stream) : e;
 }
@@ -285,21 +278,6 @@ write_work(struct work *w)
 	return ERR_INVALID;
 }
 
-/* Whether the stream shows its event of this number.  ERR_NO_EVENT: no. */
-static enum err
-check_shown(struct work *w, int64_t number)
-{
-	const struct stream_record *r = &w->stream.record;
-	struct settings_limits limits;
-	enum err e = target_limits(w->tx, &w->stream, w->batch->now, &limits);
-
-	if (e != ERR_OK)
-		return e;
-	if (number < limits.first)
-		return ERR_NO_EVENT;
-	return time_runs_check_age(w->tx, r->id, number, limits.oldest);
-}
-
 /*
  * Find the position for the answer to a repeated request.  The event may have
  * been removed since; KurrentDB has none for one that is hidden either.
@@ -313,7 +291,8 @@ find_position(struct work *w)
 	if (a->kind != APPEND_EVENTS)
 		return ERR_OK;
 	if (a->as_kurrentdb && !w->is_in_doubt)
-		e = check_shown(w, a->last);
+		e = target_check_shown(
+		    w->tx, &w->stream, a->last, w->batch->now);
 	if (e == ERR_OK)
 		e = tbl_events_position(
 		    w->tx, w->stream.record.id, a->last, &a->position);

@@ -5,7 +5,7 @@
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/scavenged.h"
-#include "store/bdb/tables/segments.h"
+#include "store/write/erasure_history.h"
 #include "store/write/idempotency.h"
 #include "store/write/rows.h"
 
@@ -16,7 +16,7 @@
 enum match {
 	MATCH_FULL,    /* it has the id of an event that is not stale */
 	MATCH_CONTENT, /* that of a stale one, and its type and data */
-	MATCH_ERASED,  /* likewise, but the data is erased, and must stay so */
+	MATCH_ERASED,  /* the stale one is erased, or may have been */
 	MATCH_ID_ONLY, /* the stale one differs, or cannot be compared */
 	MATCH_NONE
 };
@@ -85,21 +85,6 @@ read_local(struct work *w, int64_t number, struct event *ev)
 	return e == ERR_OK ? event_decode(ev, r.event) : e;
 }
 
-/* ERR_NO_EVENT: it has expired, or may have and is only in the bucket. */
-static enum err
-check_age(struct work *w, int64_t number, uint64_t position, int64_t oldest)
-{
-	struct segment segment;
-	struct event ev;
-	enum err e = tbl_segments_find(w->tx, position, &segment);
-
-	if (e == ERR_OK && segment.min_time >= oldest)
-		return ERR_OK;
-	if (e == ERR_OK || e == ERR_NO_EVENT)
-		e = read_local(w, number, &ev);
-	return e == ERR_OK && ev.created < oldest ? ERR_NO_EVENT : e;
-}
-
 /*
  * Whether the stream's event of this number is hidden, or scavenged, and not
  * recent.
@@ -108,67 +93,48 @@ static enum err
 is_stale(struct work *w, int64_t number, bool *is)
 {
 	const uint64_t id = w->stream.record.id;
-	struct settings_limits limits;
 	uint64_t position = 0;
 	enum err e = tbl_events_position(w->tx, id, number, &position);
-	const bool is_scavenged = e == ERR_NO_EVENT;
 
-	if (is_scavenged)
+	*is = false;
+	if (e == ERR_NO_EVENT)
 		e = tbl_scavenged_get(w->tx, id, number, &position);
-	*is = !position_is_recent(&w->batch->rows->next, position);
-	if (e != ERR_OK || !*is || is_scavenged)
+	if (e != ERR_OK || position_is_recent(&w->batch->rows->next, position))
 		return e;
-	e = target_limits(w->tx, &w->stream, w->batch->now, &limits);
-	if (e != ERR_OK || number < limits.first)
-		return e;
-	if (limits.oldest > 0)
-		e = check_age(w, number, position, limits.oldest);
+	e = target_check_shown(w->tx, &w->stream, number, w->batch->now);
 	*is = e == ERR_NO_EVENT;
 	return *is ? ERR_OK : e;
 }
 
 /*
- * Find the nearest event before this one that has been written again with its
- * id, and its new number.  ERR_NO_EVENT: there is none.  ERR_TOO_LARGE: there
- * may be one further back.
- */
-static enum err
-find_rewritten(struct work *w, int64_t number, int64_t *again)
-{
-	struct event ev;
-	int64_t before;
-	enum err e;
-
-	for (before = number - 1; before >= w->stream.record.first; before--) {
-		if (number - before > MAX_LOOK_BACK)
-			return ERR_TOO_LARGE;
-		if ((e = read_local(w, before, &ev)) == ERR_OK)
-			e = target_find_any_id(
-			    w->tx, &w->stream, &ev.id, again);
-		if (e == ERR_OK ? *again > before : e != ERR_NO_EVENT)
-			return e;
-	}
-	return ERR_NO_EVENT;
-}
-
-/*
- * Whether a rewrite has begun before this stale event.  One whose events are
- * stale themselves is over.  In doubt it has, since that loses no event.
+ * Whether an event not far before this one has been written again with its id.
+ * A rewrite whose events are stale themselves is over.
  */
 static enum err
 follows_rewrite(struct work *w, int64_t number, bool *does)
 {
 	const struct stream_record *r = &w->stream.record;
-	bool is_over = true;
+	const int64_t lowest = MAX(r->first, number - MAX_LOOK_BACK);
+	struct event ev;
 	int64_t again = 0;
-	/* An event whose id was taken over counts as forgotten. */
-	enum err e =
-	    r->forgotten > 0 ? find_rewritten(w, number, &again) : ERR_NO_EVENT;
+	bool is_over;
+	enum err e;
 
-	if (e == ERR_OK || e == ERR_TOO_LARGE)
-		e = is_stale(w, e == ERR_OK ? again : r->last, &is_over);
-	*does = !is_over;
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	*does = false;
+	/* An event whose id was taken over counts as forgotten. */
+	while (r->forgotten > 0 && --number >= lowest) {
+		if ((e = read_local(w, number, &ev)) == ERR_OK)
+			e = target_find_any_id(
+			    w->tx, &w->stream, &ev.id, &again);
+		if (e == ERR_OK && again > number) {
+			e = is_stale(w, again, &is_over);
+			*does = !is_over;
+			return e;
+		}
+		if (e != ERR_OK && e != ERR_NO_EVENT)
+			return e;
+	}
+	return ERR_OK;
 }
 
 static enum err
@@ -179,10 +145,15 @@ compare_content(struct work *w, size_t i, int64_t number, enum match *m)
 	enum err e = event_decode(&sent, slice(ne->record, ne->record_len));
 
 	*m = MATCH_ID_ONLY;
-	if (e != ERR_OK || (e = read_local(w, number, &stored)) != ERR_OK)
+	if (e == ERR_OK)
+		e = read_local(w, number, &stored);
+	if (e == ERR_NO_EVENT) {
+		if ((e = erasure_history_find(w->tx, w->stream.name)) == ERR_OK)
+			*m = MATCH_ERASED;
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	if (!slice_eq(sent.type, stored.type))
-		return ERR_OK;
+	}
+	if (e != ERR_OK || !slice_eq(sent.type, stored.type))
+		return e;
 	if (slice_eq(sent.data, stored.data))
 		*m = MATCH_CONTENT;
 	else if ((stored.flags & EVENT_ERASED) != 0)
@@ -261,7 +232,7 @@ match_from(struct work *w, int64_t first, struct matches *all)
 	enum err e;
 
 	*all = (struct matches){.worst = MATCH_FULL};
-	for (i = 0; i < w->a->n && all->worst < MATCH_ID_ONLY; i++) {
+	for (i = 0; i < w->a->n && all->worst <= MATCH_CONTENT; i++) {
 		if ((e = compare_at(w, i, first + (int64_t)i, &m)) != ERR_OK)
 			return e;
 		add_match(all, i, m);
@@ -281,7 +252,7 @@ match_anywhere(struct work *w, struct matches *all)
 	enum err e;
 
 	*all = (struct matches){.worst = MATCH_FULL};
-	for (i = 0; i < w->a->n && all->worst < MATCH_ID_ONLY; i++) {
+	for (i = 0; i < w->a->n && all->worst <= MATCH_CONTENT; i++) {
 		m = MATCH_NONE;
 		if ((e = find_id(w, i, &number)) == ERR_OK)
 			e = compare_known(w, i, number, &m);
@@ -406,32 +377,4 @@ idempotency_check_behind(struct work *w)
 		all.worst == MATCH_ID_ONLY))
 		e = match_recreated(w);
 	return e;
-}
-
-enum err
-idempotency_may_take_ids(struct work *w, bool *may)
-{
-	const struct stream_record *r = &w->stream.record;
-	struct settings_limits limits;
-	enum err e;
-
-	*may = false;
-	if (!w->a->as_kurrentdb || w->stream.claimed > r->last || r->last < 0)
-		return ERR_OK;
-	e = target_limits(w->tx, &w->stream, w->batch->now, &limits);
-	*may = e == ERR_OK &&
-	       (r->first > 0 || limits.first > 0 || limits.oldest > 0);
-	return e;
-}
-
-enum err
-idempotency_takes_id(struct work *w, size_t i, bool *takes)
-{
-	int64_t number;
-	enum err e = find_id(w, i, &number);
-
-	*takes = false;
-	if (e == ERR_OK)
-		return is_stale(w, number, takes);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
 }

@@ -10,8 +10,11 @@
  * There, an event is *stale* once its stream hides it and some 100,000 others
  * have followed.  Its id then makes a retry only with the same type and data,
  * so that a stream can be deleted and rewritten with its ids.  An event that is
- * scavenged or only in the bucket cannot be compared, and counts as different.
- * Once an event has been rewritten, the stale ones behind it are new too.
+ * scavenged or only in the bucket cannot be compared, and counts as different,
+ * unless an erasure may have touched its stream: then the append is refused.
+ * Once an event has been rewritten, the stale ones up to 1,000 behind it are
+ * new too.  A new event takes over the id of a hidden one (rows.h), so that its
+ * own retry is recognized.
  *
  * Both checks set the append's outcome, and is_retry of the work; for a
  * retry also first and last.  They return the error if the tables cannot be
@@ -31,13 +34,5 @@ enum err idempotency_check_expected(struct work *);
  * never written.
  */
 enum err idempotency_check_behind(struct work *);
-
-/*
- * By KurrentDB's rules: whether the ith event, which is written next, takes its
- * id over from a stale one, so that its own retry is recognized.  The first
- * function tells more cheaply whether any event of the append can.
- */
-enum err idempotency_may_take_ids(struct work *, bool *may);
-enum err idempotency_takes_id(struct work *, size_t i, bool *takes);
 
 #endif

@@ -86,16 +86,21 @@ rows_save(struct rows *rs, struct target *t)
 
 /* Of two events with one id, only one has a row in the table of ids. */
 static enum err
-add_id(struct txn *tx, struct stream_record *r, const struct rows_event *re)
+add_id(struct txn *tx, struct target *t, const struct rows_event *re)
 {
+	struct stream_record *r = &t->record;
 	const struct guid *id = &re->event->id;
+	int64_t older;
 	enum err e = tbl_event_ids_insert(tx, r->id, id, re->number);
 
 	if (e != ERR_TAKEN)
 		return e;
 	r->forgotten++;
-	if (re->may_be_duplicate)
-		return ERR_OK;
+	if (re->may_be_duplicate &&
+	    ((e = tbl_event_ids_get(tx, r->id, id, &older)) != ERR_OK ||
+		(e = target_check_shown(tx, t, older, re->created)) !=
+		    ERR_NO_EVENT))
+		return e;
 	if ((e = tbl_event_ids_remove(tx, r->id, id)) != ERR_OK)
 		return e;
 	return tbl_event_ids_insert(tx, r->id, id, re->number);
@@ -196,7 +201,7 @@ rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 	if (e == ERR_OK)
 		e = tbl_events_insert(rs->tx, &record);
 	if (e == ERR_OK && re->number > t->claimed)
-		e = add_id(rs->tx, r, re);
+		e = add_id(rs->tx, t, re);
 	if (e == ERR_OK && is_indexed)
 		e = indexing_add(rs->indexing,
 		    &(struct indexing_event){t->name, r->id, &ev});
@@ -434,7 +439,7 @@ rows_relist(struct rows *rs, struct target *t, const struct event *ev)
 	if (e == ERR_OK)
 		e = tbl_events_relist(
 		    rs->tx, &(struct all_row){ev->position, r->id, ev->number});
-	return e == ERR_OK ? add_id(rs->tx, r,
+	return e == ERR_OK ? add_id(rs->tx, t,
 				 &(struct rows_event){
 				     .event = &id, .number = ev->number})
 			   : e;

@@ -69,13 +69,14 @@ enum err rows_save(struct rows *, struct target *);
 /*
  * Give an event the next position and write it, as the stream's last one or
  * its tombstone.  An id that the stream knew leads to it from now on, unless
- * may_be_duplicate is set.  ERR_TAKEN: the stream has that number.
+ * may_be_duplicate is set and the older event is still shown.  ERR_TAKEN: the
+ * stream has that number.
  */
 struct rows_event {
 	struct new_event *event;
 	int64_t number;
 	int64_t created;       /* ticks */
-	bool may_be_duplicate; /* an id that is known keeps its older event */
+	bool may_be_duplicate; /* an event that is shown keeps its id */
 	bool is_apart;         /* a link that gets no entry in its category */
 };
 enum err rows_add(struct rows *, struct target *, const struct rows_event *);

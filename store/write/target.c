@@ -5,6 +5,7 @@
 #include "lib/be.h"
 #include "store/access/defaults.h"
 #include "store/bdb/tables/event_ids.h"
+#include "store/index/time_runs.h"
 #include "store/settings/stream.h"
 #include "store/write/target.h"
 
@@ -32,15 +33,20 @@ target_load(struct txn *tx, struct target *t, struct slice name)
 }
 
 enum err
-target_limits(struct txn *tx, const struct target *t, int64_t now,
-    struct settings_limits *limits)
+target_check_shown(
+    struct txn *tx, const struct target *t, int64_t number, int64_t now)
 {
 	struct settings s =
 	    name_is_meta(t->name) ? settings_of_metastream : t->record.settings;
+	struct settings_limits limits;
 	enum err e = defaults_add_retention(tx, t->name, &s);
 
-	*limits = settings_limits(&s, t->record.last, now);
-	return e;
+	if (e != ERR_OK)
+		return e;
+	limits = settings_limits(&s, t->record.last, now);
+	if (number < limits.first)
+		return ERR_NO_EVENT;
+	return time_runs_check_age(tx, t->record.id, number, limits.oldest);
 }
 
 struct guid

@@ -34,9 +34,12 @@ struct target {
  */
 enum err target_load(struct txn *, struct target *, struct slice name);
 
-/* Which of its events it shows at this time, in ticks. */
-enum err target_limits(
-    struct txn *, const struct target *, int64_t now, struct settings_limits *);
+/*
+ * ERR_NO_EVENT: at this time, in ticks, the event is hidden or scavenged.  It
+ * needs no bucket: see time_runs_check_age().
+ */
+enum err target_check_shown(
+    struct txn *, const struct target *, int64_t number, int64_t now);
 
 /*
  * The number of the event with this id.  ERR_NO_EVENT: the stream does not

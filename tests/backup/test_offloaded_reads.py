@@ -17,7 +17,7 @@ import groups
 import releases
 from erasing import erase
 from events import ADMIN, JSON, event, path, post
-from node import BUILD, Node, noise, wait_until
+from node import BUILD, Node, noise, rillctl, wait_until
 from shipping import (SECONDS, Site, await_log, await_shipped, ctl, fill, metric, read, segments, succeeded,
                       values, write)
 from tagged import append_unless, item, post_json, tagged
@@ -169,6 +169,25 @@ def test_a_rewrite_with_old_ids_needs_no_bucket(site: Site) -> None:
     for _ in range(2):
         assert post(node, where, [{**old, "data": {"n": 2}}]).status == 201
     assert (get(node, "order", 1), get(node, "order", 2)) == (200, 404)
+
+
+def test_the_retry_of_an_offloaded_event_that_has_not_expired_writes_nothing(site: Site) -> None:
+    node, paid = site.shipper(local_segments_mb=1), event({"n": 1})
+    (lines := site.top / "lines").write_text(json.dumps({
+        "stream": "first-in-segment", "number": 0, "id": event()["eventId"], "type": "t", "data": {},
+        "created": "2020-01-01T00:00:00Z"}) + "\n")
+    assert rillctl(node.data / "run/rill.json", "import", lines)[0] == 0
+    where = path("order") + "?rules=kurrentdb"
+    assert post(node, where, [paid]).status == 201
+    offload_all_so_far(node)
+    filler = [event() for _ in range(5000)]
+    for n in range(20):
+        assert post(node, path(f"visit{n}"), filler).status == 201
+    set_max_age(node, "order", 3600)
+    site.bucket.set_reachable(False)
+    restart(node)
+    assert post(node, where, [paid]).status == 201
+    assert get(node, "order", 1) == 404
 
 
 def test_recent_events_of_an_old_stream_need_no_bucket(site: Site) -> None:

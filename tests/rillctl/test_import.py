@@ -2,11 +2,12 @@
 
 import json
 import uuid
+from pathlib import Path
 
 import pytest
 
 import groups
-from events import ADMIN, fill, link, new_name, started
+from events import ADMIN, fill, link, new_name, post, started
 from node import Node, rillctl
 
 
@@ -42,6 +43,18 @@ def test_times_are_taken_as_programs_write_them(
     take(node, tmp_path / "x")
     entry = node.request("GET", f"/streams/{stream}").json()["entries"][0]
     assert entry["updated"] == updated
+
+
+@pytest.mark.parametrize("metadata,number", [({"$tb": 1}, 2), ({"$maxCount": 1}, 2), ({"$maxCount": 9}, 0)])
+def test_an_id_leads_to_its_newer_event_if_the_older_was_hidden(
+        node: Node, metadata: dict[str, int], number: int, tmp_path: Path) -> None:
+    stream, twice = new_name(), str(uuid.uuid4())
+    (tmp_path / "x").write_text(
+        line_of(stream, id=twice) + line_of(stream, number=1) +
+        line_of("$$" + stream, type="$metadata", data=metadata) + line_of(stream, number=2, id=twice, type="new"))
+    take(node, tmp_path / "x")
+    retry = post(node, f"/streams/{stream}?rules=kurrentdb", [{"eventId": twice, "eventType": "new", "data": {}}])
+    assert retry.headers["location"].endswith(f"/{stream}/{number}")
 
 
 def category_of(node, category):

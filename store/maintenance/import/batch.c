@@ -330,15 +330,18 @@ report_login_conflicts(const struct import_batch *b)
 
 /*
  * Events of system streams are recognized by their ids while they move in.
- * After a soft deletion, an id must lead to its newer event (target.h).  The
+ * The id of a hidden event must lead to its newer one (rows.h).  The
  * ids of a short stream cost no write of their own.
  */
 static bool
 defers_id(const struct import_batch *b, const struct item *it)
 {
+	const struct settings *s = &b->target->record.settings;
+
 	return b->preserving.defers_ids && it->number >= EVENT_IDS_IN_ROW &&
-	       b->target->record.settings.truncate_before == 0 &&
-	       !name_is_system(it->stream) && it->number != EVENT_NUMBER_TOMB;
+	       s->truncate_before == 0 && s->max_count == 0 &&
+	       s->max_age == 0 && !name_is_system(it->stream) &&
+	       it->number != EVENT_NUMBER_TOMB;
 }
 
 /* The histories have parted at the first event that is not in its place. */

@@ -11,6 +11,7 @@
 #include "store/bdb/tables/scavenged.h"
 #include "store/maintenance/scavenge.h"
 #include "store/settings/stream.h"
+#include "store/write/erasure.h"
 #include "store/write/rows.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -697,23 +698,22 @@ a_rewrite_goes_on_behind_events_that_it_leaves_out(void **state)
 }
 
 static void
-a_rewrite_goes_on_however_many_events_it_leaves_out(void **state)
+an_unchanged_event_far_into_a_stream_is_a_retry(void **state)
 {
 	struct fixture *f = *state;
 	struct event ev = {.type = slice_str("t")};
 	int i;
 
-	send_events(f, EXPECT_ANY, "a1");
+	send_events(f, EXPECT_ANY, "a1a1");
 	for (i = 1; i <= 1001; i++) {
 		memcpy(ev.id.b, &i, sizeof(i));
 		fixture_put(f, "s", &ev);
 	}
 	send_events(f, EXPECT_ANY, "b1");
 	grow_old(f);
-	soft_delete(f, "s");
-	assert_int_equal(send_events(f, EXPECT_ANY, "b1"), 1002);
-	assert_int_equal(send_events(f, EXPECT_ANY, "a2"), 1003);
-	assert_int_equal(send_events(f, EXPECT_ANY, "b1"), 1004);
+	send_events(f, EXPECT_ANY, "c1");
+	describe(f, "s", "{\"$maxCount\":1}");
+	assert_int_equal(send_events(f, EXPECT_ANY, "b1"), 1003);
 }
 
 static void
@@ -843,6 +843,57 @@ a_late_retry_does_not_bring_erased_data_back(void **state)
 	assert_int_equal(send_events(f, EXPECT_ANY, "a1"), -1);
 }
 
+static void
+record_erasure(struct fixture *f, char id, const char *data)
+{
+	fixture_put(f, ERASURE_STREAM,
+	    &(struct event){.id = fixture_id(id),
+		.type = slice_str(ERASURE_COMPLETED),
+		.data = slice_str(data)});
+}
+
+static void
+erased_data_does_not_come_back_after_a_scavenge(void **state)
+{
+	struct fixture *f = *state;
+
+	delete_old_stream(f);
+	scavenge(f);
+	record_erasure(f, 'x', "{\"stream\":\"other\"}");
+	assert_int_equal(send_events(f, EXPECT_ANY, "a1"), 2);
+	record_erasure(f, 'y', "{\"stream\":\"s\"}");
+	record_erasure(f, 'z', "{\"stream\":\"other\"}");
+	assert_int_equal(send_events(f, EXPECT_ANY, "b1"), -1);
+	assert_int_equal(send_events(f, EXPECT_ANY, "b1c1"), -1);
+}
+
+static void
+an_erasure_by_tag_may_have_been_in_any_stream(void **state)
+{
+	struct fixture *f = *state;
+
+	delete_old_stream(f);
+	record_erasure(f, 'x', "{\"tagKey\":\"customer\"}");
+	scavenge(f);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a1b1"), -1);
+	assert_int_equal(send_events(f, EXPECT_NO_STREAM, "a1b1"), -1);
+}
+
+static void
+a_rewrite_takes_over_recent_ids_too(void **state)
+{
+	struct fixture *f = *state;
+
+	send_events(f, EXPECT_ANY, "a1");
+	grow_old(f);
+	send_events(f, EXPECT_ANY, "b1");
+	soft_delete(f, "s");
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2b2"), 2);
+	grow_old(f);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a2b2"), 2);
+	assert_int_equal(fixture_faults(f), 0);
+}
+
 int
 main(void)
 {
@@ -886,7 +937,7 @@ main(void)
 	    FIXTURE_TEST(one_changed_event_makes_a_rewrite),
 	    FIXTURE_TEST(a_rewrite_goes_on_with_unchanged_events),
 	    FIXTURE_TEST(a_rewrite_goes_on_behind_events_that_it_leaves_out),
-	    FIXTURE_TEST(a_rewrite_goes_on_however_many_events_it_leaves_out),
+	    FIXTURE_TEST(an_unchanged_event_far_into_a_stream_is_a_retry),
 	    FIXTURE_TEST(a_late_retry_of_a_rewrite_is_no_second_rewrite),
 	    FIXTURE_TEST(a_rewrite_may_expect_no_stream),
 	    FIXTURE_TEST(a_rewrite_that_is_behind_is_refused),
@@ -895,6 +946,9 @@ main(void)
 	    FIXTURE_TEST(events_that_were_scavenged_young_grow_stale),
 	    FIXTURE_TEST(scavenged_events_count_as_different),
 	    FIXTURE_TEST(a_late_retry_does_not_bring_erased_data_back),
+	    FIXTURE_TEST(erased_data_does_not_come_back_after_a_scavenge),
+	    FIXTURE_TEST(an_erasure_by_tag_may_have_been_in_any_stream),
+	    FIXTURE_TEST(a_rewrite_takes_over_recent_ids_too),
 	};
 
 	return cmocka_run_group_tests(
