@@ -4,10 +4,12 @@
 
 #include "fcgi/auth/credentials.h"
 #include "fcgi/auth/external_roles.h"
+#include "fcgi/auth/tokens/tokens.h"
 #include "fcgi/server/refusals.h"
 #include "fcgi/server/server.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/config/conf.h"
 #include "lib/identity.h"
 #include "lib/logging/log.h"
 #include "store/access/login_conflict.h"
@@ -195,5 +197,40 @@ external_roles_screen(const struct server *server, struct credentials *cache,
 	if (e == ERR_OK && identity_size(s.result.who) < earlier_size)
 		log_dropped(server, &s);
 	*screened = s.result.who;
+	return e;
+}
+
+bool
+external_roles_come_with(const struct server *server, struct slice login)
+{
+	const struct conf_issuers *all = &server->conf->issuers;
+	struct slice issuer;
+	size_t i;
+
+	if (!identity_is_token_name(login))
+		return true;
+	login = slice_from(login, strlen(IDENTITY_TOKEN));
+	issuer = slice_take(&login, ':');
+	for (i = 0; i < all->n; i++)
+		if (slice_is(issuer, all->items[i].name))
+			return tokens_have_external_roles(server->tokens,
+			    &(struct token_mark){.issuer = (unsigned)i});
+	return true;
+}
+
+enum err
+external_roles_screen_stored(const struct server *server, struct identity **who)
+{
+	struct screening s = {.who = *who};
+	bool has_doubt;
+	enum err e;
+
+	count_groups(*who, &has_doubt);
+	if (!has_doubt ||
+	    !external_roles_come_with(server, identity_login(*who)))
+		return ERR_OK;
+	e = renew_result(server, &s);
+	identity_free(who);
+	*who = s.result.who;
 	return e;
 }

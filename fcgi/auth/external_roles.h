@@ -11,7 +11,10 @@
 #ifndef FCGI_AUTH_EXTERNAL_ROLES_H
 #define FCGI_AUTH_EXTERNAL_ROLES_H
 
+#include <stdbool.h>
+
 #include "lib/err.h"
+#include "lib/slice.h"
 
 struct credentials;
 struct identity;
@@ -25,5 +28,15 @@ struct server;
  */
 enum err external_roles_screen(const struct server *, struct credentials *cache,
     const struct identity *, struct identity **screened);
+
+/* Whether a login that is no account's has such groups, and no mapped ones. */
+bool external_roles_come_with(const struct server *, struct slice login);
+
+/*
+ * Screen such a login's identity that was stored, in place and without a cache.
+ * Fails as transaction_read(), and *who is then NULL.
+ */
+enum err external_roles_screen_stored(
+    const struct server *, struct identity **who);
 
 #endif

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "fcgi/auth/external_roles.h"
 #include "fcgi/auth/projection_owner.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
@@ -175,12 +176,14 @@ search_account(struct txn *tx, void *arg)
 }
 
 static enum err
-read_roles(struct projection_owner *m, const struct parts *p)
+read_roles(struct projection_owner *m, const struct server *server,
+    const struct parts *p)
 {
 	const struct identity_parts parts = {
 	    .login = p->roles[0], .groups = p->roles + 1, .ngroups = p->n - 1};
+	const enum err e = identity_new(&m->who, &parts);
 
-	return identity_new(&m->who, &parts);
+	return e == ERR_OK ? external_roles_screen_stored(server, &m->who) : e;
 }
 
 static enum err
@@ -217,7 +220,7 @@ find_account(struct projection_owner *m, const struct server *server,
 	} else if (e == ERR_NO_STREAM && s.never_existed &&
 		   slice_is(p->kind, BEFORE) &&
 		   server->conf->trusted_auth.n > 0) {
-		e = read_roles(m, p);
+		e = read_roles(m, server, p);
 	}
 	account_free(&s.account);
 	return e == ERR_CORRUPT ? ERR_NO_STREAM : e;
@@ -230,7 +233,7 @@ find_owner(struct projection_owner *m, const struct server *server,
 	if (slice_is(p->kind, ANYBODY))
 		return ERR_OK;
 	if (slice_is(p->kind, TRUSTED))
-		return read_roles(m, p);
+		return read_roles(m, server, p);
 	if (slice_is(p->kind, RIGHTS))
 		return read_rights(m, p);
 	if (slice_is(p->kind, ACCOUNT) || slice_is(p->kind, BEFORE))

@@ -6,6 +6,7 @@
 #include "fcgi/service/accounts.h"
 #include "fcgi/service/connectors/rights.h"
 #include "fcgi/service/projections/rights.h"
+#include "fcgi/service/role_conflict.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
 
@@ -84,7 +85,7 @@ accounts_create(struct request *r, const struct user_wish *w)
 	if (!users_login_fits(w->login, why) || !users_details_fit(w, why) ||
 	    !users_password_fits(w->password, why))
 		return fail_because(r, ERR_INVALID, why);
-	if (!auth_enter(r, slice("", 0)))
+	if (!role_conflict_check(r, w) || !auth_enter(r, slice("", 0)))
 		return false;
 	e = users_create(&u, w, why);
 	auth_leave(r, slice("", 0), AUTH_UNKNOWN);

@@ -8,6 +8,7 @@ import pytest
 import calls
 from events import ADMIN, event, get, path, post, set_metadata, started, write
 from node import Node, wait_until
+from projections import COUNT, data_of, make
 from tokens import Key, bearer, identify, issuer, key_set, metadata
 from users import call, create, user_path
 
@@ -23,7 +24,8 @@ def a_node_behind_a_proxy(tmp_path_factory: pytest.TempPathFactory) -> Iterator[
     (folder / "keys").write_text(key_set(KEY))
     issuers = [issuer(keys_file=str(folder / "keys")),
                issuer(name="mapped", issuer="mapped", keys_file=str(folder / "keys"), groups={"night-shift": "ops"})]
-    with started(Node(folder / "data", issuers=issuers, trusted_auth=["127.0.0.1"])) as running:
+    with started(Node(folder / "data", issuers=issuers, trusted_auth=["127.0.0.1"], projector=True)) as running:
+        wait_until(lambda: "rill-projector: serves" in running.output, 60, "rill-projector is there")
         yield running
 
 
@@ -61,6 +63,27 @@ def test_deleting_the_account_opens_nothing(node: Node, login: str, caller: Call
 def test_an_account_in_the_group_of_its_name_shares_it(node: Node, login: str, caller: Callable) -> None:
     create(node, login, groups=[login])
     assert reads(node, login, caller(login))
+
+
+@by_each_caller
+@pytest.mark.parametrize("kind", ["projection", "index"])
+def test_no_account_gets_the_name_of_a_role_in_background_work(node: Node, login: str, caller: Callable, kind: str) -> None:
+    who = caller("$ops", login)
+    made = (make(node, login, f"fromAll(){COUNT}", headers=who) if kind == "projection"
+            else call(node, "POST", f"/v2/indexes/{login}", {"filter": "rec => rec.schema.name == 'a'"}, who))
+    assert made.status in (200, 201)
+    refused = call(node, "POST", "/users/", {"loginName": login.upper(), "password": "pass"})
+    assert refused.status == 409 and f"The {kind} ".encode() in refused.body
+    create(node, login, groups=[login])
+
+
+def test_a_projection_of_0_5_loses_a_role_that_names_an_account(node: Node, login: str) -> None:
+    create(node, login)
+    make(node, login, f"fromAll(){COUNT}", headers=CALLERS["token"]("$ops", "sales"))
+    stored = data_of(node, f"$projection-{login}")[-1]
+    del stored["rights"]
+    write(node, f"$projection-{login}", [event({**stored, "maker": f"{stored['maker']};{login}"}, "$ProjectionUpdated")], ADMIN)
+    assert call(node, "GET", f"/projection/{login}").json()["rights"][1:] == ["$ops", "sales"]
 
 
 def test_the_role_is_gone_from_the_identity_and_the_log_says_why(node: Node) -> None:
