@@ -7,7 +7,8 @@ import { Superseded } from "./writer.mjs";
 
 /**
  * @typedef {import("./writer.mjs").Append} Append
- * @typedef {{ streams: string[], categories: string[], allStreams: boolean, isUnknown: boolean }} Targets
+ * @typedef {{ streams: string[], categories: string[], dashless: boolean, allStreams: boolean, isUnknown: boolean }} Targets
+ *   dashless: every ordinary one without a dash in its name;
  *   allStreams: every ordinary one; isUnknown: too many of the system's, so that no reader passes by the sources
  */
 
@@ -28,19 +29,24 @@ function isPartitionOf(stream, from) {
   return prefix !== undefined && stream.startsWith(prefix) && stream.endsWith("-result");
 }
 
-/** A bounded set of streams: beyond the bound, whole categories stand for theirs, and then all ordinary streams. */
+/** @param {string} stream @returns {boolean} */
+const isDashless = (stream) => !stream.startsWith("$") && !stream.includes("-");
+
+/** A bounded set of streams: beyond the bound, whole categories stand for theirs, or all dashless ones, then all ordinary ones. */
 export class TargetSet {
   #categoryOf;
   #streams;
   #categories;
+  #dashless;
   #allStreams;
   #isUnknown;
 
   /** @param {import("./category.mjs").CategoryOf} categoryOf @param {Partial<Targets>} [stored] */
-  constructor(categoryOf, { streams = [], categories = [], allStreams = false, isUnknown = false } = {}) {
+  constructor(categoryOf, { streams = [], categories = [], dashless = false, allStreams = false, isUnknown = false } = {}) {
     this.#categoryOf = (/** @type {string} */ stream) => (stream.startsWith("$") ? "" : categoryOf(stream));
     this.#streams = new Set(streams);
     this.#categories = new Set(categories);
+    this.#dashless = dashless;
     this.#allStreams = allStreams;
     this.#isUnknown = isUnknown;
   }
@@ -48,7 +54,7 @@ export class TargetSet {
   /** @param {string} stream @returns {boolean} */
   has(stream) {
     return this.#isUnknown || this.#streams.has(stream) || (this.#allStreams && !stream.startsWith("$")) ||
-      this.#categories.has(this.#categoryOf(stream));
+      (this.#dashless && isDashless(stream)) || this.#categories.has(this.#categoryOf(stream));
   }
 
   /** @param {string} stream */
@@ -58,7 +64,9 @@ export class TargetSet {
     const counts = new Map();
     for (const category of [...this.#streams].map(this.#categoryOf)) if (category !== "") counts.set(category, (counts.get(category) ?? 0) + 1);
     const [[largest, count] = ["", 0]] = [...counts].sort(([, a], [, b]) => b - a);
-    if (count > 0 && this.#categories.size < MAX_CATEGORIES) this.#categories.add(largest);
+    const hasRoom = count > 0 && this.#categories.size < MAX_CATEGORIES;
+    if ([...this.#streams].filter(isDashless).length > (hasRoom ? count : 0)) this.#dashless = true;
+    else if (hasRoom) this.#categories.add(largest);
     else if (!this.#allStreams) this.#allStreams = true;
     else this.#isUnknown = true;
     if (this.#allStreams) this.#categories.clear();
@@ -67,7 +75,8 @@ export class TargetSet {
 
   /** @returns {Targets} */
   toJSON() {
-    return { streams: [...this.#streams], categories: [...this.#categories], allStreams: this.#allStreams, isUnknown: this.#isUnknown };
+    return { streams: [...this.#streams], categories: [...this.#categories], dashless: this.#dashless,
+      allStreams: this.#allStreams, isUnknown: this.#isUnknown };
   }
 }
 

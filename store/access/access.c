@@ -470,11 +470,12 @@ access_check(struct txn *tx, const struct access_subject *s,
 	e = stream_lookup(tx, s->name, &stream);
 	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
 		return e;
-	return result_access_check(tx, who, &stream);
+	return result_access_check(tx, who, &stream, RESULTS_STORED);
 }
 
-enum err
-access_read(struct txn *tx, const struct identity *who, struct stream *s)
+static enum err
+check_reader(struct txn *tx, const struct identity *who, struct stream *s,
+    enum result_events events)
 {
 	struct access_subject subject = {
 	    s->name, name_is_meta(s->name) ? s->base.acl : s->settings.acl};
@@ -485,7 +486,13 @@ access_read(struct txn *tx, const struct identity *who, struct stream *s)
 		return e;
 	e = rule_apply(&rule, tx, who);
 	s->is_public = rule_is_public(&rule);
-	return e == ERR_OK ? result_access_check(tx, who, s) : e;
+	return e == ERR_OK ? result_access_check(tx, who, s, events) : e;
+}
+
+enum err
+access_read(struct txn *tx, const struct identity *who, struct stream *s)
+{
+	return check_reader(tx, who, s, RESULTS_SHOWN);
 }
 
 enum err
@@ -544,16 +551,30 @@ access_check_defaults(
 	return e == ERR_OK ? require_category(&r, category) : e;
 }
 
-enum err
-access_lookup(struct txn *tx, const struct identity *who, struct slice name,
-    struct stream *s)
+static enum err
+look_up(struct txn *tx, const struct identity *who, struct slice name,
+    struct stream *s, enum result_events events)
 {
 	enum err e = stream_lookup(tx, name, s), access;
 
 	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
 		return e;
-	access = access_read(tx, who, s);
+	access = check_reader(tx, who, s, events);
 	return access != ERR_OK ? access : e;
+}
+
+enum err
+access_lookup(struct txn *tx, const struct identity *who, struct slice name,
+    struct stream *s)
+{
+	return look_up(tx, who, name, s, RESULTS_SHOWN);
+}
+
+enum err
+access_lookup_stored(struct txn *tx, const struct identity *who,
+    struct slice name, struct stream *s)
+{
+	return look_up(tx, who, name, s, RESULTS_STORED);
 }
 
 enum err

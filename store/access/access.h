@@ -58,6 +58,10 @@ enum err access_check_lists(struct txn *, const struct access_subject *,
 enum err access_lookup(struct txn *, const struct identity *who,
     struct slice name, struct stream *);
 
+/* The same for one who gets hidden events too, or what came of them. */
+enum err access_lookup_stored(struct txn *, const struct identity *who,
+    struct slice name, struct stream *);
+
 /*
  * The same for a stream that stream_lookup() was called for, whatever it
  * returned.

@@ -120,7 +120,7 @@ static enum err
 check_now(struct txn *tx, const struct own_rights *r, struct slice name)
 {
 	struct stream unused;
-	const enum err e = access_lookup(tx, r->who, name, &unused);
+	const enum err e = access_lookup_stored(tx, r->who, name, &unused);
 
 	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 }

@@ -97,6 +97,8 @@ check_targets(struct txn *tx, const struct identity *who, struct slice text)
 	if (e == ERR_OK)
 		e = check_each(tx, who, json_member(targets, "categories"),
 		    access_set_category);
+	if (e == ERR_OK && is_true(targets, "dashless"))
+		e = access_set_dashless(tx, who);
 	if (e == ERR_OK && is_true(targets, "allStreams"))
 		e = access_set_ordinary(tx, who);
 	return e == ERR_TOO_LARGE ? ERR_DENIED : e;

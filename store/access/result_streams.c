@@ -11,17 +11,22 @@
 #include "store/access/defaults.h"
 #include "store/access/policies.h"
 #include "store/access/projections.h"
+#include "store/access/result_names.h"
 #include "store/access/result_streams.h"
 #include "store/access/stream_sets.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/events.h"
 #include "store/bdb/tables/streams.h"
+#include "store/events/link_format.h"
 #include "store/read/stream.h"
 #include "store/settings/acl.h"
 
-#define PARTITION  "{0}" /* in a pattern of names */
 #define MAX_CACHED 256
 #define MAX_DEPTH  8 /* of projections that read each other's results */
+
+/* Events that are searched for a result; more are taken to have one. */
+#define MAX_RECENT  4
+#define MAX_BETWEEN 256
 
 /*
  * Whose sources one reader may read.  A page can lead to thousands of streams
@@ -42,6 +47,7 @@ struct check {
 	const struct identity *who;
 	bool reads_all; /* then only is_result is wanted */
 	struct slice stream;
+	int64_t first;        /* events below this number do not count */
 	struct page *scratch; /* for one definition at a time */
 	bool is_result;       /* a definition gives the stream's name */
 	size_t examined;      /* projections */
@@ -50,6 +56,8 @@ struct check {
 	uint64_t from, to;
 	bool is_stamped; /* they name their projection */
 	enum { PASS_ENDS, PASS_BETWEEN, PASS_OTHERS } pass;
+	struct slice heir; /* its login, if the reader holds the rights of the
+			      definition that follows the copies in hand */
 	struct buf passed; /* what the last version that has passed reads */
 };
 
@@ -189,30 +197,6 @@ check_sources(const struct check *c, uint64_t version, struct slice definition)
 	return e;
 }
 
-/* Only what stands before the first {0} and after the last is compared. */
-static bool
-fits_pattern(struct json_value pattern, struct slice stream)
-{
-	struct buf text = {0};
-	struct slice all, head, tail;
-	size_t i;
-	bool fits;
-
-	if (pattern.kind != JSON_KIND_STRING || slice_is(pattern.text, "\"\""))
-		return false;
-	json_unescape(&text, pattern.text);
-	head = tail = all =
-	    buf_failed(&text) ? slice_str(PARTITION) : buf_slice(&text);
-	for (i = 0; i < all.n; i++)
-		if (slice_starts(slice_from(all, i), PARTITION)) {
-			head.n = MIN(head.n, i);
-			tail = slice_from(all, i + strlen(PARTITION));
-		}
-	fits = slice_begins(stream, head) && ends_with(stream, tail);
-	buf_fini(&text);
-	return fits;
-}
-
 /* What follows "$projections-NAME-"; empty if the stream is not called so. */
 static struct slice
 suffix_of(struct slice stream, struct slice name)
@@ -225,17 +209,6 @@ suffix_of(struct slice stream, struct slice name)
 			   slice_from(stream, strlen(NAME_OF_OUTPUT)), name)
 		   ? slice_from(stream, dash + 1)
 		   : slice("", 0);
-}
-
-static bool
-names_by_option(const struct check *c, struct json_value sources)
-{
-	struct json_value options = json_member(sources, "options");
-
-	return is_text(json_member(options, "resultStreamName"), c->stream) ||
-	       fits_pattern(
-		   json_member(options, "partitionResultStreamNamePattern"),
-		   c->stream);
 }
 
 /* Whether a run has ever had the partition in "PARTITION-result". */
@@ -276,7 +249,7 @@ find_output(
 	    is_text(json_member(definition, "mode"), slice_str("Transient")) ||
 	    (c->pass == PASS_OTHERS && is_true(definition, "deleted")))
 		return ERR_NO_STREAM;
-	if (names_by_option(c, sources))
+	if (result_names_given(&sources, c->stream))
 		return ERR_OK;
 	if (suffix.n == 0)
 		return ERR_NO_STREAM;
@@ -312,6 +285,16 @@ check_if_changed(
 	return e;
 }
 
+/* A copy by 0.5 names no roles, so those of the owner's next version count. */
+static bool
+is_inherited(const struct check *c, struct json_value copy)
+{
+	return c->heir.n > 0 &&
+	       json_member(copy, "rights").kind != JSON_KIND_ARRAY &&
+	       is_text(
+		   json_member(json_member(copy, "runAs"), "name"), c->heir);
+}
+
 /* Check the version that is the only event of c->scratch. */
 static enum err
 check_version(struct check *c, struct slice name)
@@ -323,7 +306,9 @@ check_version(struct check *c, struct slice name)
 	if (e != ERR_OK)
 		return e == ERR_NO_STREAM ? ERR_OK : e;
 	c->is_result = true;
-	if (c->reads_all || projection_access_holds_rights(c->who, &definition))
+	if (c->reads_all ||
+	    projection_access_holds_rights(c->who, &definition) ||
+	    is_inherited(c, definition))
 		return ERR_OK;
 	return check_if_changed(c, ev->position, definition);
 }
@@ -372,22 +357,27 @@ check_writers(
 
 /*
  * The position from which a projection's stored definitions tell what it did;
- * UINT64_MAX if there are none, or another server has run it.
+ * UINT64_MAX if there are none, or another server has run it.  *is_held: the
+ * reader holds the rights that it had there.
  */
 static enum err
-find_first_definition(
-    const struct check *c, const struct stream *s, uint64_t *position)
+find_first_definition(const struct check *c, const struct stream *s,
+    uint64_t *position, bool *is_held)
 {
 	const enum err e = read_one(c->tx, s, s->first, c->scratch);
 	const struct event *ev;
+	struct json_value definition;
 
 	*position = UINT64_MAX;
+	*is_held = false;
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	ev = &page_entry(c->scratch, 0)->event;
-	if (json_member(parse_or_null(ev->data), "moved").kind !=
-	    JSON_KIND_OBJECT)
+	definition = parse_or_null(ev->data);
+	if (json_member(definition, "moved").kind != JSON_KIND_OBJECT) {
 		*position = ev->position;
+		*is_held = projection_access_holds_rights(c->who, &definition);
+	}
 	return ERR_OK;
 }
 
@@ -400,6 +390,7 @@ check_projection(struct check *c, struct slice name)
 {
 	struct stream s;
 	uint64_t first;
+	bool is_held;
 	enum err e;
 
 	if (name.n == 0 || name.n + strlen(NAME_OF_OUTPUT) > STREAM_MAX_NAME)
@@ -412,12 +403,15 @@ check_projection(struct check *c, struct slice name)
 	    (e = read_one(c->tx, &s, s.last, c->scratch)) == ERR_OK)
 		e = check_version(c, name);
 	if ((e != ERR_OK && e != ERR_NO_EVENT) ||
-	    (e = find_first_definition(c, &s, &first)) != ERR_OK ||
+	    (e = find_first_definition(c, &s, &first, &is_held)) != ERR_OK ||
 	    (e = check_writers(c, name, &s, c->to)) != ERR_OK ||
 	    first < c->from ||
 	    (e = open_prefixed(c->tx, NAME_OF_OUTPUT, name, &s)) != ERR_OK)
 		return e;
-	return check_writers(c, name, &s, MIN(first, c->to));
+	c->heir = is_held ? identity_login(c->who) : slice("", 0);
+	e = check_writers(c, name, &s, MIN(first, c->to));
+	c->heir.n = 0;
+	return e;
 }
 
 /* A tbl_streams_each_f.  ERR_NO_EVENT ends the walk behind the last one. */
@@ -538,17 +532,86 @@ check_ends(struct check *c, const struct stream *s, struct page *pg)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* The ends show whether these are results, and only then is more looked at. */
+/*
+ * Look for a result, or a link, from a position on.  ERR_NO_EVENT: there is
+ * none.  ERR_OK also if one is missing, or there are more than the limit.
+ */
+static enum err
+find_result(
+    const struct check *c, const struct stream *s, uint64_t from, int64_t limit)
+{
+	int64_t number = s->last;
+	uint64_t position;
+	struct slice type;
+	enum err e;
+
+	for (; number >= s->first; number--) {
+		e = stream_pass_gap(c->tx, s, &number, true);
+		if (e == ERR_OK)
+			e = tbl_events_position(
+			    c->tx, s->id, number, &position);
+		if (e != ERR_OK)
+			return e == ERR_NO_EVENT ? ERR_OK : e;
+		if (position < from)
+			break;
+		if (limit-- == 0)
+			return ERR_OK;
+		if ((e = read_one(c->tx, s, number, c->scratch)) == ERR_OK) {
+			type = page_entry(c->scratch, 0)->event.type;
+			if (is_result_type(type) || slice_is(type, LINK_TYPE))
+				return ERR_OK;
+		} else if ((e = pass_offloaded(c, s, number, e)) != ERR_OK) {
+			return e;
+		}
+	}
+	return ERR_NO_EVENT;
+}
+
+/*
+ * ERR_NO_EVENT: no definition gives the stream's name.  One that is newer than
+ * the known names matters only if a result has followed it.
+ */
+static enum err
+find_name(const struct check *c, const struct stream *s)
+{
+	const uint64_t end = result_names_end();
+	enum err e = end > 0 ? find_result(c, s, end, MAX_RECENT) : ERR_OK;
+
+	if (e == ERR_OK || e == ERR_CORRUPT)
+		e = result_names_update(c->tx);
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	return result_names_include(c->stream) ? ERR_OK : ERR_NO_EVENT;
+}
+
+/* ERR_NO_EVENT: no event between the ends is a result, or needs a check. */
+static enum err
+find_between(struct check *c, const struct stream *s, struct page *pg)
+{
+	const bool is_output = slice_starts(c->stream, NAME_OF_OUTPUT);
+	enum err e;
+
+	if ((!is_output && (e = find_name(c, s)) != ERR_OK) ||
+	    (e = check_ends(c, s, pg)) != ERR_OK)
+		return e;
+	if (s->last <= s->first || s->last - s->first == 1)
+		return ERR_NO_EVENT;
+	if (c->is_result)
+		return c->reads_all ? ERR_NO_EVENT : ERR_OK;
+	return is_output ? ERR_NO_EVENT : find_result(c, s, 0, MAX_BETWEEN);
+}
+
 static enum err
 check_stored(struct check *c, struct page *pg)
 {
 	struct stream s;
 	enum err e;
 
-	if ((e = open_stored(c->tx, c->stream, &s)) != ERR_OK ||
-	    (e = check_ends(c, &s, pg)) != ERR_OK || !c->is_result ||
-	    c->reads_all || s.last <= s.first || s.last - s.first == 1)
+	if ((e = open_stored(c->tx, c->stream, &s)) != ERR_OK)
 		return e;
+	s.first = MAX(s.first, c->first);
+	if ((e = find_between(c, &s, pg)) != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
 	c->from = 0;
 	c->to = UINT64_MAX;
 	e = tbl_events_locate(c->tx, s.id, &s.first, &c->from);
@@ -588,24 +651,30 @@ find_chosen_list(struct txn *tx, struct slice name, struct slice acl, bool *has)
 	return e;
 }
 
-/* False for most streams, and reads nothing. */
-static bool
-may_hold_results(struct slice name, const struct settings *s)
+/* ERR_NO_STREAM: its name, or its lack of metadata, rules out results. */
+static enum err
+find_candidate(struct txn *tx, struct slice name, const struct settings *s)
 {
 	static const char *const endings[] = {
 	    "-result", "-partitions", "-checkpoint", "-state"};
+	char meta[STREAM_MAX_META_NAME];
+	struct stream_record r;
 	struct json_value list;
 	size_t i;
 
 	if (acl_find(s->acl, "$r", &list))
-		return true;
-	if (!slice_starts(name, NAME_OF_OUTPUT))
-		return s->acl.n > 0 || s->max_count > 0 || s->max_age > 0 ||
-		       s->truncate_before > 0 || s->cache_control > 0;
+		return ERR_OK;
+	if (!slice_starts(name, NAME_OF_OUTPUT)) {
+		if (s->acl.n > 0 || s->max_count > 0 || s->max_age > 0)
+			return ERR_OK;
+		return name.n > STREAM_MAX_NAME
+			   ? ERR_NO_STREAM
+			   : tbl_streams_get(tx, name_meta(meta, name), &r);
+	}
 	for (i = 0; i < ARRAY_SIZE(endings); i++)
 		if (ends_with(name, slice_str(endings[i])))
-			return true;
-	return false;
+			return ERR_OK;
+	return ERR_NO_STREAM;
 }
 
 /*
@@ -628,8 +697,8 @@ find_own_rule(struct txn *tx, struct slice name)
 }
 
 enum err
-result_access_check(
-    struct txn *tx, const struct identity *who, struct stream *s)
+result_access_check(struct txn *tx, const struct identity *who,
+    struct stream *s, enum result_events events)
 {
 	const bool is_meta = name_is_meta(s->name);
 	const struct settings *settings = is_meta ? &s->base : &s->settings;
@@ -644,9 +713,12 @@ result_access_check(
 	bool is_chosen;
 	enum err e;
 
-	if ((c.reads_all && !s->is_public) ||
-	    !may_hold_results(c.stream, settings))
+	if (c.reads_all && !s->is_public)
 		return ERR_OK;
+	if ((e = find_candidate(tx, c.stream, settings)) != ERR_OK)
+		return e == ERR_NO_STREAM ? ERR_OK : e;
+	if (events == RESULTS_SHOWN && !is_meta && s->last != EVENT_NUMBER_NONE)
+		c.first = s->first;
 	e = find_chosen_list(tx, c.stream, settings->acl, &is_chosen);
 	if (e != ERR_OK || is_chosen ||
 	    (e = find_own_rule(tx, c.stream)) != ERR_NO_EVENT)

@@ -4,12 +4,12 @@
  *
  * Nothing stored marks such a stream, since earlier releases and KurrentDB have
  * written them too.  It is one if a projection's definition gives its name,
- * and, outside $projections-, if it has settings and its oldest or its newest
- * event is a result.  A $r that somebody has chosen for it decides alone,
+ * and, outside $projections-, if it has metadata and any of its events is a
+ * result.  A $r that somebody has chosen for it decides alone,
  * unless stream policies have replaced the ACLs; so does a policy's rule.
  *
  * Results outlive the source that they came from, and projections can share a
- * stream.  So beside the current version of those that wrote these two events,
+ * stream.  So beside the current version of those that wrote its two ends,
  * every version counts that gave the stream's name between them.
  */
 #ifndef STORE_ACCESS_RESULT_STREAMS_H
@@ -23,13 +23,16 @@ struct identity;
 struct stream;
 struct txn;
 
+/* Which events the reader can get: hidden ones too, or not. */
+enum result_events { RESULTS_STORED, RESULTS_SHOWN };
+
 /*
  * Check a reader of a stream or metastream that stream_lookup() was called for,
  * and set holds_results.  Results keep is_public only if an anonymous reader
  * has passed.  Returns ERR_OK, ERR_DENIED, or the error that reading the tables
  * ended with.
  */
-enum err result_access_check(
-    struct txn *, const struct identity *who, struct stream *);
+enum err result_access_check(struct txn *, const struct identity *who,
+    struct stream *, enum result_events);
 
 #endif

@@ -3,6 +3,7 @@
 #include <ctype.h>
 
 #include "store/access/access.h"
+#include "store/access/defaults.h"
 #include "store/access/stream_sets.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/streams.h"
@@ -19,6 +20,7 @@ struct search {
 	struct txn *tx;
 	const struct identity *who;
 	struct slice category; /* empty: all ordinary streams */
+	bool is_dashless;      /* of those, only names without a dash */
 	size_t examined;
 };
 
@@ -27,7 +29,7 @@ static enum err
 check_stream(struct txn *tx, const struct identity *who, struct slice name)
 {
 	struct stream s;
-	enum err e = access_lookup(tx, who, name, &s);
+	enum err e = access_lookup_stored(tx, who, name, &s);
 
 	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 }
@@ -53,7 +55,8 @@ is_wanted(const struct search *s, struct slice name)
 	size_t n = s->category.n;
 
 	if (n == 0)
-		return !name_is_system(name);
+		return !name_is_system(name) &&
+		       (!s->is_dashless || slice_find(name, '-') == name.n);
 	return name.n > n && !isalnum((unsigned char)name.p[n]);
 }
 
@@ -100,6 +103,27 @@ enum err
 access_set_ordinary(struct txn *tx, const struct identity *who)
 {
 	return check_streams(tx, who, slice("", 0));
+}
+
+/* A policy's rule can single out such names, so there all streams count. */
+enum err
+access_set_dashless(struct txn *tx, const struct identity *who)
+{
+	struct search s = {.tx = tx, .who = who, .is_dashless = true};
+	const struct tbl_streams_walk walk = {
+	    .after = slice_str("$$"), .each = check_metastream, .arg = &s};
+	const struct access_subject any = {slice_str("any"), slice("", 0)};
+	const struct policies *policies;
+	enum err e = access_set_ordinary(tx, who);
+
+	if (e != ERR_DENIED ||
+	    (e = defaults_get_policies(tx, &policies)) != ERR_OK)
+		return e;
+	if (policies != NULL)
+		return ERR_DENIED;
+	if ((e = access_check_lists(tx, &any, who, ACCESS_READ)) == ERR_OK)
+		e = tbl_streams_each(tx, &walk);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 enum err

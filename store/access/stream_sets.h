@@ -16,12 +16,15 @@ struct txn;
 
 /*
  * All of these return ERR_OK, ERR_DENIED, or the error that reading the tables
- * ended with.  Whoever may read $all passes the first two.  For others they
+ * ended with.  Whoever may read $all passes the first three.  For others they
  * return ERR_TOO_LARGE beyond ACCESS_SET_MAX.
  */
 
 /* Every stream whose name does not begin with $. */
 enum err access_set_ordinary(struct txn *, const struct identity *who);
+
+/* Those of them whose names have no dash. */
+enum err access_set_dashless(struct txn *, const struct identity *who);
 
 enum err access_set_category(
     struct txn *, const struct identity *who, struct slice category);

@@ -30,7 +30,9 @@ find_limits(struct view *v, struct view_source *s)
 	enum err e;
 
 	found.first = found.oldest = 0;
-	e = access_lookup(v->tx, v->who, s->name, &found);
+	e = v->scope >= VIEW_HIDDEN || v->filter->shows_hidden
+		? access_lookup_stored(v->tx, v->who, s->name, &found)
+		: access_lookup(v->tx, v->who, s->name, &found);
 	e = hidden_events_reveal(v->tx, v->filter, &found, e);
 	if (!found.is_public)
 		v->not_for_all = true;

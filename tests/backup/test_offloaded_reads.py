@@ -208,6 +208,8 @@ def test_recent_events_of_an_old_stream_need_no_bucket(site: Site) -> None:
 def test_whether_a_stream_has_results_is_never_guessed(site: Site) -> None:
     node = site.shipper(local_segments_mb=1)
     set_max_age(node, "totals", 10**8)
+    definition = {"definition": {"options": {"resultStreamName": "totals"}}}
+    assert post(node, path("$projection-totals"), [event(definition, "$ProjectionUpdated")], ADMIN).status == 201
     write(node, "totals", "old", **{"$projection": "a stamp"})
     offload_all_so_far(node)
     write(node, "totals", "new")

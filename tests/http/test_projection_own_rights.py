@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from events import ADMIN, JSON, event, new_name, set_metadata, write
-from node import Node, wait_until
+from node import Node, rillctl, wait_until
 from projections import COUNT, SECONDS, await_fault, await_state, command, data_of, make, quote, state, status
 from users import call, make_user, user_path
 
@@ -207,6 +207,23 @@ def test_results_of_0_5_are_for_an_owner_who_has_kept_her_roles(projecting: Node
     assert reads(projecting, pay, ann) == [200, 200]
     assert reads(projecting, pay, make_user(projecting, "$ops", "sales")[1]) == [401, 401]
     command(projecting, pay, "reset", ann)
+    assert reads(projecting, pay, ann) == [200, 200]
+    set_groups(projecting, login, "$ops")
+    assert reads(projecting, pay, ann) == [401, 401]
+
+
+def test_she_keeps_them_when_only_the_copy_of_a_version_is_left(projecting: Node, pay: str) -> None:
+    login, ann = make_user(projecting, "$ops", "sales")
+    open_to(projecting, f"{pay}-1", "staff")
+    make(projecting, pay, f"fromCategory('{pay}'){LAST}.outputState()", headers=ann)
+    as_of_0_5(projecting, pay)
+    add(projecting, pay, 2)
+    assert reads(projecting, pay, ann) == [200, 200]
+    command(projecting, pay, "disable", ann)
+    assert call(projecting, "DELETE", f"/projection/{pay}", who=ann).status == 200
+    wait_until(lambda: call(projecting, "GET", f"/streams/%24projection-{pay}").status == 404, SECONDS, "it is removed")
+    make(projecting, pay, f"fromCategory('{pay}'){LAST}.outputState()", headers=ann)
+    assert rillctl(projecting.data / "run/rill.json", "scavenge")[0] == 0
     assert reads(projecting, pay, ann) == [200, 200]
     set_groups(projecting, login, "$ops")
     assert reads(projecting, pay, ann) == [401, 401]

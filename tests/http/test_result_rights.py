@@ -1,5 +1,7 @@
 """A projection's result streams are for those who may read its state."""
 
+from collections.abc import Callable
+
 import pytest
 
 import groups
@@ -79,7 +81,7 @@ def test_a_stranger_cannot_open_them(projecting: Node, pay: str) -> None:
     assert readers(projecting, pay, {}) == [401]
 
 
-@pytest.mark.parametrize("metadata, anonymous", [({"$acl": {"$r": "$all"}}, 200), ({"$maxCount": 1}, 401)])
+@pytest.mark.parametrize("metadata, anonymous", [({"$acl": {"$r": "$all"}}, 200), ({"$maxCount": 1}, 401), ({"owner": "hr"}, 401)])
 def test_only_a_chosen_list_publishes_them(projecting: Node, pay: str, metadata: dict, anonymous: int) -> None:
     set_metadata(projecting, pay, metadata, ADMIN)
     make(projecting, pay, f"fromCategory('{pay}'){LAST}.outputTo('{pay}')")
@@ -187,6 +189,50 @@ def test_a_source_that_was_dropped_counts_until_a_reset(projecting: Node, pay: s
     assert projecting.request("GET", f"/projection/{pay}/state").status == 401
     command(projecting, pay, "reset")
     assert projecting.request("GET", f"/projection/{pay}/state").status == 200
+
+
+@pytest.mark.parametrize("later", [1, 300])
+def test_other_events_around_them_do_not_open_them(projecting: Node, pay: str, staff: Headers, later: int) -> None:
+    set_metadata(projecting, pay, {"owner": "hr"}, ADMIN)
+    write(projecting, pay, [event()])
+    assert readers(projecting, pay, {}) == [200]
+    compute(projecting, pay, f"fromStream('{pay}-1'){LAST}.outputTo('{pay}')", {"i": 1})
+    write(projecting, pay, [event() for _ in range(later)])
+    assert readers(projecting, pay, {}, staff) == [401, 200]
+
+
+def test_a_stream_that_is_only_named_stays_open(projecting: Node, pay: str) -> None:
+    set_metadata(projecting, pay, {"owner": "hr"}, ADMIN)
+    make(projecting, pay, f"fromStream('{pay}-1').when({{never() {{}} }}).outputTo('{pay}')")
+    write(projecting, pay, [event() for _ in range(10)])
+    assert readers(projecting, pay, {}) == [200]
+
+
+def test_a_reset_opens_them_once_the_closed_ones_are_hidden(projecting: Node, pay: str) -> None:
+    results = f"$projections-{pay}-result"
+    link(projecting, pay, f"{pay}-1")
+    compute(projecting, pay, f"fromStream('{pay}'){LAST}.outputState()", {"i": 1})
+    set_metadata(projecting, pay, {"$tb": 1}, ADMIN)
+    command(projecting, pay, "reset")
+    wait_until(lambda: data_of(projecting, results) == [{"i": 1}], SECONDS, "it has started over")
+    assert readers(projecting, results, {}) == [200]
+    set_metadata(projecting, results, {"$acl": {"$r": "$all", "$mr": "$all"}}, ADMIN)
+    assert readers(projecting, results, {}) == [401]
+
+
+def test_many_targets_without_a_category_count_as_their_like(node_factory: Callable) -> None:
+    projecting, pay = node_factory(projector=True), "pay"
+    wait_until(lambda: "rill-projector: serves" in projecting.output, SECONDS, "rill-projector is there")
+    set_metadata(projecting, "pay-1", {"$acl": {"$r": "staff"}}, ADMIN)
+    targets = [f"{pay}{i}" for i in range(202)]
+    for i, target in enumerate(targets):
+        projecting.append(target, {"i": i})
+    link(projecting, pay, *targets)
+    make(projecting, pay, f"fromStream('{pay}'){LAST}.outputState()")
+    await_state(projecting, pay, {"i": 201})
+    assert readers(projecting, f"$projections-{pay}-result", {}) == [200]
+    set_metadata(projecting, targets[0], {"$acl": {"$r": "staff"}}, ADMIN)
+    assert readers(projecting, f"$projections-{pay}-result", {}) == [401]
 
 
 def test_a_name_that_begins_like_a_closed_one_closes_nothing(projecting: Node, pay: str) -> None:

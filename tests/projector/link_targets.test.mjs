@@ -16,14 +16,18 @@ function recordOf(nameOf) {
   return stored.toJSON();
 }
 
-const NONE = { streams: ["$first"], categories: [], allStreams: false, isUnknown: false };
+const NONE = { streams: ["$first"], categories: [], dashless: false, allStreams: false, isUnknown: false };
 
 test("a category stands for its many streams", () => {
   assert.deepEqual(recordOf((i) => `a-${i}`), { ...NONE, categories: ["a"] });
 });
 
-test("all ordinary streams stand for many categories, and for streams without one", () => {
-  for (const end of ["-1", ""]) assert.deepEqual(recordOf((i) => `a${i}${end}`), { ...NONE, allStreams: true });
+test("all ordinary streams stand for many categories", () => {
+  assert.deepEqual(recordOf((i) => `a${i}-1`), { ...NONE, allStreams: true });
+});
+
+test("streams without a dash stand only for their like", () => {
+  assert.deepEqual(recordOf((i) => `a${i}`), { ...NONE, dashless: true });
 });
 
 test("nothing stands for many system streams", () => {
