@@ -379,8 +379,12 @@ may_answer(struct consumer *c, int64_t age_ms, size_t in_page)
 
 /*
  * Whether a message must wait for the answers to its twins.  It does not join
- * one that has timed out, whose answer may never come.  The longer it waits,
- * the less often it is tried.
+ * one that has used half its timeout, so that the answers can count in time.
+ * The longer it waits, the less often it is tried.
+ *
+ * A stalled client may yet send all that it owes, so the message joins its
+ * twins in the end.  If the client has lost them instead, it times out once
+ * more.
  */
 static bool
 waits_for_twins(struct consumer *c, const struct delivery *d, size_t in_page)
@@ -392,11 +396,12 @@ waits_for_twins(struct consumer *c, const struct delivery *d, size_t in_page)
 		return false;
 	age_ms = (d->sent_us - twins.last_us) / 1000;
 	if (!may_answer(c, age_ms, in_page)) {
-		deliveries_give_up(&c->sent, d->id);
+		if (!twins.is_stalled || c->timeout_ms == 0)
+			deliveries_give_up(&c->sent, d->id);
 		return false;
 	}
 	if (!twins.must_wait &&
-	    !exceeds_timeout(c, (d->sent_us - twins.first_us) / 1000))
+	    !exceeds_timeout(c, 2 * (d->sent_us - twins.first_us) / 1000))
 		return false;
 	c->hold_ms = MAX(MIN_HOLD_MS, MIN(age_ms, MAX_HOLD_MS));
 	return true;
@@ -432,6 +437,7 @@ print_messages(struct consumer *c, struct request *r)
 		d.place = is_all ? (int64_t)e->event.position : e->event.number;
 		if (d.place == EVENT_NUMBER_TOMB)
 			d.place = -1; /* the group finds it by its id */
+		d.order_key = e->order_key;
 		d.is_alone = e->retries > MAX_SHARED_RETRIES;
 		if (stream_set_has(&held, e->order_key) ||
 		    waits_for_twins(c, &d, n)) {

@@ -5,6 +5,7 @@
 
 #include "fcgi/service/deliveries.h"
 #include "lib/alloc.h"
+#include "lib/clock.h"
 #include "lib/slice.h"
 
 #define SPARE          64 /* for messages that have timed out */
@@ -72,16 +73,21 @@ deliveries_find_twins(
 {
 	size_t i = find(d, &one->id, 0);
 	const struct delivery *twin;
+	bool has_answer = false;
 
 	if (i == d->n ||
 	    (nth(d, i)->place == one->place && !nth(d, i)->has_twin))
 		return false;
-	out->first_us = nth(d, i)->sent_us;
+	out->first_us = out->last_us = nth(d, i)->sent_us;
 	out->must_wait = goes_alone(d, one);
 	for (; i < d->n; i = find(d, &one->id, i + 1)) {
 		twin = nth(d, i);
-		out->last_us = twin->sent_us;
-		if (twin->place == one->place || goes_alone(d, twin))
+		out->last_us = MAX(out->last_us, twin->sent_us);
+		out->last_us = MAX(out->last_us, twin->answered_us);
+		has_answer |= twin->answered_us != 0;
+		out->is_stalled = !has_answer && !twin->is_overtaken;
+		if (twin->place == one->place || goes_alone(d, twin) ||
+		    twin->order_key != one->order_key)
 			out->must_wait = true;
 	}
 	return true;
@@ -107,7 +113,8 @@ deliveries_add(struct deliveries *d, const struct delivery *one)
 	struct delivery added = *one;
 
 	added.unanswered = 1;
-	if (i < d->n && nth(d, i)->place == one->place) {
+	if (i < d->n && nth(d, i)->place == one->place &&
+	    !nth(d, i)->has_twin) {
 		added.unanswered += nth(d, i)->unanswered;
 		added.is_alone = true;
 		remove_nth(d, i);
@@ -136,7 +143,8 @@ compare_answers(struct deliveries *d, size_t i)
 	bool is_mixed = false;
 
 	for (; i < d->n; i = find(d, &first->id, i + 1)) {
-		is_mixed |= nth(d, i)->answer != first->answer;
+		is_mixed |=
+		    nth(d, i)->is_mixed || nth(d, i)->answer != first->answer;
 		last = MAX(last, nth(d, i)->place);
 	}
 	if (!is_mixed)
@@ -158,11 +166,17 @@ deliveries_answer(
 		return VERDICT_UNKNOWN;
 	nth(d, i)->unanswered--;
 	*out = *nth(d, i);
+	nth(d, i)->answered_us = clock_mono_us();
 	if (!out->has_twin) {
-		if (out->unanswered == 0)
-			remove_nth(d, i);
+		if (out->unanswered > 0)
+			return VERDICT_SINGLE;
+		remove_nth(d, i);
+		while (i > 0)
+			nth(d, --i)->is_overtaken = true;
 		return VERDICT_SINGLE;
 	}
+	if (out->answered_us != 0 && out->answer != digest(a))
+		nth(d, i)->is_mixed = true;
 	nth(d, i)->answer = digest(a);
 	return find(d, &a->id, i + 1) < d->n ? VERDICT_PENDING
 					     : compare_answers(d, first);

@@ -8,7 +8,9 @@
  *
  * Events may share an id.  Answers to such twins cannot be told apart, so they
  * count only once all are there, and only if they are alike.  Twins that have
- * failed at that are sent alone from then on, one after the other.
+ * failed at that are sent alone from then on, one after the other.  So are
+ * those of different pinned streams, where one's failure would reorder the
+ * other's.
  */
 #ifndef FCGI_SERVICE_DELIVERIES_H
 #define FCGI_SERVICE_DELIVERIES_H
@@ -23,17 +25,23 @@
 struct delivery {
 	struct guid id;
 	int64_t place;
+	uint64_t order_key;
 	int64_t sent_us;     /* the last time, in clock_mono_us() */
+	int64_t answered_us; /* likewise; 0: never */
 	uint32_t unanswered; /* how often it was sent, less the answers */
 	bool is_alone;       /* it must not have a twin here */
 	bool has_twin;
-	uint64_t answer; /* with twins: a digest of the one counted for it */
+	bool is_overtaken; /* a message sent after it has all its answers */
+	bool is_mixed;     /* with twins: the answers counted for it differ */
+	uint64_t answer;   /* with twins: a digest of the one counted for it */
 };
 
 /* What is known of the twins of a message that is to be sent. */
 struct twins {
-	int64_t first_us, last_us; /* when they were sent */
-	bool must_wait;            /* it, or one of them, goes alone */
+	int64_t first_us; /* when the first was sent */
+	int64_t last_us;  /* when one was last sent or answered */
+	bool is_stalled;  /* none has an answer, nor has a later message */
+	bool must_wait;   /* it, or one of them, goes alone */
 };
 
 enum verdict {
@@ -66,8 +74,8 @@ bool deliveries_find_twins(
 void deliveries_give_up(struct deliveries *, struct guid id);
 
 /*
- * Record that a message is sent, which need not wait for twins.  If the ring is
- * full, the oldest is forgotten.
+ * Record that a message is sent.  If it has twins, their answers are still
+ * owed. If the ring is full, the oldest is forgotten.
  */
 void deliveries_add(struct deliveries *, const struct delivery *);
 

@@ -1,5 +1,6 @@
 """Events with one id: an ack or nack counts only for the message that it is about."""
 
+import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -88,6 +89,57 @@ def test_twins_that_lack_an_answer_come_again_alone(node: Node, client: GroupCli
             one = next(each for each in iter(consumer.take, None) if numbers(each) == [n])
             consumer.ack(*one)
         await_counts(node, word, unansweredMessageCount=0, parkedMessageCount=0)
+
+
+def test_a_stalled_consumers_late_answers_count_for_no_redelivery(node: Node, client: GroupClient, word: str) -> None:
+    same = new_id()
+    client.append(word, numbered(0, same), numbered(1, same))
+    make(node, word, messageTimeoutMilliseconds=1000, maxRetryCount=100)
+    with client.consume(word) as consumer:
+        def answer(one: Any) -> int:
+            [n] = numbers([one])
+            if n == 1:
+                consumer.nack(PARK, one)
+            else:
+                consumer.ack(one)
+            return n
+
+        for owed in consumer.take(3):
+            answer(owed)
+        left = {0, 1}
+        while left:
+            left.discard(answer(*consumer.take()))
+        await_counts(node, word, unansweredMessageCount=0, parkedMessageCount=1)
+
+
+def test_twins_that_are_never_answered_are_retried_and_parked(node: Node, client: GroupClient, word: str) -> None:
+    same = new_id()
+    client.append(word, numbered(0, same), numbered(1, same))
+    make(node, word, messageTimeoutMilliseconds=1000, maxRetryCount=1)
+    with client.consume(word) as consumer:
+        assert sorted(numbers(consumer.take(4))) == [0, 0, 1, 1]
+        await_counts(node, word, parkedMessageCount=2)
+
+
+def test_a_parked_twin_brings_back_nothing_of_another_pinned_stream(node: Node, client: GroupClient, word: str) -> None:
+    same = new_id()
+    client.append(word, *(calls.event(event_id=same, metadata=b'{"$correlationId": "c%d"}' % n) for n in range(2)))
+    make(node, word, messageTimeoutMilliseconds=0, namedConsumerStrategy="PinnedByCorrelation")
+    with client.consume(word) as consumer:
+        consumer.ack(*consumer.take())
+        consumer.nack(PARK, *consumer.take())
+        await_counts(node, word, unansweredMessageCount=0, parkedMessageCount=1)
+
+
+def test_a_new_twin_does_not_delay_answers_past_half_the_timeout(node: Node, client: GroupClient, word: str) -> None:
+    same = new_id()
+    client.append(word, numbered(0, same))
+    make(node, word, messageTimeoutMilliseconds=6000, maxRetryCount=100)
+    with client.consume(word) as consumer:
+        consumer.take()
+        time.sleep(3)  # the handler's work
+        client.append(word, numbered(1, same), numbered(2), version=0)
+        assert numbers(consumer.take()) != [1]
 
 
 def test_a_new_twin_does_not_join_those_that_have_timed_out(node: Node, client: GroupClient, word: str) -> None:
