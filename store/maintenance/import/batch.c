@@ -10,6 +10,7 @@
 #include "lib/json/json.h"
 #include "lib/json/string.h"
 #include "lib/logging/log.h"
+#include "store/access/defaults.h"
 #include "store/access/login_conflict.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/overlay.h"
@@ -74,6 +75,7 @@ struct item {
 	uint64_t position;   /* the source's, or NO_POSITION */
 	struct new_event ne; /* without a record if is_next */
 	bool has_conflict;   /* of its account: see login_conflict.h */
+	bool defers_id;      /* each try of the transaction decides it */
 	char *refusal;       /* why it was left out; NULL: it was not */
 };
 
@@ -333,15 +335,21 @@ report_login_conflicts(const struct import_batch *b)
  * The id of a hidden event must lead to its newer one (rows.h).  The
  * ids of a short stream cost no write of their own.
  */
-static bool
-defers_id(const struct import_batch *b, const struct item *it)
+static enum err
+decide_deferral(const struct import_batch *b, struct item *it)
 {
-	const struct settings *s = &b->target->record.settings;
+	struct settings s = b->target->record.settings;
+	enum err e;
 
-	return b->preserving.defers_ids && it->number >= EVENT_IDS_IN_ROW &&
-	       s->truncate_before == 0 && s->max_count == 0 &&
-	       s->max_age == 0 && !name_is_system(it->stream) &&
-	       it->number != EVENT_NUMBER_TOMB;
+	it->defers_id = false;
+	if (!b->preserving.defers_ids || it->number < EVENT_IDS_IN_ROW ||
+	    name_is_system(it->stream) || it->number == EVENT_NUMBER_TOMB)
+		return ERR_OK;
+	e = defaults_add_retention(b->rows.tx, it->stream, &s);
+	it->defers_id =
+	    s.truncate_before == 0 && s.max_count == 0 && s.max_age == 0;
+	/* Damaged $settings do not stop a move. */
+	return e == ERR_CORRUPT ? ERR_OK : e;
 }
 
 /* The histories have parted at the first event that is not in its place. */
@@ -373,7 +381,7 @@ add_event(struct import_batch *b, struct item *it, bool is_double)
 			return e;
 		b->counts.has_connectors = true;
 	}
-	if (defers_id(b, it)) {
+	if (it->defers_id) {
 		rows_defer_id(b->target, it->number);
 		if (b->preserving.first_deferred == NO_POSITION)
 			b->preserving.first_deferred = b->rows.next.position;
@@ -489,7 +497,7 @@ look_for_double(struct import_batch *b, const struct item *it, bool *is_double)
 	enum err e = ERR_TAKEN;
 
 	*is_double = false;
-	if (defers_id(b, it))
+	if (it->defers_id)
 		return ERR_OK;
 	if (r->id != 0 && it->number == r->last + 1)
 		e = rows_claim_ids(&b->rows, b->target, &it->ne, 1);
@@ -519,6 +527,8 @@ place_event(struct import_batch *b, struct item *it)
 		return refuse_item(b, it, "has a position that is too large.");
 	if (!is_tomb && !metadata_is_usable(it->stream, &it->ne))
 		return refuse_document(b, it);
+	if ((e = decide_deferral(b, it)) != ERR_OK)
+		return e;
 	e = look_for_double(b, it, &is_double);
 	if (e == ERR_OK && !is_tomb && it->number > r->last + 1)
 		e = go_on_at(b, it);
