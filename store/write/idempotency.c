@@ -265,6 +265,44 @@ match_anywhere(struct work *w, struct matches *all)
 	return ERR_OK;
 }
 
+/* ERR_NO_EVENT: the event of this number lacks the request's first id. */
+static enum err
+check_first_id(struct work *w, int64_t number)
+{
+	struct event ev;
+	const enum err e = read_local(w, number, &ev);
+
+	return e == ERR_OK && guid_cmp(&ev.id, &w->a->events[0].id) != 0
+		   ? ERR_NO_EVENT
+		   : e;
+}
+
+/*
+ * An event keeps its id if it is copied while it is shown (rows.h).  Look for a
+ * copy of the one with this number, which has the request's first id: near the
+ * stream's end, and where it is if all that $tb hides was copied in order.
+ */
+static enum err
+match_copy(struct work *w, int64_t original, struct matches *all)
+{
+	const struct stream_record *r = &w->stream.record;
+	const int64_t hidden = r->settings.truncate_before;
+	const int64_t below = MAX(original, r->last - MAX_LOOK_BACK);
+	int64_t number = r->last + 1;
+	enum err e = ERR_NO_EVENT;
+
+	while (e == ERR_NO_EVENT && --number > below && number >= r->first)
+		e = check_first_id(w, number);
+	if (e == ERR_NO_EVENT && hidden > original &&
+	    hidden <= r->last - original) {
+		number = original + hidden;
+		e = check_first_id(w, number);
+	}
+	if (e == ERR_OK)
+		return match_from(w, number, all);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
 /*
  * Check a request that expects any version.  If its first id is known, all must
  * be.
@@ -283,6 +321,8 @@ check_any(struct work *w)
 	if (e != ERR_OK || w->is_retry)
 		return e;
 	e = match_anywhere(w, &all);
+	if (e == ERR_OK && is_new(&all) && w->stream.record.forgotten > 0)
+		e = match_copy(w, w->a->first, &all);
 	if (e == ERR_OK && !w->is_retry && !is_new(&all))
 		refuse_known_id(w, 0);
 	return e;

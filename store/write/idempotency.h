@@ -14,7 +14,8 @@
  * unless an erasure may have touched its stream: then the append is refused.
  * Once an event has been rewritten, the stale ones up to 1,000 behind it are
  * new too.  A new event takes over the id of a hidden one (rows.h), so that its
- * own retry is recognized.
+ * own retry is recognized.  One that was written while the older was shown is
+ * searched for, within bounds.
  *
  * Both checks set the append's outcome, and is_retry of the work; for a
  * retry also first and last.  They return the error if the tables cannot be

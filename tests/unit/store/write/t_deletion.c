@@ -894,6 +894,35 @@ a_rewrite_takes_over_recent_ids_too(void **state)
 	assert_int_equal(fixture_faults(f), 0);
 }
 
+static void
+a_copy_from_before_a_truncation_is_written_once(void **state)
+{
+	struct fixture *f = *state;
+
+	send_events(f, EXPECT_ANY, "x1a1b1");
+	assert_int_equal(send_events(f, 2, "a1b2"), 3);
+	describe(f, "s", "{\"$tb\":3}");
+	grow_old(f);
+	assert_int_equal(send_events(f, EXPECT_ANY, "a1b2"), 3);
+	assert_int_equal(send_events(f, EXPECT_ANY, "b2"), 4);
+	expect_shown(f, "s", "ab");
+}
+
+static void
+a_copy_is_found_far_from_the_end(void **state)
+{
+	struct fixture *f = *state;
+	int64_t last;
+
+	send_events(f, EXPECT_ANY, "a1b1");
+	grow_old(f);
+	assert_int_equal(send_events(f, 1, "a2b2"), 2);
+	for (last = 3; last < 1100; last += 4)
+		assert_int_equal(send_events(f, last, "w1x1y1z1"), last + 1);
+	describe(f, "s", "{\"$tb\":2}");
+	assert_int_equal(send_events(f, EXPECT_ANY, "b2"), 3);
+}
+
 int
 main(void)
 {
@@ -949,6 +978,8 @@ main(void)
 	    FIXTURE_TEST(erased_data_does_not_come_back_after_a_scavenge),
 	    FIXTURE_TEST(an_erasure_by_tag_may_have_been_in_any_stream),
 	    FIXTURE_TEST(a_rewrite_takes_over_recent_ids_too),
+	    FIXTURE_TEST(a_copy_from_before_a_truncation_is_written_once),
+	    FIXTURE_TEST(a_copy_is_found_far_from_the_end),
 	};
 
 	return cmocka_run_group_tests(
