@@ -22,6 +22,7 @@
 
 struct screening {
 	const struct identity *who;
+	const struct server *exempting; /* NULL: no group is exempt */
 	/*
 	 * Its mark is that of $users, and has the time of the lookups, by
 	 * clock_mono_ms().  Its who is NULL until the result is known.
@@ -85,7 +86,10 @@ drop_logins(struct txn *tx, struct screening *s)
 
 	identity_next_role(s->who, &at, &parts.login);
 	while (e == ERR_OK && identity_next_role(s->who, &at, &role)) {
-		if (could_be_login(role))
+		if (could_be_login(role) &&
+		    (s->exempting == NULL ||
+			!external_roles_is_exempt(
+			    s->exempting, parts.login, role)))
 			e = login_conflict_each(
 			    tx, account_stream(name, role), check_owner, NULL);
 		if (e == ERR_OK) {
@@ -200,34 +204,50 @@ external_roles_screen(const struct server *server, struct credentials *cache,
 	return e;
 }
 
+static bool
+maps_to(const struct conf_issuer *c, struct slice group)
+{
+	size_t i, j;
+
+	for (i = 0; i < c->nroles; i++)
+		for (j = 0; j < c->roles[i].groups.n; j++)
+			if (slice_is(group, c->roles[i].groups.items[j]))
+				return true;
+	return false;
+}
+
 bool
-external_roles_come_with(const struct server *server, struct slice login)
+external_roles_is_exempt(
+    const struct server *server, struct slice login, struct slice group)
 {
 	const struct conf_issuers *all = &server->conf->issuers;
 	struct slice issuer;
 	size_t i;
 
 	if (!identity_is_token_name(login))
-		return true;
+		return false;
 	login = slice_from(login, strlen(IDENTITY_TOKEN));
 	issuer = slice_take(&login, ':');
-	for (i = 0; i < all->n; i++)
-		if (slice_is(issuer, all->items[i].name))
-			return tokens_have_external_roles(server->tokens,
-			    &(struct token_mark){.issuer = (unsigned)i});
-	return true;
+	for (i = 0; i < all->n; i++) {
+		if (!slice_is(issuer, all->items[i].name))
+			continue;
+		if (all->items[i].roles != NULL)
+			return maps_to(&all->items[i], group);
+		return !tokens_have_external_roles(server->tokens,
+		    &(struct token_mark){.issuer = (unsigned)i});
+	}
+	return false;
 }
 
 enum err
 external_roles_screen_stored(const struct server *server, struct identity **who)
 {
-	struct screening s = {.who = *who};
+	struct screening s = {.who = *who, .exempting = server};
 	bool has_doubt;
 	enum err e;
 
 	count_groups(*who, &has_doubt);
-	if (!has_doubt ||
-	    !external_roles_come_with(server, identity_login(*who)))
+	if (!has_doubt)
 		return ERR_OK;
 	e = renew_result(server, &s);
 	identity_free(who);

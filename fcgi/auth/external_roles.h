@@ -29,8 +29,12 @@ struct server;
 enum err external_roles_screen(const struct server *, struct credentials *cache,
     const struct identity *, struct identity **screened);
 
-/* Whether a login that is no account's has such groups, and no mapped ones. */
-bool external_roles_come_with(const struct server *, struct slice login);
+/*
+ * Whether a group that was stored with a token's or a proxy's login needs no
+ * screening, since tokens of the same issuer can have it unscreened now.
+ */
+bool external_roles_is_exempt(
+    const struct server *, struct slice login, struct slice group);
 
 /*
  * Screen such a login's identity that was stored, in place and without a cache.

@@ -48,6 +48,12 @@ projection_owner_print(struct buf *b, const struct request *r)
 	}
 }
 
+bool
+projection_owner_is_trusted(struct slice text)
+{
+	return slice_starts(text, TRUSTED ";");
+}
+
 /* The parsed text; its parts point into the buffer. */
 struct parts {
 	struct slice kind;

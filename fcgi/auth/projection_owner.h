@@ -46,6 +46,9 @@ void projection_owner_print(struct buf *, const struct request *);
 enum err projection_owner_find(
     struct projection_owner *, const struct server *, struct slice text);
 
+/* Whether the text has roles that came with a token or from a proxy. */
+bool projection_owner_is_trusted(struct slice text);
+
 /* Whether the text names the caller.  Fails as projection_owner_find(). */
 enum err projection_owner_is_caller(
     const struct request *, struct slice text, bool *is);

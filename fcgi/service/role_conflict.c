@@ -3,11 +3,11 @@
 #include <strings.h>
 
 #include "fcgi/auth/external_roles.h"
+#include "fcgi/auth/projection_owner.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/projections/rights.h"
 #include "fcgi/service/role_conflict.h"
-#include "lib/config/conf.h"
-#include "lib/identity.h"
 #include "lib/json/object.h"
 #include "store/access/case_sensitivity.h"
 #include "store/accounts/account.h"
@@ -50,7 +50,7 @@ is_login(const struct search *s, struct slice role)
 		   strncasecmp(role.p, s->login.p, role.n) == 0);
 }
 
-/* The first role is the creator's login. */
+/* The roles are from a token or a proxy, and the first is the login. */
 static void
 check_work(const struct search *s, const char *kind, struct slice name,
     const json_t *roles)
@@ -63,10 +63,7 @@ check_work(const struct search *s, const char *kind, struct slice name,
 		i++;
 	if (i >= json_array_size(roles) || s->request->failure.err != ERR_OK)
 		return;
-	if (identity_is_token_name(creator)
-		? external_roles_come_with(server, creator)
-		: server->conf->trusted_auth.n > 0 &&
-		      lacks_account(server, creator))
+	if (!external_roles_is_exempt(server, creator, role_at(roles, i)))
 		fail_format(s->request, ERR_LOGIN_CLASH,
 		    "The %s \"%.*s\" has a role of this name from a token or a "
 		    "proxy, and would get the account's rights. Change its "
@@ -79,7 +76,8 @@ static void
 check_projection(void *arg, struct slice name, const struct projection *p)
 {
 	if (!object_has_text(p->definition, "mode", "Transient") &&
-	    !projection_flag(p->definition, "deleted"))
+	    !projection_flag(p->definition, "deleted") &&
+	    projection_rights_are_external(p->definition))
 		check_work(arg, "projection", name,
 		    json_object_get(p->definition, "rights"));
 }
@@ -91,7 +89,9 @@ check_connector(void *arg, struct connector *c)
 	json_t *settings = json_object_get(c->definition,
 	    object_flag(c->definition, "enabled") ? "active" : "settings");
 
-	if (connector_exists(c) && *setting_text(settings, "rights") == '\0')
+	if (connector_exists(c) && *setting_text(settings, "rights") == '\0' &&
+	    projection_owner_is_trusted(
+		slice_str(object_text(c->definition, "owner"))))
 		check_work(arg, "connector", slice_str(c->id),
 		    json_object_get(c->definition, "rights"));
 	return ERR_OK;
@@ -105,10 +105,12 @@ check_indexes(const struct search *s, struct store *st)
 	size_t i;
 
 	for (i = 0; e == ERR_OK && i < state.indexes->n; i++)
-		check_work(s, "index", state.indexes->all[i].name,
-		    state.indexes->all[i].roles);
+		if (state.indexes->all[i].has_external_roles)
+			check_work(s, "index", state.indexes->all[i].name,
+			    state.indexes->all[i].roles);
 	user_indexes_release(&state.indexes);
-	return e;
+	/* Accounts must not depend on a damaged index. */
+	return e == ERR_CORRUPT ? ERR_OK : e;
 }
 
 /* A transaction_f. */
@@ -121,7 +123,6 @@ read_case(struct txn *tx, void *are_exact)
 bool
 role_conflict_check(struct request *r, const struct user_wish *w)
 {
-	const struct conf *conf = r->server->conf;
 	struct store *st = r->server->store;
 	struct search s = {.request = r, .login = w->login};
 	enum err e;
@@ -130,8 +131,7 @@ role_conflict_check(struct request *r, const struct user_wish *w)
 	for (i = 0; i < w->ngroups; i++)
 		if (slice_eq(w->groups[i], w->login))
 			return true;
-	if ((conf->issuers.n == 0 && conf->trusted_auth.n == 0) ||
-	    !lacks_account(r->server, w->login))
+	if (!lacks_account(r->server, w->login))
 		return true;
 	if ((e = transaction_read(st, read_case, &s.are_exact)) != ERR_OK ||
 	    (e = projection_list(st, check_projection, &s)) != ERR_OK ||

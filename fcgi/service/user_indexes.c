@@ -27,6 +27,7 @@ struct execution {
 	struct user_index wanted; /* to create */
 	bool is_checked;          /* its functions */
 	json_t *roles;            /* that it is to have; NULL: $admins */
+	bool are_external;        /* a token or a proxy gave them */
 	char *stream;             /* its own */
 	const struct user_index *created; /* for USER_INDEX_CREATED */
 	struct user_index_state state;
@@ -227,6 +228,8 @@ make_event(const struct execution *x, const char *type, struct new_event *made)
 			json_object_set_new(data, "restricted", json_true());
 		if (x->roles != NULL)
 			json_object_set(data, "rights", x->roles);
+		if (x->roles != NULL && x->are_external)
+			json_object_set_new(data, "externalRoles", json_true());
 	}
 	e = own_event_encode(made, type, data);
 	json_decref(data);
@@ -361,6 +364,8 @@ choose_roles(struct execution *x)
 		    "Only members of $admins can set the rights of an index.");
 	else if ((x->roles = parse_roles(given, &why)) == NULL)
 		return fail_because(r, ERR_INVALID, why);
+	x->are_external =
+	    given == NULL && r->account.number == EVENT_NUMBER_NONE;
 	if (own_rights_init(&rights, x->roles, 0) != ERR_OK)
 		return fail_because(
 		    r, ERR_INVALID, "An index cannot have so many roles.");

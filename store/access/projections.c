@@ -4,9 +4,11 @@
 #include "lib/identity.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
+#include "store/access/login_conflict.h"
 #include "store/access/own_rights.h"
 #include "store/access/projections.h"
 #include "store/access/stream_sets.h"
+#include "store/bdb/tables/streams.h"
 #include "store/read/stream.h"
 
 #define LINK_TARGETS NAME_OF_STATES "$links-" /* and a run */
@@ -171,43 +173,87 @@ check_role(struct txn *tx, const struct identity *who, struct slice role)
 	return own_rights_is_holder(who, role) ? ERR_OK : ERR_DENIED;
 }
 
+/* A login_visit_f.  ERR_TAKEN: there is or was such an account. */
+static enum err
+check_unused(struct txn *tx, void *arg, struct slice stream,
+    const struct stream_record *r)
+{
+	(void)tx;
+	(void)arg;
+	(void)stream;
+	return r->last < 0 && !r->is_deleted ? ERR_OK : ERR_TAKEN;
+}
+
+/*
+ * A check_f.  Nobody keeps a role from a token or a proxy that names an
+ * account, so it is not demanded.
+ */
+static enum err
+check_external_role(
+    struct txn *tx, const struct identity *who, struct slice role)
+{
+	struct buf name = {0};
+	enum err e;
+
+	if (own_rights_is_holder(who, role))
+		return ERR_OK;
+	if (role.n > NAME_MAX_LOGIN || role.p[0] == '$')
+		return ERR_DENIED;
+	buf_add_str(&name, NAME_OF_ACCOUNTS);
+	buf_add_slice(&name, role);
+	e = buf_failed(&name)
+		? ERR_NO_MEMORY
+		: login_conflict_each(tx, buf_slice(&name), check_unused, NULL);
+	buf_fini(&name);
+	if (e == ERR_OK)
+		return ERR_DENIED;
+	return e == ERR_TAKEN ? ERR_OK : e;
+}
+
 /*
  * Without "rights" it runs with its owner's current roles, so only the owner is
  * known to hold them.  "runAs" has those of the start: "login; group, group".
  */
-static bool
-is_undiminished_owner(const struct identity *who, struct json_value run_as)
+static enum err
+check_owner(
+    struct txn *tx, const struct identity *who, struct json_value definition)
 {
+	const struct json_value run_as = json_member(definition, "runAs");
+	check_f *check =
+	    slice_starts(json_member(definition, "maker").text, "\"$trusted;")
+		? check_external_role
+		: check_role;
 	struct buf text = {0};
 	struct slice rest, role;
-	bool is;
+	enum err e;
 
 	if (run_as.kind != JSON_KIND_STRING || !identity_is_signed_in(who))
-		return false;
+		return ERR_DENIED;
 	json_unescape(&text, run_as.text);
 	rest = buf_failed(&text) ? slice("", 0) : buf_slice(&text);
 	role = slice_take(&rest, ';');
-	is = slice_eq(role, identity_login(who)) &&
-	     own_rights_is_holder(who, role);
-	while (is && rest.p != NULL) {
-		role = slice_trim(slice_take(&rest, ','));
-		is = role.n == 0 || own_rights_is_holder(who, role);
-	}
+	e = slice_eq(role, identity_login(who)) ? check_role(tx, who, role)
+						: ERR_DENIED;
+	while (e == ERR_OK && rest.p != NULL)
+		if ((role = slice_trim(slice_take(&rest, ','))).n > 0)
+			e = check(tx, who, role);
 	buf_fini(&text);
-	return is;
+	return e;
 }
 
-bool
-projection_access_holds_rights(
-    const struct identity *who, const struct json_value *definition)
+enum err
+projection_access_check_rights(struct txn *tx, const struct identity *who,
+    const struct json_value *definition)
 {
 	const struct json_value roles = json_member(*definition, "rights");
+	enum err e;
 
 	if (roles.kind != JSON_KIND_ARRAY)
-		return is_undiminished_owner(
-		    who, json_member(*definition, "runAs"));
-	return has_elements(roles) &&
-	       check_each(NULL, who, roles, check_role) == ERR_OK &&
-	       check_each(NULL, who, json_member(*definition, "earlierRights"),
-		   check_role) == ERR_OK;
+		return check_owner(tx, who, *definition);
+	if (!has_elements(roles))
+		return ERR_DENIED;
+	if ((e = check_each(tx, who, roles, check_role)) != ERR_OK)
+		return e;
+	return check_each(
+	    tx, who, json_member(*definition, "earlierRights"), check_role);
 }

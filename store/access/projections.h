@@ -32,11 +32,11 @@ enum err projection_access_check(
     struct txn *, const struct identity *who, struct slice definition);
 
 /*
- * Whether somebody holds each role in "rights" and "earlierRights" of a
- * definition, or of its copy.  Without them, whether that is its owner and
- * holds each role in "runAs", which a copy does not list.
+ * Check that somebody holds each role in "rights" and "earlierRights" of a
+ * definition, or of its copy.  Without them, that this is its owner and holds
+ * each role in "runAs", which a copy does not list.  Returns as above.
  */
-bool projection_access_holds_rights(
+enum err projection_access_check_rights(struct txn *,
     const struct identity *who, const struct json_value *definition);
 
 #endif

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -24,9 +25,16 @@
 #define MAX_CACHED 256
 #define MAX_DEPTH  8 /* of projections that read each other's results */
 
-/* Events that are searched for a result; more are taken to have one. */
-#define MAX_RECENT  4
-#define MAX_BETWEEN 256
+#define MAX_RECENT   4    /* events; more are taken to have a result */
+#define MAX_SEARCHED 1024 /* streams */
+
+/* Events that are no results, by stream id, so that each is read only once. */
+static pthread_mutex_t searched_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct searched {
+	uint64_t id;
+	int64_t first, last;
+	uint64_t position; /* of the last; 0: the slot is unused */
+} searched[MAX_SEARCHED];
 
 /*
  * Whose sources one reader may read.  A page can lead to thousands of streams
@@ -301,15 +309,16 @@ check_version(struct check *c, struct slice name)
 {
 	const struct event *ev = &page_entry(c->scratch, 0)->event;
 	const struct json_value definition = parse_or_null(ev->data);
-	const enum err e = find_output(c, name, definition);
+	enum err e = find_output(c, name, definition);
 
 	if (e != ERR_OK)
 		return e == ERR_NO_STREAM ? ERR_OK : e;
 	c->is_result = true;
-	if (c->reads_all ||
-	    projection_access_holds_rights(c->who, &definition) ||
-	    is_inherited(c, definition))
+	if (c->reads_all || is_inherited(c, definition))
 		return ERR_OK;
+	e = projection_access_check_rights(c->tx, c->who, &definition);
+	if (e != ERR_DENIED)
+		return e;
 	return check_if_changed(c, ev->position, definition);
 }
 
@@ -364,7 +373,7 @@ static enum err
 find_first_definition(const struct check *c, const struct stream *s,
     uint64_t *position, bool *is_held)
 {
-	const enum err e = read_one(c->tx, s, s->first, c->scratch);
+	enum err e = read_one(c->tx, s, s->first, c->scratch);
 	const struct event *ev;
 	struct json_value definition;
 
@@ -376,9 +385,10 @@ find_first_definition(const struct check *c, const struct stream *s,
 	definition = parse_or_null(ev->data);
 	if (json_member(definition, "moved").kind != JSON_KIND_OBJECT) {
 		*position = ev->position;
-		*is_held = projection_access_holds_rights(c->who, &definition);
+		e = projection_access_check_rights(c->tx, c->who, &definition);
+		*is_held = e == ERR_OK;
 	}
-	return ERR_OK;
+	return e == ERR_DENIED ? ERR_OK : e;
 }
 
 /*
@@ -534,13 +544,12 @@ check_ends(struct check *c, const struct stream *s, struct page *pg)
 
 /*
  * Look for a result, or a link, from a position on.  ERR_NO_EVENT: there is
- * none.  ERR_OK also if one is missing, or there are more than the limit.
+ * none.  ERR_OK also if one is missing, or there are more than MAX_RECENT.
  */
 static enum err
-find_result(
-    const struct check *c, const struct stream *s, uint64_t from, int64_t limit)
+find_recent(const struct check *c, const struct stream *s, uint64_t from)
 {
-	int64_t number = s->last;
+	int64_t number = s->last, limit = MAX_RECENT;
 	uint64_t position;
 	struct slice type;
 	enum err e;
@@ -575,13 +584,90 @@ static enum err
 find_name(const struct check *c, const struct stream *s)
 {
 	const uint64_t end = result_names_end();
-	enum err e = end > 0 ? find_result(c, s, end, MAX_RECENT) : ERR_OK;
+	enum err e = end > 0 ? find_recent(c, s, end) : ERR_OK;
 
 	if (e == ERR_OK || e == ERR_CORRUPT)
 		e = result_names_update(c->tx);
 	if (e != ERR_OK && e != ERR_NO_EVENT)
 		return e;
 	return result_names_include(c->stream) ? ERR_OK : ERR_NO_EVENT;
+}
+
+/*
+ * ERR_NO_EVENT: the event is neither a result nor a projection's link to one.
+ * KurrentDB's projections sign theirs with $v.
+ */
+static enum err
+probe_event(const struct check *c, const struct stream *s, int64_t number)
+{
+	enum err e = read_one(c->tx, s, number, c->scratch);
+	const struct event *ev;
+	struct json_value metadata;
+
+	if (e != ERR_OK) {
+		e = pass_offloaded(c, s, number, e);
+		return e == ERR_OK ? ERR_NO_EVENT : e;
+	}
+	ev = &page_entry(c->scratch, 0)->event;
+	if (!slice_is(ev->type, LINK_TYPE))
+		return is_result_type(ev->type) ? ERR_OK : ERR_NO_EVENT;
+	metadata = parse_or_null(ev->metadata);
+	if (json_member(metadata, "$projection").kind != JSON_KIND_STRING &&
+	    json_member(metadata, "$v").kind != JSON_KIND_STRING)
+		return ERR_NO_EVENT;
+	if ((e = stream_resolve(c->tx, c->scratch, NULL, NULL)) != ERR_OK)
+		return e;
+	return is_result_type(entry_subject(page_entry(c->scratch, 0))->type)
+		   ? ERR_OK
+		   : ERR_NO_EVENT;
+}
+
+/* What still holds of an earlier search: a failover can replace events. */
+static enum err
+recall_search(struct txn *tx, const struct stream *s, struct searched *known)
+{
+	uint64_t position = 0;
+	enum err e = ERR_NO_EVENT;
+
+	pthread_mutex_lock(&searched_lock);
+	*known = searched[s->id % MAX_SEARCHED];
+	pthread_mutex_unlock(&searched_lock);
+	if (known->position > 0 && known->id == s->id &&
+	    known->first <= s->first && known->last >= s->first)
+		e = tbl_events_position(tx, s->id, known->last, &position);
+	if (e != ERR_OK || position != known->position)
+		*known = (struct searched){s->id, s->first, s->first - 1, 0};
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* ERR_NO_EVENT: none of the stream's events is a result. */
+static enum err
+find_result(const struct check *c, const struct stream *s)
+{
+	struct searched known;
+	int64_t number;
+	enum err e = recall_search(c->tx, s, &known);
+
+	if (e != ERR_OK)
+		return e;
+	for (e = ERR_NO_EVENT; e == ERR_NO_EVENT && known.last < s->last;) {
+		number = known.last + 1;
+		if ((e = stream_pass_gap(c->tx, s, &number, false)) == ERR_OK)
+			e = probe_event(c, s, number);
+		if (e == ERR_NO_EVENT)
+			known.last = number;
+	}
+	if (known.last >= s->first && (e == ERR_OK || e == ERR_NO_EVENT)) {
+		const enum err located = tbl_events_position(
+		    c->tx, s->id, known.last, &known.position);
+
+		if (located != ERR_OK)
+			return located == ERR_NO_EVENT ? e : located;
+		pthread_mutex_lock(&searched_lock);
+		searched[s->id % MAX_SEARCHED] = known;
+		pthread_mutex_unlock(&searched_lock);
+	}
+	return e;
 }
 
 /* ERR_NO_EVENT: no event between the ends is a result, or needs a check. */
@@ -598,7 +684,7 @@ find_between(struct check *c, const struct stream *s, struct page *pg)
 		return ERR_NO_EVENT;
 	if (c->is_result)
 		return c->reads_all ? ERR_NO_EVENT : ERR_OK;
-	return is_output ? ERR_NO_EVENT : find_result(c, s, 0, MAX_BETWEEN);
+	return is_output ? ERR_NO_EVENT : find_result(c, s);
 }
 
 static enum err

@@ -77,13 +77,31 @@ def test_no_account_gets_the_name_of_a_role_in_background_work(node: Node, login
     create(node, login, groups=[login])
 
 
+def test_rights_that_an_administrator_has_set_refuse_no_account(node: Node, login: str) -> None:
+    make(node, login, f"fromAll(){COUNT}", headers=CALLERS["token"]("$ops", login))
+    assert call(node, "PUT", f"/projection/{login}/config", {"rights": f"sales,{login}"}).status == 200
+    create(node, login)
+
+
+def test_a_stored_role_counts_when_its_issuer_is_gone_or_has_a_map(node: Node, login: str) -> None:
+    make(node, login, f"fromAll(){COUNT}", headers=CALLERS["token"]("$ops"))
+    stored = data_of(node, f"$projection-{login}")[-1]
+    for name in ("gone", "mapped"):
+        changed = {**stored, "rights": [f"$token:{name}:ann", login]}
+        write(node, f"$projection-{login}", [event(changed, "$ProjectionUpdated")], ADMIN)
+        assert call(node, "POST", "/users/", {"loginName": login, "password": "pass"}).status == 409
+
+
 def test_a_projection_of_0_5_loses_a_role_that_names_an_account(node: Node, login: str) -> None:
     create(node, login)
     make(node, login, f"fromAll(){COUNT}", headers=CALLERS["token"]("$ops", "sales"))
     stored = data_of(node, f"$projection-{login}")[-1]
     del stored["rights"]
+    stored["runAs"] += f",{login}"
     write(node, f"$projection-{login}", [event({**stored, "maker": f"{stored['maker']};{login}"}, "$ProjectionUpdated")], ADMIN)
     assert call(node, "GET", f"/projection/{login}").json()["rights"][1:] == ["$ops", "sales"]
+    set_metadata(node, f"closed-{login}", {"$acl": {"$r": "nobody"}}, ADMIN)
+    assert call(node, "GET", f"/projection/{login}/state", None, CALLERS["token"]("$ops", "sales")).status == 200
 
 
 def test_the_role_is_gone_from_the_identity_and_the_log_says_why(node: Node) -> None:

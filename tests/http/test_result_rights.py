@@ -204,8 +204,11 @@ def test_other_events_around_them_do_not_open_them(projecting: Node, pay: str, s
 def test_a_stream_that_is_only_named_stays_open(projecting: Node, pay: str) -> None:
     set_metadata(projecting, pay, {"owner": "hr"}, ADMIN)
     make(projecting, pay, f"fromStream('{pay}-1').when({{never() {{}} }}).outputTo('{pay}')")
-    write(projecting, pay, [event() for _ in range(10)])
-    assert readers(projecting, pay, {}) == [200]
+    projecting.append(f"{pay}-2", {"open": 1})
+    write(projecting, pay, [event(), event(f"0@{pay}-2", "$>"), *(event() for _ in range(300))])
+    assert readers(projecting, pay, {}, {}) == [200, 200]
+    write(projecting, pay, [event({}, "Result"), event()])
+    assert readers(projecting, pay, {}, {}) == [401, 401]
 
 
 def test_a_reset_opens_them_once_the_closed_ones_are_hidden(projecting: Node, pay: str) -> None:

@@ -18,6 +18,7 @@
 
 #define SINCE   "rightsSince"
 #define EARLIER "earlierRights"
+#define ARE_SET "rightsAreSet"
 
 #define MAX_EARLIER 500 /* roles; more count as $admins */
 
@@ -126,6 +127,7 @@ projection_rights_grant(const struct request *r, json_t *definition)
 	if (json_object_get(definition, PROJECTION_RIGHTS) == NULL &&
 	    !is_transient(definition) && !may_store_rights(r->server))
 		return ERR_OK;
+	json_object_del(definition, ARE_SET);
 	return set_roles(r->server, definition, own_rights_roles_of(r->who));
 }
 
@@ -156,7 +158,10 @@ find_roles(const struct server *server, const json_t *definition)
 	return roles;
 }
 
-/* Those of "runAs", which the owner had at first; the caller drops them. */
+/*
+ * Those of "runAs", which the owner had at first; the caller drops them.  None
+ * for a trusted owner, whose text has the same roles and is screened.
+ */
 static json_t *
 read_first_roles(const json_t *definition)
 {
@@ -164,6 +169,8 @@ read_first_roles(const json_t *definition)
 	json_t *roles = json_array();
 	char separator;
 
+	if (projection_owner_is_trusted(projection_text(definition, "maker")))
+		return roles;
 	for (separator = ';'; rest.p != NULL; separator = ',')
 		if ((role = slice_trim(slice_take(&rest, separator))).n > 0)
 			json_array_append_new(
@@ -341,7 +348,16 @@ projection_rights_apply(
 	if (json_object_get(definition, PROJECTION_RIGHTS) == NULL)
 		json_object_set_new(
 		    definition, EARLIER, json_pack("[s]", IDENTITY_ADMINS));
+	json_object_set_new(definition, ARE_SET, json_true());
 	return set_roles(server, definition, own_rights_parse(list, &why));
+}
+
+bool
+projection_rights_are_external(const json_t *definition)
+{
+	return !object_flag(definition, ARE_SET) &&
+	       projection_owner_is_trusted(
+		   projection_text(definition, "maker"));
 }
 
 bool

@@ -66,4 +66,10 @@ json_t *projection_rights_show(const struct request *, const json_t *);
 void projection_rights_conceal(
     const struct request *, const json_t *definition, json_t *progress);
 
+/*
+ * Whether a token or a proxy gave them.  "rightsAreSet" marks those that an
+ * administrator has set since.
+ */
+bool projection_rights_are_external(const struct json_t *definition);
+
 #endif

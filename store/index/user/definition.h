@@ -54,6 +54,7 @@ struct user_index {
 	/* With which it reads.  NULL, and all zero: those of $admins. */
 	json_t *roles;
 	struct own_rights rights;
+	bool has_external_roles; /* a token or a proxy gave them */
 };
 
 /* Whether its events must pass screen.h. */
