@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fcgi/auth/auth.h"
 #include "fcgi/auth/credentials.h"
+#include "fcgi/auth/trusted.h"
 #include "fcgi/http/response.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
@@ -83,7 +83,7 @@ check_trusted(struct slice s)
 	address_parse(&front, slice_str("10.0.0.1"));
 	r.headers[HEADER_REMOTE_ADDRESS] = slice_str("10.0.0.1");
 	r.headers[HEADER_ES_TRUSTED_AUTH] = s;
-	if (auth_check(&r) && r.who != NULL) {
+	if (trusted_has_header(&r) && trusted_sign_in(&r)) {
 		assert(identity_login(r.who).n > 0);
 		for (i = 1; identity_role(r.who, i, &role); i++)
 			assert(
