@@ -102,6 +102,18 @@ export const tending = {
     assert.equal(await concerns(v).getByText("totals-5").count(), 0);
   },
 
+  async "a new store needs no backup yet"(v) {
+    assert.equal((await (await http("GET", "/admin/backup", { who: ADMIN })).json()).last, null);
+    await change(v, /\/admin\/default-password$/, inJson((d) => { d.isInUse = false; }));
+    await change(v, /\/metrics$/, (text) => text.replace(/^rill_disk_free_bytes .*/m, "rill_disk_free_bytes 1e15"));
+    await v.enter();
+    const looked = v.page.waitForResponse(/\/forward\/1\?/);
+    await v.go("#/node");
+    await (await looked).finished();
+    await v.page.locator(".facts").getByText("master").waitFor();
+    assert.equal(await concerns(v).count(), 0);
+  },
+
   async "a parked message is among the node's problems"(v) {
     const name = fresh("given-up");
     await fill(name, 1);
@@ -112,6 +124,7 @@ export const tending = {
     await v.enter();
     await v.go("#/node");
     await concerns(v).getByText(`rillctl parked replay --all ${name} billing`).waitFor();
+    await http("DELETE", `/subscriptions/${name}/billing`, { who: ADMIN }); // sharing.mjs begins without groups
   },
 
   async "an insecure node asks nobody to sign in"(v) {
@@ -147,17 +160,5 @@ export const tending = {
     await v.go("#/node");
     await v.sees("To connect one, use this connection string");
     await v.sees(/^kurrentdb:\/\/127\.0\.0\.1:\d+\?tls=false&connectionName=my-app$/);
-  },
-
-  async "a new store needs no backup yet"(v) {
-    assert.equal((await (await http("GET", "/admin/backup", { who: ADMIN })).json()).last, null);
-    await change(v, /\/admin\/default-password$/, inJson((d) => { d.isInUse = false; }));
-    await change(v, /\/metrics$/, (text) => text.replace(/^rill_disk_free_bytes .*/m, "rill_disk_free_bytes 1e15"));
-    await v.enter();
-    const looked = v.page.waitForResponse(/\/forward\/1\?/);
-    await v.go("#/node");
-    await (await looked).finished();
-    await v.page.locator(".facts").getByText("master").waitFor();
-    assert.equal(await concerns(v).count(), 0);
   },
 };
