@@ -71,6 +71,7 @@ def test_what_0_4_lacks_is_refused_at_every_node_until_the_last_is_upgraded(make
     oldest = start_mixed(lab := make_lab(**CALM), "0.4")
     named = f"The member at {oldest.listen} runs 0.4"
     for node in set(lab.nodes) - {oldest}:
+        await_cause(node, f"The node at {oldest.listen} runs Rill 0.4.")  # one has just started, and may not have heard it
         for action, attempt in NEW_IN_0_5.items():
             assert_refused(attempt(node), 409, f"before you can {action}.", named)
             await_log(node, f"before you can {action}. {named}")
