@@ -107,9 +107,10 @@ export const tending = {
     await change(v, /\/admin\/default-password$/, inJson((d) => { d.isInUse = false; }));
     await change(v, /\/metrics$/, (text) => text.replace(/^rill_disk_free_bytes .*/m, "rill_disk_free_bytes 1e15"));
     await v.enter();
-    const looked = v.page.waitForResponse(/\/forward\/1\?/);
+    // Leaving the overview may abort its request, whose response would then never be finished().
+    const looked = v.page.waitForEvent("requestfinished", (request) => request.url().includes("/forward/1?"));
     await v.go("#/node");
-    await (await looked).finished();
+    await looked;
     await v.page.locator(".facts").getByText("master").waitFor();
     assert.equal(await concerns(v).count(), 0);
   },
