@@ -32,6 +32,9 @@
 
 #define OWN_REGION_BYTES (ENV_SHARED_BYTES + UNDO_LOG_BYTES)
 
+#define OPEN_FLAGS \
+	(DB_INIT_TXN | DB_INIT_LOG | DB_INIT_MPOOL | DB_INIT_LOCK | DB_THREAD)
+
 /* When the disk is full, the library has one for each page in the cache. */
 #define MESSAGES_PER_S 20
 
@@ -69,6 +72,8 @@
 #define PAGES_PER_BUCKET 4
 
 #define UNPIN_MS 1000 /* for the agent's threads, before it reopens */
+
+#define JOIN_PAUSE_MS 10 /* for another process to finish growing a region */
 
 /* In place of the library's error: see env_io_has_left_hole(). */
 #define HOLE_IN_CACHE ESTALE
@@ -231,23 +236,43 @@ configure_handle(
 }
 
 static int
-open_environment(struct env *env, const struct env_options *o)
+pause_briefly(unsigned long seconds, unsigned long us)
 {
-	uint32_t flags = DB_INIT_TXN | DB_INIT_LOG | DB_INIT_MPOOL |
-			 DB_INIT_LOCK | DB_THREAD;
+	(void)us;
+	clock_sleep_ms(seconds > 0 ? JOIN_PAUSE_MS : 1);
+	return 0;
+}
+
+/*
+ * If the first region grows while a process joins, the library takes it for one
+ * that is still being made.  It would sleep for 3, 6 and 9 seconds between its
+ * tries, and then returns EAGAIN (5.3.28: __env_attach).
+ */
+static int
+join_environment(struct env *env, const char *dir)
+{
 	int r;
 
-	if (o->recover)
-		flags |= DB_CREATE |
-			 (o->from_backup ? DB_RECOVER_FATAL : DB_RECOVER);
-	if (o->recover && ((r = page_clearing_follow_recovery(env)) != 0 ||
-			      (r = env_io_set_strict(true)) != 0))
+	if ((r = db_env_set_func_yield(pause_briefly)) != 0)
 		return r;
-	env->is_recovering = o->recover;
+	r = env->handle->open(env->handle, dir, OPEN_FLAGS, 0600);
+	db_env_set_func_yield(NULL);
+	return r == EAGAIN ? EBUSY : r;
+}
+
+static int
+recover_environment(struct env *env, const struct env_options *o)
+{
+	const uint32_t flags = OPEN_FLAGS | DB_CREATE |
+			       (o->from_backup ? DB_RECOVER_FATAL : DB_RECOVER);
+	int r;
+
+	if ((r = page_clearing_follow_recovery(env)) != 0 ||
+	    (r = env_io_set_strict(true)) != 0)
+		return r;
+	env->is_recovering = true;
 	r = env->handle->open(env->handle, o->dir, flags, 0600);
 	env->is_recovering = false;
-	if (!o->recover)
-		return r;
 	env_io_set_strict(false);
 	return env_io_has_left_hole() && r == 0 ? HOLE_IN_CACHE : r;
 }
@@ -302,7 +327,9 @@ open_all(struct env *env, const struct env_options *o)
 		(r = env_io_flush_logs(o->dir)) != 0 ||
 		(r = check_before_recovery(o)) != 0))
 		return r;
-	if ((r = open_environment(env, o)) != 0)
+	r = o->recover ? recover_environment(env, o)
+		       : join_environment(env, o->dir);
+	if (r != 0)
 		return r;
 	env->shared = regions_map_own(o->dir, OWN_REGION_BYTES, o->recover);
 	r = env->shared == NULL ? errno : 0;

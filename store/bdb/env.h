@@ -35,7 +35,7 @@ struct env_options {
  * ERR_RECOVERY: it must be recovered first; with recover, a file is damaged or
  * missing.  For that, ERR_DISK_FULL and ERR_IO, the log says why.
  * ERR_CORRUPT: another version of the library has made it.  ERR_BUSY: a writer
- * is stalled; try again.
+ * is stalled, or the shared regions keep growing; try again.
  */
 enum err env_open(struct env **, const struct env_options *);
 

@@ -4,8 +4,10 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/select.h>
 #include <unistd.h>
 
+#include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/files/data_folder.h"
 #include "lib/files/files.h"
@@ -33,6 +35,18 @@ remove(const char *path)
 	errno = remove_error;
 	remove_error = 0;
 	return -1;
+}
+
+static time_t slept_s; /* as the library has asked for; it does not sleep */
+
+/* In place of the C library's.  Berkeley DB uses it only to sleep. */
+int
+select(int n, fd_set *in, fd_set *out, fd_set *failed, struct timeval *timeout)
+{
+	(void)in, (void)out, (void)failed;
+	assert_int_equal(n, 0);
+	slept_s += timeout->tv_sec;
+	return 0;
 }
 
 /* What is kept of an abandoned environment, see env_abandon(). */
@@ -103,6 +117,29 @@ an_environment_that_is_there_can_be_joined(void **state)
 	assert_int_equal(reopen(f, false), ERR_OK);
 	post(f, "d");
 	assert_string_equal(fixture_ids(f, "s"), "abcd");
+}
+
+/* The library tries again for an empty region as for one that has grown. */
+static void
+a_join_does_not_sleep_for_seconds_between_its_tries(void **state)
+{
+	struct fixture *f = *state;
+	char *region = xasprintf("%s/" DATA_REGION_PREFIX "001", f->dir);
+	char *aside = xasprintf("%s/aside", f->dir);
+
+	reopen_in_files(f);
+	post(f, "abc");
+	env_close(&f->env);
+	assert_int_equal(rename(region, aside), 0);
+	assert_int_equal(files_write(f->dir, DATA_REGION_PREFIX "001", ""), 0);
+	slept_s = 0;
+	assert_int_equal(reopen(f, false), ERR_BUSY);
+	assert_int_equal(slept_s, 0);
+	assert_int_equal(rename(aside, region), 0);
+	assert_int_equal(reopen(f, false), ERR_OK);
+	assert_string_equal(fixture_ids(f, "s"), "abc");
+	free(aside);
+	free(region);
 }
 
 static void
@@ -319,6 +356,7 @@ main(void)
 		an_environment_that_was_never_made_cannot_be_joined),
 	    FIXTURE_TEST(what_was_written_is_there_after_closing),
 	    FIXTURE_TEST(an_environment_that_is_there_can_be_joined),
+	    FIXTURE_TEST(a_join_does_not_sleep_for_seconds_between_its_tries),
 	    FIXTURE_TEST(no_table_is_opened_while_another_process_writes),
 	    FIXTURE_TEST(after_a_panic_every_call_asks_for_recovery),
 	    FIXTURE_TEST(a_checkpoint_lets_old_logs_go),
