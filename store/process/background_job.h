@@ -37,7 +37,8 @@ struct job_type {
 	const char *topic;    /* of the log; NULL: the step logs its failures */
 	const char *advice;   /* what mends a failure */
 	int64_t max_pause_ms; /* back off up to this; 0: keep the period */
-	void (*interrupt)(void *arg); /* has a step in progress end soon */
+	/* Has the step in progress end soon, and any that begins after it. */
+	void (*interrupt)(void *arg);
 	void (*finish)(struct background_job *); /* last, on the job's thread */
 	int64_t stop_ms; /* then a job that hangs is abandoned; 0: never */
 };

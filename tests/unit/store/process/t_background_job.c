@@ -3,6 +3,7 @@
 #include <semaphore.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <unistd.h>
@@ -18,6 +19,7 @@ struct puppet {
 	struct background_job *job;
 	sem_t has_begun, may_end;
 	enum err result;
+	atomic_bool is_interrupted;
 	bool has_finished;
 };
 
@@ -27,14 +29,18 @@ run_step(struct background_job *job)
 	struct puppet *p = job->arg;
 
 	sem_post(&p->has_begun);
-	sem_wait(&p->may_end);
+	if (!atomic_load(&p->is_interrupted))
+		sem_wait(&p->may_end);
 	return p->result;
 }
 
 static void
-release_step(void *puppet)
+interrupt_steps(void *puppet)
 {
-	sem_post(&((struct puppet *)puppet)->may_end);
+	struct puppet *p = puppet;
+
+	atomic_store(&p->is_interrupted, true);
+	sem_post(&p->may_end);
 }
 
 static void
@@ -47,7 +53,7 @@ static const struct job_type type = {.name = "puppet",
     .period_ms = 1,
     .step = run_step,
     .failure = "cannot dance",
-    .interrupt = release_step,
+    .interrupt = interrupt_steps,
     .finish = note_finish};
 
 static void
@@ -67,7 +73,7 @@ fails_after(struct puppet *p, enum err result)
 	struct job_failure failure;
 
 	p->result = result;
-	release_step(p);
+	sem_post(&p->may_end);
 	sem_wait(&p->has_begun);
 	return background_job_is_failing(p->job, &failure);
 }
