@@ -137,7 +137,7 @@ continuous_backup_prepare(
 	*out = b = xcalloc(1, sizeof(*b));
 	b->conf = conf;
 	mutex_init(&b->mutex);
-	if (!backup_status_read(dir, &b->status))
+	if (!backup_status_read(dir, &b->status) || b->status.lag_start == 0)
 		b->status.lag_start = clock_now_ticks();
 	begin_run(b);
 	return open_backup(b);

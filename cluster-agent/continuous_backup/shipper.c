@@ -354,6 +354,7 @@ shipper_step(struct background_job *job)
 	struct shipper *s = shipper_of(job);
 	struct continuous_backup *b = s->backup;
 	uint64_t tenure = s->lookout.tenure;
+	const bool is_asked = files_have(b->conf->data, DATA_SHIP_REQUEST);
 	const bool is_master = role_is_master(b->node.role, &tenure);
 	int64_t now;
 
@@ -363,8 +364,7 @@ shipper_step(struct background_job *job)
 	if (!is_master || tenure != s->lookout.tenure)
 		lookout_stop(&s->lookout);
 	s->lookout.tenure = tenure;
-	if (files_have(b->conf->data, DATA_SHIP_REQUEST) &&
-	    files_remove(b->conf->data, DATA_SHIP_REQUEST) == 0)
+	if (is_asked)
 		s->shipped_ms = 0;
 	now = clock_mono_ms();
 	if (s->head.number > 0 && now >= s->lookout.due_ms)
@@ -372,6 +372,9 @@ shipper_step(struct background_job *job)
 	if (is_master && is_round_due(s, now) &&
 	    backup_task_is_due(b, BACKUP_SHIP) && ship_round(s))
 		s->shipped_ms = now;
+	/* Removing the request answers it; one failure is retried first. */
+	if (is_asked && b->failures[BACKUP_SHIP].count != 1)
+		files_remove(b->conf->data, DATA_SHIP_REQUEST);
 	return ERR_OK;
 }
 

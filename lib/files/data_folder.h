@@ -103,7 +103,7 @@
 #define DATA_DOWNLOAD_FOLDER "download"
 #define DATA_RESTORE_FOLDER  "self-restore"
 #define DATA_BACKUP_STATUS   "shipping.1"
-#define DATA_SHIP_REQUEST    "ship-now"     /* the shipper removes it */
+#define DATA_SHIP_REQUEST    "ship-now"     /* removed after shipping */
 #define DATA_BACKUP_FLAWS    "backup_flaws" /* keys of bad objects */
 
 /* The keys of identity providers, and records that wait for the audit log. */

@@ -11,8 +11,8 @@ from erasing import erase
 from events import ADMIN
 from node import Node, wait_until
 from residue import MARK
-from shipping import (SECONDS, Site, await_line, await_log, await_shipped, ctl, fill, read, run_rillctl, segments,
-                      succeeded, values, write)
+from shipping import (SECONDS, Site, await_line, await_log, await_shipped, ctl, fill, metric, read, run_rillctl,
+                      segments, succeeded, values, write)
 from test_drill import is_purged, record_drill
 from test_offloading import restart, write_history
 from test_scrub import HARMS, await_loss, first_key, flip_a_bit, losses, set_clock
@@ -224,6 +224,16 @@ def test_a_lost_list_of_erasures_keeps_no_later_stream_from_coming_back(site: Si
     assert node.request("DELETE", "/streams/order", headers=ADMIN).status == 204
     succeeded(ctl(node, "restore", site.bucket.url, "--stream", "order", "--until", moment))
     assert values(node, "order") == [1]
+
+
+def test_a_node_that_reports_a_loss_still_ships_before_a_stream_is_restored(site: Site) -> None:
+    lose_list_of_erasures(site, pathlib.Path.unlink)
+    (node := site.nodes[0]).settings["backup_interval_s"] = 300
+    node.start()
+    wait_until(lambda: losses(node) and metric(node, "backup_failing"), SECONDS, "the loss is reported")
+    moment = write(node, "order", 1)
+    succeeded(ctl(node, "restore", site.bucket.url, "--stream", "order", "--until", moment, "--as", "again"))
+    assert values(node, "again") == [1]
 
 
 def test_a_backup_that_is_put_back_from_before_a_purge_is_purged_again(site: Site) -> None:

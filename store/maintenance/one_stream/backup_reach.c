@@ -13,8 +13,17 @@
 #define SHIP_MS 15000
 #define POLL_MS 50
 
+static void
+await_answer(const char *dir, int64_t deadline_ms)
+{
+	while (
+	    files_have(dir, DATA_SHIP_REQUEST) && clock_mono_ms() < deadline_ms)
+		clock_sleep_ms(POLL_MS);
+}
+
+/* Shipped commits may still need a snapshot before they can be restored. */
 static bool
-is_under_way(const char *dir, int64_t asked)
+is_becoming_safe(const char *dir, int64_t asked)
 {
 	struct backup_status s;
 
@@ -22,16 +31,25 @@ is_under_way(const char *dir, int64_t asked)
 	       s.safe_time < asked;
 }
 
+/*
+ * The status cannot say whether to ask: it trails a change of role, and a
+ * backup that has lost an old object is failing, but ships.
+ */
 void
 backup_reach_extend(const char *dir)
 {
 	const int64_t asked = clock_now_ticks(),
 		      deadline_ms = clock_mono_ms() + SHIP_MS;
+	struct backup_status s;
 
-	if (!is_under_way(dir, asked) ||
-	    files_mark(dir, DATA_SHIP_REQUEST) != 0)
+	if (!backup_status_read(dir, &s) || s.lag_start == 0)
 		return;
-	while (is_under_way(dir, asked) && clock_mono_ms() < deadline_ms)
+	/* The round for another command's request may have begun too early. */
+	await_answer(dir, deadline_ms);
+	if (files_mark(dir, DATA_SHIP_REQUEST) != 0)
+		return;
+	await_answer(dir, deadline_ms);
+	while (is_becoming_safe(dir, asked) && clock_mono_ms() < deadline_ms)
 		clock_sleep_ms(POLL_MS);
 }
 

@@ -17,7 +17,7 @@ struct store;
 
 /*
  * Have the node in this data folder ship all that it has, and wait some seconds
- * for that.  It returns early on a replica, and if the backup is failing.
+ * for that.  It returns early on a replica, and if shipping keeps failing.
  */
 void backup_reach_extend(const char *dir);
 

@@ -23,7 +23,8 @@ struct backup_status {
 
 	/*
 	 * The lag counts from here: safe_time, or an estimate on a node that is
-	 * new to the backup or was a replica.  It promises nothing.
+	 * new to the backup or was a replica.  It promises nothing.  It is 0
+	 * only on a node without "backup_url".
 	 */
 	int64_t lag_start;
 };
