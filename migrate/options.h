@@ -13,6 +13,11 @@ struct conf;
 /* All pointers are borrowed. */
 struct migrate_options {
 	const struct conf *conf; /* of the node that gets the events */
+
+	/* Only rillctl switch sets these. */
+	bool events_only; /* it leaves groups, projections and connectors */
+	bool quiet;       /* it prints warnings and errors, but no summary */
+
 	const char *const *streams;
 	size_t nstreams;            /* 0: all streams */
 	const char *since, *reader; /* NULL: not given */
