@@ -59,6 +59,7 @@ struct store {
 	bool has_resident;
 	atomic_bool is_detached;
 	bool is_adopted; /* env is the agent's */
+	atomic_bool is_migrating;
 	atomic_bool inside;
 	atomic_llong lost_since; /* in clock_mono_ms(); 0: it is not */
 	atomic_bool is_lost;     /* for good: this process is about to end */
@@ -86,6 +87,18 @@ store_write_deadline(const struct store *st)
 	return st->options.write_timeout_ms > 0
 		   ? clock_mono_ms() + st->options.write_timeout_ms
 		   : store_deadline(st);
+}
+
+void
+store_set_migrating(struct store *st, bool is_migrating)
+{
+	atomic_store(&st->is_migrating, is_migrating);
+}
+
+bool
+store_is_migrating(struct store *st)
+{
+	return atomic_load(&st->is_migrating);
 }
 
 static bool

@@ -90,6 +90,14 @@ struct role *store_role(struct store *);
 /* Whether the node is a copy: see conf_restrict_copy(). */
 bool store_is_copy(const struct store *);
 
+/*
+ * Say that this process carries another server's contents into the store, or no
+ * longer does.  Meanwhile its writes pass in every phase of a switch (see
+ * store/bdb/tables/switchover.h), as long as this node is the master.
+ */
+void store_set_migrating(struct store *, bool is_migrating);
+bool store_is_migrating(struct store *);
+
 /* Its data folder. */
 const char *store_dir(const struct store *);
 

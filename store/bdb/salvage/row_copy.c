@@ -19,6 +19,7 @@ static const struct {
 } kinds[] = {
     {TABLE_COUNTERS, ROW_OWN_STATE, PREFIX("move")},
     {TABLE_COUNTERS, ROW_OWN_STATE, PREFIX("indexes")},
+    {TABLE_COUNTERS, ROW_OWN_STATE, PREFIX("switch")},
     {TABLE_COUNTERS, ROW_LOCAL, PREFIX("")},
     {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\152")}, /* backup_rows.h */
     {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\153")}, /* commit_mark.h */

@@ -11,6 +11,7 @@
 #include "store/bdb/tables/index_progress.h"
 #include "store/bdb/tables/move.h"
 #include "store/bdb/tables/scan.h"
+#include "store/bdb/tables/switchover.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
 
@@ -152,9 +153,8 @@ tbl_counters_put_skipped(struct txn *tx, uint64_t n)
 static enum err
 count_row(void *n, struct slice key, struct slice value)
 {
-	(void)key;
 	(void)value;
-	++*(uint64_t *)n;
+	*(uint64_t *)n += !tbl_switchover_has_key(key);
 	return ERR_OK;
 }
 

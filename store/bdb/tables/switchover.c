@@ -1,0 +1,120 @@
+#include "config.h"
+
+#include <assert.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/be.h"
+#include "store/bdb/tables/switchover.h"
+#include "store/bdb/tables/tbl.h"
+
+#define KEY             "switch"
+#define DOCUMENT_PREFIX KEY ":"
+#define KEY_SIZE        (sizeof(DOCUMENT_PREFIX) + SWITCHOVER_MAX_NAME)
+
+#define AT_PHASE     0
+#define AT_CLOSED    1
+#define AT_OPENED_AT 2
+#define AT_PEER      10
+#define MAX_SIZE     (AT_PEER + CONF_TEXT_MAX)
+
+enum err
+tbl_switchover_get(struct txn *tx, void *switchover)
+{
+	struct switchover *s = switchover;
+	unsigned char raw[MAX_SIZE];
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	const enum err e = tbl_get(tx, TABLE_COUNTERS, slice_str(KEY), &v);
+
+	*s = (struct switchover){.phase = SWITCH_NONE};
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (v.n < AT_PEER || raw[AT_PHASE] > SWITCH_TURNED_BACK)
+		return ERR_CORRUPT;
+	s->phase = (enum switch_phase)raw[AT_PHASE];
+	s->closed = raw[AT_CLOSED] != 0;
+	s->opened_at = be_get64(raw + AT_OPENED_AT);
+	memcpy(s->peer, raw + AT_PEER, v.n - AT_PEER);
+	return ERR_OK;
+}
+
+static enum err
+remove_row(struct txn *tx, struct slice key)
+{
+	const enum err e = tbl_delete(tx, TABLE_COUNTERS, key);
+
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+tbl_switchover_put(struct txn *tx, void *switchover)
+{
+	const struct switchover *s = switchover;
+	const size_t n = strnlen(s->peer, CONF_TEXT_MAX);
+	unsigned char raw[MAX_SIZE];
+
+	if (s->phase == SWITCH_NONE && n == 0 && s->opened_at == 0 &&
+	    !s->closed)
+		return remove_row(tx, slice_str(KEY));
+	raw[AT_PHASE] = (unsigned char)s->phase;
+	raw[AT_CLOSED] = s->closed;
+	be_put64(raw + AT_OPENED_AT, s->opened_at);
+	memcpy(raw + AT_PEER, s->peer, n);
+	return tbl_put(
+	    tx, TABLE_COUNTERS, slice_str(KEY), slice(raw, AT_PEER + n));
+}
+
+static struct slice
+document_key(char raw[KEY_SIZE], const char *name)
+{
+	assert(strlen(name) <= SWITCHOVER_MAX_NAME);
+	snprintf(raw, KEY_SIZE, DOCUMENT_PREFIX "%s", name);
+	return slice_str(raw);
+}
+
+enum err
+tbl_switchover_get_document(struct txn *tx, const char *name, json_t **document)
+{
+	char key[KEY_SIZE];
+	struct tbl_value v = {.value = malloc(SWITCHOVER_MAX_DOCUMENT_BYTES),
+	    .size = SWITCHOVER_MAX_DOCUMENT_BYTES};
+	enum err e;
+
+	*document = NULL;
+	if (v.value == NULL)
+		return ERR_NO_MEMORY;
+	e = tbl_get(tx, TABLE_COUNTERS, document_key(key, name), &v);
+	if (e == ERR_OK && (*document = json_loadb(
+				v.value, v.n, JSON_ALLOW_NUL, NULL)) == NULL)
+		e = ERR_CORRUPT;
+	free(v.value);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+tbl_switchover_put_document(
+    struct txn *tx, const char *name, const json_t *document)
+{
+	char raw[KEY_SIZE], *text;
+	const struct slice key = document_key(raw, name);
+	enum err e;
+
+	if (document == NULL)
+		return remove_row(tx, key);
+	assert(json_is_object(document) || json_is_array(document));
+	if ((text = json_dumps(document, JSON_COMPACT)) == NULL)
+		return ERR_NO_MEMORY;
+	e = strlen(text) > SWITCHOVER_MAX_DOCUMENT_BYTES
+		? ERR_TOO_LARGE
+		: tbl_put(tx, TABLE_COUNTERS, key, slice_str(text));
+	free(text);
+	return e;
+}
+
+bool
+tbl_switchover_has_key(struct slice key)
+{
+	return slice_is(key, KEY) || slice_starts(key, DOCUMENT_PREFIX);
+}

@@ -1,0 +1,82 @@
+/*
+ * switchover - where a store stands in a switch from or to another server.
+ *
+ * These are rows of the table of counters, whose reads see only what is
+ * committed.  They are not events, because the other server may leave no
+ * position free.
+ *
+ *   key     "switch"
+ *   value   phase 1 | closed 1 | opened_at 8 | peer
+ *
+ *   key     "switch:" | name
+ *   value   a document, as JSON
+ *
+ * In a phase that refuses writes, only a process that has called
+ * store_set_migrating() can append or change a group: see
+ * store/process/store.h.  The rows here can be written in any phase.
+ *
+ * Errors are those of any call on a table.
+ */
+#ifndef STORE_BDB_TABLES_SWITCHOVER_H
+#define STORE_BDB_TABLES_SWITCHOVER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/config/text.h"
+#include "store/bdb/txn.h"
+
+struct json_t; /* jansson's */
+
+#define SWITCHOVER_MAX_NAME           32
+#define SWITCHOVER_MAX_DOCUMENT_BYTES ((size_t)64 << 10)
+
+/* The numbers are stored. */
+enum switch_phase {
+	SWITCH_NONE,
+	SWITCH_FOLLOWING,
+	SWITCH_MIRRORING,
+	SWITCH_TURNING_BACK,
+	SWITCH_TURNED_BACK
+};
+
+struct switchover {
+	enum switch_phase phase;
+	char peer[CONF_TEXT_MAX + 1]; /* its address, without a login */
+	/* The first position that Rill's own clients wrote; 0: unknown. */
+	uint64_t opened_at;
+	bool closed; /* the move was asked for with --closed */
+};
+
+static inline bool
+switch_phase_refuses_writes(enum switch_phase phase)
+{
+	return phase != SWITCH_NONE && phase != SWITCH_MIRRORING;
+}
+
+/* A txn_body_f.  All is zero if there is no row.  ERR_CORRUPT. */
+enum err tbl_switchover_get(struct txn *, void *switchover);
+
+/*
+ * A txn_body_f.  It takes the write lock, so once it has committed, no write
+ * that the new phase refuses can commit.  If all is zero, the row is removed.
+ */
+enum err tbl_switchover_put(struct txn *, void *switchover);
+
+/*
+ * A JSON object or array that its owner defines.  It holds no event data, since
+ * no purge looks here.  The caller releases *document, which is NULL if there
+ * is none; a body that runs again must release that of its last try.
+ * ERR_CORRUPT, ERR_NO_MEMORY.
+ */
+enum err tbl_switchover_get_document(
+    struct txn *, const char *name, struct json_t **document);
+
+/* NULL removes it, if there is one.  ERR_TOO_LARGE, ERR_NO_MEMORY. */
+enum err tbl_switchover_put_document(
+    struct txn *, const char *name, const struct json_t *document);
+
+/* Whether a key of the table of counters is one of these. */
+bool tbl_switchover_has_key(struct slice key);
+
+#endif
