@@ -261,7 +261,9 @@ may_backfill(void *arg, double done, uint64_t rows)
 	if (m->source == NULL) /* else the copy goes on afterwards */
 		migrate_progress_update(
 		    m->job, PHASE_BACKFILL, 0, steps, PROGRESS_STEPS);
-	m->is_interrupted = ctl_progress_is_to_stop() && !m->options->follow;
+	ctl_progress_look();
+	m->is_interrupted = m->options->follow ? ctl_progress_is_abandoned()
+					       : ctl_progress_is_to_stop();
 	return !m->is_interrupted;
 }
 
@@ -717,11 +719,14 @@ migration_copy(struct migration *m)
 		if (e == ERR_OK && page->n == 0 &&
 		    (e = write_batch(m)) == ERR_OK)
 			warn_if_open(m);
+		if (e == ERR_OK)
+			e = standing_report(m, page);
 	} while (e == ERR_OK && should_continue(m, page, follows));
 	if (e == ERR_OK)
 		e = write_batch(m);
 	m->is_interrupted =
-	    ctl_progress_is_to_stop() && (!follows || e != ERR_OK);
+	    ctl_progress_is_to_stop() &&
+	    (!follows || e != ERR_OK || ctl_progress_is_abandoned());
 	if (m->is_interrupted)
 		e = ERR_OK;
 	else if (e == ERR_OK)

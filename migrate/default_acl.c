@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "lib/array_size.h"
+#include "lib/terminal/progress.h"
 #include "lib/terminal/text.h"
 #include "migrate/default_acl.h"
 #include "migrate/selection.h"
@@ -158,6 +159,8 @@ default_acl_keep_case(struct ctl_http *http, struct store *st)
 	if (e == ERR_NO_STREAM) {
 		if (http != NULL && !remote_is_kurrentdb(http))
 			return ERR_OK;
+		if (ctl_progress_is_abandoned()) /* so there was no answer */
+			return ERR_UNAVAILABLE;
 		if ((e = own_event_write(st, &own)) == ERR_OK)
 			puts("logins and names in ACLs are now case-sensitive, "
 			     "as on the source server");

@@ -21,7 +21,10 @@
 #include "migrate/numbering/rule_history.h"
 #include "migrate/preflight.h"
 #include "migrate/selection.h"
+#include "migrate/standing.h"
 #include "store/maintenance/import/import.h"
+
+#define MIGRATION_WHY_SIZE 800
 
 /* A batch that a thread writes, and counts, while the next one is filled. */
 struct batch_in_flight {
@@ -46,6 +49,13 @@ struct migration {
 	struct rill_indexes indexes;
 	struct import_batch *batch; /* waits to be written */
 	struct batch_in_flight flight;
+	struct migrate_standing standing; /* only with options.on_page */
+
+	/*
+	 * Why the source and this store can never agree again, as after a
+	 * rollback; "" if they can.  It has been reported, with EX_DATAERR.
+	 */
+	char divergence[MIGRATION_WHY_SIZE];
 
 	struct job_progress *job; /* NULL: a dry run */
 	struct ctl_progress progress;

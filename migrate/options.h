@@ -8,7 +8,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "lib/err.h"
+
 struct conf;
+struct event_page;
+struct migration;
 
 /* All pointers are borrowed. */
 struct migrate_options {
@@ -17,6 +21,10 @@ struct migrate_options {
 	/* Only rillctl switch sets these. */
 	bool events_only; /* it leaves groups, projections and connectors */
 	bool quiet;       /* it prints warnings and errors, but no summary */
+	/* NULL, or see migrate/standing.h.  The page may be NULL. */
+	enum err (*on_page)(
+	    void *arg, const struct migration *, const struct event_page *);
+	void *arg;
 
 	const char *const *streams;
 	size_t nstreams;            /* 0: all streams */

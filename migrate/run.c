@@ -241,6 +241,8 @@ migrate(struct migration *m)
 	m->closes_acls =
 	    m->options->closed && (m->context.folder != NULL ||
 				      remote_requires_login(m->context.http));
+	if (ctl_progress_is_abandoned())
+		return ERR_UNAVAILABLE;
 	if (m->options->closed && m->context.store != NULL)
 		e = default_acl_write(m->context.store);
 	if (e == ERR_OK && m->context.store != NULL && may_set_case(m))
@@ -308,6 +310,7 @@ migration_run(struct migration *m)
 	const bool borrows_store = m->context.store != NULL;
 	enum err e = ERR_OK;
 
+	standing_watch(m);
 	if (!m->options->dry_run)
 		e = open_store(m);
 	if (e == ERR_OK && m->context.folder == NULL)
@@ -318,6 +321,8 @@ migration_run(struct migration *m)
 		    job_progress_begin(m->options->conf->data, JOB_MOVE);
 	if (e == ERR_OK)
 		e = migrate(m);
+	m->is_interrupted = m->is_interrupted || ctl_progress_is_abandoned();
+	standing_unwatch(m);
 	job_progress_end(&m->job);
 	ctl_http_close(&m->context.http);
 	verifier_free(&m->verifier);

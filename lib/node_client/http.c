@@ -30,7 +30,6 @@
 #define REDIRECTS       5L
 #define FIRST_WAIT_MS   100
 #define MAX_WAIT_MS     5000
-#define MAX_POLL_MS     1000
 #define LONG_SILENCE_MS 7000 /* longer than a poll takes */
 #define LAST_CHANCE_MS  8000 /* of silence, when it is to stop */
 
@@ -78,8 +77,6 @@ on_progress(void *arg, curl_off_t all, curl_off_t now, curl_off_t up_all,
 	int64_t silent_ms;
 
 	(void)all, (void)now, (void)up_all, (void)up_now;
-	if (atomic_load(&h->is_cancelled))
-		return 1;
 	silent_ms = clock_mono_ms() - h->last_byte_ms;
 	if (silent_ms > LONG_SILENCE_MS && ctl_progress_takes_long()) {
 		snprintf(sentence, sizeof(sentence),
@@ -350,6 +347,13 @@ choose_version(struct ctl_http *h, const struct ctl_call *call)
 	curl_easy_setopt(h->easy, CURLOPT_FORBID_REUSE, is_bare);
 }
 
+static bool
+is_cut_off(const struct ctl_http *h)
+{
+	ctl_progress_look();
+	return atomic_load(&h->is_cancelled) || ctl_progress_is_abandoned();
+}
+
 /*
  * Replaces curl_easy_perform().  Over HTTP/2, libcurl 7.88 may have the end of
  * a response in its own buffer and still wait for the socket, for up to a
@@ -360,17 +364,21 @@ run_transfer(struct ctl_http *h)
 {
 	int running, ready, left, ms = 1;
 	const CURLMsg *end;
+	bool is_cut;
 	CURLcode code;
 
 	if ((h->multi == NULL && (h->multi = curl_multi_init()) == NULL) ||
 	    curl_multi_add_handle(h->multi, h->easy) != CURLM_OK)
 		return CURLE_OUT_OF_MEMORY;
-	while (curl_multi_perform(h->multi, &running) == CURLM_OK &&
+	while (!(is_cut = is_cut_off(h)) &&
+	       curl_multi_perform(h->multi, &running) == CURLM_OK &&
 	       running > 0 &&
 	       curl_multi_poll(h->multi, NULL, 0, ms, &ready) == CURLM_OK)
-		ms = ready > 0 ? 1 : MIN(2 * ms, MAX_POLL_MS);
+		ms = ready > 0 ? 1 : MIN(2 * ms, CTL_PROGRESS_LOOK_MS);
 	end = curl_multi_info_read(h->multi, &left);
-	code = end != NULL ? end->data.result : CURLE_OUT_OF_MEMORY;
+	code = end != NULL ? end->data.result
+	       : is_cut    ? CURLE_ABORTED_BY_CALLBACK
+			   : CURLE_OUT_OF_MEMORY;
 	curl_multi_remove_handle(h->multi, h->easy);
 	return code;
 }
@@ -579,7 +587,7 @@ call_once(struct ctl_http *h, struct ctl_call *call)
 	call->status = 0;
 	if (call->text != NULL)
 		buf_reset(call->text);
-	if (h->has_given_up)
+	if (h->has_given_up || is_cut_off(h))
 		return ERR_UNAVAILABLE;
 	code = perform(h, &x);
 	buf_fini(&x.rest);
@@ -647,6 +655,19 @@ ctl_http_report_retry(struct ctl_http *h, const struct ctl_call *call)
 	free(sentence);
 }
 
+/* False: it is to stop. */
+static bool
+wait_to_retry(const struct ctl_http *h)
+{
+	int64_t left;
+
+	for (left = h->wait_ms; left > 0; left -= CTL_PROGRESS_LOOK_MS)
+		if (!ctl_progress_sleep(MIN(left, CTL_PROGRESS_LOOK_MS)) ||
+		    is_cut_off(h))
+			return false;
+	return true;
+}
+
 bool
 ctl_http_retry(
     struct ctl_http *h, const struct ctl_call *call, int64_t timeout_ms)
@@ -674,7 +695,7 @@ ctl_http_retry(
 		return false;
 	}
 	ctl_http_report_retry(h, call);
-	if (!ctl_progress_sleep(h->wait_ms))
+	if (!wait_to_retry(h))
 		return false;
 	if ((h->wait_ms *= 2) > MAX_WAIT_MS)
 		h->wait_ms = MAX_WAIT_MS;

@@ -37,7 +37,7 @@ struct ctl_http *ctl_http_copy(const struct ctl_http *);
 /* The same, as nobody in particular. */
 struct ctl_http *ctl_http_copy_anonymous(const struct ctl_http *);
 
-/* End another thread's call within a second, and let no later one go well. */
+/* End another thread's call at once, and let no later one go well. */
 void ctl_http_cancel(struct ctl_http *);
 
 /* Called for each line, without its end.  False: stop, with ERR_IO. */

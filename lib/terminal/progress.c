@@ -3,9 +3,12 @@
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "lib/clock.h"
+#include "lib/mutex.h"
 #include "lib/terminal/progress.h"
 #include "lib/terminal/text.h"
 
@@ -13,10 +16,35 @@
 #define BAR           30
 #define LINE_EVERY_MS 60000
 #define LOG_EVERY_MS  5000
-#define LOOK_AGAIN_MS 50
 
-static atomic_bool takes_long, is_to_stop;
+static atomic_bool takes_long, is_to_stop, is_abandoned;
 static _Atomic int64_t next_line_ms;
+
+static struct mutex said_mutex = {.lock = PTHREAD_MUTEX_INITIALIZER};
+static char said[CTL_PROGRESS_SENTENCE_SIZE];
+
+static _Thread_local struct watch {
+	void (*watcher)(void *arg);
+	void *arg;
+	int64_t next_ms;
+} watch;
+
+static void
+remember(struct ctl_progress *p, const char *sentence)
+{
+	p->has_said = sentence[0] != '\0';
+	mutex_lock(&said_mutex);
+	snprintf(said, sizeof(said), "%s", sentence);
+	mutex_unlock(&said_mutex);
+}
+
+void
+ctl_progress_last_said(char out[CTL_PROGRESS_SENTENCE_SIZE])
+{
+	mutex_lock(&said_mutex);
+	memcpy(out, said, sizeof(said));
+	mutex_unlock(&said_mutex);
+}
 
 static void
 draw_bar(uint64_t done, uint64_t all)
@@ -63,6 +91,7 @@ ctl_progress_say(struct ctl_progress *p, const char *sentence)
 {
 	int64_t now = clock_mono_ms(), next = next_line_ms;
 
+	remember(p, sentence);
 	if (isatty(STDERR_FILENO) != 1) {
 		if (takes_long && now >= next &&
 		    atomic_compare_exchange_strong(
@@ -82,6 +111,8 @@ ctl_progress_end(struct ctl_progress *p)
 	if (p->is_drawn)
 		fputs("\r\033[K", stderr);
 	p->is_drawn = false;
+	if (p->has_said)
+		remember(p, "");
 }
 
 static void
@@ -118,7 +149,7 @@ ctl_progress_takes_long(void)
 bool
 ctl_progress_is_to_stop(void)
 {
-	return is_to_stop;
+	return is_to_stop || is_abandoned;
 }
 
 bool
@@ -126,7 +157,39 @@ ctl_progress_sleep(int64_t ms)
 {
 	int64_t end = clock_mono_ms() + ms, left;
 
-	while (!is_to_stop && (left = end - clock_mono_ms()) > 0)
-		clock_sleep_ms(left < LOOK_AGAIN_MS ? left : LOOK_AGAIN_MS);
-	return !is_to_stop;
+	while (
+	    !ctl_progress_is_to_stop() && (left = end - clock_mono_ms()) > 0) {
+		clock_sleep_ms(MIN(left, CTL_PROGRESS_LOOK_MS));
+		ctl_progress_look();
+	}
+	return !ctl_progress_is_to_stop();
+}
+
+void
+ctl_progress_watch(void (*watcher)(void *arg), void *arg)
+{
+	watch = (struct watch){.watcher = watcher, .arg = arg};
+	is_abandoned = false;
+}
+
+void
+ctl_progress_look(void)
+{
+	if (watch.watcher == NULL || clock_mono_ms() < watch.next_ms)
+		return;
+	watch.next_ms = INT64_MAX; /* the watcher may wait too */
+	watch.watcher(watch.arg);
+	watch.next_ms = clock_mono_ms() + CTL_PROGRESS_LOOK_MS / 2;
+}
+
+void
+ctl_progress_abandon(void)
+{
+	is_abandoned = true;
+}
+
+bool
+ctl_progress_is_abandoned(void)
+{
+	return is_abandoned;
 }

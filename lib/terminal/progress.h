@@ -17,7 +17,7 @@ struct ctl_progress {
 
 	/* Zero at first. */
 	int64_t next_ms; /* when it may be drawn again */
-	bool is_drawn;
+	bool is_drawn, has_said;
 	struct time_left estimate;
 };
 
@@ -43,5 +43,23 @@ bool ctl_progress_takes_long(void);
 /* Whether the user wants an end; and sleep until then, which returns false. */
 bool ctl_progress_is_to_stop(void);
 bool ctl_progress_sleep(int64_t ms);
+
+/*
+ * For work that a program may have to give up without a signal.  Whoever waits
+ * calls ctl_progress_look() every CTL_PROGRESS_LOOK_MS; in the thread that has
+ * set a watcher, that calls it.  NULL ends the watch, and undoes
+ * ctl_progress_abandon().
+ */
+#define CTL_PROGRESS_LOOK_MS 50
+void ctl_progress_watch(void (*watcher)(void *arg), void *arg);
+void ctl_progress_look(void);
+
+/* Like an interrupt, but nobody waits for a response that is on its way. */
+void ctl_progress_abandon(void);
+bool ctl_progress_is_abandoned(void);
+
+/* What any thread has said last, and not wiped away yet; or "". */
+#define CTL_PROGRESS_SENTENCE_SIZE 640
+void ctl_progress_last_said(char out[CTL_PROGRESS_SENTENCE_SIZE]);
 
 #endif

@@ -64,6 +64,7 @@ struct event_page {
 	struct migrate_event *events; /* the oldest first */
 	size_t n;
 	bool is_from_rill;            /* with all that a Rill knows of them */
+	bool is_last;                 /* a server had no later event */
 	bool is_before_20;            /* a folder's server, at this point */
 	char from[EVENT_PAGE_CURSOR]; /* its cursor in $all */
 	char next[EVENT_PAGE_CURSOR]; /* the next page's; "": unknown */

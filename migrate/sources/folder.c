@@ -143,10 +143,9 @@ migrate_source_open_folder(const char *path, const char *cursor, bool verifies,
 	    .find_end = find_folder_end,
 	    .report = finish_fetch,
 	    .close = close_folder};
-	struct migrate_source *s = xcalloc(1, sizeof(*s));
+	struct migrate_source *s = migrate_source_new(&kind);
 	struct folder_source *f = xcalloc(1, sizeof(*f));
 
-	s->kind = &kind;
 	s->folder = f;
 	f->reading = *reading;
 	f->verifies = verifies;

@@ -98,6 +98,7 @@ fetch_by_grpc(
 	if ((e = rpc_read_try(s->http, &r, call, page)) == ERR_OK &&
 	    page->n > 0)
 		event_page_set_next(page);
+	page->is_last = call->grpc_status == 0 && page->n < EVENTS / 2;
 	return e;
 }
 

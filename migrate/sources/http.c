@@ -124,8 +124,12 @@ fetch_by_http(
 		if (call->status == 408)
 			ctl_http_report_retry(s->http, call);
 	}
-	if ((why = read_page(s, page)) == NULL)
+	if ((why = read_page(s, page)) == NULL) {
+		page->is_last =
+		    s->is_rill ? migrate_source_offset(page->next) >= s->end
+			       : page->n < s->count / 2;
 		return ERR_OK;
+	}
 	snprintf(
 	    call->why, sizeof(call->why), "the server cannot be read: %s", why);
 	return ERR_UNAVAILABLE;

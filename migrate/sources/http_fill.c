@@ -299,6 +299,6 @@ migrate_source_fill(struct migrate_source *s)
 	for (i = 0; i < n; i++)
 		fetch_job_begin(&s->data[i], fetch_events);
 	for (i = 0; i < n; i++)
-		background_task_wait(&s->data[i].task);
+		fetch_job_wait(&s->data[i]);
 	return atomic_load(&s->error);
 }

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "lib/background_task.h"
+#include "lib/mutex.h"
 #include "migrate/kurrentdb/event_page.h"
 
 struct ctl_call;
@@ -53,11 +54,14 @@ extern const struct migrate_source_kind migrate_source_grpc,
 struct fetch_job {
 	struct migrate_source *source;
 	struct ctl_http *http;
+	void (*run)(void *job);
+	bool is_running; /* guarded by the source's mutex */
 	struct background_task task;
 };
 
-/* run gets the job.  The caller waits for the job's task. */
+/* Whoever begins one waits for it, and calls ctl_progress_look() meanwhile. */
 void fetch_job_begin(struct fetch_job *, void (*run)(void *));
+void fetch_job_wait(struct fetch_job *);
 
 struct migrate_source {
 	const struct migrate_source_kind *kind;
@@ -71,6 +75,9 @@ struct migrate_source {
 	bool was_empty;   /* the last page */
 	bool is_deferred; /* the next is fetched only when it is asked for */
 	_Atomic uint64_t end;
+	int64_t end_due_ms; /* when to ask for it again */
+	struct mutex mutex;
+	pthread_cond_t job_has_ended;
 	struct event_page page; /* the caller's */
 
 	/* The next page, while its job runs. */
@@ -92,6 +99,9 @@ struct migrate_source {
 	bool has_texts;           /* that were no links, in the last page */
 	unsigned int passed;      /* pages since, without looking for any */
 };
+
+/* A source that has nothing but its kind. */
+struct migrate_source *migrate_source_new(const struct migrate_source_kind *);
 
 /* Start to fetch the first page, unless the outcome is a failure already. */
 void migrate_source_start(struct migrate_source *, const char *cursor);

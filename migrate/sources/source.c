@@ -6,17 +6,64 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/clock.h"
 #include "lib/node_client/http.h"
+#include "lib/terminal/progress.h"
 #include "migrate/sources/kind.h"
 #include "migrate/sources/source.h"
 
 #define BEGINNING "00000000000000000000000000000000"
 
+#define FIND_END_EVERY_MS 1000 /* while it follows, and is behind */
+
+static void
+run_job(void *arg)
+{
+	struct fetch_job *job = arg;
+
+	job->run(job);
+	mutex_lock(&job->source->mutex);
+	job->is_running = false;
+	pthread_cond_signal(&job->source->job_has_ended);
+	mutex_unlock(&job->source->mutex);
+}
+
 void
 fetch_job_begin(struct fetch_job *job, void (*run)(void *))
 {
-	job->task = (struct background_task){.run = run, .arg = job};
+	job->run = run;
+	job->is_running = true;
+	job->task = (struct background_task){.run = run_job, .arg = job};
 	background_task_submit(&job->task, "fetch");
+}
+
+void
+fetch_job_wait(struct fetch_job *job)
+{
+	struct migrate_source *s = job->source;
+	bool is_running;
+
+	do {
+		ctl_progress_look();
+		mutex_lock(&s->mutex);
+		if (job->is_running)
+			mutex_wait_until(&s->mutex, &s->job_has_ended,
+			    clock_mono_ms() + CTL_PROGRESS_LOOK_MS);
+		is_running = job->is_running;
+		mutex_unlock(&s->mutex);
+	} while (is_running);
+	background_task_wait(&job->task);
+}
+
+struct migrate_source *
+migrate_source_new(const struct migrate_source_kind *kind)
+{
+	struct migrate_source *s = xcalloc(1, sizeof(*s));
+
+	s->kind = kind;
+	mutex_init(&s->mutex);
+	clock_cond_init(&s->job_has_ended);
+	return s;
 }
 
 /* Whether to try again, having waited. */
@@ -30,9 +77,23 @@ try_again(struct migrate_source *s, struct ctl_call *call)
 		return false;
 	if (ctl_http_retry(s->http, call, s->waits ? -1 : timeout))
 		return true;
+	if (ctl_progress_is_abandoned())
+		return false;
 	s->kind->explain(s, call);
 	ctl_http_complain(call);
 	return false;
+}
+
+static void
+refresh_end(struct migrate_source *s)
+{
+	uint64_t end;
+
+	if (clock_mono_ms() < s->end_due_ms)
+		return;
+	if ((end = s->kind->find_end(s, s->http)) > 0)
+		s->end = end;
+	s->end_due_ms = clock_mono_ms() + FIND_END_EVERY_MS;
 }
 
 static void
@@ -45,6 +106,8 @@ fetch_page(void *arg)
 	do
 		s->outcome = s->kind->fetch(s, &call, &s->fetched);
 	while (s->outcome != ERR_OK && try_again(s, &call));
+	if (s->waits && s->polls && s->fetched.n > 0 && !s->fetched.is_last)
+		refresh_end(s);
 }
 
 uint64_t
@@ -79,12 +142,12 @@ migrate_source_start(struct migrate_source *s, const char *cursor)
 struct migrate_source *
 migrate_source_open(const struct ctl_http *http, const char *cursor, bool waits)
 {
-	struct migrate_source *s = xcalloc(1, sizeof(*s));
+	struct migrate_source *s =
+	    migrate_source_new(ctl_http_is_grpc(http) ? &migrate_source_grpc
+						      : &migrate_source_http);
 	struct ctl_call call = {0};
 	size_t i;
 
-	s->kind = ctl_http_is_grpc(http) ? &migrate_source_grpc
-					 : &migrate_source_http;
 	s->http = ctl_http_copy(http);
 	for (i = 0; i < MIGRATE_CONNECTIONS; i++)
 		s->data[i] = (struct fetch_job){
@@ -121,6 +184,8 @@ migrate_source_close(struct migrate_source **sp)
 	event_page_fini(&s->fetched);
 	buf_fini(&s->text);
 	free(s->emptied);
+	pthread_cond_destroy(&s->job_has_ended);
+	mutex_fini(&s->mutex);
 	free(s);
 	*sp = NULL;
 }
@@ -132,7 +197,7 @@ migrate_source_next(struct migrate_source *s, struct event_page **page)
 		event_page_fini(&s->page);
 		fetch_job_begin(&s->next_page, fetch_page);
 	}
-	background_task_wait(&s->next_page.task);
+	fetch_job_wait(&s->next_page);
 	if (s->kind->report != NULL)
 		s->kind->report(s);
 	if (s->outcome != ERR_OK)
@@ -158,7 +223,7 @@ migrate_source_emptied(struct migrate_source *s, struct event_page **page)
 	struct ctl_call call = {.text = &s->text};
 	enum err e = ERR_OK;
 
-	background_task_wait(&s->next_page.task);
+	fetch_job_wait(&s->next_page);
 	*page = &s->page;
 	do {
 		event_page_fini(&s->page);

@@ -83,7 +83,7 @@ enum err migrate_source_emptied(struct migrate_source *, struct event_page **);
 
 /*
  * The offset of a cursor, in bytes or events, and that of the source's end when
- * it was opened; 0: unknown.
+ * it was opened, or lately if it waits and is behind; 0: unknown.
  */
 uint64_t migrate_source_offset(const char *cursor);
 uint64_t migrate_source_end(const struct migrate_source *);
