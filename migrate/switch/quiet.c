@@ -1,0 +1,185 @@
+#include "config.h"
+
+#include <fnmatch.h>
+#include <jansson.h>
+#include <string.h>
+
+#include "lib/array_size.h"
+#include "lib/clock.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
+#include "lib/logging/log.h"
+#include "migrate/projections/definitions.h"
+#include "migrate/sources/source.h"
+#include "migrate/switch/quiet.h"
+#include "store/events/index_name.h"
+#include "store/events/name.h"
+
+#define MAX_NAMED 10 /* streams */
+
+/* Patterns for fnmatch(), of KurrentDB and of Rill.  The first match counts. */
+static const struct {
+	const char *pattern;
+	enum write_origin origin;
+} own_streams[] = {
+    {"$epoch-information", ORIGIN_SERVER},
+    {"$et", ORIGIN_SERVER},
+    {"$scavenges", ORIGIN_SERVER},
+    {"$scavenges-*-*-*-*-*", ORIGIN_SERVER},
+    {"$scavengePoints", ORIGIN_SERVER},
+    {"$autoscavenges", ORIGIN_SERVER},
+    {"$stats-*:[0-9]*", ORIGIN_SERVER},
+    {"$mem-*", ORIGIN_SERVER},
+    {"$users", ORIGIN_SERVER},
+    {"$users-password-notifications", ORIGIN_SERVER},
+    {NAME_OF_AUDIT_LOG, ORIGIN_SERVER},
+    {"$persistentSubscriptionConfig", ORIGIN_DEFINITION},
+    {"$persistentsubscription-*", ORIGIN_PROGRESS},
+    {NAME_OF_OUTPUT "$*", ORIGIN_SERVER},
+    {NAME_OF_OUTPUT "*", ORIGIN_PROJECTION},
+    {NAME_OF_STATES "*", ORIGIN_PROJECTION},
+    {NAME_OF_PROJECTIONS "*", ORIGIN_DEFINITION},
+    {NAME_OF_CONNECTORS "/*/*", ORIGIN_PROGRESS},
+    {NAME_OF_CONNECTORS "/*", ORIGIN_DEFINITION},
+    {NAME_OF_CONNECTORS "-definition/*", ORIGIN_DEFINITION},
+    {NAME_OF_CONNECTORS "*", ORIGIN_PROGRESS},
+};
+
+static enum write_origin
+classify_by_name(struct slice base)
+{
+	char name[STREAM_MAX_META_NAME + 1];
+	size_t i;
+
+	if (!name_is_system(base) || base.n >= sizeof(name))
+		return ORIGIN_CLIENT;
+	memcpy(name, base.p, base.n);
+	name[base.n] = '\0';
+	for (i = 0; i < ARRAY_SIZE(own_streams); i++)
+		if (fnmatch(own_streams[i].pattern, name, 0) == 0)
+			return own_streams[i].origin;
+	return ORIGIN_CLIENT;
+}
+
+/* A client may write to a stream of such a name too, but not a $ type. */
+static bool
+is_part_of_index(struct slice base, const struct event *ev)
+{
+	struct index_name index;
+
+	return index_name_parse(base, &index) && index.kind != INDEX_TAG &&
+	       slice_starts(ev->type, "$");
+}
+
+/* Projections sign their output with $v: "id:epoch:version:format". */
+static bool
+is_output(const struct event *ev)
+{
+	struct json_value all, stamp;
+	size_t i, colons = 0;
+
+	if (ev->metadata.n == 0 || !json_parse(&all, ev->metadata, NULL) ||
+	    all.kind != JSON_KIND_OBJECT)
+		return false;
+	stamp = json_member(all, "$v");
+	if (stamp.kind != JSON_KIND_STRING)
+		return false;
+	for (i = 0; i < stamp.text.n; i++)
+		colons += stamp.text.p[i] == ':';
+	return colons >= 2;
+}
+
+enum write_origin
+quiet_classify(const struct migrate_event *ev)
+{
+	const struct event *event = &ev->line.event;
+	const struct slice stream = event_page_stream(ev),
+			   base = name_is_meta(stream) ? name_base(stream)
+						       : stream;
+	enum write_origin origin = classify_by_name(base);
+
+	if (definitions_include(stream, event))
+		return ORIGIN_DEFINITION;
+	if (origin != ORIGIN_CLIENT)
+		return origin;
+	if (is_part_of_index(base, event))
+		return ORIGIN_SERVER;
+	return is_output(event) ? ORIGIN_PROJECTION : ORIGIN_CLIENT;
+}
+
+void
+quiet_watch_open(
+    struct quiet_watch *w, const struct ctl_http *http, const char *cursor)
+{
+	*w = (struct quiet_watch){
+	    .source = migrate_source_open(http, cursor, false),
+	    .streams = json_object()};
+}
+
+void
+quiet_watch_close(struct quiet_watch *w)
+{
+	migrate_source_close(&w->source);
+	json_decref(w->streams);
+	w->streams = NULL;
+}
+
+static void
+count_event(struct quiet_watch *w, const struct migrate_event *ev)
+{
+	const enum write_origin origin = quiet_classify(ev);
+	char quoted[LOG_QUOTE_SIZE];
+
+	w->counts[origin]++;
+	if (origin != ORIGIN_CLIENT || w->has_more_streams)
+		return;
+	log_quote(quoted, event_page_stream(ev));
+	if (json_object_size(w->streams) < MAX_NAMED)
+		json_object_set_new_nocheck(w->streams, quoted, json_true());
+	else if (json_object_get(w->streams, quoted) == NULL)
+		w->has_more_streams = true;
+}
+
+enum err
+quiet_watch_look(struct quiet_watch *w, int64_t budget_ms)
+{
+	const int64_t deadline = clock_mono_ms() + budget_ms;
+	/* A page that was fetched ahead says nothing about now. */
+	bool is_fresh = w->is_at_end;
+	struct event_page *page;
+	enum err e;
+	size_t i;
+
+	do {
+		if ((e = migrate_source_next(w->source, &page)) != ERR_OK)
+			return e;
+		for (i = 0; i < page->n; i++)
+			count_event(w, &page->events[i]);
+		w->is_at_end = page->n == 0 && is_fresh;
+		is_fresh = true;
+	} while (!w->is_at_end && (page->n == 0 || clock_mono_ms() < deadline));
+	return ERR_OK;
+}
+
+void
+quiet_watch_reset(struct quiet_watch *w)
+{
+	memset(w->counts, 0, sizeof(w->counts));
+	json_object_clear(w->streams);
+	w->has_more_streams = false;
+}
+
+void
+quiet_watch_print_streams(const struct quiet_watch *w, struct buf *out)
+{
+	const char *separator = "";
+	void *it;
+
+	for (it = json_object_iter(w->streams); it != NULL;
+	     it = json_object_iter_next(w->streams, it)) {
+		buf_printf(out, "%s%s", separator, json_object_iter_key(it));
+		separator = ", ";
+	}
+	if (w->has_more_streams)
+		buf_add_str(out, " and more");
+}
