@@ -56,6 +56,9 @@ static const char help[] =
     "                    DATA, and exit; the first start copies only the rest\n"
     "  --what-if         check the settings as a start does, print them,\n"
     "                    and exit; nothing is created or changed\n"
+    "  --write-config FILE\n"
+    "                    put KurrentDB's settings into the rill.json of the\n"
+    "                    systemd services, and exit\n"
     "  --default-data FOLDER\n"
     "                    for images: used if no other volume is mounted\n"
     "  --prefer-data FOLDER\n"
@@ -77,7 +80,7 @@ static const char version[] = "rill " PACKAGE_VERSION "\n"
 
 static const char *const with_value[] = {"--listen", "--port", "--tcp",
     "--proxy", "--tcp-proxy", "--workers", "--config", "--set",
-    "--default-data", "--prefer-data", NULL};
+    "--default-data", "--prefer-data", "--write-config", NULL};
 
 struct parser {
 	struct plan *plan;
@@ -276,6 +279,7 @@ command_line_read(struct plan *plan, struct overrides *o, char **arguments)
 	plan->tcp.option = last_value(&p, "--tcp", "");
 	plan->preferred_data = last_value(&p, "--prefer-data", NULL);
 	plan->default_data = last_value(&p, "--default-data", NULL);
+	plan->written_config = last_value(&p, "--write-config", NULL);
 	if ((config = last_value(&p, "--config", NULL)) != NULL)
 		parse_config(&p, config);
 	if (p.is_copy) {

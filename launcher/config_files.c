@@ -180,9 +180,8 @@ complete_settings(struct plan *p)
 		plan_default(p, "secure_tcp_port", json_integer(p->tcp.port));
 	if (p->cluster_secret == NULL)
 		return;
-	/* KurrentDB's secret may be shorter than the agent allows. */
 	path = generate(p, "cluster.secret",
-	    arena_printf("KurrentDB ClusterSecret %s", p->cluster_secret));
+	    arena_printf(PLAN_CLUSTER_SECRET, p->cluster_secret));
 	json_object_set_new(cluster, "secret_file", json_string(path));
 }
 

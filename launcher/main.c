@@ -18,6 +18,7 @@
 #include "launcher/plan.h"
 #include "launcher/resources.h"
 #include "launcher/run_lock.h"
+#include "launcher/service_config.h"
 #include "launcher/settings/env_overrides.h"
 #include "launcher/settings/kurrentdb.h"
 #include "launcher/settings/kurrentdb_telemetry.h"
@@ -190,10 +191,12 @@ main(int argc, char **argv)
 	kurrentdb_telemetry_apply_otlp(&plan, &overrides);
 	plan_apply_profile(&plan);
 	sources_note_all(&plan, "profile");
+	plan.is_what_if = overrides_bool(&overrides, "WhatIf", false);
+	if (plan.written_config != NULL)
+		return service_config_write(&plan);
 	data_folder_choose(&plan);
 	plan_apply_copy(&plan);
 	move_plan_set_defaults(&plan);
-	plan.is_what_if = overrides_bool(&overrides, "WhatIf", false);
 
 	if (plan.move.is_ahead && !plan.move.has_kurrentdbs_data)
 		console_die("--move-ahead needs KurrentDB's data folder, the "

@@ -16,6 +16,9 @@
 #define PLAN_TCP_PORT    1113
 #define PLAN_MAX_WORKERS 64
 
+/* A format for secret_file: KurrentDB's secret may be too short by itself. */
+#define PLAN_CLUSTER_SECRET "KurrentDB ClusterSecret %s"
+
 /* Absolute paths: a child is started without searching $PATH. */
 struct programs {
 	const char *agent, *gateway, *worker, *worker_script, *rillctl;
@@ -73,9 +76,11 @@ struct plan {
 	bool is_new_store;          /* this start creates it */
 	struct plan_move move;
 
-	const char *given_config;   /* a rill.json to start from, or NULL */
-	json_t *settings;           /* the members of the generated rill.json */
-	json_t *sources;            /* see settings/sources.h */
+	const char *given_config; /* a rill.json to start from, or NULL */
+	const char
+	    *written_config; /* --write-config: no node is run; or NULL */
+	json_t *settings;    /* the members of the generated rill.json */
+	json_t *sources;     /* see settings/sources.h */
 	const char *cluster_secret; /* or NULL */
 	const char *config, *lighttpd_config, *web_socket, *worker_socket;
 	const char *error_log; /* lighttpd's; NULL: the node's log */
