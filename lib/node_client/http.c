@@ -62,6 +62,13 @@ struct exchange {
 	size_t nwhy;         /* bytes of a refusal in call->why */
 	bool has_wrong_type; /* the response is not of call->type */
 	char error[CURL_ERROR_SIZE];
+
+	/* With call->more. */
+	struct buf body;
+	size_t sent;    /* of it */
+	bool is_ending; /* nothing follows it */
+	bool is_paused; /* until more of the response comes */
+	bool has_news;  /* that has happened */
 };
 
 /*
@@ -300,6 +307,7 @@ on_bytes(char *p, size_t size, size_t n, void *arg)
 	struct slice bytes = slice(p, size * n);
 
 	x->http->last_byte_ms = clock_mono_ms();
+	x->has_news = true;
 	if (status_of(x->http) / 100 != 2) {
 		keep_why(x, bytes);
 		return bytes.n;
@@ -311,6 +319,47 @@ on_bytes(char *p, size_t size, size_t n, void *arg)
 	ctl_progress_end(&x->http->progress);
 	x->http->wait_ms = FIRST_WAIT_MS;
 	return add_to_body(x, bytes) ? bytes.n : 0;
+}
+
+/* A CURLOPT_READFUNCTION, for a call with "more". */
+static size_t
+give_bytes(char *p, size_t size, size_t room, void *arg)
+{
+	struct exchange *x = arg;
+	size_t n;
+
+	if (x->sent == x->body.n && !x->is_ending) {
+		buf_reset(&x->body);
+		x->sent = 0;
+		x->has_news = false;
+		x->is_ending = !x->call->more(x->call->arg, &x->body);
+	}
+	if (buf_failed(&x->body))
+		return CURL_READFUNC_ABORT;
+	if ((n = MIN(size * room, x->body.n - x->sent)) == 0) {
+		x->is_paused = !x->is_ending;
+		return x->is_paused ? CURL_READFUNC_PAUSE : 0;
+	}
+	memcpy(p, x->body.p + x->sent, n);
+	x->sent += n;
+	return n;
+}
+
+static void
+set_body(struct ctl_http *h, struct exchange *x)
+{
+	const struct ctl_call *call = x->call;
+
+	if (call->body.p == NULL && call->more == NULL) {
+		curl_easy_setopt(h->easy, CURLOPT_HTTPGET, 1L);
+		return;
+	}
+	curl_easy_setopt(h->easy, CURLOPT_POST, 1L);
+	curl_easy_setopt(h->easy, CURLOPT_POSTFIELDS, call->body.p);
+	curl_easy_setopt(h->easy, CURLOPT_POSTFIELDSIZE_LARGE,
+	    call->more != NULL ? (curl_off_t)-1 : (curl_off_t)call->body.n);
+	curl_easy_setopt(h->easy, CURLOPT_READFUNCTION, give_bytes);
+	curl_easy_setopt(h->easy, CURLOPT_READDATA, x);
 }
 
 /* The headers of a call; the caller frees them. */
@@ -360,7 +409,7 @@ is_cut_off(const struct ctl_http *h)
  * second.  So a socket that has just fallen silent is polled with a backoff.
  */
 static CURLcode
-run_transfer(struct ctl_http *h)
+run_transfer(struct ctl_http *h, struct exchange *x)
 {
 	int running, ready, left, ms = 1;
 	const CURLMsg *end;
@@ -372,9 +421,16 @@ run_transfer(struct ctl_http *h)
 		return CURLE_OUT_OF_MEMORY;
 	while (!(is_cut = is_cut_off(h)) &&
 	       curl_multi_perform(h->multi, &running) == CURLM_OK &&
-	       running > 0 &&
-	       curl_multi_poll(h->multi, NULL, 0, ms, &ready) == CURLM_OK)
+	       running > 0) {
+		if (x->is_paused && x->has_news) {
+			x->is_paused = false;
+			curl_easy_pause(h->easy, CURLPAUSE_CONT);
+			continue;
+		}
+		if (curl_multi_poll(h->multi, NULL, 0, ms, &ready) != CURLM_OK)
+			break;
 		ms = ready > 0 ? 1 : MIN(2 * ms, CTL_PROGRESS_LOOK_MS);
+	}
 	end = curl_multi_info_read(h->multi, &left);
 	code = end != NULL ? end->data.result
 	       : is_cut    ? CURLE_ABORTED_BY_CALLBACK
@@ -391,14 +447,7 @@ perform(struct ctl_http *h, struct exchange *x)
 	struct curl_slist *headers = make_headers(call);
 	CURLcode code;
 
-	if (call->body.p != NULL) {
-		curl_easy_setopt(h->easy, CURLOPT_POST, 1L);
-		curl_easy_setopt(h->easy, CURLOPT_POSTFIELDS, call->body.p);
-		curl_easy_setopt(h->easy, CURLOPT_POSTFIELDSIZE_LARGE,
-		    (curl_off_t)call->body.n);
-	} else {
-		curl_easy_setopt(h->easy, CURLOPT_HTTPGET, 1L);
-	}
+	set_body(h, x);
 	choose_version(h, call);
 	curl_easy_setopt(h->easy, CURLOPT_TIMEOUT, call->seconds);
 	curl_easy_setopt(h->easy, CURLOPT_CUSTOMREQUEST, call->method);
@@ -408,7 +457,7 @@ perform(struct ctl_http *h, struct exchange *x)
 	curl_easy_setopt(h->easy, CURLOPT_WRITEDATA, x);
 	curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, x->error);
 	h->last_byte_ms = clock_mono_ms();
-	code = run_transfer(h);
+	code = run_transfer(h, x);
 	curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, NULL);
 	curl_easy_setopt(h->easy, CURLOPT_HTTPHEADER, NULL);
 	curl_slist_free_all(headers);
@@ -591,6 +640,7 @@ call_once(struct ctl_http *h, struct ctl_call *call)
 		return ERR_UNAVAILABLE;
 	code = perform(h, &x);
 	buf_fini(&x.rest);
+	buf_fini(&x.body);
 	call->status = status_of(h);
 	if (code != CURLE_OK)
 		e = explain_failure(&x, code);

@@ -43,6 +43,13 @@ void ctl_http_cancel(struct ctl_http *);
 /* Called for each line, without its end.  False: stop, with ERR_IO. */
 typedef bool ctl_http_line_f(void *arg, struct slice line);
 
+/*
+ * For a request that is sent while its response comes.  Called when all of the
+ * body has been sent, and again whenever more of the response has come, which
+ * it may take out of call->text.  It may add to the body.  False: that ends.
+ */
+typedef bool ctl_http_more_f(void *arg, struct buf *body);
+
 /* Decides the outcome of a gRPC call: see migrate/sources/grpc_call.h. */
 typedef enum err ctl_http_check_f(
     struct ctl_http *, struct ctl_call *, enum err);
@@ -70,6 +77,7 @@ struct ctl_call {
 	struct slice body;        /* to be posted; p NULL: this is a GET */
 	struct buf *text;         /* gets the body of a 2xx; or NULL */
 	ctl_http_line_f *on_line; /* in place of text, one by one; or NULL */
+	ctl_http_more_f *more;    /* in place of body, by HTTP/2; or NULL */
 	void *arg;
 	ctl_http_check_f *check; /* NULL: it is no call of gRPC */
 	long seconds;            /* that it may take; 0: while bytes come */

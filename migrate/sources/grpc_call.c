@@ -109,6 +109,19 @@ check_call(struct ctl_http *h, struct ctl_call *call, enum err e)
  * and http.c notices silence.
  */
 enum err
+rpc_call_stream(struct ctl_http *h, struct ctl_call *call)
+{
+	call->headers[0] = "content-type: application/grpc";
+	call->headers[1] = "te: trailers";
+	call->headers[2] = "connection-name: rillctl migrate";
+	call->headers[3] =
+	    ctl_http_has_several(h) ? "requires-leader: true" : NULL;
+	call->check = check_call;
+	call->grpc_status = -1;
+	return ctl_http_call(h, call);
+}
+
+enum err
 rpc_call(
     struct ctl_http *h, struct ctl_call *call, const ProtobufCMessage *request)
 {
@@ -117,15 +130,9 @@ rpc_call(
 
 	protobuf_add(&body, request);
 	call->body = buf_slice(&body);
-	call->headers[0] = "content-type: application/grpc";
-	call->headers[1] = "te: trailers";
-	call->headers[2] = "connection-name: rillctl migrate";
-	call->headers[3] =
-	    ctl_http_has_several(h) ? "requires-leader: true" : NULL;
-	call->check = check_call;
 	call->grpc_status = -1;
 	if (!buf_failed(&body))
-		e = ctl_http_call(h, call);
+		e = rpc_call_stream(h, call);
 	call->body = slice(NULL, 0);
 	buf_fini(&body);
 	return e;

@@ -1,5 +1,5 @@
 /*
- * grpc_call - calls by gRPC that send one message, over http.h.
+ * grpc_call - calls by gRPC, over http.h.
  */
 #ifndef MIGRATE_SOURCES_GRPC_CALL_H
 #define MIGRATE_SOURCES_GRPC_CALL_H
@@ -23,6 +23,9 @@
  */
 enum err rpc_call(
     struct ctl_http *, struct ctl_call *, const ProtobufCMessage *request);
+
+/* The same for several messages, which call->body has, or call->more adds. */
+enum err rpc_call_stream(struct ctl_http *, struct ctl_call *);
 
 /* Whether a call has reached a server that has it, however it ended. */
 bool rpc_has_response(const struct ctl_call *);
