@@ -88,6 +88,19 @@ struct migration {
  */
 enum err migration_plan(struct migration *);
 
+/* What a store has, beside its own first events, for a run that is to follow.
+ */
+enum store_origin {
+	STORE_IS_EMPTY,
+	STORE_HAS_SOURCE,    /* as far as the preflight's sample can tell */
+	STORE_HAS_OTHER,     /* a move has brought another server's events */
+	STORE_HAS_OWN_EVENTS /* or a move that did not keep its positions */
+};
+
+/* It needs the checkpoint and a sample.  As transaction_read(); not reported.
+ */
+enum err migration_find_origin(const struct migration *, enum store_origin *);
+
 /*
  * Copy the events after the checkpoint, or count them in a dry run.
  * ERR_INVALID: one is too large.  Else as migrate_source_next() and

@@ -19,6 +19,7 @@
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/audit.h"
 #include "rillctl/commands/commands.h"
+#include "rillctl/commands/switch_folders.h"
 #include "rillctl/commands/syntax.h"
 #include "rillctl/options/args.h"
 
@@ -193,7 +194,8 @@ run_command(const struct ctl_command *c, struct ctl_args *args)
 	args->subject = subject = ctl_syntax_subject(c, args);
 	if (is_remote(c, args))
 		status = run_remotely(c, args);
-	else if ((c->takes & TAKES_CONFIG) != 0)
+	else if ((c->takes & TAKES_CONFIG) != 0 &&
+		 c->run != ctl_switch_settings)
 		status = run_locally(c, args);
 	else
 		status = c->run(args);

@@ -22,6 +22,7 @@
 #include "cluster-agent/jobs/scavenger.h"
 #include "cluster-agent/jobs/segment_checker.h"
 #include "cluster-agent/jobs/stats_history.h"
+#include "cluster-agent/jobs/switch_service.h"
 #include "cluster-agent/jobs/table.h"
 #include "lib/alloc.h"
 #include "lib/array_size.h"
@@ -138,6 +139,14 @@ static const struct job_row {
 		      .step = resealer_step,
 		      .failure = "cannot keep the connectors' secrets readable",
 		      .topic = "connector"}},
+    {WHOLE_AGENT, {.name = "switch",
+		      .period_ms = SWITCH_SERVICE_PERIOD_MS,
+		      .begins_at_once = true,
+		      .needs_role = true,
+		      .step = switch_service_step,
+		      .failure = "cannot follow or mirror the other server",
+		      .topic = "switch",
+		      .max_pause_ms = 10000}},
     {PART(problem_watch),
 	{.name = "problems", .period_ms = 10000, .step = problem_watch_step}},
 };

@@ -44,6 +44,7 @@
 #define DATA_CONSUMERS_LOCK   "consumers.lock"
 #define DATA_STATS_LOCK       "stats.lock"
 #define DATA_OTLP_LOCK        "otlp.lock"
+#define DATA_SWITCH_LOCK      "switch.lock"
 #define DATA_WORKERS          "workers"
 #define DATA_ROLE             "role"
 #define DATA_MASTER           "master"

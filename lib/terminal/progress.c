@@ -146,6 +146,12 @@ ctl_progress_takes_long(void)
 	return takes_long;
 }
 
+void
+ctl_progress_stop(void)
+{
+	is_to_stop = true;
+}
+
 bool
 ctl_progress_is_to_stop(void)
 {

@@ -40,6 +40,9 @@ void ctl_progress_end(struct ctl_progress *);
 void ctl_progress_take_long(void);
 bool ctl_progress_takes_long(void);
 
+/* Ask for that end as a signal does, but silently.  A handler may call it. */
+void ctl_progress_stop(void);
+
 /* Whether the user wants an end; and sleep until then, which returns false. */
 bool ctl_progress_is_to_stop(void);
 bool ctl_progress_sleep(int64_t ms);

@@ -165,3 +165,24 @@ migration_plan(struct migration *m)
 		warn_of_losses(m);
 	return ERR_OK;
 }
+
+enum err
+migration_find_origin(const struct migration *m, enum store_origin *origin)
+{
+	struct target_state t = {.migration = m};
+	enum err e = transaction_read(m->context.store, inspect_target, &t);
+	const bool can_tell = m->preflight.sample.stream[0] != '\0' &&
+			      m->preflight.sample.commit <= t.move.end;
+
+	if (m->checkpoint.was_renumbered ||
+	    (!t.is_empty && (t.move.renumbered > 0 || t.counters.floor == 0)))
+		*origin = STORE_HAS_OWN_EVENTS;
+	else if (t.is_empty)
+		*origin = STORE_IS_EMPTY;
+	else if (guid_cmp(&m->checkpoint.selection, &t.move.selection) == 0 &&
+		 (t.has_sample || (!can_tell && m->checkpoint.is_in_move)))
+		*origin = STORE_HAS_SOURCE;
+	else
+		*origin = STORE_HAS_OTHER;
+	return e;
+}

@@ -171,6 +171,9 @@ int ctl_import(const struct ctl_args *);
 /* Copy what another server has and this store has not. */
 int ctl_migrate(const struct ctl_args *);
 
+/* All actions of "switch" that work on a node; see migrate/switch. */
+int ctl_switch(const struct ctl_args *);
+
 /* All actions of "user". */
 int ctl_user(const struct ctl_args *);
 int ctl_user_remote(struct ctl_remote *);

@@ -8,6 +8,7 @@
 #include <sysexits.h>
 
 #include "rillctl/commands/commands.h"
+#include "rillctl/commands/switch_folders.h"
 #include "rillctl/commands/syntax.h"
 #include "rillctl/options/args.h"
 
@@ -62,7 +63,7 @@ print_options(uint64_t takes)
 static const char *
 heading_of(const struct ctl_command *c)
 {
-	if ((c->takes & TAKES_CONFIG) == 0)
+	if ((c->takes & TAKES_CONFIG) == 0 && c->run != ctl_switch_choose)
 		return "From any machine:";
 	return c->run_remote != NULL
 		   ? "On the node, or from any machine with --url:"

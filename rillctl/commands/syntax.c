@@ -10,6 +10,7 @@
 #include "lib/spelling.h"
 #include "lib/terminal/text.h"
 #include "rillctl/commands/commands.h"
+#include "rillctl/commands/switch_folders.h"
 #include "rillctl/commands/syntax.h"
 #include "rillctl/options/args.h"
 #include "store/maintenance/backup/manifest.h"
@@ -254,6 +255,29 @@ const struct ctl_command ctl_syntax_commands[] = {
     {"migrate", NULL, "SOURCE", "copy from Event Store, KurrentDB or Rill",
 	LOCAL | TAKES_LOGIN | TAKES_STREAM | TAKES_CHOICE | TAKES_FOLLOW,
 	ctl_migrate, NULL},
+    {"switch", NULL, "", "show where a switch of servers stands", LOCAL,
+	ctl_switch, NULL},
+    {"switch", "status", "", "the same", LOCAL, ctl_switch, NULL},
+    {"switch", "follow", "[SOURCE]", "follow a running server, read-only",
+	TAKES_CONFIG | TAKES_LOGIN | TAKES_SOURCE | TAKES_FOLDER, ctl_switch,
+	NULL},
+    {"switch", "over", "[SOURCE]", "copy the rest, verify, and take writes",
+	TAKES_CONFIG | TAKES_LOGIN | TAKES_SOURCE | TAKES_DRY_RUN |
+	    TAKES_WAY_BACK | TAKES_FORCE,
+	ctl_switch, NULL},
+    {"switch", "mirror", "[TARGET]", "keep another server current",
+	TAKES_CONFIG | TAKES_LOGIN | TAKES_FORCE, ctl_switch, NULL},
+    {"switch", "back", "[TARGET]", "send it the rest, and refuse writes here",
+	TAKES_CONFIG | TAKES_LOGIN | TAKES_DRY_RUN | TAKES_FORCE | TAKES_READER,
+	ctl_switch, NULL},
+    {"switch", "finish", "", "stop following or mirroring",
+	TAKES_CONFIG | TAKES_FORCE, ctl_switch, NULL},
+    {"switch", "choose", "FOLDER...", "say which member's folder to move", 0,
+	ctl_switch_choose, NULL},
+    {"switch", "settings", "[KURRENTDB_CONF]",
+	"write rill.json from its settings",
+	TAKES_CONFIG | TAKES_DRY_RUN | TAKES_FORCE, ctl_switch_settings, NULL},
+    {"switch", "run", "", NULL, TAKES_CONFIG, ctl_switch, NULL},
     {.name = NULL},
 };
 

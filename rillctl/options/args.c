@@ -131,20 +131,27 @@ const struct ctl_option ctl_args_options[] = {
 	"afterwards, compare every stream with the source"},
     {"groups", NULL, FLAG(with_groups), TAKES_CHOICE,
 	"also copy consumer groups, with their progress"},
-    {"closed", NULL, FLAG(closed), TAKES_CHOICE,
+    {"closed", NULL, FLAG(closed), TAKES_CHOICE | TAKES_SOURCE,
 	"require an account for streams without an access list"},
     {"ahead", NULL, FLAG(ahead), TAKES_CHOICE,
 	"copy the closed chunks of a folder whose server still\n"
 	"runs; a last run without this option copies the rest"},
     {"skip-oversized", NULL, FLAG(skip_oversized), TAKES_CHOICE,
 	"leave out events over max_event_bytes instead of stopping"},
-    {"reader", "STREAM/N", TEXT(reader), TAKES_CHOICE,
+    {"reader", "STREAM/N", TEXT(reader), TAKES_CHOICE | TAKES_READER,
 	"copy nothing; translate an event number on the source,\n"
-	"such as '$ce-order/1234' or '$all/56789', to this node's"},
+	"such as '$ce-order/1234' or '$all/56789', to this node's;\n"
+	"for switch back, the other way"},
+    {"folder", "DIR", TEXT(folder), TAKES_FOLDER,
+	"first copy from the running server's data folder"},
+    {"no-way-back", NULL, FLAG(no_way_back), TAKES_WAY_BACK,
+	"do not keep the old server current after the switch"},
     {"dry-run", NULL, FLAG(dry_run),
-	TAKES_CHOICE | TAKES_ERASURE | TAKES_MOMENT | TAKES_REPAIR,
+	TAKES_CHOICE | TAKES_ERASURE | TAKES_MOMENT | TAKES_REPAIR |
+	    TAKES_DRY_RUN,
 	"write nothing; report what would be erased or restored,\n"
-	"or what migrate could not copy, or repair not save"},
+	"what migrate could not copy, or repair not save, or\n"
+	"what switch would do"},
     {"to", "DIR", TEXT(to), TAKES_TO,
 	"restore into this data folder; for a drill or --stream,\n"
 	"put the scratch store below it"},
@@ -166,6 +173,7 @@ const struct ctl_option ctl_args_options[] = {
     {"force", NULL, FLAG(force), TAKES_FORCE,
 	"for rebuild-cluster, make this store the cluster's;\n"
 	"for a connector, take its tables from another store;\n"
+	"for switch, go on despite what it has named;\n"
 	"otherwise go on even if events are lost"},
     {"no-wait", NULL, FLAG(no_wait), TAKES_REBUILD,
 	"exit once the rebuild has started"},
@@ -321,9 +329,11 @@ static const struct {
 	const char *typed, *option;
 } abbreviations[] = {{"a", "all"}, {"ca", "cacert"}, {"con", "config"},
     {"d", "dry-run"}, {"e", "expect"}, {"ex", "expect"}, {"exp", "expect"},
-    {"fo", "follow"}, {"h", "help"}, {"i", "id"}, {"in", "including-copies"},
-    {"p", "passfile"}, {"pa", "passfile"}, {"r", "reader"}, {"re", "reader"},
-    {"rea", "reader"}, {"w", "with-streams"}};
+    {"fo", "follow"}, {"fol", "follow"}, {"no-w", "no-wait"},
+    {"no-wa", "no-wait"}, {"h", "help"}, {"i", "id"},
+    {"in", "including-copies"}, {"p", "passfile"}, {"pa", "passfile"},
+    {"r", "reader"}, {"re", "reader"}, {"rea", "reader"},
+    {"w", "with-streams"}};
 
 #define ABBREVIATIONS ARRAY_SIZE(abbreviations)
 

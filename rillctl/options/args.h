@@ -52,6 +52,11 @@
 #define TAKES_NEW_NAME  (UINT64_C(1) << 40) /* of a restored stream */
 #define TAKES_REBUILD   (UINT64_C(1) << 41) /* of a read model */
 #define TAKES_TIMEOUT   (UINT64_C(1) << 42)
+#define TAKES_SOURCE    (UINT64_C(1) << 43) /* how a switch begins */
+#define TAKES_FOLDER    (UINT64_C(1) << 44)
+#define TAKES_DRY_RUN   (UINT64_C(1) << 45)
+#define TAKES_WAY_BACK  (UINT64_C(1) << 46)
+#define TAKES_READER    (UINT64_C(1) << 47)
 #define TAKES_COPY      (UINT64_C(1) << 48)
 
 #define CTL_ARGS_OPTIONS 128
@@ -92,13 +97,13 @@ struct ctl_args {
 	const char *config, *full_name, *to, *partition, *cert, *key;
 	const char *url, *user, *passfile, *cacert, *type, *id, *since, *reader;
 	const char *until, *index, *category, *tag, *reason, *everywhere, *data;
-	const char *export, *timeline;
+	const char *export, *timeline, *folder;
 	const char *token_file, *token_command, *of_account, *of_token;
 	int64_t expect;               /* -2: any version */
 	int64_t from, count, timeout; /* -1: not given */
 	bool full, lines, json, bytes, backwards, follow, verify, dry_run;
 	bool with_copies, with_groups, closed, skip_oversized, help, version;
-	bool ahead, rows, check, copy, cancel, no_wait;
+	bool ahead, rows, check, copy, cancel, no_wait, no_way_back;
 	bool hard, all, emit, track, once, disabled, with_streams, no_vote;
 	bool remove, force, append, remove_set_aside;
 	bool works_offline; /* the command needs no running node */

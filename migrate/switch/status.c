@@ -1,0 +1,99 @@
+#include "config.h"
+
+#include <stdio.h>
+
+#include "lib/json/object.h"
+#include "lib/terminal/text.h"
+#include "migrate/switch/status.h"
+
+static void
+print_row(const char *name, const char *text)
+{
+	if (text[0] == '\0')
+		return;
+	printf("%-12s", name);
+	ctl_text_print(stdout, slice_str(text));
+	putchar('\n');
+}
+
+static const char *
+describe_phase(const json_t *d)
+{
+	if (object_has_text(d, "phase", "following"))
+		return "following";
+	if (object_has_text(d, "phase", "mirroring"))
+		return "mirroring to";
+	return object_has_text(d, "phase", "turning_back") ? "turning back to"
+							   : "turned back to";
+}
+
+static void
+print_phase(const char *name, const json_t *d)
+{
+	printf("%-12s%s ", name, describe_phase(d));
+	ctl_text_print(stdout, slice_str(object_text(d, "peer")));
+}
+
+static void
+print_lag(const json_t *d)
+{
+	const long long events = ctl_text_number(d, "lagEvents");
+
+	printf("%lld event%s, %.1f s", events, events == 1 ? "" : "s",
+	    json_number_value(json_object_get(d, "lagSeconds")));
+}
+
+/* Figures that are not current say so. */
+static void
+print_figures(const json_t *d)
+{
+	const bool is_current = object_has_text(d, "state", "running");
+
+	printf("%-12s", "lag");
+	print_lag(d);
+	if (is_current)
+		printf("; copying %lld a second\n",
+		    ctl_text_number(d, "eventsPerSecond"));
+	else
+		puts(", when it was last known");
+	printf("%-12s%lld, with %d %% compared\n", "differences",
+	    ctl_text_number(d, "differences"),
+	    (int)(100 * json_number_value(json_object_get(d, "compared"))));
+	if (!is_current)
+		print_row("reported", object_text(d, "reported"));
+}
+
+void
+switch_status_print(const json_t *d)
+{
+	if (object_has_text(d, "phase", "none")) {
+		puts("this node neither follows nor mirrors another server");
+		return;
+	}
+	print_phase("phase", d);
+	putchar('\n');
+	print_row(
+	    "writes", object_flag(d, "acceptsWrites") ? "accepted" : "refused");
+	print_row("state", object_text(d, "state"));
+	print_row("reason", object_text(d, "reason"));
+	if (json_object_get(d, "state") != NULL)
+		print_figures(d);
+	print_row("next", object_text(d, "advice"));
+}
+
+void
+switch_status_print_line(const json_t *d)
+{
+	if (d == NULL || object_has_text(d, "phase", "none"))
+		return;
+	print_phase("switch", d);
+	if (object_has_text(d, "state", "running")) {
+		fputs(": lag ", stdout);
+		print_lag(d);
+		printf("; %lld differences", ctl_text_number(d, "differences"));
+	} else if (json_object_get(d, "state") != NULL) {
+		fputs(": ", stdout);
+		ctl_text_print(stdout, slice_str(object_text(d, "state")));
+	}
+	putchar('\n');
+}
