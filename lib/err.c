@@ -20,6 +20,7 @@ static const char *const texts[ERR_COUNT] = {
     [ERR_NO_INDEX] = "no such index, or it is stopped",
     [ERR_INDEX_VALUE] = "the values do not fit the fields of the index",
     [ERR_CONFLICT] = "its state has changed",
+    [ERR_READ_ONLY] = "this node takes no writes now; see `rillctl switch`",
     [ERR_TOO_COMPLEX] = "a regular expression takes too long to match",
     [ERR_UNAVAILABLE] = "the store is not available",
     [ERR_DISK_FULL] = "no space left on the disk, or ulimit -f reached",

@@ -35,6 +35,7 @@ enum err {
 	ERR_NO_INDEX,    /* no secondary index has this name */
 	ERR_INDEX_VALUE, /* it has no such field, or none of this type */
 	ERR_CONFLICT,    /* the thing's current state does not allow it */
+	ERR_READ_ONLY, /* the store takes no writes in this phase of a switch */
 
 	/* Only workers raise these; the store never returns them. */
 	ERR_UNAUTHENTICATED, /* the credentials are wrong */

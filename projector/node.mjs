@@ -12,6 +12,7 @@ const STARTING_MS = 10000; // in which a node that was started may not answer ye
 const ANYBODY = "$anybody";
 const ITSELF = "$projector";
 const RETRY_LATER = [408, 429];
+const NOT_READY = [423, 502, 503, 504]; // 423: the node takes no writes during a switch
 
 /** @typedef {{ status: number, headers: http.IncomingHttpHeaders, body: Buffer }} Response */
 
@@ -140,7 +141,7 @@ export class Node {
   async requestWithRetry(method, path, options = {}) {
     for (;;) {
       const response = await this.request(method, path, options).catch(() => null);
-      if (response && response.status !== 503 && response.status !== 502 && response.status !== 504) return response;
+      if (response && !NOT_READY.includes(response.status)) return response;
       await pause(PAUSE_MS, options.signal);
       options.signal?.throwIfAborted();
     }

@@ -44,10 +44,13 @@ export class Projections {
   #isStopped = false;
   /** Resolved when all that were there have been read. */
   started;
+  isIdle;
 
   /** @param {import("./node.mjs").Node} node
-   * @param {number} [queryExpiry] milliseconds after which an unused transient one is deleted; by default never */
-  constructor(node, queryExpiry) {
+   * @param {number} [queryExpiry] milliseconds after which an unused transient one is deleted; by default never
+   * @param {boolean} [isIdle] the node takes no writes: only indexes are filled, which needs no event */
+  constructor(node, queryExpiry, isIdle = false) {
+    this.isIdle = isIdle;
     this.#queryExpiry = queryExpiry;
     this.#node = node;
     this.#indexes = new Indexes(node);
@@ -61,7 +64,7 @@ export class Projections {
     this.#feed = feed;
     while (!feed.isLive && feed.isEmpty && !this.#isStopped) await feed.fetch(0);
     this.#indexes.refresh();
-    for await (const stream of this.#node.streams(PREFIX)) {
+    for await (const stream of this.isIdle ? [] : this.#node.streams(PREFIX)) {
       const found = await this.#node.newest(stream);
       if (found) await this.#restore(stream, found.number, found.data);
     }
@@ -75,7 +78,7 @@ export class Projections {
         for (const line of (await feed.fetch(1000)).lines) {
           const { streamId, eventNumber, data } = JSON.parse(line);
           if (streamId === DEFINITIONS) this.#indexes.refresh();
-          else this.#change(streamId.slice(PREFIX.length), eventNumber, data);
+          else if (!this.isIdle) this.#change(streamId.slice(PREFIX.length), eventNumber, data);
         }
       } catch (error) {
         log(`definitions cannot be read: ${/** @type {Error} */ (error).message}`);

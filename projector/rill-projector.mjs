@@ -18,7 +18,7 @@ import { Trust } from "./trust.mjs";
 import { serveWorkers } from "./worker_requests.mjs";
 
 const POLL_MS = 1000;
-const FIRST_POLL_MS = 200; // until it serves: clients may be waiting for that
+const FIRST_POLL_MS = 200; // until it serves, and until the node takes writes: clients may be waiting for that
 // For V8: keep the young generation at its first size, and collect before the heap has multiplied.  These work when set
 // after the start, so it does not matter who starts the projector.
 const SMALL = ["--semi-space-growth-factor=1", "--heap-growing-percent=30"];
@@ -139,13 +139,15 @@ function keyIn(folder) {
 // What a node reports with "state_names": "leader".
 const ROLES = new Map([["leader", "master"], ["follower", "slave"], ["readonlyreplica", "slave"]]);
 
-/** @param {Node} node @returns {Promise<string>} master, slave, or denied for a wrong key; else nobody knows just now */
-async function roleOf(node) {
+/** @param {Node} node
+ * @returns {Promise<{ role: string, isReadOnly?: boolean }>} role: master, slave, or denied for a wrong key; else nobody
+ *   knows just now.  isReadOnly: during a switch; not known while the store is closed */
+async function askNode(node) {
   const response = await node.request("GET", "/info").catch(() => null);
-  if (response?.status !== 200) return response?.status === 401 ? "denied" : "";
-  const { state, projectionsMode } = JSON.parse(response.body.toString());
+  if (response?.status !== 200) return { role: response?.status === 401 ? "denied" : "" };
+  const { state, projectionsMode, isReadOnly } = JSON.parse(response.body.toString());
   // A node of version 0.2 always says None: it would not know for whom this acts, and is about to be replaced.
-  return projectionsMode === "None" ? "" : ROLES.get(state) ?? state;
+  return { role: projectionsMode === "None" ? "" : ROLES.get(state) ?? state, isReadOnly };
 }
 
 // Node.js cannot send to a Unix datagram socket itself.
@@ -176,20 +178,22 @@ notifySystemd();
 let projections = null;
 let isServing = false;
 for (;;) {
-  const role = await roleOf(node);
+  /** @type {{ role: string, isReadOnly?: boolean }} */
+  const { role, isReadOnly = projections?.isIdle ?? false } = await askNode(node);
   // A new key alone would not do: the states in memory belong to the old store.
   if (role !== "" && isKeyReplaced(config.data, key)) fail(`${config.data} was replaced, as by a restore; exiting to be restarted`);
-  if (role === "master" && !projections) {
-    projections = new Projections(node, options.queryExpiry);
-    await projections.started;
-  } else if (role === "slave" && projections) {
+  if (projections && (role === "slave" || isReadOnly !== projections.isIdle)) {
     await projections.stop();
     projections = null;
+  }
+  if (role === "master" && !projections) {
+    projections = new Projections(node, options.queryExpiry, isReadOnly);
+    await projections.started;
   }
   if ((role === "master" || role === "slave") && !isServing) {
     await serveWorkers(config.data, node, () => projections);
     isServing = true;
     log(`serves ${options.url ?? config.url}`, "info", PROGRAM);
   }
-  await pause(isServing ? POLL_MS : FIRST_POLL_MS);
+  await pause(isServing && !projections?.isIdle ? POLL_MS : FIRST_POLL_MS);
 }

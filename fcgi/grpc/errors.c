@@ -108,6 +108,8 @@ static const struct grpc_error {
     [ERR_CONNECTOR_EXISTS] = {.code = ALREADY_EXISTS},
     [ERR_CONNECTOR_STATE] = {.code = FAILED_PRECONDITION},
     [ERR_CONFLICT] = {.code = FAILED_PRECONDITION},
+    /* Not "not-leader": clients would take their passwords to that server. */
+    [ERR_READ_ONLY] = {.code = FAILED_PRECONDITION},
 };
 
 /* Escaped as grpc-message is: %XX for all but printable ASCII, and for %. */

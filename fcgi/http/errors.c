@@ -48,6 +48,7 @@ static const struct status_line statuses[ERR_COUNT] = {
     [ERR_APPEND_TOO_LARGE] = {413, "Request Entity Too Large"},
     [ERR_URI_TOO_LONG] = {414, "URI Too Long"},
     [ERR_UNSUPPORTED] = {415, "Unsupported Media Type"},
+    [ERR_READ_ONLY] = {423, "Locked"},
     [ERR_IO] = {500, "Internal Server Error"},
     [ERR_CORRUPT] = {500, "Internal Server Error"},
     [ERR_TAKEN] = {500, "Internal Server Error"},

@@ -6,6 +6,8 @@
 
 #include "fcgi/server/failure.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "store/process/read_only.h"
 
 #define BUSY      "Server Is Too Busy"
 #define NOT_READY "Server Is Not Ready"
@@ -41,6 +43,7 @@ static const struct {
 	"Your account does not have permission to do this.", false},
     [ERR_UNAUTHENTICATED] = {.title = "Unauthorized"},
     [ERR_NO_OWNER] = {.title = "Forbidden"},
+    [ERR_READ_ONLY] = {.title = "Read Only"},
     [ERR_URI_TOO_LONG] = {.title = "URI Too Long"},
     [ERR_BAD_METHOD] = {.title = "Method Not Allowed"},
     [ERR_UNSUPPORTED] = {.title = "Unsupported Media Type"},
@@ -122,7 +125,10 @@ fail_because(struct request *r, enum err e, const char *sentence)
 bool
 fail_with(struct request *r, enum err e)
 {
-	return fail_because(r, e, defaults[e].sentence);
+	fail_because(r, e, defaults[e].sentence);
+	if (e == ERR_READ_ONLY)
+		read_only_explain(&r->failure.sentence, r->server->store);
+	return false;
 }
 
 bool

@@ -40,7 +40,8 @@ struct failure {
  * return false so that a check can end with "ok || fail_...()".
  *
  * fail_with() uses the error's default title and sentence; the next two use
- * only its title.  A title or a sentence may be NULL.
+ * only its title.  A title or a sentence may be NULL.  The sentence of
+ * ERR_READ_ONLY is read from the store, so that one needs a transaction.
  */
 bool fail_with(struct request *, enum err);
 bool fail_because(struct request *, enum err, const char *sentence);
@@ -49,8 +50,15 @@ bool fail_format(struct request *, enum err, const char *fmt, ...)
 bool fail_titled(
     struct request *, enum err, const char *title, const char *sentence);
 
-/* Whether an error is the server's fault.  Only those are logged. */
+/* Whether an error is the server's fault. */
 bool failure_is_servers(enum err);
+
+/* Those are logged, and so are writes that were sent to the wrong server. */
+static inline bool
+failure_is_logged(enum err e)
+{
+	return failure_is_servers(e) || e == ERR_READ_ONLY;
+}
 
 /* The cause of an error for the log, in a static text. */
 const char *failure_cause(enum err);

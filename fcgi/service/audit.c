@@ -20,6 +20,7 @@
 #include "store/audit/spool.h"
 #include "store/audit/switch.h"
 #include "store/bdb/tables/counters.h"
+#include "store/process/read_only.h"
 #include "store/process/transaction.h"
 #include "store/read/stream.h"
 #include "store/write/append.h"
@@ -90,7 +91,7 @@ print_with_node(struct buf *b, struct slice record, const char *url)
 
 /*
  * An audit_spool_f.  ERR_BEHIND: during a move, the event would take the
- * position of one that is to come.
+ * position of one that is to come.  ERR_READ_ONLY: likewise, during a switch.
  */
 static enum err
 append_spooled(void *arg, struct slice record, struct guid id)
@@ -110,8 +111,9 @@ append_spooled(void *arg, struct slice record, struct guid id)
 		    "audit", "a spooled record is damaged, and is dropped");
 		return ERR_OK;
 	}
-	if ((e = transaction_read(server->store, tbl_counters_read, &now)) !=
-	    ERR_OK)
+	if ((e = read_only_check(server->store)) != ERR_OK ||
+	    (e = transaction_read(server->store, tbl_counters_read, &now)) !=
+		ERR_OK)
 		return e;
 	if (now.floor != 0)
 		return ERR_BEHIND;
@@ -164,7 +166,7 @@ drain_spool(struct audit_writer *w)
 		if (e == ERR_OK && !c->audit)
 			return;
 		if (e != ERR_OK && e != last)
-			log_warn("audit",
+			(e == ERR_READ_ONLY ? log_info : log_warn)("audit",
 			    "records are waiting to be appended: %s",
 			    e == ERR_BEHIND ? "a move may still go on"
 					    : err_text(e));

@@ -66,6 +66,8 @@ operations_scavenge_with(
 	if (pass != NULL)
 		read_pass(pass, call.result);
 	json_decref(call.result);
+	if (e == ERR_READ_ONLY)
+		return fail_with(r, e);
 	return e == ERR_OK || e == ERR_TAKEN || operations_refuse(r, call.why);
 }
 

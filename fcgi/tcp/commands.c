@@ -16,6 +16,7 @@
 #include "store/access/access.h"
 #include "store/events/protobuf.h"
 #include "store/groups/task.h"
+#include "store/process/read_only.h"
 #include "store/process/transaction.h"
 #include "store/read/stream.h"
 
@@ -67,6 +68,8 @@ start_transaction(struct request *r, const struct relay *m)
 	}
 	e = transaction_read(r->server->store, may_write,
 	    &(struct access_check){protobuf_text(start->stream), r->who});
+	if (e == ERR_OK)
+		e = read_only_check(r->server->store);
 	if (e != ERR_OK && e != ERR_DENIED) {
 		fail_with(r, e);
 		return;

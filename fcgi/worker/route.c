@@ -314,7 +314,8 @@ log_failure(struct request *r)
 	char method[LOG_QUOTE_SIZE], path[LOG_QUOTE_SIZE];
 	int status = http_status_of(r->failure.err);
 	bool is_internal = status == http_status_of(ERR_IO),
-	     may_flood = status == http_status_of(ERR_BUSY);
+	     may_flood = status == http_status_of(ERR_BUSY) ||
+			 r->failure.err == ERR_READ_ONLY;
 	struct buf text = {0};
 	struct slice told;
 
@@ -359,7 +360,7 @@ route_end(struct request *r)
 		fail_cut_reply(r);
 		r->protocol->finish(r);
 	}
-	if (failure_is_servers(r->failure.err))
+	if (failure_is_logged(r->failure.err))
 		log_failure(r);
 	else
 		log_request(r);

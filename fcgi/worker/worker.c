@@ -46,6 +46,7 @@
 #include "store/bdb/tables/counters.h"
 #include "store/events/name.h"
 #include "store/process/consumer_locks.h"
+#include "store/process/read_only.h"
 #include "store/process/stats/clients.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
@@ -101,6 +102,21 @@ wipe_variable(const char *variable)
 		explicit_bzero(value, strlen(value));
 }
 
+/* What users_begin() has to write waits for a switch; the clients do not. */
+static enum err
+begin_accounts(struct server *server, const struct users *u)
+{
+	const enum err e = users_begin(u);
+
+	if (e != ERR_READ_ONLY)
+		return e;
+	atomic_store(&server->has_accounts, true);
+	while (!atomic_load(&server->stopping) &&
+	       read_only_check(server->store) == ERR_READ_ONLY)
+		clock_sleep_ms(POLL_MS);
+	return e;
+}
+
 static void
 bootstrap(struct server *server)
 {
@@ -112,7 +128,7 @@ bootstrap(struct server *server)
 	enum err e;
 
 	while (!atomic_load(&server->stopping)) {
-		e = users_begin(&u);
+		e = begin_accounts(server, &u);
 		if (e == ERR_OK) {
 			atomic_store(&server->has_accounts, true);
 			if (server->conf->sign_in == CONF_SIGN_IN_OFF)
@@ -123,7 +139,7 @@ bootstrap(struct server *server)
 				users_warn_of_default(server->store);
 			break;
 		}
-		if (e != ERR_UNAVAILABLE)
+		if (e != ERR_UNAVAILABLE && e != ERR_READ_ONLY)
 			log_error("users", "creating the default accounts: %s",
 			    err_text(e));
 		clock_sleep_ms(BOOTSTRAP_AGAIN_MS);
@@ -220,7 +236,7 @@ run_stats_stream(struct server *server)
 			continue;
 		due_ms = clock_mono_ms() + period_ms;
 		e = write_unless_moving(server, &has_metadata);
-		if (e != ERR_OK && e != last)
+		if (e != ERR_OK && e != ERR_READ_ONLY && e != last)
 			log_warn(
 			    "stats", "writing statistics: %s", err_text(e));
 		last = e;

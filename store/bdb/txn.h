@@ -53,6 +53,7 @@ struct txn {
 	unsigned int expiries; /* how often its snapshot has expired */
 	bool has_snapshot;     /* this try has called isolation_enter() */
 	bool is_in_reserve;    /* of a write: see disk_space.h */
+	bool is_migrating;     /* see store_set_migrating() */
 	bool is_prefetch; /* a read that only fills caches: rows may be wrong */
 	bool lacks_chunk; /* this try has failed on an offloaded block */
 	bool needs_mark;  /* see commit_mark_touch() */

@@ -199,6 +199,22 @@ change_apply(const struct change *c, struct append_batch *batch)
 	return change_is_audited(c) ? change_audit_write(c, batch) : ERR_OK;
 }
 
+void
+change_refuse(const struct change *c)
+{
+	struct append *a;
+	struct task *t;
+
+	for (a = c->appends; a != NULL; a = a->next)
+		a->outcome = a->is_in_doubt ? ERR_NOT_ACKED : ERR_READ_ONLY;
+	for (t = c->tasks; t != NULL; t = t->next) {
+		t->outcome = ERR_READ_ONLY;
+		t->has_more = false;
+	}
+	if (c->condition != NULL)
+		c->condition->outcome = ERR_OK;
+}
+
 /*
  * What counts of two outcomes: the first that is none, unless the other is one
  * that no other version would cure.

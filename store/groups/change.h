@@ -35,6 +35,12 @@ struct change {
  */
 enum err change_apply(const struct change *, struct append_batch *);
 
+/*
+ * Give all its parts the outcome ERR_READ_ONLY.  An append that is in doubt
+ * stays so, with ERR_NOT_ACKED: its earlier try may have been written.
+ */
+void change_refuse(const struct change *);
+
 /* Whether it only deletes, erases, sets metadata, or records a scavenge. */
 bool change_frees_space(const struct change *);
 

@@ -49,7 +49,7 @@ advance(struct txn *tx, void *arg)
 {
 	struct work *w = arg;
 	struct upgrade *u = w->u;
-	struct rows rows = {.indexing = NULL};
+	struct rows rows = {.is_upkeep = true};
 	enum err e;
 
 	w->n = 0;

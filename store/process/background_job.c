@@ -21,7 +21,8 @@ is_failure(enum err e)
 	return e != ERR_OK && e != ERR_BUSY && e != ERR_BEHIND &&
 	       e != ERR_DEADLOCK && e != ERR_WRONG_VERSION &&
 	       e != ERR_UNAVAILABLE && e != ERR_RECOVERY &&
-	       e != ERR_NO_MASTER && e != ERR_NOT_MASTER && e != ERR_NOT_ACKED;
+	       e != ERR_NO_MASTER && e != ERR_NOT_MASTER &&
+	       e != ERR_NOT_ACKED && e != ERR_READ_ONLY;
 }
 
 static void

@@ -27,8 +27,8 @@ struct job_type {
 	bool needs_role;     /* master or replica */
 
 	/*
-	 * An error that only says that the node is busy, stopping or changing
-	 * its role is no failure.
+	 * An error that only says that the node is busy, stopping, changing its
+	 * role or taking no writes is no failure.
 	 */
 	enum err (*step)(struct background_job *);
 

@@ -4,6 +4,7 @@
 
 #include "lib/clock.h"
 #include "lib/identity.h"
+#include "store/bdb/tables/switchover.h"
 #include "store/groups/checkpoint.h"
 #include "store/groups/delivery/timeouts.h"
 #include "store/groups/group.h"
@@ -80,6 +81,8 @@ search_groups(struct txn *tx, void *search)
 	enum err e;
 
 	buf_reset(&s->jobs);
+	if ((e = tbl_switchover_require_open(tx, NULL)) != ERR_OK)
+		return e;
 	do {
 		e = tbl_groups_next(tx, s->sweep->prefix, &h.key, &h.rec);
 		if (e == ERR_OK)

@@ -56,7 +56,7 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 	int64_t deadline = store_deadline(st);
 	struct role *role = store_role(st);
 	const bool is_replicated = kind != TXN_READ && role_has_peers(role);
-	struct txn tx = {.kind = kind};
+	struct txn tx = {.kind = kind, .is_migrating = store_is_migrating(st)};
 	struct env *env;
 	enum err e;
 

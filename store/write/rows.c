@@ -9,6 +9,7 @@
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/event_ids.h"
 #include "store/bdb/tables/events.h"
+#include "store/bdb/tables/switchover.h"
 #include "store/events/event_record.h"
 #include "store/events/link_format.h"
 #include "store/events/name.h"
@@ -19,8 +20,8 @@
 
 #define IDS_AT_ONCE 128
 
-enum err
-rows_begin(struct rows *rs, struct txn *tx)
+static enum err
+read_state(struct rows *rs, struct txn *tx)
 {
 	enum err e;
 
@@ -40,6 +41,16 @@ rows_begin(struct rows *rs, struct txn *tx)
 		return e;
 	rs->has_times = e == ERR_OK && rs->times.end == rs->next.position;
 	return indexing_begin(rs->indexing, tx, rs->next.position);
+}
+
+enum err
+rows_begin(struct rows *rs, struct txn *tx)
+{
+	const enum err e = read_state(rs, tx);
+
+	return e != ERR_OK || rs->is_upkeep || tx->kind == TXN_WRITE_LOCAL
+		   ? e
+		   : tbl_switchover_require_open(tx, NULL);
 }
 
 enum err

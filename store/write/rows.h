@@ -34,6 +34,7 @@ struct rows {
 	struct counters next; /* as rows_end() will write them */
 	uint64_t skipped;     /* positions, by this transaction; modulo 2^64 */
 	bool is_preserving;   /* events stay below the counters' floor */
+	bool is_upkeep;       /* it adds no event, and changes no group */
 	/*
 	 * The caller's, who calls indexing_confirm() after the commit.  NULL:
 	 * the indexes are left behind if events are added.
@@ -50,6 +51,10 @@ struct rows {
  * the transaction, since all writers queue for it: see
  * store/bdb/tables/counters.h.  A transaction that wrote nothing may leave out
  * rows_end().
+ *
+ * This is the one place that refuses writes during a switch.  ERR_READ_ONLY:
+ * the phase allows none but a migration's, upkeep, and those that rebuild one
+ * node's copy (TXN_WRITE_LOCAL).  All else has been done then.
  */
 enum err rows_begin(struct rows *, struct txn *);
 enum err rows_end(struct rows *);

@@ -59,6 +59,7 @@ static const struct kind kinds[ERR_COUNT] = {
     /* Python's client drops the message if the details are "Unknown". */
     [ERR_DISK_FULL] = {UNAVAILABLE, EMPTY_TYPE, NULL, NULL},
     [ERR_CONFLICT] = {FAILED_PRECONDITION, EMPTY_TYPE, NULL, NULL},
+    [ERR_READ_ONLY] = {FAILED_PRECONDITION, EMPTY_TYPE, NULL, NULL},
 };
 
 /* The details of an error, and what they borrow. */

@@ -8,6 +8,7 @@
 
 #include <ctype.h>
 
+#include "fcgi/auth/projector.h"
 #include "fcgi/http/caching.h"
 #include "fcgi/http/formats/json_out.h"
 #include "fcgi/http/media.h"
@@ -23,6 +24,8 @@
 #include "lib/files/data_folder.h"
 #include "lib/identity.h"
 #include "store/process/ipc/sidecar.h"
+#include "store/process/read_only.h"
+#include "store/process/store.h"
 
 #define PING_TEXT "Ping request successfully handled"
 #define PING_ID   177 /* a counter of the reference */
@@ -125,6 +128,9 @@ info(struct request *r)
 	    slice_str(sidecar_is_running(c->data, DATA_PROJECTOR_SOCKET)
 			  ? "All"
 			  : "System"));
+	if (projector_is_caller(r) && store_is_open(r->server->store))
+		json_out_bool_member(&o, "isReadOnly",
+		    read_only_check(r->server->store) == ERR_READ_ONLY);
 	if (r->http->wanted.type == MEDIA_JSON ||
 	    c->state_names == CONF_STATES_LEADER) {
 		add_own_members(&o, c);

@@ -22,6 +22,7 @@
 #include "lib/config/conf.h"
 #include "lib/identity.h"
 #include "lib/logging/log.h"
+#include "store/process/read_only.h"
 #include "store/process/store.h"
 #include "store/process/writer/submit.h"
 #include "store/write/refusal.h"
@@ -596,11 +597,19 @@ begin_retry(struct batch_append *a)
 static void
 log_failure(const struct batch_call *b, enum err e)
 {
-	const char *why = failure_cause(e);
+	const char *cause = failure_cause(e);
+	struct buf why = {0};
 
-	if (failure_is_servers(e) &&
-	    refusals_admit(b->request->server->refusals, slice_str(why)))
-		log_warn("batch", "an append failed: %s", why);
+	if (!failure_is_logged(e) ||
+	    !refusals_admit(b->request->server->refusals, slice_str(cause)))
+		return;
+	if (e == ERR_READ_ONLY)
+		read_only_explain(&why, store_of(b));
+	else
+		buf_add_str(&why, cause);
+	if (!buf_failed(&why))
+		log_warn("batch", "an append failed: %.*s", (int)why.n, why.p);
+	buf_fini(&why);
 }
 
 void
@@ -612,6 +621,8 @@ batch_append_explain(struct buf *why, const struct batch_append *a)
 		refusal_explain(why, &a->append, a->result);
 	else if (a->result == ERR_CONFLICT)
 		append_explain_conflict(why, a->call->request, &a->append);
+	else if (a->result == ERR_READ_ONLY)
+		read_only_explain(why, store_of(a->call));
 	else
 		buf_add_str(why, failure_cause(a->result));
 }

@@ -25,18 +25,24 @@
 #define AT_STREAM_ID 12
 #define AT_REMOVED   20
 #define AT_FLOOR     28
-#define SIZE         36
+#define AT_SWITCH    36
+#define SIZE         37
+
+static bool
+is_valid_size(size_t n)
+{
+	return n == AT_FLOOR || n == AT_SWITCH || n == SIZE;
+}
 
 static enum err
 decode_counters(struct counters *c, const unsigned char *raw, size_t n)
 {
-	if ((n != AT_FLOOR && n != SIZE) ||
-	    be_get32(raw + AT_LAYOUT) != COUNTERS_LAYOUT)
+	if (!is_valid_size(n) || be_get32(raw + AT_LAYOUT) != COUNTERS_LAYOUT)
 		return ERR_CORRUPT;
 	c->position = be_get64(raw + AT_POSITION);
 	c->stream_id = be_get64(raw + AT_STREAM_ID);
 	c->removed = be_get64(raw + AT_REMOVED);
-	c->floor = n == SIZE ? be_get64(raw + AT_FLOOR) : 0;
+	c->floor = n > AT_FLOOR ? be_get64(raw + AT_FLOOR) : 0;
 	return ERR_OK;
 }
 
@@ -101,7 +107,7 @@ tbl_counters_apply(struct txn *tx, struct slice key, struct slice value)
 
 	if (!slice_is(key, KEY))
 		return tbl_put(tx, TABLE_COUNTERS, key, value);
-	if (value.n != AT_FLOOR && value.n != SIZE)
+	if (!is_valid_size(value.n))
 		return ERR_CORRUPT;
 	memcpy(raw, value.p, value.n);
 	return be_get32(raw + AT_LAYOUT) == WRITE_SET_FORMAT
@@ -112,13 +118,19 @@ tbl_counters_apply(struct txn *tx, struct slice key, struct slice value)
 enum err
 tbl_counters_put(struct txn *tx, const struct counters *c)
 {
-	unsigned char raw[SIZE];
+	unsigned char raw[SIZE] = {0};
+	enum switch_phase phase;
+	const enum err e = tbl_switchover_get_phase(tx, &phase);
 
+	if (e != ERR_OK)
+		return e;
 	be_put64(raw + AT_POSITION, c->position);
 	be_put64(raw + AT_STREAM_ID, c->stream_id);
 	be_put64(raw + AT_REMOVED, c->removed);
 	be_put64(raw + AT_FLOOR, c->floor);
-	return write_row(tx, raw, c->floor != 0 ? SIZE : AT_FLOOR);
+	if (phase != SWITCH_NONE)
+		return write_row(tx, raw, SIZE);
+	return write_row(tx, raw, c->floor != 0 ? AT_SWITCH : AT_FLOOR);
 }
 
 enum err

@@ -16,6 +16,10 @@
  * ends with: floor 8.  That append jumps to the floor, which is above every
  * position that the source may have given to a reader.  Until then the move can
  * resume below it.
+ *
+ * During a switch (switchover.h) the row has a floor, which may be 0, and one
+ * more byte.  That makes 0.5 refuse the store.  It would take writes on a
+ * follower, and scavenge what the mirror has not sent.
  */
 #ifndef STORE_BDB_TABLES_COUNTERS_H
 #define STORE_BDB_TABLES_COUNTERS_H

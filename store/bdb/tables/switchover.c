@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/be.h"
+#include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/switchover.h"
 #include "store/bdb/tables/tbl.h"
 
@@ -40,6 +41,54 @@ tbl_switchover_get(struct txn *tx, void *switchover)
 	return ERR_OK;
 }
 
+enum err
+tbl_switchover_get_phase(struct txn *tx, void *phase)
+{
+	unsigned char raw = SWITCH_NONE;
+	struct tbl_value v = {.value = &raw, .size = 1, .is_head = true};
+	const enum err e = tbl_get(tx, TABLE_COUNTERS, slice_str(KEY), &v);
+
+	*(enum switch_phase *)phase = SWITCH_NONE;
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (raw > SWITCH_TURNED_BACK)
+		return ERR_CORRUPT;
+	*(enum switch_phase *)phase = (enum switch_phase)raw;
+	return ERR_OK;
+}
+
+enum err
+tbl_switchover_require_open(struct txn *tx, void *unused)
+{
+	enum switch_phase phase;
+	const enum err e = tbl_switchover_get_phase(tx, &phase);
+
+	(void)unused;
+	return e == ERR_OK && switch_phase_refuses_writes(phase) &&
+		       !tx->is_migrating
+		   ? ERR_READ_ONLY
+		   : e;
+}
+
+enum err
+tbl_switchover_get_horizon(struct txn *tx, uint64_t *position)
+{
+	enum switch_phase phase;
+	json_t *mirror;
+	json_int_t sent;
+	enum err e = tbl_switchover_get_phase(tx, &phase);
+
+	*position = phase == SWITCH_NONE ? UINT64_MAX : 0;
+	if (e != ERR_OK || phase != SWITCH_MIRRORING ||
+	    (e = tbl_switchover_get_document(tx, "mirror", &mirror)) != ERR_OK)
+		return e;
+	if ((sent = json_integer_value(json_object_get(mirror, "position"))) >
+	    0)
+		*position = (uint64_t)sent;
+	json_decref(mirror);
+	return ERR_OK;
+}
+
 static enum err
 remove_row(struct txn *tx, struct slice key)
 {
@@ -48,10 +97,9 @@ remove_row(struct txn *tx, struct slice key)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-enum err
-tbl_switchover_put(struct txn *tx, void *switchover)
+static enum err
+write_row(struct txn *tx, const struct switchover *s)
 {
-	const struct switchover *s = switchover;
 	const size_t n = strnlen(s->peer, CONF_TEXT_MAX);
 	unsigned char raw[MAX_SIZE];
 
@@ -64,6 +112,19 @@ tbl_switchover_put(struct txn *tx, void *switchover)
 	memcpy(raw + AT_PEER, s->peer, n);
 	return tbl_put(
 	    tx, TABLE_COUNTERS, slice_str(KEY), slice(raw, AT_PEER + n));
+}
+
+/* The counters are written again, since their length depends on the phase. */
+enum err
+tbl_switchover_put(struct txn *tx, void *switchover)
+{
+	struct counters next;
+	enum err e;
+
+	if ((e = tbl_counters_get_for_update(tx, &next)) != ERR_OK ||
+	    (e = write_row(tx, switchover)) != ERR_OK)
+		return e;
+	return tbl_counters_put(tx, &next);
 }
 
 static struct slice

@@ -13,7 +13,9 @@
  *
  * In a phase that refuses writes, only a process that has called
  * store_set_migrating() can append or change a group: see
- * store/process/store.h.  The rows here can be written in any phase.
+ * store/process/store.h, and rows_begin().  The rows here can be written in any
+ * phase.  In every phase but SWITCH_NONE, 0.5 refuses the store: see
+ * counters.h.
  *
  * Errors are those of any call on a table.
  */
@@ -54,8 +56,31 @@ switch_phase_refuses_writes(enum switch_phase phase)
 	return phase != SWITCH_NONE && phase != SWITCH_MIRRORING;
 }
 
+/* Whether the peer gets this store's events, where no erasure reaches them. */
+static inline bool
+switch_phase_has_mirrored(enum switch_phase phase)
+{
+	return phase != SWITCH_NONE && phase != SWITCH_FOLLOWING;
+}
+
 /* A txn_body_f.  All is zero if there is no row.  ERR_CORRUPT. */
 enum err tbl_switchover_get(struct txn *, void *switchover);
+
+/* The same for the phase alone, which is an enum switch_phase. */
+enum err tbl_switchover_get_phase(struct txn *, void *phase);
+
+/*
+ * A txn_body_f.  ERR_READ_ONLY: the phase refuses writes, and the transaction
+ * is not a migration's.
+ */
+enum err tbl_switchover_require_open(struct txn *, void *unused);
+
+/*
+ * The position from which on a scavenge must leave all events.  The mirror has
+ * yet to send them, by "position" in the document "mirror"; and a store that
+ * refuses writes keeps all.  UINT64_MAX: none.  ERR_CORRUPT, ERR_NO_MEMORY.
+ */
+enum err tbl_switchover_get_horizon(struct txn *, uint64_t *position);
 
 /*
  * A txn_body_f.  It takes the write lock, so once it has committed, no write

@@ -234,7 +234,7 @@ static enum err
 retire_found(struct txn *tx, void *arg)
 {
 	struct sweep *s = arg;
-	struct rows rows = {.indexing = NULL};
+	struct rows rows = {.is_upkeep = true};
 	size_t i;
 	enum err e = rows_begin(&rows, tx);
 

@@ -56,7 +56,7 @@ jump_over_unknown(struct rows *rs)
 enum err
 jump_store(struct txn *tx, void *reached)
 {
-	struct rows rows = {.indexing = indexing_new()};
+	struct rows rows = {.indexing = indexing_new(), .is_upkeep = true};
 	enum err e = rows_begin(&rows, tx);
 
 	if (e == ERR_OK && reached == NULL)

@@ -90,7 +90,7 @@ write_postings(struct indexing *ix, struct posting_batch *b)
 enum err
 posting_batch_write(struct txn *tx, void *batch)
 {
-	struct rows rows = {.indexing = indexing_new()};
+	struct rows rows = {.indexing = indexing_new(), .is_upkeep = true};
 	enum err e;
 
 	tx->kind = TXN_WRITE_LATER; /* what a crash loses is computed again */

@@ -31,6 +31,7 @@ static const struct {
     {ERR_NO_MEMORY, "no memory"},
     {ERR_TAKEN, "taken"},
     {ERR_NOT_MASTER, "not master"},
+    {ERR_READ_ONLY, "read only"},
     {ERR_TOO_LARGE, "too large"},
     {ERR_UNAVAILABLE, "unavailable"},
 };

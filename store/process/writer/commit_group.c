@@ -170,6 +170,22 @@ on_submit(void *arg, unsigned int commit_ms)
 }
 
 /*
+ * The transaction still commits, with no rows.  So a refusal is the current
+ * master's, and serves submit_confirm_end() like any other outcome.
+ */
+static enum err
+refuse_changes(struct attempt *a, const struct rows *rows)
+{
+	size_t i;
+
+	for (i = 0; i < a->group->n; i++)
+		change_refuse(a->group->jobs[i]->change);
+	a->begin = a->end = rows->next.position;
+	a->skipped = 0;
+	return ERR_OK;
+}
+
+/*
  * A transaction_f that executes the changes.  Before the commit, it announces
  * the streams that are written to: see wakeup.h.
  */
@@ -190,7 +206,7 @@ apply_changes(struct txn *tx, void *arg)
 	tx->committed = on_commit;
 	tx->submitted = on_submit;
 	if ((e = rows_begin(&rows, tx)) != ERR_OK)
-		return e;
+		return e == ERR_READ_ONLY ? refuse_changes(a, &rows) : e;
 	/* Another process may have written while this one waited. */
 	tx->time = shared.now = clock_now_ticks();
 	a->begin = rows.next.position;

@@ -470,7 +470,7 @@ submit_confirm_end(struct store *st)
 	enum err e;
 
 	e = submit_change(st, &(struct change){.tasks = &t});
-	if (e != ERR_OK && e != ERR_NO_EVENT)
+	if (e != ERR_OK && e != ERR_NO_EVENT && e != ERR_READ_ONLY)
 		return e;
 	return transaction_await_end(st, t.acked);
 }

@@ -18,20 +18,20 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/connectors/rights.h"
 #include "fcgi/service/master.h"
-#include "lib/config/conf.h"
 #include "lib/clock.h"
 #include "lib/json/object.h"
 #include "store/accounts/own_event.h"
 #include "store/connectors/connector.h"
 #include "store/connectors/rebuild.h"
 #include "store/connectors/settings.h"
+#include "store/process/read_only.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
 #include "store/process/transaction.h"
 
 #define POLL_S        20
 #define ROLE_CHECK_MS 100 /* a change of role wakes no request */
-#define HOLD_CHECK_MS 500 /* nor does the start or end of a hold */
+#define HOLD_CHECK_MS 500 /* nor does a hold, or a switch */
 #define VERSION_SIZE  64
 #define REPORT_TRIES \
 	10 /* a command, or the rebuild, may write at the same time */
@@ -88,7 +88,10 @@ add_tasks(void *reply, struct connector *c)
 		   : ERR_NO_MEMORY;
 }
 
-/* It changes with the tasks, and is "none" unless this node is the master. */
+/*
+ * It changes with the tasks, and is "none" unless this node is the master and
+ * takes writes.
+ */
 static enum err
 read_version(
     struct store *st, char version[VERSION_SIZE], struct connector_hold *hold)
@@ -101,8 +104,9 @@ read_version(
 	snprintf(version, VERSION_SIZE, "none");
 	if (!role_is_master(store_role(st), &tenure))
 		return ERR_OK;
-	if ((e = transaction_read(st, tbl_connector_hold_get, hold)) != ERR_OK)
-		return e;
+	if ((e = read_only_check(st)) != ERR_OK ||
+	    (e = transaction_read(st, tbl_connector_hold_get, hold)) != ERR_OK)
+		return e == ERR_READ_ONLY ? ERR_OK : e;
 	e = own_event_read(st, slice_str(CONNECTOR_CHANGES), &unused, &number);
 	snprintf(version, VERSION_SIZE, "%" PRIu64 ".%" PRId64 ".%" PRId64,
 	    tenure, number, hold->for_person ^ hold->for_main_line);
@@ -130,8 +134,7 @@ list_tasks(struct request *r)
 	    poll_wait_or_look(r, POLL_S,
 		role_has_peers(store_role(st)) || strcmp(version, "none") == 0
 		    ? ROLE_CHECK_MS
-		: r->server->conf->backup_url != NULL ? HOLD_CHECK_MS
-						      : POLL_S * 1000))
+		    : HOLD_CHECK_MS))
 		return;
 	reply =
 	    json_pack("{ss s{} s{}}", "version", version, "tasks", "rebuilds");
@@ -289,7 +292,7 @@ accept_report(struct request *r)
 	while (e == ERR_WRONG_VERSION && tries++ < REPORT_TRIES &&
 	       role_is_master(store_role(st), NULL))
 		e = try_report(r, report);
-	if (e == ERR_CONFLICT || e == ERR_WRONG_VERSION)
+	if (e == ERR_CONFLICT || e == ERR_WRONG_VERSION || e == ERR_READ_ONLY)
 		fail_because(r, ERR_CONFLICT,
 		    "The connector or the master has changed.");
 	else if (e != ERR_OK)
