@@ -28,8 +28,10 @@
 #include "lib/logging/log.h"
 #include "lib/memory_limit.h"
 #include "store/accounts/account.h"
+#include "store/bdb/tables/switchover.h"
 #include "store/process/release_check.h"
 #include "store/process/store.h"
+#include "store/process/transaction.h"
 
 #define NO_PASSWORDS "This node accepts no passwords; sign in with a token."
 
@@ -159,6 +161,20 @@ recall_login(struct sign_in *l)
 	return ERR_NO_EVENT;
 }
 
+/* During a switch, the other server must be able to check the password. */
+static bool
+needs_new_hash(const struct server *server, const struct account *a)
+{
+	enum switch_phase phase;
+
+	return !a->is_disabled &&
+	       (a->kurrentdb_hash.n > 0 ||
+		   account_hash_is_old(a->hash, server->conf->password_cost)) &&
+	       transaction_read(
+		   server->store, tbl_switchover_get_phase, &phase) == ERR_OK &&
+	       phase == SWITCH_NONE;
+}
+
 /*
  * Replace an old kind of hash by one that account_hash() makes, and that is put
  * into hash; if that fails, the next login does it.
@@ -170,10 +186,11 @@ upgrade_hash(struct sign_in *l, struct account *a, char hash[ACCOUNT_HASH_SIZE])
 	struct account better = *a;
 	char name[LOG_QUOTE_SIZE];
 
-	if (a->is_disabled || !account_hash_is_old(a->hash, cost) ||
+	if (!needs_new_hash(l->request->server, a) ||
 	    account_hash(hash, l->basic.password, cost) != ERR_OK)
 		return;
 	better.hash = slice_str(hash);
+	better.kurrentdb_hash = slice("", 0);
 	if (account_write(l->request->server->store, &better, false) != ERR_OK)
 		return;
 	a->hash = better.hash;

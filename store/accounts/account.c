@@ -123,19 +123,26 @@ read_member(struct parsed *p, struct slice name, struct json_value v)
 	return true;
 }
 
-/* Make one text of salt and hash; there is room for it. */
+/*
+ * Make one text of salt and hash; there is room for it.  0.5 wrote that text
+ * as the password when it changed such an account.
+ */
 static void
 adopt_hash(struct parsed *p)
 {
 	size_t at = p->text.n;
 
-	if (p->account.hash.p != NULL || p->salt.n == 0 || p->hash.n == 0)
+	if (slice_starts(p->account.hash, KIND_OF_OTHERS))
+		p->account.kurrentdb_hash = p->account.hash;
+	if (p->account.kurrentdb_hash.n > 0 || p->salt.n == 0 || p->hash.n == 0)
 		return;
 	buf_add_str(&p->text, KIND_OF_OTHERS);
 	buf_add_slice(&p->text, p->salt);
 	buf_add_char(&p->text, '$');
 	buf_add_slice(&p->text, p->hash);
-	p->account.hash = slice(p->text.p + at, p->text.n - at);
+	p->account.kurrentdb_hash = slice(p->text.p + at, p->text.n - at);
+	if (p->account.hash.p == NULL)
+		p->account.hash = p->account.kurrentdb_hash;
 	buf_add_char(&p->text, '\0');
 }
 
@@ -326,6 +333,15 @@ print_groups(struct buf *b, const struct account *a)
 	buf_add_str(b, a->ngroups > 0 ? "\n  ]" : "]");
 }
 
+static void
+print_kurrentdb_hash(struct buf *b, struct slice text)
+{
+	struct slice hash = slice_from(text, strlen(KIND_OF_OTHERS));
+
+	print_text(b, "salt", slice_take(&hash, '$'));
+	print_text(b, "hash", hash);
+}
+
 void
 account_print(struct buf *b, const struct account *a)
 {
@@ -334,6 +350,8 @@ account_print(struct buf *b, const struct account *a)
 	if (a->full_name.p != NULL)
 		print_text(b, "fullName", a->full_name);
 	print_text(b, "password", a->hash);
+	if (a->kurrentdb_hash.n > 0)
+		print_kurrentdb_hash(b, a->kurrentdb_hash);
 	if (a->is_disabled)
 		buf_add_str(b, ",\n  \"disabled\": true");
 	if (a->groups != NULL)
@@ -486,6 +504,42 @@ account_hash(
 	    !run_crypt(out, password, setting))
 		return ERR_IO;
 	return ERR_OK;
+}
+
+void
+account_hash_for_kurrentdb(char out[ACCOUNT_HASH_SIZE], struct slice password)
+{
+	uint8_t salt[SALT_SIZE], hash[SHA1_DIGEST_SIZE];
+	char *end = stpcpy(out, KIND_OF_OTHERS);
+
+	arc4random_buf(salt, sizeof(salt));
+	pbkdf2_hmac_sha1(password.n, (const uint8_t *)password.p, ROUNDS,
+	    sizeof(salt), salt, sizeof(hash), hash);
+	base64_encode_raw(end, sizeof(salt), salt);
+	end += BASE64_ENCODE_RAW_LENGTH(sizeof(salt));
+	*end++ = '$';
+	base64_encode_raw(end, sizeof(hash), hash);
+	end[BASE64_ENCODE_RAW_LENGTH(sizeof(hash))] = '\0';
+	explicit_bzero(hash, sizeof(hash));
+}
+
+bool
+account_record_has_kurrentdb_hash(struct slice data)
+{
+	bool has_salt = false, has_hash = false;
+	struct json_value document, v;
+	struct json_iter it;
+	struct slice name;
+
+	if (!json_parse(&document, data, NULL))
+		return false;
+	for (json_iter_init(&it, document); json_iter_member(&it, &name, &v);) {
+		if (v.kind != JSON_KIND_STRING || slice_is(v.text, "\"\""))
+			continue;
+		has_salt |= slice_is(name, "salt");
+		has_hash |= slice_is(name, "hash");
+	}
+	return has_salt && has_hash;
 }
 
 bool

@@ -5,6 +5,8 @@
  * loginName, fullName, password (a crypt(5) hash), groups, and "disabled": true
  * when it is disabled.  One that Event Store wrote has salt and hash in place
  * of password; both are taken until the first login, see account_hash_is_old().
+ * During a switch they stay, and a new password gets them beside its own hash,
+ * so that the other server can check it.
  *
  * Who uses this links libcrypt.
  */
@@ -45,9 +47,10 @@ struct account_mark {
 
 struct account {
 	struct slice login;
-	struct slice full_name;     /* p NULL: it has none */
-	struct slice hash;          /* a NUL stands behind it */
-	const struct slice *groups; /* NULL: none were given */
+	struct slice full_name;      /* p NULL: it has none */
+	struct slice hash;           /* a NUL stands behind it */
+	struct slice kurrentdb_hash; /* of the same password; may be empty */
+	const struct slice *groups;  /* NULL: none were given */
 	size_t ngroups;
 	bool is_disabled;
 	bool has_exact_names; /* its store has: see case_sensitivity.h */
@@ -124,6 +127,14 @@ bool account_has_password(
  */
 enum err account_hash(
     char out[ACCOUNT_HASH_SIZE], struct slice password, unsigned int cost);
+
+/* A new hash for kurrentdb_hash, of a password that is valid. */
+void account_hash_for_kurrentdb(
+    char out[ACCOUNT_HASH_SIZE], struct slice password);
+
+/* Whether the data of an account's event has a hash that KurrentDB can check.
+ */
+bool account_record_has_kurrentdb_hash(struct slice data);
 
 /* Whether a hash is of another kind or cost than account_hash() makes. */
 bool account_hash_is_old(struct slice hash, unsigned int cost);

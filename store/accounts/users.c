@@ -15,6 +15,7 @@
 #include "store/accounts/own_event.h"
 #include "store/accounts/users.h"
 #include "store/audit/record.h"
+#include "store/bdb/tables/switchover.h"
 #include "store/process/transaction.h"
 #include "store/process/writer/submit.h"
 #include "store/read/stream.h"
@@ -235,18 +236,41 @@ write_audited(
 	return e;
 }
 
+struct hashes {
+	char own[ACCOUNT_HASH_SIZE], kurrentdb[ACCOUNT_HASH_SIZE];
+};
+
+/* Give an account a password.  It borrows the hashes. */
+static enum err
+hash_password(const struct users *u, struct account *a, struct hashes *h,
+    struct slice password)
+{
+	enum switch_phase phase;
+	enum err e;
+
+	if ((e = account_hash(h->own, password, u->cost)) != ERR_OK ||
+	    (e = transaction_read(
+		 u->store, tbl_switchover_get_phase, &phase)) != ERR_OK)
+		return e;
+	h->kurrentdb[0] = '\0';
+	if (phase != SWITCH_NONE)
+		account_hash_for_kurrentdb(h->kurrentdb, password);
+	a->hash = slice_str(h->own);
+	a->kurrentdb_hash = slice_str(h->kurrentdb);
+	return ERR_OK;
+}
+
 static enum err
 write_account(const struct users *u, const struct user_wish *w, int64_t last)
 {
-	char hash[ACCOUNT_HASH_SIZE];
+	struct hashes hashes;
 	struct account a = {.login = w->login,
 	    .full_name = w->full_name,
 	    .groups = w->groups,
 	    .ngroups = w->ngroups,
 	    .mark.number = last};
-	enum err e = account_hash(hash, w->password, u->cost);
+	const enum err e = hash_password(u, &a, &hashes, w->password);
 
-	a.hash = slice_str(hash);
 	return e == ERR_OK ? write_audited(u, &a, "AccountCreated", true) : e;
 }
 
@@ -297,7 +321,7 @@ users_create(
 struct new_password {
 	struct slice wanted;
 	struct slice current; /* p NULL: need not be known */
-	char hash[ACCOUNT_HASH_SIZE];
+	struct hashes hashes;
 };
 
 /* What is to become of an account; what is NULL stays as it is. */
@@ -342,10 +366,7 @@ change_password(
 
 	if (n->current.p != NULL)
 		e = check_current(u, a, n);
-	if (e == ERR_OK)
-		e = account_hash(n->hash, n->wanted, u->cost);
-	a->hash = slice_str(n->hash);
-	return e;
+	return e == ERR_OK ? hash_password(u, a, &n->hashes, n->wanted) : e;
 }
 
 static const char *
