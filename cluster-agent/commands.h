@@ -42,9 +42,9 @@
  *              requested first, which with {"removeSetAside": true} removes
  *              them.  Refused as "not master", or as "scavenge" is, but never
  *              as "taken".  With a "backup_url" it has "backup".  For that and
- *              for "skipped", see fcgi/openapi.json.
- *   group_history  {"stepSeconds": N}.  Before that, the samples of the
- *              request's "stream" and "group" from "sinceMs" (since 1970) on
+ *              for "skipped", "heldBack" and "oldServer", see
+ * fcgi/openapi.json. group_history  {"stepSeconds": N}.  Before that, the
+ * samples of the request's "stream" and "group" from "sinceMs" (since 1970) on
  *              come as progress, oldest first: {"samples": [[seconds since
  *              1970, delivered, backlog], ...]}.
  *   cluster    {"members": [...]}: those of "nodes", the other members, and

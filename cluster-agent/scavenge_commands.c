@@ -14,6 +14,7 @@
 #include "lib/clock.h"
 #include "lib/logging/log.h"
 #include "store/process/ipc/control.h"
+#include "store/process/read_only.h"
 #include "store/process/release_check.h"
 
 #define PROGRESS_MS 250  /* from one line to the next */
@@ -62,11 +63,17 @@ name_pass(
 
 /* For what scavenger_ask() has returned. */
 static void
-refuse_pass(struct control_client *cl, enum err e)
+refuse_pass(struct control_client *cl, const struct agent *c, enum err e)
 {
 	char why[CONTROL_WHY_SIZE];
+	struct buf text = {0};
 
-	if (e == ERR_NOT_MASTER) {
+	if (e == ERR_READ_ONLY) {
+		read_only_explain(&text, c->store);
+		snprintf(why, sizeof(why), "%.*s", (int)text.n, text.p);
+		buf_fini(&text);
+		control_refuse(cl, e, why);
+	} else if (e == ERR_NOT_MASTER) {
 		control_refuse(cl, e,
 		    "This node is not the master: send this to the master.");
 	} else if (e == ERR_BUSY) {
@@ -106,7 +113,7 @@ scavenge_commands_purge(
 	else if (json_is_true(begin) &&
 		 (e = scavenger_ask(c->scavenger, &pass)) != ERR_OK &&
 		 e != ERR_TAKEN)
-		refuse_pass(cl, e);
+		refuse_pass(cl, c, e);
 	else if ((e = purger_report(c->purger, &report)) != ERR_OK)
 		control_refuse(cl, e, "The store cannot be read just now.");
 	else
@@ -173,17 +180,17 @@ pass_on(struct control_client *cl, const struct agent *c, const json_t *request)
 }
 
 static void
-start_pass(struct control_client *cl, struct scavenger *sc,
+start_pass(struct control_client *cl, const struct agent *c,
     struct scavenger_pass pass, bool waits)
 {
 	const bool accepts_running = pass.is_recorded;
-	const enum err e = scavenger_ask(sc, &pass);
+	const enum err e = scavenger_ask(c->scavenger, &pass);
 	const bool is_new = e == ERR_OK || (e == ERR_TAKEN && pass.is_joined);
 
 	if (!is_new && (e != ERR_TAKEN || !accepts_running))
-		refuse_pass(cl, e);
+		refuse_pass(cl, c, e);
 	else if (waits)
-		follow_pass(cl, sc, pass.number);
+		follow_pass(cl, c->scavenger, pass.number);
 	else
 		name_pass(cl, &pass, is_new);
 }
@@ -225,11 +232,11 @@ scavenge_commands_start(
 	    (!pass.is_sync_only && pass_on(cl, c, request)))
 		return;
 	if (!waits || pass.asker == 0) {
-		start_pass(cl, c->scavenger, pass, waits);
+		start_pass(cl, c, pass, waits);
 		return;
 	}
 	if (atomic_fetch_add(&c->waiters, 1) < MAX_WAITERS)
-		start_pass(cl, c->scavenger, pass, true);
+		start_pass(cl, c, pass, true);
 	else
 		control_refuse(cl, ERR_TAKEN,
 		    "The store is already being scavenged, and too many nodes "

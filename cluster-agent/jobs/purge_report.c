@@ -11,6 +11,7 @@
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "store/bdb/tables/streams.h"
+#include "store/bdb/tables/switchover.h"
 #include "store/maintenance/scavenge.h"
 
 /* Of a report, so that it fits a line of the control socket. */
@@ -23,6 +24,8 @@ struct report {
 	const struct cluster_purge *nodes;
 	size_t n;
 	struct purge_requests requests;
+	struct switchover switchover;
+	uint64_t held;    /* events that the purge has left for the switch */
 	json_t *skipped;  /* the names of streams */
 	size_t max_names; /* in each list; with 0, no node has an error */
 };
@@ -50,6 +53,9 @@ read_report(struct txn *tx, void *arg)
 	enum err e = purge_report_read(tx, &r->requests);
 	size_t i, n;
 
+	if (e == ERR_OK &&
+	    (e = tbl_switchover_get(tx, &r->switchover)) == ERR_OK)
+		e = tbl_purge_get_held(tx, &r->held);
 	json_array_clear(r->skipped);
 	for (i = 0; e == ERR_OK && i < PURGE_MAX_SKIPPED_IDS && ids[i] != 0;
 	     i++)
@@ -166,6 +172,22 @@ add_backup(json_t *report, const struct report *r)
 		"waitsFor", wait));
 }
 
+static void
+add_switch(json_t *report, const struct report *r)
+{
+	const struct purge_row *row = &r->requests.row;
+
+	if (switch_phase_has_mirrored(r->switchover.phase))
+		json_object_set_new(report, "oldServer",
+		    json_pack("{s:s, s:s}", "url", r->switchover.peer, "state",
+			"not-reached"));
+	if (r->held == 0 || row->requested > row->ready)
+		return;
+	json_object_set_new(
+	    report, "heldBack", json_integer((json_int_t)r->held));
+	json_object_set_new(report, "isComplete", json_false());
+}
+
 static json_t *
 describe_purge(const struct report *r)
 {
@@ -182,6 +204,7 @@ describe_purge(const struct report *r)
 	report = json_pack("{s:o, s:b, s:o, s:o*}", "requested",
 	    purge_report_time(request), "isComplete", is_complete, "nodes",
 	    list, "skipped", describe_skips(r));
+	add_switch(report, r);
 	if (r->node->backup != NULL)
 		add_backup(report, r);
 	if (r->node->conf->copy)

@@ -68,6 +68,7 @@ struct purger {
 	struct purge_skips skips; /* of its last scavenge */
 	bool has_looked;          /* for those of earlier ones */
 	unsigned int looked_at;   /* reclaimer_count_mended() then */
+	uint64_t held;            /* events that its last scavenge held back */
 
 	/* The last failure. */
 	struct purge_row failed_row;
@@ -301,6 +302,7 @@ purger_note_scavenge(struct purger *p, const struct scavenge *s)
 	static_assert(sizeof(p->skips.ids) == sizeof(s->damaged_ids), "");
 	p->skips = (struct purge_skips){
 	    .streams = s->damaged, .has_indexes = s->has_skipped_indexes};
+	p->held = s->held;
 	memcpy(p->skips.ids, s->damaged_ids, sizeof(p->skips.ids));
 	if (e != ERR_OK || purge_has_skips(&p->skips) ||
 	    !purge_has_skips(&r.skips) || r.row.requested > r.row.ready)
@@ -321,6 +323,7 @@ set_obstacle(struct purger *p, const struct purge_obstacle *obstacle)
 struct readiness {
 	int64_t request; /* 0: write the row as it is */
 	struct purge_skips skips;
+	uint64_t held;
 };
 
 /* A txn_body_f. */
@@ -337,7 +340,8 @@ put_ready(struct txn *tx, void *arg)
 	    (e = tbl_backup_get(tx, &backup)) == ERR_OK) {
 		r->skips.is_for_backup = backup.purge_requested > row.ready;
 		row.ready = r->request;
-		e = tbl_purge_put_skips(tx, &r->skips);
+		if ((e = tbl_purge_put_skips(tx, &r->skips)) == ERR_OK)
+			e = tbl_purge_put_held(tx, r->held);
 	}
 	return e == ERR_OK ? tbl_purge_put(tx, &row) : e;
 }
@@ -350,7 +354,7 @@ purger_prepare(
 
 	if (e == ERR_OK)
 		e = txn_run_once(p->env, TXN_WRITE, put_ready,
-		    &(struct readiness){request, p->skips});
+		    &(struct readiness){request, p->skips, p->held});
 	if (e == ERR_OK)
 		set_obstacle(p, &(struct purge_obstacle){0});
 	return e;

@@ -13,13 +13,14 @@ scavenge_report(const struct scavenge *s)
 	    [SCAVENGE_SWEEPING] = "sweeping",
 	    [SCAVENGE_PURGING] = "purging"};
 
-	return json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
+	return json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o*}",
 	    "phase", phases[s->phase], "streams", (json_int_t)s->streams,
 	    "events", (json_int_t)s->events, "bytes", (json_int_t)s->bytes,
 	    "ids", (json_int_t)s->ids, "damaged",
 	    (json_int_t)s->damaged + s->has_skipped_indexes, "bytesBefore",
 	    (json_int_t)s->bytes_before, "bytesAfter",
-	    (json_int_t)s->bytes_after, "milliseconds", (json_int_t)s->ms);
+	    (json_int_t)s->bytes_after, "milliseconds", (json_int_t)s->ms,
+	    "heldBack", s->held > 0 ? json_integer((json_int_t)s->held) : NULL);
 }
 
 const char *

@@ -21,6 +21,7 @@
 #include "lib/mutex.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/switchover.h"
 #include "store/index/user/failures.h"
 #include "store/maintenance/erasure/index_sweep.h"
 #include "store/maintenance/index_trim.h"
@@ -98,6 +99,13 @@ has_role(const struct scavenger *sc)
 	return view.kind != ROLE_NONE;
 }
 
+static bool
+is_read_only(const struct scavenger *sc)
+{
+	return txn_run_once(sc->env, TXN_READ, tbl_switchover_require_open,
+		   NULL) == ERR_READ_ONLY;
+}
+
 /*
  * Midway through a move, old metadata hides events that later metadata shows
  * again.  Moved projections also need hidden events until they have resumed.
@@ -107,9 +115,9 @@ is_moving_in(const struct scavenger *sc)
 {
 	struct counters now;
 
-	return txn_run_once(sc->env, TXN_READ, tbl_counters_read, &now) ==
-		   ERR_OK &&
-	       now.floor != 0;
+	return is_read_only(sc) || (txn_run_once(sc->env, TXN_READ,
+					tbl_counters_read, &now) == ERR_OK &&
+				       now.floor != 0);
 }
 
 bool
@@ -230,7 +238,7 @@ record_pass(struct scavenger *sc,
 	if (sc->history == NULL || !scavenger_is_master(sc))
 		return;
 	if ((e = record(sc->history, pass)) != ERR_OK && e != sc->recorded &&
-	    e != ERR_UNAVAILABLE)
+	    e != ERR_UNAVAILABLE && e != ERR_READ_ONLY)
 		log_warn(
 		    "scavenge", "cannot update $scavenges: %s", err_text(e));
 	sc->recorded = e;
@@ -392,6 +400,9 @@ log_pass(const struct scavenge *s, enum err e)
 		log_warn("scavenge", "aborted: %s", err_text(e));
 	else if (s->damaged > 0 || s->has_skipped_indexes)
 		log_error("scavenge", SCAVENGE_SKIPPED_TEXT);
+	if (s->held > 0)
+		log_info("scavenge", "%llu " SCAVENGE_HELD_TEXT,
+		    (unsigned long long)s->held);
 	log_info("scavenge",
 	    "events=%llu bytes=%llu streams=%llu files=%llu->%llu ms=%lld",
 	    (unsigned long long)s->events, (unsigned long long)s->bytes,
@@ -709,6 +720,8 @@ scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
 
 	if (!(pass->is_sync_only ? has_role(sc) : scavenger_is_master(sc)))
 		return ERR_NOT_MASTER;
+	if (may_join && is_read_only(sc))
+		return ERR_READ_ONLY;
 	if (!disk_space_allows_upkeep(sc->env, 0))
 		return ERR_DISK_FULL;
 	mutex_lock(&sc->mutex);

@@ -82,7 +82,8 @@ struct scavenger_pass {
  * one already, which is then recorded if asked.  Another follows it if it does
  * not purge, or with pass->must_purge.  ERR_BUSY: see scavenger_hold().
  * ERR_DISK_FULL: see disk_space_allows_upkeep().  ERR_NOT_MASTER.  The errors
- * of purger_request().
+ * of purger_request().  ERR_READ_ONLY: the store takes no writes, and the pass
+ * is for more than a purge of what has been erased or removed.
  *
  * Operators scavenge one node after the other.  So a node that has not asked
  * for the running pass yet joins it, with ERR_TAKEN and pass->is_joined: the

@@ -131,12 +131,19 @@ print_leftovers(const json_t *result, bool with_copies)
 static void
 print_result(const json_t *result, const struct ctl_args *args)
 {
+	const char *old_server = ctl_text_of(result, "oldServer");
+
 	printf(LABEL "%lld\n", "events", ctl_text_number(result, "events"));
 	printf(LABEL "%lld\n", "streams", ctl_text_number(result, "streams"));
 	printf(LABEL "%lld\n", "bytes", ctl_text_number(result, "bytes"));
 	printf(LABEL "%lld\n", "already erased",
 	    ctl_text_number(result, "alreadyErased"));
 	print_leftovers(result, args->with_copies);
+	if (old_server[0] != '\0') {
+		printf(LABEL, "old server");
+		ctl_text_print(stdout, slice_str(old_server));
+		puts("; not reached: it keeps what it has of these events");
+	}
 	if (args->dry_run)
 		puts("This was a dry run: nothing was erased.");
 	else if (ctl_text_number(result, "events") > 0)

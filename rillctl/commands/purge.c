@@ -17,6 +17,7 @@
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
+#include "store/maintenance/scavenge.h"
 #include "store/process/ipc/control.h"
 
 #define ROUTE      "/admin/purge"
@@ -176,6 +177,8 @@ print_report(const struct watch *w)
 		putchar('\n');
 		rows = json_copy(json_object_get(w->report, "nodes"));
 		json_array_append(rows, json_object_get(w->report, "backup"));
+		json_array_append(
+		    rows, json_object_get(w->report, "oldServer"));
 		ctl_table_print(&table, rows);
 		json_decref(rows);
 	}
@@ -283,12 +286,19 @@ explain_blocked(const json_t *report, int status)
 								     : EX_OK;
 }
 
-/* The purge of a copy is complete without them. */
+/* A purge is complete without a copy's original, or a switch's old server. */
 static void
 name_unreached(const json_t *report)
 {
 	const char *url = ctl_text_of(json_object_get(report, "backup"), "url");
+	const json_t *old = json_object_get(report, "oldServer");
 
+	if (old != NULL)
+		ctl_text_fail(0,
+		    "purges do not reach the old server at %s; it keeps what "
+		    "was erased until you remove it there, or retire that "
+		    "server",
+		    ctl_text_of(old, "url"));
 	if (json_is_true(json_object_get(report, "isCopy")))
 		ctl_text_fail(0,
 		    "this node is a copy, so its purges do not reach the "
@@ -322,6 +332,12 @@ run_purge(struct watch *w, bool begins)
 			: "run `rillctl set-aside` there to see what only that "
 			  "store has, and `rillctl purge --remove-set-aside` "
 			  "to delete all such stores");
+	if (status == EX_OK && (begins || !w->args->json) &&
+	    ctl_text_number(w->report, "heldBack") > 0)
+		status = ctl_text_fail(begins ? EX_TEMPFAIL : EX_OK,
+		    "the purge covers all that was erased, but must be "
+		    "repeated: %lld " SCAVENGE_HELD_TEXT,
+		    ctl_text_number(w->report, "heldBack"));
 	if (status == EX_OK && begins && count_nodes(w->report, "away") > 0)
 		status = ctl_text_fail(EX_TEMPFAIL,
 		    "the purge is not complete: a node is away, and will purge "

@@ -9,6 +9,7 @@
 #include "lib/terminal/table.h"
 #include "lib/terminal/text.h"
 #include "rillctl/terminal/report.h"
+#include "store/maintenance/scavenge.h"
 
 double
 ctl_report_mib(const json_t *line, const char *name)
@@ -156,6 +157,9 @@ ctl_report_scavenged(const json_t *r, bool as_json)
 	    ctl_report_mib(r, "bytesBefore"), ctl_report_mib(r, "bytesAfter"));
 	printf("time        %.1f s\n",
 	    (double)ctl_text_number(r, "milliseconds") / 1000);
+	if (ctl_text_number(r, "heldBack") > 0)
+		printf("held back   %lld " SCAVENGE_HELD_TEXT "\n",
+		    ctl_text_number(r, "heldBack"));
 	if (ctl_text_number(r, "damaged") > 0)
 		printf("damaged     %lld places left unchanged; "
 		       "`rillctl purge-status` names them\n",

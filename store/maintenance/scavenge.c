@@ -154,6 +154,7 @@ write_batch(struct pass *p)
 	p->s->events += b->events;
 	p->s->bytes += b->bytes;
 	p->s->ids += b->ids;
+	p->s->held += b->held;
 	b->nparts = p->batch_rows = p->batch_bytes = 0;
 	return ask_to_go_on(p);
 }

@@ -8,6 +8,9 @@
  * behind one that is shown.  It goes too, unless it is the stream's last. Their
  * space comes back when their segments are rewritten: see reclaim.h.
  *
+ * During a switch, what the mirror has not sent stays, and a store that takes
+ * no writes keeps everything: see store/bdb/tables/switchover.h.
+ *
  * Event ids stay known, so that a late repeat is still recognised; except
  * those of a stream that is deleted for good, which nobody can write to.  A
  * stream's record, and the number it goes on with, stay; but see
@@ -53,6 +56,7 @@ struct scavenge {
 	uint64_t events;  /* events removed */
 	uint64_t bytes;   /* bytes of their records */
 	uint64_t ids;     /* event ids removed */
+	uint64_t held;    /* hidden events that stay for a switch */
 	uint64_t damaged; /* streams that were skipped: see the log */
 	uint64_t damaged_ids[SCAVENGE_MAX_NAMED]; /* of the first of them */
 	bool has_skipped_indexes; /* for damage; the agent sets it */
@@ -74,6 +78,11 @@ uint64_t scavenge_count_bytes(struct env *);
 
 /* The "error" that the agent reports for a pass that a client has stopped. */
 #define SCAVENGE_STOPPED_TEXT "stopped on request"
+
+/* Why events were held back; it follows their number. */
+#define SCAVENGE_HELD_TEXT                                                 \
+	"hidden events stay until the mirror has sent them, or this node " \
+	"takes writes; see `rillctl switch`"
 
 /* What a message about damage ends with. */
 #define SCAVENGE_REPAIR_TEXT                                              \

@@ -5,6 +5,7 @@
 #include "store/bdb/tables/retired.h"
 #include "store/bdb/tables/scavenged.h"
 #include "store/bdb/tables/sweep_queue.h"
+#include "store/bdb/tables/switchover.h"
 #include "store/index/removal.h"
 #include "store/maintenance/scavenge_batch.h"
 #include "store/write/rows.h"
@@ -14,6 +15,7 @@ struct work {
 	struct scavenge_batch *batch;
 	struct rows rows;
 	struct page *page;
+	uint64_t horizon; /* events from this position on stay */
 	bool knows_sizes; /* nothing was erased since the plan */
 	bool reads_acls;  /* of metadata that it removes */
 	bool queues;      /* indexes for the sweep, by these rules */
@@ -85,6 +87,18 @@ remove_victim(struct work *w, struct target *t, const struct batch_part *p,
 	if (e == ERR_OK)
 		e = rows_remove_first(&w->rows, t, bytes);
 	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
+}
+
+/* Those below the horizon; the others are counted as held back. */
+static size_t
+count_released(struct work *w, const struct batch_part *p)
+{
+	size_t n = p->nvictims;
+
+	while (n > 0 && p->victims[n - 1].position >= w->horizon)
+		n--;
+	w->batch->held += p->nvictims - n;
+	return n;
 }
 
 /*
@@ -161,13 +175,18 @@ remove_behind(struct work *w, struct target *t, const struct batch_part *p)
 }
 
 static enum err
-write_part(struct work *w, const struct batch_part *p)
+write_part(struct work *w, const struct batch_part *planned)
 {
+	struct batch_part released = *planned;
+	const struct batch_part *p = &released;
 	size_t ids = p->max_ids;
 	struct target t;
-	enum err e = target_load(w->rows.tx, &t, p->stream->name);
+	enum err e;
 
-	if (e != ERR_OK)
+	released.nvictims = count_released(w, planned);
+	if (released.nvictims == 0 && planned->nvictims > 0)
+		return ERR_OK;
+	if ((e = target_load(w->rows.tx, &t, p->stream->name)) != ERR_OK)
 		return e;
 	if (t.record.id != p->stream->id)
 		return ERR_CORRUPT;
@@ -182,11 +201,13 @@ enum err
 scavenge_batch_write(struct txn *tx, void *batch)
 {
 	struct scavenge_batch *b = batch;
-	struct work w = {.batch = b, .page = page_new()};
+	struct work w = {
+	    .batch = b, .rows.is_upkeep = true, .page = page_new()};
 	enum err e = rows_begin(&w.rows, tx);
 
-	b->events = b->bytes = b->ids = b->parts_done = 0;
-	if (e == ERR_OK)
+	b->events = b->bytes = b->ids = b->held = b->parts_done = 0;
+	if (e == ERR_OK &&
+	    (e = tbl_switchover_get_horizon(tx, &w.horizon)) == ERR_OK)
 		e = read_index_state(tx, &w);
 	while (e == ERR_OK && b->parts_done < b->nparts &&
 	       (e = write_part(&w, &b->parts[b->parts_done])) == ERR_OK)

@@ -28,7 +28,7 @@ struct scavenge_batch {
 
 	/* What it did. */
 	size_t parts_done; /* after an error, the next one has failed */
-	uint64_t events, bytes, ids;
+	uint64_t events, bytes, ids, held;
 	bool used_plan; /* false: it had to read the events, which is slow */
 };
 

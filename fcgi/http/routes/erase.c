@@ -19,10 +19,12 @@
 #include "lib/alloc.h"
 #include "lib/identity.h"
 #include "lib/logging/log.h"
+#include "store/bdb/tables/switchover.h"
 #include "store/connectors/senders.h"
 #include "store/events/tag.h"
 #include "store/maintenance/erasure/erase.h"
 #include "store/maintenance/erasure/parked_scan.h"
+#include "store/process/transaction.h"
 #include "store/projections/partition_scan.h"
 #include "store/projections/traces.h"
 
@@ -239,6 +241,16 @@ print_senders(struct json_out *o, const struct senders *s)
 }
 
 static void
+print_old_server(struct json_out *o, struct store *st)
+{
+	struct switchover s;
+
+	if (transaction_read(st, tbl_switchover_get, &s) == ERR_OK &&
+	    switch_phase_has_mirrored(s.phase))
+		json_out_string_member(o, "oldServer", slice_str(s.peer));
+}
+
+static void
 print_result(
     struct request *r, const struct erase *er, const struct findings *f)
 {
@@ -256,6 +268,7 @@ print_result(
 	print_partitions(&o, &f->partitions);
 	print_parked(&o, &f->parked);
 	print_senders(&o, &f->senders);
+	print_old_server(&o, r->server->store);
 	json_out_bool_member(&o, "moreCopies",
 	    f->traces.has_more || f->partitions.has_more ||
 		f->parked.n == PARKED_SCAN_MAX);

@@ -29,6 +29,7 @@ static const struct {
     {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\160")}, /* connector_hold.h */
     {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\161")}, /* backup_rows.h */
     {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\164")}, /* purge.h */
+    {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\165")},
     {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\170")},
     {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\173")},
     {TABLE_INDEXES, ROW_OWN_STATE, PREFIX("\0\177")},

@@ -12,6 +12,8 @@
 #define REMOVALS_KEY  slice("\0\173", 2)
 #define REMOVALS_SIZE 40
 
+#define HELD_KEY slice("\0\165", 2)
+
 #define SKIPS_KEY  slice("\0\164", 2)
 #define SKIPS_IDS  10 /* where they begin */
 #define SKIPS_SIZE (SKIPS_IDS + 8 * PURGE_MAX_SKIPPED_IDS)
@@ -136,4 +138,28 @@ tbl_purge_put_skips(struct txn *tx, const struct purge_skips *s)
 	for (i = 0; i < PURGE_MAX_SKIPPED_IDS; i++)
 		be_put64(raw + SKIPS_IDS + 8 * i, s->ids[i]);
 	return tbl_put(tx, TABLE_INDEXES, SKIPS_KEY, slice(raw, sizeof(raw)));
+}
+
+enum err
+tbl_purge_get_held(struct txn *tx, uint64_t *events)
+{
+	unsigned char raw[VARINT_MOST];
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	const enum err e = tbl_get(tx, TABLE_INDEXES, HELD_KEY, &v);
+
+	*events = 0;
+	if (e == ERR_OK)
+		return tbl_number_read(slice(raw, v.n), events);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+tbl_purge_put_held(struct txn *tx, uint64_t events)
+{
+	unsigned char raw[VARINT_MOST];
+	const enum err e = events > 0 ? tbl_put(tx, TABLE_INDEXES, HELD_KEY,
+					    tbl_number(raw, events))
+				      : tbl_delete(tx, TABLE_INDEXES, HELD_KEY);
+
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }

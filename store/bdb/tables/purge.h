@@ -24,6 +24,11 @@
  *
  *   key     NUL, 116
  *   value   streams 8 | indexes 1 | backup 1 | 8 stream ids, 8 each
+ *
+ * And the events that it had to leave for a switch, if any.
+ *
+ *   key     NUL, 117
+ *   value   their number v
  */
 #ifndef STORE_BDB_TABLES_PURGE_H
 #define STORE_BDB_TABLES_PURGE_H
@@ -90,5 +95,12 @@ purge_has_skips(const struct purge_skips *s)
 /* A txn_body_f, whose arg is the struct purge_skips.  ERR_CORRUPT. */
 enum err tbl_purge_get_skips(struct txn *, void *skips);
 enum err tbl_purge_put_skips(struct txn *, const struct purge_skips *);
+
+/*
+ * How many hidden events the last purge has left for a switch: see
+ * tbl_switchover_get_horizon().  It is not complete then.  ERR_CORRUPT.
+ */
+enum err tbl_purge_get_held(struct txn *, uint64_t *events);
+enum err tbl_purge_put_held(struct txn *, uint64_t events);
 
 #endif

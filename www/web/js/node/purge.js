@@ -5,9 +5,9 @@ import { confirmed, fill, h, notify } from "../dom.js";
 import { when } from "../widgets/time.js";
 
 /** @typedef {{ url: string, state: string, error?: string, setAside?: string[], moreSetAside?: number }} NodePurge */
-/** @typedef {{ requested: string | null, isComplete: boolean, nodes: NodePurge[], backup?: NodePurge, skipped?: { names?: string[], error: string } }} Purge */
+/** @typedef {{ requested: string | null, isComplete: boolean, nodes: NodePurge[], backup?: NodePurge, oldServer?: NodePurge, heldBack?: number, skipped?: { names?: string[], error: string } }} Purge */
 
-const STYLES = new Map([["complete", "good"], ["waiting", "idle"], ["away", "warn"], ["set-aside", "warn"], ["kept", "idle"], ["blocked", "warn"]]);
+const STYLES = new Map([["complete", "good"], ["waiting", "idle"], ["away", "warn"], ["set-aside", "warn"], ["kept", "idle"], ["blocked", "warn"], ["not-reached", "warn"]]);
 
 /** @param {boolean} [removesSetAside] */
 export async function startPurge(removesSetAside = false) {
@@ -22,15 +22,16 @@ function listSetAside(nodes) {
 }
 
 /** @param {Purge} purge */
-function describe({ requested, isComplete, nodes, backup, skipped }) {
+function describe({ requested, isComplete, nodes, backup, oldServer, heldBack, skipped }) {
   const stores = listSetAside(nodes);
   const aside = stores.length === 0 ? [] : [h("p", null, "Stores that are set aside may still hold the data:"),
     h("ul", { class: "purges", "aria-label": "Set aside" }, stores)];
   if (requested === null) return [h("p", null, "No purge has been requested yet."), ...aside];
   return [h("p", null, "Requested ", when(requested), isComplete ? ", and complete." : ", and not complete yet."),
-    h("ul", { class: "purges" }, nodes.concat(backup ?? []).map(({ url, state }) => h("li", null, h("span", { class: `tag ${STYLES.get(state) ?? ""}` }, state), url))),
+    h("ul", { class: "purges" }, nodes.concat(backup ?? [], oldServer ?? []).map(({ url, state }) => h("li", null, h("span", { class: `tag ${STYLES.get(state) ?? ""}` }, state), url))),
     ...nodes.filter(({ error }) => error).map(({ url, error }) => h("p", { class: "fault" }, `${url}: ${error}`)),
     ...(skipped ? [h("p", { class: "fault" }, skipped.error), h("ul", { class: "purges", "aria-label": "Skipped" }, (skipped.names ?? []).map((name) => h("li", null, name)))] : []),
+    ...(heldBack ? [h("p", { class: "fault" }, `${heldBack} hidden events stay until the mirror has sent them, or this node takes writes. Purge again then.`)] : []),
     ...(backup?.error ? [h("p", { class: "fault" }, backup.error)] : []), ...aside];
 }
 
