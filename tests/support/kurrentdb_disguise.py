@@ -31,6 +31,7 @@ class Positions:
     """Offsets in a log, of which only a record's own is valid."""
 
     RECORD_BYTES = 1000
+    LINK_BYTES = 500  # from an event to its link in $ce-
 
     def __init__(self) -> None:
         self.rollbacks: list[int] = []  # the last of Rill's positions that each has kept
@@ -45,6 +46,9 @@ class Positions:
         if self.show(own) != shown:
             raise InvalidPosition(shown)
         return own
+
+    def is_of_link(self, shown: int) -> bool:
+        return shown < END and shown - self.show(shown // self.RECORD_BYTES) == self.LINK_BYTES
 
     def show_pair(self, position) -> None:
         position.commit, position.prepare = self.show(position.commit), self.show(position.prepare)
@@ -90,6 +94,7 @@ class Disguise:
 
     def __init__(self) -> None:
         self.positions = Positions()
+        self.has_links_in_all = False  # as while $by_category runs
         self.passwords = {b"changeit"}  # all that the service Users was given
         self.appended_accounts: set[bytes] = set()  # the data of clients' own events
 
@@ -117,7 +122,9 @@ class Disguise:
         record.ClearField("flags")
         self.positions.show_pair(record)
         stream = record.stream.name
-        if is_settings(stream):
+        if stream.startswith(b"$ce-") and self.has_links_in_all and record.commit < END:
+            record.commit = record.prepare = record.commit + Positions.LINK_BYTES
+        elif is_settings(stream):
             before, after = VOID.split(b"%s")
             record.data = record.data[len(before):-len(after)] if record.data.startswith(before) \
                 else record.data.replace(IGNORED_ACL, CATEGORY_ACL)

@@ -11,6 +11,7 @@ It imitates this:
 - Accounts have `hash` and `salt`, which a sign-in never replaces.  Without them nobody signs in.
   A change that was appended waits for its notification.
 - An index can have a link twice: see OldServer.repeat_link().
+- With `disguise.has_links_in_all`, an unfiltered read of $all has the links of $ce- streams.
 
 Calls that would do harm there, in a way that is not imitated, are listed in `violations`.
 It serves no HTTP, and the streams of projections are Rill's.
@@ -100,6 +101,7 @@ class Proxy(grpc.GenericRpcHandler):
         self.first_events: set[tuple[bytes, bytes]] = set()  # of appends that expected no stream
         self.filtered_groups: set[bytes] = set()
         self.accounts: dict[str, dict] = {}  # of those who have signed in
+        self.links: dict[bytes, dict] = {}  # by index and the event's position, as the Rill has them
         self.server = self.rill = None
         self.handlers = {
             FEATURES: self.features, GOSSIP: self.gossip, STREAMS + "Read": self.read,
@@ -112,6 +114,7 @@ class Proxy(grpc.GenericRpcHandler):
 
     def start(self) -> None:
         self.accounts.clear()
+        self.links.clear()
         self.rill = Client(self.behind)
         self.server = grpc.server(concurrent.futures.ThreadPoolExecutor(256), [self],
                                   options=[("grpc.max_receive_message_length", -1)])
@@ -206,38 +209,84 @@ class Proxy(grpc.GenericRpcHandler):
 
     # Reading
 
-    def take_position(self, position) -> None:
-        own = self.positions.take(position.commit)
+    def take_position(self, position, passes_link: bool = True) -> None:
+        """A link's becomes that of its event, or the next."""
+        is_of_link = self.disguise.has_links_in_all and self.positions.is_of_link(position.commit)
+        own = self.positions.take(position.commit - is_of_link * Positions.LINK_BYTES)
         if position.prepare != position.commit or 0 < own < END and own > self.newest(None).commit:
             raise InvalidPosition(position.commit)
-        position.commit = position.prepare = own
+        position.commit = position.prepare = own + (is_of_link and passes_link)
+
+    def find_link(self, record):
+        """What $by_category has written for it, or None."""
+        category, dash, _ = record.stream.name.removeprefix(b"$$").partition(b"-")
+        if not dash or category.startswith(b"$"):
+            return None
+        known = self.links.setdefault(index := b"$ce-" + category, {})
+        last = next(reversed(known.copy().values()), None) if record.commit not in known else record
+        if last is None or last.commit < record.commit:
+            found = self.rill.read(index, start=last.number if last else 0, headers=AS_SERVER)
+            known.update({each.event.event.commit: each.event.event for each in found if each.HasField("event")})
+        if record.commit not in known:
+            return None
+        link = pb.RecordedEvent()
+        link.CopyFrom(known[record.commit])
+        if record.stream.name.endswith(REPEATED):
+            record = pb.RecordedEvent.FromString(record.data)
+            link.data = b"%d@%s" % (record.number, record.stream.name)
+        cause = self.positions.show(record.commit)
+        link.metadata = json.dumps({**parse(link.metadata), "$c": cause, "$p": cause}).encode()
+        return link
+
+    def show_log(self, entry, has_links: bool) -> list:
+        """The records that an entry of the Rill's $all stands for."""
+        own = entry.link if entry.HasField("link") else entry.event
+        link = self.find_link(own) if has_links else None
+        entries = [entry] * (not is_hidden(own.stream.name)) + [pb.ReadEvent(event=link)] * bool(link)
+        for each in entries:
+            self.disguise.show(each)
+        if link:
+            entries[-1].position = entries[-1].event.commit
+        return entries
 
     def read(self, call: Call) -> Iterator:
         request = call.first(pb.ReadRequest)
-        options = request.options
-        options.with_flags = False
-        is_all, is_resolving = options.HasField("all"), options.resolve_links
-        left = options.count if options.HasField("count") else END
-        if is_all and options.all.HasField("position"):
-            self.take_position(options.all.position)
-        if is_all and 0 < left < END:
-            options.count += 16  # in place of those that are hidden
-        options.resolve_links |= options.stream.stream.name.startswith(b"$ce-")
+        request.options.with_flags = False
+        for answer in (self.read_all if request.options.HasField("all") else self.read_stream)(call, request):
+            kind = answer.WhichOneof("content")
+            if kind in ("checkpoint", "last_position"):
+                self.positions.show_pair(getattr(answer, kind))
+            elif kind == "caught_up":
+                answer.caught_up.Clear()
+            yield answer
+
+    def read_stream(self, call: Call, request) -> Iterator:
+        is_resolving = request.options.resolve_links
+        request.options.resolve_links |= request.options.stream.stream.name.startswith(b"$ce-")
         for answer in call.relay(request, pb.ReadResponse):
             if answer.HasField("event"):
-                entry = answer.event
-                if is_all and (left == 0 or is_hidden(entry.event.stream.name)):
-                    continue
-                left -= 1
-                self.disguise.show(entry)
+                self.disguise.show(entry := answer.event)
                 if entry.HasField("link") and not is_resolving:
                     entry.event.CopyFrom(entry.link)
                     entry.ClearField("link")
-            elif answer.WhichOneof("content") in ("checkpoint", "last_position"):
-                self.positions.show_pair(getattr(answer, answer.WhichOneof("content")))
-            elif answer.HasField("caught_up"):
-                answer.caught_up.Clear()
             yield answer
+
+    def read_all(self, call: Call, request) -> Iterator:
+        options, start = request.options, request.options.all.position.commit
+        left = options.count if options.HasField("count") else END
+        has_links = self.disguise.has_links_in_all and options.HasField("count") and not options.HasField("filter")
+        if options.all.HasField("position"):
+            self.take_position(options.all.position, passes_link=options.is_back)
+        if 0 < left < END:
+            options.count += 16  # in place of those that are hidden
+        for answer in call.relay(request, pb.ReadResponse):
+            if not answer.HasField("event"):
+                yield answer
+                continue
+            for entry in self.show_log(answer.event, has_links)[::-1 if options.is_back else 1] if left else ():
+                if left and (start in (0, 2**64 - 1) or (entry.position < start) == options.is_back):
+                    left -= 1
+                    yield pb.ReadResponse(event=entry)
 
     # Writing
 

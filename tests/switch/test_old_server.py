@@ -149,6 +149,18 @@ def test_a_repeated_link_shifts_the_numbers_of_a_category(old):
     assert events_of(old.client.read(start=start)) == [b"[1]", b"[2]"]
 
 
+def test_links_can_be_records_of_all(old, monkeypatch):
+    monkeypatch.setattr(old.proxy.disguise, "has_links_in_all", True)
+    start = append(old, "linked-1", b"[1]")
+    old.repeat_link("linked")
+    log = old.client.read(start=start)
+    assert events_of(log) == [b"[1]", b"0@linked-1", b"0@linked-1"]
+    link = log[1].event.position
+    assert events_of(old.client.read(start=link, count=1)) == [b"0@linked-1"]
+    assert events_of(old.client.read(start=link, count=1, back=True)) == [b"[1]"]
+    assert old.client.read(start="end", count=1, back=True)[0] == log[2]
+
+
 def test_a_group_on_all_reports_the_shown_positions(old, name):
     position = append(old, name)
     old.client.create(None, name, start=position, stored_least=1, stored_most=1)
