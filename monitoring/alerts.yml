@@ -398,6 +398,38 @@ groups:
           runbook: docs/alerts.md#rillconnectorlagging
           summary: Connector {{ $labels.connector }} has yet to deliver an event from {{ $value | humanizeDuration }} ago.
 
+      - alert: RillSwitchStopped
+        expr: max by (job) (rill_problem{kind="switch_stopped"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          runbook: docs/alerts.md#rillswitchstopped
+          summary: Following or mirroring has stopped; "rillctl switch status" says why.
+
+      - alert: RillSwitchSilent
+        expr: max by (job) (rill_problem{kind="switch_silent"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillswitchsilent
+          summary: Following or mirroring does not report, so its lag is unknown.
+
+      - alert: RillSwitchBehind
+        expr: max by (job) (rill_problem{kind="switch_behind"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillswitchbehind
+          summary: Following or mirroring waits, or is far behind; "rillctl switch status" says why.
+
+      - alert: RillSwitchDiffers
+        expr: max by (job) (rill_problem{kind="switch_differs"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          runbook: docs/alerts.md#rillswitchdiffers
+          summary: Streams read differently here and on the other server.
+
       - alert: RillSeriesOmitted
         expr: max by (job, what) (rill_omitted) > 0
         for: 15m

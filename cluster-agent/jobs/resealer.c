@@ -15,8 +15,10 @@
 #include "store/connectors/keys.h"
 #include "store/connectors/secrets.h"
 #include "store/connectors/settings.h"
+#include "store/maintenance/switch_status.h"
 #include "store/process/background_job.h"
 #include "store/process/store.h"
+#include "store/process/transaction.h"
 
 #define NO_ROLE_MS       200
 #define PER_CONNECTOR_MS 20 /* so that many of them cost no more than a few */
@@ -99,6 +101,60 @@ reseal_connector(void *arg, struct connector *c)
 	return e == ERR_WRONG_VERSION ? ERR_OK : e;
 }
 
+/* The login of a switch, as it was read and as it is to be. */
+struct login_change {
+	json_t *old, *new;
+};
+
+static enum err
+read_login(struct txn *tx, void *document)
+{
+	json_t **d = document;
+
+	json_decref(*d);
+	*d = NULL;
+	return tbl_switchover_get_document(tx, SWITCH_LOGIN, d);
+}
+
+static enum err
+replace_login(struct txn *tx, void *change)
+{
+	const struct login_change *c = change;
+	json_t *now = NULL;
+	enum err e = read_login(tx, &now);
+
+	if (e == ERR_OK && json_equal(now, c->old))
+		e = tbl_switchover_put_document(tx, SWITCH_LOGIN, c->new);
+	json_decref(now);
+	return e;
+}
+
+static enum err
+reseal_login(struct resealer *r)
+{
+	const struct agent *a = r->agent;
+	struct secrets_review review = {
+	    .id = SWITCH_LOGIN_SEAL, .conf = a->conf};
+	struct login_change c = {.old = NULL};
+	struct connector_key key;
+	enum err e = transaction_read(a->store, read_login, &c.old);
+	json_t *secrets;
+
+	c.new = json_deep_copy(c.old);
+	secrets = json_object_get(c.new, "secrets");
+	if (e == ERR_OK && json_object_size(secrets) > 0 &&
+	    choose_key(r, &key)) {
+		review.key = &key;
+		secrets_review_settings(&review, secrets);
+	}
+	if (review.is_changed &&
+	    (e = transaction_write(a->store, replace_login, &c)) == ERR_OK)
+		log_info("switch", "the login is under the current key now");
+	json_decref(c.new);
+	json_decref(c.old);
+	return e;
+}
+
 /* A key that cannot be read stays unset, so that nothing is sealed with it. */
 static void
 read_first_keys(struct resealer *r)
@@ -138,6 +194,8 @@ resealer_step(struct background_job *job)
 		    a->store, CONNECTOR_DEFINITIONS, reseal_connector, job);
 	else
 		job->pause_ms = NO_ROLE_MS;
+	if (e == ERR_OK && role.kind == ROLE_MASTER && store_is_open(a->store))
+		e = reseal_login(r);
 	if (e != ERR_OK || error == 0)
 		return e;
 	errno = error;

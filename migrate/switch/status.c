@@ -30,8 +30,11 @@ describe_phase(const json_t *d)
 static void
 print_phase(const char *name, const json_t *d)
 {
+	const char *peer = object_text(d, "peer");
+
 	printf("%-12s%s ", name, describe_phase(d));
-	ctl_text_print(stdout, slice_str(object_text(d, "peer")));
+	ctl_text_print(
+	    stdout, slice_str(peer[0] != '\0' ? peer : "another server"));
 }
 
 static void

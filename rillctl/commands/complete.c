@@ -253,8 +253,10 @@ offer_argument(struct completion *c, const struct ctl_command *command)
 	bool has_groups = !creates && (strcmp(command->name, "groups") == 0 ||
 					  strcmp(command->name, "parked") == 0);
 
-	if (slice_is(kind, "FILE") || slice_is(kind, "DIR"))
-		puts(slice_is(kind, "DIR") ? FOLDERS : FILES);
+	if (slice_is(kind, "DIR") || slice_is(kind, "FOLDER"))
+		puts(FOLDERS);
+	else if (slice_is(kind, "FILE") || slice_is(kind, "KURRENTDB_CONF"))
+		puts(FILES);
 	else if (slice_is(kind, "COMMAND") && c->args.nwords < 2)
 		offer_commands(c, c->args.words[0]);
 	else if (slice_is(kind, "SETTING=VALUE") ||
@@ -262,7 +264,7 @@ offer_argument(struct completion *c, const struct ctl_command *command)
 		offer_settings(c, command);
 	else if (slice_is(kind, "STORE"))
 		offer_set_aside(c);
-	else if (slice_is(kind, "TARGET"))
+	else if (slice_is(kind, "TARGET") && command->run != ctl_switch)
 		offer_targets(c);
 	else if (slice_is(kind, "HOST:PORT") || slice_is(kind, "OLD") ||
 		 slice_is(kind, "NEW"))

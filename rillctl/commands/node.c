@@ -16,6 +16,7 @@
 #include "lib/files/files.h"
 #include "lib/slice.h"
 #include "lib/terminal/text.h"
+#include "migrate/switch/status.h"
 #include "rillctl/client/jobs.h"
 #include "rillctl/client/problems.h"
 #include "rillctl/client/store_reader.h"
@@ -26,6 +27,7 @@
 #include "store/bdb/regions.h"
 #include "store/bdb/tables/counters.h"
 #include "store/maintenance/scavenge.h"
+#include "store/maintenance/switch_status.h"
 #include "store/process/custody.h"
 #include "store/process/ipc/control.h"
 #include "store/process/store.h"
@@ -97,6 +99,7 @@ add_members(json_t *all, struct custody *c)
 static enum err
 add_positions(json_t *all, const struct conf *conf)
 {
+	struct switch_report report;
 	struct counters counters;
 	struct store *st;
 	enum err e;
@@ -104,9 +107,14 @@ add_positions(json_t *all, const struct conf *conf)
 	if ((e = ctl_reader_open(&st, conf, OPEN_TIMEOUT_MS)) != ERR_OK)
 		return e;
 	e = transaction_read(st, tbl_counters_read, &counters);
+	if (e == ERR_OK)
+		e = transaction_read(st, switch_report_get, &report);
 	ctl_reader_close(&st);
 	if (e != ERR_OK)
 		return e;
+	if (report.state.phase != SWITCH_NONE)
+		json_object_set_new(
+		    all, "switch", switch_report_describe(&report));
 	json_object_set_new(
 	    all, "position", json_integer((json_int_t)counters.position));
 	json_object_set_new(
@@ -158,6 +166,7 @@ print_table(const json_t *all)
 	printf("tables      %.1f MiB\n", ctl_report_mib(all, "tableBytes"));
 	printf("log         %.1f MiB\n", ctl_report_mib(all, "logBytes"));
 	printf("shared      %.1f MiB\n", ctl_report_mib(all, "sharedBytes"));
+	switch_status_print_line(json_object_get(all, "switch"));
 	ctl_jobs_print(json_object_get(all, "jobs"));
 	if (json_object_get(all, "position") == NULL)
 		return;

@@ -18,6 +18,7 @@
 #include "lib/clock.h"
 #include "lib/terminal/progress.h"
 #include "lib/terminal/text.h"
+#include "migrate/switch/status.h"
 #include "rillctl/client/jobs.h"
 #include "rillctl/client/problems.h"
 #include "rillctl/client/remote.h"
@@ -98,6 +99,7 @@ print_status(const json_t *all)
 		else if (json_object_get(all, f->member) != NULL)
 			printf("%-11s %lld\n", f->title,
 			    ctl_text_number(all, f->member));
+	switch_status_print_line(json_object_get(all, "switch"));
 	ctl_jobs_print(json_object_get(all, "jobs"));
 }
 
@@ -143,6 +145,17 @@ add_figures(struct ctl_remote *r, json_t *all)
 	return status == EX_NOPERM || r->call.status == 404 ? EX_OK : status;
 }
 
+/* An older node lacks the route. */
+static void
+add_switch(struct ctl_remote *r, json_t *all)
+{
+	r->is_optional = true;
+	if (ctl_remote_get(r, "/switch") == EX_OK &&
+	    json_object_get(r->document, "phase") != NULL &&
+	    strcmp(ctl_text_of(r->document, "phase"), "none") != 0)
+		json_object_set(all, "switch", r->document);
+}
+
 int
 ctl_status_remote(struct ctl_remote *r)
 {
@@ -162,6 +175,7 @@ ctl_status_remote(struct ctl_remote *r)
 	    strcmp(ctl_text_of(r->document, "projectionsMode"), "All") == 0);
 	json_object_set(all, "isCopy", json_object_get(r->document, "isCopy"));
 	status = add_figures(r, all);
+	add_switch(r, all);
 	if ((problems = ctl_problems_of_remote(r)) != NULL)
 		ctl_problems_add_to(all, problems);
 	if (r->args->json)

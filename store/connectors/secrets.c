@@ -289,3 +289,12 @@ secrets_review(struct secrets_review *r, json_t *definition)
 	review_object(r, done, definition);
 	json_decref(done);
 }
+
+void
+secrets_review_settings(struct secrets_review *r, json_t *settings)
+{
+	json_t *done = json_object();
+
+	review_settings(r, done, settings);
+	json_decref(done);
+}

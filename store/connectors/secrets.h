@@ -55,4 +55,7 @@ struct secrets_review {
  */
 void secrets_review(struct secrets_review *, json_t *definition);
 
+/* The same for one flat object that secrets_seal() has sealed. */
+void secrets_review_settings(struct secrets_review *, json_t *settings);
+
 #endif

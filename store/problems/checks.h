@@ -9,6 +9,8 @@
 
 #include <stdint.h>
 
+#include "lib/err.h"
+
 struct conf;
 struct problems;
 struct role;
@@ -28,6 +30,9 @@ void problems_check_files(
  */
 void problems_check_store(
     struct problems *, const struct conf *, struct store *, int64_t start_ms);
+
+/* A part of that, which does fail: as transaction_read(). */
+enum err problems_check_switch(struct problems *, struct store *);
 
 /*
  * For everybody but the agent: get its whole list, which may take seconds.  If

@@ -115,6 +115,20 @@ static const struct kind_row {
 	"it.",
 	"Stop the node, move it to another disk, and point the setting NAME "
 	"there."},
+    [PROBLEM_SWITCH_STOPPED] = {"switch_stopped", true, NULL,
+	"Following or mirroring the other server has stopped, and needs a "
+	"person.",
+	"`rillctl switch status` says why, and how to go on."},
+    [PROBLEM_SWITCH_SILENT] = {"switch_silent", false, NULL,
+	"Following or mirroring does not report, so its lag is unknown.",
+	"Check that there is a master, and read its log."},
+    [PROBLEM_SWITCH_BEHIND] = {"switch_behind", false, NULL,
+	"Following or mirroring the other server waits, or is far behind.",
+	"`rillctl switch status` says why. It goes on by itself."},
+    [PROBLEM_SWITCH_DIFFERS] = {"switch_differs", false, NULL,
+	"Streams read differently here and on the other server.",
+	"`rillctl switch over --dry-run` names them; after the switch, "
+	"`rillctl switch back --dry-run` does."},
     [PROBLEM_CERTIFICATE_UNUSABLE] = {"certificate_unusable", true, "file",
 	"A certificate has expired, or cannot be used.",
 	"Write a valid certificate and its key over the old files. The node "
@@ -294,7 +308,7 @@ fill_advice(const char *text, const json_t *item)
 	return advice;
 }
 
-/* In its cause; or a connector's settings, which are as closed. */
+/* In its cause; or a connector's settings or streams' names, as closed. */
 static bool
 can_quote_events(const struct kind_row *k)
 {
@@ -302,6 +316,8 @@ can_quote_events(const struct kind_row *k)
 	       k == &kinds[PROBLEM_CONNECTOR_FAILING] ||
 	       k == &kinds[PROBLEM_CONNECTOR_MISCONFIGURED] ||
 	       k == &kinds[PROBLEM_INDEX_FAILING] ||
+	       k == &kinds[PROBLEM_SWITCH_STOPPED] ||
+	       k == &kinds[PROBLEM_SWITCH_BEHIND] ||
 	       k == &kinds[PROBLEM_CONNECTOR_WARNING] ||
 	       k == &kinds[PROBLEM_REBUILD_FAILING];
 }

@@ -457,6 +457,12 @@ check_policies(struct store_check *c)
 	return e;
 }
 
+static enum err
+check_switch(struct store_check *c)
+{
+	return problems_check_switch(c->list, c->store);
+}
+
 static void
 check_part(struct store_check *c, const char *part,
     enum err (*check)(struct store_check *))
@@ -483,6 +489,7 @@ problems_check_store(struct problems *list, const struct conf *conf,
 
 	if (conf->backup_url == NULL && !conf->copy)
 		check_part(&c, "backup", check_backup);
+	check_part(&c, "switch", check_switch);
 	check_part(&c, "policies", check_policies);
 	check_part(&c, "groups", check_groups);
 	check_part(&c, "projections", check_projections);

@@ -8,6 +8,7 @@
 #include "fcgi/http/metrics/connectors.h"
 #include "fcgi/http/metrics/kurrentdb_names.h"
 #include "fcgi/http/metrics/metrics.h"
+#include "fcgi/http/metrics/switch.h"
 #include "fcgi/http/response.h"
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/meter.h"
@@ -469,6 +470,8 @@ print_statistics(
 		print_inventory(p, inventory);
 	if (s->is_open)
 		connectors_print_metrics(p, r);
+	if (s->is_open)
+		switch_print_metrics(p, r->server->store);
 	print_machine(p, s);
 	print_renewals(p, r->server->conf);
 	buf_add_str(p->buf, s->gateway.text);

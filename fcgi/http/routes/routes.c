@@ -21,7 +21,7 @@ extern const struct resource http_info_routes[], http_options_routes[],
     http_connector_events_routes[], http_user_indexes_routes[],
     http_projection_runtime_routes[], http_index_runtime_routes[],
     http_search_routes[], http_sizes_routes[], http_problems_routes[],
-    http_web_ui_routes[];
+    http_switch_routes[], http_web_ui_routes[];
 
 /*
  * Literal paths come first: /streams/$all before /streams/<any>, and .../parked
@@ -40,7 +40,7 @@ static const struct resource *const tables[] = {http_info_routes,
     http_connector_wait_routes, http_connector_events_routes,
     http_user_indexes_routes, http_projection_runtime_routes,
     http_index_runtime_routes, http_search_routes, http_sizes_routes,
-    http_problems_routes, http_web_ui_routes};
+    http_problems_routes, http_switch_routes, http_web_ui_routes};
 
 /* For paths that may only look as if they named an event. */
 #define ABOUT_SLASHES " Write a slash in a stream name as %2F."

@@ -47,6 +47,7 @@ export const ACTIONS = {
   "Backups and exports": {
     BackupRequested: "requested a backup", ExportRequested: "requested an export", EventsImported: "imported events", StoreRestored: "restored the store",
     BackupChanged: "changed the continuous backup", TimelineDeleted: "deleted a timeline of the backup",
+    SwitchChanged: "changed the switch from or to another server",
   },
   Nodes: {
     AuditLogDisabled: "started with the audit log switched off", AuditLogEnabled: "started with the audit log switched on again",

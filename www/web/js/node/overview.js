@@ -6,7 +6,7 @@ import { fill, h, onChange } from "../dom.js";
 import { poll } from "../groups/groups.js";
 import { jobList } from "./jobs.js";
 import { metrics } from "./metrics.js";
-import { activityPanel, diskPanel, groupsPanel, membersPanel, projectionsPanel, streamsPanel } from "./panels.js";
+import { activityPanel, diskPanel, groupsPanel, membersPanel, projectionsPanel, streamsPanel, switchCard } from "./panels.js";
 import { present } from "./samples.js";
 
 const HINTS_EVERY = 10; // refreshes
@@ -66,7 +66,7 @@ function summary(found, problemCount, hasHints) {
 export async function overviewView({ main, signal }) {
   document.title = "Overview · Rill";
   const upper = [activityPanel(), membersPanel(), diskPanel()].map(card), lower = [groupsPanel(), projectionsPanel(), streamsPanel()].map(card);
-  const statusText = h("p", { role: "status" }), chores = h("div"), jobs = jobList();
+  const statusText = h("p", { role: "status" }), chores = h("div"), jobs = jobList(), switching = switchCard();
   const showSummary = onChange((/** @type {[string, string]} */ [sentence, kind]) => {
     statusText.className = `verdict ${kind}`;
     fill(statusText, sentence);
@@ -87,14 +87,14 @@ export async function overviewView({ main, signal }) {
     const read = (/** @type {string} */ path) => json(path, { signal: limit });
     const scrape = metrics(limit);
     const sources = { read, gossip: read("/gossip"), now: present(scrape) };
-    const [found, { count, list }] = await Promise.all([Promise.all([...upper, ...lower].map(async (each) => ({ title: each.title, outcome: await each.refresh(sources) }))),
-      problems(limit), jobs.refresh(scrape), refreshes++ % HINTS_EVERY === 0 && hints(limit).then((now) => { advice = now; })]);
+    const [found, { count, list }, isSwitchUnwell] = await Promise.all([Promise.all([...upper, ...lower].map(async (each) => ({ title: each.title, outcome: await each.refresh(sources) }))),
+      problems(limit), switching.refresh(scrape, read), jobs.refresh(scrape), refreshes++ % HINTS_EVERY === 0 && hints(limit).then((now) => { advice = now; })]);
     showChores([...list, ...advice]);
-    showSummary(summary(found, count, advice.length > 0));
+    showSummary(summary(found, count, advice.length > 0 || isSwitchUnwell));
     return found;
   }
 
-  fill(main, h("div", { class: "title" }, h("h1", null, "Overview"), statusText), chores, jobs.element,
+  fill(main, h("div", { class: "title" }, h("h1", null, "Overview"), statusText), chores, switching.element, jobs.element,
     h("div", { class: "overview" }, upper.map((each) => each.element), lower.map((each) => each.element)),
     user() ? null : h("p", { class: "dim center" }, "Only what is public is shown. ", h("a", { href: "#/sign-in" }, "Sign in"), " to see the rest."));
   // Where sign-in is required, even the streams are refused, and the refusal is the page.

@@ -2,7 +2,7 @@
 
 import { address } from "../address.js";
 import { isIn } from "../api.js";
-import { fill, h, onChange, several, streamLink } from "../dom.js";
+import { fill, h, onChange, several, streamLink, withCode } from "../dom.js";
 import { graph, number } from "../widgets/graph.js";
 import { readGroups } from "../groups/groups.js";
 import { addressOf, eventsOf, lagOf, memberPage, own, roleOf } from "./members.js";
@@ -179,4 +179,56 @@ export function streamsPanel() {
       note(h("a", { href: address(["streams", "$all"]) }, "Watch all events"))]);
     return "neutral";
   } };
+}
+
+/** By the names of store/maintenance/switch_status.h. */
+const PHASES = {
+  following: "Following",
+  mirroring: "Mirroring to",
+  turning_back: "Turning back to",
+  turned_back: "Turned back to",
+};
+const SWITCH_STATES = { running: "Running", waiting: "Waiting", stale: "No report", stopped: "Stopped" };
+const NO_SWITCH = "switch_phase{none}";
+
+/**
+ * @typedef {{ phase: keyof PHASES | "none", peer?: string, acceptsWrites: boolean, isWell: boolean, advice: string, state?: keyof SWITCH_STATES,
+ *   reported: string | null, reason?: string, lagEvents: number, lagSeconds: number, differences: number, compared: number }} Switch
+ */
+
+/** A lag is shown only while it is current. @param {Switch} status */
+function switchFigures({ state, reported, lagEvents, lagSeconds, differences, compared }) {
+  const lag = state === "running" ? `Lag: ${several(lagEvents, "event")}, ${lagSeconds.toFixed(1)} s. `
+    : ["The lag is not known", reported === null ? null : ["; the last report was ", when(reported)], ". "];
+  return h("p", null, lag, `${several(differences, "difference")}, with ${Math.floor(compared * 100)}% compared.`);
+}
+
+/** @param {Switch} status */
+function describeSwitch(status) {
+  const { phase, peer, acceptsWrites, isWell, advice, state, reason } = status;
+  if (phase === "none") return null;
+  return h("section", { class: "card switch", "aria-label": "Switch" },
+    h("div", { class: "title small" }, h("h2", null, `${PHASES[phase]} ${peer ?? "another server"}`),
+      state === undefined ? null : h("span", { class: isWell ? "tag" : "tag warn" }, SWITCH_STATES[state])),
+    state === undefined ? null : switchFigures(status),
+    h("p", { class: "dim" }, acceptsWrites ? null : "This node refuses writes. ", reason ? [h("q", null, reason), " "] : null, withCode(advice)));
+}
+
+/** A card that is there only during a switch. */
+export function switchCard() {
+  const element = h("div");
+  return {
+    element,
+    /**
+     * Returns whether it is worth watching.  What cannot be read is not shown; the list of problems says so.
+     * @param {Promise<import("./metrics.js").Metrics>} scrape @param {(path: string) => Promise<any>} read
+     */
+    async refresh(scrape, read) {
+      /** @type {Switch | null} */
+      const status = await scrape.then(({ get, has }) => (has(NO_SWITCH) && get(NO_SWITCH) === 0 ? read("/switch") : null)).catch(() => null);
+      const fresh = status && describeSwitch(status);
+      if (!fresh?.isEqualNode(element.firstChild)) fill(element, fresh);
+      return status?.isWell === false;
+    },
+  };
 }
