@@ -666,7 +666,10 @@ find_last(struct txn *tx, const struct index_key *k, struct index_block *b)
 	struct tbl_cursor c;
 	enum err e;
 
+	/* Before the first index stand rows that are longer than any block. */
 	c.value = tbl_dbt(b->raw, sizeof(b->raw));
+	c.value.flags |= DB_DBT_PARTIAL;
+	c.value.dlen = c.value.ulen;
 	e = tbl_cursor_begin_below(
 	    &c, tx, TABLE_INDEXES, make_key(key, k, UINT64_MAX));
 	if (e == ERR_OK)

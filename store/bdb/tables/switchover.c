@@ -2,7 +2,6 @@
 
 #include <assert.h>
 #include <jansson.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,9 +10,9 @@
 #include "store/bdb/tables/switchover.h"
 #include "store/bdb/tables/tbl.h"
 
-#define KEY             "switch"
-#define DOCUMENT_PREFIX KEY ":"
-#define KEY_SIZE        (sizeof(DOCUMENT_PREFIX) + SWITCHOVER_MAX_NAME)
+#define KEY      "switch"
+#define PREFIX   slice("\0\150", 2)
+#define KEY_SIZE (2 + SWITCHOVER_MAX_NAME)
 
 #define AT_PHASE     0
 #define AT_CLOSED    1
@@ -27,11 +26,13 @@ tbl_switchover_get(struct txn *tx, void *switchover)
 	struct switchover *s = switchover;
 	unsigned char raw[MAX_SIZE];
 	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
-	const enum err e = tbl_get(tx, TABLE_COUNTERS, slice_str(KEY), &v);
+	enum err e = tbl_get(tx, TABLE_COUNTERS, slice_str(KEY), &v);
 
 	*s = (struct switchover){.phase = SWITCH_NONE};
+	if (e == ERR_NO_EVENT)
+		e = tbl_get(tx, TABLE_INDEXES, PREFIX, &v);
 	if (e != ERR_OK)
-		return e == ERR_NO_EVENT ? ERR_OK : e;
+		return e == ERR_NO_EVENT || e == ERR_UNAVAILABLE ? ERR_OK : e;
 	if (v.n < AT_PEER || raw[AT_PHASE] > SWITCH_TURNED_BACK)
 		return ERR_CORRUPT;
 	s->phase = (enum switch_phase)raw[AT_PHASE];
@@ -90,9 +91,9 @@ tbl_switchover_get_horizon(struct txn *tx, uint64_t *position)
 }
 
 static enum err
-remove_row(struct txn *tx, struct slice key)
+remove_row(struct txn *tx, enum table t, struct slice key)
 {
-	const enum err e = tbl_delete(tx, TABLE_COUNTERS, key);
+	const enum err e = tbl_delete(tx, t, key);
 
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
@@ -102,16 +103,19 @@ write_row(struct txn *tx, const struct switchover *s)
 {
 	const size_t n = strnlen(s->peer, CONF_TEXT_MAX);
 	unsigned char raw[MAX_SIZE];
+	const struct slice value = slice(raw, AT_PEER + n);
+	enum err e;
 
-	if (s->phase == SWITCH_NONE && n == 0 && s->opened_at == 0 &&
-	    !s->closed)
-		return remove_row(tx, slice_str(KEY));
 	raw[AT_PHASE] = (unsigned char)s->phase;
 	raw[AT_CLOSED] = s->closed;
 	be_put64(raw + AT_OPENED_AT, s->opened_at);
 	memcpy(raw + AT_PEER, s->peer, n);
-	return tbl_put(
-	    tx, TABLE_COUNTERS, slice_str(KEY), slice(raw, AT_PEER + n));
+	if (s->phase != SWITCH_NONE)
+		return tbl_put(tx, TABLE_COUNTERS, slice_str(KEY), value);
+	e = n > 0 || s->opened_at != 0 || s->closed
+		? tbl_put(tx, TABLE_INDEXES, PREFIX, value)
+		: remove_row(tx, TABLE_INDEXES, PREFIX);
+	return e == ERR_OK ? remove_row(tx, TABLE_COUNTERS, slice_str(KEY)) : e;
 }
 
 /* The counters are written again, since their length depends on the phase. */
@@ -130,9 +134,12 @@ tbl_switchover_put(struct txn *tx, void *switchover)
 static struct slice
 document_key(char raw[KEY_SIZE], const char *name)
 {
-	assert(strlen(name) <= SWITCHOVER_MAX_NAME);
-	snprintf(raw, KEY_SIZE, DOCUMENT_PREFIX "%s", name);
-	return slice_str(raw);
+	const struct slice rest = slice_str(name);
+
+	assert(rest.n > 0 && rest.n <= SWITCHOVER_MAX_NAME);
+	memcpy(raw, PREFIX.p, PREFIX.n);
+	memcpy(raw + PREFIX.n, rest.p, rest.n);
+	return slice(raw, PREFIX.n + rest.n);
 }
 
 enum err
@@ -146,12 +153,12 @@ tbl_switchover_get_document(struct txn *tx, const char *name, json_t **document)
 	*document = NULL;
 	if (v.value == NULL)
 		return ERR_NO_MEMORY;
-	e = tbl_get(tx, TABLE_COUNTERS, document_key(key, name), &v);
+	e = tbl_get(tx, TABLE_INDEXES, document_key(key, name), &v);
 	if (e == ERR_OK && (*document = json_loadb(
 				v.value, v.n, JSON_ALLOW_NUL, NULL)) == NULL)
 		e = ERR_CORRUPT;
 	free(v.value);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	return e == ERR_NO_EVENT || e == ERR_UNAVAILABLE ? ERR_OK : e;
 }
 
 enum err
@@ -163,13 +170,13 @@ tbl_switchover_put_document(
 	enum err e;
 
 	if (document == NULL)
-		return remove_row(tx, key);
+		return remove_row(tx, TABLE_INDEXES, key);
 	assert(json_is_object(document) || json_is_array(document));
 	if ((text = json_dumps(document, JSON_COMPACT)) == NULL)
 		return ERR_NO_MEMORY;
 	e = strlen(text) > SWITCHOVER_MAX_DOCUMENT_BYTES
 		? ERR_TOO_LARGE
-		: tbl_put(tx, TABLE_COUNTERS, key, slice_str(text));
+		: tbl_put(tx, TABLE_INDEXES, key, slice_str(text));
 	free(text);
 	return e;
 }
@@ -177,5 +184,5 @@ tbl_switchover_put_document(
 bool
 tbl_switchover_has_key(struct slice key)
 {
-	return slice_is(key, KEY) || slice_starts(key, DOCUMENT_PREFIX);
+	return slice_is(key, KEY);
 }

@@ -1,14 +1,21 @@
 /*
  * switchover - where a store stands in a switch from or to another server.
  *
- * These are rows of the table of counters, whose reads see only what is
- * committed.  They are not events, because the other server may leave no
- * position free.
+ * These are rows and not events, because the other server may leave no position
+ * free.  During a switch, the state is in the table of counters, whose reads
+ * see only what is committed.
  *
  *   key     "switch"
  *   value   phase 1 | closed 1 | opened_at 8 | peer
  *
- *   key     "switch:" | name
+ * What outlasts a switch is in the table of indexes, since 0.5 would take an
+ * unknown row of the counters for damage.  A read may see these rows a moment
+ * before they are committed.
+ *
+ *   key     NUL, 104
+ *   value   as above, in SWITCH_NONE
+ *
+ *   key     NUL, 104 | name
  *   value   a document, as JSON
  *
  * In a phase that refuses writes, only a process that has called
@@ -101,7 +108,7 @@ enum err tbl_switchover_get_document(
 enum err tbl_switchover_put_document(
     struct txn *, const char *name, const struct json_t *document);
 
-/* Whether a key of the table of counters is one of these. */
+/* Whether a key of the table of counters is that of the state. */
 bool tbl_switchover_has_key(struct slice key);
 
 #endif
