@@ -523,7 +523,8 @@ is_final(enum err e)
 {
 	return e == ERR_NO_EVENT || e == ERR_DENIED || e == ERR_BEHIND ||
 	       e == ERR_TOO_COMPLEX || e == ERR_TOO_LARGE || e == ERR_CORRUPT ||
-	       e == ERR_GROUP_CHANGED || e == ERR_GROUP_FULL;
+	       e == ERR_GROUP_CHANGED || e == ERR_GROUP_FULL ||
+	       e == ERR_READ_ONLY;
 }
 
 /* Serve it once.  The request then has the marks to wait for. */
