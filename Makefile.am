@@ -221,6 +221,7 @@ cluster: built-in-parallel
 include tests/files.am
 include tests/unit/files.am
 include tests/simulation/files.am
+include tests/switch/files.am
 include tests/lint/files.am
 include tests/fuzz/files.am
 include bench/files.am
