@@ -6,16 +6,18 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/param.h>
 
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "lib/logging/log.h"
-#include "lib/memory_limit.h"
 #include "lib/terminal/text.h"
 #include "migrate/backfill.h"
+#include "migrate/batches.h"
 #include "migrate/default_acl.h"
 #include "migrate/groups/copy.h"
+#include "migrate/history/continuity.h"
+#include "migrate/history/erasures.h"
+#include "migrate/history/revealed.h"
 #include "migrate/migration.h"
 #include "migrate/numbering/rule_history.h"
 #include "migrate/options.h"
@@ -28,35 +30,10 @@
 #include "store/index/settings.h"
 #include "store/maintenance/import/batch.h"
 #include "store/maintenance/import/first_events.h"
-#include "store/maintenance/import/positions.h"
-#include "store/process/role.h"
-#include "store/process/store.h"
 #include "store/process/transaction.h"
 #include "store/write/erasure.h"
 
-#define MAX_REPORTED 100 /* events that are named one by one */
-
-/*
- * KurrentDB's log continues after its last visible event, and a reader may hold
- * a position there.  New events start a whole chunk further on.
- */
-#define END_MARGIN (UINT64_C(256) << 20)
-
-/* A batch that is written in bulk takes this part of the memory, at most. */
-#define MEMORY_PER_BATCH 16
-#define MAX_LOAD_BYTES   ((uint64_t)128 << 20)
-
 #define PROGRESS_STEPS 10000
-
-/* Whether to name one more event that does not come as it was. */
-static bool
-may_report(struct migration *m)
-{
-	if (++m->reported > MAX_REPORTED)
-		return false;
-	ctl_progress_end(&m->progress);
-	return true;
-}
 
 static void
 refuse_event(struct migration *m, const struct event_line *l, const char *why)
@@ -69,7 +46,7 @@ refuse_event(struct migration *m, const struct event_line *l, const char *why)
 	    event_counts_has(&m->preflight.rejects, why, l->stream))
 		return;
 	event_counts_add(&m->rejects, why, l->stream);
-	if (may_report(m))
+	if (batches_may_report(m))
 		ctl_text_fail(0, "event %" PRId64 " of %s %s copied: %s",
 		    l->event.number, log_quote(quoted, l->stream),
 		    m->context.store == NULL ? "would not be" : "was not", why);
@@ -80,7 +57,7 @@ print_note(struct migration *m, const struct migrate_event *ev)
 {
 	char quoted[LOG_QUOTE_SIZE];
 
-	if (ev->note != NULL && may_report(m))
+	if (ev->note != NULL && batches_may_report(m))
 		ctl_text_fail(0, "event %" PRId64 " of %s %s",
 		    ev->line.event.number, log_quote(quoted, ev->line.stream),
 		    ev->note);
@@ -111,7 +88,7 @@ close_if_invalid(struct migration *m, struct event_line *l)
 	bool fits = default_acl_fits(l, &why);
 
 	buf_add_char(&why, '\0');
-	if (!fits && may_report(m))
+	if (!fits && batches_may_report(m))
 		ctl_text_fail(0,
 		    "event %" PRId64
 		    " of %s gets an access list that allows only $admins: %s",
@@ -121,134 +98,6 @@ close_if_invalid(struct migration *m, struct event_line *l)
 		default_acl_replace(l);
 	buf_fini(&why);
 	return !fits;
-}
-
-/* Report which events of the batch contradict the store. */
-static void
-report_refusals(struct migration *m)
-{
-	const char *why;
-	size_t i;
-
-	for (i = 0; i < import_batch_count(m->flight.batch); i++)
-		if ((why = import_batch_refusal(m->flight.batch, i)) != NULL) {
-			m->refused++;
-			if (may_report(m))
-				ctl_text_fail(0, "not copied: %s", why);
-		}
-}
-
-/* Tests make segments tiny with RILL_SEGMENT_BYTES. */
-static void
-plan_load(struct migration *m)
-{
-	const char *bytes = getenv("RILL_SEGMENT_BYTES");
-
-	if (!m->defers_ids || m->context.folder == NULL ||
-	    role_has_peers(store_role(m->context.store)))
-		return;
-	m->defers_correlation = true;
-	m->load_bytes =
-	    (size_t)MIN(bytes != NULL ? strtoull(bytes, NULL, 10)
-				      : memory_limit() / MEMORY_PER_BATCH,
-		MAX_LOAD_BYTES);
-}
-
-static void
-begin_batch(struct migration *m)
-{
-	m->batch = import_batch_new(true);
-	if (m->defers_ids)
-		import_batch_defer_ids(m->batch);
-	if (m->load_bytes > 0)
-		import_batch_load(
-		    m->batch, m->load_bytes, m->defers_correlation);
-}
-
-/* Have the batch preserve numbers, and record how far the move has come. */
-static void
-describe_move(struct migration *m)
-{
-	struct import_move move = {.floor = m->checkpoint.end};
-
-	if (m->context.folder != NULL &&
-	    migrate_source_end(m->source) > move.floor + END_MARGIN)
-		move.floor = migrate_source_end(m->source);
-	if (!m->context.is_rill)
-		move.floor += END_MARGIN;
-	move.move.has_offsets = !m->context.is_rill;
-	if (m->context.is_rill)
-		numbering_describe(&m->indexes.header, &move);
-	migrate_checkpoint_describe(&m->checkpoint, &move.move);
-	import_batch_preserve(m->batch, &move);
-}
-
-static void
-write_in_flight(void *arg)
-{
-	struct migration *m = arg;
-	struct batch_in_flight *f = &m->flight;
-
-	f->outcome =
-	    import_write(m->context.store, f->batch, &m->counts, f->why);
-}
-
-/* Wait until the batch in flight is written.  The caller frees *done. */
-static enum err
-await_batch(struct migration *m, struct import_batch **done)
-{
-	struct batch_in_flight *f = &m->flight;
-
-	if ((*done = f->batch) == NULL)
-		return ERR_OK;
-	background_task_wait(&f->task);
-	if (f->outcome == ERR_OK) {
-		report_refusals(m);
-	} else {
-		/* It ends the migration, so MAX_REPORTED does not apply. */
-		ctl_progress_end(&m->progress);
-		ctl_text_fail(0, "%s", f->why);
-	}
-	f->batch = NULL;
-	return f->outcome;
-}
-
-/* Start to write the batch.  Only a bulk load continues meanwhile. */
-static enum err
-send_batch(struct migration *m)
-{
-	struct batch_in_flight *f = &m->flight;
-	struct import_batch *done;
-	enum err e = await_batch(m, &done);
-
-	if (e == ERR_OK &&
-	    (import_batch_count(m->batch) > 0 || m->has_unwritten)) {
-		m->has_unwritten = false;
-		if (m->checkpoint.is_in_move)
-			describe_move(m);
-		f->batch = m->batch;
-		begin_batch(m);
-		f->task =
-		    (struct background_task){.run = write_in_flight, .arg = m};
-		if (m->defers_ids)
-			background_task_submit(&f->task, "import");
-		else
-			write_in_flight(m);
-	}
-	import_batch_free(&done);
-	return e;
-}
-
-static enum err
-write_batch(struct migration *m)
-{
-	struct import_batch *done = NULL;
-	enum err e = send_batch(m);
-
-	if (e == ERR_OK)
-		e = await_batch(m, &done);
-	import_batch_free(&done);
-	return e;
 }
 
 static bool
@@ -288,14 +137,16 @@ run_backfill(struct migration *m, bool with_ids)
 enum err
 migration_backfill(struct migration *m)
 {
-	return run_backfill(m, true);
+	const enum err e = run_backfill(m, true);
+
+	return e == ERR_OK ? batches_check(m) : e;
 }
 
 /* Write the batch, and let the indexes of correlation ids catch up. */
 static enum err
 complete_indexes(struct migration *m)
 {
-	enum err e = write_batch(m);
+	enum err e = batches_write(m);
 
 	if (e == ERR_OK)
 		e = run_backfill(m, false);
@@ -355,12 +206,12 @@ follow_rule_change(struct migration *m, const struct migrate_event *ev)
 static enum err
 copy_definition(struct migration *m, const struct event_line *l)
 {
-	enum err e = write_batch(m);
+	enum err e = batches_write(m);
 
 	if (e == ERR_OK)
 		e = definitions_add(&m->context, l, m->batch);
 	if (e == ERR_OK && import_batch_count(m->batch) > 1 &&
-	    (e = write_batch(m)) == ERR_OK)
+	    (e = batches_write(m)) == ERR_OK)
 		m->counts.written--;
 	return e;
 }
@@ -431,12 +282,12 @@ advance_checkpoint(struct migration *m, const char *cursor)
 	if (m->checkpoint.is_in_move && m->context.folder != NULL)
 		return ERR_OK;
 	if (m->checkpoint.is_in_move)
-		return m->defers_ids ? send_batch(m) : write_batch(m);
+		return m->defers_ids ? batches_send(m) : batches_write(m);
 	before = import_batch_count(m->batch);
 	if ((e = migrate_checkpoint_add(&m->checkpoint, m->batch)) != ERR_OK)
 		return e;
 	m->counts.written -= import_batch_count(m->batch) - before;
-	return write_batch(m);
+	return batches_write(m);
 }
 
 static enum err
@@ -473,7 +324,7 @@ process_event(struct migration *m, const struct migrate_event *ev)
 		m->checkpoint.end = ev->at.commit;
 	m->has_unwritten = true;
 	if (e == ERR_OK && (sets_rule || import_batch_is_full(m->batch)))
-		e = sets_rule ? write_batch(m) : send_batch(m);
+		e = sets_rule ? batches_write(m) : batches_send(m);
 	return e == ERR_OK && sets_rule ? refresh_links(m) : e;
 }
 
@@ -484,7 +335,9 @@ copy_events(struct migration *m, struct event_page *page)
 	enum err e = ERR_OK;
 
 	for (i = 0; i < page->n && e == ERR_OK; i++) {
-		if (page->events[i].line.stream.n > 0)
+		if (m->context.store != NULL)
+			e = erasures_carry(m, &page->events[i]);
+		if (e == ERR_OK && page->events[i].line.stream.n > 0)
 			e = copy_event(m, &page->events[i]);
 		if (e == ERR_OK && m->context.store != NULL)
 			e = process_event(m, &page->events[i]);
@@ -507,7 +360,7 @@ add_link(void *migration, const struct index_link *link)
 
 	m->has_unwritten = true;
 	if (e == ERR_OK && import_batch_is_full(m->batch))
-		e = write_batch(m);
+		e = batches_write(m);
 	return e;
 }
 
@@ -530,7 +383,7 @@ fetch_indexes(struct migration *m)
 static enum err
 catch_up_indexes(struct migration *m)
 {
-	enum err e = write_batch(m);
+	enum err e = batches_write(m);
 
 	if (e != ERR_OK || (e = rill_indexes_catch_up(&m->indexes)) != ERR_OK)
 		return e;
@@ -538,7 +391,7 @@ catch_up_indexes(struct migration *m)
 		m->checkpoint.end = m->indexes.sink.end;
 		m->has_unwritten = true;
 	}
-	return write_batch(m);
+	return batches_write(m);
 }
 
 static enum err
@@ -575,6 +428,10 @@ copy_page(struct migration *m, struct event_page *page)
 	if (m->context.store == NULL)
 		preflight_record(&m->preflight, &m->selection, page);
 	if ((e = migrate_source_fill(m->source)) == ERR_OK)
+		e = continuity_accept(m, page);
+	if (e == ERR_OK && m->context.http != NULL && m->context.store != NULL)
+		e = revealed_prepare(m, page);
+	if (e == ERR_OK)
 		e = filter_groups(m, page);
 	if (e == ERR_OK)
 		e = copy_events(m, page);
@@ -583,7 +440,7 @@ copy_page(struct migration *m, struct event_page *page)
 	if (e == ERR_OK && page->n > 0 && page->next[0] != '\0')
 		e = advance_checkpoint(m, page->next);
 	if (e == ERR_OK && m->verifier != NULL &&
-	    (e = write_batch(m)) == ERR_OK)
+	    (e = batches_write(m)) == ERR_OK)
 		e = verifier_compare(m->verifier, page);
 	m->read += page->n;
 	show_progress(m);
@@ -603,7 +460,7 @@ copy_emptied(struct migration *m)
 		m->left += selection_filter(&m->selection, page, &m->omitted);
 		e = copy_events(m, page);
 	} while (e == ERR_OK && page->n > 0);
-	return e == ERR_OK ? write_batch(m) : e;
+	return e == ERR_OK ? batches_write(m) : e;
 }
 
 /* Compare more of what earlier runs copied, while the source is in use. */
@@ -686,46 +543,65 @@ begin_verifying(struct migration *m)
 		    &m->context, &m->selection, m->checkpoint.cursor);
 }
 
-enum err
-migration_copy(struct migration *m)
+/* All that comes before the first page. */
+static enum err
+begin_copy(struct migration *m, bool follows)
 {
-	bool follows = m->options->follow && m->context.store != NULL;
-	struct event_page *page;
+	const bool writes = m->context.store != NULL;
 	enum err e;
 
 	m->rules.is_partial = m->checkpoint.cursor[0] != '\0';
 	m->links.selection = &m->selection;
-	if (m->context.store != NULL && (e = refresh_links(m)) != ERR_OK)
+	batches_begin(m);
+	if (writes && (e = refresh_links(m)) != ERR_OK)
 		return e;
-	plan_load(m);
-	if (m->context.store != NULL && !m->defers_correlation &&
+	if (writes && !m->defers_correlation &&
 	    ((e = run_backfill(m, false)) != ERR_OK || m->is_interrupted))
 		return e;
 	if (copies_indexes(m) && (e = fetch_indexes(m)) != ERR_OK)
 		return e;
 	if (m->load_bytes == 0)
 		begin_verifying(m);
-	m->source = migrate_context_open(&m->context, m->checkpoint.cursor,
-	    follows, m->context.store == NULL);
+	m->source = migrate_context_open(
+	    &m->context, m->checkpoint.cursor, follows, !writes);
 	m->context.is_rill = migrate_source_is_rill(m->source);
-	begin_batch(m);
+	if (!m->checkpoint.exists && m->checkpoint.earlier[0] == '\0')
+		m->history.settled = migrate_source_first_end(m->source);
 	m->begun_ms = clock_mono_ms();
+	return ERR_OK;
+}
+
+static enum err
+copy_pages(struct migration *m, bool follows)
+{
+	struct event_page *page;
+	enum err e;
+
 	do {
-		e = migrate_source_next(m->source, &page);
+		e = continuity_explain(
+		    m, migrate_source_next(m->source, &page));
 		if (e == ERR_OK)
 			e = copy_page(m, page);
 		if (e == ERR_OK && follows)
 			e = verify_earlier(m);
 		if (e == ERR_OK && page->n == 0 &&
-		    (e = write_batch(m)) == ERR_OK)
+		    (e = batches_write(m)) == ERR_OK &&
+		    (e = batches_check(m)) == ERR_OK)
 			warn_if_open(m);
 		if (e == ERR_OK)
 			e = standing_report(m, page);
 	} while (e == ERR_OK && should_continue(m, page, follows));
-	if (e == ERR_OK)
-		e = write_batch(m);
+	return e == ERR_OK ? batches_write(m) : e;
+}
+
+/* Copy the pages, and what the source has beside them. */
+static enum err
+copy_all(struct migration *m, bool follows)
+{
+	enum err e = copy_pages(m, follows);
+
 	m->is_interrupted =
-	    ctl_progress_is_to_stop() &&
+	    ctl_progress_is_to_stop() && m->divergence[0] == '\0' &&
 	    (!follows || e != ERR_OK || ctl_progress_is_abandoned());
 	if (m->is_interrupted)
 		e = ERR_OK;
@@ -742,12 +618,21 @@ migration_copy(struct migration *m)
 	/* To compare each page at once would keep the batches small. */
 	if (e == ERR_OK && m->load_bytes > 0)
 		begin_verifying(m);
+	return e;
+}
+
+enum err
+migration_copy(struct migration *m)
+{
+	const bool follows = m->options->follow && m->context.store != NULL;
+	enum err e = begin_copy(m, follows);
+
+	if (e == ERR_OK && !m->is_interrupted)
+		e = copy_all(m, follows);
 	rule_history_fini(&m->rules);
 	rill_indexes_fini(&m->indexes);
 	ctl_progress_end(&m->progress);
 	migrate_source_close(&m->source);
-	import_batch_free(&m->batch);
-	await_batch(m, &m->batch); /* a failure may have left one in flight */
-	import_batch_free(&m->batch);
+	batches_end(m);
 	return e;
 }

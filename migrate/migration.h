@@ -16,19 +16,22 @@
 #include "migrate/checkpoint.h"
 #include "migrate/context.h"
 #include "migrate/event_counts.h"
+#include "migrate/history/history.h"
 #include "migrate/numbering/links.h"
 #include "migrate/numbering/rill_indexes.h"
 #include "migrate/numbering/rule_history.h"
 #include "migrate/preflight.h"
 #include "migrate/selection.h"
 #include "migrate/standing.h"
+#include "store/bdb/tables/move.h"
 #include "store/maintenance/import/import.h"
 
-#define MIGRATION_WHY_SIZE 800
+#define MIGRATION_WHY_SIZE (PATH_MAX + LOG_QUOTE_SIZE + 400)
 
 /* A batch that a thread writes, and counts, while the next one is filled. */
 struct batch_in_flight {
 	struct import_batch *batch; /* NULL: none */
+	struct move_mark mark;
 	struct background_task task;
 	enum err outcome;
 	char why[IMPORT_WHY_SIZE];
@@ -43,6 +46,7 @@ struct migration {
 	struct migrate_source *source;
 	struct verifier *verifier; /* NULL: nothing is compared */
 	struct migrate_checkpoint checkpoint;
+	struct history history;
 	struct preflight preflight;
 	struct migrate_links links;
 	struct rule_history rules;
@@ -103,8 +107,8 @@ enum err migration_find_origin(const struct migration *, enum store_origin *);
 
 /*
  * Copy the events after the checkpoint, or count them in a dry run.
- * ERR_INVALID: one is too large.  Else as migrate_source_next() and
- * import_write().
+ * ERR_INVALID: one is too large, or see divergence.  Else as
+ * migrate_source_next() and import_write().
  */
 enum err migration_copy(struct migration *);
 

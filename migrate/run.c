@@ -14,6 +14,7 @@
 #include "migrate/connectors.h"
 #include "migrate/default_acl.h"
 #include "migrate/groups/copy.h"
+#include "migrate/history/continuity.h"
 #include "migrate/numbering/reader_positions.h"
 #include "migrate/projections/copy.h"
 #include "migrate/run.h"
@@ -57,6 +58,11 @@ print_counts(const struct migration *m)
 	    "event numbers are missing here, as they are on the source");
 	print_count(m->hidden, "events were copied without their data, which "
 			       "is hidden or gone on the source");
+	print_count(m->history.removed,
+	    "events were removed, since the source has scavenged them");
+	print_count(m->history.erased,
+	    "events were erased, as on the source; `rillctl purge` takes their "
+	    "data out of the files here");
 	print_count(m->refused, "events could not be copied: see above");
 	event_counts_print(&m->rejects, "events that do not fit:");
 	event_counts_print(
@@ -165,19 +171,39 @@ migrate_rest(struct migration *m)
 	return migrate_groups_copy(&m->context, &m->refused);
 }
 
+/* A server may turn out to continue a folder, from that one's checkpoint. */
+static enum err
+run_preflight(struct migration *m)
+{
+	const bool had_checkpoint = m->checkpoint.exists;
+	struct migrate_source *source = migrate_context_open(
+	    &m->context, m->checkpoint.cursor, m->options->follow, true);
+	enum err e = ERR_OK;
+
+	m->context.is_rill = migrate_source_is_rill(source);
+	if (migrate_source_is_open(source))
+		e = continuity_resume(m);
+	if (m->checkpoint.exists != had_checkpoint) {
+		migrate_source_close(&source);
+		source = migrate_context_open(&m->context, m->checkpoint.cursor,
+		    m->options->follow, true);
+	}
+	m->preflight.rules.is_partial = m->checkpoint.cursor[0] != '\0';
+	if (e == ERR_OK) {
+		migrate_checkpoint_warn(&m->checkpoint);
+		e = preflight_run(
+		    &m->preflight, &m->selection, source, &m->progress);
+	}
+	migrate_source_close(&source);
+	return continuity_explain(m, e);
+}
+
 /* Print what will not fit, and what will be renumbered. */
 static enum err
 check_source(struct migration *m)
 {
-	struct migrate_source *source = migrate_context_open(
-	    &m->context, m->checkpoint.cursor, m->options->follow, true);
-	enum err e;
+	enum err e = run_preflight(m);
 
-	migrate_checkpoint_warn(&m->checkpoint);
-	m->context.is_rill = migrate_source_is_rill(source);
-	m->preflight.rules.is_partial = m->checkpoint.cursor[0] != '\0';
-	e = preflight_run(&m->preflight, &m->selection, source, &m->progress);
-	migrate_source_close(&source);
 	if (e != ERR_OK)
 		return e;
 	/* With --follow, an interrupt means: copy the rest, then stop. */
@@ -186,7 +212,9 @@ check_source(struct migration *m)
 	event_counts_print(&m->preflight.rejects, "will not fit:");
 	unsupported_print(&m->preflight.unsupported);
 	if (m->preflight.oversized == 0 || m->options->skip_oversized)
-		return migration_plan(m);
+		return (e = migration_plan(m)) == ERR_OK
+			   ? continuity_check_earlier(m)
+			   : e;
 	preflight_advise(m->preflight.largest);
 	return ERR_INVALID;
 }

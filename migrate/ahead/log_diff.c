@@ -7,7 +7,7 @@
 
 #include "lib/terminal/text.h"
 #include "migrate/ahead/log_diff.h"
-#include "migrate/ahead/removals.h"
+#include "migrate/history/removals.h"
 #include "migrate/default_acl.h"
 #include "migrate/kurrentdb/folder.h"
 #include "migrate/migration.h"
@@ -54,14 +54,11 @@ log_diff_refuse(struct log_diff *d, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(how, sizeof(how), fmt, ap);
 	va_end(ap);
-	d->has_diverged = true;
-	ctl_progress_end(&d->migration->progress);
-	ctl_text_fail(0,
+	return history_refuse(d->migration,
 	    "the log in %s does not continue what was copied ahead: %s. If "
-	    "this "
-	    "is the right folder, the move has to start over in an empty store",
+	    "this is the right folder, the move has to start over in an empty "
+	    "store",
 	    d->migration->folder, how);
-	return ERR_INVALID;
 }
 
 static enum err
@@ -223,8 +220,8 @@ compare_with_copy(struct comparison *c, const struct migrate_event *ev)
 	c->matched_end = copy.position + 1;
 	if (!is_redacted(l, &copy))
 		return ERR_OK;
-	return removals_add(
-	    d->removals, (struct removal){copy.position, l->event.flags, true});
+	return removals_add(d->removals,
+	    (struct removal){copy.position, l->event.flags, REMOVAL_OF_DATA});
 }
 
 static enum err
@@ -284,7 +281,7 @@ take_all_steps(struct comparison *c)
 		    c->diff->compared);
 		e = transaction_read(m->context.store, take_steps, c);
 	}
-	if (e != ERR_OK && !c->diff->has_diverged)
+	if (e != ERR_OK && m->divergence[0] == '\0')
 		ctl_text_fail(0,
 		    "the changed chunks cannot be compared with the store: %s",
 		    err_text(e));

@@ -26,7 +26,6 @@ struct log_diff {
 	struct move move;
 
 	/* Zero at first. */
-	bool has_diverged;
 	uint64_t compared;
 	struct json_t *lost_ends; /* by stream: its last number here, if gone */
 };

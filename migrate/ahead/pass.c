@@ -9,7 +9,7 @@
 #include "lib/terminal/text.h"
 #include "migrate/ahead/log_diff.h"
 #include "migrate/ahead/pass.h"
-#include "migrate/ahead/removals.h"
+#include "migrate/history/removals.h"
 #include "migrate/kurrentdb/folder.h"
 #include "migrate/migration.h"
 #include "migrate/options.h"
@@ -264,8 +264,12 @@ ahead_pass_finish(struct migration *m)
 	if (p == NULL || p->store == NULL)
 		return ERR_OK;
 	m->context.reading.on_page = NULL;
-	if ((e = removals_apply(&p->removals, p->store, &m->progress)) !=
-	    ERR_OK)
+	e = removals_apply(&p->removals, p->store, &m->progress);
+	if (p->removals.n > 0)
+		printf("%" PRIu64 " events removed and %" PRIu64
+		       " redacted, as on the source\n",
+		    p->removals.counts.removed, p->removals.counts.redacted);
+	if (e != ERR_OK)
 		return e;
 	if (!m->options->ahead)
 		return report_store_error(
@@ -276,12 +280,6 @@ ahead_pass_finish(struct migration *m)
 	p->is_in_step = p->removals.counts.postponed == 0;
 	return report_store_error(
 	    transaction_write(p->store, write_checksums, p));
-}
-
-bool
-ahead_pass_has_diverged(const struct migration *m)
-{
-	return m->context.pass != NULL && m->context.pass->diff.has_diverged;
 }
 
 void

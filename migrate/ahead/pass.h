@@ -35,9 +35,6 @@ enum err ahead_pass_record(struct migration *);
 /* After a complete copy: remove and redact what the server has. */
 enum err ahead_pass_finish(struct migration *);
 
-/* Whether the log no longer continues what the store has copied. */
-bool ahead_pass_has_diverged(const struct migration *);
-
 void ahead_pass_free(struct migration *);
 
 #endif

@@ -24,15 +24,20 @@
 #define DIGITS      16 /* of each half of a cursor */
 
 void
+event_page_drop_last(struct event_page *p)
+{
+	struct migrate_event *ev = &p->events[--p->n];
+
+	buf_fini(&ev->memory);
+	buf_fini(&ev->fetched);
+	buf_fini(&ev->rewritten);
+}
+
+void
 event_page_fini(struct event_page *p)
 {
-	size_t i;
-
-	for (i = 0; i < p->n; i++) {
-		buf_fini(&p->events[i].memory);
-		buf_fini(&p->events[i].fetched);
-		buf_fini(&p->events[i].rewritten);
-	}
+	while (p->n > 0)
+		event_page_drop_last(p);
 	free(p->events);
 	buf_fini(&p->memory);
 	*p = (struct event_page){0};

@@ -96,6 +96,9 @@ struct log_position event_page_position(const char *cursor);
 bool event_page_read_lines(struct event_page *, struct buf *text);
 void event_page_fini(struct event_page *);
 
+/* Free the last event, of which there must be one. */
+void event_page_drop_last(struct event_page *);
+
 /* Read a page, whose text may go then.  Returns why it is none, or NULL. */
 const char *event_page_read_atom(struct event_page *, struct slice text);
 

@@ -139,6 +139,8 @@ migration_plan(struct migration *m)
 		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
 		return e;
 	}
+	m->history.earlier.is_continued =
+	    !m->checkpoint.exists && continues_move(&t);
 	m->checkpoint.is_in_move = has_positions &&
 				   !m->checkpoint.was_renumbered &&
 				   (t.is_empty || continues_move(&t));

@@ -7,10 +7,7 @@
  */
 #include "config.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "lib/alloc.h"
 #include "lib/terminal/progress.h"
@@ -22,22 +19,6 @@
 
 #define EVENTS  8192 /* at once */
 #define POLL_MS 200
-
-static void
-explain_status(const struct migrate_source *s, struct ctl_call *call)
-{
-	size_t n = strlen(call->why);
-
-	/* Versions before 24 have no status of its own for this. */
-	if (!s->has_begun && migrate_source_offset(s->cursor) > 0 &&
-	    (call->grpc_status == RPC_INVALID ||
-		call->grpc_status == RPC_UNKNOWN))
-		snprintf(call->why + n, sizeof(call->why) - n,
-		    "  The last run stopped at %s in $all.  If the server has "
-		    "been replaced or restored since, use a different address "
-		    "for it, such as its IP address, to read it from the start",
-		    s->cursor);
-}
 
 /* A Rill's clients count positions from 1. */
 static struct log_position
@@ -99,7 +80,9 @@ fetch_by_grpc(
 	    page->n > 0)
 		event_page_set_next(page);
 	page->is_last = call->grpc_status == 0 && page->n < EVENTS / 2;
-	return e;
+	return e != ERR_OK && r.position.commit > 1 && rpc_read_is_lost(call)
+		   ? ERR_PAST_END
+		   : e;
 }
 
 static void
@@ -135,5 +118,4 @@ fetch_emptied(struct migrate_source *s, struct ctl_call *call)
 const struct migrate_source_kind migrate_source_grpc = {.probe = probe,
     .fetch = fetch_by_grpc,
     .fetch_emptied = fetch_emptied,
-    .find_end = find_end,
-    .explain = explain_status};
+    .find_end = find_end};

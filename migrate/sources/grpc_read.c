@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "lib/alloc.h"
@@ -11,6 +12,8 @@
 #include "store/events/page.h"
 
 #define READ "/event_store.client.streams.Streams/Read"
+
+#define OUT_OF_RANGE 11 /* the status for a position that a Rill has lost */
 
 /* 0001-01-01 and the last tick of 9999: the times that .NET has. */
 #define FIRST_TICK INT64_C(-621355968000000000)
@@ -202,6 +205,16 @@ fail_read(struct ctl_http *h, struct ctl_call *call, enum err e)
 	return e;
 }
 
+/* Event Store has no status for it, and its wording depends on the version. */
+bool
+rpc_read_is_lost(const struct ctl_call *call)
+{
+	return call->grpc_status == OUT_OF_RANGE ||
+	       (call->grpc_status > 0 &&
+		   (strstr(call->why, "InvalidPosition") != NULL ||
+		       strcasestr(call->why, "invalid position") != NULL));
+}
+
 enum err
 rpc_read_try(struct ctl_http *h, const struct rpc_read *r,
     struct ctl_call *call, struct event_page *page)
@@ -214,6 +227,8 @@ rpc_read_try(struct ctl_http *h, const struct rpc_read *r,
 	set_request(&request, r);
 	call->path = READ;
 	e = rpc_call(h, call, &request.message.base);
+	if (r->stream.n == 0 && rpc_read_is_lost(call))
+		call->is_transient = false;
 	rest = buf_slice(call->text);
 	/* Slices will point into it, so it must not move. */
 	if (rest.n > 0 && !buf_reserve(&page->memory, rest.n))

@@ -44,7 +44,13 @@ struct rpc_read {
 enum err rpc_read_try(struct ctl_http *, const struct rpc_read *,
     struct ctl_call *, struct event_page *);
 
-/* The same with a buffer of its own, and retries until timeout_ms. */
+/*
+ * Whether a read of $all has failed since the server knows no such position.
+ * Such a failure is not transient.
+ */
+bool rpc_read_is_lost(const struct ctl_call *);
+
+/* rpc_read_try() with a buffer of its own, and retries until timeout_ms. */
 enum err rpc_read_get(struct ctl_http *, const struct rpc_read *,
     struct ctl_call *, struct event_page *);
 

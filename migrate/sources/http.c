@@ -34,7 +34,7 @@ migrate_source_shrink(size_t *count, const struct ctl_call *call)
 }
 
 static void
-explain_refusal(const struct migrate_source *s, struct ctl_call *call)
+explain_refusal(struct ctl_call *call)
 {
 	size_t n = strlen(call->why);
 
@@ -46,11 +46,6 @@ explain_refusal(const struct migrate_source *s, struct ctl_call *call)
 		    "The server does not serve $all over HTTP.  For version 20 "
 		    "or later, use esdb://HOST:PORT, or start it with "
 		    "EnableAtomPubOverHttp: true");
-	else if (call->status == 400)
-		snprintf(call->why, sizeof(call->why),
-		    "The server does not recognize position %s in its $all: it "
-		    "has been replaced or restored since the last run",
-		    s->cursor);
 }
 
 /* Where a Rill's events end; 0: unknown. */
@@ -118,6 +113,8 @@ fetch_by_http(
 	enum err e;
 
 	while ((e = request_page(s, call)) != ERR_OK) {
+		if (call->status == 400 && migrate_source_offset(s->cursor) > 0)
+			return ERR_PAST_END;
 		if (ctl_progress_is_to_stop() ||
 		    !migrate_source_shrink(&s->count, call))
 			return e;

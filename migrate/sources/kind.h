@@ -38,8 +38,8 @@ struct migrate_source_kind {
 
 	uint64_t (*find_end)(const struct migrate_source *, struct ctl_http *);
 
-	/* Explain why the last try has failed. */
-	void (*explain)(const struct migrate_source *, struct ctl_call *);
+	/* Optional: explain why the last try has failed. */
+	void (*explain)(struct ctl_call *);
 
 	/* Optional: finish a fetch and report on it, in the caller's thread. */
 	void (*report)(struct migrate_source *);
@@ -67,13 +67,14 @@ struct migrate_source {
 	const struct migrate_source_kind *kind;
 	struct ctl_http *http; /* NULL: a folder, where nothing is retried */
 	struct folder_source *folder;
-	bool is_rill;
+	bool is_open, is_rill;
 	bool waits;
 	atomic_bool polls; /* if it waits: a page without events comes late */
 	size_t count;      /* events at once */
 	bool has_begun;
 	bool was_empty;   /* the last page */
 	bool is_deferred; /* the next is fetched only when it is asked for */
+	uint64_t first_end;
 	_Atomic uint64_t end;
 	int64_t end_due_ms; /* when to ask for it again */
 	struct mutex mutex;

@@ -79,7 +79,8 @@ try_again(struct migrate_source *s, struct ctl_call *call)
 		return true;
 	if (ctl_progress_is_abandoned())
 		return false;
-	s->kind->explain(s, call);
+	if (s->kind->explain != NULL)
+		s->kind->explain(call);
 	ctl_http_complain(call);
 	return false;
 }
@@ -105,7 +106,8 @@ fetch_page(void *arg)
 	event_page_fini(&s->fetched);
 	do
 		s->outcome = s->kind->fetch(s, &call, &s->fetched);
-	while (s->outcome != ERR_OK && try_again(s, &call));
+	while (s->outcome != ERR_OK && s->outcome != ERR_PAST_END &&
+	       try_again(s, &call));
 	if (s->waits && s->polls && s->fetched.n > 0 && !s->fetched.is_last)
 		refresh_end(s);
 }
@@ -135,7 +137,8 @@ migrate_source_start(struct migrate_source *s, const char *cursor)
 {
 	s->next_page.source = s;
 	begin_at(s, cursor);
-	if (s->outcome == ERR_OK)
+	s->first_end = s->end;
+	if ((s->is_open = s->outcome == ERR_OK))
 		fetch_job_begin(&s->next_page, fetch_page);
 }
 
@@ -236,6 +239,18 @@ migrate_source_emptied(struct migrate_source *s, struct event_page **page)
 			e = ERR_UNAVAILABLE;
 	} while (e == ERR_OK && s->page.n == 0);
 	return e;
+}
+
+bool
+migrate_source_is_open(const struct migrate_source *s)
+{
+	return s->is_open;
+}
+
+uint64_t
+migrate_source_first_end(const struct migrate_source *s)
+{
+	return s->first_end;
 }
 
 bool

@@ -59,6 +59,7 @@ void migrate_source_close(struct migrate_source **);
 /*
  * The next page, borrowed until the next call.  One without events is the end,
  * for now: page->next may be "" there, and the next call tries again.
+ * ERR_PAST_END, which is not reported: the server does not know the cursor.
  * Otherwise as ctl_http_call(); failures are reported.
  */
 enum err migrate_source_next(struct migrate_source *, struct event_page **page);
@@ -70,6 +71,8 @@ enum err migrate_source_next(struct migrate_source *, struct event_page **page);
  */
 enum err migrate_source_fill(struct migrate_source *);
 
+/* False: the first page will be a failure, and nothing is known of it. */
+bool migrate_source_is_open(const struct migrate_source *);
 bool migrate_source_is_rill(const struct migrate_source *);
 
 /* With waits: whether a page without events is to come late, as at first. */
@@ -88,7 +91,10 @@ enum err migrate_source_emptied(struct migrate_source *, struct event_page **);
 uint64_t migrate_source_offset(const char *cursor);
 uint64_t migrate_source_end(const struct migrate_source *);
 
-/* The same by now, asked for over a connection that is free. */
+/* The end before its first page was read. */
+uint64_t migrate_source_first_end(const struct migrate_source *);
+
+/* The end by now, asked for over a connection that is free. */
 uint64_t migrate_source_find_end(
     const struct migrate_source *, struct ctl_http *);
 

@@ -10,7 +10,6 @@
 
 #include "lib/config/conf.h"
 #include "lib/terminal/text.h"
-#include "migrate/ahead/pass.h"
 #include "migrate/run.h"
 #include "rillctl/client/login.h"
 #include "rillctl/client/store.h"
@@ -76,7 +75,7 @@ print_json(int fd, const struct migration *m, int status)
 		    m->context.is_preserving ? "true" : "false",
 		    m->counts.displaced, m->preflight.bytes,
 		    m->preflight.largest,
-		    ahead_pass_has_diverged(m) ? ",\"diverged\":true" : "");
+		    m->divergence[0] != '\0' ? ",\"diverged\":true" : "");
 	else if (status == EX_OK)
 		dprintf(fd, "{\"number\":%" PRId64 "}\n", m->number);
 }

@@ -193,6 +193,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     """One connection; `store` is the EventStore it belongs to."""
 
     protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
     store = None
 
     def log_message(self, *_):
@@ -219,6 +220,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif page := re.fullmatch(
                 r"/streams/%24all/(\w+)/(forward|backward)/(\d+)", path):
             self.serve_page(*page.groups())
+        elif page := re.fullmatch(r"/streams/([^/]+)/(\d+/forward|head/backward)/(\d+)", path):
+            self.serve_stream(urllib.parse.unquote(page[1]), page[2].split("/")[0], int(page[3]))
         elif event := re.fullmatch(r"/streams/([^/]+)/(\d+|head)", path):
             self.serve_event(urllib.parse.unquote(event[1]), event[2])
         elif path == "/projections/all-non-transient":
@@ -242,6 +245,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 return
         if place == "head":
             events, behind = [], self.store.end
+        elif direction == "backward":
+            behind = int(place[:16], 16)
+            events = [e for p, e in self.store.events if p < behind][-int(count):]
         else:  # a prepare behind its commit stands behind that event
             events, behind = self.store.page(
                 int(place[:16], 16) + (place[16:] > place[:16]), min(int(count), self.store.max_page),
@@ -257,6 +263,17 @@ class Handler(http.server.BaseHTTPRequestHandler):
             "entries": [self.entry(e, "embed=tryharder" in self.path)
                         for e in reversed(events)]},
             ATOM + "; charset=utf-8")
+
+    def serve_stream(self, name, first, count):
+        """A page covers so many numbers, whether they have events or not."""
+        events = self.store.of_stream(name)
+        if not events or events[-1]["eventNumber"] == self.store.does["tomb"]:
+            self.answer(410 if events else 404)
+            return
+        first = events[-1]["eventNumber"] + 1 - count if first == "head" else int(first)
+        self.answer(200, {"entries": [
+            self.entry(e) for e in reversed(events)
+            if first <= e["eventNumber"] < first + count and self.store.shows(e)]}, ATOM)
 
     def entry(self, event, tries_harder=False):
         if tries_harder:

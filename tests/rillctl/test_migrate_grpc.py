@@ -225,11 +225,11 @@ def test_under_another_name_it_says_why_it_reads_all_again(node, old):
     assert f'an earlier run read "{old.base}"' in said and "\n0 events written" in said
 
 
-@pytest.mark.parametrize("old,status", [("20.10", 69), ("24.10", 65)], indirect=["old"])
-def test_a_server_that_does_not_know_the_place_is_another(node, old, status):
+@pytest.mark.parametrize("old", ["20.10", "24.10"], indirect=True)
+def test_a_server_that_does_not_know_the_place_is_another(node, old):
     migrate(node, old)
     old.events = [(place + 7, each) for place, each in old.events]
-    assert "use a different address" in migrate(node, old, status=status)
+    assert "history has changed" in migrate(node, old, status=65)
 
 
 def test_what_was_written_before_the_signal_comes_over(node, old):
@@ -251,7 +251,7 @@ def test_an_empty_page_from_before_the_signal_is_not_the_end(node, old):
 
     def overtaken(options):
         page = list(read_all(options))
-        if not options.is_back and not old.of_stream("late"):
+        if options.count > 1 and not old.of_stream("late"):
             old.append(**event("late", 0, "t", {}))
             running.send_signal(signal.SIGINT)
         return page

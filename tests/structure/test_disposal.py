@@ -22,7 +22,7 @@ EXEMPT = {
     "lib/files/key_file.c": "keys",
     "lib/logging/rolling_file.c": "log lines",
     "lib/net/unix_socket.c": "sockets",
-    "migrate/ahead/removals.c": "its scratch file",
+    "migrate/history/removals.c": "its scratch file",
     "migrate/numbering/rill_indexes.c": "its scratch file",
     "lib/terminal/output_file.c": "the file that the user has named, and its draft",
     "store/bdb/regions.c": "shared memory",

@@ -33,6 +33,7 @@ struct context {
 	struct read_options options;
 	int64_t from;
 	uint64_t end;
+	int64_t count; /* of events, at most */
 	size_t want;
 	bool is_cut;  /* the page ends at damage */
 	bool is_lost; /* it has stand-ins */
@@ -47,7 +48,7 @@ read_events(struct txn *tx, void *arg)
 
 	if ((e = stream_end(tx, &s->end)) != ERR_OK)
 		return e;
-	s->want = EVENTS_AT_ONCE;
+	s->want = (size_t)s->count;
 	do {
 		page_reset(pg);
 		e = stream_all(tx, (uint64_t)s->from, s->want, pg);
@@ -166,6 +167,9 @@ events(struct request *r)
 		    "The position must be a number, 0 or more.");
 		return;
 	}
+	if (!header_number(request_query(r, "count"), &s.count) ||
+	    s.count == 0 || s.count > EVENTS_AT_ONCE)
+		s.count = EVENTS_AT_ONCE;
 	if (!read_page(&s, &read))
 		return;
 	if (read.outcome == ERR_OK && page_count(r->page) == 0 &&

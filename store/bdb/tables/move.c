@@ -10,6 +10,9 @@
 
 #define KEY            "move"
 #define CORRELATED_KEY slice("\0\3", 2)
+#define MARK_PREFIX    slice("\0\144", 2)
+#define MARK_KEY_SIZE  (2 + sizeof(struct guid))
+#define MARK_AT_TEXT   8
 
 #define AT_END        0
 #define AT_DISPLACED  8
@@ -77,6 +80,43 @@ tbl_move_put(struct txn *tx, const struct move *m)
 	memcpy(raw + AT_CHECKPOINT + checkpoint_size, m->source, n);
 	return tbl_put(tx, TABLE_COUNTERS, slice_str(KEY),
 	    slice(raw, AT_CHECKPOINT + checkpoint_size + n));
+}
+
+static struct slice
+mark_key(unsigned char raw[MARK_KEY_SIZE], const struct move_mark *m)
+{
+	memcpy(raw, MARK_PREFIX.p, MARK_PREFIX.n);
+	memcpy(raw + MARK_PREFIX.n, m->source.b, sizeof(m->source.b));
+	return slice(raw, MARK_KEY_SIZE);
+}
+
+enum err
+tbl_move_get_mark(struct txn *tx, struct move_mark *m)
+{
+	unsigned char key[MARK_KEY_SIZE], raw[MARK_AT_TEXT + MOVE_MARK_SIZE];
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	const enum err e = tbl_get(tx, TABLE_INDEXES, mark_key(key, m), &v);
+
+	m->serial = m->n = 0;
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (v.n < MARK_AT_TEXT)
+		return ERR_CORRUPT;
+	m->serial = be_get64(raw);
+	m->n = v.n - MARK_AT_TEXT;
+	memcpy(m->text, raw + MARK_AT_TEXT, m->n);
+	return ERR_OK;
+}
+
+enum err
+tbl_move_put_mark(struct txn *tx, const struct move_mark *m)
+{
+	unsigned char key[MARK_KEY_SIZE], raw[MARK_AT_TEXT + MOVE_MARK_SIZE];
+
+	be_put64(raw, m->serial);
+	memcpy(raw + MARK_AT_TEXT, m->text, m->n);
+	return tbl_put(tx, TABLE_INDEXES, mark_key(key, m),
+	    slice(raw, MARK_AT_TEXT + m->n));
 }
 
 enum err

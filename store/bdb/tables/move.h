@@ -10,12 +10,18 @@
  *
  * While a move has left the indexes of correlation ids behind the other default
  * ones, the row NUL | 3 of the indexes' table has their backfill position v.
+ *
+ * That table also has a mark for each source of any move.  Older releases skip
+ * it there.
+ *
+ *   key     NUL | 100 | the digest of the source's name 16
+ *   value   serial 8 | text
  */
 #ifndef STORE_BDB_TABLES_MOVE_H
 #define STORE_BDB_TABLES_MOVE_H
 
 #include <stdbool.h>
-#include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "lib/guid.h"
@@ -23,6 +29,7 @@
 #include "store/events/name.h"
 
 #define MOVE_CHECKPOINT_SIZE 64
+#define MOVE_MARK_SIZE       (STREAM_MAX_META_NAME + 128)
 
 /* Whether rows are deferred, and ids from where on: see migrate/backfill.c. */
 struct move_backfill {
@@ -51,7 +58,19 @@ struct move {
 enum err tbl_move_get(struct txn *, struct move *);
 enum err tbl_move_put(struct txn *, const struct move *);
 
-/* That position.  ERR_NO_EVENT: they are not behind, and it is left as it is.
+struct move_mark {
+	struct guid source;
+	uint64_t serial; /* counts the transactions that have written it */
+	size_t n;
+	unsigned char text[MOVE_MARK_SIZE]; /* the store only keeps it */
+};
+
+/* Of the source that is set.  If there is none, serial and n are 0. */
+enum err tbl_move_get_mark(struct txn *, struct move_mark *);
+enum err tbl_move_put_mark(struct txn *, const struct move_mark *);
+
+/* The backfill position.  ERR_NO_EVENT: they are not behind, and it is left as
+ * it is.
  */
 enum err tbl_move_get_correlated(struct txn *, uint64_t *position);
 

@@ -92,6 +92,7 @@ struct import_batch {
 	bool defers_correlation;
 	size_t max_loaded_bytes; /* 0: it is not written in bulk */
 	struct import_positions preserving;
+	struct move_mark *mark; /* NULL: none */
 
 	/* What its transactions have committed. */
 	size_t done; /* items */
@@ -104,6 +105,7 @@ struct import_batch {
 	struct target *target; /* the one that is written to */
 	struct page *page;     /* for reading an event that exists */
 	size_t next;           /* item */
+	uint64_t serial;       /* of the mark */
 	struct import_counts counts;
 	const struct item *bad; /* NULL: all fit */
 	char fault[IMPORT_WHY_SIZE];
@@ -180,6 +182,12 @@ import_batch_preserve(struct import_batch *b, const struct import_move *move)
 {
 	b->preserves = true;
 	b->preserving.wanted = *move;
+}
+
+void
+import_batch_mark(struct import_batch *b, struct move_mark *mark)
+{
+	b->mark = mark;
 }
 
 enum err
@@ -731,6 +739,18 @@ position_to_vacate(const struct import_batch *b)
 }
 
 static enum err
+write_mark(struct import_batch *b, struct txn *tx)
+{
+	struct move_mark stored = {.source = b->mark->source}, mark = *b->mark;
+	const enum err e = tbl_move_get_mark(tx, &stored);
+
+	if (e != ERR_OK || stored.serial < mark.serial)
+		return e == ERR_OK ? ERR_CONFLICT : e;
+	b->serial = mark.serial = stored.serial + 1;
+	return tbl_move_put_mark(tx, &mark);
+}
+
+static enum err
 begin_transaction(struct import_batch *b, struct txn *tx)
 {
 	enum err e;
@@ -743,7 +763,8 @@ begin_transaction(struct import_batch *b, struct txn *tx)
 		tx->kind = TXN_WRITE_HELD;
 	if (b->max_loaded_bytes > 0 && b->preserves)
 		overlay_begin_bulk(tx);
-	if ((e = rows_begin(&b->rows, tx)) != ERR_OK)
+	if ((e = rows_begin(&b->rows, tx)) != ERR_OK ||
+	    (b->mark != NULL && (e = write_mark(b, tx)) != ERR_OK))
 		return e;
 	if (overlay_is_bulk(tx) &&
 	    b->bytes >= b->max_loaded_bytes / SEGMENT_PART)
@@ -796,6 +817,8 @@ import_batch_write(struct import_batch *b, struct store *st,
 	b->wakeup = store_wakeup(st);
 	while ((e = transaction_write(st, write_items, b)) == ERR_OK) {
 		indexing_confirm(b->rows.indexing);
+		if (b->mark != NULL)
+			b->mark->serial = b->serial;
 		if (!b->preserves || b->preserving.is_last) {
 			report_login_conflicts(b);
 			break;

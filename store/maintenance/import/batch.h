@@ -15,6 +15,7 @@ struct event_line;
 struct import_batch;
 struct import_move;
 struct index_link;
+struct move_mark;
 struct store;
 
 /* A line that contradicts the store is left out, or ends what is written. */
@@ -36,6 +37,13 @@ enum err import_batch_add(struct import_batch *, const struct event_line *,
  * even without lines.
  */
 void import_batch_preserve(struct import_batch *, const struct import_move *);
+
+/*
+ * Have each of its transactions write this mark, which is borrowed, and raise
+ * its serial.  If the stored one has a lower serial, the store has lost earlier
+ * batches, and the write fails with ERR_CONFLICT.
+ */
+void import_batch_mark(struct import_batch *, struct move_mark *);
 
 /*
  * Add a copy of a link, which counts if the batch preserves.  It is applied

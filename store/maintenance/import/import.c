@@ -73,6 +73,10 @@ fail_writing(struct store *st, enum err e, char why[IMPORT_WHY_SIZE])
 		snprintf(why, IMPORT_WHY_SIZE,
 		    "The cluster did not confirm the last events; run the "
 		    "import again.");
+	else if (e == ERR_CONFLICT)
+		snprintf(why, IMPORT_WHY_SIZE,
+		    "This store has lost events that were just copied, in a "
+		    "failover or a recovery.  The next run copies them again.");
 	else
 		snprintf(why, IMPORT_WHY_SIZE, "Nothing more was written: %s.",
 		    err_text(e));
@@ -127,6 +131,24 @@ import_write(struct store *st, struct import_batch *b,
 		return ERR_OK;
 	snprintf(why, IMPORT_WHY_SIZE, "%s", fault);
 	return ERR_INVALID;
+}
+
+static enum err
+read_mark(struct txn *tx, void *mark)
+{
+	return tbl_move_get_mark(tx, mark);
+}
+
+enum err
+import_check_mark(
+    struct store *st, const struct move_mark *mark, char why[IMPORT_WHY_SIZE])
+{
+	struct move_mark stored = {.source = mark->source};
+	enum err e = transaction_read(st, read_mark, &stored);
+
+	if (e == ERR_OK && stored.serial < mark->serial)
+		e = ERR_CONFLICT;
+	return e == ERR_OK ? e : fail_writing(st, e, why);
 }
 
 static enum err

@@ -36,6 +36,7 @@
 
 struct import;
 struct import_batch;
+struct move_mark;
 struct store;
 
 struct import_counts {
@@ -99,6 +100,13 @@ enum err import_run(struct import *);
 enum err import_begin(struct store *, char why[IMPORT_WHY_SIZE]);
 enum err import_write(struct store *, struct import_batch *,
     struct import_counts *, char why[IMPORT_WHY_SIZE]);
+
+/*
+ * Whether the store still has the batches that wrote this mark: see
+ * import_batch_mark().  ERR_CONFLICT: it does not.  Sets why as above.
+ */
+enum err import_check_mark(
+    struct store *, const struct move_mark *, char why[IMPORT_WHY_SIZE]);
 
 /* Wait for nothing any more once this says true.  Long waits are logged. */
 void import_heed(bool (*is_wanted)(void));

@@ -2,14 +2,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
 #include "lib/terminal/progress.h"
 #include "lib/terminal/text.h"
-#include "migrate/ahead/removals.h"
+#include "migrate/history/removals.h"
 #include "store/bdb/segments/event_log.h"
 #include "store/bdb/tables/events.h"
 #include "store/index/indexing.h"
@@ -100,6 +99,21 @@ redact_copy(struct removal_batch *b, unsigned int flags)
 	return rows_replace(&b->rows, &b->target, &b->event, &after);
 }
 
+static enum err
+erase_copy(struct removal_batch *b)
+{
+	struct page *pg;
+	enum err e;
+
+	if (erasure_is_done(b->target.name, &b->event))
+		return ERR_OK;
+	b->counts.erased++;
+	pg = page_new();
+	e = erasure_erase_event(&b->rows, &b->target, b->event.number, pg);
+	page_free(&pg);
+	return e;
+}
+
 /* ERR_TAKEN: it can be read. */
 static enum err
 require_hidden(const struct removal_batch *b)
@@ -139,7 +153,12 @@ apply_removal(struct removal_batch *b, const struct removal *item)
 
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	e = item->is_redaction ? redact_copy(b, item->flags) : remove_copy(b);
+	if (item->kind == REMOVAL_OF_EVENT)
+		e = remove_copy(b);
+	else if (item->kind == REMOVAL_OF_DATA)
+		e = redact_copy(b, item->flags);
+	else
+		e = erase_copy(b);
 	return e == ERR_OK ? rows_save(&b->rows, &b->target) : e;
 }
 
@@ -162,15 +181,18 @@ apply_next_batch(struct removals *r, struct store *st, struct removal_batch *b)
 {
 	enum err e;
 
-	if (ctl_progress_is_to_stop())
+	if (r->outlasts_interrupt ? ctl_progress_is_abandoned()
+				  : ctl_progress_is_to_stop())
 		return ERR_UNAVAILABLE;
 	b->n = fread(b->items, sizeof(*b->items), PER_TRANSACTION, r->file);
 	if (b->n == 0 || ferror(r->file))
 		return report_file_error(r);
 	b->before = r->counts;
 	if ((e = transaction_write(st, apply_batch, b)) != ERR_OK) {
-		ctl_text_fail(
-		    0, "scavenged events cannot be removed: %s", err_text(e));
+		ctl_text_fail(0,
+		    "what the source has scavenged or erased cannot be removed "
+		    "here: %s",
+		    err_text(e));
 		return e;
 	}
 	indexing_confirm(b->rows.indexing);
@@ -200,9 +222,6 @@ removals_apply(
 		e = apply_next_batch(r, st, b);
 	}
 	ctl_progress_end(progress);
-	printf("%" PRIu64 " events removed and %" PRIu64
-	       " redacted, as on the source\n",
-	    r->counts.removed, r->counts.redacted);
 	indexing_free(&b->rows.indexing);
 	page_free(&b->page);
 	free(b);
