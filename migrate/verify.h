@@ -1,9 +1,12 @@
 /*
- * verify - whether what was to be copied from another server is here.
+ * verify - whether readers get here what they get from the source of a copy.
  *
- * Each page is compared when it has been written, event by event, so nothing is
+ * This is migrate/comparison/comparer.h for one run of a migration, which keeps
+ * no progress.  Each page is compared when it has been written, so little is
  * left to be read when the writers are switched.  What earlier runs have copied
- * is read again meanwhile, a page at a time.
+ * is read again meanwhile.  A folder is read again at the end.
+ *
+ * Calls fail as migrate_source_next() and transaction_read(), and report that.
  */
 #ifndef MIGRATE_VERIFY_H
 #define MIGRATE_VERIFY_H
@@ -29,21 +32,21 @@ void verifier_free(struct verifier **);
 /*
  * Compare a page that has its data with what is here; events of streams without
  * a name are skipped.  If the move preserves them, positions and the numbers of
- * links are compared too.  Returns what transaction_read() does; failures are
- * reported.
+ * links are compared too.
  */
 enum err verifier_compare(struct verifier *, struct event_page *);
 
 /*
- * Compare one more page of what earlier runs have copied, until all is compared
- * and it is whole.  Likewise, and as migrate_source_next().
+ * Compare more of what has been copied before, for a moment.  is_done: there is
+ * no such work for now, or only that which may take its time.
  */
 enum err verifier_compare_past(struct verifier *);
 bool verifier_is_done(const struct verifier *);
 
 /*
- * Print which streams are not the same, and what to do; *differ gets how many
- * there are.  Returns what transaction_read() does.
+ * Compare whatever is left, and print which streams are not the same, and what
+ * to do; *differ gets how many there are.  ERR_UNAVAILABLE, too, if the user
+ * interrupts meanwhile.
  */
 enum err verifier_print(struct verifier *, uint64_t *differ);
 

@@ -23,15 +23,6 @@
 
 #define EVENT_PAGE_CURSOR 64 /* with a NUL; cursors have up to 32 digits */
 
-/* How the event here compares with the source's. */
-enum event_match {
-	MATCH_SAME,
-	MATCH_MISSING,
-	MATCH_DIFFERENT,
-	MATCH_RENUMBERED, /* it has another position; a link, another number */
-	MATCH_DAMAGED /* the same, without bytes that AtomPub does not have */
-};
-
 /* In $all, as gRPC has it.  The events of a transaction share their commit. */
 struct log_position {
 	uint64_t commit, prepare;
@@ -54,7 +45,6 @@ struct migrate_event {
 	enum number_width number_width;
 	bool lacks_data; /* not all of it came along: it must be asked for */
 	bool is_changed; /* it has other data here, on purpose */
-	enum event_match match;     /* of verifier_compare() */
 	struct buf memory, fetched; /* what the line may point to */
 	struct buf rewritten;       /* likewise */
 	const char *note; /* for the user (lenient_metadata.h); or NULL */

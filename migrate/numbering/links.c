@@ -7,6 +7,7 @@
 #include "store/bdb/tables/streams.h"
 #include "store/events/link_format.h"
 #include "store/index/entry.h"
+#include "store/index/merge.h"
 #include "store/index/numbering.h"
 #include "store/index/settings.h"
 #include "store/maintenance/import/batch.h"
@@ -104,6 +105,28 @@ migrate_links_add(const struct migrate_links *l, const struct migrate_event *ev,
 	return import_batch_add_link(batch, &p.link);
 }
 
+/*
+ * After a restart KurrentDB may write its last links again.  An event has one
+ * entry, under the later number, and the earlier number is left as a gap.
+ * ERR_NO_EVENT: that is not what has happened to this link.
+ */
+static enum err
+check_repeated(struct txn *tx, const struct move *move, struct index_link link)
+{
+	struct index_link gap = link;
+	enum err e;
+
+	gap.stream = slice("", 0);
+	if (link.position == 0)
+		return ERR_NO_EVENT;
+	if ((e = index_numbering_check(tx, move, &gap)) != ERR_OK ||
+	    (e = index_merge_find(
+		 tx, &link.key, link.position, &link.number)) != ERR_OK)
+		return e;
+	return link.number > gap.number ? index_numbering_check(tx, move, &link)
+					: ERR_NO_EVENT;
+}
+
 enum err
 migrate_links_check(struct txn *tx, const struct migrate_links *l,
     const struct migrate_event *ev)
@@ -115,6 +138,8 @@ migrate_links_check(struct txn *tx, const struct migrate_links *l,
 	if (!parse_link(l, ev, &p))
 		return ERR_OK;
 	e = index_numbering_check(tx, &l->move, &p.link);
+	if (e == ERR_NO_EVENT)
+		e = check_repeated(tx, &l->move, p.link);
 	if (e == ERR_NO_EVENT && p.index.rule != 0) {
 		/* The link may be older than the rule. */
 		p.index.rule = 0;

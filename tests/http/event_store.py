@@ -164,6 +164,9 @@ class EventStore:
     def of_stream(self, name):
         return [e for _, e in self.events if e["streamId"] == name]
 
+    def is_deleted(self, name):
+        return any(e["eventNumber"] >= self.does["tomb"] for e in self.of_stream(name))
+
     def find(self, name, number):
         """The event that may be read there; None: there is none."""
         found = [e for e in self.of_stream(name)
@@ -181,7 +184,7 @@ class EventStore:
     def shows(self, event):
         """Whether the stream's metadata lets its event be read."""
         name, number = event["streamId"], event["eventNumber"]
-        metadata = [json.loads(e["data"])
+        metadata = [json.loads(e.get("data", "{}"))
                     for e in self.of_stream("$$" + name)] or [{}]
         last = max(e["eventNumber"] for e in self.of_stream(name))
         return last < self.does["tomb"] and number >= max(

@@ -204,6 +204,8 @@ class Kurrent(EventStore):
         found = [(p, e) for p, e in self.events[::-1 if options.is_back else 1]
                  if e["streamId"] == name and self.shows(e) and
                  (e["eventNumber"] <= at if options.is_back else e["eventNumber"] >= at)]
+        if self.is_deleted(name):
+            raise Refusal(9, f"Event stream '{name}' is deleted.", [("exception", "stream-deleted")])
         if not self.of_stream(name):
             yield pb.ReadResponse(not_found=pb.StreamNotFound(stream=given.stream))
         for place, event in found[:options.count]:

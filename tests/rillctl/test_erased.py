@@ -55,8 +55,9 @@ def test_a_move_keeps_it(source, target, scheme):
     old = types.SimpleNamespace(url=scheme.format(source.host, source.port))
     migrate(target, old)
     assert lines(target, "order-1") == lines(source, "order-1")
-    erase(target, stream="order-1", number=2)
     assert ", 0 differ" in migrate(target, old, "--verify")
+    erase(target, stream="order-1", number=2)
+    assert "event 2 is erased only here" in migrate(target, old, "--verify", status=65)
 
 
 def test_a_move_goes_on_after_erasures_on_both_sides(target, tmp_path):
