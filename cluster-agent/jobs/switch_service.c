@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -19,6 +20,7 @@
 #include "lib/backoff.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/logging/log.h"
 #include "lib/spawn.h"
 #include "store/maintenance/switch_status.h"
@@ -36,6 +38,7 @@
 /* Pauses after failures.  A child that has run for the longest starts anew. */
 #define FIRST_PAUSE_MS 500
 #define MAX_PAUSE_MS   30000
+#define MAX_FAILURES   16u /* that are counted from a note */
 
 struct service {
 	unsigned int failures; /* in a row */
@@ -44,8 +47,18 @@ struct service {
 	char why[JOB_WHY_SIZE];
 };
 
+/*
+ * A child that dies inside the store ends the agent too, for a recovery.  So
+ * that the pauses still grow, the lock's file has this while a child runs.
+ */
+struct note {
+	pid_t supervisor;      /* the agent's parent */
+	unsigned int failures; /* if this child fails too; 0: none runs */
+	int64_t begun_ms;
+};
+
 struct child {
-	pid_t pid;
+	pid_t pid;  /* 0: it was the last agent's */
 	int output; /* both its standard output and its errors */
 	int status;
 	char line[SWITCH_SENTENCE_SIZE]; /* a longer one is split */
@@ -178,7 +191,11 @@ await_child(struct background_job *job, struct child *c)
 static void
 explain_end(char why[SWITCH_SENTENCE_SIZE], const struct child *c)
 {
-	if (WIFSIGNALED(c->status))
+	if (c->pid == 0)
+		snprintf(why, SWITCH_SENTENCE_SIZE,
+		    "`rillctl switch run` has ended with a recovery of the "
+		    "store.");
+	else if (WIFSIGNALED(c->status))
 		snprintf(why, SWITCH_SENTENCE_SIZE,
 		    "`rillctl switch run` was killed by signal %d.",
 		    WTERMSIG(c->status));
@@ -195,8 +212,8 @@ explain_end(char why[SWITCH_SENTENCE_SIZE], const struct child *c)
 
 /* The last figures stay. */
 static enum err
-record_failure(const struct agent *a, struct service *s, const struct child *c,
-    enum switch_phase phase)
+record_failure(const struct agent *a, struct service *s,
+    enum switch_phase phase, const struct child *c)
 {
 	struct switch_report r;
 	enum err e = transaction_read(a->store, switch_report_get, &r);
@@ -219,9 +236,37 @@ record_failure(const struct agent *a, struct service *s, const struct child *c,
 	return e;
 }
 
+/* If it cannot be written, a child that crashes is only started sooner. */
+static void
+leave_note(int lock, unsigned int failures)
+{
+	const struct note note = {.supervisor = getppid(),
+	    .failures = failures,
+	    .begun_ms = clock_mono_ms()};
+
+	if (pwrite(lock, &note, sizeof(note), 0) < 0)
+		log_debug(TOPIC, "cannot write a note: %s", strerror(errno));
+}
+
+/* Whether the last agent has ended beside a child, and how often in a row. */
+static bool
+take_note(int lock, struct service *s)
+{
+	struct note note;
+
+	if (pread(lock, &note, sizeof(note), 0) != sizeof(note) ||
+	    note.failures == 0 || note.supervisor != getppid())
+		return false;
+	leave_note(lock, 0);
+	s->failures = clock_mono_ms() - note.begun_ms > MAX_PAUSE_MS
+			  ? 0
+			  : MIN(note.failures - 1, MAX_FAILURES);
+	return true;
+}
+
 static enum err
-run_child(
-    struct background_job *job, struct service *s, enum switch_phase phase)
+run_child(struct background_job *job, struct service *s,
+    enum switch_phase phase, int lock)
 {
 	const struct agent *a = job->arg;
 	const int64_t begun_ms = clock_mono_ms();
@@ -234,44 +279,54 @@ run_child(
 		job->why = s->why;
 		return ERR_IO;
 	}
+	leave_note(lock, s->failures + 1);
 	has_failed = await_child(job, &c) && c.status != 0;
+	if (!has_failed || !WIFSIGNALED(c.status))
+		leave_note(lock, 0);
 	log_line(&c);
 	close(c.output);
 	if (!has_failed || clock_mono_ms() - begun_ms > MAX_PAUSE_MS)
 		s->failures = 0;
-	return has_failed ? record_failure(a, s, &c, phase) : ERR_OK;
+	return has_failed ? record_failure(a, s, phase, &c) : ERR_OK;
 }
 
-static bool
-is_command_running(const char *data)
+static enum err
+tend_child(struct background_job *job, const struct switch_report *r, int lock)
 {
-	const int fd = switch_lock_open(data);
-	const bool is_wanted = fd >= 0 && switch_lock_is_wanted(fd);
+	struct service *s = background_job_state(job, sizeof(*s));
 
-	if (fd >= 0)
-		close(fd);
-	return is_wanted;
+	/* A command has written since the failure, and may have mended it. */
+	if (r->written != s->failed)
+		s->failures = 0;
+	if (switch_lock_is_wanted(lock) ||
+	    (s->failures > 0 && clock_mono_ms() < s->next_ms))
+		return ERR_OK;
+	if (s->failures == 0 && take_note(lock, s))
+		return record_failure(
+		    job->arg, s, r->state.phase, &(struct child){.pid = 0});
+	return run_child(job, s, r->state.phase, lock);
 }
 
 enum err
 switch_service_step(struct background_job *job)
 {
 	const struct agent *a = job->arg;
-	struct service *s = background_job_state(job, sizeof(*s));
 	struct switch_report r;
 	enum err e;
+	int lock;
 
 	if (!role_is_master(a->role, NULL) || !store_is_open(a->store))
 		return ERR_OK;
 	if ((e = transaction_read(a->store, switch_report_get, &r)) != ERR_OK ||
 	    !switch_phase_has_service(r.state.phase) || r.status.is_stopped)
 		return e;
+	if ((lock = switch_lock_open(a->conf->data)) < 0) {
+		job->why =
+		    "the data folder's " DATA_SWITCH_LOCK " cannot be opened";
+		return ERR_IO;
+	}
 	job->pause_ms = 2 * POLL_MS;
-	/* A command has written since the failure, and may have mended it. */
-	if (r.written != s->failed)
-		s->failures = 0;
-	if ((s->failures > 0 && clock_mono_ms() < s->next_ms) ||
-	    is_command_running(a->conf->data))
-		return ERR_OK;
-	return run_child(job, s, r.state.phase);
+	e = tend_child(job, &r, lock);
+	close(lock);
+	return e;
 }

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <jansson.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,8 @@
 #include "lib/node_client/http.h"
 #include "lib/terminal/text.h"
 #include "migrate/comparison/comparison.h"
+#include "migrate/history/continuity.h"
+#include "migrate/kurrentdb/folder.h"
 #include "migrate/run.h"
 #include "migrate/sources/handshake.h"
 #include "migrate/switch/follow.h"
@@ -22,6 +25,9 @@
 
 #define SAMPLE_MS 2000 /* of looking for an application's first event */
 #define RATE_MS   1000
+
+/* This document is there while the service has to wait for a folder's copy. */
+#define FOLDER_DOCUMENT "folder"
 
 /* Of comparing after a page: while events wait, and while none does. */
 #define BUSY_STEP_MS 10
@@ -142,24 +148,30 @@ check_store(struct migration *m)
 		    "server's, or only some of them; check the address, or "
 		    "follow with an empty store",
 		    m->checkpoint.earlier);
-	return ERR_OK;
+	return m->checkpoint.exists ? continuity_resume(m) : ERR_OK;
 }
 
 /*
  * A transaction_f.  The same log has come from a folder or another address, and
- * its cursor holds for this one too.
+ * its cursor and its anchor hold for this one too.
  */
 static enum err
 adopt_checkpoint(struct txn *tx, void *checkpoint)
 {
 	const struct migrate_checkpoint *c = checkpoint;
+	struct move_mark mark;
 	struct move move;
 	enum err e = tbl_move_get(tx, &move);
 
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
+	guid_from_name(&mark.source, slice_str(move.source));
+	if ((e = tbl_move_get_mark(tx, &mark)) != ERR_OK)
+		return e;
+	guid_from_name(&mark.source, slice_str(c->stream));
 	snprintf(move.source, sizeof(move.source), "%s", c->stream);
-	return tbl_move_put(tx, &move);
+	e = tbl_move_put_mark(tx, &mark);
+	return e == ERR_OK ? tbl_move_put(tx, &move) : e;
 }
 
 static void
@@ -214,6 +226,23 @@ copy_folder(struct switch_session *s, const char *path)
 	return status;
 }
 
+static enum err
+check_folder(char resolved[PATH_MAX], const char *path)
+{
+	struct folder_error error = {.code = ERR_OK};
+	struct folder folder;
+
+	if (realpath(path, resolved) == NULL)
+		return ctl_text_fail(
+		    ERR_INVALID, "%s: %s", path, strerror(errno));
+	if (folder_open_running(&folder, resolved, UINT64_MAX, &error))
+		error.code = ERR_OK;
+	else
+		ctl_text_fail(0, "%s", error.why);
+	folder_close(&folder);
+	return error.code;
+}
+
 static int
 check_phase(const struct switch_session *s)
 {
@@ -233,24 +262,55 @@ check_phase(const struct switch_session *s)
 			   : ctl_text_fail(EX_USAGE, "SOURCE is missing");
 }
 
+/* A transaction_f for a bool. */
+static enum err
+put_folder_due(struct txn *tx, void *is_due)
+{
+	json_t *document = *(bool *)is_due ? json_object() : NULL;
+	const enum err e =
+	    tbl_switchover_put_document(tx, FOLDER_DOCUMENT, document);
+
+	json_decref(document);
+	return e;
+}
+
+static enum err
+get_folder_due(struct txn *tx, void *is_due)
+{
+	json_t *document = NULL;
+	const enum err e =
+	    tbl_switchover_get_document(tx, FOLDER_DOCUMENT, &document);
+
+	*(bool *)is_due = document != NULL;
+	json_decref(document);
+	return e;
+}
+
 /* Once the service has begun, the folder has nothing to add. */
 static int
 enter_phase(struct switch_session *s, struct migration *m, const char *folder)
 {
-	enum err e;
+	bool is_due = folder != NULL && !m->checkpoint.exists;
+	enum err e = switch_session_check_phase(s, SWITCH_FOLLOWING);
 	int status;
 
 	s->state.closed |= s->options->closed;
 	s->state.opened_at = 0;
-	if ((e = switch_session_set_phase(s, SWITCH_FOLLOWING)) != ERR_OK)
+	if (e == ERR_OK)
+		e = fail_store(
+		    transaction_write(s->store, put_folder_due, &is_due));
+	if (e != ERR_OK ||
+	    (e = switch_session_set_phase(s, SWITCH_FOLLOWING)) != ERR_OK)
 		return ctl_http_exit(e);
-	if (folder != NULL && m->checkpoint.exists) {
-		puts("this store is past the folder's copy, and goes on from "
-		     "the server");
-	} else if (folder != NULL) {
+	if (is_due) {
 		if ((status = copy_folder(s, folder)) != EX_OK)
 			return status;
-		e = check_store(m);
+		if ((e = check_store(m)) == ERR_OK)
+			e = fail_store(transaction_write(
+			    s->store, put_folder_due, &(bool){false}));
+	} else if (folder != NULL) {
+		puts("this store is past the folder's copy, and goes on from "
+		     "the server");
 	}
 	if (e == ERR_OK && !m->checkpoint.exists)
 		e = fail_store(transaction_write(
@@ -270,18 +330,18 @@ switch_follow_begin(struct switch_session *s)
 
 	if (status != EX_OK)
 		return status;
-	if (o->folder != NULL && realpath(o->folder, folder) == NULL)
-		return ctl_text_fail(
-		    EX_NOINPUT, "%s: %s", o->folder, strerror(errno));
+	if (o->folder != NULL &&
+	    (e = check_folder(folder, o->folder)) != ERR_OK)
+		return ctl_http_exit(e);
 	prepare_follower(&f, s);
 	if ((e = check_source(m)) == ERR_OK)
 		e = check_store(m);
 	if (e == ERR_OK && o->dry_run)
 		e = switch_session_check_phase(s, SWITCH_FOLLOWING);
-	ctl_http_close(&m->context.http);
 	status = e != ERR_OK || o->dry_run
 		     ? ctl_http_exit(e)
 		     : enter_phase(s, m, o->folder != NULL ? folder : NULL);
+	ctl_http_close(&m->context.http);
 	migration_fini(m);
 	return status;
 }
@@ -360,14 +420,13 @@ follow_page(
 }
 
 static int
-follow_source(struct migration *m)
+stop_following(struct follower *f, const char *why)
 {
-	int status;
-
-	free(m->checkpoint.stream);
-	m->checkpoint.stream = NULL;
-	status = migration_run(m);
-	return status == EX_DATAERR ? SWITCH_EXIT_STOPPED : status;
+	f->status.is_stopped = true;
+	snprintf(f->status.sentence, sizeof(f->status.sentence), "%.*s",
+	    SWITCH_SENTENCE_SIZE - 1, why);
+	switch_session_report(f->session, &f->status);
+	return SWITCH_EXIT_STOPPED;
 }
 
 /* The figures of the last run hold until this one has its own. */
@@ -376,21 +435,26 @@ switch_follow_run(struct switch_session *s)
 {
 	struct follower f;
 	struct migration *m = &f.migration;
-	enum err e;
+	bool is_folder_due;
+	enum err e = transaction_read(s->store, get_folder_due, &is_folder_due);
 	int status;
 
+	if (e != ERR_OK)
+		return ctl_http_exit(fail_store(e));
+	if (is_folder_due)
+		return ctl_text_fail(SWITCH_EXIT_STOPPED,
+		    "the copy of the folder has not finished; repeat the "
+		    "command, "
+		    "or leave out --folder to go on from the server");
 	prepare_follower(&f, s);
 	f.status = s->report.status;
 	f.options.follow = true;
 	f.options.on_page = follow_page;
-	if ((e = read_checkpoint(m)) != ERR_OK)
-		status = ctl_http_exit(e);
-	else if (!m->checkpoint.exists && m->checkpoint.earlier[0] != '\0')
-		status = ctl_text_fail(SWITCH_EXIT_STOPPED,
-		    "the copy of %s has not finished, or is another server's",
-		    m->checkpoint.earlier);
-	else
-		status = follow_source(m);
+	status = migration_run(m);
+	if (m->divergence[0] != '\0')
+		status = stop_following(&f, m->divergence);
+	else if (m->preflight.oversized > 0 && status == EX_DATAERR)
+		status = SWITCH_EXIT_STOPPED;
 	comparison_free(&f.comparison);
 	ctl_http_close(&f.context.http);
 	migration_fini(m);

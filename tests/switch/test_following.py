@@ -1,0 +1,221 @@
+"""A node follows another server as a service, and says how that goes."""
+
+import json
+import os
+import pathlib
+import signal
+import uuid
+from collections.abc import Iterator
+
+import pytest
+
+from audit_log import await_record
+from authority import Authority
+from calls import event
+from chunks import JSON, Event, Folder
+from events import ADMIN, started
+from kurrentdb_disguise import Positions
+from node import free_port, read_proc, rillctl, wait_until
+from old_server import LaunchedNode, OldServer
+from secure_node import SecureNode
+from switching import SECONDS, NewNode, await_event
+
+REFUSED, UNAVAILABLE, NOT_YET, DENIED = 65, 69, 75, 77
+
+
+def log_of(server: LaunchedNode, prefix: str = "") -> list:
+    return [each.event.event for each in server.client.read(None, prefix=[prefix] if prefix else None)
+            if each.HasField("event")]
+
+
+def places(server: LaunchedNode) -> list[tuple]:
+    return [(each.commit, each.number, each.data) for each in log_of(server, "order-")]
+
+
+def await_state(new: NewNode, state: str) -> dict:
+    return new.await_status(lambda status: status.get("state") == state, f"it is {state}")
+
+
+def passes_on(old: LaunchedNode, new: NewNode) -> None:
+    stream = f"order-{uuid.uuid4()}"
+    old.client.append(stream, event())
+    await_event(new, stream)
+
+
+def metrics(node: NewNode) -> dict[str, float]:
+    lines = node.request("GET", "/metrics", headers=ADMIN).body.decode().splitlines()
+    return {name[len("rill_"):]: float(value) for name, value in
+            (line.split() for line in lines if line.startswith("rill_switch_"))}
+
+
+def problems(node: NewNode) -> dict[str, dict]:
+    return {each["kind"]: each for each in node.request("GET", "/problems", headers=ADMIN).json()["problems"]}
+
+
+def services(node: NewNode) -> list[int]:
+    command = f"switch\0run\0--config\0{node.config}\0".encode()
+    return [int(pid) for pid in os.listdir("/proc") if pid.isdigit() and command in read_proc(f"{pid}/cmdline")]
+
+
+@pytest.fixture(name="pair", scope="module")
+def a_follower_and_its_source(tmp_path_factory) -> Iterator[tuple[OldServer, NewNode]]:
+    top = tmp_path_factory.mktemp("pair")
+    with started(OldServer(top / "old")) as old, started(NewNode(top / "new", audit="true")) as new:
+        old.client.append("order-1", event(), event())
+        new.switch("follow", old.url)
+        await_event(new, "order-1", 1)
+        yield old, new
+        assert not old.proxy.violations
+
+
+def test_every_view_shows_a_follower_that_keeps_up(pair) -> None:
+    old, new = pair
+    status = new.await_status(lambda status: status["isWell"] and status["compared"] == 1)
+    peer = f"esdb://{old.address}?tls=false"
+    assert status.items() >= {"phase": "following", "peer": peer, "acceptsWrites": False, "state": "running",
+                              "lagEvents": 0, "differences": 0}.items()
+    assert "rillctl switch over" in new.switch()
+    assert f"following {peer}: lag 0 events" in rillctl(new.config, "status")[1]
+    assert new.request("GET", "/switch", headers=ADMIN).json()["peer"] == peer
+    assert metrics(new).items() >= {'switch_phase{phase="following"}': 1, 'switch_phase{phase="none"}': 0,
+                                    "switch_running": 1, "switch_lag_events": 0, "switch_compared_ratio": 1}.items()
+
+
+def test_it_waits_for_a_source_that_restarts(pair) -> None:
+    old, new = pair
+    old.kill()
+    assert new.await_status(lambda status: old.address in status["reason"])["state"] == "waiting"
+    assert "when it was last known" in new.switch("status", status=NOT_YET)
+    assert metrics(new)["switch_running"] == 0 and "switch_lag_events" not in metrics(new)
+    old.start()
+    passes_on(old, new)
+    await_state(new, "running")
+
+
+def test_it_goes_on_after_a_restart_and_keeps_the_positions(pair) -> None:
+    old, new = pair
+    new.kill()
+    old.client.append("order-2", event())
+    new.start()
+    await_event(new, "order-2")
+    assert places(new) == places(old)
+
+
+def test_a_service_that_is_killed_is_started_again(pair) -> None:
+    old, new = pair
+    os.kill(wait_until(lambda: services(new), SECONDS, "it runs")[0], signal.SIGKILL)
+    wait_until(lambda: "has ended with a recovery" in new.output, SECONDS, "the log says so")
+    passes_on(old, new)
+
+
+def test_following_again_changes_the_address_only_if_that_works(pair) -> None:
+    old, new = pair
+    new.switch("follow", old.url.replace("changeit", "mistyped"), status=DENIED)
+    assert "own address" in new.switch("follow", new.url, status=REFUSED)
+    passes_on(old, new)
+    new.switch("follow", old.url.replace("127.0.0.1", "localhost"))
+    passes_on(old, new)
+    assert "localhost" in new.status()["peer"] and "reads from the start" not in new.output
+    new.switch("follow", old.url)
+
+
+def test_the_password_is_in_no_file_and_no_output(pair) -> None:
+    _, new = pair
+    plain = [b"admin:changeit@", b'"changeit"', b"Y2hhbmdlaXQ"]
+    files = [path.read_bytes() for path in (new.data / "rill").rglob("log.0*")]
+    assert any(b'"sealed"' in each for each in files)
+    assert not [word for word in plain for each in (*files, new.output.encode()) if word in each]
+
+
+def test_finish_needs_force_and_the_audit_log_has_the_phases(pair) -> None:
+    old, new = pair
+    assert "rillctl switch over" in new.switch("finish", status=REFUSED)
+    passes_on(old, new)
+    assert places(new) == places(old)
+    new.switch("finish", "--force")
+    new.client.append("own-1", event())
+    assert new.status()["phase"] == "none" and not services(new)
+    assert await_record(new, action="SwitchChanged", to="none")["force"]
+    assert old.address in await_record(new, action="SwitchChanged", to="following")["peer"]
+    assert "events of its own" in new.switch("follow", old.url, status=REFUSED)
+
+
+def test_likely_mistakes_are_refused(pair, new: NewNode, tmp_path: pathlib.Path) -> None:
+    old, _ = pair
+    old.client.append("order-3", event())
+    assert "SOURCE is missing" in new.switch("follow", status=64)
+    assert "--folder" in new.switch("follow", str(tmp_path), status=REFUSED)
+    assert "own address" in new.switch("follow", new.url, status=REFUSED)
+    new.switch("follow", f"esdb://127.0.0.1:{free_port()}?tls=false", status=UNAVAILABLE)
+    new.switch("follow", old.url, "--folder", str(tmp_path), status=REFUSED)
+    assert new.status()["phase"] == "none"
+    with started(OldServer(tmp_path / "third")) as third:
+        third.client.append("order-1", event())
+        assert rillctl(new.config, "migrate", third.url)[0] == 0
+    assert "not this server's" in new.switch("follow", old.url, status=REFUSED)
+
+
+def test_a_changed_history_stops_it_until_a_person_acts(old: OldServer, new: NewNode) -> None:
+    old.client.append("order-1", event())
+    old.snapshot()
+    old.client.append("order-1", event())
+    new.switch("follow", old.url)
+    await_event(new, "order-1", 1)
+    old.roll_back()
+    old.client.append("order-1", event(), event())
+    reason = await_state(new, "stopped")["reason"]
+    new.kill()
+    new.start()
+    assert reason in new.switch("status", status=REFUSED)
+    assert problems(new)["switch_stopped"]["cause"] == reason[:500]
+    new.switch("follow", status=REFUSED)
+    assert new.status()["state"] == "stopped"
+    assert len(places(new)) == 2 and not services(new)
+
+
+def copy_log(server: OldServer, path: pathlib.Path) -> Folder:
+    """A folder with its events at their positions, each in a chunk of its own."""
+    folder = Folder(path, chunk_size=Positions.RECORD_BYTES)
+    for each in log_of(server):
+        system = {pair.key: pair.value for pair in each.system_metadata}
+        while folder.position < each.commit:
+            folder.complete_chunk()
+        folder.append(each.stream.name.decode(), Event(
+            system[b"type"].decode(), each.data, each.metadata, JSON * (b"json" in system[b"content-type"]),
+            uuid.UUID(each.id.text.decode()), int(system[b"created"])))
+    return folder
+
+
+def test_it_begins_with_the_folder_and_goes_on_from_the_server(old: OldServer, new: NewNode, tmp_path) -> None:
+    old.client.append("order-1", *(event() for _ in range(10)))
+    folder = copy_log(old, tmp_path / "db")
+    old.client.append("order-1", event())
+    with folder.running():
+        assert "the closed chunks are copied" in new.switch("follow", old.url, "--folder", str(folder.path))
+        await_event(new, "order-1", 10)
+        assert "past the folder's copy" in new.switch("follow", old.url, "--folder", str(folder.path))
+    assert places(new) == places(old)
+    assert "reads from the start" not in new.output
+    new.await_status(lambda status: status["isWell"] and status["compared"] == 1)
+
+
+def test_it_needs_no_certificates_file_and_survives_a_new_key(new: NewNode, tmp_path: pathlib.Path) -> None:
+    authority = Authority(tmp_path)
+    user, key = authority.user("admin"), tmp_path / "new.key"
+    root = tmp_path / "given.crt"
+    root.write_bytes(authority.own.certificate.read_bytes())
+    with started(SecureNode(tmp_path / "secure", authority)) as old:
+        new.switch("follow", f"esdb://{old.host}:{old.port}", "--cacert", str(root),
+                   "--cert", str(user.certificate), "--key", str(user.key))
+        for path in (root, user.certificate, user.key):
+            path.unlink()
+        key.write_text("a key that replaces the node's own")
+        new.stop()
+        new.settings["connector_key_file"] = json.dumps(str(key))
+        new.start()
+        wait_until(lambda: "under the current key now" in new.output, SECONDS, "it is sealed again")
+        new.stop()
+        next(new.data.rglob("connector.key")).unlink()
+        new.start()
+        assert old.append("order-1", {}).status == 201
+        await_event(new, "order-1")
