@@ -12,6 +12,7 @@
 #include "lib/terminal/text.h"
 #include "lib/thread_loop.h"
 #include "migrate/switch/follow.h"
+#include "migrate/switch/mirror.h"
 #include "migrate/switch/service.h"
 #include "migrate/switch/session.h"
 #include "store/process/store.h"
@@ -85,7 +86,7 @@ work(struct switch_session *s)
 		    "the store has lost the other server's address");
 	if (s->state.phase == SWITCH_FOLLOWING)
 		return switch_follow_run(s);
-	return ctl_text_fail(EX_UNAVAILABLE, "this build cannot mirror");
+	return switch_mirror_run(s);
 }
 
 int

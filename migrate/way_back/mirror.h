@@ -2,7 +2,7 @@
  * mirror - Rill's events, appended to another server with the same numbers and
  * ids, in the order of $all.
  *
- * Its progress is in the document "mirror" (mirror_record.h).  After any
+ * Its progress is in the document "mirror" (mirror_state.h).  After any
  * failure it goes on from what the peer's $all shows.  It only reads the store,
  * so a slow peer delays nobody.  Nothing is printed: mirror_why() explains the
  * last error.  Only one process may use a store's mirror at a time.
@@ -63,6 +63,9 @@ bool mirror_is_caught_up(const struct mirror *);
 
 /* All events below this position were sent and confirmed, or skipped. */
 uint64_t mirror_position(const struct mirror *);
+
+/* The same as it was last saved, if ever.  Fails as transaction_read(). */
+enum err mirror_read_position(struct store *, uint64_t *position);
 
 /* How many events have been confirmed since it was opened. */
 uint64_t mirror_sent(const struct mirror *);

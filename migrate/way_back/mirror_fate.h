@@ -60,6 +60,7 @@ const char *mirror_cause_text(enum mirror_cause);
 struct mirror_rules {
 	/* Events below it were written before the way back was opened. */
 	uint64_t backlog_end;
+	bool is_filling; /* the peer had none of those */
 	bool is_decided[CAUSES];
 	bool is_peer_closed;    /* there, $all means what $accounts does here */
 	size_t max_event_bytes; /* as peer_event_size() counts */
@@ -91,6 +92,12 @@ bool mirror_is_shared(struct slice stream);
 
 /* Whether the stream has rules for all others. */
 bool mirror_is_rule(struct slice stream);
+
+/* Whether it is the metadata that Rill writes when it revives a stream. */
+bool mirror_is_revival(const struct event *);
+
+/* Whether it is the account by which the mirror signs in. */
+bool mirror_is_own_account(const struct mirror_rules *, struct slice stream);
 
 #define MIRROR_LOGINS        "$users"
 #define MIRROR_NOTIFICATIONS "$users-password-notifications"

@@ -15,6 +15,7 @@
 #include "lib/terminal/text.h"
 #include "migrate/switch/finish.h"
 #include "migrate/switch/follow.h"
+#include "migrate/switch/mirror.h"
 #include "migrate/switch/service.h"
 #include "migrate/switch/session.h"
 #include "migrate/switch/status.h"
@@ -33,6 +34,7 @@ static const struct action {
 	bool loads_peer;
 } actions[] = {
     {"follow", switch_follow, true},
+    {"mirror", switch_mirror, true},
     {"finish", switch_finish, false},
     {"run", switch_serve, false},
 };

@@ -1,0 +1,456 @@
+#include "config.h"
+
+#include "lib/identity.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
+#include "migrate/kurrentdb/event_page.h"
+#include "migrate/selection.h"
+#include "migrate/switch/quiet.h"
+#include "migrate/way_back/mirror_fate.h"
+#include "migrate/way_back/peer_append.h"
+#include "store/access/defaults.h"
+#include "store/access/policies.h"
+#include "store/accounts/account.h"
+#include "store/bdb/tables/streams.h"
+#include "store/events/index_name.h"
+#include "store/events/link_format.h"
+#include "store/events/page.h"
+#include "store/settings/acl.h"
+#include "store/settings/retention.h"
+#include "store/write/erasure.h"
+#include "store/write/target.h"
+
+static const struct {
+	const char *name, *text;
+} causes[CAUSES] = {
+    [CAUSE_NONE] = {"", ""},
+    [CAUSE_INTERNAL] = {"internal", "is one that each server keeps for itself"},
+    [CAUSE_OUTPUT] = {"output",
+	"has a projection's output, which the other server computes itself"},
+    [CAUSE_TOO_LARGE] = {"too_large",
+	"has an event that is too large for the other server, where a "
+	"placeholder has its number"},
+    [CAUSE_NO_HASH] = {"no_hash",
+	"has a password that KurrentDB cannot check, so the account keeps the "
+	"one that it had there, if any; set it again here"},
+    [CAUSE_OWN_LOGIN] = {"own_login",
+	"is the mirror's own account, which keeps its password and rights on "
+	"the other server; change them there after going back"},
+    [CAUSE_ERASURE] = {"erasure",
+	"records an erasure, and the other server still has the data"},
+    [CAUSE_RETENTION] = {"retention",
+	"has " RETENTION_MEMBER
+	", which KurrentDB ignores, so those events do not expire there"},
+    [CAUSE_GAP] = {"gap",
+	"lacks numbers between its events, where readers of the other server "
+	"get placeholders"},
+    [CAUSE_CATEGORY_ACL] = {"category_acl",
+	"has $categoryAcl, which KurrentDB ignores, so those streams are open "
+	"there"},
+    [CAUSE_SYSTEM_ACL] = {"system_acl",
+	"has a $systemStreamAcl for others than $admins, which on KurrentDB "
+	"also opens accounts and $all"},
+    [CAUSE_INVALID_SETTINGS] = {"invalid_settings",
+	"is invalid or too large for KurrentDB, which would leave open what is "
+	"closed here"},
+    [CAUSE_UNKNOWN_ROLE] = {"unknown_role",
+	"has an ACL with a role that only Rill knows, such as $accounts, which "
+	"admits nobody on KurrentDB"},
+    [CAUSE_POLICY] = {"policy",
+	"changes the stream policies, which KurrentDB enforces only with a "
+	"licence"},
+    [CAUSE_LINK] = {"link",
+	"has a link into a stream that fewer may read, which KurrentDB "
+	"resolves for all readers of the link"},
+    [CAUSE_RENUMBERED] = {"renumbered",
+	"has other event numbers on the other server, so its events go to the "
+	"end of that stream"},
+    [CAUSE_REFUSED] = {"refused",
+	"has an event that the other server refuses, and will lack"},
+    [CAUSE_FOREIGN] = {"foreign",
+	"has an event on the other server that this store lacks: a foreign "
+	"write, or one that was lost here"},
+    [CAUSE_ROLLBACK] = {"rollback",
+	"has an event that the other server once had: that was rolled back, "
+	"or is another one"},
+};
+
+const char *
+mirror_cause_name(enum mirror_cause cause)
+{
+	return causes[cause].name;
+}
+
+const char *
+mirror_cause_text(enum mirror_cause cause)
+{
+	return causes[cause].text;
+}
+
+bool
+mirror_is_rule(struct slice stream)
+{
+	return !name_is_meta(stream) &&
+	       (slice_is(stream, DEFAULTS_STREAM) || policies_are_in(stream));
+}
+
+bool
+mirror_is_shared(struct slice stream)
+{
+	return mirror_is_rule(stream) || name_is_account(stream) ||
+	       slice_is(stream, MIRROR_LOGINS) ||
+	       slice_is(stream, MIRROR_NOTIFICATIONS);
+}
+
+/* KurrentDB's indexes are streams, so their ACLs go back too. */
+bool
+mirror_copies_stream(struct slice stream)
+{
+	struct index_name index;
+	struct slice base;
+
+	if (!name_is_meta(stream))
+		return !name_is_reserved(stream)
+			   ? !slice_starts(stream, NAME_OF_USER_INDEXES)
+			   : mirror_is_shared(stream) &&
+				 !slice_is(stream, MIRROR_NOTIFICATIONS);
+	base = name_base(stream);
+	return !name_is_meta(base) &&
+	       (mirror_copies_stream(base) || mirror_is_shared(base) ||
+		   slice_is(base, "$all") ||
+		   (index_name_parse(base, &index) && index.kind != INDEX_TAG));
+}
+
+static bool
+is_output(struct slice stream, const struct event *ev)
+{
+	const struct migrate_event as_read = {
+	    .line = {.stream = stream, .event = *ev}};
+	struct json_value metadata;
+
+	if (ev->metadata.n == 0 ||
+	    memchr(ev->metadata.p, '$', ev->metadata.n) == NULL)
+		return false;
+	return quiet_classify(&as_read) == ORIGIN_PROJECTION ||
+	       (json_parse(&metadata, ev->metadata, NULL) &&
+		   json_member(metadata, "$projection").kind ==
+		       JSON_KIND_STRING);
+}
+
+bool
+mirror_copies(struct slice stream, const struct event *ev)
+{
+	return mirror_copies_stream(stream) &&
+	       (name_is_meta(stream) || !is_output(stream, ev));
+}
+
+bool
+mirror_is_revival(const struct event *ev)
+{
+	struct json_fault fault;
+	struct settings s;
+	struct guid id;
+
+	if (!settings_read(&s, ev, &fault))
+		return false;
+	id = target_recreate_id(s.truncate_before);
+	return guid_cmp(&id, &ev->id) == 0;
+}
+
+bool
+mirror_is_own_account(const struct mirror_rules *r, struct slice stream)
+{
+	return r->login != NULL && name_is_account(stream) &&
+	       slice_is(slice_from(stream, strlen(NAME_OF_ACCOUNTS)), r->login);
+}
+
+/* The roles of a list, which is a string or an array. */
+struct roles {
+	struct json_iter it;
+	struct json_value single;
+};
+
+static struct roles
+roles_of(struct json_value list)
+{
+	struct roles r = {.single = list};
+
+	json_iter_init(&r.it, list);
+	return r;
+}
+
+/* *role gets what stands between the quotes. */
+static bool
+next_role(struct roles *r, struct slice *role)
+{
+	struct json_value v = r->single;
+
+	r->single.kind = JSON_KIND_NULL;
+	if (v.kind != JSON_KIND_STRING && !json_iter_next(&r->it, &v))
+		return false;
+	*role = v.kind == JSON_KIND_STRING ? slice(v.text.p + 1, v.text.n - 2)
+					   : v.text;
+	return true;
+}
+
+typedef bool role_test_f(const struct mirror_rules *, struct slice role);
+
+static bool
+is_unknown(const struct mirror_rules *r, struct slice role)
+{
+	return json_name_is(role, ROLE_ACCOUNTS)
+		   ? !r->is_peer_closed
+		   : slice_starts(role, IDENTITY_TOKEN);
+}
+
+static bool
+is_not_admins(const struct mirror_rules *r, struct slice role)
+{
+	(void)r;
+	return !json_name_is(role, IDENTITY_ADMINS);
+}
+
+static bool
+has_role(const struct mirror_rules *r, struct json_value acl, role_test_f *test)
+{
+	struct json_value list;
+	struct slice name, role;
+	struct json_iter it;
+	struct roles roles;
+
+	for (json_iter_init(&it, acl); json_iter_member(&it, &name, &list);)
+		for (roles = roles_of(list); next_role(&roles, &role);)
+			if (test(r, role))
+				return true;
+	return false;
+}
+
+/* Of several causes, one that blocks counts, or else the first. */
+static void
+add_cause(const struct mirror_rules *r, struct mirror_verdict *v,
+    enum mirror_cause cause)
+{
+	const bool blocks =
+	    cause >= CAUSE_CATEGORY_ACL && !r->is_decided[cause];
+
+	if (v->fate == FATE_SENT || (blocks && v->fate != FATE_BLOCKED)) {
+		v->fate = blocks ? FATE_BLOCKED : FATE_LOST;
+		v->cause = cause;
+	}
+}
+
+static bool
+has_members(struct json_value object)
+{
+	struct json_value v;
+	struct json_iter it;
+	struct slice name;
+
+	json_iter_init(&it, object);
+	return json_iter_member(&it, &name, &v);
+}
+
+static void
+classify_settings(const struct mirror_rules *r, const struct event *ev,
+    struct mirror_verdict *v)
+{
+	struct json_value all = {JSON_KIND_NULL, {"", 0}}, system;
+	struct json_fault fault;
+
+	v->is_sent = peer_event_size(ev) <= r->max_event_bytes;
+	if (!v->is_sent || !defaults_check(ev->data, &fault))
+		add_cause(r, v, CAUSE_INVALID_SETTINGS);
+	if (!json_parse(&all, ev->data, NULL))
+		return;
+	system = json_member(all, "$systemStreamAcl");
+	if (has_members(json_member(all, "$categoryAcl")))
+		add_cause(r, v, CAUSE_CATEGORY_ACL);
+	if (has_role(r, system, is_not_admins))
+		add_cause(r, v, CAUSE_SYSTEM_ACL);
+	if (has_role(r, json_member(all, "$userStreamAcl"), is_unknown))
+		add_cause(r, v, CAUSE_UNKNOWN_ROLE);
+	if (has_members(json_member(all, RETENTION_MEMBER)))
+		add_cause(r, v, CAUSE_RETENTION);
+}
+
+static void
+classify_metadata(const struct mirror_rules *r, const struct entry *entry,
+    struct mirror_verdict *v)
+{
+	struct json_fault fault;
+	struct settings s;
+
+	if (!settings_read(&s, &entry->event, &fault))
+		return;
+	if (s.acl.n > 0 &&
+	    has_role(
+		r, (struct json_value){JSON_KIND_OBJECT, s.acl}, is_unknown))
+		add_cause(r, v, CAUSE_UNKNOWN_ROLE);
+	if (settings_soft_deleted(&s) &&
+	    mirror_is_own_account(r, name_base(entry->stream))) {
+		add_cause(r, v, CAUSE_OWN_LOGIN);
+		v->is_sent = false;
+	}
+}
+
+static bool
+admits_mirror(const struct mirror_rules *r, const struct account *a)
+{
+	bool is_admin = false;
+	size_t i;
+
+	for (i = 0; i < a->ngroups; i++)
+		is_admin = is_admin || slice_is(a->groups[i], IDENTITY_ADMINS);
+	return is_admin && !a->is_disabled && r->password != NULL &&
+	       account_has_password(
+		   a, slice_str(r->password), ACCOUNT_MIN_COST);
+}
+
+/* A past state of an account is sent only if that does no harm. */
+static enum err
+classify_account(struct txn *tx, const struct mirror_rules *r,
+    const struct entry *entry, struct mirror_verdict *v)
+{
+	const struct event *ev = &entry->event;
+	enum mirror_cause cause = CAUSE_NONE;
+	struct stream_record record;
+	struct account *a = NULL;
+	enum err e = tbl_streams_get(tx, entry->stream, &record);
+	const bool is_current = e == ERR_OK && ev->number == record.last &&
+				!settings_soft_deleted(&record.settings);
+
+	if (e != ERR_OK)
+		return e;
+	if (account_parse(&a,
+		slice_from(entry->stream, strlen(NAME_OF_ACCOUNTS)),
+		ev) != ERR_OK)
+		a = NULL;
+	if (mirror_is_own_account(r, entry->stream))
+		cause = a != NULL && admits_mirror(r, a) ? CAUSE_NONE
+							 : CAUSE_OWN_LOGIN;
+	else if (a != NULL && a->kurrentdb_hash.n == 0)
+		cause = CAUSE_NO_HASH;
+	account_free(&a);
+	if (!is_current &&
+	    (cause != CAUSE_NONE || ev->position < r->backlog_end))
+		*v = (struct mirror_verdict){
+		    FATE_SKIPPED, CAUSE_INTERNAL, false};
+	else if (cause != CAUSE_NONE)
+		*v = (struct mirror_verdict){
+		    FATE_LOST, cause, cause == CAUSE_NO_HASH};
+	return ERR_OK;
+}
+
+/* The list points into the record, or into the transaction's defaults. */
+static enum err
+find_readers(struct txn *tx, struct slice stream, struct stream_record *record,
+    struct json_value *list)
+{
+	const bool is_meta = name_is_meta(stream);
+	const struct slice base = is_meta ? name_base(stream) : stream;
+	const char *right = is_meta ? "$mr" : "$r";
+	const struct defaults *defaults;
+	enum err e = tbl_streams_get(tx, base, record);
+
+	if (e == ERR_OK && acl_find(record->settings.acl, right, list))
+		return ERR_OK;
+	if ((e != ERR_OK && e != ERR_NO_STREAM) ||
+	    (e = defaults_get(tx, &defaults)) != ERR_OK)
+		return e;
+	if (defaults_find(defaults, base, right, list) == DEFAULTS_NONE)
+		*list = (struct json_value){JSON_KIND_STRING,
+		    slice_str(name_is_system(base) ? "\"" IDENTITY_ADMINS "\""
+						   : "\"" ROLE_EVERYBODY "\"")};
+	return ERR_OK;
+}
+
+static bool
+admits(struct json_value list, struct slice wanted)
+{
+	struct roles roles = roles_of(list);
+	struct slice role;
+
+	while (next_role(&roles, &role))
+		if (slice_eq(role, wanted) ||
+		    json_name_is(role, ROLE_EVERYBODY) ||
+		    (json_name_is(role, ROLE_ACCOUNTS) &&
+			!json_name_is(wanted, ROLE_EVERYBODY)))
+			return true;
+	return json_name_is(wanted, IDENTITY_ADMINS);
+}
+
+static enum err
+classify_link(struct txn *tx, const struct mirror_rules *r,
+    const struct entry *entry, struct mirror_verdict *v)
+{
+	struct stream_record of_link, of_target;
+	struct json_value link_readers, target_readers;
+	struct slice target, role;
+	struct roles roles;
+	const char *why;
+	int64_t number;
+	enum err e;
+
+	if (!link_parse_leniently(&entry->event, &number, &target) ||
+	    !name_check(target, &why))
+		return ERR_OK;
+	if ((e = find_readers(tx, entry->stream, &of_link, &link_readers)) !=
+		ERR_OK ||
+	    (e = find_readers(tx, target, &of_target, &target_readers)) !=
+		ERR_OK)
+		return e;
+	for (roles = roles_of(link_readers); next_role(&roles, &role);)
+		if (!admits(target_readers, role))
+			add_cause(r, v, CAUSE_LINK);
+	return ERR_OK;
+}
+
+static bool
+is_erasure(const struct mirror_rules *r, const struct entry *entry)
+{
+	return slice_is(entry->stream, ERASURE_STREAM) &&
+	       slice_is(entry->event.type, ERASURE_COMPLETED) &&
+	       !(r->is_filling && entry->event.position < r->backlog_end);
+}
+
+/* Every server lists these from its first start on. */
+static bool
+is_first_login(const struct entry *entry)
+{
+	return slice_is(entry->stream, MIRROR_LOGINS) &&
+	       (slice_is(entry->event.data, ACCOUNT_ADMIN) ||
+		   slice_is(entry->event.data, ACCOUNT_OPS));
+}
+
+enum err
+mirror_classify(struct txn *tx, const struct mirror_rules *r,
+    const struct entry *entry, struct mirror_verdict *v)
+{
+	const struct slice stream = entry->stream;
+	const struct event *ev = &entry->event;
+
+	*v = (struct mirror_verdict){FATE_SKIPPED, CAUSE_INTERNAL, false};
+	if (is_erasure(r, entry))
+		*v = (struct mirror_verdict){FATE_LOST, CAUSE_ERASURE, false};
+	if (!mirror_copies_stream(stream) || is_first_login(entry))
+		return ERR_OK;
+	v->cause = CAUSE_OUTPUT;
+	if (!mirror_copies(stream, ev))
+		return ERR_OK;
+	*v = (struct mirror_verdict){FATE_SENT, CAUSE_NONE, true};
+	if (ev->number == EVENT_NUMBER_TOMB && mirror_is_own_account(r, stream))
+		*v = (struct mirror_verdict){FATE_LOST, CAUSE_OWN_LOGIN, false};
+	if (ev->number == EVENT_NUMBER_TOMB)
+		return ERR_OK;
+	if (name_is_account(stream))
+		return classify_account(tx, r, entry, v);
+	if (slice_is(stream, DEFAULTS_STREAM))
+		classify_settings(r, ev, v);
+	else if (mirror_is_rule(stream))
+		add_cause(r, v, CAUSE_POLICY);
+	else if (name_is_meta(stream))
+		classify_metadata(r, entry, v);
+	if (peer_event_size(ev) > r->max_event_bytes)
+		add_cause(r, v, CAUSE_TOO_LARGE);
+	return classify_link(tx, r, entry, v);
+}

@@ -1,0 +1,623 @@
+#include "config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "lib/alloc.h"
+#include "lib/hash.h"
+#include "lib/json/json.h"
+#include "migrate/sources/grpc_call.h"
+#include "migrate/sources/grpc_read.h"
+#include "migrate/sources/requests.h"
+#include "migrate/switch/quiet.h"
+#include "migrate/way_back/mirror_watch.h"
+#include "store/bdb/segments/event_log.h"
+#include "store/bdb/tables/event_ids.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
+#include "store/read/stream.h"
+
+#define PAGE_EVENTS  2048
+#define START_EVENTS 256 /* of the peer's newest, all of which must be here */
+#define GAP_EVENTS   64
+
+/* A page of the peer's $all, while it is matched. */
+struct matching {
+	const struct mirror_state *state;
+	struct event_page page;
+	struct sighting previous;
+	struct sighting *sightings; /* one for each event */
+	struct page *scratch;
+};
+
+static struct slice
+base_of(struct slice stream)
+{
+	return name_is_meta(stream) ? name_base(stream) : stream;
+}
+
+static bool
+is_applications(struct slice stream)
+{
+	return !name_is_reserved(base_of(stream));
+}
+
+/* A stream may have an id twice, so then the number decides. */
+static enum err
+find_number(struct txn *tx, struct matching *m, const struct stream_record *r,
+    const struct event *theirs, int64_t *number)
+{
+	struct event ours = {.number = theirs->number};
+	enum err e;
+
+	*number = theirs->number;
+	if (theirs->number == EVENT_NUMBER_TOMB)
+		return r->is_deleted ? ERR_OK : ERR_NO_EVENT;
+	e = tbl_event_ids_get(tx, r->id, &theirs->id, number);
+	if (e == ERR_NO_EVENT && r->forgotten > 0 && theirs->number < r->first)
+		return ERR_OK;
+	if (e != ERR_OK || *number == theirs->number || theirs->number < 0)
+		return e;
+	page_reset(m->scratch);
+	e = tbl_events_get(tx, m->scratch, r->id, &ours);
+	if (e == ERR_OK && guid_cmp(&ours.id, &theirs->id) == 0)
+		*number = theirs->number;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* ERR_NO_EVENT: this store has never had it. */
+static enum err
+find_event(struct txn *tx, struct matching *m, const struct event_line *l,
+    struct sighting *s)
+{
+	struct stream_record r;
+	int64_t number;
+	enum err e = tbl_streams_get(tx, l->stream, &r);
+
+	if (e != ERR_OK ||
+	    (e = find_number(tx, m, &r, &l->event, &number)) != ERR_OK)
+		return e == ERR_NO_STREAM ? ERR_NO_EVENT : e;
+	e = tbl_events_position(tx, r.id, number, &s->position);
+	s->kind = e == ERR_OK ? SIGHTING_OURS : SIGHTING_MADE;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * A server revives a stream right after the write that causes it.  So has Rill
+ * done, or the server from which the backlog came.  ERR_NO_EVENT: this is no
+ * such event.
+ */
+static enum err
+check_revival(struct txn *tx, struct matching *m, const struct event_line *l,
+    const struct settings *theirs)
+{
+	struct json_fault fault;
+	struct stream_record r;
+	struct settings s;
+	struct event ev;
+	enum err e;
+
+	if (m->previous.kind == SIGHTING_MADE)
+		return ERR_OK;
+	if ((e = tbl_streams_get(tx, l->stream, &r)) != ERR_OK ||
+	    (e = tbl_events_find_position(tx,
+		 (struct events_range){r.id, r.first, r.last},
+		 m->previous.position, &ev.number)) != ERR_OK)
+		return e == ERR_NO_STREAM ? ERR_NO_EVENT : e;
+	for (r.last = MIN(r.last, ev.number + 1); ev.number <= r.last;
+	     ev.number++) {
+		page_reset(m->scratch);
+		if ((e = tbl_events_get(tx, m->scratch, r.id, &ev)) != ERR_OK)
+			return e;
+		if ((mirror_is_revival(&ev) ||
+			ev.position < m->state->rules.backlog_end) &&
+		    settings_read(&s, &ev, &fault) &&
+		    (s.truncate_before == theirs->truncate_before ||
+			mirror_is_shared(name_base(l->stream))))
+			return ERR_OK;
+	}
+	return ERR_NO_EVENT;
+}
+
+/*
+ * KurrentDB's projections give a stream an empty ACL before they write to it.
+ * ERR_NO_EVENT: this is no such event, or it opens what is closed here.
+ */
+static enum err
+check_emitted(
+    struct txn *tx, const struct event_line *l, const struct settings *theirs)
+{
+	struct stream_record r;
+	enum err e;
+
+	if (!slice_is(theirs->acl, "{}"))
+		return ERR_NO_EVENT;
+	e = tbl_streams_get(tx, name_base(l->stream), &r);
+	if (e == ERR_OK && r.settings.acl.n > theirs->acl.n)
+		return ERR_NO_EVENT;
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+/* ERR_NO_EVENT: the peer has not written this metadata by itself. */
+static enum err
+check_servers_metadata(struct txn *tx, struct matching *m,
+    const struct event_line *l, const struct sighting *s)
+{
+	struct json_fault fault;
+	struct settings theirs;
+	enum err e = ERR_NO_EVENT;
+
+	if (!name_is_meta(l->stream) ||
+	    !settings_read(&theirs, &l->event, &fault) ||
+	    settings_soft_deleted(&theirs))
+		return e;
+	if (m->previous.kind >= SIGHTING_MADE && m->previous.base == s->base)
+		e = check_revival(tx, m, l, &theirs);
+	return e == ERR_NO_EVENT ? check_emitted(tx, l, &theirs) : e;
+}
+
+static enum err
+match_event(struct txn *tx, struct matching *m, const struct migrate_event *ev,
+    struct sighting *s)
+{
+	const struct event_line *l = &ev->line;
+	const bool is_servers = quiet_classify(ev) != ORIGIN_CLIENT;
+	const char *why;
+	enum err e = ERR_NO_EVENT;
+
+	*s = (struct sighting){
+	    .kind = SIGHTING_MADE, .base = hash_bytes(0, base_of(l->stream))};
+	if (name_check(l->stream, &why) &&
+	    (!is_servers || mirror_copies(l->stream, &l->event)))
+		e = find_event(tx, m, l, s);
+	if (e != ERR_NO_EVENT || mirror_has_made(&l->event.id))
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	e = is_servers ? ERR_OK : check_servers_metadata(tx, m, l, s);
+	s->kind = e == ERR_OK ? SIGHTING_OF_SERVER : SIGHTING_FOREIGN;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* A transaction_f.  A second revival does not follow the same write. */
+static enum err
+match_page(struct txn *tx, void *matching)
+{
+	struct matching m = *(struct matching *)matching;
+	const struct migrate_event *ev;
+	enum err e = ERR_OK;
+	size_t i;
+
+	for (i = 0; i < m.page.n && e == ERR_OK; i++) {
+		ev = &m.page.events[i];
+		e = match_event(tx, &m, ev, &m.sightings[i]);
+		if (m.sightings[i].kind != SIGHTING_OF_SERVER ||
+		    m.sightings[i].base == m.previous.base)
+			m.previous = m.sightings[i];
+	}
+	return e;
+}
+
+static enum err
+read_page(struct mirror_state *s, struct rpc_read r, struct event_page *page)
+{
+	r.timeout_ms = CTL_HTTP_ONCE;
+	s->peer.call = (struct ctl_call){0};
+	return mirror_state_check(
+	    s, rpc_read_get(s->peer.http, &r, &s->peer.call, page));
+}
+
+/* The caller ends the matching either way. */
+static enum err
+read_and_match(struct mirror_state *s, struct rpc_read r, struct matching *m)
+{
+	const enum err e = read_page(s, r, &m->page);
+
+	m->state = s;
+	m->scratch = page_new();
+	m->sightings = xcalloc(m->page.n + 1, sizeof(*m->sightings));
+	return e == ERR_OK ? mirror_state_read(s, match_page, m) : e;
+}
+
+static void
+end_matching(struct matching *m)
+{
+	event_page_fini(&m->page);
+	page_free(&m->scratch);
+	free(m->sightings);
+}
+
+static struct peer_mark
+mark_of(const struct migrate_event *ev)
+{
+	return (struct peer_mark){ev->at, ev->line.event.id};
+}
+
+static void
+rewind_to(struct mirror_watch *w, struct peer_mark mark)
+{
+	w->state->mark = w->cursor = mark;
+	w->previous = (struct sighting){.kind = SIGHTING_FOREIGN};
+	w->is_at_end = false;
+	buf_reset(&w->arrived);
+}
+
+/* What the peer's newest events say. */
+struct survey {
+	uint64_t below;    /* an event from here on is no match */
+	uint64_t position; /* after the match; 0: there is none */
+	struct peer_mark mark;
+	uint64_t end;    /* the commit of its last event */
+	bool has_events; /* of applications */
+	bool is_rill;
+	struct buf foreign; /* the stream of the newest such event */
+};
+
+/* Whether metadata is foreign shows only in the order of $all. */
+static void
+survey_event(const struct mirror_state *s, struct survey *v,
+    const struct migrate_event *ev, const struct sighting *sighting)
+{
+	v->end = MAX(v->end, ev->at.commit);
+	if (sighting->kind == SIGHTING_OF_SERVER ||
+	    !is_applications(ev->line.stream))
+		return;
+	v->has_events = true;
+	if (sighting->kind == SIGHTING_FOREIGN && v->foreign.n == 0 &&
+	    !name_is_meta(ev->line.stream) && ev->at.commit > s->forgiven)
+		buf_add_slice(&v->foreign, ev->line.stream);
+	if (sighting->kind == SIGHTING_OURS && v->position == 0 &&
+	    sighting->position < v->below) {
+		v->position = sighting->position + 1;
+		v->mark = mark_of(ev);
+	}
+}
+
+static enum err
+survey_peer(struct mirror_state *s, struct survey *v, bool force)
+{
+	struct rpc_read r = {
+	    .is_back = true, .at_end = true, .count = START_EVENTS};
+	struct matching m;
+	size_t i, n;
+	enum err e;
+
+	do {
+		m = (struct matching){0};
+		e = read_and_match(s, r, &m);
+		n = e == ERR_OK ? m.page.n : 0;
+		for (i = 0; i < n; i++)
+			survey_event(s, v, &m.page.events[i], &m.sightings[i]);
+		if (n > 0 && !r.at_end &&
+		    !log_position_is_before(
+			m.page.events[n - 1].at, r.position))
+			n = 0;
+		if (n > 0)
+			r.position = m.page.events[n - 1].at;
+		v->is_rill = v->is_rill || m.page.is_from_rill;
+		r.at_end = false;
+		r.count = PAGE_EVENTS;
+		end_matching(&m);
+	} while (n > 0 && r.position.commit > 0 && v->position == 0 &&
+		 (force || v->foreign.n == 0));
+	return e;
+}
+
+/* A search for an application's event that the peer would have got. */
+struct gap {
+	uint64_t from, end;
+	uint64_t next; /* out */
+	struct page *page;
+	const struct entry *found; /* out */
+};
+
+/* Revivals, second deletions and metadata after a tombstone are not sent. */
+static enum err
+is_always_sent(
+    struct txn *tx, struct gap *g, const struct entry *entry, bool *is)
+{
+	struct event before = {.number = entry->event.number - 1};
+	struct json_fault fault;
+	struct stream_record r;
+	struct settings s;
+	enum err e;
+
+	*is = is_applications(entry->stream) &&
+	      mirror_copies(entry->stream, &entry->event);
+	if (!*is || !name_is_meta(entry->stream))
+		return ERR_OK;
+	if ((e = tbl_streams_get(tx, name_base(entry->stream), &r)) == ERR_OK)
+		*is = !r.is_deleted && !mirror_is_revival(&entry->event);
+	if (e != ERR_OK || !*is || before.number < 0 ||
+	    (e = tbl_streams_get(tx, entry->stream, &r)) != ERR_OK)
+		return e == ERR_NO_STREAM ? ERR_OK : e;
+	e = tbl_events_get(tx, g->page, r.id, &before);
+	*is = e == ERR_OK && !(settings_read(&s, &before, &fault) &&
+				 settings_soft_deleted(&s));
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* A transaction_f. */
+static enum err
+search_gap(struct txn *tx, void *gap)
+{
+	struct gap *g = gap;
+	const struct entry *entry;
+	bool is_sent = false;
+	size_t i;
+	enum err e;
+
+	page_reset(g->page);
+	g->next = g->end;
+	e = stream_all(tx, g->from, GAP_EVENTS, g->page);
+	if (e == ERR_TOO_LARGE && page_count(g->page) > 0)
+		e = ERR_OK;
+	for (i = 0; e == ERR_OK && !is_sent && i < page_count(g->page); i++) {
+		entry = page_entry(g->page, i);
+		g->next = entry->event.position + 1;
+		if (g->next <= g->end)
+			e = is_always_sent(tx, g, entry, &is_sent);
+	}
+	g->found = is_sent ? entry : NULL;
+	return e;
+}
+
+/* ERR_CONFLICT: the peer lacks an event between the two positions. */
+static enum err
+check_gap(struct mirror_state *s, uint64_t from, uint64_t end)
+{
+	struct gap g = {.from = from, .end = end, .page = page_new()};
+	enum err e = ERR_OK;
+
+	for (; e == ERR_OK && g.found == NULL && g.from < end; g.from = g.next)
+		e = mirror_state_read(s, search_gap, &g);
+	if (e == ERR_OK && g.found != NULL)
+		e = mirror_state_stop(s, CAUSE_ROLLBACK, g.found->stream);
+	page_free(&g.page);
+	return e;
+}
+
+/* A transaction_f.  The position becomes 0 if an event has it. */
+static enum err
+check_unused(struct txn *tx, void *arg)
+{
+	uint64_t *position = arg;
+	struct block_record record;
+	const enum err e = event_log_get(tx, *position, &record);
+
+	if (e == ERR_OK)
+		*position = 0;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * A Rill that was moved here has the same events, positions and times.  But an
+ * empty append there, which readers never see, takes no position here.
+ */
+static enum err
+check_other_node(struct mirror_state *s)
+{
+	struct peer_append probe = {.stream = slice_str(REMOTE_PROBE_STREAM),
+	    .expected = PEER_NO_STREAM};
+	uint64_t before, after, position;
+	enum err e;
+
+	if (transaction_read_end(s->store, &before) != ERR_OK ||
+	    peer_append(&s->peer, &probe) != ERR_OK || probe.commit <= before ||
+	    transaction_read_end(s->store, &after) != ERR_OK ||
+	    probe.commit > after)
+		return ERR_OK;
+	position = probe.commit - 1;
+	e = mirror_state_read(s, check_unused, &position);
+	if (e != ERR_OK || position == 0)
+		return e;
+	snprintf(s->why, sizeof(s->why),
+	    "%s is this Rill itself; give the other server's address",
+	    ctl_http_node(s->peer.http));
+	return ERR_INVALID;
+}
+
+static enum err
+begin_at(struct mirror_watch *w, const struct survey *v, uint64_t position)
+{
+	struct mirror_state *s = w->state;
+	const enum err e =
+	    transaction_read_end(s->store, &s->rules.backlog_end);
+
+	s->position = position;
+	s->rules.is_filling = !v->has_events;
+	s->is_prepared = false;
+	s->forgiven = v->has_events ? MIN(s->forgiven, v->end) : v->end;
+	return e;
+}
+
+enum err
+mirror_watch_locate(struct mirror_watch *w, const struct mirror_start *start)
+{
+	struct mirror_state *s = w->state;
+	struct survey v = {
+	    .below = start->is_new ? UINT64_MAX : start->expected};
+	enum err e = survey_peer(s, &v, start->force);
+	bool lacks_events = start->is_new && v.position == 0;
+
+	if (e == ERR_OK && start->is_new && v.is_rill && !start->dry_run)
+		e = check_other_node(s);
+	if (e == ERR_OK && v.foreign.n > 0 && !start->force)
+		e = mirror_state_stop(s, CAUSE_FOREIGN, buf_slice(&v.foreign));
+	if (e == ERR_OK && !lacks_events)
+		e = check_gap(s, v.position, start->expected);
+	if (e == ERR_CONFLICT && start->force) {
+		lacks_events = true;
+		e = ERR_OK;
+	}
+	if (e == ERR_OK && (lacks_events || start->is_new))
+		e = begin_at(w, &v,
+		    lacks_events ? v.position
+				 : MAX(v.position, start->expected));
+	if (e == ERR_OK)
+		rewind_to(w, v.mark);
+	if (e == ERR_OK && start->force && v.foreign.n > 0) {
+		mirror_losses_add(
+		    &s->losses, CAUSE_FOREIGN, buf_slice(&v.foreign), v.end);
+		e = mirror_watch_forgive(w);
+	}
+	buf_fini(&v.foreign);
+	return e;
+}
+
+enum err
+mirror_watch_forgive(struct mirror_watch *w)
+{
+	const struct rpc_read last = {
+	    .is_back = true, .at_end = true, .count = 1};
+	struct event_page page;
+	const enum err e = read_page(w->state, last, &page);
+
+	if (page.n > 0)
+		w->state->forgiven = page.events[0].at.commit;
+	w->state->rules.is_decided[CAUSE_RENUMBERED] = true;
+	event_page_fini(&page);
+	return e;
+}
+
+/*
+ * Whether a read from the cursor shows that its event is gone.  KurrentDB fails
+ * one that begins inside a record, or past its end.
+ */
+static bool
+has_lost_cursor(
+    const struct mirror_watch *w, const struct event_page *page, enum err e)
+{
+	const int status = w->state->peer.call.grpc_status;
+
+	if (w->cursor.at.commit == 0)
+		return false;
+	if (e != ERR_OK)
+		return page->n == 0 &&
+		       (status == RPC_UNKNOWN || e == ERR_INVALID);
+	return page->n == 0 ||
+	       page->events[0].at.commit != w->cursor.at.commit ||
+	       guid_cmp(&page->events[0].line.event.id, &w->cursor.id) != 0;
+}
+
+enum err
+mirror_watch_resume(struct mirror_watch *w)
+{
+	const struct rpc_read r = {.position = w->state->mark.at, .count = 1};
+	struct event_page page;
+	enum err e = read_page(w->state, r, &page);
+
+	rewind_to(w, w->state->mark);
+	if (has_lost_cursor(w, &page, e))
+		e = ERR_NO_EVENT;
+	event_page_fini(&page);
+	return e;
+}
+
+static int
+compare_positions(const void *a, const void *b)
+{
+	const struct sighting *x = a, *y = b;
+
+	return (x->position > y->position) - (x->position < y->position);
+}
+
+/* Rules are sent ahead of their turn, and the peer is asked about each. */
+static enum err
+take_event(struct mirror_watch *w, const struct migrate_event *ev,
+    const struct sighting *sighting)
+{
+	struct mirror_state *s = w->state;
+	const struct slice stream = ev->line.stream;
+
+	if (sighting->kind == SIGHTING_FOREIGN &&
+	    log_position_is_before(w->cursor.at, ev->at)) {
+		if (ev->at.commit > s->forgiven)
+			return mirror_state_stop(s, CAUSE_FOREIGN, stream);
+		if (is_applications(stream))
+			mirror_losses_add(
+			    &s->losses, CAUSE_FOREIGN, stream, ev->at.commit);
+	}
+	if (sighting->kind == SIGHTING_OURS &&
+	    sighting->position >= s->position && !mirror_is_rule(stream))
+		buf_add(&w->arrived, sighting, sizeof(*sighting));
+	if (sighting->kind != SIGHTING_OF_SERVER ||
+	    sighting->base == w->previous.base)
+		w->previous = *sighting;
+	w->cursor = mark_of(ev);
+	return ERR_OK;
+}
+
+enum err
+mirror_watch_look(struct mirror_watch *w)
+{
+	struct mirror_state *s = w->state;
+	const struct rpc_read r = {
+	    .position = w->cursor.at, .count = PAGE_EVENTS};
+	const struct mirror_start again = {.expected = s->position};
+	struct matching m = {.previous = w->previous};
+	enum err e = read_and_match(s, r, &m);
+	size_t i;
+
+	w->is_at_end = false;
+	if (has_lost_cursor(w, &m.page, e)) {
+		end_matching(&m);
+		return mirror_watch_locate(w, &again);
+	}
+	for (i = 0; e == ERR_OK && i < m.page.n; i++)
+		e = take_event(w, &m.page.events[i], &m.sightings[i]);
+	if (w->arrived.n > 0)
+		qsort(w->arrived.p, w->arrived.n / sizeof(struct sighting),
+		    sizeof(struct sighting), compare_positions);
+	if (e == ERR_OK && buf_failed(&w->arrived)) {
+		rewind_to(w, s->mark);
+		snprintf(s->why, sizeof(s->why), "out of memory");
+		e = ERR_NO_MEMORY;
+	}
+	w->is_at_end = e == ERR_OK && m.page.n < PAGE_EVENTS &&
+		       s->peer.call.grpc_status == 0;
+	end_matching(&m);
+	return e;
+}
+
+/*
+ * Metadata that was skipped must not be judged again by what the peer has since
+ * got.  A stream and its metadata arrive in order, so a later event settles it.
+ */
+bool
+mirror_watch_has_seen(
+    const struct mirror_watch *w, struct slice stream, uint64_t position)
+{
+	const struct sighting *all = (const void *)w->arrived.p;
+	struct sighting key = {.position = position};
+	size_t n = w->arrived.n / sizeof(*all);
+
+	if (n == 0 || !name_is_meta(stream))
+		return n > 0 && bsearch(&key, all, n, sizeof(*all),
+				    compare_positions) != NULL;
+	key.base = hash_bytes(0, name_base(stream));
+	while (n > 0 && all[--n].position >= position)
+		if (all[n].base == key.base)
+			return true;
+	return false;
+}
+
+void
+mirror_watch_advance(struct mirror_watch *w, uint64_t position)
+{
+	struct sighting *all = (void *)w->arrived.p;
+	size_t i, kept = 0;
+
+	w->state->position = position;
+	for (i = 0; i < w->arrived.n / sizeof(*all); i++)
+		if (all[i].position >= position)
+			all[kept++] = all[i];
+	w->arrived.n = kept * sizeof(*all);
+	if (kept == 0)
+		w->state->mark = w->cursor;
+}
+
+void
+mirror_watch_fini(struct mirror_watch *w)
+{
+	buf_fini(&w->arrived);
+}
