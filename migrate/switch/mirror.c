@@ -122,6 +122,24 @@ try_mirror(struct mirror *m)
 	return e == ERR_CONFLICT || e == ERR_DENIED ? e : ERR_OK;
 }
 
+/* While events wait, the list of losses would have to read them all. */
+static void
+print_outcome(const struct switch_session *s, struct mirror *m)
+{
+	struct mirror_losses losses;
+	struct buf lines = {0};
+
+	printf("this node keeps %s current\n"
+	       "`rillctl switch status` shows its lag and any difference\n",
+	    s->state.peer);
+	if (mirror_is_caught_up(m) &&
+	    mirror_list_losses(m, &lines, &losses) == ERR_OK && lines.n > 0) {
+		puts("\nnot all could go back:");
+		ctl_text_print_lines(stdout, buf_slice(&lines));
+	}
+	buf_fini(&lines);
+}
+
 int
 switch_mirror(struct switch_session *s)
 {
@@ -139,10 +157,7 @@ switch_mirror(struct switch_session *s)
 	else if ((e = try_mirror(m)) != ERR_OK)
 		status = report_failure(s, m, e);
 	else
-		printf("this node keeps %s current\n"
-		       "`rillctl switch status` shows its lag and any "
-		       "difference\n",
-		    s->state.peer);
+		print_outcome(s, m);
 	mirror_close(&m);
 	ctl_http_close(&http);
 	return status;
@@ -196,6 +211,10 @@ publish(struct service *v, const char *trouble)
 	}
 	v->status.is_waiting = trouble[0] != '\0';
 	snprintf(v->status.sentence, sizeof(v->status.sentence), "%s", trouble);
+	if (!v->status.is_waiting && mirror_lost(v->mirror) > 0)
+		snprintf(v->status.sentence, sizeof(v->status.sentence),
+		    "Some events could not go back as they are; `rillctl "
+		    "switch back --dry-run` names them.");
 	mutex_unlock(&v->reporter.mutex);
 }
 

@@ -396,6 +396,23 @@ mirror_sent(const struct mirror *m)
 	return m->sent;
 }
 
+static uint64_t
+count_events(const struct mirror_loss_list *l)
+{
+	uint64_t events = 0;
+	size_t i;
+
+	for (i = 0; i < l->n; i++)
+		events += l->all[i].events;
+	return events;
+}
+
+uint64_t
+mirror_lost(const struct mirror *m)
+{
+	return count_events(&m->state.losses);
+}
+
 const struct mirror_rules *
 mirror_rules(const struct mirror *m)
 {
@@ -471,10 +488,9 @@ mirror_list_losses(
 				    it->stream, it->event.position);
 		}
 	} while (e == ERR_OK && !p->is_last);
-	for (i = 0; i < all->n; i++) {
-		counts->lost += all->all[i].events;
+	counts->lost = count_events(all);
+	for (i = 0; i < all->n; i++)
 		print_loss(lines, &all->all[i]);
-	}
 	mirror_page_free(&p);
 	free(all);
 	return e;

@@ -70,6 +70,9 @@ enum err mirror_read_position(struct store *, uint64_t *position);
 /* How many events have been confirmed since it was opened. */
 uint64_t mirror_sent(const struct mirror *);
 
+/* How many have not gone back as they are, since it first began. */
+uint64_t mirror_lost(const struct mirror *);
+
 /* What waits from a position on.  A transaction_f. */
 struct mirror_lag {
 	uint64_t position;

@@ -103,7 +103,7 @@ check_revival(struct txn *tx, struct matching *m, const struct event_line *l,
 	if ((e = tbl_streams_get(tx, l->stream, &r)) != ERR_OK ||
 	    (e = tbl_events_find_position(tx,
 		 (struct events_range){r.id, r.first, r.last},
-		 m->previous.position, &ev.number)) != ERR_OK)
+		 m->previous.position + 1, &ev.number)) != ERR_OK)
 		return e == ERR_NO_STREAM ? ERR_NO_EVENT : e;
 	for (r.last = MIN(r.last, ev.number + 1); ev.number <= r.last;
 	     ev.number++) {
