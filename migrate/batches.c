@@ -166,9 +166,7 @@ void
 batches_begin(struct migration *m)
 {
 	plan_load(m);
-	guid_from_name(&m->flight.mark.source,
-	    slice_str(
-		m->checkpoint.stream != NULL ? m->checkpoint.stream : ""));
+	m->flight.mark.source = migrate_checkpoint_mark(&m->checkpoint);
 	begin_batch(m);
 }
 

@@ -188,6 +188,16 @@ migrate_checkpoint_read(struct migrate_checkpoint *m,
 	return e == ERR_OK ? transaction_read(c->store, find_earlier, m) : e;
 }
 
+struct guid
+migrate_checkpoint_mark(const struct migrate_checkpoint *m)
+{
+	struct guid id = {{0}};
+
+	if (!m->is_in_move && m->stream != NULL)
+		guid_from_name(&id, slice_str(m->stream));
+	return id;
+}
+
 void
 migrate_checkpoint_describe(
     const struct migrate_checkpoint *m, struct move *move)

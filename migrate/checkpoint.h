@@ -50,6 +50,12 @@ enum err migrate_checkpoint_read(struct migrate_checkpoint *,
 /* If it is not there, and others are, print why they do not count. */
 void migrate_checkpoint_warn(const struct migrate_checkpoint *);
 
+/*
+ * Which mark goes with it.  The move's row has one mark, under whatever name
+ * its source is read.
+ */
+struct guid migrate_checkpoint_mark(const struct migrate_checkpoint *);
+
 /* Put it into the row of a move. */
 void migrate_checkpoint_describe(
     const struct migrate_checkpoint *, struct move *);

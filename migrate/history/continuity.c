@@ -321,9 +321,8 @@ read_stored(struct txn *tx, void *arg)
 	if (checkpoint->exists || checkpoint->was_renumbered ||
 	    guid_cmp(&s->move.selection, &checkpoint->selection) != 0)
 		s->move.source[0] = '\0';
-	guid_from_name(&s->mark.source,
-	    slice_str(s->move.source[0] != '\0' ? s->move.source
-						: checkpoint->stream));
+	if (checkpoint->exists)
+		s->mark.source = migrate_checkpoint_mark(checkpoint);
 	return tbl_move_get_mark(tx, &s->mark);
 }
 
