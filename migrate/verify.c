@@ -191,6 +191,8 @@ allow_for_later_events(struct verifier *v)
 			break;
 	}
 	migrate_source_close(&source);
+	if (e == ERR_PAST_END)
+		return ERR_OK;
 	if (n > 0)
 		printf("%zu stream%s changed on the source after the copy "
 		       "ended; the next run will compare that\n",

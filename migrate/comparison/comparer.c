@@ -5,12 +5,13 @@
 #include <sys/param.h>
 
 #include "lib/clock.h"
+#include "lib/node_client/http.h"
 #include "lib/terminal/progress.h"
 #include "lib/terminal/text.h"
 #include "migrate/comparison/comparer.h"
 #include "migrate/comparison/verdicts.h"
 #include "migrate/default_acl.h"
-#include "migrate/sources/requests.h"
+#include "migrate/sources/lookup.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/counters.h"
 #include "store/bdb/tables/streams.h"
@@ -43,14 +44,13 @@ comparer_init(struct comparer *c, const struct migrate_context *context,
 				   .links.selection = &c->scope.selection,
 				   .copied_from = UINT64_MAX},
 	    .suspects.scope = &c->scope,
-	    .peer.timeout_ms = REMOTE_TIMEOUT_MS,
-	    .head = {.scope = &c->scope, .end = UINT64_MAX},
-	    .review.sweep = {.scope = &c->scope, .is_review = true},
 	    .is_urgent = true};
+	sweep_init(&c->head, &c->scope, false);
+	sweep_init(&c->review.sweep, &c->scope, true);
 	if (selection != NULL)
 		c->scope.selection = *selection;
 	if (context->folder == NULL)
-		c->peer.http = ctl_http_copy(context->http);
+		c->http = ctl_http_copy(context->http);
 }
 
 static void
@@ -58,29 +58,20 @@ end_review(struct comparer *c)
 {
 	migrate_source_close(&c->review.source);
 	sweep_fini(&c->review.sweep);
-	c->review =
-	    (struct review){.sweep = {.scope = &c->scope, .is_review = true}};
+	c->review = (struct review){.is_read = false};
+	sweep_init(&c->review.sweep, &c->scope, true);
 }
 
 void
 comparer_fini(struct comparer *c)
 {
-	end_review(c);
+	migrate_source_close(&c->review.source);
+	sweep_fini(&c->review.sweep);
 	sweep_fini(&c->head);
 	suspects_fini(&c->suspects);
-	ctl_http_close(&c->peer.http);
+	ctl_http_close(&c->http);
 	findings_fini(&c->scope.findings);
 	buf_fini(&c->scope.seen);
-}
-
-static enum err
-read_store(const struct comparer *c, transaction_f *body, void *arg)
-{
-	const enum err e = transaction_read(c->scope.context->store, body, arg);
-
-	if (e != ERR_OK)
-		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
-	return e;
 }
 
 /* A transaction_f. */
@@ -104,7 +95,7 @@ read_size(struct txn *tx, void *arg)
 enum err
 comparer_measure(const struct comparer *c, struct store_size *size)
 {
-	return read_store(c, read_size, size);
+	return scope_read(&c->scope, read_size, size);
 }
 
 int64_t
@@ -171,13 +162,26 @@ comparer_is_within(const struct event_page *page, const char *cursor)
 	       migrate_source_offset(cursor);
 }
 
+/* By HTTP only a Rill shows positions. */
 enum err
 comparer_check_anchor(struct comparer *c)
 {
-	const enum err e = peer_anchor_check(&c->peer, &c->anchor);
+	const struct last_event *a = &c->anchor;
+	const struct lookup peer = {.http = c->http,
+	    .is_rill = a->at.commit > 0 && !ctl_http_is_grpc(c->http)};
+	struct event_page page = {0};
+	enum err e;
 
-	if (e != ERR_OK && e != ERR_NO_EVENT)
-		ctl_http_complain(&c->peer.call);
+	if (guid_is_zero(&a->id))
+		return ERR_OK;
+	e = a->at.commit > 0 ? lookup_at(&peer, a->at, &page)
+			     : lookup_before(&peer, a->end, 1, &page);
+	if (e == ERR_PAST_END ||
+	    (e == ERR_OK &&
+		(page.n == 0 ||
+		    guid_cmp(&page.events[0].line.event.id, &a->id) != 0)))
+		e = ERR_NO_EVENT;
+	event_page_fini(&page);
 	return e;
 }
 
@@ -190,7 +194,10 @@ comparer_add_page(struct comparer *c, const struct event_page *page)
 	if (e != ERR_OK)
 		return e;
 	if (page->n > 0)
-		peer_anchor_set(&c->anchor, page);
+		c->anchor =
+		    (struct last_event){page->events[page->n - 1].line.event.id,
+			page->events[page->n - 1].at,
+			migrate_source_offset(page->next)};
 	c->ends += page->n == 0 || page->is_last;
 	if (begun_ms >= c->overdue_ms && (page->n == 0 || page->is_last)) {
 		sweep_give_up(&c->head, c->soon_overdue);
@@ -284,6 +291,12 @@ review_next_page(struct comparer *c)
 		e = sweep_add_page(&r->sweep, page,
 		    !is_within && page->events[0].at.commit == 0);
 		r->is_read = e == ERR_OK && (page->n == 0 || !is_within);
+	}
+	if (e == ERR_PAST_END) {
+		ctl_text_fail(0,
+		    "the other server's log has changed while it was compared");
+		begin_review(c, true);
+		return ERR_INVALID;
 	}
 	if (e != ERR_OK || r->is_read)
 		migrate_source_close(&r->source);
@@ -380,7 +393,7 @@ advance_listing(struct comparer *c)
 	struct listing l = {.comparer = c};
 	const enum err e = scope_is_folder(&c->scope)
 			       ? ERR_OK
-			       : read_store(c, list_metastreams, &l);
+			       : scope_read(&c->scope, list_metastreams, &l);
 	struct slice name;
 	size_t at;
 

@@ -16,7 +16,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "migrate/comparison/peer.h"
 #include "migrate/comparison/suspects.h"
 #include "migrate/comparison/sweep.h"
 #include "store/events/name.h"
@@ -38,6 +37,13 @@ struct review {
 	struct migrate_source *source; /* NULL: not open */
 };
 
+/* An event that the peer's log has had.  After a rollback it is gone. */
+struct last_event {
+	struct guid id;         /* zero: there is none */
+	struct log_position at; /* zero with AtomPub */
+	uint64_t end;           /* the offset of the cursor behind it */
+};
+
 /* How large this store is. */
 struct store_size {
 	uint64_t events, end;
@@ -46,13 +52,13 @@ struct store_size {
 struct comparer {
 	struct scope scope;
 	struct suspects suspects;
-	struct peer peer; /* without http for a folder */
+	struct ctl_http *http; /* NULL for a folder */
 
 	struct sweep head;
-	struct peer_anchor anchor; /* the head's last event */
-	uint64_t ends;             /* pages that have reached the peer's end */
-	uint64_t soon_overdue;     /* matched_end, some time ago */
-	int64_t overdue_ms;        /* when that applies */
+	struct last_event anchor; /* the head's last event */
+	uint64_t ends;            /* pages that have reached the peer's end */
+	uint64_t soon_overdue;    /* matched_end, some time ago */
+	int64_t overdue_ms;       /* when that applies */
 
 	enum comparer_stage stage;
 	bool is_urgent;    /* until the next rest, not all is compared */

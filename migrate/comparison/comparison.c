@@ -24,6 +24,8 @@
 #define STALL_MS     3000 /* then a mirror has sent what it will */
 #define RETRY_MS     2000
 
+#define MAX_STARTS 3 /* of one finish */
+
 #define SAVE_MS        1000
 #define SAVE_GENTLE_MS 60000
 #define SAVE_PART_MS   30000 /* if not all findings fit */
@@ -104,12 +106,9 @@ count_tail(struct txn *tx, void *arg)
 static enum err
 measure(struct comparison *c)
 {
-	enum err e = comparer_measure(&c->comparer, &c->size);
+	const enum err e = comparer_measure(&c->comparer, &c->size);
 
-	if (e == ERR_OK &&
-	    (e = transaction_read(store_of(c), count_tail, c)) != ERR_OK)
-		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
-	return e;
+	return e == ERR_OK ? scope_read(&c->comparer.scope, count_tail, c) : e;
 }
 
 /* A transaction_f. */
@@ -257,8 +256,7 @@ open_source(struct comparison *c)
 	if ((e != ERR_OK && e != ERR_NO_EVENT) ||
 	    (e = comparer_measure(m, &c->size)) != ERR_OK)
 		return e;
-	c->source =
-	    migrate_source_open(m->peer.http, m->head.place.cursor, false);
+	c->source = migrate_source_open(m->http, m->head.place.cursor, false);
 	c->is_fresh = true;
 	if (guid_is_zero(&m->anchor.id)) {
 		m->scope.began_there = migrate_source_end(c->source);
@@ -310,9 +308,11 @@ fetch_page(struct comparison *c)
 		note_end(c, page);
 		c->is_fresh = page->n == 0;
 	}
-	if (e != ERR_OK)
+	if (e == ERR_PAST_END)
+		start_over(c);
+	else if (e != ERR_OK)
 		close_source(c);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
+	return e == ERR_NO_EVENT || e == ERR_PAST_END ? ERR_OK : e;
 }
 
 static enum err
@@ -372,14 +372,23 @@ static enum err
 read_to_end(struct comparison *c)
 {
 	bool is_end = false;
+	int starts = 0;
 	enum err e = ERR_OK;
 
 	close_source(c);
 	while (e == ERR_OK && !is_end) {
 		if (ctl_progress_is_to_stop())
 			return ERR_UNAVAILABLE;
-		if ((e = fetch_page(c)) != ERR_OK || c->held == NULL)
+		if ((e = fetch_page(c)) != ERR_OK)
+			break;
+		if (c->held == NULL && ++starts < MAX_STARTS)
 			continue;
+		if (c->held == NULL) {
+			ctl_text_fail(0, "the other server's log keeps "
+					 "changing, so it cannot be compared; "
+					 "wait until its scavenge has ended");
+			return ERR_UNAVAILABLE;
+		}
 		is_end = c->held->n == 0 || c->held->is_last;
 		e = add_held_page(c);
 		while (e == ERR_OK && !is_end)

@@ -135,26 +135,26 @@ read_sweep(struct sweep *s, json_t *value)
 }
 
 static json_t *
-make_anchor(const struct peer_anchor *a)
+make_anchor(const struct last_event *a)
 {
 	char id[GUID_TEXT_LEN + 1];
 
 	guid_print(id, &a->id);
-	return json_pack("[sIIs]", id, (json_int_t)a->at.commit,
-	    (json_int_t)a->at.prepare, a->cursor);
+	return json_pack("[sIII]", id, (json_int_t)a->at.commit,
+	    (json_int_t)a->at.prepare, (json_int_t)a->end);
 }
 
 static bool
-read_anchor(struct peer_anchor *a, json_t *value)
+read_anchor(struct last_event *a, json_t *value)
 {
-	json_int_t commit, prepare;
-	const char *id, *cursor;
+	json_int_t commit, prepare, end;
+	const char *id;
 
-	if (json_unpack(value, "[sIIs]", &id, &commit, &prepare, &cursor) != 0)
+	if (json_unpack(value, "[sIII]", &id, &commit, &prepare, &end) != 0)
 		return false;
 	a->at = (struct log_position){(uint64_t)commit, (uint64_t)prepare};
-	return guid_parse(&a->id, slice_str(id)) &&
-	       copy_text(a->cursor, sizeof(a->cursor), cursor);
+	a->end = (uint64_t)end;
+	return guid_parse(&a->id, slice_str(id));
 }
 
 static json_t *

@@ -8,11 +8,13 @@
 #include <stdint.h>
 
 #include "lib/buf.h"
+#include "lib/terminal/text.h"
 #include "migrate/comparison/comparison.h"
 #include "migrate/comparison/findings.h"
 #include "migrate/context.h"
 #include "migrate/numbering/links.h"
 #include "migrate/selection.h"
+#include "store/process/transaction.h"
 
 struct scope {
 	const struct migrate_context *context;
@@ -41,6 +43,17 @@ struct scope {
 	/* Else a later listing of all metadata has those streams checked. */
 	bool suspects_metadata;
 };
+
+/* As transaction_read(), and a failure is reported. */
+static inline enum err
+scope_read(const struct scope *s, transaction_f *body, void *arg)
+{
+	const enum err e = transaction_read(s->context->store, body, arg);
+
+	if (e != ERR_OK)
+		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
+	return e;
+}
 
 static inline bool
 scope_is_mirrored(const struct scope *s)

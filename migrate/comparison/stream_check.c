@@ -1,13 +1,13 @@
 #include "config.h"
 
 #include <assert.h>
-#include <stdio.h>
 #include <sys/param.h>
 
 #include "lib/array_size.h"
 #include "lib/clock.h"
 #include "migrate/comparison/documents.h"
 #include "migrate/comparison/stream_check.h"
+#include "migrate/sources/lookup.h"
 #include "migrate/switch/quiet.h"
 #include "store/access/defaults.h"
 #include "store/bdb/tables/events.h"
@@ -20,9 +20,11 @@
 /* Clocks differ, and the two reads are not at the same moment. */
 #define AGE_MARGIN (INT64_C(10) * CLOCK_TICKS_PER_S)
 
+#define WINDOW 32 /* events at once */
+
 struct check {
 	const struct scope *scope;
-	struct peer *peer;
+	struct lookup peer;
 	struct slice name;
 	struct page *page;
 	struct stream_verdict *verdict;
@@ -32,23 +34,11 @@ struct check {
 	bool is_shown, is_deleted;
 	int64_t first_shown; /* else the next number; as of the first one */
 
-	struct peer_window window;
-	int64_t from; /* of the window */
+	/* What the peer shows of these numbers, or its newest event. */
+	struct event_page there;
+	struct number_range window;
 	struct difference found;
 };
-
-static enum err
-read_store(struct check *c, transaction_f *body)
-{
-	const enum err e = transaction_read(c->scope->context->store, body, c);
-
-	if (e != ERR_OK) {
-		c->peer->call = (struct ctl_call){0};
-		snprintf(c->peer->call.why, sizeof(c->peer->call.why),
-		    "the store cannot be read: %s", err_text(e));
-	}
-	return e;
-}
 
 static enum err
 look_up(struct txn *tx, struct check *c)
@@ -231,18 +221,14 @@ static enum err
 compare_window(struct txn *tx, void *arg)
 {
 	struct check *c = arg;
-	const struct migrate_event *there = c->window.page.events;
-	size_t i = 0, n = c->window.page.n;
-	struct number_range r = {MAX(c->from, c->first_shown), c->window.to};
+	const struct migrate_event *there = c->there.events;
+	size_t i = 0, n = c->there.n;
+	struct number_range r = {
+	    MAX(c->window.from, c->first_shown), c->window.to};
 	struct event here = {0};
 	enum err e = look_up(tx, c);
 
 	c->found = c->verdict->difference;
-	if (e == ERR_OK && c->is_deleted != c->window.is_deleted)
-		note(&c->found,
-		    (struct difference){
-			.kind = c->is_deleted ? DIFFERENCE_TOMBSTONE_HERE
-					      : DIFFERENCE_TOMBSTONE_THERE});
 	while (e == ERR_OK && !is_final(&c->found)) {
 		if ((e = next_shown(tx, c, r, &here)) == ERR_NO_EVENT)
 			here.number = INT64_MAX;
@@ -262,46 +248,66 @@ compare_window(struct txn *tx, void *arg)
 }
 
 static enum err
-compare_next_window(struct check *c)
+compare_from(struct check *c, int64_t from)
 {
-	const struct event_page *page = &c->window.page;
-	enum err e = peer_read(c->peer, c->name, c->from, &c->window);
+	struct stream_lookup q = {
+	    .stream = c->name, .from = from, .count = WINDOW};
+	enum err e = lookup_stream(&c->peer, &q, &c->there);
 
-	if (e == ERR_OK && (e = read_store(c, compare_window)) == ERR_OK)
+	c->window = (struct number_range){from, q.from - (q.from < INT64_MAX)};
+	if (e == ERR_OK &&
+	    (e = scope_read(c->scope, compare_window, c)) == ERR_OK)
 		c->verdict->difference = c->found;
-	if (page->n > 0 && page->n < PEER_WINDOW &&
-	    page->events[page->n - 1].line.event.number < INT64_MAX)
-		c->verdict->there_next =
-		    page->events[page->n - 1].line.event.number + 1;
-	event_page_fini(&c->window.page);
+	event_page_fini(&c->there);
 	return e;
 }
 
-/* AtomPub does not skip what is hidden, so there the start is read twice. */
+/*
+ * AtomPub does not skip what is hidden, so there the start is read twice.
+ * Events behind the last one here are in the peer's log.
+ */
 static enum err
 compare_events(struct check *c, struct number_range doubtful)
 {
 	const int64_t last = MAX(c->verdict->here_next - 1, 0),
-		      before = MAX(c->first_shown - PEER_WINDOW / 2, 0);
-	const struct number_range ranges[] = {
-	    {0, 0}, {before, c->first_shown}, doubtful, {last, last}};
-	enum err e = ERR_OK;
-	int64_t next;
+		      first = MIN(c->first_shown, last);
+	const struct number_range ranges[] = {{0, 0},
+	    {MAX(first - WINDOW / 2, 0), first}, doubtful, {last, last}};
+	int64_t unread = 0, from;
 	size_t i;
+	enum err e;
 
-	for (c->from = 0; e == ERR_OK; c->from = c->window.to + 1) {
-		next = INT64_MAX;
+	for (;; unread = c->window.to + 1) {
+		from = INT64_MAX;
 		for (i = 0; i < ARRAY_SIZE(ranges); i++)
-			if (ranges[i].to >= c->from)
-				next = MIN(next, MAX(ranges[i].from, c->from));
-		if ((c->from = next) == INT64_MAX)
-			break;
-		e = compare_next_window(c);
-		if (c->window.to == INT64_MAX ||
+			if (ranges[i].to >= unread)
+				from = MIN(from, MAX(ranges[i].from, unread));
+		if (from == INT64_MAX)
+			return ERR_OK;
+		if ((e = compare_from(c, from)) != ERR_OK ||
+		    c->window.to == INT64_MAX ||
 		    is_final(&c->verdict->difference))
-			break;
+			return e;
 	}
-	return e;
+}
+
+/* Compare tombstones, and see where the stream ends there. */
+static enum err
+compare_end(struct check *c)
+{
+	const enum err e = lookup_newest(&c->peer, c->name, &c->there);
+	const int64_t last =
+	    c->there.n > 0 ? c->there.events[0].line.event.number : -1;
+
+	event_page_fini(&c->there);
+	if (e != ERR_OK && e != ERR_DELETED)
+		return e;
+	c->verdict->there_next = MIN(last, INT64_MAX - 1) + 1;
+	if (c->is_deleted != (e == ERR_DELETED))
+		c->verdict->difference = (struct difference){
+		    .kind = c->is_deleted ? DIFFERENCE_TOMBSTONE_HERE
+					  : DIFFERENCE_TOMBSTONE_THERE};
+	return ERR_OK;
 }
 
 /* ERR_NO_EVENT: readers get none. */
@@ -323,12 +329,12 @@ read_newest(
 static const struct event *
 newest_there(const struct check *c)
 {
-	const struct event_page *page = &c->window.page;
+	const struct event_page *page = &c->there;
 
 	return page->n == 0 ? NULL : &page->events[page->n - 1].line.event;
 }
 
-/* A transaction_f.  The window has the peer's newest metadata. */
+/* A transaction_f. */
 static enum err
 compare_metadata(struct txn *tx, void *arg)
 {
@@ -378,40 +384,52 @@ compare_definition(struct txn *tx, void *arg)
 static enum err
 compare_newest(struct check *c, struct slice name, transaction_f *compare)
 {
-	enum err e = peer_read(c->peer, name, PEER_NEWEST, &c->window);
+	enum err e = lookup_newest(&c->peer, name, &c->there);
 
-	if (e == ERR_OK && (e = read_store(c, compare)) == ERR_OK)
+	if ((e == ERR_OK || e == ERR_DELETED) &&
+	    (e = scope_read(c->scope, compare, c)) == ERR_OK)
 		c->verdict->difference = c->found;
-	event_page_fini(&c->window.page);
+	event_page_fini(&c->there);
+	return e;
+}
+
+/* A copy's metadata has been compared in the logs. */
+static enum err
+compare_stream(struct check *c, struct number_range doubtful)
+{
+	char meta[STREAM_MAX_META_NAME];
+	enum err e = scope_read(c->scope, describe_start, c);
+
+	if (e == ERR_OK && !c->is_deleted)
+		e = compare_events(c, doubtful);
+	if (e != ERR_OK)
+		return e;
+	if (c->is_deleted || is_final(&c->verdict->difference))
+		return compare_end(c);
+	if (scope_is_mirrored(c->scope))
+		e = compare_newest(
+		    c, name_meta(meta, c->name), compare_metadata);
 	return e;
 }
 
 enum err
-stream_check_run(const struct scope *scope, struct peer *peer,
+stream_check_run(const struct scope *scope, struct ctl_http *http,
     const struct finding *f, struct stream_verdict *verdict)
 {
 	struct check c = {.scope = scope,
-	    .peer = peer,
+	    .peer.http = http,
 	    .name = f->name,
 	    .page = page_new(),
 	    .verdict = verdict};
-	char meta[STREAM_MAX_META_NAME];
 	enum err e;
 
 	assert(f->name.n <= STREAM_MAX_NAME);
 	*verdict = (struct stream_verdict){0};
-	if (name_is_reserved(c.name)) {
-		e = compare_newest(&c, c.name, compare_definition);
-	} else if ((e = read_store(&c, describe_start)) == ERR_OK &&
-		   (e = compare_events(&c, f->range)) == ERR_OK &&
-		   !c.is_deleted && !is_final(&verdict->difference)) {
-		/* A copy's metadata has been compared in the logs. */
-		if (scope_is_mirrored(scope))
-			e = compare_newest(
-			    &c, name_meta(meta, c.name), compare_metadata);
-	}
+	e = name_is_reserved(c.name)
+		? compare_newest(&c, c.name, compare_definition)
+		: compare_stream(&c, f->range);
 	if (e == ERR_OK && verdict->difference.kind != DIFFERENCE_NONE)
-		e = read_store(&c, describe_end);
+		e = scope_read(scope, describe_end, &c);
 	page_free(&c.page);
 	return e;
 }

@@ -8,14 +8,13 @@
 #ifndef MIGRATE_COMPARISON_STREAM_CHECK_H
 #define MIGRATE_COMPARISON_STREAM_CHECK_H
 
-#include "migrate/comparison/peer.h"
 #include "migrate/comparison/scope.h"
 
 /*
  * What it finds may be lag.  Several threads may call it, each with its own
- * peer.  Fails as peer_read() and transaction_read(); peer->call says why.
+ * connection.  Fails as lookup.h and transaction_read() say, and reports that.
  */
-enum err stream_check_run(const struct scope *, struct peer *,
+enum err stream_check_run(const struct scope *, struct ctl_http *,
     const struct finding *, struct stream_verdict *);
 
 #endif

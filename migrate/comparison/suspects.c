@@ -4,9 +4,9 @@
 
 #include "lib/background_task.h"
 #include "lib/clock.h"
+#include "lib/node_client/http.h"
 #include "migrate/comparison/stream_check.h"
 #include "migrate/comparison/suspects.h"
-#include "migrate/sources/requests.h"
 
 #define BATCH 64
 
@@ -26,7 +26,7 @@ struct batch {
 
 struct checker {
 	struct batch *batch;
-	struct peer peer;
+	struct ctl_http *http;
 	struct background_task task;
 	enum err outcome;
 };
@@ -61,7 +61,7 @@ run_checker(void *arg)
 	while (
 	    c->outcome == ERR_OK && (i = atomic_fetch_add(&b->next, 1)) < b->n)
 		c->outcome = stream_check_run(
-		    b->scope, &c->peer, b->findings[i], &b->verdicts[i]);
+		    b->scope, c->http, b->findings[i], &b->verdicts[i]);
 	if (c->outcome != ERR_OK)
 		atomic_store(&b->next, b->n);
 }
@@ -78,8 +78,7 @@ run_batch(struct suspects *s, struct batch *b)
 		if (s->http[i] == NULL)
 			s->http[i] = ctl_http_copy(s->scope->context->http);
 		checkers[i] = (struct checker){.batch = b,
-		    .peer = {.http = s->http[i],
-			.timeout_ms = REMOTE_TIMEOUT_MS},
+		    .http = s->http[i],
 		    .task = {.run = run_checker, .arg = &checkers[i]}};
 		if (i > 0)
 			background_task_submit(&checkers[i].task, "compare");
@@ -87,8 +86,8 @@ run_batch(struct suspects *s, struct batch *b)
 	run_checker(&checkers[0]);
 	for (i = 0; i < n; i++) {
 		background_task_wait(&checkers[i].task);
-		if (e == ERR_OK && (e = checkers[i].outcome) != ERR_OK)
-			ctl_http_complain(&checkers[i].peer.call);
+		if (e == ERR_OK)
+			e = checkers[i].outcome;
 	}
 	return e;
 }

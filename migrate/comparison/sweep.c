@@ -85,23 +85,19 @@ heap_pop(struct buf *heap)
 }
 
 void
+sweep_init(struct sweep *s, struct scope *scope, bool is_review)
+{
+	*s = (struct sweep){.scope = scope,
+	    .is_review = is_review,
+	    .end = UINT64_MAX,
+	    .page = page_new()};
+}
+
+void
 sweep_fini(struct sweep *s)
 {
 	buf_fini(&s->heap);
 	page_free(&s->page);
-}
-
-static enum err
-read_store(struct sweep *s, transaction_f *body, void *arg)
-{
-	enum err e;
-
-	if (s->page == NULL)
-		s->page = page_new();
-	e = transaction_read(s->scope->context->store, body, arg);
-	if (e != ERR_OK)
-		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
-	return e;
 }
 
 /* A transaction_f. */
@@ -163,7 +159,7 @@ sweep_add_page(struct sweep *s, const struct event_page *page, bool may_overrun)
 	struct page_work w = {.sweep = s,
 	    .page = page,
 	    .verdicts = xcalloc(page->n + 1, sizeof(*w.verdicts))};
-	enum err e = read_store(s, judge_page, &w);
+	enum err e = scope_read(s->scope, judge_page, &w);
 	size_t i, n = e == ERR_OK ? page->n : 0;
 
 	while (may_overrun && n > 0 && w.verdicts[n - 1].end == 0)
@@ -297,10 +293,11 @@ sweep_walk(struct sweep *s)
 
 	w->sweep = s;
 	w->names = page_new();
-	if ((e = read_store(s, list_rows, w)) != ERR_OK)
+	if ((e = scope_read(s->scope, list_rows, w)) != ERR_OK)
 		w->n = 0;
 	strike_off(w);
-	if (w->n > 0 && (e = read_store(s, judge_leftovers, w)) != ERR_OK)
+	if (w->n > 0 &&
+	    (e = scope_read(s->scope, judge_leftovers, w)) != ERR_OK)
 		w->done = 0;
 	for (i = 0; i < w->n; i++)
 		if (i < w->done && !w->is_matched[i])

@@ -20,7 +20,6 @@ struct sweep_place {
 	uint64_t streams; /* that begin before it */
 };
 
-/* All zero at the start of both logs, but for scope and end. */
 struct sweep {
 	struct scope *scope;
 	bool is_review;           /* it repeats what another has compared */
@@ -39,6 +38,9 @@ struct sweep {
 	struct buf heap;
 	struct page *page;
 };
+
+/* At the start of both logs, and without an end. */
+void sweep_init(struct sweep *, struct scope *, bool is_review);
 void sweep_fini(struct sweep *);
 
 /*
