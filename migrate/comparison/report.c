@@ -175,8 +175,9 @@ comparison_report(const struct comparer *c)
 		puts("Projections have written to more streams, which were not "
 		     "compared.");
 	if (c->scope.has_own_streams)
-		puts("This store is in use: streams that only it has were not "
-		     "counted.");
+		puts(
+		    "Streams that only this store has were not counted: it may "
+		    "be in use.");
 	if (r.has[DIFFERENCE_ERASED_HERE])
 		printf(
 		    "What was erased here can still be read on %s.\n", r.peer);
