@@ -74,15 +74,17 @@ def http_writes(node: Node, receiver: Receiver) -> dict[str, Callable[[], Answer
         send("POST", group, {}),
         send("DELETE", group),
         send("DELETE", group + "/parked"),
-        *(send("POST", f"{group}/{word}") for word in ("pause", "replayParked", f"ack/{new_id()}", f"nack/{new_id()}")),
+        *(send("POST", f"{group}/{word}") for word in ("pause", "seek?to=start", "replayParked", "parked/0/replay", f"ack/{new_id()}", f"nack/{new_id()}")),
         *(send("POST", f"/projection/{each}") for each in (
             "count/command/disable", "count/command/reset", "idle/command/enable", "$by_category/command/disable")),
+        send("PUT", "/projection/idle/config", {"checkpointHandledThreshold": 10}),
         send("DELETE", "/projection/idle"),
         send("POST", "/v2/indexes/other", {"filter": "rec => true"}),
         send("POST", "/v2/indexes/all/stop"),
         send("DELETE", "/v2/indexes/all"),
         send("POST", "/connectors/other", {"settings": receiver.settings}),
         send("PUT", "/connectors/idle/settings", receiver.settings),
+        send("PUT", "/connectors/idle/rename", {"name": "other"}),
         send("POST", "/connectors/idle/start"),
         send("POST", "/connectors/idle/reset"),
         send("DELETE", "/connectors/idle"),
@@ -287,6 +289,15 @@ def test_a_connector_that_runs_stops_and_goes_on(node):
         connector.append(2)
         wait_until(lambda: 2 in receiver.data(1), SECONDS, "it delivers again")
         connector.stop()
+
+
+def test_a_projection_that_runs_loses_nothing(node, name):
+    assert projections.make(node, name, f"fromStream('{name}')" + projections.COUNT).status == 201
+    for count in (100, 200):
+        fill(node, name, 100)
+        with in_phase(node, Phase.TURNING_BACK):
+            assert projections.status(node, name)["status"] != "Faulted"
+        projections.await_state(node, name, {"n": count})
 
 
 def test_a_stream_is_not_restored(node, name, tmp_path):
