@@ -41,7 +41,7 @@ struct failure {
  *
  * fail_with() uses the error's default title and sentence; the next two use
  * only its title.  A title or a sentence may be NULL.  The sentence of
- * ERR_READ_ONLY is read from the store, so that one needs a transaction.
+ * ERR_READ_ONLY is read from the store, so no transaction may be open.
  */
 bool fail_with(struct request *, enum err);
 bool fail_because(struct request *, enum err, const char *sentence);

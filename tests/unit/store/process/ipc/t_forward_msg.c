@@ -319,7 +319,7 @@ only_known_outcomes_are_read(void **state)
 	    ERR_BUSY, ERR_UNAVAILABLE, ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO,
 	    ERR_CORRUPT, ERR_NOT_MASTER, ERR_NO_MASTER, ERR_NOT_ACKED,
 	    ERR_BEHIND, ERR_NO_EVENT, ERR_TAKEN, ERR_GROUP_FULL,
-	    ERR_GROUP_SETTINGS, ERR_TOO_COMPLEX, ERR_OFFLOADED};
+	    ERR_GROUP_SETTINGS, ERR_TOO_COMPLEX, ERR_OFFLOADED, ERR_READ_ONLY};
 	const struct change c = {.appends = &(struct append){0}};
 	struct buf b = {0};
 	enum err e;
