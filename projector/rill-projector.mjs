@@ -178,11 +178,10 @@ notifySystemd();
 let projections = null;
 let isServing = false;
 for (;;) {
-  /** @type {{ role: string, isReadOnly?: boolean }} */
-  const { role, isReadOnly = projections?.isIdle ?? false } = await askNode(node);
+  const { role, isReadOnly } = await askNode(node);
   // A new key alone would not do: the states in memory belong to the old store.
   if (role !== "" && isKeyReplaced(config.data, key)) fail(`${config.data} was replaced, as by a restore; exiting to be restarted`);
-  if (projections && (role === "slave" || isReadOnly !== projections.isIdle)) {
+  if (projections && (role === "slave" || (isReadOnly !== undefined && isReadOnly !== projections.isIdle))) {
     await projections.stop();
     projections = null;
   }
