@@ -17,6 +17,7 @@
 #include "store/accounts/own_event.h"
 #include "store/connectors/connector.h"
 #include "store/connectors/findings.h"
+#include "store/connectors/secrets.h"
 #include "store/connectors/settings.h"
 #include "store/process/transaction.h"
 #include "store/read/stream.h"
@@ -34,6 +35,7 @@ struct source_connector {
 	json_t *settings; /* NULL: it is deleted, or cannot work here */
 	json_t *name;
 	bool runs;
+	bool starts;           /* here: the source no longer runs it */
 	int64_t position;      /* there; -1: it has never been started */
 	bool is_position_here; /* it needs no translation */
 	uint64_t moved_at; /* where the event is that last set the position */
@@ -44,26 +46,27 @@ drop_encrypted(json_t *settings)
 {
 	const char *key;
 	json_t *value;
+	bool is_secret;
 	size_t i;
 
-	json_object_foreach(settings, key, value)
+	json_object_foreach(settings, key, value) {
+		is_secret = object_has_text(settings, key, SECRET_MASK);
 		for (i = 0; i < ARRAY_SIZE(encrypted); i++)
-			if (strcasecmp(key, encrypted[i]) == 0 &&
-			    !setting_is(settings, key, ""))
-				json_object_set_new(
-				    settings, key, json_object());
+			is_secret =
+			    is_secret || strcasecmp(key, encrypted[i]) == 0;
+		if (is_secret && !setting_is(settings, key, ""))
+			json_object_set_new(settings, key, json_object());
+	}
 }
 
 json_t *
-migrate_connector_settings(struct slice data, char *why)
+migrate_connector_convert(json_t *given, char *why)
 {
-	json_t *event = json_loadb(data.p, data.n, 0, NULL), *settings = NULL;
+	json_t *settings;
 
 	*why = '\0';
-	if (setting_find(event, "settings") != NULL)
-		settings = connector_settings_flatten(
-		    setting_find(event, "settings"), why);
-	json_decref(event);
+	settings =
+	    given != NULL ? connector_settings_flatten(given, why) : NULL;
 	drop_encrypted(settings);
 	/* KurrentDB's defaults: one request at a time, and SQL Server. */
 	if (connector_type_of(settings) == CONNECTOR_HTTP &&
@@ -76,6 +79,17 @@ migrate_connector_settings(struct slice data, char *why)
 		return settings;
 	json_decref(settings);
 	return NULL;
+}
+
+json_t *
+migrate_connector_settings(struct slice data, char *why)
+{
+	json_t *event = json_loadb(data.p, data.n, 0, NULL);
+	json_t *settings =
+	    migrate_connector_convert(setting_find(event, "settings"), why);
+
+	json_decref(event);
+	return settings;
 }
 
 /* Protobuf's JSON has large numbers as strings.  -1: there is none. */
@@ -222,7 +236,7 @@ print_next_steps(const struct connector *c, const struct source_connector *s)
 	json_object_foreach(settings, key, value) {
 		if (!json_is_object(value) || json_object_size(value) > 0)
 			continue;
-		printf("connector \"%s\" needs a secret that KurrentDB has "
+		printf("connector \"%s\" needs a secret that the source has "
 		       "encrypted: rillctl connectors set %s %s=@FILE\n",
 		    c->id, c->id, key);
 		resumes = false;
@@ -260,53 +274,98 @@ define_moved(const struct migrate_context *context, struct connector *c,
 		    e == ERR_OK ? "seek" : "lost");
 		connector_record_filter(c, 0);
 	}
-	if (s->runs && s->position >= 0 && e == ERR_OK &&
-	    context->folder != NULL)
+	if (s->starts && s->position >= 0 && e == ERR_OK)
 		connector_enable(c);
 	json_object_set_new(c->definition, "followsSource",
 	    json_boolean(!object_flag(c->definition, "enabled")));
 	return connector_write_definition(context->store, c, slice("", 0));
 }
 
-/* A connector_each_f. */
 static enum err
-move_connector(void *arg, struct connector *c)
+bring_connector(const struct migrate_context *context, struct connector *c,
+    struct source_connector *s)
 {
-	const struct migrate_context *context = arg;
-	struct source_connector s = {
-	    .stream = xasprintf(KURRENTDB_CONNECTORS "%s", c->id),
-	    .name = json_string(c->id)};
-	enum err e =
-	    transaction_read(context->store, read_source_connector, &s);
+	enum err e = ERR_OK;
 
-	if (e != ERR_OK || s.settings == NULL)
-		goto out;
 	if (json_object_size(c->definition) > 0 &&
 	    !object_flag(c->definition, "followsSource"))
 		printf("connector \"%s\" is managed here already, and stays as "
 		       "it is\n",
 		    c->id);
-	else if ((e = define_moved(context, c, &s)) == ERR_OK)
-		print_next_steps(c, &s);
-out:
+	else if ((e = define_moved(context, c, s)) == ERR_OK)
+		print_next_steps(c, s);
+	return e;
+}
+
+struct bringing {
+	const struct migrate_context *context;
+	json_t *listed; /* NULL: no switch has stopped any */
+};
+
+/* A connector_each_f. */
+static enum err
+bring_from_events(void *arg, struct connector *c)
+{
+	const struct bringing *b = arg;
+	const json_t *listed = json_object_get(b->listed, c->id);
+	struct source_connector s = {
+	    .stream = xasprintf(KURRENTDB_CONNECTORS "%s", c->id),
+	    .name = json_string(c->id)};
+	enum err e =
+	    transaction_read(b->context->store, read_source_connector, &s);
+
+	s.starts =
+	    b->context->folder != NULL ? s.runs : object_flag(listed, "runs");
+	s.runs = s.runs || s.starts;
+	if (e == ERR_OK && s.settings != NULL)
+		e = bring_connector(b->context, c, &s);
 	free(s.stream);
 	json_decref(s.settings);
 	json_decref(s.name);
 	return e;
 }
 
-enum err
-migrate_connectors_end(const struct migrate_context *c)
+static enum err
+bring_from_list(
+    const struct migrate_context *context, const char *id, json_t *listed)
 {
-	struct migrate_context context = *c;
-	enum err e;
+	struct source_connector s = {
+	    .settings = json_object_get(listed, "settings"),
+	    .name = json_object_get(listed, "name"),
+	    .runs = object_flag(listed, "runs"),
+	    .starts = object_flag(listed, "runs") && !context->is_rill,
+	    .position = object_int(listed, "position")};
+	struct connector c;
+	enum err e = connector_read(context->store, slice_str(id), &c);
 
-	if (c->store == NULL || c->is_rill)
-		return ERR_OK;
-	e = connector_list(
-	    c->store, KURRENTDB_CONNECTORS, move_connector, &context);
+	if (e == ERR_OK)
+		e = bring_connector(context, &c, &s);
+	connector_fini(&c);
+	return e;
+}
+
+enum err
+migrate_connectors_resume(const struct migrate_context *c, json_t *listed)
+{
+	struct bringing b = {c, listed};
+	const char *id;
+	json_t *one;
+	enum err e = c->is_rill ? ERR_OK
+				: connector_list(c->store, KURRENTDB_CONNECTORS,
+				      bring_from_events, &b);
+
+	json_object_foreach(listed, id, one) {
+		if (e == ERR_OK && json_object_get(one, "settings") != NULL)
+			e = bring_from_list(c, id, one);
+	}
 	if (e != ERR_OK)
 		ctl_text_fail(
 		    0, "the connectors are not ready: %s", err_text(e));
 	return e;
+}
+
+enum err
+migrate_connectors_end(const struct migrate_context *c)
+{
+	return c->store == NULL ? ERR_OK : migrate_connectors_resume(c, NULL);
 }

@@ -607,7 +607,8 @@ copy_all(struct migration *m, bool follows)
 		e = ERR_OK;
 	else if (e == ERR_OK)
 		warn_if_open(m);
-	if (e == ERR_OK && m->context.store != NULL && !m->is_interrupted)
+	if (e == ERR_OK && m->context.store != NULL && !m->is_interrupted &&
+	    !m->options->is_repeat)
 		e = copy_emptied(m);
 	if (e == ERR_OK && copies_indexes(m) && !m->is_interrupted)
 		e = catch_up_indexes(m);

@@ -31,6 +31,7 @@ record_event(struct preflight *p, const struct selection *selection,
 	p->bytes += size + l->event.type.n;
 	if (!selection_fits(selection, l->stream, &l->event, &why)) {
 		event_counts_add(&p->rejects, why, l->stream);
+		p->unfit++;
 		p->oversized += size > selection->max_event_bytes;
 		return;
 	}

@@ -27,6 +27,7 @@ struct preflight {
 	struct event_counts rejects;
 	struct unsupported unsupported;
 	struct rule_history rules;
+	uint64_t unfit;     /* all rejects */
 	uint64_t oversized; /* rejects that a higher limit would admit */
 	uint64_t bytes, largest;
 	uint64_t first_commit; /* 0: unknown */

@@ -16,6 +16,7 @@
 #include "migrate/kurrentdb/event_page.h"
 #include "migrate/sources/requests.h"
 #include "store/groups/parked/parked.h"
+#include "store/write/rows.h"
 
 #define BAD_NAME                                                       \
 	"its name or its stream's is empty, too long, or has control " \
@@ -315,6 +316,90 @@ migrate_groups_copy(const struct migrate_context *c, uint64_t *left)
 	enum err e = run_pass(&p);
 
 	*left += p.failures;
+	return e;
+}
+
+static enum err
+remove_groups(struct txn *tx, void *unused)
+{
+	struct rows rows = {.indexing = NULL};
+	enum err e = rows_begin(&rows, tx);
+
+	(void)unused;
+	return e == ERR_OK ? group_remove_migrated(tx) : e;
+}
+
+enum err
+migrate_groups_remove(const struct migrate_context *c)
+{
+	enum err e = c->is_preserving
+			 ? transaction_write(c->store, remove_groups, NULL)
+			 : ERR_OK;
+
+	if (e != ERR_OK)
+		ctl_text_fail(0,
+		    "the groups of an earlier run cannot be "
+		    "removed: %s",
+		    err_text(e));
+	return e;
+}
+
+/* Returns why the group would not be written, or NULL. */
+static const char *
+check_listed(
+    struct migrate_group *g, const struct listed_groups *list, json_t *listed)
+{
+	const char *why;
+
+	if (!migrate_group_name(g, ctl_text_of(listed, "eventStreamId"),
+		ctl_text_of(listed, "groupName")))
+		return BAD_NAME;
+	if ((why = reason_for(migrate_group_look_up(g))) != NULL)
+		return why;
+	if (g->is_in_use)
+		return "this node has a group of its own by that name";
+	/* A Rill exports whatever it has. */
+	return g->context->is_rill ? NULL
+				   : listed_groups_describe(list, listed, g);
+}
+
+static void
+preview_listed(struct groups_preview *v, const struct migrate_group *g,
+    const json_t *listed)
+{
+	const long long parked = ctl_text_number(listed, "parkedMessageCount");
+
+	v->groups++;
+	v->parked += parked > 0 ? (uint64_t)parked : 0;
+	if (v->names_all && parked > 0)
+		printf("%s comes with its progress and %lld parked message%s\n",
+		    g->title, parked, parked == 1 ? "" : "s");
+	else if (v->names_all)
+		printf("%s comes with its progress\n", g->title);
+}
+
+enum err
+migrate_groups_preview(
+    const struct migrate_context *c, struct groups_preview *v)
+{
+	struct listed_groups list;
+	struct migrate_group g;
+	const char *why;
+	json_t *listed;
+	size_t i;
+	enum err e = listed_groups_read(c, &list);
+
+	for (i = 0; e == ERR_OK && i < json_array_size(list.groups); i++) {
+		listed = json_array_get(list.groups, i);
+		g = (struct migrate_group){.context = c};
+		if ((why = check_listed(&g, &list, listed)) == NULL)
+			preview_listed(v, &g, listed);
+		else
+			printf("%s cannot come: %s\n", g.title, why);
+		v->refused += why != NULL;
+		json_decref(g.info);
+	}
+	listed_groups_fini(&list);
 	return e;
 }
 

@@ -35,6 +35,22 @@ enum err migrate_groups_filter(
 enum err migrate_groups_copy(const struct migrate_context *, uint64_t *left);
 
 /*
+ * Remove the groups that earlier runs wrote and nobody has used, so that those
+ * which the source has deleted since do not stay.  It does nothing in a store
+ * that may have groups from elsewhere.
+ */
+enum err migrate_groups_remove(const struct migrate_context *);
+
+/* What migrate_groups_copy() would do, from the source's list alone. */
+struct groups_preview {
+	bool names_all;          /* in: else only the refused are printed */
+	uint64_t groups, parked; /* that would come */
+	uint64_t refused;
+};
+enum err migrate_groups_preview(
+    const struct migrate_context *, struct groups_preview *);
+
+/*
  * Print the groups whose place, settings or parked messages differ, and add
  * them to *differ.  A missing group counts only if all are expected.
  */

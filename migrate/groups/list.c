@@ -13,6 +13,8 @@
 #include "migrate/sources/requests.h"
 #include "store/events/filter_expression.h"
 
+#define MAX_NAMED 10 /* groups in one line */
+
 /* Members of an entry.  It leaves out those that are 0 or false. */
 static const char *const stored_names[GROUP_FIRST_OWN] = {
     [GROUP_RESOLVES_LINKS] = "resolveLinkTos",
@@ -130,6 +132,25 @@ list_entries(struct listed_groups *list)
 	return ERR_OK;
 }
 
+/* As remote_groups().  The groups that feed a Rill's connectors are left out.
+ */
+static enum err
+fetch_list(struct ctl_http *http, struct ctl_call *call, json_t **groups)
+{
+	const enum err e = remote_groups(http, call, groups, REMOTE_TIMEOUT_MS);
+	const json_t *listed;
+	size_t i;
+
+	for (i = json_array_size(*groups); i-- > 0;) {
+		listed = json_array_get(*groups, i);
+		if (name_is_connector_group(
+			slice_str(ctl_text_of(listed, "eventStreamId")),
+			slice_str(ctl_text_of(listed, "groupName"))))
+			json_array_remove(*groups, i);
+	}
+	return e;
+}
+
 enum err
 listed_groups_read(const struct migrate_context *c, struct listed_groups *list)
 {
@@ -143,7 +164,7 @@ listed_groups_read(const struct migrate_context *c, struct listed_groups *list)
 	}
 	if (c->http == NULL)
 		return list_entries(list);
-	e = remote_groups(c->http, &call, &list->groups, REMOTE_TIMEOUT_MS);
+	e = fetch_list(c->http, &call, &list->groups);
 	if (e == ERR_NO_STREAM)
 		return list_entries(list);
 	if (e == ERR_OK)
@@ -176,6 +197,31 @@ listed_groups_count(const struct migrate_context *c)
 		n = json_array_size(json_object_get(list.config, "entries"));
 	listed_groups_fini(&list);
 	return n;
+}
+
+enum err
+listed_groups_print_consumed(const struct migrate_context *c, struct buf *out)
+{
+	struct migrate_group g;
+	struct ctl_call call;
+	json_t *groups, *listed;
+	size_t i, n = 0;
+	enum err e = fetch_list(c->http, &call, &groups);
+
+	json_array_foreach(groups, i, listed) {
+		if (ctl_text_number(listed, "connectionCount") <= 0 ||
+		    ++n > MAX_NAMED)
+			continue;
+		migrate_group_name(&g, ctl_text_of(listed, "eventStreamId"),
+		    ctl_text_of(listed, "groupName"));
+		buf_printf(out, "%s%s", n > 1 ? ", " : "", g.title);
+	}
+	if (n > MAX_NAMED)
+		buf_printf(out, " and %zu more", n - MAX_NAMED);
+	json_decref(groups);
+	if (e != ERR_OK && e != ERR_NO_STREAM)
+		ctl_http_complain(&call);
+	return e == ERR_NO_STREAM ? ERR_OK : e;
 }
 
 /* Prefixes are separated by commas. */

@@ -13,6 +13,7 @@
 
 #include "lib/err.h"
 
+struct buf;
 struct migrate_context;
 struct migrate_group;
 struct json_t;
@@ -29,6 +30,14 @@ void listed_groups_fini(struct listed_groups *);
 
 /* How many there are, if that can be found out without waiting. */
 size_t listed_groups_count(const struct migrate_context *);
+
+/*
+ * Add the titles of those that have consumers on the server, separated by
+ * commas.  Fails as remote_groups(), and reports that; a server that offers no
+ * list has none.
+ */
+enum err listed_groups_print_consumed(
+    const struct migrate_context *, struct buf *);
 
 /*
  * Give a listed group its wanted settings, and its info, which is as that of

@@ -247,8 +247,8 @@ print_list(enum list list, const struct buf *names)
 		    names->p, lists[list].advice);
 }
 
-enum err
-migrate_projections_end(const struct migrate_context *c)
+static enum err
+finish_all(const struct migrate_context *c, bool prints)
 {
 	struct summary end = {.context = c};
 	enum list list;
@@ -263,10 +263,11 @@ migrate_projections_end(const struct migrate_context *c)
 	loses_places =
 	    c->is_rill && !c->is_preserving && end.names[WAITING].n > 0;
 	for (list = ON_SOURCE; list < LISTS; list++) {
-		print_list(list, &end.names[list]);
+		if (prints)
+			print_list(list, &end.names[list]);
 		buf_fini(&end.names[list]);
 	}
-	if (loses_places)
+	if (prints && loses_places)
 		puts("But events are renumbered, so those that read $all, an "
 		     "index or several streams\nmay skip or repeat events.  "
 		     "Migrate into an empty store to avoid that.");
@@ -274,4 +275,16 @@ migrate_projections_end(const struct migrate_context *c)
 		ctl_text_fail(
 		    0, "the projections are not ready: %s", err_text(e));
 	return e;
+}
+
+enum err
+migrate_projections_end(const struct migrate_context *c)
+{
+	return finish_all(c, true);
+}
+
+enum err
+migrate_projections_prepare(const struct migrate_context *c)
+{
+	return finish_all(c, false);
 }

@@ -29,6 +29,9 @@ bool migrate_projections_wants(struct slice stream, const struct event *);
  */
 enum err migrate_projections_end(const struct migrate_context *);
 
+/* The same, but it prints only failures. */
+enum err migrate_projections_prepare(const struct migrate_context *);
+
 /*
  * Print the projections that do not resume with the source's state and place,
  * and add their number to *differ.  Returns what transaction_read() does,

@@ -70,6 +70,12 @@ definitions_is_waiting(const struct projection *p)
 	       json_integer_value(brought) == p->number;
 }
 
+bool
+definitions_is_rills(const json_t *definition)
+{
+	return json_is_object(json_object_get(definition, "definition"));
+}
+
 static const char *
 login_of(const json_t *there)
 {
@@ -277,6 +283,8 @@ may_change(const struct conversion *c, bool deletes)
 
 	if (c->before.number == EVENT_NUMBER_NONE)
 		return !deletes;
+	if (!deletes && definitions_is_rills(d))
+		return false;
 	return definitions_is_waiting(&c->before) ||
 	       (deletes && json_equal(json_object_get(d, "changes"),
 			       json_object_get(migrated_source(d), "changes")));
@@ -455,7 +463,10 @@ definitions_disable(const struct event_line *l)
 	d = parse(l->event.data);
 	if (projection_flag(d, "enabled") || projection_flag(d, "deleted") ||
 	    json_object_get(d, "former") != NULL ||
+	    json_object_get(d, "brought") != NULL ||
 	    slice_is(projection_text(d, "mode"), "Transient")) {
+		json_object_set_new(d, "wasStopped",
+		    json_boolean(!projection_flag(d, "enabled")));
 		json_object_set_new(d, "enabled", json_false());
 		json_object_set_new(
 		    d, "brought", json_integer(l->event.number));

@@ -19,6 +19,7 @@ struct migrate_context;
 struct event;
 struct event_line;
 struct import_batch;
+struct json_t;
 struct projection;
 
 /* Whether the event creates, changes or deletes a projection. */
@@ -47,5 +48,8 @@ char *definitions_disable(const struct event_line *);
 
 /* Whether it has been neither enabled nor changed since it was copied. */
 bool definitions_is_waiting(const struct projection *);
+
+/* Whether a Rill has run its query, here or where it came from. */
+bool definitions_is_rills(const struct json_t *definition);
 
 #endif

@@ -275,13 +275,15 @@ add_groups(void *list, const void *message)
 	for (i = 0; i < m->n_groups; i++) {
 		g = m->groups[i];
 		json_array_append_new(list,
-		    json_pack("{s:o?, s:o?, s:o, s:o?, s:o?, s:b}",
+		    json_pack("{s:o?, s:o?, s:o, s:o?, s:o?, s:b, s:I, s:I}",
 			"eventStreamId", make_string(g->stream), "groupName",
 			make_string(g->group), "config", make_config(g),
 			"startPosition", json_string(g->start),
 			"lastCheckpointedEventPosition",
 			json_string(g->processed), "isCaughtUp",
-			is_caught_up(g)));
+			is_caught_up(g), "connectionCount",
+			(json_int_t)g->n_consumers, "parkedMessageCount",
+			(json_int_t)g->parked));
 	}
 }
 

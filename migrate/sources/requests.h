@@ -44,10 +44,10 @@ enum err remote_link(
 struct json_t *remote_projections(struct ctl_http *);
 
 /*
- * The consumer groups, an array of objects with "eventStreamId" and
- * "groupName"; over gRPC, "isCaughtUp" says that no message is waiting.
- * ERR_NO_STREAM: the server offers no list.  Else as ctl_http_call(); call says
- * why it failed.
+ * The consumer groups, an array of objects with "eventStreamId", "groupName"
+ * and "connectionCount"; over gRPC, "isCaughtUp" says that no message is
+ * waiting. ERR_NO_STREAM: the server offers no list.  Else as ctl_http_call();
+ * call says why it failed.
  */
 enum err remote_groups(
     struct ctl_http *, struct ctl_call *, struct json_t **, int64_t timeout_ms);

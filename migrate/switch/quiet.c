@@ -113,7 +113,8 @@ quiet_watch_open(
 {
 	*w = (struct quiet_watch){
 	    .source = migrate_source_open(http, cursor, false),
-	    .streams = json_object()};
+	    .streams = json_object(),
+	    .has_fetched_ahead = true};
 }
 
 void
@@ -145,7 +146,7 @@ quiet_watch_look(struct quiet_watch *w, int64_t budget_ms)
 {
 	const int64_t deadline = clock_mono_ms() + budget_ms;
 	/* A page that was fetched ahead says nothing about now. */
-	bool is_fresh = w->is_at_end;
+	bool is_fresh = !w->has_fetched_ahead, was_fresh;
 	struct event_page *page;
 	enum err e;
 	size_t i;
@@ -155,9 +156,11 @@ quiet_watch_look(struct quiet_watch *w, int64_t budget_ms)
 			return e;
 		for (i = 0; i < page->n; i++)
 			count_event(w, &page->events[i]);
-		w->is_at_end = page->n == 0 && is_fresh;
+		w->is_at_end = is_fresh && (page->n == 0 || page->is_last);
+		w->has_fetched_ahead = page->n > 0;
+		was_fresh = is_fresh;
 		is_fresh = true;
-	} while (!w->is_at_end && (page->n == 0 || clock_mono_ms() < deadline));
+	} while (!w->is_at_end && (!was_fresh || clock_mono_ms() < deadline));
 	return ERR_OK;
 }
 

@@ -39,6 +39,7 @@ struct quiet_watch {
 	struct json_t *streams; /* the first few that clients wrote, as keys */
 	bool has_more_streams;
 	bool is_at_end; /* the last look left nothing unread */
+	bool has_fetched_ahead;
 };
 
 /* Watch from a cursor of source.h on, over a connection of its own. */

@@ -29,6 +29,7 @@ struct store;
 struct switch_options {
 	const struct conf *conf;
 	const char *folder, *reader; /* NULL: not given */
+	int64_t timeout_s;           /* -1: not given */
 	bool dry_run, force, closed, no_way_back, json;
 	struct slice user; /* for the audit log; empty: that is off */
 };

@@ -16,6 +16,7 @@
 #include "migrate/switch/finish.h"
 #include "migrate/switch/follow.h"
 #include "migrate/switch/mirror.h"
+#include "migrate/switch/over.h"
 #include "migrate/switch/service.h"
 #include "migrate/switch/session.h"
 #include "migrate/switch/status.h"
@@ -35,6 +36,7 @@ static const struct action {
 } actions[] = {
     {"follow", switch_follow, true},
     {"mirror", switch_mirror, true},
+    {"over", switch_over, true},
     {"finish", switch_finish, false},
     {"run", switch_serve, false},
 };
@@ -135,6 +137,7 @@ ctl_switch(const struct ctl_args *args)
 	const struct switch_options options = {.conf = args->conf,
 	    .folder = args->folder,
 	    .reader = args->reader,
+	    .timeout_s = args->timeout,
 	    .dry_run = args->dry_run,
 	    .force = args->force,
 	    .closed = args->closed,

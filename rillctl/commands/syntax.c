@@ -263,7 +263,7 @@ const struct ctl_command ctl_syntax_commands[] = {
 	NULL},
     {"switch", "over", "[SOURCE]", "copy the rest, verify, and take writes",
 	TAKES_CONFIG | TAKES_LOGIN | TAKES_SOURCE | TAKES_DRY_RUN |
-	    TAKES_WAY_BACK | TAKES_FORCE,
+	    TAKES_WAY_BACK | TAKES_FORCE | TAKES_TIMEOUT,
 	ctl_switch, NULL},
     {"switch", "mirror", "[TARGET]", "keep another server current",
 	TAKES_CONFIG | TAKES_LOGIN | TAKES_FORCE, ctl_switch, NULL},

@@ -407,3 +407,19 @@ group_migrate(struct txn *tx, const struct migrated_group *m)
 	g.rec.has_progress = m->has_progress;
 	return e == ERR_OK ? tbl_groups_put(tx, &g.key, &g.rec) : e;
 }
+
+enum err
+group_remove_migrated(struct txn *tx)
+{
+	struct open_group g = {.tx = tx};
+	struct group_key key = {.n = 0};
+	enum err e;
+
+	while (
+	    (e = tbl_groups_next(tx, slice("", 0), &key, &g.rec)) == ERR_OK) {
+		g.key = key;
+		if (g.rec.is_replaceable && (e = claim_key(&g, true)) != ERR_OK)
+			return e;
+	}
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}

@@ -68,4 +68,7 @@ struct migrated_group {
 };
 enum err group_migrate(struct txn *, const struct migrated_group *);
 
+/* Remove all groups that a migration would replace.  No event is written. */
+enum err group_remove_migrated(struct txn *);
+
 #endif
