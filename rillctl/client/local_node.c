@@ -18,6 +18,7 @@
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
 #include "lib/files/owner.h"
+#include "lib/node_client/address.h"
 #include "lib/shell_word.h"
 #include "lib/terminal/text.h"
 #include "rillctl/client/local_node.h"
@@ -360,6 +361,81 @@ find_local_config(const struct ctl_args *args)
 	return config;
 }
 
+static bool
+is_loopback(struct slice host)
+{
+	return slice_is(host, "localhost") || slice_is(host, "127.0.0.1") ||
+	       slice_is(host, "[::1]");
+}
+
+/* What follows the scheme of a URL, up to its path. */
+static struct slice
+split_url(const char *url, struct slice *port)
+{
+	const char *host = strstr(url, "://"), *colon;
+	size_t n;
+
+	host = host != NULL ? host + strlen("://") : url;
+	n = strcspn(host, "/?");
+	colon = memrchr(host, ':', n);
+	if (colon == NULL || host[n - 1] == ']') {
+		*port = slice_str(CTL_ADDRESS_PORT);
+		return slice(host, n);
+	}
+	*port = slice(colon + 1, (size_t)(host + n - colon) - 1);
+	return slice(host, (size_t)(colon - host));
+}
+
+static bool
+is_same_node(const char *a, const char *b)
+{
+	struct slice ports[2];
+	const struct slice x = split_url(a, &ports[0]),
+			   y = split_url(b, &ports[1]);
+
+	return slice_eq(ports[0], ports[1]) &&
+	       (slice_eq(x, y) || (is_loopback(x) && is_loopback(y)));
+}
+
+/* Whether the node of this rill.json has that address, or listens there. */
+static bool
+read_if_at(
+    struct conf **out, const char *config, const char *listens, const char *url)
+{
+	char why[CONF_WHY_SIZE];
+
+	*out = NULL;
+	if (conf_read(out, config, why) == ERR_OK &&
+	    !is_same_node((*out)->url, url) &&
+	    (listens == NULL || !is_same_node(listens, url)))
+		conf_free(out);
+	return *out != NULL;
+}
+
+static enum err
+read_by_address(struct conf **out, const char *url)
+{
+	struct ctl_running r;
+	bool is_found = false;
+	size_t i;
+
+	ctl_running_init(&r);
+	for (i = 0; i < r.nown && !is_found; i++)
+		is_found =
+		    read_if_at(out, r.nodes[i].config, r.nodes[i].url, url);
+	if (!is_found)
+		is_found = read_if_at(out, conf_path(NULL), NULL, url);
+	if (!is_found) {
+		ctl_text_fail(0,
+		    "no node of yours on this machine has that address; run "
+		    "this on the node%s",
+		    r.n > 0 ? ", or name one of these:" : "");
+		ctl_running_print(&r, NULL);
+	}
+	ctl_running_fini(&r);
+	return is_found ? ERR_OK : ERR_INVALID;
+}
+
 enum err
 ctl_local_node_read(
     struct conf **out, const struct ctl_args *args, enum ctl_data_need need)
@@ -367,6 +443,8 @@ ctl_local_node_read(
 	char why[CONF_WHY_SIZE], *path;
 	enum err e;
 
+	if (args->data != NULL && strstr(args->data, "://") != NULL)
+		return read_by_address(out, args->data);
 	if (args->data != NULL) {
 		*out = read_folder_config(args->data, need);
 		return *out != NULL ? ERR_OK : ERR_INVALID;

@@ -8,6 +8,8 @@
  *
  * With --data, the folder decides which store is used.  A rill.json in it only
  * supplies the other settings, since it may have been written at another path.
+ * For a command that works on the folder, --data may also be the address of a
+ * node on this machine, such as http://localhost:2114.
  */
 #ifndef RILLCTL_CLIENT_LOCAL_NODE_H
 #define RILLCTL_CLIENT_LOCAL_NODE_H
