@@ -13,6 +13,7 @@
 #include "lib/node_client/http.h"
 #include "lib/terminal/progress.h"
 #include "lib/terminal/text.h"
+#include "migrate/switch/back.h"
 #include "migrate/switch/finish.h"
 #include "migrate/switch/follow.h"
 #include "migrate/switch/mirror.h"
@@ -38,6 +39,7 @@ static const struct action {
     {"mirror", switch_mirror, true},
     {"over", switch_over, true},
     {"finish", switch_finish, false},
+    {"back", switch_back, true},
     {"run", switch_serve, false},
 };
 

@@ -268,7 +268,8 @@ const struct ctl_command ctl_syntax_commands[] = {
     {"switch", "mirror", "[TARGET]", "keep another server current",
 	TAKES_CONFIG | TAKES_LOGIN | TAKES_FORCE, ctl_switch, NULL},
     {"switch", "back", "[TARGET]", "send it the rest, and refuse writes here",
-	TAKES_CONFIG | TAKES_LOGIN | TAKES_DRY_RUN | TAKES_FORCE | TAKES_READER,
+	TAKES_CONFIG | TAKES_LOGIN | TAKES_DRY_RUN | TAKES_FORCE |
+	    TAKES_READER | TAKES_JSON,
 	ctl_switch, NULL},
     {"switch", "finish", "", "stop following or mirroring",
 	TAKES_CONFIG | TAKES_FORCE, ctl_switch, NULL},

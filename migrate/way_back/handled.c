@@ -1,0 +1,350 @@
+#include "config.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "lib/alloc.h"
+#include "lib/identity.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
+#include "migrate/kurrentdb/event_page.h"
+#include "migrate/way_back/handled.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
+#include "store/events/link_format.h"
+#include "store/groups/feed.h"
+#include "store/process/transaction.h"
+
+#define STREAM_REFERENCE "$@" /* the type of an entry of $category- */
+
+/* Of these types, a link names a stream and the number of its metadata. */
+#define SYSTEM_TYPES "$et-$"
+
+static struct json_value
+metadata_member(const struct event *ev, const char *name)
+{
+	struct json_value metadata;
+
+	if (!json_parse(&metadata, ev->metadata, NULL) ||
+	    metadata.kind != JSON_KIND_OBJECT)
+		return (struct json_value){.kind = JSON_KIND_NULL};
+	return json_member(metadata, name);
+}
+
+bool
+handled_is_output(const struct event *ev)
+{
+	return metadata_member(ev, "$projection").kind != JSON_KIND_NULL;
+}
+
+/* What an output has in common on both servers.  Empty: nothing. */
+static struct slice
+cause_of(const struct event *ev)
+{
+	const struct json_value id = metadata_member(ev, "$causedBy");
+
+	if (slice_is(ev->type, LINK_TYPE))
+		return ev->data;
+	return id.kind == JSON_KIND_STRING ? id.text : slice("", 0);
+}
+
+/* The position that lies so many events before the first pending one. */
+static enum err
+find_settled(struct txn *tx, struct handled *h)
+{
+	struct all_row *rows = xcalloc(h->window, sizeof(*rows));
+	size_t n = h->window;
+	enum err e = tbl_all_read_back(tx, h->pending_from, rows, &n);
+
+	h->settled_below =
+	    e == ERR_OK && n == h->window ? rows[n - 1].position : 0;
+	free(rows);
+	return e;
+}
+
+static enum err
+open_index(struct handled *h, struct group_feed *f, struct page *pg)
+{
+	struct group_feed_walk w = {.next = h->next, .n = 1};
+	enum err e = stream_end(f->tx, &h->pending_from);
+
+	while (e == ERR_OK && page_count(pg) == 0 && w.next <= f->last) {
+		w.from = w.next;
+		e = group_feed_read(f, &w, pg);
+	}
+	if (page_count(pg) > 0)
+		h->pending_from = page_entry(pg, 0)->event.position;
+	return e == ERR_OK ? find_settled(f->tx, h) : e;
+}
+
+/* A cause that has several outputs is handled only with its last one. */
+static enum err
+list_causes(struct handled *h, struct group_feed *f, struct page *pg)
+{
+	const int64_t window = (int64_t)h->window;
+	struct event ev = {.number = MAX(h->next - 2 * window, 0)};
+	struct slice cause;
+	enum err e;
+
+	h->causes = json_object();
+	h->settled_below = (uint64_t)MAX(h->next - window, 0);
+	for (; ev.number <= MIN(h->next, f->last); ev.number++) {
+		page_reset(pg);
+		e = tbl_events_get(f->tx, pg, f->source.stream.id, &ev);
+		if (e != ERR_OK && e != ERR_NO_EVENT)
+			return e;
+		if (e == ERR_OK && (cause = cause_of(&ev)).n > 0)
+			json_object_setn_new_nocheck(h->causes, cause.p,
+			    cause.n, json_integer(ev.number));
+	}
+	return ERR_OK;
+}
+
+/* What a move has brought has the same numbers, whoever wrote it. */
+static enum err
+open_stream(struct handled *h, struct group_feed *f, struct page *pg)
+{
+	struct event newest = {.number = f->last};
+	enum err e = f->last < 0 ? ERR_NO_EVENT
+				 : tbl_events_get(
+				       f->tx, pg, f->source.stream.id, &newest);
+
+	if (e != ERR_OK || !handled_is_output(&newest))
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	h->kind = FEED_OUTPUT;
+	return list_causes(h, f, pg);
+}
+
+static enum err
+open_feed(struct txn *tx, void *arg)
+{
+	struct handled *h = arg;
+	struct group_feed f = {.name = h->feed,
+	    .who = identity_server(),
+	    .as_kurrentdb = true,
+	    .keeps_links = true};
+	struct page *pg;
+	enum err e = group_feed_open(&f, tx, true);
+
+	handled_close(h);
+	if (e != ERR_OK)
+		return e;
+	h->end = MAX(group_feed_end(&f), f.source.beyond);
+	if (f.source.is_all) {
+		h->kind = FEED_ALL;
+		h->pending_from = (uint64_t)h->next;
+		return find_settled(tx, h);
+	}
+	pg = page_new();
+	h->kind = group_feed_is_index(&f) ? FEED_INDEX : FEED_STREAM;
+	e = (h->kind == FEED_INDEX ? open_index : open_stream)(h, &f, pg);
+	page_free(&pg);
+	return e;
+}
+
+enum err
+handled_open(struct handled *h)
+{
+	assert(h->window > 0 && h->next >= 0);
+	return transaction_read(h->store, open_feed, h);
+}
+
+void
+handled_close(struct handled *h)
+{
+	json_decref(h->causes);
+	h->causes = NULL;
+}
+
+/*
+ * One record is judged.  The functions that take it return ERR_NO_STREAM,
+ * ERR_DELETED or ERR_NO_EVENT if this store cannot tell.
+ */
+struct inquiry {
+	const struct handled *handled;
+	const struct event_page *records;
+	enum standing *standings;
+
+	struct txn *tx;
+	struct page *page;
+	const struct event *record;
+	enum standing standing;
+};
+
+static void
+judge_position(struct inquiry *q, uint64_t position)
+{
+	q->standing = position < q->handled->pending_from ? STANDING_HANDLED
+							  : STANDING_PENDING;
+}
+
+/* For an event of this stream whose number may be another here. */
+static enum err
+judge_stream(struct inquiry *q, struct slice stream)
+{
+	struct stream_record r;
+	uint64_t position;
+	enum err e = tbl_streams_get(q->tx, stream, &r);
+
+	if (e == ERR_OK &&
+	    (e = tbl_events_position(q->tx, r.id, r.last, &position)) == ERR_OK)
+		q->standing = position < q->handled->pending_from
+				  ? STANDING_HANDLED
+				  : STANDING_DOUBTFUL;
+	return e;
+}
+
+static enum err
+judge_output(struct inquiry *q, struct slice stream, const struct event *here)
+{
+	if (q->handled->kind == FEED_INDEX)
+		return judge_stream(q, stream);
+	if (here->position < q->handled->pending_from &&
+	    slice_eq(cause_of(here), cause_of(q->record)))
+		q->standing = STANDING_HANDLED;
+	else
+		q->standing = STANDING_DOUBTFUL;
+	return ERR_OK;
+}
+
+/* What never was here, such as output that Rill has not computed, is pending.
+ */
+static enum err
+judge_event(struct inquiry *q, struct slice stream, int64_t number)
+{
+	struct event here = {.number = number};
+	struct stream_record r;
+	enum err e = tbl_streams_get(q->tx, stream, &r);
+
+	if (e == ERR_NO_STREAM ||
+	    (e == ERR_OK && !r.is_deleted && number > r.last)) {
+		q->standing = STANDING_DOUBTFUL;
+		return ERR_OK;
+	}
+	if (e != ERR_OK ||
+	    (e = tbl_events_get(q->tx, q->page, r.id, &here)) != ERR_OK)
+		return e;
+	if (handled_is_output(&here))
+		return judge_output(q, stream, &here);
+	judge_position(q, here.position);
+	if (here.position < q->handled->settled_below)
+		q->standing = STANDING_SETTLED;
+	return ERR_OK;
+}
+
+/* Metadata and accounts have other numbers there, but the same ids. */
+static enum err
+judge_system_event(struct inquiry *q, struct slice stream)
+{
+	uint64_t position;
+	struct stream s;
+	int64_t number;
+	enum err e = stream_lookup(q->tx, stream, &s);
+
+	if (e == ERR_OK &&
+	    (e = stream_find_id(q->tx, &s, &q->record->id, &number)) ==
+		ERR_OK &&
+	    (e = tbl_events_position(q->tx, s.id, number, &position)) == ERR_OK)
+		judge_position(q, position);
+	return e;
+}
+
+/* The entry for a link names that link's target, and in $o its own stream. */
+static enum err
+judge_entry(struct inquiry *q)
+{
+	const struct json_value origin = metadata_member(q->record, "$o");
+	char meta[STREAM_MAX_META_NAME];
+	struct buf name = {0};
+	struct slice stream;
+	int64_t number;
+	enum err e;
+
+	if (slice_is(q->record->type, STREAM_REFERENCE))
+		return judge_event(q, q->record->data, 0);
+	if (!link_parse_leniently(q->record, &number, &stream) || number < 0 ||
+	    stream.n == 0 || stream.n > STREAM_MAX_NAME)
+		return ERR_NO_EVENT;
+	if (name_is_system(stream))
+		return judge_stream(q, stream);
+	if (slice_starts(q->handled->feed, SYSTEM_TYPES) &&
+	    number != EVENT_NUMBER_TOMB)
+		return judge_stream(q, name_meta(meta, stream));
+	if (origin.kind == JSON_KIND_STRING)
+		json_unescape(&name, origin.text);
+	if (name.n == 0 || name.n > STREAM_MAX_NAME ||
+	    slice_eq(buf_slice(&name), stream))
+		e = judge_event(q, stream, number);
+	else
+		e = judge_stream(q, buf_slice(&name));
+	buf_fini(&name);
+	return e;
+}
+
+static enum standing
+judge_cause(const struct handled *h, const struct event *record)
+{
+	const struct slice cause = cause_of(record);
+	const json_t *found =
+	    cause.n == 0 ? NULL : json_object_getn(h->causes, cause.p, cause.n);
+	const int64_t number = json_integer_value(found);
+
+	if (found == NULL || number >= h->next)
+		return STANDING_PENDING;
+	return (uint64_t)number < h->settled_below ? STANDING_SETTLED
+						   : STANDING_HANDLED;
+}
+
+static enum err
+judge_record(struct inquiry *q, const struct event_line *l)
+{
+	q->record = &l->event;
+	q->standing = STANDING_UNKNOWN;
+	page_reset(q->page);
+	if (q->handled->kind == FEED_OUTPUT) {
+		q->standing = judge_cause(q->handled, q->record);
+		return ERR_OK;
+	}
+	if (q->handled->kind == FEED_INDEX)
+		return judge_entry(q);
+	if (l->stream.n > STREAM_MAX_META_NAME || l->event.number < 0)
+		return ERR_NO_STREAM;
+	return name_is_system(l->stream)
+		   ? judge_system_event(q, l->stream)
+		   : judge_event(q, l->stream, l->event.number);
+}
+
+static enum err
+judge_page(struct txn *tx, void *arg)
+{
+	struct inquiry *q = arg;
+	enum err e;
+	size_t i;
+
+	q->tx = tx;
+	for (i = 0; i < q->records->n; i++) {
+		e = judge_record(q, &q->records->events[i].line);
+		if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED &&
+		    e != ERR_NO_EVENT)
+			return e;
+		q->standings[i] = q->standing;
+	}
+	return ERR_OK;
+}
+
+enum err
+handled_judge(const struct handled *h, const struct event_page *records,
+    enum standing *standings)
+{
+	struct inquiry q = {.handled = h,
+	    .records = records,
+	    .standings = standings,
+	    .page = page_new()};
+	enum err e;
+
+	assert(h->kind != FEED_STREAM);
+	e = transaction_read(h->store, judge_page, &q);
+	page_free(&q.page);
+	return e;
+}

@@ -1,0 +1,191 @@
+"""`rillctl switch back`: what it names beforehand, what it brings, and how it is repeated."""
+
+import json
+
+import grpc
+import pytest
+
+from calls import event, events_of, pb
+from connectors import Connector, ask
+from events import ADMIN
+from node import rillctl
+from old_server import LaunchedNode, OldServer
+from projections import make, status
+from switching import SECONDS, NewNode
+
+ORDERS = pb.FilterOptions(stream=pb.Expression(prefixes=[b"order-"]), usual=pb.Nothing())
+
+
+def fill(server: LaunchedNode, stream: str, *numbers: int) -> None:
+    server.client.append(stream, *(event(b"%d" % n) for n in numbers))
+
+
+def numbers(server: LaunchedNode, stream: str) -> list[int]:
+    return [int(data) for data in events_of(server.client.read(stream))]
+
+
+def end_of(server: LaunchedNode) -> int:
+    return server.client.read(count=1, start="end", back=True)[0].event.event.commit
+
+
+def handle(server: LaunchedNode, stream: str | None, name: str, actions: list[str | None]) -> None:
+    """Answer the first messages: ACK, PARK, or None to leave one open."""
+    with server.client.consume(stream, name, buffer=len(actions)) as consumer:
+        for message, action in zip(consumer.take(len(actions)), actions):
+            if action == "ACK":
+                consumer.ack(message)
+            elif action is not None:
+                consumer.nack(action, message)
+        consumer.end()
+
+
+def received(server: LaunchedNode, stream: str | None, name: str, last: int) -> list[int]:
+    """The orders that a group delivers, up to this one."""
+    found = []
+    with server.client.consume(stream, name, buffer=100) as consumer:
+        while last not in found:
+            message = consumer.take()[0]
+            consumer.ack(message)
+            if message.event.stream.name.startswith(b"order-"):
+                found.append(int(message.event.data))
+        consumer.end()
+    return found
+
+
+def group_names(server: LaunchedNode) -> set[bytes]:
+    return {each.group for each in server.client.list()}
+
+
+def phase(new: NewNode) -> str:
+    return new.status()["phase"]
+
+
+def test_groups_resume_where_they_were(old, new):
+    fill(old, "order-1", 0, 1, 2)
+    for name in "plain", "dropped":
+        old.client.create("order-1", name)
+    new.switch("over", old.url)
+    old.repeat_link("order")
+    new.client.remove("order-1", "dropped")
+    fill(new, "order-1", 3, 4, 5)
+    new.client.create("$ce-order", "indexed", resolve_links=True, retries=3, strategy=b"PinnedByCorrelation")
+    new.client.create("$ce-order", "turns", resolve_links=True)
+    new.client.create(None, "filtered", wanted=ORDERS)
+    new.client.create(None, "late", start="end")
+    handle(new, "order-1", "plain", ["ACK", "PARK", "ACK", "ACK", None, "ACK"])
+    handle(new, "$ce-order", "turns", ["ACK"] * 4 + [None] * 2)
+    handle(new, None, "filtered", ["ACK"] * 5 + [None])
+    fill(new, "order-2", 6)
+
+    said = new.switch("back")
+    assert "with 1 parked message" in said and phase(new) == "turned_back"
+    assert group_names(old) == {b"plain", b"indexed", b"turns", b"filtered", b"late"}
+    info = old.client.info("$ce-order", "indexed")
+    assert (info.resolve_links, info.retries, info.strategy) == (True, 3, "PinnedByCorrelation")
+    assert received(old, "order-1", "plain", 5) == [4, 5]
+    assert received(old, "$ce-order", "turns", 6) == [4, 5, 6]
+    assert received(old, None, "filtered", 6) == [5, 6]
+    assert received(old, None, "late", 6) == [6]
+    old.client.empty_parked("ReplayParked", "order-1", "plain")
+    assert received(old, "order-1", "plain", 1) == [1]
+
+    with pytest.raises(grpc.RpcError) as refusal:
+        fill(new, "order-1", 7)
+    assert old.address in refusal.value.details()
+    fill(old, "order-1", 7)
+    end = end_of(old)
+    assert "already" in new.switch("back") and end_of(old) == end
+
+
+def test_a_dry_run_names_what_cannot_go_back_and_changes_nothing(old, new):
+    old.client.create("order-1", "theirs")
+    fill(new, "order-1", 0, 1)
+    fill(new, "person-1", 0)
+    assert rillctl(new.config, "erase", "person-1", "--all", "--reason", "asked")[0] == 0
+    assert make(new, "sums", "fromAll().when({})", enabled="false").status == 201
+    Connector(new, "hook").create({"instanceTypeName": "http-sink", "url": "http://127.0.0.1:1/"})
+    assert ask(new, "POST", "/v2/indexes/paid", {"filter": "rec => true"}).status == 200
+    for path, settings in ("%24tag-a:b/tagged", {}), ("%24all/both", {"filter": {"type": "a", "stream": "b-*"}}):
+        assert ask(new, "PUT", "/subscriptions/" + path, settings, ADMIN).status == 201
+    ends = end_of(old), end_of(new)
+
+    said = new.switch("back", old.url, "--dry-run")
+    for part in ("new times", '"person-1"', '"sums"', '"hook"', '"paid"', '"tagged"', '"both" of "$all" keeps only',
+                 "order-1::theirs", "create 1 group anew", "writers will wait about"):
+        assert part in said
+    assert (end_of(old), end_of(new)) == ends and phase(new) == "none"
+
+
+@pytest.mark.parametrize("stream, data", [
+    ("$settings", json.dumps({"$categoryAcl": {"order": {"$r": "sales"}}}).encode()),
+    ("scan-1", b'"%s"' % (b"x" * 2**20))], ids=["opening", "loss"])
+def test_a_loss_or_an_opening_blocks_before_writers_stop(old, start_server, stream, data):
+    new = start_server(NewNode, "--max-append-size=4000000")
+    new.client.append(stream, event(data))
+    fill(new, "order-1", 0)
+    assert "add --force" in new.switch("back", old.url, status=65)
+    fill(new, "order-1", 1)
+    assert numbers(old, "order-1") == []
+    new.switch("back", old.url, "--force")
+    assert numbers(old, "order-1") == [0, 1]
+
+
+def kill_at(new: NewNode, old: OldServer, call: str, *words: str) -> None:
+    """Kill the command once the old server has done this, and before it answers."""
+    path = next(each for each in old.proxy.handlers if each.endswith(call))
+    handler, done = old.proxy.handlers[path], []
+
+    def fatal(*arguments) -> list:
+        answers = list(handler(*arguments))
+        done.append(call)
+        command.kill()
+        return answers
+
+    old.proxy.handlers[path] = fatal
+    with new.begin("back", *words) as command:
+        try:
+            said = command.communicate(timeout=SECONDS)[0]
+        finally:
+            command.kill()
+    old.proxy.handlers[path] = handler
+    assert done, said
+
+
+def test_a_repeat_adds_what_is_missing_and_spares_what_is_in_use(old, new):
+    fill(new, "order-1", 0, 1, 2)
+    for name in "first", "second":
+        new.client.create("order-1", name)
+    handle(new, "order-1", "first", ["PARK", None, None])
+    kill_at(new, old, "Subscriptions/Create", old.url)
+    assert phase(new) == "turning_back" and group_names(old) == {b"first"}
+    assert received(old, "order-1", "first", 2) == [1, 2]
+    fill(old, "order-1", 3)
+
+    said = new.switch("back", status=65)
+    assert "--force if applications already use" in said and group_names(old) == {b"first"}
+    new.switch("back", "--force")
+    assert phase(new) == "turned_back" and old.proxy.calls["PersistentSubscriptions/Delete"] == 0
+    assert received(old, "order-1", "first", 3) == [3]
+    assert received(old, "order-1", "second", 3) == [0, 1, 2, 3]
+    assert old.client.info("order-1", "first").parked == 1
+
+
+def test_after_reopening_it_starts_afresh(old, new):
+    fill(new, "order-1", 0, 1)
+    new.client.create("order-1")
+    kill_at(new, old, "Subscriptions/Create", old.url)
+    new.switch("mirror")
+    handle(new, "order-1", "billing", ["ACK", "ACK"])
+    fill(new, "order-1", 2)
+    new.switch("back")
+    assert received(old, "order-1", "billing", 2) == [2]
+
+
+def test_a_projection_that_is_missing_there_arrives_disabled(start_server, new):
+    """Without the proxy, which serves no HTTP."""
+    empty = start_server(LaunchedNode)
+    assert make(new, "mails", "fromCategory('order').when({})", emit="true", enabled="false").status == 201
+    said = new.switch("back", empty.url, "--json")
+    document = json.loads(said.splitlines()[-1])
+    assert document["phase"] == "turned_back" and any('"mails"' in each for each in document["tasks"])
+    assert status(empty, "mails")["status"] == "Stopped"
