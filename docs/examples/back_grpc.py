@@ -1,17 +1,16 @@
-# back_grpc.py: RILL_ADDRESS OLD_ADDRESS POSITION, after pip install kurrentdbclient.
-# That client signs in only over TLS.
-import json, sys
-from kurrentdbclient import KurrentDBClient, NewEvent, StreamState
+# back_grpc.py: RILL_ADDRESS OLD_ADDRESS [POSITION], on Rill's master.
+# It calls `rillctl switch back`, which finds the position by itself.
+import json, subprocess, sys
 
-def is_emitted(metadata):
-    try:
-        return "$projection" in json.loads(metadata).keys()
-    except (ValueError, AttributeError):
-        return False
+rill, old = sys.argv[1:3]
+switch = ["rillctl", "--data", "http://" + rill.partition("://")[2].rpartition("@")[2], "switch"]
 
-rill, old = KurrentDBClient(sys.argv[1]), KurrentDBClient(sys.argv[2])
-position = int(sys.argv[3]) + 1  # gRPC counts from 1
-for e in rill.read_all(commit_position=position, filter_exclude=()):
-    if not e.stream_name.startswith("$") and not is_emitted(e.metadata):
-        event = NewEvent(e.type, e.data, e.metadata, e.content_type, e.id)
-        old.append_to_stream(e.stream_name, events=event, current_version=StreamState.ANY)
+def has_turned():
+    said = subprocess.run([*switch, "status", "--json"], stdout=subprocess.PIPE, check=False)
+    return json.loads(said.stdout or sys.exit(said.returncode))["phase"].startswith("turn")
+
+was_open = not has_turned()
+status = subprocess.call([*switch, "back", old])
+if was_open and has_turned():  # Rill takes writes again, so that this can be repeated
+    status = subprocess.call([*switch, "mirror"] + (["--force"] if status == 0 else [])) or status
+sys.exit(status)
