@@ -1,4 +1,4 @@
-"""The programs of docs/clients.md and docs/moving-in.md, run as they are printed."""
+"""The programs of docs/clients.md, run as they are printed."""
 
 import os
 import re
@@ -9,10 +9,8 @@ import sys
 import pytest
 
 from applications import HERE, INSTALLED, needs, program
-from calls import Client, event
-from events import new_name, started
+from events import new_name
 from node import SOURCE
-from reached import ReachedNode
 
 PRINTED = "127.0.0.1:2113"
 PROGRAMS = dict(re.findall(r"^```(\w+)\n(.*?)^```$", (SOURCE / "docs/clients.md").read_text(),
@@ -69,25 +67,3 @@ def test_a_program_runs_as_printed(write, node, tmp_path):
                           env={**os.environ}, timeout=SECONDS, check=False)
     assert done.returncode == 0, done.stderr
     assert re.fullmatch(r"booking-confirmed .*total.*19\.9.*\n", done.stdout), done.stdout
-
-
-def test_what_was_written_since_a_move_can_be_brought_back(node, tmp_path):
-    """By the program in docs/moving-in.md, to a node that stands for the old server."""
-    command = python(tmp_path, (SOURCE / "docs/examples/back_grpc.py").read_text())
-    stream = new_name("order")
-    with started(ReachedNode(tmp_path / "old")) as old, \
-            Client(f"127.0.0.1:{node.port}") as new, Client(f"127.0.0.1:{old.port}") as back:
-        position = new.append(stream, event(b'"before the move"')).appended.position.commit
-        new.append(stream, event(b' {"n": 1.50}', metadata=b"{}"),
-                   event(b"\xff\0", json=False, metadata=b"\xfe"),
-                   event(f"1@{stream}".encode(), "$>", json=False))
-        new.append(stream, event(b"{}", metadata=b'{"$v":"1:-1:0:4","$projection":"mails"}'))
-        for _ in range(2):
-            subprocess.run([*command, *(f"esdb://127.0.0.1:{each.port}?tls=false"
-                                        for each in (node, old)), str(position)],
-                           cwd=tmp_path, timeout=SECONDS, check=True)
-        written, brought = ([
-            (e.id.text, e.data, e.metadata, e.system_metadata[:2])
-            for e in (m.event.event for m in client.read(stream) if m.HasField("event"))]
-            for client in (new, back))
-    assert len(brought) == 3 and brought == written[1:-1]

@@ -542,7 +542,7 @@ def test_what_was_written_since_the_switch_can_be_brought_back(
     for _ in range(2):
         subprocess.run(
             [sys.executable, "-c", program, node.base, former.base, position],
-            env={**os.environ, "LOGIN": "admin:changeit"}, timeout=60,
+            env={**os.environ, "LOGIN": "admin:changeit", "PATH": str(BUILD / "store")}, timeout=60,
             check=True)
     where = "/streams/order%2F%C3%BC/0/forward/9?embed=body"
     entries = [[(e["eventId"], e["data"]) for e in

@@ -15,7 +15,7 @@ import pytest
 from event_store import TOMB
 from events import ADMIN, event, path, started, write
 from migration import migrate
-from node import SOURCE, wait_until
+from node import BUILD, SOURCE, wait_until
 from patient import PatientNode
 from projection_log import Projection, ProjectionLog
 from projections import SECONDS, await_fault, await_state, command, data_of, quote, state, status
@@ -494,6 +494,6 @@ def test_the_way_back_leaves_out_what_was_emitted(tmp_path):
         migrate(node, old)
         resume(node, "p", 0)
         subprocess.run([sys.executable, "-c", program, node.base, back.base, "0"],
-                       env={**os.environ, "LOGIN": "admin:changeit"}, timeout=SECONDS, check=True)
+                       env={**os.environ, "LOGIN": "admin:changeit", "PATH": str(BUILD / "store")}, timeout=SECONDS, check=True)
         assert emitted(node, "p") == [0, 0] and data_of(back, "p-1") == [{"n": 0}]
         assert back.request("GET", "/streams/p.out").status == 404

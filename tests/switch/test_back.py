@@ -1,18 +1,23 @@
 """`rillctl switch back`: what it names beforehand, what it brings, and how it is repeated."""
 
 import json
+import re
+import subprocess
+import sys
 
 import grpc
 import pytest
 
 from calls import event, events_of, pb
-from connectors import Connector, ask
+from connectors import Connector, Receiver, ask
 from events import ADMIN
-from node import rillctl
+from node import BUILD, SOURCE, wait_until
 from old_server import LaunchedNode, OldServer
 from projections import make, status
+from rillctl_client import rillctl, said
 from switching import SECONDS, NewNode
 
+PROJECTING = ("--run-projections=All",)
 ORDERS = pb.FilterOptions(stream=pb.Expression(prefixes=[b"order-"]), usual=pb.Nothing())
 
 
@@ -56,6 +61,11 @@ def group_names(server: LaunchedNode) -> set[bytes]:
     return {each.group for each in server.client.list()}
 
 
+def define(server: LaunchedNode, name: str, query: str) -> None:
+    wait_until(lambda: make(server, name, query, emit="true", enabled="false").status == 201, SECONDS,
+               "rill-projector has begun")
+
+
 def phase(new: NewNode) -> str:
     return new.status()["phase"]
 
@@ -77,8 +87,7 @@ def test_groups_resume_where_they_were(old, new):
     handle(new, None, "filtered", ["ACK"] * 5 + [None])
     fill(new, "order-2", 6)
 
-    said = new.switch("back")
-    assert "with 1 parked message" in said and phase(new) == "turned_back"
+    assert "with 1 parked message" in new.switch("back") and phase(new) == "turned_back"
     assert group_names(old) == {b"plain", b"indexed", b"turns", b"filtered", b"late"}
     info = old.client.info("$ce-order", "indexed")
     assert (info.resolve_links, info.retries, info.strategy) == (True, 3, "PinnedByCorrelation")
@@ -97,22 +106,23 @@ def test_groups_resume_where_they_were(old, new):
     assert "already" in new.switch("back") and end_of(old) == end
 
 
-def test_a_dry_run_names_what_cannot_go_back_and_changes_nothing(old, new):
+def test_a_dry_run_names_what_cannot_go_back_and_changes_nothing(old, start_server):
+    new = start_server(NewNode, *PROJECTING)
     old.client.create("order-1", "theirs")
     fill(new, "order-1", 0, 1)
     fill(new, "person-1", 0)
-    assert rillctl(new.config, "erase", "person-1", "--all", "--reason", "asked")[0] == 0
-    assert make(new, "sums", "fromAll().when({})", enabled="false").status == 201
+    said(rillctl(new, "erase", "person-1", "--all", "--reason", "asked", RILL_USER="admin", RILL_PASSWORD="changeit"))
+    define(new, "sums", "fromAll().when({})")
     Connector(new, "hook").create({"instanceTypeName": "http-sink", "url": "http://127.0.0.1:1/"})
     assert ask(new, "POST", "/v2/indexes/paid", {"filter": "rec => true"}).status == 200
     for path, settings in ("%24tag-a:b/tagged", {}), ("%24all/both", {"filter": {"type": "a", "stream": "b-*"}}):
         assert ask(new, "PUT", "/subscriptions/" + path, settings, ADMIN).status == 201
     ends = end_of(old), end_of(new)
 
-    said = new.switch("back", old.url, "--dry-run")
+    report = new.switch("back", old.url, "--dry-run")
     for part in ("new times", '"person-1"', '"sums"', '"hook"', '"paid"', '"tagged"', '"both" of "$all" keeps only',
                  "order-1::theirs", "create 1 group anew", "writers will wait about"):
-        assert part in said
+        assert part in report
     assert (end_of(old), end_of(new)) == ends and phase(new) == "none"
 
 
@@ -144,11 +154,11 @@ def kill_at(new: NewNode, old: OldServer, call: str, *words: str) -> None:
     old.proxy.handlers[path] = fatal
     with new.begin("back", *words) as command:
         try:
-            said = command.communicate(timeout=SECONDS)[0]
+            output = command.communicate(timeout=SECONDS)[0]
         finally:
             command.kill()
     old.proxy.handlers[path] = handler
-    assert done, said
+    assert done, output
 
 
 def test_a_repeat_adds_what_is_missing_and_spares_what_is_in_use(old, new):
@@ -161,8 +171,8 @@ def test_a_repeat_adds_what_is_missing_and_spares_what_is_in_use(old, new):
     assert received(old, "order-1", "first", 2) == [1, 2]
     fill(old, "order-1", 3)
 
-    said = new.switch("back", status=65)
-    assert "--force if applications already use" in said and group_names(old) == {b"first"}
+    assert "--force if applications already use" in new.switch("back", status=65)
+    assert group_names(old) == {b"first"}
     new.switch("back", "--force")
     assert phase(new) == "turned_back" and old.proxy.calls["PersistentSubscriptions/Delete"] == 0
     assert received(old, "order-1", "first", 3) == [3]
@@ -181,11 +191,48 @@ def test_after_reopening_it_starts_afresh(old, new):
     assert received(old, "order-1", "billing", 2) == [2]
 
 
-def test_a_projection_that_is_missing_there_arrives_disabled(start_server, new):
+def test_a_group_with_consumers_there_is_left_alone(old, new):
+    fill(new, "order-1", 0)
+    for server in old, new:
+        server.client.create("order-1")
+    with old.client.consume("order-1") as consumer:
+        consumer.begin()
+        assert "unless you stop their consumers" in new.switch("back", old.url)
+        assert consumer.take()[0].event.data == b"0"
+    assert old.proxy.calls["PersistentSubscriptions/Delete"] == 0
+
+
+def test_projections_and_connectors_are_left_to_a_person(start_server):
     """Without the proxy, which serves no HTTP."""
-    empty = start_server(LaunchedNode)
-    assert make(new, "mails", "fromCategory('order').when({})", emit="true", enabled="false").status == 201
-    said = new.switch("back", empty.url, "--json")
-    document = json.loads(said.splitlines()[-1])
-    assert document["phase"] == "turned_back" and any('"mails"' in each for each in document["tasks"])
-    assert status(empty, "mails")["status"] == "Stopped"
+    other, new = start_server(LaunchedNode, *PROJECTING), start_server(NewNode, *PROJECTING)
+    define(other, "sums", "fromAll().when({})")
+    for name in "sums", "mails":
+        define(new, name, "fromCategory('order').when({})")
+    fill(new, "order-1", 0)
+    with Receiver() as receiver:
+        hook = Connector(new, "order").create({**receiver.settings, "subscription:initialPosition": "earliest"}).start()
+        receiver.accepted(1)
+        hook.await_claim(lambda state: int(state.get("position", 0)) > 0)
+        hook.stop()
+    fill(new, "order-1", 1)
+
+    document = json.loads(new.switch("back", other.url, "--json").splitlines()[-1])
+    notices, tasks = "\n".join(document["notices"]), "\n".join(document["tasks"])
+    assert document["phase"] == "turned_back"
+    assert re.search('another query here.*: "sums"$', notices, re.M) and 'start over: "mails"' in tasks
+    assert status(other, "mails")["status"] == "Stopped"
+    assert f'"order" there to position {other.client.read("order-1")[0].event.event.commit} ' in tasks
+
+
+def test_the_example_can_be_repeated_while_rill_takes_writes(old, new):
+    def run(rill: str) -> subprocess.CompletedProcess:
+        return subprocess.run([sys.executable, SOURCE / "docs/examples/back_grpc.py", rill, old.url, "0"],
+                              env={"PATH": str(BUILD / "store")}, capture_output=True, text=True, timeout=SECONDS,
+                              check=False)
+
+    for n in range(2):
+        fill(new, "order-1", n)
+        done = run(new.url)
+        assert done.returncode == 0, done.stderr
+        assert numbers(old, "order-1") == [0, 1][:n + 1]
+    assert "no node of yours on this machine has that address" in run(old.url).stderr
